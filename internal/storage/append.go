@@ -254,6 +254,7 @@ func (l *Log) handleLocked() (*segment.Handle, error) {
 			return nil, err
 		}
 		l.handle = h
+		l.dir.busy.add(l)
 	}
 	return l.handle, nil
 }

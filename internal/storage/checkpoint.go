@@ -3,10 +3,10 @@
 package storage
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -34,20 +34,20 @@ const (
 	partitionMetaVersion = "version: 0\ntopic_id: "
 )
 
-// encodeOffsets writes an offset checkpoint: version, count, and a line
-// "topic partition offset" for each log, sorted.
-func encodeOffsets(m map[Name]int64) []byte {
-	names := make([]Name, 0, len(m))
-	for n := range m {
-		names = append(names, n)
+// appendOffsets writes an offset checkpoint: version, count, and a line "topic partition offset" for each
+// log. It reads the offsets twice.
+func appendOffsets(b []byte, offsets iter.Seq2[Name, int64]) []byte {
+	const usualNumbers = len(" 12 12345678\n")
+	count, size := 0, 0
+	for n := range offsets {
+		count, size = count+1, size+len(n.Topic)+usualNumbers
 	}
-	slices.SortFunc(names, compareNames)
-	var b bytes.Buffer
-	fmt.Fprintf(&b, "0\n%d\n", len(names))
-	for _, n := range names {
-		fmt.Fprintf(&b, "%s %d %d\n", n.Topic, n.Partition, m[n])
+	b = fmt.Appendf(slices.Grow(b, size), "0\n%d\n", count)
+	for n, offset := range offsets {
+		b = strconv.AppendInt(append(append(b, n.Topic...), ' '), int64(n.Partition), 10)
+		b = append(strconv.AppendInt(append(b, ' '), offset, 10), '\n')
 	}
-	return b.Bytes()
+	return b
 }
 
 func compareNames(a, b Name) int {

@@ -249,11 +249,12 @@ func (d *Dir) stop() []*Log {
 	d.mu.Lock()
 	already := d.closing
 	d.closing = true
-	logs := d.openLogsLocked()
+	sorted := d.openLogsLocked()
 	d.mu.Unlock()
 	if already {
 		return nil
 	}
+	logs := sorted()
 	for _, l := range logs {
 		l.closed.Store(true)
 	}

@@ -23,6 +23,7 @@ func (d *Dir) Delete(n Name) error {
 	l := d.logs[n]
 	_, exists := d.onDisk[n]
 	delete(d.logs, n)
+	d.sorted = nil
 	delete(d.onDisk, n)
 	d.mu.Unlock()
 	delay := LogConfig{}.withDefaults().FileDeleteDelay

@@ -68,7 +68,7 @@ type Dir struct {
 	noSpace           atomic.Bool
 	reserved          atomic.Bool  // the reserve file holds its blocks
 	diskSpace         diskSpace    // while noSpace
-	logBytes          atomic.Int64 // size of all logs, at the watcher's last check
+	logBytes          atomic.Int64 // size of all logs, as the watcher last added it up
 	opened            time.Time    // other times are stored relative to it, because the wall clock may be set
 	appends           appendTracker
 	flushing          atomic.Int64 // when the commit under way began, 0: there is none
@@ -85,6 +85,7 @@ type Dir struct {
 	hws      map[Name]int64          // what the checkpoints said at the start
 	starts   map[Name]int64
 	futures  map[Name]*future // logs that are being moved to this directory
+	sorted   sortedLogs       // nil after a change of logs or futures
 	closing  bool
 	// checkpointing is a lock, as a channel of capacity 1, for writing the checkpoints.
 	checkpointing chan struct{}
@@ -103,6 +104,7 @@ type Dir struct {
 	jobs               []commitJob
 	durablePointsTimer *time.Timer
 
+	busy        busyLogs
 	maintenance maintenance
 	watcher     watcher
 }

@@ -4,6 +4,7 @@ package storage
 
 import (
 	"bytes"
+	"maps"
 	"reflect"
 	"testing"
 
@@ -16,14 +17,14 @@ import (
 // directory holds; a file that is accepted is written again with the same content.
 
 func FuzzOffsets(f *testing.F) {
-	f.Add(encodeOffsets(map[Name]int64{{"a", 0}: 5, {"a-b", 10}: 1 << 60}))
+	f.Add(appendOffsets(nil, maps.All(map[Name]int64{{"a", 0}: 5, {"a-b", 10}: 1 << 60})))
 	f.Add([]byte("0\n1\na 0\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		m, err := parseOffsets(b)
 		if err != nil {
 			return
 		}
-		again, err := parseOffsets(encodeOffsets(m))
+		again, err := parseOffsets(appendOffsets(nil, maps.All(m)))
 		if err != nil || !reflect.DeepEqual(m, again) {
 			t.Fatalf("%v, again %v (%v)", m, again, err)
 		}

@@ -115,7 +115,7 @@ func (d *Dir) OpenFuture(n Name, id [16]byte, c LogConfig) (*Log, error) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.futures[n] = &future{l.path, l}
+	d.futures[n], d.sorted = &future{l.path, l}, nil
 	return l, nil
 }
 
@@ -124,6 +124,7 @@ func (d *Dir) DropFuture(n Name) error {
 	d.mu.Lock()
 	f := d.futures[n]
 	delete(d.futures, n)
+	d.sorted = nil
 	d.mu.Unlock()
 	if f == nil {
 		return nil
@@ -267,7 +268,7 @@ func (l *Log) renameToFinal() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.futures, l.name)
-	d.logs[l.name] = l
+	d.logs[l.name], d.sorted = l, nil
 	return nil
 }
 

@@ -18,9 +18,8 @@ type maintenance struct {
 	seals    []sealJob
 	removals []removal
 	wake     chan struct{} // capacity 1
-	// written is the content of the checkpoint files, which are not written again without a
-	// change.
-	written map[string]string
+	// written has hashes of the checkpoint files, which are not written again without a change.
+	written map[string]uint64
 	scrub   scrubPosition
 }
 
@@ -192,20 +191,8 @@ func (l *Log) replaceFile(name string, b []byte, sync bool) error {
 // closeIdle closes files that have not been used for DirConfig.IdleClose, and requests the
 // flushes that are due by flush.ms.
 func (d *Dir) closeIdle(now time.Time) {
-	for _, l := range d.openLogs() {
-		l.mu.Lock()
-		if end := l.end.Load(); l.idleSince.IsZero() || end != l.idleAt {
-			l.idleSince, l.idleAt = now, end
-		}
-		if l.handle != nil && now.Sub(l.idleSince) >= d.cfg.IdleClose {
-			_ = l.active.Trim() // zeroes that are left do no harm
-			l.smallCommits, l.smallAppends = 0, 0
-			l.dropHandleLocked()
-		}
-		cfg := l.cfg.Load()
-		due := cfg.FlushEvery > 0 && l.unflushed > 0 && now.Sub(l.unflushedFrom) >= cfg.FlushEvery
-		l.mu.Unlock()
-		if due {
+	for _, l := range d.busy.all() {
+		if l.closeIfIdle(now) {
 			d.markDirty(l)
 		}
 	}
@@ -215,22 +202,27 @@ func (d *Dir) closeIdle(now time.Time) {
 	}
 }
 
-func (d *Dir) openLogs() []*Log {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.openLogsLocked()
-}
-
-// openLogsLocked returns all open logs, including future logs.
-func (d *Dir) openLogsLocked() []*Log {
-	logs := make([]*Log, 0, len(d.logs)+len(d.futures))
-	for _, l := range d.logs {
-		logs = append(logs, l)
+// closeIfIdle returns whether a flush is due.
+func (l *Log) closeIfIdle(now time.Time) (flushDue bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.closed.Load() {
+		l.dir.busy.remove(l)
+		return false
 	}
-	for _, f := range d.futures {
-		if f.log != nil {
-			logs = append(logs, f.log)
+	if end := l.end.Load(); l.idleSince.IsZero() || end != l.idleAt {
+		l.idleSince, l.idleAt = now, end
+	}
+	if now.Sub(l.idleSince) >= l.dir.cfg.IdleClose {
+		if l.handle != nil {
+			_ = l.active.Trim() // zeroes that are left do no harm
+			l.smallCommits, l.smallAppends = 0, 0
+			l.dropHandleLocked()
+		}
+		if l.unflushed == 0 {
+			l.dir.busy.remove(l)
 		}
 	}
-	return logs
+	every := l.cfg.Load().FlushEvery
+	return every > 0 && l.unflushed > 0 && now.Sub(l.unflushedFrom) >= every
 }

@@ -19,14 +19,16 @@ import (
 // writes to it still succeed, and are lost. So each log directory checks every second whether
 // the files that it writes still exist under their names. That costs one stat for
 // meta.properties and one for each log that has grown since the last check; of the other logs
-// only some are checked. The first missing file takes the directory offline, as a failed write
+// only some are checked, in turn. The first missing file takes the directory offline, as a failed write
 // does.
 //
 // Differs from Kafka, which notices that only when it creates the next segment.
 
 const (
 	watchEvery       = time.Second
-	idleLogsPerCheck = 50 // logs that have not grown, checked each time
+	idleLogsPerCheck = 50 // logs that are checked in turn, whether they have grown or not
+	// logsMeasuredPerCheck is an average: the sizes of more logs are added up less often, unless the disk is full.
+	logsMeasuredPerCheck = 1000
 )
 
 // watcher identifies the directory as it was when it was opened. After that only the watcher's
@@ -34,6 +36,8 @@ const (
 type watcher struct {
 	meta, lock fs.FileInfo
 	suspects   chan *Log // logs in which an operation did not find a file
+	next       int       // index of the log that was last checked in turn
+	unmeasured int       // grows by logsMeasuredPerCheck until the sizes are added up
 }
 
 // remember notes the identity of the directory.
@@ -68,25 +72,34 @@ func (d *Dir) checkFiles(now time.Time) {
 		d.fail(err)
 		return
 	}
-	idle := idleLogsPerCheck
-	var segment, held int64
-	for _, l := range d.openLogs() { // in random order, so that each idle log is checked at some time
-		segment = max(segment, l.cfg.Load().SegmentBytes)
-		held += l.size.Load()
-		end := l.end.Load()
-		grew := l.filesOpen.Load() && end != l.watchedEnd
-		if l.watchedEnd = end; !grew {
-			if idle--; idle < 0 {
-				continue
-			}
-		}
-		if _, err := d.fs.Stat(l.someFile(grew)); errors.Is(err, fs.ErrNotExist) {
-			d.failIfMissing(l)
+	for _, l := range d.busy.all() {
+		if end := l.end.Load(); end != l.watchedEnd && !l.closed.Load() {
+			l.watchedEnd = end
+			d.checkFile(l, l.someFile(true))
 		}
 	}
+	w, logs := &d.watcher, d.openLogs()
+	for range min(idleLogsPerCheck, len(logs)) {
+		w.next = (w.next + 1) % len(logs)
+		d.checkFile(logs[w.next], logs[w.next].someFile(false))
+	}
+	if w.unmeasured += logsMeasuredPerCheck; w.unmeasured < len(logs) && !d.noSpace.Load() {
+		return
+	}
+	var segment, held int64
+	for _, l := range logs {
+		segment, held = max(segment, l.cfg.Load().SegmentBytes), held+l.size.Load()
+	}
+	w.unmeasured = 0
 	d.logBytes.Store(held)
 	if d.noSpace.Load() {
 		d.checkSpace(segment, 0, now)
+	}
+}
+
+func (d *Dir) checkFile(l *Log, path string) {
+	if _, err := d.fs.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		d.failIfMissing(l)
 	}
 }
 

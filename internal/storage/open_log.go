@@ -93,7 +93,7 @@ func (d *Dir) Open(n Name, id [16]byte, c LogConfig) (*Log, error) {
 	if other := d.logs[n]; other != nil {
 		return other, nil
 	}
-	d.logs[n] = l
+	d.logs[n], d.sorted = l, nil
 	delete(d.onDisk, n)
 	return l, nil
 }

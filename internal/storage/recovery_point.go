@@ -6,7 +6,11 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
+	"github.com/cespare/xxhash/v2"
+
+	"gregor/internal/sorting"
 	"gregor/internal/vfs"
 )
 
@@ -53,71 +57,146 @@ func (d *Dir) forgetOffsets(n Name) error {
 	return d.writeCheckpoints()
 }
 
+// noOffset marks a log that a checkpoint does not list.
+const noOffset = -1
+
+// checkpointed has the offsets of one log in the three checkpoints.
+type checkpointed struct {
+	name                Name
+	recovery, hw, start int64
+}
+
 // writeCheckpoints writes Kafka's three offset checkpoints.
 func (d *Dir) writeCheckpoints() error {
 	d.checkpointing <- struct{}{}
 	defer func() { <-d.checkpointing }()
+	all, err := d.checkpointedOffsets()
+	if err != nil {
+		return err
+	}
+	settled := d.raiseRecoveryPoints(all)
+	var content []byte
+	for _, c := range []struct {
+		name   string
+		offset func(*checkpointed) int64
+	}{
+		{recoveryPointName, func(c *checkpointed) int64 { return c.recovery }},
+		{highWatermarkName, func(c *checkpointed) int64 { return c.hw }},
+		{startOffsetName, func(c *checkpointed) int64 { return c.start }},
+	} {
+		content = appendOffsets(content[:0], func(yield func(Name, int64) bool) {
+			for i := range all {
+				if offset := c.offset(&all[i]); offset != noOffset && !yield(all[i].name, offset) {
+					return
+				}
+			}
+		})
+		if err := d.writeIfChanged(c.name, content); err != nil {
+			return err
+		}
+	}
+	if !settled {
+		recovery := make(map[Name]int64, len(all))
+		for _, c := range all {
+			if c.recovery != noOffset {
+				recovery[c.name] = c.recovery
+			}
+		}
+		d.mu.Lock()
+		d.recovery = recovery
+		d.mu.Unlock()
+	}
+	return nil
+}
+
+// checkpointedOffsets returns those of all logs by name, and writes the epoch checkpoints that are due.
+func (d *Dir) checkpointedOffsets() ([]checkpointed, error) {
 	d.mu.Lock()
-	recovery, hws, starts := map[Name]int64{}, map[Name]int64{}, map[Name]int64{}
-	asBefore := func(n Name) {
-		for _, c := range []struct{ from, to map[Name]int64 }{{d.recovery, recovery}, {d.hws, hws}, {d.starts, starts}} {
-			if v, ok := c.from[n]; ok {
-				c.to[n] = v
+	unopened, sorted := d.unopenedOffsetsLocked(), d.openLogsLocked()
+	d.mu.Unlock()
+	logs := sorted()
+	all := make([]checkpointed, 0, len(logs)+len(unopened))
+	for _, l := range logs {
+		c := checkpointed{l.name, l.recoveryPoint(), l.hw.Load(), noOffset}
+		if start := l.start.Load(); start > 0 && start > l.firstBase() {
+			c.start = start
+		}
+		if all = append(all, c); l.filesOpen.Load() && l.epochsDue() {
+			if err := l.writeEpochs(true); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return nil, err
 			}
 		}
 	}
-	for n, k := range d.onDisk {
-		if k != nil {
-			recovery[n], hws[n] = k.end, k.hw
-			if k.start > k.segs[0].Base {
-				starts[n] = k.start
+	if len(unopened) > 0 {
+		all = append(all, unopened...)
+		sorting.SortStableFunc(all, func(a, b checkpointed) int { return compareNames(a.name, b.name) })
+	}
+	return slices.CompactFunc(all, func(a, b checkpointed) bool { return a.name == b.name }), nil
+}
+
+// unopenedOffsetsLocked returns those of the logs that are not open, from the catalogue or as they were.
+func (d *Dir) unopenedOffsetsLocked() (all []checkpointed) {
+	asBefore := func(n Name) checkpointed {
+		in := func(offsets map[Name]int64) int64 {
+			if offset, ok := offsets[n]; ok {
+				return offset
 			}
-			continue
+			return noOffset
 		}
-		asBefore(n)
+		return checkpointed{n, in(d.recovery), in(d.hws), in(d.starts)}
+	}
+	for n, k := range d.onDisk {
+		switch {
+		case k == nil:
+			all = append(all, asBefore(n))
+		case k.start > k.segs[0].Base:
+			all = append(all, checkpointed{n, k.end, k.hw, k.start})
+		default:
+			all = append(all, checkpointed{n, k.end, k.hw, noOffset})
+		}
 	}
 	for n, f := range d.futures {
 		if f.log == nil {
-			asBefore(n)
+			all = append(all, asBefore(n))
 		}
 	}
-	logs := d.openLogsLocked()
-	d.mu.Unlock()
-	for _, l := range logs {
-		recovery[l.name], hws[l.name] = l.recoveryPoint(), l.hw.Load()
-		if start := l.start.Load(); start > l.firstBase() {
-			starts[l.name] = start
-		}
-		if l.filesOpen.Load() && l.epochsDue() {
-			if err := l.writeEpochs(true); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return err
-			}
-		}
-	}
+	return all
+}
+
+// raiseRecoveryPoints makes the higher value count until the new file is written. It returns true if that
+// was all: no point is lower than before, and no log is gone.
+func (d *Dir) raiseRecoveryPoints(all []checkpointed) (complete bool) {
 	d.mu.Lock()
-	for n, p := range recovery { // the higher value counts until the new file is written
-		d.recovery[n] = max(d.recovery[n], p)
-	}
-	d.mu.Unlock()
-	for _, c := range []struct {
-		name string
-		m    map[Name]int64
-	}{{recoveryPointName, recovery}, {highWatermarkName, hws}, {startOffsetName, starts}} {
-		b := encodeOffsets(c.m)
-		if d.maintenance.written[c.name] == string(b) {
+	defer d.mu.Unlock()
+	equal := 0
+	for _, c := range all {
+		if c.recovery == noOffset {
 			continue
 		}
-		if err := vfs.WriteFileAtomic(d.fs, filepath.Join(d.path, c.name), b); err != nil {
-			return err
+		before, listed := d.recovery[c.name]
+		if !listed || before < c.recovery {
+			d.recovery[c.name] = c.recovery
 		}
-		if d.maintenance.written == nil {
-			d.maintenance.written = map[string]string{}
+		if before <= c.recovery {
+			equal++
 		}
-		d.maintenance.written[c.name] = string(b)
 	}
-	d.mu.Lock()
-	d.recovery = recovery
-	d.mu.Unlock()
+	return equal == len(d.recovery)
+}
+
+func (d *Dir) writeIfChanged(name string, content []byte) error {
+	k, hash := &d.maintenance, xxhash.Sum64(content)
+	if written, ok := k.written[name]; ok && written == hash {
+		return nil
+	}
+	delete(k.written, name) // a write that fails may have replaced the file
+	if err := vfs.WriteFileAtomic(d.fs, filepath.Join(d.path, name), content); err != nil {
+		return err
+	}
+	if k.written == nil {
+		k.written = map[string]uint64{}
+	}
+	k.written[name] = hash
 	return nil
 }
 

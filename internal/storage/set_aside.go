@@ -23,6 +23,7 @@ func (d *Dir) SetAside(n Name, id [16]byte) (path string, err error) {
 	}
 	open := d.logs[n]
 	delete(d.logs, n)
+	d.sorted = nil
 	delete(d.onDisk, n)
 	d.mu.Unlock()
 	if l := open; l != nil {
