@@ -20,7 +20,10 @@ import (
 // finds the request of each response there.
 type conn struct {
 	nc           net.Conn
-	correlation  int32                // guarded by Peer.lock
+	correlation  int32  // guarded by Peer.lock
+	header       []byte // of the request that is written; guarded by Peer.lock, as are the next two
+	parts        [2][]byte
+	unwritten    net.Buffers
 	session      Session              // nil: no login is needed
 	loginAt      time.Time            // when to log in, zero: never; guarded by Peer.lock
 	waiting      chan *pendingRequest // in the order of the requests
@@ -44,7 +47,42 @@ type pendingRequest struct {
 	correlation int32
 	flexible    bool
 	response    chan Answer // capacity 1: the reader does not block if the caller has given up
+	// A timer costs less than a context, and replication sends thousands of requests a second.
+	timeout  *time.Timer
+	deadline time.Time // of the timer or the context, whichever is earlier
 }
+
+var pendingRequests = sync.Pool{New: func() any {
+	return &pendingRequest{response: make(chan Answer, 1), timeout: time.NewTimer(time.Hour)}
+}}
+
+func newPendingRequest(ctx context.Context, timeout time.Duration) *pendingRequest {
+	w := pendingRequests.Get().(*pendingRequest)
+	w.timeout.Reset(timeout)
+	w.deadline = time.Now().Add(timeout)
+	if deadline, ok := ctx.Deadline(); ok && deadline.Before(w.deadline) {
+		w.deadline = deadline
+	}
+	return w
+}
+
+// release may be called only after the response was received; until then the reader may use w.
+func (w *pendingRequest) release() {
+	w.timeout.Stop()
+	pendingRequests.Put(w)
+}
+
+// ready tells whether a request can be written without connecting or logging in first.
+func (c *conn) ready() bool {
+	select {
+	case <-c.closed:
+		return false
+	default:
+		return !c.loginDue()
+	}
+}
+
+func (c *conn) loginDue() bool { return !c.loginAt.IsZero() && !time.Now().Before(c.loginAt) }
 
 // close closes the connection; the first reason is kept.
 func (c *conn) close(why error) {
@@ -55,15 +93,15 @@ func (c *conn) close(why error) {
 	})
 }
 
-// write sends a frame. It fails if the node has not accepted it by ctx's deadline.
-func (c *conn) write(ctx context.Context, header, body []byte) error {
-	if deadline, ok := ctx.Deadline(); ok {
-		if err := c.nc.SetWriteDeadline(deadline); err != nil {
-			return err
-		}
+// write sends the header and a body. It fails if the node has not accepted them by the deadline.
+func (c *conn) write(deadline time.Time, body []byte) error {
+	if err := c.nc.SetWriteDeadline(deadline); err != nil {
+		return err
 	}
-	buffers := net.Buffers{header, body}
-	_, err := buffers.WriteTo(c.nc)
+	c.parts = [2][]byte{c.header, body}
+	c.unwritten = c.parts[:]
+	_, err := c.unwritten.WriteTo(c.nc)
+	c.parts = [2][]byte{}
 	return err
 }
 

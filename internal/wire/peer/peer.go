@@ -125,19 +125,20 @@ func New(cfg Config, addr func() (string, error)) *Peer {
 // Do sends a request and waits for the response. The error wraps ErrUnreachable, ErrLost, ErrClosed
 // or the context's.
 func (p *Peer) Do(ctx context.Context, q Request) (Answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, p.cfg.Timeout)
-	defer cancel()
-	c, w, err := p.send(ctx, q)
+	w := newPendingRequest(ctx, p.cfg.Timeout)
+	c, err := p.send(ctx, q, w)
 	if err != nil {
 		return Answer{}, err
 	}
 	return p.await(ctx, q, c, w)
 }
 
-// await waits for the response to a request.
+// await waits for the response to a request. After it w must not be used.
 func (p *Peer) await(ctx context.Context, q Request, c *conn, w *pendingRequest) (Answer, error) {
+	err := context.DeadlineExceeded
 	select {
 	case a := <-w.response:
+		w.release()
 		return a, nil
 	case <-c.closed:
 		select {
@@ -147,11 +148,13 @@ func (p *Peer) await(ctx context.Context, q Request, c *conn, w *pendingRequest)
 			return Answer{}, fmt.Errorf("%w: %w", ErrLost, c.closeErr)
 		}
 	case <-ctx.Done():
-		if errors.Is(ctx.Err(), context.DeadlineExceeded) && c.sinceProgress() >= p.cfg.Patience {
-			c.close(fmt.Errorf("no response to api key %d in time", q.Key))
-		}
-		return Answer{}, fmt.Errorf("peer: api key %d: %w", q.Key, ctx.Err())
+		err = ctx.Err()
+	case <-w.timeout.C:
 	}
+	if errors.Is(err, context.DeadlineExceeded) && c.sinceProgress() >= p.cfg.Patience {
+		c.close(fmt.Errorf("no response to api key %d in time", q.Key))
+	}
+	return Answer{}, fmt.Errorf("peer: api key %d: %w", q.Key, err)
 }
 
 // Ask sends a kmsg request, whose version must be set, and decodes the response.
@@ -194,47 +197,56 @@ func (p *Peer) Close() {
 }
 
 // send writes a request. It connects first if there is no connection.
-func (p *Peer) send(ctx context.Context, q Request) (*conn, *pendingRequest, error) {
+func (p *Peer) send(ctx context.Context, q Request, w *pendingRequest) (*conn, error) {
 	select {
 	case p.lock <- struct{}{}:
 		defer func() { <-p.lock }()
 	case <-ctx.Done():
-		return nil, nil, fmt.Errorf("%w: waited for earlier requests to be sent: %w", ErrUnreachable, ctx.Err())
+		return nil, fmt.Errorf("%w: waited for earlier requests to be sent: %w", ErrUnreachable, ctx.Err())
+	case <-w.timeout.C:
+		return nil, fmt.Errorf("%w: waited for earlier requests to be sent: %w", ErrUnreachable, context.DeadlineExceeded)
 	case <-p.closing:
-		return nil, nil, ErrClosed
+		return nil, ErrClosed
 	}
 	select {
 	case <-p.closing:
-		return nil, nil, ErrClosed
+		return nil, ErrClosed
 	default:
 	}
-	c, err := p.connected(ctx)
-	if err != nil {
-		return nil, nil, err
+	c := p.conn
+	if c == nil || !c.ready() {
+		connecting, cancel := context.WithDeadline(ctx, w.deadline)
+		defer cancel()
+		var err error
+		if c, err = p.connected(connecting); err != nil {
+			return nil, err
+		}
 	}
-	w, err := p.write(ctx, q, c)
-	return c, w, err
+	return c, p.write(ctx, q, c, w)
 }
 
 // write writes a request. lock is held.
-func (p *Peer) write(ctx context.Context, q Request, c *conn) (*pendingRequest, error) {
+func (p *Peer) write(ctx context.Context, q Request, c *conn, w *pendingRequest) error {
 	c.correlation++
-	w := &pendingRequest{correlation: c.correlation, flexible: q.Flexible && q.Key != int16(kmsg.ApiVersions), response: make(chan Answer, 1)}
+	w.correlation, w.flexible = c.correlation, q.Flexible && q.Key != int16(kmsg.ApiVersions)
 	if len(c.waiting) == 0 {
 		c.noteProgress()
 	}
 	select {
 	case c.waiting <- w:
 	case <-c.closed:
-		return nil, fmt.Errorf("%w: %w", ErrLost, c.closeErr)
+		return fmt.Errorf("%w: %w", ErrLost, c.closeErr)
 	case <-ctx.Done():
-		return nil, fmt.Errorf("%w: too many requests in flight: %w", ErrUnreachable, ctx.Err())
+		return fmt.Errorf("%w: too many requests in flight: %w", ErrUnreachable, ctx.Err())
+	case <-w.timeout.C:
+		return fmt.Errorf("%w: too many requests in flight: %w", ErrUnreachable, context.DeadlineExceeded)
 	}
-	if err := c.write(ctx, p.header(q, w.correlation), q.Body); err != nil {
+	c.header = p.appendHeader(c.header[:0], q, c.correlation)
+	if err := c.write(w.deadline, q.Body); err != nil {
 		c.close(err)
-		return nil, fmt.Errorf("%w: %w", ErrLost, err)
+		return fmt.Errorf("%w: %w", ErrLost, err)
 	}
-	return w, nil
+	return nil
 }
 
 // connected returns the open connection, or opens one. lock is held.
@@ -304,9 +316,10 @@ func (p *Peer) dial(ctx context.Context) (net.Conn, error) {
 	return p.cfg.Dial(ctx, addr)
 }
 
-// header returns the length field and header of a request; package wire describes the format.
-func (p *Peer) header(q Request, correlation int32) []byte {
-	b := make([]byte, 4, 32+len(p.cfg.ClientID))
+// appendHeader writes the length field and header of a request to an empty slice; package wire describes
+// the format.
+func (p *Peer) appendHeader(b []byte, q Request, correlation int32) []byte {
+	b = append(b, 0, 0, 0, 0)
 	b = binary.BigEndian.AppendUint16(b, uint16(q.Key))
 	b = binary.BigEndian.AppendUint16(b, uint16(q.Version))
 	b = binary.BigEndian.AppendUint32(b, uint32(correlation))

@@ -295,7 +295,8 @@ func TestShortTimeEndsNobodyElse(t *testing.T) {
 	patient := make(chan error, 1)
 	sent := make(chan struct{})
 	go func() {
-		c, w, err := p.send(t.Context(), Request{Key: 3})
+		w := newPendingRequest(t.Context(), time.Minute)
+		c, err := p.send(t.Context(), Request{Key: 3}, w)
 		close(sent)
 		if err == nil {
 			select {

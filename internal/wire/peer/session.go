@@ -22,7 +22,7 @@ type Session interface {
 // login logs in if that is due. If it fails, the connection is closed. lock is held, so that no
 // other request comes between those of the login.
 func (p *Peer) login(ctx context.Context, c *conn) error {
-	if c.loginAt.IsZero() || time.Now().Before(c.loginAt) {
+	if !c.loginDue() {
 		return nil
 	}
 	ended := make(chan struct{})
@@ -35,8 +35,8 @@ func (p *Peer) login(ctx context.Context, c *conn) error {
 		}
 	}()
 	again, err := c.session.Login(ctx, func(q Request) (Answer, error) {
-		w, err := p.write(ctx, q, c)
-		if err != nil {
+		w := newPendingRequest(ctx, p.cfg.Timeout)
+		if err := p.write(ctx, q, c, w); err != nil {
 			return Answer{}, err
 		}
 		return p.await(ctx, q, c, w)
