@@ -63,8 +63,11 @@ func (n *Node) registration() plan.Registration {
 func (n *Node) misplacedReplicas(img *meta.Image) []plan.DirAssignment {
 	id := n.live.Broker().NodeID
 	var out []plan.DirAssignment
-	for p, dir := range n.table.Homes {
-		t := img.TopicByID(p.Topic)
+	var t *meta.Topic
+	for p, dir := range n.table.Homes { // by topic
+		if t == nil || t.ID != p.Topic {
+			t = img.TopicByID(p.Topic)
+		}
 		if t == nil {
 			continue
 		}

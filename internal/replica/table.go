@@ -16,6 +16,7 @@ import (
 
 	"gregor/internal/meta"
 	"gregor/internal/replica/partition"
+	"gregor/internal/sorting"
 	"gregor/internal/storage"
 )
 
@@ -86,6 +87,7 @@ type Table struct {
 	topics map[string]*topic
 	ids    map[meta.UUID]*topic
 	byLog  map[*storage.Log]*Partition
+	all    atomic.Pointer[[]*Partition] // the result of All; nil after a change
 
 	// applying is held by Apply, and while Tick makes the logs for which the disk had no
 	// space; taken before mu. It guards late.
@@ -201,24 +203,24 @@ func (t *Table) ByID(id [16]byte, index int32) *Partition {
 	return p
 }
 
-// All returns every hosted partition, by topic and index.
+// All returns every hosted partition, by topic and index. The caller must not change the list.
 func (t *Table) All() []*Partition {
 	t.mu.RLock()
-	names := slices.AppendSeq(make([]string, 0, len(t.topics)), maps.Keys(t.topics))
-	t.mu.RUnlock()
-	slices.Sort(names)
-	t.mu.RLock()
 	defer t.mu.RUnlock()
+	if all := t.all.Load(); all != nil {
+		return *all
+	}
+	topics := slices.AppendSeq(make([]*topic, 0, len(t.topics)), maps.Values(t.topics))
+	sorting.SortFunc(topics, func(a, b *topic) int { return cmp.Compare(a.name, b.name) })
 	all := make([]*Partition, 0, len(t.byLog))
-	for _, name := range names {
-		if x := t.topics[name]; x != nil {
-			for _, p := range x.partitions {
-				if p != nil {
-					all = append(all, p)
-				}
+	for _, x := range topics {
+		for _, p := range x.partitions {
+			if p != nil {
+				all = append(all, p)
 			}
 		}
 	}
+	t.all.Store(&all)
 	return all
 }
 
@@ -357,6 +359,7 @@ func (t *Table) host(mt *meta.Topic, i int32, m *meta.Partition, o *opening) *Pa
 		x.partitions = append(x.partitions, nil)
 	}
 	x.partitions[i] = p
+	t.all.Store(nil)
 	x.hosted++
 	if o.log != nil {
 		t.byLog[o.log] = p
@@ -374,6 +377,7 @@ func (t *Table) drop(mt *meta.Topic, i int32, refusal *kerr.Error) error {
 		return nil
 	}
 	x.partitions[i] = nil
+	t.all.Store(nil)
 	if x.hosted--; x.hosted == 0 {
 		delete(t.topics, mt.Name)
 		delete(t.ids, mt.ID)
