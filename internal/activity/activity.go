@@ -29,6 +29,8 @@ type Request struct {
 	From int `json:"from,omitempty"`
 	// After is the last slot of the history that is known.
 	After int64 `json:"after,omitempty"`
+	// Background lets the broker pause while it makes the report, so that it delays other requests less.
+	Background bool `json:"background,omitempty"`
 	// HistoryOf asks for nothing but the history of this topic.
 	HistoryOf string `json:"history_of,omitempty"`
 }

@@ -49,8 +49,9 @@ func (n *Node) reportActivity(ctx context.Context, req activity.Request, rights 
 	self := n.describeSelf()
 	self.SchemaRefusals = n.services.schemaRefusals(rights)
 	self.Clients, self.Requests, self.History = n.clients(), n.metrics.RequestTimes(time.Now()), n.metrics.History("").After(req.After)
-	n.reportGroups(ctx, report, rights) // before the log ends, so that no commit is beyond them
-	self.Damage = n.reportTopics(report, rights)
+	pace := newPacer(req.Background)
+	n.reportGroups(ctx, report, rights, pace) // before the log ends, so that no commit is beyond them
+	self.Damage = n.reportTopics(report, rights, pace)
 	return report.Page(req, &self)
 }
 
@@ -100,8 +101,9 @@ func (n *Node) clients() (all []activity.Clients) {
 	return all[:min(len(all), maxReported)]
 }
 
-func (n *Node) reportGroups(ctx context.Context, report *activity.Report, rights *acl.Rights) {
+func (n *Node) reportGroups(ctx context.Context, report *activity.Report, rights *acl.Rights, pace *pacer) {
 	for _, p := range n.groups.Owned() {
+		pace.step()
 		var groups []activity.Group // of its own for each read, because one that ctx ended may still run
 		if n.groups.Read(ctx, p, func(s *group.Shard) { groups = s.Report(time.Now()) }) != nil {
 			continue

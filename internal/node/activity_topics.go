@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	inventoryLifetime = 25 * time.Second
+	inventoryLifetime = 10 * time.Second // after its last use
 	topicsPerPass     = 32
 )
 
@@ -25,6 +25,7 @@ type inventory struct {
 	version  int64 // of the image
 	topics   []inventoryTopic
 	replicas []inventoryReplica
+	expiry   *time.Timer
 }
 
 type inventoryTopic struct {
@@ -41,11 +42,15 @@ type inventoryReplica struct {
 func (n *Node) currentInventory() *inventory {
 	img := n.Image()
 	if kept := n.inventory.Load(); kept != nil && kept.version == img.Version() {
+		kept.expiry.Reset(inventoryLifetime)
 		return kept
 	}
 	inv, complete := n.takeInventory(img)
-	if complete && n.inventory.Swap(inv) == nil {
-		time.AfterFunc(inventoryLifetime, func() { n.inventory.Store(nil) })
+	if complete {
+		inv.expiry = time.AfterFunc(inventoryLifetime, func() { n.inventory.Store(nil) })
+		if old := n.inventory.Swap(inv); old != nil {
+			old.expiry.Stop()
+		}
 	}
 	return inv
 }
@@ -100,11 +105,12 @@ func (r inventoryReplica) reported(f *replicaFigures, dirs []*storage.Dir) activ
 }
 
 // reportTopics opens no log.
-func (n *Node) reportTopics(report *activity.Report, rights *acl.Rights) (damage []activity.Damage) {
+func (n *Node) reportTopics(report *activity.Report, rights *acl.Rights, pace *pacer) (damage []activity.Damage) {
 	inv, dirs := n.currentInventory(), n.table.Dirs()
 	var entry activity.Topic
 	var figures []replicaFigures
 	for topics := range slices.Chunk(inv.topics, topicsPerPass) {
+		pace.step()
 		first := topics[0].from
 		figures = readFigures(inv.replicas[first:topics[len(topics)-1].to], figures)
 		for _, t := range topics {

@@ -41,15 +41,15 @@ func (b *broker) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, 
 	return b.conn.Request(ctx, req)
 }
 
-func (b *broker) poll(ctx context.Context) {
+func (b *broker) poll(ctx context.Context, background bool) {
 	b.requests, b.transactions, b.Silent = 0, nil, false
 	if b.Fenced {
 		b.Port, _ = inspect.TryPort(ctx, b.Address, time.Second)
 		return
 	}
-	err := b.fetchReport(ctx)
+	err := b.fetchReport(ctx, background)
 	if err != nil && !errors.Is(err, context.DeadlineExceeded) { // the connection may be from before a restart
-		err = b.fetchReport(ctx)
+		err = b.fetchReport(ctx, background)
 	}
 	if b.Silent = err != nil; err == nil {
 		b.fetchTransactions(ctx)
@@ -78,10 +78,10 @@ func askActivity(ctx context.Context, to kmsg.Requestor, ask activity.Request) (
 	return resp.Dirs, page, nil
 }
 
-func (b *broker) fetchReport(ctx context.Context) error {
+func (b *broker) fetchReport(ctx context.Context, background bool) error {
 	for from := 0; ; {
 		sent := time.Now()
-		dirs, page, err := askActivity(ctx, b, activity.Request{Checksums: b.mirror.Checksums(), From: from, After: b.History.Last()})
+		dirs, page, err := askActivity(ctx, b, activity.Request{Checksums: b.mirror.Checksums(), From: from, After: b.History.Last(), Background: background && from == 0})
 		if err != nil {
 			return err
 		}

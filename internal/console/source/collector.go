@@ -37,6 +37,7 @@ type collector struct {
 	tolerance time.Duration
 	examiner  *examiner
 
+	background     bool // nobody waits for the next snapshot
 	last           *Snapshot
 	brokers        []*broker // by id
 	layout         layout
@@ -78,7 +79,7 @@ func (c *collector) fetch(ctx context.Context, s *Snapshot) error {
 	var polls sync.WaitGroup
 	polls.Go(func() { s.Facts.Quorum = c.fetchQuorum(ctx, contact) })
 	for _, b := range c.brokers {
-		polls.Go(func() { b.poll(ctx) })
+		polls.Go(func() { b.poll(ctx, c.background) })
 	}
 	polls.Wait()
 	began := time.Now()
@@ -87,7 +88,7 @@ func (c *collector) fetch(ctx context.Context, s *Snapshot) error {
 	}
 	plain := slices.DeleteFunc(slices.Clone(c.brokers), func(b *broker) bool { return b.Reports || b.absent() })
 	if len(plain) == 0 {
-		s.Interval = c.layout.interval()
+		s.Interval = max(c.layout.interval()-began.Sub(s.At), interval) // without the time of the reports
 		return nil
 	}
 	c.fetchRetentions(ctx, contact)

@@ -129,7 +129,9 @@ func (s *Source) run(cl *kgo.Client) {
 	for s.publish(c.collect(ctx)) {
 		select {
 		case <-time.After(c.last.Interval):
+			c.background = c.last.Err == nil
 		case <-s.wake:
+			c.background = false
 		case <-ctx.Done():
 			return
 		}
