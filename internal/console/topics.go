@@ -122,7 +122,7 @@ func topicHealth(t *source.Topic, full, blocked int) health {
 }
 
 func (c *call) topicRows(s *source.Snapshot, topics []*source.Topic, wanted func(*source.Topic, health) bool) []topicRow {
-	rights, blocked, readers := c.rights(), blockedPartitions(s), map[string]int{}
+	rights, blocked, readers := c.rights(), blockedPartitions(s), make(map[string]int, min(len(s.Groups), len(s.Topics)))
 	for _, g := range s.Groups {
 		if rights.May(acl.Group, acl.Describe, g.ID) {
 			for _, t := range g.Topics {
@@ -136,11 +136,11 @@ func (c *call) topicRows(s *source.Snapshot, topics []*source.Topic, wanted func
 		if anyFull {
 			full = fullPartitions(s, t)
 		}
-		h, first := topicHealth(t, full, len(blocked[t.Name])), t.Partitions[0]
+		h := topicHealth(t, full, len(blocked[t.Name]))
 		if !wanted(t, h) || !rights.May(acl.Topic, acl.Describe, t.Name) {
 			continue
 		}
-		row := topicRow{t.Name, len(t.Partitions), len(first.Replicas) - len(first.Adding), int64(t.Written), int64(t.Read), t.Size, t.Retention, readers[t.Name], h}
+		row := topicRow{t.Name, len(t.Partitions), int(t.Replicas), int64(t.Written), int64(t.Read), t.Size, t.Retention, readers[t.Name], h}
 		if !rights.May(acl.Topic, acl.DescribeConfigs, t.Name) {
 			row.Retention = source.Unknown
 		}

@@ -63,8 +63,8 @@ func (e *examiner) judge(groups []*Group, now time.Time) {
 	var active, empty []*Group
 	results := map[string]examination{}
 	for _, g := range groups {
-		if !g.hidesLag() && g.idle < e.tolerance && float64(g.Lag) <= g.Produced*e.tolerance.Seconds() {
-			continue
+		if !g.hidesLag() && (g.Lag == 0 || g.idle < e.tolerance && float64(g.Lag) <= g.Produced*e.tolerance.Seconds()) {
+			continue // a group without lag may be shared with the last snapshot
 		}
 		if g.Members == 0 && g.idle >= e.tolerance {
 			g.Verdict, empty = diagnosis.Unassigned, append(empty, g)

@@ -21,9 +21,11 @@ type Group struct {
 	Type, State string
 	Topics      []TopicLag
 
-	commits []activity.Commit
-	idle    time.Duration // the longest of the partitions with lag
-	marks   [2]mark       // rates are measured from the first, which the second replaces
+	reported *activity.Group
+	commits  []activity.Commit
+	idle     time.Duration // the longest of the partitions with lag
+	sums     mark
+	marks    [2]mark // rates are measured from the first, which the second replaces
 }
 
 // TopicLag is the lag of a group in one topic.
@@ -48,9 +50,14 @@ func (c *collector) buildGroups(s *Snapshot) {
 		}
 	}
 	s.Groups = make([]*Group, 0, len(reported))
+	sameLayout := c.sameLayout()
 	add := func(r *activity.Group, old *Group) {
+		if sameLayout && old.rests(r, s, c.last) {
+			s.Groups = append(s.Groups, old)
+			return
+		}
 		g, now := measureGroup(r, old, s)
-		g.setRates(now, old, c.tolerance)
+		g.setRates(now, old, c.last.At, c.tolerance)
 		s.Groups = append(s.Groups, g)
 	}
 	for _, old := range c.last.Groups {
@@ -66,6 +73,16 @@ func (c *collector) buildGroups(s *Snapshot) {
 		sorting.SortFunc(s.Groups, func(a, b *Group) int { return strings.Compare(a.ID, b.ID) })
 	}
 	c.examiner.judge(s.Groups, s.At)
+}
+
+// rests tells whether a group of the last snapshot, which has the same layout, is also that of the next one: it
+// has no lag, and neither it nor its topics have changed. g may be nil.
+func (g *Group) rests(reported *activity.Group, next, last *Snapshot) bool {
+	if g == nil || g.reported != reported || g.Lag > 0 || g.hidesLag() || g.Consumed+g.Produced > 0 {
+		return false
+	}
+	changed := func(t TopicLag) bool { return next.Topics[t.index] != last.Topics[t.index] }
+	return g.marks[0].end == g.sums.end && g.marks[0].committed == g.sums.committed && !slices.ContainsFunc(g.Topics, changed)
 }
 
 // addTopic returns nil if there is none. It first looks where the topic was for old, which may be nil.
@@ -84,7 +101,7 @@ func (g *Group) addTopic(name string, old *Group, s *Snapshot) *Topic {
 }
 
 func measureGroup(reported *activity.Group, old *Group, s *Snapshot) (*Group, mark) {
-	g, now := &Group{Type: reported.Type, State: reported.State, commits: reported.Commits}, mark{at: s.At}
+	g, now := &Group{Type: reported.Type, State: reported.State, reported: reported, commits: reported.Commits}, mark{at: s.At}
 	g.ID, g.Members, g.Rebalances, g.Verdict = reported.ID, reported.Members, reported.Rebalances, diagnosis.OK
 	var topic *Topic
 	for _, commit := range g.commits {
@@ -109,12 +126,17 @@ func measureGroup(reported *activity.Group, old *Group, s *Snapshot) (*Group, ma
 }
 
 // setRates measures over one to two windows, because commits come in steps.
-func (g *Group) setRates(now mark, old *Group, window time.Duration) {
+func (g *Group) setRates(now mark, old *Group, previous time.Time, window time.Duration) {
+	g.sums = now
 	if old == nil || old.Partitions != g.Partitions || now.committed < old.marks[1].committed || now.end < old.marks[1].end {
 		g.marks = [2]mark{now, now}
 		return
 	}
-	if g.marks = old.marks; now.at.Sub(g.marks[1].at) >= window {
+	g.marks = old.marks
+	if rested := previous.Sub(g.marks[1].at) - window; rested > 0 { // the marks of a resting group are not replaced
+		g.marks[0].at, g.marks[1].at = g.marks[0].at.Add(rested), g.marks[1].at.Add(rested)
+	}
+	if now.at.Sub(g.marks[1].at) >= window {
 		g.marks = [2]mark{g.marks[1], now}
 	}
 	if watched := now.at.Sub(g.marks[0].at); watched >= window/3 {

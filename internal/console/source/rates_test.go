@@ -45,6 +45,30 @@ func TestGroupRates(t *testing.T) {
 	}
 }
 
+// A group at rest is shared between snapshots. Its rates after a long rest are those after a short one.
+func TestRestingGroup(t *testing.T) {
+	for _, rest := range []int64{100, 10_000} {
+		c, m, l := newCollector(nil, DefaultTolerance), activity.NewMirror(), &topicLayout{}
+		c.brokers, c.layout.topics = []*broker{{mirror: m}}, []*topicLayout{l}
+		m.Groups["g"] = &activity.Group{ID: "g", Members: 1, Commits: []activity.Commit{{Topic: "t"}}}
+		topic := &Topic{Name: "t", layout: l, Partitions: []Partition{{}}}
+		for second := int64(0); second <= rest+30; second += 2 {
+			if second > rest {
+				topic = &Topic{Name: "t", layout: l, Partitions: []Partition{{End: 100 * (second - rest)}}}
+			}
+			s := &Snapshot{At: time.Unix(second, 0), Topics: []*Topic{topic}}
+			c.buildGroups(s)
+			if shared := s.Group("g") == c.last.Group("g"); shared != (second > 0 && second <= rest) {
+				t.Fatalf("shared after %d of %d s: %v", second, rest, shared)
+			}
+			c.last = s
+		}
+		if g := c.last.Group("g"); g.Lag != 3000 || g.Produced < 50 || g.Produced > 100 {
+			t.Errorf("after %d s: %+v", rest, g)
+		}
+	}
+}
+
 func TestCollectingEndsWithoutUse(t *testing.T) {
 	s := &Source{current: &Snapshot{Replaced: make(chan struct{})}, used: time.Now()}
 	for _, unused := range []time.Duration{idleAfter, idleAfter + 1} {

@@ -55,6 +55,7 @@ type Broker struct {
 type Topic struct {
 	Name                string
 	Internal            bool
+	Replicas            int16 // of the first partition
 	Retention           int64 // as in activity.Topic
 	Size, Records       int64 // Records is the range of offsets
 	Written, Read       float64

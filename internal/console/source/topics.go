@@ -45,9 +45,13 @@ func (c *collector) buildTopics(s *Snapshot) {
 	}
 }
 
+// sameLayout tells whether the last snapshot was made from the current layout.
+func (c *collector) sameLayout() bool {
+	return min(len(c.last.Topics), len(c.layout.topics)) > 0 && c.last.Topics[0].layout == c.layout.topics[0] // layouts share nothing
+}
+
 func (c *collector) onlyFiguresChanged(s *Snapshot) bool {
-	sameLayout := min(len(c.last.Topics), len(c.layout.topics)) > 0 && c.last.Topics[0].layout == c.layout.topics[0] // layouts share nothing
-	return sameLayout && slices.EqualFunc(s.Brokers, c.last.Brokers, func(a, b Broker) bool {
+	return c.sameLayout() && slices.EqualFunc(s.Brokers, c.last.Brokers, func(a, b Broker) bool {
 		return a.ID == b.ID && a.Fenced == b.Fenced && a.Silent == b.Silent
 	})
 }
@@ -67,6 +71,7 @@ func (c *collector) changedTopics(s *Snapshot) (indexes []int) {
 func (c *collector) buildTopic(s *Snapshot, l *topicLayout, old *Topic) *Topic {
 	t := &Topic{
 		Name: l.name, Internal: l.internal, layout: l, Partitions: make([]Partition, len(l.partitions)),
+		Replicas:  int16(len(l.partitions[0].Replicas) - len(l.partitions[0].Adding)),
 		Retention: Unknown, Size: Unknown, Written: Unknown, Read: Unknown,
 	}
 	elapsed := s.At.Sub(c.last.At)

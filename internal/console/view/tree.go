@@ -14,6 +14,7 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 )
@@ -40,8 +41,18 @@ type Field struct {
 	Key string
 }
 
-// Fields returns the fields that the page gets of a struct.
-func Fields(t reflect.Type) (all []Field) {
+var fieldsByType sync.Map
+
+// Fields returns the fields that the page gets of a struct. The caller must not change them.
+func Fields(t reflect.Type) []Field {
+	all, ok := fieldsByType.Load(t)
+	if !ok {
+		all, _ = fieldsByType.LoadOrStore(t, findFields(t))
+	}
+	return all.([]Field)
+}
+
+func findFields(t reflect.Type) (all []Field) {
 	for _, f := range reflect.VisibleFields(t) {
 		if !f.IsExported() || f.Anonymous {
 			continue
@@ -57,16 +68,17 @@ func Fields(t reflect.Type) (all []Field) {
 
 // Tree converts a value to maps, lists and scalars for JSON. Nil slices and maps become empty ones, times
 // and durations milliseconds (0 for the zero time), and floats are rounded to hundredths.
-func Tree(v any) any { return converter{}.convert(reflect.ValueOf(v)) }
+func Tree(v any) any { return convert(reflect.ValueOf(v)) }
 
-type converter map[reflect.Type][]Field
-
-func (c converter) convert(v reflect.Value) any {
+func convert(v reflect.Value) any {
 	switch v.Kind() {
 	case reflect.Invalid:
 		return nil
 	case reflect.Pointer, reflect.Interface:
-		return c.convert(v.Elem())
+		return convert(v.Elem())
+	}
+	if v.Type().NumMethod() == 0 && v.Kind() != reflect.Slice { // saves the copy that Interface makes
+		return convertKind(v)
 	}
 	switch x := v.Interface().(type) {
 	case time.Time:
@@ -82,10 +94,10 @@ func (c converter) convert(v reflect.Value) any {
 		text, _ := x.MarshalText() // empty if it fails
 		return string(text)
 	}
-	return c.convertKind(v)
+	return convertKind(v)
 }
 
-func (c converter) convertKind(v reflect.Value) any {
+func convertKind(v reflect.Value) any {
 	switch v.Kind() {
 	case reflect.Float32, reflect.Float64:
 		if f := math.Round(v.Float()*100) / 100; !math.IsNaN(f) && !math.IsInf(f, 0) {
@@ -95,23 +107,21 @@ func (c converter) convertKind(v reflect.Value) any {
 	case reflect.Slice, reflect.Array:
 		list := make([]any, v.Len())
 		for i := range list {
-			list[i] = c.convert(v.Index(i))
+			list[i] = convert(v.Index(i))
 		}
 		return list
 	case reflect.Map:
 		object := make(map[string]any, v.Len())
 		for i := v.MapRange(); i.Next(); {
-			object[fmt.Sprint(i.Key())] = c.convert(i.Value())
+			object[fmt.Sprint(i.Key())] = convert(i.Value())
 		}
 		return object
 	case reflect.Struct:
-		if c[v.Type()] == nil {
-			c[v.Type()] = Fields(v.Type())
-		}
-		object := make(map[string]any, v.NumField())
-		for _, f := range c[v.Type()] {
-			field, _ := v.FieldByIndexErr(f.Index) // invalid behind a nil pointer
-			object[f.Key] = c.convert(field)
+		fields := Fields(v.Type())
+		object := make(map[string]any, len(fields))
+		for i := range fields {
+			field, _ := v.FieldByIndexErr(fields[i].Index) // invalid behind a nil pointer
+			object[fields[i].Key] = convert(field)
 		}
 		return object
 	}

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 )
@@ -61,6 +63,23 @@ func TestSelect(t *testing.T) {
 	} {
 		if w := new(Selector).Select(rows, q); fmt.Sprint(w.Total, w.From, w.Keys()) != want {
 			t.Errorf("%+v: got %+v, want %s", q, w, want)
+		}
+	}
+}
+
+func TestWindowIsPartOfTheSortedList(t *testing.T) {
+	type row struct{ ID, Size int }
+	random, s := rand.New(rand.NewPCG(1, 2)), new(Selector)
+	for range 500 {
+		rows := make([]row, random.IntN(200))
+		for i := range rows {
+			rows[i] = row{i, random.IntN(20)}
+		}
+		w := s.Select(rows, Query{Sort: "-size", From: random.IntN(50), Count: random.IntN(30)})
+		got := w.Rows.([]row)
+		slices.SortStableFunc(rows, func(a, b row) int { return b.Size - a.Size })
+		if want := rows[w.From:][:len(got)]; !slices.Equal(got, want) || len(got) == 0 && len(rows) > 0 {
+			t.Fatalf("got %v, want %v", got, want)
 		}
 	}
 }

@@ -52,7 +52,6 @@ type table struct {
 // Selector keeps memory for each row between calls. No Window refers to it.
 type Selector struct {
 	order []int
-	keys  []sortKey
 }
 
 func newTable(rows any) table {
@@ -76,8 +75,7 @@ func (s *Selector) Select(rows any, q Query) Window {
 	w := Window{Total: len(order), From: min(max(q.From, 0), len(order)-count), KeyField: t.fields[0].Key}
 	shown := t.held(order, q.Hold)
 	if len(shown) != count {
-		t.sort(order, q.Sort)
-		shown = order[w.From:][:count]
+		shown = t.first(order, q.Sort, w.From+count)[w.From:]
 	}
 	w.Rows = t.pick(shown)
 	return w
@@ -87,8 +85,7 @@ func (s *Selector) Select(rows any, q Query) Window {
 func All(rows any, q Query) any {
 	t := newTable(rows)
 	order := t.matching(q.Find)
-	t.sort(order, q.Sort)
-	return t.pick(order)
+	return t.pick(t.first(order, q.Sort, len(order)))
 }
 
 func (t table) pick(indexes []int) any {
@@ -143,8 +140,9 @@ func (t table) held(among []int, keys []string) []int {
 	return rows
 }
 
-// sortKey has one of its values.
+// sortKey has a row and one of the values.
 type sortKey struct {
+	row   int
 	whole int64
 	real  float64
 	text  string
@@ -167,22 +165,35 @@ func sortKeyOf(v reflect.Value) sortKey {
 	return sortKey{text: fmt.Sprint(v)}
 }
 
-func (t table) sort(order []int, by string) {
+// first returns the first count rows of the order, whose memory it reuses. Most pages show the start of a long
+// list, so it sorts only candidates: rows that precede the last of the best ones so far.
+func (t table) first(order []int, by string, count int) []int {
 	name, descending := strings.CutPrefix(by, "-")
 	i := slices.IndexFunc(t.fields, func(f Field) bool { return f.Key == name })
-	if i < 0 {
-		return
+	if i < 0 || count == 0 {
+		return order[:count]
 	}
-	t.keys = slices.Grow(t.keys[:0], t.rows.Len())
-	keys := t.keys[:t.rows.Len()]
-	for _, row := range order {
-		keys[row] = sortKeyOf(t.rows.Index(row).FieldByIndex(t.fields[i].Index))
-	}
-	sorting.SortFunc(order, func(a, b int) int {
-		x, y := &keys[a], &keys[b]
+	compare := func(a, b sortKey) int {
+		byValue := cmp.Or(cmp.Compare(a.whole, b.whole), cmp.Compare(a.real, b.real), strings.Compare(a.text, b.text))
 		if descending {
-			x, y = y, x
+			byValue = -byValue
 		}
-		return cmp.Or(cmp.Compare(x.whole, y.whole), cmp.Compare(x.real, y.real), strings.Compare(x.text, y.text), a-b)
-	})
+		return cmp.Or(byValue, a.row-b.row)
+	}
+	best, sorted := make([]sortKey, 0, min(2*count, len(order))), false
+	for _, row := range order {
+		key := sortKeyOf(t.rows.Index(row).FieldByIndex(t.fields[i].Index))
+		if key.row = row; sorted && compare(key, best[count-1]) > 0 {
+			continue
+		}
+		if best = append(best, key); len(best) == 2*count {
+			sorting.SortFunc(best, compare)
+			best, sorted = best[:count], true
+		}
+	}
+	sorting.SortFunc(best, compare)
+	for i := range count {
+		order[i] = best[i].row
+	}
+	return order[:count]
 }
