@@ -52,13 +52,14 @@ type pendingRequest struct {
 	deadline time.Time // of the timer or the context, whichever is earlier
 }
 
-var pendingRequests = sync.Pool{New: func() any {
-	return &pendingRequest{response: make(chan Answer, 1), timeout: time.NewTimer(time.Hour)}
-}}
-
-func newPendingRequest(ctx context.Context, timeout time.Duration) *pendingRequest {
-	w := pendingRequests.Get().(*pendingRequest)
-	w.timeout.Reset(timeout)
+func (p *Peer) newPendingRequest(ctx context.Context) *pendingRequest {
+	timeout := p.cfg.Timeout
+	w, reused := p.answered.Get().(*pendingRequest)
+	if reused {
+		w.timeout.Reset(timeout)
+	} else {
+		w = &pendingRequest{response: make(chan Answer, 1), timeout: time.NewTimer(timeout)}
+	}
 	w.deadline = time.Now().Add(timeout)
 	if deadline, ok := ctx.Deadline(); ok && deadline.Before(w.deadline) {
 		w.deadline = deadline
@@ -67,9 +68,9 @@ func newPendingRequest(ctx context.Context, timeout time.Duration) *pendingReque
 }
 
 // release may be called only after the response was received; until then the reader may use w.
-func (w *pendingRequest) release() {
+func (p *Peer) release(w *pendingRequest) {
 	w.timeout.Stop()
-	pendingRequests.Put(w)
+	p.answered.Put(w)
 }
 
 // ready tells whether a request can be written without connecting or logging in first.

@@ -97,8 +97,9 @@ func (a *Answer) Release() {
 
 // Peer sends requests to one node.
 type Peer struct {
-	cfg  Config
-	addr func() (string, error)
+	cfg      Config
+	addr     func() (string, error)
+	answered sync.Pool // of *pendingRequest
 
 	// lock has capacity 1. Whoever has sent to it holds it, while connecting and writing. It guards
 	// the following fields.
@@ -125,7 +126,7 @@ func New(cfg Config, addr func() (string, error)) *Peer {
 // Do sends a request and waits for the response. The error wraps ErrUnreachable, ErrLost, ErrClosed
 // or the context's.
 func (p *Peer) Do(ctx context.Context, q Request) (Answer, error) {
-	w := newPendingRequest(ctx, p.cfg.Timeout)
+	w := p.newPendingRequest(ctx)
 	c, err := p.send(ctx, q, w)
 	if err != nil {
 		return Answer{}, err
@@ -138,7 +139,7 @@ func (p *Peer) await(ctx context.Context, q Request, c *conn, w *pendingRequest)
 	err := context.DeadlineExceeded
 	select {
 	case a := <-w.response:
-		w.release()
+		p.release(w)
 		return a, nil
 	case <-c.closed:
 		select {

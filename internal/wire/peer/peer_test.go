@@ -295,7 +295,7 @@ func TestShortTimeEndsNobodyElse(t *testing.T) {
 	patient := make(chan error, 1)
 	sent := make(chan struct{})
 	go func() {
-		w := newPendingRequest(t.Context(), time.Minute)
+		w := p.newPendingRequest(t.Context())
 		c, err := p.send(t.Context(), Request{Key: 3}, w)
 		close(sent)
 		if err == nil {

@@ -35,7 +35,7 @@ func (p *Peer) login(ctx context.Context, c *conn) error {
 		}
 	}()
 	again, err := c.session.Login(ctx, func(q Request) (Answer, error) {
-		w := newPendingRequest(ctx, p.cfg.Timeout)
+		w := p.newPendingRequest(ctx)
 		if err := p.write(ctx, q, c, w); err != nil {
 			return Answer{}, err
 		}
