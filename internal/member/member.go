@@ -111,7 +111,7 @@ func New(cfg Config) *Membership {
 const idInUseRetry = 250 * time.Millisecond
 
 // Register registers this broker with c. While another process is registered under the
-// id, perhaps one that has just ended, it retries until ctx ends.
+// id, perhaps one that has just ended, or the outcome is unknown, it retries until ctx ends.
 func (m *Membership) Register(ctx context.Context, c Controller, ready bool) (epoch int64, err error) {
 	id := m.cfg.Settings().NodeID
 	inUse := func(err error) error {
@@ -120,6 +120,9 @@ func (m *Membership) Register(ctx context.Context, c Controller, ready bool) (ep
 	var before error
 	for {
 		epoch, err := c.Register(ctx, m.cfg.Registration(), ready)
+		if errors.Is(err, kerr.RequestTimedOut) && pause(ctx, retryPause) {
+			continue // the controller has changed or is busy; a second registration of this process does no harm
+		}
 		if !errors.Is(err, kerr.DuplicateBrokerRegistration) {
 			if err != nil && before != nil && ctx.Err() != nil { // ctx ended during a retry
 				return 0, inUse(before)
@@ -130,13 +133,19 @@ func (m *Membership) Register(ctx context.Context, c Controller, ready bool) (ep
 			m.cfg.Logger.Warn("another process is registered under this node.id; waiting for its session to end", "node_id", id, "error", err)
 		}
 		before = err
-		t := time.NewTimer(idInUseRetry)
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			t.Stop()
+		if !pause(ctx, idInUseRetry) {
 			return 0, inUse(err)
 		}
+	}
+}
+
+// pause returns false if ctx ends first.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
 	}
 }
 

@@ -112,6 +112,29 @@ func TestRegisterWaitsForAnIDInUse(t *testing.T) {
 	})
 }
 
+func TestRegisterRetriesAnUnknownOutcome(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		decided := time.Now().Add(5 * time.Second)
+		c := &controller{register: func(plan.Registration) (int64, error) {
+			if time.Now().Before(decided) {
+				return 0, kerr.RequestTimedOut
+			}
+			return 12, nil
+		}}
+		m := New(newBroker().Config)
+		defer m.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := m.Register(ctx, c, false); !errors.Is(err, kerr.RequestTimedOut) || ctx.Err() == nil {
+			t.Errorf("within the timeout: %v", err)
+		}
+		if epoch, err := m.Register(t.Context(), c, false); epoch != 12 || err != nil {
+			t.Errorf("epoch %d, %v", epoch, err)
+		}
+	})
+}
+
 func TestUnfenceAndLeave(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
