@@ -5,9 +5,9 @@ package cli
 import (
 	"context"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
-	"time"
 )
 
 // The server's live heap is small, and most of its garbage comes from requests, whose size clients
@@ -18,8 +18,9 @@ const (
 	minMemoryLimit = 100 << 20 // the soft limit while the live heap is smaller than half of it
 )
 
-// tuneMemory configures the garbage collector. It keeps the limit at twice the live heap at least,
-// because a node with much metadata would otherwise collect continuously. It returns when ctx ends.
+// tuneMemory configures the garbage collector. After each collection it sets the limit to twice the
+// live heap at least, because a node with much metadata would otherwise collect continuously. It
+// returns when ctx ends.
 func tuneMemory(ctx context.Context) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercent)
@@ -29,11 +30,11 @@ func tuneMemory(ctx context.Context) {
 	}
 	debug.SetMemoryLimit(minMemoryLimit)
 	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	tick := time.NewTicker(5 * time.Second)
-	defer tick.Stop()
-	for {
+	for collected := make(chan struct{}, 1); ; {
+		// The live heap of a node that loads its partitions doubles within a second.
+		runtime.AddCleanup(new([32]byte), func(c chan struct{}) { c <- struct{}{} }, collected)
 		select {
-		case <-tick.C:
+		case <-collected:
 			metrics.Read(sample)
 			debug.SetMemoryLimit(max(minMemoryLimit, 2*int64(sample[0].Value.Uint64())))
 		case <-ctx.Done():
