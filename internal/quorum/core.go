@@ -138,15 +138,18 @@ func (c *core) propose(group []*meta.Proposal) {
 		return
 	}
 	m := &pb.Message{Type: pb.MsgProp.Enum(), From: new(c.id)}
-	for _, p := range group {
-		c.sequence++
-		ch := change{sequence: c.sequence, base: p.Base, time: p.Time}
-		for _, r := range p.Records {
-			ch.frames = meta.AppendRecord(ch.frames, r)
+	c.st.compute(func() {
+		var frames []byte
+		for _, p := range group {
+			c.sequence++
+			frames = frames[:0]
+			for _, r := range p.Records {
+				frames = meta.AppendRecord(frames, r)
+			}
+			c.waiting[c.sequence] = p
+			m.Entries = append(m.Entries, &pb.Entry{Data: change{sequence: c.sequence, base: p.Base, time: p.Time, frames: frames}.encode()})
 		}
-		c.waiting[c.sequence] = p
-		m.Entries = append(m.Entries, &pb.Entry{Data: ch.encode()})
-	}
+	})
 	if err := c.rn.Step(m); err != nil {
 		for i, p := range group {
 			delete(c.waiting, c.sequence-uint64(len(group)-1-i))
@@ -217,7 +220,7 @@ func (c *core) install(p *pb.Snapshot) error {
 	c.image, c.applied, c.conf, c.bytes = img, p.GetMetadata().GetIndex(), p.GetMetadata().GetConfState(), 0
 	c.setVoters(c.st.lastSnapshot().voters)
 	c.callbacks.members(c.membership())
-	c.callbacks.committed(img, meta.Diff(old, img))
+	c.st.compute(func() { c.callbacks.committed(img, meta.Diff(old, img)) })
 	return nil
 }
 
@@ -274,7 +277,7 @@ func (c *core) announceLeadership() {
 	c.callbacks.leading(c.term, c.image)
 }
 
-func (c *core) apply(e *pb.Entry) error {
+func (c *core) apply(e *pb.Entry) (err error) {
 	invariant.Holds(e.GetIndex() == c.applied+1, "entry %d applied after %d", e.GetIndex(), c.applied)
 	c.applied = e.GetIndex()
 	c.bytes += int64(len(e.GetData())) + 100
@@ -282,9 +285,9 @@ func (c *core) apply(e *pb.Entry) error {
 	case entryVoters:
 		return c.applyVoters(e)
 	case entryChange:
-		return c.applyChange(e)
+		c.st.compute(func() { err = c.applyChange(e) })
 	}
-	return nil
+	return err
 }
 
 func (c *core) applyVoters(e *pb.Entry) error {

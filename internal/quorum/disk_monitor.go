@@ -34,6 +34,15 @@ func (g *diskMonitor) begin() {
 	g.mu.Unlock()
 }
 
+// progressed notes that the present work was not stalled at a time.
+func (g *diskMonitor) progressed(at time.Time) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.stalledNow && at.After(g.since) {
+		g.since = at
+	}
+}
+
 // finish ends the work that begin began, and tells whether it was reported as stalled.
 func (g *diskMonitor) finish() (stalled bool, took time.Duration) {
 	g.mu.Lock()

@@ -31,6 +31,6 @@
 // new leader has record 0 alone. docs/formats/metadata.md describes them.
 //
 // Concurrency: Node's loop owns core and everything in it; other goroutines read what it
-// publishes by pointer. The goroutines are the loop, the publisher, the disk monitor, and a
-// snapshot writer while it writes.
+// publishes by pointer. The goroutines are the loop, the publisher, the disk monitor, a
+// snapshot writer while it writes, and the timer of keepAlive while the loop computes.
 package quorum

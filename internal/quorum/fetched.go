@@ -108,11 +108,14 @@ func (n *Node) awaitApplied(f func() error) error {
 	}
 }
 
+// unknownLeader is the sender of fetched entries if the leader is not known. It is any other id than this node's.
+func (c *core) unknownLeader() uint64 { return c.id ^ 1 }
+
 // appendFetched passes entries to Raft as a leader's message. The source may be in an earlier
 // term than this node, if that has campaigned without success. The message then has this
 // node's term, because leaders of later terms have all committed entries.
 func (c *core) appendFetched(a FetchResponse, entries []*pb.Entry) error {
-	from := c.id ^ 1 // any other id, because the leader is not known
+	from := c.unknownLeader()
 	if a.Leader != nil && a.Leader.RaftID() != c.id {
 		from = a.Leader.RaftID()
 	}
@@ -147,7 +150,7 @@ func (c *core) installFetched(term uint64, data []byte) error {
 	}
 	if t, err := c.st.Term(m.index); err == nil && t == m.term {
 		// The log has all its entries, but does not know that they are committed.
-		_ = c.rn.Step(&pb.Message{Type: pb.MsgApp.Enum(), From: new(c.id ^ 1), To: new(c.id), Term: new(max(term, c.rn.BasicStatus().GetTerm())),
+		_ = c.rn.Step(&pb.Message{Type: pb.MsgApp.Enum(), From: new(c.unknownLeader()), To: new(c.id), Term: new(max(term, c.rn.BasicStatus().GetTerm())),
 			Index: new(m.index), LogTerm: new(m.term), Commit: new(m.index)})
 		return nil
 	}

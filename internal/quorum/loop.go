@@ -26,6 +26,7 @@ func (n *Node) loop() {
 			continue
 		case <-tick.C:
 			n.metrics.add(&n.metrics.idle, time.Since(idle).Seconds())
+			n.keepAlive.ticked()
 			err = n.run(n.core.tick)
 		case f := <-n.calls:
 			n.metrics.add(&n.metrics.idle, time.Since(idle).Seconds())

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -57,6 +58,7 @@ type Node struct {
 	afterStep       []func() // loop-owned: to be called after the present step
 	publication     publication
 	disk            diskMonitor
+	keepAlive       keepAlive
 	lastSnapshotAt  time.Time // loop-owned
 	writingSnapshot bool      // loop-owned
 }
@@ -100,6 +102,7 @@ func Open(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start raft: %w", err), st.state.close())
 	}
+	st.computing = n.compute
 	n.status.Store(&Status{ID: n.core.id})
 	m := n.core.membership()
 	n.members.Store(&m)
@@ -229,6 +232,7 @@ func (n *Node) Step(m *pb.Message) error {
 	if err := checkMessage(m, n.core.id); err != nil {
 		return err
 	}
+	n.keepAlive.received(m)
 	return n.do(func() {
 		n.core.step(m)
 		n.core.recordActivity(m, time.Now())
@@ -283,6 +287,7 @@ func (n *Node) Close() error {
 }
 
 func (n *Node) send(ms []*pb.Message) {
+	ms = slices.DeleteFunc(ms, func(m *pb.Message) bool { return m.GetTo() == n.core.unknownLeader() })
 	if n.cfg.Transport != nil && len(ms) > 0 {
 		n.cfg.Transport.Send(ms)
 	}

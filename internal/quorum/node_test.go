@@ -21,13 +21,27 @@ import (
 
 // rig is a node with its controller on a disk in memory.
 type rig struct {
-	fs     *vfs.Mem
-	log    *fakeLog
-	node   *Node
-	ctl    *controller.Controller
-	events atomic.Int32 // publications
-	cfg    Config
-	seen   func(*meta.Image) // told of each publication; may be nil
+	fs        *vfs.Mem
+	log       *fakeLog
+	node      *Node
+	ctl       *controller.Controller
+	events    atomic.Int32 // publications
+	cfg       Config
+	seen      func(*meta.Image) // told of each publication; may be nil
+	applyTime atomic.Int64      // how long the loop takes for each change
+}
+
+// slowController occupies the loop, which calls it.
+type slowController struct {
+	*controller.Controller
+	delay *atomic.Int64
+}
+
+func (c slowController) Committed(img *meta.Image) {
+	if d := c.delay.Load(); d > 0 {
+		time.Sleep(time.Duration(d))
+	}
+	c.Controller.Committed(img)
 }
 
 func newRig() *rig {
@@ -39,7 +53,7 @@ func newRig() *rig {
 func (r *rig) open() error {
 	r.ctl = controller.New(controller.Config{BootstrapRecords: func() []meta.Record { return []meta.Record{meta.ClusterRecord{ID: "c", Created: 1}} }})
 	cfg := r.cfg
-	cfg.FS, cfg.Log, cfg.Controller = r.fs, r.log, r.ctl
+	cfg.FS, cfg.Log, cfg.Controller = r.fs, r.log, slowController{r.ctl, &r.applyTime}
 	cfg.Publish = func(img *meta.Image, _ *meta.Delta) {
 		r.events.Add(1)
 		if r.seen != nil {

@@ -69,9 +69,11 @@ type raftStorage struct {
 	recent      []*pb.Entry // the last entries, a cache for followers and apply
 	recentBytes int
 
-	retry   func(error) bool // tells whether to repeat a failed append; may block
-	builder batch.Builder
-	scratch []byte
+	retry func(error) bool // tells whether to repeat a failed append; may block
+	// computing runs the work of compute; see keepAlive. It may be nil.
+	computing func(work func())
+	builder   batch.Builder
+	scratch   []byte
 }
 
 type entryPosition struct {
@@ -305,25 +307,11 @@ func (s *raftStorage) append(entries []*pb.Entry) error {
 			return err
 		}
 	}
-	s.scratch = s.scratch[:0]
-	off := s.next(first - 1)
-	views := make([]batch.View, 0, len(entries))
-	slots := make([]entryPosition, 0, len(entries))
-	ends := make([]int, 0, len(entries))
-	for _, e := range entries {
-		var err error
-		if s.scratch, err = appendEntry(s.scratch, &s.builder, e, off); err != nil {
-			return fmt.Errorf("encode entry %d: %w", e.GetIndex(), err)
-		}
-		next := s.builder.NextOffset()
-		slots = append(slots, entryPosition{e.GetTerm(), off, next})
-		ends = append(ends, len(s.scratch))
-		off = next
-	}
-	at := 0
-	for _, end := range ends {
-		views = append(views, batch.View(s.scratch[at:end:end]))
-		at = end
+	var views []batch.View
+	var slots []entryPosition
+	var err error
+	if s.compute(func() { views, slots, err = s.encode(entries) }); err != nil {
+		return err
 	}
 	for {
 		_, err := s.log.AppendAll(views, storage.Append{LeaderEpoch: views[len(views)-1].LeaderEpoch(), Origin: storage.Replication})
@@ -347,6 +335,37 @@ func (s *raftStorage) append(entries []*pb.Entry) error {
 	return nil
 }
 
+// compute runs work that may take long and does not use the disk.
+func (s *raftStorage) compute(work func()) {
+	if s.computing == nil {
+		work()
+		return
+	}
+	s.computing(work)
+}
+
+// encode returns the batches of entries that continue the log. They are valid until the next call.
+func (s *raftStorage) encode(entries []*pb.Entry) (views []batch.View, slots []entryPosition, err error) {
+	s.scratch = s.scratch[:0]
+	off := s.next(entries[0].GetIndex() - 1)
+	ends := make([]int, 0, len(entries))
+	for _, e := range entries {
+		if s.scratch, err = appendEntry(s.scratch, &s.builder, e, off); err != nil {
+			return nil, nil, fmt.Errorf("encode entry %d: %w", e.GetIndex(), err)
+		}
+		next := s.builder.NextOffset()
+		slots = append(slots, entryPosition{e.GetTerm(), off, next})
+		ends = append(ends, len(s.scratch))
+		off = next
+	}
+	at := 0
+	for _, end := range ends {
+		views = append(views, batch.View(s.scratch[at:end:end]))
+		at = end
+	}
+	return views, slots, nil
+}
+
 // truncateFrom removes the entries from index on.
 func (s *raftStorage) truncateFrom(index uint64) error {
 	if err := s.log.TruncateTo(s.next(index - 1)); err != nil {
@@ -367,8 +386,10 @@ func (s *raftStorage) truncateFrom(index uint64) error {
 
 // install replaces the log by a leader's snapshot.
 func (s *raftStorage) install(p *pb.Snapshot) (*meta.Image, error) {
-	m, img, err := decodeSnapshot("snapshot from the leader", p.GetData())
-	if err != nil {
+	var m snapshotMeta
+	var img *meta.Image
+	var err error
+	if s.compute(func() { m, img, err = decodeSnapshot("snapshot from the leader", p.GetData()) }); err != nil {
 		return nil, err
 	}
 	if m.index != p.GetMetadata().GetIndex() || m.term != p.GetMetadata().GetTerm() {
