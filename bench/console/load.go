@@ -113,14 +113,22 @@ func measureSearch(ctx context.Context, c *cluster) {
 	report("values searched without a match: for a word, by a field", "64 MB/s with framing", "%.0f MB/s", rates)
 }
 
+// maxStolen is the share of a core that the host may withhold in a round of the row latency. More than that
+// changes the percentiles more than the console does.
+const maxStolen = 0.02
+
 // measureLatency has the producer of kbench's row lat. The pages are event streams without a browser, whose
 // work belongs to other machines.
 func measureLatency(ctx context.Context, c *cluster) {
 	var alone, loaded []float64 // of all rounds, since one garbage collection decides the percentile of a single one
+	produce := func() (took []float64, stolen float64) {
+		before := proc.Stolen()
+		return c.produce(ctx, time.Millisecond, 1), (proc.Stolen() - before) / window.Seconds()
+	}
 	began, others := time.Now(), c.otherCPU()
-	for range *rounds {
+	for counted, repeated := 0, 0; counted < *rounds; {
 		c.awaitIdleConsole(ctx)
-		alone = append(alone, c.produce(ctx, time.Millisecond, 1)...)
+		without, stolen := produce()
 		busy, rest := context.WithCancel(ctx)
 		for range *pages {
 			go c.repeat(busy, "stream", topicsPage)
@@ -130,9 +138,15 @@ func measureLatency(ctx context.Context, c *cluster) {
 		}
 		time.Sleep(settling)
 		c.profile("latency", *window)
-		loaded = append(loaded, c.produce(ctx, time.Millisecond, 1)...)
+		with, stolenWith := produce()
 		c.saveHeap()
 		rest()
+		fmt.Printf("p99 of a round: %.2f, %.2f ms; the host withheld %.0f, %.0f %% of a core\n", percentile(without, 99), percentile(with, 99), 100*stolen, 100*stolenWith)
+		if max(stolen, stolenWith) > maxStolen && repeated < *rounds {
+			repeated++
+			continue
+		}
+		alone, loaded, counted = append(alone, without...), append(loaded, with...), counted+1
 	}
 	report("CPU of other programs meanwhile", "none", "%.0f %% of a core", 100*(c.otherCPU()-others)/time.Since(began).Seconds())
 	for _, p := range []int{50, 95, 99} {

@@ -29,6 +29,12 @@ func Busy() float64 {
 	return sum(strings.Fields(strings.SplitN(string(s), "\n", 2)[0]), 1, 2, 3, 6, 7, 8) // user nice system irq softirq steal
 }
 
+// Stolen returns the time since boot in which the host of a virtual machine has withheld a processor, in seconds.
+func Stolen() float64 {
+	s, _ := os.ReadFile("/proc/stat")
+	return sum(strings.Fields(strings.SplitN(string(s), "\n", 2)[0]), 8)
+}
+
 func sum(fields []string, which ...int) float64 {
 	var t int
 	for _, i := range which {
