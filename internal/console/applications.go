@@ -58,17 +58,19 @@ func listApplications(c *call, _ none) (rows []applicationRow, err error) {
 	if err != nil {
 		return nil, err
 	}
-	owned := internalTopics(s, c.visible())
-	for _, g := range groupRows(s, c.visible()) {
-		row := applicationRow{groupRow: g}
+	v := c.visible()
+	owned := internalTopics(s, v)
+	for _, g := range s.Groups {
+		if isApplication := g.Type == streamsGroup || g.Type == "classic" && len(owned[g.ID]) > 0; !isApplication || !v.Group(g.ID) {
+			continue
+		}
+		row := applicationRow{groupRow: groupRowOf(g, s.At, v.Topic)}
 		for _, t := range owned[g.ID] {
 			if isChangelog(t.Name) {
 				row.StateSize += max(t.Size, 0)
 			}
 		}
-		if g.Type == streamsGroup || g.Type == "classic" && len(owned[g.ID]) > 0 {
-			rows = append(rows, row)
-		}
+		rows = append(rows, row)
 	}
 	return rows, nil
 }
@@ -238,7 +240,13 @@ func applicationCauses(c *call) (causes []diagnose.Cause) {
 	if err != nil {
 		return nil
 	}
-	behind := slices.DeleteFunc(groupRows(s, c.visible()), func(g groupRow) bool { return g.Type != streamsGroup || !g.behind || g.Members == 0 })
+	var behind []*source.Group
+	v := c.visible()
+	for _, g := range s.Groups {
+		if g.Type == streamsGroup && g.Members > 0 && v.Group(g.ID) && groupRowOf(g, s.At, v.Topic).behind {
+			behind = append(behind, g)
+		}
+	}
 	for _, g := range behind[:min(len(behind), maxAsked)] {
 		d, _ := readApplication(c, groupName{g.ID}) // the screen reports errors
 		var left int64

@@ -40,7 +40,7 @@ func exportList(c *call, in struct {
 	err = out.Write(cells)
 	for row := 0; row < rows.Len() && err == nil; row++ {
 		for i, column := range columns {
-			cells[i] = listCell(rows.Index(row).FieldByIndex(column.Index).Interface())
+			cells[i] = listCell(reflect.Indirect(rows.Index(row)).FieldByIndex(column.Index).Interface())
 		}
 		err = out.Write(cells)
 	}

@@ -79,7 +79,7 @@ func (r route) load(c *call, input []byte) (any, error) {
 // view.Query.
 func list(name, rights string, handler any) route {
 	r := read(name, rights, handler)
-	r.kind, r.out = "list", r.out.Elem()
+	r.kind, r.out = "list", view.RowType(r.out)
 	return r
 }
 

@@ -121,7 +121,7 @@ func topicHealth(t *source.Topic, full, blocked int) health {
 	return healthOf("", "Healthy")
 }
 
-func (c *call) topicRows(s *source.Snapshot, topics []*source.Topic, wanted func(*source.Topic, health) bool) []topicRow {
+func (c *call) topicRows(s *source.Snapshot, topics []*source.Topic, wanted func(*source.Topic, health) bool) []*topicRow {
 	rights, blocked, readers := c.rights(), blockedPartitions(s), make(map[string]int, min(len(s.Groups), len(s.Topics)))
 	for _, g := range s.Groups {
 		if rights.May(acl.Group, acl.Describe, g.ID) {
@@ -130,7 +130,7 @@ func (c *call) topicRows(s *source.Snapshot, topics []*source.Topic, wanted func
 			}
 		}
 	}
-	rows, anyFull := make([]topicRow, 0, len(topics)), slices.ContainsFunc(s.Brokers, hasFullDisk)
+	rows, anyFull := make([]*topicRow, 0, len(topics)), slices.ContainsFunc(s.Brokers, hasFullDisk)
 	for _, t := range topics {
 		full := 0
 		if anyFull {
@@ -144,7 +144,12 @@ func (c *call) topicRows(s *source.Snapshot, topics []*source.Topic, wanted func
 		if !rights.May(acl.Topic, acl.DescribeConfigs, t.Name) {
 			row.Retention = source.Unknown
 		}
-		rows = append(rows, row)
+		kept, _ := t.Row.Load().(*topicRow)
+		if kept == nil || *kept != row {
+			kept = new(row)
+			t.Row.Store(kept)
+		}
+		rows = append(rows, kept)
 	}
 	return rows
 }
@@ -163,7 +168,7 @@ func (f listFilter) pinned() func(name string) bool {
 	}
 }
 
-func listTopics(c *call, in listFilter) ([]topicRow, error) {
+func listTopics(c *call, in listFilter) ([]*topicRow, error) {
 	s, err := c.snapshot()
 	if err != nil {
 		return nil, err
@@ -186,7 +191,7 @@ func readTopic(c *call, in topicName) (topicRow, error) {
 		return topicRow{}, err
 	}
 	rows := c.topicRows(s, []*source.Topic{t}, func(*source.Topic, health) bool { return true })
-	return cmp.Or(rows...), nil
+	return *cmp.Or(cmp.Or(rows...), &topicRow{}), nil
 }
 
 type partitionRow struct {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -62,6 +63,9 @@ type Topic struct {
 	Partitions          []Partition
 	Leaderless, Lagging int // partitions
 	BelowMinISR, Open   int // Open: with an open transaction
+	// Row is for the last row of a list that was made from the topic. Idle topics are shared by many
+	// snapshots, and so are their rows.
+	Row atomic.Value
 
 	layout *topicLayout
 }

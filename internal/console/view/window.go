@@ -16,7 +16,8 @@ import (
 // MaxRows bounds the rows of a Window.
 const MaxRows = 500
 
-// Query selects a part of a list. The rows of a list are structs whose first field is their key.
+// Query selects a part of a list. The rows of a list are structs, or pointers to them, whose first field
+// is their key.
 type Query struct {
 	// Find has words that must all occur, in any case, in the key or in fields with the tag find:"".
 	Find string
@@ -55,11 +56,23 @@ type Selector struct {
 }
 
 func newTable(rows any) table {
-	return table{reflect.ValueOf(rows), Fields(reflect.TypeOf(rows).Elem()), new(Selector)}
+	return table{reflect.ValueOf(rows), Fields(RowType(reflect.TypeOf(rows))), new(Selector)}
+}
+
+// RowType returns the struct type of a list's rows.
+func RowType(list reflect.Type) reflect.Type {
+	if row := list.Elem(); row.Kind() == reflect.Pointer {
+		return row.Elem()
+	}
+	return list.Elem()
+}
+
+func (t table) cell(row int, f *Field) reflect.Value {
+	return reflect.Indirect(t.rows.Index(row)).FieldByIndex(f.Index)
 }
 
 func (t table) text(row int, f *Field) string {
-	v := t.rows.Index(row).FieldByIndex(f.Index)
+	v := t.cell(row, f)
 	if v.Kind() == reflect.String {
 		return v.String()
 	}
@@ -182,7 +195,7 @@ func (t table) first(order []int, by string, count int) []int {
 	}
 	best, sorted := make([]sortKey, 0, min(2*count, len(order))), false
 	for _, row := range order {
-		key := sortKeyOf(t.rows.Index(row).FieldByIndex(t.fields[i].Index))
+		key := sortKeyOf(t.cell(row, &t.fields[i]))
 		if key.row = row; sorted && compare(key, best[count-1]) > 0 {
 			continue
 		}

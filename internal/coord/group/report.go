@@ -3,6 +3,7 @@
 package group
 
 import (
+	"slices"
 	"time"
 
 	"gregor/internal/activity"
@@ -25,6 +26,7 @@ func (s *Shard) Report(now time.Time) []activity.Group {
 			}
 		}
 		for topic, slots := range e.topics {
+			g.Commits = slices.Grow(g.Commits, len(slots))
 			for partition, sl := range slots {
 				if sl.committed != nil {
 					g.Commits = append(g.Commits, activity.Commit{Topic: topic, Partition: partition, Offset: sl.committed.Offset, Advanced: sl.advancedAt})
