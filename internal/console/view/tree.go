@@ -14,7 +14,6 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 	"unicode"
 )
@@ -41,18 +40,8 @@ type Field struct {
 	Key string
 }
 
-var fieldsByType sync.Map
-
-// Fields returns the fields that the page gets of a struct. The caller must not change them.
-func Fields(t reflect.Type) []Field {
-	all, ok := fieldsByType.Load(t)
-	if !ok {
-		all, _ = fieldsByType.LoadOrStore(t, findFields(t))
-	}
-	return all.([]Field)
-}
-
-func findFields(t reflect.Type) (all []Field) {
+// Fields returns the fields that the page gets of a struct.
+func Fields(t reflect.Type) (all []Field) {
 	for _, f := range reflect.VisibleFields(t) {
 		if !f.IsExported() || f.Anonymous {
 			continue
@@ -68,17 +57,19 @@ func findFields(t reflect.Type) (all []Field) {
 
 // Tree converts a value to maps, lists and scalars for JSON. Nil slices and maps become empty ones, times
 // and durations milliseconds (0 for the zero time), and floats are rounded to hundredths.
-func Tree(v any) any { return convert(reflect.ValueOf(v)) }
+func Tree(v any) any { return converter{}.convert(reflect.ValueOf(v)) }
 
-func convert(v reflect.Value) any {
+type converter map[reflect.Type][]Field
+
+func (c converter) convert(v reflect.Value) any {
 	switch v.Kind() {
 	case reflect.Invalid:
 		return nil
 	case reflect.Pointer, reflect.Interface:
-		return convert(v.Elem())
+		return c.convert(v.Elem())
 	}
 	if v.Type().NumMethod() == 0 && v.Kind() != reflect.Slice { // saves the copy that Interface makes
-		return convertKind(v)
+		return c.convertKind(v)
 	}
 	switch x := v.Interface().(type) {
 	case time.Time:
@@ -94,10 +85,10 @@ func convert(v reflect.Value) any {
 		text, _ := x.MarshalText() // empty if it fails
 		return string(text)
 	}
-	return convertKind(v)
+	return c.convertKind(v)
 }
 
-func convertKind(v reflect.Value) any {
+func (c converter) convertKind(v reflect.Value) any {
 	switch v.Kind() {
 	case reflect.Float32, reflect.Float64:
 		if f := math.Round(v.Float()*100) / 100; !math.IsNaN(f) && !math.IsInf(f, 0) {
@@ -107,21 +98,23 @@ func convertKind(v reflect.Value) any {
 	case reflect.Slice, reflect.Array:
 		list := make([]any, v.Len())
 		for i := range list {
-			list[i] = convert(v.Index(i))
+			list[i] = c.convert(v.Index(i))
 		}
 		return list
 	case reflect.Map:
 		object := make(map[string]any, v.Len())
 		for i := v.MapRange(); i.Next(); {
-			object[fmt.Sprint(i.Key())] = convert(i.Value())
+			object[fmt.Sprint(i.Key())] = c.convert(i.Value())
 		}
 		return object
 	case reflect.Struct:
-		fields := Fields(v.Type())
-		object := make(map[string]any, len(fields))
-		for i := range fields {
-			field, _ := v.FieldByIndexErr(fields[i].Index) // invalid behind a nil pointer
-			object[fields[i].Key] = convert(field)
+		if c[v.Type()] == nil {
+			c[v.Type()] = Fields(v.Type())
+		}
+		object := make(map[string]any, v.NumField())
+		for _, f := range c[v.Type()] {
+			field, _ := v.FieldByIndexErr(f.Index) // invalid behind a nil pointer
+			object[f.Key] = c.convert(field)
 		}
 		return object
 	}
