@@ -597,6 +597,10 @@ func TestFailedSyncTakesTheDirectoryOffline(t *testing.T) {
 	p, other := ps[0], ps[1]
 	w.produce(p, records(t, 0, 1), -1)
 	h.hold()
+	// Before the append, because a sync that has begun does not see later rules.
+	path := p.Log().Dir().Path()
+	h.Add(vfs.Rule{Ops: vfs.OpSync | vfs.OpSyncFS, Path: path + "/*/*", Err: syscall.EIO})
+	h.Add(vfs.Rule{Ops: vfs.OpSync | vfs.OpSyncFS, Path: path, Err: syscall.EIO})
 	r, err := p.Append(records(t, 1, 1), -1, AppendOptions{ExpectedEpoch: NoEpoch})
 	if err != nil {
 		t.Fatal(err)
@@ -604,9 +608,6 @@ func TestFailedSyncTakesTheDirectoryOffline(t *testing.T) {
 	acks, data := newWoken(), newWoken()
 	p.AwaitCommitted(r.LastOffset+1, r.LeaderEpoch, acks)
 	p.AwaitReadable(ReadUncommitted, 1, data)
-	path := p.Log().Dir().Path()
-	h.Add(vfs.Rule{Ops: vfs.OpSync | vfs.OpSyncFS, Path: path + "/*/*", Err: syscall.EIO})
-	h.Add(vfs.Rule{Ops: vfs.OpSync | vfs.OpSyncFS, Path: path, Err: syscall.EIO})
 	h.let()
 	<-acks
 	<-data
