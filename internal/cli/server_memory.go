@@ -31,7 +31,7 @@ func tuneMemory(ctx context.Context) {
 	debug.SetMemoryLimit(minMemoryLimit)
 	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	for collected := make(chan struct{}, 1); ; {
-		// The live heap of a node that loads its partitions doubles within a second.
+		// The cleanup of this unreachable object runs after the next collection.
 		runtime.AddCleanup(new([32]byte), func(c chan struct{}) { c <- struct{}{} }, collected)
 		select {
 		case <-collected:

@@ -34,7 +34,7 @@ func (g *diskMonitor) begin() {
 	g.mu.Unlock()
 }
 
-// progressed notes that the present work was not stalled at a time.
+// progressed makes a stall count from at, unless one was reported already.
 func (g *diskMonitor) progressed(at time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

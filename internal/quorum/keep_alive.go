@@ -46,7 +46,7 @@ func (k *keepAlive) received(m *pb.Message) {
 	}
 }
 
-// confirmedAt returns the time up to which this node was certainly no replaced leader.
+// confirmedAt returns when a leader last had responses of a majority; now for other nodes.
 func (k *keepAlive) confirmedAt(now time.Time) time.Time {
 	if k.status.Lead != k.status.ID {
 		return now

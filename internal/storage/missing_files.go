@@ -27,7 +27,7 @@ import (
 const (
 	watchEvery       = time.Second
 	idleLogsPerCheck = 50 // logs that are checked in turn, whether they have grown or not
-	// logsMeasuredPerCheck is an average: the sizes of more logs are added up less often, unless the disk is full.
+	// The sizes of n logs are added up every n/logsMeasuredPerCheck checks, and at each check while the disk is full.
 	logsMeasuredPerCheck = 1000
 )
 

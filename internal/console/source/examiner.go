@@ -53,7 +53,7 @@ func newExaminer(cl *kgo.Client, tolerance time.Duration) *examiner {
 
 // hidesLag tells whether the lag of a group cannot be seen from its commits.
 func (g *Group) hidesLag() bool {
-	return g.Type == inspect.ShareGroup || g.Members > 0 && len(g.commits) == 0
+	return g.Type == inspect.ShareGroup || g.Members > 0 && len(g.reported.Commits) == 0
 }
 
 // judge sets the verdicts of a new snapshot's groups, and selects those to examine.

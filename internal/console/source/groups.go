@@ -22,7 +22,6 @@ type Group struct {
 	Topics      []TopicLag
 
 	reported *activity.Group
-	commits  []activity.Commit
 	idle     time.Duration // the longest of the partitions with lag
 	sums     mark
 	marks    [2]mark // rates are measured from the first, which the second replaces
@@ -52,7 +51,7 @@ func (c *collector) buildGroups(s *Snapshot) {
 	s.Groups = make([]*Group, 0, len(reported))
 	sameLayout := c.sameLayout()
 	add := func(r *activity.Group, old *Group) {
-		if sameLayout && old.rests(r, s, c.last) {
+		if sameLayout && old.unchanged(r, s, c.last) {
 			s.Groups = append(s.Groups, old)
 			return
 		}
@@ -75,9 +74,9 @@ func (c *collector) buildGroups(s *Snapshot) {
 	c.examiner.judge(s.Groups, s.At)
 }
 
-// rests tells whether a group of the last snapshot, which has the same layout, is also that of the next one: it
+// unchanged tells whether a group of the last snapshot, which has the same layout, is also that of the next one: it
 // has no lag, and neither it nor its topics have changed. g may be nil.
-func (g *Group) rests(reported *activity.Group, next, last *Snapshot) bool {
+func (g *Group) unchanged(reported *activity.Group, next, last *Snapshot) bool {
 	if g == nil || g.reported != reported || g.Lag > 0 || g.hidesLag() || g.Consumed+g.Produced > 0 {
 		return false
 	}
@@ -101,10 +100,10 @@ func (g *Group) addTopic(name string, old *Group, s *Snapshot) *Topic {
 }
 
 func measureGroup(reported *activity.Group, old *Group, s *Snapshot) (*Group, mark) {
-	g, now := &Group{Type: reported.Type, State: reported.State, reported: reported, commits: reported.Commits}, mark{at: s.At}
+	g, now := &Group{Type: reported.Type, State: reported.State, reported: reported}, mark{at: s.At}
 	g.ID, g.Members, g.Rebalances, g.Verdict = reported.ID, reported.Members, reported.Rebalances, diagnosis.OK
 	var topic *Topic
-	for _, commit := range g.commits {
+	for _, commit := range g.reported.Commits {
 		if topic == nil || topic.Name != commit.Topic {
 			topic = g.addTopic(commit.Topic, old, s)
 		}
@@ -133,8 +132,8 @@ func (g *Group) setRates(now mark, old *Group, previous time.Time, window time.D
 		return
 	}
 	g.marks = old.marks
-	if rested := previous.Sub(g.marks[1].at) - window; rested > 0 { // the marks of a resting group are not replaced
-		g.marks[0].at, g.marks[1].at = g.marks[0].at.Add(rested), g.marks[1].at.Add(rested)
+	if skipped := previous.Sub(g.marks[1].at) - window; skipped > 0 { // the marks of an unchanged group are not replaced
+		g.marks[0].at, g.marks[1].at = g.marks[0].at.Add(skipped), g.marks[1].at.Add(skipped)
 	}
 	if now.at.Sub(g.marks[1].at) >= window {
 		g.marks = [2]mark{g.marks[1], now}
@@ -146,7 +145,7 @@ func (g *Group) setRates(now mark, old *Group, previous time.Time, window time.D
 
 // commit has the offset Unknown if there is none.
 func (g *Group) commit(topic string, partition int32) activity.Commit {
-	return findCommit(g.commits, topic, partition)
+	return findCommit(g.reported.Commits, topic, partition)
 }
 
 func findCommit(sorted []activity.Commit, topic string, partition int32) activity.Commit {
