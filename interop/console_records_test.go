@@ -70,6 +70,7 @@ func TestConsoleRecords(t *testing.T) {
 
 	p.searchOrders()
 	p.sendAndFollow()
+	p.followWithInterruptions(s)
 	p.showAwkwardRecords()
 	p.visit("topics/__consumer_offsets/records?filter=key.data.partition==3", "1 found", `"group":"billing"`, `"offset":1`)
 }
@@ -135,13 +136,30 @@ func (p recordsTab) sendAndFollow() {
 	p.see("31 found")
 }
 
+// followWithInterruptions writes records while the tab is hidden, and while it has lost its server.
+func (p recordsTab) followWithInterruptions(s consoleServer) {
+	const hide = `(Object.defineProperty(document, "hidden", { value: %s, configurable: true }), document.dispatchEvent(new Event("visibilitychange")))`
+	p.visit("topics/failed/records?follow=1", "Following")
+	p.until(`(performance.clearResourceTimings(), `+hide+`)`, true)
+	p.until(`performance.getEntriesByType("resource").some((r) => r.name.endsWith("records/follow"))`) // it has ended
+	p.produce(&kgo.Record{Topic: "failed", Value: []byte("while hidden")})
+	p.until(hide, false)
+	p.see("1 new", "while hidden")
+
+	s.kill()
+	p.see("Reconnecting")
+	s.launch()
+	p.produce(&kgo.Record{Topic: "failed", Value: []byte("after the restart")})
+	p.see("Following", "2 new", "after the restart")
+}
+
 func (p recordsTab) showAwkwardRecords() {
 	const markup = "<img src=x onerror=alert(1)>"
 	cases := []struct {
 		record kgo.Record
 		shown  string
 	}{
-		{kgo.Record{Key: []byte(markup), Value: []byte("a\x1b\u202eb 注文 שלום")}, "a␛‹U+202E›b"},
+		{kgo.Record{Key: []byte(markup), Value: []byte("a\x1b\u202eb 注文 שלום")}, "a‹U+001B›‹U+202E›b"},
 		{kgo.Record{Key: []byte{}, Value: []byte(`{"a":[-9223372036854775808,18446744073709551615,1.0e400,"\":{"]}`)}, `18446744073709551615, 1.0e400, "\":{" ]`},
 		{kgo.Record{Value: []byte(`"` + strings.Repeat("x", 10_000_000) + `"`)}, "Only the first 1 MiB"},
 		{kgo.Record{Headers: slices.Repeat([]kgo.RecordHeader{{Key: markup}}, 1000), Timestamp: time.Now().AddDate(0, 0, -1)}, "994 more"},
@@ -158,6 +176,8 @@ func (p recordsTab) showAwkwardRecords() {
 	}
 	p.choose("Value format", "CBOR")
 	p.see(`"size": 42`)
+	p.until(`location.hash.includes("valueFormat=cbor")`)
+	p.visit("topics/awkward/records?record=0-4&valueFormat=hex", "a1 64 73 69")
 	p.visit("topics/awkward/records?partition=0&offset=3", "2 found", "Partition 0, offset 3")
 	p.press(kb.Escape)
 	p.seeNo("Partition 0, offset 3")

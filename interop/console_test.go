@@ -25,6 +25,7 @@ func TestConsoleFirstSteps(t *testing.T) {
 	p := openConsole(t, strings.TrimSuffix(s.url, "console/"))
 	p.see("There are no topics yet")
 	p.audit("overview-empty")
+	p.until(`document.querySelector(".side").offsetHeight == innerHeight`)
 	p.press("gt")
 	p.see("No topics yet")
 	p.click("New topic…")
@@ -78,7 +79,7 @@ func TestConsoleFirstSteps(t *testing.T) {
 }
 
 func (p *consolePage) tryParts() {
-	p.visit("parts", "<b>a␀‹U+202E›b 9,223,372,036,854,775,807")
+	p.visit("parts", "<b>a‹U+0000›‹U+202E›b 9,223,372,036,854,775,807")
 	p.audit("parts")
 	p.fill("Text", "typed")
 	p.choose("Choice", "two")

@@ -35,7 +35,7 @@ type recordQuery struct {
 	Partition    *int32      // nil: all
 	Offset       *view.Int64 // the first one in the order of the search
 	Limit        int         // of matches
-	// Rest continues an earlier search.
+	// Rest continues an earlier search. For following, it has what was read.
 	Rest []record.Range
 }
 
@@ -47,6 +47,7 @@ type recordProgress struct {
 	Bytes       int64
 	Reached     int64
 	Total, Left int64 // offsets at the start, and now
+	LeftOut     int64 // offsets that a resumed following does not read
 	Rest        []record.Range
 	Ended       bool // tells the last event from a lost connection
 }
@@ -189,16 +190,21 @@ func followRecords(c *call, q recordQuery, send func(recordProgress) error) erro
 	if err != nil {
 		return err
 	}
-	consumer, err := c.newClient(s.actor, s.log.FollowOptions(s.ranges)...)
+	ranges, leftOut := record.Resume(s.ranges, slices.DeleteFunc(q.Rest, func(r record.Range) bool {
+		return s.topic.Partition(r.Partition) == nil
+	}))
+	consumer, err := c.newClient(s.actor, s.log.FollowOptions(ranges)...)
 	if err != nil {
 		return err
 	}
 	defer consumer.Close()
-	return record.Follow(c.ctx, consumer, s.filter, s.log.Budget, func(u record.Update) error {
+	return record.Follow(c.ctx, consumer, ranges, s.filter, s.log.Budget, func(u record.Update) error {
 		if err := s.checkAccess(c); err != nil {
 			return err
 		}
-		return send(s.progress(u))
+		p := s.progress(u)
+		p.LeftOut = leftOut
+		return send(p)
 	})
 }
 

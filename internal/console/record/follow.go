@@ -11,11 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"gregor/internal/batch"
 	"gregor/internal/client"
+	"gregor/internal/console/view"
 	"gregor/internal/sorting"
 )
 
 const (
 	followPerSecond = 50
+	resumeOffsets   = 100_000 // of all partitions together
 	// UpdatePeriod is how often a page hears of the progress.
 	UpdatePeriod = 200 * time.Millisecond
 )
@@ -25,6 +27,29 @@ type Update struct {
 	Rows    []Preview // the newest first
 	Skipped int       // matches beyond the rate, in total
 	Behind  int64     // offsets not read yet
+	Read    []Range   // To is the next offset of each partition that has advanced
+}
+
+// Resume moves the ends of ranges back to where an interrupted following has stopped. It goes back by a limited
+// number of offsets, and returns how many it leaves out. A partition that is only in read is followed from there.
+func Resume(ranges, read []Range) (resumed []Range, leftOut int64) {
+	stopped := map[int32]view.Int64{}
+	for _, r := range read {
+		stopped[r.Partition] = max(r.To, 0)
+	}
+	limit := view.Int64(resumeOffsets / max(len(ranges), 1))
+	for _, r := range ranges {
+		if at, ok := stopped[r.Partition]; ok && at < r.To {
+			r.To = max(at, r.From, r.To-limit)
+			leftOut += int64(r.To - at)
+		}
+		resumed = append(resumed, r)
+		delete(stopped, r.Partition)
+	}
+	for partition, at := range stopped {
+		resumed = append(resumed, Range{partition, at, at})
+	}
+	return resumed, leftOut
 }
 
 // FollowOptions configure a client that reads what comes after the ranges.
@@ -42,9 +67,13 @@ func (l *Log) FollowOptions(ranges []Range) []kgo.Opt {
 	}
 }
 
-// Follow reports the matches of a client with FollowOptions until ctx ends or report fails.
-func Follow(ctx context.Context, cl *kgo.Client, f *Filter, budget *Budget, report func(Update) error) error {
-	t := tail{filter: f, behind: map[int32]int64{}, allowance: followPerSecond}
+// Follow reports the matches of a client with the FollowOptions of ranges until ctx ends or report fails. The first
+// update has the ranges as read.
+func Follow(ctx context.Context, cl *kgo.Client, ranges []Range, f *Filter, budget *Budget, report func(Update) error) error {
+	t := newTail(f)
+	for _, r := range ranges {
+		t.read[r.Partition] = int64(r.To)
+	}
 	for {
 		if err := report(t.flush()); err != nil {
 			return err
@@ -69,6 +98,11 @@ type tail struct {
 	rows               []Preview
 	allowance, skipped int
 	behind             map[int32]int64
+	read               map[int32]int64 // the next offsets of the partitions that were read since the last update
+}
+
+func newTail(f *Filter) *tail {
+	return &tail{filter: f, behind: map[int32]int64{}, read: map[int32]int64{}, allowance: followPerSecond}
 }
 
 func (t *tail) add(fetches kgo.Fetches) (bytes int) {
@@ -80,7 +114,8 @@ func (t *tail) add(fetches kgo.Fetches) (bytes int) {
 			}
 		}
 		if n := len(p.Records); n > 0 {
-			t.behind[p.Partition] = max(p.LastStableOffset-p.Records[n-1].Offset-1, 0)
+			next := p.Records[n-1].Offset + 1
+			t.read[p.Partition], t.behind[p.Partition] = next, max(p.LastStableOffset-next, 0)
 		}
 	})
 	sorting.SortStableFunc(matches, func(a, b *kgo.Record) int { return a.Timestamp.Compare(b.Timestamp) })
@@ -98,6 +133,10 @@ func (t *tail) flush() Update {
 	for _, n := range t.behind {
 		u.Behind += n
 	}
+	for partition, next := range t.read {
+		u.Read = append(u.Read, Range{Partition: partition, To: view.Int64(next)})
+	}
+	clear(t.read)
 	t.rows, t.allowance = nil, min(t.allowance-len(u.Rows)+int(followPerSecond*UpdatePeriod/time.Second), followPerSecond)
 	return u
 }

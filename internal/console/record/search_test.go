@@ -99,12 +99,22 @@ func TestBudget(t *testing.T) {
 
 func TestFollowCountsWhatItSkips(t *testing.T) {
 	burst := kgo.Fetches{{Topics: []kgo.FetchTopic{{Partitions: []kgo.FetchPartition{{Records: slices.Repeat([]*kgo.Record{{}}, 100)}}}}}}
-	tail := tail{filter: filterOf(t, &Decoder{}, "", ""), behind: map[int32]int64{}, allowance: followPerSecond}
+	tail := newTail(filterOf(t, &Decoder{}, "", ""))
 	for _, want := range [][2]int{{50, 150}, {10, 340}} {
 		tail.add(burst)
 		tail.add(burst)
 		if u := tail.flush(); [2]int{len(u.Rows), u.Skipped} != want {
 			t.Errorf("%d rows and %d skipped, want %v", len(u.Rows), u.Skipped, want)
 		}
+	}
+}
+
+func TestResume(t *testing.T) {
+	const limit = resumeOffsets / 5
+	ranges := []Range{{0, 0, 10}, {1, 0, limit + 10}, {2, 8, 10}, {3, 0, 10}, {4, 0, 10}}
+	read := []Range{{0, 0, 4}, {1, 0, 3}, {2, 0, 6}, {3, 0, 99}, {5, 0, 7}}
+	want := []Range{{0, 0, 4}, {1, 0, 10}, {2, 8, 8}, {3, 0, 10}, {4, 0, 10}, {5, 7, 7}}
+	if got, leftOut := Resume(ranges, read); !slices.Equal(got, want) || leftOut != 7+2 {
+		t.Errorf("got %v with %d left out, want %v with 9", got, leftOut, want)
 	}
 }

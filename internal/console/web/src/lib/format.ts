@@ -45,10 +45,11 @@ export function time(at: number, precision: Precision = "second") {
   return format.format(at);
 }
 
+// Many fonts lack Unicode's pictures of control characters.
+const marks: Record<string, string> = { "\n": "↵", "\r": "‹CR›", "\t": "⇥" };
+
 /** Replaces control characters and invisible ones, which could disguise a text, by marks. */
 export function visible(text: string) {
-  return text.replace(/[\0-\x1f\x7f-\x9f\u061c\u200b\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]/g, (c) => {
-    const code = c.charCodeAt(0);
-    return code < 0x20 ? String.fromCharCode(0x2400 + code) : `‹U+${code.toString(16).toUpperCase().padStart(4, "0")}›`;
-  });
+  return text.replace(/[\0-\x1f\x7f-\x9f\u061c\u200b\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]/g, (c) =>
+    marks[c] ?? `‹U+${c.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}›`);
 }

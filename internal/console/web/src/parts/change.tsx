@@ -23,8 +23,10 @@ export function ViewOnlyNotice() {
   return <Notice><span class="grow">The console is view only.</span><Button onClick={() => allowChanges(true)}>Allow changes for 30 minutes</Button></Notice>;
 }
 
+const figure = /^(none|[\d,.]+( \w?B)?)$/;
+
 function PlanDetails({ plan }: { plan: Plan }) {
-  const columns = plan.columns.map((title, i) => ({ title, wrap: true, cell: (row: string[]) => <Name text={row[i]} /> }));
+  const columns = plan.columns.map((title, i) => ({ title, wrap: true, numeric: i > 0 && plan.rows.every((row) => figure.test(row[i])), cell: (row: string[]) => <Name text={row[i]} /> }));
   return (
     <>
       <p>{visible(plan.summary)}</p>

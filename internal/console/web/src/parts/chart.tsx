@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import type uPlot from "uplot";
 import "../../third_party/uplot/uPlot.min.css";
 import * as format from "../lib/format";
 import { Checkbox } from "./controls";
@@ -14,10 +15,18 @@ interface ChartProps {
   end: number;
   step: number;
   text: (value: number) => string;
+  /** A time to point out. */
+  mark?: number;
 }
 
 const timesOf = ({ values, end, step }: ChartProps) => values.map((_, i) => end - (values.length - 1 - i) * step);
 const summaryOf = ({ title, values, text }: ChartProps) => `${title}: between ${text(Math.min(...values))} and ${text(Math.max(...values))}`;
+
+function drawMark({ ctx, bbox, valToPos }: uPlot, at: number, colour: string) {
+  const dash = 3 * devicePixelRatio;
+  ctx.fillStyle = colour;
+  for (let y = 0; y < bbox.height; y += 2 * dash) ctx.fillRect(valToPos(at, "x", true), bbox.top + y, devicePixelRatio, dash);
+}
 
 export function Chart(props: ChartProps) {
   const element = useRef<HTMLDivElement>(null);
@@ -27,6 +36,7 @@ export function Chart(props: ChartProps) {
     // Its start-up code would delay the first page.
     const plot = import("uplot").then(({ default: uPlot }) => new uPlot({
       width: parent.clientWidth || Math.min(innerWidth - 66, 718), height: 260, ms: 1,
+      hooks: { draw: [(u) => props.mark && drawMark(u, props.mark, style.textDecorationColor)] },
       scales: { y: { range: (_, __, most) => [0, most * 1.1 || 1] } },
       axes: [{ ...axis, space: 90, values: (_, at) => at.map((t) => format.time(t)) }, { ...axis, size: 84, values: (_, v) => v.map(props.text) }],
       series: [{ value: (_, t) => format.time(t ?? 0) }, { label: props.title, stroke: style.caretColor, width: 1.5, value: (_, v) => props.text(v ?? -1) }],
@@ -51,8 +61,8 @@ function ChartDialog(props: ChartProps) {
 /** A value without a history. Its place is a "card strip". */
 export const Stat = ({ title, value, detail }: { title: string; value: string; detail: string }) => <div class="figure"><small>{title}</small><p>{value}</p><small>{detail}</small></div>;
 
-/** A current value with a small chart that opens a large one. mark is a time to point out. Its place is a "card strip". */
-export function Figure(props: ChartProps & { now: number; mark?: number; severity?: string }) {
+/** A current value with a small chart that opens a large one. Its place is a "card strip". */
+export function Figure(props: ChartProps & { now: number; severity?: string }) {
   const { title, values, end, step, text, mark = 0 } = props, [amount, ...unit] = text(props.now).split(" ");
   const last = values.length - 1, start = end - last * step, most = Math.max(...values) || 1, precision = end - start < 3e5 ? "second" : "minute";
   const points = values.map((v, i) => `${i},${(34 - (30 * Math.max(v, 0)) / most).toFixed(1)}`).join(" ");

@@ -2,6 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import type { Failure, Result } from "../lib/api";
+import { visible } from "../lib/format";
 import { Button } from "./controls";
 import { Command, type Children } from "./text";
 
@@ -21,7 +22,7 @@ export function Failed({ error, retry }: { error: Failure; retry?: () => void })
   const lasting = [403, 404, 501].includes(error.status);
   return (
     <Notice severity={lasting ? "" : "problem"}>
-      <span>{error.message}</span>
+      <span>{visible(error.message)}</span>
       {error.command && <Command text={error.command} />}
       {retry && !lasting && <Button onClick={retry}>Try again</Button>}
     </Notice>

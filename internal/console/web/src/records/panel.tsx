@@ -4,7 +4,7 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Button, ChangeDialog, Command, copy, download, Facts, Field, format, go, Icon, Link, Loaded, Menu, Name, Notice, openDialog, Select, session, setParams, Time, toast, useCall } from "../parts";
 import type { RecordAddress, RecordDetail } from "../types/records";
 import { Content, Inline } from "./content";
-import { formatChoices, formatTitles, setSource, sourceOf } from "./query";
+import { chooseFormat, formatChoices, formatTitles } from "./query";
 import { SendDialog } from "./send";
 
 interface Shown { at: RecordAddress; record: RecordDetail }
@@ -12,13 +12,12 @@ interface Shown { at: RecordAddress; record: RecordDetail }
 function Part({ at, record, name, masked, columns }: Shown & { name: "key" | "value"; masked: boolean; columns: string[] }) {
   const part = record[name], title = name == "key" ? "Key" : "Value", chosen = at[`${name}Format`];
   const automatic = chosen ? "Automatic" : format.visible(part.schema) || formatTitles[part.format];
-  const choose = (value: string) => setSource({ ...sourceOf(at.topic), [`${name}Format`]: value });
   return (
     <div class="record-part">
       <div class="record-part-head">
         <h3>{title}</h3>
         <span class="dim grow">{part.format == "null" ? (name == "key" ? "none" : "none (tombstone)") : part.size >= 0 && format.bytes(part.size)}</span>
-        {part.format != "null" && !masked && <Select bare label={`${title} format`} value={chosen} onChange={choose} options={[["", automatic], ...formatChoices]} />}
+        {part.format != "null" && !masked && <Select bare label={`${title} format`} value={chosen} onChange={(to) => chooseFormat(at.topic, name, to)} options={[["", automatic], ...formatChoices]} />}
         {part.text && !part.truncated && <button type="button" class="plain" aria-label={`Copy ${name}`} onClick={() => copy(part.text)}><Icon name="copy" /></button>}
       </div>
       {part.problem && <Notice>Not decoded: {format.visible(part.problem)}</Notice>}

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// The search of the Records tab is in the URL; its formats are kept in the browser.
+// The search of the Records tab is in the URL. The browser also keeps the formats of each topic.
 
-import { persistent, preferences, session, type Input } from "../parts";
+import { useLayoutEffect } from "preact/hooks";
+import { persistent, preferences, session, setParams, type Input } from "../parts";
 
 export type Query = Input<"records/search">;
 export type Source = { topic: string; keyFormat: string; valueFormat: string };
@@ -18,11 +19,21 @@ const formats = persistent<Record<string, Source>>("formats", {});
 const nameOf = (topic: string) => `${session.value.cluster}/${topic}`;
 
 export const sourceOf = (topic: string) => formats.value[nameOf(topic)] ?? { topic, keyFormat: "", valueFormat: "" };
-export const setSource = (source: Source) => formats.set({ ...formats.value, [nameOf(source.topic)]: source });
 
-export function useSource(topic: string) {
+export function chooseFormat(topic: string, part: "key" | "value", format: string) {
+  const chosen = { [`${part}Format`]: format };
+  formats.set({ ...formats.value, [nameOf(topic)]: { ...sourceOf(topic), ...chosen } });
+  setParams(chosen);
+}
+
+/** The formats of a link come before those of the browser, which are added to the URL. */
+export function useSource(topic: string, linked: Params): Source {
   formats.use();
-  return sourceOf(topic);
+  const kept = sourceOf(topic), { keyFormat = kept.keyFormat, valueFormat = kept.valueFormat } = linked;
+  useLayoutEffect(() => {
+    if (keyFormat != (linked.keyFormat ?? "") || valueFormat != (linked.valueFormat ?? "")) setParams({ keyFormat, valueFormat });
+  });
+  return { topic, keyFormat, valueFormat };
 }
 
 /** A link to an offset begins there and goes forward. */

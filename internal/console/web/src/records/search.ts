@@ -17,19 +17,27 @@ interface State {
   found: number;
   bytes: number;
   undecoded: number;
+  /** Matches that following has not shown, and offsets that it has not read. */
+  skipped: number;
+  leftOut: number;
   /** The offsets of the whole search. */
   total: number;
   progress?: RecordProgress;
+  /** Following has lost its connection, and tries again. */
+  interrupted?: boolean;
   error?: Failure;
 }
 
 /** A search or a following, which can be stopped and continued. */
 export class Search extends Store<State> {
   private abort = new AbortController();
+  private retry = 0;
+  /** Where following goes on after an interruption: the next offset by partition. */
+  private next = new Map<number, string>();
   paused = () => false;
 
   constructor(readonly query: Query, readonly follows: boolean) {
-    super({ rows: [], held: [], running: true, found: 0, bytes: 0, undecoded: 0, total: 0 });
+    super({ rows: [], held: [], running: true, found: 0, bytes: 0, undecoded: 0, skipped: 0, leftOut: 0, total: 0 });
   }
 
   private update(change: Partial<State>) {
@@ -38,24 +46,34 @@ export class Search extends Store<State> {
 
   stop = () => {
     this.abort.abort();
+    clearTimeout(this.retry);
     this.update({ running: false });
   };
 
   run = async () => {
-    this.abort.abort();
+    this.stop();
     const { signal } = (this.abort = new AbortController()), before = this.value;
+    const rest = this.follows ? Array.from(this.next, ([partition, to]) => ({ partition, from: to, to })) : before.progress?.rest;
     this.update({ running: true, error: undefined });
     try {
-      for await (const p of events(this.follows ? "records/follow" : "records/search", { ...this.query, rest: before.progress?.rest }, signal)) {
+      for await (const p of events(this.follows ? "records/follow" : "records/search", { ...this.query, rest }, signal)) {
+        for (const { partition, to } of p.read) this.next.set(partition, to);
         this.update({
           ...this.withRows(p.rows), found: this.value.found + p.rows.length, bytes: before.bytes + p.bytes, undecoded: before.undecoded + p.undecoded,
-          total: before.total || p.total, progress: { ...p, unavailable: before.progress?.unavailable ?? p.unavailable }, running: !p.ended,
+          skipped: before.skipped + p.skipped, leftOut: before.leftOut + p.leftOut, total: before.total || p.total, running: !p.ended,
+          progress: { ...p, unavailable: (!this.follows && before.progress?.unavailable) || p.unavailable }, interrupted: false,
         });
         if (p.ended) return;
+        // Browsers allow six connections to a host, so a hidden tab gives up its own.
+        if (this.follows && document.hidden) return this.stop();
       }
       throw connectionLost;
     } catch (error) {
-      if (!signal.aborted) this.update({ running: false, error: error instanceof Error ? connectionLost : (error as Failure) });
+      if (signal.aborted) return;
+      const failure = error instanceof Error ? connectionLost : (error as Failure);
+      const interrupted = this.next.size > 0 && [0, 429, 502, 503, 504].includes(failure.status);
+      this.update({ running: false, interrupted, error: interrupted ? undefined : failure });
+      if (interrupted) this.retry = setTimeout(this.run, 1000);
     }
   };
 
@@ -72,8 +90,13 @@ export class Search extends Store<State> {
 export function useSearch(query: Query, follows: boolean, identity: unknown) {
   const search = useMemo(() => new Search(query, follows), [JSON.stringify(identity), follows]);
   useEffect(() => {
+    const resume = () => follows && !document.hidden && !search.value.running && search.run();
+    document.addEventListener("visibilitychange", resume);
     search.run();
-    return search.stop;
+    return () => {
+      document.removeEventListener("visibilitychange", resume);
+      search.stop();
+    };
   }, [search]);
   search.use();
   return search;

@@ -33,12 +33,12 @@ function BrokerTables(page: BrokersPage) {
       <Section title="Disks" note="growth is estimated after a minute">
         <Table label="Disks" rows={page.disks} empty={<Empty title="No broker describes its disks" />} columns={[
           { title: "Broker", width: 76, cell: (d) => <Link to={["brokers", d.broker]} /> },
-          { ...stateColumn, width: 152, optional: true },
+          { ...stateColumn, width: 128 },
           { title: "Directory", cell: (d) => <Name text={d.path} /> },
           { title: "Growth", numeric: true, width: 96, optional: "wide", cell: (d) => <Rate bytes={d.growth} /> },
           { title: "Full in", numeric: true, width: 96, optional: true, cell: (d) => format.duration(d.fullIn) },
           { title: "Free", numeric: true, width: 96, optional: true, cell: (d) => format.bytes(d.free) },
-          { title: "Used", numeric: true, width: 136, cell: (d) => <Meter share={d.used} severity={d.severity} /> },
+          { title: "Used", numeric: true, width: 128, cell: (d) => <Meter share={d.used} severity={d.severity} /> },
         ]} />
       </Section>
     </>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { useState } from "preact/hooks";
-import { addForm, addTab, Button, ChangeDialog, Checkbox, Empty, Field, format, Loaded, Name, openDialog, Section, Table, Toolbar, useCall, useParam, type Column } from "../parts";
+import { addForm, addTab, Button, ChangeDialog, Checkbox, Empty, Field, format, Loaded, Name, openDialog, Section, Table, Toolbar, useParam, useView, type Column } from "../parts";
 import type { ConfigOwner, ConfigRow } from "../types/configs";
 
 function SetConfig({ kind, name, setting, row, ...initial }: ConfigOwner & { setting: string; value: string; row?: ConfigRow }) {
@@ -45,7 +45,7 @@ function Configs(owner: ConfigOwner) {
   return (
     <div class="stack">
       <Toolbar><Field bare type="search" label="Filter by name" placeholder="Filter by name" value={find} onChange={setFind} /></Toolbar>
-      <Loaded result={useCall("configs", owner)}>
+      <Loaded result={useView("configs", owner)}>
         {(all) => [part("Changed", all.filter((s) => s.source != "Default"), "Every setting has its default"), part("Defaults", all.filter((s) => s.source == "Default"), "None")]}
       </Loaded>
     </div>

@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import {
   addForm, addScreen, Button, ChangeDialog, Empty, Field, format, go, Link, List, Loaded, Menu, Name, openDialog, Page, Section, Table,
-  Tabs, Toolbar, useCall, useView,
+  Tabs, Toolbar, useView,
 } from "../parts";
 import { stateColumn } from "../shared/columns";
 import { Listing } from "../shared/listing";
@@ -57,7 +57,7 @@ function Tasks({ jobs, topics }: ConnectorDetail) {
 
 function Settings({ name }: { name: string }) {
   return (
-    <Loaded result={useCall("connector/config", { name })}>
+    <Loaded result={useView("connector/config", { name })}>
       {(config) => (
         <div class="stack">
           <Toolbar><Button onClick={() => openDialog(<ConnectorForm stored={{ ...config, name }} />)}>Edit settings…</Button></Toolbar>
@@ -80,14 +80,17 @@ function Seek({ name, of }: { name: string; of: ConnectorOffset }) {
   );
 }
 
+/** Wraps after punctuation, and not within a number. */
+const JSONText = ({ text }: { text: string }) => <code>{format.visible(text).split(/(?<=[,:])/).map((part) => <>{part}<wbr /></>)}</code>;
+
 function Offsets({ name }: { name: string }) {
   return (
     <Loaded result={useView("connector/offsets", { name })}>
       {(rows) => (
         <Table label="Offsets" rows={rows} empty={<Empty title="No offsets are committed yet" />} columns={[
-          { title: "Partition", wrap: true, cell: (o) => <code>{format.visible(o.partition)}</code> },
-          { title: "Offset", wrap: true, cell: (o) => <code>{format.visible(o.offset)}</code> },
-          { title: "", width: 96, cell: (o) => <Button kind="small" onClick={() => openDialog(<Seek name={name} of={o} />)}>Edit…</Button> },
+          { title: "Partition", wrap: true, cell: (o) => <JSONText text={o.partition} /> },
+          { title: "Offset", wrap: true, cell: (o) => <JSONText text={o.offset} /> },
+          { title: "", width: 72, cell: (o) => <Button kind="small" onClick={() => openDialog(<Seek name={name} of={o} />)}>Edit…</Button> },
         ]} />
       )}
     </Loaded>

@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import {
-  addScreen, addTab, ChangeDialog, Empty, Failed, Field, format, go, Link, List, Loaded, Menu, Name, openDialog, Page, preferences,
+  addScreen, addTab, ChangeDialog, Dialog, Empty, Failed, Field, format, go, Link, List, Loaded, Menu, Name, openDialog, Page, preferences,
   RegisteredTabs, Section, Select, State, Table, Time, Toggles, useCall, useParam, useView,
 } from "../parts";
 import { Causes } from "../shared/causes";
@@ -74,6 +74,11 @@ function Committed({ topic, partition, committed, next, lag }: GroupPartitionRow
   return Number(lag) > 0 ? <Link to={["topics", topic, "records"]} params={{ partition, offset: next }}>{text}</Link> : <>{text}</>;
 }
 
+function PartitionState(p: GroupPartitionRow) {
+  const explain = () => openDialog(<Dialog title={<><Name text={p.topic} />, partition {p.partition}</>}><p>{format.visible(p.reason)}</p></Dialog>);
+  return p.reason ? <button type="button" class="explains" onClick={explain}>{stateColumn.cell(p)}</button> : stateColumn.cell(p);
+}
+
 function Partitions({ name: group }: { name: string }) {
   return (
     <List route="group/partitions" input={{ group }} label="Partitions" filter="Filter by topic, member or state" empty={<Empty title="The group has no partitions" />} columns={[
@@ -83,7 +88,7 @@ function Partitions({ name: group }: { name: string }) {
       { title: "End offset", sort: "end", numeric: true, width: 132, optional: "wide", cell: (p) => format.number(p.end) },
       { title: "Lag", sort: "lag", numeric: true, width: 112, cell: (p) => format.number(p.lag) },
       { title: "Time", sort: "wait", numeric: true, width: 84, optional: "wide", cell: (p) => format.duration(p.wait) },
-      { ...stateColumn, width: 188, cell: (p) => <span title={p.reason}>{stateColumn.cell(p)}</span> },
+      { ...stateColumn, width: 188, cell: PartitionState },
     ]} />
   );
 }

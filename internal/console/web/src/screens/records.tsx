@@ -31,14 +31,14 @@ function SearchStatus({ search }: { search: Search }) {
 }
 
 function FollowStatus({ search }: { search: Search }) {
-  const { found, progress } = search.value, paused = search.paused();
+  const { found, skipped, progress, interrupted } = search.value, paused = search.paused();
   if (!progress) return null;
   return (
     <>
-      <State severity={paused ? "idle" : ""}>{paused ? "Paused" : "Following"}</State>
+      {interrupted ? <State severity="warning">Reconnecting</State> : <State severity={paused ? "idle" : ""}>{paused ? "Paused" : "Following"}</State>}
       <span class="dim">
-        {format.number(found + progress.skipped)} new
-        {progress.skipped > 0 && `, ${format.number(progress.skipped)} skipped`}{progress.behind > 0 && `, ${format.number(progress.behind)} not read yet`}
+        {format.number(found + skipped)} new
+        {skipped > 0 && `, ${format.number(skipped)} skipped`}{progress.behind > 0 && `, ${format.number(progress.behind)} not read yet`}
       </span>
       {paused && <Button onClick={() => { setParams({ record: "none" }); scrollTo(0, 0); }}>Resume</Button>}
     </>
@@ -55,11 +55,12 @@ function Nothing({ search: { query, follows, value } }: { search: Search }) {
   return <Empty title="No records yet" command={`echo hello | gregor produce ${query.topic}`}><Button onClick={() => openDialog(<SendDialog topic={query.topic!} />)}>Send a record…</Button></Empty>;
 }
 
-function Gaps({ search: { value: { progress, undecoded } } }: { search: Search }) {
+function Gaps({ search: { value: { progress, undecoded, leftOut } } }: { search: Search }) {
   const missing = progress?.unavailable ?? [];
   return (
     <>
       {missing.length > 0 && <Notice severity="warning">Partitions that are not available were left out: {missing.slice(0, 20).join(", ")}{missing.length > 20 && " and others"}.</Notice>}
+      {leftOut > 0 && <Notice>Following was interrupted, and has left out {format.counted(leftOut, "offset")}. A search finds their records.</Notice>}
       {undecoded > 0 && <Notice>Some records could not be decoded, so their fields were not searched. Such a record gives the reason when it is opened.</Notice>}
     </>
   );
@@ -71,7 +72,7 @@ function Description({ text }: { text: string }) {
 }
 
 function Records({ name, topic }: { name: string; topic: RecordTopic }) {
-  const { record, ...params } = address.use().params, source = useSource(name), [attempt, setAttempt] = useState(0);
+  const { record, keyFormat, valueFormat, ...params } = address.use().params, source = useSource(name, { keyFormat, valueFormat }), [attempt, setAttempt] = useState(0);
   const follows = !!params.follow, changes = changeCount.use();
   const search = useSearch(queryOf(source, params), follows, [source, params, attempt, follows || changes]);
   const { rows, progress, error, running } = search.value, columns = progress?.columns ?? [];

@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import {
   addScreen, addTab, Button, ChangeDialog, Empty, Failed, Field, format, go, Link, List, Loaded, Menu, Name, openDialog, Page, Section,
-  Select, Toolbar, useCall, useParam,
+  Select, Toolbar, useCall, useParam, useView,
 } from "../parts";
 import { Listing } from "../shared/listing";
 import type { SubjectDetail } from "../types/schemas";
@@ -53,7 +53,7 @@ const summary = (s: SubjectDetail) => `${formats[s.schemaType]}, version ${s.ver
 
 function Subject({ subject }: { subject: string }) {
   const [version, setVersion] = useParam("version"), [compare, setCompare] = useParam("compare");
-  const result = useCall("schema", { subject, version: Number(version) }), other = useCall("schema", compare ? { subject, version: Number(compare) } : null), s = result.data;
+  const result = useView("schema", { subject, version: Number(version) }), other = useCall("schema", compare ? { subject, version: Number(compare) } : null), s = result.data;
   const remove = (title: string, version: number) =>
     openDialog(<ChangeDialog route="schema/delete" input={{ subject, version }} title={title} verb="Delete" danger onDone={() => go(["schemas"])} />);
   const options = (word: string) => s!.versions.map((v): [string, string] => [String(v), `${word} ${v}`]).reverse();
@@ -88,7 +88,7 @@ function Subject({ subject }: { subject: string }) {
 }
 
 function TopicSchemas({ name }: { name: string }) {
-  const value = useCall("schema", { subject: `${name}-value` }), key = useCall("schema", { subject: `${name}-key` });
+  const value = useView("schema", { subject: `${name}-value` }), key = useView("schema", { subject: `${name}-key` });
   const section = (title: string, subject: string, result: typeof key) => (
     <Section title={title} note={result.data && summary(result.data)} actions={result.data && <Link to={["schemas", subject]}>All versions</Link>}>
       {result.error?.status == 404

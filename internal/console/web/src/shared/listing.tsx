@@ -27,5 +27,5 @@ const split = (text: string) => text.trimEnd().replaceAll("\t", "  ").split(/\r?
 /** A text of several lines, with its differences from another if that is given. */
 export function Listing({ text, before }: { text: string; before?: string }) {
   const lines = before ? difference(split(before), split(text)) : split(text).map((line): Line => ["span", line]);
-  return <div class="card listing"><code>{lines.map(([Tag, line]) => <Tag>{format.visible(line)}</Tag>)}</code></div>;
+  return <div class="card listing"><code>{lines.map(([Tag, line]) => <Tag>{line.replace(/[^\t]+/g, format.visible)}</Tag>)}</code></div>;
 }
