@@ -18,7 +18,10 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/client/inspect"
+	"gregor/internal/diagnose"
 )
+
+const hiddenTxnHelp = "Coordinators report only the transactional ids that you may describe. A running\ntransaction of any other id appears to be hanging."
 
 func newTxn(e *Env) *cobra.Command {
 	c := &connection{env: e}
@@ -93,7 +96,7 @@ func txnHolders(c *connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "holders [TOPIC[/PARTITION]...]", Aliases: []string{"blocking"}, Short: "show the transactions that block read_committed consumers",
 		Long: "Consumers with isolation.level=read_committed stop at the first open transaction.\n" +
-			"This shows that transaction for each partition that has one. State \"hanging\" means\nthat no coordinator knows it, so that only gregor txn end aborts it.",
+			"This shows that transaction for each partition that has one. State \"hanging\" means\nthat no coordinator knows it, so that only gregor txn end aborts it.\n\n" + hiddenTxnHelp,
 		Example: "  gregor txn holders\n  gregor txn holders orders/3", ValidArgsFunction: c.topics,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.withAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
@@ -162,7 +165,8 @@ func txnEnd(c *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "end [ID...]", Aliases: []string{"abort"}, Short: "abort open transactions and fence their producers",
 		Long: "Abort the open transaction of each transactional id. The producer is fenced and must be\nrestarted.\n\n" +
-			"With --at, abort the transaction that blocks read_committed consumers of a partition:\nthrough its coordinator, or if no coordinator knows it, in that partition only.",
+			"With --at, abort the transaction that blocks read_committed consumers of a partition:\nthrough its coordinator, or if no coordinator knows it, in that partition only.\n\n" +
+			hiddenTxnHelp + "\nWith --at it is then aborted in one partition, and its producer can still commit the rest.",
 		Example: "  gregor txn end billing-3\n  gregor txn end --at orders/3",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if (at == "") == (len(args) == 0) {
@@ -220,6 +224,7 @@ func (c *connection) abortBlockingTxn(ctx context.Context, cl *kgo.Client, a *ka
 	if h.ID != "" {
 		return c.abortTxn(ctx, cl, a, h.ID)
 	}
+	fmt.Fprintln(c.env.Err, "warning: no coordinator reports this transaction, so it is aborted in this partition only.", diagnose.MayBeRunning)
 	if err := h.AbortHanging(ctx, a); err != nil {
 		return fmt.Errorf("%s: %w", at, err)
 	}

@@ -5,7 +5,6 @@ package cli
 import (
 	"bytes"
 	"context"
-	"io"
 	"strings"
 	"testing"
 	"time"
@@ -26,10 +25,11 @@ func TestTxnHoldersAndEnd(t *testing.T) {
 	b.Topic("orders", 2)
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
+	var warnings bytes.Buffer
 	run := func(args ...string) string {
 		t.Helper()
 		var out, errs bytes.Buffer
-		cmd := newTxn(&Env{In: strings.NewReader(""), Out: &out, Err: io.Discard})
+		cmd := newTxn(&Env{In: strings.NewReader(""), Out: &out, Err: &warnings})
 		cmd.SetArgs(append(args, "--brokers", b.Addr()))
 		cmd.SetOut(&out)
 		cmd.SetErr(&errs)
@@ -100,6 +100,9 @@ func TestTxnHoldersAndEnd(t *testing.T) {
 		if got := run(strings.Fields(c.args)...); got != c.want {
 			t.Errorf("%s: %q, want %q", c.args, got, c.want)
 		}
+	}
+	if got := warnings.String(); strings.Count(got, "may not describe") != 1 {
+		t.Errorf("only the abort in one partition has a warning, but got %q", got)
 	}
 	// The marker of billing-3 follows its decision.
 	for range 100 {

@@ -127,13 +127,19 @@ func abortHanging(c *call, in transactionName) (*plan, error) {
 		return nil, err
 	}
 	// A transaction whose id the person may not describe would seem to hang, so the console asks as itself.
+	// A standalone console has only the person's user.
 	found, err := inspect.BlockingTxns(c.ctx, kadm.NewClient(c.clientOf(c.env.Self())), kadm.TopicsSet{in.Topic: {in.Partition: {}}})
 	if err != nil || len(found) == 0 || found[0].ID != "" {
 		return nil, cmp.Or(err, fail(http.StatusConflict, "No transaction hangs in this partition."))
 	}
-	return &plan{
+	p := &plan{
 		Summary: fmt.Sprintf("Aborts the transaction of producer %d in %s-%d, which no coordinator knows.", found[0].Producer, in.Topic, in.Partition),
 		Warning: "Its records in this partition are discarded.", Command: diagnose.Command("txn end --at {}/{}", in.Topic, in.Partition), Done: "Aborted the transaction.",
 		apply: func() error { return found[0].AbortHanging(c.ctx, c.admin()) },
-	}, nil
+	}
+	if c.env.Node == nil {
+		p.Warning += " " + diagnose.MayBeRunning + " If this one is running, its producer can still commit the rest of it."
+		p.Confirm = fmt.Sprintf("%s-%d", in.Topic, in.Partition)
+	}
+	return p, nil
 }

@@ -16,6 +16,9 @@ import (
 // maxRebalances is how many rebalances within activity.RecentRebalances are normal.
 const maxRebalances = 10
 
+// MayBeRunning qualifies a user's finding that no coordinator knows a transaction.
+const MayBeRunning = "A running transaction looks the same to a user who may not describe its transactional id."
+
 func groupLink(id string) Link { return Link{Title: "Group " + id, Path: []string{"groups", id}} }
 
 // transactionCauses returns one cause for a producer, however many partitions it blocks.
@@ -42,6 +45,9 @@ func transactionCause(blocked []Transaction, now time.Time) Cause {
 	}
 	if t.ID == "" {
 		c.Detail, c.Command = Say("No coordinator knows this transaction of producer {}, so it never ends by itself.", t.Producer), Command("txn end --at {}/{}", t.Topic, t.Partition)
+		if t.AsUser {
+			c.Detail = c.Detail.and(MayBeRunning)
+		}
 	}
 	c.Detail = c.Detail.and("Consumers that read committed data wait at {} partition {}, offset {}.", Name(t.Topic), t.Partition, Number(t.Offset))
 	if i := slices.IndexFunc(blocked, func(t Transaction) bool { return len(t.Waiting) > 0 }); i >= 0 {

@@ -95,6 +95,8 @@ type Transaction struct {
 	Partition int32
 	Offset    int64
 	Waiting   []string // groups
+	// AsUser: the coordinators were asked as a user, from whom they may hide the ID.
+	AsUser bool
 }
 
 // Group is a group with the partition that decides its verdict.

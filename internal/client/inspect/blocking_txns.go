@@ -28,7 +28,7 @@ type BlockingTxn struct {
 	Epoch        int16  `json:"producer_epoch"`
 	coordinator  int32
 	Since        time.Time `json:"since"`
-	State        string    `json:"state"` // "hanging": no coordinator knows it
+	State        string    `json:"state"` // "hanging": no coordinator knows it, or the user may not describe its id
 }
 
 // Name is the transactional id, or else the producer id.

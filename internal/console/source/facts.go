@@ -80,7 +80,7 @@ func (c *collector) fetchBlocking(ctx context.Context, s *Snapshot) (all []diagn
 		return c.last.Facts.Transactions
 	}
 	for _, b := range blocking {
-		t := diagnose.Transaction{ID: b.ID, Producer: b.Producer, Since: b.Since, Topic: b.Topic, Partition: b.Partition, Offset: b.StableOffset}
+		t := diagnose.Transaction{ID: b.ID, Producer: b.Producer, Since: b.Since, Topic: b.Topic, Partition: b.Partition, Offset: b.StableOffset, AsUser: c.local == nil}
 		for _, g := range s.Groups {
 			examined := g.Verdict == diagnosis.Transaction && g.Topic == t.Topic && g.Partition == t.Partition
 			if examined || g.Members > 0 && g.Lag > 0 && g.commit(t.Topic, t.Partition).Offset == t.Offset {
