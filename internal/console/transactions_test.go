@@ -3,13 +3,18 @@
 package console
 
 import (
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/client/inspect"
 	"gregor/internal/service"
 )
 
@@ -52,4 +57,38 @@ func TestStandaloneAbortOfHangingNeedsConfirmation(t *testing.T) {
 	v.await("overview", `{}`, "may not describe")
 	f.logIn("admin").expect(http.StatusConflict, "transaction/abort", partition, "No transaction hangs")
 	v.call("transaction/abort?apply=orders-0", partition, "Aborted")
+}
+
+// afterListOffsets runs before the client gets the response to that request.
+type afterListOffsets func()
+
+func (do afterListOffsets) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == kmsg.ListOffsets.Int16() {
+		do()
+	}
+}
+
+func TestEndedTransactionDoesNotHang(t *testing.T) {
+	t.Parallel()
+	f := startFixture(t)
+	f.broker.Topic("orders", 2)
+	ctx, set, producer := t.Context(), kadm.TopicsSet{"orders": {0: {}}}, f.newClient(kgo.TransactionalID("billing"))
+	f.check(producer.BeginTransaction())
+	f.check(producer.ProduceSync(ctx, &kgo.Record{Topic: "orders"}).FirstErr())
+
+	f.broker.Fail(kmsg.DescribeTransactions, kerr.UnknownServerError, 1)
+	if found, err := inspect.BlockingTxns(ctx, f.admin, set); err == nil {
+		t.Errorf("the coordinator has failed, but got %+v", found)
+	}
+
+	observer := f.newClient(kgo.WithHooks(afterListOffsets(func() {
+		// The write of the next transaction waits until the commit is complete.
+		err := errors.Join(producer.EndTransaction(ctx, kgo.TryCommit), producer.BeginTransaction(), producer.ProduceSync(ctx, &kgo.Record{Topic: "orders", Partition: 1}).FirstErr())
+		if err != nil {
+			t.Error(err)
+		}
+	})))
+	if found, err := inspect.BlockingTxns(ctx, kadm.NewClient(observer), set); err != nil || len(found) > 0 {
+		t.Errorf("the transaction has ended, but got %+v, %v", found, err)
+	}
 }

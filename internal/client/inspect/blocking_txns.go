@@ -72,7 +72,38 @@ func BlockingTxns(ctx context.Context, a *kadm.Client, set kadm.TopicsSet) ([]Bl
 			list = append(list, h)
 		}
 	}
-	return list, addTransactionalIDs(ctx, a, list, ids)
+	if err := addTransactionalIDs(ctx, a, list, ids); err != nil {
+		return nil, err
+	}
+	return withoutEnded(ctx, a, list)
+}
+
+// withoutEnded removes the transactions that no coordinator knows because they have ended in the meantime.
+func withoutEnded(ctx context.Context, a *kadm.Client, list []BlockingTxn) ([]BlockingTxn, error) {
+	var unknown kadm.TopicsSet
+	for _, h := range list {
+		if h.ID == "" {
+			unknown.Add(h.Topic, h.Partition)
+		}
+	}
+	if len(unknown) == 0 {
+		return list, nil
+	}
+	producers, err := a.DescribeProducers(ctx, unknown)
+	if err != nil {
+		return nil, err
+	}
+	open := list[:0]
+	for _, h := range list {
+		p := producers[h.Topic].Partitions[h.Partition]
+		if p.Err != nil {
+			return nil, fmt.Errorf("%s/%d: %w", h.Topic, h.Partition, p.Err)
+		}
+		if x, ok := p.ActiveProducers[h.Producer]; h.ID != "" || ok && x.CurrentTxnStartOffset == h.StableOffset {
+			open = append(open, h)
+		}
+	}
+	return open, nil
 }
 
 // addTransactionalIDs completes list with what the coordinators know of the transactions.
@@ -97,7 +128,12 @@ func addTransactionalIDs(ctx context.Context, a *kadm.Client, list []BlockingTxn
 	for i := range list {
 		h := &list[i]
 		h.State = "hanging"
-		if d, ok := described[names[h.Producer]]; ok && d.Err == nil && d.Topics.Lookup(h.Topic, h.Partition) {
+		id, known := names[h.Producer]
+		d, ok := described[id]
+		if known && (!ok || d.Err != nil) {
+			return fmt.Errorf("%s: %w", id, cmp.Or(d.Err, errors.New("the coordinator does not describe it")))
+		}
+		if d.Topics.Lookup(h.Topic, h.Partition) {
 			h.ID, h.State, h.Since = d.TxnID, d.State, time.UnixMilli(d.StartTimestamp)
 		}
 	}
