@@ -4,6 +4,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -214,8 +215,23 @@ func connectorNames(c *call) (found []match) {
 	return found
 }
 
-func connectorCauses(c *call) (causes []diagnose.Cause) {
-	rows, _ := listConnectors(c, none{}) // the screen reports errors
+// connectError is empty if Connect has responded, is not configured, or is not for this person.
+func (c *call) connectError(err error) string {
+	if err == nil {
+		return ""
+	}
+	if errors.Is(err, context.DeadlineExceeded) { // explain would blame the cluster
+		return "no response in time"
+	}
+	if f := c.explain(err); f.Status != http.StatusNotImplemented && f.Status != http.StatusForbidden {
+		return f.Message
+	}
+	return ""
+}
+
+func connectorCauses(c *call) []diagnose.Cause {
+	rows, err := listConnectors(c, none{})
+	causes := diagnose.Causes(&diagnose.Facts{ConnectError: c.connectError(err)}, time.Now())
 	for _, r := range rows {
 		i := slices.IndexFunc(r.jobs, func(j connectorJob) bool { return j.Severity == diagnose.Problem })
 		if i < 0 {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"path/filepath"
 	"strings"
@@ -68,4 +69,34 @@ func TestConnectorIsRepaired(t *testing.T) {
 	v.call("connector/offsets", input, "9007199254740993")
 	v.call("connector/seek?apply="+url.QueryEscape(name), input)
 	v.call("connector/offsets", input, "[]")
+}
+
+func TestUnavailableConnectIsACause(t *testing.T) {
+	t.Parallel()
+	f := startFixture(t)
+	f.visit().call("overview", `{}`, `"problems":0`) // Connect is not configured
+	check := func(worker *httptest.Server, parts ...string) {
+		t.Helper()
+		address := strings.Replace(worker.URL, "//", "//ann:"+canary+"@", 1)
+		if body := f.visitApart(f.client, map[string]string{settingPrefix + "connect.url": address}).call("overview", `{}`, parts...); strings.Contains(body, canary) {
+			t.Errorf("the password is shown: %s", body)
+		}
+	}
+	for status, want := range map[int]string{200: `"problems":0`, 403: `"problems":0`, 401: "refuses the console's login", 500: "HTTP 500", 0: "no response in time"} {
+		worker := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if status == 0 {
+				<-r.Context().Done()
+				return
+			}
+			w.WriteHeader(status)
+			if status == http.StatusOK {
+				fmt.Fprint(w, "[]")
+			}
+		}))
+		t.Cleanup(worker.Close)
+		check(worker, want)
+	}
+	dropping := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer dropping.Close()
+	check(dropping, "connect_unavailable", `"problems":1`)
 }

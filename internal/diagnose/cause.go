@@ -20,38 +20,40 @@ type Kind string
 
 // The kinds of causes.
 const (
-	NoMajority        Kind = "no_majority"
-	BrokerDown        Kind = "broker_down"
-	BrokerUnreachable Kind = "broker_unreachable"
-	DiskFailed        Kind = "disk_failed"
-	DiskFull          Kind = "disk_full"
-	RecordsDamaged    Kind = "records_damaged"
-	RecordsLost       Kind = "records_lost"
-	CoordinatorFailed Kind = "coordinator_failed"
-	NoLeader          Kind = "no_leader"
-	ReplicaBehind     Kind = "replica_behind"
-	TransactionOpen   Kind = "transaction_open"
-	GroupStuck        Kind = "group_stuck"
-	SchemaRefused     Kind = "schema_refused"
-	VoteLost          Kind = "vote_lost"
-	VoterBehind       Kind = "voter_behind"
-	DiskNearlyFull    Kind = "disk_nearly_full"
-	CertificateEnds   Kind = "certificate_expires"
-	FileLimit         Kind = "file_limit"
-	ClocksDiffer      Kind = "clocks_differ"
-	GroupSlow         Kind = "group_slow"
-	GroupRebalancing  Kind = "group_rebalancing"
-	GroupAbandoned    Kind = "group_without_members"
-	LoginsRefused     Kind = "logins_refused"
-	ClientsThrottled  Kind = "clients_throttled"
-	ListenerOpen      Kind = "listener_open"
-	DiskCordoned      Kind = "disk_cordoned"
+	NoMajority         Kind = "no_majority"
+	BrokerDown         Kind = "broker_down"
+	BrokerUnreachable  Kind = "broker_unreachable"
+	DiskFailed         Kind = "disk_failed"
+	DiskFull           Kind = "disk_full"
+	RecordsDamaged     Kind = "records_damaged"
+	RecordsLost        Kind = "records_lost"
+	CoordinatorFailed  Kind = "coordinator_failed"
+	NoLeader           Kind = "no_leader"
+	ReplicaBehind      Kind = "replica_behind"
+	TransactionOpen    Kind = "transaction_open"
+	GroupStuck         Kind = "group_stuck"
+	SchemaRefused      Kind = "schema_refused"
+	ConnectUnavailable Kind = "connect_unavailable"
+	VoteLost           Kind = "vote_lost"
+	VoterBehind        Kind = "voter_behind"
+	DiskNearlyFull     Kind = "disk_nearly_full"
+	CertificateEnds    Kind = "certificate_expires"
+	FileLimit          Kind = "file_limit"
+	ClocksDiffer       Kind = "clocks_differ"
+	GroupSlow          Kind = "group_slow"
+	GroupRebalancing   Kind = "group_rebalancing"
+	GroupAbandoned     Kind = "group_without_members"
+	LoginsRefused      Kind = "logins_refused"
+	ClientsThrottled   Kind = "clients_throttled"
+	ListenerOpen       Kind = "listener_open"
+	DiskCordoned       Kind = "disk_cordoned"
 )
 
 // Kinds has all kinds that Causes returns, the most urgent first.
 var Kinds = []Kind{
 	NoMajority, BrokerDown, BrokerUnreachable, DiskFailed, DiskFull, RecordsDamaged, RecordsLost, CoordinatorFailed, NoLeader,
-	ReplicaBehind, TransactionOpen, GroupStuck, SchemaRefused, VoteLost, VoterBehind, DiskNearlyFull, CertificateEnds, FileLimit, ClocksDiffer,
+	ReplicaBehind, TransactionOpen, GroupStuck, SchemaRefused, ConnectUnavailable,
+	VoteLost, VoterBehind, DiskNearlyFull, CertificateEnds, FileLimit, ClocksDiffer,
 	GroupSlow, GroupRebalancing, GroupAbandoned, LoginsRefused, ClientsThrottled, ListenerOpen, DiskCordoned,
 }
 
@@ -100,7 +102,10 @@ type Link struct {
 // Causes returns the causes that the facts show, the worst first. A symptom that a cause explains is not
 // a cause of its own.
 func Causes(f *Facts, now time.Time) []Cause {
-	causes := append([]Cause{}, slices.Concat(f.quorumCauses(now), f.brokerCauses(), f.damageCauses(), f.nodeCauses(now), f.transactionCauses(now), f.groupCauses())...)
+	causes := append([]Cause{}, slices.Concat(
+		f.quorumCauses(now), f.brokerCauses(), f.damageCauses(), f.nodeCauses(now), f.transactionCauses(now), f.groupCauses(),
+		f.connectCauses(),
+	)...)
 	Sort(causes)
 	return causes
 }

@@ -85,6 +85,7 @@ var examples = []struct {
 		b.SchemaRefusals = []activity.Refusal{{Name: "orders", Count: 1, First: now, Last: now}}
 		f.Brokers[0].SchemaRefusals = b.SchemaRefusals
 	}},
+	{ConnectUnavailable, Problem, "HTTP 500", func(f *Facts, _ *Broker) { f.ConnectError = "HTTP 500" }},
 	{LoginsRefused, Warning, "About 60", func(_ *Facts, b *Broker) { b.FailedLogins = 1 }},
 	{ClientsThrottled, Warning, "ann exceeded", func(_ *Facts, b *Broker) { b.Throttled = []string{"ann"} }},
 	{ListenerOpen, Warning, "PLAINTEXT", func(_ *Facts, b *Broker) { b.OpenListeners = []string{"PLAINTEXT"} }},

@@ -20,6 +20,9 @@ type Facts struct {
 	Groups       []Group
 	// Tolerance is how long a transaction may block readers.
 	Tolerance time.Duration
+
+	// The console asks for the following in each person's name, so Restricted leaves them out.
+	ConnectError string // why Connect has not listed its connectors
 }
 
 // Broker is a registered broker.
