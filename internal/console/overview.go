@@ -94,13 +94,15 @@ func readOverview(c *call, _ none) (overview, error) {
 
 func nextLimits(s *source.Snapshot) (limits []nextLimit) {
 	var disk, certificate, files nextLimit
-	var fullest, mostFiles float64
+	var mostFiles float64
+	first := diskRow{FullIn: source.Unknown}
 	var firstExpiry time.Time
 	for _, b := range s.Brokers {
 		for _, d := range diskRows(&b, func(string) bool { return false }) {
-			if d.Used > fullest {
-				fullest, disk = d.Used, nextLimit{"Fullest disk", diagnose.Size(d.Free) + " free", fmt.Sprintf("%d %% used on broker %d", int(100*d.Used), b.ID)}
+			if d.fillsBefore(first) {
+				first, disk = d, nextLimit{"Fullest disk", diagnose.Size(d.Free) + " free", fmt.Sprintf("%d %% used on broker %d", int(100*d.Used), b.ID)}
 				if d.FullIn >= 0 {
+					disk.Title = "Next disk to fill"
 					disk.Detail += ", full in about " + diagnose.Duration(d.FullIn)
 				}
 			}
@@ -113,6 +115,14 @@ func nextLimits(s *source.Snapshot) (limits []nextLimit) {
 		}
 	}
 	return slices.DeleteFunc([]nextLimit{disk, certificate, files}, func(l nextLimit) bool { return l.Title == "" })
+}
+
+// fillsBefore compares the time until two disks are full, and their use if neither grows.
+func (d diskRow) fillsBefore(other diskRow) bool {
+	if d.FullIn == other.FullIn {
+		return d.Used > other.Used
+	}
+	return other.FullIn < 0 || d.FullIn >= 0 && d.FullIn < other.FullIn
 }
 
 // health is the state of a row.

@@ -28,11 +28,6 @@ type broker struct {
 	requests     int                  // in this poll
 }
 
-type freeSpace struct {
-	at    time.Time
-	bytes int64
-}
-
 func (b *broker) absent() bool { return b.Fenced || b.Silent }
 
 // Request counts the requests to the broker.
@@ -103,20 +98,14 @@ func (b *broker) fetchReport(ctx context.Context, background bool) error {
 	}
 }
 
-// minGrowthTime is how long a disk is watched before its growth is estimated.
-const minGrowthTime = time.Minute
-
 func (b *broker) setDisks(dirs []kmsg.DescribeLogDirsResponseDir, now time.Time) {
 	b.Disks, b.Growth = nil, nil
 	for _, d := range dirs {
-		growth := float64(Unknown)
-		if first := b.firstFree[d.Dir]; first.bytes <= 0 || d.UsableBytes < 0 {
-			b.firstFree[d.Dir] = freeSpace{now, d.UsableBytes}
-		} else if watched := now.Sub(first.at); watched >= minGrowthTime {
-			growth = float64(max(first.bytes-d.UsableBytes, 0)) / watched.Seconds()
-		}
+		reading := diskReading{now, d.UsableBytes}
+		window := b.firstFree[d.Dir].with(reading, d.TotalBytes)
+		b.firstFree[d.Dir] = window
 		b.Disks = append(b.Disks, diagnose.Disk{Path: d.Dir, Failed: d.ErrorCode != 0, Cordoned: d.IsCordoned, Total: d.TotalBytes, Free: d.UsableBytes})
-		b.Growth = append(b.Growth, growth)
+		b.Growth = append(b.Growth, window.growth(reading))
 	}
 }
 
