@@ -84,6 +84,8 @@ type Cause struct {
 	Command  string    `json:"command,omitempty"` // the recommended one
 	Action   *Action   `json:"-"`
 	Affects  []Link    `json:"-"`
+	// SinceBefore: Since is when the console first saw the cause, which may be older.
+	SinceBefore bool `json:"-"`
 }
 
 // Action is a form of the console with its values.

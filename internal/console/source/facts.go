@@ -5,7 +5,6 @@ package source
 import (
 	"context"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -38,13 +37,14 @@ func (c *collector) buildFacts(ctx context.Context, s *Snapshot) {
 			f.Groups = append(f.Groups, g.Group)
 		}
 	}
-	s.since = map[causeKey]time.Time{}
+	s.since = map[causeKey]onset{}
 	for _, cause := range diagnose.Causes(f, s.At) {
 		key := causeKey{cause.Kind, cause.Subject}
 		since, known := c.last.since[key]
-		// The cause of a group is found some time after the collector starts, however old it is.
-		if !known && !c.last.At.IsZero() && !strings.HasPrefix(string(cause.Kind), "group_") {
-			since = s.At
+		if !known {
+			// The cause of a group is found some time after the collector starts, however old it is. So is a lost majority.
+			late := strings.HasPrefix(string(cause.Kind), "group_") || cause.Kind == diagnose.NoMajority && len(f.Quorum.Voters) == 0
+			since = onset{s.At, late || c.last.At.IsZero() || c.last.Err != nil}
 		}
 		s.since[key] = since
 	}

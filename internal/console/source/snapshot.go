@@ -3,7 +3,6 @@
 package source
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -37,7 +36,7 @@ type Snapshot struct {
 
 	derived *derived
 	tried   time.Time
-	since   map[causeKey]time.Time // when each cause appeared; zero: before the first snapshot
+	since   map[causeKey]onset
 }
 
 // Broker has the last known values if it is fenced or silent.
@@ -162,11 +161,19 @@ type causeKey struct {
 	subject string
 }
 
+// onset is when a cause was first seen.
+type onset struct {
+	at     time.Time
+	before bool // it may have begun earlier
+}
+
 // Causes returns those of the facts, which are s.Facts or a part of them, with the times they appeared.
 func (s *Snapshot) Causes(f *diagnose.Facts) []diagnose.Cause {
 	causes := diagnose.Causes(f, s.At)
 	for i, c := range causes {
-		causes[i].Since = cmp.Or(c.Since, s.since[causeKey{c.Kind, c.Subject}])
+		if seen := s.since[causeKey{c.Kind, c.Subject}]; c.Since.IsZero() {
+			causes[i].Since, causes[i].SinceBefore = seen.at, seen.before
+		}
 	}
 	return causes
 }
