@@ -234,7 +234,7 @@ func applicationTasks(members []kmsg.StreamsGroupDescribeResponseGroupMember) (t
 
 // applicationCauses finds applications that restore state. Each costs a request, so only some of those that
 // are behind are asked.
-func applicationCauses(c *call) (causes []diagnose.Cause) {
+func applicationCauses(c *call) []diagnose.Cause {
 	const maxAsked = 10
 	s, err := c.snapshot()
 	if err != nil {
@@ -247,21 +247,14 @@ func applicationCauses(c *call) (causes []diagnose.Cause) {
 			behind = append(behind, g)
 		}
 	}
+	f := &diagnose.Facts{}
 	for _, g := range behind[:min(len(behind), maxAsked)] {
 		d, _ := readApplication(c, groupName{g.ID}) // the screen reports errors
-		var left int64
+		a := diagnose.Application{ID: g.ID}
 		for _, t := range d.Tasks {
-			if t.Role == "active" {
-				left += max(int64(t.Behind), 0)
-			}
+			a.Tasks = append(a.Tasks, diagnose.ApplicationTask{Active: t.Role == "active", Behind: int64(t.Behind)})
 		}
-		if left > 0 {
-			causes = append(causes, diagnose.Cause{
-				Kind: "application_restoring", Severity: diagnose.Warning, Subject: g.ID, Title: "Application " + g.ID + " is restoring its state",
-				Detail:  diagnose.Say("Its tasks must read {} before they process input.", diagnose.Count(left, "changelog record")),
-				Command: diagnose.Command("streams describe", g.ID), Affects: []diagnose.Link{{Title: g.ID, Path: []string{"streams", g.ID}}},
-			})
-		}
+		f.Applications = append(f.Applications, a)
 	}
-	return causes
+	return diagnose.Causes(f, s.At)
 }

@@ -231,23 +231,11 @@ func (c *call) connectError(err error) string {
 
 func connectorCauses(c *call) []diagnose.Cause {
 	rows, err := listConnectors(c, none{})
-	causes := diagnose.Causes(&diagnose.Facts{ConnectError: c.connectError(err)}, time.Now())
+	f := &diagnose.Facts{ConnectError: c.connectError(err)}
 	for _, r := range rows {
-		i := slices.IndexFunc(r.jobs, func(j connectorJob) bool { return j.Severity == diagnose.Problem })
-		if i < 0 {
-			continue
+		for _, j := range r.jobs {
+			f.ConnectorJobs = append(f.ConnectorJobs, diagnose.ConnectorJob{Connector: r.Name, Name: j.Name, Failed: j.Severity == diagnose.Problem, Trace: j.Trace, Record: j.Record})
 		}
-		reason, _, _ := strings.Cut(r.jobs[i].Trace, "\n")
-		affects := []diagnose.Link{{Title: "Connector " + r.Name, Path: []string{"connectors", r.Name}}}
-		if record := r.jobs[i].Record; record != nil {
-			affects = append(affects, *record)
-		}
-		causes = append(causes, diagnose.Cause{
-			Kind: "connector_failed", Severity: diagnose.Problem, Subject: r.Name, Title: "Connector " + r.Name + " has failed",
-			Detail: diagnose.Say("{}: {}", r.jobs[i].Name, fmt.Sprintf("%.300s", reason)), Command: diagnose.Command("connect status", r.Name),
-			Action:  &diagnose.Action{Title: "Restart…", Form: "connector", Values: map[string]any{"name": r.Name, "action": "retry"}},
-			Affects: affects,
-		})
 	}
-	return causes
+	return diagnose.Causes(f, time.Now())
 }

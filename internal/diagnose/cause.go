@@ -20,41 +20,43 @@ type Kind string
 
 // The kinds of causes.
 const (
-	NoMajority         Kind = "no_majority"
-	BrokerDown         Kind = "broker_down"
-	BrokerUnreachable  Kind = "broker_unreachable"
-	DiskFailed         Kind = "disk_failed"
-	DiskFull           Kind = "disk_full"
-	RecordsDamaged     Kind = "records_damaged"
-	RecordsLost        Kind = "records_lost"
-	CoordinatorFailed  Kind = "coordinator_failed"
-	NoLeader           Kind = "no_leader"
-	ReplicaBehind      Kind = "replica_behind"
-	TransactionOpen    Kind = "transaction_open"
-	GroupStuck         Kind = "group_stuck"
-	SchemaRefused      Kind = "schema_refused"
-	ConnectUnavailable Kind = "connect_unavailable"
-	VoteLost           Kind = "vote_lost"
-	VoterBehind        Kind = "voter_behind"
-	DiskNearlyFull     Kind = "disk_nearly_full"
-	CertificateEnds    Kind = "certificate_expires"
-	FileLimit          Kind = "file_limit"
-	ClocksDiffer       Kind = "clocks_differ"
-	GroupSlow          Kind = "group_slow"
-	GroupRebalancing   Kind = "group_rebalancing"
-	GroupAbandoned     Kind = "group_without_members"
-	LoginsRefused      Kind = "logins_refused"
-	ClientsThrottled   Kind = "clients_throttled"
-	ListenerOpen       Kind = "listener_open"
-	DiskCordoned       Kind = "disk_cordoned"
+	NoMajority           Kind = "no_majority"
+	BrokerDown           Kind = "broker_down"
+	BrokerUnreachable    Kind = "broker_unreachable"
+	DiskFailed           Kind = "disk_failed"
+	DiskFull             Kind = "disk_full"
+	RecordsDamaged       Kind = "records_damaged"
+	RecordsLost          Kind = "records_lost"
+	CoordinatorFailed    Kind = "coordinator_failed"
+	NoLeader             Kind = "no_leader"
+	ReplicaBehind        Kind = "replica_behind"
+	TransactionOpen      Kind = "transaction_open"
+	GroupStuck           Kind = "group_stuck"
+	SchemaRefused        Kind = "schema_refused"
+	ConnectUnavailable   Kind = "connect_unavailable"
+	ConnectorFailed      Kind = "connector_failed"
+	VoteLost             Kind = "vote_lost"
+	VoterBehind          Kind = "voter_behind"
+	DiskNearlyFull       Kind = "disk_nearly_full"
+	CertificateEnds      Kind = "certificate_expires"
+	FileLimit            Kind = "file_limit"
+	ClocksDiffer         Kind = "clocks_differ"
+	GroupSlow            Kind = "group_slow"
+	GroupRebalancing     Kind = "group_rebalancing"
+	GroupAbandoned       Kind = "group_without_members"
+	ApplicationRestoring Kind = "application_restoring"
+	LoginsRefused        Kind = "logins_refused"
+	ClientsThrottled     Kind = "clients_throttled"
+	ListenerOpen         Kind = "listener_open"
+	DiskCordoned         Kind = "disk_cordoned"
 )
 
 // Kinds has all kinds that Causes returns, the most urgent first.
 var Kinds = []Kind{
 	NoMajority, BrokerDown, BrokerUnreachable, DiskFailed, DiskFull, RecordsDamaged, RecordsLost, CoordinatorFailed, NoLeader,
-	ReplicaBehind, TransactionOpen, GroupStuck, SchemaRefused, ConnectUnavailable,
+	ReplicaBehind, TransactionOpen, GroupStuck, SchemaRefused, ConnectUnavailable, ConnectorFailed,
 	VoteLost, VoterBehind, DiskNearlyFull, CertificateEnds, FileLimit, ClocksDiffer,
-	GroupSlow, GroupRebalancing, GroupAbandoned, LoginsRefused, ClientsThrottled, ListenerOpen, DiskCordoned,
+	GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring, LoginsRefused, ClientsThrottled, ListenerOpen, DiskCordoned,
 }
 
 // Severity says how urgent a cause is.
@@ -106,15 +108,15 @@ type Link struct {
 func Causes(f *Facts, now time.Time) []Cause {
 	causes := append([]Cause{}, slices.Concat(
 		f.quorumCauses(now), f.brokerCauses(), f.damageCauses(), f.nodeCauses(now), f.transactionCauses(now), f.groupCauses(),
-		f.connectCauses(),
+		f.connectCauses(), f.applicationCauses(),
 	)...)
 	Sort(causes)
 	return causes
 }
 
-// Sort puts the worst causes first. Kinds of other packages follow those of Kinds.
+// Sort puts the worst causes first.
 func Sort(causes []Cause) {
-	rank := func(c Cause) uint { return uint(slices.Index(Kinds, c.Kind)) }
+	rank := func(c Cause) int { return slices.Index(Kinds, c.Kind) }
 	sorting.SortStableFunc(causes, func(a, b Cause) int {
 		return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(rank(a), rank(b)))
 	})

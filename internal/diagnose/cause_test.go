@@ -86,6 +86,12 @@ var examples = []struct {
 		f.Brokers[0].SchemaRefusals = b.SchemaRefusals
 	}},
 	{ConnectUnavailable, Problem, "HTTP 500", func(f *Facts, _ *Broker) { f.ConnectError = "HTTP 500" }},
+	{ConnectorFailed, Problem, "copy has failed Task 1: no space gregor connect status copy", func(f *Facts, _ *Broker) {
+		f.ConnectorJobs = []ConnectorJob{{Connector: "copy"}, {"copy", "Task 1", true, "no space\nat write", nil}, {Connector: "copy", Failed: true}, {Connector: "fine"}}
+	}},
+	{ApplicationRestoring, Warning, "7 changelog records", func(f *Facts, _ *Broker) {
+		f.Applications = []Application{{"billing", []ApplicationTask{{true, 3}, {true, 4}, {true, -1}, {false, 9}}}, {"ready", []ApplicationTask{{true, 0}, {false, 9}}}}
+	}},
 	{LoginsRefused, Warning, "About 60", func(_ *Facts, b *Broker) { b.FailedLogins = 1 }},
 	{ClientsThrottled, Warning, "ann exceeded", func(_ *Facts, b *Broker) { b.Throttled = []string{"ann"} }},
 	{ListenerOpen, Warning, "PLAINTEXT", func(_ *Facts, b *Broker) { b.OpenListeners = []string{"PLAINTEXT"} }},
@@ -118,7 +124,7 @@ func TestEachFaultHasOneCause(t *testing.T) {
 }
 
 func TestWorstFirst(t *testing.T) {
-	causes := []Cause{{Kind: BrokerDown, Severity: Warning}, {Kind: "other", Severity: Problem}, {Kind: GroupStuck, Severity: Problem}}
+	causes := []Cause{{Kind: BrokerDown, Severity: Warning}, {Kind: ConnectorFailed, Severity: Problem}, {Kind: GroupStuck, Severity: Problem}}
 	if Sort(causes); causes[0].Kind != GroupStuck || causes[2].Kind != BrokerDown {
 		t.Error(causes)
 	}

@@ -22,7 +22,9 @@ type Facts struct {
 	Tolerance time.Duration
 
 	// The console asks for the following in each person's name, so Restricted leaves them out.
-	ConnectError string // why Connect has not listed its connectors
+	ConnectError  string // why Connect has not listed its connectors
+	ConnectorJobs []ConnectorJob
+	Applications  []Application
 }
 
 // Broker is a registered broker.
@@ -116,6 +118,26 @@ type Group struct {
 	Offset    int64
 	Waiting   time.Time // the timestamp of the record at Offset; may be zero
 	Advanced  time.Time // when the committed offset last changed; may be zero
+}
+
+// ConnectorJob is a task, or the connector itself.
+type ConnectorJob struct {
+	Connector, Name string
+	Failed          bool
+	Trace           string
+	Record          *Link // that the trace blames; may be nil
+}
+
+// Application is a Kafka Streams application.
+type Application struct {
+	ID    string
+	Tasks []ApplicationTask
+}
+
+// ApplicationTask is a task that is assigned to a member.
+type ApplicationTask struct {
+	Active bool
+	Behind int64 // records of its changelogs; negative: not known
 }
 
 // Visible says what somebody may describe.

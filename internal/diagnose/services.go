@@ -2,8 +2,12 @@
 
 package diagnose
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
+// connectCauses has one cause for a connector, however many of its jobs have failed.
 func (f *Facts) connectCauses() (causes []Cause) {
 	if f.ConnectError != "" {
 		causes = append(causes, Cause{
@@ -11,6 +15,45 @@ func (f *Facts) connectCauses() (causes []Cause) {
 			Detail:  Say("Its connectors may have stopped. The request for their state failed: {}", fmt.Sprintf("%.300s", f.ConnectError)),
 			Affects: []Link{{Title: "Connectors", Path: []string{"connectors"}}},
 		})
+	}
+	reported := map[string]bool{}
+	for _, j := range f.ConnectorJobs {
+		if j.Failed && !reported[j.Connector] {
+			reported[j.Connector], causes = true, append(causes, j.failure())
+		}
+	}
+	return causes
+}
+
+func (j ConnectorJob) failure() Cause {
+	reason, _, _ := strings.Cut(j.Trace, "\n")
+	c := Cause{
+		Kind: ConnectorFailed, Severity: Problem, Subject: j.Connector, Title: "Connector " + j.Connector + " has failed",
+		Detail: Say("{}: {}", j.Name, fmt.Sprintf("%.300s", reason)), Command: Command("connect status", j.Connector),
+		Action:  &Action{"Restart…", "connector", map[string]any{"name": j.Connector, "action": "retry"}},
+		Affects: []Link{{Title: "Connector " + j.Connector, Path: []string{"connectors", j.Connector}}},
+	}
+	if j.Record != nil {
+		c.Affects = append(c.Affects, *j.Record)
+	}
+	return c
+}
+
+func (f *Facts) applicationCauses() (causes []Cause) {
+	for _, a := range f.Applications {
+		var left int64
+		for _, t := range a.Tasks {
+			if t.Active {
+				left += max(t.Behind, 0)
+			}
+		}
+		if left > 0 {
+			causes = append(causes, Cause{
+				Kind: ApplicationRestoring, Severity: Warning, Subject: a.ID, Title: "Application " + a.ID + " is restoring its state",
+				Detail:  Say("Its tasks must read {} before they process input.", Count(left, "changelog record")),
+				Command: Command("streams describe", a.ID), Affects: []Link{{Title: a.ID, Path: []string{"streams", a.ID}}},
+			})
+		}
 	}
 	return causes
 }
