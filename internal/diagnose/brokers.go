@@ -62,7 +62,7 @@ func (f *Facts) brokerCauses() (causes []Cause) {
 		}
 	}
 	for _, b := range f.Brokers {
-		own := b.diskCauses()
+		own := b.diskCauses(f.roomBeside(b.ID))
 		if b.Fenced || b.Silent {
 			own = []Cause{b.absence(f.Quorum.lastContact(b.ID))}
 		}
@@ -116,6 +116,6 @@ func (b *Broker) absence(lastContact time.Time) Cause {
 		title, detail = "Broker %d cannot be reached", "The machine at {} or the network is down."
 	}
 	c := brokerCause(BrokerDown, b.ID, title, Say(detail, at))
-	c.Since = lastContact
+	c.Since, c.Command = lastContact, Command("cluster status")
 	return c
 }

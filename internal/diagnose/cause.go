@@ -77,15 +77,16 @@ func problemIf(affected bool) Severity {
 
 // Cause is one thing that is wrong, with all its symptoms.
 type Cause struct {
-	Kind     Kind      `json:"kind"`
-	Severity Severity  `json:"severity"`
-	Subject  string    `json:"subject"` // distinguishes causes of one kind
-	Since    time.Time `json:"since,omitzero"`
-	Title    string    `json:"title"`
-	Detail   Text      `json:"detail"`
-	Command  string    `json:"command,omitempty"` // the recommended one
-	Action   *Action   `json:"-"`
-	Affects  []Link    `json:"-"`
+	Kind        Kind      `json:"kind"`
+	Severity    Severity  `json:"severity"`
+	Subject     string    `json:"subject"` // distinguishes causes of one kind
+	Since       time.Time `json:"since,omitzero"`
+	Title       string    `json:"title"`
+	Detail      Text      `json:"detail"`
+	Command     string    `json:"command,omitempty"`     // the recommended one
+	Alternative string    `json:"alternative,omitempty"` // the command of a second remedy
+	Action      *Action   `json:"-"`
+	Affects     []Link    `json:"-"`
 	// SinceBefore: Since is when the console first saw the cause, which may be older.
 	SinceBefore bool `json:"-"`
 }

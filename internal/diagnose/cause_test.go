@@ -123,6 +123,40 @@ func TestEachFaultHasOneCause(t *testing.T) {
 	}
 }
 
+func TestCausesHaveCommands(t *testing.T) {
+	withoutCommand := []Kind{NoMajority, CertificateEnds, FileLimit, ClocksDiffer} // no command of gregor helps
+	for _, e := range examples {
+		f := healthy()
+		e.change(f, &f.Brokers[2])
+		if c := Causes(f, now)[0]; (c.Command == "") != slices.Contains(withoutCommand, c.Kind) {
+			t.Errorf("%s has the command %q", c.Kind, c.Command)
+		}
+	}
+}
+
+func TestRemediesForDisks(t *testing.T) {
+	const retention, balance = "gregor config set clicks retention.ms=604800000", "gregor cluster balance"
+	for _, e := range []struct {
+		command, alternative string
+		change               func(*Facts, *Disk)
+	}{
+		{retention, balance, func(_ *Facts, d *Disk) { d.Free = 0 }},
+		{balance, "", func(_ *Facts, d *Disk) { d.Free, d.Largest = 20e9, nil }},
+		{retention, "", func(f *Facts, d *Disk) { d.Free, f.Brokers[1].Fenced, f.Brokers[2].Disks[0].Free = 0, true, 20e9 }},
+		{"gregor config set broker:0 cordoned.log.dirs=", "", func(_ *Facts, d *Disk) { d.Cordoned = true }},
+		{"gregor config set broker:0 cordoned.log.dirs=/b", "", func(f *Facts, d *Disk) {
+			d.Cordoned = true
+			f.Brokers[0].Disks = append(f.Brokers[0].Disks, Disk{Path: "/b", Cordoned: true}, Disk{Path: "/c"})
+		}},
+	} {
+		f := healthy()
+		e.change(f, &f.Brokers[0].Disks[0])
+		if c := Causes(f, now)[0]; c.Command != e.command || c.Alternative != e.alternative {
+			t.Errorf("got %q and %q, want %q and %q", c.Command, c.Alternative, e.command, e.alternative)
+		}
+	}
+}
+
 func TestWorstFirst(t *testing.T) {
 	causes := []Cause{{Kind: BrokerDown, Severity: Warning}, {Kind: ConnectorFailed, Severity: Problem}, {Kind: GroupStuck, Severity: Problem}}
 	if Sort(causes); causes[0].Kind != GroupStuck || causes[2].Kind != BrokerDown {

@@ -115,6 +115,7 @@ func (f *Facts) groupCauses() (causes []Cause) {
 	}
 	if len(abandoned) > 0 {
 		causes = append(causes, Cause{Kind: GroupAbandoned, Severity: Warning, Title: "Records wait for " + Count(len(abandoned), "group") + " without members",
+			Command: Command("group list"),
 			Detail:  Say("The lag of {} grows. Start the consumers, or delete groups that are no longer needed.", Name(List(abandoned))),
 			Affects: []Link{{"Groups that are behind", []string{"groups"}, map[string]string{"show": "behind"}}}})
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -35,21 +36,33 @@ func (d Disk) unusable() bool {
 	return kind == DiskFailed || kind == DiskFull
 }
 
-func (b *Broker) diskCauses() (causes []Cause) {
+// roomBeside tells whether another running broker has a disk that can take replicas.
+func (f *Facts) roomBeside(id int32) bool {
+	return slices.ContainsFunc(f.Brokers, func(b Broker) bool {
+		return b.ID != id && !b.Fenced && !b.Silent && !b.Draining && slices.ContainsFunc(b.Disks, func(d Disk) bool {
+			kind, _ := d.State()
+			return kind == ""
+		})
+	})
+}
+
+func (b *Broker) diskCauses(roomElsewhere bool) (causes []Cause) {
 	for _, d := range b.Disks {
 		var c Cause
 		kind, severity := d.State()
 		switch kind {
 		case DiskFailed:
 			c = brokerCause(kind, b.ID, "A disk of broker %d has failed", Say("{} is offline. The broker's log has the first error; repair or replace the disk and restart the broker.", Name(d.Path)))
+			c.Command = Command("cluster status")
 		case DiskFull:
 			c = brokerCause(kind, b.ID, "The disk of broker %d is full", Say("{} has 0 of {} left. Its partitions refuse writes and still serve reads.", Name(d.Path), Size(d.Total)))
-			d.recommendRetention(&c)
+			d.recommendSpace(&c, roomElsewhere)
 		case DiskNearlyFull:
 			c = brokerCause(kind, b.ID, "The disk of broker %d is nearly full", Say("{} has {} of {} left.", Name(d.Path), Size(d.Free), Size(d.Total)))
-			d.recommendRetention(&c)
+			d.recommendSpace(&c, roomElsewhere)
 		case DiskCordoned:
 			c = brokerCause(kind, b.ID, "A disk of broker %d is cordoned", Say("{} gets no new replicas.", Name(d.Path)))
+			c.Command = b.uncordonCommand(d.Path)
 			c.Action = &Action{"Uncordon…", "cordon", map[string]any{"broker": b.ID, "path": d.Path, "cordon": false}}
 		default:
 			continue
@@ -58,6 +71,28 @@ func (b *Broker) diskCauses() (causes []Cause) {
 		causes = append(causes, c)
 	}
 	return causes
+}
+
+// uncordonCommand leaves the broker's other disks as they are.
+func (b *Broker) uncordonCommand(path string) string {
+	var others []string
+	for _, d := range b.Disks {
+		if d.Cordoned && d.Path != path {
+			others = append(others, d.Path)
+		}
+	}
+	return Command("config set broker:{}", b.ID, "cordoned.log.dirs="+strings.Join(others, ","))
+}
+
+// recommendSpace proposes a shorter retention first, because it frees space sooner than a move.
+func (d Disk) recommendSpace(c *Cause, roomElsewhere bool) {
+	if d.recommendRetention(c); !roomElsewhere {
+		return
+	}
+	c.Detail = c.Detail.and("Other brokers have room, so moving partitions to them may help.")
+	if c.Alternative = Command("cluster balance"); c.Command == "" {
+		c.Command, c.Alternative = c.Alternative, ""
+	}
 }
 
 // recommendRetention proposes to halve the retention of the largest topic, if that makes a difference.

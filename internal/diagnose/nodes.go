@@ -46,9 +46,9 @@ func (b *Broker) FirstExpiry() (listener string, at time.Time) {
 }
 
 func (b *Broker) processCauses(now time.Time) (causes []Cause) {
-	add := func(kind Kind, severity Severity, title string, detail Text) {
+	add := func(kind Kind, severity Severity, title string, detail Text, command string) {
 		c := brokerCause(kind, b.ID, title, detail)
-		c.Severity = severity
+		c.Severity, c.Command = severity, command
 		causes = append(causes, c)
 	}
 	if listener, at := b.FirstExpiry(); listener != "" && at.Sub(now) < certificateWarning {
@@ -56,14 +56,15 @@ func (b *Broker) processCauses(now time.Time) (causes []Cause) {
 		if at.Before(now) {
 			when = "has expired"
 		}
-		add(CertificateEnds, problemIf(at.Before(now)), "The certificate of broker %d "+when, Say("Replace the key store of listener {}. It is read again without a restart.", Name(listener)))
+		add(CertificateEnds, problemIf(at.Before(now)), "The certificate of broker %d "+when, Say("Replace the key store of listener {}. It is read again without a restart.", Name(listener)), "")
 	}
 	if severity := FileSeverity(b.OpenFiles, b.FileLimit); b.FileLimit > 0 && severity != "" {
 		add(FileLimit, severity, "Broker %d may run out of file descriptors",
-			Say("{} of {} are in use. At the limit it accepts no connections: raise LimitNOFILE or ulimit -n to at least 65536 and restart it.", Number(b.OpenFiles), Number(b.FileLimit)))
+			Say("{} of {} are in use. At the limit it accepts no connections: raise LimitNOFILE or ulimit -n to at least 65536 and restart it.", Number(b.OpenFiles), Number(b.FileLimit)), "")
 	}
 	if len(b.Unloaded) > 0 {
-		add(CoordinatorFailed, Problem, "A coordinator on broker %d cannot start", Say("The groups or transactions of {} wait. The broker retries; its log has the reason.", Name(List(b.Unloaded))))
+		add(CoordinatorFailed, Problem, "A coordinator on broker %d cannot start", Say("The groups or transactions of {} wait. The broker retries; its log has the reason.", Name(List(b.Unloaded))),
+			Command("cluster status"))
 	}
 	return causes
 }
@@ -91,7 +92,7 @@ func clientCauses(brokers []Broker) (causes []Cause) {
 	}
 	distinct := func(names []string) Name { return Name(List(slices.Compact(slices.Sorted(slices.Values(names))))) }
 	if failed > maxFailedLogins {
-		causes = append(causes, Cause{Kind: LoginsRefused, Severity: Warning, Title: "Logins are being refused",
+		causes = append(causes, Cause{Kind: LoginsRefused, Severity: Warning, Title: "Logins are being refused", Command: Command("user list"),
 			Detail: Say("About {} fail each minute. The brokers' logs and the audit log have the users and addresses.", Number(int(failed*60)))})
 	}
 	if len(throttled) > 0 {

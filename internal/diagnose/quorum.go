@@ -50,6 +50,7 @@ func (f *Facts) quorumCauses(now time.Time) (causes []Cause) {
 		case q.Behind(v, now) && !absent:
 			c.Kind, c.Title = VoterBehind, fmt.Sprintf("Controller %d is behind", v.ID)
 			c.Detail = Say("It lacks {} of the metadata log, so the quorum survives one failure less. Check that it runs, and its disk and network.", Count(q.HighWatermark-max(v.End, 0), "record"))
+			c.Command = Command("cluster status")
 		default:
 			continue
 		}

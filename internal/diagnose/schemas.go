@@ -32,6 +32,7 @@ func schemaCauses(brokers []Broker, now time.Time) (causes []Cause) {
 		causes = append(causes, Cause{
 			Kind: SchemaRefused, Severity: refusalSeverity(r, now), Subject: topic, Since: r.First, Title: "Topic " + topic + " refuses records that fail its schema check",
 			Detail:  Say("{} to {} failed. The producer's log has the reason: register its schema, or correct its serializer.", Count(r.Count, "write"), Name(topic)),
+			Command: Command("config show", topic),
 			Affects: []Link{{Title: "Schema of " + topic, Path: []string{"topics", topic, "schema"}}},
 		})
 	}
@@ -43,6 +44,7 @@ func IncompatibleSchema(r activity.Refusal, now time.Time) Cause {
 	return Cause{
 		Kind: SchemaRefused, Severity: refusalSeverity(r, now), Subject: "subject " + r.Name, Since: r.First, Title: "The registry refuses a new schema for " + r.Name,
 		Detail:  Say("{} to register it failed, so a producer that uses it cannot write. {}", Count(r.Count, "attempt"), r.Reason),
+		Command: Command("schema get", r.Name),
 		Affects: []Link{{Title: "Subject " + r.Name, Path: []string{"schemas", r.Name}}},
 	}
 }
