@@ -16,7 +16,6 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/client/reassign"
-	"gregor/internal/console/source"
 	"gregor/internal/diagnose"
 	"gregor/internal/meta/balance"
 	"gregor/internal/security/acl"
@@ -99,27 +98,6 @@ func growTopic(c *call, in struct{ Topic, Partitions string }) (*plan, error) {
 	}, nil
 }
 
-// lossWarning says who uses a topic whose records are to be deleted.
-func (c *call) lossWarning(s *source.Snapshot, t *source.Topic) string {
-	warning := "This cannot be undone."
-	var reading []string
-	for _, g := range c.readersOf(s, t.Name) {
-		if g.Members > 0 {
-			reading = append(reading, g.ID)
-		}
-	}
-	if len(reading) > 0 {
-		warning += " It is being read by " + diagnose.List(reading) + "."
-	}
-	if t.Written > 0 {
-		warning += " Producers are writing to it."
-	}
-	if t.Internal {
-		warning += " The cluster itself needs this topic."
-	}
-	return warning
-}
-
 // truncateTopic deletes the records before an offset of one partition. Without an offset it deletes all, and
 // without a partition those of the whole topic.
 func truncateTopic(c *call, in struct{ Topic, Partition, Before string }) (*plan, error) {
@@ -133,23 +111,29 @@ func truncateTopic(c *call, in struct{ Topic, Partition, Before string }) (*plan
 		return nil, err
 	}
 	p := &plan{Columns: []string{"Partition", "First offset", "New first offset"}, Warning: c.lossWarning(s, t), Confirm: t.Name, Done: "Deleted the records."}
-	offsets, records, size := kadm.Offsets{}, int64(0), 0.0
+	offsets, lost := kadm.Offsets{}, loss{}
 	for i, partition := range t.Partitions {
 		if only >= 0 && only != int64(i) {
 			continue
 		}
 		first := partition.End
-		if before > first {
-			return nil, invalid("Partition %d ends at offset %s.", i, diagnose.Number(first))
-		} else if before >= 0 {
+		if before >= 0 {
 			first = max(before, partition.Start)
 		}
+		switch {
+		case !partition.Current() && before < 0:
+			p.addRow(i, "unknown", "the end")
+		case !partition.Current():
+			p.addRow(i, "unknown", diagnose.Number(first))
+		case first > partition.End:
+			return nil, invalid("Partition %d ends at offset %s.", i, diagnose.Number(partition.End))
+		default:
+			p.addRow(i, diagnose.Number(partition.Start), diagnose.Number(first))
+		}
 		offsets.AddOffset(t.Name, int32(i), before, -1) // -1 is the high watermark
-		records += first - partition.Start
-		size += float64(max(partition.Size, 0)) * float64(first-partition.Start) / float64(max(partition.End-partition.Start, 1))
-		p.addRow(i, diagnose.Number(partition.Start), diagnose.Number(first))
+		lost.add(&partition, first)
 	}
-	p.Summary = fmt.Sprintf("Deletes about %s (%s) of %s.", diagnose.Count(records, "record"), diagnose.Size(int64(size)), t.Name)
+	p.Summary = fmt.Sprintf("Deletes %s of %s.", lost.describe("about"), t.Name)
 	p.apply = func() error {
 		results, err := c.admin().DeleteRecords(c.ctx, offsets)
 		if err = cmp.Or(err, results.Error()); errors.Is(err, kerr.PolicyViolation) {
@@ -165,8 +149,12 @@ func deleteTopic(c *call, in topicName) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	var lost loss
+	for _, p := range t.Partitions {
+		lost.add(&p, p.End)
+	}
 	return &plan{
-		Summary: fmt.Sprintf("Deletes %s with about %s (%s).", t.Name, diagnose.Count(t.Records, "record"), diagnose.Size(max(t.Size, 0))),
+		Summary: fmt.Sprintf("Deletes %s with %s.", t.Name, lost.describe("about")),
 		Warning: c.lossWarning(s, t), Confirm: t.Name, Command: diagnose.Command("topic delete", t.Name), Done: "Deleted " + t.Name + ".",
 		apply: func() error {
 			deleted, err := c.admin().DeleteTopic(c.ctx, t.Name)

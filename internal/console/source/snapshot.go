@@ -57,7 +57,7 @@ type Topic struct {
 	Internal            bool
 	Replicas            int16 // of the first partition
 	Retention           int64 // as in activity.Topic
-	Size, Records       int64 // Records is the range of offsets
+	Size                int64
 	Written, Read       float64
 	Partitions          []Partition
 	Leaderless, Lagging int // partitions

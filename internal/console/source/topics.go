@@ -104,7 +104,7 @@ func addKnown[N int64 | float64](sum, n N) N {
 }
 
 func (t *Topic) count(p *Partition) {
-	t.Size, t.Written, t.Records = addKnown(t.Size, p.Size), addKnown(t.Written, float64(p.Written)), t.Records+p.End-p.Start
+	t.Size, t.Written = addKnown(t.Size, p.Size), addKnown(t.Written, float64(p.Written))
 	switch {
 	case p.Leader < 0:
 		t.Leaderless++
@@ -117,6 +117,9 @@ func (t *Topic) count(p *Partition) {
 		t.Open++
 	}
 }
+
+// Current tells whether the leader has reported the offsets for this snapshot.
+func (p *Partition) Current() bool { return p.current }
 
 func (p *Partition) inTransaction() bool { return p.current && p.Stable >= 0 && p.Stable < p.End }
 

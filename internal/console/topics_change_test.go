@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package console
+
+import (
+	"net/http"
+	"testing"
+
+	"gregor/broker/brokertest"
+)
+
+func TestLossIsUnknownWithoutTheBroker(t *testing.T) {
+	if t.Parallel(); testing.Short() {
+		t.Skip("it takes some seconds")
+	}
+	c := brokertest.StartCluster(t, 3)
+	v := consoleBeside(t, c.Broker(1)).visit().withChanges()
+	const topic, partition = `{"topic":"t"}`, `{"topic":"t","partition":"0","before":"1"}`
+	v.call("topic/create?apply", `{"topic":"t","partitions":"1","replicas":"1"}`)
+	v.await("topic/move?apply", `{"topic":"t","replicas":"3"}`, "has begun")
+	v.await("topic/partitions", topic, `"replicas":[3]`, `"leader":3`)
+	v.produce("t", "a", "b")
+	v.await("topic/delete", topic, "about 2 records")
+	c.Broker(3).Stop()
+
+	for _, v := range []*visitor{consoleBeside(t, c.Broker(2)).visit().withChanges(), v} { // only the second has seen the offsets
+		v.await("topic", topic, "1 without a leader")
+		v.call("topic/delete", topic, "with an unknown number of records", `"confirm":"t"`)
+		v.call("topic/truncate", topic, "an unknown number of records", `["0","unknown","the end"]`)
+		v.call("topic/truncate", partition, "an unknown number of records", `["0","unknown","1"]`)
+		v.expect(http.StatusConflict, "topic/delete?apply", topic, "typing t")
+		v.expect(http.StatusConflict, "topic/truncate?apply", topic, "typing t")
+	}
+}
