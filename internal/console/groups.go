@@ -72,22 +72,24 @@ func verdictHealth(v diagnosis.Verdict) health {
 	return healthOf(idle, "Checking…")
 }
 
-// groupRowOf counts only the lag in some topics.
+// groupRowOf has the lag and the verdict in some topics only.
 func groupRowOf(g *source.Group, now time.Time, counted func(topic string) bool) groupRow {
-	row, verdict := groupRow{ID: g.ID, Type: g.Type, Members: g.Members, Wait: source.Unknown}, g.Verdict
+	row, facts := groupRow{ID: g.ID, Type: g.Type, Members: g.Members, Wait: source.Unknown}, g.Group
+	verdict, waiting := g.VerdictIn(counted)
 	for _, t := range g.Topics {
 		if counted(t.Topic) {
 			row.Lag += view.Int64(t.Lag)
 		}
 	}
-	if row.Lag == 0 && g.Lag > 0 {
+	if row.Lag == 0 && g.Lag > 0 && verdict != diagnosis.Unavailable {
 		verdict = diagnosis.OK
 	}
 	row.health, row.behind = verdictHealth(verdict), row.Lag > 0 && verdict != diagnosis.OK && verdict != ""
-	if row.behind && !g.Waiting.IsZero() {
-		row.Wait = max(now.Sub(g.Waiting), 0).Round(time.Second)
+	if row.behind && !waiting.IsZero() {
+		row.Wait = max(now.Sub(waiting), 0).Round(time.Second)
 	}
-	switch kind, severity := g.Group.State(); {
+	facts.Verdict = verdict
+	switch kind, severity := facts.State(); {
 	case kind == diagnose.GroupRebalancing:
 		row.health = healthOf(severity, "Rebalances often")
 	case g.Members == 0 && (verdict == diagnosis.Unassigned || g.Consumed == 0 && !row.behind):

@@ -11,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/client"
 	"gregor/internal/client/inspect"
 	"gregor/internal/coord/group/diagnosis"
 	"gregor/internal/sorting"
@@ -38,13 +37,25 @@ type examiner struct {
 
 // examination has the partition with the worst verdict, which is empty if the examination failed.
 type examination struct {
-	at        time.Time
-	of        *Group
+	finding
+	at       time.Time
+	of       *Group
+	topics   []TopicLag
+	findings []finding // the worst of each topic
+}
+
+// finding is the verdict in one partition.
+type finding struct {
 	verdict   diagnosis.Verdict
-	partition client.TopicPartition
+	topic     string
+	partition int32
 	offset    int64
-	waiting   time.Time
-	topics    []TopicLag
+	waiting   time.Time // the timestamp of the record at offset; may be zero
+}
+
+func (f finding) worseThan(other finding) bool {
+	older := !f.waiting.IsZero() && (other.waiting.IsZero() || f.waiting.Before(other.waiting))
+	return f.verdict.WorseThan(other.verdict) || f.verdict == other.verdict && older
 }
 
 func newExaminer(cl *kgo.Client, tolerance time.Duration) *examiner {
@@ -95,12 +106,13 @@ func (e *examiner) due(g *Group, now time.Time) bool {
 
 // holdsFor is false if the group has changed in a way that contradicts the result.
 func (x examination) holdsFor(g *Group) bool {
-	moved := g.commit(x.partition.Topic, x.partition.Partition) != x.of.commit(x.partition.Topic, x.partition.Partition)
+	moved := g.commit(x.topic, x.partition) != x.of.commit(x.topic, x.partition)
 	return g.Members == x.of.Members && (!moved || x.verdict == diagnosis.Slow || x.verdict == diagnosis.OK)
 }
 
 func (x examination) applyTo(g *Group) {
-	g.Verdict, g.Topic, g.Partition, g.Offset, g.Waiting = cmp.Or(x.verdict, g.Verdict), x.partition.Topic, x.partition.Partition, x.offset, x.waiting
+	g.Verdict, g.Topic, g.Partition, g.Offset, g.Waiting = cmp.Or(x.verdict, g.Verdict), x.topic, x.partition, x.offset, x.waiting
+	g.findings = x.findings
 	if ms := g.commit(g.Topic, g.Partition).Advanced; ms > 0 {
 		g.Advanced = time.UnixMilli(ms)
 	}
@@ -153,19 +165,22 @@ func (e *examiner) examine(ctx context.Context, g *Group) examination {
 		return x
 	}
 	x.verdict = diagnosis.OK
-	var oldest time.Duration
 	for _, p := range o.Partitions {
 		if n := len(x.topics); n == 0 || x.topics[n-1].Topic != p.Topic {
-			x.topics = append(x.topics, TopicLag{Topic: p.Topic})
+			x.topics, x.findings = append(x.topics, TopicLag{Topic: p.Topic}), append(x.findings, finding{verdict: diagnosis.OK, topic: p.Topic})
 		}
-		x.topics[len(x.topics)-1].Lag += max(p.Lag, 0)
-		f := o.Facts[p.TopicPartition]
-		if verdict, _ := g.Judge(o, p, e.tolerance); verdict.WorseThan(x.verdict) || verdict == x.verdict && f.Age > oldest {
-			x.verdict, x.partition, x.offset, oldest = verdict, p.TopicPartition, max(f.Next, f.Position), f.Age
+		last, facts := len(x.topics)-1, o.Facts[p.TopicPartition]
+		x.topics[last].Lag += max(p.Lag, 0)
+		f := finding{topic: p.Topic, partition: p.Partition, offset: max(facts.Next, facts.Position)}
+		if f.verdict, _ = g.Judge(o, p, e.tolerance); facts.Age > 0 {
+			f.waiting = x.at.Add(-facts.Age)
 		}
-	}
-	if oldest > 0 {
-		x.waiting = x.at.Add(-oldest)
+		if f.worseThan(x.findings[last]) {
+			x.findings[last] = f
+		}
+		if f.worseThan(x.finding) {
+			x.finding = f
+		}
 	}
 	return x
 }

@@ -22,6 +22,7 @@ type Group struct {
 	Topics      []TopicLag
 
 	reported *activity.Group
+	findings []finding     // of the last examination, one for each topic
 	idle     time.Duration // the longest of the partitions with lag
 	sums     mark
 	marks    [2]mark // rates are measured from the first, which the second replaces
@@ -29,9 +30,27 @@ type Group struct {
 
 // TopicLag is the lag of a group in one topic.
 type TopicLag struct {
-	Topic string
-	Lag   int64
-	index int // in Snapshot.Topics, as a hint
+	Topic       string
+	Lag         int64
+	index       int  // in Snapshot.Topics, as a hint
+	unavailable bool // the end of a partition is not known
+}
+
+// VerdictIn returns the verdict of the group in some of its topics, and the timestamp of the record that it
+// concerns, which may be zero.
+func (g *Group) VerdictIn(counted func(topic string) bool) (diagnosis.Verdict, time.Time) {
+	worst := finding{verdict: diagnosis.OK}
+	switch {
+	case len(g.findings) > 0:
+		for _, f := range g.findings {
+			if counted(f.topic) && f.worseThan(worst) {
+				worst = f
+			}
+		}
+	case g.Verdict != diagnosis.Unavailable || slices.ContainsFunc(g.Topics, func(t TopicLag) bool { return t.unavailable && counted(t.Topic) }):
+		worst.verdict = g.Verdict
+	}
+	return worst.verdict, worst.waiting
 }
 
 // mark is the sums of a group's offsets and of its partitions' ends at one time.
@@ -112,7 +131,7 @@ func measureGroup(reported *activity.Group, old *Group, s *Snapshot) (*Group, ma
 			continue
 		}
 		if p.End < 0 {
-			g.Verdict = diagnosis.Unavailable
+			g.Verdict, g.Topics[len(g.Topics)-1].unavailable = diagnosis.Unavailable, true
 			continue
 		}
 		g.Partitions, now.committed, now.end = g.Partitions+1, now.committed+commit.Offset, now.end+p.End
