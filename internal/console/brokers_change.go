@@ -91,8 +91,8 @@ func (r balanceRequest) concerns(b *source.Broker) bool {
 	return strings.HasSuffix(r.Mode, "drain") && b.ID == r.Broker
 }
 
-// compute moves only the partitions that are visible.
-func (r balanceRequest) compute(s *source.Snapshot, visible func(topic string) bool) balance.Plan {
+// compute moves only the partitions that are visible, and counts the others: for draining, those on the broker.
+func (r balanceRequest) compute(s *source.Snapshot, visible func(topic string) bool) (computed balance.Plan, hidden int) {
 	var cluster balance.Cluster
 	for _, b := range s.Brokers {
 		if r.concerns(&b) {
@@ -101,13 +101,16 @@ func (r balanceRequest) compute(s *source.Snapshot, visible func(topic string) b
 		cluster.Brokers = append(cluster.Brokers, balance.Broker{ID: b.ID, Rack: b.Rack, Down: b.Fenced || b.Silent, Leaving: b.Draining})
 	}
 	for _, t := range s.Topics {
-		if visible(t.Name) {
-			for i, p := range t.Partitions {
+		shown := visible(t.Name)
+		for i, p := range t.Partitions {
+			if shown {
 				cluster.Partitions = append(cluster.Partitions, balance.Partition{Topic: t.Name, Index: int32(i), Replicas: p.Replicas, Bytes: max(p.Size, 0), Busy: p.Leader < 0 || len(p.Adding) > 0})
+			} else if r.Mode != "drain" || slices.Contains(p.Replicas, r.Broker) {
+				hidden++
 			}
 		}
 	}
-	return balance.Compute(cluster, balance.Options{RepairOnly: r.Mode == "drain", LeadersOnly: r.Mode == "leaders"})
+	return balance.Compute(cluster, balance.Options{RepairOnly: r.Mode == "drain", LeadersOnly: r.Mode == "leaders"}), hidden
 }
 
 func balanceBrokers(c *call, in balanceRequest) (*plan, error) {
@@ -121,8 +124,15 @@ func balanceBrokers(c *call, in balanceRequest) (*plan, error) {
 	case c.mover.progress().Running:
 		return nil, errMoving
 	}
-	computed := in.compute(s, c.visible().Topic)
+	computed, hidden := in.compute(s, c.visible().Topic)
 	p := describeBalance(&computed)
+	if hidden > 0 {
+		warning := "The plan, with its table, leaves out " + diagnose.Count(hidden, "partition") + " of topics that you may not describe. "
+		if in.Mode == "drain" {
+			warning += "The broker will not be empty. "
+		}
+		p.Warning = strings.TrimSpace(warning + p.Warning)
+	}
 	p.Command = diagnose.Command("cluster balance" + flags + " --execute")
 	p.apply = func() error {
 		if b := s.Broker(in.Broker); b != nil && in.concerns(b) && b.Reports && !b.Fenced {
