@@ -114,7 +114,7 @@ func setConfig(c *call, in configChange) (*plan, error) {
 		p.Command = diagnose.Command("config set", target, in.Setting+"="+in.Value)
 	}
 	if name := strings.TrimPrefix(in.Setting, "log."); strings.HasPrefix(name, "retention.") || name == "cleanup.policy" {
-		p.Warning = "Records that the new value does not keep are deleted, and cannot be restored."
+		c.describeRetention(p, in, old.Value)
 	}
 	p.apply = func() error { return c.alterConfig(in) }
 	return p, nil
