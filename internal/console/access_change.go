@@ -64,7 +64,7 @@ func addACLs(c *call, in aclForm) (*plan, error) {
 		}
 		p.Summary, p.Done, p.Command = "Gives "+a.Principal+" the role "+role+".", "Assigned the role.", diagnose.Command("role assign", role, a.Principal)
 	} else {
-		p.Command = addACLsCommand(added)
+		p.Command = aclCommand("add", added)
 	}
 	_, policy, err := c.accessPolicy()
 	if in.Deny {
@@ -75,10 +75,14 @@ func addACLs(c *call, in aclForm) (*plan, error) {
 	return p, err
 }
 
-func addACLsCommand(added []client.ACL) string {
-	a := added[0]
-	pattern, args := "acl add {}", []any{a.Principal}
-	for _, each := range added {
+// aclCommand returns that for entries which differ only in their operations, or "" if no flag names their resource.
+func aclCommand(verb string, entries []client.ACL) string {
+	a := entries[0]
+	if a.Type > kmsg.ACLResourceTypeTransactionalId || a.Pattern == kmsg.ACLResourcePatternTypeLiteral && a.Name != "*" && strings.HasSuffix(a.Name, "*") {
+		return ""
+	}
+	pattern, args := "acl "+verb+" {}", []any{a.Principal}
+	for _, each := range entries {
 		pattern += " " + operationWord(acl.Operation(each.Operation))
 	}
 	if a.Pattern == kmsg.ACLResourcePatternTypePrefixed {
@@ -96,6 +100,23 @@ func addACLsCommand(added []client.ACL) string {
 	return diagnose.Command(pattern, args...)
 }
 
+// removeACLCommand returns "" if the command would remove other entries too: it selects neither by host nor by
+// permission.
+func removeACLCommand(e acl.Entry, all []acl.Entry) string {
+	if slices.ContainsFunc(all, func(other acl.Entry) bool {
+		differs := other != e
+		other.Host, other.Permission = e.Host, e.Permission
+		return differs && other == e
+	}) {
+		return ""
+	}
+	if role := strings.TrimPrefix(e.Name, acl.RolePrefix); e.IsBinding() && e.Permission == acl.Allow && !strings.ContainsAny(role, "*:") {
+		return diagnose.Command("role unassign", role, e.Principal)
+	}
+	resource := client.ACLResource{Type: kmsg.ACLResourceType(e.Resource), Name: e.Name, Pattern: kmsg.ACLResourcePatternType(e.Pattern)}
+	return aclCommand("remove", []client.ACL{{ACLResource: resource, Principal: e.Principal, Host: "*", Operation: kmsg.ACLOperation(e.Operation)}})
+}
+
 func removeACL(c *call, in struct{ Key string }) (*plan, error) {
 	entries, _, err := c.accessPolicy()
 	i := slices.IndexFunc(entries, func(e acl.Entry) bool { return aclRowOf(e).Key == in.Key })
@@ -103,7 +124,7 @@ func removeACL(c *call, in struct{ Key string }) (*plan, error) {
 		return nil, cmp.Or(err, notFound("This ACL no longer exists."))
 	}
 	e := entries[i]
-	p := &plan{Summary: fmt.Sprintf("Removes the entry: %s.", e), Done: "Removed the ACL."}
+	p := &plan{Summary: fmt.Sprintf("Removes the entry: %s.", e), Command: removeACLCommand(e, entries), Done: "Removed the ACL."}
 	if e.Principal == c.person.Principal {
 		p.Warning = "This changes your own rights."
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/internal/client/inspect"
+	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
 )
 
@@ -30,6 +31,22 @@ func (e quotaEntity) String() string {
 		}
 	}
 	return strings.Join(parts, ", ")
+}
+
+// command returns one of gregor quota for the entity, or "" if its flags cannot name it.
+func (e quotaEntity) command(verb, quota string) string {
+	pattern, args := "quota "+verb, []any{}
+	for _, kind := range slices.Backward(slices.Sorted(maps.Keys(e))) {
+		switch flag, name := " --"+strings.TrimSuffix(kind, "-id"), e[kind]; {
+		case kind != "user" && kind != "client-id" && kind != "ip", name != nil && *name == "":
+			return ""
+		case name == nil:
+			pattern += flag + "-defaults"
+		default:
+			pattern, args = pattern+flag+" {}", append(args, *name)
+		}
+	}
+	return diagnose.Command(pattern, append(args, quota)...)
 }
 
 type quotaRow struct {
@@ -70,8 +87,9 @@ func setQuota(c *call, in struct {
 }) (*plan, error) {
 	value, err := strconv.ParseFloat(strings.TrimSpace(in.Value), 64)
 	p := &plan{Summary: fmt.Sprintf("Sets %s to %s for %s, on each broker.", in.Quota, in.Value, in.Entity), Done: "Set the quota."}
+	p.Command = in.Entity.command("set", in.Quota+"="+strings.TrimSpace(in.Value))
 	if in.Value == "" {
-		p = &plan{Summary: fmt.Sprintf("Removes %s for %s.", in.Quota, in.Entity), Done: "Removed the quota."}
+		p = &plan{Summary: fmt.Sprintf("Removes %s for %s.", in.Quota, in.Entity), Command: in.Entity.command("remove", in.Quota), Done: "Removed the quota."}
 	} else if err != nil || value <= 0 || math.IsNaN(value) || math.IsInf(value, 0) {
 		return nil, invalid("The limit must be a number above 0, without a unit.")
 	}

@@ -135,6 +135,19 @@ type schemaForm struct {
 	References                  []schema.Reference
 }
 
+// command has FILE in the place of a file with the schema.
+func (in schemaForm) command() string {
+	args := []any{in.Subject, strings.ToLower(cmp.Or(in.SchemaType, string(schema.Avro)))}
+	for _, r := range in.References {
+		reference := r.Name + "=" + r.Subject + ":latest"
+		if r.Version > 0 {
+			reference = fmt.Sprintf("%s=%s:%d", r.Name, r.Subject, r.Version)
+		}
+		args = append(args, reference)
+	}
+	return diagnose.Command("schema register {} FILE --type {}"+strings.Repeat(" --reference {}", len(in.References)), args...)
+}
+
 func registerSchema(c *call, in schemaForm) (*plan, error) {
 	if in.Subject == "" {
 		return nil, invalid("Name a subject.")
@@ -155,13 +168,14 @@ func registerSchema(c *call, in schemaForm) (*plan, error) {
 	}
 	return &plan{
 		Summary: "The schema is compatible. It becomes the next version of " + in.Subject + ", unless it is registered already.", Done: "Registered the schema.",
-		apply: func() error { return c.askRegistry(http.MethodPost, path, body, nil) },
+		Command: in.command(), apply: func() error { return c.askRegistry(http.MethodPost, path, body, nil) },
 	}, nil
 }
 
 func setCompatibility(c *call, in struct{ Subject, Level string }) (*plan, error) {
 	d, err := readSubject(c, subjectVersion{Subject: in.Subject})
 	p := &plan{Summary: fmt.Sprintf("Changes the level for new versions from %s to %s.", d.CompatibilityLevel, in.Level), Done: "Set the compatibility level."}
+	p.Command = diagnose.Command("schema compatibility {} --set {}", in.Subject, in.Level)
 	if in.Level == "NONE" {
 		p.Warning = "Producers can then register schemas that consumers cannot read."
 	}
