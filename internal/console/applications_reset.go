@@ -32,8 +32,8 @@ func (d applicationDetail) resetTopics() (input, internal []string) {
 func resetApplication(c *call, in struct{ Group, To string }) (*plan, error) {
 	position, badPosition := parsePosition(in.To)
 	d, unknown := readApplication(c, groupName{in.Group})
-	g, err := c.emptyGroup(in.Group)
-	if err = cmp.Or(badPosition, unknown, err, c.require(acl.Group, acl.Delete, in.Group)); err != nil {
+	g, err := c.emptyGroup(in.Group, acl.Delete)
+	if err = cmp.Or(badPosition, unknown, err); err != nil {
 		return nil, err
 	}
 	command := diagnose.Command("streams reset {} --to {}", g.ID, in.To)

@@ -4,14 +4,9 @@ package console
 
 import (
 	"context"
-	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/client"
 	"gregor/internal/console/source"
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
@@ -31,6 +26,7 @@ type call struct {
 	applying bool
 
 	seen     *source.Snapshot
+	needed   []right // see need
 	releases []func()
 }
 
@@ -73,18 +69,34 @@ func (c *call) visible() diagnose.Visible {
 	return diagnose.Visible{Cluster: describes(acl.Cluster)(acl.ClusterName), Topic: describes(acl.Topic), Group: describes(acl.Group), Transaction: describes(acl.TransactionalID)}
 }
 
+// right is an operation on a resource.
+type right struct {
+	on   acl.ResourceType
+	op   acl.Operation
+	name string
+}
+
 // require returns a refusal that names the missing right.
 func (c *call) require(t acl.ResourceType, op acl.Operation, name string) error {
 	if c.rights().May(t, op, name) {
 		return nil
 	}
-	word := func(x fmt.Stringer) string { return strings.ReplaceAll(strings.ToLower(x.String()), "_", "-") }
-	operation, resource := client.ACLOperationName(kmsg.ACLOperation(op)), word(kmsg.ACLResourceType(t))
-	args, what := []any{strings.TrimPrefix(c.person.Principal, "User:"), strings.ToLower(operation), name}, resource+" "+name
-	if t == acl.Cluster {
-		args, what = args[:2], "the cluster"
+	return c.refusal(right{t, op, name})
+}
+
+// need is require for a right that the brokers check too. If they refuse a resource of its type, explain names the
+// first such right; a standalone console cannot know it earlier.
+func (c *call) need(t acl.ResourceType, op acl.Operation, name string) error {
+	c.needed = append(c.needed, right{t, op, name})
+	return c.require(t, op, name)
+}
+
+// needOnTopicOrCluster is need for creating and deleting topics, which the right on the cluster allows as well.
+func (c *call) needOnTopicOrCluster(op acl.Operation, topic string) error {
+	if err := c.need(acl.Topic, op, topic); !c.rights().May(acl.Cluster, op, acl.ClusterName) {
+		return err
 	}
-	return &failure{http.StatusForbidden, fmt.Sprintf("%s needs the right %s on %s.", c.person.Principal, operation, what), diagnose.Command("acl why {} {} --"+resource, args...)}
+	return nil
 }
 
 // snapshotWith returns the snapshot if the person has a right.

@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/diagnose"
+	"gregor/internal/security/acl"
 	"gregor/internal/sorting"
 )
 
@@ -39,6 +40,18 @@ func (o configOwner) resourceType() kmsg.ConfigResourceType {
 	return map[string]kmsg.ConfigResourceType{"topic": kmsg.ConfigResourceTypeTopic, "broker": kmsg.ConfigResourceTypeBroker, "group": kmsg.ConfigResourceTypeGroupConfig}[o.Kind]
 }
 
+func (c *call) needOnConfigs(of configOwner, op acl.Operation) error {
+	switch {
+	case of.resourceType() == 0 || of.Name == "":
+		return invalid("Name a topic, a group or a broker.")
+	case of.Kind == "topic":
+		return c.need(acl.Topic, op, of.Name)
+	case of.Kind == "group":
+		return c.need(acl.Group, op, of.Name)
+	}
+	return c.need(acl.Cluster, op, acl.ClusterName)
+}
+
 func configSource(s kmsg.ConfigSource) string {
 	switch s {
 	case kmsg.ConfigSourceDynamicTopicConfig:
@@ -56,8 +69,8 @@ func configSource(s kmsg.ConfigSource) string {
 }
 
 func readConfigs(c *call, of configOwner) (rows []configRow, err error) {
-	if of.resourceType() == 0 || of.Name == "" {
-		return nil, invalid("Name a topic, a group or a broker.")
+	if err := c.needOnConfigs(of, acl.DescribeConfigs); err != nil {
+		return nil, err
 	}
 	req := kmsg.DescribeConfigsRequest{IncludeDocumentation: true, Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: of.resourceType(), ResourceName: of.Name}}}
 	resp, err := req.RequestWith(c.ctx, c.client())
@@ -95,6 +108,9 @@ func (c *call) currentConfig(of configOwner, name string) (configRow, error) {
 }
 
 func setConfig(c *call, in configChange) (*plan, error) {
+	if err := c.needOnConfigs(in.configOwner, acl.AlterConfigs); err != nil {
+		return nil, err
+	}
 	old, err := c.currentConfig(in.configOwner, in.Setting)
 	if err != nil {
 		return nil, err

@@ -13,11 +13,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
 	"gregor/internal/console/view"
 	"gregor/internal/diagnose"
 	"gregor/internal/httpd"
+	"gregor/internal/security/acl"
 )
 
 // failure is an error as the page shows it.
@@ -40,6 +42,20 @@ var (
 	errNoSession = &failure{Status: http.StatusUnauthorized, Message: "The session has ended. Log in again."}
 	errViewOnly  = &failure{Status: http.StatusLocked, Message: "The console is view only. Allow changes first."}
 )
+
+// refusal names a missing right, and the command that tells why it is missing.
+func (c *call) refusal(r right) *failure {
+	who, user := c.person.Principal, strings.TrimPrefix(c.person.Principal, "User:")
+	if c.env.Node == nil { // only the brokers know as whom a standalone console has logged in
+		who, user = "The console's user", "USER"
+	}
+	operation, resource := client.ACLOperationName(kmsg.ACLOperation(r.op)), aclWord(kmsg.ACLResourceType(r.on).String())
+	args, what := []any{user, operationWord(r.op), r.name}, resource+" "+r.name
+	if r.on == acl.Cluster {
+		args, what = args[:2], "the cluster"
+	}
+	return &failure{http.StatusForbidden, fmt.Sprintf("%s needs the right %s on %s.", who, operation, what), diagnose.Command("acl why {} {} --"+resource, args...)}
+}
 
 // explain converts any error of a handler.
 func (c *call) explain(err error) *failure {
@@ -64,6 +80,11 @@ func (c *call) explain(err error) *failure {
 	case !isKafka:
 	case strings.HasSuffix(code.Message, "_AUTHORIZATION_FAILED"):
 		f.Status, f.Message = http.StatusForbidden, "The cluster refuses this. It needs "+c.route.rights+"."
+		for _, r := range c.needed {
+			if strings.HasPrefix(code.Message, kmsg.ACLResourceType(r.on).String()) {
+				return c.refusal(r)
+			}
+		}
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.GroupIDNotFound), errors.Is(err, kerr.TransactionalIDNotFound):
 		f.Status = http.StatusNotFound
 	case !code.Retriable:

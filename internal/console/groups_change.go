@@ -15,10 +15,14 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/client/inspect"
 	"gregor/internal/diagnose"
+	"gregor/internal/security/acl"
 )
 
-// emptyGroup returns a group, and refuses one that has members.
-func (c *call) emptyGroup(id string) (*inspect.Group, error) {
+// emptyGroup returns a group on which the person has a right, and refuses one that has members.
+func (c *call) emptyGroup(id string, op acl.Operation) (*inspect.Group, error) {
+	if err := c.need(acl.Group, op, id); err != nil {
+		return nil, err
+	}
 	g, err := inspect.GroupWithLag(c.ctx, c.client(), id)
 	if err != nil || g.Type == "" {
 		return nil, cmp.Or(err, notFound("There is no group %.300s.", id))
@@ -52,7 +56,7 @@ func parsePosition(to string) (client.Start, error) {
 func seekGroup(c *call, in struct{ Group, Topic, Partitions, To string }) (*plan, error) {
 	position, badPosition := parsePosition(in.To)
 	only, badPartitions := parseIDs("Partitions", in.Partitions)
-	g, err := c.emptyGroup(in.Group)
+	g, err := c.emptyGroup(in.Group, acl.Read)
 	if err = cmp.Or(badPosition, badPartitions, err); err != nil {
 		return nil, err
 	}
@@ -63,8 +67,11 @@ func seekGroup(c *call, in struct{ Group, Topic, Partitions, To string }) (*plan
 	if len(topics) == 0 {
 		return nil, invalid("The group has no offsets. Name a topic.")
 	}
-	target, err := inspect.FindOffsets(c.ctx, c.admin(), position, topics)
-	if err != nil {
+	if len(topics) == 1 { // the brokers' refusal does not tell which of several it concerns
+		err = c.need(acl.Topic, acl.Read, topics[0])
+	}
+	target, badOffsets := inspect.FindOffsets(c.ctx, c.admin(), position, topics)
+	if err = cmp.Or(err, badOffsets); err != nil {
 		return nil, err
 	}
 	if len(only) > 0 {
@@ -73,6 +80,11 @@ func seekGroup(c *call, in struct{ Group, Topic, Partitions, To string }) (*plan
 	}
 	if len(target) == 0 {
 		return nil, invalid("There are no such partitions.")
+	}
+	for _, at := range client.SortedPartitions(target) {
+		if err := c.require(acl.Topic, acl.Read, at.Topic); err != nil {
+			return nil, err
+		}
 	}
 	p := seekPlan(g.Committed(), target)
 	if p.Command = command; g.Type == inspect.ShareGroup {
@@ -103,7 +115,7 @@ func seekPlan(committed, target map[client.TopicPartition]int64) *plan {
 }
 
 func deleteGroup(c *call, in groupName) (*plan, error) {
-	g, err := c.emptyGroup(in.Group)
+	g, err := c.emptyGroup(in.Group, acl.Delete)
 	if err != nil {
 		return nil, err
 	}

@@ -33,7 +33,7 @@ func init() {
 			change("topic/create", "Create on the topic or the cluster", createTopic),
 			change("topic/grow", "Alter on the topic", growTopic),
 			change("topic/truncate", "Delete on the topic", truncateTopic),
-			change("topic/delete", "Delete on the topic", deleteTopic),
+			change("topic/delete", "Delete on the topic or the cluster", deleteTopic),
 			change("topic/move", "Alter on the cluster", moveReplicas),
 			change("topic/elect", "Alter on the cluster", electLeaders),
 		}

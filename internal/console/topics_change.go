@@ -49,7 +49,7 @@ func createTopic(c *call, in struct{ Topic, Partitions, Replicas, Settings strin
 	name := strings.TrimSpace(in.Topic)
 	partitions, badPartitions := parseNumber("Partitions", in.Partitions, 1, math.MaxInt32)
 	replicas, badReplicas := parseNumber("Replicas", in.Replicas, 1, math.MaxInt16)
-	if err := cmp.Or(badPartitions, badReplicas); err != nil {
+	if err := cmp.Or(badPartitions, badReplicas, c.needOnTopicOrCluster(acl.Create, name)); err != nil {
 		return nil, err
 	}
 	pattern, args, settings := "topic create {}", []any{name}, map[string]*string{}
@@ -80,7 +80,7 @@ func createTopic(c *call, in struct{ Topic, Partitions, Replicas, Settings strin
 
 func growTopic(c *call, in struct{ Topic, Partitions string }) (*plan, error) {
 	_, t, err := c.topic(in.Topic)
-	if err = cmp.Or(err, c.require(acl.Topic, acl.Alter, in.Topic)); err != nil {
+	if err = cmp.Or(err, c.need(acl.Topic, acl.Alter, in.Topic)); err != nil {
 		return nil, err
 	}
 	count, err := parseNumber("Partitions", in.Partitions, 1, math.MaxInt32)
@@ -102,7 +102,7 @@ func growTopic(c *call, in struct{ Topic, Partitions string }) (*plan, error) {
 // without a partition those of the whole topic.
 func truncateTopic(c *call, in struct{ Topic, Partition, Before string }) (*plan, error) {
 	s, t, err := c.topic(in.Topic)
-	if err = cmp.Or(err, c.require(acl.Topic, acl.Delete, in.Topic)); err != nil {
+	if err = cmp.Or(err, c.need(acl.Topic, acl.Delete, in.Topic)); err != nil {
 		return nil, err
 	}
 	only, badPartition := parseNumber("The partition", in.Partition, 0, int64(len(t.Partitions)-1))
@@ -146,7 +146,7 @@ func truncateTopic(c *call, in struct{ Topic, Partition, Before string }) (*plan
 
 func deleteTopic(c *call, in topicName) (*plan, error) {
 	s, t, err := c.topic(in.Topic)
-	if err != nil {
+	if err = cmp.Or(err, c.needOnTopicOrCluster(acl.Delete, in.Topic)); err != nil {
 		return nil, err
 	}
 	var lost loss
@@ -169,7 +169,7 @@ func moveReplicas(c *call, in struct {
 }) (*plan, error) {
 	s, t, err := c.topic(in.Topic)
 	to, badReplicas := parseIDs("Brokers", in.Replicas)
-	if err = cmp.Or(err, badReplicas); err != nil {
+	if err = cmp.Or(err, badReplicas, c.need(acl.Cluster, acl.Alter, acl.ClusterName)); err != nil {
 		return nil, err
 	}
 	partition, at := t.Partition(in.Partition), client.TopicPartition{Topic: t.Name, Partition: in.Partition}
@@ -194,7 +194,7 @@ func moveReplicas(c *call, in struct {
 
 func electLeaders(c *call, in topicName) (*plan, error) {
 	_, t, err := c.topic(in.Topic)
-	if err != nil {
+	if err = cmp.Or(err, c.need(acl.Cluster, acl.Alter, acl.ClusterName)); err != nil {
 		return nil, err
 	}
 	p := &plan{Columns: []string{"Partition", "Leader", "New leader"}, Done: "Elected the preferred leaders."}
