@@ -96,12 +96,30 @@ func groupRowOf(g *source.Group, now time.Time, counted func(topic string) bool)
 		row.health = healthOf(cmp.Or(severity, idle), "No members")
 	case verdict == diagnosis.Slow && g.Consumed > g.Produced:
 		row.State = "Catching up"
-	case verdict == diagnosis.Slow && g.MissingMembers() > 0:
-		row.State = "Slow: needs " + diagnose.Count(g.MissingMembers(), "more member")
+	case verdict == diagnosis.Slow:
+		row.State = slowState(&facts, !slices.ContainsFunc(g.Topics, func(t source.TopicLag) bool { return !counted(t.Topic) }))
 	case !row.behind && inspect.Rebalancing(g.State):
 		row.health = healthOf(idle, "Rebalancing")
 	}
 	return row
+}
+
+// slowState has the rates only on request, because they are those of all the group's topics.
+func slowState(g *diagnose.Group, withRates bool) string {
+	rate := func(r float64) string {
+		if r < 10 {
+			return fmt.Sprintf("%.2g", r)
+		}
+		return diagnose.Number(int64(r + 0.5))
+	}
+	state, separator := "Slow", ": "
+	if withRates && g.Consumed < g.Produced {
+		state, separator = "Slow: reads "+rate(g.Consumed)+" of "+rate(g.Produced)+" records/s", "; "
+	}
+	if n := g.MissingMembers(); n > 0 {
+		state += separator + "needs " + diagnose.Count(n, "more member")
+	}
+	return state
 }
 
 func groupRows(s *source.Snapshot, v diagnose.Visible) []groupRow {

@@ -9,6 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker/brokertest"
+	"gregor/internal/console/source"
+	"gregor/internal/coord/group/diagnosis"
+	"gregor/internal/diagnose"
 )
 
 func TestVerdictIsThatOfTheTopic(t *testing.T) {
@@ -24,5 +27,24 @@ func TestVerdictIsThatOfTheTopic(t *testing.T) {
 	v.await("topic/groups", `{"topic":"stuck"}`, "Stuck at one record", `"wait":36`)
 	if body := v.call("topic/groups", `{"topic":"unread"}`, "Not assigned"); !lacksAny(body, []string{`"wait":360`}) {
 		t.Errorf("the waiting time is that of the other topic: %s", body)
+	}
+}
+
+func TestSlowGroupHasItsRates(t *testing.T) {
+	for _, c := range []struct {
+		consumed, produced float64
+		hidden, want       string
+	}{
+		{3100, 4600.4, "", "Slow: reads 3,100 of 4,600 records/s; needs 2 more members"},
+		{0.04, 2.55, "", "Slow: reads 0.04 of 2.5 records/s"},
+		{3100, 4600, "b", "Slow: needs 2 more members"}, // the rates include another topic
+		{0, 0, "", "Slow"},
+		{5, 4, "", "Catching up"},
+	} {
+		g := &source.Group{Topics: []source.TopicLag{{Topic: "a", Lag: 5}, {Topic: "b", Lag: 5}}}
+		g.Group = diagnose.Group{Members: 4, Partitions: 12, Lag: 10, Consumed: c.consumed, Produced: c.produced, Verdict: diagnosis.Slow}
+		if got := groupRowOf(g, time.Now(), func(topic string) bool { return topic != c.hidden }).State; got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
 	}
 }
