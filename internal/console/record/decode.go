@@ -43,6 +43,8 @@ var Choices = []Format{Auto, Text, Hex, Integer, CBOR, MessagePack, XML}
 const (
 	// maxDecoded bounds the time and memory for converting a format to JSON.
 	maxDecoded = 4 << 20
+	// maxSchemaJSON does so for a schema, whose names and defaults can make a small record large.
+	maxSchemaJSON = 8 << 20
 	// maxUnknownSchemas bounds the requests for binary data that only looks as if it began with a schema id.
 	maxUnknownSchemas = 100
 )
@@ -178,7 +180,7 @@ func (d *Decoder) decodeWithSchema(raw, header []byte, isKey bool) Data {
 	if lookups.results[envelope.Identifier] = problem; err != nil {
 		return Data{Bytes: raw, Problem: err}
 	}
-	text, err := v.JSON(schema.Plain)
+	text, err := v.ToJSONWithin(v.Payload, v.Indexes, schema.Plain, maxSchemaJSON)
 	data := converted(Schema, raw, text, err)
 	if data.IsJSON {
 		data.Schema = &v

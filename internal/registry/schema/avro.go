@@ -195,8 +195,8 @@ func (c *avroCodec) validate(payload []byte, _ []int) error {
 	return r.read(c.root, payload)
 }
 
-func (c *avroCodec) toJSON(payload []byte, _ []int, style Style) ([]byte, error) {
-	r := avroReader{out: make([]byte, 0, 2*len(payload)+64), style: style}
+func (c *avroCodec) toJSON(payload []byte, _ []int, style Style, limit int) ([]byte, error) {
+	r := avroReader{out: make([]byte, 0, 2*len(payload)+64), style: style, limit: limit}
 	if err := r.read(c.root, payload); err != nil {
 		return nil, err
 	}

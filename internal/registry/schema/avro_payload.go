@@ -13,10 +13,7 @@ import (
 	"github.com/twmb/avro"
 )
 
-const (
-	maxJSONSize      = 64 << 20 // of a payload that is converted
-	maxDecimalDigits = 1000     // longer decimals are shown as bytes
-)
+const maxDecimalDigits = 1000 // longer decimals are shown as bytes
 
 var (
 	errTruncated = errors.New("the payload ends too early")
@@ -29,6 +26,7 @@ type avroReader struct {
 	in, out []byte
 	style   Style
 	steps   int
+	limit   int // of out
 	err     error
 }
 
@@ -97,8 +95,8 @@ func (r *avroReader) value(t *avroType, depth int) {
 		r.fail(errTooComplex)
 	case depth > maxDepth:
 		r.fail(errTooDeep)
-	case len(r.out) > maxJSONSize:
-		r.fail(fmt.Errorf("the payload is larger than %d MiB as JSON", maxJSONSize>>20))
+	case len(r.out) > r.limit:
+		r.fail(errJSONLimit)
 	}
 	if r.err != nil {
 		return
@@ -185,6 +183,7 @@ func (r *avroReader) bytes(t *avroType, b []byte) {
 	switch {
 	case r.out == nil:
 	case t.decimal && r.style == Plain && t.scale >= 0 && max(t.scale, 3*len(b)) <= maxDecimalDigits:
+		r.limit -= slowValueCost
 		r.write(avro.RatFromBytes(b, t.scale).FloatString(t.scale))
 	default:
 		latin1 := make([]byte, 0, 2*len(b))

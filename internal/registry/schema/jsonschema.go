@@ -208,7 +208,7 @@ func (c *jsonCodec) name([]int) string { return c.title }
 
 func (c *jsonCodec) validate(payload []byte, _ []int) error { return validateJSON(c.root, payload) }
 
-func (c *jsonCodec) toJSON(payload []byte, _ []int, _ Style) ([]byte, error) {
+func (c *jsonCodec) toJSON(payload []byte, _ []int, _ Style, _ int) ([]byte, error) {
 	if err := checkJSONSyntax(payload); err != nil {
 		return nil, err
 	}

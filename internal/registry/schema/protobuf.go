@@ -190,12 +190,16 @@ func (c *protobufCodec) name(indexes []int) string {
 	return ""
 }
 
-func (c *protobufCodec) toJSON(payload []byte, indexes []int, style Style) ([]byte, error) {
+func (c *protobufCodec) toJSON(payload []byte, indexes []int, style Style, limit int) ([]byte, error) {
 	descriptor, err := c.message(indexes)
 	if err != nil {
 		return nil, err
 	}
 	message, types := dynamicpb.NewMessage(descriptor), linker.ResolverFromFile(c.file)
+	budget := protobufBudget{limit, types}
+	if budget.message(descriptor, payload, 0); budget.left < 0 {
+		return nil, errJSONLimit
+	}
 	if err := (proto.UnmarshalOptions{Resolver: types, RecursionLimit: maxDepth}).Unmarshal(payload, message); err != nil {
 		return nil, err
 	}

@@ -22,12 +22,20 @@ const (
 	maxDepth          = 256 // nesting in a schema or a payload
 )
 
+// The default limit of ToJSONWithin, and what counts against it besides the text, in bytes.
+const (
+	maxJSONSize   = 64 << 20
+	valueCost     = 16 // a number or string of Protobuf
+	slowValueCost = 64 // a message of Protobuf, a decimal of Avro
+)
+
 var (
 	// ErrTooLarge is the error for a schema of more than MaxSize bytes.
 	ErrTooLarge = errors.New("the schema is larger than 1 MiB")
 
 	errTooDeep    = fmt.Errorf("nested more than %d levels deep", maxDepth)
 	errTooComplex = errors.New("the payload takes too many steps to validate")
+	errJSONLimit  = errors.New("the payload is too large or has too many values to be shown as JSON")
 )
 
 // Format is a schema language, named as in the REST API's schemaType.
@@ -77,7 +85,7 @@ const (
 type codec interface {
 	name(indexes []int) string
 	validate(payload []byte, indexes []int) error
-	toJSON(payload []byte, indexes []int, style Style) ([]byte, error)
+	toJSON(payload []byte, indexes []int, style Style, limit int) ([]byte, error)
 	fromJSON(text []byte, indexes []int) ([]byte, error)
 }
 
@@ -129,7 +137,13 @@ func (s *Schema) Validate(payload []byte, indexes []int) error {
 
 // ToJSON converts a payload to one line of JSON.
 func (s *Schema) ToJSON(payload []byte, indexes []int, style Style) ([]byte, error) {
-	return s.codec.toJSON(payload, indexes, style)
+	return s.ToJSONWithin(payload, indexes, style, maxJSONSize)
+}
+
+// ToJSONWithin is ToJSON that gives up at about limit bytes of Avro's or Protobuf's JSON. Values that are slow to
+// convert count for more than their size, so that the limit also bounds the time.
+func (s *Schema) ToJSONWithin(payload []byte, indexes []int, style Style, limit int) ([]byte, error) {
+	return s.codec.toJSON(payload, indexes, style, limit)
 }
 
 // FromJSON converts JSON of either style to a valid payload.
