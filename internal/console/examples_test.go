@@ -18,7 +18,8 @@ func init() {
 	routeExamples["overview"] = fixed(routeExample{"overview", `{}`, ""})
 	routeExamples["frame"] = fixed([]routeExample{
 		{"session", `{}`, ""}, {"login", `{"user":"stranger","password":"secret-stranger"}`, ""}, {"logout", `{}`, ""},
-		{"session/changes", `{"allow":true}`, ""}, {"stream", `{}`, ""}, {"status", `{}`, ""}, {"find", `{"text":""}`, ""},
+		{"session/changes", `{"allow":true}`, ""}, {"status", `{}`, ""}, {"find", `{"text":""}`, ""},
+		{"stream", `{"views":[{"route":"topics","input":{},"query":{"count":100}},{"route":"groups","input":{},"query":{"count":100}},{"route":"configs","input":{"kind":"broker","name":"1"}}]}`, ""},
 		{"export", `{"route":"topic/partitions","input":{"topic":"orders"},"format":"csv"}`, ""},
 	}...)
 	routeExamples["topics"] = fixed([]routeExample{

@@ -4,8 +4,11 @@ package console
 
 import (
 	"bufio"
+	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"os"
@@ -64,7 +67,7 @@ func TestRoutes(t *testing.T) {
 func (e routeExample) try(v *visitor, hidden ...string) int {
 	status, body := v.open(e.route+"?apply="+url.QueryEscape(e.confirm), e.input)
 	defer body.Close()
-	text, _ := bufio.NewReader(body).ReadString('\n') // a stream does not end
+	text := e.read(v, body)
 	for _, word := range append(hidden, canary) {
 		if strings.Contains(text, word) && !strings.Contains(e.input, word) {
 			v.t.Errorf("%s reveals %q: %.500s", e.route, word, text)
@@ -74,6 +77,42 @@ func (e routeExample) try(v *visitor, hidden ...string) int {
 		v.t.Logf("%s: %s", e.route, text)
 	}
 	return status
+}
+
+// read returns the whole body. Of a stream that does not end, it returns the events up to the first of each view,
+// or the first if it follows records.
+func (e routeExample) read(v *visitor, body io.Reader) (text string) {
+	var in struct{ Views []viewRequest }
+	v.check(json.Unmarshal([]byte(e.input), &in))
+	var awaited []string
+	for i := range in.Views {
+		awaited = append(awaited, fmt.Sprintf(`"view":%d`, i))
+	}
+	for lines := bufio.NewReader(body); ; {
+		line, err := lines.ReadString('\n')
+		if text += line; err != nil {
+			if !errors.Is(err, io.EOF) {
+				v.t.Errorf("%s: %v after %.500s", e.route, err, text)
+			}
+			return text
+		}
+		if (len(awaited) > 0 || e.route == "records/follow") && strings.HasPrefix(line, "data:") && !lacksAny(text, awaited) {
+			return text
+		}
+	}
+}
+
+func TestExamplesAreReadBeyondTheFirstLine(t *testing.T) {
+	v := &visitor{fixture: &fixture{t: t}}
+	for e, body := range map[routeExample]string{
+		{"export", `{}`, ""}:                "name,value\r\na," + canary,
+		{"records/search", `{}`, ""}:        "data: {}\n\ndata: " + canary + "\n\n",
+		{"stream", `{"views":[{},{}]}`, ""}: `data: {"view":-1}` + "\n\n" + `data: {"view":1}` + "\n\n" + `data: {"patch":"` + canary + `","view":0}` + "\n",
+	} {
+		if got := e.read(v, strings.NewReader(body)); got != body {
+			t.Errorf("%s: got %q, want %q", e.route, got, body)
+		}
+	}
 }
 
 func compareGenerated(t *testing.T, file, want string) {
