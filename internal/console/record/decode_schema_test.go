@@ -26,7 +26,9 @@ type schemaCase struct {
 func costlyRecords(n int) []schemaCase {
 	array := func(items string) string { return `{"type":"array","items":` + items + `}` }
 	items := append(append(binary.AppendVarint(nil, int64(n)), make([]byte, n)...), 0)
-	field := func(tag byte, b []byte) []byte { return append(binary.AppendUvarint([]byte{tag}, uint64(len(b))), b...) }
+	field := func(tag byte, b []byte) []byte {
+		return append(binary.AppendUvarint([]byte{tag}, uint64(len(b))), b...)
+	}
 	long, empties := strings.Repeat("a", 50), bytes.Repeat(field(10, nil), n/2)
 	proto := `syntax = "proto3"; import "google/protobuf/any.proto"; message M { repeated Item items = 1; google.protobuf.Any any = 2; repeated E e = 3; }` +
 		`enum E { ` + long + ` = 0; } message Item { %s }`

@@ -69,12 +69,14 @@ func (s *protobufBudget) field(field protoreflect.FieldDescriptor, number protow
 	case wireType == protowire.BytesType:
 		s.left -= valueCost + len(b)
 	default: // a number, or packed ones
-		for size := 0; len(b) > 0 && s.left >= 0; b = b[size:] {
-			if size = protowire.ConsumeFieldValue(number, wireType, b); size < 0 {
+		for len(b) > 0 && s.left >= 0 {
+			size := protowire.ConsumeFieldValue(number, wireType, b)
+			if size < 0 {
 				return
 			}
 			n, _ := protowire.ConsumeVarint(b)
 			s.left -= valueCost + enumNameSize(field, n)
+			b = b[size:]
 		}
 	}
 }
