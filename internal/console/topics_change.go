@@ -47,6 +47,9 @@ func parseIDs(field, text string) (ids []int32, err error) {
 
 func createTopic(c *call, in struct{ Topic, Partitions, Replicas, Settings string }) (*plan, error) {
 	name := strings.TrimSpace(in.Topic)
+	if err := client.CheckTopicName(name); err != nil {
+		return nil, invalid("%v.", err)
+	}
 	partitions, badPartitions := parseNumber("Partitions", in.Partitions, 1, math.MaxInt32)
 	replicas, badReplicas := parseNumber("Replicas", in.Replicas, 1, math.MaxInt16)
 	if err := cmp.Or(badPartitions, badReplicas, c.needOnTopicOrCluster(acl.Create, name)); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
+	"gregor/internal/client"
 	"gregor/internal/connect/topics"
 )
 
@@ -94,7 +95,7 @@ func (p *producer) target(ctx context.Context, r *kgo.Record) (*target, error) {
 	} else if t != nil && r.Partition < t.partitions {
 		return p.refresh(ctx, *t), nil
 	}
-	if err := checkTopicName(r.Topic); err != nil {
+	if err := client.CheckTopicName(r.Topic); err != nil {
 		return nil, produceError(err)
 	}
 	t, err := p.describe(ctx, r.Topic)

@@ -5,12 +5,12 @@ package task
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
 	"gregor/connect"
+	"gregor/internal/client"
 	"gregor/internal/javaregexp"
 )
 
@@ -26,7 +26,7 @@ func WorkerSettings() []connect.Setting {
 		{Name: "bootstrap.servers", Default: "localhost:9092", Doc: "Brokers to connect to."},
 		{Name: "group.id", Default: "connect-cluster", Doc: "Name of the Connect cluster."},
 		{Name: "offset.storage.file.filename", Default: "connect.offsets", Doc: "File for the positions of sources, in standalone mode."},
-		{Name: "offset.storage.topic", Default: "connect-offsets", Check: checkTopicName, Doc: "Topic for the positions of sources."},
+		{Name: "offset.storage.topic", Default: "connect-offsets", Check: client.CheckTopicName, Doc: "Topic for the positions of sources."},
 		{Name: "offset.storage.partitions", Type: connect.SettingInt, Default: "25", Check: positiveOrDefault, Doc: "Partitions of a new offsets topic."},
 		{Name: "offset.storage.replication.factor", Type: connect.SettingShort, Default: "-1", Check: positiveOrDefault, Doc: "Replicas of a new offsets topic; -1 for the broker's default."},
 		{Name: "offset.flush.interval.ms", Type: connect.SettingLong, Default: "5000", Doc: "Time between commits of positions and offsets."},
@@ -77,7 +77,7 @@ func CommonSettings(sink bool) []connect.Setting {
 
 func sinkSettings() []connect.Setting {
 	return inGroup("Common", []connect.Setting{
-		{Name: "topics", Type: connect.SettingList, Importance: "HIGH", Check: eachItem(checkTopicName), Doc: "Topics to read."},
+		{Name: "topics", Type: connect.SettingList, Importance: "HIGH", Check: eachItem(client.CheckTopicName), Doc: "Topics to read."},
 		{Name: "topics.regex", Importance: "HIGH", Check: checkRegexp, Doc: "Java regular expression for the topics to read, instead of topics."},
 	})
 }
@@ -88,7 +88,7 @@ func sourceSettings() []connect.Setting {
 		{Name: "transaction.boundary", Default: "poll", OneOf: []string{"poll", "interval", "connector"}, Doc: "Commit after each batch, at intervals, or where the connector says."},
 		{Name: "transaction.boundary.interval.ms", Type: connect.SettingLong, Check: connect.AtLeast(0), Doc: "Time between commits for the boundary interval. Default: offset.flush.interval.ms."},
 	}),
-		connect.Setting{Name: "offsets.storage.topic", Group: "offsets.topic", Check: checkTopicName, Doc: "An offsets topic of the connector's own."},
+		connect.Setting{Name: "offsets.storage.topic", Group: "offsets.topic", Check: client.CheckTopicName, Doc: "An offsets topic of the connector's own."},
 		connect.Setting{Name: "topic.creation.groups", Type: connect.SettingList, Group: "Topic Creation", Doc: "Groups of rules for new topics, tried in order before the group default."},
 	)
 }
@@ -102,7 +102,7 @@ func errorSettings() []connect.Setting {
 		{Name: "errors.tolerance", Default: "none", OneOf: []string{"none", "all"}, Doc: "none: a bad record fails the task. all: it is skipped."},
 		{Name: "errors.log.enable", Type: connect.SettingBoolean, Default: "false", Doc: "Log each bad record's error."},
 		{Name: "errors.log.include.messages", Type: connect.SettingBoolean, Default: "false", Doc: "Log the first kilobyte of a bad source record's key and value too."},
-		{Name: deadLetterTopic, Check: checkTopicName, Doc: "Topic for skipped records."},
+		{Name: deadLetterTopic, Check: client.CheckTopicName, Doc: "Topic for skipped records."},
 		{Name: "errors.deadletterqueue.topic.replication.factor", Type: connect.SettingShort, Default: "-1", Check: positiveOrDefault, Doc: "Used if that topic has to be created; -1 for the broker's default."},
 		{Name: "errors.deadletterqueue.context.headers.enable", Type: connect.SettingBoolean, Default: "true", Doc: "Add the __connect.errors.* headers, which replay needs."},
 	})
@@ -122,14 +122,6 @@ func limitSettings() []connect.Setting {
 func checkConnectorName(name string) error {
 	if strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r >= 0x7f && r <= 0x9f }) {
 		return errors.New("must not contain control characters")
-	}
-	return nil
-}
-
-func checkTopicName(name string) error {
-	const legal = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
-	if name == "" || name == "." || name == ".." || len(name) > 249 || strings.Trim(name, legal) != "" {
-		return fmt.Errorf("%.300q is not a topic name, which has 1 to 249 letters, digits, '.', '_' and '-'", name)
 	}
 	return nil
 }
