@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/client/inspect"
 	"gregor/internal/client/reassign"
 	"gregor/internal/meta/balance"
 )
@@ -114,6 +115,9 @@ func (t *balanceTask) run(ctx context.Context, cl *kgo.Client, adm *kadm.Client)
 	v, err := viewCluster(ctx, cl, adm)
 	if err != nil {
 		return err
+	}
+	if v.quorum.Leaderless {
+		return fmt.Errorf("%w; see gregor cluster status", inspect.ErrNoController)
 	}
 	for _, id := range slices.Concat(t.drain, t.undrain) {
 		if _, known := v.broker(id); !known {

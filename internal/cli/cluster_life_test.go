@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker"
+	"gregor/internal/client/inspect"
 )
 
 // These tests run the commands of `gregor cluster` on three nodes in this process, connected by TCP.
@@ -229,6 +230,37 @@ func TestClusterLife(t *testing.T) {
 				t.Errorf("record %s is there twice", r.Value)
 			}
 			seen[string(r.Value)] = true
+		})
+	}
+}
+
+func TestToolsNameALostMajority(t *testing.T) {
+	t.Parallel()
+	addrs, confs := threeConfs(t)
+	stops := startNodes(t, confs...)
+	for _, stop := range stops[1:] {
+		if err := stop(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// The remaining node leads until it notices that nobody follows.
+	cl, err := kgo.NewClient(kgo.SeedBrokers(addrs[0]))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	for deadline := time.Now().Add(30 * time.Second); err == nil && time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		_, err = inspect.AskQuorum(ctx, cl.SeedBrokers()[0])
+		cancel()
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	for line, want := range map[string]string{"cluster status": "have no majority", "doctor --json": `"no_majority"`, "cluster balance": ""} {
+		running.Go(func() {
+			if out, status := command(t, line+" -b "+addrs[0]); status != 1 || !strings.Contains(out, want) {
+				t.Errorf("%s: status %d, want 1 and %q:\n%s", line, status, want, out)
+			}
 		})
 	}
 }

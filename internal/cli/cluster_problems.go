@@ -88,13 +88,16 @@ func downReason(ctx context.Context, addr string) string {
 
 // noResponseReason distinguishes a broker that does not respond at all from one that only does not
 // describe its log directories.
-func noResponseReason(ctx context.Context, cl *kgo.Client, b brokerView) string {
-	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+func noResponseReason(parent context.Context, cl *kgo.Client, b brokerView) string {
+	ctx, cancel := context.WithTimeout(parent, brokerTimeout)
 	defer cancel()
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "gregor", "1"
 	if _, err := cl.Broker(int(b.ID)).Request(ctx, req); err == nil {
 		return "responds, but does not describe its log directories: a disk hangs"
+	}
+	if port, _ := inspect.TryPort(parent, b.Address, brokerTimeout); port == diagnose.Refuses {
+		return fmt.Sprintf("is not fenced, but nothing listens at %s: it has stopped, or advertises a wrong address", b.Address)
 	}
 	return fmt.Sprintf("is not fenced, but does not respond here: the network from here to %s is interrupted, or its process hangs", b.Address)
 }

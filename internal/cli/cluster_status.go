@@ -80,7 +80,7 @@ func newClusterStatus(c *connection) *cobra.Command {
 			"controllers; and every partition without a leader or with replicas that are not in\n" +
 			"sync, with the reason.\n\n" +
 			"With --check the exit status is 1 unless every partition has a leader and all its\n" +
-			"replicas in sync, no damaged records need a repair, and every broker is up.",
+			"replicas in sync, no damaged records need a repair, and every broker is up. It is\nalways 1 while the controllers have no majority.",
 		Example: "  gregor cluster status\n  gregor cluster status -b broker1:9092 --check",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var r statusReport
@@ -111,7 +111,7 @@ func newClusterStatus(c *connection) *cobra.Command {
 			} else {
 				err = r.print(c)
 			}
-			if err == nil && check && !r.healthy() {
+			if err == nil && (r.noMajority() != nil || check && !r.healthy()) {
 				return exitStatus(1)
 			}
 			return err
@@ -238,6 +238,14 @@ func noLeaderReason(p partitionView) string {
 	return fmt.Sprintf("one of brokers %s, which have every record, must come back", joinIDs(list))
 }
 
+// noMajority returns that cause, or nil.
+func (r *statusReport) noMajority() *diagnose.Cause {
+	if len(r.Causes) > 0 && r.Causes[0].Kind == diagnose.NoMajority { // the most urgent kind
+		return &r.Causes[0]
+	}
+	return nil
+}
+
 func (r *statusReport) healthy() bool {
 	for _, b := range r.Brokers {
 		if b.State != "up" && b.State != "draining" {
@@ -249,7 +257,9 @@ func (r *statusReport) healthy() bool {
 
 func (r *statusReport) print(c *connection) error {
 	fmt.Fprintf(c.env.Out, "cluster %s\n", r.Cluster)
-	if len(r.Voters) > 0 {
+	if cause := r.noMajority(); cause != nil {
+		fmt.Fprintf(c.env.Out, "%s. %s\nLeaders and in-sync replicas are the last known ones.\n", cause.Title, cause.Detail)
+	} else if len(r.Voters) > 0 {
 		late := ""
 		if len(r.LateVoters) > 0 {
 			late = "; lagging behind the metadata log: " + joinIDs(r.LateVoters)

@@ -5,6 +5,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -78,6 +79,7 @@ func (c *connection) withClient(ctx context.Context, do func(context.Context, *k
 	return c.explainError(do(ctx, cl, kadm.NewClient(cl)))
 }
 
+// viewCluster does not know the reassignments if the quorum has no leader.
 func viewCluster(ctx context.Context, cl *kgo.Client, adm *kadm.Client) (*clusterView, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*requestTimeout)
 	defer cancel()
@@ -88,11 +90,12 @@ func viewCluster(ctx context.Context, cl *kgo.Client, adm *kadm.Client) (*cluste
 	}
 	v.ID, v.Controller = md.Cluster, md.Controller
 	v.fetchBrokers(ctx, cl, md)
-	v.fetchQuorum(ctx, cl, time.Now())
-	if v.Moving, err = reassign.List(ctx, cl.Request, nil); err != nil {
-		return nil, err
-	}
 	v.fetchLogDirs(ctx, cl)
+	if v.fetchQuorum(ctx, cl); !v.quorum.Leaderless {
+		if v.Moving, err = reassign.List(ctx, cl.Request, nil); err != nil {
+			return nil, err
+		}
+	}
 	v.fetchDraining(ctx, adm)
 	for _, t := range md.Topics.Sorted() {
 		for _, p := range t.Partitions.Sorted() {
@@ -168,16 +171,26 @@ func deref(s *string) string {
 	return *s
 }
 
-func (v *clusterView) fetchQuorum(ctx context.Context, cl *kgo.Client, now time.Time) {
-	p, _, err := client.DescribeQuorum(ctx, cl.Request)
+// fetchQuorum takes one failure for an election or a broker's broken link, and a second one for a lost majority.
+func (v *clusterView) fetchQuorum(ctx context.Context, cl *kgo.Client) {
+	var first, last kmsg.Requestor = cl, cl
+	up := v.responding()
+	if len(up) > 0 {
+		first, last = cl.Broker(int(up[0])), cl.Broker(int(up[len(up)-1]))
+	}
+	p, err := inspect.AskQuorum(ctx, first)
+	if errors.Is(err, inspect.ErrNoController) {
+		p, err = inspect.AskQuorum(ctx, last)
+	}
+	if v.quorum.Leaderless = len(up) > 0 && errors.Is(err, inspect.ErrNoController); v.quorum.Leaderless {
+		v.Controller = -1
+	}
 	if err != nil {
 		return // the status is useful without it
 	}
-	if p.LeaderID >= 0 {
-		v.Controller = p.LeaderID
-	}
+	now := time.Now()
 	v.findLostVotes(p, now)
-	v.quorum = inspect.QuorumFacts(p)
+	v.Controller, v.quorum = p.LeaderID, inspect.QuorumFacts(p)
 	for _, r := range v.quorum.Voters {
 		v.Voters = append(v.Voters, r.ID)
 		if v.quorum.Behind(r, now) {
@@ -225,14 +238,19 @@ func (v *clusterView) fetchLogDirs(ctx context.Context, cl *kgo.Client) {
 	wg.Wait()
 }
 
-// fetchDraining finds the brokers that are being drained.
-func (v *clusterView) fetchDraining(ctx context.Context, adm *kadm.Client) {
-	var up []int32
+// responding returns the unfenced brokers that have described their logs.
+func (v *clusterView) responding() (up []int32) {
 	for _, b := range v.Brokers {
 		if !b.Fenced && v.unresponsive[b.ID] == nil {
 			up = append(up, b.ID)
 		}
 	}
+	return up
+}
+
+// fetchDraining finds the brokers that are being drained.
+func (v *clusterView) fetchDraining(ctx context.Context, adm *kadm.Client) {
+	up := v.responding()
 	if len(up) == 0 {
 		return
 	}

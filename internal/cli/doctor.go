@@ -137,7 +137,7 @@ func dialCheck(ctx context.Context, what, addr string) finding {
 
 // diagnoseCluster gets the advertised addresses from a broker and connects to them as a client would.
 // It also returns the addresses.
-func (c *connection) diagnoseCluster(ctx context.Context) (list []finding, addresses []string) {
+func (c *connection) diagnoseCluster(parent context.Context) (list []finding, addresses []string) {
 	quiet := *c
 	quiet.env = &Env{Err: new(bytes.Buffer)}
 	cl, err := quiet.newClient()
@@ -145,7 +145,7 @@ func (c *connection) diagnoseCluster(ctx context.Context) (list []finding, addre
 		return []finding{{Check: "client", State: stateProblem, Found: err.Error(), Do: "check --brokers and --client-config"}}, nil
 	}
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	ctx, cancel := context.WithTimeout(parent, requestTimeout)
 	defer cancel()
 	raw, err := cl.SeedBrokers()[0].RetriableRequest(ctx, kmsg.NewPtrMetadataRequest())
 	if err != nil {
@@ -161,6 +161,9 @@ func (c *connection) diagnoseCluster(ctx context.Context) (list []finding, addre
 			usable = b.NodeID
 		} else {
 			f.Do = fmt.Sprintf("set advertised.listeners of broker %d to a name and port that clients reach, such as %s", b.NodeID, strings.Split(c.brokers, ",")[0])
+			if len(meta.Brokers) > 1 {
+				f.Do = fmt.Sprintf("start broker %d if it has stopped; otherwise set its advertised.listeners to a name and port that clients reach", b.NodeID)
+			}
 		}
 		list = append(list, f)
 	}
@@ -180,7 +183,7 @@ func (c *connection) diagnoseCluster(ctx context.Context) (list []finding, addre
 		return append(list, finding{Check: "partitions", State: stateProblem, Found: client.ErrorText(err)}), addresses
 	}
 	list = append(list, checkInternalTopics(ctx, a, usable, topics, len(meta.Brokers))...)
-	return append(append(list, checkPartitions(topics)), checkCauses(ctx, cl)...), addresses
+	return append(append(list, checkPartitions(topics)), checkCauses(parent, cl)...), addresses
 }
 
 // checkInternalTopics finds internal topics that cannot be created because their replication factor is

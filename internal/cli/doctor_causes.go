@@ -19,15 +19,21 @@ var checkedInDetail = []diagnose.Kind{
 }
 
 // checkCauses reports the other causes that the console shows. They are warnings: scripts take doctor's exit
-// status for the state of the brokers, which a stuck application does not change.
+// status for the state of the brokers, which a stuck application does not change. A lost majority is a problem.
 func checkCauses(ctx context.Context, cl *kgo.Client) (list []finding) {
+	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout)
+	defer cancel()
 	s, err := source.Once(ctx, cl)
 	if err != nil {
 		return nil // the checks before have reported it
 	}
 	for _, c := range s.Causes(&s.Facts) {
 		if !slices.Contains(checkedInDetail, c.Kind) && len(list) < maxListed {
-			list = append(list, finding{Check: string(c.Kind), State: stateWarning, Found: escapeControls(c.Title + ". " + c.Detail.String()), Do: c.Command})
+			f := finding{Check: string(c.Kind), State: stateWarning, Found: escapeControls(c.Title + ". " + c.Detail.String()), Do: c.Command}
+			if c.Kind == diagnose.NoMajority {
+				f.State = stateProblem
+			}
+			list = append(list, f)
 		}
 	}
 	return list

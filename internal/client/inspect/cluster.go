@@ -10,11 +10,28 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/client"
 	"gregor/internal/diagnose"
 	"gregor/internal/sorting"
 )
+
+// ErrNoController is the result of AskQuorum during an election, and while the voters have no majority.
+var ErrNoController = errors.New("no controller is active")
+
+// AskQuorum describes the quorum through a broker that is known to respond.
+func AskQuorum(ctx context.Context, broker kmsg.Requestor) (kmsg.DescribeQuorumResponseTopicPartition, error) {
+	const electionTime = 4 * time.Second
+	limited, cancel := context.WithTimeout(ctx, electionTime)
+	defer cancel()
+	p, _, err := client.DescribeQuorum(limited, broker.Request)
+	if err == nil && p.LeaderID < 0 || err != nil && ctx.Err() == nil && (limited.Err() != nil || kerr.IsRetriable(err)) {
+		return p, ErrNoController
+	}
+	return p, err
+}
 
 // QuorumFacts converts a response of DescribeQuorum.
 func QuorumFacts(p kmsg.DescribeQuorumResponseTopicPartition) diagnose.Quorum {

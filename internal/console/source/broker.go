@@ -23,7 +23,7 @@ type broker struct {
 	conn         *kgo.Broker
 	mirror       *activity.Mirror
 	transactions []Transaction
-	firstFree    map[string]freeSpace // by path
+	freeSpace    map[string]freeSpace // by path
 	contents     []diskContent        // beside Disks
 	requests     int                  // in this poll
 }
@@ -102,8 +102,8 @@ func (b *broker) setDisks(dirs []kmsg.DescribeLogDirsResponseDir, now time.Time)
 	b.Disks, b.Growth = nil, nil
 	for _, d := range dirs {
 		reading := diskReading{now, d.UsableBytes}
-		window := b.firstFree[d.Dir].with(reading, d.TotalBytes)
-		b.firstFree[d.Dir] = window
+		window := b.freeSpace[d.Dir].with(reading, d.TotalBytes)
+		b.freeSpace[d.Dir] = window
 		b.Disks = append(b.Disks, diagnose.Disk{Path: d.Dir, Failed: d.ErrorCode != 0, Cordoned: d.IsCordoned, Total: d.TotalBytes, Free: d.UsableBytes})
 		b.Growth = append(b.Growth, window.growth(reading))
 	}

@@ -5,6 +5,7 @@ package source
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"net"
@@ -12,7 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -132,7 +132,7 @@ func (c *collector) setBrokers(listed []kmsg.DescribeClusterResponseBroker) {
 	for _, l := range listed {
 		b := c.broker(l.NodeID)
 		if b == nil {
-			b = &broker{conn: c.cl.Broker(int(l.NodeID)), mirror: activity.NewMirror(), firstFree: map[string]freeSpace{}}
+			b = &broker{conn: c.cl.Broker(int(l.NodeID)), mirror: activity.NewMirror(), freeSpace: map[string]freeSpace{}}
 		}
 		address := net.JoinHostPort(l.Host, fmt.Sprint(l.Port))
 		if b.Address != "" && b.Address != address {
@@ -154,14 +154,11 @@ func (c *collector) broker(id int32) *broker {
 
 // fetchQuorum takes one failure for an election, and a second one for a lost majority.
 func (c *collector) fetchQuorum(ctx context.Context, contact *kgo.Broker) diagnose.Quorum {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	p, _, err := client.DescribeQuorum(ctx, contact.Request)
-	switch {
-	case err == nil && p.LeaderID >= 0:
+	switch p, err := inspect.AskQuorum(ctx, contact); {
+	case err == nil:
 		c.quorumFailures = 0
 		return inspect.QuorumFacts(p)
-	case err != nil && ctx.Err() == nil && !kerr.IsRetriable(err):
+	case !errors.Is(err, inspect.ErrNoController):
 		return diagnose.Quorum{} // not allowed, or the cluster has ZooKeeper
 	}
 	c.quorumFailures++

@@ -25,7 +25,7 @@ func TestDiskGrowth(t *testing.T) {
 		{"writes have ended", 2 * hour, func(s int64) int64 { return max(s-hour, 0) * 1e6 }, 0, 0},
 		{"retention keeps up", hour + 290, func(s int64) int64 { return s / 300 * 300e6 }, 0, 0.35e6},
 	} {
-		b := &broker{firstFree: map[string]freeSpace{}}
+		b := &broker{freeSpace: map[string]freeSpace{}}
 		for s := int64(0); s <= c.seconds; s += 2 {
 			b.setDisks([]kmsg.DescribeLogDirsResponseDir{{TotalBytes: 1e12, UsableBytes: 300e9 - s*1e6 + c.freed(s)}}, time.Unix(s, 0))
 		}

@@ -149,7 +149,8 @@ func (s *Source) publish(next *Snapshot) bool {
 	return s.current != nil
 }
 
-// Once takes one snapshot, with the verdicts of the first groups that are behind.
+// Once takes one snapshot, with the verdicts of the first groups that are behind. It takes another
+// one to tell an election from a lost majority.
 func Once(ctx context.Context, cl *kgo.Client) (*Snapshot, error) {
 	const maxExamined = 20
 	c := newCollector(cl, DefaultTolerance)
@@ -157,7 +158,7 @@ func Once(ctx context.Context, cl *kgo.Client) (*Snapshot, error) {
 	for examined < maxExamined && c.examiner.step(ctx) {
 		examined++
 	}
-	if examined > 0 {
+	if examined > 0 || c.quorumFailures > 0 {
 		s = c.collect(ctx)
 	}
 	return s, s.Err
