@@ -19,7 +19,7 @@ import (
 func init() {
 	areas = append(areas, area{name: "configs", routes: func() []route {
 		return []route{
-			read("configs", "DescribeConfigs on the topic, group or cluster", readConfigs),
+			read("configs", "DescribeConfigs on the topic, group or cluster", readConfigs).every(servicePeriod),
 			change("configs/set", "AlterConfigs on the topic, group or cluster", setConfig),
 		}
 	}})

@@ -32,7 +32,7 @@ func init() {
 		return []route{
 			list("connectors", reading, listConnectors).every(servicePeriod),
 			read("connector", reading, readConnector).every(servicePeriod),
-			read("connector/config", reading, readConnectorConfig),
+			read("connector/config", reading, readConnectorConfig).every(servicePeriod),
 			read("connector/offsets", reading, readConnectorOffsets).every(servicePeriod),
 			read("connector/plugins", reading, listConnectorPlugins),
 			read("connector/validate", changing, validateConnector),

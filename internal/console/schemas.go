@@ -25,7 +25,7 @@ func init() {
 	areas = append(areas, area{name: "schemas", names: subjectNames, counts: countNames("schemas", subjectNames), causes: schemaCauses, routes: func() []route {
 		return []route{
 			list("schemas", "Describe on each subject", listSubjects).every(servicePeriod),
-			read("schema", "Describe on the subject", readSubject),
+			read("schema", "Describe on the subject", readSubject).every(servicePeriod),
 			change("schema/register", "Write on the subject", registerSchema),
 			change("schema/compatibility", "AlterConfigs on the subject", setCompatibility),
 			change("schema/delete", "Delete on the subject", deleteSubject),

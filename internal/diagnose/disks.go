@@ -84,8 +84,13 @@ func (b *Broker) uncordonCommand(path string) string {
 	return Command("config set broker:{}", b.ID, "cordoned.log.dirs="+strings.Join(others, ","))
 }
 
-// recommendSpace proposes a shorter retention first, because it frees space sooner than a move.
+// recommendSpace proposes a shorter retention first, because it frees space sooner than a move. Neither helps if
+// other files fill the volume.
 func (d Disk) recommendSpace(c *Cause, roomElsewhere bool) {
+	if used := d.Total - d.Free; d.Logs > 0 && d.Logs < used/10 {
+		c.Detail = c.Detail.and("Its topics take only {}, so look for other files on that volume.", Size(d.Logs))
+		return
+	}
 	if d.recommendRetention(c); !roomElsewhere {
 		return
 	}

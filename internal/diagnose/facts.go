@@ -57,6 +57,7 @@ type Disk struct {
 	Failed, Cordoned bool
 	Total, Free      int64 // bytes of its volume; negative: not known
 	Replicas         int
+	Logs             int64 // bytes of its replicas; 0: not known
 	Largest          []TopicSize
 }
 

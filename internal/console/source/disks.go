@@ -32,7 +32,8 @@ func (c *collector) buildBrokers(s *Snapshot) {
 		x := b.Broker
 		x.Disks, x.Leaders, x.Replicas = slices.Clone(x.Disks), c.layout.leaders[b.ID], c.layout.replicas[b.ID]
 		for dir, d := range b.contents {
-			x.Size, x.Disks[dir].Replicas, x.Disks[dir].Largest = x.Size+d.size, d.replicas, slices.Clone(d.largest)
+			disk := &x.Disks[dir]
+			x.Size, disk.Logs, disk.Replicas, disk.Largest = x.Size+d.size, d.size, d.replicas, slices.Clone(d.largest)
 		}
 		s.Brokers, s.Transactions = append(s.Brokers, x), append(s.Transactions, b.transactions...)
 	}

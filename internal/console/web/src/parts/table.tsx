@@ -11,6 +11,8 @@ export interface Column<T> {
   cell: (row: T) => ComponentChildren;
   /** In pixels; less on phones. Columns without a width share the rest. */
   width?: number;
+  /** Has sentences, and gets a larger share of the rest. */
+  long?: boolean;
   /** The field that a List orders by. */
   sort?: keyof T & string;
   numeric?: boolean;
@@ -40,7 +42,7 @@ function Heading({ column, sort }: { column: Column<any>; sort: TableProps<any>[
   const up = column.sort, down = `-${up}`, [first, second] = column.numeric ? [down, up] : [up, down];
   const order = !sort ? undefined : sort[0] == up ? "ascending" : sort[0] == down ? "descending" : undefined;
   return (
-    <th scope="col" class={classOf(column)} style={column.width ? { width: `${column.width * (windowWidth.value > 760 ? 1 : 0.78)}px` } : {}} aria-sort={order}>
+    <th scope="col" class={classOf(column)} style={column.width ? { width: `${column.width * (windowWidth.value > 760 ? 1 : 0.78)}px` } : { width: column.long ? "42%" : undefined }} aria-sort={order}>
       {sort && up
         ? <button type="button" onClick={() => sort[1](sort[0] == first ? second! : first!)}>{column.title}{order && <Icon name={order == "ascending" ? "up" : "down"} />}</button>
         : column.title || <span class="unseen">Actions</span>}

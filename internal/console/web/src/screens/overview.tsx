@@ -7,7 +7,8 @@ import { TrafficStrip } from "../shared/traffic";
 import type { Overview } from "../types/overview";
 
 function Verdict({ problems, warnings, partitions, leaderless, lost }: Overview) {
-  const heading = problems ? `${format.counted(problems, "problem needs", "problems need")} action` : warnings ? `No problems, ${format.counted(warnings, "warning")}` : "No problems";
+  const heading = problems ? `${format.counted(problems, "problem needs", "problems need")} action` : lost > 0 ? "Records were lost"
+    : warnings ? `No problems, ${format.counted(warnings, "warning")}` : "No problems";
   return (
     <div>
       <h1>{heading}</h1>
@@ -23,7 +24,7 @@ function Verdict({ problems, warnings, partitions, leaderless, lost }: Overview)
 
 function Content(o: Overview) {
   const { traffic, causes } = o, { name, lag, wait, state } = groupColumns;
-  const mark = traffic && traffic.written.length > 1 && causes[0]?.since > traffic.end - (traffic.written.length - 1) * traffic.step ? causes[0].since : 0;
+  const mark = traffic && traffic.written.length > 1 && !causes[0]?.sinceBefore && causes[0]?.since > traffic.end - (traffic.written.length - 1) * traffic.step ? causes[0].since : 0;
   return (
     <>
       <Verdict {...o} />
@@ -40,7 +41,7 @@ function Content(o: Overview) {
       )}
       <div class={traffic ? "columns" : ""}>
         <Section title="Groups that fall behind" note={o.groupsBehind > 0 && <Link to={["groups"]} params={{ show: "behind" }}>{format.number(o.groupsBehind)} of {format.number(o.groups)}</Link>}>
-          <Table label="Groups that fall behind" rows={o.behind} columns={[name, lag, wait, { ...state, title: "Why", wrap: true }]} empty={<Empty title={o.groups ? "No group is known to be behind" : "No groups yet"} />} />
+          <Table label="Groups that fall behind" rows={o.behind} columns={[name, lag, wait, { ...state, title: "Why", wrap: true, long: false }]} empty={<Empty title={o.groups ? "No group is known to be behind" : "No groups yet"} />} />
         </Section>
         {traffic && <Section title="Brokers" note={o.controller >= 0 && `controller: ${o.controller}`}><Table label="Brokers" rows={o.brokers} columns={Object.values(brokerColumns)} /></Section>}
       </div>

@@ -4,7 +4,7 @@ import { Button, Command, format, forms, Link, Name, openDialog, Tag, Time } fro
 import type { Cause } from "../types/overview";
 import "./causes.css";
 
-function CauseCard({ cause: { severity, title, detail, action, command, since, affects } }: { cause: Cause }) {
+function CauseCard({ cause: { severity, title, detail, action, command, alternative, since, sinceBefore, affects } }: { cause: Cause }) {
   const Form = action && forms[action.form];
   return (
     <article class="cause">
@@ -14,11 +14,11 @@ function CauseCard({ cause: { severity, title, detail, action, command, since, a
         <p class="dim">{detail.map((span) => (span.isName ? <b><Name text={span.text} /></b> : format.visible(span.text)))}</p>
         <div class="row">
           {Form && <Button onClick={() => openDialog(<Form {...action.values} />)}>{action.title}</Button>}
-          {command ? <Command text={command} /> : null}
+          {[command, alternative].map((text) => (text ? <Command text={text} /> : null))}
         </div>
       </div>
       <small>
-        {since > 0 && <span>Since <Time at={since} precision="minute" />{Date.now() - since > 12e4 && `, ${format.duration(Date.now() - since)}`}</span>}
+        {since > 0 && <span>Since {sinceBefore && "before "}<Time at={since} precision="minute" />{!sinceBefore && Date.now() - since > 12e4 && `, ${format.duration(Date.now() - since)}`}</span>}
         {affects.map((link) => <Link to={link.path} params={link.params}>{format.visible(link.title)}</Link>)}
       </small>
     </article>

@@ -15,7 +15,7 @@ export const groupColumns = {
   members: { title: "Members", sort: "members", numeric: true, width: 96, optional: true, cell: (g) => format.number(g.members) },
   lag: { title: "Lag", sort: "lag", numeric: true, width: 112, cell: (g) => format.number(g.lag) },
   wait: { title: "Time", sort: "wait", numeric: true, width: 76, optional: true, cell: (g) => format.duration(g.wait) },
-  state: stateColumn,
+  state: { ...stateColumn, long: true },
 } satisfies Record<string, Column<GroupRow>>;
 
 export const brokerColumns = {
