@@ -77,11 +77,12 @@ func (c *collector) fetch(ctx context.Context, s *Snapshot) error {
 		return err
 	}
 	var polls sync.WaitGroup
-	polls.Go(func() { s.Facts.Quorum = c.fetchQuorum(ctx, contact) })
 	for _, b := range c.brokers {
 		polls.Go(func() { b.poll(ctx, c.background) })
 	}
 	polls.Wait()
+	// Without a controller this request waits, and would delay a report on the same connection.
+	s.Facts.Quorum = c.fetchQuorum(ctx, contact)
 	began := time.Now()
 	if err := c.fetchLayout(ctx, contact); err != nil {
 		return err
