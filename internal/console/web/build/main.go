@@ -69,7 +69,7 @@ func build(web string) (map[string][]byte, error) {
 	for _, library := range []string{"preact", "uplot", "inter"} {
 		files["licenses.txt"] = fmt.Appendf(files["licenses.txt"], "== %s ==\n\n%s\n\n", library, read("third_party/"+library+"/LICENSE"))
 	}
-	for _, name := range []string{"app.js", "app.css"} {
+	for _, name := range []string{"app.js", "app.css", "uplot.js"} {
 		files[name+".gz"] = files[name]
 		delete(files, name)
 	}
@@ -91,11 +91,14 @@ func bundle(web string) (map[string][]byte, error) {
 		entry += fmt.Sprintf("import %q;", "./"+s)
 	}
 	result := api.Build(api.BuildOptions{
-		Stdin: &api.StdinOptions{Contents: entry + "start();", ResolveDir: root}, AbsWorkingDir: root, Outfile: "dist/app.js",
-		Bundle: true, Format: api.FormatESModule, Target: api.ES2022, JSX: api.JSXAutomatic, JSXImportSource: "preact",
+		Stdin: &api.StdinOptions{Contents: entry + "start();", ResolveDir: root}, AbsWorkingDir: root,
+		// The chart library is a file of its own, which the first large chart loads.
+		Outdir: "dist", EntryPointsAdvanced: []api.EntryPoint{{InputPath: "third_party/uplot/uPlot.esm.js", OutputPath: "uplot"}},
+		External: []string{"./uplot.js"},
+		Bundle:   true, Format: api.FormatESModule, Target: api.ES2022, JSX: api.JSXAutomatic, JSXImportSource: "preact",
 		Alias: map[string]string{
 			"preact": "./third_party/preact/preact.mjs", "preact/hooks": "./third_party/preact/hooks.mjs",
-			"preact/jsx-runtime": "./third_party/preact/jsxRuntime.mjs", "uplot": "./third_party/uplot/uPlot.esm.js",
+			"preact/jsx-runtime": "./third_party/preact/jsxRuntime.mjs", "uplot": "./uplot.js",
 		},
 		Loader: map[string]api.Loader{".woff2": api.LoaderFile}, AssetNames: "[name]",
 		MinifyWhitespace: true, MinifySyntax: true, MinifyIdentifiers: true,
@@ -105,7 +108,7 @@ func bundle(web string) (map[string][]byte, error) {
 	}
 	files := map[string][]byte{}
 	for _, f := range result.OutputFiles {
-		files[filepath.Base(f.Path)] = f.Contents
+		files[strings.Replace(filepath.Base(f.Path), "stdin.", "app.", 1)] = f.Contents
 	}
 	return files, nil
 }

@@ -5,8 +5,17 @@
 import { preferences } from "./store";
 
 export const unknown = "–";
-const whole = new Intl.NumberFormat(undefined, { maximumFractionDigits: 0 });
-const tenths = new Intl.NumberFormat(undefined, { maximumFractionDigits: 1 });
+
+// The first use of Intl loads its locale data, which delays the first page by up to 0.1 s. English does without it.
+const english = /^en(-US|-GB)?$/.test(navigator.language);
+
+function numberFormat(maximumFractionDigits: number): { format(n: number | bigint): string } {
+  if (!english) return new Intl.NumberFormat(undefined, { maximumFractionDigits });
+  const scale = 10 ** maximumFractionDigits;
+  return { format: (n) => String(typeof n == "bigint" ? n : Math.round(n * scale) / scale).replace(/\B(?=(\d{3})+$)/g, ",") };
+}
+
+const whole = numberFormat(0), tenths = numberFormat(1);
 
 /** Formats a count. Those of 64 bits come as strings. */
 export const number = (n: number | string) => (Number(n) < 0 ? unknown : whole.format(typeof n == "string" ? BigInt(n) : n));
@@ -38,6 +47,10 @@ export function time(at: number, precision: Precision = "second") {
   if (at <= 0) return unknown;
   if (at > 864e13) return String(at); // beyond JavaScript's dates
   const { utc } = preferences.value, far = Math.abs(Date.now() - at) > 432e5;
+  if (english && !far) {
+    const clock = new Date(at - (utc ? 0 : new Date(at).getTimezoneOffset() * 6e4)).toJSON();
+    return clock.slice(11, { minute: 16, second: 19, ms: 23 }[precision]);
+  }
   const format = (timeFormats[`${precision} ${utc} ${far}`] ??= new Intl.DateTimeFormat(undefined, {
     hour: "2-digit", minute: "2-digit", hourCycle: "h23", timeZone: utc ? "UTC" : undefined, ...precisions[precision],
     ...(far && { year: "numeric", month: "short", day: "numeric" }),

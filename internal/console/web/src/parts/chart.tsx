@@ -33,7 +33,7 @@ export function Chart(props: ChartProps) {
   useLayoutEffect(() => {
     const parent = element.current!, style = getComputedStyle(parent); // a canvas cannot use CSS variables
     const axis = { stroke: style.color, font: "12px Inter", grid: { stroke: style.borderColor, width: 1 }, ticks: { show: false } };
-    // Its start-up code would delay the first page.
+    // Its code would delay the first page.
     const plot = import("uplot").then(({ default: uPlot }) => new uPlot({
       width: parent.clientWidth || Math.min(innerWidth - 66, 718), height: 260, ms: 1,
       hooks: { draw: [(u) => props.mark && drawMark(u, props.mark, style.textDecorationColor)] },
