@@ -88,8 +88,8 @@ func TestConsoleCluster(t *testing.T) {
 		p.visit(screen[1], screen[2])
 		p.audit(screen[0])
 	}
-	p.click("<img src=x onerror=alert(1)>/?#%‹U+202E›␁")
-	p.see("‹U+202E›␁ classic group", "612 612 0")
+	p.click("<img src=x onerror=alert(1)>/?#%‹U+202E›‹U+0001›")
+	p.see("‹U+202E›‹U+0001› classic group", "612 612 0")
 	p.visit("topics/payments/groups", "mail-digest classic 0 212")
 	p.audit("topic-groups")
 	p.visit("transactions", "invoicing at 127.0.0.1")

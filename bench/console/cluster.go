@@ -33,6 +33,7 @@ type cluster struct {
 	client    *kgo.Client
 	browsers  sync.WaitGroup
 	profiling sync.WaitGroup
+	stolen    float64 // proc.Stolen when the last page was opened
 }
 
 func freeAddresses(n int) (all []string) {

@@ -32,6 +32,7 @@ func (c *cluster) openPage(ctx context.Context) (tab context.Context) {
 	cacheFiles(append(must(filepath.Glob("/usr/lib/chromium/*")), *program))
 	awaitQuietMachine()
 	c.profile("opening", 2*time.Second)
+	c.stolen = proc.Stolen()
 	check(chromedp.Do(tab, chromedp.Navigate(c.url(0)+"/console/")))
 	return tab
 }
@@ -68,14 +69,24 @@ func inPage(tab context.Context, call string) float64 {
 }
 
 // measureOpening begins each round with an empty browser cache and a console that has collected nothing.
+// maxStolenInOpening is the processor time in ms that the host may withhold before a round is repeated.
+const maxStolenInOpening = 30
+
 func measureOpening(ctx context.Context, c *cluster) {
 	var times []float64
 	var assets float64
-	for range *rounds {
+	for repeated := 0; len(times) < *rounds; {
 		c.awaitIdleConsole(ctx)
 		round, end := context.WithCancel(ctx)
 		tab := c.openPage(round)
-		times, assets = append(times, inPage(tab, "opening()")), inPage(tab, "assets()")
+		took := inPage(tab, "opening()")
+		stolen := 1000 * (proc.Stolen() - c.stolen)
+		fmt.Printf("opened in %.0f ms; the host withheld %.0f ms\n", took, stolen)
+		if stolen > maxStolenInOpening && repeated < *rounds {
+			repeated++
+		} else {
+			times, assets = append(times, took), inPage(tab, "assets()")
+		}
 		if *profiles != "" {
 			fmt.Println(must(chromedp.Run(tab, chromedp.Evaluate[string]("bench.timeline()"))))
 		}

@@ -41,8 +41,9 @@ const classOf = (c: Column<any>) => `${c.numeric || !c.title ? "numeric" : ""} $
 function Heading({ column, sort }: { column: Column<any>; sort: TableProps<any>["sort"] }) {
   const up = column.sort, down = `-${up}`, [first, second] = column.numeric ? [down, up] : [up, down];
   const order = !sort ? undefined : sort[0] == up ? "ascending" : sort[0] == down ? "descending" : undefined;
+  const phone = windowWidth.value <= 760, width = column.width ? `${column.width * (phone ? 0.78 : 1)}px` : column.long ? `${phone ? 42 : 36}%` : undefined;
   return (
-    <th scope="col" class={classOf(column)} style={column.width ? { width: `${column.width * (windowWidth.value > 760 ? 1 : 0.78)}px` } : { width: column.long ? "42%" : undefined }} aria-sort={order}>
+    <th scope="col" class={classOf(column)} style={{ width }} aria-sort={order}>
       {sort && up
         ? <button type="button" onClick={() => sort[1](sort[0] == first ? second! : first!)}>{column.title}{order && <Icon name={order == "ascending" ? "up" : "down"} />}</button>
         : column.title || <span class="unseen">Actions</span>}

@@ -14,7 +14,7 @@ function Transactions() {
     <Page title="Transactions" note="that are open now">
       <List route="transactions" label="Transactions" sort="-open" filter="Filter by id, client or topic" empty={empty} columns={[
         { title: "Transactional id", sort: "name", cell: (t) => <Name text={t.name} /> },
-        { ...stateColumn, width: 136 },
+        { ...stateColumn, width: 152 },
         { title: "Open for", sort: "open", numeric: true, width: 96, optional: true, cell: (t) => <span title={`Timeout: ${format.duration(t.timeout)}`}>{format.duration(t.open)}</span> },
         { title: "Partitions", sort: "partitions", numeric: true, width: 84, optional: "wide", cell: (t) => format.number(t.partitions) },
         { title: "Client", sort: "client", optional: "wide", cell: (t) => <Name text={t.client || format.unknown} /> },
