@@ -23,8 +23,8 @@ var ErrNoController = errors.New("no controller is active")
 
 // AskQuorum describes the quorum through a broker that is known to respond.
 func AskQuorum(ctx context.Context, broker kmsg.Requestor) (kmsg.DescribeQuorumResponseTopicPartition, error) {
-	const electionTime = 4 * time.Second
-	limited, cancel := context.WithTimeout(ctx, electionTime)
+	const timeout = 4 * time.Second
+	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	p, _, err := client.DescribeQuorum(limited, broker.Request)
 	if err == nil && p.LeaderID < 0 || err != nil && ctx.Err() == nil && (limited.Err() != nil || kerr.IsRetriable(err)) {

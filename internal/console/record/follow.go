@@ -30,8 +30,9 @@ type Update struct {
 	Read    []Range   // To is the next offset of each partition that has advanced
 }
 
-// Resume moves the ends of ranges back to where an interrupted following has stopped. It goes back by a limited
-// number of offsets, and returns how many it leaves out. A partition that is only in read is followed from there.
+// Resume sets the end of each range to the offset in read, at which an interrupted Follow continues. It goes back by
+// at most resumeOffsets, and returns how many offsets it skips. A partition that is unavailable now, and so has no
+// range, keeps its offset.
 func Resume(ranges, read []Range) (resumed []Range, leftOut int64) {
 	stopped := map[int32]view.Int64{}
 	for _, r := range read {

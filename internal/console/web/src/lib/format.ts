@@ -42,15 +42,15 @@ const precisions = { minute: {}, second: { second: "2-digit" }, ms: { second: "2
 export type Precision = keyof typeof precisions;
 const timeFormats: Record<string, Intl.DateTimeFormat> = {};
 
+/** Writes a time as in ISO 8601, in the time zone that the page shows. It is empty beyond JavaScript's dates. */
+export const isoTime = (at: number) => new Date(at - (preferences.value.utc ? 0 : new Date(at).getTimezoneOffset() * 6e4)).toJSON()?.slice(0, -1) ?? "";
+
 /** Formats a time, with its date unless it is within twelve hours. */
 export function time(at: number, precision: Precision = "second") {
   if (at <= 0) return unknown;
   if (at > 864e13) return String(at); // beyond JavaScript's dates
   const { utc } = preferences.value, far = Math.abs(Date.now() - at) > 432e5;
-  if (english && !far) {
-    const clock = new Date(at - (utc ? 0 : new Date(at).getTimezoneOffset() * 6e4)).toJSON();
-    return clock.slice(11, { minute: 16, second: 19, ms: 23 }[precision]);
-  }
+  if (english && !far) return isoTime(at).slice(11, { minute: 16, second: 19, ms: 23 }[precision]);
   const format = (timeFormats[`${precision} ${utc} ${far}`] ??= new Intl.DateTimeFormat(undefined, {
     hour: "2-digit", minute: "2-digit", hourCycle: "h23", timeZone: utc ? "UTC" : undefined, ...precisions[precision],
     ...(far && { year: "numeric", month: "short", day: "numeric" }),

@@ -3,7 +3,7 @@
 // The search of the Records tab is in the URL. The browser also keeps the formats of each topic.
 
 import { useLayoutEffect } from "preact/hooks";
-import { persistent, preferences, session, setParams, type Input } from "../parts";
+import { format, persistent, preferences, session, setParams, type Input } from "../parts";
 
 export type Query = Input<"records/search">;
 export type Source = { topic: string; keyFormat: string; valueFormat: string };
@@ -20,8 +20,8 @@ const nameOf = (topic: string) => `${session.value.cluster}/${topic}`;
 
 export const sourceOf = (topic: string) => formats.value[nameOf(topic)] ?? { topic, keyFormat: "", valueFormat: "" };
 
-export function chooseFormat(topic: string, part: "key" | "value", format: string) {
-  const chosen = { [`${part}Format`]: format };
+export function chooseFormat(topic: string, part: "key" | "value", choice: string) {
+  const chosen = { [`${part}Format`]: choice };
   formats.set({ ...formats.value, [nameOf(topic)]: { ...sourceOf(topic), ...chosen } });
   setParams(chosen);
 }
@@ -53,6 +53,4 @@ export function queryOf(source: Source, p: Params): Query {
 /** Convert between milliseconds and the text of a datetime-local field, in the time zone that the page shows. */
 export const parseTime = (text: string) => Date.parse(text + (preferences.value.utc ? "Z" : "")) || 0;
 
-export function timeText(at: number) {
-  return (at && new Date(at - (preferences.value.utc ? 0 : new Date(at).getTimezoneOffset() * 60_000)).toJSON()?.slice(0, 16)) || "";
-}
+export const timeText = (at: number) => (at ? format.isoTime(at).slice(0, 16) : "");
