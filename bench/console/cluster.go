@@ -201,17 +201,17 @@ func (c *cluster) saveHeap() {
 }
 
 // post reads the whole response of one of the console's routes.
-func (c *cluster) post(ctx context.Context, route, input string) error {
+func (c *cluster) post(ctx context.Context, route, input string) ([]byte, error) {
 	req := must(http.NewRequestWithContext(ctx, http.MethodPost, c.url(0)+"/console/api/"+route, strings.NewReader(input)))
 	req.Header.Set("Content-Type", "application/json")
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
 	if resp.StatusCode != http.StatusOK || bytes.Contains(body, []byte("event: failure")) {
-		return fmt.Errorf("%s has the status %d: %s", route, resp.StatusCode, body[max(len(body)-300, 0):])
+		return nil, fmt.Errorf("%s has the status %d: %s", route, resp.StatusCode, body[max(len(body)-300, 0):])
 	}
-	return err
+	return body, err
 }

@@ -22,7 +22,10 @@ func measureRestart(ctx context.Context, c *cluster) {
 	c.stop(0, syscall.SIGTERM)
 	report("marked as not live, after its node has stopped", "nothing old is live", "%.1f s", inPage(tab, `shows("Not live", true)`)/1000)
 	c.launch(0)
-	await(ctx, 20*time.Millisecond, func() bool { return c.post(ctx, "session", "{}") == nil })
+	await(ctx, 20*time.Millisecond, func() bool {
+		_, err := c.post(ctx, "session", "{}")
+		return err == nil
+	})
 	c.profile("restart", 2*time.Second)
 	report("live again after its restarted node answers", "2 s", "%.1f s", inPage(tab, `shows("Not live", false)`)/1000)
 	for i := 1; i < len(c.nodes); i++ {

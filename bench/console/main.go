@@ -24,8 +24,10 @@ var (
 	partitions = flag.Int("partitions", 4, "partitions of each topic")
 	replicas   = flag.Int("replicas", 3, "replicas of each partition")
 	groups     = flag.Int("groups", 2200, "groups, each with offsets in one topic")
-	window     = flag.Duration("window", 30*time.Second, "time of each measurement of CPU and latency")
-	rounds     = flag.Int("rounds", 3, "of the rows opening and latency")
+	window     = flag.Duration("window", 30*time.Second, "time of each measurement of CPU")
+	rounds     = flag.Int("rounds", 3, "of the row opening")
+	pairs      = flag.Int("pairs", 24, "of turns without and with load in the row latency")
+	closed     = flag.Duration("closed", 5*time.Second, "time after closing the pages in the row latency; with 35s each opening is a first one")
 	pages      = flag.Int("pages", 20, "open pages in the row latency")
 	searches   = flag.Int("searches", 8, "searches in the row latency")
 	events     = flag.Int("events", 43200, "events that are replayed to the page; the default is a day")
@@ -71,7 +73,7 @@ func report(what, target, format string, args ...any) {
 func main() {
 	flag.Parse()
 	names := strings.Split(*selected, ",")
-	if slices.ContainsFunc(names, func(name string) bool { return rows[name] == nil }) || *rounds < 1 || *topics < 500 {
+	if slices.ContainsFunc(names, func(name string) bool { return rows[name] == nil }) || *rounds < 1 || *pairs < 1 || *topics < 500 {
 		flag.Usage()
 		os.Exit(2)
 	}

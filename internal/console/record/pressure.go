@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	pressurePeriod = time.Second
-	highPressure   = 0.25 // of the time, some program waits for a processor
+	pressurePeriod = 200 * time.Millisecond // short, since most searches take only seconds
+	highPressure   = 0.25                   // of the time, some program waits for a processor
 	maxHalvings    = 4
 )
 

@@ -138,6 +138,13 @@ func (e *examiner) run(ctx context.Context) {
 	}
 }
 
+// pause leaves the remaining groups to the next snapshot.
+func (e *examiner) pause() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.suspects = nil
+}
+
 // step examines one group. It returns false if none is due.
 func (e *examiner) step(ctx context.Context) bool {
 	e.mu.Lock()

@@ -68,12 +68,3 @@ func TestRestingGroup(t *testing.T) {
 		}
 	}
 }
-
-func TestCollectingEndsWithoutUse(t *testing.T) {
-	s := &Source{current: &Snapshot{Replaced: make(chan struct{})}, used: time.Now()}
-	for _, unused := range []time.Duration{idleAfter, idleAfter + 1} {
-		if goesOn := s.publish(&Snapshot{tried: s.used.Add(unused), Replaced: make(chan struct{})}); goesOn != (unused == idleAfter) || goesOn != (s.current != nil) {
-			t.Errorf("after %s: %v", unused, goesOn)
-		}
-	}
-}

@@ -38,6 +38,7 @@ type Source struct {
 	mu      sync.Mutex // guards the following
 	current *Snapshot  // nil: nothing runs
 	used    time.Time
+	paused  bool // since nobody has used the last snapshot
 }
 
 // New returns a source that connects with the options. local may be nil.
@@ -55,8 +56,8 @@ func (s *Source) Close() {
 	s.running.Wait()
 }
 
-// Snapshot returns the newest snapshot. It waits only for the first one, and fails if the cluster has
-// never responded.
+// Snapshot returns the newest snapshot. It waits only for the first one and for the first after a pause, and
+// fails if the cluster has never responded.
 func (s *Source) Snapshot(ctx context.Context) (*Snapshot, error) { return s.after(ctx, time.Time{}) }
 
 // Prepare starts collecting, for a page that is still loading.
@@ -77,10 +78,7 @@ func (s *Source) Membership() (states string) {
 // Refresh returns a snapshot that was begun after the call.
 func (s *Source) Refresh(ctx context.Context) (*Snapshot, error) {
 	now := time.Now()
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	s.collectNow()
 	return s.after(ctx, now.Add(-1))
 }
 
@@ -107,6 +105,10 @@ func (s *Source) after(ctx context.Context, t time.Time) (*Snapshot, error) {
 func (s *Source) use() (*Snapshot, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.paused {
+		s.paused = false
+		s.collectNow()
+	}
 	if s.used = time.Now(); s.current != nil || s.life.Err() != nil {
 		return s.current, s.life.Err()
 	}
@@ -114,9 +116,19 @@ func (s *Source) use() (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.current = &Snapshot{Replaced: make(chan struct{})}
+	s.current = emptySnapshot()
 	s.running.Go(func() { s.run(cl) })
 	return s.current, nil
+}
+
+// emptySnapshot makes callers wait for the next one.
+func emptySnapshot() *Snapshot { return &Snapshot{Replaced: make(chan struct{})} }
+
+func (s *Source) collectNow() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
 }
 
 func (s *Source) run(cl *kgo.Client) {
@@ -126,27 +138,59 @@ func (s *Source) run(cl *kgo.Client) {
 	c := newCollector(cl, s.tolerance)
 	c.local = s.local
 	s.running.Go(func() { c.examiner.run(ctx) })
-	for s.publish(c.collect(ctx)) {
-		select {
-		case <-time.After(c.last.Interval):
-			c.background = c.last.Err == nil
-		case <-s.wake:
+	for ctx.Err() == nil {
+		published := s.publish(c.collect(ctx))
+		due := s.sleep(c.last.Interval)
+		if c.background = due && c.last.Err == nil; !due {
+			continue
+		}
+		if used, paused := s.pauseIfUnusedSince(published); paused {
 			c.background = false
-		case <-ctx.Done():
-			return
+			c.examiner.pause()
+			if s.sleep(idleAfter-time.Since(used)) && s.endIfPaused() {
+				return
+			}
 		}
 	}
 }
 
-// publish returns false if nobody uses snapshots any more.
-func (s *Source) publish(next *Snapshot) bool {
+// sleep returns false if a snapshot is wanted earlier, or the source is closed.
+func (s *Source) sleep(d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-s.wake:
+	case <-s.life.Done():
+	}
+	return false
+}
+
+func (s *Source) publish(next *Snapshot) (at time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	close(s.current.Replaced)
-	if s.current = next; next.tried.Sub(s.used) > idleAfter {
-		s.current = nil
+	s.current = next
+	return time.Now()
+}
+
+// pauseIfUnusedSince withdraws the snapshot, so that the next caller does not get an old one. The collector
+// keeps its reports, so that it can go on with what has changed.
+func (s *Source) pauseIfUnusedSince(t time.Time) (used time.Time, paused bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.paused = s.used.Before(t); s.paused {
+		s.current = emptySnapshot()
 	}
-	return s.current != nil
+	return s.used, s.paused
+}
+
+func (s *Source) endIfPaused() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.paused {
+		s.current, s.paused = nil, false
+	}
+	return s.current == nil
 }
 
 // Once takes one snapshot, with the verdicts of the first groups that are behind. It takes another
