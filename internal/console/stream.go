@@ -29,7 +29,7 @@ type viewRequest struct {
 	Query view.Query
 }
 
-// viewEvent has a difference (view.Diff) or an error. With View -1 it only shows that the server is there.
+// viewEvent has a difference (view.Patch) or an error. With View -1 it only shows that the server is there.
 type viewEvent struct {
 	View  int
 	Patch any
@@ -70,7 +70,7 @@ func (c *call) followView(index int, v viewRequest, send func(viewEvent) error) 
 		}
 	}()
 	r, rows := routeTable()[v.Route], steadyRows{query: v.Query}
-	var shown any = none{} // differs from every tree
+	var shown view.Shown
 	for {
 		data, outdated, err := c.evaluate(r, v.Input)
 		if len(v.Query.Find) > maxFindLength {
@@ -78,10 +78,9 @@ func (c *call) followView(index int, v viewRequest, send func(viewEvent) error) 
 		}
 		event := viewEvent{View: index}
 		if err != nil {
-			event.Error, shown = c.explain(err), none{}
-		} else {
-			tree := view.Tree(rows.window(r, data))
-			event.Patch, shown = view.Diff(shown, tree), tree
+			event.Error, shown = c.explain(err), view.Shown{}
+		} else if patch := shown.Update(rows.window(r, data)); !patch.Empty() {
+			event.Patch = patch
 		}
 		if c.ctx.Err() != nil || (event.Patch != nil || err != nil) && send(event) != nil {
 			return

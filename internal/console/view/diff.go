@@ -3,12 +3,38 @@
 package view
 
 import (
+	"reflect"
 	"strconv"
 )
 
-// Diff returns the patch from one Tree to another, nil if they are equal. A patch is a list with the new
-// value, or a map from keys or indexes to the patches of the parts that differ.
-func Diff(old, next any) any {
+// Patch changes a Tree. As a Tree itself it is a list with the new value, a map from keys or indexes to the
+// patches of the parts that differ, or nil.
+type Patch struct{ tree any }
+
+// Empty tells whether the patch changes nothing.
+func (p Patch) Empty() bool { return p.tree == nil }
+
+// Shown is what a page has received of a value. The zero value has received nothing. It uses two trees in
+// turns, because their garbage would make the broker collect more often.
+type Shown struct {
+	converter   converter
+	tree, spare any
+}
+
+// Update returns the patch to the next value, which is valid until the next call.
+func (s *Shown) Update(v any) Patch {
+	first := s.converter == nil
+	if first {
+		s.converter = converter{}
+	}
+	s.tree, s.spare = s.converter.convert(reflect.ValueOf(v), s.spare), s.tree
+	if first {
+		return Patch{[]any{s.tree}}
+	}
+	return Patch{diff(s.spare, s.tree)}
+}
+
+func diff(old, next any) any {
 	var parts map[string]any
 	patchable := false
 	switch n := next.(type) {
@@ -46,7 +72,7 @@ func diffObjects(old, next map[string]any) (parts map[string]any, sameKeys bool)
 		if !had {
 			return nil, false
 		}
-		if patch := Diff(was, value); patch != nil {
+		if patch := diff(was, value); patch != nil {
 			parts = withPart(parts, key, patch)
 		}
 	}
@@ -57,7 +83,7 @@ func diffObjects(old, next map[string]any) (parts map[string]any, sameKeys bool)
 func diffLists(old, next []any) (parts map[string]any, shorter bool) {
 	replaced := 0
 	for i := range next {
-		patch := Diff(old[i], next[i])
+		patch := diff(old[i], next[i])
 		if patch != nil {
 			parts = withPart(parts, strconv.Itoa(i), patch)
 		}

@@ -57,21 +57,32 @@ func Fields(t reflect.Type) (all []Field) {
 
 // Tree converts a value to maps, lists and scalars for JSON. Nil slices and maps become empty ones, times
 // and durations milliseconds (0 for the zero time), and floats are rounded to hundredths.
-func Tree(v any) any { return converter{}.convert(reflect.ValueOf(v)) }
+func Tree(v any) any { return converter{}.convert(reflect.ValueOf(v), nil) }
 
+// converter keeps the fields of the types that it has seen.
 type converter map[reflect.Type][]Field
 
-func (c converter) convert(v reflect.Value) any {
+func (c converter) fields(t reflect.Type) []Field {
+	if c[t] == nil {
+		c[t] = Fields(t)
+	}
+	return c[t]
+}
+
+// convert reuses the memory of spare, a tree that is no longer needed, where it has the same shape.
+func (c converter) convert(v reflect.Value, spare any) any {
 	switch v.Kind() {
 	case reflect.Invalid:
 		return nil
 	case reflect.Pointer, reflect.Interface:
-		return c.convert(v.Elem())
+		return c.convert(v.Elem(), spare)
 	}
 	if v.Type().NumMethod() == 0 && v.Kind() != reflect.Slice { // saves the copy that Interface makes
-		return c.convertKind(v)
+		return c.convertKind(v, spare)
 	}
 	switch x := v.Interface().(type) {
+	case Patch:
+		return x.tree
 	case time.Time:
 		if x.IsZero() {
 			return int64(0)
@@ -85,10 +96,10 @@ func (c converter) convert(v reflect.Value) any {
 		text, _ := x.MarshalText() // empty if it fails
 		return string(text)
 	}
-	return c.convertKind(v)
+	return c.convertKind(v, spare)
 }
 
-func (c converter) convertKind(v reflect.Value) any {
+func (c converter) convertKind(v reflect.Value, spare any) any {
 	switch v.Kind() {
 	case reflect.Float32, reflect.Float64:
 		if f := math.Round(v.Float()*100) / 100; !math.IsNaN(f) && !math.IsInf(f, 0) {
@@ -96,27 +107,42 @@ func (c converter) convertKind(v reflect.Value) any {
 		}
 		return -1.0
 	case reflect.Slice, reflect.Array:
-		list := make([]any, v.Len())
+		list, _ := spare.([]any)
+		if list == nil || len(list) != v.Len() {
+			list = make([]any, v.Len())
+		}
 		for i := range list {
-			list[i] = c.convert(v.Index(i))
+			list[i] = c.convert(v.Index(i), list[i])
 		}
 		return list
 	case reflect.Map:
 		object := make(map[string]any, v.Len())
 		for i := v.MapRange(); i.Next(); {
-			object[fmt.Sprint(i.Key())] = c.convert(i.Value())
+			object[fmt.Sprint(i.Key())] = c.convert(i.Value(), nil)
 		}
 		return object
 	case reflect.Struct:
-		if c[v.Type()] == nil {
-			c[v.Type()] = Fields(v.Type())
-		}
-		object := make(map[string]any, v.NumField())
-		for _, f := range c[v.Type()] {
-			field, _ := v.FieldByIndexErr(f.Index) // invalid behind a nil pointer
-			object[f.Key] = c.convert(field)
-		}
-		return object
+		return c.convertStruct(v, spare)
+	}
+	if old := reflect.ValueOf(spare); old.IsValid() && old.Equal(v) {
+		return spare
 	}
 	return v.Interface()
+}
+
+func (c converter) convertStruct(v reflect.Value, spare any) any {
+	fields := c.fields(v.Type())
+	object, _ := spare.(map[string]any)
+	if object == nil {
+		object = make(map[string]any, len(fields))
+	}
+	for i := range fields {
+		f := &fields[i]
+		field, _ := v.FieldByIndexErr(f.Index) // invalid behind a nil pointer
+		object[f.Key] = c.convert(field, object[f.Key])
+	}
+	if len(object) > len(fields) { // spare had other keys
+		return c.convertStruct(v, nil)
+	}
+	return object
 }

@@ -41,9 +41,49 @@ func TestDiff(t *testing.T) {
 	} {
 		var old, next any
 		err := errors.Join(json.Unmarshal([]byte(c[0]), &old), json.Unmarshal([]byte(c[1]), &next))
-		if got := asJSON(Diff(old, next)); got != c[2] || err != nil {
+		var shown Shown
+		if got := asJSON(Tree(shown.Update(old))); got != "["+c[0]+"]" {
+			t.Errorf("%v: at first %s", c, got)
+		}
+		if got := asJSON(Tree(shown.Update(next))); got != c[2] || err != nil {
 			t.Errorf("%v: got %s, %v", c, got, err)
 		}
+	}
+}
+
+func TestReusedTreesGiveTheSamePatches(t *testing.T) {
+	type first struct{ A, B any }
+	type second struct{ A, C any }
+	random := rand.New(rand.NewPCG(1, 2))
+	var value func(depth int) any
+	value = func(depth int) any {
+		if depth == 0 {
+			return []any{nil, 1000, int64(1000), 2000, "", "x", true, 0.5, Int64(7), []int(nil)}[random.IntN(10)]
+		}
+		a, b := value(depth-1), value(random.IntN(depth))
+		return []any{first{a, b}, &first{b, a}, second{a, b}, struct{ A any }{a}, []any{a}, []any{a, b}, map[string]any{"a": a}}[random.IntN(7)]
+	}
+	var shown Shown
+	last := value(2)
+	shown.Update(last)
+	for range 5000 {
+		next := value(2)
+		if got, want := asJSON(Tree(shown.Update(next))), asJSON(diff(Tree(last), Tree(next))); got != want {
+			t.Fatalf("from %+v to %+v: got %s, want %s", last, next, got, want)
+		}
+		last = next
+	}
+}
+
+func TestUnchangedRowsLeaveNoGarbage(t *testing.T) {
+	rows := slices.Repeat([]struct {
+		Name string
+		Size int64
+	}{{"orders", 1 << 40}}, 100)
+	var shown Shown
+	shown.Update(rows)
+	if n := testing.AllocsPerRun(10, func() { shown.Update(&rows) }); n > 5 {
+		t.Errorf("%v allocations", n)
 	}
 }
 

@@ -33,16 +33,11 @@ type Window struct {
 	Total, From int
 	KeyField    string
 	Rows        any // a slice
+	keys        []string
 }
 
 // Keys returns the keys of the rows.
-func (w Window) Keys() (keys []string) {
-	t := newTable(w.Rows)
-	for i := range t.rows.Len() {
-		keys = append(keys, t.text(i, &t.fields[0]))
-	}
-	return keys
-}
+func (w Window) Keys() []string { return w.keys }
 
 type table struct {
 	rows   reflect.Value
@@ -53,10 +48,14 @@ type table struct {
 // Selector keeps memory for each row between calls. No Window refers to it.
 type Selector struct {
 	order []int
+	types converter
 }
 
-func newTable(rows any) table {
-	return table{reflect.ValueOf(rows), Fields(RowType(reflect.TypeOf(rows))), new(Selector)}
+func (s *Selector) table(rows any) table {
+	if s.types == nil {
+		s.types = converter{}
+	}
+	return table{reflect.ValueOf(rows), s.types.fields(RowType(reflect.TypeOf(rows))), s}
 }
 
 // RowType returns the struct type of a list's rows.
@@ -81,8 +80,7 @@ func (t table) text(row int, f *Field) string {
 
 // Select returns the window of a query in a slice of rows, which it does not change.
 func (s *Selector) Select(rows any, q Query) Window {
-	t := newTable(rows)
-	t.Selector = s
+	t := s.table(rows)
 	order := t.matching(q.Find)
 	count := min(max(q.Count, 1), MaxRows, len(order))
 	w := Window{Total: len(order), From: min(max(q.From, 0), len(order)-count), KeyField: t.fields[0].Key}
@@ -90,13 +88,16 @@ func (s *Selector) Select(rows any, q Query) Window {
 	if len(shown) != count {
 		shown = t.first(order, q.Sort, w.From+count)[w.From:]
 	}
-	w.Rows = t.pick(shown)
+	w.Rows, w.keys = t.pick(shown), make([]string, len(shown))
+	for i, row := range shown {
+		w.keys[i] = t.text(row, &t.fields[0])
+	}
 	return w
 }
 
 // All returns every row that the query finds, in its order.
 func All(rows any, q Query) any {
-	t := newTable(rows)
+	t := new(Selector).table(rows)
 	order := t.matching(q.Find)
 	return t.pick(t.first(order, q.Sort, len(order)))
 }
@@ -111,9 +112,9 @@ func (t table) pick(indexes []int) any {
 
 func (t table) matching(find string) []int {
 	searched := []*Field{&t.fields[0]}
-	for _, f := range t.fields[1:] {
-		if _, tagged := f.Tag.Lookup("find"); tagged {
-			searched = append(searched, &f)
+	for i := 1; i < len(t.fields); i++ {
+		if _, tagged := t.fields[i].Tag.Lookup("find"); tagged {
+			searched = append(searched, &t.fields[i])
 		}
 	}
 	t.order = slices.Grow(t.order[:0], t.rows.Len())
@@ -122,7 +123,7 @@ func (t table) matching(find string) []int {
 		lacks := func(word string) bool {
 			return !slices.ContainsFunc(searched, func(f *Field) bool { return strings.Contains(strings.ToLower(t.text(row, f)), word) })
 		}
-		if !slices.ContainsFunc(words, lacks) {
+		if len(words) == 0 || !slices.ContainsFunc(words, lacks) {
 			found = append(found, row)
 		}
 	}
@@ -134,7 +135,7 @@ func (t table) held(among []int, keys []string) []int {
 	if len(keys) == 0 {
 		return nil
 	}
-	places, rows := map[string]int{}, slices.Repeat([]int{-1}, len(keys))
+	places, rows := make(map[string]int, len(keys)), slices.Repeat([]int{-1}, len(keys))
 	for i, key := range keys {
 		places[key] = i
 	}
