@@ -136,7 +136,7 @@ func (p recordsTab) sendAndFollow() {
 	p.see("31 found")
 }
 
-// followWithInterruptions writes records while the tab is hidden, and while it has lost its server.
+// followWithInterruptions writes records while the tab is hidden, has lost its server, and is paused.
 func (p recordsTab) followWithInterruptions(s consoleServer) {
 	const hide = `(Object.defineProperty(document, "hidden", { value: %s, configurable: true }), document.dispatchEvent(new Event("visibilitychange")))`
 	p.visit("topics/failed/records?follow=1", "Following")
@@ -151,6 +151,17 @@ func (p recordsTab) followWithInterruptions(s consoleServer) {
 	s.launch()
 	p.produce(&kgo.Record{Topic: "failed", Value: []byte("after the restart")})
 	p.see("Following", "2 new", "after the restart")
+
+	// The page holds 200 records while it is paused. These arrive slowly enough for the server to send them all.
+	p.press("j" + kb.Enter)
+	p.see("Paused")
+	for range 22 {
+		for range 10 {
+			p.produce(&kgo.Record{Topic: "failed", Value: []byte("while paused")})
+		}
+		time.Sleep(250 * time.Millisecond)
+	}
+	p.see("222 new, 20 skipped")
 }
 
 func (p recordsTab) showAwkwardRecords() {

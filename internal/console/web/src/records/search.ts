@@ -20,6 +20,8 @@ interface State {
   /** Matches that following has not shown, and offsets that it has not read. */
   skipped: number;
   leftOut: number;
+  /** Of those found, the ones that newer ones replaced while following was paused. */
+  dropped: number;
   /** The offsets of the whole search. */
   total: number;
   progress?: RecordProgress;
@@ -37,7 +39,7 @@ export class Search extends Store<State> {
   paused = () => false;
 
   constructor(readonly query: Query, readonly follows: boolean) {
-    super({ rows: [], held: [], running: true, found: 0, bytes: 0, undecoded: 0, skipped: 0, leftOut: 0, total: 0 });
+    super({ rows: [], held: [], running: true, found: 0, bytes: 0, undecoded: 0, skipped: 0, leftOut: 0, dropped: 0, total: 0 });
   }
 
   private update(change: Partial<State>) {
@@ -81,8 +83,8 @@ export class Search extends Store<State> {
     const { rows, held } = this.value;
     if (!added.length && !held.length) return {};
     if (!this.follows) return { rows: [...rows, ...added].slice(-maxRows) };
-    if (this.paused()) return { held: [...added, ...held].slice(0, maxFollowed) };
-    return { rows: [...added, ...held, ...rows].slice(0, maxFollowed), held: [] };
+    const unseen = [...added, ...held], dropped = this.value.dropped + unseen.splice(maxFollowed).length;
+    return this.paused() ? { held: unseen, dropped } : { rows: [...unseen, ...rows].slice(0, maxFollowed), held: [], dropped };
   }
 }
 

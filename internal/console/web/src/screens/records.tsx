@@ -31,14 +31,14 @@ function SearchStatus({ search }: { search: Search }) {
 }
 
 function FollowStatus({ search }: { search: Search }) {
-  const { found, skipped, progress, interrupted } = search.value, paused = search.paused();
+  const { found, skipped, dropped, progress, interrupted } = search.value, paused = search.paused();
   if (!progress) return null;
   return (
     <>
       {interrupted ? <State severity="warning">Reconnecting</State> : <State severity={paused ? "idle" : ""}>{paused ? "Paused" : "Following"}</State>}
       <span class="dim">
         {format.number(found + skipped)} new
-        {skipped > 0 && `, ${format.number(skipped)} skipped`}{progress.behind > 0 && `, ${format.number(progress.behind)} not read yet`}
+        {skipped + dropped > 0 && `, ${format.number(skipped + dropped)} skipped`}{progress.behind > 0 && `, ${format.number(progress.behind)} not read yet`}
       </span>
       {paused && <Button onClick={() => { setParams({ record: "none" }); scrollTo(0, 0); }}>Resume</Button>}
     </>
