@@ -97,16 +97,16 @@ func readStatus(c *call, _ none) (status, error) {
 		return status{}, err
 	}
 	v := c.visible()
-	topics, _ := c.derive("number of topics", func() (any, error) {
-		return countOf(s.Topics, func(t *source.Topic) bool { return !t.Internal && v.Topic(t.Name) }), nil
+	shared, _ := c.derive("counts", func() (any, error) {
+		return map[string]int{
+			"topics":       countOf(s.Topics, func(t *source.Topic) bool { return !t.Internal && v.Topic(t.Name) }),
+			"groups":       countOf(s.Groups, func(g *source.Group) bool { return v.Group(g.ID) }),
+			"behind":       countOf(s.Groups, func(g *source.Group) bool { return g.Lag > 0 && v.Group(g.ID) && groupRowOf(g, s.At, v.Topic).behind }),
+			"transactions": countOf(s.Transactions, func(t source.Transaction) bool { return v.Transaction(t.TransactionalID) }),
+		}, nil
 	})
-	st := status{Notice: noticeOf(s), Counts: map[string]int{
-		"": countOf(c.causes(s), isProblem), "brokers": len(s.Brokers),
-		"topics":       topics.(int),
-		"groups":       countOf(s.Groups, func(g *source.Group) bool { return v.Group(g.ID) }),
-		"behind":       countOf(s.Groups, func(g *source.Group) bool { return g.Lag > 0 && v.Group(g.ID) && groupRowOf(g, s.At, v.Topic).behind }),
-		"transactions": countOf(s.Transactions, func(t source.Transaction) bool { return v.Transaction(t.TransactionalID) }),
-	}}
+	st := status{Notice: noticeOf(s), Counts: map[string]int{"": countOf(c.causes(s), isProblem), "brokers": len(s.Brokers)}}
+	maps.Copy(st.Counts, shared.(map[string]int))
 	if v.Cluster {
 		st.Counts["quorum"] = len(s.Facts.Quorum.Voters)
 	}
