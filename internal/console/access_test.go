@@ -53,6 +53,17 @@ func TestAccessIsChangedAndAudited(t *testing.T) {
 	v.await("audit", `{"outcome":"succeeded"}`, "AlterClientQuotas", "User:admin")
 }
 
+func TestRefusedChangeIsAudited(t *testing.T) {
+	t.Parallel()
+	f := startSecured(t, brokertest.Override("gregor.audit.topic=audit"))
+	carol := f.logIn("carol").withChanges()
+	carol.expect(http.StatusForbidden, "topic/create", `{"topic":"planned"}`, "needs the right CREATE")
+	carol.expect(http.StatusForbidden, "topic/create?apply", `{"topic":"attempted"}`, "needs the right CREATE")
+	if rows := f.logIn("admin").await("audit", `{"outcome":"denied"}`, "topic/create", "attempted", "User:carol"); strings.Contains(rows, "planned") {
+		t.Errorf("a plan was audited: %s", rows)
+	}
+}
+
 func TestAuditFoldsOnlyRefusals(t *testing.T) {
 	event := func(id string, outcome audit.Outcome) audit.Record {
 		return audit.Record{ID: id, Count: 2, Event: audit.Event{Action: audit.Action{Outcome: outcome}}}

@@ -81,8 +81,16 @@ func (c *call) require(t acl.ResourceType, op acl.Operation, name string) error 
 	if c.rights().May(t, op, name) {
 		return nil
 	}
-	return c.refusal(right{t, op, name})
+	return missingRight{c.refusal(right{t, op, name}), right{t, op, name}}
 }
+
+// missingRight is a refusal that the console has decided by itself.
+type missingRight struct {
+	*failure
+	right
+}
+
+func (m missingRight) Unwrap() error { return m.failure }
 
 // need is require for a right that the brokers check too. If they refuse a resource of its type, explain names the
 // first such right; a standalone console cannot know it earlier.

@@ -4,6 +4,7 @@ package console
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -48,6 +49,10 @@ func (c *call) planAndApply(makePlan func() (*plan, error)) (plan, error) {
 	// A shared client learns that a broker has gone only from a request that fails. Planning can be repeated.
 	for try := 0; try < 3 && err != nil && c.explain(err).Status == http.StatusBadGateway && sleep(c.ctx, 200*time.Millisecond, nil); try++ {
 		p, err = makePlan()
+	}
+	// A plan alone attempts nothing, and is renewed with each letter that is typed.
+	if m, missing := errors.AsType[missingRight](err); missing && query.Has("apply") {
+		c.env.Node.AuditDenial(c.person.Client(), "console", c.route.name, m.on, m.op, m.name)
 	}
 	if err != nil {
 		return plan{}, err

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/node/loggers"
 	"gregor/internal/security/acl"
+	"gregor/internal/security/audit"
 	"gregor/internal/wire/peer"
 )
 
@@ -46,6 +47,13 @@ func (s *Services) Logger() *slog.Logger { return s.n.logs.Logger(loggers.Root) 
 // Rights returns the current rights of a client.
 func (s *Services) Rights(who acl.Client) *acl.Rights {
 	return s.n.access.rightsOf(who.Principal, who.Host, who.Groups...)
+}
+
+// AuditDenial records a service's refusal under the service's client id.
+func (s *Services) AuditDenial(who acl.Client, service, request string, t acl.ResourceType, op acl.Operation, name string) {
+	if s.n.audit != nil {
+		s.n.audit.Record(audit.Client{Principal: who.Principal, Host: who.Host, Listener: httpListener, ID: "gregor-" + service}, audit.Denial(request, t, op, name))
+	}
 }
 
 // HTTPAddr is the address of gregor.http.listener, "" if it is off.

@@ -37,6 +37,8 @@ type Node interface {
 	// CredentialStamp changes with the password of a user; "" if there is no such user.
 	CredentialStamp(user string) string
 	Rights(who acl.Client) *acl.Rights
+	// AuditDenial records that a service has refused a request without sending it to a broker.
+	AuditDenial(who acl.Client, service, request string, t acl.ResourceType, op acl.Operation, name string)
 
 	// Sign returns a token that every node can Verify as long as this process runs.
 	Sign(purpose string, data []byte) string
