@@ -37,11 +37,11 @@ func measureLatency(ctx context.Context, c *cluster) {
 	defer debug.SetGCPercent(debug.SetGCPercent(10_000)) // or this program would collect for 1 % of the time
 	produce := func(d time.Duration) (took []float64, stolen float64) {
 		before := proc.Stolen()
-		return c.produce(ctx, d, time.Millisecond, 1), (proc.Stolen() - before) / d.Seconds()
+		return c.produce(ctx, d, *period, 1), (proc.Stolen() - before) / d.Seconds()
 	}
 	var all []pair
 	var searched atomic.Int64
-	began, others := time.Now(), c.otherCPU()
+	began, others, busy := time.Now(), c.otherCPU(), proc.Busy()-proc.Stolen()
 	for range *pairs {
 		produce(*closed)
 		alone, stolen := produce(turn)
@@ -54,7 +54,8 @@ func measureLatency(ctx context.Context, c *cluster) {
 		fmt.Printf("p99 of a pair: %.2f, %.2f ms; the host withheld %.0f, %.0f %% of a core\n", percentile(alone, 99), percentile(loaded, 99), 100*stolen, 100*stolenWith)
 		all = append(all, pair{alone, loaded, max(stolen, stolenWith) > maxStolen})
 	}
-	report("CPU of other programs meanwhile", "none", "%.0f %% of a core", 100*(c.otherCPU()-others)/time.Since(began).Seconds())
+	percent := 100 / time.Since(began).Seconds()
+	report("CPU, % of a core: all programs, those not of this test", "none", "%.0f, %.0f", (proc.Busy()-proc.Stolen()-busy)*percent, (c.otherCPU()-others)*percent)
 	report("the searches read together", "none", "%.1f MB/s", float64(searched.Load())/1e6/float64(*pairs)/(openingTime+turn).Seconds())
 	reportPairs("all", all)
 	reportPairs("undisturbed", slices.DeleteFunc(all, func(p pair) bool { return p.disturbed }))
@@ -127,7 +128,7 @@ func pool(all []pair) (alone, loaded []float64) {
 
 // otherCPU returns the seconds that neither the nodes nor this program have used.
 func (c *cluster) otherCPU() float64 {
-	seconds := proc.Busy() - must(proc.CPU(os.Getpid()))
+	seconds := proc.Busy() - proc.Stolen() - must(proc.CPU(os.Getpid()))
 	for _, n := range c.nodes {
 		seconds -= must(proc.CPU(n.Process.Pid))
 	}

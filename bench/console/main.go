@@ -28,6 +28,7 @@ var (
 	rounds     = flag.Int("rounds", 3, "of the row opening")
 	pairs      = flag.Int("pairs", 24, "of turns without and with load in the row latency")
 	closed     = flag.Duration("closed", 5*time.Second, "time after closing the pages in the row latency; with 35s each opening is a first one")
+	period     = flag.Duration("period", time.Millisecond, "time between the producer's records in the row latency")
 	pages      = flag.Int("pages", 20, "open pages in the row latency")
 	searches   = flag.Int("searches", 8, "searches in the row latency")
 	events     = flag.Int("events", 43200, "events that are replayed to the page; the default is a day")
@@ -51,15 +52,14 @@ func check(err error) {
 	}
 }
 
-// await returns how long it took for a condition to hold.
-func await(ctx context.Context, pause time.Duration, holds func() bool) time.Duration {
+// await waits for a condition to hold.
+func await(ctx context.Context, pause time.Duration, holds func() bool) {
 	began := time.Now()
 	for ; !holds(); time.Sleep(pause) {
 		if check(ctx.Err()); time.Since(began) > 3*time.Minute {
 			panic("timed out")
 		}
 	}
-	return time.Since(began)
 }
 
 func percentile(values []float64, p int) float64 {
@@ -73,7 +73,7 @@ func report(what, target, format string, args ...any) {
 func main() {
 	flag.Parse()
 	names := strings.Split(*selected, ",")
-	if slices.ContainsFunc(names, func(name string) bool { return rows[name] == nil }) || *rounds < 1 || *pairs < 1 || *topics < 500 {
+	if slices.ContainsFunc(names, func(name string) bool { return rows[name] == nil }) || *rounds < 1 || *pairs < 1 || *period <= 0 || *period > openingTime || *topics < 500 {
 		flag.Usage()
 		os.Exit(2)
 	}
