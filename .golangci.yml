@@ -1,6 +1,6 @@
 version: "2"
 run:
-  build-tags: [synctests] # the simulations of whole clusters
+  build-tags: [synctests, cluster, interop] # the tests that go test ./... leaves out
 linters:
   default: standard
   enable:
@@ -26,6 +26,7 @@ linters:
     gocritic:
       disabled-checks: [ifElseChain, singleCaseSwitch, elseif]
     staticcheck:
+      dot-import-whitelist: [gregor/interop/goclients/verbs]
       checks:
         - all
         - -ST1000 # revive's package-comments says it

@@ -285,7 +285,7 @@ func heartbeatScript(t *testing.T, addr string) (answers []string) {
 			line += " has " + strings.Join(has, " ")
 		}
 		if b.describe {
-			line += describeGroup(t, ctx, cl)
+			line += describeGroup(ctx, t, cl)
 		}
 		answers = append(answers, line)
 	}
@@ -309,7 +309,7 @@ func request(ctx context.Context, cl *kgo.Client, req kmsg.Request) (kmsg.Respon
 	}
 }
 
-func describeGroup(t *testing.T, ctx context.Context, cl *kgo.Client) string {
+func describeGroup(ctx context.Context, t *testing.T, cl *kgo.Client) string {
 	t.Helper()
 	req := kmsg.NewPtrConsumerGroupDescribeRequest()
 	req.Groups = []string{"g"}

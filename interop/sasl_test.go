@@ -157,7 +157,7 @@ func TestLogins(t *testing.T) {
 					}
 				}
 				t.Run("wrong-password", func(t *testing.T) {
-					args := append(c.argv[1:len(c.argv):len(c.argv)], "produce", "bootstrap="+s.addrs["SASL_PLAINTEXT"], "protocol=SASL_PLAINTEXT", "mechanism=SCRAM-SHA-512",
+					args := append(slices.Clone(c.argv[1:]), "produce", "bootstrap="+s.addrs["SASL_PLAINTEXT"], "protocol=SASL_PLAINTEXT", "mechanism=SCRAM-SHA-512",
 						"user=alice", "password=no", "topic=none", "n=1")
 					cmd := exec.Command(c.argv[0], args...)
 					timer := time.AfterFunc(10*time.Second, func() { _ = cmd.Process.Kill() }) // some libraries try for ever

@@ -148,7 +148,7 @@ func group(a Args) {
 		slices.Sort(list)
 		Out(map[string]any{"assigned": list})
 	}
-	var balancer kgo.GroupBalancer = kgo.RangeBalancer()
+	balancer := kgo.RangeBalancer()
 	if a["strategy"] == "cooperative" {
 		balancer = kgo.CooperativeStickyBalancer()
 	}

@@ -29,7 +29,7 @@ func admin(a Args) {
 	}
 	Eventually("create", func() bool { return count() == 3 })
 	value := func() string {
-		es, err := ad.DescribeConfig(sarama.ConfigResource{Type: sarama.TopicResource, Name: topic, ConfigNames: []string{"retention.ms"}})
+		es, err := ad.DescribeConfig(sarama.ConfigResource{Type: sarama.TopicResource, Name: topic, ConfigNames: []string{"retention.ms"}}) //nolint:staticcheck // deprecated, but existing applications call it
 		Must(err)
 		return es[0].Value
 	}
