@@ -55,7 +55,7 @@ func measureLatency(ctx context.Context, c *cluster) {
 		all = append(all, pair{alone, loaded, max(stolen, stolenWith) > maxStolen})
 	}
 	percent := 100 / time.Since(began).Seconds()
-	report("CPU, % of a core: all programs, those not of this test", "none", "%.0f, %.0f", (proc.Busy()-proc.Stolen()-busy)*percent, (c.otherCPU()-others)*percent)
+	report("CPU, % of a core: all programs, those not of this test", "none", "%.0f, %.0f", (proc.Busy()-proc.Stolen()-busy)*percent, max(c.otherCPU()-others, 0)*percent)
 	report("the searches read together", "none", "%.1f MB/s", float64(searched.Load())/1e6/float64(*pairs)/(openingTime+turn).Seconds())
 	reportPairs("all", all)
 	reportPairs("undisturbed", slices.DeleteFunc(all, func(p pair) bool { return p.disturbed }))
@@ -126,7 +126,8 @@ func pool(all []pair) (alone, loaded []float64) {
 	return alone, loaded
 }
 
-// otherCPU returns the seconds that neither the nodes nor this program have used.
+// otherCPU returns the seconds that neither the nodes nor this program have used. The kernel samples the total, so
+// it can be a few percent too low.
 func (c *cluster) otherCPU() float64 {
 	seconds := proc.Busy() - proc.Stolen() - must(proc.CPU(os.Getpid()))
 	for _, n := range c.nodes {

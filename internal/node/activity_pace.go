@@ -9,8 +9,8 @@ import (
 // A report on 40,000 replicas occupies a core for 20 ms. On a busy machine other requests would queue behind it.
 const (
 	reportSlice     = 400 * time.Microsecond
-	reportPause     = 3 * time.Millisecond
-	maxReportPauses = 400 * time.Millisecond
+	reportPause     = 9 * time.Millisecond
+	maxReportPauses = 600 * time.Millisecond
 )
 
 // pacer divides work into slices with pauses between them. The zero value never pauses.
