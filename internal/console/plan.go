@@ -50,7 +50,7 @@ func (c *call) planAndApply(makePlan func() (*plan, error)) (plan, error) {
 	for try := 0; try < 3 && err != nil && c.explain(err).Status == http.StatusBadGateway && sleep(c.ctx, 200*time.Millisecond, nil); try++ {
 		p, err = makePlan()
 	}
-	// A plan alone attempts nothing, and is renewed with each letter that is typed.
+	// Only an attempt to apply is audited, because the page requests a new plan whenever the form changes.
 	if m, missing := errors.AsType[missingRight](err); missing && query.Has("apply") {
 		c.env.Node.AuditDenial(c.person.Client(), "console", c.route.name, m.on, m.op, m.name)
 	}

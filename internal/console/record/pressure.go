@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	pressurePeriod = 200 * time.Millisecond // short, since most searches take only seconds
+	pressurePeriod = 200 * time.Millisecond // so that the lowest rate is reached within a second
 	highPressure   = 0.25                   // of the time, some program waits for a processor
 	maxHalvings    = 4
 )

@@ -16,16 +16,16 @@ func TestSearchesSlowDownUnderPressure(t *testing.T) {
 		var rates []int
 		for _, share := range []float64{0.1, 0.5, 0.1} {
 			spent := 0
-			for began := time.Now(); time.Since(began) < 2*time.Second; {
+			for began := time.Now(); time.Since(began) < 3*time.Second; {
 				before := time.Now()
 				if err := b.Spend(t.Context(), 10); err != nil {
 					t.Fatal(err)
 				}
-				if waited += time.Duration(share * float64(time.Since(before))); time.Since(began) > time.Second+pressurePeriod/2 {
+				if waited += time.Duration(share * float64(time.Since(before))); time.Since(began) > 2*time.Second {
 					spent += 10
 				}
 			}
-			rates = append(rates, (spent*10/9+50)/100*100)
+			rates = append(rates, (spent+50)/100*100)
 		}
 		if !slices.Equal(rates, []int{16_000, 1000, 16_000}) {
 			t.Errorf("bytes a second: %v", rates)

@@ -38,7 +38,7 @@ type Source struct {
 	mu      sync.Mutex // guards the following
 	current *Snapshot  // nil: nothing runs
 	used    time.Time
-	paused  bool // since nobody has used the last snapshot
+	paused  bool // the last snapshot was not used, so none is collected until the next use
 }
 
 // New returns a source that connects with the options. local may be nil.
@@ -140,16 +140,18 @@ func (s *Source) run(cl *kgo.Client) {
 	s.running.Go(func() { c.examiner.run(ctx) })
 	for ctx.Err() == nil {
 		published := s.publish(c.collect(ctx))
-		due := s.sleep(c.last.Interval)
-		if c.background = due && c.last.Err == nil; !due {
+		c.background = false
+		if !s.sleep(c.last.Interval) {
 			continue
 		}
-		if used, paused := s.pauseIfUnusedSince(published); paused {
-			c.background = false
-			c.examiner.pause()
-			if s.sleep(idleAfter-time.Since(used)) && s.endIfPaused() {
-				return
-			}
+		used, paused := s.pauseIfUnusedSince(published)
+		if !paused {
+			c.background = c.last.Err == nil
+			continue
+		}
+		c.examiner.pause()
+		if s.sleep(idleAfter-time.Since(used)) && s.endIfPaused() {
+			return
 		}
 	}
 }
