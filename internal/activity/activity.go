@@ -4,7 +4,7 @@
 // format is in docs/formats/activity.md.
 //
 // Topics and groups are hashed into buckets. A request has the checksums of the buckets that the
-// console knows, and the response has the buckets that differ, so a broker keeps nothing for a console.
+// console knows, and the response has the buckets that differ, so a broker needs no session for a console.
 //
 // The package is pure.
 package activity
@@ -29,7 +29,8 @@ type Request struct {
 	From int `json:"from,omitempty"`
 	// After is the last slot of the history that is known.
 	After int64 `json:"after,omitempty"`
-	// Background lets the broker pause while it makes the report, so that it delays other requests less.
+	// Background lets the broker pause while it makes the report, and reuse what it has read of idle topics, so
+	// that it delays other requests less.
 	Background bool `json:"background,omitempty"`
 	// HistoryOf asks for nothing but the history of this topic.
 	HistoryOf string `json:"history_of,omitempty"`

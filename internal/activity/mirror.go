@@ -21,8 +21,8 @@ type Mirror struct {
 	Topics Topics
 	Groups map[string]*Group
 
-	groups    [buckets][]mirroredGroup
-	checksums [8 * buckets]byte
+	groups    [Buckets][]mirroredGroup
+	checksums [8 * Buckets]byte
 }
 
 type mirroredGroup struct {
@@ -44,9 +44,9 @@ func (m *Mirror) Apply(page []byte) (node *Node, next int, err error) {
 	if r.Byte() != format || json.Unmarshal(r.Bytes(), node) != nil {
 		return nil, 0, errMalformed
 	}
-	next = int(r.UvarintUpTo(buckets - 1))
+	next = int(r.UvarintUpTo(Buckets - 1))
 	for m.Topics = m.Topics.clone(); !r.Whole(); {
-		i, content := r.UvarintUpTo(buckets-1), r.Bytes()
+		i, content := r.UvarintUpTo(Buckets-1), r.Bytes()
 		if r.Bad || !m.replace(int(i), content) {
 			return nil, 0, errMalformed
 		}
@@ -57,9 +57,9 @@ func (m *Mirror) Apply(page []byte) (node *Node, next int, err error) {
 // Set takes the content of a report in this process.
 func (m *Mirror) Set(r *Report) {
 	m.Topics = m.Topics.clone()
-	for i, content := range r.entries {
-		if r.checksums[i] != binary.BigEndian.Uint64(m.checksums[8*i:]) {
-			m.replace(i, content)
+	for i, b := range &r.buckets {
+		if b.checksum != binary.BigEndian.Uint64(m.checksums[8*i:]) {
+			m.replace(i, b.entries)
 		}
 	}
 }

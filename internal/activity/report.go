@@ -12,8 +12,10 @@ import (
 	"gregor/internal/fields"
 )
 
+// Buckets is the number of buckets in a report.
+const Buckets = 1024
+
 const (
-	buckets   = 1024
 	pageBytes = 1 << 20 // a page ends with the bucket that reaches it
 	format    = 0
 
@@ -23,15 +25,39 @@ const (
 
 // Report collects the topics and groups of a broker, in any order. The zero value is empty.
 type Report struct {
-	entries   [buckets][]byte
-	checksums [buckets]uint64
-	scratch   []byte
+	buckets [Buckets]Bucket
+	scratch []byte
+}
+
+// Bucket has encoded entries. The zero value is empty.
+type Bucket struct {
+	entries  []byte
+	checksum uint64
+}
+
+func (b *Bucket) add(entry []byte) {
+	b.entries = fields.AppendBytes(b.entries, entry)
+	b.checksum += xxhash.Sum64(entry)
+}
+
+// AddTopic does not keep t.
+func (b *Bucket) AddTopic(t *Topic) {
+	e := fields.AppendBytes(append(make([]byte, 0, 1024), topicEntry), t.Name) // most topics fit on the stack
+	e = binary.AppendUvarint(appendNumbers(e, t.BytesRead, t.Retention), uint64(len(t.Replicas)))
+	for _, p := range t.Replicas {
+		var flags int64
+		if p.BelowMinISR {
+			flags = 1
+		}
+		e = appendNumbers(e, int64(p.Partition), int64(p.Dir), flags, p.Start, p.Stable, p.End, p.Size)
+	}
+	b.add(e)
 }
 
 // Reset empties the report and keeps its memory.
 func (r *Report) Reset() {
-	for i := range r.entries {
-		r.entries[i], r.checksums[i] = r.entries[i][:0], 0
+	for i, b := range &r.buckets {
+		r.buckets[i] = Bucket{entries: b.entries[:0]}
 	}
 }
 
@@ -43,17 +69,11 @@ func appendNumbers(b []byte, numbers ...int64) []byte {
 }
 
 // AddTopic does not keep t.
-func (r *Report) AddTopic(t *Topic) {
-	b := fields.AppendBytes(append(r.scratch[:0], topicEntry), t.Name)
-	b = binary.AppendUvarint(appendNumbers(b, t.BytesRead, t.Retention), uint64(len(t.Replicas)))
-	for _, p := range t.Replicas {
-		var flags int64
-		if p.BelowMinISR {
-			flags = 1
-		}
-		b = appendNumbers(b, int64(p.Partition), int64(p.Dir), flags, p.Start, p.Stable, p.End, p.Size)
-	}
-	r.add(t.Name, b)
+func (r *Report) AddTopic(t *Topic) { r.buckets[BucketOf(t.Name)].AddTopic(t) }
+
+// AddBucket copies entries for whose names BucketOf returns i.
+func (r *Report) AddBucket(i int, b Bucket) {
+	r.buckets[i] = Bucket{append(r.buckets[i].entries, b.entries...), r.buckets[i].checksum + b.checksum}
 }
 
 // AddGroup sorts the commits of g, and does not keep it.
@@ -71,17 +91,12 @@ func (r *Report) AddGroup(g *Group) {
 		}
 		b = appendNumbers(fields.AppendBytes(b, c.Topic), int64(c.Partition), c.Offset, c.Advanced)
 	}
-	r.add(g.ID, b)
+	r.buckets[BucketOf(g.ID)].add(b)
+	r.scratch = b
 }
 
-func bucketOf(name string) int { return int(xxhash.Sum64String(name) % buckets) }
-
-func (r *Report) add(name string, entry []byte) {
-	i := bucketOf(name)
-	r.entries[i] = fields.AppendBytes(r.entries[i], entry)
-	r.checksums[i] += xxhash.Sum64(entry)
-	r.scratch = entry
-}
+// BucketOf returns the bucket of a topic or group.
+func BucketOf(name string) int { return int(xxhash.Sum64String(name) % Buckets) }
 
 // Page encodes the response to a request.
 func (r *Report) Page(req Request, node *Node) ([]byte, error) {
@@ -89,19 +104,19 @@ func (r *Report) Page(req Request, node *Node) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	var known [8 * buckets]byte
+	var known [8 * Buckets]byte
 	copy(known[:], req.Checksums)
 	const bucketHeader = 2 + binary.MaxVarintLen32 // at most
 	var changed []int
-	next, size := min(max(req.From, 0), buckets), 0
-	for ; next < buckets && size < pageBytes; next++ {
-		if r.checksums[next] != binary.BigEndian.Uint64(known[8*next:]) {
-			changed, size = append(changed, next), size+bucketHeader+len(r.entries[next])
+	next, size := min(max(req.From, 0), Buckets), 0
+	for ; next < Buckets && size < pageBytes; next++ {
+		if r.buckets[next].checksum != binary.BigEndian.Uint64(known[8*next:]) {
+			changed, size = append(changed, next), size+bucketHeader+len(r.buckets[next].entries)
 		}
 	}
-	page := slices.Grow(binary.AppendUvarint(fields.AppendBytes([]byte{format}, summary), uint64(next%buckets)), size)
+	page := slices.Grow(binary.AppendUvarint(fields.AppendBytes([]byte{format}, summary), uint64(next%Buckets)), size)
 	for _, i := range changed {
-		page = fields.AppendBytes(binary.AppendUvarint(page, uint64(i)), r.entries[i])
+		page = fields.AppendBytes(binary.AppendUvarint(page, uint64(i)), r.buckets[i].entries)
 	}
 	return page, nil
 }

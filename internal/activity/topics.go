@@ -65,7 +65,7 @@ func readTopic(r *fields.Reader, t *Topic) {
 }
 
 func (ts Topics) clone() Topics {
-	clone := make(Topics, buckets)
+	clone := make(Topics, Buckets)
 	copy(clone, ts)
 	return clone
 }
@@ -80,7 +80,7 @@ func (ts Topics) bucket(i int) *topicBucket {
 // Read decodes a topic into t, whose memory it reuses. A topic that the broker lacks has no replicas.
 func (ts Topics) Read(name string, t *Topic) {
 	*t = Topic{name, Unknown, Unknown, t.Replicas[:0]}
-	if topic := ts.bucket(bucketOf(name)).find(name); topic != nil {
+	if topic := ts.bucket(BucketOf(name)).find(name); topic != nil {
 		readTopic(&fields.Reader{B: topic}, t)
 	}
 }
@@ -88,7 +88,7 @@ func (ts Topics) Read(name string, t *Topic) {
 // ChangedSince returns the names of the topics that are new, different or gone; all, if old is nil.
 func (ts Topics) ChangedSince(old Topics) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		for i := range buckets {
+		for i := range Buckets {
 			now, was := ts.bucket(i), old.bucket(i)
 			for n, w := 0, 0; now != was && (n < now.len() || w < was.len()); {
 				var changed []byte

@@ -41,8 +41,11 @@ type applicationRow struct {
 func internalTopics(s *source.Snapshot, v diagnose.Visible) map[string][]*source.Topic {
 	owned := map[string][]*source.Topic{}
 	for _, t := range s.Topics {
+		if !streamsapp.HasInternalSuffix(t.Name) || !v.Topic(t.Name) {
+			continue
+		}
 		for end := strings.LastIndexByte(t.Name, '-'); end > 0; end = strings.LastIndexByte(t.Name[:end], '-') {
-			if id := t.Name[:end]; s.Group(id) != nil && streamsapp.NamedAsInternal(t.Name, id) && v.Topic(t.Name) {
+			if id := t.Name[:end]; s.Group(id) != nil {
 				owned[id] = append(owned[id], t)
 				break
 			}

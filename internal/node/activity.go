@@ -51,7 +51,7 @@ func (n *Node) reportActivity(ctx context.Context, req activity.Request, rights 
 	self.Clients, self.Requests, self.History = n.clients(), n.metrics.RequestTimes(time.Now()), n.metrics.History("").After(req.After)
 	pace := newPacer(req.Background)
 	n.reportGroups(ctx, report, rights, pace) // before the log ends, so that no commit is beyond them
-	self.Damage = n.reportTopics(report, rights, pace)
+	self.Damage = n.reportTopics(report, rights, req.Background, pace)
 	return report.Page(req, &self)
 }
 

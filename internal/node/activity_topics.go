@@ -4,75 +4,63 @@ package node
 
 import (
 	"slices"
-	"strings"
-	"time"
 
 	"gregor/internal/activity"
 	"gregor/internal/meta"
-	"gregor/internal/replica"
 	"gregor/internal/security/acl"
 	"gregor/internal/storage"
 )
 
-const (
-	inventoryLifetime = 10 * time.Second // after its last use
-	topicsPerPass     = 32
-)
+// topicsReading is the topics of a report for a client that may describe all. It is immutable.
+type topicsReading [activity.Buckets]*bucketReading
 
-// inventory lists the replicas that an image assigns to this node. It is immutable. A report's time is that
-// of its cache misses, and most of those would be for finding the replicas.
-type inventory struct {
-	version  int64 // of the image
-	topics   []inventoryTopic
-	replicas []inventoryReplica
-	expiry   *time.Timer
+type bucketReading struct {
+	activity.Bucket
+	damage  []activity.Damage
+	changes int64 // the sum of its topics' versions and bytes read, before it was read
 }
 
-type inventoryTopic struct {
-	name     string
-	from, to int // in replicas
-}
-
-type inventoryReplica struct {
-	*replica.Partition
-	index                  int32
-	leads, underReplicated bool
-}
-
-func (n *Node) currentInventory() *inventory {
-	img := n.Image()
-	if kept := n.inventory.Load(); kept != nil && kept.version == img.Version() {
-		kept.expiry.Reset(inventoryLifetime)
-		return kept
+// reportTopics opens no log. In the background it reads only the buckets that have changed since the last report,
+// unless ACLs apply to the client.
+func (n *Node) reportTopics(report *activity.Report, rights *acl.Rights, background bool, pace *pacer) (damage []activity.Damage) {
+	inv, unrestricted := n.currentInventory(), rights == nil || rights.Super()
+	last, next := inv.reading.Load(), new(topicsReading)
+	reader := bucketReader{n: n, rights: rights, dirs: n.table.Dirs()}
+	for i, changes := range n.countChanges(inv) {
+		if background && unrestricted && last != nil && last[i].changes == changes {
+			next[i] = last[i]
+		} else {
+			pace.step()
+			next[i] = reader.read(inv.buckets[i], changes)
+		}
+		report.AddBucket(i, next[i].Bucket)
+		damage = append(damage, next[i].damage...)
 	}
-	inv, complete := n.takeInventory(img)
-	if complete {
-		inv.expiry = time.AfterFunc(inventoryLifetime, func() { n.inventory.Store(nil) })
-		if old := n.inventory.Swap(inv); old != nil {
-			old.expiry.Stop()
+	if unrestricted {
+		inv.reading.Store(next)
+	}
+	return damage[:min(len(damage), maxReported)]
+}
+
+func (n *Node) countChanges(inv *inventory) (sums [activity.Buckets]int64) {
+	for i, topics := range &inv.buckets {
+		for _, t := range topics {
+			sums[i] += int64(t.version.Observe())
 		}
 	}
-	return inv
+	for topic, bytes := range n.metrics.AllBytesRead {
+		sums[activity.BucketOf(topic)] += bytes
+	}
+	return sums
 }
 
-// takeInventory is not complete while the table lags behind the image.
-func (n *Node) takeInventory(img *meta.Image) (inv *inventory, complete bool) {
-	inv, complete = &inventory{version: img.Version(), topics: make([]inventoryTopic, 0, img.TopicCount()), replicas: make([]inventoryReplica, 0, img.PartitionCount())}, true
-	id := n.live.Broker().NodeID
-	for t := range img.Topics() {
-		from := len(inv.replicas)
-		for i, state := range t.Partitions() {
-			if p := n.table.ByID(t.ID, i); p != nil {
-				inv.replicas = append(inv.replicas, inventoryReplica{p, i, state.Leader == id, len(state.ISR) < len(state.Replicas)})
-			} else if state.HasReplica(id) {
-				complete = false
-			}
-		}
-		if to := len(inv.replicas); to > from {
-			inv.topics = append(inv.topics, inventoryTopic{strings.Clone(t.Name), from, to}) // the names become neighbours in memory
-		}
-	}
-	return inv, complete
+// bucketReader reuses its memory for the buckets of one report.
+type bucketReader struct {
+	n       *Node
+	rights  *acl.Rights
+	dirs    []*storage.Dir
+	figures []replicaFigures
+	entry   activity.Topic
 }
 
 // replicaFigures are those that a first pass reads. Its loops are short, so that their cache misses overlap.
@@ -82,17 +70,45 @@ type replicaFigures struct {
 	highWatermark, end, size int64
 }
 
-func readFigures(replicas []inventoryReplica, reused []replicaFigures) []replicaFigures {
-	all := slices.Grow(reused[:0], len(replicas))[:len(replicas)]
-	for i, r := range replicas {
-		all[i].log, all[i].highWatermark = r.Log(), r.HighWatermark()
+func (r *bucketReader) readFigures(topics []inventoryTopic) []replicaFigures {
+	r.figures = r.figures[:0]
+	for _, t := range topics {
+		for _, p := range t.replicas {
+			r.figures = append(r.figures, replicaFigures{log: p.Log(), highWatermark: p.HighWatermark()})
+		}
 	}
-	for i := range all {
-		if f := &all[i]; f.log != nil {
+	for i := range r.figures {
+		if f := &r.figures[i]; f.log != nil {
 			f.dir, f.end, f.size = f.log.Dir(), f.log.End(), f.log.Size()
 		}
 	}
-	return all
+	return r.figures
+}
+
+func (r *bucketReader) read(topics []inventoryTopic, changes int64) *bucketReading {
+	b, rest := &bucketReading{changes: changes}, r.readFigures(topics)
+	for _, t := range topics {
+		figures := rest[:len(t.replicas)]
+		if rest = rest[len(t.replicas):]; !r.rights.May(acl.Topic, acl.Describe, t.name) {
+			continue
+		}
+		e := &r.entry
+		*e = activity.Topic{Name: t.name, BytesRead: r.n.metrics.BytesRead(t.name), Retention: activity.Unknown, Replicas: e.Replicas[:0]}
+		for i, p := range t.replicas {
+			f := &figures[i]
+			if f.log == nil {
+				continue
+			}
+			if len(e.Replicas) == 0 && r.rights.May(acl.Topic, acl.DescribeConfigs, t.name) {
+				e.Retention = reportedRetention(f.log.Config())
+			}
+			e.Replicas, b.damage = append(e.Replicas, p.reported(f, r.dirs)), appendDamage(b.damage, p.Partition)
+		}
+		if len(e.Replicas) > 0 {
+			b.AddTopic(e)
+		}
+	}
+	return b
 }
 
 func (r inventoryReplica) reported(f *replicaFigures, dirs []*storage.Dir) activity.Replica {
@@ -102,38 +118,6 @@ func (r inventoryReplica) reported(f *replicaFigures, dirs []*storage.Dir) activ
 		x.BelowMinISR = r.underReplicated && r.Status().UnderMin
 	}
 	return x
-}
-
-// reportTopics opens no log.
-func (n *Node) reportTopics(report *activity.Report, rights *acl.Rights, pace *pacer) (damage []activity.Damage) {
-	inv, dirs := n.currentInventory(), n.table.Dirs()
-	var entry activity.Topic
-	var figures []replicaFigures
-	for topics := range slices.Chunk(inv.topics, topicsPerPass) {
-		pace.step()
-		first := topics[0].from
-		figures = readFigures(inv.replicas[first:topics[len(topics)-1].to], figures)
-		for _, t := range topics {
-			if !rights.May(acl.Topic, acl.Describe, t.name) {
-				continue
-			}
-			entry = activity.Topic{Name: t.name, BytesRead: n.metrics.BytesRead(t.name), Retention: activity.Unknown, Replicas: entry.Replicas[:0]}
-			for i := t.from; i < t.to; i++ {
-				r, f := inv.replicas[i], &figures[i-first]
-				if f.log == nil {
-					continue
-				}
-				if len(entry.Replicas) == 0 && rights.May(acl.Topic, acl.DescribeConfigs, t.name) {
-					entry.Retention = reportedRetention(f.log.Config())
-				}
-				entry.Replicas, damage = append(entry.Replicas, r.reported(f, dirs)), appendDamage(damage, r.Partition)
-			}
-			if len(entry.Replicas) > 0 {
-				report.AddTopic(&entry)
-			}
-		}
-	}
-	return damage
 }
 
 // Image returns the node's metadata.

@@ -329,6 +329,7 @@ func (m *movers) swap(v *move, buf *[]byte) error {
 	t.byLog[v.future] = p
 	t.mu.Unlock()
 	p.log.Store(v.future)
+	v.future.Watch(p.version)
 	p.future.Store(nil)
 	v.future.Configure(p.config.Load().Log) // after Store, so that a changed configuration reaches one of the two
 	v.moved = true

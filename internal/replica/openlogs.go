@@ -134,6 +134,7 @@ func (t *Table) openLate(now time.Time) {
 		p.attach(o.log, l.meta, l.gone)
 		p.offline = false
 		p.mu.Unlock()
+		o.log.Watch(p.version)
 		if err := p.applyState(l.meta, t.config.NodeID, now); err != nil {
 			p.failed(err)
 		}

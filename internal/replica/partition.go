@@ -31,10 +31,11 @@ import (
 // pointers to what does not change, hw and lso as numbers. A read takes no
 // lock here.
 type Partition struct {
-	table *Table
-	topic string
-	id    meta.UUID
-	index int32
+	table   *Table
+	topic   string
+	id      meta.UUID
+	index   int32
+	version *storage.Version
 
 	roleMu     sync.RWMutex
 	role       atomic.Pointer[role]
@@ -115,6 +116,10 @@ func (p *Partition) LeaderEpoch() (epoch int32, leads bool) {
 // compaction and tools; records go through Append and Read.
 func (p *Partition) Log() *storage.Log { return p.log.Load() }
 
+// TopicVersion is raised after a replica of the topic on this node has changed its log, its role, its damage
+// or, as the leader, its offsets.
+func (p *Partition) TopicVersion() *storage.Version { return p.version }
+
 // HighWatermark is the offset below which everything is committed.
 func (p *Partition) HighWatermark() int64 { return p.hw.Load() }
 
@@ -186,6 +191,7 @@ func (p *Partition) bound(iso Isolation) int64 {
 // ended, and requests are refused until then: the goroutine that applies metadata must
 // not wait for a disk.
 func (p *Partition) applyState(m *meta.Partition, self int32, now time.Time) error {
+	defer p.version.Raise()
 	if p.keepRole(m, self, now) {
 		return nil
 	}
@@ -337,6 +343,7 @@ func (p *Partition) publishRole() {
 
 // configure applies the topic's new configuration.
 func (p *Partition) configure(c *TopicConfig, now time.Time) {
+	defer p.version.Raise() // the minimum of in-sync replicas may change
 	p.config.Store(c)
 	if log := p.log.Load(); log != nil {
 		log.Configure(c.Log)
@@ -403,6 +410,7 @@ func (p *Partition) publishHW(hw int64) {
 		p.lso.Store(stable)
 		p.waiters.wakeReaders(ReadCommitted, max(seen, 1))
 	}
+	p.version.Raise()
 }
 
 // wrote notes an append of n bytes, after which the log ends at end.

@@ -318,6 +318,7 @@ func (p *Partition) publishDamage(log *storage.Log, holes []storage.Hole, asked 
 	}
 	d.Lost, _ = log.Lost() // it is informative only, so an error is ignored
 	p.repair.Store(d)
+	p.version.Raise()
 	if tell := p.table.repairs.events.Waits; tell != nil && asked && len(d.Open) > 0 && (was == nil || len(was.Open) == 0 || !slices.Equal(was.Brokers, silent)) {
 		tell(p.topic, p.index, d.Open[0].First, d.Open[len(d.Open)-1].Next, silent)
 	}

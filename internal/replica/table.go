@@ -104,6 +104,7 @@ type Table struct {
 // topic holds the partitions hosted here at their index; others are nil. It
 // belongs to the table's mutex.
 type topic struct {
+	version    storage.Version
 	name       string
 	id         meta.UUID
 	partitions []*Partition
@@ -358,11 +359,12 @@ func (t *Table) host(mt *meta.Topic, i int32, m *meta.Partition, o *opening) *Pa
 	for int(i) >= len(x.partitions) {
 		x.partitions = append(x.partitions, nil)
 	}
-	x.partitions[i] = p
+	x.partitions[i], p.version = p, &x.version
 	t.all.Store(nil)
 	x.hosted++
 	if o.log != nil {
 		t.byLog[o.log] = p
+		o.log.Watch(p.version)
 	}
 	return p
 }

@@ -118,6 +118,7 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 	// Stored last, because another goroutine may make it the high watermark, and then the last
 	// stable offset, without taking the lock.
 	l.end.Store(r.Last + 1)
+	l.changed()
 	return r, l.flushDueLocked(cfg, r.Last-r.First+1), nil
 }
 

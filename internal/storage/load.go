@@ -226,15 +226,9 @@ func (l *Log) adopt(segs []*segment.Segment, start, end int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.active = segs[len(segs)-1]
-	l.segs.Store(&segs)
 	l.start.Store(start)
 	l.end.Store(end)
-	var size int64
-	for _, s := range segs {
-		n, _ := s.Tail()
-		size += n
-	}
-	l.size.Store(size)
+	l.publishLocked(segs)
 	l.drawJitterLocked()
 }
 

@@ -39,6 +39,7 @@ type Log struct {
 	closed    atomic.Bool
 
 	start, end, flushed, hw, unstable, size atomic.Int64
+	version                                 atomic.Pointer[Version] // see Watch
 	// ended: there are transactions that have ended above the high watermark.
 	ended atomic.Bool
 	// isNew: the log's directory may not be durable yet.
@@ -171,6 +172,7 @@ func (l *Log) Recovery() Recovery {
 func (l *Log) Configure(c LogConfig) {
 	c = c.withDefaults()
 	old := l.cfg.Swap(&c)
+	l.changed()
 	if c.Durable && !old.Durable {
 		_ = l.Flush(false)
 	}

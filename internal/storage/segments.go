@@ -20,6 +20,7 @@ func (l *Log) publishLocked(segs []*segment.Segment) {
 		size += n
 	}
 	l.size.Store(size)
+	l.changed()
 }
 
 // renameAway gives segments the suffix .deleted. Readers that have acquired them, or have an

@@ -127,6 +127,7 @@ func (l *Log) truncate(off int64) (*segment.Segment, error) {
 	l.active = s
 	l.publishLocked(segs[:keep:keep])
 	l.end.Store(end)
+	l.changed()
 	l.sealedUpTo = min(l.sealedUpTo, s.Base())
 	l.dirtyLocked(s)
 	if keep < len(segs) {
@@ -247,6 +248,7 @@ func (l *Log) restartAt(start int64) error {
 	l.removeSegments(segs)
 	l.start.Store(start)
 	l.end.Store(start)
+	l.changed()
 	l.flushed.Store(start)
 	l.hw.Store(start)
 	l.sealedUpTo = start
@@ -280,6 +282,7 @@ func (l *Log) incrementStartLocked(off int64) error {
 		return ErrOffsetOutOfRange{off, l.start.Load(), l.end.Load()}
 	}
 	l.start.Store(off)
+	l.changed()
 	if l.hw.Load() < off {
 		l.hw.Store(off)
 	}

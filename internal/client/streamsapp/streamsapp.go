@@ -17,14 +17,20 @@ import (
 	"gregor/internal/client"
 )
 
-// internalSuffix matches the ends of the names that Kafka Streams gives to internal topics.
-var internalSuffix = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`-(changelog|repartition|subscription-(registration|response)-topic|KTABLE-FK-JOIN-SUBSCRIPTION-(REGISTRATION|RESPONSE)-\d+-topic)$`)
+// joinSuffix matches the ends of the names that Kafka Streams gives to the topics of foreign-key joins.
+var joinSuffix = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`-(subscription-(registration|response)-topic|KTABLE-FK-JOIN-SUBSCRIPTION-(REGISTRATION|RESPONSE)-\d+-topic)$`)
 })
 
 // NamedAsInternal reports whether a topic is named like an internal topic of an application.
 func NamedAsInternal(topic, id string) bool {
-	return strings.HasPrefix(topic, id+"-") && internalSuffix().MatchString(topic)
+	return strings.HasPrefix(topic, id+"-") && HasInternalSuffix(topic)
+}
+
+// HasInternalSuffix reports whether a topic's name ends like that of an internal topic.
+func HasInternalSuffix(topic string) bool {
+	return strings.HasSuffix(topic, "-changelog") || strings.HasSuffix(topic, "-repartition") ||
+		strings.HasSuffix(topic, "-topic") && joinSuffix().MatchString(topic)
 }
 
 // Describe describes one streams group. The result has a topology, also with an error.

@@ -25,6 +25,15 @@ func (m *Metrics) BytesRead(topic string) int64 {
 	return 0
 }
 
+// AllBytesRead returns BytesRead of the topics that have a counter.
+func (m *Metrics) AllBytesRead(yield func(topic string, bytes int64) bool) {
+	for name, t := range *m.topics.Load() {
+		if !yield(name, t.bytesOut.Load()) {
+			return
+		}
+	}
+}
+
 // RequestTimes returns the times of the kinds of requests that were served.
 func (m *Metrics) RequestTimes(now time.Time) (all []activity.RequestTimes) {
 	for key := range m.keys {
