@@ -226,9 +226,10 @@ func (l *Log) adopt(segs []*segment.Segment, start, end int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.active = segs[len(segs)-1]
+	l.publishLocked(segs)
 	l.start.Store(start)
 	l.end.Store(end)
-	l.publishLocked(segs)
+	l.changed()
 	l.drawJitterLocked()
 }
 
