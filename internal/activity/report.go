@@ -21,13 +21,12 @@ const (
 
 	topicEntry = 0
 	groupEntry = 1
+
+	entryOnStack = 1024 // bytes; a larger entry is encoded on the heap
 )
 
 // Report collects the topics and groups of a broker, in any order. The zero value is empty.
-type Report struct {
-	buckets [Buckets]Bucket
-	scratch []byte
-}
+type Report struct{ buckets [Buckets]Bucket }
 
 // Bucket has encoded entries. The zero value is empty.
 type Bucket struct {
@@ -42,7 +41,7 @@ func (b *Bucket) add(entry []byte) {
 
 // AddTopic does not keep t.
 func (b *Bucket) AddTopic(t *Topic) {
-	e := fields.AppendBytes(append(make([]byte, 0, 1024), topicEntry), t.Name) // most topics fit on the stack
+	e := fields.AppendBytes(append(make([]byte, 0, entryOnStack), topicEntry), t.Name)
 	e = binary.AppendUvarint(appendNumbers(e, t.BytesRead, t.Retention), uint64(len(t.Replicas)))
 	for _, p := range t.Replicas {
 		var flags int64
@@ -71,7 +70,7 @@ func appendNumbers(b []byte, numbers ...int64) []byte {
 // AddTopic does not keep t.
 func (r *Report) AddTopic(t *Topic) { r.buckets[BucketOf(t.Name)].AddTopic(t) }
 
-// AddBucket copies entries for whose names BucketOf returns i.
+// AddBucket copies the entries of b to bucket i, to which BucketOf must assign their names.
 func (r *Report) AddBucket(i int, b Bucket) {
 	r.buckets[i] = Bucket{append(r.buckets[i].entries, b.entries...), r.buckets[i].checksum + b.checksum}
 }
@@ -79,8 +78,7 @@ func (r *Report) AddBucket(i int, b Bucket) {
 // AddGroup sorts the commits of g, and does not keep it.
 func (r *Report) AddGroup(g *Group) {
 	slices.SortFunc(g.Commits, CompareCommits)
-	b := r.scratch[:0]
-	b = append(b, groupEntry)
+	b := append(make([]byte, 0, entryOnStack), groupEntry)
 	for _, text := range []string{g.ID, g.Type, g.State} {
 		b = fields.AppendBytes(b, text)
 	}
@@ -92,7 +90,6 @@ func (r *Report) AddGroup(g *Group) {
 		b = appendNumbers(fields.AppendBytes(b, c.Topic), int64(c.Partition), c.Offset, c.Advanced)
 	}
 	r.buckets[BucketOf(g.ID)].add(b)
-	r.scratch = b
 }
 
 // BucketOf returns the bucket of a topic or group.

@@ -15,12 +15,12 @@ import (
 const inventoryLifetime = 10 * time.Second // after its last use
 
 // inventory lists the replicas that an image assigns to this node, by the buckets of a report. A report's time is
-// that of its cache misses, and most of those would be for finding the replicas. Only its field reading changes.
+// that of its cache misses, and most of those would be for finding the replicas. Only its field cache changes.
 type inventory struct {
 	version int64 // of the image
 	buckets [activity.Buckets][]inventoryTopic
 	expiry  *time.Timer
-	reading atomic.Pointer[topicsReading] // of the last report
+	cache   atomic.Pointer[bucketCache]
 }
 
 type inventoryTopic struct {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A report on 40,000 replicas occupies a core for 20 ms. On a busy machine other requests would queue behind it.
+// A full report on 40,000 replicas occupies a core for 20 ms. On a busy machine other requests would queue behind it.
 const (
 	reportSlice     = 400 * time.Microsecond
 	reportPause     = 9 * time.Millisecond

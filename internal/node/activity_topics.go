@@ -11,38 +11,39 @@ import (
 	"gregor/internal/storage"
 )
 
-// topicsReading is the topics of a report for a client that may describe all. It is immutable.
-type topicsReading [activity.Buckets]*bucketReading
+// bucketCache has the topics of the last report for a client to which no ACLs apply. It is immutable.
+type bucketCache [activity.Buckets]*cachedBucket
 
-type bucketReading struct {
+type cachedBucket struct {
 	activity.Bucket
 	damage  []activity.Damage
-	changes int64 // the sum of its topics' versions and bytes read, before it was read
+	version int64 // from bucketVersions, taken before the replicas were read
 }
 
-// reportTopics opens no log. In the background it reads only the buckets that have changed since the last report,
+// reportTopics opens no log. For a background request it reads only the buckets that have changed since the last report,
 // unless ACLs apply to the client.
 func (n *Node) reportTopics(report *activity.Report, rights *acl.Rights, background bool, pace *pacer) (damage []activity.Damage) {
 	inv, unrestricted := n.currentInventory(), rights == nil || rights.Super()
-	last, next := inv.reading.Load(), new(topicsReading)
+	last, next := inv.cache.Load(), new(bucketCache)
 	reader := bucketReader{n: n, rights: rights, dirs: n.table.Dirs()}
-	for i, changes := range n.countChanges(inv) {
-		if background && unrestricted && last != nil && last[i].changes == changes {
+	for i, version := range n.bucketVersions(inv) {
+		if background && unrestricted && last != nil && last[i].version == version {
 			next[i] = last[i]
 		} else {
 			pace.step()
-			next[i] = reader.read(inv.buckets[i], changes)
+			next[i] = reader.read(inv.buckets[i], version)
 		}
 		report.AddBucket(i, next[i].Bucket)
 		damage = append(damage, next[i].damage...)
 	}
 	if unrestricted {
-		inv.reading.Store(next)
+		inv.cache.Store(next)
 	}
 	return damage[:min(len(damage), maxReported)]
 }
 
-func (n *Node) countChanges(inv *inventory) (sums [activity.Buckets]int64) {
+// bucketVersions adds up the versions and the bytes read of each bucket's topics.
+func (n *Node) bucketVersions(inv *inventory) (sums [activity.Buckets]int64) {
 	for i, topics := range &inv.buckets {
 		for _, t := range topics {
 			sums[i] += int64(t.version.Observe())
@@ -85,8 +86,8 @@ func (r *bucketReader) readFigures(topics []inventoryTopic) []replicaFigures {
 	return r.figures
 }
 
-func (r *bucketReader) read(topics []inventoryTopic, changes int64) *bucketReading {
-	b, rest := &bucketReading{changes: changes}, r.readFigures(topics)
+func (r *bucketReader) read(topics []inventoryTopic, version int64) *cachedBucket {
+	b, rest := &cachedBucket{version: version}, r.readFigures(topics)
 	for _, t := range topics {
 		figures := rest[:len(t.replicas)]
 		if rest = rest[len(t.replicas):]; !r.rights.May(acl.Topic, acl.Describe, t.name) {

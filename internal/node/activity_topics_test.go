@@ -65,12 +65,12 @@ func TestBackgroundReportsShowEveryChange(t *testing.T) {
 	} {
 		before := reportedTopic(n, nil, false)
 		inv := n.inventory.Load()
-		idle := inv.reading.Load()[activity.BucketOf("idle")]
+		idle := inv.cache.Load()[activity.BucketOf("idle")]
 		if err := step.do(); err != nil {
 			t.Fatal(step.name, err)
 		}
 		got := reportedTopic(n, nil, true)
-		if inv != n.inventory.Load() || inv.reading.Load()[activity.BucketOf("idle")] != idle {
+		if inv != n.inventory.Load() || inv.cache.Load()[activity.BucketOf("idle")] != idle {
 			t.Errorf("%s: the idle topic was read again", step.name)
 		}
 		if want := reportedTopic(n, nil, false); !reflect.DeepEqual(got, want) || reflect.DeepEqual(want, before) {
