@@ -53,10 +53,16 @@ func (b *Bucket) AddTopic(t *Topic) {
 	b.add(e)
 }
 
+// Reset empties the bucket and keeps its memory.
+func (b *Bucket) Reset() { *b = Bucket{entries: b.entries[:0]} }
+
+// Clone returns a copy that shares no memory with b.
+func (b *Bucket) Clone() Bucket { return Bucket{slices.Clone(b.entries), b.checksum} }
+
 // Reset empties the report and keeps its memory.
 func (r *Report) Reset() {
-	for i, b := range &r.buckets {
-		r.buckets[i] = Bucket{entries: b.entries[:0]}
+	for i := range r.buckets {
+		r.buckets[i].Reset()
 	}
 }
 

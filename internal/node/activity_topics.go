@@ -27,14 +27,17 @@ func (n *Node) reportTopics(report *activity.Report, rights *acl.Rights, backgro
 	last, next := inv.cache.Load(), new(bucketCache)
 	reader := bucketReader{n: n, rights: rights, dirs: n.table.Dirs()}
 	for i, version := range n.bucketVersions(inv) {
+		var b *cachedBucket
 		if background && unrestricted && last != nil && last[i].version == version {
-			next[i] = last[i]
+			b, next[i] = last[i], last[i]
 		} else {
 			pace.step()
-			next[i] = reader.read(inv.buckets[i], version)
+			if b = reader.read(inv.buckets[i]); unrestricted {
+				next[i] = &cachedBucket{b.Clone(), b.damage, version}
+			}
 		}
-		report.AddBucket(i, next[i].Bucket)
-		damage = append(damage, next[i].damage...)
+		report.AddBucket(i, b.Bucket)
+		damage = append(damage, b.damage...)
 	}
 	if unrestricted {
 		inv.cache.Store(next)
@@ -62,6 +65,7 @@ type bucketReader struct {
 	dirs    []*storage.Dir
 	figures []replicaFigures
 	entry   activity.Topic
+	bucket  cachedBucket
 }
 
 // replicaFigures are those that a first pass reads. Its loops are short, so that their cache misses overlap.
@@ -86,8 +90,11 @@ func (r *bucketReader) readFigures(topics []inventoryTopic) []replicaFigures {
 	return r.figures
 }
 
-func (r *bucketReader) read(topics []inventoryTopic, version int64) *cachedBucket {
-	b, rest := &cachedBucket{version: version}, r.readFigures(topics)
+// read returns a bucket without a version, which is valid until the next call.
+func (r *bucketReader) read(topics []inventoryTopic) *cachedBucket {
+	b, rest := &r.bucket, r.readFigures(topics)
+	b.Reset()
+	b.damage = nil
 	for _, t := range topics {
 		figures := rest[:len(t.replicas)]
 		if rest = rest[len(t.replicas):]; !r.rights.May(acl.Topic, acl.Describe, t.name) {
