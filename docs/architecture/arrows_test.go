@@ -23,7 +23,7 @@ import (
 )
 
 // everyone may import these of ours without an entry.
-var everyone = []string{"internal/invariant", "internal/sorting", "internal/span"}
+var everyone = []string{"internal/invariant", "internal/span"}
 
 // guarded are the imports that only a row's third column opens. A pattern
 // ending in / guards everything below it.

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
-	"gregor/internal/sorting"
 )
 
 func newACL(e *Env) *cobra.Command {
@@ -100,7 +99,7 @@ func aclWord(s string) string { return strings.ToLower(strings.ReplaceAll(s, "_"
 
 // printACLs prints entries as a table.
 func (c *connection) printACLs(acls []client.ACL) error {
-	sorting.SortFunc(acls, func(a, b client.ACL) int {
+	slices.SortFunc(acls, func(a, b client.ACL) int {
 		if a.Principal != b.Principal {
 			return strings.Compare(a.Principal, b.Principal)
 		}
@@ -144,7 +143,7 @@ func aclList(c *connection) *cobra.Command {
 					}
 					all = append(all, found...)
 				}
-				sorting.SortFunc(all, client.CompareACLs)
+				slices.SortFunc(all, client.CompareACLs)
 				return c.printACLs(slices.Compact(all))
 			})
 		},

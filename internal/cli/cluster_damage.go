@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
-	"gregor/internal/sorting"
 )
 
 // tagDamage is the tagged field, in a partition of a DescribeLogDirs response, that lists damaged
@@ -94,7 +93,7 @@ func inclusive(rs [][2]int64) []offsetRange {
 // damageReport combines the brokers' reports by partition.
 func damageReport(told map[client.TopicPartition]map[int32]logDamage) []damageStatus {
 	out := []damageStatus{}
-	for _, p := range sorting.SortedFunc(maps.Keys(told), func(a, b client.TopicPartition) int {
+	for _, p := range slices.SortedFunc(maps.Keys(told), func(a, b client.TopicPartition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	}) {
 		s := damageStatus{Topic: p.Topic, Partition: p.Partition, Replicas: []replicaDamage{}}
@@ -108,7 +107,7 @@ func damageReport(told map[client.TopicPartition]map[int32]logDamage) []damageSt
 				s.Replicas = append(s.Replicas, replicaDamage{id, inclusive(d.Damaged), append([]int32{}, d.WaitsFor...), d.Repaired})
 			}
 		}
-		s.Lost = sorting.SortedFunc(maps.Keys(lost), func(a, b offsetRange) int { return cmp.Compare(a.First, b.First) })
+		s.Lost = slices.SortedFunc(maps.Keys(lost), func(a, b offsetRange) int { return cmp.Compare(a.First, b.First) })
 		if s.Lost == nil {
 			s.Lost = []offsetRange{}
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/client"
-	"gregor/internal/sorting"
 )
 
 // replicaLink is a follower and the leader that it fetches from.
@@ -79,7 +78,7 @@ func (v *clusterView) markStalled(later map[client.TopicPartition]map[int32]logV
 
 // stalledMessages describes the stalled links and their possible causes.
 func (v *clusterView) stalledMessages() (lines []string) {
-	ways := sorting.SortedFunc(maps.Keys(v.stalled), func(a, b replicaLink) int {
+	ways := slices.SortedFunc(maps.Keys(v.stalled), func(a, b replicaLink) int {
 		return cmp.Or(cmp.Compare(a.follower, b.follower), cmp.Compare(a.leader, b.leader))
 	})
 	for _, w := range ways {

@@ -16,7 +16,6 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/diagnose"
-	"gregor/internal/sorting"
 )
 
 // statusReport is `gregor cluster status --json`.
@@ -184,7 +183,7 @@ func (v *clusterView) report(minimum map[string]int) statusReport {
 		}
 	}
 	// The most severe state comes first.
-	sorting.SortStableFunc(r.Unhealthy, func(a, b unhealthyPartition) int {
+	slices.SortStableFunc(r.Unhealthy, func(a, b unhealthyPartition) int {
 		return slices.Index(states, a.State) - slices.Index(states, b.State)
 	})
 	return r

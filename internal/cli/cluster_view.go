@@ -23,7 +23,6 @@ import (
 	"gregor/internal/client/inspect"
 	"gregor/internal/client/reassign"
 	"gregor/internal/diagnose"
-	"gregor/internal/sorting"
 )
 
 // clusterView is the state of a cluster as a client can see it. It is combined from several responses,
@@ -161,7 +160,7 @@ func (v *clusterView) fetchBrokers(ctx context.Context, cl *kgo.Client, md kadm.
 			v.Brokers = append(v.Brokers, brokerView{b.NodeID, fmt.Sprintf("%s:%d", b.Host, b.Port), deref(b.Rack), b.IsFenced})
 		}
 	}
-	sorting.SortFunc(v.Brokers, func(a, b brokerView) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(v.Brokers, func(a, b brokerView) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 func deref(s *string) string {

@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
-	"gregor/internal/sorting"
 )
 
 func newQuota(e *Env) *cobra.Command {
@@ -111,7 +110,7 @@ func quotas(ctx context.Context, cl *kgo.Client, entity []kmsg.AlterClientQuotas
 		}
 		out = append(out, r)
 	}
-	sorting.SortFunc(out, func(a, b quotaRow) int { return strings.Compare(a.who(), b.who()) })
+	slices.SortFunc(out, func(a, b quotaRow) int { return strings.Compare(a.who(), b.who()) })
 	return out, nil
 }
 

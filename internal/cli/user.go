@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -19,7 +20,6 @@ import (
 	"golang.org/x/term"
 
 	"gregor/internal/client"
-	"gregor/internal/sorting"
 	"gregor/internal/textfile"
 )
 
@@ -80,7 +80,7 @@ func scramUsers(ctx context.Context, cl *kgo.Client, names ...string) (out []scr
 		}
 		out = append(out, u)
 	}
-	sorting.SortFunc(out, func(a, b scramUser) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(out, func(a, b scramUser) int { return strings.Compare(a.Name, b.Name) })
 	return out, nil
 }
 

@@ -8,8 +8,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"gregor/internal/sorting"
 )
 
 // TopicPartition names a partition.
@@ -37,5 +35,5 @@ func TopicsOf(list []TopicPartition) []string {
 
 // SortedPartitions are the keys of m by topic and partition.
 func SortedPartitions[V any](m map[TopicPartition]V) []TopicPartition {
-	return sorting.SortedFunc(maps.Keys(m), ComparePartitions)
+	return slices.SortedFunc(maps.Keys(m), ComparePartitions)
 }

@@ -18,7 +18,6 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/security/acl"
-	"gregor/internal/sorting"
 )
 
 func init() {
@@ -54,7 +53,7 @@ func (c *call) accessPolicy() (entries []acl.Entry, policy *acl.Policy, err erro
 			err = cmp.Or(err, json.Unmarshal(value, &policy))
 		}
 	})
-	sorting.SortFunc(all, client.CompareACLs)
+	slices.SortFunc(all, client.CompareACLs)
 	for _, a := range all {
 		entries = append(entries, acl.Entry{Principal: a.Principal, Host: a.Host, Name: a.Name,
 			Resource: acl.ResourceType(a.Type), Pattern: acl.PatternType(a.Pattern), Operation: acl.Operation(a.Operation), Permission: acl.Permission(a.Permission)})
@@ -116,7 +115,7 @@ func listRoles(c *call, _ none) ([]roleRow, error) {
 			roles[name] = roleRow{name, roles[name].Grants, append(roles[name].Holders, e.Principal)}
 		}
 	}
-	return sorting.SortedFunc(maps.Values(roles), func(a, b roleRow) int { return cmp.Compare(a.Name, b.Name) }), err
+	return slices.SortedFunc(maps.Values(roles), func(a, b roleRow) int { return cmp.Compare(a.Name, b.Name) }), err
 }
 
 type accessDecision struct {

@@ -17,7 +17,6 @@ import (
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
 	"gregor/internal/security/audit"
-	"gregor/internal/sorting"
 )
 
 func init() {
@@ -93,7 +92,7 @@ func (c *call) newestAuditRecords(topic string) (records []audit.Record, err err
 
 // foldAudit drops records that were written twice, and gives equal refusals one row.
 func foldAudit(records []audit.Record) (rows []auditRow) {
-	sorting.SortStableFunc(records, func(a, b audit.Record) int { return cmp.Compare(a.Time, b.Time) })
+	slices.SortStableFunc(records, func(a, b audit.Record) int { return cmp.Compare(a.Time, b.Time) })
 	seen, refusals := map[string]bool{}, map[audit.Event]int{}
 	for _, r := range records {
 		if seen[r.ID] {

@@ -13,7 +13,6 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
-	"gregor/internal/sorting"
 )
 
 func init() {
@@ -88,7 +87,7 @@ func readConfigs(c *call, of configOwner) (rows []configRow, err error) {
 			rows = append(rows, row)
 		}
 	}
-	sorting.SortFunc(rows, func(a, b configRow) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(rows, func(a, b configRow) int { return cmp.Compare(a.Name, b.Name) })
 	return rows, err
 }
 

@@ -14,7 +14,6 @@ import (
 
 	"gregor/internal/console/source"
 	"gregor/internal/diagnose"
-	"gregor/internal/sorting"
 )
 
 func init() {
@@ -170,7 +169,7 @@ func findByName(c *call, in struct{ Text string }) ([]match, error) {
 	for _, names := range fromAreas(c, "names", func(a area) func(*call) []match { return a.names }) {
 		found = append(found, slices.DeleteFunc(slices.Clone(names), func(m match) bool { return !matches(m.Name) })...)
 	}
-	sorting.SortFunc(found, func(a, b match) int {
+	slices.SortFunc(found, func(a, b match) int {
 		return cmp.Or(len(a.Name)-len(b.Name), cmp.Compare(a.Name, b.Name), cmp.Compare(b.Kind, a.Kind))
 	})
 	return found[:min(len(found), maxMatches)], nil

@@ -17,7 +17,6 @@ import (
 	"gregor/internal/coord/group/diagnosis"
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
-	"gregor/internal/sorting"
 )
 
 // groupPeriod is how often the page of a group asks its coordinator and reads the next records.
@@ -252,7 +251,7 @@ func listDeliveries(c *call, in groupName) (rows []deliveryRow, err error) {
 		return nil, fail(http.StatusNotImplemented, "Only Gregor's brokers report deliveries.")
 	}
 	shares, v := c.details(c.clientOf(c.env.Self()), activity.DetailsRequest{ShareGroup: in.Group}).Shares, c.visible()
-	sorting.SortFunc(shares, func(a, b activity.Share) int {
+	slices.SortFunc(shares, func(a, b activity.Share) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	for _, s := range shares {
@@ -286,7 +285,7 @@ func listMembers(c *call, in groupName) ([]memberRow, error) {
 	for _, m := range g.Members {
 		rows = append(rows, memberRow{m.ID, m.Client, strings.TrimPrefix(m.Host, "/"), partitions[m.ID], view.Int64(lags[m.ID])})
 	}
-	sorting.SortFunc(rows, func(a, b memberRow) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(rows, func(a, b memberRow) int { return cmp.Compare(a.ID, b.ID) })
 	return rows, nil
 }
 

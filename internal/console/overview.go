@@ -11,7 +11,6 @@ import (
 	"gregor/internal/activity"
 	"gregor/internal/console/source"
 	"gregor/internal/diagnose"
-	"gregor/internal/sorting"
 )
 
 func init() {
@@ -77,7 +76,7 @@ func readOverview(c *call, _ none) (overview, error) {
 	groups := groupRows(s, v)
 	o.Groups = len(groups)
 	groups = slices.DeleteFunc(groups, func(g groupRow) bool { return !g.behind })
-	sorting.SortStableFunc(groups, func(a, b groupRow) int { return cmp.Or(b.Urgency-a.Urgency, cmp.Compare(b.Lag, a.Lag)) })
+	slices.SortStableFunc(groups, func(a, b groupRow) int { return cmp.Or(b.Urgency-a.Urgency, cmp.Compare(b.Lag, a.Lag)) })
 	o.GroupsBehind, o.Behind = len(groups), groups[:min(len(groups), maxGroupsBehind)]
 	if !v.Cluster {
 		return o, nil

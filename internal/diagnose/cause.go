@@ -11,8 +11,6 @@ import (
 	"cmp"
 	"slices"
 	"time"
-
-	"gregor/internal/sorting"
 )
 
 // Kind names a kind of cause. It is a label of metrics and a part of --json output.
@@ -118,7 +116,7 @@ func Causes(f *Facts, now time.Time) []Cause {
 // Sort puts the worst causes first.
 func Sort(causes []Cause) {
 	rank := func(c Cause) int { return slices.Index(Kinds, c.Kind) }
-	sorting.SortStableFunc(causes, func(a, b Cause) int {
+	slices.SortStableFunc(causes, func(a, b Cause) int {
 		return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(rank(a), rank(b)))
 	})
 }

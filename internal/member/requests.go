@@ -16,7 +16,6 @@ import (
 
 	"gregor/internal/meta/plan"
 	"gregor/internal/replica/partition"
-	"gregor/internal/sorting"
 )
 
 // PartitionController sends the requests of partitions to the active controller;
@@ -199,7 +198,7 @@ func (q *Requests) leaveISRs(c PartitionController) (again bool) {
 	q.mu.Unlock()
 	more, again := q.cfg.ReplicasToRemove()
 	replicas = append(replicas, more...)
-	sorting.SortFunc(replicas, func(a, b plan.PartitionAtEpoch) int {
+	slices.SortFunc(replicas, func(a, b plan.PartitionAtEpoch) int {
 		return cmp.Or(slices.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Epoch, b.Epoch))
 	})
 	replicas = slices.Compact(replicas)
@@ -258,7 +257,7 @@ func proposals(changes map[partitionID]*partition.ISRChange) []plan.ISRProposal 
 		}
 		asked = append(asked, p)
 	}
-	sorting.SortFunc(asked, func(a, b plan.ISRProposal) int {
+	slices.SortFunc(asked, func(a, b plan.ISRProposal) int {
 		return cmp.Or(slices.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Partition, b.Partition))
 	})
 	return asked

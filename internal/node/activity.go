@@ -21,7 +21,6 @@ import (
 	"gregor/internal/node/metrics"
 	"gregor/internal/replica"
 	"gregor/internal/security/acl"
-	"gregor/internal/sorting"
 	"gregor/internal/span"
 	"gregor/internal/storage"
 )
@@ -95,7 +94,7 @@ func (n *Node) clients() (all []activity.Clients) {
 		c.Connections = count
 		all = append(all, c)
 	}
-	sorting.SortFunc(all, func(a, b activity.Clients) int {
+	slices.SortFunc(all, func(a, b activity.Clients) int {
 		return cmp.Or(b.Connections-a.Connections, cmp.Compare(a.Software, b.Software), cmp.Compare(a.Principal, b.Principal), cmp.Compare(a.Listener, b.Listener))
 	})
 	return all[:min(len(all), maxReported)]

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,7 +15,6 @@ import (
 	"gregor/internal/api"
 	"gregor/internal/apierror"
 	"gregor/internal/meta"
-	"gregor/internal/sorting"
 )
 
 // Status implements api.Quorum, with the response of the leader.
@@ -84,8 +84,8 @@ func (n *Node) describeQuorum(ctx context.Context) (api.QuorumStatus, error) {
 			out.Leader = v.Voter.ID
 		}
 	}
-	sorting.SortFunc(out.Voters, func(a, b api.QuorumReplica) int { return int(a.Node) - int(b.Node) })
-	sorting.SortFunc(out.Nodes, func(a, b api.QuorumNode) int { return int(a.Node) - int(b.Node) })
+	slices.SortFunc(out.Voters, func(a, b api.QuorumReplica) int { return int(a.Node) - int(b.Node) })
+	slices.SortFunc(out.Nodes, func(a, b api.QuorumNode) int { return int(a.Node) - int(b.Node) })
 	for _, o := range d.Observers {
 		out.Observers = append(out.Observers, api.QuorumReplica{Node: o.ID, Directory: o.Directory, LogEnd: o.End, LastFetch: ms(o.LastFetch), LastCaughtUp: ms(o.LastCaughtUp)})
 		if c := n.image.Load().Controller(o.ID); c != nil && c.Directory == o.Directory {

@@ -11,7 +11,6 @@ import (
 	"gregor/internal/meta"
 	"gregor/internal/meta/plan"
 	"gregor/internal/replica/partition"
-	"gregor/internal/sorting"
 )
 
 // newMembership makes this broker's Membership.
@@ -75,7 +74,7 @@ func (n *Node) misplacedReplicas(img *meta.Image) []plan.DirAssignment {
 			out = append(out, plan.DirAssignment{Dir: dir, Topic: p.Topic, Partition: p.Partition})
 		}
 	}
-	sorting.SortStableFunc(out, func(a, b plan.DirAssignment) int { return slices.Compare(a.Dir[:], b.Dir[:]) })
+	slices.SortStableFunc(out, func(a, b plan.DirAssignment) int { return slices.Compare(a.Dir[:], b.Dir[:]) })
 	return out
 }
 

@@ -9,8 +9,6 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
-
-	"gregor/internal/sorting"
 )
 
 // Encoding or applying a change of tens of thousands of partitions can occupy the loop for longer than an
@@ -59,7 +57,7 @@ func (k *keepAlive) confirmedAt(now time.Time) time.Time {
 			times = append(times, k.responses[v])
 		}
 	}
-	sorting.SortFunc(times, time.Time.Compare)
+	slices.SortFunc(times, time.Time.Compare)
 	return times[(len(times)-1)/2]
 }
 

@@ -16,7 +16,6 @@ import (
 
 	"gregor/internal/meta"
 	"gregor/internal/replica/partition"
-	"gregor/internal/sorting"
 	"gregor/internal/storage"
 )
 
@@ -212,7 +211,7 @@ func (t *Table) All() []*Partition {
 		return *all
 	}
 	topics := slices.AppendSeq(make([]*topic, 0, len(t.topics)), maps.Values(t.topics))
-	sorting.SortFunc(topics, func(a, b *topic) int { return cmp.Compare(a.name, b.name) })
+	slices.SortFunc(topics, func(a, b *topic) int { return cmp.Compare(a.name, b.name) })
 	all := make([]*Partition, 0, len(t.byLog))
 	for _, x := range topics {
 		for _, p := range x.partitions {

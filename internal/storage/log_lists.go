@@ -6,8 +6,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-
-	"gregor/internal/sorting"
 )
 
 // A directory may have tens of thousands of logs, of which few are written. A pass over all of them takes
@@ -36,7 +34,7 @@ func (d *Dir) openLogsLocked() sortedLogs {
 		}
 	}
 	d.sorted = sync.OnceValue(func() []*Log {
-		sorting.SortFunc(logs, func(a, b *Log) int { return compareNames(a.name, b.name) })
+		slices.SortFunc(logs, func(a, b *Log) int { return compareNames(a.name, b.name) })
 		return logs
 	})
 	return d.sorted

@@ -10,7 +10,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"gregor/internal/sorting"
 	"gregor/internal/vfs"
 )
 
@@ -129,7 +128,7 @@ func (d *Dir) checkpointedOffsets() ([]checkpointed, error) {
 	}
 	if len(unopened) > 0 {
 		all = append(all, unopened...)
-		sorting.SortStableFunc(all, func(a, b checkpointed) int { return compareNames(a.name, b.name) })
+		slices.SortStableFunc(all, func(a, b checkpointed) int { return compareNames(a.name, b.name) })
 	}
 	return slices.CompactFunc(all, func(a, b checkpointed) bool { return a.name == b.name }), nil
 }

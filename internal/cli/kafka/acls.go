@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
-	"gregor/internal/sorting"
 )
 
 // aclsTool has the options of kafka-acls.
@@ -272,7 +271,7 @@ func (t *aclsTool) doList(ctx context.Context) error {
 		}
 		all = append(all, found...)
 	}
-	sorting.SortFunc(all, client.CompareACLs)
+	slices.SortFunc(all, client.CompareACLs)
 	all = slices.Compact(all)
 	if len(principals) == 0 {
 		t.printACLs(all)

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
-	"gregor/internal/sorting"
 )
 
 // clusterResource is the only resource of its type.
@@ -52,7 +51,7 @@ func (t *aclsTool) resources(needed bool) (out []client.ACLResource, err error) 
 	if len(out) == 0 && needed {
 		return nil, t.o.usage("You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>")
 	}
-	sorting.SortFunc(out, func(a, b client.ACLResource) int {
+	slices.SortFunc(out, func(a, b client.ACLResource) int {
 		return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Name, b.Name))
 	})
 	return slices.Compact(out), nil
@@ -161,6 +160,6 @@ func (t *aclsTool) entries(r client.ACLResource, operations []kmsg.ACLOperation)
 			}
 		}
 	}
-	sorting.SortFunc(out, client.CompareACLs)
+	slices.SortFunc(out, client.CompareACLs)
 	return slices.Compact(out), nil
 }

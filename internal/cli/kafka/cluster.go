@@ -6,13 +6,13 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
-	"gregor/internal/sorting"
 )
 
 func clusterArguments() *arguments {
@@ -158,7 +158,7 @@ func unregisterBroker(ctx context.Context, a clusterClient, id int32) error {
 // clusterAPIVersions asks each node, in the order of their ids. Controllers are not
 // in the metadata of a client, so each gets a connection of its own.
 func clusterAPIVersions(ctx context.Context, e *Env, conf client.Properties, a clusterClient, nodes []kmsg.DescribeClusterResponseBroker) error {
-	sorting.SortFunc(nodes, func(a, b kmsg.DescribeClusterResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	slices.SortFunc(nodes, func(a, b kmsg.DescribeClusterResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	for _, n := range nodes {
 		to := a.cl.Broker(int(n.NodeID))
 		if a.direct != nil {

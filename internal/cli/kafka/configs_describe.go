@@ -13,7 +13,6 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/meta/plan"
-	"gregor/internal/sorting"
 )
 
 // configsOf are the entries of one resource by name; unless all, only those
@@ -47,7 +46,7 @@ func (t *configsTool) configsOf(ctx context.Context, x entity, all bool) ([]kmsg
 			}
 		}
 	}
-	sorting.SortFunc(out, func(a, b kmsg.DescribeConfigsResponseResourceConfig) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(out, func(a, b kmsg.DescribeConfigsResponseResourceConfig) int { return strings.Compare(a.Name, b.Name) })
 	return out, nil
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
-	"gregor/internal/sorting"
 )
 
 func (t *groupsTool) doDelete(ctx context.Context) error {
@@ -119,7 +118,7 @@ func (t *groupsTool) doDeleteOffsets(ctx context.Context) error {
 	for _, tp := range keys {
 		width = max(width, len(tp.Topic))
 	}
-	sorting.SortFunc(keys, func(a, b client.TopicPartition) int {
+	slices.SortFunc(keys, func(a, b client.TopicPartition) int {
 		return strings.Compare(a.Topic+strconv.Itoa(int(a.Partition)), b.Topic+strconv.Itoa(int(b.Partition)))
 	})
 	t.env.printf("\n%-*s %-10s %-15s", width, "TOPIC", "PARTITION", "STATUS")

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/internal/client"
-	"gregor/internal/sorting"
 )
 
 // warnAboutState says on standard error what is unusual about a group's state.
@@ -159,7 +158,7 @@ func (t *groupsTool) offsetRows(ctx context.Context, v groupView) ([][]string, e
 	owned := map[client.TopicPartition]bool{}
 	members := slices.Clone(v.members)
 	members = slices.DeleteFunc(members, func(m memberView) bool { return m.count() == 0 })
-	sorting.SortStableFunc(members, func(a, b memberView) int { return b.count() - a.count() })
+	slices.SortStableFunc(members, func(a, b memberView) int { return b.count() - a.count() })
 	for _, m := range members {
 		for topic, ps := range m.assigned {
 			topics[topic] = true
@@ -179,7 +178,7 @@ func (t *groupsTool) offsetRows(ctx context.Context, v groupView) ([][]string, e
 	}
 	var rows [][]string
 	add := func(list []client.TopicPartition, id, host, clientID string) {
-		sorting.SortFunc(list, client.ComparePartitions)
+		slices.SortFunc(list, client.ComparePartitions)
 		for _, tp := range list {
 			epoch, offset, end, lag := noValue, noValue, noValue, noValue
 			c, has := committed[tp]

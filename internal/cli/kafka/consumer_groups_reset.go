@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/client"
-	"gregor/internal/sorting"
 	"gregor/internal/span"
 )
 
@@ -26,7 +25,7 @@ type groupOffsets struct {
 
 // sorted gives the partitions in the order of Java's HashMap.
 func (g groupOffsets) sorted() []client.TopicPartition {
-	keys := sorting.SortedFunc(maps.Keys(g.offsets), client.ComparePartitions)
+	keys := slices.SortedFunc(maps.Keys(g.offsets), client.ComparePartitions)
 	return hashOrder(keys, 16, func(tp client.TopicPartition) int32 { return partitionHash(tp.Topic, tp.Partition) })
 }
 
@@ -121,7 +120,7 @@ func (t *groupsTool) planReset(ctx context.Context, group string) (map[client.To
 	}
 	switch {
 	case t.allTopics.has:
-		list = sorting.SortedFunc(maps.Keys(current), client.ComparePartitions)
+		list = slices.SortedFunc(maps.Keys(current), client.ComparePartitions)
 	case t.topic.has:
 		if list, err = t.topicScope(ctx, func(_ string, err error) error { return err }); err != nil {
 			return nil, err
@@ -151,7 +150,7 @@ func (t *groupsTool) planReset(ctx context.Context, group string) (map[client.To
 		return out, nil
 	}
 	clamp := func(want map[client.TopicPartition]int64) (map[client.TopicPartition]int64, error) {
-		keys := sorting.SortedFunc(maps.Keys(want), client.ComparePartitions)
+		keys := slices.SortedFunc(maps.Keys(want), client.ComparePartitions)
 		starts, err := at(t.adm.ListStartOffsets, keys)
 		if err != nil {
 			return nil, err
@@ -231,7 +230,7 @@ func (t *groupsTool) planReset(ctx context.Context, group string) (map[client.To
 			t.problem("No reset plan for group " + group + " found.")
 			return want, nil
 		}
-		if err := t.requirePlan(ctx, sorting.SortedFunc(maps.Keys(of), client.ComparePartitions)); err != nil {
+		if err := t.requirePlan(ctx, slices.SortedFunc(maps.Keys(of), client.ComparePartitions)); err != nil {
 			return nil, err
 		}
 		return clamp(of)

@@ -14,7 +14,6 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/meta"
-	"gregor/internal/sorting"
 )
 
 func featuresArguments() *arguments {
@@ -111,7 +110,7 @@ func describeFeatures(ctx context.Context, e *Env, a clusterClient, ns *namespac
 		return failf("%s", exceptionText(client.RequestError(err, "describeFeatures")))
 	}
 	resp := raw.(*kmsg.ApiVersionsResponse)
-	sorting.SortFunc(resp.SupportedFeatures, func(a, b kmsg.ApiVersionsResponseSupportedFeature) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(resp.SupportedFeatures, func(a, b kmsg.ApiVersionsResponseSupportedFeature) int { return strings.Compare(a.Name, b.Name) })
 	epoch := "-"
 	if resp.FinalizedFeaturesEpoch >= 0 {
 		epoch = strconv.FormatInt(resp.FinalizedFeaturesEpoch, 10)

@@ -14,7 +14,6 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/javaregexp"
-	"gregor/internal/sorting"
 )
 
 // times are the names that --time knows for the protocol's special timestamps.
@@ -173,7 +172,7 @@ func runGetOffsets(ctx context.Context, e *Env, args []string) error {
 	if len(list) == 0 {
 		return failf("Error occurred: Could not match any topic-partitions with the specified filters")
 	}
-	sorting.SortFunc(list, func(a, b client.TopicPartition) int { return strings.Compare(a.String(), b.String()) })
+	slices.SortFunc(list, func(a, b client.TopicPartition) int { return strings.Compare(a.String(), b.String()) })
 	list = slices.Compact(list)
 	req := listOffsetsRequest(list, ms)
 	found := map[client.TopicPartition]int64{}

@@ -6,8 +6,6 @@ import (
 	"cmp"
 	"slices"
 	"unicode/utf16"
-
-	"gregor/internal/sorting"
 )
 
 // Java's tools print several results in the order in which a java.util.HashMap
@@ -28,7 +26,7 @@ func hashOrder[T any](items []T, capacity int, hash func(T) int32) []T {
 		h := uint32(hash(t))
 		return (h ^ h>>16) & uint32(size-1)
 	}
-	sorting.SortStableFunc(out, func(a, b T) int { return cmp.Compare(bucket(a), bucket(b)) })
+	slices.SortStableFunc(out, func(a, b T) int { return cmp.Compare(bucket(a), bucket(b)) })
 	return out
 }
 

@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"gregor/internal/sorting"
 )
 
 // options parses arguments as joptsimple does for most of Kafka's tools:
@@ -47,7 +45,7 @@ func (o *option) String() string { return "[" + strings.Join(o.sorted(), ", ") +
 // sorted puts short names first, as joptsimple does.
 func (o *option) sorted() []string {
 	names := slices.Clone(o.names)
-	sorting.SortStableFunc(names, func(a, b string) int {
+	slices.SortStableFunc(names, func(a, b string) int {
 		if (len(a) == 1) != (len(b) == 1) {
 			return len(a) - len(b)
 		}
@@ -255,7 +253,7 @@ func (o *options) oneOf(list ...*option) error {
 // help writes the options in two columns, sorted by name.
 func (o *options) help(w io.Writer) {
 	specs := slices.Clone(o.specs)
-	sorting.SortFunc(specs, func(a, b *option) int { return strings.Compare(a.sorted()[0], b.sorted()[0]) })
+	slices.SortFunc(specs, func(a, b *option) int { return strings.Compare(a.sorted()[0], b.sorted()[0]) })
 	const left, right = 40, 78 - 42
 	fmt.Fprintf(w, "%-*s %s\n%-*s %s\n", left, "Option", "Description", left, "------", "-----------")
 	for _, s := range specs {

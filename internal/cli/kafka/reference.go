@@ -8,8 +8,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-
-	"gregor/internal/sorting"
 )
 
 //go:generate go run ./gendocs ../../../docs/reference/tools.md
@@ -22,7 +20,7 @@ func PrintReference(w io.Writer) error {
 		"Every script in the `bin` directory of Kafka " + Version + ". Those that are here take the same flags, print the same and end with the same\n" +
 		"status. They run as `gregor kafka-topics …`, or under their own names after `gregor install-tools DIR` ([tools](../guide/tools.md)).\n\n" +
 		"| tool | what it does |\n|---|---|\n")
-	here := sorting.SortedFunc(slices.Values(Tools()), func(a, b Tool) int { return cmp.Compare(a.Name, b.Name) })
+	here := slices.SortedFunc(slices.Values(Tools()), func(a, b Tool) int { return cmp.Compare(a.Name, b.Name) })
 	for _, t := range here {
 		fmt.Fprintf(&b, "| `%s` | %s |\n", t.Name, t.About)
 	}

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -14,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
-	"gregor/internal/sorting"
 )
 
 type describedShareGroup struct {
@@ -97,7 +97,7 @@ func (t shareGroupsTool) printShareMembers(g describedShareGroup) {
 	if len(g.Members) == 0 {
 		return
 	}
-	sorting.SortFunc(g.Members, func(a, b kmsg.ShareGroupDescribeResponseGroupMember) int { return cmp.Compare(a.MemberID, b.MemberID) })
+	slices.SortFunc(g.Members, func(a, b kmsg.ShareGroupDescribeResponseGroupMember) int { return cmp.Compare(a.MemberID, b.MemberID) })
 	var rows [][]any
 	for _, m := range g.Members {
 		assigned, count := map[string][]int32{}, 0

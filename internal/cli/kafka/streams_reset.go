@@ -18,7 +18,6 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/client/streamsapp"
-	"gregor/internal/sorting"
 )
 
 // streamsResetTool is kafka-streams-application-reset. Source: StreamsResetter.java.
@@ -226,7 +225,7 @@ func (t *streamsResetTool) planOffsets(ctx context.Context, id string) (plan gro
 	}
 	ends, err := t.endOffsets(ctx, t.intermediate.values)
 	t.env.println("Following intermediate topics offsets will be reset to end (for consumer group " + id + ")")
-	for _, tp := range sorting.SortedFunc(maps.Keys(ends), client.ComparePartitions) {
+	for _, tp := range slices.SortedFunc(maps.Keys(ends), client.ComparePartitions) {
 		if !slices.Contains(t.input.values, tp.Topic) {
 			plan.offsets[tp] = ends[tp].At
 			t.env.println("Topic: " + tp.Topic)

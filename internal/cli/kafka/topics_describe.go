@@ -14,7 +14,6 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/client/reassign"
-	"gregor/internal/sorting"
 )
 
 // topicView is what the descriptions print of a topic, from the newer
@@ -189,7 +188,7 @@ func (t *topicsTool) doDescribe(ctx context.Context) error {
 		if err != nil {
 			return client.WithMessage(err, &conf.ErrMessage)
 		}
-		sorting.SortFunc(v.partitions, func(a, b partitionView) int { return int(a.id - b.id) })
+		slices.SortFunc(v.partitions, func(a, b partitionView) int { return int(a.id - b.id) })
 		t.print(v, conf.Configs, live)
 	}
 	return nil

@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-
-	"gregor/internal/sorting"
 )
 
 // BlockingTxn is the first open transaction of a partition. Consumers with
@@ -137,7 +135,7 @@ func addTransactionalIDs(ctx context.Context, a *kadm.Client, list []BlockingTxn
 			h.ID, h.State, h.Since = d.TxnID, d.State, time.UnixMilli(d.StartTimestamp)
 		}
 	}
-	sorting.SortFunc(list, func(a, b BlockingTxn) int {
+	slices.SortFunc(list, func(a, b BlockingTxn) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	return nil

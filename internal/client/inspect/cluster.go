@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"syscall"
 	"time"
 
@@ -15,7 +16,6 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/diagnose"
-	"gregor/internal/sorting"
 )
 
 // ErrNoController is the result of AskQuorum during an election, and while the voters have no majority.
@@ -45,7 +45,7 @@ func QuorumFacts(p kmsg.DescribeQuorumResponseTopicPartition) diagnose.Quorum {
 		for _, s := range states {
 			out = append(out, diagnose.Replica{ID: s.ReplicaID, Directory: s.ReplicaDirectoryID, End: s.LogEndOffset, LastFetch: at(s.LastFetchTimestamp), LastCaughtUp: at(s.LastCaughtUpTimestamp)})
 		}
-		sorting.SortStableFunc(out, func(a, b diagnose.Replica) int { return cmp.Compare(a.ID, b.ID) })
+		slices.SortStableFunc(out, func(a, b diagnose.Replica) int { return cmp.Compare(a.ID, b.ID) })
 		return out
 	}
 	return diagnose.Quorum{Leaderless: p.LeaderID < 0, Leader: p.LeaderID, Epoch: p.LeaderEpoch, HighWatermark: p.HighWatermark, Voters: replicas(p.CurrentVoters), Observers: replicas(p.Observers)}

@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
-	"gregor/internal/sorting"
 )
 
 // ShareGroup is the Type of share groups.
@@ -78,7 +77,7 @@ func DescribeGroups(ctx context.Context, cl *kgo.Client, ids []string) ([]*Group
 			}
 		}
 	}
-	sorting.SortFunc(all, func(a, b *Group) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(all, func(a, b *Group) int { return cmp.Compare(a.ID, b.ID) })
 	return all, nil
 }
 

@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"gregor/internal/client"
-	"gregor/internal/sorting"
 )
 
 // AnyDir leaves the choice of a directory to the broker.
@@ -30,7 +29,7 @@ func (r Replica) String() string { return fmt.Sprintf("%s-%d", r.TopicPartition,
 
 // SortedReplicas are the keys of m by broker, topic and partition.
 func SortedReplicas[V any](m map[Replica]V) []Replica {
-	return sorting.SortedFunc(maps.Keys(m), func(a, b Replica) int {
+	return slices.SortedFunc(maps.Keys(m), func(a, b Replica) int {
 		if a.Broker != b.Broker {
 			return int(a.Broker) - int(b.Broker)
 		}

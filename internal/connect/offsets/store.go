@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"gregor/internal/connect/position"
-	"gregor/internal/sorting"
 )
 
 // Entry is a position as it is stored. A nil Value deletes it.
@@ -49,7 +48,7 @@ func (x index) put(e Entry, time int64) {
 
 func (x index) entries(connector string) []Entry {
 	var entries []Entry
-	for _, e := range sorting.SortedFunc(maps.Values(x[connector]), func(a, b timedEntry) int {
+	for _, e := range slices.SortedFunc(maps.Values(x[connector]), func(a, b timedEntry) int {
 		return cmp.Or(cmp.Compare(a.time, b.time), slices.Compare(a.Key, b.Key))
 	}) {
 		entries = append(entries, e.Entry)

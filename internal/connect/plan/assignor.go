@@ -6,8 +6,6 @@ import (
 	"cmp"
 	"slices"
 	"time"
-
-	"gregor/internal/sorting"
 )
 
 // Assignor is what a leader remembers between rebalances (IncrementalCooperativeAssignor.java). A new leader
@@ -156,11 +154,11 @@ func revokeExcess(loads []*load) {
 	for _, l := range loads {
 		total += len(l.jobs)
 	}
-	sorting.SortFunc(loads, byLoad)
+	slices.SortFunc(loads, byLoad)
 	for i, l := range loads {
 		if share := (total + i) / len(loads); len(l.jobs) > share {
 			// The highest task numbers go first, which spreads each connector over the workers.
-			sorting.SortStableFunc(l.jobs, func(a, b Job) int { return cmp.Compare(a.Task, b.Task) })
+			slices.SortStableFunc(l.jobs, func(a, b Job) int { return cmp.Compare(a.Task, b.Task) })
 			l.jobs, l.assignment.Revoked = l.jobs[:share], append(l.assignment.Revoked, l.jobs[share:]...)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"gregor/internal/fields"
-	"gregor/internal/sorting"
 )
 
 // The protocol type and its cooperative protocols (IncrementalCooperativeConnectProtocol.java). Their messages
@@ -45,7 +44,7 @@ func (a Assignment) Apply(jobs []Job) []Job {
 		delete(all, j)
 	}
 	maps.Copy(all, setOf(a.Assigned))
-	return sorting.SortedFunc(maps.Keys(all), Job.Compare)
+	return slices.SortedFunc(maps.Keys(all), Job.Compare)
 }
 
 var errMalformed = errors.New("malformed message of the Connect group protocol")
@@ -133,6 +132,6 @@ func readJobs(r *fields.Reader) (jobs []Job) {
 			jobs = append(jobs, Job{name, int(r.Int32())})
 		}
 	}
-	sorting.SortFunc(jobs, Job.Compare)
+	slices.SortFunc(jobs, Job.Compare)
 	return slices.Compact(jobs)
 }

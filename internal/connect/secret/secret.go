@@ -17,7 +17,6 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/config"
-	"gregor/internal/sorting"
 )
 
 const (
@@ -117,7 +116,7 @@ func passwords(c connect.Config, settings []connect.Setting) (found []string) {
 // replacer prefers the longest match, so that no tail of a secret is left.
 func replacer(replacements map[string]string) *strings.Replacer {
 	var pairs []string
-	for _, old := range sorting.SortedFunc(maps.Keys(replacements), func(a, b string) int { return len(b) - len(a) }) {
+	for _, old := range slices.SortedFunc(maps.Keys(replacements), func(a, b string) int { return len(b) - len(a) }) {
 		if len(old) >= minLength {
 			pairs = append(pairs, old, replacements[old])
 		}

@@ -12,7 +12,6 @@ import (
 	"gregor/internal/batch"
 	"gregor/internal/client"
 	"gregor/internal/console/view"
-	"gregor/internal/sorting"
 )
 
 const (
@@ -119,7 +118,7 @@ func (t *tail) add(fetches kgo.Fetches) (bytes int) {
 			t.read[p.Partition], t.behind[p.Partition] = next, max(p.LastStableOffset-next, 0)
 		}
 	})
-	sorting.SortStableFunc(matches, func(a, b *kgo.Record) int { return a.Timestamp.Compare(b.Timestamp) })
+	slices.SortStableFunc(matches, func(a, b *kgo.Record) int { return a.Timestamp.Compare(b.Timestamp) })
 	t.skipped += max(len(t.rows)+len(matches)-t.allowance, 0)
 	for _, r := range matches[max(len(matches)-t.allowance, 0):] {
 		t.rows = append(t.rows, t.filter.Preview(r))

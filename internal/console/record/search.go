@@ -15,7 +15,6 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/console/view"
-	"gregor/internal/sorting"
 )
 
 const (
@@ -73,7 +72,7 @@ func (s *Search) Start(ranges []Range, preferred []int32) {
 			s.cursors = append(s.cursors, c)
 		}
 	}
-	sorting.SortFunc(s.cursors, s.compare)
+	slices.SortFunc(s.cursors, s.compare)
 }
 
 func (c *cursor) time() int64 {

@@ -20,7 +20,6 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/client/inspect"
 	"gregor/internal/diagnose"
-	"gregor/internal/sorting"
 )
 
 const (
@@ -142,7 +141,7 @@ func (c *collector) setBrokers(listed []kmsg.DescribeClusterResponseBroker) {
 		b.ID, b.Address, b.Fenced, b.Rack = l.NodeID, address, l.IsFenced, *cmp.Or(l.Rack, new(string))
 		next = append(next, b)
 	}
-	sorting.SortFunc(next, func(a, b *broker) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(next, func(a, b *broker) int { return cmp.Compare(a.ID, b.ID) })
 	c.brokers = next
 }
 

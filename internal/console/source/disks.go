@@ -9,7 +9,6 @@ import (
 	"gregor/internal/activity"
 	"gregor/internal/diagnose"
 	"gregor/internal/internaltopic"
-	"gregor/internal/sorting"
 )
 
 const largestKept = 5
@@ -37,7 +36,7 @@ func (c *collector) buildBrokers(s *Snapshot) {
 		}
 		s.Brokers, s.Transactions = append(s.Brokers, x), append(s.Transactions, b.transactions...)
 	}
-	sorting.SortFunc(s.Transactions, func(a, b Transaction) int { return cmp.Compare(a.TransactionalID, b.TransactionalID) })
+	slices.SortFunc(s.Transactions, func(a, b Transaction) int { return cmp.Compare(a.TransactionalID, b.TransactionalID) })
 }
 
 // updateContents counts the topics that have changed. It fails if one of the largest has shrunk, since any other

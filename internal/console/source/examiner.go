@@ -13,7 +13,6 @@ import (
 
 	"gregor/internal/client/inspect"
 	"gregor/internal/coord/group/diagnosis"
-	"gregor/internal/sorting"
 )
 
 const (
@@ -88,12 +87,12 @@ func (e *examiner) judge(groups []*Group, now time.Time) {
 		}
 	}
 	for _, list := range [][]*Group{active, empty} {
-		sorting.SortStableFunc(list, func(a, b *Group) int { return cmp.Compare(b.Lag, a.Lag) })
+		slices.SortStableFunc(list, func(a, b *Group) int { return cmp.Compare(b.Lag, a.Lag) })
 	}
 	active = append(active, empty[:min(len(empty), maxExaminedEmpty)]...)
 	e.results, e.suspects = results, active
 	e.suspects = slices.DeleteFunc(e.suspects, func(g *Group) bool { return !e.due(g, now) })
-	sorting.SortStableFunc(e.suspects, func(a, b *Group) int { return results[a.ID].at.Compare(results[b.ID].at) })
+	slices.SortStableFunc(e.suspects, func(a, b *Group) int { return results[a.ID].at.Compare(results[b.ID].at) })
 }
 
 func (e *examiner) due(g *Group, now time.Time) bool {

@@ -12,7 +12,6 @@ import (
 	"gregor/internal/client/inspect"
 	"gregor/internal/coord/group/diagnosis"
 	"gregor/internal/diagnose"
-	"gregor/internal/sorting"
 )
 
 // Group is a group with its lag and, once it was examined, the reason.
@@ -88,7 +87,7 @@ func (c *collector) buildGroups(s *Snapshot) {
 		add(r, nil)
 	}
 	if len(reported) > 0 {
-		sorting.SortFunc(s.Groups, func(a, b *Group) int { return strings.Compare(a.ID, b.ID) })
+		slices.SortFunc(s.Groups, func(a, b *Group) int { return strings.Compare(a.ID, b.ID) })
 	}
 	c.examiner.judge(s.Groups, s.At)
 }

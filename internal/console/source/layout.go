@@ -17,7 +17,6 @@ import (
 	"gregor/internal/client/reassign"
 	"gregor/internal/diagnose"
 	"gregor/internal/meta"
-	"gregor/internal/sorting"
 )
 
 // Local is a node in this process. Reading its metadata costs a fraction of a Metadata request for all topics.
@@ -91,13 +90,13 @@ func newLayout(version int64, topics []kmsg.MetadataResponseTopic, moving map[cl
 			continue
 		}
 		topic := &topicLayout{*t.Topic, t.TopicID, t.IsInternal || strings.HasPrefix(*t.Topic, "__"), make([]*Assignment, len(t.Partitions))}
-		sorting.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
+		slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
 		for i, p := range t.Partitions {
 			topic.partitions[i] = shared.get(p.Leader, p.Replicas, p.ISR, moving[client.TopicPartition{Topic: topic.name, Partition: p.Partition}].AddingReplicas)
 		}
 		l.topics = append(l.topics, topic)
 	}
-	sorting.SortFunc(l.topics, func(a, b *topicLayout) int { return strings.Compare(a.name, b.name) })
+	slices.SortFunc(l.topics, func(a, b *topicLayout) int { return strings.Compare(a.name, b.name) })
 	l.leaders, l.replicas = shared.count()
 	return l
 }

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"gregor/internal/sorting"
 )
 
 // MaxRows bounds the rows of a Window.
@@ -201,11 +199,11 @@ func (t table) first(order []int, by string, count int) []int {
 			continue
 		}
 		if best = append(best, key); len(best) == 2*count {
-			sorting.SortFunc(best, compare)
+			slices.SortFunc(best, compare)
 			best, sorted = best[:count], true
 		}
 	}
-	sorting.SortFunc(best, compare)
+	slices.SortFunc(best, compare)
 	for i := range count {
 		order[i] = best[i].row
 	}

@@ -7,14 +7,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/sorting"
 )
 
 func (s *session) brokers(ctx context.Context) (*kmsg.MetadataResponse, error) {
@@ -50,9 +49,9 @@ func (s *session) topics(ctx context.Context, name string) ([]kmsg.MetadataRespo
 			return nil, err
 		}
 	}
-	sorting.SortFunc(m.Topics, func(a, b kmsg.MetadataResponseTopic) int { return cmp.Compare(*a.Topic, *b.Topic) })
+	slices.SortFunc(m.Topics, func(a, b kmsg.MetadataResponseTopic) int { return cmp.Compare(*a.Topic, *b.Topic) })
 	for _, t := range m.Topics {
-		sorting.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
+		slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
 	}
 	return m.Topics, nil
 }

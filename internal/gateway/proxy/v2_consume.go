@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/httpd"
-	"gregor/internal/sorting"
 )
 
 // The time that a request for records waits is kept between these.
@@ -64,7 +63,7 @@ func (c *call) readPartitions() ([]partition, error) {
 	if req.Partitions == nil {
 		return nil, errorf(http.StatusUnprocessableEntity, "Expected partitions.")
 	}
-	sorting.SortFunc(req.Partitions, comparePartitions)
+	slices.SortFunc(req.Partitions, comparePartitions)
 	partitions := slices.Compact(req.Partitions)
 	for _, p := range partitions {
 		if err := c.checkPartition(c.ctx, p); err != nil {
@@ -112,7 +111,7 @@ func assign(c *call, i *instance) (any, error) {
 }
 
 func getAssignments(_ *call, i *instance) (any, error) {
-	return object{"partitions": append([]partition{}, sorting.SortedFunc(maps.Keys(i.currentPositions()), comparePartitions)...)}, nil
+	return object{"partitions": append([]partition{}, slices.SortedFunc(maps.Keys(i.currentPositions()), comparePartitions)...)}, nil
 }
 
 type partitionOffset struct {

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
-	"gregor/internal/sorting"
 )
 
 // configOwner is the topic or the broker of the path, or else the defaults of all brokers.
@@ -49,7 +48,7 @@ func (c *call) describeConfigs(owner configOwner) ([]describedConfig, error) {
 		return nil, cmp.Or[error](err, errEmptyResponse)
 	}
 	r := resp.Resources[0]
-	sorting.SortFunc(r.Configs, func(a, b describedConfig) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(r.Configs, func(a, b describedConfig) int { return cmp.Compare(a.Name, b.Name) })
 	return r.Configs, client.CodeError(r.ErrorCode, r.ErrorMessage)
 }
 

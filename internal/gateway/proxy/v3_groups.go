@@ -10,8 +10,6 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-
-	"gregor/internal/sorting"
 )
 
 // group is a consumer group of either protocol.
@@ -55,7 +53,7 @@ func (c *call) describeGroups(ids []string) (groups []group, err error) {
 			groups = append(groups, classicGroup(d))
 		}
 	}
-	sorting.SortFunc(groups, func(a, b group) int { return cmp.Compare(a.id, b.id) })
+	slices.SortFunc(groups, func(a, b group) int { return cmp.Compare(a.id, b.id) })
 	return groups, err
 }
 
@@ -154,7 +152,7 @@ func loadLags(c *call) (list []resource, err error) {
 	for _, m := range g.members {
 		m.partitions.Each(func(topic string, index int32) { readers[partition{topic, index}] = m })
 	}
-	partitions := sorting.SortedFunc(maps.Keys(current), comparePartitions)
+	partitions := slices.SortedFunc(maps.Keys(current), comparePartitions)
 	ends, err := listOffsets(c.ctx, c.kafka, partitions, latest, false)
 	for _, p := range partitions {
 		list = append(list, resource{g.path("lags", p.Topic, "partitions", p.Partition), object{

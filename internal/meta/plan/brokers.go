@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/meta"
-	"gregor/internal/sorting"
 )
 
 // Registration is the registration request of a starting broker.
@@ -173,7 +172,7 @@ func findFeature(fs []meta.FeatureRange, name string) (meta.FeatureRange, bool) 
 
 func sortedUUIDs(us []meta.UUID) []meta.UUID {
 	us = slices.Clone(us)
-	sorting.SortFunc(us, func(a, b meta.UUID) int { return slices.Compare(a[:], b[:]) })
+	slices.SortFunc(us, func(a, b meta.UUID) int { return slices.Compare(a[:], b[:]) })
 	return us
 }
 

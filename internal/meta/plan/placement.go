@@ -4,11 +4,11 @@ package plan
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/meta"
-	"gregor/internal/sorting"
 )
 
 // placer spreads replicas over racks, then over the brokers of a rack, in
@@ -78,7 +78,7 @@ func newPlacer(img *meta.Image, random Random) *placer {
 			p.usable++
 		}
 	}
-	sorting.SortFunc(p.racks, func(a, b *rack) int { return cmp.Compare(a.name, b.name) })
+	slices.SortFunc(p.racks, func(a, b *rack) int { return cmp.Compare(a.name, b.name) })
 	p.shuffle()
 	return p
 }

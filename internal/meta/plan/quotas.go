@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/meta"
-	"gregor/internal/sorting"
 )
 
 // quotaLimit is the range of the values of a quota.
@@ -86,7 +85,7 @@ func quotaEntityParts(parts []kmsg.AlterClientQuotasRequestEntryEntity) []kmsg.A
 			out = append(out, p)
 		}
 	}
-	sorting.SortFunc(out, func(a, b kmsg.AlterClientQuotasRequestEntryEntity) int { return strings.Compare(a.Type, b.Type) })
+	slices.SortFunc(out, func(a, b kmsg.AlterClientQuotasRequestEntryEntity) int { return strings.Compare(a.Type, b.Type) })
 	return out
 }
 

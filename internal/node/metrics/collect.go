@@ -19,7 +19,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/meta"
-	"gregor/internal/sorting"
 )
 
 // keyName is the name of an API as Kafka's metrics spell it.
@@ -78,7 +77,7 @@ func (c *collection) errors() {
 	c.m.errorsMu.Lock()
 	counts := maps.Clone(c.m.errors)
 	c.m.errorsMu.Unlock()
-	for _, k := range sorting.SortedFunc(maps.Keys(counts), func(a, b errorKey) int {
+	for _, k := range slices.SortedFunc(maps.Keys(counts), func(a, b errorKey) int {
 		return cmp.Or(cmp.Compare(a.key, b.key), cmp.Compare(a.code, b.code))
 	}) {
 		name := strconv.Itoa(int(k.code))

@@ -5,13 +5,13 @@ package metrics
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/activity"
-	"gregor/internal/sorting"
 )
 
 // maxHistories bounds the topics that have a history. They are the busiest ones.
@@ -95,7 +95,7 @@ func (h *history) sampleTopics(counters map[string]*topicStats, slot int64, seco
 		}
 	}
 	if len(h.topics) > maxHistories {
-		busiest := sorting.SortedFunc(maps.Keys(h.topics), func(a, b string) int { return cmp.Compare(h.topics[b].weight, h.topics[a].weight) })
+		busiest := slices.SortedFunc(maps.Keys(h.topics), func(a, b string) int { return cmp.Compare(h.topics[b].weight, h.topics[a].weight) })
 		for _, name := range busiest[maxHistories:] {
 			delete(h.topics, name)
 		}

@@ -14,7 +14,6 @@ import (
 
 	"gregor/internal/meta"
 	"gregor/internal/quorum"
-	"gregor/internal/sorting"
 )
 
 // Config of a Discovery.
@@ -291,7 +290,7 @@ func (m *Discovery) bootstrap(cluster string, heard map[string]Handshake) Outcom
 	if !mine {
 		return Outcome{}
 	}
-	sorting.SortFunc(voters, func(a, b quorum.Voter) int { return int(a.ID) - int(b.ID) })
+	slices.SortFunc(voters, func(a, b quorum.Voter) int { return int(a.ID) - int(b.ID) })
 	if cluster == "" {
 		cluster = m.cfg.NewCluster()
 	}

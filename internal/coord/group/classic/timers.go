@@ -9,7 +9,6 @@ import (
 
 	"gregor/internal/coord"
 	"gregor/internal/coord/group/rebalance"
-	"gregor/internal/sorting"
 )
 
 // schedule returns the time d from now, and has Tick called then. Timers are plain fields, and
@@ -49,7 +48,7 @@ func (g *Group) due(now time.Time) []timer {
 	}
 	add(g.joinAt, 2, "")
 	add(g.syncAt, 3, "")
-	sorting.SortFunc(all, func(a, b timer) int {
+	slices.SortFunc(all, func(a, b timer) int {
 		return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.kind, b.kind), cmp.Compare(a.id, b.id))
 	})
 	return all

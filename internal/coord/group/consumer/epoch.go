@@ -11,7 +11,6 @@ import (
 	"gregor/internal/coord"
 	"gregor/internal/coord/group/rebalance"
 	"gregor/internal/coord/group/record"
-	"gregor/internal/sorting"
 )
 
 // step is a decision in progress. It collects records, and knows what the group will be when they
@@ -63,7 +62,7 @@ func (s *step) members() []*Member {
 	for m := range s.each {
 		all = append(all, m)
 	}
-	sorting.SortFunc(all, func(a, b *Member) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(all, func(a, b *Member) int { return cmp.Compare(a.ID, b.ID) })
 	return all
 }
 

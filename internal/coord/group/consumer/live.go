@@ -4,10 +4,10 @@ package consumer
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"gregor/internal/coord/group/rebalance"
-	"gregor/internal/sorting"
 )
 
 // live is what only the coordinator in office knows of a group. It is not stored, and it is changed
@@ -104,6 +104,6 @@ func (g *Group) expire(now time.Time) []Removal {
 			}
 		}
 	}
-	sorting.SortFunc(all, func(a, b Removal) int { return cmp.Compare(a.Member, b.Member) })
+	slices.SortFunc(all, func(a, b Removal) int { return cmp.Compare(a.Member, b.Member) })
 	return all
 }

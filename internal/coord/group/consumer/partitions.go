@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"gregor/internal/meta"
-	"gregor/internal/sorting"
 )
 
 // Partition is a partition that a member has, or is to get.
@@ -29,7 +28,7 @@ func comparePartitions(a, b Partition) int {
 
 // sorted makes a set of partitions in any order.
 func sorted(ps Partitions) Partitions {
-	sorting.SortFunc(ps, comparePartitions)
+	slices.SortFunc(ps, comparePartitions)
 	return slices.CompactFunc(ps, func(a, b Partition) bool { return comparePartitions(a, b) == 0 })
 }
 
@@ -71,7 +70,7 @@ func (ps Partitions) union(more Partitions) Partitions {
 		return ps
 	}
 	all := slices.Concat(ps, more)
-	sorting.SortStableFunc(all, comparePartitions)
+	slices.SortStableFunc(all, comparePartitions)
 	return slices.CompactFunc(all, func(a, b Partition) bool { return comparePartitions(a, b) == 0 })
 }
 

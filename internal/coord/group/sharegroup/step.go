@@ -4,6 +4,7 @@ package sharegroup
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"gregor/internal/coord"
@@ -11,7 +12,6 @@ import (
 	"gregor/internal/coord/group/rebalance"
 	"gregor/internal/coord/group/record"
 	"gregor/internal/meta"
-	"gregor/internal/sorting"
 )
 
 // step is one decision. From its first record on, Group is a copy to which the records are applied,
@@ -78,7 +78,7 @@ func (g *Group) subscribed() (view assign.TopicView) {
 			}
 		}
 	}
-	sorting.SortFunc(view, func(a, b assign.Topic) int { return compareIDs(a.ID, b.ID) })
+	slices.SortFunc(view, func(a, b assign.Topic) int { return compareIDs(a.ID, b.ID) })
 	return view
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"gregor/internal/coord/group/record"
 	"gregor/internal/meta"
-	"gregor/internal/sorting"
 )
 
 // topics tells for which partitions the share coordinators have a state of the group. Partitions are
@@ -45,13 +44,13 @@ func (t topics) existing(img *meta.Image) (ids []meta.UUID) {
 	for _, x := range slices.Concat(t.initializing.list(img), t.initialized.list(img), t.deleting.list(img)) {
 		ids = append(ids, x.TopicID)
 	}
-	sorting.SortFunc(ids, compareIDs)
+	slices.SortFunc(ids, compareIDs)
 	return slices.Compact(ids)
 }
 
 // list returns those of the topics that exist, ascending by id.
 func (s partitionSet) list(img *meta.Image) (all []record.ShareTopic) {
-	for _, id := range sorting.SortedFunc(maps.Keys(s), compareIDs) {
+	for _, id := range slices.SortedFunc(maps.Keys(s), compareIDs) {
 		if t := img.TopicByID(id); t != nil {
 			all = append(all, record.ShareTopic{TopicID: id, Name: t.Name, Partitions: s[id]})
 		}

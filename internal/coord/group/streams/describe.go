@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/sorting"
 )
 
 // Describe describes the group. written is its written version, which has what is not stored; it may be nil.
@@ -46,7 +44,7 @@ func (g *Group) Describe(written *Group, withDescription bool) kmsg.StreamsGroup
 }
 
 func listOffsets(offsets map[task]int64) (all []kmsg.TaskOffset) {
-	for _, t := range sorting.SortedFunc(maps.Keys(offsets), task.compare) {
+	for _, t := range slices.SortedFunc(maps.Keys(offsets), task.compare) {
 		all = append(all, kmsg.TaskOffset{SubtopologyID: t.subtopology, Partition: t.partition, Offset: offsets[t]})
 	}
 	return all
@@ -60,7 +58,7 @@ func (g *Group) describeTopology() *kmsg.StreamsGroupDescribeResponseGroupTopolo
 	}
 	l := g.topology.layoutIn(g.image())
 	internal := func(topics []kmsg.TopicInfo) []kmsg.TopicInfo {
-		topics = sorting.SortedFunc(slices.Values(topics), byTopic)
+		topics = slices.SortedFunc(slices.Values(topics), byTopic)
 		if l.problem == nil {
 			for i := range topics {
 				topics[i].NumPartitions = l.internal[topics[i].Topic]

@@ -19,11 +19,11 @@ package streams
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"time"
 
 	"gregor/internal/coord/group/record"
 	"gregor/internal/meta"
-	"gregor/internal/sorting"
 )
 
 // kind is the type and the protocol type of these groups.
@@ -158,5 +158,5 @@ func (g *Group) settings() Settings {
 
 // sorted returns the members in the order of their ids.
 func (g *Group) sorted() []*member {
-	return sorting.SortedFunc(maps.Values(g.members), func(a, b *member) int { return cmp.Compare(a.id, b.id) })
+	return slices.SortedFunc(maps.Values(g.members), func(a, b *member) int { return cmp.Compare(a.id, b.id) })
 }

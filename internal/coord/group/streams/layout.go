@@ -14,7 +14,6 @@ import (
 	"gregor/internal/coord/group/assign"
 	"gregor/internal/coord/group/record"
 	"gregor/internal/meta"
-	"gregor/internal/sorting"
 )
 
 type status = kmsg.StreamsGroupHeartbeatResponseStatus
@@ -176,7 +175,7 @@ func (l *layout) findMissing(t *topology) *status {
 	if len(missing) == 0 {
 		return nil
 	}
-	l.missing = sorting.SortedFunc(maps.Values(missing), byTopic)
+	l.missing = slices.SortedFunc(maps.Values(missing), byTopic)
 	return newStatus(MissingInternalTopics, "Internal topics are missing: %s", Summary(names(l.missing)))
 }
 

@@ -4,13 +4,13 @@ package streams
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coord"
 	"gregor/internal/coord/group/rebalance"
-	"gregor/internal/sorting"
 )
 
 // live is what only the present coordinator knows of a group. It is changed when a decision is made,
@@ -103,7 +103,7 @@ func (g *Group) Tick(now time.Time) coord.Result {
 		return coord.Result{}
 	}
 	l.after(now, writeRetry)
-	sorting.SortFunc(late, func(a, b rebalance.Cause) int { return cmp.Compare(a.Member, b.Member) })
+	slices.SortFunc(late, func(a, b rebalance.Cause) int { return cmp.Compare(a.Member, b.Member) })
 	s := g.step(now)
 	s.remove(late)
 	s.endRebalance()

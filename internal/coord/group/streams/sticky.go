@@ -7,8 +7,6 @@ import (
 	"math"
 	"slices"
 	"time"
-
-	"gregor/internal/sorting"
 )
 
 // assignorName is that of the only assignor.
@@ -105,7 +103,7 @@ func (s *step) assign(l *layout) []*thread {
 		for i := range l.tasks[sub.SubtopologyID] {
 			t := task{sub.SubtopologyID, i}
 			p := &placement{task: t, stateful: len(sub.StateChangelogTopics) > 0, former: former[t]}
-			sorting.SortStableFunc(p.former, func(x, y *thread) int {
+			slices.SortStableFunc(p.former, func(x, y *thread) int {
 				return cmp.Or(cmp.Compare(p.claim(x), p.claim(y)), cmp.Compare(y.offsets[t], x.offsets[t]))
 			})
 			a.tasks = append(a.tasks, p)

@@ -5,11 +5,11 @@ package streams
 import (
 	"cmp"
 	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coord/group/record"
-	"gregor/internal/sorting"
 )
 
 // task processes the partitions with one index of all sources of a subtopology.
@@ -54,7 +54,7 @@ func (ts tasks) sameRoles(other tasks) bool {
 	return maps.EqualFunc(ts, other, func(a, b holding) bool { return a.role == b.role })
 }
 
-func (ts tasks) sorted() []task { return sorting.SortedFunc(maps.Keys(ts), task.compare) }
+func (ts tasks) sorted() []task { return slices.SortedFunc(maps.Keys(ts), task.compare) }
 
 // listed returns the tasks as records contain them.
 func (ts tasks) listed(epochs bool) (all record.TasksByRole) {

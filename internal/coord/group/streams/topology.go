@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coord/group/record"
-	"gregor/internal/sorting"
 )
 
 // topology is that of a group, with its subtopologies in the order of their ids.
@@ -27,7 +26,7 @@ type topology struct {
 
 func newTopology(v *record.StreamsTopology) *topology {
 	t := &topology{StreamsTopology: *v, readers: map[string]*record.Subtopology{}}
-	t.Subtopologies = sorting.SortedFunc(slices.Values(v.Subtopologies), func(a, b record.Subtopology) int { return cmp.Compare(a.SubtopologyID, b.SubtopologyID) })
+	t.Subtopologies = slices.SortedFunc(slices.Values(v.Subtopologies), func(a, b record.Subtopology) int { return cmp.Compare(a.SubtopologyID, b.SubtopologyID) })
 	for i := range t.Subtopologies {
 		s := &t.Subtopologies[i]
 		for _, topic := range sources(s) {

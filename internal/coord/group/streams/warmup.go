@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coord/group/rebalance"
-	"gregor/internal/sorting"
 )
 
 // A stateful task that is to move to another process stays with its owner, while the new thread restores
@@ -108,7 +107,7 @@ func (a *sticky) deferMoves() {
 		p.give(p.former[i], active)
 		moves = append(moves, move{p, to})
 	}
-	sorting.SortStableFunc(moves, func(x, y move) int { return cmp.Compare(x.claim(x.to), y.claim(y.to)) })
+	slices.SortStableFunc(moves, func(x, y move) int { return cmp.Compare(x.claim(x.to), y.claim(y.to)) })
 	for _, m := range moves[:min(len(moves), a.set.Warmups)] {
 		m.give(m.to, warmup)
 	}
