@@ -52,7 +52,7 @@ linters:
     depguard:
       rules:
         engine:
-          files: ["**/internal/storage/**", "!$test"]
+          files: ["**/internal/broker/storage/**", "!$test"]
           deny:
             - {pkg: net, desc: "the engine knows offsets and bytes"}
             - {pkg: log/slog, desc: "the engine reports by events and errors"}

@@ -13,8 +13,8 @@ build: ## bin/gregor, a static binary
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags=-s -o bin/gregor ./cmd/gregor
 
 .PHONY: console
-console: ## internal/console/web/dist, the console's page; needs no Node
-	$(GO) run ./internal/console/web/build
+console: ## internal/service/console/web/dist, the console's page; needs no Node
+	$(GO) run ./internal/service/console/web/build
 
 .PHONY: test
 test: ## the tests, as the README has them
@@ -49,7 +49,7 @@ fuzz: ## every fuzz target, FUZZTIME each (default 20000x)
 	./.ci/fuzz
 
 .PHONY: sim
-sim: ## simulations of packages and of whole clusters; SEEDS of them (internal/seeds)
+sim: ## simulations of packages and of whole clusters; SEEDS of them (internal/testing/seeds)
 	SEEDS=$${SEEDS:-2000} $(GO) test -tags synctests -count=1 -timeout 60m -run Sim \
 	  $$(grep -rl --include='*_test.go' '^func Test.*Sim' ./internal ./broker | xargs -n1 dirname | sort -u)
 

@@ -17,8 +17,8 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/broker/node"
 	"gregor/internal/config"
-	"gregor/internal/node"
 )
 
 // Config is the configuration of a Broker. Without a File it is one node for this machine, as

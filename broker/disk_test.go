@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker/brokertest"
-	"gregor/internal/vfs"
+	"gregor/internal/base/vfs"
 )
 
 func TestDeletingTopicFreesSpace(t *testing.T) {

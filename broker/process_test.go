@@ -24,7 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/cli"
-	"gregor/internal/freeport"
+	"gregor/internal/testing/freeport"
 )
 
 // asGregor is the environment variable that makes this binary behave as the gregor command.

@@ -3,8 +3,8 @@
 package broker
 
 import (
+	"gregor/internal/broker/access/custom"
 	"gregor/internal/security/acl"
-	"gregor/internal/security/custom"
 )
 
 // Rules replace built-in rules, where Kafka loads a Java class. It has a field for each of the five

@@ -30,8 +30,8 @@ import (
 	"gregor/broker"
 	"gregor/internal/cli"
 	"gregor/internal/config"
+	"gregor/internal/config/jaas"
 	"gregor/internal/security/certs/certstest"
-	"gregor/internal/security/jaas"
 	"gregor/internal/security/sasl/oauth/oauthtest"
 )
 
@@ -185,7 +185,7 @@ func TestSecretsStayHidden(t *testing.T) {
 	check("DescribeConfigs", text, err, "plugin.password", "last.password", "plain.sasl.jaas.config")
 
 	// The stacks of all goroutines are what a crash prints.
-	for path, sign := range map[string]string{"/metrics": "failed_authentication_total", "/debug/pprof/goroutine?debug=2": "gregor/internal/wire", "/debug/pprof/cmdline": "Unknown profile"} {
+	for path, sign := range map[string]string{"/metrics": "failed_authentication_total", "/debug/pprof/goroutine?debug=2": "gregor/internal/protocol/wire", "/debug/pprof/cmdline": "Unknown profile"} {
 		resp, err := http.Get("http://" + b.HTTPAddr() + path)
 		check(path, nil, err)
 		text, err := io.ReadAll(resp.Body)

@@ -2,7 +2,7 @@
 
 // Package cluster is a test with three and five real `gregor server` processes, each in a network
 // namespace with its own address, under load, while processes are killed and stopped, links are cut
-// and disks fill up. internal/sim/history checks what clients have seen; afterwards the replicas on
+// and disks fill up. internal/testing/sim/history checks what clients have seen; afterwards the replicas on
 // the disks must be equal.
 //
 //	make cluster                 all of it, as CI runs it; needs root on Linux

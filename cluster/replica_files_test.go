@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/batch"
+	"gregor/internal/protocol/batch"
 )
 
 // segments returns the segment files of a node's replica, in the order of offsets.

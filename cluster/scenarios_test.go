@@ -26,7 +26,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/sim/load"
+	"gregor/internal/testing/sim/load"
 )
 
 // rounds is how many times each scenario runs: ROUNDS (1; more in make soak).

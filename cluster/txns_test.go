@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"gregor/internal/sim/load"
+	"gregor/internal/testing/sim/load"
 )
 
 // txnScenarioRun is one run of a scenario with transactional clients.

@@ -15,8 +15,8 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"gregor/connect"
-	"gregor/internal/localrabbit"
 	"gregor/internal/security/certs/certstest"
+	"gregor/internal/testing/localrabbit"
 )
 
 type bridgeRabbit struct {

@@ -17,7 +17,7 @@ import (
 	"gregor/connect/connecttest"
 	"gregor/connect/sql"
 	"gregor/connect/tasktest"
-	"gregor/internal/freeport"
+	"gregor/internal/testing/freeport"
 )
 
 // TestBridges runs the connectors for databases and message brokers against their servers.

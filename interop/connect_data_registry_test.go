@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"gregor/connect"
-	"gregor/internal/connect/convert"
-	"gregor/internal/connect/datatest"
-	"gregor/internal/registry/registrytest"
+	"gregor/internal/service/connect/convert"
+	"gregor/internal/service/connect/datatest"
+	"gregor/internal/service/registry/registrytest"
 )
 
 type dataCopy struct {

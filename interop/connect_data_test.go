@@ -16,11 +16,11 @@ import (
 	"time"
 
 	"gregor/connect"
-	"gregor/internal/connect/convert"
-	"gregor/internal/connect/convert/jsondata"
-	"gregor/internal/connect/datatest"
-	"gregor/internal/connect/transform"
-	"gregor/internal/javatime"
+	"gregor/internal/base/javatime"
+	"gregor/internal/service/connect/convert"
+	"gregor/internal/service/connect/convert/jsondata"
+	"gregor/internal/service/connect/datatest"
+	"gregor/internal/service/connect/transform"
 )
 
 // dataSettings has the configurations to compare, by the simple name of the class.

@@ -27,8 +27,8 @@ import (
 	"gregor/connect/connecttest"
 	"gregor/connect/objects"
 	"gregor/connect/tasktest"
-	"gregor/internal/connect/convert"
 	"gregor/internal/security/certs/certstest"
+	"gregor/internal/service/connect/convert"
 )
 
 // objectsTask is a sink task with one partition, driven by hand.

@@ -274,7 +274,7 @@ func (p *consolePage) picture(name string, height int64) {
 // TestConsoleTypes checks the page's sources with TypeScript's compiler.
 func TestConsoleTypes(t *testing.T) {
 	dir := t.TempDir()
-	if err := errors.Join(os.CopyFS(dir, os.DirFS("../internal/console/web")), os.Symlink(cache("console/node_modules"), filepath.Join(dir, "node_modules"))); err != nil {
+	if err := errors.Join(os.CopyFS(dir, os.DirFS("../internal/service/console/web")), os.Symlink(cache("console/node_modules"), filepath.Join(dir, "node_modules"))); err != nil {
 		t.Fatal(err)
 	}
 	tsc := exec.Command(cache("console/node_modules/.bin/tsc"))

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/console/sheet"
+	"gregor/internal/service/console/sheet"
 )
 
 // TestConsoleSpreadsheet lets LibreOffice read an export. It needs Debian's libreoffice-calc-nogui.

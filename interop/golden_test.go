@@ -13,10 +13,10 @@ import (
 func TestGoldenFilesOfGroups(t *testing.T) {
 	t.Parallel()
 	for file, program := range map[string][]string{
-		"../internal/coord/group/assign/testdata/kafka.jsonl": {"Assign", "2", "30"},
-		"../internal/coord/group/record/testdata/kafka.jsonl": {"GroupRecords", "1", "20"},
-		"../internal/coord/group/record/testdata/share.txt":   {"ShareRecords", "groups"},
-		"../internal/coord/share/testdata/kafka.txt":          {"ShareRecords", "state"},
+		"../internal/broker/coord/group/assign/testdata/kafka.jsonl": {"Assign", "2", "30"},
+		"../internal/broker/coord/group/record/testdata/kafka.jsonl": {"GroupRecords", "1", "20"},
+		"../internal/broker/coord/group/record/testdata/share.txt":   {"ShareRecords", "groups"},
+		"../internal/broker/coord/share/testdata/kafka.txt":          {"ShareRecords", "state"},
 	} {
 		want, err := os.ReadFile(file)
 		if err != nil {

@@ -24,8 +24,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	registryclient "gregor/internal/registry/client"
-	"gregor/internal/registry/schema"
+	"gregor/internal/schema"
+	"gregor/internal/schema/registryclient"
 )
 
 func registryOK(t *testing.T, err error) {

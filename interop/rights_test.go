@@ -24,8 +24,8 @@ import (
 	"gregor/interop/rights"
 )
 
-// Kafka's StandardAuthorizer decides as internal/api/testdata/rights.txt says, with which
-// internal/node compares Gregor.
+// Kafka's StandardAuthorizer decides as internal/broker/api/testdata/rights.txt says, with which
+// internal/broker/node compares Gregor.
 func TestRightsOfKafka(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
@@ -44,7 +44,7 @@ func TestRightsOfKafka(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	data, err := os.ReadFile("../internal/api/testdata/rights.txt")
+	data, err := os.ReadFile("../internal/broker/api/testdata/rights.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

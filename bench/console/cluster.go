@@ -128,7 +128,9 @@ func (c *cluster) awaitReplicas(ctx context.Context) {
 
 // awaitIdleConsole waits until the console has no goroutine.
 func (c *cluster) awaitIdleConsole(ctx context.Context) {
-	await(ctx, time.Second, func() bool { return !strings.Contains(c.get(0, "/debug/pprof/goroutine?debug=1"), "internal/console") })
+	await(ctx, time.Second, func() bool {
+		return !strings.Contains(c.get(0, "/debug/pprof/goroutine?debug=1"), "internal/service/console")
+	})
 }
 
 func topicName(i int) string { return fmt.Sprintf("topic-%05d", i%*topics) }

@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/security/audit"
+	"gregor/internal/broker/access/audit"
 )
 
 func auditSummary(t *testing.T, line string) string {

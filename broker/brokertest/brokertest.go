@@ -36,10 +36,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/node"
 	"gregor/internal/config"
-	"gregor/internal/freeport"
-	"gregor/internal/node"
-	"gregor/internal/vfs"
+	"gregor/internal/testing/freeport"
 )
 
 // Option changes how a broker is started.

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/seeds"
+	"gregor/internal/testing/seeds"
 )
 
 func client(t *testing.T, b *Broker, opts ...kgo.Opt) *kgo.Client {

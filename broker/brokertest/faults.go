@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/wire"
+	"gregor/internal/protocol/wire"
 )
 
 // faults stand between the network and the broker.

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/batch"
-	"gregor/internal/vfs"
+	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/batch"
 )
 
 // spoilEnd stops a broker, flips a bit of the last batch of a log and starts it again.

@@ -16,10 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"gregor/internal/broker/access/setup"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/quorum"
 	"gregor/internal/config"
-	"gregor/internal/meta"
-	"gregor/internal/quorum"
-	"gregor/internal/security/setup"
 )
 
 // Secure makes a broker with TLS, logins and access control, as gregor server --secure does. User

@@ -2,7 +2,7 @@
 
 package brokertest
 
-import "gregor/internal/node"
+import "gregor/internal/broker/node"
 
 // Services is broker.Broker.Services of the running broker. A restart makes it anew.
 func (b *Broker) Services() *node.Services { return b.node.Services() }

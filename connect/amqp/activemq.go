@@ -17,7 +17,7 @@ import (
 	"gregor/connect/amqp/internal/link"
 	"gregor/connect/amqp/internal/stomp"
 	"gregor/connect/internal/remote"
-	"gregor/internal/connect/convert"
+	"gregor/internal/service/connect/convert"
 )
 
 const jmsPrefix = "jms."

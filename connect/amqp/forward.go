@@ -9,7 +9,7 @@ import (
 	"gregor/connect"
 	"gregor/connect/amqp/internal/link"
 	"gregor/connect/internal/remote"
-	"gregor/internal/connect/convert"
+	"gregor/internal/service/connect/convert"
 )
 
 // forwarding says which parts of a record go into a message besides its value.

@@ -20,9 +20,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
-	"gregor/internal/connect/convert"
-	"gregor/internal/connect/task"
-	"gregor/internal/connect/topics"
+	"gregor/internal/client/topics"
+	"gregor/internal/service/connect/convert"
+	"gregor/internal/service/connect/task"
 )
 
 const patience = time.Minute

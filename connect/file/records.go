@@ -13,8 +13,8 @@ import (
 	"unsafe"
 
 	"gregor/connect"
-	"gregor/internal/connect/logevent"
-	"gregor/internal/connect/packed"
+	"gregor/internal/service/connect/logevent"
+	"gregor/internal/service/connect/packed"
 )
 
 var (

@@ -14,7 +14,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"gregor/internal/seeds"
+	"gregor/internal/testing/seeds"
 )
 
 func compress(ext, text string) string {

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 
 	"gregor/connect"
-	"gregor/internal/connect/convert/jsondata"
-	"gregor/internal/connect/convert/values"
-	"gregor/internal/vfs"
+	"gregor/internal/base/vfs"
+	"gregor/internal/service/connect/convert/jsondata"
+	"gregor/internal/service/connect/convert/values"
 )
 
 type sink struct{}

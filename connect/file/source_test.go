@@ -15,7 +15,7 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/tasktest"
-	"gregor/internal/connect/packed"
+	"gregor/internal/service/connect/packed"
 )
 
 // fixture drives a tailer by hand, with its own clock.

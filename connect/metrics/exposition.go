@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
-	"gregor/internal/textfile"
+	"gregor/internal/base/textfile"
 )
 
 // parseExposition reads Prometheus's text format. It also takes what scripts write: a byte-order mark, CRLF,

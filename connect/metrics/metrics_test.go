@@ -19,7 +19,7 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/tasktest"
-	"gregor/internal/freeport"
+	"gregor/internal/testing/freeport"
 )
 
 func describe(t *testing.T, r connect.Record) string {

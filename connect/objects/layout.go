@@ -14,8 +14,8 @@ import (
 	"unicode/utf8"
 
 	"gregor/connect"
-	"gregor/internal/connect/convert/values"
-	"gregor/internal/javatime"
+	"gregor/internal/base/javatime"
+	"gregor/internal/service/connect/convert/values"
 )
 
 const (

@@ -21,8 +21,8 @@ import (
 	"gregor/connect"
 	"gregor/connect/objects/internal/store"
 	"gregor/connect/tasktest"
-	"gregor/internal/connect/convert"
-	"gregor/internal/seeds"
+	"gregor/internal/service/connect/convert"
+	"gregor/internal/testing/seeds"
 )
 
 var (

@@ -17,8 +17,8 @@ import (
 	"gregor/connect"
 	"gregor/connect/internal/remote"
 	"gregor/connect/tasktest"
-	"gregor/internal/freeport"
 	"gregor/internal/security/certs/certstest"
+	"gregor/internal/testing/freeport"
 )
 
 type server struct {

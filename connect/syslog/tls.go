@@ -9,9 +9,9 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/internal/remote"
+	"gregor/internal/base/textfile"
 	"gregor/internal/config"
 	"gregor/internal/security/certs"
-	"gregor/internal/textfile"
 )
 
 func serverTLS(access connect.Access, c connect.Config) (*tls.Config, error) {

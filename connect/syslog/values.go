@@ -9,7 +9,7 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/internal/listener"
-	"gregor/internal/connect/logevent"
+	"gregor/internal/service/connect/logevent"
 )
 
 var (

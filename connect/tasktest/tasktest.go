@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"gregor/connect"
-	"gregor/internal/connect/position"
+	"gregor/internal/service/connect/position"
 )
 
 // Task is a [connect.Task] that keeps everything in memory. Set its fields before opening a connector with it.

@@ -22,9 +22,9 @@ import (
 	"syscall"
 
 	"gregor/connect"
-	"gregor/internal/connect/server"
-	"gregor/internal/connect/task"
 	"gregor/internal/service"
+	"gregor/internal/service/connect/server"
+	"gregor/internal/service/connect/task"
 )
 
 // Config describes a worker.

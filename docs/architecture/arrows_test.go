@@ -23,7 +23,7 @@ import (
 )
 
 // everyone may import these of ours without an entry.
-var everyone = []string{"internal/invariant", "internal/span"}
+var everyone = []string{"internal/base/invariant", "internal/base/span"}
 
 // guarded are the imports that only a row's third column opens. A pattern
 // ending in / guards everything below it.
@@ -40,11 +40,11 @@ var guarded = []string{
 // pure packages decide and never act: time, chance and concurrency are
 // arguments (README.md, Layers).
 var pure = []string{
-	"internal/meta", "internal/meta/balance", "internal/meta/plan", "internal/replica/partition",
-	"internal/coord/group", "internal/coord/group/classic", "internal/coord/group/record", "internal/coord/group/assign",
-	"internal/coord/group/consumer", "internal/coord/group/sharegroup", "internal/coord/group/streams", "internal/coord/group/diagnosis",
-	"internal/coord/group/rebalance", "internal/coord/share", "internal/replica/inflight",
-	"streams/internal/plan", "streams/internal/format", "internal/connect/plan", "internal/diagnose", "internal/console/view",
+	"internal/broker/meta", "internal/balance", "internal/broker/meta/plan", "internal/broker/replica/partition",
+	"internal/broker/coord/group", "internal/broker/coord/group/classic", "internal/broker/coord/group/record", "internal/broker/coord/group/assign",
+	"internal/broker/coord/group/consumer", "internal/broker/coord/group/sharegroup", "internal/broker/coord/group/streams", "internal/diagnose/diagnosis",
+	"internal/diagnose/rebalance", "internal/broker/coord/share", "internal/broker/replica/inflight",
+	"streams/internal/plan", "streams/internal/format", "internal/service/connect/plan", "internal/diagnose", "internal/service/console/view",
 }
 
 var impure = []string{"sync", "sync/atomic", "context", "os", "net", "math/rand", "math/rand/v2", "crypto/rand"}

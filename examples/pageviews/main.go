@@ -23,8 +23,8 @@ import (
 	"gregor/connect/objects"
 	"gregor/examples/internal/demo"
 	"gregor/examples/internal/democonnect"
-	"gregor/internal/gateway/events"
 	"gregor/internal/service"
+	"gregor/internal/service/gateway/events"
 	"gregor/streams"
 )
 

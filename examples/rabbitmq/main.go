@@ -17,7 +17,7 @@ import (
 	bridge "gregor/connect/amqp"
 	"gregor/examples/internal/demo"
 	"gregor/examples/internal/democonnect"
-	"gregor/internal/localrabbit"
+	"gregor/internal/testing/localrabbit"
 )
 
 const (

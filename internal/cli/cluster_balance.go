@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/client/inspect"
+	"gregor/internal/balance"
+	"gregor/internal/client/admin"
 	"gregor/internal/client/reassign"
-	"gregor/internal/meta/balance"
 )
 
 // balanceTask is one run of `gregor cluster balance`.
@@ -117,7 +117,7 @@ func (t *balanceTask) run(ctx context.Context, cl *kgo.Client, adm *kadm.Client)
 		return err
 	}
 	if v.quorum.Leaderless {
-		return fmt.Errorf("%w; see gregor cluster status", inspect.ErrNoController)
+		return fmt.Errorf("%w; see gregor cluster status", admin.ErrNoController)
 	}
 	for _, id := range slices.Concat(t.drain, t.undrain) {
 		if _, known := v.broker(id); !known {

@@ -5,9 +5,9 @@ package cli
 import (
 	"time"
 
-	"gregor/internal/activity"
 	"gregor/internal/client"
 	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/activity"
 )
 
 func (d dirView) facts() diagnose.Disk {

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker"
-	"gregor/internal/client/inspect"
+	"gregor/internal/client/admin"
 )
 
 // These tests run the commands of `gregor cluster` on three nodes in this process, connected by TCP.
@@ -251,7 +251,7 @@ func TestToolsNameALostMajority(t *testing.T) {
 	defer cl.Close()
 	for deadline := time.Now().Add(30 * time.Second); err == nil && time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-		_, err = inspect.AskQuorum(ctx, cl.SeedBrokers()[0])
+		_, err = admin.AskQuorum(ctx, cl.SeedBrokers()[0])
 		cancel()
 	}
 	var running sync.WaitGroup

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/client/inspect"
+	"gregor/internal/client/admin"
 	"gregor/internal/diagnose"
 )
 
@@ -76,7 +76,7 @@ func (d dirView) problemText() string {
 
 // downReason connects to the address of a fenced broker to find out why it is fenced.
 func downReason(ctx context.Context, addr string) string {
-	port, err := inspect.TryPort(ctx, addr, brokerTimeout)
+	port, err := admin.TryPort(ctx, addr, brokerTimeout)
 	switch port {
 	case diagnose.Accepts:
 		return fmt.Sprintf("is fenced by the controller, but %s accepts connections: it is starting, hangs, or cannot reach the controllers", addr)
@@ -96,7 +96,7 @@ func noResponseReason(parent context.Context, cl *kgo.Client, b brokerView) stri
 	if _, err := cl.Broker(int(b.ID)).Request(ctx, req); err == nil {
 		return "responds, but does not describe its log directories: a disk hangs"
 	}
-	if port, _ := inspect.TryPort(parent, b.Address, brokerTimeout); port == diagnose.Refuses {
+	if port, _ := admin.TryPort(parent, b.Address, brokerTimeout); port == diagnose.Refuses {
 		return fmt.Sprintf("is not fenced, but nothing listens at %s: it has stopped, or advertises a wrong address", b.Address)
 	}
 	return fmt.Sprintf("is not fenced, but does not respond here: the network from here to %s is interrupted, or its process hangs", b.Address)
@@ -105,7 +105,7 @@ func noResponseReason(parent context.Context, cl *kgo.Client, b brokerView) stri
 // findLostVotes finds controllers that were restarted with another metadata directory: they are
 // observers until the voter is replaced.
 func (v *clusterView) findLostVotes(p kmsg.DescribeQuorumResponseTopicPartition, now time.Time) {
-	q := inspect.QuorumFacts(p)
+	q := admin.QuorumFacts(p)
 	for _, voter := range q.Voters {
 		if q.LostVote(voter, now) {
 			v.lostVotes = append(v.lostVotes, v.lostVoteAdvice(voter.ID))

@@ -15,8 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/balance"
 	"gregor/internal/client"
-	"gregor/internal/meta/balance"
 )
 
 // unhealthyCluster returns a cluster of three brokers of which 3 is down, with one partition for each

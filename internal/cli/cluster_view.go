@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
-	"gregor/internal/client/inspect"
+	"gregor/internal/client/admin"
 	"gregor/internal/client/reassign"
 	"gregor/internal/diagnose"
 )
@@ -177,11 +177,11 @@ func (v *clusterView) fetchQuorum(ctx context.Context, cl *kgo.Client) {
 	if len(up) > 0 {
 		first, last = cl.Broker(int(up[0])), cl.Broker(int(up[len(up)-1]))
 	}
-	p, err := inspect.AskQuorum(ctx, first)
-	if errors.Is(err, inspect.ErrNoController) {
-		p, err = inspect.AskQuorum(ctx, last)
+	p, err := admin.AskQuorum(ctx, first)
+	if errors.Is(err, admin.ErrNoController) {
+		p, err = admin.AskQuorum(ctx, last)
 	}
-	if v.quorum.Leaderless = len(up) > 0 && errors.Is(err, inspect.ErrNoController); v.quorum.Leaderless {
+	if v.quorum.Leaderless = len(up) > 0 && errors.Is(err, admin.ErrNoController); v.quorum.Leaderless {
 		v.Controller = -1
 	}
 	if err != nil {
@@ -189,7 +189,7 @@ func (v *clusterView) fetchQuorum(ctx context.Context, cl *kgo.Client) {
 	}
 	now := time.Now()
 	v.findLostVotes(p, now)
-	v.Controller, v.quorum = p.LeaderID, inspect.QuorumFacts(p)
+	v.Controller, v.quorum = p.LeaderID, admin.QuorumFacts(p)
 	for _, r := range v.quorum.Voters {
 		v.Voters = append(v.Voters, r.ID)
 		if v.quorum.Behind(r, now) {

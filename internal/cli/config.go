@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"gregor/internal/broker/access/setup"
 	"gregor/internal/client"
 	"gregor/internal/config"
-	"gregor/internal/security/setup"
 )
 
 func newConfig(e *Env) *cobra.Command {

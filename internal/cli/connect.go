@@ -13,8 +13,8 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/cli/kafka"
-	"gregor/internal/connect/server"
 	"gregor/internal/service"
+	"gregor/internal/service/connect/server"
 )
 
 func init() {

@@ -18,8 +18,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/internal/client"
-	"gregor/internal/connect/server"
-	"gregor/internal/connect/task"
+	"gregor/internal/service/connect/server"
+	"gregor/internal/service/connect/task"
 )
 
 type connectorReplay struct {

@@ -21,7 +21,7 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/config"
-	"gregor/internal/connect/task"
+	"gregor/internal/service/connect/task"
 )
 
 // connectTaskCommands returns the subcommands of connect that run tasks without a worker.

@@ -17,10 +17,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gregor/internal/connect/rest"
-	"gregor/internal/connect/server"
-	"gregor/internal/connect/store"
-	"gregor/internal/httpd"
+	"gregor/internal/service/connect/rest"
+	"gregor/internal/service/connect/server"
+	"gregor/internal/service/connect/store"
+	"gregor/internal/service/httpd"
 )
 
 func newConnectStatus(e *Env) *cobra.Command {

@@ -13,10 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/broker/node"
 	"gregor/internal/client"
-	"gregor/internal/console"
-	"gregor/internal/node"
 	"gregor/internal/service"
+	"gregor/internal/service/console"
 )
 
 func init() {

@@ -4,7 +4,7 @@ package cli
 
 import (
 	"gregor/internal/cli/kafka"
-	"gregor/internal/console"
+	"gregor/internal/service/console"
 )
 
 func init() { console.InternalRecordJSON = kafka.InternalRecordJSON }

@@ -16,7 +16,7 @@ import (
 
 	"gregor/internal/cli/kafka"
 	"gregor/internal/client"
-	"gregor/internal/client/inspect"
+	"gregor/internal/client/admin"
 )
 
 const (
@@ -59,7 +59,7 @@ func (c *consumer) runShared(ctx context.Context) error {
 
 // startShareGroup has a group without members begin at --from in the topics that are new to it.
 func (c *consumer) startShareGroup(ctx context.Context, cl *kgo.Client) error {
-	g, err := inspect.GroupWithLag(ctx, cl, c.group)
+	g, err := admin.GroupWithLag(ctx, cl, c.group)
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (c *consumer) startShareGroup(ctx context.Context, cl *kgo.Client) error {
 		return err
 	}
 	for _, topic := range fresh {
-		offsets, err := inspect.FindOffsets(ctx, kadm.NewClient(cl), c.start, []string{topic})
+		offsets, err := admin.FindOffsets(ctx, kadm.NewClient(cl), c.start, []string{topic})
 		if err == nil {
 			err = client.AlterShareOffsets(ctx, cl, c.group, offsets)
 		}
@@ -126,9 +126,9 @@ func (c *consumer) readShared(ctx context.Context, member *client.ShareConsumer)
 // shareGroupFinished tells whether the group has reached the end offsets of the first check, or has
 // only records left that this member does not get. silent is the time since the last record.
 func (c *consumer) shareGroupFinished(ctx context.Context, silent time.Duration) (bool, error) {
-	var g *inspect.Group
+	var g *admin.Group
 	err := c.withRequests(ctx, func(ctx context.Context, cl *kgo.Client) (err error) {
-		g, err = inspect.GroupWithLag(ctx, cl, c.group)
+		g, err = admin.GroupWithLag(ctx, cl, c.group)
 		return err
 	})
 	if err != nil {

@@ -20,10 +20,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/container"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/client"
 	"gregor/internal/config"
-	"gregor/internal/container"
 )
 
 // containerDirs are the directories in which apache/kafka looks for a

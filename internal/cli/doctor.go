@@ -23,7 +23,7 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/diagnose"
-	"gregor/internal/internaltopic"
+	"gregor/internal/protocol/internaltopic"
 )
 
 // finding is the result of one of doctor's checks.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/console/source"
 	"gregor/internal/diagnose"
+	"gregor/internal/service/console/source"
 )
 
 // checkedInDetail are the causes for which doctor has checks of its own.

@@ -10,12 +10,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/broker/node/loggers"
 	"gregor/internal/client"
-	"gregor/internal/gateway"
-	"gregor/internal/gateway/events"
-	"gregor/internal/gateway/proxy"
-	"gregor/internal/node/loggers"
 	"gregor/internal/service"
+	"gregor/internal/service/gateway"
+	"gregor/internal/service/gateway/events"
+	"gregor/internal/service/gateway/proxy"
 )
 
 func init() {

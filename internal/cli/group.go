@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/client"
-	"gregor/internal/client/inspect"
+	"gregor/internal/client/admin"
 )
 
 func newGroup(e *Env) *cobra.Command {
@@ -31,7 +31,7 @@ func groupList(c *connection) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				groups, err := inspect.GroupsWithLag(ctx, cl, listed.Groups())
+				groups, err := admin.GroupsWithLag(ctx, cl, listed.Groups())
 				if err != nil {
 					return err
 				}

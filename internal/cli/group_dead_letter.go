@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/client"
-	"gregor/internal/shareheader"
+	"gregor/internal/protocol/shareheader"
 )
 
 // deadLetter is a record of a dead-letter topic (KIP-1191).

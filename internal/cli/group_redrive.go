@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
-	"gregor/internal/client/inspect"
-	"gregor/internal/shareheader"
+	"gregor/internal/client/admin"
+	"gregor/internal/protocol/shareheader"
 )
 
 const (
@@ -101,7 +101,7 @@ func (r *redrive) full(more int) bool { return r.limit > 0 && r.total+more >= r.
 
 // prepare finds the topics, and the dead letters that exist now and were not sent yet.
 func (r *redrive) prepare(ctx context.Context, cl *kgo.Client) error {
-	g, err := inspect.GroupWithLag(ctx, cl, r.group)
+	g, err := admin.GroupWithLag(ctx, cl, r.group)
 	if err = cmp.Or(err, g.CheckShare()); err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (r *redrive) prepare(ctx context.Context, cl *kgo.Client) error {
 		}
 	}
 	a, named := kadm.NewClient(cl), []string{r.from, cmp.Or(r.to, r.from)}
-	if r.details, err = a.ListTopics(ctx, inspect.SortedSet(slices.Concat(named, r.consumed))...); err != nil {
+	if r.details, err = a.ListTopics(ctx, admin.SortedSet(slices.Concat(named, r.consumed))...); err != nil {
 		return err
 	}
 	for _, topic := range named {
@@ -122,13 +122,13 @@ func (r *redrive) prepare(ctx context.Context, cl *kgo.Client) error {
 			return fmt.Errorf("there is no topic %s", topic)
 		}
 	}
-	if r.starts, err = inspect.FindOffsets(ctx, a, client.AtStart(), []string{r.from}); err != nil {
+	if r.starts, err = admin.FindOffsets(ctx, a, client.AtStart(), []string{r.from}); err != nil {
 		return err
 	}
-	if r.ends, err = inspect.FindOffsets(ctx, a, client.AtEnd(false), []string{r.from}); err != nil {
+	if r.ends, err = admin.FindOffsets(ctx, a, client.AtEnd(false), []string{r.from}); err != nil {
 		return err
 	}
-	done, err := inspect.GroupWithLag(ctx, cl, r.group+redriveSuffix)
+	done, err := admin.GroupWithLag(ctx, cl, r.group+redriveSuffix)
 	if err != nil {
 		return err
 	}

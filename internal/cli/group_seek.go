@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/client"
-	"gregor/internal/client/inspect"
+	"gregor/internal/client/admin"
 )
 
 // seek sets the offsets of a group.
@@ -50,7 +50,7 @@ func groupSeek(c *connection) *cobra.Command {
 }
 
 func (s *seek) run(ctx context.Context, cl *kgo.Client) error {
-	g, err := inspect.GroupWithLag(ctx, cl, s.group)
+	g, err := admin.GroupWithLag(ctx, cl, s.group)
 	if err == nil && s.share {
 		err = g.CheckShare()
 	}
@@ -65,7 +65,7 @@ func (s *seek) run(ctx context.Context, cl *kgo.Client) error {
 		return fmt.Errorf("%s has no offsets: specify topics with --topic", s.group)
 	}
 	a := kadm.NewClient(cl)
-	target, err := inspect.FindOffsets(ctx, a, s.to, names)
+	target, err := admin.FindOffsets(ctx, a, s.to, names)
 	if err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func (s *seek) run(ctx context.Context, cl *kgo.Client) error {
 	case len(g.Members) > 0:
 		err = fmt.Errorf("%s has %s: stop its consumers first", s.group, counted(len(g.Members), "member", "members"))
 	default:
-		err = inspect.SetOffsets(ctx, cl, s.group, s.share || g.Type == inspect.ShareGroup, target)
+		err = admin.SetOffsets(ctx, cl, s.group, s.share || g.Type == admin.ShareGroup, target)
 	}
 	if err != nil {
 		return err

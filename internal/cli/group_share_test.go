@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/client/inspect"
-	"gregor/internal/shareheader"
+	"gregor/internal/client/admin"
+	"gregor/internal/protocol/shareheader"
 )
 
 func newShareRig(t *testing.T) *groupRig {
@@ -123,11 +123,11 @@ func TestShowStreamsGroup(t *testing.T) {
 	req.Group, req.MemberID, req.ProcessID, req.RebalanceTimeoutMillis = "counter", "m", kmsg.StringPtr("p"), 60_000
 	req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
 	req.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"lines"}}}}
-	_, err := inspect.AskCoordinator(r.ctx, cl, "counter", req)
+	_, err := admin.AskCoordinator(r.ctx, cl, "counter", req)
 	r.must(err)
 	r.await("group show counter --tolerance 1h", `0: .* lines 0 1 2 1 m /127.0.0.1 2h\S+ slow streams group counter is Stable .* joined 0-0$`)
 	req.MemberEpoch, req.Topology = -1, nil
-	_, err = inspect.AskCoordinator(r.ctx, cl, "counter", req)
+	_, err = admin.AskCoordinator(r.ctx, cl, "counter", req)
 	r.must(err)
 	r.await("group seek counter --to start --execute", "0: .* repeats 1$")
 	r.expect("group list", "0: .* counter Empty streams 0 2 streams$")

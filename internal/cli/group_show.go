@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/client/inspect"
-	"gregor/internal/coord/group/diagnosis"
-	"gregor/internal/coord/group/rebalance"
+	"gregor/internal/client/admin"
+	"gregor/internal/diagnose/diagnosis"
+	"gregor/internal/diagnose/rebalance"
 )
 
 func groupShow(c *connection) *cobra.Command {
@@ -53,7 +53,7 @@ type groupReport struct {
 	LagSeconds int64              `json:"lag_seconds"` // the largest that is known
 	Verdict    diagnosis.Verdict  `json:"verdict"`     // the worst
 	Reason     string             `json:"reason,omitempty"`
-	Rates      *inspect.Rates     `json:"records_per_second,omitempty"`
+	Rates      *admin.Rates       `json:"records_per_second,omitempty"`
 	Partitions []partitionReport  `json:"partitions"`
 	Rebalances []rebalance.Report `json:"rebalances"`
 }
@@ -73,9 +73,9 @@ type partitionReport struct {
 }
 
 func (c *connection) reportGroup(ctx context.Context, id string, tolerance, watch time.Duration) (*groupReport, error) {
-	var o *inspect.Observation
+	var o *admin.Observation
 	observe := func(ctx context.Context, cl *kgo.Client) (err error) {
-		o, err = inspect.ObserveGroup(ctx, cl, id)
+		o, err = admin.ObserveGroup(ctx, cl, id)
 		return err
 	}
 	if err := c.withRequests(ctx, observe); err != nil {
@@ -108,7 +108,7 @@ func (c *connection) reportGroup(ctx context.Context, id string, tolerance, watc
 	return r, nil
 }
 
-func reportPartition(p inspect.PartitionLag, f diagnosis.Facts, tolerance time.Duration) partitionReport {
+func reportPartition(p admin.PartitionLag, f diagnosis.Facts, tolerance time.Duration) partitionReport {
 	r := partitionReport{Topic: p.Topic, Partition: p.Partition, Committed: p.Committed, End: p.End, Lag: p.Lag, Members: len(p.Owners), LagSeconds: diagnosis.Unknown}
 	if len(p.Owners) > 0 {
 		r.Member, r.Host = p.Owners[0].ID, p.Owners[0].Host
@@ -136,7 +136,7 @@ func (c *connection) nameTransactions(ctx context.Context, partitions []partitio
 	if len(names) == 0 {
 		return
 	}
-	var holders []inspect.BlockingTxn
+	var holders []admin.BlockingTxn
 	err := c.withAdmin(ctx, func(ctx context.Context, a *kadm.Client) (err error) {
 		holders, err = findBlockingTxns(ctx, a, names)
 		return err

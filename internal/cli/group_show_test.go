@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker/brokertest"
-	"gregor/internal/client/inspect"
-	"gregor/internal/freeport"
+	"gregor/internal/client/admin"
+	"gregor/internal/testing/freeport"
 )
 
 // groupRig runs commands and clients against a broker.
@@ -143,7 +143,7 @@ func TestGroupActivityNeedsPermissions(t *testing.T) {
 	r.produce(cl, "salaries", "a", "b")
 	r.expect("consume salaries -g payroll -n 1", "0: a")
 	mentions := func(word string) int {
-		a, err := inspect.GroupActivity(r.ctx, cl, "payroll")
+		a, err := admin.GroupActivity(r.ctx, cl, "payroll")
 		r.must(err)
 		return strings.Count(fmt.Sprint(a), word)
 	}

@@ -16,8 +16,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gregor/internal/batch"
 	"gregor/internal/cli/kafka"
+	"gregor/internal/protocol/batch"
 )
 
 func newLog(e *Env) *cobra.Command {

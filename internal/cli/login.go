@@ -17,10 +17,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/term"
 
+	"gregor/internal/base/textfile"
 	"gregor/internal/client"
 	"gregor/internal/config"
-	"gregor/internal/security/jaas"
-	"gregor/internal/textfile"
+	"gregor/internal/config/jaas"
 )
 
 // loginCommand holds the flags of gregor login.

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/internal/client"
-	"gregor/internal/security/jaas"
+	"gregor/internal/config/jaas"
 )
 
 // defaultProfile returns the profile of commands without connection flags, "" if there is none.

@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/cli/profile"
-	"gregor/internal/freeport"
+	"gregor/internal/testing/freeport"
 )
 
 // Goal: after one login, commands need no flags; a failed one changes nothing; and credentials go only to

@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
+	"gregor/internal/broker/node/loggers"
 	"gregor/internal/client"
-	"gregor/internal/node/loggers"
-	"gregor/internal/registry"
 	"gregor/internal/service"
+	"gregor/internal/service/registry"
 )
 
 func init() {

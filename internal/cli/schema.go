@@ -18,9 +18,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	registryclient "gregor/internal/registry/client"
-	"gregor/internal/registry/schema"
-	"gregor/internal/registry/subjects"
+	"gregor/internal/schema"
+	"gregor/internal/schema/registryclient"
+	"gregor/internal/service/registry/subjects"
 )
 
 func newSchema(e *Env) *cobra.Command {

@@ -15,8 +15,8 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/config"
-	registryclient "gregor/internal/registry/client"
-	"gregor/internal/security/jaas"
+	"gregor/internal/config/jaas"
+	"gregor/internal/schema/registryclient"
 	"gregor/internal/service"
 )
 

@@ -20,10 +20,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	registryclient "gregor/internal/registry/client"
-	"gregor/internal/registry/schema"
-	"gregor/internal/registry/subjects"
-	"gregor/internal/textfile"
+	"gregor/internal/base/textfile"
+	"gregor/internal/schema"
+	"gregor/internal/schema/registryclient"
+	"gregor/internal/service/registry/subjects"
 )
 
 // maxSchemaInput leaves room for the largest schema in UTF-16.

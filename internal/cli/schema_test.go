@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/registry/registrytest"
+	"gregor/internal/service/registry/registrytest"
 )
 
 func TestSchemaCommands(t *testing.T) {

@@ -20,8 +20,8 @@ import (
 	"golang.org/x/term"
 
 	"gregor/broker"
+	"gregor/internal/broker/access/setup"
 	"gregor/internal/config"
-	"gregor/internal/security/setup"
 	"gregor/internal/service"
 )
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"gregor/broker"
+	"gregor/internal/broker/access/setup"
 	"gregor/internal/client"
-	"gregor/internal/security/setup"
 )
 
 // secured finds or makes the settings of a secured node, and adds them to s. It is nil if the node is

@@ -20,8 +20,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/broker/access/setup"
 	"gregor/internal/client"
-	"gregor/internal/security/setup"
 )
 
 // runServer starts gregor server and returns what it prints up to its last line, and a way to stop it.

@@ -12,8 +12,8 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/config"
+	"gregor/internal/config/jaas"
 	"gregor/internal/security/certs"
-	"gregor/internal/security/jaas"
 )
 
 // serviceClient returns the base URL of a REST service, and a client with the user, password and certificates

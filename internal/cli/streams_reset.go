@@ -13,7 +13,7 @@ import (
 
 	"gregor/internal/cli/kafka"
 	"gregor/internal/client"
-	"gregor/internal/client/inspect"
+	"gregor/internal/client/admin"
 	"gregor/internal/client/streamsapp"
 )
 
@@ -54,7 +54,7 @@ func (r *applicationReset) run(ctx context.Context, cl *kgo.Client) error {
 	internal := streamsapp.Deletable(a.ID, a.existing(repartitionSource, changelogTopic), input)
 	var offsets map[client.TopicPartition]int64
 	if len(input) > 0 { // no topic would mean all
-		if offsets, err = inspect.FindOffsets(ctx, kadm.NewClient(cl), r.to, input); err != nil {
+		if offsets, err = admin.FindOffsets(ctx, kadm.NewClient(cl), r.to, input); err != nil {
 			return err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
-	"gregor/internal/client/inspect"
+	"gregor/internal/client/admin"
 )
 
 // joinStreams makes "m" the member of an application that repartitions "lines" into stores.
@@ -26,7 +26,7 @@ func (r *groupRig) joinStreams(id string, changelogs ...string) {
 		}},
 	}
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		resp, err := inspect.AskCoordinator(r.t.Context(), cl, id, req)
+		resp, err := admin.AskCoordinator(r.t.Context(), cl, id, req)
 		if err == nil {
 			beat := resp.(*kmsg.StreamsGroupHeartbeatResponse)
 			if err = client.CodeError(beat.ErrorCode, beat.ErrorMessage); len(beat.ActiveTasks) > 0 {

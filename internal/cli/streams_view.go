@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
-	"gregor/internal/client/inspect"
+	"gregor/internal/client/admin"
 	"gregor/internal/client/streamsapp"
 )
 
@@ -40,7 +40,7 @@ type application struct {
 	Topics     []applicationTopic  `json:"topics"`
 	Members    []applicationMember `json:"members"`
 
-	*inspect.Group `json:"-"`
+	*admin.Group `json:"-"`
 }
 
 type applicationTopic struct {
@@ -90,7 +90,7 @@ func listApplications(ctx context.Context, cl *kgo.Client) ([]*application, erro
 	if err != nil {
 		return nil, err
 	}
-	groups, err := inspect.GroupsWithLag(ctx, cl, c.groups)
+	groups, err := admin.GroupsWithLag(ctx, cl, c.groups)
 	apps := []*application{}
 	for _, g := range groups {
 		if g.Type == "streams" || g.Type == "classic" && len(c.namedAfter(g.ID)) > 0 {
@@ -101,7 +101,7 @@ func listApplications(ctx context.Context, cl *kgo.Client) ([]*application, erro
 }
 
 func findApplication(ctx context.Context, cl *kgo.Client, id string) (*application, error) {
-	g, err := inspect.GroupWithLag(ctx, cl, id)
+	g, err := admin.GroupWithLag(ctx, cl, id)
 	switch {
 	case err != nil:
 		return nil, err
@@ -127,10 +127,10 @@ func (c *streamsCluster) namedAfter(id string) (topics []string) {
 			topics = append(topics, topic)
 		}
 	}
-	return inspect.SortedSet(topics)
+	return admin.SortedSet(topics)
 }
 
-func (c *streamsCluster) describe(ctx context.Context, cl *kgo.Client, g *inspect.Group) *application {
+func (c *streamsCluster) describe(ctx context.Context, cl *kgo.Client, g *admin.Group) *application {
 	a := &application{ID: g.ID, Type: g.Type, State: g.State, Lag: g.Lag(), Topics: []applicationTopic{}, Members: []applicationMember{}, Group: g}
 	if g.Type == "streams" {
 		d, err := streamsapp.Describe(ctx, cl, g.ID, false)
@@ -189,7 +189,7 @@ func taskNames(tasks []kmsg.TaskIDs) (names []string) {
 // inferTopics finds the roles of topics without a topology. A changelog is never consumed by the
 // group, so a consumed topic with such a name is input.
 func (a *application) inferTopics(internal []string) {
-	for _, topic := range inspect.SortedSet(slices.Concat(a.Subscribed, internal)) {
+	for _, topic := range admin.SortedSet(slices.Concat(a.Subscribed, internal)) {
 		switch {
 		case slices.Contains(internal, topic) && !strings.HasSuffix(topic, "-changelog"):
 			a.addTopics("", repartitionSource, topic)
@@ -238,5 +238,5 @@ func (a *application) existing(roles ...string) []string {
 			names = append(names, t.Name)
 		}
 	}
-	return inspect.SortedSet(names)
+	return admin.SortedSet(names)
 }

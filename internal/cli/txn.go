@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/client"
-	"gregor/internal/client/inspect"
+	"gregor/internal/client/admin"
 	"gregor/internal/diagnose"
 )
 
@@ -115,12 +115,12 @@ func txnHolders(c *connection) *cobra.Command {
 }
 
 // findBlockingTxns returns the blocking transactions of the named topics and partitions, or of all.
-func findBlockingTxns(ctx context.Context, a *kadm.Client, names []string) ([]inspect.BlockingTxn, error) {
+func findBlockingTxns(ctx context.Context, a *kadm.Client, names []string) ([]admin.BlockingTxn, error) {
 	set, err := selectPartitions(ctx, a, names)
 	if err != nil || len(set) == 0 {
-		return []inspect.BlockingTxn{}, err
+		return []admin.BlockingTxn{}, err
 	}
-	return inspect.BlockingTxns(ctx, a, set)
+	return admin.BlockingTxns(ctx, a, set)
 }
 
 // selectPartitions parses names of the form TOPIC and TOPIC/PARTITION. Without names it returns all

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"gregor/broker/brokertest"
-	"gregor/internal/batch"
+	"gregor/internal/protocol/batch"
 )
 
 // A blocking transaction is listed and can be aborted whether or not a coordinator knows it. The broker

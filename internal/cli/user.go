@@ -19,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/term"
 
+	"gregor/internal/base/textfile"
 	"gregor/internal/client"
-	"gregor/internal/textfile"
 )
 
 func newUser(e *Env) *cobra.Command {

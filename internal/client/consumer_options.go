@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/span"
+	"gregor/internal/base/span"
 )
 
 // ConsumerOptions translates consumer configurations. A group's positions are

@@ -14,8 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/span"
 	"gregor/internal/config"
-	"gregor/internal/span"
 )
 
 // Properties are a Java client's properties: names and values of Kafka's

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/span"
+	"gregor/internal/base/span"
 )
 
 // Files that Windows saves: a byte-order mark, and values that go on after a

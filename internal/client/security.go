@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"gregor/internal/config"
+	"gregor/internal/config/jaas"
 	"gregor/internal/security/certs"
-	"gregor/internal/security/jaas"
 	"gregor/internal/security/sasl/initiator"
 )
 

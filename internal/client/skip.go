@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/batch"
+	"gregor/internal/protocol/batch"
 )
 
 // Skip moves the position in a partition over offsets that hold no record, as

@@ -5,7 +5,7 @@ package client
 import (
 	"testing"
 
-	"gregor/internal/batch"
+	"gregor/internal/protocol/batch"
 )
 
 // Compaction leaves offsets without records, which no consumer is told of.

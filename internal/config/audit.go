@@ -5,7 +5,7 @@ package config
 import (
 	"regexp"
 
-	"gregor/internal/internaltopic"
+	"gregor/internal/protocol/internaltopic"
 )
 
 // Audit has the destinations of the audit log; "": none.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/span"
+	"gregor/internal/base/span"
 )
 
 // Forever is a duration that Kafka writes as 2^63-1 or -1 milliseconds.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"gregor/internal/textfile"
+	"gregor/internal/base/textfile"
 )
 
 // Options says where the static configuration is read from.

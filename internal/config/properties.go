@@ -9,7 +9,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"gregor/internal/textfile"
+	"gregor/internal/base/textfile"
 )
 
 // maxPropertiesBytes is the largest accepted properties file; Kafka's own have a few KiB, and one

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/textfile"
+	"gregor/internal/base/textfile"
 )
 
 // reference is ${provider:key} or ${provider:path:key} in a value.

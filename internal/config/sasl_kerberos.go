@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/internal/security/jaas"
-	"gregor/internal/security/principal"
+	"gregor/internal/config/jaas"
+	"gregor/internal/config/principal"
 )
 
 // Kerberos has the settings of GSSAPI for one listener, or for a client.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/security/jaas"
+	"gregor/internal/config/jaas"
 )
 
 // saslScope returns settings that consist of the SASL properties for which get has a value.

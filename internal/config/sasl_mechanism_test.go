@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/security/jaas"
+	"gregor/internal/config/jaas"
 )
 
 const mechanismsFile = `listeners=PLAINTEXT://:9092,A://:9093,B://:9094

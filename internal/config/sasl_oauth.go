@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/security/jaas"
+	"gregor/internal/config/jaas"
 )
 
 // OAuth has the settings of OAUTHBEARER for one listener, or for a client.

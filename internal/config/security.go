@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/security/jaas"
+	"gregor/internal/config/jaas"
 )
 
 // StandardAuthorizer is the value of authorizer.class.name that turns access control on.

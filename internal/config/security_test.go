@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/security/jaas"
+	"gregor/internal/config/jaas"
 )
 
 const canary = "tweety-7431"

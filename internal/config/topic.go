@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/internaltopic"
+	"gregor/internal/protocol/internaltopic"
 )
 
 // Topic is the typed view of one topic's configuration: its own values, and the broker's for the

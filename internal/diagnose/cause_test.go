@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/activity"
-	"gregor/internal/coord/group/diagnosis"
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/diagnosis"
 )
 
 var now = time.Unix(1_800_000_000, 0)

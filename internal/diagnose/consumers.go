@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/activity"
-	"gregor/internal/coord/group/diagnosis"
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/diagnosis"
 )
 
 // maxRebalances is how many rebalances within activity.RecentRebalances are normal.

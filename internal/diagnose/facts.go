@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/activity"
-	"gregor/internal/coord/group/diagnosis"
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/diagnosis"
 )
 
 // Facts are what is known of a cluster. What is not known is left out.

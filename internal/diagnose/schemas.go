@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/activity"
+	"gregor/internal/diagnose/activity"
 )
 
 // refusalSeverity is Problem while refusals go on.

@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"time"
 
-	"gregor/internal/fields"
+	"gregor/internal/protocol/fields"
 	"gregor/internal/security/acl"
 )
 

@@ -8,7 +8,7 @@ import org.apache.kafka.coordinator.group.assignor.*;
 import org.apache.kafka.coordinator.group.modern.*;
 
 // Assign lets Kafka's assignors assign the partitions of random groups, for the golden file of
-// internal/coord/group/assign. Each group starts without partitions, and changes a few times: members
+// internal/broker/coord/group/assign. Each group starts without partitions, and changes a few times: members
 // and topics come and go. Where Kafka follows the order of hash maps, members and topics are
 // ascending here: the maps are sorted, and topic ids are small numbers.
 //

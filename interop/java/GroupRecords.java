@@ -14,7 +14,7 @@ import org.apache.kafka.coordinator.group.generated.*;
 import org.apache.kafka.server.common.ApiMessageAndVersion;
 
 // GroupRecords writes random records of consumer groups with Kafka's classes, for the golden file of
-// internal/coord/group/record. It prints a line of JSON for each record: key and value in hexadecimal
+// internal/broker/coord/group/record. It prints a line of JSON for each record: key and value in hexadecimal
 // digits, and the fields of both as kafka-dump-log prints them. A tombstone has no value.
 public final class GroupRecords {
     static Random random;

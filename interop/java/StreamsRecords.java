@@ -9,7 +9,7 @@ import org.apache.kafka.common.protocol.MessageUtil;
 import org.apache.kafka.coordinator.group.generated.*;
 
 // StreamsRecords is GroupRecords for streams groups. With the arguments 1 and 8 it prints
-// internal/coord/group/record/testdata/streams.jsonl.
+// internal/broker/coord/group/record/testdata/streams.jsonl.
 public final class StreamsRecords {
     static final Set<String> NULLABLE = Set.of("setInstanceId", "setRackId", "setUserEndpoint", "setAssignmentEpochs", "setLastAssignmentConfigs");
     static Random random;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package rights has requests with which tests compare access control of Gregor and Kafka: each row
-// of internal/api/testdata/rights.txt is a request, the entries of its user, and what the response
+// of internal/broker/api/testdata/rights.txt is a request, the entries of its user, and what the response
 // has.
 package rights
 

@@ -13,9 +13,9 @@ import (
 	resource "go.opentelemetry.io/proto/otlp/resource/v1"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"gregor/internal/registry/client"
-	"gregor/internal/registry/registrytest"
-	"gregor/internal/registry/schema"
+	"gregor/internal/schema"
+	"gregor/internal/schema/registryclient"
+	"gregor/internal/service/registry/registrytest"
 	"gregor/streams"
 	"gregor/streams/registry"
 	"gregor/streams/streamstest"
@@ -39,9 +39,9 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-func connect(t *testing.T, c registry.Config) (*registry.Registry, *client.Client) {
+func connect(t *testing.T, c registry.Config) (*registry.Registry, *registryclient.Client) {
 	c.URLs = []string{registrytest.Start(t)}
-	return must(registry.New(c)), must(client.New(client.Config{URLs: c.URLs}))
+	return must(registry.New(c)), must(registryclient.New(registryclient.Config{URLs: c.URLs}))
 }
 
 func TestTopologyReadsOlderAvroVersions(t *testing.T) {
@@ -58,7 +58,7 @@ func TestTopologyReadsOlderAvroVersions(t *testing.T) {
 }
 
 // roundTrip also has the registry's own decoder read the data.
-func roundTrip[T any](t *testing.T, judge *client.Client, serde streams.TopicSerde[T], v T, subject, want string) {
+func roundTrip[T any](t *testing.T, judge *registryclient.Client, serde streams.TopicSerde[T], v T, subject, want string) {
 	t.Helper()
 	bound := serde.At("t", false)
 	data := must(bound.Append(nil, must(bound.Decode(must(bound.Append(nil, v))))))

@@ -28,7 +28,7 @@ import (
 	"gregor/connect/metrics"
 	"gregor/connect/objects"
 	"gregor/connect/syslog"
-	"gregor/internal/freeport"
+	"gregor/internal/testing/freeport"
 )
 
 var letters = strings.Fields("a b c d e f g h i j")

@@ -4,7 +4,7 @@ package remote
 
 import (
 	"gregor/connect"
-	"gregor/internal/connect/convert"
+	"gregor/internal/service/connect/convert"
 )
 
 // Body returns data as the body of a message: bytes and text unchanged, null as nothing, all else as JSON.

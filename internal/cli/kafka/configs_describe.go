@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/meta/plan"
 	"gregor/internal/client"
-	"gregor/internal/meta/plan"
 )
 
 // configsOf are the entries of one resource by name; unless all, only those

@@ -5,8 +5,8 @@ package kafka
 import (
 	"time"
 
+	"gregor/internal/base/span"
 	"gregor/internal/client"
-	"gregor/internal/span"
 )
 
 // consoleFlags are the options that kafka-console-consumer and kafka-console-share-consumer share.

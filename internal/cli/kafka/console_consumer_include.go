@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/javaregexp"
 	"gregor/internal/client"
-	"gregor/internal/javaregexp"
 )
 
 // topicRefresh is how often consumeMatching looks for new topics.

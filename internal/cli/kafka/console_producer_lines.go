@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/javaregexp"
 	"gregor/internal/client"
-	"gregor/internal/javaregexp"
 )
 
 // lineReader turns lines into records as Kafka's LineMessageReader:

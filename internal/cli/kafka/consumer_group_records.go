@@ -5,7 +5,7 @@ package kafka
 import (
 	"encoding/base64"
 
-	"gregor/internal/coord/group/record"
+	"gregor/internal/broker/coord/group/record"
 )
 
 // consumerGroupRecord returns the fields of a record of a consumer group or share group under the names

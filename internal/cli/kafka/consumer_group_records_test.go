@@ -9,11 +9,11 @@ import (
 	"os"
 	"testing"
 
-	"gregor/internal/batch"
+	"gregor/internal/protocol/batch"
 )
 
 // Records of consumer groups are printed as Kafka's dump tool does. The file comes from Kafka's own
-// classes; see internal/coord/group/record.
+// classes; see internal/broker/coord/group/record.
 func TestDecodeConsumerGroupRecords(t *testing.T) {
 	t.Parallel()
 	compareDecodedRecords(t, "kafka.jsonl", 100)
@@ -21,7 +21,7 @@ func TestDecodeConsumerGroupRecords(t *testing.T) {
 }
 
 func compareDecodedRecords(t *testing.T, file string, least int) {
-	f, err := os.Open("../../coord/group/record/testdata/" + file)
+	f, err := os.Open("../../broker/coord/group/record/testdata/" + file)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/span"
 	"gregor/internal/client"
-	"gregor/internal/span"
 )
 
 type groupOffsets struct {

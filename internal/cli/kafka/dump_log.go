@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/batch"
+	"gregor/internal/protocol/batch"
 )
 
 // maxInflated bounds what one damaged batch can make us unpack.

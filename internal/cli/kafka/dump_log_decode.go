@@ -14,11 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/batch"
+	"gregor/internal/broker/coord"
+	"gregor/internal/broker/coord/group/record"
+	"gregor/internal/broker/meta"
 	"gregor/internal/config"
-	"gregor/internal/coord"
-	"gregor/internal/coord/group/record"
-	"gregor/internal/meta"
+	"gregor/internal/protocol/batch"
 )
 
 func decoderOf(class string) (func([]byte) string, error) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
-	"gregor/internal/batch"
+	"gregor/internal/protocol/batch"
 )
 
 // readIndex gives an index's base offset, its bytes, and the log beside it.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/meta"
+	"gregor/internal/broker/meta"
 )
 
 // FuzzDump gives the readers of files any bytes: none may panic, and damage is

@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/meta"
 	"gregor/internal/client"
-	"gregor/internal/meta"
 )
 
 func featuresArguments() *arguments {

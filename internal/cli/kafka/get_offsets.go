@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/javaregexp"
 	"gregor/internal/client"
-	"gregor/internal/javaregexp"
 )
 
 // times are the names that --time knows for the protocol's special timestamps.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"gregor/internal/textfile"
+	"gregor/internal/base/textfile"
 )
 
 // NewInput gives the lines of a stream as people save them (see textfile), and

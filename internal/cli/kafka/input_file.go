@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 
-	"gregor/internal/textfile"
+	"gregor/internal/base/textfile"
 )
 
 // readInput reads a plan or a list that a user wrote: in UTF-8 or UTF-16, with

@@ -5,8 +5,8 @@ package kafka
 import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/batch"
-	"gregor/internal/internaltopic"
+	"gregor/internal/protocol/batch"
+	"gregor/internal/protocol/internaltopic"
 )
 
 // InternalRecordJSON returns a coordinator's record as kafka-dump-log.sh prints it, and nil for any other.

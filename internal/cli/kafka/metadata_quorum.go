@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/node"
 	"gregor/internal/client"
-	"gregor/internal/meta"
-	"gregor/internal/node"
 )
 
 func metadataQuorumArguments() *arguments {

@@ -11,10 +11,10 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/meta/plan"
 	"gregor/internal/client"
 	"gregor/internal/client/reassign"
-	"gregor/internal/meta"
-	"gregor/internal/meta/plan"
 )
 
 // doGenerate proposes where the topics' replicas would go if they were made

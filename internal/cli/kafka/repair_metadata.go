@@ -5,8 +5,8 @@ package kafka
 import (
 	"errors"
 
-	"gregor/internal/node"
-	"gregor/internal/vfs"
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/node"
 )
 
 // MetadataRepair is what the next start of a node will go on with.

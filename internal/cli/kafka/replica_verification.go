@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/batch"
 	"gregor/internal/client"
+	"gregor/internal/protocol/batch"
 )
 
 // debugConsumer is the replica id of one who may read from any replica up to

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/batch"
 	"gregor/internal/client"
+	"gregor/internal/protocol/batch"
 )
 
 func oneBatch(t *testing.T, at int64, value string) batch.View {

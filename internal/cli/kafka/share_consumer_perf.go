@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/span"
 	"gregor/internal/client"
-	"gregor/internal/span"
 )
 
 // maxShareThreads is the highest value of group.share.max.size.

@@ -3,8 +3,8 @@
 package kafka
 
 import (
-	"gregor/internal/coord/group/record"
-	"gregor/internal/coord/share"
+	"gregor/internal/broker/coord/group/record"
+	"gregor/internal/broker/coord/share"
 )
 
 // shareGroupValue returns the fields of a record of a share group in __consumer_offsets under the

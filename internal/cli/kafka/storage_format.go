@@ -12,10 +12,10 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/quorum"
 	"gregor/internal/config"
-	"gregor/internal/meta"
-	"gregor/internal/quorum"
-	"gregor/internal/vfs"
 )
 
 // storageFormat writes meta.properties into each directory, as Kafka does, and

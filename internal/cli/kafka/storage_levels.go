@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/meta"
-	"gregor/internal/node"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/node"
 )
 
 // initialLevels are the levels at which a cluster begins, by the release and by

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/meta"
-	"gregor/internal/node"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/node"
 )
 
 // release is one metadata.version that Kafka 4.4 knows, with the levels that

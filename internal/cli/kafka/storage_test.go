@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/quorum"
-	"gregor/internal/vfs"
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/quorum"
 )
 
 func TestStorageFormat(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/meta/plan"
 	"gregor/internal/client"
-	"gregor/internal/meta"
-	"gregor/internal/meta/plan"
 )
 
 // foundingUsers reads the values of --add-scram: MECHANISM=[name=…,password=…,iterations=…], or salt

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/quorum"
 	"gregor/internal/client"
-	"gregor/internal/meta"
-	"gregor/internal/quorum"
-	"gregor/internal/vfs"
 )
 
 func TestFoundingUsers(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/coord/group/record"
+	"gregor/internal/broker/coord/group/record"
 )
 
 // streamsRecordFields returns the fields of a value of a streams group under the names that Kafka gives

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/brokertest"
+	"gregor/internal/broker/coord/group/record"
 	"gregor/internal/client/streamsapp"
-	"gregor/internal/coord/group/record"
 )
 
 // joinStreams joins a group that reads "in" and has a changelog, until its status or error contains want.

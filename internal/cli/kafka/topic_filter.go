@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/internal/javaregexp"
+	"gregor/internal/base/javaregexp"
 )
 
 func isInternal(topic string) bool {

@@ -15,8 +15,8 @@ import (
 	"regexp"
 	"strings"
 
+	"gregor/internal/base/textfile"
 	"gregor/internal/config"
-	"gregor/internal/textfile"
 )
 
 // Dir is a directory of profiles, which need not exist. The empty Dir has none and accepts none.

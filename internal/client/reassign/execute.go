@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/balance"
 	"gregor/internal/client"
-	"gregor/internal/meta/balance"
 )
 
 // Execute moves a batch of partitions at a time, waits for each batch, and elects preferred

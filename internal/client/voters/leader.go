@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
-	"gregor/internal/internaltopic"
+	"gregor/internal/protocol/internaltopic"
 )
 
 // Gregor's tagged fields; see docs/formats/inner-protocol.md.

@@ -13,7 +13,7 @@ import (
 	"fmt"
 	"unicode/utf16"
 
-	"gregor/internal/fields"
+	"gregor/internal/protocol/fields"
 )
 
 // A JKS store, with big-endian numbers:

@@ -13,8 +13,8 @@ import (
 
 	"software.sslmate.com/src/go-pkcs12"
 
+	"gregor/internal/base/textfile"
 	"gregor/internal/config"
-	"gregor/internal/textfile"
 )
 
 // maxStoreBytes bounds the size of a store. Java's own trust store has 200 KB.

@@ -15,7 +15,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"gregor/connect"
-	"gregor/internal/connect/convert"
+	"gregor/internal/service/connect/convert"
 )
 
 const avroBlockBytes = 256 << 10

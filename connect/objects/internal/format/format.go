@@ -17,8 +17,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"gregor/connect"
-	"gregor/internal/connect/convert/jsondata"
-	"gregor/internal/connect/convert/values"
+	"gregor/internal/service/connect/convert/jsondata"
+	"gregor/internal/service/connect/convert/values"
 )
 
 // Format is a kind of file. It is used by one goroutine.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gregor/connect"
-	"gregor/internal/connect/convert/values"
+	"gregor/internal/service/connect/convert/values"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"gregor/connect"
-	"gregor/internal/connect/convert/values"
+	"gregor/internal/service/connect/convert/values"
 )
 
 // shredder splits nested values into columns with repetition and definition levels.

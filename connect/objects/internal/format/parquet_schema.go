@@ -13,7 +13,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"gregor/connect"
-	"gregor/internal/connect/convert/values"
+	"gregor/internal/service/connect/convert/values"
 )
 
 // column is a node of a Parquet schema, with the Connect schema that it stores.

@@ -11,8 +11,8 @@ import (
 	"slices"
 
 	"gregor/connect"
-	"gregor/internal/connect/convert/jsondata"
-	"gregor/internal/connect/convert/values"
+	"gregor/internal/service/connect/convert/jsondata"
+	"gregor/internal/service/connect/convert/values"
 )
 
 // container is a file format with a schema.

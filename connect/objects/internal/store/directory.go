@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 
 	"gregor/connect"
-	"gregor/internal/vfs"
+	"gregor/internal/base/vfs"
 )
 
 // OpenDirectory returns the store in the local directory topics.dir.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/seeds"
+	"gregor/internal/testing/seeds"
 )
 
 // simulation is a table with writers that commit out of order or roll back, and a task that polls it.

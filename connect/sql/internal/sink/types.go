@@ -12,7 +12,7 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/sql/internal/database"
-	"gregor/internal/connect/convert"
+	"gregor/internal/service/connect/convert"
 )
 
 var kindTypes = [...]database.Type{

@@ -15,7 +15,7 @@ import (
 	"gregor/connect/internal/remote"
 	"gregor/connect/sql/internal/cursor"
 	"gregor/connect/sql/internal/database"
-	"gregor/internal/javaregexp"
+	"gregor/internal/base/javaregexp"
 )
 
 // connector spreads the tables over tasks, in the property "tables".

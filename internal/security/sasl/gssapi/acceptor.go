@@ -15,7 +15,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 
 	"gregor/internal/config"
-	"gregor/internal/security/principal"
+	"gregor/internal/config/principal"
 	"gregor/internal/security/sasl"
 )
 

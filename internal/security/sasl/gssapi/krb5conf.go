@@ -15,7 +15,7 @@ import (
 
 	krbconfig "github.com/jcmturner/gokrb5/v8/config"
 
-	"gregor/internal/textfile"
+	"gregor/internal/base/textfile"
 )
 
 // usedDefaults are the keys of [libdefaults] that count. The library refuses valid values of others.

@@ -19,9 +19,9 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/textfile"
 	"gregor/internal/config"
 	"gregor/internal/security/certs"
-	"gregor/internal/textfile"
 )
 
 // maxDocument limits a response of a provider, and a file.

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/span"
 	"gregor/internal/config"
-	"gregor/internal/span"
 )
 
 // requestToken asks a token endpoint once.

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package api
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/protocol/wire"
+	"gregor/internal/security/acl"
+)
+
+// Call describes a request to its handler: the client, the listener and the version.
+type Call struct {
+	Key, Version int16
+	Correlation  int32
+	ClientID     string // "" when null
+	HasClientID  bool
+	Size         int // of the request in bytes, without its length field
+	Conn         *wire.Conn
+	Received     time.Time
+	// Throttle is the throttle time of the response: how long the client must wait before its
+	// next request.
+	Throttle time.Duration
+
+	listenerKinds Listeners   // the kinds of the listener that received the request
+	rights        *acl.Rights // of the client; nil: all
+	watch         stopwatch
+}
+
+// identityWithoutConn is the identity of a Call without a connection.
+var identityWithoutConn = wire.Identity{Principal: wire.Anonymous, Host: "/"}
+
+func (c *Call) identity() *wire.Identity {
+	if c.Conn == nil {
+		return &identityWithoutConn
+	}
+	return c.Conn.Identity()
+}
+
+// Principal returns the client's principal, in Kafka's notation.
+func (c *Call) Principal() string { return c.identity().Principal }
+
+// Listener returns the name of the listener that received the request. The client gets the brokers'
+// addresses on that listener.
+func (c *Call) Listener() string { return c.identity().Listener }
+
+// Host returns the client's address without port, in the notation of Kafka's group descriptions
+// ("/127.0.0.1").
+func (c *Call) Host() string { return c.identity().Host }
+
+// Software returns the client's software name and version from ApiVersions.
+func (c *Call) Software() wire.Software {
+	if c.Conn == nil {
+		return wire.Software{}
+	}
+	return c.Conn.Software()
+}
+
+// ErrClose, returned or wrapped by a handler, closes the connection without a response.
+var ErrClose = errors.New("api: close the connection")
+
+// CloseAfter, returned by a handler together with a response, closes the connection when that is
+// written. Why is for the log.
+type CloseAfter struct{ Why string }
+
+func (e *CloseAfter) Error() string { return e.Why }
+
+// Route is an API key with the versions served and the handler. Families return their routes from a
+// method Routes() []Route, and package node passes all of them to New:
+//
+//	func (t *Topics) Routes() []Route {
+//		return []Route{
+//			On(kmsg.CreateTopics, 2, 7, t.create),
+//			On(kmsg.DeleteTopics, 1, 6, t.delete),
+//		}
+//	}
+//
+//	func (t *Topics) create(ctx context.Context, c *Call, req *kmsg.CreateTopicsRequest) (kmsg.Response, error)
+//
+// A handler may block; ctx ends with the connection. If it may wait for long, the route needs
+// Parks. The handler returns a response or an error. A *kerr.Error, also a wrapped one, becomes the
+// response's top-level error code. Any other error is a bug or a failing disk and becomes
+// UNKNOWN_SERVER_ERROR. If the response has no top-level error code, an error closes the
+// connection, as ErrClose does; such handlers set the error codes of the elements themselves. API
+// sets the response's version. The handler may keep strings and byte slices of the request.
+type Route struct {
+	Key      kmsg.Key
+	Min, Max int16
+	// AdvertiseMin differs from Min for Produce only (KAFKA-18659).
+	AdvertiseMin int16
+	// ParksLong: the handler may wait for long; see Parks.
+	ParksLong bool
+	// Denied, for a private key, is called for a node without the right to it, and returns the
+	// response; if that or Denied is nil, the connection is closed.
+	Denied func(c *Call, body []byte) []byte
+	// quick: the handler does not block; it may return a wire.Pending. See wire.Kind.
+	quick bool
+	// access is set by New.
+	access Access
+	// A route has one of the handlers. raw decodes the body itself, and keeps neither c nor
+	// body. typed gets a kmsg request.
+	raw   func(ctx context.Context, c *Call, body []byte) (wire.Reply, wire.Pending)
+	typed func(ctx context.Context, c *Call, req kmsg.Request) (kmsg.Response, error)
+}
+
+// On returns a route that serves the versions from first to last.
+func On[R kmsg.Request](key kmsg.Key, first, last int16, h func(ctx context.Context, c *Call, req R) (kmsg.Response, error)) Route {
+	return Route{Key: key, Min: first, Max: last, AdvertiseMin: first,
+		typed: func(ctx context.Context, c *Call, req kmsg.Request) (kmsg.Response, error) {
+			return h(ctx, c, req.(R))
+		}}
+}
+
+// FirstPrivate is the first of our own API keys, for requests between Gregor's nodes that Kafka
+// does not have.
+const FirstPrivate kmsg.Key = 32000
+
+// Private returns a route for one of our own API keys, with version 0 and flexible headers.
+// ApiVersions does not return it, and client listeners do not accept it. The handler borrows the
+// body, and must check it before it allocates memory for it.
+func Private(key kmsg.Key, h func(ctx context.Context, c *Call, body []byte) (wire.Reply, wire.Pending)) Route {
+	return Route{Key: key, raw: h}
+}
+
+// Parks marks a route whose handler may wait for long, as JoinGroup does.
+func (r Route) Parks() Route { r.ParksLong = true; return r }
+
+// seenSet has the names that a request has named before. Large descriptions are returned once, even
+// if the request repeats a name: otherwise a small request could cause a response of gigabytes.
+type seenSet[K comparable] map[K]struct{}
+
+// add adds k and tells whether it is new.
+func (o seenSet[K]) add(k K) bool {
+	if _, again := o[k]; again {
+		return false
+	}
+	o[k] = struct{}{}
+	return true
+}

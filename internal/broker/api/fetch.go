@@ -1,0 +1,361 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package api
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/broker/replica"
+	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/wire"
+	"gregor/internal/security/acl"
+)
+
+// Fetch, key 1, versions 4-18
+//
+// Behaviours:
+//   - Partitions are read in the order of the request, or of the session, which moves those
+//     that returned records to the end. The total is at most max bytes, but the first
+//     partition with records returns at least one batch (KIP-74).
+//   - Only whole batches are returned. The first may begin before the fetch offset.
+//   - Consumers read up to the high watermark or the last stable offset, and get the aborted
+//     transactions in that range.
+//   - While there are fewer than min bytes, the request waits up to max wait. An error, a
+//     diverging epoch or a preferred replica is returned at once.
+//   - fetch_session.go describes sessions.
+//   - Records are sent from the log's file without being copied.
+//
+// Versions:
+//
+//	4   isolation level, aborted transactions (KIP-98)
+//	5   log start offset
+//	7   sessions (KIP-227)
+//	9   current leader epoch (KIP-320)
+//	10  zstd (KIP-110)
+//	11  rack, preferred replica (KIP-392)
+//	12  flexible; last fetched epoch, diverging epoch, current leader (KIP-595)
+//	13  topic ids (KIP-516)
+//	14  OFFSET_MOVED_TO_TIERED_STORAGE (KIP-405)
+//	15  replica state instead of replica id (KIP-903)
+//	16  endpoints of current leaders (KIP-951)
+//	17  directory id of the replica (KIP-853)
+//	18  high watermark of the replica (KIP-1166)
+
+// FetchConfig configures Fetch.
+type FetchConfig struct {
+	Partitions Partitions
+	Sessions   *Sessions
+	MaxBytes   int          // the broker's fetch.max.bytes; 0: 55 MiB
+	Metrics    TopicMetrics // may be nil
+	Memory     *Memory      // shared by all request families; nil: its own
+	Quotas     *Quotas      // nil: none
+	// Failed is called for errors that are none of Kafka's. May be nil.
+	Failed func(c *Call, err error)
+	// Errors counts the partitions that could not be read, by error code. May be nil.
+	Errors func(key, code int16, n int)
+	// Flushed accepts the flushed offsets of followers. May be nil.
+	Flushed flushNoticeHandler
+	// Inner tells whether replicas may fetch from a listener; nil: from all.
+	Inner func(listener string) bool
+}
+
+// Fetch serves Fetch requests.
+//
+// Concurrency: only the pool, the counter and the sessions change. A request's state belongs
+// to its connection's goroutine.
+type Fetch struct {
+	cfg               FetchConfig
+	pool              sync.Pool    // of *fetchState
+	waitingPartitions atomic.Int64 // partitions of all waiting fetches
+
+	replicaSessions replicaSessions
+}
+
+// NewFetch returns a Fetch.
+func NewFetch(cfg FetchConfig) *Fetch {
+	if cfg.MaxBytes <= 0 {
+		cfg.MaxBytes = 55 << 20
+	}
+	if cfg.Memory == nil {
+		cfg.Memory = NewMemory(0)
+	}
+	if cfg.Sessions == nil {
+		cfg.Sessions = NewSessions(1000)
+	}
+	return &Fetch{cfg: cfg, replicaSessions: replicaSessions{byID: map[int32]*replicaSession{}}}
+}
+
+// Routes returns the routes of Fetch and FlushNotice.
+func (f *Fetch) Routes() []Route {
+	return []Route{Private(keyFlushNotice, f.flushNotice), {Key: kmsg.Fetch, Min: 4, Max: 18, AdvertiseMin: 4, ParksLong: true, raw: f.serve}}
+}
+
+// fetchState is the state of one request. It is pooled.
+type fetchState struct {
+	f              *Fetch
+	request        fetchRequest
+	throttle       int32 // milliseconds
+	reservedMemory int64
+	listener       string
+	rights         *acl.Rights // when the request came
+	rack           string
+	session        *fetchSession
+	replicaSession *replicaSession // for a replica's request
+	errorCode      int16           // top-level
+	partitions     []fetchPartition
+	forgotten      []partitionKey
+	leaders        []Leader
+	names          map[string]string // topic names of earlier requests, to allocate each once
+	recordBytes    int               // read
+	respondNow     bool              // there is an error or another reason not to wait
+	quota          fetchQuota
+
+	body            []byte
+	recordPositions []recordPosition
+	replyParts      []wire.Part
+}
+
+// recordPosition is the offset in body at which a partition's records are inserted.
+type recordPosition struct{ offset, partition int }
+
+func (f *Fetch) newState() *fetchState {
+	s, ok := f.pool.Get().(*fetchState)
+	if !ok {
+		s = &fetchState{f: f, names: map[string]string{}}
+	}
+	return s
+}
+
+// Release releases the records and returns the state to the pool. Package wire calls it when
+// the response is written.
+func (s *fetchState) Release() {
+	s.releaseRecords()
+	s.f.cfg.Memory.release(s.reservedMemory)
+	clear(s.partitions)
+	clear(s.forgotten)
+	clear(s.leaders)
+	clear(s.replyParts)
+	s.reservedMemory, s.session, s.replicaSession, s.errorCode, s.quota = 0, nil, nil, 0, fetchQuota{}
+	s.partitions, s.forgotten, s.leaders = s.partitions[:0], s.forgotten[:0], s.leaders[:0]
+	s.body, s.recordPositions, s.replyParts = s.body[:0], s.recordPositions[:0], s.replyParts[:0]
+	if len(s.names) > 256 {
+		clear(s.names)
+	}
+	if cap(s.partitions) <= 4096 && cap(s.body) <= maxPooledBody {
+		s.f.pool.Put(s)
+	}
+}
+
+// releaseRecords releases the records that were read.
+func (s *fetchState) releaseRecords() {
+	for i := range s.partitions {
+		if r := &s.partitions[i].result.Slice; r.Release != nil {
+			r.Release()
+			r.Release = nil
+		}
+	}
+}
+
+func (s *fetchState) partitionKey(topic []byte, id [16]byte, index int32) partitionKey {
+	name, ok := s.names[string(topic)]
+	if !ok && len(topic) > 0 {
+		name = string(topic)
+		s.names[name] = name
+	}
+	return partitionKey{name, id, index}
+}
+
+func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wire.Pending) {
+	q, err := parseFetch(c.Version, body, nil)
+	if err != nil {
+		return wire.Reply{None: true, Close: true, Why: "Fetch: " + err.Error()}, nil
+	}
+	need := 2 * int64(q.partitions) * elementBytes
+	if !f.cfg.Memory.fits(need) || q.partitions > maxElements {
+		return wire.Reply{None: true, Close: true, Why: "Fetch: too many partitions"}, nil
+	}
+	if q.sessionEpoch > 0 && q.replica < 0 {
+		// All partitions of the session are read. A session may have grown beyond the
+		// largest reservation; then no other large request is served at the same time.
+		need = min(need+2*int64(f.cfg.Sessions.size(q.sessionID))*elementBytes, f.cfg.Memory.largestClaim())
+	}
+	c.watch.pause()
+	held, err := f.cfg.Memory.acquire(ctx, need)
+	c.watch.resume()
+	if err != nil {
+		return wire.Reply{None: true, Close: true}, nil
+	}
+	s := f.newState()
+	s.reservedMemory, s.throttle = held, c.throttleMillis()
+	s.request, s.listener, s.rights = q, c.Listener(), c.rights
+	if len(q.rack) > 0 {
+		s.rack = string(q.rack)
+	} else {
+		s.rack = ""
+	}
+	_, _ = parseFetch(c.Version, body, s) // checked above
+	s.request.rack = nil
+	s.startQuota(c)
+	if q.replica >= 0 {
+		reply, pending := f.serveReplica(ctx, c, s)
+		if c.watch.on {
+			f.cfg.Quotas.chargeExempt(c.watch.read(), time.Now())
+		}
+		return reply, pending
+	}
+	if err := s.openSession(); err != nil {
+		s.errorCode = apierror.Code(err)
+		s.partitions = s.partitions[:0]
+		return s.reply(), nil
+	}
+	s.read(c)
+	wait := time.Duration(q.maxWait) * time.Millisecond
+	if wait <= 0 || len(s.partitions) == 0 || s.respondNow || s.recordBytes >= s.minBytes() {
+		return s.reply(), nil
+	}
+	w := s.awaitRecords(wait)
+	if w == nil {
+		// A partition has changed since it was read.
+		s.read(c)
+		if s.respondNow || s.recordBytes >= s.minBytes() {
+			return s.reply(), nil
+		}
+		if w = s.awaitRecords(wait); w == nil {
+			s.read(c)
+			return s.reply(), nil
+		}
+	}
+	return wire.Reply{}, w
+}
+
+func (s *fetchState) minBytes() int { return min(int(s.request.minBytes), s.maxBytes()) }
+func (s *fetchState) maxBytes() int {
+	n := min(int(s.request.maxBytes), s.f.cfg.MaxBytes)
+	if s.quota.maxBytes > 0 {
+		n = min(n, s.quota.maxBytes)
+	}
+	return n
+}
+
+// openSession finds the session that the request continues, and adds its partitions to s. A
+// request without a session may end one.
+func (s *fetchState) openSession() error {
+	q := &s.request
+	if q.sessionEpoch == initialEpoch || q.sessionEpoch == finalEpoch {
+		if q.sessionID != noSession {
+			s.f.cfg.Sessions.forget(q.sessionID)
+		}
+		return nil
+	}
+	session, parts, err := s.f.cfg.Sessions.incremental(time.Now(), q, s.partitions, s.forgotten)
+	if err != nil {
+		return err
+	}
+	s.session, s.partitions = session, parts
+	return nil
+}
+
+func (s *fetchState) isolation() replica.Isolation {
+	switch {
+	case s.request.replica >= 0:
+		return replica.ReadAll
+	case s.request.isolation == 1:
+		return replica.ReadCommitted
+	}
+	return replica.ReadUncommitted
+}
+
+// read reads all partitions, up to max bytes.
+func (s *fetchState) read(c *Call) {
+	s.releaseRecords()
+	s.recordBytes, s.respondNow = 0, false
+	s.leaders = s.leaders[:0]
+	left := s.maxBytes()
+	r := replica.ReadRequest{Isolation: s.isolation(), Rack: s.rack, MinOne: true, AnyReplica: s.request.version >= 11}
+	var forbidden error
+	for i := range s.partitions {
+		p := &s.partitions[i]
+		p.code, p.leader = 0, -1
+		if s.rights != nil && (i == 0 || !s.sameTopic(i-1, i)) {
+			forbidden = s.forbidden(&p.key)
+		}
+		if forbidden != nil {
+			p.partition = nil
+			s.fail(c, p, forbidden)
+			continue
+		}
+		var err error
+		if s.request.version >= 13 {
+			p.partition, err = s.f.cfg.Partitions.GetByID(p.key.id, p.key.index)
+		} else {
+			p.partition, err = s.f.cfg.Partitions.GetName(p.key.topic, p.key.index)
+		}
+		if err == nil {
+			r.From, r.CurrentLeaderEpoch, r.LastFetchedEpoch = p.offset, p.leaderEpoch, p.lastFetchedEpoch
+			r.MaxBytes = max(0, min(int(p.maxBytes), left))
+			p.result, err = p.partition.Read(r)
+		}
+		if err != nil {
+			s.fail(c, p, err)
+			continue
+		}
+		if n := p.result.Slice.N; n > 0 {
+			s.recordBytes += n
+			left = max(0, left-n)
+			r.MinOne = false
+		}
+		if p.result.Diverging != nil || p.result.Nearer != nil {
+			s.respondNow = true
+		}
+	}
+}
+
+// forbidden returns an error if the client may not read a topic.
+func (s *fetchState) forbidden(k *partitionKey) error {
+	switch {
+	case s.request.version >= 13:
+		return forbiddenByID(s.rights, acl.Read, s.f.cfg.Partitions.TopicName(k.id))
+	case !s.rights.May(acl.Topic, acl.Read, k.topic):
+		return kerr.TopicAuthorizationFailed
+	}
+	return nil
+}
+
+// fail sets a partition's error.
+func (s *fetchState) fail(c *Call, p *fetchPartition, err error) {
+	s.respondNow = true
+	if p.result.Slice.Release != nil {
+		p.result.Slice.Release()
+	}
+	p.result = replica.Read{HighWatermark: -1, LastStable: -1, LogStart: -1}
+	if apierror.Kind(err) == nil && s.f.cfg.Failed != nil {
+		s.f.cfg.Failed(c, err)
+	}
+	p.code = apierror.Code(err)
+	if p.code == kerr.KafkaStorageError.Code && s.request.version <= 5 {
+		p.code = kerr.NotLeaderForPartition.Code
+	}
+	if s.f.cfg.Errors != nil {
+		s.f.cfg.Errors(int16(kmsg.Fetch), p.code, 1)
+	}
+	topic := p.key.topic
+	if p.partition != nil {
+		topic = p.partition.Topic()
+		if m := s.f.cfg.Metrics; m != nil {
+			m.FetchFailed(topic)
+		}
+	}
+	if s.request.version >= 16 && (p.code == kerr.NotLeaderForPartition.Code || p.code == kerr.FencedLeaderEpoch.Code) {
+		if topic == "" {
+			topic = s.f.cfg.Partitions.TopicName(p.key.id)
+		}
+		p.leader = len(s.leaders)
+		s.leaders = append(s.leaders, s.f.cfg.Partitions.Leader(topic, p.key.index, s.listener))
+	}
+}

@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package api
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/broker/replica"
+	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/wire"
+)
+
+// reply returns the response.
+func (s *fetchState) reply() wire.Reply {
+	if s.quota.enabled {
+		s.throttleReply()
+	}
+	q := &s.request
+	var sessionID int32
+	switch {
+	case s.errorCode != 0:
+	case s.replicaSession != nil:
+		s.markReported()
+		sessionID = s.replicaSession.id
+	case s.session != nil:
+		sessionID = s.session.id
+		if err := s.session.markReported(q.sessionEpoch, s.partitions); err != nil {
+			s.errorCode = apierror.Code(err)
+			s.releaseRecords()
+			s.partitions = s.partitions[:0]
+		}
+	case q.version >= 7 && q.sessionEpoch == initialEpoch && !s.quota.withheld:
+		if made := s.f.cfg.Sessions.create(time.Now(), false, q.version >= 13, s.partitions); made != nil {
+			sessionID = made.id
+		}
+	}
+	flexible := q.version >= 12
+	b := appendInt32(s.body, s.throttle)
+	if q.version >= 7 {
+		b = appendInt16(b, s.errorCode)
+		b = appendInt32(b, sessionID)
+	}
+	// Adjacent partitions of a topic share one topic entry.
+	topics := 0
+	last := -1
+	for i := range s.partitions {
+		if s.partitions[i].omit {
+			continue
+		}
+		if last < 0 || !s.sameTopic(last, i) {
+			topics++
+		}
+		last = i
+	}
+	b = appendArrayLength(b, flexible, topics)
+	for i := 0; i < len(s.partitions); {
+		if s.partitions[i].omit {
+			i++
+			continue
+		}
+		n, end := 0, i
+		for ; end < len(s.partitions) && (s.partitions[end].omit || s.sameTopic(i, end)); end++ {
+			if !s.partitions[end].omit {
+				n++
+			}
+		}
+		if q.version >= 13 {
+			b = append(b, s.partitions[i].key.id[:]...)
+		} else {
+			b = appendString(b, flexible, s.partitions[i].key.topic)
+		}
+		b = appendArrayLength(b, flexible, n)
+		for ; i < end; i++ {
+			if !s.partitions[i].omit {
+				b = s.encode(b, i)
+			}
+		}
+		if flexible {
+			b = append(b, 0)
+		}
+	}
+	if q.version >= 16 {
+		b = appendNodeEndpoints(b, s.leaders)
+	} else if flexible {
+		b = append(b, 0)
+	}
+	s.body = b
+	return s.assembleReply(flexible)
+}
+
+func (s *fetchState) sameTopic(i, j int) bool {
+	a, b := &s.partitions[i].key, &s.partitions[j].key
+	return a.id == b.id && a.topic == b.topic
+}
+
+func (s *fetchState) encode(b []byte, i int) []byte {
+	p, v := &s.partitions[i], s.request.version
+	r := &p.result
+	flexible := v >= 12
+	b = appendInt32(b, p.key.index)
+	b = appendInt16(b, p.code)
+	b = appendInt64(b, r.HighWatermark)
+	b = appendInt64(b, r.LastStable)
+	if v >= 5 {
+		b = appendInt64(b, r.LogStart)
+	}
+	switch {
+	case s.isolation() == replica.ReadCommitted && p.code == 0, p.code == kerr.UnknownTopicOrPartition.Code, p.code == kerr.UnknownTopicID.Code,
+		p.code == kerr.TopicAuthorizationFailed.Code:
+		// Kafka returns an empty array for partitions that it does not look up, and null for other errors.
+		b = appendArrayLength(b, flexible, len(r.Aborted))
+		for _, t := range r.Aborted {
+			b = appendInt64(b, t.ProducerID)
+			b = appendInt64(b, t.FirstOffset)
+			if flexible {
+				b = append(b, 0)
+			}
+		}
+	case flexible:
+		b = append(b, 0)
+	default:
+		b = appendInt32(b, -1)
+	}
+	if v >= 11 {
+		preferred := int32(-1)
+		if r.Nearer != nil {
+			preferred = *r.Nearer
+		}
+		b = appendInt32(b, preferred)
+	}
+	if flexible {
+		b = binary.AppendUvarint(b, uint64(r.Slice.N+1))
+	} else {
+		b = appendInt32(b, int32(r.Slice.N))
+	}
+	if r.Slice.N > 0 {
+		s.recordPositions = append(s.recordPositions, recordPosition{len(b), i})
+		switch m := s.f.cfg.Metrics; {
+		case m == nil:
+		case s.request.replica >= 0:
+			m.Replicated(p.partition.Topic(), r.Slice.N)
+		default:
+			m.Fetched(p.partition.Topic(), r.Slice.N)
+		}
+	}
+	if !flexible {
+		return b
+	}
+	tags := 0
+	if r.Diverging != nil {
+		tags++
+	}
+	if p.leader >= 0 {
+		tags++
+	}
+	if p.leaderLogEnd >= 0 {
+		tags++
+	}
+	b = append(b, byte(tags))
+	if r.Diverging != nil {
+		b = append(b, 0, 13)
+		b = appendInt32(b, r.Diverging.Epoch)
+		b = appendInt64(b, r.Diverging.End)
+		b = append(b, 0)
+	}
+	if p.leader >= 0 {
+		b = appendLeader(b, 1, s.leaders[p.leader])
+	}
+	if p.leaderLogEnd >= 0 {
+		b = binary.AppendUvarint(b, tagLogEnd)
+		b = append(b, 8)
+		b = appendInt64(b, p.leaderLogEnd)
+	}
+	return b
+}
+
+// assembleReply inserts the records into the encoded body, without copying them: the reply
+// alternates between parts of the body and records.
+func (s *fetchState) assembleReply(flexible bool) wire.Reply {
+	reply := wire.Reply{Flexible: flexible, Owner: s}
+	if len(s.recordPositions) == 0 {
+		reply.Body = s.body
+		return reply
+	}
+	reply.Body = s.body[:s.recordPositions[0].offset]
+	for i, cut := range s.recordPositions {
+		s.replyParts = append(s.replyParts, recordsPart(&s.partitions[cut.partition].result.Slice))
+		end := len(s.body)
+		if i+1 < len(s.recordPositions) {
+			end = s.recordPositions[i+1].offset
+		}
+		if end > cut.offset {
+			s.replyParts = append(s.replyParts, wire.Part{Bytes: s.body[cut.offset:end]})
+		}
+	}
+	reply.Parts = s.replyParts
+	return reply
+}

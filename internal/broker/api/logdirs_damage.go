@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package api
+
+import (
+	"encoding/json"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/broker/replica"
+	"gregor/internal/broker/storage"
+)
+
+// tagDamage, in a partition of a DescribeLogDirs response, tells in JSON what
+// became of damaged records (docs/formats/replication.md). A partition without any
+// has no tag.
+const tagDamage = 10000
+
+// logDamage is the tag's content. Offsets are [first, next).
+type logDamage struct {
+	Damaged  [][2]int64 `json:"damaged,omitempty"`
+	WaitsFor []int32    `json:"waits_for,omitempty"`
+	Repaired int        `json:"repaired,omitempty"`
+	Lost     [][2]int64 `json:"lost,omitempty"`
+}
+
+func addDamage(rp *kmsg.DescribeLogDirsResponseDirTopicPartition, d replica.Damage) {
+	if len(d.Open)+d.Repaired+len(d.Lost) == 0 {
+		return
+	}
+	ranges := func(rs []storage.LostRecords) (out [][2]int64) {
+		for _, r := range rs {
+			out = append(out, [2]int64{r.First, r.Next})
+		}
+		return out
+	}
+	b, err := json.Marshal(logDamage{ranges(d.Open), d.Brokers, d.Repaired, ranges(d.Lost)})
+	if err == nil {
+		rp.UnknownTags.Set(tagDamage, b)
+	}
+}

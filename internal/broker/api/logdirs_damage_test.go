@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package api
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/broker/replica"
+	"gregor/internal/broker/storage"
+)
+
+func TestDamageTag(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		d    replica.Damage
+		want string
+	}{
+		{replica.Damage{}, ""},
+		{replica.Damage{Repaired: 2}, `{"repaired":2}`},
+		{replica.Damage{Open: []storage.LostRecords{{First: 3, Next: 5}}, Brokers: []int32{2}, Lost: []storage.LostRecords{{First: 7, Next: 8}, {First: 9, Next: 11}}},
+			`{"damaged":[[3,5]],"waits_for":[2],"lost":[[7,8],[9,11]]}`},
+	} {
+		p := kmsg.NewDescribeLogDirsResponseDirTopicPartition()
+		addDamage(&p, c.d)
+		got := ""
+		p.UnknownTags.Each(func(tag uint32, b []byte) {
+			if tag == tagDamage {
+				got = string(b)
+			}
+		})
+		if got != c.want {
+			t.Errorf("%+v: %s, want %s", c.d, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package api
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// families returns the routes of all families of Kafka's requests. Their handlers must not be
+// called.
+func families() [][]Route {
+	return [][]Route{
+		NewProduce(ProduceConfig{}).Routes(), NewFetch(FetchConfig{}).Routes(),
+		new(Offsets).Routes(), new(Records).Routes(), new(Producers).Routes(), new(LogDirs).Routes(), new(Elections).Routes(),
+		new(Metadata).Routes(), new(Topics).Routes(), new(Cluster).Routes(), new(Configs).Routes(), new(Groups).Routes(),
+		new(ConsumerGroups).Routes(), new(ShareGroups).Routes(), new(ShareState).Routes(), new(ShareFetch).Routes(),
+		(&Telemetry{Receiver: noReceiver{}}).Routes(), new(Brokers).Routes(), new(Voters).Routes(), new(SASL).Routes(), new(Txns).Routes(), new(Markers).Routes(),
+		new(StreamsGroups).Routes(),
+		new(ACLs).Routes(), new(ScramUsers).Routes(), new(Tokens).Routes(), new(ClientQuotas).Routes(),
+	}
+}
+
+type noReceiver struct{ TelemetryReceiver }
+
+// The reasons why APIs are not served.
+const (
+	ownQuorum = "Left out: controllers replicate the metadata log with requests of their own."
+)
+
+// notServed has the reason for each API of Kafka without a route.
+var notServed = map[kmsg.Key]string{
+	kmsg.Vote: ownQuorum, kmsg.BeginQuorumEpoch: ownQuorum, kmsg.EndQuorumEpoch: ownQuorum, kmsg.FetchSnapshot: ownQuorum,
+}
+
+// kafkaName returns the name of an API as Kafka spells it.
+func kafkaName(key kmsg.Key) string {
+	return strings.NewReplacer("ID", "Id", "ACL", "Acl", "SASL", "Sasl", "SCRAM", "Scram",
+		"AlterPartitionAssignments", "AlterPartitionReassignments").Replace(key.Name())
+}
+
+// Reference returns docs/reference/apis.md: all APIs of Kafka 4.4, and the versions that are served.
+func Reference() (string, error) {
+	a, err := New(Config{}, families()...)
+	if err != nil {
+		return "", err
+	}
+	var b strings.Builder
+	b.WriteString(`# APIs
+
+<!-- Printed from the table of routes by ` + "`go generate ./internal/broker/api`" + `. Do not edit. -->
+
+All requests of Kafka 4.4's protocol, with the versions that Kafka and Gregor serve. ` + "`kafka-broker-api-versions`" + `
+asks a running broker. A request for an API or version that is not served closes the connection, as in Kafka.
+Listeners: *brokers* are those of brokers, *nodes* the inter-broker and controller listeners, *all* are both.
+
+| Key | API | Kafka | Gregor | Listeners | |
+|---|---|---|---|---|---|
+`)
+	for key := range layouts {
+		l := &layouts[key]
+		if l.fields == "" {
+			continue
+		}
+		served, note := "–", notServed[kmsg.Key(key)]
+		r := a.routes[key]
+		if (r == nil) == (note == "") {
+			return "", fmt.Errorf("api key %d: served, or a reason why not, but not both", key)
+		}
+		if r != nil {
+			served = versions(r.Min, r.Max)
+			if r.Min != l.min || r.Max != l.max {
+				note = "Other versions are not built yet."
+			}
+		}
+		fmt.Fprintf(&b, "| %d | %s | %s | %s | %s | %s |\n", key, kafkaName(kmsg.Key(key)), versions(l.min, l.max), served,
+			listenerNames[accessByKey[key].Listeners], note)
+	}
+	return b.String(), nil
+}
+
+var listenerNames = map[Listeners]string{allListeners: "all", nodeListeners: "nodes", ClientListener | BrokerListener: "brokers"}
+
+func versions(first, last int16) string {
+	if first == last {
+		return fmt.Sprint(first)
+	}
+	return fmt.Sprintf("%d–%d", first, last)
+}
+
+// MatchesReference tells whether a serves exactly what Reference says.
+func (a *API) MatchesReference() bool {
+	all, err := New(Config{}, families()...)
+	return err == nil && slices.Equal(a.Served(), all.Served())
+}

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package api
+
+import (
+	"context"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/broker/access/authorizer"
+	"gregor/internal/broker/meta"
+	"gregor/internal/security/acl"
+)
+
+// may tells whether the client may do an operation on a resource.
+func (c *Call) may(t acl.ResourceType, op acl.Operation, name string) bool {
+	return c.rights.May(t, op, name)
+}
+
+// mayOnCluster tells whether the client may do an operation on the cluster.
+func (c *Call) mayOnCluster(op acl.Operation) bool {
+	return c.rights.May(acl.Cluster, op, acl.ClusterName)
+}
+
+// clusterOperations returns the client's authorized operations on the cluster for a response. As in
+// Kafka, who may not describe the cluster has none.
+func (c *Call) clusterOperations(asked bool) int32 {
+	switch {
+	case !asked:
+		return acl.OperationsNotRequested
+	case !c.rights.Quiet().May(acl.Cluster, acl.Describe, acl.ClusterName):
+		return 0
+	}
+	return c.rights.Operations(acl.Cluster, acl.ClusterName)
+}
+
+// topicOperations returns the client's authorized operations on a topic for a response.
+func (c *Call) topicOperations(asked bool, topic string) int32 {
+	if !asked {
+		return acl.OperationsNotRequested
+	}
+	return c.rights.Operations(acl.Topic, topic)
+}
+
+// forbiddenByID returns an error if a client may not do an operation on a topic that it identifies by
+// id. name is "" if no topic has the id; that is an error too, because one may get it meanwhile.
+func forbiddenByID(r *acl.Rights, op acl.Operation, name string) error {
+	switch {
+	case name == "":
+		return kerr.UnknownTopicID
+	case !r.May(acl.Topic, op, name):
+		return kerr.TopicAuthorizationFailed
+	}
+	return nil
+}
+
+// address returns the client's address as in the entries of access control.
+func (c *Call) address() string { return strings.TrimPrefix(c.Host(), "/") }
+
+// authorized calls the handler with what the client may do of the request. What the active
+// controller decides is checked there, unless that may be of a version without access control.
+func (a *API) authorized(ctx context.Context, r *Route, c *Call, req kmsg.Request) (kmsg.Response, error) {
+	if c.rights == nil {
+		return r.typed(ctx, c, req)
+	}
+	img := a.cfg.Images.Image()
+	if authorizer.OnController(r.Key) && img.Level() >= meta.SecurityLevel {
+		return r.typed(ctx, c, req)
+	}
+	refused, finish := authorizer.Check(c.rights, img, req)
+	if refused != nil {
+		return refused, nil
+	}
+	resp, err := r.typed(ctx, c, req)
+	if err == nil && finish != nil {
+		finish(resp)
+	}
+	return resp, err
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package api
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/protocol/wire"
+	"gregor/internal/security/acl"
+)
+
+// TestOldController: a broker checks also what the controller decides, while that may be of a version
+// without access control.
+func TestOldController(t *testing.T) {
+	t.Parallel()
+	for _, level := range []int16{1, meta.SecurityLevel} {
+		img, _, err := meta.Empty().With([]meta.Record{meta.ClusterRecord{ID: "c"}, meta.FeatureRecord{Name: meta.GregorVersion, Level: level}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		forwarded := false
+		a, err := New(Config{
+			Rules:  func() *acl.Rules { return acl.NewRules(func(func(acl.Entry) bool) {}, acl.Options{}) },
+			Images: &oneImage{img: img},
+		}, []Route{On(kmsg.UnregisterBroker, 0, 0, func(context.Context, *Call, *kmsg.UnregisterBrokerRequest) (kmsg.Response, error) {
+			forwarded = true
+			return kmsg.NewPtrUnregisterBrokerResponse(), nil
+		})})
+		if err != nil {
+			t.Fatal(err)
+		}
+		reply, _ := a.Serve(t.Context(), &wire.Request{Key: int16(kmsg.UnregisterBroker), Body: kmsg.NewPtrUnregisterBrokerRequest().AppendTo(nil)})
+		resp := kmsg.NewPtrUnregisterBrokerResponse()
+		if err := resp.ReadFrom(reply.Body); err != nil {
+			t.Fatal(err)
+		}
+		if refused := resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code; refused == forwarded || forwarded != (level >= meta.SecurityLevel) {
+			t.Errorf("level %d: forwarded %v, error %d", level, forwarded, resp.ErrorCode)
+		}
+	}
+}
+
+// TestRequestsOfNodes: our own requests close the connection of a client that is no node.
+func TestRequestsOfNodes(t *testing.T) {
+	t.Parallel()
+	for _, super := range []string{"User:admin", wire.Anonymous} {
+		a, err := New(Config{Rules: func() *acl.Rules {
+			return acl.NewRules(func(func(acl.Entry) bool) {}, acl.Options{SuperUsers: []string{super}})
+		}}, []Route{Private(FirstPrivate, func(context.Context, *Call, []byte) (wire.Reply, wire.Pending) {
+			return wire.Reply{Body: []byte{1}}, nil
+		})})
+		if err != nil {
+			t.Fatal(err)
+		}
+		reply, _ := a.Serve(t.Context(), &wire.Request{Key: int16(FirstPrivate)})
+		if reply.Close != (super == "User:admin") || reply.Close && !strings.Contains(reply.Why, "super.users") {
+			t.Errorf("with the super user %s: %+v", super, reply)
+		}
+	}
+}

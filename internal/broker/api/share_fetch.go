@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package api
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/broker/replica/delivery"
+	"gregor/internal/broker/replica/inflight"
+	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/wire"
+	"gregor/internal/security/acl"
+)
+
+// ShareFetch serves the records of share groups (KIP-932). ShareFetch 1-2, ShareAcknowledge 1-2.
+//
+// Behaviours:
+//   - Both requests count the epoch of one session. ShareFetch opens it with epoch 0. Epoch -1, or the
+//     end of the connection, closes it and releases the member's records.
+//   - Acknowledgements are answered when they are stored. Those of a partition count all or none.
+//   - Records are acquired after that, and sent from the log's file without being copied.
+//   - Differs from Kafka: a fetch with acknowledgements does not wait for records, because its client
+//     waits for their outcome.
+//   - Both requests return UNSUPPORTED_VERSION until the feature share.version is at level 1.
+//
+// Versions: 2 renewal of locks (KIP-1222), acquire mode (KIP-1206).
+type ShareFetch struct {
+	Delivery   *delivery.Service
+	Partitions Partitions
+	// Enabled tells whether the feature share.version is on.
+	Enabled  func() bool
+	MaxBytes int // the broker's fetch.max.bytes
+	Memory   *Memory
+	Quotas   *Quotas
+	Metrics  TopicMetrics
+	// Errors counts the errors in responses, by error code.
+	Errors func(key, code int16, n int)
+}
+
+// Routes returns the routes of these requests.
+func (f *ShareFetch) Routes() []Route {
+	return []Route{
+		{Key: kmsg.ShareFetch, Min: 1, Max: 2, AdvertiseMin: 1, ParksLong: true, raw: f.serve},
+		{Key: kmsg.ShareAcknowledge, Min: 1, Max: 2, AdvertiseMin: 1, ParksLong: true, raw: f.serve},
+	}
+}
+
+const (
+	// shareAckTimeout is how long a request waits for the share coordinator: half of the time after
+	// which clients give it up.
+	shareAckTimeout = 15 * time.Second
+	// shareRequestGrowth is about how much larger a request becomes by decoding, at most.
+	shareRequestGrowth = 8
+)
+
+// shareCall is the state of one request.
+type shareCall struct {
+	*ShareFetch
+	call    *Call
+	request shareRequest
+	lock    time.Duration
+	results shareResults
+	refused map[[16]byte]error // the decisions of access control, by topic
+}
+
+// shareResult is a partition of a response.
+type shareResult struct {
+	delivery.Fetched
+	receipt delivery.Receipt
+	ackErr  error
+}
+
+type shareResults map[delivery.PartitionID]*shareResult
+
+func (rs shareResults) of(id delivery.PartitionID) *shareResult {
+	if rs[id] == nil {
+		rs[id] = &shareResult{Fetched: delivery.Fetched{ID: id}}
+	}
+	return rs[id]
+}
+
+// Release implements wire.Releaser.
+func (rs shareResults) Release() {
+	for _, r := range rs {
+		r.Release()
+	}
+}
+
+func (f *ShareFetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wire.Pending) {
+	c.watch.pause()
+	held, err := f.Memory.acquire(ctx, min(shareRequestGrowth*int64(len(body)), f.Memory.largestClaim()))
+	c.watch.resume()
+	if err != nil {
+		return wire.Reply{None: true, Close: true}, nil
+	}
+	s := shareCall{ShareFetch: f, call: c, results: shareResults{}}
+	if s.request, err = parseShareRequest(c.Key == int16(kmsg.ShareFetch), c.Version, body); err != nil {
+		f.Memory.release(held)
+		return wire.Reply{None: true, Close: true, Why: kmsg.NameForKey(c.Key) + ": " + err.Error()}, nil
+	}
+	session, err := s.session(ctx)
+	if err == nil {
+		s.acknowledge(session)
+	}
+	q := &s.request
+	wait := time.Duration(q.maxWait) * time.Millisecond
+	if len(q.acks) > 0 {
+		wait = 0
+	}
+	// A request that waits holds no memory reservation.
+	q.acks, q.partitions, q.forgotten = nil, nil, nil
+	f.Memory.release(held)
+
+	c.watch.pause()
+	if errors.Is(err, kerr.ShareSessionLimitReached) {
+		select { // as in Kafka, so that the client does not ask again at once
+		case <-time.After(wait):
+		case <-ctx.Done():
+		}
+	}
+	s.awaitReceipts(ctx)
+	c.watch.resume()
+	if err == nil && q.fetch && !q.renewal && q.epoch != delivery.CloseEpoch {
+		s.fetch(ctx, session, wait)
+	}
+	return s.reply(err), nil
+}
+
+// session checks the request, and opens or continues its session.
+func (s *shareCall) session(connection context.Context) (session *delivery.Session, err error) {
+	q := &s.request
+	switch invalid := q.validate(); {
+	case !s.Enabled():
+		err = kerr.UnsupportedVersion
+	case q.group == "":
+		err = apierror.New(kerr.InvalidRequest, "The request has no group id.")
+	case !s.call.may(acl.Group, acl.Read, q.group):
+		err = kerr.GroupAuthorizationFailed
+	case invalid != nil:
+		err = invalid
+	case q.fetch && q.epoch == delivery.OpenEpoch:
+		session, err = s.Delivery.Open(connection, q.group, q.member, s.call.ClientID)
+	default:
+		session, err = s.Delivery.Continue(q.group, q.member, q.epoch)
+	}
+	if err == nil && q.fetch && q.epoch != delivery.CloseEpoch {
+		err = session.Update(q.partitions, q.forgotten)
+	}
+	return session, err
+}
+
+// forbidden returns an error if the client may not read a topic.
+func (s *shareCall) forbidden(topic [16]byte) error {
+	if s.call.rights == nil {
+		return nil
+	}
+	err, decided := s.refused[topic]
+	if !decided {
+		if s.refused == nil {
+			s.refused = map[[16]byte]error{}
+		}
+		err = forbiddenByID(s.call.rights, acl.Read, s.Partitions.TopicName(topic))
+		s.refused[topic] = err
+	}
+	return err
+}
+
+// acknowledge applies the acknowledgements, and then closes the session if the request is its last.
+func (s *shareCall) acknowledge(session *delivery.Session) {
+	q := &s.request
+	s.lock = session.LockDuration()
+	for _, id := range q.partitions {
+		acks := q.acks[id]
+		if s.results[id] != nil || q.fetch && len(acks) == 0 {
+			continue
+		}
+		r := s.results.of(id)
+		if r.ackErr = inflight.Validate(acks, q.renewal); r.ackErr == nil {
+			r.ackErr = s.forbidden(id.Topic)
+		}
+		if r.ackErr == nil && len(acks) > 0 {
+			r.receipt, r.ackErr = session.Acknowledge(id, acks)
+		}
+	}
+	if q.epoch == delivery.CloseEpoch {
+		session.Close()
+	}
+}
+
+func (s *shareCall) awaitReceipts(ctx context.Context) {
+	if len(s.results) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, shareAckTimeout)
+	defer cancel()
+	for _, r := range s.results {
+		if r.ackErr == nil {
+			r.ackErr = r.receipt.Wait(ctx)
+		}
+	}
+}
+
+func (s *shareCall) fetch(ctx context.Context, session *delivery.Session, wait time.Duration) {
+	q := &s.request
+	r := delivery.FetchRequest{
+		MaxWait: wait, MinBytes: int(q.minBytes), MaxBytes: max(0, min(int(q.maxBytes), s.MaxBytes)),
+		MaxRecords: int64(q.maxRecords), Strict: q.mode == recordLimit,
+		Forbidden: s.forbidden, Pause: s.call.watch.pause, Resume: s.call.watch.resume,
+	}
+	if !r.Strict {
+		r.PieceSize = int64(q.batchSize)
+	}
+	s.limitToQuota(&r)
+	for _, f := range session.Fetch(ctx, r) {
+		s.results.of(f.ID).Fetched = f
+	}
+}

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package api
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/wire"
+)
+
+// shareEncoder encodes the response to ShareFetch or ShareAcknowledge.
+type shareEncoder struct {
+	*shareCall
+	parts   []wire.Part // fields and records in turn
+	size    int         // of parts
+	b       []byte      // the fields after parts
+	leaders []Leader
+}
+
+// reply returns the response; err concerns the whole request.
+func (s *shareCall) reply(err error) wire.Reply {
+	e := shareEncoder{shareCall: s, b: make([]byte, 4, 64+64*len(s.results))} // the throttle time is known last
+	e.outcome(err)
+	if s.request.fetch || s.call.Version >= 2 {
+		e.b = appendInt32(e.b, int32(s.lock.Milliseconds()))
+	}
+	topics := s.results.byTopic()
+	e.b = appendArrayLength(e.b, true, len(topics))
+	for _, partitions := range topics {
+		id := partitions[0].ID.Topic
+		e.b = appendArrayLength(append(e.b, id[:]...), true, len(partitions))
+		name := s.Partitions.TopicName(id)
+		for _, r := range partitions {
+			e.partition(name, r)
+		}
+		e.b = append(e.b, 0)
+	}
+	e.b = appendArrayLength(e.b, true, len(e.leaders))
+	for _, l := range e.leaders {
+		e.b = appendString(appendInt32(e.b, l.Node), true, l.Host)
+		e.b = append(appendNullableString(appendInt32(e.b, l.Port), true, l.Rack), 0)
+	}
+	e.b = append(e.b, 0)
+	e.endPart()
+	s.charge(e.size)
+	binary.BigEndian.PutUint32(e.parts[0].Bytes, uint32(s.call.throttleMillis()))
+	return wire.Reply{Body: e.parts[0].Bytes, Parts: e.parts[1:], Flexible: true, Owner: s.results}
+}
+
+// byTopic returns the results of each topic, in the order of ids and indexes.
+func (rs shareResults) byTopic() (topics [][]*shareResult) {
+	all := slices.SortedFunc(maps.Values(rs), func(a, b *shareResult) int {
+		return cmp.Or(bytes.Compare(a.ID.Topic[:], b.ID.Topic[:]), cmp.Compare(a.ID.Index, b.ID.Index))
+	})
+	from := 0
+	for i, r := range all {
+		if i+1 == len(all) || all[i+1].ID.Topic != r.ID.Topic {
+			topics, from = append(topics, all[from:i+1]), i+1
+		}
+	}
+	return topics
+}
+
+func (e *shareEncoder) endPart() {
+	e.parts = append(e.parts, wire.Part{Bytes: slices.Clip(e.b)})
+	e.size += len(e.b)
+	e.b = e.b[len(e.b):]
+}
+
+// outcome encodes an error code and its message.
+func (e *shareEncoder) outcome(err error) {
+	code, message := apierror.Answer(err)
+	if code != 0 {
+		e.Errors(e.call.Key, code, 1)
+	}
+	e.b = appendNullableString(appendInt16(e.b, code), true, message)
+}
+
+func (e *shareEncoder) partition(topic string, r *shareResult) {
+	e.b = appendInt32(e.b, r.ID.Index)
+	if e.request.fetch {
+		e.outcome(r.Err)
+	}
+	e.outcome(r.ackErr)
+	var leader Leader
+	if err := errors.Join(r.Err, r.ackErr); errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.FencedLeaderEpoch) {
+		leader = e.Partitions.Leader(topic, r.ID.Index, e.call.Listener())
+		if leader.Host != "" && !seenNode(e.leaders, leader.Node) {
+			e.leaders = append(e.leaders, leader)
+		}
+	}
+	e.b = append(appendInt32(appendInt32(e.b, leader.Node), leader.Epoch), 0)
+	if e.request.fetch {
+		e.records(topic, r)
+	}
+	e.b = append(e.b, 0)
+}
+
+func (e *shareEncoder) records(topic string, r *shareResult) {
+	e.b = appendArrayLength(e.b, true, r.Bytes)
+	if r.Bytes > 0 {
+		e.endPart()
+		for i := range r.Batches {
+			e.parts = append(e.parts, recordsPart(&r.Batches[i]))
+		}
+		e.size += r.Bytes
+		e.Metrics.Fetched(topic, r.Bytes)
+	}
+	e.b = appendArrayLength(e.b, true, len(r.Deliveries))
+	for _, d := range r.Deliveries {
+		e.b = append(appendInt16(appendInt64(appendInt64(e.b, d.First), d.Last), d.Count), 0)
+	}
+}

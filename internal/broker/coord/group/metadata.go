@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package group
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"gregor/internal/broker/coord"
+	"gregor/internal/broker/meta"
+)
+
+var _ coord.MetadataFollower = (*Shard)(nil)
+
+// MetadataLoaded sets the metadata when the shard is loaded.
+func (s *Shard) MetadataLoaded(img *meta.Image) {
+	s.image, s.cluster.Image, s.cluster.NewTopics = img, img, img.Version()
+}
+
+// MetadataChanged sets the new metadata, deletes the offsets of deleted topics, and tells
+// groups about their topics.
+func (s *Shard) MetadataChanged(now time.Time, c coord.MetadataChange) coord.Result {
+	s.image, s.cluster.Image = c.New, c.New
+	r := s.deleteOffsetsOf(c.Deleted)
+	var changed []string
+	for t := range c.TopicChanges() {
+		if t.Old == nil || t.Recreated() {
+			s.cluster.NewTopics = c.New.Version()
+		}
+		if concernsAssignments(t) {
+			changed = append(changed, t.Name)
+		}
+	}
+	if len(changed) == 0 {
+		return r
+	}
+	for _, id := range s.sorted() {
+		e := s.groups[id]
+		if g, ok := e.group.(recorded); ok && slices.ContainsFunc(changed, g.Subscribes) {
+			x := s.decided(e, g, g.TopicsChanged(now))
+			r.Records, r.Notes = append(r.Records, x.Records...), append(r.Notes, x.Notes...)
+			r.Effects, r.Divisible = append(r.Effects, x.Effects...), true
+		}
+	}
+	return r
+}
+
+// concernsAssignments tells whether the topic has other partitions, or replicas on other brokers.
+func concernsAssignments(t meta.TopicChange) bool {
+	if t.Old == nil || t.New == nil || t.Recreated() || t.Old.Len() != t.New.Len() {
+		return true
+	}
+	for _, p := range t.Partitions() {
+		if !slices.Equal(p.Old.Replicas, p.New.Replicas) {
+			return true
+		}
+	}
+	return false
+}
+
+// Metadata is the present metadata of the cluster.
+func (s *Shard) Metadata() *meta.Image { return s.image }
+
+func (s *Shard) deleteOffsetsOf(topics []string) coord.Result {
+	if len(topics) == 0 {
+		return coord.Result{}
+	}
+	r := coord.Result{Divisible: true}
+	for _, id := range s.sorted() {
+		for _, topic := range topics {
+			parts := s.groups[id].topics[topic]
+			successor := s.image.Topic(topic)
+			for _, p := range slices.Sorted(maps.Keys(parts)) {
+				if o := parts[p].written; o != nil && successor != nil && o.TopicID == successor.ID {
+					continue // committed for the new topic with that name
+				}
+				if parts[p].hasOffset() {
+					r.Records = append(r.Records, offsetTombstone(id, topic, p))
+				}
+			}
+		}
+	}
+	return r
+}

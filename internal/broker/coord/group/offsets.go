@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package group
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/span"
+	"gregor/internal/broker/coord"
+)
+
+var errUnknownKey = fmt.Errorf("record of __consumer_offsets: %w", coord.ErrForeign)
+
+// expireAtOnce bounds the tombstones of one Tick, so that the expiry of a million offsets does
+// not block the loop.
+const expireAtOnce = 10_000
+
+// Commit stores offsets and answers with a *kmsg.OffsetCommitResponse that has
+// the request's topics in their order. The topics must have names, even if the client sent ids.
+func (s *Shard) Commit(now time.Time, req *kmsg.OffsetCommitRequest) coord.Result {
+	if g := s.group(req.Group); g != nil {
+		err := g.CheckCommit(now, req)
+		s.setTimer(s.groups[req.Group])
+		if err != nil {
+			return coord.Result{Err: err}
+		}
+	} else if req.Generation >= 0 {
+		if req.Version >= 9 {
+			return coord.Result{Err: kerr.GroupIDNotFound}
+		}
+		return coord.Result{Err: kerr.IllegalGeneration}
+	}
+	expires := int64(-1)
+	if req.RetentionTimeMillis != -1 {
+		expires = span.Add(now.UnixMilli(), req.RetentionTimeMillis)
+	}
+	var r coord.Result
+	reply := kmsg.NewPtrOffsetCommitResponse()
+	reply.Version = req.Version
+	for i := range req.Topics {
+		t := &req.Topics[i]
+		rt := kmsg.NewOffsetCommitResponseTopic()
+		rt.Topic, rt.TopicID = t.Topic, t.TopicID
+		for _, p := range t.Partitions {
+			rp := kmsg.NewOffsetCommitResponseTopicPartition()
+			rp.Partition = p.Partition
+			metadata := ""
+			if p.Metadata != nil {
+				metadata = *p.Metadata
+			}
+			if utf16Length(metadata) > s.cfg.MaxMetadata {
+				rp.ErrorCode = kerr.OffsetMetadataTooLarge.Code
+			} else {
+				r.Records = append(r.Records, offsetRecord(req.Group, t.Topic, p.Partition, Offset{
+					Offset: p.Offset, LeaderEpoch: max(p.LeaderEpoch, -1), Metadata: metadata,
+					CommittedAt: now.UnixMilli(), ExpiresAt: expires, TopicID: t.TopicID,
+				}))
+			}
+			rt.Partitions = append(rt.Partitions, rp)
+		}
+		reply.Topics = append(reply.Topics, rt)
+	}
+	s.stats.OffsetCommits += int64(len(r.Records))
+	r.Reply = reply
+	return r
+}
+
+// utf16Length is the length in UTF-16 code units, as in Java.
+func utf16Length(s string) int {
+	if len(s) < 1024 { // the fast way for short ASCII strings
+		n := utf8.RuneCountInString(s)
+		if n == len(s) {
+			return n
+		}
+	}
+	n := 0
+	for _, r := range s {
+		n++
+		if r >= 0x10000 {
+			n++
+		}
+	}
+	return n
+}
+
+// View selects the written or the committed state.
+type View bool
+
+const (
+	Committed View = false
+	Written   View = true
+)
+
+func (v View) of(sl *slot) *Offset {
+	if v == Written {
+		return sl.written
+	}
+	return sl.committed
+}
+
+// Fetch returns the offset of one partition, or nil. It returns nil too if the commit has
+// another topic id, because the topic was deleted and created again. A zero id matches any.
+func (s *Shard) Fetch(v View, group, topic string, id [16]byte, partition int32) *Offset {
+	e := s.groups[group]
+	if e == nil {
+		return nil
+	}
+	sl := e.topics[topic][partition]
+	if sl == nil {
+		return nil
+	}
+	o := v.of(sl)
+	if o == nil || o.TopicID != id && o.TopicID != [16]byte{} && id != [16]byte{} {
+		return nil
+	}
+	return o
+}
+
+// FetchAll calls fn for all offsets of a group, by topic and partition.
+func (s *Shard) FetchAll(v View, group string, fn func(topic string, partition int32, o *Offset)) {
+	if e := s.groups[group]; e != nil {
+		e.each(v, fn)
+	}
+}
+
+func (e *entry) each(v View, fn func(topic string, partition int32, o *Offset)) {
+	e.eachSlot(func(topic string, partition int32, sl *slot) {
+		if o := v.of(sl); o != nil {
+			fn(topic, partition, o)
+		}
+	})
+}
+
+func (e *entry) eachSlot(fn func(topic string, partition int32, sl *slot)) {
+	for _, topic := range slices.Sorted(maps.Keys(e.topics)) {
+		parts := e.topics[topic]
+		for _, p := range slices.Sorted(maps.Keys(parts)) {
+			fn(topic, p, parts[p])
+		}
+	}
+}
+
+// hasOffset tells whether there is an offset, written or pending.
+func (sl *slot) hasOffset() bool { return sl.written != nil || len(sl.pending) > 0 }
+
+// DeleteOffsets handles an OffsetDelete and answers with a
+// *kmsg.OffsetDeleteResponse. Topics that live members consume are refused.
+func (s *Shard) DeleteOffsets(req *kmsg.OffsetDeleteRequest) coord.Result {
+	g := s.group(req.Group)
+	if g == nil {
+		return coord.Result{Err: kerr.GroupIDNotFound}
+	}
+	if err := g.CheckOffsetDelete(); err != nil {
+		return coord.Result{Err: err}
+	}
+	e := s.groups[req.Group]
+	var r coord.Result
+	reply := kmsg.NewPtrOffsetDeleteResponse()
+	for _, t := range req.Topics {
+		rt := kmsg.NewOffsetDeleteResponseTopic()
+		rt.Topic = t.Topic
+		subscribed := g.Subscribes(t.Topic)
+		for _, p := range t.Partitions {
+			rp := kmsg.NewOffsetDeleteResponseTopicPartition()
+			rp.Partition = p.Partition
+			if subscribed {
+				rp.ErrorCode = kerr.GroupSubscribedToTopic.Code
+			} else if sl := e.topics[t.Topic][p.Partition]; sl != nil && sl.hasOffset() {
+				r.Records = append(r.Records, offsetTombstone(req.Group, t.Topic, p.Partition))
+			}
+			rt.Partitions = append(rt.Partitions, rp)
+		}
+		reply.Topics = append(reply.Topics, rt)
+	}
+	s.stats.OffsetDeletions += int64(len(r.Records))
+	r.Reply = reply
+	return r
+}
+
+// expireOffsets deletes offsets whose retention is over, and empty groups without offsets.
+func (s *Shard) expireOffsets(now time.Time) coord.Result {
+	r := coord.Result{Divisible: true}
+	s.expire = now.Add(s.cfg.RetentionCheck)
+	for _, id := range s.sorted() {
+		e := s.groups[id]
+		g := e.group
+		if g == nil {
+			continue
+		}
+		if len(r.Records) >= expireAtOnce {
+			// Continue when these are committed. After an error, wait for the next check.
+			r.OnCommitted = func(now time.Time, _ bool, err error) coord.Result {
+				if err == nil {
+					s.expire = now
+				}
+				return coord.Result{}
+			}
+			break
+		}
+		since, ok := g.Retention()
+		left := e.open > 0
+		e.each(Written, func(topic string, partition int32, o *Offset) {
+			if !ok || g.Subscribes(topic) || !s.expired(now, since, o) || len(e.topics[topic][partition].pending) > 0 {
+				left = true
+				return
+			}
+			r.Records = append(r.Records, offsetTombstone(id, topic, partition))
+			s.stats.OffsetsExpired++
+		})
+		if !left && convertible(g) {
+			r.Records = append(r.Records, g.Tombstones()...)
+			r.Notes = append(r.Notes, coord.Note{
+				Text: "group deleted", Subject: id, Generation: g.Generation(), Reason: "it is empty and its offsets have expired",
+			})
+		}
+	}
+	return r
+}
+
+// expired tells whether the retention of an offset is over. It begins at since, or with the
+// commit if since is -1. Old clients set the time of expiry themselves.
+func (s *Shard) expired(now time.Time, since int64, o *Offset) bool {
+	if o.ExpiresAt >= 0 {
+		return now.UnixMilli() >= o.ExpiresAt
+	}
+	if since < 0 {
+		since = o.CommittedAt
+	}
+	return now.UnixMilli()-since >= s.cfg.OffsetRetention.Milliseconds()
+}

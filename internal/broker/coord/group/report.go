@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package group
+
+import (
+	"slices"
+	"time"
+
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/rebalance"
+)
+
+// Report returns the groups with their committed offsets, in any order.
+func (s *Shard) Report(now time.Time) []activity.Group {
+	all := make([]activity.Group, 0, len(s.groups))
+	for id, e := range s.groups {
+		if e.visible == nil {
+			continue
+		}
+		g := activity.Group{ID: id, Type: e.visible.Type(), State: e.visible.StateName(), Members: e.visible.Size()}
+		if h, ok := e.group.(interface{ History() *rebalance.History }); ok {
+			for _, r := range h.History().Reports() {
+				if now.Sub(r.Began) < activity.RecentRebalances {
+					g.Rebalances++
+				}
+			}
+		}
+		for topic, slots := range e.topics {
+			g.Commits = slices.Grow(g.Commits, len(slots))
+			for partition, sl := range slots {
+				if sl.committed != nil {
+					g.Commits = append(g.Commits, activity.Commit{Topic: topic, Partition: partition, Offset: sl.committed.Offset, Advanced: sl.advancedAt})
+				}
+			}
+		}
+		all = append(all, g)
+	}
+	return all
+}

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package share is the share coordinator (KIP-932) of one partition of __share_group_state. It stores
+// for each share partition which records are done with, and how often others were delivered.
+//
+// The topic is not compacted. A share partition has a snapshot followed by updates, and the log is
+// pruned below the oldest snapshot that is still needed (prune.go).
+//
+// There is only a written state: every operation is answered when all that it saw is committed.
+// The package is pure: no clocks, locks, goroutines, network or randomness.
+//
+// Source of the rules: ShareCoordinatorShard.java, Kafka 4.4.
+package share
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"gregor/internal/broker/coord"
+	"gregor/internal/broker/meta"
+)
+
+// Config contains the broker's settings for share coordinators.
+type Config struct {
+	UpdatesPerSnapshot int           // share.coordinator.snapshot.update.records.per.snapshot
+	PruneInterval      time.Duration // share.coordinator.state.topic.prune.interval.ms
+	ColdInterval       time.Duration // share.coordinator.cold.partition.snapshot.interval.ms
+}
+
+// Shard contains the share partitions whose keys hash to one partition. Its loop owns it.
+type Shard struct {
+	cfg     Config
+	image   *meta.Image
+	entries map[Key]*entry
+	end     int64 // the offset after the last record
+	// incomplete: records were lost.
+	incomplete bool
+
+	loadedAt, pruneAt, coldAt time.Time
+}
+
+var _ coord.MetadataFollower = (*Shard)(nil)
+
+// entry is the last snapshot of a share partition, with the updates since then applied.
+type entry struct {
+	Value
+	first   int64 // the offset of the first of these records
+	updates int
+}
+
+// New makes an empty shard.
+func New(cfg Config) *Shard {
+	return &Shard{cfg: cfg, image: meta.Empty(), entries: map[Key]*entry{}}
+}
+
+// Replay applies the record at offset.
+func (s *Shard) Replay(offset int64, raw coord.Record) error {
+	r, err := Decode(raw.Key, raw.Value)
+	if err != nil {
+		return err
+	}
+	s.end = offset + 1
+	switch e, v := s.entries[r.Key], r.Value; {
+	case v == nil:
+		delete(s.entries, r.Key)
+	case r.Type == TypeSnapshot || e == nil: // pruning leaves updates without their snapshot
+		v.Batches = ascending(v.Batches)
+		s.entries[r.Key] = &entry{Value: *v, first: offset}
+	default:
+		e.Start, e.LeaderEpoch, e.Complete = max(e.Start, v.Start), max(e.LeaderEpoch, v.LeaderEpoch), v.Complete
+		e.Batches = merge(e.Batches, ascending(v.Batches), e.Start)
+		e.updates++
+	}
+	return nil
+}
+
+// Lost notes that records are lost. What they acknowledged is delivered again.
+func (s *Shard) Lost(_, _ int64) { s.incomplete = true }
+
+// NoOp deletes a state that cannot exist, because no group has the id "".
+func (s *Shard) NoOp() coord.Record { return tombstone(Key{Partition: -1}) }
+
+// Committed does nothing, because no read is answered from a committed state.
+func (s *Shard) Committed(int64) {}
+
+// MetadataLoaded sets the metadata when the shard is loaded.
+func (s *Shard) MetadataLoaded(img *meta.Image) { s.image = img }
+
+// MetadataChanged sets the new metadata, and deletes the state of deleted topics.
+func (s *Shard) MetadataChanged(_ time.Time, c coord.MetadataChange) coord.Result {
+	s.image = c.New
+	r := coord.Result{Divisible: true}
+	if len(c.Deleted) == 0 {
+		return r
+	}
+	for _, k := range s.keys() {
+		if k.ExistsIn(c.Old) && !k.ExistsIn(c.New) {
+			r.Records = append(r.Records, tombstone(k))
+		}
+	}
+	return r
+}
+
+func (s *Shard) keys() []Key { return slices.SortedFunc(maps.Keys(s.entries), compareKeys) }
+
+func tombstone(k Key) coord.Record { return Record{Type: TypeSnapshot, Key: k}.Encode() }

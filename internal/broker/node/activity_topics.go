@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package node
+
+import (
+	"slices"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/storage"
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/security/acl"
+)
+
+// bucketCache has the topics of the last report for a client to which no ACLs apply. It is immutable.
+type bucketCache [activity.Buckets]*cachedBucket
+
+type cachedBucket struct {
+	activity.Bucket
+	damage  []activity.Damage
+	version int64 // from bucketVersions, taken before the replicas were read
+}
+
+// reportTopics opens no log. For a background request it reads only the buckets that have changed since the last report,
+// unless ACLs apply to the client.
+func (n *Node) reportTopics(report *activity.Report, rights *acl.Rights, background bool, pace *pacer) (damage []activity.Damage) {
+	inv, unrestricted := n.currentInventory(), rights == nil || rights.Super()
+	last, next := inv.cache.Load(), new(bucketCache)
+	reader := bucketReader{n: n, rights: rights, dirs: n.table.Dirs()}
+	for i, version := range n.bucketVersions(inv) {
+		var b *cachedBucket
+		if background && unrestricted && last != nil && last[i].version == version {
+			b, next[i] = last[i], last[i]
+		} else {
+			pace.step()
+			if b = reader.read(inv.buckets[i]); unrestricted {
+				next[i] = &cachedBucket{b.Clone(), b.damage, version}
+			}
+		}
+		report.AddBucket(i, b.Bucket)
+		damage = append(damage, b.damage...)
+	}
+	if unrestricted {
+		inv.cache.Store(next)
+	}
+	return damage[:min(len(damage), maxReported)]
+}
+
+// bucketVersions adds up the versions and the bytes read of each bucket's topics.
+func (n *Node) bucketVersions(inv *inventory) (sums [activity.Buckets]int64) {
+	for i, topics := range &inv.buckets {
+		for _, t := range topics {
+			sums[i] += int64(t.version.Observe())
+		}
+	}
+	for topic, bytes := range n.metrics.AllBytesRead {
+		sums[activity.BucketOf(topic)] += bytes
+	}
+	return sums
+}
+
+// bucketReader reuses its memory for the buckets of one report.
+type bucketReader struct {
+	n       *Node
+	rights  *acl.Rights
+	dirs    []*storage.Dir
+	figures []replicaFigures
+	entry   activity.Topic
+	bucket  cachedBucket
+}
+
+// replicaFigures are those that a first pass reads. Its loops are short, so that their cache misses overlap.
+type replicaFigures struct {
+	log                      *storage.Log // nil: offline
+	dir                      *storage.Dir
+	highWatermark, end, size int64
+}
+
+func (r *bucketReader) readFigures(topics []inventoryTopic) []replicaFigures {
+	r.figures = r.figures[:0]
+	for _, t := range topics {
+		for _, p := range t.replicas {
+			r.figures = append(r.figures, replicaFigures{log: p.Log(), highWatermark: p.HighWatermark()})
+		}
+	}
+	for i := range r.figures {
+		if f := &r.figures[i]; f.log != nil {
+			f.dir, f.end, f.size = f.log.Dir(), f.log.End(), f.log.Size()
+		}
+	}
+	return r.figures
+}
+
+// read returns a bucket without a version, which is valid until the next call.
+func (r *bucketReader) read(topics []inventoryTopic) *cachedBucket {
+	b, rest := &r.bucket, r.readFigures(topics)
+	b.Reset()
+	b.damage = nil
+	for _, t := range topics {
+		figures := rest[:len(t.replicas)]
+		if rest = rest[len(t.replicas):]; !r.rights.May(acl.Topic, acl.Describe, t.name) {
+			continue
+		}
+		e := &r.entry
+		*e = activity.Topic{Name: t.name, BytesRead: r.n.metrics.BytesRead(t.name), Retention: activity.Unknown, Replicas: e.Replicas[:0]}
+		for i, p := range t.replicas {
+			f := &figures[i]
+			if f.log == nil {
+				continue
+			}
+			if len(e.Replicas) == 0 && r.rights.May(acl.Topic, acl.DescribeConfigs, t.name) {
+				e.Retention = reportedRetention(f.log.Config())
+			}
+			e.Replicas, b.damage = append(e.Replicas, p.reported(f, r.dirs)), appendDamage(b.damage, p.Partition)
+		}
+		if len(e.Replicas) > 0 {
+			b.AddTopic(e)
+		}
+	}
+	return b
+}
+
+func (r inventoryReplica) reported(f *replicaFigures, dirs []*storage.Dir) activity.Replica {
+	x := activity.Replica{Partition: r.index, Dir: int16(slices.Index(dirs, f.dir)), Start: activity.Unknown, Stable: activity.Unknown, End: f.end, Size: f.size}
+	if r.leads { // what is read later must not overtake the end
+		x.Start, x.Stable, x.End = min(f.log.Start(), f.highWatermark), min(r.LastStable(), f.highWatermark), f.highWatermark
+		x.BelowMinISR = r.underReplicated && r.Status().UnderMin
+	}
+	return x
+}
+
+// Image returns the node's metadata.
+func (s *Services) Image() *meta.Image { return s.n.Image() }

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package node
+
+import (
+	"context"
+	"errors"
+
+	"gregor/internal/broker/node/admin"
+)
+
+// startAdmin serves metrics and health checks. It starts before the logs are opened, so that a
+// long recovery can be observed.
+func (n *Node) startAdmin(context.Context) error {
+	h := n.live.Broker().HTTP
+	if h.Addr == "" {
+		return nil
+	}
+	s, err := admin.Start(admin.Config{
+		Addr: h.Addr, Fallback: !h.Asked, Pprof: h.Pprof, Gatherer: n.registry,
+		Live: n.alive, Ready: n.ready,
+		Failed: func(err error) { n.log.Error("metrics are no longer served", "error", err) },
+	})
+	if err != nil {
+		return err
+	}
+	n.admin = s
+	if s.Moved() {
+		n.log.Info("the port of metrics is taken; a free one is used", "wanted", h.Addr, "addr", s.Addr())
+	}
+	return nil
+}
+
+func (n *Node) closeAdmin(ctx context.Context) {
+	n.up.Store(false)
+	if n.admin != nil {
+		_ = n.admin.Close(ctx) // an error means that requests were cancelled
+	}
+}
+
+// HTTPAddr is the address of metrics and health checks, "" if they are not served.
+func (n *Node) HTTPAddr() string {
+	if n.admin == nil {
+		return ""
+	}
+	return n.admin.Addr()
+}
+
+// alive returns an error if the process has to be restarted.
+func (n *Node) alive() error {
+	select {
+	case <-n.failed:
+		return n.failure
+	default:
+		return nil
+	}
+}
+
+var errStarting = errors.New("the node is starting or stopping")
+
+// ready returns an error while clients are not served.
+func (n *Node) ready() error {
+	if err := n.alive(); err != nil {
+		return err
+	}
+	if !n.up.Load() {
+		return errStarting
+	}
+	if b := n.Image().Broker(n.live.Broker().NodeID); b == nil || b.Fenced {
+		return errors.New("the broker is fenced")
+	}
+	return nil
+}

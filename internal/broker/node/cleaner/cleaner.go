@@ -1,0 +1,291 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package cleaner runs the log cleaner over the compacted logs of a broker, and keeps
+// its checkpoints correct when logs are deleted, truncated or moved.
+package cleaner
+
+import (
+	"context"
+	"log/slog"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/base/span"
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/replica"
+	"gregor/internal/broker/storage"
+	"gregor/internal/broker/storage/clean"
+	"gregor/internal/config"
+)
+
+// Config is what a Cleaner needs of its node.
+type Config struct {
+	FS       vfs.FS
+	Settings *config.Live
+	// Now is the wall clock.
+	Now    func() time.Time
+	Logger *slog.Logger
+}
+
+// Cleaner runs as many cleaner threads as log.cleaner.threads says. Until Start, and
+// where log.cleaner.enable is false, its other methods do nothing.
+//
+// Concurrency: all methods are safe for concurrent use.
+type Cleaner struct {
+	cfg     Config
+	threads atomic.Pointer[threads]
+}
+
+// New makes a Cleaner that does not clean yet.
+func New(cfg Config) *Cleaner { return &Cleaner{cfg: cfg} }
+
+// threads clean the logs. Start makes them once.
+type threads struct {
+	cleaner *clean.Cleaner
+	limiter *limiter
+	wg      sync.WaitGroup
+	stop    context.CancelFunc
+	// changed: log.cleaner.* settings changed; capacity 1.
+	changed chan struct{}
+	// settings that the running threads were started with.
+	settings atomic.Pointer[config.Cleaner]
+}
+
+// Start begins to clean the compacted logs of table, and lets table resume the moves
+// between directories that the last stop interrupted.
+func (c *Cleaner) Start(table *replica.Table) {
+	s := c.cfg.Settings.Broker().Cleaner
+	if !s.Enabled {
+		table.ResumeMoves()
+		return
+	}
+	log := c.cfg.Logger
+	t := &threads{limiter: &limiter{}, changed: make(chan struct{}, 1)}
+	t.limiter.setRate(s.MaxBytesPerSecond)
+	t.cleaner = clean.New(clean.Config{
+		FS: c.cfg.FS, Logs: func() []clean.Log { return compactedLogs(table) }, Limiter: t.limiter, Now: c.cfg.Now,
+		Events: clean.Events{
+			Cleaned: func(l clean.Log, s clean.Stats) {
+				log.Debug("log cleaned", "log", l.Name().String(), "up_to", s.End, "read_bytes", s.ReadBytes,
+					"kept_bytes", s.KeptBytes, "took", s.TotalTime)
+			},
+			Failed: func(l clean.Log, err error) {
+				log.Error("log cannot be cleaned; it is not cleaned again until the node restarts", "log", l.Name().String(), "error", err)
+			},
+			Reset: func(dir string, name storage.Name, reason string) {
+				log.Warn("cleaning restarts at the beginning of the log", "dir", dir, "log", name.String(), "reason", reason)
+			},
+		},
+	})
+	t.reconcileCheckpoints(table, log)
+	ctx, cancel := context.WithCancel(context.Background())
+	t.stop = cancel
+	c.threads.Store(t)
+	table.ResumeMoves() // after the Store: a move pauses the cleaning of its log
+	t.wg.Go(func() { t.run(ctx, func() config.Cleaner { return c.cfg.Settings.Broker().Cleaner }) })
+	c.cfg.Settings.Subscribe(func(old, now *config.Broker) {
+		if old.Cleaner == now.Cleaner {
+			return
+		}
+		t.limiter.setRate(now.Cleaner.MaxBytesPerSecond)
+		select {
+		case t.changed <- struct{}{}:
+		default:
+		}
+	})
+}
+
+// Close stops the threads and waits for them.
+func (c *Cleaner) Close() {
+	if t := c.threads.Load(); t != nil {
+		t.stop()
+		t.wg.Wait()
+	}
+}
+
+// Settings are those that the running threads were started with; zero: none run.
+func (c *Cleaner) Settings() config.Cleaner {
+	if t := c.threads.Load(); t != nil {
+		if s := t.settings.Load(); s != nil {
+			return *s
+		}
+	}
+	return config.Cleaner{}
+}
+
+// Truncated lowers the checkpoint of a log that was truncated to end. An error is
+// not reported: the next Start corrects the checkpoint.
+func (c *Cleaner) Truncated(l *storage.Log, end int64) {
+	if t := c.threads.Load(); t != nil {
+		_ = t.cleaner.Truncated(l.Dir().Path(), l.Name(), end)
+	}
+}
+
+// BeginMove pauses the cleaning of a log that is copied to another directory.
+func (c *Cleaner) BeginMove(l *storage.Log) {
+	if t := c.threads.Load(); t != nil {
+		t.cleaner.Pause(l.Dir().Path(), l.Name())
+	}
+}
+
+// EndMove resumes cleaning after BeginMove. to is the log in the other directory,
+// whose checkpoint gets the position; nil: the log was not moved.
+func (c *Cleaner) EndMove(l, to *storage.Log) {
+	t := c.threads.Load()
+	if t == nil {
+		return
+	}
+	from, name := l.Dir().Path(), l.Name()
+	if to != nil {
+		if err := t.cleaner.Moved(name, from, to.Dir().Path()); err != nil {
+			c.cfg.Logger.Warn("cleaning of a moved log restarts at its beginning", "log", name.String(), "error", err)
+		}
+	}
+	t.cleaner.Resume(from, name)
+}
+
+// BeginDelete pauses the cleaning of the logs that d deletes from table. The
+// function that it returns is to be called once they are deleted.
+func (c *Cleaner) BeginDelete(table *replica.Table, d *meta.Delta) (deleted func()) {
+	t := c.threads.Load()
+	if t == nil {
+		return func() {}
+	}
+	type location struct {
+		dir  string
+		name storage.Name
+	}
+	var logs []location
+	for tc := range d.TopicChanges() {
+		if tc.Old == nil || tc.New != nil && !tc.Recreated() {
+			continue
+		}
+		for i := range tc.Old.Partitions() {
+			if p := table.ByID(tc.Old.ID, i); p != nil && p.Log() != nil {
+				l := location{p.Log().Dir().Path(), p.Log().Name()}
+				t.cleaner.Pause(l.dir, l.name)
+				logs = append(logs, l)
+			}
+		}
+	}
+	return func() {
+		for _, l := range logs {
+			if err := t.cleaner.Deleted(l.dir, l.name); err != nil {
+				c.cfg.Logger.Warn("the cleaner's checkpoint keeps a deleted log", "log", l.name.String(), "error", err)
+			}
+			t.cleaner.Resume(l.dir, l.name)
+		}
+	}
+}
+
+// compactedLogs are the logs in table whose topic is compacted.
+func compactedLogs(table *replica.Table) []clean.Log {
+	var out []clean.Log
+	for _, p := range table.All() {
+		if l := p.Log(); l != nil && l.Config().Compact {
+			out = append(out, clean.WrapLog(l))
+		}
+	}
+	return out
+}
+
+// reconcileCheckpoints removes logs that are not in their directory any more from
+// the cleaner's checkpoints, and lowers positions that are above a log's end: logs
+// may have been deleted or truncated while no cleaner ran.
+func (t *threads) reconcileCheckpoints(table *replica.Table, log *slog.Logger) {
+	for _, d := range table.Dirs() {
+		ends := map[storage.Name]int64{}
+		for _, p := range table.All() {
+			if l := p.Log(); l != nil && l.Dir() == d {
+				ends[l.Name()] = l.End()
+			}
+		}
+		for _, name := range d.Logs() { // logs that belong to no hosted partition
+			if _, ok := ends[name]; !ok {
+				ends[name] = math.MaxInt64
+			}
+		}
+		if d.Err() != nil {
+			continue
+		}
+		if err := t.cleaner.Reconcile(d.Path(), ends); err != nil {
+			log.Warn("the cleaner's checkpoint could not be updated", "dir", d.Path(), "error", err)
+		}
+	}
+}
+
+// run runs the threads and restarts them when settings change, as Kafka does: the
+// settings give the size of their buffers.
+func (t *threads) run(ctx context.Context, settings func() config.Cleaner) {
+	for ctx.Err() == nil {
+		s := settings()
+		t.cleaner.SetTuning(clean.Tuning{
+			MapBytes: mapBytes(s), MapLoad: s.DedupeLoadFactor,
+			BufferBytes: s.IOBuffer, Backoff: s.Backoff,
+		})
+		running, cancel := context.WithCancel(ctx)
+		var cleaners sync.WaitGroup
+		for range s.Threads {
+			cleaners.Go(func() { t.cleaner.Run(running) })
+		}
+		t.settings.Store(&s)
+		select {
+		case <-ctx.Done():
+		case <-t.changed:
+		}
+		cancel()
+		cleaners.Wait()
+	}
+}
+
+// mapBytes is one thread's part of log.cleaner.dedupe.buffer.size, at most 2 GiB
+// as in Kafka.
+func mapBytes(s config.Cleaner) int {
+	return int(min(s.DedupeBuffer/int64(max(s.Threads, 1)), math.MaxInt32))
+}
+
+// limiter limits the cleaner's I/O to a rate. It implements clean.Limiter.
+type limiter struct {
+	mu        sync.Mutex // leaf
+	perSecond float64    // 0: no limit
+	next      time.Time  // when the next bytes may pass
+}
+
+// setRate changes the rate of what passes from now on.
+//
+// Differs from Kafka: 0 and less mean no limit; Kafka's cleaner sleeps forever
+// after its first log.
+func (l *limiter) setRate(perSecond float64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.perSecond = perSecond; perSecond <= 0 || perSecond >= math.MaxInt64 {
+		l.perSecond = 0
+	}
+	l.next = time.Time{}
+}
+
+func (l *limiter) Wait(ctx context.Context, bytes int) error {
+	l.mu.Lock()
+	if l.perSecond == 0 {
+		l.mu.Unlock()
+		return ctx.Err()
+	}
+	now := time.Now()
+	if l.next.Before(now) {
+		l.next = now
+	}
+	l.next = l.next.Add(span.Seconds(float64(bytes) / l.perSecond))
+	wait := l.next.Sub(now)
+	l.mu.Unlock()
+	t := time.NewTimer(wait)
+	defer t.Stop()
+	select {
+	case <-t.C:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cleaner
+
+import (
+	"context"
+	"log/slog"
+	"math"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/replica"
+	"gregor/internal/config"
+)
+
+func TestCleanerMemoryIsBounded(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		s    config.Cleaner
+		want int
+	}{
+		{config.Cleaner{DedupeBuffer: 8 << 20, Threads: 2}, 4 << 20},
+		{config.Cleaner{DedupeBuffer: 8 << 20}, 8 << 20},
+		{config.Cleaner{DedupeBuffer: math.MaxInt64, Threads: 2}, math.MaxInt32},
+	} {
+		if got := mapBytes(c.s); got != c.want {
+			t.Errorf("%+v: %d bytes, want %d", c.s, got, c.want)
+		}
+	}
+}
+
+// A rate close to zero makes the cleaner wait, and is not taken for "no limit".
+func TestTinyRate(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var l limiter
+		l.setRate(1e-9)
+		ctx, cancel := context.WithTimeout(t.Context(), 1000*time.Hour)
+		defer cancel()
+		if err := l.Wait(ctx, 1<<20); err == nil {
+			t.Error("1 MiB passed within 1000 hours")
+		}
+	})
+}
+
+// Other settings reach the limiter, and the threads are started again with them.
+func TestSettingsChange(t *testing.T) {
+	t.Parallel()
+	load := func(rate string) *config.Settings {
+		s, err := config.Load(config.Options{SingleNode: true, Overrides: []string{
+			"log.dirs=/data", "log.cleaner.io.max.bytes.per.second=" + rate}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+	live := config.NewLive(load("1000"))
+	c := New(Config{FS: vfs.NewMem(), Settings: live, Now: time.Now, Logger: slog.New(slog.DiscardHandler)})
+	if got := c.Settings(); got != (config.Cleaner{}) {
+		t.Errorf("before Start: %+v", got)
+	}
+	c.Start(replica.NewTable(replica.Config{}))
+	defer c.Close()
+	rate := func() float64 {
+		l := c.threads.Load().limiter
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return l.perSecond
+	}
+	if got := rate(); got != 1000 {
+		t.Errorf("the limiter starts with %v bytes per second", got)
+	}
+	if errs := live.Apply(nil, map[string]string{"log.cleaner.io.max.bytes.per.second": "2000", "log.cleaner.threads": "2"}); len(errs) > 0 {
+		t.Fatal(errs)
+	}
+	if got := rate(); got != 2000 {
+		t.Errorf("the limiter goes on with %v bytes per second", got)
+	}
+	for deadline := time.Now().Add(10 * time.Second); c.Settings().Threads != 2; time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("the threads run with %+v", c.Settings())
+		}
+	}
+}

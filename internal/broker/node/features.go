@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package node
+
+import (
+	"fmt"
+	"sync/atomic"
+
+	"gregor/internal/broker/api"
+	"gregor/internal/broker/meta"
+)
+
+// Features of Kafka that are always on here: eligible leader replicas (KIP-966)
+// and voters that change at run time (KIP-853).
+const (
+	elrVersion   = "eligible.leader.replicas.version"
+	kraftVersion = "kraft.version"
+)
+
+// groupVersion is the feature for consumer groups (KIP-848): 0 off, 1 on.
+const groupVersion = "group.version"
+
+// The levels of metadata.version of Kafka 4.2 (4.2-IV1) and 4.4 (4.4-IV2). Clusters of version 4.2
+// can be upgraded to this program.
+const (
+	kafka42 = 29
+	kafka44 = 33
+)
+
+// SupportedFeatures are the features that this program supports, sorted by name. A feature is
+// listed only once it is completely implemented (docs/architecture/levels.md). A new cluster has
+// the highest level of each, or those that it was formatted with.
+func SupportedFeatures() []meta.FeatureRange {
+	return []meta.FeatureRange{
+		{Name: elrVersion, Min: 1, Max: 1},
+		{Name: meta.GregorVersion, Min: 1, Max: meta.SecurityLevel},
+		{Name: groupVersion, Min: 0, Max: 1},
+		{Name: kraftVersion, Min: 1, Max: 1},
+		{Name: meta.MetadataVersion, Min: kafka42, Max: kafka44},
+		{Name: shareVersion, Min: 0, Max: 2},
+		{Name: streamsVersion, Min: 0, Max: 1},
+		{Name: txnVersion, Min: 0, Max: 2},
+	}
+}
+
+// supported are the features of this node.
+func (n *Node) supported() []meta.FeatureRange {
+	if n.cfg.Features != nil {
+		return n.cfg.Features
+	}
+	return SupportedFeatures()
+}
+
+// initialLevel is the level of f in a new cluster.
+func (n *Node) initialLevel(f meta.FeatureRange) int16 {
+	level, told := n.entry.levels[f.Name]
+	switch {
+	case !told:
+		return f.Max
+	case !f.Contains(level):
+		n.log.Warn("the metadata directory was formatted with a level that this program does not know; the highest is taken", "feature", f.Name, "level", level, "known", f.Max)
+		return f.Max
+	}
+	return level
+}
+
+// voterIDs are the controllers of the quorum.
+func (n *Node) voterIDs() (ids []int32) {
+	for _, v := range n.quorum.Membership().Voters {
+		ids = append(ids, v.ID)
+	}
+	return ids
+}
+
+// checkLevel stops the node if the cluster may write records that this program cannot read.
+// Other features are checked when the node registers: after a restart it first gets older
+// metadata, whose levels it need not support any more.
+func (n *Node) checkLevel(img *meta.Image) {
+	for _, f := range n.supported() {
+		if f.Name == meta.GregorVersion && img.Level() > f.Max {
+			n.fail(fmt.Errorf("the cluster is at level %d of %s, which this program does not know: start a newer one", img.Level(), f.Name))
+		}
+	}
+}
+
+// features implements api.Features.
+type features struct {
+	known []meta.FeatureRange
+	image *atomic.Pointer[meta.Image]
+}
+
+func (f features) Supported() []api.Feature {
+	var out []api.Feature
+	for _, f := range f.known {
+		out = append(out, api.Feature{Name: f.Name, Min: f.Min, Max: f.Max})
+	}
+	return out
+}
+
+func (f features) Finalized() ([]api.FeatureLevel, int64) {
+	img := f.image.Load()
+	var out []api.FeatureLevel
+	for name, level := range img.Features() {
+		out = append(out, api.FeatureLevel{Name: name, Level: level})
+	}
+	if img.Version() == 0 {
+		return nil, -1
+	}
+	return out, img.Version()
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package node
+
+import (
+	"time"
+
+	"gregor/internal/broker/membership"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/meta/plan"
+	"gregor/internal/broker/replica"
+)
+
+// Records cannot be written to replicas in a directory that is full or offline. In-sync
+// followers there would delay producers with acks=all for replica.lag.time.max.ms, and leaders
+// refuse all records. So this broker requests their removal from the in-sync sets at once. A
+// replica on a full disk fetches nothing until there is space; then it catches up and joins
+// again.
+//
+// Differs from Kafka, which takes a full directory offline until the broker is restarted.
+
+// replicasToRemove lists the replicas that are to leave the in-sync set. again says to call it
+// again after a while, because more replicas may join the in-sync sets while a directory is
+// full or offline.
+func (n *Node) replicasToRemove() (replicas []plan.PartitionAtEpoch, again bool) {
+	for _, d := range n.table.Dirs() {
+		again = again || d.Full() || d.Err() != nil
+	}
+	if !again {
+		return nil, false
+	}
+	img, self := n.image.Load(), n.live.Broker().NodeID
+	topic, minISR := "", 0 // partitions are sorted by topic
+	for _, p := range n.table.All() {
+		log, at := p.Log(), img.Partition(p.Topic(), p.Index())
+		if log == nil || at == nil || !log.Dir().Full() && log.Dir().Err() == nil {
+			continue
+		}
+		if topic != p.Topic() {
+			topic, minISR = p.Topic(), n.topicConfig(img, p.Topic()).MinISR
+		}
+		if mayLeaveISR(at, self, minISR, log.Dir().Err() != nil) {
+			replicas = append(replicas, plan.PartitionAtEpoch{Topic: p.ID(), Partition: p.Index(), Epoch: at.LeaderEpoch})
+		}
+	}
+	return replicas, again
+}
+
+// mayLeaveISR tells whether self leaves the in-sync set of p. On a full disk it does so only if
+// the others are enough to commit without it. Otherwise it stays, as a replica with all records
+// that may lead.
+func mayLeaveISR(p *meta.Partition, self int32, minISR int, offline bool) bool {
+	least := max(1, min(minISR, len(p.Replicas)))
+	if offline {
+		least = 1
+	}
+	return p.InSync(self) && len(p.ISR)-1 >= least
+}
+
+// pauseWhileFull pauses replication to a full disk for replicas that are not in sync. Otherwise
+// one that has all records would join the in-sync set, and leave it again with the next record.
+func (n *Node) pauseWhileFull(t replica.Throttle) replica.Throttle {
+	paced := t.Copy
+	t.Copy = func(p *replica.Partition, bytes int) time.Duration {
+		if log := p.Log(); log != nil && log.Dir().Full() {
+			if at := n.image.Load().Partition(p.Topic(), p.Index()); at != nil && !at.InSync(n.live.Broker().NodeID) {
+				return membership.DiskCheckInterval
+			}
+		}
+		return paced(p, bytes)
+	}
+	return t
+}

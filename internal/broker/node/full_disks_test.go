@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/replica"
+	"gregor/internal/protocol/batch"
+)
+
+func TestMayLeaveISR(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		isr     []int32
+		minISR  int
+		offline bool
+		want    bool
+	}{
+		{[]int32{1, 2, 3}, 1, false, true},
+		{[]int32{1, 2, 3}, 2, false, true},
+		{[]int32{1, 2}, 2, false, false}, // nobody could write without it
+		{[]int32{1, 2}, 2, true, true},
+		{[]int32{1, 2}, 1, false, true},
+		{[]int32{1}, 1, false, false},
+		{[]int32{1}, 0, true, false},
+		{[]int32{2, 3}, 1, false, false}, // it has left
+		{[]int32{1, 2, 3}, 5, false, false},
+	} {
+		p := &meta.Partition{Replicas: []int32{1, 2, 3}, ISR: c.isr}
+		if got := mayLeaveISR(p, 1, c.minISR, c.offline); got != c.want {
+			t.Errorf("in-sync set %v, at least %d, offline %v: %v", c.isr, c.minISR, c.offline, got)
+		}
+	}
+}
+
+// A broker whose disk is full loses its leaderships and its places in the in-sync
+// sets while a producer writes with acks=all, and gets the places back when there
+// is room. The same when a log directory is removed, but for good.
+func TestDisksThatTakeNoRecords(t *testing.T) {
+	t.Parallel()
+	v := newVoters(t, 3)
+	v.more = []string{"min.insync.replicas=2", "log.dirs=/meta,/data", "metadata.log.dir=/meta", "cordoned.log.dirs=/meta"}
+	defer v.close()
+	disk := vfs.NewFaulty(v.disks[0])
+	v.disks[0] = disk
+	v.startAllWhole()
+	v.await("three brokers", func(n *Node) bool { return inService(n) == 3 })
+	const partitions = 3
+	v.create(v.nodes[0], "t", partitions, 3)
+	v.await("the topic", func(n *Node) bool { return n.Image().Topic("t") != nil })
+
+	c, err := kgo.NewClient(kgo.SeedBrokers(v.addrs...), kgo.AlwaysRetryEOF(), kgo.DefaultProduceTopic("t"), kgo.RequiredAcks(kgo.AllISRAcks()),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.MetadataMinAge(20*time.Millisecond),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
+	defer cancel()
+	stop := make(chan struct{})
+	var work sync.WaitGroup
+	var longest [partitions]time.Duration
+	for p := range partitions {
+		work.Go(func() {
+			for i := 0; ; i++ {
+				select {
+				case <-stop:
+					return
+				default:
+				}
+				began := time.Now()
+				if err := c.ProduceSync(ctx, &kgo.Record{Partition: int32(p), Value: []byte(strconv.Itoa(i))}).FirstErr(); err != nil {
+					t.Errorf("partition %d, record %d: %v", p, i, err)
+					return
+				}
+				longest[p] = max(longest[p], time.Since(began))
+			}
+		})
+	}
+	inSync := func(want int) func(*Node) bool {
+		return func(n *Node) bool {
+			for _, p := range n.Image().Topic("t").Partitions() {
+				if len(p.ISR) != want || p.Leader == meta.NoLeader || want < 3 && slices.Contains(p.ISR, 1) {
+					return false
+				}
+			}
+			return true
+		}
+	}
+	lifts := []func(){
+		disk.Add(vfs.Rule{Ops: vfs.OpWrite | vfs.OpCreate, Path: "/data/t-*/*", Err: syscall.ENOSPC}),
+		disk.Add(vfs.Rule{Ops: vfs.OpCreate, Path: "gregor-room", Err: syscall.ENOSPC}),
+	}
+	v.await("the others alone", inSync(2))
+	for _, lift := range lifts {
+		lift()
+	}
+	v.await("all in sync", inSync(3))
+	if err := disk.RemoveAll("/data"); err != nil {
+		t.Fatal(err)
+	}
+	v.await("the others alone, for the directory is gone", inSync(2))
+	close(stop)
+	work.Wait()
+	t.Logf("the longest waits of producers: %v", longest)
+	// The leader would drop a follower after 30 s (replica.lag.time.max.ms).
+	if slices.Max(longest[:]) > 15*time.Second {
+		t.Error("producers waited for a disk")
+	}
+	if n := v.nodes[0]; n.Err() != nil || inService(v.nodes[1]) != 3 {
+		t.Errorf("the broker is out of service with a directory left: %v", n.Err())
+	}
+}
+
+// New replicas go where there is room.
+func TestNewReplicasAvoidAFullDisk(t *testing.T) {
+	t.Parallel()
+	v := newVoters(t, 1)
+	v.more = []string{"log.dirs=/data,/more"}
+	defer v.close()
+	disk := vfs.NewFaulty(v.disks[0])
+	v.disks[0] = disk
+	v.startWhole(0)
+	n := v.nodes[0]
+	lies := func(topic string) (where []string) {
+		for i := range int32(4) {
+			where = append(where, n.table.Named(topic, i).Log().Dir().Path())
+		}
+		return where
+	}
+	v.create(n, "before", 4, 1)
+	i := slices.Index(lies("before"), "/more")
+	if i < 0 {
+		t.Fatal("no replica in /more")
+	}
+	disk.Add(vfs.Rule{Ops: vfs.OpWrite | vfs.OpCreate, Path: "/more/*/*", Err: syscall.ENOSPC})
+	disk.Add(vfs.Rule{Ops: vfs.OpCreate, Path: "gregor-room", Err: syscall.ENOSPC})
+	b := batch.NewBuilder(batch.None)
+	b.Append(time.Now().UnixMilli(), nil, []byte("x"))
+	records, err := b.Bytes()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := n.table.Named("before", int32(i)).Append(records, 1, replica.AppendOptions{ExpectedEpoch: replica.NoEpoch}); !errors.Is(err, kerr.KafkaStorageError) {
+		t.Fatal(err)
+	}
+	v.create(n, "after", 4, 1)
+	if where := lies("after"); slices.Contains(where, "/more") {
+		t.Errorf("replicas lie in %v", where)
+	}
+}

@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package logdirs opens the log directories of a node, and tells which of them are
+// offline, cordoned or full.
+package logdirs
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/storage"
+	"gregor/internal/config"
+)
+
+// metadataReserve is the disk space that is reserved for the metadata log, so that
+// topics can still be deleted when the disk is full.
+const metadataReserve = 8 << 20
+
+// Config is what a Set needs of its node.
+type Config struct {
+	FS       vfs.FS
+	Settings *config.Live
+	// Now is the wall clock.
+	Now func() time.Time
+	// NewID draws the id of a new directory.
+	NewID func() meta.UUID
+}
+
+// Set is the log directories of a node: those that host partitions, and that of the
+// metadata log, which may be one of them.
+//
+// Concurrency: Open is called once, before all other methods but Paths and ClusterID.
+// After it nothing changes but the directories themselves.
+type Set struct {
+	cfg      Config
+	all      []*storage.Dir
+	hosting  int // how many of all host partitions; they come first
+	metadata *storage.Dir
+}
+
+// New makes a Set that has opened nothing yet.
+func New(cfg Config) *Set { return &Set{cfg: cfg} }
+
+// Paths are the directories of this node: log.dirs of a broker, and
+// metadata.log.dir.
+func (s *Set) Paths() []string {
+	paths, _ := s.paths()
+	return paths
+}
+
+func (s *Set) paths() (paths []string, hosting int) {
+	b := s.cfg.Settings.Broker()
+	if b.IsBroker { // a controller has the metadata log only
+		paths = slices.Clone(b.LogDirs)
+	}
+	hosting = len(paths)
+	if !slices.Contains(paths, b.MetadataLogDir) {
+		paths = append(paths, b.MetadataLogDir)
+	}
+	return paths, hosting
+}
+
+// ClusterID reads the cluster id of the first formatted directory; "": none is
+// formatted. Open checks that of the others.
+func (s *Set) ClusterID() (string, error) {
+	for _, p := range s.Paths() {
+		b, err := vfs.ReadFile(s.cfg.FS, filepath.Join(p, "meta.properties"))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return "", err
+		}
+		for line := range strings.Lines(string(b)) {
+			if id, ok := strings.CutPrefix(strings.TrimSpace(line), "cluster.id="); ok && id != "" {
+				return id, nil
+			}
+		}
+	}
+	return "", nil
+}
+
+// Open locks the directories, formats empty ones and checks the others. host is called
+// with each that hosts partitions.
+func (s *Set) Open(cluster string, events storage.Events, host func(*storage.Dir)) error {
+	paths, hosting := s.paths()
+	for i, p := range paths {
+		d, err := s.open(p, cluster, events)
+		if err != nil {
+			return err
+		}
+		s.all = append(s.all, d)
+		if i < hosting {
+			s.hosting++
+			host(d)
+		}
+		if p == s.cfg.Settings.Broker().MetadataLogDir {
+			s.metadata = d
+		}
+	}
+	s.cfg.Settings.Subscribe(func(old, now *config.Broker) {
+		if old.ScrubBytesPerSecond != now.ScrubBytesPerSecond {
+			for _, d := range s.all {
+				d.SetScrubRate(now.ScrubBytesPerSecond)
+			}
+		}
+	})
+	return nil
+}
+
+func (s *Set) open(path, cluster string, events storage.Events) (*storage.Dir, error) {
+	b := s.cfg.Settings.Broker()
+	reserve := int64(0)
+	if path == b.MetadataLogDir {
+		reserve = metadataReserve
+	}
+	zeroAhead := b.ZeroAheadBytes
+	if zeroAhead == 0 {
+		zeroAhead = -1 // storage takes 0 for its default
+	}
+	d, err := storage.OpenDir(storage.DirConfig{
+		FS: s.cfg.FS, Path: path, Events: events,
+		ClusterID: cluster, NodeID: b.NodeID, DirectoryID: s.cfg.NewID(),
+		CheckpointInterval: b.Log.FlushCheckpoint, RetentionInterval: b.Log.RetentionCheck,
+		ScrubRate: b.ScrubBytesPerSecond, ReserveBytes: reserve, ZeroAhead: zeroAhead,
+		Now: s.cfg.Now,
+	})
+	if errors.Is(err, vfs.ErrLocked) {
+		return nil, fmt.Errorf("%s is in use by another process: %w", path, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if d.NodeID() != b.NodeID || d.ClusterID() != cluster && d.ClusterID() != "" {
+		err := fmt.Errorf("%s belongs to node %d of cluster %s, but node.id is %d and the other directories are of cluster %s",
+			path, d.NodeID(), d.ClusterID(), b.NodeID, cluster)
+		return nil, errors.Join(err, d.Close())
+	}
+	return d, nil
+}
+
+// All are all directories.
+func (s *Set) All() []*storage.Dir { return s.all }
+
+// Hosting are the directories that host partitions.
+func (s *Set) Hosting() []*storage.Dir { return s.all[:s.hosting] }
+
+// Metadata is the directory of the metadata log.
+func (s *Set) Metadata() *storage.Dir { return s.metadata }
+
+// CheckFailed returns an error if the node cannot go on without the directory that
+// failed for a reason: it is that of the metadata log, or no other is online.
+func (s *Set) CheckFailed(path string, reason error) error {
+	if path != s.cfg.Settings.Broker().MetadataLogDir &&
+		slices.ContainsFunc(s.all, func(d *storage.Dir) bool { return d.Path() != path && d.Err() == nil }) {
+		return nil
+	}
+	return fmt.Errorf("log directory %s failed, and the node cannot go on without it: %w", path, reason)
+}
+
+// ids are the ids of the directories that host partitions and meet a condition; never
+// nil.
+func (s *Set) ids(condition func(*storage.Dir) bool) []meta.UUID {
+	ids := []meta.UUID{}
+	for _, d := range s.Hosting() {
+		if condition(d) {
+			ids = append(ids, d.ID())
+		}
+	}
+	return ids
+}
+
+// Online are the directories that have not failed.
+func (s *Set) Online() []meta.UUID { return s.ids(func(d *storage.Dir) bool { return d.Err() == nil }) }
+
+// Offline are the directories that failed.
+func (s *Set) Offline() []meta.UUID {
+	return s.ids(func(d *storage.Dir) bool { return d.Err() != nil })
+}
+
+// Cordoned are the online directories that take no new replicas; never nil.
+func (s *Set) Cordoned() []meta.UUID {
+	return s.ids(func(d *storage.Dir) bool { return d.Err() == nil && s.IsCordoned(d) })
+}
+
+// IsCordoned tells whether cordoned.log.dirs names a directory.
+func (s *Set) IsCordoned(d *storage.Dir) bool {
+	c := s.cfg.Settings.Broker().CordonedDirs
+	return slices.Contains(c, "*") || slices.Contains(c, d.Path())
+}
+
+// SetBrokerEpoch writes the epoch of a registration to all directories.
+func (s *Set) SetBrokerEpoch(epoch int64) {
+	for _, d := range s.all {
+		d.SetBrokerEpoch(epoch)
+	}
+}
+
+// CleanShutdownEpoch is the broker epoch of the last stop if that was clean in every
+// directory, else -1.
+func (s *Set) CleanShutdownEpoch() int64 {
+	epoch := int64(-1)
+	for i, d := range s.Hosting() {
+		e := d.PreviousBrokerEpoch()
+		if !d.Clean() || i > 0 && e != epoch {
+			return -1
+		}
+		epoch = e
+	}
+	return epoch
+}
+
+// Close closes all directories, so that the next start finds a clean shutdown.
+func (s *Set) Close() error {
+	var errs []error
+	for _, d := range s.all {
+		if err := d.Close(); err != nil {
+			errs = append(errs, fmt.Errorf("close %s: %w", d.Path(), err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// Abandon ends all writing to the directories, as when the process is killed.
+func (s *Set) Abandon() {
+	for _, d := range s.all {
+		d.Abandon()
+	}
+}

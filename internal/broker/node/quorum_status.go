@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package node
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/broker/api"
+	"gregor/internal/broker/meta"
+	"gregor/internal/protocol/apierror"
+)
+
+// Status implements api.Quorum, with the response of the leader.
+func (n *Node) Status(ctx context.Context, req *kmsg.DescribeQuorumRequest) (api.QuorumStatus, error) {
+	var out api.QuorumStatus
+	resp, err := n.voters.AtLeader(ctx, req, &req.UnknownTags, func(ctx context.Context) (err error) {
+		out, err = n.describeQuorum(ctx)
+		return err
+	})
+	if err != nil || resp == nil {
+		return out, err
+	}
+	r, ok := resp.(*kmsg.DescribeQuorumResponse)
+	if !ok {
+		return out, fmt.Errorf("%T answered with %T", req, resp)
+	}
+	return out, fromResponse(r, &out)
+}
+
+func fromResponse(r *kmsg.DescribeQuorumResponse, out *api.QuorumStatus) error {
+	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
+		return kerr.UnknownServerError
+	}
+	p := r.Topics[0].Partitions[0]
+	if err := apierror.FromAnswer(p.ErrorCode, p.ErrorMessage); err != nil {
+		return err
+	}
+	replicas := func(rs []kmsg.DescribeQuorumResponseTopicPartitionReplicaState) (out []api.QuorumReplica) {
+		for _, s := range rs {
+			out = append(out, api.QuorumReplica{Node: s.ReplicaID, Directory: s.ReplicaDirectoryID, LogEnd: s.LogEndOffset, LastFetch: s.LastFetchTimestamp, LastCaughtUp: s.LastCaughtUpTimestamp})
+		}
+		return out
+	}
+	*out = api.QuorumStatus{Leader: p.LeaderID, LeaderEpoch: p.LeaderEpoch, HighWatermark: p.HighWatermark, Voters: replicas(p.CurrentVoters), Observers: replicas(p.Observers)}
+	out.SnapshotEnd = -1
+	p.UnknownTags.Each(func(tag uint32, b []byte) {
+		if tag == api.TagSnapshot {
+			out.SnapshotEnd, _ = binary.Varint(b)
+		}
+	})
+	for _, nd := range r.Nodes {
+		c := api.QuorumNode{Node: nd.NodeID}
+		for _, l := range nd.Listeners {
+			c.Endpoints = append(c.Endpoints, meta.Endpoint{Listener: l.Name, Host: l.Host, Port: l.Port})
+		}
+		out.Nodes = append(out.Nodes, c)
+	}
+	return nil
+}
+
+func (n *Node) describeQuorum(ctx context.Context) (api.QuorumStatus, error) {
+	d, err := n.quorum.Describe(ctx)
+	if err != nil {
+		return api.QuorumStatus{}, err
+	}
+	ms := func(t time.Time) int64 {
+		if t.IsZero() {
+			return -1
+		}
+		return t.UnixMilli()
+	}
+	out := api.QuorumStatus{Leader: -1, LeaderEpoch: int32(d.Term), HighWatermark: d.HighWatermark, SnapshotEnd: d.SnapshotEnd}
+	for _, v := range d.Voters {
+		out.Voters = append(out.Voters, api.QuorumReplica{Node: v.Voter.ID, Directory: v.Voter.Directory, LogEnd: v.End, LastFetch: ms(v.LastFetch), LastCaughtUp: ms(v.LastCaughtUp)})
+		out.Nodes = append(out.Nodes, api.QuorumNode{Node: v.Voter.ID, Endpoints: v.Voter.Endpoints})
+		if v.ID == d.Leader {
+			out.Leader = v.Voter.ID
+		}
+	}
+	slices.SortFunc(out.Voters, func(a, b api.QuorumReplica) int { return int(a.Node) - int(b.Node) })
+	slices.SortFunc(out.Nodes, func(a, b api.QuorumNode) int { return int(a.Node) - int(b.Node) })
+	for _, o := range d.Observers {
+		out.Observers = append(out.Observers, api.QuorumReplica{Node: o.ID, Directory: o.Directory, LogEnd: o.End, LastFetch: ms(o.LastFetch), LastCaughtUp: ms(o.LastCaughtUp)})
+		if c := n.image.Load().Controller(o.ID); c != nil && c.Directory == o.Directory {
+			out.Nodes = append(out.Nodes, api.QuorumNode{Node: o.ID, Endpoints: c.Endpoints})
+		}
+	}
+	return out, nil
+}

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"gregor/internal/broker/membership"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/meta/plan"
+	"gregor/internal/broker/replica/partition"
+)
+
+// newMembership makes this broker's Membership.
+func (n *Node) newMembership() *membership.Membership {
+	return membership.New(membership.Config{
+		Settings: n.live.Broker, Incarnation: n.entry.incarnation, Image: n.Image,
+		Registration: n.registration, Endpoints: func() []meta.Endpoint { return endpoints(n.Advertised()) },
+		Registered: n.registeredAgain, Offline: n.dirs.Offline, Cordoned: n.dirs.Cordoned, Misplaced: n.misplacedReplicas,
+		QuorumLost: n.stopping.MajorityLost, Fail: n.fail, Failed: n.failed, Err: n.Err, Logger: n.log,
+	})
+}
+
+// newRequests makes the Requests of this broker's partitions.
+func (n *Node) newRequests() *membership.Requests {
+	return membership.NewRequests(membership.RequestsConfig{
+		ReplicasToRemove: n.replicasToRemove,
+		Refused: func(topic [16]byte, index int32, c *partition.ISRChange) {
+			n.table.Refused(topic, index, c)
+		},
+		TopicName: func(topic [16]byte) string {
+			if t := n.image.Load().TopicByID(topic); t != nil {
+				return t.Name
+			}
+			return ""
+		},
+		Metrics: n.metrics, Logger: n.logs.Logger(logReplica),
+	})
+}
+
+// registration is this broker's registration.
+func (n *Node) registration() plan.Registration {
+	b := n.live.Broker()
+	r := plan.Registration{
+		ID: b.NodeID, ClusterID: n.entry.cluster, Incarnation: n.entry.incarnation,
+		Endpoints: endpoints(n.Advertised()), Rack: b.Rack, Features: n.supported(),
+		Clean: n.dirs.CleanShutdownEpoch(), Checked: true, Voter: n.asController(), Cordoned: n.dirs.Cordoned(), Dirs: n.dirs.Online(),
+	}
+	for _, p := range n.table.Losses() {
+		loss := plan.LostTail
+		if p.Gone {
+			loss = plan.LostAll
+		}
+		r.Losses = append(r.Losses, plan.ReplicaLoss{Topic: p.Topic, Partition: p.Partition, Loss: loss})
+	}
+	return r
+}
+
+// misplacedReplicas are the replicas of this broker that are in another directory than in img.
+func (n *Node) misplacedReplicas(img *meta.Image) []plan.DirAssignment {
+	id := n.live.Broker().NodeID
+	var out []plan.DirAssignment
+	var t *meta.Topic
+	for p, dir := range n.table.Homes { // by topic
+		if t == nil || t.ID != p.Topic {
+			t = img.TopicByID(p.Topic)
+		}
+		if t == nil {
+			continue
+		}
+		if m := t.Partition(p.Partition); m != nil && m.HasReplica(id) && m.Dir(id) != dir {
+			out = append(out, plan.DirAssignment{Dir: dir, Topic: p.Topic, Partition: p.Partition})
+		}
+	}
+	slices.SortStableFunc(out, func(a, b plan.DirAssignment) int { return slices.Compare(a.Dir[:], b.Dir[:]) })
+	return out
+}
+
+// register registers this broker, and waits until its own image contains the registration.
+func (n *Node) register(ctx context.Context) error {
+	b := n.live.Broker()
+	if !b.IsBroker {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, b.Quorum.RegistrationTimeout)
+	defer cancel()
+	go func() { // ends with ctx
+		select {
+		case <-n.failed:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	if err := n.registerBroker(ctx); err != nil {
+		select {
+		case <-n.failed:
+			return n.failure
+		default:
+			return err
+		}
+	}
+	return nil
+}
+
+// registerBroker catches up with the metadata, registers, and starts the heartbeats.
+func (n *Node) registerBroker(ctx context.Context) error {
+	if err := n.catchUp(ctx); err != nil {
+		return fmt.Errorf("the active controller is not reached (initial.broker.registration.timeout.ms): %w", err)
+	}
+	ready := n.alone() // then it can be unfenced without a heartbeat
+	epoch, err := n.membership.Register(ctx, n.controllerClient, ready)
+	if err != nil {
+		return err
+	}
+	n.dirs.SetBrokerEpoch(epoch)
+	n.table.Strays(n.image.Load(), metadataLog)
+	// Partitions that lost the end of their log in an unclean stop get a new leader epoch before
+	// the first client request, so that no client has to retry.
+	if err := n.requests.RaiseEpochs(ctx, n.controllerClient); err != nil {
+		return err
+	}
+	for _, d := range n.dirs.All() {
+		d.NoteBoot() // the controller knows now what was lost in a power failure before
+	}
+	n.requests.Start(n.controllerClient)
+	n.beginRepairs()
+	n.table.Registered(epoch)
+	n.flushRecovered()
+	n.membership.Start(n.controllerClient, ready)
+	return nil
+}
+
+// registeredAgain sets this broker's new epoch.
+func (n *Node) registeredAgain(epoch int64) {
+	n.dirs.SetBrokerEpoch(epoch)
+	n.table.Registered(epoch)
+}
+
+// unfence has this broker unfenced, now that requests are served.
+func (n *Node) unfence(ctx context.Context) error {
+	b := n.live.Broker()
+	if !b.IsBroker { // a controller has no partitions to serve
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, b.Quorum.RegistrationTimeout)
+	defer cancel()
+	return n.membership.Unfence(ctx)
+}
+
+// alone tells whether this node is the only broker and the active controller.
+func (n *Node) alone() bool {
+	img, id := n.image.Load(), n.live.Broker().NodeID
+	for b := range img.Brokers() {
+		if b.ID != id {
+			return false
+		}
+	}
+	leader, _, ok := n.leader()
+	return ok && leader == id
+}

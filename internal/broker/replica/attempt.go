@@ -1,0 +1,264 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package replica
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/replica/partition"
+	"gregor/internal/broker/storage"
+	"gregor/internal/protocol/batch"
+)
+
+// attempt is one attempt to repair one log.
+type attempt struct {
+	r   *repairs
+	p   *Partition
+	log *storage.Log
+
+	waited         time.Duration // since the first attempt
+	leads          bool
+	compact        bool
+	epoch          int32   // leader epoch
+	others         []int32 // the replicas to ask; first the one that last had a batch
+	lastTruncation int64   // of a follower: older leaders take the fetch offset as its position
+	flushed        int64
+
+	lost   []storage.LostRecords
+	silent []int32 // replicas that were asked and did not answer
+	failed bool
+}
+
+// findSources finds the replicas to ask; false if the partition has no leader, or the leader has not
+// compared the logs yet.
+func (m *attempt) findSources() bool {
+	p := m.p
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r := p.role.Load()
+	m.epoch, m.compact = r.epoch, p.config.Load().Log.Compact
+	switch {
+	case p.truncating != nil:
+		return false
+	case p.leader != nil:
+		m.leads = true
+		for _, id := range p.leader.State().Replicas {
+			if int32(id) != p.table.config.NodeID {
+				m.others = append(m.others, int32(id))
+			}
+		}
+	case p.follower != nil && r.leader != meta.NoLeader && p.follower.Agrees():
+		m.others = []int32{r.leader}
+		m.lastTruncation, m.flushed = p.lastTruncation, p.follower.Flushed()
+	default:
+		return false
+	}
+	return true
+}
+
+// fill implements storage.Fill.
+func (m *attempt) fill(ctx context.Context, h storage.Hole, add func(batch.View) error) (whole bool, err error) {
+	for at := h.First; at < h.Next; {
+		next, err := m.next(ctx, at, h, add)
+		if err != nil || next <= at {
+			return false, err
+		}
+		at = next
+	}
+	return true, nil
+}
+
+// next finds the batch for offset at of a hole, and returns the offset to continue at; it
+// returns at itself if that is not known yet.
+func (m *attempt) next(ctx context.Context, at int64, h storage.Hole, add func(batch.View) error) (int64, error) {
+	none := h.Next // no replica has a batch below this offset
+	var silent []int32
+	for i, id := range m.others {
+		got, err := m.fetchFrom(ctx, id, at, h, add)
+		switch {
+		case err != nil:
+			return at, err
+		case got.next > at:
+			m.others[0], m.others[i] = m.others[i], m.others[0]
+			return got.next, nil
+		case got.none > at:
+			none = min(none, got.none)
+		default:
+			silent = append(silent, id)
+		}
+	}
+	if s := m.p.membership.Load(); s != nil {
+		silent = stillWanted(silent, s.removing, m.waited)
+	}
+	if len(silent) > 0 || !m.leads {
+		if !m.leads { // the leader has to repair the same damage first
+			silent = m.others
+		}
+		for _, id := range silent {
+			if !slices.Contains(m.silent, id) {
+				m.silent = append(m.silent, id)
+			}
+		}
+		return at, nil
+	}
+	if required := m.r.events.Required; required != nil && required(m.p.topic) {
+		return at, nil
+	}
+	// All offsets of a placeholder must have one leader epoch.
+	epoch := m.log.EpochAt(at)
+	if _, end := m.log.EpochEnd(epoch); epoch >= 0 && end > at {
+		none = min(none, end)
+	}
+	v, err := storage.Placeholder(at, none, epoch)
+	if err != nil {
+		return at, err
+	}
+	if err := add(v); err != nil {
+		return at, err
+	}
+	m.lost = append(m.lost, storage.LostRecords{First: at, Next: none})
+	return none, nil
+}
+
+// stillWanted returns those of the silent replicas that are still to be waited for.
+func stillWanted(silent, removing []int32, waited time.Duration) []int32 {
+	if waited < repairGone {
+		return silent
+	}
+	return slices.DeleteFunc(silent, func(id int32) bool { return slices.Contains(removing, id) })
+}
+
+// answered is the answer of a replica: it had the batches below next, or it has no batch
+// below none. Both are 0 if it did not answer.
+type answered struct{ next, none int64 }
+
+// fetchFrom fetches the batches that a replica has from offset at on.
+func (m *attempt) fetchFrom(ctx context.Context, id int32, at int64, h storage.Hole, add func(batch.View) error) (answered, error) {
+	ctx, cancel := context.WithTimeout(ctx, repairWait)
+	defer cancel()
+	src := m.r.sources[id]
+	if src == nil {
+		if m.r.t.config.Fetch.Source == nil {
+			return answered{}, nil
+		}
+		src = m.r.t.config.Fetch.Source(id, repairLane)
+		m.r.sources[id] = src
+	}
+	cfg := &m.r.t.fetchers.cfg
+	part := FetchPartition{PartitionID: PartitionID{m.p.id, m.p.index}, LeaderEpoch: m.epoch, From: at, LastEpoch: NoEpoch,
+		Start: m.log.Start(), MaxBytes: int32(cfg.MaxBytes), Flushed: m.flushed, Cut: m.lastTruncation}
+	a, err := src.Fetch(ctx, &FetchRequest{BrokerEpoch: m.r.t.fetchers.brokerEpoch(), SessionEpoch: NoSession,
+		MinBytes: 1, MaxBytes: cfg.MaxTotal, Partitions: []FetchPartition{part}})
+	if err != nil {
+		return answered{}, nil //nolint:nilerr // it is asked again
+	}
+	if a.Release != nil {
+		defer a.Release()
+	}
+	for i := range a.Partitions {
+		if x := &a.Partitions[i]; a.Code == 0 && x.PartitionID == part.PartitionID {
+			return m.checkAnswer(x, id, at, h, add)
+		}
+	}
+	return answered{}, nil
+}
+
+// checkAnswer adds the batches of an answer that fit.
+func (m *attempt) checkAnswer(x *FetchedPartition, id int32, at int64, h storage.Hole, add func(batch.View) error) (answered, error) {
+	if len(x.Records) == 0 {
+		return answered{none: missingUpTo(x, at, h.Next)}, nil
+	}
+	from := at
+	for b := x.Records; at < h.Next; {
+		v, rest := soundBatch(b)
+		if v == nil {
+			break // the end, or damaged in transit
+		}
+		b = rest
+		if base := v.BaseOffset(); base > at {
+			if m.leads && !m.compact {
+				if at == from {
+					return answered{none: base}, nil
+				}
+				break
+			}
+			// Compaction removed it there, or the leader never had it.
+			if at = min(base, h.Next); at == h.Next {
+				break
+			}
+		}
+		lost := storage.IsPlaceholder(v)
+		switch {
+		case v.BaseOffset() != at || v.NextOffset() > h.Next || !m.fits(v.LeaderEpoch(), id, at, h):
+			return answered{next: at}, nil // it belongs to a log that differs
+		case lost && m.leads && at == from:
+			return answered{none: v.NextOffset()}, nil
+		case lost && m.leads: // another replica may have the records
+			return answered{next: at}, nil
+		case lost: // the leader has found that no replica has them
+			m.lost = append(m.lost, storage.LostRecords{First: at, Next: v.NextOffset()})
+		}
+		if err := add(v); err != nil {
+			return answered{}, fmt.Errorf("put offsets %d to %d in their place: %w", at, v.LastOffset(), err)
+		}
+		at = v.NextOffset()
+	}
+	return answered{next: at}, nil
+}
+
+// missingUpTo returns the offset below which a replica that sent no records from offset at
+// on has none, at most next; 0 if its answer does not say.
+func missingUpTo(x *FetchedPartition, at, next int64) int64 {
+	switch x.Code {
+	case 0:
+		if x.End >= 0 && x.End <= at {
+			return next
+		}
+	case kerr.OffsetOutOfRange.Code:
+		if x.Start > at {
+			return x.Start
+		}
+		if x.End >= 0 && x.End <= at {
+			return next
+		}
+	case kerr.CorruptMessage.Code:
+		return x.End
+	}
+	return 0
+}
+
+// soundBatch returns the first batch of b, nil if it is incomplete or damaged.
+func soundBatch(b []byte) (v batch.View, rest []byte) {
+	v, rest, err := batch.Next(b)
+	if err != nil || v.CheckCRC() != nil {
+		return nil, nil
+	}
+	return v, rest
+}
+
+// fits tells whether a batch of that leader epoch, which broker id has at an offset of the
+// hole, is the one that this log had there.
+func (m *attempt) fits(epoch, id int32, at int64, h storage.Hole) bool {
+	here, behind := m.log.EpochAt(at), m.epoch
+	if epoch == here {
+		return true
+	}
+	if h.Next < m.log.End() {
+		behind = m.log.EpochAt(h.Next)
+	}
+	if epoch < here || epoch > behind {
+		return false
+	}
+	if !m.leads {
+		return true
+	}
+	m.p.mu.Lock()
+	defer m.p.mu.Unlock()
+	return m.p.leader != nil && m.p.leader.Position(partition.Replica(id)) >= h.Next
+}

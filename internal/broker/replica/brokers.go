@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package replica
+
+import (
+	"maps"
+	"time"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/replica/partition"
+)
+
+// knownBroker is what partitions need to know about a broker.
+type knownBroker struct {
+	epoch int64 // partition.NoBroker: unregistered, fenced or stopping
+	rack  string
+}
+
+// learnBrokers notes which brokers are in service, and updates the partitions led here.
+func (t *Table) learnBrokers(d *meta.Delta, now time.Time) {
+	if len(d.Brokers) == 0 {
+		return
+	}
+	known := maps.Clone(*t.brokers.Load())
+	changed := false
+	for _, id := range d.Brokers {
+		now := knownBroker{epoch: partition.NoBroker}
+		if b := d.New.Broker(id); b != nil {
+			now.rack = b.Rack
+			if b.Active() {
+				now.epoch = b.Epoch
+			}
+		}
+		if was, ok := known[id]; !ok || was != now {
+			known[id], changed = now, true
+		}
+	}
+	if !changed {
+		return
+	}
+	t.brokers.Store(&known)
+	for _, p := range t.All() {
+		p.mu.Lock()
+		if p.leader != nil {
+			p.updateBrokerEpochs(now)
+			p.publishRole()
+		}
+		p.mu.Unlock()
+	}
+}
+
+// brokerEpoch is the epoch of a broker that is alive, else partition.NoBroker.
+func (t *Table) brokerEpoch(id int32) int64 {
+	if b, ok := (*t.brokers.Load())[id]; ok {
+		return b.epoch
+	}
+	return partition.NoBroker
+}
+
+// Registered sets the epoch under which this node is registered. It does not fetch
+// before, because leaders would refuse it.
+func (t *Table) Registered(epoch int64) {
+	t.fetchers.registered(epoch)
+	t.repairs.start()
+}

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package delivery
+
+import (
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/broker/replica"
+	"gregor/internal/broker/replica/inflight"
+	"gregor/internal/broker/storage"
+	"gregor/internal/config"
+)
+
+// An attempt reads a partition at most maxReads times, up to readBytes each. It takes several reads if
+// the available records are far apart.
+const (
+	maxReads  = 64
+	readBytes = 1 << 20
+)
+
+func isolationOf(g config.GroupDelivery) replica.Isolation {
+	if g.ReadCommitted {
+		return replica.ReadCommitted
+	}
+	return replica.ReadUncommitted
+}
+
+// acquire acquires records of one share partition. An error is reported only without records; the
+// next request meets it again.
+func (f *fetch) acquire(p *partition, out *Fetched) {
+	p.acquiring.Lock()
+	defer p.acquiring.Unlock()
+	claim := inflight.Claim{Holder: f.session.holder, Records: f.MaxRecords, Strict: f.Strict, PieceSize: f.PieceSize}
+	err := f.fill(p, &claim, out)
+	f.MaxRecords, out.Deliveries = claim.Records, claim.Deliveries
+	if out.Bytes == 0 {
+		out.Err = err
+	}
+}
+
+func (f *fetch) fill(p *partition, claim *inflight.Claim, out *Fetched) error {
+	s := scanners.Get().(*scanner)
+	defer scanners.Put(s)
+	var from int64
+	for range maxReads {
+		first, count := f.next(p, claim, from)
+		if count == 0 {
+			return nil
+		}
+		read, err := f.read(p, first, min(readBytes, f.MaxBytes-f.bytes))
+		if err != nil {
+			return err
+		}
+		if read.Slice.N == 0 {
+			f.await(p, read.Bound)
+			return nil
+		}
+		if err := s.scan(read, first, count, f.settings.Schedule); err != nil {
+			release(read.Slice)
+			return err
+		}
+		p.change(f.settings, func(w *inflight.Window, now time.Time) { w.Acquire(now, claim, s.spans) })
+		f.bytes += out.keep(read.Slice, s.batches, claim.Deliveries)
+		from = s.next
+	}
+	f.wake.Wake(0) // there is more to look at
+	return nil
+}
+
+// next is inflight.Window.Next, if the share partition is in service.
+func (f *fetch) next(p *partition, claim *inflight.Claim, from int64) (first, count int64) {
+	p.change(f.settings, func(w *inflight.Window, _ time.Time) {
+		if p.verified == p.joins && !p.failing && p.ctx.Err() == nil {
+			first, count = w.Next(claim, from)
+		}
+	})
+	return first, count
+}
+
+// read reads the log. An offset outside of it has no records.
+func (f *fetch) read(p *partition, from int64, maxBytes int) (replica.Read, error) {
+	read, err := p.log.Read(replica.ReadRequest{
+		From: from, MaxBytes: maxBytes, MinOne: f.bytes == 0, Isolation: isolationOf(f.settings),
+		CurrentLeaderEpoch: p.epoch, LastFetchedEpoch: replica.NoEpoch,
+	})
+	if errors.Is(err, kerr.OffsetOutOfRange) {
+		if from < p.log.LogStart() {
+			f.wake.Wake(0) // the next attempt trims the window
+		}
+		return read, nil
+	}
+	return read, err
+}
+
+// await has the log wake a request without records when there are some beyond bound.
+func (f *fetch) await(p *partition, bound int64) {
+	switch {
+	case f.bytes > 0:
+	case p.log.AwaitReadable(isolationOf(f.settings), bound, f.wake):
+		f.awaited = append(f.awaited, p)
+	default:
+		f.wake.Wake(0)
+	}
+}
+
+// readable returns about how many of the wanted bytes the log has from the first available record on.
+func (f *fetch) readable(p *partition, wanted int) int {
+	first, count := f.next(p, &inflight.Claim{Records: 1}, 0)
+	if count == 0 {
+		return 0
+	}
+	read, err := f.read(p, first, wanted)
+	release(read.Slice)
+	if err != nil || read.Slice.N > 0 && read.Slice.Next < read.Bound {
+		return wanted
+	}
+	f.await(p, read.Bound)
+	return read.Slice.N
+}
+
+// keep adds those batches of s that have delivered records, and returns their size. It takes over the
+// duty to release s.
+func (f *Fetched) keep(s storage.Slice, batches []extent, deliveries []inflight.Delivery) (bytes int) {
+	begin, end := 0, -1 // of the last part, in s
+	for _, b := range batches {
+		for len(deliveries) > 0 && deliveries[0].Last < b.first {
+			deliveries = deliveries[1:]
+		}
+		if len(deliveries) == 0 || deliveries[0].First > b.last {
+			continue
+		}
+		if b.pos != end {
+			f.Batches = append(f.Batches, storage.Slice{File: s.File, Off: s.Off + int64(b.pos), Release: s.Release})
+			begin, s.Release = b.pos, nil
+		}
+		end = b.pos + b.size
+		part := &f.Batches[len(f.Batches)-1]
+		if part.N = end - begin; s.Bytes != nil {
+			part.Bytes = s.Bytes[begin:end]
+		}
+		bytes += b.size
+	}
+	release(s)
+	f.Bytes += bytes
+	return bytes
+}

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package delivery
+
+import (
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"gregor/internal/broker/replica"
+	"gregor/internal/broker/replica/inflight"
+	"gregor/internal/broker/storage"
+	"gregor/internal/protocol/batch"
+	"gregor/internal/protocol/shareheader"
+)
+
+// scanner describes the batches of a read as spans.
+type scanner struct {
+	reader   replica.BatchReader
+	spans    []inflight.Span
+	batches  []extent // those that may be delivered
+	next     int64    // the offset after the spans
+	inflated []byte
+}
+
+var scanners = sync.Pool{New: func() any { return new(scanner) }}
+
+// extent has the offsets of a batch, and its place in a slice.
+type extent struct {
+	first, last int64
+	pos, size   int
+}
+
+// scan describes the offsets from first on, in whole batches, until count of them have records. Only
+// with schedule does it read more than the headers of batches.
+func (s *scanner) scan(read replica.Read, first, count int64, schedule bool) error {
+	s.reader.Reset(read.Slice)
+	s.spans, s.batches, s.next = s.spans[:0], s.batches[:0], first
+	for count > 0 && s.reader.More() {
+		header, err := s.reader.Next()
+		if err != nil {
+			return err
+		}
+		b := extent{first: header.BaseOffset(), last: header.LastOffset()}
+		if header.Attributes().Control() || header.Count() == 0 || aborted(header, read.Aborted) {
+			s.add(inflight.Span{Last: b.last, Skip: true, Continues: true})
+			continue
+		}
+		s.add(inflight.Span{Last: b.first - 1, Skip: true, Continues: true})
+		b.pos, b.size = s.reader.Range()
+		s.batches = append(s.batches, b)
+		count -= b.last - s.next + 1
+		begin := s.next
+		if schedule {
+			whole, err := s.reader.Whole()
+			if err != nil {
+				return err
+			}
+			s.addRecords(whole)
+		}
+		s.add(inflight.Span{Last: b.last, Continues: s.next > begin})
+	}
+	return nil
+}
+
+// add adds the offsets from s.next to span.Last, if there are any.
+func (s *scanner) add(span inflight.Span) {
+	if span.Last < s.next {
+		return
+	}
+	span.First, s.next = s.next, span.Last+1
+	if n := len(s.spans); n > 0 && span.Continues {
+		if p := &s.spans[n-1]; p.Skip == span.Skip && p.NotBefore == span.NotBefore && p.ExpiresAt == span.ExpiresAt {
+			p.Last = span.Last
+			return
+		}
+	}
+	s.spans = append(s.spans, span)
+}
+
+func aborted(header batch.View, txns []storage.AbortedTxn) bool {
+	return header.Attributes().Transactional() && slices.ContainsFunc(txns, func(t storage.AbortedTxn) bool {
+		return t.ProducerID == header.ProducerID() && t.FirstOffset <= header.BaseOffset() && header.BaseOffset() <= t.LastOffset
+	})
+}
+
+// addRecords adds the records of a batch with the times in their headers. It stops at one that it
+// cannot decode: the rest is delivered, and the consumer reports it.
+func (s *scanner) addRecords(v batch.View) {
+	if s.inflated == nil {
+		s.inflated = make([]byte, 0, readBytes)
+	}
+	begin := s.next
+	_ = v.Each(s.inflated, func(r batch.Record) error {
+		offset := min(v.BaseOffset()+int64(r.OffsetDelta), v.LastOffset())
+		s.add(inflight.Span{Last: offset - 1, Continues: s.next > begin})
+		span := inflight.Span{Last: offset, Continues: s.next > begin}
+		for key, value := range r.Headers() {
+			switch string(key) {
+			case shareheader.NotBefore:
+				span.NotBefore = parseTime(value)
+			case shareheader.ExpiresAt:
+				span.ExpiresAt = parseTime(value)
+			}
+		}
+		s.add(span)
+		return nil
+	})
+}
+
+// lastTime is the end of the year 9999. Larger numbers are no milliseconds, and would hold a record for
+// ever.
+const lastTime = 253402300799999
+
+// parseTime returns the time in a header in milliseconds since 1970; 0 if it has none.
+func parseTime(value []byte) int64 {
+	if ms, err := strconv.ParseInt(string(value), 10, 64); err == nil && ms >= 0 && ms <= lastTime {
+		return ms
+	}
+	if t, err := time.Parse(time.RFC3339, string(value)); err == nil {
+		return max(t.UnixMilli(), 0)
+	}
+	return 0
+}

@@ -1,0 +1,547 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/protocol/batch"
+)
+
+// fetcher fetches the partitions of one lane from one leader's broker.
+//
+// Its loop (run) owns the list of partitions and the session. Other goroutines send it
+// commands, which mu guards, a leaf, and wake it. While a fetch is parked at the leader,
+// a second goroutine (sendNotices) tells the leader which partitions have been flushed,
+// or that the parked fetch is to be answered because there are further partitions to
+// fetch. Both end with the context of the set.
+//
+//	            ┌──────── fetch, parked until there is something ────────┐
+//	run ────────┤                                                         ├─ append ─ …
+//	            └ Fetch{session, changed partitions, their flushed ends} ─┘
+//	committer ─ flushed ─ sendNotices ── FlushNotice{flushed ends} ── (another connection) ──
+type fetcher struct {
+	set    *fetchers
+	leader int32
+	src    Source
+
+	mu          sync.Mutex
+	commands    []command
+	flushed     []*Partition  // with flushed ends to report
+	parked      [2]int32      // session id and epoch of the fetch under way
+	cancel      func()        // of that fetch
+	members     int           // partitions given, commands included
+	release     bool          // the leader is to be asked to answer the parked fetch
+	wake        chan struct{} // capacity 1: commands have come
+	wakeNotices chan struct{} // capacity 1
+
+	// Of run alone.
+	parts       map[PartitionID]*followed
+	nextRequest []*followed // partitions to name in the next request
+	delayed     []*followed // partitions that are not fetched until a time
+	forgotten   []PartitionID
+	session     int32
+	epoch       int32 // of the session's next request; 0: a new session
+	broker      int64 // the broker epoch of the session
+	sessionless bool  // the leader created no session
+	failures    int
+	views       []batch.View
+	request     FetchRequest
+}
+
+type command struct {
+	p       *Partition
+	epoch   int32
+	add     bool // to the fetcher
+	refetch bool // name it in the next request
+}
+
+// followed is one partition as its fetcher knows it.
+type followed struct {
+	p         *Partition
+	id        PartitionID
+	epoch     int32 // leader epoch
+	queued    bool  // in mention
+	inSession bool
+	until     time.Time // in delayed until then; zero: it is not
+	failures  int
+	gone      bool
+	compared  bool // the leader found no divergence of the logs
+	diverges  bool // or it did not compare them, in the last answer
+}
+
+func newFetcher(s *fetchers, leader int32, src Source) *fetcher {
+	return &fetcher{set: s, leader: leader, src: src, wake: make(chan struct{}, 1), wakeNotices: make(chan struct{}, 1),
+		parts: map[PartitionID]*followed{}}
+}
+
+// add and remove are called under a partition's mutex.
+func (f *fetcher) add(p *Partition, epoch int32) { f.command(command{p: p, epoch: epoch, add: true}) }
+func (f *fetcher) refetch(p *Partition)          { f.command(command{p: p, refetch: true}) }
+func (f *fetcher) remove(p *Partition)           { f.command(command{p: p}) }
+
+func (f *fetcher) command(c command) {
+	f.mu.Lock()
+	f.commands = append(f.commands, c)
+	switch {
+	case c.add:
+		f.members++
+		fallthrough
+	case c.refetch:
+		f.release = f.parked[0] != 0
+	default:
+		f.members--
+	}
+	if f.members == 0 && f.cancel != nil {
+		f.cancel() // that broker leads none of our partitions any more: do not wait for it
+	}
+	release := f.release
+	f.mu.Unlock()
+	f.poke()
+	if release {
+		poke(f.wakeNotices)
+	}
+}
+
+// queueFlushed queues p to have its flushed end reported to the leader. It is called under
+// p's mutex.
+func (f *fetcher) queueFlushed(p *Partition) {
+	f.mu.Lock()
+	f.flushed = append(f.flushed, p)
+	f.mu.Unlock()
+	poke(f.wakeNotices)
+}
+
+func (f *fetcher) poke() { poke(f.wake) }
+
+func poke(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// run fetches until the set is closed.
+func (f *fetcher) run() {
+	defer f.src.Close()
+	ctx := f.set.ctx
+	for ctx.Err() == nil {
+		f.runCommands()
+		now := time.Now()
+		next := f.resumeDelayed(now)
+		if broker := f.set.brokerEpoch(); broker != f.broker {
+			f.broker = broker
+			f.restartSession()
+		}
+		if f.broker < 0 || len(f.parts) == 0 || !f.hasPartitions() {
+			f.sleep(ctx, next)
+			continue
+		}
+		if wait := f.fetch(ctx, next); wait > 0 {
+			f.sleep(ctx, time.Now().Add(wait))
+		}
+	}
+}
+
+// hasPartitions tells whether there is a partition to fetch now.
+func (f *fetcher) hasPartitions() bool {
+	return len(f.nextRequest) > 0 || len(f.delayed) < len(f.parts)
+}
+
+// sleep waits for commands, or until a time if that is not zero.
+func (f *fetcher) sleep(ctx context.Context, until time.Time) {
+	var due <-chan time.Time
+	if !until.IsZero() {
+		t := time.NewTimer(time.Until(until))
+		defer t.Stop()
+		due = t.C
+	}
+	select {
+	case <-f.wake:
+	case <-due:
+	case <-ctx.Done():
+	}
+}
+
+// runCommands carries out the commands.
+func (f *fetcher) runCommands() {
+	f.mu.Lock()
+	cs := f.commands
+	f.commands = nil
+	f.release = false
+	f.mu.Unlock()
+	for _, c := range cs {
+		id := PartitionID{c.p.id, c.p.index}
+		x := f.parts[id]
+		switch {
+		case c.add:
+			if x == nil || x.p != c.p {
+				f.drop(x)
+				x = &followed{p: c.p, id: id}
+				f.parts[id] = x
+			}
+			x.epoch, x.failures, x.compared = c.epoch, 0, false
+			f.addToRequest(x)
+		case x == nil || x.p != c.p:
+		case c.refetch:
+			f.addToRequest(x)
+		default:
+			f.drop(x)
+		}
+	}
+}
+
+// addToRequest lets the next request name the partition, with its present position.
+func (f *fetcher) addToRequest(x *followed) {
+	x.until = time.Time{}
+	if !x.queued && !x.gone {
+		x.queued = true
+		f.nextRequest = append(f.nextRequest, x)
+	}
+}
+
+// retryLater removes the partition from the session until its back-off has ended.
+func (f *fetcher) retryLater(x *followed, now time.Time) {
+	if x.failures++; x.failures > 3 {
+		x.p.fetchFails.Store(true)
+	}
+	if x.inSession {
+		x.inSession = false
+		f.forgotten = append(f.forgotten, x.id)
+	}
+	if x.until.IsZero() {
+		f.delayed = append(f.delayed, x)
+	}
+	x.until = now.Add(f.backOff(x.failures))
+}
+
+// pauseUntil removes a partition from the session until the throttle permits it again.
+func (f *fetcher) pauseUntil(x *followed, until time.Time) {
+	if x.inSession {
+		x.inSession = false
+		f.forgotten = append(f.forgotten, x.id)
+	}
+	if x.until.IsZero() {
+		f.delayed = append(f.delayed, x)
+	}
+	x.until = until
+}
+
+// backOff grows from 20 ms to replica.fetch.backoff.ms. Differs from Kafka, which waits
+// the full time after the first failure: after an election the new leader may learn of it
+// a moment later than its followers, and producers with acks=all wait for them.
+func (f *fetcher) backOff(failures int) time.Duration {
+	return min(20*time.Millisecond<<min(failures-1, 10), f.set.cfg.BackOff)
+}
+
+// drop forgets the partition.
+func (f *fetcher) drop(x *followed) {
+	if x == nil || x.gone {
+		return
+	}
+	x.gone = true
+	if f.parts[x.id] == x {
+		delete(f.parts, x.id)
+	}
+	if x.inSession {
+		x.inSession = false
+		f.forgotten = append(f.forgotten, x.id)
+	}
+}
+
+// resumeDelayed adds the partitions whose delay has ended to the next request, and returns
+// the time at which the next one ends.
+func (f *fetcher) resumeDelayed(now time.Time) (next time.Time) {
+	keep := f.delayed[:0]
+	for _, x := range f.delayed {
+		switch {
+		case x.gone || x.until.IsZero():
+		case !x.until.After(now):
+			f.addToRequest(x)
+		default:
+			keep = append(keep, x)
+			if next.IsZero() || x.until.Before(next) {
+				next = x.until
+			}
+		}
+	}
+	clear(f.delayed[len(keep):])
+	f.delayed = keep
+	return next
+}
+
+// restartSession begins a new session with the next request.
+func (f *fetcher) restartSession() {
+	f.epoch = 0
+	f.forgotten = f.forgotten[:0]
+	for _, x := range f.parts {
+		x.inSession = false
+		if x.until.IsZero() {
+			f.addToRequest(x)
+		}
+	}
+}
+
+// fetch makes one request and carries out its answer. It returns how long to
+// wait before the next.
+func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
+	cfg := &f.set.cfg
+	q := &f.request
+	*q = FetchRequest{
+		BrokerEpoch: f.broker, Session: f.session, SessionEpoch: f.epoch,
+		MaxWait: cfg.MaxWait, MinBytes: cfg.MinBytes, MaxBytes: cfg.MaxTotal,
+		Partitions: q.Partitions[:0], Forgotten: q.Forgotten[:0],
+	}
+	if !next.IsZero() { // the delay of another partition ends sooner
+		q.MaxWait = max(0, min(q.MaxWait, time.Until(next)))
+	}
+	slices.SortStableFunc(f.nextRequest, func(a, b *followed) int {
+		return bytesCompare(&a.id.Topic, &b.id.Topic)
+	})
+	for _, x := range f.nextRequest {
+		x.queued = false
+		if x.gone || !x.until.IsZero() {
+			continue
+		}
+		if err := x.p.restartIfLost(x.epoch); err != nil && !errors.Is(err, errNotFollowing) {
+			f.retryLater(x, time.Now())
+			continue
+		}
+		if wait := x.p.table.config.Throttle.copy(x.p, 0); wait > 0 {
+			f.pauseUntil(x, time.Now().Add(wait))
+			continue
+		}
+		at, err := x.p.fetchState(x.epoch)
+		if err != nil {
+			f.drop(x) // its role has changed, and a command about it follows
+			continue
+		}
+		x.inSession, x.diverges = true, false
+		q.Partitions = append(q.Partitions, FetchPartition{
+			PartitionID: x.id, LeaderEpoch: x.epoch, From: at.end, LastEpoch: at.lastEpoch,
+			Start: at.start, MaxBytes: int32(cfg.MaxBytes), Flushed: at.flushed, Cut: at.lastTruncation,
+		})
+	}
+	clear(f.nextRequest)
+	f.nextRequest = f.nextRequest[:0]
+	// Only now, because some were dropped above. If they were not named here, the leader
+	// would go on sending them and count that as delivered.
+	q.Forgotten = append(q.Forgotten, f.forgotten...)
+	f.forgotten = f.forgotten[:0]
+
+	fctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	f.mu.Lock()
+	if len(f.commands) > 0 || f.epoch == 0 && !f.sessionless {
+		q.MaxWait = 0 // there are further partitions to name, or a session to be created
+	}
+	f.cancel = cancel
+	if f.epoch > 0 {
+		f.parked = [2]int32{f.session, f.epoch}
+	}
+	f.mu.Unlock()
+	a, err := f.src.Fetch(fctx, q)
+	f.mu.Lock()
+	f.parked, f.cancel, f.release = [2]int32{}, nil, false
+	f.mu.Unlock()
+	if err != nil {
+		return f.failed(ctx, err)
+	}
+	if a.Release != nil {
+		defer a.Release()
+	}
+	if a.Code != 0 {
+		err := kerr.ErrorForCode(a.Code)
+		f.session = 0
+		if errors.Is(err, kerr.FetchSessionIDNotFound) || errors.Is(err, kerr.InvalidFetchSessionEpoch) || errors.Is(err, kerr.FetchSessionTopicIDError) {
+			// The leader has closed the session.
+			if f.failures++; f.failures == 1 {
+				f.restartSession()
+				return 0
+			}
+			f.failures--
+		}
+		return f.failed(ctx, err)
+	}
+	f.failures = 0
+	switch {
+	case f.epoch == 0 && a.Session == 0:
+		f.sessionless = true
+		f.restartSession() // everything is named each time
+	case f.epoch == 0:
+		f.session, f.epoch, f.sessionless = a.Session, 1, false
+	case f.epoch == 1<<31-1:
+		f.epoch = 1
+	default:
+		f.epoch++
+	}
+	now := time.Now()
+	for i := range a.Partitions {
+		part := &a.Partitions[i]
+		if x := f.parts[part.PartitionID]; x != nil && x.until.IsZero() {
+			f.apply(x, part, now)
+		}
+	}
+	for _, part := range q.Partitions { // an answer leaves out those without news
+		if x := f.parts[part.PartitionID]; x != nil && !x.compared && !x.diverges {
+			x.compared = true
+			x.p.agrees(x.epoch)
+		}
+	}
+	return 0
+}
+
+// failed handles an error of a whole fetch, and returns how long to wait.
+func (f *fetcher) failed(ctx context.Context, err error) time.Duration {
+	f.restartSession()
+	f.failures++
+	if ctx.Err() == nil && f.failures == 1 && !errors.Is(err, context.Canceled) {
+		if tell := f.set.cfg.Events.Failed; tell != nil {
+			tell(f.leader, err)
+		}
+	}
+	return f.backOff(f.failures)
+}
+
+// apply carries out one partition's part of an answer.
+func (f *fetcher) apply(x *followed, part *FetchedPartition, now time.Time) {
+	ev := &f.set.cfg.Events
+	p := x.p
+	err := kerr.ErrorForCode(part.Code)
+	// A leader whose log is damaged at that offset has compared the logs.
+	x.diverges = part.Diverging != nil || err != nil && !errors.Is(err, kerr.CorruptMessage)
+	switch {
+	case errors.Is(err, kerr.OffsetOutOfRange) && part.Start >= 0 && part.End >= part.Start:
+		end := p.LogEnd()
+		if err = p.outOfRange(x.epoch, part.Start, part.End); err == nil {
+			f.truncated(x, end)
+		}
+	case err != nil:
+		// It is not the leader (yet), or the epoch or topic is unknown there: new metadata
+		// or a later attempt resolves that.
+		f.retryLater(x, now)
+		return
+	case part.Diverging != nil:
+		end := p.LogEnd()
+		if err = p.diverged(x.epoch, *part.Diverging); err == nil {
+			f.truncated(x, end)
+		}
+	default:
+		if err = f.appendFetched(x, part); err == nil && len(part.Records) > 0 {
+			if ev.Fetched != nil {
+				ev.Fetched(p.topic, len(part.Records))
+			}
+			if wait := p.table.config.Throttle.copy(p, len(part.Records)); wait > 0 {
+				f.pauseUntil(x, now.Add(wait))
+			} else {
+				f.addToRequest(x)
+			}
+		}
+	}
+	switch {
+	case err == nil:
+		x.failures = 0
+		if p.fetchFails.Load() {
+			p.fetchFails.Store(false)
+		}
+	case errors.Is(err, errNotFollowing):
+		f.drop(x)
+	case errors.Is(err, errBadBatch):
+		if ev.BadBatch != nil {
+			ev.BadBatch(p.topic, p.index, f.leader, err)
+		}
+		f.retryLater(x, now)
+	default: // the disk: full, or failed
+		f.retryLater(x, now)
+	}
+}
+
+// appendFetched appends the fetched records, after a truncation if the first batch begins below
+// the end of the log.
+func (f *fetcher) appendFetched(x *followed, part *FetchedPartition) error {
+	err := x.p.appendFromLeader(x.epoch, part.Records, part.HighWatermark, part.Start, &f.views)
+	var below beginsBelowEnd
+	if !errors.As(err, &below) {
+		return err
+	}
+	if err = x.p.truncateToBatch(x.epoch, below.base); err != nil {
+		return err
+	}
+	return x.p.appendFromLeader(x.epoch, part.Records, part.HighWatermark, part.Start, &f.views)
+}
+
+// truncated reports the truncation of a log that ended at was, and fetches on. Often
+// nothing was removed: the follower had only compared leader epochs with a new leader.
+func (f *fetcher) truncated(x *followed, was int64) {
+	if end, tell := x.p.LogEnd(), f.set.cfg.Events.Truncated; end != was && tell != nil {
+		tell(x.p.topic, x.p.index, was, end)
+	}
+	f.addToRequest(x)
+}
+
+// sendNotices sends flush notices to the leader until the set is closed. What is flushed
+// while one is under way goes into the next.
+func (f *fetcher) sendNotices() {
+	ctx := f.set.ctx
+	var ps, told []*Partition
+	var n FlushNotice
+	failures := 0
+	for {
+		select {
+		case <-f.wakeNotices:
+		case <-ctx.Done():
+			return
+		}
+		f.mu.Lock()
+		ps = append(ps[:0], f.flushed...)
+		clear(f.flushed)
+		f.flushed = f.flushed[:0]
+		n = FlushNotice{Flushed: n.Flushed[:0]}
+		if f.release {
+			n.Session, n.SessionEpoch, f.release = f.parked[0], f.parked[1], false
+		}
+		f.mu.Unlock()
+		n.BrokerEpoch = f.set.brokerEpoch()
+		slices.SortFunc(ps, func(a, b *Partition) int { return bytesCompare(&a.id, &b.id) })
+		told = told[:0]
+		for _, p := range ps {
+			if e, ok := p.takeFlushedEnd(); ok {
+				n.Flushed, told = append(n.Flushed, e), append(told, p)
+			}
+		}
+		if n.Session == 0 && len(n.Flushed) == 0 {
+			continue
+		}
+		left, err := f.src.Notify(ctx, &n)
+		for i, p := range told {
+			if err != nil || slices.Contains(left, i) {
+				p.requeueFlushedEnd(n.Flushed[i])
+			}
+		}
+		if err == nil && len(left) == 0 {
+			failures = 0
+			continue
+		}
+		failures++
+		select {
+		case <-time.After(f.backOff(failures) / 4):
+		case <-ctx.Done():
+		}
+	}
+}
+
+func bytesCompare(a, b *[16]byte) int {
+	for i := range a {
+		if c := cmp.Compare(a[i], b[i]); c != 0 {
+			return c
+		}
+	}
+	return 0
+}

@@ -1,0 +1,440 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/replica/partition"
+	"gregor/internal/broker/storage"
+	"gregor/internal/protocol/batch"
+)
+
+// The follower's side of a partition: a fetcher appends what the leader sends, and
+// truncates the log where it differs from the leader's. Only the fetcher that the
+// partition was added to writes to its log, and only in the leader epoch for which it was
+// added; roleMu keeps the leadership from changing during a write.
+
+// errNotFollowing: this node does not follow the partition in that leader epoch any more.
+var errNotFollowing = errors.New("replica: does not follow in that epoch")
+
+// errBadBatch: a batch that the leader sent cannot be appended.
+var errBadBatch = errors.New("replica: fetched batch is damaged")
+
+// beginsBelowEnd is returned if the first batch that the leader sent begins below the end of
+// this log and ends above it: see truncateToBatch.
+type beginsBelowEnd struct{ base int64 }
+
+func (e beginsBelowEnd) Error() string {
+	return fmt.Sprintf("replica: the first batch begins at %d, below the end of the log", e.base)
+}
+
+// fetchState is what a follower reports with its next fetch.
+type fetchState struct {
+	end            int64
+	lastEpoch      int32 // of the last record, NoEpoch when there is none
+	start          int64
+	flushed        int64
+	lastTruncation int64
+	hw             int64
+}
+
+// fetchState returns the follower's position, if it follows in epoch.
+func (p *Partition) fetchState(epoch int32) (fetchState, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r := p.role.Load()
+	log := p.log.Load()
+	if p.follower == nil || r.epoch != epoch || log == nil {
+		return fetchState{}, errNotFollowing
+	}
+	p.toldFlushed = p.follower.Flushed()
+	return fetchState{end: log.End(), lastEpoch: log.LatestEpoch(), start: log.Start(), flushed: p.toldFlushed, lastTruncation: p.lastTruncation, hw: p.follower.HW()}, nil
+}
+
+// agrees notes that the leader of epoch found no divergence of the logs.
+func (p *Partition) agrees(epoch int32) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.follower != nil && p.role.Load().epoch == epoch {
+		p.follower.Agreed()
+	}
+}
+
+// takeFlushedEnd returns the flushed end if the leader has not been told of it yet, and
+// notes it as told.
+func (p *Partition) takeFlushedEnd() (n FlushedEnd, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.noticeQueued = false
+	if p.follower == nil || p.truncating != nil || p.follower.Flushed() <= p.toldFlushed {
+		return n, false
+	}
+	p.toldFlushed = p.follower.Flushed()
+	return FlushedEnd{Topic: p.id, Index: p.index, LeaderEpoch: p.role.Load().epoch, Cut: p.lastTruncation, Flushed: p.toldFlushed}, true
+}
+
+// requeueFlushedEnd queues a flushed end again that the leader did not accept.
+func (p *Partition) requeueFlushedEnd(n FlushedEnd) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.fetcher == nil || p.lastTruncation != n.Cut || p.toldFlushed > n.Flushed {
+		return // a newer one was sent, or the log was truncated
+	}
+	p.toldFlushed = -1
+	if !p.noticeQueued {
+		p.noticeQueued = true
+		p.fetcher.queueFlushed(p)
+	}
+}
+
+// startFollowing adds the partition to the fetcher of its leader; roleMu and mu are held.
+func (p *Partition) startFollowing(leader, epoch int32, log *storage.Log) {
+	hw := max(p.hw.Load(), log.HighWatermark())
+	p.follower = partition.Follow(p.config.Load().Log.Durable, log.End(), log.Flushed(), hw)
+	p.hw.Store(p.follower.HW())
+	p.lso.Store(p.lastStableLocked(log))
+	p.lastTruncation = p.table.truncations.Add(1)
+	p.toldFlushed = -1
+	p.lag.Store(0)
+	if p.fetcher = p.table.fetchers.forPartition(leader, p); p.fetcher != nil {
+		p.fetcher.add(p, epoch)
+	}
+}
+
+// reportAgain lets a replica that is not in sync report its position to the leader again,
+// which may have reset it (partition.Leader.Changed); mu is held.
+func (p *Partition) reportAgain() {
+	if s := p.membership.Load(); p.fetcher != nil && s != nil && !s.inSync {
+		p.fetcher.refetch(p)
+	}
+}
+
+// stopFollowing removes the partition from its fetcher; mu is held.
+func (p *Partition) stopFollowing() {
+	if p.fetcher != nil {
+		p.fetcher.remove(p)
+	}
+	p.follower, p.fetcher = nil, nil
+	p.lag.Store(0)
+	p.fetchFails.Store(false)
+}
+
+func (p *Partition) lastStableLocked(log *storage.Log) int64 {
+	stable := p.hw.Load()
+	if b := log.StableBound(); b >= 0 {
+		stable = min(stable, b)
+	}
+	return stable
+}
+
+// appendFromLeader appends the batches that the leader of epoch sent, unchanged, after
+// checking each. It may be called without records, to apply the leader's high watermark
+// and log start offset.
+func (p *Partition) appendFromLeader(epoch int32, records []byte, leaderHW, leaderStart int64, views *[]batch.View) error {
+	p.roleMu.RLock()
+	defer p.roleMu.RUnlock()
+	r := p.role.Load()
+	log := p.log.Load()
+	if !r.follows || r.epoch != epoch || log == nil {
+		return errNotFollowing
+	}
+	if len(records) > 0 {
+		if err := p.appendFetched(log, epoch, records, views); err != nil {
+			return err
+		}
+	}
+	p.mu.Lock()
+	f := p.follower
+	if f == nil {
+		p.mu.Unlock()
+		return errNotFollowing
+	}
+	end := log.End()
+	if end > p.end {
+		p.unseenBytes += len(records)
+		p.end = end
+	}
+	// Each of the two may raise the high watermark: the leader's may have been known
+	// before the records below it were written here.
+	wrote, heard := f.Wrote(end, log.Flushed()), f.Heard(leaderHW)
+	p.applyFollowerEffects(partition.Effects{HW: heard.HW, Wake: wrote.Wake || heard.Wake})
+	p.lag.Store(f.Lag())
+	starts := leaderStart > log.Start() && leaderStart <= end
+	if starts {
+		p.applyFollowerEffects(f.Started(leaderStart))
+	}
+	p.mu.Unlock()
+	if !starts {
+		return nil
+	}
+	if err := log.IncrementStart(leaderStart); err != nil {
+		p.failed(err)
+		return translate(err)
+	}
+	return nil
+}
+
+// appendFetched writes the batches of records that the log does not have yet.
+func (p *Partition) appendFetched(log *storage.Log, epoch int32, records []byte, views *[]batch.View) error {
+	limit := p.config.Load().Log.SegmentBytes
+	if limit <= 0 {
+		limit = 1 << 30
+	}
+	vs := (*views)[:0]
+	defer func() { clear(vs[:cap(vs)]); *views = vs[:0] }()
+	var size int64
+	end := log.End()
+	for len(records) > 0 {
+		v, rest, err := batch.Next(records)
+		if errors.Is(err, batch.ErrIncomplete) {
+			break // the leader sends whole batches; an incomplete one is fetched again
+		}
+		if err == nil {
+			err = v.CheckCRC()
+		}
+		if err != nil {
+			return fmt.Errorf("%w: from offset %d: %w", errBadBatch, end, err)
+		}
+		records = rest
+		if v.NextOffset() <= end {
+			continue // it lies before the requested offset
+		}
+		if len(vs) == 0 && v.BaseOffset() < end {
+			return beginsBelowEnd{v.BaseOffset()}
+		}
+		if v.BaseOffset() < end || v.LeaderEpoch() > epoch {
+			return fmt.Errorf("%w: offsets %d to %d of epoch %d, at log end %d in epoch %d", errBadBatch, v.BaseOffset(), v.LastOffset(), v.LeaderEpoch(), end, epoch)
+		}
+		if size > 0 && size+int64(len(v)) > limit {
+			if err := p.appendChecked(log, vs); err != nil {
+				return err
+			}
+			vs, size = vs[:0], 0
+		}
+		vs = append(vs, v)
+		size += int64(len(v))
+		end = v.NextOffset()
+	}
+	if len(vs) == 0 {
+		return nil
+	}
+	return p.appendChecked(log, vs)
+}
+
+func (p *Partition) appendChecked(log *storage.Log, vs []batch.View) error {
+	if _, err := log.AppendAll(vs, storage.Append{Origin: storage.Replication}); err != nil {
+		p.failed(err)
+		return translate(err)
+	}
+	return nil
+}
+
+// diverged truncates the log at the offset where, as the leader answered, the two diverge.
+func (p *Partition) diverged(epoch int32, leader EpochEnd) error {
+	return p.truncate(epoch, func(f *partition.Follower, log *storage.Log) (func() error, error) {
+		ownEpoch, ownEnd := log.EpochEnd(leader.Epoch)
+		cut, _ := f.Diverged(leader.Epoch, leader.End, ownEpoch, ownEnd)
+		if cut <= log.Start() {
+			f.Restarted(cut)
+			return func() error { return log.TruncateFully(cut) }, nil
+		}
+		f.Truncated(cut)
+		return func() error { return log.TruncateTo(cut) }, nil
+	})
+}
+
+// outOfRange truncates or restarts the log after the leader answered that it does not
+// have the follower's log end: the leader's log begins above it or ends below it.
+func (p *Partition) outOfRange(epoch int32, leaderStart, leaderEnd int64) error {
+	return p.truncate(epoch, func(f *partition.Follower, log *storage.Log) (func() error, error) {
+		end := log.End()
+		switch {
+		case end > leaderEnd && leaderEnd > log.Start():
+			f.Truncated(leaderEnd)
+			return func() error { return log.TruncateTo(leaderEnd) }, nil
+		case end < leaderStart, end > leaderEnd:
+			f.Restarted(leaderStart)
+			return func() error { return log.TruncateFully(leaderStart) }, nil
+		}
+		return nil, nil // the leader's log has changed meanwhile
+	})
+}
+
+// restartEmptyLog lets a log that has lost everything begin again at the start offset that
+// it had before.
+func (p *Partition) restartEmptyLog(epoch int32) error {
+	return p.truncate(epoch, func(f *partition.Follower, log *storage.Log) (func() error, error) {
+		start := log.Recovery().From
+		if log.Start() != log.End() || start >= log.Start() {
+			return nil, nil // it has records, which perhaps no other replica has
+		}
+		f.Restarted(start)
+		return func() error { return log.TruncateFully(start) }, nil
+	})
+}
+
+// truncate truncates or restarts the log, as decide says. decide changes the follower's
+// state first, so that no offset is reported that is about to be removed. The truncation
+// waits for the disk, so roleMu is not held during it; the field truncating keeps others
+// from writing to the log.
+func (p *Partition) truncate(epoch int32, decide func(*partition.Follower, *storage.Log) (func() error, error)) error {
+	cut, f, log, err := p.beginTruncation(epoch, decide)
+	if cut == nil || err != nil {
+		return err
+	}
+	return p.endTruncation(f, log, cut())
+}
+
+func (p *Partition) beginTruncation(epoch int32, decide func(*partition.Follower, *storage.Log) (func() error, error)) (func() error, *partition.Follower, *storage.Log, error) {
+	p.roleMu.RLock()
+	defer p.roleMu.RUnlock()
+	log := p.log.Load()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	f := p.follower
+	if f == nil || p.truncating != nil || p.role.Load().epoch != epoch || log == nil {
+		return nil, nil, nil, errNotFollowing
+	}
+	cut, err := decide(f, log)
+	if cut == nil || err != nil {
+		return nil, nil, nil, err
+	}
+	p.lastTruncation, p.toldFlushed = p.table.truncations.Add(1), -1
+	p.truncating = make(chan struct{})
+	p.lowerHWLocked(f.HW())
+	return cut, f, log, nil
+}
+
+// endTruncation publishes the log's new end, and applies the committed state that came
+// during the truncation.
+func (p *Partition) endTruncation(f *partition.Follower, log *storage.Log, err error) error {
+	p.roleMu.Lock()
+	defer p.roleMu.Unlock()
+	if next := p.afterTruncation(f, log, err); next != nil {
+		err = errors.Join(err, p.beginRole(next, p.table.config.NodeID, time.Now()))
+	}
+	if err != nil {
+		p.failed(err)
+		return translate(err)
+	}
+	return nil
+}
+
+func (p *Partition) afterTruncation(f *partition.Follower, log *storage.Log, err error) (next *meta.Partition) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	close(p.truncating)
+	p.truncating = nil
+	next, p.nextState = p.nextState, nil
+	p.end, p.unseenBytes = log.End(), 0
+	if p.follower == f && err == nil {
+		// The log is truncated at the base offset of a batch, which may be lower than
+		// what was decided.
+		f.Truncated(min(p.end, f.End()))
+		p.applyFollowerEffects(f.Wrote(p.end, log.Flushed()))
+		p.lowerHWLocked(f.HW())
+		p.lso.Store(p.lastStableLocked(log))
+	}
+	return next
+}
+
+// lowerHWLocked lowers the high watermark and the last stable offset, and wakes the
+// readers, which then notice the truncation.
+func (p *Partition) lowerHWLocked(hw int64) {
+	p.hw.Store(hw)
+	p.lso.Store(min(p.lso.Load(), hw))
+	for _, r := range p.waiters.readers {
+		r.waker.Wake(manyBytes)
+	}
+}
+
+// applyFollowerEffects carries out what partition.Follower decided; mu is held.
+func (p *Partition) applyFollowerEffects(e partition.Effects) {
+	if e.Wake {
+		p.publishHW(e.HW)
+	}
+}
+
+// flushedFollower applies a raised flushed end, and queues it to be reported to the
+// leader; mu is held.
+func (p *Partition) flushedFollower() {
+	log := p.log.Load()
+	if p.truncating != nil || log == nil {
+		return
+	}
+	p.applyFollowerEffects(p.follower.Wrote(log.End(), log.Flushed()))
+	if p.fetcher != nil && !p.noticeQueued && p.follower.Flushed() > p.toldFlushed && p.config.Load().Log.Durable {
+		p.noticeQueued = true
+		p.fetcher.queueFlushed(p)
+	}
+}
+
+// FollowerPosition is what a follower reports with a fetch.
+type FollowerPosition struct {
+	Replica     int32
+	BrokerEpoch int64
+	Cut         int64 // number of its log's last truncation, see partition.Incarnation
+	Flushed     int64 // everything below is flushed; its log ends at the fetch offset
+	Start       int64 // its log start offset, -1: not reported
+}
+
+// followerFetched applies the position of a follower that fetches from at on. A position
+// reported for another leader epoch than the present one is refused.
+func (p *Partition) followerFetched(f FollowerPosition, at int64, epoch int32) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.leader == nil {
+		return p.role.Load().refusal
+	}
+	if now := p.leader.State().LeaderEpoch; epoch != NoEpoch && epoch != now {
+		return &Error{kerr.NotLeaderForPartition, fmt.Errorf("leader epoch %d has begun since a fetch in epoch %d came", now, epoch)}
+	}
+	who := partition.Replica(f.Replica)
+	if !p.leader.IsReplica(who) {
+		return &Error{kerr.NotLeaderForPartition, fmt.Errorf("broker %d is no replica of %s-%d", f.Replica, p.topic, p.index)}
+	}
+	e, ok := p.leader.Fetched(who, partition.Position{
+		End: at, Flushed: f.Flushed, Incarnation: partition.Incarnation{BrokerEpoch: f.BrokerEpoch, Truncation: f.Cut},
+	}, time.Now())
+	if !ok {
+		return &Error{kerr.NotLeaderForPartition, fmt.Errorf("a fetch of broker %d that another has overtaken", f.Replica)}
+	}
+	if f.Start >= 0 {
+		p.leader.Started(who, f.Start)
+	}
+	p.applyEffects(e)
+	return nil
+}
+
+// FlushedEnd is a follower's report that it has flushed everything below Flushed since the
+// truncation with number Cut.
+type FlushedEnd struct {
+	Topic       [16]byte
+	Index       int32
+	LeaderEpoch int32
+	Cut         int64
+	Flushed     int64
+}
+
+// FollowerFlushed applies a follower's flushed end. It returns false and changes nothing
+// if the report arrived before the fetch that it belongs to, or the leadership has changed.
+func (t *Table) FollowerFlushed(replica int32, brokerEpoch int64, n FlushedEnd) bool {
+	p := t.ByID(n.Topic, n.Index)
+	if p == nil {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.leader == nil || p.leader.State().LeaderEpoch != n.LeaderEpoch {
+		return false
+	}
+	e, ok := p.leader.Flushed(partition.Replica(replica), partition.Incarnation{BrokerEpoch: brokerEpoch, Truncation: n.Cut}, n.Flushed, time.Now())
+	p.applyEffects(e)
+	return ok
+}

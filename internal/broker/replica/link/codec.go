@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package link
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"gregor/internal/broker/replica"
+	"gregor/internal/protocol/fields"
+)
+
+// Our tagged fields in Fetch; package api has the leader's side.
+const (
+	tagFlushed = 10000 // of a partition in the request: flushed offset and number of the last truncation, int64
+	tagLogEnd  = 10000 // of a partition in the response: an offset, int64; see FetchedPartition.End
+)
+
+var errMalformed = errors.New("link: malformed response")
+
+func appendInt32(b []byte, v int32) []byte { return binary.BigEndian.AppendUint32(b, uint32(v)) }
+func appendInt64(b []byte, v int64) []byte { return binary.BigEndian.AppendUint64(b, uint64(v)) }
+func appendLength(b []byte, n int) []byte  { return binary.AppendUvarint(b, uint64(n+1)) }
+
+// appendFetch appends the body of a Fetch request.
+func appendFetch(b []byte, node int32, q *replica.FetchRequest) []byte {
+	b = appendInt32(b, int32(min(q.MaxWait.Milliseconds(), 1<<31-1)))
+	b = appendInt32(b, int32(q.MinBytes))
+	b = appendInt32(b, int32(q.MaxBytes))
+	b = append(b, 0) // isolation level; it has no effect for replicas
+	b = appendInt32(b, q.Session)
+	b = appendInt32(b, q.SessionEpoch)
+	b = appendLength(b, countTopics(q.Partitions, func(p *replica.FetchPartition) *[16]byte { return &p.Topic }))
+	for i := 0; i < len(q.Partitions); {
+		n := sameTopic(q.Partitions[i:], func(p *replica.FetchPartition) *[16]byte { return &p.Topic })
+		b = append(b, q.Partitions[i].Topic[:]...)
+		b = appendLength(b, n)
+		for _, p := range q.Partitions[i : i+n] {
+			b = appendInt32(b, p.Index)
+			b = appendInt32(b, p.LeaderEpoch)
+			b = appendInt64(b, p.From)
+			b = appendInt32(b, p.LastEpoch)
+			b = appendInt64(b, p.Start)
+			b = appendInt32(b, p.MaxBytes)
+			b = append(b, 1)
+			b = binary.AppendUvarint(b, tagFlushed)
+			b = append(b, 16)
+			b = appendInt64(b, p.Flushed)
+			b = appendInt64(b, p.Cut)
+		}
+		b = append(b, 0)
+		i += n
+	}
+	b = appendLength(b, countTopics(q.Forgotten, func(p *replica.PartitionID) *[16]byte { return &p.Topic }))
+	for i := 0; i < len(q.Forgotten); {
+		n := sameTopic(q.Forgotten[i:], func(p *replica.PartitionID) *[16]byte { return &p.Topic })
+		b = append(b, q.Forgotten[i].Topic[:]...)
+		b = appendLength(b, n)
+		for _, p := range q.Forgotten[i : i+n] {
+			b = appendInt32(b, p.Index)
+		}
+		b = append(b, 0)
+		i += n
+	}
+	b = append(b, 1)        // no rack
+	b = append(b, 1, 1, 13) // one tagged field, 1 with 13 bytes: the replica state
+	b = appendInt32(b, node)
+	b = appendInt64(b, q.BrokerEpoch)
+	return append(b, 0)
+}
+
+// sameTopic is how many of the first elements are of one topic; runs counts runs.
+func sameTopic[T any](s []T, topic func(*T) *[16]byte) int {
+	n := 1
+	for n < len(s) && *topic(&s[n]) == *topic(&s[0]) {
+		n++
+	}
+	return n
+}
+
+// countTopics returns the number of topics of s, whose elements are ordered by topic.
+func countTopics[T any](s []T, topic func(*T) *[16]byte) int {
+	k := 0
+	for i := 0; i < len(s); i += sameTopic(s[i:], topic) {
+		k++
+	}
+	return k
+}
+
+// appendNotice appends the body of a FlushNotice request.
+func appendNotice(b []byte, node int32, n *replica.FlushNotice) []byte {
+	b = appendInt32(b, node)
+	b = appendInt64(b, n.BrokerEpoch)
+	b = appendInt32(b, n.Session)
+	b = appendInt32(b, n.SessionEpoch)
+	topic := func(e *replica.FlushedEnd) *[16]byte { return &e.Topic }
+	b = appendLength(b, countTopics(n.Flushed, topic))
+	for i := 0; i < len(n.Flushed); {
+		k := sameTopic(n.Flushed[i:], topic)
+		b = append(b, n.Flushed[i].Topic[:]...)
+		b = appendLength(b, k)
+		for _, e := range n.Flushed[i : i+k] {
+			b = appendInt32(b, e.Index)
+			b = appendInt32(b, e.LeaderEpoch)
+			b = appendInt64(b, e.Cut)
+			b = appendInt64(b, e.Flushed)
+		}
+		b = append(b, 0)
+		i += k
+	}
+	return append(b, 0)
+}
+
+// reader reads the body of a response.
+type reader struct{ fields.Reader }
+
+// length reads the length of an array whose elements have at least size bytes each; a
+// null array is empty.
+func (r *reader) length(size int) int {
+	return r.Elements(uint64(max(r.Uvarint32()-1, 0)), size)
+}
+
+// parseFetch reads the body of a Fetch response into a, whose Partitions are reused.
+func parseFetch(body []byte, a *replica.FetchAnswer) error {
+	r := reader{fields.Reader{B: body}}
+	*a = replica.FetchAnswer{Partitions: a.Partitions[:0]}
+	r.Int32() // throttle time; not used between brokers
+	a.Code, a.Session = r.Int16(), r.Int32()
+	for topics := r.length(18); topics > 0 && !r.Bad; topics-- {
+		topic := r.UUID()
+		for n := r.length(30); n > 0 && !r.Bad; n-- {
+			p := replica.FetchedPartition{PartitionID: replica.PartitionID{Topic: topic, Index: r.Int32()}, End: -1}
+			p.Code, p.HighWatermark = r.Int16(), r.Int64()
+			r.Int64() // last stable offset
+			p.Start = r.Int64()
+			for n := r.length(17); n > 0 && !r.Bad; n-- { // aborted transactions, for consumers
+				r.Take(16)
+				r.Tags(nil)
+			}
+			r.Int32() // preferred replica, for consumers
+			if n := r.Uvarint32() - 1; n > 0 {
+				p.Records = r.Take(n)
+			}
+			r.Tags(func(tag int, c *fields.Reader) {
+				switch tag {
+				case 0:
+					p.Diverging = &replica.EpochEnd{Epoch: c.Int32(), End: c.Int64()}
+				case tagLogEnd:
+					p.End = c.Int64()
+				}
+			})
+			if !r.Bad {
+				a.Partitions = append(a.Partitions, p)
+			}
+		}
+		r.Tags(nil)
+	}
+	r.Tags(nil)
+	if r.Bad {
+		return errMalformed
+	}
+	return nil
+}
+
+// parseNoticeAnswer reads the body of a FlushNotice response.
+func parseNoticeAnswer(body []byte) (code int16, left []int, err error) {
+	r := reader{fields.Reader{B: body}}
+	code = r.Int16()
+	for n := r.length(4); n > 0; n-- {
+		left = append(left, int(r.Int32()))
+	}
+	r.Tags(nil)
+	if r.Bad {
+		return 0, nil, errMalformed
+	}
+	return code, left, nil
+}

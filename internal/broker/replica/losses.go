@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package replica
+
+import (
+	"slices"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/storage"
+)
+
+// Place is a hosted partition by the id of its topic.
+type Place struct {
+	Topic     meta.UUID
+	Partition int32
+}
+
+// Loss is a partition whose log may lack records. Gone means that it lacks all of them and
+// another replica may have them: this replica must not lead before that one, which would
+// otherwise truncate its log to an empty one.
+type Loss struct {
+	Place
+	Gone bool
+}
+
+// Losses returns the partitions hosted here whose logs may lack acknowledged records after
+// an unclean stop: see mayLack. They are reported with the broker's registration, once
+// Apply has seen everything that was committed.
+func (t *Table) Losses() []Loss {
+	var out []Loss
+	for _, p := range t.All() {
+		if p.mayLack() {
+			out = append(out, Loss{Place{p.id, p.index}, p.isGone()})
+		}
+	}
+	return out
+}
+
+func (p *Partition) isGone() bool {
+	s := p.membership.Load()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return s != nil && len(s.replicas) > 1 && (p.emptyLog.Load() || p.logWasMissing && p.hadDurablePoint)
+}
+
+// mayLack tells whether the log may lack a record that was acknowledged while
+// this replica was in sync. On a durable topic nothing is acknowledged before every
+// in-sync replica has it on its disk, so a power cut removes only unacknowledged records.
+// Then it is enough that the log exists, ends at or above its durable point, and is not
+// damaged there.
+//
+// lostTail is stricter: other replicas may have fetched an unacknowledged tail, so its
+// leader epoch must not be used again.
+func (p *Partition) mayLack() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	log := p.log.Load()
+	switch {
+	case p.offline || log == nil:
+		return true
+	case p.lostTail < 0:
+		return false
+	case !p.config.Load().Log.Durable:
+		return true
+	case p.logWasMissing:
+		// A log's directory is durable before its first record is. So if the metadata
+		// assign the log to this very log directory, and that has no durable point of it,
+		// no record of it was ever acknowledged.
+		return p.hadDurablePoint || p.assignedDir != log.Dir().ID()
+	}
+	// Damage that valid batches follow is repaired in place, also by a leader. Damage at
+	// the end of the log hides what the producers wrote last.
+	r := log.Recovery()
+	return slices.ContainsFunc(r.Damage, func(c *storage.CorruptError) bool { return c.Next < 0 || c.Next >= r.End })
+}
+
+// Homes yields every hosted partition and the id of the directory that its log
+// is in, where it has one.
+func (t *Table) Homes(yield func(Place, meta.UUID) bool) {
+	for _, p := range t.All() {
+		if l := p.log.Load(); l != nil && !yield(Place{p.id, p.index}, l.Dir().ID()) {
+			return
+		}
+	}
+}

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/storage"
+)
+
+// A replica that cannot be relied on leaves the ISR and the ELR and gives up the lead.
+// The controller grants that only where another replica can lead.
+//
+//	log lost        ─► leaves ISR and ELR ─► fetches everything anew ─► in sync again
+//	disk unresponsive ─► leaves ISR and ELR ─► the disk answers ─► catches up ─► in sync again
+//
+// A replica with a damaged log stays a member, and the log is repaired (see repair.go).
+// A damaged batch is never sent: storage checks what it reads from the disk, and
+// followers check what they append.
+
+// membership is what the metadata says about this replica's place in the ISR and the
+// ELR. It is never changed once published.
+type membership struct {
+	epoch        int32 // leader epoch
+	replicas     []int32
+	removing     []int32
+	isr          []int32
+	member       bool // in the ISR or the ELR
+	othersInSync bool // another replica is in the ISR
+	inSync       bool
+}
+
+func membershipOf(m *meta.Partition, self int32) *membership {
+	return &membership{
+		epoch:        m.LeaderEpoch,
+		replicas:     m.Replicas,
+		removing:     m.Removing,
+		isr:          m.ISR,
+		inSync:       m.InSync(self),
+		member:       m.InSync(self) || slices.Contains(m.ELR, self) || m.Leader == self,
+		othersInSync: slices.ContainsFunc(m.ISR, func(r int32) bool { return r != self }),
+	}
+}
+
+// markDamaged notes that damage was found in a log.
+func (t *Table) markDamaged(n storage.Name) {
+	if p := t.Named(n.Topic, n.Partition); p != nil {
+		p.markDamaged()
+	}
+}
+
+func (p *Partition) markDamaged() {
+	p.damaged.Store(true)
+	poke(p.table.repairs.wake)
+}
+
+// noteLogLost notes that nothing is left of a log that had records.
+func (p *Partition) noteLogLost() {
+	p.emptyLog.Store(true)
+	p.table.logsLost.Store(true)
+}
+
+// leaveISR asks the controller to remove this replica from the ISR and the ELR, if it
+// is a member and another replica is in sync. It takes no lock.
+func (p *Partition) leaveISR() {
+	if s := p.membership.Load(); s != nil && s.member && s.othersInSync {
+		p.table.config.Controller.LeaveISR(p.id, p.index, s.epoch)
+	}
+}
+
+// setMembership applies what the metadata says; mu is held. A replica that lost its log
+// and is no longer a member of the ISR or the ELR is fetched anew.
+func (p *Partition) setMembership(s *membership) {
+	p.membership.Store(s)
+	if p.damaged.Load() {
+		poke(p.table.repairs.wake) // there may be another replica to ask
+	}
+	if !p.emptyLog.Load() {
+		return
+	}
+	p.leaveISR()
+	if p.fetcher != nil && !s.member {
+		p.fetcher.refetch(p)
+	}
+}
+
+// restartIfLost lets a log that has lost everything begin again at its old start offset,
+// once the replica has left the ISR and the ELR. It is called on the goroutine of the
+// fetcher, which then fetches everything.
+func (p *Partition) restartIfLost(epoch int32) error {
+	if s := p.membership.Load(); !p.emptyLog.Load() || s == nil || s.member || s.epoch != epoch {
+		return nil
+	}
+	if err := p.restartEmptyLog(epoch); err != nil {
+		return err
+	}
+	p.emptyLog.Store(false)
+	return nil
+}
+
+// maxStall is how long a disk may leave a flush or a write unanswered before its
+// replicas leave the ISR: a third of the time that a follower may lag, because nothing
+// is committed meanwhile.
+func (t *Table) maxStall() time.Duration { return t.config.MaxLag / 3 }
+
+// CheckDisks takes the replicas out of the ISR whose disk has not answered for too long,
+// and repeats the requests that the controller has not granted yet. Call it about once a
+// second.
+//
+// Differs from Kafka, which waits for the disk: no other replica can commit what this
+// leader does not flush. The directory stays online, because a disk that hangs may
+// recover; its replicas then catch up and are in sync again.
+func (t *Table) CheckDisks(now time.Time) {
+	var silent []*storage.Dir
+	for _, d := range t.dirs {
+		flush, write := d.CommitSince(), d.AppendSince(now)
+		late := func(since time.Time) bool { return !since.IsZero() && now.Sub(since) > t.maxStall() }
+		if d.Err() == nil && (late(flush) || late(write)) {
+			silent = append(silent, d)
+		}
+	}
+	if len(silent) == 0 && !t.logsLost.Swap(false) {
+		return
+	}
+	for _, p := range t.All() {
+		log := p.log.Load()
+		if p.emptyLog.Load() {
+			t.logsLost.Store(true)
+		}
+		if p.emptyLog.Load() || log != nil && slices.Contains(silent, log.Dir()) && p.config.Load().Log.Durable {
+			p.leaveISR()
+		}
+	}
+}

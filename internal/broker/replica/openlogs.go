@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/storage"
+)
+
+// place is a partition by the id of its topic.
+type place struct {
+	topic meta.UUID
+	index int32
+}
+
+// opening is a log to be opened or created, and the result.
+type opening struct {
+	place  place
+	name   storage.Name
+	dir    *storage.Dir // nil: none is online
+	config *TopicConfig
+
+	log *storage.Log
+	err error
+}
+
+// openers is how many logs are opened at a time: after an unclean stop each is
+// read and checked, and making one waits for the disk.
+var openers = max(2, runtime.GOMAXPROCS(0))
+
+// openAll opens the logs of the partitions that d assigns to this node for the first time.
+func (t *Table) openAll(d *meta.Delta) map[place]*opening {
+	jobs := map[place]*opening{}
+	var queue []*opening
+	var where *layout
+	for c := range d.TopicChanges() {
+		if c.New == nil {
+			continue
+		}
+		var config *TopicConfig
+		for i, pc := range c.Partitions() {
+			if pc.New == nil || !pc.New.HasReplica(t.config.NodeID) || t.ByID(c.New.ID, i) != nil {
+				continue
+			}
+			if config == nil {
+				config = t.config.Topic(d.New, c.Name)
+			}
+			if where == nil {
+				where = t.layout()
+			}
+			o := &opening{place: place{c.New.ID, i}, name: storage.Name{Topic: c.Name, Partition: i}, config: config}
+			o.dir = where.choose(o.name, c.New.ID, pc.New.Dir(t.config.NodeID))
+			jobs[o.place] = o
+			queue = append(queue, o)
+		}
+	}
+	var next atomic.Int64
+	work := func() {
+		for {
+			i := int(next.Add(1)) - 1
+			if i >= len(queue) {
+				return
+			}
+			queue[i].open()
+		}
+	}
+	var helpers sync.WaitGroup
+	for range min(openers, len(queue)) - 1 {
+		helpers.Go(work)
+	}
+	work()
+	helpers.Wait()
+	return jobs
+}
+
+func (o *opening) open() {
+	if o.dir == nil {
+		o.err = fmt.Errorf("open %s: %w", o.name, storage.ErrDirFailed)
+		return
+	}
+	c := o.config.Log
+	c.Create = true
+	log, err := o.dir.Open(o.name, o.place.topic, c)
+	if errors.Is(err, storage.ErrWrongTopicID) {
+		// The log on disk is that of an earlier topic of the same name, which was deleted
+		// while this node was down.
+		if err = o.dir.Delete(o.name); err == nil {
+			log, err = o.dir.Open(o.name, o.place.topic, c)
+		}
+	}
+	if err != nil {
+		o.err = fmt.Errorf("open %s in %s: %w", o.name, o.dir.Path(), err)
+		return
+	}
+	o.log = log
+}
+
+// late is a partition whose log could not be made, because the disk was full.
+type late struct {
+	opening *opening
+	meta    *meta.Partition // as it is now
+	gone    bool
+}
+
+// openLate creates the logs for which the disk had no space.
+func (t *Table) openLate(now time.Time) {
+	t.applying.Lock()
+	defer t.applying.Unlock()
+	for p, l := range t.late {
+		o := l.opening
+		o.config, o.err = p.config.Load(), nil
+		o.open()
+		if errors.Is(o.err, storage.ErrNoSpace) {
+			continue
+		}
+		delete(t.late, p)
+		if o.err != nil {
+			continue // the directory has failed, which its event reported
+		}
+		t.mu.Lock()
+		t.byLog[o.log] = p
+		t.mu.Unlock()
+		if o.log.Damaged() {
+			p.markDamaged()
+		}
+		p.mu.Lock()
+		p.attach(o.log, l.meta, l.gone)
+		p.offline = false
+		p.mu.Unlock()
+		o.log.Watch(p.version)
+		if err := p.applyState(l.meta, t.config.NodeID, now); err != nil {
+			p.failed(err)
+		}
+		t.askForEpoch(p, l.meta)
+	}
+}
+
+// attach gives the partition its log, before the partition can be found by others.
+func (p *Partition) attach(log *storage.Log, m *meta.Partition, gone bool) {
+	p.log.Store(log)
+	p.logWasMissing = gone
+	p.hadDurablePoint = gone && log.HasDurablePoint()
+	if len(log.Recovery().Damage) > 0 {
+		p.producersUnknownUntil.Store(notLedYet)
+	}
+	if len(log.Recovery().Damage) > 0 && log.Start() == log.End() {
+		p.noteLogLost()
+	}
+	if gone || log.Recovery().LostTail {
+		p.lostTail = max(log.LatestEpoch(), m.LeaderEpoch)
+	}
+}

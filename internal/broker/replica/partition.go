@@ -1,0 +1,497 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package replica
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/base/invariant"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/replica/partition"
+	"gregor/internal/broker/storage"
+)
+
+// Partition is one partition hosted here.
+//
+// Three locks, taken in this order and each only by this package:
+//
+//	roleMu read-held during an append, write-held by a change of leadership:
+//	       when the change is made, no append of the old epoch is under way, and
+//	       no truncation: a change that comes during one is made when it has ended
+//	mu     guards the fields below it; only the log's own lock is taken while it
+//	       is held, and there is no I/O
+//	log    the log's own
+//
+// What appends and reads need to know is published: role, config and log as
+// pointers to what does not change, hw and lso as numbers. A read takes no
+// lock here.
+type Partition struct {
+	table   *Table
+	topic   string
+	id      meta.UUID
+	index   int32
+	version *storage.Version
+
+	roleMu     sync.RWMutex
+	role       atomic.Pointer[role]
+	config     atomic.Pointer[TopicConfig]
+	log        atomic.Pointer[storage.Log] // nil: its directory is offline
+	future     atomic.Pointer[storage.Log] // nil: it does not move to another
+	hw         atomic.Int64
+	lso        atomic.Int64
+	lag        atomic.Int64 // of a follower behind its leader's high watermark
+	fetchFails atomic.Bool  // of a follower: its fetches fail
+	membership atomic.Pointer[membership]
+	damaged    atomic.Bool // the log has damage to be repaired
+	emptyLog   atomic.Bool // the log has lost everything, and other replicas may not
+	repair     atomic.Pointer[Damage]
+	// producersUnknownUntil: the last batches of producers may be damaged, see producersKnown.
+	producersUnknownUntil atomic.Int64
+
+	mu          sync.Mutex
+	leader      *partition.Leader   // nil: not the leader
+	follower    *partition.Follower // nil: not a follower
+	ledSince    int32               // the leader epoch since which this node has led without a break
+	offline     bool
+	closed      bool // deleted, moved away, or the table is closed
+	end         int64
+	unseenBytes int // approximate number of bytes between hw and end
+	// lostTail is the newest leader epoch in a log that may have lost records:
+	// this node leads again only in a newer one.
+	lostTail      int32
+	waitsForEpoch bool // the controller was asked for that epoch
+	// logWasMissing: the log must have existed and was not found; hadDurablePoint: its
+	// directory has a durable point of it. assignedDir is the directory that the metadata
+	// name for it.
+	logWasMissing, hadDurablePoint bool
+	assignedDir                    meta.UUID
+	waiters                        waiters
+
+	// Of a follower: its fetcher; the number of its log's last truncation; the flushed end
+	// that the leader was last told; whether a newer one is queued to be sent; a channel
+	// that exists during a truncation and is closed at its end; and the newest committed
+	// state that came meanwhile, to be applied then.
+	fetcher        *fetcher
+	lastTruncation int64
+	toldFlushed    int64
+	noticeQueued   bool
+	truncating     chan struct{} // made with roleMu read-held, closed with it write-held
+	nextState      *meta.Partition
+}
+
+// role is whether this node leads or follows the partition; never changed once published.
+type role struct {
+	leads     bool
+	follows   bool
+	leader    int32 // the leader's broker id, or meta.NoLeader
+	epoch     int32
+	underMin  bool // fewer in-sync replicas than the minimum
+	hasPeers  bool
+	epochFrom int64 // log end when the epoch began
+	refusal   *kerr.Error
+}
+
+// Topic, ID and Index name the partition; they never change.
+func (p *Partition) Topic() string { return p.topic }
+
+// ID is the topic's id.
+func (p *Partition) ID() [16]byte { return p.id }
+
+// Index is the partition's number in its topic.
+func (p *Partition) Index() int32 { return p.index }
+
+// LeaderEpoch is the partition's leader epoch as this node knows it, and
+// whether it leads.
+func (p *Partition) LeaderEpoch() (epoch int32, leads bool) {
+	r := p.role.Load()
+	return r.epoch, r.leads
+}
+
+// Log is the partition's log, nil while its directory is offline. It is for
+// compaction and tools; records go through Append and Read.
+func (p *Partition) Log() *storage.Log { return p.log.Load() }
+
+// TopicVersion is raised after a replica of the topic on this node has changed its log, its role, its damage
+// or, as the leader, its offsets.
+func (p *Partition) TopicVersion() *storage.Version { return p.version }
+
+// HighWatermark is the offset below which everything is committed.
+func (p *Partition) HighWatermark() int64 { return p.hw.Load() }
+
+// LastStable is the last stable offset: everything below it is committed, and no
+// transaction is open there.
+//
+// It is never below the log start offset, although an open transaction may have begun
+// there.
+func (p *Partition) LastStable() int64 { return max(p.lso.Load(), p.LogStart()) }
+
+// LogStart is the log's first offset, -1 while its directory is offline.
+func (p *Partition) LogStart() int64 {
+	if l := p.log.Load(); l != nil {
+		return l.Start()
+	}
+	return -1
+}
+
+// LogEnd is the next offset, -1 while the log's directory is offline.
+func (p *Partition) LogEnd() int64 {
+	if l := p.log.Load(); l != nil {
+		return l.End()
+	}
+	return -1
+}
+
+// Status is what metrics and tools show of a partition.
+type Status struct {
+	Leads           bool
+	Offline         bool
+	LeaderEpoch     int32
+	UnderMin        bool
+	AtMin           bool
+	UnderReplicated bool
+	Waiting         int // requests that wait at the partition
+	Readers         int // of these, the ones that wait for records
+	Follows         bool
+	Lag             int64 // of a follower, in records behind the leader's high watermark
+	FetchFails      bool  // of a follower: it cannot be fetched at the moment
+}
+
+// Status returns what metrics and tools show of the partition.
+func (p *Partition) Status() Status {
+	r := p.role.Load()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := Status{Leads: r.leads, LeaderEpoch: r.epoch, Offline: p.offline, Waiting: p.waiters.count(), Readers: len(p.waiters.readers)}
+	s.Follows, s.Lag, s.FetchFails = p.follower != nil, p.lag.Load(), p.fetchFails.Load()
+	if p.leader != nil {
+		s.UnderMin, s.AtMin, s.UnderReplicated = p.leader.UnderMin(), p.leader.AtMin(), p.leader.UnderReplicated()
+	}
+	return s
+}
+
+// bound is the end that an isolation level may read.
+func (p *Partition) bound(iso Isolation) int64 {
+	switch iso {
+	case ReadUncommitted:
+		return p.hw.Load()
+	case ReadCommitted:
+		return p.LastStable()
+	default:
+		return p.log.Load().End()
+	}
+}
+
+// applyState applies the partition's new committed state. Only here does this node begin
+// or stop leading. If the log is being truncated, the new role begins when that has
+// ended, and requests are refused until then: the goroutine that applies metadata must
+// not wait for a disk.
+func (p *Partition) applyState(m *meta.Partition, self int32, now time.Time) error {
+	defer p.version.Raise()
+	if p.keepRole(m, self, now) {
+		return nil
+	}
+	p.roleMu.Lock()
+	defer p.roleMu.Unlock()
+	if p.keepRole(m, self, now) || p.postponeRole(m, self) { // a truncation may have ended meanwhile
+		return nil
+	}
+	return p.beginRole(m, self, now)
+}
+
+// keepRole applies a state under which this node leads or follows as before, and returns
+// false for any other.
+func (p *Partition) keepRole(m *meta.Partition, self int32, now time.Time) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.assignedDir = m.Dir(self)
+	if p.lostTail >= 0 && !p.table.caughtUp.Load() {
+		// The metadata log is read from some past state on, and the controller does not
+		// know of the loss yet: this election was made without regard to it.
+		p.lostTail = max(p.lostTail, m.LeaderEpoch)
+	}
+	if l := p.leader; l != nil && m.Leader == self && m.LeaderEpoch == l.State().LeaderEpoch {
+		p.applyEffects(l.Changed(stateOf(m), now))
+		p.updateBrokerEpochs(now)
+		p.publishRole()
+		p.setMembership(membershipOf(m, self))
+		return true
+	}
+	if r := p.role.Load(); p.follower != nil && m.Leader == r.leader && m.LeaderEpoch == r.epoch {
+		p.setMembership(membershipOf(m, self))
+		p.reportAgain()
+		return true
+	}
+	return false
+}
+
+func stateOf(m *meta.Partition) partition.State {
+	return partition.State{
+		Leader: partition.Replica(m.Leader), LeaderEpoch: m.LeaderEpoch, PartitionEpoch: m.PartitionEpoch,
+		Replicas: replicas(m.Replicas), ISR: replicas(m.ISR),
+	}
+}
+
+// postponeRole keeps the state until the truncation under way has ended; it returns
+// false if there is none. roleMu is held.
+func (p *Partition) postponeRole(m *meta.Partition, self int32) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.truncating == nil {
+		return false
+	}
+	p.nextState = m
+	p.stopFollowing()
+	refusal := kerr.NotLeaderForPartition
+	if p.offline {
+		refusal = kerr.KafkaStorageError
+	}
+	p.role.Store(&role{leader: m.Leader, epoch: m.LeaderEpoch, refusal: refusal, hasPeers: true})
+	p.waiters.wakeAll()
+	p.setMembership(membershipOf(m, self))
+	return true
+}
+
+// lockRole takes roleMu, after waiting until no truncation of the log is under way.
+func (p *Partition) lockRole() {
+	for {
+		p.roleMu.Lock()
+		p.mu.Lock()
+		over := p.truncating
+		p.mu.Unlock()
+		if over == nil {
+			return
+		}
+		p.roleMu.Unlock()
+		<-over
+	}
+}
+
+// beginRole applies a state with another leader or leader epoch; roleMu is held.
+func (p *Partition) beginRole(m *meta.Partition, self int32, now time.Time) error {
+	log := p.log.Load()
+	var err error
+	leads := m.Leader == self && log != nil && m.LeaderEpoch > p.lostTail
+	if leads && log.LatestEpoch() < m.LeaderEpoch {
+		// Before any append, so that OffsetForLeaderEpoch is right from the election on.
+		// This is the only write made while roleMu is held: appends have to wait for it.
+		err = log.AssignEpoch(m.LeaderEpoch, log.End())
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	defer p.setMembership(membershipOf(m, self))
+	p.stopFollowing()
+	if !leads || err != nil {
+		p.leader = nil
+		refusal := kerr.NotLeaderForPartition
+		if err != nil || p.offline {
+			refusal = kerr.KafkaStorageError
+		}
+		follows := err == nil && !p.offline && log != nil && m.Leader != self && m.Leader != meta.NoLeader
+		p.role.Store(&role{follows: follows, leader: m.Leader, epoch: m.LeaderEpoch, refusal: refusal, hasPeers: true})
+		p.end, p.unseenBytes = 0, 0
+		if follows {
+			p.end = log.End()
+			p.startFollowing(m.Leader, m.LeaderEpoch, log)
+		}
+		p.waiters.wakeAll()
+		if err != nil {
+			return fmt.Errorf("lead %s-%d in epoch %d: %w", p.topic, p.index, m.LeaderEpoch, err)
+		}
+		return nil
+	}
+	if p.leader == nil {
+		p.ledSince = m.LeaderEpoch
+	}
+	var e partition.Effects
+	p.end = log.End()
+	p.leader, e = partition.Lead(p.leaderConfig(), partition.Replica(self), stateOf(m), p.end, log.Flushed(), max(p.hw.Load(), log.HighWatermark()), now)
+	p.unseenBytes = 0
+	e.Wake = true // also if the high watermark is the same: it may not be published yet
+	p.applyEffects(e)
+	p.updateBrokerEpochs(now)
+	p.publishRole()
+	// Readers are woken to learn the new epoch. Requests that wait for an append of the
+	// epoch before go on waiting, because this node has led without a break.
+	for _, r := range p.waiters.readers {
+		r.waker.Wake(manyBytes)
+	}
+	return nil
+}
+
+// leaderConfig is the configuration of partition.Leader.
+func (p *Partition) leaderConfig() partition.Config {
+	c := p.config.Load()
+	return partition.Config{MinISR: max(c.MinISR, 1), Durable: c.Log.Durable, MaxLag: p.table.config.MaxLag}
+}
+
+// publishRole publishes the role that follows from the leader's state.
+func (p *Partition) publishRole() {
+	s := p.leader.State()
+	r := &role{
+		leads: true, leader: int32(s.Leader), epoch: s.LeaderEpoch, underMin: p.leader.UnderMin(),
+		hasPeers: len(s.Replicas) > 1, epochFrom: p.leader.EpochStart(),
+	}
+	if old := p.role.Load(); old == nil || *old != *r {
+		p.role.Store(r)
+	}
+}
+
+// configure applies the topic's new configuration.
+func (p *Partition) configure(c *TopicConfig, now time.Time) {
+	defer p.version.Raise() // the minimum of in-sync replicas may change
+	p.config.Store(c)
+	if log := p.log.Load(); log != nil {
+		log.Configure(c.Log)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case p.leader != nil:
+		p.applyEffects(p.leader.Configure(p.leaderConfig(), now))
+		p.publishRole()
+	case p.follower != nil:
+		p.applyFollowerEffects(p.follower.Configure(c.Log.Durable))
+	}
+}
+
+// updateBrokerEpochs gives the leader's state the broker epochs of the other replicas; mu
+// is held.
+func (p *Partition) updateBrokerEpochs(now time.Time) {
+	for _, r := range p.leader.State().Replicas {
+		if int32(r) != p.table.config.NodeID {
+			p.applyEffects(p.leader.SetBrokerEpoch(r, p.table.brokerEpoch(int32(r)), now))
+		}
+	}
+}
+
+// applyEffects carries out what partition.Leader decided. The log gets the high
+// watermark first, because its last stable offset depends on it; then the waiting
+// requests are woken. mu is held.
+func (p *Partition) applyEffects(e partition.Effects) {
+	if e.Propose != nil {
+		p.table.config.Controller.ChangeISR(p.id, p.index, e.Propose)
+	}
+	if !e.Wake {
+		return
+	}
+	if from := p.hw.Load(); e.HW < from { // checked here, because the arguments of Holds would be allocated
+		invariant.Holds(false, "high watermark of %s-%d falls from %d to %d", p.topic, p.index, from, e.HW)
+	}
+	p.publishHW(e.HW)
+}
+
+// publishHW publishes the high watermark and wakes the requests that wait for it; mu is
+// held.
+func (p *Partition) publishHW(hw int64) {
+	log := p.log.Load()
+	if log == nil {
+		return
+	}
+	from := p.hw.Load()
+	log.SetHighWatermark(hw)
+	seen := p.unseenBytes
+	if hw < p.end {
+		// Only a part became readable: estimate its bytes from the offsets.
+		seen = int(float64(seen) * float64(hw-from) / float64(p.end-from))
+	}
+	p.unseenBytes -= seen
+	p.hw.Store(hw)
+	p.waiters.wakeCommitters(hw)
+	if hw > from {
+		p.waiters.wakeReaders(ReadUncommitted, max(seen, 1))
+	}
+	p.waiters.wakeReaders(ReadAll, 0) // followers get the high watermark, after a delay
+	if stable := p.lastStableLocked(log); stable > p.lso.Load() {
+		p.lso.Store(stable)
+		p.waiters.wakeReaders(ReadCommitted, max(seen, 1))
+	}
+	p.version.Raise()
+}
+
+// wrote notes an append of n bytes, after which the log ends at end.
+func (p *Partition) wrote(end, flushed int64, n int, now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.leader == nil {
+		return
+	}
+	p.unseenBytes += n
+	moved := end > p.end
+	p.end = max(p.end, end)
+	p.applyEffects(p.leader.Wrote(end, flushed, now))
+	if moved {
+		p.waiters.wakeReaders(ReadAll, n)
+	}
+}
+
+// flushed is called by the directory's committer after a commit that raised the log's
+// flushed end.
+func (p *Partition) flushed() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case p.leader != nil:
+		// The present flushed end: the log may have been truncated since the commit.
+		end := p.log.Load().Flushed()
+		p.applyEffects(p.leader.Wrote(end, end, p.now()))
+	case p.follower != nil:
+		p.flushedFollower()
+	}
+}
+
+// now returns the zero time where the partition has no other replicas: then no time is
+// compared, and reading the clock is saved.
+func (p *Partition) now() time.Time {
+	if r := p.role.Load(); r != nil && r.hasPeers {
+		return time.Now()
+	}
+	return time.Time{}
+}
+
+// failed takes the partition offline if err says that its directory has failed.
+func (p *Partition) failed(err error) {
+	if asKafka(err) == kerr.KafkaStorageError && p.log.Load().Dir().Err() != nil {
+		p.goOffline()
+	}
+}
+
+// goOffline takes the partition offline, because its directory has failed, and wakes all
+// waiting requests.
+func (p *Partition) goOffline() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.offline {
+		return
+	}
+	p.offline = true
+	p.leader = nil
+	p.stopFollowing()
+	p.role.Store(&role{epoch: p.role.Load().epoch, refusal: kerr.KafkaStorageError})
+	p.waiters.wakeAll()
+}
+
+// close stops hosting the partition: it was deleted or moved away, or the table is closed.
+func (p *Partition) close(refusal *kerr.Error) {
+	p.lockRole()
+	defer p.roleMu.Unlock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.closed = true
+	p.leader = nil
+	p.stopFollowing()
+	p.role.Store(&role{epoch: p.role.Load().epoch, refusal: refusal})
+	p.waiters.wakeAll()
+}
+
+func replicas(ids []int32) []partition.Replica {
+	rs := make([]partition.Replica, len(ids))
+	for i, id := range ids {
+		rs[i] = partition.Replica(id)
+	}
+	return rs
+}

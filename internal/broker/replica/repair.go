@@ -1,0 +1,325 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package replica
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/broker/storage"
+	"gregor/internal/protocol/batch"
+)
+
+// A damaged log keeps all valid batches, and replaces only the damaged ones by those of
+// other replicas. So a record survives as long as one replica has it:
+//
+//	damage found ─► the ranges of offsets without a valid batch (storage.Holes)
+//	                  │
+//	  a follower asks the leader          the leader asks every other replica
+//	                  │                     │
+//	                  ├── a batch that fits ┤──► put in its place (storage.Repair)
+//	                  │                     └── nobody has it ──► lost for good: a batch
+//	                  │                                           without records takes its
+//	                  └── not now: asked again                    place, here and on followers
+//
+// A batch fits if its checksum is right, its offsets lie in the range, and its leader
+// epoch is the one that the log has there: a leader writes an offset once in its epoch.
+// The log may have lost the entry of an epoch with the batches; then a batch whose epoch
+// lies between those of the neighbours fits too, if it comes from a replica whose log is
+// known to agree with the leader's.
+//
+// A follower repairs its log once the leader has found that the two do not diverge: the damage may
+// lie in an end that is to be truncated.
+//
+// Records are lost only if every replica of the partition has answered that it does not
+// have them. A replica that does not answer may have them, so the repair of the range waits
+// for it. Meanwhile the partition takes writes and serves everything else, and a consumer
+// that reads in the range is told to try again. A replica that is being removed from the
+// partition is waited for one minute only: no replica could replace it while the leader has
+// damage to send.
+//
+// A replica with damage stays in the ISR: another one has no more records than it. It leaves
+// the ISR if its whole log is lost (see membership.go), or if it leads and another member
+// does not answer its requests: as a follower of that member it can fetch from it.
+//
+// After an unclean stop the state of producers is rebuilt from the log, and lacks the
+// damaged batches: the next batches of these producers would seem out of order, and
+// repeated ones new. So idempotent producers are told to try again until the log is
+// repaired, for ten seconds at most.
+//
+// The topics of coordinators are an exception: without a lost commit, an older one would
+// count as the newest. Such a range stays damaged, so that the coordinator of that partition
+// knows what it lacks (coord/load.go).
+//
+// On a compacted topic the other replicas may have removed the damaged records, and nothing
+// replaces them. If one was a tombstone older than delete.retention.ms, the value before it
+// becomes visible again, as in Kafka on a replica that was down for that long.
+//
+// The batches are requested by a Fetch without a session, which every replica answers
+// (docs/formats/replication.md). Older versions answer it only as a leader.
+
+// RepairEvents are called for repairs. They must not block. Any may be nil.
+type RepairEvents struct {
+	// Repaired: the damaged batches of offsets [first, next) were replaced by valid ones.
+	Repaired func(topic string, partition int32, first, next int64)
+	// Lost: no replica has the records of offsets [first, next) any more.
+	Lost func(topic string, partition int32, first, next int64)
+	// Waits: damaged batches cannot be replaced before these brokers answer. Without
+	// brokers, no replica has them and their topic is Required. It is called when that
+	// changes.
+	Waits func(topic string, partition int32, first, next int64, brokers []int32)
+	// Failed: batches that were found cannot be written, because the disk is full or the
+	// log refuses them. It is called again after some further attempts.
+	Failed func(topic string, partition int32, err error)
+	// Required tells whether readers must not skip lost records of a topic, because an
+	// older record of the same key would count as the newest. Then the damage stays, and
+	// reads of it are refused.
+	Required func(topic string) bool
+}
+
+// Damage is the state of the damage in a partition's log.
+type Damage struct {
+	// Open are the ranges that wait for a repair, Brokers those whose answers are missing.
+	Open    []storage.LostRecords
+	Brokers []int32
+	// Repaired counts the ranges that were repaired since the start.
+	Repaired int
+	// Lost are the records that no replica has any more.
+	Lost []storage.LostRecords
+}
+
+// Damage returns the state of the damage in the log.
+func (p *Partition) Damage() Damage {
+	log := p.log.Load()
+	// The first call reads what was noted before the start. An empty log has lost none of its offsets.
+	if p.repair.Load() == nil && log != nil && log.Start() < log.End() {
+		lost, _ := log.Lost() // it is informative only, so an error is ignored
+		p.repair.CompareAndSwap(nil, &Damage{Lost: lost})
+	}
+	d := p.repair.Load()
+	if d == nil || log == nil {
+		return Damage{}
+	}
+	now := *d
+	now.Lost = slices.DeleteFunc(slices.Clone(d.Lost), func(r storage.LostRecords) bool { return r.Next <= log.Start() })
+	return now
+}
+
+var errProducersUnknown = &Error{kerr.KafkaStorageError, errors.New("the log has damage, which may hide what the producer wrote last")}
+
+// notLedYet: the time during which producers are refused has not begun.
+const notLedYet = -1
+
+// producersKnown tells whether the log knows the last batches of its producers, or the time
+// in which they are refused has ended.
+func (p *Partition) producersKnown() bool {
+	until := p.producersUnknownUntil.Load()
+	if until == 0 {
+		return true
+	}
+	now := time.Now()
+	if until == notLedYet {
+		p.producersUnknownUntil.CompareAndSwap(until, now.Add(repairHolds).UnixNano())
+		return false
+	}
+	if now.UnixNano() < until {
+		return false
+	}
+	p.producersUnknownUntil.CompareAndSwap(until, 0)
+	return true
+}
+
+const (
+	repairLane  = -1 // the lane of the connections for repairs
+	repairFirst = 20 * time.Millisecond
+	repairMost  = 5 * time.Second
+	repairWait  = 10 * time.Second // for one answer
+	repairHolds = 10 * time.Second // producers
+	repairGone  = time.Minute      // for a replica that is being removed
+	repairAlone = 6                // attempts of a leader before it gives up the lead: 1.3 s
+)
+
+// repairs repairs the damaged logs of a table, one after the other, on one goroutine that
+// runs from the first registration until the table is closed.
+type repairs struct {
+	t     *Table
+	wake  chan struct{} // capacity 1
+	begin sync.Once
+
+	// Of the goroutine alone.
+	events  RepairEvents
+	sources map[int32]Source
+	tries   map[*Partition]*repairTry
+}
+
+type repairTry struct {
+	failures int
+	epoch    int32 // leader epoch of the last attempt; in another one there are other replicas to ask
+	first    time.Time
+	at       time.Time // of the next attempt
+}
+
+func newRepairs(t *Table) *repairs {
+	return &repairs{t: t, wake: make(chan struct{}, 1), sources: map[int32]Source{}, tries: map[*Partition]*repairTry{}}
+}
+
+// TellRepairs sets the events for repairs. Call it before Registered.
+func (t *Table) TellRepairs(e RepairEvents) { t.repairs.events = e }
+
+// start starts the goroutine. It is called once this broker is registered, because others
+// do not answer it before.
+func (r *repairs) start() {
+	r.begin.Do(func() {
+		f := r.t.fetchers
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if !f.closed {
+			f.wg.Go(func() { r.run(f.ctx) })
+		}
+	})
+}
+
+func (r *repairs) run(ctx context.Context) {
+	defer func() {
+		for _, s := range r.sources {
+			s.Close()
+		}
+	}()
+	for {
+		next := r.repairDue(ctx)
+		timer := time.NewTimer(time.Hour)
+		if !next.IsZero() {
+			timer.Reset(time.Until(next))
+		}
+		select {
+		case <-r.wake:
+		case <-timer.C:
+		case <-ctx.Done():
+		}
+		timer.Stop()
+		if ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+// repairDue tries to repair all damaged logs whose next attempt is due, and returns the time
+// of the next attempt after that.
+func (r *repairs) repairDue(ctx context.Context) (next time.Time) {
+	tries := r.tries
+	r.tries = map[*Partition]*repairTry{}
+	for _, p := range r.t.All() {
+		if !p.damaged.Load() || ctx.Err() != nil {
+			continue
+		}
+		try := tries[p]
+		if try == nil {
+			try = &repairTry{first: time.Now()}
+		}
+		if epoch := p.role.Load().epoch; !try.at.After(time.Now()) || epoch != try.epoch {
+			try.epoch = epoch
+			p.damaged.Store(false) // damage found from now on sets it again
+			if r.repair(ctx, p, try) {
+				p.producersUnknownUntil.Store(0)
+				continue
+			}
+			p.damaged.Store(true)
+			try.at = time.Now().Add(min(repairFirst<<min(try.failures, 10), repairMost))
+			try.failures++
+		}
+		r.tries[p] = try
+		if next.IsZero() || try.at.Before(next) {
+			next = try.at
+		}
+	}
+	return next
+}
+
+// repair repairs what is possible now, and returns false if damage is left.
+func (r *repairs) repair(ctx context.Context, p *Partition, try *repairTry) bool {
+	log := p.log.Load()
+	if log == nil {
+		return true // its directory is offline
+	}
+	holes, err := log.Holes()
+	if err != nil {
+		return errors.Is(err, storage.ErrClosed) && p.log.Load() == log
+	}
+	m := &attempt{r: r, p: p, log: log, waited: time.Since(try.first)}
+	if len(holes) > 0 && !m.findSources() {
+		p.publishDamage(log, holes, false, nil, 0)
+		return false
+	}
+	repaired := 0
+	for i, h := range holes {
+		if i > 0 && h.Segment == holes[i-1].Segment {
+			continue
+		}
+		m.lost = m.lost[:0]
+		filled, err := log.Repair(h.Segment, func(h storage.Hole, add func(batch.View) error) (bool, error) {
+			return m.fill(ctx, h, add)
+		})
+		if err != nil {
+			p.failed(err)
+			m.failed = true
+			// Often the log was truncated or compacted meanwhile, and the next attempt succeeds.
+			if r.events.Failed != nil && try.failures%16 == 3 {
+				r.events.Failed(p.topic, p.index, err)
+			}
+			continue
+		}
+		repaired += r.report(p, filled, m.lost)
+	}
+	if holes, err = log.Holes(); err != nil {
+		return false
+	}
+	p.publishDamage(log, holes, true, m.silent, repaired)
+	if s := p.membership.Load(); m.leads && try.failures == repairAlone && slices.ContainsFunc(m.silent, func(id int32) bool { return slices.Contains(s.isr, id) }) {
+		p.leaveISR()
+	}
+	return len(holes) == 0 && !m.failed
+}
+
+// report calls the events, and returns the number of ranges that have records again.
+func (r *repairs) report(p *Partition, filled []storage.Hole, lost []storage.LostRecords) (repaired int) {
+	for _, h := range filled {
+		if slices.ContainsFunc(lost, func(l storage.LostRecords) bool { return l.First <= h.First && h.Next <= l.Next }) {
+			continue
+		}
+		repaired++
+		if r.events.Repaired != nil {
+			r.events.Repaired(p.topic, p.index, h.First, h.Next)
+		}
+	}
+	for _, l := range lost {
+		// A range that was not filled in the end is tried again.
+		if r.events.Lost != nil && slices.ContainsFunc(filled, func(h storage.Hole) bool { return h.First <= l.First && l.Next <= h.Next }) {
+			r.events.Lost(p.topic, p.index, l.First, l.Next)
+		}
+	}
+	return repaired
+}
+
+// publishDamage publishes which damage is left, repaired and lost.
+func (p *Partition) publishDamage(log *storage.Log, holes []storage.Hole, asked bool, silent []int32, repaired int) {
+	d := &Damage{Brokers: silent}
+	was := p.repair.Load()
+	if was != nil {
+		repaired += was.Repaired
+	}
+	d.Repaired = repaired
+	for _, h := range holes {
+		d.Open = append(d.Open, storage.LostRecords{First: h.First, Next: h.Next})
+	}
+	d.Lost, _ = log.Lost() // it is informative only, so an error is ignored
+	p.repair.Store(d)
+	p.version.Raise()
+	if tell := p.table.repairs.events.Waits; tell != nil && asked && len(d.Open) > 0 && (was == nil || len(was.Open) == 0 || !slices.Equal(was.Brokers, silent)) {
+		tell(p.topic, p.index, d.Open[0].First, d.Open[len(d.Open)-1].Next, silent)
+	}
+}

@@ -1,0 +1,295 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"fmt"
+	"math"
+	"sync"
+	"time"
+	"unsafe"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/producer"
+	"gregor/internal/broker/storage/segment"
+	"gregor/internal/protocol/batch"
+)
+
+// Append assigns offsets (unless Origin is Replication), stamps the leader
+// epoch and writes.
+func (l *Log) Append(v batch.View, a Append) (Appended, error) {
+	one := [1]batch.View{v}
+	return l.AppendAll(one[:], a)
+}
+
+// AppendAll appends the batches of one request, all or none. Batches that are adjacent in memory
+// are written without a copy.
+func (l *Log) AppendAll(vs []batch.View, a Append) (Appended, error) {
+	total, err := checkFrames(vs)
+	if err != nil {
+		return Appended{}, err
+	}
+	if err := l.ensureOpen(); err != nil {
+		return Appended{}, err
+	}
+	l.mu.Lock()
+	r, mark, err := l.appendLocked(vs, total, a)
+	l.mu.Unlock()
+	if mark {
+		l.dir.markDirty(l)
+	}
+	return r, err
+}
+
+func checkFrames(vs []batch.View) (int64, error) {
+	var total int64
+	for _, v := range vs {
+		if len(v) < batch.HeaderSize || len(v) != v.Size() || v.Magic() != 2 || v.LastOffsetDelta() < 0 {
+			return 0, fmt.Errorf("%w: it is not a whole batch of format 2", ErrInvalidBatch)
+		}
+		total += int64(len(v))
+	}
+	if total == 0 {
+		return 0, fmt.Errorf("%w: it is empty", ErrInvalidBatch)
+	}
+	return total, nil
+}
+
+func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, mark bool, err error) {
+	if err := l.usable(); err != nil {
+		return r, false, err
+	}
+	cfg := l.cfg.Load()
+	if total > cfg.SegmentBytes {
+		return r, false, fmt.Errorf("%w: %d bytes, a segment has %d", ErrRecordListTooLarge, total, cfg.SegmentBytes)
+	}
+	r.LogStart = l.start.Load()
+	producers := false
+	for _, v := range vs {
+		producers = producers || v.HasProducerID()
+	}
+	if producers && a.Origin == Client {
+		if r, dup, err := l.duplicateLocked(vs, r); dup || err != nil {
+			return r, false, err
+		}
+	}
+	r.First, r.Last, err = stamp(vs, l.end.Load(), a)
+	if err != nil {
+		return r, false, err
+	}
+	var u *producer.Update
+	if producers {
+		u = l.producers.Prepare(producer.Rules{Origin: a.Origin, TxnVersion: a.TxnVersion, Guarded: a.Guarded, Guard: a.Guard})
+		for _, v := range vs {
+			if err := u.Add(v); err != nil {
+				return r, false, fmt.Errorf("producer %d, epoch %d, sequence %d, offset %d: %w",
+					v.ProducerID(), v.ProducerEpoch(), v.BaseSequence(), v.BaseOffset(), err)
+			}
+		}
+	}
+	if !cfg.Reserve && !l.dir.hasSpace(cfg.SegmentBytes, total) {
+		return r, false, fmt.Errorf("append to %s: %w", l.name, ErrNoSpace)
+	}
+	if err := l.rollIfNeededLocked(cfg, vs, total); err != nil {
+		return r, false, err
+	}
+	if err := l.writeLocked(cfg, vs, total); err != nil {
+		return r, false, err
+	}
+	if a.Origin == Replication && vs[0].LeaderEpoch() < l.epochs.Latest() && l.epochs.TruncateEnd(l.end.Load()) {
+		// The log's latest epoch begins at its end, and the leader sends a record of an older
+		// epoch at that offset: nothing was written in the latest epoch.
+		l.epochsDirty = true
+	}
+	for _, v := range vs {
+		if e := v.LeaderEpoch(); e > l.epochs.Latest() && l.epochs.Assign(e, v.BaseOffset()) {
+			l.epochsDirty = true
+		}
+	}
+	l.size.Add(total)
+	if u != nil {
+		l.producers.Apply(u, func(c producer.Completed, stable int64) {
+			if c.Aborted {
+				l.active.AddAborted(AbortedTxn{ProducerID: c.ProducerID, FirstOffset: c.First, LastOffset: c.Last, StableOffset: stable})
+			}
+		})
+		l.noteUnstableLocked()
+	}
+	// Stored last, because another goroutine may make it the high watermark, and then the last
+	// stable offset, without taking the lock.
+	l.end.Store(r.Last + 1)
+	l.changed()
+	return r, l.flushDueLocked(cfg, r.Last-r.First+1), nil
+}
+
+// flushDueLocked tells whether the append must request a commit.
+func (l *Log) flushDueLocked(cfg *LogConfig, messages int64) bool {
+	if cfg.Durable {
+		return true
+	}
+	l.dir.nonDurableAppends.Add(1)
+	if l.unflushed == 0 {
+		l.unflushedFrom = time.Now()
+	}
+	l.unflushed += messages
+	return cfg.FlushMessages > 0 && l.unflushed >= cfg.FlushMessages
+}
+
+// duplicateLocked finds the original of an append that is a duplicate.
+func (l *Log) duplicateLocked(vs []batch.View, r Appended) (Appended, bool, error) {
+	found := 0
+	for _, v := range vs {
+		m, ok := l.producers.Duplicate(v)
+		if !ok {
+			continue
+		}
+		if found == 0 {
+			r.First = m.First()
+		}
+		r.Last, r.Timestamp = m.LastOffset, m.Timestamp
+		found++
+	}
+	if found == 0 {
+		return r, false, nil
+	}
+	if found < len(vs) {
+		return Appended{}, false, ErrDuplicateSequence
+	}
+	r.Duplicate = true
+	return r, true, nil
+}
+
+// stamp gives the batches their offsets and epoch, or checks those they bring.
+func stamp(vs []batch.View, end int64, a Append) (first, last int64, err error) {
+	next := end
+	for _, v := range vs {
+		if a.Origin == Replication {
+			if v.BaseOffset() < next || v.BaseOffset() > math.MaxInt64-math.MaxInt32-1 {
+				return 0, 0, fmt.Errorf("%w: base offset %d below the log end %d", ErrInvalidBatch, v.BaseOffset(), next)
+			}
+		} else {
+			v.SetBaseOffset(next)
+			v.SetLeaderEpoch(a.LeaderEpoch)
+		}
+		next = v.NextOffset()
+	}
+	return vs[0].BaseOffset(), next - 1, nil
+}
+
+// writeLocked writes the batches at the end of the active segment. A full disk
+// undoes the write and leaves the directory online.
+func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64) error {
+	h, err := l.handleLocked()
+	if err != nil {
+		return l.ioError(err)
+	}
+	b, pooled := contiguous(vs, total)
+	l.dir.appends.begin()
+	defer l.dir.appends.end()
+	ahead := l.aheadLocked(cfg, total)
+	err = l.active.Append(h, b, vs, ahead)
+	for err != nil {
+		full := vfs.IsNoSpace(err)
+		if uerr := l.active.Undo(h); uerr != nil {
+			l.dir.fail(fmt.Errorf("undo a failed append to %s: %w", l.name, uerr))
+			return l.dir.Err()
+		}
+		if !full {
+			return l.ioError(err)
+		}
+		if !cfg.Reserve || !l.dir.releaseReserve() {
+			l.dir.setNoSpace(true)
+			return fmt.Errorf("append to %s: %w", l.name, ErrNoSpace)
+		}
+		err = l.active.Append(h, b, vs, ahead)
+	}
+	if pooled != nil {
+		copyBuffers.Put(pooled)
+	}
+	l.dirtyLocked(l.active)
+	l.uncommitted += total
+	return nil
+}
+
+// Zeroes ahead of the end (segment/ahead.go) make two things cheaper: commits of few bytes to a
+// durable log, and small appends to a log that is not durable. They are written after several of
+// these in a row; for a durable log only if few other logs are committed at the same time,
+// because the zeroes are synced too.
+const (
+	smallCommitBytes   = 128 << 10
+	smallCommitsInARow = 4
+	fewLogs            = 4
+
+	smallAppendBytes   = 32 << 10
+	smallAppendsInARow = 16
+)
+
+// aheadLocked returns how far zeroes are to reach beyond the end of the active segment.
+func (l *Log) aheadLocked(cfg *LogConfig, appended int64) segment.Ahead {
+	if appended <= smallAppendBytes {
+		l.smallAppends = min(l.smallAppends+1, smallAppendsInARow)
+	} else {
+		l.smallAppends = 0
+	}
+	if cfg.Durable && l.smallCommits < smallCommitsInARow || !cfg.Durable && l.smallAppends < smallAppendsInARow {
+		return segment.Ahead{}
+	}
+	return segment.Ahead{Bytes: l.dir.cfg.ZeroAhead, Limit: cfg.SegmentBytes}
+}
+
+func (l *Log) dirtyLocked(s *segment.Segment) {
+	for _, d := range l.dirty {
+		if d == s {
+			return
+		}
+	}
+	if s.Acquire() {
+		l.dirty = append(l.dirty, s)
+	}
+}
+
+func (l *Log) handleLocked() (*segment.Handle, error) {
+	if l.handle == nil {
+		h, err := l.active.File()
+		if err != nil {
+			return nil, err
+		}
+		l.handle = h
+		l.dir.busy.add(l)
+	}
+	return l.handle, nil
+}
+
+func (l *Log) dropHandleLocked() {
+	if l.handle != nil {
+		l.handle.Release()
+		l.handle = nil
+	}
+}
+
+var copyBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// contiguous returns the batches as one slice of bytes: without a copy if they are adjacent in
+// memory, else in a pooled buffer.
+func contiguous(vs []batch.View, total int64) (b []byte, pooled *[]byte) {
+	if len(vs) == 1 {
+		return vs[0], nil
+	}
+	neighbours := true
+	for i := 1; i < len(vs); i++ {
+		prev := unsafe.Pointer(unsafe.SliceData(vs[i-1]))
+		if unsafe.Add(prev, len(vs[i-1])) != unsafe.Pointer(unsafe.SliceData(vs[i])) {
+			neighbours = false
+		}
+	}
+	if neighbours && int64(cap(vs[0])) >= total {
+		return vs[0][:total], nil
+	}
+	pooled = copyBuffers.Get().(*[]byte)
+	b = (*pooled)[:0]
+	for _, v := range vs {
+		b = append(b, v...)
+	}
+	*pooled = b
+	return b, pooled
+}

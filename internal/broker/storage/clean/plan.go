@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clean
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"gregor/internal/broker/storage"
+)
+
+// logState is the input of the decisions in this file.
+type logState struct {
+	start, end int64
+	stable     int64 // the last stable offset
+	segments   []storage.SegmentInfo
+	config     storage.LogConfig
+	checkpoint int64 // where the last cleaning ended, or -1
+	now        time.Time
+	// firstTimestamp returns the timestamp of a segment's first batch, in ms, or -1. It is called
+	// only if max.compaction.lag.ms is set.
+	firstTimestamp func(base int64) int64
+}
+
+// DirtyRange is the part of a log to be cleaned.
+type DirtyRange struct {
+	// From is the first dirty offset. UpTo is where cleaning must end: the base offset of a
+	// segment.
+	From, UpTo int64
+	// Reset: the checkpoint was outside of the log.
+	Reset bool
+	// CleanBytes is the size of the log below From, DirtyBytes that of [From, UpTo).
+	CleanBytes, DirtyBytes int64
+	// Overdue is the time since the oldest dirty record exceeded max.compaction.lag.ms, or zero.
+	Overdue time.Duration
+}
+
+// Ratio is the dirty share of the cleanable part.
+func (d DirtyRange) Ratio() float64 {
+	if d.CleanBytes+d.DirtyBytes == 0 {
+		return 0
+	}
+	return float64(d.DirtyBytes) / float64(d.CleanBytes+d.DirtyBytes)
+}
+
+// shouldClean tells whether a log is to be cleaned now.
+func (d DirtyRange) shouldClean(c storage.LogConfig) bool {
+	return d.DirtyBytes > 0 && (d.Overdue > 0 || d.Ratio() > c.MinDirtyRatio)
+}
+
+// assess determines the range that may be cleaned.
+func assess(s logState) DirtyRange {
+	d := DirtyRange{From: s.checkpoint}
+	if s.checkpoint < s.start || s.checkpoint > s.end {
+		// The log was never cleaned, retention has deleted the checkpoint's offset, or the log has
+		// lost its tail: then all of it counts as dirty.
+		d.From, d.Reset = s.start, s.checkpoint >= 0
+	}
+	bound := s.stable
+	for _, seg := range s.segments {
+		young := s.config.MinCompactionLag > 0 && seg.Next > d.From &&
+			seg.MaxTimestamp > s.now.Add(-s.config.MinCompactionLag).UnixMilli()
+		if seg.Active || young || seg.HasDamage && seg.Next > d.From {
+			bound = min(bound, seg.Base)
+			break
+		}
+	}
+	d.UpTo = d.From
+	for _, seg := range s.segments {
+		if seg.Next > bound || seg.Active {
+			break
+		}
+		if seg.Base < d.From {
+			d.CleanBytes += seg.Bytes
+		}
+		if seg.Next > d.From {
+			d.DirtyBytes += seg.Bytes
+			d.UpTo = seg.Next
+		}
+	}
+	d.Overdue = s.overdue(d)
+	return d
+}
+
+func (s *logState) overdue(d DirtyRange) time.Duration {
+	if s.config.MaxCompactionLag <= 0 {
+		return 0
+	}
+	oldest := int64(math.MaxInt64)
+	for _, seg := range s.segments {
+		if seg.Next > d.From && !seg.Active {
+			if ts := s.firstTimestamp(seg.Base); ts > 0 {
+				oldest = min(oldest, ts)
+			}
+		}
+	}
+	if deadline := s.now.Add(-s.config.MaxCompactionLag).UnixMilli(); oldest < deadline {
+		return time.Duration(deadline-oldest) * time.Millisecond
+	}
+	return 0
+}
+
+// group divides the segments below upTo into runs that each fit into one segment, by bytes, by
+// index size and by the 2^31 offsets that an index can span. Segments with damage stay unchanged,
+// and belong to no group.
+func group(segments []storage.SegmentInfo, upTo int64, c storage.LogConfig) [][]storage.SegmentInfo {
+	var groups [][]storage.SegmentInfo
+	var run []storage.SegmentInfo
+	var bytes, index int64
+	flush := func() {
+		if len(run) > 0 {
+			groups = append(groups, run)
+		}
+		run, bytes, index = nil, 0, 0
+	}
+	for _, seg := range segments {
+		if seg.Base >= upTo || seg.Active {
+			break
+		}
+		if seg.HasDamage {
+			flush()
+			continue
+		}
+		entries := indexSize(seg.Bytes, c)
+		if len(run) > 0 && (bytes+seg.Bytes > c.SegmentBytes || index+entries > int64(c.IndexBytes) ||
+			seg.Next-1-run[0].Base > math.MaxInt32) {
+			flush()
+		}
+		run = append(run, seg)
+		bytes, index = bytes+seg.Bytes, index+entries
+	}
+	flush()
+	return groups
+}
+
+// indexSize is the maximum size of an index for n bytes of log: one entry of the larger kind, 12
+// bytes, for each interval.
+func indexSize(n int64, c storage.LogConfig) int64 {
+	return (n/int64(max(1, c.IndexInterval)) + 1) * 12
+}
+
+// dirtiest chooses the log to clean next; ok is false if none should be cleaned.
+func dirtiest(candidates []candidate) (best candidate, ok bool) {
+	candidates = slices.DeleteFunc(candidates, func(c candidate) bool { return !c.dirty.shouldClean(c.log.Config()) })
+	for _, c := range candidates {
+		if !ok || c.dirty.Ratio() > best.dirty.Ratio() {
+			best, ok = c, true
+		}
+	}
+	return best, ok
+}
+
+type candidate struct {
+	log   Log
+	dirty DirtyRange
+}

@@ -1,0 +1,277 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/segment"
+)
+
+// Close stops cleanly: it flushes all logs and writes snapshots, indexes, checkpoints and the
+// catalogue.
+func (d *Dir) Close() error {
+	logs := d.stop()
+	if logs == nil && d.stopped.Load() {
+		return nil
+	}
+	d.stopped.Store(true)
+	err := d.Err()
+	if err == nil {
+		err = d.closeClean(logs)
+	}
+	if err != nil && !vfs.IsNoSpace(err) && !errors.Is(err, ErrNoSpace) {
+		d.noteFailure() // a sync may have failed
+	}
+	d.releaseAll(logs)
+	if cerr := d.durablePoints.f.Close(); err == nil {
+		err = cerr
+	}
+	if cerr := d.lock.Close(); err == nil {
+		err = cerr
+	}
+	return err
+}
+
+func (d *Dir) closeClean(logs []*Log) error {
+	d.sealAll()
+	if err := d.Err(); err != nil {
+		return err
+	}
+	if d.unsealed() {
+		// A missing transaction index would mean that no transaction was aborted. So the stop
+		// must not count as clean: the next start then rebuilds the index from the batches.
+		return fmt.Errorf("%s: %w: indexes of rolled segments could not be written", d.path, ErrNoSpace)
+	}
+	w := &cleanStopFiles{d: d}
+	all := map[Name]*cataloguedLog{}
+	for _, l := range logs {
+		if !l.filesOpen.Load() {
+			all[l.name] = l.catalogueEntry
+			continue
+		}
+		if err := w.log(l); err != nil {
+			return fmt.Errorf("close log %s: %w", l.name, err)
+		}
+		if d.isFuture(l) {
+			continue // the next start reads its end from the files
+		}
+		l.mu.Lock()
+		all[l.name] = l.catalogueEntryLocked()
+		l.mu.Unlock()
+	}
+	if err := w.sync(); err != nil {
+		return err
+	}
+	for _, l := range logs {
+		if !l.filesOpen.Load() {
+			continue
+		}
+		l.flushed.Store(l.end.Load())
+		l.mu.Lock()
+		l.sealedUpTo = l.end.Load()
+		pt := l.durablePointLocked(l.end.Load())
+		l.mu.Unlock()
+		if err := d.durablePoints.set(l.key(), pt, false); err != nil {
+			return err
+		}
+	}
+	if err := d.durablePoints.sync(); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	unknown := 0
+	for n, k := range d.onDisk {
+		if k != nil {
+			all[n] = k
+		} else {
+			unknown++ // never opened: the next start reads its directory
+		}
+	}
+	for _, f := range d.futures {
+		if f.log == nil {
+			unknown++
+		}
+	}
+	d.mu.Unlock()
+	if unknown > 0 && !d.clean {
+		// They were not recovered after the last unclean stop, so the next start must do that:
+		// no marker is written.
+		return d.writeCheckpoints()
+	}
+	if err := d.writeCheckpoints(); err != nil {
+		return err
+	}
+	names := make([]Name, 0, len(all))
+	for n := range all {
+		names = append(names, n)
+	}
+	slices.SortFunc(names, compareNames)
+	nonce := randomID()
+	if err := vfs.WriteFileAtomic(d.fs, filepath.Join(d.path, catalogueName), encodeCatalogue(nonce, names, all)); err != nil {
+		return err
+	}
+	b, err := json.Marshal(cleanMarker{0, d.brokerEpoch.Load(), hex.EncodeToString(nonce[:])})
+	if err != nil {
+		return err
+	}
+	return vfs.WriteFileAtomic(d.fs, filepath.Join(d.path, cleanShutdownName), b)
+}
+
+// cleanStopFiles collects the files that a clean stop writes, to sync them together.
+type cleanStopFiles struct {
+	d     *Dir
+	paths []string
+	dirs  []string
+}
+
+func (w *cleanStopFiles) log(l *Log) error {
+	for _, s := range *l.segs.Load() {
+		if err := s.Trim(); err != nil {
+			return err
+		}
+	}
+	if err := l.active.WriteIndexes(false); err != nil {
+		return err
+	}
+	if err := l.writeEpochs(false); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	b, end := l.producers.AppendSnapshot(nil), l.end.Load()
+	l.mu.Unlock()
+	if end > l.active.Base() || end > l.start.Load() {
+		if err := l.writeSnapshot(end, b, false); err != nil {
+			return err
+		}
+	}
+	for _, name := range []string{segment.FileName(end, segment.SnapshotSuffix), epochCheckpointName, partitionMetaName} {
+		w.paths = append(w.paths, filepath.Join(l.path, name))
+	}
+	for _, s := range append([]*segment.Segment{l.active}, l.dirty...) {
+		for _, kind := range []string{segment.LogSuffix, segment.IndexSuffix, segment.TimeSuffix, segment.TxnSuffix} {
+			w.paths = append(w.paths, s.Path(kind))
+		}
+	}
+	w.dirs = append(w.dirs, l.path)
+	return l.removeLeftovers(end)
+}
+
+// removeLeftovers removes files that a start from the catalogue would not find: segments that
+// wait for file.delete.delay.ms, and producer snapshots of earlier stops, which belong to no
+// segment.
+func (l *Log) removeLeftovers(end int64) error {
+	entries, err := l.dir.fs.List(l.path)
+	if err != nil {
+		return err
+	}
+	keep := map[int64]bool{end: true}
+	for _, s := range *l.segs.Load() {
+		keep[s.Base()] = true
+	}
+	for _, e := range entries {
+		base, suffix, ok := parseFileName(e.Name())
+		if ok && (strings.HasSuffix(suffix, segment.DeletedSuffix) || suffix == segment.SnapshotSuffix && !keep[base]) {
+			_ = l.dir.fs.Remove(filepath.Join(l.path, e.Name())) // tried again at the next stop
+		}
+	}
+	return nil
+}
+
+func (w *cleanStopFiles) sync() error {
+	d := w.d
+	if err := d.fs.SyncFS(d.path); !errors.Is(err, vfs.ErrUnsupported) {
+		return err
+	}
+	if err := inParallel(len(w.paths), func(i int) error { return d.syncFile(w.paths[i]) }); err != nil {
+		return err
+	}
+	if err := inParallel(len(w.dirs), func(i int) error { return d.fs.SyncDir(w.dirs[i]) }); err != nil {
+		return err
+	}
+	return d.fs.SyncDir(d.path)
+}
+
+// cleanMarker is the content of .kafka_cleanshutdown. Kafka ignores fields it
+// does not know; Catalogue binds the catalogue to this one stop.
+type cleanMarker struct {
+	Version     int    `json:"version"`
+	BrokerEpoch int64  `json:"brokerEpoch"`
+	Catalogue   string `json:"gregorCatalogue,omitempty"`
+}
+
+// removeCleanMarker reads the marker of a clean stop and removes it, durably,
+// before anything is changed.
+func (d *Dir) removeCleanMarker() (m cleanMarker, err error) {
+	path := filepath.Join(d.path, cleanShutdownName)
+	b, err := vfs.ReadFile(d.fs, path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return m, nil
+	}
+	if err != nil {
+		return m, err
+	}
+	d.clean = true
+	m.BrokerEpoch = -1
+	if json.NewDecoder(bytes.NewReader(b)).Decode(&m) == nil {
+		d.previousEpoch = m.BrokerEpoch
+	} else {
+		m = cleanMarker{}
+	}
+	if err := d.fs.Remove(path); err != nil {
+		return m, err
+	}
+	return m, d.fs.SyncDir(d.path)
+}
+
+// Abandon stops without writing anything, as a killed process would.
+func (d *Dir) Abandon() {
+	logs := d.stop()
+	if d.stopped.Swap(true) {
+		return
+	}
+	d.releaseAll(logs)
+	_ = d.durablePoints.f.Close()
+	_ = d.lock.Close()
+}
+
+// stop ends the goroutines and lets go of all files.
+func (d *Dir) stop() []*Log {
+	d.mu.Lock()
+	already := d.closing
+	d.closing = true
+	sorted := d.openLogsLocked()
+	d.mu.Unlock()
+	if already {
+		return nil
+	}
+	logs := sorted()
+	for _, l := range logs {
+		l.closed.Store(true)
+	}
+	close(d.quit)
+	d.running.Wait()
+	// Unblock those who wait for a flush.
+	d.commitMu.Lock()
+	close(d.nextDone)
+	d.commitMu.Unlock()
+	return logs
+}
+
+func (d *Dir) releaseAll(logs []*Log) {
+	for _, l := range logs {
+		l.mu.Lock()
+		l.dropHandleLocked()
+		l.mu.Unlock()
+	}
+	d.files.CloseAll()
+}

@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/segment"
+)
+
+// DirConfig is the configuration of a Dir. Zero values take the defaults.
+type DirConfig struct {
+	FS     vfs.FS
+	Path   string
+	Events Events
+
+	// ClusterID, NodeID go into meta.properties when it is made; when it
+	// exists they must be the same (an empty ClusterID accepts any). A
+	// directory that was made without a ClusterID gets one by JoinCluster.
+	ClusterID string
+	NodeID    int32
+	// DirectoryID is used when meta.properties is made; zero: a random one.
+	DirectoryID [16]byte
+	// BrokerEpoch is written to .kafka_cleanshutdown; see SetBrokerEpoch.
+	BrokerEpoch int64
+
+	MaxOpenFiles       int           // files kept open when unused, 1024
+	IdleClose          time.Duration // an unused file is closed after, 10 s
+	WatchInterval      time.Duration // check for missing files and free space, 1 s
+	CheckpointInterval time.Duration // recovery point, HW and start, 60 s
+	RetentionInterval  time.Duration // log.retention.check.interval.ms, 5 min; negative: never
+	ScrubRate          int64         // bytes a second of cold data read again; 0: none; see SetScrubRate
+	ReserveBytes       int64         // kept free for logs with LogConfig.Reserve; 0: none
+	// Now is the wall clock that the age of records and producers is measured by; nil is time.Now.
+	Now       func() time.Time
+	ZeroAhead int64 // zeroes kept ahead of a log that is synced often, 256 KiB; negative: none
+}
+
+// Dir is one log directory. Concurrency: mu guards the table of logs, commitMu
+// the committer's queue; both are leaves. Three goroutines run from OpenDir to
+// Close: the committer; maintenance, which seals segments, applies retention, writes checkpoints,
+// scrubs and removes files; and the watcher, which checks for missing files and free space.
+type Dir struct {
+	cfg  DirConfig
+	fs   vfs.FS
+	path string
+	meta metaProperties
+	lock io.Closer
+
+	files         *segment.Files
+	durablePoints *durablePoints
+
+	clean             bool
+	sameBoot          bool // the system was not restarted since the last start
+	previousEpoch     int64
+	brokerEpoch       atomic.Int64
+	failed            atomic.Pointer[error]
+	noSpace           atomic.Bool
+	reserved          atomic.Bool  // the reserve file holds its blocks
+	diskSpace         diskSpace    // while noSpace
+	logBytes          atomic.Int64 // size of all logs, as the watcher last added it up
+	opened            time.Time    // other times are stored relative to it, because the wall clock may be set
+	appends           appendTracker
+	flushing          atomic.Int64 // when the commit under way began, 0: there is none
+	scrubRate         atomic.Int64
+	nonDurableAppends atomic.Int64  // appends to logs that are not durable, since the last syncfs
+	committed         atomic.Int64  // when the last commit ended, 0: none did
+	commitEnded       chan struct{} // a commit has ended; capacity 1
+	coldReading       chan struct{} // a lock for reading data that is not in the page cache; capacity 1
+
+	mu       sync.Mutex
+	logs     map[Name]*Log
+	onDisk   map[Name]*cataloguedLog // found at start and not opened yet
+	recovery map[Name]int64          // the recovery points on disk
+	hws      map[Name]int64          // what the checkpoints said at the start
+	starts   map[Name]int64
+	futures  map[Name]*future // logs that are being moved to this directory
+	sorted   sortedLogs       // nil after a change of logs or futures
+	closing  bool
+	// checkpointing is a lock, as a channel of capacity 1, for writing the checkpoints.
+	checkpointing chan struct{}
+	writingEpochs chan struct{} // the same for epoch checkpoints
+	sealing       chan struct{} // and for the queue of segments to seal
+
+	commitMu   sync.Mutex
+	queue      []*Log
+	spareQueue []*Log
+	nextDone   chan struct{}
+
+	wakeCommit         chan struct{} // capacity 1: there is work
+	quit               chan struct{} // closed by Close and Abandon
+	running            sync.WaitGroup
+	stopped            atomic.Bool
+	jobs               []commitJob
+	durablePointsTimer *time.Timer
+
+	busy        busyLogs
+	maintenance maintenance
+	watcher     watcher
+}
+
+// OpenDir locks the directory (making and formatting it when it is empty),
+// reads what the last clean stop left, and starts the committer.
+func OpenDir(cfg DirConfig) (*Dir, error) {
+	cfg = cfg.withDefaults()
+	d := &Dir{cfg: cfg, opened: time.Now(), fs: cfg.FS, path: cfg.Path, files: segment.NewFiles(cfg.FS, cfg.MaxOpenFiles),
+		logs: map[Name]*Log{}, onDisk: map[Name]*cataloguedLog{}, futures: map[Name]*future{}, previousEpoch: -1,
+		nextDone: make(chan struct{}), wakeCommit: make(chan struct{}, 1), quit: make(chan struct{}),
+		commitEnded: make(chan struct{}, 1), coldReading: make(chan struct{}, 1),
+		checkpointing: make(chan struct{}, 1), writingEpochs: make(chan struct{}, 1), sealing: make(chan struct{}, 1),
+		maintenance: maintenance{wake: make(chan struct{}, 1)}, watcher: watcher{suspects: make(chan *Log, 16)}}
+	d.brokerEpoch.Store(cfg.BrokerEpoch)
+	d.scrubRate.Store(cfg.ScrubRate)
+	parents, err := makeDir(d.fs, d.path)
+	if err != nil {
+		return nil, fmt.Errorf("log directory: %w", err)
+	}
+	if d.lock, err = d.fs.Lock(filepath.Join(d.path, lockName)); err != nil {
+		return nil, fmt.Errorf("lock %s: %w", d.path, err)
+	}
+	if err = d.open(parents); err != nil {
+		if d.durablePoints != nil {
+			_ = d.durablePoints.f.Close()
+		}
+		_ = d.lock.Close()
+		return nil, fmt.Errorf("log directory %s: %w", d.path, err)
+	}
+	d.running.Add(3)
+	go d.committer()
+	go d.maintain()
+	go d.watch()
+	return d, nil
+}
+
+// makeDir creates a directory with its parents, and returns the directories to be synced so that a
+// power cut does not remove it: those in which a name was created, and its own parent in any case,
+// because an earlier process may have created it and failed before the sync.
+func makeDir(fsys vfs.FS, path string) ([]string, error) {
+	parents := []string{filepath.Dir(path)}
+	for p := parents[0]; ; p = filepath.Dir(p) {
+		if _, err := fsys.Stat(p); err == nil || filepath.Dir(p) == p {
+			break
+		}
+		parents = append(parents, filepath.Dir(p))
+	}
+	return parents, fsys.MkdirAll(path)
+}
+
+// open reads the content of the directory. The parents are synced after meta.properties was written,
+// and before anything else is.
+func (d *Dir) open(parents []string) error {
+	if err := d.openMeta(); err != nil {
+		return err
+	}
+	for _, p := range parents {
+		// A parent without read permission was not created by this process.
+		if err := d.fs.SyncDir(p); err != nil && !errors.Is(err, fs.ErrPermission) {
+			return err
+		}
+	}
+	if err := d.watcher.remember(d); err != nil {
+		return err
+	}
+	d.sameBoot = d.isSameBoot()
+	marker, err := d.removeCleanMarker()
+	if err != nil {
+		return err
+	}
+	var bad int
+	if d.durablePoints, bad, err = openDurablePoints(d.fs, d.path); err != nil {
+		return err
+	}
+	if bad > 0 {
+		d.cfg.Events.rebuilt(d.durablePoints.path, fmt.Sprintf("%d damaged slots", bad))
+	}
+	for _, c := range []struct {
+		name string
+		into *map[Name]int64
+	}{{recoveryPointName, &d.recovery}, {highWatermarkName, &d.hws}, {startOffsetName, &d.starts}} {
+		if *c.into, err = d.readOffsets(c.name); err != nil {
+			return err
+		}
+	}
+	var cat map[Name]*cataloguedLog
+	if d.clean {
+		cat = d.readCatalogue(marker)
+	}
+	entries, err := d.fs.List(d.path)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if !e.IsDir() {
+			if e.Name() == spaceProbeName { // left by a process that was killed during a check for free space
+				_ = d.fs.Remove(filepath.Join(d.path, spaceProbeName))
+			}
+			continue
+		}
+		if strings.HasSuffix(e.Name(), deleteSuffix) {
+			d.maintenance.removeLater(filepath.Join(d.path, e.Name()), time.Now())
+			continue
+		}
+		if n, ok := parseFutureDir(e.Name()); ok {
+			d.addFuture(n, e.Name())
+		} else if n, ok := parseLogDir(e.Name()); ok {
+			d.onDisk[n] = cat[n]
+		}
+	}
+	d.keepReserve()
+	return nil
+}
+
+// Path is the directory's path.
+func (d *Dir) Path() string { return d.path }
+
+// ID is directory.id.
+func (d *Dir) ID() [16]byte { return d.meta.directoryID }
+
+// ClusterID is the cluster that the directory belongs to.
+func (d *Dir) ClusterID() string { return d.meta.clusterID }
+
+// NodeID is the node that the directory belongs to.
+func (d *Dir) NodeID() int32 { return d.meta.nodeID }
+
+// Clean says whether the last stop was clean.
+func (d *Dir) Clean() bool { return d.clean }
+
+// PreviousBrokerEpoch is what the last clean stop wrote, or -1.
+func (d *Dir) PreviousBrokerEpoch() int64 { return d.previousEpoch }
+
+// SetBrokerEpoch sets what the next clean stop writes.
+func (d *Dir) SetBrokerEpoch(e int64) { d.brokerEpoch.Store(e) }
+
+// Usage is the state of the file system that holds the directory. While the directory refuses
+// records because the disk is full, the free space is 0.
+//
+// Differs from Kafka, whose DescribeLogDirs returns the free space of the disk.
+func (d *Dir) Usage() (vfs.Usage, error) {
+	u, err := d.fs.Usage(d.path)
+	if d.Full() {
+		u.Free = 0
+	}
+	return u, err
+}
+
+// OpenFiles is the number of files open now.
+func (d *Dir) OpenFiles() int { return d.files.Open() }
+
+// Logs lists the logs on disk, without those waiting to be removed.
+func (d *Dir) Logs() []Name {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	names := make([]Name, 0, len(d.logs)+len(d.onDisk))
+	for n := range d.logs {
+		names = append(names, n)
+	}
+	for n := range d.onDisk {
+		names = append(names, n)
+	}
+	slices.SortFunc(names, compareNames)
+	return names
+}

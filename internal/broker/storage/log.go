@@ -1,0 +1,319 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math/rand/v2"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/epoch"
+	"gregor/internal/broker/storage/producer"
+	"gregor/internal/broker/storage/segment"
+)
+
+// Log is one partition's log.
+//
+// Concurrency: mu is held while offsets are assigned and batches written, and while the
+// list of segments changes. While it is held only locks of this package are taken
+// (docs/architecture/locks.md), and nothing is synced. Readers load the segment list and
+// the offsets atomically. A log found after a clean stop is not opened at once: its
+// offsets are known from the catalogue, and its files are opened by the first append or
+// read (ensureOpen).
+type Log struct {
+	dir  *Dir
+	name Name
+	id   [16]byte
+	slot int // in the durable-points file
+
+	cfg       atomic.Pointer[LogConfig]
+	segs      atomic.Pointer[[]*segment.Segment]
+	filesOpen atomic.Bool
+	closed    atomic.Bool
+
+	start, end, flushed, hw, unstable, size atomic.Int64
+	version                                 atomic.Pointer[Version] // see Watch
+	// ended: there are transactions that have ended above the high watermark.
+	ended atomic.Bool
+	// isNew: the log's directory may not be durable yet.
+	isNew  atomic.Bool
+	epochs *epoch.Cache
+
+	opening chan struct{} // a lock for opening the files; capacity 1
+	// changingSegments is a lock, as a channel of capacity 1, for removing or replacing
+	// segments. It is taken before mu, and held during syncs.
+	changingSegments chan struct{}
+
+	mu             sync.Mutex
+	path           string
+	catalogueEntry *cataloguedLog // what the catalogue says, until the log is opened
+	active         *segment.Segment
+	handle         *segment.Handle // of the active segment, while it is busy
+	idleSince      time.Time       // since when the log end has been idleAt, as maintenance has seen it
+	idleAt         int64
+	producers      *producer.Table
+	jitter         time.Duration
+	// dirty holds the segments written since the last commit; dirtyDir says that files were
+	// created or removed. truncations counts truncations: a commit that began before one
+	// says nothing about the log after it.
+	dirty            []*segment.Segment
+	dirtyDir         bool
+	truncations      uint64
+	lowestTruncation int64 // the lowest offset truncated to since the log was opened
+	removed          bool  // deleted, or its move was cancelled: it has no durable point any more
+	// truncating keeps the committer from this log between the lowering of its durable
+	// point and the end of the truncation, which marks the log dirty.
+	truncating bool
+	// sealedUpTo: the indexes and snapshots of segments below are on disk, so
+	// the recovery point may go there.
+	sealedUpTo int64
+	// uncommitted counts the bytes appended since the last commit of the log, smallCommits
+	// the commits in a row with few bytes, smallAppends the small appends in a row; see
+	// aheadLocked.
+	uncommitted   int64
+	smallCommits  int
+	smallAppends  int
+	unflushed     int64 // messages since the last flush, for flush.messages
+	unflushedFrom time.Time
+	watchedEnd    int64 // the log end at the watcher's last check; only the watcher uses it
+	recovery      Recovery
+	// Of the leader epoch checkpoint: the list has changed and is to be written; the file was
+	// written and is not synced yet; and the content of the file.
+	epochsDirty, epochsUnsynced bool
+	epochsFile                  epochsInFile
+
+	reportedMu sync.Mutex // a leaf
+	reported   map[damagedPlace]bool
+
+	queued bool // in the committer's queue; guarded by dir.commitMu
+}
+
+func (d *Dir) newLog(n Name, id [16]byte, c LogConfig) *Log {
+	l := &Log{dir: d, name: n, id: id, slot: -1, opening: make(chan struct{}, 1), changingSegments: make(chan struct{}, 1),
+		path: filepath.Join(d.path, n.String()), epochs: &epoch.Cache{}, producers: producer.NewTable()}
+	l.unstable.Store(-1)
+	c = c.withDefaults()
+	l.cfg.Store(&c)
+	l.segs.Store(&[]*segment.Segment{})
+	if c.Reserve {
+		l.smallCommits = smallCommitsInARow // appends to the metadata log are known to be small
+	}
+	return l
+}
+
+// Name is the log's topic and partition.
+func (l *Log) Name() Name { return l.name }
+
+// TopicID is the id of the log's topic.
+func (l *Log) TopicID() [16]byte { return l.id }
+
+// Dir is the directory that holds the log.
+func (l *Log) Dir() *Dir { return l.dir }
+
+// Config is the configuration in force.
+func (l *Log) Config() LogConfig { return *l.cfg.Load() }
+
+// Start is the log start offset. Like End and Flushed it takes no lock.
+func (l *Log) Start() int64 { return l.start.Load() }
+
+// End is the offset that the next record gets.
+func (l *Log) End() int64 { return l.end.Load() }
+
+// Flushed is the offset below which everything is durable.
+func (l *Log) Flushed() int64 { return l.flushed.Load() }
+
+// Size is the number of bytes in the log's segments.
+func (l *Log) Size() int64 { return l.size.Load() }
+
+// SegmentCount is the number of segments, 0 while the log's files are not opened.
+func (l *Log) SegmentCount() int { return len(*l.segs.Load()) }
+
+// HighWatermark is the last value of SetHighWatermark, at first that of the checkpoint.
+func (l *Log) HighWatermark() int64 { return l.hw.Load() }
+
+// SetHighWatermark sets the log's high watermark, at most to the log end. Retention,
+// compaction, the last stable offset and the checkpoint depend on it.
+func (l *Log) SetHighWatermark(hw int64) {
+	hw = min(hw, l.end.Load())
+	l.hw.Store(hw)
+	if l.ended.Load() {
+		l.mu.Lock()
+		l.producers.Committed(hw)
+		l.noteUnstableLocked()
+		l.mu.Unlock()
+	}
+}
+
+func (l *Log) noteUnstableLocked() {
+	l.unstable.Store(l.producers.FirstUnstable())
+	l.ended.Store(l.producers.HasEnded())
+}
+
+// StableBound is the first offset of a transaction that is open, or ended
+// above the high watermark; -1 when there is none. LSO = min(HW, StableBound).
+func (l *Log) StableBound() int64 { return l.unstable.Load() }
+
+// Recovery returns what opening the log after an unclean stop has found; it is zero after a
+// clean stop.
+func (l *Log) Recovery() Recovery {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.recovery
+}
+
+// Configure changes the configuration, from the next append on.
+func (l *Log) Configure(c LogConfig) {
+	c = c.withDefaults()
+	old := l.cfg.Swap(&c)
+	l.changed()
+	if c.Durable && !old.Durable {
+		_ = l.Flush(false)
+	}
+	if c.SegmentJitter != old.SegmentJitter {
+		l.mu.Lock()
+		l.drawJitterLocked()
+		l.mu.Unlock()
+	}
+}
+
+func (l *Log) drawJitterLocked() {
+	l.jitter = 0
+	if j := l.cfg.Load().SegmentJitter; j > 0 {
+		l.jitter = time.Duration(rand.Int64N(int64(j)))
+	}
+}
+
+// usable returns an error if the log is closed or its directory has failed.
+func (l *Log) usable() error {
+	if l.closed.Load() {
+		return ErrClosed
+	}
+	return l.dir.Err()
+}
+
+// ensureOpen opens the log's files, if that has not been done yet.
+func (l *Log) ensureOpen() error {
+	if l.filesOpen.Load() {
+		return nil
+	}
+	if err := l.usable(); err != nil {
+		return err
+	}
+	l.opening <- struct{}{}
+	defer func() { <-l.opening }()
+	if l.filesOpen.Load() {
+		return nil
+	}
+	if err := l.load(); err != nil {
+		return fmt.Errorf("open log %s: %w", l.name, l.ioError(err))
+	}
+	l.filesOpen.Store(true)
+	return nil
+}
+
+// ioError returns the error of this package for an error of the file system. Any such error
+// except a full disk takes the directory offline. After a missing file the watcher checks
+// first, because the log may have been deleted during the operation.
+func (l *Log) ioError(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case vfs.IsNoSpace(err):
+		l.dir.setNoSpace(true)
+		return fmt.Errorf("%s: %w (%w)", l.name, ErrNoSpace, err)
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		// The file was truncated by another process, or the log was truncated meanwhile.
+		return fmt.Errorf("%w: log %s: %w", ErrDirFailed, l.name, err)
+	case !vfs.IsSystem(err):
+		return err
+	case !errors.Is(err, fs.ErrNotExist):
+		l.dir.fail(fmt.Errorf("log %s: %w", l.name, err))
+		return l.dir.Err()
+	case l.closed.Load():
+		return fmt.Errorf("%s: %w (%w)", l.name, ErrClosed, err)
+	}
+	l.dir.suspect(l)
+	return fmt.Errorf("%w: log %s: %w", ErrDirFailed, l.name, err)
+}
+
+// HasDurablePoint tells whether the directory has a durable point that says that records of
+// the log must be on the disk. If the log was created just now, an earlier one was lost.
+func (l *Log) HasDurablePoint() bool {
+	pt, known := l.dir.durablePoints.lookup(l.key())
+	return known && pt.durable > 0
+}
+
+// AssignEpoch notes that the leader epoch e begins at offset start.
+func (l *Log) AssignEpoch(e int32, start int64) error {
+	if err := l.usable(); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.epochs.Assign(e, start) {
+		l.epochsDirty = true
+	}
+	return nil
+}
+
+// EpochEnd returns the largest leader epoch at or below e and its end offset, as
+// OffsetForLeaderEpoch does; (-1, -1) if there is none.
+func (l *Log) EpochEnd(e int32) (int32, int64) { return l.epochs.End(e, l.end.Load()) }
+
+// EpochAt is the leader epoch in which offset was written, or -1.
+func (l *Log) EpochAt(offset int64) int32 { return l.epochs.At(offset) }
+
+// LatestEpoch is the last known leader epoch, or -1.
+func (l *Log) LatestEpoch() int32 { return l.epochs.Latest() }
+
+// Producers lists the producers that the log remembers.
+func (l *Log) Producers() ([]ProducerState, error) {
+	if err := l.ensureOpen(); err != nil {
+		return nil, err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.producers.States(), nil
+}
+
+// BeginTxn returns the verification guard for the first batch, with sequence first, of a
+// producer's transaction in this log; see Append.Guard. It is 0 if the transaction is open
+// already. Version 2 transactions start at sequence 0.
+func (l *Log) BeginTxn(producerID int64, epoch int16, first int32, version2 bool) (uint64, error) {
+	if err := l.ensureOpen(); err != nil {
+		return 0, err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.producers.StartVerification(producerID, epoch, first, version2, l.dir.cfg.Now().UnixMilli())
+}
+
+// Flush makes everything appended so far durable. It waits for that only if wait is true.
+func (l *Log) Flush(wait bool) error {
+	if err := l.usable(); err != nil {
+		return err
+	}
+	if !l.filesOpen.Load() || l.flushed.Load() >= l.end.Load() {
+		return nil
+	}
+	if !wait {
+		l.dir.markDirty(l)
+		return nil
+	}
+	for target := l.end.Load(); l.flushed.Load() < min(target, l.end.Load()); {
+		done := l.dir.commitDone()
+		l.dir.markDirty(l)
+		<-done
+		if err := l.usable(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

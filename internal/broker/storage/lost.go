@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/base/vfs"
+)
+
+// lostName is a file beside the segments of a log that names the offsets whose
+// records were damaged on every replica. It is informative only: the log has placeholders at these
+// offsets.
+const lostName = "gregor-lost-records"
+
+// LostRecords is a range of offsets [First, Next) whose records are lost for
+// good.
+type LostRecords struct{ First, Next int64 }
+
+// Lost lists the offsets of the log whose records are lost for good, without
+// those that lie below its start. It reads a file.
+func (l *Log) Lost() ([]LostRecords, error) {
+	b, err := vfs.ReadFile(l.dir.fs, filepath.Join(l.dirPath(), lostName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	start := l.start.Load()
+	return slices.DeleteFunc(parseLost(b), func(r LostRecords) bool { return r.Next <= start }), nil
+}
+
+// parseLost skips invalid lines: the file has no checksum.
+func parseLost(b []byte) (lost []LostRecords) {
+	for line := range bytes.Lines(b) {
+		var r LostRecords
+		if _, err := fmt.Sscanf(string(line), "%d %d\n", &r.First, &r.Next); err == nil && 0 <= r.First && r.First < r.Next {
+			lost = append(lost, r)
+		}
+	}
+	return lost
+}
+
+// addLost adds to the list, durably.
+func (l *Log) addLost(more []LostRecords) error {
+	if len(more) == 0 {
+		return nil
+	}
+	lost, err := l.Lost()
+	if err != nil {
+		return err
+	}
+	lost = append(lost, more...)
+	slices.SortFunc(lost, func(a, b LostRecords) int { return cmp.Compare(a.First, b.First) })
+	var b []byte
+	for _, r := range slices.Compact(lost) {
+		b = fmt.Appendf(b, "%d %d\n", r.First, r.Next)
+	}
+	return vfs.WriteFileAtomic(l.dir.fs, filepath.Join(l.dirPath(), lostName), b)
+}

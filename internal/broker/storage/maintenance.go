@@ -1,0 +1,228 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/internal/broker/storage/segment"
+)
+
+// maintenance is the queue of the directory's background work: segments to seal and files to
+// delete. One goroutine carries it out (Dir.maintain).
+type maintenance struct {
+	mu       sync.Mutex
+	seals    []sealJob
+	removals []removal
+	wake     chan struct{} // capacity 1
+	// written has hashes of the checkpoint files, which are not written again without a change.
+	written map[string]uint64
+	scrub   scrubPosition
+}
+
+// removal is a directory, file or segment to be deleted after file.delete.delay.ms.
+type removal struct {
+	at   time.Time
+	path string // a directory or file
+	seg  *segment.Segment
+}
+
+func (k *maintenance) wakeUp() {
+	select {
+	case k.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (k *maintenance) removeLater(path string, at time.Time) {
+	k.mu.Lock()
+	k.removals = append(k.removals, removal{at: at, path: path})
+	k.mu.Unlock()
+	k.wakeUp()
+}
+
+func (k *maintenance) removeSegmentLater(s *segment.Segment, at time.Time) {
+	k.mu.Lock()
+	k.removals = append(k.removals, removal{at: at, seg: s})
+	k.mu.Unlock()
+	k.wakeUp()
+}
+
+// renamed updates the path of segments that wait for their removal after their directory was
+// renamed: a new log may have the old name, with files of the same names.
+func (k *maintenance) renamed(from, to string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, r := range k.removals {
+		if r.seg != nil && filepath.Dir(r.seg.Path(segment.LogSuffix)) == from {
+			r.seg.Moved(to)
+		}
+	}
+}
+
+// maintain is the goroutine for background work: it seals segments, closes idle files, writes
+// checkpoints, applies retention, scrubs, and removes deleted files. quit ends it.
+func (d *Dir) maintain() {
+	defer d.running.Done()
+	idle := time.NewTicker(max(d.cfg.IdleClose/2, time.Millisecond))
+	defer idle.Stop()
+	check := time.NewTicker(d.cfg.CheckpointInterval)
+	defer check.Stop()
+	var retain, scrub <-chan time.Time
+	if d.cfg.RetentionInterval > 0 {
+		t := time.NewTicker(d.cfg.RetentionInterval)
+		defer t.Stop()
+		retain = t.C
+	}
+	scrubber := time.NewTicker(scrubEvery)
+	defer scrubber.Stop()
+	for {
+		if d.scrubRate.Load() > 0 {
+			if scrub == nil {
+				scrubber.Reset(scrubEvery)
+			}
+			scrub = scrubber.C
+		} else {
+			scrubber.Stop() // no needless wake-ups
+			scrub = nil
+		}
+		var due <-chan time.Time
+		var timer *time.Timer
+		if at, ok := d.maintenance.nextRemoval(); ok {
+			timer = time.NewTimer(time.Until(at))
+			due = timer.C
+		}
+		select {
+		case <-d.quit:
+			return
+		case <-d.maintenance.wake:
+			d.sealAll()
+		case <-due:
+		case now := <-idle.C:
+			d.closeIdle(now)
+			d.sealAll()
+		case <-check.C:
+			if d.Err() == nil {
+				if err := d.writeCheckpoints(); err != nil {
+					d.durablePointsFailed(err)
+				}
+			}
+		case <-retain:
+			d.retainAll(d.cfg.Now())
+		case <-scrub:
+			d.scrubSome()
+		}
+		if timer != nil {
+			timer.Stop()
+		}
+		d.removeDue(time.Now())
+	}
+}
+
+func (k *maintenance) nextRemoval() (at time.Time, ok bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, r := range k.removals {
+		if !ok || r.at.Before(at) {
+			at, ok = r.at, true
+		}
+	}
+	return at, ok
+}
+
+func (d *Dir) removeDue(now time.Time) {
+	d.maintenance.mu.Lock()
+	var due []removal
+	d.maintenance.removals = slices.DeleteFunc(d.maintenance.removals, func(r removal) bool {
+		if r.at.After(now) {
+			return false
+		}
+		due = append(due, r)
+		return true
+	})
+	d.maintenance.mu.Unlock()
+	for _, r := range due {
+		if r.seg != nil {
+			r.seg.Remove()
+		} else {
+			d.files.ForgetIn(r.path)   // a file that is open keeps its disk space
+			_ = d.fs.RemoveAll(r.path) // the next start tries again what is left
+		}
+	}
+}
+
+func (l *Log) dirPath() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.path
+}
+
+// replaceFile replaces a file of the log. A file that a crash has left incomplete belongs to
+// a part of the log above the recovery point, and is rebuilt.
+func (l *Log) replaceFile(name string, b []byte, sync bool) error {
+	fsys, path := l.dir.fs, filepath.Join(l.dirPath(), name)
+	tmp := path + ".tmp"
+	_ = fsys.Remove(tmp)
+	f, err := fsys.Create(tmp)
+	if err != nil {
+		return err
+	}
+	if len(b) > 0 {
+		_, err = f.WriteAt(b, 0)
+	}
+	if err == nil && sync {
+		err = f.Sync()
+	}
+	if cerr := f.Close(); err == nil {
+		err = cerr
+	}
+	if err == nil {
+		err = fsys.Rename(tmp, path)
+	}
+	if err != nil {
+		_ = fsys.Remove(tmp)
+	}
+	return err
+}
+
+// closeIdle closes files that have not been used for DirConfig.IdleClose, and requests the
+// flushes that are due by flush.ms.
+func (d *Dir) closeIdle(now time.Time) {
+	for _, l := range d.busy.all() {
+		if l.closeIfIdle(now) {
+			d.markDirty(l)
+		}
+	}
+	d.files.CloseIdle(now.Add(-d.cfg.IdleClose))
+	if !d.reserved.Load() {
+		d.keepReserve()
+	}
+}
+
+// closeIfIdle returns whether a flush is due.
+func (l *Log) closeIfIdle(now time.Time) (flushDue bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.closed.Load() {
+		l.dir.busy.remove(l)
+		return false
+	}
+	if end := l.end.Load(); l.idleSince.IsZero() || end != l.idleAt {
+		l.idleSince, l.idleAt = now, end
+	}
+	if now.Sub(l.idleSince) >= l.dir.cfg.IdleClose {
+		if l.handle != nil {
+			_ = l.active.Trim() // zeroes that are left do no harm
+			l.smallCommits, l.smallAppends = 0, 0
+			l.dropHandleLocked()
+		}
+		if l.unflushed == 0 {
+			l.dir.busy.remove(l)
+		}
+	}
+	every := l.cfg.Load().FlushEvery
+	return every > 0 && l.unflushed > 0 && now.Sub(l.unflushedFrom) >= every
+}

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"gregor/internal/base/vfs"
+)
+
+// encodeID writes an id as Kafka does: URL-safe base64 without padding.
+func encodeID(id [16]byte) string { return base64.RawURLEncoding.EncodeToString(id[:]) }
+
+func parseID(s string) (id [16]byte, err error) {
+	b, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(strings.TrimSpace(s), "="))
+	if err != nil || len(b) != 16 {
+		return id, fmt.Errorf("%.40q is not an id", s)
+	}
+	return [16]byte(b), nil
+}
+
+// metaProperties is the content of meta.properties: the cluster and node that own a directory.
+type metaProperties struct {
+	clusterID   string
+	nodeID      int32
+	directoryID [16]byte
+	hadID       bool // when parsed; else directoryID is a new one
+}
+
+func (m metaProperties) encode() []byte {
+	return fmt.Appendf(nil, "#\nversion=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n",
+		m.clusterID, m.nodeID, encodeID(m.directoryID))
+}
+
+func parseMetaProperties(b []byte) (m metaProperties, err error) {
+	m.nodeID = -1
+	for line := range strings.SplitSeq(string(b), "\n") {
+		line = strings.TrimSpace(line)
+		k, v, ok := strings.Cut(line, "=")
+		if !ok || line[0] == '#' {
+			continue
+		}
+		switch k {
+		case "version":
+			if v != "1" && v != "0" {
+				return m, fmt.Errorf("meta.properties: unknown version %.20q", v)
+			}
+		case "cluster.id":
+			m.clusterID = v
+		case "node.id", "broker.id":
+			n, err := strconv.ParseInt(v, 10, 32)
+			if err != nil || n < 0 {
+				return m, fmt.Errorf("meta.properties: %s=%.20q is not a node id", k, v)
+			}
+			m.nodeID = int32(n)
+		case "directory.id":
+			if m.directoryID, err = parseID(v); err != nil {
+				return m, fmt.Errorf("meta.properties: directory.id: %w", err)
+			}
+			m.hadID = true
+		}
+	}
+	if m.nodeID < 0 {
+		return m, errors.New("meta.properties: node.id is missing")
+	}
+	if !m.hadID {
+		m.directoryID = randomID()
+	}
+	return m, nil
+}
+
+// randomID returns an id that Kafka accepts: version 4, and without a leading dash, which command
+// lines would take for a flag.
+func randomID() (id [16]byte) {
+	for {
+		_, _ = rand.Read(id[:])
+		id[6] = id[6]&0x0f | 0x40
+		id[8] = id[8]&0x3f | 0x80
+		if encodeID(id)[0] != '-' {
+			return id
+		}
+	}
+}
+
+// ReadMetaProperties tells which cluster and node a directory belongs to; ok
+// is false when it is not formatted.
+func ReadMetaProperties(fsys vfs.FS, dir string) (clusterID string, nodeID int32, directoryID [16]byte, ok bool, err error) {
+	b, err := vfs.ReadFile(fsys, filepath.Join(dir, metaPropertiesName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", -1, directoryID, false, nil
+	}
+	if err != nil {
+		return "", -1, directoryID, false, err
+	}
+	m, err := parseMetaProperties(b)
+	return m.clusterID, m.nodeID, m.directoryID, err == nil, err
+}
+
+func (d *Dir) openMeta() error {
+	path := filepath.Join(d.path, metaPropertiesName)
+	b, err := vfs.ReadFile(d.fs, path)
+	if errors.Is(err, fs.ErrNotExist) {
+		d.meta = metaProperties{clusterID: d.cfg.ClusterID, nodeID: d.cfg.NodeID, directoryID: d.cfg.DirectoryID}
+		if d.meta.directoryID == ([16]byte{}) {
+			d.meta.directoryID = randomID()
+		}
+		return vfs.WriteFileAtomic(d.fs, path, d.meta.encode())
+	}
+	if err != nil {
+		return err
+	}
+	if d.meta, err = parseMetaProperties(b); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	if c := d.cfg.ClusterID; c != "" && d.meta.clusterID != "" && c != d.meta.clusterID {
+		return fmt.Errorf("%s belongs to cluster %s, not %s", path, d.meta.clusterID, c)
+	}
+	if d.meta.nodeID != d.cfg.NodeID {
+		return fmt.Errorf("%s belongs to node %d, not %d", path, d.meta.nodeID, d.cfg.NodeID)
+	}
+	if !d.meta.hadID {
+		// Kafka before 3.7 has created the file. The id must stay the same at the next start,
+		// because the controller identifies by it where replicas are.
+		return vfs.WriteFileAtomic(d.fs, path, d.meta.encode())
+	}
+	return nil
+}
+
+// JoinCluster writes the cluster's id into a directory that has none, durably. It is called before
+// the id is used anywhere else.
+func (d *Dir) JoinCluster(id string) error {
+	if d.meta.clusterID == id {
+		return nil
+	}
+	path := filepath.Join(d.path, metaPropertiesName)
+	if d.meta.clusterID != "" {
+		return fmt.Errorf("%s belongs to cluster %s, not %s", path, d.meta.clusterID, id)
+	}
+	m := d.meta
+	m.clusterID = id
+	if err := vfs.WriteFileAtomic(d.fs, path, m.encode()); err != nil {
+		return err
+	}
+	d.meta = m
+	return nil
+}

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/segment"
+)
+
+// TopicID tells the id of a log on disk; zero when it has none.
+func (d *Dir) TopicID(n Name) ([16]byte, error) {
+	d.mu.Lock()
+	l, k := d.logs[n], d.onDisk[n]
+	d.mu.Unlock()
+	if l != nil {
+		return l.id, nil
+	}
+	if k != nil {
+		return k.id, nil
+	}
+	id, _, err := d.readTopicID(n)
+	return id, err
+}
+
+func (d *Dir) readTopicID(n Name) (id [16]byte, found bool, err error) {
+	return d.readTopicIDIn(filepath.Join(d.path, n.String()))
+}
+
+func (d *Dir) readTopicIDIn(logDir string) (id [16]byte, found bool, err error) {
+	path := filepath.Join(logDir, partitionMetaName)
+	b, err := vfs.ReadFile(d.fs, path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return id, false, nil
+	}
+	if err != nil {
+		return id, false, err
+	}
+	if id, err = parsePartitionMeta(b); err != nil {
+		d.cfg.Events.rebuilt(path, err.Error())
+		return id, false, nil
+	}
+	return id, true, nil
+}
+
+// Open opens a log, or creates it if c.Create is true. After a clean stop it opens no file: the
+// first append or read does. After an unclean stop it recovers the log. If the log is open
+// already, it is returned.
+func (d *Dir) Open(n Name, id [16]byte, c LogConfig) (*Log, error) {
+	if err := d.Err(); err != nil {
+		return nil, err
+	}
+	d.mu.Lock()
+	if d.closing {
+		d.mu.Unlock()
+		return nil, ErrClosed
+	}
+	if l := d.logs[n]; l != nil {
+		d.mu.Unlock()
+		if l.id != id {
+			return nil, ErrWrongTopicID
+		}
+		return l, nil
+	}
+	k, exists := d.onDisk[n]
+	d.mu.Unlock()
+	l := d.newLog(n, id, c)
+	var err error
+	switch {
+	case exists && k != nil:
+		if k.id != id {
+			return nil, ErrWrongTopicID
+		}
+		l.restoreFromCatalogue(k)
+	case exists:
+		if err = d.checkTopicID(l); err == nil {
+			err = l.ensureOpen()
+		}
+	case c.Create:
+		err = l.create()
+	default:
+		err = ErrNotFound
+	}
+	if err != nil {
+		return nil, fmt.Errorf("open log %s: %w", n, l.ioError(err))
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if other := d.logs[n]; other != nil {
+		return other, nil
+	}
+	d.logs[n], d.sorted = l, nil
+	delete(d.onDisk, n)
+	return l, nil
+}
+
+// checkTopicID compares the id on disk, and writes it where it is missing.
+func (d *Dir) checkTopicID(l *Log) error {
+	id, found, err := d.readTopicIDIn(l.path)
+	switch {
+	case err != nil:
+		return err
+	case !found:
+		return l.writePartitionMeta()
+	case id == l.id:
+		return nil
+	}
+	if _, known := d.durablePoints.lookup(l.key()); !known {
+		return ErrWrongTopicID
+	}
+	// There is a durable point, which has a checksum, for this log with the requested id: so the
+	// file with the id is damaged.
+	d.cfg.Events.rebuilt(filepath.Join(l.path, partitionMetaName), "its topic id is not the log's")
+	return l.writePartitionMeta()
+}
+
+func (l *Log) writePartitionMeta() error {
+	path := filepath.Join(l.path, partitionMetaName)
+	f, err := l.dir.fs.Create(path)
+	anew := errors.Is(err, fs.ErrExist)
+	if anew {
+		f, err = l.dir.fs.OpenRW(path)
+	}
+	if err != nil {
+		return err
+	}
+	b := []byte(partitionMetaVersion + encodeID(l.id))
+	if _, err = f.WriteAt(b, 0); err == nil && anew {
+		err = f.Truncate(int64(len(b)))
+	}
+	if cerr := f.Close(); err == nil {
+		err = cerr
+	}
+	return err
+}
+
+// create makes a new, empty log. It is durable with its first commit.
+func (l *Log) create() error {
+	if err := l.dir.forgetOffsets(l.name); err != nil {
+		return err
+	}
+	if err := l.dir.fs.MkdirAll(l.path); err != nil {
+		return err
+	}
+	if err := l.writePartitionMeta(); err != nil {
+		return err
+	}
+	s, err := segment.Create(l.dir.segmentConfig(l, l.cfg.Load()), l.path, 0, "")
+	if err != nil {
+		return err
+	}
+	l.active = s
+	l.epochsFile.sum = noEpochs
+	l.segs.Store(&[]*segment.Segment{s})
+	l.dirtyDir = true
+	l.isNew.Store(true)
+	l.drawJitterLocked()
+	l.filesOpen.Store(true)
+	return nil
+}
+
+func (d *Dir) segmentConfig(l *Log, c *LogConfig) segment.Config {
+	return segment.Config{Files: d.files, IndexInterval: c.IndexInterval, Dense: !c.Compact, CheckHeader: l.epochMismatch, Hooks: segment.Hooks{
+		Damaged: func(x *segment.Damage) {
+			l.reportDamage(&CorruptError{Path: x.Path, Pos: x.Pos, Offset: x.First, Next: x.Next, Reason: x.Reason})
+		},
+		Rebuilt: d.cfg.Events.rebuilt,
+	}}
+}

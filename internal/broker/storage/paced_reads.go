@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"time"
+
+	"gregor/internal/broker/storage/segment"
+)
+
+// Reads of old data share the disk with commits. The system reads ahead by megabytes, and the
+// writes that producers wait for are queued behind that. So while a directory commits, data that
+// a read needs and that is missing in the page cache is loaded before the read, in small pieces,
+// one at a time for the whole directory, and each after a commit has ended:
+//
+//	commits  ──█████──────███████──────████──
+//	pieces   ───────▒──────────────▒───────▒─
+//
+// Without commits the system reads ahead as usual. Near the end of a log everything is assumed to
+// be in the page cache, and nothing is checked (docs/architecture/storage.md).
+const (
+	pacedPieceBytes = 256 << 10
+	pacedReadMax    = 1 << 20               // of one read
+	pacedReadMin    = 16 << 10              // smaller reads are let through
+	pacedWaitMax    = 20 * time.Millisecond // how long a piece waits for a commit to end
+	cachedEndBytes  = 64 << 20              // so near the end of the log everything is taken for cached
+	busyAfterCommit = time.Second           // after a commit the directory counts as busy
+)
+
+// paceRead loads the data that a read from offset on needs into the page cache, and returns how
+// much may be read then. It waits for a few commits at most.
+func (d *Dir) paceRead(s *segment.Segment, h *segment.Handle, from int64, most int64, active bool) int64 {
+	if last := d.committed.Load(); d.flushing.Load() == 0 && (last == 0 || time.Since(d.opened)-time.Duration(last) > busyAfterCommit) {
+		h.ReadAhead(true)
+		return most
+	}
+	if most < pacedReadMin {
+		return most
+	}
+	pos, ok := s.Near(from)
+	size, _ := s.Tail()
+	if !ok || active && size-pos <= cachedEndBytes {
+		return most
+	}
+	n := min(max(most, pacedPieceBytes), pacedReadMax, size-pos)
+	if h.Absent(pos, n) == 0 {
+		return most
+	}
+	d.coldReading <- struct{}{}
+	defer func() { <-d.coldReading }()
+	h.ReadAhead(false)
+	for at := pos; at < pos+n; at += pacedPieceBytes {
+		piece := min(pacedPieceBytes, pos+n-at)
+		if h.Absent(at, piece) > 0 {
+			d.awaitCommitEnd()
+			h.Load(at, piece)
+		}
+	}
+	return min(most, pacedReadMax)
+}
+
+// awaitCommitEnd waits until the commit under way has ended, at most pacedWaitMax.
+func (d *Dir) awaitCommitEnd() {
+	select {
+	case <-d.commitEnded:
+	default:
+	}
+	if d.flushing.Load() == 0 {
+		return
+	}
+	t := time.NewTimer(pacedWaitMax)
+	defer t.Stop()
+	select {
+	case <-d.commitEnded:
+	case <-t.C:
+	case <-d.quit:
+	}
+}

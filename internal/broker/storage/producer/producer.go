@@ -1,0 +1,461 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package producer keeps what a log remembers of the producers that wrote to it: the last five
+// batches of each, by which a retry is recognised, its epoch, and its transaction. It decides
+// whether a batch may be appended, and tracks transactions from their first batch to their marker.
+// It reads and writes the producer snapshot. It does not depend on files or on the log.
+//
+// The rules are Kafka's (ProducerAppendInfo, ProducerStateManager):
+//
+//   - Same epoch, first and last sequence as one of the last five batches: a duplicate, which is
+//     answered with the original offsets.
+//   - Otherwise the sequence must follow the last one; it wraps from 2^31-1 to 0. A new epoch
+//     starts at 0. A producer without state may start with any sequence.
+//   - A lower epoch is refused. So is a write outside of an open transaction.
+//   - A transaction is open from its first batch to its marker, and stays
+//     unstable until the marker lies below the high watermark.
+//
+// Concurrency: none; the Log holds its lock during all calls.
+package producer
+
+import (
+	"errors"
+	"math"
+	"slices"
+
+	"gregor/internal/protocol/batch"
+)
+
+// Errors of Update.Add.
+var (
+	ErrOutOfOrderSequence   = errors.New("storage: sequence number out of order")
+	ErrInvalidProducerEpoch = errors.New("storage: producer epoch is older than the last one seen")
+	ErrInvalidTxnState      = errors.New("storage: a write outside the producer's open transaction")
+	ErrCoordinatorFenced    = errors.New("storage: marker of an older transaction coordinator")
+	ErrDuplicateSequence    = errors.New("storage: part of the append was appended before")
+)
+
+// Origin says who appends, which decides which checks apply.
+type Origin uint8
+
+// All checks apply to Client appends. Coordinator appends have epochs but no sequences. Replication
+// appends were checked by the leader.
+const (
+	Client Origin = iota
+	Coordinator
+	Replication
+)
+
+// Retained is the number of batches that are remembered for each producer.
+const Retained = 5
+
+// State is one producer as DescribeProducers shows it.
+type State struct {
+	ProducerID       int64
+	Epoch            int16
+	LastSequence     int32
+	LastTimestamp    int64
+	CoordinatorEpoch int32
+	TxnStart         int64 // first offset of the open transaction, or -1
+}
+
+// Meta describes a remembered batch.
+type Meta struct {
+	LastOffset  int64
+	Timestamp   int64
+	LastSeq     int32
+	OffsetDelta int32
+}
+
+// FirstSeq is the batch's first sequence number.
+func (m Meta) FirstSeq() int32 {
+	if m.LastSeq < m.OffsetDelta {
+		return math.MaxInt32 - (m.OffsetDelta - m.LastSeq) + 1
+	}
+	return m.LastSeq - m.OffsetDelta
+}
+
+// First is the batch's first offset.
+func (m Meta) First() int64 { return m.LastOffset - int64(m.OffsetDelta) }
+
+type entry struct {
+	txnFirst         int64 // -1: none
+	lastTimestamp    int64 // timestamp of its records, which may be old
+	lastSeen         int64 // ms; or seenSinceExpire or seenInSnapshot
+	coordinatorEpoch int32
+	epoch            int16
+	n                int8 // batches[:n], oldest first
+	batches          [Retained]Meta
+}
+
+// An entry's lastSeen is the time of the first call of Expire after its last batch.
+const (
+	seenSinceExpire int64 = 0  // a batch came since the last Expire
+	seenInSnapshot  int64 = -1 // read from a snapshot, no batch since
+)
+
+// minSnapshotAge is how long (in ms) a producer from a snapshot is remembered at least: the
+// snapshot has only the timestamp of its records.
+const minSnapshotAge = 3_600_000
+
+func newEntry() entry {
+	return entry{txnFirst: -1, lastTimestamp: -1, coordinatorEpoch: -1, epoch: batch.NoEpoch}
+}
+
+func (e *entry) lastSeq() int32 {
+	if e.n == 0 {
+		return batch.NoSequence
+	}
+	return e.batches[e.n-1].LastSeq
+}
+
+func (e *entry) setEpoch(epoch int16) {
+	if e.epoch != epoch {
+		e.epoch, e.n = epoch, 0
+	}
+}
+
+func (e *entry) add(epoch int16, m Meta) {
+	e.setEpoch(epoch)
+	if e.n == Retained {
+		copy(e.batches[:], e.batches[1:])
+		e.n--
+	}
+	e.batches[e.n] = m
+	e.n++
+	e.lastTimestamp = m.Timestamp
+}
+
+// txn is a transaction that is open (last == -1), or whose marker, at offset last, is not yet below
+// the high watermark.
+type txn struct{ first, last, pid int64 }
+
+// Completed is a transaction that an append ended.
+type Completed struct {
+	ProducerID  int64
+	First, Last int64 // Last is the marker's offset
+	Aborted     bool
+}
+
+// Table is the state of all producers of a log. Use NewTable.
+type Table struct {
+	entries map[int64]*entry
+	ongoing []txn // by first offset
+	ended   []txn // by first offset
+	update  Update
+
+	guards    map[int64]*guard // by producer id
+	lastGuard uint64
+}
+
+// NewTable makes an empty table.
+func NewTable() *Table { return &Table{entries: map[int64]*entry{}} }
+
+// Len is the number of producers.
+func (t *Table) Len() int { return len(t.entries) }
+
+// Clear removes everything; verification guards that were returned before become invalid.
+func (t *Table) Clear() { *t = Table{entries: map[int64]*entry{}, lastGuard: t.lastGuard} }
+
+// Duplicate returns the original of v, if v is a duplicate.
+func (t *Table) Duplicate(v batch.View) (Meta, bool) {
+	e := t.entries[v.ProducerID()]
+	if e == nil || e.epoch != v.ProducerEpoch() || v.BaseSequence() == batch.NoSequence {
+		return Meta{}, false
+	}
+	first, last := v.BaseSequence(), v.LastSequence()
+	for _, m := range e.batches[:e.n] {
+		if m.LastSeq == last && m.FirstSeq() == first {
+			return m, true
+		}
+	}
+	return Meta{}, false
+}
+
+// Update holds the changes that one append makes. It belongs to the table and is valid until the
+// next Prepare.
+type Update struct {
+	t         *Table
+	origin    Origin
+	txnVer    int16
+	guarded   bool
+	guard     uint64
+	pending   []pending
+	started   []txn
+	completed []Completed
+}
+
+type pending struct {
+	pid int64
+	e   entry
+	txn bool // wrote in a transaction, or ended one
+}
+
+// Rules are the properties of an append that the checks depend on.
+type Rules struct {
+	Origin     Origin
+	TxnVersion int16 // of a marker
+	// Guarded requires a verification guard (see StartVerification) for a transaction's first
+	// batch.
+	Guarded bool
+	Guard   uint64
+}
+
+// Prepare begins an update.
+func (t *Table) Prepare(r Rules) *Update {
+	u := &t.update
+	*u = Update{t: t, origin: r.Origin, txnVer: r.TxnVersion, guarded: r.Guarded, guard: r.Guard,
+		pending: u.pending[:0], started: u.started[:0], completed: u.completed[:0]}
+	return u
+}
+
+// Add checks one batch, whose offsets are assigned, and adds it to the update. Batches without a
+// producer id change nothing.
+func (u *Update) Add(v batch.View) error {
+	if !v.HasProducerID() {
+		return nil
+	}
+	p := u.entry(v.ProducerID())
+	e := &p.e
+	epoch := v.ProducerEpoch()
+	transactional := v.Attributes().Transactional()
+	p.txn = p.txn || transactional
+	if v.Attributes().Control() {
+		m, ok := ParseMarker(v)
+		if !ok {
+			return nil // emptied by compaction, or no end of a transaction
+		}
+		return u.endTxn(v, e, m)
+	}
+	if epoch < e.epoch && u.origin != Replication {
+		return ErrInvalidProducerEpoch
+	}
+	if transactional && u.origin != Replication {
+		if err := u.checkGuard(p.pid, e, epoch); err != nil {
+			return err
+		}
+	}
+	if u.origin == Client {
+		if err := u.checkSequence(p.pid, e, epoch, v.BaseSequence()); err != nil {
+			return err
+		}
+	}
+	if e.txnFirst >= 0 && !transactional && u.origin != Replication {
+		return ErrInvalidTxnState
+	}
+	e.add(epoch, Meta{LastOffset: v.LastOffset(), Timestamp: v.MaxTimestamp(),
+		LastSeq: v.LastSequence(), OffsetDelta: v.LastOffsetDelta()})
+	if e.txnFirst < 0 && transactional {
+		e.txnFirst = v.BaseOffset()
+		u.started = append(u.started, txn{v.BaseOffset(), -1, v.ProducerID()})
+	}
+	return nil
+}
+
+func (u *Update) entry(pid int64) *pending {
+	for i := range u.pending {
+		if u.pending[i].pid == pid {
+			return &u.pending[i]
+		}
+	}
+	e := newEntry()
+	if old := u.t.entries[pid]; old != nil {
+		e = *old
+	}
+	u.pending = append(u.pending, pending{pid: pid, e: e})
+	return &u.pending[len(u.pending)-1]
+}
+
+func (u *Update) checkSequence(pid int64, e *entry, epoch int16, first int32) error {
+	lowest, fromZero := u.lowestSequence(pid)
+	if fromZero && first != 0 && e.n == 0 || first > lowest && len(u.started) == 0 {
+		return ErrOutOfOrderSequence
+	}
+	if e.epoch == batch.NoEpoch {
+		return nil
+	}
+	if epoch != e.epoch {
+		if first != 0 {
+			return ErrOutOfOrderSequence
+		}
+		return nil
+	}
+	last := e.lastSeq()
+	if int64(first) != int64(last)+1 && !(first == 0 && last == math.MaxInt32) {
+		return ErrOutOfOrderSequence
+	}
+	return nil
+}
+
+func (u *Update) endTxn(v batch.View, e *entry, m Marker) error {
+	epoch := v.ProducerEpoch()
+	if u.origin != Replication {
+		old := epoch < e.epoch
+		if u.txnVer >= 2 {
+			// The coordinator raises the epoch before it writes a marker. A marker with the same
+			// epoch is a repeated one, which has no effect once the transaction has ended.
+			old = epoch < e.epoch || epoch == e.epoch && e.txnFirst >= 0
+		}
+		if old {
+			return ErrInvalidProducerEpoch
+		}
+		if e.coordinatorEpoch > m.CoordinatorEpoch {
+			return ErrCoordinatorFenced
+		}
+	}
+	if e.txnFirst >= 0 {
+		u.completed = append(u.completed, Completed{ProducerID: v.ProducerID(),
+			First: e.txnFirst, Last: v.BaseOffset(), Aborted: m.Abort})
+	}
+	e.setEpoch(epoch)
+	e.txnFirst = -1
+	e.coordinatorEpoch = m.CoordinatorEpoch
+	e.lastTimestamp = m.Timestamp
+	return nil
+}
+
+// Empty tells whether the update changes nothing.
+func (u *Update) Empty() bool { return len(u.pending) == 0 }
+
+// Apply applies u to the table. It calls ended for each transaction that the append has ended, with
+// the last stable offset after it.
+func (t *Table) Apply(u *Update, ended func(c Completed, stable int64)) {
+	for i := range u.pending {
+		p := &u.pending[i]
+		p.e.lastSeen = seenSinceExpire
+		if e := t.entries[p.pid]; e != nil {
+			*e = p.e
+		} else {
+			e := p.e
+			t.entries[p.pid] = &e
+		}
+		if p.txn && t.guards != nil {
+			delete(t.guards, p.pid)
+		}
+	}
+	for _, s := range u.started {
+		t.ongoing = insert(t.ongoing, s)
+	}
+	for _, c := range u.completed {
+		if i, ok := find(t.ongoing, c.First); ok {
+			t.ongoing = slices.Delete(t.ongoing, i, i+1)
+			t.ended = insert(t.ended, txn{c.First, c.Last, c.ProducerID})
+		}
+		// An append of many batches may have begun other transactions since, also of the same
+		// producer.
+		//
+		// Differs from Kafka, which ignores those of the same producer, so that a consumer of a
+		// follower may miss that the next transaction was aborted.
+		stable := c.Last + 1
+		if len(t.ongoing) > 0 {
+			stable = t.ongoing[0].first
+		}
+		if ended != nil {
+			ended(c, stable)
+		}
+	}
+}
+
+func find(ts []txn, first int64) (int, bool) {
+	return slices.BinarySearchFunc(ts, first, func(t txn, f int64) int {
+		switch {
+		case t.first < f:
+			return -1
+		case t.first > f:
+			return 1
+		}
+		return 0
+	})
+}
+
+func insert(ts []txn, t txn) []txn {
+	i, ok := find(ts, t.first)
+	if ok {
+		ts[i] = t
+		return ts
+	}
+	return slices.Insert(ts, i, t)
+}
+
+// Committed notes that everything below hw is committed.
+func (t *Table) Committed(hw int64) {
+	if len(t.ended) > 0 {
+		t.ended = slices.DeleteFunc(t.ended, func(x txn) bool { return x.last < hw })
+	}
+}
+
+// FirstUnstable is the first offset of a transaction that is open or whose
+// marker is not yet committed, or -1.
+func (t *Table) FirstUnstable() int64 {
+	first := int64(-1)
+	if len(t.ended) > 0 {
+		first = t.ended[0].first
+	}
+	if len(t.ongoing) > 0 && (first < 0 || t.ongoing[0].first < first) {
+		first = t.ongoing[0].first
+	}
+	return first
+}
+
+// FirstOpen is the first offset of an open transaction, or -1.
+func (t *Table) FirstOpen() int64 {
+	if len(t.ongoing) == 0 {
+		return -1
+	}
+	return t.ongoing[0].first
+}
+
+// Expire removes producers that have written nothing for age (in ms) and have no open transaction.
+//
+// Differs from Kafka, which uses the records' timestamps: it removes a producer of old records (a
+// backfill, a mirror) that may be about to retry its last batch, and never removes one with
+// timestamps in the future.
+func (t *Table) Expire(now, age int64) {
+	for pid, e := range t.entries {
+		switch e.lastSeen {
+		case seenSinceExpire:
+			e.lastSeen = now
+		case seenInSnapshot:
+			e.lastSeen = min(now, max(e.lastTimestamp, now-age+minSnapshotAge))
+		}
+		if e.txnFirst < 0 && now-e.lastSeen >= age {
+			delete(t.entries, pid)
+		}
+	}
+	for pid, g := range t.guards {
+		if now-g.since >= age {
+			delete(t.guards, pid)
+		}
+	}
+}
+
+// LastOffsets calls f for each producer with the last offset of its last data batch, or with -1 if
+// only a marker of its epoch is known. Compaction retains these batches.
+func (t *Table) LastOffsets(f func(pid int64, epoch int16, last int64)) {
+	for pid, e := range t.entries {
+		last := int64(-1)
+		if e.n > 0 {
+			last = e.batches[e.n-1].LastOffset
+		}
+		f(pid, e.epoch, last)
+	}
+}
+
+// States lists the producers by id.
+func (t *Table) States() []State {
+	ss := make([]State, 0, len(t.entries))
+	for pid, e := range t.entries {
+		ss = append(ss, State{ProducerID: pid, Epoch: e.epoch, LastSequence: e.lastSeq(),
+			LastTimestamp: e.lastTimestamp, CoordinatorEpoch: e.coordinatorEpoch, TxnStart: e.txnFirst})
+	}
+	slices.SortFunc(ss, func(a, b State) int {
+		if a.ProducerID < b.ProducerID {
+			return -1
+		}
+		return 1
+	})
+	return ss
+}
+
+// HasEnded tells whether transactions have ended above the high watermark.
+func (t *Table) HasEnded() bool { return len(t.ended) > 0 }

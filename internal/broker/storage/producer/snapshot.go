@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package producer
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+
+	"gregor/internal/protocol/fields"
+)
+
+// The producer snapshot is Kafka's, big-endian:
+//
+//	0         2           6         10
+//	+---------+-----------+---------+----------------------------
+//	| version | crc32c of | count   | count entries of 46 bytes
+//	| 1 (i16) | 6 to end  | (i32)   |
+//	+---------+-----------+---------+----------------------------
+//
+//	0        8       10        14       22       26        34       38       46
+//	+--------+-------+---------+--------+--------+---------+--------+--------+
+//	| id     | epoch | last    | last   | offset | time-   | coord. | first  |
+//	| i64    | i16   | seq i32 | offset | delta  | stamp   | epoch  | offset |
+//	|        |       |         | i64    | i32    | i64     | i32    | of txn |
+//	+--------+-------+---------+--------+--------+---------+--------+--------+
+//
+// It holds only the last batch of each producer. The catalogue written by a clean stop holds all
+// five, in the format of AppendFull.
+const (
+	snapshotVersion = 1
+	snapshotHeader  = 10
+	snapshotEntry   = 46
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func (t *Table) ids() []int64 {
+	ids := make([]int64, 0, len(t.entries))
+	for pid := range t.entries {
+		ids = append(ids, pid)
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// AppendSnapshot appends the snapshot file's bytes to b.
+func (t *Table) AppendSnapshot(b []byte) []byte {
+	start := len(b)
+	b = binary.BigEndian.AppendUint16(b, snapshotVersion)
+	b = append(b, 0, 0, 0, 0)
+	b = binary.BigEndian.AppendUint32(b, uint32(len(t.entries)))
+	for _, pid := range t.ids() {
+		e := t.entries[pid]
+		m := Meta{LastOffset: -1, LastSeq: -1}
+		if e.n > 0 {
+			m = e.batches[e.n-1]
+		}
+		b = binary.BigEndian.AppendUint64(b, uint64(pid))
+		b = binary.BigEndian.AppendUint16(b, uint16(e.epoch))
+		b = binary.BigEndian.AppendUint32(b, uint32(m.LastSeq))
+		b = binary.BigEndian.AppendUint64(b, uint64(m.LastOffset))
+		b = binary.BigEndian.AppendUint32(b, uint32(m.OffsetDelta))
+		b = binary.BigEndian.AppendUint64(b, uint64(e.lastTimestamp))
+		b = binary.BigEndian.AppendUint32(b, uint32(e.coordinatorEpoch))
+		b = binary.BigEndian.AppendUint64(b, uint64(e.txnFirst))
+	}
+	binary.BigEndian.PutUint32(b[start+2:], crc32.Checksum(b[start+6:], castagnoli))
+	return b
+}
+
+// Load replaces the content of the table by that of a snapshot.
+func (t *Table) Load(b []byte) error {
+	if len(b) < snapshotHeader {
+		return fmt.Errorf("producer snapshot: %d bytes", len(b))
+	}
+	if v := binary.BigEndian.Uint16(b); v != snapshotVersion {
+		return fmt.Errorf("producer snapshot: unknown version %d", v)
+	}
+	if got, want := crc32.Checksum(b[6:], castagnoli), binary.BigEndian.Uint32(b[2:]); got != want {
+		return fmt.Errorf("producer snapshot: checksum %08x, not %08x", got, want)
+	}
+	r := fields.Reader{B: b[6:]}
+	n := int64(r.Int32())
+	if n < 0 || n*snapshotEntry != int64(len(r.B)) {
+		return fmt.Errorf("producer snapshot: %d entries in %d bytes", n, len(r.B))
+	}
+	t.Clear()
+	for range n {
+		e := newEntry()
+		pid := r.Int64()
+		e.epoch = r.Int16()
+		m := Meta{LastSeq: r.Int32(), LastOffset: r.Int64(), OffsetDelta: r.Int32(), Timestamp: r.Int64()}
+		e.lastTimestamp, e.coordinatorEpoch = m.Timestamp, r.Int32()
+		e.txnFirst = max(r.Int64(), -1)
+		if m.LastOffset >= 0 {
+			e.batches[0], e.n = m, 1
+		}
+		t.put(pid, e)
+	}
+	return nil
+}
+
+func (t *Table) put(pid int64, e entry) {
+	e.lastSeen = seenInSnapshot
+	t.entries[pid] = &e
+	if e.txnFirst >= 0 {
+		t.ongoing = insert(t.ongoing, txn{e.txnFirst, -1, pid})
+	}
+}
+
+// AppendFull appends the whole table, five batches a producer, to b:
+// count u32, then for each: id i64, epoch i16, coordinator epoch i32, last
+// timestamp i64, transaction start i64, n u8, n x {last seq i32, last offset
+// i64, delta i32, timestamp i64}; then the ended transactions: count u32, each
+// {first, last, id i64}. The file that contains the table has the checksum.
+func (t *Table) AppendFull(b []byte) []byte {
+	b = binary.BigEndian.AppendUint32(b, uint32(len(t.entries)))
+	for _, pid := range t.ids() {
+		e := t.entries[pid]
+		b = binary.BigEndian.AppendUint64(b, uint64(pid))
+		b = binary.BigEndian.AppendUint16(b, uint16(e.epoch))
+		b = binary.BigEndian.AppendUint32(b, uint32(e.coordinatorEpoch))
+		b = binary.BigEndian.AppendUint64(b, uint64(e.lastTimestamp))
+		b = binary.BigEndian.AppendUint64(b, uint64(e.txnFirst))
+		b = append(b, byte(e.n))
+		for _, m := range e.batches[:e.n] {
+			b = binary.BigEndian.AppendUint32(b, uint32(m.LastSeq))
+			b = binary.BigEndian.AppendUint64(b, uint64(m.LastOffset))
+			b = binary.BigEndian.AppendUint32(b, uint32(m.OffsetDelta))
+			b = binary.BigEndian.AppendUint64(b, uint64(m.Timestamp))
+		}
+	}
+	b = binary.BigEndian.AppendUint32(b, uint32(len(t.ended)))
+	for _, x := range t.ended {
+		b = binary.BigEndian.AppendUint64(b, uint64(x.first))
+		b = binary.BigEndian.AppendUint64(b, uint64(x.last))
+		b = binary.BigEndian.AppendUint64(b, uint64(x.pid))
+	}
+	return b
+}
+
+// LoadFull replaces the content of the table by what AppendFull wrote, and returns the remaining
+// bytes.
+func (t *Table) LoadFull(b []byte) ([]byte, error) {
+	t.Clear()
+	r := fields.Reader{B: b}
+	for range r.Elements(uint64(r.Uint32()), 31) {
+		e := newEntry()
+		pid := r.Int64()
+		e.epoch, e.coordinatorEpoch = r.Int16(), r.Int32()
+		e.lastTimestamp, e.txnFirst = r.Int64(), r.Int64()
+		if e.n = int8(r.Byte()); e.n < 0 || e.n > Retained {
+			r.Fail()
+		}
+		if r.Bad {
+			break
+		}
+		for i := range e.batches[:e.n] {
+			e.batches[i] = Meta{LastSeq: r.Int32(), LastOffset: r.Int64(), OffsetDelta: r.Int32(), Timestamp: r.Int64()}
+		}
+		t.put(pid, e)
+	}
+	for range r.Elements(uint64(r.Uint32()), 24) {
+		t.ended = insert(t.ended, txn{r.Int64(), r.Int64(), r.Int64()})
+	}
+	if r.Bad {
+		return nil, errors.New("producer table: incomplete")
+	}
+	return r.B, nil
+}

@@ -1,0 +1,370 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"path/filepath"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/producer"
+	"gregor/internal/broker/storage/segment"
+	"gregor/internal/protocol/batch"
+)
+
+// recover opens a log after an unclean stop.
+func (l *Log) recover() error {
+	f, err := l.list()
+	if err != nil {
+		return err
+	}
+	l.isNew.Store(true) // its directory may be in the page cache only
+	pt, known := l.dir.durablePoints.lookup(l.key())
+	start, recoveryPoint := l.dir.starts[l.name], l.dir.recoveryOnDisk(l.name)
+	hw := l.dir.hws[l.name]
+	if known {
+		if start > pt.start {
+			l.dir.cfg.Events.rebuilt(filepath.Join(l.dir.path, startOffsetName),
+				fmt.Sprintf("log %s starts at %d, not %d", l.name, pt.start, start))
+		}
+		// The checkpoint may have a high watermark from before a truncation; the durable
+		// point does not. If that is too low, the leader or the followers raise it.
+		start, hw = pt.start, pt.hw
+		recoveryPoint = min(recoveryPoint, pt.durable)
+	}
+	durable := max(pt.durable, recoveryPoint)
+	if len(f.bases) == 0 {
+		if err := l.startEmpty(max(start, durable)); err != nil {
+			return err
+		}
+		r := Recovery{From: start, End: l.end.Load(), LostTail: !l.dir.sameBoot || durable > start}
+		if durable > start {
+			c := &CorruptError{Path: l.path, Offset: start, Next: durable, Reason: "all segments are missing"}
+			r.Damage = append(r.Damage, c)
+			l.reportDamage(c)
+		}
+		l.noteRecovery(r)
+		return nil
+	}
+	first := 0
+	for first+1 < len(f.bases) && f.bases[first+1] <= recoveryPoint {
+		first++
+	}
+	rec := logRecovery{durable: durable}
+	for again := true; again; {
+		segs, err := l.openSealed(f.bases[:first], f.bases)
+		if err != nil {
+			return err
+		}
+		rec = logRecovery{l: l, flushed: durable, durable: rec.durable, segs: segs, r: Recovery{From: f.bases[first]}}
+		if err := rec.producersBefore(f.snapshots, f.bases[first], max(start, f.bases[0])); err != nil {
+			return err
+		}
+		if rec.epochs, rec.epochsBad, err = l.readEpochs(); err != nil {
+			return err
+		}
+		err = rec.scan(f.bases[first:])
+		if again = errors.Is(err, errBatchesFollow); err != nil && !again {
+			return err
+		}
+	}
+	if err := rec.finish(max(start, f.bases[0])); err != nil {
+		return err
+	}
+	l.removeStraySnapshots(f, f.bases[first])
+	l.setHWAtOpen(hw)
+	l.noteRecovery(rec.r)
+	return nil
+}
+
+func (l *Log) noteRecovery(r Recovery) {
+	l.mu.Lock()
+	l.recovery = r
+	l.mu.Unlock()
+	l.dir.cfg.Events.recovered(l, r)
+	l.dir.markDirty(l)
+}
+
+// logRecovery is the recovery of one log.
+type logRecovery struct {
+	l *Log
+	// flushed is the durable point. Everything below durable was certainly written: damage
+	// there is kept, not removed.
+	flushed, durable int64
+	segs             []*segment.Segment
+	table            *producer.Table
+	epochs           *epochVotes
+	// epochsBad is what is wrong with the bytes of the epoch checkpoint.
+	epochsBad error
+	r         Recovery
+	end       int64
+}
+
+// producersBefore rebuilds the producer table as of offset from, at which the scan begins.
+func (r *logRecovery) producersBefore(snapshots []int64, from, start int64) (err error) {
+	r.l.start.Store(start)
+	if len(r.segs) == 0 {
+		r.table = producer.NewTable()
+		return nil
+	}
+	r.table, err = r.l.producersAt(r.segs, snapshots, from)
+	return err
+}
+
+// scan reads the segments from the recovery point on.
+func (r *logRecovery) scan(bases []int64) error {
+	l := r.l
+	cfg := l.dir.segmentConfig(l, l.cfg.Load())
+	for i, base := range bases {
+		if i > 0 && base != r.end && base > r.durable {
+			// The tail of the segment before never reached the disk, although this one did:
+			// the log ends before the gap.
+			return r.dropSegments(bases[i:])
+		}
+		s := segment.Open(cfg, l.path, segment.Known{Base: base})
+		var aborted []AbortedTxn
+		until := int64(math.MaxInt64)
+		if i+1 < len(bases) {
+			until = bases[i+1]
+		}
+		got, err := s.Recover(r.durable, until, func(_ int64, v batch.View) error {
+			r.epochs.add(v)
+			if !v.HasProducerID() {
+				return nil
+			}
+			return replay(r.table, v, func(a AbortedTxn) { aborted = append(aborted, a) })
+		})
+		if err != nil {
+			return err
+		}
+		s.SetAborted(aborted)
+		r.r.ScannedBytes += got.Good
+		r.segs = append(r.segs, s)
+		r.end = got.Next
+		for _, d := range got.Damage {
+			if d.Next < 0 { // up to the next segment, or the durable point
+				d.Next = max(r.durable, d.First)
+				if i+1 < len(bases) {
+					d.Next = bases[i+1]
+				}
+				s.SetNext(d.Next)
+				r.end = d.Next
+			}
+			r.damaged(&CorruptError{Path: d.Path, Pos: d.Pos, Offset: d.First, Next: d.Next, Reason: d.Reason})
+		}
+		if got.Good < got.Size {
+			next, written, err := r.batchesFollow(s, got, bases[i+1:])
+			if err != nil {
+				return err
+			}
+			if written && next >= r.durable {
+				r.durable = next + 1
+				return errBatchesFollow
+			}
+			return r.truncate(s, got, bases[i+1:])
+		}
+		if i+1 < len(bases) && r.end < bases[i+1] && r.end >= r.durable && !r.mayHaveGaps() {
+			// Unsynced writes were lost: the end of this segment is missing, and a later
+			// segment exists, which is removed.
+			return r.truncate(s, got, bases[i+1:])
+		}
+		if i+1 < len(bases) && r.end < bases[i+1] && r.end < r.durable && len(got.Damage) == 0 && !r.mayHaveGaps() {
+			r.damaged(&CorruptError{Path: s.Path(segment.LogSuffix), Pos: got.Good, Offset: r.end, Next: bases[i+1], Reason: "the segment ends before the next one begins"})
+			if bases[i+1] <= r.durable {
+				if err := s.NoteMissing(bases[i+1]); err != nil && !vfs.IsNoSpace(err) {
+					return err
+				}
+				s.Extend(bases[i+1]) // nothing, when that was noted
+			}
+		}
+	}
+	return nil
+}
+
+// errBatchesFollow: the scan has found that more was certainly written than was known, and must
+// begin again.
+var errBatchesFollow = errors.New("storage: whole batches follow damage")
+
+// batchesFollow checks whether whole batches follow invalid bytes above the durable point. If
+// only the process had ended, and not the system, all writes are there in their order: then
+// such bytes are damage and not an incomplete write. next is the offset of the first batch that
+// follows.
+func (r *logRecovery) batchesFollow(s *segment.Segment, got segment.Recovered, later []int64) (next int64, ok bool, err error) {
+	if !r.l.dir.sameBoot {
+		return 0, false, nil
+	}
+	if got.Followed {
+		h, err := s.File()
+		if err != nil {
+			return 0, false, err
+		}
+		defer h.Release()
+		_, next, ok, err = segment.Resync(h, got.Good+1, got.Size, got.Next, s.Base()+math.MaxInt32)
+		return next, ok, err
+	}
+	for _, base := range later {
+		fi, err := r.l.dir.fs.Stat(filepath.Join(r.l.path, segment.FileName(base, segment.LogSuffix)))
+		if err != nil {
+			return 0, false, err
+		}
+		if fi.Size() > 0 {
+			return base, true, nil
+		}
+	}
+	return 0, false, nil
+}
+
+// mayHaveGaps tells whether offsets may be missing, because the log is compacted.
+func (r *logRecovery) mayHaveGaps() bool { return r.l.cfg.Load().Compact }
+
+func (r *logRecovery) damaged(c *CorruptError) {
+	r.r.Damage = append(r.r.Damage, c)
+	r.l.reportDamage(c)
+}
+
+// truncate removes the invalid bytes above the durable point and everything that follows. If
+// whole batches follow, a copy of them is kept in a file first.
+func (r *logRecovery) truncate(s *segment.Segment, got segment.Recovered, later []int64) error {
+	l := r.l
+	r.r.CutBytes += got.Size - got.Good
+	path := s.Path(segment.LogSuffix)
+	if got.Followed {
+		if err := l.setAside(path, got.Good, got.Size); err != nil {
+			return err
+		}
+	}
+	if err := r.dropSegments(later); err != nil {
+		return err
+	}
+	return s.TruncateBytes(got.Good)
+}
+
+// dropSegments removes whole segments above the durable point from the log; their files are kept
+// under another name.
+func (r *logRecovery) dropSegments(bases []int64) error {
+	l := r.l
+	for _, base := range bases {
+		from := filepath.Join(l.path, segment.FileName(base, segment.LogSuffix))
+		fi, err := l.dir.fs.Stat(from)
+		if err != nil {
+			return err
+		}
+		r.r.CutBytes += fi.Size()
+		for _, kind := range []string{segment.IndexSuffix, segment.TimeSuffix, segment.TxnSuffix, segment.SnapshotSuffix} {
+			_ = l.dir.fs.Remove(filepath.Join(l.path, segment.FileName(base, kind)))
+		}
+		if fi.Size() == 0 {
+			err = l.dir.fs.Remove(from)
+		} else {
+			err = l.dir.fs.Rename(from, from+setAsideSuffix)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	// Synced before anything is appended: otherwise the segments might reappear after that.
+	return l.dir.fs.SyncDir(l.path)
+}
+
+// setAside copies bytes that are about to be removed to a file of their own.
+func (l *Log) setAside(path string, from, upTo int64) error {
+	in, err := l.dir.fs.Open(path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = in.Close() }()
+	name := fmt.Sprintf("%s.%d%s", path, from, setAsideSuffix)
+	_ = l.dir.fs.Remove(name)
+	out, err := l.dir.fs.Create(name)
+	if err != nil {
+		return err
+	}
+	buf := make([]byte, 256<<10)
+	for at := from; at < upTo && err == nil; {
+		var n int
+		n, err = in.ReadAt(buf[:min(int64(len(buf)), upTo-at)], at)
+		if n > 0 {
+			_, err = out.WriteAt(buf[:n], at-from)
+		}
+		at += int64(n)
+	}
+	if cerr := out.Close(); err == nil {
+		err = cerr
+	}
+	if vfs.IsNoSpace(err) {
+		_ = l.dir.fs.Remove(name) // the disk is full, and the records were never acknowledged
+		return nil
+	}
+	return err
+}
+
+// finish publishes the result of the scan, and makes sure that no durable offset is assigned a
+// second time.
+func (r *logRecovery) finish(start int64) error {
+	l := r.l
+	active := r.segs[len(r.segs)-1]
+	size, _ := active.Tail()
+	lost := r.end < r.durable
+	if lost && len(r.r.Damage) == 0 {
+		r.damaged(&CorruptError{Path: active.Path(segment.LogSuffix), Pos: size, Offset: r.end, Next: r.durable, Reason: "the end of the log is missing"})
+	}
+	// Nothing is appended to a segment that ends in damage, and offsets below the durable
+	// point are not assigned a second time.
+	holes := active.Damages()
+	ends := len(holes) > 0 && holes[len(holes)-1].End >= size
+	if lost || ends {
+		base := max(r.durable, r.end)
+		if !ends && !r.mayHaveGaps() { // in a compacted log the offsets may have been removed regularly
+			if err := active.NoteMissing(base); err != nil && !vfs.IsNoSpace(err) {
+				return err
+			}
+		}
+		active.Extend(base) // nothing, when that was noted
+		s, err := segment.Create(l.dir.segmentConfig(l, l.cfg.Load()), l.path, base, "")
+		if err != nil {
+			return err
+		}
+		if err := active.WriteIndexes(true); err != nil {
+			return err
+		}
+		r.segs = append(r.segs, s)
+		r.end = base
+	}
+	l.adopt(r.segs, min(start, r.end), r.end)
+	l.mu.Lock()
+	// Differs from Kafka: no producer expires here, because the times are those of the
+	// records, and a producer of old records may be about to repeat its last batch. Retention
+	// removes producers that do not write any more.
+	l.producers = r.table
+	l.noteUnstableLocked()
+	// The data may be in the page cache only: the first commit syncs it, and it does not
+	// count as flushed before.
+	l.dirtyDir = true
+	for _, s := range r.segs {
+		if _, next := s.Tail(); next >= r.r.From {
+			l.dirtyLocked(s)
+		}
+	}
+	l.sealedUpTo = r.r.From
+	l.mu.Unlock()
+	l.flushed.Store(min(r.flushed, r.end))
+	if err := l.recoverEpochs(r.epochs, r.epochsBad, r.r.From); err != nil {
+		return err
+	}
+	for i, s := range r.segs[:len(r.segs)-1] {
+		if s.Base() >= r.r.From {
+			l.dir.sealLater(sealJob{l, s, r.segs[i+1].Base(), nil, l.truncations})
+		}
+	}
+	r.r.End = r.end
+	r.r.LostTail = !l.dir.sameBoot || r.r.CutBytes > 0 || len(r.r.Damage) > 0
+	return nil
+}
+
+func (d *Dir) recoveryOnDisk(n Name) int64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.recovery[n]
+}

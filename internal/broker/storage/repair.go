@@ -1,0 +1,319 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/broker/storage/epoch"
+	"gregor/internal/broker/storage/segment"
+	"gregor/internal/protocol/batch"
+)
+
+// Damaged batches are replaced one by one, and the log keeps all others. The caller provides the
+// batches to replace them:
+//
+//	NNN.log          batch  batch  ######  batch  ######  batch
+//	                   │ copied      ▲ from Fill     │ Fill has none: copied as it is
+//	                   ▼             │               ▼
+//	NNN.log.cleaned  batch  batch  batch   batch  ######  batch
+//
+// The new file is synced and replaces the old one like a compacted segment (Replace), so that after
+// a crash there is one or the other. If the hole is in the active segment, that is rolled first.
+
+// Hole is a range of offsets of a log whose batches are damaged: no valid batch
+// is there.
+type Hole struct {
+	First, Next int64 // offsets [First, Next)
+	Segment     int64 // the base of the segment that it lies in
+	Reason      string
+
+	damage *segment.Damage
+}
+
+// Fill provides the batches of a hole, in order, by calling add, which copies them. It returns false
+// if some are missing: then the hole stays as it is.
+type Fill func(h Hole, add func(batch.View) error) (whole bool, err error)
+
+// Holes lists the damage that was found in the log and is still there, without
+// what lies below the log's start.
+func (l *Log) Holes() ([]Hole, error) {
+	if err := l.ensureOpen(); err != nil {
+		return nil, err
+	}
+	found := l.damagedFiles()
+	start := l.start.Load()
+	var holes []Hole
+	for _, s := range *l.segs.Load() {
+		path := s.Path(segment.LogSuffix)
+		if len(s.Holes()) == 0 && found[path] {
+			// The damage was found before the log's files were opened, or the bytes were removed
+			// since.
+			if err := s.Rebuild("damage was found in its segment"); err != nil {
+				return nil, l.readError(err)
+			}
+			if len(s.Holes()) == 0 {
+				l.forgetDamage(path)
+			}
+		}
+		for _, d := range s.Holes() {
+			if d.Next > max(d.First, start) {
+				holes = append(holes, Hole{First: d.First, Next: d.Next, Segment: s.Base(), Reason: d.Reason, damage: d})
+			}
+		}
+	}
+	return holes, nil
+}
+
+// Repair fills holes of the segment at base and returns those that it filled.
+// ErrNotFound: the segment has changed meanwhile; Holes returns the present damage.
+func (l *Log) Repair(base int64, fill Fill) (filled []Hole, err error) {
+	if err := l.ensureOpen(); err != nil {
+		return nil, err
+	}
+	cuts, _ := l.Truncations()
+	segs := *l.segs.Load()
+	i := segmentFor(segs, base)
+	if len(segs) == 0 || segs[i].Base() != base || !segs[i].Acquire() {
+		return nil, fmt.Errorf("%w: segment %d of %s", ErrNotFound, base, l.name)
+	}
+	s := segs[i]
+	defer s.Release()
+	h, err := s.File()
+	if err != nil {
+		return nil, l.ioError(err)
+	}
+	defer h.Release()
+	g := &segmentCopy{l: l, from: s, file: h, truncations: cuts}
+	for _, d := range s.Holes() {
+		hole := Hole{First: d.First, Next: d.Next, Segment: base, Reason: d.Reason, damage: d}
+		if d.Next <= max(d.First, l.start.Load()) {
+			continue
+		}
+		whole, err := g.fill(hole, fill)
+		if err != nil {
+			return nil, errors.Join(l.ioError(err), g.discard())
+		}
+		if whole {
+			filled = append(filled, hole)
+		}
+	}
+	if len(filled) == 0 {
+		return nil, g.discard()
+	}
+	if err := g.finish(); err != nil {
+		return nil, errors.Join(l.ioError(err), g.discard())
+	}
+	if err := g.noteLost(filled); err != nil {
+		return nil, errors.Join(l.ioError(err), g.discard())
+	}
+	if err := l.Replace([]int64{base}, g.out); err != nil {
+		return nil, err
+	}
+	l.forgetDamage(s.Path(segment.LogSuffix))
+	l.forgetDamage(filepath.Join(l.dirPath(), segment.FileName(base, segment.LogSuffix)))
+	learnt := slices.DeleteFunc(slices.Clone(filled), func(h Hole) bool { return g.hasLost(h) })
+	if len(learnt) == 0 {
+		return filled, nil
+	}
+	return filled, l.reloadProducersAfterRepair(base, learnt)
+}
+
+// segmentCopy is a segment that is copied with other batches in its holes. The copy
+// begins with the first batch that there is for a hole.
+type segmentCopy struct {
+	l           *Log
+	from        *segment.Segment
+	file        *segment.Handle
+	truncations uint64
+	out         *Cleaned
+	taken       int64 // bytes of from that are copied, or replaced
+	size        int64 // of the copy
+	lost        []LostRecords
+	// epochs are those of added batches that differ from the log's list.
+	epochs []epoch.Entry
+}
+
+func (g *segmentCopy) fill(hole Hole, fill Fill) (whole bool, err error) {
+	var back int64 // where the copy ended before the hole
+	begun := false
+	next := hole.First
+	add := func(v batch.View) error {
+		if _, err := checkFrames([]batch.View{v}); err != nil {
+			return err
+		}
+		if err := v.CheckCRC(); err != nil {
+			return err
+		}
+		if v.BaseOffset() < next || v.NextOffset() > hole.Next {
+			return fmt.Errorf("%w: offsets %d to %d do not fit between %d and %d", ErrInvalidBatch, v.BaseOffset(), v.LastOffset(), next, hole.Next)
+		}
+		if !begun {
+			if err := g.copyTo(hole.damage.Pos); err != nil {
+				return err
+			}
+			begun, back = true, g.size
+		}
+		if _, err := g.out.h.WriteAt(v, g.size); err != nil {
+			return err
+		}
+		if IsPlaceholder(v) {
+			g.lost = append(g.lost, LostRecords{v.BaseOffset(), v.NextOffset()})
+		}
+		if e := v.LeaderEpoch(); e != g.l.epochs.At(v.BaseOffset()) {
+			g.epochs = append(g.epochs, epoch.Entry{Epoch: e, Start: v.BaseOffset()})
+		}
+		next = v.NextOffset()
+		g.size += int64(len(v))
+		return nil
+	}
+	if whole, err = g.from.Sound(hole.damage, add); err == nil && !whole {
+		whole, err = fill(hole, add)
+	}
+	switch {
+	case err != nil:
+		return false, err
+	case whole:
+		if !begun { // compaction has left nothing of it elsewhere
+			if err := g.copyTo(hole.damage.Pos); err != nil {
+				return false, err
+			}
+		}
+		g.taken = hole.damage.End
+	case begun:
+		g.size = back
+		g.lost = slices.DeleteFunc(g.lost, func(r LostRecords) bool { return r.First >= hole.First })
+		g.epochs = slices.DeleteFunc(g.epochs, func(e epoch.Entry) bool { return e.Start >= hole.First })
+	}
+	return whole, nil
+}
+
+// copyTo copies the segment up to a position.
+func (g *segmentCopy) copyTo(pos int64) error {
+	if g.out == nil {
+		out, err := g.l.NewCleaned(g.from.Base())
+		if err != nil {
+			return err
+		}
+		out.ExpectTruncations(g.truncations)
+		g.out = out
+	}
+	n, err := io.Copy(io.NewOffsetWriter(g.out.h, g.size), io.NewSectionReader(g.file, g.taken, pos-g.taken))
+	if err == nil && n < pos-g.taken {
+		err = io.ErrUnexpectedEOF
+	}
+	g.taken, g.size = g.taken+n, g.size+n
+	return err
+}
+
+// finish copies the rest and makes a segment of the copy.
+func (g *segmentCopy) finish() error {
+	l := g.l
+	segs := *l.segs.Load()
+	if segs[len(segs)-1] == g.from {
+		if err := l.Roll(); err != nil {
+			return err
+		}
+	}
+	size, next := g.from.Tail()
+	if err := g.copyTo(size); err != nil {
+		return err
+	}
+	ts, err := l.abortedOf(g.from)
+	if err != nil {
+		return err
+	}
+	g.out.seg.SetAborted(ts)
+	for _, e := range g.epochs {
+		if !l.epochs.Insert(e.Epoch, e.Start) {
+			return fmt.Errorf("%w: offset %d of leader epoch %d, in a log with %v", ErrInvalidBatch, e.Start, e.Epoch, l.epochs.Entries())
+		}
+		l.mu.Lock()
+		l.epochsDirty = true
+		l.mu.Unlock()
+	}
+	return g.out.seg.Adopt(g.size, next)
+}
+
+// noteLost stores which records are lost for good, and keeps a copy of the damaged bytes in a file,
+// for an analysis by hand.
+func (g *segmentCopy) noteLost(filled []Hole) error {
+	for _, h := range filled {
+		if !g.hasLost(h) {
+			continue
+		}
+		if err := g.l.setAside(g.from.Path(segment.LogSuffix), h.damage.Pos, h.damage.End); err != nil {
+			return err
+		}
+	}
+	return g.l.addLost(g.lost)
+}
+
+func (g *segmentCopy) hasLost(h Hole) bool {
+	return slices.ContainsFunc(g.lost, func(r LostRecords) bool { return h.First <= r.First && r.First < h.Next })
+}
+
+func (g *segmentCopy) discard() error {
+	if g.out == nil {
+		return nil
+	}
+	return g.out.Discard()
+}
+
+// reloadProducersAfterRepair rebuilds the state of producers and transactions, if recovery had built
+// it while batches were missing.
+func (l *Log) reloadProducersAfterRepair(base int64, filled []Hole) error {
+	r := l.Recovery()
+	if r.ScannedBytes == 0 || filled[len(filled)-1].Next <= r.From {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	entries, err := l.dir.fs.List(l.path)
+	if err != nil {
+		return l.ioError(err)
+	}
+	for _, e := range entries {
+		if o, suffix, ok := parseFileName(e.Name()); ok && suffix == segment.SnapshotSuffix && o > max(r.From, filled[0].First) {
+			if err := l.dir.fs.Remove(filepath.Join(l.path, e.Name())); err != nil {
+				return l.ioError(err)
+			}
+		}
+	}
+	if err := l.reloadProducersLocked(l.end.Load()); err != nil {
+		return l.ioError(err)
+	}
+	segs := *l.segs.Load()
+	for _, s := range segs[segmentFor(segs, base):] {
+		ts, err := l.rebuildAborted(s, segs)
+		if err != nil {
+			return l.ioError(err)
+		}
+		s.SetAborted(ts)
+	}
+	return nil
+}
+
+// Placeholder returns a batch without records for the offsets [first, next), whose records no replica
+// has any more. It avoids a gap in the offsets. Consumers skip it like a batch whose records
+// compaction has removed.
+func Placeholder(first, next int64, epoch int32) (batch.View, error) {
+	b := batch.NewBuilder(batch.None)
+	b.SetBaseOffset(first)
+	b.SetLastOffset(next - 1)
+	b.SetLeaderEpoch(epoch)
+	return b.Bytes()
+}
+
+// IsPlaceholder tells whether v is a placeholder. (A batch that compaction has emptied keeps its
+// timestamp.)
+func IsPlaceholder(v batch.View) bool {
+	return v.Count() == 0 && !v.HasProducerID() && v.MaxTimestamp() == batch.NoTimestamp && !v.Attributes().Control()
+}

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"time"
+
+	"gregor/internal/broker/storage/segment"
+)
+
+// retainAll applies retention to every log. Logs whose files are not open yet are opened only
+// if a segment may have to be deleted.
+func (d *Dir) retainAll(now time.Time) {
+	for _, l := range d.openLogs() {
+		if d.Err() != nil {
+			return
+		}
+		if !l.filesOpen.Load() && !l.mayExpire(now) {
+			continue
+		}
+		// Errors are reported to those who append; the next round tries again.
+		_, _ = l.Retain(now)
+	}
+}
+
+// mayExpire tells from the catalogue whether retention may delete a segment of a log whose
+// files are not open yet.
+func (l *Log) mayExpire(now time.Time) bool {
+	cfg := l.cfg.Load()
+	k := l.catalogued()
+	if k == nil {
+		return true
+	}
+	s := k.segs[0]
+	if len(k.segs) > 1 && k.start >= k.segs[1].Base {
+		return true
+	}
+	if !cfg.Delete || s.Size == 0 {
+		return false
+	}
+	old := cfg.Retention >= 0 && now.UnixMilli()-s.MaxTimestamp > cfg.Retention.Milliseconds()
+	return old || cfg.RetentionBytes >= 0 && k.size()-s.Size >= cfg.RetentionBytes
+}
+
+func (l *Log) catalogued() *cataloguedLog {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.catalogueEntry
+}
+
+// Retain deletes the segments that retention permits to delete, and returns their number. The
+// directory calls it regularly. Only segments below the high watermark are deleted.
+func (l *Log) Retain(now time.Time) (int, error) {
+	if err := l.ensureOpen(); err != nil {
+		return 0, err
+	}
+	l.changingSegments <- struct{}{}
+	defer func() { <-l.changingSegments }()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return 0, err
+	}
+	cfg := l.cfg.Load()
+	l.producers.Expire(now.UnixMilli(), cfg.ProducerExpiry.Milliseconds())
+	segs := *l.segs.Load()
+	n := l.expiredLocked(cfg, segs, now)
+	if n == 0 {
+		return 0, nil
+	}
+	if n == len(segs) { // the active segment too: the log continues in a new one
+		if err := l.rollLocked(l.end.Load()); err != nil {
+			return 0, err
+		}
+		segs = *l.segs.Load()
+	}
+	// The log start offset is raised first, so that no reader opens a deleted segment.
+	next := segs[n].Base()
+	moved := next > l.start.Load()
+	if err := l.incrementStartLocked(next); err != nil {
+		return 0, err
+	}
+	gone := segs[:n:n]
+	l.publishLocked(segs[n:len(segs):len(segs)])
+	if moved {
+		l.dir.cfg.Events.startMoved(l, next)
+	}
+	err := l.renameAway(gone, true) // after a failure the next start deletes the files
+	l.removeSegments(gone)
+	l.dirtyDir = true
+	return n, l.ioError(err)
+}
+
+// expiredLocked returns how many of the oldest segments are to be deleted.
+func (l *Log) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now time.Time) int {
+	hw, start := l.hw.Load(), l.start.Load()
+	total := l.size.Load()
+	n := 0
+	for i, s := range segs {
+		size, next := s.Tail()
+		if i+1 < len(segs) {
+			next = segs[i+1].Base()
+		}
+		if next > hw || size == 0 && i == len(segs)-1 {
+			break
+		}
+		tooOld := cfg.Delete && cfg.Retention >= 0 && l.olderThan(s, cfg.Retention, now)
+		tooMuch := cfg.Delete && cfg.RetentionBytes >= 0 && total-size >= cfg.RetentionBytes
+		if !tooOld && !tooMuch && (next > start || i == len(segs)-1) {
+			break
+		}
+		total -= size
+		n++
+	}
+	return n
+}
+
+func (l *Log) olderThan(s *segment.Segment, age time.Duration, now time.Time) bool {
+	old := func() bool {
+		ts := s.MaxTime().Timestamp
+		if ts < 0 {
+			ts = s.Modified().UnixMilli()
+		}
+		return now.UnixMilli()-ts > age.Milliseconds()
+	}
+	// The time index has no checksum, so its largest timestamp is verified before a deletion.
+	return old() && s.VerifyMaxTime() == nil && old()
+}

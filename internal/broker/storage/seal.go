@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/segment"
+)
+
+// sealJob is a rolled segment whose indexes are to be written and synced. base is the base
+// offset of the next segment, snapshot the producer snapshot at that offset (nil: none).
+type sealJob struct {
+	log      *Log
+	seg      *segment.Segment
+	base     int64
+	snapshot []byte
+	// truncations is the log's count of truncations when the segment was rolled: after
+	// another one, base may no longer be the base offset of the next segment.
+	truncations uint64
+}
+
+func (d *Dir) sealLater(j sealJob) {
+	if !j.seg.Acquire() {
+		return
+	}
+	d.maintenance.mu.Lock()
+	d.maintenance.seals = append(d.maintenance.seals, j)
+	d.maintenance.mu.Unlock()
+	d.maintenance.wakeUp()
+}
+
+// sealAll seals the queued segments in order. On a full disk the rest stays queued.
+func (d *Dir) sealAll() {
+	d.sealing <- struct{}{}
+	defer func() { <-d.sealing }()
+	for d.Err() == nil {
+		d.maintenance.mu.Lock()
+		if len(d.maintenance.seals) == 0 {
+			d.maintenance.mu.Unlock()
+			return
+		}
+		j := d.maintenance.seals[0]
+		d.maintenance.mu.Unlock()
+		if err := d.seal(j); err != nil {
+			if vfs.IsNoSpace(err) {
+				d.setNoSpace(true)
+				return
+			}
+			d.fail(fmt.Errorf("seal a segment of %s: %w", j.log.name, err))
+			return
+		}
+		d.maintenance.mu.Lock()
+		d.maintenance.seals = d.maintenance.seals[1:]
+		d.maintenance.mu.Unlock()
+		j.seg.Release()
+	}
+}
+
+// unsealed tells whether rolled segments are still queued, because the disk is full.
+func (d *Dir) unsealed() bool {
+	d.maintenance.mu.Lock()
+	defer d.maintenance.mu.Unlock()
+	return len(d.maintenance.seals) > 0
+}
+
+// seal writes and syncs the files of a rolled segment; then the recovery point may be raised
+// above it.
+func (d *Dir) seal(j sealJob) error {
+	l := j.log
+	err := j.seg.Seal()
+	if err == nil && j.snapshot != nil && !l.truncatedSince(j.truncations) {
+		err = l.writeSnapshot(j.base, j.snapshot, true)
+		if l.truncatedSince(j.truncations) {
+			_ = d.fs.Remove(filepath.Join(l.dirPath(), segment.FileName(j.base, segment.SnapshotSuffix)))
+		}
+	}
+	if err == nil {
+		err = l.writeEpochs(true)
+	}
+	fresh := l.isNew.Load()
+	if err == nil && fresh {
+		// Commits do not sync this file once isNew is false.
+		err = d.syncFile(filepath.Join(l.dirPath(), partitionMetaName))
+	}
+	if err == nil {
+		err = d.fs.SyncDir(l.dirPath())
+	}
+	if err == nil && fresh {
+		if err = d.fs.SyncDir(d.path); err == nil {
+			l.isNew.Store(false)
+		}
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		d.suspect(l) // unless it was deleted meanwhile
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	l.mu.Lock()
+	if i := slices.Index(l.dirty, j.seg); i >= 0 && j.seg != l.active {
+		l.dirty = slices.Delete(l.dirty, i, i+1)
+		defer j.seg.Release()
+	}
+	rose := false
+	if l.truncations == j.truncations && !l.removed {
+		l.sealedUpTo = max(l.sealedUpTo, j.base)
+		// Segments are sealed in order, so everything below base is durable, also in a log
+		// that is not flushed by commits.
+		if rose = j.base > l.flushed.Load(); rose {
+			l.flushed.Store(j.base)
+			err = d.durablePoints.set(l.key(), l.durablePointLocked(j.base), false)
+		}
+	}
+	l.mu.Unlock()
+	if rose {
+		d.cfg.Events.flushed(l, j.base)
+	}
+	return err
+}
+
+func (l *Log) truncatedSince(cuts uint64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.truncations != cuts
+}
+
+// writeSnapshot writes the producer snapshot at offset.
+func (l *Log) writeSnapshot(offset int64, b []byte, sync bool) error {
+	return l.replaceFile(segment.FileName(offset, segment.SnapshotSuffix), b, sync)
+}

@@ -1,0 +1,296 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/broker/storage/segment"
+)
+
+// TruncateTo removes everything at and above off. The durable point and the flushed end are
+// lowered, durably, before anything is removed: after a crash in between the log must not seem
+// to have lost records.
+func (l *Log) TruncateTo(off int64) error {
+	if err := l.ensureOpen(); err != nil {
+		return err
+	}
+	if off >= l.end.Load() {
+		// An epoch that begins at the end has no record, and the leader may never have had it.
+		l.mu.Lock()
+		if l.epochs.TruncateEnd(off) {
+			l.epochsDirty = true
+		}
+		l.mu.Unlock()
+		return nil
+	}
+	if off <= l.start.Load() {
+		return l.TruncateFully(off)
+	}
+	l.changingSegments <- struct{}{}
+	off, err := l.truncationOffset(off)
+	if start := l.start.Load(); err == nil && off < start {
+		<-l.changingSegments
+		return l.TruncateFully(start)
+	}
+	defer func() { <-l.changingSegments }()
+	if err == nil {
+		err = l.lowerDurablePoint(off, l.start.Load())
+	}
+	var s *segment.Segment
+	if err == nil {
+		s, err = l.truncate(off)
+	}
+	if err == nil {
+		// The truncation must be durable before anything is appended: if a power cut removed
+		// it and kept later appends, old batches would follow new ones.
+		if err = s.Sync(); err == nil {
+			err = l.dir.fs.SyncDir(l.dirPath())
+		}
+	}
+	l.truncationEnded(err)
+	if err == nil {
+		l.queueUnsealed()
+		l.dir.cfg.Events.truncated(l, l.end.Load())
+	}
+	return l.ioError(err)
+}
+
+// queueUnsealed queues segments again that were waiting to be sealed when the log was
+// truncated: jobs from before a truncation have no effect.
+func (l *Log) queueUnsealed() {
+	l.mu.Lock()
+	sealed, cuts := l.sealedUpTo, l.truncations
+	l.mu.Unlock()
+	segs := *l.segs.Load()
+	for i, s := range segs[:len(segs)-1] {
+		if next := segs[i+1].Base(); next > sealed {
+			l.dir.sealLater(sealJob{l, s, next, nil, cuts})
+		}
+	}
+}
+
+// truncationEnded lets the committer handle the log again. If the truncation failed, the next
+// commit raises the flushed end again, which was lowered before.
+func (l *Log) truncationEnded(err error) {
+	l.mu.Lock()
+	l.truncating = false
+	l.dirtyDir = l.dirtyDir || err != nil
+	l.mu.Unlock()
+	l.dir.markDirty(l)
+}
+
+// truncationOffset returns the end of the log after a truncation at off: the base offset of the
+// batch that contains off, if there is one. The durable point is lowered to it; the leader
+// sends the records in between again.
+func (l *Log) truncationOffset(off int64) (int64, error) {
+	segs := *l.segs.Load()
+	for {
+		i := max(segmentFor(segs, off-1), 0) // the last that begins below off
+		_, base, err := segs[i].Locate(off)
+		if err != nil {
+			return off, err
+		}
+		off = min(off, base)
+		if i == 0 || off > segs[i].Base() {
+			return off, nil
+		}
+	}
+}
+
+func (l *Log) truncate(off int64) (*segment.Segment, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return nil, err
+	}
+	segs := *l.segs.Load()
+	keep := len(segs)
+	for keep > 1 && segs[keep-1].Base() >= off {
+		keep--
+	}
+	s := segs[keep-1]
+	if keep < len(segs) {
+		if err := l.activate(s, segs); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.ForgetHoles(off); err != nil {
+		return nil, err
+	}
+	_, end, err := s.Truncate(off)
+	if err != nil {
+		return nil, err
+	}
+	l.dropHandleLocked()
+	l.active = s
+	l.publishLocked(segs[:keep:keep])
+	l.end.Store(end)
+	l.changed()
+	l.sealedUpTo = min(l.sealedUpTo, s.Base())
+	l.dirtyLocked(s)
+	if keep < len(segs) {
+		if err := l.renameAway(segs[keep:], true); err != nil {
+			return nil, err
+		}
+		l.removeSegments(segs[keep:])
+	}
+	if l.hw.Load() > end {
+		l.hw.Store(end)
+	}
+	if l.epochs.TruncateEnd(end) {
+		l.epochsDirty = true
+	}
+	if err := l.reloadProducersLocked(end); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// lowerDurablePoint lowers the durable point and the recovery point to off, and syncs them:
+// the segments above are no longer sealed.
+func (l *Log) lowerDurablePoint(off, start int64) error {
+	l.mu.Lock()
+	if l.truncations == 0 || off < l.lowestTruncation {
+		l.lowestTruncation = off
+	}
+	l.truncations++
+	l.truncating = true // no commit may raise the durable point again meanwhile
+	if l.flushed.Load() > off {
+		l.flushed.Store(off)
+	}
+	segs := *l.segs.Load()
+	l.sealedUpTo = min(l.sealedUpTo, segs[segmentFor(segs, off)].Base())
+	pt := l.durablePointLocked(min(l.flushed.Load(), off))
+	pt.start, pt.hw = start, min(pt.hw, off)
+	if pt.epochs != 0 {
+		pt.epochs = l.epochsFile.sumBelow(off)
+	}
+	l.mu.Unlock()
+	if err := l.dir.durablePoints.set(l.key(), pt, true); err != nil {
+		return err
+	}
+	return l.dir.lowerRecoveryPoint(l, off)
+}
+
+// reloadProducersLocked rebuilds the producer table as of offset end, after a truncation.
+func (l *Log) reloadProducersLocked(end int64) error {
+	entries, err := l.dir.fs.List(l.path)
+	if err != nil {
+		return err
+	}
+	var snapshots []int64
+	for _, e := range entries {
+		o, suffix, ok := parseFileName(e.Name())
+		if !ok || suffix != segment.SnapshotSuffix {
+			continue
+		}
+		if o > end {
+			_ = l.dir.fs.Remove(filepath.Join(l.path, e.Name()))
+			continue
+		}
+		snapshots = append(snapshots, o)
+	}
+	slices.Sort(snapshots)
+	t, err := l.producersAt(*l.segs.Load(), snapshots, end)
+	if err != nil {
+		return err
+	}
+	t.Committed(l.hw.Load())
+	l.producers = t
+	l.noteUnstableLocked()
+	return nil
+}
+
+// TruncateFully removes all records; the log continues at offset start.
+func (l *Log) TruncateFully(start int64) error {
+	if err := l.ensureOpen(); err != nil {
+		return err
+	}
+	l.changingSegments <- struct{}{}
+	defer func() { <-l.changingSegments }()
+	err := l.lowerDurablePoint(start, start)
+	if err == nil {
+		err = l.restartAt(start)
+	}
+	if err == nil {
+		err = l.dir.fs.SyncDir(l.dirPath())
+	}
+	l.truncationEnded(err)
+	if err == nil {
+		l.dir.cfg.Events.truncated(l, l.end.Load())
+	}
+	return l.ioError(err)
+}
+
+func (l *Log) restartAt(start int64) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	segs := *l.segs.Load()
+	l.dropHandleLocked()
+	err := l.renameAway(segs, true)
+	var s *segment.Segment
+	if err == nil {
+		s, err = segment.Create(l.dir.segmentConfig(l, l.cfg.Load()), l.path, start, "")
+	}
+	if err != nil {
+		// The log stays as it was: the files get their names back, because the next start
+		// would remove renamed ones.
+		l.dir.renameBack(segs)
+		return err
+	}
+	l.active = s
+	l.publishLocked([]*segment.Segment{s})
+	l.removeSegments(segs)
+	l.start.Store(start)
+	l.end.Store(start)
+	l.changed()
+	l.flushed.Store(start)
+	l.hw.Store(start)
+	l.sealedUpTo = start
+	l.epochs.Clear()
+	l.epochsDirty = true
+	l.producers.Clear()
+	l.noteUnstableLocked()
+	l.dirtyDir = true
+	return nil
+}
+
+// IncrementStart raises the log start offset. Records below it are no longer read, and retention
+// deletes their segments.
+func (l *Log) IncrementStart(off int64) error {
+	if err := l.ensureOpen(); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	return l.incrementStartLocked(off)
+}
+
+func (l *Log) incrementStartLocked(off int64) error {
+	if off <= l.start.Load() {
+		return nil
+	}
+	if off > l.end.Load() {
+		return ErrOffsetOutOfRange{off, l.start.Load(), l.end.Load()}
+	}
+	l.start.Store(off)
+	l.changed()
+	if l.hw.Load() < off {
+		l.hw.Store(off)
+	}
+	if l.epochs.TruncateStart(off) {
+		l.epochsDirty = true
+	}
+	if err := l.dir.durablePoints.set(l.key(), l.durablePointLocked(l.flushed.Load()), false); err != nil {
+		return l.ioError(err)
+	}
+	return nil
+}

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/client"
+	"gregor/internal/diagnose"
+)
+
+// ErrNoController is the result of AskQuorum during an election, and while the voters have no majority.
+var ErrNoController = errors.New("no controller is active")
+
+// AskQuorum describes the quorum through a broker that is known to respond.
+func AskQuorum(ctx context.Context, broker kmsg.Requestor) (kmsg.DescribeQuorumResponseTopicPartition, error) {
+	const timeout = 4 * time.Second
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	p, _, err := client.DescribeQuorum(limited, broker.Request)
+	if err == nil && p.LeaderID < 0 || err != nil && ctx.Err() == nil && (limited.Err() != nil || kerr.IsRetriable(err)) {
+		return p, ErrNoController
+	}
+	return p, err
+}
+
+// QuorumFacts converts a response of DescribeQuorum.
+func QuorumFacts(p kmsg.DescribeQuorumResponseTopicPartition) diagnose.Quorum {
+	at := func(ms int64) time.Time {
+		if ms <= 0 {
+			return time.Time{}
+		}
+		return time.UnixMilli(ms)
+	}
+	replicas := func(states []kmsg.DescribeQuorumResponseTopicPartitionReplicaState) (out []diagnose.Replica) {
+		for _, s := range states {
+			out = append(out, diagnose.Replica{ID: s.ReplicaID, Directory: s.ReplicaDirectoryID, End: s.LogEndOffset, LastFetch: at(s.LastFetchTimestamp), LastCaughtUp: at(s.LastCaughtUpTimestamp)})
+		}
+		slices.SortStableFunc(out, func(a, b diagnose.Replica) int { return cmp.Compare(a.ID, b.ID) })
+		return out
+	}
+	return diagnose.Quorum{Leaderless: p.LeaderID < 0, Leader: p.LeaderID, Epoch: p.LeaderEpoch, HighWatermark: p.HighWatermark, Voters: replicas(p.CurrentVoters), Observers: replicas(p.Observers)}
+}
+
+// TryPort connects to the address of a broker.
+func TryPort(ctx context.Context, addr string, timeout time.Duration) (diagnose.Port, error) {
+	c, err := (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", addr)
+	switch {
+	case err == nil:
+		return diagnose.Accepts, c.Close()
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return diagnose.Refuses, err
+	}
+	return diagnose.Unreachable, err
+}

@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/client"
+	"gregor/internal/diagnose/diagnosis"
+)
+
+// PartitionLag is the position of a group in a partition. What is not known is -1.
+type PartitionLag struct {
+	client.TopicPartition
+	Committed  int64 // the start offset, for a share group
+	Start, End int64
+	Lag        int64
+	Owners     []Member // several in a share group
+}
+
+// Lag is the sum of the lags that are known.
+func (g *Group) Lag() (sum int64) {
+	for _, p := range g.Partitions {
+		sum += max(p.Lag, 0)
+	}
+	return sum
+}
+
+// Committed returns the offsets that the group has.
+func (g *Group) Committed() map[client.TopicPartition]int64 {
+	all := map[client.TopicPartition]int64{}
+	for _, p := range g.Partitions {
+		if p.Committed >= 0 {
+			all[p.TopicPartition] = p.Committed
+		}
+	}
+	return all
+}
+
+// GroupWithLag describes one group. Its type is empty if it does not exist.
+func GroupWithLag(ctx context.Context, cl *kgo.Client, id string) (*Group, error) {
+	groups, err := GroupsWithLag(ctx, cl, []string{id})
+	if err != nil || len(groups) == 0 {
+		return &Group{ID: id}, err
+	}
+	return groups[0], groups[0].Err
+}
+
+// GroupsWithLag describes groups with all partitions of the topics that they consume or have offsets of.
+func GroupsWithLag(ctx context.Context, cl *kgo.Client, ids []string) ([]*Group, error) {
+	groups, err := DescribeGroups(ctx, cl, ids)
+	if err != nil {
+		return nil, err
+	}
+	a := kadm.NewClient(cl)
+	positions, err := groupPositions(ctx, a, groups)
+	if err != nil {
+		return nil, err
+	}
+	var topics []string
+	for _, g := range groups {
+		for _, m := range g.Members {
+			g.Subscribed = append(g.Subscribed, m.Assigned.Topics()...)
+		}
+		g.Subscribed = SortedSet(append(g.Subscribed, client.TopicsOf(slices.Collect(maps.Keys(positions[g.ID])))...))
+		topics = append(topics, g.Subscribed...)
+	}
+	if topics = SortedSet(topics); len(topics) == 0 {
+		return groups, nil
+	}
+	starts, err := a.ListStartOffsets(ctx, topics...)
+	if failedWholly(err) {
+		return nil, err
+	}
+	ends, err := a.ListEndOffsets(ctx, topics...)
+	if failedWholly(err) {
+		return nil, err
+	}
+	for _, g := range groups {
+		g.addLags(positions[g.ID], starts, ends)
+	}
+	return groups, nil
+}
+
+// SortedSet returns the names in order, each once.
+func SortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+
+// failedWholly is false for the errors of single brokers or partitions, whose lag is then unknown.
+func failedWholly(err error) bool {
+	partly := (*kadm.ShardErrors)(nil)
+	return err != nil && !errors.As(err, &partly)
+}
+
+// groupPosition is a committed offset, or the start offset and the lag of a share group.
+type groupPosition struct{ offset, lag int64 }
+
+// groupPositions returns the positions by group and partition.
+func groupPositions(ctx context.Context, a *kadm.Client, groups []*Group) (map[string]map[client.TopicPartition]groupPosition, error) {
+	var sharing, committing []string
+	for _, g := range groups {
+		if g.Type == ShareGroup {
+			sharing = append(sharing, g.ID)
+		} else {
+			committing = append(committing, g.ID)
+		}
+	}
+	var shared kadm.DescribedShareGroupsOffsets
+	if len(sharing) > 0 {
+		var err error
+		if shared, err = a.DescribeShareGroupOffsets(ctx, sharing...); err != nil {
+			return nil, err
+		}
+	}
+	commits := a.FetchManyOffsets(ctx, committing...)
+	all := map[string]map[client.TopicPartition]groupPosition{}
+	for _, g := range groups {
+		own := map[client.TopicPartition]groupPosition{}
+		all[g.ID], g.Err = own, cmp.Or(g.Err, shared[g.ID].Err, commits[g.ID].Err)
+		add := func(topic string, partition int32, p groupPosition, err error) {
+			if g.Err = cmp.Or(g.Err, err); err == nil {
+				own[client.TopicPartition{Topic: topic, Partition: partition}] = p
+			}
+		}
+		commits[g.ID].Fetched.Each(func(o kadm.OffsetResponse) {
+			add(o.Topic, o.Partition, groupPosition{o.At, diagnosis.Unknown}, o.Err)
+		})
+		for _, partitions := range shared[g.ID].Offsets {
+			for _, o := range partitions {
+				add(o.Topic, o.Partition, groupPosition{o.StartOffset, o.Lag}, o.Err)
+			}
+		}
+	}
+	return all, nil
+}
+
+// addLags sets the partitions of the group, and adds those without a position to positions.
+func (g *Group) addLags(positions map[client.TopicPartition]groupPosition, starts, ends kadm.ListedOffsets) {
+	for _, topic := range g.Subscribed {
+		for partition := range ends[topic] {
+			tp := client.TopicPartition{Topic: topic, Partition: partition}
+			if _, has := positions[tp]; !has && partition >= 0 { // -1 stands for a topic that does not exist
+				positions[tp] = groupPosition{diagnosis.Unknown, diagnosis.Unknown}
+			}
+		}
+	}
+	for _, tp := range client.SortedPartitions(positions) {
+		p := PartitionLag{TopicPartition: tp, Committed: positions[tp].offset, Lag: positions[tp].lag, Start: listedOffset(starts, tp), End: listedOffset(ends, tp)}
+		switch {
+		case p.End < 0:
+			p.Lag = diagnosis.Unknown
+		case p.Lag >= 0:
+		case p.Committed >= 0:
+			p.Lag = max(p.End-p.Committed, 0)
+		case g.Type != ShareGroup || p.Start == p.End: // where a share group will start is not known
+			p.Lag = max(p.End-max(p.Start, 0), 0)
+		}
+		for _, m := range g.Members {
+			if m.Assigned.Lookup(tp.Topic, tp.Partition) {
+				p.Owners = append(p.Owners, m)
+			}
+		}
+		g.Partitions = append(g.Partitions, p)
+	}
+}
+
+func listedOffset(listed kadm.ListedOffsets, tp client.TopicPartition) int64 {
+	if o, ok := listed.Lookup(tp.Topic, tp.Partition); ok && o.Err == nil {
+		return o.Offset
+	}
+	return diagnosis.Unknown
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rebalance
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"gregor/internal/broker/coord"
+)
+
+func TestNote(t *testing.T) {
+	t.Parallel()
+	var h History
+	var res coord.Result
+	now := time.Unix(1000, 0)
+	h.Moved("ignored", 0, "m")
+	h.End(&res, now, "share", "g", 1)
+	h.Because(now, Cause{Joined, "m", "till", "/10.0.0.7", "joined"})
+	h.Because(now.Add(time.Second), Cause{Kind: Topics, Text: "topics changed"})
+	h.Because(now.Add(time.Second), Cause{Kind: Topics, Text: "topics changed"})
+	h.Moved("orders", 3, "m")
+	h.Moved("orders", 4, "m")
+	h.End(&res, now.Add(5*time.Second), "share", "g", 2)
+	const want = "member m (client till at /10.0.0.7): joined, topics changed; 2 partitions moved within 5s: orders-3, orders-4"
+	if len(res.Notes) != 1 || res.Notes[0].Reason != want || h.Running() {
+		t.Errorf("notes are %+v", res.Notes)
+	}
+}
+
+func TestHistoryIsBounded(t *testing.T) {
+	t.Parallel()
+	var h History
+	now, long := time.Unix(1000, 0), strings.Repeat("€", 1000)
+	for epoch := range int32(20) {
+		for i := range int32(100) {
+			h.Because(now, Cause{Kind: Left, Member: fmt.Sprint(i), Text: long})
+			h.Moved("orders", i, "m")
+		}
+		h.End(&coord.Result{}, now, "classic", "g", epoch)
+	}
+	all := h.Reports()
+	last := all[len(all)-1]
+	if len(all) != maxReports || last.Epoch != 19 {
+		t.Errorf("%d reports, the last of epoch %d", len(all), last.Epoch)
+	}
+	if why := last.Why(); len(why) > 2000 || !utf8.ValidString(why) || !strings.HasSuffix(why, "and 95 more reasons") {
+		t.Errorf("causes: %s", why)
+	}
+	if !strings.HasSuffix(last.What(), "orders-7, and 92 more") {
+		t.Errorf("moves: %s", last.What())
+	}
+}

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package registryclient is a caching client of a schema registry's REST API.
+package registryclient
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	contentType    = "application/vnd.schemaregistry.v1+json"
+	requestTimeout = 30 * time.Second
+	maxResponse    = 256 << 20
+)
+
+// Config says how to reach a registry.
+type Config struct {
+	URLs          []string     // tried in turn; may contain user:password@
+	HTTP          *http.Client // optional
+	Authorization string       // the value of the header; optional
+
+	// Dial, if set in the fallback of FromProperties, connects to an explicit schema.registry.url.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// Client is safe for concurrent use.
+type Client struct {
+	config  Config
+	current atomic.Int32 // index of the URL that answered last
+
+	mu        sync.RWMutex
+	cache     map[query]answer
+	cacheSize int
+}
+
+// New returns a client. It does not connect.
+func New(c Config) (*Client, error) {
+	if len(c.URLs) == 0 {
+		return nil, errors.New("schema.registry.url is not set")
+	}
+	for _, address := range c.URLs {
+		if u, err := url.Parse(address); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+			return nil, errors.New("the URL of a schema registry must look like http://HOST:PORT or https://HOST:PORT")
+		}
+	}
+	noRedirects := *cmp.Or(c.HTTP, http.DefaultClient)
+	noRedirects.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	c.HTTP = &noRedirects
+	return &Client{config: c, cache: map[query]answer{}}, nil
+}
+
+// Error is a registry's error response.
+type Error struct {
+	Status  int    `json:"-"`
+	Code    int    `json:"error_code"`
+	Message string `json:"message"`
+}
+
+func (e *Error) Error() string {
+	return fmt.Sprintf("schema registry: %s (error %d)", e.Message, e.Code)
+}
+
+// ErrUnreachable is wrapped by the errors of requests that got no response.
+var ErrUnreachable = errors.New("cannot reach the schema registry")
+
+// IsNotFound reports whether the subject, version or schema does not exist.
+func IsNotFound(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Status == http.StatusNotFound
+}
+
+// IsRetriable reports whether the same request may succeed later.
+func IsRetriable(err error) bool {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Status >= 500 || e.Status == http.StatusTooManyRequests || e.Status == http.StatusRequestTimeout
+	}
+	return errors.Is(err, ErrUnreachable)
+}
+
+// Do sends a request without the cache. path is escaped; in and out may be nil.
+func (c *Client) Do(ctx context.Context, method, path string, in, out any) (err error) {
+	var body []byte
+	if in != nil {
+		if body, err = json.Marshal(in); err != nil {
+			return err
+		}
+	}
+	first := int(c.current.Load())
+	for attempt := range c.config.URLs {
+		i := (first + attempt) % len(c.config.URLs)
+		if err = c.send(ctx, method, strings.TrimRight(c.config.URLs[i], "/")+path, body, out); !IsRetriable(err) {
+			c.current.Store(int32(i))
+			break
+		}
+	}
+	return err
+}
+
+func (c *Client) send(ctx context.Context, method, address string, body []byte, out any) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Accept", contentType)
+	request.Header.Set("Content-Type", contentType)
+	if c.config.Authorization != "" {
+		request.Header.Set("Authorization", c.config.Authorization)
+	}
+	response, err := c.config.HTTP.Do(request)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrUnreachable, err)
+	}
+	defer func() { _ = response.Body.Close() }()
+	if body, err = io.ReadAll(io.LimitReader(response.Body, maxResponse)); err != nil {
+		return fmt.Errorf("%w: %w", ErrUnreachable, err)
+	}
+	if status := response.StatusCode; status/100 != 2 {
+		e := &Error{Status: status, Code: status, Message: http.StatusText(status)}
+		_ = json.Unmarshal(body, e) // a proxy's error page is not JSON
+		return e
+	}
+	if out != nil && json.Unmarshal(body, out) != nil {
+		return fmt.Errorf("the response of %s is not that of a schema registry", request.URL.Redacted())
+	}
+	return nil
+}

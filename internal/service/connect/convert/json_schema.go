@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package convert
+
+import (
+	"gregor/connect"
+	"gregor/internal/schema"
+	"gregor/internal/schema/registryclient"
+	"gregor/internal/service/connect/convert/jsondata"
+	"gregor/internal/service/connect/convert/schemadata"
+)
+
+func (o Options) jsonSchemaPlugin() connect.Plugin {
+	return o.registryPlugin("io.confluent.connect.json.JsonSchemaConverter", "Reads and writes JSON, with JSON Schemas in a registry.", jsonSchemaMapping,
+		flag("object.additional.properties", true, "Whether the schemas of structs allow other properties."),
+		flag("use.optional.for.nonrequired", false, `Whether schemas list their required fields in "required".`),
+		flag("json.fail.invalid.schema", false, "Whether every record is validated against all keywords of its schema."),
+		decimalFormatSetting(), ignored("schemas.cache.size"))
+}
+
+func jsonSchemaMapping(c connect.Config) mapping {
+	o := schemadata.Options{
+		Format: jsondata.Format{JSONSchema: true, NumericDecimals: c.String("decimal.format") == "NUMERIC", KeepNull: c.Bool(keepNullSetting)},
+		Closed: !c.Bool("object.additional.properties"), OptionalNonRequired: c.Bool("use.optional.for.nonrequired"),
+	}
+	validate := c.Bool("json.fail.invalid.schema")
+	return mapping{schema.JSON, o.Describe, func(r registryclient.Registered, _ []int) (codec, error) {
+		s, err := o.Parse(r.Text, r.Imports(), int32(r.Version))
+		j := jsonSchemaCodec{o.Format, r.Schema, s, validate, validate || usesGivenSchema(c)}
+		return codec{j.decode, j.append}, err
+	}}
+}
+
+type jsonSchemaCodec struct {
+	format                        jsondata.Format
+	registered                    *schema.Schema
+	schema                        *connect.Schema
+	validateRead, validateWritten bool
+}
+
+func (j jsonSchemaCodec) decode(payload []byte) (connect.Data, error) {
+	text, err := jsondata.Text(payload)
+	if err == nil && j.validateRead {
+		err = j.registered.Validate([]byte(text), nil)
+	}
+	if err != nil {
+		return connect.Data{}, err
+	}
+	v, err := j.format.Decode(text, j.schema)
+	return connect.Data{Schema: j.schema, Value: v}, err
+}
+
+// append leaves out the null fields of structs if the schema does not allow them.
+func (j jsonSchemaCodec) append(dst []byte, d connect.Data) ([]byte, error) {
+	out, err := j.format.Append(dst, d.Schema, d.Value)
+	if err != nil || !j.validateWritten {
+		return out, err
+	}
+	if err = j.registered.Validate(out[len(dst):], nil); err != nil && !j.format.OmitNull {
+		j.format.OmitNull = true
+		return j.append(dst, d)
+	}
+	return out, err
+}

@@ -1,0 +1,315 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package jsondata
+
+import (
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"gregor/connect"
+	"gregor/internal/service/connect/convert/values"
+)
+
+// Format says how values are written. Its zero value is JsonConverter's default.
+type Format struct {
+	NumericDecimals bool // write decimals as numbers, not in base64
+	KeepNull        bool // do not replace null by the default
+	OmitNull        bool // leave out the fields of a struct that are null
+	JSONSchema      bool // a union is its member alone; an entry of a connect.Map is {"key","value"}
+}
+
+// Decode reads a value of the schema, which may be nil.
+func (f Format) Decode(text string, schema *connect.Schema) (any, error) {
+	d := decoder{scanner: scanner{text: text}, Format: f}
+	if d.peek(); d.pos == len(text) {
+		return d.null(schema)
+	}
+	v, err := d.value(schema)
+	if err != nil {
+		return nil, err
+	}
+	return v, d.end()
+}
+
+type decoder struct {
+	scanner
+	Format
+	exact bool // a member that the struct lacks is an error
+	spent int  // values made, in units of about 16 bytes
+}
+
+var errTooLarge = errors.New("the schema's fields and defaults make the JSON too large for its size")
+
+// spend bounds what a record can grow to: "{}" may stand for thousands of fields, and "null" for a large default.
+func (d *decoder) spend(n int) error {
+	if d.spent += n; d.spent > 100_000+16*len(d.text) {
+		return errTooLarge
+	}
+	return nil
+}
+
+func weight(v any) int {
+	n := 1
+	switch v := v.(type) {
+	case string:
+		n += len(v) / 16
+	case []byte:
+		n += len(v) / 16
+	case []any:
+		for _, e := range v {
+			n += weight(e)
+		}
+	}
+	for _, e := range values.Entries(v) {
+		n += weight(e.Key) + weight(e.Value)
+	}
+	return n
+}
+
+func (d *decoder) null(s *connect.Schema) (any, error) {
+	if s == nil {
+		return nil, nil
+	}
+	if s.Default != nil && (!d.KeepNull || !s.Optional) {
+		return s.Default, d.spend(weight(s.Default))
+	}
+	return s.Physical(nil)
+}
+
+// Differs from Kafka: a value of another type or beyond the type's range is an
+// error, where Kafka reads 0, false, null or the low bits.
+func (d *decoder) value(s *connect.Schema) (any, error) {
+	if d.word("null") {
+		return d.null(s)
+	}
+	if s == nil {
+		return d.schemaless()
+	}
+	switch s.Kind {
+	case connect.KindString:
+		return d.string()
+	case connect.KindBool:
+		return d.boolean("true or false")
+	case connect.KindBytes:
+		return d.bytes(s)
+	case connect.KindFloat32:
+		f, err := d.float(32)
+		return float32(f), err
+	case connect.KindFloat64:
+		return d.float(64)
+	case connect.KindArray:
+		return d.list(s.Elem)
+	case connect.KindMap:
+		if d.asObject(s) {
+			return d.stringMap(s.Elem)
+		}
+		return d.entries(s)
+	case connect.KindStruct:
+		if d.JSONSchema && values.IsUnion(s) {
+			return d.union(s)
+		}
+		return d.fields(s)
+	}
+	return d.integer(s)
+}
+
+func (f Format) asObject(s *connect.Schema) bool {
+	return s.Key == nil || s.Key.Kind == connect.KindString && (!f.JSONSchema || !s.Key.Optional)
+}
+
+// Differs from Kafka: a number too large for int64 or float64 is kept, as a decimal.
+func (d *decoder) schemaless() (any, error) {
+	switch d.peek() {
+	case '"':
+		return d.string()
+	case '{':
+		return d.stringMap(nil)
+	case '[':
+		return d.list(nil)
+	case 't', 'f':
+		return d.boolean("a value")
+	}
+	text, integral, err := d.number("a value")
+	if err != nil {
+		return nil, err
+	}
+	if integral {
+		if n, err := strconv.ParseInt(text, 10, 64); err == nil {
+			return n, nil
+		}
+	} else if f, err := strconv.ParseFloat(text, 64); err == nil {
+		return f, nil
+	}
+	return connect.ParseDecimal(text)
+}
+
+func (d *decoder) boolean(what string) (bool, error) {
+	if yes := d.word("true"); yes || d.word("false") {
+		return yes, nil
+	}
+	return false, d.expected(what)
+}
+
+func (d *decoder) integer(s *connect.Schema) (any, error) {
+	text, _, err := d.number("an integer")
+	if err != nil {
+		return nil, err
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil {
+		f, _ := strconv.ParseFloat(text, 64)
+		if f != math.Trunc(f) || math.Abs(f) >= 1<<53 {
+			return nil, fmt.Errorf("%.40s is not an %s", text, s.Kind)
+		}
+		n = int64(f)
+	}
+	v, err := values.Narrow(n, s.Kind)
+	if err != nil {
+		return nil, err
+	}
+	return s.Logical(v)
+}
+
+func (d *decoder) float(bits int) (float64, error) {
+	switch {
+	case d.word(`"NaN"`):
+		return math.NaN(), nil
+	case d.word(`"Infinity"`):
+		return math.Inf(1), nil
+	case d.word(`"-Infinity"`):
+		return math.Inf(-1), nil
+	}
+	text, _, err := d.number("a number")
+	if err != nil {
+		return 0, err
+	}
+	f, err := strconv.ParseFloat(text, bits)
+	if err != nil {
+		return 0, fmt.Errorf("%.40s is out of the range of float%d", text, bits)
+	}
+	return f, nil
+}
+
+func (d *decoder) bytes(s *connect.Schema) (any, error) {
+	if s.Name == connect.DecimalName && d.peek() != '"' {
+		text, _, err := d.number("a decimal")
+		if err != nil {
+			return nil, err
+		}
+		return connect.ParseDecimal(text)
+	}
+	text, err := d.string()
+	if err != nil {
+		return nil, err
+	}
+	b, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(text, "=\r\n"))
+	if err != nil {
+		return nil, err
+	}
+	return s.Logical(b)
+}
+
+func (d *decoder) list(elem *connect.Schema) ([]any, error) {
+	list := []any{}
+	err := d.array(func() error {
+		v, err := d.value(elem)
+		list = append(list, v)
+		return err
+	})
+	return list, err
+}
+
+func (d *decoder) stringMap(elem *connect.Schema) (map[string]any, error) {
+	m := map[string]any{}
+	return m, d.object(func(name string) (err error) {
+		m[name], err = d.value(elem)
+		return err
+	})
+}
+
+func (d *decoder) entries(s *connect.Schema) (any, error) {
+	entries := connect.Map{}
+	pair := &connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{{Name: "key", Schema: s.Key}, {Name: "value", Schema: s.Elem}}}
+	err := d.array(func() error {
+		e, err := d.entry(pair)
+		entries = append(entries, connect.MapEntry{Key: e.Values[0], Value: e.Values[1]})
+		return err
+	})
+	return values.FromEntries(s, entries), err
+}
+
+func (d *decoder) entry(pair *connect.Schema) (connect.Struct, error) {
+	if d.JSONSchema {
+		return d.fields(pair)
+	}
+	e, n := connect.NewStruct(pair), 0
+	err := d.array(func() (err error) {
+		if n++; n > 2 {
+			return d.skip()
+		}
+		e.Values[n-1], err = d.value(pair.Fields[n-1].Schema)
+		return err
+	})
+	if err == nil && n != 2 {
+		err = fmt.Errorf("an entry of a map is [key, value], found %d elements", n)
+	}
+	return e, err
+}
+
+func (d *decoder) fields(s *connect.Schema) (connect.Struct, error) {
+	v, i := connect.NewStruct(s), -1
+	if err := d.spend(len(s.Fields)); err != nil {
+		return v, err
+	}
+	err := d.object(func(name string) (err error) {
+		if i++; i == len(s.Fields) || s.Fields[i].Name != name { // members mostly come in the order of the fields
+			i = s.Index(name)
+		}
+		switch {
+		case i < 0 && d.exact:
+			return errNoMember
+		case i < 0:
+			return d.skip()
+		}
+		if v.Values[i], err = d.value(s.Fields[i].Schema); err != nil {
+			return values.InField(name, err)
+		}
+		return nil
+	})
+	if err != nil {
+		return v, err
+	}
+	for i, f := range s.Fields {
+		if v.Values[i] == nil {
+			if v.Values[i], err = d.null(f.Schema); err != nil {
+				return v, values.InField(f.Name, err)
+			}
+		}
+	}
+	return v, nil
+}
+
+var errNoMember = errors.New("the value fits no alternative of its schema")
+
+// union takes the first alternative that keeps all of the value, or else the first that fits.
+func (d *decoder) union(s *connect.Schema) (any, error) {
+	start, strict := d.scanner, d.exact
+	defer func() { d.exact = strict }()
+	for d.exact = true; ; d.exact = false {
+		for i, f := range s.Fields {
+			if member, err := d.value(f.Schema); err == nil {
+				v := connect.NewStruct(s)
+				v.Values[i] = member
+				return v, nil
+			}
+			d.scanner = start
+		}
+		if d.exact == strict {
+			return nil, errNoMember
+		}
+	}
+}

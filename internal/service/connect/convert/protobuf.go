@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package convert
+
+import (
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"gregor/connect"
+	"gregor/internal/schema"
+	"gregor/internal/schema/registryclient"
+	"gregor/internal/service/connect/convert/protodata"
+	"gregor/internal/service/connect/convert/values"
+)
+
+func (o Options) protobufPlugin() connect.Plugin {
+	return o.registryPlugin("io.confluent.connect.protobuf.ProtobufConverter", "Reads and writes Protobuf, with schemas in a registry.", protobufMapping,
+		flag("enhanced.protobuf.schema.support", false, "Whether the names of structs include the package."),
+		flag("int.for.enums", false, "Whether enums are read as numbers instead of names."),
+		flag("optional.for.nullables", false, "Whether optional fields are declared optional. If not, null is read back as 0, false or empty."),
+		flag("wrapper.for.nullables", false, "Whether wrappers such as google.protobuf.StringValue stand for optional fields."),
+		flag("wrapper.for.raw.primitives", true, "Whether a wrapper stands for a whole key or value that is not a struct."),
+		flag("generate.index.for.unions", true, "Whether the field for a oneof has a number after its name."),
+		scrubSetting(), ignored("schemas.cache.config"))
+}
+
+func protobufMapping(c connect.Config) mapping {
+	o := protodata.Options{
+		Enhanced: c.Bool("enhanced.protobuf.schema.support"), Scrub: c.Bool("scrub.invalid.names"), IntEnums: c.Bool("int.for.enums"),
+		Optionals: c.Bool("optional.for.nullables"), Wrappers: c.Bool("wrapper.for.nullables"), RootWrapper: c.Bool("wrapper.for.raw.primitives"),
+		IndexedOneof: c.Bool("generate.index.for.unions"), KeepNull: c.Bool(keepNullSetting),
+	}
+	return mapping{schema.Protobuf, o.Describe, func(r registryclient.Registered, indexes []int) (codec, error) {
+		descriptor, err := r.Message(indexes)
+		if err != nil {
+			return codec{}, err
+		}
+		message := o.New(descriptor, int32(r.Version))
+		return codec{message.Decode, func(dst []byte, d connect.Data) ([]byte, error) { return message.Append(dst, d.Value) }}, nil
+	}}
+}
+
+// messageIndexes selects the message of a Protobuf file that is named like the data, or else the first.
+func messageIndexes(registered *schema.Schema, data *connect.Schema) []int {
+	if file := registered.File(); file != nil && data != nil {
+		_, name := values.SplitName(data.Name)
+		if message := file.Messages().ByName(protoreflect.Name(name)); message != nil {
+			return schema.Indexes(message)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package protodata
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"gregor/connect"
+	"gregor/internal/service/connect/convert/values"
+)
+
+// Append writes a struct or a map as a message. Fields are matched by name.
+func (c *Codec) Append(dst []byte, v any) ([]byte, error) {
+	e := encoder{dst, c.keepNull}
+	err := e.message(c.root.message, v, 0)
+	return e.out, err
+}
+
+type encoder struct {
+	out      []byte
+	keepNull bool
+}
+
+func mismatch(typ string, v any) error {
+	return fmt.Errorf("the value (%s) does not fit Protobuf's %s", connect.TypeName(v), typ)
+}
+
+func (e *encoder) message(m *message, v any, depth int) error {
+	if depth > values.MaxDepth {
+		return values.ErrTooDeep
+	}
+	var fields []any
+	if connect.KindOf(v) >= connect.KindMap {
+		fields = make([]any, len(m.fields))
+		if err := e.collect(m, fields, v); err != nil {
+			return err
+		}
+	} else if fields = m.split(v); fields == nil {
+		return mismatch(m.name, v)
+	}
+	for i, f := range m.fields {
+		if f.member > 0 && fields[i] != nil && slices.ContainsFunc(fields[i-f.member:i], func(v any) bool { return v != nil }) {
+			return fmt.Errorf("several fields of the oneof %s are set", f.ContainingOneof().Name())
+		}
+		if err := e.field(f, fields[i], depth+1); err != nil {
+			return values.InField(f.name, err)
+		}
+	}
+	return nil
+}
+
+// collect puts the fields of v in the order of the message.
+func (e *encoder) collect(m *message, fields []any, v any) (err error) {
+	x, ok := v.(connect.Struct)
+	if !ok {
+		for _, entry := range values.Entries(v) {
+			if err := e.assign(m, fields, values.Literal(entry.Key), entry.Value); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	for i := 0; i < len(x.Values) && err == nil; i++ {
+		f, member := x.Schema.Fields[i], x.Values[i]
+		if !f.Schema.Optional || !e.keepNull && !isOneof(x.Schema) {
+			member = x.At(i)
+		}
+		switch {
+		case isOneof(f.Schema):
+			err = e.collect(m, fields, member)
+		case i < len(fields) && m.fields[i].name == f.Name:
+			fields[i] = member
+		default:
+			err = e.assign(m, fields, f.Name, member)
+		}
+	}
+	return err
+}
+
+// assign refuses to drop a field that has a value.
+func (e *encoder) assign(m *message, fields []any, name string, v any) error {
+	switch f := m.byName[values.Scrub(name)]; {
+	case v == nil:
+	case f != nil:
+		fields[f.index] = v
+	case m.schema.Index(name) >= 0 && connect.KindOf(v) >= connect.KindMap: // a oneof
+		return e.collect(m, fields, v)
+	default:
+		return fmt.Errorf("the Protobuf message %s has no field %q", m.name, name)
+	}
+	return nil
+}
+
+func (e *encoder) field(f *field, v any, depth int) error {
+	list, isList := v.([]any)
+	switch {
+	case v == nil && f.required:
+		return errRequired
+	case v == nil:
+		return nil
+	case !f.repeated:
+		return e.element(f, v, depth)
+	case f.isMap && connect.KindOf(v) == connect.KindMap:
+		for _, entry := range values.Entries(v) {
+			list = append(list, connect.Struct{Schema: f.schema, Values: []any{entry.Key, entry.Value}})
+		}
+	case !isList:
+		return mismatch("repeated field", v)
+	case f.IsPacked() && len(list) > 0:
+		return e.delimited(f, func() error { return each(list, func(v any) error { return e.scalar(f, v) }) })
+	}
+	return each(list, func(v any) error { return e.element(f, v, depth) })
+}
+
+func each(list []any, write func(any) error) error {
+	for _, v := range list {
+		if v == nil {
+			return errors.New("an array cannot hold null in Protobuf")
+		}
+		if err := write(v); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *encoder) delimited(f *field, write func() error) error {
+	e.out = protowire.AppendTag(e.out, f.number, protowire.BytesType)
+	start := len(e.out)
+	err := write()
+	e.out = slices.Insert(e.out, start, protowire.AppendVarint(make([]byte, 0, 10), uint64(len(e.out)-start))...)
+	return err
+}
+
+func (e *encoder) element(f *field, v any, depth int) error {
+	if f.kind == protoreflect.MessageKind {
+		return e.delimited(f, func() error { return e.message(f.message, v, depth) })
+	}
+	before := len(e.out)
+	e.out = protowire.AppendTag(e.out, f.number, f.wireType())
+	if f.kind == protoreflect.GroupKind {
+		err := e.message(f.message, v, depth)
+		e.out = protowire.AppendTag(e.out, f.number, protowire.EndGroupType)
+		return err
+	}
+	start := len(e.out)
+	err := e.scalar(f, v)
+	if !f.presence && !f.repeated && !slices.ContainsFunc(e.out[start:], func(b byte) bool { return b != 0 }) {
+		e.out = e.out[:before] // a zero is left out, so that a key has the bytes that other producers give it
+	}
+	return err
+}
+
+func (e *encoder) scalar(f *field, v any) error {
+	if text, ok := v.(string); ok && f.kind == protoreflect.StringKind {
+		if !utf8.ValidString(text) {
+			text = strings.ToValidUTF8(text, "\ufffd")
+		}
+		e.out = protowire.AppendString(e.out, text)
+		return nil
+	}
+	if b, ok := v.([]byte); ok && f.kind == protoreflect.BytesKind {
+		e.out = protowire.AppendBytes(e.out, b)
+		return nil
+	}
+	switch bits, ok := f.bits(v); {
+	case !ok || f.wireType() == protowire.BytesType:
+		return mismatch(f.kind.String(), v)
+	case f.wireType() == protowire.Fixed32Type:
+		e.out = protowire.AppendFixed32(e.out, uint32(bits))
+	case f.wireType() == protowire.Fixed64Type:
+		e.out = protowire.AppendFixed64(e.out, bits)
+	default:
+		e.out = protowire.AppendVarint(e.out, bits)
+	}
+	return nil
+}
+
+func (f *field) bits(v any) (uint64, bool) {
+	n, ok := values.Int(v)
+	switch f.kind {
+	case protoreflect.BoolKind:
+		b, ok := v.(bool)
+		return protowire.EncodeBool(b), ok
+	case protoreflect.FloatKind:
+		x, ok := values.Float(v)
+		return uint64(math.Float32bits(float32(x))), ok
+	case protoreflect.DoubleKind:
+		x, ok := values.Float(v)
+		return math.Float64bits(x), ok
+	case protoreflect.EnumKind:
+		if named := f.Enum().Values().ByName(protoreflect.Name(values.Literal(v))); named != nil {
+			return uint64(named.Number()), true
+		}
+		n, err := strconv.ParseInt(values.Literal(v), 10, 32)
+		return uint64(n), err == nil
+	case protoreflect.Uint32Kind, protoreflect.Fixed32Kind:
+		ok = ok && int64(uint32(n)) == n
+	case protoreflect.Int32Kind, protoreflect.Sint32Kind, protoreflect.Sfixed32Kind:
+		ok = ok && int64(int32(n)) == n
+	}
+	if f.kind == protoreflect.Sint32Kind || f.kind == protoreflect.Sint64Kind {
+		return protowire.EncodeZigZag(n), ok
+	}
+	return uint64(n), ok
+}

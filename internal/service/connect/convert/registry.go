@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package convert
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/connect"
+	"gregor/internal/schema"
+	"gregor/internal/schema/registryclient"
+	"gregor/internal/service/connect/cache"
+	"gregor/internal/service/connect/catalog"
+)
+
+// A codec reads and writes the payloads of one registered schema.
+type codec struct {
+	decode func(payload []byte) (connect.Data, error)
+	append func(dst []byte, d connect.Data) ([]byte, error)
+}
+
+// A mapping is what differs between the converters that use a registry.
+type mapping struct {
+	format   schema.Format
+	describe func(*connect.Schema) (text, name string, err error)
+	compile  func(r registryclient.Registered, indexes []int) (codec, error)
+}
+
+func registrySettings() []connect.Setting {
+	strategy := func(part string) connect.Setting {
+		return connect.Setting{
+			Name: part + ".subject.name.strategy", Default: "TopicNameStrategy",
+			Doc:   "How the subjects of " + part + "s are named: TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy.",
+			Check: func(name string) error { _, err := schema.ParseStrategy(name); return err },
+		}
+	}
+	return []connect.Setting{
+		{Name: "schema.registry.url", Type: connect.SettingList, Importance: "HIGH", Doc: "The URLs of the registry. In a server that runs a registry, that one by default."},
+		{Name: "basic.auth.user.info", Type: connect.SettingPassword, Doc: "USER:PASSWORD for the registry."},
+		{Name: "bearer.auth.token", Type: connect.SettingPassword, Doc: "A token for the registry."},
+		{Name: "schema.registry.ssl.*", Doc: "TLS settings for the registry, named as those of Kafka's clients."},
+		flag("auto.register.schemas", true, "Whether new schemas are registered. If not, they must be in the registry."),
+		flag("normalize.schemas", false, "Whether the registry normalizes schemas before it compares them."),
+		flag("use.latest.version", false, "Without auto.register.schemas: whether to write with the subject's latest schema."),
+		{Name: "use.schema.id", Type: connect.SettingInt, Default: "-1", Doc: "Without auto.register.schemas: the id of the schema to write with."},
+		strategy("key"), strategy("value"),
+		flag(keepNullSetting, false, "Whether null stays null in an optional field that has a default."),
+		ignored("basic.auth.credentials.source"), ignored("latest.compatibility.strict"), ignored("id.compatibility.strict"),
+	}
+}
+
+const keepNullSetting = "ignore.default.for.nullables"
+
+func (o Options) registryPlugin(class, doc string, create func(connect.Config) mapping, settings ...connect.Setting) connect.Plugin {
+	p := catalog.Plugin(class, doc, append(registrySettings(), settings...)...)
+	p.Converter = func(c connect.Config, isKey bool) (_ connect.Converter, err error) {
+		r := &registryConverter{mapping: create(c), ctx: cmp.Or(o.Context, context.Background()), config: c, isKey: isKey}
+		for _, name := range []string{"schema.registry.ssl.keystore.location", "schema.registry.ssl.truststore.location"} {
+			if !c.Has(name) {
+				continue
+			}
+			if err := connect.AccessFrom(r.ctx).CheckPath(c.String(name)); err != nil {
+				return nil, connect.InvalidSetting(name, "%v", err)
+			}
+		}
+		fallback := registryclient.Config{HTTP: o.HTTP, Dial: connect.AccessFrom(r.ctx).DialContext}
+		if o.RegistryURL != "" {
+			fallback.URLs = []string{o.RegistryURL}
+		}
+		if r.client, err = registryclient.FromProperties(c, fallback); err != nil {
+			return nil, connect.InvalidSetting("schema.registry.url", "%v", err)
+		}
+		strategy := c.String("value.subject.name.strategy")
+		if isKey {
+			strategy = c.String("key.subject.name.strategy")
+		}
+		r.strategy, err = schema.ParseStrategy(strategy)
+		return r, err
+	}
+	return p
+}
+
+// usesGivenSchema reports whether records are written with a schema that was not derived from theirs.
+func usesGivenSchema(c connect.Config) bool {
+	return !c.Bool("auto.register.schemas") && (c.Bool("use.latest.version") || c.Int("use.schema.id") >= 0)
+}
+
+type registryConverter struct {
+	mapping
+	ctx      context.Context
+	config   connect.Config
+	client   *registryclient.Client
+	strategy schema.Strategy
+	isKey    bool
+	readers  cache.Map[readerKey, codec]
+	writers  cache.Map[writerKey, *writer]
+	slab     slab
+}
+
+type readerKey struct {
+	topic   string
+	schema  *schema.Schema
+	message string // in a Protobuf file
+}
+
+type writerKey struct {
+	topic  string
+	schema *connect.Schema
+}
+
+// A writer is the outcome of asking the registry. A refusal is kept for a moment, so that not every record asks again.
+type writer struct {
+	codec
+	prefix  []byte
+	err     error
+	expires time.Time // zero: never
+}
+
+func classify(err error) error {
+	if registryclient.IsRetriable(err) {
+		return connect.Retriable(err)
+	}
+	return err
+}
+
+func (r *registryConverter) Decode(topic string, headers []connect.Header, b []byte) (connect.Data, error) {
+	if b == nil {
+		return connect.Data{}, nil
+	}
+	var id []byte
+	for _, h := range headers {
+		if h.Key == schema.HeaderName(r.isKey) {
+			id, _ = h.Data.Value.([]byte)
+		}
+	}
+	v, err := r.client.Split(r.ctx, b, id)
+	if errors.Is(err, schema.ErrNoID) {
+		return connect.Data{}, fmt.Errorf("%w; plain JSON needs JsonConverter, and text StringConverter", err)
+	} else if err != nil {
+		return connect.Data{}, classify(err)
+	}
+	key := readerKey{topic: topic, schema: v.Schema}
+	if len(v.Indexes) > 0 {
+		key.message = v.Name(v.Indexes)
+	}
+	c, err := r.readers.Get(key, func(readerKey) (codec, error) { return r.newReader(topic, v) })
+	if err != nil {
+		return connect.Data{}, classify(err)
+	}
+	return c.decode(v.Payload)
+}
+
+// newReader gives the Connect schema the version that it has in the topic's subject, if it is there.
+func (r *registryConverter) newReader(topic string, v registryclient.Value) (codec, error) {
+	found, err := r.client.Lookup(r.ctx, r.strategy.Subject(topic, r.isKey, v.Name(v.Indexes)), v.Source, false)
+	if registryclient.IsRetriable(err) {
+		return codec{}, err
+	}
+	v.Version = found.Version
+	return r.newCodec(v.Registered, v.Indexes)
+}
+
+func (r *registryConverter) newCodec(s registryclient.Registered, indexes []int) (codec, error) {
+	if format := cmp.Or(s.Format, schema.Avro); format != r.format {
+		return codec{}, fmt.Errorf("schema %d is of type %s, but the converter is for %s", s.ID, format, r.format)
+	}
+	return r.compile(s, indexes)
+}
+
+func (r *registryConverter) Encode(topic string, headers *[]connect.Header, d connect.Data) ([]byte, error) {
+	if d.Value == nil {
+		return nil, nil
+	}
+	key := writerKey{topic, d.Schema}
+	w, _ := r.writers.Get(key, func(key writerKey) (*writer, error) { return r.newWriter(key), nil })
+	if !w.expires.IsZero() && time.Now().After(w.expires) {
+		*w = *r.newWriter(key)
+	}
+	if w.err != nil {
+		return nil, classify(w.err)
+	}
+	// A reader would prefer an id that the record brought along in a header to the one written here.
+	stale := func(h connect.Header) bool { return h.Key == schema.HeaderName(r.isKey) }
+	if headers != nil && slices.ContainsFunc(*headers, stale) {
+		*headers = slices.DeleteFunc(slices.Clone(*headers), stale)
+	}
+	return r.slab.keep(w.append(append(r.slab.next(), w.prefix...), d))
+}
+
+func (r *registryConverter) newWriter(key writerKey) *writer {
+	w := &writer{}
+	s, err := r.schemaFor(key)
+	if err == nil {
+		indexes := messageIndexes(s.Schema, key.schema)
+		w.prefix = s.AppendPrefix(nil, s.ID, indexes)
+		w.codec, err = r.newCodec(s, indexes)
+	}
+	if w.err = err; err != nil {
+		w.expires = time.Now().Add(200 * time.Millisecond)
+	} else if usesGivenSchema(r.config) {
+		w.expires = time.Now().Add(10 * time.Second)
+	}
+	return w
+}
+
+func (r *registryConverter) schemaFor(key writerKey) (s registryclient.Registered, err error) {
+	text, name, err := r.describe(key.schema)
+	subject, given := r.strategy.Subject(key.topic, r.isKey, name), usesGivenSchema(r.config)
+	source, normalize := schema.Source{Format: r.format, Text: text}, r.config.Bool("normalize.schemas")
+	switch {
+	case given && r.config.Int("use.schema.id") >= 0:
+		return r.client.ByID(r.ctx, r.config.Int("use.schema.id"))
+	case err != nil && !given:
+		return s, err
+	case name == "" && r.strategy != schema.TopicName:
+		return s, errors.New("the subject name strategy needs a struct with a name; SetSchemaMetadata gives it one")
+	case given:
+		s, err = r.client.Version(r.ctx, subject, registryclient.Latest)
+	case r.config.Bool("auto.register.schemas"):
+		s, err = r.client.Register(r.ctx, subject, source, normalize)
+	default:
+		s, err = r.client.Lookup(r.ctx, subject, source, normalize)
+	}
+	if err != nil {
+		err = fmt.Errorf("subject %s: %w", subject, err)
+	}
+	return s, err
+}

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package expr
+
+import (
+	"strconv"
+
+	"gregor/connect"
+	"gregor/internal/service/connect/convert/values"
+)
+
+var variables = []string{"key", "value", "headers", "topic", "partition", "offset", "timestamp"}
+
+// Path is a variable, or a field or an element inside one.
+type Path struct {
+	Variable string
+	Steps    []any // a string for a field, an int64 for an element
+}
+
+// String returns the path as it is written in an expression.
+func (p Path) String() string {
+	text := p.Variable
+	for _, step := range p.Steps {
+		switch name, ok := step.(string); {
+		case !ok:
+			text += "[" + values.Literal(step) + "]"
+		case isName(name):
+			text += "." + name
+		default:
+			text += "[" + strconv.Quote(name) + "]"
+		}
+	}
+	return text
+}
+
+// Get returns the value at the path, or nil if there is none.
+func (p Path) Get(r *Record) any {
+	v := r.variable(p.Variable)
+	for _, step := range p.Steps {
+		v, _ = member(v, step)
+	}
+	return v
+}
+
+func (r *Record) variable(name string) any {
+	switch name {
+	case "key":
+		return r.Key
+	case "value":
+		return r.Value
+	case "headers":
+		return r.Headers
+	case "topic":
+		return r.Topic
+	case "partition":
+		return r.Partition
+	case "offset":
+		return r.Offset
+	}
+	if r.Time.IsZero() {
+		return nil
+	}
+	return r.Time.UnixMilli()
+}
+
+func member(v, step any) (_ any, found bool) {
+	name, named := step.(string)
+	switch v := v.(type) {
+	case map[string]any:
+		if e, ok := v[name]; ok && named {
+			return e, true
+		}
+	case connect.Struct:
+		return v.Get(name), v.Schema.Index(name) >= 0
+	case connect.Map:
+		for _, e := range v {
+			if equal(e.Key, step) {
+				return e.Value, true
+			}
+		}
+	case []any:
+		n := int64(len(v))
+		if i, ok := step.(int64); ok && -n <= i && i < n {
+			return v[(i+n)%n], true
+		}
+	}
+	return nil, false
+}

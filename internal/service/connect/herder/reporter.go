@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package herder
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"gregor/internal/service/connect/plan"
+	"gregor/internal/service/connect/store"
+)
+
+const (
+	maxTrace = 64 << 10
+	// reportPause lets changes accumulate, and slows down two workers that disagree for a moment.
+	reportPause = 20 * time.Millisecond
+)
+
+// reporter keeps the status topic equal to what runs here. One goroutine owns it.
+type reporter struct {
+	h        *Herder
+	reported map[plan.Job]store.Status
+}
+
+func (h *Herder) reportStatuses(ctx context.Context) {
+	r, done := reporter{h: h}, make(chan struct{})
+	for ctx.Err() == nil {
+		_, topicChanged := h.statuses.Watch()
+		_, membershipChanged := h.membership.Watch()
+		if err := r.report(ctx); err != nil && ctx.Err() == nil {
+			h.Log.Warn("cannot report the status of tasks; trying again", "error", err)
+			pause(ctx, 2*time.Second)
+			continue
+		}
+		close(done)
+		done = make(chan struct{})
+		select {
+		case done = <-h.flushRequests:
+			continue
+		case <-h.statusChanged:
+		case <-topicChanged:
+		case <-membershipChanged:
+		case <-ctx.Done():
+		}
+		pause(ctx, reportPause)
+	}
+}
+
+func (r *reporter) report(ctx context.Context) error {
+	for _, step := range []func(context.Context) error{r.reportJobs, r.reportTopics, r.removeOutdated} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (h *Herder) localStatus(in *instance) store.Status {
+	s := in.status()
+	trace := strings.ToValidUTF8(s.Trace[:min(len(s.Trace), maxTrace)], "?") // it must read back equal
+	return store.Status{State: s.State, Trace: trace, WorkerID: h.WorkerID, Version: in.version}
+}
+
+// reportJobs writes what has changed here, and what a former owner has overwritten.
+func (r *reporter) reportJobs(ctx context.Context) error {
+	s, stored, generation := r.h.configs.Load(), r.h.statuses.Load().Jobs, r.h.membership.Load().generation
+	current := map[plan.Job]store.Status{}
+	var records []store.Record
+	for j, in := range r.h.running.Load() {
+		status, found := r.h.localStatus(in), stored[j]
+		current[j], found.Generation = status, 0
+		if s.Has(j) && (status != r.reported[j] || status != found && stored[j].Generation <= generation) {
+			status.Generation = generation
+			records = append(records, status.Record(j))
+		}
+	}
+	for j := range r.reported {
+		if _, runs := current[j]; !runs && s.Has(j) && stored[j].WorkerID == r.h.WorkerID {
+			records = append(records, unassigned(stored[j], generation).Record(j))
+		}
+	}
+	err := r.h.statusLog.Append(ctx, records...)
+	if err == nil {
+		r.reported = current
+	}
+	return err
+}
+
+func unassigned(s store.Status, generation int32) store.Status {
+	s.State, s.Trace, s.Generation = store.Unassigned, "", generation
+	return s
+}
+
+// reportTopics writes first uses of topics. After a reset, a task reports its next use again.
+func (r *reporter) reportTopics(ctx context.Context) error {
+	for j, in := range r.h.running.Load() {
+		stored := r.h.statuses.Load().Topics
+		var added []string
+		var records []store.Record
+		for key, reported := range in.topics.Range {
+			topic, _ := key.(string)
+			use := store.TopicUse{Connector: j.Connector, Topic: topic}
+			if was, _ := reported.(bool); !was {
+				added, records = append(added, topic), append(records, use.Record(j.Task, time.Now()))
+			} else if !stored[use] {
+				in.topics.Delete(topic)
+				in.handle.ResetTopics()
+			}
+		}
+		if err := r.h.statusLog.Append(ctx, records...); err != nil {
+			return err
+		}
+		for _, topic := range added {
+			in.topics.Store(topic, true)
+		}
+	}
+	return nil
+}
+
+// removeOutdated is the leader's part: it removes the statuses of deleted jobs, and corrects those of absent
+// workers. Only the leader adds jobs, so its configuration is never behind a status.
+//
+// Differs from Kafka, where the tasks of a dead worker stay RUNNING until another worker has started them.
+func (r *reporter) removeOutdated(ctx context.Context) error {
+	stored, m, s := r.h.statuses.Load(), r.h.membership.Load(), r.h.configs.Load()
+	if !m.stable || !m.leader {
+		return nil
+	}
+	var records []store.Record
+	for j, status := range stored.Jobs {
+		if !s.Has(j) {
+			records = append(records, store.StatusTombstone(j))
+		} else if !m.rejoinAt.IsZero() && m.owners[j] == "" && status.State != store.Unassigned && status.Generation < m.generation {
+			records = append(records, unassigned(status, m.generation).Record(j))
+		}
+	}
+	for use := range stored.Topics {
+		if !s.Has(plan.ConnectorJob(use.Connector)) {
+			records = append(records, use.Tombstone())
+		}
+	}
+	return r.h.statusLog.Append(ctx, records...)
+}

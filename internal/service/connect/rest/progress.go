@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rest
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"gregor/internal/service/connect/plan"
+	"gregor/internal/service/connect/store"
+	"gregor/internal/service/httpd"
+)
+
+// ProgressPath is Gregor's own route: a list of ConnectorStatus in which tasks have their Progress.
+const ProgressPath = "/gregor/status"
+
+// Progress is what only the worker of a task knows. It changes too often for the status topic.
+type Progress struct {
+	Waiting       string `json:"waiting,omitempty"`
+	PositionAgeMs *int64 `json:"position_age_ms"` // since the last commit; null before the first
+	Records       int64  `json:"records"`
+	Restarts      int    `json:"restarts"`
+	MemoryBytes   int64  `json:"memory_bytes"`
+	Done          bool   `json:"done"`
+}
+
+func (a *API) progress(ctx context.Context, r request) (response, error) {
+	if err := a.Herder.AwaitReadable(ctx); err != nil {
+		return response{}, err
+	}
+	s, all := a.Herder.Snapshot(), []ConnectorStatus{}
+	remote := map[string]map[plan.Job]*JobStatus{} // by worker
+	for _, name := range s.Names() {
+		c := a.statusOf(name, s.Connectors[name], store.Restart{})
+		for i := range c.Tasks {
+			j, t := plan.Job{Connector: name, Task: i}, &c.Tasks[i]
+			if t.Progress = a.localProgress(j, t.State); t.WorkerID != "" && t.WorkerID != a.Herder.WorkerID {
+				if remote[t.WorkerID] == nil {
+					remote[t.WorkerID] = map[plan.Job]*JobStatus{}
+				}
+				remote[t.WorkerID][j] = t
+			}
+		}
+		all = append(all, c)
+	}
+	if r.flag("forward", true) {
+		var asking sync.WaitGroup
+		for worker, tasks := range remote {
+			asking.Go(func() { a.addRemoteProgress(ctx, worker, tasks) })
+		}
+		asking.Wait()
+	}
+	return ok(all)
+}
+
+func (a *API) localProgress(j plan.Job, state string) *Progress {
+	s, here := a.Herder.Progress(j)
+	if !here && state == store.Unassigned {
+		return &Progress{Waiting: a.Herder.WhyUnassigned()}
+	} else if !here {
+		return nil
+	}
+	p := &Progress{Waiting: s.Waiting, Records: s.Records, Restarts: s.Restarts, MemoryBytes: s.MemoryUsed, Done: s.Done}
+	if !s.PositionTime.IsZero() {
+		p.PositionAgeMs = new(time.Since(s.PositionTime).Milliseconds())
+	}
+	return p
+}
+
+// addRemoteProgress leaves the tasks as they are if their worker is Kafka's or does not respond.
+func (a *API) addRemoteProgress(ctx context.Context, worker string, tasks map[plan.Job]*JobStatus) {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	scheme, _, _ := strings.Cut(a.Herder.URL, ":")
+	var all []ConnectorStatus
+	if (Call{Method: http.MethodGet, URL: scheme + "://" + worker + ProgressPath + "?forward=false"}).Do(ctx, a.Server.Client(), &all) != nil {
+		return
+	}
+	for _, c := range all {
+		for i, t := range c.Tasks {
+			if local := tasks[plan.Job{Connector: c.Name, Task: i}]; local != nil {
+				local.Progress = t.Progress
+			}
+		}
+	}
+}
+
+// FetchStatuses asks the worker at url for all connectors. If it is Kafka's, they have no Progress.
+func FetchStatuses(ctx context.Context, client *http.Client, url string) ([]ConnectorStatus, error) {
+	all := []ConnectorStatus{}
+	err := Call{Method: http.MethodGet, URL: url + ProgressPath}.Do(ctx, client, &all)
+	if refused, ok := errors.AsType[*httpd.Error](err); !ok || refused.Status != http.StatusNotFound {
+		return all, err
+	}
+	var expanded map[string]struct{ Status ConnectorStatus }
+	err = Call{Method: http.MethodGet, URL: url + "/connectors?expand=status"}.Do(ctx, client, &expanded)
+	for _, name := range slices.Sorted(maps.Keys(expanded)) {
+		all = append(all, expanded[name].Status)
+	}
+	return all, err
+}

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package store
+
+import (
+	"encoding/json"
+	"log/slog"
+	"maps"
+	"strings"
+	"time"
+
+	"gregor/internal/service/connect/plan"
+)
+
+// The states of connectors and tasks.
+const (
+	Unassigned = "UNASSIGNED"
+	Running    = "RUNNING"
+	Paused     = "PAUSED"
+	Failed     = "FAILED"
+	Restarting = "RESTARTING"
+	Stopped    = "STOPPED"
+)
+
+// Keys of the status topic (KafkaStatusBackingStore.java).
+const (
+	connectorStatusPrefix = "status-connector-"
+	taskStatusPrefix      = "status-task-"
+	topicStatusPrefix     = "status-topic-"
+	topicSeparator        = ":connector-"
+)
+
+// Status is what a worker reports about a job.
+type Status struct {
+	State      string `json:"state"`
+	Trace      string `json:"trace,omitempty"`
+	WorkerID   string `json:"worker_id"`
+	Generation int32  `json:"generation"`
+	Version    string `json:"version,omitempty"`
+}
+
+// TopicUse says that a connector has read or written a topic (KIP-558).
+type TopicUse struct{ Connector, Topic string }
+
+// StatusSnapshot is the content of the status topic. It is immutable.
+type StatusSnapshot struct {
+	Jobs   map[plan.Job]Status
+	Topics map[TopicUse]bool
+}
+
+// Record returns the record that reports the status for a job.
+func (s Status) Record(j plan.Job) Record { return newRecord(StatusTombstone(j).Key, s) }
+
+// StatusTombstone removes a job's status.
+func StatusTombstone(j plan.Job) Record {
+	if j.IsTask() {
+		return Record{Key: taskStatusPrefix + j.String()}
+	}
+	return Record{Key: connectorStatusPrefix + j.Connector}
+}
+
+// Record returns the record by which a task reports the use.
+func (u TopicUse) Record(task int, now time.Time) Record {
+	topic := map[string]any{"name": u.Topic, "connector": u.Connector, "task": task, "discoverTimestamp": now.UnixMilli()}
+	return newRecord(u.Tombstone().Key, map[string]any{"topic": topic})
+}
+
+// Tombstone removes the use.
+func (u TopicUse) Tombstone() Record {
+	return Record{Key: topicStatusPrefix + u.Topic + topicSeparator + u.Connector}
+}
+
+// Statuses turns the records of the status topic into snapshots.
+type Statuses struct {
+	Watched[StatusSnapshot]
+	log *slog.Logger
+}
+
+// NewStatuses returns the state of an empty topic.
+func NewStatuses(log *slog.Logger) *Statuses {
+	s := &Statuses{log: log}
+	s.Store(StatusSnapshot{map[plan.Job]Status{}, map[TopicUse]bool{}})
+	return s
+}
+
+// Apply publishes the snapshot that follows from records. Like Kafka, it skips malformed ones.
+func (s *Statuses) Apply(records []Record) {
+	old := s.Load()
+	next := StatusSnapshot{maps.Clone(old.Jobs), maps.Clone(old.Topics)}
+	for _, r := range records {
+		if !next.apply(r) {
+			s.log.Warn("skipped a malformed record of the status topic", "key", r.Key, "offset", r.Offset)
+		}
+	}
+	s.Store(next)
+}
+
+func (s StatusSnapshot) apply(r Record) bool {
+	if name, ok := strings.CutPrefix(r.Key, connectorStatusPrefix); ok {
+		return s.setJob(plan.ConnectorJob(name), r.Value)
+	}
+	if id, ok := strings.CutPrefix(r.Key, taskStatusPrefix); ok {
+		j, ok := parseTaskID(id)
+		return ok && s.setJob(j, r.Value)
+	}
+	rest, isTopic := strings.CutPrefix(r.Key, topicStatusPrefix)
+	switch topic, connector, ok := strings.Cut(rest, topicSeparator); {
+	case !isTopic || !ok:
+		return false
+	case r.Value == nil:
+		delete(s.Topics, TopicUse{connector, topic})
+	default:
+		s.Topics[TopicUse{connector, topic}] = true
+	}
+	return true
+}
+
+func (s StatusSnapshot) setJob(j plan.Job, value []byte) bool {
+	if value == nil {
+		delete(s.Jobs, j)
+		return true
+	}
+	var status Status
+	if json.Unmarshal(value, &status) != nil || status.State == "" {
+		return false
+	}
+	s.Jobs[j] = status
+	return true
+}

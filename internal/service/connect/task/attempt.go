@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package task
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"math/rand/v2"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"gregor/connect"
+	"gregor/internal/service/connect/offsets"
+)
+
+// attempt is one life of a task or connector, from its start to a failure or a stop. It implements connect.Task.
+type attempt struct {
+	*configured
+	handle *Handle
+	stats  *stats
+	log    *slog.Logger
+
+	ctx      context.Context // ends when nothing more may be written, committed or acknowledged
+	fail     context.CancelCauseFunc
+	stopping context.Context // also ends when the task should finish its work and return
+	opened   context.Context // ends just before the connector's Close
+	closing  context.CancelFunc
+
+	memory     budget
+	waits      waits
+	goroutines sync.WaitGroup
+	topicIDs   sync.Map // of a sink: name → [16]byte
+
+	// Set before the connector is opened.
+	chain       *chain
+	positions   *offsets.View
+	deadLetters *deadLetters
+
+	spoolMu   sync.Mutex
+	spool     string
+	spoolLock io.Closer
+}
+
+func (h *Handle) newAttempt(c *configured) *attempt {
+	a := &attempt{configured: c, handle: h, stats: &h.stats, log: c.secrets.Logger(h.log)}
+	a.memory.limit, a.memory.freed = c.config.Int64(taskMemory), make(chan struct{}, 1)
+	a.ctx, a.fail = context.WithCancelCause(connect.WithAccess(context.Background(), h.rt.access))
+	a.opened, a.closing = context.WithCancel(a.ctx)
+	a.stopping = either(a.ctx, h.stopping)
+	return a
+}
+
+// either returns a context with the values of a that ends when a or b does.
+func either(a, b context.Context) context.Context {
+	ctx, cancel := context.WithCancel(a)
+	stop := context.AfterFunc(b, cancel)
+	context.AfterFunc(ctx, func() { stop() })
+	return ctx
+}
+
+// runAttempt runs body once. A body that ignores its cancellation is abandoned.
+func (h *Handle) runAttempt(body func(*attempt) error) error {
+	c, err := h.rt.configure(h.raw)
+	if err != nil {
+		return c.secrets.HideError(connect.Permanent(err))
+	}
+	a := h.newAttempt(c)
+	h.current.Store(a)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		a.fail(cmp.Or(recovered(func() error { return body(a) }), errStopped))
+		a.goroutines.Wait()
+	}()
+	<-a.stopping.Done()
+	grace := h.rt.worker.Millis("task.shutdown.graceful.timeout.ms")
+	if !closedWithin(a.ctx.Done(), grace) {
+		a.fail(fmt.Errorf("still busy after task.shutdown.graceful.timeout.ms (%v)", grace))
+		grace = min(grace, time.Second)
+	}
+	if !closedWithin(done, grace) {
+		h.stats.add(abandoned, 1)
+		a.log.Error("abandoning a call that ignores its cancellation", "call", a.waits.reason(time.Now()))
+	}
+	h.stats.set(recordsActive, 0)
+	h.stats.set(partitionCount, 0)
+	return c.secrets.HideError(context.Cause(a.ctx))
+}
+
+// recovered turns a panic in f into an error.
+func recovered(f func() error) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
+		}
+	}()
+	return f()
+}
+
+// call runs a method of the connector under the task's deadline.
+func (a *attempt) call(method string, f func() error) error {
+	if a.intercept(method, false); a.ctx.Err() != nil {
+		return context.Cause(a.ctx)
+	}
+	defer a.intercept(method, true)
+	limit := a.config.Millis(taskTimeout)
+	defer time.AfterFunc(limit, func() {
+		a.fail(fmt.Errorf("the connector's %s took longer than %s (%v)", method, taskTimeout, limit))
+	}).Stop()
+	defer a.waits.begin(waitCall, "the connector's "+method)()
+	return recovered(f)
+}
+
+func (a *attempt) intercept(method string, after bool) {
+	if intercept := a.rt.options.Intercept; intercept != nil && a.ctx.Err() == nil && intercept(method, after) {
+		a.fail(errKilled)
+	}
+}
+
+// callWithRetries is call, repeated for as long as the error is retriable.
+func (a *attempt) callWithRetries(method string, f func() error) error {
+	return a.retry(a.stopping, -1, func() error { return a.call(method, f) })
+}
+
+// retry repeats f while its error is retriable, for up to timeout if that is not negative.
+// It returns errStopped if ctx ends meanwhile.
+func (a *attempt) retry(ctx context.Context, timeout time.Duration, f func() error) error {
+	began := time.Now()
+	for failures := 1; ; failures++ {
+		err := f()
+		retriable, ok := errors.AsType[*connect.RetriableError](err)
+		if !ok || isPermanent(err) || timeout >= 0 && time.Since(began) >= timeout {
+			return err
+		}
+		if failures == 1 {
+			defer a.waits.set(waitRetry, "")
+		}
+		delay := a.retryDelay(retriable, failures)
+		if timeout >= 0 {
+			delay = min(delay, timeout-time.Since(began))
+		}
+		if !a.awaitRetry(ctx, err, delay) {
+			return errStopped
+		}
+	}
+}
+
+func (a *attempt) retryDelay(err *connect.RetriableError, failures int) time.Duration {
+	if err.After > 0 {
+		return err.After
+	}
+	return backoff(300*time.Millisecond, max(a.config.Millis("errors.retry.delay.max.ms"), time.Millisecond), failures, rand.Float64())
+}
+
+func (a *attempt) awaitRetry(ctx context.Context, err error, delay time.Duration) bool {
+	if ctx.Err() != nil {
+		return false
+	}
+	a.stats.add(retries, 1)
+	a.waits.set(waitRetry, "retrying: "+err.Error())
+	a.log.Warn("retrying", "error", err, "in", delay.Round(time.Millisecond))
+	return sleep(ctx, delay)
+}
+
+// open runs the connector's Open, which a stop interrupts.
+func (a *attempt) open(f func(ctx context.Context, c connect.Config) error) error {
+	defer context.AfterFunc(a.stopping, a.closing)()
+	return a.call("Open", func() error { return f(a.opened, maps.Clone(a.config)) })
+}
+
+// close closes the connector's task, even after the attempt was cancelled.
+func (a *attempt) close(c io.Closer) {
+	a.closing()
+	defer a.waits.begin(waitCall, "the connector's Close")()
+	if err := recovered(c.Close); err != nil {
+		a.log.Warn("closing failed", "error", err)
+	}
+}
+
+// conclude records how the attempt ended before Close can hang. A graceful stop keeps its own deadline.
+func (a *attempt) conclude(err error) error {
+	if err != nil {
+		a.fail(err)
+	}
+	return err
+}
+
+func (a *attempt) setState(state string) { a.handle.report(a.ctx, Status{State: state}) }
+
+// awaitResume returns once the task is not paused, or errStopped.
+func (a *attempt) awaitResume() error {
+	for a.stopping.Err() == nil {
+		paused, unchanged := a.handle.pauseState()
+		if !paused {
+			return nil
+		}
+		a.setState(Paused)
+		<-either(a.stopping, unchanged).Done()
+	}
+	return errStopped
+}
+
+// whileRunning calls work for each period between pauses, with a context that ends with the period.
+func (a *attempt) whileRunning(work func(running context.Context) error) error {
+	for a.awaitResume() == nil {
+		if paused, unchanged := a.handle.pauseState(); !paused {
+			a.setState(Running)
+			if err := work(either(a.stopping, unchanged)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package task
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"sync"
+
+	"gregor/connect"
+	"gregor/internal/service/connect/offsets"
+)
+
+// A worker and its child exchange lines of JSON over the child's standard input and output.
+// The first line is a childStart. When its input ends, the child exits without committing.
+
+// childProtocol changes with these messages, since the program may be upgraded under a running worker.
+const childProtocol = 1
+
+type childStart struct {
+	Protocol int
+	Options  Options
+	Spec     Spec
+	Stats    statsSnapshot
+	Debug    bool
+	// Unix sockets that lead to what the worker reaches in memory.
+	KafkaSocket, RegistrySocket string
+}
+
+type toChild struct {
+	Paused *bool       `json:",omitempty"`
+	Stop   bool        `json:",omitempty"`
+	Reply  *childReply `json:",omitempty"`
+}
+
+type fromChild struct {
+	Status  *Status         `json:",omitempty"`
+	Stats   *statsSnapshot  `json:",omitempty"`
+	Topic   string          `json:",omitempty"`
+	Log     json.RawMessage `json:",omitempty"`
+	Request *childRequest   `json:",omitempty"`
+	Exit    *childExit      `json:",omitempty"`
+}
+
+// What a child asks its worker to do.
+const (
+	readOffsets    = "read-offsets"
+	writeOffsets   = "write-offsets"
+	beforeProducer = "before-producer"
+	afterProducer  = "after-producer"
+)
+
+type childRequest struct {
+	ID        int
+	Operation string
+	Entries   []offsets.Entry
+}
+
+type childReply struct {
+	ID      int
+	Entries []offsets.Entry
+	Error   string
+}
+
+type childExit struct {
+	Error                        string
+	Permanent, Done, Interrupted bool
+}
+
+func (e *childExit) err() error {
+	switch {
+	case e.Done:
+		return connect.ErrDone
+	case e.Interrupted:
+		return errStopped
+	case e.Permanent:
+		return connect.Permanent(errors.New(e.Error))
+	}
+	return errors.New(e.Error)
+}
+
+// pipe writes messages from several goroutines.
+type pipe struct {
+	mu  sync.Mutex
+	out io.Writer
+}
+
+// send ignores errors: the reader of the opposite pipe notices that the other process is gone.
+func (p *pipe) send(message any) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	_ = json.NewEncoder(p.out).Encode(message)
+}

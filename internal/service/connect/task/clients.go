@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package task
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"log/slog"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/connect"
+	"gregor/internal/client"
+	"gregor/internal/client/topics"
+)
+
+// The roles of clients, which are also the prefixes of their properties.
+const (
+	roleProducer = "producer"
+	roleConsumer = "consumer"
+	roleAdmin    = "admin"
+)
+
+const tokenEndpoint = "sasl.oauthbearer.token.endpoint.url"
+
+// clientConfig is how one client connects and behaves.
+type clientConfig struct {
+	rt         *Runtime
+	role       string
+	properties client.Properties
+	foreign    bool // the connector names brokers of its own
+	ownTokens  bool // the connector names an OAuth token endpoint of its own
+	ownLogin   bool // the role or the connector has credentials of its own
+	warnings   io.Writer
+}
+
+func isSecurityProperty(name string) bool { return hasAnyPrefix(name, "security.", "sasl.", "ssl.") }
+
+// clientConfig layers defaults, the worker's properties, those of the role and the connector's overrides.
+//
+// Differs from Kafka: producers and consumers inherit the worker's security properties, so that these need
+// not be written three times, and no credentials are inherited for brokers or token endpoints that a connector names.
+func (c *configured) clientConfig(role, id string) clientConfig {
+	overrides, worker := c.config.Prefixed(role+".override."), c.rt.worker
+	shared := worker.Prefixed(role + ".")
+	brokers := cmp.Or(shared.String("bootstrap.servers"), worker.String("bootstrap.servers"))
+	cc := clientConfig{
+		rt: c.rt, role: role, properties: c.clientDefaults(role),
+		foreign:  overrides.Has("bootstrap.servers") && overrides.String("bootstrap.servers") != brokers,
+		ownLogin: shared.Has("bootstrap.servers"),
+		warnings: slog.NewLogLogger(c.secrets.Logger(c.rt.options.Log).With("client", id).Handler(), slog.LevelWarn).Writer(),
+	}
+	p := cc.properties
+	p["client.id"], p["bootstrap.servers"] = id, brokers
+	for name, value := range worker {
+		if name == "client.rack" || isSecurityProperty(name) && c.rt.options.Dial == nil && name != "ssl.client.auth" {
+			p[name] = value
+		}
+	}
+	maps.Copy(p, shared)
+	maps.DeleteFunc(p, func(name, _ string) bool { return cc.foreign && isSecurityProperty(name) })
+	if cc.ownTokens = overrides.Has(tokenEndpoint) && overrides[tokenEndpoint] != p[tokenEndpoint]; cc.ownTokens {
+		maps.DeleteFunc(p, func(name, _ string) bool { return hasAnyPrefix(name, "sasl.jaas.", "sasl.oauthbearer.") })
+	}
+	maps.Copy(p, overrides)
+	delete(p, "transactional.id")
+	cc.ownLogin = cc.ownLogin || slices.ContainsFunc(slices.Collect(maps.Keys(p)), isSecurityProperty)
+	return cc
+}
+
+func (c *configured) clientDefaults(role string) client.Properties {
+	switch role {
+	case roleProducer:
+		return client.Properties{"linger.ms": "1", "max.block.ms": "10000"}
+	case roleConsumer:
+		return client.Properties{
+			"group.id": "connect-" + c.name(), "auto.offset.reset": "earliest", "partition.assignment.strategy": "CooperativeStickyAssignor",
+			"session.timeout.ms": "15000", "metadata.max.age.ms": "30000", "fetch.max.wait.ms": "500",
+			"isolation.level": "read_committed", // Differs from Kafka, whose sinks write aborted records to their targets.
+			"fetch.max.bytes": strconv.FormatInt(min(c.config.Int64(taskMemory)/16, 50<<20), 10),
+		}
+	}
+	return client.Properties{}
+}
+
+// withoutRole returns the configuration for a client that only sends requests.
+func (cc clientConfig) withoutRole() clientConfig {
+	cc.role = roleAdmin
+	return cc
+}
+
+func (cc clientConfig) options() (opts []kgo.Opt, err error) {
+	p := maps.Clone(cc.properties)
+	delete(p, "security.protocol") // applied below, with the dialers
+	switch cc.role {
+	case roleProducer:
+		delete(p, "buffer.memory") // the task limits what is in flight, so that Produce never blocks
+		opts, err = p.ProducerOptions(cc.warnings, math.MaxInt32)
+		// kgo counts a delivery timeout from the timestamp of a record, so old records would expire at once.
+		opts = append(opts, kgo.RecordDeliveryTimeout(0), kgo.RecordPartitioner(topics.Partitioner{}), kgo.MaxBufferedRecords(math.MaxInt32))
+	case roleConsumer:
+		p["enable.auto.commit"] = "false"
+		opts, _, err = p.ConsumerOptions(cc.warnings)
+	default:
+		opts, err = p.Options(cc.warnings)
+	}
+	p["security.protocol"] = cc.properties["security.protocol"]
+	security, securityErr := p.SecurityOptions(cc.dialers())
+	return append(append(opts, security...), kgo.DisableClientMetrics()), connect.Permanent(cmp.Or(err, securityErr))
+}
+
+// dialers applies the worker's rule on link-local addresses to the servers that a connector names.
+func (cc clientConfig) dialers() (d client.Dialers) {
+	if cc.foreign {
+		d.Brokers = cc.rt.access.DialContext
+	} else if !cc.ownLogin {
+		d.Brokers = cc.rt.options.Dial
+	}
+	if cc.ownTokens {
+		d.TokenEndpoint = cc.rt.access.DialContext
+	}
+	return d
+}
+
+// open returns a client that is closed when ctx ends.
+func (cc clientConfig) open(ctx context.Context, more ...kgo.Opt) (*kgo.Client, error) {
+	cl, err := cc.newClient(more...)
+	if err == nil {
+		context.AfterFunc(ctx, cl.Close)
+	}
+	return cl, err
+}
+
+func (cc clientConfig) newClient(more ...kgo.Opt) (*kgo.Client, error) {
+	opts, err := cc.options()
+	if err != nil {
+		return nil, err
+	}
+	cl, err := kgo.NewClient(append(opts, more...)...)
+	return cl, connect.Permanent(err)
+}

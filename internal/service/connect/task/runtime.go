@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package task runs connectors and their tasks: it validates their configuration, moves their records,
+// commits their positions and restarts them when they fail. Which tasks run where is the herder's decision.
+// See docs/architecture/connect-tasks.md.
+package task
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/connect"
+	"gregor/internal/service/connect/convert"
+	"gregor/internal/service/connect/offsets"
+)
+
+// Options configures a Runtime. The fields without a JSON tag are passed on to child processes.
+type Options struct {
+	Plugins    []connect.Plugin  `json:"-"`
+	Worker     map[string]string // the worker's properties
+	Standalone bool              // source offsets are in a file, not in a topic
+	Forbidden  []string          // directories that connectors must not touch
+
+	// Dial, if set, returns logged-in plaintext connections to the worker's cluster.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error) `json:"-"`
+	// ChildCommand runs [ServeChild]. Without it all tasks run in this process.
+	ChildCommand []string `json:"-"`
+
+	// The schema registry for converters that name none.
+	RegistryURL  string
+	RegistryHTTP *http.Client `json:"-"`
+
+	// Preview, if set, makes every run a dry one: it gets the records that would be written,
+	// and nothing is committed or acknowledged. Tasks call it concurrently.
+	Preview func(*kgo.Record) `json:"-"`
+
+	// Intercept, if set, is called before and after each call to a connector, except after a Read without records.
+	// If it returns true the task is killed there. It is for package connecttest.
+	Intercept func(method string, after bool) (kill bool) `json:"-"`
+
+	Version string
+	Log     *slog.Logger `json:"-"`
+}
+
+// Runtime runs the connectors and tasks of one worker. It is safe for concurrent use.
+type Runtime struct {
+	options Options
+	plugins []connect.Plugin // those of the options, and the built-in converters
+	worker  connect.Config
+	access  connect.Access
+
+	mu    sync.Mutex
+	tasks map[string]*Handle // by id, for metrics
+
+	storeMu    sync.Mutex
+	store      offsets.Store // the worker's, made on first use
+	closeStore func()
+}
+
+// NewRuntime checks the options. It opens no connection.
+func NewRuntime(o Options) (*Runtime, error) {
+	worker, err := connect.Plugin{Settings: WorkerSettings()}.Configure(o.Worker)
+	if err != nil {
+		return nil, err
+	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	rt := &Runtime{options: o, worker: worker, tasks: map[string]*Handle{}}
+	rt.plugins = slices.Concat(o.Plugins, convert.Plugins(convert.Options{}))
+	rt.access = connect.Access{Paths: worker.List("gregor.connect.paths"), Forbidden: o.Forbidden}
+	for _, text := range worker.List("gregor.connect.link.local") {
+		prefix, err := netip.ParsePrefix(text)
+		if addr, addrErr := netip.ParseAddr(text); addrErr == nil {
+			prefix, err = addr.Prefix(addr.BitLen())
+		}
+		if err != nil {
+			return nil, connect.InvalidSetting("gregor.connect.link.local", "%q is neither an IP address nor a CIDR range", text)
+		}
+		rt.access.LinkLocal = append(rt.access.LinkLocal, prefix)
+	}
+	if _, err := rt.newChain(context.Background(), nil, false); err != nil {
+		return nil, err
+	}
+	return rt, nil
+}
+
+// Close releases the offset store. Stop all tasks first.
+func (rt *Runtime) Close() {
+	rt.storeMu.Lock()
+	defer rt.storeMu.Unlock()
+	if rt.closeStore != nil {
+		rt.closeStore()
+	}
+	rt.store, rt.closeStore = nil, nil
+}
+
+// Spec describes a task to run. All functions are optional.
+type Spec struct {
+	Connector               string
+	Index                   int
+	ConnectorConfig, Config map[string]string
+	Paused                  bool
+
+	OnStatus func(Status)       `json:"-"` // called in order, when State, Trace or Done changes
+	OnTopic  func(topic string) `json:"-"` // called at the first use of a topic
+
+	// An exactly-once source calls these before and after it initialises its producer (KIP-618).
+	BeforeProducer, AfterProducer func(context.Context) error `json:"-"`
+}
+
+func (s Spec) id() string { return s.Connector + "-" + strconv.Itoa(s.Index) }
+
+// StartTask starts a task, and restarts it after failures until it is stopped.
+func (rt *Runtime) StartTask(spec Spec) *Handle {
+	h := rt.newHandle(spec, rt.options.Log.With("connector", spec.Connector, "task", spec.Index))
+	rt.mu.Lock()
+	rt.tasks[spec.id()] = h
+	rt.mu.Unlock()
+	go h.supervise(func(a *attempt) error {
+		if err := a.awaitResume(); err != nil {
+			return err
+		}
+		if a.isolated() {
+			return runChild(a)
+		}
+		return runTask(a)
+	})
+	return h
+}
+
+func runTask(a *attempt) (err error) {
+	if a.chain, err = a.rt.newChain(a.ctx, a.config, a.isSink()); err != nil {
+		return err
+	}
+	defer a.removeSpool()
+	if a.rt.options.Preview != nil {
+		return runPreview(a)
+	}
+	if err := a.openDeadLetters(); err != nil {
+		return err
+	}
+	if a.isSink() {
+		return runSink(a)
+	}
+	return runSource(a)
+}
+
+func (rt *Runtime) forget(h *Handle) {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	if rt.tasks[h.spec.id()] == h {
+		delete(rt.tasks, h.spec.id())
+	}
+}

@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package task
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"gregor/connect"
+	"gregor/internal/service/connect/secret"
+	"gregor/internal/service/connect/transform"
+)
+
+// configured is a connector's plugin with its resolved configuration. It is immutable.
+type configured struct {
+	rt       *Runtime
+	plugin   connect.Plugin
+	class    connect.Class
+	settings []connect.Setting
+	raw      connect.Config // as written
+	config   connect.Config // with secrets and defaults
+	secrets  secret.Set
+}
+
+func (c *configured) name() string { return c.raw["name"] }
+func (c *configured) isSink() bool { return c.plugin.Sink != nil }
+
+func (c *configured) newConnector() connect.Planner {
+	if c.isSink() {
+		return c.plugin.Sink()
+	}
+	return c.plugin.Source()
+}
+
+// configure resolves and checks a configuration. It returns what it has, even with an error.
+// The error may hold secrets.
+func (rt *Runtime) configure(raw connect.Config) (*configured, error) {
+	c := &configured{rt: rt, raw: raw}
+	if c.plugin, c.class, _ = rt.plugin(raw["connector.class"]); !isConnector(c.plugin) {
+		return c, rt.unknownConnector(raw.String("connector.class"))
+	}
+	return c, recovered(func() error {
+		var secretErr, ownErr, commonErr error
+		c.config, c.secrets, secretErr = secret.Resolve(raw, rt.worker, c.plugin.Settings, rt.access)
+		c.config, ownErr = c.plugin.Configure(c.config)
+		common := append(CommonSettings(c.isSink()), c.topicCreationSettings()...)
+		c.config, commonErr = connect.Plugin{Settings: common}.Configure(c.config)
+		c.settings = slices.Concat(common, c.plugin.Settings)
+		err := errors.Join(secretErr, commonErr, ownErr, c.checkOverrides())
+		if c.isSink() {
+			return errors.Join(err, c.checkTopics())
+		}
+		if err != nil {
+			return err
+		}
+		return c.checkExactlyOnce()
+	})
+}
+
+func (c *configured) checkTopics() error {
+	message := "Must configure one of topics or topics.regex"
+	switch listed := len(c.config.List("topics")) > 0; {
+	case listed && c.config.Has("topics.regex"):
+		message = "topics and topics.regex are mutually exclusive options, but both are set."
+	case c.config.Has(deadLetterTopic) && c.subscription()(c.config.String(deadLetterTopic)):
+		return connect.InvalidSetting(deadLetterTopic, "the connector would read its own dead letters")
+	case listed || c.config.Has("topics.regex"):
+		return nil
+	}
+	return errors.Join(&connect.SettingError{Name: "topics", Message: message}, &connect.SettingError{Name: "topics.regex", Message: message})
+}
+
+// Validation is the verdict on a connector's configuration.
+type Validation struct {
+	Class   string
+	Values  []Value
+	Unknown []string // properties that nothing here reads
+}
+
+// Value is the verdict on one setting.
+type Value struct {
+	Setting             connect.Setting
+	Value               *string // as written, else the default; passwords are hidden
+	Recommended, Errors []string
+}
+
+// Errors returns the messages of all settings.
+func (v Validation) Errors() (messages []string) {
+	for _, value := range v.Values {
+		messages = append(messages, value.Errors...)
+	}
+	return messages
+}
+
+// Validate checks a connector's configuration without connecting anywhere. It fails only if the class is unknown.
+func (rt *Runtime) Validate(properties map[string]string) (Validation, error) {
+	c, err := rt.configure(properties)
+	if !isConnector(c.plugin) {
+		return Validation{}, err
+	}
+	settings := c.settings
+	chainErr := recovered(func() error {
+		more, problems := transform.Validate(c.config, rt.options.Plugins...)
+		settings = append(settings, more...)
+		_, err := rt.newConverters(context.Background(), c.config)
+		for _, name := range slices.Sorted(maps.Keys(problems)) {
+			err = errors.Join(err, &connect.SettingError{Name: name, Message: problems[name].Error()})
+		}
+		return err
+	})
+	v := Validation{Class: c.class.Connector, Unknown: c.unknownProperties()}
+	for _, s := range settings {
+		v.add(c, s)
+	}
+	for _, err := range flatten(errors.Join(err, chainErr)) {
+		wrong := &connect.SettingError{Name: "connector.class"}
+		errors.As(err, &wrong)
+		value := v.add(c, connect.Setting{Name: wrong.Name})
+		value.Errors = slices.Compact(append(value.Errors, c.secrets.Hide(err.Error())))
+	}
+	return v, nil
+}
+
+// add returns the setting's value, which it appends unless it is there.
+func (v *Validation) add(c *configured, s connect.Setting) *Value {
+	if i := slices.IndexFunc(v.Values, func(v Value) bool { return v.Setting.Name == s.Name }); i >= 0 {
+		return &v.Values[i]
+	}
+	value := Value{Setting: s, Recommended: s.OneOf}
+	switch text, given := c.raw[s.Name]; {
+	case given && s.Type == connect.SettingPassword:
+		value.Value = new("[hidden]")
+	case given:
+		value.Value = &text
+	case s.Default != "":
+		value.Value = &s.Default
+	}
+	if s.Choices != nil {
+		value.Recommended = s.Choices(c.config)
+	}
+	v.Values = append(v.Values, value)
+	return &v.Values[len(v.Values)-1]
+}
+
+func flatten(err error) (errs []error) {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		for _, err := range joined.Unwrap() {
+			errs = append(errs, flatten(err)...)
+		}
+	} else if err != nil {
+		errs = append(errs, err)
+	}
+	return errs
+}
+
+func (c *configured) setting(name string) (connect.Setting, bool) {
+	for _, s := range c.settings {
+		if prefix, wildcard := strings.CutSuffix(s.Name, "*"); s.Name == name || wildcard && strings.HasPrefix(name, prefix) {
+			return s, true
+		}
+	}
+	return connect.Setting{}, false
+}
+
+func (c *configured) unknownProperties() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.raw)), func(name string) bool {
+		_, known := c.setting(name)
+		return known || hasAnyPrefix(name, "key.converter.", "value.converter.", "header.converter.", "transforms.", "predicates.",
+			"topic.creation.", "producer.override.", "consumer.override.", "admin.override.")
+	})
+}
+
+func hasAnyPrefix(text string, prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(text, prefix) })
+}

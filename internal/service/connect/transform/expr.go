@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package transform
+
+import (
+	"errors"
+	"fmt"
+
+	"gregor/connect"
+	"gregor/internal/service/connect/cache"
+	"gregor/internal/service/connect/catalog"
+	"gregor/internal/service/connect/convert/values"
+	"gregor/internal/service/connect/expr"
+)
+
+func expression() []connect.Plugin {
+	p := catalog.Plugin("gregor.transforms.Expr", "Filters records and computes fields of the value by expressions.",
+		connect.Setting{Name: "keep", Doc: "A condition, such as value.total > 100. Records for which it does not hold are dropped."},
+		connect.Setting{Name: "set.*", Doc: "set.FIELD is the expression for a new or an existing field of the value."})
+	p.Transform = newExpr
+	return []connect.Plugin{p}
+}
+
+type exprTransform struct {
+	keep        *expr.Expr
+	assignments []assignment
+	usesHeaders bool
+	input       expr.Record
+	layouts     cache.Map[[2]*connect.Schema, *layout] // by the schemas of key and value
+}
+
+type assignment struct {
+	field string
+	*expr.Expr
+}
+
+func newExpr(c connect.Config) (connect.Transform, error) {
+	t := &exprTransform{}
+	var errs []error
+	compile := func(setting string) *expr.Expr {
+		e, err := expr.Compile(c.String(setting))
+		if err != nil {
+			errs = append(errs, connect.InvalidSetting(setting, "%v", err))
+		} else if e.Uses("headers") {
+			t.usesHeaders = true
+		}
+		return e
+	}
+	for _, field := range values.SortedKeys(nil, c.Prefixed("set.")) {
+		t.assignments = append(t.assignments, assignment{field, compile("set." + field)})
+	}
+	if c.Has("keep") {
+		t.keep = compile("keep")
+	} else if len(t.assignments) == 0 {
+		return nil, connect.InvalidSetting("keep", "it or a set.FIELD must be set")
+	}
+	return t, errors.Join(errs...)
+}
+
+func (t *exprTransform) Apply(r *connect.Record) (bool, error) {
+	t.read(r)
+	if t.keep != nil {
+		if keep, err := t.keep.Test(&t.input); !keep {
+			return false, err
+		}
+	}
+	if len(t.assignments) == 0 || r.Value.Value == nil {
+		return true, nil
+	}
+	d, err := t.assign(r)
+	if err != nil {
+		return false, err
+	}
+	r.Value = d
+	return true, nil
+}
+
+func (t *exprTransform) read(r *connect.Record) {
+	t.input = expr.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Time: r.Time, Key: r.Key.Value, Value: r.Value.Value}
+	if t.usesHeaders {
+		t.input.Headers = make(map[string]any, len(r.Headers))
+		for _, h := range r.Headers {
+			t.input.Headers[h.Key] = h.Data.Value
+		}
+	}
+}
+
+func (t *exprTransform) assign(r *connect.Record) (connect.Data, error) {
+	if r.Value.Schema == nil {
+		return editMap(r.Value.Value, func(m map[string]any) error {
+			return t.evaluate(func(field string, v any) error {
+				m[field] = v
+				return nil
+			})
+		})
+	}
+	out, err := t.extend(r)
+	if err != nil {
+		return connect.Data{}, err
+	}
+	return structData(out, t.evaluate(func(field string, v any) (err error) {
+		i := out.Schema.Index(field)
+		out.Values[i], err = fit(out.Schema.Fields[i].Schema, v)
+		return err
+	}))
+}
+
+func (t *exprTransform) evaluate(set func(field string, v any) error) error {
+	for _, a := range t.assignments {
+		v, err := a.Eval(&t.input)
+		if err == nil {
+			err = set(a.field, v)
+		}
+		if err != nil {
+			return fmt.Errorf("set.%s: %w", a.field, err)
+		}
+	}
+	return nil
+}
+
+// extend copies the value into a struct that has all assigned fields.
+func (t *exprTransform) extend(r *connect.Record) (connect.Struct, error) {
+	v, err := asStruct(r.Value.Value)
+	if err != nil {
+		return v, err
+	}
+	l, err := t.layouts.Get([2]*connect.Schema{r.Key.Schema, v.Schema}, t.layout)
+	if err != nil {
+		return v, err
+	}
+	return l.apply(v, false)
+}
+
+func (t *exprTransform) layout(schemas [2]*connect.Schema) (*layout, error) {
+	key, value := schemas[0], schemas[1]
+	l := copyLayout(value)
+	l.schema.Optional = value.Optional
+	for _, a := range t.assignments {
+		f := connect.Field{Name: a.field, Schema: resultSchema(a.Expr, key, value)}
+		if i := value.Index(a.field); i >= 0 {
+			l.schema.Fields[i] = f
+		} else {
+			l.add(f, -1)
+		}
+	}
+	return l, nil
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package transform
+
+import (
+	"fmt"
+
+	"gregor/connect"
+	"gregor/internal/service/connect/cache"
+	"gregor/internal/service/connect/convert/values"
+)
+
+func flatten() []connect.Plugin {
+	return onKeyOrValue("Flatten", "Moves the fields of nested structs or maps to the top level.", newFlatten,
+		connect.Setting{Name: "delimiter", Default: ".", Doc: "What joins the names of the levels."})
+}
+
+// maxNameBytes bounds the names of one record, since a long name is repeated for every field below it.
+const maxNameBytes = 16 << 20
+
+var errLongNames = fmt.Errorf("the flattened names would take more than %d MiB", maxNameBytes>>20)
+
+type flattener struct {
+	nameBytes int // made for this record
+	delimiter string
+	schemas   cache.Map[*connect.Schema, *connect.Schema]
+}
+
+func newFlatten(c connect.Config) (edit, error) {
+	f := &flattener{delimiter: c.String("delimiter")}
+	return edit(f.edit).skipNull, nil
+}
+
+func (f *flattener) edit(_ *connect.Record, d connect.Data) (connect.Data, error) {
+	f.nameBytes = 0
+	if d.Schema == nil {
+		m, err := asMap(d.Value)
+		flat := make(map[string]any, len(m))
+		if f.addEntries(flat, "", m); f.nameBytes > maxNameBytes {
+			err = errLongNames
+		}
+		return connect.Data{Value: flat}, err
+	}
+	v, err := asStruct(d.Value)
+	if err != nil {
+		return d, err
+	}
+	s, err := f.schemas.Get(v.Schema, f.schema)
+	if err != nil {
+		return d, err
+	}
+	return structData(connect.Struct{Schema: s, Values: appendLeaves(make([]any, 0, len(s.Fields)), v.Schema, d.Value)}, nil)
+}
+
+func (f *flattener) join(prefix, name string) string {
+	if f.nameBytes += len(prefix) + len(name); prefix == "" || f.nameBytes > maxNameBytes {
+		return name
+	}
+	return prefix + f.delimiter + name
+}
+
+// addEntries goes in sorted order, so that the same entry always wins if two get one name.
+func (f *flattener) addEntries(flat map[string]any, prefix string, m map[string]any) {
+	for _, name := range values.SortedKeys(make([]string, 0, 16), m) {
+		if nested, ok := m[name].(map[string]any); ok {
+			f.addEntries(flat, f.join(prefix, name), nested)
+		} else {
+			flat[f.join(prefix, name)] = m[name]
+		}
+	}
+}
+
+func (f *flattener) schema(s *connect.Schema) (*connect.Schema, error) {
+	flat := derive(s, connect.KindStruct)
+	if err := f.addFields(flat, "", s); err != nil {
+		return nil, err
+	}
+	if f.nameBytes > maxNameBytes {
+		return nil, errLongNames
+	}
+	return flat, distinctFields(flat)
+}
+
+// addFields passes the optionality and the default of a struct on to its fields.
+func (f *flattener) addFields(flat *connect.Schema, prefix string, parent *connect.Schema) error {
+	for i, field := range parent.Fields {
+		name, s := f.join(prefix, field.Name), *field.Schema
+		s.Optional = s.Optional || parent.Optional
+		if inherited, ok := parent.Default.(connect.Struct); ok && s.Default == nil {
+			s.Default = inherited.At(i)
+		}
+		switch s.Kind {
+		case connect.KindMap:
+			return fmt.Errorf("field %s is a map, which cannot be flattened in data with a schema", name)
+		case connect.KindStruct:
+			if err := f.addFields(flat, name, &s); err != nil {
+				return err
+			}
+		default:
+			flat.Fields = append(flat.Fields, connect.Field{Name: name, Schema: &s})
+		}
+	}
+	return nil
+}
+
+func appendLeaves(leaves []any, s *connect.Schema, value any) []any {
+	if s.Kind != connect.KindStruct {
+		return append(leaves, value)
+	}
+	v, present := value.(connect.Struct)
+	for i, field := range s.Fields {
+		if value = nil; present {
+			value = fieldValue(v, i, field.Schema.Kind != connect.KindStruct)
+		}
+		leaves = appendLeaves(leaves, field.Schema, value)
+	}
+	return leaves
+}

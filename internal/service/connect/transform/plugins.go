@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package transform has the built-in transforms and predicates, which follow
+// Kafka's connect/transforms, and builds a connector's chain of them.
+package transform
+
+import (
+	"slices"
+
+	"gregor/connect"
+	"gregor/internal/service/connect/catalog"
+)
+
+const kafkaPackage = "org.apache.kafka.connect.transforms."
+
+// Plugins returns all transforms and predicates.
+func Plugins() []connect.Plugin {
+	return slices.Concat(
+		cast(), dropHeaders(), extractField(), filter(), flatten(), headerFrom(), hoistField(), insertField(), insertHeader(),
+		maskField(), regexRouter(), replaceField(), setSchemaMetadata(), timestampConverter(), timestampRouter(), valueToKey(),
+		expression(), predicates())
+}
+
+// Catalog lists the transforms and predicates for the REST API.
+func Catalog() []catalog.Entry { return catalog.Of(Plugins()...) }
+
+// Find returns the transform or predicate with a class name or its short form.
+func Find(class string) (catalog.Entry, bool) { return catalog.Find(Plugins(), class) }
+
+// A change is a transform that keeps every record.
+type change func(*connect.Record) error
+
+func (c change) Apply(r *connect.Record) (bool, error) {
+	err := c(r)
+	return err == nil, err
+}
+
+// An edit returns a new key or value for d, which is one of the two in r.
+type edit func(r *connect.Record, d connect.Data) (connect.Data, error)
+
+func onRecord[T connect.Transform](name, doc string, create func(connect.Config) (T, error), settings ...connect.Setting) []connect.Plugin {
+	p := catalog.Plugin(kafkaPackage+name, doc, settings...)
+	p.Transform = func(c connect.Config) (connect.Transform, error) { return create(c) }
+	return []connect.Plugin{p}
+}
+
+// onKeyOrValue returns the two classes name$Key and name$Value.
+func onKeyOrValue(name, doc string, create func(connect.Config) (edit, error), settings ...connect.Setting) []connect.Plugin {
+	on := func(suffix string, part func(*connect.Record) *connect.Data) []connect.Plugin {
+		return onRecord(name+suffix, doc, func(c connect.Config) (change, error) {
+			edit, err := create(c)
+			return func(r *connect.Record) error {
+				d, err := edit(r, *part(r))
+				if err == nil {
+					*part(r) = d
+				}
+				return err
+			}, err
+		}, settings...)
+	}
+	return slices.Concat(
+		on("$Key", func(r *connect.Record) *connect.Data { return &r.Key }),
+		on("$Value", func(r *connect.Record) *connect.Data { return &r.Value }))
+}
+
+// skipNull passes null on unchanged.
+func (e edit) skipNull(r *connect.Record, d connect.Data) (connect.Data, error) {
+	if d.Value == nil {
+		return d, nil
+	}
+	return e(r, d)
+}
+
+func required(name, doc string) connect.Setting {
+	return connect.Setting{Name: name, Doc: doc, Required: true}
+}
+
+func requiredList(name, doc string) connect.Setting {
+	return connect.Setting{Name: name, Doc: doc, Required: true, Type: connect.SettingList}
+}
+
+var useDefaults = connect.Setting{
+	Name: "replace.null.with.default", Type: connect.SettingBoolean, Default: "true",
+	Doc: "Whether a field that is null counts as its default.",
+}

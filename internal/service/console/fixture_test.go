@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package console
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/cookiejar"
+	"net/http/httptest"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/brokertest"
+	"gregor/internal/client"
+	"gregor/internal/client/admin"
+	"gregor/internal/service"
+)
+
+// fixture is a console beside a broker, on a port of its own.
+type fixture struct {
+	t        *testing.T
+	broker   *brokertest.Broker
+	services *service.Set
+	console  *Console
+	url      string
+	secured  bool
+	client   *kgo.Client // may do everything
+	admin    *kadm.Client
+}
+
+// startFixture runs a broker without logins.
+func startFixture(t *testing.T, options ...brokertest.Option) *fixture {
+	return consoleBeside(t, brokertest.Start(t, append(options, smallInternalTopics...)...))
+}
+
+var smallInternalTopics = []brokertest.Option{brokertest.Override("offsets.topic.num.partitions=1"), brokertest.Override("transaction.state.log.num.partitions=1")}
+
+// startSecured runs a broker with logins and access control.
+func startSecured(t *testing.T, options ...brokertest.Option) *fixture {
+	return startFixture(t, append(options, brokertest.Secure())...)
+}
+
+func consoleBeside(t *testing.T, b *brokertest.Broker) *fixture {
+	t.Helper()
+	f := &fixture{t: t, broker: b, services: service.NewSet(b.Services(), nil)}
+	var err error
+	f.console, err = New(f.services.Env("console"))
+	f.check(err)
+	server := httptest.NewServer(http.StripPrefix(basePath, f.console))
+	t.Cleanup(func() {
+		f.console.Close()
+		server.Close()
+		f.check(f.services.Stop(context.Background()))
+	})
+	f.url, f.secured, f.client = server.URL+basePath, f.console.loginRequired(), f.newClient()
+	f.admin = kadm.NewClient(f.client)
+	return f
+}
+
+func (f *fixture) check(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// newClient returns one that may do everything.
+func (f *fixture) newClient(more ...kgo.Opt) *kgo.Client {
+	options, err := f.console.env.ClientOptions(f.console.env.Self())
+	f.check(err)
+	quickly := kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond })
+	cl, err := kgo.NewClient(append(append(options, quickly, kgo.RequestRetries(1000), kgo.RecordPartitioner(kgo.ManualPartitioner())), more...)...)
+	f.check(err)
+	f.t.Cleanup(cl.Close)
+	return cl
+}
+
+// produce writes values to partition 0.
+func (f *fixture) produce(topic string, values ...string) {
+	f.t.Helper()
+	for _, v := range values {
+		f.check(f.client.ProduceSync(f.t.Context(), &kgo.Record{Topic: topic, Value: []byte(v)}).FirstErr())
+	}
+}
+
+// commit sets the offset of a group in partition 0.
+func (f *fixture) commit(group, topic string, offset int64) {
+	f.t.Helper()
+	f.check(admin.SetOffsets(f.t.Context(), f.client, group, false, map[client.TopicPartition]int64{{Topic: topic}: offset}))
+}
+
+// refresh makes the console see what the test has done.
+func (f *fixture) refresh() {
+	_, err := f.console.source.Refresh(f.t.Context())
+	f.check(err)
+	f.console.results.forget()
+}
+
+func (f *fixture) grant(user string, op kmsg.ACLOperation, t kmsg.ACLResourceType, name string) {
+	f.t.Helper()
+	f.check(client.CreateACLs(f.t.Context(), f.client, []client.ACL{{
+		ACLResource: client.ACLResource{Type: t, Name: name, Pattern: kmsg.ACLResourcePatternTypeLiteral},
+		Principal:   "User:" + user, Host: "*", Operation: op, Permission: kmsg.ACLPermissionTypeAllow,
+	}}))
+}
+
+func (f *fixture) setPassword(user, password string) {
+	f.t.Helper()
+	f.check(client.Mechanisms[1].SetPassword(f.t.Context(), f.client, user, password, client.MinScramIterations))
+}
+
+// visitor is a browser with its cookies.
+type visitor struct {
+	*fixture
+	http   *http.Client
+	header map[string]string
+}
+
+func (f *fixture) visit() *visitor {
+	jar, err := cookiejar.New(nil)
+	f.check(err)
+	return &visitor{fixture: f, http: &http.Client{Jar: jar, Timeout: time.Minute}}
+}
+
+// logIn creates a user without rights and logs in. "admin" may do everything; afterwards the methods Topic and
+// User of the broker no longer work, because the password has changed.
+func (f *fixture) logIn(user string) *visitor {
+	f.t.Helper()
+	f.setPassword(user, "secret-"+user)
+	v := f.visit()
+	v.call("login", fmt.Sprintf(`{"user":%q,"password":"secret-%[1]s"}`, user))
+	return v
+}
+
+// withChanges returns a second browser of the same person, which may make changes.
+func (v *visitor) withChanges() *visitor {
+	other := v.visit()
+	address, err := url.Parse(v.url)
+	v.check(err)
+	other.http.Jar.SetCookies(address, v.http.Jar.Cookies(address))
+	other.call("session/changes", `{"allow":true}`)
+	return other
+}
+
+func (v *visitor) with(header, value string) *visitor {
+	return &visitor{v.fixture, v.http, map[string]string{header: value}}
+}
+
+// open returns the status and the body, which is closed when the test ends.
+func (v *visitor) open(route, input string) (int, io.ReadCloser) {
+	v.t.Helper()
+	req, err := http.NewRequestWithContext(v.t.Context(), http.MethodPost, v.url+"/api/"+route, strings.NewReader(input))
+	v.check(err)
+	req.Header.Set("Content-Type", "application/json")
+	for name, value := range v.header {
+		req.Header.Set(name, value)
+	}
+	req.Host = v.header["Host"]
+	resp, err := v.http.Do(req)
+	v.check(err)
+	v.t.Cleanup(func() { _ = resp.Body.Close() })
+	return resp.StatusCode, resp.Body
+}
+
+func (v *visitor) post(route, input string) (status int, body string) {
+	v.t.Helper()
+	status, r := v.open(route, input)
+	content, err := io.ReadAll(r)
+	v.check(err)
+	return status, string(content)
+}
+
+func lacksAny(text string, parts []string) bool {
+	return slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(text, part) })
+}
+
+// expect requires a status and parts of the body, and returns the body.
+func (v *visitor) expect(want int, route, input string, parts ...string) string {
+	v.t.Helper()
+	status, body := v.post(route, input)
+	if status != want || lacksAny(body, parts) {
+		v.t.Fatalf("%s %.200s: got %d %.3000s\nwant %d with %q", route, input, status, body, want, parts)
+	}
+	return body
+}
+
+func (v *visitor) call(route, input string, parts ...string) string {
+	v.t.Helper()
+	return v.expect(http.StatusOK, route, input, parts...)
+}
+
+// await repeats a call until the body has the parts.
+func (v *visitor) await(route, input string, parts ...string) string {
+	v.t.Helper()
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+		v.refresh()
+		if _, body := v.post(route, input); !lacksAny(body, parts) {
+			return body
+		}
+	}
+	return v.call(route, input, parts...)
+}

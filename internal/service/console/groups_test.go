@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package console
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/broker/brokertest"
+	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/diagnosis"
+	"gregor/internal/service/console/source"
+)
+
+func TestVerdictIsThatOfTheTopic(t *testing.T) {
+	t.Parallel()
+	f := startFixture(t, brokertest.Override("gregor.console.tolerance.ms=100"), brokertest.Override("group.initial.rebalance.delay.ms=0"))
+	for topic, age := range map[string]time.Duration{"stuck": time.Hour, "unread": 0} {
+		f.broker.Topic(topic, 1)
+		f.check(f.client.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Timestamp: time.Now().Add(-age)}).FirstErr())
+		f.commit("g", topic, 0)
+	}
+	f.check(f.newClient(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("stuck"), kgo.DisableAutoCommit()).PollFetches(t.Context()).Err())
+	v := f.visit()
+	v.await("topic/groups", `{"topic":"stuck"}`, "Stuck at one record", `"wait":36`)
+	if body := v.call("topic/groups", `{"topic":"unread"}`, "Not assigned"); !lacksAny(body, []string{`"wait":360`}) {
+		t.Errorf("the waiting time is that of the other topic: %s", body)
+	}
+}
+
+func TestSlowGroupHasItsRates(t *testing.T) {
+	for _, c := range []struct {
+		consumed, produced float64
+		hidden, want       string
+	}{
+		{3100, 4600.4, "", "Slow: reads 3,100 of 4,600 records/s; needs 2 more members"},
+		{0.04, 2.55, "", "Slow: reads 0.04 of 2.5 records/s"},
+		{3100, 4600, "b", "Slow: needs 2 more members"}, // the rates include another topic
+		{0, 0, "", "Slow"},
+		{5, 4, "", "Catching up"},
+	} {
+		g := &source.Group{Topics: []source.TopicLag{{Topic: "a", Lag: 5}, {Topic: "b", Lag: 5}}}
+		g.Group = diagnose.Group{Members: 4, Partitions: 12, Lag: 10, Consumed: c.consumed, Produced: c.produced, Verdict: diagnosis.Slow}
+		if got := groupRowOf(g, time.Now(), func(topic string) bool { return topic != c.hidden }).State; got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}

@@ -1,0 +1,252 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package record
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"strconv"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/schema"
+	"gregor/internal/schema/registryclient"
+)
+
+// Format is how a key or a value is read or written.
+type Format string
+
+// The formats. Only those of Choices can be asked for when reading.
+const (
+	Auto        Format = ""
+	Text        Format = "text"
+	Hex         Format = "hex"
+	Integer     Format = "integer"
+	CBOR        Format = "cbor"
+	MessagePack Format = "msgpack"
+	XML         Format = "xml"
+	JSON        Format = "json"
+	Schema      Format = "schema"
+	Internal    Format = "internal"
+	Null        Format = "null"
+	Masked      Format = "masked"
+	Original    Format = "original" // the bytes of the record that is sent again
+)
+
+// Choices are the formats of a Decoder.
+var Choices = []Format{Auto, Text, Hex, Integer, CBOR, MessagePack, XML}
+
+const (
+	// maxDecoded bounds the time and memory for converting a format to JSON.
+	maxDecoded = 4 << 20
+	// maxSchemaJSON does so for a schema, whose names and defaults can make a small record large.
+	maxSchemaJSON = 8 << 20
+	// maxUnknownSchemas bounds the requests for binary data that only looks as if it began with a schema id.
+	maxUnknownSchemas = 100
+)
+
+var (
+	errTooLarge = fmt.Errorf("it is larger than %d MiB", maxDecoded>>20)
+	errTooDeep  = fmt.Errorf("it is nested more than %d levels deep", maxDepth)
+)
+
+// Data is a decoded key, value or header.
+type Data struct {
+	Format  Format
+	Bytes   []byte // JSON if IsJSON
+	IsJSON  bool
+	Schema  *registryclient.Value
+	Problem error // why the format that was expected is not used
+}
+
+// Show returns the text of at most limit bytes of the data, and whether there are more.
+func (d Data) Show(limit int) (text string, truncated bool) {
+	n := min(limit, len(d.Bytes))
+	if d.Format == Hex {
+		return hex.EncodeToString(d.Bytes[:n]), n < len(d.Bytes)
+	}
+	for back := 1; back < utf8.UTFMax && 0 < n && n < len(d.Bytes) && !utf8.RuneStart(d.Bytes[n]); back++ {
+		n--
+	}
+	return string(d.Bytes[:n]), n < len(d.Bytes)
+}
+
+func (d Data) String() string {
+	text, _ := d.Show(len(d.Bytes))
+	return text
+}
+
+// Decoder decodes the records of one topic. The zero value knows JSON, text and hex.
+type Decoder struct {
+	KeyFormat, ValueFormat Format
+	// Split finds the schema of data; see UseRegistry.
+	Split func(data, header []byte) (registryclient.Value, error)
+	// Internal converts a record of an internal topic to JSON, and returns nil for any other.
+	Internal func(*kgo.Record) (key, value []byte)
+	// Mask applies to everything that is decoded. The formats are then ignored, because another reading of
+	// the same bytes could reveal a field.
+	Mask *Mask
+
+	keySchemas, valueSchemas schemaLookups
+}
+
+type schemaLookups struct {
+	results map[schema.Identifier]error
+	failed  int
+}
+
+// UseRegistry decodes with the schemas of a registry until ctx ends.
+func (d *Decoder) UseRegistry(ctx context.Context, c *registryclient.Client) {
+	d.Split = func(data, header []byte) (registryclient.Value, error) { return c.Split(ctx, data, header) }
+}
+
+// Key decodes the key.
+func (d *Decoder) Key(r *kgo.Record) Data { return d.Mask.apply("key", d.decode(r, true).detect()) }
+
+// Value decodes the value.
+func (d *Decoder) Value(r *kgo.Record) Data {
+	return d.Mask.apply("value", d.decode(r, false).detect())
+}
+
+// Header decodes the value of a header.
+func (d *Decoder) Header(h kgo.RecordHeader) Data {
+	if d.Mask == nil {
+		return Data{Bytes: h.Value}.textOrHex()
+	}
+	return d.Mask.apply("headers."+h.Key, Data{Bytes: h.Value}.detect())
+}
+
+// decode converts the formats that need it. Other data is left as Auto, for detect.
+func (d *Decoder) decode(r *kgo.Record, isKey bool) Data {
+	raw, format := r.Value, d.ValueFormat
+	if isKey {
+		raw, format = r.Key, d.KeyFormat
+	}
+	switch {
+	case raw == nil:
+		return Data{Format: Null}
+	case format != Auto && d.Mask == nil:
+		return decodeAs(format, raw)
+	case d.Internal != nil:
+		key, text := d.Internal(r)
+		if isKey {
+			text = key
+		}
+		if text != nil {
+			return converted(Internal, raw, text, nil)
+		}
+	}
+	if header := lastHeader(r, schema.HeaderName(isKey)); d.Split != nil && (header != nil || len(raw) > 4 && raw[0] <= 1) {
+		return d.decodeWithSchema(raw, header, isKey)
+	}
+	return Data{Bytes: raw}
+}
+
+func lastHeader(r *kgo.Record, name string) (value []byte) {
+	for _, h := range r.Headers {
+		if h.Key == name {
+			value = h.Value
+		}
+	}
+	return value
+}
+
+func (d *Decoder) decodeWithSchema(raw, header []byte, isKey bool) Data {
+	lookups := &d.valueSchemas
+	if isKey {
+		lookups = &d.keySchemas
+	}
+	envelope, err := schema.ReadEnvelope(raw, header)
+	problem, asked := lookups.results[envelope.Identifier]
+	switch {
+	case err != nil, envelope.Identifier == schema.Identifier{}, !asked && lookups.failed >= maxUnknownSchemas:
+		return Data{Bytes: raw}
+	case problem != nil:
+		return Data{Bytes: raw, Problem: problem}
+	case len(raw) > maxDecoded:
+		return Data{Bytes: raw, Problem: errTooLarge}
+	case lookups.results == nil:
+		lookups.results = map[schema.Identifier]error{}
+	}
+	v, err := d.Split(raw, header)
+	if v.Schema == nil {
+		err = fmt.Errorf("its schema %s is not available: %w", envelope.String(), err)
+		problem, lookups.failed = err, lookups.failed+1
+	}
+	if lookups.results[envelope.Identifier] = problem; err != nil {
+		return Data{Bytes: raw, Problem: err}
+	}
+	text, err := v.ToJSONWithin(v.Payload, v.Indexes, schema.Plain, maxSchemaJSON)
+	data := converted(Schema, raw, text, err)
+	if data.IsJSON {
+		data.Schema = &v
+	}
+	return data
+}
+
+func decodeAs(format Format, raw []byte) Data {
+	var text []byte
+	var err error
+	switch {
+	case format == Text, format == Hex:
+		return Data{Format: format, Bytes: raw}
+	case len(raw) > maxDecoded:
+		err = errTooLarge
+	case format == Integer:
+		text, err = integerToJSON(raw)
+	case format == CBOR:
+		text, err = transcode(raw, (*transcoder).cbor)
+	case format == MessagePack:
+		text, err = transcode(raw, (*transcoder).messagePack)
+	default:
+		text, err = xmlToJSON(raw)
+	}
+	return converted(format, raw, text, err)
+}
+
+func converted(format Format, raw, text []byte, err error) Data {
+	if err == nil && !isJSON(text) {
+		err = errors.New("it is not valid JSON")
+	}
+	if err != nil {
+		return Data{Bytes: raw, Problem: err}
+	}
+	return Data{Format: format, Bytes: bytes.TrimSpace(text), IsJSON: true}
+}
+
+// integerToJSON reads what Java's serializers of short, int and long write.
+func integerToJSON(raw []byte) ([]byte, error) {
+	if n := len(raw); n != 2 && n != 4 && n != 8 {
+		return nil, errors.New("an integer has 2, 4 or 8 bytes")
+	}
+	return strconv.AppendInt(nil, (&transcoder{in: raw}).signed(len(raw)), 10), nil
+}
+
+// detect tells JSON, text and binary data apart, unless the format is known.
+func (d Data) detect() Data {
+	if d.Format != Auto {
+		return d
+	}
+	if text := bytes.TrimPrefix(d.Bytes, []byte("\ufeff")); isJSON(text) && utf8.Valid(text) {
+		return Data{Format: JSON, Bytes: bytes.TrimSpace(text), IsJSON: true, Problem: d.Problem}
+	}
+	return d.textOrHex()
+}
+
+func (d Data) textOrHex() Data {
+	switch {
+	case d.Bytes == nil:
+		d.Format = Null
+	case isText(d.Bytes):
+		d.Format = Text
+	default:
+		d.Format = Hex
+	}
+	return d
+}
+
+func isText(b []byte) bool { return bytes.IndexByte(b, 0) < 0 && utf8.Valid(b) }

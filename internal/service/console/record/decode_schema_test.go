@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package record
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/schema"
+	"gregor/internal/schema/registryclient"
+)
+
+type schemaCase struct {
+	name    string
+	format  schema.Format
+	text    string
+	payload []byte
+}
+
+// costlyRecords have much JSON, or take long for each byte of it. Each has about n items.
+func costlyRecords(n int) []schemaCase {
+	array := func(items string) string { return `{"type":"array","items":` + items + `}` }
+	items := append(append(binary.AppendVarint(nil, int64(n)), make([]byte, n)...), 0)
+	field := func(tag byte, b []byte) []byte {
+		return append(binary.AppendUvarint([]byte{tag}, uint64(len(b))), b...)
+	}
+	long, empties := strings.Repeat("a", 50), bytes.Repeat(field(10, nil), n/2)
+	proto := `syntax = "proto3"; import "google/protobuf/any.proto"; message M { repeated Item items = 1; google.protobuf.Any any = 2; repeated E e = 3; }` +
+		`enum E { ` + long + ` = 0; } message Item { %s }`
+	return []schemaCase{
+		{"Avro names", schema.Avro, array(`{"type":"record","name":"R","fields":[{"name":"` + long + `","type":"int"}]}`), items},
+		{"Avro decimals", schema.Avro, array(`{"type":"fixed","name":"F","size":1,"logicalType":"decimal","precision":2,"scale":2}`), items},
+		{"Protobuf messages", schema.Protobuf, fmt.Sprintf(proto, ""), empties},
+		{"Protobuf defaults", schema.Protobuf, fmt.Sprintf(proto, "int32 "+long+" = 1; E e = 2;"), empties},
+		{"Protobuf enums", schema.Protobuf, fmt.Sprintf(proto, ""), field(26, make([]byte, n))},
+		{"Protobuf numbers", schema.Protobuf, `syntax = "proto3"; message M { repeated int32 n = 1; }`, field(10, make([]byte, n))},
+		{"Protobuf Any", schema.Protobuf, fmt.Sprintf(proto, "E e = 1;"), field(18, append(field(18, empties), field(10, []byte("x/M"))...))},
+	}
+}
+
+func (c schemaCase) decoder(t testing.TB) func() Data {
+	s, err := schema.Parse(schema.Source{Format: c.format, Text: c.text}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := &Decoder{Split: func(data, _ []byte) (registryclient.Value, error) {
+		return registryclient.Value{Registered: registryclient.Registered{Schema: s}, Payload: data[5:]}, nil
+	}}
+	r := &kgo.Record{Value: append([]byte{0, 0, 0, 0, 1}, c.payload...)}
+	return func() Data { return d.Value(r) }
+}
+
+func TestJSONOfASchemaIsBounded(t *testing.T) {
+	for _, c := range costlyRecords(1000) {
+		if d := c.decoder(t)(); d.Format != Schema {
+			t.Errorf("%s, small: %v", c.name, d.Problem)
+		}
+	}
+	for _, c := range costlyRecords(1_000_000) {
+		if d := c.decoder(t)(); !strings.Contains(fmt.Sprint(d.Problem), "as JSON") {
+			t.Errorf("%s: got %d bytes and the problem %v", c.name, len(d.Bytes), d.Problem)
+		}
+	}
+}
+
+func BenchmarkCostlyRecords(b *testing.B) {
+	for _, n := range []int{100_000, 250_000, 500_000, 4_000_000} {
+		for _, c := range costlyRecords(n) {
+			b.Run(fmt.Sprint(c.name, " ", n), func(b *testing.B) {
+				decode, d := c.decoder(b), Data{}
+				for b.Loop() {
+					d = decode()
+				}
+				if d.IsJSON {
+					b.ReportMetric(float64(len(d.Bytes))/1e6, "MB-JSON")
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package record
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/schema"
+	"gregor/internal/schema/registryclient"
+)
+
+// Content is a key or a value as it was typed.
+type Content struct {
+	Format Format
+	Text   string
+}
+
+// Draft is a record as it was typed.
+type Draft struct {
+	Key, Value  Content
+	Headers     string // lines of name=value
+	DropHeaders []int  // of the original
+	Partition   *int32
+	Timestamp   int64 // 0: now
+}
+
+// Encoder makes records of what was typed.
+type Encoder struct {
+	// Schema returns the one to encode with, or nil if there is none.
+	Schema   func(isKey bool) (*registryclient.Value, error)
+	Original *kgo.Record // that is sent again; may be nil
+}
+
+// Compose makes a record without a topic.
+func (e *Encoder) Compose(d Draft) (r *kgo.Record, err error) {
+	r = &kgo.Record{Partition: AnyPartition, Headers: e.keptHeaders(d)}
+	if d.Key != (Content{}) {
+		if r.Key, err = e.Encode(d.Key, true); err != nil {
+			return nil, fmt.Errorf("the key: %w", err)
+		}
+	}
+	if r.Value, err = e.Encode(d.Value, false); err != nil {
+		return nil, fmt.Errorf("the value: %w", err)
+	}
+	for line := range strings.Lines(d.Headers) {
+		if name, value, ok := strings.Cut(line, "="); ok {
+			r.Headers = append(r.Headers, kgo.RecordHeader{Key: strings.TrimSpace(name), Value: []byte(strings.TrimSpace(value))})
+		} else if line = strings.TrimSpace(line); line != "" {
+			return nil, fmt.Errorf("the header %.50q is not written as name=value", line)
+		}
+	}
+	if d.Partition != nil {
+		r.Partition = *d.Partition
+	}
+	if d.Timestamp != 0 {
+		r.Timestamp = time.UnixMilli(d.Timestamp)
+	}
+	return r, nil
+}
+
+// keptHeaders also drops the schema id of what is encoded anew.
+func (e *Encoder) keptHeaders(d Draft) (kept []kgo.RecordHeader) {
+	if e.Original == nil {
+		return nil
+	}
+	slices.Sort(d.DropHeaders)
+	for i, h := range e.Original.Headers {
+		stale := h.Key == schema.HeaderName(true) && d.Key.Format != Original || h.Key == schema.HeaderName(false) && d.Value.Format != Original
+		if _, dropped := slices.BinarySearch(d.DropHeaders, i); !dropped && !stale {
+			kept = append(kept, h)
+		}
+	}
+	return kept
+}
+
+// Encode returns the bytes of a key or a value. Auto uses the schema if there is one, and is Text otherwise.
+func (e *Encoder) Encode(c Content, isKey bool) ([]byte, error) {
+	switch text := []byte(c.Text); c.Format {
+	case Null:
+		return nil, nil
+	case Text:
+		return text, nil
+	case JSON:
+		return text, checkJSON(text)
+	case Hex:
+		if b, err := hex.DecodeString(strings.Join(strings.Fields(c.Text), "")); err == nil {
+			return b, nil
+		}
+		return nil, errors.New("hex needs two of the digits 0-9 and a-f for each byte")
+	case Auto:
+		return e.withSchema(text, isKey)
+	case Original:
+		if e.Original != nil && isKey {
+			return e.Original.Key, nil
+		} else if e.Original != nil {
+			return e.Original.Value, nil
+		}
+	}
+	return nil, fmt.Errorf("it cannot be written as %.30q", c.Format)
+}
+
+func (e *Encoder) withSchema(text []byte, isKey bool) ([]byte, error) {
+	s, err := e.Schema(isKey)
+	if s == nil {
+		return text, err
+	}
+	encoded, err := s.Encode(text, s.Indexes)
+	if err == nil {
+		return encoded, nil
+	}
+	if encoded, err := s.Encode(marshal(string(text)), s.Indexes); isKey && err == nil { // a string typed without quotes
+		return encoded, nil
+	}
+	return nil, fmt.Errorf("it does not match schema %d: %w", s.ID, err)
+}
+
+func checkJSON(text []byte) error {
+	if !utf8.Valid(text) {
+		return errors.New("it is not UTF-8")
+	}
+	if e, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(json.RawMessage))); ok {
+		return fmt.Errorf("it is not JSON: %w at byte %d", e, e.Offset)
+	}
+	return nil
+}
+
+// AnyPartition leaves the choice to Address.
+const AnyPartition = -1
+
+// Address sets the topic, and partitions as Java's producer does. Records without a key stay together.
+func Address(records []*kgo.Record, topic string, partitions int) error {
+	partitioner := kgo.StickyKeyPartitioner(nil).ForTopic(topic)
+	for _, r := range records {
+		if r.Topic = topic; r.Partition == AnyPartition {
+			r.Partition = int32(partitioner.Partition(r, partitions))
+		}
+		if r.Partition < 0 || int(r.Partition) >= partitions {
+			return fmt.Errorf("the topic %s has no partition %d", topic, r.Partition)
+		}
+		if t := r.Timestamp; !t.IsZero() && (t.Unix() < 0 || t.Year() > 2261) { // franz-go computes with nanoseconds
+			return errors.New("a timestamp must be in the years 1970 to 2261")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package source
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/client/admin"
+	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/activity"
+)
+
+// broker is what the collector knows of one broker. During a poll it is owned by the poll's goroutine.
+type broker struct {
+	Broker
+	conn         *kgo.Broker
+	mirror       *activity.Mirror
+	transactions []Transaction
+	freeSpace    map[string]freeSpace // by path
+	contents     []diskContent        // beside Disks
+	requests     int                  // in this poll
+}
+
+func (b *broker) absent() bool { return b.Fenced || b.Silent }
+
+// Request counts the requests to the broker.
+func (b *broker) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	b.requests++
+	return b.conn.Request(ctx, req)
+}
+
+func (b *broker) poll(ctx context.Context, background bool) {
+	b.requests, b.transactions, b.Silent = 0, nil, false
+	if b.Fenced {
+		b.Port, _ = admin.TryPort(ctx, b.Address, time.Second)
+		return
+	}
+	err := b.fetchReport(ctx, background)
+	if err != nil && !errors.Is(err, context.DeadlineExceeded) { // the connection may be from before a restart
+		err = b.fetchReport(ctx, background)
+	}
+	if b.Silent = err != nil; err == nil {
+		b.fetchTransactions(ctx)
+	}
+}
+
+// askActivity returns the broker's directories, and a page of its report if it gives one.
+func askActivity(ctx context.Context, to kmsg.Requestor, ask activity.Request) (dirs []kmsg.DescribeLogDirsResponseDir, page []byte, err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	content, err := json.Marshal(ask)
+	if err != nil {
+		return nil, nil, err
+	}
+	req := &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}}
+	req.UnknownTags.Set(activity.Tag, content)
+	resp, err := req.RequestWith(ctx, to)
+	if err != nil {
+		return nil, nil, err
+	}
+	resp.UnknownTags.Each(func(tag uint32, content []byte) {
+		if tag == activity.Tag {
+			page = content
+		}
+	})
+	return resp.Dirs, page, nil
+}
+
+func (b *broker) fetchReport(ctx context.Context, background bool) error {
+	for from := 0; ; {
+		sent := time.Now()
+		dirs, page, err := askActivity(ctx, b, activity.Request{Checksums: b.mirror.Checksums(), From: from, After: b.History.Last(), Background: background && from == 0})
+		if err != nil {
+			return err
+		}
+		b.setDisks(dirs, sent)
+		if b.Reports = page != nil; !b.Reports {
+			b.Node = activity.Node{}
+			return nil
+		}
+		node, next, err := b.mirror.Apply(page)
+		if err != nil {
+			return err
+		}
+		node.History = b.History.With(node.History...)
+		b.Node, b.ClockOffset = *node, max(time.Until(node.Now), 0)+min(node.Now.Sub(sent), 0)
+		if next <= from {
+			return nil
+		}
+		from = next
+	}
+}
+
+func (b *broker) setDisks(dirs []kmsg.DescribeLogDirsResponseDir, now time.Time) {
+	b.Disks, b.Growth = nil, nil
+	for _, d := range dirs {
+		reading := diskReading{now, d.UsableBytes}
+		window := b.freeSpace[d.Dir].with(reading, d.TotalBytes)
+		b.freeSpace[d.Dir] = window
+		b.Disks = append(b.Disks, diagnose.Disk{Path: d.Dir, Failed: d.ErrorCode != 0, Cordoned: d.IsCordoned, Total: d.TotalBytes, Free: d.UsableBytes})
+		b.Growth = append(b.Growth, window.growth(reading))
+	}
+}
+
+// fetchTransactions finds none if the broker refuses.
+func (b *broker) fetchTransactions(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	open := []string{"Ongoing", "PrepareCommit", "PrepareAbort"}
+	list, describe := kmsg.NewPtrListTransactionsRequest(), kmsg.NewPtrDescribeTransactionsRequest()
+	list.StateFilters = open
+	listed, err := list.RequestWith(ctx, b)
+	if err != nil || len(listed.TransactionStates) == 0 {
+		return
+	}
+	for _, t := range listed.TransactionStates {
+		describe.TransactionalIDs = append(describe.TransactionalIDs, t.TransactionalID)
+	}
+	if described, err := describe.RequestWith(ctx, b); err == nil {
+		b.transactions = slices.DeleteFunc(described.TransactionStates, func(t Transaction) bool { return !slices.Contains(open, t.State) })
+	}
+}
+
+// TopicHistory asks the brokers of a topic for its history, over the time of s.History.
+func (s *Snapshot) TopicHistory(ctx context.Context, cl *kgo.Client, t *Topic) activity.History {
+	var all []activity.History
+	for _, h := range s.Hosted(t.Name) {
+		if b := s.Broker(h.broker); len(h.Replicas) == 0 || !b.Reports || b.Fenced || b.Silent {
+			continue
+		}
+		_, page, _ := askActivity(ctx, cl.Broker(int(h.broker)), activity.Request{HistoryOf: t.Name}) // Apply fails without a page
+		if node, _, err := activity.NewMirror().Apply(page); err == nil && len(node.History) > 0 {
+			all = append(all, node.History)
+		}
+	}
+	if len(all) == 0 || len(s.History) == 0 {
+		return nil
+	}
+	return activity.Sum(s.History[0].Slot, s.History.Last(), all...)
+}

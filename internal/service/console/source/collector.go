@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/client"
+	"gregor/internal/client/admin"
+	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/activity"
+)
+
+const (
+	requestTimeout = 4 * time.Second
+	listTimeout    = 30 * time.Second // of requests whose responses grow with the cluster
+	// requestPause limits brokers without activity reports to ten requests a second, on average.
+	requestPause = 100 * time.Millisecond
+)
+
+// collector makes one snapshot after another. It is owned by one goroutine.
+type collector struct {
+	cl        *kgo.Client
+	local     Local // may be nil
+	tolerance time.Duration
+	examiner  *examiner
+
+	background     bool // nobody waits for the next snapshot
+	last           *Snapshot
+	brokers        []*broker // by id
+	layout         layout
+	active         []int            // the topics of last whose rates are not zero; see buildTopics
+	hosted, before Hosted           // memory for buildTopic
+	retentions     map[string]int64 // see fetchRetentions
+	retentionsAt   time.Time
+	quorumFailures int
+}
+
+func newCollector(cl *kgo.Client, tolerance time.Duration) *collector {
+	return &collector{cl: cl, tolerance: tolerance, last: &Snapshot{}, examiner: newExaminer(cl, tolerance)}
+}
+
+func (c *collector) collect(ctx context.Context) *Snapshot {
+	began := time.Now()
+	s := &Snapshot{At: began, Interval: interval}
+	if err := c.fetch(ctx, s); err != nil {
+		*s = *c.last
+		s.Err, s.Interval = err, interval/2
+	} else {
+		c.buildBrokers(s)
+		c.buildTopics(s)
+		c.buildGroups(s)
+		c.buildHistory(s)
+		c.buildFacts(ctx, s)
+	}
+	s.derived = &derived{values: map[any]func() (any, error){}}
+	s.tried, s.Replaced, c.last = began, make(chan struct{}), s
+	return s
+}
+
+// fetch asks the cluster. It fails only if no broker responds.
+func (c *collector) fetch(ctx context.Context, s *Snapshot) error {
+	contact, err := c.fetchBrokers(ctx, s)
+	if err != nil {
+		return err
+	}
+	var polls sync.WaitGroup
+	for _, b := range c.brokers {
+		polls.Go(func() { b.poll(ctx, c.background) })
+	}
+	polls.Wait()
+	// Without a controller this request waits, and would delay a report on the same connection.
+	s.Facts.Quorum = c.fetchQuorum(ctx, contact)
+	began := time.Now()
+	if err := c.fetchLayout(ctx, contact); err != nil {
+		return err
+	}
+	plain := slices.DeleteFunc(slices.Clone(c.brokers), func(b *broker) bool { return b.Reports || b.absent() })
+	if len(plain) == 0 {
+		s.Interval = max(c.layout.interval()-began.Sub(s.At), interval) // without the time of the reports
+		return nil
+	}
+	c.fetchRetentions(ctx, contact)
+	for _, b := range plain {
+		polls.Go(func() { b.pollKafka(ctx, c.layout.topics, c.retentions) })
+	}
+	polls.Wait()
+	requests := 4 // for the cluster as a whole
+	for _, b := range plain {
+		requests += b.requests
+	}
+	s.Interval = max(interval, time.Duration(requests)*requestPause, min(2*time.Since(began), time.Minute))
+	return nil
+}
+
+// fetchBrokers updates the list of brokers, and returns the one that has answered.
+func (c *collector) fetchBrokers(ctx context.Context, s *Snapshot) (contact *kgo.Broker, err error) {
+	var contacts []*kgo.Broker
+	if i := slices.IndexFunc(c.brokers, func(b *broker) bool { return !b.absent() }); i >= 0 {
+		contacts = append(contacts, c.brokers[i].conn)
+	}
+	for _, contact = range slices.Concat(contacts, c.cl.SeedBrokers(), c.cl.DiscoveredBrokers()) {
+		var resp *kmsg.DescribeClusterResponse
+		asking, cancel := context.WithTimeout(ctx, requestTimeout)
+		resp, err = (&kmsg.DescribeClusterRequest{EndpointType: 1, IncludeFencedBrokers: true}).RequestWith(asking, contact)
+		cancel()
+		if err == nil {
+			err = client.CodeError(resp.ErrorCode, resp.ErrorMessage)
+		}
+		if err == nil {
+			s.ClusterID = resp.ClusterID
+			c.setBrokers(resp.Brokers)
+			break
+		}
+	}
+	return contact, err
+}
+
+func (c *collector) setBrokers(listed []kmsg.DescribeClusterResponseBroker) {
+	var next []*broker
+	for _, l := range listed {
+		b := c.broker(l.NodeID)
+		if b == nil {
+			b = &broker{conn: c.cl.Broker(int(l.NodeID)), mirror: activity.NewMirror(), freeSpace: map[string]freeSpace{}}
+		}
+		address := net.JoinHostPort(l.Host, fmt.Sprint(l.Port))
+		if b.Address != "" && b.Address != address {
+			c.cl.ForceMetadataRefresh()
+		}
+		b.ID, b.Address, b.Fenced, b.Rack = l.NodeID, address, l.IsFenced, *cmp.Or(l.Rack, new(string))
+		next = append(next, b)
+	}
+	slices.SortFunc(next, func(a, b *broker) int { return cmp.Compare(a.ID, b.ID) })
+	c.brokers = next
+}
+
+func (c *collector) broker(id int32) *broker {
+	if i, ok := slices.BinarySearchFunc(c.brokers, id, func(b *broker, id int32) int { return cmp.Compare(b.ID, id) }); ok {
+		return c.brokers[i]
+	}
+	return nil
+}
+
+// fetchQuorum takes one failure for an election, and a second one for a lost majority.
+func (c *collector) fetchQuorum(ctx context.Context, contact *kgo.Broker) diagnose.Quorum {
+	switch p, err := admin.AskQuorum(ctx, contact); {
+	case err == nil:
+		c.quorumFailures = 0
+		return admin.QuorumFacts(p)
+	case !errors.Is(err, admin.ErrNoController):
+		return diagnose.Quorum{} // not allowed, or the cluster has ZooKeeper
+	}
+	c.quorumFailures++
+	q := c.last.Facts.Quorum
+	q.Leaderless = c.quorumFailures > 1
+	return q
+}
+
+// buildHistory adds the brokers' histories. If they have none, it extends its own.
+func (c *collector) buildHistory(s *Snapshot) {
+	var all []activity.History
+	first, last := int64(math.MaxInt64), int64(math.MaxInt64)
+	for _, b := range c.brokers {
+		if len(b.History) > 0 {
+			all, first = append(all, b.History), min(first, b.History[0].Slot)
+			if !b.absent() {
+				last = min(last, b.History.Last())
+			}
+		}
+	}
+	s.History = c.last.History
+	slot := activity.SlotOf(s.At)
+	switch {
+	case last < math.MaxInt64:
+		s.History = activity.Sum(first, last, all...)
+	case !c.last.At.IsZero() && !slices.ContainsFunc(c.brokers, func(b *broker) bool { return b.Reports }):
+		var written float64
+		for _, t := range s.Topics {
+			written += max(t.Written, 0)
+		}
+		for next := max(cmp.Or(s.History.Last(), slot-1)+1, slot-activity.Slots); next <= slot; next++ {
+			s.History = s.History.With(activity.Sample{Slot: next, Written: float32(written)})
+		}
+	}
+}

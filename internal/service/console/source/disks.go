@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package source
+
+import (
+	"cmp"
+	"slices"
+
+	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/protocol/internaltopic"
+)
+
+const largestKept = 5
+
+// diskContent is what a broker reports on one of its disks.
+type diskContent struct {
+	replicas int
+	size     int64
+	largest  []diagnose.TopicSize
+}
+
+// buildBrokers counts what each broker and disk holds.
+func (c *collector) buildBrokers(s *Snapshot) {
+	for _, b := range c.brokers {
+		counted := b.topics
+		if b.topics = b.mirror.Topics; len(b.contents) != len(b.Disks) || !updateContents(b.contents, counted, b.topics) {
+			b.contents = make([]diskContent, len(b.Disks))
+			updateContents(b.contents, nil, b.topics)
+		}
+		x := b.Broker
+		x.Disks, x.Leaders, x.Replicas = slices.Clone(x.Disks), c.layout.leaders[b.ID], c.layout.replicas[b.ID]
+		for dir, d := range b.contents {
+			disk := &x.Disks[dir]
+			x.Size, disk.Logs, disk.Replicas, disk.Largest = x.Size+d.size, d.size, d.replicas, slices.Clone(d.largest)
+		}
+		s.Brokers, s.Transactions = append(s.Brokers, x), append(s.Transactions, b.transactions...)
+	}
+	slices.SortFunc(s.Transactions, func(a, b Transaction) int { return cmp.Compare(a.TransactionalID, b.TransactionalID) })
+}
+
+// updateContents counts the topics that have changed. It fails if one of the largest has shrunk, since any other
+// may follow it.
+func updateContents(disks []diskContent, counted, current activity.Topics) bool {
+	var old, now activity.Topic
+	for name := range current.ChangedSince(counted) {
+		counted.Read(name, &old)
+		current.Read(name, &now)
+		for dir := range disks {
+			d := &disks[dir]
+			replicas, size := onDisk(&old, dir)
+			if i := slices.IndexFunc(d.largest, func(t diagnose.TopicSize) bool { return t.Topic == name }); i >= 0 {
+				if _, grown := onDisk(&now, dir); grown < size {
+					return false
+				}
+				d.largest = slices.Delete(d.largest, i, i+1)
+			}
+			d.replicas, d.size = d.replicas-replicas, d.size-size
+			d.add(&now, dir)
+		}
+	}
+	return true
+}
+
+func (d *diskContent) add(t *activity.Topic, dir int) {
+	replicas, size := onDisk(t, dir)
+	if d.replicas, d.size = d.replicas+replicas, d.size+size; size <= 0 || internaltopic.Is(t.Name) {
+		return
+	}
+	added := diagnose.TopicSize{Topic: t.Name, Bytes: size, Retention: t.Retention}
+	i, _ := slices.BinarySearchFunc(d.largest, added, func(a, b diagnose.TopicSize) int {
+		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Topic, b.Topic))
+	})
+	d.largest = slices.Insert(d.largest, i, added)[:min(len(d.largest)+1, largestKept)]
+}
+
+func onDisk(t *activity.Topic, dir int) (replicas int, size int64) {
+	for _, r := range t.Replicas {
+		if int(r.Dir) == dir {
+			replicas, size = replicas+1, size+r.Size
+		}
+	}
+	return replicas, size
+}

@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package source
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/client/admin"
+	"gregor/internal/diagnose/diagnosis"
+)
+
+const (
+	// maxExaminedEmpty bounds the groups without members that are examined: those with the largest lag.
+	maxExaminedEmpty = 20
+	// restingValidity is how long the result holds for a group in which nothing happens.
+	restingValidity = 10 * time.Minute
+	examinerPause   = time.Second
+)
+
+// examiner finds out why groups lag, in the way of gregor group show. That takes several requests and
+// reads records, so it examines only groups whose figures are suspect, one at a time.
+type examiner struct {
+	cl        *kgo.Client
+	tolerance time.Duration
+
+	mu       sync.Mutex // guards the following
+	suspects []*Group   // the most important first
+	results  map[string]examination
+}
+
+// examination has the partition with the worst verdict, which is empty if the examination failed.
+type examination struct {
+	finding
+	at       time.Time
+	of       *Group
+	topics   []TopicLag
+	findings []finding // the worst of each topic
+}
+
+// finding is the verdict in one partition.
+type finding struct {
+	verdict   diagnosis.Verdict
+	topic     string
+	partition int32
+	offset    int64
+	waiting   time.Time // the timestamp of the record at offset; may be zero
+}
+
+func (f finding) worseThan(other finding) bool {
+	older := !f.waiting.IsZero() && (other.waiting.IsZero() || f.waiting.Before(other.waiting))
+	return f.verdict.WorseThan(other.verdict) || f.verdict == other.verdict && older
+}
+
+func newExaminer(cl *kgo.Client, tolerance time.Duration) *examiner {
+	return &examiner{cl: cl, tolerance: tolerance, results: map[string]examination{}}
+}
+
+// hidesLag tells whether the lag of a group cannot be seen from its commits.
+func (g *Group) hidesLag() bool {
+	return g.Type == admin.ShareGroup || g.Members > 0 && len(g.reported.Commits) == 0
+}
+
+// judge sets the verdicts of a new snapshot's groups, and selects those to examine.
+func (e *examiner) judge(groups []*Group, now time.Time) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	var active, empty []*Group
+	results := map[string]examination{}
+	for _, g := range groups {
+		if !g.hidesLag() && (g.Lag == 0 || g.idle < e.tolerance && float64(g.Lag) <= g.Produced*e.tolerance.Seconds()) {
+			continue // a group without lag may be shared with the last snapshot
+		}
+		if g.Members == 0 && g.idle >= e.tolerance {
+			g.Verdict, empty = diagnosis.Unassigned, append(empty, g)
+		} else {
+			g.Verdict, active = "", append(active, g)
+		}
+		if x, ok := e.results[g.ID]; ok && x.holdsFor(g) {
+			results[g.ID] = x
+			x.applyTo(g)
+		}
+	}
+	for _, list := range [][]*Group{active, empty} {
+		slices.SortStableFunc(list, func(a, b *Group) int { return cmp.Compare(b.Lag, a.Lag) })
+	}
+	active = append(active, empty[:min(len(empty), maxExaminedEmpty)]...)
+	e.results, e.suspects = results, active
+	e.suspects = slices.DeleteFunc(e.suspects, func(g *Group) bool { return !e.due(g, now) })
+	slices.SortStableFunc(e.suspects, func(a, b *Group) int { return results[a.ID].at.Compare(results[b.ID].at) })
+}
+
+func (e *examiner) due(g *Group, now time.Time) bool {
+	x, ok := e.results[g.ID]
+	if ok && !g.hidesLag() && (x.verdict == diagnosis.Unassigned || x.verdict == diagnosis.OK && x.waiting.IsZero() && x.of.Lag == g.Lag) {
+		return now.Sub(x.at) >= restingValidity
+	}
+	return !ok || now.Sub(x.at) >= e.tolerance/2
+}
+
+// holdsFor is false if the group has changed in a way that contradicts the result.
+func (x examination) holdsFor(g *Group) bool {
+	moved := g.commit(x.topic, x.partition) != x.of.commit(x.topic, x.partition)
+	return g.Members == x.of.Members && (!moved || x.verdict == diagnosis.Slow || x.verdict == diagnosis.OK)
+}
+
+func (x examination) applyTo(g *Group) {
+	g.Verdict, g.Topic, g.Partition, g.Offset, g.Waiting = cmp.Or(x.verdict, g.Verdict), x.topic, x.partition, x.offset, x.waiting
+	g.findings = x.findings
+	if ms := g.commit(g.Topic, g.Partition).Advanced; ms > 0 {
+		g.Advanced = time.UnixMilli(ms)
+	}
+	if g.hidesLag() {
+		g.Topics = x.topics
+		for _, t := range x.topics {
+			g.Lag += t.Lag
+		}
+	}
+}
+
+// run works for at most a fifth of the time.
+func (e *examiner) run(ctx context.Context) {
+	for pause := examinerPause; ; {
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return
+		}
+		began := time.Now()
+		e.step(ctx)
+		pause = max(examinerPause, 4*time.Since(began))
+	}
+}
+
+// pause leaves the remaining groups to the next snapshot.
+func (e *examiner) pause() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.suspects = nil
+}
+
+// step examines one group. It returns false if none is due.
+func (e *examiner) step(ctx context.Context) bool {
+	e.mu.Lock()
+	if len(e.suspects) == 0 {
+		e.mu.Unlock()
+		return false
+	}
+	g := e.suspects[0]
+	e.suspects = e.suspects[1:]
+	e.mu.Unlock()
+
+	x := e.examine(ctx, g)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.results[g.ID] = x
+	return true
+}
+
+func (e *examiner) examine(ctx context.Context, g *Group) examination {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	x := examination{at: time.Now(), of: g}
+	o, err := admin.ObserveGroup(ctx, e.cl, g.ID)
+	if err != nil {
+		return x
+	}
+	x.verdict = diagnosis.OK
+	for _, p := range o.Partitions {
+		if n := len(x.topics); n == 0 || x.topics[n-1].Topic != p.Topic {
+			x.topics, x.findings = append(x.topics, TopicLag{Topic: p.Topic}), append(x.findings, finding{verdict: diagnosis.OK, topic: p.Topic})
+		}
+		last, facts := len(x.topics)-1, o.Facts[p.TopicPartition]
+		x.topics[last].Lag += max(p.Lag, 0)
+		f := finding{topic: p.Topic, partition: p.Partition, offset: max(facts.Next, facts.Position)}
+		if f.verdict, _ = g.Judge(o, p, e.tolerance); facts.Age > 0 {
+			f.waiting = x.at.Add(-facts.Age)
+		}
+		if f.worseThan(x.findings[last]) {
+			x.findings[last] = f
+		}
+		if f.worseThan(x.finding) {
+			x.finding = f
+		}
+	}
+	return x
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package source
+
+import (
+	"context"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"gregor/internal/client/admin"
+	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/diagnosis"
+)
+
+// maxBlocked bounds the partitions whose open transactions are looked up.
+const maxBlocked = 500
+
+func (c *collector) buildFacts(ctx context.Context, s *Snapshot) {
+	f := &s.Facts
+	f.Tolerance, f.Transactions = c.tolerance, c.fetchBlocking(ctx, s)
+	for _, b := range s.Brokers {
+		f.Brokers = append(f.Brokers, b.Broker)
+	}
+	for _, t := range s.Topics {
+		if t.Leaderless+t.BelowMinISR+t.Lagging == 0 {
+			continue
+		}
+		for _, p := range t.Partitions {
+			if len(p.OutOfSync) > 0 {
+				f.Partitions = append(f.Partitions, diagnose.Partition{Topic: t.Name, Leader: p.Leader, OutOfSync: p.OutOfSync, BelowMinISR: p.BelowMinISR})
+			}
+		}
+	}
+	for _, g := range s.Groups {
+		if kind, _ := g.Group.State(); kind != "" {
+			f.Groups = append(f.Groups, g.Group)
+		}
+	}
+	s.since = map[causeKey]onset{}
+	for _, cause := range diagnose.Causes(f, s.At) {
+		key := causeKey{cause.Kind, cause.Subject}
+		since, known := c.last.since[key]
+		if !known {
+			// The cause of a group is found some time after the collector starts, however old it is. So is a lost majority.
+			late := strings.HasPrefix(string(cause.Kind), "group_") || cause.Kind == diagnose.NoMajority && len(f.Quorum.Voters) == 0
+			since = onset{s.At, late || c.last.At.IsZero() || c.last.Err != nil}
+		}
+		s.since[key] = since
+	}
+}
+
+// stalledPartitions returns those with an open transaction whose last stable offset has not moved.
+func (c *collector) stalledPartitions(s *Snapshot) (set kadm.TopicsSet) {
+	count := 0
+	for _, t := range s.Topics {
+		if t.Open == 0 {
+			continue
+		}
+		old := c.last.Topic(t.Name)
+		for i, p := range t.Partitions {
+			if was := old.Partition(int32(i)); p.inTransaction() && (was == nil || was.Stable == p.Stable) && count < maxBlocked {
+				set.Add(t.Name, int32(i))
+				count++
+			}
+		}
+	}
+	return set
+}
+
+func (c *collector) fetchBlocking(ctx context.Context, s *Snapshot) (all []diagnose.Transaction) {
+	stalled := c.stalledPartitions(s)
+	if len(stalled) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	blocking, err := admin.BlockingTxns(ctx, kadm.NewClient(c.cl), stalled)
+	if err != nil {
+		return c.last.Facts.Transactions
+	}
+	for _, b := range blocking {
+		t := diagnose.Transaction{ID: b.ID, Producer: b.Producer, Since: b.Since, Topic: b.Topic, Partition: b.Partition, Offset: b.StableOffset, AsUser: c.local == nil}
+		for _, g := range s.Groups {
+			examined := g.Verdict == diagnosis.Transaction && g.Topic == t.Topic && g.Partition == t.Partition
+			if examined || g.Members > 0 && g.Lag > 0 && g.commit(t.Topic, t.Partition).Offset == t.Offset {
+				t.Waiting = append(t.Waiting, g.ID)
+			}
+		}
+		all = append(all, t)
+	}
+	return all
+}

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package events
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/snappy"
+
+	"gregor/internal/service/httpd"
+)
+
+// maxExpansion times the limit of a body is the limit after decompression.
+const maxExpansion = 16
+
+// body returns the decompressed body of a request.
+func (r *request) body(limit int) ([]byte, error) {
+	if r.ContentLength > int64(limit) {
+		return nil, httpd.TooLarge(int64(limit))
+	}
+	packed, err := r.read(r.Body, limit)
+	if err != nil {
+		return nil, err
+	}
+	switch strings.ToLower(r.Header.Get("Content-Encoding")) {
+	case "", "identity":
+		return packed, nil
+	case "gzip":
+		unpacked, err := gzip.NewReader(bytes.NewReader(packed))
+		if err != nil {
+			return nil, httpd.BodyError(err)
+		}
+		return r.read(unpacked, limit*maxExpansion)
+	case "snappy":
+		return r.decodeSnappy(packed, limit*maxExpansion)
+	}
+	return nil, httpd.Errorf(http.StatusUnsupportedMediaType, "Content-Encoding must be gzip or snappy")
+}
+
+// read takes memory as bytes arrive, not as they are announced.
+func (r *request) read(from io.Reader, limit int) ([]byte, error) {
+	var b []byte
+	for {
+		if len(b) == cap(b) {
+			size := min(max(2*len(b), int(min(r.ContentLength+1, reservationStep)), 256), limit+1)
+			if err := r.memory.grow(size - len(b)); err != nil {
+				return nil, err
+			}
+			b = append(make([]byte, 0, size), b...)
+		}
+		n, err := from.Read(b[len(b):cap(b)])
+		switch b = b[:len(b)+n]; {
+		case len(b) > limit:
+			return nil, httpd.TooLarge(int64(limit))
+		case errors.Is(err, io.EOF):
+			return b, nil
+		case err != nil:
+			return nil, httpd.BodyError(err)
+		}
+	}
+}
+
+func (r *request) decodeSnappy(packed []byte, limit int) ([]byte, error) {
+	size, _ := snappy.DecodedLen(packed) // Decode reports the error
+	if size > limit {
+		return nil, httpd.TooLarge(int64(limit))
+	}
+	if err := r.memory.grow(size); err != nil {
+		return nil, err
+	}
+	unpacked, err := snappy.Decode(nil, packed)
+	if err != nil {
+		return nil, fmt.Errorf("the body is not in Snappy's block format: %w", err)
+	}
+	return unpacked, nil
+}

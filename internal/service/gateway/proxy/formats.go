@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package proxy
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/schema"
+	"gregor/internal/schema/registryclient"
+	"gregor/internal/security/acl"
+)
+
+// format is how keys and values are embedded in JSON.
+type format string
+
+const (
+	formatBinary format = "BINARY"
+	formatJSON   format = "JSON"
+	formatString format = "STRING"
+)
+
+var schemaFormats = map[format]schema.Format{"AVRO": schema.Avro, "JSONSCHEMA": schema.JSON, "PROTOBUF": schema.Protobuf}
+
+func parseFormat(name string) (format, error) {
+	f := format(strings.ToUpper(name))
+	if f != formatBinary && f != formatJSON && f != formatString && !f.hasSchema() {
+		return "", errorf(http.StatusBadRequest, "The format %.40q is none of BINARY, JSON, STRING, AVRO, JSONSCHEMA and PROTOBUF.", name)
+	}
+	return f, nil
+}
+
+func (f format) hasSchema() bool { return schemaFormats[f] != "" }
+
+func (f format) mediaType() string {
+	return "application/vnd.kafka." + strings.ToLower(string(f)) + ".v2+json"
+}
+
+// schemaChoice selects a schema: by its text, id or version, or else the latest of the subject.
+type schemaChoice struct {
+	Schema   string `json:"schema"`
+	ID       int    `json:"schema_id"`
+	Version  int    `json:"schema_version"`
+	Subject  string `json:"subject"`
+	Strategy string `json:"subject_name_strategy"`
+}
+
+var errNoRegistry = &apiError{http.StatusUnprocessableEntity, "Formats with a schema need a registry: start the server with --with registry, or set schema.registry.url of the gateway."}
+
+// encoder converts embedded data to bytes.
+type encoder struct {
+	format format
+	schema registryclient.Registered
+}
+
+// encoder returns that of a key or value. If f is "", it is the format of the schema.
+func (c *call) encoder(ctx context.Context, f format, choice schemaChoice, isKey bool) (encoder, error) {
+	if f != "" && !f.hasSchema() {
+		return encoder{format: f}, nil
+	}
+	if c.registry == nil {
+		return encoder{}, errNoRegistry
+	}
+	// A registry at schema.registry.url knows only the gateway's user.
+	if allowed, err := c.env.May(ctx, c.person, acl.Topic, acl.Write, c.path("topic")); !allowed {
+		return encoder{}, cmp.Or[error](err, kerr.TopicAuthorizationFailed)
+	}
+	found, err := c.findSchema(ctx, schema.Source{Format: schemaFormats[f], Text: choice.Schema}, choice, isKey)
+	if err != nil {
+		return encoder{}, err
+	}
+	for actual, kind := range schemaFormats {
+		if kind == cmp.Or(found.Format, schema.Avro) && cmp.Or(f, actual) == actual {
+			return encoder{actual, found}, nil
+		}
+	}
+	return encoder{}, errorf(codeInvalidSchema, "Schema %d is not of the format %s.", found.ID, f)
+}
+
+func (c *call) findSchema(ctx context.Context, source schema.Source, choice schemaChoice, isKey bool) (registryclient.Registered, error) {
+	if choice.ID != 0 {
+		return c.registry.ByID(ctx, choice.ID)
+	}
+	subject, err := choice.subject(c.path("topic"), source, isKey)
+	switch {
+	case err != nil:
+		return registryclient.Registered{}, errorf(codeInvalidSchema, "Invalid schema: %v", err)
+	case source.Text != "":
+		return c.registry.Register(ctx, subject, source, false)
+	}
+	return c.registry.Version(ctx, subject, cmp.Or(choice.Version, registryclient.Latest))
+}
+
+func (s schemaChoice) subject(topic string, source schema.Source, isKey bool) (string, error) {
+	prefix, byRecord := map[string]string{"RECORD_NAME": "", "TOPIC_RECORD_NAME": topic + "-"}[s.Strategy]
+	switch {
+	case source.Text != "" && source.Format == "":
+		return "", errors.New("schema needs type")
+	case s.Subject != "":
+		return s.Subject, nil
+	case byRecord && source.Text == "":
+		return "", errors.New("this subject_name_strategy needs schema, schema_id or subject")
+	case byRecord:
+		parsed, err := schema.Parse(source, nil)
+		if err != nil {
+			return "", err
+		}
+		return prefix + parsed.Name(nil), nil
+	case s.Strategy != "" && s.Strategy != "TOPIC_NAME":
+		return "", errors.New("subject_name_strategy must be TOPIC_NAME, RECORD_NAME or TOPIC_RECORD_NAME")
+	case isKey:
+		return topic + "-key", nil
+	}
+	return topic + "-value", nil
+}
+
+func isNull(data json.RawMessage) bool { return data == nil || string(data) == "null" }
+
+func (e encoder) encode(data json.RawMessage) ([]byte, error) {
+	var text string
+	switch {
+	case isNull(data):
+		return nil, nil
+	case e.format.hasSchema():
+		return e.schema.Encode(data, nil)
+	case e.format == formatJSON:
+		var compact bytes.Buffer
+		err := json.Compact(&compact, data)
+		return compact.Bytes(), err
+	case json.Unmarshal(data, &text) != nil:
+		return nil, fmt.Errorf("the format %s needs a string; for other values use the format JSON", e.format)
+	case e.format == formatString:
+		return []byte(text), nil
+	}
+	return base64.RawStdEncoding.DecodeString(strings.TrimRight(text, "="))
+}
+
+// consumed is a record in a response.
+type consumed struct {
+	Topic     string `json:"topic"`
+	Key       any    `json:"key"`
+	Value     any    `json:"value"`
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset"`
+}
+
+// decodeRecord embeds a record. Keys that are no JSON or have no schema become strings: most producers
+// write them so, where Confluent's proxy fails.
+func (s *session) decodeRecord(ctx context.Context, f format, r *kgo.Record) (consumed, error) {
+	key, badKey := s.decode(ctx, f, r.Key, schemaHeader(r, true))
+	if (errors.Is(badKey, errNotJSON) || errors.Is(badKey, schema.ErrNoID)) && utf8.Valid(r.Key) {
+		key, badKey = string(r.Key), nil
+	}
+	value, badValue := s.decode(ctx, f, r.Value, schemaHeader(r, false))
+	if err := cmp.Or(badValue, badKey); err != nil {
+		return consumed{}, errorf(codeKafka, "The record at offset %d of %s-%d cannot be read as %s: %v", r.Offset, r.Topic, r.Partition, f, err)
+	}
+	return consumed{r.Topic, key, value, r.Partition, r.Offset}, nil
+}
+
+func schemaHeader(r *kgo.Record, isKey bool) []byte {
+	for _, h := range slices.Backward(r.Headers) {
+		if h.Key == schema.HeaderName(isKey) {
+			return h.Value
+		}
+	}
+	return nil
+}
+
+var errNotJSON = errors.New("it is not JSON")
+
+func (s *session) decode(ctx context.Context, f format, data, header []byte) (any, error) {
+	switch {
+	case data == nil || f == formatBinary:
+		return data, nil
+	case f == formatString:
+		return string(data), nil
+	case f.hasSchema():
+		value, err := s.registry.Split(ctx, data, header)
+		if err == nil {
+			data, err = value.JSON(schema.TaggedUnions)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if data = bytes.TrimPrefix(data, []byte("\uFEFF")); !json.Valid(data) || !utf8.Valid(data) {
+		return nil, errNotJSON
+	}
+	return json.RawMessage(data), nil
+}

@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package proxy serves the APIs v2 and v3 of Confluent's REST Proxy, as their public documentation describes
+// them. Each request reaches the brokers as the person who has sent it.
+package proxy
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"gregor/internal/service"
+	"gregor/internal/service/gateway/producer"
+	"gregor/internal/service/httpd"
+)
+
+type proxy struct {
+	env       *service.Env
+	server    *httpd.Server
+	sessions  *sessions
+	instances *instances
+	peers     *peers
+	streams   chan struct{}   // a token for each client that follows a topic
+	stopping  context.Context // ends polls and streams
+
+	maxBytes, pollMillis, pollBytes int
+}
+
+const (
+	requestTimeout = 30 * time.Second
+	maxStreams     = 200
+)
+
+// Start is the service.Start of the REST proxy.
+func Start(_ context.Context, env *service.Env) (*service.Running, error) {
+	p, err := configure(env)
+	if err != nil {
+		return nil, err
+	}
+	p.server, err = httpd.Listen(env, httpd.Options{Default: "http://127.0.0.1:8082", MaxBody: -1, ContentTypes: []string{"application/x-ndjson"}, Error: writeRefusal})
+	if err != nil {
+		return nil, err
+	}
+	if p.peers, err = newPeers(env, p.server); err != nil {
+		return nil, errors.Join(err, p.server.Close(context.Background()))
+	}
+	var stop context.CancelFunc
+	p.stopping, stop = context.WithCancel(context.Background())
+	var sweeper sync.WaitGroup
+	sweeper.Go(p.sweep)
+	p.server.Serve(p.routes())
+	return &service.Running{URLs: p.server.URLs(), Handler: p.server.Handler(), Stop: func(ctx context.Context) error {
+		stop()
+		err := p.server.Close(ctx)
+		sweeper.Wait()
+		p.instances.closeIdle(0)
+		p.sessions.closeAll()
+		return err
+	}}, nil
+}
+
+func configure(env *service.Env) (*proxy, error) {
+	config, err := producer.ParseConfig(env.Settings)
+	_, badRegistry := producer.Registry(env, env.Settings, env.Self())
+	errs, known := []error{err, badRegistry}, slices.Concat(producer.Settings, []string{peersSetting, "listeners"})
+	number := func(name string, byDefault int) int {
+		n, err := env.Settings.Int(name, byDefault, 1)
+		errs, known = append(errs, err), append(known, name)
+		return n
+	}
+	p := &proxy{
+		env: env, streams: make(chan struct{}, maxStreams),
+		sessions: &sessions{env: env, config: config, open: map[service.Key]*session{}},
+		instances: &instances{
+			all: map[instanceKey]*instance{}, limit: number("gregor.gateway.max.consumers", 1000),
+			timeout: time.Duration(number("consumer.instance.timeout.ms", 300_000)) * time.Millisecond,
+		},
+		maxBytes:   number("gregor.gateway.max.bytes", 8<<20),
+		pollMillis: number("consumer.request.timeout.ms", 1000), pollBytes: number("consumer.request.max.bytes", 8<<20),
+	}
+	_, err = parseConsumerConfig(env.Settings.Below("consumer."))
+	env.WarnUnknown(known, func(name string) bool {
+		consumer, prefixed := strings.CutPrefix(name, "consumer.")
+		return httpd.IsSetting(name) || producer.IsRegistrySetting(name) || prefixed && slices.Contains(consumerSettings, consumer)
+	})
+	return p, errors.Join(append(errs, err)...)
+}
+
+// sweep closes idle consumers and clients.
+func (p *proxy) sweep() {
+	tick := time.NewTicker(min(p.instances.timeout, 5*time.Second))
+	defer tick.Stop()
+	for {
+		select {
+		case <-p.stopping.Done():
+			return
+		case <-tick.C:
+			p.instances.closeIdle(p.instances.timeout)
+			p.sessions.closeIdle(sessionIdle)
+		}
+	}
+}
+
+const (
+	clusterPath  = "/v3/clusters/{cluster}"
+	topicPath    = clusterPath + "/topics/{topic}"
+	groupPath    = clusterPath + "/consumer-groups/{group}"
+	instancePath = "/consumers/{group}/instances/{instance}"
+)
+
+func (p *proxy) routes() http.Handler {
+	mux := http.NewServeMux()
+	for _, routes := range []map[string]route{v2Routes(), v3Routes()} {
+		for pattern, serve := range routes {
+			mux.Handle(pattern, p.handler(serve))
+		}
+	}
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { writeNoRoute(mux, w, r) })
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if len(r.URL.Path) > 1 && r.URL.RawPath == "" {
+			r.URL.Path = strings.TrimSuffix(r.URL.Path, "/")
+		}
+		mux.ServeHTTP(w, r)
+	})
+}
+
+func v2Routes() map[string]route {
+	return map[string]route{
+		"GET /{$}":                       func(*call) (any, error) { return object{}, nil },
+		"GET /brokers":                   listBrokersV2,
+		"GET /topics":                    listTopicsV2,
+		"GET /topics/{topic}":            getTopicV2,
+		"GET /topics/{topic}/partitions": getPartitionsV2,
+
+		"GET /topics/{topic}/partitions/{partition}":         getPartitionsV2,
+		"GET /topics/{topic}/partitions/{partition}/offsets": getOffsetsV2,
+		"POST /topics/{topic}":                               produceV2,
+		"POST /topics/{topic}/partitions/{partition}":        produceV2,
+
+		"POST /consumers/{group}":                       createInstance,
+		"GET " + instancePath:                           probeInstance,
+		"DELETE " + instancePath:                        onInstance(deleteInstance),
+		"POST " + instancePath + "/subscription":        onInstance(subscribe),
+		"GET " + instancePath + "/subscription":         onInstance(getSubscription),
+		"DELETE " + instancePath + "/subscription":      onInstance(unsubscribe),
+		"POST " + instancePath + "/assignments":         onInstance(assign),
+		"GET " + instancePath + "/assignments":          onInstance(getAssignments),
+		"POST " + instancePath + "/offsets":             onInstance(commitOffsets),
+		"GET " + instancePath + "/offsets":              onInstance(getCommitted),
+		"POST " + instancePath + "/positions":           onInstance(seek),
+		"POST " + instancePath + "/positions/beginning": onInstance(seekTo(earliest)),
+		"POST " + instancePath + "/positions/end":       onInstance(seekTo(latest)),
+		"GET " + instancePath + "/records":              onInstance(readRecords),
+	}
+}
+
+func v3Routes() map[string]route {
+	routes := map[string]route{
+		"POST " + topicPath + "/records":       produceV3,
+		"POST " + topicPath + "/records:batch": produceBatch,
+		"GET " + topicPath + "/records":        followTopic,
+		"POST " + clusterPath + "/topics":      createTopic,
+		"PATCH " + topicPath:                   addPartitions,
+		"DELETE " + topicPath:                  deleteTopic,
+		"GET " + clusterPath + "/acls":         collection{kind: "KafkaAcl", load: loadACLs}.list,
+		"POST " + clusterPath + "/acls":        createACL,
+		"DELETE " + clusterPath + "/acls":      deleteACLs,
+		"GET " + groupPath + "/lag-summary":    getLagSummary,
+	}
+	collections := []collection{
+		{"/v3/clusters", "{cluster}", "KafkaCluster", loadClusters},
+		{clusterPath + "/brokers", "{broker}", "KafkaBroker", loadBrokers},
+		{clusterPath + "/topics", "{topic}", "KafkaTopic", loadTopics},
+		{topicPath + "/partitions", "{partition}", "KafkaPartition", loadPartitions},
+		{topicPath + "/partitions/{partition}/replicas", "{broker}", "KafkaReplica", loadReplicas},
+		{clusterPath + "/consumer-groups", "{group}", "KafkaConsumerGroup", loadGroups},
+		{groupPath + "/consumers", "{consumer}", "KafkaConsumer", loadConsumers},
+		{groupPath + "/consumers/{consumer}/assignments", "{topic}/partitions/{partition}", "KafkaConsumerAssignment", loadAssignments},
+		{groupPath + "/lags", "{topic}/partitions/{partition}", "KafkaConsumerLag", loadLags},
+	}
+	for path, kind := range map[string]string{
+		topicPath + "/configs": "KafkaTopicConfig", clusterPath + "/brokers/{broker}/configs": "KafkaBrokerConfig", clusterPath + "/broker-configs": "KafkaClusterConfig",
+	} {
+		collections = append(collections, collection{path, "{name}", kind, loadConfigs})
+		routes["POST "+path+":alter"], routes["PUT "+path+"/{name}"], routes["DELETE "+path+"/{name}"] = alterConfigs, setConfig, resetConfig
+	}
+	for _, c := range collections {
+		routes["GET "+c.path], routes["GET "+c.path+"/"+c.id] = c.list, c.get
+	}
+	return routes
+}

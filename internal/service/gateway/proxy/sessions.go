@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package proxy
+
+import (
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/schema/registryclient"
+	"gregor/internal/service"
+	"gregor/internal/service/gateway/producer"
+)
+
+const (
+	sessionIdle = 2 * time.Minute
+	maxSessions = 1000
+)
+
+// session has the clients of one person, which that person's requests share.
+type session struct {
+	producer *producer.Producer
+	kafka    *kgo.Client
+	admin    *kadm.Client
+	registry *registryclient.Client // nil: there is none
+	cluster  atomic.Pointer[string]
+
+	users    int // guarded by sessions.mu, like lastUsed
+	lastUsed time.Time
+}
+
+type sessions struct {
+	env    *service.Env
+	config producer.Config
+
+	mu   sync.Mutex
+	open map[service.Key]*session
+}
+
+func (all *sessions) acquire(p service.Person) (*session, error) {
+	if all.env.Node == nil || !all.env.Node.Settings().Broker().Security.Authorizer && p.Principal == service.Anonymous("").Principal {
+		p.Host = all.env.Self().Host // the address makes no difference, so all share their batches
+	}
+	s, err := all.find(p)
+	if s == nil && err == nil {
+		all.closeIdle(0)
+		s, err = all.find(p)
+	}
+	if s == nil && err == nil {
+		err = errorf(http.StatusTooManyRequests, "The gateway serves %d users at a time.", maxSessions)
+	}
+	return s, err
+}
+
+// find returns nil if a new session has no room.
+func (all *sessions) find(p service.Person) (*session, error) {
+	key := p.Key()
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.open[key] == nil {
+		if len(all.open) >= maxSessions {
+			return nil, nil
+		}
+		schemas, err := producer.Registry(all.env, all.env.Settings, p)
+		if err != nil {
+			return nil, err
+		}
+		writer, err := producer.New(all.env, p, all.config)
+		if err != nil {
+			return nil, err
+		}
+		all.open[key] = &session{producer: writer, kafka: writer.Client, admin: kadm.NewClient(writer.Client), registry: schemas}
+	}
+	all.open[key].users++
+	return all.open[key], nil
+}
+
+func (all *sessions) release(s *session) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	s.users, s.lastUsed = s.users-1, time.Now()
+}
+
+func (all *sessions) closeIdle(idle time.Duration) {
+	all.close(func(s *session) bool { return s.users == 0 && time.Since(s.lastUsed) >= idle })
+}
+
+func (all *sessions) closeAll() { all.close(func(*session) bool { return true }) }
+
+func (all *sessions) close(selected func(*session) bool) {
+	var closing sync.WaitGroup
+	defer closing.Wait()
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for key, s := range all.open {
+		if selected(s) {
+			delete(all.open, key)
+			closing.Go(s.producer.Close)
+		}
+	}
+}

@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package proxy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/service/httpd"
+)
+
+// The time that a request for records waits is kept between these.
+const minPollMillis, maxPollMillis = 10, 25_000
+
+var errSubscribed = &apiError{codeSubscribed, "A consumer instance has either topics, a pattern or assigned partitions. Delete its subscription first."}
+
+func subscribe(c *call, i *instance) (any, error) {
+	var req struct {
+		Topics  []string
+		Pattern string `json:"topic_pattern"`
+	}
+	switch err := c.read(&req); {
+	case err != nil:
+		return nil, err
+	case len(req.Topics) == 0 && req.Pattern == "" || slices.Contains(req.Topics, ""):
+		return nil, errorf(http.StatusUnprocessableEntity, "Expected topics or topic_pattern.")
+	case len(req.Topics) > 0 && req.Pattern != "", i.client != nil && (!i.subscribed() || (i.pattern == "") != (req.Pattern == "")):
+		return nil, errSubscribed
+	case slices.Equal(req.Topics, i.topics) && req.Pattern == i.pattern:
+		return nil, nil
+	}
+	return nil, i.subscribe(req.Topics, req.Pattern)
+}
+
+func getSubscription(_ *call, i *instance) (any, error) {
+	topics := i.topics
+	if i.pattern != "" {
+		topics = slices.Sorted(slices.Values(i.client.GetConsumeTopics()))
+	}
+	return object{"topics": append([]string{}, topics...)}, nil
+}
+
+func unsubscribe(_ *call, i *instance) (any, error) {
+	i.reset()
+	return nil, nil
+}
+
+// readPartitions reads {"partitions":[...]}, all of which must exist.
+func (c *call) readPartitions() ([]partition, error) {
+	var req struct{ Partitions []partition }
+	if err := c.read(&req); err != nil {
+		return nil, err
+	}
+	if req.Partitions == nil {
+		return nil, errorf(http.StatusUnprocessableEntity, "Expected partitions.")
+	}
+	slices.SortFunc(req.Partitions, comparePartitions)
+	partitions := slices.Compact(req.Partitions)
+	for _, p := range partitions {
+		if err := c.checkPartition(c.ctx, p); err != nil {
+			return nil, err
+		}
+	}
+	return partitions, nil
+}
+
+func (c *call) committedOffsets() (kadm.OffsetResponses, error) {
+	c.awaitCoordinator()
+	committed, err := c.admin.FetchOffsets(c.ctx, c.path("group"))
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, nil
+	}
+	return committed, cmp.Or(err, committed.Error())
+}
+
+func assign(c *call, i *instance) (any, error) {
+	if i.subscribed() {
+		return nil, errSubscribed
+	}
+	partitions, err := c.readPartitions()
+	if err != nil {
+		return nil, err
+	}
+	committed, err := c.committedOffsets()
+	if err != nil {
+		return nil, err
+	}
+	starts, current := offsets{}, i.currentPositions()
+	for _, p := range partitions {
+		starts[p] = -1
+		if position, kept := current[p]; kept {
+			starts[p] = position
+		} else if o, ok := committed.Lookup(p.Topic, p.Partition); ok {
+			starts[p] = o.At
+		}
+	}
+	if err := i.resolve(c.ctx, c.kafka, starts); err != nil {
+		return nil, err
+	}
+	i.reset()
+	return nil, i.assign(starts)
+}
+
+func getAssignments(_ *call, i *instance) (any, error) {
+	return object{"partitions": append([]partition{}, slices.SortedFunc(maps.Keys(i.currentPositions()), comparePartitions)...)}, nil
+}
+
+type partitionOffset struct {
+	partition
+	Offset   *int64  `json:"offset"`
+	Metadata *string `json:"metadata"`
+}
+
+// readOffsets reads {"offsets":[...]}. The result is nil if there is no such member.
+func (c *call) readOffsets() (offsets, map[partition]*string, error) {
+	var req struct{ Offsets []partitionOffset }
+	if err := c.read(&req); err != nil || req.Offsets == nil {
+		return nil, nil, err
+	}
+	all, metadata := offsets{}, map[partition]*string{}
+	for _, o := range req.Offsets {
+		if o.Topic == "" || o.Offset == nil || *o.Offset < 0 || *o.Offset+1 < 0 {
+			return nil, nil, errorf(http.StatusUnprocessableEntity, "Each element of offsets needs topic, partition and an offset of 0 or more.")
+		}
+		all[o.partition], metadata[o.partition] = *o.Offset, o.Metadata
+	}
+	return all, metadata, nil
+}
+
+// commitOffsets takes the offsets of the last processed records, and commits those after them.
+func commitOffsets(c *call, i *instance) (any, error) {
+	next, metadata, err := c.readOffsets()
+	if err != nil {
+		return nil, err
+	}
+	for p := range next {
+		next[p]++
+	}
+	if next == nil {
+		next = i.currentPositions()
+	}
+	return []object{}, i.commit(cmp.Or(i.client, c.kafka), next, metadata)
+}
+
+func getCommitted(c *call, _ *instance) (any, error) {
+	partitions, err := c.readPartitions()
+	if err != nil {
+		return nil, err
+	}
+	committed, err := c.committedOffsets()
+	list := []partitionOffset{}
+	for _, p := range partitions {
+		if o, ok := committed.Lookup(p.Topic, p.Partition); ok && o.At >= 0 {
+			list = append(list, partitionOffset{p, &o.At, &o.Metadata})
+		}
+	}
+	return object{"offsets": list}, err
+}
+
+func seek(c *call, i *instance) (any, error) {
+	to, _, err := c.readOffsets()
+	if to == nil {
+		return nil, cmp.Or[error](err, errorf(http.StatusUnprocessableEntity, "Expected offsets."))
+	}
+	return nil, i.seek(to)
+}
+
+func seekTo(end int64) func(*call, *instance) (any, error) {
+	return func(c *call, i *instance) (any, error) {
+		partitions, err := c.readPartitions()
+		if err != nil {
+			return nil, err
+		}
+		to, err := listOffsets(c.ctx, c.kafka, partitions, end, i.readCommitted)
+		if err != nil {
+			return nil, err
+		}
+		return nil, i.seek(to)
+	}
+}
+
+func readRecords(c *call, i *instance) (any, error) {
+	millis, badTimeout := c.query("timeout", i.pollMillis)
+	maxBytes, badMaxBytes := c.query("max_bytes", c.pollBytes)
+	if err := cmp.Or(badTimeout, badMaxBytes, i.checkPoll(c.r)); err != nil {
+		return nil, err
+	}
+	i.commitAutomatically(i.client)
+	lasting, done := c.lasting()
+	defer done()
+	waiting, cancel := context.WithTimeout(lasting, time.Duration(min(max(millis, minPollMillis), maxPollMillis))*time.Millisecond)
+	defer cancel()
+	records, err := i.peek(waiting, min(maxBytes, c.pollBytes))
+	list := make([]consumed, 0, len(records))
+	for _, r := range records {
+		var decoded consumed
+		if decoded, err = c.decodeRecord(c.r.Context(), i.format, r); err != nil {
+			break // the next request reports it
+		}
+		list = append(list, decoded)
+	}
+	if len(list) == 0 && err != nil {
+		return nil, err
+	}
+	gone := c.r.Context().Err() != nil
+	c.w.Header().Set("Content-Type", i.format.mediaType())
+	c.w.Header().Set("Cache-Control", "no-store")
+	httpd.WriteJSON(c.w, http.StatusOK, list)
+	if err := http.NewResponseController(c.w).Flush(); !gone && (err == nil || errors.Is(err, http.ErrNotSupported)) {
+		i.advance(records[:len(list)])
+	}
+	return written{}, nil
+}
+
+func (i *instance) checkPoll(r *http.Request) error {
+	accept := strings.ReplaceAll(r.Header.Get("Accept"), "application/vnd.kafka.v2+json", "")
+	switch {
+	case r.Method == http.MethodHead:
+		return errorf(http.StatusMethodNotAllowed, "HEAD would lose records.")
+	case strings.Contains(accept, "application/vnd.kafka.") && !strings.Contains(accept, i.format.mediaType()):
+		return errorf(codeWrongFormat, "This consumer instance needs Accept: %s.", i.format.mediaType())
+	case i.client == nil:
+		return errorf(codeIllegalState, "The consumer instance has no subscription and no assigned partitions.")
+	}
+	return nil
+}

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package proxy
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/service/gateway/producer"
+	"gregor/internal/service/httpd"
+)
+
+// maxBatch is the most records that are written together, of a stream or of records:batch.
+const maxBatch = 1000
+
+type recordV3 struct {
+	Partition  *int32 `json:"partition_id"`
+	Headers    []header
+	Key, Value *dataV3
+	Timestamp  time.Time
+}
+
+type header struct {
+	Name  string `json:"name"`
+	Value []byte `json:"value"`
+}
+
+type dataV3 struct {
+	schemaChoice
+	Type string
+	Data json.RawMessage
+}
+
+// report is the answer to one record.
+type report struct {
+	ID      string `json:"id,omitempty"`
+	Code    int    `json:"error_code,omitempty"`
+	Message string `json:"message,omitempty"`
+	*delivery
+}
+
+type delivery struct {
+	Cluster   string      `json:"cluster_id"`
+	Topic     string      `json:"topic_name"`
+	Partition int32       `json:"partition_id"`
+	Offset    int64       `json:"offset"`
+	Timestamp time.Time   `json:"timestamp"`
+	Key       *dataReport `json:"key,omitempty"`
+	Value     *dataReport `json:"value,omitempty"`
+
+	record *kgo.Record
+}
+
+type dataReport struct {
+	Type     format `json:"type,omitempty"`
+	Subject  string `json:"subject,omitempty"`
+	SchemaID int    `json:"schema_id,omitempty"`
+	Version  int    `json:"schema_version,omitempty"`
+	Size     int    `json:"size"`
+}
+
+func failure(err error) report { return report{Code: codeOf(err), Message: err.Error()} }
+
+// produceAll writes the valid ones of some records, and returns a report for each.
+func (c *call) produceAll(texts []json.RawMessage) []report {
+	ctx, cancel := context.WithTimeout(c.r.Context(), requestTimeout)
+	defer cancel()
+	reports := make([]report, len(texts))
+	var records []*kgo.Record
+	for i, text := range texts {
+		d, err := c.prepare(ctx, text)
+		if err != nil {
+			reports[i] = failure(err)
+			continue
+		}
+		reports[i], records = report{Code: http.StatusOK, delivery: d}, append(records, d.record)
+	}
+	failed := c.producer.Write(records)
+	for i, r := range reports {
+		switch {
+		case r.delivery == nil:
+		case failed[r.record] != nil:
+			reports[i] = failure(failed[r.record])
+		default:
+			r.Partition, r.Offset, r.Timestamp = r.record.Partition, r.record.Offset, r.record.Timestamp.UTC()
+		}
+	}
+	return reports
+}
+
+func (c *call) prepare(ctx context.Context, text json.RawMessage) (*delivery, error) {
+	var sent recordV3
+	switch err := httpd.DecodeJSON(text, &sent); {
+	case err != nil:
+		return nil, err
+	case sent.Key == nil && sent.Value == nil && sent.Headers == nil:
+		return nil, errorf(http.StatusBadRequest, `Expected a record such as {"value":{"type":"JSON","data":…}}.`)
+	case !sent.Timestamp.IsZero() && (sent.Timestamp.Unix() < 0 || sent.Timestamp.Year() > 2261):
+		return nil, errorf(http.StatusBadRequest, "The timestamp must be in the years 1970 to 2261.")
+	}
+	r := &kgo.Record{Topic: c.path("topic"), Partition: producer.AnyPartition, Timestamp: sent.Timestamp}
+	for _, h := range sent.Headers {
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Name, Value: h.Value})
+	}
+	d := &delivery{Cluster: c.path("cluster"), Topic: r.Topic, record: r}
+	var errs [3]error
+	if sent.Partition != nil {
+		r.Partition, errs[0] = *sent.Partition, c.checkPartition(ctx, partition{r.Topic, *sent.Partition})
+	}
+	r.Key, d.Key, errs[1] = c.encodeV3(ctx, sent.Key, true)
+	r.Value, d.Value, errs[2] = c.encodeV3(ctx, sent.Value, false)
+	return d, cmp.Or(errs[:]...)
+}
+
+func (c *call) encodeV3(ctx context.Context, d *dataV3, isKey bool) ([]byte, *dataReport, error) {
+	if d == nil {
+		return nil, nil, nil
+	}
+	f, err := parseFormat(d.Type)
+	switch {
+	case d.Type != "" && err != nil:
+		return nil, nil, err
+	case d.Type == "" && (d.Data == nil || c.registry == nil && !isNull(d.Data) && d.schemaChoice == schemaChoice{}):
+		return nil, nil, errorf(http.StatusBadRequest, `A key or value is written as {"type":"JSON","data":…}.`)
+	case f != "" && !f.hasSchema() && d.schemaChoice != schemaChoice{}:
+		return nil, nil, errorf(http.StatusBadRequest, "The type %s has no schema and no subject.", f)
+	case isNull(d.Data):
+		return nil, &dataReport{Type: f}, nil
+	}
+	e, err := c.encoder(ctx, f, d.schemaChoice, isKey)
+	if err != nil {
+		return nil, nil, err
+	}
+	data, err := e.encode(d.Data)
+	if err != nil {
+		return nil, nil, errorf(http.StatusBadRequest, "The data is not valid %s: %v", e.format, err)
+	}
+	return data, &dataReport{e.format, e.schema.Subject, e.schema.ID, e.schema.Version, len(data)}, nil
+}
+
+func produceBatch(c *call) (any, error) {
+	var req struct{ Entries json.RawMessage }
+	if err := c.read(&req); err != nil {
+		return nil, err
+	}
+	entries, err := decodeList[struct{ ID string }]("entries", req.Entries, maxBatch)
+	if err != nil {
+		return nil, err
+	}
+	seen := map[string]bool{"": true}
+	for _, e := range entries {
+		if seen[e.ID] {
+			return nil, errorf(http.StatusBadRequest, "Each entry needs an id of its own.")
+		}
+		seen[e.ID] = true
+	}
+	var texts []json.RawMessage
+	if err := json.Unmarshal(req.Entries, &texts); err != nil {
+		return nil, err
+	}
+	successes, failures := []report{}, []report{}
+	for i, r := range c.produceAll(texts) {
+		if r.ID = entries[i].ID; r.delivery == nil {
+			failures = append(failures, r)
+			continue
+		}
+		r.Code = 0
+		successes = append(successes, r)
+	}
+	c.status = http.StatusMultiStatus
+	return object{"successes": successes, "failures": failures}, nil
+}

@@ -1,0 +1,270 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package gateway_test
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/brokertest"
+	"gregor/internal/service/gateway/proxy"
+	"gregor/internal/service/registry/registrytest"
+)
+
+func text(s string) string { return fmt.Sprintf(`{"value":{"type":"STRING","data":%q}}`, s) }
+
+func TestProduce(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, options("gregor.gateway.max.bytes=2000000")...)
+	b.Topic("t", 1)
+	c, v3 := startProxy(t, b), "POST "+cluster+"/topics/t/records"
+	c.with(jsonV2).want("POST /topics/t", utf16(`{"records":[{"key":"k","value":{"n": 12345678901234567890}}]}`), 200, `"partition":0,"offset":0,"error_code":null`)
+	c.want("POST /topics/t/partitions/0", `{"records":[{"value":"aGk="}]}`, 200, `"offset":1`)
+	c.want(v3, `{"partition_id":0,"key":{"type":"BINARY","data":"Yg=="},"value":{"type":"JSON","data":[1, 2]},"timestamp":"2021-02-05T19:14:42Z"}`,
+		200, `"error_code":200`, `"offset":2,"timestamp":"2021-02-05T19:14:42Z"`, `"value":{"type":"JSON","size":5}`)
+	c.want(v3, "\uFEFF"+text("a")+"\r\n{}\r\n"+text("b")+"{oops", 200, `"offset":3`, `:400`, `"offset":4`, `:400`)
+	c.want(v3+":batch", `{"entries":[{"id":"1","value":{"type":"STRING","data":"c"}},{"id":"2","value":{"type":"STRING","data":1}}]}`,
+		207, `"failures":[{"id":"2","error_code":400`, `"successes":[{"id":"1"`)
+
+	c.want("POST /topics/t", `{"records":[{"value":"aGk="},{"value":{}}]}`, 422, "records[1]")
+	c.want("POST /topics/t", `{"records":[]}`, 422)
+	c.want("POST /topics/t", `{"records":[`, 400)
+	c.want("POST /topics/t/partitions/1", `{"records":[{}]}`, 404, "40402")
+	c.want("POST /topics/no%20name", `{"records":[{}]}`, 400)
+	c.want("PUT /topics/t", ``, 405)
+	c.want(v3, `{"value":{"n":1}}`, 400, "is written as")
+	c.want(v3, `{"value":{"type":"AVRO","data":1}}`, 422, "--with registry")
+	c.want(v3, text(strings.Repeat("x", 1_100_000)), 413)
+	c.want(v3, text(strings.Repeat("x", 2_000_000)), 200, ":413")
+	c.want(v3+":batch", `{"entries":[{"id":"1"},{"id":"1"}]}`, 400)
+	c.want("POST /v3/clusters/other/topics/t/records", text("x"), 404)
+	wantStored(t, b, "t", 6, `"k"={"n":12345678901234567890}`, "=hi", "b=[1,2]", "=a", "=b", "=c")
+
+	c.want("PATCH "+cluster+"/topics/t", `{"partitions_count":2}`, 200)
+	c.want("POST /topics/t/partitions/1", `{"records":[{}]}`, 200, `"partition":1,"offset":0`)
+}
+
+func TestRefusedRecordFailsAlone(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, options()...)
+	b.Topic("t", 1, "cleanup.policy=compact")
+	startProxy(t, b).with(jsonV2).want("POST /topics/t", `{"records":[{"key":1,"value":1},{"value":2},{"key":3,"value":3}]}`, 200, `"error_code":null`, `50002`, `"error_code":null`)
+	wantStored(t, b, "t", 2)
+}
+
+func TestTopicIsDeletedAndCreatedAgain(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, options("auto.create.topics.enable=false")...)
+	c, operator := startProxy(t, b), startProxy(t, b)
+	c.want("POST /topics/t", `{"records":[{}]}`, 404, "40401")
+	for range 2 {
+		b.Topic("t", 1)
+		c.want("POST /topics/t", `{"records":[{}]}`, 200, `"offset":0`)
+		operator.want("DELETE "+cluster+"/topics/t", "", 204)
+	}
+}
+
+func TestStreamsKeepOrderAndEndWithTheServer(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, options()...)
+	b.Topic("t", 1)
+	c := startProxy(t, b)
+	running, err := proxy.Start(t.Context(), beside(t, b, "gateway"))
+	check(t, err)
+	c.url = running.URLs[0]
+	b.Fail(kmsg.Produce, kerr.NotEnoughReplicas, 1)
+
+	const count = 3000
+	body, sender := io.Pipe()
+	defer sender.Close()
+	go func() {
+		for i := range count {
+			fmt.Fprint(sender, text(fmt.Sprint(i, "\n")))
+		}
+	}()
+	produced := c.open("POST "+cluster+"/topics/t/records", body)
+	defer produced.Body.Close()
+	reports := bufio.NewScanner(produced.Body)
+	for i := range count {
+		if !reports.Scan() || !strings.Contains(reports.Text(), fmt.Sprintf(`"offset":%d,`, i)) {
+			t.Fatalf("report %d: %s", i, reports.Text())
+		}
+	}
+	followed := c.with("Last-Event-ID: 2999").open("GET "+cluster+"/topics/t/records?from=earliest", nil)
+	defer followed.Body.Close()
+	var seen string
+	for lines := bufio.NewScanner(followed.Body); lines.Scan() && lines.Text() != "id: 3000"; {
+		seen += lines.Text()
+	}
+	if !strings.HasPrefix(seen, `id: 2999data: {"topic":"t","key":null,"value":"2999\n"`) {
+		t.Errorf("events: %.300s", seen)
+	}
+	check(t, running.Stop(t.Context()))
+	if !reports.Scan() || !strings.Contains(reports.Text(), "error_code") {
+		t.Errorf("after the stop: %q, %v", reports.Text(), reports.Err())
+	}
+}
+
+const (
+	instance = "/consumers/g/instances/i"
+	poll     = "GET " + instance + "/records?timeout=25000"
+	t0       = `{"partitions":[{"topic":"t","partition":0}]}`
+)
+
+func TestConsumer(t *testing.T) {
+	t.Parallel()
+	for name, begin := range map[string][2]string{
+		"topics": {"/subscription", `{"topics":["t"]}`}, "pattern": {"/subscription", `{"topic_pattern":"t|u"}`}, "assignment": {"/assignments", t0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := brokertest.Start(t, options()...)
+			b.Topic("t", 1)
+			c := startProxy(t, b).with(jsonV2)
+			c.want("POST /topics/t", `{"records":[{"value":10},{"value":11},{"value":12}]}`, 200)
+			c.want("POST "+cluster+"/topics/t/records", text("no JSON"), 200)
+			const create = `{"name":"i","format":"json","auto.offset.reset":"earliest","auto.commit.enable":%v}`
+			c.want("POST /consumers/g", fmt.Sprintf(create, 7), 422, "42204")
+			c.want("POST /consumers/g", fmt.Sprintf(create, true), 200, c.url+instance)
+			c.want("POST /consumers/g", fmt.Sprintf(create, true), 409, "40902")
+			c.want(poll, "", 409, "40903")
+			c.want("POST "+instance+begin[0], begin[1], 204)
+			c.with("Accept: application/vnd.kafka.binary.v2+json").want(poll, "", 406)
+			c.want(poll+"&max_bytes=1", "", 200, `[{"topic":"t","key":null,"value":10,"partition":0,"offset":0}]`)
+			c.want("GET "+instance+"/assignments", "", 200, t0)
+			c.want("DELETE "+instance, "", 204)
+			c.want(poll, "", 404, "40403")
+
+			// Only the delivered record was committed.
+			c.want("POST /consumers/g", fmt.Sprintf(create, `"false"`), 200)
+			c.want("POST "+instance+begin[0], begin[1], 204)
+			c.want(poll, "", 200, `[{"topic":"t","key":null,"value":11`, `"offset":2}]`)
+			c.want(poll, "", 500, "offset 3 of t-0")
+			c.want("GET "+instance+"/offsets", t0, 200, `"offset":1`)
+			c.want("POST "+instance+"/offsets", `{"offsets":[{"topic":"t","partition":0,"offset":1,"metadata":"m"}]}`, 200)
+			c.want("GET "+instance+"/offsets", t0, 200, `"offset":2,"metadata":"m"`)
+			c.want("POST "+instance+"/offsets", "", 200)
+			c.want("GET "+cluster+"/consumer-groups/g/lag-summary", "", 200, `"total_lag":1`)
+			c.want("POST "+instance+"/positions/beginning", t0, 204)
+			c.want(poll, "", 200, `"value":10`)
+			c.want("POST "+instance+"/positions", `{"offsets":[{"topic":"u","partition":0,"offset":1}]}`, 409)
+			c.want("POST "+instance+"/positions/end", t0, 204)
+			c.want("GET "+instance+"/records?timeout=0", "", 200, "[]")
+
+			// The position does not apply to a new topic of that name.
+			c.want("DELETE "+cluster+"/topics/t", "", 204)
+			b.Topic("t", 1)
+			c.want("POST /topics/t", `{"records":[{"value":20},{},{},{},{}]}`, 200)
+			c.do("POST "+instance+"/offsets", "")
+			c.await("GET "+instance+"/records?timeout=200", "", `"value":20`)
+		})
+	}
+}
+
+func TestRebalancesLoseNoRecord(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, options("gateway.consumer.auto.offset.reset=earliest")...)
+	b.Topic("t", 4)
+	c := startProxy(t, b).with(jsonV2)
+	const count = 200
+	for i := range count {
+		c.want("POST /topics/t", fmt.Sprintf(`{"records":[{"key":%d,"value":%[1]d}]}`, i), 200)
+	}
+	seen := map[int]bool{}
+	read := func(name string) {
+		var records []struct{ Value int }
+		check(t, json.Unmarshal([]byte(c.await("GET /consumers/g/instances/"+name+"/records?max_bytes=30", "", "value")), &records))
+		for _, r := range records {
+			seen[r.Value] = true
+		}
+	}
+	for _, name := range []string{"a", "b", "c"} {
+		c.want("POST /consumers/g", `{"format":"json","name":"`+name+`"}`, 200)
+		c.want("POST /consumers/g/instances/"+name+"/subscription", `{"topics":["t"]}`, 204)
+		read(name)
+	}
+	c.want("DELETE /consumers/g/instances/a", "", 204)
+	c.want("DELETE /consumers/g/instances/b/subscription", "", 204)
+	for len(seen) < count {
+		read("c")
+	}
+}
+
+func TestIdleConsumerIsClosed(t *testing.T) {
+	t.Parallel()
+	c := startProxy(t, brokertest.Start(t, options("gateway.consumer.instance.timeout.ms=50")...))
+	c.want("POST /consumers/g", `{"name":"i"}`, 200)
+	c.await("GET "+instance, "", "40403")
+}
+
+func TestSchemas(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, options("gateway.schema.registry.url="+registrytest.Start(t))...)
+	all := startProxy(t, b)
+	for format, schema := range map[string]string{
+		"avro":       `{"type":"record","name":"User","fields":[{"name":"name","type":"string"}]}`,
+		"jsonschema": `{"type":"object","properties":{"name":{"type":"string"}}}`,
+		"protobuf":   `syntax = "proto3"; message User { string name = 1; }`,
+	} {
+		b.Topic(format, 1)
+		c, v3 := all.with("Content-Type: application/vnd.kafka."+format+".v2+json"), "POST "+cluster+"/topics/"+format+"/records"
+		c.want("POST /topics/"+format, `{"records":[{"value":{}}]}`, 422, "42202")
+		c.want("POST /topics/"+format, `{"value_schema":"{","records":[{"value":{}}]}`, 422, "42205")
+		c.want("POST /topics/"+format, `{"value_schema":`+strconv.Quote(schema)+`,"records":[{"value":{"name":"ann"}}]}`, 200)
+		c.want(v3, `{"key":{"type":"STRING","data":"k"},"value":{"data":{"name":"bob"}}}`, 200, strings.ToUpper(format), format+"-value", `"schema_version":1`)
+		c.want(v3, `{"value":{"data":{"name":1}}}`, 400)
+		c.want("POST /topics/"+format, `{"value_schema_id":"99","records":[{"value":{}}]}`, 422, "99")
+		c.want("POST /consumers/g", `{"name":"i","auto.offset.reset":"earliest","format":"`+format+`"}`, 200)
+		c.want("POST "+instance+"/assignments", `{"partitions":[{"topic":"`+format+`","partition":0}]}`, 204)
+		c.want(poll, "", 200, `{"name":"ann"}`, `"key":"k","value":{"name":"bob"}`)
+		c.want("DELETE "+instance, "", 204)
+	}
+}
+
+func TestAdministration(t *testing.T) {
+	t.Parallel()
+	c := startProxy(t, brokertest.Start(t, options()...))
+	c.want("POST "+cluster+"/topics", `{"topic_name":"t","partitions_count":2,"configs":[{"name":"retention.ms","value":86400000}]}`, 201, `"partitions_count":2`)
+	c.want("POST "+cluster+"/topics", `{"topic_name":"t"}`, 400, "40002", "exists")
+	c.want("GET /topics/", "", 200, `["t"]`)
+	c.want("GET /brokers", "", 200, `[1]`)
+	c.want("GET /topics/t", "", 200, `"retention.ms":"86400000"`, `"in_sync":true`)
+	c.want("GET /topics/t/partitions/1/offsets", "", 200, `"end_offset":0`)
+	c.want("POST "+cluster+"/topics/t/configs:alter", `{"data":[{"name":"retention.ms","operation":"DELETE"},{"name":"cleanup.policy","value":"compact"}]}`, 204)
+	c.want("GET "+cluster+"/topics/t/configs/cleanup.policy", "", 200, "DYNAMIC_TOPIC_CONFIG", "compact")
+	c.want("PUT "+cluster+"/topics/t/configs/retention.ms", `{"value":"soon"}`, 400, "soon")
+	c.want("PUT "+cluster+"/topics/t/configs/retention.ms", `{"value":"`+strings.Repeat("1", 40_000)+`"}`, 400)
+	c.want("PUT "+cluster+"/broker-configs/log.retention.ms", `{"value":"77"}`, 204)
+	c.want("GET "+cluster+"/brokers/1/configs/log.retention.ms", "", 200, `"77"`)
+	for _, missing := range []string{"/topics/u", "/topics/u/configs", "/topics/t/partitions/2", "/brokers/2", "/brokers/x/configs", "/consumer-groups/g", "/consumer-groups/g/lags", "/x"} {
+		c.want("GET "+cluster+missing, "", 404, "error_code")
+	}
+
+	// Every link leads somewhere, also with a name that needs escaping.
+	const odd = "/consumers/a%2Fb%20%3F"
+	c.want("POST "+odd, `{"name":"i"}`, 200, odd)
+	c.want("POST "+odd+"/instances/i/subscription", `{"topics":["t"]}`, 204)
+	c.await("GET "+odd+"/instances/i/assignments", "", `"partition":1`)
+	c.want("POST "+odd+"/instances/i/offsets", "", 200)
+	link := regexp.MustCompile(`"http://[^/]+([^"]+)"`)
+	seen := map[string]bool{}
+	for todo := []string{"/v3/clusters"}; len(todo) > 0; todo = todo[1:] {
+		for _, m := range link.FindAllStringSubmatch(c.want("GET "+todo[0], "", 200, `"kind":"Kafka`), -1) {
+			if !seen[m[1]] && !strings.Contains(m[1], "/configs/") && !strings.HasSuffix(m[1], "/acls") {
+				seen[m[1]], todo = true, append(todo, m[1])
+			}
+		}
+	}
+	if len(seen) < 25 {
+		t.Errorf("only %d links: %v", len(seen), seen)
+	}
+}

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package httpd
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"unicode/utf8"
+
+	"gregor/internal/base/textfile"
+)
+
+// Error is a refusal with its HTTP status.
+type Error struct {
+	Status  int    `json:"error_code"`
+	Message string `json:"message"`
+}
+
+func (e *Error) Error() string { return e.Message }
+
+// Errorf returns an Error.
+func Errorf(status int, format string, args ...any) *Error {
+	return &Error{status, fmt.Sprintf(format, args...)}
+}
+
+// TooLarge refuses a body.
+func TooLarge(limit int64) *Error {
+	return Errorf(http.StatusRequestEntityTooLarge, "The body is larger than %d bytes", limit)
+}
+
+// BodyError converts an error of reading a request's body.
+func BodyError(err error) *Error {
+	if large, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return TooLarge(large.Limit)
+	}
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return Errorf(http.StatusRequestTimeout, "The body did not arrive in time")
+	}
+	return Errorf(http.StatusBadRequest, "The body cannot be read: %v", err)
+}
+
+// MediaType returns the Content-Type of a request in lower case, without parameters.
+func MediaType(r *http.Request) string {
+	t, _, _ := strings.Cut(r.Header.Get("Content-Type"), ";")
+	return strings.ToLower(strings.TrimSpace(t))
+}
+
+// ReadJSON decodes a request's body, which may have a byte-order mark or be UTF-16. Numbers in an interface
+// become json.Number. The error is an *Error.
+func ReadJSON(r *http.Request, v any) error {
+	body, err := io.ReadAll(r.Body)
+	if err == nil {
+		body, err = textfile.Decode(body)
+	}
+	if err != nil {
+		return BodyError(err)
+	}
+	return DecodeJSON(body, v)
+}
+
+// DecodeJSON is ReadJSON for text in UTF-8.
+func DecodeJSON(text []byte, v any) error {
+	if !utf8.Valid(text) {
+		return Errorf(http.StatusBadRequest, "The body is not valid UTF-8")
+	}
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber()
+	err := d.Decode(v)
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		return Errorf(http.StatusBadRequest, "Unexpected JSON %s at %s", wrong.Value, strings.TrimSuffix("$."+wrong.Field, "."))
+	}
+	switch {
+	case errors.Is(err, io.EOF):
+		return Errorf(http.StatusBadRequest, "The body is empty; expected JSON")
+	case err != nil:
+		return Errorf(http.StatusBadRequest, "The body is not valid JSON: %v", err)
+	case len(bytes.TrimSpace(text[d.InputOffset():])) > 0:
+		return Errorf(http.StatusBadRequest, "The body has more text after its JSON value")
+	}
+	return nil
+}
+
+// WriteJSON writes a response. Its type is application/json, unless the caller has set another.
+func WriteJSON(w http.ResponseWriter, status int, v any) {
+	var body bytes.Buffer
+	e := json.NewEncoder(&body)
+	e.SetEscapeHTML(false)
+	if err := e.Encode(v); err != nil {
+		WriteError(w, http.StatusInternalServerError, err.Error())
+		return
+	}
+	if w.Header().Get("Content-Type") == "" {
+		w.Header().Set("Content-Type", "application/json")
+	}
+	w.WriteHeader(status)
+	_, _ = w.Write(body.Bytes()) // fails if the client has gone
+}
+
+// WriteError writes {"error_code":status,"message":message}.
+func WriteError(w http.ResponseWriter, status int, message string) {
+	WriteJSON(w, status, Error{status, message})
+}

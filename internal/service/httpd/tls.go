@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package httpd
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/config"
+	"gregor/internal/config/principal"
+	"gregor/internal/security/certs"
+	"gregor/internal/service"
+)
+
+const (
+	dialTimeout    = 10 * time.Second
+	reloadInterval = 10 * time.Second
+)
+
+// stores are the key store and the trust store of a server. Changed files are read at the next connection.
+type stores struct {
+	settings config.TLS
+	endpoint *certs.Endpoint
+	names    *principal.Rules
+	log      *slog.Logger
+	checked  atomic.Int64 // Unix nanoseconds
+}
+
+// openStores reads listeners.https.ssl.* if there are any, else ssl.* (KIP-208).
+func openStores(env *service.Env, settings service.Settings) (*stores, error) {
+	if own := settings.Below("listeners.https."); len(own) > 0 {
+		settings = own
+	}
+	t, err := config.ClientTLS(func(name string) (string, bool) {
+		value, ok := settings[name]
+		return value, ok
+	})
+	if err != nil {
+		return nil, err
+	}
+	if env.Node != nil {
+		inherit(&t, env.Node)
+	}
+	// Confluent's services have the second name, and true for required.
+	for _, name := range []string{"ssl.client.auth", "ssl.client.authentication"} {
+		choice, err := settings.Choice(name, "none", "requested", "required", "true", "false")
+		if err != nil {
+			return nil, err
+		}
+		if settings.Text(name) != "" {
+			t.ClientAuth = map[string]config.ClientAuth{"requested": config.ClientAuthRequested, "required": config.ClientAuthRequired, "true": config.ClientAuthRequired}[choice]
+		}
+	}
+	if t.ClientAuth != config.NoClientAuth && !t.TrustStore.Given() {
+		return nil, errors.New("ssl.client.auth needs ssl.truststore.location: otherwise any public authority could name users")
+	}
+	s := &stores{settings: t, log: env.Log}
+	if s.names, err = principal.ParseRules([]string{cmp.Or(t.PrincipalRules, "DEFAULT")}); err != nil {
+		return nil, err
+	}
+	s.endpoint, err = certs.New(t)
+	return s, err
+}
+
+// inherit fills in what is unset from the broker's first client listener with TLS.
+func inherit(t *config.TLS, node service.Node) {
+	for _, l := range node.ClientListeners() {
+		if !config.UsesTLS(l.Protocol) {
+			continue
+		}
+		broker := node.Settings().Broker().TLS(l.Name)
+		if !t.KeyStore.Given() {
+			t.KeyStore, t.AllowAltNameChange, t.AllowNameChange = broker.KeyStore, broker.AllowAltNameChange, broker.AllowNameChange
+		}
+		if !t.TrustStore.Given() {
+			t.TrustStore = broker.TrustStore
+		}
+		if l.Protocol == "SSL" && broker.ClientAuth != config.NoClientAuth && t.TrustStore.Given() {
+			t.ClientAuth = config.ClientAuthRequested
+		}
+		t.PrincipalRules = cmp.Or(t.PrincipalRules, broker.PrincipalRules)
+		return
+	}
+}
+
+func (s *stores) hasCertificate() bool { return s.settings.KeyStore.Given() }
+
+func (s *stores) current() *certs.Endpoint {
+	now, last := time.Now().UnixNano(), s.checked.Load()
+	if time.Duration(now-last).Abs() > reloadInterval && s.checked.CompareAndSwap(last, now) {
+		if _, err := s.endpoint.Reload(s.settings); err != nil {
+			s.log.Error("changed certificates are not used; the previous ones stay in use", "error", err)
+		}
+	}
+	return s.endpoint
+}
+
+func (s *stores) server(*tls.ClientHelloInfo) (*tls.Config, error) {
+	c := s.current().Server().Clone()
+	c.NextProtos = []string{"h2", "http/1.1"}
+	c.SessionTicketsDisabled = c.ClientAuth != tls.NoClientCert // a ticket would outlive a change of the trust store
+	return c, nil
+}
+
+func (s *stores) dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil {
+		return nil, err
+	}
+	d := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: s.current().Client(host)}
+	return d.DialContext(ctx, network, addr)
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package registry starts the schema registry, and the broker's checks of records against it.
+package registry
+
+import (
+	"context"
+	"errors"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"gregor/internal/security/acl"
+	"gregor/internal/service"
+	"gregor/internal/service/httpd"
+	"gregor/internal/service/registry/rest"
+	"gregor/internal/service/registry/store"
+)
+
+// Start implements service.Start.
+func Start(_ context.Context, env *service.Env) (*service.Running, error) {
+	settings, err := readSettings(env)
+	if err != nil {
+		return nil, err
+	}
+	if settings.store.Client, err = env.ClientOptions(env.Self()); err != nil {
+		return nil, err
+	}
+	server, err := httpd.Listen(env, httpd.Options{Default: "http://127.0.0.1:8081", ContentTypes: []string{"application/octet-stream"}})
+	if err != nil {
+		return nil, err
+	}
+	settings.membership.URL = server.Advertised()
+	s, err := store.Open(settings.store, settings.membership)
+	if err != nil {
+		return nil, errors.Join(err, server.Close(context.Background()))
+	}
+	server.Serve(&rest.Handler{
+		Store: s, Peers: server.Client(), Group: settings.membership.Group, FixedMode: settings.fixedMode,
+		May: func(ctx context.Context, t acl.ResourceType, op acl.Operation, name string) (bool, error) {
+			return env.May(ctx, service.PersonOf(ctx), t, op, name)
+		},
+	})
+	gauge := writerGauge(s)
+	_ = env.Metrics.Register(gauge) // fails only for a second registry in the process
+	stop := func(ctx context.Context) error {
+		env.Metrics.Unregister(gauge)
+		defer s.Close()
+		return server.Close(ctx)
+	}
+	return &service.Running{URLs: server.URLs(), Handler: server.Handler(), Stop: stop}, nil
+}
+
+func writerGauge(s *store.Store) prometheus.Collector {
+	options := prometheus.GaugeOpts{Name: "gregor_registry_writer", Help: "1 if this schema registry is the elected writer."}
+	return prometheus.NewGaugeFunc(options, func() float64 {
+		if s.IsWriter() {
+			return 1
+		}
+		return 0
+	})
+}

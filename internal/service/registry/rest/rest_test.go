@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rest_test
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"strings"
+	"testing"
+
+	"gregor/internal/schema"
+	"gregor/internal/security/acl"
+	"gregor/internal/service/registry/registrytest"
+)
+
+// run sends lines of "METHOD PATH [BODY] => STATUS [PART OF THE RESPONSE]". Single quotes stand for escaped ones.
+func run(t *testing.T, h http.Handler, script string) {
+	t.Helper()
+	for line := range strings.Lines(strings.TrimSpace(strings.ReplaceAll(script, "'", `\"`))) {
+		request, expected, _ := strings.Cut(strings.TrimSpace(line), " => ")
+		status, part, _ := strings.Cut(expected, " ")
+		words, w := strings.SplitN(request+" ", " ", 3), httptest.NewRecorder()
+		h.ServeHTTP(w, httptest.NewRequest(words[0], words[1], strings.NewReader(words[2])))
+		if strconv.Itoa(w.Code) != status || !strings.Contains(w.Body.String(), part) {
+			t.Errorf("%.300s: got %d %s, want %s", request, w.Code, w.Body, expected)
+		}
+	}
+}
+
+func TestVersionsAndDeletion(t *testing.T) {
+	run(t, registrytest.Handler(), `
+		GET /subjects/ => 200 []
+		POST /subjects/a/versions {"schema":"'int'"} => 200 "version":1,"id":1
+		POST /subjects/a/versions {"schema":"{ 'type': 'int' }"} => 200 "version":1,"id":1
+		POST /subjects/a/versions {"schema":"'string'"} => 409 TYPE_MISMATCH
+		POST /subjects/a/versions {"schema":"'long'"} => 200 "version":2,"id":2
+		POST /subjects/b%2Fc/versions {"schema":"'long'"} => 200 "subject":"b/c","version":1,"id":2
+		POST /subjects/a {"schema":"'float'"} => 404 40403
+		GET /schemas/ids/2/subjects => 200 ["a","b/c"]
+		GET /schemas/ids/1?fetchMaxId=true => 200 "schema":"'int'","maxId":2
+		GET /schemas?latestOnly=true => 200 [{"subject":"a","version":2
+		GET /subjects?offset=1&limit=1 => 200 ["b/c"]
+		GET /subjects/a/versions/-1/schema => 200 "long"
+		DELETE /subjects/a/versions/2?permanent=true => 404 40407
+		DELETE /subjects/a/versions/latest => 200 2
+		DELETE /subjects/a/versions/2 => 404 40406
+		GET /subjects/a/versions/2 => 404 40402
+		GET /subjects/a/versions?deletedOnly=true => 200 [2]
+		POST /subjects/a/versions {"schema":"'long'"} => 200 "version":3,"id":2
+		DELETE /subjects/a?permanent=true => 404 40405
+		DELETE /subjects/a => 200 [1,3]
+		DELETE /subjects/a => 404 40404
+		GET /subjects?deletedOnly=true => 200 ["a"]
+		GET /schemas/ids/1/schema => 200 "int"
+		DELETE /subjects/a?permanent=true => 200 [1,2,3]
+		GET /schemas/ids/1 => 404 40403
+		GET /schemas/ids/2/versions => 200 [{"subject":"b/c","version":1}]`)
+}
+
+func TestConfigurationAndModes(t *testing.T) {
+	run(t, registrytest.Handler(), `
+		GET /config/a => 404 40408
+		PUT /config {"compatibility":"sideways"} => 422 42203
+		PUT /config {"compatibility":"none"} => 200 {"compatibility":"NONE"}
+		POST /subjects/a/versions {"schema":"'string'"} => 200
+		POST /subjects/a/versions {"schema":"'int'"} => 200
+		DELETE /config => 200 NONE
+		POST /compatibility/subjects/a/versions {"schema":"'long'"} => 200 true
+		PUT /config/a {"compatibility":"BACKWARD_TRANSITIVE","compatibilityGroup":"major"} => 200
+		POST /compatibility/subjects/a/versions?verbose=true {"schema":"'long'"} => 200 cannot read data of version 1
+		POST /compatibility/subjects/a/versions/2 {"schema":"'long'"} => 200 true
+		POST /subjects/a/versions {"schema":"'boolean'","metadata":{"properties":{"major":"2"}},"ruleSet":{"domainRules":[]}} => 200 domainRules
+		GET /subjects/a/metadata?key=major&value=2 => 200 "version":3
+		PUT /config/other {"alias":"a"} => 200
+		GET /subjects/other/versions => 200 [1,2,3]
+		PUT /mode {"mode":"READONLY"} => 200
+		DELETE /subjects/a => 422 42205
+		POST /subjects/b/versions {"schema":"'int'"} => 422 42205
+		PUT /mode/a {"mode":"IMPORT"} => 422 force
+		PUT /mode/b {"mode":"IMPORT"} => 200
+		POST /subjects/b/versions {"schema":"'float'","id":1} => 422 another schema
+		POST /subjects/b/versions {"schema":"'float'","id":70,"version":5} => 200 "version":5,"id":70
+		PUT /mode {"mode":"READONLY_OVERRIDE"} => 200
+		GET /mode/b => 200 READONLY_OVERRIDE
+		DELETE /mode => 200
+		POST /subjects/c/versions {"schema":"'null'","id":90} => 422 42205
+		POST /subjects/c/versions {"schema":"'null'"} => 200 "id":71`)
+}
+
+const usesF = `{"schema":"['F']","references":[{"name":"F","subject":"f","version":-1}]}`
+
+func TestContextsAndReferences(t *testing.T) {
+	run(t, registrytest.Handler(), `
+		POST /subjects/p/versions {"schemaType":"PROTOBUF","schema":"message M { optional M a = 1; optional M b = 2; }"} => 200 "id":1
+		POST /subjects/p {"schemaType":"PROTOBUF","schema":"message M { optional M b = 2; optional .M a = 1; }"} => 404
+		POST /subjects/p?normalize=true {"schemaType":"PROTOBUF","schema":"message M { optional M b = 2; optional .M a = 1; }"} => 200
+		POST /subjects/:.prod:f/versions {"schema":"{'type':'fixed','name':'F','size':4}"} => 200 "id":1
+		POST /subjects/u/versions `+usesF+` => 422 42201
+		POST /contexts/.prod/subjects/u/versions `+usesF+` => 200 "subject":"f","version":1
+		GET /contexts => 200 [".",".prod"]
+		GET /subjects => 200 ["p",":.prod:f",":.prod:u"]
+		GET /schemas/ids/1 => 200 PROTOBUF
+		GET /schemas/ids/1?subject=f => 200 fixed
+		GET /schemas/ids/2?subject=:.prod:&format=resolved => 200 fixed
+		GET /subjects/:.prod:f/versions/1/referencedby => 200 [2]
+		DELETE /subjects/:.prod:f => 422 42206`)
+}
+
+func TestInvalidRequests(t *testing.T) {
+	run(t, registrytest.Handler(), `
+		GET /exporters => 404
+		PUT /subjects => 405
+		GET /subjects?limit=x => 400
+		GET /subjects/a/versions/0 => 422 42202
+		POST /subjects/a/versions {"schema":{}} => 400
+		POST /subjects/a/versions {} => 422 42201
+		POST /subjects/a%0A/versions {"schema":"'int'"} => 422 42208
+		POST /subjects/a/versions {"schema":"`+strings.Repeat(" ", schema.MaxSize)+`'int'"} => 422 42209`)
+}
+
+func TestPermissions(t *testing.T) {
+	h := registrytest.Handler()
+	run(t, h, `
+		POST /subjects/f/versions {"schema":"{'type':'fixed','name':'F','size':4}"} => 200
+		PUT /config/mine-key {"alias":"f"} => 200`)
+	h.May = func(_ context.Context, _ acl.ResourceType, op acl.Operation, name string) (bool, error) {
+		return name == "mine" && op != acl.Delete, nil
+	}
+	run(t, h, `
+		POST /subjects/mine-value/versions {"schema":"'int'"} => 200
+		GET /subjects => 200 ["mine-value"]
+		GET /schemas => 200 [{"subject":"mine-value"
+		GET /schemas/ids/1 => 403 40301
+		GET /schemas/ids/2 => 200
+		GET /subjects/missing/versions => 403
+		GET /subjects/mine-key/versions/1 => 403
+		POST /subjects/mine/versions `+usesF+` => 403
+		DELETE /subjects/mine-value => 403 DELETE on TOPIC mine
+		PUT /config/mine {"alias":"f"} => 403
+		PUT /mode/mine {"mode":"import"} => 403
+		PUT /config {"compatibility":"NONE"} => 403`)
+}

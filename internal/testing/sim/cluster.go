@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package sim
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/wire"
+	"gregor/internal/testing/sim/vnet"
+)
+
+// Config configures a cluster.
+type Config struct {
+	Seed uint64
+	// Nodes is the number of nodes that are brokers and controllers.
+	Nodes int
+	// Plain is the number of additional nodes that are only brokers. They can be drained
+	// and replaced.
+	Plain int
+	// Replicas is the replication factor. min.insync.replicas is one less.
+	Replicas int
+	// Overrides are properties of every node, as key=value.
+	Overrides []string
+	// WrapDisk, if not nil, replaces the disk of each node, for example with a faulty one
+	// whose faults the checkers must find.
+	WrapDisk func(vfs.FS) vfs.FS
+	// Around, if not nil, wraps the request handler of each node.
+	Around func(node int32, h wire.Handler) wire.Handler
+}
+
+// Cluster is a cluster under test. Only the test's goroutine may call its methods, except
+// for Client.
+type Cluster struct {
+	cfg      Config
+	net      *vnet.Net
+	random   *rand.Rand
+	machines []*machine
+	began    time.Time
+	checks   *checks
+
+	duplicates *duplicates
+	diskLost   bool // see lostDisk
+
+	bitsFlipped bool // see flippedBits
+
+	admin         *kgo.Client // for administrative requests
+	pending       []pendingChange
+	voteRemoved   bool     // a controller is temporarily not a voter
+	leaving       *machine // the broker that is being drained
+	lostDiskID    int32    // the controller that lost its disk, and its directory id before
+	lostDirectory [16]byte
+
+	mu      sync.Mutex // guards the rest; a leaf
+	events  []string
+	clients int
+}
+
+// Start starts every node and waits until all serve requests. The cluster must be closed
+// even after an error.
+func Start(cfg Config) (*Cluster, error) {
+	c := &Cluster{cfg: cfg, net: vnet.New(cfg.Seed), random: rand.New(rand.NewPCG(cfg.Seed, 1)), began: time.Now(), checks: newChecks()}
+	c.duplicates = &duplicates{rng: rand.New(rand.NewPCG(cfg.Seed, 2)).Int64N}
+	for i := range cfg.Nodes + cfg.Plain {
+		m := newMachine(c, int32(i+1))
+		m.plain = i >= cfg.Nodes
+		c.machines = append(c.machines, m)
+	}
+	for _, m := range c.machines {
+		m.boot()
+	}
+	return c, c.AwaitUp(time.Minute)
+}
+
+// properties returns the properties that all nodes have.
+func (c *Cluster) properties() []string {
+	if c.cfg.Nodes == 1 {
+		return nil
+	}
+	var voters []string
+	for i := range c.cfg.Nodes {
+		voters = append(voters, fmt.Sprintf("%d@%s:9093", i+1, ip(int32(i+1))))
+	}
+	all := []string{"controller.quorum.voters=" + strings.Join(voters, ","), "offsets.topic.replication.factor=3",
+		"transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2"}
+	if c.joins() {
+		all = append(all, "controller.quorum.auto.join.enable=true")
+	}
+	if c.cfg.Plain > 0 {
+		all = append(all, "gregor.balance.enable=true", "gregor.balance.interval.ms=2000")
+	}
+	return all
+}
+
+// Addrs returns the addresses of the brokers.
+func (c *Cluster) Addrs() []string {
+	var out []string
+	for _, m := range c.machines {
+		out = append(out, m.addr())
+	}
+	return out
+}
+
+// AwaitUp waits until every node serves requests.
+func (c *Cluster) AwaitUp(d time.Duration) error {
+	limit := time.Now().Add(d)
+	for _, m := range c.machines {
+		for !m.serving() {
+			if time.Now().After(limit) {
+				return fmt.Errorf("node %d does not serve after %v: %w", m.id, d, m.lastError())
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+	}
+	return nil
+}
+
+// Options returns the options of a new franz-go client on a host of its own.
+func (c *Cluster) Options() []kgo.Opt {
+	c.mu.Lock()
+	c.clients++
+	host := c.net.Host(fmt.Sprintf("10.0.%d.%d", 1+c.clients/250, 1+c.clients%250))
+	c.mu.Unlock()
+	return []kgo.Opt{
+		kgo.SeedBrokers(c.Addrs()...),
+		kgo.Dialer(func(ctx context.Context, _, addr string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+			defer cancel()
+			return host.Dial(ctx, addr)
+		}),
+		kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(50 * time.Millisecond), kgo.MetadataMaxAge(5 * time.Second),
+		kgo.RetryBackoffFn(func(tries int) time.Duration { return min(time.Duration(tries)*50*time.Millisecond, time.Second) }),
+		kgo.RequestRetries(1 << 30), kgo.RequestTimeoutOverhead(3 * time.Second), kgo.RetryTimeout(0),
+		kgo.ProducerBatchCompression(kgo.NoCompression()),
+	}
+}
+
+// Client returns a new franz-go client on a host of its own.
+func (c *Cluster) Client(opts ...kgo.Opt) *kgo.Client {
+	client, err := kgo.NewClient(append(c.Options(), opts...)...)
+	if err != nil {
+		panic(err) // a test bug: an invalid option
+	}
+	return client
+}
+
+// Close stops every node cleanly. synctest fails the test if a goroutine is left.
+func (c *Cluster) Close() {
+	if c.admin != nil {
+		c.admin.Close()
+	}
+	for _, m := range c.machines {
+		m.stop()
+	}
+	for _, m := range c.machines {
+		m.wg.Wait()
+	}
+}
+
+// Note adds a line to the events, which failing tests print.
+func (c *Cluster) Note(format string, args ...any) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.events = append(c.events, fmt.Sprintf("%9.3fs ", time.Since(c.began).Seconds())+fmt.Sprintf(format, args...))
+}
+
+// Events returns the lines that were added by Note.
+func (c *Cluster) Events() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.events)
+}
+
+func ip(id int32) string { return fmt.Sprintf("10.0.0.%d", id) }
