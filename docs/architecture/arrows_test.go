@@ -1,19 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package architecture holds no code, only the test that keeps arrows.txt
-// true: each package imports of ours, and of what is guarded, only what its
-// row allows; every package has a row and every row a package; arrows run one
-// way by construction of Go's import graph.
+// Package architecture has only tests. They check the code against the rules in arrows.txt.
 package architecture
 
 import (
-	"bufio"
 	"fmt"
 	"go/parser"
 	"go/token"
 	"io/fs"
 	"os"
-	"path/filepath"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,182 +18,205 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// everyone may import these of ours without an entry.
-var everyone = []string{"internal/base/invariant", "internal/base/span"}
+var (
+	repository     = os.DirFS("../..")
+	productFolders = []string{"cmd", "internal", "broker", "streams", "connect"}
 
-// guarded are the imports that only a row's third column opens. A pattern
-// ending in / guards everything below it.
-var guarded = []string{
-	"net", "net/http", "net/http/pprof", "log/slog", "os/exec",
-	"go.etcd.io/raft/", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kadm",
-	"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kerr",
-	"github.com/prometheus/", "github.com/spf13/", "github.com/cockroachdb/pebble/",
-	"github.com/jackc/", "github.com/go-sql-driver/", "github.com/minio/", "github.com/colinmarc/", "github.com/parquet-go/",
-	"github.com/rabbitmq/", "github.com/Azure/", "github.com/evanw/",
-	"text/template", "html/template", // these keep the linker from removing unused methods
+	impureImports = []string{"sync", "sync/atomic", "context", "os", "net", "math/rand", "math/rand/v2", "crypto/rand"}
+	impureCalls   = []string{"time.Now(", "time.Sleep(", "time.After(", "time.NewTimer(", "time.AfterFunc(", "time.NewTicker(", "time.Since("}
+)
+
+// rows are the lines of one section of arrows.txt, split into names.
+type rows [][]string
+
+type rules struct {
+	layers               []rows // the first section covers the whole product
+	also, never, guarded rows
+	pure                 []string
 }
-
-// pure packages decide and never act: time, chance and concurrency are
-// arguments (README.md, Layers).
-var pure = []string{
-	"internal/broker/meta", "internal/balance", "internal/broker/meta/plan", "internal/broker/replica/partition",
-	"internal/broker/coord/group", "internal/broker/coord/group/classic", "internal/broker/coord/group/record", "internal/broker/coord/group/assign",
-	"internal/broker/coord/group/consumer", "internal/broker/coord/group/sharegroup", "internal/broker/coord/group/streams", "internal/diagnose/diagnosis",
-	"internal/diagnose/rebalance", "internal/broker/coord/share", "internal/broker/replica/inflight",
-	"streams/internal/plan", "streams/internal/format", "internal/service/connect/plan", "internal/diagnose", "internal/service/console/view",
-}
-
-var impure = []string{"sync", "sync/atomic", "context", "os", "net", "math/rand", "math/rand/v2", "crypto/rand"}
-
-var impureCalls = []string{"time.Now(", "time.Sleep(", "time.After(", "time.NewTimer(", "time.AfterFunc(", "time.NewTicker(", "time.Since("}
-
-type row struct{ ours, guarded []string }
 
 func TestArrows(t *testing.T) {
-	root := "../.."
-	rows := readRows(t, "arrows.txt")
-	gomod, err := os.ReadFile(filepath.Join(root, "go.mod"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	module := modfile.ModulePath(gomod)
-	seen := map[string]bool{}
-	for pkg, files := range packages(t, root) {
-		r, ok := rows[pkg]
-		if !ok {
-			t.Errorf("%s has no row in arrows.txt", pkg)
+	r := readRules(t)
+	module := modfile.ModulePath(readFile(t, "go.mod"))
+	for _, file := range productFiles(t) {
+		pkg := path.Dir(file)
+		source := readFile(t, file)
+		if folder, _ := r.layers[0].find(pkg); folder == "" {
+			t.Errorf("%s belongs to no layer", file)
+		}
+		for _, imported := range imports(t, file, source) {
+			if err := r.check(pkg, strings.TrimPrefix(imported, module+"/")); err != nil {
+				t.Errorf("%s imports %s: %v", file, imported, err)
+			}
+		}
+		if !slices.Contains(r.pure, pkg) {
 			continue
 		}
-		seen[pkg] = true
-		used := map[string]bool{}
-		lines := 0
-		for _, file := range files {
-			lines += checkFile(t, root, module, pkg, file, r, used)
-		}
-		for _, o := range append(slices.Clone(r.ours), r.guarded...) {
-			if !used[o] {
-				t.Errorf("%s: the row allows %s, which nothing imports: take it out", pkg, o)
-			}
-		}
-		t.Logf("%-32s %3d files %6d lines  -> %s", pkg, len(files), lines, strings.Join(r.ours, " "))
-	}
-	for pkg := range rows {
-		if !seen[pkg] {
-			t.Errorf("arrows.txt has a row for %s, which is not there", pkg)
-		}
-	}
-}
-
-// checkFile reports the arrows of one file that its package's row r forbids,
-// notes in used those it allows, and returns the file's length in lines.
-func checkFile(t *testing.T, root, module, pkg, file string, r row, used map[string]bool) int {
-	path := filepath.Join(root, file)
-	src, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	f, err := parser.ParseFile(token.NewFileSet(), path, src, parser.ImportsOnly)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, spec := range f.Imports {
-		imp, _ := strconv.Unquote(spec.Path.Value)
-		if rel, ok := strings.CutPrefix(imp, module+"/"); ok {
-			if !slices.Contains(r.ours, rel) && !slices.Contains(everyone, rel) {
-				t.Errorf("%s imports %s: no such arrow in arrows.txt", file, rel)
-			}
-			used[rel] = true
-			continue
-		}
-		if g := guard(imp); g != "" {
-			if !slices.Contains(r.guarded, g) {
-				t.Errorf("%s imports the guarded %s: not in its row", file, imp)
-			}
-			used[g] = true
-		}
-		if slices.Contains(pure, pkg) && slices.Contains(impure, imp) {
-			t.Errorf("%s: a pure package imports %s", file, imp)
-		}
-	}
-	if slices.Contains(pure, pkg) {
 		for _, call := range impureCalls {
-			if strings.Contains(string(src), call) {
+			if strings.Contains(string(source), call) {
 				t.Errorf("%s: a pure package calls %s)", file, call)
 			}
 		}
 	}
-	return strings.Count(string(src), "\n")
 }
 
-func guard(imp string) string {
-	for _, g := range guarded {
-		if imp == g || strings.HasSuffix(g, "/") && strings.HasPrefix(imp, g) {
-			return g
+func TestRulesRefuseForbiddenImports(t *testing.T) {
+	r := readRules(t)
+	for _, c := range []struct{ name, pkg, imported string }{
+		{"a lower row", "internal/config", "internal/security/acl"},
+		{"the same row", "internal/client/admin", "internal/broker/meta"},
+		{"a lower row of the broker", "internal/broker/storage/segment", "internal/broker/replica"},
+		{"a lower row of the services", "internal/service", "internal/service/httpd"},
+		{"a package that has no line", "internal/base/new", "internal/cli"},
+		{"the broker in a library", "streams/internal/run", "internal/broker/node"},
+		{"a guarded library", "internal/broker/replica", "go.etcd.io/raft/v3"},
+		{"a library that is never allowed", "internal/cli", "text/template"},
+		{"a lock in a pure package", "internal/broker/meta", "sync"},
+	} {
+		if r.check(c.pkg, c.imported) == nil {
+			t.Errorf("%s: %s may import %s, want a refusal", c.name, c.pkg, c.imported)
 		}
 	}
-	return ""
 }
 
-// readRows parses arrows.txt: package | ours | guarded, "-" for none.
-func readRows(t *testing.T, name string) map[string]row {
-	f, err := os.Open(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = f.Close() }()
-	rows := map[string]row{}
-	for s := bufio.NewScanner(f); s.Scan(); {
-		line, _, _ := strings.Cut(s.Text(), "#")
-		if strings.TrimSpace(line) == "" {
+// A rule for a folder that was renamed would guard nothing.
+func TestRulesNameExistingFolders(t *testing.T) {
+	r := readRules(t)
+	sections := slices.Concat(slices.Concat(r.layers...), r.also, r.never, r.guarded)
+	for _, name := range append(slices.Concat(sections...), r.pure...) {
+		top, _, _ := strings.Cut(name, "/")
+		if !slices.Contains(productFolders, top) {
 			continue
 		}
-		cols := strings.Split(line, "|")
-		if len(cols) != 3 {
-			t.Fatalf("%s: want 3 columns: %q", name, line)
+		if _, err := fs.Stat(repository, name); err != nil {
+			t.Errorf("arrows.txt names %s: %v", name, err)
 		}
-		pkg := strings.TrimSpace(cols[0])
-		if _, twice := rows[pkg]; twice {
-			t.Fatalf("%s: two rows for %s", name, pkg)
-		}
-		rows[pkg] = row{words(cols[1]), words(cols[2])}
 	}
-	return rows
 }
 
-func words(s string) []string {
-	w := strings.Fields(s)
-	if len(w) == 1 && w[0] == "-" {
+// check returns the reason why pkg must not import imported, or nil.
+func (r rules) check(pkg, imported string) error {
+	if slices.Contains(r.pure, pkg) && slices.Contains(impureImports, imported) {
+		return fmt.Errorf("%s is pure", pkg)
+	}
+	if r.never.pairs(pkg, imported) {
+		return fmt.Errorf("section [never] forbids it to %s", pkg)
+	}
+	for _, row := range r.guarded {
+		if within(imported, row[0]) && !within(pkg, row[1:]...) {
+			return fmt.Errorf("only %v may import it", row[1:])
+		}
+	}
+	if r.also.pairs(pkg, imported) {
 		return nil
 	}
-	return w
+	for _, layers := range r.layers {
+		from, fromRow := layers.find(pkg)
+		to, toRow := layers.find(imported)
+		if from != "" && to != "" && from != to && toRow >= fromRow {
+			return fmt.Errorf("%s is not in a row above %s", to, from)
+		}
+	}
+	return nil
 }
 
-// packages returns the non-test Go files of the layers, by package folder.
-func packages(t *testing.T, root string) map[string][]string {
-	out := map[string][]string{}
-	for _, top := range []string{"cmd", "internal", "broker", "streams", "connect"} {
-		err := filepath.WalkDir(filepath.Join(root, top), func(path string, d fs.DirEntry, err error) error {
+// find returns the longest name that contains pkg, and the index of its row.
+func (all rows) find(pkg string) (folder string, index int) {
+	for i, row := range all {
+		for _, name := range row {
+			if within(pkg, name) && len(name) > len(folder) {
+				folder, index = name, i
+			}
+		}
+	}
+	return folder, index
+}
+
+// pairs tells whether a row begins with a folder of pkg and continues with a folder of imported.
+func (all rows) pairs(pkg, imported string) bool {
+	return slices.ContainsFunc(all, func(row []string) bool {
+		return within(pkg, row[0]) && within(imported, row[1:]...)
+	})
+}
+
+func within(pkg string, folders ...string) bool {
+	return slices.ContainsFunc(folders, func(folder string) bool {
+		return pkg == folder || strings.HasPrefix(pkg, folder+"/")
+	})
+}
+
+func readRules(t *testing.T) rules {
+	var r rules
+	var pure rows
+	var section *rows
+	for line := range strings.Lines(string(readFile(t, "docs/architecture/arrows.txt"))) {
+		names := strings.Fields(line)
+		if len(names) == 0 || names[0] == "#" {
+			continue
+		}
+		switch names[0] {
+		case "[layers]":
+			r.layers = append(r.layers, nil)
+			section = &r.layers[len(r.layers)-1]
+		case "[also]":
+			section = &r.also
+		case "[never]":
+			section = &r.never
+		case "[guarded]":
+			section = &r.guarded
+		case "[pure]":
+			section = &pure
+		default:
+			*section = append(*section, names)
+		}
+	}
+	r.pure = slices.Concat(pure...)
+	return r
+}
+
+// productFiles returns the Go files of the product, without its tests.
+func productFiles(t *testing.T) []string {
+	var files []string
+	for _, top := range productFolders {
+		err := fs.WalkDir(repository, top, func(name string, entry fs.DirEntry, err error) error {
 			if err != nil {
 				return err
 			}
-			if d.IsDir() && d.Name() == "testdata" {
+			if entry.Name() == "testdata" {
 				return fs.SkipDir
 			}
-			if d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
-				return nil
+			if strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go") {
+				files = append(files, name)
 			}
-			rel, err := filepath.Rel(root, path)
-			if err != nil {
-				return fmt.Errorf("relative path of %s: %w", path, err)
-			}
-			rel = filepath.ToSlash(rel)
-			dir := rel[:strings.LastIndex(rel, "/")]
-			out[dir] = append(out[dir], rel)
 			return nil
 		})
-		if err != nil && !os.IsNotExist(err) {
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	return out
+	return files
+}
+
+func imports(t *testing.T, file string, source []byte) []string {
+	parsed, err := parser.ParseFile(token.NewFileSet(), file, source, parser.ImportsOnly)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var all []string
+	for _, spec := range parsed.Imports {
+		imported, err := strconv.Unquote(spec.Path.Value)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, imported)
+	}
+	return all
+}
+
+func readFile(t *testing.T, name string) []byte {
+	content, err := fs.ReadFile(repository, name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return content
 }

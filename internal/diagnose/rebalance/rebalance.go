@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package rebalance explains the rebalances of groups of all kinds: what caused each, how long it
-// took, and what moved. A group tells its History, which returns the log message, from which the
-// metrics are counted too, and keeps the last reports for `gregor group show`.
+// took, and what moved. A group tells its History, which returns a Report for the log and the
+// metrics, and keeps the last reports for `gregor group show`.
 //
 // A History is in the memory of the coordinator only, and is lost when the coordinator moves. The
 // package is pure.
@@ -13,8 +13,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"gregor/internal/broker/coord"
 )
 
 // Kind is the kind of a cause. It is a label of metrics.
@@ -107,6 +105,15 @@ func (r Report) What() string {
 	return strings.Join(all, ", ")
 }
 
+// Summary describes a rebalance that has ended, for the log.
+func (r Report) Summary() string {
+	summary := fmt.Sprintf("%s; %d partitions moved within %s", r.Why(), r.Moved, r.Took().Round(time.Millisecond))
+	if r.Moved > 0 {
+		summary += ": " + r.What()
+	}
+	return summary
+}
+
 // History contains the last rebalances of one group. The zero value is empty. It is owned by the
 // loop of the group.
 type History struct {
@@ -151,12 +158,11 @@ func (h *History) Moved(topic string, partition int32, to string) {
 	}
 }
 
-// End ends the rebalance in progress, if there is one, and adds its note to res. The Event of the
-// note is the *Report.
-func (h *History) End(res *coord.Result, now time.Time, groupType, group string, epoch int32) {
+// End ends the rebalance in progress and returns its report, or nil if there is none.
+func (h *History) End(now time.Time, groupType string, epoch int32) *Report {
 	r := h.running
 	if r == nil {
-		return
+		return nil
 	}
 	h.running = nil
 	r.Ended, r.Type, r.Epoch = now, groupType, epoch
@@ -164,11 +170,7 @@ func (h *History) End(res *coord.Result, now time.Time, groupType, group string,
 		h.ended = slices.Delete(h.ended, 0, 1)
 	}
 	h.ended = append(h.ended, *r)
-	reason := fmt.Sprintf("%s; %d partitions moved within %s", r.Why(), r.Moved, r.Took().Round(time.Millisecond))
-	if r.Moved > 0 {
-		reason += ": " + r.What()
-	}
-	res.Notes = append(res.Notes, coord.Note{Text: "group rebalanced", Subject: group, Generation: epoch, Reason: reason, Event: r})
+	return r
 }
 
 // Reports returns the last rebalances, the oldest first. The last one may be in progress. Later

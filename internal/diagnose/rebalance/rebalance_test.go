@@ -8,26 +8,25 @@ import (
 	"testing"
 	"time"
 	"unicode/utf8"
-
-	"gregor/internal/broker/coord"
 )
 
-func TestNote(t *testing.T) {
+func TestSummary(t *testing.T) {
 	t.Parallel()
 	var h History
-	var res coord.Result
 	now := time.Unix(1000, 0)
 	h.Moved("ignored", 0, "m")
-	h.End(&res, now, "share", "g", 1)
+	if r := h.End(now, "share", 1); r != nil {
+		t.Errorf("report without a rebalance = %+v, want none", r)
+	}
 	h.Because(now, Cause{Joined, "m", "till", "/10.0.0.7", "joined"})
 	h.Because(now.Add(time.Second), Cause{Kind: Topics, Text: "topics changed"})
 	h.Because(now.Add(time.Second), Cause{Kind: Topics, Text: "topics changed"})
 	h.Moved("orders", 3, "m")
 	h.Moved("orders", 4, "m")
-	h.End(&res, now.Add(5*time.Second), "share", "g", 2)
+	report := h.End(now.Add(5*time.Second), "share", 2)
 	const want = "member m (client till at /10.0.0.7): joined, topics changed; 2 partitions moved within 5s: orders-3, orders-4"
-	if len(res.Notes) != 1 || res.Notes[0].Reason != want || h.Running() {
-		t.Errorf("notes are %+v", res.Notes)
+	if got := report.Summary(); got != want || h.Running() {
+		t.Errorf("summary = %q, running = %t; want %q, false", got, h.Running(), want)
 	}
 }
 
@@ -40,7 +39,7 @@ func TestHistoryIsBounded(t *testing.T) {
 			h.Because(now, Cause{Kind: Left, Member: fmt.Sprint(i), Text: long})
 			h.Moved("orders", i, "m")
 		}
-		h.End(&coord.Result{}, now, "classic", "g", epoch)
+		h.End(now, "classic", epoch)
 	}
 	all := h.Reports()
 	last := all[len(all)-1]

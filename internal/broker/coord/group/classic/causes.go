@@ -51,7 +51,7 @@ func (g *Group) endReport(r *coord.Result, now time.Time) {
 		}
 		m.settled = nil
 	}
-	g.history.End(r, now, g.Type(), g.id, g.generation)
+	r.NoteRebalance(g.id, g.history.End(now, g.Type(), g.generation))
 }
 
 type partition struct {

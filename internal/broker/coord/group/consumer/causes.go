@@ -42,7 +42,7 @@ func (s *step) finish(m *Member) {
 		}
 	}
 	g.live.rebalances++
-	g.live.history.End(&s.r, s.now, g.Type(), g.id, s.epoch)
+	s.r.NoteRebalance(g.id, g.live.history.End(s.now, g.Type(), s.epoch))
 }
 
 // Rebalances returns how many rebalances have ended since the last call.

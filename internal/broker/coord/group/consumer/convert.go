@@ -154,7 +154,7 @@ func (g *Group) downgrade(now time.Time, gone map[string]bool, joined *Member, r
 	s.write(g.Tombstones()...)
 	s.write(classic.ConvertedRecord(g.id, g.epoch, members, now))
 	if !reassign {
-		g.live.history.End(&s.r, now, g.Type(), g.id, g.epoch)
+		s.r.NoteRebalance(g.id, g.live.history.End(now, g.Type(), g.epoch))
 	}
 	g.live.conversion = &Conversion{now, reassign, "the group changed to the classic protocol", g.live.history.Clone()}
 	s.note("group changed to the classic protocol", "", "its last member of the consumer protocol is gone")

@@ -76,7 +76,7 @@ func (g *Group) remove(now time.Time, gone []Removal) coord.Result {
 		// The next member gets a target at once, as in a new group.
 		s.write(g.targetEpochRecord(s.epoch, 0))
 		s.note("group is empty", "", "")
-		g.live.history.End(&s.r, now, g.Type(), g.id, s.epoch)
+		s.r.NoteRebalance(g.id, g.live.history.End(now, g.Type(), s.epoch))
 	}
 	return s.r
 }

@@ -92,7 +92,7 @@ func (s *step) finish() coord.Result {
 			return s.result
 		}
 	}
-	s.live.history.End(&s.result, s.now, kind, s.id, s.epoch)
+	s.result.NoteRebalance(s.id, s.live.history.End(s.now, kind, s.epoch))
 	s.live.rebalances++
 	return s.result
 }

@@ -85,7 +85,7 @@ func (s *step) endRebalance() {
 	} else if len(s.members) > 0 {
 		return
 	}
-	s.live.history.End(&s.result, s.now, kind, s.id, s.state.Epoch)
+	s.result.NoteRebalance(s.id, s.live.history.End(s.now, kind, s.state.Epoch))
 }
 
 // TopicsChanged decides nothing, because each heartbeat compares the topics with those of the epoch.
