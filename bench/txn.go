@@ -46,7 +46,8 @@ func txnEnd(b *broker, topic string) result {
 				return
 			}
 			now := time.Now()
-			if n += fs.NumRecords(); n == txnRecs {
+			n += fs.NumRecords()
+			if n == txnRecs {
 				n = 0
 				held <- now
 			}

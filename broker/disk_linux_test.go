@@ -71,7 +71,8 @@ func TestFullTmpfs(t *testing.T) {
 	}
 	var err error
 	for n := 0; err == nil; n++ {
-		if err = put("big"); n > 200 {
+		err = put("big")
+		if n > 200 {
 			t.Fatal("the disk is never full")
 		}
 	}

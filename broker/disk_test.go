@@ -137,7 +137,8 @@ func TestFailedSync(t *testing.T) {
 	if lost == 0 || lost == partitions {
 		t.Fatalf("%d of %d partitions are in the second directory", lost, partitions)
 	}
-	if _, failed = where(); !errors.Is(failed["/two"], kerr.KafkaStorageError) || failed["/one"] != nil {
+	_, failed = where()
+	if !errors.Is(failed["/two"], kerr.KafkaStorageError) || failed["/one"] != nil {
 		t.Errorf("log dirs: %v", failed)
 	}
 	for p := range int32(partitions) { // still, and no sync is tried again

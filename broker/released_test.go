@@ -340,7 +340,8 @@ func readReleased(t *testing.T, addr, topic string, partition int32) []*kgo.Reco
 			t.Fatalf("%s-%d: %d of %d read", topic, partition, at, end)
 		}
 		fetches.EachRecord(func(r *kgo.Record) {
-			if at = r.Offset + 1; !r.Attrs.IsControl() {
+			at = r.Offset + 1
+			if !r.Attrs.IsControl() {
 				out = append(out, r)
 			}
 		})

@@ -84,7 +84,8 @@ func resolvePath(path string) (string, error) {
 			resolved = next
 			continue
 		}
-		if links++; links > maxLinks {
+		links++
+		if links > maxLinks {
 			return "", errors.New("too many levels of symbolic links")
 		}
 		enter(target)

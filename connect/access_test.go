@@ -32,7 +32,8 @@ func TestCheckPath(t *testing.T) {
 			t.Errorf("%s: %v", path, err)
 		}
 	}
-	if a.Paths = nil; a.CheckPath("out") != nil || !errors.Is(a.CheckPath("in/data"), ErrNotAllowed) {
+	a.Paths = nil
+	if a.CheckPath("out") != nil || !errors.Is(a.CheckPath("in/data"), ErrNotAllowed) {
 		t.Error("without a list, all but the forbidden paths must be allowed")
 	}
 }

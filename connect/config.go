@@ -49,7 +49,8 @@ func (c Config) Millis(name string) time.Duration {
 func (c Config) List(name string) []string {
 	var items []string
 	for item := range strings.SplitSeq(c[name], ",") {
-		if item = strings.TrimSpace(item); item != "" {
+		item = strings.TrimSpace(item)
+		if item != "" {
 			items = append(items, item)
 		}
 	}

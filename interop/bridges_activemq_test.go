@@ -31,7 +31,8 @@ func bridgeTestActiveMQ(b bridge) {
 	b.ok(cmd.Start())
 	b.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
 	answers := bufio.NewScanner(out)
-	if answers.Scan(); answers.Text() != "ready" {
+	answers.Scan()
+	if answers.Text() != "ready" {
 		b.Fatal("the brokers did not start: ", answers.Text())
 	}
 	var mu sync.Mutex

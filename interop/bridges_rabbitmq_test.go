@@ -78,7 +78,8 @@ func (r bridgeRabbit) publish(queue string, bodies ...string) {
 func (r bridgeRabbit) take(queue string) (bodies []string) {
 	for {
 		d, found, err := r.channel.Get(queue, true)
-		if r.ok(err); !found {
+		r.ok(err)
+		if !found {
 			break
 		}
 		r.taken[queue] = append(r.taken[queue], d)

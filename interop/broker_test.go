@@ -49,7 +49,8 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	stop := func() {}
-	if bootstrap = os.Getenv("BOOTSTRAP"); bootstrap == "" {
+	bootstrap = os.Getenv("BOOTSTRAP")
+	if bootstrap == "" {
 		c := startCluster(number("INTEROP_NODES", 1))
 		bootstrap, stop = c.seeds(), func() { c.stop(); c.remove() }
 		if len(c.nodes) > 1 {

@@ -97,7 +97,8 @@ func TestConnectDataMatchesJava(t *testing.T) {
 		case c.documentedDifference(java[i]):
 			total["different as documented"]++
 		default:
-			if wrong[c.Class]++; wrong[c.Class] <= 3 {
+			wrong[c.Class]++
+			if wrong[c.Class] <= 3 {
 				t.Errorf("%s %v\ninput %s\nours  %s\njava  %s", c.Class, c.Settings, datatest.Print(c.input), c.ours, java[i])
 			}
 		}
@@ -201,7 +202,8 @@ func (d *dataCases) envelope(data connect.Data) []byte {
 }
 
 func (d *dataCases) add(c *dataCase, ours string, err error) {
-	if c.ours = ours; err != nil {
+	c.ours = ours
+	if err != nil {
 		c.ours = "error: " + err.Error()
 	}
 	d.list = append(d.list, c)
@@ -269,7 +271,8 @@ func (d *dataCases) addConverter(p connect.Plugin, settings map[string]string) {
 		b, err := converter.EncodeHeader("t", "h", data)
 		ours := "null"
 		if b != nil {
-			if ours = datatest.PrintValue(b); p.Name != convert.SimpleHeaderClass {
+			ours = datatest.PrintValue(b)
+			if p.Name != convert.SimpleHeaderClass {
 				samples = append(samples, b)
 			}
 		}

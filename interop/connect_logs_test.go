@@ -225,7 +225,8 @@ if $msg contains "single" then action(%[3]s protocol="udp")
 		}
 		logsMust(t, json.Unmarshal([]byte(value), &e))
 		text := strings.TrimSpace(e.Message) // rsyslog keeps the space behind a tag
-		if want[text]--; want[text] < 0 || fmt.Sprintln(e.App, e.Severity, e.Attributes) != "shop warning {local3 7}\n" || time.Since(time.UnixMilli(e.Time)).Abs() > 10*time.Minute {
+		want[text]--
+		if want[text] < 0 || fmt.Sprintln(e.App, e.Severity, e.Attributes) != "shop warning {local3 7}\n" || time.Since(time.UnixMilli(e.Time)).Abs() > 10*time.Minute {
 			t.Fatal(value)
 		}
 	}

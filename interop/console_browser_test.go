@@ -247,7 +247,8 @@ func (p *consolePage) audit(name string) {
 // violations returns only those that last, since live data may change the page during a check.
 func (p *consolePage) violations(rules []string) (found string) {
 	for try := 0; try < 3 && rules != nil; try++ {
-		if found = p.eval("tester.overflow() || tester.violations(%s)", rules); found == "" {
+		found = p.eval("tester.overflow() || tester.violations(%s)", rules)
+		if found == "" {
 			break
 		}
 	}

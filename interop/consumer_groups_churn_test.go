@@ -211,7 +211,8 @@ func (g *churnGroup) settled(members int) (bool, string) {
 		if m == nil || time.Now().After(m.until) {
 			return false, fmt.Sprintf("partition %d has no owner", p)
 		}
-		if shares[m]++; shares[m] > churnPartitions/churnMembers {
+		shares[m]++
+		if shares[m] > churnPartitions/churnMembers {
 			return false, m.id + " has too many partitions"
 		}
 	}

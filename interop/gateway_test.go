@@ -33,7 +33,8 @@ func gatewayProcess(t *testing.T, program string, args ...string) {
 	}
 	t.Cleanup(func() {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
-		if _ = cmd.Wait(); t.Failed() {
+		_ = cmd.Wait()
+		if t.Failed() {
 			t.Logf("%s:\n%s", program, &output)
 		}
 	})
@@ -131,7 +132,8 @@ func TestGatewayChromium(t *testing.T) {
 		}
 		ids[event.Collector.ID] = true
 	}
-	if t.Logf("%d records", len(values)); len(ids) != len(want) {
+	t.Logf("%d records", len(values))
+	if len(ids) != len(want) {
 		t.Errorf("%d ids for %d events:\n%s", len(ids), len(want), strings.Join(values, "\n"))
 	}
 }

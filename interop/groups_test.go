@@ -89,7 +89,8 @@ func eventually(t *testing.T, what string, ok func() (bool, string)) {
 	var state string
 	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
 		var good bool
-		if good, state = ok(); good {
+		good, state = ok()
+		if good {
 			return
 		}
 	}

@@ -99,7 +99,8 @@ func (p *providers) startIssuer() {
 	defer func() { _ = resp.Body.Close() }()
 	var body map[string]any
 	err = json.NewDecoder(resp.Body).Decode(&body)
-	if p.token, _ = body["access_token"].(string); p.token == "" {
+	p.token, _ = body["access_token"].(string)
+	if p.token == "" {
 		p.t.Fatal(body, err)
 	}
 }

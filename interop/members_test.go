@@ -195,7 +195,8 @@ func TestOtherProtocols(t *testing.T) {
 							hb := kmsg.NewPtrHeartbeatRequest()
 							hb.Group, hb.Generation, hb.MemberID = group, w.join.Generation, w.id
 							r, err := hb.RequestWith(ctx, w.cl)
-							if w.err = err; err == nil && kerr.ErrorForCode(r.ErrorCode) == kerr.RebalanceInProgress {
+							w.err = err
+							if err == nil && kerr.ErrorForCode(r.ErrorCode) == kerr.RebalanceInProgress {
 								break
 							}
 						}

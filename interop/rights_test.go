@@ -213,7 +213,8 @@ func exchange(t *testing.T, nc net.Conn, req kmsg.Request) kmsg.Response {
 	}
 	resp := req.ResponseKind()
 	resp.SetVersion(req.GetVersion())
-	if b = b[4:]; resp.IsFlexible() {
+	b = b[4:]
+	if resp.IsFlexible() {
 		b = b[1:]
 	}
 	if err := resp.ReadFrom(b); err != nil {

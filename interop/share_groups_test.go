@@ -224,7 +224,8 @@ func (q *workQueue) judge(kills int) {
 	deliveries, repeated, atLimit := 0, 0, 0
 	for at, counts := range q.counts {
 		changes := max(kills, int(topics[shareTopic].Partitions[int32(at.partition)].LeaderEpoch))
-		if q.calm[at] = q.calm[at] || changes == 0; q.calm[at] {
+		q.calm[at] = q.calm[at] || changes == 0
+		if q.calm[at] {
 			changes = 0
 		}
 		last, again := slices.Max(counts), len(counts)-len(slices.Compact(slices.Sorted(slices.Values(counts))))

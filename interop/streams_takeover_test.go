@@ -56,7 +56,8 @@ func testTakeover(t *testing.T, javaProtocol, goProtocol string) {
 			results, err := committed(t, out)
 			got := map[string]int{}
 			for _, r := range results {
-				if got[string(r.Key)], _ = strconv.Atoi(string(r.Value)); r.Value == nil {
+				got[string(r.Key)], _ = strconv.Atoi(string(r.Value))
+				if r.Value == nil {
 					delete(got, string(r.Key))
 				}
 			}

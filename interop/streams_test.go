@@ -180,7 +180,8 @@ func judgeWordCount(t *testing.T, startApp wordCountStarter, protocol string, br
 	next := map[string]int{}
 	for _, r := range read("every count", counts, n) {
 		word := string(r.Key)
-		if next[word]++; string(r.Value) != fmt.Sprintf("%d|", next[word]) {
+		next[word]++
+		if string(r.Value) != fmt.Sprintf("%d|", next[word]) {
 			t.Fatalf("count %s of %s comes where %d is due", r.Value, word, next[word])
 		}
 	}

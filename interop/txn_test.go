@@ -33,7 +33,8 @@ func TestExactlyOnce(t *testing.T) {
 				if !ok {
 					// Some libraries end when their broker fails in the middle of an operation; a
 					// supervisor would start them again too.
-					if restarts++; restarts > 20 {
+					restarts++
+					if restarts > 20 {
 						_ = p.wait()
 						t.Fatalf("%s ends again and again:\n%s", c.name, p.errs.String())
 					}

@@ -143,7 +143,8 @@ func aggregate[K, A any](c *call, name string, value Serde[A], merge func(*A, A)
 		inputs = append(inputs, p.partition(c, name))
 	}
 	if windows.Kind == operator.Sessions && merge == nil {
-		if merge, _ = take[func(*A, A) error](c, "MergeSessions"); merge == nil {
+		merge, _ = take[func(*A, A) error](c, "MergeSessions")
+		if merge == nil {
 			c.failf("sessions need the option MergeSessions")
 		}
 	}

@@ -92,7 +92,8 @@ func TestRetryRepeatsNoOutput(t *testing.T) {
 				return streams.Retry
 			}}, func(_ *streams.Topology, in textStream) {
 				build(in, func(v string) (string, error) {
-					if calls++; calls%3 != 0 {
+					calls++
+					if calls%3 != 0 {
 						return "", io.EOF
 					}
 					return v, nil
@@ -121,7 +122,8 @@ func TestErrorsThatNoPolicyHides(t *testing.T) {
 		},
 	} {
 		d := drive(t, streamstest.Config{DeadLetter: "dead", ExpectFailure: true}, func(_ *streams.Topology, in textStream) { build(in) })
-		if pipeText(d, "in", "a=1"); d.Err() == nil {
+		pipeText(d, "in", "a=1")
+		if d.Err() == nil {
 			pipeText(d, "in", "b=2")
 		}
 		expectError(t, d.Err(), want)

@@ -30,7 +30,8 @@ func joinTables[K, A, B, C any](c *call, left *Table[K, A], right *Table[K, B], 
 	out := newTable(c, serdes[K, C]{left.key, serdeOf[C](c.topology)})
 	out.repeats = true
 	out.upstream = []func(){left.requestOld, right.requestOld}
-	if out.windows = left.windows; right.windows.Delay() > left.windows.Delay() {
+	out.windows = left.windows
+	if right.windows.Delay() > left.windows.Delay() {
 		out.windows = right.windows
 	}
 	out.reader = func(t *task.Task) lookup[K, C] {

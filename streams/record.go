@@ -46,7 +46,8 @@ func (m meta) hasKey() bool   { return m.null&NullKey == 0 }
 func (m meta) hasValue() bool { return m.null&NullValue == 0 }
 
 func (m meta) with(part Null, isNull bool) meta {
-	if m.null &^= part; isNull {
+	m.null &^= part
+	if isNull {
 		m.null |= part
 	}
 	return m

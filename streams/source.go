@@ -30,7 +30,8 @@ func TableFrom[K, V any](t *Topology, topic, store string, o ...Option) *Table[K
 
 func from[K, V any](c *call, name string) *Stream[K, V] {
 	topic := c.topic(name)
-	if topic.Start.Time, _ = take[time.Time](c, "StartAt"); topic.Start.Time.IsZero() {
+	topic.Start.Time, _ = take[time.Time](c, "StartAt")
+	if topic.Start.Time.IsZero() {
 		topic.Start.Latest, _ = take[bool](c, "StartAtLatest")
 	}
 	eventTime, _ := take[func(V) time.Time](c, "TimeOf")

@@ -115,7 +115,8 @@ func aggregateTable[K, V, A any](c *call, g *TableGroup[K, V], name string, add,
 			task.Raise(task.Decoding, err)
 			e, at := entries.Entry(key), m.Time
 			// A copy, so that nothing is subtracted if add fails.
-			if result, present = entries.Value(e), e.Present; present {
+			result, present = entries.Value(e), e.Present
+			if present {
 				at = max(at, e.Time)
 			}
 			if oldValue != nil && present {

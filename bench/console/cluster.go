@@ -51,7 +51,8 @@ func (c *cluster) start(ctx context.Context) {
 	check(os.MkdirAll(c.dir, 0o700))
 	file := filepath.Join(c.dir, "addresses")
 	saved, missing := os.ReadFile(file)
-	if c.addresses = strings.Fields(string(saved)); missing != nil {
+	c.addresses = strings.Fields(string(saved))
+	if missing != nil {
 		c.addresses = freeAddresses(9)
 	}
 	for i := range c.nodes {

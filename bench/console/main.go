@@ -56,7 +56,8 @@ func check(err error) {
 func await(ctx context.Context, pause time.Duration, holds func() bool) {
 	began := time.Now()
 	for ; !holds(); time.Sleep(pause) {
-		if check(ctx.Err()); time.Since(began) > 3*time.Minute {
+		check(ctx.Err())
+		if time.Since(began) > 3*time.Minute {
 			panic("timed out")
 		}
 	}

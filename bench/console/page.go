@@ -52,7 +52,8 @@ func awaitQuietMachine() {
 	const step = 500 * time.Millisecond
 	for range 8 {
 		before := proc.Busy()
-		if time.Sleep(step); proc.Busy()-before < step.Seconds()/4 {
+		time.Sleep(step)
+		if proc.Busy()-before < step.Seconds()/4 {
 			return
 		}
 	}

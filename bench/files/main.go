@@ -40,7 +40,8 @@ func main() {
 	flag.Parse()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
 	err := compare(ctx)
-	if cancel(); err != nil {
+	cancel()
+	if err != nil {
 		log.Fatal(err)
 	}
 }
@@ -120,7 +121,8 @@ func measure(ctx context.Context, admin *kadm.Client, a agent, topic string) (r 
 		return r, err
 	}
 	r, err = watch(ctx, admin, topic, cmd.Process.Pid)
-	if kill(cmd); err != nil {
+	kill(cmd)
+	if err != nil {
 		return r, fmt.Errorf("%w\n%s", err, &output)
 	}
 	_, err = admin.DeleteTopic(ctx, topic)

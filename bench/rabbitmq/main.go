@@ -59,7 +59,8 @@ func channel() *amqp.Channel {
 func awaitLength(ch *amqp.Channel, queue string, n int) {
 	for start := time.Now(); time.Since(start) < 2*time.Minute; time.Sleep(20 * time.Millisecond) {
 		q, err := ch.QueueDeclare(queue, true, false, false, false, nil)
-		if ok(err); q.Messages >= n {
+		ok(err)
+		if q.Messages >= n {
 			return
 		}
 	}

@@ -51,7 +51,8 @@ func TestDeposedCoordinatorDoesNotAnswer(t *testing.T) {
 		o := kadm.Offsets{}
 		o.Add(kadm.Offset{Topic: "t", At: at, LeaderEpoch: -1})
 		for err = errors.New("not tried"); err != nil; {
-			if err = kadm.NewClient(cl).CommitAllOffsets(ctx, "g", o); ctx.Err() != nil {
+			err = kadm.NewClient(cl).CommitAllOffsets(ctx, "g", o)
+			if ctx.Err() != nil {
 				t.Fatal(err)
 			}
 		}

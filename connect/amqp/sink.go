@@ -58,7 +58,8 @@ func (s *sinkTask) send(ctx context.Context, records []connect.Record) (err erro
 			outcomes[i] = nil
 		}
 	}
-	if failure = cmp.Or(failure, cmp.Or(outcomes...)); failure == nil {
+	failure = cmp.Or(failure, cmp.Or(outcomes...))
+	if failure == nil {
 		return nil
 	}
 	for i, outcome := range outcomes {

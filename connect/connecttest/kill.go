@@ -91,7 +91,8 @@ func (k *killer) intercept(method string, after bool) (kill bool) {
 	if point == "after_assigned" || point == "after_write" || point == "after_read" || point == "before_read" && k.lastActive.IsZero() {
 		k.lastActive = time.Now()
 	}
-	if k.calls[point]++; k.calls[point] > callsPerMethod || method == "Plan" || method == "Revoked" {
+	k.calls[point]++
+	if k.calls[point] > callsPerMethod || method == "Plan" || method == "Revoked" {
 		return false
 	}
 	point += "_" + strconv.Itoa(k.calls[point])

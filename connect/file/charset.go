@@ -27,7 +27,8 @@ var (
 
 func findCharset(name string) (charset, error) {
 	aliases := strings.NewReplacer("-", "", "_", "", " ", "", "windows", "", "code page", "", "ibm", "", "cp", "")
-	switch name = aliases.Replace(strings.ToLower(name)); name {
+	name = aliases.Replace(strings.ToLower(name))
+	switch name {
 	case "", "utf8", "ascii", "usascii":
 		return utf8Charset, nil
 	case "utf16", "utf16le":
@@ -91,7 +92,8 @@ func (*charset) index(raw string, from int, unit string) int {
 		if i < 0 {
 			return len(raw)
 		}
-		if from += i; from%2 == 0 {
+		from += i
+		if from%2 == 0 {
 			return from
 		}
 		from++

@@ -103,7 +103,8 @@ func (g *generation) differsBehindHead(other *content) bool {
 	defer other.rewind()
 	ours, _ := g.content.read(make([]byte, comparedBytes), g.HeadStart) // either file may be incomplete
 	theirs, _ := other.read(make([]byte, len(ours)), g.HeadStart)
-	if g.content.rewind(); bytes.HasPrefix(ours, theirs) {
+	g.content.rewind()
+	if bytes.HasPrefix(ours, theirs) {
 		return false
 	}
 	related, _, _ := g.compare(g.content) // it may have been truncated just now

@@ -57,7 +57,8 @@ func (s *splitter) line() (piece, bool) {
 		s.at = s.charset.boundary(s.raw, from+s.maxBytes)
 		return piece{s.raw[from:s.at], true}, true
 	case end < len(s.raw):
-		if s.at = end + unit; end == s.cr {
+		s.at = end + unit
+		if end == s.cr {
 			s.skipLF()
 		}
 	case s.endsLine && from < end:

@@ -85,7 +85,8 @@ func (r *reader) readChunk(g *generation, name string, idle time.Duration) (atEn
 		g.damage = fmt.Errorf("%s is incomplete or damaged: %w", g.content.file.Name(), readErr)
 		g.content.rewind()
 	case atEnd && end == len(data) && readErr == nil:
-		if g.DoneSize = g.Position; compressed {
+		g.DoneSize = g.Position
+		if compressed {
 			g.DoneSize = g.seen.Size()
 		}
 		g.content.rewind()

@@ -70,7 +70,8 @@ func (b *batch) add(template *connect.Record) *connect.Record {
 	}
 	b.records = b.records[:n+1]
 	r := &b.records[n]
-	if r.Time = template.Time; r.Topic == "" || r.Position != nil || r.Headers != nil {
+	r.Time = template.Time
+	if r.Topic == "" || r.Position != nil || r.Headers != nil {
 		*r = *template
 	}
 	return r
@@ -117,7 +118,8 @@ func (b *batch) fill(s *splitter, name string) {
 			b.task.Count("split_lines", 1)
 		}
 	}
-	if b.bytes += s.at; b.packed != nil {
+	b.bytes += s.at
+	if b.packed != nil {
 		b.addPacked(&record)
 	}
 }

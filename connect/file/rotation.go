@@ -157,7 +157,8 @@ func (m matching) attach(g *generation, c *candidate, h head) {
 	g.setHead(h)
 	g.Inode, g.rotated, g.missing, g.damage = g.content.inode, !c.live, time.Time{}, nil
 	g.modified = max(g.modified, c.info.ModTime().UnixNano())
-	if g.changed = c.info.ModTime(); g.changed.After(m.now) {
+	g.changed = c.info.ModTime()
+	if g.changed.After(m.now) {
 		g.changed = m.now
 	}
 }

@@ -90,7 +90,8 @@ func (s *simulation) rotate(mode, to string) {
 		s.createSlowly(to, s.content("app.log.tmp"))
 		s.must(os.Remove(s.path("app.log.tmp")))
 	default:
-		if s.createSlowly(to, s.content("app.log")); mode != "copy" {
+		s.createSlowly(to, s.content("app.log"))
+		if mode != "copy" {
 			s.must(os.Truncate(s.path("app.log"), 0))
 		}
 	}
@@ -121,13 +122,15 @@ func simulate(t *testing.T, seed uint64) {
 			s.step()
 		}
 		rotated := fmt.Sprintf(naming, 1)
-		if s.rotate(mode, rotated); ext != "" {
+		s.rotate(mode, rotated)
+		if ext != "" {
 			s.createSlowly(rotated+ext, compress(ext, s.content(rotated)))
 			s.must(os.Remove(s.path(rotated)))
 		}
 	}
 	got := lines(s.drain())
-	if slices.Sort(got); !slices.Equal(got, s.written) {
+	slices.Sort(got)
+	if !slices.Equal(got, s.written) {
 		t.Errorf("%s to %s%s with %v: wrote %d lines, read %d, %d distinct", mode, naming, ext, s.config["files"], len(s.written), len(got), len(slices.Compact(got)))
 	}
 }
@@ -177,7 +180,8 @@ func TestReplacedAndOverwritten(t *testing.T) {
 	f.rename("saved", "app.log")
 	f.expect("b")
 	f.must(os.WriteFile(f.path("app.log"), []byte("c\nd\ne\n"), 0o644))
-	if f.expect("c", "d", "e"); f.task.Counter("truncations") != 1 {
+	f.expect("c", "d", "e")
+	if f.task.Counter("truncations") != 1 {
 		t.Error("not counted")
 	}
 }
@@ -204,7 +208,8 @@ func TestStateStaysSmall(t *testing.T) {
 		f.wait(time.Hour)
 	}
 	f.stop()
-	if f.expect(); len(f.tailer.logs[0].generations) > maxGenerations {
+	f.expect()
+	if len(f.tailer.logs[0].generations) > maxGenerations {
 		t.Errorf("%d generations", len(f.tailer.logs[0].generations))
 	}
 }

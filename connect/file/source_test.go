@@ -85,7 +85,8 @@ func (f *fixture) poll(scan bool) bool {
 		f.must(err)
 		f.tailer = task.(*tailer)
 		f.tailer.task = quietTask{f.task}
-		if f.packs = !f.packs; f.packs {
+		f.packs = !f.packs
+		if f.packs {
 			f.tailer.Pack(f.tailer.lineSchema().Kind)
 		}
 	}
@@ -169,7 +170,8 @@ func readStream(t *testing.T, c connect.Config, text string) (got []string) {
 	task := streamTask{reader: reader{batch: b}, input: newStream(iotest.OneByteReader(strings.NewReader(text)))}
 	for {
 		records, err := task.Read(t.Context())
-		if got = append(got, lines(records)...); err != nil {
+		got = append(got, lines(records)...)
+		if err != nil {
 			return got
 		}
 	}
@@ -178,7 +180,8 @@ func readStream(t *testing.T, c connect.Config, text string) (got []string) {
 func TestUndecodableText(t *testing.T) {
 	f := newFixture(t)
 	f.append("app.log", "gr\xf6\xdfe\n")
-	if f.expect("gr\ufffd\ufffde"); f.task.Counter("undecodable_lines") != 1 {
+	f.expect("gr\ufffd\ufffde")
+	if f.task.Counter("undecodable_lines") != 1 {
 		t.Error("not counted")
 	}
 	f = newFixture(t)

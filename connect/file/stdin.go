@@ -82,7 +82,8 @@ func (t *streamTask) split(idle bool) error {
 	if t.afterCR {
 		s.skipLF()
 	}
-	if t.fill(&s, "stdin"); s.at > 0 {
+	t.fill(&s, "stdin")
+	if s.at > 0 {
 		t.rules.charset, t.begun = s.charset, true
 		t.pending, t.afterCR = s.raw[s.at:], strings.HasSuffix(s.raw[:s.at], s.charset.cr)
 	}

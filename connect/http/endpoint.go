@@ -63,7 +63,8 @@ func (e *endpoint) send(ctx context.Context, method string, header http.Header, 
 	}
 	defer resp.Body.Close()
 	answer, _ = io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes)) // the status decides
-	if status = resp.StatusCode; status/100 == 2 {
+	status = resp.StatusCode
+	if status/100 == 2 {
 		return status, answer, nil
 	}
 	err = fmt.Errorf("%s answered %d %s: %.200q", e.url.Host, status, http.StatusText(status), bytes.TrimSpace(answer))

@@ -87,7 +87,8 @@ func requestHeader(c connect.Config) (http.Header, error) {
 	header := http.Header{}
 	for i, item := range c.List("http.headers.additional") {
 		name, value, found := strings.Cut(item, ":")
-		if name = strings.TrimSpace(name); !found || !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value) {
+		name = strings.TrimSpace(name)
+		if !found || !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value) {
 			return nil, connect.InvalidSetting("http.headers.additional", "item %d is not name:value on one line", i+1)
 		}
 		header.Add(name, strings.TrimSpace(value))

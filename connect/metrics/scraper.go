@@ -73,13 +73,15 @@ func (s *scraper) scrape(ctx context.Context, target *url.URL, labels map[string
 	if err == nil {
 		families, err = parseExposition(body)
 	}
-	if s.report(target, err); err != nil {
+	s.report(target, err)
+	if err != nil {
 		families, up.value = nil, 0
 	}
 	maps.DeleteFunc(families, func(name string, _ *dto.MetricFamily) bool { return !s.include.MatchString(name) })
 	var batch []point
 	for points := range familyPoints(families, labels, own.time) {
-		if batch = append(batch, points...); len(batch) >= batchPoints {
+		batch = append(batch, points...)
+		if len(batch) >= batchPoints {
 			s.send(ctx, batch)
 			batch = batch[:0]
 		}
@@ -122,7 +124,8 @@ func (s *scraper) report(target *url.URL, err error) {
 	if err == nil {
 		delete(s.failures, target)
 	} else {
-		if s.task.Count("scrapes_failed", 1); s.failures[target] == nil {
+		s.task.Count("scrapes_failed", 1)
+		if s.failures[target] == nil {
 			s.task.Log().Warn("cannot scrape", "target", target.Redacted(), "error", err)
 		}
 		s.failures[target] = err

@@ -66,7 +66,8 @@ func (s *statsdTask) Read(ctx context.Context) (records []connect.Record, err er
 	for len(s.pending) > 0 && len(records) < batchPoints {
 		m := &s.pending[0]
 		var line string
-		if line, m.Text, _ = strings.Cut(m.Text, "\n"); m.Text == "" {
+		line, m.Text, _ = strings.Cut(m.Text, "\n")
+		if m.Text == "" {
 			s.pending = s.pending[1:]
 		}
 		points, err := parseStatsD(line, s.labels, m.Received)
@@ -85,7 +86,8 @@ func (s *statsdTask) Read(ctx context.Context) (records []connect.Record, err er
 
 // skip does not fail the task, whatever errors.tolerance says: anybody who reaches the port could stop it.
 func (s *statsdTask) skip(line, sender string, cause error) {
-	if s.task.Count("lines_invalid", 1); !s.warned {
+	s.task.Count("lines_invalid", 1)
+	if !s.warned {
 		s.warned = true
 		s.task.Log().Warn("skipped a line that is not a StatsD metric; further ones are only counted", "line", line[:min(len(line), 100)], "sender", sender, "error", cause)
 	}

@@ -19,7 +19,8 @@ const (
 
 // parseStatsD reads NAME[,TAG=VALUE…]:VALUE[:VALUE…]|TYPE[|@RATE][|#TAG[:VALUE],…][|TSECONDS].
 func parseStatsD(line string, labels map[string]any, now time.Time) (points []point, _ error) {
-	if line = strings.Trim(line, " \t\r\x00\ufeff"); line == "" {
+	line = strings.Trim(line, " \t\r\x00\ufeff")
+	if line == "" {
 		return nil, nil
 	}
 	if len(line) > maxStatsDBytes || !utf8.ValidString(line) {
@@ -89,11 +90,13 @@ func (p *point) setStatsDValue(value, kind string, rate float64) (err error) {
 	case "c", "m":
 		p.kind, p.value = "count", p.value/rate
 	case "g":
-		if p.kind = "gauge"; value[0] == '+' || value[0] == '-' {
+		p.kind = "gauge"
+		if value[0] == '+' || value[0] == '-' {
 			p.kind = "gauge_change"
 		}
 	case "ms", "h", "d":
-		if p.kind = "observation"; kind == "ms" {
+		p.kind = "observation"
+		if kind == "ms" {
 			p.unit = "ms"
 		}
 		if rate < 1 {

@@ -116,7 +116,8 @@ func fieldOf(v any, name string) (found any) {
 
 // appendDir appends the record's directory, relative to topics.dir.
 func (l layout) appendDir(dst []byte, r *connect.Record, t time.Time) ([]byte, error) {
-	if dst = appendEscaped(dst, r.Topic); len(dst) > maxNameBytes || strings.Trim(r.Topic, ".") == "" {
+	dst = appendEscaped(dst, r.Topic)
+	if len(dst) > maxNameBytes || strings.Trim(r.Topic, ".") == "" {
 		return nil, fmt.Errorf("the topic %.80q cannot name a directory", r.Topic)
 	}
 	switch {
@@ -146,7 +147,8 @@ func (l layout) appendDir(dst []byte, r *connect.Record, t time.Time) ([]byte, e
 
 // roundDown counts in local time, so that a day begins at midnight.
 func (l layout) roundDown(t time.Time) time.Time {
-	if t = t.In(l.zone); l.duration <= 0 {
+	t = t.In(l.zone)
+	if l.duration <= 0 {
 		return t
 	}
 	name, offset := t.Zone()

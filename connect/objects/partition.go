@@ -66,7 +66,8 @@ func (d *directory) objectAt(ctx context.Context, target store.Store, offset int
 	if offset <= max(o.First, o.Last) {
 		return o, nil
 	}
-	if d.existing = d.existing[1:]; len(d.existing) == 0 {
+	d.existing = d.existing[1:]
+	if len(d.existing) == 0 {
 		d.existing = nil // frees the listing
 	}
 	return nil, nil

@@ -30,7 +30,8 @@ func (openTarget sink) Open(ctx context.Context, c connect.Config, task connect.
 	if w.layout, err = newLayout(c); err != nil {
 		return nil, err
 	}
-	if w.rotation = newRotation(c, w.layout); !w.layout.repeatable() {
+	w.rotation = newRotation(c, w.layout)
+	if !w.layout.repeatable() {
 		w.filesPerPartition = 1 // then a file has every record of its range
 	}
 	if w.spoolDir, err = task.SpoolDir(); err != nil {
@@ -155,7 +156,8 @@ func (w *writer) skip(p *partition, r *connect.Record, o *store.Object) error {
 		return connect.Permanent(fmt.Errorf("%s has a file for offset 0 of %s-%d that is older than that record: "+
 			"if the topic was created anew, move its old files away or change topics.dir", o.Dir, p.Topic, p.Partition))
 	}
-	if w.task.Count("records_already_written", 1); !p.skipped {
+	w.task.Count("records_already_written", 1)
+	if !p.skipped {
 		p.skipped = true
 		w.task.Log().Info("skipping records that are in files already", "directory", o.Dir, "partition", p.Partition, "from", r.Offset)
 	}

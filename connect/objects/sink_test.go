@@ -279,7 +279,8 @@ func TestExactlyOnceSimulation(t *testing.T) {
 			left = slices.DeleteFunc(left, func(r connect.Record) bool { return r.Offset < committed })
 			w.Close()
 		}
-		if slices.Sort(target.lines); !slices.Equal(target.lines, want) || task.Reserved() != 0 {
+		slices.Sort(target.lines)
+		if !slices.Equal(target.lines, want) || task.Reserved() != 0 {
 			t.Fatalf("seed %d: %v, %d bytes reserved", seed, target.lines, task.Reserved())
 		}
 	}
@@ -294,7 +295,8 @@ func runUntilFailure(w *writer, list []connect.Record, random *rand.Rand) (commi
 		if err != nil || random.IntN(10) == 0 {
 			break
 		}
-		if committed = durable[origin]; durable == nil {
+		committed = durable[origin]
+		if durable == nil {
 			committed = batch[len(batch)-1].Offset + 1
 		}
 	}

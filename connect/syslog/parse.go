@@ -132,7 +132,8 @@ func nextWord(s string) (word, rest string) {
 // parse3164 reads [TIMESTAMP [HOST]] [TAG[PID]:] TEXT.
 func parse3164(s string, now time.Time) message {
 	m := message{form: rfc3164}
-	if m.time, s = legacyTime(s, now); !m.time.IsZero() {
+	m.time, s = legacyTime(s, now)
+	if !m.time.IsZero() {
 		if host, rest := nextWord(s); rest != "" && !strings.HasSuffix(host, ":") && !strings.ContainsAny(host, "[=|") {
 			m.host, s = host, rest
 		}

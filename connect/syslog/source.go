@@ -98,7 +98,8 @@ func (r *receiver) Read(ctx context.Context) ([]connect.Record, error) {
 	messages, err := r.Next(ctx)
 	records := make([]connect.Record, 0, len(messages))
 	for _, in := range messages {
-		if in.Text = toUTF8(strings.TrimRight(in.Text, "\r\n\x00")); in.Text != "" {
+		in.Text = toUTF8(strings.TrimRight(in.Text, "\r\n\x00"))
+		if in.Text != "" {
 			records = append(records, r.record(in))
 		}
 	}

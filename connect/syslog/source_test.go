@@ -107,7 +107,8 @@ func TestConnectionLimit(t *testing.T) {
 	if v := s.expect("a"); v.Get("tag") != "su" || v.Get("level") != int32(2) || v.Get("facility") != int32(4) {
 		t.Error(v.Values)
 	}
-	if io.ReadAll(s.dial("tcp")); s.Counter("connections_refused") != 1 {
+	io.ReadAll(s.dial("tcp"))
+	if s.Counter("connections_refused") != 1 {
 		t.Error("the second connection was not refused")
 	}
 }

@@ -18,7 +18,8 @@ func cleanse(a Article) (Article, error) {
 	link, err := canonicalLink(a.Link)
 	clean := Article{Link: link, Title: plainText(a.Title), Text: plainText(a.Text)}
 	for _, tag := range a.Tags {
-		if tag = strings.ToLower(oneLine(tag)); tag != "" {
+		tag = strings.ToLower(oneLine(tag))
+		if tag != "" {
 			clean.Tags = append(clean.Tags, tag)
 		}
 	}

@@ -108,7 +108,8 @@ func receiveOrders(ctx context.Context, e *demo.Env, channel *amqp.Channel) erro
 		if len(seen)%(orders/5) == 0 {
 			fmt.Fprintf(e.Out, "  %-10s %s  from offset %v\n", d.MessageId, d.Body, d.Headers["KAFKA_OFFSET"])
 		}
-		if seen[d.MessageId] = true; len(seen) == orders {
+		seen[d.MessageId] = true
+		if len(seen) == orders {
 			fmt.Fprintf(e.Out, "All %d orders came back. The topic still has them, for any other reader.\n", orders)
 			return nil
 		}

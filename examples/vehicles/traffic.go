@@ -23,7 +23,8 @@ func simulate(ctx context.Context, e *demo.Env, every time.Duration) error {
 		case <-tick:
 		}
 		truck, event := random.IntN(len(parked)), Event{Kind: "departure", At: time.Now()}
-		if parked[truck] = !parked[truck]; parked[truck] {
+		parked[truck] = !parked[truck]
+		if parked[truck] {
 			event.Kind, event.Place = "arrival", places[random.IntN(len(places))]
 		}
 		if err := e.SendJSON(ctx, eventsTopic, fmt.Sprint("truck-", truck+1), event); err != nil {

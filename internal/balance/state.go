@@ -166,7 +166,8 @@ func (s *state) moves() (out []Move) {
 		to := make([]int32, len(p.replicas))
 		fresh := int64(0)
 		for k, b := range p.replicas {
-			if to[k] = s.ids[b]; !has(p.Replicas, to[k]) {
+			to[k] = s.ids[b]
+			if !has(p.Replicas, to[k]) {
 				fresh++
 			}
 		}

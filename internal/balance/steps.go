@@ -163,7 +163,8 @@ func (s *state) pickReplica(parts []*partition, from, to int, ok func(p *partiti
 		if best == nil || slices.Compare(moved[:], score[:]) < 0 {
 			best, at, score = p, k, moved
 		}
-		if seen++; seen == maxCandidates {
+		seen++
+		if seen == maxCandidates {
 			break
 		}
 	}
@@ -195,7 +196,8 @@ func (s *state) balanceBytes(slack int) (moved bool) {
 		}
 		done := false
 		for _, to := range brokers[:len(brokers)-1] {
-			if done = s.exchangePartitions(from, to, mean/20); done {
+			done = s.exchangePartitions(from, to, mean/20)
+			if done {
 				break
 			}
 		}

@@ -180,7 +180,8 @@ func TestAdminOutlastsFailover(t *testing.T) {
 	ask := func() error {
 		asked = 0
 		return c.withAdmin(t.Context(), func(context.Context, *kadm.Client) error {
-			if asked++; asked < 3 {
+			asked++
+			if asked < 3 {
 				return &net.OpError{Op: "dial", Err: errors.New("refused")}
 			}
 			return nil

@@ -218,7 +218,8 @@ func (d *devCluster) waitForBrokers(ctx context.Context, nodes []*devNode) error
 			}
 		}
 		if resp, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(ctx, cl); err == nil {
-			if seen = len(resp.Brokers); seen == len(nodes) {
+			seen = len(resp.Brokers)
+			if seen == len(nodes) {
 				return nil
 			}
 		}

@@ -90,7 +90,8 @@ func viewCluster(ctx context.Context, cl *kgo.Client, adm *kadm.Client) (*cluste
 	v.ID, v.Controller = md.Cluster, md.Controller
 	v.fetchBrokers(ctx, cl, md)
 	v.fetchLogDirs(ctx, cl)
-	if v.fetchQuorum(ctx, cl); !v.quorum.Leaderless {
+	v.fetchQuorum(ctx, cl)
+	if !v.quorum.Leaderless {
 		if v.Moving, err = reassign.List(ctx, cl.Request, nil); err != nil {
 			return nil, err
 		}
@@ -181,7 +182,8 @@ func (v *clusterView) fetchQuorum(ctx context.Context, cl *kgo.Client) {
 	if errors.Is(err, admin.ErrNoController) {
 		p, err = admin.AskQuorum(ctx, last)
 	}
-	if v.quorum.Leaderless = len(up) > 0 && errors.Is(err, admin.ErrNoController); v.quorum.Leaderless {
+	v.quorum.Leaderless = len(up) > 0 && errors.Is(err, admin.ErrNoController)
+	if v.quorum.Leaderless {
 		v.Controller = -1
 	}
 	if err != nil {

@@ -77,7 +77,8 @@ func configShow(c *connection) *cobra.Command {
 							unused := ""
 							source := strings.ToLower(strings.ReplaceAll(x.Source.String(), "_", " "))
 							if isBroker {
-								if unused = withoutEffect(x); unused != "" {
+								unused = withoutEffect(x)
+								if unused != "" {
 									source += ": " + unused + ", which has no effect; remove it with --unset"
 								}
 							}

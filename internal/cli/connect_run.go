@@ -133,7 +133,8 @@ func (r *connectorRun) run(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	if r.log = o.Log; r.dry {
+	r.log = o.Log
+	if r.dry {
 		r.out, o.Preview, properties["gregor.restart"] = bufio.NewWriter(r.env.Out), r.print, "never"
 	}
 	rt, err := task.NewRuntime(o)
@@ -204,7 +205,8 @@ func (r *connectorRun) reportProgress(local *task.Local, message string, reporte
 func (r *connectorRun) print(record *kgo.Record) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.printed++; r.limit == 0 || r.printed <= r.limit {
+	r.printed++
+	if r.limit == 0 || r.printed <= r.limit {
 		printRecord(r.out, record, true, "")
 	}
 	if r.out.Flush() != nil || r.printed == r.limit {

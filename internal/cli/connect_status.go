@@ -77,7 +77,8 @@ func (c *connection) printConnectors(all []rest.ConnectorStatus, names []string)
 	for _, s := range all {
 		for _, j := range append([]rest.JobStatus{s.Connector}, s.Tasks...) {
 			row := connectorRow(s, j)
-			if rows = append(rows, row); j.State == store.Failed {
+			rows = append(rows, row)
+			if j.State == store.Failed {
 				failures = append(failures, fmt.Sprintf("\n%s, %s:\n%s", row[0], row[1], withoutControlCodes(j.Trace)))
 			}
 		}

@@ -275,7 +275,8 @@ func (c *consumer) finished(ctx context.Context, silent time.Duration) (bool, er
 	held, left, first := 0, int64(0), ""
 	for t, parts := range at {
 		for p, o := range parts {
-			if held++; o >= c.ends[t][p] {
+			held++
+			if o >= c.ends[t][p] {
 				continue
 			}
 			if silent > idleBeforeCheck && o >= 0 {

@@ -107,7 +107,8 @@ func (c *consumer) readShared(ctx context.Context, member *client.ShareConsumer)
 			}
 			fmt.Fprintln(c.env.Err, err)
 		}
-		if c.n += len(records); c.limit > 0 && c.n >= c.limit {
+		c.n += len(records)
+		if c.limit > 0 && c.n >= c.limit {
 			break
 		}
 		if len(records) > 0 {

@@ -108,7 +108,8 @@ func (r *redrive) prepare(ctx context.Context, cl *kgo.Client) error {
 	if g.Type == "" {
 		return fmt.Errorf("there is no group %s", r.group)
 	}
-	if r.consumed = g.Subscribed; r.from == "" {
+	r.consumed = g.Subscribed
+	if r.from == "" {
 		if r.from, err = deadLetterTopic(ctx, cl, r.group); err != nil {
 			return err
 		}
@@ -199,7 +200,8 @@ func (r *redrive) step(ctx context.Context, tp client.TopicPartition, at int64) 
 		if err != nil {
 			return 0, err
 		}
-		if next = l.Offset + 1; record != nil {
+		next = l.Offset + 1
+		if record != nil {
 			records = append(records, record)
 		}
 	}

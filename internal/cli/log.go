@@ -199,7 +199,8 @@ func onlyZeroesAfter(f io.ReaderAt, at int64) bool {
 				return false
 			}
 		}
-		if at += int64(n); err != nil {
+		at += int64(n)
+		if err != nil {
 			return errors.Is(err, io.EOF)
 		}
 	}

@@ -101,7 +101,8 @@ func (l *loginCommand) protocol(inFile string) string {
 func absolutePaths(p client.Properties) (err error) {
 	for name, value := range p {
 		isPath := strings.HasSuffix(name, ".location") || strings.HasSuffix(name, ".file")
-		if value = strings.TrimSpace(value); isPath && value != "" && !strings.Contains(value, "${") {
+		value = strings.TrimSpace(value)
+		if isPath && value != "" && !strings.Contains(value, "${") {
 			if p[name], err = filepath.Abs(value); err != nil {
 				return err
 			}

@@ -169,7 +169,8 @@ func (l *lineSender) send(ctx context.Context, in io.Reader) (int64, error) {
 			break // a line that a signal has interrupted is not sent
 		}
 		var rec *kgo.Record
-		if rec, bad = l.record(line); bad == nil {
+		rec, bad = l.record(line)
+		if bad == nil {
 			l.to.Produce(sending, rec, done)
 		}
 	}

@@ -126,7 +126,8 @@ func schemaDelete(c *registryConnection) *cobra.Command {
 
 // changeSchemaSetting sets or resets a configuration or mode, and reads the one in effect.
 func changeSchemaSetting(ctx context.Context, r *registryclient.Client, path string, changes map[string]string, reset bool, result any) (err error) {
-	if maps.DeleteFunc(changes, func(_, value string) bool { return value == "" }); len(changes) > 0 {
+	maps.DeleteFunc(changes, func(_, value string) bool { return value == "" })
+	if len(changes) > 0 {
 		err = r.Do(ctx, http.MethodPut, path, changes, nil)
 	} else if reset {
 		err = r.Do(ctx, http.MethodDelete, path, nil, nil)

@@ -29,7 +29,8 @@ func (r *groupRig) joinStreams(id string, changelogs ...string) {
 		resp, err := admin.AskCoordinator(r.t.Context(), cl, id, req)
 		if err == nil {
 			beat := resp.(*kmsg.StreamsGroupHeartbeatResponse)
-			if err = client.CodeError(beat.ErrorCode, beat.ErrorMessage); len(beat.ActiveTasks) > 0 {
+			err = client.CodeError(beat.ErrorCode, beat.ErrorMessage)
+			if len(beat.ActiveTasks) > 0 {
 				return
 			}
 		}

@@ -141,7 +141,8 @@ func (c *streamsCluster) describe(ctx context.Context, cl *kgo.Client, g *admin.
 			a.Members = append(a.Members, applicationMember{ID: m.ID, Host: m.Host})
 		}
 	}
-	if a.Inferred = len(a.Topics) == 0; a.Inferred {
+	a.Inferred = len(a.Topics) == 0
+	if a.Inferred {
 		a.inferTopics(c.namedAfter(g.ID))
 	}
 	a.addFigures(c)

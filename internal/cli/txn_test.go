@@ -106,7 +106,8 @@ func TestTxnHoldersAndEnd(t *testing.T) {
 	}
 	// The marker of billing-3 follows its decision.
 	for range 100 {
-		if got = run("holders"); strings.Count(got, "\n") == 1 {
+		got = run("holders")
+		if strings.Count(got, "\n") == 1 {
 			return
 		}
 	}

@@ -224,7 +224,8 @@ func (c *connection) needPassword(user string, password *string) error {
 	} else if text, err = bufio.NewReader(textfile.NewReader(c.env.In)).ReadString('\n'); errors.Is(err, io.EOF) {
 		err = nil
 	}
-	if text = strings.TrimRight(text, "\r\n"); err == nil && text == "" {
+	text = strings.TrimRight(text, "\r\n")
+	if err == nil && text == "" {
 		err = errors.New("the password is empty")
 	}
 	*password = text

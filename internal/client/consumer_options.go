@@ -134,7 +134,8 @@ func balancers(classes string) ([]kgo.GroupBalancer, error) {
 	}
 	var out []kgo.GroupBalancer
 	for _, c := range strings.Split(classes, ",") {
-		switch c = strings.TrimSpace(c); {
+		c = strings.TrimSpace(c)
+		switch {
 		case strings.HasSuffix(c, "CooperativeStickyAssignor"):
 			out = append(out, kgo.CooperativeStickyBalancer())
 		case strings.HasSuffix(c, "StickyAssignor"):

@@ -33,7 +33,8 @@ func (p Properties) Options(warnings io.Writer) ([]kgo.Opt, error) {
 	p.checkNames(warnings)
 	var seeds []string
 	for _, s := range strings.Split(p["bootstrap.servers"], ",") {
-		if s = strings.TrimSpace(s); s != "" {
+		s = strings.TrimSpace(s)
+		if s != "" {
 			if _, _, err := net.SplitHostPort(s); err != nil {
 				return nil, fmt.Errorf("Invalid url in bootstrap.servers: %s", s)
 			}

@@ -254,7 +254,8 @@ func (p *Positions) Commit(ctx context.Context, cl *kgo.Client) error {
 	}
 	var failed error
 	cl.CommitOffsetsSync(ctx, offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {
-		if failed = err; err != nil {
+		failed = err
+		if err != nil {
 			return
 		}
 		for _, t := range resp.Topics {

@@ -69,7 +69,8 @@ func (p Properties) ProducerOptions(warnings io.Writer, largest int) ([]kgo.Opt,
 		{"buffer.memory", 0, anyLng, func(v int64) { add(kgo.MaxBufferedBytes(int(max(v, 1))), kgo.MaxBufferedRecords(1<<20)) }},
 		{"max.block.ms", 0, anyLng, func(v int64) { add(kgo.UnknownTopicRetries(int(max(4, v/250)))) }},
 		{"max.in.flight.requests.per.connection", 1, anyInt, func(v int64) {
-			if inFlight = v; !idempotent { // else five, as Java's producer at most
+			inFlight = v
+			if !idempotent { // else five, as Java's producer at most
 				add(kgo.MaxProduceRequestsInflightPerBroker(int(v)))
 			}
 		}},

@@ -98,7 +98,8 @@ func (p Properties) sasl() (sasl.Mechanism, error) {
 	// Differs from Kafka: OAUTHBEARER needs no login module, and the semicolon at the end may be missing.
 	if err != nil && (text != "" || mechanism != config.OAuthBearer) {
 		var again error
-		if login, again = jaas.Parse(text + ";"); again != nil {
+		login, again = jaas.Parse(text + ";")
+		if again != nil {
 			return nil, fmt.Errorf("sasl.jaas.config: %w", err)
 		}
 	}

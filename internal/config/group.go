@@ -90,7 +90,8 @@ func ParseMatch(value string) ([]Match, error) {
 	var out []Match
 	for _, item := range SplitList(value) {
 		name, pattern, ok := strings.Cut(item, "=")
-		if name = strings.TrimSpace(name); !ok || !slices.Contains(Selectors, name) || strings.Contains(pattern, "=") {
+		name = strings.TrimSpace(name)
+		if !ok || !slices.Contains(Selectors, name) || strings.Contains(pattern, "=") {
 			return nil, fmt.Errorf("illegal client matching pattern: %s", item)
 		}
 		re, err := regexp.Compile("^(?:" + strings.TrimSpace(pattern) + ")$")

@@ -155,7 +155,8 @@ func overrides(pairs []string) (map[string]entry, error) {
 	layer := map[string]entry{}
 	for _, pair := range pairs {
 		name, value, ok := strings.Cut(pair, "=")
-		if name = strings.TrimSpace(name); !ok || name == "" {
+		name = strings.TrimSpace(name)
+		if !ok || name == "" {
 			return nil, fmt.Errorf("--override %q: use key=value", leadingName(pair))
 		}
 		layer[name] = entry{value: value, where: "--override"}

@@ -58,7 +58,8 @@ func ParseProperties(data []byte) ([]Assignment, error) {
 	for number := 1; text != ""; {
 		first := number
 		var logical string
-		if logical, text, number = logicalLine(text, number); logical == "" {
+		logical, text, number = logicalLine(text, number)
+		if logical == "" {
 			continue
 		}
 		a, err := assignment(logical)

@@ -265,7 +265,8 @@ func (b *Broker) CheckControllerLogin() error {
 func splitPrincipals(s string) []string {
 	var out []string
 	for _, p := range strings.Split(s, ";") {
-		if p = strings.TrimSpace(p); p != "" {
+		p = strings.TrimSpace(p)
+		if p != "" {
 			out = append(out, p)
 		}
 	}

@@ -16,7 +16,8 @@ type symptoms struct {
 }
 
 func (s symptoms) with(p Partition) symptoms {
-	if s.all++; s.topics == nil {
+	s.all++
+	if s.topics == nil {
 		s.topics = map[string]bool{}
 	}
 	s.topics[p.Topic] = true
@@ -66,7 +67,8 @@ func (f *Facts) brokerCauses() (causes []Cause) {
 		if b.Fenced || b.Silent {
 			own = []Cause{b.absence(f.Quorum.lastContact(b.ID))}
 		}
-		if Sort(own); failing[b.ID] {
+		Sort(own)
+		if failing[b.ID] {
 			missed[b.ID].addTo(&own[0])
 			delete(missed, b.ID)
 		}

@@ -160,7 +160,8 @@ func TestRemediesForDisks(t *testing.T) {
 
 func TestWorstFirst(t *testing.T) {
 	causes := []Cause{{Kind: BrokerDown, Severity: Warning}, {Kind: ConnectorFailed, Severity: Problem}, {Kind: GroupStuck, Severity: Problem}}
-	if Sort(causes); causes[0].Kind != GroupStuck || causes[2].Kind != BrokerDown {
+	Sort(causes)
+	if causes[0].Kind != GroupStuck || causes[2].Kind != BrokerDown {
 		t.Error(causes)
 	}
 }

@@ -86,7 +86,8 @@ func (f *Facts) groupCauses() (causes []Cause) {
 	var abandoned []string
 	for _, g := range f.Groups {
 		c := Cause{Subject: g.ID, Command: Command("group show", g.ID), Affects: []Link{groupLink(g.ID)}}
-		switch c.Kind, c.Severity = g.State(); c.Kind {
+		c.Kind, c.Severity = g.State()
+		switch c.Kind {
 		case GroupStuck:
 			c.Title, c.Since = "Group "+g.ID+" is stuck at one record", g.Advanced
 			if !g.Advanced.IsZero() && g.Waiting.After(g.Advanced) {

@@ -91,11 +91,13 @@ func (d Disk) recommendSpace(c *Cause, roomElsewhere bool) {
 		c.Detail = c.Detail.and("Its topics take only {}, so look for other files on that volume.", Size(d.Logs))
 		return
 	}
-	if d.recommendRetention(c); !roomElsewhere {
+	d.recommendRetention(c)
+	if !roomElsewhere {
 		return
 	}
 	c.Detail = c.Detail.and("Other brokers have room, so moving partitions to them may help.")
-	if c.Alternative = Command("cluster balance"); c.Command == "" {
+	c.Alternative = Command("cluster balance")
+	if c.Command == "" {
 		c.Command, c.Alternative = c.Alternative, ""
 	}
 }

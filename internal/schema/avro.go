@@ -68,7 +68,8 @@ func parseAvro(text string, imports []imported) (*avroCodec, error) {
 		if c.root, err = names.build(document, ""); err != nil {
 			return nil, err
 		}
-		if c.compiled, c.defect = cache.Parse(encodeJSON(document)); c.defect == nil {
+		c.compiled, c.defect = cache.Parse(encodeJSON(document))
+		if c.defect == nil {
 			continue
 		}
 		removeDefaults(document)

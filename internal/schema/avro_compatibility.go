@@ -49,7 +49,8 @@ func (c avroComparison) union(reader, writer *avroType) problems {
 			return nil
 		}
 		if namesMatch(branch, writer) {
-			if found = c.types(branch, writer); found == nil {
+			found = c.types(branch, writer)
+			if found == nil {
 				break
 			}
 		}

@@ -32,14 +32,16 @@ type avroReader struct {
 
 func (r *avroReader) read(t *avroType, payload []byte) error {
 	r.in, r.steps = payload, stepsFor(payload)
-	if r.value(t, 0); len(r.in) > 0 {
+	r.value(t, 0)
+	if len(r.in) > 0 {
 		r.fail(fmt.Errorf("%d bytes follow the end of the value", len(r.in)))
 	}
 	return r.err
 }
 
 func (r *avroReader) fail(err error) {
-	if r.in = nil; r.err == nil {
+	r.in = nil
+	if r.err == nil {
 		r.err = err
 	}
 }
@@ -90,7 +92,8 @@ func (r *avroReader) writeQuoted(text string) {
 }
 
 func (r *avroReader) value(t *avroType, depth int) {
-	switch r.steps--; {
+	r.steps--
+	switch {
 	case r.steps < 0:
 		r.fail(errTooComplex)
 	case depth > maxDepth:
@@ -220,7 +223,8 @@ func (r *avroReader) record(t *avroType, depth int) {
 		}
 		r.writeQuoted(f.name)
 		r.write(":")
-		if r.value(f.typ, depth+1); r.err != nil {
+		r.value(f.typ, depth+1)
+		if r.err != nil {
 			r.err = inside(f.name, r.err)
 			return
 		}
@@ -239,7 +243,8 @@ func (r *avroReader) blocks(t *avroType, depth int, opening, closing string) {
 		}
 		for ; count != 0 && r.err == nil; count-- {
 			r.write(separator)
-			if separator = ","; t.kind == "map" {
+			separator = ","
+			if t.kind == "map" {
 				r.text()
 				r.write(":")
 			}

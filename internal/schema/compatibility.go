@@ -33,7 +33,8 @@ func problemf(code, format string, args ...any) problems {
 // add appends problems whose paths are relative to path.
 func (list *problems) add(path string, more problems) {
 	for _, p := range more {
-		if p.Path = path + p.Path; len(*list) < maxProblems && !slices.Contains(*list, p) {
+		p.Path = path + p.Path
+		if len(*list) < maxProblems && !slices.Contains(*list, p) {
 			*list = append(*list, p)
 		}
 	}

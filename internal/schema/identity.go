@@ -42,7 +42,8 @@ func normalizeAvro(v any, namespace string) any {
 			v[i] = normalizeAvro(v[i], namespace)
 		}
 	case map[string]any:
-		if removeStrayName(v); len(v) == 1 {
+		removeStrayName(v)
+		if len(v) == 1 {
 			return normalizeAvro(v["type"], namespace)
 		}
 		switch v["type"] {

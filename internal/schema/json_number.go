@@ -56,7 +56,8 @@ func parseDecimal(number []byte) decimal {
 	}
 	whole, fraction, _ := strings.Cut(text, ".")
 	significant := strings.TrimLeft(whole+fraction, "0")
-	if d.digits = strings.TrimRight(significant, "0"); d.digits == "" {
+	d.digits = strings.TrimRight(significant, "0")
+	if d.digits == "" {
 		return decimal{}
 	}
 	d.exponent += len(significant) - len(d.digits) - len(fraction)

@@ -135,7 +135,8 @@ func scanJSON(tokens jsonValue, text []byte) (jsonValue, error) {
 			tokens[open[len(open)-1]].children++
 		}
 		if kind == kindObject || kind == kindArray {
-			if open = append(open, len(tokens)); len(open) > maxDepth {
+			open = append(open, len(tokens))
+			if len(open) > maxDepth {
 				return nil, errTooDeep
 			}
 		}

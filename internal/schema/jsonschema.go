@@ -142,7 +142,8 @@ func (c *jsonCompiler) locate(base *url.URL, reference string) (address *url.URL
 
 func (c *jsonCompiler) compile(v any, r *jsonResource) *jsonNode {
 	object, isObject := v.(map[string]any)
-	switch c.count++; {
+	c.count++
+	switch {
 	case c.count > maxSubschemas:
 		c.failf("the schema has more than %d subschemas", maxSubschemas)
 		return nil

@@ -135,7 +135,8 @@ func (k keywords) readScalars() {
 	n := k.n
 	n.minimum, n.maximum = k.bound("minimum", "exclusiveMinimum", 1), k.bound("maximum", "exclusiveMaximum", -1)
 	var present bool
-	if n.multipleOf, present = k.number("multipleOf"); present && n.multipleOf.sign <= 0 {
+	n.multipleOf, present = k.number("multipleOf")
+	if present && n.multipleOf.sign <= 0 {
 		k.failf(`"multipleOf" must be greater than 0`)
 	}
 	k.readRange("Length", &n.length)

@@ -35,7 +35,8 @@ func (s *patternSet) compile(source string) (*pattern, error) {
 		return p, nil
 	}
 	tree, err := syntax.Parse(source, syntax.Perl)
-	if s.size += len(source); err == nil {
+	s.size += len(source)
+	if err == nil {
 		s.size += expandedSize(tree)
 	}
 	if s.size > maxPatternSize {
@@ -86,7 +87,8 @@ func (b *budget) matches(p *pattern, text []byte) bool {
 	}
 	start := time.Now()
 	ok, err := p.backtracking.MatchString(string(text))
-	if b.backtracked += time.Since(start); err != nil || b.backtracked > maxBacktracking {
+	b.backtracked += time.Since(start)
+	if err != nil || b.backtracked > maxBacktracking {
 		b.steps = -1
 	}
 	return ok

@@ -47,7 +47,8 @@ func validateJSON(n *jsonNode, payload []byte) (err error) {
 	}
 	defer clear(c.tokens) // they point into the payload
 	c.budget = budget{steps: stepsFor(payload)}
-	if err = c.check(n, c.tokens, nil); c.steps < 0 {
+	err = c.check(n, c.tokens, nil)
+	if c.steps < 0 {
 		return errTooComplex
 	}
 	return err
@@ -206,7 +207,8 @@ func (c *jsonValidator) checkItems(n *jsonNode, v jsonValue, seen evaluated) err
 		var item jsonValue
 		item, rest = rest.split()
 		if n.contains != nil && c.check(n.contains, item, nil) == nil {
-			if contained++; n.resource != nil && n.resource.draft >= 2020 {
+			contained++
+			if n.resource != nil && n.resource.draft >= 2020 {
 				seen.mark(i)
 			}
 		}

@@ -69,7 +69,8 @@ func protobufFile(path, text string) (result protocompile.SearchResult, err erro
 	if text == "" {
 		return result, fmt.Errorf("import %q is not among the schema's references; files are never loaded", path)
 	}
-	if result.Proto = decodeDescriptor(text); result.Proto != nil {
+	result.Proto = decodeDescriptor(text)
+	if result.Proto != nil {
 		result.Proto.Name = &path
 		addJSONNames(result.Proto.Extension, result.Proto.MessageType)
 		return result, nil
@@ -78,7 +79,8 @@ func protobufFile(path, text string) (result protocompile.SearchResult, err erro
 	for token := range protobufTokens(text) {
 		switch token {
 		case "{", "[", "<":
-			if depth++; depth > maxDepth {
+			depth++
+			if depth > maxDepth {
 				return result, errTooDeep
 			}
 		case "}", "]", ">":
@@ -172,7 +174,8 @@ func (c *protobufCodec) message(indexes []int) (message protoreflect.MessageDesc
 		if i < 0 || i >= list.Len() {
 			return nil, fmt.Errorf("the schema has no message with the indexes %v", slices.Clone(indexes))
 		}
-		if message = list.Get(i); message.IsMapEntry() { // a client that counts only the declared messages
+		message = list.Get(i)
+		if message.IsMapEntry() { // a client that counts only the declared messages
 			declared := slices.DeleteFunc(slices.Collect(each(list)), protoreflect.MessageDescriptor.IsMapEntry)
 			if i < len(declared) {
 				message = declared[i]
@@ -197,7 +200,8 @@ func (c *protobufCodec) toJSON(payload []byte, indexes []int, style Style, limit
 	}
 	message, types := dynamicpb.NewMessage(descriptor), linker.ResolverFromFile(c.file)
 	budget := protobufBudget{limit, types}
-	if budget.message(descriptor, payload, 0); budget.left < 0 {
+	budget.message(descriptor, payload, 0)
+	if budget.left < 0 {
 		return nil, errJSONLimit
 	}
 	if err := (proto.UnmarshalOptions{Resolver: types, RecursionLimit: maxDepth}).Unmarshal(payload, message); err != nil {

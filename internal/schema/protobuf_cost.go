@@ -16,12 +16,14 @@ type protobufBudget struct {
 }
 
 func (s *protobufBudget) message(message protoreflect.MessageDescriptor, b []byte, depth int) {
-	if s.left -= slowValueCost; depth > maxDepth {
+	s.left -= slowValueCost
+	if depth > maxDepth {
 		s.left = -1
 	}
 	fields := message.Fields()
 	for field := range each(fields) {
-		if s.left--; !field.HasPresence() { // it is written even if it is absent
+		s.left--
+		if !field.HasPresence() { // it is written even if it is absent
 			s.left -= len(field.Name()) + len(`"":0`) + enumNameSize(field, 0)
 		}
 	}
@@ -33,7 +35,8 @@ func (s *protobufBudget) message(message protoreflect.MessageDescriptor, b []byt
 		}
 		_, _, tagSize := protowire.ConsumeTag(b)
 		value, field := b[tagSize:size], fields.ByNumber(number)
-		if b = b[size:]; wireType == protowire.BytesType {
+		b = b[size:]
+		if wireType == protowire.BytesType {
 			value, _ = protowire.ConsumeBytes(value)
 		}
 		if int(number) < len(content) {

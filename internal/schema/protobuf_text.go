@@ -76,7 +76,8 @@ func (p *protobufPrinter) header(file protoreflect.FileDescriptor) {
 	}
 	modifiers := map[string]string{}
 	for i := range each(file.Imports()) {
-		if modifiers[i.Path()] = ""; i.IsPublic {
+		modifiers[i.Path()] = ""
+		if i.IsPublic {
 			modifiers[i.Path()] = "public "
 		}
 	}

@@ -48,7 +48,8 @@ func (r *resolution) visit(src Source, depth int) error {
 		if err != nil {
 			return fmt.Errorf("reference %q to version %d of subject %q: %w", ref.Name, ref.Version, ref.Subject, err)
 		}
-		if target.Format = cmp.Or(target.Format, Avro); target.Format != src.Format {
+		target.Format = cmp.Or(target.Format, Avro)
+		if target.Format != src.Format {
 			return fmt.Errorf("reference %q is of type %s, not %s", ref.Name, target.Format, src.Format)
 		}
 		r.size += len(target.Text)

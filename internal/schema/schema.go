@@ -106,7 +106,8 @@ func Parse(src Source, resolve Resolver) (*Schema, error) {
 	if len(src.Text) > MaxSize {
 		return nil, ErrTooLarge
 	}
-	if src.Text = strings.TrimPrefix(src.Text, "\ufeff"); strings.TrimSpace(src.Text) == "" {
+	src.Text = strings.TrimPrefix(src.Text, "\ufeff")
+	if strings.TrimSpace(src.Text) == "" {
 		return nil, errors.New("the schema is empty")
 	}
 	s := &Schema{Source: src}

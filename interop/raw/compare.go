@@ -209,7 +209,8 @@ func (b *Broker) walk(v reflect.Value, at leaf, out *[]leaf) {
 			*out = append(*out, at)
 			return
 		}
-		if at.text = "[]"; v.Len() > 0 {
+		at.text = "[]"
+		if v.Len() > 0 {
 			at.text = filled
 		}
 		*out = append(*out, at)

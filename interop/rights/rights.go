@@ -37,7 +37,8 @@ type Row struct {
 func Parse(text string) ([]Row, error) {
 	var rows []Row
 	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
 			continue
 		}
 		f := strings.Split(line, "|")
@@ -64,7 +65,8 @@ func Format(text string, got []string) string {
 	var out strings.Builder
 	rows, _ := Parse(text)
 	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+		line = strings.TrimSpace(line)
+		if line != "" && line[0] != '#' {
 			line = strings.TrimSpace(fmt.Sprintf("%-33s | %-71s | %s", rows[0].request, rows[0].entries, got[0]))
 			rows, got = rows[1:], got[1:]
 		}

@@ -37,7 +37,8 @@ func observed[V any](p *program, o ...streams.Option) *streams.Stream[string, V]
 	}
 	var seen int64 // by the only worker
 	return streams.From[string, V](p.topology, p.args["in"], o...).Peek(func(string, V) {
-		switch seen++; seen {
+		seen++
+		switch seen {
 		case first:
 			fmt.Println("first")
 		case last:

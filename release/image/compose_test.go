@@ -48,7 +48,8 @@ func up(t *testing.T, n *network, image v1.Image, file, volumes string) map[stri
 			c.process.User = s.User
 		}
 		if h := s.HealthCheck; h != nil {
-			if c.check = h.Test[1:]; h.Test[0] == "CMD-SHELL" {
+			c.check = h.Test[1:]
+			if h.Test[0] == "CMD-SHELL" {
 				c.check = append([]string{"sh", "-c"}, c.check...)
 			}
 		}

@@ -79,7 +79,8 @@ func New(c Config) (*Registry, error) {
 	if len(c.URLs) == 0 {
 		return nil, errors.New("registry: Config.URLs is empty")
 	}
-	if c.Timeout = cmp.Or(c.Timeout, 30*time.Second); c.Subject == nil {
+	c.Timeout = cmp.Or(c.Timeout, 30*time.Second)
+	if c.Subject == nil {
 		c.Subject = TopicName
 	}
 	options := []sr.ClientOpt{sr.URLs(slices.Clone(c.URLs)...)}

@@ -54,7 +54,8 @@ func (d *Driver) planTasks() (err error) {
 
 func (d *Driver) openTasks() {
 	for _, r := range d.runners {
-		if d.restore(r); d.err != nil {
+		d.restore(r)
+		if d.err != nil {
 			return
 		}
 		r.task, d.err = task.Open(d.inside.Program, task.Config{
@@ -93,7 +94,8 @@ func (d *Driver) closeTasks() {
 }
 
 func (d *Driver) sleep(pause time.Duration) error {
-	if d.retries++; d.retries > maxRetries {
+	d.retries++
+	if d.retries > maxRetries {
 		return fmt.Errorf("a record still fails after %d retries", maxRetries)
 	}
 	d.now += pause.Milliseconds()

@@ -57,7 +57,8 @@ func octetCount(r *bufio.Reader) (length int, ok bool) {
 		} else if c != ' ' || length == 0 {
 			break
 		}
-		if head, _ = r.Peek(i + 2); head[len(head)-1] != '<' {
+		head, _ = r.Peek(i + 2)
+		if head[len(head)-1] != '<' {
 			break
 		}
 		_, err = r.Discard(i + 1)

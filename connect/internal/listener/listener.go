@@ -149,7 +149,8 @@ func (l *Listener) serve(ctx context.Context, conn net.Conn) {
 	for r := bufio.NewReaderSize(conn, 16<<10); ; {
 		m, err := l.options.Frame(r, l.options.MaxBytes)
 		m.Sender, m.Received = sender, time.Now()
-		if l.put(m, true); err != nil {
+		l.put(m, true)
+		if err != nil {
 			return
 		}
 	}

@@ -161,13 +161,15 @@ func (p *parser) class() (set, error) {
 	negated := p.take("^")
 	all, part, begun := everything, set(nil), false
 	for {
-		if p.skip(); !p.more() {
+		p.skip()
+		if !p.more() {
 			return nil, p.wrong("Unclosed character class")
 		}
 		switch {
 		case p.peek() == ']' && begun:
 			p.at++
-			if all = all.and(part); negated {
+			all = all.and(part)
+			if negated {
 				all = all.not()
 			}
 			return all, nil

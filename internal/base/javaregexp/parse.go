@@ -204,7 +204,8 @@ func (p *parser) group() error {
 	case !p.take("?"):
 		p.opened++
 	case p.take(":"), p.take("="), p.take("!"), p.take(">"), p.take("<="), p.take("<!"):
-		if open = "(?" + string(p.in[p.at-1]); p.in[p.at-2] == '<' {
+		open = "(?" + string(p.in[p.at-1])
+		if p.in[p.at-2] == '<' {
 			open = "(?<" + string(p.in[p.at-1])
 		}
 	case p.take("<"):

@@ -55,7 +55,8 @@ func (p *Pattern) expand(out *strings.Builder, replacement []rune, group func(n 
 			out.WriteRune(c)
 			continue
 		}
-		if at++; at == len(replacement) {
+		at++
+		if at == len(replacement) {
 			return wrong("nothing follows the last %c", c)
 		}
 		next := replacement[at]

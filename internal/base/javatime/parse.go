@@ -122,7 +122,8 @@ var zones = [...]struct {
 func (s *scanner) zone() bool {
 	named := false
 	for _, z := range zones {
-		if named = s.accept(z.name); named {
+		named = s.accept(z.name)
+		if named {
 			s.loc = time.FixedZone("", z.hours*3600)
 			if z.name != "GMT" {
 				return true

@@ -77,7 +77,8 @@ func New(cfg Config, families ...[]Route) (*API, error) {
 	for _, family := range families {
 		for i := range family {
 			r := &family[i]
-			if r.access = accessOf(r.Key); r.access.Listeners == 0 {
+			r.access = accessOf(r.Key)
+			if r.access.Listeners == 0 {
 				return nil, fmt.Errorf("api: accessByKey has no entry for api key %d", r.Key)
 			}
 			if r.Key >= FirstPrivate {
@@ -257,7 +258,8 @@ func (a *API) serveTyped(ctx context.Context, r *Route, c *Call, raw []byte) wir
 		if ctx.Err() != nil || errors.Is(err, ErrClose) {
 			return wire.Reply{None: true, Close: true, Why: err.Error()}
 		}
-		if resp = a.errorResponse(c, req, err); resp == nil {
+		resp = a.errorResponse(c, req, err)
+		if resp == nil {
 			return wire.Reply{None: true, Close: true, Why: err.Error()}
 		}
 	}

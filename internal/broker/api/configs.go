@@ -106,11 +106,13 @@ func (f *Configs) describe(_ context.Context, _ *Call, req *kmsg.DescribeConfigs
 		out.ResourceType, out.ResourceName = r.ResourceType, r.ResourceName
 		described, err := f.described(int8(r.ResourceType), r.ResourceName)
 		if kind := int8(r.ResourceType); kind == groupResource || kind == clientMetricsResource {
-			if byName++; byName > maxDescribedByName {
+			byName++
+			if byName > maxDescribedByName {
 				described, err = nil, apierror.New(kerr.InvalidRequest, "More than %d groups or subscriptions in one request", maxDescribedByName)
 			}
 		}
-		if out.ErrorCode, out.ErrorMessage = apierror.Answer(err); out.ErrorMessage == nil {
+		out.ErrorCode, out.ErrorMessage = apierror.Answer(err)
+		if out.ErrorMessage == nil {
 			out.ErrorMessage = new(string)
 		}
 		var wanted map[string]bool // nil: all

@@ -34,7 +34,8 @@ func TestErrorCounts(t *testing.T) {
 	}
 	top := kmsg.NewPtrHeartbeatResponse()
 	top.ErrorCode = 25
-	if tl.count(3, top); got[25] != 1 {
+	tl.count(3, top)
+	if got[25] != 1 {
 		t.Error(got)
 	}
 }

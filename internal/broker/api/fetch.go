@@ -226,7 +226,8 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 		if s.respondNow || s.recordBytes >= s.minBytes() {
 			return s.reply(), nil
 		}
-		if w = s.awaitRecords(wait); w == nil {
+		w = s.awaitRecords(wait)
+		if w == nil {
 			s.read(c)
 			return s.reply(), nil
 		}

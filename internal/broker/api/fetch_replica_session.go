@@ -117,7 +117,8 @@ func (x *replicaSessions) open(ctx context.Context, c *Call, replica int32) *rep
 	n := 0
 	for _, o := range x.byID {
 		if o.replica == replica {
-			if n++; oldest == nil || o.created.Before(oldest.created) {
+			n++
+			if oldest == nil || o.created.Before(oldest.created) {
 				oldest = o
 			}
 		}

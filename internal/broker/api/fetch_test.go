@@ -195,55 +195,66 @@ func TestFetchSessions(t *testing.T) {
 			if id == 0 || told != "0:0 1:0 2:0 " {
 				t.Fatalf("session %d told %q", id, told)
 			}
-			if _, told = ask(id, 1, none()); told != "" {
+			_, told = ask(id, 1, none())
+			if told != "" {
 				t.Fatalf("nothing changed, told %q", told)
 			}
 			appendTo(t, logs[0], testBatch(1, 0))
-			if _, told = ask(id, 2, none()); told != "0:61 " {
+			_, told = ask(id, 2, none())
+			if told != "0:61 " {
 				t.Fatalf("told %q", told)
 			}
 			// It has not moved its offset, so it is told again; what gave
 			// records stands last now.
 			appendTo(t, logs[2], testBatch(1, 0))
-			if _, told = ask(id, 3, none()); told != "2:61 0:61 " {
+			_, told = ask(id, 3, none())
+			if told != "2:61 0:61 " {
 				t.Fatalf("told %q", told)
 			}
 			req := fetchFrom(version, "orders", 1, 1)
 			forget := kmsg.NewFetchRequestForgottenTopic()
 			forget.Topic, forget.TopicID, forget.Partitions = "orders", [16]byte{1}, []int32{2}
 			req.ForgottenTopics = append(req.ForgottenTopics, forget)
-			if _, told = ask(id, 4, req); told != "" {
+			_, told = ask(id, 4, req)
+			if told != "" {
 				t.Fatalf("told %q", told)
 			}
 			logs[1].fail = kerr.NotLeaderForPartition
 			for epoch := int32(5); epoch < 7; epoch++ {
-				if _, told = ask(id, epoch, none()); told != "1:0 " {
+				_, told = ask(id, epoch, none())
+				if told != "1:0 " {
 					t.Fatalf("an error is told each time, told %q", told)
 				}
 			}
 			logs[1].fail = nil
-			if _, told = ask(id, 7, none()); told != "1:0 " {
+			_, told = ask(id, 7, none())
+			if told != "1:0 " {
 				t.Fatalf("the end of an error is told, told %q", told)
 			}
-			if resp, _ = ask(id, 7, none()); resp.ErrorCode != kerr.InvalidFetchSessionEpoch.Code {
+			resp, _ = ask(id, 7, none())
+			if resp.ErrorCode != kerr.InvalidFetchSessionEpoch.Code {
 				t.Fatalf("an old epoch: %d", resp.ErrorCode)
 			}
-			if resp, _ = ask(id+1, 8, none()); resp.ErrorCode != kerr.FetchSessionIDNotFound.Code {
+			resp, _ = ask(id+1, 8, none())
+			if resp.ErrorCode != kerr.FetchSessionIDNotFound.Code {
 				t.Fatalf("another session: %d", resp.ErrorCode)
 			}
 			other := none()
 			other.SetVersion(25 - version) // 18, 13, 12, 7
-			if resp, _ = ask(id, 8, other); resp.ErrorCode != kerr.FetchSessionTopicIDError.Code {
+			resp, _ = ask(id, 8, other)
+			if resp.ErrorCode != kerr.FetchSessionTopicIDError.Code {
 				t.Fatalf("names for ids: %d", resp.ErrorCode)
 			}
 			// Forgetting all ends the session.
 			req = none()
 			forget.Partitions = []int32{0, 1}
 			req.ForgottenTopics = append(req.ForgottenTopics, forget)
-			if resp, _ = ask(id, 8, req); resp.ErrorCode != 0 || resp.SessionID != 0 {
+			resp, _ = ask(id, 8, req)
+			if resp.ErrorCode != 0 || resp.SessionID != 0 {
 				t.Fatalf("the last answer: %d, session %d", resp.ErrorCode, resp.SessionID)
 			}
-			if resp, _ = ask(id, 9, none()); resp.ErrorCode != kerr.FetchSessionIDNotFound.Code {
+			resp, _ = ask(id, 9, none())
+			if resp.ErrorCode != kerr.FetchSessionIDNotFound.Code {
 				t.Fatalf("after the end: %d", resp.ErrorCode)
 			}
 			// (id, 0) replaces, (id, -1) closes and is served.
@@ -252,7 +263,8 @@ func TestFetchSessions(t *testing.T) {
 			if next.SessionID == 0 || next.SessionID == resp.SessionID || sessions.Stats().Sessions != 1 {
 				t.Fatalf("session %d after %d, %+v", next.SessionID, resp.SessionID, sessions.Stats())
 			}
-			if resp, told = ask(next.SessionID, -1, fetchFrom(version, "orders", 1, 0)); resp.SessionID != 0 || told != "0:61 " {
+			resp, told = ask(next.SessionID, -1, fetchFrom(version, "orders", 1, 0))
+			if resp.SessionID != 0 || told != "0:61 " {
 				t.Fatalf("told %q, session %d", told, resp.SessionID)
 			}
 			if got := sessions.Stats(); got.Sessions != 0 || got.Partitions != 0 {

@@ -53,7 +53,8 @@ func (l *memLog) Append(b []byte, _ coord.AppendOptions) (int64, error) {
 func (l *memLog) hold(on bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.held = on; on {
+	l.held = on
+	if on {
 		return
 	}
 	l.hw = l.end
@@ -423,7 +424,8 @@ func TestHangUpWhileJoining(t *testing.T) {
 			t.Errorf("groups %+v", groups)
 		}
 		time.Sleep(2 * time.Minute)
-		if groups, _ = f.groups.Progress(t.Context()); groups[0].Members != 0 {
+		groups, _ = f.groups.Progress(t.Context())
+		if groups[0].Members != 0 {
 			t.Errorf("groups %+v", groups)
 		}
 	})

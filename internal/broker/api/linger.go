@@ -42,10 +42,12 @@ func (l *linger) delay(now time.Time, group, member string) time.Duration {
 		l.began, l.current, l.previous, l.periodic = now, map[uint64]bool{}, l.current, 0
 	}
 	frequent := l.current[key] || l.previous[key]
-	if l.current[key] = true; frequent {
+	l.current[key] = true
+	if frequent {
 		return 0
 	}
-	if l.periodic++; !l.busy {
+	l.periodic++
+	if !l.busy {
 		return 0
 	}
 	return lingerStep - now.Sub(l.began)%lingerStep

@@ -46,7 +46,8 @@ func (g *Groups) commitOffsets(ctx context.Context, c *Call, req *kmsg.OffsetCom
 		rt := kmsg.NewOffsetCommitResponseTopic()
 		var unknown error
 		if c.Version >= 10 {
-			if t.Topic = g.Topics.NameOf(t.TopicID); t.Topic == "" {
+			t.Topic = g.Topics.NameOf(t.TopicID)
+			if t.Topic == "" {
 				unknown = kerr.UnknownTopicID
 			}
 		} else {
@@ -224,7 +225,8 @@ func (g *Groups) fetchGroup(ctx context.Context, c *Call, req *kmsg.OffsetFetchR
 	} else {
 		var refused error
 		err = g.read(ctx, req.Group, func(s *group.Shard) {
-			if refused = s.CheckFetch(group.Committed, req); refused == nil {
+			refused = s.CheckFetch(group.Committed, req)
+			if refused == nil {
 				answer(s, group.Committed)
 			}
 		})
@@ -244,7 +246,8 @@ func (g *Groups) someOffsets(s *group.Shard, v group.View, req *kmsg.OffsetFetch
 	rg.Topics = make([]kmsg.OffsetFetchResponseGroupTopic, 0, len(req.Topics))
 	for _, t := range req.Topics {
 		if byID {
-			if t.Topic = g.Topics.NameOf(t.TopicID); t.Topic == "" {
+			t.Topic = g.Topics.NameOf(t.TopicID)
+			if t.Topic == "" {
 				rg.Topics = append(rg.Topics, fetchError(t, kerr.UnknownTopicID))
 				continue
 			}
@@ -269,7 +272,8 @@ func (g *Groups) allOffsets(s *group.Shard, v group.View, id string, byID bool) 
 			rt := kmsg.NewOffsetFetchResponseGroupTopic()
 			rt.Topic = topic
 			if byID {
-				if rt.TopicID = g.Topics.IDOf(topic); rt.TopicID == [16]byte{} {
+				rt.TopicID = g.Topics.IDOf(topic)
+				if rt.TopicID == [16]byte{} {
 					return // the response needs an id
 				}
 			}

@@ -41,7 +41,8 @@ func offsetFetch(version int16, id string, topics map[string][]int32) *kmsg.Offs
 		req.Topics = append(req.Topics, kmsg.OffsetFetchRequestTopic{Topic: name, Partitions: topics[name]})
 		gt := kmsg.OffsetFetchRequestGroupTopic{Topic: name, Partitions: topics[name]}
 		if version >= 10 {
-			if gt.TopicID = w.IDOf(name); gt.TopicID == [16]byte{} {
+			gt.TopicID = w.IDOf(name)
+			if gt.TopicID == [16]byte{} {
 				gt.TopicID = [16]byte{66}
 			}
 		}

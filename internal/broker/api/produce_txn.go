@@ -67,7 +67,8 @@ func (s *produceState) verifyTransactions(ctx context.Context, c *Call, q *produ
 		for i, err := range a.Admit(ctx, string(q.transactionalID), p, ps, g) {
 			b := asked[i]
 			first := &s.guards[b.i]
-			if first.err = producerError(err, g); err != nil {
+			first.err = producerError(err, g)
+			if err != nil {
 				continue
 			}
 			guard, err := beginTxn(b.part, b.v, g)

@@ -415,14 +415,16 @@ func latestAfterAcksOne(t *testing.T) {
 	}
 	lift := disk.Add(vfs.Rule{Ops: vfs.OpSync | vfs.OpSyncFS, Before: func(vfs.Call) { time.Sleep(5 * time.Millisecond) }})
 	for i := range int64(5) {
-		if append1(); latest() != i+1 {
+		append1()
+		if latest() != i+1 {
 			t.Fatalf("after %d records the end is %d", i+1, latest())
 		}
 	}
 	lift()
 	hangs := make(chan struct{})
 	disk.Add(vfs.Rule{Ops: vfs.OpSync | vfs.OpSyncFS, Before: func(vfs.Call) { <-hangs }})
-	if append1(); latest() != 5 {
+	append1()
+	if latest() != 5 {
 		t.Errorf("what is not flushed is shown: %d", latest())
 	}
 	close(hangs)

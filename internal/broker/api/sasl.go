@@ -154,7 +154,8 @@ func (s *SASL) step(ctx context.Context, conn *wire.Conn, listener string, l *sa
 	}
 	now := time.Now()
 	var until time.Time
-	if session = l.lifetime(s.MaxSession(listener, l.mechanism), now); session > 0 {
+	session = l.lifetime(s.MaxSession(listener, l.mechanism), now)
+	if session > 0 {
 		until = now.Add(session)
 	}
 	l.expires = session > 0

@@ -126,7 +126,8 @@ var layouts = [maxKey + 1]struct {
 // flexibleFrom is the first version with request header v2, by key.
 var flexibleFrom = func() (out [maxKey + 1]int16) {
 	for key := range layouts {
-		if out[key] = layouts[key].flexible; layouts[key].fields == "" {
+		out[key] = layouts[key].flexible
+		if layouts[key].fields == "" {
 			out[key] = 1<<15 - 1
 		}
 	}
@@ -279,7 +280,8 @@ func Measure(key, version int16, body []byte) error {
 
 // count adds n elements to those counted.
 func (w *bodyWalk) count(n int) {
-	if w.elements += n; w.elements > maxElements {
+	w.elements += n
+	if w.elements > maxElements {
 		w.Fail()
 	}
 }

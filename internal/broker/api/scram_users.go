@@ -39,7 +39,8 @@ func (f *ScramUsers) describe(_ context.Context, _ *Call, req *kmsg.DescribeUser
 	asked := map[string]int{}
 	var names []string
 	for _, u := range req.Users {
-		if asked[u.Name]++; asked[u.Name] == 1 {
+		asked[u.Name]++
+		if asked[u.Name] == 1 {
 			names = append(names, u.Name)
 		}
 	}

@@ -180,7 +180,8 @@ func (s *shareCall) acknowledge(session *delivery.Session) {
 			continue
 		}
 		r := s.results.of(id)
-		if r.ackErr = inflight.Validate(acks, q.renewal); r.ackErr == nil {
+		r.ackErr = inflight.Validate(acks, q.renewal)
+		if r.ackErr == nil {
 			r.ackErr = s.forbidden(id.Topic)
 		}
 		if r.ackErr == nil && len(acks) > 0 {

@@ -59,7 +59,8 @@ func parseShareRequest(fetch bool, version int16, body []byte) (shareRequest, er
 	var ok bool
 	q.partitions, ok = readSharePartitions(&r, func(id delivery.PartitionID) bool {
 		n := r.arrayLength(18)
-		if acks += n; acks > maxShareAcks {
+		acks += n
+		if acks > maxShareAcks {
 			return false
 		}
 		for range n {
@@ -75,7 +76,8 @@ func parseShareRequest(fetch bool, version int16, body []byte) (shareRequest, er
 	if !ok {
 		return q, errShareRequestSize
 	}
-	if r.tags(nil); r.Bad {
+	r.tags(nil)
+	if r.Bad {
 		return q, errMalformed
 	}
 	return q, nil
@@ -89,7 +91,8 @@ func readSharePartitions(r *bodyReader, rest func(delivery.PartitionID) bool) (i
 		copy(id.Topic[:], r.Take(len(id.Topic)))
 		for range r.arrayLength(4) {
 			id.Index = r.Int32()
-			if ids = append(ids, id); len(ids) > delivery.MaxSessionPartitions || !rest(id) {
+			ids = append(ids, id)
+			if len(ids) > delivery.MaxSessionPartitions || !rest(id) {
 				return nil, false
 			}
 		}

@@ -129,7 +129,8 @@ func readShareGroup[T any](ctx context.Context, g *ShareGroups, id string, read 
 	}
 	err := g.Groups.read(ctx, id, func(s *group.Shard) {
 		var sg *sharegroup.Group
-		if sg, missing = s.Share(id); missing == nil {
+		sg, missing = s.Share(id)
+		if missing == nil {
 			found = read(sg)
 		}
 	})

@@ -44,7 +44,8 @@ func (g *ShareGroups) describeOffsets(ctx context.Context, c *Call, req *kmsg.De
 		}
 		rg := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: q.GroupID}
 		topics, err := g.describedTopics(ctx, q)
-		if rg.ErrorCode, rg.ErrorMessage = apierror.Answer(err); err == nil {
+		rg.ErrorCode, rg.ErrorMessage = apierror.Answer(err)
+		if err == nil {
 			started := g.addStartOffsets(ctx, &rg, topics)
 			if c.Version >= 1 {
 				g.addLags(ctx, started)

@@ -109,7 +109,8 @@ func (g *StreamsGroups) createTopics(ctx context.Context, c *Call, topics []kmsg
 		if !mayAll && !c.may(acl.Topic, acl.Create, t.Topic) {
 			failed = append(failed, t.Topic)
 		}
-		if partitions += int(t.NumPartitions); partitions > streamsCreatePartitions && len(req.Topics) > 0 {
+		partitions += int(t.NumPartitions)
+		if partitions > streamsCreatePartitions && len(req.Topics) > 0 {
 			continue
 		}
 		x := kmsg.CreateTopicsRequestTopic{Topic: t.Topic, NumPartitions: t.NumPartitions, ReplicationFactor: cmp.Or(t.ReplicationFactor, -1)}
@@ -162,7 +163,8 @@ func (g *StreamsGroups) describe(ctx context.Context, c *Call, req *kmsg.Streams
 			err = g.Groups.read(ctx, id, func(s *group.Shard) { found = s.DescribeStreams(id, req.IncludeTopologyDescription) })
 		}
 		d := kmsg.NewStreamsGroupDescribeResponseGroup()
-		if d.Group, d.ErrorCode = id, apierror.Code(err); err == nil {
+		d.Group, d.ErrorCode = id, apierror.Code(err)
+		if err == nil {
 			d = found
 		}
 		if req.IncludeAuthorizedOperations && d.ErrorCode == 0 {

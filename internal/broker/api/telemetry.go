@@ -146,7 +146,8 @@ func NewTelemetrySubscriptions(resources map[string]map[string]string) (*Telemet
 func splitList(s string) []string {
 	var out []string
 	for _, p := range strings.Split(s, ",") {
-		if p = strings.TrimSpace(p); p != "" {
+		p = strings.TrimSpace(p)
+		if p != "" {
 			out = append(out, p)
 		}
 	}

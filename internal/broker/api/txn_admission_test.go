@@ -31,7 +31,8 @@ func TestGuardsAreAskedFor(t *testing.T) {
 			Cluster: &groupWorld{partitions: 50}, Self: 9, Enabled: func() bool { return true }, Timeout: time.Minute,
 			Ask: func(_ context.Context, _ int32, req *kmsg.AddPartitionsToTxnRequest) (*kmsg.AddPartitionsToTxnResponse, error) {
 				vouched = guard
-				if asks++; asks <= losses {
+				asks++
+				if asks <= losses {
 					guard++ // a marker and the next request of the producer
 				}
 				resp := kmsg.NewPtrAddPartitionsToTxnResponse()

@@ -177,7 +177,8 @@ var errControllerMoved = fmt.Errorf("the controller moved: %w", kerr.NotControll
 func (u *Client) callOnce(ctx context.Context, pool *peer.Pool, req kmsg.Request) (resp kmsg.Response, version int64, moved <-chan struct{}, here bool, err error) {
 	id := u.cfg.Node
 	if u.cfg.Location != nil {
-		if id, moved = u.cfg.Location.Controller(); id < 0 {
+		id, moved = u.cfg.Location.Controller()
+		if id < 0 {
 			return nil, 0, moved, false, fmt.Errorf("%s: no controller is known: %w", nameOf(req), kerr.NotController)
 		}
 	}

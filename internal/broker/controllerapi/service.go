@@ -112,7 +112,8 @@ func (d *Service) Serve(ctx context.Context, req kmsg.Request, from Caller) (res
 	env := d.env
 	var quota PartitionQuota
 	if d.Quota != nil {
-		if quota = d.Quota(ctx, req, from); quota != nil {
+		quota = d.Quota(ctx, req, from)
+		if quota != nil {
 			env.Charge = quota.Charge
 		}
 	}

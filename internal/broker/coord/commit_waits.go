@@ -32,7 +32,8 @@ func (l *loop[S]) advanceCommitted() {
 	for len(l.effects) > 0 && l.effects[0].end <= l.committed {
 		d := l.effects[0]
 		l.effects[0] = due{}
-		if l.effects = l.effects[1:]; len(l.effects) == 0 {
+		l.effects = l.effects[1:]
+		if len(l.effects) == 0 {
 			l.effects = nil
 		}
 		for _, e := range d.effects {

@@ -190,7 +190,8 @@ func (l *loop[S]) skipLost(found *Trouble, from, next int64, cause error) {
 // recordLoss reports a loss.
 func (l *loop[S]) recordLoss(found *Trouble, from, next int64, cause error) {
 	e := &LostError{From: from, Next: next, Cause: cause}
-	if found.Losses++; found.Losses <= maxLosses {
+	found.Losses++
+	if found.Losses <= maxLosses {
 		found.Lost = append(found.Lost, e)
 	}
 	if f := l.cfg.Events.BadRecord; f != nil {

@@ -102,7 +102,8 @@ func (m *Membership) reportDirs(ctx context.Context, offline []meta.UUID, delive
 	}
 	select {
 	case err := <-m.dirs.assigned:
-		if m.dirs.assigned = nil; err != nil {
+		m.dirs.assigned = nil
+		if err != nil {
 			m.compared.Store(nil) // so that it is reported again
 		}
 	default:

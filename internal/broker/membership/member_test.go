@@ -142,7 +142,8 @@ func TestUnfenceAndLeave(t *testing.T) {
 		m := New(newBroker().Config)
 		m.Start(c, false)
 		time.Sleep(5 * time.Second)
-		if synctest.Wait(); m.servedBefore() {
+		synctest.Wait()
+		if m.servedBefore() {
 			t.Error("the broker was unfenced before it asked for that")
 		}
 		if err := m.Unfence(t.Context()); err != nil {
@@ -205,7 +206,8 @@ func TestUnknownEpoch(t *testing.T) {
 				return obliging(b)
 			},
 			register: func(r plan.Registration) (int64, error) {
-				if known = true; r.Losses != nil {
+				known = true
+				if r.Losses != nil {
 					t.Errorf("it told of losses %v", r.Losses)
 				}
 				return 20, nil

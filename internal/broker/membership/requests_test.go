@@ -52,7 +52,8 @@ func (d *decider) LeaveISR(_ context.Context, asked []plan.PartitionAtEpoch) err
 func (d *decider) AlterPartition(_ context.Context, asked []plan.ISRProposal) (rs []plan.ISRResult, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err, d.err = d.err, nil; err != nil {
+	err, d.err = d.err, nil
+	if err != nil {
 		d.note("fail")
 		return nil, err
 	}

@@ -161,7 +161,8 @@ func (p *Partition) hasIndexKey(broker int32) bool {
 func useDir(uses []dirUse, dir UUID, n int) []dirUse {
 	for k := range uses {
 		if uses[k].dir == dir {
-			if uses[k].n += n; uses[k].n == 0 {
+			uses[k].n += n
+			if uses[k].n == 0 {
 				return slices.Delete(uses, k, k+1)
 			}
 			return uses
@@ -339,7 +340,8 @@ func (x *brokerPartitions) setBit(o *owner, s chunkKey, bit uint64, on bool) {
 			l.chunks = slices.Clone(l.chunks[:cut]) // without spare capacity
 		}
 	case found:
-		if l.chunks[at].bits &^= bit; l.chunks[at].bits == 0 {
+		l.chunks[at].bits &^= bit
+		if l.chunks[at].bits == 0 {
 			l.chunks = slices.Delete(l.chunks, at, at+1)
 		}
 		if len(l.chunks) == 0 && (key != chunkKey{} || x.leaves.len() == 1) {

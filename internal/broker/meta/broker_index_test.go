@@ -26,7 +26,8 @@ func TestHostedAgainstScan(t *testing.T) {
 			if err != nil {
 				t.Fatal(seed, err)
 			}
-			if img = next; w.rng.IntN(8) == 0 {
+			img = next
+			if w.rng.IntN(8) == 0 {
 				img.byBroker = nil // as after a load
 				img = img.Indexed()
 			}

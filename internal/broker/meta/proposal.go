@@ -42,7 +42,8 @@ func Split(name string, records []Record) [][]Record {
 	from, size := 0, 0
 	for i, r := range records {
 		frame = AppendRecord(frame[:0], r)
-		if size += len(frame) + recordOverhead; size > maxProposalBytes && i > from {
+		size += len(frame) + recordOverhead
+		if size > maxProposalBytes && i > from {
 			runs = append(runs, records[from:i:i])
 			from, size = i, len(frame)+recordOverhead
 		}

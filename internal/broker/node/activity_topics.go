@@ -32,7 +32,8 @@ func (n *Node) reportTopics(report *activity.Report, rights *acl.Rights, backgro
 			b, next[i] = last[i], last[i]
 		} else {
 			pace.step()
-			if b = reader.read(inv.buckets[i]); unrestricted {
+			b = reader.read(inv.buckets[i])
+			if unrestricted {
 				next[i] = &cachedBucket{b.Clone(), b.damage, version}
 			}
 		}
@@ -97,7 +98,8 @@ func (r *bucketReader) read(topics []inventoryTopic) *cachedBucket {
 	b.damage = nil
 	for _, t := range topics {
 		figures := rest[:len(t.replicas)]
-		if rest = rest[len(t.replicas):]; !r.rights.May(acl.Topic, acl.Describe, t.name) {
+		rest = rest[len(t.replicas):]
+		if !r.rights.May(acl.Topic, acl.Describe, t.name) {
 			continue
 		}
 		e := &r.entry

@@ -55,7 +55,8 @@ func TestBadBearerTokens(t *testing.T) {
 			}
 		}
 		c := dialRaw(t, addr)
-		if c.bearer(token); c.served() {
+		c.bearer(token)
+		if c.served() {
 			t.Errorf("%s: a client that ignores the challenge is served", cause)
 		}
 		if text := log.String(); !strings.Contains(text, cause) || strings.Contains(text, strings.Split(token, ".")[1]) {

@@ -160,7 +160,8 @@ func (e *clusterEntry) awaitLeader(ctx context.Context, why error) (quorum.Voter
 		if ok && v.RaftID() == seen.RaftID() {
 			return v, nil
 		}
-		if seen = v; round%5 == 2 {
+		seen = v
+		if round%5 == 2 {
 			e.log.Warn("the metadata log has lost something, and is fetched anew once the other controllers have a majority without this node; if they cannot have one, see \"A damaged metadata log\" in the operating guide",
 				"damage", why, "asked", e.otherControllers())
 		}

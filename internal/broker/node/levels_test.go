@@ -256,7 +256,8 @@ func TestRollToTheNextVersion(t *testing.T) {
 		}
 		fs.EachRecord(func(r *kgo.Record) {
 			got++
-			if seen[r.Topic+string(r.Value)]++; seen[r.Topic+string(r.Value)] > 1 {
+			seen[r.Topic+string(r.Value)]++
+			if seen[r.Topic+string(r.Value)] > 1 {
 				t.Errorf("%s: record %s again", r.Topic, r.Value)
 			}
 		})

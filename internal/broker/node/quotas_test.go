@@ -241,7 +241,8 @@ func TestRequestQuota(t *testing.T) {
 		}
 		before = began
 		ms, _ := resp.(kmsg.ThrottleResponse).Throttle()
-		if last = time.Duration(ms) * time.Millisecond; last > time.Second {
+		last = time.Duration(ms) * time.Millisecond
+		if last > time.Second {
 			t.Errorf("a throttle time of %v", last)
 		}
 	}

@@ -54,7 +54,8 @@ func checkOtherOperations(t *testing.T, n *Node, rows []rights.Row, requests map
 				allow := acl.Entry{Resource: resource, Pattern: acl.Literal, Name: "*", Principal: "User:ann", Host: "*", Operation: op, Permission: acl.Allow}
 				deny := allow
 				deny.Permission = acl.Deny
-				if denied = append(denied, allow, deny); !named[right{req.Key(), resource, op}] {
+				denied = append(denied, allow, deny)
+				if !named[right{req.Key(), resource, op}] {
 					others = append(others, allow)
 				}
 			}

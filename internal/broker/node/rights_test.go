@@ -129,7 +129,8 @@ func ask(t *testing.T, n *Node, principal string, req kmsg.Request) kmsg.Respons
 	}
 	resp := req.ResponseKind()
 	resp.SetVersion(req.GetVersion())
-	if b = b[4:]; resp.IsFlexible() {
+	b = b[4:]
+	if resp.IsFlexible() {
 		b = b[1:]
 	}
 	if err := resp.ReadFrom(b); err != nil {

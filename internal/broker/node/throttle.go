@@ -80,7 +80,8 @@ func throttled(img *meta.Image, setting string, p *replica.Partition, broker int
 	}
 	mine := strconv.Itoa(int(p.Index())) + ":" + strconv.Itoa(int(broker))
 	for w := range strings.SplitSeq(list, ",") {
-		if w = strings.TrimSpace(w); w == "*" || w == mine {
+		w = strings.TrimSpace(w)
+		if w == "*" || w == mine {
 			return true
 		}
 	}

@@ -30,7 +30,8 @@ func TestBudget(t *testing.T) {
 	}
 	b.spend(1<<30, 1, now)
 	now = now.Add(maxThrottleWait)
-	if b.spend(0, 1<<40, now); b.spend(0, 1<<40, now) > 0 {
+	b.spend(0, 1<<40, now)
+	if b.spend(0, 1<<40, now) > 0 {
 		t.Error("a rate that was raised does not count")
 	}
 }

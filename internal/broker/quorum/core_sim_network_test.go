@@ -51,7 +51,8 @@ func (s *sim) hand(b []byte) {
 			if err := checkMessage(m, n.c.id); err != nil {
 				s.fatalf("a message between voters in order is refused: %v", err)
 			}
-			if n.c.step(m); n.c.stopReason != nil {
+			n.c.step(m)
+			if n.c.stopReason != nil {
 				s.fatalf("node %d: %v", n.i, n.c.stopReason)
 			}
 			n.c.recordActivity(m, time.Unix(1, 0))

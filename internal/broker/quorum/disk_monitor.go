@@ -48,7 +48,8 @@ func (g *diskMonitor) finish() (stalled bool, took time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.busy = false
-	if stalled = g.stalledNow; stalled {
+	stalled = g.stalledNow
+	if stalled {
 		g.stalledNow = false
 		g.stalledCh = make(chan struct{})
 	}

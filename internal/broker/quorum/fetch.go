@@ -147,7 +147,8 @@ func DecodeFetchResponse(b []byte) (a FetchResponse, err error) {
 		a.Leader = &v
 	}
 	a.Index, a.SnapshotOf, a.Size = r.Uint64(), r.Uint64(), r.Int64()
-	if a.Bytes = r.B; r.Bad || format != 0 || a.Code > FetchedNothing || some > 1 || a.Size < 0 {
+	a.Bytes = r.B
+	if r.Bad || format != 0 || a.Code > FetchedNothing || some > 1 || a.Size < 0 {
 		return FetchResponse{}, errMalformedFetch
 	}
 	return a, nil

@@ -34,7 +34,8 @@ func (r libraryStorage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	if lo > r.core.applied {
 		return nil, err
 	}
-	if hi = min(hi, r.core.applied+1); r.core.unreadableUpTo < hi-1 {
+	hi = min(hi, r.core.applied+1)
+	if r.core.unreadableUpTo < hi-1 {
 		r.core.unreadableUpTo, r.core.unreadableCause = hi-1, err
 	}
 	return nil, raft.ErrCompacted

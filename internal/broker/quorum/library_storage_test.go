@@ -99,7 +99,8 @@ func TestUnreadableEntriesForObserver(t *testing.T) {
 		} else {
 			q.Index, q.Term, q.At = 1, uint64(v.LeaderEpoch()), v.NextOffset()
 		}
-		if a = r.node.ServeFetch(t.Context(), q); a.Code != FetchedNothing || a.Index <= q.Index {
+		a = r.node.ServeFetch(t.Context(), q)
+		if a.Code != FetchedNothing || a.Index <= q.Index {
 			t.Fatalf("at the damage: %+v", a)
 		}
 		for range 2 { // seconds, after which the node looks for a due snapshot
@@ -108,18 +109,21 @@ func TestUnreadableEntriesForObserver(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 		}
-		if a = r.node.ServeFetch(t.Context(), q); a.Code != FetchNeedsSnapshot || a.Index < 2 {
+		a = r.node.ServeFetch(t.Context(), q)
+		if a.Code != FetchNeedsSnapshot || a.Index < 2 {
 			t.Errorf("later: %+v", a)
 		}
 		// Then the snapshot goes bad in its turn.
 		names := snapshotFiles(t, r.fs)
 		flip(t, r.fs, filepath.Join(simDir, names[len(names)-1]), 200)
 		time.Sleep(checkedFor)
-		if a = r.node.ServeFetch(t.Context(), q); a.Code != FetchedNothing || a.Index <= q.Index {
+		a = r.node.ServeFetch(t.Context(), q)
+		if a.Code != FetchedNothing || a.Index <= q.Index {
 			t.Errorf("with a damaged snapshot: %+v", a)
 		}
 		time.Sleep(time.Second)
-		if a = r.node.ServeFetch(t.Context(), q); a.Code != FetchNeedsSnapshot {
+		a = r.node.ServeFetch(t.Context(), q)
+		if a.Code != FetchNeedsSnapshot {
 			t.Errorf("with another: %+v", a)
 		}
 		if err := r.close(); err != nil {
@@ -152,7 +156,8 @@ func TestUnreadableEntryStopsCleanly(t *testing.T) {
 		reads := 0
 		bad.log.mu.Lock()
 		bad.log.unreadable = func(int64, int64) error {
-			if reads++; reads > 1 {
+			reads++
+			if reads > 1 {
 				return errBadSector
 			}
 			return nil

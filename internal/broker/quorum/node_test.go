@@ -350,7 +350,8 @@ func TestRefusals(t *testing.T) {
 		r := newRig()
 		var first error
 		synctest.Test(t, func(t *testing.T) {
-			if first = r.open(); first == nil {
+			first = r.open()
+			if first == nil {
 				first = errors.Join(r.set(t.Context(), "x"), r.close())
 			}
 		})

@@ -310,7 +310,8 @@ func (s *raftStorage) append(entries []*pb.Entry) error {
 	var views []batch.View
 	var slots []entryPosition
 	var err error
-	if s.compute(func() { views, slots, err = s.encode(entries) }); err != nil {
+	s.compute(func() { views, slots, err = s.encode(entries) })
+	if err != nil {
 		return err
 	}
 	for {
@@ -389,7 +390,8 @@ func (s *raftStorage) install(p *pb.Snapshot) (*meta.Image, error) {
 	var m snapshotMeta
 	var img *meta.Image
 	var err error
-	if s.compute(func() { m, img, err = decodeSnapshot("snapshot from the leader", p.GetData()) }); err != nil {
+	s.compute(func() { m, img, err = decodeSnapshot("snapshot from the leader", p.GetData()) })
+	if err != nil {
 		return nil, err
 	}
 	if m.index != p.GetMetadata().GetIndex() || m.term != p.GetMetadata().GetTerm() {

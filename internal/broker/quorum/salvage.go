@@ -206,7 +206,8 @@ func (s *Salvage) addEntry(v batch.View, e *pb.Entry, voters map[uint64]Voter) {
 	s.Missing += gone
 	s.uncertain += int64(gone)
 	s.Entries++
-	if s.index, s.term = e.GetIndex(), max(s.term, e.GetTerm()); gone == 0 {
+	s.index, s.term = e.GetIndex(), max(s.term, e.GetTerm())
+	if gone == 0 {
 		s.next += int64(v.Count()) // not v.NextOffset, because the checksum does not cover the offset
 	} else {
 		s.next = max(s.next, v.NextOffset())

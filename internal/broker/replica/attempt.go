@@ -189,7 +189,8 @@ func (m *attempt) checkAnswer(x *FetchedPartition, id int32, at int64, h storage
 				break
 			}
 			// Compaction removed it there, or the leader never had it.
-			if at = min(base, h.Next); at == h.Next {
+			at = min(base, h.Next)
+			if at == h.Next {
 				break
 			}
 		}

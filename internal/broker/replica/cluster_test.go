@@ -606,7 +606,8 @@ func (s *memSource) readOnce(m *member, q *FetchRequest) (*FetchAnswer, error) {
 		r, err := p.Read(ReadRequest{From: x.From, MaxBytes: int(x.MaxBytes), MinOne: true, Isolation: ReadAll,
 			CurrentLeaderEpoch: x.LeaderEpoch, LastFetchedEpoch: x.LastEpoch, AnyReplica: follower, Copies: true, Replica: s.me})
 		var damage *storage.CorruptError
-		switch out.Code, out.Start = Code(err), r.LogStart; {
+		out.Code, out.Start = Code(err), r.LogStart
+		switch {
 		case errors.As(err, &damage):
 			out.End = damage.Next
 		case err != nil || r.Slice.N == 0:
@@ -664,7 +665,8 @@ func (s *memSource) read(a *FetchAnswer, m *member, q *FetchRequest, parts []Fet
 		s.mu.Lock()
 		if out.Code != 0 || out.Diverging != nil || len(out.Records) > 0 || s.told[x.PartitionID] != news {
 			a.Partitions = append(a.Partitions, out)
-			if s.told[x.PartitionID] = news; out.Diverging != nil {
+			s.told[x.PartitionID] = news
+			if out.Diverging != nil {
 				delete(s.told, x.PartitionID) // of no use to the follower yet
 			}
 		}

@@ -209,7 +209,8 @@ func (f *fetcher) addToRequest(x *followed) {
 
 // retryLater removes the partition from the session until its back-off has ended.
 func (f *fetcher) retryLater(x *followed, now time.Time) {
-	if x.failures++; x.failures > 3 {
+	x.failures++
+	if x.failures > 3 {
 		x.p.fetchFails.Store(true)
 	}
 	if x.inSession {
@@ -362,7 +363,8 @@ func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 		f.session = 0
 		if errors.Is(err, kerr.FetchSessionIDNotFound) || errors.Is(err, kerr.InvalidFetchSessionEpoch) || errors.Is(err, kerr.FetchSessionTopicIDError) {
 			// The leader has closed the session.
-			if f.failures++; f.failures == 1 {
+			f.failures++
+			if f.failures == 1 {
 				f.restartSession()
 				return 0
 			}

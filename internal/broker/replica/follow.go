@@ -102,7 +102,8 @@ func (p *Partition) startFollowing(leader, epoch int32, log *storage.Log) {
 	p.lastTruncation = p.table.truncations.Add(1)
 	p.toldFlushed = -1
 	p.lag.Store(0)
-	if p.fetcher = p.table.fetchers.forPartition(leader, p); p.fetcher != nil {
+	p.fetcher = p.table.fetchers.forPartition(leader, p)
+	if p.fetcher != nil {
 		p.fetcher.add(p, epoch)
 	}
 }

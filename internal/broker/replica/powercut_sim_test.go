@@ -291,7 +291,8 @@ func TestKills(t *testing.T) {
 		p := w.table.Named("t", 0)
 		for i := range 10 {
 			w.produce(p, idempotent(t, 5, 0, int32(end), int(end), 1), 1)
-			if end++; i == round%10 {
+			end++
+			if i == round%10 {
 				break
 			}
 		}

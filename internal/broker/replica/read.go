@@ -72,7 +72,8 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 		res.HighWatermark = p.hw.Load() // which this may have moved
 	}
 	if r.Rack != "" && p.table.config.RackAware != nil && p.table.config.RackAware() {
-		if res.Nearer = p.nearer(r); res.Nearer != nil {
+		res.Nearer = p.nearer(r)
+		if res.Nearer != nil {
 			return res, nil
 		}
 	}
@@ -80,7 +81,8 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 		return res, nil
 	}
 	if r.Copies {
-		if res.Rest = p.table.config.Throttle.send(p, r.Replica, 0); res.Rest > 0 {
+		res.Rest = p.table.config.Throttle.send(p, r.Replica, 0)
+		if res.Rest > 0 {
 			return res, nil
 		}
 	}

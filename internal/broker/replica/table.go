@@ -379,7 +379,8 @@ func (t *Table) drop(mt *meta.Topic, i int32, refusal *kerr.Error) error {
 	}
 	x.partitions[i] = nil
 	t.all.Store(nil)
-	if x.hosted--; x.hosted == 0 {
+	x.hosted--
+	if x.hosted == 0 {
 		delete(t.topics, mt.Name)
 		delete(t.ids, mt.ID)
 	}

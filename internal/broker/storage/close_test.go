@@ -166,7 +166,8 @@ func TestDirectoryIDIsStable(t *testing.T) {
 	id := d.ID()
 	d.Abandon()
 	mem.Kill()
-	if d = openTestDir(t, mem, "/data", Events{}); d.ID() != id {
+	d = openTestDir(t, mem, "/data", Events{})
+	if d.ID() != id {
 		t.Errorf("the directory was %x, and is %x after a restart", id, d.ID())
 	}
 	if err := d.Close(); err != nil {

@@ -269,7 +269,8 @@ func (l *Log) readEpochs() (votes *epochVotes, bad, err error) {
 	case err != nil:
 		return nil, nil, err
 	default:
-		if file.entries, bad = epoch.Parse(b); bad != nil {
+		file.entries, bad = epoch.Parse(b)
+		if bad != nil {
 			return votes, bad, nil
 		}
 		file.sum = crc32.Checksum(b, castagnoli)

@@ -70,7 +70,8 @@ func (d *Dir) checkSpace(segment, n int64, now time.Time) bool {
 	if d.cfg.ReserveBytes > 0 && !d.reserved.Load() {
 		// The reserve was released for the metadata log. It is restored before other logs
 		// may use the space.
-		if d.keepReserve(); !d.reserved.Load() {
+		d.keepReserve()
+		if !d.reserved.Load() {
 			return false
 		}
 	}

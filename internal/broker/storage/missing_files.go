@@ -83,7 +83,8 @@ func (d *Dir) checkFiles(now time.Time) {
 		w.next = (w.next + 1) % len(logs)
 		d.checkFile(logs[w.next], logs[w.next].someFile(false))
 	}
-	if w.unmeasured += logsMeasuredPerCheck; w.unmeasured < len(logs) && !d.noSpace.Load() {
+	w.unmeasured += logsMeasuredPerCheck
+	if w.unmeasured < len(logs) && !d.noSpace.Load() {
 		return
 	}
 	var segment, held int64

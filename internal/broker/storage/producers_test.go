@@ -255,16 +255,19 @@ func TestDuplicateOfOldRecordsAfterRetention(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if retain(time.Now()); !known() {
+	retain(time.Now())
+	if !known() {
 		t.Error("appended twice after retention")
 	}
 	if err := l.TruncateTo(1); err != nil {
 		t.Fatal(err)
 	}
-	if retain(time.Now()); !known() {
+	retain(time.Now())
+	if !known() {
 		t.Error("appended twice after a truncation")
 	}
-	if retain(time.Now().Add(25 * time.Hour)); known() {
+	retain(time.Now().Add(25 * time.Hour))
+	if known() {
 		t.Error("still known after a day")
 	}
 }

@@ -67,7 +67,8 @@ func (l *Log) Read(from, upTo int64, maxBytes int, minOne bool) (Slice, error) {
 		if !gone {
 			return Slice{First: from, Next: from}, nil
 		}
-		if start = l.start.Load(); from < start {
+		start = l.start.Load()
+		if from < start {
 			return Slice{}, ErrOffsetOutOfRange{from, start, l.end.Load()}
 		}
 		if err := l.usable(); err != nil {
@@ -123,7 +124,8 @@ func (l *Log) Aborted(from, upTo int64) ([]AbortedTxn, error) {
 			return nil, l.readError(err)
 		}
 		var done bool
-		if found, done = index.Aborted(found, ts, from, upTo); done {
+		found, done = index.Aborted(found, ts, from, upTo)
+		if done {
 			break
 		}
 	}

@@ -66,7 +66,8 @@ func (l *Log) recover() error {
 			return err
 		}
 		err = rec.scan(f.bases[first:])
-		if again = errors.Is(err, errBatchesFollow); err != nil && !again {
+		again = errors.Is(err, errBatchesFollow)
+		if err != nil && !again {
 			return err
 		}
 	}

@@ -120,7 +120,8 @@ func (d *Dir) checkpointedOffsets() ([]checkpointed, error) {
 		if start := l.start.Load(); start > 0 && start > l.firstBase() {
 			c.start = start
 		}
-		if all = append(all, c); l.filesOpen.Load() && l.epochsDue() {
+		all = append(all, c)
+		if l.filesOpen.Load() && l.epochsDue() {
 			if err := l.writeEpochs(true); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return nil, err
 			}

@@ -113,7 +113,8 @@ func (d *Dir) seal(j sealJob) error {
 		l.sealedUpTo = max(l.sealedUpTo, j.base)
 		// Segments are sealed in order, so everything below base is durable, also in a log
 		// that is not flushed by commits.
-		if rose = j.base > l.flushed.Load(); rose {
+		rose = j.base > l.flushed.Load()
+		if rose {
 			l.flushed.Store(j.base)
 			err = d.durablePoints.set(l.key(), l.durablePointLocked(j.base), false)
 		}

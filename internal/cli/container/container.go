@@ -167,7 +167,8 @@ func keyStores(env map[string]string, readFile func(path string) ([]byte, error)
 		if err != nil {
 			return err
 		}
-		if env[s.property] = path; s.password {
+		env[s.property] = path
+		if s.password {
 			env[s.property] = strings.TrimRight(string(content), "\n") // as $(cat FILE) has it
 		}
 	}

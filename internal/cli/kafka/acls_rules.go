@@ -95,7 +95,8 @@ func (t *aclsTool) rules() ([]rule, error) {
 	for _, r := range resources {
 		operations := asked
 		if t.producer.has || t.consumer.has {
-			if operations = t.roleOperations(r.Type); operations == nil {
+			operations = t.roleOperations(r.Type)
+			if operations == nil {
 				continue
 			}
 		}

@@ -190,7 +190,8 @@ func (a *arguments) into(e *Env, words []string, ns *namespace) error {
 			return err
 		}
 		if x == nil && !strings.HasPrefix(w, "--") && len(w) > 2 {
-			if x, _ = a.match(w[:2]); x != nil {
+			x, _ = a.match(w[:2])
+			if x != nil {
 				inline, hasInline = strings.TrimPrefix(w[2:], "="), true
 			}
 		}

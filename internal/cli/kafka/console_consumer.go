@@ -134,7 +134,8 @@ func (c *consoleConsumer) run(ctx context.Context) error {
 	for c.limit < 0 || c.count < c.limit {
 		wait := maxPollWait
 		if c.patience > 0 {
-			if wait = min(wait, c.patience-time.Since(since)); wait <= 0 {
+			wait = min(wait, c.patience-time.Since(since))
+			if wait <= 0 {
 				c.env.warnf("No record within %s.", c.patience)
 				return nil
 			}

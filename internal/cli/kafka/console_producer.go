@@ -87,7 +87,8 @@ func runConsoleProducer(ctx context.Context, e *Env, args []string) error {
 	p["bootstrap.servers"] = server.value()
 	p["compression.type"] = "none"
 	if codec.has {
-		if p["compression.type"] = codec.value(); codec.value() == "" {
+		p["compression.type"] = codec.value()
+		if codec.value() == "" {
 			p["compression.type"] = "gzip"
 		}
 	}

@@ -96,7 +96,8 @@ func readLine(r *bufio.Reader) ([]byte, error) {
 			}
 			return line, nil
 		}
-		if line = append(line, b); r.Buffered() > 0 {
+		line = append(line, b)
+		if r.Buffered() > 0 {
 			// Take what is there up to the next end of line at once.
 			rest, _ := r.Peek(r.Buffered())
 			n := bytes.IndexAny(rest, "\r\n")

@@ -75,7 +75,8 @@ func (c *consoleShareConsumer) run(ctx context.Context, limit int64, patience ti
 	for last := time.Now(); (limit == -1 || c.count < limit) && ctx.Err() == nil; {
 		wait := maxPollWait
 		if patience > 0 {
-			if wait = min(wait, patience-time.Since(last)); wait <= 0 {
+			wait = min(wait, patience-time.Since(last))
+			if wait <= 0 {
 				return &exit{text: "No record within " + patience.String() + "."}
 			}
 		}

@@ -23,7 +23,8 @@ func consumerGroupRecord(rawKey, rawValue []byte) (key, value any, err error) {
 	case record.TypeExpression:
 		k = append(k, member{"regularExpression", c.Name})
 	}
-	if value = streamsRecordFields(c.Value); value != nil {
+	value = streamsRecordFields(c.Value)
+	if value != nil {
 		return k, value, nil
 	}
 	switch v := c.Value.(type) {

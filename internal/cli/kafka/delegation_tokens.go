@@ -62,7 +62,8 @@ func runDelegationTokens(ctx context.Context, e *Env, args []string) error {
 	}
 	for _, principals := range [][]string{owner.values, renewer.values} {
 		for i, p := range principals {
-			if principals[i] = strings.TrimSpace(p); !strings.Contains(p, ":") {
+			principals[i] = strings.TrimSpace(p)
+			if !strings.Contains(p, ":") {
 				return failf("expected a string in format principalType:principalName but got %s", p)
 			}
 		}

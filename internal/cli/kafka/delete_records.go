@@ -48,7 +48,8 @@ func runDeleteRecords(ctx context.Context, e *Env, args []string) error {
 		r, ok := resps.Lookup(tp.Topic, tp.Partition)
 		bad := r.Err
 		if !ok && bad == nil {
-			if bad = err; bad == nil {
+			bad = err
+			if bad == nil {
 				bad = kerr.UnknownTopicOrPartition
 			}
 		}

@@ -60,7 +60,8 @@ func decodeOffsets(r batch.Record, offset int64) (key, value string, hasKey, has
 		m := kmsg.NewGroupMetadataKey()
 		if err = m.ReadFrom(r.Key); err == nil {
 			k = ordered{{"group", m.Group}}
-			if v, err = groupValue(r.Value); v != nil {
+			v, err = groupValue(r.Value)
+			if v != nil {
 				v = unpackMembers(v.(ordered))
 			}
 		}

@@ -125,7 +125,8 @@ func (o *options) parse(args []string) error {
 		if s == nil && !strings.HasPrefix(word, "--") && name != "" {
 			// A cluster of one-letter flags; only ever seen by mistake here.
 			first, size := utf8.DecodeRuneInString(name)
-			if s = o.find(string(first)); s != nil && s.takes && len(name) > size {
+			s = o.find(string(first))
+			if s != nil && s.takes && len(name) > size {
 				inline, hasInline = name[size:], true
 			} else if s == nil {
 				name = string(first)

@@ -106,7 +106,8 @@ func (t *sharePerf) consume(ctx context.Context, m *sharePerfMember) error {
 			r.Ack(kgo.AckAccept)
 		}
 		t.consumed.Add(int64(len(records)))
-		if last = time.Now(); t.detailed.has && last.Sub(reportedAt) >= every {
+		last = time.Now()
+		if t.detailed.has && last.Sub(reportedAt) >= every {
 			t.output.Lock()
 			t.env.printf("%s for share consumer %d\n", t.line(reportedAt, last, reported, m.consumption), m.number)
 			t.output.Unlock()

@@ -167,7 +167,8 @@ func (t shareGroupsTool) printTable(columns []shareColumn, rows [][]any) {
 		cells := []string{c.title}
 		for _, row := range rows {
 			cell := fmt.Sprint(row[i])
-			if cells = append(cells, cell); c.layout == growing {
+			cells = append(cells, cell)
+			if c.layout == growing {
 				c.width = max(c.width, len([]rune(cell)))
 			}
 		}

@@ -83,7 +83,8 @@ type nodeConf struct {
 func readNodeConf(p client.Properties) (nodeConf, error) {
 	words := func(name string) (out []string) {
 		for _, w := range strings.Split(p[name], ",") {
-			if w = strings.TrimSpace(w); w != "" {
+			w = strings.TrimSpace(w)
+			if w != "" {
 				out = append(out, w)
 			}
 		}

@@ -58,7 +58,8 @@ func foundingUser(m client.Mechanism, text string) (r meta.ScramRecord, err erro
 	}
 	r.Mechanism, r.Iterations = m.Code, client.MinScramIterations
 	var named bool
-	if r.Name, named = take("name"); !named {
+	r.Name, named = take("name")
+	if !named {
 		return r, failf("You must supply 'name' to add-scram")
 	}
 	if r.Name == "" {

@@ -176,7 +176,8 @@ func (t *streamsGroupsTool) printLags(ctx context.Context, g *describedStreams) 
 		var at, epoch any = noValue, noValue
 		from := starts[tp.Topic][tp.Partition].Offset
 		if o, ok := committed[tp]; ok {
-			if at, from = o.At, o.At; o.LeaderEpoch >= 0 {
+			at, from = o.At, o.At
+			if o.LeaderEpoch >= 0 {
 				epoch = o.LeaderEpoch
 			}
 		}

@@ -109,7 +109,8 @@ func runVerifiableProducer(ctx context.Context, e *Env, args []string) error {
 		if ns.has("repeatingKeys") {
 			k := fmt.Sprint(key)
 			rec.Key, keyText = []byte(k), k
-			if key++; key == ns.int("repeatingKeys") {
+			key++
+			if key == ns.int("repeatingKeys") {
 				key = 0
 			}
 		}

@@ -150,7 +150,8 @@ func (v *verifiableShareConsumer) acknowledge(ctx context.Context, records []*kg
 		if len(v.pattern) > 0 {
 			name = v.pattern[(r.Offset+renewals)%int64(len(v.pattern))]
 		}
-		if counts[name]++; name == "RENEW" {
+		counts[name]++
+		if name == "RENEW" {
 			renewed = append(renewed, r)
 		}
 		r.Ack(ackStatuses[name])

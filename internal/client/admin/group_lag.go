@@ -72,7 +72,8 @@ func GroupsWithLag(ctx context.Context, cl *kgo.Client, ids []string) ([]*Group,
 		g.Subscribed = SortedSet(append(g.Subscribed, client.TopicsOf(slices.Collect(maps.Keys(positions[g.ID])))...))
 		topics = append(topics, g.Subscribed...)
 	}
-	if topics = SortedSet(topics); len(topics) == 0 {
+	topics = SortedSet(topics)
+	if len(topics) == 0 {
 		return groups, nil
 	}
 	starts, err := a.ListStartOffsets(ctx, topics...)
@@ -124,7 +125,8 @@ func groupPositions(ctx context.Context, a *kadm.Client, groups []*Group) (map[s
 		own := map[client.TopicPartition]groupPosition{}
 		all[g.ID], g.Err = own, cmp.Or(g.Err, shared[g.ID].Err, commits[g.ID].Err)
 		add := func(topic string, partition int32, p groupPosition, err error) {
-			if g.Err = cmp.Or(g.Err, err); err == nil {
+			g.Err = cmp.Or(g.Err, err)
+			if err == nil {
 				own[client.TopicPartition{Topic: topic, Partition: partition}] = p
 			}
 		}

@@ -68,7 +68,8 @@ func NewSender(client *kgo.Client, o Options) *Sender {
 // or an error if it could not begin.
 func (s *Sender) Send(ctx context.Context, targets []*Target) (failed []*Target, err error) {
 	finished := func(t *Target) bool { return len(t.Batches) == 0 }
-	if targets = slices.DeleteFunc(slices.Clone(targets), finished); len(targets) == 0 {
+	targets = slices.DeleteFunc(slices.Clone(targets), finished)
+	if len(targets) == 0 {
 		return nil, nil
 	}
 	if err := s.prepare(ctx, targets); err != nil {
@@ -111,7 +112,8 @@ func (s *Sender) sendTo(ctx context.Context, leader int32, targets []*Target) {
 func (s *Sender) fitRequest(targets []*Target) []*Target {
 	size := 0
 	for i, t := range targets {
-		if size += t.Batches[0].builder.Size(); i > 0 && s.MaxRequestBytes > 0 && size > s.MaxRequestBytes {
+		size += t.Batches[0].builder.Size()
+		if i > 0 && s.MaxRequestBytes > 0 && size > s.MaxRequestBytes {
 			return targets[:i]
 		}
 	}
@@ -162,7 +164,8 @@ func (s *Sender) encodeFirstBatch(t *Target) (batch.View, error) {
 		t.producer, t.sequence = s.id, 0
 	}
 	b := t.Batches[0]
-	if b.attempts++; !s.NotIdempotent {
+	b.attempts++
+	if !s.NotIdempotent {
 		b.builder.SetProducer(s.id.id, s.id.epoch, t.sequence)
 		b.builder.SetTransactional(s.TransactionalID != nil)
 	}

@@ -53,7 +53,8 @@ func (t *Target) Err() error { return t.wrap(t.err) }
 
 // accept applies the broker's answer to the first batch.
 func (t *Target) accept(result kmsg.ProduceResponseTopicPartition) {
-	if t.err = kerr.ErrorForCode(result.ErrorCode); t.err != nil && !errors.Is(t.err, kerr.DuplicateSequenceNumber) {
+	t.err = kerr.ErrorForCode(result.ErrorCode)
+	if t.err != nil && !errors.Is(t.err, kerr.DuplicateSequenceNumber) {
 		if !BlamesRecord(t.err) {
 			t.leader = -1
 		}

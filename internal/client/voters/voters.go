@@ -47,7 +47,8 @@ func Promote(ctx context.Context, cl *kgo.Client, id int32) (r Promoted, err err
 		if part, nodes, err = client.DescribeQuorum(ctx, cl.Request); err != nil {
 			return r, err
 		}
-		if voter, observer = find(part.CurrentVoters), find(part.Observers); observer != nil {
+		voter, observer = find(part.CurrentVoters), find(part.Observers)
+		if observer != nil {
 			break
 		}
 		if time.Now().After(deadline) {

@@ -87,7 +87,8 @@ func (t *tokens) skip() {
 // number reads what begins with a digit, a point or a sign. Its text does not matter, because it is
 // valid nowhere.
 func (t *tokens) number() token {
-	if t.at++; t.text[t.start] == '-' && (!isDigit(t.peek(0)) || t.peek(0) == '-') {
+	t.at++
+	if t.text[t.start] == '-' && (!isDigit(t.peek(0)) || t.peek(0) == '-') {
 		return token{other, "-"}
 	}
 	for isDigit(t.peek(0)) && t.peek(0) != '-' {

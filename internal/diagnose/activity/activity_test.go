@@ -30,7 +30,8 @@ func catchUp(t *testing.T, m *Mirror, r *Report) (pages, size int) {
 		if err == nil {
 			_, from, err = m.Apply(page)
 		}
-		if size += len(page); err != nil || len(page) > pageBytes*11/10 {
+		size += len(page)
+		if err != nil || len(page) > pageBytes*11/10 {
 			t.Fatalf("a page of %d bytes: %v", len(page), err)
 		}
 	}
@@ -62,7 +63,8 @@ func TestMirrorGetsOnlyDifferences(t *testing.T) {
 			t.Errorf("%d topics were replaced, %d remain", len(got), len(decoded(m.Topics)))
 		}
 	}
-	if m.Set(first); !reflect.DeepEqual(decoded(m.Topics), decoded(before)) || !reflect.DeepEqual(m.Groups[group.ID], group) {
+	m.Set(first)
+	if !reflect.DeepEqual(decoded(m.Topics), decoded(before)) || !reflect.DeepEqual(m.Groups[group.ID], group) {
 		t.Errorf("the first report was set, and there are %d topics and the groups %v", len(decoded(m.Topics)), m.Groups)
 	}
 }
@@ -80,7 +82,8 @@ func FuzzMirror(f *testing.F) {
 		m := NewMirror()
 		_, _, _ = m.Apply(page)
 		catchUp(t, m, new(Report))
-		if catchUp(t, m, r); !reflect.DeepEqual(decoded(m.Topics), map[string]*Topic{"t": topic}) || len(m.Groups) > 0 {
+		catchUp(t, m, r)
+		if !reflect.DeepEqual(decoded(m.Topics), map[string]*Topic{"t": topic}) || len(m.Groups) > 0 {
 			t.Errorf("topics %v, groups %v", decoded(m.Topics), m.Groups)
 		}
 	})
@@ -95,7 +98,8 @@ func TestHistory(t *testing.T) {
 	if sum := Sum(1000, 1001, h, History{{Slot: 1000, Written: 5, Latency: 1}}); len(h) != Slots || !slices.Equal(sum, want) {
 		t.Errorf("%d samples, sum %v", len(h), sum)
 	}
-	if h = h.With(Sample{Slot: 5}); len(h) != 1 {
+	h = h.With(Sample{Slot: 5})
+	if len(h) != 1 {
 		t.Errorf("%d samples after the clock was set back", len(h))
 	}
 }

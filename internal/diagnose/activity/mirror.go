@@ -72,7 +72,8 @@ func (m *Mirror) replace(i int, content []byte) bool {
 	for all := (fields.Reader{B: content}); !all.Whole(); {
 		entry := all.Bytes()
 		sum, r := xxhash.Sum64(entry), &fields.Reader{B: entry}
-		switch checksum += sum; r.Byte() {
+		checksum += sum
+		switch r.Byte() {
 		case topicEntry:
 			topics = append(topics, r.B)
 			readTopic(r, &decoded)

@@ -153,7 +153,8 @@ func (h *History) Moved(topic string, partition int32, to string) {
 	if r == nil {
 		return
 	}
-	if r.Moved++; len(r.Moves) < maxMoves {
+	r.Moved++
+	if len(r.Moves) < maxMoves {
 		r.Moves = append(r.Moves, Move{shorten(topic), partition, shorten(to)})
 	}
 }

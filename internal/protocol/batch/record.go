@@ -98,7 +98,8 @@ func (r *Record) parse(b []byte) int {
 		return -1
 	}
 	r.headers = b[i:]
-	if i = skipHeaders(b, i, r.headerCount); i != end {
+	i = skipHeaders(b, i, r.headerCount)
+	if i != end {
 		return -1
 	}
 	return end

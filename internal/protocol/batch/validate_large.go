@@ -99,7 +99,8 @@ type bounded struct {
 
 func (b *bounded) Read(p []byte) (int, error) {
 	n, err := b.in.Read(p)
-	switch b.left -= n; {
+	b.left -= n
+	switch {
 	case b.left < 0, errors.Is(err, zstd.ErrWindowSizeExceeded):
 		return 0, ErrTooLarge
 	case err == nil || errors.Is(err, io.EOF):
@@ -140,7 +141,8 @@ func (s *stream) number(most int) int64 {
 			return 0
 		}
 		s.rest--
-		if u |= uint64(c&0x7f) << (7 * i); c < 0x80 {
+		u |= uint64(c&0x7f) << (7 * i)
+		if c < 0x80 {
 			if most == 5 && u > 1<<32-1 || i == 9 && c > 1 {
 				break
 			}
@@ -174,7 +176,8 @@ func walkStream(in io.Reader, count int32, base int64, r *Rules) (walked, error)
 	s := stream{in: bufio.NewReaderSize(in, streamBuffer)}
 	for k := range count {
 		length := s.number(5)
-		if s.rest = length; length < 1 {
+		s.rest = length
+		if length < 1 {
 			s.fail(errMalformed)
 		}
 		if most := r.maxRecord(); s.err == nil && length > int64(most) {

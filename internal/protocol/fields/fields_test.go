@@ -90,7 +90,8 @@ func TestReaderLimits(t *testing.T) {
 		"huge length": func(r *Reader) { r.B = long; r.Bytes() },
 	} {
 		r := Reader{B: []byte("\x05hello")}
-		if f(&r); !r.Bad {
+		f(&r)
+		if !r.Bad {
 			t.Errorf("%s: accepted", name)
 		}
 	}

@@ -73,7 +73,8 @@ func parseHeader(frame []byte, kind func(key, version int16) (Kind, bool)) (head
 		return h, k, nil, errShortHeader
 	}
 	if k.FlexibleHeader {
-		if r.Tags(nil); r.Bad {
+		r.Tags(nil)
+		if r.Bad {
 			return h, k, nil, errBadTags
 		}
 	}

@@ -29,7 +29,8 @@ func TestLoginFlood(t *testing.T) {
 				Handler: &loginHandler{}, NeedsLogin: func(string) bool { return true }, LoginTimeout: time.Minute, IdleAfter: time.Hour,
 				Secure: func(nc net.Conn, _ string) (net.Conn, string, error) {
 					secure := useTLS.Load()
-					if accepted.Add(1); !secure {
+					accepted.Add(1)
+					if !secure {
 						return nc, "", nil
 					}
 					c := tls.Server(nc, &tls.Config{MinVersion: tls.VersionTLS12})

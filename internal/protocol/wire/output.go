@@ -147,7 +147,8 @@ func (o *output) ensureBuffer() {
 	if o.buf != nil {
 		return
 	}
-	if o.buf = o.c.s.pool.tryGet(outBuffer); o.buf == nil {
+	o.buf = o.c.s.pool.tryGet(outBuffer)
+	if o.buf == nil {
 		// The budget is used up, but responses must be written to release memory.
 		o.buf = &buffer{b: make([]byte, 1<<10), class: unpooled}
 	}

@@ -39,7 +39,8 @@ func (c *Conn) serve(frame []byte) bool {
 		// It may wait for long, and must not hold a buffer of 64 KiB for a few bytes.
 		ctx = c.parked
 		if len(c.input.b) == connBuffer && 2*(c.end-c.start) <= 16<<10 {
-			if own = c.pool.exchange(len(body)); own != nil {
+			own = c.pool.exchange(len(body))
+			if own != nil {
 				body = own.b[:copy(own.b, body)]
 				c.shrinkBuffer()
 			}

@@ -345,7 +345,8 @@ func (s *Server) removeConn(c *Conn) {
 	s.mu.Lock()
 	delete(s.conns, c)
 	s.perListener[c.listener]--
-	if s.perIP[c.ip]--; s.perIP[c.ip] <= 0 {
+	s.perIP[c.ip]--
+	if s.perIP[c.ip] <= 0 {
 		delete(s.perIP, c.ip)
 	}
 	s.signalRoomLocked()

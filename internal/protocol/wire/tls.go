@@ -67,7 +67,8 @@ func (s *tlsSocket) Read(b []byte) (int, error) {
 		}
 	}
 	n := copy(b, s.in.b[s.start:s.end])
-	if s.start += n; s.start == s.end {
+	s.start += n
+	if s.start == s.end {
 		s.releaseInput()
 	}
 	return n, nil
@@ -76,7 +77,8 @@ func (s *tlsSocket) Read(b []byte) (int, error) {
 // fillFD reads as much as fits in a buffer. If there is nothing to read, it returns false, to be
 // called again when the socket is readable.
 func (s *tlsSocket) fillFD(fd uintptr) bool {
-	if s.in = s.c.s.pool.tryGet(connBuffer); s.in == nil {
+	s.in = s.c.s.pool.tryGet(connBuffer)
+	if s.in == nil {
 		return true
 	}
 	n, err := readSocket(fd, s.in.b)

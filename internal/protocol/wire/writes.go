@@ -32,7 +32,8 @@ func (c *Conn) NoteWrite(w Write) {
 		if s.earlier == nil {
 			s.earlier = map[string]Write{}
 		}
-		if s.earlier[s.last.Topic] = s.last; len(s.earlier) > maxWrittenTopics {
+		s.earlier[s.last.Topic] = s.last
+		if len(s.earlier) > maxWrittenTopics {
 			for topic := range s.earlier { // any one
 				delete(s.earlier, topic)
 				break

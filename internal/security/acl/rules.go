@@ -191,7 +191,8 @@ func (r *Rights) findTables() {
 			}
 		}
 	}
-	if add(Everybody); r.who.Principal != Everybody {
+	add(Everybody)
+	if r.who.Principal != Everybody {
 		add(r.who.Principal)
 	}
 	own := len(r.tables)

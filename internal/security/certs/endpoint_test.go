@@ -68,7 +68,8 @@ func handshake(t testing.TB, server, client *tls.Config) (name string, atServer,
 	}
 	_ = nc.SetDeadline(time.Now().Add(20 * time.Second))
 	s := tls.Server(nc, server)
-	if atServer = s.Handshake(); atServer == nil {
+	atServer = s.Handshake()
+	if atServer == nil {
 		if peers := s.ConnectionState().PeerCertificates; len(peers) > 0 {
 			name = Subject(peers[0])
 		}

@@ -27,7 +27,8 @@ func parsePEM(b []byte, password string) (contents, error) {
 	var c contents
 	for {
 		var block *pem.Block
-		if block, b = pem.Decode(b); block == nil {
+		block, b = pem.Decode(b)
+		if block == nil {
 			break
 		}
 		switch {

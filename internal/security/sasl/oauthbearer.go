@@ -69,7 +69,8 @@ func parseBearerMessage(message []byte) (as, token string, err error) {
 	if header != "n," {
 		escaped, named := strings.CutPrefix(header, "n,a=")
 		var valid bool
-		if as, valid = unescape(escaped); !named || !valid {
+		as, valid = unescape(escaped)
+		if !named || !valid {
 			return "", "", errors.New("the GS2 header is invalid")
 		}
 	}

@@ -26,7 +26,8 @@ type aclForm struct {
 func (in aclForm) entries() (all []client.ACL, err error) {
 	a := client.ACL{Principal: strings.TrimSpace(in.Principal), Host: cmp.Or(strings.TrimSpace(in.Host), "*"), Permission: kmsg.ACLPermissionTypeAllow}
 	a.Name, a.Pattern = strings.TrimSpace(in.Name), kmsg.ACLResourcePatternTypeLiteral
-	if a.Type, err = kmsg.ParseACLResourceType(in.Resource); a.Type == kmsg.ACLResourceTypeCluster {
+	a.Type, err = kmsg.ParseACLResourceType(in.Resource)
+	if a.Type == kmsg.ACLResourceTypeCluster {
 		a.Name = acl.ClusterName
 	}
 	if err != nil || a.Principal == "" || strings.HasSuffix(a.Principal, ":") || a.Name == "" || len(in.Operations) == 0 {
@@ -88,7 +89,8 @@ func aclCommand(verb string, entries []client.ACL) string {
 	if a.Pattern == kmsg.ACLResourcePatternTypePrefixed {
 		a.Name += "*"
 	}
-	if pattern += " --" + aclWord(a.Type.String()); a.Type != kmsg.ACLResourceTypeCluster {
+	pattern += " --" + aclWord(a.Type.String())
+	if a.Type != kmsg.ACLResourceTypeCluster {
 		pattern, args = pattern+" {}", append(args, a.Name)
 	}
 	if a.Host != "*" {

@@ -34,7 +34,8 @@ func listUsers(c *call, _ none) (rows []userRow, err error) {
 	}
 	counts, roles := map[string]int{}, map[string][]string{}
 	for _, e := range entries {
-		if counts[e.Principal]++; e.IsBinding() && e.Permission == acl.Allow {
+		counts[e.Principal]++
+		if e.IsBinding() && e.Permission == acl.Allow {
 			roles[e.Principal] = append(roles[e.Principal], strings.TrimPrefix(e.Name, acl.RolePrefix))
 		}
 	}

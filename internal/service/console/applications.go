@@ -154,7 +154,8 @@ func readApplication(c *call, in groupName) (d applicationDetail, err error) {
 		}
 		topology, description, d.Tasks = described.Topology.Subtopologies, described.TopologyDescription, applicationTasks(described.Members)
 	}
-	if d.Inferred = len(topology) == 0; d.Inferred {
+	d.Inferred = len(topology) == 0
+	if d.Inferred {
 		topology = append(topology, inferSubtopology(g, internalTopics(s, v)[g.ID]))
 	}
 	topics := func(names []string, infos ...kmsg.TopicInfo) (all []applicationTopic) {

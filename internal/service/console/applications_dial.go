@@ -102,7 +102,8 @@ func (in instance) get(ctx context.Context, path string) (status int, body []byt
 		return 0, nil, err
 	}
 	transport := &http.Transport{DialContext: (&net.Dialer{Timeout: instanceTimeout, Control: in.checkAddress}).DialContext, DisableKeepAlives: true}
-	if req.URL.Scheme, req.URL.Host = "http", in.address(); in.tls != nil {
+	req.URL.Scheme, req.URL.Host = "http", in.address()
+	if in.tls != nil {
 		req.URL.Scheme, transport.TLSClientConfig = "https", in.tls.Client(in.host)
 	}
 	resp, err := transport.RoundTrip(req)
@@ -110,7 +111,8 @@ func (in instance) get(ctx context.Context, path string) (status int, body []byt
 		return 0, nil, err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	if body, err = io.ReadAll(io.LimitReader(resp.Body, maxInstanceAnswer+1)); len(body) > maxInstanceAnswer {
+	body, err = io.ReadAll(io.LimitReader(resp.Body, maxInstanceAnswer+1))
+	if len(body) > maxInstanceAnswer {
 		err = errors.New("the answer has more than 4 MiB")
 	}
 	return resp.StatusCode, body, err

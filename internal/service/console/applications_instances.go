@@ -120,7 +120,8 @@ func readApplicationFigures(c *call, in groupName) (applicationFigures, error) {
 	var asking sync.WaitGroup
 	for i, in := range all {
 		asking.Go(func() {
-			if states[i][0], errs[i] = in.state(c.ctx); errs[i] == nil && sleep(c.ctx, rateWindow, nil) {
+			states[i][0], errs[i] = in.state(c.ctx)
+			if errs[i] == nil && sleep(c.ctx, rateWindow, nil) {
 				states[i][1], errs[i] = in.state(c.ctx)
 			}
 		})

@@ -81,7 +81,8 @@ func (c *call) newestAuditRecords(topic string) (records []audit.Record, err err
 			at = end.Offset
 			for _, r := range batch {
 				var parsed audit.Record
-				if at, size = r.Offset+1, size+len(r.Value); json.Unmarshal(r.Value, &parsed) == nil && parsed.ID != "" {
+				at, size = r.Offset+1, size+len(r.Value)
+				if json.Unmarshal(r.Value, &parsed) == nil && parsed.ID != "" {
 					records = append(records, parsed)
 				}
 			}

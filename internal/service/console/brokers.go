@@ -93,7 +93,8 @@ func brokerRowOf(b *source.Broker) brokerRow {
 		Size: source.Unknown, Fullest: source.Unknown, Draining: b.Draining, health: healthOf("", "In service"),
 	}
 	for _, d := range diskRows(b, func(string) bool { return false }) {
-		if row.Size, row.Fullest = b.Size, max(row.Fullest, d.Used); d.Urgency > row.Urgency {
+		row.Size, row.Fullest = b.Size, max(row.Fullest, d.Used)
+		if d.Urgency > row.Urgency {
 			row.health, row.DiskSeverity = d.health, d.Severity
 		}
 	}

@@ -219,7 +219,8 @@ func cordonDisk(c *call, in struct {
 	if err != nil {
 		return nil, err
 	}
-	if p.Summary, p.Rows = in.Path+" gets new replicas again.", nil; in.Cordon {
+	p.Summary, p.Rows = in.Path+" gets new replicas again.", nil
+	if in.Cordon {
 		p.Summary = in.Path + " keeps its replicas and gets no new ones."
 	}
 	if everything {

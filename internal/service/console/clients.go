@@ -43,7 +43,8 @@ func (c *call) newClient(p service.Person, more ...kgo.Opt) (*kgo.Client, error)
 	if err != nil {
 		return nil, err
 	}
-	if options = slices.Concat(options, []kgo.Opt{kgo.DisableClientMetrics(), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(100 * time.Millisecond)}, more); !c.applying {
+	options = slices.Concat(options, []kgo.Opt{kgo.DisableClientMetrics(), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(100 * time.Millisecond)}, more)
+	if !c.applying {
 		options = append(options, kgo.MaxVersions(readingVersions()))
 	}
 	return kgo.NewClient(options...)

@@ -110,14 +110,16 @@ func TestFullDiskIsOneCause(t *testing.T) {
 	v.await("overview", `{}`, "The disk of broker 1 is full", `"problems":1`)
 	v.call("topics", `{"show":"problems"}`, "10 on a full disk")
 	families, err := f.broker.Services().Metrics().(prometheus.Gatherer).Gather()
-	if f.check(err); !regexp.MustCompile(`gregor_cause_active.*"disk_full"`).MatchString(fmt.Sprint(families)) {
+	f.check(err)
+	if !regexp.MustCompile(`gregor_cause_active.*"disk_full"`).MatchString(fmt.Sprint(families)) {
 		t.Error("the metrics lack the cause")
 	}
 	f.broker.FreeDisk()
 }
 
 func TestCluster(t *testing.T) {
-	if t.Parallel(); testing.Short() {
+	t.Parallel()
+	if testing.Short() {
 		t.Skip("it takes some seconds")
 	}
 	c := brokertest.StartCluster(t, 3, brokertest.Override("metadata.log.max.record.bytes.between.snapshots=1024"))

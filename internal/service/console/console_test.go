@@ -58,7 +58,8 @@ func TestRequestLimits(t *testing.T) {
 		for tag, want := range map[string]int{"": 200, file.tag: 304} {
 			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "http://localhost/"+name, nil)
 			r.Header.Set("If-None-Match", tag)
-			if f.console.ServeHTTP(w, r); w.Code != want || w.Header().Get("Content-Security-Policy") == "" || strings.HasPrefix(w.Body.String(), "\x1f\x8b") {
+			f.console.ServeHTTP(w, r)
+			if w.Code != want || w.Header().Get("Content-Security-Policy") == "" || strings.HasPrefix(w.Body.String(), "\x1f\x8b") {
 				t.Errorf("%s: %d %v", name, w.Code, w.Header())
 			}
 		}

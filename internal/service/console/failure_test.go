@@ -44,7 +44,8 @@ func TestPlansNameTheMissingRight(t *testing.T) {
 		{"topic/delete", `{"topic":"t"}`, "DELETE on topic t", "delete --topic t", kmsg.ACLOperationDelete, cluster, acl.ClusterName, true},
 	} {
 		v.expect(http.StatusForbidden, c.route, c.input, "User:ann needs the right "+c.right, "gregor acl why ann "+c.why)
-		if f.grant("ann", c.op, c.on, c.name); c.applies {
+		f.grant("ann", c.op, c.on, c.name)
+		if c.applies {
 			v.call(c.route+"?apply=t", c.input)
 		}
 	}

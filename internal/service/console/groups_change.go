@@ -87,7 +87,8 @@ func seekGroup(c *call, in struct{ Group, Topic, Partitions, To string }) (*plan
 		}
 	}
 	p := seekPlan(g.Committed(), target)
-	if p.Command = command; g.Type == admin.ShareGroup {
+	p.Command = command
+	if g.Type == admin.ShareGroup {
 		p.Warning = "The group forgets which records after the new offsets it has acknowledged."
 	}
 	p.apply = func() error { return admin.SetOffsets(c.ctx, c.client(), g.ID, g.Type == admin.ShareGroup, target) }

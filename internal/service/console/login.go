@@ -84,7 +84,8 @@ func (c *call) beginSession(with service.Credentials) error {
 	case err != nil:
 		return err
 	}
-	if s.Principal, s.Groups = p.Principal, p.Groups; !p.Expires.IsZero() && p.Expires.Before(s.Until) {
+	s.Principal, s.Groups = p.Principal, p.Groups
+	if !p.Expires.IsZero() && p.Expires.Before(s.Until) {
 		s.Until = p.Expires
 	}
 	return c.writeSession(s)

@@ -119,7 +119,8 @@ func (c *call) askProvider(method, address string, form url.Values, result any) 
 	if err != nil {
 		return err
 	}
-	if req.Close = true; form != nil {
+	req.Close = true
+	if form != nil {
 		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 		if secret := c.settings.Text("oidc.client.secret"); secret != "" {
 			req.SetBasicAuth(url.QueryEscape(form.Get("client_id")), url.QueryEscape(secret)) // RFC 6749, 2.3.1

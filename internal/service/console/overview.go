@@ -85,7 +85,8 @@ func readOverview(c *call, _ none) (overview, error) {
 	if q := s.Facts.Quorum; len(q.Voters) > 0 && !q.Leaderless {
 		o.Controller = q.Leader
 	}
-	if o.Reports = slices.ContainsFunc(s.Brokers, func(b source.Broker) bool { return b.Reports }); o.Reports {
+	o.Reports = slices.ContainsFunc(s.Brokers, func(b source.Broker) bool { return b.Reports })
+	if o.Reports {
 		o.Lost, _ = s.Facts.LostRecords()
 	}
 	return o, nil

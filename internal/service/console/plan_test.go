@@ -45,7 +45,8 @@ func TestPlansHaveCommands(t *testing.T) {
 		{"schema/compatibility", `{"subject":"a b","level":"FULL"}`, "gregor schema compatibility 'a b' --set FULL"},
 	} {
 		var p struct{ Command string }
-		if f.check(json.Unmarshal([]byte(v.call(c[0], c[1])), &p)); p.Command != c[2] {
+		f.check(json.Unmarshal([]byte(v.call(c[0], c[1])), &p))
+		if p.Command != c[2] {
 			t.Errorf("%s %s: got %q, want %q", c[0], c[1], p.Command, c[2])
 		}
 	}

@@ -101,7 +101,8 @@ func showRecord(c *call, at recordAddress) (recordDetail, error) {
 	visible := c.visible()
 	for _, g := range c.seen.Groups {
 		if committed := g.Committed(r.Topic, r.Partition); committed >= 0 && visible.Group(g.ID) {
-			if d.Groups++; committed <= r.Offset {
+			d.Groups++
+			if committed <= r.Offset {
 				d.Waiting = append(d.Waiting, g.ID)
 			}
 		}
@@ -135,7 +136,8 @@ func (r *topicReader) part(ctx context.Context, d record.Data, size int) recordP
 
 func recordSchemaTitle(v *registryclient.Value) string {
 	format := map[string]string{"PROTOBUF": "Protobuf", "JSON": "JSON Schema"}[string(v.Format)]
-	if format = cmp.Or(format, "Avro"); v.Subject == "" {
+	format = cmp.Or(format, "Avro")
+	if v.Subject == "" {
 		return fmt.Sprintf("%s, schema %d", format, v.ID)
 	}
 	return fmt.Sprintf("%s, %s v%d", format, v.Subject, v.Version)

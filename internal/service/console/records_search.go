@@ -178,7 +178,8 @@ func searchRecords(c *call, q recordQuery, send func(recordProgress) error) erro
 func (s *recordSearch) nextRows(ctx context.Context, wanted int) (rows []record.Preview, err error) {
 	for start := time.Now(); err == nil && len(rows) < wanted && !s.Done() && time.Since(start) < record.UpdatePeriod; {
 		var r *kgo.Record
-		if r, err = s.Step(ctx); r != nil {
+		r, err = s.Step(ctx)
+		if r != nil {
 			rows = append(rows, s.filter.Preview(r))
 		}
 	}
@@ -213,7 +214,8 @@ func listRecordFields(c *call, in recordSource) ([]string, error) {
 	fields := record.Fields{}
 	for seen := 0; err == nil && seen < recordsForFields && !s.Done(); {
 		var r *kgo.Record
-		if r, err = s.Step(c.ctx); r != nil {
+		r, err = s.Step(c.ctx)
+		if r != nil {
 			fields.Add(s.decoder, r)
 			seen++
 		}

@@ -82,7 +82,8 @@ func (in recordsToSend) compose(e *record.Encoder) ([]*kgo.Record, error) {
 func sendPlan(records []*kgo.Record) *plan {
 	size, tombstones := 0, 0
 	for _, r := range records {
-		if size += len(r.Key) + len(r.Value); r.Value == nil {
+		size += len(r.Key) + len(r.Value)
+		if r.Value == nil {
 			tombstones++
 		}
 	}

@@ -181,7 +181,8 @@ func (c *call) serveRoute(name string) error {
 	case !ok:
 		return notFound("There is no such route.")
 	}
-	if c.route = r; !c.readSession() && !r.public {
+	c.route = r
+	if !c.readSession() && !r.public {
 		return errNoSession
 	}
 	input, err := io.ReadAll(http.MaxBytesReader(c.w, c.r.Body, cmp.Or(r.maxBody, defaultMaxBody)))

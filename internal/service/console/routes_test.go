@@ -90,7 +90,8 @@ func (e routeExample) read(v *visitor, body io.Reader) (text string) {
 	}
 	for lines := bufio.NewReader(body); ; {
 		line, err := lines.ReadString('\n')
-		if text += line; err != nil {
+		text += line
+		if err != nil {
 			if !errors.Is(err, io.EOF) {
 				v.t.Errorf("%s: %v after %.500s", e.route, err, text)
 			}

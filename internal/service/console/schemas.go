@@ -37,7 +37,8 @@ func init() {
 func (c *call) askRegistry(method, path string, in, out any) error {
 	needed := acl.Describe
 	if method != http.MethodGet && !strings.HasPrefix(path, "/compatibility/") {
-		if needed = acl.Alter; !c.applying {
+		needed = acl.Alter
+		if !c.applying {
 			return errViewOnly
 		}
 	}

@@ -141,7 +141,8 @@ func switchChanges(c *call, in struct{ Allow bool }) (none, error) {
 		return none{}, fail(http.StatusForbidden, "This console makes no changes (gregor.console.changes=never).")
 	}
 	s := c.session
-	if s.ChangesUntil = (time.Time{}); in.Allow {
+	s.ChangesUntil = (time.Time{})
+	if in.Allow {
 		s.ChangesUntil = time.Now().Add(changesTime)
 	}
 	if !c.loginRequired() {

@@ -59,7 +59,8 @@ func TestPeopleSeeWhatTheyMayDescribe(t *testing.T) {
 	}
 	f.grant("bob", kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, "open")
 	s, err := source.Once(t.Context(), f.broker.User("bob"))
-	if f.check(err); len(s.Topics) != 1 || s.Topics[0].Partitions[0].End != 3 || s.Brokers[0].Silent {
+	f.check(err)
+	if len(s.Topics) != 1 || s.Topics[0].Partitions[0].End != 3 || s.Brokers[0].Silent {
 		t.Errorf("without a report bob gets %+v", s)
 	}
 }

@@ -23,7 +23,8 @@ import (
 
 // parseNumber reads a field of a form. An empty one is -1.
 func parseNumber(field, text string, least, most int64) (int64, error) {
-	if text = strings.TrimSpace(text); text == "" {
+	text = strings.TrimSpace(text)
+	if text == "" {
 		return -1, nil
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
@@ -65,7 +66,8 @@ func createTopic(c *call, in struct{ Topic, Partitions, Replicas, Settings strin
 	}
 	for line := range strings.Lines(in.Settings) {
 		key, value, ok := strings.Cut(line, "=")
-		if key, value = strings.TrimSpace(key), strings.TrimSpace(value); ok {
+		key, value = strings.TrimSpace(key), strings.TrimSpace(value)
+		if ok {
 			settings[key], args = &value, append(args, key+"="+value)
 		} else if key != "" {
 			return nil, invalid("The setting %.50q is not name=value.", key)

@@ -10,7 +10,8 @@ import (
 )
 
 func TestLossIsUnknownWithoutTheBroker(t *testing.T) {
-	if t.Parallel(); testing.Short() {
+	t.Parallel()
+	if testing.Short() {
 		t.Skip("it takes some seconds")
 	}
 	c := brokertest.StartCluster(t, 3)

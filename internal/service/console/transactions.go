@@ -53,7 +53,8 @@ func listTransactions(c *call, _ none) (rows []transactionRow, err error) {
 	v, waiting := c.visible(), map[string][]string{}
 	age := func(t time.Time) time.Duration { return max(s.At.Sub(t), 0).Round(time.Second) }
 	for _, t := range s.Facts.Restricted(v).Transactions {
-		if waiting[t.ID] = append(waiting[t.ID], t.Waiting...); t.ID == "" {
+		waiting[t.ID] = append(waiting[t.ID], t.Waiting...)
+		if t.ID == "" {
 			rows = append(rows, transactionRow{
 				Name: fmt.Sprintf("Producer %d in %s-%d", t.Producer, t.Topic, t.Partition), Target: transactionName{"", t.Topic, t.Partition}, Producer: view.Int64(t.Producer),
 				Open: age(t.Since), Timeout: source.Unknown, Topics: []string{t.Topic}, Partitions: 1, Waiting: t.Waiting, health: healthOf(diagnose.Problem, "Hanging"),

@@ -90,7 +90,8 @@ func TestSlowSendersUseUpOnlyTheirShare(t *testing.T) {
 	_, c := collectorWith(t, "buffer.bytes=200000", "proxies=127.0.0.1", "requests.per.second=0")
 	large := "[]" + strings.Repeat(" ", 40_000)
 	for status, slow := 0, 0; status != 503; status, _ = c.do(view, large) {
-		if slow++; slow > 500 {
+		slow++
+		if slow > 500 {
 			t.Fatal("slow senders are not limited")
 		}
 		conn, err := net.Dial("tcp", strings.TrimPrefix(c.url, "http://"))

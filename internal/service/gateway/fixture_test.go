@@ -140,7 +140,8 @@ func (c caller) await(request, body, part string) string {
 func hasInOrder(text string, parts ...string) bool {
 	for _, part := range parts {
 		var found bool
-		if _, text, found = strings.Cut(text, part); !found {
+		_, text, found = strings.Cut(text, part)
+		if !found {
 			return false
 		}
 	}

@@ -239,7 +239,8 @@ func (c timedConn) Write(b []byte) (written int, err error) {
 	for {
 		_ = c.SetWriteDeadline(time.Now().Add(writeTimeout))
 		n, err := c.Conn.Write(b[written:])
-		if written += n; n == 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+		written += n
+		if n == 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
 			return written, err
 		}
 	}

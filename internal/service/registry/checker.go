@@ -30,7 +30,8 @@ func NewChecker(env func() *service.Env) *Checker { return &Checker{env: env} }
 
 // Check checks all records of a batch.
 func (c *Checker) Check(topic string, checks config.SchemaChecks, v batch.View) error {
-	if c.opening.Do(c.open); c.err != nil {
+	c.opening.Do(c.open)
+	if c.err != nil {
 		return check.Unavailable(c.err)
 	}
 	return check.Batch(c.reader, topic, checks, v)
@@ -39,14 +40,16 @@ func (c *Checker) Check(topic string, checks config.SchemaChecks, v batch.View) 
 func (c *Checker) open() {
 	env := c.env()
 	topic := store.Config{Topic: cmp.Or(env.Settings.Text(topicSetting), store.DefaultTopic), Log: env.Log}
-	if topic.Client, c.err = env.ClientOptions(env.Self()); c.err == nil {
+	topic.Client, c.err = env.ClientOptions(env.Self())
+	if c.err == nil {
 		c.reader, c.err = store.NewReader(topic)
 	}
 }
 
 // Close stops reading the topic.
 func (c *Checker) Close() {
-	if c.opening.Do(func() { c.err = net.ErrClosed }); c.reader != nil {
+	c.opening.Do(func() { c.err = net.ErrClosed })
+	if c.reader != nil {
 		c.reader.Close()
 	}
 }

@@ -59,7 +59,8 @@ func flap(t *testing.T, seed uint64) {
 	before := c.checks.leaderChanges()
 	time.Sleep(time.Minute)
 	for p, n := range c.checks.leaderChanges() {
-		if n -= before[p]; n > maxLeaderChanges {
+		n -= before[p]
+		if n > maxLeaderChanges {
 			t.Errorf("%s had %d new leaders in a minute", p, n)
 		}
 	}

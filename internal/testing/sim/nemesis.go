@@ -284,7 +284,8 @@ func lostDisk(c *Cluster) (string, func()) {
 	c.voteRemoved = !m.plain
 	return fmt.Sprintf("node %d", m.id), func() {
 		m.restart()
-		if c.voteRemoved = false; !m.plain {
+		c.voteRemoved = false
+		if !m.plain {
 			c.pending = append(c.pending, pendingChange{fmt.Sprintf("node %d is a voter with its new disk", m.id), func() (bool, error) { return c.restoreVote(m) }})
 		}
 	}

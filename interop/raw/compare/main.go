@@ -54,7 +54,8 @@ func run(libs, gregor string, seed uint64, each int) error {
 	seen, examples := map[string]int{}, map[string]string{}
 	r := raw.Run{Kafka: k.Broker, Gregor: g.Broker, Differ: func(d raw.Difference) {
 		kind := d.Kind()
-		if seen[kind]++; seen[kind] == 1 {
+		seen[kind]++
+		if seen[kind] == 1 {
 			examples[kind] = d.String()
 		}
 	}}

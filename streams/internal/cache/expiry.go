@@ -25,7 +25,8 @@ func (c *Cache[V]) sweep() {
 	from, budget := x.cursor, least+2*x.credit
 	x.swept, x.cursor, x.credit = x.horizon(), nil, 0
 	for stored := range c.State.Range(from, nil) {
-		if budget--; budget < 0 {
+		budget--
+		if budget < 0 {
 			x.cursor = stored.Key
 			return
 		}

@@ -27,7 +27,8 @@ type Records struct {
 
 // Append adds a record.
 func (b *Records) Append(r *Record) {
-	if b.Count++; b.Count == 1 {
+	b.Count++
+	if b.Count == 1 {
 		b.BaseOffset, b.BaseTime = r.Offset, r.Time
 	}
 	at, offset := r.Time-b.BaseTime, r.Offset-b.BaseOffset
@@ -62,7 +63,8 @@ func (b *Records) Next(r *Record) bool {
 	if b.Count <= 0 || len(in.bytes) == 0 {
 		return false
 	}
-	if r.Time = b.BaseTime + in.number(); b.AppendTime {
+	r.Time = b.BaseTime + in.number()
+	if b.AppendTime {
 		r.Time = b.BaseTime
 	}
 	r.Offset = b.BaseOffset + in.number()
@@ -111,7 +113,8 @@ func (r *varintReader) number() int64 {
 	for shift := uint(0); shift < 64 && r.at < len(r.bytes); shift += 7 {
 		b := r.bytes[r.at]
 		r.at++
-		if u |= uint64(b&0x7f) << shift; b < 0x80 {
+		u |= uint64(b&0x7f) << shift
+		if b < 0x80 {
 			return int64(u>>1) ^ -int64(u&1)
 		}
 	}

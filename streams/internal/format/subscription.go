@@ -73,7 +73,8 @@ func ParseResponse(b []byte) (hash, value []byte, err error) {
 	if version&^noHash != 0 {
 		return nil, nil, ErrMalformed
 	}
-	if hash = r.hash(version); len(r.rest) > 0 {
+	hash = r.hash(version)
+	if len(r.rest) > 0 {
 		value = r.rest
 	}
 	return hash, value, r.err

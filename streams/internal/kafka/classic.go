@@ -88,7 +88,8 @@ func (g *ClassicGroup) join(ctx context.Context) error {
 	}
 	if g.view.ID == "" && resp.MemberID != "" {
 		g.view.ID = resp.MemberID
-		if g.Named(g.view.ID); resp.ErrorCode == kerr.MemberIDRequired.Code {
+		g.Named(g.view.ID)
+		if resp.ErrorCode == kerr.MemberIDRequired.Code {
 			return g.join(ctx)
 		}
 	}

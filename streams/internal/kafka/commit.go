@@ -31,7 +31,8 @@ func (c *Client) Committed(ctx context.Context, sources []Partition) (map[string
 	found, err := map[string]task.Position{}, kerr.ErrorForCode(resp.ErrorCode)
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			if err = cmp.Or(err, partitionError(t.Topic, p.Partition, p.ErrorCode)); p.Offset >= 0 {
+			err = cmp.Or(err, partitionError(t.Topic, p.Partition, p.ErrorCode))
+			if p.Offset >= 0 {
 				found[t.Topic] = task.Position{Offset: p.Offset, Metadata: *cmp.Or(p.Metadata, new(""))}
 			}
 		}
@@ -48,7 +49,8 @@ func partitionError(topic string, index int32, code int16) error {
 // A commit with a stale epoch is repeated with the current one. That is safe because
 // a member keeps a task until it has committed, and changes its ID when it is fenced.
 func (p *Producer) Commit(ctx context.Context, positions Positions, view func() member.View) error {
-	if p.flush(ctx); p.Err() != nil {
+	p.flush(ctx)
+	if p.Err() != nil {
 		return p.Err()
 	}
 	inTransaction := p.dirty && p.sender.transactionalID != nil

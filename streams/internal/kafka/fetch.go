@@ -153,7 +153,8 @@ func (f *Fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest, out Respons
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	for _, r := range out.reads {
-		if r.err = err; err == nil {
+		r.err = err
+		if err == nil {
 			f.parse(resp, r)
 		}
 	}
@@ -185,7 +186,8 @@ func (f *Fetcher) Accept(resp Response) (err error) {
 	delete(f.busy, resp.broker)
 	for _, r := range resp.reads {
 		c := r.cursor
-		switch c.fetching = false; {
+		c.fetching = false
+		switch {
 		case c.Deliver == nil:
 		case r.err != nil:
 			err = f.failed(c, r.err)

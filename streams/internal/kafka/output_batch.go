@@ -40,7 +40,8 @@ func (b *batch) add(o *task.Output, log *Changelog) int {
 		at = time.Now().UnixMilli()
 	}
 	b.records.Append(&format.Record{Key: o.Key, Value: o.Value, Headers: o.Headers, Time: at, Offset: int64(b.records.Count)})
-	if b.maxTime = max(b.maxTime, at); log != nil {
+	b.maxTime = max(b.maxTime, at)
+	if log != nil {
 		b.log = log
 	}
 	return b.size() - before

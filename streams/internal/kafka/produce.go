@@ -217,7 +217,8 @@ func (p *Producer) Dispatch(ctx context.Context, more bool) {
 
 // sendQueued waits until the sender is idle, and gives it the batches of some stages.
 func (p *Producer) sendQueued(ctx context.Context, stages []stage) {
-	if p.awaitSender(); p.err != nil {
+	p.awaitSender()
+	if p.err != nil {
 		return
 	}
 	var rounds [][]*target
@@ -275,7 +276,8 @@ func (p *Producer) flush(ctx context.Context) {
 func (p *Producer) Close() {
 	defer p.Client.Close()
 	p.sender.stop()
-	if p.awaitSender(); p.dirty && p.sender.transactionalID != nil {
+	p.awaitSender()
+	if p.dirty && p.sender.transactionalID != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), FarewellTimeout)
 		defer cancel()
 		_ = p.sender.initialize(ctx) // unlike EndTxn, this is valid in every state

@@ -63,7 +63,8 @@ func (c *Cluster) Tolerate(o *Outage, what string, err error) error {
 		return nil
 	}
 	now := time.Now()
-	if o.failures++; o.since.IsZero() {
+	o.failures++
+	if o.since.IsZero() {
 		o.since, o.warnAt = now, now.Add(firstWarning)
 	}
 	switch {

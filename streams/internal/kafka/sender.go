@@ -123,7 +123,8 @@ func (s *sender) locate(ctx context.Context, targets []*target) error {
 		if t.topicID != [16]byte{} && t.topicID != topic.TopicID {
 			return RollbackError{t.wrap(errors.New("the topic was deleted"))}
 		}
-		if t.topicID, t.err = topic.TopicID, kerr.LeaderNotAvailable; !exists {
+		t.topicID, t.err = topic.TopicID, kerr.LeaderNotAvailable
+		if !exists {
 			t.err = kerr.UnknownTopicOrPartition
 		}
 		if i := slices.IndexFunc(topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == t.Index }); i >= 0 {
@@ -190,8 +191,10 @@ func (s *sender) produceRequest(targets []*target) *kmsg.ProduceRequest {
 
 // accept applies the broker's answer to the first batch.
 func (t *target) accept(result kmsg.ProduceResponseTopicPartition) {
-	if t.err = kerr.ErrorForCode(result.ErrorCode); t.err != nil && !errors.Is(t.err, kerr.DuplicateSequenceNumber) {
-		if t.leader = -1; result.ErrorMessage != nil {
+	t.err = kerr.ErrorForCode(result.ErrorCode)
+	if t.err != nil && !errors.Is(t.err, kerr.DuplicateSequenceNumber) {
+		t.leader = -1
+		if result.ErrorMessage != nil {
 			t.err = fmt.Errorf("%w (%s)", t.err, *result.ErrorMessage)
 		}
 		return

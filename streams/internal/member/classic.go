@@ -82,7 +82,8 @@ func (b *balance) activate(id Task, i int) bool {
 	if i < 0 || len(b.tasks[i]) >= b.each+min(b.spare, 1) {
 		return false
 	}
-	if b.tasks[i][id] = Active; len(b.tasks[i]) > b.each {
+	b.tasks[i][id] = Active
+	if len(b.tasks[i]) > b.each {
 		b.spare--
 	}
 	return true

@@ -57,7 +57,8 @@ func (m *Streams) Request(owned Tasks, progress map[Task]Progress) *kmsg.Streams
 	req.Group, req.MemberID, req.MemberEpoch, req.EndpointInformationEpoch = m.Plan.App, m.ID, m.Epoch, m.routesEpoch
 	req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = owned.list(Active), owned.list(Standby), owned.list(Warmup)
 	req.RebalanceTimeoutMillis = int32(RebalanceTimeout.Milliseconds())
-	if m.unanswered++; m.unanswered > 1 {
+	m.unanswered++
+	if m.unanswered > 1 {
 		req.EndpointInformationEpoch = -1 // a new coordinator counts from the start
 	}
 	if m.Epoch == 0 {
@@ -70,7 +71,8 @@ func (m *Streams) Request(owned Tasks, progress map[Task]Progress) *kmsg.Streams
 	for _, id := range Sorted(progress) {
 		o := kmsg.TaskOffset{SubtopologyID: strconv.Itoa(id.Subtopology), Partition: id.Partition, Offset: progress[id].Offset}
 		req.TaskOffsets = append(req.TaskOffsets, o)
-		if o.Offset = progress[id].End; o.Offset >= 0 {
+		o.Offset = progress[id].End
+		if o.Offset >= 0 {
 			req.TaskEndOffsets = append(req.TaskEndOffsets, o)
 		}
 	}
@@ -131,7 +133,8 @@ func (m *Streams) Receive(resp *kmsg.StreamsGroupHeartbeatResponse) error {
 			m.Waiting = s.StatusDetail
 		}
 	}
-	if m.routesEpoch = resp.EndpointInformationEpoch; resp.PartitionsByUserEndpoint != nil {
+	m.routesEpoch = resp.EndpointInformationEpoch
+	if resp.PartitionsByUserEndpoint != nil {
 		m.Routes = m.routes(resp)
 	}
 	if resp.ActiveTasks == nil {

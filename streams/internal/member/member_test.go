@@ -20,10 +20,12 @@ func TestLedgerOwnsATaskUntilItsWorkerHasClosedIt(t *testing.T) {
 	taken := l.Take(0)
 	l.Assign(Tasks{id: Standby}) // while the worker opens the task
 	l.Settle(0, taken)
-	if taken = l.Take(0); l.Owned()[id] != Active {
+	taken = l.Take(0)
+	if l.Owned()[id] != Active {
 		t.Fatal("the task was given up while it ran")
 	}
-	if l.Settle(0, taken); l.Owned()[id] != Standby {
+	l.Settle(0, taken)
+	if l.Owned()[id] != Standby {
 		t.Fatalf("got %v", l.Owned())
 	}
 }
@@ -60,10 +62,12 @@ func TestAssignBalancesInTwoRoundsWithoutSecondOwners(t *testing.T) {
 			for i, a := range Assign(p, map[string]int32{"in": tasks}, members, 1) {
 				members[i].Owned = a.Tasks
 				for id, role := range a.Tasks {
-					if roles[role]++; role != Active {
+					roles[role]++
+					if role != Active {
 						continue
 					}
-					if load[i]++; before.owner(id) >= 0 && before.owner(id) != i {
+					load[i]++
+					if before.owner(id) >= 0 && before.owner(id) != i {
 						t.Fatalf("task %v has two owners", id)
 					}
 				}

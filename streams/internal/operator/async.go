@@ -76,7 +76,8 @@ func (a *Async) reduceTo(n int) {
 		}
 		attempt := 0
 		a.task.Resume(a.node, c.record, func() {
-			if attempt++; attempt > 1 {
+			attempt++
+			if attempt > 1 {
 				c.err = c.run(ctx)
 			} else if c.panicked != nil {
 				task.Reraise(c.panicked)

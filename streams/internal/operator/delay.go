@@ -36,7 +36,8 @@ func (d *Delay) Add(key, value []byte, s cache.Stamp) bool {
 		return false
 	}
 	d.state.Put(format.AppendInt32(append(prefix(s.Time), key...), nextSequence(d.sequence)), buffered(d.task, value, s).Append(nil), d.task.Now())
-	if d.floor = min(d.floor, s.Time); d.floor > due {
+	d.floor = min(d.floor, s.Time)
+	if d.floor > due {
 		return true
 	}
 	for e := range d.state.Range(prefix(d.floor), prefix(due+1)) {

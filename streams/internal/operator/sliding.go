@@ -107,7 +107,8 @@ func (s *slide[A]) create(start int64, base *cache.Entry[A]) {
 	}
 	s.try(func() {
 		var zero A
-		if s.work = zero; base != nil {
+		s.work = zero
+		if base != nil {
 			s.work = s.Cache.Value(base)
 		}
 		key := s.windowKey(start)

@@ -118,7 +118,8 @@ func (j *WindowJoin) match(side Side, key, value []byte, s cache.Stamp, emit fun
 		values, err := format.ParseUnmatched(j.unmatched.Get(k).Value)
 		j.unmatched.Check(err)
 		j.unmatched.Put(k, format.AppendUnmatched(nil, byte(side), append(values, value)), s.Time)
-		if j.floor = min(j.floor, s.Time); *j.trigger < 0 || s.Time < *j.trigger {
+		j.floor = min(j.floor, s.Time)
+		if *j.trigger < 0 || s.Time < *j.trigger {
 			*j.trigger = s.Time
 		}
 	}

@@ -178,7 +178,8 @@ func (s sets[T]) root(x T) T {
 }
 
 func (s sets[T]) join(a, b T) {
-	if a, b = s.root(a), s.root(b); a != b {
+	a, b = s.root(a), s.root(b)
+	if a != b {
 		s[a] = b
 	}
 }

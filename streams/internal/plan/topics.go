@@ -46,7 +46,8 @@ func (p *Plan) Partitions(existing map[string]int32) (map[string]int32, error) {
 	counts := map[string]int32{}
 	var errs []error
 	require := func(topic, site string) {
-		if counts[topic] = existing[topic]; counts[topic] == 0 {
+		counts[topic] = existing[topic]
+		if counts[topic] == 0 {
 			errs = append(errs, fmt.Errorf("%s: topic %q does not exist: create it or correct the name", site, topic))
 		}
 	}

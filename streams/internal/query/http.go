@@ -71,7 +71,8 @@ func (l *Local) Lookups() map[string]string {
 // ServeLookup answers for the path value "store" and the parameter "key".
 func (l *Local) ServeLookup(w http.ResponseWriter, r *http.Request) {
 	found, ok := l.lookups.Load(r.PathValue("store"))
-	if r.SetPathValue("key", r.URL.Query().Get("key")); !ok || r.PathValue("key") == "" {
+	r.SetPathValue("key", r.URL.Query().Get("key"))
+	if !ok || r.PathValue("key") == "" {
 		http.Error(w, "name a store of the application, and a key", http.StatusBadRequest)
 		return
 	}

@@ -145,7 +145,8 @@ func (w *worker) taskConfig(ctx context.Context, r *replica) task.Config {
 			return r.parts[s].Reader
 		},
 		Partitions: func(topic string) (n int32, err error) {
-			if n = max(w.counts[topic], w.sinks[topic]); n == 0 {
+			n = max(w.counts[topic], w.sinks[topic])
+			if n == 0 {
 				n, err = w.client.Sink(ctx, topic)
 				w.sinks[topic] = n
 			}

@@ -150,7 +150,8 @@ func TestZombieDoesNotOverwriteState(t *testing.T) {
 		zombie := start(sync.OnceFunc(func() { close(entered); <-resume }), kgo.SessionTimeout(2*time.Second))
 		f.send("in", "k=")
 		<-entered
-		if zombie.deaf.Store(true); !classic {
+		zombie.deaf.Store(true)
+		if !classic {
 			f.evict(zombie)
 		}
 		f.send("in", "k=", "k=")

@@ -102,7 +102,8 @@ func (s *session) assign(view member.View) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	old := s.view
-	if s.view, s.joined = view, view.Waiting == ""; maps.Equal(view.Tasks, old.Tasks) {
+	s.view, s.joined = view, view.Waiting == ""
+	if maps.Equal(view.Tasks, old.Tasks) {
 		return nil
 	}
 	known := s.tasks()

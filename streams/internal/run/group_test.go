@@ -79,7 +79,8 @@ func TestInstancesJoinAndLeave(t *testing.T) {
 				n, _ := all[i].total("running")
 				return n > 0
 			})
-			if f.sendWords(); round%2 == 0 {
+			f.sendWords()
+			if round%2 == 0 {
 				f.check(all[i].Close(f.Context()))
 			}
 			time.Sleep(time.Duration(random.Int64N(int64(3 * heartbeat))))
@@ -90,7 +91,8 @@ func TestInstancesJoinAndLeave(t *testing.T) {
 		f.expectCounts(true)
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		if f.Logf("%d rounds; owners by partition: %v", round, o.newest); o.overlaps > 0 {
+		f.Logf("%d rounds; owners by partition: %v", round, o.newest)
+		if o.overlaps > 0 {
 			f.Errorf("tasks ran %d times after another instance had opened them", o.overlaps)
 		}
 	}, fmt.Sprint("group.streams.heartbeat.interval.ms=", heartbeat.Milliseconds()))
@@ -123,7 +125,8 @@ func TestBusyTaskIsNotHandedOver(t *testing.T) {
 		}
 		release()
 		f.awaitTasks(second, "running", 2)
-		if f.awaitCommitted("in"); len(entered) != distinctWords {
+		f.awaitCommitted("in")
+		if len(entered) != distinctWords {
 			f.Errorf("%d records were processed, want %d", len(entered), distinctWords)
 		}
 	})

@@ -104,7 +104,8 @@ func Start(ctx context.Context, p *task.Program, c Config) (*Instance, error) {
 	go func() {
 		defer close(in.done)
 		defer in.abort(errStopped)
-		if in.err = cmp.Or(in.supervise(ctx), in.release()); in.err != nil {
+		in.err = cmp.Or(in.supervise(ctx), in.release())
+		if in.err != nil {
 			c.Log.Error("application failed", "error", in.err)
 		} else {
 			c.Log.Info("application stopped")
@@ -114,7 +115,8 @@ func Start(ctx context.Context, p *task.Program, c Config) (*Instance, error) {
 }
 
 func (in *Instance) connect(ctx context.Context) (err error) {
-	if in.process = in.db.ID("process"); uuid.Validate(in.process) != nil {
+	in.process = in.db.ID("process")
+	if uuid.Validate(in.process) != nil {
 		in.process = uuid.NewString()
 		if err := in.db.SetID("process", in.process); err != nil {
 			return err

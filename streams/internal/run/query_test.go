@@ -67,7 +67,8 @@ func TestQueryWithoutListenSaysSo(t *testing.T) {
 func (f *fixture) get(h http.Handler, path string, code int) string {
 	f.Helper()
 	w := httptest.NewRecorder()
-	if h.ServeHTTP(w, httptest.NewRequestWithContext(f.Context(), http.MethodGet, path, nil)); w.Code != code {
+	h.ServeHTTP(w, httptest.NewRequestWithContext(f.Context(), http.MethodGet, path, nil))
+	if w.Code != code {
 		f.Errorf("%s: got %d %s, want %d", path, w.Code, w.Body, code)
 	}
 	return w.Body.String()
@@ -106,7 +107,8 @@ func TestHTTP(t *testing.T) {
 		}
 	}
 	var all []struct{ Key, Value int }
-	if f.check(json.Unmarshal([]byte(f.get(mux, "/lengths/", 200)), &all)); len(all) != 2 {
+	f.check(json.Unmarshal([]byte(f.get(mux, "/lengths/", 200)), &all))
+	if len(all) != 2 {
 		t.Errorf("got %v", all)
 	}
 	parser := expfmt.NewTextParser(model.LegacyValidation)

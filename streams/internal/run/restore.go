@@ -201,7 +201,8 @@ func (s *session) refresh(r *replica) error {
 	}
 	b := s.db.Batch()
 	for _, p := range r.parts {
-		if b.Add(p.Part); r.task != nil {
+		b.Add(p.Part)
+		if r.task != nil {
 			p.Current = time.Now()
 		}
 	}

@@ -69,7 +69,8 @@ func (in *Instance) checkSinks(ctx context.Context) error {
 func (s *session) createTopics(ctx context.Context) error {
 	existing, err := s.client.Counts(ctx, false, inputs(s.program.Plan)...)
 	for _, t := range member.InternalTopics(s.program.Plan) {
-		if t.NumPartitions = s.counts[t.Topic]; err == nil && existing[t.Topic] == 0 {
+		t.NumPartitions = s.counts[t.Topic]
+		if err == nil && existing[t.Topic] == 0 {
 			err = s.client.Create(ctx, t)
 		}
 	}

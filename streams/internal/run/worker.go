@@ -76,7 +76,8 @@ func (w *worker) turn(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if w.producer.Dispatch(ctx, next.Before(time.Now())); w.producer.Err() != nil {
+	w.producer.Dispatch(ctx, next.Before(time.Now()))
+	if w.producer.Err() != nil {
 		return w.producer.Err()
 	}
 	if !time.Now().Before(w.commitAt) || w.memory() > w.memoryLimit() || w.producer.Full() {
@@ -166,7 +167,8 @@ func (w *worker) processAll() (time.Time, error) {
 		if w.overtime.Load() && time.Now().After(w.commitAt) {
 			return began, w.producer.Err() // the next turn takes the tasks in another order
 		}
-		if next = min(next, r.task.Deadline()); n > 0 {
+		next = min(next, r.task.Deadline())
+		if n > 0 {
 			next = 0
 		}
 	}

@@ -48,7 +48,8 @@ func expect(t *testing.T, d *DB, partition int32, records int) {
 	p, err := d.Part(&plan.Store{Name: "s"}, partition)
 	check(t, err)
 	value, err := p.Reader.Get([]byte("k"))
-	if check(t, err); len(value) != records || p.Offsets[0] != int64(records) {
+	check(t, err)
+	if len(value) != records || p.Offsets[0] != int64(records) {
 		t.Errorf("partition %d has %d records and offset %d, want %d", partition, len(value), p.Offsets[0], records)
 	}
 }

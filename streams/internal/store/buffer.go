@@ -30,7 +30,8 @@ func (b *Buffer) Put(key, value []byte) { b.log.Set(key, value) }
 func (b *Buffer) index() {
 	for _, w := range b.log.writes[b.indexed:] {
 		key, known := string(b.log.key(w)), len(b.writes)
-		if b.writes[key] = w; b.order != nil && len(b.writes) > known {
+		b.writes[key] = w
+		if b.order != nil && len(b.writes) > known {
 			b.order.ReplaceOrInsert(key)
 		}
 	}
@@ -48,7 +49,8 @@ func (b *Buffer) Get(key []byte) ([]byte, error) {
 
 // Scan implements Reader.
 func (b *Buffer) Scan(from, to []byte, yield func(key, value []byte) bool) error {
-	if b.index(); b.order == nil {
+	b.index()
+	if b.order == nil {
 		b.order = btree.NewOrderedG[string](treeDegree)
 		for k := range b.writes {
 			b.order.ReplaceOrInsert(k)

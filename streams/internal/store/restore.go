@@ -39,7 +39,8 @@ func (r *Restorer) Apply(w Writer, key, value []byte, at int64) error {
 		}
 	}
 	r.key = l.AppendKey(r.key[:0], e)
-	if r.value = l.AppendValue(r.value[:0], e); r.value == nil {
+	r.value = l.AppendValue(r.value[:0], e)
+	if r.value == nil {
 		w.Delete(r.key)
 	} else {
 		w.Set(r.key, r.value)

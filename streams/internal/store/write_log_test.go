@@ -33,7 +33,8 @@ func TestWriteLogDrainsTheLastWritesInOrder(t *testing.T) {
 		for _, key := range slices.Sorted(maps.Keys(last)) {
 			want = append(want, key+"="+last[key])
 		}
-		if log.Drain(&got); !slices.Equal(got, want) || log.Size() != 0 {
+		log.Drain(&got)
+		if !slices.Equal(got, want) || log.Size() != 0 {
 			t.Fatalf("got %q, want %q", got, want)
 		}
 	}

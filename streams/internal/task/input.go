@@ -150,7 +150,8 @@ func (t *Task) begin(in *Input) {
 }
 
 func (t *Task) finish(in *Input) {
-	if in.parsed, in.count = in.parsed[1:], in.count-1; len(in.parsed) == 0 {
+	in.parsed, in.count = in.parsed[1:], in.count-1
+	if len(in.parsed) == 0 {
 		in.parse()
 	}
 	t.stats.Processed++

@@ -165,7 +165,8 @@ func (t *Task) addInput(n *plan.Node) {
 func (t *Task) Process(now int64, limit int) (n int, err error) {
 	err = t.run(now, func() {
 		for now >= t.retryAt && n < limit && t.step() {
-			if n++; t.config.Yield != nil && t.config.Yield() {
+			n++
+			if t.config.Yield != nil && t.config.Yield() {
 				break
 			}
 		}

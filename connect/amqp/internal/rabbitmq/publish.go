@@ -91,7 +91,8 @@ func (p *publisher) Send(ctx context.Context, messages []link.Message) ([]error,
 func (p *publisher) publish(messages []link.Message) (_ []error, err error) {
 	sent, outcomes := make([]publication, len(messages)), make([]error, len(messages))
 	for i := 0; i < len(messages) && err == nil; i++ {
-		if sent[i], outcomes[i] = p.encode(&messages[i]); outcomes[i] == nil {
+		sent[i], outcomes[i] = p.encode(&messages[i])
+		if outcomes[i] == nil {
 			outcomes[i] = errNotTaken
 			sent[i].confirmation, err = p.channel.PublishWithDeferredConfirm(p.route.Exchange, sent[i].key, p.route.Mandatory, false, sent[i].Publishing)
 		}
@@ -174,12 +175,14 @@ func checkSizes(m *link.Message, key string, frameSize int) error {
 	}
 	size := frameOverhead
 	for _, p := range m.Properties {
-		if size += len(p.Value) + 1; len(p.Value) > MaxNameBytes {
+		size += len(p.Value) + 1
+		if len(p.Value) > MaxNameBytes {
 			return tooLong("the property " + p.Name)
 		}
 	}
 	for _, h := range m.Headers {
-		if size += len(h.Name) + len(h.Value) + fieldOverhead; len(h.Name) > MaxNameBytes {
+		size += len(h.Name) + len(h.Value) + fieldOverhead
+		if len(h.Name) > MaxNameBytes {
 			return tooLong("the name of a header")
 		}
 	}

@@ -111,7 +111,8 @@ func readLine(r *bufio.Reader, limit int) (string, error) {
 func readUntil(r *bufio.Reader, delimiter byte, limit int) (b []byte, _ error) {
 	for {
 		part, err := r.ReadSlice(delimiter)
-		switch b = append(b, part...); {
+		b = append(b, part...)
+		switch {
 		case len(b)-1 > limit:
 			return nil, errors.New("too long")
 		case err == nil:

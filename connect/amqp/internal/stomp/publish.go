@@ -41,7 +41,8 @@ func (p *publisher) Send(ctx context.Context, messages []link.Message) (outcomes
 	defer link.CloseOnCancel(ctx, p.socket)()
 	for part := range slices.Chunk(messages, window) {
 		more, err := p.sendWindow(part)
-		if outcomes = append(outcomes, more...); err != nil {
+		outcomes = append(outcomes, more...)
+		if err != nil {
 			return outcomes, err
 		}
 	}
@@ -56,7 +57,8 @@ func (p *publisher) sendWindow(messages []link.Message) ([]error, error) {
 	for i := range messages {
 		f := encode(&messages[i], p.destination)
 		f.add("receipt", strconv.Itoa(i))
-		if outcomes[i] = remote.BadData(checkHeaders(f)); outcomes[i] == nil {
+		outcomes[i] = remote.BadData(checkHeaders(f))
+		if outcomes[i] == nil {
 			frames, outcomes[i] = append(frames, f), errNoReceipt
 		}
 	}

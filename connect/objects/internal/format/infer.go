@@ -64,14 +64,16 @@ func (s *shape) widen(v any, depth int) (added int) {
 	case time.Time:
 		s.kinds |= sawTime
 	case []any:
-		if s.kinds |= sawArray; s.elem == nil {
+		s.kinds |= sawArray
+		if s.elem == nil {
 			s.elem = new(shape)
 		}
 		for _, e := range v {
 			added += s.elem.widen(e, depth+1)
 		}
 	case map[string]any:
-		if s.kinds |= sawObject; s.fields == nil {
+		s.kinds |= sawObject
+		if s.fields == nil {
 			s.fields = map[string]*shape{}
 		}
 		for key, e := range v {

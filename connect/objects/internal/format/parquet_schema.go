@@ -76,7 +76,8 @@ func (sh *shredder) newColumn(s *connect.Schema, repetition, depth int) (_ *colu
 		c.children = append(c.children, child)
 	}
 	c.last = len(sh.leaves)
-	if c.node, err = c.newNode(); s.Optional {
+	c.node, err = c.newNode()
+	if s.Optional {
 		c.node = parquet.Optional(c.node)
 	}
 	return c, err
@@ -128,7 +129,8 @@ const decimalBytes, decimalDigits = 16, 38
 func (c *column) decimalNode() parquet.Node {
 	scale, _ := c.schema.Scale()
 	precision, _ := strconv.Atoi(c.schema.Params[connect.PrecisionParam])
-	if precision = cmp.Or(precision, decimalDigits); scale < 0 || int(scale) > precision || precision > decimalDigits {
+	precision = cmp.Or(precision, decimalDigits)
+	if scale < 0 || int(scale) > precision || precision > decimalDigits {
 		return parquet.String()
 	}
 	c.limit = new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(precision)), nil)

@@ -68,7 +68,8 @@ func (n Naming) parse(p connect.TopicPartition, dir string, files []fileInfo) (o
 	for _, f := range files {
 		o := Object{TopicPartition: p, Dir: dir, Last: Unknown, Modified: f.modified}
 		first, last, _ := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(f.name, prefix), n.Extension), n.Delimiter)
-		if o.First, _ = strconv.ParseInt(first, 10, 64); n.withLast {
+		o.First, _ = strconv.ParseInt(first, 10, 64)
+		if n.withLast {
 			o.Last, _ = strconv.ParseInt(last, 10, 64)
 		}
 		if n.name(o) == f.name {

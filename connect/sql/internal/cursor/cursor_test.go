@@ -37,7 +37,8 @@ func (s *simulation) write() {
 	id := strconv.FormatUint(s.Uint64(), 16)
 	for range 1 + s.IntN(1+400*(s.IntN(25)/24)) {
 		r := Row{ID: -1, Hash: s.Uint64()}
-		if s.next += 1 + s.Int64N(3); s.byID {
+		s.next += 1 + s.Int64N(3)
+		if s.byID {
 			r.ID = s.next
 		} else {
 			r.Time = s.next / 4 // with ties
@@ -70,7 +71,8 @@ func (s *simulation) query() []Row {
 
 func (s *simulation) restart() {
 	var err error
-	if s.horizon = (Horizon{Settled: None}); s.byID {
+	s.horizon = (Horizon{Settled: None})
+	if s.byID {
 		s.cursor, err = NewIDs(s.offset)
 	} else {
 		s.cursor, err = NewTimestamps(s.offset, None, 20)
@@ -93,7 +95,8 @@ func (s *simulation) restart() {
 func (s *simulation) poll(meanwhile func()) {
 	highest := int64(None)
 	if n := len(s.committed); n > 0 {
-		if highest = s.value(s.committed[n-1]); !s.byID {
+		highest = s.value(s.committed[n-1])
+		if !s.byID {
 			highest = min(highest, s.next/4-1)
 		}
 	}

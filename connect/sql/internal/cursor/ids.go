@@ -64,7 +64,8 @@ func (c *IDs) Next(r Row) Verdict {
 	around, i := Gap{c.Highest + 1, r.ID}, len(c.Gaps)
 	replaced := 0
 	if r.ID <= c.Highest {
-		if i = slices.IndexFunc(c.Gaps, func(g Gap) bool { return g.First <= r.ID && r.ID <= g.Last }); i < 0 {
+		i = slices.IndexFunc(c.Gaps, func(g Gap) bool { return g.First <= r.ID && r.ID <= g.Last })
+		if i < 0 {
 			return Send // a second row with the id of the one before, as in a join
 		}
 		around, replaced = c.Gaps[i], 1

@@ -95,7 +95,8 @@ func (m *mapping) primaryKey(r *connect.Record, available []field) ([]field, err
 		}, nil
 	case keyRecord:
 		var structured bool
-		if available, structured = fieldsOf(r.Key); !structured && len(m.keyFields) == 1 {
+		available, structured = fieldsOf(r.Key)
+		if !structured && len(m.keyFields) == 1 {
 			return []field{{m.keyFields[0], r.Key}}, nil
 		}
 	}

@@ -27,7 +27,8 @@ func (q *queries) setKeys(columns []database.Column, keys keyColumns) {
 	for _, i := range keys.times {
 		times = append(times, q.dialect.Quote(columns[i].Name))
 	}
-	if q.time = strings.Join(times, ", "); len(times) > 1 {
+	q.time = strings.Join(times, ", ")
+	if len(times) > 1 {
 		q.time = "COALESCE(" + q.time + ")"
 	}
 }

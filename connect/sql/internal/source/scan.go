@@ -74,7 +74,8 @@ type batch struct {
 func (b *batch) add(ctx context.Context, key cursor.Row, row [][]byte) error {
 	// A position between two rows with the same id would skip the second after a restart.
 	atBoundary := b.cursor == nil || key != b.last
-	if b.last = key; atBoundary && len(b.records) >= b.maxRows || b.bytes >= b.maxBytes {
+	b.last = key
+	if atBoundary && len(b.records) >= b.maxRows || b.bytes >= b.maxBytes {
 		if err := b.flush(ctx, atBoundary); err != nil {
 			return err
 		}
@@ -120,7 +121,8 @@ func (b *batch) attach(offset map[string]any) {
 	if maps.Equal(offset, b.offset) {
 		return
 	}
-	if b.offset = offset; len(b.records) == 0 {
+	b.offset = offset
+	if len(b.records) == 0 {
 		b.records = []connect.Record{{}}
 	}
 	b.records[len(b.records)-1].Position = &connect.Position{Partition: b.partition, Offset: offset}

@@ -17,7 +17,8 @@ func (a *Attempt) Finish(resp kmsg.Response, err error) []Action {
 	whole := result{code: apierror.Code(err)}
 	var parts map[any]result
 	if err == nil {
-		if whole.code = errorCode(reflect.ValueOf(resp).Elem()); whole.code == 0 {
+		whole.code = errorCode(reflect.ValueOf(resp).Elem())
+		if whole.code == 0 {
 			parts = resultsOf(resp)
 		}
 	}
@@ -30,7 +31,8 @@ func (a *Attempt) Finish(resp kmsg.Response, err error) []Action {
 		if !found {
 			r = whole
 		}
-		if action.Outcome = r.outcome(); r.code != 0 {
+		action.Outcome = r.outcome()
+		if r.code != 0 {
 			action.Error = kerr.TypedErrorForCode(r.code).Message
 		}
 		if created, ok := resp.(*kmsg.CreateDelegationTokenResponse); ok && err == nil {

@@ -40,7 +40,8 @@ func TestDecide(t *testing.T) {
 		if err != failure {
 			t.Fatal(err)
 		}
-		if failure = nil; err != nil {
+		failure = nil
+		if err != nil {
 			continue
 		}
 		got := resp.(*kmsg.CreatePartitionsResponse).Topics

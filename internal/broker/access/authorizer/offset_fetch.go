@@ -58,7 +58,8 @@ func (c check) fetchOffsets(q *kmsg.OffsetFetchRequest) (kmsg.Response, func(kms
 func (c check) fetchOffsetsOfOne(q *kmsg.OffsetFetchRequest) (kmsg.Response, func(kmsg.Response)) {
 	if !c.May(acl.Group, acl.Describe, q.Group) {
 		r := q.ResponseKind().(*kmsg.OffsetFetchResponse)
-		if r.ErrorCode = groupRefused; q.Version < 2 { // has no such field
+		r.ErrorCode = groupRefused
+		if q.Version < 2 { // has no such field
 			r.Topics = refusedOffsets(q.Topics, groupRefused)
 		}
 		return r, nil

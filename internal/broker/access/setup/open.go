@@ -105,7 +105,8 @@ func (n *Node) read(o Options) {
 	}
 	// The directory may have been moved since the file was written.
 	written, _, _ := s.Written(keyStoreProperty)
-	if n.ownKeyStore = strings.HasSuffix(filepath.ToSlash(written), "/"+Dir+"/"+keyStoreFile); n.ownKeyStore {
+	n.ownKeyStore = strings.HasSuffix(filepath.ToSlash(written), "/"+Dir+"/"+keyStoreFile)
+	if n.ownKeyStore {
 		n.Overrides = append(n.Overrides, keyStoreProperty+"="+n.keyStore())
 		n.advertised = advertisedHosts(s.Broker())
 	}

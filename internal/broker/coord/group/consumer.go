@@ -37,7 +37,8 @@ func (s *Shard) consumer(id string) *consumer.Group {
 func (s *Shard) consumerResult(e *entry, g *consumer.Group, r coord.Result) coord.Result {
 	s.setTimer(e)
 	s.stats.Rebalances += g.Rebalances()
-	if e.conversion = g.Converted(); e.conversion != nil {
+	e.conversion = g.Converted()
+	if e.conversion != nil {
 		r.OnCommitted = func(time.Time, bool, error) coord.Result {
 			e.conversion = nil // it could not be written
 			return coord.Result{}

@@ -364,7 +364,8 @@ func TestConsumerGroupMigrationPolicy(t *testing.T) {
 	r.cfg.Consumer.Upgrade, r.cfg.Consumer.Downgrade = false, false
 	r.stable("old", 1)
 	one := r.beater("old", "one", "orders")
-	if one.beat(); !errors.Is(one.err, kerr.GroupIDNotFound) {
+	one.beat()
+	if !errors.Is(one.err, kerr.GroupIDNotFound) {
 		t.Errorf("join of a classic group: %v", one.err)
 	}
 	two := r.beater("new", "two", "orders")

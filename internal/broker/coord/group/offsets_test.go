@@ -374,7 +374,8 @@ func TestCommittedViewGoesThroughAllStates(t *testing.T) {
 		if end%2 == 1 {
 			want = int64(end / 2)
 		}
-		if r.commit(end); r.fetch(Committed, "g", "t", 0) != want {
+		r.commit(end)
+		if r.fetch(Committed, "g", "t", 0) != want {
 			t.Errorf("committed to %d: sees %d, want %d", end, r.fetch(Committed, "g", "t", 0), want)
 		}
 	}

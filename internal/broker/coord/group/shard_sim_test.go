@@ -163,7 +163,8 @@ func (s *sim) step() {
 	case 23:
 		s.endTxn(int64(s.rng.Intn(3)), s.rng.Intn(3) > 0)
 	case 16:
-		switch s.hold = s.rng.Intn(2) == 0; {
+		s.hold = s.rng.Intn(2) == 0
+		switch {
 		case !s.hold:
 			s.commit(len(s.log))
 		case len(s.waits) > 0 && s.rng.Intn(3) == 0:

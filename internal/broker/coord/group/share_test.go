@@ -65,7 +65,8 @@ func (r *shareRig) beat(id string, epoch int32, topics ...string) error {
 		return err
 	}
 	resp := reply.(*kmsg.ShareGroupHeartbeatResponse)
-	if r.epochs[id] = resp.MemberEpoch; resp.Assignment != nil {
+	r.epochs[id] = resp.MemberEpoch
+	if resp.Assignment != nil {
 		r.has[id] = nil
 		for _, t := range resp.Assignment.TopicPartitions {
 			for _, p := range t.Partitions {
@@ -141,7 +142,8 @@ func TestShareGroupAssignsInitializedPartitions(t *testing.T) {
 	}
 	written := len(r.log)
 	r.epochs["m"], r.has["m"] = missed, nil
-	if r.gets("m", "[a-0 a-1] []"); len(r.log) != written {
+	r.gets("m", "[a-0 a-1] []")
+	if len(r.log) != written {
 		t.Error("a heartbeat without a change was written")
 	}
 	r.setTopics("a 3", "b 1")
@@ -264,7 +266,8 @@ func TestShareGroupSimulation(t *testing.T) {
 				}
 				r.pass(time.Second)
 			}
-			if slices.Sort(assigned); len(slices.Compact(assigned)) != size+1 || fmt.Sprint(r.has["2"]) != "[b-0]" {
+			slices.Sort(assigned)
+			if len(slices.Compact(assigned)) != size+1 || fmt.Sprint(r.has["2"]) != "[b-0]" {
 				t.Errorf("of %d partitions: %v", size+1, r.has)
 			}
 		})

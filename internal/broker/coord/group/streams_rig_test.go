@@ -152,7 +152,8 @@ func (th *streamThread) beat(changes ...func(*streamsBeat)) error {
 		return r.s.StreamsHeartbeat(r.now, req, streams.Caller{ClientID: "c", Host: "/127.0.0.1"})
 	})]
 	reply, ok := answer.(streams.Reply)
-	if th.reported = ok && !th.deaf; !th.reported {
+	th.reported = ok && !th.deaf
+	if !th.reported {
 		err, _ := answer.(error)
 		return err
 	}

@@ -159,7 +159,8 @@ func (s *streamsSim) rest() {
 		}
 		s.checkOwners()
 		s.pass(s.set.Heartbeat)
-		if quiet++; len(s.log) > records {
+		quiet++
+		if len(s.log) > records {
 			quiet = 0
 		}
 	}

@@ -295,7 +295,8 @@ func (l *Loop) takeLocked(ln *lane) []item {
 	ln.queue = slices.DeleteFunc(ln.queue, func(it item) bool { return it.job.off })
 	n := min(len(ln.queue), maxItems)
 	items := slices.Clone(ln.queue[:n])
-	if ln.queue = ln.queue[n:]; len(ln.queue) == 0 {
+	ln.queue = ln.queue[n:]
+	if len(ln.queue) == 0 {
 		ln.queue = nil
 	}
 	return items
@@ -394,7 +395,8 @@ func (l *Loop) refused(it item, err error) {
 }
 
 func (l *Loop) doneLocked(it item) {
-	if it.job.left--; it.job.left == 0 {
+	it.job.left--
+	if it.job.left == 0 {
 		l.finishLocked(it.job)
 	}
 }

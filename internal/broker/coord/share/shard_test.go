@@ -167,13 +167,15 @@ func TestWritesAgainstModelAndReplay(t *testing.T) {
 			}
 			r.pass(time.Duration(random.IntN(4)) * time.Second)
 			loaded := New(r.s.cfg)
-			if r.replay(loaded, r.start); !reflect.DeepEqual(loaded.entries, r.s.entries) {
+			r.replay(loaded, r.start)
+			if !reflect.DeepEqual(loaded.entries, r.s.entries) {
 				t.Fatalf("seed %d, step %d: the log from offset %d gives another state", seed, step, r.start)
 			}
 		}
 		r.pass(2 * time.Minute)
 		written := len(r.log)
-		if r.pass(time.Hour); len(r.log) != written || written-r.start > 2*len(model) {
+		r.pass(time.Hour)
+		if len(r.log) != written || written-r.start > 2*len(model) {
 			t.Errorf("seed %d: the idle log grew from %d to %d, and starts at %d", seed, written, len(r.log), r.start)
 		}
 	}
@@ -188,10 +190,12 @@ func TestDeletedTopic(t *testing.T) {
 		} else {
 			r.s.MetadataLoaded(meta.Empty())
 		}
-		if r.pass(metadataLag - time.Second); (len(r.s.entries) == 0) != told {
+		r.pass(metadataLag - time.Second)
+		if (len(r.s.entries) == 0) != told {
 			t.Errorf("told %v: %d states at first", told, len(r.s.entries))
 		}
-		if r.pass(time.Minute); len(r.s.entries) > 0 || r.start != len(r.log) {
+		r.pass(time.Minute)
+		if len(r.s.entries) > 0 || r.start != len(r.log) {
 			t.Errorf("told %v: %d states, %d records", told, len(r.s.entries), len(r.log)-r.start)
 		}
 		if err := r.do(Initialize, testKey, State{}).Err; !errors.Is(err, kerr.UnknownTopicOrPartition) {

@@ -108,7 +108,8 @@ func (s *Shard) endV2(now time.Time, t *Txn, end End) coord.Result {
 	}
 	next := NoProducer
 	if exhausted(t.Epoch) {
-		if next = end.NewProducer; next == NoProducer {
+		next = end.NewProducer
+		if next == NoProducer {
 			return coord.Result{Err: ErrNeedProducer}
 		}
 	}

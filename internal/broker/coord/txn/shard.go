@@ -172,7 +172,8 @@ func (s *Shard) Committed(upTo int64) {
 			delete(s.ids, c.entry.id)
 		}
 	}
-	if s.queue = s.queue[n:]; len(s.queue) == 0 {
+	s.queue = s.queue[n:]
+	if len(s.queue) == 0 {
 		s.queue = nil
 	}
 }

@@ -171,7 +171,8 @@ func (s *sim) step() {
 			}
 		}
 	case 15:
-		if s.hold = s.rng.Intn(2) == 0; !s.hold {
+		s.hold = s.rng.Intn(2) == 0
+		if !s.hold {
 			s.commit(len(s.log))
 		}
 	case 16:

@@ -287,7 +287,8 @@ func (c *Controller) takeRequests() []*request {
 	defer c.mu.Unlock()
 	n := min(len(c.requests), maxBatch)
 	asks := c.requests[:n:n]
-	if c.requests = c.requests[n:]; len(c.requests) > 0 {
+	c.requests = c.requests[n:]
+	if len(c.requests) > 0 {
 		c.wakeLoop()
 	}
 	return asks
@@ -348,7 +349,8 @@ func (c *Controller) decide(a *request) (group []*meta.Proposal) {
 	a.proposalErr, a.proposals = nil, 0
 	before := c.pending
 	var records []meta.Record
-	if records, a.err = a.decide(c.pending); a.err == nil {
+	records, a.err = a.decide(c.pending)
+	if a.err == nil {
 		// Nodes that know no more than the level in force could not read on.
 		a.err = c.pending.CheckLevel(records, c.cfg.RequiredLevel)
 	}

@@ -169,7 +169,8 @@ func (w *world) catchUp(b *simBroker, i int32) {
 			before := len(l.isr)
 			w.propose(b, i, false)
 			w.follow(b, w.img)
-			if l = b.leads[i]; l == nil || len(l.isr) < before {
+			l = b.leads[i]
+			if l == nil || len(l.isr) < before {
 				return
 			}
 		}

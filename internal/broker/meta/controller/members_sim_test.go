@@ -339,7 +339,8 @@ func (w *world) step() {
 	case n < 900:
 		w.tick()
 	case n < 920:
-		if w.kill(b); w.rng.IntN(5) == 0 {
+		w.kill(b)
+		if w.rng.IntN(5) == 0 {
 			w.loseTails(b)
 		}
 	case n < 970:
@@ -381,7 +382,8 @@ func (w *world) step() {
 // heal lets everybody come back and catch up.
 func (w *world) heal() {
 	for _, b := range w.brokers {
-		if b.frozen = (time.Time{}); b.stopping {
+		b.frozen = (time.Time{})
+		if b.stopping {
 			w.kill(b) // it never comes back from that
 		}
 	}

@@ -125,7 +125,8 @@ func TestConnectionLosses(t *testing.T) {
 			t.Errorf("closed at %d: dials %d, want %d", c.close, got, c.want)
 		}
 	}
-	if n.backOff(1, at(7000)); n.byBroker[1].noProbeUntil != at(17000) {
+	n.backOff(1, at(7000))
+	if n.byBroker[1].noProbeUntil != at(17000) {
 		t.Errorf("quiet until %v", n.byBroker[1].noProbeUntil)
 	}
 	// A heartbeat over another connection ends the matter.

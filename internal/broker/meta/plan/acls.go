@@ -47,7 +47,8 @@ func CreateACLs(img *meta.Image, req *kmsg.CreateACLsRequest, env Env) ([]meta.R
 			records = append(records, meta.ACLRecord{ACL: a})
 		}
 		r := kmsg.NewCreateACLsResponseResult()
-		if r.ErrorCode, r.ErrorMessage = answer(err); err == nil {
+		r.ErrorCode, r.ErrorMessage = answer(err)
+		if err == nil {
 			r.ErrorMessage = new(string) // as Kafka
 		}
 		resp.Results = append(resp.Results, r)

@@ -65,7 +65,8 @@ func AlterPartition(img *meta.Image, broker int32, epoch int64, asked []ISRPropo
 			r.Err = kerr.InvalidRequest
 		default:
 			seen[place{a.Topic, a.Partition}] = true
-			if r.Err = s.checkProposal(t.Partition(a.Partition), broker, a); r.Err != nil {
+			r.Err = s.checkProposal(t.Partition(a.Partition), broker, a)
+			if r.Err != nil {
 				break
 			}
 			p := t.Partition(a.Partition)
@@ -73,7 +74,8 @@ func AlterPartition(img *meta.Image, broker int32, epoch int64, asked []ISRPropo
 			if changed {
 				records = append(records, meta.PartitionRecord{Topic: t.ID, Index: a.Partition, Partition: next})
 			}
-			if r.State = next; next.Leader != broker {
+			r.State = next
+			if next.Leader != broker {
 				r.Err = kerr.NewLeaderElected
 			}
 		}

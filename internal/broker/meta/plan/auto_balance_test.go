@@ -29,7 +29,8 @@ func carry(t *testing.T, img *meta.Image, moves []balance.Move) *meta.Image {
 	t.Helper()
 	for _, m := range moves {
 		var code int16
-		if img, code = reassign(t, img, m.Topic, m.Index, m.To); code != 0 {
+		img, code = reassign(t, img, m.Topic, m.Index, m.To)
+		if code != 0 {
 			t.Fatalf("%+v: code %d", m, code)
 		}
 		if p := img.Partition(m.Topic, m.Index); isReassigning(p) {

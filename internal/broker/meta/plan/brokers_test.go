@@ -40,7 +40,8 @@ func TestBrokerLife(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if img = with(t, img, records...); !img.Broker(3).Active() {
+	img = with(t, img, records...)
+	if !img.Broker(3).Active() {
 		t.Error("still fenced")
 	}
 	if _, err := UnregisterBroker(img, 3, env()); !errors.Is(err, kerr.InvalidRequest) {

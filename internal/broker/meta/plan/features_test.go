@@ -100,7 +100,8 @@ func TestUnregisterController(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if img = with(t, img, records...); img.Controller(2) != nil || img.Controller(1) == nil {
+	img = with(t, img, records...)
+	if img.Controller(2) != nil || img.Controller(1) == nil {
 		t.Error("not controller 2 alone is gone")
 	}
 }

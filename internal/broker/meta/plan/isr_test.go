@@ -107,7 +107,8 @@ func TestAlterPartition(t *testing.T) {
 		}
 	}
 	next, err := ask(img, 1, func(*ISRProposal) {})
-	if says(t, "one leaves", next, "leader 1 epoch 5.10 isr [1 2] elr [] last []"); err != nil {
+	says(t, "one leaves", next, "leader 1 epoch 5.10 isr [1 2] elr [] last []")
+	if err != nil {
 		t.Error(err)
 	}
 	next, _ = ask(next, 1, func(a *ISRProposal) { a.PartitionEpoch, a.ISR = 10, members(1) })
@@ -129,7 +130,8 @@ func TestAlterPartition(t *testing.T) {
 	p.Replicas, p.Dirs, p.Adding, p.Removing = []int32{4, 1, 2, 3}, append([]meta.UUID{dir(4)}, p.Dirs...), []int32{4}, []int32{1, 2, 3}
 	moving := with(t, img, meta.PartitionRecord{Topic: id, Partition: p})
 	next, err = ask(moving, 1, func(a *ISRProposal) { a.ISR = members(1, 2, 3, 4) })
-	if says(t, "completed", next, "leader 4 epoch 6.10 isr [4] elr [] last []"); err != kerr.NewLeaderElected || !slices.Equal(next.Partition("trio", 0).Replicas, []int32{4}) {
+	says(t, "completed", next, "leader 4 epoch 6.10 isr [4] elr [] last []")
+	if err != kerr.NewLeaderElected || !slices.Equal(next.Partition("trio", 0).Replicas, []int32{4}) {
 		t.Errorf("%v %+v", err, next.Partition("trio", 0))
 	}
 }
@@ -357,7 +359,8 @@ func TestDirectories(t *testing.T) {
 	}
 	moved, errs := assign(img, DirAssignment{dir(30), id, 0}, DirAssignment{dir(30), id, 0}, DirAssignment{dir(30), meta.UUID{9}, 0},
 		DirAssignment{dir(30), id, 5}, DirAssignment{dir(30), img.Topic("old").ID, 1})
-	if says(t, "moved between directories", moved, "leader 1 epoch 5.10 isr [1 2 3] elr [] last []"); !slices.Equal(errs, []*kerr.Error{nil, kerr.InvalidRequest, kerr.UnknownTopicID, kerr.UnknownTopicOrPartition, nil}) {
+	says(t, "moved between directories", moved, "leader 1 epoch 5.10 isr [1 2 3] elr [] last []")
+	if !slices.Equal(errs, []*kerr.Error{nil, kerr.InvalidRequest, kerr.UnknownTopicID, kerr.UnknownTopicOrPartition, nil}) {
 		t.Errorf("%v", errs)
 	}
 	if moved.Partition("trio", 0).Dir(1) != dir(30) || moved.Partition("old", 1).Dir(1) != dir(30) {
@@ -397,7 +400,8 @@ func TestCordoned(t *testing.T) {
 	}
 	before := membersOf(img)
 	img = with(t, img, rs...)
-	if says(t, "cordoned", img, before); !slices.Equal(img.Broker(1).Cordoned, []meta.UUID{dir(1)}) {
+	says(t, "cordoned", img, before)
+	if !slices.Equal(img.Broker(1).Cordoned, []meta.UUID{dir(1)}) {
 		t.Errorf("%+v", img.Broker(1))
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
@@ -412,7 +416,8 @@ func TestCordoned(t *testing.T) {
 		}
 	}
 	rs, _, _ = Heartbeat(img, HeartbeatRequest{Broker: 1, Epoch: 10, Cordoned: []meta.UUID{}}, true, env())
-	if img = with(t, img, rs...); len(img.Broker(1).Cordoned) > 0 {
+	img = with(t, img, rs...)
+	if len(img.Broker(1).Cordoned) > 0 {
 		t.Error("still cordoned")
 	}
 }

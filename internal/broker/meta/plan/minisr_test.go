@@ -111,7 +111,8 @@ func TestOneMinISR(t *testing.T) {
 		r := kmsg.NewIncrementalAlterConfigsRequestResource()
 		r.ResourceType, r.ResourceName = kmsg.ConfigResourceType(meta.BrokerResource), c.name
 		rc := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
-		if rc.Name, rc.Value = setMinISR, c.value; c.value == nil {
+		rc.Name, rc.Value = setMinISR, c.value
+		if c.value == nil {
 			rc.Op = kmsg.IncrementalAlterConfigOpDelete
 		}
 		r.Configs = append(r.Configs, rc)

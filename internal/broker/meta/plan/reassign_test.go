@@ -220,7 +220,8 @@ func TestReassignmentSteps(t *testing.T) {
 			case 2:
 				var code int16
 				img, code = reassign(t, img, "wide", 0, nil)
-				if what = "cancel"; code == 0 && !slices.Equal(slices.Sorted(slices.Values(img.Partition("wide", 0).Replicas)), slices.Sorted(slices.Values(origin))) {
+				what = "cancel"
+				if code == 0 && !slices.Equal(slices.Sorted(slices.Values(img.Partition("wide", 0).Replicas)), slices.Sorted(slices.Values(origin))) {
 					t.Fatalf("seed %d step %d: cancelled to %v, began with %v", seed, step, img.Partition("wide", 0).Replicas, origin)
 				}
 			default:

@@ -53,7 +53,8 @@ func AlterSCRAMCredentials(img *meta.Image, req *kmsg.AlterUserSCRAMCredentialsR
 		if n.count > 1 && err == nil {
 			err = fail(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
 		}
-		if r.ErrorCode, r.ErrorMessage = answer(err); err != nil {
+		r.ErrorCode, r.ErrorMessage = answer(err)
+		if err != nil {
 			refused = append(refused, r)
 			continue
 		}

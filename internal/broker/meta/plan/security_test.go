@@ -284,7 +284,8 @@ func TestAlterClientQuotas(t *testing.T) {
 		if len(records) != c.n || c.want == "" && r.ErrorCode != 0 || c.want != "" && (r.ErrorCode != kerr.InvalidRequest.Code || !strings.Contains(*r.ErrorMessage, c.want)) {
 			t.Errorf("%v %v: %d %v, %v", c.entity, c.ops, r.ErrorCode, r.ErrorMessage, records)
 		}
-		if req.ValidateOnly = true; c.n > 0 {
+		req.ValidateOnly = true
+		if c.n > 0 {
 			if records, _, _ := AlterClientQuotas(img, req); len(records) != 0 {
 				t.Errorf("only validated, and %v", records)
 			}

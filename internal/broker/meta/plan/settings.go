@@ -41,7 +41,8 @@ func alterEach[R any](resources []R, key func(*R) string, alter func(*R) ([]meta
 		err := error(fail(kerr.InvalidRequest, "Each resource must appear at most once."))
 		if n.count == 1 {
 			var made []meta.Record
-			if made, err = alter(r); len(records)+len(made) > maxRecords {
+			made, err = alter(r)
+			if len(records)+len(made) > maxRecords {
 				made, err = nil, fail(kerr.PolicyViolation, "Unable to perform excessively large batch operation.")
 			}
 			records = append(records, made...)

@@ -231,7 +231,8 @@ func assignedPartitions(img *meta.Image, t *kmsg.CreateTopicsRequestTopic) ([]*m
 	}
 	parts := make([]*meta.Partition, len(byIndex))
 	for i := range parts {
-		if parts[i] = byIndex[int32(i)]; parts[i] == nil {
+		parts[i] = byIndex[int32(i)]
+		if parts[i] == nil {
 			return nil, fail(kerr.InvalidReplicaAssignment, "partitions should be a consecutive 0-based integer sequence")
 		}
 	}
@@ -319,7 +320,8 @@ type deletion struct {
 func (d *deletion) answer(name *string, id meta.UUID, err error) {
 	t := kmsg.NewDeleteTopicsResponseTopic()
 	t.Topic, t.TopicID = name, id
-	if t.ErrorCode, t.ErrorMessage = answer(err); err != nil && t.ErrorMessage == nil {
+	t.ErrorCode, t.ErrorMessage = answer(err)
+	if err != nil && t.ErrorMessage == nil {
 		t.ErrorMessage = &apierror.Kind(err).Description // Kafka repeats what the code means only here
 	}
 	d.resp.Topics = append(d.resp.Topics, t)

@@ -261,7 +261,8 @@ type limiter struct {
 func (l *limiter) setRate(perSecond float64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.perSecond = perSecond; perSecond <= 0 || perSecond >= math.MaxInt64 {
+	l.perSecond = perSecond
+	if perSecond <= 0 || perSecond >= math.MaxInt64 {
 		l.perSecond = 0
 	}
 	l.next = time.Time{}

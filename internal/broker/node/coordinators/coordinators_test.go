@@ -124,7 +124,8 @@ func TestRestoreIsTriedAgain(t *testing.T) {
 			if want := time.Since(began) > 30*time.Second; late != want {
 				t.Errorf("late is %v after %v", late, time.Since(began))
 			}
-			if tries[p]++; p == 1 {
+			tries[p]++
+			if p == 1 {
 				r.owned = nil
 			} else if late {
 				return nil
@@ -136,7 +137,8 @@ func TestRestoreIsTriedAgain(t *testing.T) {
 			t.Errorf("it was tried for %v", took)
 		}
 		began = time.Now()
-		if r.node.Damaged(1); tries[1] != 1 {
+		r.node.Damaged(1)
+		if tries[1] != 1 {
 			t.Errorf("a partition that is led elsewhere was tried %d times", tries[1])
 		}
 	})

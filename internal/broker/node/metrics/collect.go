@@ -314,7 +314,8 @@ func (c *collection) assignments(img *meta.Image) (offline, unbalanced, moving i
 			if here && len(p.Adding)+len(p.Removing) > 0 {
 				moving++
 			}
-			if limit--; limit < 0 {
+			limit--
+			if limit < 0 {
 				continue
 			}
 			labels := []string{"topic", t.Name, "partition", strconv.Itoa(int(i))}

@@ -81,7 +81,8 @@ func (h *history) latencySince(current *buckets) float32 {
 
 func (h *history) sampleTopics(counters map[string]*topicStats, slot int64, seconds float32) {
 	for name, t := range h.topics {
-		if t.weight *= 0.98; counters[name] == nil {
+		t.weight *= 0.98
+		if counters[name] == nil {
 			delete(h.topics, name)
 		}
 	}

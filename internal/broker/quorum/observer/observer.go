@@ -254,7 +254,8 @@ func (o *Observer) fetchSnapshot(of quorum.FetchResponse) error {
 		}
 		if a.Code != quorum.FetchedSnapshotChunk || a.Size != of.Size || len(a.Bytes) == 0 {
 			release()
-			if o.snapshotMissed = !o.snapshotMissed; o.snapshotMissed {
+			o.snapshotMissed = !o.snapshotMissed
+			if o.snapshotMissed {
 				return nil // a newer one has replaced it, which the next response names
 			}
 			return fmt.Errorf("%s does not give its snapshot of index %d", o.addr, of.Index)

@@ -319,7 +319,8 @@ func (l *link) snapshot(m *pb.Message) error {
 				k.message = message
 			}
 			err = l.request(ChunkKey, k.encode())
-			if at += len(k.piece); err != nil || k.last() {
+			at += len(k.piece)
+			if err != nil || k.last() {
 				break
 			}
 		}

@@ -107,7 +107,8 @@ func (l *losses) ProcessExited(v uint64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.gone = append(l.gone, v)
-	if l.late--; l.late < 0 {
+	l.late--
+	if l.late < 0 {
 		l.leader = 0
 	}
 	return nil

@@ -66,7 +66,8 @@ func TestForwardedToTheLeader(t *testing.T) {
 						return id, id >= 0
 					},
 					Ask: func(_ context.Context, id int32, req kmsg.Request) (kmsg.Response, error) {
-						if asked++; id != 2 || !isForwarded(&req.(*kmsg.RemoveRaftVoterRequest).UnknownTags) {
+						asked++
+						if id != 2 || !isForwarded(&req.(*kmsg.RemoveRaftVoterRequest).UnknownTags) {
 							t.Errorf("asked %d without the mark of a forwarded request", id)
 						}
 						text := "too few voters"

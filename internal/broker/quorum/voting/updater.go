@@ -80,7 +80,8 @@ func (v *Updater) run(ctx context.Context) {
 		if err != nil && ctx.Err() == nil && err.Error() != last {
 			v.cfg.Logger.Warn("this controller's place in the quorum could not be changed; it is tried again", "error", err)
 		}
-		if last = ""; err != nil {
+		last = ""
+		if err != nil {
 			last = err.Error()
 		}
 		select {

@@ -50,7 +50,8 @@ fill:
 			if err != nil {
 				return nil, 0, err
 			}
-			if size += m.size(); size > min(c.maxBytes, batchBytes) && b.Count() > 0 {
+			size += m.size()
+			if size > min(c.maxBytes, batchBytes) && b.Count() > 0 {
 				break fill
 			}
 			b.Append(c.now, m.key, m.value, m.headers...)

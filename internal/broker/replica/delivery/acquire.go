@@ -138,7 +138,8 @@ func (f *Fetched) keep(s storage.Slice, batches []extent, deliveries []inflight.
 		}
 		end = b.pos + b.size
 		part := &f.Batches[len(f.Batches)-1]
-		if part.N = end - begin; s.Bytes != nil {
+		part.N = end - begin
+		if s.Bytes != nil {
 			part.Bytes = s.Bytes[begin:end]
 		}
 		bytes += b.size

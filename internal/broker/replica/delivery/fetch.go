@@ -115,7 +115,8 @@ func (f *fetch) attempt(last bool) (results []Fetched, done bool) {
 	for i := range s.order {
 		x := s.order[(s.turn+i)%len(s.order)]
 		result := Fetched{ID: x.id}
-		if result.Err = f.join(x); result.Err == nil && f.MaxRecords > 0 && f.bytes < max(f.MaxBytes, 1) {
+		result.Err = f.join(x)
+		if result.Err == nil && f.MaxRecords > 0 && f.bytes < max(f.MaxBytes, 1) {
 			f.acquire(x.partition, &result)
 		}
 		done = done || result.Bytes > 0 || x.isNew(result.Err)

@@ -233,7 +233,8 @@ func (m *member) fetch(edits ...edit) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if m.last = resp; resp.ErrorCode == 0 {
+	m.last = resp
+	if resp.ErrorCode == 0 {
 		m.epoch++
 	}
 	code, ranges := resp.ErrorCode, []string(nil)

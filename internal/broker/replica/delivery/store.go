@@ -29,7 +29,8 @@ func (p *partition) run() {
 		}
 		sleep := p.plan(err != nil)
 		if err != nil {
-			if failures++; failures == 1 && p.ended() == nil {
+			failures++
+			if failures == 1 && p.ended() == nil {
 				p.warn("the state of a share partition cannot be read or written; its consumers wait", err)
 			}
 			p.backOff(failures)

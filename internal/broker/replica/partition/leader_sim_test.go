@@ -226,7 +226,8 @@ func (s *sim) deliver(t *testing.T) {
 		n := s.node(m.from)
 		back := message{kind: "answer", from: m.from, epoch: m.epoch, pos: m.pos, fetch: m.fetch, same: m.pos.End}
 		asks := n.log[:min(m.pos.End, int64(len(n.log)))]
-		if back.same = commonPrefix(asks, lead.log); back.same < m.pos.End {
+		back.same = commonPrefix(asks, lead.log)
+		if back.same < m.pos.End {
 			s.send(back)
 			continue
 		}

@@ -82,7 +82,8 @@ func (m *model) write(p int64) error {
 	for i := range recs {
 		r := written{ts: now - m.rng.Int64N(100), key: fmt.Sprint("key-", m.rng.IntN(m.keys)), value: fmt.Sprint(m.rng.Uint64()), headers: m.rng.IntN(2)}
 		value := []byte(r.value)
-		if r.null = m.rng.IntN(4) == 0; r.null {
+		r.null = m.rng.IntN(4) == 0
+		if r.null {
 			value, r.value = nil, ""
 		}
 		b.Append(r.ts, []byte(r.key), value, make([]batch.Header, r.headers)...)

@@ -388,7 +388,8 @@ func (c *Cleaner) Resume(dir string, n storage.Name) {
 	k := key{dir, n}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.paused[k]--; c.paused[k] <= 0 {
+	c.paused[k]--
+	if c.paused[k] <= 0 {
 		delete(c.paused, k)
 	}
 }

@@ -67,7 +67,8 @@ func find(slots []slot, hash [2]uint64) *slot {
 		if s := &slots[i]; s.next == 0 || s.hash == hash {
 			return s
 		}
-		if i++; i == len(slots) {
+		i++
+		if i == len(slots) {
 			i = 0
 		}
 	}

@@ -152,7 +152,8 @@ func (t *Table) LoadFull(b []byte) ([]byte, error) {
 		pid := r.Int64()
 		e.epoch, e.coordinatorEpoch = r.Int16(), r.Int32()
 		e.lastTimestamp, e.txnFirst = r.Int64(), r.Int64()
-		if e.n = int8(r.Byte()); e.n < 0 || e.n > Retained {
+		e.n = int8(r.Byte())
+		if e.n < 0 || e.n > Retained {
 			r.Fail()
 		}
 		if r.Bad {

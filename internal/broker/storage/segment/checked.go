@@ -100,7 +100,8 @@ func (s *Segment) check(h vfs.File, from, upTo int64) (at int64, bad string, err
 		size, next := s.Tail()
 		last := s.base
 		end, reason, err := Walk(h, u.from, u.upTo, s.base, true, func(_ int64, v batch.View) error {
-			if last = v.NextOffset(); last > next {
+			last = v.NextOffset()
+			if last > next {
 				return errOffsetTooFar
 			}
 			return s.checkHeader(v)

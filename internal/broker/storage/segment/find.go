@@ -280,7 +280,8 @@ func (s *Segment) Visit(offset, upTo int64, f func(pos int64, v batch.View) erro
 			if v.BaseOffset() >= upTo {
 				return errStop
 			}
-			if inner = f(p, v); inner == nil {
+			inner = f(p, v)
+			if inner == nil {
 				at = p + int64(v.Size())
 			}
 			return inner
@@ -302,7 +303,8 @@ func (s *Segment) FirstAtTime(ts int64) (int64, error) {
 		t := s.times.Load()
 		if t == nil {
 			var reason string
-			if t, reason = readIndex(s, TimeSuffix, index.ParseTime); reason != "" {
+			t, reason = readIndex(s, TimeSuffix, index.ParseTime)
+			if reason != "" {
 				if try > 0 {
 					return s.base, nil
 				}

@@ -95,7 +95,8 @@ func (s *Segment) Sound(d *Damage, visit func(v batch.View) error) (bool, error)
 	h.DropCache(d.Pos, d.End-d.Pos)
 	next := d.First
 	check := func(_ int64, v batch.View) error {
-		if next = v.NextOffset(); next > d.Next {
+		next = v.NextOffset()
+		if next > d.Next {
 			return errOffsetTooFar
 		}
 		return s.checkHeader(v)

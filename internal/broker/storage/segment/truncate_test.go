@@ -18,7 +18,8 @@ type onRead struct {
 
 func (f *onRead) ReadAt(p []byte, off int64) (int, error) {
 	n, err := f.File.ReadAt(p, off)
-	if f.reads--; f.reads == 0 {
+	f.reads--
+	if f.reads == 0 {
 		f.call()
 	}
 	return n, err

@@ -54,7 +54,8 @@ type profile struct {
 }
 
 func (p *profile) include(path string) error {
-	if p.files++; p.files > maxConfigFiles {
+	p.files++
+	if p.files > maxConfigFiles {
 		return fmt.Errorf("%s: more than %d files are included", path, maxConfigFiles)
 	}
 	text, err := readFile(path)

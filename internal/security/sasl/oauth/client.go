@@ -80,7 +80,8 @@ func (s *session) Challenge(answer []byte) (bool, []byte, error) {
 	if s.refused {
 		return false, nil, fmt.Errorf("the broker refused the token, and then sent %.100q", answer)
 	}
-	if s.refused = len(answer) > 0; s.refused {
+	s.refused = len(answer) > 0
+	if s.refused {
 		return false, []byte{1}, nil
 	}
 	return true, nil, nil

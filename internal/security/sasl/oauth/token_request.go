@@ -76,7 +76,8 @@ func parseTokenResponse(body []byte, now time.Time) (token string, expires time.
 		ExpiresIn   json.Number `json:"expires_in"`
 	}
 	err = json.Unmarshal(body, &resp)
-	if token = cmp.Or(resp.AccessToken, resp.IDToken); err != nil || token == "" {
+	token = cmp.Or(resp.AccessToken, resp.IDToken)
+	if err != nil || token == "" {
 		return "", expires, errors.New("the response is not JSON with an access_token")
 	}
 	if parts := strings.Split(token, "."); len(parts) == 3 {

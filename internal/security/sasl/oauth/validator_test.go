@@ -166,7 +166,8 @@ func TestKeyRefresh(t *testing.T) {
 		var fetches, failures atomic.Int32
 		v := must(NewValidator(config.OAuth{Validation: validation(issuer.URL)}))
 		v.source.client.Transport = roundTripper(func() (*http.Response, error) {
-			if fetches.Add(1); down.Load() {
+			fetches.Add(1)
+			if down.Load() {
 				return nil, errors.New("down")
 			}
 			return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(bytes.NewReader(issuer.KeySet()))}, nil

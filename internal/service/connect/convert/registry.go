@@ -199,7 +199,8 @@ func (r *registryConverter) newWriter(key writerKey) *writer {
 		w.prefix = s.AppendPrefix(nil, s.ID, indexes)
 		w.codec, err = r.newCodec(s, indexes)
 	}
-	if w.err = err; err != nil {
+	w.err = err
+	if err != nil {
 		w.expires = time.Now().Add(200 * time.Millisecond)
 	} else if usesGivenSchema(r.config) {
 		w.expires = time.Now().Add(10 * time.Second)

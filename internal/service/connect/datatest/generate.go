@@ -122,7 +122,8 @@ func (g Generator) Object(depth int) map[string]any {
 	m := map[string]any{}
 	for _, name := range "abcde"[:g.IntN(6)] {
 		v := g.scalar(Pick(g, connect.KindInt64, connect.KindFloat64, connect.KindBool, connect.KindString))
-		if v = Pick[any](g, v, v, v, v, nil, []any{v, nil}); depth > 0 && g.IntN(4) == 0 {
+		v = Pick[any](g, v, v, v, v, nil, []any{v, nil})
+		if depth > 0 && g.IntN(4) == 0 {
 			v = g.Object(depth - 1)
 		}
 		m[string(name)] = v

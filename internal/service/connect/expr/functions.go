@@ -75,7 +75,8 @@ func call(name string, argument term) term {
 	example, _ := f(int64(0)) // each function has one type of result
 	return term{typeOf(example), func(r *Record) (any, error) {
 		v, err := argument.eval(r)
-		if v = plain(v); v == nil || err != nil {
+		v = plain(v)
+		if v == nil || err != nil {
 			return nil, err
 		}
 		if v, err = f(v); err != nil {
@@ -144,7 +145,8 @@ func toInt(v any) (any, error) {
 			return int64(n), nil
 		}
 	case connect.Decimal:
-		if n, _ = n.Rescale(0); n.Unscaled.IsInt64() {
+		n, _ = n.Rescale(0)
+		if n.Unscaled.IsInt64() {
 			return n.Unscaled.Int64(), nil
 		}
 	}

@@ -32,7 +32,8 @@ const comparisons = 2 // index in operators
 
 func (p *parser) nested(parse func() term) term {
 	defer func() { p.depth-- }()
-	if p.depth++; p.depth > maxDepth {
+	p.depth++
+	if p.depth > maxDepth {
 		p.fail("nested more than %d levels deep", maxDepth)
 		return term{}
 	}

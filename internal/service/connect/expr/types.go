@@ -102,7 +102,8 @@ func (p Path) schema(key, value *connect.Schema) (s *connect.Schema) {
 	}
 	for _, step := range p.Steps {
 		name, _ := step.(string)
-		if s = orString(s); s.Index(name) >= 0 {
+		s = orString(s)
+		if s.Index(name) >= 0 {
 			s = s.Fields[s.Index(name)].Schema
 		} else {
 			s = s.Elem

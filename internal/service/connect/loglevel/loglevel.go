@@ -74,7 +74,8 @@ func (l *Levels) Set(name, level string) ([]string, error) {
 	var affected []string
 	for other, logger := range l.loggers {
 		if name == root || strings.HasPrefix(other+".", name+".") {
-			if affected = append(affected, other); logger.Level != next.Level {
+			affected = append(affected, other)
+			if logger.Level != next.Level {
 				l.loggers[other] = next
 			}
 		}

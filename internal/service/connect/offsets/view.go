@@ -140,7 +140,8 @@ func (v *View) Commit(ctx context.Context, changes Changes) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for key, value := range changes {
-		if v.values[key] = value; value == nil {
+		v.values[key] = value
+		if value == nil {
 			delete(v.values, key)
 		}
 	}

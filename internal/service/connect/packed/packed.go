@@ -70,7 +70,8 @@ func Unpack(records []connect.Record) []connect.Record {
 			continue
 		}
 		for value := range v.All() {
-			if r.Position = nil; r.Value.Schema.Kind == connect.KindString {
+			r.Position = nil
+			if r.Value.Schema.Kind == connect.KindString {
 				r.Value.Value = string(value)
 			} else {
 				r.Value.Value = append([]byte{}, value...)

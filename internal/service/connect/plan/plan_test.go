@@ -61,7 +61,8 @@ func (g *group) round(unreached int) (delay time.Duration, again bool) {
 			g.t.Fatalf("%s: %+v, %v", g.name, a, err)
 		}
 		for _, j := range a.Assigned {
-			if running[j]++; running[j] > 1 || slices.Contains(a.Revoked, j) || !slices.Contains(g.configured, j) {
+			running[j]++
+			if running[j] > 1 || slices.Contains(a.Revoked, j) || !slices.Contains(g.configured, j) {
 				g.t.Fatalf("%s: %v is assigned though it runs, is revoked or was deleted", g.name, j)
 			}
 		}
@@ -77,7 +78,8 @@ func (g *group) round(unreached int) (delay time.Duration, again bool) {
 func (g *group) settle() {
 	for range 6 {
 		delay, again := g.round(-1)
-		if g.now = g.now.Add(delay); !again {
+		g.now = g.now.Add(delay)
+		if !again {
 			g.checkSettled()
 			return
 		}
@@ -135,7 +137,8 @@ func TestSimulation(t *testing.T) {
 func TestNewWorkerMovesOnlyItsShare(t *testing.T) {
 	g := newGroup(t, 12, "x", "y", "z")
 	g.workers = append(g.workers, Metadata{URL: "new"})
-	if g.settle(); g.revoked != 3 {
+	g.settle()
+	if g.revoked != 3 {
 		t.Errorf("%d jobs were stopped, want 3", g.revoked)
 	}
 }

@@ -58,7 +58,8 @@ func (a *API) Handler(connectors, admin bool) http.Handler {
 	for path, handlers := range a.routes() {
 		if isAdmin := strings.HasPrefix(path, "/admin/"); isAdmin && admin || !isAdmin && connectors {
 			serve := func(w http.ResponseWriter, r *http.Request) { a.serve(w, r, handlers) }
-			if mux.HandleFunc(path+"/{$}", serve); path != "" {
+			mux.HandleFunc(path+"/{$}", serve)
+			if path != "" {
 				mux.HandleFunc(path, serve)
 			}
 		}

@@ -40,7 +40,8 @@ func (a *API) progress(ctx context.Context, r request) (response, error) {
 		c := a.statusOf(name, s.Connectors[name], store.Restart{})
 		for i := range c.Tasks {
 			j, t := plan.Job{Connector: name, Task: i}, &c.Tasks[i]
-			if t.Progress = a.localProgress(j, t.State); t.WorkerID != "" && t.WorkerID != a.Herder.WorkerID {
+			t.Progress = a.localProgress(j, t.State)
+			if t.WorkerID != "" && t.WorkerID != a.Herder.WorkerID {
 				if remote[t.WorkerID] == nil {
 					remote[t.WorkerID] = map[plan.Job]*JobStatus{}
 				}

@@ -223,7 +223,8 @@ func (a api) callOnce(request string) string {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	if req.Close = true; parts[2] != "" {
+	req.Close = true
+	if parts[2] != "" {
 		req.Header.Set("Content-Type", "application/json")
 	}
 	maps.Copy(req.Header, a.header)

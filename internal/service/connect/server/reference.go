@@ -37,7 +37,8 @@ func workerPage() string {
 	settings := map[string][]connect.Setting{}
 	for _, s := range workerSettings() {
 		group := cmp.Or(s.Group, "Java only")
-		if settings[group] = append(settings[group], s); !slices.Contains(groups, group) {
+		settings[group] = append(settings[group], s)
+		if !slices.Contains(groups, group) {
 			groups = append(groups, group)
 		}
 	}

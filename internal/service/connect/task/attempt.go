@@ -105,7 +105,8 @@ func recovered(f func() error) (err error) {
 
 // call runs a method of the connector under the task's deadline.
 func (a *attempt) call(method string, f func() error) error {
-	if a.intercept(method, false); a.ctx.Err() != nil {
+	a.intercept(method, false)
+	if a.ctx.Err() != nil {
 		return context.Cause(a.ctx)
 	}
 	defer a.intercept(method, true)

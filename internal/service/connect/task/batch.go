@@ -133,7 +133,8 @@ func (b *batch) answered(to connect.TopicPartition, offset int64, count int) {
 		if b.originals != nil && offset >= 0 {
 			b.originals[next.from].Partition, b.originals[next.from].Offset = to.Partition, offset+i
 		}
-		if next.from++; next.from == next.to {
+		next.from++
+		if next.from == next.to {
 			out.pending = out.pending[1:]
 		}
 	}

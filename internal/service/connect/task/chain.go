@@ -147,7 +147,8 @@ func originOf(r *kgo.Record) connect.TopicPartition {
 // retryChain repeats a conversion that failed with first, as errors.retry.timeout allows.
 func (a *attempt) retryChain(first error, again func() (bool, error)) (keep bool, err error) {
 	err = a.retry(a.stopping, a.config.Millis("errors.retry.timeout"), func() (err error) {
-		if err, first = first, nil; err == nil {
+		err, first = first, nil
+		if err == nil {
 			keep, err = again()
 		}
 		return err

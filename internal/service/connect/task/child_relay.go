@@ -33,7 +33,8 @@ func (a *attempt) startRelays(start *childStart) (cleanUp func(), err error) {
 	listen := func(name string, serve func(net.Listener)) string {
 		path := filepath.Join(dir, name)
 		l, listenErr := net.Listen("unix", path)
-		if err = cmp.Or(err, listenErr); listenErr == nil {
+		err = cmp.Or(err, listenErr)
+		if listenErr == nil {
 			context.AfterFunc(a.ctx, func() { _ = l.Close() })
 			a.goroutines.Go(func() { serve(l) })
 		}

@@ -64,7 +64,8 @@ func (c *configured) clientConfig(role, id string) clientConfig {
 	}
 	maps.Copy(p, shared)
 	maps.DeleteFunc(p, func(name, _ string) bool { return cc.foreign && isSecurityProperty(name) })
-	if cc.ownTokens = overrides.Has(tokenEndpoint) && overrides[tokenEndpoint] != p[tokenEndpoint]; cc.ownTokens {
+	cc.ownTokens = overrides.Has(tokenEndpoint) && overrides[tokenEndpoint] != p[tokenEndpoint]
+	if cc.ownTokens {
 		maps.DeleteFunc(p, func(name, _ string) bool { return hasAnyPrefix(name, "sasl.jaas.", "sasl.oauthbearer.") })
 	}
 	maps.Copy(p, overrides)

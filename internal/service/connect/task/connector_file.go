@@ -46,7 +46,8 @@ func parseConnectorFile(data []byte) (properties map[string]string, initialState
 	}
 	if !hasAnyPrefix(string(bytes.TrimSpace(text)), "{", "[") {
 		assignments, err := config.ParseProperties(data)
-		if properties = config.Last(assignments); properties["connector.class"] == "" && bytes.Contains(text, []byte(`"connector.class"`)) {
+		properties = config.Last(assignments)
+		if properties["connector.class"] == "" && bytes.Contains(text, []byte(`"connector.class"`)) {
 			return nil, "", errors.New("JSON must begin with {; remove comments or other text before it")
 		}
 		return properties, "", err

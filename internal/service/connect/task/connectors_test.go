@@ -59,7 +59,8 @@ func (w *words) Read(ctx context.Context) (records []connect.Record, _ error) {
 		r := connect.Record{Topic: w.topic, Partition: connect.AnyPartition, Key: connect.Data{Value: "k"}, Value: connect.Data{Value: word}}
 		r.Position = &connect.Position{Partition: map[string]any{"list": "words"}, Offset: map[string]any{"next": w.next + 1}}
 		r.Time = time.Unix(1e9, 0) // old records must not count as timed out
-		if w.act(word, &r); w.keyless {
+		w.act(word, &r)
+		if w.keyless {
 			r.Key.Value = nil
 		}
 		records = append(records, r)

@@ -31,7 +31,8 @@ func (s *sender) deliver(b *batch) (skipped int, _ error) {
 		for _, t := range failed {
 			if s.boundary == "" && produce.BlamesRecord(t.Err()) {
 				n, err := s.isolateBadRecord(t)
-				if skipped += n; err != nil {
+				skipped += n
+				if err != nil {
 					return skipped, err
 				}
 			} else if failure == nil || !isTransient(t.Err()) {
@@ -116,7 +117,8 @@ type outage struct {
 }
 
 func (s *sender) backOff(ctx context.Context, o *outage, failure error) error {
-	if o.failures++; o.failures == 1 {
+	o.failures++
+	if o.failures == 1 {
 		o.since = time.Now()
 	}
 	s.waits.store(waitKafka, fmt.Sprintf("%s: %v", o.what, failure), o.since)

@@ -33,7 +33,8 @@ func newPartitioner(p *producer) *partitioner {
 
 // use selects the topic of the next records.
 func (p *partitioner) use(name string) *target {
-	if p.topic, p.turn = p.producer.known(name), p.turns[name]; p.turn == nil || p.turn.index >= len(p.topic.available) {
+	p.topic, p.turn = p.producer.known(name), p.turns[name]
+	if p.turn == nil || p.turn.index >= len(p.topic.available) {
 		p.turn = &turn{index: rand.IntN(len(p.topic.available))}
 		p.turns[p.topic.name] = p.turn
 	}

@@ -136,7 +136,8 @@ func (p *producer) describePartitions(ctx context.Context, t *target) error {
 			leaderless, maxAge = append(leaderless, partition.Partition), min(maxAge, shortMaxAge)
 		}
 	}
-	if t.available = led; led == nil {
+	t.available = led
+	if led == nil {
 		t.available = leaderless
 	}
 	t.partitions, t.expires = int32(len(described.Partitions)), time.Now().Add(maxAge)

@@ -34,7 +34,8 @@ func (r *replay) route(ctx context.Context, l *kgo.Record) (*kgo.Record, error) 
 		if err != nil {
 			return nil, err
 		}
-		if problem = client.CheckTopicName(out.Topic); limit > 0 && client.BatchSize(out) > limit {
+		problem = client.CheckTopicName(out.Topic)
+		if limit > 0 && client.BatchSize(out) > limit {
 			problem = fmt.Errorf("it exceeds the max.message.bytes of topic %s", out.Topic)
 		}
 	}

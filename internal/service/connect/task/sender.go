@@ -142,7 +142,8 @@ func (s *sender) accept(b *batch) error {
 		return err
 	}
 	skipped, err := s.deliver(b)
-	if s.collect(b); err != nil {
+	s.collect(b)
+	if err != nil {
 		if s.boundary == "" {
 			_ = s.commit() // spares duplicates of the earlier Reads; err is what matters
 		}

@@ -196,15 +196,18 @@ func (w *writer) write(records []connect.Record) (done int, err error) {
 		var bad *connect.RecordError
 		tries := 0
 		err := w.retry(w.stopping, -1, func() error {
-			if tries++; tries > 1 && !w.pauseBetweenRetries() {
+			tries++
+			if tries > 1 && !w.pauseBetweenRetries() {
 				return errStopped
 			}
 			err := w.call("Write", func() error { return w.sink.Write(w.ctx, records[done:]) })
 			accepted := 0
-			if bad, _ = errors.AsType[*connect.RecordError](err); err == nil {
+			bad, _ = errors.AsType[*connect.RecordError](err)
+			if err == nil {
 				accepted = len(records) - done
 			} else if bad != nil {
-				if accepted = bad.Index; accepted < 0 || accepted >= len(records)-done {
+				accepted = bad.Index
+				if accepted < 0 || accepted >= len(records)-done {
 					bad = nil
 					return fmt.Errorf("the connector blamed record %d of %d: %s", accepted, len(records)-done, err.Error())
 				}

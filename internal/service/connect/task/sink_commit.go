@@ -30,14 +30,16 @@ func newProgress(start, committed int64) *progress {
 
 // fetched starts over where the consumer does: at its first record, or after its offset was out of range.
 func (p *progress) fetched(first, end int64) {
-	if p.end = end; p.consumed < 0 || first < p.consumed {
+	p.end = end
+	if p.consumed < 0 || first < p.consumed {
 		p.consumed, p.written, p.durable = first, first, first
 	}
 }
 
 // flushed notes what the sink says is durable. If that is all it got, so is what it never saw.
 func (p *progress) flushed(offset int64) {
-	if p.durable = max(p.durable, offset); p.durable >= p.written {
+	p.durable = max(p.durable, offset)
+	if p.durable >= p.written {
 		p.durable = p.consumed
 	}
 }

@@ -137,13 +137,15 @@ func (w *writer) onLost(_ context.Context, _ *kgo.Client, lost map[string][]int3
 
 // release takes those of the partitions from the sink that it has.
 func (w *writer) release(partitions []connect.TopicPartition) error {
-	if partitions = slices.DeleteFunc(partitions, func(tp connect.TopicPartition) bool { return w.partitions[tp] == nil }); len(partitions) == 0 {
+	partitions = slices.DeleteFunc(partitions, func(tp connect.TopicPartition) bool { return w.partitions[tp] == nil })
+	if len(partitions) == 0 {
 		return nil
 	}
 	for _, tp := range partitions {
 		delete(w.partitions, tp)
 	}
-	if w.updateGauges(); len(w.partitions) == 0 {
+	w.updateGauges()
+	if len(w.partitions) == 0 {
 		w.waits.begin(waitInput, noPartitions)
 	}
 	return w.call("Revoked", func() error {

@@ -49,11 +49,13 @@ func runSource(a *attempt) error {
 	}
 	defer a.close(r.source)
 	s.acknowledger, _ = r.source.(connect.Acknowledger)
-	if s.window.fixed = bufferMemory; s.acknowledger != nil && bufferMemory <= 0 {
+	s.window.fixed = bufferMemory
+	if s.acknowledger != nil && bufferMemory <= 0 {
 		s.window.fixed = maxWindow // its records are held twice, and each batch waits for the origin too
 	}
 	if s.boundary == boundaryConnector {
-		if r.definer, _ = r.source.(connect.TransactionDefiner); r.definer == nil {
+		r.definer, _ = r.source.(connect.TransactionDefiner)
+		if r.definer == nil {
 			return connect.InvalidSetting("transaction.boundary", "the connector's task does not define transactions")
 		}
 	}
@@ -102,7 +104,8 @@ func (r *reader) run(running context.Context) error {
 		if readErr != nil && (running.Err() == nil || !errors.Is(readErr, context.Canceled)) {
 			return readErr
 		}
-		if failures = 0; len(records) == 0 {
+		failures = 0
+		if len(records) == 0 {
 			time.Sleep(time.Millisecond - time.Since(began)) // a Read that never waits must not spin
 		}
 	}
@@ -258,7 +261,8 @@ func (r *reader) admit(out *kgo.Record) error {
 }
 
 func (r *reader) switchTarget(out *kgo.Record) error {
-	if r.target = r.sender.producer.known(out.Topic); r.target.serves(out) {
+	r.target = r.sender.producer.known(out.Topic)
+	if r.target.serves(out) {
 		return nil
 	}
 	defer r.waits.begin(waitKafka, "Kafka to describe topic "+out.Topic)()

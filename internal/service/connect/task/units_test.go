@@ -47,7 +47,8 @@ func TestReserve(t *testing.T) {
 	if !b.reserve(20) || b.reserve(1) {
 		t.Error("only the first reservation may exceed the budget")
 	}
-	if b.release(&b.reserved, 15); !b.reserve(5) || b.reserve(1) {
+	b.release(&b.reserved, 15)
+	if !b.reserve(5) || b.reserve(1) {
 		t.Error("released bytes must be available again, and no more")
 	}
 }
@@ -71,7 +72,8 @@ func TestSpoolsOfCrashedTasksAreRemoved(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if dirs = append(dirs, dir); i == 1 {
+		dirs = append(dirs, dir)
+		if i == 1 {
 			_ = a.spoolLock.Close()
 		} else {
 			t.Cleanup(a.removeSpool)

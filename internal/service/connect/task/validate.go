@@ -39,7 +39,8 @@ func (c *configured) newConnector() connect.Planner {
 // The error may hold secrets.
 func (rt *Runtime) configure(raw connect.Config) (*configured, error) {
 	c := &configured{rt: rt, raw: raw}
-	if c.plugin, c.class, _ = rt.plugin(raw["connector.class"]); !isConnector(c.plugin) {
+	c.plugin, c.class, _ = rt.plugin(raw["connector.class"])
+	if !isConnector(c.plugin) {
 		return c, rt.unknownConnector(raw.String("connector.class"))
 	}
 	return c, recovered(func() error {

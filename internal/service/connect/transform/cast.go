@@ -94,7 +94,8 @@ func castValue(s *connect.Schema, v any, to connect.Kind) (_ any, err error) {
 	case string:
 		return castText(x, to)
 	case bool:
-		if v = int8(0); x {
+		v = int8(0)
+		if x {
 			v = int8(1)
 		}
 	case time.Time:

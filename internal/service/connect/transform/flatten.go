@@ -36,7 +36,8 @@ func (f *flattener) edit(_ *connect.Record, d connect.Data) (connect.Data, error
 	if d.Schema == nil {
 		m, err := asMap(d.Value)
 		flat := make(map[string]any, len(m))
-		if f.addEntries(flat, "", m); f.nameBytes > maxNameBytes {
+		f.addEntries(flat, "", m)
+		if f.nameBytes > maxNameBytes {
 			err = errLongNames
 		}
 		return connect.Data{Value: flat}, err
@@ -53,7 +54,8 @@ func (f *flattener) edit(_ *connect.Record, d connect.Data) (connect.Data, error
 }
 
 func (f *flattener) join(prefix, name string) string {
-	if f.nameBytes += len(prefix) + len(name); prefix == "" || f.nameBytes > maxNameBytes {
+	f.nameBytes += len(prefix) + len(name)
+	if prefix == "" || f.nameBytes > maxNameBytes {
 		return name
 	}
 	return prefix + f.delimiter + name
@@ -109,7 +111,8 @@ func appendLeaves(leaves []any, s *connect.Schema, value any) []any {
 	}
 	v, present := value.(connect.Struct)
 	for i, field := range s.Fields {
-		if value = nil; present {
+		value = nil
+		if present {
 			value = fieldValue(v, i, field.Schema.Kind != connect.KindStruct)
 		}
 		leaves = appendLeaves(leaves, field.Schema, value)

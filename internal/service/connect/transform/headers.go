@@ -68,7 +68,8 @@ func newHeaderFrom(c connect.Config) (edit, error) {
 			}
 			headers = append(headers, connect.Header{Key: name, Data: field})
 		}
-		if r.Headers = headers; move {
+		r.Headers = headers
+		if move {
 			return remove(r, d)
 		}
 		return d, nil

@@ -27,7 +27,8 @@ type insertion struct {
 func insertions(c connect.Config) (list []insertion) {
 	add := func(setting string, s *connect.Schema, value func(*connect.Record) (any, bool)) {
 		name, mandatory := strings.CutSuffix(c.String(setting), "!")
-		if s.Optional = !mandatory; s.Optional {
+		s.Optional = !mandatory
+		if s.Optional {
 			name = strings.TrimSuffix(name, "?")
 		}
 		if name != "" {

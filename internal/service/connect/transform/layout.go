@@ -44,7 +44,8 @@ func editMap(v any, update func(map[string]any) error) (connect.Data, error) {
 	if err != nil {
 		return connect.Data{}, err
 	}
-	if m = maps.Clone(m); m == nil {
+	m = maps.Clone(m)
+	if m == nil {
 		m = map[string]any{}
 	}
 	return connect.Data{Value: m}, update(m)

@@ -27,7 +27,8 @@ var errNotCBOR = errors.New("it is not CBOR")
 
 func (t *transcoder) cborHead() (major, info, argument uint64) {
 	first := t.unsigned(1)
-	switch major, info = first>>5, first&31; {
+	major, info = first>>5, first&31
+	switch {
 	case info < 24:
 		argument = info
 	case info < 28:
@@ -69,7 +70,8 @@ func (t *transcoder) cborString(major, info, n uint64) []byte {
 	joined := []byte{}
 	for t.more(0, untilBreak) {
 		inner, _, n := t.cborHead()
-		if joined = append(joined, t.take(n)...); inner != major {
+		joined = append(joined, t.take(n)...)
+		if inner != major {
 			t.fail(errNotCBOR)
 		}
 	}

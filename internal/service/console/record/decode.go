@@ -177,7 +177,8 @@ func (d *Decoder) decodeWithSchema(raw, header []byte, isKey bool) Data {
 		err = fmt.Errorf("its schema %s is not available: %w", envelope.String(), err)
 		problem, lookups.failed = err, lookups.failed+1
 	}
-	if lookups.results[envelope.Identifier] = problem; err != nil {
+	lookups.results[envelope.Identifier] = problem
+	if err != nil {
 		return Data{Bytes: raw, Problem: err}
 	}
 	text, err := v.ToJSONWithin(v.Payload, v.Indexes, schema.Plain, maxSchemaJSON)

@@ -90,7 +90,8 @@ func (l *Log) send(ctx context.Context, leader int, req *kmsg.FetchRequest) (res
 
 func (d *directFetcher) receive(ctx context.Context, body []byte) (peer.Answer, error) {
 	a := d.ahead
-	if d.ahead = nil; a == nil || !bytes.Equal(a.body, body) {
+	d.ahead = nil
+	if a == nil || !bytes.Equal(a.body, body) {
 		return d.do(ctx, d.leader, body)
 	}
 	d.unused = 0
@@ -108,7 +109,8 @@ func (d *directFetcher) do(ctx context.Context, leader int, body []byte) (peer.A
 
 // readAhead repeats the last request for another offset. Its goroutine ends with the connections at the latest.
 func (d *directFetcher) readAhead(ctx context.Context, offset int64) {
-	if d.unused++; d.unused > maxUnusedAhead {
+	d.unused++
+	if d.unused > maxUnusedAhead {
 		return
 	}
 	d.sent.Topics[0].Partitions[0].FetchOffset = offset

@@ -140,7 +140,8 @@ const AnyPartition = -1
 func Address(records []*kgo.Record, topic string, partitions int) error {
 	partitioner := kgo.StickyKeyPartitioner(nil).ForTopic(topic)
 	for _, r := range records {
-		if r.Topic = topic; r.Partition == AnyPartition {
+		r.Topic = topic
+		if r.Partition == AnyPartition {
 			r.Partition = int32(partitioner.Partition(r, partitions))
 		}
 		if r.Partition < 0 || int(r.Partition) >= partitions {

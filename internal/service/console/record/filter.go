@@ -49,7 +49,8 @@ func NewFilter(d *Decoder, key, text string) (*Filter, error) {
 	var variables selection
 	for _, p := range e.Paths() {
 		f.condition = e
-		if variables.add(append([]any{p.Variable}, p.Steps...)); len(p.Steps) > 0 && len(f.columns) < maxColumns {
+		variables.add(append([]any{p.Variable}, p.Steps...))
+		if len(p.Steps) > 0 && len(f.columns) < maxColumns {
 			f.columns = append(f.columns, p)
 		}
 	}

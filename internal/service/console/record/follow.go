@@ -109,7 +109,8 @@ func (t *tail) add(fetches kgo.Fetches) (bytes int) {
 	var matches []*kgo.Record
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		for _, r := range p.Records {
-			if bytes += client.BatchSize(r); !r.Attrs.IsControl() && t.filter.Match(r) {
+			bytes += client.BatchSize(r)
+			if !r.Attrs.IsControl() && t.filter.Match(r) {
 				matches = append(matches, r)
 			}
 		}

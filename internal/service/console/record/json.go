@@ -27,7 +27,8 @@ func valueLength(text []byte) int {
 		case '{', '[':
 			depth++
 		case '}', ']':
-			if depth--; depth < 0 {
+			depth--
+			if depth < 0 {
 				return i
 			}
 		case ',', ':', ' ', '\t', '\r', '\n':

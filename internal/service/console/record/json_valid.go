@@ -61,14 +61,16 @@ func (t jsonText) skipMembers(i, depth int, end byte, s *selection) int {
 	if depth > maxJSONDepth {
 		return invalidJSON
 	}
-	if i = t.skipSpace(i); t.at(i) == end {
+	i = t.skipSpace(i)
+	if t.at(i) == end {
 		return i + 1
 	}
 	for ; ; i = t.skipSpace(i + 1) {
 		nameStart, nameEnd := i, i
 		if end == '}' {
 			nameEnd = t.skipString(i)
-			if i = t.skipSpace(nameEnd); t.at(i) != ':' {
+			i = t.skipSpace(nameEnd)
+			if t.at(i) != ':' {
 				return invalidJSON
 			}
 			i = t.skipSpace(i + 1)
@@ -81,7 +83,8 @@ func (t jsonText) skipMembers(i, depth int, end byte, s *selection) int {
 		default:
 			i = t.skipValue(i, depth)
 		}
-		if i = t.skipSpace(i); t.at(i) == end {
+		i = t.skipSpace(i)
+		if t.at(i) == end {
 			return i + 1
 		}
 		if t.at(i) != ',' {
@@ -99,7 +102,8 @@ func (t jsonText) skipString(i int) int {
 			// With bit 1 flipped, a quote and the control characters are the bytes up to a space.
 			word := binary.LittleEndian.Uint64(t[i : i+8 : i+8])
 			if special := ((word ^ 2*ones - 0x21*ones) | (word ^ '\\'*ones - ones)) &^ word & highBits; special != 0 {
-				if i += bits.TrailingZeros64(special) / 8; t[i] == '"' {
+				i += bits.TrailingZeros64(special) / 8
+				if t[i] == '"' {
 					return i + 1
 				}
 				break
@@ -142,7 +146,8 @@ func (t jsonText) skipNumber(i int) int {
 	if t.at(i) != 'e' && t.at(i) != 'E' {
 		return i
 	}
-	if i++; t.at(i) == '+' || t.at(i) == '-' {
+	i++
+	if t.at(i) == '+' || t.at(i) == '-' {
 		i++
 	}
 	return t.skipDigits(i)

@@ -80,7 +80,8 @@ func (e *Encoder) Lines(file []byte, valuesOnly, keep bool) (records []*kgo.Reco
 	number := 0
 	file = bytes.ReplaceAll(bytes.ReplaceAll(file, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
 	for text := range bytes.Lines(file) {
-		if number, text = number+1, bytes.TrimSpace(text); len(text) == 0 {
+		number, text = number+1, bytes.TrimSpace(text)
+		if len(text) == 0 {
 			continue
 		}
 		r := &kgo.Record{Partition: AnyPartition}

@@ -104,12 +104,14 @@ func (l *Log) offsets(ctx context.Context, partitions []int32, timestamp int64) 
 		req.IsolationLevel = 1
 	}
 	for _, shard := range l.Client.RequestSharded(ctx, req) {
-		if err = cmp.Or(err, shard.Err); shard.Err != nil {
+		err = cmp.Or(err, shard.Err)
+		if shard.Err != nil {
 			continue
 		}
 		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
 			for _, p := range t.Partitions {
-				if err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode)); p.ErrorCode == 0 {
+				err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
+				if p.ErrorCode == 0 {
 					found[p.Partition] = p.Offset
 				}
 			}
@@ -207,7 +209,8 @@ type fetchMemory struct {
 
 func (m *fetchMemory) reset() {
 	clear(m.records)
-	if m.records, m.inflated = m.records[:0], m.inflated[:0]; cap(m.inflated) > 4*windowBytes {
+	m.records, m.inflated = m.records[:0], m.inflated[:0]
+	if cap(m.inflated) > 4*windowBytes {
 		*m = fetchMemory{}
 	}
 }

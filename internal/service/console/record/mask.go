@@ -24,7 +24,8 @@ func ParseMask(list string) (*Mask, error) {
 	var patterns []string
 	for pattern := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' || r == '\n' }) {
 		// Another syntax would match nothing, and so reveal what it was meant to hide.
-		if pattern = strings.TrimSpace(pattern); strings.ContainsAny(pattern, "[]$\"';/ \t") || strings.Trim(pattern, ".") != pattern {
+		pattern = strings.TrimSpace(pattern)
+		if strings.ContainsAny(pattern, "[]$\"';/ \t") || strings.Trim(pattern, ".") != pattern {
 			return nil, fmt.Errorf("%q is not a pattern such as card or address.*", pattern)
 		}
 		if pattern != "" {

@@ -69,7 +69,8 @@ func (p *prefilter) rulesOut(text []byte, r *expr.Record) bool {
 		if !f.find(text) {
 			return false
 		}
-		if guesses *= 1 + len(f.found); guesses > maxGuesses {
+		guesses *= 1 + len(f.found)
+		if guesses > maxGuesses {
 			return false
 		}
 	}
@@ -84,7 +85,8 @@ func (p *prefilter) someGuessMatches(open []guessedField, r *expr.Record, needsO
 	}
 	f := &open[0]
 	for _, text := range f.found {
-		if f.parent[f.name] = parseValid(text); p.someGuessMatches(open[1:], r, false) {
+		f.parent[f.name] = parseValid(text)
+		if p.someGuessMatches(open[1:], r, false) {
 			return true
 		}
 	}
@@ -119,7 +121,8 @@ func (f *guessedField) find(t jsonText) bool {
 // indexQuoted is bytes.Index, which is slow for a first byte as frequent as a quote.
 func indexQuoted(text, quoted []byte) int {
 	for at, last := 0, len(quoted)-2; at+len(quoted) <= len(text); at++ {
-		if at += skipToPair(text[at+1:], text[at+last:], quoted[1], quoted[last]); bytes.HasPrefix(text[at:], quoted) {
+		at += skipToPair(text[at+1:], text[at+last:], quoted[1], quoted[last])
+		if bytes.HasPrefix(text[at:], quoted) {
 			return at
 		}
 	}

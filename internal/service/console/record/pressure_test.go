@@ -21,7 +21,8 @@ func TestSearchesSlowDownUnderPressure(t *testing.T) {
 				if err := b.Spend(t.Context(), 10); err != nil {
 					t.Fatal(err)
 				}
-				if waited += time.Duration(share * float64(time.Since(before))); time.Since(began) > 2*time.Second {
+				waited += time.Duration(share * float64(time.Since(before)))
+				if time.Since(began) > 2*time.Second {
 					spent += 10
 				}
 			}

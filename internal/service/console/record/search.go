@@ -122,7 +122,8 @@ func (s *Search) Step(ctx context.Context) (r *kgo.Record, err error) {
 	default:
 		err = s.readBackward(ctx, c)
 	}
-	if s.cursors = slices.Delete(s.cursors, 0, 1); c.from < c.to || len(c.pending) > 0 {
+	s.cursors = slices.Delete(s.cursors, 0, 1)
+	if c.from < c.to || len(c.pending) > 0 {
 		i, _ := slices.BinarySearchFunc(s.cursors, c, s.compare)
 		s.cursors = slices.Insert(s.cursors, i, c)
 	}
@@ -130,7 +131,8 @@ func (s *Search) Step(ctx context.Context) (r *kgo.Record, err error) {
 }
 
 func (s *Search) deliver(ctx context.Context, c *cursor) (r *kgo.Record, err error) {
-	if r = c.pending[0].record; r == nil {
+	r = c.pending[0].record
+	if r == nil {
 		r, err = Get(ctx, s.Log, c.partition, c.pending[0].offset)
 	}
 	if err == nil {
@@ -142,7 +144,8 @@ func (s *Search) deliver(ctx context.Context, c *cursor) (r *kgo.Record, err err
 // fetch reads about so many offsets, and none beyond the cursor's range.
 func (s *Search) fetch(ctx context.Context, c *cursor, at, offsets int64) (Chunk, error) {
 	chunk, err := s.Log.Fetch(ctx, c.partition, at, int(min(min(offsets, fetchBytes)*c.density+16<<10, fetchBytes)))
-	if s.Bytes += int64(chunk.Bytes); chunk.Next > at {
+	s.Bytes += int64(chunk.Bytes)
+	if chunk.Next > at {
 		c.density = int64(chunk.Bytes)/(chunk.Next-at) + 1
 	} else {
 		chunk.Next = c.to
@@ -165,7 +168,8 @@ func (s *Search) readForward(ctx context.Context, c *cursor) error {
 			c.from = r.Offset
 			break
 		}
-		if c.frontier = r.Timestamp.UnixMilli(); s.Match(r) {
+		c.frontier = r.Timestamp.UnixMilli()
+		if s.Match(r) {
 			h := s.hold(r)
 			c.pending, held = append(c.pending, h), held+h.size
 		}
@@ -185,7 +189,8 @@ func (s *Search) readBackward(ctx context.Context, c *cursor) error {
 		if err != nil {
 			return err
 		}
-		if at = chunk.Next; len(chunk.Records) > 0 {
+		at = chunk.Next
+		if len(chunk.Records) > 0 {
 			read, frontier = read+chunk.Bytes, min(frontier, chunk.Records[0].Timestamp.UnixMilli())
 		}
 		for _, r := range chunk.Records {

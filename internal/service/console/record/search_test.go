@@ -87,7 +87,8 @@ func TestBudget(t *testing.T) {
 			admitted += string(person)
 		}
 	}
-	if b.leave("a"); admitted != "aabbcdef" || b.enter("g") != nil {
+	b.leave("a")
+	if admitted != "aabbcdef" || b.enter("g") != nil {
 		t.Errorf("admitted %s, running %v", admitted, b.running)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)

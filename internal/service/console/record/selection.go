@@ -42,7 +42,8 @@ func (s *selection) field(name []byte) *selection {
 }
 
 func (s *selection) emptyObject() map[string]any {
-	if clear(s.object); s.object == nil {
+	clear(s.object)
+	if s.object == nil {
 		s.object = map[string]any{}
 	}
 	return s.object
@@ -55,7 +56,8 @@ func (s *selection) of(d Data) any {
 			return v
 		}
 	}
-	switch d = d.detect(); {
+	d = d.detect()
+	switch {
 	case d.Format == Null:
 		return nil
 	case d.IsJSON:
@@ -71,7 +73,8 @@ func (s *selection) parse(t jsonText, i, depth int) (v any, end int) {
 		object := s.emptyObject()
 		return object, t.skipMembers(i+1, depth+1, '}', s)
 	}
-	if end = t.skipValue(i, depth); end > len(t) {
+	end = t.skipValue(i, depth)
+	if end > len(t) {
 		return nil, end
 	}
 	return parseValid(t[i:end]), end

@@ -24,7 +24,8 @@ const (
 
 func transcode(raw []byte, item func(*transcoder)) ([]byte, error) {
 	t := &transcoder{in: raw}
-	if item(t); len(t.in) > 0 {
+	item(t)
+	if len(t.in) > 0 {
 		t.fail(errors.New("more bytes follow its first item"))
 	}
 	return t.out, t.err
@@ -76,7 +77,8 @@ func (t *transcoder) more(i, count uint64) bool {
 }
 
 func (t *transcoder) nested(item func()) {
-	switch t.depth++; {
+	t.depth++
+	switch {
 	case t.depth > maxDepth:
 		t.fail(errTooDeep)
 	case len(t.out) > 4*maxDecoded:

@@ -74,7 +74,8 @@ func (x *xlsxWriter) Write(row []string) error {
 }
 
 func (x *xlsxWriter) Close() error {
-	if x.write([]byte("</sheetData></worksheet>")); x.err != nil {
+	x.write([]byte("</sheetData></worksheet>"))
+	if x.err != nil {
 		return x.err
 	}
 	return x.archive.Close()
@@ -86,7 +87,8 @@ func fit(cell string) string {
 		if units <= maxCell-len(truncated) {
 			cut = i
 		}
-		if units += utf16.RuneLen(r); units > maxCell {
+		units += utf16.RuneLen(r)
+		if units > maxCell {
 			return cell[:cut] + truncated
 		}
 	}

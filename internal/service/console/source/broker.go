@@ -46,7 +46,8 @@ func (b *broker) poll(ctx context.Context, background bool) {
 	if err != nil && !errors.Is(err, context.DeadlineExceeded) { // the connection may be from before a restart
 		err = b.fetchReport(ctx, background)
 	}
-	if b.Silent = err != nil; err == nil {
+	b.Silent = err != nil
+	if err == nil {
 		b.fetchTransactions(ctx)
 	}
 }
@@ -81,7 +82,8 @@ func (b *broker) fetchReport(ctx context.Context, background bool) error {
 			return err
 		}
 		b.setDisks(dirs, sent)
-		if b.Reports = page != nil; !b.Reports {
+		b.Reports = page != nil
+		if !b.Reports {
 			b.Node = activity.Node{}
 			return nil
 		}

@@ -30,7 +30,8 @@ func TestChangesGiveTheSameAsRecounting(t *testing.T) {
 	for round := range int64(300) {
 		for range random.IntN(4) {
 			i := random.IntN(len(topics))
-			if topics[i] = nil; random.IntN(8) > 0 {
+			topics[i] = nil
+			if random.IntN(8) > 0 {
 				topics[i] = &activity.Topic{Name: l.topics[i].name, BytesRead: round, Replicas: []activity.Replica{{Dir: int16(random.IntN(2)), End: round, Size: random.Int64N(50)}}}
 			}
 		}

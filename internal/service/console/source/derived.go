@@ -20,7 +20,8 @@ func (s *Snapshot) Derived(key any, compute func() (any, error)) (any, error) {
 	d.mu.Lock()
 	value := d.values[key]
 	if value == nil {
-		if value = sync.OnceValues(compute); len(d.values) < maxDerived {
+		value = sync.OnceValues(compute)
+		if len(d.values) < maxDerived {
 			d.values[key] = value
 		}
 	}

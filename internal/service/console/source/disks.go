@@ -24,7 +24,8 @@ type diskContent struct {
 func (c *collector) buildBrokers(s *Snapshot) {
 	for _, b := range c.brokers {
 		counted := b.topics
-		if b.topics = b.mirror.Topics; len(b.contents) != len(b.Disks) || !updateContents(b.contents, counted, b.topics) {
+		b.topics = b.mirror.Topics
+		if len(b.contents) != len(b.Disks) || !updateContents(b.contents, counted, b.topics) {
 			b.contents = make([]diskContent, len(b.Disks))
 			updateContents(b.contents, nil, b.topics)
 		}
@@ -64,7 +65,8 @@ func updateContents(disks []diskContent, counted, current activity.Topics) bool 
 
 func (d *diskContent) add(t *activity.Topic, dir int) {
 	replicas, size := onDisk(t, dir)
-	if d.replicas, d.size = d.replicas+replicas, d.size+size; size <= 0 || internaltopic.Is(t.Name) {
+	d.replicas, d.size = d.replicas+replicas, d.size+size
+	if size <= 0 || internaltopic.Is(t.Name) {
 		return
 	}
 	added := diagnose.TopicSize{Topic: t.Name, Bytes: size, Retention: t.Retention}

@@ -178,7 +178,8 @@ func (e *examiner) examine(ctx context.Context, g *Group) examination {
 		last, facts := len(x.topics)-1, o.Facts[p.TopicPartition]
 		x.topics[last].Lag += max(p.Lag, 0)
 		f := finding{topic: p.Topic, partition: p.Partition, offset: max(facts.Next, facts.Position)}
-		if f.verdict, _ = g.Judge(o, p, e.tolerance); facts.Age > 0 {
+		f.verdict, _ = g.Judge(o, p, e.tolerance)
+		if facts.Age > 0 {
 			f.waiting = x.at.Add(-facts.Age)
 		}
 		if f.worseThan(x.findings[last]) {

@@ -109,7 +109,8 @@ func (g *Group) addTopic(name string, old *Group, s *Snapshot) *Topic {
 		i = old.Topics[len(g.Topics)].index
 	}
 	if found := i < len(s.Topics) && s.Topics[i].Name == name; !found {
-		if i, found = s.topicIndex(name); !found {
+		i, found = s.topicIndex(name)
+		if !found {
 			return nil
 		}
 	}

@@ -27,7 +27,8 @@ func (b *broker) fetchGroups(ctx context.Context, m *polled, layout []*topicLayo
 	withMembers := map[string][]string{} // by type
 	for _, l := range listed.Groups {
 		g := &activity.Group{ID: l.Group, Type: strings.ToLower(cmp.Or(l.GroupType, "classic")), State: l.GroupState}
-		if m.groups[g.ID] = g; g.State != "Empty" {
+		m.groups[g.ID] = g
+		if g.State != "Empty" {
 			withMembers[g.Type] = append(withMembers[g.Type], g.ID)
 		}
 		if g.Type != admin.ShareGroup {

@@ -40,7 +40,8 @@ func (b *broker) pollKafka(ctx context.Context, layout []*topicLayout, retention
 		b.listOffsets(ctx, m, layout, latest, committed, func(r *activity.Replica) *int64 { return &r.Stable }),
 		b.markBelowMinISR(ctx, m, layout),
 	)
-	if b.Silent = err != nil; err == nil {
+	b.Silent = err != nil
+	if err == nil {
 		b.mirror.Set(m.report())
 	}
 }

@@ -107,7 +107,8 @@ func layoutOfImage(img *meta.Image) layout {
 	for t := range img.Topics() {
 		partitions = partitions[:0]
 		for _, p := range t.Partitions() {
-			if partitions = append(partitions, shared.get(p.Leader, p.Replicas, p.ISR, p.Adding)); len(p.Adding)+len(p.Removing) > 0 {
+			partitions = append(partitions, shared.get(p.Leader, p.Replicas, p.ISR, p.Adding))
+			if len(p.Adding)+len(p.Removing) > 0 {
 				l.moving++
 			}
 		}

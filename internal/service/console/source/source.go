@@ -109,7 +109,8 @@ func (s *Source) use() (*Snapshot, error) {
 		s.paused = false
 		s.collectNow()
 	}
-	if s.used = time.Now(); s.current != nil || s.life.Err() != nil {
+	s.used = time.Now()
+	if s.current != nil || s.life.Err() != nil {
 		return s.current, s.life.Err()
 	}
 	cl, err := kgo.NewClient(s.options...)
@@ -180,7 +181,8 @@ func (s *Source) publish(next *Snapshot) (at time.Time) {
 func (s *Source) pauseIfUnusedSince(t time.Time) (used time.Time, paused bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.paused = s.used.Before(t); s.paused {
+	s.paused = s.used.Before(t)
+	if s.paused {
 		s.current = emptySnapshot()
 	}
 	return s.used, s.paused

@@ -19,7 +19,8 @@ func (c *collector) buildTopics(s *Snapshot) {
 	c.active = nil
 	build := func(i int, old *Topic) {
 		t := c.buildTopic(s, c.layout.topics[i], old)
-		if s.Topics[i] = t; t.Written != 0 || t.Read > 0 {
+		s.Topics[i] = t
+		if t.Written != 0 || t.Read > 0 {
 			c.active = append(c.active, i)
 		}
 	}
@@ -75,7 +76,8 @@ func (c *collector) buildTopic(s *Snapshot, l *topicLayout, old *Topic) *Topic {
 		Retention: Unknown, Size: Unknown, Written: Unknown, Read: Unknown,
 	}
 	elapsed := s.At.Sub(c.last.At)
-	if c.hosted = s.readHosted(l.name, c.hosted); old != nil && elapsed < minRateTime {
+	c.hosted = s.readHosted(l.name, c.hosted)
+	if old != nil && elapsed < minRateTime {
 		t.Read = old.Read
 	} else if old != nil {
 		c.before = c.last.readHosted(l.name, c.before)
@@ -85,7 +87,8 @@ func (c *collector) buildTopic(s *Snapshot, l *topicLayout, old *Topic) *Topic {
 		var reported *activity.Replica
 		if leader := c.broker(a.Leader); leader != nil && !leader.absent() {
 			hosted := c.hosted.On(a.Leader)
-			if reported = hosted.Replica(int32(i)); reported != nil && t.Retention == Unknown {
+			reported = hosted.Replica(int32(i))
+			if reported != nil && t.Retention == Unknown {
 				t.Retention = hosted.Retention
 			}
 		}

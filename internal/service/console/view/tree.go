@@ -27,7 +27,8 @@ func (n Int64) MarshalText() ([]byte, error) { return strconv.AppendInt(nil, int
 // UnmarshalText reads a decimal number.
 func (n *Int64) UnmarshalText(text []byte) error {
 	i, err := strconv.ParseInt(string(text), 10, 64)
-	if *n = Int64(i); err != nil {
+	*n = Int64(i)
+	if err != nil {
 		return fmt.Errorf("%.30q is not a whole number of 64 bits", text)
 	}
 	return nil

@@ -141,7 +141,8 @@ func (t table) held(among []int, keys []string) []int {
 		key := t.text(row, &t.fields[0])
 		if i, ok := places[key]; ok {
 			rows[i] = row
-			if delete(places, key); len(places) == 0 {
+			delete(places, key)
+			if len(places) == 0 {
 				break
 			}
 		}
@@ -195,10 +196,12 @@ func (t table) first(order []int, by string, count int) []int {
 	best, sorted := make([]sortKey, 0, min(2*count, len(order))), false
 	for _, row := range order {
 		key := sortKeyOf(t.cell(row, &t.fields[i]))
-		if key.row = row; sorted && compare(key, best[count-1]) > 0 {
+		key.row = row
+		if sorted && compare(key, best[count-1]) > 0 {
 			continue
 		}
-		if best = append(best, key); len(best) == 2*count {
+		best = append(best, key)
+		if len(best) == 2*count {
 			slices.SortFunc(best, compare)
 			best, sorted = best[:count], true
 		}

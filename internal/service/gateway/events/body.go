@@ -55,7 +55,8 @@ func (r *request) read(from io.Reader, limit int) ([]byte, error) {
 			b = append(make([]byte, 0, size), b...)
 		}
 		n, err := from.Read(b[len(b):cap(b)])
-		switch b = b[:len(b)+n]; {
+		b = b[:len(b)+n]
+		switch {
 		case len(b) > limit:
 			return nil, httpd.TooLarge(int64(limit))
 		case errors.Is(err, io.EOF):

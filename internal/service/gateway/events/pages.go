@@ -91,7 +91,8 @@ func queryEvent(query string) ([]byte, error) {
 	}
 	event := map[string]any{}
 	for name, list := range values {
-		if event[name] = list; len(list) == 1 {
+		event[name] = list
+		if len(list) == 1 {
 			event[name] = list[0]
 		}
 	}
@@ -167,14 +168,16 @@ func (b *eventBatch) add(members []payload.Member) error {
 	value, key, id := b.copyMembers(members)
 	var invalid error
 	if b.schema != nil {
-		if invalid = b.schema.Validate(append(value, '}'), nil); invalid != nil && !b.divertInvalid {
+		invalid = b.schema.Validate(append(value, '}'), nil)
+		if invalid != nil && !b.divertInvalid {
 			return fmt.Errorf("it does not match its schema: %w", invalid)
 		}
 	}
 	if len(value) > 1 {
 		value = append(value, ',')
 	}
-	if value = append(append(value, `"`+collectorMember+`":{"id":`...), id...); id == nil {
+	value = append(append(value, `"`+collectorMember+`":{"id":`...), id...)
+	if id == nil {
 		value = appendUUID(value, b.request.received)
 	}
 	value = append(value, b.shared...)

@@ -83,7 +83,8 @@ type reservation struct {
 const reservationStep = 8 << 10
 
 func (r *reservation) grow(n int) error {
-	if r.used += n; r.used <= r.held {
+	r.used += n
+	if r.used <= r.held {
 		return nil
 	}
 	wanted := r.used + reservationStep

@@ -100,7 +100,8 @@ func (r *settingsReader) pairs(name string) map[string]string {
 	pairs := map[string]string{}
 	for _, item := range r.all.List(r.name(name)) {
 		kind, value, both := strings.Cut(item, ":")
-		if kind, value = strings.TrimSpace(kind), strings.TrimSpace(value); !both {
+		kind, value = strings.TrimSpace(kind), strings.TrimSpace(value)
+		if !both {
 			value = kind
 		}
 		if kind == "" || value == "" || pairs[kind] != "" {

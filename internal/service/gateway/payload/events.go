@@ -37,7 +37,8 @@ func Events(body []byte, visit func([]Member) error) error {
 		if !s.take('{') {
 			s.err = errors.New("expected a JSON object")
 		} else if s.object(1) {
-			if s.err = visit(s.members); s.err == nil {
+			s.err = visit(s.members)
+			if s.err == nil {
 				number++
 				return true
 			}
@@ -51,7 +52,8 @@ func Events(body []byte, visit func([]Member) error) error {
 		} else {
 			ok = event()
 		}
-		switch s.skipSpace(); {
+		s.skipSpace()
+		switch {
 		case s.err != nil:
 			return fmt.Errorf("event %d: %w", number, s.err)
 		case !ok:
@@ -192,7 +194,8 @@ func (s *scanner) restOfString() bool {
 		for at < len(text) && text[at] >= ' ' && text[at] != '"' && text[at] != '\\' {
 			at++
 		}
-		if s.at = at; !s.next('\\') {
+		s.at = at
+		if !s.next('\\') {
 			return s.next('"')
 		}
 		allowed, count := `"\/bfnrt`, 1

@@ -135,7 +135,8 @@ func (w *metricWriter) exponential(p *metricspb.ExponentialHistogramDataPoint) {
 	power := func(i int) float64 { return math.Exp2(math.Ldexp(float64(i), -int(p.Scale))) }
 	var below uint64
 	add := func(bound float64, count uint64) {
-		if below += count; count > 0 {
+		below += count
+		if count > 0 {
 			w.bucket(bound, below)
 		}
 	}

@@ -59,7 +59,8 @@ func eachField(message []byte, visit func(field) error) error {
 }
 
 func countMessages(message []byte, d protoreflect.MessageDescriptor, depth int, count *int) error {
-	if *count++; *count > maxMessages || depth > maxMessageDepth {
+	*count++
+	if *count > maxMessages || depth > maxMessageDepth {
 		return errTooComplex
 	}
 	return eachField(message, func(f field) error {
@@ -68,7 +69,8 @@ func countMessages(message []byte, d protoreflect.MessageDescriptor, depth int, 
 		case described.Message() != nil:
 			return countMessages(f.bytes, described.Message(), depth+1, count)
 		case described.IsList():
-			if *count += 1 + len(f.bytes)/16; *count > maxMessages {
+			*count += 1 + len(f.bytes)/16
+			if *count > maxMessages {
 				return errTooComplex
 			}
 		}

@@ -100,7 +100,8 @@ func (p *Producer) Write(records []*kgo.Record) (failed map[*kgo.Record]error) {
 	failed = produce(ctx, p.Client, records)
 	for _, r := range records {
 		if err := failed[r]; err != nil && Refused(err) {
-			if failed[r] = p.writeAlone(ctx, r); failed[r] == nil {
+			failed[r] = p.writeAlone(ctx, r)
+			if failed[r] == nil {
 				delete(failed, r)
 			}
 		}

@@ -242,7 +242,8 @@ func (c *consumer) head(maxBytes int) (records []*kgo.Record) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, r := range c.fetched {
-		if maxBytes -= len(r.Key) + len(r.Value); maxBytes < 0 && records != nil {
+		maxBytes -= len(r.Key) + len(r.Value)
+		if maxBytes < 0 && records != nil {
 			break
 		}
 		records = append(records, r)

@@ -196,7 +196,8 @@ func (s *session) decode(ctx context.Context, f format, data, header []byte) (an
 			return nil, err
 		}
 	}
-	if data = bytes.TrimPrefix(data, []byte("\uFEFF")); !json.Valid(data) || !utf8.Valid(data) {
+	data = bytes.TrimPrefix(data, []byte("\uFEFF"))
+	if !json.Valid(data) || !utf8.Valid(data) {
 		return nil, errNotJSON
 	}
 	return json.RawMessage(data), nil

@@ -117,7 +117,8 @@ func (p *peers) locate(ctx context.Context, key instanceKey) *url.URL {
 	if len(p.locations) >= maxLocations {
 		clear(p.locations)
 	}
-	if delete(p.locations, key); peer != nil {
+	delete(p.locations, key)
+	if peer != nil {
 		p.locations[key] = peer
 	}
 	return peer

@@ -113,7 +113,8 @@ func createInstance(c *call) (any, error) {
 		}
 	}
 	key := c.instanceKey()
-	if key.name = cmp.Or(settings.Text("name"), settings.Text("id")); key.name == "" {
+	key.name = cmp.Or(settings.Text("name"), settings.Text("id"))
+	if key.name == "" {
 		key.name = "rest-consumer-" + uuid.NewString()
 	} else if c.peers.search(c.ctx, key) != nil {
 		return nil, errInstanceExists

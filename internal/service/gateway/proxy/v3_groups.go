@@ -172,7 +172,8 @@ func getLagSummary(c *call) (any, error) {
 	worst, total := lags[0].fields, int64(0)
 	for _, l := range lags {
 		lag := l.fields["lag"].(int64)
-		if total += lag; lag > worst["lag"].(int64) {
+		total += lag
+		if lag > worst["lag"].(int64) {
 			worst = l.fields
 		}
 	}

@@ -165,7 +165,8 @@ func produceBatch(c *call) (any, error) {
 	}
 	successes, failures := []report{}, []report{}
 	for i, r := range c.produceAll(texts) {
-		if r.ID = entries[i].ID; r.delivery == nil {
+		r.ID = entries[i].ID
+		if r.delivery == nil {
 			failures = append(failures, r)
 			continue
 		}

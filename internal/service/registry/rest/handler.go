@@ -110,7 +110,8 @@ func apiError(err error) *subjects.Error {
 func negotiate(accept string) string {
 	for entry := range strings.SplitSeq(strings.ToLower(accept), ",") {
 		name, _, _ := strings.Cut(entry, ";")
-		switch name = strings.TrimSpace(name); name {
+		name = strings.TrimSpace(name)
+		switch name {
 		case contentType, "application/vnd.schemaregistry+json", "application/json":
 			return name
 		case "", "*", "*/*", "application/*":
@@ -165,7 +166,8 @@ func (c *call) sync() error {
 	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
 	c.stale = c.Store.Sync(ctx)
-	if c.state = c.Store.State(); c.state == nil {
+	c.state = c.Store.State()
+	if c.state == nil {
 		return c.stale
 	}
 	return nil
@@ -192,7 +194,8 @@ func page[T any](c *call, list []T) (any, error) {
 	if badOffset != nil || badLimit != nil || offset < 0 {
 		return nil, httpd.Errorf(http.StatusBadRequest, "offset and limit must be integers, and offset not negative")
 	}
-	if list = list[min(offset, len(list)):]; limit > 0 {
+	list = list[min(offset, len(list)):]
+	if limit > 0 {
 		list = list[:min(limit, len(list))]
 	}
 	return append([]T{}, list...), nil

@@ -79,7 +79,8 @@ func (c *call) findRoute() (route, error) {
 	}
 	status := http.StatusNotFound
 	for _, r := range routes {
-		if c.params = match(segments(r.pattern), path); c.params == nil {
+		c.params = match(segments(r.pattern), path)
+		if c.params == nil {
 			continue
 		}
 		if r.method == c.request.Method || r.method == http.MethodGet && c.request.Method == http.MethodHead {

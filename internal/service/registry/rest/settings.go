@@ -56,7 +56,8 @@ func (c *call) setMode() (any, error) {
 	if err := c.decode(&body); err != nil {
 		return nil, err
 	}
-	if body.Mode = strings.ToUpper(body.Mode); body.Mode == "IMPORT" { // it allows choosing ids, which all subjects share
+	body.Mode = strings.ToUpper(body.Mode)
+	if body.Mode == "IMPORT" { // it allows choosing ids, which all subjects share
 		if err := c.authorize(acl.AlterConfigs, subjects.Name{}); err != nil {
 			return nil, err
 		}

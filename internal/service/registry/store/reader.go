@@ -164,7 +164,8 @@ func (r *Reader) run(ctx context.Context) {
 			waiting = append(waiting, <-r.requests)
 		}
 		err := r.catchUp(ctx)
-		if failures++; err == nil {
+		failures++
+		if err == nil {
 			failures = 0
 		} else if failures == 5 {
 			r.config.Log.Warn("cannot read the schemas topic", "topic", r.config.Topic, "error", err)

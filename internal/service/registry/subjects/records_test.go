@@ -25,7 +25,8 @@ func (l *topic) apply(_ any, records []Record, err error) {
 	for _, r := range records {
 		err = cmp.Or(err, l.Apply(r))
 	}
-	if l.records = append(l.records, records...); err != nil {
+	l.records = append(l.records, records...)
+	if err != nil {
 		l.t.Fatal(err)
 	}
 }

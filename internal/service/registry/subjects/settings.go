@@ -104,7 +104,8 @@ func choose(value *string, code Code, what string, choices ...string) error {
 	if value == nil {
 		return nil
 	}
-	if *value = strings.ToUpper(*value); !slices.Contains(choices, *value) {
+	*value = strings.ToUpper(*value)
+	if !slices.Contains(choices, *value) {
 		return code.Errorf("Invalid %s. Valid values are %s", what, strings.Join(choices, ", "))
 	}
 	return nil
@@ -118,7 +119,8 @@ func (s *State) SetConfig(name Name, update ConfigUpdate) ([]Record, error) {
 	if err != nil || len(changes) == 0 {
 		return nil, cmp.Or(err, InvalidConfig.Errorf(`The request has no known field, such as "compatibility"`))
 	}
-	if delete(changes, "compatibility"); update.Level != nil {
+	delete(changes, "compatibility")
+	if update.Level != nil {
 		changes[levelField] = *update.Level
 	}
 	config := Object{}

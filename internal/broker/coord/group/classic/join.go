@@ -176,7 +176,8 @@ func (g *Group) replace(r *coord.Result, now time.Time, t coord.Ticket, req *kms
 		if req.Version >= 9 {
 			// The leader must not compute a new assignment (KIP-814).
 			reply.LeaderID = g.leader
-			if reply.SkipAssignment = g.leader == id; reply.SkipAssignment {
+			reply.SkipAssignment = g.leader == id
+			if reply.SkipAssignment {
 				reply.Members = g.roster()
 			}
 		}

@@ -173,7 +173,8 @@ func (g *Group) count(m *Member, n int) {
 	for _, ps := range [2]Partitions{m.Assigned, m.Revoking} {
 		for _, p := range ps {
 			at := place{p.Topic, p.Index}
-			if g.owners[at] += n; g.owners[at] == 0 {
+			g.owners[at] += n
+			if g.owners[at] == 0 {
 				delete(g.owners, at)
 			}
 		}

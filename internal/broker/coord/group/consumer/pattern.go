@@ -82,7 +82,8 @@ func (s *step) changePattern(before, m *Member, who Caller) (changed, resolved b
 	g := s.g
 	was, is := before.pattern(), m.pattern()
 	fresh := false
-	if changed = was != is; changed {
+	changed = was != is
+	if changed {
 		if was != "" && s.users(was) == 0 {
 			s.write(encode(record.TypeExpression, g.id, was, nil))
 		}
@@ -151,7 +152,8 @@ func (g *Group) PatternsResolved(now time.Time, found map[string]*Pattern) coord
 			continue
 		}
 		old, p := g.patterns[text], found[text]
-		if patterns[text] = old; p == nil {
+		patterns[text] = old
+		if p == nil {
 			continue
 		}
 		patterns[text] = p

@@ -72,7 +72,8 @@ func (s partitionSet) add(more map[meta.UUID][]int32) {
 
 func (s partitionSet) subtract(other partitionSet) {
 	for id, indexes := range s {
-		if s[id] = slices.DeleteFunc(slices.Clone(indexes), func(i int32) bool { return other.has(id, i) }); len(s[id]) == 0 {
+		s[id] = slices.DeleteFunc(slices.Clone(indexes), func(i int32) bool { return other.has(id, i) })
+		if len(s[id]) == 0 {
 			delete(s, id)
 		}
 	}

@@ -98,7 +98,8 @@ func (s *step) response(req *kmsg.StreamsGroupHeartbeatRequest, m *member) *kmsg
 	resp.AcceptableRecoveryLag = s.set.RecoveryLag
 	resp.TopologyDescriptionRequired = req.Version >= 1 && s.askForDescription(m)
 	e := s.currentEndpoints()
-	if resp.EndpointInformationEpoch = e.epoch; req.EndpointInformationEpoch != e.epoch {
+	resp.EndpointInformationEpoch = e.epoch
+	if req.EndpointInformationEpoch != e.epoch {
 		resp.PartitionsByUserEndpoint = e.list
 	}
 	return resp

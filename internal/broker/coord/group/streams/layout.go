@@ -57,8 +57,10 @@ func (t *topology) layoutIn(img *meta.Image) *layout {
 			view = append(view, assign.Topic{ID: topic.ID, Name: name, Partitions: int32(topic.Len())})
 		}
 	}
-	if l.hash = view.Hash(); t.layout == nil || t.layout.hash != l.hash {
-		if l.problem = l.compute(t); l.problem != nil {
+	l.hash = view.Hash()
+	if t.layout == nil || t.layout.hash != l.hash {
+		l.problem = l.compute(t)
+		if l.problem != nil {
 			l.tasks = nil
 		}
 		t.layout = l
@@ -121,7 +123,8 @@ func (l *layout) copartition(s *record.Subtopology, g *record.CopartitionGroup, 
 		}
 	}
 	if counts := slices.Collect(maps.Values(given)); len(counts) > 0 {
-		if n = slices.Max(counts); n != slices.Min(counts) {
+		n = slices.Max(counts)
+		if n != slices.Min(counts) {
 			var list []string
 			for _, topic := range slices.Sorted(maps.Keys(given)) {
 				list = append(list, fmt.Sprintf("%s=%d", topic, given[topic]))

@@ -128,7 +128,8 @@ func validateTopics(all []record.Subtopology, checkName func(string) error) erro
 		for _, g := range s.CopartitionGroups {
 			mentions += max(len(g.SourceTopics)+len(g.RepartitionSourceTopics), 1)
 		}
-		if mentions += len(topics); mentions > maxTopics {
+		mentions += len(topics)
+		if mentions > maxTopics {
 			return invalidTopology("The topology mentions topics more than %d times.", maxTopics)
 		}
 		for _, topic := range topics {

@@ -85,7 +85,8 @@ func (d *decoder) index(n *node, count int) (int, bool) {
 }
 
 func (d *decoder) value(n *node, s *connect.Schema, depth int) any {
-	if d.budget--; d.budget < 0 {
+	d.budget--
+	if d.budget < 0 {
 		d.fail(errTooLarge)
 	}
 	if depth > values.MaxDepth {

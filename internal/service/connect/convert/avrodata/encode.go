@@ -88,7 +88,8 @@ func (e *encoder) scalar(n *node, v any) bool {
 	case nil:
 		return n.kind == nullType
 	case bool:
-		if e.out = append(e.out, 0); x {
+		e.out = append(e.out, 0)
+		if x {
 			e.out[len(e.out)-1] = 1
 		}
 		return n.kind == booleanType
@@ -255,9 +256,11 @@ func (e *encoder) union(n *node, v any, depth int) error {
 	only := n.only()
 	name := avroTypes[connect.KindOf(v)]
 	if x, ok := v.(connect.Struct); ok {
-		if name = x.Schema.Name; name == values.AvroUnion {
+		name = x.Schema.Name
+		if name == values.AvroUnion {
 			var i int
-			if i, v = values.Member(x); i >= 0 {
+			i, v = values.Member(x)
+			if i >= 0 {
 				name = x.Schema.Fields[i].Name
 			}
 		}
@@ -281,7 +284,8 @@ func (e *encoder) firstFit(n *node, name string, v any, depth int) error {
 			if _, simple := values.SplitName(b.name); named != (b.name == name || simple == name || e.inDefault) {
 				continue
 			}
-			if e.count(i); e.value(b, v, depth) == nil {
+			e.count(i)
+			if e.value(b, v, depth) == nil {
 				return nil
 			}
 			e.out = e.out[:start]

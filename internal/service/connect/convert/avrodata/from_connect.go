@@ -201,7 +201,8 @@ func (w *describer) annotate(o *jsondata.Object, s *connect.Schema) {
 	case connect.DecimalName:
 		scale, _ := s.Scale()
 		precision, _ := strconv.Atoi(s.Params[connect.PrecisionParam])
-		if precision = cmp.Or(precision, defaultPrecision); 0 <= scale && int(scale) <= precision {
+		precision = cmp.Or(precision, defaultPrecision)
+		if 0 <= scale && int(scale) <= precision {
 			o.Set("logicalType", "decimal")
 			o.Set("precision", precision)
 			o.Set("scale", scale)

@@ -171,7 +171,8 @@ func (p *parser) object(doc jsondata.Object, namespace string) *node {
 		if doc.Has("namespace") {
 			namespace = doc.Text("namespace")
 		}
-		if n = p.lookup(doc.Text("name"), namespace); n.doc != nil {
+		n = p.lookup(doc.Text("name"), namespace)
+		if n.doc != nil {
 			return n
 		}
 		defer p.define(n)

@@ -82,7 +82,8 @@ func (m *mapper) schema(n *node) *connect.Schema {
 	case mapType:
 		s.Key, s.Elem = &connect.Schema{Kind: connect.KindString}, m.use(n.elem, nil)
 	case arrayType:
-		if s.Elem = m.use(n.elem, nil); n.holdsEntries() {
+		s.Elem = m.use(n.elem, nil)
+		if n.holdsEntries() {
 			s.Kind, s.Key, s.Elem = connect.KindMap, s.Elem.Fields[0].Schema, s.Elem.Fields[1].Schema
 		}
 	}

@@ -25,7 +25,8 @@ type Format struct {
 // Decode reads a value of the schema, which may be nil.
 func (f Format) Decode(text string, schema *connect.Schema) (any, error) {
 	d := decoder{scanner: scanner{text: text}, Format: f}
-	if d.peek(); d.pos == len(text) {
+	d.peek()
+	if d.pos == len(text) {
 		return d.null(schema)
 	}
 	v, err := d.value(schema)
@@ -46,7 +47,8 @@ var errTooLarge = errors.New("the schema's fields and defaults make the JSON too
 
 // spend bounds what a record can grow to: "{}" may stand for thousands of fields, and "null" for a large default.
 func (d *decoder) spend(n int) error {
-	if d.spent += n; d.spent > 100_000+16*len(d.text) {
+	d.spent += n
+	if d.spent > 100_000+16*len(d.text) {
 		return errTooLarge
 	}
 	return nil
@@ -248,7 +250,8 @@ func (d *decoder) entry(pair *connect.Schema) (connect.Struct, error) {
 	}
 	e, n := connect.NewStruct(pair), 0
 	err := d.array(func() (err error) {
-		if n++; n > 2 {
+		n++
+		if n > 2 {
 			return d.skip()
 		}
 		e.Values[n-1], err = d.value(pair.Fields[n-1].Schema)
@@ -266,7 +269,8 @@ func (d *decoder) fields(s *connect.Schema) (connect.Struct, error) {
 		return v, err
 	}
 	err := d.object(func(name string) (err error) {
-		if i++; i == len(s.Fields) || s.Fields[i].Name != name { // members mostly come in the order of the fields
+		i++
+		if i == len(s.Fields) || s.Fields[i].Name != name { // members mostly come in the order of the fields
 			i = s.Index(name)
 		}
 		switch {

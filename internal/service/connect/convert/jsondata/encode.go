@@ -171,7 +171,8 @@ func AppendString(dst []byte, text string) []byte {
 	dst = append(dst, '"')
 	for {
 		n := plainPrefix(text)
-		if dst, text = append(dst, text[:n]...), text[n:]; text == "" {
+		dst, text = append(dst, text[:n]...), text[n:]
+		if text == "" {
 			return append(dst, '"')
 		}
 		r, size := utf8.DecodeRuneInString(text)

@@ -76,7 +76,8 @@ func (s *scanner) expected(what string) error {
 
 // Differs from Kafka: what follows the value is an error and not dropped.
 func (s *scanner) end() error {
-	if s.peek(); s.pos < len(s.text) {
+	s.peek()
+	if s.pos < len(s.text) {
 		return s.expected("the end")
 	}
 	return nil
@@ -86,7 +87,8 @@ func (s *scanner) sequence(open, closing byte, item func() error) error {
 	if !s.accept(open) {
 		return s.expected(strconv.QuoteRune(rune(open)))
 	}
-	if s.depth++; s.depth > values.MaxDepth {
+	s.depth++
+	if s.depth > values.MaxDepth {
 		return values.ErrTooDeep
 	}
 	for first := true; !s.accept(closing); first = false {
@@ -126,11 +128,13 @@ func (s *scanner) string() (string, error) {
 		for n < len(rest) && rest[n] >= ' ' && rest[n] != '"' && rest[n] != '\\' {
 			n++
 		}
-		if s.pos += n; n == len(rest) || rest[n] < ' ' {
+		s.pos += n
+		if n == len(rest) || rest[n] < ' ' {
 			return "", s.expected(`'"'`)
 		}
 		if rest[n] == '"' {
-			if s.pos++; unescaped == nil {
+			s.pos++
+			if unescaped == nil {
 				return rest[:n], nil
 			}
 			return string(unescaped) + rest[:n], nil

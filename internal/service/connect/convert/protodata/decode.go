@@ -36,7 +36,8 @@ type record struct {
 
 func nextRecord(b []byte) (r record, rest []byte, err error) {
 	var n int
-	if r.number, r.typ, n = protowire.ConsumeTag(b); n < 0 {
+	r.number, r.typ, n = protowire.ConsumeTag(b)
+	if n < 0 {
 		return r, nil, malformed(n)
 	}
 	rest, err = r.readValue(b[n:])
@@ -96,7 +97,8 @@ func (d *decoder) message(f *field, b []byte, depth int) (any, error) {
 	if depth > values.MaxDepth {
 		return nil, values.ErrTooDeep
 	}
-	if d.budget -= len(m.fields); d.budget < 0 {
+	d.budget -= len(m.fields)
+	if d.budget < 0 {
 		return nil, errors.New("the Protobuf data has too many fields for its size")
 	}
 	fields, err := d.fields(m, b, depth+1)

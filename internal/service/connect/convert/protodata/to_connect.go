@@ -243,7 +243,8 @@ func metaParams(fd protoreflect.FieldDescriptor) map[string]string {
 	nested := func(b []byte, number protowire.Number, visit func([]byte)) {
 		for len(b) > 0 {
 			var r record
-			if r, b, _ = nextRecord(b); r.number == number {
+			r, b, _ = nextRecord(b)
+			if r.number == number {
 				visit(r.data)
 			}
 		}

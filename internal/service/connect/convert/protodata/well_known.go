@@ -99,7 +99,8 @@ func (m *message) split(v any) []any {
 	if ms, ok := v.(int64); ok && m.name == timestampType {
 		t, isTime = time.UnixMilli(ms), true
 	}
-	switch t = t.UTC(); {
+	t = t.UTC()
+	switch {
 	case isTime && m.is(timestampType, 2):
 		return []any{t.Unix(), t.Nanosecond()}
 	case isTime && m.is(dateType, 3):

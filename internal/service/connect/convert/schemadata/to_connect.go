@@ -44,11 +44,13 @@ type mapper struct {
 
 func (m *mapper) schema(doc any) *connect.Schema {
 	defer func() { m.depth-- }()
-	if m.depth++; m.depth > values.MaxDepth {
+	m.depth++
+	if m.depth > values.MaxDepth {
 		m.budget = 0
 	}
 	o, _ := doc.(jsondata.Object)
-	if m.budget -= 1 + len(o)/8; m.budget < 0 {
+	m.budget -= 1 + len(o)/8
+	if m.budget < 0 {
 		return &connect.Schema{}
 	}
 	s := m.typed(o)

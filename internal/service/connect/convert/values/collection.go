@@ -119,7 +119,8 @@ func Finite(s *connect.Schema) bool {
 	budget := 100_000
 	var visit func(s *connect.Schema, depth int) bool
 	visit = func(s *connect.Schema, depth int) bool {
-		if budget--; s == nil || budget < 0 || depth > MaxDepth {
+		budget--
+		if s == nil || budget < 0 || depth > MaxDepth {
 			return false
 		}
 		switch s.Kind {
