@@ -55,7 +55,7 @@ type Worker struct {
 // Start returns when the REST API listens. The worker connects to the brokers in the background, and runs
 // until Stop; ctx limits only the start.
 func Start(ctx context.Context, c Config) (*Worker, error) {
-	env, err := server.Apart(c.File, c.Properties, cmp.Or(c.Log, slog.Default()))
+	env, err := server.Standalone(c.File, c.Properties, cmp.Or(c.Log, slog.Default()))
 	if err != nil {
 		return nil, err
 	}

@@ -101,7 +101,7 @@ func run(ctx context.Context, e *demo.Env) (err error) {
 
 // startCollector does what these settings do in gregor server.
 func startCollector(ctx context.Context, e *demo.Env, origin string) (*service.Running, error) {
-	env, err := service.Apart("events", map[string]string{
+	env, err := service.Standalone("events", map[string]string{
 		"gregor.events.listener": "127.0.0.1:0", "gregor.events.topics": "pageview:" + views,
 		"gregor.events.origins": origin, "gregor.events.key": "session",
 	}, map[string]string{"bootstrap.servers": strings.Join(e.Brokers, ",")}, slog.Default())

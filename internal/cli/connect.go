@@ -79,7 +79,7 @@ func (e *Env) runWorker(ctx context.Context, w kafka.ConnectWorker) error {
 		}
 		overrides[strings.TrimSpace(name)] = value
 	}
-	env, err := server.Apart(w.File, overrides, slog.New(logHandler(e.Err)))
+	env, err := server.Standalone(w.File, overrides, slog.New(logHandler(e.Err)))
 	if err != nil {
 		return err
 	}

@@ -94,5 +94,5 @@ func (c *connection) consoleCluster(overrides []string) (*service.Env, error) {
 		}
 		settings[prefix+strings.TrimPrefix(strings.TrimSpace(name), prefix)] = value
 	}
-	return service.Apart("console", settings, properties.Merge(map[string]string{"bootstrap.servers": c.brokers}), slog.New(logHandler(c.env.Err)))
+	return service.Standalone("console", settings, properties.Merge(map[string]string{"bootstrap.servers": c.brokers}), slog.New(logHandler(c.env.Err)))
 }

@@ -228,7 +228,7 @@ func pollError(fetches kgo.Fetches) error {
 		switch {
 		case errors.Is(f.Err, kerr.CorruptMessage):
 			return fmt.Errorf("%s-%d: the data after the last record shown is damaged on the broker's disk; `gregor doctor --data` finds the place, --from OFFSET continues after it", f.Topic, f.Partition)
-		case f.Err == nil, client.Passing(f.Err), kerr.IsRetriable(f.Err):
+		case f.Err == nil, client.IsTransient(f.Err), kerr.IsRetriable(f.Err):
 		case f.Topic == "":
 			return fmt.Errorf("%s", client.ErrorText(f.Err))
 		default:

@@ -73,5 +73,5 @@ func gatewayEnv(conn *connection, settings service.Settings) (*service.Env, erro
 	maps.DeleteFunc(settings, func(name, _ string) bool {
 		return name == "bootstrap.servers" || strings.HasPrefix(name, "client.") || strings.HasPrefix(name, "config.providers")
 	})
-	return service.Apart("gateway", settings, properties, loggers.New(logHandler(conn.env.Err), slog.LevelInfo).Logger(loggers.Root))
+	return service.Standalone("gateway", settings, properties, loggers.New(logHandler(conn.env.Err), slog.LevelInfo).Logger(loggers.Root))
 }

@@ -60,5 +60,5 @@ func (c *connection) registryEnv(file string, overrides []string) (*service.Env,
 		return nil, err
 	}
 	own["bootstrap.servers"] = c.brokers
-	return service.Apart("registry", settings, properties.Merge(own), loggers.New(logHandler(c.env.Err), slog.LevelInfo).Logger(loggers.Root))
+	return service.Standalone("registry", settings, properties.Merge(own), loggers.New(logHandler(c.env.Err), slog.LevelInfo).Logger(loggers.Root))
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Passing tells whether the error of a poll is none that ends a consumer: the
+// IsTransient tells whether the error of a poll is none that ends a consumer: the
 // poll's own deadline, and what a group or a log goes through and Java's
 // consumer only logs.
-func Passing(err error) bool {
+func IsTransient(err error) bool {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return true
 	}

@@ -27,7 +27,7 @@ func TestPassing(t *testing.T) {
 		kerr.TopicAuthorizationFailed:                              false,
 		errors.New("unable to read record batch, not enough data"): false,
 	} {
-		if got := Passing(err); got != want {
+		if got := IsTransient(err); got != want {
 			t.Errorf("%v: %t", err, got)
 		}
 	}

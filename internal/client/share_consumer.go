@@ -94,7 +94,7 @@ func (c *ShareConsumer) Poll(ctx context.Context, wait time.Duration, limit int)
 	defer cancel()
 	fetches := c.cl.PollRecords(poll, limit)
 	for _, f := range fetches.Errors() {
-		if ctx.Err() == nil && !Passing(f.Err) && !kerr.IsRetriable(f.Err) {
+		if ctx.Err() == nil && !IsTransient(f.Err) && !kerr.IsRetriable(f.Err) {
 			return nil, f.Err
 		}
 	}

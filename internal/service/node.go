@@ -57,7 +57,7 @@ type Node interface {
 type DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
 
 // Dialer returns Node.Dial for p; nil without a Node.
-func (e *Env) Dialer(p Person) DialFunc {
+func (e *Env) Dialer(p Identity) DialFunc {
 	if e.Node == nil {
 		return nil
 	}
@@ -66,7 +66,7 @@ func (e *Env) Dialer(p Person) DialFunc {
 
 var errNobody = errors.New("the request has no principal")
 
-func dialer(n Node, p Person) DialFunc {
+func dialer(n Node, p Identity) DialFunc {
 	return func(ctx context.Context, _, addr string) (net.Conn, error) {
 		if p.Principal == "" {
 			return nil, errNobody
@@ -82,7 +82,7 @@ type ownCluster struct {
 	passwords cache[acl.Client] // SCRAM takes milliseconds, and HTTP sends the password with each request
 }
 
-func (o *ownCluster) ClientOptions(p Person) ([]kgo.Opt, error) {
+func (o *ownCluster) ClientOptions(p Identity) ([]kgo.Opt, error) {
 	return []kgo.Opt{
 		kgo.SeedBrokers(o.node.Bootstrap()), kgo.Dialer(dialer(o.node, p)), kgo.ClientID(o.clientID),
 		kgo.MetadataMinAge(100 * time.Millisecond), kgo.DisableClientMetrics(),
@@ -96,10 +96,10 @@ func (o *ownCluster) LoginRequired() bool {
 	})
 }
 
-func (o *ownCluster) Login(ctx context.Context, c Credentials) (Person, error) {
+func (o *ownCluster) Login(ctx context.Context, c Credentials) (Identity, error) {
 	var who acl.Client
 	var err error
-	p := Person{Host: c.Host, credentials: &c}
+	p := Identity{Host: c.Host, credentials: &c}
 	switch {
 	case c.TLS != nil:
 		who, err = o.node.CheckCertificate(c.TLS, c.User, c.Host)
@@ -111,12 +111,12 @@ func (o *ownCluster) Login(ctx context.Context, c Credentials) (Person, error) {
 		who, err = o.passwords.get(key, func() (acl.Client, error) { return o.node.CheckPassword(c.User, c.Password, c.Host) })
 	}
 	if err != nil {
-		return Person{}, ErrLogin
+		return Identity{}, ErrLogin
 	}
 	p.Principal, p.Groups = who.Principal, who.Groups
 	return p, nil
 }
 
-func (o *ownCluster) May(_ context.Context, p Person, t acl.ResourceType, op acl.Operation, name string) (bool, error) {
+func (o *ownCluster) May(_ context.Context, p Identity, t acl.ResourceType, op acl.Operation, name string) (bool, error) {
 	return p.Principal != "" && o.node.Rights(p.Client()).May(t, op, name), nil
 }

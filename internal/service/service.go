@@ -2,7 +2,7 @@
 
 // Package service connects Connect, the schema registry, the gateway and the console with their cluster.
 // A service is a Start function. It gets an Env, which works alike in the process of a broker (Set) and
-// in a process of its own (Apart).
+// in a process of its own (Standalone).
 package service
 
 import (
@@ -39,13 +39,13 @@ type Running struct {
 // Cluster is a cluster as a service uses it.
 type Cluster interface {
 	// ClientOptions returns the options of a client to which every broker applies the ACLs and quotas of p.
-	ClientOptions(p Person) ([]kgo.Opt, error)
+	ClientOptions(p Identity) ([]kgo.Opt, error)
 	// LoginRequired tells whether the clients of the cluster log in.
 	LoginRequired() bool
 	// Login checks credentials. Any error but ErrLogin means that they cannot be checked now.
-	Login(ctx context.Context, c Credentials) (Person, error)
+	Login(ctx context.Context, c Credentials) (Identity, error)
 	// May tells whether the ACLs allow p an operation on the cluster, a topic or a group.
-	May(ctx context.Context, p Person, t acl.ResourceType, op acl.Operation, name string) (bool, error)
+	May(ctx context.Context, p Identity, t acl.ResourceType, op acl.Operation, name string) (bool, error)
 }
 
 // Env is the environment of one service.
@@ -62,7 +62,9 @@ type Env struct {
 }
 
 // Self is the service itself. Beside a broker it has all rights; apart, those of its client properties.
-func (e *Env) Self() Person { return Person{Principal: acl.ServicePrefix + e.Name, Host: "127.0.0.1"} }
+func (e *Env) Self() Identity {
+	return Identity{Principal: acl.ServicePrefix + e.Name, Host: "127.0.0.1"}
+}
 
 // SettingName returns the name by which the operator sets one of Settings.
 func (e *Env) SettingName(name string) string {

@@ -90,7 +90,7 @@ func (s *Set) Stop(ctx context.Context) error {
 
 // Sibling returns a client that calls another service of this process in memory, as p. ok is false if that
 // service has not been started.
-func (e *Env) Sibling(name string, p Person) (url string, client *http.Client, ok bool) {
+func (e *Env) Sibling(name string, p Identity) (url string, client *http.Client, ok bool) {
 	if e.set == nil {
 		return "", nil, false
 	}
@@ -104,11 +104,11 @@ func (e *Env) Sibling(name string, p Person) (url string, client *http.Client, o
 // inMemory is an http.RoundTripper that calls a handler. It does not stream responses.
 type inMemory struct {
 	handler http.Handler
-	person  Person
+	person  Identity
 }
 
 func (m *inMemory) RoundTrip(r *http.Request) (*http.Response, error) {
-	in := r.Clone(WithPerson(r.Context(), m.person))
+	in := r.Clone(WithIdentity(r.Context(), m.person))
 	in.RequestURI, in.RemoteAddr = r.URL.RequestURI(), "127.0.0.1:0"
 	in.URL.Scheme, in.URL.Host = "", ""
 	if in.Body == nil {

@@ -18,9 +18,9 @@ import (
 	"github.com/dlclark/regexp2"
 )
 
-// patience is how long one match may take: nested repetitions can need more
+// matchTimeout is how long one match may take: nested repetitions can need more
 // time than anybody has.
-const patience = time.Second
+const matchTimeout = time.Second
 
 // Pattern is a compiled expression. It may be used by several goroutines.
 type Pattern struct {
@@ -43,7 +43,7 @@ func Compile(source string) (*Pattern, error) {
 		if *c.to, err = regexp2.Compile(c.text, regexp2.None); err != nil {
 			return nil, fmt.Errorf("%q: %w", source, err)
 		}
-		(*c.to).MatchTimeout = patience
+		(*c.to).MatchTimeout = matchTimeout
 	}
 	return p, nil
 }
@@ -94,5 +94,5 @@ func (p *Pattern) Split(s string) ([]string, error) {
 }
 
 func (p *Pattern) slow(s string) error {
-	return fmt.Errorf("the regular expression %q takes more than %s to match %.100q: simplify repetitions within repetitions", p.source, patience, s)
+	return fmt.Errorf("the regular expression %q takes more than %s to match %.100q: simplify repetitions within repetitions", p.source, matchTimeout, s)
 }

@@ -148,7 +148,7 @@ func (c *consoleConsumer) run(ctx context.Context) error {
 		}
 		var failed error
 		fetches.EachError(func(t string, p int32, err error) {
-			if !client.Passing(err) {
+			if !client.IsTransient(err) {
 				failed = fmt.Errorf("%s-%d: %w", t, p, client.WithMessage(err, nil))
 			}
 		})

@@ -96,7 +96,7 @@ func runVerifiableConsumer(ctx context.Context, e *Env, args []string) error {
 			break
 		}
 		fetches.EachError(func(t string, p int32, err error) {
-			if !client.Passing(err) {
+			if !client.IsTransient(err) {
 				e.warnf("%s-%d: %s", t, p, err)
 			}
 		})

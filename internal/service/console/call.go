@@ -21,7 +21,7 @@ type call struct {
 	r       *http.Request
 	route   route
 	session session
-	person  service.Person
+	person  service.Identity
 	// applying is set only while a plan is carried out. Until then clients can only read.
 	applying bool
 

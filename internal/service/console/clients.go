@@ -38,7 +38,7 @@ func readingVersions() *kversion.Versions {
 }
 
 // newClient returns a client of its own for a person, usually c.person. The caller closes it.
-func (c *call) newClient(p service.Person, more ...kgo.Opt) (*kgo.Client, error) {
+func (c *call) newClient(p service.Identity, more ...kgo.Opt) (*kgo.Client, error) {
 	options, err := c.env.ClientOptions(p)
 	if err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func (c *call) client() *kgo.Client { return c.clientOf(c.person) }
 func (c *call) admin() *kadm.Client { return kadm.NewClient(c.client()) }
 
 // clientOf shares a client only while the same brokers are up: franz-go would first try those that it knows.
-func (c *call) clientOf(p service.Person) *kgo.Client {
+func (c *call) clientOf(p service.Identity) *kgo.Client {
 	cl, release := c.clients.get(clientKey{p.Key(), c.applying, c.source.Membership()}, func() *kgo.Client {
 		cl, err := c.newClient(p)
 		if err != nil { // a client whose requests fail with err

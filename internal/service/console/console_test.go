@@ -90,7 +90,7 @@ func TestExposure(t *testing.T) {
 func TestStandaloneNeedsItsKey(t *testing.T) {
 	t.Parallel()
 	f := startFixture(t)
-	env, err := service.Apart("console", map[string]string{settingPrefix + "name": "a:1"}, map[string]string{"bootstrap.servers": f.broker.Addr()}, nil)
+	env, err := service.Standalone("console", map[string]string{settingPrefix + "name": "a:1"}, map[string]string{"bootstrap.servers": f.broker.Addr()}, nil)
 	f.check(err)
 	if _, err := StartStandalone(":0", nil); err == nil {
 		t.Error("it listens on all addresses")

@@ -22,7 +22,7 @@ func TestTaggedRequestsNeedRights(t *testing.T) {
 	f.broker.Topic("orders", 1)
 	f.produce("orders", "a")
 	f.grant("ann", kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeCluster, acl.ClusterName)
-	options, err := f.console.env.ClientOptions(service.Person{Principal: "User:ann", Host: "127.0.0.1"})
+	options, err := f.console.env.ClientOptions(service.Identity{Principal: "User:ann", Host: "127.0.0.1"})
 	f.check(err)
 	ann, err := kgo.NewClient(options...)
 	f.check(err)

@@ -52,7 +52,7 @@ type topicReader struct {
 	decoder  *record.Decoder
 	registry *registryclient.Client // nil if there is none
 	// actor is the person, or for a masked preview the node. Records then reach the person only through decoder.
-	actor service.Person
+	actor service.Identity
 	mask  string
 }
 
@@ -131,7 +131,7 @@ func (c *call) recordSettings(topic string) (map[string]string, error) {
 }
 
 // recordRegistry returns nil if the console has no schema registry.
-func (c *call) recordRegistry(p service.Person) (*registryclient.Client, error) {
+func (c *call) recordRegistry(p service.Identity) (*registryclient.Client, error) {
 	if address, inMemory, ok := c.env.Sibling("registry", p); ok {
 		return registryclient.New(registryclient.Config{URLs: []string{address}, HTTP: inMemory})
 	}

@@ -47,7 +47,7 @@ func (c *call) readSession() bool {
 	if !c.readCookie(c.settings.cookie, &c.session) || !c.isValid(c.session) {
 		c.session = session{}
 	}
-	c.person = service.Person{Principal: c.session.Principal, Groups: c.session.Groups, Host: c.host(), Expires: c.session.Until}
+	c.person = service.Identity{Principal: c.session.Principal, Groups: c.session.Groups, Host: c.host(), Expires: c.session.Until}
 	if !c.loginRequired() {
 		c.person = service.Anonymous(c.host())
 	}

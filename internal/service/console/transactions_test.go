@@ -20,7 +20,7 @@ import (
 
 // visitApart opens a standalone console that connects like the client.
 func (f *fixture) visitApart(cl *kgo.Client, settings map[string]string) *visitor {
-	env, err := service.Apart("console", settings, map[string]string{"bootstrap.servers": f.broker.Addr()}, nil)
+	env, err := service.Standalone("console", settings, map[string]string{"bootstrap.servers": f.broker.Addr()}, nil)
 	f.check(err)
 	env.Cluster = clusterOfClient{env.Cluster, cl}
 	apart := *f
@@ -37,7 +37,7 @@ type clusterOfClient struct {
 	client *kgo.Client
 }
 
-func (c clusterOfClient) ClientOptions(service.Person) ([]kgo.Opt, error) {
+func (c clusterOfClient) ClientOptions(service.Identity) ([]kgo.Opt, error) {
 	return c.client.Opts(), nil
 }
 

@@ -106,7 +106,7 @@ func TestNoAcknowledgementWithoutStorage(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t, options()...)
 	b.Topic("view", 1)
-	env, err := service.Apart("gateway", map[string]string{
+	env, err := service.Standalone("gateway", map[string]string{
 		"listeners": "none", "gregor.events.listener": "127.0.0.1:0", "gregor.events.topics": "view", "gregor.events.producer.delivery.timeout.ms": "500",
 	}, map[string]string{"bootstrap.servers": b.Addr()}, nil)
 	check(t, err)
@@ -147,7 +147,7 @@ func TestBadSettingsAreNamed(t *testing.T) {
 		name, value, _ := strings.Cut(setting, "=")
 		settings := map[string]string{"listeners": "127.0.0.1:0", "gregor.events.listener": "127.0.0.1:0", "gregor.events.topics": "a"}
 		settings[name] = value
-		env, err := service.Apart("gateway", settings, map[string]string{"bootstrap.servers": "unused.invalid:1"}, nil)
+		env, err := service.Standalone("gateway", settings, map[string]string{"bootstrap.servers": "unused.invalid:1"}, nil)
 		check(t, err)
 		if _, err := gateway.Start(t.Context(), env); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", setting, err, want)

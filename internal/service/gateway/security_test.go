@@ -141,7 +141,7 @@ func TestThreeNodes(t *testing.T) {
 	for _, b := range nodes {
 		env := beside(t, b, "test")
 		eventually(t, func() bool {
-			allowed, _ := env.May(t.Context(), service.Person{Principal: "User:ann"}, acl.Topic, acl.Read, "t")
+			allowed, _ := env.May(t.Context(), service.Identity{Principal: "User:ann"}, acl.Topic, acl.Read, "t")
 			return allowed
 		})
 	}
@@ -172,7 +172,7 @@ func TestApartPassesCredentialsOn(t *testing.T) {
 	issuer := oauthtest.New(t)
 	b := brokertest.Start(t, options(saslSettings(issuer)...)...)
 	inside := startProxy(t, b)
-	env, err := service.Apart("gateway", map[string]string{"listeners": "127.0.0.1:0", "gregor.gateway.peers": inside.url}, map[string]string{
+	env, err := service.Standalone("gateway", map[string]string{"listeners": "127.0.0.1:0", "gregor.gateway.peers": inside.url}, map[string]string{
 		"bootstrap.servers": b.Addr(), "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.jaas.config": plainLogin + ";",
 	}, nil)
 	check(t, err)

@@ -18,7 +18,7 @@ const forwardedHeader = "Gregor-Forwarded-Person"
 const forwardedValidity = 5 * time.Minute
 
 type forwardedToken struct {
-	Person service.Person
+	Person service.Identity
 	Until  time.Time
 }
 
@@ -38,7 +38,7 @@ func (f forwarder) RoundTrip(r *http.Request) (*http.Response, error) {
 	for _, checked := range []string{forwardedHeader, "Origin", "Sec-Fetch-Site"} {
 		r.Header.Del(checked)
 	}
-	p := service.PersonOf(r.Context())
+	p := service.IdentityOf(r.Context())
 	p.SetAuthorization(r)
 	if f.env.Node != nil && p.Principal != "" {
 		data, err := json.Marshal(forwardedToken{p, time.Now().Add(forwardedValidity)})
@@ -54,11 +54,11 @@ func (s *Server) purpose(r *http.Request) string {
 	return s.env.Name + " " + r.Method + " " + r.URL.RequestURI()
 }
 
-func (s *Server) forwardedPerson(r *http.Request) (service.Person, *Error) {
+func (s *Server) forwardedPerson(r *http.Request) (service.Identity, *Error) {
 	var token forwardedToken
 	data, err := s.env.Node.Verify(r.Context(), s.purpose(r), r.Header.Get(forwardedHeader))
 	if err != nil || json.Unmarshal(data, &token) != nil || time.Now().After(token.Until) {
-		return service.Person{}, Errorf(http.StatusUnauthorized, "The signature of the forwarding node cannot be verified, or has expired")
+		return service.Identity{}, Errorf(http.StatusUnauthorized, "The signature of the forwarding node cannot be verified, or has expired")
 	}
 	return token.Person, nil
 }

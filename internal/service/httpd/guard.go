@@ -20,7 +20,7 @@ func (s *Server) guarded(next http.Handler) http.Handler {
 			s.answerPreflight(w)
 			return
 		}
-		var person service.Person
+		var person service.Identity
 		if refusal == nil {
 			person, refusal = s.identify(r)
 		}
@@ -31,7 +31,7 @@ func (s *Server) guarded(next http.Handler) http.Handler {
 			s.refuse(w, refusal)
 			return
 		}
-		r = r.WithContext(service.WithPerson(r.Context(), person))
+		r = r.WithContext(service.WithIdentity(r.Context(), person))
 		if s.options.MaxBody > 0 && r.Body != http.NoBody {
 			r.Body = http.MaxBytesReader(w, r.Body, s.options.MaxBody)
 		}

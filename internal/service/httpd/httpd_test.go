@@ -24,11 +24,11 @@ type onePassword struct{ service.Cluster }
 
 func (onePassword) LoginRequired() bool { return true }
 
-func (onePassword) Login(_ context.Context, c service.Credentials) (service.Person, error) {
+func (onePassword) Login(_ context.Context, c service.Credentials) (service.Identity, error) {
 	if c.Password != "right" {
-		return service.Person{}, service.ErrLogin
+		return service.Identity{}, service.ErrLogin
 	}
-	return service.Person{Principal: "User:" + c.User}, nil
+	return service.Identity{Principal: "User:" + c.User}, nil
 }
 
 func serve(t *testing.T, settings service.Settings) *Server {

@@ -31,8 +31,8 @@ func (s *Server) loginRequired() bool {
 }
 
 // identify returns who has sent a request.
-func (s *Server) identify(r *http.Request) (service.Person, *Error) {
-	if sibling := service.PersonOf(r.Context()); sibling.Principal != "" {
+func (s *Server) identify(r *http.Request) (service.Identity, *Error) {
+	if sibling := service.IdentityOf(r.Context()); sibling.Principal != "" {
 		return sibling, nil
 	}
 	host, _, _ := net.SplitHostPort(r.RemoteAddr)
@@ -48,7 +48,7 @@ func (s *Server) identify(r *http.Request) (service.Person, *Error) {
 	case given && s.login != "none":
 		return s.logIn(r, c)
 	case s.loginRequired():
-		return service.Person{}, Errorf(http.StatusUnauthorized, "Log in with a user of the cluster (Basic), a token (Bearer) or a client certificate")
+		return service.Identity{}, Errorf(http.StatusUnauthorized, "Log in with a user of the cluster (Basic), a token (Bearer) or a client certificate")
 	}
 	return service.Anonymous(host), nil
 }
@@ -78,11 +78,11 @@ func (s *Server) Certificate(r *http.Request) (service.Credentials, bool) {
 	return service.Credentials{User: user, TLS: r.TLS, Host: host}, err == nil
 }
 
-func (s *Server) logIn(r *http.Request, c service.Credentials) (service.Person, *Error) {
+func (s *Server) logIn(r *http.Request, c service.Credentials) (service.Identity, *Error) {
 	key := [2]string{c.Host, strings.Clone(c.User[:min(len(c.User), 100)])}
 	// Tokens cannot be guessed, and one expired token must not lock out all others behind a load balancer.
 	if c.Password != "" && s.failures.Exhausted(key, time.Now()) {
-		return service.Person{}, Errorf(http.StatusTooManyRequests, "Too many failed logins; try again later")
+		return service.Identity{}, Errorf(http.StatusTooManyRequests, "Too many failed logins; try again later")
 	}
 	p, err := s.env.Login(r.Context(), c)
 	switch {
@@ -99,7 +99,7 @@ func (s *Server) logIn(r *http.Request, c service.Credentials) (service.Person, 
 
 // Allow tells whether the person of a request may do an operation. If not, it has written the response.
 func (s *Server) Allow(w http.ResponseWriter, r *http.Request, t acl.ResourceType, op acl.Operation, name string) bool {
-	p := service.PersonOf(r.Context())
+	p := service.IdentityOf(r.Context())
 	allowed, err := s.env.May(r.Context(), p, t, op, name)
 	switch {
 	case err != nil:

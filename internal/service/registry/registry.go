@@ -37,7 +37,7 @@ func Start(_ context.Context, env *service.Env) (*service.Running, error) {
 	server.Serve(&rest.Handler{
 		Store: s, Peers: server.Client(), Group: settings.membership.Group, FixedMode: settings.fixedMode,
 		May: func(ctx context.Context, t acl.ResourceType, op acl.Operation, name string) (bool, error) {
-			return env.May(ctx, service.PersonOf(ctx), t, op, name)
+			return env.May(ctx, service.IdentityOf(ctx), t, op, name)
 		},
 	})
 	gauge := writerGauge(s)

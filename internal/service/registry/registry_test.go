@@ -63,7 +63,7 @@ func TestForwardingAndTakeover(t *testing.T) {
 	t.Parallel()
 	b, ctx := brokertest.Start(t), t.Context()
 	apart := func() *service.Env {
-		return must(service.Apart("registry", nil, ClientProperties(service.Settings{"kafkastore.bootstrap.servers": "PLAINTEXT://" + b.Addr()}), nil))
+		return must(service.Standalone("registry", nil, ClientProperties(service.Settings{"kafkastore.bootstrap.servers": "PLAINTEXT://" + b.Addr()}), nil))
 	}
 	follower, _ := start(t, apart(), "leader.eligibility", "false")
 	for id := 1; id <= 3; id++ {

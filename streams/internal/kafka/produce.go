@@ -27,8 +27,8 @@ const (
 	stickyRecords      = 256 // without a key, go to one partition in a row
 )
 
-// FarewellTimeout limits requests that only save other instances from waiting.
-const FarewellTimeout = 2 * time.Second
+// LeaveTimeout limits requests that only save other instances from waiting.
+const LeaveTimeout = 2 * time.Second
 
 // Without a transaction, a changelog record must not be written before the results that go with it.
 // After a crash the store would be ahead of them, and the replayed input would not yield them again.
@@ -278,7 +278,7 @@ func (p *Producer) Close() {
 	p.sender.stop()
 	p.awaitSender()
 	if p.dirty && p.sender.transactionalID != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), FarewellTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), LeaveTimeout)
 		defer cancel()
 		_ = p.sender.initialize(ctx) // unlike EndTxn, this is valid in every state
 	}

@@ -151,7 +151,7 @@ func (s *session) leave(ctx context.Context, g kafka.Group) {
 	s.mu.Lock()
 	s.joined = false
 	s.mu.Unlock()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), kafka.FarewellTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), kafka.LeaveTimeout)
 	defer cancel()
 	if id := s.db.ID(memberID); id != "" {
 		if err := g.Remove(ctx, id); err != nil {

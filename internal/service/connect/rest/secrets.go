@@ -17,7 +17,7 @@ import (
 //
 // Differs from Kafka: passwords are hidden from those who may not change connectors.
 func (a *API) visible(ctx context.Context, c store.Connector, config map[string]string) map[string]string {
-	if may, err := a.Cluster.May(ctx, service.PersonOf(ctx), acl.Cluster, acl.Alter, acl.ClusterName); may && err == nil {
+	if may, err := a.Cluster.May(ctx, service.IdentityOf(ctx), acl.Cluster, acl.Alter, acl.ClusterName); may && err == nil {
 		return config
 	}
 	shown, secrets, _ := secret.Resolve(config, nil, a.Herder.Plugin(c).Settings, connect.Access{}) // without providers, it cannot fail

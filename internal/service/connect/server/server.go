@@ -34,8 +34,8 @@ type Options struct {
 	Version        string
 }
 
-// Apart returns the environment of a worker in a process of its own. file may be empty.
-func Apart(file string, overrides map[string]string, log *slog.Logger) (*service.Env, error) {
+// Standalone returns the environment of a worker in a process of its own. file may be empty.
+func Standalone(file string, overrides map[string]string, log *slog.Logger) (*service.Env, error) {
 	properties, err := client.Load(file)
 	if err != nil {
 		return nil, err
@@ -49,7 +49,7 @@ func Apart(file string, overrides map[string]string, log *slog.Logger) (*service
 	if err := config.ResolveProviders(properties); err != nil {
 		return nil, err
 	}
-	return service.Apart("connect", properties, properties, log)
+	return service.Standalone("connect", properties, properties, log)
 }
 
 // worker has the parts that must be stopped.

@@ -64,7 +64,7 @@ type Producer struct {
 }
 
 // New returns a producer that acts as p. It does not connect.
-func New(cluster service.Cluster, p service.Person, c Config) (*Producer, error) {
+func New(cluster service.Cluster, p service.Identity, c Config) (*Producer, error) {
 	options, err := cluster.ClientOptions(p)
 	if err != nil {
 		return nil, err

@@ -16,7 +16,7 @@ func IsRegistrySetting(name string) bool {
 
 // Registry returns a client of schema.registry.url, or else one that calls the registry of this process as p.
 // It is nil if there is neither.
-func Registry(env *service.Env, settings service.Settings, p service.Person) (*registryclient.Client, error) {
+func Registry(env *service.Env, settings service.Settings, p service.Identity) (*registryclient.Client, error) {
 	if settings.Text("schema.registry.url") != "" {
 		return registryclient.FromProperties(settings, registryclient.Config{})
 	}

@@ -28,7 +28,7 @@ type call struct {
 	w         http.ResponseWriter
 	r         *http.Request
 	ctx       context.Context // ends after requestTimeout
-	person    service.Person
+	person    service.Identity
 	status    int
 	unlimited io.Reader // the body, for streams
 }
@@ -37,7 +37,7 @@ func (p *proxy) handler(serve route) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 		defer cancel()
-		c := &call{proxy: p, w: w, r: r, ctx: ctx, person: service.PersonOf(ctx), status: http.StatusOK, unlimited: r.Body}
+		c := &call{proxy: p, w: w, r: r, ctx: ctx, person: service.IdentityOf(ctx), status: http.StatusOK, unlimited: r.Body}
 		r.Body = http.MaxBytesReader(w, r.Body, int64(p.maxBytes))
 		result, err := c.run(serve)
 		if err != nil {

@@ -63,7 +63,7 @@ type consumer struct {
 	consumerConfig
 	group, name string
 	cluster     service.Cluster
-	person      service.Person
+	person      service.Identity
 
 	client  *kgo.Client // nil: it consumes nothing
 	topics  []string

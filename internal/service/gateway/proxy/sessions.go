@@ -41,7 +41,7 @@ type sessions struct {
 	open map[service.Key]*session
 }
 
-func (all *sessions) acquire(p service.Person) (*session, error) {
+func (all *sessions) acquire(p service.Identity) (*session, error) {
 	if all.env.Node == nil || !all.env.Node.Settings().Broker().Security.Authorizer && p.Principal == service.Anonymous("").Principal {
 		p.Host = all.env.Self().Host // the address makes no difference, so all share their batches
 	}
@@ -57,7 +57,7 @@ func (all *sessions) acquire(p service.Person) (*session, error) {
 }
 
 // find returns nil if a new session has no room.
-func (all *sessions) find(p service.Person) (*session, error) {
+func (all *sessions) find(p service.Identity) (*session, error) {
 	key := p.Key()
 	all.mu.Lock()
 	defer all.mu.Unlock()

@@ -27,8 +27,8 @@ type Credentials struct {
 	Host string
 }
 
-// Person is a user or a program on whose behalf a service acts.
-type Person struct {
+// Identity is a user or a program on whose behalf a service acts.
+type Identity struct {
 	Principal string // as User:ann
 	Host      string
 	Groups    []string
@@ -40,10 +40,10 @@ type Person struct {
 const anonymous = "User:ANONYMOUS"
 
 // Anonymous is a client that has not logged in.
-func Anonymous(host string) Person { return Person{Principal: anonymous, Host: host} }
+func Anonymous(host string) Identity { return Identity{Principal: anonymous, Host: host} }
 
 // Client returns p as the ACLs know it.
-func (p Person) Client() acl.Client {
+func (p Identity) Client() acl.Client {
 	return acl.Client{Principal: p.Principal, Host: p.Host, Groups: p.Groups}
 }
 
@@ -51,7 +51,7 @@ func (p Person) Client() acl.Client {
 type Key [sha256.Size]byte
 
 // Key returns the key of p.
-func (p Person) Key() Key {
+func (p Identity) Key() Key {
 	var c Credentials
 	if p.credentials != nil {
 		c = *p.credentials
@@ -68,7 +68,7 @@ func keyOf(parts ...string) Key {
 }
 
 // SetAuthorization adds the password or token of p's login to a request, if there was one.
-func (p Person) SetAuthorization(r *http.Request) {
+func (p Identity) SetAuthorization(r *http.Request) {
 	switch c := p.credentials; {
 	case c == nil:
 	case c.Token != "":
@@ -78,15 +78,15 @@ func (p Person) SetAuthorization(r *http.Request) {
 	}
 }
 
-type personKey struct{}
+type identityKey struct{}
 
-// WithPerson returns the context of a request by p.
-func WithPerson(ctx context.Context, p Person) context.Context {
-	return context.WithValue(ctx, personKey{}, p)
+// WithIdentity returns the context of a request by p.
+func WithIdentity(ctx context.Context, p Identity) context.Context {
+	return context.WithValue(ctx, identityKey{}, p)
 }
 
-// PersonOf returns who has sent a request. The Principal is "" if nobody is known; such a person has no rights.
-func PersonOf(ctx context.Context) Person {
-	p, _ := ctx.Value(personKey{}).(Person)
+// IdentityOf returns who has sent a request. The Principal is "" if nobody is known; such a person has no rights.
+func IdentityOf(ctx context.Context) Identity {
+	p, _ := ctx.Value(identityKey{}).(Identity)
 	return p
 }

@@ -31,9 +31,9 @@ import (
 // ErrNoCredentials is the error of ClientOptions for a client certificate, which cannot be passed on.
 var ErrNoCredentials = errors.New("a service that runs apart from the brokers cannot act for a client certificate: log in with a password or a token")
 
-// Apart returns the environment of a service in a process of its own, for any Kafka cluster. properties are
+// Standalone returns the environment of a service in a process of its own, for any Kafka cluster. properties are
 // those of the service's own clients. It does not connect. log may be nil.
-func Apart(name string, settings, properties map[string]string, log *slog.Logger) (*Env, error) {
+func Standalone(name string, settings, properties map[string]string, log *slog.Logger) (*Env, error) {
 	p := client.Properties{"client.id": "gregor-" + name}.Merge(properties)
 	own, err := p.Options(io.Discard)
 	if err != nil {
@@ -61,18 +61,18 @@ type remoteCluster struct {
 	subjectClaim string
 	superUsers   []string
 
-	logins     cache[Person]
+	logins     cache[Identity]
 	operations cache[int32]
 	rules      cache[*acl.Rules]
 }
 
 func (c *remoteCluster) LoginRequired() bool { return c.withoutLogin != nil }
 
-func actsAsService(p Person) bool {
+func actsAsService(p Identity) bool {
 	return p.Principal == anonymous || strings.HasPrefix(p.Principal, acl.ServicePrefix)
 }
 
-func (c *remoteCluster) ClientOptions(p Person) ([]kgo.Opt, error) {
+func (c *remoteCluster) ClientOptions(p Identity) ([]kgo.Opt, error) {
 	switch {
 	case p.credentials != nil:
 		return append(slices.Clone(c.withoutLogin), kgo.SASL(c.mechanisms(p.credentials)...)), nil
@@ -96,8 +96,8 @@ func (c *remoteCluster) mechanisms(with *Credentials) []sasl.Mechanism {
 	return []sasl.Mechanism{password.AsSha512Mechanism(), password.AsSha256Mechanism()}
 }
 
-func (c *remoteCluster) Login(ctx context.Context, with Credentials) (Person, error) {
-	p := Person{Principal: "User:" + with.User, Host: with.Host}
+func (c *remoteCluster) Login(ctx context.Context, with Credentials) (Identity, error) {
+	p := Identity{Principal: "User:" + with.User, Host: with.Host}
 	if with.TLS != nil {
 		return p, nil
 	}
@@ -106,10 +106,10 @@ func (c *remoteCluster) Login(ctx context.Context, with Credentials) (Person, er
 	}
 	expired := !p.Expires.IsZero() && time.Now().After(p.Expires)
 	if !c.LoginRequired() || expired || with.Token == "" && (with.User == "" || with.Password == "") {
-		return Person{}, ErrLogin
+		return Identity{}, ErrLogin
 	}
 	p.credentials = &with
-	return c.logins.get(p.Key(), func() (Person, error) {
+	return c.logins.get(p.Key(), func() (Identity, error) {
 		err := c.as(ctx, p, func(ctx context.Context, cl *kgo.Client) error {
 			_, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, cl)
 			return err
@@ -118,7 +118,7 @@ func (c *remoteCluster) Login(ctx context.Context, with Credentials) (Person, er
 			err = ErrLogin
 		}
 		if err != nil {
-			return Person{}, err
+			return Identity{}, err
 		}
 		return p, nil
 	})
@@ -148,7 +148,7 @@ func (c *remoteCluster) claims(token string) (principal string, expires time.Tim
 }
 
 // as calls use with a short-lived client of p.
-func (c *remoteCluster) as(ctx context.Context, p Person, use func(context.Context, *kgo.Client) error) error {
+func (c *remoteCluster) as(ctx context.Context, p Identity, use func(context.Context, *kgo.Client) error) error {
 	opts, err := c.ClientOptions(p)
 	if err != nil {
 		return err

@@ -18,7 +18,7 @@ import (
 
 // May asks the brokers as p for the authorized operations (KIP-430). For a client certificate it applies the
 // cluster's ACLs itself.
-func (c *remoteCluster) May(ctx context.Context, p Person, t acl.ResourceType, op acl.Operation, name string) (bool, error) {
+func (c *remoteCluster) May(ctx context.Context, p Identity, t acl.ResourceType, op acl.Operation, name string) (bool, error) {
 	switch {
 	case p.Principal == "":
 		return false, nil
