@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/internal/broker/node"
+	"gregor/internal/cli/kafka"
 	"gregor/internal/client"
 	"gregor/internal/service"
 	"gregor/internal/service/console"
@@ -21,7 +22,11 @@ import (
 
 func init() {
 	node.Release = Version
-	serverServices["console"] = func(*Env) service.Start { return console.Start }
+	serverServices["console"] = func(*Env) service.Start { return consoleOptions().Start }
+}
+
+func consoleOptions() console.Options {
+	return console.Options{InternalRecordJSON: kafka.InternalRecordJSON}
 }
 
 func newConsole(e *Env) *cobra.Command {
@@ -40,7 +45,7 @@ func newConsole(e *Env) *cobra.Command {
 				return err
 			}
 			return service.Run(cmd.Context(), clusters[0], e.Out, func(context.Context, *service.Env) (*service.Running, error) {
-				running, err := console.StartStandalone(address, clusters)
+				running, err := consoleOptions().StartStandalone(address, clusters)
 				if errors.Is(err, syscall.EADDRINUSE) {
 					err = fmt.Errorf("%s is in use; choose another address with --listen", address)
 				}

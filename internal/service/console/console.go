@@ -15,13 +15,23 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"gregor/internal/service"
 	"gregor/internal/service/console/source"
 )
 
+// Options are what the program gives to every console that it starts.
+type Options struct {
+	// InternalRecordJSON converts the records of the coordinators' topics, and returns nil for any other record.
+	// Without it, these records are shown as bytes.
+	InternalRecordJSON func(*kgo.Record) (key, value []byte)
+}
+
 // Console serves one cluster. It holds no connection and no goroutine until a page is opened.
 type Console struct {
 	env      *service.Env
+	options  Options
 	settings settings
 	clusters []string // the names of all consoles of this process, if there are several
 	// certificate returns the credentials of a client certificate; nil without TLS.
@@ -40,7 +50,7 @@ type Console struct {
 }
 
 // New returns a console for the cluster of env. Its handler expects paths without a prefix.
-func New(env *service.Env) (*Console, error) {
+func New(env *service.Env, options Options) (*Console, error) {
 	s, err := readSettings(env)
 	if err != nil {
 		return nil, err
@@ -50,7 +60,7 @@ func New(env *service.Env) (*Console, error) {
 		return nil, err
 	}
 	local, _ := env.Node.(source.Local)
-	c := &Console{env: env, settings: s, source: source.New(own, local, s.tolerance)}
+	c := &Console{env: env, options: options, settings: s, source: source.New(own, local, s.tolerance)}
 	c.life, c.end = context.WithCancel(context.Background())
 	return c, nil
 }

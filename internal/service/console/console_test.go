@@ -81,7 +81,7 @@ func TestExposure(t *testing.T) {
 	for name, value := range map[string]string{"enable": "true", "changes": "no", "secret": "short", "metrics.url": "javascript:1", "oidc.client.id": "x", "tolerance.ms": "0", "listeners": "https://127.0.0.1:0"} {
 		env := open.services.Env("console")
 		env.Settings = service.Settings{settingPrefix + name: value}
-		if _, err := Start(t.Context(), env); err == nil || !strings.Contains(err.Error(), settingPrefix+name) {
+		if _, err := (Options{}).Start(t.Context(), env); err == nil || !strings.Contains(err.Error(), settingPrefix+name) {
 			t.Errorf("%s=%s: %v", name, value, err)
 		}
 	}

@@ -53,7 +53,7 @@ func consoleBeside(t *testing.T, b *brokertest.Broker) *fixture {
 	t.Helper()
 	f := &fixture{t: t, broker: b, services: service.NewSet(b.Services(), nil)}
 	var err error
-	f.console, err = New(f.services.Env("console"))
+	f.console, err = New(f.services.Env("console"), Options{})
 	f.check(err)
 	server := httptest.NewServer(http.StripPrefix(basePath, f.console))
 	t.Cleanup(func() {

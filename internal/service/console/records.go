@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/config"
 	"gregor/internal/schema/registryclient"
@@ -33,10 +32,6 @@ func init() {
 		}
 	}})
 }
-
-// InternalRecordJSON converts the records of the coordinators' topics; see record.Decoder. The program, which
-// has these decoders for its tools, sets it during initialisation.
-var InternalRecordJSON func(*kgo.Record) (key, value []byte)
 
 // recordSource says which topic is read, and how.
 type recordSource struct {
@@ -74,7 +69,7 @@ func (c *call) openRecords(in recordSource) (r *topicReader, err error) {
 		r.actor = c.env.Self()
 	}
 	if r.topic.Internal {
-		r.decoder.Internal = InternalRecordJSON
+		r.decoder.Internal = c.options.InternalRecordJSON
 	}
 	if r.registry, err = c.recordRegistry(r.actor); err != nil {
 		return nil, err

@@ -24,7 +24,7 @@ func BenchmarkRecordSearch(b *testing.B) {
 	}
 	broker := brokertest.Start(b, brokertest.Override("gregor.console.search.bytes.per.second=0"))
 	broker.Topic("orders", partitions)
-	c, err := New(service.NewSet(broker.Services(), nil).Env("console"))
+	c, err := New(service.NewSet(broker.Services(), nil).Env("console"), Options{})
 	check(b, err)
 	defer c.Close()
 	self := call{Console: c, ctx: b.Context(), person: c.env.Self(), applying: true}

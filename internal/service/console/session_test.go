@@ -148,7 +148,7 @@ func TestLoginByCertificate(t *testing.T) {
 	} {
 		env.Settings[settingPrefix+name] = value
 	}
-	running, err := Start(t.Context(), env)
+	running, err := Options{}.Start(t.Context(), env)
 	f.check(err)
 	defer func() { f.check(running.Stop(t.Context())) }()
 	cert, key := authority.Issue(t, "ann")

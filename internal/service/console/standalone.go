@@ -21,7 +21,7 @@ import (
 // StartStandalone serves a console for each cluster on one loopback address, for one person. Each needs a
 // distinct gregor.console.name. They act as the users of their client properties, so the URL has a key
 // that keeps other users of the machine out.
-func StartStandalone(address string, clusters []*service.Env) (*service.Running, error) {
+func (o Options) StartStandalone(address string, clusters []*service.Env) (*service.Running, error) {
 	if strings.ContainsAny(address, ",/") || !isLoopback("http://"+address) {
 		return nil, fmt.Errorf("%q is not a loopback address with a port, such as 127.0.0.1:9645: this console has no login", address)
 	}
@@ -30,7 +30,7 @@ func StartStandalone(address string, clusters []*service.Env) (*service.Running,
 	var names []string
 	for _, env := range clusters {
 		warnOfUnknownSettings(env)
-		c, err := New(env)
+		c, err := New(env, o)
 		if err != nil {
 			return nil, err
 		}

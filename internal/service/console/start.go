@@ -15,13 +15,13 @@ import (
 const basePath = "/console"
 
 // Start serves the console beside a broker: on the node's HTTP listener, or on gregor.console.listeners.
-func Start(ctx context.Context, env *service.Env) (*service.Running, error) {
+func (o Options) Start(ctx context.Context, env *service.Env) (*service.Running, error) {
 	enable, err := env.Settings.Choice(settingPrefix+"enable", "auto", "true", "false")
 	if err != nil || enable == "false" {
 		return nil, err
 	}
 	warnOfUnknownSettings(env)
-	c, err := New(env)
+	c, err := New(env, o)
 	if err != nil {
 		return nil, err
 	}

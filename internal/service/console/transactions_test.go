@@ -24,7 +24,7 @@ func (f *fixture) visitApart(cl *kgo.Client, settings map[string]string) *visito
 	f.check(err)
 	env.Cluster = clusterOfClient{env.Cluster, cl}
 	apart := *f
-	apart.console, err = New(env)
+	apart.console, err = New(env, Options{})
 	f.check(err)
 	server := httptest.NewServer(apart.console)
 	f.t.Cleanup(func() { apart.console.Close(); server.Close() })
