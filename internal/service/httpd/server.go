@@ -55,13 +55,7 @@ const (
 )
 
 // IsSetting tells whether this package reads a setting.
-func IsSetting(name string) bool {
-	return strings.HasPrefix(name, "ssl.") || strings.HasPrefix(name, "listeners.https.") || slices.Contains([]string{
-		"enable", "listeners", "host.name", "rest.advertised.host.name", "rest.advertised.port", "rest.advertised.listener",
-		"access.control.allow.origin", "access.control.allow.methods", "access.control.allow.headers",
-		"gregor.hosts", "gregor.login", "max.connections", "super.users",
-	}, name)
-}
+func IsSetting(name string) bool { return Properties.Has(name) }
 
 // Server is the HTTP server of a service.
 type Server struct {
