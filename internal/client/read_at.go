@@ -3,14 +3,14 @@
 package client
 
 import (
-	"cmp"
 	"context"
-	"errors"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/client/fetch"
 )
 
 // ReadAt returns records of a partition from an offset on, without a consumer: about maxBytes, and
@@ -18,59 +18,43 @@ import (
 // records of open and aborted transactions are not.
 func ReadAt(ctx context.Context, cl *kgo.Client, t kadm.TopicDetail, partition int32, offset int64, maxBytes int32) ([]*kgo.Record, error) {
 	for {
-		got, err := fetchAt(ctx, cl, t, partition, offset, maxBytes, 0)
+		resp, err := fetchFrom(ctx, cl, t, fetch.Request{Partition: partition, Offset: offset, MaxBytes: maxBytes})
 		if err != nil {
 			return nil, err
 		}
-		read, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Topic: t.Topic, Partition: partition, Offset: offset}, got, kgo.DefaultDecompressor(), nil)
-		switch {
-		case len(read.Records) > 0:
-			return read.Records, nil
-		case read.Err != nil, next >= got.HighWatermark:
-			return nil, read.Err
-		case next <= offset && len(got.RecordBatches) == 0:
-			return nil, nil
-		case next <= offset:
-			return nil, errors.New("the leader sent an incomplete batch")
+		records, next, err := resp.Records(nil)
+		if err != nil {
+			return nil, err
+		}
+		if len(records) > 0 || next == offset || next >= resp.End() {
+			return records, nil
 		}
 		offset = next
 	}
 }
 
-// fetchAt fetches batches from the leader of a partition, without waiting for new ones.
-func fetchAt(ctx context.Context, cl *kgo.Client, t kadm.TopicDetail, partition int32, offset int64, maxBytes int32, isolation int8) (*kmsg.FetchResponseTopicPartition, error) {
-	p, exists := t.Partitions[partition]
-	if err := cmp.Or(t.Err, p.Err); err != nil {
-		return nil, err
+// fetchFrom fetches from the leader that a description of the topic names.
+func fetchFrom(ctx context.Context, cl *kgo.Client, t kadm.TopicDetail, req fetch.Request) (fetch.Response, error) {
+	if t.Err != nil {
+		return fetch.Response{}, t.Err
 	}
+	p, exists := t.Partitions[req.Partition]
 	if !exists {
-		return nil, kerr.UnknownTopicOrPartition
+		return fetch.Response{}, kerr.UnknownTopicOrPartition
 	}
-	rp := kmsg.NewFetchRequestTopicPartition()
-	rp.Partition, rp.FetchOffset, rp.PartitionMaxBytes = partition, offset, maxBytes
-	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID, req.MaxBytes, req.SessionEpoch, req.IsolationLevel = -1, maxBytes, -1, isolation
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: t.Topic, TopicID: t.ID, Partitions: []kmsg.FetchRequestTopicPartition{rp}}}
-	for {
-		raw, err := cl.Broker(int(p.Leader)).RetriableRequest(ctx, req)
-		if err != nil {
-			return nil, err
-		}
-		resp := raw.(*kmsg.FetchResponse)
-		if err := CodeError(resp.ErrorCode, nil); err != nil {
-			return nil, err
-		}
-		var got *kmsg.FetchResponseTopicPartition
-		if len(resp.Topics) == 1 && len(resp.Topics[0].Partitions) == 1 {
-			got = &resp.Topics[0].Partitions[0]
-		}
-		switch {
-		case resp.ThrottleMillis > 0 && (got == nil || len(got.RecordBatches) == 0):
-			// A quota has emptied the response. The client waits before it sends the next request.
-		case got == nil:
-			return nil, errors.New("a fetch of one partition was answered for others")
-		default:
-			return got, CodeError(got.ErrorCode, nil)
-		}
+	if p.Err != nil {
+		return fetch.Response{}, p.Err
 	}
+	// Callers keep a description for long, and its epoch may be out of date although the leader is the same.
+	const anyEpoch = -1
+	leader := fetch.Leader{Topic: t.Topic, TopicID: t.ID, ID: p.Leader, Epoch: anyEpoch}
+	resp, err := req.Send(ctx, leader, retryingBroker{cl.Broker(int(p.Leader))})
+	return resp, WithMessage(err, nil)
+}
+
+// retryingBroker repeats a request whose connection broke.
+type retryingBroker struct{ broker *kgo.Broker }
+
+func (b retryingBroker) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return b.broker.RetriableRequest(ctx, req)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/client/fetch"
 	"gregor/internal/protocol/batch"
 )
 
@@ -26,13 +27,14 @@ func (p *Positions) Skip(ctx context.Context, cl *kgo.Client, topic string, part
 		return err
 	}
 	isolation, _ := cl.OptValue(kgo.FetchIsolationLevel).(int8)
-	got, err := fetchAt(ctx, cl, meta.Topics[topic], partition, at.Offset, 1<<20, isolation)
+	req := fetch.Request{Partition: partition, Offset: at.Offset, MaxBytes: 1 << 20, Committed: isolation == 1}
+	got, err := fetchFrom(ctx, cl, meta.Topics[topic], req)
 	if err != nil {
 		return err
 	}
 	next, err := firstRecord(got.RecordBatches, at.Offset, end)
 	if err == nil && len(got.AbortedTransactions) > 0 {
-		next, err = firstCommitted(got, next)
+		next, err = firstCommitted(got.FetchResponseTopicPartition, next)
 	}
 	if err != nil || next == at.Offset {
 		return err
@@ -82,7 +84,8 @@ func firstRecord(batches []byte, at, end int64) (int64, error) {
 // firstCommitted is the offset of the first record from at on that was not
 // aborted, or the offset behind what the leader sent.
 func firstCommitted(got *kmsg.FetchResponseTopicPartition, at int64) (int64, error) {
-	read, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: at, IsolationLevel: kgo.ReadCommitted()}, got, kgo.DefaultDecompressor(), nil)
+	options := kgo.ProcessFetchPartitionOpts{Offset: at, IsolationLevel: kgo.ReadCommitted()}
+	read, next := kgo.ProcessFetchPartition(options, got, kgo.DefaultDecompressor(), nil)
 	if len(read.Records) > 0 {
 		next = read.Records[0].Offset
 	}

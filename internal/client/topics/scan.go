@@ -3,14 +3,15 @@
 package topics
 
 import (
-	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/client/fetch"
 )
 
 // Scan passes the committed records from next up to the topic's present end to visit, one partition at a time,
@@ -27,38 +28,34 @@ func ScanStable(ctx context.Context, cl *kgo.Client, topic string, next map[int3
 
 type listOffsets func(context.Context, ...string) (kadm.ListedOffsets, error)
 
-func scan(ctx context.Context, cl *kgo.Client, topic string, listEnds listOffsets, next map[int32]int64, visit func([]*kgo.Record) error) error {
-	var starts, ends kadm.ListedOffsets
-	s := scanner{client: cl, topic: topic, decompressor: kgo.DefaultDecompressor()}
-	err := Settle(ctx, func() (err error) {
-		if starts, err = kadm.NewClient(cl).ListStartOffsets(ctx, topic); err == nil {
-			ends, err = listEnds(ctx, topic)
-		}
-		return cmp.Or(err, starts.Error(), ends.Error())
-	})
+func scan(
+	ctx context.Context, cl *kgo.Client, topic string, listEnds listOffsets, next map[int32]int64, visit func([]*kgo.Record) error,
+) error {
+	starts, err := listSettled(ctx, kadm.NewClient(cl).ListStartOffsets, topic)
 	if err != nil {
 		return err
 	}
-	for p := range int32(len(ends[topic])) {
-		end := ends[topic][p].Offset
+	ends, err := listSettled(ctx, listEnds, topic)
+	if err != nil {
+		return err
+	}
+	reader := &fetch.Reader{Client: cl, Topic: topic}
+	for p := range int32(len(ends)) {
+		end := ends[p].Offset
 		if next[p] > end {
 			return kerr.OffsetOutOfRange
 		}
-		for next[p] = max(next[p], starts[topic][p].Offset); next[p] < end; {
-			var records []*kgo.Record
-			var after int64
-			err := Settle(ctx, func() (err error) {
-				if records, after, err = s.fetch(ctx, p, next[p]); err != nil {
-					s.metadata.Partitions = nil
-				}
-				return err
-			})
-			records = slices.DeleteFunc(records, func(r *kgo.Record) bool { return r.Offset >= end })
-			if err == nil && len(records) > 0 {
-				err = visit(records)
-			}
+		next[p] = max(next[p], starts[p].Offset)
+		for next[p] < end {
+			records, after, err := readCommitted(ctx, reader, p, next[p])
 			if err != nil {
 				return err
+			}
+			records = slices.DeleteFunc(records, func(r *kgo.Record) bool { return r.Offset >= end })
+			if len(records) > 0 {
+				if err := visit(records); err != nil {
+					return err
+				}
 			}
 			next[p] = min(after, end)
 		}
@@ -66,49 +63,32 @@ func scan(ctx context.Context, cl *kgo.Client, topic string, listEnds listOffset
 	return nil
 }
 
-type scanner struct {
-	client       *kgo.Client
-	topic        string
-	decompressor kgo.Decompressor
-	metadata     kmsg.MetadataResponseTopic
+func listSettled(ctx context.Context, list listOffsets, topic string) (map[int32]kadm.ListedOffset, error) {
+	var listed kadm.ListedOffsets
+	err := Settle(ctx, func() (err error) {
+		listed, err = list(ctx, topic)
+		if err != nil {
+			return err
+		}
+		return listed.Error()
+	})
+	return listed[topic], err
 }
 
-func (s *scanner) leader(ctx context.Context, partition int32) (_ *kgo.Broker, err error) {
-	if s.metadata.Partitions == nil {
-		if s.metadata, err = Describe(ctx, s.client, s.topic, false); err != nil {
-			return nil, err
-		}
-	}
-	for _, p := range s.metadata.Partitions {
-		if p.Partition == partition && p.Leader >= 0 {
-			return s.client.Broker(int(p.Leader)), nil
-		}
-	}
-	return nil, kerr.LeaderNotAvailable
-}
-
-func (s *scanner) fetch(ctx context.Context, partition int32, offset int64) (_ []*kgo.Record, next int64, _ error) {
-	leader, err := s.leader(ctx, partition)
+// readCommitted returns the records of one fetch, and the offset to fetch next.
+func readCommitted(ctx context.Context, reader *fetch.Reader, partition int32, offset int64) ([]*kgo.Record, int64, error) {
+	req := fetch.Request{Partition: partition, Offset: offset, MaxBytes: 1 << 20, Committed: true, MaxWait: 200 * time.Millisecond}
+	var resp fetch.Response
+	err := Settle(ctx, func() (err error) {
+		resp, err = reader.Fetch(ctx, req)
+		return err
+	})
 	if err != nil {
 		return nil, 0, err
 	}
-	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.FetchOffset, p.PartitionMaxBytes = partition, offset, 1<<20
-	req := kmsg.NewPtrFetchRequest()
-	req.IsolationLevel, req.MinBytes, req.MaxWaitMillis = 1, 1, 200
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: s.topic, TopicID: s.metadata.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	resp, err := req.RequestWith(ctx, leader)
-	if err != nil {
-		return nil, 0, err
+	if len(resp.RecordBatches) == 0 {
+		// Compaction has left nothing up to the last stable offset.
+		return nil, max(offset, resp.End()), nil
 	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, offset, kerr.ErrorForCode(resp.ErrorCode) // without an error: throttled
-	}
-	raw := &resp.Topics[0].Partitions[0]
-	options := kgo.ProcessFetchPartitionOpts{Topic: s.topic, Partition: partition, Offset: offset, IsolationLevel: kgo.ReadCommitted()}
-	fetched, next := kgo.ProcessFetchPartition(options, raw, s.decompressor, nil)
-	if len(raw.RecordBatches) == 0 && resp.ThrottleMillis == 0 {
-		next = max(offset, raw.LastStableOffset) // compaction left nothing in between
-	}
-	return fetched.Records, next, fetched.Err
+	return resp.Records(nil)
 }

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package fetch reads from one partition at a time, without a consumer. A consumer cannot tell that it has
+// reached an end whose last records were aborted or removed by compaction, and it reads ahead.
+//
+// Request is one exchange with a known leader. Reader also finds the leaders of a topic and follows their changes.
+package fetch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/wait"
+)
+
+// ErrIncomplete means that a response lacks what was asked for, and gives no reason.
+var ErrIncomplete = errors.New("the broker's response is incomplete")
+
+// Request asks for batches from an offset on. The leader sends at least one if there is one, whatever its size.
+type Request struct {
+	Partition int32
+	Offset    int64
+	MaxBytes  int32
+	Committed bool          // Open and aborted transactions are left out.
+	MaxWait   time.Duration // The leader waits so long for a first batch.
+}
+
+// Response is what a leader sent for a Request. It has no error, and no quota has emptied it.
+type Response struct {
+	*kmsg.FetchResponseTopicPartition
+	topic   string
+	request Request
+}
+
+// Send sends the request over a connection to the leader, such as kgo.Client.Broker(leader.ID), and repeats it
+// while a quota empties the response. The request names the leader's epoch, so that a broker that has missed an
+// election refuses it, instead of reporting an end of the log that is out of date.
+func (r Request) Send(ctx context.Context, leader Leader, via kmsg.Requestor) (Response, error) {
+	for {
+		resp, err := r.message(leader).RequestWith(ctx, via)
+		if err != nil {
+			return Response{}, err
+		}
+		partition, err := r.partitionOf(resp)
+		if err != nil {
+			return Response{}, err
+		}
+		if partition != nil {
+			return Response{FetchResponseTopicPartition: partition, topic: leader.Topic, request: r}, nil
+		}
+		if err := wait.Sleep(ctx, time.Duration(resp.ThrottleMillis)*time.Millisecond); err != nil {
+			return Response{}, fmt.Errorf("a quota delays the fetch: %w", err)
+		}
+	}
+}
+
+func (r Request) message(leader Leader) *kmsg.FetchRequest {
+	partition := kmsg.NewFetchRequestTopicPartition()
+	partition.Partition = r.Partition
+	partition.CurrentLeaderEpoch = leader.Epoch
+	partition.FetchOffset = r.Offset
+	partition.PartitionMaxBytes = r.MaxBytes
+
+	req := kmsg.NewPtrFetchRequest()
+	req.MaxBytes = r.MaxBytes
+	if r.Committed {
+		req.IsolationLevel = 1
+	}
+	if r.MaxWait > 0 {
+		req.MinBytes = 1
+		req.MaxWaitMillis = int32(r.MaxWait.Milliseconds())
+	}
+	req.Topics = []kmsg.FetchRequestTopic{{
+		Topic:      leader.Topic,
+		TopicID:    leader.TopicID,
+		Partitions: []kmsg.FetchRequestTopicPartition{partition},
+	}}
+	return req
+}
+
+// partitionOf returns nil and no error if a quota has emptied the response.
+func (r Request) partitionOf(resp *kmsg.FetchResponse) (*kmsg.FetchResponseTopicPartition, error) {
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return nil, err
+	}
+	throttled := resp.ThrottleMillis > 0
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		if throttled {
+			return nil, nil
+		}
+		return nil, ErrIncomplete
+	}
+	partition := &resp.Topics[0].Partitions[0]
+	if partition.Partition != r.Partition {
+		return nil, ErrIncomplete
+	}
+	if err := kerr.ErrorForCode(partition.ErrorCode); err != nil {
+		return nil, err
+	}
+	if throttled && len(partition.RecordBatches) == 0 {
+		return nil, nil
+	}
+	return partition, nil
+}
+
+// End returns the offset up to which the request could read: the last stable offset or the high watermark.
+func (r Response) End() int64 {
+	if r.request.Committed {
+		return r.LastStableOffset
+	}
+	return r.HighWatermark
+}
+
+// Records decodes the records from the requested offset on, without transaction markers, and returns the offset
+// to fetch next. That is the requested offset only if the leader sent nothing.
+//
+// If a later batch cannot be decoded, the records before it are returned, and the next fetch reports the error.
+// The decompressor may be nil. The pools are those of kgo.WithPools.
+func (r Response) Records(decompressor kgo.Decompressor, pools ...kgo.Pool) (_ []*kgo.Record, next int64, _ error) {
+	if decompressor == nil {
+		decompressor = kgo.DefaultDecompressor()
+	}
+	offset := r.request.Offset
+	options := kgo.ProcessFetchPartitionOpts{Topic: r.topic, Partition: r.request.Partition, Offset: offset, Pools: pools}
+	if r.request.Committed {
+		options.IsolationLevel = kgo.ReadCommitted()
+	}
+	decoded, next := kgo.ProcessFetchPartition(options, r.FetchResponseTopicPartition, decompressor, nil)
+	if next > offset || len(r.RecordBatches) == 0 {
+		return decoded.Records, max(next, offset), nil
+	}
+	cause := decoded.Err
+	if cause == nil {
+		cause = io.ErrUnexpectedEOF
+	}
+	return nil, offset, fmt.Errorf("offset %d of partition %d cannot be read: %w", offset, r.request.Partition, cause)
+}
