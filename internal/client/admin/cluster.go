@@ -27,7 +27,9 @@ func AskQuorum(ctx context.Context, broker kmsg.Requestor) (kmsg.DescribeQuorumR
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	p, _, err := client.DescribeQuorum(limited, broker.Request)
-	if err == nil && p.LeaderID < 0 || err != nil && ctx.Err() == nil && (limited.Err() != nil || kerr.IsRetriable(err)) {
+	leaderless := err == nil && p.LeaderID < 0
+	unanswered := err != nil && ctx.Err() == nil && (limited.Err() != nil || kerr.IsRetriable(err))
+	if leaderless || unanswered {
 		return p, ErrNoController
 	}
 	return p, err
@@ -35,20 +37,30 @@ func AskQuorum(ctx context.Context, broker kmsg.Requestor) (kmsg.DescribeQuorumR
 
 // QuorumFacts converts a response of DescribeQuorum.
 func QuorumFacts(p kmsg.DescribeQuorumResponseTopicPartition) diagnose.Quorum {
-	at := func(ms int64) time.Time {
-		if ms <= 0 {
-			return time.Time{}
-		}
-		return time.UnixMilli(ms)
+	return diagnose.Quorum{
+		Leaderless: p.LeaderID < 0, Leader: p.LeaderID, Epoch: p.LeaderEpoch, HighWatermark: p.HighWatermark,
+		Voters: replicaFacts(p.CurrentVoters), Observers: replicaFacts(p.Observers),
 	}
-	replicas := func(states []kmsg.DescribeQuorumResponseTopicPartitionReplicaState) (out []diagnose.Replica) {
-		for _, s := range states {
-			out = append(out, diagnose.Replica{ID: s.ReplicaID, Directory: s.ReplicaDirectoryID, End: s.LogEndOffset, LastFetch: at(s.LastFetchTimestamp), LastCaughtUp: at(s.LastCaughtUpTimestamp)})
-		}
-		slices.SortStableFunc(out, func(a, b diagnose.Replica) int { return cmp.Compare(a.ID, b.ID) })
-		return out
+}
+
+func replicaFacts(states []kmsg.DescribeQuorumResponseTopicPartitionReplicaState) []diagnose.Replica {
+	var replicas []diagnose.Replica
+	for _, s := range states {
+		replicas = append(replicas, diagnose.Replica{
+			ID: s.ReplicaID, Directory: s.ReplicaDirectoryID, End: s.LogEndOffset,
+			LastFetch: timeOrZero(s.LastFetchTimestamp), LastCaughtUp: timeOrZero(s.LastCaughtUpTimestamp),
+		})
 	}
-	return diagnose.Quorum{Leaderless: p.LeaderID < 0, Leader: p.LeaderID, Epoch: p.LeaderEpoch, HighWatermark: p.HighWatermark, Voters: replicas(p.CurrentVoters), Observers: replicas(p.Observers)}
+	slices.SortStableFunc(replicas, func(a, b diagnose.Replica) int { return cmp.Compare(a.ID, b.ID) })
+	return replicas
+}
+
+// timeOrZero returns the zero time for a timestamp that stands for "never".
+func timeOrZero(millis int64) time.Time {
+	if millis <= 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(millis)
 }
 
 // TryPort connects to the address of a broker.

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,23 +18,48 @@ import (
 	"gregor/internal/client"
 )
 
-// ShareGroup is the Type of share groups.
-const ShareGroup = "share"
+// The types of groups.
+const (
+	ClassicGroup  = "classic"
+	ConsumerGroup = "consumer"
+	ShareGroup    = "share"
+	StreamsGroup  = "streams"
+)
 
 // Group is a group of any type.
 type Group struct {
-	ID, State, Protocol string
-	Type                string // "": there is no such group
-	Members             []Member
-	Subscribed          []string
-	Partitions          []PartitionLag // set by addLags
-	Err                 error          // why it is incomplete
+	ID, State  string
+	Type       string // "": there is no such group
+	Protocol   string // the protocol type, such as "consumer" or "connect"; "" if the group only commits offsets
+	Members    []Member
+	Subscribed []string
+	Partitions []PartitionLag // set by GroupsWithLag
+	Err        error          // why it is incomplete
+
+	// These are set for classic groups and consumer groups.
+	Assignor    string
+	Coordinator kadm.BrokerDetail
+
+	// These are set for consumer groups.
+	Epoch, TargetEpoch int32
 }
 
 // Member is a member of a group.
 type Member struct {
 	ID, Client, Host string
+	InstanceID       *string // nil unless it is a static member
 	Assigned         kadm.TopicsSet
+
+	// These are set in consumer groups.
+	Epoch    int32
+	Target   kadm.TopicsSet
+	Protocol string // ClassicGroup or ConsumerGroup, which differ during a migration; "" if the broker does not tell
+}
+
+// Missing reports whether the coordinator has no such group of the type that was asked for.
+// Brokers before Kafka 4.0 describe such a group as dead.
+func (g *Group) Missing() bool {
+	return errors.Is(g.Err, kerr.GroupIDNotFound) || errors.Is(g.Err, kerr.UnsupportedVersion) || g.State == "Dead"
 }
 
 // Rebalancing tells whether a group in this state is in a rebalance.
@@ -41,10 +67,10 @@ func Rebalancing(state string) bool {
 	return slices.Contains([]string{"PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"}, state)
 }
 
-// groupDescribers has a request for each type of group. Groups of other types are not found by it.
+// groupDescribers has a request for each type of group. A request does not find groups of other types.
 var groupDescribers = []struct {
 	key      kmsg.Key
-	describe func(context.Context, *kgo.Client, []string) ([]Group, error)
+	describe func(context.Context, *kgo.Client, []string) ([]*Group, error)
 }{
 	{kmsg.DescribeGroups, describeClassicGroups},
 	{kmsg.ConsumerGroupDescribe, describeConsumerGroups},
@@ -52,125 +78,127 @@ var groupDescribers = []struct {
 	{kmsg.StreamsGroupDescribe, describeStreamsGroups},
 }
 
-// DescribeGroups returns those of the groups that exist, in the order of their ids.
+// DescribeGroups returns those of the groups that exist, in the order of their ids and with sorted members.
+// It fails if the user may not describe one of them.
 func DescribeGroups(ctx context.Context, cl *kgo.Client, ids []string) ([]*Group, error) {
 	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, cl)
 	if err != nil {
 		return nil, err
 	}
-	var all []*Group
+	served := map[kmsg.Key]bool{}
+	for _, api := range versions.ApiKeys {
+		served[kmsg.Key(api.ApiKey)] = true
+	}
+	var found []*Group
 	for _, d := range groupDescribers {
-		served := slices.ContainsFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == int16(d.key) })
-		if len(ids) == 0 || !served {
+		if len(ids) == 0 || !served[d.key] {
 			continue
 		}
-		views, err := d.describe(ctx, cl, ids)
+		groups, err := d.describe(ctx, cl, ids)
 		if err != nil {
 			return nil, err
 		}
 		ids = nil
-		for _, g := range views {
-			if errors.Is(g.Err, kerr.GroupIDNotFound) || errors.Is(g.Err, kerr.UnsupportedVersion) || g.State == "Dead" {
+		for _, g := range groups {
+			switch {
+			case errors.Is(g.Err, kerr.GroupAuthorizationFailed), errors.Is(g.Err, kerr.TopicAuthorizationFailed):
+				return nil, g.Err
+			case g.Missing():
 				ids = append(ids, g.ID)
-			} else {
-				all = append(all, &g)
+			default:
+				g.SortMembers()
+				found = append(found, g)
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b *Group) int { return cmp.Compare(a.ID, b.ID) })
-	return all, nil
+	sortGroups(found)
+	return found, nil
 }
 
-func describeClassicGroups(ctx context.Context, cl *kgo.Client, ids []string) (views []Group, err error) {
-	described, err := kadm.NewClient(cl).DescribeGroups(ctx, ids...)
-	for id, d := range described {
-		g := Group{ID: id, Type: "classic", State: d.State, Protocol: d.ProtocolType, Subscribed: d.JoinTopics(), Err: d.Err}
-		for _, m := range d.Members {
-			member := Member{ID: m.MemberID, Client: m.ClientID, Host: m.ClientHost}
-			if a, ok := m.Assigned.AsConsumer(); ok {
-				for _, t := range a.Topics {
-					member.Assigned.Add(t.Topic, t.Partitions...)
-				}
-			}
-			g.Members = append(g.Members, member)
-		}
-		views = append(views, g)
+// DescribeConsumerGroups returns one Group for each id, in the order of the ids, as Java's admin client does:
+// it asks for a consumer group first, and then for a classic one. The caller checks Missing and Err of each.
+// The members are in the coordinator's order.
+func DescribeConsumerGroups(ctx context.Context, cl *kgo.Client, ids []string) ([]*Group, error) {
+	ids = SortedSet(ids)
+	if len(ids) == 0 {
+		return nil, nil
 	}
-	return views, err
-}
-
-func describeConsumerGroups(ctx context.Context, cl *kgo.Client, ids []string) (views []Group, err error) {
-	described, err := kadm.NewClient(cl).DescribeConsumerGroups(ctx, ids...)
-	for id, d := range described {
-		g := Group{ID: id, Type: "consumer", State: d.State, Protocol: "consumer", Err: d.Err}
-		for _, m := range d.Members {
-			g.Members = append(g.Members, Member{m.MemberID, m.ClientID, m.ClientHost, m.Assignment})
-			g.Subscribed = append(g.Subscribed, m.SubscribedTopics...)
-		}
-		views = append(views, g)
+	groups, err := describeConsumerGroups(ctx, cl, ids)
+	if IsUnsupported(err) {
+		groups = nil
+	} else if err != nil {
+		return nil, err
 	}
-	return views, err
-}
-
-func describeShareGroups(ctx context.Context, cl *kgo.Client, ids []string) (views []Group, err error) {
-	described, err := kadm.NewClient(cl).DescribeShareGroups(ctx, ids...)
-	for id, d := range described {
-		g := Group{ID: id, Type: ShareGroup, State: d.GroupState, Protocol: ShareGroup, Err: d.Err}
-		for _, m := range d.Members {
-			g.Members = append(g.Members, Member{m.MemberID, m.ClientID, m.ClientHost, m.Assignment})
+	var described []*Group
+	whyMissing := map[string]error{}
+	for _, g := range groups {
+		if g.Missing() {
+			whyMissing[g.ID] = g.Err
+		} else {
+			described = append(described, g)
 		}
-		views = append(views, g)
 	}
-	return views, err
+	if len(groups) > 0 {
+		ids = slices.Sorted(maps.Keys(whyMissing))
+	}
+	classic, err := describeClassicGroups(ctx, cl, ids)
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range classic {
+		// The first response has the better message: it says that the group is of another type, if it is.
+		if errors.Is(g.Err, kerr.GroupIDNotFound) && errors.Is(whyMissing[g.ID], kerr.GroupIDNotFound) {
+			g.Err = whyMissing[g.ID]
+		}
+	}
+	described = append(described, classic...)
+	sortGroups(described)
+	return described, nil
 }
 
-func describeStreamsGroups(ctx context.Context, cl *kgo.Client, ids []string) (views []Group, err error) {
-	for _, id := range ids {
-		req := kmsg.NewPtrStreamsGroupDescribeRequest()
-		req.Groups = []string{id}
-		resp, err := AskCoordinator(ctx, cl, id, req)
-		if err != nil {
+func sortGroups(groups []*Group) {
+	slices.SortFunc(groups, func(a, b *Group) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+// SortMembers puts static members first, by their instance ids, and then the others, by their member ids.
+func (g *Group) SortMembers() {
+	slices.SortFunc(g.Members, func(a, b Member) int {
+		switch {
+		case a.InstanceID != nil && b.InstanceID != nil:
+			return cmp.Compare(*a.InstanceID, *b.InstanceID)
+		case a.InstanceID != nil:
+			return -1
+		case b.InstanceID != nil:
+			return 1
+		}
+		return cmp.Compare(a.ID, b.ID)
+	})
+}
+
+// ListGroups asks all brokers for their groups in the given states and of the given types; nil stands for all.
+// It fails if one broker does, because the list would be incomplete.
+func ListGroups(ctx context.Context, cl *kgo.Client, states, types []string) ([]kmsg.ListGroupsResponseGroup, error) {
+	req := kmsg.NewPtrListGroupsRequest()
+	req.StatesFilter = states
+	req.TypesFilter = types
+	var groups []kmsg.ListGroupsResponseGroup
+	seen := map[string]bool{} // Two brokers list a group while its coordinator moves.
+	for _, shard := range cl.RequestSharded(ctx, req) {
+		if shard.Err != nil {
+			return nil, shard.Err
+		}
+		resp := shard.Resp.(*kmsg.ListGroupsResponse)
+		if err := client.CodeError(resp.ErrorCode, nil); err != nil {
 			return nil, err
 		}
-		for _, d := range resp.(*kmsg.StreamsGroupDescribeResponse).Groups {
-			views = append(views, streamsGroupView(d))
-		}
-	}
-	return views, nil
-}
-
-// streamsGroupView gives each member the source partitions of its active tasks.
-func streamsGroupView(d kmsg.StreamsGroupDescribeResponseGroup) Group {
-	g := Group{ID: d.Group, Type: "streams", State: d.State, Protocol: "streams", Err: client.CodeError(d.ErrorCode, d.ErrorMessage)}
-	sources := map[string][]string{}
-	if d.Topology != nil {
-		for _, s := range d.Topology.Subtopologies {
-			topics := slices.Clone(s.SourceTopics)
-			for _, t := range s.RepartitionSourceTopics {
-				topics = append(topics, t.Topic)
-			}
-			sources[s.SubtopologyID], g.Subscribed = topics, append(g.Subscribed, topics...)
-		}
-	}
-	for _, m := range d.Members {
-		member := Member{ID: m.MemberID, Client: m.ClientID, Host: m.ClientHost}
-		for _, tasks := range m.Assignment.ActiveTasks {
-			for _, topic := range sources[tasks.SubtopologyID] {
-				member.Assigned.Add(topic, tasks.Partitions...)
+		for _, g := range resp.Groups {
+			if !seen[g.Group] {
+				seen[g.Group] = true
+				groups = append(groups, g)
 			}
 		}
-		g.Members = append(g.Members, member)
 	}
-	return g
-}
-
-// AskCoordinator sends a request, with all its tagged fields, to the coordinator of a group.
-func AskCoordinator(ctx context.Context, cl *kgo.Client, group string, req kmsg.Request) (kmsg.Response, error) {
-	found := kadm.NewClient(cl).FindGroupCoordinators(ctx, group)[group]
-	if found.Err != nil {
-		return nil, found.Err
-	}
-	return cl.Broker(int(found.NodeID)).RetriableRequest(ctx, req)
+	return groups, nil
 }
 
 // CheckShare returns an error if the group exists and is not a share group.

@@ -3,10 +3,8 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -69,7 +67,10 @@ func GroupsWithLag(ctx context.Context, cl *kgo.Client, ids []string) ([]*Group,
 		for _, m := range g.Members {
 			g.Subscribed = append(g.Subscribed, m.Assigned.Topics()...)
 		}
-		g.Subscribed = SortedSet(append(g.Subscribed, client.TopicsOf(slices.Collect(maps.Keys(positions[g.ID])))...))
+		for tp := range positions[g.ID] {
+			g.Subscribed = append(g.Subscribed, tp.Topic)
+		}
+		g.Subscribed = SortedSet(g.Subscribed)
 		topics = append(topics, g.Subscribed...)
 	}
 	topics = SortedSet(topics)
@@ -123,9 +124,11 @@ func groupPositions(ctx context.Context, a *kadm.Client, groups []*Group) (map[s
 	all := map[string]map[client.TopicPartition]groupPosition{}
 	for _, g := range groups {
 		own := map[client.TopicPartition]groupPosition{}
-		all[g.ID], g.Err = own, cmp.Or(g.Err, shared[g.ID].Err, commits[g.ID].Err)
+		all[g.ID] = own
+		g.keepFirstError(shared[g.ID].Err)
+		g.keepFirstError(commits[g.ID].Err)
 		add := func(topic string, partition int32, p groupPosition, err error) {
-			g.Err = cmp.Or(g.Err, err)
+			g.keepFirstError(err)
 			if err == nil {
 				own[client.TopicPartition{Topic: topic, Partition: partition}] = p
 			}
@@ -142,6 +145,13 @@ func groupPositions(ctx context.Context, a *kadm.Client, groups []*Group) (map[s
 	return all, nil
 }
 
+// keepFirstError records why the group is incomplete. The other groups of a list are still of use.
+func (g *Group) keepFirstError(err error) {
+	if g.Err == nil {
+		g.Err = err
+	}
+}
+
 // addLags sets the partitions of the group, and adds those without a position to positions.
 func (g *Group) addLags(positions map[client.TopicPartition]groupPosition, starts, ends kadm.ListedOffsets) {
 	for _, topic := range g.Subscribed {
@@ -153,16 +163,8 @@ func (g *Group) addLags(positions map[client.TopicPartition]groupPosition, start
 		}
 	}
 	for _, tp := range client.SortedPartitions(positions) {
-		p := PartitionLag{TopicPartition: tp, Committed: positions[tp].offset, Lag: positions[tp].lag, Start: listedOffset(starts, tp), End: listedOffset(ends, tp)}
-		switch {
-		case p.End < 0:
-			p.Lag = diagnosis.Unknown
-		case p.Lag >= 0:
-		case p.Committed >= 0:
-			p.Lag = max(p.End-p.Committed, 0)
-		case g.Type != ShareGroup || p.Start == p.End: // where a share group will start is not known
-			p.Lag = max(p.End-max(p.Start, 0), 0)
-		}
+		p := PartitionLag{TopicPartition: tp, Committed: positions[tp].offset, Start: listedOffset(starts, tp), End: listedOffset(ends, tp)}
+		p.Lag = g.lagAt(positions[tp], p.Start, p.End)
 		for _, m := range g.Members {
 			if m.Assigned.Lookup(tp.Topic, tp.Partition) {
 				p.Owners = append(p.Owners, m)
@@ -170,6 +172,21 @@ func (g *Group) addLags(positions map[client.TopicPartition]groupPosition, start
 		}
 		g.Partitions = append(g.Partitions, p)
 	}
+}
+
+// lagAt returns the lag of the group in a partition with the given start and end offsets.
+func (g *Group) lagAt(position groupPosition, start, end int64) int64 {
+	switch {
+	case end < 0:
+		return diagnosis.Unknown
+	case position.lag >= 0:
+		return position.lag
+	case position.offset >= 0:
+		return max(end-position.offset, 0)
+	case g.Type == ShareGroup && start != end:
+		return diagnosis.Unknown // Where a share group will start depends on its settings.
+	}
+	return max(end-max(start, 0), 0)
 }
 
 func listedOffset(listed kadm.ListedOffsets, tp client.TopicPartition) int64 {

@@ -34,7 +34,8 @@ func ObserveGroup(ctx context.Context, cl *kgo.Client, id string) (*Observation,
 		return nil, fmt.Errorf("there is no group %s", id)
 	}
 	o := &Observation{Group: g, at: time.Now(), Facts: map[client.TopicPartition]diagnosis.Facts{}}
-	if o.Activity, err = GroupActivity(ctx, cl, id); err != nil || len(g.Partitions) == 0 {
+	o.Activity, err = GroupActivity(ctx, cl, id)
+	if err != nil || len(g.Partitions) == 0 {
 		return o, err
 	}
 	a := kadm.NewClient(cl)
@@ -50,10 +51,11 @@ func ObserveGroup(ctx context.Context, cl *kgo.Client, id string) (*Observation,
 	defer cancel()
 	for _, p := range g.Partitions {
 		f := diagnosis.Facts{
-			Lag: p.Lag, Position: max(p.Committed, p.Start), Next: diagnosis.Unknown, Stable: listedOffset(stable, p.TopicPartition), End: p.End,
-			Age: diagnosis.Unknown, Idle: diagnosis.Unknown, Assigned: len(p.Owners) > 0, Rebalancing: Rebalancing(g.State), Settled: o.Activity.Settled(),
+			Lag: p.Lag, Position: max(p.Committed, p.Start), Stable: listedOffset(stable, p.TopicPartition), End: p.End,
+			Next: diagnosis.Unknown, Age: diagnosis.Unknown, Idle: diagnosis.Unknown,
+			Assigned: len(p.Owners) > 0, Rebalancing: Rebalancing(g.State), Settled: o.Activity.Settled(),
 		}
-		if g.Type != ShareGroup { // which commits no offsets
+		if g.Type != ShareGroup { // A share group commits no offsets.
 			f.Idle = o.Activity.Idle(p.Topic, p.Partition)
 		}
 		if p.Lag >= 0 {
@@ -109,7 +111,8 @@ type Rates struct {
 
 // Compare completes the facts by an earlier observation, and returns the rates in between.
 func (o *Observation) Compare(earlier *Observation, tolerance time.Duration) *Rates {
-	watched, rates := o.at.Sub(earlier.at), &Rates{}
+	watched := o.at.Sub(earlier.at)
+	rates := &Rates{}
 	for tp, f := range o.Facts {
 		was, ok := earlier.Facts[tp]
 		if !ok || was.Lag < 0 || f.Lag < 0 {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package admin asks a cluster about groups, offsets and open transactions, for the commands and
-// the console.
 package admin
 
 import (
