@@ -92,10 +92,10 @@ func TestStandaloneNeedsItsKey(t *testing.T) {
 	f := startFixture(t)
 	env, err := service.Standalone("console", map[string]string{settingPrefix + "name": "a:1"}, map[string]string{"bootstrap.servers": f.broker.Addr()}, nil)
 	f.check(err)
-	if _, err := StartStandalone(":0", nil); err == nil {
+	if _, err := (Options{}).StartStandalone(":0", nil); err == nil {
 		t.Error("it listens on all addresses")
 	}
-	running, err := StartStandalone("127.0.0.1:0", []*service.Env{env})
+	running, err := (Options{}).StartStandalone("127.0.0.1:0", []*service.Env{env})
 	f.check(err)
 	defer func() { f.check(running.Stop(t.Context())) }()
 	root, _, _ := strings.Cut(running.URLs[0], "?")
