@@ -11,8 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -45,7 +43,7 @@ func newLog(e *Env) *cobra.Command {
 	dump.Flags().BoolVarP(&records, "records", "r", false, "print records as well as batches")
 	verify := &cobra.Command{
 		Use: "verify DIR...", Short: "check every batch of the segments in data directories", Args: cobra.MinimumNArgs(1),
-		Long:    "Read every .log file under the directories and check the header and the checksum of each\nbatch. Bytes after the last valid batch of a partition's newest segment are not damage,\nbecause a running broker writes there.",
+		Long:    "Read every .log file under the directories and check the header and the checksum of each\nbatch, and that offsets and leader epochs rise from batch to batch.\nBytes after the last valid batch of a partition's newest segment are not damage,\nbecause a running broker writes there.",
 		Example: "  gregor log verify gregor-data",
 		RunE: func(_ *cobra.Command, args []string) error {
 			var all []segmentDamage
@@ -162,7 +160,7 @@ func verifyDir(e *Env, dir string) ([]segmentDamage, error) {
 	for i, f := range files {
 		next := int64(-1)
 		if i+1 < len(files) && filepath.Dir(files[i+1]) == filepath.Dir(f) {
-			next, _ = strconv.ParseInt(strings.TrimSuffix(filepath.Base(files[i+1]), ".log"), 10, 64)
+			next = segmentBase(files[i+1])
 		}
 		d, err := verifySegment(f, next, bar)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -221,6 +219,7 @@ func verifySegment(path string, next int64, progress io.Writer) ([]segmentDamage
 		return nil, err
 	}
 	var bad []segmentDamage
+	order := batchOrder{path: path, base: segmentBase(path), limit: next}
 	r := io.TeeReader(f, progress)
 	head := make([]byte, batch.HeaderSize)
 	for at, end := int64(0), int64(0); at < st.Size(); {
@@ -255,6 +254,8 @@ func verifySegment(path string, next int64, progress io.Writer) ([]segmentDamage
 		default:
 			if err := v.CheckCRC(); err != nil {
 				bad = append(bad, segmentDamage{path, at, offset, err.Error()})
+			} else {
+				bad = append(bad, order.check(at, v)...)
 			}
 		}
 		end = v.NextOffset()
