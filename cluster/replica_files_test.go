@@ -87,17 +87,36 @@ func (c *cluster) compareReplicas(t testing.TB, topic string, partitions int) {
 
 // flip turns one bit in the middle of a file.
 func flip(file string) error {
+	info, err := os.Stat(file)
+	if err != nil {
+		return err
+	}
+	return flipAt(file, info.Size()/2)
+}
+
+// lastBatchPosition returns where the last whole batch of a segment begins.
+func lastBatchPosition(file string) (int64, error) {
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return 0, err
+	}
+	last := 0
+	for rest := content; ; {
+		_, after, err := batch.Next(rest)
+		if err != nil {
+			return int64(last), nil //nolint:nilerr // zeroes or an append under way follow the last batch
+		}
+		last, rest = len(content)-len(rest), after
+	}
+}
+
+func flipAt(file string, at int64) error {
 	f, err := os.OpenFile(file, os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = f.Close() }()
-	info, err := f.Stat()
-	if err != nil {
-		return err
-	}
 	var b [1]byte
-	at := info.Size() / 2
 	if _, err := f.ReadAt(b[:], at); err != nil {
 		return err
 	}

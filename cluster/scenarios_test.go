@@ -26,6 +26,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/broker/storage/segment"
 	"gregor/internal/testing/sim/load"
 )
 
@@ -321,6 +322,27 @@ var scenarios = []scenario{
 		// As its leader it finds the damage when the log is read from the start;
 		// it must then repair the log, without an effect on other replicas.
 		o.makeLeader(n, p)
+		o.readAll(p)
+		o.awaitBrokers(3)
+	}},
+	{name: "FlippedBitWhileRunning", nodes: 3, do: func(o *scenarioRun) {
+		n, p := o.preferred()
+		follower := o.nodes[n.id%len(o.nodes)]
+		follower.kill()
+		o.progress()
+		files := n.segments(topic, p)
+		file := files[len(files)-1]
+		at, err := lastBatchPosition(file)
+		if err != nil {
+			o.Fatal(err)
+		}
+		o.wait(segment.CheckLifetime)
+		const lowestByteOfOffset = 7
+		if err := flipAt(file, at+lowestByteOfOffset); err != nil {
+			o.Fatal(err)
+		}
+		// The follower has yet to copy that batch. The replicas are compared at the end.
+		o.restart(follower)
 		o.readAll(p)
 		o.awaitBrokers(3)
 	}},

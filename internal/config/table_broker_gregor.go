@@ -57,7 +57,7 @@ var gregorRows = []Property{
 	{
 		Name: "gregor.scrub.bytes.per.second", Type: Long, Default: "4194304", Importance: Low, Mode: ClusterWide,
 		Valid: atLeast(0),
-		Doc:   "How fast cold segments are read again to find damage. 0 turns the scrubber off.",
+		Doc:   "How fast segments are read again to find damage. 0 turns the scrubber off.",
 	},
 	{
 		Name: "gregor.validate.records", Type: String, Default: "compacted", Importance: Medium, Mode: ClusterWide,

@@ -164,6 +164,7 @@ func (s *fetchState) readForReplica(c *Call) {
 			r := replica.ReadRequest{
 				From: p.offset, MaxBytes: max(0, min(int(p.maxBytes), left)), MinOne: s.recordBytes == 0, Isolation: replica.ReadAll,
 				CurrentLeaderEpoch: p.leaderEpoch, LastFetchedEpoch: p.lastFetchedEpoch, Copies: true, Replica: s.request.replica,
+				Recheck: p.recheck || s.replicaSession.forRepair,
 			}
 			if s.replicaSession.forRepair {
 				r.AnyReplica = true

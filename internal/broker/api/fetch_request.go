@@ -32,6 +32,7 @@ type fetchPartition struct {
 	lastFetchedEpoch        int32
 	logStart                int64 // of the follower
 	flushed, lastTruncation int64 // of the follower, from tagFlushed; -1: not given
+	recheck                 bool  // the follower has sent tagRecheck
 
 	replicaPartition *replicaPartition // set for a replica's request
 	inRequest        bool              // the request names it; otherwise it has changed
@@ -77,8 +78,11 @@ func parseFetch(version int16, body []byte, s *fetchState) (fetchRequest, error)
 			}
 			p.maxBytes = c.Int32()
 			c.tags(func(tag int, content *fields.Reader) {
-				if tag == tagFlushed {
+				switch tag {
+				case tagFlushed:
 					p.flushed, p.lastTruncation = content.Int64(), content.Int64()
+				case tagRecheck:
+					p.recheck = true
 				}
 			})
 			q.partitions++

@@ -27,6 +27,8 @@ const (
 	// tagFlushed is in each partition of a replica's Fetch request: the flushed offset and the
 	// number of the last truncation, both int64.
 	tagFlushed = 10000
+	// tagRecheck, without content, is in a partition of the request if all batches are to be checked before they are sent.
+	tagRecheck = 10001
 	// tagLogEnd is in a partition of the response if the replica's fetch offset is out of range,
 	// or the partition has no records for a repair: an offset, int64.
 	tagLogEnd = 10000

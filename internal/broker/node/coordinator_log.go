@@ -57,7 +57,7 @@ func (l coordLog) Await(end int64) (<-chan struct{}, func()) {
 
 func (l coordLog) Read(from int64, maxBytes int, buf []byte) ([]byte, error) {
 	r, err := l.p.Read(replica.ReadRequest{
-		From: from, MaxBytes: maxBytes, MinOne: true, Isolation: replica.ReadAll,
+		From: from, MaxBytes: maxBytes, MinOne: true, Isolation: replica.ReadAll, Recheck: true,
 		CurrentLeaderEpoch: l.epoch, LastFetchedEpoch: replica.NoEpoch,
 	})
 	var damage *storage.CorruptError

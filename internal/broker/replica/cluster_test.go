@@ -637,6 +637,7 @@ func (s *memSource) read(a *FetchAnswer, m *member, q *FetchRequest, parts []Fet
 		err := error(kerr.UnknownTopicID)
 		if p != nil {
 			rq := ReadRequest{From: x.From, MaxBytes: int(x.MaxBytes), MinOne: true, Isolation: ReadAll, CurrentLeaderEpoch: x.LeaderEpoch, LastFetchedEpoch: x.LastEpoch}
+			rq.Recheck = x.Recheck
 			if first {
 				rq.Follower = &FollowerPosition{Replica: s.me, BrokerEpoch: q.BrokerEpoch, Cut: x.Cut, Flushed: x.Flushed, Start: x.Start}
 			}

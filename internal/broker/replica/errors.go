@@ -44,6 +44,17 @@ func translate(err error) error {
 	return &Error{Kafka: asKafka(err), Cause: err}
 }
 
+// translateForClient is translate for the reads of clients.
+//
+// Differs from Kafka, which sends damaged batches, at which consumers stop. Here the damage is
+// being repaired, so it gets an error after which every client tries again.
+func translateForClient(err error) error {
+	if _, damaged := errors.AsType[*storage.CorruptError](err); damaged {
+		return &Error{Kafka: kerr.KafkaStorageError, Cause: err}
+	}
+	return translate(err)
+}
+
 // Error is one of Kafka's errors with its cause. errors.As finds Kafka's.
 type Error struct {
 	Kafka *kerr.Error

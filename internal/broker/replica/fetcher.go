@@ -75,6 +75,7 @@ type followed struct {
 	gone      bool
 	compared  bool // the leader found no divergence of the logs
 	diverges  bool // or it did not compare them, in the last answer
+	recheck   bool // the leader is asked to check all that it sends; see fetched_batches.go
 }
 
 func newFetcher(s *fetchers, leader int32, src Source) *fetcher {
@@ -188,6 +189,7 @@ func (f *fetcher) runCommands() {
 				f.parts[id] = x
 			}
 			x.epoch, x.failures, x.compared = c.epoch, 0, false
+			x.recheck = true // a new leader epoch begins
 			f.addToRequest(x)
 		case x == nil || x.p != c.p:
 		case c.refetch:
@@ -327,7 +329,7 @@ func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 		x.inSession, x.diverges = true, false
 		q.Partitions = append(q.Partitions, FetchPartition{
 			PartitionID: x.id, LeaderEpoch: x.epoch, From: at.end, LastEpoch: at.lastEpoch,
-			Start: at.start, MaxBytes: int32(cfg.MaxBytes), Flushed: at.flushed, Cut: at.lastTruncation,
+			Start: at.start, MaxBytes: int32(cfg.MaxBytes), Flushed: at.flushed, Cut: at.lastTruncation, Recheck: x.recheck,
 		})
 	}
 	clear(f.nextRequest)
@@ -468,7 +470,11 @@ func (f *fetcher) apply(x *followed, part *FetchedPartition, now time.Time) {
 // appendFetched appends the fetched records, after a truncation if the first batch begins below
 // the end of the log.
 func (f *fetcher) appendFetched(x *followed, part *FetchedPartition) error {
-	err := x.p.appendFromLeader(x.epoch, part.Records, part.HighWatermark, part.Start, &f.views)
+	records := x.trusted(part.Records)
+	err := x.p.appendFromLeader(x.epoch, records, part.HighWatermark, part.Start, &f.views)
+	if errors.Is(err, errBadBatch) {
+		x.recheck = true
+	}
 	var below beginsBelowEnd
 	if !errors.As(err, &below) {
 		return err
@@ -476,7 +482,7 @@ func (f *fetcher) appendFetched(x *followed, part *FetchedPartition) error {
 	if err = x.p.truncateToBatch(x.epoch, below.base); err != nil {
 		return err
 	}
-	return x.p.appendFromLeader(x.epoch, part.Records, part.HighWatermark, part.Start, &f.views)
+	return x.p.appendFromLeader(x.epoch, records, part.HighWatermark, part.Start, &f.views)
 }
 
 // truncated reports the truncation of a log that ended at was, and fetches on. Often

@@ -54,6 +54,7 @@ type FetchPartition struct {
 	MaxBytes    int32
 	Flushed     int64
 	Cut         int64
+	Recheck     bool // the leader is to check all batches that it sends
 }
 
 // FetchAnswer is the answer to a fetch. In a session, partitions in which nothing changed

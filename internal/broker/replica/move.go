@@ -39,7 +39,9 @@ const (
 	moveChunk = 1 << 20 // bytes read at a time
 	// moveSlice is how much of one log is copied before the next move in the queue goes on.
 	moveSlice = 16 << 20
-	// moveRetry is how long a move waits before it writes to a full disk again.
+	// moveRepairTimeout is how long a move waits for the repair of damage before it is given up.
+	moveRepairTimeout = time.Minute
+	// moveRetry is how long a move waits before it tries a full disk or a damaged batch again.
 	moveRetry = time.Second
 	// preferencesMax bounds the number of directories noted for future partitions.
 	preferencesMax = 10_000
@@ -92,6 +94,8 @@ type move struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 	moved  bool // written before done is closed
+	// damagedSince is when the copy first stopped at its present damage; zero: it has not.
+	damagedSince time.Time
 }
 
 func newMovers(t *Table) *movers {
@@ -274,14 +278,13 @@ func (m *movers) copySome(v *move, buf *[]byte) (more bool, err error) {
 	for copied := 0; copied < moveSlice; {
 		n, err := v.copy(buf)
 		switch {
-		case errors.Is(err, storage.ErrNoSpace):
-			return true, sleep(v.ctx, moveRetry)
 		case err != nil:
-			return false, err
+			return m.retryIfTransient(v, err)
 		case n == 0:
 			return m.trySwap(v, buf)
 		}
 		copied += n
+		v.damagedSince = time.Time{}
 		if err := m.limit.wait(v.ctx, n, m.table.config.Moves.BytesPerSecond); err != nil {
 			return false, err
 		}
@@ -294,8 +297,16 @@ func (m *movers) trySwap(v *move, buf *[]byte) (more bool, err error) {
 	if err := v.future.Flush(true); err != nil {
 		return false, err
 	}
-	err = m.swap(v, buf)
-	if errors.Is(err, storage.ErrNoSpace) {
+	return m.retryIfTransient(v, m.swap(v, buf))
+}
+
+// retryIfTransient pauses, and lets the move go on, if err is a full disk or damage that may still be repaired.
+func (m *movers) retryIfTransient(v *move, err error) (more bool, _ error) {
+	_, damaged := errors.AsType[*storage.CorruptError](err)
+	if damaged && v.damagedSince.IsZero() {
+		v.damagedSince = time.Now()
+	}
+	if errors.Is(err, storage.ErrNoSpace) || damaged && time.Since(v.damagedSince) < moveRepairTimeout {
 		return true, sleep(v.ctx, moveRetry)
 	}
 	return false, err
@@ -427,7 +438,7 @@ func (v *move) copy(buf *[]byte) (int, error) {
 	if err := v.truncateToMatch(); err != nil {
 		return 0, err
 	}
-	s, err := v.from.Read(max(v.future.End(), v.from.Start()), math.MaxInt64, moveChunk, true)
+	s, err := v.from.ReadRechecked(max(v.future.End(), v.from.Start()), math.MaxInt64, moveChunk, true)
 	if err != nil || s.N == 0 {
 		return 0, err
 	}

@@ -340,31 +340,43 @@ func TestMoveRefused(t *testing.T) {
 	w.kill()
 }
 
-// TestMoveOfDamage: a log with a damaged batch does not move, and says so.
+// TestMoveOfDamage: a move waits at a damaged batch. It goes on after the repair, or is given up without one.
 func TestMoveOfDamage(t *testing.T) {
 	t.Parallel()
-	mem := vfs.NewMem()
-	w := begin(t, mem, 2)
-	p := w.topic(1, "t", 1, nil)[0]
-	for i := range 5 {
-		w.produce(p, records(t, i, 1), -1)
+	for _, repaired := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			mem := vfs.NewMem()
+			w := begin(t, mem, 2)
+			defer w.kill()
+			p := w.topic(1, "t", 1, nil)[0]
+			for i := range 5 {
+				w.produce(p, records(t, i, 1), -1)
+			}
+			whole := rawLog(t, p)
+			size := len(whole) / 5
+			flip(t, mem, filepath.Join(p.Log().Dir().Path(), "t-0", "00000000000000000000.log"), int64(2*size+64))
+			if err := w.table.Move(p, w.other(p)); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(moveRepairTimeout / 2)
+			if repaired {
+				fill := func(_ storage.Hole, add func(batch.View) error) (bool, error) {
+					return true, add(whole[2*size : 3*size])
+				}
+				if _, err := p.Log().Repair(0, fill); err != nil {
+					t.Fatal(err)
+				}
+			}
+			e := <-w.ended
+			_, damaged := errors.AsType[*storage.CorruptError](e.err)
+			if moved := e.to != nil; moved != repaired || damaged == repaired {
+				t.Errorf("repaired = %t: the move ends with %+v", repaired, e)
+			}
+			if got := w.copies("t"); len(got) != 1 {
+				t.Errorf("repaired = %t: copies on disk = %v, want one", repaired, got)
+			}
+		})
 	}
-	path := filepath.Join(p.Log().Dir().Path(), "t-0", "00000000000000000000.log")
-	w.stop()
-	flip(t, mem, path, 200)
-	w.start(2)
-	p = w.table.Named("t", 0)
-	if err := w.table.Move(p, w.other(p)); err != nil {
-		t.Fatal(err)
-	}
-	var bad *storage.CorruptError
-	if e := <-w.ended; e.to != nil || !errors.As(e.err, &bad) {
-		t.Fatalf("%+v", e)
-	}
-	if got := w.copies("t"); len(got) != 1 {
-		t.Errorf("on disk: %v", got)
-	}
-	w.kill()
 }
 
 // TestMoveOfDeleted: the topic goes while it moves.

@@ -78,7 +78,7 @@ func (p *Partition) offsetAt(timestamp int64, iso Isolation, currentEpoch int32,
 	switch {
 	case err != nil:
 		p.failed(err)
-		return nothingFound, translate(err)
+		return nothingFound, translateForClient(err)
 	case !found || at.Offset >= bound:
 		return nothingFound, late
 	}

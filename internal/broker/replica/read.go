@@ -86,14 +86,11 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 			return res, nil
 		}
 	}
-	s, err := log.Read(r.From, res.Bound, r.MaxBytes, r.MinOne)
+	s, err := readLog(log, r, res.Bound)
 	if err != nil {
 		p.failed(err)
-		var damage *storage.CorruptError
-		if errors.As(err, &damage) && r.Isolation != ReadAll {
-			// Differs from Kafka, which sends damaged batches, at which consumers
-			// stop: this one is being repaired, and consumers try again.
-			return res, &Error{kerr.KafkaStorageError, err}
+		if r.Isolation != ReadAll {
+			return res, translateForClient(err)
 		}
 		return res, translate(err)
 	}
@@ -107,10 +104,17 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 				s.Release()
 			}
 			res.Slice = storage.Slice{}
-			return res, translate(err)
+			return res, translateForClient(err)
 		}
 	}
 	return res, nil
+}
+
+func readLog(log *storage.Log, r ReadRequest, upTo int64) (storage.Slice, error) {
+	if r.Recheck {
+		return log.ReadRechecked(r.From, upTo, r.MaxBytes, r.MinOne)
+	}
+	return log.Read(r.From, upTo, r.MaxBytes, r.MinOne)
 }
 
 // nearer returns an in-sync replica in the reader's rack, if this broker is in another

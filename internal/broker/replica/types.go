@@ -91,6 +91,8 @@ type ReadRequest struct {
 	// Copies: the records go to Replica, which may be throttled.
 	Copies  bool
 	Replica int32
+	// Recheck also checks the bytes that were appended or checked a moment ago.
+	Recheck bool
 	// AnyReplica lets a follower answer (KIP-392).
 	AnyReplica bool
 	Rack       string // of a consumer that may be sent elsewhere; "": it may not

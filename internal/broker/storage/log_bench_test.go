@@ -134,3 +134,29 @@ func BenchmarkRead(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkReadOld is BenchmarkRead for bytes whose check has expired, in the page cache.
+func BenchmarkReadOld(b *testing.B) {
+	for _, size := range []int{200, 16 << 10} {
+		b.Run(fmt.Sprint(size), func(b *testing.B) {
+			l := benchLog(b, LogConfig{})
+			v := sized(size)
+			for range (256 << 20) / size {
+				if _, err := l.Append(v, Append{}); err != nil {
+					b.Fatal(err)
+				}
+			}
+			end, at := l.End(), int64(0)
+			b.ReportAllocs()
+			b.SetBytes(1 << 20)
+			for b.Loop() {
+				s, err := l.ReadRechecked(at%end, end, 1<<20, true)
+				if err != nil {
+					b.Fatal(err)
+				}
+				at = s.Next
+				s.Release()
+			}
+		})
+	}
+}

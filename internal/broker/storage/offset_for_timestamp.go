@@ -73,6 +73,14 @@ func (l *Log) findRecord(s *segment.Segment, from int64, may func(batch.View) bo
 		if err != nil && !errors.Is(err, segment.ErrStop) {
 			return t, false, l.readError(err)
 		}
+		// A damaged timestamp may have hidden the batch that is looked for.
+		passed := at
+		if at < 0 {
+			passed = next
+		}
+		if err := s.Check(from, passed); err != nil {
+			return t, false, l.readError(err)
+		}
 		if at < 0 {
 			return t, false, nil
 		}
@@ -95,12 +103,12 @@ func (l *Log) readBatch(s *segment.Segment, offset int64) (batch.View, error) {
 		return nil, l.readError(err)
 	}
 	defer h.Release()
-	r, err := s.Find(h, offset, offset+1, 1, true)
+	r, err := s.Find(h, offset, offset+1, 1, true, segment.TrustNothing)
 	if err != nil {
 		return nil, l.readError(err)
 	}
 	if r.N == 0 { // the batch ends above offset+1
-		if r, err = s.Find(h, offset, 1<<62, 1, true); err != nil {
+		if r, err = s.Find(h, offset, 1<<62, 1, true, segment.TrustNothing); err != nil {
 			return nil, l.readError(err)
 		}
 	}

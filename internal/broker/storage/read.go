@@ -21,8 +21,19 @@ func segmentFor(segs []*segment.Segment, offset int64) int {
 // one, when from was compacted away) up to but not including offset upTo, at
 // most maxBytes of them; with minOne at least one batch however large. At the
 // end (from == upTo or above) the Slice is empty and the error nil.
+// The bytes were appended or checked within segment.CheckLifetime.
 // Errors: ErrOffsetOutOfRange, *CorruptError, ErrDirFailed, ErrClosed.
 func (l *Log) Read(from, upTo int64, maxBytes int, minOne bool) (Slice, error) {
+	return l.read(from, upTo, maxBytes, minOne, segment.TrustRecent)
+}
+
+// ReadRechecked is Read that also checks the newest bytes. It is for readers that doubt what Read has
+// returned, and for those that make lasting state from the records.
+func (l *Log) ReadRechecked(from, upTo int64, maxBytes int, minOne bool) (Slice, error) {
+	return l.read(from, upTo, maxBytes, minOne, segment.TrustNothing)
+}
+
+func (l *Log) read(from, upTo int64, maxBytes int, minOne bool, trust segment.Trust) (Slice, error) {
 	if err := l.usable(); err != nil {
 		return Slice{}, err
 	}
@@ -49,7 +60,7 @@ func (l *Log) Read(from, upTo int64, maxBytes int, minOne bool) (Slice, error) {
 				gone = true
 				break
 			}
-			sl, err := l.readSegment(s, from, upTo, maxBytes, minOne, i == len(segs)-1)
+			sl, err := l.readSegment(s, from, upTo, maxBytes, minOne, i == len(segs)-1, trust)
 			if err != nil || sl.N == 0 {
 				s.Release()
 			}
@@ -86,13 +97,13 @@ func (l *Log) hasSegment(s *segment.Segment) bool {
 	return false
 }
 
-func (l *Log) readSegment(s *segment.Segment, from, upTo int64, maxBytes int, minOne, last bool) (Slice, error) {
+func (l *Log) readSegment(s *segment.Segment, from, upTo int64, maxBytes int, minOne, last bool, trust segment.Trust) (Slice, error) {
 	h, err := s.File()
 	if err != nil {
 		return Slice{}, err
 	}
 	most := l.dir.paceRead(s, h, from, int64(maxBytes), last)
-	r, err := s.Find(h, from, upTo, most, minOne)
+	r, err := s.Find(h, from, upTo, most, minOne, trust)
 	if err != nil || r.N == 0 {
 		h.Release()
 		return Slice{}, err

@@ -14,9 +14,23 @@ import (
 	"gregor/internal/protocol/batch"
 )
 
-// OpenSegment returns the bytes of the segment at base, [0, n) of f, after checking them.
-// release must be called.
+// OpenSegment returns the bytes of the segment at base, [0, n) of f, unless it has known damage. The
+// caller checks the batches that it reads, and calls CheckSegment if one is wrong. release must be called.
 func (l *Log) OpenSegment(base int64) (f vfs.File, n int64, release func(), err error) {
+	return l.openSegment(base, false)
+}
+
+// CheckSegment reads the segment at base whole. If it is damaged, that is reported, and the error is a *CorruptError.
+func (l *Log) CheckSegment(base int64) error {
+	_, _, release, err := l.openSegment(base, true)
+	if err != nil {
+		return err
+	}
+	release()
+	return nil
+}
+
+func (l *Log) openSegment(base int64, check bool) (f vfs.File, n int64, release func(), err error) {
 	if err := l.ensureOpen(); err != nil {
 		return nil, 0, nil, err
 	}
@@ -26,7 +40,7 @@ func (l *Log) OpenSegment(base int64) (f vfs.File, n int64, release func(), err 
 		return nil, 0, nil, fmt.Errorf("%w: segment %d of %s", ErrNotFound, base, l.name)
 	}
 	h, err := s.File()
-	if err == nil {
+	if err == nil && (check || len(s.Damages()) > 0) {
 		if err = s.CheckAll(h); err != nil {
 			h.Release()
 		}

@@ -9,15 +9,19 @@ import (
 )
 
 // The scrubber reads old data again, at most scrubRate bytes a second, so that damage is
-// found while other replicas still have the records. In each round it reads the sealed
-// segments of all logs, by name and base offset; the list of logs is made at the start of a
-// round. Each segment counts segmentOpenCost bytes in addition to what is read: otherwise many
+// found while other replicas still have the records. In each round it reads all
+// segments of all logs, the active ones too, by name and base offset. The list of logs is made at
+// the start of a round, and a log is read up to the end that it had when its turn came, so that one
+// that grows faster than it is read does not keep the others waiting.
+//
+// Each segment counts segmentOpenCost bytes in addition to what is read: otherwise many
 // small segments would keep a processor busy with opening files. For the same reason it rests
-// after a round, a second for each logsPerRest logs.
+// after a round, a second for each logsPerRest logs, and leastRest seconds at least.
 const (
 	scrubEvery      = time.Second
 	segmentOpenCost = 32 << 10
 	logsPerRest     = 100
+	leastRest       = 10
 )
 
 // scrubPosition is the position at which the scrubber continues.
@@ -26,8 +30,12 @@ type scrubPosition struct {
 	log   int    // index into round
 	base  int64  // of the segment, -1: the log's first
 	pos   int64  // in it, -1: done
+	end   logEnd // of the log, when its turn came
 	rest  int    // calls of scrubSome until the next round
 }
+
+// logEnd is the base offset and the size of a log's last segment.
+type logEnd struct{ base, size int64 }
 
 // SetScrubRate sets how many bytes a second the scrubber reads; 0 stops it.
 func (d *Dir) SetScrubRate(bytesPerSecond int64) {
@@ -72,9 +80,16 @@ func (d *Dir) nextToScrub() (*Log, *segment.Segment) {
 		if l == nil || l.closed.Load() {
 			continue
 		}
-		for _, s := range l.coldSegments() {
+		segs := l.segmentsToScrub()
+		if at.base < 0 && len(segs) > 0 {
+			last := segs[len(segs)-1]
+			at.end.base = last.Base()
+			at.end.size, _ = last.Tail()
+		}
+		for _, s := range segs {
 			same := s.Base() == at.base
-			if s.Base() < at.base || same && at.pos < 0 || !s.Acquire() {
+			done := s.Base() < at.base || same && at.pos < 0
+			if size, _ := s.Tail(); done || size == 0 || s.Base() > at.end.base || !s.Acquire() {
 				continue
 			}
 			if !same {
@@ -83,12 +98,12 @@ func (d *Dir) nextToScrub() (*Log, *segment.Segment) {
 			return l, s
 		}
 	}
-	at.round, at.rest = nil, len(at.round)/logsPerRest
+	at.round, at.rest = nil, max(len(at.round)/logsPerRest, leastRest)
 	return nil, nil
 }
 
-// coldSegments returns the segments that are not appended to.
-func (l *Log) coldSegments() []*segment.Segment {
+// segmentsToScrub returns the segments without opening the log.
+func (l *Log) segmentsToScrub() []*segment.Segment {
 	if k := l.catalogued(); k != nil {
 		cfg := l.dir.segmentConfig(l, l.cfg.Load())
 		segs := make([]*segment.Segment, len(k.segs))
@@ -97,8 +112,7 @@ func (l *Log) coldSegments() []*segment.Segment {
 		}
 		return segs
 	}
-	segs := *l.segs.Load()
-	return segs[:max(len(segs)-1, 0)]
+	return *l.segs.Load()
 }
 
 // scrubSegment checks up to budget bytes of a segment. It returns how many bytes that counts
@@ -112,6 +126,9 @@ func (d *Dir) scrubSegment(l *Log, s *segment.Segment, budget int64) (n int64, d
 	}
 	d.maintenance.scrub.pos = pos
 	size, _ := s.Tail()
+	if end := d.maintenance.scrub.end; s.Base() == end.base {
+		size = min(size, end.size)
+	}
 	n = max(pos-from, 1)
 	if from == 0 {
 		n += segmentOpenCost

@@ -165,6 +165,7 @@ func (c *composer) open(offset int64) error {
 	c.more = false
 	read, err := c.source.Read(replica.ReadRequest{
 		From: offset, MinOne: true, Isolation: replica.ReadAll, CurrentLeaderEpoch: replica.NoEpoch, LastFetchedEpoch: replica.NoEpoch,
+		Recheck: true, // a dead-letter record gets a new checksum, which would hide damage
 	})
 	if err != nil || read.Slice.N == 0 {
 		return err

@@ -13,6 +13,7 @@ import (
 // Our tagged fields in Fetch; package api has the leader's side.
 const (
 	tagFlushed = 10000 // of a partition in the request: flushed offset and number of the last truncation, int64
+	tagRecheck = 10001 // of a partition in the request, without content; see FetchPartition.Recheck
 	tagLogEnd  = 10000 // of a partition in the response: an offset, int64; see FetchedPartition.End
 )
 
@@ -42,11 +43,7 @@ func appendFetch(b []byte, node int32, q *replica.FetchRequest) []byte {
 			b = appendInt32(b, p.LastEpoch)
 			b = appendInt64(b, p.Start)
 			b = appendInt32(b, p.MaxBytes)
-			b = append(b, 1)
-			b = binary.AppendUvarint(b, tagFlushed)
-			b = append(b, 16)
-			b = appendInt64(b, p.Flushed)
-			b = appendInt64(b, p.Cut)
+			b = appendPartitionTags(b, &p)
 		}
 		b = append(b, 0)
 		i += n
@@ -67,6 +64,23 @@ func appendFetch(b []byte, node int32, q *replica.FetchRequest) []byte {
 	b = appendInt32(b, node)
 	b = appendInt64(b, q.BrokerEpoch)
 	return append(b, 0)
+}
+
+func appendPartitionTags(b []byte, p *replica.FetchPartition) []byte {
+	count := byte(1)
+	if p.Recheck {
+		count++
+	}
+	b = append(b, count)
+	b = binary.AppendUvarint(b, tagFlushed)
+	b = append(b, 16)
+	b = appendInt64(b, p.Flushed)
+	b = appendInt64(b, p.Cut)
+	if p.Recheck {
+		b = binary.AppendUvarint(b, tagRecheck)
+		b = append(b, 0)
+	}
+	return b
 }
 
 // sameTopic is how many of the first elements are of one topic; runs counts runs.

@@ -232,15 +232,32 @@ func (c *cleaning) throttle(n int) error {
 	return c.limiter.Wait(c.ctx, n)
 }
 
-// each calls fn for every batch of a segment, in order, and returns the number of bytes read. It
-// verifies each checksum: a rewritten batch would get a valid checksum, and hide the damage.
+// errAwaitsRepair ends a cleaning that has met damage which the log knows of. Later cleanings leave
+// that segment out until it is repaired.
+var errAwaitsRepair = errors.New("a segment is damaged")
+
+// each calls fn for every batch of a segment, in order, and returns the number of bytes read.
 func (c *cleaning) each(seg storage.SegmentInfo, fn func(batch.View) error) (read int64, err error) {
+	read, err = c.eachChecked(seg, fn)
+	if _, corrupt := errors.AsType[*storage.CorruptError](err); !corrupt {
+		return read, err
+	}
+	if _, confirmed := errors.AsType[*storage.CorruptError](c.log.CheckSegment(seg.Base)); confirmed {
+		return read, fmt.Errorf("%w: %w", errAwaitsRepair, err)
+	}
+	return read, err
+}
+
+// eachChecked verifies each checksum, because a rewritten batch would get a valid one and hide the
+// damage, and the order of offsets, because the removal of a neighbour would hide a wrong one.
+func (c *cleaning) eachChecked(seg storage.SegmentInfo, fn func(batch.View) error) (read int64, err error) {
 	f, size, release, err := c.log.OpenSegment(seg.Base)
 	if err != nil {
 		return 0, err
 	}
 	defer release()
 	defer c.buffer.shrink()
+	next := seg.Base
 	for pos := int64(0); pos < size; {
 		b, err := c.buffer.read(f, pos, size)
 		if err == nil {
@@ -258,7 +275,11 @@ func (c *cleaning) each(seg storage.SegmentInfo, fn func(batch.View) error) (rea
 			if err == nil {
 				err = v.CheckCRC()
 			}
+			if err == nil && (v.BaseOffset() < next || v.NextOffset() > seg.Next) {
+				err = &batch.CorruptError{Reason: "its offsets are not in order with those of its neighbours"}
+			}
 			if err == nil {
+				next = v.NextOffset()
 				err = fn(v)
 			}
 			if errors.Is(err, batch.ErrCorrupt) {

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -288,7 +289,9 @@ func (c *Cleaner) assess(l Log) (DirtyRange, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.truncations[k] = cuts
-	if !sealing(s.segments) {
+	// A repair, too, makes segments cleanable without another append.
+	awaitsRepair := slices.ContainsFunc(s.segments, func(s storage.SegmentInfo) bool { return s.HasDamage })
+	if !sealing(s.segments) && !awaitsRepair {
 		c.known[k] = assessment{s.start, s.end, s.stable, d}
 	}
 	return d, nil
@@ -348,6 +351,8 @@ func (c *Cleaner) finish(l Log, t *task, stats Stats, err error) {
 		errors.Is(err, storage.ErrClosed), errors.Is(err, storage.ErrNotFound), errors.Is(err, storage.ErrDirFailed):
 		// The cleaning was cancelled, or the log was deleted or truncated: that is no failure of
 		// the log.
+	case errors.Is(err, errAwaitsRepair):
+		// The log has reported the damage.
 	case errors.Is(err, storage.ErrNoSpace), vfs.IsNoSpace(err):
 		// Try again later: compaction of other logs may free space.
 	default:

@@ -376,40 +376,65 @@ func TestCheckpoints(t *testing.T) {
 	})
 }
 
-// A damaged log is not cleaned, and its files stay unchanged.
+// A damaged segment is reported and stays unchanged. It is cleaned once it is repaired.
 func TestDamagedLog(t *testing.T) {
 	t.Parallel()
+	for place, at := range map[string]int{"a record": 100, "a base offset": 6} {
+		synctest.Test(t, func(t *testing.T) {
+			const path, batches, damaged = "d/t-0/00000000000000000000.log", 100, 17
+			mem := vfs.NewMem()
+			b := newCleanerTest(t, mem, 1, storage.LogConfig{}, nil)
+			l := b.logs[0]
+			fill(t, l, batches)
+			content, err := vfs.ReadFile(mem, path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			size := len(content) / batches
+			good := slices.Clone(content[damaged*size:][:size])
+			content[damaged*size+at] ^= 1
+			f, err := mem.OpenRW(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := f.WriteAt(content, 0); err != nil {
+				t.Fatal(err)
+			}
+			w := b.cleaner.NewWorker()
+			for range 5 {
+				w.Step(t.Context())
+			}
+			if after, err := vfs.ReadFile(mem, path); err != nil || !slices.Equal(after, content) {
+				t.Fatalf("%s: the damaged segment was changed (%v)", place, err)
+			}
+			if !l.Damaged() || len(b.failed) > 0 {
+				t.Fatalf("%s: reported = %t, failures = %v; want a report and no failure", place, l.Damaged(), b.failed)
+			}
+			fill := func(_ storage.Hole, add func(batch.View) error) (bool, error) { return true, add(good) }
+			if filled, err := l.Repair(0, fill); len(filled) != 1 {
+				t.Fatalf("%s: repair = %v, %v; want one hole", place, filled, err)
+			}
+			w.Step(t.Context())
+			if want := int64(7 * size); l.Size() > want {
+				t.Errorf("%s: the repaired log has %d bytes, want at most %d for its seven keys", place, l.Size(), want)
+			}
+		})
+	}
+}
+
+func TestFailedLogIsCleanedOnlyAfterRetry(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		mem := vfs.NewMem()
-		b := newCleanerTest(t, mem, 1, storage.LogConfig{}, nil)
+		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{}, nil)
 		fill(t, b.logs[0], 100)
-		f, err := mem.OpenRW("d/t-0/00000000000000000000.log")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := f.WriteAt([]byte{0xff}, 3000); err != nil {
-			t.Fatal(err)
-		}
-		before, err := vfs.ReadFile(mem, f.Name())
-		if err != nil {
-			t.Fatal(err)
-		}
+		b.cleaner.fail(WrapLog(b.logs[0]), errors.New("unreadable"))
 		w := b.cleaner.NewWorker()
-		for range 5 {
-			w.Step(context.Background())
-		}
-		after, err := vfs.ReadFile(mem, f.Name())
-		if err != nil || string(before) != string(after) {
-			t.Fatalf("damaged segment was changed, %v", err)
-		}
-		failed := b.cleaner.Uncleanable("d")
-		var ce *storage.CorruptError
-		if len(b.failed) != 1 || len(failed) != 1 || !errors.As(failed[b.logs[0].Name()], &ce) {
-			t.Fatalf("%v %v", b.failed, failed)
+		if w.Step(t.Context()) || len(b.cleaner.Uncleanable("d")) != 1 {
+			t.Fatalf("a failed log was cleaned; uncleanable = %v", b.cleaner.Uncleanable("d"))
 		}
 		b.cleaner.Retry("d", b.logs[0].Name())
-		if len(b.cleaner.Uncleanable("d")) != 0 {
-			t.Fatal("still uncleanable")
+		if !w.Step(t.Context()) || len(b.cleaner.Uncleanable("d")) != 0 {
+			t.Errorf("the log was not cleaned after Retry; uncleanable = %v", b.cleaner.Uncleanable("d"))
 		}
 	})
 }

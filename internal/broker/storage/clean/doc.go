@@ -58,6 +58,8 @@ type Log interface {
 
 	Segments() ([]storage.SegmentInfo, error)
 	OpenSegment(base int64) (f vfs.File, n int64, release func(), err error)
+	// CheckSegment reads a segment whole, and reports its damage so that it is repaired.
+	CheckSegment(base int64) error
 	Aborted(from, upTo int64) ([]storage.AbortedTxn, error)
 	// LastRecords returns the last record of each producer that the log remembers.
 	LastRecords() (map[int64]LastRecord, error)

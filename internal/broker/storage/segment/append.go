@@ -3,6 +3,8 @@
 package segment
 
 import (
+	"time"
+
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/index"
 	"gregor/internal/protocol/batch"
@@ -42,10 +44,11 @@ func (s *Segment) Append(h vfs.File, b []byte, vs []batch.View, ahead Ahead) err
 		at += int64(len(v))
 		s.sinceLast += int64(len(v))
 	}
+	now, next := time.Now(), vs[len(vs)-1].NextOffset()
 	s.mu.Lock()
-	s.size, s.next, s.maxTime = at, vs[len(vs)-1].NextOffset(), latest
+	s.size, s.next, s.maxTime = at, next, latest
 	s.markLocked(s.next, at)
-	s.checkedLocked(span{pos, at})
+	s.checked.add(span{pos, at}, now)
 	s.mu.Unlock()
 	return nil
 }

@@ -25,10 +25,10 @@ const indexWrong = "an index entry names no batch"
 // above it) up to offset upTo, at most maxBytes of them, with minOne at least
 // one, all checked. N is 0 when there are none in this segment. The error is a
 // *Damage when from falls into a hole.
-func (s *Segment) Find(h vfs.File, from, upTo, maxBytes int64, minOne bool) (Range, error) {
+func (s *Segment) Find(h vfs.File, from, upTo, maxBytes int64, minOne bool, trust Trust) (Range, error) {
 	var r Range
 	err := s.repairing(from, func() (pos int64, bad string, err error) {
-		r, bad, err = s.find(h, from, upTo, maxBytes, minOne)
+		r, bad, err = s.find(h, from, upTo, maxBytes, minOne, trust)
 		return r.Pos, bad, err
 	})
 	return r, err
@@ -79,7 +79,7 @@ func (s *Segment) repairing(offset int64, op func() (pos int64, bad string, err 
 	}
 }
 
-func (s *Segment) find(h vfs.File, from, upTo, maxBytes int64, minOne bool) (r Range, bad string, err error) {
+func (s *Segment) find(h vfs.File, from, upTo, maxBytes int64, minOne bool, trust Trust) (r Range, bad string, err error) {
 	s.mu.Lock()
 	size, next, cuts := s.size, s.next, s.cuts
 	s.mu.Unlock()
@@ -105,14 +105,16 @@ func (s *Segment) find(h vfs.File, from, upTo, maxBytes int64, minOne bool) (r R
 		stop, stopOffset = hole.Pos, hole.First
 	}
 	if stop <= pos {
-		return r, "", nil
+		// The batch reaches beyond upTo. If it only seems to, the reader would wait for ever.
+		bad, err = s.checkBatch(h, pos, base)
+		return r, bad, err
 	}
 	if stop-pos > maxBytes {
 		if stop, stopOffset, bad, err = s.lastBoundary(h, pos, base, stop, pos+maxBytes, minOne); err != nil || bad != "" {
 			return Range{Pos: stop}, bad, err
 		}
 	}
-	if at, bad, err := s.check(h, pos, stop); err != nil || bad != "" {
+	if at, bad, err := s.check(h, span{pos, stop}, base, trust); err != nil || bad != "" {
 		return Range{Pos: at}, bad, err
 	}
 	r.N, r.Next = stop-pos, stopOffset
@@ -144,14 +146,41 @@ func (s *Segment) locate(h vfs.File, offset, size, next int64) (pos, base int64,
 		return 0, 0, bad, err
 	}
 	pos, base = size, next
+	before := mark{pos: -1}
 	bad, err = s.walkFrom(h, e, ok, size, func(p int64, v batch.View) error {
 		if v.LastOffset() < offset {
+			before = mark{v.BaseOffset(), p}
 			return nil
 		}
 		pos, base = p, v.BaseOffset()
 		return errStop
 	})
+	if err != nil || bad != "" || base <= offset {
+		return pos, base, bad, err
+	}
+	// The offset lies in a gap. That is true only if the batches on both sides are undamaged: otherwise the
+	// first may end too early, or the second begin too late.
+	if before.pos >= 0 {
+		if bad, err = s.checkBatch(h, before.pos, before.offset); err != nil || bad != "" {
+			return pos, base, bad, err
+		}
+	}
+	bad, err = s.checkBatch(h, pos, base)
 	return pos, base, bad, err
+}
+
+// checkBatch checks the batch at pos, if there is one.
+func (s *Segment) checkBatch(h vfs.File, pos, base int64) (bad string, err error) {
+	part := s.undamagedFrom(pos)
+	if part.from != pos {
+		return "", nil
+	}
+	end, bad, err := Walk(h, pos, part.upTo, base, false, func(int64, batch.View) error { return errStop })
+	if err != nil || bad != "" {
+		return bad, err
+	}
+	_, bad, err = s.check(h, span{pos, end}, base, TrustRecent)
+	return bad, err
 }
 
 // lastBoundary finds the last boundary in (pos, limit], or after the first batch when
@@ -291,6 +320,24 @@ func (s *Segment) Visit(offset, upTo int64, f func(pos int64, v batch.View) erro
 		}
 		return at, bad, err
 	})
+}
+
+// Check checks the batches from the one that holds offset from up to offset upTo. A search that has
+// passed over them by their headers calls it. The error is a *Damage if any of them is damaged.
+func (s *Segment) Check(from, upTo int64) error {
+	h, err := s.File()
+	if err != nil {
+		return err
+	}
+	defer h.Release()
+	for from < upTo {
+		r, err := s.Find(h, from, upTo, walkBuffer, true, TrustRecent)
+		if err != nil || r.N == 0 {
+			return err
+		}
+		from = r.Next
+	}
+	return nil
 }
 
 // ErrStop ends a Visit early without an error of its own.

@@ -5,6 +5,7 @@ package segment
 import (
 	"errors"
 	"math"
+	"time"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/index"
@@ -54,7 +55,8 @@ func (s *Segment) recoverLocked(h vfs.File, size, maxNext, durable, kept int64, 
 	x, t := index.NewOffset(s.base), index.NewTime(s.base)
 	latest := index.TimeEntry{Timestamp: -1, Offset: s.base}
 	r := Recovered{Size: size, Good: size, Next: s.base}
-	var checked []span
+	var checked checkedSpans
+	began := time.Now()
 	first, since := int64(-2), int64(0)
 	path := s.Path(LogSuffix)
 	pos := int64(0)
@@ -101,9 +103,7 @@ func (s *Segment) recoverLocked(h vfs.File, size, maxNext, durable, kept int64, 
 		if reason, err = asReason(reason, err); err != nil {
 			return r, err
 		}
-		if end > pos {
-			checked = append(checked, span{pos, end})
-		}
+		checked.add(span{pos, end}, began)
 		if reason == "" {
 			break
 		}
@@ -120,6 +120,12 @@ func (s *Segment) recoverLocked(h vfs.File, size, maxNext, durable, kept int64, 
 		if r.Next >= durable {
 			r.Good, r.Followed, r.Reason = end, found, reason
 			break
+		}
+		if found && reason == outOfOrder && !s.cfg.Dense {
+			q, base, found, err = s.skipAmbiguous(h, end, q, size, maxNext)
+			if err != nil {
+				return r, err
+			}
 		}
 		d := &Damage{Path: path, Pos: end, End: size, First: r.Next, Next: -1, Reason: reason}
 		if found {
@@ -138,12 +144,45 @@ func (s *Segment) recoverLocked(h vfs.File, size, maxNext, durable, kept int64, 
 	if r.Size < size {
 		s.zeroed = size
 	}
+	next := r.Next
+	if maxNext < math.MaxInt64 {
+		// Readers must not see an earlier end for a moment: they would skip a damaged last batch.
+		next = maxNext
+		if n := len(r.Damage); n > 0 && r.Damage[n-1].Next < 0 {
+			r.Damage[n-1].Next = next
+		}
+	}
 	s.mu.Lock()
-	s.size, s.next, s.maxTime = r.Good, r.Next, latest
+	s.size, s.next, s.maxTime = r.Good, next, latest
 	s.marks, s.markAt = nil, 0
 	s.checked, s.damage = checked, r.Damage
 	s.mu.Unlock()
 	return r, nil
+}
+
+// skipAmbiguous returns where valid batches continue, as Resync does, after the batches at positions
+// first and second were found to overlap. Between gaps either may have moved: the first up, or the
+// second down. Unless the batch that follows them rules out the latter, both count as damaged.
+func (s *Segment) skipAmbiguous(h vfs.File, first, second, size, maxNext int64) (pos, base int64, found bool, err error) {
+	a, b := make(batch.View, batch.HeaderSize), make(batch.View, batch.HeaderSize)
+	if _, err := h.ReadAt(a, first); err != nil {
+		return 0, 0, false, err
+	}
+	if _, err := h.ReadAt(b, second); err != nil {
+		return 0, 0, false, err
+	}
+	pos, base, found, err = Resync(h, second+int64(b.Size()), size, b.NextOffset(), s.base+math.MaxInt32)
+	if err != nil {
+		return 0, 0, false, err
+	}
+	limit := maxNext
+	if found {
+		limit = base
+	}
+	if secondFitsAbove := a.NextOffset()+b.NextOffset()-b.BaseOffset() <= limit; secondFitsAbove {
+		return pos, base, found, nil
+	}
+	return second, b.BaseOffset(), true, nil
 }
 
 var errOffsetTooFar = errors.New("its offset is beyond where it can be")

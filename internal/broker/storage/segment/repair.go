@@ -28,9 +28,6 @@ func (s *Segment) Adopt(size, next int64) error {
 	if err != nil {
 		return err
 	}
-	if n := len(r.Damage); n > 0 && r.Damage[n-1].Next < 0 {
-		r.Damage[n-1].Next = next
-	}
 	for _, d := range r.Damage {
 		d.Path = strings.TrimSuffix(d.Path, CleanedSuffix) // its name before long
 	}

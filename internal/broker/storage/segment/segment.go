@@ -2,14 +2,14 @@
 
 // Package segment is one base offset's files: NNN.log with whole record
 // batches one after the other, and its indexes. It finds batches by offset,
-// position and time, checks bytes before they are first served, recovers after
+// position and time, checks bytes before they are served, recovers after
 // a crash, and rebuilds indexes that are damaged or missing. It knows nothing
 // of other segments, of what is committed, or when to roll.
 //
 // Invariants:
 //   - Size and next offset only grow, except by Truncate.
-//   - Find returns only bytes that were appended or checked since the segment was opened: spans of
-//     checked bytes are kept, and everything else is read and checked first.
+//   - Find returns only bytes that were appended or checked within CheckLifetime. Everything else is
+//     read and checked first.
 //   - Damaged bytes stay in the file, as a Damage: a hole that is reported to readers and skipped by
 //     walks.
 //
@@ -93,8 +93,8 @@ type Segment struct {
 	maxTime index.TimeEntry
 	marks   []mark // recently found boundaries of batches
 	markAt  int
-	cuts    int    // truncations: a read that ran during one adds no mark
-	checked []span // ascending, disjoint
+	cuts    int // truncations: a read that ran during one adds no mark
+	checked checkedSpans
 	damage  []*Damage
 	txns    []index.AbortedTxn // nil with txnsIn: none
 	txnsIn  bool               // txns holds the index; else it is in the file

@@ -119,7 +119,7 @@ func (w *fixture) runScript(t testing.TB, step func(string)) (synced int, err er
 	if err != nil {
 		return synced, err
 	}
-	r, err := s.Find(h, 107, math.MaxInt64, 200, true)
+	r, err := s.Find(h, 107, math.MaxInt64, 200, true, TrustRecent)
 	h.Release()
 	if err != nil {
 		return synced, err
@@ -212,7 +212,7 @@ func read(t testing.TB, s *Segment, from int64) (all [][]byte) {
 	}
 	defer h.Release()
 	for {
-		r, err := s.Find(h, from, math.MaxInt64, 1, true)
+		r, err := s.Find(h, from, math.MaxInt64, 1, true, TrustRecent)
 		var d *Damage
 		if errors.As(err, &d) {
 			if d.Next <= from {

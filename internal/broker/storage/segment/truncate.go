@@ -76,10 +76,7 @@ func (s *Segment) truncateLocked(h vfs.File, pos, end int64) error {
 	s.size, s.next, s.maxTime = pos, end, latest
 	s.marks, s.markAt = nil, 0
 	s.cuts++
-	for i := range s.checked {
-		s.checked[i].upTo = min(s.checked[i].upTo, pos)
-	}
-	s.checked = slices.DeleteFunc(s.checked, func(c span) bool { return c.from >= c.upTo })
+	s.checked.truncate(pos)
 	s.damage = holesBelow(s.damage, end)
 	if s.txnsIn {
 		s.txns = slices.DeleteFunc(s.txns, func(t index.AbortedTxn) bool { return t.LastOffset >= end })

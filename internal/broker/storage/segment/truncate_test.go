@@ -57,14 +57,14 @@ func TestTruncatedDuringARead(t *testing.T) {
 				t.Fatal(err)
 			}
 		}}
-		if _, err = s.Find(f, 101, 108, 2*size+1, false); err != nil {
+		if _, err = s.Find(f, 101, 108, 2*size+1, false, TrustRecent); err != nil {
 			t.Fatal(err)
 		}
 		if f.reads > 0 {
 			return
 		}
 		for _, from := range []int64{102, 103, 104, 105} {
-			if r, err := s.Find(h, from, 110, 1<<20, true); err != nil || r.Pos != size {
+			if r, err := s.Find(h, from, 110, 1<<20, true, TrustRecent); err != nil || r.Pos != size {
 				t.Errorf("truncated after read %d, from offset %d: %+v, %v", reads, from, r, err)
 			}
 		}

@@ -25,6 +25,8 @@ const (
 var walkBuffers = sync.Pool{New: func() any { b := make([]byte, walkBuffer); return &b }}
 var hopBuffers = sync.Pool{New: func() any { b := make([]byte, hopBuffer); return &b }}
 
+const outOfOrder = "its base offset is not in order with its neighbours"
+
 // errStop ends a walk early; it is no error to the caller.
 var errStop = errors.New("stop")
 
@@ -32,7 +34,7 @@ var errStop = errors.New("stop")
 // check, each batch's checksum is computed, and a batch is visited only when
 // it is right; without, only headers are read. visit gets the whole batch when
 // it fits the buffer, else (or without check) at least its header; a control
-// batch is always whole. It may stop the walk with errStop.
+// batch is always whole and checked. It may stop the walk with errStop.
 //
 // Walk returns the position after the last good batch; when that is not limit
 // and reason is not empty, the bytes there are no batch, and reason says why.
@@ -64,7 +66,7 @@ func Walk(r io.ReaderAt, from, limit, minOffset int64, check bool, visit func(po
 				return pos, "the file ends within a batch", nil
 			}
 			v = batch.View(h[:size])
-			if check && crc32.Checksum(v[21:], castagnoli) != v.CRC() {
+			if crc32.Checksum(v[21:], castagnoli) != v.CRC() {
 				return pos, "wrong checksum", nil
 			}
 		case check:
@@ -79,11 +81,12 @@ func Walk(r io.ReaderAt, from, limit, minOffset int64, check bool, visit func(po
 				return pos, "wrong checksum", nil
 			}
 		}
-		if check && v.BaseOffset() > minOffset {
+		if v.BaseOffset() > minOffset && (check || pos > from || pos == 0) {
 			// The checksum does not cover the base offset. After a gap, the
-			// batch that follows must agree with it.
+			// batch that follows must agree with it. A walk over headers that begins
+			// within a segment knows of no gap before its first batch.
 			if bad, err := w.disagrees(pos+size, minOffset, v.NextOffset()); err != nil || bad {
-				return pos, "its base offset is not in order with its neighbours", err
+				return pos, outOfOrder, err
 			}
 			if h, err = w.at(pos, len(v)); err != nil { // the window may have moved
 				return pos, "", err

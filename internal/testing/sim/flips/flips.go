@@ -79,16 +79,8 @@ func durable(disk vfs.FS, dir string) (end int64) {
 // The batches are below the durable point that a power cut would leave, which may
 // be a second old: above it, recovery takes damage for a torn write.
 func Flip(disk *vfs.Mem, dir string, others []vfs.FS, n int, draw func(n int) int) ([]int64, error) {
-	synced := disk.CrashClone(func(int64) int64 { return 0 })
-	own, end := validBatches(disk, dir), durable(synced, dir)
-	maps.DeleteFunc(own, func(_ int64, p place) bool { return batch.View(p.text).NextOffset() > end })
-	elsewhere := map[string]bool{}
-	for _, o := range others {
-		for _, p := range validBatches(o, dir) {
-			elsewhere[p.text] = true
-		}
-	}
-	bases := slices.DeleteFunc(slices.Sorted(maps.Keys(own)), func(base int64) bool { return !elsewhere[own[base].text] })
+	own := repairable(disk, dir, others)
+	bases := slices.Sorted(maps.Keys(own))
 	var flipped []int64
 	for range n {
 		if len(bases) == 0 {
@@ -110,6 +102,36 @@ func Flip(disk *vfs.Mem, dir string, others []vfs.FS, n int, draw func(n int) in
 	}
 	slices.Sort(flipped)
 	return flipped, nil
+}
+
+// FlipInUse changes one bit of the log in dir, on the disk of a running process, in a batch whose
+// records are older than the timestamp before. Half of the bits are in the two fields that the
+// checksum does not cover. It returns the batch's base offset, or -1 if there is no such batch.
+func FlipInUse(disk *vfs.Mem, dir string, others []vfs.FS, before int64, draw func(n int) int) (int64, error) {
+	own := repairable(disk, dir, others)
+	maps.DeleteFunc(own, func(_ int64, p place) bool { return batch.View(p.text).MaxTimestamp() >= before })
+	if len(own) == 0 {
+		return -1, nil
+	}
+	base := slices.Sorted(maps.Keys(own))[draw(len(own))]
+	p := own[base]
+	const baseOffsetEnd, leaderEpochEnd = 7, 15
+	at := []int{baseOffsetEnd, leaderEpochEnd, draw(batch.HeaderSize), draw(len(p.text))}[draw(4)]
+	return base, flip(disk, p.file, p.pos+int64(at), draw(8))
+}
+
+// repairable returns the durable batches of the log in dir that one of the others has too.
+func repairable(disk *vfs.Mem, dir string, others []vfs.FS) map[int64]place {
+	synced := disk.CrashClone(func(int64) int64 { return 0 })
+	own, end := validBatches(disk, dir), durable(synced, dir)
+	elsewhere := map[string]bool{}
+	for _, o := range others {
+		for _, p := range validBatches(o, dir) {
+			elsewhere[p.text] = true
+		}
+	}
+	maps.DeleteFunc(own, func(_ int64, p place) bool { return batch.View(p.text).NextOffset() > end || !elsewhere[p.text] })
+	return own
 }
 
 func flip(disk vfs.FS, file string, at int64, bit int) error {

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package segment
+
+import (
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/index"
+	"gregor/internal/protocol/batch"
+)
+
+// Scrub reads and checks batches from the first one at or after position pos on, until budget bytes were
+// read, and returns the position at which it stopped. After damage the whole segment is read, which notes
+// it. Data that no reader or writer has used is removed from the page cache again.
+func (s *Segment) Scrub(pos, budget int64) (int64, error) {
+	h, err := s.File()
+	if err != nil {
+		return pos, err
+	}
+	defer h.Release()
+	cuts := s.truncations()
+	if pos > 0 { // pos was a boundary, but the segment may have been compacted since
+		if pos, err = s.boundary(h, pos); err != nil {
+			return pos, err
+		}
+	}
+	part := s.undamagedFrom(pos)
+	if part.from >= part.upTo {
+		return part.from, nil
+	}
+	end, bad, err := s.verify(h, part, s.base, func(end int64) bool { return end-part.from >= budget })
+	switch {
+	case err != nil:
+		return pos, err
+	case bad != "" && s.truncations() != cuts:
+		return pos, nil // the bytes were removed while they were read
+	case bad != "":
+		return end + 1, s.Rebuild(bad) // end+1 is within the hole, so the next call continues after it
+	}
+	s.mu.Lock()
+	used := s.checked.ever
+	s.mu.Unlock()
+	if end <= used.from || part.from >= used.upTo {
+		h.DropCache(part.from, end-part.from)
+	}
+	return end, nil
+}
+
+// undamagedFrom returns the bytes from pos, or from the end of the hole there, up to the next hole.
+func (s *Segment) undamagedFrom(pos int64) span {
+	size, _ := s.Tail()
+	for _, d := range s.Damages() {
+		if d.Pos > pos {
+			return span{pos, min(size, d.Pos)}
+		}
+		pos = max(pos, d.End)
+	}
+	return span{pos, size}
+}
+
+// truncations returns the number of truncations, after waiting for one that is under way.
+func (s *Segment) truncations() int {
+	s.wmu.Lock()
+	defer s.wmu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.cuts
+}
+
+// boundary is where the first batch at or behind pos begins.
+func (s *Segment) boundary(h vfs.File, pos int64) (at int64, err error) {
+	err = s.repairing(s.base, func() (int64, string, error) {
+		e, ok, bad, err := s.entryFor(func(x *index.Offset) (index.Entry, bool) { return x.Before(pos) },
+			func(h vfs.File, size int64) (index.Entry, bool, error) {
+				return index.BeforeFile(h, size, s.base, pos)
+			})
+		if err != nil || bad != "" {
+			return pos, bad, err
+		}
+		at, _ = s.Tail()
+		if !ok {
+			e.Position = 0
+		}
+		bad, err = s.walkFrom(h, e, ok, at, func(p int64, _ batch.View) error {
+			if p < pos {
+				return nil
+			}
+			at = p
+			return errStop
+		})
+		return pos, bad, err
+	})
+	return at, err
+}
