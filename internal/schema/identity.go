@@ -12,6 +12,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
+
+	"gregor/internal/schema/avro"
 )
 
 // Fingerprint returns a digest of the format and text that ignores spacing,
@@ -34,8 +36,8 @@ func (src Source) Fingerprint() [sha256.Size]byte {
 func normalizeAvro(v any, namespace string) any {
 	switch v := v.(type) {
 	case string:
-		if !isAvroPrimitive(v) {
-			return qualify(namespace, v)
+		if !avro.IsPrimitive(v) {
+			return avro.Qualify(namespace, v)
 		}
 	case []any:
 		for i := range v {
@@ -52,7 +54,7 @@ func normalizeAvro(v any, namespace string) any {
 		case "map":
 			v["values"] = normalizeAvro(v["values"], namespace)
 		case "record", "error", "enum", "fixed":
-			v["name"], namespace = avroName(v, namespace)
+			v["name"], namespace = avro.Object(v).FullName(namespace)
 			delete(v, "namespace")
 			for _, field := range listOf[map[string]any](v["fields"]) {
 				field["type"] = normalizeAvro(field["type"], namespace)

@@ -19,31 +19,27 @@ type decimal struct {
 	exponent int
 }
 
-func scanNumber(text []byte) (kind jsonKind, n int, err error) {
-	point, exponent := false, 0
-scan:
-	for ; n < len(text); n++ {
-		switch c := text[n]; {
-		case c == '.':
-			point = true
-		case c == 'e' || c == 'E':
-			exponent = n
-		case (c < '0' || c > '9') && c != '-' && c != '+':
-			break scan
+// numberKind tells an integer, such as 1 or 1.0e1, from a fraction. It refuses numbers that would take
+// long to compute with. integral says that the text has neither a point nor an exponent.
+func numberKind(text []byte, integral bool) (jsonKind, error) {
+	var exponent []byte
+	if !integral {
+		if i := bytes.IndexAny(text, "eE"); i >= 0 {
+			exponent = text[i+1:]
 		}
 	}
 	switch {
-	case n > maxDecimalDigits || exponent > 0 && len(bytes.TrimLeft(text[exponent+1:n], "+-0")) > 3:
-		return 0, n, fmt.Errorf("a number has more than %d digits", maxDecimalDigits)
-	case exponent == 0 && !point:
-		return kindInteger, n, nil
-	case exponent == 0 && text[n-1] != '0', parseDecimal(text[:n]).exponent < 0:
-		return kindFraction, n, nil
+	case len(text) > maxDecimalDigits || exponent != nil && len(bytes.TrimLeft(exponent, "+-0")) > 3:
+		return 0, fmt.Errorf("a number has more than %d digits", maxDecimalDigits)
+	case integral:
+		return kindInteger, nil
+	case exponent == nil && text[len(text)-1] != '0', parseDecimal(text).exponent < 0:
+		return kindFraction, nil
 	}
-	return kindInteger, n, nil
+	return kindInteger, nil
 }
 
-// parseDecimal reads a number that scanNumber has accepted.
+// parseDecimal reads a number that numberKind has accepted.
 func parseDecimal(number []byte) decimal {
 	d := decimal{sign: 1}
 	text, negative := strings.CutPrefix(string(number), "-")

@@ -8,11 +8,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"gregor/internal/base/jsontext"
 )
 
 // jsonKind is a set of JSON Schema's types.
@@ -78,7 +78,7 @@ func (v jsonValue) canonical() string {
 	case kindInteger, kindFraction:
 		return parseDecimal(v[0].text).String()
 	case kindString:
-		return string(appendQuoted(nil, v[0].text))
+		return string(jsontext.AppendQuoted(nil, v[0].text))
 	case kindArray:
 		for i := 1; i < len(v); i += int(v[i].size) {
 			item, _ := v[i:].split()
@@ -88,7 +88,8 @@ func (v jsonValue) canonical() string {
 	case kindObject:
 		for rest := v[1:]; len(rest) > 0; {
 			name, value, next := rest.nextProperty()
-			parts, rest = append(parts, string(appendQuoted(nil, name))+":"+value.canonical()), next
+			parts = append(parts, string(jsontext.AppendQuoted(nil, name))+":"+value.canonical())
+			rest = next
 		}
 		slices.Sort(parts)
 		return "{" + strings.Join(parts, ",") + "}"
@@ -100,10 +101,12 @@ func checkJSONSyntax(text []byte) error {
 	if !utf8.Valid(text) {
 		return errors.New("invalid JSON: the text is not UTF-8")
 	}
-	if json.Valid(text) {
+	if jsontext.Valid(text) {
 		return nil
 	}
-	line, err := 1, json.Unmarshal(text, new(json.RawMessage))
+	// The message is that of encoding/json, whose speed does not matter here.
+	err := json.Unmarshal(text, new(json.RawMessage))
+	line := 1
 	if e, ok := errors.AsType[*json.SyntaxError](err); ok {
 		line += bytes.Count(text[:min(int(e.Offset), len(text))], []byte("\n"))
 	}
@@ -112,74 +115,76 @@ func checkJSONSyntax(text []byte) error {
 
 // scanJSON parses text. It reuses the memory of tokens.
 func scanJSON(tokens jsonValue, text []byte) (jsonValue, error) {
-	if err := checkJSONSyntax(text); err != nil {
-		return nil, err
+	t := tokenizer{Scanner: jsontext.Scanner[[]byte]{Text: text, MaxDepth: maxDepth}, tokens: tokens[:0]}
+	err := t.value()
+	if err == nil && t.AtEnd() && utf8.Valid(text) {
+		return t.tokens, nil
 	}
-	tokens = tokens[:0]
-	open := make([]int, 0, 16)
-	for len(text) > 0 {
-		switch text[0] {
-		case '}', ']':
-			start := open[len(open)-1]
-			tokens[start].size, open = int32(len(tokens)-start), open[:len(open)-1]
-			fallthrough
-		case ' ', '\t', '\r', '\n', ',', ':':
-			text = text[1:]
-			continue
-		}
-		kind, content, n, err := scanToken(text)
-		if err != nil {
-			return nil, err
-		}
-		if len(open) > 0 {
-			tokens[open[len(open)-1]].children++
-		}
-		if kind == kindObject || kind == kindArray {
-			open = append(open, len(tokens))
-			if len(open) > maxDepth {
-				return nil, errTooDeep
-			}
-		}
-		tokens, text = append(tokens, jsonToken{text: content, kind: kind, size: 1}), text[n:]
+	clear(t.tokens) // The caller may keep their memory, and they point into text.
+	if invalid := checkJSONSyntax(text); invalid != nil {
+		return nil, invalid
 	}
-	return tokens, nil
+	return nil, err
 }
 
-// scanToken reads the first n bytes of valid JSON.
-func scanToken(text []byte) (kind jsonKind, content []byte, n int, err error) {
-	switch text[0] {
+type tokenizer struct {
+	jsontext.Scanner[[]byte]
+	tokens jsonValue
+}
+
+func (t *tokenizer) add(kind jsonKind, text []byte) {
+	t.tokens = append(t.tokens, jsonToken{text: text, kind: kind, size: 1})
+}
+
+func (t *tokenizer) value() error {
+	switch t.Peek() {
 	case '{':
-		return kindObject, nil, 1, nil
+		return t.container(kindObject)
 	case '[':
-		return kindArray, nil, 1, nil
-	case 'n':
-		return kindNull, text[:4], 4, nil
-	case 't':
-		return kindBoolean, text[:4], 4, nil
-	case 'f':
-		return kindBoolean, text[:5], 5, nil
+		return t.container(kindArray)
 	case '"':
-		content, n, err = scanString(text)
-		return kindString, content, n, err
+		content, err := t.ReadString()
+		t.add(kindString, content)
+		return err
+	case 'n':
+		return t.word(kindNull)
+	case 't', 'f':
+		return t.word(kindBoolean)
 	}
-	kind, n, err = scanNumber(text)
-	return kind, text[:n], n, err
+	text, integral, err := t.Number("a value")
+	if err != nil {
+		return err
+	}
+	kind, err := numberKind(text, integral)
+	t.add(kind, text)
+	return err
 }
 
-func scanString(text []byte) (content []byte, n int, err error) {
-	escaped := false
-	for n = 1; text[n] != '"'; n++ {
-		if text[n] == '\\' {
-			escaped = true
-			n++
-		}
+func (t *tokenizer) word(kind jsonKind) error {
+	text, err := t.Raw()
+	t.add(kind, text)
+	return err
+}
+
+func (t *tokenizer) container(kind jsonKind) (err error) {
+	start := len(t.tokens)
+	t.add(kind, nil)
+	var children int32
+	if kind == kindObject {
+		err = t.Object(func(name []byte) error {
+			children += 2
+			t.add(kindString, name)
+			return t.value()
+		})
+	} else {
+		err = t.Array(func() error {
+			children++
+			return t.value()
+		})
 	}
-	if !escaped {
-		return text[1:n], n + 1, nil
-	}
-	var s string
-	err = json.Unmarshal(text[:n+1], &s)
-	return []byte(s), n + 1, err
+	t.tokens[start].children = children
+	t.tokens[start].size = int32(len(t.tokens) - start)
+	return err
 }
 
 // decodeJSON reads the text of a schema. Numbers are of type json.Number.
@@ -195,11 +200,8 @@ func decodeJSON(text string) (v any, err error) {
 
 // encodeJSON writes a result of decodeJSON, with sorted keys.
 func encodeJSON(v any) string {
-	var out strings.Builder
-	encoder := json.NewEncoder(&out)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(v) // cannot fail for decoded JSON
-	return strings.TrimSpace(out.String())
+	text, _ := jsontext.Marshal(v) // It cannot fail for decoded JSON.
+	return string(text)
 }
 
 func compactJSON(text []byte) ([]byte, error) {
@@ -217,31 +219,4 @@ func listOf[T any](v any) (list []T) {
 		}
 	}
 	return list
-}
-
-func integerOf(v any) int {
-	if v == nil {
-		return 0
-	}
-	f, _ := strconv.ParseFloat(fmt.Sprint(v), 64)
-	return int(max(min(f, math.MaxInt32), math.MinInt32))
-}
-
-// appendQuoted appends valid UTF-8 as a JSON string.
-func appendQuoted[T string | []byte](dst []byte, text T) []byte {
-	const hex = "0123456789abcdef"
-	dst = append(dst, '"')
-	for i := range len(text) {
-		switch c := text[i]; {
-		case c == '"' || c == '\\':
-			dst = append(dst, '\\', c)
-		case c == '\n':
-			dst = append(dst, '\\', 'n')
-		case c < ' ':
-			dst = append(dst, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
-		default:
-			dst = append(dst, c)
-		}
-	}
-	return append(dst, '"')
 }

@@ -7,7 +7,9 @@ import (
 	"encoding/json"
 	"iter"
 	"maps"
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -262,10 +264,14 @@ func (k keywords) readRange(suffix string, r *countRange) {
 }
 
 func (k keywords) readCount(name string, count *int) {
-	if d, ok := k.number(name); d.sign < 0 || d.exponent < 0 {
+	d, present := k.number(name)
+	if d.sign < 0 || d.exponent < 0 {
 		k.failf("%q must be a non-negative integer", name)
-	} else if ok {
-		*count = integerOf(d)
+		return
+	}
+	if present {
+		f, _ := strconv.ParseFloat(d.String(), 64) // A number that is too large becomes infinite.
+		*count = int(min(f, math.MaxInt32))
 	}
 }
 

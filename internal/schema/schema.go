@@ -3,6 +3,11 @@
 // Package schema parses and compares Avro, Protobuf and JSON schemas, and
 // validates and converts the payloads that they describe. It never reads a file
 // or a URL: other schemas come only from the caller's [Resolver].
+//
+// The JSON Schema validator is not a library, because the broker runs it on the records of any producer.
+// It needs a bound on the steps for a payload and must not decode the payload into values, and the
+// comparison of schemas works on the same compiled nodes. The library that streams/registry uses has no
+// such bound, and compiles its meta-schemas at every start of a program. A test compares the two.
 package schema
 
 import (
@@ -11,6 +16,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"gregor/internal/base/jsontext"
 )
 
 // Limits of schemas and payloads.
@@ -33,7 +40,9 @@ var (
 	// ErrTooLarge is the error for a schema of more than MaxSize bytes.
 	ErrTooLarge = errors.New("the schema is larger than 1 MiB")
 
-	errTooDeep    = fmt.Errorf("nested more than %d levels deep", maxDepth)
+	errTooDeep    = jsontext.DepthError(maxDepth)
+	errTruncated  = errors.New("the payload ends too early")
+	errNotUTF8    = errors.New("a string is not valid UTF-8")
 	errTooComplex = errors.New("the payload takes too many steps to validate")
 	errJSONLimit  = errors.New("the payload is too large or has too many values to be shown as JSON")
 )

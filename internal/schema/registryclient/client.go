@@ -4,13 +4,11 @@
 package registryclient
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -18,6 +16,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/client/jsonapi"
 )
 
 const (
@@ -101,7 +101,8 @@ func (c *Client) Do(ctx context.Context, method, path string, in, out any) (err 
 	first := int(c.current.Load())
 	for attempt := range c.config.URLs {
 		i := (first + attempt) % len(c.config.URLs)
-		if err = c.send(ctx, method, strings.TrimRight(c.config.URLs[i], "/")+path, body, out); !IsRetriable(err) {
+		err = c.send(ctx, method, strings.TrimRight(c.config.URLs[i], "/")+path, body, out)
+		if !IsRetriable(err) {
 			c.current.Store(int32(i))
 			break
 		}
@@ -110,32 +111,27 @@ func (c *Client) Do(ctx context.Context, method, path string, in, out any) (err 
 }
 
 func (c *Client) send(ctx context.Context, method, address string, body []byte, out any) error {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(body))
+	header := http.Header{"Accept": {contentType}, "Content-Type": {contentType}}
+	if c.config.Authorization != "" {
+		header.Set("Authorization", c.config.Authorization)
+	}
+	response, err := jsonapi.Send(ctx, c.config.HTTP, jsonapi.Request{
+		Method: method, URL: address, Header: header, Body: body, Timeout: requestTimeout, MaxResponse: maxResponse,
+	})
+	if _, lost := errors.AsType[*jsonapi.TransportError](err); lost {
+		return fmt.Errorf("%w: %w", ErrUnreachable, err)
+	}
 	if err != nil {
 		return err
 	}
-	request.Header.Set("Accept", contentType)
-	request.Header.Set("Content-Type", contentType)
-	if c.config.Authorization != "" {
-		request.Header.Set("Authorization", c.config.Authorization)
-	}
-	response, err := c.config.HTTP.Do(request)
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrUnreachable, err)
-	}
-	defer func() { _ = response.Body.Close() }()
-	if body, err = io.ReadAll(io.LimitReader(response.Body, maxResponse)); err != nil {
-		return fmt.Errorf("%w: %w", ErrUnreachable, err)
-	}
-	if status := response.StatusCode; status/100 != 2 {
+	if status := response.Status; status/100 != 2 {
 		e := &Error{Status: status, Code: status, Message: http.StatusText(status)}
-		_ = json.Unmarshal(body, e) // a proxy's error page is not JSON
+		_ = json.Unmarshal(response.Body, e) // The error page of a proxy is not JSON, and leaves e as it is.
 		return e
 	}
-	if out != nil && json.Unmarshal(body, out) != nil {
-		return fmt.Errorf("the response of %s is not that of a schema registry", request.URL.Redacted())
+	if out != nil && json.Unmarshal(response.Body, out) != nil {
+		sent, _ := url.Parse(address) // Send has parsed it.
+		return fmt.Errorf("the response of %s is not that of a schema registry", sent.Redacted())
 	}
 	return nil
 }

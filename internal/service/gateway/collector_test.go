@@ -60,7 +60,7 @@ func TestEvents(t *testing.T) {
 	for _, other := range []string{"POST /events/views", "POST /v1/logs", "GET /metrics", "GET /topics"} {
 		c.want(other, `{}`, 404)
 	}
-	wantStored(t, b, "views", 6, `s1={"session":"s\u0031","_collector":`, `"ip":"127.0.0.0","user_agent":"a\"b\ufffd","origin":"https://shop.example"}}`,
+	wantStored(t, b, "views", 6, `s1={"session":"s\u0031","_collector":`, `"ip":"127.0.0.0","user_agent":"a\"b`+"\ufffd"+`","origin":"https://shop.example"}}`,
 		`={"n":[1,2],"_c`, `={"_collector":{"id":"mine","received_at"`, `={"n":3,"_collector":{"id":"b","r`, `={"a":["1","2"],"b":"\"",`)
 	if first := stored(t, b, "views")[0]; !regexp.MustCompile(`"id":"\w{8}-\w{4}-7\w{3}-[89ab]\w{3}-\w{12}"`).MatchString(first) {
 		t.Errorf("no UUID of version 7: %s", first)

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"gregor/internal/base/jsontext"
 	"gregor/internal/base/textfile"
 )
 
@@ -88,10 +89,8 @@ func DecodeJSON(text []byte, v any) error {
 
 // WriteJSON writes a response. Its type is application/json, unless the caller has set another.
 func WriteJSON(w http.ResponseWriter, status int, v any) {
-	var body bytes.Buffer
-	e := json.NewEncoder(&body)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(v); err != nil {
+	body, err := jsontext.Marshal(v)
+	if err != nil {
 		WriteError(w, http.StatusInternalServerError, err.Error())
 		return
 	}
@@ -99,7 +98,7 @@ func WriteJSON(w http.ResponseWriter, status int, v any) {
 		w.Header().Set("Content-Type", "application/json")
 	}
 	w.WriteHeader(status)
-	_, _ = w.Write(body.Bytes()) // fails if the client has gone
+	_, _ = w.Write(append(body, '\n')) // It fails only if the client has gone.
 }
 
 // WriteError writes {"error_code":status,"message":message}.

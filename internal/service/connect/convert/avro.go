@@ -26,7 +26,8 @@ func avroMapping(c connect.Config) mapping {
 		Scrub: c.Bool("scrub.invalid.names"), KeepNull: c.Bool(keepNullSetting),
 	}
 	return mapping{schema.Avro, o.Describe, func(r registryclient.Registered, _ []int) (codec, error) {
-		avro, err := o.Parse(r.Text, r.Imports(), int32(r.Version))
-		return codec{avro.DecodePayload, func(dst []byte, d connect.Data) ([]byte, error) { return avro.AppendPayload(dst, d.Value) }}, err
+		avro := o.New(r.Avro(), int32(r.Version))
+		encode := func(dst []byte, d connect.Data) ([]byte, error) { return avro.AppendPayload(dst, d.Value) }
+		return codec{avro.DecodePayload, encode}, nil
 	}}
 }

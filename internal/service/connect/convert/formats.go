@@ -5,9 +5,11 @@ package convert
 // This file has the formats as connectors use them, without a converter's settings.
 
 import (
+	"fmt"
 	"sync"
 
 	"gregor/connect"
+	"gregor/internal/schema/avro"
 	"gregor/internal/service/connect/cache"
 	"gregor/internal/service/connect/convert/avrodata"
 	"gregor/internal/service/connect/convert/jsondata"
@@ -65,7 +67,11 @@ func avroCodec(s *connect.Schema) (*avrodata.Codec, error) {
 		if err != nil {
 			return nil, err
 		}
-		return avrodata.Options{}.Parse(text, nil, 0)
+		root, err := avro.Parse(text)
+		if err != nil {
+			return nil, fmt.Errorf("invalid Avro schema: %w", err)
+		}
+		return avrodata.Options{}.New(root, 0), nil
 	})
 }
 

@@ -6,15 +6,14 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"maps"
-	"net"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 
+	"gregor/internal/base/jsontext"
+	"gregor/internal/client/jsonapi"
 	"gregor/internal/service/httpd"
 )
 
@@ -46,32 +45,31 @@ func (c Call) Do(ctx context.Context, client *http.Client, result any) error {
 }
 
 func (c Call) send(ctx context.Context, client *http.Client) (response, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, c.Method, c.URL, bytes.NewReader(c.Body))
+	worker, err := url.Parse(c.URL)
 	if err != nil {
 		return response{}, err
 	}
-	req.Header = http.Header{"Content-Type": {"application/json"}, "Accept": {"application/json"}}
-	maps.Copy(req.Header, c.Header)
-	got, err := client.Do(req)
+	got, err := jsonapi.Send(ctx, client, jsonapi.Request{
+		Method: c.Method, URL: c.URL, Header: c.Header, Body: c.Body, Timeout: requestTimeout, MaxResponse: maxResponse,
+	})
 	if err != nil {
 		return response{}, err
 	}
-	defer got.Body.Close()
-	resp := response{status: got.StatusCode}
-	if location, err := got.Location(); err == nil {
-		resp.location = location.EscapedPath()
+	resp := response{status: got.Status}
+	if header := got.Header.Get("Location"); header != "" {
+		if location, err := worker.Parse(header); err == nil {
+			resp.location = location.EscapedPath()
+		}
 	}
-	switch body, err := io.ReadAll(io.LimitReader(got.Body, maxResponse)); {
-	case err != nil || len(body) == 0:
-		return resp, err
-	case json.Valid(body):
-		resp.body = json.RawMessage(body)
-	case resp.status >= http.StatusBadRequest:
-		return refuse(resp.status, "%s responded with %s: %.200q", req.URL.Host, got.Status, bytes.TrimSpace(body))
+	switch {
+	case len(got.Body) == 0:
+	case jsontext.Valid(got.Body):
+		resp.body = json.RawMessage(got.Body)
+	case got.Status >= http.StatusBadRequest:
+		return refuse(got.Status, "%s responded with %d %s: %.200q",
+			worker.Host, got.Status, http.StatusText(got.Status), bytes.TrimSpace(got.Body))
 	default:
-		return resp, fmt.Errorf("the response of %s is not JSON", req.URL.Host)
+		return resp, fmt.Errorf("the response of %s is not JSON", worker.Host)
 	}
 	return resp, nil
 }
@@ -84,19 +82,21 @@ func (a *API) forward(ctx context.Context, r request, worker string) (response, 
 	}
 	query := r.URL.Query()
 	query.Set("forward", strconv.FormatBool(!query.Has("forward")))
-	call := Call{r.Method, strings.TrimSuffix(worker, "/") + r.URL.EscapedPath() + "?" + query.Encode(), http.Header{}, r.body}
+	address := strings.TrimSuffix(worker, "/") + r.URL.EscapedPath() + "?" + query.Encode()
+	call := Call{Method: r.Method, URL: address, Header: http.Header{}, Body: r.body}
 	for _, name := range []string{"Authorization", signatureHeader, algorithmHeader} {
 		call.Header[name] = r.Header[name]
 	}
 	resp, err := call.send(ctx, a.Server.Client())
 	// Differs from Kafka, which says 500: nothing was done, and clients retry 409 until there is a new leader.
-	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
+	if cause := jsonapi.DialFailure(err); cause != nil {
 		return refuse(http.StatusConflict, "Cannot reach the worker at %s (%v). If it has stopped, a rebalance is expected; "+
-			"otherwise check its listeners and rest.advertised.host.name", worker, dial.Err)
+			"otherwise check its listeners and rest.advertised.host.name", worker, cause)
 	}
 	if err != nil {
 		return resp, fmt.Errorf("forwarding to the worker at %s: %w", worker, err)
 	}
-	a.Herder.Refresh(ctx) // so that the client reads its own write here
+	// The client must be able to read its own write from this worker.
+	a.Herder.Refresh(ctx)
 	return resp, nil
 }

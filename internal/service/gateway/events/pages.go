@@ -18,6 +18,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/jsontext"
 	"gregor/internal/base/textfile"
 	"gregor/internal/schema"
 	"gregor/internal/schema/registryclient"
@@ -137,7 +138,7 @@ func (c *collector) describe(r *request) []byte {
 	b := strconv.AppendInt(append(make([]byte, 0, 320), `,"received_at":`...), r.received.UnixMilli(), 10)
 	add := func(name, value string) {
 		if value != "" {
-			b = payload.AppendString(append(b, name...), clip(value))
+			b = jsontext.AppendQuoted(append(b, name...), clip(value))
 		}
 	}
 	switch c.ip {
@@ -183,7 +184,7 @@ func (b *eventBatch) add(members []payload.Member) error {
 	value = append(value, b.shared...)
 	topic := b.topic
 	if invalid != nil {
-		topic, value = topic+".invalid", payload.AppendString(append(value, `,"error":`...), clip(invalid.Error()))
+		topic, value = topic+".invalid", jsontext.AppendQuoted(append(value, `,"error":`...), clip(invalid.Error()))
 	}
 	return b.request.add(topic, key, oneLine(append(value, "}}"...)))
 }
@@ -201,7 +202,7 @@ func (b *eventBatch) copyMembers(members []payload.Member) (value, key, id []byt
 			continue
 		}
 		if b.key != "" && string(m.Name) == b.key && string(m.Value) != "null" {
-			key = payload.Unquote(m.Value)
+			key = jsontext.Unquote(m.Value)
 		}
 		if len(value) > 1 {
 			value = append(value, ',')
@@ -221,7 +222,7 @@ func givenID(collector []byte) []byte {
 	if json.Unmarshal(collector, &given) != nil || given.ID == "" || len(given.ID) > maxIDBytes {
 		return nil
 	}
-	return payload.AppendString(nil, given.ID)
+	return jsontext.AppendQuoted(nil, given.ID)
 }
 
 // oneLine removes indentation, so that records can be written as lines.

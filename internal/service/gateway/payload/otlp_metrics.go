@@ -13,6 +13,8 @@ import (
 
 	commonpb "go.opentelemetry.io/proto/otlp/common/v1"
 	metricspb "go.opentelemetry.io/proto/otlp/metrics/v1"
+
+	"gregor/internal/base/jsontext"
 )
 
 // OTLPMetrics converts an ExportMetricsServiceRequest. It is read as MetricsData, which has the same fields
@@ -40,7 +42,7 @@ func withLabels(labels map[string]string, attributes []*commonpb.KeyValue) map[s
 		text, ok := value.(string)
 		if !ok {
 			encoded, _ := json.Marshal(value)
-			text = string(Unquote(encoded))
+			text = string(jsontext.Unquote(encoded))
 		}
 		labels[a.Key] = text
 	}

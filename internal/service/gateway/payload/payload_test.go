@@ -136,3 +136,15 @@ func TestRemoteWrite(t *testing.T) {
 		t.Error("a truncated request is accepted")
 	}
 }
+
+func BenchmarkEvents(b *testing.B) {
+	const event = `{"session":"4f1c9a7e02b6","url":"https://shop.example/cart?item=88112","screen":[1920,1080],"consent":{"ads":false},"ms":412}`
+	body := []byte(strings.Repeat(event+"\n", 100))
+	b.SetBytes(int64(len(body)))
+	b.ReportAllocs()
+	for b.Loop() {
+		if err := Events(body, func([]Member) error { return nil }); err != nil {
+			b.Fatal(err)
+		}
+	}
+}

@@ -8,6 +8,8 @@ import (
 	"math"
 	"slices"
 	"strconv"
+
+	"gregor/internal/base/jsontext"
 )
 
 // Emit gets the key and the value of a record, and may keep them. An error ends the conversion.
@@ -24,12 +26,12 @@ type point struct {
 
 func (p point) emit(emit Emit) error {
 	b := make([]byte, 0, 100+len(p.name)+len(p.unit)+len(p.labels))
-	b = AppendString(append(b, `{"name":`...), p.name)
-	b = AppendString(append(b, `,"type":`...), p.kind)
+	b = jsontext.AppendQuoted(append(b, `{"name":`...), p.name)
+	b = jsontext.AppendQuoted(append(b, `,"type":`...), p.kind)
 	b = append(append(b, `,"value":`...), p.value...)
 	b = append(append(append(b, `,"labels":{`...), p.labels...), '}')
 	if p.unit != "" {
-		b = AppendString(append(b, `,"unit":`...), p.unit)
+		b = jsontext.AppendQuoted(append(b, `,"unit":`...), p.unit)
 	}
 	if p.delta {
 		b = append(b, `,"delta":true`...)
@@ -42,7 +44,9 @@ func appendLabel(labels []byte, name, value string) []byte {
 	if len(labels) > 0 {
 		labels = append(labels, ',')
 	}
-	return AppendString(append(AppendString(labels, name), ':'), value)
+	labels = jsontext.AppendQuoted(labels, name)
+	labels = append(labels, ':')
+	return jsontext.AppendQuoted(labels, value)
 }
 
 func encodeLabels(labels map[string]string) (b []byte) {
@@ -59,15 +63,4 @@ func number(f float64) []byte {
 	}
 	b, _ := json.Marshal(f)
 	return b
-}
-
-// AppendString appends s as a JSON string. Invalid UTF-8 becomes U+FFFD.
-func AppendString(b []byte, s string) []byte {
-	for i := range len(s) {
-		if c := s[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
-			quoted, _ := json.Marshal(s)
-			return append(b, quoted...)
-		}
-	}
-	return append(append(append(b, '"'), s...), '"')
 }

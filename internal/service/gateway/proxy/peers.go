@@ -3,7 +3,6 @@
 package proxy
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -13,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/client/jsonapi"
 	"gregor/internal/service"
 	"gregor/internal/service/httpd"
 )
@@ -81,7 +81,7 @@ func (p *peers) probe(ctx context.Context, peer string, key instanceKey) *url.UR
 	if err != nil {
 		return nil
 	}
-	resp, err := p.send(ctx, http.MethodHead, u, key.path(), nil, nil)
+	resp, err := p.send(ctx, u, jsonapi.Request{Method: http.MethodHead, URL: key.path()})
 	if err != nil {
 		return nil
 	}
@@ -92,13 +92,12 @@ func (p *peers) probe(ctx context.Context, peer string, key instanceKey) *url.UR
 	return u
 }
 
-func (p *peers) send(ctx context.Context, method string, peer *url.URL, uri string, header http.Header, body []byte) (*http.Response, error) {
-	r, err := http.NewRequestWithContext(ctx, method, peer.Scheme+"://"+peer.Host+uri, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	r.Header = http.Header{hopHeader: {"1"}, "Accept": header["Accept"], "Content-Type": header["Content-Type"]}
-	return p.client.Do(r)
+// send takes a URL without scheme and host. It passes on only the headers that choose a format; the
+// client adds the identity.
+func (p *peers) send(ctx context.Context, peer *url.URL, r jsonapi.Request) (*http.Response, error) {
+	r.URL = peer.Scheme + "://" + peer.Host + r.URL
+	r.Header = http.Header{hopHeader: {"1"}, "Accept": r.Header["Accept"], "Content-Type": r.Header["Content-Type"]}
+	return jsonapi.Open(ctx, p.client, r)
 }
 
 // locate checks the last known place of an instance, before it searches.
@@ -139,7 +138,7 @@ func (p *peers) forward(c *call) error {
 	}
 	ctx, cancel := context.WithTimeout(c.r.Context(), 2*requestTimeout)
 	defer cancel()
-	resp, err := p.send(ctx, c.r.Method, peer, c.r.URL.RequestURI(), c.r.Header, body)
+	resp, err := p.send(ctx, peer, jsonapi.Request{Method: c.r.Method, URL: c.r.URL.RequestURI(), Header: c.r.Header, Body: body})
 	if err != nil {
 		return fmt.Errorf("the gateway that has this consumer instance does not answer: %w", err)
 	}
@@ -149,7 +148,7 @@ func (p *peers) forward(c *call) error {
 	}
 	c.w.WriteHeader(resp.StatusCode)
 	if _, err := io.Copy(c.w, resp.Body); err != nil {
-		panic(http.ErrAbortHandler) // the client must not take a part for the whole
+		panic(http.ErrAbortHandler) // The client must not take a part for the whole.
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func (c *call) entryOf(v *subjects.Version) (entry, error) {
 	case serialized:
 		e.Text, err = parsed.Serialized()
 	default:
-		e.Text = parsed.Avro().String()
+		e.Text = parsed.ResolvedAvro()
 	}
 	return e, err
 }

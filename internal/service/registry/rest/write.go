@@ -3,15 +3,13 @@
 package rest
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
-	"io"
-	"net"
 	"net/http"
 	"time"
 
+	"gregor/internal/base/wait"
+	"gregor/internal/client/jsonapi"
 	"gregor/internal/service/registry/store"
 	"gregor/internal/service/registry/subjects"
 )
@@ -20,6 +18,8 @@ const (
 	forwardHeader    = "X-Forward"
 	forwardBackoff   = 50 * time.Millisecond
 	maxForwardedBody = 32 << 20
+	// forwardTimeout leaves time to try the successor of a writer that is frozen.
+	forwardTimeout = requestTimeout / 3
 )
 
 // change decides on a request, and returns its response and its records.
@@ -41,38 +41,26 @@ func (c *call) write(decide change) (result any, err error) {
 		if again && other.Writer != "" {
 			result, again, err = c.forward(other.Writer)
 		}
-		if !again || !store.Pause(c.ctx, forwardBackoff) {
+		if !again || wait.Sleep(c.ctx, forwardBackoff) != nil {
 			return result, err
 		}
 	}
 }
 
 // forward sends the request to the writer. again reports a failure after which it is safe to repeat the request.
-func (c *call) forward(writer string) (response verbatim, again bool, err error) {
-	if response, err = c.send(writer); err != nil {
+func (c *call) forward(writer string) (result verbatim, again bool, err error) {
+	response, err := jsonapi.Send(c.ctx, c.Peers, jsonapi.Request{
+		Method: c.request.Method, URL: writer + c.request.URL.RequestURI(), Body: c.body,
+		Header:  http.Header{"Content-Type": {contentType}, forwardHeader: {"true"}},
+		Timeout: forwardTimeout, MaxResponse: maxForwardedBody,
+	})
+	if err != nil {
+		_, lost := errors.AsType[*jsonapi.TransportError](err)
 		// Repeating the deletion of "latest" could delete a second version.
-		failure, isNetwork := errors.AsType[*net.OpError](err)
-		again = c.request.Method != http.MethodDelete || isNetwork && failure.Op == "dial"
-		return response, again, subjects.ForwardingFailed.Errorf("Error while forwarding the request to the writer: %v", err)
+		harmless := c.request.Method != http.MethodDelete || jsonapi.DialFailure(err) != nil
+		return verbatim{}, lost && harmless, subjects.ForwardingFailed.Errorf("Error while forwarding the request to the writer: %v", err)
 	}
 	var refusal subjects.Error
-	return response, json.Unmarshal(response.body, &refusal) == nil && refusal.Code == subjects.NoWriter, nil
-}
-
-func (c *call) send(writer string) (verbatim, error) {
-	ctx, cancel := context.WithTimeout(c.ctx, requestTimeout/3) // a frozen writer is replaced meanwhile
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, c.request.Method, writer+c.request.URL.RequestURI(), bytes.NewReader(c.body))
-	if err != nil {
-		return verbatim{}, err
-	}
-	request.Header.Set("Content-Type", contentType)
-	request.Header.Set(forwardHeader, "true")
-	response, err := c.Peers.Do(request)
-	if err != nil {
-		return verbatim{}, err
-	}
-	defer func() { _ = response.Body.Close() }()
-	body, err := io.ReadAll(io.LimitReader(response.Body, maxForwardedBody))
-	return verbatim{response.StatusCode, body}, err
+	again = json.Unmarshal(response.Body, &refusal) == nil && refusal.Code == subjects.NoWriter
+	return verbatim{response.Status, response.Body}, again, nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"gregor/internal/base/jsontext"
 	"gregor/internal/schema"
 )
 
@@ -73,11 +74,8 @@ func (keys spellings) records(value []byte) (records []Record) {
 }
 
 func encode(v any) []byte {
-	var out bytes.Buffer
-	encoder := json.NewEncoder(&out)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(v) // cannot fail for this package's types
-	return bytes.TrimSpace(out.Bytes())
+	text, _ := jsontext.Marshal(v) // It cannot fail for this package's types.
+	return text
 }
 
 func decode(text []byte, v any) error {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/connect"
+	"gregor/internal/schema/avro"
 	"gregor/internal/service/connect/convert/values"
 )
 
@@ -25,7 +26,7 @@ func anythingSchema() string {
 	return `{"type":"record","name":"Anything","namespace":"io.confluent.connect.avro","fields":[` + strings.Join(fields, ",") + `]}`
 }
 
-func (e *encoder) anything(n *node, v any, depth int) error {
+func (e *encoder) anything(t *avro.Type, v any, depth int) error {
 	switch x := v.(type) {
 	case time.Time:
 		v = x.UnixMilli()
@@ -36,14 +37,14 @@ func (e *encoder) anything(n *node, v any, depth int) error {
 	}
 	name := avroTypes[connect.KindOf(v)]
 	if name == "" && v != nil {
-		return mismatch(n, v)
+		return mismatch(t, v)
 	}
-	for _, f := range n.fields {
+	for _, f := range t.Fields {
 		var member any
-		if f.name == name {
+		if f.Name == name {
 			member = v
 		}
-		if err := e.value(f.typ, member, depth); err != nil {
+		if err := e.value(f.Type, member, depth); err != nil {
 			return err
 		}
 	}

@@ -4,13 +4,11 @@ package avrodata
 
 import (
 	"bytes"
-	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
 
 	"gregor/connect"
+	"gregor/internal/schema/avro"
 	"gregor/internal/service/connect/convert/values"
 )
 
@@ -21,166 +19,132 @@ const (
 	budgetPerByte = 16
 )
 
-var (
-	errShort    = errors.New("the Avro data ends too early")
-	errTooLarge = errors.New("the Avro data has too many values for its size")
-)
+var errTooLarge = errors.New("the Avro data has too many values for its size")
 
 // Decode reads one value. That of a recursive type comes without a schema.
 func (c *Codec) Decode(b []byte) (connect.Data, error) {
-	d := decoder{rest: b, budget: baseBudget + budgetPerByte*len(b)}
+	d := decoder{Reader: avro.Reader{Rest: b}, schemas: c.schemas, budget: baseBudget + budgetPerByte*len(b)}
 	v := d.value(c.root, c.schema, 0)
 	switch {
-	case d.err != nil:
-		return connect.Data{}, d.err
-	case len(d.rest) > 0:
-		return connect.Data{}, fmt.Errorf("%d bytes are left after the Avro value", len(d.rest))
+	case d.Err != nil:
+		return connect.Data{}, d.Err
+	case len(d.Rest) > 0:
+		return connect.Data{}, fmt.Errorf("%d bytes are left after the Avro value", len(d.Rest))
 	case !c.finite:
 		return connect.Data{Value: values.Schemaless(v)}, nil
 	}
 	return connect.Data{Schema: c.schema, Value: v}, nil
 }
 
-// A decoder keeps its first error and returns zero values from then on.
+// A decoder returns zero values after the first error of its Reader.
 type decoder struct {
-	rest   []byte
-	budget int
-	err    error
+	avro.Reader
+	schemas schemasByType
+	budget  int
 }
-
-func (d *decoder) fail(err error) { d.err, d.rest = cmp.Or(d.err, err), nil }
 
 func (d *decoder) check(v any, err error) any {
 	if err != nil {
-		d.fail(err)
+		d.Fail(err)
 	}
 	return v
 }
 
-func (d *decoder) long() int64 {
-	n, size := binary.Varint(d.rest)
-	if size <= 0 {
-		d.fail(errShort)
-		return 0
-	}
-	d.rest = d.rest[size:]
-	return n
-}
-
-func (d *decoder) take(n int64) (b []byte) {
-	if n < 0 || n > int64(len(d.rest)) {
-		d.fail(errShort)
-		return make([]byte, 8)
-	}
-	b, d.rest = d.rest[:n], d.rest[n:]
-	return b
-}
-
-func (d *decoder) index(n *node, count int) (int, bool) {
-	i := d.long()
-	if i < 0 || i >= int64(count) {
-		d.fail(fmt.Errorf("the Avro %s has no member %d", kindNames[n.kind], i))
-	}
-	return int(i), d.err == nil
-}
-
-func (d *decoder) value(n *node, s *connect.Schema, depth int) any {
+func (d *decoder) value(t *avro.Type, s *connect.Schema, depth int) any {
 	d.budget--
 	if d.budget < 0 {
-		d.fail(errTooLarge)
+		d.Fail(errTooLarge)
 	}
 	if depth > values.MaxDepth {
-		d.fail(values.ErrTooDeep)
+		d.Fail(values.ErrTooDeep)
 	}
-	if d.err != nil {
+	if d.Err != nil {
 		return nil
 	}
-	switch n.kind {
-	case booleanType:
-		return d.take(1)[0] != 0
-	case intType, longType:
-		return d.check(s.Logical(d.check(values.Narrow(d.long(), s.Kind))))
-	case floatType:
-		return math.Float32frombits(binary.LittleEndian.Uint32(d.take(4)))
-	case doubleType:
-		return math.Float64frombits(binary.LittleEndian.Uint64(d.take(8)))
-	case stringType:
-		return string(d.take(d.long()))
-	case bytesType:
-		return d.check(s.Logical(bytes.Clone(d.take(d.long()))))
-	case fixedType:
-		return d.check(s.Logical(bytes.Clone(d.take(int64(n.size)))))
-	case enumType:
-		if i, ok := d.index(n, len(n.symbols)); ok {
-			return n.symbols[i]
+	switch t.Kind {
+	case avro.Boolean:
+		return d.Byte() != 0
+	case avro.Int, avro.Long:
+		physical := d.check(values.Narrow(d.Long(), s.Kind))
+		return d.check(s.Logical(physical))
+	case avro.Float:
+		return d.Float()
+	case avro.Double:
+		return d.Double()
+	case avro.String:
+		return string(d.Bytes())
+	case avro.Bytes:
+		return d.check(s.Logical(bytes.Clone(d.Bytes())))
+	case avro.Fixed:
+		return d.check(s.Logical(bytes.Clone(d.Fixed(int64(t.Size)))))
+	case avro.Enum:
+		if i, ok := d.Index(t); ok {
+			return t.Symbols[i]
 		}
-	case arrayType, mapType:
-		return d.collection(n, s, depth+1)
-	case recordType:
-		return d.record(n, s, depth+1)
-	case unionType:
-		return d.union(n, s, depth)
+	case avro.Array, avro.Map:
+		return d.collection(t, s, depth+1)
+	case avro.Record:
+		return d.record(t, s, depth+1)
+	case avro.Union:
+		return d.union(t, s, depth)
 	}
 	return nil
 }
 
 func (d *decoder) blocks(item func()) {
-	for count := d.long(); count != 0; count = d.long() {
-		if count < 0 {
-			count = -count
-			d.long() // the block's size in bytes
-		}
-		for ; count > 0 && d.err == nil; count-- {
+	for count, _, _ := d.Block(); count != 0; count, _, _ = d.Block() {
+		for ; count > 0 && d.Err == nil; count-- {
 			item()
 		}
 	}
 }
 
-func (d *decoder) collection(n *node, s *connect.Schema, depth int) any {
-	if n.kind == mapType {
+func (d *decoder) collection(t *avro.Type, s *connect.Schema, depth int) any {
+	if t.Kind == avro.Map {
 		m := map[string]any{}
 		d.blocks(func() {
-			key := string(d.take(d.long()))
-			m[key] = d.value(n.elem, s.Elem, depth)
+			key := string(d.Bytes())
+			m[key] = d.value(t.Element, s.Elem, depth)
 		})
 		return m
 	}
 	if s.Kind == connect.KindArray {
 		list := []any{}
-		d.blocks(func() { list = append(list, d.value(n.elem, s.Elem, depth)) })
+		d.blocks(func() { list = append(list, d.value(t.Element, s.Elem, depth)) })
 		return list
 	}
-	entries, pair := connect.Map{}, n.elem.schema
+	entries, pair := connect.Map{}, d.schemas[t.Element]
 	d.blocks(func() {
-		if e, ok := d.value(n.elem, pair, depth).(connect.Struct); ok {
+		if e, ok := d.value(t.Element, pair, depth).(connect.Struct); ok {
 			entries = append(entries, connect.MapEntry{Key: e.Values[0], Value: e.Values[1]})
 		}
 	})
 	return values.FromEntries(&connect.Schema{Key: pair.Fields[0].Schema}, entries)
 }
 
-func (d *decoder) record(n *node, s *connect.Schema, depth int) any {
+func (d *decoder) record(t *avro.Type, s *connect.Schema, depth int) any {
 	v := connect.NewStruct(s)
-	for i := range n.fields {
-		v.Values[i] = d.value(n.fields[i].typ, s.Fields[i].Schema, depth)
+	for i := range t.Fields {
+		v.Values[i] = d.value(t.Fields[i].Type, s.Fields[i].Schema, depth)
 	}
-	if n.name == anythingName {
+	if t.Name == anythingName {
 		_, member := values.Member(v)
 		return member
 	}
 	return v
 }
 
-func (d *decoder) union(n *node, s *connect.Schema, depth int) any {
-	i, ok := d.index(n, len(n.branches))
-	if !ok || i == n.null {
+func (d *decoder) union(t *avro.Type, s *connect.Schema, depth int) any {
+	i, ok := d.Index(t)
+	if !ok || i == t.NullBranch {
 		return nil
 	}
-	branch := n.branches[i]
-	if n.only() != nil {
+	branch := t.Branches[i]
+	if t.OnlyBranch() != nil {
 		return d.value(branch, s, depth)
 	}
-	if 0 <= n.null && n.null < i {
+	// The struct of a union has no field for null.
+	if 0 <= t.NullBranch && t.NullBranch < i {
 		i--
 	}
 	v := connect.NewStruct(s)

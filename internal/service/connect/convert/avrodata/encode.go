@@ -16,6 +16,8 @@ import (
 	"golang.org/x/text/encoding/charmap"
 
 	"gregor/connect"
+	"gregor/internal/base/jsontext"
+	"gregor/internal/schema/avro"
 	"gregor/internal/service/connect/convert/jsondata"
 	"gregor/internal/service/connect/convert/values"
 )
@@ -26,7 +28,7 @@ func (c *Codec) Append(dst []byte, v any) ([]byte, error) {
 	if v == nil && !c.keepNull {
 		v = c.schema.Default
 	}
-	e := encoder{out: dst, keepNull: c.keepNull}
+	e := encoder{out: dst, schemas: c.schemas, keepNull: c.keepNull}
 	err := e.value(c.root, v, 0)
 	return e.out, err
 }
@@ -39,13 +41,14 @@ var errDetours = errors.New("the value needs too many defaults or attempts to fi
 
 type encoder struct {
 	out       []byte
+	schemas   schemasByType
 	keepNull  bool
 	inDefault bool // strings stand for bytes
 	detours   int
 }
 
-func mismatch(n *node, v any) error {
-	return fmt.Errorf("the value (%s) does not fit Avro's %s", connect.TypeName(v), n.name)
+func mismatch(t *avro.Type, v any) error {
+	return fmt.Errorf("the value (%s) does not fit Avro's %s", connect.TypeName(v), t.Name)
 }
 
 func (e *encoder) count(n int) { e.out = binary.AppendVarint(e.out, int64(n)) }
@@ -58,100 +61,100 @@ func (e *encoder) text(s string) {
 	e.out = append(e.out, s...)
 }
 
-func (e *encoder) value(n *node, v any, depth int) error {
+func (e *encoder) value(t *avro.Type, v any, depth int) error {
 	switch {
 	case depth > values.MaxDepth:
 		return values.ErrTooDeep
 	case e.detours > maxDetours:
 		return errDetours
 	}
-	switch n.kind {
-	case unionType:
-		return e.union(n, v, depth)
-	case recordType:
-		return e.record(n, v, depth+1)
-	case arrayType, mapType:
-		return e.collection(n, v, depth+1)
-	case intType, longType:
-		return e.integer(n, v)
-	case bytesType, fixedType:
-		return e.bytes(n, v)
+	switch t.Kind {
+	case avro.Union:
+		return e.union(t, v, depth)
+	case avro.Record:
+		return e.record(t, v, depth+1)
+	case avro.Array, avro.Map:
+		return e.collection(t, v, depth+1)
+	case avro.Int, avro.Long:
+		return e.integer(t, v)
+	case avro.Bytes, avro.Fixed:
+		return e.bytes(t, v)
 	}
-	if !e.scalar(n, v) {
-		return mismatch(n, v)
+	if !e.scalar(t, v) {
+		return mismatch(t, v)
 	}
 	return nil
 }
 
-func (e *encoder) scalar(n *node, v any) bool {
+func (e *encoder) scalar(t *avro.Type, v any) bool {
 	switch x := v.(type) {
 	case nil:
-		return n.kind == nullType
+		return t.Kind == avro.Null
 	case bool:
 		e.out = append(e.out, 0)
 		if x {
 			e.out[len(e.out)-1] = 1
 		}
-		return n.kind == booleanType
+		return t.Kind == avro.Boolean
 	case string:
-		if n.kind == stringType {
+		if t.Kind == avro.String {
 			e.text(x)
 			return true
 		}
-		i := slices.Index(n.symbols, x)
+		i := slices.Index(t.Symbols, x)
 		e.count(i)
 		return i >= 0
 	}
 	f, ok := values.Float(v)
-	if n.kind == floatType {
+	if t.Kind == avro.Float {
 		e.out = binary.LittleEndian.AppendUint32(e.out, math.Float32bits(float32(f)))
 		return ok
 	}
 	e.out = binary.LittleEndian.AppendUint64(e.out, math.Float64bits(f))
-	return ok && n.kind == doubleType
+	return ok && t.Kind == avro.Double
 }
 
-func (e *encoder) integer(n *node, v any) (err error) {
-	if t, ok := v.(time.Time); ok {
-		switch strings.TrimPrefix(n.logical, "local-") {
+func (e *encoder) integer(t *avro.Type, v any) (err error) {
+	if at, ok := v.(time.Time); ok {
+		switch strings.TrimPrefix(t.Logical, "local-") {
 		case "timestamp-millis":
-			v = t.UnixMilli()
+			v = at.UnixMilli()
 		case "timestamp-micros", "time-micros":
-			v = t.UnixMicro()
+			v = at.UnixMicro()
 		case "timestamp-nanos":
-			v = t.UnixNano()
+			v = at.UnixNano()
 		default:
-			if v, err = n.schema.Physical(v); err != nil {
+			if v, err = e.schemas[t].Physical(v); err != nil {
 				return err
 			}
 		}
 	}
 	i, ok := values.Int(v)
-	if !ok || n.kind == intType && int64(int32(i)) != i {
-		return mismatch(n, v)
+	if !ok || t.Kind == avro.Int && int64(int32(i)) != i {
+		return mismatch(t, v)
 	}
 	e.out = binary.AppendVarint(e.out, i)
 	return nil
 }
 
-func (e *encoder) bytes(n *node, v any) (err error) {
+func (e *encoder) bytes(t *avro.Type, v any) (err error) {
 	d, decimal := values.Decimal(v)
 	if text, ok := v.(string); ok && e.inDefault {
 		v, err = charmap.ISO8859_1.NewEncoder().Bytes([]byte(text))
 	} else if decimal {
-		v, err = n.schema.Physical(d)
+		v, err = e.schemas[t].Physical(d)
 	}
 	b, ok := v.([]byte)
 	switch {
 	case err != nil:
 		return err
-	case ok && n.kind == bytesType:
+	case ok && t.Kind == avro.Bytes:
 		e.count(len(b))
-	case decimal && len(b) < n.size && n.size <= baseBudget:
+	case decimal && len(b) < t.Size && t.Size <= baseBudget:
 		sign := byte(int8(b[0]) >> 7)
-		e.out = append(e.out, bytes.Repeat([]byte{sign}, n.size-len(b))...)
-	case !ok || len(b) != n.size:
-		return mismatch(n, v)
+		e.out = append(e.out, bytes.Repeat([]byte{sign}, t.Size-len(b))...)
+	case !ok || len(b) != t.Size:
+		return mismatch(t, v)
 	}
 	e.out = append(e.out, b...)
 	return nil
@@ -170,19 +173,23 @@ func block[T any](e *encoder, items []T, write func(T) error) error {
 	return nil
 }
 
-func (e *encoder) collection(n *node, v any, depth int) error {
-	if list, ok := v.([]any); ok && n.kind == arrayType {
-		return block(e, list, func(item any) error { return e.value(n.elem, e.orDefault(n.schema.Elem, item), depth) })
+func (e *encoder) collection(t *avro.Type, v any, depth int) error {
+	s := e.schemas[t]
+	if list, ok := v.([]any); ok && t.Kind == avro.Array {
+		return block(e, list, func(item any) error { return e.value(t.Element, e.orDefault(s.Elem, item), depth) })
 	}
-	if connect.KindOf(v) != connect.KindMap || n.schema.Kind != connect.KindMap {
-		return mismatch(n, v)
+	if connect.KindOf(v) != connect.KindMap || s.Kind != connect.KindMap {
+		return mismatch(t, v)
+	}
+	if t.Kind == avro.Array {
+		pair := e.schemas[t.Element]
+		return block(e, values.Entries(v), func(entry connect.MapEntry) error {
+			return e.record(t.Element, connect.Struct{Schema: pair, Values: []any{entry.Key, entry.Value}}, depth)
+		})
 	}
 	return block(e, values.Entries(v), func(entry connect.MapEntry) error {
-		if n.kind == arrayType {
-			return e.record(n.elem, connect.Struct{Schema: n.elem.schema, Values: []any{entry.Key, entry.Value}}, depth)
-		}
 		e.text(values.Literal(entry.Key))
-		return e.value(n.elem, e.orDefault(n.schema.Elem, entry.Value), depth)
+		return e.value(t.Element, e.orDefault(s.Elem, entry.Value), depth)
 	})
 }
 
@@ -193,26 +200,28 @@ func (e *encoder) orDefault(s *connect.Schema, v any) any {
 	return v
 }
 
-func (e *encoder) record(n *node, v any, depth int) error {
-	if n.name == anythingName {
-		return e.anything(n, v, depth)
+func (e *encoder) record(t *avro.Type, v any, depth int) error {
+	if t.Name == anythingName {
+		return e.anything(t, v, depth)
 	}
 	x, ok := v.(connect.Struct)
-	if !ok || !slices.EqualFunc(n.fields, x.Schema.Fields, func(a field, b connect.Field) bool { return a.name == b.Name }) {
-		return e.recordByName(n, v, depth)
+	if !ok || !slices.EqualFunc(t.Fields, x.Schema.Fields, sameName) {
+		return e.recordByName(t, v, depth)
 	}
 	for i, f := range x.Schema.Fields {
-		if err := e.value(n.fields[i].typ, e.orDefault(f.Schema, x.Values[i]), depth); err != nil {
+		if err := e.value(t.Fields[i].Type, e.orDefault(f.Schema, x.Values[i]), depth); err != nil {
 			return values.InField(f.Name, err)
 		}
 	}
 	return nil
 }
 
+func sameName(a avro.Field, b connect.Field) bool { return a.Name == b.Name }
+
 // recordByName refuses to drop a field that has a value.
-func (e *encoder) recordByName(n *node, v any, depth int) (err error) {
+func (e *encoder) recordByName(t *avro.Type, v any, depth int) (err error) {
 	if connect.KindOf(v) < connect.KindMap {
-		return mismatch(n, v)
+		return mismatch(t, v)
 	}
 	given := map[string]any{}
 	for i, entry := range values.Entries(v) {
@@ -221,39 +230,42 @@ func (e *encoder) recordByName(n *node, v any, depth int) (err error) {
 		}
 		given[values.Scrub(values.Literal(entry.Key))] = entry.Value
 	}
-	for _, f := range n.fields {
-		if member, ok := given[f.name]; ok || f.doc.Get("default") == nil {
-			err = e.value(f.typ, member, depth)
+	for _, f := range t.Fields {
+		if member, ok := given[f.Name]; ok || f.Attributes["default"] == nil {
+			err = e.value(f.Type, member, depth)
 		} else {
-			err = e.defaultValue(f.typ, f.doc.Get("default"), depth)
+			err = e.defaultValue(f.Type, f.Attributes["default"], depth)
 		}
 		if err != nil {
-			return values.InField(f.name, err)
+			return values.InField(f.Name, err)
 		}
-		delete(given, f.name)
+		delete(given, f.Name)
 	}
 	for _, name := range values.SortedKeys(nil, given) {
 		if given[name] != nil {
-			return fmt.Errorf("the Avro record %s has no field %q", n.name, name)
+			return fmt.Errorf("the Avro record %s has no field %q", t.Name, name)
 		}
 	}
 	return nil
 }
 
-func (e *encoder) defaultValue(n *node, doc any, depth int) error {
-	text := jsondata.Document(doc)
-	v, err := jsondata.Format{}.Decode(text, nil)
+func (e *encoder) defaultValue(t *avro.Type, doc any, depth int) error {
+	text, err := jsontext.Marshal(doc)
+	if err != nil {
+		return err
+	}
+	v, err := jsondata.Format{}.Decode(string(text), nil)
 	if err != nil {
 		return err
 	}
 	defer func(was bool) { e.inDefault = was }(e.inDefault)
 	e.inDefault = true
 	e.detours += 1 + len(text)/16
-	return e.value(n, v, depth)
+	return e.value(t, v, depth)
 }
 
-func (e *encoder) union(n *node, v any, depth int) error {
-	only := n.only()
+func (e *encoder) union(t *avro.Type, v any, depth int) error {
+	only := t.OnlyBranch()
 	name := avroTypes[connect.KindOf(v)]
 	if x, ok := v.(connect.Struct); ok {
 		name = x.Schema.Name
@@ -266,22 +278,24 @@ func (e *encoder) union(n *node, v any, depth int) error {
 		}
 	}
 	switch {
-	case v == nil && n.null >= 0:
-		e.count(n.null)
+	case v == nil && t.NullBranch >= 0:
+		e.count(t.NullBranch)
 		return nil
 	case only != nil:
-		e.count(slices.Index(n.branches, only))
+		e.count(slices.Index(t.Branches, only))
 		return e.value(only, v, depth)
 	}
-	return e.firstFit(n, name, v, depth)
+	return e.firstFit(t, name, v, depth)
 }
 
 // firstFit tries the branches with the value's name before the others.
-func (e *encoder) firstFit(n *node, name string, v any, depth int) error {
+func (e *encoder) firstFit(t *avro.Type, name string, v any, depth int) error {
 	start := len(e.out)
 	for _, named := range []bool{true, false} {
-		for i, b := range n.branches {
-			if _, simple := values.SplitName(b.name); named != (b.name == name || simple == name || e.inDefault) {
+		for i, b := range t.Branches {
+			_, simple := values.SplitName(b.Name)
+			hasName := b.Name == name || simple == name || e.inDefault
+			if hasName != named {
 				continue
 			}
 			e.count(i)
@@ -292,5 +306,5 @@ func (e *encoder) firstFit(n *node, name string, v any, depth int) error {
 			e.detours++
 		}
 	}
-	return mismatch(n, v)
+	return mismatch(t, v)
 }

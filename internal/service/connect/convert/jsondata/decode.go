@@ -24,16 +24,15 @@ type Format struct {
 
 // Decode reads a value of the schema, which may be nil.
 func (f Format) Decode(text string, schema *connect.Schema) (any, error) {
-	d := decoder{scanner: scanner{text: text}, Format: f}
-	d.peek()
-	if d.pos == len(text) {
+	d := decoder{scanner: newScanner(text), Format: f}
+	if d.AtEnd() {
 		return d.null(schema)
 	}
 	v, err := d.value(schema)
 	if err != nil {
 		return nil, err
 	}
-	return v, d.end()
+	return v, d.End()
 }
 
 type decoder struct {
@@ -48,7 +47,7 @@ var errTooLarge = errors.New("the schema's fields and defaults make the JSON too
 // spend bounds what a record can grow to: "{}" may stand for thousands of fields, and "null" for a large default.
 func (d *decoder) spend(n int) error {
 	d.spent += n
-	if d.spent > 100_000+16*len(d.text) {
+	if d.spent > 100_000+16*len(d.Text) {
 		return errTooLarge
 	}
 	return nil
@@ -85,7 +84,7 @@ func (d *decoder) null(s *connect.Schema) (any, error) {
 // Differs from Kafka: a value of another type or beyond the type's range is an
 // error, where Kafka reads 0, false, null or the low bits.
 func (d *decoder) value(s *connect.Schema) (any, error) {
-	if d.word("null") {
+	if d.Word("null") {
 		return d.null(s)
 	}
 	if s == nil {
@@ -93,7 +92,7 @@ func (d *decoder) value(s *connect.Schema) (any, error) {
 	}
 	switch s.Kind {
 	case connect.KindString:
-		return d.string()
+		return d.ReadString()
 	case connect.KindBool:
 		return d.boolean("true or false")
 	case connect.KindBytes:
@@ -125,9 +124,9 @@ func (f Format) asObject(s *connect.Schema) bool {
 
 // Differs from Kafka: a number too large for int64 or float64 is kept, as a decimal.
 func (d *decoder) schemaless() (any, error) {
-	switch d.peek() {
+	switch d.Peek() {
 	case '"':
-		return d.string()
+		return d.ReadString()
 	case '{':
 		return d.stringMap(nil)
 	case '[':
@@ -135,7 +134,7 @@ func (d *decoder) schemaless() (any, error) {
 	case 't', 'f':
 		return d.boolean("a value")
 	}
-	text, integral, err := d.number("a value")
+	text, integral, err := d.Number("a value")
 	if err != nil {
 		return nil, err
 	}
@@ -150,14 +149,17 @@ func (d *decoder) schemaless() (any, error) {
 }
 
 func (d *decoder) boolean(what string) (bool, error) {
-	if yes := d.word("true"); yes || d.word("false") {
-		return yes, nil
+	if d.Word("true") {
+		return true, nil
 	}
-	return false, d.expected(what)
+	if d.Word("false") {
+		return false, nil
+	}
+	return false, d.Expected(what)
 }
 
 func (d *decoder) integer(s *connect.Schema) (any, error) {
-	text, _, err := d.number("an integer")
+	text, _, err := d.Number("an integer")
 	if err != nil {
 		return nil, err
 	}
@@ -178,14 +180,14 @@ func (d *decoder) integer(s *connect.Schema) (any, error) {
 
 func (d *decoder) float(bits int) (float64, error) {
 	switch {
-	case d.word(`"NaN"`):
+	case d.Word(`"NaN"`):
 		return math.NaN(), nil
-	case d.word(`"Infinity"`):
+	case d.Word(`"Infinity"`):
 		return math.Inf(1), nil
-	case d.word(`"-Infinity"`):
+	case d.Word(`"-Infinity"`):
 		return math.Inf(-1), nil
 	}
-	text, _, err := d.number("a number")
+	text, _, err := d.Number("a number")
 	if err != nil {
 		return 0, err
 	}
@@ -197,14 +199,14 @@ func (d *decoder) float(bits int) (float64, error) {
 }
 
 func (d *decoder) bytes(s *connect.Schema) (any, error) {
-	if s.Name == connect.DecimalName && d.peek() != '"' {
-		text, _, err := d.number("a decimal")
+	if s.Name == connect.DecimalName && d.Peek() != '"' {
+		text, _, err := d.Number("a decimal")
 		if err != nil {
 			return nil, err
 		}
 		return connect.ParseDecimal(text)
 	}
-	text, err := d.string()
+	text, err := d.ReadString()
 	if err != nil {
 		return nil, err
 	}
@@ -217,7 +219,7 @@ func (d *decoder) bytes(s *connect.Schema) (any, error) {
 
 func (d *decoder) list(elem *connect.Schema) ([]any, error) {
 	list := []any{}
-	err := d.array(func() error {
+	err := d.Array(func() error {
 		v, err := d.value(elem)
 		list = append(list, v)
 		return err
@@ -227,16 +229,17 @@ func (d *decoder) list(elem *connect.Schema) ([]any, error) {
 
 func (d *decoder) stringMap(elem *connect.Schema) (map[string]any, error) {
 	m := map[string]any{}
-	return m, d.object(func(name string) (err error) {
+	err := d.Object(func(name string) (err error) {
 		m[name], err = d.value(elem)
 		return err
 	})
+	return m, err
 }
 
 func (d *decoder) entries(s *connect.Schema) (any, error) {
 	entries := connect.Map{}
-	pair := &connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{{Name: "key", Schema: s.Key}, {Name: "value", Schema: s.Elem}}}
-	err := d.array(func() error {
+	pair := &connect.Schema{Kind: connect.KindStruct, Fields: values.EntryFields(s)}
+	err := d.Array(func() error {
 		e, err := d.entry(pair)
 		entries = append(entries, connect.MapEntry{Key: e.Values[0], Value: e.Values[1]})
 		return err
@@ -249,10 +252,10 @@ func (d *decoder) entry(pair *connect.Schema) (connect.Struct, error) {
 		return d.fields(pair)
 	}
 	e, n := connect.NewStruct(pair), 0
-	err := d.array(func() (err error) {
+	err := d.Array(func() (err error) {
 		n++
 		if n > 2 {
-			return d.skip()
+			return d.Skip()
 		}
 		e.Values[n-1], err = d.value(pair.Fields[n-1].Schema)
 		return err
@@ -268,16 +271,17 @@ func (d *decoder) fields(s *connect.Schema) (connect.Struct, error) {
 	if err := d.spend(len(s.Fields)); err != nil {
 		return v, err
 	}
-	err := d.object(func(name string) (err error) {
+	err := d.Object(func(name string) (err error) {
 		i++
-		if i == len(s.Fields) || s.Fields[i].Name != name { // members mostly come in the order of the fields
+		// Members mostly come in the order of the fields, which saves the search.
+		if i == len(s.Fields) || s.Fields[i].Name != name {
 			i = s.Index(name)
 		}
 		switch {
 		case i < 0 && d.exact:
 			return errNoMember
 		case i < 0:
-			return d.skip()
+			return d.Skip()
 		}
 		if v.Values[i], err = d.value(s.Fields[i].Schema); err != nil {
 			return values.InField(name, err)
@@ -301,19 +305,34 @@ var errNoMember = errors.New("the value fits no alternative of its schema")
 
 // union takes the first alternative that keeps all of the value, or else the first that fits.
 func (d *decoder) union(s *connect.Schema) (any, error) {
-	start, strict := d.scanner, d.exact
-	defer func() { d.exact = strict }()
-	for d.exact = true; ; d.exact = false {
-		for i, f := range s.Fields {
-			if member, err := d.value(f.Schema); err == nil {
-				v := connect.NewStruct(s)
-				v.Values[i] = member
-				return v, nil
-			}
-			d.scanner = start
-		}
-		if d.exact == strict {
-			return nil, errNoMember
-		}
+	wasExact := d.exact
+	defer func() { d.exact = wasExact }()
+	d.exact = true
+	if v, ok := d.firstFit(s); ok {
+		return v, nil
 	}
+	if wasExact {
+		// An enclosing union is still looking for an alternative that keeps everything.
+		return nil, errNoMember
+	}
+	d.exact = false
+	if v, ok := d.firstFit(s); ok {
+		return v, nil
+	}
+	return nil, errNoMember
+}
+
+// firstFit leaves the scanner where it was if no alternative fits.
+func (d *decoder) firstFit(union *connect.Schema) (connect.Struct, bool) {
+	start := d.scanner
+	for i, f := range union.Fields {
+		member, err := d.value(f.Schema)
+		if err == nil {
+			v := connect.NewStruct(union)
+			v.Values[i] = member
+			return v, true
+		}
+		d.scanner = start
+	}
+	return connect.Struct{}, false
 }

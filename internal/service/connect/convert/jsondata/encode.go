@@ -8,11 +8,10 @@ import (
 	"fmt"
 	"math"
 	"strconv"
-	"strings"
 	"time"
-	"unicode/utf8"
 
 	"gregor/connect"
+	"gregor/internal/base/jsontext"
 	"gregor/internal/service/connect/convert/values"
 )
 
@@ -41,7 +40,7 @@ func (f Format) append(dst []byte, s *connect.Schema, v any, depth int) (_ []byt
 	}
 	switch x := v.(type) {
 	case string:
-		return AppendString(dst, x), nil
+		return jsontext.AppendQuoted(dst, x), nil
 	case []any:
 		return f.appendList(dst, s.Elem, x, depth+1)
 	case map[string]any:
@@ -75,7 +74,7 @@ func appendScalar(dst []byte, v any) ([]byte, error) {
 		return values.AppendText(dst, v), nil
 	case float32, float64:
 		if f, _ := values.Float(v); math.IsNaN(f) || math.IsInf(f, 0) {
-			return AppendString(dst, values.Literal(v)), nil
+			return jsontext.AppendQuoted(dst, values.Literal(v)), nil
 		}
 		return values.AppendText(dst, v), nil
 	case []byte:
@@ -104,7 +103,7 @@ func (f Format) appendList(dst []byte, elem *connect.Schema, list []any, depth i
 }
 
 func (f Format) appendMember(dst []byte, name string, s *connect.Schema, v any, depth int) ([]byte, error) {
-	dst, err := f.append(append(AppendString(dst, name), ':'), s, v, depth)
+	dst, err := f.append(append(jsontext.AppendQuoted(dst, name), ':'), s, v, depth)
 	if err != nil {
 		return nil, values.InField(name, err)
 	}
@@ -164,43 +163,4 @@ func (f Format) appendStruct(dst []byte, s *connect.Schema, v connect.Struct, de
 		}
 	}
 	return append(dst, '}'), nil
-}
-
-// AppendString writes text as a JSON string. Bytes that are not UTF-8 become U+FFFD.
-func AppendString(dst []byte, text string) []byte {
-	dst = append(dst, '"')
-	for {
-		n := plainPrefix(text)
-		dst, text = append(dst, text[:n]...), text[n:]
-		if text == "" {
-			return append(dst, '"')
-		}
-		r, size := utf8.DecodeRuneInString(text)
-		if r >= utf8.RuneSelf {
-			dst = utf8.AppendRune(dst, r)
-		} else if i := strings.IndexByte(escaped, text[0]); i >= 0 {
-			dst = append(dst, '\\', escapeLetters[i])
-		} else {
-			dst = fmt.Appendf(dst, `\u%04X`, r)
-		}
-		text = text[size:]
-	}
-}
-
-// plainPrefix returns the number of ASCII bytes at the start of text that need no escape.
-func plainPrefix(text string) int {
-	const ones = 0x0101010101010101
-	n := 0
-	for ; n+8 <= len(text); n += 8 {
-		b := text[n : n+8]
-		x := uint64(b[0]) | uint64(b[1])<<8 | uint64(b[2])<<16 | uint64(b[3])<<24 | uint64(b[4])<<32 | uint64(b[5])<<40 | uint64(b[6])<<48 | uint64(b[7])<<56
-		// A subtraction sets a high bit if one of the eight bytes is a control character, a quote or a backslash.
-		if (x|(x-ones*' ')|((x^ones*'"')-ones)|((x^ones*'\\')-ones))&(ones*0x80) != 0 {
-			break
-		}
-	}
-	for n < len(text) && text[n]-' ' < utf8.RuneSelf-' ' && text[n] != '"' && text[n] != '\\' {
-		n++
-	}
-	return n
 }

@@ -43,11 +43,8 @@ func (e *Envelope) Append(dst []byte, d connect.Data) ([]byte, error) {
 
 // Decode reads data with its schema.
 func (e *Envelope) Decode(text string) (connect.Data, error) {
-	if e.lastPrefix != "" && strings.HasPrefix(text, e.lastPrefix) {
-		d := decoder{scanner: scanner{text: text, pos: len(e.lastPrefix), depth: 1}, Format: e.Format}
-		if v, err := d.value(e.lastSchema); err == nil && d.accept('}') && d.end() == nil {
-			return connect.Data{Schema: e.lastSchema, Value: v}, nil
-		}
+	if d, ok := e.decodeWithLastSchema(text); ok {
+		return d, nil
 	}
 	schemaText, payload, prefix, err := splitEnvelope(text)
 	if err != nil {
@@ -62,21 +59,36 @@ func (e *Envelope) Decode(text string) (connect.Data, error) {
 	return connect.Data{Schema: schema, Value: v}, err
 }
 
+// decodeWithLastSchema leaves all errors to the general path, which words them for the whole envelope.
+func (e *Envelope) decodeWithLastSchema(text string) (connect.Data, bool) {
+	if e.lastPrefix == "" || !strings.HasPrefix(text, e.lastPrefix) {
+		return connect.Data{}, false
+	}
+	d := decoder{scanner: newScanner(text), Format: e.Format}
+	d.Pos = len(e.lastPrefix)
+	d.Depth = 1
+	v, err := d.value(e.lastSchema)
+	if err != nil || !d.Accept('}') || !d.AtEnd() {
+		return connect.Data{}, false
+	}
+	return connect.Data{Schema: e.lastSchema, Value: v}, true
+}
+
 // splitEnvelope also returns all text before the payload, if that includes the schema.
 func splitEnvelope(text string) (schema, payload, prefix string, err error) {
-	s := scanner{text: text}
-	if s.peek() != '{' {
+	s := newScanner(text)
+	if s.Peek() != '{' {
 		return "", "", "", errNoEnvelope
 	}
-	err = s.object(func(name string) (err error) {
+	err = s.Object(func(name string) (err error) {
 		switch {
 		case name == "schema" && schema == "":
-			schema, err = s.raw()
+			schema, err = s.Raw()
 		case name == "payload" && payload == "":
 			if schema != "" {
-				prefix = text[:s.pos]
+				prefix = text[:s.Pos]
 			}
-			payload, err = s.raw()
+			payload, err = s.Raw()
 		default:
 			err = errNoEnvelope
 		}
@@ -88,7 +100,7 @@ func splitEnvelope(text string) (schema, payload, prefix string, err error) {
 	case schema == "" || payload == "":
 		return "", "", "", errNoEnvelope
 	}
-	return schema, payload, prefix, s.end()
+	return schema, payload, prefix, s.End()
 }
 
 // typeNames is indexed by connect.Kind.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gregor/connect"
+	"gregor/internal/base/jsontext"
 	"gregor/internal/service/connect/convert/values"
 )
 
@@ -95,19 +96,19 @@ func (o *Object) SetParams(name string, params map[string]string) {
 
 // ParseDocument reads JSON as Object, []any, string, json.Number, bool and nil.
 func ParseDocument(text string) (any, error) {
-	d := decoder{scanner: scanner{text: text}}
+	d := decoder{scanner: newScanner(text)}
 	v, err := d.document()
 	if err != nil {
 		return nil, err
 	}
-	return v, d.end()
+	return v, d.End()
 }
 
 func (d *decoder) document() (any, error) {
-	switch d.peek() {
+	switch d.Peek() {
 	case '{':
 		o := Object{}
-		err := d.object(func(name string) error {
+		err := d.Object(func(name string) error {
 			v, err := d.document()
 			o = append(o, Member{name, v})
 			return err
@@ -115,7 +116,7 @@ func (d *decoder) document() (any, error) {
 		return o, err
 	case '[':
 		list := []any{}
-		err := d.array(func() error {
+		err := d.Array(func() error {
 			v, err := d.document()
 			list = append(list, v)
 			return err
@@ -124,7 +125,7 @@ func (d *decoder) document() (any, error) {
 	case '"', 't', 'f', 'n':
 		return d.value(nil)
 	}
-	text, _, err := d.number("a value")
+	text, _, err := d.Number("a value")
 	return json.Number(text), err
 }
 
@@ -136,7 +137,9 @@ func appendDocument(dst []byte, v any) []byte {
 	case Object:
 		dst = append(dst, '{')
 		for i, m := range v {
-			dst = appendDocument(append(AppendString(comma(dst, i), m.Name), ':'), m.Value)
+			dst = jsontext.AppendQuoted(comma(dst, i), m.Name)
+			dst = append(dst, ':')
+			dst = appendDocument(dst, m.Value)
 		}
 		return append(dst, '}')
 	case []any:
@@ -146,7 +149,7 @@ func appendDocument(dst []byte, v any) []byte {
 		}
 		return append(dst, ']')
 	case string:
-		return AppendString(dst, v)
+		return jsontext.AppendQuoted(dst, v)
 	case Raw:
 		return append(dst, v...)
 	}

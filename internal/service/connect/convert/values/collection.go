@@ -7,13 +7,14 @@ import (
 	"slices"
 
 	"gregor/connect"
+	"gregor/internal/base/jsontext"
 )
 
 // MaxDepth is how deeply values and schemas may be nested.
 const MaxDepth = 500
 
 // ErrTooDeep refuses a value or a schema beyond MaxDepth.
-var ErrTooDeep = fmt.Errorf("nested more than %d levels deep", MaxDepth)
+var ErrTooDeep error = jsontext.DepthError(MaxDepth)
 
 // InField adds the name of a field to an error, unless that would repeat it hundreds of times.
 func InField(name string, err error) error {
@@ -48,6 +49,11 @@ func Entries(v any) connect.Map {
 		}
 	}
 	return entries
+}
+
+// EntryFields returns the fields of a struct that stands for one entry of a map with the schema s.
+func EntryFields(s *connect.Schema) []connect.Field {
+	return []connect.Field{{Name: "key", Schema: s.Key}, {Name: "value", Schema: s.Elem}}
 }
 
 // FromEntries returns entries in the Go type of a map with the schema s.
