@@ -52,7 +52,10 @@ type patternProperty struct {
 }
 
 func newJSONNode(kinds jsonKind) *jsonNode {
-	return &jsonNode{kinds: kinds, length: anyCount, itemCount: anyCount, propertyCount: anyCount, containsCount: countRange{1, anyCount.most}}
+	return &jsonNode{
+		kinds: kinds, length: anyCount, itemCount: anyCount, propertyCount: anyCount,
+		containsCount: countRange{1, anyCount.most},
+	}
 }
 
 // jsonResource is a document, or a part of one that has its own $id.
@@ -118,7 +121,10 @@ func (c *jsonCompiler) addResource(base *url.URL, draft int, document any) *json
 			draft = number
 		}
 	}
-	r := &jsonResource{base, draft, document, map[string]*jsonNode{}, map[string]*jsonNode{}}
+	r := &jsonResource{
+		base: base, draft: draft, document: document,
+		anchors: map[string]*jsonNode{}, dynamicAnchors: map[string]*jsonNode{},
+	}
 	c.resources[base.String()] = r
 	return r
 }
@@ -158,7 +164,9 @@ func (c *jsonCompiler) compile(v any, r *jsonResource) *jsonNode {
 	address := reflect.ValueOf(object).Pointer()
 	if c.nodes[address] == nil {
 		n := newJSONNode(kindAny)
-		n.resource, c.nodes[address] = r, n
+		n.resource = r
+		// The node is known before its keywords are read, because they may lead back to it.
+		c.nodes[address] = n
 		keywords{c, object, n}.read()
 	}
 	return c.nodes[address]

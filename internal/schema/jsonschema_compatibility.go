@@ -118,7 +118,8 @@ func (c jsonComparison) values(reader *jsonNode, w conjunction, enum map[string]
 	writer.allOf = w.nodes
 	defer func() { c.budget = validator.budget }()
 	for text := range sorted(enum) {
-		if v, err := scanJSON(nil, []byte(text)); err != nil || validator.check(writer, v, nil) == nil && validator.check(reader, v, nil) != nil {
+		v, err := scanJSON(nil, []byte(text))
+		if err != nil || validator.check(writer, v, nil) == nil && validator.check(reader, v, nil) != nil {
 			return problemf("ENUM_ARRAY_NARROWED", "the reader does not accept the writer's value %.100s", text)
 		}
 	}
@@ -188,9 +189,11 @@ func (c jsonComparison) union(branches []*jsonNode, w conjunction) (closest prob
 		if c.all(branch).kinds&w.kinds == 0 {
 			continue
 		}
-		if found := c.compare(branch, w); found == nil {
+		found := c.compare(branch, w)
+		if found == nil {
 			return nil
-		} else if closest == nil || len(found) < len(closest) {
+		}
+		if closest == nil || len(found) < len(closest) {
 			closest = found
 		}
 	}
@@ -259,14 +262,22 @@ func (c jsonComparison) arrays(reader *jsonNode, w conjunction) problems {
 	if reader.uniqueItems && !w.some(func(n *jsonNode) bool { return n.uniqueItems }) {
 		found.addf("UNIQUE_ITEMS_ADDED", "only the reader requires unique items")
 	}
-	contains := func(n *jsonNode) bool {
-		return n.contains != nil && compareCounts("", reader.containsCount, n.containsCount) == nil && c.includes(reader.contains, n.contains) == nil &&
-			(reader.containsCount.most == anyCount.most || c.includes(n.contains, reader.contains) == nil)
-	}
-	if reader.contains != nil && !w.some(contains) {
+	if reader.contains != nil && !w.some(func(n *jsonNode) bool { return c.impliesContains(reader, n) }) {
 		found.addf("CONTAINS_CHANGED", `the reader's "contains" does not follow from the writer's`)
 	}
 	return found
+}
+
+// impliesContains reports whether the "contains" of a reader follows from that of a writer.
+func (c jsonComparison) impliesContains(reader, writer *jsonNode) bool {
+	if writer.contains == nil || compareCounts("", reader.containsCount, writer.containsCount) != nil {
+		return false
+	}
+	if c.includes(reader.contains, writer.contains) != nil {
+		return false
+	}
+	// With a maximum, the reader must also count no item that the writer does not.
+	return reader.containsCount.most == anyCount.most || c.includes(writer.contains, reader.contains) == nil
 }
 
 // applied returns all schemas that n may apply to the value itself. What they
@@ -275,7 +286,9 @@ func (c jsonComparison) applied(n *jsonNode) conjunction {
 	all := c.all(n)
 	for i := 0; i < len(all.nodes); i++ {
 		n := all.nodes[i]
-		all = c.extend(all, slices.Concat(n.anyOf, n.oneOf, []*jsonNode{n.condition, n.then, n.otherwise}, slices.Collect(maps.Values(n.dependencies)))...)
+		conditional := []*jsonNode{n.condition, n.then, n.otherwise}
+		dependent := slices.Collect(maps.Values(n.dependencies))
+		all = c.extend(all, slices.Concat(n.anyOf, n.oneOf, conditional, dependent)...)
 	}
 	return all
 }

@@ -35,7 +35,8 @@ func (k keywords) since(draft int) bool { return k.n.resource.draft >= draft }
 func (k keywords) read() {
 	_, k.n.hasDefault = k.object["default"]
 	ref, hasRef := keyword[string](k, "$ref", "a string")
-	onlyRef := hasRef && !k.since(2019) // older drafts ignore the keywords beside $ref
+	// Older drafts ignore the keywords beside $ref.
+	onlyRef := hasRef && !k.since(2019)
 	if !onlyRef {
 		k.readIdentifiers()
 	}
@@ -207,9 +208,14 @@ func (k keywords) readDependencies(name string) {
 
 func (k keywords) readCombinators() {
 	n := k.n
-	n.allOf, n.anyOf, n.oneOf, n.not = k.schemaList("allOf"), k.schemaList("anyOf"), k.schemaList("oneOf"), k.subschema("not")
+	n.allOf = k.schemaList("allOf")
+	n.anyOf = k.schemaList("anyOf")
+	n.oneOf = k.schemaList("oneOf")
+	n.not = k.subschema("not")
 	if k.since(7) {
-		n.condition, n.then, n.otherwise = k.subschema("if"), k.subschema("then"), k.subschema("else")
+		n.condition = k.subschema("if")
+		n.then = k.subschema("then")
+		n.otherwise = k.subschema("else")
 	}
 	name := "$recursiveRef"
 	if k.since(2020) {

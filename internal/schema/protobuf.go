@@ -96,7 +96,11 @@ func protobufFile(path, text string) (result protocompile.SearchResult, err erro
 func decodeDescriptor(text string) *descriptorpb.FileDescriptorProto {
 	file := new(descriptorpb.FileDescriptorProto)
 	b, err := base64.StdEncoding.DecodeString(text)
-	if err != nil || (proto.UnmarshalOptions{RecursionLimit: maxDepth}).Unmarshal(b, file) != nil || len(file.ProtoReflect().GetUnknown()) > 0 {
+	if err != nil {
+		return nil
+	}
+	err = proto.UnmarshalOptions{RecursionLimit: maxDepth}.Unmarshal(b, file)
+	if err != nil || len(file.ProtoReflect().GetUnknown()) > 0 {
 		return nil
 	}
 	return file

@@ -190,8 +190,11 @@ func TestWireFormat(t *testing.T) {
 	for prefix, indexes := range map[string][]int{"\x00\x00\x00\x01\x02\x00": {0}, "\x00\x00\x00\x01\x02\x04\x02\x00": {1, 0}} {
 		e, err := ReadEnvelope([]byte(prefix+"data"), nil)
 		read, payload, _ := e.Open(s)
-		if got := s.AppendPrefix(nil, 258, indexes); string(got) != prefix || e.ID != 258 || s.Name(read) != s.Name(indexes) || string(payload) != "data" {
-			t.Errorf("%v: wrote %q, read %v %v %q, %v", indexes, got, e, read, payload, err)
+		if got := s.AppendPrefix(nil, 258, indexes); string(got) != prefix {
+			t.Errorf("prefix of %v = %q, want %q", indexes, got, prefix)
+		}
+		if e.ID != 258 || s.Name(read) != s.Name(indexes) || string(payload) != "data" {
+			t.Errorf(`read id %d, indexes %v and %q, %v; want 258, %v and "data"`, e.ID, read, payload, err, indexes)
 		}
 	}
 }

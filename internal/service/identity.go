@@ -47,7 +47,7 @@ func (p Identity) Client() acl.Client {
 	return acl.Client{Principal: p.Principal, Host: p.Host, Groups: p.Groups}
 }
 
-// Key is equal for persons who may share a Kafka client.
+// Key is equal for identities that may share a Kafka client.
 type Key [sha256.Size]byte
 
 // Key returns the key of p.
@@ -85,7 +85,8 @@ func WithIdentity(ctx context.Context, p Identity) context.Context {
 	return context.WithValue(ctx, identityKey{}, p)
 }
 
-// IdentityOf returns who has sent a request. The Principal is "" if nobody is known; such a person has no rights.
+// IdentityOf returns who has sent a request. If that is not known, the Principal is "",
+// which has no rights.
 func IdentityOf(ctx context.Context) Identity {
 	p, _ := ctx.Value(identityKey{}).(Identity)
 	return p

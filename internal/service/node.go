@@ -64,12 +64,12 @@ func (e *Env) Dialer(p Identity) DialFunc {
 	return dialer(e.Node, p)
 }
 
-var errNobody = errors.New("the request has no principal")
+var errNoPrincipal = errors.New("the request has no principal")
 
 func dialer(n Node, p Identity) DialFunc {
 	return func(ctx context.Context, _, addr string) (net.Conn, error) {
 		if p.Principal == "" {
-			return nil, errNobody
+			return nil, errNoPrincipal
 		}
 		return n.Dial(ctx, addr, p.Client())
 	}
@@ -77,9 +77,10 @@ func dialer(n Node, p Identity) DialFunc {
 
 // ownCluster is the cluster of a Node.
 type ownCluster struct {
-	node      Node
-	clientID  string
-	passwords cache[acl.Client] // SCRAM takes milliseconds, and HTTP sends the password with each request
+	node     Node
+	clientID string
+	// passwords are cached because SCRAM takes milliseconds, and HTTP sends the password with each request.
+	passwords cache[acl.Client]
 }
 
 func (o *ownCluster) ClientOptions(p Identity) ([]kgo.Opt, error) {

@@ -61,7 +61,8 @@ type Env struct {
 	set *Set // nil: there are no siblings
 }
 
-// Self is the service itself. Beside a broker it has all rights; apart, those of its client properties.
+// Self is the service itself. Beside a broker it has all rights. A standalone service has those of
+// its client properties.
 func (e *Env) Self() Identity {
 	return Identity{Principal: acl.ServicePrefix + e.Name, Host: "127.0.0.1"}
 }

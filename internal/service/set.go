@@ -17,7 +17,8 @@ import (
 
 // Set has the services in the process of a broker.
 //
-// Concurrency: one goroutine starts and stops; handlers is read by all.
+// One goroutine calls Start for each service and then Stop. Only handlers is shared: the services read it
+// in Sibling, also while later ones start. Each service that can fail has a goroutine that ends with Stop.
 type Set struct {
 	node     Node
 	log      *slog.Logger
@@ -103,12 +104,12 @@ func (e *Env) Sibling(name string, p Identity) (url string, client *http.Client,
 
 // inMemory is an http.RoundTripper that calls a handler. It does not stream responses.
 type inMemory struct {
-	handler http.Handler
-	person  Identity
+	handler  http.Handler
+	identity Identity
 }
 
 func (m *inMemory) RoundTrip(r *http.Request) (*http.Response, error) {
-	in := r.Clone(WithIdentity(r.Context(), m.person))
+	in := r.Clone(WithIdentity(r.Context(), m.identity))
 	in.RequestURI, in.RemoteAddr = r.URL.RequestURI(), "127.0.0.1:0"
 	in.URL.Scheme, in.URL.Host = "", ""
 	if in.Body == nil {

@@ -12,16 +12,15 @@ import (
 	"gregor/internal/config"
 )
 
-// Settings are the properties of a service. An empty value counts as unset.
+// Settings are what the operator has written for a service, unchecked. Properties.Read checks them and
+// adds the defaults. An empty value counts as unset.
 type Settings map[string]string
 
 // Text returns a value without the spaces around it.
 func (s Settings) Text(name string) string { return strings.TrimSpace(s[name]) }
 
 // List returns a value that is separated by commas.
-func (s Settings) List(name string) []string {
-	return slices.DeleteFunc(config.SplitList(s.Text(name)), func(item string) bool { return item == "" })
-}
+func (s Settings) List(name string) []string { return splitList(s[name]) }
 
 // Int returns a number of at least least.
 func (s Settings) Int(name string, byDefault, least int) (int, error) {

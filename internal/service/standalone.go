@@ -29,7 +29,7 @@ import (
 )
 
 // ErrNoCredentials is the error of ClientOptions for a client certificate, which cannot be passed on.
-var ErrNoCredentials = errors.New("a service that runs apart from the brokers cannot act for a client certificate: log in with a password or a token")
+var ErrNoCredentials = errors.New("a standalone service cannot act for a client certificate: log in with a password or a token")
 
 // Standalone returns the environment of a service in a process of its own, for any Kafka cluster. properties are
 // those of the service's own clients. It does not connect. log may be nil.
@@ -39,7 +39,11 @@ func Standalone(name string, settings, properties map[string]string, log *slog.L
 	if err != nil {
 		return nil, err
 	}
-	c := &remoteCluster{own: own, superUsers: strings.Split(settings["super.users"], ";"), subjectClaim: cmp.Or(settings["sasl.oauthbearer.sub.claim.name"], "sub")}
+	c := &remoteCluster{
+		own:          own,
+		superUsers:   strings.Split(settings["super.users"], ";"),
+		subjectClaim: cmp.Or(settings["sasl.oauthbearer.sub.claim.name"], "sub"),
+	}
 	if transport, ok := strings.CutPrefix(strings.ToUpper(p["security.protocol"]), "SASL_"); ok {
 		c.mechanism = strings.ToUpper(Settings(p).Text("sasl.mechanism"))
 		p["security.protocol"] = transport
@@ -52,7 +56,7 @@ func Standalone(name string, settings, properties map[string]string, log *slog.L
 	return &Env{Cluster: c, Name: name, Settings: settings, Log: cmp.Or(log, slog.New(slog.DiscardHandler)), Metrics: metrics}, nil
 }
 
-// remoteCluster acts for a person by logging in at the brokers with that person's credentials. Clients that
+// remoteCluster acts for an identity by logging in at the brokers with its credentials. Clients that
 // need not log in act as the service.
 type remoteCluster struct {
 	own          []kgo.Opt
@@ -105,7 +109,8 @@ func (c *remoteCluster) Login(ctx context.Context, with Credentials) (Identity, 
 		p.Principal, p.Expires = c.claims(with.Token)
 	}
 	expired := !p.Expires.IsZero() && time.Now().After(p.Expires)
-	if !c.LoginRequired() || expired || with.Token == "" && (with.User == "" || with.Password == "") {
+	incomplete := with.Token == "" && (with.User == "" || with.Password == "")
+	if !c.LoginRequired() || expired || incomplete {
 		return Identity{}, ErrLogin
 	}
 	p.credentials = &with
@@ -125,9 +130,11 @@ func (c *remoteCluster) Login(ctx context.Context, with Credentials) (Identity, 
 }
 
 func refusesLogin(err error) bool {
-	// franz-go has no type for the challenge by which OAUTHBEARER refuses a token.
-	return errors.Is(err, kerr.SaslAuthenticationFailed) || errors.Is(err, kerr.UnsupportedSaslMechanism) ||
-		err != nil && strings.Contains(err.Error(), "oauth")
+	if errors.Is(err, kerr.SaslAuthenticationFailed) || errors.Is(err, kerr.UnsupportedSaslMechanism) {
+		return true
+	}
+	// Style exception: franz-go has no type for the challenge by which OAUTHBEARER refuses a token.
+	return err != nil && strings.Contains(err.Error(), "oauth")
 }
 
 // claims reads a token without checking it, which the brokers do. A token that is no JWT is its own principal.

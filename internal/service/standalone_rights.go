@@ -28,8 +28,8 @@ func (c *remoteCluster) May(ctx context.Context, p Identity, t acl.ResourceType,
 		rules, err := c.rules.get(Key{}, func() (*acl.Rules, error) { return c.readRules(ctx) })
 		return err == nil && rules.Of(p.Principal, p.Host, p.Groups...).May(t, op, name), err
 	}
-	person := p.Key()
-	allowed, err := c.operations.get(keyOf(string(person[:]), string(rune(t)), name), func() (bits int32, err error) {
+	identity := p.Key()
+	allowed, err := c.operations.get(keyOf(string(identity[:]), string(rune(t)), name), func() (bits int32, err error) {
 		err = c.as(ctx, p, func(ctx context.Context, cl *kgo.Client) (err error) {
 			bits, err = authorizedOperations(ctx, cl, t, name)
 			return err
@@ -48,7 +48,8 @@ func authorizedOperations(ctx context.Context, cl *kgo.Client, t acl.ResourceTyp
 		}
 		return resp.ClusterAuthorizedOperations, nil
 	case acl.Topic:
-		resp, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}, IncludeTopicAuthorizedOperations: true}).RequestWith(ctx, cl)
+		req := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}, IncludeTopicAuthorizedOperations: true}
+		resp, err := req.RequestWith(ctx, cl)
 		if err != nil || len(resp.Topics) != 1 {
 			return 0, err
 		}
@@ -71,7 +72,8 @@ func (c *remoteCluster) readRules(ctx context.Context) (*acl.Rules, error) {
 	var entries []acl.Entry
 	err := c.as(ctx, Anonymous(""), func(ctx context.Context, cl *kgo.Client) error {
 		all, err := client.DescribeACLs(ctx, cl, client.ACLFilter{
-			Type: kmsg.ACLResourceTypeAny, Pattern: kmsg.ACLResourcePatternTypeAny, Operation: kmsg.ACLOperationAny, Permission: kmsg.ACLPermissionTypeAny,
+			Type: kmsg.ACLResourceTypeAny, Pattern: kmsg.ACLResourcePatternTypeAny,
+			Operation: kmsg.ACLOperationAny, Permission: kmsg.ACLPermissionTypeAny,
 		})
 		for _, a := range all {
 			entries = append(entries, acl.Entry{

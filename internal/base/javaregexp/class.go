@@ -10,7 +10,7 @@ import (
 	"unicode"
 )
 
-// set is a set of characters: ranges in order, apart from each other. Java's
+// set is a set of characters: sorted ranges that do not overlap. Java's
 // classes can be joined, intersected and nested, which .NET's cannot, so they
 // are worked out here.
 type set [][2]rune
@@ -159,7 +159,9 @@ func (p *parser) cases(s set) set {
 // class reads what follows an opening bracket, up to the closing one.
 func (p *parser) class() (set, error) {
 	negated := p.take("^")
-	all, part, begun := everything, set(nil), false
+	all := everything
+	var part set
+	begun := false
 	for {
 		p.skip()
 		if !p.more() {

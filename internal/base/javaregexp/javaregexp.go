@@ -2,7 +2,9 @@
 
 // Package javaregexp matches Java's regular expressions (those of
 // java.util.regex.Pattern), which Kafka's tools take for topics. Go's own have
-// no look-around, no back references and no possessive quantifiers.
+// no look-around, no back references and no possessive quantifiers, and no Go
+// library reads Java's syntax: each gives some of its escapes and classes
+// another meaning, and would select other topics without an error.
 //
 // An expression is translated once into the syntax of regexp2, which has all
 // of these in the .NET form: parse.go reads the structure, class.go what stands

@@ -64,7 +64,8 @@ func (s *scanner) scan(p part, numberFollows bool) (ok bool) {
 	case 'E':
 		return s.name('u', 1, "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
 	case 'M', 'L':
-		return s.name('M', 1, "January", "February", "March", "April", "May", "June", "July", "August", "September", "October", "November", "December")
+		return s.name('M', 1, "January", "February", "March", "April", "May", "June",
+			"July", "August", "September", "October", "November", "December")
 	}
 	return s.zone()
 }

@@ -2,6 +2,10 @@
 
 // Package javatime formats and parses times by the patterns of Java's
 // SimpleDateFormat and of Joda-Time, in US English and the Gregorian calendar.
+//
+// It does not use the layouts of package time, or a library that translates a
+// pattern into one. A layout cannot quote text, so a literal 1 or Jan would become
+// a field, and it does not parse as leniently as Java does.
 package javatime
 
 import (

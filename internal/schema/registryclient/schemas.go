@@ -141,7 +141,7 @@ func (c *Client) fetch(ctx context.Context, method, path string, in any, e Entry
 	if err != nil {
 		return Registered{}, fmt.Errorf("schema %d: %w", e.ID, err)
 	}
-	return Registered{parsed, e.ID, e.Subject, e.Version}, nil
+	return Registered{Schema: parsed, ID: e.ID, Subject: e.Subject, Version: e.Version}, nil
 }
 
 type query struct {

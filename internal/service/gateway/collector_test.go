@@ -40,7 +40,8 @@ func gzipped(s string) string {
 
 func TestEvents(t *testing.T) {
 	b, c := collectorWith(t, "key=session", "origins=HTTPS://Shop.example:443/", "gpc=drop")
-	c.with("Origin: https://shop.example", "User-Agent: a\"b\xff", "X-Forwarded-For: 192.0.2.7", "Content-Type: text/plain").want(view, `{"session":"s\u0031"}`, 204)
+	c.with("Origin: https://shop.example", "User-Agent: a\"b\xff", "X-Forwarded-For: 192.0.2.7", "Content-Type: text/plain").
+		want(view, `{"session":"s\u0031"}`, 204)
 	c.want(view, utf16("[ {\"n\": [1,\r\n 2]}, {} ]"), 204)
 	c.with("Content-Encoding: gzip").want(view, gzipped("\uFEFF"+`{"\u005fcollector":{"id":"mine","ip":"forged"}}`+"\r\n\r\n"+`{"_collector":{"id":"b"},"n":3}`), 204)
 	_, err := gif.Decode(strings.NewReader(c.want("GET /events/view.gif?a=1&a=2&b=%22", "", 200)))
@@ -60,7 +61,8 @@ func TestEvents(t *testing.T) {
 	for _, other := range []string{"POST /events/views", "POST /v1/logs", "GET /metrics", "GET /topics"} {
 		c.want(other, `{}`, 404)
 	}
-	wantStored(t, b, "views", 6, `s1={"session":"s\u0031","_collector":`, `"ip":"127.0.0.0","user_agent":"a\"b`+"\ufffd"+`","origin":"https://shop.example"}}`,
+	wantStored(t, b, "views", 6, `s1={"session":"s\u0031","_collector":`,
+		`"ip":"127.0.0.0","user_agent":"a\"b`+"\ufffd"+`","origin":"https://shop.example"}}`,
 		`={"n":[1,2],"_c`, `={"_collector":{"id":"mine","received_at"`, `={"n":3,"_collector":{"id":"b","r`, `={"a":["1","2"],"b":"\"",`)
 	if first := stored(t, b, "views")[0]; !regexp.MustCompile(`"id":"\w{8}-\w{4}-7\w{3}-[89ab]\w{3}-\w{12}"`).MatchString(first) {
 		t.Errorf("no UUID of version 7: %s", first)
@@ -139,10 +141,20 @@ func TestPushedData(t *testing.T) {
 
 func TestBadSettingsAreNamed(t *testing.T) {
 	for setting, want := range map[string]string{
-		"gregor.events.topics=": "nothing to collect", "gregor.events.topics=a:b,a:c": "repeats", `gregor.events.topics="a:b"`: "cannot be",
-		"gregor.events.origins=shop.example": "not an origin", "gregor.events.proxies=lb": "not an address", "gregor.events.ip=half": "truncated",
-		"gregor.events.schemas=a:s": "--with registry", "gregor.events.max.bytes=1MB": "whole number", "listeners=8082": "HOST:PORT",
-		"listeners=https://127.0.0.1:0": "certificate", "producer.acks=2": "acks", "gregor.gateway.peers=b:8082": "peers", "ssl.client.auth=true": "truststore",
+		"gregor.events.topics=":              "nothing to collect",
+		"gregor.events.topics=a:b,a:c":       "repeats",
+		`gregor.events.topics="a:b"`:         "cannot be",
+		"gregor.events.origins=shop.example": "not an origin",
+		"gregor.events.proxies=lb":           "not an address",
+		"gregor.events.ip=half":              "truncated",
+		"gregor.events.schemas=a:s":          "--with registry",
+		"gregor.events.max.bytes=1MB":        "gregor.events.max.bytes: Not a number",
+		"listeners=8082":                     "HOST:PORT",
+		"listeners=https://127.0.0.1:0":      "certificate",
+		"producer.acks=2":                    "acks",
+		"consumer.isolation.level=all":       "consumer.isolation.level",
+		"gregor.gateway.peers=b:8082":        "peers",
+		"ssl.client.auth=true":               "truststore",
 	} {
 		name, value, _ := strings.Cut(setting, "=")
 		settings := map[string]string{"listeners": "127.0.0.1:0", "gregor.events.listener": "127.0.0.1:0", "gregor.events.topics": "a"}

@@ -23,9 +23,9 @@ import (
 )
 
 const (
-	jsonV2   = "Content-Type: application/vnd.kafka.json.v2+json"
-	cluster  = "/v3/clusters/-"
-	patience = time.Minute
+	jsonV2      = "Content-Type: application/vnd.kafka.json.v2+json"
+	cluster     = "/v3/clusters/-"
+	testTimeout = time.Minute
 )
 
 func options(settings ...string) []brokertest.Option {
@@ -50,7 +50,7 @@ func start(t *testing.T, env *service.Env, service service.Start) caller {
 	t.Helper()
 	r, err := service(t.Context(), env)
 	check(t, err)
-	c := caller{t: t, url: r.URLs[0], client: &http.Client{Transport: &http.Transport{}, Timeout: patience}}
+	c := caller{t: t, url: r.URLs[0], client: &http.Client{Transport: &http.Transport{}, Timeout: testTimeout}}
 	t.Cleanup(func() {
 		c.client.CloseIdleConnections()
 		check(t, r.Stop(context.Background()))
@@ -126,7 +126,7 @@ func (c caller) want(request, body string, status int, parts ...string) string {
 // await repeats a request until its response has a part.
 func (c caller) await(request, body, part string) string {
 	c.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(testTimeout); ; time.Sleep(20 * time.Millisecond) {
 		_, text := c.do(request, body)
 		if strings.Contains(text, part) {
 			return text
@@ -151,10 +151,11 @@ func hasInOrder(text string, parts ...string) bool {
 // stored returns key=value of all records in partition 0.
 func stored(t *testing.T, b *brokertest.Broker, topic string) (records []string) {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().At(0)}}))
+	start := map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().At(0)}}
+	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.ConsumePartitions(start))
 	check(t, err)
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	ends, err := kadm.NewClient(cl).ListEndOffsets(ctx, topic)
 	check(t, err)
@@ -180,7 +181,7 @@ func utf16(ascii string) string {
 
 func eventually(t *testing.T, condition func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); !condition(); time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(testTimeout); !condition(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("timed out")
 		}

@@ -16,8 +16,11 @@ import (
 
 // Start starts the REST proxy, unless listeners is none, and the collector if it has a listener.
 func Start(ctx context.Context, env *service.Env) (*service.Running, error) {
-	forProxy, forEvents := *env, *env
-	forProxy.Settings, forEvents.Settings, forEvents.Name = service.Settings{}, service.Settings{}, "events"
+	forProxy := *env
+	forProxy.Settings = service.Settings{}
+	forEvents := *env
+	forEvents.Name = "events"
+	forEvents.Settings = service.Settings{}
 	for name, value := range env.Settings {
 		if strings.HasPrefix(name, events.Prefix) {
 			forEvents.Settings[name] = value
@@ -26,9 +29,12 @@ func Start(ctx context.Context, env *service.Env) (*service.Running, error) {
 		}
 	}
 	collector, err := events.Start(ctx, &forEvents)
+	if err != nil {
+		return nil, err
+	}
 	switch onlyCollector := env.Settings.Text("listeners") == "none"; {
-	case err != nil || onlyCollector && collector != nil:
-		return collector, err
+	case onlyCollector && collector != nil:
+		return collector, nil
 	case onlyCollector:
 		return nil, errors.New("listeners=none needs " + events.Prefix + "listener")
 	case collector == nil:

@@ -245,7 +245,10 @@ func TestAdministration(t *testing.T) {
 	c.want("PUT "+cluster+"/topics/t/configs/retention.ms", `{"value":"`+strings.Repeat("1", 40_000)+`"}`, 400)
 	c.want("PUT "+cluster+"/broker-configs/log.retention.ms", `{"value":"77"}`, 204)
 	c.want("GET "+cluster+"/brokers/1/configs/log.retention.ms", "", 200, `"77"`)
-	for _, missing := range []string{"/topics/u", "/topics/u/configs", "/topics/t/partitions/2", "/brokers/2", "/brokers/x/configs", "/consumer-groups/g", "/consumer-groups/g/lags", "/x"} {
+	for _, missing := range []string{
+		"/topics/u", "/topics/u/configs", "/topics/t/partitions/2", "/brokers/2", "/brokers/x/configs",
+		"/consumer-groups/g", "/consumer-groups/g/lags", "/x",
+	} {
 		c.want("GET "+cluster+missing, "", 404, "error_code")
 	}
 

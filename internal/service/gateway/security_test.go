@@ -41,7 +41,8 @@ func TestSecureServer(t *testing.T) {
 	b.Topic("t", 1)
 	users := kadm.NewClient(b.User("admin"))
 	setPassword := func(user, password string) {
-		_, err := users.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{{User: user, Mechanism: kadm.ScramSha512, Iterations: 4096, Password: password}})
+		credential := kadm.UpsertSCRAM{User: user, Mechanism: kadm.ScramSha512, Iterations: 4096, Password: password}
+		_, err := users.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{credential})
 		check(t, err)
 	}
 	setPassword("ann", "first")
@@ -96,7 +97,8 @@ func startNodes(t *testing.T, settings []string) (nodes []*node.Node) {
 	started := make(chan error, 3)
 	for i := range 3 {
 		s, err := config.Load(config.Options{Overrides: append([]string{
-			fmt.Sprint("node.id=", i+1), "listeners=PLAINTEXT://" + addrs[3+i] + ",CONTROLLER://" + addrs[i], "controller.listener.names=CONTROLLER",
+			fmt.Sprint("node.id=", i+1), "listeners=PLAINTEXT://" + addrs[3+i] + ",CONTROLLER://" + addrs[i],
+			"controller.listener.names=CONTROLLER",
 			fmt.Sprintf("controller.quorum.voters=1@%s,2@%s,3@%s", addrs[0], addrs[1], addrs[2]), "log.dirs=/data", "gregor.http.listener=none",
 			"offsets.topic.num.partitions=1",
 		}, settings...)})
@@ -114,7 +116,7 @@ func startNodes(t *testing.T, settings []string) (nodes []*node.Node) {
 	return nodes
 }
 
-// Each broker applies the ACLs of a person who has only shown a certificate to one gateway.
+// Each broker applies the ACLs of a user who has only shown a certificate to one gateway.
 func TestThreeNodes(t *testing.T) {
 	t.Parallel()
 	authority, issuer := certstest.New(t, "ca"), oauthtest.New(t)
@@ -172,8 +174,10 @@ func TestApartPassesCredentialsOn(t *testing.T) {
 	issuer := oauthtest.New(t)
 	b := brokertest.Start(t, options(saslSettings(issuer)...)...)
 	inside := startProxy(t, b)
-	env, err := service.Standalone("gateway", map[string]string{"listeners": "127.0.0.1:0", "gregor.gateway.peers": inside.url}, map[string]string{
-		"bootstrap.servers": b.Addr(), "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.jaas.config": plainLogin + ";",
+	settings := map[string]string{"listeners": "127.0.0.1:0", "gregor.gateway.peers": inside.url}
+	env, err := service.Standalone("gateway", settings, map[string]string{
+		"bootstrap.servers": b.Addr(), "security.protocol": "SASL_PLAINTEXT",
+		"sasl.mechanism": "PLAIN", "sasl.jaas.config": plainLogin + ";",
 	}, nil)
 	check(t, err)
 	c := start(t, env, gateway.Start)

@@ -10,19 +10,19 @@ import (
 	"gregor/internal/service"
 )
 
-// forwardedHeader has the person for whom another node sends a request, signed by that node for one
-// service, method and URI.
+// forwardedHeader has the identity for which another node sends a request, signed by that node for one
+// service, method and URI. Its name and the JSON of forwardedToken are shared with nodes of earlier releases.
 const forwardedHeader = "Gregor-Forwarded-Person"
 
 // forwardedValidity allows for clocks that differ.
 const forwardedValidity = 5 * time.Minute
 
 type forwardedToken struct {
-	Person service.Identity
-	Until  time.Time
+	Identity service.Identity `json:"Person"`
+	Until    time.Time
 }
 
-// Client returns a client for the same service on other nodes. A request is sent as the person of its
+// Client returns a client for the same service on other nodes. A request is sent as the identity of its
 // context, so its URL must come from the cluster, never from a user.
 func (s *Server) Client() *http.Client {
 	return &http.Client{
@@ -54,11 +54,11 @@ func (s *Server) purpose(r *http.Request) string {
 	return s.env.Name + " " + r.Method + " " + r.URL.RequestURI()
 }
 
-func (s *Server) forwardedPerson(r *http.Request) (service.Identity, *Error) {
+func (s *Server) forwardedIdentity(r *http.Request) (service.Identity, *Error) {
 	var token forwardedToken
 	data, err := s.env.Node.Verify(r.Context(), s.purpose(r), r.Header.Get(forwardedHeader))
 	if err != nil || json.Unmarshal(data, &token) != nil || time.Now().After(token.Until) {
 		return service.Identity{}, Errorf(http.StatusUnauthorized, "The signature of the forwarding node cannot be verified, or has expired")
 	}
-	return token.Person, nil
+	return token.Identity, nil
 }

@@ -3,7 +3,6 @@
 package httpd
 
 import (
-	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -11,27 +10,28 @@ import (
 	"gregor/internal/service"
 )
 
-// guarded refuses what another site's page could send, and passes on the rest with its person.
+// guarded refuses what another site's page could send, and passes on the rest with its identity.
 func (s *Server) guarded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
-		refusal := s.checkSite(w.Header(), r)
-		if refusal == nil && IsPreflight(r) {
+		if refusal := s.checkSite(w.Header(), r); refusal != nil {
+			s.refuse(w, refusal)
+			return
+		}
+		if IsPreflight(r) {
 			s.answerPreflight(w)
 			return
 		}
-		var person service.Identity
-		if refusal == nil {
-			person, refusal = s.identify(r)
-		}
-		if refusal == nil {
-			refusal = s.checkBody(r)
-		}
+		identity, refusal := s.identify(r)
 		if refusal != nil {
 			s.refuse(w, refusal)
 			return
 		}
-		r = r.WithContext(service.WithIdentity(r.Context(), person))
+		if refusal := s.checkBody(r); refusal != nil {
+			s.refuse(w, refusal)
+			return
+		}
+		r = r.WithContext(service.WithIdentity(r.Context(), identity))
 		if s.options.MaxBody > 0 && r.Body != http.NoBody {
 			r.Body = http.MaxBytesReader(w, r.Body, s.options.MaxBody)
 		}
@@ -72,14 +72,13 @@ func (s *Server) checkSite(response http.Header, r *http.Request) *Error {
 	return nil
 }
 
-// allowedMethods has the default of Kafka's RestServerConfig.
 func (s *Server) allowedMethods() string {
-	return strings.ToUpper(cmp.Or(s.settings.Text("access.control.allow.methods"), "GET,POST,HEAD"))
+	return strings.ToUpper(s.values.Text("access.control.allow.methods"))
 }
 
 func (s *Server) answerPreflight(w http.ResponseWriter) {
 	w.Header().Set("Access-Control-Allow-Methods", s.allowedMethods())
-	w.Header().Set("Access-Control-Allow-Headers", cmp.Or(s.settings.Text("access.control.allow.headers"), "Accept,Authorization,Content-Type,X-Requested-With"))
+	w.Header().Set("Access-Control-Allow-Headers", s.values.Text("access.control.allow.headers"))
 	w.Header().Set("Access-Control-Max-Age", "1800")
 	w.WriteHeader(http.StatusNoContent)
 }

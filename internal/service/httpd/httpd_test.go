@@ -49,7 +49,9 @@ func status(s *Server, r *http.Request) int {
 }
 
 func TestOtherSitesAreRefused(t *testing.T) {
-	s := serve(t, service.Settings{"gregor.login": "none", "gregor.hosts": "API.example", "access.control.allow.origin": "https://*.shop.example"})
+	s := serve(t, service.Settings{
+		"gregor.login": "none", "gregor.hosts": "API.example", "access.control.allow.origin": "https://*.shop.example",
+	})
 	for _, c := range []struct {
 		method, header, body string
 		want                 int

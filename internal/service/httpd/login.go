@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/config"
 	"gregor/internal/security/acl"
 	"gregor/internal/security/certs"
@@ -25,9 +26,11 @@ const (
 )
 
 func (s *Server) loginRequired() bool {
-	// Apart, a client without a certificate would act as the service, and so have more rights than one with.
+	// In a standalone service a client without a certificate would act as the service, and so have more
+	// rights than a client with one.
 	asksCertificate := s.env.Node == nil && s.stores.settings.ClientAuth != config.NoClientAuth
-	return s.login == "required" || s.login == "auto" && (asksCertificate || s.env.LoginRequired())
+	login := s.values.Choice("gregor.login")
+	return login == "required" || login == "auto" && (asksCertificate || s.env.LoginRequired())
 }
 
 // identify returns who has sent a request.
@@ -40,12 +43,12 @@ func (s *Server) identify(r *http.Request) (service.Identity, *Error) {
 		return service.Anonymous(host), nil
 	}
 	if s.env.Node != nil && r.Header.Get(forwardedHeader) != "" {
-		return s.forwardedPerson(r)
+		return s.forwardedIdentity(r)
 	}
 	c, given := s.credentials(r)
 	c.Host = host
 	switch {
-	case given && s.login != "none":
+	case given && s.values.Choice("gregor.login") != "none":
 		return s.logIn(r, c)
 	case s.loginRequired():
 		return service.Identity{}, Errorf(http.StatusUnauthorized, "Log in with a user of the cluster (Basic), a token (Bearer) or a client certificate")
@@ -63,7 +66,7 @@ func (s *Server) credentials(r *http.Request) (c service.Credentials, given bool
 		return c, true
 	}
 	if r.Header.Get(forwardedHeader) != "" {
-		return c, false // the certificate is that of the forwarding node, not of its client
+		return c, false // The certificate is that of the forwarding node, not of its client.
 	}
 	return s.Certificate(r)
 }
@@ -88,7 +91,7 @@ func (s *Server) logIn(r *http.Request, c service.Credentials) (service.Identity
 	switch {
 	case errors.Is(err, service.ErrLogin):
 		s.failures.Take(key, time.Now())
-		time.Sleep(failureDelay)
+		_ = wait.Sleep(r.Context(), failureDelay) // A client that has gone need not be delayed.
 		return p, Errorf(http.StatusUnauthorized, "Login failed: %v", err)
 	case err != nil:
 		s.env.Log.Warn("a login cannot be checked", "error", err)
@@ -97,7 +100,7 @@ func (s *Server) logIn(r *http.Request, c service.Credentials) (service.Identity
 	return p, nil
 }
 
-// Allow tells whether the person of a request may do an operation. If not, it has written the response.
+// Allow tells whether the sender of a request may do an operation. If not, it has written the response.
 func (s *Server) Allow(w http.ResponseWriter, r *http.Request, t acl.ResourceType, op acl.Operation, name string) bool {
 	p := service.IdentityOf(r.Context())
 	allowed, err := s.env.May(r.Context(), p, t, op, name)

@@ -58,17 +58,19 @@ const (
 func IsSetting(name string) bool { return Properties.Has(name) }
 
 // Server is the HTTP server of a service.
+//
+// The order of calls is Listen, Serve and Close; Close may also follow Listen directly. The other methods
+// may be called by any goroutine after Listen.
 type Server struct {
-	env      *service.Env
-	options  Options
-	settings service.Settings
+	env     *service.Env
+	options Options
+	values  service.Values
 
 	listeners []net.Listener
 	urls      []url.URL
 	stores    *stores
 	hosts     Hosts
 	origins   Origins
-	login     string // gregor.login
 	failures  *Rates[[2]string]
 	transport *http.Transport
 
@@ -78,21 +80,21 @@ type Server struct {
 
 // Listen binds the listeners. Connections wait until Serve.
 func Listen(env *service.Env, o Options) (*Server, error) {
-	o.Setting, o.MaxBody = cmp.Or(o.Setting, "listeners"), cmp.Or(o.MaxBody, 8<<20)
+	o.Setting = cmp.Or(o.Setting, "listeners")
+	o.MaxBody = cmp.Or(o.MaxBody, 8<<20)
 	if o.Error == nil {
 		o.Error = WriteError
 	}
-	s := &Server{env: env, options: o, settings: env.Settings.Below(o.Prefix), failures: NewRates[[2]string](failuresPerSecond, failureBurst)}
+	s := &Server{env: env, options: o, failures: NewRates[[2]string](failuresPerSecond, failureBurst)}
 	s.http = &http.Server{
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: cmp.Or(o.BodyTimeout, 30*time.Second), IdleTimeout: idleTimeout,
 		MaxHeaderBytes: maxHeaderBytes, ErrorLog: slog.NewLogLogger(env.Log.Handler(), slog.LevelDebug),
 	}
-	connections, err := s.configure()
-	if err != nil {
+	if err := s.configure(env.Settings.Below(o.Prefix)); err != nil {
 		return nil, err
 	}
 	for address := range strings.SplitSeq(cmp.Or(env.Settings.Text(o.Setting), o.Default), ",") {
-		if err := s.bind(strings.TrimSpace(address), connections); err != nil {
+		if err := s.bind(strings.TrimSpace(address)); err != nil {
 			s.closeListeners()
 			return nil, fmt.Errorf("%s: %w", env.SettingName(o.Setting), err)
 		}
@@ -105,16 +107,16 @@ func Listen(env *service.Env, o Options) (*Server, error) {
 	return s, nil
 }
 
-func (s *Server) configure() (connections int, err error) {
-	var errs [4]error
-	connections, errs[0] = s.settings.Int("max.connections", 10_000, 1)
-	s.login, errs[1] = s.settings.Choice("gregor.login", "auto", "required", "none")
-	s.origins, errs[2] = ParseOrigins(s.settings, "access.control.allow.origin")
-	s.stores, errs[3] = openStores(s.env, s.settings)
-	return connections, errors.Join(errs[:]...)
+// configure reports all wrong settings at once.
+func (s *Server) configure(settings service.Settings) error {
+	var badValues, badOrigins, badStores error
+	s.values, badValues = Properties.Read(settings)
+	s.origins, badOrigins = ParseOrigins(settings, "access.control.allow.origin")
+	s.stores, badStores = openStores(s.env, settings)
+	return errors.Join(badValues, badOrigins, badStores)
 }
 
-func (s *Server) bind(address string, connections int) error {
+func (s *Server) bind(address string) error {
 	if !strings.Contains(address, "://") {
 		address = "http://" + address
 	}
@@ -130,7 +132,7 @@ func (s *Server) bind(address string, connections int) error {
 		return err
 	}
 	bound := l.Addr().(*net.TCPAddr)
-	l = netutil.LimitListener(timedListener{l}, connections)
+	l = netutil.LimitListener(timedListener{l}, s.values.Int("max.connections"))
 	if u.Scheme == "https" {
 		l = tls.NewListener(l, &tls.Config{GetConfigForClient: s.stores.server})
 	}
@@ -144,7 +146,7 @@ func (s *Server) settingName(name string) string { return s.env.SettingName(s.op
 
 // ownNames returns the host names that the settings give to this server.
 func (s *Server) ownNames() []string {
-	names := append(s.settings.List("gregor.hosts"), s.settings.Text("rest.advertised.host.name"), s.settings.Text("host.name"))
+	names := append(s.values.List("gregor.hosts"), s.values.Text("rest.advertised.host.name"), s.values.Text("host.name"))
 	for _, u := range s.urls {
 		names = append(names, u.Hostname())
 	}
@@ -167,16 +169,16 @@ func (s *Server) URLs() []string {
 
 // Advertised returns the URL at which other nodes reach this one, without a slash at its end.
 func (s *Server) Advertised() string {
-	scheme := strings.ToLower(s.settings.Text("rest.advertised.listener"))
+	scheme := strings.ToLower(s.values.Text("rest.advertised.listener"))
 	u := s.urls[max(0, slices.IndexFunc(s.urls, func(u url.URL) bool { return u.Scheme == scheme }))]
-	host := cmp.Or(s.settings.Text("rest.advertised.host.name"), s.settings.Text("host.name"), u.Hostname())
+	host := cmp.Or(s.values.Text("rest.advertised.host.name"), s.values.Text("host.name"), u.Hostname())
 	if net.ParseIP(host).IsUnspecified() {
 		host, _ = os.Hostname()
 		if s.env.Node != nil {
 			host, _, _ = net.SplitHostPort(s.env.Node.Bootstrap())
 		}
 	}
-	return u.Scheme + "://" + net.JoinHostPort(host, cmp.Or(s.settings.Text("rest.advertised.port"), u.Port()))
+	return u.Scheme + "://" + net.JoinHostPort(host, cmp.Or(s.values.Text("rest.advertised.port"), u.Port()))
 }
 
 // Serve begins to serve requests, and returns.

@@ -47,15 +47,8 @@ func openStores(env *service.Env, settings service.Settings) (*stores, error) {
 	if env.Node != nil {
 		inherit(&t, env.Node)
 	}
-	// Confluent's services have the second name, and true for required.
-	for _, name := range []string{"ssl.client.auth", "ssl.client.authentication"} {
-		choice, err := settings.Choice(name, "none", "requested", "required", "true", "false")
-		if err != nil {
-			return nil, err
-		}
-		if settings.Text(name) != "" {
-			t.ClientAuth = map[string]config.ClientAuth{"requested": config.ClientAuthRequested, "required": config.ClientAuthRequired, "true": config.ClientAuthRequired}[choice]
-		}
+	if err := readClientAuth(&t, settings); err != nil {
+		return nil, err
 	}
 	if t.ClientAuth != config.NoClientAuth && !t.TrustStore.Given() {
 		return nil, errors.New("ssl.client.auth needs ssl.truststore.location: otherwise any public authority could name users")
@@ -66,6 +59,32 @@ func openStores(env *service.Env, settings service.Settings) (*stores, error) {
 	}
 	s.endpoint, err = certs.New(t)
 	return s, err
+}
+
+var clientAuthChoices = config.OneOf("none", "requested", "required", "true", "false")
+
+// clientAuthProperties has the name of Confluent's services too, which write true for required. The later one decides.
+var clientAuthProperties = service.Properties{
+	{Name: "ssl.client.auth", Type: config.String, Valid: clientAuthChoices},
+	{Name: "ssl.client.authentication", Type: config.String, Valid: clientAuthChoices},
+}
+
+func readClientAuth(t *config.TLS, settings service.Settings) error {
+	values, err := clientAuthProperties.Read(settings)
+	if err != nil {
+		return err
+	}
+	for _, p := range clientAuthProperties {
+		switch values.Choice(p.Name) {
+		case "none", "false":
+			t.ClientAuth = config.NoClientAuth
+		case "requested":
+			t.ClientAuth = config.ClientAuthRequested
+		case "required", "true":
+			t.ClientAuth = config.ClientAuthRequired
+		}
+	}
+	return nil
 }
 
 // inherit fills in what is unset from the broker's first client listener with TLS.
@@ -104,7 +123,8 @@ func (s *stores) current() *certs.Endpoint {
 func (s *stores) server(*tls.ClientHelloInfo) (*tls.Config, error) {
 	c := s.current().Server().Clone()
 	c.NextProtos = []string{"h2", "http/1.1"}
-	c.SessionTicketsDisabled = c.ClientAuth != tls.NoClientCert // a ticket would outlive a change of the trust store
+	// A ticket would outlive a change of the trust store.
+	c.SessionTicketsDisabled = c.ClientAuth != tls.NoClientCert
 	return c, nil
 }
 

@@ -62,12 +62,13 @@ func fixed(size int) schema.Source {
 func TestForwardingAndTakeover(t *testing.T) {
 	t.Parallel()
 	b, ctx := brokertest.Start(t), t.Context()
-	apart := func() *service.Env {
-		return must(service.Standalone("registry", nil, ClientProperties(service.Settings{"kafkastore.bootstrap.servers": "PLAINTEXT://" + b.Addr()}), nil))
+	standalone := func() *service.Env {
+		settings := service.Settings{"kafkastore.bootstrap.servers": "PLAINTEXT://" + b.Addr()}
+		return must(service.Standalone("registry", nil, ClientProperties(settings), nil))
 	}
-	follower, _ := start(t, apart(), "leader.eligibility", "false")
+	follower, _ := start(t, standalone(), "leader.eligibility", "false")
 	for id := 1; id <= 3; id++ {
-		_, stop := start(t, apart())
+		_, stop := start(t, standalone())
 		if got := must(connect(follower).Register(ctx, fmt.Sprint("s", id), fixed(id), false)); got.ID != id {
 			t.Errorf("id %d, want %d", got.ID, id)
 		}
@@ -85,7 +86,8 @@ func TestWritersFenceEachOther(t *testing.T) {
 	b, ctx := brokertest.Start(t), t.Context()
 	address, _ := start(t, envOf(b))
 	must(connect(address).Register(ctx, "a", fixed(1), false))
-	other := must(kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.TransactionalID("schema-registry"), kgo.DefaultProduceTopic(store.DefaultTopic)))
+	other := must(kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.TransactionalID("schema-registry"),
+		kgo.DefaultProduceTopic(store.DefaultTopic)))
 	defer other.Close()
 	record := kgo.KeyStringRecord(`{"keytype":"SCHEMA","subject":"zombie","version":1,"magic":1}`, `{"id":2,"schema":"\"int\""}`)
 	must(0, cmp.Or(other.BeginTransaction(), other.ProduceSync(ctx, record).FirstErr()))
@@ -131,14 +133,21 @@ func TestLoginsAndACLsAreThoseOfTheCluster(t *testing.T) {
 	t.Parallel()
 	b, ctx := brokertest.Start(t, brokertest.Secure()), t.Context()
 	admin := kadm.NewClient(b.User("admin"))
-	must(admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{{User: "ann", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: "secret"}}))
-	must(admin.CreateACLs(ctx, kadm.NewACLs().Allow("User:ann").Topics("orders").Operations(kadm.OpWrite).ResourcePatternType(kadm.ACLPatternLiteral)))
+	ann := kadm.UpsertSCRAM{User: "ann", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: "secret"}
+	must(admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{ann}))
+	write := kadm.NewACLs().Allow("User:ann").Topics("orders").Operations(kadm.OpWrite).ResourcePatternType(kadm.ACLPatternLiteral)
+	must(admin.CreateACLs(ctx, write))
 	start(t, envOf(b))
 	follower, _ := start(t, envOf(b), "leader.eligibility", "false")
-	for _, c := range [][3]string{{"", "orders-value", "error 401"}, {"ann:wrong@", "orders-value", "error 401"}, {"ann:secret@", "other-value", "error 40301"}, {"ann:secret@", "orders-value", "<nil>"}} {
+	for _, c := range [][3]string{
+		{"", "orders-value", "error 401"},
+		{"ann:wrong@", "orders-value", "error 401"},
+		{"ann:secret@", "other-value", "error 40301"},
+		{"ann:secret@", "orders-value", "<nil>"},
+	} {
 		_, err := connect(strings.Replace(follower, "//", "//"+c[0], 1)).Register(ctx, c[1], fixed(1), false)
 		if !strings.Contains(fmt.Sprint(err), c[2]) {
-			t.Errorf("%v: %v", c, err)
+			t.Errorf("%q registers %s: error %v, want %s", c[0], c[1], err, c[2])
 		}
 	}
 }

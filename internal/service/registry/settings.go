@@ -5,13 +5,11 @@ package registry
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"maps"
 	"math"
-	"slices"
 	"strings"
-	"time"
 
+	"gregor/internal/config"
 	"gregor/internal/service"
 	"gregor/internal/service/httpd"
 	"gregor/internal/service/registry/store"
@@ -20,12 +18,25 @@ import (
 
 const topicSetting = "kafkastore.topic"
 
-// settingNames are those of Confluent's registry, including older ones.
-var settingNames = []string{
-	topicSetting, "kafkastore.topic.replication.factor", "schema.registry.group.id", "leader.eligibility", "master.eligibility",
-	"schema.compatibility.level", "avro.compatibility.level", "mode.mutability", "kafkagroup.session.timeout.ms", "kafkagroup.heartbeat.interval.ms",
-	"debug", // in every sample file; without effect
+// properties are those of Confluent's registry, including their older names.
+var properties = service.Properties{
+	{Name: topicSetting, Type: config.String, Default: store.DefaultTopic, Doc: "The topic that holds the schemas."},
+	{Name: "kafkastore.topic.replication.factor", Type: config.Int, Valid: config.AtLeast(1), Doc: "The replicas of a new topic; by default three, or as many as there are brokers."},
+	{Name: "schema.registry.group.id", Type: config.String, Default: "schema-registry", Doc: "The group that elects the writer, and its transactional id."},
+	{Name: "leader.eligibility", Type: config.Boolean, Default: "true", Doc: "Whether this instance may become the writer."},
+	{Name: "master.eligibility", Type: config.Boolean, Default: "true", Doc: "The older name of leader.eligibility."},
+	{Name: "schema.compatibility.level", Type: config.String, Valid: config.OneOf(subjects.Levels...), Doc: "The level of subjects without one of their own."},
+	{Name: "avro.compatibility.level", Type: config.String, Default: subjects.Levels[0], Valid: config.OneOf(subjects.Levels...), Doc: "The older name of schema.compatibility.level."},
+	{Name: "mode.mutability", Type: config.Boolean, Default: "true", Doc: "Whether modes may be changed."},
+	{Name: "kafkagroup.session.timeout.ms", Type: config.Int, Default: "10000", Valid: config.AtLeast(1), Doc: "The time after which a silent writer is replaced."},
+	{Name: "kafkagroup.heartbeat.interval.ms", Type: config.Int, Default: "1000", Valid: config.AtLeast(1), Doc: "The time between heartbeats."},
+	{Name: "debug", Type: config.String, Standing: config.NoEffect, Doc: "It is in every sample file."},
 }
+
+// clientProperties tell a standalone registry how to reach the brokers.
+var clientProperties = service.Properties{{Name: "bootstrap.servers"}, {Name: "security.protocol"}, {Name: "sasl.*"}, {Name: "ssl.*"}}
+
+const clientPrefix = "kafkastore."
 
 type settings struct {
 	store      store.Config
@@ -34,58 +45,50 @@ type settings struct {
 }
 
 func readSettings(env *service.Env) (settings, error) {
-	env.WarnUnknown(settingNames, func(name string) bool {
-		return httpd.IsSetting(name) || env.Node == nil && (isClientProperty(name) || strings.HasPrefix(name, "config.providers"))
-	})
-	var errs []error
-	number := func(name string, byDefault int) int {
-		n, err := env.Settings.Int(name, byDefault, 1)
-		errs = append(errs, err)
-		return n
+	known := []service.Properties{properties, httpd.Properties}
+	if env.Node == nil {
+		known = append(known, clientProperties.Prefixed(clientPrefix), service.Properties{{Name: "config.providers*"}})
 	}
-	enabled := func(name string) bool {
-		value, err := env.Settings.Choice(name, "true", "false")
-		errs = append(errs, err)
-		return value == "true"
+	env.WarnOfUnknown(known...)
+	v, err := properties.Read(env.Settings)
+	if err != nil {
+		return settings{}, err
 	}
-	text := env.Settings.Text
 	s := settings{
 		store: store.Config{
-			Topic: cmp.Or(text(topicSetting), store.DefaultTopic), Replicas: min(number("kafkastore.topic.replication.factor", 0), math.MaxInt16), Log: env.Log,
-			DefaultLevel: strings.ToUpper(cmp.Or(text("schema.compatibility.level"), text("avro.compatibility.level"), subjects.Levels[0])),
+			Topic:        v.Text(topicSetting),
+			Replicas:     min(v.Int("kafkastore.topic.replication.factor"), math.MaxInt16),
+			DefaultLevel: strings.ToUpper(cmp.Or(v.Text("schema.compatibility.level"), v.Text("avro.compatibility.level"))),
+			Log:          env.Log,
 		},
 		membership: store.Membership{
-			Group: cmp.Or(text("schema.registry.group.id"), "schema-registry"), Eligible: enabled("leader.eligibility") && enabled("master.eligibility"),
-			SessionTimeout:    time.Duration(number("kafkagroup.session.timeout.ms", 10_000)) * time.Millisecond,
-			HeartbeatInterval: time.Duration(number("kafkagroup.heartbeat.interval.ms", 1000)) * time.Millisecond,
+			Group:             v.Text("schema.registry.group.id"),
+			Eligible:          v.Bool("leader.eligibility") && v.Bool("master.eligibility"),
+			SessionTimeout:    v.Millis("kafkagroup.session.timeout.ms"),
+			HeartbeatInterval: v.Millis("kafkagroup.heartbeat.interval.ms"),
 		},
-		fixedMode: !enabled("mode.mutability"),
-	}
-	if !slices.Contains(subjects.Levels, s.store.DefaultLevel) {
-		errs = append(errs, fmt.Errorf("schema.compatibility.level=%s: expected one of %s", s.store.DefaultLevel, strings.Join(subjects.Levels, ", ")))
+		fixedMode: !v.Bool("mode.mutability"),
 	}
 	if s.membership.HeartbeatInterval >= s.membership.SessionTimeout {
-		errs = append(errs, errors.New("kafkagroup.heartbeat.interval.ms must be less than kafkagroup.session.timeout.ms"))
+		return settings{}, errors.New("kafkagroup.heartbeat.interval.ms must be less than kafkagroup.session.timeout.ms")
 	}
-	return s, errors.Join(errs...)
+	return s, nil
 }
 
-func isClientProperty(name string) bool {
-	return slices.ContainsFunc([]string{"bootstrap.servers", "security.protocol", "sasl.", "ssl."}, func(prefix string) bool {
-		return strings.HasPrefix(name, "kafkastore."+prefix)
-	})
-}
-
-// ClientProperties returns the Kafka client properties among the settings of a registry that runs apart.
+// ClientProperties returns the Kafka client properties among the settings of a standalone registry.
 func ClientProperties(s service.Settings) map[string]string {
-	properties := s.Below("kafkastore.")
-	maps.DeleteFunc(properties, func(name, _ string) bool { return !isClientProperty("kafkastore." + name) })
-	servers := properties.List("bootstrap.servers")
+	client := s.Below(clientPrefix)
+	maps.DeleteFunc(client, func(name, _ string) bool { return !clientProperties.Has(name) })
+	servers := client.List("bootstrap.servers")
 	for i, server := range servers {
+		// Confluent's registry allows the protocol before each address.
 		if protocol, address, ok := strings.Cut(server, "://"); ok {
-			servers[i], properties["security.protocol"] = address, cmp.Or(properties["security.protocol"], protocol)
+			servers[i] = address
+			client["security.protocol"] = cmp.Or(client["security.protocol"], protocol)
 		}
-		properties["bootstrap.servers"] = strings.Join(servers, ",")
 	}
-	return properties
+	if len(servers) > 0 {
+		client["bootstrap.servers"] = strings.Join(servers, ",")
+	}
+	return client
 }

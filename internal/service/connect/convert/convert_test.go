@@ -108,8 +108,9 @@ func TestJSONKeepsGeneratedData(t *testing.T) {
 func TestHeadersKeepTheirText(t *testing.T) {
 	c := simpleHeader{}
 	for text, kind := range map[string]string{
-		"7": "int8", "70000": "int32", "1.5": "float32", "0.1234567891": "float64", "1.50": "bytes", "true": "boolean", "2024-02-29": "int32",
-		"[1,300]": "array", `{"a":"b"}`: "map", "007": "string", "10:30": "string", "12e3": "string", `[1,"a"]`: "string", "null": "string", "": "string",
+		"7": "int8", "70000": "int32", "1.5": "float32", "0.1234567891": "float64", "1.50": "bytes",
+		"true": "boolean", "2024-02-29": "int32", "[1,300]": "array", `{"a":"b"}`: "map",
+		"007": "string", "10:30": "string", "12e3": "string", `[1,"a"]`: "string", "null": "string", "": "string",
 	} {
 		d := must(c.Decode("t", nil, []byte(text)))
 		expect(t, text, d.Schema.Kind.String()+" "+string(must(c.Encode("t", nil, d))), kind+" "+text)

@@ -30,7 +30,10 @@ type jsonConverter struct {
 
 func newJSON(c connect.Config) (_ connect.Converter, err error) {
 	j := &jsonConverter{withSchemas: c.Bool("schemas.enable")}
-	j.envelope.Format = jsondata.Format{NumericDecimals: c.String("decimal.format") == "NUMERIC", KeepNull: !c.Bool("replace.null.with.default")}
+	j.envelope.Format = jsondata.Format{
+		NumericDecimals: c.String("decimal.format") == "NUMERIC",
+		KeepNull:        !c.Bool("replace.null.with.default"),
+	}
 	if j.withSchemas && c.Has("schema.content") {
 		if j.schema, err = j.envelope.ParseSchema(c.String("schema.content")); err != nil {
 			return nil, connect.InvalidSetting("schema.content", "%v", err)

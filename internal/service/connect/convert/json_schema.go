@@ -20,14 +20,25 @@ func (o Options) jsonSchemaPlugin() connect.Plugin {
 
 func jsonSchemaMapping(c connect.Config) mapping {
 	o := schemadata.Options{
-		Format: jsondata.Format{JSONSchema: true, NumericDecimals: c.String("decimal.format") == "NUMERIC", KeepNull: c.Bool(keepNullSetting)},
-		Closed: !c.Bool("object.additional.properties"), OptionalNonRequired: c.Bool("use.optional.for.nonrequired"),
+		Format: jsondata.Format{
+			JSONSchema:      true,
+			NumericDecimals: c.String("decimal.format") == "NUMERIC",
+			KeepNull:        c.Bool(keepNullSetting),
+		},
+		Closed:              !c.Bool("object.additional.properties"),
+		OptionalNonRequired: c.Bool("use.optional.for.nonrequired"),
 	}
 	validate := c.Bool("json.fail.invalid.schema")
 	return mapping{schema.JSON, o.Describe, func(r registryclient.Registered, _ []int) (codec, error) {
 		s, err := o.Parse(r.Text, r.Imports(), int32(r.Version))
-		j := jsonSchemaCodec{o.Format, r.Schema, s, validate, validate || usesGivenSchema(c)}
-		return codec{j.decode, j.append}, err
+		if err != nil {
+			return codec{}, err
+		}
+		j := jsonSchemaCodec{
+			format: o.Format, registered: r.Schema, schema: s,
+			validateRead: validate, validateWritten: validate || usesGivenSchema(c),
+		}
+		return codec{j.decode, j.append}, nil
 	}}
 }
 
@@ -40,11 +51,13 @@ type jsonSchemaCodec struct {
 
 func (j jsonSchemaCodec) decode(payload []byte) (connect.Data, error) {
 	text, err := jsondata.Text(payload)
-	if err == nil && j.validateRead {
-		err = j.registered.Validate([]byte(text), nil)
-	}
 	if err != nil {
 		return connect.Data{}, err
+	}
+	if j.validateRead {
+		if err := j.registered.Validate([]byte(text), nil); err != nil {
+			return connect.Data{}, err
+		}
 	}
 	v, err := j.format.Decode(text, j.schema)
 	return connect.Data{Schema: j.schema, Value: v}, err

@@ -53,7 +53,8 @@ func TestRegistryConvertersKeepGeneratedData(t *testing.T) {
 			}
 			back := must(c.Decode(topic, nil, b))
 			got, want := datatest.PrintValue(back.Value), datatest.PrintValue(d.Value)
-			if emptyIsNull := strings.NewReplacer("array()", "null", "map()", "null"); format == schema.Protobuf {
+			if format == schema.Protobuf {
+				emptyIsNull := strings.NewReplacer("array()", "null", "map()", "null")
 				got, want = emptyIsNull.Replace(got), emptyIsNull.Replace(want)
 			} else {
 				versioned := *s
@@ -138,16 +139,23 @@ func TestReferencesAndGivenSchemas(t *testing.T) {
 	} {
 		class := registryClasses[format]
 		must(registry.Register(t.Context(), class, schema.Source{Format: format, Text: texts[0]}, false))
-		all := must(registry.Register(t.Context(), class+"-all", schema.Source{Format: format, Text: texts[1], References: []schema.Reference{{Name: "x.Part", Subject: class, Version: 1}}}, false))
+		part := schema.Reference{Name: "x.Part", Subject: class, Version: 1}
+		source := schema.Source{Format: format, Text: texts[1], References: []schema.Reference{part}}
+		all := must(registry.Register(t.Context(), class+"-all", source, false))
 		c := converter(class, url, "auto.register.schemas=false", fmt.Sprint("use.schema.id=", all.ID))
-		for input, want := range map[string]string{`{"p":{}}`: `{"p":{"n":0}}`, `{"p":{"n":"1"}}`: "error: int", `{"p":{"extra":1}}`: "error: extra"} {
+		for input, want := range map[string]string{
+			`{"p":{}}`:          `{"p":{"n":0}}`,
+			`{"p":{"n":"1"}}`:   "error: int",
+			`{"p":{"extra":1}}`: "error: extra",
+		} {
 			expect(t, class+input, roundTrip(c, "t", connect.Data{Value: must(ParseJSON([]byte(input)))}), want)
 		}
 	}
 }
 
 func oneField(name, field string) connect.Data {
-	s := &connect.Schema{Kind: connect.KindStruct, Name: name, Fields: []connect.Field{{Name: field, Schema: &connect.Schema{Kind: connect.KindBool}}}}
+	fields := []connect.Field{{Name: field, Schema: &connect.Schema{Kind: connect.KindBool}}}
+	s := &connect.Schema{Kind: connect.KindStruct, Name: name, Fields: fields}
 	return connect.Data{Schema: s, Value: connect.Struct{Schema: s, Values: []any{true}}}
 }
 
@@ -235,7 +243,8 @@ func BenchmarkConverters(b *testing.B) {
 }
 
 func TestRegistryIsDialedThroughAccess(t *testing.T) {
-	access := connect.Access{Dial: func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("the worker's dialer") }}
-	c := must(New("Avro", map[string]string{"schema.registry.url": registrytest.Start(t)}, Options{Context: connect.WithAccess(t.Context(), access)}))
+	dial := func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("the worker's dialer") }
+	ctx := connect.WithAccess(t.Context(), connect.Access{Dial: dial})
+	c := must(New("Avro", map[string]string{"schema.registry.url": registrytest.Start(t)}, Options{Context: ctx}))
 	expect(t, "dial", roundTrip(c, "t", oneField("R", "a")), "error: the worker's dialer")
 }

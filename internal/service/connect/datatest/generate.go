@@ -40,7 +40,8 @@ func (g Generator) Schema(depth int) *connect.Schema {
 	s := &connect.Schema{Kind: connect.Kind(1 + g.IntN(int(connect.KindBytes)))}
 	switch n := g.IntN(16); {
 	case n < 3:
-		s = Pick(g, connect.DecimalSchema(2), connect.DecimalSchema(9), connect.DateSchema(), connect.TimeSchema(), connect.TimestampSchema())
+		s = Pick(g, connect.DecimalSchema(2), connect.DecimalSchema(9),
+			connect.DateSchema(), connect.TimeSchema(), connect.TimestampSchema())
 	case n < 5:
 		s.Kind = Pick(g, connect.KindString, connect.KindInt64)
 	case depth == 0:
@@ -49,7 +50,8 @@ func (g Generator) Schema(depth int) *connect.Schema {
 	case n == 8:
 		s = &connect.Schema{Kind: connect.KindArray, Elem: g.Schema(depth - 1)}
 	case n == 9:
-		s = &connect.Schema{Kind: connect.KindMap, Key: &connect.Schema{Kind: Pick(g, connect.KindString, connect.KindInt32)}, Elem: g.Schema(depth - 1)}
+		key := &connect.Schema{Kind: Pick(g, connect.KindString, connect.KindInt32)}
+		s = &connect.Schema{Kind: connect.KindMap, Key: key, Elem: g.Schema(depth - 1)}
 	}
 	if g.IntN(4) == 0 && s.Kind < connect.KindArray {
 		s.Default = g.Value(s)
@@ -84,7 +86,9 @@ func (g Generator) Value(s *connect.Schema) any {
 	list, named, numbered := []any{}, map[string]any{}, connect.Map{}
 	for i := range g.Int32N(4) {
 		v := g.Value(s.Elem)
-		list, named[string('a'+i)], numbered = append(list, v), v, append(numbered, connect.MapEntry{Key: i, Value: v})
+		list = append(list, v)
+		named[string('a'+i)] = v
+		numbered = append(numbered, connect.MapEntry{Key: i, Value: v})
 	}
 	switch {
 	case s.Kind == connect.KindArray:
@@ -101,7 +105,8 @@ func (g Generator) integer() int64 {
 
 func (g Generator) scalar(k connect.Kind) any {
 	f := Pick(g, 0, 1, 0.001, 1.5e-4, 1e7, 1e10, -3e9, 1e30, float64(g.IntN(20000)-10000)/8)
-	text := Pick(g, "", "x", "12", "-7", "+300", " 5", "1.5", "1e3", "2f", "inf", "TRUE", "2024-02-29", "say \"ü\"\\/\n\t\x01€, and then some")
+	text := Pick(g, "", "x", "12", "-7", "+300", " 5", "1.5", "1e3", "2f", "inf", "TRUE", "2024-02-29",
+		"say \"ü\"\\/\n\t\x01€, and then some")
 	switch k {
 	case connect.KindFloat32:
 		return float32(f)

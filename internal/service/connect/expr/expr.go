@@ -3,6 +3,11 @@
 // Package expr evaluates expressions about a record, for the transform Expr and
 // the console's filter. docs/guide/connect/expressions.md describes the language.
 // It has no loops and no side effects.
+//
+// It is not a library, because Connect needs the schema of a result before there
+// is a record, and the console needs the paths that a filter reads in order to
+// parse only those. The general languages for Go have neither Connect's structs
+// and decimals nor these rules for null, and would be larger than this package.
 package expr
 
 import (

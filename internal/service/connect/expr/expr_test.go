@@ -59,8 +59,10 @@ func TestEval(t *testing.T) {
 
 func TestFilter(t *testing.T) {
 	for text, want := range map[string]bool{
-		"": true, "PRAGUE gift": true, "prague vienna": false, `"extra large"`: true, `"large extra"`: false, "c-88112": true, "129.90": true,
-		"12345": false, "eu": true, "offset": false, "it's": false, "YQ==": false, "value.to": true, "value.from": false, "key * 2": false,
+		"": true, "PRAGUE gift": true, "prague vienna": false, `"extra large"`: true, `"large extra"`: false, "c-88112": true,
+		"129.90": true,
+		"12345":  false, "eu": true, "offset": false, "it's": false, "YQ==": false,
+		"value.to": true, "value.from": false, "key * 2": false,
 	} {
 		if e, err := CompileFilter(text); err != nil || e.Match(record) != want {
 			t.Errorf("%q: want %t; error %v", text, want, err)
@@ -79,7 +81,7 @@ func TestPaths(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := fmt.Sprint(e.Paths(), e.Uses("headers"), e.Uses("key")); got != `[value.a[0] headers["x-y"]] true false` {
-		t.Error(got)
+		t.Errorf(`paths, use of headers and of key = %s, want [value.a[0] headers["x-y"]] true false`, got)
 	}
 }
 

@@ -77,7 +77,7 @@ func tokenLength(text string) int {
 		}
 		return n + 1
 	case isNumber(text):
-		for n < len(text) && (strings.IndexByte("0123456789.eE", text[n]) >= 0 || text[n-1]|0x20 == 'e' && (text[n] == '-' || text[n] == '+')) {
+		for n < len(text) && continuesNumber(text[n-1], text[n]) {
 			n++
 		}
 	case inName(first):
@@ -86,6 +86,13 @@ func tokenLength(text string) int {
 		return 2
 	}
 	return n
+}
+
+func continuesNumber(previous, c byte) bool {
+	if c == '-' || c == '+' {
+		return previous == 'e' || previous == 'E'
+	}
+	return strings.IndexByte("0123456789.eE", c) >= 0
 }
 
 func inName(r rune) bool {

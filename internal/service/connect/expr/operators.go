@@ -61,7 +61,7 @@ func apply(op string, a, b any) (any, error) {
 		return !equal(a, b), nil
 	case "<", "<=", ">", ">=":
 		order, ok := compare(a, b)
-		return ok && (order == 0 && len(op) == 2 || order < 0 && op[0] == '<' || order > 0 && op[0] == '>'), nil
+		return ok && satisfies(order, op), nil
 	case "contains":
 		return contains(a, b), nil
 	case "in":
@@ -72,6 +72,19 @@ func apply(op string, a, b any) (any, error) {
 		return onText(strings.HasSuffix, a, b), nil
 	}
 	return calculate(op[0], a, b)
+}
+
+// satisfies reports whether the result of compare is one that the operator asks for.
+func satisfies(order int, op string) bool {
+	switch op {
+	case "<":
+		return order < 0
+	case "<=":
+		return order <= 0
+	case ">":
+		return order > 0
+	}
+	return order >= 0
 }
 
 func onText(test func(a, b string) bool, a, b any) bool {

@@ -61,7 +61,10 @@ func (p *parser) binary(level int) term {
 	for n := 0; slices.Contains(operators[level], p.token); n++ {
 		if level == comparisons && n > 0 {
 			p.fail("join comparisons with && or ||")
-		} else if op := p.advance(); op == "matches" {
+			break
+		}
+		op := p.advance()
+		if op == "matches" {
 			left = p.matches(left)
 		} else {
 			left = combine(op, left, p.binary(level+1))

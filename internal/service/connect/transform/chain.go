@@ -123,7 +123,9 @@ func (b *builder) addTransform(alias string, plugins []connect.Plugin) {
 }
 
 // configure selects a plugin by its setting "type", records its settings and checks them.
-func (b *builder) configure(prefix, group string, plugins []connect.Plugin, more ...connect.Setting) (connect.Plugin, connect.Config, error) {
+func (b *builder) configure(
+	prefix, group string, plugins []connect.Plugin, more ...connect.Setting,
+) (connect.Plugin, connect.Config, error) {
 	p := catalog.Select(plugins, b.config[prefix+"type"])
 	p.Settings = slices.Concat([]connect.Setting{typeSetting(plugins)}, p.Settings, more)
 	for _, s := range p.Settings {
@@ -169,7 +171,10 @@ func (b *builder) report(prefix string, err error) {
 		}
 	case errors.As(err, &wrong):
 		name := prefix + wrong.Name
-		rename := strings.NewReplacer("configuration "+wrong.Name, "configuration "+name, `configuration "`+wrong.Name, `configuration "`+name)
+		rename := strings.NewReplacer(
+			"configuration "+wrong.Name, "configuration "+name,
+			`configuration "`+wrong.Name, `configuration "`+name,
+		)
 		b.problems[name] = &connect.SettingError{Name: name, Message: rename.Replace(wrong.Message)}
 	case err != nil:
 		b.invalid(prefix+"type", "%v", err)

@@ -37,7 +37,9 @@ func insertions(c connect.Config) (list []insertion) {
 	}
 	static := any(c.String("static.value"))
 	add("topic.field", &connect.Schema{Kind: connect.KindString}, func(r *connect.Record) (any, bool) { return r.Topic, true })
-	add("partition.field", &connect.Schema{Kind: connect.KindInt32}, func(r *connect.Record) (any, bool) { return r.Partition, r.Partition >= 0 })
+	add("partition.field", &connect.Schema{Kind: connect.KindInt32}, func(r *connect.Record) (any, bool) {
+		return r.Partition, r.Partition >= 0
+	})
 	add("offset.field", &connect.Schema{Kind: connect.KindInt64}, func(r *connect.Record) (any, bool) { return r.Offset, true })
 	add("timestamp.field", connect.TimestampSchema(), func(r *connect.Record) (any, bool) { return r.Time.UnixMilli(), !r.Time.IsZero() })
 	add("static.field", &connect.Schema{Kind: connect.KindString}, func(*connect.Record) (any, bool) { return static, true })

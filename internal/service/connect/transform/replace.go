@@ -28,7 +28,11 @@ type selection struct {
 // Differs from Kafka: blacklist and whitelist, the names before 4.0, still work.
 // Kafka ignores them, and so passes on fields that were meant to be removed.
 func newReplaceField(c connect.Config) (edit, error) {
-	s := selection{append(c.List("exclude"), c.List("blacklist")...), append(c.List("include"), c.List("whitelist")...), map[string]string{}}
+	s := selection{
+		exclude: append(c.List("exclude"), c.List("blacklist")...),
+		include: append(c.List("include"), c.List("whitelist")...),
+		renames: map[string]string{},
+	}
 	for _, pair := range c.List("renames") {
 		from, to, _ := strings.Cut(pair, ":")
 		if to == "" || strings.Contains(to, ":") {

@@ -17,9 +17,15 @@ import (
 func timestampConverter() []connect.Plugin {
 	return onKeyOrValue("TimestampConverter", "Converts a time between text, Unix time and the types Date, Time and Timestamp.", newTimestampConverter,
 		connect.Setting{Name: "field", Doc: "The field with the time. Without one, the whole key or value is the time."},
-		connect.Setting{Name: "target.type", Required: true, OneOf: []string{"string", "unix", "Date", "Time", "Timestamp"}, Doc: "The type of the result."},
+		connect.Setting{
+			Name: "target.type", Required: true, OneOf: []string{"string", "unix", "Date", "Time", "Timestamp"},
+			Doc: "The type of the result.",
+		},
 		connect.Setting{Name: "format", Doc: "The SimpleDateFormat pattern by which text is read and written, in UTC."},
-		connect.Setting{Name: "unix.precision", Default: "milliseconds", OneOf: []string{"nanoseconds", "microseconds", "milliseconds", "seconds"}, Doc: "The unit in which Unix time is read and written."},
+		connect.Setting{
+			Name: "unix.precision", Default: "milliseconds", OneOf: []string{"nanoseconds", "microseconds", "milliseconds", "seconds"},
+			Doc: "The unit in which Unix time is read and written.",
+		},
 		useDefaults)
 }
 
@@ -30,9 +36,12 @@ type timestamps struct {
 	unit               time.Duration
 }
 
+var unixUnits = map[string]time.Duration{
+	"nanoseconds": time.Nanosecond, "microseconds": time.Microsecond, "milliseconds": time.Millisecond, "seconds": time.Second,
+}
+
 func newTimestampConverter(c connect.Config) (_ edit, err error) {
-	t := &timestamps{field: c.String("field")}
-	t.unit = map[string]time.Duration{"nanoseconds": 1, "microseconds": time.Microsecond, "milliseconds": time.Millisecond, "seconds": time.Second}[c.String("unix.precision")]
+	t := &timestamps{field: c.String("field"), unit: unixUnits[c.String("unix.precision")]}
 	t.required = map[string]*connect.Schema{
 		"string": {Kind: connect.KindString}, "unix": {Kind: connect.KindInt64},
 		"Date": connect.DateSchema(), "Time": connect.TimeSchema(), "Timestamp": connect.TimestampSchema(),
@@ -54,9 +63,12 @@ func newTimestampConverter(c connect.Config) (_ edit, err error) {
 
 func (t *timestamps) whole(_ *connect.Record, d connect.Data) (out connect.Data, err error) {
 	if d.Schema != nil {
-		out.Schema, err = t.schema(d.Schema), checkTimeSchema(d.Schema)
+		if err := checkTimeSchema(d.Schema); err != nil {
+			return out, err
+		}
+		out.Schema = t.schema(d.Schema)
 	}
-	if err == nil && d.Value != nil {
+	if d.Value != nil {
 		out.Value, err = t.convert(d.Value)
 	}
 	return out, err

@@ -33,7 +33,8 @@ func order(t *testing.T, withSchema bool) connect.Record {
 	if !withSchema {
 		d = connect.Data{Value: values.Schemaless(d.Value)}
 	}
-	return connect.Record{Topic: "db.orders", Offset: 9, Time: time.UnixMilli(0), Value: d, Headers: []connect.Header{{Key: "h", Data: connect.Data{Value: "eu"}}}}
+	headers := []connect.Header{{Key: "h", Data: connect.Data{Value: "eu"}}}
+	return connect.Record{Topic: "db.orders", Offset: 9, Time: time.UnixMilli(0), Value: d, Headers: headers}
 }
 
 func run(t *testing.T, settings string, r *connect.Record) string {
@@ -97,7 +98,8 @@ func TestExprResultsFitTheirSchema(t *testing.T) {
 	g := datatest.New(1)
 	for range 3000 {
 		s := g.Struct(1)
-		e := datatest.Pick(g, "value.a", "value.a + value.b", "value.a ?? value.b", "value.c ? value.a : 1.5", "[value.a, value.b]", "value.a[0]", "-value.a", "len(value.a) > 1", "null")
+		e := datatest.Pick(g, "value.a", "value.a + value.b", "value.a ?? value.b", "value.c ? value.a : 1.5",
+			"[value.a, value.b]", "value.a[0]", "-value.a", "len(value.a) > 1", "null")
 		run(t, "Expr;.set.z="+e, &connect.Record{Value: connect.Data{Schema: s, Value: g.Value(s)}})
 	}
 }

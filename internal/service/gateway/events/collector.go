@@ -50,12 +50,14 @@ func Start(_ context.Context, env *service.Env) (*service.Running, error) {
 	if err != nil {
 		return nil, err
 	}
-	server, err := httpd.Listen(env, httpd.Options{Setting: Prefix + "listener", Prefix: Prefix, BodyTimeout: 10 * time.Second, Unguarded: true})
+	server, err := httpd.Listen(env, httpd.Options{
+		Setting: Prefix + "listener", Prefix: Prefix, BodyTimeout: 10 * time.Second, Unguarded: true,
+	})
 	if err != nil {
 		c.writer.Close()
 		return nil, err
 	}
-	_ = env.Metrics.Register(c.written) // fails only for a second collector
+	_ = env.Metrics.Register(c.written) // It fails only for a second collector in the process.
 	server.Serve(c.routes())
 	return &service.Running{URLs: server.URLs(), Stop: func(ctx context.Context) error {
 		defer c.writer.Close()
@@ -68,9 +70,14 @@ func newCollector(env *service.Env) (*collector, error) {
 	if err != nil {
 		return nil, err
 	}
+	written := prometheus.CounterOpts{Name: "gregor_events_records_total", Help: "Records that the collector has written."}
 	c := &collector{
-		settings: s, log: env.Log, warnings: httpd.NewRates[string](1, 1), memory: newBudget(s.bufferBytes), decoding: make(chan struct{}, 2),
-		written: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "gregor_events_records_total", Help: "Records that the collector has written."}, []string{"topic"}),
+		settings: s,
+		log:      env.Log,
+		warnings: httpd.NewRates[string](1, 1),
+		memory:   newBudget(s.bufferBytes),
+		decoding: make(chan struct{}, 2),
+		written:  prometheus.NewCounterVec(written, []string{"topic"}),
 	}
 	if s.rate > 0 {
 		c.rates = httpd.NewRates[netip.Prefix](s.rate, s.burst)
@@ -101,7 +108,7 @@ func (c *collector) routes() http.Handler {
 	return c.crossOrigin(mux)
 }
 
-// crossOrigin lets the pages of the listed origins in. sendBeacon sends credentials, so the answer must name
+// crossOrigin admits the pages of the listed origins. sendBeacon sends credentials, so the answer must name
 // the very origin; the collector ignores cookies.
 func (c *collector) crossOrigin(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -180,7 +187,8 @@ func writeJSONError(r *request, status int, message string) { httpd.WriteError(r
 const recordOverhead = 256
 
 func (r *request) add(topic string, key, value []byte) error {
-	r.records = append(r.records, &kgo.Record{Topic: topic, Partition: producer.AnyPartition, Key: key, Value: value, Timestamp: r.received})
+	record := &kgo.Record{Topic: topic, Partition: producer.AnyPartition, Key: key, Value: value, Timestamp: r.received}
+	r.records = append(r.records, record)
 	return r.memory.grow(len(key) + len(value) + recordOverhead)
 }
 

@@ -54,16 +54,18 @@ func (c *collector) postEvents(r *request) error {
 		return errNotFound
 	}
 	body, err := r.body(c.maxBytes)
-	if err == nil {
-		body, err = textfile.Decode(body)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		err = c.collect(r, kind, body)
+	text, err := textfile.Decode(body)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		r.w.WriteHeader(http.StatusNoContent)
+	if err := c.collect(r, kind, text); err != nil {
+		return err
 	}
-	return err
+	r.w.WriteHeader(http.StatusNoContent)
+	return nil
 }
 
 func (c *collector) getPixel(r *request) error {
@@ -72,11 +74,14 @@ func (c *collector) getPixel(r *request) error {
 		return errNotFound
 	}
 	event, err := queryEvent(r.URL.RawQuery)
-	if err == nil && r.Method == http.MethodGet { // not HEAD
-		err = c.collect(r, kind, event)
-	}
 	if err != nil {
 		return err
+	}
+	// The route matches HEAD too, which must have no effect.
+	if r.Method == http.MethodGet {
+		if err := c.collect(r, kind, event); err != nil {
+			return err
+		}
 	}
 	r.w.Header().Set("Content-Type", "image/gif")
 	r.w.Header().Set("Cache-Control", "no-store")
@@ -184,7 +189,8 @@ func (b *eventBatch) add(members []payload.Member) error {
 	value = append(value, b.shared...)
 	topic := b.topic
 	if invalid != nil {
-		topic, value = topic+".invalid", jsontext.AppendQuoted(append(value, `,"error":`...), clip(invalid.Error()))
+		topic += ".invalid"
+		value = jsontext.AppendQuoted(append(value, `,"error":`...), clip(invalid.Error()))
 	}
 	return b.request.add(topic, key, oneLine(append(value, "}}"...)))
 }

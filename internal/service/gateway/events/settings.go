@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/config"
 	"gregor/internal/service"
 	"gregor/internal/service/gateway/producer"
 	"gregor/internal/service/httpd"
@@ -16,6 +17,31 @@ import (
 
 // Prefix begins all settings of the collector.
 const Prefix = "gregor.events."
+
+// properties are the collector's own settings, without Prefix.
+var properties = service.Properties{
+	{Name: "listener", Type: config.List, Doc: "The addresses to listen on. Without it the collector is off."},
+	{Name: "topics", Type: config.List, Doc: "The types of events, as TYPE:TOPIC."},
+	{Name: "schemas", Type: config.List, Doc: "The JSON Schemas of types, as TYPE:SUBJECT."},
+	{Name: "invalid", Type: config.String, Default: "refuse", Valid: config.OneOf("refuse", "divert"), Doc: "What becomes of an event that does not match its schema."},
+	{Name: "key", Type: config.String, Doc: "The member of an event that becomes the record's key."},
+	{Name: "ip", Type: config.String, Default: "truncated", Valid: config.OneOf("truncated", "full", "none"), Doc: "How much of the sender's address is stored."},
+	{Name: "gpc", Type: config.String, Default: "ignore", Valid: config.OneOf("ignore", "drop"), Doc: "What becomes of events with Global Privacy Control."},
+	{Name: "origins", Type: config.List, Doc: "The sites whose pages may send events."},
+	{Name: "proxies", Type: config.List, Doc: "The addresses and ranges whose X-Forwarded-For is trusted."},
+	{Name: "metrics.topic", Type: config.String, Doc: "The topic for OTLP metrics and Prometheus remote write."},
+	{Name: "logs.topic", Type: config.String, Doc: "The topic for OTLP logs."},
+	{Name: "push.token", Type: config.Password, Doc: "The bearer token that metrics and logs need."},
+	{Name: "max.bytes", Type: config.Int, Default: "65536", Valid: config.AtLeast(1), Doc: "The largest body with events."},
+	{Name: "push.max.bytes", Type: config.Int, Default: "1048576", Valid: config.AtLeast(1), Doc: "The largest body with metrics or logs."},
+	{Name: "max.events", Type: config.Int, Default: "500", Valid: config.AtLeast(1), Doc: "The most events of one request."},
+	{Name: "buffer.bytes", Type: config.Int, Default: "67108864", Valid: config.AtLeast(64 << 10), Doc: "The memory for all requests in progress."},
+	{Name: "requests.per.second", Type: config.Int, Default: "50", Valid: config.AtLeast(0), Doc: "The rate of one network; 0 is no limit."},
+	{Name: "requests.burst", Type: config.Int, Default: "200", Valid: config.AtLeast(1), Doc: "The requests that one network may send at once."},
+}
+
+// serverProperties are those of httpd.Properties that apply to a server without logins.
+var serverProperties = service.Properties{{Name: "max.connections"}, {Name: "ssl.*"}}
 
 type settings struct {
 	topics, subjects        map[string]string // by type of event
@@ -29,23 +55,32 @@ type settings struct {
 	maxBytes, maxPushBytes, maxEvents, bufferBytes, rate, burst int
 }
 
+// readSettings reports all wrong settings at once.
 func readSettings(env *service.Env) (settings, error) {
-	r := settingsReader{all: env.Settings}
+	env.WarnOfUnknown(slices.Concat(properties, serverProperties, producer.Properties, producer.RegistryProperties).Prefixed(Prefix))
+	v, badValues := properties.Prefixed(Prefix).Read(env.Settings)
 	s := settings{
-		topics: r.pairs("topics"), subjects: r.pairs("schemas"), metricsTopic: r.text("metrics.topic"), logsTopic: r.text("logs.topic"),
-		key: r.text("key"), token: r.text("push.token"), ip: r.choice("ip", "truncated", "full", "none"), proxies: r.networks("proxies"),
-		divertInvalid: r.choice("invalid", "refuse", "divert") == "divert", honorGPC: r.choice("gpc", "ignore", "drop") == "drop",
-		maxBytes: r.number("max.bytes", 64<<10, 1), maxPushBytes: r.number("push.max.bytes", 1<<20, 1), maxEvents: r.number("max.events", 500, 1),
-		bufferBytes: r.number("buffer.bytes", 64<<20, 64<<10), rate: r.number("requests.per.second", 50, 0), burst: r.number("requests.burst", 200, 1),
+		metricsTopic:  v.Text(Prefix + "metrics.topic"),
+		logsTopic:     v.Text(Prefix + "logs.topic"),
+		key:           v.Text(Prefix + "key"),
+		token:         v.Text(Prefix + "push.token"),
+		ip:            v.Choice(Prefix + "ip"),
+		divertInvalid: v.Choice(Prefix+"invalid") == "divert",
+		honorGPC:      v.Choice(Prefix+"gpc") == "drop",
+		maxBytes:      v.Int(Prefix + "max.bytes"),
+		maxPushBytes:  v.Int(Prefix + "push.max.bytes"),
+		maxEvents:     v.Int(Prefix + "max.events"),
+		bufferBytes:   v.Int(Prefix + "buffer.bytes"),
+		rate:          v.Int(Prefix + "requests.per.second"),
+		burst:         v.Int(Prefix + "requests.burst"),
 	}
-	var badOrigins, badProducer error
-	s.origins, badOrigins = httpd.ParseOrigins(env.Settings, r.name("origins"))
+	var badTopics, badSchemas, badProxies, badOrigins, badProducer error
+	s.topics, badTopics = readPairs(v, Prefix+"topics")
+	s.subjects, badSchemas = readPairs(v, Prefix+"schemas")
+	s.proxies, badProxies = readNetworks(v, Prefix+"proxies")
+	s.origins, badOrigins = httpd.ParseOrigins(env.Settings, Prefix+"origins")
 	s.producer, badProducer = producer.ParseConfig(env.Settings.Below(Prefix))
-	env.WarnUnknown(append(r.known, Prefix+"listener", Prefix+"max.connections"), func(name string) bool {
-		name = strings.TrimPrefix(name, Prefix)
-		return strings.HasPrefix(name, "ssl.") || slices.Contains(producer.Settings, name) || producer.IsRegistrySetting(name)
-	})
-	return s, errors.Join(append(r.errs, badOrigins, badProducer, s.check())...)
+	return s, errors.Join(badValues, badTopics, badSchemas, badProxies, badOrigins, badProducer, s.check())
 }
 
 func (s *settings) check() error {
@@ -69,59 +104,35 @@ func (s *settings) check() error {
 	return nil
 }
 
-// settingsReader collects errors, and the names that it was asked for.
-type settingsReader struct {
-	all   service.Settings
-	known []string
-	errs  []error
-}
-
-func (r *settingsReader) name(short string) string {
-	r.known = append(r.known, Prefix+short)
-	return Prefix + short
-}
-
-func (r *settingsReader) text(name string) string { return r.all.Text(r.name(name)) }
-
-func (r *settingsReader) number(name string, byDefault, least int) int {
-	n, err := r.all.Int(r.name(name), byDefault, least)
-	r.errs = append(r.errs, err)
-	return n
-}
-
-func (r *settingsReader) choice(name string, choices ...string) string {
-	choice, err := r.all.Choice(r.name(name), choices...)
-	r.errs = append(r.errs, err)
-	return choice
-}
-
-// pairs reads TYPE:VALUE,...; a type alone is its own value.
-func (r *settingsReader) pairs(name string) map[string]string {
+// readPairs reads TYPE:VALUE,...; a type alone is its own value.
+func readPairs(v service.Values, name string) (map[string]string, error) {
 	pairs := map[string]string{}
-	for _, item := range r.all.List(r.name(name)) {
+	var errs []error
+	for _, item := range v.List(name) {
 		kind, value, both := strings.Cut(item, ":")
 		kind, value = strings.TrimSpace(kind), strings.TrimSpace(value)
 		if !both {
 			value = kind
 		}
 		if kind == "" || value == "" || pairs[kind] != "" {
-			r.errs = append(r.errs, fmt.Errorf("%s: %q is not TYPE:NAME, or repeats a type", Prefix+name, item))
+			errs = append(errs, fmt.Errorf("%s: %q is not TYPE:NAME, or repeats a type", name, item))
 		}
 		pairs[kind] = value
 	}
-	return pairs
+	return pairs, errors.Join(errs...)
 }
 
-func (r *settingsReader) networks(name string) (networks []netip.Prefix) {
-	for _, item := range r.all.List(r.name(name)) {
+func readNetworks(v service.Values, name string) ([]netip.Prefix, error) {
+	var networks []netip.Prefix
+	for _, item := range v.List(name) {
 		if address, err := netip.ParseAddr(item); err == nil {
 			item = fmt.Sprint(address, "/", address.BitLen())
 		}
 		network, err := netip.ParsePrefix(item)
 		if err != nil {
-			r.errs = append(r.errs, fmt.Errorf("%s: %q is not an address or a range such as 10.0.0.0/8", Prefix+name, item))
+			return nil, fmt.Errorf("%s: %q is not an address or a range such as 10.0.0.0/8", name, item)
 		}
 		networks = append(networks, network)
 	}
-	return networks
+	return networks, nil
 }

@@ -45,10 +45,10 @@ func OTLPLogs(body []byte, isJSON bool, now time.Time, emit Emit) error {
 					Event: l.EventName, Attributes: attributes(l.Attributes), Resource: resource, Scope: scope.GetScope().GetName(),
 					TraceID: hexID(l.TraceId, isJSON), SpanID: hexID(l.SpanId, isJSON),
 				})
-				if err == nil {
-					err = emit(key, value)
-				}
 				if err != nil {
+					return err
+				}
+				if err := emit(key, value); err != nil {
 					return err
 				}
 			}

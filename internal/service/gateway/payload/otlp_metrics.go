@@ -65,7 +65,11 @@ type dataPoint interface {
 }
 
 func (w *metricWriter) metric(m *metricspb.Metric) {
-	temporality := cmp.Or(m.GetSum().GetAggregationTemporality(), m.GetHistogram().GetAggregationTemporality(), m.GetExponentialHistogram().GetAggregationTemporality())
+	temporality := cmp.Or(
+		m.GetSum().GetAggregationTemporality(),
+		m.GetHistogram().GetAggregationTemporality(),
+		m.GetExponentialHistogram().GetAggregationTemporality(),
+	)
 	w.base = point{name: m.Name, unit: m.Unit, delta: temporality == metricspb.AggregationTemporality_AGGREGATION_TEMPORALITY_DELTA}
 	sum := "gauge"
 	if m.GetSum().GetIsMonotonic() {

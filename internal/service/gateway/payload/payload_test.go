@@ -126,7 +126,8 @@ func sampleWrite() []byte {
 	sample := func(bits uint64) string {
 		return message(2, string(protowire.AppendFixed64([]byte{9}, bits))+"\x10\x05")
 	}
-	return []byte(message(1, label("__name__", "up")+label("job", "a\n")+sample(math.Float64bits(0.5))+sample(staleNaN)) + message(3, "metadata"))
+	series := label("__name__", "up") + label("job", "a\n") + sample(math.Float64bits(0.5)) + sample(staleNaN)
+	return []byte(message(1, series) + message(3, "metadata"))
 }
 
 func TestRemoteWrite(t *testing.T) {

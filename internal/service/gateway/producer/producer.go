@@ -20,38 +20,48 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/client"
+	"gregor/internal/config"
 	"gregor/internal/service"
 )
 
 // AnyPartition in a record lets its key choose the partition, as in Java's producer.
 const AnyPartition = -1
 
-// Settings are the names that ParseConfig reads.
-var Settings = []string{
-	"producer.acks", "producer.compression.type", "producer.linger.ms", "producer.max.request.size", "producer.enable.idempotence",
-	"producer.delivery.timeout.ms",
+const timeoutSetting = "producer.delivery.timeout.ms"
+
+// Properties are the settings that ParseConfig reads. Package client checks those of Kafka's producer.
+var Properties = service.Properties{
+	{Name: "producer.acks", Type: config.String},
+	{Name: "producer.compression.type", Type: config.String},
+	{Name: "producer.linger.ms", Type: config.String},
+	{Name: "producer.max.request.size", Type: config.String},
+	{Name: "producer.enable.idempotence", Type: config.String},
+	{Name: timeoutSetting, Type: config.Int, Default: "20000", Valid: config.AtLeast(1), Doc: "The longest time that a request waits for its records."},
 }
 
-// Config is the checked form of Settings.
+// Config is the checked form of Properties.
 type Config struct {
 	options []kgo.Opt
 	timeout time.Duration
 }
 
-// ParseConfig reads Settings.
+// ParseConfig reads Properties, and reports all wrong values at once.
 func ParseConfig(s service.Settings) (Config, error) {
-	properties := client.Properties{"bootstrap.servers": "unused.invalid:9092", "buffer.memory": "67108864"} // New replaces the address
-	for _, name := range Settings {
-		if s.Text(name) != "" {
-			properties[strings.TrimPrefix(name, "producer.")] = s.Text(name)
+	values, badValues := Properties.Read(s)
+	// New replaces the address.
+	properties := client.Properties{"bootstrap.servers": "unused.invalid:9092", "buffer.memory": "67108864"}
+	for _, p := range Properties {
+		// franz-go would measure the timeout from the record's timestamp, which the sender chooses.
+		if value := values.Text(p.Name); value != "" && p.Name != timeoutSetting {
+			properties[strings.TrimPrefix(p.Name, "producer.")] = value
 		}
 	}
-	// franz-go would measure it from the record's timestamp, which the sender chooses.
-	delete(properties, "delivery.timeout.ms")
-	timeout, badTimeout := s.Int("producer.delivery.timeout.ms", 20_000, 1)
 	options, err := properties.ProducerOptions(io.Discard, math.MaxInt32)
-	options = append(options, kgo.RecordDeliveryTimeout(0), kgo.AllowIdempotentProduceCancellation(), kgo.UnknownTopicRetries(8), kgo.RecordPartitioner(partitioner{}))
-	return Config{options, time.Duration(timeout) * time.Millisecond}, errors.Join(badTimeout, err)
+	options = append(options,
+		kgo.RecordDeliveryTimeout(0), kgo.AllowIdempotentProduceCancellation(),
+		kgo.UnknownTopicRetries(8), kgo.RecordPartitioner(partitioner{}),
+	)
+	return Config{options, values.Millis(timeoutSetting)}, errors.Join(badValues, err)
 }
 
 // Producer is safe for concurrent use.
@@ -117,7 +127,8 @@ func produce(ctx context.Context, cl *kgo.Client, records []*kgo.Record) map[*kg
 	var topics []string
 	for _, r := range records {
 		if errors.Is(failed[r], kerr.UnknownTopicID) {
-			again, topics = append(again, r), append(topics, r.Topic)
+			again = append(again, r)
+			topics = append(topics, r.Topic)
 			delete(failed, r)
 		}
 	}

@@ -3,16 +3,12 @@
 package producer
 
 import (
-	"strings"
-
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/service"
 )
 
-// IsRegistrySetting tells whether Registry reads a setting.
-func IsRegistrySetting(name string) bool {
-	return strings.HasPrefix(name, "schema.registry.") || strings.HasPrefix(name, "basic.auth.") || strings.HasPrefix(name, "bearer.auth.")
-}
+// RegistryProperties are the settings that Registry reads, which are those of Confluent's Java client.
+var RegistryProperties = service.Properties{{Name: "schema.registry.*"}, {Name: "basic.auth.*"}, {Name: "bearer.auth.*"}}
 
 // Registry returns a client of schema.registry.url, or else one that calls the registry of this process as p.
 // It is nil if there is neither.

@@ -28,7 +28,7 @@ type call struct {
 	w         http.ResponseWriter
 	r         *http.Request
 	ctx       context.Context // ends after requestTimeout
-	person    service.Identity
+	identity  service.Identity
 	status    int
 	unlimited io.Reader // the body, for streams
 }
@@ -37,19 +37,21 @@ func (p *proxy) handler(serve route) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 		defer cancel()
-		c := &call{proxy: p, w: w, r: r, ctx: ctx, person: service.IdentityOf(ctx), status: http.StatusOK, unlimited: r.Body}
+		c := &call{proxy: p, w: w, r: r, ctx: ctx, identity: service.IdentityOf(ctx), status: http.StatusOK, unlimited: r.Body}
 		r.Body = http.MaxBytesReader(w, r.Body, int64(p.maxBytes))
 		result, err := c.run(serve)
 		if err != nil {
 			refusal := apiErrorOf(err)
-			result, c.status = refusal, refusal.status()
+			result = refusal
+			c.status = refusal.status()
 		}
 		switch result.(type) {
 		case written:
 		case nil:
 			w.WriteHeader(http.StatusNoContent)
 		default:
-			if !strings.HasPrefix(r.URL.Path, "/v3/") && w.Header().Get("Content-Type") == "" && r.Header.Get("Accept") != "application/json" {
+			isV2 := !strings.HasPrefix(r.URL.Path, "/v3/")
+			if isV2 && w.Header().Get("Content-Type") == "" && r.Header.Get("Accept") != "application/json" {
 				w.Header().Set("Content-Type", "application/vnd.kafka.v2+json")
 			}
 			httpd.WriteJSON(w, c.status, result)
@@ -58,7 +60,7 @@ func (p *proxy) handler(serve route) http.HandlerFunc {
 }
 
 func (c *call) run(serve route) (result any, err error) {
-	if c.session, err = c.sessions.acquire(c.person); err != nil {
+	if c.session, err = c.sessions.acquire(c.identity); err != nil {
 		return nil, err
 	}
 	defer c.sessions.release(c.session)
@@ -109,10 +111,14 @@ func (c *call) baseURL() string {
 // lasting returns the context of a long request. It ends with the client, its login, or the server.
 func (c *call) lasting() (context.Context, context.CancelFunc) {
 	ctx, expire := c.r.Context(), func() {}
-	if !c.person.Expires.IsZero() {
-		ctx, expire = context.WithDeadline(ctx, c.person.Expires)
+	if !c.identity.Expires.IsZero() {
+		ctx, expire = context.WithDeadline(ctx, c.identity.Expires)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	forget := context.AfterFunc(c.stopping, cancel)
-	return ctx, func() { forget(); cancel(); expire() }
+	return ctx, func() {
+		forget()
+		cancel()
+		expire()
+	}
 }

@@ -3,7 +3,6 @@
 package proxy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/config"
 	"gregor/internal/service"
 )
 
@@ -24,8 +24,14 @@ const (
 	commitTimeout = 10 * time.Second
 )
 
-// consumerSettings may be set for an instance, and with the prefix consumer. for all.
-var consumerSettings = []string{"auto.offset.reset", "auto.commit.enable", "fetch.min.bytes", "isolation.level", "heartbeat.interval.ms"}
+// consumerProperties may be set for an instance, and with the prefix consumer. for all.
+var consumerProperties = service.Properties{
+	{Name: "auto.offset.reset", Type: config.String, Default: "latest", Valid: config.OneOf("latest", "earliest", "largest", "smallest")},
+	{Name: "auto.commit.enable", Type: config.Boolean, Default: "true"},
+	{Name: "isolation.level", Type: config.String, Default: "read_uncommitted", Valid: config.OneOf("read_uncommitted", "read_committed")},
+	{Name: "fetch.min.bytes", Type: config.Int, Default: "1", Valid: config.AtLeast(-1)},
+	{Name: "heartbeat.interval.ms", Type: config.Int, Default: "3000", Valid: config.AtLeast(50)},
+}
 
 type consumerConfig struct {
 	start                     int64 // earliest or latest
@@ -33,26 +39,26 @@ type consumerConfig struct {
 	options                   []kgo.Opt
 }
 
-func parseConsumerConfig(s service.Settings) (consumerConfig, error) {
-	reset, badReset := s.Choice("auto.offset.reset", "latest", "earliest", "largest", "smallest")
-	commit, badCommit := s.Choice("auto.commit.enable", "true", "false")
-	isolation, badIsolation := s.Choice("isolation.level", "read_uncommitted", "read_committed")
-	minBytes, badMinBytes := s.Int("fetch.min.bytes", 1, -1)
-	heartbeat, badHeartbeat := s.Int("heartbeat.interval.ms", 3000, 50)
-	c := consumerConfig{start: latest, autoCommit: commit == "true", readCommitted: isolation == "read_committed"}
-	if reset == "earliest" || reset == "smallest" {
+func newConsumerConfig(v service.Values) consumerConfig {
+	c := consumerConfig{
+		start:         latest,
+		autoCommit:    v.Bool("auto.commit.enable"),
+		readCommitted: v.Choice("isolation.level") == "read_committed",
+	}
+	if reset := v.Choice("auto.offset.reset"); reset == "earliest" || reset == "smallest" {
 		c.start = earliest
 	}
 	c.options = []kgo.Opt{
-		kgo.ConsumeResetOffset(kgo.NewOffset().At(c.start)), kgo.FetchMinBytes(int32(max(minBytes, 1))), kgo.FetchMaxBytes(fetchBytes),
-		kgo.FetchMaxWait(500 * time.Millisecond), kgo.HeartbeatInterval(time.Duration(heartbeat) * time.Millisecond),
+		kgo.ConsumeResetOffset(kgo.NewOffset().At(c.start)),
+		kgo.FetchMinBytes(int32(max(v.Int("fetch.min.bytes"), 1))), kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxWait(500 * time.Millisecond),
+		kgo.HeartbeatInterval(v.Millis("heartbeat.interval.ms")),
 		kgo.MetadataMaxAge(15 * time.Second), kgo.DisableClientMetrics(),
 		kgo.RetryBackoffFn(func(failures int) time.Duration { return min(time.Duration(failures)*50*time.Millisecond, time.Second) }),
 	}
 	if c.readCommitted {
 		c.options = append(c.options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
-	return c, errors.Join(badReset, badCommit, badIsolation, badMinBytes, badHeartbeat)
+	return c
 }
 
 // consumer reads by subscription or by assignment. Its positions count the records that were put in a
@@ -63,7 +69,7 @@ type consumer struct {
 	consumerConfig
 	group, name string
 	cluster     service.Cluster
-	person      service.Identity
+	identity    service.Identity
 
 	client  *kgo.Client // nil: it consumes nothing
 	topics  []string
@@ -79,10 +85,11 @@ type consumer struct {
 func (c *consumer) subscribed() bool { return c.topics != nil || c.pattern != "" }
 
 func (c *consumer) connect(more ...kgo.Opt) error {
-	options, err := c.cluster.ClientOptions(c.person)
-	if err == nil {
-		c.client, err = kgo.NewClient(slices.Concat(options, c.options, more, []kgo.Opt{kgo.ClientID(c.name)})...)
+	options, err := c.cluster.ClientOptions(c.identity)
+	if err != nil {
+		return err
 	}
+	c.client, err = kgo.NewClient(slices.Concat(options, c.options, more, []kgo.Opt{kgo.ClientID(c.name)})...)
 	return err
 }
 
@@ -99,7 +106,9 @@ func (c *consumer) disconnect() {
 	c.positions, c.fetched = offsets{}, nil
 	c.mu.Unlock()
 	c.client.CloseAllowingRebalance()
-	c.client, c.topics, c.pattern, c.positions = nil, nil, "", offsets{}
+	c.client = nil
+	c.topics, c.pattern = nil, ""
+	c.positions = offsets{}
 }
 
 func (c *consumer) subscribe(topics []string, pattern string) error {
@@ -113,7 +122,7 @@ func (c *consumer) subscribe(topics []string, pattern string) error {
 			c.commitAutomatically(cl)
 			c.lose(ctx, cl, revoked)
 		}),
-		kgo.AdjustFetchOffsetsFn(func(ctx context.Context, assigned map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+		kgo.AdjustFetchOffsetsFn(func(ctx context.Context, assigned fetchOffsets) (fetchOffsets, error) {
 			<-connected
 			return c.gain(ctx, assigned)
 		}),
@@ -128,8 +137,10 @@ func (c *consumer) subscribe(topics []string, pattern string) error {
 	return nil
 }
 
+type fetchOffsets = map[string]map[int32]kgo.Offset
+
 // gain gives each newly assigned partition a position.
-func (c *consumer) gain(ctx context.Context, assigned map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+func (c *consumer) gain(ctx context.Context, assigned fetchOffsets) (fetchOffsets, error) {
 	starts := offsets{}
 	for topic, partitions := range assigned {
 		for index, offset := range partitions {
@@ -220,9 +231,11 @@ func (c *consumer) peek(ctx context.Context, maxBytes int) ([]*kgo.Record, error
 		c.fetched = fetches.Records()
 		c.mu.Unlock()
 		c.client.AllowRebalance()
-		if err := fetchError(ctx, fetches); errors.Is(err, kerr.UnknownTopicID) {
+		err := fetchError(ctx, fetches)
+		if errors.Is(err, kerr.UnknownTopicID) {
 			return nil, c.reconnect(ctx)
-		} else if err != nil && fetches.Empty() {
+		}
+		if err != nil && fetches.Empty() {
 			return nil, err
 		}
 	}
@@ -268,11 +281,15 @@ func (c *consumer) commitAutomatically(cl *kgo.Client) {
 	c.mu.Lock()
 	positions, changed := maps.Clone(c.positions), !maps.Equal(c.positions, c.committed)
 	c.mu.Unlock()
-	if c.autoCommit && changed && c.commit(cl, positions, nil) == nil {
-		c.mu.Lock()
-		c.committed = positions
-		c.mu.Unlock()
+	if !c.autoCommit || !changed {
+		return
 	}
+	if err := c.commit(cl, positions, nil); err != nil {
+		return
+	}
+	c.mu.Lock()
+	c.committed = positions
+	c.mu.Unlock()
 }
 
 // commit commits as a member of the group if cl is one.
@@ -286,7 +303,9 @@ func (c *consumer) commit(cl *kgo.Client, next offsets, metadata map[partition]*
 	for topic, partitions := range byTopic(next, func(offset int64) int64 { return offset }) {
 		t := kmsg.OffsetCommitRequestTopic{Topic: topic, TopicID: c.assignedTopicID(topic)}
 		for index, offset := range partitions {
-			t.Partitions = append(t.Partitions, kmsg.OffsetCommitRequestTopicPartition{Partition: index, Offset: offset, LeaderEpoch: -1, Metadata: metadata[partition{topic, index}]})
+			t.Partitions = append(t.Partitions, kmsg.OffsetCommitRequestTopicPartition{
+				Partition: index, Offset: offset, LeaderEpoch: -1, Metadata: metadata[partition{topic, index}],
+			})
 		}
 		req.Topics = append(req.Topics, t)
 	}
@@ -298,8 +317,10 @@ func (c *consumer) commit(cl *kgo.Client, next offsets, metadata map[partition]*
 	}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				return err
+			}
 		}
 	}
-	return err
+	return nil
 }

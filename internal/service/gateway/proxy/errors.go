@@ -78,7 +78,8 @@ func codeOf(err error) int {
 		return codeInvalidSchema
 	case ok, errors.Is(err, registryclient.ErrUnreachable):
 		return codeRegistry
-	case strings.HasSuffix(err.Error(), "too long to encode"): // franz-go does not export it
+	// Style exception: franz-go does not export this error.
+	case strings.HasSuffix(err.Error(), "too long to encode"):
 		return http.StatusBadRequest
 	}
 	return codeRetriable // the network, or a timeout

@@ -74,8 +74,12 @@ func (c *call) encoder(ctx context.Context, f format, choice schemaChoice, isKey
 		return encoder{}, errNoRegistry
 	}
 	// A registry at schema.registry.url knows only the gateway's user.
-	if allowed, err := c.env.May(ctx, c.person, acl.Topic, acl.Write, c.path("topic")); !allowed {
-		return encoder{}, cmp.Or[error](err, kerr.TopicAuthorizationFailed)
+	allowed, err := c.env.May(ctx, c.identity, acl.Topic, acl.Write, c.path("topic"))
+	if err != nil {
+		return encoder{}, err
+	}
+	if !allowed {
+		return encoder{}, kerr.TopicAuthorizationFailed
 	}
 	found, err := c.findSchema(ctx, schema.Source{Format: schemaFormats[f], Text: choice.Schema}, choice, isKey)
 	if err != nil {
@@ -167,7 +171,7 @@ func (s *session) decodeRecord(ctx context.Context, f format, r *kgo.Record) (co
 	if err := cmp.Or(badValue, badKey); err != nil {
 		return consumed{}, errorf(codeKafka, "The record at offset %d of %s-%d cannot be read as %s: %v", r.Offset, r.Topic, r.Partition, f, err)
 	}
-	return consumed{r.Topic, key, value, r.Partition, r.Offset}, nil
+	return consumed{Topic: r.Topic, Key: key, Value: value, Partition: r.Partition, Offset: r.Offset}, nil
 }
 
 func schemaHeader(r *kgo.Record, isKey bool) []byte {

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/wait"
 )
 
 func (s *session) brokers(ctx context.Context) (*kmsg.MetadataResponse, error) {
@@ -97,7 +99,9 @@ func (s *session) checkPartition(ctx context.Context, p partition) error {
 			break
 		}
 		s.kafka.ForceMetadataRefresh()
-		time.Sleep(retryPause)
+		if err := wait.Sleep(ctx, retryPause); err != nil {
+			return err
+		}
 	}
 	return ctx.Err()
 }
@@ -107,9 +111,14 @@ const retryPause = 100 * time.Millisecond
 // awaitCoordinator waits until the group of the path has one: in a new cluster, asking for it creates the
 // offsets topic. The request that follows reports errors.
 func (c *call) awaitCoordinator() {
-	for group := c.path("group"); group != "" && errors.Is(c.admin.FindGroupCoordinators(c.ctx, group)[group].Err, kerr.CoordinatorNotAvailable); {
-		time.Sleep(retryPause)
+	group := c.path("group")
+	if group == "" {
+		return
 	}
+	notYet := func(err error) bool { return errors.Is(err, kerr.CoordinatorNotAvailable) }
+	_ = wait.Retry(c.ctx, wait.Backoff{First: retryPause, Longest: retryPause}, notYet, func() error {
+		return c.admin.FindGroupCoordinators(c.ctx, group)[group].Err
+	})
 }
 
 type partition struct {
@@ -157,7 +166,9 @@ func listOffsets(ctx context.Context, cl *kgo.Client, partitions []partition, ti
 		if err == nil || codeOf(err) != codeRetriable {
 			return found, err
 		}
-		time.Sleep(retryPause)
+		if wait.Sleep(ctx, retryPause) != nil {
+			return nil, err
+		}
 	}
 	return found, nil
 }

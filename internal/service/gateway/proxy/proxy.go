@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package proxy serves the APIs v2 and v3 of Confluent's REST Proxy, as their public documentation describes
-// them. Each request reaches the brokers as the person who has sent it.
+// them. Each request reaches the brokers with the identity of its sender.
 package proxy
 
 import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"gregor/internal/config"
 	"gregor/internal/service"
 	"gregor/internal/service/gateway/producer"
 	"gregor/internal/service/httpd"
@@ -41,7 +41,9 @@ func Start(_ context.Context, env *service.Env) (*service.Running, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.server, err = httpd.Listen(env, httpd.Options{Default: "http://127.0.0.1:8082", MaxBody: -1, ContentTypes: []string{"application/x-ndjson"}, Error: writeRefusal})
+	p.server, err = httpd.Listen(env, httpd.Options{
+		Default: "http://127.0.0.1:8082", MaxBody: -1, ContentTypes: []string{"application/x-ndjson"}, Error: writeRefusal,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -63,31 +65,41 @@ func Start(_ context.Context, env *service.Env) (*service.Running, error) {
 	}}, nil
 }
 
+// properties are the proxy's own settings.
+var properties = service.Properties{
+	{Name: peersSetting, Type: config.List, Doc: "The other standalone gateways, which are asked for consumer instances."},
+	{Name: "gregor.gateway.max.consumers", Type: config.Int, Default: "1000", Valid: config.AtLeast(1), Doc: "The most consumer instances of this gateway."},
+	{Name: "gregor.gateway.max.bytes", Type: config.Int, Default: "8388608", Valid: config.AtLeast(1), Doc: "The largest body, or record of a stream."},
+	{Name: "consumer.instance.timeout.ms", Type: config.Int, Default: "300000", Valid: config.AtLeast(1), Doc: "The time after which an idle consumer instance is deleted."},
+	{Name: "consumer.request.timeout.ms", Type: config.Int, Default: "1000", Valid: config.AtLeast(1), Doc: "The time that a request waits for records."},
+	{Name: "consumer.request.max.bytes", Type: config.Int, Default: "8388608", Valid: config.AtLeast(1), Doc: "The most bytes of keys and values in a response."},
+}
+
+// configure reports all wrong settings at once.
 func configure(env *service.Env) (*proxy, error) {
-	config, err := producer.ParseConfig(env.Settings)
+	env.WarnOfUnknown(
+		properties, consumerProperties.Prefixed("consumer."), producer.Properties, producer.RegistryProperties, httpd.Properties,
+	)
+	v, badValues := properties.Read(env.Settings)
+	producerConfig, badProducer := producer.ParseConfig(env.Settings)
 	_, badRegistry := producer.Registry(env, env.Settings, env.Self())
-	errs, known := []error{err, badRegistry}, slices.Concat(producer.Settings, []string{peersSetting, "listeners"})
-	number := func(name string, byDefault int) int {
-		n, err := env.Settings.Int(name, byDefault, 1)
-		errs, known = append(errs, err), append(known, name)
-		return n
+	_, badConsumer := consumerProperties.Prefixed("consumer.").Read(env.Settings)
+	if err := errors.Join(badValues, badProducer, badRegistry, badConsumer); err != nil {
+		return nil, err
 	}
-	p := &proxy{
-		env: env, streams: make(chan struct{}, maxStreams),
-		sessions: &sessions{env: env, config: config, open: map[service.Key]*session{}},
+	return &proxy{
+		env:      env,
+		streams:  make(chan struct{}, maxStreams),
+		sessions: &sessions{env: env, config: producerConfig, open: map[service.Key]*session{}},
 		instances: &instances{
-			all: map[instanceKey]*instance{}, limit: number("gregor.gateway.max.consumers", 1000),
-			timeout: time.Duration(number("consumer.instance.timeout.ms", 300_000)) * time.Millisecond,
+			all:     map[instanceKey]*instance{},
+			limit:   v.Int("gregor.gateway.max.consumers"),
+			timeout: v.Millis("consumer.instance.timeout.ms"),
 		},
-		maxBytes:   number("gregor.gateway.max.bytes", 8<<20),
-		pollMillis: number("consumer.request.timeout.ms", 1000), pollBytes: number("consumer.request.max.bytes", 8<<20),
-	}
-	_, err = parseConsumerConfig(env.Settings.Below("consumer."))
-	env.WarnUnknown(known, func(name string) bool {
-		consumer, prefixed := strings.CutPrefix(name, "consumer.")
-		return httpd.IsSetting(name) || producer.IsRegistrySetting(name) || prefixed && slices.Contains(consumerSettings, consumer)
-	})
-	return p, errors.Join(append(errs, err)...)
+		maxBytes:   v.Int("gregor.gateway.max.bytes"),
+		pollMillis: v.Int("consumer.request.timeout.ms"),
+		pollBytes:  v.Int("consumer.request.max.bytes"),
+	}, nil
 }
 
 // sweep closes idle consumers and clients.
@@ -183,13 +195,18 @@ func v3Routes() map[string]route {
 		{groupPath + "/lags", "{topic}/partitions/{partition}", "KafkaConsumerLag", loadLags},
 	}
 	for path, kind := range map[string]string{
-		topicPath + "/configs": "KafkaTopicConfig", clusterPath + "/brokers/{broker}/configs": "KafkaBrokerConfig", clusterPath + "/broker-configs": "KafkaClusterConfig",
+		topicPath + "/configs":                    "KafkaTopicConfig",
+		clusterPath + "/brokers/{broker}/configs": "KafkaBrokerConfig",
+		clusterPath + "/broker-configs":           "KafkaClusterConfig",
 	} {
-		collections = append(collections, collection{path, "{name}", kind, loadConfigs})
-		routes["POST "+path+":alter"], routes["PUT "+path+"/{name}"], routes["DELETE "+path+"/{name}"] = alterConfigs, setConfig, resetConfig
+		collections = append(collections, collection{path: path, id: "{name}", kind: kind, load: loadConfigs})
+		routes["POST "+path+":alter"] = alterConfigs
+		routes["PUT "+path+"/{name}"] = setConfig
+		routes["DELETE "+path+"/{name}"] = resetConfig
 	}
 	for _, c := range collections {
-		routes["GET "+c.path], routes["GET "+c.path+"/"+c.id] = c.list, c.get
+		routes["GET "+c.path] = c.list
+		routes["GET "+c.path+"/"+c.id] = c.get
 	}
 	return routes
 }

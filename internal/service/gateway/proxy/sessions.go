@@ -21,7 +21,7 @@ const (
 	maxSessions = 1000
 )
 
-// session has the clients of one person, which that person's requests share.
+// session has the clients of one identity, which its requests share.
 type session struct {
 	producer *producer.Producer
 	kafka    *kgo.Client

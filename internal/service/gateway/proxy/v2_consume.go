@@ -79,7 +79,10 @@ func (c *call) committedOffsets() (kadm.OffsetResponses, error) {
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, nil
 	}
-	return committed, cmp.Or(err, committed.Error())
+	if err != nil {
+		return nil, err
+	}
+	return committed, committed.Error()
 }
 
 func assign(c *call, i *instance) (any, error) {
@@ -168,8 +171,11 @@ func getCommitted(c *call, _ *instance) (any, error) {
 
 func seek(c *call, i *instance) (any, error) {
 	to, _, err := c.readOffsets()
+	if err != nil {
+		return nil, err
+	}
 	if to == nil {
-		return nil, cmp.Or[error](err, errorf(http.StatusUnprocessableEntity, "Expected offsets."))
+		return nil, errorf(http.StatusUnprocessableEntity, "Expected offsets.")
 	}
 	return nil, i.seek(to)
 }
@@ -189,9 +195,15 @@ func seekTo(end int64) func(*call, *instance) (any, error) {
 }
 
 func readRecords(c *call, i *instance) (any, error) {
-	millis, badTimeout := c.query("timeout", i.pollMillis)
-	maxBytes, badMaxBytes := c.query("max_bytes", c.pollBytes)
-	if err := cmp.Or(badTimeout, badMaxBytes, i.checkPoll(c.r)); err != nil {
+	millis, err := c.query("timeout", i.pollMillis)
+	if err != nil {
+		return nil, err
+	}
+	maxBytes, err := c.query("max_bytes", c.pollBytes)
+	if err != nil {
+		return nil, err
+	}
+	if err := i.checkPoll(c.r); err != nil {
 		return nil, err
 	}
 	i.commitAutomatically(i.client)
@@ -215,7 +227,9 @@ func readRecords(c *call, i *instance) (any, error) {
 	c.w.Header().Set("Content-Type", i.format.mediaType())
 	c.w.Header().Set("Cache-Control", "no-store")
 	httpd.WriteJSON(c.w, http.StatusOK, list)
-	if err := http.NewResponseController(c.w).Flush(); !gone && (err == nil || errors.Is(err, http.ErrNotSupported)) {
+	err = http.NewResponseController(c.w).Flush()
+	// Records count as delivered only if the client can have received them.
+	if !gone && (err == nil || errors.Is(err, http.ErrNotSupported)) {
 		i.advance(records[:len(list)])
 	}
 	return written{}, nil

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/google/uuid"
 
+	"gregor/internal/config"
 	"gregor/internal/service"
 )
 
@@ -23,7 +25,7 @@ func (k instanceKey) path() string {
 }
 
 func (c *call) instanceKey() instanceKey {
-	return instanceKey{c.person.Principal, c.path("group"), c.path("instance")}
+	return instanceKey{c.identity.Principal, c.path("group"), c.path("instance")}
 }
 
 // instance is a consumer that lives between requests.
@@ -101,6 +103,12 @@ func (s *instances) closeIdle(idle time.Duration) {
 	}
 }
 
+// instanceProperties are the members of the request that creates an instance, besides its name.
+var instanceProperties = slices.Concat(consumerProperties, service.Properties{
+	{Name: "format", Type: config.String, Default: string(formatBinary)},
+	{Name: "consumer.request.timeout.ms", Type: config.Int, Valid: config.AtLeast(0)},
+})
+
 func createInstance(c *call) (any, error) {
 	var given object
 	if err := c.read(&given); err != nil {
@@ -123,23 +131,38 @@ func createInstance(c *call) (any, error) {
 	if err != nil {
 		return nil, errorf(codeConsumerConfig, "Invalid consumer configuration: %v", err)
 	}
-	return object{"instance_id": key.name, "base_uri": c.baseURL() + key.path()}, c.instances.add(key, i)
+	if err := c.instances.add(key, i); err != nil {
+		return nil, err
+	}
+	return object{"instance_id": key.name, "base_uri": c.baseURL() + key.path()}, nil
 }
 
 func (c *call) newInstance(key instanceKey, settings service.Settings) (*instance, error) {
 	if len(key.name) > 255 || key.name == "." || key.name == ".." {
 		return nil, fmt.Errorf("the name %.20q does not fit in a URL", key.name)
 	}
-	i := &instance{lastUsed: time.Now()}
-	i.group, i.name, i.cluster, i.positions, i.topicIDs = key.group, key.name, c.env, offsets{}, map[string][16]byte{}
-	var errs [3]error
-	i.consumerConfig, errs[0] = parseConsumerConfig(settings)
-	i.format, errs[1] = parseFormat(cmp.Or(settings.Text("format"), string(formatBinary)))
-	i.pollMillis, errs[2] = settings.Int("consumer.request.timeout.ms", c.pollMillis, 0)
-	if i.format.hasSchema() && c.registry == nil {
+	v, err := instanceProperties.Read(settings)
+	if err != nil {
+		return nil, err
+	}
+	f, err := parseFormat(v.Text("format"))
+	if err != nil {
+		return nil, err
+	}
+	if f.hasSchema() && c.registry == nil {
 		return nil, errNoRegistry
 	}
-	return i, cmp.Or(errs[:]...)
+	i := &instance{
+		consumer: consumer{
+			consumerConfig: newConsumerConfig(v), group: key.group, name: key.name, cluster: c.env,
+			positions: offsets{}, topicIDs: map[string][16]byte{},
+		},
+		format: f, pollMillis: c.pollMillis, lastUsed: time.Now(),
+	}
+	if v.Text("consumer.request.timeout.ms") != "" {
+		i.pollMillis = v.Int("consumer.request.timeout.ms")
+	}
+	return i, nil
 }
 
 // probeInstance tells another gateway whether an instance is here.
@@ -163,7 +186,7 @@ func onInstance(serve func(*call, *instance) (any, error)) route {
 			return nil, errNoInstance
 		}
 		defer func() { i.lastUsed = time.Now() }()
-		i.person = c.person
+		i.identity = c.identity
 		return serve(c, i)
 	}
 }

@@ -35,7 +35,9 @@ func parseACLFilter(values url.Values, required []string) (f client.ACLFilter, e
 		}
 		return new(values.Get(name))
 	}
-	f.Name, f.Principal, f.Host = text("resource_name"), text("principal"), text("host")
+	f.Name = text("resource_name")
+	f.Principal = text("principal")
+	f.Host = text("host")
 	var errs [4]error
 	f.Type, errs[0] = kmsg.ParseACLResourceType(enum("resource_type"))
 	f.Pattern, errs[1] = kmsg.ParseACLResourcePatternType(enum("pattern_type"))
@@ -50,7 +52,10 @@ func parseACLFilter(values url.Values, required []string) (f client.ACLFilter, e
 func aclResources(acls []client.ACL) (list []resource) {
 	for _, a := range acls {
 		fields, query := object{}, url.Values{}
-		for i, value := range []string{a.Type.String(), a.Pattern.String(), client.ACLOperationName(a.Operation), a.Permission.String(), a.Name, a.Principal, a.Host} {
+		values := []string{
+			a.Type.String(), a.Pattern.String(), client.ACLOperationName(a.Operation), a.Permission.String(), a.Name, a.Principal, a.Host,
+		}
+		for i, value := range values {
 			fields[aclFields[i]] = value
 			query.Set(aclFields[i], value)
 		}
@@ -85,8 +90,11 @@ func createACL(c *call) (any, error) {
 		ACLResource: client.ACLResource{Type: f.Type, Name: *f.Name, Pattern: f.Pattern},
 		Principal:   *f.Principal, Host: *f.Host, Operation: f.Operation, Permission: f.Permission,
 	}}
+	if err := client.CreateACLs(c.ctx, c.kafka, acls); err != nil {
+		return nil, err
+	}
 	c.status = http.StatusCreated
-	return c.render("KafkaAcl", aclResources(acls)[0]), client.CreateACLs(c.ctx, c.kafka, acls)
+	return c.render("KafkaAcl", aclResources(acls)[0]), nil
 }
 
 func deleteACLs(c *call) (any, error) {

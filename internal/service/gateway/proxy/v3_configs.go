@@ -26,26 +26,39 @@ func (c *call) configOwner() (configOwner, error) {
 	topic, broker := c.path("topic"), c.path("broker")
 	switch {
 	case topic != "":
-		return configOwner{kmsg.ConfigResourceTypeTopic, topic, pathOf("topics", topic, "configs"), "topic_name", topic}, nil
+		path := pathOf("topics", topic, "configs")
+		return configOwner{kind: kmsg.ConfigResourceTypeTopic, name: topic, path: path, field: "topic_name", value: topic}, nil
 	case broker == "":
-		return configOwner{kmsg.ConfigResourceTypeBroker, "", "/broker-configs", "config_type", "BROKER"}, nil
+		return configOwner{kind: kmsg.ConfigResourceTypeBroker, path: "/broker-configs", field: "config_type", value: "BROKER"}, nil
 	}
 	brokers, err := loadBrokers(c)
+	if err != nil {
+		return configOwner{}, err
+	}
 	for _, b := range brokers {
 		if b.path == pathOf("brokers", broker) {
-			return configOwner{kmsg.ConfigResourceTypeBroker, broker, b.path + "/configs", "broker_id", b.fields["broker_id"]}, nil
+			return configOwner{
+				kind: kmsg.ConfigResourceTypeBroker, name: broker, path: b.path + "/configs",
+				field: "broker_id", value: b.fields["broker_id"],
+			}, nil
 		}
 	}
-	return configOwner{}, cmp.Or[error](err, errorf(http.StatusNotFound, "Broker %.20s cannot be found.", broker))
+	return configOwner{}, errorf(http.StatusNotFound, "Broker %.20s cannot be found.", broker)
 }
 
 type describedConfig = kmsg.DescribeConfigsResponseResourceConfig
 
 func (c *call) describeConfigs(owner configOwner) ([]describedConfig, error) {
-	req := kmsg.DescribeConfigsRequest{IncludeSynonyms: true, Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: owner.kind, ResourceName: owner.name}}}
+	req := kmsg.DescribeConfigsRequest{
+		IncludeSynonyms: true,
+		Resources:       []kmsg.DescribeConfigsRequestResource{{ResourceType: owner.kind, ResourceName: owner.name}},
+	}
 	resp, err := req.RequestWith(c.ctx, c.kafka)
-	if err != nil || len(resp.Resources) == 0 {
-		return nil, cmp.Or[error](err, errEmptyResponse)
+	if err != nil {
+		return nil, err
+	}
+	if len(resp.Resources) == 0 {
+		return nil, errEmptyResponse
 	}
 	r := resp.Resources[0]
 	slices.SortFunc(r.Configs, func(a, b describedConfig) int { return cmp.Compare(a.Name, b.Name) })
@@ -65,7 +78,8 @@ func loadConfigs(c *call) (list []resource, err error) {
 		}
 		list = append(list, resource{owner.path + pathOf(config.Name), object{
 			owner.field: owner.value, "name": config.Name, "value": config.Value, "source": config.Source.String(), "synonyms": synonyms,
-			"is_default": config.Source == kmsg.ConfigSourceDefaultConfig, "is_read_only": config.ReadOnly, "is_sensitive": config.IsSensitive,
+			"is_default": config.Source == kmsg.ConfigSourceDefaultConfig, "is_read_only": config.ReadOnly,
+			"is_sensitive": config.IsSensitive,
 		}})
 	}
 	return list, err
@@ -88,8 +102,11 @@ func alterConfigs(c *call) (any, error) {
 		Data         []configChange
 		ValidateOnly bool `json:"validate_only"`
 	}
-	if err := c.read(&sent); err != nil || sent.Data == nil {
-		return nil, cmp.Or[error](err, errorf(http.StatusBadRequest, `Expected {"data":[{"name":…,"value":…}]}.`))
+	if err := c.read(&sent); err != nil {
+		return nil, err
+	}
+	if sent.Data == nil {
+		return nil, errorf(http.StatusBadRequest, `Expected {"data":[{"name":…,"value":…}]}.`)
 	}
 	return nil, c.changeConfigs(sent.ValidateOnly, sent.Data...)
 }
@@ -117,12 +134,17 @@ func (c *call) changeConfigs(validateOnly bool, changes ...configChange) error {
 		if op < 0 {
 			return errorf(http.StatusBadRequest, "operation must be SET or DELETE.")
 		}
-		r.Configs = append(r.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: change.Name, Op: kmsg.IncrementalAlterConfigOp(op), Value: change.text()})
+		r.Configs = append(r.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{
+			Name: change.Name, Op: kmsg.IncrementalAlterConfigOp(op), Value: change.text(),
+		})
 	}
 	req := kmsg.IncrementalAlterConfigsRequest{ValidateOnly: validateOnly, Resources: []kmsg.IncrementalAlterConfigsRequestResource{r}}
 	resp, err := req.RequestWith(c.ctx, c.kafka)
-	if err != nil || len(resp.Resources) == 0 {
-		return cmp.Or[error](err, errEmptyResponse)
+	if err != nil {
+		return err
+	}
+	if len(resp.Resources) == 0 {
+		return errEmptyResponse
 	}
 	return client.CodeError(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
 }

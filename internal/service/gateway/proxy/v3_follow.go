@@ -20,8 +20,11 @@ const keepAliveInterval = 15 * time.Second
 // followTopic sends the committed records of a topic as server-sent events. Confluent's proxy has no such route.
 func followTopic(c *call) (any, error) {
 	f, err := parseFormat(cmp.Or(c.r.URL.Query().Get("format"), string(formatString)))
-	if err != nil || f.hasSchema() && c.registry == nil {
-		return nil, cmp.Or[error](err, errNoRegistry)
+	if err != nil {
+		return nil, err
+	}
+	if f.hasSchema() && c.registry == nil {
+		return nil, errNoRegistry
 	}
 	positions, err := c.followFrom()
 	if err != nil || c.r.Method == http.MethodHead {
@@ -33,7 +36,7 @@ func followTopic(c *call) (any, error) {
 	default:
 		return nil, errorf(http.StatusTooManyRequests, "%d clients follow topics already.", maxStreams)
 	}
-	options, err := c.env.ClientOptions(c.person)
+	options, err := c.env.ClientOptions(c.identity)
 	if err != nil {
 		return nil, err
 	}

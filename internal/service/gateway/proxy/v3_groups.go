@@ -4,141 +4,146 @@ package proxy
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/client/admin"
 )
 
-// group is a consumer group of either protocol.
-type group struct {
-	id, state, assignor string
-	simple              bool
-	coordinator         int32
-	members             []member
-}
-
-type member struct {
-	id, clientID string
-	instanceID   *string
-	partitions   kadm.TopicsSet
-}
-
-// describeGroups tries the request of KIP-848 first, and the classic one for the groups that it does not know.
-func (c *call) describeGroups(ids []string) (groups []group, err error) {
-	if len(ids) == 0 {
-		return nil, nil
-	}
+// describeGroups leaves out the ids that are no consumer groups, and the groups with a topic that the
+// identity may not describe.
+func (c *call) describeGroups(ids []string) ([]*admin.Group, error) {
 	c.awaitCoordinator()
-	modern, _ := c.admin.DescribeConsumerGroups(c.ctx, ids...)
-	var rest []string
-	for _, id := range ids {
-		if d, ok := modern[id]; ok && d.Err == nil {
-			groups = append(groups, modernGroup(d))
-		} else {
-			rest = append(rest, id)
+	described, err := admin.DescribeConsumerGroups(c.ctx, c.kafka, ids)
+	if err != nil {
+		return nil, err
+	}
+	var groups []*admin.Group
+	for _, g := range described {
+		switch {
+		case g.Missing(), errors.Is(g.Err, kerr.TopicAuthorizationFailed):
+		case g.Err != nil:
+			return nil, g.Err
+		case g.Protocol == "consumer" || isSimple(g):
+			g.SortMembers()
+			groups = append(groups, g)
 		}
 	}
-	if rest == nil {
-		return groups, nil
-	}
-	classic, err := c.admin.DescribeGroups(c.ctx, rest...)
-	for _, d := range classic {
-		if d.Err != nil && codeOf(d.Err) != http.StatusNotFound {
-			return nil, d.Err
-		}
-		if d.Err == nil && d.State != "Dead" && cmp.Or(d.ProtocolType, "consumer") == "consumer" {
-			groups = append(groups, classicGroup(d))
-		}
-	}
-	slices.SortFunc(groups, func(a, b group) int { return cmp.Compare(a.id, b.id) })
-	return groups, err
+	return groups, nil
 }
 
-func modernGroup(d kadm.DescribedConsumerGroup) group {
-	g := group{id: d.Group, state: d.State, assignor: d.AssignorName, coordinator: d.Coordinator.NodeID}
-	for _, m := range d.Members {
-		g.members = append(g.members, member{m.MemberID, m.ClientID, m.InstanceID, m.Assignment})
-	}
-	return g
-}
+// isSimple reports whether a group only commits offsets.
+func isSimple(g *admin.Group) bool { return g.Protocol == "" }
 
-func classicGroup(d kadm.DescribedGroup) group {
-	g := group{id: d.Group, state: d.State, assignor: d.Protocol, simple: d.ProtocolType == "", coordinator: d.Coordinator.NodeID}
-	for _, m := range d.Members {
-		var assigned kadm.TopicsSet
-		if a, ok := m.Assigned.AsConsumer(); ok {
-			for _, t := range a.Topics {
-				assigned.Add(t.Topic, t.Partitions...)
-			}
-		}
-		g.members = append(g.members, member{m.MemberID, m.ClientID, m.InstanceID, assigned})
-	}
-	return g
-}
-
-func (c *call) describeGroup() (group, error) {
+// describeGroup describes the group of the path.
+func (c *call) describeGroup() (*admin.Group, error) {
 	groups, err := c.describeGroups([]string{c.path("group")})
-	if len(groups) == 0 {
-		return group{}, cmp.Or[error](err, errorf(http.StatusNotFound, "Consumer group %.300s cannot be found.", c.path("group")))
+	if err != nil {
+		return nil, err
 	}
-	return groups[0], err
+	if len(groups) == 0 {
+		return nil, errorf(http.StatusNotFound, "Consumer group %.300s cannot be found.", c.path("group"))
+	}
+	return groups[0], nil
 }
 
-func (g group) path(below ...any) string { return pathOf("consumer-groups", g.id) + pathOf(below...) }
+func pathInGroup(id string, below ...any) string {
+	return pathOf("consumer-groups", id) + pathOf(below...)
+}
 
-func loadGroups(c *call) (list []resource, err error) {
-	ids := []string{c.path("group")}
-	if ids[0] == "" {
-		listed, err := c.admin.ListGroups(c.ctx)
-		if err != nil {
-			return nil, err
-		}
-		ids = listed.Groups()
+// groupIDs returns the group of the path, or else all groups.
+func (c *call) groupIDs() ([]string, error) {
+	if id := c.path("group"); id != "" {
+		return []string{id}, nil
+	}
+	listed, err := admin.ListGroups(c.ctx, c.kafka, nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	var ids []string
+	for _, g := range listed {
+		ids = append(ids, g.Group)
+	}
+	return ids, nil
+}
+
+func loadGroups(c *call) ([]resource, error) {
+	ids, err := c.groupIDs()
+	if err != nil {
+		return nil, err
 	}
 	groups, err := c.describeGroups(ids)
+	if err != nil {
+		return nil, err
+	}
+	var list []resource
 	for _, g := range groups {
-		list = append(list, resource{g.path(), object{
-			"consumer_group_id": g.id, "is_simple": g.simple, "partition_assignor": g.assignor,
-			"state":       strings.ToUpper(strings.Replace(g.state, "Rebalance", "_Rebalance", 1)),
-			"coordinator": c.related(pathOf("brokers", g.coordinator)), "consumers": c.related(g.path("consumers")), "lag_summary": c.related(g.path("lag-summary")),
+		list = append(list, resource{pathInGroup(g.ID), object{
+			"consumer_group_id":  g.ID,
+			"is_simple":          isSimple(g),
+			"partition_assignor": g.Assignor,
+			"state":              strings.ToUpper(strings.Replace(g.State, "Rebalance", "_Rebalance", 1)),
+			"coordinator":        c.related(pathOf("brokers", g.Coordinator.NodeID)),
+			"consumers":          c.related(pathInGroup(g.ID, "consumers")),
+			"lag_summary":        c.related(pathInGroup(g.ID, "lag-summary")),
 		}})
 	}
-	return list, err
+	return list, nil
 }
 
-func loadConsumers(c *call) (list []resource, err error) {
+func loadConsumers(c *call) ([]resource, error) {
 	g, err := c.describeGroup()
-	for _, m := range g.members {
-		list = append(list, resource{g.path("consumers", m.id), object{
-			"consumer_group_id": g.id, "consumer_id": m.id, "instance_id": m.instanceID, "client_id": m.clientID,
-			"assignments": c.related(g.path("consumers", m.id, "assignments")),
+	if err != nil {
+		return nil, err
+	}
+	var list []resource
+	for _, m := range g.Members {
+		list = append(list, resource{pathInGroup(g.ID, "consumers", m.ID), object{
+			"consumer_group_id": g.ID, "consumer_id": m.ID, "instance_id": m.InstanceID, "client_id": m.Client,
+			"assignments": c.related(pathInGroup(g.ID, "consumers", m.ID, "assignments")),
 		}})
 	}
-	return list, err
+	return list, nil
 }
 
-func loadAssignments(c *call) (list []resource, err error) {
+func loadAssignments(c *call) ([]resource, error) {
 	g, err := c.describeGroup()
+	if err != nil {
+		return nil, err
+	}
 	id := c.path("consumer")
-	i := slices.IndexFunc(g.members, func(m member) bool { return m.id == id })
+	i := slices.IndexFunc(g.Members, func(m admin.Member) bool { return m.ID == id })
 	if i < 0 {
-		return nil, cmp.Or[error](err, errorf(http.StatusNotFound, "Consumer %.300s cannot be found.", id))
+		return nil, errorf(http.StatusNotFound, "Consumer %.300s cannot be found.", id)
 	}
-	g.members[i].partitions.Sorted().Each(func(topic string, index int32) {
+	var list []resource
+	g.Members[i].Assigned.Sorted().Each(func(topic string, index int32) {
 		partition := pathOf(topic, "partitions", index)
-		list = append(list, resource{g.path("consumers", id, "assignments") + partition, object{
-			"consumer_group_id": g.id, "consumer_id": id, "topic_name": topic, "partition_id": index,
-			"partition": c.related("/topics" + partition), "lag": c.related(g.path("lags") + partition),
+		list = append(list, resource{pathInGroup(g.ID, "consumers", id, "assignments") + partition, object{
+			"consumer_group_id": g.ID, "consumer_id": id, "topic_name": topic, "partition_id": index,
+			"partition": c.related("/topics" + partition), "lag": c.related(pathInGroup(g.ID, "lags") + partition),
 		}})
 	})
-	return list, err
+	return list, nil
 }
 
-// loadLags has the partitions with a committed offset, also those that no member reads now.
-func loadLags(c *call) (list []resource, err error) {
+// partitionLag is the progress of a group in one partition.
+type partitionLag struct {
+	partition
+	reader       admin.Member // It is the zero value if no member reads the partition now.
+	current, end int64
+}
+
+func (l partitionLag) lag() int64 { return max(l.end-l.current, 0) }
+
+// lags returns the partitions in which the group of the path has committed an offset, in order.
+func (c *call) lags() ([]partitionLag, error) {
 	g, err := c.describeGroup()
 	if err != nil {
 		return nil, err
@@ -147,43 +152,65 @@ func loadLags(c *call) (list []resource, err error) {
 	if err != nil {
 		return nil, err
 	}
-	current, readers := offsets{}, map[partition]member{}
+	current := offsets{}
 	committed.Each(func(o kadm.OffsetResponse) { current[partition{o.Topic, o.Partition}] = o.At })
-	for _, m := range g.members {
-		m.partitions.Each(func(topic string, index int32) { readers[partition{topic, index}] = m })
+	readers := map[partition]admin.Member{}
+	for _, m := range g.Members {
+		m.Assigned.Each(func(topic string, index int32) { readers[partition{topic, index}] = m })
 	}
 	partitions := slices.SortedFunc(maps.Keys(current), comparePartitions)
 	ends, err := listOffsets(c.ctx, c.kafka, partitions, latest, false)
+	if err != nil {
+		return nil, err
+	}
+	var lags []partitionLag
 	for _, p := range partitions {
-		list = append(list, resource{g.path("lags", p.Topic, "partitions", p.Partition), object{
-			"consumer_group_id": g.id, "topic_name": p.Topic, "partition_id": p.Partition,
-			"consumer_id": readers[p].id, "instance_id": readers[p].instanceID, "client_id": readers[p].clientID,
-			"current_offset": current[p], "log_end_offset": ends[p], "lag": max(ends[p]-current[p], 0),
+		lags = append(lags, partitionLag{partition: p, reader: readers[p], current: current[p], end: ends[p]})
+	}
+	return lags, nil
+}
+
+func loadLags(c *call) ([]resource, error) {
+	lags, err := c.lags()
+	if err != nil {
+		return nil, err
+	}
+	id := c.path("group")
+	var list []resource
+	for _, l := range lags {
+		list = append(list, resource{pathInGroup(id, "lags", l.Topic, "partitions", l.Partition), object{
+			"consumer_group_id": id, "topic_name": l.Topic, "partition_id": l.Partition,
+			"consumer_id": l.reader.ID, "instance_id": l.reader.InstanceID, "client_id": l.reader.Client,
+			"current_offset": l.current, "log_end_offset": l.end, "lag": l.lag(),
 		}})
 	}
-	return list, err
+	return list, nil
 }
 
 func getLagSummary(c *call) (any, error) {
-	lags, err := loadLags(c)
-	if err != nil || len(lags) == 0 {
-		return nil, cmp.Or[error](err, errorf(http.StatusNotFound, "The group has no committed offsets."))
+	lags, err := c.lags()
+	if err != nil {
+		return nil, err
 	}
-	worst, total := lags[0].fields, int64(0)
+	if len(lags) == 0 {
+		return nil, errorf(http.StatusNotFound, "The group has no committed offsets.")
+	}
+	var total int64
 	for _, l := range lags {
-		lag := l.fields["lag"].(int64)
-		total += lag
-		if lag > worst["lag"].(int64) {
-			worst = l.fields
-		}
+		total += l.lag()
 	}
-	g := group{id: c.path("group")}
-	summary := object{
-		"consumer_group_id": g.id, "total_lag": total, "max_lag": worst["lag"], "max_lag_consumer": c.related(g.path("consumers", worst["consumer_id"])),
-		"max_lag_partition": c.related(pathOf("topics", worst["topic_name"], "partitions", worst["partition_id"])),
-	}
-	for _, name := range []string{"consumer_id", "instance_id", "client_id", "topic_name", "partition_id"} {
-		summary["max_lag_"+name] = worst[name]
-	}
-	return c.render("KafkaConsumerGroupLagSummary", resource{g.path("lag-summary"), summary}), nil
+	worst := slices.MaxFunc(lags, func(a, b partitionLag) int { return cmp.Compare(a.lag(), b.lag()) })
+	id := c.path("group")
+	return c.render("KafkaConsumerGroupLagSummary", resource{pathInGroup(id, "lag-summary"), object{
+		"consumer_group_id":    id,
+		"total_lag":            total,
+		"max_lag":              worst.lag(),
+		"max_lag_consumer":     c.related(pathInGroup(id, "consumers", worst.reader.ID)),
+		"max_lag_consumer_id":  worst.reader.ID,
+		"max_lag_instance_id":  worst.reader.InstanceID,
+		"max_lag_client_id":    worst.reader.Client,
+		"max_lag_partition":    c.related(pathOf("topics", worst.Topic, "partitions", worst.Partition)),
+		"max_lag_topic_name":   worst.Topic,
+		"max_lag_partition_id": worst.Partition,
+	}}), nil
 }

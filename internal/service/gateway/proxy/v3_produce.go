@@ -3,7 +3,6 @@
 package proxy
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
@@ -78,7 +77,8 @@ func (c *call) produceAll(texts []json.RawMessage) []report {
 			reports[i] = failure(err)
 			continue
 		}
-		reports[i], records = report{Code: http.StatusOK, delivery: d}, append(records, d.record)
+		reports[i] = report{Code: http.StatusOK, delivery: d}
+		records = append(records, d.record)
 	}
 	failed := c.producer.Write(records)
 	for i, r := range reports {
@@ -87,7 +87,9 @@ func (c *call) produceAll(texts []json.RawMessage) []report {
 		case failed[r.record] != nil:
 			reports[i] = failure(failed[r.record])
 		default:
-			r.Partition, r.Offset, r.Timestamp = r.record.Partition, r.record.Offset, r.record.Timestamp.UTC()
+			r.Partition = r.record.Partition
+			r.Offset = r.record.Offset
+			r.Timestamp = r.record.Timestamp.UTC()
 		}
 	}
 	return reports
@@ -108,13 +110,20 @@ func (c *call) prepare(ctx context.Context, text json.RawMessage) (*delivery, er
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Name, Value: h.Value})
 	}
 	d := &delivery{Cluster: c.path("cluster"), Topic: r.Topic, record: r}
-	var errs [3]error
 	if sent.Partition != nil {
-		r.Partition, errs[0] = *sent.Partition, c.checkPartition(ctx, partition{r.Topic, *sent.Partition})
+		r.Partition = *sent.Partition
+		if err := c.checkPartition(ctx, partition{r.Topic, r.Partition}); err != nil {
+			return nil, err
+		}
 	}
-	r.Key, d.Key, errs[1] = c.encodeV3(ctx, sent.Key, true)
-	r.Value, d.Value, errs[2] = c.encodeV3(ctx, sent.Value, false)
-	return d, cmp.Or(errs[:]...)
+	var err error
+	if r.Key, d.Key, err = c.encodeV3(ctx, sent.Key, true); err != nil {
+		return nil, err
+	}
+	if r.Value, d.Value, err = c.encodeV3(ctx, sent.Value, false); err != nil {
+		return nil, err
+	}
+	return d, nil
 }
 
 func (c *call) encodeV3(ctx context.Context, d *dataV3, isKey bool) ([]byte, *dataReport, error) {
@@ -140,7 +149,8 @@ func (c *call) encodeV3(ctx context.Context, d *dataV3, isKey bool) ([]byte, *da
 	if err != nil {
 		return nil, nil, errorf(http.StatusBadRequest, "The data is not valid %s: %v", e.format, err)
 	}
-	return data, &dataReport{e.format, e.schema.Subject, e.schema.ID, e.schema.Version, len(data)}, nil
+	written := &dataReport{Type: e.format, Subject: e.schema.Subject, SchemaID: e.schema.ID, Version: e.schema.Version, Size: len(data)}
+	return data, written, nil
 }
 
 func produceBatch(c *call) (any, error) {

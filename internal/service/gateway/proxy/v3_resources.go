@@ -41,7 +41,9 @@ func (c *call) render(kind string, r resource) object {
 	if !strings.Contains(r.path, "?") {
 		metadata["resource_name"] = resourceName(c.path("cluster"), r.path)
 	}
-	r.fields["kind"], r.fields["metadata"], r.fields["cluster_id"] = kind, metadata, c.path("cluster")
+	r.fields["kind"] = kind
+	r.fields["metadata"] = metadata
+	r.fields["cluster_id"] = c.path("cluster")
 	return r.fields
 }
 
@@ -68,9 +70,14 @@ func (c *call) renderAll(kind string, resources []resource) []object {
 
 func (of collection) list(c *call) (any, error) {
 	resources, err := of.load(c)
+	if err != nil {
+		return nil, err
+	}
 	return object{
-		"kind": of.kind + "List", "metadata": object{"self": c.baseURL() + c.r.URL.RequestURI(), "next": nil}, "data": c.renderAll(of.kind, resources),
-	}, err
+		"kind":     of.kind + "List",
+		"metadata": object{"self": c.baseURL() + c.r.URL.RequestURI(), "next": nil},
+		"data":     c.renderAll(of.kind, resources),
+	}, nil
 }
 
 func (of collection) get(c *call) (any, error) {
@@ -110,7 +117,9 @@ func loadBrokers(c *call) (list []resource, err error) {
 	}
 	for _, b := range m.Brokers {
 		path := pathOf("brokers", b.NodeID)
-		list = append(list, resource{path, object{"broker_id": b.NodeID, "host": b.Host, "port": b.Port, "rack": b.Rack, "configs": c.related(path + "/configs")}})
+		list = append(list, resource{path, object{
+			"broker_id": b.NodeID, "host": b.Host, "port": b.Port, "rack": b.Rack, "configs": c.related(path + "/configs"),
+		}})
 	}
 	return list, nil
 }

@@ -73,7 +73,8 @@ func (n *newTopic) request() *kmsg.CreateTopicsRequest {
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: config.Name, Value: config.text()})
 	}
 	for _, a := range n.Assignments {
-		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: a.Partition, Replicas: a.Brokers})
+		assignment := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: a.Partition, Replicas: a.Brokers}
+		t.ReplicaAssignment = append(t.ReplicaAssignment, assignment)
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics, req.ValidateOnly = append(req.Topics, t), n.ValidateOnly
@@ -97,11 +98,14 @@ func createTopic(c *call) (any, error) {
 	if len(resp.Topics) == 0 {
 		return nil, errEmptyResponse
 	}
+	t := resp.Topics[0]
+	if err := client.CodeError(t.ErrorCode, t.ErrorMessage); err != nil {
+		return nil, err
+	}
 	if !sent.ValidateOnly {
 		c.status = http.StatusCreated
 	}
-	t := resp.Topics[0]
-	return c.render("KafkaTopic", c.topicResource(t.Topic, false, int(t.NumPartitions), int(t.ReplicationFactor))), client.CodeError(t.ErrorCode, t.ErrorMessage)
+	return c.render("KafkaTopic", c.topicResource(t.Topic, false, int(t.NumPartitions), int(t.ReplicationFactor))), nil
 }
 
 func addPartitions(c *call) (any, error) {

@@ -23,6 +23,7 @@ const (
 	syncTimeout     = time.Second
 	maxRecordErrors = 100
 	maxPooled       = 4 << 20
+	maxRecent       = 32 // The schemas of a batch are searched in turn.
 )
 
 // Registry is implemented by store.Reader.
@@ -87,8 +88,10 @@ func records(state *subjects.State, topic string, checks config.SchemaChecks, bo
 			break
 		}
 		name := "key"
-		if err = keys.check(&record, record.Key); err == nil {
-			name, err = "value", values.check(&record, record.Value)
+		err = keys.check(&record, record.Key)
+		if err == nil {
+			name = "value"
+			err = values.check(&record, record.Value)
 		}
 		if err != nil {
 			unknown = unknown || errors.Is(err, errNotRegistered)
@@ -136,11 +139,14 @@ func (p *part) check(record *batch.Record, data []byte) error {
 		return p.checkSubject(u, nil)
 	}
 	indexes, payload, err := envelope.Open(u.schema)
-	if err == nil {
-		err = p.checkSubject(u, indexes)
-	}
-	if err != nil || !p.Payload {
+	if err != nil {
 		return err
+	}
+	if err := p.checkSubject(u, indexes); err != nil {
+		return err
+	}
+	if !p.Payload {
+		return nil
 	}
 	if err := u.schema.Validate(payload, indexes); err != nil {
 		return fmt.Errorf("not valid for schema %v: %w", u.id, err)
@@ -167,17 +173,23 @@ func (p *part) find(id schema.Identifier) (u *use, err error) {
 			return u, nil
 		}
 	}
-	u = &use{id: id, versions: slices.DeleteFunc(p.state.Identified(id), func(v *subjects.Version) bool { return v.Name.Context != "" })}
+	inOtherContext := func(v *subjects.Version) bool { return v.Name.Context != "" }
+	u = &use{id: id, versions: slices.DeleteFunc(p.state.Identified(id), inOtherContext)}
 	if len(u.versions) == 0 {
 		return nil, fmt.Errorf("schema %v %w", id, errNotRegistered)
 	}
-	if u.strategy, err = schema.ParseStrategy(p.Strategy); err == nil && (p.Payload || u.strategy != schema.TopicName) {
-		u.schema, err = p.state.Parse(u.versions[0])
+	if u.strategy, err = schema.ParseStrategy(p.Strategy); err != nil {
+		return nil, err
 	}
-	if err == nil && len(p.recent) < 32 {
+	if p.Payload || u.strategy != schema.TopicName {
+		if u.schema, err = p.state.Parse(u.versions[0]); err != nil {
+			return nil, err
+		}
+	}
+	if len(p.recent) < maxRecent {
 		p.recent = append(p.recent, u)
 	}
-	return u, err
+	return u, nil
 }
 
 // checkSubject accepts softly deleted versions: their data stays readable, and running producers still use them.

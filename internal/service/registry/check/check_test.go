@@ -43,7 +43,9 @@ func TestBatch(t *testing.T) {
 	r := &lagging{seen: subjects.NewState(""), latest: subjects.NewState("")}
 	guid := r.register(t, "t-value", schema.Source{Text: `"int"`}).GUID
 	r.register(t, "t-N", schema.Source{Format: schema.Protobuf, Text: `message M {} message N {}`})
-	id, payload, byRecord := config.SchemaCheck{ID: true}, config.SchemaCheck{ID: true, Payload: true}, config.SchemaCheck{ID: true, Strategy: "TopicRecordNameStrategy"}
+	id := config.SchemaCheck{ID: true}
+	payload := config.SchemaCheck{ID: true, Payload: true}
+	byRecord := config.SchemaCheck{ID: true, Strategy: "TopicRecordNameStrategy"}
 	const zeros = "\x00\x00\x00\x00"
 	for _, c := range []struct {
 		check               config.SchemaCheck
@@ -67,7 +69,8 @@ func TestBatch(t *testing.T) {
 			b.Append(0, []byte("tombstone"), nil)
 			b.Append(0, nil, []byte(c.value), headers...)
 			v, _ := b.Bytes()
-			if err := Batch(r, "t", config.SchemaChecks{Value: c.check}, v); (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
+			err := Batch(r, "t", config.SchemaChecks{Value: c.check}, v)
+			if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 				t.Errorf("%q: got %v, want %q", c.value, err, c.want)
 			}
 			if err := Batch(r, "t", config.SchemaChecks{Key: id}, v); !strings.Contains(fmt.Sprint(err), "key:") {

@@ -38,7 +38,7 @@ func (c *call) authorize(op acl.Operation, name subjects.Name) error {
 	return nil
 }
 
-// visible returns the versions of the subjects that the person may describe.
+// visible returns the versions of the subjects that the identity may describe.
 func (c *call) visible(versions []*subjects.Version) (allowed []*subjects.Version, _ error) {
 	var refusal error
 	for i, v := range versions {

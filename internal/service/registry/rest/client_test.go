@@ -26,7 +26,8 @@ func TestClientFailsOverAndCaches(t *testing.T) {
 		registry.ServeHTTP(w, r)
 	}))
 	defer server.Close()
-	c, err := registryclient.FromProperties(map[string]string{"schema.registry.url": server.URL + "/down, " + server.URL, "basic.auth.user.info": "u:secret"}, registryclient.Config{})
+	settings := map[string]string{"schema.registry.url": server.URL + "/down, " + server.URL, "basic.auth.user.info": "u:secret"}
+	c, err := registryclient.FromProperties(settings, registryclient.Config{})
 	if err != nil {
 		t.Fatal(err)
 	}

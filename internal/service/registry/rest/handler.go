@@ -42,7 +42,7 @@ type Store interface {
 // Handler serves the API.
 type Handler struct {
 	Store Store
-	// May decides for the person of a request's context.
+	// May decides for the identity of a request's context.
 	May func(ctx context.Context, t acl.ResourceType, op acl.Operation, name string) (bool, error)
 	// Peers forwards changes to the writer.
 	Peers *http.Client

@@ -20,7 +20,7 @@ type route struct {
 	serve           func(*call) (any, error)
 }
 
-// filtered is for routes that show nothing of subjects, or only of those that the person may describe.
+// filtered is for routes that show nothing of subjects, or only of those that the identity may describe.
 const filtered acl.Operation = 0
 
 var routes = []route{

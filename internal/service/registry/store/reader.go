@@ -6,7 +6,6 @@ package store
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/client"
+	"gregor/internal/base/wait"
+	"gregor/internal/client/fetch"
 	"gregor/internal/service/registry/subjects"
 )
 
@@ -45,7 +44,9 @@ type Config struct {
 // Reader follows the topic. It sends its own fetch requests, because a consumer
 // cannot tell that it is at the end if compaction has removed the last records.
 //
-// Concurrency: one loop owns the fields below done, and publishes snapshots.
+// One goroutine owns the fields below done. It publishes a snapshot only when it has reached the end of
+// the topic, so no snapshot shows half of a transaction or of a reload. It answers a request only with a
+// fetch that began after the request was made, which is what lets Sync promise all acknowledged changes.
 type Reader struct {
 	config   Config
 	client   *kgo.Client
@@ -54,11 +55,10 @@ type Reader struct {
 	stop     context.CancelFunc
 	done     chan struct{}
 
-	state       *subjects.State
-	next        int64
-	topicID     kadm.TopicID
-	leader      *kgo.Broker // nil: unknown
-	leaderEpoch int32
+	state   *subjects.State
+	next    int64
+	topicID kadm.TopicID
+	leader  *fetch.Leader // It is nil before the first fetch and after a failure.
 }
 
 type snapshot struct {
@@ -74,7 +74,10 @@ func NewReader(c Config) (*Reader, error) {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	r := &Reader{config: c, client: cl, requests: make(chan chan error, 1024), stop: stop, done: make(chan struct{}), state: subjects.NewState(c.DefaultLevel)}
+	r := &Reader{
+		config: c, client: cl, requests: make(chan chan error, 1024), stop: stop, done: make(chan struct{}),
+		state: subjects.NewState(c.DefaultLevel),
+	}
 	r.snapshot.Store(&snapshot{next: -1})
 	go r.run(ctx)
 	return r, nil
@@ -98,25 +101,16 @@ func (r *Reader) Sync(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
+		// The error of an attempt says more than that the time is up.
 		if last == nil || ctx.Err() == nil {
 			last = err
 		}
 		if errors.Is(err, errDeleted) {
 			return fmt.Errorf("topic %s: %w", r.config.Topic, err)
 		}
-		if errors.Is(err, kgo.ErrClientClosed) || !Pause(ctx, retryBackoff) {
+		if errors.Is(err, kgo.ErrClientClosed) || wait.Sleep(ctx, retryBackoff) != nil {
 			return fmt.Errorf("cannot read topic %s: %w", r.config.Topic, last)
 		}
-	}
-}
-
-// Pause waits, and returns false if ctx ends first.
-func Pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 
@@ -138,12 +132,17 @@ func (r *Reader) request(ctx context.Context) error {
 
 // await returns when State includes the record at an offset.
 func (r *Reader) await(ctx context.Context, offset int64) error {
-	for backoff := time.Millisecond; ; backoff = min(2*backoff, retryBackoff) {
-		if err := r.Sync(ctx); err != nil || r.snapshot.Load().next > offset {
+	backoff := wait.Backoff{First: time.Millisecond, Longest: retryBackoff}
+	for attempt := 1; ; attempt++ {
+		if err := r.Sync(ctx); err != nil {
 			return err
 		}
-		if !Pause(ctx, backoff) {
-			return ctx.Err()
+		if r.snapshot.Load().next > offset {
+			return nil
+		}
+		// The commit marker has not reached the partition yet.
+		if err := wait.Sleep(ctx, backoff.Delay(attempt)); err != nil {
+			return err
 		}
 	}
 }
@@ -193,93 +192,89 @@ func (r *Reader) readMore(ctx context.Context) (atEnd bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	if r.leader == nil {
-		if err := r.locate(ctx); err != nil || r.leader == nil {
-			return true, err
+		err := r.locate(ctx)
+		if errors.Is(err, kerr.UnknownTopicOrPartition) {
+			return true, r.checkNeverRead()
+		}
+		if err != nil {
+			return false, err
 		}
 	}
-	response, err := r.fetch(ctx)
+	request := fetch.Request{Offset: r.next, MaxBytes: fetchBytes, Committed: true}
+	response, err := request.Send(ctx, *r.leader, r.client.Broker(int(r.leader.ID)))
+	if errors.Is(err, kerr.OffsetOutOfRange) {
+		if err := r.restart(ctx); err != nil {
+			return false, err
+		}
+	}
 	if err != nil {
 		return false, err
 	}
-	options := kgo.ProcessFetchPartitionOpts{Offset: r.next, IsolationLevel: kgo.ReadCommitted(), Topic: r.config.Topic}
-	fetched, next := kgo.ProcessFetchPartition(options, response, kgo.DefaultDecompressor(), nil)
-	switch {
-	case errors.Is(fetched.Err, kerr.OffsetOutOfRange):
-		return false, cmp.Or(r.restart(ctx), fetched.Err)
-	case fetched.Err != nil:
-		return false, fetched.Err
-	case next <= r.next && next < response.LastStableOffset:
+	records, next, err := response.Records(nil)
+	if err != nil {
+		return false, err
+	}
+	if next <= r.next && next < response.End() {
 		return false, fmt.Errorf("the broker returns no records at offset %d", r.next)
 	}
-	for _, record := range fetched.Records {
+	for _, record := range records {
+		// The state keeps the value, which must not keep the whole response in memory.
 		if err := r.state.Apply(subjects.Record{Key: record.Key, Value: bytes.Clone(record.Value)}); err != nil {
 			r.config.Log.Warn("skipping an invalid record", "topic", r.config.Topic, "offset", record.Offset, "error", err)
 		}
 	}
 	r.next = next
-	return next >= response.LastStableOffset, nil
+	return next >= response.End(), nil
 }
 
-// locate finds the partition's leader. There is none if the topic has never existed.
-func (r *Reader) locate(ctx context.Context) error {
-	request := kmsg.NewPtrMetadataRequest()
-	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &r.config.Topic}}
-	response, err := request.RequestWith(ctx, r.client)
-	if err != nil || len(response.Topics) != 1 {
-		return cmp.Or(err, errIncomplete)
-	}
-	topic := response.Topics[0]
-	switch {
-	case topic.ErrorCode == kerr.UnknownTopicOrPartition.Code && r.next == 0:
-		return nil
-	case topic.ErrorCode == kerr.UnknownTopicOrPartition.Code:
+var errDeleted = errors.New("it was deleted; save the schemas from GET /schemas, and restart the registry to begin with an empty topic")
+
+// checkNeverRead judges a topic that does not exist. It is an empty registry unless records were read from it.
+func (r *Reader) checkNeverRead() error {
+	if r.next > 0 {
 		return errDeleted
-	case topic.ErrorCode != 0:
-		return client.CodeError(topic.ErrorCode, nil)
-	case len(topic.Partitions) != 1:
-		return fmt.Errorf("it must have 1 partition, not %d", len(topic.Partitions))
-	case topic.Partitions[0].Leader < 0:
-		return kerr.LeaderNotAvailable
-	case topic.TopicID != r.topicID && r.next > 0:
-		r.reset(0)
 	}
-	r.topicID, r.leaderEpoch, r.leader = topic.TopicID, topic.Partitions[0].LeaderEpoch, r.client.Broker(int(topic.Partitions[0].Leader))
 	return nil
 }
 
-var (
-	errIncomplete = errors.New("the broker's response is incomplete")
-	errDeleted    = errors.New("it was deleted; save the schemas from GET /schemas, and restart the registry to begin with an empty topic")
-)
-
-func (r *Reader) fetch(ctx context.Context) (*kmsg.FetchResponseTopicPartition, error) {
-	partition := kmsg.NewFetchRequestTopicPartition()
-	partition.FetchOffset, partition.PartitionMaxBytes, partition.CurrentLeaderEpoch = r.next, fetchBytes, r.leaderEpoch
-	request := kmsg.NewPtrFetchRequest()
-	request.IsolationLevel, request.ReplicaID, request.SessionEpoch = 1, -1, -1
-	request.Topics = []kmsg.FetchRequestTopic{{Topic: r.config.Topic, TopicID: r.topicID, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
-	response, err := request.RequestWith(ctx, r.leader)
+// locate finds the partition's leader, and begins again if the topic was created anew.
+func (r *Reader) locate(ctx context.Context) error {
+	metadata, err := fetch.Describe(ctx, r.client, r.config.Topic)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
-		return nil, cmp.Or(kerr.ErrorForCode(response.ErrorCode), errIncomplete)
+	if partitions := len(metadata.Topics[0].Partitions); partitions != 1 {
+		return fmt.Errorf("it must have 1 partition, not %d", partitions)
 	}
-	return &response.Topics[0].Partitions[0], nil
+	leader, err := fetch.LeaderOf(metadata, 0)
+	if err != nil {
+		return err
+	}
+	if leader.TopicID != r.topicID && r.next > 0 {
+		r.reset(0)
+	}
+	r.topicID = leader.TopicID
+	r.leader = &leader
+	return nil
 }
 
 // restart continues at the start of the log.
 func (r *Reader) restart(ctx context.Context) error {
 	offsets, err := kadm.NewClient(r.client).ListStartOffsets(ctx, r.config.Topic)
-	if err = cmp.Or(err, offsets.Error()); err == nil {
-		r.reset(offsets[r.config.Topic][0].Offset)
+	if err != nil {
+		return err
 	}
-	return err
+	if err := offsets.Error(); err != nil {
+		return err
+	}
+	r.reset(offsets[r.config.Topic][0].Offset)
+	return nil
 }
 
 func (r *Reader) reset(offset int64) {
 	if r.next > 0 {
 		r.config.Log.Error("the schemas topic was truncated or deleted; reading it again", "topic", r.config.Topic)
 	}
-	r.state, r.next = subjects.NewState(r.config.DefaultLevel), offset
+	r.state = subjects.NewState(r.config.DefaultLevel)
+	r.next = offset
 }

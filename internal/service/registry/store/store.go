@@ -81,7 +81,8 @@ func Open(c Config, m Membership) (*Store, error) {
 	}
 	port, _ := strconv.Atoi(address.Port())
 	s := &Store{group: m.Group, turn: make(chan struct{}, 1)}
-	s.election = &election{self: identity{1, address.Hostname(), port, address.Scheme, m.Eligible}, log: c.Log}
+	self := identity{Version: 1, Host: address.Hostname(), Port: port, Scheme: address.Scheme, Eligible: m.Eligible}
+	s.election = &election{self: self, log: c.Log}
 	if s.Reader, err = NewReader(c); err != nil {
 		return nil, err
 	}
@@ -90,7 +91,8 @@ func Open(c Config, m Membership) (*Store, error) {
 	}, s.election)
 	var joined sync.WaitGroup
 	ctx, cancel := context.WithCancel(context.Background())
-	s.running, s.leave = ctx, func() {
+	s.running = ctx
+	s.leave = func() {
 		cancel()
 		joined.Wait()
 	}
@@ -124,7 +126,8 @@ func (s *Store) Write(ctx context.Context, decide Decide) error {
 	ctx, cancel := context.WithTimeout(s.running, writeTimeout)
 	defer cancel()
 	err := s.write(ctx, decide)
-	if errors.Is(err, errNotCommitted) { // the producer may have been fenced, or have expired
+	if errors.Is(err, errNotCommitted) {
+		// The producer may have been fenced or have expired, and a new one decides again.
 		err = s.write(ctx, decide)
 	}
 	if errors.Is(err, kerr.MessageTooLarge) {
@@ -161,7 +164,8 @@ func (s *Store) prepareProducer(ctx context.Context) (err error) {
 	case s.producer != nil:
 		return nil
 	}
-	if err := s.Sync(ctx); err != nil { // a deleted topic is not created again, since its ids would be reused
+	// This fails for a deleted topic, which must not be created again, because its ids would be reused.
+	if err := s.Sync(ctx); err != nil {
 		return err
 	}
 	if err := ensureTopic(ctx, kadm.NewClient(s.client), s.config); err != nil {
@@ -170,8 +174,10 @@ func (s *Store) prepareProducer(ctx context.Context) (err error) {
 	if err := client.AwaitCoordinators(ctx, s.client, client.TransactionCoordinator, s.group); err != nil {
 		return fmt.Errorf("transactional id %s: %w", s.group, err)
 	}
-	s.producer, err = kgo.NewClient(append(slices.Clip(s.config.Client), kgo.TransactionalID(s.group), kgo.DefaultProduceTopic(s.config.Topic),
-		kgo.ProducerLinger(0), kgo.ProducerBatchMaxBytes(maxBatchBytes), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(retryBackoff))...)
+	s.producer, err = kgo.NewClient(append(slices.Clip(s.config.Client),
+		kgo.TransactionalID(s.group), kgo.DefaultProduceTopic(s.config.Topic), kgo.MetadataMinAge(retryBackoff),
+		kgo.ProducerLinger(0), kgo.ProducerBatchMaxBytes(maxBatchBytes), kgo.ProducerBatchCompression(kgo.NoCompression()),
+	)...)
 	if err != nil {
 		return err
 	}
@@ -191,7 +197,8 @@ var errNotCommitted = errors.New("the change was not written")
 // commit writes one transaction and reads it back. After any error the producer
 // is discarded; its successor settles the transaction before it decides anything.
 func (s *Store) commit(ctx context.Context, records ...subjects.Record) (err error) {
-	keep := context.AfterFunc(ctx, s.producer.Close) // an idempotent producer ignores ctx for records in flight
+	// An idempotent producer ignores ctx for records in flight, so only closing it ends the wait.
+	keep := context.AfterFunc(ctx, s.producer.Close)
 	defer func() {
 		if !keep() {
 			s.producer = nil
@@ -203,10 +210,10 @@ func (s *Store) commit(ctx context.Context, records ...subjects.Record) (err err
 	for _, r := range records {
 		batch = append(batch, kgo.KeySliceRecord(r.Key, r.Value))
 	}
-	if err = s.producer.BeginTransaction(); err == nil {
-		err = s.producer.ProduceSync(ctx, batch...).FirstErr()
+	if err := s.producer.BeginTransaction(); err != nil {
+		return fmt.Errorf("%w: %w", errNotCommitted, err)
 	}
-	if err != nil {
+	if err := s.producer.ProduceSync(ctx, batch...).FirstErr(); err != nil {
 		return fmt.Errorf("%w: %w", errNotCommitted, err)
 	}
 	if err := s.producer.EndTransaction(ctx, kgo.TryCommit); err != nil {

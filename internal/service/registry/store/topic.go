@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/client"
+	"gregor/internal/client/fetch"
 )
 
 // ensureTopic creates the topic, or checks that the existing one cannot lose
@@ -26,14 +27,17 @@ func ensureTopic(ctx context.Context, admin *kadm.Client, c Config) error {
 		if created := createTopic(ctx, admin, c); !errors.Is(created, kerr.TopicAlreadyExists) {
 			return created
 		}
-		return err // retriable
+		return err // It is retriable, so the topic that another instance has created is checked.
 	})
 }
 
 func checkTopic(ctx context.Context, admin *kadm.Client, topic string) error {
 	described, err := admin.DescribeTopicConfigs(ctx, topic)
-	if err != nil || len(described) != 1 {
-		return cmp.Or(err, errIncomplete)
+	if err != nil {
+		return err
+	}
+	if len(described) != 1 {
+		return fetch.ErrIncomplete
 	}
 	for _, setting := range described[0].Configs {
 		if setting.Key == "cleanup.policy" && setting.MaybeValue() != "compact" {
@@ -48,9 +52,13 @@ func createTopic(ctx context.Context, admin *kadm.Client, c Config) error {
 	if err != nil {
 		return err
 	}
-	_, err = admin.CreateTopic(ctx, 1, int16(cmp.Or(c.Replicas, min(3, len(cluster.Brokers)))), map[string]*string{
-		"cleanup.policy": new("compact"), "max.message.bytes": new(strconv.Itoa(maxBatchBytes)), "unclean.leader.election.enable": new("false"),
-	}, c.Topic)
+	replicas := cmp.Or(c.Replicas, min(3, len(cluster.Brokers)))
+	settings := map[string]*string{
+		"cleanup.policy":                 new("compact"),
+		"max.message.bytes":              new(strconv.Itoa(maxBatchBytes)),
+		"unclean.leader.election.enable": new("false"),
+	}
+	_, err = admin.CreateTopic(ctx, 1, int16(replicas), settings, c.Topic)
 	return err
 }
 

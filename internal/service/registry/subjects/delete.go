@@ -7,9 +7,10 @@ func isLive(v *Version) bool { return !v.Deleted }
 // DeleteSubject deletes a subject, first softly and then permanently, and returns its version numbers.
 func (s *State) DeleteSubject(name Name, permanent bool) (numbers []int, records []Record, err error) {
 	versions, err := s.Versions(name, true)
-	switch live := s.versions(name, false); {
-	case err != nil:
+	if err != nil {
 		return nil, nil, err
+	}
+	switch live := s.versions(name, false); {
 	case permanent && len(live) > 0:
 		return nil, nil, SubjectNotSoftDeleted.Errorf("Subject '%s' was not deleted first before being permanently deleted", name)
 	case permanent:
@@ -18,7 +19,9 @@ func (s *State) DeleteSubject(name Name, permanent bool) (numbers []int, records
 		return nil, nil, SubjectSoftDeleted.Errorf("Subject '%s' was soft deleted. Set permanent=true to delete permanently", name)
 	default:
 		value := Object{"subject": name.String(), "version": versions[len(versions)-1].Number}
-		versions, records = live, append(s.unsetAll(name), Record{encode(recordKey{Type: typeDeleteSubject, Subject: name.String()}), encode(value)})
+		key := recordKey{Type: typeDeleteSubject, Subject: name.String()}
+		records = append(s.unsetAll(name), Record{encode(key), encode(value)})
+		versions = live
 	}
 	for _, v := range versions {
 		if err := s.checkDeletable(v); err != nil {
@@ -32,12 +35,13 @@ func (s *State) DeleteSubject(name Name, permanent bool) (numbers []int, records
 // DeleteVersion deletes a version, first softly and then permanently, and returns its number.
 func (s *State) DeleteVersion(name Name, number int, permanent bool) (int, []Record, error) {
 	v, err := s.Version(name, number, permanent || number != Latest)
-	if err == nil {
-		err = s.checkDeletable(v)
+	if err != nil {
+		return 0, nil, err
+	}
+	if err := s.checkDeletable(v); err != nil {
+		return 0, nil, err
 	}
 	switch {
-	case err != nil:
-		return 0, nil, err
 	case permanent && v.Deleted:
 		return v.Number, s.tombstones(v), nil
 	case permanent:

@@ -44,14 +44,15 @@ func (s *State) prepare(name Name, r Request) (*candidate, error) {
 		}
 	}
 	parsed, err := s.parse(r.Source, name.Context)
-	if err == nil {
-		r.Format = parsed.Format
-		r.Text, err = parsed.StoredText()
-	}
 	if err != nil {
 		return nil, invalidSchema(err)
 	}
-	return &candidate{newVersion(name, r.Content), parsed, r.Normalize || s.Config(name)["normalize"] == true}, nil
+	r.Format = parsed.Format
+	if r.Text, err = parsed.StoredText(); err != nil {
+		return nil, invalidSchema(err)
+	}
+	normalize := r.Normalize || s.Config(name)["normalize"] == true
+	return &candidate{newVersion(name, r.Content), parsed, normalize}, nil
 }
 
 // find returns the newest version that equals c. A request without metadata or rules matches any.
@@ -122,7 +123,10 @@ func (s *State) Register(name Name, r Request) (*Version, []Record, error) {
 	if v := s.find(c, slices.DeleteFunc(slices.Clone(live), differs)); v != nil {
 		return v, nil, nil
 	}
-	if err := cmp.Or(s.checkWritable(name), s.checkReferences(c)); err != nil {
+	if err := s.checkWritable(name); err != nil {
+		return nil, nil, err
+	}
+	if err := s.checkReferences(c); err != nil {
 		return nil, nil, err
 	}
 	if s.Mode(name) == modeImport {
@@ -153,7 +157,9 @@ func (s *State) announce(context string) []Record {
 	if _, known := s.maxID[context]; known {
 		return nil
 	}
-	return []Record{{encode(recordKey{Type: typeContext, Tenant: "default", Context: context}), encode(Object{"tenant": "default", "context": context})}}
+	key := recordKey{Type: typeContext, Tenant: "default", Context: context}
+	value := Object{"tenant": "default", "context": context}
+	return []Record{{encode(key), encode(value)}}
 }
 
 func (s *State) nextNumber(name Name) int {
@@ -181,7 +187,8 @@ func (c *candidate) inherit(live []*Version) {
 // placeNew checks c, and gives it its id and version number.
 func (s *State) placeNew(c *candidate, r Request, live []*Version) error {
 	c.inherit(live)
-	c.Number, c.ID = s.nextNumber(c.Name), s.maxID[c.Name.Context]+1
+	c.Number = s.nextNumber(c.Name)
+	c.ID = s.maxID[c.Name.Context] + 1
 	switch {
 	case r.ID > 0:
 		return NotPermitted.Errorf("Subject '%s' is not in import mode, so the request must not have an id", c.Name)
@@ -193,6 +200,7 @@ func (s *State) placeNew(c *candidate, r Request, live []*Version) error {
 	if messages := s.incompatibilities(c, live); len(messages) > 0 {
 		return Incompatible.Errorf("Schema being registered is incompatible with an earlier schema for subject %q, details: [%s]", c.Name, strings.Join(messages, ", "))
 	}
+	// Equal content has one id in a context, whatever its subject.
 	for _, same := range s.byDigest.matching(&Version{digest: c.digest}) {
 		if same.Name.Context == c.Name.Context {
 			c.ID, c.GUID, c.Content = same.ID, same.GUID, same.Content
@@ -207,7 +215,8 @@ func (s *State) placeImported(c *candidate, r Request) error {
 	if r.ID <= 0 {
 		return NotPermitted.Errorf("Subject '%s' is in import mode, so the request needs an id", c.Name)
 	}
-	c.ID, c.Number = r.ID, cmp.Or(max(r.Version, 0), s.nextNumber(c.Name))
+	c.ID = r.ID
+	c.Number = cmp.Or(max(r.Version, 0), s.nextNumber(c.Name))
 	for _, v := range s.Identified(schema.Identifier{ID: c.ID}) {
 		if v.Name.Context == c.Name.Context && v.digest != c.digest {
 			return NotPermitted.Errorf("Id %d belongs to another schema", c.ID)

@@ -113,11 +113,22 @@ func choose(value *string, code Code, what string, choices ...string) error {
 
 // SetConfig changes a configuration.
 func (s *State) SetConfig(name Name, update ConfigUpdate) ([]Record, error) {
+	if err := s.checkWritable(name); err != nil {
+		return nil, err
+	}
+	if err := choose(update.Level, InvalidConfig, "compatibility level", Levels...); err != nil {
+		return nil, err
+	}
+	if err := choose(update.Policy, InvalidConfig, "compatibility policy", "STRICT", "LENIENT"); err != nil {
+		return nil, err
+	}
+	// The JSON of the update has exactly the fields that the request has set.
 	var changes Object
-	err := cmp.Or(s.checkWritable(name), choose(update.Level, InvalidConfig, "compatibility level", Levels...),
-		choose(update.Policy, InvalidConfig, "compatibility policy", "STRICT", "LENIENT"), decode(encode(update), &changes))
-	if err != nil || len(changes) == 0 {
-		return nil, cmp.Or(err, InvalidConfig.Errorf(`The request has no known field, such as "compatibility"`))
+	if err := decode(encode(update), &changes); err != nil {
+		return nil, err
+	}
+	if len(changes) == 0 {
+		return nil, InvalidConfig.Errorf(`The request has no known field, such as "compatibility"`)
 	}
 	delete(changes, "compatibility")
 	if update.Level != nil {
@@ -159,7 +170,10 @@ func (s *State) OwnMode(name Name) (string, error) {
 
 // SetMode changes a mode. force allows IMPORT where schemas exist.
 func (s *State) SetMode(name Name, mode string, force bool) ([]Record, error) {
-	if err := cmp.Or(name.Check(), choose(&mode, InvalidMode, "mode", modeReadWrite, modeReadOnly, modeReadOnlyOverride, modeImport)); err != nil {
+	if err := name.Check(); err != nil {
+		return nil, err
+	}
+	if err := choose(&mode, InvalidMode, "mode", modeReadWrite, modeReadOnly, modeReadOnlyOverride, modeImport); err != nil {
 		return nil, err
 	}
 	if mode == modeImport && s.Mode(name) != modeImport && !force && slices.ContainsFunc(s.covered(name), isLive) {

@@ -163,7 +163,7 @@ func (w *describer) fields(s *connect.Schema) (fields []any) {
 }
 
 func entrySchema(s *connect.Schema) *connect.Schema {
-	return &connect.Schema{Kind: connect.KindStruct, Name: mapEntryName, Fields: []connect.Field{{Name: "key", Schema: s.Key}, {Name: "value", Schema: s.Elem}}}
+	return &connect.Schema{Kind: connect.KindStruct, Name: mapEntryName, Fields: values.EntryFields(s)}
 }
 
 func (w *describer) items(s *connect.Schema) any {

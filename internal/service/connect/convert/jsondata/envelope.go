@@ -191,13 +191,17 @@ func (f Format) schema(o Object) (_ *connect.Schema, err error) {
 	case connect.KindArray:
 		s.Elem, err = f.partSchema(o, "items")
 	case connect.KindMap:
-		if s.Key, err = f.partSchema(o, "keys"); err == nil {
-			s.Elem, err = f.partSchema(o, "values")
+		if s.Key, err = f.partSchema(o, "keys"); err != nil {
+			return nil, err
 		}
+		s.Elem, err = f.partSchema(o, "values")
 	case connect.KindStruct:
 		s.Fields, err = f.fieldSchemas(o)
 	}
-	if err == nil && o.Has("default") {
+	if err != nil {
+		return nil, err
+	}
+	if o.Has("default") {
 		s.Default, err = f.Decode(Document(o.Get("default")), s)
 	}
 	return s, err

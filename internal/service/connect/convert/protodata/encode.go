@@ -38,14 +38,9 @@ func (e *encoder) message(m *message, v any, depth int) error {
 	if depth > values.MaxDepth {
 		return values.ErrTooDeep
 	}
-	var fields []any
-	if connect.KindOf(v) >= connect.KindMap {
-		fields = make([]any, len(m.fields))
-		if err := e.collect(m, fields, v); err != nil {
-			return err
-		}
-	} else if fields = m.split(v); fields == nil {
-		return mismatch(m.name, v)
+	fields, err := e.fieldsOf(m, v)
+	if err != nil {
+		return err
 	}
 	for i, f := range m.fields {
 		if f.member > 0 && fields[i] != nil && slices.ContainsFunc(fields[i-f.member:i], func(v any) bool { return v != nil }) {
@@ -56,6 +51,20 @@ func (e *encoder) message(m *message, v any, depth int) error {
 		}
 	}
 	return nil
+}
+
+// fieldsOf returns one value for each field of the message.
+func (e *encoder) fieldsOf(m *message, v any) ([]any, error) {
+	if connect.KindOf(v) >= connect.KindMap {
+		fields := make([]any, len(m.fields))
+		err := e.collect(m, fields, v)
+		return fields, err
+	}
+	fields := m.split(v)
+	if fields == nil {
+		return nil, mismatch(m.name, v)
+	}
+	return fields, nil
 }
 
 // collect puts the fields of v in the order of the message.
@@ -155,7 +164,8 @@ func (e *encoder) element(f *field, v any, depth int) error {
 	start := len(e.out)
 	err := e.scalar(f, v)
 	if !f.presence && !f.repeated && !slices.ContainsFunc(e.out[start:], func(b byte) bool { return b != 0 }) {
-		e.out = e.out[:before] // a zero is left out, so that a key has the bytes that other producers give it
+		// A zero is left out, so that a key has the bytes that other producers give it.
+		e.out = e.out[:before]
 	}
 	return err
 }

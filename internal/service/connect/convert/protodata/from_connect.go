@@ -137,7 +137,8 @@ func (w *describer) field(in *scope, f connect.Field, nullable bool) string {
 	case s.Kind == connect.KindArray:
 		typ = "repeated " + w.typeName(in, s.Elem)
 	case nullable && w.Wrappers && isScalar(s):
-		typ, w.imports["google/protobuf/wrappers.proto"] = "."+wrapperOf(s), true
+		w.imports["google/protobuf/wrappers.proto"] = true
+		typ = "." + wrapperOf(s)
 	case nullable && w.Optionals:
 		typ = "optional " + w.typeName(in, s)
 	default:
@@ -157,12 +158,13 @@ func isScalar(s *connect.Schema) bool {
 
 // mapType uses a list of entries where Protobuf's map cannot express the types. Both have the same encoding.
 func (w *describer) mapType(in *scope, s *connect.Schema) string {
-	plainKey := isScalar(s.Key) && slices.Contains([]connect.Kind{connect.KindInt32, connect.KindInt64, connect.KindBool, connect.KindString}, s.Key.Kind)
+	keyKinds := []connect.Kind{connect.KindInt32, connect.KindInt64, connect.KindBool, connect.KindString}
+	plainKey := isScalar(s.Key) && slices.Contains(keyKinds, s.Key.Kind)
 	if plainKey && !isCollection(s.Elem) && w.meta(s.Elem) == "" && (!s.Elem.Optional || !w.Optionals && !w.Wrappers) {
 		return fmt.Sprintf("map<%s, %s>", w.typeName(in, s.Key), w.typeName(in, s.Elem))
 	}
 	name := w.nameOf(&connect.Schema{}) + "Entry"
-	in.nested = append(in.nested, w.message(name, []connect.Field{{Name: "key", Schema: s.Key}, {Name: "value", Schema: s.Elem}})...)
+	in.nested = append(in.nested, w.message(name, values.EntryFields(s))...)
 	return "repeated " + name
 }
 

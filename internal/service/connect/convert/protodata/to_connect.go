@@ -121,19 +121,24 @@ func (m mapper) place(msg *message, fd protoreflect.FieldDescriptor) {
 		repeated: fd.Cardinality() == protoreflect.Repeated, required: fd.Cardinality() == protoreflect.Required,
 		index: len(msg.fields), slot: len(msg.schema.Fields), member: -1,
 	}
-	msg.fields, msg.byNumber[f.number], msg.byName[f.name] = append(msg.fields, f), f, f
+	msg.fields = append(msg.fields, f)
+	msg.byNumber[f.number] = f
+	msg.byName[f.name] = f
 	parent := msg.schema
 	if oneof := fd.ContainingOneof(); oneof != nil && !oneof.IsSynthetic() {
 		first := msg.byNumber[oneof.Fields().Get(0).Number()]
-		if name := string(oneof.Name()); first == f {
+		if first == f {
+			name := string(oneof.Name())
 			s := &connect.Schema{Kind: connect.KindStruct, Optional: true, Name: oneofPrefix + name}
 			if m.IndexedOneof {
 				name += "_" + strconv.Itoa(oneof.Index())
 			}
 			parent.Fields = append(parent.Fields, connect.Field{Name: name, Schema: s})
 		}
-		parent, msg.hasOneof = parent.Fields[first.slot].Schema, true
-		f.slot, f.member = first.slot, len(parent.Fields)
+		msg.hasOneof = true
+		parent = parent.Fields[first.slot].Schema
+		f.slot = first.slot
+		f.member = len(parent.Fields)
 	}
 	parent.Fields = append(parent.Fields, connect.Field{Name: f.name})
 }
@@ -162,7 +167,10 @@ func (m mapper) fieldSchema(f *field) *connect.Schema {
 // isEntry also holds for the entries of a map that Protobuf's own maps cannot express.
 func (m *message) isEntry() bool {
 	f := m.schema.Fields
-	return strings.HasSuffix(m.name, "Entry") && !m.hasOneof && len(f) == 2 && f[0].Name == "key" && f[1].Name == "value" && f[1].Schema != nil
+	if !strings.HasSuffix(m.name, "Entry") || m.hasOneof || len(f) != 2 {
+		return false
+	}
+	return f[0].Name == "key" && f[1].Name == "value" && f[1].Schema != nil
 }
 
 func (f *field) declaredDefault() any {

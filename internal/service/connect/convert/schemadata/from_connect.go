@@ -56,7 +56,9 @@ func (w *describer) nullable(s *connect.Schema) jsondata.Object {
 }
 
 // jsonTypes is indexed by connect.Kind.
-var jsonTypes = [...]string{"", "integer", "integer", "integer", "integer", "number", "number", "boolean", "string", "string", "array", "object", "object"}
+var jsonTypes = [...]string{
+	"", "integer", "integer", "integer", "integer", "number", "number", "boolean", "string", "string", "array", "object", "object",
+}
 
 func (w *describer) required(s *connect.Schema) jsondata.Object {
 	if values.IsUnion(s) {
@@ -82,7 +84,7 @@ func (w *describer) required(s *connect.Schema) jsondata.Object {
 		o.Set("additionalProperties", w.nullable(s.Elem))
 	case s.Kind == connect.KindMap:
 		o.Set("type", "array")
-		o.Set("items", w.properties(ofType("object"), connect.Field{Name: "key", Schema: s.Key}, connect.Field{Name: "value", Schema: s.Elem}))
+		o.Set("items", w.properties(ofType("object"), values.EntryFields(s)...))
 	case s.Kind == connect.KindStruct:
 		return w.properties(o, s.Fields...)
 	}

@@ -147,7 +147,8 @@ func (m *mapper) typed(o jsondata.Object) *connect.Schema {
 	if types, ok := o.Get("type").([]any); ok {
 		var alternatives []any
 		for _, typ := range types {
-			alternative := slices.DeleteFunc(slices.Clone(o), func(m jsondata.Member) bool { return strings.HasSuffix(m.Name, "Of") || m.Name == "$ref" })
+			// The caller applies these keywords once, to the union as a whole.
+			alternative := slices.DeleteFunc(slices.Clone(o), combinesSchemas)
 			alternative.Set("type", values.Literal(typ))
 			alternatives = append(alternatives, alternative)
 		}
@@ -168,6 +169,10 @@ func (m *mapper) typed(o jsondata.Object) *connect.Schema {
 	return &connect.Schema{Kind: scalarKind(o), Optional: o.Text("type") == "null"}
 }
 
+func combinesSchemas(keyword jsondata.Member) bool {
+	return strings.HasSuffix(keyword.Name, "Of") || keyword.Name == "$ref"
+}
+
 func scalarKind(o jsondata.Object) connect.Kind {
 	for k := connect.KindInt8; k <= connect.KindBytes; k++ {
 		if o.Text("connect.type") == k.String() {
@@ -185,7 +190,8 @@ func scalarKind(o jsondata.Object) connect.Kind {
 		return connect.KindString
 	}
 	symbols := jsondata.Get[[]any](o, "enum")
-	if o.Text("const") != "" || len(symbols) > 0 && !slices.ContainsFunc(symbols, func(v any) bool { return connect.KindOf(v) != connect.KindString }) {
+	notString := func(v any) bool { return connect.KindOf(v) != connect.KindString }
+	if o.Text("const") != "" || len(symbols) > 0 && !slices.ContainsFunc(symbols, notString) {
 		return connect.KindString
 	}
 	return 0
@@ -193,7 +199,8 @@ func scalarKind(o jsondata.Object) connect.Kind {
 
 // A property that is not listed as required is optional, unless a converter wrote the schema: those list none.
 func (m *mapper) object(o jsondata.Object) *connect.Schema {
-	properties, others := slices.Clone(jsondata.Get[jsondata.Object](o, "properties")), jsondata.Get[jsondata.Object](o, "additionalProperties")
+	properties := slices.Clone(jsondata.Get[jsondata.Object](o, "properties"))
+	others := jsondata.Get[jsondata.Object](o, "additionalProperties")
 	switch {
 	case len(others) > 0 && len(properties) > 0:
 		return inexpressible()
