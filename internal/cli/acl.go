@@ -5,7 +5,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -13,17 +12,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 )
 
 func newACL(e *Env) *cobra.Command {
-	c := &connection{env: e}
-	cmd := c.addFlags(parent("acl", "list, add and remove access control lists: who may do what"))
+	c := &command.Connection{Env: e}
+	cmd := c.AddFlags(command.Parent("acl", "list, add and remove access control lists: who may do what"))
 	cmd.AddCommand(aclList(c), aclAdd(c), aclRemove(c), aclWhy(c), aclWho(c), aclRights(c))
 	return cmd
 }
 
-var errNoResource = &usageError{errors.New("expected --topic, --group, --transactional-id or --cluster")}
+var errNoResource = command.Usagef("expected --topic, --group, --transactional-id or --cluster")
 
 // aclResources are the flags that name resources. A name that ends with * stands for all names that
 // begin so.
@@ -32,14 +32,14 @@ type aclResources struct {
 	cluster              bool
 }
 
-func (r *aclResources) addFlags(c *connection, cmd *cobra.Command) {
+func (r *aclResources) addFlags(c *command.Connection, cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringArrayVarP(&r.topics, "topic", "t", nil, "topic, or 'orders*' for all whose names begin with orders; may be repeated")
 	f.StringArrayVarP(&r.groups, "group", "g", nil, "consumer group, or 'billing*'; may be repeated")
 	f.StringArrayVar(&r.txns, "transactional-id", nil, "transactional id, or 'billing*'; may be repeated")
 	f.BoolVar(&r.cluster, "cluster", false, "the cluster itself")
-	_ = cmd.RegisterFlagCompletionFunc("topic", c.topics)
-	_ = cmd.RegisterFlagCompletionFunc("group", c.groups)
+	_ = cmd.RegisterFlagCompletionFunc("topic", c.CompleteTopics)
+	_ = cmd.RegisterFlagCompletionFunc("group", c.CompleteGroups)
 }
 
 func (r *aclResources) list() (out []client.ACLResource) {
@@ -74,7 +74,7 @@ func aclOperations(words []string, all bool) (out []kmsg.ACLOperation, err error
 	for _, w := range words {
 		o, err := client.ParseACLOperation(strings.ReplaceAll(w, "-", "_"))
 		if err != nil {
-			return nil, &usageError{fmt.Errorf("%w: expected read, write, create, delete, alter, describe, describe-configs, alter-configs, cluster-action, idempotent-write, two-phase-commit or all", err)}
+			return nil, command.Usagef("%w: expected read, write, create, delete, alter, describe, describe-configs, alter-configs, cluster-action, idempotent-write, two-phase-commit or all", err)
 		}
 		out = append(out, o)
 	}
@@ -98,7 +98,7 @@ type aclRow struct {
 func aclWord(s string) string { return strings.ToLower(strings.ReplaceAll(s, "_", "-")) }
 
 // printACLs prints entries as a table.
-func (c *connection) printACLs(acls []client.ACL) error {
+func printACLs(c *command.Connection, acls []client.ACL) error {
 	slices.SortFunc(acls, func(a, b client.ACL) int {
 		if a.Principal != b.Principal {
 			return strings.Compare(a.Principal, b.Principal)
@@ -115,13 +115,13 @@ func (c *connection) printACLs(acls []client.ACL) error {
 		}
 		rows = append(rows, []any{r.Principal, r.Permission, r.Operation, r.Resource, name, r.Host})
 	}
-	return c.printTable(list, []string{"principal", "permission", "operation", "resource", "name", "host"}, rows)
+	return c.PrintTable(list, []string{"principal", "permission", "operation", "resource", "name", "host"}, rows)
 }
 
-func aclList(c *connection) *cobra.Command {
+func aclList(c *command.Connection) *cobra.Command {
 	var resources aclResources
 	cmd := &cobra.Command{
-		Use: "list [USER]", Aliases: []string{"ls"}, Short: "list ACLs; with --topic, --group and so on those that apply to it", Args: cobra.MaximumNArgs(1), ValidArgsFunction: c.users,
+		Use: "list [USER]", Aliases: []string{"ls"}, Short: "list ACLs; with --topic, --group and so on those that apply to it", Args: cobra.MaximumNArgs(1), ValidArgsFunction: c.CompleteUsers,
 		Example: "  gregor acl list\n  gregor acl list alice\n  gregor acl list --topic orders",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			filters := []client.ACLFilter{{}}
@@ -131,7 +131,7 @@ func aclList(c *connection) *cobra.Command {
 					filters = append(filters, client.ACLFilter{Type: r.Type, Name: &r.Name, Pattern: kmsg.ACLResourcePatternTypeMatch})
 				}
 			}
-			return c.withRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				var all []client.ACL
 				for _, f := range filters {
 					if len(args) > 0 {
@@ -144,7 +144,7 @@ func aclList(c *connection) *cobra.Command {
 					all = append(all, found...)
 				}
 				slices.SortFunc(all, client.CompareACLs)
-				return c.printACLs(slices.Compact(all))
+				return printACLs(c, slices.Compact(all))
 			})
 		},
 	}
@@ -152,7 +152,7 @@ func aclList(c *connection) *cobra.Command {
 	return cmd
 }
 
-func aclAdd(c *connection) *cobra.Command {
+func aclAdd(c *command.Connection) *cobra.Command {
 	var resources aclResources
 	var hosts []string
 	var deny bool
@@ -174,7 +174,7 @@ func aclAdd(c *connection) *cobra.Command {
 			for _, r := range resources.list() {
 				for _, o := range operations {
 					if err := client.CheckACLOperation(r.Type, o); err != nil {
-						return &usageError{err}
+						return command.Usage(err)
 					}
 					for _, host := range hosts {
 						acls = append(acls, client.ACL{ACLResource: r, Principal: principalOf(args[0]), Host: host, Operation: o, Permission: permission})
@@ -184,11 +184,11 @@ func aclAdd(c *connection) *cobra.Command {
 			if len(acls) == 0 {
 				return errNoResource
 			}
-			return c.withRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				if err := client.CreateACLs(ctx, cl, acls); err != nil {
 					return err
 				}
-				return c.printACLs(acls)
+				return printACLs(c, acls)
 			})
 		},
 	}
@@ -198,10 +198,10 @@ func aclAdd(c *connection) *cobra.Command {
 	return cmd
 }
 
-func aclRemove(c *connection) *cobra.Command {
+func aclRemove(c *command.Connection) *cobra.Command {
 	var resources aclResources
 	cmd := &cobra.Command{
-		Use: "remove USER [OPERATION...]", Aliases: []string{"rm"}, Short: "remove a user's ACLs for topics, groups and so on", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.users,
+		Use: "remove USER [OPERATION...]", Aliases: []string{"rm"}, Short: "remove a user's ACLs for topics, groups and so on", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteUsers,
 		Long:    "Remove the ACLs of a user for exactly the named resources; without operations those for all.\nThe removed entries are printed.",
 		Example: "  gregor acl remove alice write --topic 'orders*'\n  gregor acl remove alice --topic orders --group billing",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -218,7 +218,7 @@ func aclRemove(c *connection) *cobra.Command {
 			if len(filters) == 0 {
 				return errNoResource
 			}
-			return c.removeACLs(cmd.Context(), filters, errors.New("there are no such ACLs (see gregor acl list)"))
+			return removeACLs(cmd.Context(), c, filters, errors.New("there are no such ACLs (see gregor acl list)"))
 		},
 	}
 	resources.addFlags(c, cmd)
@@ -226,8 +226,8 @@ func aclRemove(c *connection) *cobra.Command {
 }
 
 // removeACLs removes and prints the entries that filters select, and returns ifNone if there are none.
-func (c *connection) removeACLs(ctx context.Context, filters []client.ACLFilter, ifNone error) error {
-	return c.withRequests(ctx, func(ctx context.Context, cl *kgo.Client) error {
+func removeACLs(ctx context.Context, c *command.Connection, filters []client.ACLFilter, ifNone error) error {
+	return c.WithRequests(ctx, func(ctx context.Context, cl *kgo.Client) error {
 		gone, err := client.DeleteACLs(ctx, cl, filters)
 		if err != nil {
 			return err
@@ -235,6 +235,6 @@ func (c *connection) removeACLs(ctx context.Context, filters []client.ACLFilter,
 		if len(gone) == 0 {
 			return ifNone
 		}
-		return c.printACLs(gone)
+		return printACLs(c, gone)
 	})
 }

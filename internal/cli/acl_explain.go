@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/security/acl"
 )
@@ -29,8 +30,8 @@ func operationWord(op acl.Operation) string {
 }
 
 // withRules calls f with the rules by which a broker decides, and with its entries.
-func (c *connection) withRules(ctx context.Context, f func(*acl.Rules, []client.ACL) error) error {
-	return c.withRequests(ctx, func(ctx context.Context, cl *kgo.Client) error {
+func withRules(ctx context.Context, c *command.Connection, f func(*acl.Rules, []client.ACL) error) error {
+	return c.WithRequests(ctx, func(ctx context.Context, cl *kgo.Client) error {
 		var asked kmsg.Tags
 		asked.Set(acl.PolicyTag, nil)
 		all, tags, err := client.DescribeACLsTagged(ctx, cl, client.ACLFilter{}, asked)
@@ -43,10 +44,10 @@ func (c *connection) withRules(ctx context.Context, f func(*acl.Rules, []client.
 			known = known || tag == acl.PolicyTag && json.Unmarshal(value, &policy) == nil
 		})
 		if !known {
-			fmt.Fprintln(c.env.Err, "note: super.users and allow.everyone.if.no.acl.found are left out; only Gregor tells them, to users who may alter the cluster")
+			fmt.Fprintln(c.Env.Err, "note: super.users and allow.everyone.if.no.acl.found are left out; only Gregor tells them, to users who may alter the cluster")
 		}
 		if policy.Custom {
-			fmt.Fprintln(c.env.Err, "note: the broker has a custom authorizer, which may decide otherwise")
+			fmt.Fprintln(c.Env.Err, "note: the broker has a custom authorizer, which may decide otherwise")
 		}
 		var entries []acl.Entry
 		for _, a := range all {
@@ -68,13 +69,13 @@ func (a *aclClient) addFlags(cmd *cobra.Command) {
 }
 
 // withRights calls f with the rights of a user, and with all entries.
-func (a *aclClient) withRights(ctx context.Context, c *connection, user string, f func(*acl.Rights, []client.ACL) error) error {
+func (a *aclClient) withRights(ctx context.Context, c *command.Connection, user string, f func(*acl.Rights, []client.ACL) error) error {
 	if _, err := netip.ParseAddr(a.host); a.host != "" && err != nil {
-		return &usageError{fmt.Errorf("--host %s: expected an IP address", a.host)}
+		return command.Usagef("--host %s: expected an IP address", a.host)
 	}
-	return c.withRules(ctx, func(rules *acl.Rules, all []client.ACL) error {
+	return withRules(ctx, c, func(rules *acl.Rules, all []client.ACL) error {
 		if a.host == "" && slices.ContainsFunc(all, func(e client.ACL) bool { return e.Host != "*" }) {
-			fmt.Fprintln(c.env.Err, "note: entries for particular hosts count only with --host")
+			fmt.Fprintln(c.Env.Err, "note: entries for particular hosts count only with --host")
 		}
 		return f(rules.Of(principalOf(user), a.host, a.groups...), all)
 	})
@@ -92,17 +93,17 @@ func (r *aclResources) question(operation string) ([]client.ACLResource, acl.Ope
 	}
 	for _, x := range list {
 		if x.Pattern != kmsg.ACLResourcePatternTypeLiteral || x.Name == "*" || x.Name == "" {
-			return nil, 0, &usageError{fmt.Errorf("expected the name of one %s, without *", acl.ResourceType(x.Type))}
+			return nil, 0, command.Usagef("expected the name of one %s, without *", acl.ResourceType(x.Type))
 		}
 		if err := client.CheckACLOperation(x.Type, ops[0]); err != nil {
-			return nil, 0, &usageError{err}
+			return nil, 0, command.Usage(err)
 		}
 	}
 	return list, acl.Operation(ops[0]), nil
 }
 
 // addQuestionFlags is addFlags for commands that take no prefixes.
-func (r *aclResources) addQuestionFlags(c *connection, cmd *cobra.Command) {
+func (r *aclResources) addQuestionFlags(c *command.Connection, cmd *cobra.Command) {
 	r.addFlags(c, cmd)
 	for _, name := range []string{"topic", "group", "transactional-id"} {
 		f := cmd.Flags().Lookup(name)
@@ -119,7 +120,7 @@ type aclDecision struct {
 	Remedy   string `json:"remedy,omitempty"` // a command that allows it
 }
 
-func aclWhy(c *connection) *cobra.Command {
+func aclWhy(c *command.Connection) *cobra.Command {
 	var resources aclResources
 	var from aclClient
 	cmd := &cobra.Command{
@@ -131,7 +132,7 @@ func aclWhy(c *connection) *cobra.Command {
 				return err
 			}
 			if op == acl.All {
-				return &usageError{fmt.Errorf("expected one operation; gregor acl rights %s lists all", shellArgument(args[0]))}
+				return command.Usagef("expected one operation; gregor acl rights %s lists all", shellArgument(args[0]))
 			}
 			return from.withRights(cmd.Context(), c, args[0], func(rights *acl.Rights, _ []client.ACL) error {
 				var decisions []aclDecision
@@ -149,7 +150,7 @@ func aclWhy(c *connection) *cobra.Command {
 					}
 					decisions = append(decisions, d)
 				}
-				return c.printResult(decisions, "%s", strings.Join(lines, "\n"))
+				return c.PrintResult(decisions, "%s", strings.Join(lines, "\n"))
 			})
 		},
 	}
@@ -177,7 +178,7 @@ type aclHolder struct {
 	Through    []string `json:"through"`
 }
 
-func aclWho(c *connection) *cobra.Command {
+func aclWho(c *command.Connection) *cobra.Command {
 	var resources aclResources
 	cmd := &cobra.Command{
 		Use: "who [OPERATION]", Short: "list who may do what with a topic, a group and so on", Args: cobra.MaximumNArgs(1),
@@ -189,7 +190,7 @@ func aclWho(c *connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.withRules(cmd.Context(), func(rules *acl.Rules, _ []client.ACL) error {
+			return withRules(cmd.Context(), c, func(rules *acl.Rules, _ []client.ACL) error {
 				holders, rows := []aclHolder{}, [][]any{}
 				for _, r := range list {
 					for _, h := range rules.Who(acl.ResourceType(r.Type), r.Name, only) {
@@ -201,7 +202,7 @@ func aclWho(c *connection) *cobra.Command {
 						rows = append(rows, []any{x.Resource, x.Name, x.Principal, x.Host, listOr(x.Operations, "none"), listOr(x.Through, "-")})
 					}
 				}
-				return c.printTable(holders, []string{"resource", "name", "principal", "host", "operations", "through"}, rows)
+				return c.PrintTable(holders, []string{"resource", "name", "principal", "host", "operations", "through"}, rows)
 			})
 		},
 	}
@@ -216,20 +217,20 @@ func listOr(words []string, none string) string {
 	return strings.Join(words, ",")
 }
 
-func aclRights(c *connection) *cobra.Command {
+func aclRights(c *command.Connection) *cobra.Command {
 	var from aclClient
 	cmd := &cobra.Command{
-		Use: "rights USER", Short: "list the ACLs that apply to a user, with those of roles, groups and everybody", Args: cobra.ExactArgs(1), ValidArgsFunction: c.users,
+		Use: "rights USER", Short: "list the ACLs that apply to a user, with those of roles, groups and everybody", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteUsers,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return from.withRights(cmd.Context(), c, args[0], func(rights *acl.Rights, all []client.ACL) error {
 				if rights.Super() {
-					fmt.Fprintln(c.env.Err, "note: the user is in super.users and may do everything")
+					fmt.Fprintln(c.Env.Err, "note: the user is in super.users and may do everything")
 				}
 				applies := map[acl.Entry]bool{}
 				for _, e := range rights.Entries() {
 					applies[e] = true
 				}
-				return c.printACLs(slices.DeleteFunc(all, func(a client.ACL) bool { return !applies[aclEntry(a)] }))
+				return printACLs(c, slices.DeleteFunc(all, func(a client.ACL) bool { return !applies[aclEntry(a)] }))
 			})
 		},
 	}

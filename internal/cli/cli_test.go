@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/cli/command"
 )
 
 const segmentOfKafka = "kafka/testdata/log/00000000000000000000.log"
@@ -53,7 +55,7 @@ func TestVerifyFindsFlippedBit(t *testing.T) {
 	if bad := check(flipped); len(bad) != 1 || bad[0].Position == 0 || bad[0].File != path {
 		t.Fatalf("a flipped bit: %v", bad)
 	}
-	if f := (&connection{env: &Env{Err: io.Discard}}).checkSegments(dir); f.State != stateProblem || f.Do == "" {
+	if f := checkSegments(&command.Connection{Env: &Env{Err: io.Discard}}, dir); f.State != stateProblem || f.Do == "" {
 		t.Errorf("doctor: %+v", f)
 	}
 }
@@ -146,7 +148,7 @@ func TestPrintRecord(t *testing.T) {
 	for format, want := range map[string]string{`%t-%p@%o %k %h\n`: "t-1@2 k a=b\n", `%T\t%x%`: "1970-01-01T00:00:00Z\t%x%"} {
 		var b bytes.Buffer
 		w := bufio.NewWriter(&b)
-		printRecord(w, r, false, format)
+		command.PrintRecord(w, r, false, format)
 		w.Flush()
 		if b.String() != want {
 			t.Errorf("got %q, want %q", b.String(), want)
@@ -154,7 +156,7 @@ func TestPrintRecord(t *testing.T) {
 	}
 	var b bytes.Buffer
 	w := bufio.NewWriter(&b)
-	printRecord(w, r, true, "")
+	command.PrintRecord(w, r, true, "")
 	w.Flush()
 	if !strings.Contains(b.String(), `"value":"/w=="`) {
 		t.Error(b.String())

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/brokertest"
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 )
 
@@ -175,11 +176,11 @@ func TestAdminOutlastsFailover(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &connection{env: &Env{Err: io.Discard}, brokers: l.Addr().String()}
+	c := &command.Connection{Env: &Env{Err: io.Discard}, Brokers: l.Addr().String()}
 	asked := 0
 	ask := func() error {
 		asked = 0
-		return c.withAdmin(t.Context(), func(context.Context, *kadm.Client) error {
+		return c.WithAdmin(t.Context(), func(context.Context, *kadm.Client) error {
 			asked++
 			if asked < 3 {
 				return &net.OpError{Op: "dial", Err: errors.New("refused")}
@@ -300,26 +301,6 @@ func TestProducersEndBySignal(t *testing.T) {
 				t.Errorf("%q", out)
 			}
 		})
-	}
-}
-
-// All commands use the same order of precedence: flag, file, environment, default.
-func TestWhichBrokers(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "client.properties")
-	if err := os.WriteFile(file, []byte("bootstrap.servers=file:1\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range []struct{ flag, file, environment, want string }{
-		{"flag:1", file, "environment:1", "flag:1"},
-		{"", file, "environment:1", "file:1"},
-		{"", "", "environment:1", "environment:1"},
-		{"", "", "", defaultBroker},
-	} {
-		t.Setenv("KAFKA_BROKERS", c.environment)
-		cl := &connection{brokers: c.flag, file: c.file}
-		if err := cl.findBrokers(); err != nil || cl.brokers != c.want {
-			t.Errorf("%+v: %s, %v", c, cl.brokers, err)
-		}
 	}
 }
 

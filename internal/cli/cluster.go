@@ -8,16 +8,19 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/cli/server"
 )
 
 func newCluster(e *Env) *cobra.Command {
-	c := &connection{env: e}
-	cmd := c.addFlags(parent("cluster", "show a cluster's state, balance its load, run one for development"))
+	c := &command.Connection{Env: e}
+	cmd := c.AddFlags(command.Parent("cluster", "show a cluster's state, balance its load, run one for development"))
 	cmd.AddCommand(&cobra.Command{
 		Use: "show", Short: "show the cluster's id, brokers, leaders and disk use", Args: cobra.NoArgs,
 		Example: "  gregor cluster show\n  gregor cluster show -b broker1:9092 --json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return c.withAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
+			return c.WithAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
 				meta, err := a.Metadata(ctx)
 				if err != nil {
 					return err
@@ -55,13 +58,13 @@ func newCluster(e *Env) *cobra.Command {
 					list = append(list, r)
 					rows = append(rows, []any{r.ID, r.Address, role, r.Leaders, r.Replicas, sizeText(r.Bytes)})
 				}
-				if !c.json {
-					fmt.Fprintf(c.env.Out, "cluster %s\n\n", meta.Cluster)
+				if !c.JSON {
+					fmt.Fprintf(c.Env.Out, "cluster %s\n\n", meta.Cluster)
 				}
-				return c.printTable(map[string]any{"cluster": meta.Cluster, "brokers": list}, []string{"id", "address", "role", "leaders", "replicas", "on disk"}, rows)
+				return c.PrintTable(map[string]any{"cluster": meta.Cluster, "brokers": list}, []string{"id", "address", "role", "leaders", "replicas", "on disk"}, rows)
 			})
 		},
 	})
-	cmd.AddCommand(newClusterStatus(c), newClusterBalance(c), newClusterDev(e), newReplaceController(c), newRepairMetadata(c))
+	cmd.AddCommand(newClusterStatus(c), newClusterBalance(c), server.DevCluster(e), newReplaceController(c), newRepairMetadata(c))
 	return cmd
 }

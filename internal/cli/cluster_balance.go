@@ -4,7 +4,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -15,13 +14,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/balance"
+	"gregor/internal/cli/command"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/reassign"
 )
 
 // balanceTask is one run of `gregor cluster balance`.
 type balanceTask struct {
-	c                    *connection
+	c                    *command.Connection
 	execute, leadersOnly bool
 	drain, undrain       []int32
 	batch                int
@@ -30,7 +30,7 @@ type balanceTask struct {
 	slack                int
 }
 
-func newClusterBalance(c *connection) *cobra.Command {
+func newClusterBalance(c *command.Connection) *cobra.Command {
 	t := &balanceTask{c: c}
 	cmd := &cobra.Command{
 		Use: "balance", Short: "plan, and with --execute carry out, a better distribution of replicas and leaders", Args: cobra.NoArgs,
@@ -48,20 +48,20 @@ func newClusterBalance(c *connection) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var err error
 			if t.rate, err = parseSize(t.throttle); err != nil {
-				return &usageError{fmt.Errorf("--throttle: %w", err)}
+				return command.Usagef("--throttle: %w", err)
 			}
 			if t.batch < 1 {
-				return &usageError{errors.New("--batch must be 1 or more")}
+				return command.Usagef("--batch must be 1 or more")
 			}
 			for _, id := range t.undrain {
 				if slices.Contains(t.drain, id) {
-					return &usageError{fmt.Errorf("broker %d is in both --drain and --undrain", id)}
+					return command.Usagef("broker %d is in both --drain and --undrain", id)
 				}
 			}
 			if t.leadersOnly && len(t.drain) > 0 {
-				return &usageError{errors.New("--drain moves replicas, --leaders does not")}
+				return command.Usagef("--drain moves replicas, --leaders does not")
 			}
-			return c.withClient(cmd.Context(), t.run)
+			return c.WithClient(cmd.Context(), t.run)
 		},
 	}
 	f := cmd.Flags()
@@ -134,12 +134,12 @@ func (t *balanceTask) run(ctx context.Context, cl *kgo.Client, adm *kadm.Client)
 	if err := t.setDrainSetting(ctx, adm); err != nil {
 		return err
 	}
-	progress := func(done int) { fmt.Fprintf(t.c.env.Err, "%d of %d partitions moved\n", done, len(plan.Moves)) }
+	progress := func(done int) { fmt.Fprintf(t.c.Env.Err, "%d of %d partitions moved\n", done, len(plan.Moves)) }
 	if err := reassign.Execute(ctx, cl, plan.Moves, t.batch, t.rate, progress); err != nil {
 		return err
 	}
 	if len(plan.Problems) > 0 {
-		return exitStatus(1)
+		return command.ExitStatus(1)
 	}
 	return nil
 }
@@ -162,7 +162,7 @@ func (t *balanceTask) setDrainSetting(ctx context.Context, adm *kadm.Client) err
 			}
 			for _, r := range resp {
 				if r.Err != nil {
-					fmt.Fprintf(t.c.env.Err, "broker %d does not accept gregor.broker.drain (%s): it may still get new partitions\n", id, r.Err)
+					fmt.Fprintf(t.c.Env.Err, "broker %d does not accept gregor.broker.drain (%s): it may still get new partitions\n", id, r.Err)
 				}
 			}
 		}
@@ -173,7 +173,7 @@ func (t *balanceTask) setDrainSetting(ctx context.Context, adm *kadm.Client) err
 // print shows the plan: a table, or with --json a document whose partitions
 // kafka-reassign-partitions can read.
 func (t *balanceTask) print(v *clusterView, plan *balance.Plan) error {
-	if t.c.json {
+	if t.c.JSON {
 		type row struct {
 			Topic     string  `json:"topic"`
 			Partition int32   `json:"partition"`
@@ -197,7 +197,7 @@ func (t *balanceTask) print(v *clusterView, plan *balance.Plan) error {
 		for _, p := range plan.Problems {
 			doc.Problems = append(doc.Problems, planProblem{p.Topic, p.Index, p.Text})
 		}
-		return printJSON(t.c.env.Out, doc)
+		return command.PrintJSON(t.c.Env.Out, doc)
 	}
 	var rows [][]any
 	for i, b := range plan.Before {
@@ -208,10 +208,10 @@ func (t *balanceTask) print(v *clusterView, plan *balance.Plan) error {
 		}
 		rows = append(rows, []any{b.Broker, rack, beforeAfterText(b.Replicas, a.Replicas), beforeAfterText(b.Leaders, a.Leaders), beforeAfterText(sizeText(b.Bytes), sizeText(a.Bytes))})
 	}
-	if err := t.c.printTable(nil, []string{"broker", "rack", "replicas", "first", "on disk"}, rows); err != nil {
+	if err := t.c.PrintTable(nil, []string{"broker", "rack", "replicas", "first", "on disk"}, rows); err != nil {
 		return err
 	}
-	out := t.c.env.Out
+	out := t.c.Env.Out
 	for i, p := range plan.Problems {
 		if i == maxListed {
 			fmt.Fprintf(out, "... and %d more problems\n", len(plan.Problems)-i)

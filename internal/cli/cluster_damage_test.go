@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/brokertest"
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 )
 
@@ -62,7 +63,7 @@ func TestDamageReport(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 	var out bytes.Buffer
-	if err := r.print(&connection{env: &Env{Out: &out}}); err != nil || !strings.Contains(out.String(), want[0]+"\n") {
+	if err := r.print(&command.Connection{Env: &Env{Out: &out}}); err != nil || !strings.Contains(out.String(), want[0]+"\n") {
 		t.Errorf("%v\n%s", err, &out)
 	}
 	states := map[string]string{}

@@ -32,6 +32,20 @@ func threeNodes(t *testing.T) string {
 	return addrs[0]
 }
 
+// nodeProperties takes a node's id, the voters, its two addresses and its directory.
+const nodeProperties = `process.roles=broker,controller
+node.id=%[1]d
+broker.rack=rack-%[1]d
+controller.quorum.voters=%[2]s
+listeners=PLAINTEXT://%[3]s,CONTROLLER://%[4]s
+controller.listener.names=CONTROLLER
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
+gregor.http.listener=none
+log.dirs=%[5]s/data
+default.replication.factor=3
+min.insync.replicas=2
+`
+
 // threeConfs writes the properties of three nodes, the data of each beside them.
 func threeConfs(t *testing.T) (addrs, confs []string) {
 	t.Helper()
@@ -46,16 +60,15 @@ func threeConfs(t *testing.T) (addrs, confs []string) {
 	for _, l := range held {
 		l.Close()
 	}
-	d := &devCluster{nodes: 3, racks: true}
 	var voters []string
 	for i := range 3 {
 		voters = append(voters, fmt.Sprintf("%d@%s", i+1, addrs[3+i]))
 	}
 	for i := range 3 {
 		dir := t.TempDir()
-		n := &devNode{id: i + 1, broker: addrs[i], voter: addrs[3+i], http: "none", data: filepath.Join(dir, "data")}
+		properties := fmt.Sprintf(nodeProperties, i+1, strings.Join(voters, ","), addrs[i], addrs[3+i], filepath.ToSlash(dir))
 		conf := filepath.Join(dir, "server.properties")
-		if err := os.WriteFile(conf, []byte(d.properties(n, strings.Join(voters, ","))), 0o600); err != nil {
+		if err := os.WriteFile(conf, []byte(properties), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		confs = append(confs, conf)
@@ -93,8 +106,8 @@ func startNodes(t *testing.T, confs ...string) (stops []func() error) {
 	return stops
 }
 
-// command runs a command line and returns its output and status.
-func command(t *testing.T, line string) (out string, status int) {
+// runLine runs a command line and returns its output and status.
+func runLine(t *testing.T, line string) (out string, status int) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -109,7 +122,7 @@ func command(t *testing.T, line string) (out string, status int) {
 // mustDo is command, and fails the test unless the status is 0.
 func mustDo(t *testing.T, line string) string {
 	t.Helper()
-	out, status := command(t, line)
+	out, status := runLine(t, line)
 	if status != 0 {
 		t.FailNow()
 	}
@@ -123,7 +136,7 @@ func TestClusterLife(t *testing.T) {
 	kafka := " --bootstrap-server " + addr
 	status := func() (r statusReport) {
 		t.Helper()
-		out, _ := command(t, "cluster status --json"+on)
+		out, _ := runLine(t, "cluster status --json"+on)
 		if err := json.Unmarshal([]byte(out), &r); err != nil {
 			t.Fatal(err)
 		}
@@ -190,7 +203,7 @@ func TestClusterLife(t *testing.T) {
 		t.Fatal(err)
 	}
 	reassign := "kafka-reassign-partitions --reassignment-json-file " + file + kafka
-	if out, status := command(t, reassign+" --execute --disallow-replication-factor-change"); status != 1 || !strings.Contains(out, "t-0: The replication factor is changed from 2 to 3") {
+	if out, status := runLine(t, reassign+" --execute --disallow-replication-factor-change"); status != 1 || !strings.Contains(out, "t-0: The replication factor is changed from 2 to 3") {
 		t.Errorf("the factor may not change:\n%s", out)
 	}
 	if out := mustDo(t, reassign+" --execute --throttle 100000000"); !strings.Contains(out, "Successfully started partition reassignment for t-0\n") {
@@ -207,7 +220,7 @@ func TestClusterLife(t *testing.T) {
 			t.Fatal("the reassignment does not end")
 		}
 	}
-	if out, status := command(t, "kafka-leader-election --election-type preferred --topic t --partition 0"+kafka); status != 0 || !strings.Contains(out, "partitions t-0\n") {
+	if out, status := runLine(t, "kafka-leader-election --election-type preferred --topic t --partition 0"+kafka); status != 0 || !strings.Contains(out, "partitions t-0\n") {
 		t.Errorf("election:\n%s", out)
 	}
 	shows("t-0 has three replicas and its first leads", "[6 7 6]", func(r statusReport) bool { return r.Partitions.NotLedByPreferred == 0 })
@@ -258,7 +271,7 @@ func TestToolsNameALostMajority(t *testing.T) {
 	defer running.Wait()
 	for line, want := range map[string]string{"cluster status": "have no majority", "doctor --json": `"no_majority"`, "cluster balance": ""} {
 		running.Go(func() {
-			if out, status := command(t, line+" -b "+addrs[0]); status != 1 || !strings.Contains(out, want) {
+			if out, status := runLine(t, line+" -b "+addrs[0]); status != 1 || !strings.Contains(out, want) {
 				t.Errorf("%s: status %d, want 1 and %q:\n%s", line, status, want, out)
 			}
 		})

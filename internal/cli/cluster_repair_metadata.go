@@ -8,11 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 )
 
 // newRepairMetadata marks the metadata directory of a stopped node for a repair at its next start.
-func newRepairMetadata(c *connection) *cobra.Command {
+func newRepairMetadata(c *command.Connection) *cobra.Command {
 	var alone bool
 	cmd := &cobra.Command{
 		Use: "repair-metadata DIR", Short: "recover a node from the readable part of a damaged metadata log", Args: cobra.ExactArgs(1),
@@ -33,9 +34,9 @@ func newRepairMetadata(c *connection) *cobra.Command {
 				return err
 			}
 			for _, d := range r.Damage {
-				fmt.Fprintln(c.env.Err, d)
+				fmt.Fprintln(c.Env.Err, d)
 			}
-			return c.printResult(r, "the next start recovers the metadata: topics %d, changes known to be lost %d; topics whose records are on disk are added\nstart the node now", r.Topics, r.Missing)
+			return c.PrintResult(r, "the next start recovers the metadata: topics %d, changes known to be lost %d; topics whose records are on disk are added\nstart the node now", r.Topics, r.Missing)
 		},
 	}
 	cmd.Flags().BoolVar(&alone, "only-controller", false, "remove the other controllers from the quorum, because they are lost permanently")

@@ -11,11 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client/voters"
 )
 
 // newReplaceController replaces the voter of a controller that was started with an empty disk.
-func newReplaceController(c *connection) *cobra.Command {
+func newReplaceController(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "replace-controller ID", Short: "make a controller that lost its metadata directory a voter again", Args: cobra.ExactArgs(1),
 		Long: "For a controller that was started with an empty disk. It is an observer, and the directory that\n" +
@@ -25,10 +26,10 @@ func newReplaceController(c *connection) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 32)
 			if err != nil || id < 0 {
-				return &usageError{fmt.Errorf("%q is no node id", args[0])}
+				return command.Usagef("%q is no node id", args[0])
 			}
 			var r voters.Promoted
-			err = c.withClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client, _ *kadm.Client) error {
+			err = c.WithClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client, _ *kadm.Client) error {
 				r, err = voters.Promote(ctx, cl, int32(id))
 				return err
 			})
@@ -36,9 +37,9 @@ func newReplaceController(c *connection) *cobra.Command {
 				return err
 			}
 			if r.Before == "" {
-				return c.printResult(r, "controller %d is a voter now, with directory %s", r.ID, r.Directory)
+				return c.PrintResult(r, "controller %d is a voter now, with directory %s", r.ID, r.Directory)
 			}
-			return c.printResult(r, "controller %d is a voter again, with directory %s instead of %s", r.ID, r.Directory, r.Before)
+			return c.PrintResult(r, "controller %d is a voter again, with directory %s instead of %s", r.ID, r.Directory, r.Before)
 		},
 	}
 }

@@ -35,7 +35,7 @@ func TestReplaceController(t *testing.T) {
 	if strings.TrimSpace(observers) != "[]" {
 		t.Errorf("after it:\n%s", quorum)
 	}
-	if _, status := command(t, line); status == 0 {
+	if _, status := runLine(t, line); status == 0 {
 		t.Error("a controller that votes is replaced")
 	}
 }
@@ -45,11 +45,11 @@ func TestRepairMetadata(t *testing.T) {
 	t.Parallel()
 	addrs, confs := threeConfs(t)
 	data := filepath.Join(filepath.Dir(confs[0]), "data")
-	if _, status := command(t, "cluster repair-metadata "+data); status == 0 {
+	if _, status := runLine(t, "cluster repair-metadata "+data); status == 0 {
 		t.Error("a directory that is not there is repaired")
 	}
 	stops := startNodes(t, confs...)
-	if _, status := command(t, "cluster repair-metadata "+data); status == 0 {
+	if _, status := runLine(t, "cluster repair-metadata "+data); status == 0 {
 		t.Error("the metadata of a node that runs are repaired")
 	}
 	mustDo(t, "topic create t -b "+addrs[0])
@@ -58,7 +58,7 @@ func TestRepairMetadata(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, status := command(t, "cluster repair-metadata "+data); status == 0 {
+	if _, status := runLine(t, "cluster repair-metadata "+data); status == 0 {
 		t.Error("the other controllers are given up without a word")
 	}
 	if out := mustDo(t, "cluster repair-metadata --only-controller "+data); !strings.Contains(out, "topics 1, changes known to be lost 0") {

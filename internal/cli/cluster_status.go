@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/diagnose"
 )
@@ -71,7 +72,7 @@ type unhealthyPartition struct {
 // maxListed is how many partitions a table lists; --json lists all.
 const maxListed = 20
 
-func newClusterStatus(c *connection) *cobra.Command {
+func newClusterStatus(c *command.Connection) *cobra.Command {
 	check := false
 	cmd := &cobra.Command{
 		Use: "status", Short: "show brokers, leaders, and under-replicated partitions with the reason", Args: cobra.NoArgs,
@@ -83,7 +84,7 @@ func newClusterStatus(c *connection) *cobra.Command {
 		Example: "  gregor cluster status\n  gregor cluster status -b broker1:9092 --check",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var r statusReport
-			err := c.withClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client, adm *kadm.Client) error {
+			err := c.WithClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client, adm *kadm.Client) error {
 				v, err := viewCluster(ctx, cl, adm)
 				if err != nil {
 					return err
@@ -105,13 +106,13 @@ func newClusterStatus(c *connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if c.json {
-				err = printJSON(c.env.Out, r)
+			if c.JSON {
+				err = command.PrintJSON(c.Env.Out, r)
 			} else {
 				err = r.print(c)
 			}
 			if err == nil && (r.noMajority() != nil || check && !r.healthy()) {
-				return exitStatus(1)
+				return command.ExitStatus(1)
 			}
 			return err
 		},
@@ -254,47 +255,47 @@ func (r *statusReport) healthy() bool {
 	return len(r.Unhealthy)+len(r.LateVoters) == 0 && !slices.ContainsFunc(r.Damage, func(s damageStatus) bool { return s.needsRepair() })
 }
 
-func (r *statusReport) print(c *connection) error {
-	fmt.Fprintf(c.env.Out, "cluster %s\n", r.Cluster)
+func (r *statusReport) print(c *command.Connection) error {
+	fmt.Fprintf(c.Env.Out, "cluster %s\n", r.Cluster)
 	if cause := r.noMajority(); cause != nil {
-		fmt.Fprintf(c.env.Out, "%s. %s\nLeaders and in-sync replicas are the last known ones.\n", cause.Title, cause.Detail)
+		fmt.Fprintf(c.Env.Out, "%s. %s\nLeaders and in-sync replicas are the last known ones.\n", cause.Title, cause.Detail)
 	} else if len(r.Voters) > 0 {
 		late := ""
 		if len(r.LateVoters) > 0 {
 			late = "; lagging behind the metadata log: " + joinIDs(r.LateVoters)
 		}
-		fmt.Fprintf(c.env.Out, "controller %d, of voters %s%s\n", r.Controller, joinIDs(r.Voters), late)
+		fmt.Fprintf(c.Env.Out, "controller %d, of voters %s%s\n", r.Controller, joinIDs(r.Voters), late)
 	} else {
-		fmt.Fprintf(c.env.Out, "controller %d\n", r.Controller)
+		fmt.Fprintf(c.Env.Out, "controller %d\n", r.Controller)
 	}
-	fmt.Fprintln(c.env.Out)
+	fmt.Fprintln(c.Env.Out)
 	var rows [][]any
 	for _, b := range r.Brokers {
 		rows = append(rows, []any{b.ID, b.Address, b.Rack, b.State, b.Roles, b.Leaders, b.Replicas, b.OutOfSync, sizeText(b.Bytes)})
 	}
-	if err := c.printTable(nil, []string{"id", "address", "rack", "state", "role", "leaders", "replicas", "behind", "on disk"}, rows); err != nil {
+	if err := c.PrintTable(nil, []string{"id", "address", "rack", "state", "role", "leaders", "replicas", "behind", "on disk"}, rows); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.env.Out, "\n%s\n", r.Partitions.text())
+	fmt.Fprintf(c.Env.Out, "\n%s\n", r.Partitions.text())
 	for _, line := range r.Problems {
-		fmt.Fprintln(c.env.Out, line)
+		fmt.Fprintln(c.Env.Out, line)
 	}
 	for i, s := range r.Damage {
 		if i == maxListed {
-			fmt.Fprintf(c.env.Out, "... and %d more partitions with damage (--json shows all)\n", len(r.Damage)-maxListed)
+			fmt.Fprintf(c.Env.Out, "... and %d more partitions with damage (--json shows all)\n", len(r.Damage)-maxListed)
 			break
 		}
 		for _, line := range s.messages() {
-			fmt.Fprintln(c.env.Out, line)
+			fmt.Fprintln(c.Env.Out, line)
 		}
 	}
 	for _, f := range r.Features {
-		fmt.Fprintf(c.env.Out, "%s\n", f.text())
+		fmt.Fprintf(c.Env.Out, "%s\n", f.text())
 	}
 	if len(r.Unhealthy) == 0 {
 		return nil
 	}
-	fmt.Fprintln(c.env.Out)
+	fmt.Fprintln(c.Env.Out)
 	return printUnhealthy(c, r.Unhealthy)
 }
 
@@ -317,7 +318,7 @@ func (n statusCounts) text() string {
 	return strings.Join(parts, ", ")
 }
 
-func printUnhealthy(c *connection, list []unhealthyPartition) error {
+func printUnhealthy(c *command.Connection, list []unhealthyPartition) error {
 	var rows [][]any
 	for i, u := range list {
 		if i == maxListed {
@@ -329,11 +330,11 @@ func printUnhealthy(c *connection, list []unhealthyPartition) error {
 		}
 		rows = append(rows, []any{client.TopicPartition{Topic: u.Topic, Partition: u.Partition}.String(), u.State, leader, joinIDs(u.Replicas), joinIDs(u.InSync), strings.Join(u.Reasons, "; ")})
 	}
-	if err := c.printTable(nil, []string{"partition", "state", "leader", "replicas", "in sync", "why"}, rows); err != nil {
+	if err := c.PrintTable(nil, []string{"partition", "state", "leader", "replicas", "in sync", "why"}, rows); err != nil {
 		return err
 	}
 	if len(list) > maxListed {
-		_, err := io.WriteString(c.env.Out, fmt.Sprintf("... and %d more (--json shows all)\n", len(list)-maxListed))
+		_, err := io.WriteString(c.Env.Out, fmt.Sprintf("... and %d more (--json shows all)\n", len(list)-maxListed))
 		return err
 	}
 	return nil

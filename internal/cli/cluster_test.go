@@ -6,8 +6,6 @@ import (
 	"bytes"
 	"errors"
 	"net"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/balance"
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 )
 
@@ -91,7 +90,7 @@ func TestClusterReport(t *testing.T) {
 		t.Error("a cluster with a lagging voter is healthy")
 	}
 	var out bytes.Buffer
-	if err := r.print(&connection{env: &Env{Out: &out}}); err != nil || !strings.HasPrefix(out.String(), "cluster c\ncontroller 1, of voters 1,2; lagging behind the metadata log: 2\n") || !strings.Contains(out.String(), "9 partitions, 3 without a leader, 1 below min.insync.replicas, 6 under-replicated, 1 being moved, 1 not led by the first replica\n") {
+	if err := r.print(&command.Connection{Env: &Env{Out: &out}}); err != nil || !strings.HasPrefix(out.String(), "cluster c\ncontroller 1, of voters 1,2; lagging behind the metadata log: 2\n") || !strings.Contains(out.String(), "9 partitions, 3 without a leader, 1 below min.insync.replicas, 6 under-replicated, 1 being moved, 1 not led by the first replica\n") {
 		t.Errorf("%v\n%s", err, &out)
 	}
 }
@@ -174,36 +173,6 @@ func TestParseSize(t *testing.T) {
 	for _, s := range []string{"", "x", "-1", "10XB", "9999999999GiB", "1.5MB"} {
 		if _, err := parseSize(s); err == nil {
 			t.Errorf("%q is taken", s)
-		}
-	}
-}
-
-// TestDevPrepare: nodes get ports, settings and directories of their own.
-func TestDevPrepare(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	d := &devCluster{env: &Env{}, nodes: 2, dir: dir, racks: true}
-	var nodes []*devNode
-	var err error
-	for d.port = 30_010; d.port < 30_700; d.port += 10 { // above package freeport's, below those of connections
-		if nodes, err = d.prepare(); err == nil {
-			break
-		}
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	port := func(step int) string { return local(d.port + step) }
-	raw, err := os.ReadFile(filepath.Join(dir, "node-2.properties"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, line := range []string{
-		"node.id=2", "controller.quorum.voters=1@" + port(1000) + ",2@" + port(1001), "listeners=PLAINTEXT://" + port(1) + ",CONTROLLER://" + port(1001),
-		"log.dirs=" + filepath.ToSlash(nodes[1].data), "default.replication.factor=2", "min.insync.replicas=1", "broker.rack=rack-2",
-	} {
-		if !strings.Contains(string(raw), line+"\n") {
-			t.Errorf("no %s in\n%s", line, raw)
 		}
 	}
 }

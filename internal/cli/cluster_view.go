@@ -10,7 +10,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/reassign"
@@ -68,19 +68,9 @@ type logView struct{ bytes, lag int64 }
 // brokerTimeout is how long one broker may take to respond.
 const brokerTimeout = 3 * time.Second
 
-// withClient runs do with a client, and closes it.
-func (c *connection) withClient(ctx context.Context, do func(context.Context, *kgo.Client, *kadm.Client) error) error {
-	cl, err := c.newClient()
-	if err != nil {
-		return err
-	}
-	defer cl.Close()
-	return c.explainError(do(ctx, cl, kadm.NewClient(cl)))
-}
-
 // viewCluster does not know the reassignments if the quorum has no leader.
 func viewCluster(ctx context.Context, cl *kgo.Client, adm *kadm.Client) (*clusterView, error) {
-	ctx, cancel := context.WithTimeout(ctx, 3*requestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 3*command.RequestTimeout)
 	defer cancel()
 	v := &clusterView{dirs: map[int32][]dirView{}, logs: map[client.TopicPartition]map[int32]logView{}, unresponsive: map[int32]error{}, draining: map[int32]bool{}}
 	md, err := adm.Metadata(ctx)
@@ -162,13 +152,6 @@ func (v *clusterView) fetchBrokers(ctx context.Context, cl *kgo.Client, md kadm.
 		}
 	}
 	slices.SortFunc(v.Brokers, func(a, b brokerView) int { return cmp.Compare(a.ID, b.ID) })
-}
-
-func deref(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }
 
 // fetchQuorum takes one failure for an election or a broker's broken link, and a second one for a lost majority.
@@ -354,16 +337,4 @@ func minInSync(ctx context.Context, adm *kadm.Client, topics map[string]bool) ma
 		}
 	}
 	return out
-}
-
-// joinIDs formats ids with commas between.
-func joinIDs(ids []int32) string {
-	var b strings.Builder
-	for i, id := range ids {
-		if i > 0 {
-			b.WriteByte(',')
-		}
-		fmt.Fprint(&b, id)
-	}
-	return b.String()
 }

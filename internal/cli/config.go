@@ -14,13 +14,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/internal/broker/access/setup"
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/config"
 )
 
 func newConfig(e *Env) *cobra.Command {
-	c := &connection{env: e}
-	cmd := c.addFlags(parent("config", "show, set and explain configurations"))
+	c := &command.Connection{Env: e}
+	cmd := c.AddFlags(command.Parent("config", "show, set and explain configurations"))
 	cmd.AddCommand(configShow(c), configSet(c), configExplain(c))
 	return cmd
 }
@@ -33,24 +34,24 @@ func configTarget(s string) (topic string, broker []int32, isBroker bool, err er
 	if id, ok := strings.CutPrefix(s, "broker:"); ok {
 		n, err := strconv.ParseInt(id, 10, 32)
 		if err != nil {
-			return "", nil, true, &usageError{fmt.Errorf("%s: expected broker:ID", s)}
+			return "", nil, true, command.Usagef("%s: expected broker:ID", s)
 		}
 		return "", []int32{int32(n)}, true, nil
 	}
 	return s, nil, false, nil
 }
 
-func configShow(c *connection) *cobra.Command {
+func configShow(c *command.Connection) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
-		Use: "show TOPIC|broker:ID|brokers", Short: "show the configurations set on a topic or broker", Args: cobra.ExactArgs(1), ValidArgsFunction: c.topics,
+		Use: "show TOPIC|broker:ID|brokers", Short: "show the configurations set on a topic or broker", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteTopics,
 		Example: "  gregor config show orders\n  gregor config show broker:1 --all",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			topic, broker, isBroker, err := configTarget(args[0])
 			if err != nil {
 				return err
 			}
-			return c.withAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
+			return c.WithAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
 				var got kadm.ResourceConfigs
 				var err error
 				if isBroker {
@@ -87,7 +88,7 @@ func configShow(c *connection) *cobra.Command {
 						}
 					}
 				}
-				return c.printTable(list, []string{"name", "value", "source"}, rows)
+				return c.PrintTable(list, []string{"name", "value", "source"}, rows)
 			})
 		},
 	}
@@ -107,10 +108,10 @@ func withoutEffect(c kadm.Config) string {
 	return ""
 }
 
-func configSet(c *connection) *cobra.Command {
+func configSet(c *command.Connection) *cobra.Command {
 	var unset []string
 	cmd := &cobra.Command{
-		Use: "set TOPIC|broker:ID|brokers NAME=VALUE...", Short: "set configurations of a topic or broker", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.topics,
+		Use: "set TOPIC|broker:ID|brokers NAME=VALUE...", Short: "set configurations of a topic or broker", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteTopics,
 		Example: "  gregor config set orders retention.ms=86400000\n  gregor config set orders --unset retention.ms",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			topic, broker, isBroker, err := configTarget(args[0])
@@ -129,9 +130,9 @@ func configSet(c *connection) *cobra.Command {
 				changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: k})
 			}
 			if len(changes) == 0 {
-				return &usageError{fmt.Errorf("nothing to set: expected NAME=VALUE or --unset NAME")}
+				return command.Usagef("nothing to set: expected NAME=VALUE or --unset NAME")
 			}
-			return c.withAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
+			return c.WithAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
 				var resps kadm.AlterConfigsResponses
 				var err error
 				if isBroker {
@@ -147,7 +148,7 @@ func configSet(c *connection) *cobra.Command {
 						return fmt.Errorf("%s", cmp.Or(r.ErrMessage, client.ErrorText(r.Err)))
 					}
 				}
-				return c.printResult(map[string]any{"target": args[0], "changes": len(changes)}, "changed %s", args[0])
+				return c.PrintResult(map[string]any{"target": args[0], "changes": len(changes)}, "changed %s", args[0])
 			})
 		},
 	}
@@ -155,7 +156,7 @@ func configSet(c *connection) *cobra.Command {
 	return cmd
 }
 
-func configExplain(c *connection) *cobra.Command {
+func configExplain(c *command.Connection) *cobra.Command {
 	var file string
 	var overrides []string
 	var all bool
@@ -186,7 +187,7 @@ func configExplain(c *connection) *cobra.Command {
 	return cmd
 }
 
-func explain(c *connection, s *config.Settings, names []string, all bool) error {
+func explain(c *command.Connection, s *config.Settings, names []string, all bool) error {
 	type row struct {
 		Name    string  `json:"name"`
 		Value   *string `json:"value"`
@@ -222,7 +223,7 @@ func explain(c *connection, s *config.Settings, names []string, all bool) error 
 		return fmt.Errorf("there is no property %s", n)
 	}
 	for _, w := range s.Warnings() {
-		fmt.Fprintln(c.env.Err, "warning: "+w)
+		fmt.Fprintln(c.Env.Err, "warning: "+w)
 	}
-	return c.printTable(list, []string{"name", "value", "source", "note"}, rows)
+	return c.PrintTable(list, []string{"name", "value", "source", "note"}, rows)
 }

@@ -13,10 +13,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/service/connect/rest"
 	"gregor/internal/service/connect/server"
 	"gregor/internal/service/connect/store"
@@ -24,7 +24,7 @@ import (
 )
 
 func newConnectStatus(e *Env) *cobra.Command {
-	c, address := &connection{env: e}, ""
+	c, address := &command.Connection{Env: e}, ""
 	cmd := &cobra.Command{
 		Use: "status [CONNECTOR...]", Short: "show the state of connectors and tasks, what they wait for and how old their positions are",
 		Long: "Show every connector and task of a worker's group. POSITION AGE is the time since a task last\n" +
@@ -32,28 +32,28 @@ func newConnectStatus(e *Env) *cobra.Command {
 			"The exit status is 1 if one of those shown has failed.",
 		Example: "  gregor connect status\n  gregor connect status orders --json\n  gregor connect status --url https://worker1:8083 --profile prod",
 		RunE: func(cmd *cobra.Command, names []string) error {
-			all, err := c.connectorStatuses(cmd.Context(), cmp.Or(address, os.Getenv("KAFKA_CONNECT_URL"), server.DefaultURL))
+			all, err := connectorStatuses(cmd.Context(), c, cmp.Or(address, os.Getenv("KAFKA_CONNECT_URL"), server.DefaultURL))
 			if err != nil {
 				return err
 			}
-			return c.printConnectors(all, names)
+			return printConnectors(c, all, names)
 		},
 	}
 	cmd.Flags().StringVar(&address, "url", "", "a worker's REST API; without it $KAFKA_CONNECT_URL or "+server.DefaultURL)
-	cmd.Flags().StringVar(&c.file, "client-config", "", "file of Kafka client properties with the user, password and certificates")
-	cmd.Flags().StringVar(&c.profile, "profile", "", "profile that gregor login has saved; without it $KAFKA_PROFILE or the one in use")
-	cmd.Flags().BoolVar(&c.json, "json", false, "print JSON, for programs")
+	cmd.Flags().StringVar(&c.File, "client-config", "", "file of Kafka client properties with the user, password and certificates")
+	cmd.Flags().StringVar(&c.Profile, "profile", "", "profile that gregor login has saved; without it $KAFKA_PROFILE or the one in use")
+	cmd.Flags().BoolVar(&c.JSON, "json", false, "print JSON, for programs")
 	return cmd
 }
 
-func (c *connection) connectorStatuses(ctx context.Context, address string) ([]rest.ConnectorStatus, error) {
-	address, client, err := c.serviceClient(address)
+func connectorStatuses(ctx context.Context, c *command.Connection, address string) ([]rest.ConnectorStatus, error) {
+	address, client, err := c.ServiceClient(address)
 	if err != nil {
 		return nil, err
 	}
 	defer client.CloseIdleConnections()
 	all, err := rest.FetchStatuses(ctx, client, address)
-	if dial := dialError(err); dial != nil {
+	if dial := command.DialError(err); dial != nil {
 		return nil, fmt.Errorf("cannot connect to a Connect worker (%w). Is one running (gregor server --with connect), and is this its address (--url)?", dial)
 	}
 	if refused, ok := errors.AsType[*httpd.Error](err); ok && refused.Status == http.StatusUnauthorized {
@@ -62,7 +62,7 @@ func (c *connection) connectorStatuses(ctx context.Context, address string) ([]r
 	return all, err
 }
 
-func (c *connection) printConnectors(all []rest.ConnectorStatus, names []string) error {
+func printConnectors(c *command.Connection, all []rest.ConnectorStatus, names []string) error {
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(s rest.ConnectorStatus) bool { return s.Name == name }) {
 			return fmt.Errorf("there is no connector %q (see gregor connect status)", name)
@@ -70,7 +70,7 @@ func (c *connection) printConnectors(all []rest.ConnectorStatus, names []string)
 	}
 	all = slices.DeleteFunc(all, func(s rest.ConnectorStatus) bool { return len(names) > 0 && !slices.Contains(names, s.Name) })
 	if len(all) == 0 {
-		return c.printResult(all, "there are no connectors")
+		return c.PrintResult(all, "there are no connectors")
 	}
 	var rows [][]any
 	var failures []string
@@ -83,13 +83,13 @@ func (c *connection) printConnectors(all []rest.ConnectorStatus, names []string)
 			}
 		}
 	}
-	if err := c.printTable(all, []string{"connector", "part", "state", "worker", "records", "position age", "detail"}, rows); err != nil || len(failures) == 0 {
+	if err := c.PrintTable(all, []string{"connector", "part", "state", "worker", "records", "position age", "detail"}, rows); err != nil || len(failures) == 0 {
 		return err
 	}
-	if len(names) > 0 && !c.json {
-		fmt.Fprintln(c.env.Out, strings.Join(failures, "\n"))
+	if len(names) > 0 && !c.JSON {
+		fmt.Fprintln(c.Env.Out, strings.Join(failures, "\n"))
 	}
-	return exitStatus(1)
+	return command.ExitStatus(1)
 }
 
 func connectorRow(s rest.ConnectorStatus, j rest.JobStatus) []any {
@@ -122,14 +122,4 @@ func jobDetail(j rest.JobStatus) string {
 		notes = append(notes, counted(p.Restarts, "restart", "restarts"))
 	}
 	return strings.Join(notes, "; ")
-}
-
-// withoutControlCodes keeps records that are quoted in an error from controlling the terminal.
-func withoutControlCodes(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) && r != '\n' && r != '\t' {
-			return unicode.ReplacementChar
-		}
-		return r
-	}, text)
 }

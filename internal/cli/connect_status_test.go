@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"strings"
 	"testing"
 )
@@ -42,24 +41,6 @@ func TestConnectStatus(t *testing.T) {
 		got := strings.Join(strings.Fields(out.String()), " ")
 		if status != c.status || !strings.Contains(got, c.want) || strings.Contains(got, "\x1b") || strings.Contains(c.args, "--json") != json.Valid([]byte(got)) {
 			t.Errorf("%s: status %d and %q, want %d and %q", c.args, status, got, c.status, c.want)
-		}
-	}
-}
-
-func TestCurrentProfileIsOnlyForItsBrokersHosts(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		scheme, host, brokers string
-		want                  bool
-	}{
-		{"http", "127.0.0.1:8083", "localhost:9092", true},
-		{"https", "b.example:8083", "a.example:9092, b.example:9092", true},
-		{"http", "a.example:8083", "a.example:9092", false},
-		{"https", "other.example", "a.example:9092", false},
-		{"http", "localhost:8083", "a.example:9092", false},
-	} {
-		if got := isBrokerHost(&url.URL{Scheme: c.scheme, Host: c.host}, c.brokers); got != c.want {
-			t.Errorf("%+v: got %v", c, got)
 		}
 	}
 }

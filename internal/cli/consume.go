@@ -15,15 +15,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/client"
 )
 
 func newConsume(e *Env) *cobra.Command {
-	c := &consumer{connection: &connection{env: e}, ends: map[string]map[int32]int64{}}
+	c := &consumer{Connection: &command.Connection{Env: e}, ends: map[string]map[int32]int64{}}
 	var from string
-	cmd := c.addFlags(&cobra.Command{
-		Use: "consume TOPIC...", Short: "print records", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.topics,
+	cmd := c.AddFlags(&cobra.Command{
+		Use: "consume TOPIC...", Short: "print records", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteTopics,
 		Long: "Print the records of topics up to their current end, or continuously with --follow.\n\n" +
 			"--from is start, end, a time ago (10m, 24h), a moment (2026-01-02T15:04:05Z) or an offset;\n" +
 			"a group that has committed offsets begins there.\n" +
@@ -32,13 +33,13 @@ func newConsume(e *Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			start, err := parseStart("--from", from, time.Now())
 			if err != nil {
-				return &usageError{err}
+				return command.Usage(err)
 			}
 			if c.share && c.group == "" {
-				return &usageError{errors.New("--share needs the name of the share group: --group")}
+				return command.Usagef("--share needs the name of the share group: --group")
 			}
 			if c.share && c.committed {
-				return &usageError{errors.New("--committed does not apply to a share group: its setting share.isolation.level decides")}
+				return command.Usagef("--committed does not apply to a share group: its setting share.isolation.level decides")
 			}
 			if from == "end" {
 				start = client.AtEnd(c.committed)
@@ -55,14 +56,14 @@ func newConsume(e *Env) *cobra.Command {
 	f.IntVarP(&c.limit, "number", "n", 0, "stop after so many records; 0 for no limit")
 	f.BoolVarP(&c.follow, "follow", "f", false, "wait for new records at the end")
 	f.BoolVar(&c.committed, "committed", false, "leave out the records of aborted transactions, and those from the oldest open transaction on (read_committed)")
-	_ = cmd.RegisterFlagCompletionFunc("group", c.groups)
+	_ = cmd.RegisterFlagCompletionFunc("group", c.CompleteGroups)
 	return cmd
 }
 
 // consumer prints records. It ends when it has reached the end offsets that the partitions had at its
 // start. A timeout would not do: a rebalance or an election may take seconds.
 type consumer struct {
-	*connection
+	*command.Connection
 	names         []string
 	start         client.Start
 	group, format string
@@ -90,7 +91,7 @@ func (c *consumer) run(ctx context.Context) error {
 	if err := c.checkTopicsExist(ctx); err != nil && !c.follow {
 		return err
 	} else if err != nil {
-		fmt.Fprintf(c.env.Err, "%s; waiting\n", err)
+		fmt.Fprintf(c.Env.Err, "%s; waiting\n", err)
 	}
 	if c.share {
 		return c.runShared(ctx)
@@ -115,27 +116,27 @@ func (c *consumer) run(ctx context.Context) error {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
 	var err error
-	if c.cl, err = c.newClient(append(opts, kgo.KeepRetryableFetchErrors())...); err != nil {
+	if c.cl, err = c.NewClient(append(opts, kgo.KeepRetryableFetchErrors())...); err != nil {
 		return err
 	}
 	defer c.cl.Close()
 	err = c.read(ctx)
 	if c.group != "" {
-		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), command.RequestTimeout)
 		defer cancel()
 		if bad := c.at.Commit(last, c.cl); bad != nil {
-			err = errors.Join(err, fmt.Errorf("the position of group %s is not committed: %w", c.group, c.explainError(bad)))
+			err = errors.Join(err, fmt.Errorf("the position of group %s is not committed: %w", c.group, c.ExplainError(bad)))
 		}
 	}
 	if status := kafka.SignalStatus(ctx); err == nil && status != 0 && !c.follow {
-		return exitStatus(status) // interrupted before the end
+		return command.ExitStatus(status) // interrupted before the end
 	}
 	return err
 }
 
 // checkTopicsExist returns an error if a topic does not exist.
 func (c *consumer) checkTopicsExist(ctx context.Context) error {
-	return c.withAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
+	return c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
 		topics, err := a.ListTopicsWithInternal(ctx, c.names...)
 		if err != nil {
 			return err
@@ -155,7 +156,7 @@ func (c *consumer) checkTopicsExist(ctx context.Context) error {
 // findUnreadPartitions returns the partitions with records at or after the start position.
 func (c *consumer) findUnreadPartitions(ctx context.Context) (map[string]map[int32]kgo.Offset, error) {
 	from, at := map[string]map[int32]kgo.Offset{}, map[string]map[int32]int64{}
-	err := c.withAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
+	err := c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
 		starts, err := c.start.List(ctx, a, c.names...)
 		if err == nil {
 			err = starts.Error()
@@ -192,7 +193,7 @@ func set[V any](m map[string]map[int32]V, topic string, partition int32, v V) {
 
 // read prints records until the limit, the end offsets or the end of ctx.
 func (c *consumer) read(ctx context.Context) error {
-	out := bufio.NewWriter(c.env.Out)
+	out := bufio.NewWriter(c.Env.Out)
 	defer out.Flush()
 	for last := time.Now(); c.limit <= 0 || c.n < c.limit; {
 		poll, cancel := context.WithTimeout(ctx, time.Second)
@@ -252,7 +253,7 @@ func (c *consumer) print(out *bufio.Writer, records []*kgo.Record) {
 			return
 		}
 		if c.at.Read(r) {
-			printRecord(out, r, c.json, c.format)
+			command.PrintRecord(out, r, c.JSON, c.format)
 			c.n++
 		}
 	}
@@ -287,7 +288,7 @@ func (c *consumer) finished(ctx context.Context, silent time.Duration) (bool, er
 		}
 	}
 	switch {
-	case held == 0 && silent > requestTimeout:
+	case held == 0 && silent > command.RequestTimeout:
 		return false, fmt.Errorf("all partitions are assigned to other members of group %s: gregor group show %s", c.group, c.group)
 	case left > 0 && silent > consumeTimeout:
 		return false, fmt.Errorf("%s was not read to its end, and no records arrived for %s: check its leader with gregor cluster status", first, consumeTimeout)
@@ -309,7 +310,7 @@ func (c *consumer) findEnds(ctx context.Context, at map[string]map[int32]int64) 
 	if len(fresh) == 0 {
 		return nil
 	}
-	return c.withAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
+	return c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
 		ends, err := client.AtEnd(c.committed).List(ctx, a, fresh...)
 		if err == nil {
 			err = ends.Error()

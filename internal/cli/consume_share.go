@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
@@ -31,10 +32,10 @@ const (
 
 // runShared prints records as a member of a share group. A record is accepted after it was printed.
 func (c *consumer) runShared(ctx context.Context) error {
-	if err := c.withRequests(ctx, c.startShareGroup); err != nil {
+	if err := c.WithRequests(ctx, c.startShareGroup); err != nil {
 		return err
 	}
-	opts, err := c.options()
+	opts, err := c.Options()
 	if err != nil {
 		return err
 	}
@@ -52,7 +53,7 @@ func (c *consumer) runShared(ctx context.Context) error {
 	defer member.Close()
 	err = c.readShared(ctx, member)
 	if status := kafka.SignalStatus(ctx); err == nil && status != 0 && !c.follow {
-		return exitStatus(status)
+		return command.ExitStatus(status)
 	}
 	return err
 }
@@ -84,15 +85,15 @@ func (c *consumer) startShareGroup(ctx context.Context, cl *kgo.Client) error {
 }
 
 func (c *consumer) readShared(ctx context.Context, member *client.ShareConsumer) error {
-	out := bufio.NewWriter(c.env.Out)
+	out := bufio.NewWriter(c.Env.Out)
 	last, checked := time.Now(), time.Now()
 	for ctx.Err() == nil {
 		records, err := member.Poll(ctx, shareCheckInterval, c.limit-c.n)
 		if err != nil {
-			return c.explainError(err)
+			return c.ExplainError(err)
 		}
 		for _, r := range records {
-			printRecord(out, r, c.json, c.format)
+			command.PrintRecord(out, r, c.JSON, c.format)
 		}
 		if err := out.Flush(); err != nil {
 			return err
@@ -105,7 +106,7 @@ func (c *consumer) readShared(ctx context.Context, member *client.ShareConsumer)
 			if !c.follow {
 				return err
 			}
-			fmt.Fprintln(c.env.Err, err)
+			fmt.Fprintln(c.Env.Err, err)
 		}
 		c.n += len(records)
 		if c.limit > 0 && c.n >= c.limit {
@@ -128,7 +129,7 @@ func (c *consumer) readShared(ctx context.Context, member *client.ShareConsumer)
 // only records left that this member does not get. silent is the time since the last record.
 func (c *consumer) shareGroupFinished(ctx context.Context, silent time.Duration) (bool, error) {
 	var g *admin.Group
-	err := c.withRequests(ctx, func(ctx context.Context, cl *kgo.Client) (err error) {
+	err := c.WithRequests(ctx, func(ctx context.Context, cl *kgo.Client) (err error) {
 		g, err = admin.GroupWithLag(ctx, cl, c.group)
 		return err
 	})
@@ -151,7 +152,7 @@ func (c *consumer) shareGroupFinished(ctx context.Context, silent time.Duration)
 	case !served && silent > consumeTimeout:
 		return false, fmt.Errorf("group %s delivered no records within %s: check with gregor group show %s", c.group, consumeTimeout, c.group)
 	case served && left > 0 && silent > shareIdle:
-		fmt.Fprintf(c.env.Err, "%s left: with other members, in open transactions, or not due yet\n", counted(left, "record is", "records are"))
+		fmt.Fprintf(c.Env.Err, "%s left: with other members, in open transactions, or not due yet\n", counted(left, "record is", "records are"))
 		return true, nil
 	}
 	return served && left == 0, nil

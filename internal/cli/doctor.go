@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/diagnose"
 	"gregor/internal/protocol/internaltopic"
@@ -41,17 +42,17 @@ const (
 )
 
 func newDoctor(e *Env) *cobra.Command {
-	c := &connection{env: e}
+	c := &command.Connection{Env: e}
 	var dirs []string
 	var metrics string
-	cmd := c.addFlags(&cobra.Command{
+	cmd := c.AddFlags(&cobra.Command{
 		Use: "doctor", Short: "find what keeps clients and brokers from working", Args: cobra.NoArgs,
 		Long: "Check for common problems: a broker that cannot be reached, or that advertises an address\n" +
 			"that clients cannot reach; a full disk; a wrong clock; a low limit of open files; damaged\n" +
 			"segments; access for everybody. Each finding says what to do. The exit status is 1 if there is a problem.",
 		Example: "  gregor doctor\n  gregor doctor -b broker.example.com:9092 --data /var/lib/gregor",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			list := c.diagnose(cmd.Context(), dirs, metrics)
+			list := runChecks(cmd.Context(), c, dirs, metrics)
 			rows, bad := [][]any{}, false
 			for _, f := range list {
 				rows = append(rows, []any{f.State, f.Check, f.Found})
@@ -60,11 +61,11 @@ func newDoctor(e *Env) *cobra.Command {
 				}
 				bad = bad || f.State == stateProblem
 			}
-			if err := c.printTable(list, []string{"", "check", "found"}, rows); err != nil {
+			if err := c.PrintTable(list, []string{"", "check", "found"}, rows); err != nil {
 				return err
 			}
 			if bad {
-				return exitStatus(1)
+				return command.ExitStatus(1)
 			}
 			return nil
 		},
@@ -76,13 +77,13 @@ func newDoctor(e *Env) *cobra.Command {
 
 const defaultMetrics = "127.0.0.1:9644"
 
-func (c *connection) diagnose(ctx context.Context, dirs []string, metrics string) []finding {
+func runChecks(ctx context.Context, c *command.Connection, dirs []string, metrics string) []finding {
 	var list []finding
-	if err := c.findBrokers(); err != nil {
+	if err := c.FindBrokers(); err != nil {
 		return []finding{{Check: "client", State: stateProblem, Found: err.Error(), Do: "check --client-config"}}
 	}
 	reached := false
-	for _, addr := range strings.Split(c.brokers, ",") {
+	for _, addr := range strings.Split(c.Brokers, ",") {
 		f := dialCheck(ctx, "broker "+addr, addr)
 		if f.State != stateOK {
 			f.Do = "check that the server is running and that its `listeners` contain this address. " + listenHint(addr)
@@ -93,7 +94,7 @@ func (c *connection) diagnose(ctx context.Context, dirs []string, metrics string
 	}
 	var brokers []string // addresses
 	if reached {
-		more, found := c.diagnoseCluster(ctx)
+		more, found := diagnoseCluster(c, ctx)
 		list, brokers = append(list, more...), found
 	}
 	switch {
@@ -111,7 +112,7 @@ func (c *connection) diagnose(ctx context.Context, dirs []string, metrics string
 		list = append(list, f)
 	}
 	for _, d := range dirs {
-		list = append(list, diskSpace(d), checkFileTimes(d, time.Now()), c.checkSegments(d))
+		list = append(list, diskSpace(d), checkFileTimes(d, time.Now()), checkSegments(c, d))
 	}
 	return list
 }
@@ -137,15 +138,13 @@ func dialCheck(ctx context.Context, what, addr string) finding {
 
 // diagnoseCluster gets the advertised addresses from a broker and connects to them as a client would.
 // It also returns the addresses.
-func (c *connection) diagnoseCluster(parent context.Context) (list []finding, addresses []string) {
-	quiet := *c
-	quiet.env = &Env{Err: new(bytes.Buffer)}
-	cl, err := quiet.newClient()
+func diagnoseCluster(c *command.Connection, parent context.Context) (list []finding, addresses []string) {
+	cl, err := c.Quiet().NewClient()
 	if err != nil {
 		return []finding{{Check: "client", State: stateProblem, Found: err.Error(), Do: "check --brokers and --client-config"}}, nil
 	}
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(parent, requestTimeout)
+	ctx, cancel := context.WithTimeout(parent, command.RequestTimeout)
 	defer cancel()
 	raw, err := cl.SeedBrokers()[0].RetriableRequest(ctx, kmsg.NewPtrMetadataRequest())
 	if err != nil {
@@ -160,7 +159,7 @@ func (c *connection) diagnoseCluster(parent context.Context) (list []finding, ad
 		if f.State == stateOK {
 			usable = b.NodeID
 		} else {
-			f.Do = fmt.Sprintf("set advertised.listeners of broker %d to a name and port that clients reach, such as %s", b.NodeID, strings.Split(c.brokers, ",")[0])
+			f.Do = fmt.Sprintf("set advertised.listeners of broker %d to a name and port that clients reach, such as %s", b.NodeID, strings.Split(c.Brokers, ",")[0])
 			if len(meta.Brokers) > 1 {
 				f.Do = fmt.Sprintf("start broker %d if it has stopped; otherwise set its advertised.listeners to a name and port that clients reach", b.NodeID)
 			}
@@ -176,7 +175,7 @@ func (c *connection) diagnoseCluster(parent context.Context) (list []finding, ad
 	}
 	list = append(list, checkDamagedRecords(ctx, cl, meta.Brokers)...)
 	list = append(list, checkClock(ctx, cl))
-	list = append(list, c.checkAccess(ctx, cl, addresses)...)
+	list = append(list, checkAccess(ctx, c, cl, addresses)...)
 	a := kadm.NewClient(cl)
 	topics, err := a.ListTopicsWithInternal(ctx)
 	if err != nil {
@@ -420,8 +419,8 @@ func diskFinding(what string, free, size uint64) finding {
 	return f
 }
 
-func (c *connection) checkSegments(dir string) finding {
-	bad, err := verifyDir(c.env, dir)
+func checkSegments(c *command.Connection, dir string) finding {
+	bad, err := verifyDir(c.Env, dir)
 	what := "segments of " + filepath.Clean(dir)
 	switch {
 	case err != nil:

@@ -12,12 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 )
 
 // checkAccess finds a cluster that other machines reach, and that clients without a login may change.
-func (c *connection) checkAccess(ctx context.Context, cl *kgo.Client, addresses []string) []finding {
-	protocol, err := client.FileProperty(c.file, "security.protocol")
+func checkAccess(ctx context.Context, c *command.Connection, cl *kgo.Client, addresses []string) []finding {
+	protocol, err := client.FileProperty(c.File, "security.protocol")
 	if err != nil || protocol != "" && protocol != "PLAINTEXT" || !slices.ContainsFunc(addresses, isRemote) {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/diagnose"
 	"gregor/internal/service/console/source"
 )
@@ -21,7 +22,7 @@ var checkedInDetail = []diagnose.Kind{
 // checkCauses reports the other causes that the console shows. They are warnings: scripts take doctor's exit
 // status for the state of the brokers, which a stuck application does not change. A lost majority is a problem.
 func checkCauses(ctx context.Context, cl *kgo.Client) (list []finding) {
-	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*command.RequestTimeout)
 	defer cancel()
 	s, err := source.Once(ctx, cl)
 	if err != nil {

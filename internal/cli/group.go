@@ -10,23 +10,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 )
 
 func newGroup(e *Env) *cobra.Command {
-	c := &connection{env: e}
-	cmd := c.addFlags(parent("group", "list groups of all types, explain their lag, set their offsets, resend dead letters"))
+	c := &command.Connection{Env: e}
+	cmd := c.AddFlags(command.Parent("group", "list groups of all types, explain their lag, set their offsets, resend dead letters"))
 	cmd.AddCommand(groupList(c), groupShow(c), groupSeek(c), groupRedrive(c), groupDelete(c))
 	return cmd
 }
 
-func groupList(c *connection) *cobra.Command {
+func groupList(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "list groups with their state and lag", Args: cobra.NoArgs,
 		Example: "  gregor group list",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return c.withRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				listed, err := kadm.NewClient(cl).ListGroups(ctx)
 				if err != nil {
 					return err
@@ -46,24 +47,24 @@ func groupList(c *connection) *cobra.Command {
 				list, rows := []row{}, [][]any{}
 				for _, g := range groups {
 					if g.Err != nil {
-						fmt.Fprintf(c.env.Err, "%s is shown incompletely: %s\n", escapeControls(g.ID), client.ErrorText(g.Err))
+						fmt.Fprintf(c.Env.Err, "%s is shown incompletely: %s\n", escapeControls(g.ID), client.ErrorText(g.Err))
 					}
 					r := row{g.ID, g.State, g.Protocol, len(g.Members), g.Lag(), g.Type}
 					list = append(list, r)
 					rows = append(rows, []any{escapeControls(r.Group), r.State, escapeControls(r.Kind), r.Members, r.Lag, r.Type})
 				}
-				return c.printTable(list, []string{"group", "state", "protocol", "members", "lag", "type"}, rows)
+				return c.PrintTable(list, []string{"group", "state", "protocol", "members", "lag", "type"}, rows)
 			})
 		},
 	}
 }
 
-func groupDelete(c *connection) *cobra.Command {
+func groupDelete(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "delete GROUP...", Aliases: []string{"rm"}, Short: "delete groups that have no members", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.groups,
+		Use: "delete GROUP...", Aliases: []string{"rm"}, Short: "delete groups that have no members", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteGroups,
 		Example: "  gregor group delete old-billing",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.withAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
+			return c.WithAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
 				resps, err := a.DeleteGroups(ctx, args...)
 				if err != nil {
 					return err
@@ -72,7 +73,7 @@ func groupDelete(c *connection) *cobra.Command {
 					if r.Err != nil {
 						return fmt.Errorf("%s: %s", r.Group, client.ErrorText(r.Err))
 					}
-					if err := c.printResult(map[string]any{"group": r.Group, "deleted": true}, "deleted %s", r.Group); err != nil {
+					if err := c.PrintResult(map[string]any{"group": r.Group, "deleted": true}, "deleted %s", r.Group); err != nil {
 						return err
 					}
 				}

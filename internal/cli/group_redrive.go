@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/protocol/shareheader"
@@ -30,7 +31,7 @@ const (
 // redrive sends the dead letters of a share group back, at least once: its position is committed
 // after the records were acknowledged.
 type redrive struct {
-	*connection
+	*command.Connection
 	group, from, to string
 	limit           int
 	execute         bool
@@ -46,17 +47,17 @@ type redrive struct {
 	total, skipped int
 }
 
-func groupRedrive(c *connection) *cobra.Command {
-	r := &redrive{connection: c, sent: map[client.TopicPartition]int{}}
+func groupRedrive(c *command.Connection) *cobra.Command {
+	r := &redrive{Connection: c, sent: map[client.TopicPartition]int{}}
 	cmd := &cobra.Command{
-		Use: "redrive GROUP", Short: "send the dead letters of a share group back", Args: cobra.ExactArgs(1), ValidArgsFunction: c.groups,
+		Use: "redrive GROUP", Short: "send the dead letters of a share group back", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
 		Long: "Append the records that a share group has given up to their partitions again. All groups of these topics\n" +
 			"receive them. Without --execute they are counted and not sent.\n\n" +
 			"The dead letters stay in their topic. The offsets of the group GROUP" + redriveSuffix + " say which were sent.",
 		Example: "  gregor group redrive workers\n  gregor group redrive workers -n 10 --execute",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if r.limit < 0 {
-				return &usageError{errors.New("--number must not be negative")}
+				return command.Usagef("--number must not be negative")
 			}
 			r.group = args[0]
 			return r.run(cmd.Context())
@@ -67,17 +68,17 @@ func groupRedrive(c *connection) *cobra.Command {
 	f.StringVar(&r.to, "to", "", "topic to send to instead of the original one")
 	f.IntVarP(&r.limit, "number", "n", 0, "stop after so many records; 0 for no limit")
 	f.BoolVar(&r.execute, "execute", false, "send the records")
-	_ = cmd.RegisterFlagCompletionFunc("from", c.topics)
-	_ = cmd.RegisterFlagCompletionFunc("to", c.topics)
+	_ = cmd.RegisterFlagCompletionFunc("from", c.CompleteTopics)
+	_ = cmd.RegisterFlagCompletionFunc("to", c.CompleteTopics)
 	return cmd
 }
 
 func (r *redrive) run(ctx context.Context) error {
-	if err := r.withRequests(ctx, r.prepare); err != nil {
+	if err := r.WithRequests(ctx, r.prepare); err != nil {
 		return err
 	}
 	var err error
-	if r.cl, err = r.newClient(); err != nil {
+	if r.cl, err = r.NewClient(); err != nil {
 		return err
 	}
 	defer r.cl.Close()
@@ -89,7 +90,7 @@ func (r *redrive) run(ctx context.Context) error {
 		for at := r.starts[tp]; at < r.ends[tp] && !r.full(0); {
 			next, err := r.step(ctx, tp, at)
 			if err != nil {
-				return fmt.Errorf("stopped at offset %d of %s after %s: %w", at, tp, counted(r.total, "record", "records"), r.explainError(err))
+				return fmt.Errorf("stopped at offset %d of %s after %s: %w", at, tp, counted(r.total, "record", "records"), r.ExplainError(err))
 			}
 			at = next
 		}
@@ -170,13 +171,13 @@ func deadLetterTopic(ctx context.Context, cl *kgo.Client, group string) (string,
 func (r *redrive) newSender(ctx context.Context) (*client.Sender, error) {
 	var sizes []int
 	for topic := range r.details {
-		size, err := r.batchSize(ctx, topic)
+		size, err := batchSize(ctx, r.Connection, topic)
 		if err != nil {
 			return nil, err
 		}
 		sizes = append(sizes, size)
 	}
-	opts, err := r.options()
+	opts, err := r.Options()
 	if err != nil {
 		return nil, err
 	}
@@ -224,7 +225,7 @@ func (r *redrive) restore(ctx context.Context, l deadLetter) (*kgo.Record, error
 	}
 	skip := func(why string) (*kgo.Record, error) {
 		r.skipped++
-		fmt.Fprintf(r.env.Err, "skipping offset %d of %s-%d: %s\n", l.Offset, l.Topic, l.Partition, why)
+		fmt.Fprintf(r.Env.Err, "skipping offset %d of %s-%d: %s\n", l.Offset, l.Topic, l.Partition, why)
 		return nil, nil
 	}
 	source, offset, err := l.source()
@@ -272,7 +273,7 @@ func (r *redrive) original(ctx context.Context, tp client.TopicPartition, offset
 
 // send writes records and then commits the position, even if the user interrupts it.
 func (r *redrive) send(ctx context.Context, records []*kgo.Record, tp client.TopicPartition, next int64) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deliveryTimeout+requestTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deliveryTimeout+command.RequestTimeout)
 	defer cancel()
 	results := make(chan error, len(records))
 	for _, record := range records {
@@ -298,9 +299,9 @@ func (r *redrive) print() error {
 		rows = append(rows, []any{r.from, tp.Topic, tp.Partition, r.sent[tp]})
 	}
 	if !r.execute {
-		fmt.Fprintln(r.env.Err, "nothing is sent without --execute")
+		fmt.Fprintln(r.Env.Err, "nothing is sent without --execute")
 	}
-	err := r.printTable(map[string]any{"group": r.group, "from": r.from, "executed": r.execute, "records": r.total, "skipped": r.skipped, "partitions": list},
+	err := r.PrintTable(map[string]any{"group": r.group, "from": r.from, "executed": r.execute, "records": r.total, "skipped": r.skipped, "partitions": list},
 		[]string{"from", "to", "partition", "records"}, rows)
 	if err == nil && r.skipped > 0 {
 		return fmt.Errorf("%s cannot be sent back", counted(r.skipped, "dead letter", "dead letters"))

@@ -11,33 +11,34 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 )
 
 // seek sets the offsets of a group.
 type seek struct {
-	*connection
+	*command.Connection
 	group          string
 	to             client.Start
 	names          []string // of topics
 	share, execute bool
 }
 
-func groupSeek(c *connection) *cobra.Command {
-	s := &seek{connection: c}
+func groupSeek(c *command.Connection) *cobra.Command {
+	s := &seek{Connection: c}
 	var to string
 	cmd := &cobra.Command{
-		Use: "seek GROUP", Short: "set the offsets of a group without members", Args: cobra.ExactArgs(1), ValidArgsFunction: c.groups,
+		Use: "seek GROUP", Short: "set the offsets of a group without members", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
 		Long: "Set a group's offsets to the start or the end, to an offset or to a time. Without --execute\nthe changes are shown and not made.\n\n" +
 			"A share group forgets which records after the new offset it has acknowledged.",
 		Example: "  gregor group seek billing --to 1h --execute\n  gregor group seek billing --to start --topic orders",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			s.group = args[0]
 			if s.to, err = parseStart("--to", to, time.Now()); err != nil {
-				return &usageError{err}
+				return command.Usage(err)
 			}
-			return c.withRequests(cmd.Context(), s.run)
+			return c.WithRequests(cmd.Context(), s.run)
 		},
 	}
 	cmd.Flags().StringVar(&to, "to", "", "start, end, an offset, a time ago (1h) or a moment (2026-01-02T15:04:05Z)")
@@ -45,7 +46,7 @@ func groupSeek(c *connection) *cobra.Command {
 	cmd.Flags().BoolVar(&s.share, "share", false, "create the group as a share group if it does not exist")
 	cmd.Flags().BoolVar(&s.execute, "execute", false, "make the changes")
 	_ = cmd.MarkFlagRequired("to")
-	_ = cmd.RegisterFlagCompletionFunc("topic", c.topics)
+	_ = cmd.RegisterFlagCompletionFunc("topic", c.CompleteTopics)
 	return cmd
 }
 
@@ -71,7 +72,7 @@ func (s *seek) run(ctx context.Context, cl *kgo.Client) error {
 	}
 	switch {
 	case !s.execute:
-		fmt.Fprintln(s.env.Err, "nothing is changed without --execute")
+		fmt.Fprintln(s.Env.Err, "nothing is changed without --execute")
 	case len(g.Members) > 0:
 		err = fmt.Errorf("%s has %s: stop its consumers first", s.group, counted(len(g.Members), "member", "members"))
 	default:
@@ -105,5 +106,5 @@ func (s *seek) print(have, target map[client.TopicPartition]int64, result map[st
 		list, rows = append(list, r), append(rows, []any{r.Topic, r.Partition, r.Old, r.New, effect})
 	}
 	result["executed"], result["partitions"] = s.execute, list
-	return s.printTable(result, []string{"topic", "partition", "old", "new", "effect"}, rows)
+	return s.PrintTable(result, []string{"topic", "partition", "old", "new", "effect"}, rows)
 }

@@ -4,34 +4,33 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client/admin"
 	"gregor/internal/diagnose/diagnosis"
 	"gregor/internal/diagnose/rebalance"
 )
 
-func groupShow(c *connection) *cobra.Command {
+func groupShow(c *command.Connection) *cobra.Command {
 	var tolerance, watch time.Duration
 	cmd := &cobra.Command{
-		Use: "show GROUP", Aliases: []string{"lag"}, Short: "show a group's lag, why it lags, and its last rebalances", Args: cobra.ExactArgs(1), ValidArgsFunction: c.groups,
+		Use: "show GROUP", Aliases: []string{"lag"}, Short: "show a group's lag, why it lags, and its last rebalances", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
 		Long: "Show the lag of a group in records and in time, and a verdict for each partition: ok, slow, stuck,\n" +
 			"rebalancing, transaction (an open one holds the group), unassigned, or behind (slow or stuck: --watch\ntells which).",
 		Example: "  gregor group show billing\n  gregor group show workers --watch 30s",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if tolerance <= 0 || watch < 0 {
-				return &usageError{errors.New("--tolerance and --watch must be positive")}
+				return command.Usagef("--tolerance and --watch must be positive")
 			}
-			report, err := c.reportGroup(cmd.Context(), args[0], tolerance, watch)
+			report, err := reportGroup(cmd.Context(), c, args[0], tolerance, watch)
 			if err != nil {
 				return err
 			}
@@ -72,13 +71,13 @@ type partitionReport struct {
 	Reason     string            `json:"reason,omitempty"`
 }
 
-func (c *connection) reportGroup(ctx context.Context, id string, tolerance, watch time.Duration) (*groupReport, error) {
+func reportGroup(ctx context.Context, c *command.Connection, id string, tolerance, watch time.Duration) (*groupReport, error) {
 	var o *admin.Observation
 	observe := func(ctx context.Context, cl *kgo.Client) (err error) {
 		o, err = admin.ObserveGroup(ctx, cl, id)
 		return err
 	}
-	if err := c.withRequests(ctx, observe); err != nil {
+	if err := c.WithRequests(ctx, observe); err != nil {
 		return nil, err
 	}
 	r := &groupReport{Group: id, LagSeconds: diagnosis.Unknown, Verdict: diagnosis.OK, Partitions: []partitionReport{}, Rebalances: []rebalance.Report{}}
@@ -88,7 +87,7 @@ func (c *connection) reportGroup(ctx context.Context, id string, tolerance, watc
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
-		if err := c.withRequests(ctx, observe); err != nil {
+		if err := c.WithRequests(ctx, observe); err != nil {
 			return nil, err
 		}
 		r.Rates = o.Compare(earlier, tolerance)
@@ -98,7 +97,7 @@ func (c *connection) reportGroup(ctx context.Context, id string, tolerance, watc
 	for _, p := range o.Partitions {
 		r.Partitions = append(r.Partitions, reportPartition(p, o.Facts[p.TopicPartition], tolerance))
 	}
-	c.nameTransactions(ctx, r.Partitions)
+	nameTransactions(ctx, c, r.Partitions)
 	for _, p := range r.Partitions {
 		r.LagSeconds = max(r.LagSeconds, p.LagSeconds)
 		if p.Verdict.WorseThan(r.Verdict) {
@@ -124,7 +123,7 @@ func reportPartition(p admin.PartitionLag, f diagnosis.Facts, tolerance time.Dur
 }
 
 // nameTransactions adds the transactions that hold the group to the reasons, if they may be described.
-func (c *connection) nameTransactions(ctx context.Context, partitions []partitionReport) {
+func nameTransactions(ctx context.Context, c *command.Connection, partitions []partitionReport) {
 	var names []string
 	held := map[string]*partitionReport{}
 	for i, p := range partitions {
@@ -137,12 +136,12 @@ func (c *connection) nameTransactions(ctx context.Context, partitions []partitio
 		return
 	}
 	var holders []admin.BlockingTxn
-	err := c.withAdmin(ctx, func(ctx context.Context, a *kadm.Client) (err error) {
+	err := c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) (err error) {
 		holders, err = findBlockingTxns(ctx, a, names)
 		return err
 	})
 	if err != nil {
-		fmt.Fprintf(c.env.Err, "the open transactions cannot be described: %s\n", err)
+		fmt.Fprintf(c.Env.Err, "the open transactions cannot be described: %s\n", err)
 	}
 	for _, h := range holders {
 		if p := held[fmt.Sprintf("%s/%d", h.Topic, h.Partition)]; p != nil {
@@ -151,7 +150,7 @@ func (c *connection) nameTransactions(ctx context.Context, partitions []partitio
 	}
 }
 
-func (r *groupReport) print(c *connection) error {
+func (r *groupReport) print(c *command.Connection) error {
 	var rows [][]any
 	for _, p := range r.Partitions {
 		if p.Members > 1 {
@@ -159,10 +158,10 @@ func (r *groupReport) print(c *connection) error {
 		}
 		rows = append(rows, []any{p.Topic, p.Partition, p.Committed, p.End, p.Lag, escapeControls(p.Member), p.Host, lagTimeText(p.LagSeconds), p.Verdict})
 	}
-	if err := c.printTable(r, []string{"topic", "partition", "committed", "end", "lag", "member", "host", "waiting", "verdict"}, rows); err != nil || c.json {
+	if err := c.PrintTable(r, []string{"topic", "partition", "committed", "end", "lag", "member", "host", "waiting", "verdict"}, rows); err != nil || c.JSON {
 		return err
 	}
-	out := c.env.Out
+	out := c.Env.Out
 	fmt.Fprintf(out, "\n%s group %s is %s with %s, and lags by %s\n", r.Type, r.Group, r.State, counted(r.Members, "member", "members"), counted(r.Lag, "record", "records"))
 	if r.Reason != "" {
 		fmt.Fprintf(out, "%s: %s\n", r.Verdict, escapeControls(r.Reason))
@@ -185,7 +184,7 @@ func (r *groupReport) print(c *connection) error {
 		rows = append(rows, []any{b.Began.Local().Format(time.DateTime), took, escapeControls(b.Why()), escapeControls(moved)})
 	}
 	fmt.Fprintln(out)
-	return c.printTable(nil, []string{"rebalance", "took", "cause", "moved"}, rows)
+	return c.PrintTable(nil, []string{"rebalance", "took", "cause", "moved"}, rows)
 }
 
 func lagTimeText(seconds int64) string {
@@ -193,12 +192,4 @@ func lagTimeText(seconds int64) string {
 		return "-"
 	}
 	return (time.Duration(seconds) * time.Second).String()
-}
-
-// escapeControls keeps text that clients have chosen from controlling the terminal.
-func escapeControls(s string) string {
-	if strings.ContainsFunc(s, func(r rune) bool { return !strconv.IsPrint(r) }) {
-		return strconv.Quote(s)
-	}
-	return s
 }

@@ -14,16 +14,17 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gregor/internal/cli/kafka"
+	"gregor/internal/cli/command"
+	"gregor/internal/cli/kafka/dump"
 	"gregor/internal/protocol/batch"
 )
 
 func newLog(e *Env) *cobra.Command {
-	c := &connection{env: e}
-	cmd := parent("log", "print and check log files")
-	cmd.PersistentFlags().BoolVar(&c.json, "json", false, "print JSON, for programs")
+	c := &command.Connection{Env: e}
+	cmd := command.Parent("log", "print and check log files")
+	cmd.PersistentFlags().BoolVar(&c.JSON, "json", false, "print JSON, for programs")
 	var records bool
-	dump := &cobra.Command{
+	show := &cobra.Command{
 		Use: "dump PATH...", Short: "print segments, indexes, snapshots and checkpoints", Args: cobra.MinimumNArgs(1),
 		Long:    "Print the given files, and all files of the given partition directories.",
 		Example: "  gregor log dump gregor-data/orders-0/*.log --records\n  gregor log dump gregor-data/orders-0",
@@ -32,15 +33,14 @@ func newLog(e *Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			for _, f := range files {
-				if err := kafka.DumpFile(e.kafka(), f, records); err != nil {
-					return err
-				}
+			what := dump.Options{MaxBytes: dump.DefaultMaxBytes, MaxBatchSize: dump.DefaultMaxBatchSize}
+			if records {
+				what.Decode = dump.DecodeStrings
 			}
-			return nil
+			return dump.Files(e.Out, e.Err, what, files...)
 		},
 	}
-	dump.Flags().BoolVarP(&records, "records", "r", false, "print records as well as batches")
+	show.Flags().BoolVarP(&records, "records", "r", false, "print records as well as batches")
 	verify := &cobra.Command{
 		Use: "verify DIR...", Short: "check every batch of the segments in data directories", Args: cobra.MinimumNArgs(1),
 		Long:    "Read every .log file under the directories and check the header and the checksum of each\nbatch, and that offsets and leader epochs rise from batch to batch.\nBytes after the last valid batch of a partition's newest segment are not damage,\nbecause a running broker writes there.",
@@ -59,15 +59,15 @@ func newLog(e *Env) *cobra.Command {
 				rows = append(rows, []any{d.File, d.Position, d.Offset, d.Reason})
 			}
 			if len(all) == 0 {
-				return c.printResult([]segmentDamage{}, "every batch is valid")
+				return c.PrintResult([]segmentDamage{}, "every batch is valid")
 			}
-			if err := c.printTable(all, []string{"file", "position", "offset", "what"}, rows); err != nil {
+			if err := c.PrintTable(all, []string{"file", "position", "offset", "what"}, rows); err != nil {
 				return err
 			}
-			return exitStatus(1)
+			return command.ExitStatus(1)
 		},
 	}
-	cmd.AddCommand(dump, verify)
+	cmd.AddCommand(show, verify)
 	return cmd
 }
 
@@ -81,7 +81,7 @@ func dumpFiles(e *Env, paths []string) ([]string, error) {
 			return nil, err
 		}
 		if !st.IsDir() {
-			if err := kafka.CanDump(path); err != nil {
+			if err := dump.CheckName(path); err != nil {
 				return nil, err
 			}
 			files = append(files, path)
@@ -96,7 +96,7 @@ func dumpFiles(e *Env, paths []string) ([]string, error) {
 			file := filepath.Join(path, f.Name())
 			switch {
 			case f.IsDir():
-			case kafka.CanDump(file) == nil:
+			case dump.CheckName(file) == nil:
 				files = append(files, file)
 			default:
 				reportSkippedFile(e, file)
@@ -112,7 +112,7 @@ func dumpFiles(e *Env, paths []string) ([]string, error) {
 // reportSkippedFile reports a skipped file if its name ends in .log, because it might be taken for a
 // segment.
 func reportSkippedFile(e *Env, path string) {
-	if err := kafka.CanDump(path); err != nil && filepath.Ext(path) == ".log" {
+	if err := dump.CheckName(path); err != nil && filepath.Ext(path) == ".log" {
 		fmt.Fprintln(e.Err, "skipped:", err)
 	}
 }
@@ -138,7 +138,7 @@ func verifyDir(e *Env, dir string) ([]segmentDamage, error) {
 		}
 		switch {
 		case d.IsDir():
-		case kafka.IsSegment(path):
+		case dump.IsSegment(path):
 			if st, err := d.Info(); err == nil {
 				files, total = append(files, path), total+st.Size()
 			}

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/term"
 
 	"gregor/internal/base/textfile"
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/config"
 	"gregor/internal/config/jaas"
@@ -25,15 +26,15 @@ import (
 
 // loginCommand holds the flags of gregor login.
 type loginCommand struct {
-	connection
+	command.Connection
 	user, mechanism, authority string
 	noTLS                      bool
 }
 
 func newLogin(e *Env) *cobra.Command {
-	l := &loginCommand{connection: connection{env: e}}
+	l := &loginCommand{Connection: command.Connection{Env: e}}
 	cmd := &cobra.Command{
-		Use: "login PROFILE", Short: "log in to a cluster, and save the connection for later commands", Args: cobra.ExactArgs(1), ValidArgsFunction: l.profiles,
+		Use: "login PROFILE", Short: "log in to a cluster, and save the connection for later commands", Args: cobra.ExactArgs(1), ValidArgsFunction: l.CompleteProfiles,
 		Long: "Connect to a cluster and, if that works, save addresses and credentials as a profile, which\n" +
 			"later commands use. The password of --user is asked for, or read from standard input.\n" +
 			"For client certificates, OAuth and Kerberos, give their properties with --client-config.",
@@ -42,31 +43,31 @@ func newLogin(e *Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return l.run(cmd.Context(), args[0]) },
 	}
 	f := cmd.Flags()
-	f.StringVarP(&l.brokers, "brokers", "b", "", "brokers to connect to, host:port with commas between; without it those of --client-config, or "+defaultBroker)
-	f.StringVar(&l.file, "client-config", "", "file of Kafka client properties to copy into the profile")
+	f.StringVarP(&l.Brokers, "brokers", "b", "", "brokers to connect to, host:port with commas between; without it those of --client-config, or "+command.DefaultBroker)
+	f.StringVar(&l.File, "client-config", "", "file of Kafka client properties to copy into the profile")
 	f.StringVarP(&l.user, "user", "u", "", "log in with this name and a password")
 	f.StringVar(&l.mechanism, "mechanism", "", "of --user: SCRAM-SHA-512 (default), SCRAM-SHA-256 or PLAIN")
 	f.StringVar(&l.authority, "ca", "", "PEM file of the authority of the brokers' certificates; without it, the system's count")
 	f.BoolVar(&l.noTLS, "no-tls", false, "connect without encryption")
-	f.BoolVar(&l.json, "json", false, "print JSON, for programs")
+	f.BoolVar(&l.JSON, "json", false, "print JSON, for programs")
 	return cmd
 }
 
 func (l *loginCommand) run(ctx context.Context, name string) error {
-	switch err := l.env.Profiles.Check(name); {
+	switch err := l.Env.Profiles.Check(name); {
 	case err != nil:
-		return &usageError{err}
+		return command.Usage(err)
 	case l.noTLS && l.authority != "":
-		return &usageError{errors.New("--ca and --no-tls cannot be used together")}
+		return command.Usagef("--ca and --no-tls cannot be used together")
 	case l.mechanism != "" && l.user == "":
-		return &usageError{errors.New("--mechanism needs --user")}
+		return command.Usagef("--mechanism needs --user")
 	}
-	p, err := client.Load(l.file)
+	p, err := client.Load(l.File)
 	if err != nil {
 		return err
 	}
-	l.brokers = cmp.Or(l.brokers, p["bootstrap.servers"], defaultBroker)
-	p["bootstrap.servers"], p["security.protocol"] = l.brokers, l.protocol(p["security.protocol"])
+	l.Brokers = cmp.Or(l.Brokers, p["bootstrap.servers"], command.DefaultBroker)
+	p["bootstrap.servers"], p["security.protocol"] = l.Brokers, l.protocol(p["security.protocol"])
 	for _, step := range []func(client.Properties) error{absolutePaths, l.addAuthority, l.addUser} {
 		if err := step(p); err != nil {
 			return err
@@ -75,10 +76,10 @@ func (l *loginCommand) run(ctx context.Context, name string) error {
 	if err := l.try(ctx, p); err != nil {
 		return fmt.Errorf("the profile is not saved: %w", err)
 	}
-	if err := l.env.Profiles.Save(name, p); err != nil {
+	if err := l.Env.Profiles.Save(name, p); err != nil {
 		return err
 	}
-	return l.useProfile(name)
+	return useProfile(&l.Connection, name)
 }
 
 // protocol returns security.protocol by the flags and the value in the file.
@@ -88,7 +89,7 @@ func (l *loginCommand) protocol(inFile string) string {
 	switch {
 	case l.noTLS:
 		transport = "PLAINTEXT"
-	case l.authority != "", inFile == "" && (l.file == "" || l.user != ""):
+	case l.authority != "", inFile == "" && (l.File == "" || l.user != ""):
 		transport = "SSL"
 	}
 	if sasl || l.user != "" {
@@ -139,13 +140,13 @@ func (l *loginCommand) addUser(p client.Properties) (err error) {
 	if mechanism == config.Plain {
 		module = jaas.PlainModule
 	} else if _, ok := client.ScramMechanism(mechanism); !ok {
-		return &usageError{fmt.Errorf("--user needs the mechanism SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN, not %s", mechanism)}
+		return command.Usagef("--user needs the mechanism SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN, not %s", mechanism)
 	}
 	var password string
-	if f, ok := l.env.In.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		password, err = l.askPassword(f, "Password for "+l.user+": ") // once: the broker checks it
+	if f, ok := l.Env.In.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+		password, err = askPassword(&l.Connection, f, "Password for "+l.user+": ") // once: the broker checks it
 	} else {
-		err = l.needPassword(l.user, &password)
+		err = needPassword(&l.Connection, l.user, &password)
 	}
 	if err == nil && !utf8.ValidString(l.user+password) {
 		err = errors.New("the name and the password must be UTF-8")
@@ -158,7 +159,7 @@ func (l *loginCommand) addUser(p client.Properties) (err error) {
 
 // try sends a request that needs a login, but no rights.
 func (l *loginCommand) try(ctx context.Context, p client.Properties) error {
-	opts, err := client.Properties{"client.id": "gregor-cli"}.Merge(p).Options(l.env.Err)
+	opts, err := client.Properties{"client.id": "gregor-cli"}.Merge(p).Options(l.Env.Err)
 	if err != nil {
 		return err
 	}
@@ -167,13 +168,13 @@ func (l *loginCommand) try(ctx context.Context, p client.Properties) error {
 		return err
 	}
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(ctx, l.deadline())
+	ctx, cancel := context.WithTimeout(ctx, l.Deadline())
 	defer cancel()
 	switch err = cl.Ping(ctx); {
-	case err == nil || dialError(err) != nil:
-		return l.explainError(err)
+	case err == nil || command.DialError(err) != nil:
+		return l.ExplainError(err)
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return fmt.Errorf("%w. Give the authority with --ca; gregor server --secure writes it to security/ca.pem", l.explainError(err))
+		return fmt.Errorf("%w. Give the authority with --ca; gregor server --secure writes it to security/ca.pem", l.ExplainError(err))
 	}
-	return fmt.Errorf("%w (the protocol was %s; see --user and --no-tls)", l.explainError(err), p["security.protocol"])
+	return fmt.Errorf("%w (the protocol was %s; see --user and --no-tls)", l.ExplainError(err), p["security.protocol"])
 }

@@ -9,45 +9,47 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
+	"gregor/internal/cli/server"
 )
 
 // newPerf returns commands that run Kafka's performance tools with fewer arguments.
 func newPerf(e *Env) *cobra.Command {
-	c := &connection{env: e}
-	cmd := c.addBrokerFlags(parent("perf", "measure producing, consuming and latency"))
+	c := &command.Connection{Env: e}
+	cmd := c.AddBrokerFlags(command.Parent("perf", "measure producing, consuming and latency"))
 	cmd.AddCommand(perfProduce(c), perfConsume(c), perfLatency(c))
 	return cmd
 }
 
 // measure runs a performance tool after it has checked that a broker responds, because the tools
 // have long timeouts.
-func (c *connection) measure(ctx context.Context, tool string, args ...string) error {
-	err := c.withAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
+func measure(ctx context.Context, c *command.Connection, tool string, args ...string) error {
+	err := c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
 		_, err := a.BrokerMetadata(ctx)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	args = append(args, "--bootstrap-server", c.brokers)
-	if c.file != "" {
-		args = append(args, "--command-config", c.file)
+	args = append(args, "--bootstrap-server", c.Brokers)
+	if c.File != "" {
+		args = append(args, "--command-config", c.File)
 	}
 	t, _ := kafka.Find(tool)
-	if status := t.ExecWhole(ctx, c.env.kafka(), args); status != 0 {
-		return exitStatus(status)
+	if status := t.ExecWhole(ctx, server.ToolEnv(c.Env), args); status != 0 {
+		return command.ExitStatus(status)
 	}
 	return nil
 }
 
-func perfProduce(c *connection) *cobra.Command {
+func perfProduce(c *command.Connection) *cobra.Command {
 	var records, size, rate int64
 	cmd := &cobra.Command{
 		Use: "produce TOPIC", Short: "measure the throughput of producing", Example: "  gregor perf produce bench -n 1000000 --size 1024",
-		Args: cobra.ExactArgs(1), ValidArgsFunction: c.topics,
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteTopics,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.measure(cmd.Context(), "kafka-producer-perf-test", "--topic", args[0],
+			return measure(cmd.Context(), c, "kafka-producer-perf-test", "--topic", args[0],
 				"--num-records", fmt.Sprint(records), "--record-size", fmt.Sprint(size), "--throughput", fmt.Sprint(rate), "--reporting-interval", "1000")
 		},
 	}
@@ -57,26 +59,26 @@ func perfProduce(c *connection) *cobra.Command {
 	return cmd
 }
 
-func perfConsume(c *connection) *cobra.Command {
+func perfConsume(c *command.Connection) *cobra.Command {
 	var records int64
 	cmd := &cobra.Command{
 		Use: "consume TOPIC", Short: "measure the throughput of consuming", Example: "  gregor perf consume bench -n 1000000",
-		Args: cobra.ExactArgs(1), ValidArgsFunction: c.topics,
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteTopics,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.measure(cmd.Context(), "kafka-consumer-perf-test", "--topic", args[0], "--num-records", fmt.Sprint(records))
+			return measure(cmd.Context(), c, "kafka-consumer-perf-test", "--topic", args[0], "--num-records", fmt.Sprint(records))
 		},
 	}
 	cmd.Flags().Int64VarP(&records, "records", "n", 1_000_000, "how many records")
 	return cmd
 }
 
-func perfLatency(c *connection) *cobra.Command {
+func perfLatency(c *command.Connection) *cobra.Command {
 	var records int64
 	cmd := &cobra.Command{
 		Use: "latency TOPIC", Short: "measure the end-to-end latency", Example: "  gregor perf latency bench -n 10000",
-		Args: cobra.ExactArgs(1), ValidArgsFunction: c.topics,
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteTopics,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.measure(cmd.Context(), "kafka-e2e-latency", "--topic", args[0], "--num-records", fmt.Sprint(records), "--producer-acks", "all", "--record-size", "100")
+			return measure(cmd.Context(), c, "kafka-e2e-latency", "--topic", args[0], "--num-records", fmt.Sprint(records), "--producer-acks", "all", "--record-size", "100")
 		},
 	}
 	cmd.Flags().Int64VarP(&records, "records", "n", 10_000, "how many records")

@@ -19,28 +19,29 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/client"
 )
 
 func newProduce(e *Env) *cobra.Command {
-	c := &connection{env: e}
+	c := &command.Connection{Env: e}
 	var key, sep, file, codec string
 	var headers []string
-	cmd := c.addFlags(&cobra.Command{
-		Use: "produce TOPIC", Short: "send lines as records", Args: cobra.ExactArgs(1), ValidArgsFunction: c.topics,
+	cmd := c.AddFlags(&cobra.Command{
+		Use: "produce TOPIC", Short: "send lines as records", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteTopics,
 		Example: "  echo hello | gregor produce greetings\n  gregor produce orders --key-separator : < orders.txt\n  gregor produce logs --file big.log --compression zstd",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			codecs := map[string]kgo.CompressionCodec{"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression()}
 			codecOf, ok := codecs[codec]
 			if !ok {
-				return &usageError{fmt.Errorf("--compression %s: none, gzip, snappy, lz4 or zstd", codec)}
+				return command.Usagef("--compression %s: none, gzip, snappy, lz4 or zstd", codec)
 			}
 			var hs []kgo.RecordHeader // not a map: the order counts, and names may repeat
 			for _, h := range headers {
 				name, value, ok := strings.Cut(h, "=")
 				if !ok {
-					return &usageError{fmt.Errorf("--header %q: expected name=value", h)}
+					return command.Usagef("--header %q: expected name=value", h)
 				}
 				hs = append(hs, kgo.RecordHeader{Key: name, Value: []byte(value)})
 			}
@@ -57,11 +58,11 @@ func newProduce(e *Env) *cobra.Command {
 				}
 				in = f
 			}
-			batch, err := c.batchSize(cmd.Context(), args[0])
+			batch, err := batchSize(cmd.Context(), c, args[0])
 			if err != nil {
 				return err
 			}
-			opts, err := c.options()
+			opts, err := c.Options()
 			if err != nil {
 				return err
 			}
@@ -76,15 +77,15 @@ func newProduce(e *Env) *cobra.Command {
 			n, err := lines.send(cmd.Context(), io.TeeReader(in, bar))
 			_ = bar.Finish()
 			if err != nil {
-				return fmt.Errorf("%s sent: %w", counted(n, "record", "records"), c.explainError(err))
+				return fmt.Errorf("%s sent: %w", counted(n, "record", "records"), c.ExplainError(err))
 			}
-			if c.json {
-				err = printJSON(e.Out, map[string]any{"topic": args[0], "records": n})
+			if c.JSON {
+				err = command.PrintJSON(e.Out, map[string]any{"topic": args[0], "records": n})
 			} else {
 				fmt.Fprintf(e.Err, "%s sent to %s\n", counted(n, "record", "records"), args[0])
 			}
 			if status := kafka.SignalStatus(cmd.Context()); err == nil && status != 0 {
-				return exitStatus(status)
+				return command.ExitStatus(status)
 			}
 			return err
 		},
@@ -110,12 +111,12 @@ func progress(e *Env, size int64, what string) *progressbar.ProgressBar {
 }
 
 // deliveryTimeout is how long a record may wait for its acknowledgement.
-const deliveryTimeout = 6 * requestTimeout
+const deliveryTimeout = 6 * command.RequestTimeout
 
 // batchSize returns the largest batch that the topic accepts (max.message.bytes), at most 1 MB.
-func (c *connection) batchSize(ctx context.Context, topic string) (int, error) {
+func batchSize(ctx context.Context, c *command.Connection, topic string) (int, error) {
 	size := 1_000_000
-	err := c.withAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
+	err := c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
 		found, err := a.DescribeTopicConfigs(ctx, topic)
 		if denied := (*kadm.AuthError)(nil); errors.As(err, &denied) {
 			return nil // who may write need not be allowed to describe settings

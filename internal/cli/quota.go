@@ -5,7 +5,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -15,12 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 )
 
 func newQuota(e *Env) *cobra.Command {
-	c := &connection{env: e}
-	cmd := c.addFlags(parent("quota", "list, set and remove quotas of users, clients and addresses"))
+	c := &command.Connection{Env: e}
+	cmd := c.AddFlags(command.Parent("quota", "list, set and remove quotas of users, clients and addresses"))
 	cmd.AddCommand(quotaList(c), quotaSet(c), quotaRemove(c))
 	return cmd
 }
@@ -31,7 +31,7 @@ type quotaEntity struct {
 	userDefault, clientDefault, ipDefault bool
 }
 
-func (q *quotaEntity) addFlags(c *connection, cmd *cobra.Command) {
+func (q *quotaEntity) addFlags(c *command.Connection, cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&q.user, "user", "", "a user")
 	f.StringVar(&q.client, "client", "", "a client id; with --user, of that user only")
@@ -42,7 +42,7 @@ func (q *quotaEntity) addFlags(c *connection, cmd *cobra.Command) {
 	for _, kind := range []string{"user", "client", "ip"} {
 		cmd.MarkFlagsMutuallyExclusive(kind, kind+"-defaults")
 	}
-	_ = cmd.RegisterFlagCompletionFunc("user", c.users)
+	_ = cmd.RegisterFlagCompletionFunc("user", c.CompleteUsers)
 }
 
 // parts is the entity as the protocol has it.
@@ -61,7 +61,7 @@ func (q *quotaEntity) parts() (out []kmsg.AlterClientQuotasRequestEntryEntity, e
 		out = append(out, part)
 	}
 	if len(out) == 0 {
-		return nil, &usageError{errors.New("expected --user, --client, --ip, --user-defaults, --client-defaults or --ip-defaults")}
+		return nil, command.Usagef("expected --user, --client, --ip, --user-defaults, --client-defaults or --ip-defaults")
 	}
 	return out, nil
 }
@@ -131,33 +131,33 @@ func (r quotaRow) who() string {
 	return strings.Join(words, ", ")
 }
 
-func (c *connection) printQuotas(all []quotaRow) error {
+func printQuotas(c *command.Connection, all []quotaRow) error {
 	rows := [][]any{}
 	for _, r := range all {
 		for _, key := range slices.Sorted(maps.Keys(r.Quotas)) {
 			rows = append(rows, []any{r.who(), key, strconv.FormatFloat(r.Quotas[key], 'f', -1, 64)})
 		}
 	}
-	return c.printTable(append([]quotaRow{}, all...), []string{"for", "quota", "value"}, rows)
+	return c.PrintTable(append([]quotaRow{}, all...), []string{"for", "quota", "value"}, rows)
 }
 
-func quotaList(c *connection) *cobra.Command {
+func quotaList(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "list all quotas", Args: cobra.NoArgs,
 		Example: "  gregor quota list",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return c.withRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				all, err := quotas(ctx, cl, nil)
 				if err != nil {
 					return err
 				}
-				return c.printQuotas(all)
+				return printQuotas(c, all)
 			})
 		},
 	}
 }
 
-func quotaSet(c *connection) *cobra.Command {
+func quotaSet(c *command.Connection) *cobra.Command {
 	var entity quotaEntity
 	cmd := &cobra.Command{
 		Use: "set QUOTA=VALUE...", Short: "set quotas of a user, a client or an address", Args: cobra.MinimumNArgs(1),
@@ -177,18 +177,18 @@ and IP addresses have
 			for _, key := range slices.Sorted(maps.Keys(set)) {
 				value, err := strconv.ParseFloat(*set[key], 64)
 				if err != nil {
-					return &usageError{fmt.Errorf("%s=%s: expected a number", key, *set[key])}
+					return command.Usagef("%s=%s: expected a number", key, *set[key])
 				}
 				ops = append(ops, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Value: value})
 			}
-			return c.changeQuotas(cmd.Context(), &entity, ops)
+			return changeQuotas(cmd.Context(), c, &entity, ops)
 		},
 	}
 	entity.addFlags(c, cmd)
 	return cmd
 }
 
-func quotaRemove(c *connection) *cobra.Command {
+func quotaRemove(c *command.Connection) *cobra.Command {
 	var entity quotaEntity
 	cmd := &cobra.Command{
 		Use: "remove [QUOTA...]", Aliases: []string{"rm"}, Short: "remove quotas of a user, a client or an address; without names all of them", Args: cobra.ArbitraryArgs,
@@ -198,7 +198,7 @@ func quotaRemove(c *connection) *cobra.Command {
 			for _, key := range args {
 				ops = append(ops, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Remove: true})
 			}
-			return c.changeQuotas(cmd.Context(), &entity, ops)
+			return changeQuotas(cmd.Context(), c, &entity, ops)
 		},
 	}
 	entity.addFlags(c, cmd)
@@ -207,12 +207,12 @@ func quotaRemove(c *connection) *cobra.Command {
 
 // changeQuotas makes changes, and prints the quotas that the entity has afterwards. Without changes it
 // removes them all.
-func (c *connection) changeQuotas(ctx context.Context, entity *quotaEntity, ops []kmsg.AlterClientQuotasRequestEntryOp) error {
+func changeQuotas(ctx context.Context, c *command.Connection, entity *quotaEntity, ops []kmsg.AlterClientQuotasRequestEntryOp) error {
 	parts, err := entity.parts()
 	if err != nil {
 		return err
 	}
-	return c.withRequests(ctx, func(ctx context.Context, cl *kgo.Client) error {
+	return c.WithRequests(ctx, func(ctx context.Context, cl *kgo.Client) error {
 		changes := slices.Clone(ops)
 		if len(changes) == 0 {
 			have, err := quotas(ctx, cl, parts)
@@ -243,6 +243,6 @@ func (c *connection) changeQuotas(ctx context.Context, entity *quotaEntity, ops 
 		if err != nil {
 			return err
 		}
-		return c.printQuotas(left)
+		return printQuotas(c, left)
 	})
 }

@@ -13,13 +13,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/security/acl"
 )
 
 func newRole(e *Env) *cobra.Command {
-	c := &connection{env: e}
-	cmd := c.addFlags(parent("role", "define roles, which are named sets of ACLs, and assign them to users and groups"))
+	c := &command.Connection{Env: e}
+	cmd := c.AddFlags(command.Parent("role", "define roles, which are named sets of ACLs, and assign them to users and groups"))
 	cmd.AddCommand(roleList(c),
 		onRole(aclAdd(c), "grant ROLE OPERATION...", "allow a role operations; the first grant creates the role", "grant billing read --topic 'orders*' --group billing"),
 		onRole(aclRemove(c), "revoke ROLE [OPERATION...]", "remove a role's grants for the named resources", "revoke billing --group billing"),
@@ -38,7 +39,7 @@ func onRole(cmd *cobra.Command, use, short, example string) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		name := strings.TrimPrefix(args[0], acl.RolePrefix)
 		if name == "" || strings.Contains(name, "*") {
-			return &usageError{fmt.Errorf("role %q: expected a name without *", name)}
+			return command.Usagef("role %q: expected a name without *", name)
 		}
 		return run(cmd, append([]string{acl.RolePrefix + name}, args[1:]...))
 	}
@@ -82,11 +83,11 @@ type roleRow struct {
 	AssignedTo []string `json:"assigned_to"`
 }
 
-func roleList(c *connection) *cobra.Command {
+func roleList(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "list roles and who has them", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return c.withRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				all, err := client.DescribeACLs(ctx, cl, client.ACLFilter{})
 				if err != nil {
 					return err
@@ -112,46 +113,46 @@ func roleList(c *connection) *cobra.Command {
 					r.AssignedTo = slices.Compact(r.AssignedTo)
 					list, rows = append(list, r), append(rows, []any{r.Role, r.Grants, listOr(r.AssignedTo, "-")})
 				}
-				return c.printTable(list, []string{"role", "grants", "assigned to"}, rows)
+				return c.PrintTable(list, []string{"role", "grants", "assigned to"}, rows)
 			})
 		},
 	}
 }
 
-func roleShow(c *connection) *cobra.Command {
+func roleShow(c *command.Connection) *cobra.Command {
 	return &cobra.Command{Args: cobra.ExactArgs(1), RunE: func(cmd *cobra.Command, args []string) error {
-		return c.withRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+		return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 			all, err := roleEntries(ctx, cl, args[0])
 			if err != nil {
 				return err
 			}
-			return c.printACLs(all)
+			return printACLs(c, all)
 		})
 	}}
 }
 
-func roleAssign(c *connection) *cobra.Command {
+func roleAssign(c *command.Connection) *cobra.Command {
 	return &cobra.Command{Args: cobra.MinimumNArgs(2), RunE: func(cmd *cobra.Command, args []string) error {
 		var bindings []client.ACL
 		for _, user := range args[1:] {
 			if user == "" || strings.HasPrefix(user, acl.RolePrefix) {
-				return &usageError{fmt.Errorf("%q: expected a user or Group:NAME", user)}
+				return command.Usagef("%q: expected a user or Group:NAME", user)
 			}
 			bindings = append(bindings, roleBinding(args[0], principalOf(user)))
 		}
-		return c.withRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+		return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 			if _, err := roleEntries(ctx, cl, args[0]); err != nil {
 				return err
 			}
 			if err := client.CreateACLs(ctx, cl, bindings); err != nil {
 				return err
 			}
-			return c.printACLs(bindings)
+			return printACLs(c, bindings)
 		})
 	}}
 }
 
-func roleUnassign(c *connection) *cobra.Command {
+func roleUnassign(c *command.Connection) *cobra.Command {
 	return &cobra.Command{Args: cobra.MinimumNArgs(2), RunE: func(cmd *cobra.Command, args []string) error {
 		var filters []client.ACLFilter
 		for _, user := range args[1:] {
@@ -159,12 +160,12 @@ func roleUnassign(c *connection) *cobra.Command {
 			f.Host = nil
 			filters = append(filters, f)
 		}
-		return c.removeACLs(cmd.Context(), filters, fmt.Errorf("the role is not assigned to %s (see gregor role list)", strings.Join(args[1:], " or ")))
+		return removeACLs(cmd.Context(), c, filters, fmt.Errorf("the role is not assigned to %s (see gregor role list)", strings.Join(args[1:], " or ")))
 	}}
 }
 
-func roleDelete(c *connection) *cobra.Command {
+func roleDelete(c *command.Connection) *cobra.Command {
 	return &cobra.Command{Args: cobra.ExactArgs(1), RunE: func(cmd *cobra.Command, args []string) error {
-		return c.removeACLs(cmd.Context(), roleFilters(args[0]), noRole(args[0]))
+		return removeACLs(cmd.Context(), c, roleFilters(args[0]), noRole(args[0]))
 	}}
 }

@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -18,14 +17,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/schema"
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/service/registry/subjects"
 )
 
 func newSchema(e *Env) *cobra.Command {
-	c := &registryConnection{connection: connection{env: e}}
-	cmd := parent("schema", "list, register, test and delete the schemas of a schema registry")
+	c := &registryConnection{Connection: command.Connection{Env: e}}
+	cmd := command.Parent("schema", "list, register, test and delete the schemas of a schema registry")
 	c.addRegistryFlags(cmd)
 	cmd.AddCommand(schemaList(c), schemaGet(c), schemaRegister(c), schemaCheck(c), schemaValidate(c), schemaDelete(c), schemaCompatibility(c), schemaMode(c))
 	return cmd
@@ -57,7 +57,7 @@ func schemaList(c *registryConnection) *cobra.Command {
 			found[i].Type = cmp.Or(row.Type, schema.Avro)
 			rows = append(rows, []any{row.Subject, row.Version, row.ID, found[i].Type, map[bool]string{true: "deleted"}[row.Deleted]})
 		}
-		return c.printTable(found, []string{"subject", "version", "id", "type", ""}, rows)
+		return c.PrintTable(found, []string{"subject", "version", "id", "type", ""}, rows)
 	})
 	return cmd
 }
@@ -70,7 +70,7 @@ func schemaGet(c *registryConnection) *cobra.Command {
 	cmd.RunE = c.withRegistry(func(ctx context.Context, r *registryclient.Client, args []string) error {
 		path, entry := "/schemas/ids/"+strconv.Itoa(*id), registryclient.Entry{ID: *id, Source: schema.Source{Format: schema.Avro}}
 		if cmd.Flags().Changed("id") == (len(args) == 1) {
-			return &usageError{errors.New("expected either SUBJECT or --id")}
+			return command.Usagef("expected either SUBJECT or --id")
 		}
 		if len(args) == 1 {
 			number, err := parseSchemaVersion(*version)
@@ -86,7 +86,7 @@ func schemaGet(c *registryConnection) *cobra.Command {
 		if json.Indent(&indented, []byte(text), "", "  ") == nil {
 			text = indented.String()
 		}
-		return c.printResult(entry, "%s", text)
+		return c.PrintResult(entry, "%s", text)
 	})
 	return cmd
 }
@@ -98,7 +98,7 @@ func parseSchemaVersion(text string) (int, error) {
 	if number, err := strconv.Atoi(text); err == nil && number > 0 {
 		return number, nil
 	}
-	return 0, &usageError{fmt.Errorf("version %q: expected a positive number or latest", text)}
+	return 0, command.Usagef("version %q: expected a positive number or latest", text)
 }
 
 func schemaDelete(c *registryConnection) *cobra.Command {
@@ -119,7 +119,7 @@ func schemaDelete(c *registryConnection) *cobra.Command {
 			return err
 		}
 		result := map[string]any{"subject": args[0], "versions": versions, "permanent": *permanent}
-		return c.printResult(result, "deleted %s of %s", counted(len(versions), "version", "versions"), args[0])
+		return c.PrintResult(result, "deleted %s of %s", counted(len(versions), "version", "versions"), args[0])
 	})
 	return cmd
 }
@@ -155,7 +155,7 @@ func schemaCompatibility(c *registryConnection) *cobra.Command {
 		if err := changeSchemaSetting(ctx, r, schemaSettingPath("/config", args), changes, *reset, &config); err != nil {
 			return err
 		}
-		return c.printResult(config, "%s", strings.TrimSpace(config.Text("compatibilityLevel")+" "+config.Text("compatibilityPolicy")))
+		return c.PrintResult(config, "%s", strings.TrimSpace(config.Text("compatibilityLevel")+" "+config.Text("compatibilityPolicy")))
 	})
 	return cmd
 }
@@ -172,7 +172,7 @@ func schemaMode(c *registryConnection) *cobra.Command {
 		if err := changeSchemaSetting(ctx, r, path, map[string]string{"mode": *mode}, *reset, &result); err != nil {
 			return err
 		}
-		return c.printResult(result, "%s", result.Text("mode"))
+		return c.PrintResult(result, "%s", result.Text("mode"))
 	})
 	return cmd
 }

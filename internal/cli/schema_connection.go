@@ -5,7 +5,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/config"
 	"gregor/internal/config/jaas"
@@ -24,29 +24,29 @@ const defaultRegistry = "http://localhost:8081"
 
 // registryConnection holds what the commands of gregor schema share.
 type registryConnection struct {
-	connection
+	command.Connection
 	url string
 }
 
 func (c *registryConnection) addRegistryFlags(cmd *cobra.Command) {
 	f := cmd.PersistentFlags()
 	f.StringVarP(&c.url, "registry", "r", "", "URLs of the registry; without it schema.registry.url of --client-config or of the profile, $SCHEMA_REGISTRY_URL or "+defaultRegistry)
-	f.StringVar(&c.file, "client-config", "", "file of client properties (schema.registry.url, basic.auth.user.info, bearer.auth.token, schema.registry.ssl.*)")
-	f.StringVar(&c.profile, "profile", "", "profile that gregor login has saved; without --client-config $KAFKA_PROFILE or the one in use")
-	f.BoolVar(&c.json, "json", false, "print JSON, for programs")
+	f.StringVar(&c.File, "client-config", "", "file of client properties (schema.registry.url, basic.auth.user.info, bearer.auth.token, schema.registry.ssl.*)")
+	f.StringVar(&c.Profile, "profile", "", "profile that gregor login has saved; without --client-config $KAFKA_PROFILE or the one in use")
+	f.BoolVar(&c.JSON, "json", false, "print JSON, for programs")
 }
 
 // withRegistry returns the function of a command that needs a client.
 func (c *registryConnection) withRegistry(do func(ctx context.Context, r *registryclient.Client, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		if slices.Contains(args, "") {
-			return &usageError{errors.New("an argument is empty")}
+			return command.Usagef("an argument is empty")
 		}
 		r, err := c.registryClient()
 		if err != nil {
 			return err
 		}
-		if err = do(cmd.Context(), r, args); dialError(err) != nil {
+		if err = do(cmd.Context(), r, args); command.DialError(err) != nil {
 			return fmt.Errorf("%w\n  Start one with gregor server --with registry, or name another with --registry", err)
 		}
 		return err
@@ -54,11 +54,11 @@ func (c *registryConnection) withRegistry(do func(ctx context.Context, r *regist
 }
 
 func (c *registryConnection) registryClient() (*registryclient.Client, error) {
-	named := c.profile != "" || c.file != ""
-	if err := c.findProfile(); err != nil {
+	named := c.Profile != "" || c.File != ""
+	if err := c.FindProfile(); err != nil {
 		return nil, err
 	}
-	p, err := client.Load(c.file)
+	p, err := client.Load(c.File)
 	if err == nil {
 		err = config.ResolveProviders(p)
 	}
@@ -68,7 +68,7 @@ func (c *registryConnection) registryClient() (*registryclient.Client, error) {
 	addresses := cmp.Or(c.url, p["schema.registry.url"], os.Getenv("SCHEMA_REGISTRY_URL"), defaultRegistry)
 	foreign := slices.ContainsFunc(registryclient.SplitURLs(addresses), func(address string) bool {
 		u, err := url.Parse(address)
-		return err != nil || u.User != nil || !isBrokerHost(u, p["bootstrap.servers"])
+		return err != nil || u.User != nil || !command.IsBrokerHost(u, p["bootstrap.servers"])
 	})
 	if !foreign {
 		shareLoginWithRegistry(service.Settings(p))

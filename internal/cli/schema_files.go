@@ -21,6 +21,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/internal/base/textfile"
+	"gregor/internal/cli/command"
 	"gregor/internal/schema"
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/service/registry/subjects"
@@ -31,7 +32,7 @@ const maxSchemaInput = 4 * schema.MaxSize
 
 // readText reads a file, or standard input for "-".
 func (c *registryConnection) readText(file string) ([]byte, error) {
-	in := c.env.In
+	in := c.Env.In
 	if file != "-" {
 		f, err := os.Open(file)
 		if err != nil {
@@ -68,7 +69,7 @@ func (f *schemaFile) read(c *registryConnection, file string) (src schema.Source
 	}
 	bare := withoutComments(text)
 	if src.Format, err = schema.ParseFormat(cmp.Or(f.format, string(guessSchemaFormat(file, bare)))); err != nil {
-		return src, &usageError{err}
+		return src, command.Usage(err)
 	}
 	if src.Format != schema.Protobuf {
 		text = bare
@@ -76,7 +77,7 @@ func (f *schemaFile) read(c *registryConnection, file string) (src schema.Source
 	for _, flag := range f.references {
 		name, subject, ok := strings.Cut(flag, "=")
 		if !ok {
-			return src, &usageError{fmt.Errorf("--reference %q: expected NAME=SUBJECT[:VERSION]", flag)}
+			return src, command.Usagef("--reference %q: expected NAME=SUBJECT[:VERSION]", flag)
 		}
 		ref := schema.Reference{Name: name, Subject: subject, Version: registryclient.Latest}
 		colon := strings.LastIndex(subject, ":")
@@ -131,7 +132,7 @@ func schemaRegister(c *registryConnection) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return c.printResult(schemaRow{Subject: v.Subject, Version: v.Version, ID: v.ID, Type: v.Format}, "%s version %d has id %d (%s)", v.Subject, v.Version, v.ID, v.Format)
+		return c.PrintResult(schemaRow{Subject: v.Subject, Version: v.Version, ID: v.ID, Type: v.Format}, "%s version %d has id %d (%s)", v.Subject, v.Version, v.ID, v.Format)
 	})
 	return cmd
 }
@@ -181,7 +182,7 @@ func schemaValidate(c *registryConnection) *cobra.Command {
 func (c *registryConnection) printVerdict(quality string, ok bool, messages ...string) error {
 	result := map[string]any{quality: ok, "messages": append([]string{}, messages...)}
 	if ok {
-		return c.printResult(result, "%s", quality)
+		return c.PrintResult(result, "%s", quality)
 	}
-	return cmp.Or(c.printResult(result, "not %s:\n  %s", quality, strings.Join(messages, "\n  ")), error(exitStatus(1)))
+	return cmp.Or(c.PrintResult(result, "not %s:\n  %s", quality, strings.Join(messages, "\n  ")), error(command.ExitStatus(1)))
 }

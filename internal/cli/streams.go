@@ -11,23 +11,24 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 )
 
 func newStreams(e *Env) *cobra.Command {
-	c := &connection{env: e}
-	cmd := c.addFlags(parent("streams", "list, describe and reset Kafka Streams applications, in Go or Java"))
+	c := &command.Connection{Env: e}
+	cmd := c.AddFlags(command.Parent("streams", "list, describe and reset Kafka Streams applications, in Go or Java"))
 	cmd.AddCommand(streamsList(c), streamsDescribe(c), streamsReset(c))
 	return cmd
 }
 
-func streamsList(c *connection) *cobra.Command {
+func streamsList(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "list applications with their lag and the size of their state", Args: cobra.NoArgs,
 		Long:    "List streams groups, and the classic groups that have changelog or repartition topics.",
 		Example: "  gregor streams list",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return c.withRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				apps, err := listApplications(ctx, cl)
 				if err != nil {
 					return err
@@ -35,40 +36,40 @@ func streamsList(c *connection) *cobra.Command {
 				var rows [][]any
 				for _, a := range apps {
 					if a.Err != nil {
-						fmt.Fprintf(c.env.Err, "%s is shown incompletely: %s\n", escapeControls(a.ID), client.ErrorText(a.Err))
+						fmt.Fprintf(c.Env.Err, "%s is shown incompletely: %s\n", escapeControls(a.ID), client.ErrorText(a.Err))
 					}
 					rows = append(rows, []any{escapeControls(a.ID), a.Type, a.State, len(a.Members), a.Lag, knownSize(a.StateBytes)})
 				}
-				return c.printTable(apps, []string{"application", "type", "state", "members", "lag", "changelogs"}, rows)
+				return c.PrintTable(apps, []string{"application", "type", "state", "members", "lag", "changelogs"}, rows)
 			})
 		},
 	}
 }
 
-func streamsDescribe(c *connection) *cobra.Command {
+func streamsDescribe(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "describe APPLICATION", Aliases: []string{"show"}, Short: "show topology, state sizes, lag and tasks", Args: cobra.ExactArgs(1), ValidArgsFunction: c.groups,
+		Use: "describe APPLICATION", Aliases: []string{"show"}, Short: "show topology, state sizes, lag and tasks", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
 		Long:    "Show the topics of each subtopology with their lag and size, and the tasks of each member.\nThe size of a store is that of its changelog, for one replica.",
 		Example: "  gregor streams describe word-count",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.withRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				a, err := findApplication(ctx, cl, args[0])
 				if err != nil {
 					return err
 				}
-				return c.printApplication(a)
+				return printApplication(c, a)
 			})
 		},
 	}
 }
 
-func (c *connection) printApplication(a *application) error {
-	err := c.printResult(a, "%s: %s, %s, lag %d, changelogs %s\n", escapeControls(a.ID), a.State, counted(len(a.Members), "member", "members"), a.Lag, knownSize(a.StateBytes))
-	if err != nil || c.json {
+func printApplication(c *command.Connection, a *application) error {
+	err := c.PrintResult(a, "%s: %s, %s, lag %d, changelogs %s\n", escapeControls(a.ID), a.State, counted(len(a.Members), "member", "members"), a.Lag, knownSize(a.StateBytes))
+	if err != nil || c.JSON {
 		return err
 	}
 	if a.Inferred {
-		fmt.Fprintln(c.env.Err, inferredNote)
+		fmt.Fprintln(c.Env.Err, inferredNote)
 	}
 	var topics, members [][]any
 	for _, t := range a.Topics {
@@ -81,15 +82,15 @@ func (c *connection) printApplication(a *application) error {
 		}
 		topics = append(topics, row)
 	}
-	if err := c.printTable(nil, []string{"subtopology", "role", "topic", "partitions", "lag", "size"}, topics); err != nil || len(a.Members) == 0 {
+	if err := c.PrintTable(nil, []string{"subtopology", "role", "topic", "partitions", "lag", "size"}, topics); err != nil || len(a.Members) == 0 {
 		return err
 	}
 	cell := func(words ...string) string { return cmp.Or(escapeControls(strings.Join(words, " ")), "-") }
 	for _, m := range a.Members {
 		members = append(members, []any{cell(m.ID), m.Host, cell(m.Endpoint), cell(m.Active...), cell(m.Standby...)})
 	}
-	fmt.Fprintln(c.env.Out)
-	return c.printTable(nil, []string{"member", "host", "endpoint", "active tasks", "standby tasks"}, members)
+	fmt.Fprintln(c.Env.Out)
+	return c.PrintTable(nil, []string{"member", "host", "endpoint", "active tasks", "standby tasks"}, members)
 }
 
 func knownSize(bytes int64) string {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
@@ -23,20 +24,20 @@ type applicationReset struct {
 	force bool
 }
 
-func streamsReset(c *connection) *cobra.Command {
-	r := &applicationReset{seek: seek{connection: c}}
+func streamsReset(c *command.Connection) *cobra.Command {
+	r := &applicationReset{seek: seek{Connection: c}}
 	var to string
 	cmd := &cobra.Command{
-		Use: "reset APPLICATION", Short: "delete the state of a stopped application and rewind its input", Args: cobra.ExactArgs(1), ValidArgsFunction: c.groups,
+		Use: "reset APPLICATION", Short: "delete the state of a stopped application and rewind its input", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
 		Long: "Delete an application's changelog and repartition topics and set the offsets of its input.\n" +
 			"It may then start with a different topology. Output topics keep their records.\nWithout --execute the changes are shown and not made.",
 		Example: "  gregor streams reset word-count\n  gregor streams reset word-count --to 24h --execute",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			r.group = args[0]
 			if r.to, err = parseStart("--to", to, time.Now()); err != nil {
-				return &usageError{err}
+				return command.Usage(err)
 			}
-			return c.withRequests(cmd.Context(), r.run)
+			return c.WithRequests(cmd.Context(), r.run)
 		},
 	}
 	cmd.Flags().StringVar(&to, "to", "start", "start, end, an offset, a time ago (1h) or a moment (2026-01-02T15:04:05Z)")
@@ -59,7 +60,7 @@ func (r *applicationReset) run(ctx context.Context, cl *kgo.Client) error {
 		}
 	}
 	if a.Inferred {
-		fmt.Fprintln(r.env.Err, inferredNote)
+		fmt.Fprintln(r.Env.Err, inferredNote)
 	}
 	verb, note := "would delete", "nothing is changed without --execute"
 	if r.execute {
@@ -71,12 +72,12 @@ func (r *applicationReset) run(ctx context.Context, cl *kgo.Client) error {
 	if err := r.print(a.Committed(), offsets, map[string]any{"application": a.ID, "deleted_topics": internal}); err != nil {
 		return err
 	}
-	if !r.json {
+	if !r.JSON {
 		for _, topic := range internal {
-			fmt.Fprintln(r.env.Out, verb, topic)
+			fmt.Fprintln(r.Env.Out, verb, topic)
 		}
 	}
-	fmt.Fprintln(r.env.Err, note)
+	fmt.Fprintln(r.Env.Err, note)
 	return nil
 }
 

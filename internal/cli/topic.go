@@ -13,12 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 )
 
 func newTopic(e *Env) *cobra.Command {
-	c := &connection{env: e}
-	cmd := c.addFlags(parent("topic", "list, show, create, extend and delete topics"))
+	c := &command.Connection{Env: e}
+	cmd := c.AddFlags(command.Parent("topic", "list, show, create, extend and delete topics"))
 	cmd.AddCommand(topicList(c), topicShow(c), topicCreate(c), topicGrow(c), topicDelete(c))
 	return cmd
 }
@@ -31,13 +32,13 @@ type topicRow struct {
 	Internal   bool   `json:"internal"`
 }
 
-func topicList(c *connection) *cobra.Command {
+func topicList(c *command.Connection) *cobra.Command {
 	var internal bool
 	cmd := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "list topics with the number of their records", Args: cobra.NoArgs,
 		Example: "  gregor topic list\n  gregor topic list --json | jq '.[].topic'",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return c.withAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
+			return c.WithAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
 				topics, err := a.ListTopicsWithInternal(ctx)
 				if err != nil {
 					return err
@@ -65,8 +66,8 @@ func topicList(c *connection) *cobra.Command {
 					list = append(list, r)
 					rows = append(rows, []any{r.Topic, r.Partitions, r.Replicas, r.Records})
 				}
-				c.reportUnknownOffsets(unknown)
-				return c.printTable(list, []string{"topic", "partitions", "replicas", "records"}, rows)
+				reportUnknownOffsets(c, unknown)
+				return c.PrintTable(list, []string{"topic", "partitions", "replicas", "records"}, rows)
 			})
 		},
 	}
@@ -107,18 +108,18 @@ func (s partitionOffsets) startAndEnd(p kadm.PartitionDetail) (start, end int64,
 	return -1, -1, failed
 }
 
-func (c *connection) reportUnknownOffsets(partitions int) {
+func reportUnknownOffsets(c *command.Connection, partitions int) {
 	if partitions > 0 {
-		fmt.Fprintf(c.env.Err, "the offsets of %s are not known: gregor cluster status shows the partitions without a leader\n", counted(partitions, "partition", "partitions"))
+		fmt.Fprintf(c.Env.Err, "the offsets of %s are not known: gregor cluster status shows the partitions without a leader\n", counted(partitions, "partition", "partitions"))
 	}
 }
 
-func topicShow(c *connection) *cobra.Command {
+func topicShow(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "show TOPIC", Short: "show a topic's partitions", Args: cobra.ExactArgs(1), ValidArgsFunction: c.topics,
+		Use: "show TOPIC", Short: "show a topic's partitions", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteTopics,
 		Example: "  gregor topic show orders",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.withAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
+			return c.WithAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
 				topics, err := a.ListTopicsWithInternal(ctx, args...)
 				if err == nil {
 					err = topics[args[0]].Err
@@ -149,17 +150,13 @@ func topicShow(c *connection) *cobra.Command {
 					}
 					r := row{p.Partition, p.Leader, p.Replicas, p.ISR, start, end}
 					list = append(list, r)
-					rows = append(rows, []any{r.Partition, r.Leader, ints(r.Replicas), ints(r.InSync), r.Start, r.End, r.End - r.Start})
+					rows = append(rows, []any{r.Partition, r.Leader, joinIDs(r.Replicas), joinIDs(r.InSync), r.Start, r.End, r.End - r.Start})
 				}
-				c.reportUnknownOffsets(unknown)
-				return c.printTable(list, []string{"partition", "leader", "replicas", "in sync", "start", "end", "records"}, rows)
+				reportUnknownOffsets(c, unknown)
+				return c.PrintTable(list, []string{"partition", "leader", "replicas", "in sync", "start", "end", "records"}, rows)
 			})
 		},
 	}
-}
-
-func ints(list []int32) string {
-	return strings.Trim(strings.ReplaceAll(fmt.Sprint(list), " ", ","), "[]")
 }
 
 // pairs parses arguments of the form name=value.
@@ -168,14 +165,14 @@ func pairs(words []string) (map[string]*string, error) {
 	for _, w := range words {
 		k, v, ok := strings.Cut(w, "=")
 		if !ok {
-			return nil, &usageError{fmt.Errorf("%q: expected name=value", w)}
+			return nil, command.Usagef("%q: expected name=value", w)
 		}
 		m[k] = &v
 	}
 	return m, nil
 }
 
-func topicCreate(c *connection) *cobra.Command {
+func topicCreate(c *command.Connection) *cobra.Command {
 	var partitions int32
 	var replicas int16
 	var configs []string
@@ -187,7 +184,7 @@ func topicCreate(c *connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.withAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
+			return c.WithAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
 				resps, err := a.CreateTopics(ctx, partitions, replicas, conf, args...)
 				if err != nil {
 					return err
@@ -198,7 +195,7 @@ func topicCreate(c *connection) *cobra.Command {
 						failed = append(failed, topicError(r.Topic, r.Err, r.ErrMessage))
 						continue
 					}
-					if err := c.printResult(map[string]any{"topic": r.Topic, "id": r.ID.String(), "partitions": r.NumPartitions, "replicas": r.ReplicationFactor},
+					if err := c.PrintResult(map[string]any{"topic": r.Topic, "id": r.ID.String(), "partitions": r.NumPartitions, "replicas": r.ReplicationFactor},
 						"created %s with %s", r.Topic, counted(r.NumPartitions, "partition", "partitions")); err != nil {
 						return err
 					}
@@ -222,14 +219,14 @@ func topicError(topic string, err error, message string) error {
 	return fmt.Errorf("%s: %s", topic, cmp.Or(message, client.ErrorText(err)))
 }
 
-func topicGrow(c *connection) *cobra.Command {
+func topicGrow(c *command.Connection) *cobra.Command {
 	var partitions int
 	cmd := &cobra.Command{
-		Use: "grow TOPIC -p N", Short: "add partitions to a topic", Args: cobra.ExactArgs(1), ValidArgsFunction: c.topics,
+		Use: "grow TOPIC -p N", Short: "add partitions to a topic", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteTopics,
 		Long:    "Add partitions to a topic. Afterwards producers may send a key to another partition than before.",
 		Example: "  gregor topic grow orders -p 24",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.withAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
+			return c.WithAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
 				resps, err := a.UpdatePartitions(ctx, partitions, args...)
 				if err != nil {
 					return err
@@ -237,7 +234,7 @@ func topicGrow(c *connection) *cobra.Command {
 				if r := resps[args[0]]; r.Err != nil {
 					return topicError(r.Topic, r.Err, r.ErrMessage)
 				}
-				return c.printResult(map[string]any{"topic": args[0], "partitions": partitions}, "%s has %s now", args[0], counted(partitions, "partition", "partitions"))
+				return c.PrintResult(map[string]any{"topic": args[0], "partitions": partitions}, "%s has %s now", args[0], counted(partitions, "partition", "partitions"))
 			})
 		},
 	}
@@ -246,12 +243,12 @@ func topicGrow(c *connection) *cobra.Command {
 	return cmd
 }
 
-func topicDelete(c *connection) *cobra.Command {
+func topicDelete(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "delete TOPIC...", Aliases: []string{"rm"}, Short: "delete topics and their records", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.topics,
+		Use: "delete TOPIC...", Aliases: []string{"rm"}, Short: "delete topics and their records", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteTopics,
 		Example: "  gregor topic delete old-orders",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.withAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
+			return c.WithAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
 				resps, err := a.DeleteTopics(ctx, args...)
 				if err != nil {
 					return err
@@ -262,7 +259,7 @@ func topicDelete(c *connection) *cobra.Command {
 						failed = append(failed, topicError(r.Topic, r.Err, r.ErrMessage))
 						continue
 					}
-					if err := c.printResult(map[string]any{"topic": r.Topic, "deleted": true}, "deleted %s", r.Topic); err != nil {
+					if err := c.PrintResult(map[string]any{"topic": r.Topic, "deleted": true}, "deleted %s", r.Topic); err != nil {
 						return err
 					}
 				}

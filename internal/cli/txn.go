@@ -4,7 +4,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/diagnose"
@@ -24,19 +24,19 @@ import (
 const hiddenTxnHelp = "Coordinators report only the transactional ids that you may describe. A running\ntransaction of any other id appears to be hanging."
 
 func newTxn(e *Env) *cobra.Command {
-	c := &connection{env: e}
-	cmd := c.addFlags(parent("txn", "list open transactions, find those that block consumers, abort them"))
+	c := &command.Connection{Env: e}
+	cmd := c.AddFlags(command.Parent("txn", "list open transactions, find those that block consumers, abort them"))
 	cmd.AddCommand(txnList(c), txnHolders(c), txnEnd(c))
 	return cmd
 }
 
-func txnList(c *connection) *cobra.Command {
+func txnList(c *command.Connection) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "list transactions that are open or being completed", Args: cobra.NoArgs,
 		Example: "  gregor txn list\n  gregor txn list --all",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return c.withAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
+			return c.WithAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
 				var states []string
 				if !all {
 					states = []string{"Ongoing", "PrepareCommit", "PrepareAbort"}
@@ -76,7 +76,7 @@ func txnList(c *connection) *cobra.Command {
 					list = append(list, r)
 					rows = append(rows, []any{r.ID, r.State, since, (time.Duration(r.Timeout) * time.Second).String(), r.Partitions, r.Producer, r.Epoch, r.Coordinator})
 				}
-				return c.printTable(list, []string{"id", "state", "open for", "timeout", "partitions", "producer", "epoch", "coordinator"}, rows)
+				return c.PrintTable(list, []string{"id", "state", "open for", "timeout", "partitions", "producer", "epoch", "coordinator"}, rows)
 			})
 		},
 	}
@@ -92,14 +92,14 @@ func openFor(d kadm.DescribedTransaction) (time.Duration, bool) {
 	return 0, false
 }
 
-func txnHolders(c *connection) *cobra.Command {
+func txnHolders(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "holders [TOPIC[/PARTITION]...]", Aliases: []string{"blocking"}, Short: "show the transactions that block read_committed consumers",
 		Long: "Consumers with isolation.level=read_committed stop at the first open transaction.\n" +
 			"This shows that transaction for each partition that has one. State \"hanging\" means\nthat no coordinator knows it, so that only gregor txn end aborts it.\n\n" + hiddenTxnHelp,
-		Example: "  gregor txn holders\n  gregor txn holders orders/3", ValidArgsFunction: c.topics,
+		Example: "  gregor txn holders\n  gregor txn holders orders/3", ValidArgsFunction: c.CompleteTopics,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.withAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
+			return c.WithAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
 				list, err := findBlockingTxns(ctx, a, args)
 				if err != nil {
 					return err
@@ -108,7 +108,7 @@ func txnHolders(c *connection) *cobra.Command {
 				for _, h := range list {
 					rows = append(rows, []any{h.Topic, h.Partition, h.StableOffset, h.Behind, h.Name(), h.State, time.Since(h.Since).Round(time.Second).String(), h.Since.Format(time.DateTime)})
 				}
-				return c.printTable(list, []string{"topic", "partition", "stable offset", "behind", "held by", "state", "for", "since"}, rows)
+				return c.PrintTable(list, []string{"topic", "partition", "stable offset", "behind", "held by", "state", "for", "since"}, rows)
 			})
 		},
 	}
@@ -137,7 +137,7 @@ func selectPartitions(ctx context.Context, a *kadm.Client, names []string) (kadm
 		if found {
 			p, err := strconv.ParseInt(part, 10, 32)
 			if err != nil || p < 0 {
-				return nil, &usageError{fmt.Errorf("%q is no partition number", part)}
+				return nil, command.Usagef("%q is no partition number", part)
 			}
 			only[topic] = append(only[topic], int32(p))
 		}
@@ -160,7 +160,7 @@ func selectPartitions(ctx context.Context, a *kadm.Client, names []string) (kadm
 	return set, nil
 }
 
-func txnEnd(c *connection) *cobra.Command {
+func txnEnd(c *command.Connection) *cobra.Command {
 	var at string
 	cmd := &cobra.Command{
 		Use: "end [ID...]", Aliases: []string{"abort"}, Short: "abort open transactions and fence their producers",
@@ -170,16 +170,16 @@ func txnEnd(c *connection) *cobra.Command {
 		Example: "  gregor txn end billing-3\n  gregor txn end --at orders/3",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if (at == "") == (len(args) == 0) {
-				return &usageError{errors.New("name transactional ids, or a partition with --at")}
+				return command.Usagef("name transactional ids, or a partition with --at")
 			}
-			return c.withClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client, a *kadm.Client) error {
-				ctx, cancel := context.WithTimeout(ctx, 3*requestTimeout)
+			return c.WithClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client, a *kadm.Client) error {
+				ctx, cancel := context.WithTimeout(ctx, 3*command.RequestTimeout)
 				defer cancel()
 				if at != "" {
-					return c.abortBlockingTxn(ctx, cl, a, at)
+					return abortBlockingTxn(ctx, c, cl, a, at)
 				}
 				for _, id := range args {
-					if err := c.abortTxn(ctx, cl, a, id); err != nil {
+					if err := abortTxn(ctx, c, cl, a, id); err != nil {
 						return err
 					}
 				}
@@ -191,7 +191,7 @@ func txnEnd(c *connection) *cobra.Command {
 	return cmd
 }
 
-func (c *connection) abortTxn(ctx context.Context, cl *kgo.Client, a *kadm.Client, id string) error {
+func abortTxn(ctx context.Context, c *command.Connection, cl *kgo.Client, a *kadm.Client, id string) error {
 	// Fencing would create an unknown id, so this checks first whether it exists.
 	err := client.Retry(ctx, func() error {
 		all, err := a.DescribeTransactions(ctx, id)
@@ -206,12 +206,12 @@ func (c *connection) abortTxn(ctx context.Context, cl *kgo.Client, a *kadm.Clien
 	if err != nil {
 		return fmt.Errorf("%s: %w", id, err)
 	}
-	return c.printResult(map[string]any{"transactional_id": id, "ended": true}, "aborted the transaction of %s", id)
+	return c.PrintResult(map[string]any{"transactional_id": id, "ended": true}, "aborted the transaction of %s", id)
 }
 
-func (c *connection) abortBlockingTxn(ctx context.Context, cl *kgo.Client, a *kadm.Client, at string) error {
+func abortBlockingTxn(ctx context.Context, c *command.Connection, cl *kgo.Client, a *kadm.Client, at string) error {
 	if !strings.Contains(at, "/") {
-		return &usageError{fmt.Errorf("%q is not TOPIC/PARTITION", at)}
+		return command.Usagef("%q is not TOPIC/PARTITION", at)
 	}
 	list, err := findBlockingTxns(ctx, a, []string{at})
 	if err != nil {
@@ -222,12 +222,12 @@ func (c *connection) abortBlockingTxn(ctx context.Context, cl *kgo.Client, a *ka
 	}
 	h := list[0]
 	if h.ID != "" {
-		return c.abortTxn(ctx, cl, a, h.ID)
+		return abortTxn(ctx, c, cl, a, h.ID)
 	}
-	fmt.Fprintln(c.env.Err, "warning: no coordinator reports this transaction, so it is aborted in this partition only.", diagnose.MayBeRunning)
+	fmt.Fprintln(c.Env.Err, "warning: no coordinator reports this transaction, so it is aborted in this partition only.", diagnose.MayBeRunning)
 	if err := h.AbortHanging(ctx, a); err != nil {
 		return fmt.Errorf("%s: %w", at, err)
 	}
-	return c.printResult(map[string]any{"topic": h.Topic, "partition": h.Partition, "producer_id": h.Producer, "ended": true},
+	return c.PrintResult(map[string]any{"topic": h.Topic, "partition": h.Partition, "producer_id": h.Producer, "ended": true},
 		"aborted the transaction of producer %d in %s", h.Producer, at)
 }

@@ -13,32 +13,21 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/term"
 
 	"gregor/internal/base/textfile"
+	"gregor/internal/cli/command"
 	"gregor/internal/client"
 )
 
 func newUser(e *Env) *cobra.Command {
-	c := &connection{env: e}
-	cmd := c.addFlags(parent("user", "list, add and delete users, who log in by SCRAM, and set their passwords"))
+	c := &command.Connection{Env: e}
+	cmd := c.AddFlags(command.Parent("user", "list, add and delete users, who log in by SCRAM, and set their passwords"))
 	cmd.AddCommand(userList(c), userAdd(c), userPassword(c), userDelete(c))
 	return cmd
-}
-
-// users completes the names of users.
-func (c *connection) users(cmd *cobra.Command, have []string, prefix string) ([]string, cobra.ShellCompDirective) {
-	return c.complete(cmd, have, prefix, func(ctx context.Context, a *kadm.Client) (names []string, err error) {
-		users, err := a.DescribeUserSCRAMs(ctx)
-		for _, u := range users.Sorted() {
-			names = append(names, u.User)
-		}
-		return names, err
-	})
 }
 
 // scramUser is a user with the iterations of each mechanism.
@@ -84,12 +73,12 @@ func scramUsers(ctx context.Context, cl *kgo.Client, names ...string) (out []scr
 	return out, nil
 }
 
-func userList(c *connection) *cobra.Command {
+func userList(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "list users with the mechanisms by which they log in", Args: cobra.NoArgs,
 		Example: "  gregor user list",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return c.withRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				users, err := scramUsers(ctx, cl)
 				if err != nil {
 					return err
@@ -102,13 +91,13 @@ func userList(c *connection) *cobra.Command {
 						}
 					}
 				}
-				return c.printTable(append([]scramUser{}, users...), []string{"user", "mechanism", "iterations"}, rows)
+				return c.PrintTable(append([]scramUser{}, users...), []string{"user", "mechanism", "iterations"}, rows)
 			})
 		},
 	}
 }
 
-func userAdd(c *connection) *cobra.Command {
+func userAdd(c *command.Connection) *cobra.Command {
 	var mechanism string
 	cmd := &cobra.Command{
 		Use: "add USER", Short: "add a user; the password is asked for, or read from standard input", Args: cobra.ExactArgs(1),
@@ -116,10 +105,10 @@ func userAdd(c *connection) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			m, ok := client.ScramMechanism(mechanism)
 			if !ok {
-				return &usageError{fmt.Errorf("--mechanism %s: expected SCRAM-SHA-256 or SCRAM-SHA-512", mechanism)}
+				return command.Usagef("--mechanism %s: expected SCRAM-SHA-256 or SCRAM-SHA-512", mechanism)
 			}
 			password := ""
-			return c.withRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				have, err := scramUsers(ctx, cl, args[0])
 				if err != nil {
 					return err
@@ -127,13 +116,13 @@ func userAdd(c *connection) *cobra.Command {
 				if len(have) > 0 {
 					return fmt.Errorf("there is a user %s already; gregor user password sets a new password", args[0])
 				}
-				if err := c.needPassword(args[0], &password); err != nil {
+				if err := needPassword(c, args[0], &password); err != nil {
 					return err
 				}
 				if err := m.SetPassword(ctx, cl, args[0], password, client.MinScramIterations); err != nil {
 					return err
 				}
-				return c.printResult(map[string]any{"user": args[0], "added": true}, "added %s", args[0])
+				return c.PrintResult(map[string]any{"user": args[0], "added": true}, "added %s", args[0])
 			})
 		},
 	}
@@ -141,13 +130,13 @@ func userAdd(c *connection) *cobra.Command {
 	return cmd
 }
 
-func userPassword(c *connection) *cobra.Command {
+func userPassword(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "password USER", Short: "set a new password; it is asked for, or read from standard input", Args: cobra.ExactArgs(1), ValidArgsFunction: c.users,
+		Use: "password USER", Short: "set a new password; it is asked for, or read from standard input", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteUsers,
 		Example: "  gregor user password alice",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			password := ""
-			return c.withRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				have, err := scramUsers(ctx, cl, args[0])
 				if err != nil {
 					return err
@@ -155,7 +144,7 @@ func userPassword(c *connection) *cobra.Command {
 				if len(have) == 0 {
 					return fmt.Errorf("there is no user %s (see gregor user list)", args[0])
 				}
-				if err := c.needPassword(args[0], &password); err != nil {
+				if err := needPassword(c, args[0], &password); err != nil {
 					return err
 				}
 				for _, m := range client.Mechanisms { // one a request: Kafka refuses a user twice
@@ -165,18 +154,18 @@ func userPassword(c *connection) *cobra.Command {
 						}
 					}
 				}
-				return c.printResult(map[string]any{"user": args[0], "changed": true}, "changed the password of %s", args[0])
+				return c.PrintResult(map[string]any{"user": args[0], "changed": true}, "changed the password of %s", args[0])
 			})
 		},
 	}
 }
 
-func userDelete(c *connection) *cobra.Command {
+func userDelete(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "delete USER...", Aliases: []string{"rm"}, Short: "delete users; their ACLs and quotas stay", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.users,
+		Use: "delete USER...", Aliases: []string{"rm"}, Short: "delete users; their ACLs and quotas stay", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteUsers,
 		Example: "  gregor user delete alice",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.withRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				for _, name := range args {
 					have, err := scramUsers(ctx, cl, name)
 					if err != nil {
@@ -195,7 +184,7 @@ func userDelete(c *connection) *cobra.Command {
 							return err
 						}
 					}
-					if err := c.printResult(map[string]any{"user": name, "deleted": true}, "deleted %s", name); err != nil {
+					if err := c.PrintResult(map[string]any{"user": name, "deleted": true}, "deleted %s", name); err != nil {
 						return err
 					}
 				}
@@ -207,21 +196,21 @@ func userDelete(c *connection) *cobra.Command {
 
 // needPassword reads a password unless there is one: from the terminal, twice and without an echo, or
 // the first line of standard input. It is never an argument, which other users of the machine could see.
-func (c *connection) needPassword(user string, password *string) error {
+func needPassword(c *command.Connection, user string, password *string) error {
 	if *password != "" {
 		return nil
 	}
 	var text string
 	var err error
-	if f, ok := c.env.In.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+	if f, ok := c.Env.In.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 		var again string
-		if text, err = c.askPassword(f, "Password for "+user+": "); err == nil {
-			again, err = c.askPassword(f, "Again: ")
+		if text, err = askPassword(c, f, "Password for "+user+": "); err == nil {
+			again, err = askPassword(c, f, "Again: ")
 		}
 		if err == nil && text != again {
 			err = errors.New("the two passwords differ")
 		}
-	} else if text, err = bufio.NewReader(textfile.NewReader(c.env.In)).ReadString('\n'); errors.Is(err, io.EOF) {
+	} else if text, err = bufio.NewReader(textfile.NewReader(c.Env.In)).ReadString('\n'); errors.Is(err, io.EOF) {
 		err = nil
 	}
 	text = strings.TrimRight(text, "\r\n")
@@ -232,9 +221,9 @@ func (c *connection) needPassword(user string, password *string) error {
 	return err
 }
 
-func (c *connection) askPassword(f *os.File, question string) (string, error) {
-	fmt.Fprint(c.env.Err, question)
+func askPassword(c *command.Connection, f *os.File, question string) (string, error) {
+	fmt.Fprint(c.Env.Err, question)
 	text, err := term.ReadPassword(int(f.Fd()))
-	fmt.Fprintln(c.env.Err)
+	fmt.Fprintln(c.Env.Err)
 	return string(text), err
 }

@@ -28,4 +28,4 @@
 // calls of subscribers.
 package config
 
-//go:generate go run ./gendocs ../../docs/reference
+//go:generate go run ../cli/gendocs configs ../../docs/reference

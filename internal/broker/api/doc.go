@@ -14,4 +14,4 @@
 // which all families share.
 package api
 
-//go:generate go run ./gendocs ../../../docs/reference/apis.md
+//go:generate go run ../../cli/gendocs apis ../../../docs/reference

@@ -13,54 +13,55 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
 // aclsTool has the options of kafka-acls.
 type aclsTool struct {
-	o   *options
+	o   *java.Options
 	env *Env
 	to  kmsg.Requestor
 
-	server, controller, config, pattern                    *option
-	topic, cluster, group, txn, token, user                *option
-	add, remove, list, force                               *option
-	operation, allow, deny, principal, allowHost, denyHost *option
-	producer, consumer, idempotent                         *option
+	server, controller, config, pattern                    *java.Option
+	topic, cluster, group, txn, token, user                *java.Option
+	add, remove, list, force                               *java.Option
+	operation, allow, deny, principal, allowHost, denyHost *java.Option
+	producer, consumer, idempotent                         *java.Option
 }
 
 func newACLsTool(e *Env) *aclsTool {
-	o := newOptions("Shows and changes access control lists (ACLs).")
+	o := java.NewOptions("Shows and changes access control lists (ACLs).")
 	t := &aclsTool{o: o, env: e}
-	t.server = o.text("bootstrap-server", "server to connect to", "host:port of a broker, or several with commas between.")
-	t.controller = o.text("bootstrap-controller", "controller to connect to", "host:port of a controller, or several with commas between.")
-	t.config = o.text("command-config", "command-config", "File of client properties.").maybe()
-	t.topic = o.text("topic", "topic", "A topic; '*' stands for all.")
-	t.cluster = o.flag("cluster", "The cluster.")
-	t.group = o.text("group", "group", "A consumer group; '*' stands for all.")
-	t.txn = o.text("transactional-id", "transactional-id", "A transactional id; '*' stands for all.")
-	t.idempotent = o.flag("idempotent", "With --producer: also allow idempotent writes, which a transactional id includes.")
-	t.token = o.text("delegation-token", "delegation-token", "A delegation token; '*' stands for all.")
-	t.pattern = o.text("resource-pattern-type", "ANY|MATCH|LITERAL|PREFIXED", "How names are meant: LITERAL or PREFIXED. To list and to remove also ANY, for all ACLs with exactly this name, and MATCH, for all that apply to it.").def("LITERAL")
-	t.add = o.flag("add", "Add ACLs.")
-	t.remove = o.flag("remove", "Remove ACLs.")
-	t.list = o.flag("list", "List the ACLs of the resources, or all.")
-	t.operation = o.text("operation", "", "Operation to allow or deny: All, Read, Write, Create, Delete, Alter, Describe, ClusterAction, DescribeConfigs, AlterConfigs, IdempotentWrite, CreateTokens, DescribeTokens, TwoPhaseCommit.").def("All")
-	t.allow = o.text("allow-principal", "allow-principal", "Who may, as type:name; User:'*' stands for everybody.")
-	t.deny = o.text("deny-principal", "deny-principal", "Who may not, as type:name. It wins over --allow-principal.")
-	t.principal = o.text("principal", "principal", "With --list: only the ACLs of this principal.").maybe()
-	t.allowHost = o.text("allow-host", "allow-host", "Address from which --allow-principal may; '*', for all, without it.")
-	t.denyHost = o.text("deny-host", "deny-host", "Address from which --deny-principal may not; '*', for all, without it.")
-	t.producer = o.flag("producer", "What a producer needs: Write, Describe and Create on topics.")
-	t.consumer = o.flag("consumer", "What a consumer needs: Read and Describe on topics, Read on groups.")
-	t.force = o.flag("force", "Do not ask before ACLs are removed.")
-	t.user = o.text("user-principal", "user-principal", "A user as a resource, for CreateTokens and DescribeTokens.")
+	t.server = o.Text("bootstrap-server", "server to connect to", "host:port of a broker, or several with commas between.")
+	t.controller = o.Text("bootstrap-controller", "controller to connect to", "host:port of a controller, or several with commas between.")
+	t.config = o.Text("command-config", "command-config", "File of client properties.").OptionalValue()
+	t.topic = o.Text("topic", "topic", "A topic; '*' stands for all.")
+	t.cluster = o.Flag("cluster", "The cluster.")
+	t.group = o.Text("group", "group", "A consumer group; '*' stands for all.")
+	t.txn = o.Text("transactional-id", "transactional-id", "A transactional id; '*' stands for all.")
+	t.idempotent = o.Flag("idempotent", "With --producer: also allow idempotent writes, which a transactional id includes.")
+	t.token = o.Text("delegation-token", "delegation-token", "A delegation token; '*' stands for all.")
+	t.pattern = o.Text("resource-pattern-type", "ANY|MATCH|LITERAL|PREFIXED", "How names are meant: LITERAL or PREFIXED. To list and to remove also ANY, for all ACLs with exactly this name, and MATCH, for all that apply to it.").Default("LITERAL")
+	t.add = o.Flag("add", "Add ACLs.")
+	t.remove = o.Flag("remove", "Remove ACLs.")
+	t.list = o.Flag("list", "List the ACLs of the resources, or all.")
+	t.operation = o.Text("operation", "", "Operation to allow or deny: All, Read, Write, Create, Delete, Alter, Describe, ClusterAction, DescribeConfigs, AlterConfigs, IdempotentWrite, CreateTokens, DescribeTokens, TwoPhaseCommit.").Default("All")
+	t.allow = o.Text("allow-principal", "allow-principal", "Who may, as type:name; User:'*' stands for everybody.")
+	t.deny = o.Text("deny-principal", "deny-principal", "Who may not, as type:name. It wins over --allow-principal.")
+	t.principal = o.Text("principal", "principal", "With --list: only the ACLs of this principal.").OptionalValue()
+	t.allowHost = o.Text("allow-host", "allow-host", "Address from which --allow-principal may; '*', for all, without it.")
+	t.denyHost = o.Text("deny-host", "deny-host", "Address from which --deny-principal may not; '*', for all, without it.")
+	t.producer = o.Flag("producer", "What a producer needs: Write, Describe and Create on topics.")
+	t.consumer = o.Flag("consumer", "What a consumer needs: Read and Describe on topics, Read on groups.")
+	t.force = o.Flag("force", "Do not ask before ACLs are removed.")
+	t.user = o.Text("user-principal", "user-principal", "A user as a resource, for CreateTokens and DescribeTokens.")
 	return t
 }
 
 func runACLs(ctx context.Context, e *Env, args []string) error {
 	t := newACLsTool(e)
-	if err := t.o.start(e, args); err != nil {
+	if err := t.o.Start(e.Out, args); err != nil {
 		return err
 	}
 	if err := t.check(); err != nil {
@@ -68,43 +69,43 @@ func runACLs(ctx context.Context, e *Env, args []string) error {
 	}
 	failed := func(err error) error {
 		e.println("Error while executing ACL command: " + err.Error())
-		return &exit{status: 1}
+		return &java.Exit{Status: 1}
 	}
-	if err := t.o.onlyOne(t.topic, t.group, t.txn, t.token, t.user, t.operation, t.allow, t.deny, t.principal, t.allowHost, t.denyHost); err != nil {
+	if err := t.o.CheckRepeats(t.topic, t.group, t.txn, t.token, t.user, t.operation, t.allow, t.deny, t.principal, t.allowHost, t.denyHost); err != nil {
 		return failed(err)
 	}
-	servers := t.server.value()
-	if t.controller.has {
-		servers = t.controller.value()
+	servers := t.server.Value()
+	if t.controller.Given {
+		servers = t.controller.Value()
 	}
-	_, cl, err := connect(e, t.config.value(), servers)
+	_, cl, err := connect(e, t.config.Value(), servers)
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
 	t.to = cl
-	if t.controller.has {
+	if t.controller.Given {
 		t.to = cl.SeedBrokers()[0]
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	call := "describeAcls"
 	switch {
-	case t.add.has:
+	case t.add.Given:
 		err = t.doAdd(ctx)
-	case t.remove.has:
+	case t.remove.Given:
 		call = "deleteAcls"
 		err = t.doRemove(ctx)
 	default:
 		err = t.doList(ctx)
 	}
-	if quit := (*exit)(nil); err == nil || errors.As(err, &quit) {
+	if err == nil || java.IsExit(err) {
 		return err
 	}
 	if wrong := (*badArgument)(nil); errors.As(err, &wrong) {
 		return failed(err)
 	}
-	return failed(errors.New(exceptionText(client.RequestError(err, call))))
+	return failed(errors.New(java.ExceptionText(client.RequestError(err, call))))
 }
 
 // badArgument is a value that Java's tool refuses with an IllegalArgumentException.
@@ -112,38 +113,32 @@ type badArgument struct{ error }
 
 func (t *aclsTool) check() error {
 	o := t.o
-	if t.server.has && t.controller.has {
-		return o.usage("Only one of --bootstrap-server or --bootstrap-controller must be specified")
+	if t.server.Given && t.controller.Given {
+		return o.Usage("Only one of --bootstrap-server or --bootstrap-controller must be specified")
 	}
-	if !t.server.has && !t.controller.has {
-		return o.usage("One of --bootstrap-server or --bootstrap-controller must be specified")
+	if !t.server.Given && !t.controller.Given {
+		return o.Usage("One of --bootstrap-server or --bootstrap-controller must be specified")
 	}
-	actions := 0
-	for _, s := range []*option{t.add, t.remove, t.list} {
-		if s.has {
-			actions++
-		}
+	if java.CountGiven(t.add, t.remove, t.list) != 1 {
+		return o.Usage("Command must include exactly one action: --list, --add, --remove. ")
 	}
-	if actions != 1 {
-		return o.usage("Command must include exactly one action: --list, --add, --remove. ")
-	}
-	for _, r := range [][]*option{
+	for _, r := range [][]*java.Option{
 		{t.list, t.producer, t.consumer, t.allowHost, t.allow, t.denyHost, t.deny},
 		{t.producer, t.operation, t.deny, t.denyHost}, {t.consumer, t.operation, t.deny, t.denyHost},
 	} {
-		if err := o.invalid(r[0], r[1:]...); err != nil {
+		if err := o.Exclude(r[0], r[1:]...); err != nil {
 			return err
 		}
 	}
 	switch {
-	case t.principal.has && !t.list.has:
-		return o.usage("The --principal option is only available if --list is set")
-	case t.producer.has && !t.topic.has:
-		return o.usage("With --producer you must specify a --topic")
-	case t.idempotent.has && !t.producer.has:
-		return o.usage("The --idempotent option is only available if --producer is set")
-	case t.consumer.has && (!t.topic.has || !t.group.has || !t.producer.has && (t.cluster.has || t.txn.has)):
-		return o.usage("With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option should be specified.")
+	case t.principal.Given && !t.list.Given:
+		return o.Usage("The --principal option is only available if --list is set")
+	case t.producer.Given && !t.topic.Given:
+		return o.Usage("With --producer you must specify a --topic")
+	case t.idempotent.Given && !t.producer.Given:
+		return o.Usage("The --idempotent option is only available if --producer is set")
+	case t.consumer.Given && (!t.topic.Given || !t.group.Given || !t.producer.Given && (t.cluster.Given || t.txn.Given)):
+		return o.Usage("With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option should be specified.")
 	}
 	return nil
 }
@@ -178,14 +173,14 @@ func (t *aclsTool) doAdd(ctx context.Context) error {
 		return err
 	}
 	if pattern != kmsg.ACLResourcePatternTypeLiteral && pattern != kmsg.ACLResourcePatternTypePrefixed {
-		return t.o.usage("A '--resource-pattern-type' value of '%s' is not valid when adding acls.", pattern)
+		return t.o.Usage("A '--resource-pattern-type' value of '%s' is not valid when adding acls.", pattern)
 	}
 	rules, err := t.rules()
 	if err != nil {
 		return err
 	}
 	if slices.ContainsFunc(rules, func(r rule) bool { return len(r.acls) == 0 }) {
-		return t.o.usage("You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.")
+		return t.o.Usage("You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.")
 	}
 	for _, r := range rules {
 		existing, err := client.DescribeACLs(ctx, t.to, client.ACLFilter{Type: r.Type, Name: &r.Name, Pattern: r.Pattern})
@@ -227,11 +222,11 @@ func (t *aclsTool) doRemove(ctx context.Context) error {
 				filters = append(filters, a.Filter())
 			}
 		}
-		if !t.force.has {
+		if !t.force.Given {
 			t.env.println(question)
 			answer, err := answers.ReadString('\n')
 			if err != nil && answer == "" {
-				return failf("Nobody answered: nothing was removed. --force does not ask.")
+				return java.Failf("Nobody answered: nothing was removed. --force does not ask.")
 			}
 			if !strings.EqualFold(strings.TrimRight(answer, "\r\n"), "y") {
 				continue

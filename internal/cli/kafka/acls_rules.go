@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -18,11 +19,11 @@ var clusterResource = client.ACLResource{Type: kmsg.ACLResourceTypeCluster, Name
 
 func (t *aclsTool) patternType() (kmsg.ACLResourcePatternType, error) {
 	for p := kmsg.ACLResourcePatternTypeAny; p <= kmsg.ACLResourcePatternTypePrefixed; p++ {
-		if strings.EqualFold(p.String(), t.pattern.value()) {
+		if strings.EqualFold(p.String(), t.pattern.Value()) {
 			return p, nil
 		}
 	}
-	return 0, &badArgument{fmt.Errorf("Cannot parse argument '%s' of option resource-pattern-type", t.pattern.value())}
+	return 0, &badArgument{fmt.Errorf("Cannot parse argument '%s' of option resource-pattern-type", t.pattern.Value())}
 }
 
 // resources are those that the options name, in order; needed: none is an error.
@@ -35,8 +36,8 @@ func (t *aclsTool) resources(needed bool) (out []client.ACLResource, err error) 
 		kind  kmsg.ACLResourceType
 		names []string
 	}{
-		{kmsg.ACLResourceTypeTopic, t.topic.values}, {kmsg.ACLResourceTypeGroup, t.group.values}, {kmsg.ACLResourceTypeTransactionalId, t.txn.values},
-		{kmsg.ACLResourceTypeDelegationToken, t.token.values}, {kmsg.ACLResourceTypeUser, t.user.values},
+		{kmsg.ACLResourceTypeTopic, t.topic.Values}, {kmsg.ACLResourceTypeGroup, t.group.Values}, {kmsg.ACLResourceTypeTransactionalId, t.txn.Values},
+		{kmsg.ACLResourceTypeDelegationToken, t.token.Values}, {kmsg.ACLResourceTypeUser, t.user.Values},
 	} {
 		for _, name := range r.names {
 			if r.kind != kmsg.ACLResourceTypeTransactionalId {
@@ -45,11 +46,11 @@ func (t *aclsTool) resources(needed bool) (out []client.ACLResource, err error) 
 			out = append(out, client.ACLResource{Type: r.kind, Name: name, Pattern: pattern})
 		}
 	}
-	if pattern == kmsg.ACLResourcePatternTypeLiteral && (t.cluster.has || t.idempotent.has) {
+	if pattern == kmsg.ACLResourcePatternTypeLiteral && (t.cluster.Given || t.idempotent.Given) {
 		out = append(out, clusterResource)
 	}
 	if len(out) == 0 && needed {
-		return nil, t.o.usage("You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>")
+		return nil, t.o.Usage("You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>")
 	}
 	slices.SortFunc(out, func(a, b client.ACLResource) int {
 		return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Name, b.Name))
@@ -58,8 +59,8 @@ func (t *aclsTool) resources(needed bool) (out []client.ACLResource, err error) 
 }
 
 // principals are the values of an option, type:name each.
-func (t *aclsTool) principals(o *option) (out []string, err error) {
-	for _, v := range o.values {
+func (t *aclsTool) principals(o *java.Option) (out []string, err error) {
+	for _, v := range o.Values {
 		v = strings.TrimSpace(v)
 		if !strings.Contains(v, ":") {
 			return nil, &badArgument{fmt.Errorf("expected a string in format principalType:principalName but got %s", v)}
@@ -76,12 +77,12 @@ func (t *aclsTool) rules() ([]rule, error) {
 	if err != nil {
 		return nil, err
 	}
-	if t.idempotent.has && !slices.Contains(resources, clusterResource) { // also with --resource-pattern-type prefixed
+	if t.idempotent.Given && !slices.Contains(resources, clusterResource) { // also with --resource-pattern-type prefixed
 		resources = append(resources, clusterResource)
 	}
-	names := t.operation.values
+	names := t.operation.Values
 	if len(names) == 0 {
-		names = []string{t.operation.byDef}
+		names = []string{t.operation.DefaultValue}
 	}
 	var asked []kmsg.ACLOperation
 	for _, name := range names {
@@ -94,7 +95,7 @@ func (t *aclsTool) rules() ([]rule, error) {
 	var out []rule
 	for _, r := range resources {
 		operations := asked
-		if t.producer.has || t.consumer.has {
+		if t.producer.Given || t.consumer.Given {
 			operations = t.roleOperations(r.Type)
 			if operations == nil {
 				continue
@@ -106,7 +107,7 @@ func (t *aclsTool) rules() ([]rule, error) {
 		}
 		for _, a := range acls {
 			if err := client.CheckACLOperation(r.Type, a.Operation); err != nil {
-				return nil, t.o.usage("%s", err)
+				return nil, t.o.Usage("%s", err)
 			}
 		}
 		out = append(out, rule{r, acls})
@@ -116,19 +117,19 @@ func (t *aclsTool) rules() ([]rule, error) {
 
 // roleOperations are what a producer, a consumer or both need of a type of resource.
 func (t *aclsTool) roleOperations(kind kmsg.ACLResourceType) (out []kmsg.ACLOperation) {
-	if t.producer.has {
+	if t.producer.Given {
 		switch kind {
 		case kmsg.ACLResourceTypeTopic:
 			out = append(out, kmsg.ACLOperationWrite, kmsg.ACLOperationDescribe, kmsg.ACLOperationCreate)
 		case kmsg.ACLResourceTypeTransactionalId:
 			out = append(out, kmsg.ACLOperationWrite, kmsg.ACLOperationDescribe)
 		case kmsg.ACLResourceTypeCluster:
-			if t.idempotent.has {
+			if t.idempotent.Given {
 				out = append(out, kmsg.ACLOperationIdempotentWrite)
 			}
 		}
 	}
-	if t.consumer.has {
+	if t.consumer.Given {
 		switch kind {
 		case kmsg.ACLResourceTypeTopic:
 			out = append(out, kmsg.ACLOperationRead, kmsg.ACLOperationDescribe)
@@ -143,13 +144,13 @@ func (t *aclsTool) roleOperations(kind kmsg.ACLResourceType) (out []kmsg.ACLOper
 func (t *aclsTool) entries(r client.ACLResource, operations []kmsg.ACLOperation) (out []client.ACL, err error) {
 	for _, side := range []struct {
 		permission       kmsg.ACLPermissionType
-		principal, hosts *option
+		principal, hosts *java.Option
 	}{{kmsg.ACLPermissionTypeAllow, t.allow, t.allowHost}, {kmsg.ACLPermissionTypeDeny, t.deny, t.denyHost}} {
 		principals, err := t.principals(side.principal)
 		if err != nil {
 			return nil, err
 		}
-		hosts := side.hosts.values
+		hosts := side.hosts.Values
 		if len(hosts) == 0 {
 			hosts = []string{"*"}
 		}

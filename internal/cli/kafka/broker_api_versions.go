@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -50,17 +51,17 @@ var knownAPIs = []knownAPI{
 
 func runBrokerAPIVersions(ctx context.Context, e *Env, args []string) error {
 	e.warnf("kafka-broker-api-versions is deprecated and will be removed in Kafka 5.0: use kafka-cluster api-versions.")
-	o := newOptions("Shows which requests brokers understand, and in which versions.")
-	config := o.text("command-config", "command config property file", "File of client properties.")
-	server := o.text("bootstrap-server", "server(s) to use for bootstrapping", "REQUIRED: host:port of a broker, or several with commas between.")
-	if err := o.startWith(e, args, server); err != nil {
+	o := java.NewOptions("Shows which requests brokers understand, and in which versions.")
+	config := o.Text("command-config", "command config property file", "File of client properties.")
+	server := o.Text("bootstrap-server", "server(s) to use for bootstrapping", "REQUIRED: host:port of a broker, or several with commas between.")
+	if err := o.StartTersely(e.Out, args, server); err != nil {
 		return err
 	}
-	conf, err := loadProperties(config.value())
+	conf, err := loadProperties(config.Value())
 	if err != nil {
 		return err
 	}
-	conf["bootstrap.servers"] = server.value()
+	conf["bootstrap.servers"] = server.Value()
 	delete(conf, "default.api.timeout.ms") // this tool has no such property
 	adm, cl, err := connectWith(e, conf)
 	if err != nil {
@@ -69,7 +70,7 @@ func runBrokerAPIVersions(ctx context.Context, e *Env, args []string) error {
 	defer cl.Close()
 	meta, err := adm.BrokerMetadata(ctx)
 	if err != nil {
-		return failf("Request METADATA failed on brokers %s", server.value())
+		return java.Failf("Request METADATA failed on brokers %s", server.Value())
 	}
 	for _, b := range meta.Brokers {
 		printAPIVersions(ctx, e, cl.Broker(int(b.NodeID)), apiNode{b.NodeID, b.Host, b.Port, b.Rack, false})
@@ -88,7 +89,7 @@ type apiNode struct {
 
 // printAPIVersions asks a node which requests it understands.
 func printAPIVersions(ctx context.Context, e *Env, to *kgo.Broker, n apiNode) {
-	e.printf("%s:%d (id: %d rack: %s isFenced: %t) -> ", n.host, n.port, n.id, orNull(n.rack), n.fenced)
+	e.printf("%s:%d (id: %d rack: %s isFenced: %t) -> ", n.host, n.port, n.id, java.OrNull(n.rack), n.fenced)
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "gregor", Version
 	raw, err := to.RetriableRequest(ctx, req)
@@ -96,7 +97,7 @@ func printAPIVersions(ctx context.Context, e *Env, to *kgo.Broker, n apiNode) {
 		err = client.CodeError(raw.(*kmsg.ApiVersionsResponse).ErrorCode, nil)
 	}
 	if err != nil {
-		e.printf("ERROR: %s\n", exceptionText(client.RequestError(err, "apiVersions")))
+		e.printf("ERROR: %s\n", java.ExceptionText(client.RequestError(err, "apiVersions")))
 		return
 	}
 	e.printf("%s\n", apiVersionsText(raw.(*kmsg.ApiVersionsResponse).ApiKeys))

@@ -4,73 +4,67 @@ package kafka
 
 import (
 	"context"
-	"errors"
 	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
 func runClientMetrics(ctx context.Context, e *Env, args []string) error {
-	o := newOptions("Shows and changes which metrics brokers ask of their clients.")
-	server := o.text("bootstrap-server", "server to connect to", "REQUIRED: host:port of a broker, or several with commas between.")
-	config := o.text("command-config", "command config property file", "File of client properties.")
-	alter := o.flag("alter", "Change a subscription.")
-	remove := o.flag("delete", "Remove a subscription.")
-	describe := o.flag("describe", "Show subscriptions.")
-	list := o.flag("list", "List subscriptions.")
-	name := o.text("name", "name", "The subscription.")
-	generate := o.flag("generate-name", "With --alter: make up a name.")
-	interval := o.text("interval", "push interval", "How often clients send, in milliseconds; empty for the default.")
-	match := o.text("match", "k1=v1,k2=v2", "Which clients: client_id, client_instance_id, client_software_name, client_software_version, client_source_address, client_source_port.")
-	metrics := o.text("metrics", "m1,m2", "Prefixes of the metrics asked for.")
-	if err := o.start(e, args); err != nil {
+	o := java.NewOptions("Shows and changes which metrics brokers ask of their clients.")
+	server := o.Text("bootstrap-server", "server to connect to", "REQUIRED: host:port of a broker, or several with commas between.")
+	config := o.Text("command-config", "command config property file", "File of client properties.")
+	alter := o.Flag("alter", "Change a subscription.")
+	remove := o.Flag("delete", "Remove a subscription.")
+	describe := o.Flag("describe", "Show subscriptions.")
+	list := o.Flag("list", "List subscriptions.")
+	name := o.Text("name", "name", "The subscription.")
+	generate := o.Flag("generate-name", "With --alter: make up a name.")
+	interval := o.Text("interval", "push interval", "How often clients send, in milliseconds; empty for the default.")
+	match := o.Text("match", "k1=v1,k2=v2", "Which clients: client_id, client_instance_id, client_software_name, client_software_version, client_source_address, client_source_port.")
+	metrics := o.Text("metrics", "m1,m2", "Prefixes of the metrics asked for.")
+	if err := o.Start(e.Out, args); err != nil {
 		return err
 	}
-	n := 0
-	for _, s := range []*option{alter, remove, describe, list} {
-		if s.has {
-			n++
-		}
+	if java.CountGiven(alter, remove, describe, list) != 1 {
+		return o.Usage("Command must include exactly one action: --alter, --delete, --describe or --list.")
 	}
-	if n != 1 {
-		return o.usage("Command must include exactly one action: --alter, --delete, --describe or --list.")
+	if !server.Given {
+		return java.Failf("--bootstrap-server must be specified.")
 	}
-	if !server.has {
-		return failf("--bootstrap-server must be specified.")
-	}
-	for _, r := range [][]*option{{remove, generate, interval, match, metrics}, {describe, generate, interval, match, metrics}, {list, name, generate, interval, match, metrics}} {
-		if err := o.invalid(r[0], r[1:]...); err != nil {
+	for _, r := range [][]*java.Option{{remove, generate, interval, match, metrics}, {describe, generate, interval, match, metrics}, {list, name, generate, interval, match, metrics}} {
+		if err := o.Exclude(r[0], r[1:]...); err != nil {
 			return err
 		}
 	}
-	if alter.has {
-		if err := o.onlyOne(name, match, metrics); err != nil {
-			return failf("%s", err)
+	if alter.Given {
+		if err := o.CheckRepeats(name, match, metrics); err != nil {
+			return java.Failf("%s", err)
 		}
-		if name.has == generate.has {
-			return failf("One of --name or --generate-name must be specified with --alter.")
+		if name.Given == generate.Given {
+			return java.Failf("One of --name or --generate-name must be specified with --alter.")
 		}
-		if v := interval.value(); v != "" {
+		if v := interval.Value(); v != "" {
 			if _, err := strconv.ParseInt(v, 10, 32); err != nil {
-				return failf("Invalid interval value. Enter an integer, or leave empty to reset.")
+				return java.Failf("Invalid interval value. Enter an integer, or leave empty to reset.")
 			}
 		}
 	}
-	if remove.has && !name.has {
-		return failf("A client metrics resource name must be specified with --delete.")
+	if remove.Given && !name.Given {
+		return java.Failf("A client metrics resource name must be specified with --delete.")
 	}
 	failed := func(err error) error {
 		e.println("Error while executing client metrics command : " + err.Error())
-		return &exit{status: 1}
+		return &java.Exit{Status: 1}
 	}
-	if err := o.onlyOne(match, metrics); err != nil {
+	if err := o.CheckRepeats(match, metrics); err != nil {
 		return failed(err)
 	}
-	adm, cl, err := connect(e, config.value(), server.value())
+	adm, cl, err := connect(e, config.Value(), server.Value())
 	if err != nil {
 		return err
 	}
@@ -78,23 +72,23 @@ func runClientMetrics(ctx context.Context, e *Env, args []string) error {
 	t := &configsTool{env: e, adm: adm, cl: cl}
 	m := metricsTool{t, cl}
 	switch {
-	case alter.has:
-		id := name.value()
-		if generate.has {
-			id = uuidText(randomUUID())
+	case alter.Given:
+		id := name.Value()
+		if generate.Given {
+			id = java.UUIDText(java.RandomUUID())
 		}
 		set := map[string]string{}
-		for key, s := range map[string]*option{"interval.ms": interval, "metrics": metrics, "match": match} {
-			if s.has {
-				set[key] = strings.Join(s.values, ",")
+		for key, s := range map[string]*java.Option{"interval.ms": interval, "metrics": metrics, "match": match} {
+			if s.Given {
+				set[key] = strings.Join(s.Values, ",")
 			}
 		}
 		if err = m.change(ctx, id, set); err == nil {
 			e.println("Altered client metrics config for " + id + ".")
 		}
-	case remove.has:
+	case remove.Given:
 		var have []kmsg.DescribeConfigsResponseResourceConfig
-		x := entity{kind: "client-metrics", name: name.value()}
+		x := entity{kind: "client-metrics", name: name.Value()}
 		if have, err = t.configsOf(ctx, x, true); err == nil {
 			set := map[string]string{}
 			for _, c := range have {
@@ -109,20 +103,20 @@ func runClientMetrics(ctx context.Context, e *Env, args []string) error {
 		if names, err = m.names(ctx); err != nil {
 			break
 		}
-		if list.has {
+		if list.Given {
 			e.println(strings.Join(names, "\n"))
 			break
 		}
-		if name.has {
+		if name.Given {
 			found := false
 			for _, n := range names {
-				found = found || n == name.value()
+				found = found || n == name.Value()
 			}
 			if !found {
-				e.println("The client metric resource " + name.value() + " doesn't exist and doesn't have dynamic config.")
+				e.println("The client metric resource " + name.Value() + " doesn't exist and doesn't have dynamic config.")
 				break
 			}
-			names = []string{name.value()}
+			names = []string{name.Value()}
 		}
 		for _, n := range names {
 			var have []kmsg.DescribeConfigsResponseResourceConfig
@@ -131,11 +125,11 @@ func runClientMetrics(ctx context.Context, e *Env, args []string) error {
 			}
 			e.println("Client metrics configs for " + n + " are:")
 			for _, c := range have {
-				e.println("  " + c.Name + "=" + orNull(c.Value))
+				e.println("  " + c.Name + "=" + java.OrNull(c.Value))
 			}
 		}
 	}
-	if quit := (*exit)(nil); err == nil || errors.As(err, &quit) {
+	if err == nil || java.IsExit(err) {
 		return err
 	}
 	return failed(client.RequestError(err, "describeConfigs"))

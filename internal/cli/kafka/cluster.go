@@ -12,31 +12,33 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/admin"
 )
 
-func clusterArguments() *arguments {
-	a := newArguments("kafka-cluster", "Shows a cluster's id, endpoints and API versions, and removes nodes that are gone.")
-	for _, s := range []*arguments{
-		a.sub("cluster-id", "Show the cluster's id."),
-		a.sub("unregister", "Forget a broker."),
-		a.sub("unregister-controller", "Forget a controller."),
-		a.sub("list-endpoints", "List where brokers or controllers are."),
-		a.sub("api-versions", "Show which requests brokers or controllers understand, and in which versions."),
+func clusterArguments() *java.Arguments {
+	a := java.NewArguments("kafka-cluster", "Shows a cluster's id, endpoints and API versions, and removes nodes that are gone.")
+	for _, s := range []*java.Arguments{
+		a.Sub("cluster-id", "Show the cluster's id."),
+		a.Sub("unregister", "Forget a broker."),
+		a.Sub("unregister-controller", "Forget a controller."),
+		a.Sub("list-endpoints", "List where brokers or controllers are."),
+		a.Sub("api-versions", "Show which requests brokers or controllers understand, and in which versions."),
 	} {
-		s.exclusiveNeeded(
-			s.store("--bootstrap-server", "-b").about("Brokers to ask: host:port with commas between."),
-			s.store("--bootstrap-controller", "-C").about("Controllers to ask: host:port with commas between."),
+		s.RequireOneOf(
+			s.Store("--bootstrap-server", "-b").Help("Brokers to ask: host:port with commas between."),
+			s.Store("--bootstrap-controller", "-C").Help("Controllers to ask: host:port with commas between."),
 		)
-		s.store("--config").about("(Deprecated) old name of --command-config.")
-		s.store("--command-config", "-c").about("File of client properties.")
-		switch s.name {
+		s.Store("--config").Help("(Deprecated) old name of --command-config.")
+		s.Store("--command-config", "-c").Help("File of client properties.")
+		switch s.Name {
 		case "unregister":
-			s.store("--id", "-i").number().need().about("The broker to forget.")
+			s.Store("--id", "-i").Integer().Required().Help("The broker to forget.")
 		case "unregister-controller":
-			s.store("--id", "-i").number().need().about("The controller to forget.")
+			s.Store("--id", "-i").Integer().Required().Help("The controller to forget.")
 		case "list-endpoints":
-			s.toggle("--include-fenced-brokers").about("List fenced brokers as well.")
+			s.Toggle("--include-fenced-brokers").Help("List fenced brokers as well.")
 		}
 	}
 	return a
@@ -56,66 +58,66 @@ func (a clusterClient) request(ctx context.Context, req kmsg.Request) (kmsg.Resp
 }
 
 // newClusterClient connects as --bootstrap-server or --bootstrap-controller says.
-func newClusterClient(e *Env, p client.Properties, ns *namespace) (clusterClient, error) {
-	p["bootstrap.servers"] = ns.get("bootstrap_server")
-	if ns.has("bootstrap_controller") {
-		p["bootstrap.servers"] = ns.get("bootstrap_controller")
+func newClusterClient(e *Env, p client.Properties, ns *java.Namespace) (clusterClient, error) {
+	p["bootstrap.servers"] = ns.Get("bootstrap_server")
+	if ns.Has("bootstrap_controller") {
+		p["bootstrap.servers"] = ns.Get("bootstrap_controller")
 	}
 	_, cl, err := connectWith(e, p)
 	if err != nil {
 		return clusterClient{}, err
 	}
 	a := clusterClient{cl: cl}
-	if ns.has("bootstrap_controller") {
+	if ns.Has("bootstrap_controller") {
 		a.direct = cl.SeedBrokers()[0]
 	}
 	return a, nil
 }
 
 func runCluster(ctx context.Context, e *Env, args []string) error {
-	ns, err := parseHelpIsError(clusterArguments(), e, args)
+	ns, err := clusterArguments().ParseHelpIsError(e.Out, args)
 	if err != nil {
 		return err
 	}
-	file := ns.get("command_config")
-	if ns.has("config") {
-		if ns.has("command_config") {
-			return failf("--config and --command-config cannot be specified together.")
+	file := ns.Get("command_config")
+	if ns.Has("config") {
+		if ns.Has("command_config") {
+			return java.Failf("--config and --command-config cannot be specified together.")
 		}
 		e.println("Option --config has been deprecated and will be removed in a future version. Use --command-config instead.")
-		file = ns.get("config")
+		file = ns.Get("config")
 	}
 	conf, err := loadProperties(file)
 	if err != nil {
 		return err
 	}
-	controllers := ns.has("bootstrap_controller")
-	if ns.on("include_fenced_brokers") && controllers {
-		return failf("The option --include-fenced-brokers is only supported with --bootstrap-server option")
+	controllers := ns.Has("bootstrap_controller")
+	if ns.On("include_fenced_brokers") && controllers {
+		return java.Failf("The option --include-fenced-brokers is only supported with --bootstrap-server option")
 	}
 	a, err := newClusterClient(e, conf, ns)
 	if err != nil {
 		return err
 	}
 	defer a.cl.Close()
-	switch command := ns.get("command"); command {
+	switch command := ns.Get("command"); command {
 	case "unregister", "unregister-controller":
-		return unregister(ctx, e, a, command, int32(ns.int("id")))
+		return unregister(ctx, e, a, command, int32(ns.Int("id")))
 	}
 	req := kmsg.NewPtrDescribeClusterRequest()
-	req.IncludeFencedBrokers = ns.on("include_fenced_brokers")
+	req.IncludeFencedBrokers = ns.On("include_fenced_brokers")
 	if controllers {
 		req.EndpointType = 2
 	}
 	raw, err := a.request(ctx, req)
 	if err != nil {
-		return failf("%s", exceptionText(client.RequestError(err, "listNodes")))
+		return java.Failf("%s", java.ExceptionText(client.RequestError(err, "listNodes")))
 	}
 	resp := raw.(*kmsg.DescribeClusterResponse)
 	if err := client.CodeError(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return failf("%s", exceptionText(err))
+		return java.Failf("%s", java.ExceptionText(err))
 	}
-	switch ns.get("command") {
+	switch ns.Get("command") {
 	case "cluster-id":
 		e.println("Cluster ID: " + resp.ClusterID)
 	case "api-versions":
@@ -136,10 +138,10 @@ func unregister(ctx context.Context, e *Env, a clusterClient, command string, id
 	switch {
 	case err == nil:
 		e.printf("%s %d is no longer registered.\n", name, id)
-	case isUnsupported(err):
+	case admin.IsUnsupported(err):
 		e.printf("The target cluster does not support the %s unregistration API.\n", kind)
 	default:
-		return failf("%s", exceptionText(client.RequestError(err, api)))
+		return java.Failf("%s", java.ExceptionText(client.RequestError(err, api)))
 	}
 	return nil
 }
@@ -205,6 +207,6 @@ func printEndpoints(e *Env, nodes []kmsg.DescribeClusterResponseBroker, controll
 		if controllers {
 			kind = "controller"
 		}
-		row(strconv.Itoa(int(b.NodeID)), b.Host, strconv.Itoa(int(b.Port)), orNull(b.Rack), state, kind)
+		row(strconv.Itoa(int(b.NodeID)), b.Host, strconv.Itoa(int(b.Port)), java.OrNull(b.Rack), state, kind)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -80,7 +81,7 @@ func (t *configsTool) checkLoggers(ctx context.Context, x entity, names []string
 		return slices.ContainsFunc(have, func(c kmsg.DescribeConfigsResponseResourceConfig) bool { return c.Name == name })
 	})
 	if len(unknown) > 0 {
-		return failf("Invalid broker logger(s): %s", strings.Join(unknown, ","))
+		return java.Failf("Invalid broker logger(s): %s", strings.Join(unknown, ","))
 	}
 	return nil
 }

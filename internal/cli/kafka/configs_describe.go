@@ -12,7 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/meta/plan"
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/admin"
 )
 
 // configsOf are the entries of one resource by name; unless all, only those
@@ -63,31 +65,24 @@ func (t *configsTool) doDescribe(ctx context.Context) error {
 		switch {
 		case name == "" && head.kind == "brokers":
 			t.env.println("Default configs for " + head.kind + " in the cluster are:")
-		case t.all.has:
+		case t.all.Given:
 			t.env.println("All configs for " + strings.TrimSuffix(head.kind, "s") + " " + name + " are:")
 		default:
 			t.env.println("Dynamic configs for " + strings.TrimSuffix(head.kind, "s") + " " + name + " are:")
 		}
-		entries, err := t.configsOf(ctx, entity{kind: head.kind, name: name}, t.all.has)
+		entries, err := t.configsOf(ctx, entity{kind: head.kind, name: name}, t.all.Given)
 		if err != nil {
 			return err
 		}
 		for _, c := range entries {
 			var words []string
 			for _, s := range c.ConfigSynonyms {
-				words = append(words, fmt.Sprintf("%s:%s=%s", sourceName(s.Source), s.Name, orNull(s.Value)))
+				words = append(words, fmt.Sprintf("%s:%s=%s", sourceName(s.Source), s.Name, java.OrNull(s.Value)))
 			}
-			t.env.printf("  %s=%s sensitive=%t synonyms={%s}\n", c.Name, orNull(c.Value), c.IsSensitive, strings.Join(words, ", "))
+			t.env.printf("  %s=%s sensitive=%t synonyms={%s}\n", c.Name, java.OrNull(c.Value), c.IsSensitive, strings.Join(words, ", "))
 		}
 	}
 	return nil
-}
-
-func orNull(s *string) string {
-	if s == nil {
-		return "null"
-	}
-	return *s
 }
 
 // sourceName is Java's name of a configuration's source.
@@ -110,7 +105,7 @@ func (t *configsTool) names(ctx context.Context, x entity) ([]string, error) {
 			if err != nil {
 				return nil, err
 			}
-			return hashOrder(topics.Names(), 16, stringHash), nil
+			return java.HashOrder(topics.Names(), 16, java.StringHash), nil
 		case "brokers", "broker-loggers":
 			meta, err := t.adm.BrokerMetadata(ctx)
 			if err != nil {
@@ -136,7 +131,7 @@ func (t *configsTool) names(ctx context.Context, x entity) ([]string, error) {
 		req.ResourceTypes = []int8{int8(resources[x.kind].kind)}
 		raw, err := t.request(ctx, req)
 		if err != nil {
-			if x.kind == "groups" && isUnsupported(err) {
+			if x.kind == "groups" && admin.IsUnsupported(err) {
 				return out, nil
 			}
 			return nil, err
@@ -149,7 +144,7 @@ func (t *configsTool) names(ctx context.Context, x entity) ([]string, error) {
 		return out, nil
 	}
 	switch {
-	case x.hasName && (t.all.has || x.name == "" && x.kind == "brokers" || t.direct != nil):
+	case x.hasName && (t.all.Given || x.name == "" && x.kind == "brokers" || t.direct != nil):
 		return []string{x.name}, nil
 	case x.hasName:
 		if x.kind == "topics" {

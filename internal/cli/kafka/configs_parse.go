@@ -6,6 +6,8 @@ import (
 	"maps"
 	"regexp"
 	"strings"
+
+	"gregor/internal/cli/kafka/java"
 )
 
 var (
@@ -36,32 +38,32 @@ func splitConfigs(s string) []string {
 
 func (t *configsTool) toAdd() (map[string]string, error) {
 	out := map[string]string{}
-	if t.addFile.has {
-		p, err := loadProperties(t.addFile.value())
+	if t.addFile.Given {
+		p, err := loadProperties(t.addFile.Value())
 		if err != nil {
 			return nil, err
 		}
 		maps.Copy(out, p)
 	}
-	if t.add.has {
-		for _, kv := range splitConfigs(t.add.value()) {
+	if t.add.Given {
+		for _, kv := range splitConfigs(t.add.Value()) {
 			m := equalsSpace.FindStringSubmatch(kv)
 			if m == nil || strings.Count(strings.TrimPrefix(kv, m[1]), "=") > 1 && !strings.Contains(kv, "[") {
-				return nil, failf("requirement failed: Invalid entity config: all configs to be added must be in the format \"key=val\" or  \"key=[val1,val2]\" to group values which contain commas.")
+				return nil, java.Failf("requirement failed: Invalid entity config: all configs to be added must be in the format \"key=val\" or  \"key=[val1,val2]\" to group values which contain commas.")
 			}
 			out[strings.TrimSpace(m[1])] = strings.TrimSpace(brackets.ReplaceAllString(m[2], ""))
 		}
 	}
 	for k := range out {
 		if !configKey.MatchString(k) {
-			return nil, failf("Invalid character found for config key: %s", k)
+			return nil, java.Failf("Invalid character found for config key: %s", k)
 		}
 	}
 	return out, nil
 }
 
 func (t *configsTool) toRemove() (out []string) {
-	for _, v := range t.remove.values {
+	for _, v := range t.remove.Values {
 		for _, w := range strings.Split(v, ",") {
 			out = append(out, strings.TrimSpace(w))
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -44,14 +45,14 @@ func (t *configsTool) alterQuota(ctx context.Context, add map[string]string, rem
 		}
 	}
 	if len(unknown) > 0 {
-		return failf("Unexpected config names for '%s': %s", head.kind, strings.Join(unknown, ","))
+		return java.Failf("Unexpected config names for '%s': %s", head.kind, strings.Join(unknown, ","))
 	}
 	if len(scrams) > 0 {
 		if head.name == "" {
-			return failf("The use of --entity-default or --user-defaults is not allowed with User SCRAM Credentials using --bootstrap-server.")
+			return java.Failf("The use of --entity-default or --user-defaults is not allowed with User SCRAM Credentials using --bootstrap-server.")
 		}
 		if len(quotas) > 0 {
-			return failf("Cannot alter both quota and SCRAM credential configs simultaneously for 'users' using --bootstrap-server.")
+			return java.Failf("Cannot alter both quota and SCRAM credential configs simultaneously for 'users' using --bootstrap-server.")
 		}
 		return t.alterScram(ctx, head.name, add, remove)
 	}
@@ -65,7 +66,7 @@ func (t *configsTool) alterQuota(ctx context.Context, add map[string]string, rem
 		})
 	})
 	if len(unknown) > 0 {
-		return failf("Invalid config(s): %s", strings.Join(unknown, ","))
+		return java.Failf("Invalid config(s): %s", strings.Join(unknown, ","))
 	}
 	req := kmsg.NewPtrAlterClientQuotasRequest()
 	entry := kmsg.NewAlterClientQuotasRequestEntry()
@@ -80,7 +81,7 @@ func (t *configsTool) alterQuota(ctx context.Context, add map[string]string, rem
 	for _, k := range slices.Sorted(maps.Keys(add)) {
 		f, err := strconv.ParseFloat(add[k], 64)
 		if err != nil {
-			return failf("Cannot parse quota configuration value for %s: %s", k, add[k])
+			return java.Failf("Cannot parse quota configuration value for %s: %s", k, add[k])
 		}
 		op := kmsg.NewAlterClientQuotasRequestEntryOp()
 		op.Key, op.Value = k, f
@@ -116,14 +117,14 @@ func (t *configsTool) alterScram(ctx context.Context, user string, add map[strin
 	for n, v := range add {
 		m := scramValue.FindStringSubmatch(v)
 		if m == nil {
-			return failf("Invalid credential property %s=%s", n, v)
+			return java.Failf("Invalid credential property %s=%s", n, v)
 		}
 		rounds := client.MinScramIterations
 		if m[1] != "" && m[1] != "-1" {
 			rounds, _ = strconv.Atoi(m[1])
 		}
 		if rounds < client.MinScramIterations {
-			return failf("Iterations %d is less than the minimum %d required for %s", rounds, client.MinScramIterations, n)
+			return java.Failf("Iterations %d is less than the minimum %d required for %s", rounds, client.MinScramIterations, n)
 		}
 		mechanism, _ := client.ScramMechanism(n)
 		u := kmsg.NewAlterUserSCRAMCredentialsRequestUpsertion()
@@ -171,9 +172,9 @@ func (t *configsTool) quotaEntries(ctx context.Context) ([]kmsg.DescribeClientQu
 	}
 	for i := range resp.Entries {
 		e := &resp.Entries[i]
-		e.Values = hashOrder(e.Values, len(e.Values), func(v kmsg.DescribeClientQuotasResponseEntryValue) int32 { return stringHash(v.Key) })
+		e.Values = java.HashOrder(e.Values, len(e.Values), func(v kmsg.DescribeClientQuotasResponseEntryValue) int32 { return java.StringHash(v.Key) })
 	}
-	return hashOrder(resp.Entries, len(resp.Entries), quotaEntityHash), nil
+	return java.HashOrder(resp.Entries, len(resp.Entries), quotaEntityHash), nil
 }
 
 // quotaEntityHash is ClientQuotaEntity.hashCode.
@@ -182,9 +183,9 @@ func quotaEntityHash(e kmsg.DescribeClientQuotasResponseEntry) int32 {
 	for _, p := range e.Entity {
 		name := int32(0)
 		if p.Name != nil {
-			name = stringHash(*p.Name)
+			name = java.StringHash(*p.Name)
 		}
-		h += stringHash(p.Type) ^ name
+		h += java.StringHash(p.Type) ^ name
 	}
 	return h
 }
@@ -216,7 +217,7 @@ func (t *configsTool) describeQuotas(ctx context.Context) error {
 			}
 		}
 		for _, v := range entry.Values {
-			what = append(what, v.Key+"="+javaFloat(v.Value, 64))
+			what = append(what, v.Key+"="+java.Float(v.Value, 64))
 		}
 		t.env.println("Quota configs for " + strings.Join(who, ", ") + " are " + strings.Join(what, ", "))
 	}

@@ -16,7 +16,7 @@ func TestConfigWords(t *testing.T) {
 	}
 	e := &Env{Out: io.Discard, Err: io.Discard}
 	tool := newConfigsTool(e)
-	if err := tool.o.parse([]string{"--add-config", "a=1,b=[x,y], c ="}); err != nil {
+	if err := tool.o.Parse([]string{"--add-config", "a=1,b=[x,y], c ="}); err != nil {
 		t.Fatal(err)
 	}
 	m, err := tool.toAdd()

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -14,7 +15,7 @@ import (
 func loadProperties(path string) (client.Properties, error) {
 	p, err := client.Load(path)
 	if err != nil {
-		return nil, failf("%s", err)
+		return nil, java.Failf("%s", err)
 	}
 	return p, nil
 }
@@ -37,7 +38,7 @@ const noAdminClient = "Failed to create new KafkaAdminClient"
 func connectWith(e *Env, p client.Properties) (*kadm.Client, *kgo.Client, error) {
 	adm, cl, err := p.Admin(e.Err)
 	if err != nil {
-		return nil, nil, failf("%s", err)
+		return nil, nil, java.Failf("%s", err)
 	}
 	return adm, cl, nil
 }

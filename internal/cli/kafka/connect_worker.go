@@ -5,6 +5,8 @@ package kafka
 import (
 	"context"
 	"slices"
+
+	"gregor/internal/cli/kafka/java"
 )
 
 // ConnectWorker is the command line of a Kafka Connect worker.
@@ -35,11 +37,11 @@ func runConnectWorker(ctx context.Context, e *Env, args []string, standalone boo
 	switch {
 	case len(args) == 0 || slices.Contains(args, "--help"):
 		e.printf("USAGE: %s [-daemon] %[1]s.properties%s\n", tool, more)
-		return &exit{status: 1}
+		return &java.Exit{Status: 1}
 	case daemon:
 		return startDaemon(e, args[0], output, append([]string{tool}, args...))
 	case e.RunWorker == nil:
-		return failf("this program was built without Kafka Connect")
+		return java.Failf("this program was built without Kafka Connect")
 	case !standalone && len(args) > 1:
 		e.warnf("A distributed worker takes connectors through its REST API; the files after %s are ignored.", args[0])
 		args = args[:1]

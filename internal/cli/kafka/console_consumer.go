@@ -12,51 +12,52 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
 func runConsoleConsumer(ctx context.Context, e *Env, args []string) error {
-	o := newOptions("Prints the records of topics on standard output.")
+	o := java.NewOptions("Prints the records of topics on standard output.")
 	f := newConsoleFlags(e, o, "consumer.config")
-	include := o.text("include", "Java regex (String)", "A regular expression: read every topic that matches.")
-	partition := o.integer("partition", "partition", "Read this partition only, from its end unless --offset says otherwise.")
-	offset := o.text("offset", "consume offset", "Where to begin in the partition: a number, earliest or latest.").def("latest")
-	begin := o.flag("from-beginning", "Where the group has no position yet, begin with the oldest record.")
-	skip := o.flag("skip-message-on-error", "Go on when a record cannot be printed.")
-	isolation := o.text("isolation-level", "", "read_committed leaves out records of open and aborted transactions.").def("read_uncommitted")
+	include := o.Text("include", "Java regex (String)", "A regular expression: read every topic that matches.")
+	partition := o.Integer("partition", "partition", "Read this partition only, from its end unless --offset says otherwise.")
+	offset := o.Text("offset", "consume offset", "Where to begin in the partition: a number, earliest or latest.").Default("latest")
+	begin := o.Flag("from-beginning", "Where the group has no position yet, begin with the oldest record.")
+	skip := o.Flag("skip-message-on-error", "Go on when a record cannot be printed.")
+	isolation := o.Text("isolation-level", "", "read_committed leaves out records of open and aborted transactions.").Default("read_uncommitted")
 	if err := f.parse(args); err != nil {
 		return err
 	}
-	if err := o.oneOf(f.topic, include); err != nil {
+	if err := o.RequireOneOf(f.topic, include); err != nil {
 		return err
 	}
 	switch {
-	case partition.has && !f.topic.has:
-		return o.usage("The topic is required when partition is specified.")
-	case partition.has && begin.has && offset.has:
-		return o.usage("Options from-beginning and offset cannot be specified together.")
-	case !partition.has && offset.has:
-		return o.usage("The partition is required when offset is specified.")
+	case partition.Given && !f.topic.Given:
+		return o.Usage("The topic is required when partition is specified.")
+	case partition.Given && begin.Given && offset.Given:
+		return o.Usage("Options from-beginning and offset cannot be specified together.")
+	case !partition.Given && offset.Given:
+		return o.Usage("The partition is required when offset is specified.")
 	}
 	p, err := f.properties("console-consumer")
 	if err != nil {
 		return err
 	}
-	if _, inGroup := p["group.id"]; inGroup && partition.has {
-		return o.usage("Options group and partition cannot be specified together.")
+	if _, inGroup := p["group.id"]; inGroup && partition.Given {
+		return o.Usage("Options group and partition cannot be specified together.")
 	}
 	switch r, set := p["auto.offset.reset"]; {
-	case set && begin.has && r != "earliest":
-		return failf("Can't simultaneously specify --from-beginning and 'auto.offset.reset=%s', please remove one option", r)
-	case !set && begin.has:
+	case set && begin.Given && r != "earliest":
+		return java.Failf("Can't simultaneously specify --from-beginning and 'auto.offset.reset=%s', please remove one option", r)
+	case !set && begin.Given:
 		p["auto.offset.reset"] = "earliest"
 	case !set:
 		p["auto.offset.reset"] = "latest"
 	}
-	if _, set := p["isolation.level"]; isolation.has || !set {
-		p["isolation.level"] = isolation.value()
+	if _, set := p["isolation.level"]; isolation.Given || !set {
+		p["isolation.level"] = isolation.Value()
 	}
-	start, err := startOffset(o, offset, begin.has)
+	start, err := startOffset(o, offset, begin.Given)
 	if err != nil {
 		return err
 	}
@@ -70,24 +71,24 @@ func runConsoleConsumer(ctx context.Context, e *Env, args []string) error {
 		return err
 	}
 	switch {
-	case partition.has:
-		opts = append(opts, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{f.topic.value(): {int32(partition.int()): start}}))
-	case f.topic.has:
-		opts = append(opts, kgo.ConsumeTopics(f.topic.value()))
+	case partition.Given:
+		opts = append(opts, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{f.topic.Value(): {int32(partition.Int()): start}}))
+	case f.topic.Given:
+		opts = append(opts, kgo.ConsumeTopics(f.topic.Value()))
 	}
 	cl, err := kgo.NewClient(opts...)
 	if err != nil {
-		return failf("%s", err)
+		return java.Failf("%s", err)
 	}
-	if include.has {
-		stop, err := consumeMatching(ctx, cl, include.value())
+	if include.Given {
+		stop, err := consumeMatching(ctx, cl, include.Value())
 		if err != nil {
 			cl.Close()
-			return failf("%s", err)
+			return java.Failf("%s", err)
 		}
 		defer stop()
 	}
-	c := &consoleConsumer{env: e, cl: cl, format: format, skip: skip.has, out: bufio.NewWriterSize(e.Out, 64<<10), positions: positions}
+	c := &consoleConsumer{env: e, cl: cl, format: format, skip: skip.Given, out: bufio.NewWriterSize(e.Out, 64<<10), positions: positions}
 	c.limit, c.patience = f.limits()
 	err = c.run(ctx)
 	positions.CommitLast(ctx, e.Err, cl)
@@ -96,16 +97,16 @@ func runConsoleConsumer(ctx context.Context, e *Env, args []string) error {
 	return err
 }
 
-func startOffset(o *options, offset *option, begin bool) (kgo.Offset, error) {
-	switch s := strings.ToLower(offset.value()); {
-	case !offset.has && begin, s == "earliest":
+func startOffset(o *java.Options, offset *java.Option, begin bool) (kgo.Offset, error) {
+	switch s := strings.ToLower(offset.Value()); {
+	case !offset.Given && begin, s == "earliest":
 		return kgo.NewOffset().AtStart(), nil
 	case s == "latest":
 		return kgo.NewOffset().AtEnd(), nil
 	default:
 		n, err := strconv.ParseInt(s, 10, 64)
 		if err != nil || n < 0 {
-			return kgo.Offset{}, o.usage("The provided offset value '%s' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long.", offset.value())
+			return kgo.Offset{}, o.Usage("The provided offset value '%s' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long.", offset.Value())
 		}
 		return kgo.NewOffset().At(n), nil
 	}
@@ -184,8 +185,8 @@ func (c *consoleConsumer) print(fetches kgo.Fetches) (err error) {
 				continue
 			}
 			c.count++
-			if bad := c.format.write(c.out, rec); bad != nil && !c.skip {
-				err = failf("%s", bad)
+			if bad := c.format.Print(c.out, rec); bad != nil && !c.skip {
+				err = java.Failf("%s", bad)
 			} else if bad != nil {
 				c.env.warnf("Error processing message, skipping this message: %s", bad)
 			}

@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/kafka/dump"
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -22,7 +24,7 @@ const (
 
 // formatter prints one record.
 type formatter interface {
-	write(w io.Writer, r *kgo.Record) error
+	Print(w io.Writer, r *kgo.Record) error
 }
 
 func newFormatter(e *Env, class string, p client.Properties) (formatter, error) {
@@ -38,22 +40,22 @@ func newFormatter(e *Env, class string, p client.Properties) (formatter, error) 
 	case "NoOpMessageFormatter":
 		return noFormatter{}, nil
 	case "OffsetsMessageFormatter":
-		return committedOffsets, nil
+		return dump.CommittedOffsets, nil
 	case "GroupMetadataMessageFormatter":
-		return groupMetadata, nil
+		return dump.GroupMetadata, nil
 	case "TransactionLogMessageFormatter":
-		return transactionLog, nil
+		return dump.TransactionLog, nil
 	case "ShareGroupMessageFormatter":
-		return shareGroupMetadata, nil
+		return dump.ShareGroupMetadata, nil
 	case "group.share.ShareGroupStateMessageFormatter":
-		return shareGroupState, nil
+		return dump.ShareGroupState, nil
 	}
 	return nil, fmt.Errorf("%s", class)
 }
 
 type noFormatter struct{}
 
-func (noFormatter) write(io.Writer, *kgo.Record) error { return nil }
+func (noFormatter) Print(io.Writer, *kgo.Record) error { return nil }
 
 // defaultFormatter prints the columns asked for with a separator between.
 type defaultFormatter struct {
@@ -102,7 +104,7 @@ func newDefaultFormatter(e *Env, p client.Properties) *defaultFormatter {
 	}
 }
 
-func (f *defaultFormatter) write(w io.Writer, r *kgo.Record) error {
+func (f *defaultFormatter) Print(w io.Writer, r *kgo.Record) error {
 	text := func(d deserializer, b []byte) (string, error) {
 		if b == nil {
 			b = []byte(f.null)
@@ -187,8 +189,8 @@ type loggingFormatter struct {
 	env *Env
 }
 
-func (f *loggingFormatter) write(w io.Writer, r *kgo.Record) error {
-	if err := f.defaultFormatter.write(w, r); err != nil {
+func (f *loggingFormatter) Print(w io.Writer, r *kgo.Record) error {
+	if err := f.defaultFormatter.Print(w, r); err != nil {
 		return err
 	}
 	key, value := "null ", "null"
@@ -208,7 +210,7 @@ const serdes = "org.apache.kafka.common.serialization."
 var deserializers = map[string]deserializer{
 	serdes + "StringDeserializer":    func(b []byte) (string, error) { return string(b), nil },
 	serdes + "ByteArrayDeserializer": func(b []byte) (string, error) { return string(b), nil },
-	serdes + "BytesDeserializer":     func(b []byte) (string, error) { return javaBytes(b), nil },
+	serdes + "BytesDeserializer":     func(b []byte) (string, error) { return java.Bytes(b), nil },
 	serdes + "ByteBufferDeserializer": func(b []byte) (string, error) {
 		return fmt.Sprintf("java.nio.HeapByteBuffer[pos=0 lim=%d cap=%d]", len(b), len(b)), nil
 	},
@@ -220,10 +222,10 @@ var deserializers = map[string]deserializer{
 		return strconv.FormatInt(int64(binary.BigEndian.Uint64(b)), 10)
 	}),
 	serdes + "FloatDeserializer": fixedSize(4, func(b []byte) string {
-		return javaFloat(float64(math.Float32frombits(binary.BigEndian.Uint32(b))), 32)
+		return java.Float(float64(math.Float32frombits(binary.BigEndian.Uint32(b))), 32)
 	}),
 	serdes + "DoubleDeserializer": fixedSize(8, func(b []byte) string {
-		return javaFloat(math.Float64frombits(binary.BigEndian.Uint64(b)), 64)
+		return java.Float(math.Float64frombits(binary.BigEndian.Uint64(b)), 64)
 	}),
 	serdes + "BooleanDeserializer": func(b []byte) (string, error) {
 		if len(b) != 1 || b[0] > 1 {

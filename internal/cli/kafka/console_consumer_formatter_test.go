@@ -23,12 +23,12 @@ func TestDefaultFormatter(t *testing.T) {
 		"k=~\n": {"print.key": "true", "key.separator": "=", "null.literal": "~"},
 	} {
 		var b bytes.Buffer
-		if err := newDefaultFormatter(&Env{Err: io.Discard}, p).write(&b, rec); err != nil || b.String() != want {
+		if err := newDefaultFormatter(&Env{Err: io.Discard}, p).Print(&b, rec); err != nil || b.String() != want {
 			t.Errorf("got %q, want %q, %v", b.String(), want, err)
 		}
 	}
 	f := newDefaultFormatter(&Env{}, client.Properties{"value.deserializer": serdes + "LongDeserializer"})
-	if err := f.write(io.Discard, rec); err == nil {
+	if err := f.Print(io.Discard, rec); err == nil {
 		t.Error("four bytes are read as a long")
 	}
 }

@@ -12,99 +12,100 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
 const lineReaderClass = "org.apache.kafka.tools.LineMessageReader"
 
 func runConsoleProducer(ctx context.Context, e *Env, args []string) error {
-	o := newOptions("Sends each line of standard input as a record to a topic.")
-	topic := o.text("topic", "topic", "REQUIRED: the topic to send to.")
-	server := o.text("bootstrap-server", "server to connect to", "REQUIRED: host:port of a broker, or several with commas between.")
-	sync := o.flag("sync", "Wait for each record's acknowledgement before the next is read.")
-	codec := o.text("compression-codec", "compression-codec", "none, gzip, snappy, lz4 or zstd; gzip when no value is given.").maybe()
-	batch := o.integer("batch-size", "size", "Bytes a batch may grow to (batch.size).").def("16384")
-	retries := o.integer("message-send-max-retries", "", "How often a record is sent again (retries).").def("3")
-	backoff := o.long("retry-backoff-ms", "", "How long to wait before sending again (retry.backoff.ms).").def("100")
-	linger := o.long("timeout", "timeout_ms", "How long a record may wait for its batch to fill (linger.ms).").def("1000")
-	acks := o.text("request-required-acks", "request required acks", "Who must have the record: 0, 1 or all (acks).").def("-1")
-	reqTimeout := o.integer("request-timeout-ms", "request timeout ms", "How long an acknowledgement may take (request.timeout.ms).").def("1500")
-	expiry := o.long("metadata-expiry-ms", "metadata expiration interval", "Age at which metadata is read again (metadata.max.age.ms).").def("300000")
-	block := o.long("max-block-ms", "max block on send", "How long sending may block (max.block.ms).").def("60000")
-	memory := o.long("max-memory-bytes", "total memory in bytes", "Bytes that may wait to be sent (buffer.memory).").def("33554432")
-	oldBatch := o.integer("max-partition-memory-bytes", "memory in bytes per partition", "(Deprecated) old name of --batch-size.").def("16384")
-	reader := o.text("line-reader", "reader_class", "The class that turns lines into records; only Kafka's own is known.").def(lineReaderClass)
-	socket := o.integer("socket-buffer-size", "size", "Size of the socket's buffer (send.buffer.bytes).").def("102400")
-	oldProp := o.text("property", "prop", "(Deprecated) old name of --reader-property.")
-	prop := o.text("reader-property", "prop", "How lines are read, as name=value, may be repeated:\n parse.key, parse.headers, ignore.error (true or false)\n key.separator (a tab), headers.delimiter (a tab)\n headers.separator (,), headers.key.separator (:)\n null.marker: text that stands for null")
-	propFile := o.text("reader-config", "config file", "File of reader properties; --reader-property wins over it.")
-	oldClient := o.text("producer-property", "producer_prop", "(Deprecated) old name of --command-property.")
-	clientProp := o.text("command-property", "producer_prop", "A producer configuration, as name=value; may be repeated.")
-	oldFile := o.text("producer.config", "config file", "(Deprecated) old name of --command-config.")
-	file := o.text("command-config", "config file", "File of producer configurations; --command-property wins over it.")
-	if err := o.start(e, args); err != nil {
+	o := java.NewOptions("Sends each line of standard input as a record to a topic.")
+	topic := o.Text("topic", "topic", "REQUIRED: the topic to send to.")
+	server := o.Text("bootstrap-server", "server to connect to", "REQUIRED: host:port of a broker, or several with commas between.")
+	sync := o.Flag("sync", "Wait for each record's acknowledgement before the next is read.")
+	codec := o.Text("compression-codec", "compression-codec", "none, gzip, snappy, lz4 or zstd; gzip when no value is given.").OptionalValue()
+	batch := o.Integer("batch-size", "size", "Bytes a batch may grow to (batch.size).").Default("16384")
+	retries := o.Integer("message-send-max-retries", "", "How often a record is sent again (retries).").Default("3")
+	backoff := o.Long("retry-backoff-ms", "", "How long to wait before sending again (retry.backoff.ms).").Default("100")
+	linger := o.Long("timeout", "timeout_ms", "How long a record may wait for its batch to fill (linger.ms).").Default("1000")
+	acks := o.Text("request-required-acks", "request required acks", "Who must have the record: 0, 1 or all (acks).").Default("-1")
+	reqTimeout := o.Integer("request-timeout-ms", "request timeout ms", "How long an acknowledgement may take (request.timeout.ms).").Default("1500")
+	expiry := o.Long("metadata-expiry-ms", "metadata expiration interval", "Age at which metadata is read again (metadata.max.age.ms).").Default("300000")
+	block := o.Long("max-block-ms", "max block on send", "How long sending may block (max.block.ms).").Default("60000")
+	memory := o.Long("max-memory-bytes", "total memory in bytes", "Bytes that may wait to be sent (buffer.memory).").Default("33554432")
+	oldBatch := o.Integer("max-partition-memory-bytes", "memory in bytes per partition", "(Deprecated) old name of --batch-size.").Default("16384")
+	reader := o.Text("line-reader", "reader_class", "The class that turns lines into records; only Kafka's own is known.").Default(lineReaderClass)
+	socket := o.Integer("socket-buffer-size", "size", "Size of the socket's buffer (send.buffer.bytes).").Default("102400")
+	oldProp := o.Text("property", "prop", "(Deprecated) old name of --reader-property.")
+	prop := o.Text("reader-property", "prop", "How lines are read, as name=value, may be repeated:\n parse.key, parse.headers, ignore.error (true or false)\n key.separator (a tab), headers.delimiter (a tab)\n headers.separator (,), headers.key.separator (:)\n null.marker: text that stands for null")
+	propFile := o.Text("reader-config", "config file", "File of reader properties; --reader-property wins over it.")
+	oldClient := o.Text("producer-property", "producer_prop", "(Deprecated) old name of --command-property.")
+	clientProp := o.Text("command-property", "producer_prop", "A producer configuration, as name=value; may be repeated.")
+	oldFile := o.Text("producer.config", "config file", "(Deprecated) old name of --command-config.")
+	file := o.Text("command-config", "config file", "File of producer configurations; --command-property wins over it.")
+	if err := o.Start(e.Out, args); err != nil {
 		return err
 	}
-	if err := o.onlyOne(oldProp, prop, oldClient, clientProp); err != nil {
-		return failf("%s", err)
+	if err := o.CheckRepeats(oldProp, prop, oldClient, clientProp); err != nil {
+		return java.Failf("%s", err)
 	}
-	if err := o.required(topic); err != nil {
+	if err := o.Require(topic); err != nil {
 		return err
 	}
-	for _, pair := range [][2]*option{{file, oldFile}, {clientProp, oldClient}, {prop, oldProp}} {
-		if pair[0].has && pair[1].has {
-			return o.usage("Options --%s and --%s cannot be specified together.", pair[0].names[0], pair[1].names[0])
+	for _, pair := range [][2]*java.Option{{file, oldFile}, {clientProp, oldClient}, {prop, oldProp}} {
+		if pair[0].Given && pair[1].Given {
+			return o.Usage("Options --%s and --%s cannot be specified together.", pair[0].Names[0], pair[1].Names[0])
 		}
 	}
-	for _, pair := range [][2]*option{{clientProp, oldClient}, {file, oldFile}, {prop, oldProp}} {
-		if pair[1].has {
-			e.printf("Warning: --%s is deprecated and will be removed in a future version. Use --%s instead.\n", pair[1].names[0], pair[0].names[0])
-			pair[0].values = pair[1].values
+	for _, pair := range [][2]*java.Option{{clientProp, oldClient}, {file, oldFile}, {prop, oldProp}} {
+		if pair[1].Given {
+			e.printf("Warning: --%s is deprecated and will be removed in a future version. Use --%s instead.\n", pair[1].Names[0], pair[0].Names[0])
+			pair[0].Values = pair[1].Values
 		}
 	}
-	if oldBatch.has {
+	if oldBatch.Given {
 		e.println("Warning: --max-partition-memory-bytes is deprecated and will be removed in Apache Kafka 5.0. Use --batch-size instead.")
 	}
-	if err := checkServers(server.value()); err != nil {
-		return o.usage("%s", err)
+	if err := checkServers(server.Value()); err != nil {
+		return o.Usage("%s", err)
 	}
-	if reader.value() != lineReaderClass {
-		return failf("line reader %s is not known: only %s is", reader.value(), lineReaderClass)
+	if reader.Value() != lineReaderClass {
+		return java.Failf("line reader %s is not known: only %s is", reader.Value(), lineReaderClass)
 	}
-	lines := newLineReader(topic.value())
-	lp, err := loadProperties(propFile.value())
+	lines := newLineReader(topic.Value())
+	lp, err := loadProperties(propFile.Value())
 	if err != nil {
 		return err
 	}
-	if err := lines.configure(lp.Merge(keyValues(prop.values))); err != nil {
-		return failf("%s", err)
+	if err := lines.configure(lp.Merge(java.KeyValues(prop.Values))); err != nil {
+		return java.Failf("%s", err)
 	}
-	p, err := loadProperties(file.value())
+	p, err := loadProperties(file.Value())
 	if err != nil {
 		return err
 	}
-	p.Merge(keyValues(clientProp.values))
-	p["bootstrap.servers"] = server.value()
+	p.Merge(java.KeyValues(clientProp.Values))
+	p["bootstrap.servers"] = server.Value()
 	p["compression.type"] = "none"
-	if codec.has {
-		p["compression.type"] = codec.value()
-		if codec.value() == "" {
+	if codec.Given {
+		p["compression.type"] = codec.Value()
+		if codec.Value() == "" {
 			p["compression.type"] = "gzip"
 		}
 	}
 	if p["client.id"] == "" {
 		p["client.id"] = "console-producer"
 	}
-	for name, s := range map[string]*option{
+	for name, s := range map[string]*java.Option{
 		"linger.ms": linger, "acks": acks, "request.timeout.ms": reqTimeout, "retries": retries, "retry.backoff.ms": backoff,
 		"send.buffer.bytes": socket, "buffer.memory": memory, "batch.size": batch, "metadata.max.age.ms": expiry, "max.block.ms": block,
 	} {
-		if _, set := p[name]; s.has || !set {
-			p[name] = s.value()
+		if _, set := p[name]; s.Given || !set {
+			p[name] = s.Value()
 		}
 	}
-	if oldBatch.has {
-		p["batch.size"] = oldBatch.value()
+	if oldBatch.Given {
+		p["batch.size"] = oldBatch.Value()
 	}
 	opts, err := p.ProducerOptions(e.Err, 0)
 	if err != nil {
@@ -112,10 +113,10 @@ func runConsoleProducer(ctx context.Context, e *Env, args []string) error {
 	}
 	s, err := client.NewSender(opts, p.SenderLimits())
 	if err != nil {
-		return failf("%s", err)
+		return java.Failf("%s", err)
 	}
 	defer s.Close()
-	c := &consoleProducer{env: e, lines: lines, to: s, sync: sync.has, delivery: p.DeliveryTimeout(), patience: time.Duration(max(p.ProducerNumber("max.block.ms"), 1)) * time.Millisecond}
+	c := &consoleProducer{env: e, lines: lines, to: s, sync: sync.Given, delivery: p.DeliveryTimeout(), patience: time.Duration(max(p.ProducerNumber("max.block.ms"), 1)) * time.Millisecond}
 	return c.run(ctx)
 }
 
@@ -143,11 +144,11 @@ func (c *consoleProducer) run(ctx context.Context) error {
 			break
 		}
 		if err != nil {
-			return failf("%s", errors.Join(err, c.to.Flush(send)))
+			return java.Failf("%s", errors.Join(err, c.to.Flush(send)))
 		}
 		if !reached {
 			if err := client.AwaitBroker(ctx, c.to, c.patience); err != nil {
-				return failf("org.apache.kafka.common.errors.TimeoutException: Topic %s not present in metadata after %d ms.", rec.Topic, c.patience.Milliseconds())
+				return java.Failf("org.apache.kafka.common.errors.TimeoutException: Topic %s not present in metadata after %d ms.", rec.Topic, c.patience.Milliseconds())
 			}
 			reached = true
 		}
@@ -163,12 +164,12 @@ func (c *consoleProducer) run(ctx context.Context) error {
 		})
 		if c.sync {
 			if err := errors.Join(c.to.Flush(send), failed); err != nil {
-				return failf("%s", client.WithMessage(err, nil))
+				return java.Failf("%s", client.WithMessage(err, nil))
 			}
 		}
 	}
 	if err := c.to.Flush(send); err != nil {
-		return failf("%s", err)
+		return java.Failf("%s", err)
 	}
 	return nil
 }

@@ -9,23 +9,24 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
 func runConsoleShareConsumer(ctx context.Context, e *Env, args []string) error {
 	const name = "console-share-consumer"
-	o := newOptions("Prints the records of a topic on standard output, as a member of a share group (default " + name + ").")
+	o := java.NewOptions("Prints the records of a topic on standard output, as a member of a share group (default " + name + ").")
 	f := newConsoleFlags(e, o, "consumer-config")
-	reject := o.flag("reject", "Reject the records instead of accepting them.")
-	release := o.flag("release", "Release the records instead of accepting them.")
-	rejectBad := o.flag("reject-message-on-error", "Reject a record that cannot be printed, and go on.")
+	reject := o.Flag("reject", "Reject the records instead of accepting them.")
+	release := o.Flag("release", "Release the records instead of accepting them.")
+	rejectBad := o.Flag("reject-message-on-error", "Reject a record that cannot be printed, and go on.")
 	if err := f.parse(args); err != nil {
 		return err
 	}
-	if err := o.required(f.topic); err != nil {
+	if err := o.Require(f.topic); err != nil {
 		return err
 	}
-	if err := o.invalid(reject, release); err != nil {
+	if err := o.Exclude(reject, release); err != nil {
 		return err
 	}
 	p, err := f.properties(name)
@@ -35,21 +36,21 @@ func runConsoleShareConsumer(ctx context.Context, e *Env, args []string) error {
 	if _, set := p["group.id"]; !set {
 		p["group.id"] = name
 	}
-	c := &consoleShareConsumer{env: e, out: bufio.NewWriterSize(e.Out, 64<<10), status: kgo.AckAccept, rejectBad: rejectBad.has}
+	c := &consoleShareConsumer{env: e, out: bufio.NewWriterSize(e.Out, 64<<10), status: kgo.AckAccept, rejectBad: rejectBad.Given}
 	switch {
-	case reject.has:
+	case reject.Given:
 		c.status = kgo.AckReject
-	case release.has:
+	case release.Given:
 		c.status = kgo.AckRelease
 	}
 	if c.format, err = f.formatter(); err != nil {
 		return err
 	}
 	var opts []kgo.Opt
-	if f.maxMessages.has {
+	if f.maxMessages.Given {
 		opts = append(opts, client.NoPrefetch())
 	}
-	if c.member, err = p.ShareConsumer(e.Err, f.topic.value(), opts...); err != nil {
+	if c.member, err = p.ShareConsumer(e.Err, f.topic.Value(), opts...); err != nil {
 		return err
 	}
 	limit, patience := f.limits()
@@ -77,12 +78,12 @@ func (c *consoleShareConsumer) run(ctx context.Context, limit int64, patience ti
 		if patience > 0 {
 			wait = min(wait, patience-time.Since(last))
 			if wait <= 0 {
-				return &exit{text: "No record within " + patience.String() + "."}
+				return &java.Exit{Text: "No record within " + patience.String() + "."}
 			}
 		}
 		records, err := c.member.Poll(ctx, wait, int(limit-c.count))
 		if err != nil {
-			return &exit{text: "Error processing message, terminating consumer process: " + client.ErrorText(err), partly: true}
+			return &java.Exit{Text: "Error processing message, terminating consumer process: " + client.ErrorText(err), Partly: true}
 		}
 		if len(records) == 0 {
 			continue
@@ -106,20 +107,20 @@ func (c *consoleShareConsumer) print(records []*kgo.Record) (err error) {
 	var printed []*kgo.Record
 	for _, r := range records {
 		c.count++
-		bad := c.format.write(c.out, r)
+		bad := c.format.Print(c.out, r)
 		if bad == nil {
 			printed = append(printed, r)
 			continue
 		}
 		if !c.rejectBad {
-			err = failf("%s", bad)
+			err = java.Failf("%s", bad)
 			break
 		}
 		c.env.warnf("Error processing message, rejecting this message: %s", bad)
 		r.Ack(kgo.AckReject)
 	}
 	if c.out.Flush() != nil {
-		return &exit{text: "Unable to write to standard out, closing consumer.", partly: true}
+		return &java.Exit{Text: "Unable to write to standard out, closing consumer.", Partly: true}
 	}
 	for _, r := range printed {
 		r.Ack(c.status)

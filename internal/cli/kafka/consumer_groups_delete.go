@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -30,7 +31,7 @@ func (t *groupsTool) deleteGroups(ctx context.Context, ids []string, failed map[
 	if len(failed) > 0 {
 		capacity = len(failed) // Java copies the map into one that just fits
 	}
-	ids = hashOrder(slices.Compact(slices.Sorted(slices.Values(ids))), 16, stringHash)
+	ids = java.StringSet(ids)
 	for _, id := range ids {
 		if failed[id] != "" {
 			continue
@@ -40,7 +41,7 @@ func (t *groupsTool) deleteGroups(ctx context.Context, ids []string, failed map[
 			err = r.Err
 		}
 		if err != nil {
-			failed[id] = exceptionText(client.RequestError(err, "deleteConsumerGroups"))
+			failed[id] = java.ExceptionText(client.RequestError(err, "deleteConsumerGroups"))
 		} else {
 			ok = append(ok, "'"+id+"'")
 		}
@@ -51,7 +52,7 @@ func (t *groupsTool) deleteGroups(ctx context.Context, ids []string, failed map[
 	}
 	t.problem("Deletion of some " + t.noun + " groups failed:")
 	ids = slices.DeleteFunc(ids, func(id string) bool { return failed[id] == "" })
-	for _, id := range hashOrder(ids, capacity, stringHash) {
+	for _, id := range java.HashOrder(ids, capacity, java.StringHash) {
 		t.env.println("* Group '" + id + "' could not be deleted due to: " + failed[id])
 	}
 	if len(ok) > 0 {
@@ -60,10 +61,10 @@ func (t *groupsTool) deleteGroups(ctx context.Context, ids []string, failed map[
 }
 
 func (t *groupsTool) doDeleteOffsets(ctx context.Context) error {
-	group := t.group.value()
+	group := t.group.Value()
 	result := map[client.TopicPartition]string{}
 	list, err := t.topicScope(ctx, func(topic string, err error) error {
-		result[client.TopicPartition{Topic: topic, Partition: -1}] = "Error: " + exceptionText(err)
+		result[client.TopicPartition{Topic: topic, Partition: -1}] = "Error: " + java.ExceptionText(err)
 		return nil
 	})
 	if err != nil {
@@ -86,13 +87,13 @@ func (t *groupsTool) doDeleteOffsets(ctx context.Context) error {
 	}
 	resp, err := req.RequestWith(ctx, t.cl)
 	if err != nil {
-		return javaError(client.RequestError(err, "offsetDelete"))
+		return java.Exception(client.RequestError(err, "offsetDelete"))
 	}
 	top := client.CodeError(resp.ErrorCode, nil)
 	if top != nil {
 		for tp := range result {
 			if tp.Partition >= 0 {
-				result[tp] = "Error: " + exceptionText(top)
+				result[tp] = "Error: " + java.ExceptionText(top)
 			}
 		}
 	}
@@ -101,7 +102,7 @@ func (t *groupsTool) doDeleteOffsets(ctx context.Context) error {
 		for _, p := range rt.Partitions {
 			if err := client.CodeError(p.ErrorCode, nil); err != nil {
 				partly = true
-				result[client.TopicPartition{Topic: rt.Topic, Partition: p.Partition}] = "Error: " + exceptionText(err)
+				result[client.TopicPartition{Topic: rt.Topic, Partition: p.Partition}] = "Error: " + java.ExceptionText(err)
 			}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -40,11 +41,11 @@ func (t *groupsTool) doDescribe(ctx context.Context) error {
 		return err
 	}
 	switch {
-	case t.members.has:
+	case t.members.Given:
 		for _, v := range views {
 			t.printMembers(v)
 		}
-	case t.state.has:
+	case t.state.Given:
 		for _, v := range views {
 			t.printState(v)
 		}
@@ -78,7 +79,7 @@ func (t *groupsTool) printState(v groupView) {
 	n := strconv.Itoa(len(v.members))
 	row := func(group, coordinator, assignor, state, epoch, target, members string) {
 		t.env.printf("\n%-*s %-*s %-20s %-20s", gw, group, cw, coordinator, assignor, state)
-		if t.verbose.has {
+		if t.verbose.Given {
 			t.env.printf(" %-15s %-25s", epoch, target)
 		}
 		t.env.printf(" %s", members)
@@ -94,7 +95,7 @@ func assignmentText(a map[string][]int32) string {
 	}
 	var words []string
 	for topic, ps := range a {
-		words = append(words, topic+":"+commaList(slices.Sorted(slices.Values(ps))))
+		words = append(words, topic+":"+java.CommaList(slices.Sorted(slices.Values(ps))))
 	}
 	slices.Sort(words)
 	return strings.Join(words, ";")
@@ -120,7 +121,7 @@ func (t *groupsTool) printMembers(v groupView) {
 			t.env.printf("%-*s ", nw, instance)
 		}
 		t.env.printf("%-*s %-*s %-15s ", hw, host, cw, client, n)
-		if t.verbose.has {
+		if t.verbose.Given {
 			t.env.printf("%-15s %-*s %-15s %-*s", more[0], aw, more[1], more[2], tw, more[3])
 			if mixed {
 				t.env.printf(" %s", more[4])
@@ -173,7 +174,7 @@ func (t *groupsTool) offsetRows(ctx context.Context, v groupView) ([][]string, e
 	ends := kadm.ListedOffsets{}
 	if len(topics) > 0 {
 		if ends, err = t.adm.ListEndOffsets(ctx, slices.Sorted(maps.Keys(topics))...); err != nil {
-			return nil, javaError(client.RequestError(err, "listOffsets"))
+			return nil, java.Exception(client.RequestError(err, "listOffsets"))
 		}
 	}
 	var rows [][]string
@@ -195,7 +196,7 @@ func (t *groupsTool) offsetRows(ctx context.Context, v groupView) ([][]string, e
 				}
 			}
 			row := []string{v.id, tp.Topic, strconv.Itoa(int(tp.Partition)), epoch, offset, end, lag, id, host, clientID}
-			if !t.verbose.has {
+			if !t.verbose.Given {
 				row = slices.Delete(row, 3, 4)
 			}
 			rows = append(rows, row)
@@ -226,7 +227,7 @@ func (t *groupsTool) printOffsets(v groupView, rows [][]string) {
 	}
 	header := []string{"GROUP", "TOPIC", "PARTITION", "LEADER-EPOCH", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST", "CLIENT-ID"}
 	width := []int{15, 15, 10, 15, 15, 15, 15, 15, 15, 0}
-	if !t.verbose.has {
+	if !t.verbose.Given {
 		header, width = slices.Delete(header, 3, 4), slices.Delete(width, 3, 4)
 	}
 	n := len(header)

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/cli/kafka/java"
 )
 
 type listedGroup struct{ id, kind, state string }
@@ -23,7 +25,7 @@ func (t *groupsTool) consumerGroups(ctx context.Context, states, kinds []string)
 		return g.ProtocolType == "" || g.ProtocolType == "consumer"
 	})
 	if err != nil {
-		return nil, javaError(err)
+		return nil, java.Exception(err)
 	}
 	out := make([]listedGroup, len(groups))
 	for i, g := range groups {
@@ -38,14 +40,14 @@ var groupStates = map[string]string{
 }
 
 // listed returns the known names in the comma-separated value of an option.
-func (t *groupsTool) listed(o *option, known map[string]string, what string) (out []string, err error) {
-	if o.value() == "" {
+func (t *groupsTool) listed(o *java.Option, known map[string]string, what string) (out []string, err error) {
+	if o.Value() == "" {
 		return nil, nil
 	}
-	for _, w := range strings.Split(o.value(), ",") {
+	for _, w := range strings.Split(o.Value(), ",") {
 		v, ok := known[strings.ToLower(strings.TrimSpace(w))]
 		if !ok {
-			return nil, t.o.usage("Invalid %s list '%s'. Valid %ss are: %s", what, o.value(), what, strings.Join(slices.Sorted(maps.Values(known)), ", "))
+			return nil, t.o.Usage("Invalid %s list '%s'. Valid %ss are: %s", what, o.Value(), what, strings.Join(slices.Sorted(maps.Values(known)), ", "))
 		}
 		out = append(out, v)
 	}
@@ -65,7 +67,7 @@ func (t *groupsTool) doList(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !t.state.has && !t.kind.has {
+	if !t.state.Given && !t.kind.Given {
 		for _, g := range groups {
 			t.env.println(g.id)
 		}
@@ -77,10 +79,10 @@ func (t *groupsTool) doList(ctx context.Context) error {
 	}
 	row := func(id, kind, state string) {
 		t.env.printf("%-*s", width+10, id)
-		if t.kind.has {
+		if t.kind.Given {
 			t.env.printf(" %-20s", kind)
 		}
-		if t.state.has {
+		if t.state.Given {
 			t.env.printf(" %-20s", state)
 		}
 		t.env.printf("\n")

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/base/span"
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -26,7 +27,7 @@ type groupOffsets struct {
 // sorted gives the partitions in the order of Java's HashMap.
 func (g groupOffsets) sorted() []client.TopicPartition {
 	keys := slices.SortedFunc(maps.Keys(g.offsets), client.ComparePartitions)
-	return hashOrder(keys, 16, func(tp client.TopicPartition) int32 { return partitionHash(tp.Topic, tp.Partition) })
+	return java.PartitionOrder(keys)
 }
 
 func (t *groupsTool) doReset(ctx context.Context) error {
@@ -35,10 +36,10 @@ func (t *groupsTool) doReset(ctx context.Context) error {
 		return err
 	}
 	var plan []groupOffsets
-	for _, id := range hashOrder(slices.Compact(slices.Sorted(slices.Values(ids))), 16, stringHash) {
+	for _, id := range java.StringSet(ids) {
 		views, err := t.views(ctx, []string{id})
 		switch {
-		case err != nil && strings.Contains(err.Error(), "GroupIdNotFoundException"):
+		case errors.Is(err, kerr.GroupIDNotFound): // The reset creates the group.
 		case err != nil:
 			return fmt.Errorf("java.util.concurrent.ExecutionException: %w", err)
 		case views[0].state != "Empty" && views[0].state != "Dead":
@@ -50,7 +51,7 @@ func (t *groupsTool) doReset(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if t.execute.has && !t.dryRun.has && len(offsets) > 0 {
+		if t.execute.Given && !t.dryRun.Given && len(offsets) > 0 {
 			commit := kadm.Offsets{}
 			for tp, at := range offsets {
 				commit.AddOffset(tp.Topic, tp.Partition, at, -1)
@@ -70,10 +71,10 @@ func (t *groupsTool) doReset(ctx context.Context) error {
 }
 
 func (t *groupsTool) printReset(plan []groupOffsets) {
-	if t.export.has {
+	if t.export.Given {
 		for _, g := range plan {
 			for _, tp := range g.sorted() {
-				if len(t.group.values) != 1 {
+				if len(t.group.Values) != 1 {
 					t.env.printf("%s,", csvField(g.group))
 				}
 				t.env.printf("%s,%d,%d\n", csvField(tp.Topic), tp.Partition, g.offsets[tp])
@@ -113,20 +114,20 @@ func (t *groupsTool) planReset(ctx context.Context, group string) (map[client.To
 	var list []client.TopicPartition
 	var current map[client.TopicPartition]kadm.Offset
 	var err error
-	if t.allTopics.has || t.shift.has || t.toCurrent.has {
+	if t.allTopics.Given || t.shift.Given || t.toCurrent.Given {
 		if current, err = t.current(ctx, group); err != nil {
 			return nil, err
 		}
 	}
 	switch {
-	case t.allTopics.has:
+	case t.allTopics.Given:
 		list = slices.SortedFunc(maps.Keys(current), client.ComparePartitions)
-	case t.topic.has:
+	case t.topic.Given:
 		if list, err = t.topicScope(ctx, func(_ string, err error) error { return err }); err != nil {
 			return nil, err
 		}
-	case !t.fromFile.has:
-		return nil, t.o.usage("One of the reset scopes should be defined: --all-topics, --topic.")
+	case !t.fromFile.Given:
+		return nil, t.o.Usage("One of the reset scopes should be defined: --all-topics, --topic.")
 	}
 	if err := t.requirePartitions(ctx, list); err != nil {
 		return nil, err
@@ -143,7 +144,7 @@ func (t *groupsTool) planReset(ctx context.Context, group string) (map[client.To
 		for _, tp := range list {
 			o, ok := offsets.Lookup(tp.Topic, tp.Partition)
 			if !ok || o.Err != nil {
-				return nil, failf("Error getting offset of topic partition: %s", tp)
+				return nil, java.Failf("Error getting offset of topic partition: %s", tp)
 			}
 			out[tp] = o.Offset
 		}
@@ -181,7 +182,7 @@ func (t *groupsTool) planReset(ctx context.Context, group string) (map[client.To
 				empty = append(empty, tp)
 			}
 		}
-		for _, tp := range hashOrder(empty, 16, func(tp client.TopicPartition) int32 { return partitionHash(tp.Topic, tp.Partition) }) {
+		for _, tp := range java.PartitionOrder(empty) {
 			t.env.printf("\nWarn: Partition %d from topic %s is empty. Falling back to latest known offset.\n", tp.Partition, tp.Topic)
 		}
 		ends, err := at(t.adm.ListEndOffsets, empty)
@@ -190,37 +191,37 @@ func (t *groupsTool) planReset(ctx context.Context, group string) (map[client.To
 	}
 	want := map[client.TopicPartition]int64{}
 	switch {
-	case t.toOffset.has:
+	case t.toOffset.Given:
 		for _, tp := range list {
-			want[tp] = t.toOffset.int()
+			want[tp] = t.toOffset.Int()
 		}
 		return clamp(want)
-	case t.toEarliest.has:
+	case t.toEarliest.Given:
 		return at(t.adm.ListStartOffsets, list)
-	case t.toLatest.has:
+	case t.toLatest.Given:
 		return at(t.adm.ListEndOffsets, list)
-	case t.shift.has:
+	case t.shift.Given:
 		for _, tp := range list {
 			o, ok := current[tp]
 			if !ok {
-				return nil, t.o.usage("Cannot shift offset for partition %s since there is no current committed offset", tp)
+				return nil, t.o.Usage("Cannot shift offset for partition %s since there is no current committed offset", tp)
 			}
-			want[tp] = o.At + t.shift.int()
+			want[tp] = o.At + t.shift.Int()
 		}
 		return clamp(want)
-	case t.toDatetime.has:
-		ms, err := parseDateTime(t.toDatetime.value())
+	case t.toDatetime.Given:
+		ms, err := parseDateTime(t.toDatetime.Value())
 		if err != nil {
 			return nil, fmt.Errorf("java.text.ParseException: %w", err)
 		}
 		return byTime(ms)
-	case t.byDuration.has:
-		d, err := span.ParseISO(t.byDuration.value())
+	case t.byDuration.Given:
+		d, err := span.ParseISO(t.byDuration.Value())
 		if err != nil {
 			return nil, err
 		}
 		return byTime(time.Now().Add(-d).UnixMilli())
-	case t.fromFile.has:
+	case t.fromFile.Given:
 		file, err := t.readPlan()
 		if err != nil {
 			return nil, err
@@ -234,7 +235,7 @@ func (t *groupsTool) planReset(ctx context.Context, group string) (map[client.To
 			return nil, err
 		}
 		return clamp(of)
-	case t.toCurrent.has:
+	case t.toCurrent.Given:
 		var rest []client.TopicPartition
 		for _, tp := range list {
 			if o, ok := current[tp]; ok && o.At >= 0 {
@@ -251,7 +252,7 @@ func (t *groupsTool) planReset(ctx context.Context, group string) (map[client.To
 	for _, s := range t.scenarios() {
 		names = append(names, s.String())
 	}
-	return nil, t.o.usage("Option '%s' requires one of the following scenarios: %s", t.reset, javaList(names))
+	return nil, t.o.Usage("Option '%s' requires one of the following scenarios: %s", t.reset, java.List(names))
 }
 
 // requirePlan refuses a file that names what the cluster does not have.
@@ -286,7 +287,7 @@ func (t *groupsTool) requirePartitions(ctx context.Context, list []client.TopicP
 	var gone, leaderless []string
 	for _, tp := range list {
 		if err := d[tp.Topic].Err; err != nil {
-			return fmt.Errorf("java.util.concurrent.ExecutionException: %s", exceptionText(err))
+			return fmt.Errorf("java.util.concurrent.ExecutionException: %s", java.ExceptionText(err))
 		}
 		p, ok := d[tp.Topic].Partitions[tp.Partition]
 		switch {

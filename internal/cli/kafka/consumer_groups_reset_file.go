@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -21,7 +22,7 @@ import (
 // Differs from Kafka: blank lines and spaces around values are passed over, and
 // what is wrong is told with its line.
 func (t *groupsTool) readPlan() (map[string]map[client.TopicPartition]int64, error) {
-	raw, err := readInput(t.fromFile.value())
+	raw, err := readInput(t.fromFile.Value())
 	if err != nil {
 		return nil, fmt.Errorf("java.io.IOException: %w", err)
 	}
@@ -35,15 +36,15 @@ func (t *groupsTool) readPlan() (map[string]map[client.TopicPartition]int64, err
 			break
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", t.fromFile.value(), err)
+			return nil, fmt.Errorf("%s: %w", t.fromFile.Value(), err)
 		}
 		group, tp, offset, err := t.planRow(f)
 		line, _ := rows.FieldPos(0)
 		if err != nil {
-			return nil, fmt.Errorf("%s, line %d: %w", t.fromFile.value(), line, err)
+			return nil, fmt.Errorf("%s, line %d: %w", t.fromFile.Value(), line, err)
 		}
 		if offset < 0 { // Kafka's status is 1 here, and only here
-			return nil, failf("%s, line %d: the offset %d is negative", t.fromFile.value(), line, offset)
+			return nil, java.Failf("%s, line %d: the offset %d is negative", t.fromFile.Value(), line, offset)
 		}
 		if group == "" {
 			continue
@@ -54,7 +55,7 @@ func (t *groupsTool) readPlan() (map[string]map[client.TopicPartition]int64, err
 		plan[group][tp] = offset
 	}
 	if len(plan) == 0 {
-		return nil, fmt.Errorf("%s holds no offsets", t.fromFile.value())
+		return nil, fmt.Errorf("%s holds no offsets", t.fromFile.Value())
 	}
 	return plan, nil
 }
@@ -67,12 +68,12 @@ func (t *groupsTool) planRow(f []string) (group string, tp client.TopicPartition
 	if strings.Join(f, "") == "" {
 		return "", tp, 0, nil
 	}
-	if len(f) == 3 && len(t.group.values) == 1 {
-		f = append([]string{t.group.values[0]}, f...)
+	if len(f) == 3 && len(t.group.Values) == 1 {
+		f = append([]string{t.group.Values[0]}, f...)
 	}
 	if len(f) != 4 {
 		form := "group,topic,partition,offset"
-		if len(t.group.values) == 1 {
+		if len(t.group.Values) == 1 {
 			form = "[group,]topic,partition,offset"
 		}
 		return "", tp, 0, fmt.Errorf("%q is not %s", strings.Join(f, ","), form)

@@ -20,7 +20,7 @@ func planOf(t *testing.T, text string) (map[string]map[client.TopicPartition]int
 		t.Fatal(err)
 	}
 	tool := newGroupsTool(&Env{Out: io.Discard, Err: io.Discard})
-	if err := tool.o.parse([]string{"--group", "g", "--from-file", path}); err != nil {
+	if err := tool.o.Parse([]string{"--group", "g", "--from-file", path}); err != nil {
 		t.Fatal(err)
 	}
 	return tool.readPlan()
@@ -68,6 +68,15 @@ func TestDateTime(t *testing.T) {
 	for _, text := range []string{"", "1970-01-01", "1970-01-01T", "1970-01-01T00:00:00", "1970-02-30T00:00:00.0", "1970-01-01T24:00:00.0", "1970-01-01T00:00:00.1000", "1970-01-01T00:00:00.0Zulu"} {
 		if got, err := parseDateTime(text); err == nil {
 			t.Errorf("%s is taken for %d", text, got)
+		}
+	}
+}
+
+func TestDateTimeInUTCAndInAZone(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{"1970-01-01T00:00:01.000", "1970-01-01T01:00:01.000+01:00"} {
+		if ms, err := parseDateTime(text); err != nil || ms != 1000 {
+			t.Errorf("%s = %d ms (%v), want 1000", text, ms, err)
 		}
 	}
 }

@@ -12,7 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/admin"
 )
 
 // groupView is a group of either protocol as the descriptions print it.
@@ -49,12 +51,12 @@ func (t *groupsTool) views(ctx context.Context, ids []string) ([]groupView, erro
 	coordinators := t.adm.FindGroupCoordinators(ctx, ids...)
 	meta, err := t.adm.BrokerMetadata(ctx)
 	if err != nil {
-		return nil, javaError(client.RequestError(err, "describeGroups"))
+		return nil, java.Exception(client.RequestError(err, "describeGroups"))
 	}
 	for _, id := range ids {
 		c := coordinators[id]
 		if c.Err != nil {
-			return nil, javaError(client.RequestError(c.Err, "findCoordinator"))
+			return nil, java.Exception(client.RequestError(c.Err, "findCoordinator"))
 		}
 		v := groupView{id: id}
 		for _, b := range meta.Brokers {
@@ -79,10 +81,10 @@ func (t *groupsTool) viewConsumer(ctx context.Context, v *groupView) (bool, erro
 	req.Groups = []string{v.id}
 	resp, err := req.RequestWith(ctx, t.cl)
 	if err != nil {
-		if isUnsupported(err) {
+		if admin.IsUnsupported(err) {
 			return false, nil
 		}
-		return false, javaError(client.RequestError(err, "describeConsumerGroups"))
+		return false, java.Exception(client.RequestError(err, "describeConsumerGroups"))
 	}
 	for _, g := range resp.Groups {
 		switch err := client.CodeError(g.ErrorCode, g.ErrorMessage); {
@@ -92,7 +94,7 @@ func (t *groupsTool) viewConsumer(ctx context.Context, v *groupView) (bool, erro
 		case errors.Is(err, kerr.UnsupportedVersion):
 			return false, nil
 		case err != nil:
-			return false, javaError(err)
+			return false, java.Exception(err)
 		}
 		v.state, v.assignor = g.State, g.AssignorName
 		v.epoch, v.targetEpoch = strconv.Itoa(int(g.Epoch)), strconv.Itoa(int(g.AssignmentEpoch))
@@ -121,14 +123,14 @@ func (t *groupsTool) viewClassic(ctx context.Context, v *groupView) error {
 	req.Groups = []string{v.id}
 	resp, err := req.RequestWith(ctx, t.cl)
 	if err != nil {
-		return javaError(client.RequestError(err, "describeGroups"))
+		return java.Exception(client.RequestError(err, "describeGroups"))
 	}
 	for _, g := range resp.Groups {
 		if g.ErrorCode == kerr.GroupIDNotFound.Code && v.notFound != nil {
 			g.ErrorMessage = v.notFound
 		}
 		if err := client.CodeError(g.ErrorCode, g.ErrorMessage); err != nil {
-			return javaError(err)
+			return java.Exception(err)
 		}
 		v.state, v.assignor = g.State, g.Protocol
 		for _, m := range g.Members {

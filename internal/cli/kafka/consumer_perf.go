@@ -6,26 +6,26 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
 func runConsumerPerf(ctx context.Context, e *Env, args []string) error {
-	o := newOptions("Measures how fast records are consumed.")
+	o := java.NewOptions("Measures how fast records are consumed.")
 	f := newPerfFlags(e, o, fmt.Sprintf("perf-consumer-%d", rand.IntN(100_000)))
-	include := o.text("include", "Java regex (String)", "A regular expression: read every topic that matches.")
-	latest := o.flag("from-latest", "Begin at the end where the group has no position, not at the start.")
+	include := o.Text("include", "Java regex (String)", "A regular expression: read every topic that matches.")
+	latest := o.Flag("from-latest", "Begin at the end where the group has no position, not at the start.")
 	if err := f.parse(args, f.topic, include); err != nil {
 		return err
 	}
-	if !f.noHeader.has {
+	if !f.noHeader.Given {
 		first := "start.time, end.time"
-		if f.detailed.has {
+		if f.detailed.Given {
 			first = "time, threadId"
 		}
 		e.println(first + ", data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec")
@@ -34,17 +34,17 @@ func runConsumerPerf(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return err
 	}
-	p["max.partition.fetch.bytes"] = f.fetch.value()
+	p["max.partition.fetch.bytes"] = f.fetch.Value()
 	p["auto.offset.reset"] = "earliest"
-	if latest.has {
+	if latest.Given {
 		p["auto.offset.reset"] = "latest"
 	}
 	opts, positions, err := p.ConsumerOptions(e.Err)
 	if err != nil {
 		return err
 	}
-	if f.topic.has {
-		opts = append(opts, kgo.ConsumeTopics(f.topic.value()))
+	if f.topic.Given {
+		opts = append(opts, kgo.ConsumeTopics(f.topic.Value()))
 	}
 	joins := &rebalanceTimes{since: time.Now(), owned: map[client.TopicPartition]bool{}}
 	opts = append(opts, kgo.OnPartitionsAssigned(joins.assigned),
@@ -58,23 +58,23 @@ func runConsumerPerf(ctx context.Context, e *Env, args []string) error {
 		}))
 	cl, err := kgo.NewClient(opts...)
 	if err != nil {
-		return failf("%s", err)
+		return java.Failf("%s", err)
 	}
 	defer cl.Close()
-	if include.has {
-		stop, err := consumeMatching(ctx, cl, include.value())
+	if include.Given {
+		stop, err := consumeMatching(ctx, cl, include.Value())
 		if err != nil {
-			return failf("%s", err)
+			return java.Failf("%s", err)
 		}
 		defer stop()
 	}
-	layout := javaDate(f.format.value())
-	c := perfConsumer{env: e, cl: cl, layout: layout, joins: joins, positions: positions, detailed: f.detailed.has}
+	layout := java.DateFormat(f.format.Value())
+	c := perfConsumer{env: e, cl: cl, layout: layout, joins: joins, positions: positions, detailed: f.detailed.Given}
 	start := time.Now()
-	c.run(ctx, f.num.int(), time.Duration(f.timeout.int())*time.Millisecond, time.Duration(f.interval.int())*time.Millisecond)
+	c.run(ctx, f.num.Int(), time.Duration(f.timeout.Int())*time.Millisecond, time.Duration(f.interval.Int())*time.Millisecond)
 	end := time.Now()
 	positions.CommitLast(ctx, e.Err, cl)
-	if !f.detailed.has {
+	if !f.detailed.Given {
 		took := end.Sub(start).Seconds()
 		joined := joins.all()
 		fetching := end.Sub(start).Milliseconds() - joined
@@ -82,14 +82,14 @@ func runConsumerPerf(ctx context.Context, e *Env, args []string) error {
 		e.printf("%s, %s, %.4f, %s, %d, %s, %d, %d, %s, %s\n", layout(start), layout(end), mb, rate(mb, took), c.records, rate(float64(c.records), took),
 			joined, fetching, rate(mb, float64(fetching)/1000), rate(float64(c.records), float64(fetching)/1000))
 	}
-	if f.metrics.has {
+	if f.metrics.Given {
 		printClientMetrics(e, map[string]string{
 			"consumer-fetch-manager-metrics:records-consumed-total:{client-id=" + p["client.id"] + "}": fmt.Sprintf("%.3f", float64(c.records)),
 			"consumer-fetch-manager-metrics:bytes-consumed-total:{client-id=" + p["client.id"] + "}":   fmt.Sprintf("%.3f", float64(c.bytes)),
 		})
 	}
-	if c.records < f.num.int() {
-		return &exit{partly: true}
+	if c.records < f.num.Int() {
+		return &java.Exit{Partly: true}
 	}
 	return nil
 }
@@ -200,72 +200,4 @@ func (j *rebalanceTimes) round() int64 {
 	r := j.recent
 	j.recent = 0
 	return r
-}
-
-// javaDate prints times by a pattern of Java's SimpleDateFormat; letters that
-// it does not know stay as they are.
-func javaDate(pattern string) func(time.Time) string {
-	return func(t time.Time) string {
-		var b strings.Builder
-		rs := []rune(pattern)
-		for i := 0; i < len(rs); {
-			n := i
-			for n < len(rs) && rs[n] == rs[i] {
-				n++
-			}
-			width := n - i
-			num := func(v int) { fmt.Fprintf(&b, "%0*d", width, v) }
-			switch rs[i] {
-			case '\'':
-				end := i + 1
-				for end < len(rs) && rs[end] != '\'' {
-					b.WriteRune(rs[end])
-					end++
-				}
-				i = min(end+1, len(rs))
-				continue
-			case 'y':
-				if width == 2 {
-					num(t.Year() % 100)
-				} else {
-					num(t.Year())
-				}
-			case 'M':
-				switch {
-				case width >= 4:
-					b.WriteString(t.Month().String())
-				case width == 3:
-					b.WriteString(t.Month().String()[:3])
-				default:
-					num(int(t.Month()))
-				}
-			case 'd':
-				num(t.Day())
-			case 'H':
-				num(t.Hour())
-			case 'h':
-				num((t.Hour()+11)%12 + 1)
-			case 'm':
-				num(t.Minute())
-			case 's':
-				num(t.Second())
-			case 'S':
-				num(t.Nanosecond() / 1e6)
-			case 'a':
-				b.WriteString(t.Format("PM"))
-			case 'E':
-				b.WriteString(t.Format("Mon"))
-			case 'Z':
-				b.WriteString(t.Format("-0700"))
-			case 'z':
-				b.WriteString(t.Format("MST"))
-			case 'X':
-				b.WriteString(t.Format("Z07:00"))
-			default:
-				b.WriteString(strings.Repeat(string(rs[i]), width))
-			}
-			i = n
-		}
-		return b.String()
-	}
 }

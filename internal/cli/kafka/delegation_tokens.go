@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -22,65 +23,65 @@ type tokensTool struct {
 }
 
 func runDelegationTokens(ctx context.Context, e *Env, args []string) error {
-	o := newOptions("Creates, renews, expires and describes delegation tokens.")
-	server := o.text("bootstrap-server", "", "REQUIRED: host:port of a broker, or several with commas between.")
-	config := o.text("command-config", "", "REQUIRED: file of client properties with a login or a certificate.")
-	create := o.flag("create", "Create a token.")
-	renew := o.flag("renew", "Extend the time for which a token is valid.")
-	expire := o.flag("expire", "Set the time at which a token expires, or remove it.")
-	describe := o.flag("describe", "Show the tokens that the user may see.")
-	owner := o.text("owner-principal", "", "Owner of the new token, or owner or renewer of those to show, as User:name.").maybe()
-	renewer := o.text("renewer-principal", "", "Who may renew the new token, as User:name; may be repeated.").maybe()
-	lifetime := o.long("max-life-time-period", "", "Milliseconds after which the token cannot be renewed; -1: delegation.token.max.lifetime.ms.")
-	renewal := o.long("renew-time-period", "", "Milliseconds from now; -1: delegation.token.expiry.time.ms.")
-	expiry := o.long("expiry-time-period", "", "Milliseconds from now; -1 removes the token.")
-	hmac := o.text("hmac", "", "HMAC of the token, in base64.")
-	if err := o.start(e, args); err != nil {
+	o := java.NewOptions("Creates, renews, expires and describes delegation tokens.")
+	server := o.Text("bootstrap-server", "", "REQUIRED: host:port of a broker, or several with commas between.")
+	config := o.Text("command-config", "", "REQUIRED: file of client properties with a login or a certificate.")
+	create := o.Flag("create", "Create a token.")
+	renew := o.Flag("renew", "Extend the time for which a token is valid.")
+	expire := o.Flag("expire", "Set the time at which a token expires, or remove it.")
+	describe := o.Flag("describe", "Show the tokens that the user may see.")
+	owner := o.Text("owner-principal", "", "Owner of the new token, or owner or renewer of those to show, as User:name.").OptionalValue()
+	renewer := o.Text("renewer-principal", "", "Who may renew the new token, as User:name; may be repeated.").OptionalValue()
+	lifetime := o.Long("max-life-time-period", "", "Milliseconds after which the token cannot be renewed; -1: delegation.token.max.lifetime.ms.")
+	renewal := o.Long("renew-time-period", "", "Milliseconds from now; -1: delegation.token.expiry.time.ms.")
+	expiry := o.Long("expiry-time-period", "", "Milliseconds from now; -1 removes the token.")
+	hmac := o.Text("hmac", "", "HMAC of the token, in base64.")
+	if err := o.Start(e.Out, args); err != nil {
 		return err
 	}
 	type action struct {
-		flag              *option
-		required, invalid []*option
+		flag              *java.Option
+		required, invalid []*java.Option
 	}
 	actions := slices.DeleteFunc([]action{
-		{create, []*option{server, config, lifetime}, []*option{hmac, renewal, expiry}},
-		{renew, []*option{server, config, hmac, renewal}, []*option{renewer, lifetime, expiry, owner}},
-		{expire, []*option{server, config, hmac, expiry}, []*option{lifetime, renewal, owner}},
-		{describe, []*option{server, config}, []*option{renewal, lifetime, hmac, expiry}},
-	}, func(a action) bool { return !a.flag.has })
+		{create, []*java.Option{server, config, lifetime}, []*java.Option{hmac, renewal, expiry}},
+		{renew, []*java.Option{server, config, hmac, renewal}, []*java.Option{renewer, lifetime, expiry, owner}},
+		{expire, []*java.Option{server, config, hmac, expiry}, []*java.Option{lifetime, renewal, owner}},
+		{describe, []*java.Option{server, config}, []*java.Option{renewal, lifetime, hmac, expiry}},
+	}, func(a action) bool { return !a.flag.Given })
 	if len(actions) != 1 {
-		return o.usage("Command must include exactly one action: --create, --renew, --expire or --describe")
+		return o.Usage("Command must include exactly one action: --create, --renew, --expire or --describe")
 	}
-	if err := o.required(actions[0].required...); err != nil {
+	if err := o.Require(actions[0].required...); err != nil {
 		return err
 	}
-	if err := o.invalid(actions[0].flag, actions[0].invalid...); err != nil {
+	if err := o.Exclude(actions[0].flag, actions[0].invalid...); err != nil {
 		return err
 	}
-	if err := o.onlyOne(owner, renewer); err != nil {
+	if err := o.CheckRepeats(owner, renewer); err != nil {
 		return err
 	}
-	for _, principals := range [][]string{owner.values, renewer.values} {
+	for _, principals := range [][]string{owner.Values, renewer.Values} {
 		for i, p := range principals {
 			principals[i] = strings.TrimSpace(p)
 			if !strings.Contains(p, ":") {
-				return failf("expected a string in format principalType:principalName but got %s", p)
+				return java.Failf("expected a string in format principalType:principalName but got %s", p)
 			}
 		}
 	}
-	_, cl, err := connect(e, config.value(), server.value())
+	_, cl, err := connect(e, config.Value(), server.Value())
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	t := tokensTool{e, cl, owner.values, renewer.values}
+	t := tokensTool{e, cl, owner.Values, renewer.Values}
 	switch {
-	case create.has:
-		return t.create(ctx, lifetime.int())
-	case renew.has:
-		return t.setExpiry(ctx, "renew", hmac.value(), renewal.int(), t.renew)
-	case expire.has:
-		return t.setExpiry(ctx, "expire", hmac.value(), expiry.int(), t.expire)
+	case create.Given:
+		return t.create(ctx, lifetime.Int())
+	case renew.Given:
+		return t.setExpiry(ctx, "renew", hmac.Value(), renewal.Int(), t.renew)
+	case expire.Given:
+		return t.setExpiry(ctx, "expire", hmac.Value(), expiry.Int(), t.expire)
 	}
 	return t.describe(ctx)
 }
@@ -88,7 +89,7 @@ func runDelegationTokens(ctx context.Context, e *Env, args []string) error {
 type tokenDetail = kmsg.DescribeDelegationTokenResponseTokenDetail
 
 func (t tokensTool) create(ctx context.Context, lifetime int64) error {
-	t.env.printf("Calling create token operation with renewers :%s , max-life-time-period :%d\n", javaList(t.renewers), lifetime)
+	t.env.printf("Calling create token operation with renewers :%s , max-life-time-period :%d\n", java.List(t.renewers), lifetime)
 	req := &kmsg.CreateDelegationTokenRequest{MaxLifetimeMillis: lifetime}
 	var renewers []kmsg.DescribeDelegationTokenResponseTokenDetailRenewer
 	for _, p := range t.renewers {
@@ -105,7 +106,7 @@ func (t tokensTool) create(ctx context.Context, lifetime int64) error {
 		err = client.CodeError(r.ErrorCode, nil)
 	}
 	if err != nil {
-		return failf("%s", exceptionText(err))
+		return java.Failf("%s", java.ExceptionText(err))
 	}
 	t.env.println("Created delegation token with tokenId : " + r.TokenID)
 	t.print([]tokenDetail{{TokenID: r.TokenID, HMAC: r.HMAC, PrincipalType: r.PrincipalType, PrincipalName: r.PrincipalName,
@@ -118,11 +119,11 @@ func (t tokensTool) setExpiry(ctx context.Context, verb, hmac string, period int
 	t.env.printf("Calling %s token operation with hmac :%s , %s-time-period :%d\n", verb, hmac, verb, period)
 	mac, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(hmac, "="))
 	if err != nil {
-		return failf("--hmac: %s", err)
+		return java.Failf("--hmac: %s", err)
 	}
 	expires, err := send(ctx, mac, period)
 	if err != nil {
-		return failf("%s", exceptionText(err))
+		return java.Failf("%s", java.ExceptionText(err))
 	}
 	t.env.printf("Completed %s operation. New expiry date : %s", verb, tokenDate(expires))
 	return nil
@@ -150,7 +151,7 @@ func (t tokensTool) describe(ctx context.Context) error {
 	if len(t.owners) == 0 {
 		t.env.println("Calling describe token operation for current user.")
 	} else {
-		t.env.println("Calling describe token operation for owners: " + javaList(t.owners))
+		t.env.println("Calling describe token operation for owners: " + java.List(t.owners))
 	}
 	req := kmsg.NewPtrDescribeDelegationTokenRequest()
 	for _, p := range t.owners {
@@ -162,7 +163,7 @@ func (t tokensTool) describe(ctx context.Context) error {
 		err = client.CodeError(r.ErrorCode, nil)
 	}
 	if err != nil {
-		return failf("%s", exceptionText(err))
+		return java.Failf("%s", java.ExceptionText(err))
 	}
 	t.env.printf("Total number of tokens : %d", len(r.TokenDetails))
 	t.print(r.TokenDetails)
@@ -178,7 +179,7 @@ func (t tokensTool) print(tokens []tokenDetail) {
 			renewers = append(renewers, r.PrincipalType+":"+r.PrincipalName)
 		}
 		t.env.printf(row, d.TokenID, base64.StdEncoding.EncodeToString(d.HMAC), d.PrincipalType+":"+d.PrincipalName,
-			d.TokenRequesterPrincipalType+":"+d.TokenRequesterPrincipalName, javaList(renewers),
+			d.TokenRequesterPrincipalType+":"+d.TokenRequesterPrincipalName, java.List(renewers),
 			tokenDate(d.IssueTimestamp), tokenDate(d.ExpiryTimestamp), tokenDate(d.MaxTimestamp))
 	}
 }

@@ -13,26 +13,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
 func runDeleteRecords(ctx context.Context, e *Env, args []string) error {
-	o := newOptions("Deletes the records of partitions that are before given offsets.")
-	server := o.text("bootstrap-server", "server(s) to use for bootstrapping", "REQUIRED: host:port of a broker, or several with commas between.")
-	file := o.text("offset-json-file", "Offset json file path", "REQUIRED: file that says which, as\n{\"partitions\":\n  [{\"topic\": \"foo\", \"partition\": 1, \"offset\": 1}],\n \"version\":1\n}")
-	config := o.text("command-config", "command config property file path", "File of client properties.")
-	if err := o.startWith(e, args, server, file); err != nil {
+	o := java.NewOptions("Deletes the records of partitions that are before given offsets.")
+	server := o.Text("bootstrap-server", "server(s) to use for bootstrapping", "REQUIRED: host:port of a broker, or several with commas between.")
+	file := o.Text("offset-json-file", "Offset json file path", "REQUIRED: file that says which, as\n{\"partitions\":\n  [{\"topic\": \"foo\", \"partition\": 1, \"offset\": 1}],\n \"version\":1\n}")
+	config := o.Text("command-config", "command config property file path", "File of client properties.")
+	if err := o.StartTersely(e.Out, args, server, file); err != nil {
 		return err
 	}
-	raw, err := readInput(file.value())
+	raw, err := readInput(file.Value())
 	if err != nil {
-		return failf("%s", err)
+		return java.Failf("%s", err)
 	}
 	list, offsets, err := parseDeletions(raw)
 	if err != nil {
-		return failf("%s", err)
+		return java.Failf("%s", err)
 	}
-	adm, cl, err := connect(e, config.value(), server.value())
+	adm, cl, err := connect(e, config.Value(), server.Value())
 	if err != nil {
 		return err
 	}
@@ -59,7 +60,7 @@ func runDeleteRecords(ctx context.Context, e *Env, args []string) error {
 			// up, and then says so.
 			e.printf("partition: %s\terror: org.apache.kafka.common.errors.TimeoutException: Timed out waiting for a node assignment. Call: deleteRecords(api=METADATA)\n", tp)
 		case bad != nil:
-			e.printf("partition: %s\terror: %s\n", tp, exceptionText(client.RequestError(bad, "deleteRecords(api=METADATA)")))
+			e.printf("partition: %s\terror: %s\n", tp, java.ExceptionText(client.RequestError(bad, "deleteRecords(api=METADATA)")))
 		default:
 			e.printf("partition: %s\tlow_watermark: %d\n", tp, r.LowWatermark)
 		}
@@ -81,7 +82,7 @@ func parseDeletions(raw []byte) ([]client.TopicPartition, map[client.TopicPartit
 		return nil, nil, fmt.Errorf("The input string is not a valid JSON: %w", err)
 	}
 	if doc.Version != nil && *doc.Version != 1 {
-		return nil, nil, failf("Not supported version field value %d", *doc.Version)
+		return nil, nil, java.Failf("Not supported version field value %d", *doc.Version)
 	}
 	if doc.Partitions == nil {
 		return nil, nil, errors.New("Missing partitions field")

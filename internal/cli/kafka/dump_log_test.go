@@ -3,14 +3,12 @@
 package kafka
 
 import (
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
-	"gregor/internal/broker/meta"
+	"gregor/internal/cli/kafka/java"
 )
 
 // FuzzDump gives the readers of files any bytes: none may panic, and damage is
@@ -33,22 +31,8 @@ func FuzzDump(f *testing.F) {
 		}
 		e := &Env{Out: io.Discard, Err: io.Discard}
 		err := runDumpLog(t.Context(), e, []string{"--offsets-decoder", "--files", path + ends[int(kind)%len(ends)]})
-		if quit := (*exit)(nil); err != nil && !errors.As(err, &quit) {
+		if err != nil && !java.IsExit(err) {
 			t.Fatal(err)
 		}
 	})
-}
-
-// TestMetadataHidesSecrets: passwords and the keys of credentials are not in the output.
-func TestMetadataHidesSecrets(t *testing.T) {
-	t.Parallel()
-	const secret = "hunter2"
-	brokers := meta.Resource{Type: meta.BrokerResource}
-	b := meta.AppendRecord(nil, meta.ScramRecord{ScramUser: meta.ScramUser{Name: "alice", Mechanism: 1}, Scram: meta.Scram{Salt: meta.Secret(secret), StoredKey: meta.Secret(secret), ServerKey: meta.Secret(secret), Iterations: 4096}})
-	b = meta.AppendRecord(b, meta.ConfigRecord{Resource: brokers, Key: "listener.name.external.ssl.keystore.password", Value: new(secret)})
-	b = meta.AppendRecord(b, meta.ConfigRecord{Resource: brokers, Key: "log.retention.ms", Value: new("1000")})
-	text, err := metadataText(b)
-	if err != nil || strings.Contains(text, secret) || strings.Contains(text, "aHVudGVy") || strings.Count(text, "[hidden]") != 4 || !strings.Contains(text, "alice") || !strings.Contains(text, "1000") {
-		t.Errorf("%s, %v", text, err)
-	}
 }

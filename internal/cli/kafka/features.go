@@ -13,33 +13,34 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
-func featuresArguments() *arguments {
-	a := newArguments("kafka-features", "Shows and changes the levels of a cluster's features.")
-	a.exclusive(
-		a.store("--bootstrap-server").about("Brokers to ask: host:port with commas between."),
-		a.store("--bootstrap-controller").about("Controllers to ask: host:port with commas between."),
+func featuresArguments() *java.Arguments {
+	a := java.NewArguments("kafka-features", "Shows and changes the levels of a cluster's features.")
+	a.Exclusive(
+		a.Store("--bootstrap-server").Help("Brokers to ask: host:port with commas between."),
+		a.Store("--bootstrap-controller").Help("Controllers to ask: host:port with commas between."),
 	)
-	a.store("--command-config").about("File of client properties.")
-	d := a.sub("describe", "Show the levels in force.")
-	d.store("--node-id").number().about("The node to ask; any when left out.")
-	for _, s := range []*arguments{a.sub("upgrade", "Raise levels."), a.sub("downgrade", "Lower levels.")} {
-		s.store("--metadata").about("(Deprecated) the release of the metadata, such as 3.9-IV0.")
-		s.store("--release-version").about("The release whose levels to take for every feature.")
-		s.collect("--feature").about("A feature's new level, as name=level; may be repeated.")
-		if s.name == "downgrade" {
-			s.toggle("--unsafe").about("Even where metadata is lost for good.")
+	a.Store("--command-config").Help("File of client properties.")
+	d := a.Sub("describe", "Show the levels in force.")
+	d.Store("--node-id").Integer().Help("The node to ask; any when left out.")
+	for _, s := range []*java.Arguments{a.Sub("upgrade", "Raise levels."), a.Sub("downgrade", "Lower levels.")} {
+		s.Store("--metadata").Help("(Deprecated) the release of the metadata, such as 3.9-IV0.")
+		s.Store("--release-version").Help("The release whose levels to take for every feature.")
+		s.Collect("--feature").Help("A feature's new level, as name=level; may be repeated.")
+		if s.Name == "downgrade" {
+			s.Toggle("--unsafe").Help("Even where metadata is lost for good.")
 		}
-		s.toggle("--dry-run").about("Only say whether it could be done.")
+		s.Toggle("--dry-run").Help("Only say whether it could be done.")
 	}
-	s := a.sub("disable", "Lower features to level 0.")
-	s.collect("--feature").about("The feature; may be repeated.")
-	s.toggle("--unsafe").about("Even where metadata is lost for good.")
-	s.toggle("--dry-run").about("Only say whether it could be done.")
-	a.sub("version-mapping", "Show the levels of a release.").store("--release-version").about("The release; " + latestRelease + " when left out.")
-	a.sub("feature-dependencies", "Show what a level rests on.").collect("--feature").need().about("name=level; may be repeated.")
+	s := a.Sub("disable", "Lower features to level 0.")
+	s.Collect("--feature").Help("The feature; may be repeated.")
+	s.Toggle("--unsafe").Help("Even where metadata is lost for good.")
+	s.Toggle("--dry-run").Help("Only say whether it could be done.")
+	a.Sub("version-mapping", "Show the levels of a release.").Store("--release-version").Help("The release; " + latestRelease + " when left out.")
+	a.Sub("feature-dependencies", "Show what a level rests on.").Collect("--feature").Required().Help("name=level; may be repeated.")
 	return a
 }
 
@@ -57,23 +58,23 @@ func levelText(feature string, level int16) string {
 
 func runFeatures(ctx context.Context, e *Env, args []string) error {
 	a := featuresArguments()
-	ns, err := a.parse(e, args)
+	ns, err := a.Parse(e.Out, args)
 	if err != nil {
 		return err
 	}
-	command := ns.get("command")
+	command := ns.Get("command")
 	switch command {
 	case "version-mapping":
 		return printRelease(e, ns)
 	case "feature-dependencies":
-		return printFeatureDependencies(e, ns.list("feature"))
+		return printFeatureDependencies(e, ns.List("feature"))
 	}
-	conf, err := loadProperties(ns.get("command_config"))
+	conf, err := loadProperties(ns.Get("command_config"))
 	if err != nil {
 		return err
 	}
-	if !ns.has("bootstrap_server") && !ns.has("bootstrap_controller") {
-		return a.errorf("You must specify either --bootstrap-controller or --bootstrap-server.")
+	if !ns.Has("bootstrap_server") && !ns.Has("bootstrap_controller") {
+		return a.Errorf("You must specify either --bootstrap-controller or --bootstrap-server.")
 	}
 	cluster, err := newClusterClient(e, conf, ns)
 	if err != nil {
@@ -84,7 +85,7 @@ func runFeatures(ctx context.Context, e *Env, args []string) error {
 		return describeFeatures(ctx, e, cluster, ns)
 	}
 	updates, err := featureUpdates(e, ns)
-	if err == nil && ns.has("release_version") {
+	if err == nil && ns.Has("release_version") {
 		err = fitFeatures(ctx, e, cluster, command, updates)
 	}
 	if err != nil {
@@ -93,21 +94,21 @@ func runFeatures(ctx context.Context, e *Env, args []string) error {
 	return updateFeatures(ctx, e, cluster, ns, updates)
 }
 
-func describeFeatures(ctx context.Context, e *Env, a clusterClient, ns *namespace) error {
+func describeFeatures(ctx context.Context, e *Env, a clusterClient, ns *java.Namespace) error {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "gregor", Version
 	var raw kmsg.Response
 	var err error
-	if ns.has("node_id") {
-		if ns.int("node_id") < 0 {
-			return failf("Invalid node id %d: must be non-negative.", ns.int("node_id"))
+	if ns.Has("node_id") {
+		if ns.Int("node_id") < 0 {
+			return java.Failf("Invalid node id %d: must be non-negative.", ns.Int("node_id"))
 		}
-		raw, err = a.cl.Broker(int(ns.int("node_id"))).RetriableRequest(ctx, req)
+		raw, err = a.cl.Broker(int(ns.Int("node_id"))).RetriableRequest(ctx, req)
 	} else {
 		raw, err = a.request(ctx, req)
 	}
 	if err != nil {
-		return failf("%s", exceptionText(client.RequestError(err, "describeFeatures")))
+		return java.Failf("%s", java.ExceptionText(client.RequestError(err, "describeFeatures")))
 	}
 	resp := raw.(*kmsg.ApiVersionsResponse)
 	slices.SortFunc(resp.SupportedFeatures, func(a, b kmsg.ApiVersionsResponseSupportedFeature) int { return strings.Compare(a.Name, b.Name) })
@@ -128,25 +129,25 @@ func describeFeatures(ctx context.Context, e *Env, a clusterClient, ns *namespac
 	return nil
 }
 
-func featureUpdates(e *Env, ns *namespace) (map[string]int16, error) {
+func featureUpdates(e *Env, ns *java.Namespace) (map[string]int16, error) {
 	updates := map[string]int16{}
-	command := ns.get("command")
+	command := ns.Get("command")
 	if command == "disable" {
-		for _, f := range ns.list("feature") {
+		for _, f := range ns.List("feature") {
 			if _, twice := updates[f]; twice {
-				return nil, failf("Feature %s was specified more than once.", f)
+				return nil, java.Failf("Feature %s was specified more than once.", f)
 			}
 			updates[f] = 0
 		}
 		return updates, nil
 	}
-	if ns.has("release_version") {
-		if ns.has("metadata") || ns.has("feature") {
-			return nil, failf("Can not specify `release-version` with other feature flags.")
+	if ns.Has("release_version") {
+		if ns.Has("metadata") || ns.Has("feature") {
+			return nil, java.Failf("Can not specify `release-version` with other feature flags.")
 		}
-		r, err := findRelease(ns.get("release_version"))
+		r, err := findRelease(ns.Get("release_version"))
 		if err != nil {
-			return nil, failf("%s", err)
+			return nil, java.Failf("%s", err)
 		}
 		updates["metadata.version"] = int16(r.level)
 		for _, f := range r.features() {
@@ -156,22 +157,22 @@ func featureUpdates(e *Env, ns *namespace) (map[string]int16, error) {
 		}
 		return updates, nil
 	}
-	if ns.has("metadata") {
+	if ns.Has("metadata") {
 		e.println(" `metadata` flag is deprecated and may be removed in a future release.")
-		r, err := findRelease(ns.get("metadata"))
+		r, err := findRelease(ns.Get("metadata"))
 		if err != nil {
-			return nil, failf("%s", err)
+			return nil, java.Failf("%s", err)
 		}
 		updates["metadata.version"] = int16(r.level)
 	}
-	for _, f := range ns.list("feature") {
+	for _, f := range ns.List("feature") {
 		name, num, ok := strings.Cut(f, "=")
 		level, err := strconv.ParseInt(strings.TrimSpace(num), 10, 16)
 		if !ok || err != nil {
-			return nil, failf("Can't parse feature=level string %s", f)
+			return nil, java.Failf("Can't parse feature=level string %s", f)
 		}
 		if _, twice := updates[strings.TrimSpace(name)]; twice {
-			return nil, failf("Feature %s was specified more than once.", name)
+			return nil, java.Failf("Feature %s was specified more than once.", name)
 		}
 		updates[strings.TrimSpace(name)] = int16(level)
 	}
@@ -188,7 +189,7 @@ func fitFeatures(ctx context.Context, e *Env, a clusterClient, command string, u
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "gregor", Version
 	raw, err := a.request(ctx, req)
 	if err != nil {
-		return failf("%s", exceptionText(client.RequestError(err, "describeFeatures")))
+		return java.Failf("%s", java.ExceptionText(client.RequestError(err, "describeFeatures")))
 	}
 	resp := raw.(*kmsg.ApiVersionsResponse)
 	known := resp.SupportedFeatures
@@ -209,27 +210,27 @@ func fitFeatures(ctx context.Context, e *Env, a clusterClient, command string, u
 	return nil
 }
 
-func updateFeatures(ctx context.Context, e *Env, a clusterClient, ns *namespace, updates map[string]int16) error {
-	command := ns.get("command")
+func updateFeatures(ctx context.Context, e *Env, a clusterClient, ns *java.Namespace, updates map[string]int16) error {
+	command := ns.Get("command")
 	if len(updates) == 0 {
-		return failf("You must specify at least one feature to %s", command)
+		return java.Failf("You must specify at least one feature to %s", command)
 	}
 	req := kmsg.NewPtrUpdateFeaturesRequest()
 	req.TimeoutMillis = 60_000
-	req.ValidateOnly = ns.on("dry_run")
+	req.ValidateOnly = ns.On("dry_run")
 	names := slices.Sorted(maps.Keys(updates))
 	for _, n := range names {
 		switch { // as Kafka's client refuses before it asks
 		case updates[n] == 0 && command == "upgrade":
-			return failf("The upgradeType flag should be set to SAFE_DOWNGRADE or UNSAFE_DOWNGRADE when the provided maxVersionLevel:0 is < 1.")
+			return java.Failf("The upgradeType flag should be set to SAFE_DOWNGRADE or UNSAFE_DOWNGRADE when the provided maxVersionLevel:0 is < 1.")
 		case updates[n] < 0:
-			return failf("Cannot specify a negative version level.")
+			return java.Failf("Cannot specify a negative version level.")
 		}
 		u := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
 		u.Feature, u.MaxVersionLevel, u.UpgradeType = n, updates[n], 1
 		if command != "upgrade" {
 			u.UpgradeType, u.AllowDowngrade = 2, true
-			if ns.on("unsafe") {
+			if ns.On("unsafe") {
 				u.UpgradeType = 3
 			}
 		}
@@ -237,7 +238,7 @@ func updateFeatures(ctx context.Context, e *Env, a clusterClient, ns *namespace,
 	}
 	raw, err := a.request(ctx, req)
 	if err != nil {
-		return failf("%s", exceptionText(client.RequestError(err, "updateFeatures")))
+		return java.Failf("%s", java.ExceptionText(client.RequestError(err, "updateFeatures")))
 	}
 	resp := raw.(*kmsg.UpdateFeaturesResponse)
 	top := client.CodeError(resp.ErrorCode, resp.ErrorMessage)
@@ -255,7 +256,7 @@ func updateFeatures(ctx context.Context, e *Env, a clusterClient, ns *namespace,
 			what, done = "disable "+n, "disabled."
 		}
 		could, was := "Could not ", " was "
-		if ns.on("dry_run") {
+		if ns.On("dry_run") {
 			could, was = "Can not ", " can be "
 		}
 		if err != nil {
@@ -266,7 +267,7 @@ func updateFeatures(ctx context.Context, e *Env, a clusterClient, ns *namespace,
 		}
 	}
 	if failures > 0 {
-		return failf("%d out of %d operation(s) failed.", failures, len(updates))
+		return java.Failf("%d out of %d operation(s) failed.", failures, len(updates))
 	}
 	return nil
 }

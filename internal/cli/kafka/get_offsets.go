@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/javaregexp"
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -48,7 +49,7 @@ var ruleShape = regexp.MustCompile(`^([^:,]*)(?::(?:([0-9]*)|(?:([0-9]*)-([0-9]*
 func parsePartitionRule(s string) (partitionRule, error) {
 	m := ruleShape.FindStringSubmatch(s)
 	if m == nil {
-		return partitionRule{}, failf("Error occurred: Invalid rule specification: %s", s)
+		return partitionRule{}, java.Failf("Error occurred: Invalid rule specification: %s", s)
 	}
 	name := m[1]
 	if name == "" {
@@ -56,7 +57,7 @@ func parsePartitionRule(s string) (partitionRule, error) {
 	}
 	re, err := topicFilter(name)
 	if err != nil {
-		return partitionRule{}, failf("Error occurred: %s", err)
+		return partitionRule{}, java.Failf("Error occurred: %s", err)
 	}
 	r := partitionRule{topic: re, upTo: math.MaxInt32}
 	num := func(s string, to *int64) {
@@ -75,44 +76,44 @@ func parsePartitionRule(s string) (partitionRule, error) {
 }
 
 func runGetOffsets(ctx context.Context, e *Env, args []string) error {
-	o := newOptions("Prints offsets of partitions, as topic:partition:offset.")
-	server := o.text("bootstrap-server", "HOST1:PORT1,...,HOST3:PORT3", "REQUIRED: host:port of a broker, or several with commas between.")
-	rules := o.text("topic-partitions", "topic1:1,topic2:0-3,topic3,topic4:5-,topic5:-3", "Patterns with commas between: a topic's regular expression and after a colon a partition or a range of which the end is not included.")
-	topic := o.text("topic", "topic", "The topic, or a regular expression; all when left out.")
-	parts := o.text("partitions", "partition ids", "Ids of partitions with commas between; all when left out.")
-	at := o.text("time", "<timestamp> / -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload", "The first offset at or after this time in milliseconds, or a special one.").def("latest")
-	config := o.text("command-config", "config file", "File of client properties.")
-	noInternal := o.flag("exclude-internal-topics", "Leave out internal topics.")
+	o := java.NewOptions("Prints offsets of partitions, as topic:partition:offset.")
+	server := o.Text("bootstrap-server", "HOST1:PORT1,...,HOST3:PORT3", "REQUIRED: host:port of a broker, or several with commas between.")
+	rules := o.Text("topic-partitions", "topic1:1,topic2:0-3,topic3,topic4:5-,topic5:-3", "Patterns with commas between: a topic's regular expression and after a colon a partition or a range of which the end is not included.")
+	topic := o.Text("topic", "topic", "The topic, or a regular expression; all when left out.")
+	parts := o.Text("partitions", "partition ids", "Ids of partitions with commas between; all when left out.")
+	at := o.Text("time", "<timestamp> / -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload", "The first offset at or after this time in milliseconds, or a special one.").Default("latest")
+	config := o.Text("command-config", "config file", "File of client properties.")
+	noInternal := o.Flag("exclude-internal-topics", "Leave out internal topics.")
 	if len(args) > 0 {
-		if err := o.parse(args); err != nil {
-			return failf("Error occurred: %s", err)
+		if err := o.Parse(args); err != nil {
+			return java.Failf("Error occurred: %s", err)
 		}
 	}
-	if err := o.maybeHelp(e); err != nil {
+	if err := o.MaybeHelp(e.Out); err != nil {
 		return err
 	}
-	if err := o.required(server); err != nil {
+	if err := o.Require(server); err != nil {
 		return err
 	}
-	if err := o.onlyOne(); err != nil {
-		return failf("Error occurred: %s", err)
+	if err := o.CheckRepeats(); err != nil {
+		return java.Failf("Error occurred: %s", err)
 	}
-	if err := checkServers(server.value()); err != nil {
-		return o.usage("%s", err)
+	if err := checkServers(server.Value()); err != nil {
+		return o.Usage("%s", err)
 	}
-	if rules.has && (topic.has || parts.has) {
-		return failf("Error occurred: --topic-partitions cannot be used with --topic or --partitions")
+	if rules.Given && (topic.Given || parts.Given) {
+		return java.Failf("Error occurred: --topic-partitions cannot be used with --topic or --partitions")
 	}
-	ms, named := times[at.value()]
+	ms, named := times[at.Value()]
 	if !named {
 		var err error
-		if ms, err = strconv.ParseInt(at.value(), 10, 64); err != nil {
-			return failf("Error occurred: Malformed time argument %s. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload, or a specified long format timestamp", at.value())
+		if ms, err = strconv.ParseInt(at.Value(), 10, 64); err != nil {
+			return java.Failf("Error occurred: Malformed time argument %s. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload, or a specified long format timestamp", at.Value())
 		}
 	}
 	var filter []partitionRule
-	if rules.has {
-		for _, w := range javaSplit(rules.value(), ",") {
+	if rules.Given {
+		for _, w := range java.Split(rules.Value(), ",") {
 			r, err := parsePartitionRule(w)
 			if err != nil {
 				return err
@@ -120,31 +121,31 @@ func runGetOffsets(ctx context.Context, e *Env, args []string) error {
 			filter = append(filter, r)
 		}
 	} else {
-		name := topic.value()
-		if !topic.has {
+		name := topic.Value()
+		if !topic.Given {
 			name = ".*"
 		}
 		re, err := topicFilter(name)
 		if err != nil {
-			return failf("Error occurred: %s", err)
+			return java.Failf("Error occurred: %s", err)
 		}
 		r := partitionRule{topic: re, upTo: math.MaxInt64}
-		if parts.value() != "" {
-			for _, w := range javaSplit(parts.value(), ",") {
+		if parts.Value() != "" {
+			for _, w := range java.Split(parts.Value(), ",") {
 				n, err := strconv.ParseInt(w, 10, 32)
 				if err != nil {
-					return failf("Error occurred: --partitions expects a comma separated list of numeric partition ids, but received: %s", parts.value())
+					return java.Failf("Error occurred: --partitions expects a comma separated list of numeric partition ids, but received: %s", parts.Value())
 				}
 				r.ids = append(r.ids, n)
 			}
 		}
 		filter = []partitionRule{r}
 	}
-	conf, err := loadProperties(config.value())
+	conf, err := loadProperties(config.Value())
 	if err != nil {
 		return err
 	}
-	conf["bootstrap.servers"], conf["client.id"] = server.value(), "GetOffsetShell"
+	conf["bootstrap.servers"], conf["client.id"] = server.Value(), "GetOffsetShell"
 	adm, cl, err := connectWith(e, conf)
 	if err != nil {
 		return err
@@ -152,17 +153,17 @@ func runGetOffsets(ctx context.Context, e *Env, args []string) error {
 	defer cl.Close()
 	topics, err := adm.ListTopicsWithInternal(ctx)
 	if err != nil {
-		return failf("Error occurred: %s", client.RequestError(err, "listTopics"))
+		return java.Failf("Error occurred: %s", client.RequestError(err, "listTopics"))
 	}
 	var list []client.TopicPartition
 	for _, d := range topics {
-		if noInternal.has && (d.IsInternal || isInternal(d.Topic)) {
+		if noInternal.Given && (d.IsInternal || isInternal(d.Topic)) {
 			continue
 		}
 		for _, r := range filter {
 			ids, err := r.of(d.Topic, d.Partitions.Numbers())
 			if err != nil {
-				return failf("Error occurred: %s", err)
+				return java.Failf("Error occurred: %s", err)
 			}
 			for _, p := range ids {
 				list = append(list, client.TopicPartition{Topic: d.Topic, Partition: p})
@@ -170,7 +171,7 @@ func runGetOffsets(ctx context.Context, e *Env, args []string) error {
 		}
 	}
 	if len(list) == 0 {
-		return failf("Error occurred: Could not match any topic-partitions with the specified filters")
+		return java.Failf("Error occurred: Could not match any topic-partitions with the specified filters")
 	}
 	slices.SortFunc(list, func(a, b client.TopicPartition) int { return strings.Compare(a.String(), b.String()) })
 	list = slices.Compact(list)
@@ -178,13 +179,13 @@ func runGetOffsets(ctx context.Context, e *Env, args []string) error {
 	found := map[client.TopicPartition]int64{}
 	for _, shard := range cl.RequestSharded(ctx, req) {
 		if shard.Err != nil {
-			return failf("Error occurred: %s", client.RequestError(shard.Err, "listOffsets"))
+			return java.Failf("Error occurred: %s", client.RequestError(shard.Err, "listOffsets"))
 		}
 		for _, rt := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
 			for _, p := range rt.Partitions {
 				tp := client.TopicPartition{Topic: rt.Topic, Partition: p.Partition}
 				if err := client.CodeError(p.ErrorCode, nil); err != nil {
-					e.warnf("Skip getting offsets for topic-partition %s due to error: %s", tp, exceptionText(err))
+					e.warnf("Skip getting offsets for topic-partition %s due to error: %s", tp, java.ExceptionText(err))
 				} else if p.Offset >= 0 {
 					found[tp] = p.Offset
 				}

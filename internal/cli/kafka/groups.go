@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -17,42 +18,42 @@ import (
 var groupTypes = map[string]string{"classic": "Classic", "consumer": "Consumer", "share": "Share", "streams": "Streams"}
 
 func runGroups(ctx context.Context, e *Env, args []string) error {
-	o := newOptions("Lists groups of all types.")
-	server := o.text("bootstrap-server", "server to connect to", "REQUIRED: host:port of a broker, or several with commas between.")
-	config := o.text("command-config", "command config property file", "File of client properties.")
-	list := o.flag("list", "List the groups.")
-	kind := o.text("group-type", "type", "Only groups of this type: classic, consumer, share or streams.")
-	protocol := o.text("protocol", "protocol", "Only groups of this protocol type.")
-	consumer := o.flag("consumer", "Only groups of consumers, whatever their type.")
-	share := o.flag("share", "Only share groups.")
-	streams := o.flag("streams", "Only streams groups.")
-	if err := o.start(e, args); err != nil {
+	o := java.NewOptions("Lists groups of all types.")
+	server := o.Text("bootstrap-server", "server to connect to", "REQUIRED: host:port of a broker, or several with commas between.")
+	config := o.Text("command-config", "command config property file", "File of client properties.")
+	list := o.Flag("list", "List the groups.")
+	kind := o.Text("group-type", "type", "Only groups of this type: classic, consumer, share or streams.")
+	protocol := o.Text("protocol", "protocol", "Only groups of this protocol type.")
+	consumer := o.Flag("consumer", "Only groups of consumers, whatever their type.")
+	share := o.Flag("share", "Only share groups.")
+	streams := o.Flag("streams", "Only streams groups.")
+	if err := o.Start(e.Out, args); err != nil {
 		return err
 	}
-	if err := o.required(server); err != nil {
+	if err := o.Require(server); err != nil {
 		return err
 	}
-	if !list.has {
-		return o.usage("Command must include exactly one action: --list.")
+	if !list.Given {
+		return o.Usage("Command must include exactly one action: --list.")
 	}
-	if _, known := groupTypes[strings.ToLower(kind.value())]; kind.has && !known {
-		return failf("--group-type must be a valid group type.")
+	if _, known := groupTypes[strings.ToLower(kind.Value())]; kind.Given && !known {
+		return java.Failf("--group-type must be a valid group type.")
 	}
-	filters := []*option{consumer, share, streams}
+	filters := []*java.Option{consumer, share, streams}
 	for i, f := range filters {
 		others := append(slices.Delete(slices.Clone(filters), i, i+1), kind, protocol)
-		if err := o.invalid(f, others...); err != nil {
+		if err := o.Exclude(f, others...); err != nil {
 			return err
 		}
 	}
-	if err := o.onlyOne(); err != nil {
-		return failf("%s", err)
+	if err := o.CheckRepeats(); err != nil {
+		return java.Failf("%s", err)
 	}
-	conf, err := loadProperties(config.value())
+	conf, err := loadProperties(config.Value())
 	if err != nil {
 		return err
 	}
-	conf["bootstrap.servers"] = server.value()
+	conf["bootstrap.servers"] = server.Value()
 	_, cl, err := connectWith(e, conf)
 	if err != nil {
 		e.println("Error while executing groups command : " + noAdminClient)
@@ -62,22 +63,22 @@ func runGroups(ctx context.Context, e *Env, args []string) error {
 	groups, err := listGroups(ctx, cl, nil, nil, func(g kmsg.ListGroupsResponseGroup) bool {
 		typed := func(name string) bool { return strings.EqualFold(g.GroupType, name) }
 		switch {
-		case kind.has:
-			return typed(kind.value()) && (!protocol.has || g.ProtocolType == protocol.value())
-		case protocol.has:
-			return g.ProtocolType == protocol.value()
-		case consumer.has:
+		case kind.Given:
+			return typed(kind.Value()) && (!protocol.Given || g.ProtocolType == protocol.Value())
+		case protocol.Given:
+			return g.ProtocolType == protocol.Value()
+		case consumer.Given:
 			return g.ProtocolType == "consumer" || g.ProtocolType == "" || typed("consumer")
-		case share.has:
+		case share.Given:
 			return typed("share")
-		case streams.has:
+		case streams.Given:
 			return typed("streams")
 		}
 		return true
 	})
 	if err != nil {
 		e.println("Error while executing groups command : " + err.Error())
-		return &exit{status: 1}
+		return &java.Exit{Status: 1}
 	}
 	width := 20
 	for _, g := range groups {
@@ -112,5 +113,5 @@ func listGroups(ctx context.Context, cl *kgo.Client, states, kinds []string, kee
 			}
 		}
 	}
-	return hashOrder(out, 16, func(g kmsg.ListGroupsResponseGroup) int32 { return stringHash(g.Group) }), nil
+	return java.HashOrder(out, 16, func(g kmsg.ListGroupsResponseGroup) int32 { return java.StringHash(g.Group) }), nil
 }

@@ -14,81 +14,82 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/client/reassign"
 )
 
 func runLeaderElection(ctx context.Context, e *Env, args []string) error {
-	o := newOptions("This tool attempts to elect a new leader for a set of topic partitions. The type of elections supported are preferred replicas and unclean replicas.")
-	server := o.text("bootstrap-server", "host:port", "REQUIRED: host:port of a broker, or several with commas between.")
-	oldConfig := o.text("admin.config", "config file", "(Deprecated) old name of --command-config.")
-	config := o.text("command-config", "Config file", "File of client properties.")
-	file := o.text("path-to-json-file", "Path to JSON file", "File that names partitions, as\n{\"partitions\":\n  [{\"topic\": \"foo\", \"partition\": 1},\n   {\"topic\": \"foobar\", \"partition\": 2}]}\nNot with --all-topic-partitions or --topic.")
-	topic := o.text("topic", "topic name", "The topic. Not with --path-to-json-file or --all-topic-partitions.")
-	index := o.integer("partition", "partition id", "The partition. REQUIRED with --topic.")
-	all := o.flag("all-topic-partitions", "Every partition that needs it. Not with --topic or --path-to-json-file.")
-	kind := o.text("election-type", "election type", "REQUIRED: preferred (where the leader is not the first replica) or unclean (where there is no leader: a replica that may lack records takes over).")
-	if err := o.parse(args); err != nil {
-		return failf("%s", err)
+	o := java.NewOptions("This tool attempts to elect a new leader for a set of topic partitions. The type of elections supported are preferred replicas and unclean replicas.")
+	server := o.Text("bootstrap-server", "host:port", "REQUIRED: host:port of a broker, or several with commas between.")
+	oldConfig := o.Text("admin.config", "config file", "(Deprecated) old name of --command-config.")
+	config := o.Text("command-config", "Config file", "File of client properties.")
+	file := o.Text("path-to-json-file", "Path to JSON file", "File that names partitions, as\n{\"partitions\":\n  [{\"topic\": \"foo\", \"partition\": 1},\n   {\"topic\": \"foobar\", \"partition\": 2}]}\nNot with --all-topic-partitions or --topic.")
+	topic := o.Text("topic", "topic name", "The topic. Not with --path-to-json-file or --all-topic-partitions.")
+	index := o.Integer("partition", "partition id", "The partition. REQUIRED with --topic.")
+	all := o.Flag("all-topic-partitions", "Every partition that needs it. Not with --topic or --path-to-json-file.")
+	kind := o.Text("election-type", "election type", "REQUIRED: preferred (where the leader is not the first replica) or unclean (where there is no leader: a replica that may lack records takes over).")
+	if err := o.Parse(args); err != nil {
+		return java.Failf("%s", err)
 	}
-	if kind.has && kindOfElection(kind.value()) < 0 {
-		return failf("Cannot parse argument '%s' of option election-type", kind.value())
+	if kind.Given && kindOfElection(kind.Value()) < 0 {
+		return java.Failf("Cannot parse argument '%s' of option election-type", kind.Value())
 	}
-	if err := o.maybeHelp(e); err != nil {
+	if err := o.MaybeHelp(e.Out); err != nil {
 		return err
 	}
-	if err := o.onlyOne(); err != nil {
-		return failf("%s", err)
+	if err := o.CheckRepeats(); err != nil {
+		return java.Failf("%s", err)
 	}
 	var missing []string
-	for _, s := range []*option{server, kind} {
-		if !s.has {
-			missing = append(missing, s.names[0])
+	for _, s := range []*java.Option{server, kind} {
+		if !s.Given {
+			missing = append(missing, s.Names[0])
 		}
 	}
 	if len(missing) > 0 {
-		return failf("Missing required option(s): %s", strings.Join(missing, ", "))
+		return java.Failf("Missing required option(s): %s", strings.Join(missing, ", "))
 	}
-	if err := o.invalid(oldConfig, config); err != nil {
+	if err := o.Exclude(oldConfig, config); err != nil {
 		return err
 	}
 	n := 0
-	for _, s := range []*option{topic, all, file} {
-		if s.has {
+	for _, s := range []*java.Option{topic, all, file} {
+		if s.Given {
 			n++
 		}
 	}
 	switch {
 	case n != 1:
-		return failf("One and only one of the following options is required: topic, all-topic-partitions, path-to-json-file")
-	case topic.has && !index.has:
-		return failf("Missing required option(s): partition")
-	case index.has && !topic.has:
-		return failf("Option partition is only allowed if topic is used")
+		return java.Failf("One and only one of the following options is required: topic, all-topic-partitions, path-to-json-file")
+	case topic.Given && !index.Given:
+		return java.Failf("Missing required option(s): partition")
+	case index.Given && !topic.Given:
+		return java.Failf("Option partition is only allowed if topic is used")
 	}
 	var list []client.TopicPartition // none: all
-	if file.has {
-		raw, err := readInput(file.value())
+	if file.Given {
+		raw, err := readInput(file.Value())
 		if err != nil {
-			return failf("%s", err)
+			return java.Failf("%s", err)
 		}
 		if list, err = parseElections(raw); err != nil {
-			return failf("%s", err)
+			return java.Failf("%s", err)
 		}
 	}
-	if topic.has {
-		list = []client.TopicPartition{{Topic: topic.value(), Partition: int32(index.int())}}
+	if topic.Given {
+		list = []client.TopicPartition{{Topic: topic.Value(), Partition: int32(index.Int())}}
 	}
-	path := config.value()
-	if oldConfig.has {
+	path := config.Value()
+	if oldConfig.Given {
 		e.println("Option --admin.config has been deprecated and will be removed in a future version. Use --command-config instead.")
-		path = oldConfig.value()
+		path = oldConfig.Value()
 	}
 	conf, err := loadProperties(path)
 	if err != nil {
 		return err
 	}
-	conf["bootstrap.servers"] = server.value()
+	conf["bootstrap.servers"] = server.Value()
 	if conf["default.api.timeout.ms"] == "" {
 		conf["default.api.timeout.ms"] = "30000"
 	}
@@ -108,8 +109,8 @@ func runLeaderElection(ctx context.Context, e *Env, args []string) error {
 	defer cancel()
 
 	req := kmsg.NewPtrElectLeadersRequest()
-	req.ElectionType, req.TimeoutMillis = kindOfElection(kind.value()), int32(min(patience/2, time.Minute)/time.Millisecond)
-	if !all.has {
+	req.ElectionType, req.TimeoutMillis = kindOfElection(kind.Value()), int32(min(patience/2, time.Minute)/time.Millisecond)
+	if !all.Given {
 		req.Topics = []kmsg.ElectLeadersRequestTopic{}
 	}
 	for _, tp := range list {
@@ -131,12 +132,12 @@ func runLeaderElection(ctx context.Context, e *Env, args []string) error {
 		case strings.HasPrefix(err.Error(), "Timed out"), errors.Is(err, kerr.RequestTimedOut):
 			err = errors.New("Timeout waiting for election results")
 		default:
-			return failf("java.util.concurrent.ExecutionException: %s", exceptionText(err))
+			return java.Failf("java.util.concurrent.ExecutionException: %s", java.ExceptionText(err))
 		}
 		e.println(err.Error())
-		return failf("%s", err)
+		return java.Failf("%s", err)
 	}
-	return printElections(e, strings.ToUpper(kind.value()), resp)
+	return printElections(e, strings.ToUpper(kind.Value()), resp)
 }
 
 // kindOfElection is Kafka's number for a kind, -1 when it is none.
@@ -167,7 +168,7 @@ func printElections(e *Env, kind string, resp *kmsg.ElectLeadersResponse) error 
 		}
 	}
 	order := func(list []client.TopicPartition) []client.TopicPartition {
-		return hashOrder(list, 16, func(tp client.TopicPartition) int32 { return partitionHash(tp.Topic, tp.Partition) })
+		return java.PartitionOrder(list)
 	}
 	join := func(list []client.TopicPartition) string {
 		words := []string{}
@@ -186,9 +187,9 @@ func printElections(e *Env, kind string, resp *kmsg.ElectLeadersResponse) error 
 		return nil
 	}
 	for _, tp := range order(failed) {
-		e.printf("Error completing leader election (%s) for partition: %s: %s\n", kind, tp, exceptionText(why[tp]))
+		e.printf("Error completing leader election (%s) for partition: %s: %s\n", kind, tp, java.ExceptionText(why[tp]))
 	}
-	return failf("%d replica(s) could not be elected", len(failed))
+	return java.Failf("%d replica(s) could not be elected", len(failed))
 }
 
 // parseElections reads --path-to-json-file.
@@ -216,7 +217,7 @@ func parseElections(raw []byte) ([]client.TopicPartition, error) {
 		out = append(out, client.TopicPartition{Topic: *p.Topic, Partition: *p.Partition})
 	}
 	if twice := reassign.Duplicates(out); len(twice) > 0 {
-		return nil, fmt.Errorf("Replica election data contains duplicate partitions: %s", javaList(twice))
+		return nil, fmt.Errorf("Replica election data contains duplicate partitions: %s", java.List(twice))
 	}
 	return out, nil
 }

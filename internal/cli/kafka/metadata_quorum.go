@@ -18,38 +18,39 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/node"
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
-func metadataQuorumArguments() *arguments {
-	a := newArguments("kafka-metadata-quorum", "Shows and changes the quorum of controllers.")
-	a.exclusiveNeeded(
-		a.store("--bootstrap-server").about("Brokers to ask: host:port with commas between."),
-		a.store("--bootstrap-controller").about("Controllers to ask: host:port with commas between."),
+func metadataQuorumArguments() *java.Arguments {
+	a := java.NewArguments("kafka-metadata-quorum", "Shows and changes the quorum of controllers.")
+	a.RequireOneOf(
+		a.Store("--bootstrap-server").Help("Brokers to ask: host:port with commas between."),
+		a.Store("--bootstrap-controller").Help("Controllers to ask: host:port with commas between."),
 	)
-	a.store("--command-config").about("File of client properties; for add-controller the controller's server.properties too.")
-	d := a.sub("describe", "Show the quorum.")
-	d.toggle("--status").about("A summary.")
-	d.toggle("--replication").about("How far each copy of the metadata log is.")
-	d.toggle("--human-readable").about("Say how long ago, in the place of times.")
-	a.sub("add-controller", "Let the controller that --command-config describes vote.").
-		toggle("--dry-run").about("Only print what would be done.")
-	r := a.sub("remove-controller", "Let a controller vote no more.")
-	r.store("--controller-id", "-i").number().need().about("The controller's node id.")
-	r.store("--controller-directory-id", "-d").need().about("The id of its metadata log directory.")
-	r.toggle("--dry-run").about("Only print what would be done.")
-	r.toggle("--unregister").about("Forget the controller as well, once it votes no more.")
+	a.Store("--command-config").Help("File of client properties; for add-controller the controller's server.properties too.")
+	d := a.Sub("describe", "Show the quorum.")
+	d.Toggle("--status").Help("A summary.")
+	d.Toggle("--replication").Help("How far each copy of the metadata log is.")
+	d.Toggle("--human-readable").Help("Say how long ago, in the place of times.")
+	a.Sub("add-controller", "Let the controller that --command-config describes vote.").
+		Toggle("--dry-run").Help("Only print what would be done.")
+	r := a.Sub("remove-controller", "Let a controller vote no more.")
+	r.Store("--controller-id", "-i").Integer().Required().Help("The controller's node id.")
+	r.Store("--controller-directory-id", "-d").Required().Help("The id of its metadata log directory.")
+	r.Toggle("--dry-run").Help("Only print what would be done.")
+	r.Toggle("--unregister").Help("Forget the controller as well, once it votes no more.")
 	return a
 }
 
 func runMetadataQuorum(ctx context.Context, e *Env, args []string) error {
-	ns, err := metadataQuorumArguments().parse(e, args)
+	ns, err := metadataQuorumArguments().Parse(e.Out, args)
 	if err != nil {
 		return err
 	}
-	file := ns.get("command_config")
+	file := ns.Get("command_config")
 	if file != "" && existing(file) == "" {
-		return failf("Properties file %s does not exist.", file)
+		return java.Failf("Properties file %s does not exist.", file)
 	}
 	conf, err := loadProperties(file)
 	if err != nil {
@@ -60,34 +61,34 @@ func runMetadataQuorum(ctx context.Context, e *Env, args []string) error {
 		return err
 	}
 	defer a.cl.Close()
-	switch ns.get("command") {
+	switch ns.Get("command") {
 	case "describe":
 		return describeQuorumCommand(ctx, e, a, ns)
 	case "add-controller":
 		if file == "" {
-			return failf("You must supply the configuration file of the controller you are adding when using add-controller.")
+			return java.Failf("You must supply the configuration file of the controller you are adding when using add-controller.")
 		}
 		return addController(ctx, e, a, ns, conf)
 	}
 	return removeController(ctx, e, a, ns)
 }
 
-func describeQuorumCommand(ctx context.Context, e *Env, a clusterClient, ns *namespace) error {
-	status, replication := ns.on("status"), ns.on("replication")
+func describeQuorumCommand(ctx context.Context, e *Env, a clusterClient, ns *java.Namespace) error {
+	status, replication := ns.On("status"), ns.On("replication")
 	switch {
 	case status && replication:
-		return failf("Only one of --status or --replication should be specified with describe sub-command")
+		return java.Failf("Only one of --status or --replication should be specified with describe sub-command")
 	case !status && !replication:
-		return failf("One of --status or --replication must be specified with describe sub-command")
-	case status && ns.on("human_readable"):
-		return failf("The option --human-readable is only supported along with --replication")
+		return java.Failf("One of --status or --replication must be specified with describe sub-command")
+	case status && ns.On("human_readable"):
+		return java.Failf("The option --human-readable is only supported along with --replication")
 	}
 	q, err := askQuorum(ctx, a)
 	if err != nil {
-		return failf("%s", exceptionText(client.RequestError(err, "describeMetadataQuorum")))
+		return java.Failf("%s", java.ExceptionText(client.RequestError(err, "describeMetadataQuorum")))
 	}
 	if replication {
-		return q.printReplication(e, ns.on("human_readable"))
+		return q.printReplication(e, ns.On("human_readable"))
 	}
 	req := kmsg.NewPtrDescribeClusterRequest()
 	if a.direct != nil {
@@ -95,7 +96,7 @@ func describeQuorumCommand(ctx context.Context, e *Env, a clusterClient, ns *nam
 	}
 	resp, err := a.request(ctx, req)
 	if err != nil {
-		return failf("%s", exceptionText(client.RequestError(err, "describeCluster")))
+		return java.Failf("%s", java.ExceptionText(client.RequestError(err, "describeCluster")))
 	}
 	return q.printStatus(e, resp.(*kmsg.DescribeClusterResponse).ClusterID)
 }
@@ -148,7 +149,7 @@ func (q *quorumInfo) members(rs []kmsg.DescribeQuorumResponseTopicPartitionRepli
 	for _, r := range rs {
 		text := fmt.Sprintf(`{"id": %d`, r.ReplicaID)
 		if r.ReplicaDirectoryID != [16]byte{} {
-			text += fmt.Sprintf(`, "directoryId": "%s"`, uuidText(r.ReplicaDirectoryID))
+			text += fmt.Sprintf(`, "directoryId": "%s"`, java.UUIDText(r.ReplicaDirectoryID))
 		}
 		var ends []string
 		for _, n := range q.nodes {
@@ -183,7 +184,7 @@ func (q *quorumInfo) printReplication(e *Env, human bool) error {
 		for _, r := range rs {
 			if which(r.ReplicaID) {
 				rows = append(rows, []string{
-					strconv.Itoa(int(r.ReplicaID)), uuidText(r.ReplicaDirectoryID), strconv.FormatInt(r.LogEndOffset, 10),
+					strconv.Itoa(int(r.ReplicaID)), java.UUIDText(r.ReplicaDirectoryID), strconv.FormatInt(r.LogEndOffset, 10),
 					strconv.FormatInt(q.leader.LogEndOffset-r.LogEndOffset, 10), when(r.LastFetchTimestamp), when(r.LastCaughtUpTimestamp), status,
 				})
 			}
@@ -210,9 +211,9 @@ func (q *quorumInfo) printReplication(e *Env, human bool) error {
 }
 
 // addController lets the controller of a server.properties file vote.
-func addController(ctx context.Context, e *Env, a clusterClient, ns *namespace, conf client.Properties) error {
+func addController(ctx context.Context, e *Env, a clusterClient, ns *java.Namespace, conf client.Properties) error {
 	notOne := func(what string) error {
-		return failf("%s configuration file. Is this a valid controller configuration file?", what)
+		return java.Failf("%s configuration file. Is this a valid controller configuration file?", what)
 	}
 	text, ok := conf["node.id"]
 	if !ok {
@@ -221,7 +222,7 @@ func addController(ctx context.Context, e *Env, a clusterClient, ns *namespace, 
 	id, err := strconv.ParseInt(strings.TrimSpace(text), 10, 32)
 	switch {
 	case err != nil:
-		return failf("For input string: \"%s\"", text)
+		return java.Failf("For input string: \"%s\"", text)
 	case id < 0:
 		return notOne("node.id was negative in")
 	case !strings.Contains(conf["process.roles"], "controller"):
@@ -229,7 +230,7 @@ func addController(ctx context.Context, e *Env, a clusterClient, ns *namespace, 
 	}
 	_, metadata := conf["metadata.log.dir"]
 	if _, dirs := conf["log.dirs"]; !metadata && !dirs {
-		return failf("Neither metadata.log.dir nor log.dirs were found. Is this a valid controller configuration file?")
+		return java.Failf("Neither metadata.log.dir nor log.dirs were found. Is this a valid controller configuration file?")
 	}
 	controller, err := readNodeConf(conf)
 	if err != nil {
@@ -244,7 +245,7 @@ func addController(ctx context.Context, e *Env, a clusterClient, ns *namespace, 
 		return err
 	}
 	done := "DRY RUN of adding"
-	if !ns.on("dry_run") {
+	if !ns.On("dry_run") {
 		done = "Added"
 		req := kmsg.NewPtrAddRaftVoterRequest()
 		req.VoterID, req.VoterDirectoryID = int32(id), dir
@@ -259,14 +260,14 @@ func addController(ctx context.Context, e *Env, a clusterClient, ns *namespace, 
 			err = client.WithMessage(kerr.ErrorForCode(resp.ErrorCode), resp.ErrorMessage)
 		}
 		if err != nil {
-			return failf("%s", exceptionText(client.RequestError(err, "addRaftVoter")))
+			return java.Failf("%s", java.ExceptionText(client.RequestError(err, "addRaftVoter")))
 		}
 	}
 	var words []string
 	for _, x := range ends {
 		words = append(words, endpointText(x.Listener, x.Host, x.Port))
 	}
-	e.printf("%s controller %d with directory id %s and endpoints: %s\n", done, id, uuidText(dir), strings.Join(words, ", "))
+	e.printf("%s controller %d with directory id %s and endpoints: %s\n", done, id, java.UUIDText(dir), strings.Join(words, ", "))
 	return nil
 }
 
@@ -274,7 +275,7 @@ func addController(ctx context.Context, e *Env, a clusterClient, ns *namespace, 
 func directoryOf(dir string) (id [16]byte, err error) {
 	path := filepath.Join(dir, metaFile)
 	if _, err := os.Stat(path); err != nil {
-		return id, failf("Unable to read meta.properties from %s", dir)
+		return id, java.Failf("Unable to read meta.properties from %s", dir)
 	}
 	p, err := loadProperties(path)
 	if err != nil {
@@ -282,7 +283,7 @@ func directoryOf(dir string) (id [16]byte, err error) {
 	}
 	text, ok := p["directory.id"]
 	if !ok {
-		return id, failf("No directory id found in %s", dir)
+		return id, java.Failf("No directory id found in %s", dir)
 	}
 	// A controller that lost its metadata log votes under an id of its own.
 	voter, err := loadProperties(existing(filepath.Join(dir, node.VoterIDFile)))
@@ -292,8 +293,8 @@ func directoryOf(dir string) (id [16]byte, err error) {
 	if voter["directory.id"] == text {
 		text = voter["voter.id"]
 	}
-	if id, err = parseUUID(text); err != nil {
-		return id, failf("%s: %s", path, err)
+	if id, err = java.ParseUUID(text); err != nil {
+		return id, java.Failf("%s: %s", path, err)
 	}
 	return id, nil
 }
@@ -312,10 +313,10 @@ func (n nodeConf) controllerListeners() (out []meta.Endpoint, err error) {
 		n.controllers = []string{name}
 		v, err := n.asVoter([16]byte{})
 		if err != nil {
-			return nil, failf("%s", err)
+			return nil, java.Failf("%s", err)
 		}
 		if len(v.Endpoints) == 0 {
-			return nil, failf("Cannot find information about controller listener name: %s", strings.ToUpper(name))
+			return nil, java.Failf("Cannot find information about controller listener name: %s", strings.ToUpper(name))
 		}
 		out = append(out, v.Endpoints...)
 	}

@@ -10,33 +10,35 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/admin"
 )
 
 // removeController takes a controller's vote away and, with --unregister, has the
 // cluster forget it.
-func removeController(ctx context.Context, e *Env, a clusterClient, ns *namespace) error {
-	id := ns.int("controller_id")
+func removeController(ctx context.Context, e *Env, a clusterClient, ns *java.Namespace) error {
+	id := ns.Int("controller_id")
 	if id < 0 {
-		return failf("Invalid negative --controller-id: %d", id)
+		return java.Failf("Invalid negative --controller-id: %d", id)
 	}
-	dir, err := parseUUID(ns.get("controller_directory_id"))
+	dir, err := java.ParseUUID(ns.Get("controller_directory_id"))
 	if err != nil {
-		return failf("Failed to parse --controller-directory-id: %s", err)
+		return java.Failf("Failed to parse --controller-directory-id: %s", err)
 	}
-	dry, unregister := ns.on("dry_run"), ns.on("unregister")
+	dry, unregister := ns.On("dry_run"), ns.On("unregister")
 	done := "DRY RUN of removing"
 	if !dry {
 		done = "Removed"
 		err := removeVoter(ctx, a, int32(id), dir)
-		if unregister && err != nil && (isUnsupported(err) || errors.Is(err, kerr.VoterNotFound)) {
-			return failf("Failed to remove KRaft voter %d: %s. %s", id, client.ErrorText(err), unregisterHint(id))
+		if unregister && err != nil && (admin.IsUnsupported(err) || errors.Is(err, kerr.VoterNotFound)) {
+			return java.Failf("Failed to remove KRaft voter %d: %s. %s", id, client.ErrorText(err), unregisterHint(id))
 		}
 		if err != nil {
-			return failf("%s", exceptionText(client.RequestError(err, "removeRaftVoter")))
+			return java.Failf("%s", java.ExceptionText(client.RequestError(err, "removeRaftVoter")))
 		}
 	}
-	e.printf("%s KRaft controller %d with directory id %s\n", done, id, uuidText(dir))
+	e.printf("%s KRaft controller %d with directory id %s\n", done, id, java.UUIDText(dir))
 	if !unregister {
 		return nil
 	}
@@ -44,7 +46,7 @@ func removeController(ctx context.Context, e *Env, a clusterClient, ns *namespac
 	if !dry {
 		done = "Unregistered"
 		if err := unregisterController(ctx, a, int32(id)); err != nil {
-			return failf("Failed to unregister controller %d: %s. %s", id, client.ErrorText(err), unregisterHint(id))
+			return java.Failf("Failed to unregister controller %d: %s. %s", id, client.ErrorText(err), unregisterHint(id))
 		}
 	}
 	e.printf("%s KRaft controller %d\n", done, id)

@@ -18,33 +18,34 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
-func producerPerfArguments() *arguments {
-	a := newArguments("kafka-producer-perf-test", "Measures how fast records are produced.")
-	a.store("--bootstrap-server").as("bootstrapServer").about("Brokers: host:port with commas between; wins over bootstrap.servers given elsewhere.")
-	a.store("--topic").need().about("The topic to produce to.")
-	a.store("--num-records").as("numRecords").number().need().about("How many records.")
-	a.exclusiveNeeded(
-		a.store("--record-size").as("recordSize").number().about("Bytes of each record's value."),
-		a.store("--payload-file").as("payloadFile").about("File of values, of which one is picked at random for each record."),
-		a.toggle("--payload-monotonic").as("payloadMonotonic").about("Values count up from 0."),
+func producerPerfArguments() *java.Arguments {
+	a := java.NewArguments("kafka-producer-perf-test", "Measures how fast records are produced.")
+	a.Store("--bootstrap-server").Dest("bootstrapServer").Help("Brokers: host:port with commas between; wins over bootstrap.servers given elsewhere.")
+	a.Store("--topic").Required().Help("The topic to produce to.")
+	a.Store("--num-records").Dest("numRecords").Integer().Required().Help("How many records.")
+	a.RequireOneOf(
+		a.Store("--record-size").Dest("recordSize").Integer().Help("Bytes of each record's value."),
+		a.Store("--payload-file").Dest("payloadFile").Help("File of values, of which one is picked at random for each record."),
+		a.Toggle("--payload-monotonic").Dest("payloadMonotonic").Help("Values count up from 0."),
 	)
-	a.store("--payload-delimiter").as("payloadDelimiter").def(`\n`).about("What stands between values in the file.")
-	a.store("--throughput").real().need().about("Records a second; -1 for as many as go.")
-	a.store("--producer-props").as("producerConfig").words().about("(Deprecated) old name of --command-property.")
-	a.store("--command-property").as("commandProperties").words().about("Producer configurations, as name=value.")
-	a.store("--producer.config").as("producerConfigFile").about("(Deprecated) old name of --command-config.")
-	a.store("--command-config").as("commandConfigFile").about("File of producer configurations.")
-	a.toggle("--print-metrics").as("printMetrics").about("Print what the client counted at the end.")
-	a.store("--transactional-id").as("transactionalId").about("Produce in transactions under this id.")
-	a.store("--transaction-duration-ms").as("transactionDurationMs").number().about("How long each transaction lasts; 3000 when an id is given.")
-	a.store("--warmup-records").as("warmupRecords").number().def("0").about("Leave the first so many records out of a second summary.")
-	a.store("--reporting-interval").as("reportingInterval").number().def("5000").about("Milliseconds between lines of progress.")
-	a.store("--record-key-range").as("recordKeyRange").number().about("How many different keys --key-distribution gives: 0, 1, 2 and so on.")
-	a.store("--key-distribution").as("keyDistribution").oneOf("none", "range", "random").def("none").about("The records' keys: none, range (one after the other) or random.")
-	a.store("--random-seed").as("randomSeed").long().def("0").about("Seed of random keys and values; runs with the same seed send the same.")
+	a.Store("--payload-delimiter").Dest("payloadDelimiter").Default(`\n`).Help("What stands between values in the file.")
+	a.Store("--throughput").Double().Required().Help("Records a second; -1 for as many as go.")
+	a.Store("--producer-props").Dest("producerConfig").Words().Help("(Deprecated) old name of --command-property.")
+	a.Store("--command-property").Dest("commandProperties").Words().Help("Producer configurations, as name=value.")
+	a.Store("--producer.config").Dest("producerConfigFile").Help("(Deprecated) old name of --command-config.")
+	a.Store("--command-config").Dest("commandConfigFile").Help("File of producer configurations.")
+	a.Toggle("--print-metrics").Dest("printMetrics").Help("Print what the client counted at the end.")
+	a.Store("--transactional-id").Dest("transactionalId").Help("Produce in transactions under this id.")
+	a.Store("--transaction-duration-ms").Dest("transactionDurationMs").Integer().Help("How long each transaction lasts; 3000 when an id is given.")
+	a.Store("--warmup-records").Dest("warmupRecords").Integer().Default("0").Help("Leave the first so many records out of a second summary.")
+	a.Store("--reporting-interval").Dest("reportingInterval").Integer().Default("5000").Help("Milliseconds between lines of progress.")
+	a.Store("--record-key-range").Dest("recordKeyRange").Integer().Help("How many different keys --key-distribution gives: 0, 1, 2 and so on.")
+	a.Store("--key-distribution").Dest("keyDistribution").OneOf("none", "range", "random").Default("none").Help("The records' keys: none, range (one after the other) or random.")
+	a.Store("--random-seed").Dest("randomSeed").Long().Default("0").Help("Seed of random keys and values; runs with the same seed send the same.")
 	return a
 }
 
@@ -60,30 +61,30 @@ func perfDefaults(p client.Properties) {
 
 func runProducerPerf(ctx context.Context, e *Env, args []string) error {
 	a := producerPerfArguments()
-	ns, err := parseEmptyIsHelp(a, e, args)
+	ns, err := a.ParseEmptyIsHelp(e.Out, args)
 	if err != nil {
 		return err
 	}
-	total, warmup, every := ns.int("numRecords"), max(ns.int("warmupRecords"), 0), ns.int("reportingInterval")
-	size := ns.int("recordSize")
-	txnTime := ns.int("transactionDurationMs")
+	total, warmup, every := ns.Int("numRecords"), max(ns.Int("warmupRecords"), 0), ns.Int("reportingInterval")
+	size := ns.Int("recordSize")
+	txnTime := ns.Int("transactionDurationMs")
 	switch {
 	case total <= 0:
-		return a.errorf("--num-records should be greater than zero.")
+		return a.Errorf("--num-records should be greater than zero.")
 	case warmup >= total:
-		return a.errorf("The value for --warmup-records must be strictly fewer than the number of records in the test, --num-records.")
-	case ns.has("recordSize") && size <= 0:
-		return a.errorf("--record-size should be greater than zero.")
-	case !ns.has("bootstrapServer") && !ns.has("commandProperties") && !ns.has("producerConfig") && !ns.has("producerConfigFile") && !ns.has("commandConfigFile"):
-		return a.errorf("At least one of --bootstrap-server, --command-property, --producer-props, --producer.config or --command-config must be specified.")
-	case ns.has("commandProperties") && ns.has("producerConfig"):
-		return a.errorf("--command-property and --producer-props cannot be specified together.")
-	case ns.has("commandConfigFile") && ns.has("producerConfigFile"):
-		return a.errorf("--command-config and --producer.config cannot be specified together.")
-	case ns.has("transactionDurationMs") && txnTime <= 0:
-		return a.errorf("--transaction-duration-ms should be greater than zero.")
+		return a.Errorf("The value for --warmup-records must be strictly fewer than the number of records in the test, --num-records.")
+	case ns.Has("recordSize") && size <= 0:
+		return a.Errorf("--record-size should be greater than zero.")
+	case !ns.Has("bootstrapServer") && !ns.Has("commandProperties") && !ns.Has("producerConfig") && !ns.Has("producerConfigFile") && !ns.Has("commandConfigFile"):
+		return a.Errorf("At least one of --bootstrap-server, --command-property, --producer-props, --producer.config or --command-config must be specified.")
+	case ns.Has("commandProperties") && ns.Has("producerConfig"):
+		return a.Errorf("--command-property and --producer-props cannot be specified together.")
+	case ns.Has("commandConfigFile") && ns.Has("producerConfigFile"):
+		return a.Errorf("--command-config and --producer.config cannot be specified together.")
+	case ns.Has("transactionDurationMs") && txnTime <= 0:
+		return a.Errorf("--transaction-duration-ms should be greater than zero.")
 	case every <= 0:
-		return a.errorf("--reporting-interval should be greater than zero.")
+		return a.Errorf("--reporting-interval should be greater than zero.")
 	}
 	keyOf, err := recordKeys(a, ns)
 	if err != nil {
@@ -93,14 +94,14 @@ func runProducerPerf(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return err
 	}
-	list, file := ns.list("commandProperties"), ns.get("commandConfigFile")
-	if ns.has("producerConfig") {
+	list, file := ns.List("commandProperties"), ns.Get("commandConfigFile")
+	if ns.Has("producerConfig") {
 		e.println("Option --producer-props has been deprecated and will be removed in a future version. Use --command-property instead.")
-		list = ns.list("producerConfig")
+		list = ns.List("producerConfig")
 	}
-	if ns.has("producerConfigFile") {
+	if ns.Has("producerConfigFile") {
 		e.println("Option --producer.config has been deprecated and will be removed in a future version. Use --command-config instead.")
-		file = ns.get("producerConfigFile")
+		file = ns.Get("producerConfigFile")
 	}
 	p, err := loadProperties(file)
 	if err != nil {
@@ -109,24 +110,24 @@ func runProducerPerf(ctx context.Context, e *Env, args []string) error {
 	for _, kv := range list {
 		k, v, ok := strings.Cut(kv, "=")
 		if !ok || v == "" || strings.Contains(v, "=") {
-			return failf("Invalid property: %s", kv)
+			return java.Failf("Invalid property: %s", kv)
 		}
 		p[k] = v
 	}
-	if ns.has("bootstrapServer") {
-		p["bootstrap.servers"] = ns.get("bootstrapServer")
+	if ns.Has("bootstrapServer") {
+		p["bootstrap.servers"] = ns.Get("bootstrapServer")
 	}
 	if p["client.id"] == "" {
 		p["client.id"] = "perf-producer-client"
 	}
-	inTxn := ns.has("transactionDurationMs") || ns.has("transactionalId") || p["transactional.id"] != ""
+	inTxn := ns.Has("transactionDurationMs") || ns.Has("transactionalId") || p["transactional.id"] != ""
 	if inTxn {
-		if ns.has("transactionalId") {
-			p["transactional.id"] = ns.get("transactionalId")
+		if ns.Has("transactionalId") {
+			p["transactional.id"] = ns.Get("transactionalId")
 		} else if p["transactional.id"] == "" {
-			p["transactional.id"] = "performance-producer-" + uuidText(randomUUID())
+			p["transactional.id"] = "performance-producer-" + java.UUIDText(java.RandomUUID())
 		}
-		if !ns.has("transactionDurationMs") {
+		if !ns.Has("transactionDurationMs") {
 			txnTime = 3000
 		}
 	}
@@ -143,20 +144,20 @@ func runProducerPerf(ctx context.Context, e *Env, args []string) error {
 	}
 	cl, err := kgo.NewClient(opts...)
 	if err != nil {
-		return failf("%s", err)
+		return java.Failf("%s", err)
 	}
 	defer cl.Close()
 	if err := client.AwaitBroker(ctx, cl, time.Duration(max(p.ProducerNumber("max.block.ms"), 1))*time.Millisecond); err != nil {
-		return failf("%s", exceptionText(client.RequestError(err, "send")))
+		return java.Failf("%s", java.ExceptionText(client.RequestError(err, "send")))
 	}
 	if warmup > 0 {
 		e.printf("Warmup first %d records. Steady state results will print after the complete test summary.\n", warmup)
 	}
 	stats := newPerfStats(e, total, every, false)
 	var steady *perfStats
-	throughput, _ := strconv.ParseFloat(ns.get("throughput"), 64)
+	throughput, _ := strconv.ParseFloat(ns.Get("throughput"), 64)
 	speed := rateLimiter{throughput, time.Now()}
-	random := rand.New(rand.NewPCG(uint64(ns.int("randomSeed")), 0))
+	random := rand.New(rand.NewPCG(uint64(ns.Int("randomSeed")), 0))
 	end := context.WithoutCancel(ctx) // what was sent counts, also after a signal
 	limit := int(p.ProducerNumber("max.request.size"))
 	var inTxnNow bool
@@ -173,14 +174,14 @@ func runProducerPerf(ctx context.Context, e *Env, args []string) error {
 		switch {
 		case len(payloads) > 0:
 			value = payloads[random.IntN(len(payloads))]
-		case ns.on("payloadMonotonic"):
+		case ns.On("payloadMonotonic"):
 			value = strconv.AppendInt(nil, i, 10)
 		default:
 			value = randomLetters(random, int(size))
 		}
 		if inTxn && !inTxnNow {
 			if err := cl.BeginTransaction(); err != nil {
-				return failf("%s", err)
+				return java.Failf("%s", err)
 			}
 			inTxnNow, txnStart = true, time.Now()
 		}
@@ -191,10 +192,10 @@ func runProducerPerf(ctx context.Context, e *Env, args []string) error {
 			steady = s
 		}
 		also := steady
-		rec := &kgo.Record{Topic: ns.get("topic"), Key: key, Value: value}
+		rec := &kgo.Record{Topic: ns.Get("topic"), Key: key, Value: value}
 		done := func(r *kgo.Record, err error) {
 			if err != nil && ctx.Err() == nil { // a signal drops what was not sent
-				e.warnf("%s", exceptionText(client.RequestError(err, "send")))
+				e.warnf("%s", java.ExceptionText(client.RequestError(err, "send")))
 			}
 			if err != nil {
 				return
@@ -212,7 +213,7 @@ func runProducerPerf(ctx context.Context, e *Env, args []string) error {
 		}
 		if inTxn && sent.Sub(txnStart) >= time.Duration(txnTime)*time.Millisecond {
 			if err := commit(); err != nil {
-				return failf("%s", err)
+				return java.Failf("%s", err)
 			}
 		}
 		speed.wait(ctx, i+1)
@@ -226,31 +227,31 @@ func runProducerPerf(ctx context.Context, e *Env, args []string) error {
 	if steady != nil {
 		steady.total()
 	}
-	if ns.on("printMetrics") {
+	if ns.On("printMetrics") {
 		printClientMetrics(e, map[string]string{
 			"producer-metrics:record-send-total:{client-id=" + p["client.id"] + "}": fmt.Sprintf("%.3f", float64(stats.count)),
 			"producer-metrics:record-byte-total:{client-id=" + p["client.id"] + "}": fmt.Sprintf("%.3f", float64(stats.bytes)),
 		})
 	}
 	if err != nil {
-		return failf("%s", err)
+		return java.Failf("%s", err)
 	}
 	if stats.count < total {
-		return &exit{partly: true}
+		return &java.Exit{Partly: true}
 	}
 	return nil
 }
 
 // recordKeys makes the key of each record, by its number.
-func recordKeys(a *arguments, ns *namespace) (func(i int64, r *rand.Rand) []byte, error) {
-	n, how := ns.int("recordKeyRange"), ns.get("keyDistribution")
+func recordKeys(a *java.Arguments, ns *java.Namespace) (func(i int64, r *rand.Rand) []byte, error) {
+	n, how := ns.Int("recordKeyRange"), ns.Get("keyDistribution")
 	switch {
-	case ns.has("recordKeyRange") && n <= 0:
-		return nil, a.errorf("--record-key-range should be greater than zero.")
-	case how != "none" && !ns.has("recordKeyRange"):
-		return nil, a.errorf("--record-key-range is required when --key-distribution is 'range' or 'random'.")
-	case how == "none" && ns.has("recordKeyRange"):
-		return nil, a.errorf("--key-distribution must be 'range' or 'random' when --record-key-range is specified.")
+	case ns.Has("recordKeyRange") && n <= 0:
+		return nil, a.Errorf("--record-key-range should be greater than zero.")
+	case how != "none" && !ns.Has("recordKeyRange"):
+		return nil, a.Errorf("--record-key-range is required when --key-distribution is 'range' or 'random'.")
+	case how == "none" && ns.Has("recordKeyRange"):
+		return nil, a.Errorf("--key-distribution must be 'range' or 'random' when --record-key-range is specified.")
 	case how == "range":
 		return func(i int64, _ *rand.Rand) []byte { return strconv.AppendInt(nil, i%n, 10) }, nil
 	case how == "random":
@@ -272,21 +273,21 @@ func randomLetters(r *rand.Rand, n int) []byte {
 	return b
 }
 
-func readPayloads(e *Env, ns *namespace) ([][]byte, error) {
-	path := ns.get("payloadFile")
+func readPayloads(e *Env, ns *java.Namespace) ([][]byte, error) {
+	path := ns.Get("payloadFile")
 	if path == "" {
 		return nil, nil
 	}
 	abs, err := filepath.Abs(path)
 	if err != nil {
-		return nil, failf("%s", err)
+		return nil, java.Failf("%s", err)
 	}
 	e.println("Reading payloads from: " + abs)
 	raw, err := os.ReadFile(path)
 	if err != nil || len(raw) == 0 {
-		return nil, failf("File does not exist or empty file provided.")
+		return nil, java.Failf("File does not exist or empty file provided.")
 	}
-	sep := strings.ReplaceAll(ns.get("payloadDelimiter"), `\n`, "\n")
+	sep := strings.ReplaceAll(ns.Get("payloadDelimiter"), `\n`, "\n")
 	list := bytes.Split(raw, []byte(sep))
 	if len(list[len(list)-1]) == 0 {
 		list = list[:len(list)-1]

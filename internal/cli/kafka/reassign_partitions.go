@@ -12,62 +12,63 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/client/reassign"
 )
 
 // reassignTool is kafka-reassign-partitions.
 type reassignTool struct {
-	o   *options
+	o   *java.Options
 	env *Env
 	adm *kadm.Client
 	cl  *kgo.Client
 	// direct is the controller to ask by --bootstrap-controller, else nil.
 	direct *kgo.Broker
 
-	verify, generate, execute, cancel, list             *option
-	server, controller, config, file, topicsFile, nodes *option
-	noRacks, throttle, dirThrottle, timeout, additional *option
-	keepThrottles, sameFactor                           *option
+	verify, generate, execute, cancel, list             *java.Option
+	server, controller, config, file, topicsFile, nodes *java.Option
+	noRacks, throttle, dirThrottle, timeout, additional *java.Option
+	keepThrottles, sameFactor                           *java.Option
 }
 
 func newReassignTool(e *Env) *reassignTool {
-	o := newOptions("This tool helps to move topic partitions between replicas.")
+	o := java.NewOptions("This tool helps to move topic partitions between replicas.")
 	t := &reassignTool{o: o, env: e}
-	t.verify = o.flag("verify", "Say how far a reassignment is; when all are done, take the throttles away.")
-	t.generate = o.flag("generate", "Propose a reassignment. Nothing is carried out.")
-	t.execute = o.flag("execute", "Begin the reassignment that --reassignment-json-file describes.")
-	t.cancel = o.flag("cancel", "Undo a reassignment that is under way.")
-	t.list = o.flag("list", "List the reassignments under way.")
-	t.server = o.text("bootstrap-server", "Server(s) to use for bootstrapping", "host:port of a broker, or several with commas between.").maybe()
-	t.config = o.text("command-config", "Admin client property file", "File of client properties.")
-	t.file = o.text("reassignment-json-file", "manual assignment json file path", "File that says what goes where, as\n{\"partitions\":\n  [{\"topic\": \"foo\", \"partition\": 1,\n    \"replicas\": [1,2,3],\n    \"log_dirs\": [\"dir1\",\"dir2\",\"dir3\"]}],\n \"version\":1}\nlog_dirs may be left out; each is an absolute path or \"any\".")
-	t.topicsFile = o.text("topics-to-move-json-file", "topics to reassign json file path", "File that names topics for --generate, as\n{\"topics\":\n  [{\"topic\": \"foo\"},{\"topic\": \"foo1\"}],\n \"version\":1}")
-	t.nodes = o.text("broker-list", "brokerlist", "Brokers for --generate, as 0,1,2.")
-	t.controller = o.text("bootstrap-controller", "bootstrap controller to connect to", "host:port of a controller, for --cancel and --list.").maybe()
-	t.noRacks = o.flag("disable-rack-aware", "Propose without regard to racks.")
-	t.throttle = o.long("throttle", "throttle", "Bytes per second between brokers; at least 1 KB/s. Given again with --additional it changes the rate of what is under way.").def("-1")
-	t.dirThrottle = o.long("replica-alter-log-dirs-throttle", "replicaAlterLogDirsThrottle", "Bytes per second between directories of one broker; at least 1 KB/s.").def("-1")
-	t.timeout = o.long("timeout", "timeout", "How many ms to wait for moves between directories to begin.").def("10000")
-	t.additional = o.flag("additional", "Also while others are under way.")
-	t.keepThrottles = o.flag("preserve-throttles", "Leave throttles as they are.")
-	t.sameFactor = o.flag("disallow-replication-factor-change", "Refuse what would change the number of replicas.")
+	t.verify = o.Flag("verify", "Say how far a reassignment is; when all are done, take the throttles away.")
+	t.generate = o.Flag("generate", "Propose a reassignment. Nothing is carried out.")
+	t.execute = o.Flag("execute", "Begin the reassignment that --reassignment-json-file describes.")
+	t.cancel = o.Flag("cancel", "Undo a reassignment that is under way.")
+	t.list = o.Flag("list", "List the reassignments under way.")
+	t.server = o.Text("bootstrap-server", "Server(s) to use for bootstrapping", "host:port of a broker, or several with commas between.").OptionalValue()
+	t.config = o.Text("command-config", "Admin client property file", "File of client properties.")
+	t.file = o.Text("reassignment-json-file", "manual assignment json file path", "File that says what goes where, as\n{\"partitions\":\n  [{\"topic\": \"foo\", \"partition\": 1,\n    \"replicas\": [1,2,3],\n    \"log_dirs\": [\"dir1\",\"dir2\",\"dir3\"]}],\n \"version\":1}\nlog_dirs may be left out; each is an absolute path or \"any\".")
+	t.topicsFile = o.Text("topics-to-move-json-file", "topics to reassign json file path", "File that names topics for --generate, as\n{\"topics\":\n  [{\"topic\": \"foo\"},{\"topic\": \"foo1\"}],\n \"version\":1}")
+	t.nodes = o.Text("broker-list", "brokerlist", "Brokers for --generate, as 0,1,2.")
+	t.controller = o.Text("bootstrap-controller", "bootstrap controller to connect to", "host:port of a controller, for --cancel and --list.").OptionalValue()
+	t.noRacks = o.Flag("disable-rack-aware", "Propose without regard to racks.")
+	t.throttle = o.Long("throttle", "throttle", "Bytes per second between brokers; at least 1 KB/s. Given again with --additional it changes the rate of what is under way.").Default("-1")
+	t.dirThrottle = o.Long("replica-alter-log-dirs-throttle", "replicaAlterLogDirsThrottle", "Bytes per second between directories of one broker; at least 1 KB/s.").Default("-1")
+	t.timeout = o.Long("timeout", "timeout", "How many ms to wait for moves between directories to begin.").Default("10000")
+	t.additional = o.Flag("additional", "Also while others are under way.")
+	t.keepThrottles = o.Flag("preserve-throttles", "Leave throttles as they are.")
+	t.sameFactor = o.Flag("disallow-replication-factor-change", "Refuse what would change the number of replicas.")
 	return t
 }
 
 func runReassign(ctx context.Context, e *Env, args []string) error {
 	t := newReassignTool(e)
-	if err := t.o.start(e, args); err != nil {
+	if err := t.o.Start(e.Out, args); err != nil {
 		return err
 	}
 	if err := t.check(); err != nil {
 		return err
 	}
-	err := t.o.onlyOne()
+	err := t.o.CheckRepeats()
 	if err == nil {
 		err = t.run(ctx)
 	}
-	if quit := (*exit)(nil); err == nil || errors.As(err, &quit) {
+	if err == nil || java.IsExit(err) {
 		return err
 	}
 	// As in Kafka: on standard output.
@@ -76,7 +77,7 @@ func runReassign(ctx context.Context, e *Env, args []string) error {
 	} else {
 		e.println("Error: " + err.Error())
 	}
-	return &exit{status: 1}
+	return &java.Exit{Status: 1}
 }
 
 // terseError is an end that Kafka prints without "Error:" in front.
@@ -87,59 +88,59 @@ func (t *terseError) Error() string { return t.text }
 // check applies Kafka's rules on which options go together.
 func (t *reassignTool) check() error {
 	o := t.o
-	actions := []*option{t.generate, t.execute, t.verify, t.cancel, t.list}
-	var action *option
+	actions := []*java.Option{t.generate, t.execute, t.verify, t.cancel, t.list}
+	var action *java.Option
 	n := 0
 	for _, a := range actions {
-		if a.has {
+		if a.Given {
 			action, n = a, n+1
 		}
 	}
 	if n != 1 {
-		return o.usage("Command must include exactly one action: --generate, --execute, --verify, --cancel, --list")
+		return o.Usage("Command must include exactly one action: --generate, --execute, --verify, --cancel, --list")
 	}
 	switch {
-	case t.server.has && t.controller.has:
-		return o.usage("Please don't specify both --bootstrap-server and --bootstrap-controller")
-	case !t.server.has && !t.controller.has:
-		return o.usage("Please specify either --bootstrap-server or --bootstrap-controller")
+	case t.server.Given && t.controller.Given:
+		return o.Usage("Please don't specify both --bootstrap-server and --bootstrap-controller")
+	case !t.server.Given && !t.controller.Given:
+		return o.Usage("Please specify either --bootstrap-server or --bootstrap-controller")
 	}
 	from := t.server
-	if t.controller.has {
+	if t.controller.Given {
 		from = t.controller
 	}
-	var needs, may []*option
+	var needs, may []*java.Option
 	switch action {
 	case t.verify:
-		needs, may = []*option{t.file}, []*option{t.server, t.config, t.keepThrottles}
+		needs, may = []*java.Option{t.file}, []*java.Option{t.server, t.config, t.keepThrottles}
 	case t.generate:
-		needs, may = []*option{t.topicsFile, t.nodes}, []*option{t.server, t.config, t.noRacks}
+		needs, may = []*java.Option{t.topicsFile, t.nodes}, []*java.Option{t.server, t.config, t.noRacks}
 	case t.execute:
-		needs, may = []*option{t.file}, []*option{t.additional, t.server, t.config, t.throttle, t.dirThrottle, t.timeout, t.sameFactor}
+		needs, may = []*java.Option{t.file}, []*java.Option{t.additional, t.server, t.config, t.throttle, t.dirThrottle, t.timeout, t.sameFactor}
 	case t.cancel:
-		needs, may = []*option{t.file}, []*option{from, t.config, t.keepThrottles, t.timeout}
+		needs, may = []*java.Option{t.file}, []*java.Option{from, t.config, t.keepThrottles, t.timeout}
 	case t.list:
-		may = []*option{from, t.config}
+		may = []*java.Option{from, t.config}
 	}
-	if err := o.required(needs...); err != nil {
+	if err := o.Require(needs...); err != nil {
 		return err
 	}
-	for _, s := range o.specs {
-		if s.has && s != action && !slices.Contains(needs, s) && !slices.Contains(may, s) {
-			return o.usage("Option \"%s\" can't be used with action \"%s\"", s, action)
+	for _, s := range o.All {
+		if s.Given && s != action && !slices.Contains(needs, s) && !slices.Contains(may, s) {
+			return o.Usage("Option \"%s\" can't be used with action \"%s\"", s, action)
 		}
 	}
 	return nil
 }
 
 func (t *reassignTool) run(ctx context.Context) error {
-	conf, err := loadProperties(t.config.value())
+	conf, err := loadProperties(t.config.Value())
 	if err != nil {
 		return err
 	}
-	conf["bootstrap.servers"] = t.server.value()
-	if t.controller.has {
-		conf["bootstrap.servers"] = t.controller.value()
+	conf["bootstrap.servers"] = t.server.Value()
+	if t.controller.Given {
+		conf["bootstrap.servers"] = t.controller.Value()
 	}
 	if conf["client.id"] == "" {
 		conf["client.id"] = "reassign-partitions-tool"
@@ -148,25 +149,25 @@ func (t *reassignTool) run(ctx context.Context) error {
 		return err
 	}
 	defer t.cl.Close()
-	if t.controller.has {
+	if t.controller.Given {
 		t.direct = t.cl.SeedBrokers()[0]
 	}
 	var raw []byte
 	switch {
-	case t.generate.has:
-		if raw, err = readInput(t.topicsFile.value()); err == nil {
+	case t.generate.Given:
+		if raw, err = readInput(t.topicsFile.Value()); err == nil {
 			err = t.doGenerate(ctx, raw)
 		}
-	case t.list.has:
+	case t.list.Given:
 		err = t.doList(ctx)
 	default:
-		if raw, err = readInput(t.file.value()); err != nil {
+		if raw, err = readInput(t.file.Value()); err != nil {
 			break
 		}
 		switch {
-		case t.verify.has:
+		case t.verify.Given:
 			err = t.doVerify(ctx, raw)
-		case t.execute.has:
+		case t.execute.Given:
 			err = t.doExecute(ctx, raw)
 		default:
 			err = t.doCancel(ctx, raw)
@@ -179,19 +180,19 @@ func (t *reassignTool) run(ctx context.Context) error {
 // all of them.
 func (t *reassignTool) ongoing(ctx context.Context, only []client.TopicPartition) (map[client.TopicPartition]reassign.Ongoing, error) {
 	moves, err := reassign.List(ctx, t.request, only)
-	return moves, javaError(err)
+	return moves, java.Exception(err)
 }
 
 // alter asks for replicas, nil ones to cancel, and returns what was refused.
 func (t *reassignTool) alter(ctx context.Context, replicas map[client.TopicPartition][]int32) (map[client.TopicPartition]error, error) {
-	refused, err := reassign.Alter(ctx, t.request, replicas, t.sameFactor.has)
-	return refused, javaError(err)
+	refused, err := reassign.Alter(ctx, t.request, replicas, t.sameFactor.Given)
+	return refused, java.Exception(err)
 }
 
 // dirStates asks brokers where they keep replicas.
 func (t *reassignTool) dirStates(ctx context.Context, replicas []reassign.Replica) (map[reassign.Replica]reassign.DirState, error) {
 	states, err := reassign.DirStates(ctx, t.cl, replicas)
-	return states, javaError(err)
+	return states, java.Exception(err)
 }
 
 // request goes to the controller that was named, or wherever it belongs.
@@ -214,12 +215,12 @@ func (t *reassignTool) doList(ctx context.Context) error {
 	t.env.println("Current partition reassignments:")
 	for _, tp := range client.SortedPartitions(moves) {
 		m := moves[tp]
-		line := tp.String() + ": replicas: " + commaList(m.Replicas) + "."
+		line := tp.String() + ": replicas: " + java.CommaList(m.Replicas) + "."
 		if len(m.AddingReplicas) > 0 {
-			line += " adding: " + commaList(m.AddingReplicas) + "."
+			line += " adding: " + java.CommaList(m.AddingReplicas) + "."
 		}
 		if len(m.RemovingReplicas) > 0 {
-			line += " removing: " + commaList(m.RemovingReplicas) + "."
+			line += " removing: " + java.CommaList(m.RemovingReplicas) + "."
 		}
 		t.env.println(line)
 	}

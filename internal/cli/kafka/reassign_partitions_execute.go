@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/client/reassign"
 )
@@ -27,7 +28,7 @@ func (t *reassignTool) doExecute(ctx context.Context, raw []byte) error {
 	if err != nil {
 		return err
 	}
-	if !t.additional.has && len(moves) > 0 {
+	if !t.additional.Given && len(moves) > 0 {
 		return &terseError{"Cannot execute because there is an existing partition assignment.  Use --additional to override this and create a new partition assignment in addition to the existing one. The --additional flag can also be used to change the throttle by resubmitting the current reassignment."}
 	}
 	alive, err := t.brokers(ctx)
@@ -38,7 +39,7 @@ func (t *reassignTool) doExecute(ctx context.Context, raw []byte) error {
 	for _, tp := range a.List {
 		named = append(named, a.Replicas[tp]...)
 	}
-	for _, id := range hashOrder(slices.Compact(slices.Sorted(slices.Values(named))), 16, func(v int32) int32 { return v }) {
+	for _, id := range java.IDSet(named) {
 		if !slices.Contains(alive, id) {
 			return fmt.Errorf("Unknown broker id %d", id)
 		}
@@ -50,19 +51,19 @@ func (t *reassignTool) doExecute(ctx context.Context, raw []byte) error {
 	if err := t.printCurrent(ctx, "Current partition replica assignment\n\n%s\n\nSave this to use as the --reassignment-json-file option during rollback\n", current, alive); err != nil {
 		return err
 	}
-	rate, dirRate := t.throttle.int(), t.dirThrottle.int()
+	rate, dirRate := t.throttle.Int(), t.dirThrottle.Int()
 	if rate >= 0 || dirRate >= 0 {
 		t.env.println("Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.")
 	}
 	if rate >= 0 {
 		if err := reassign.SetThrottle(ctx, t.request, reassign.ProposedMoves(moves, a.Replicas, current), rate); err != nil {
-			return javaError(err)
+			return java.Exception(err)
 		}
 		t.env.printf("The inter-broker throttle limit was set to %d B/s\n", rate)
 	}
 	if dirRate >= 0 {
 		if err := reassign.SetDirThrottle(ctx, t.request, reassign.SortedReplicas(a.Dirs), dirRate); err != nil {
-			return javaError(err)
+			return java.Exception(err)
 		}
 		t.env.printf("The replica-alter-dir throttle limit was set to %d B/s\n", dirRate)
 	}
@@ -73,7 +74,7 @@ func (t *reassignTool) doExecute(ctx context.Context, raw []byte) error {
 	if len(refused) > 0 {
 		return &terseError{"Error reassigning partition(s):\n" + refusals(refused)}
 	}
-	t.env.printf("Successfully started partition reassignment%s for %s\n", plural(len(a.Replicas)), commaList(client.SortedPartitions(a.Replicas)))
+	t.env.printf("Successfully started partition reassignment%s for %s\n", plural(len(a.Replicas)), java.CommaList(client.SortedPartitions(a.Replicas)))
 	return t.moveDirs(ctx, a.Dirs)
 }
 
@@ -103,7 +104,7 @@ func (t *reassignTool) doCancel(ctx context.Context, raw []byte) error {
 		if len(refused) > 0 {
 			return &terseError{fmt.Sprintf("Error cancelling partition reassignment%s for:\n%s", plural(len(refused)), refusals(refused))}
 		}
-		t.env.printf("Successfully cancelled partition reassignment%s for: %s\n", plural(len(undo)), commaList(client.SortedPartitions(undo)))
+		t.env.printf("Successfully cancelled partition reassignment%s for: %s\n", plural(len(undo)), java.CommaList(client.SortedPartitions(undo)))
 	}
 	states, err := t.dirStates(ctx, reassign.SortedReplicas(a.Dirs))
 	if err != nil {
@@ -120,7 +121,7 @@ func (t *reassignTool) doCancel(ctx context.Context, raw []byte) error {
 	} else if err := t.moveDirs(ctx, back); err != nil {
 		return err
 	}
-	if t.keepThrottles.has {
+	if t.keepThrottles.Given {
 		return nil
 	}
 	return t.clearThrottles(ctx, a)
@@ -130,7 +131,7 @@ func (t *reassignTool) doCancel(ctx context.Context, raw []byte) error {
 func (t *reassignTool) brokers(ctx context.Context) ([]int32, error) {
 	meta, err := t.adm.BrokerMetadata(ctx)
 	if err != nil {
-		return nil, javaError(client.RequestError(err, "listNodes"))
+		return nil, java.Exception(client.RequestError(err, "listNodes"))
 	}
 	return meta.Brokers.NodeIDs(), nil
 }
@@ -163,7 +164,7 @@ func (t *reassignTool) replicas(ctx context.Context, list []client.TopicPartitio
 		}
 	}
 	if len(gone) > 0 {
-		gone = hashOrder(gone, 16, func(tp client.TopicPartition) int32 { return partitionHash(tp.Topic, tp.Partition) })
+		gone = java.PartitionOrder(gone)
 		words := ""
 		for i, tp := range gone {
 			if i > 0 {
@@ -211,11 +212,11 @@ func (t *reassignTool) moveDirs(ctx context.Context, dirs map[reassign.Replica]s
 	for r, d := range dirs {
 		left[r] = d
 	}
-	deadline := time.Now().Add(time.Duration(t.timeout.int()) * time.Millisecond)
+	deadline := time.Now().Add(time.Duration(t.timeout.Int()) * time.Millisecond)
 	for len(left) > 0 {
 		done, refused, err := reassign.AlterDirs(ctx, t.cl, left)
 		if err != nil {
-			return javaError(err)
+			return java.Exception(err)
 		}
 		if len(refused) > 0 {
 			return fmt.Errorf("Failed to alter dir for %s", refused[0])
@@ -228,7 +229,7 @@ func (t *reassignTool) moveDirs(ctx context.Context, dirs map[reassign.Replica]s
 			return nil
 		}
 		if !time.Now().Before(deadline) {
-			return &terseError{fmt.Sprintf("Timed out before log directory move%s could be started for: %s", plural(len(left)), commaList(reassign.SortedReplicas(left)))}
+			return &terseError{fmt.Sprintf("Timed out before log directory move%s could be started for: %s", plural(len(left)), java.CommaList(reassign.SortedReplicas(left)))}
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):

@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/client/reassign"
 )
@@ -21,7 +22,7 @@ import (
 // anew on the brokers given: spread over racks, in stripes.
 func (t *reassignTool) doGenerate(ctx context.Context, raw []byte) error {
 	var brokers []int32
-	for _, w := range javaSplit(t.nodes.value(), ",") {
+	for _, w := range java.Split(t.nodes.Value(), ",") {
 		id, err := strconv.ParseInt(w, 10, 32)
 		if err != nil {
 			return fmt.Errorf("For input string: %q", w)
@@ -29,14 +30,14 @@ func (t *reassignTool) doGenerate(ctx context.Context, raw []byte) error {
 		brokers = append(brokers, int32(id))
 	}
 	if twice := reassign.Duplicates(brokers); len(twice) > 0 {
-		return fmt.Errorf("Broker list contains duplicate entries: %s", javaList(twice))
+		return fmt.Errorf("Broker list contains duplicate entries: %s", java.List(twice))
 	}
 	topics, err := reassign.ParseTopics(raw)
 	if err != nil {
 		return err
 	}
 	if twice := reassign.Duplicates(topics); len(twice) > 0 {
-		return fmt.Errorf("List of topics to reassign contains duplicate entries: %s", javaList(twice))
+		return fmt.Errorf("List of topics to reassign contains duplicate entries: %s", java.List(twice))
 	}
 	var list []client.TopicPartition
 	for _, name := range topics {
@@ -86,7 +87,7 @@ func (t *reassignTool) doGenerate(ctx context.Context, raw []byte) error {
 func (t *reassignTool) placement(ctx context.Context, list []int32) (*meta.Image, error) {
 	md, err := t.adm.BrokerMetadata(ctx)
 	if err != nil {
-		return nil, javaError(client.RequestError(err, "listNodes"))
+		return nil, java.Exception(client.RequestError(err, "listNodes"))
 	}
 	var records []meta.Record
 	bare := 0
@@ -95,14 +96,14 @@ func (t *reassignTool) placement(ctx context.Context, list []int32) (*meta.Image
 			continue
 		}
 		r := meta.Broker{ID: b.NodeID, Epoch: 1}
-		if b.Rack != nil && !t.noRacks.has {
+		if b.Rack != nil && !t.noRacks.Given {
 			r.Rack = *b.Rack
 		} else {
 			bare++
 		}
 		records = append(records, meta.BrokerRecord{Broker: r})
 	}
-	if !t.noRacks.has && bare != 0 && bare != len(records) {
+	if !t.noRacks.Given && bare != 0 && bare != len(records) {
 		return nil, errors.New("Not all brokers have rack information. Add --disable-rack-aware in command line to make replica assignment without rack information.")
 	}
 	img, _, err := meta.Empty().With(records)

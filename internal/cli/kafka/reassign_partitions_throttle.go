@@ -4,8 +4,8 @@ package kafka
 
 import (
 	"context"
-	"slices"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/client/reassign"
 )
@@ -15,20 +15,20 @@ import (
 func (t *reassignTool) clearThrottles(ctx context.Context, a reassign.Plan) error {
 	meta, err := t.adm.BrokerMetadata(ctx)
 	if err != nil {
-		return javaError(client.RequestError(err, "listNodes"))
+		return java.Exception(client.RequestError(err, "listNodes"))
 	}
 	brokers := meta.Brokers.NodeIDs()
 	for _, tp := range a.List {
 		brokers = append(brokers, a.Replicas[tp]...)
 	}
-	brokers = hashOrder(slices.Compact(slices.Sorted(slices.Values(brokers))), 16, func(v int32) int32 { return v })
-	t.env.printf("Clearing broker-level throttles on broker%s %s\n", plural(len(brokers)), commaList(brokers))
+	brokers = java.IDSet(brokers)
+	t.env.printf("Clearing broker-level throttles on broker%s %s\n", plural(len(brokers)), java.CommaList(brokers))
 	if err := reassign.Unthrottle(ctx, t.request, brokers, nil); err != nil {
-		return javaError(err)
+		return java.Exception(err)
 	}
-	topics := hashOrder(client.TopicsOf(a.List), 16, stringHash)
-	t.env.printf("Clearing topic-level throttles on topic%s %s\n", plural(len(topics)), commaList(topics))
-	return javaError(reassign.Unthrottle(ctx, t.request, nil, topics))
+	topics := java.HashOrder(client.TopicsOf(a.List), 16, java.StringHash)
+	t.env.printf("Clearing topic-level throttles on topic%s %s\n", plural(len(topics)), java.CommaList(topics))
+	return java.Exception(reassign.Unthrottle(ctx, t.request, nil, topics))
 }
 
 func plural(n int) string {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/client/reassign"
 )
@@ -44,11 +45,11 @@ func (t *reassignTool) doVerify(ctx context.Context, raw []byte) error {
 		case slices.Equal(have, a.Replicas[tp]):
 			t.env.printf("Reassignment of partition %s is completed.\n", tp)
 		default:
-			t.env.printf("There is no active reassignment of partition %s, but replica set is %s rather than %s.\n", tp, commaList(have), commaList(a.Replicas[tp]))
+			t.env.printf("There is no active reassignment of partition %s, but replica set is %s rather than %s.\n", tp, java.CommaList(have), java.CommaList(a.Replicas[tp]))
 		}
 	}
 	moving, err := t.verifyDirs(ctx, a)
-	if err != nil || moving || len(moves) > 0 || t.keepThrottles.has {
+	if err != nil || moving || len(moves) > 0 || t.keepThrottles.Given {
 		return err
 	}
 	return t.clearThrottles(ctx, a)
@@ -61,11 +62,11 @@ func (t *reassignTool) describe(ctx context.Context, list []client.TopicPartitio
 	}
 	topics, err := t.adm.ListTopicsWithInternal(ctx, client.TopicsOf(list)...)
 	if err != nil {
-		return nil, javaError(client.RequestError(err, "describeTopics"))
+		return nil, java.Exception(client.RequestError(err, "describeTopics"))
 	}
 	for _, d := range topics {
 		if d.Err != nil && !errors.Is(d.Err, kerr.UnknownTopicOrPartition) {
-			return nil, javaError(client.WithMessage(d.Err, nil))
+			return nil, java.Exception(client.WithMessage(d.Err, nil))
 		}
 	}
 	return topics, nil

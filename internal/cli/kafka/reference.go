@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-//go:generate go run ./gendocs ../../../docs/reference/tools.md
+//go:generate go run ../gendocs tools ../../../docs/reference
 
 // PrintReference writes the reference page of Kafka's commands.
 func PrintReference(w io.Writer) error {

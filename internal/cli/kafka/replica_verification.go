@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/protocol/batch"
 )
@@ -50,37 +51,37 @@ type fetched struct {
 }
 
 func runReplicaVerification(ctx context.Context, e *Env, args []string) error {
-	o := newOptions("Validate that all replicas for a set of topics have the same data.")
-	server := o.text("broker-list", "hostname:port,...,hostname:port", "REQUIRED: host:port of a broker, or several with commas between.")
-	fetchSize := o.integer("fetch-size", "bytes", "How much one request asks of a partition.").def("1048576")
-	wait := o.integer("max-wait-ms", "ms", "How long a request may wait for records.").def("1000")
-	include := o.text("topics-include", "Java regex (String)", "Only topics whose names match.").def(".*")
-	at := o.long("time", "timestamp/-1(latest)/-2(earliest)", "Where to begin: a time, -1 for the end, -2 for the start.").def("-1")
-	interval := o.long("report-interval-ms", "ms", "How often to report.").def("30000")
-	if err := o.startWith(e, args, server); err != nil {
+	o := java.NewOptions("Validate that all replicas for a set of topics have the same data.")
+	server := o.Text("broker-list", "hostname:port,...,hostname:port", "REQUIRED: host:port of a broker, or several with commas between.")
+	fetchSize := o.Integer("fetch-size", "bytes", "How much one request asks of a partition.").Default("1048576")
+	wait := o.Integer("max-wait-ms", "ms", "How long a request may wait for records.").Default("1000")
+	include := o.Text("topics-include", "Java regex (String)", "Only topics whose names match.").Default(".*")
+	at := o.Long("time", "timestamp/-1(latest)/-2(earliest)", "Where to begin: a time, -1 for the end, -2 for the start.").Default("-1")
+	interval := o.Long("report-interval-ms", "ms", "How often to report.").Default("30000")
+	if err := o.StartTersely(e.Out, args, server); err != nil {
 		return err
 	}
-	filter, err := topicFilter(include.value())
+	filter, err := topicFilter(include.Value())
 	if err != nil {
-		return failf("%s is an invalid regex", include.value())
+		return java.Failf("%s is an invalid regex", include.Value())
 	}
-	adm, cl, err := connect(e, "", server.value())
+	adm, cl, err := connect(e, "", server.Value())
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
 	topics, err := adm.ListTopicsWithInternal(ctx)
 	if err != nil {
-		return failf("%s", exceptionText(client.RequestError(err, "listTopics")))
+		return java.Failf("%s", java.ExceptionText(client.RequestError(err, "listTopics")))
 	}
 	v := &verifier{
-		env: e, cl: cl, fetchSize: int32(fetchSize.int()), wait: time.Duration(wait.int()) * time.Millisecond,
+		env: e, cl: cl, fetchSize: int32(fetchSize.Int()), wait: time.Duration(wait.Int()) * time.Millisecond,
 		ids: map[string][16]byte{}, byBroker: map[int32][]client.TopicPartition{}, replicas: map[client.TopicPartition]int{},
 	}
 	for _, t := range topics.Sorted() {
 		ok, err := filter.Match(t.Topic)
 		if err != nil {
-			return failf("%s", err)
+			return java.Failf("%s", err)
 		}
 		if !ok {
 			continue
@@ -94,15 +95,15 @@ func runReplicaVerification(ctx context.Context, e *Env, args []string) error {
 			}
 		}
 	}
-	v.order = hashOrder(v.order, 16, func(tp client.TopicPartition) int32 { return partitionHash(tp.Topic, tp.Partition) })
+	v.order = java.PartitionOrder(v.order)
 	if len(v.order) == 0 {
-		return failf("No topics found. %s if specified, is either filtering out all topics or there is no topic.", include)
+		return java.Failf("No topics found. %s if specified, is either filtering out all topics or there is no topic.", include)
 	}
-	if v.at, err = listAtTime(ctx, cl, v.order, at.int()); err != nil {
-		return failf("%s", exceptionText(err))
+	if v.at, err = listAtTime(ctx, cl, v.order, at.Int()); err != nil {
+		return java.Failf("%s", java.ExceptionText(err))
 	}
 	v.say("verification process is started")
-	return v.run(ctx, time.Duration(interval.int())*time.Millisecond)
+	return v.run(ctx, time.Duration(interval.Int())*time.Millisecond)
 }
 
 // say prints a line with the time in front, as log4j writes it.
@@ -226,7 +227,7 @@ func (v *verifier) compare(tp client.TopicPartition, got map[int32]fetched) erro
 	if len(got) < v.replicas[tp] {
 		return nil
 	}
-	brokers := hashOrder(slices.Sorted(maps.Keys(got)), 16, func(b int32) int32 { return b })
+	brokers := java.IDSet(slices.Collect(maps.Keys(got)))
 	for {
 		var first batch.View
 		for _, b := range brokers {
@@ -236,7 +237,7 @@ func (v *verifier) compare(tp client.TopicPartition, got map[int32]fetched) erro
 				return nil
 			}
 			if err != nil {
-				return failf("Error in processing replica %d in partition %s at offset %d", b, tp, v.at[tp])
+				return java.Failf("Error in processing replica %d in partition %s at offset %d", b, tp, v.at[tp])
 			}
 			if one.LastOffset() >= f.hw {
 				return nil
@@ -249,7 +250,7 @@ func (v *verifier) compare(tp client.TopicPartition, got map[int32]fetched) erro
 			case first.LastOffset() != one.LastOffset():
 				v.say("partition " + tp.String() + ": replica " + strconv.Itoa(int(brokers[0])) + "'s offset " + strconv.FormatInt(first.LastOffset(), 10) +
 					" doesn't match replica " + strconv.Itoa(int(b)) + "'s offset " + strconv.FormatInt(one.LastOffset(), 10))
-				return &exit{status: 1}
+				return &java.Exit{Status: 1}
 			case first.CRC() != one.CRC():
 				v.say("partition " + tp.String() + " has unmatched checksum at offset " + strconv.FormatInt(one.LastOffset(), 10) +
 					"; replica " + strconv.Itoa(int(brokers[0])) + "'s checksum " + strconv.FormatUint(uint64(first.CRC()), 10) +

@@ -6,6 +6,8 @@ import (
 	"context"
 	"path/filepath"
 	"strings"
+
+	"gregor/internal/cli/kafka/java"
 )
 
 // process is a server of ours that runs on this machine.
@@ -79,25 +81,25 @@ func runServerStop(_ context.Context, e *Env, args []string) error {
 	}
 	all, err := runningServers()
 	if err != nil {
-		return failf("%s", err)
+		return java.Failf("%s", err)
 	}
 	if len(all) == 0 {
 		e.println("No kafka server to stop")
-		return &exit{status: 1}
+		return &java.Exit{Status: 1}
 	}
 	for _, p := range all {
 		if role != "" || node != "" {
 			conf, err := loadProperties(p.config())
 			if err != nil {
 				e.println("Can not find the configuration file in the current directory. Please make sure the kafka stop process and the start process are called in the same directory.")
-				return &exit{status: 1}
+				return &java.Exit{Status: 1}
 			}
 			if node != "" && conf["node.id"] != node || node == "" && conf["process.roles"] != role {
 				continue
 			}
 		}
 		if err := terminateServer(p.pid); err != nil {
-			return failf("stop process %d: %s", p.pid, err)
+			return java.Failf("stop process %d: %s", p.pid, err)
 		}
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/base/span"
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -20,32 +21,32 @@ import (
 const maxShareThreads = 1000
 
 func runShareConsumerPerf(ctx context.Context, e *Env, args []string) error {
-	o := newOptions("Measures how fast a share group consumes records.")
+	o := java.NewOptions("Measures how fast a share group consumes records.")
 	f := newPerfFlags(e, o, "perf-share-consumer")
-	threads := o.integer("threads", "count", "How many members consume.").def("1")
-	perMember := o.flag("show-consumer-stats", "Print a line for each member at the end.")
+	threads := o.Integer("threads", "count", "How many members consume.").Default("1")
+	perMember := o.Flag("show-consumer-stats", "Print a line for each member at the end.")
 	if err := f.parse(args, f.topic); err != nil {
 		return err
 	}
-	if !f.noHeader.has {
+	if !f.noHeader.Given {
 		e.println("start.time, end.time, data.consumed.in.MB, MB.sec, nMsg.sec, data.consumed.in.nMsg, fetch.time.ms")
 	}
-	if threads.int() < 1 || threads.int() > maxShareThreads {
-		return failf("--threads must be between 1 and %d.", maxShareThreads)
+	if threads.Int() < 1 || threads.Int() > maxShareThreads {
+		return java.Failf("--threads must be between 1 and %d.", maxShareThreads)
 	}
 	p, err := f.properties("perf-share-consumer-client")
 	if err != nil {
 		return err
 	}
-	p["fetch.max.bytes"] = f.fetch.value()
-	test := &sharePerf{perfFlags: f, layout: javaDate(f.format.value())}
-	members, name := make([]*sharePerfMember, threads.int()), p["client.id"]
+	p["fetch.max.bytes"] = f.fetch.Value()
+	test := &sharePerf{perfFlags: f, layout: java.DateFormat(f.format.Value())}
+	members, name := make([]*sharePerfMember, threads.Int()), p["client.id"]
 	start := time.Now() // a member begins to fetch when it is created
 	for i := range members {
 		if len(members) > 1 {
 			p["client.id"] = fmt.Sprintf("%s-%d", name, i+1)
 		}
-		c, err := p.ShareConsumer(e.Err, f.topic.value())
+		c, err := p.ShareConsumer(e.Err, f.topic.Value())
 		if err != nil {
 			return err
 		}
@@ -67,7 +68,7 @@ func runShareConsumerPerf(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return client.WithMessage(err, nil)
 	}
-	return test.report(members, start, end, perMember.has)
+	return test.report(members, start, end, perMember.Given)
 }
 
 // sharePerf is one run of kafka-share-consumer-perf-test.
@@ -91,7 +92,7 @@ type sharePerfMember struct {
 type consumption struct{ records, bytes int64 }
 
 func (t *sharePerf) consume(ctx context.Context, m *sharePerfMember) error {
-	total, patience, every := t.num.int(), span.Millis(t.timeout.int()), span.Millis(t.interval.int())
+	total, patience, every := t.num.Int(), span.Millis(t.timeout.Int()), span.Millis(t.interval.Int())
 	last, reportedAt, reported := time.Now(), time.Now(), consumption{}
 	for t.consumed.Load() < total && time.Since(last) <= patience && ctx.Err() == nil {
 		records, err := m.Poll(ctx, 100*time.Millisecond, 0)
@@ -107,7 +108,7 @@ func (t *sharePerf) consume(ctx context.Context, m *sharePerfMember) error {
 		}
 		t.consumed.Add(int64(len(records)))
 		last = time.Now()
-		if t.detailed.has && last.Sub(reportedAt) >= every {
+		if t.detailed.Given && last.Sub(reportedAt) >= every {
 			t.output.Lock()
 			t.env.printf("%s for share consumer %d\n", t.line(reportedAt, last, reported, m.consumption), m.number)
 			t.output.Unlock()
@@ -132,12 +133,12 @@ func (t *sharePerf) report(members []*sharePerfMember, start, end time.Time, per
 			t.env.printf("Share consumer %d having client id %s consumption metrics- %s\n", m.number, m.clientID, t.line(start, end, consumption{}, m.consumption))
 		}
 	}
-	if sum.records < t.num.int() {
-		t.env.printf(perfTimeoutWarning, t.timeout.int())
-		err = &exit{partly: true}
+	if sum.records < t.num.Int() {
+		t.env.printf(perfTimeoutWarning, t.timeout.Int())
+		err = &java.Exit{Partly: true}
 	}
 	t.env.println(t.line(start, end, consumption{}, sum))
-	if t.metrics.has {
+	if t.metrics.Given {
 		for _, m := range members {
 			printClientMetrics(t.env, map[string]string{
 				"consumer-share-fetch-manager-metrics:records-consumed-total:{client-id=" + m.clientID + "}": fmt.Sprintf("%d.000", m.records),

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -23,30 +24,30 @@ type shareGroupsTool struct{ *groupsTool }
 func runShareGroups(ctx context.Context, e *Env, args []string) error {
 	t := shareGroupsTool{newGroupsTool(e)}
 	t.noun, t.current = "share", t.startOffsets
-	t.o.without(t.byDuration, t.shift, t.kind, t.regex)
-	t.o.about = "Lists and describes share groups, deletes them, and resets or deletes their offsets."
-	t.server.about = "REQUIRED: host:port of a broker, or several with commas between."
-	t.topic.about = "A topic whose offsets are reset or deleted; for a reset also partitions, as topic:0,1,2. May be repeated."
-	t.reset.about = "Set a group's start offsets, with --execute or --dry-run. Either --from-file, or --all-topics or --topic with one of --to-datetime, --to-earliest, --to-latest, --to-current, --to-offset."
+	t.o.Remove(t.byDuration, t.shift, t.kind, t.regex)
+	t.o.About = "Lists and describes share groups, deletes them, and resets or deletes their offsets."
+	t.server.About = "REQUIRED: host:port of a broker, or several with commas between."
+	t.topic.About = "A topic whose offsets are reset or deleted; for a reset also partitions, as topic:0,1,2. May be repeated."
+	t.reset.About = "Set a group's start offsets, with --execute or --dry-run. Either --from-file, or --all-topics or --topic with one of --to-datetime, --to-earliest, --to-latest, --to-current, --to-offset."
 	late, err := t.parse(args)
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(t.o.invalid(t.remove, t.allTopics), t.checkReset()); err != nil {
+	if err := cmp.Or(t.o.Exclude(t.remove, t.allTopics), t.checkReset()); err != nil {
 		return err
 	}
-	if late == nil && (t.reset.has || t.deleteOffsets.has) {
-		late = t.o.onlyOne(t.topic)
+	if late == nil && (t.reset.Given || t.deleteOffsets.Given) {
+		late = t.o.CheckRepeats(t.topic)
 	}
 	return t.run(ctx, late, t)
 }
 
 func (t shareGroupsTool) checkReset() error {
-	if !t.reset.has {
+	if !t.reset.Given {
 		return nil
 	}
-	return cmp.Or(t.o.oneOf(t.execute, t.dryRun), t.o.required(t.group), t.o.oneOf(t.topic, t.allTopics, t.fromFile),
-		t.o.oneOf(t.toOffset, t.toDatetime, t.toEarliest, t.toLatest, t.toCurrent, t.fromFile))
+	return cmp.Or(t.o.RequireOneOf(t.execute, t.dryRun), t.o.Require(t.group), t.o.RequireOneOf(t.topic, t.allTopics, t.fromFile),
+		t.o.RequireOneOf(t.toOffset, t.toDatetime, t.toEarliest, t.toLatest, t.toCurrent, t.fromFile))
 }
 
 func (t shareGroupsTool) shareGroups(ctx context.Context, states []string) ([]kmsg.ListGroupsResponseGroup, error) {
@@ -55,8 +56,8 @@ func (t shareGroupsTool) shareGroups(ctx context.Context, states []string) ([]km
 
 // selected returns the ids of --group or --all-groups, sorted.
 func (t shareGroupsTool) selected(ctx context.Context) ([]string, error) {
-	ids := slices.Clone(t.group.values)
-	if t.allGroups.has {
+	ids := slices.Clone(t.group.Values)
+	if t.allGroups.Given {
 		groups, err := t.shareGroups(ctx, nil)
 		if err != nil {
 			return nil, err
@@ -82,11 +83,11 @@ func (t shareGroupsTool) doList(ctx context.Context) error {
 	for _, g := range groups {
 		width = max(width, len(g.Group))
 	}
-	if t.state.has {
+	if t.state.Given {
 		t.env.printf("%-*s STATE\n", width, "GROUP")
 	}
 	for _, g := range groups {
-		if t.state.has {
+		if t.state.Given {
 			t.env.printf("%-*s %s\n", width, g.Group, g.GroupState)
 		} else {
 			t.env.println(g.Group)
@@ -108,9 +109,9 @@ func (t shareGroupsTool) doDelete(ctx context.Context) error {
 	for _, id := range ids {
 		switch i := slices.IndexFunc(groups, func(g kmsg.ListGroupsResponseGroup) bool { return g.Group == id }); {
 		case i < 0:
-			refused[id] = exceptionText(&client.Error{Err: kerr.GroupIDNotFound, Text: "Group '" + id + "' is not a share group."})
+			refused[id] = java.ExceptionText(&client.Error{Err: kerr.GroupIDNotFound, Text: "Group '" + id + "' is not a share group."})
 		case groups[i].GroupState != "Empty":
-			refused[id] = exceptionText(&client.Error{Err: kerr.NonEmptyGroup, Text: "Share group '" + id + "' is not EMPTY."})
+			refused[id] = java.ExceptionText(&client.Error{Err: kerr.NonEmptyGroup, Text: "Share group '" + id + "' is not EMPTY."})
 		}
 	}
 	t.deleteGroups(ctx, ids, refused)
@@ -128,13 +129,13 @@ func (t shareGroupsTool) startOffsets(ctx context.Context, group string) (map[cl
 }
 
 func (t shareGroupsTool) doReset(ctx context.Context) error {
-	id := t.group.value()
+	id := t.group.Value()
 	switch g, err := t.describeGroup(ctx, id); {
 	case errors.Is(err, kerr.GroupIDNotFound):
 	case err != nil:
-		return failf("%s", err)
+		return java.Failf("%s", err)
 	case g.GroupState != "Empty" && g.GroupState != "Dead":
-		return failf("Share group '%s' is not empty.", id)
+		return java.Failf("Share group '%s' is not empty.", id)
 	}
 	offsets, err := t.planReset(ctx, id)
 	if err != nil {
@@ -144,11 +145,11 @@ func (t shareGroupsTool) doReset(ctx context.Context) error {
 		t.printReset(nil)
 		return nil
 	}
-	if t.execute.has {
+	if t.execute.Given {
 		if err := client.AlterShareOffsets(ctx, t.cl, id, offsets); err != nil {
 			// Differs from Kafka: all partitions are listed, also if only some have failed.
 			return fmt.Errorf("%w Failed altering group offsets for the following partitions: %s",
-				client.RequestError(err, "alterShareGroupOffsets"), javaList(groupOffsets{id, offsets}.sorted()))
+				client.RequestError(err, "alterShareGroupOffsets"), java.List(groupOffsets{id, offsets}.sorted()))
 		}
 	}
 	t.printReset([]groupOffsets{{id, offsets}})
@@ -156,9 +157,9 @@ func (t shareGroupsTool) doReset(ctx context.Context) error {
 }
 
 func (t shareGroupsTool) doDeleteOffsets(ctx context.Context) error {
-	topics := slices.Compact(slices.Sorted(slices.Values(t.topic.values)))
+	topics := slices.Compact(slices.Sorted(slices.Values(t.topic.Values)))
 	req := kmsg.NewPtrDeleteShareGroupOffsetsRequest()
-	req.GroupID = t.group.value()
+	req.GroupID = t.group.Value()
 	for _, topic := range topics {
 		req.Topics = append(req.Topics, kmsg.DeleteShareGroupOffsetsRequestTopic{Topic: topic})
 	}
@@ -180,7 +181,7 @@ func (t shareGroupsTool) doDeleteOffsets(ctx context.Context) error {
 	case errors.Is(err, kerr.InvalidGroupID), errors.Is(err, kerr.GroupIDNotFound), errors.Is(err, kerr.GroupAuthorizationFailed), errors.Is(err, kerr.NonEmptyGroup):
 		t.problem(err.Error())
 	default:
-		t.problem("Encounter some unknown error: " + exceptionText(err))
+		t.problem("Encounter some unknown error: " + java.ExceptionText(err))
 	}
 	var rows [][]any
 	for _, topic := range topics {

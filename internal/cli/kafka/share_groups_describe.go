@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -64,17 +65,17 @@ func (t shareGroupsTool) doDescribe(ctx context.Context) error {
 	groups := make([]describedShareGroup, len(ids))
 	for i, id := range ids {
 		if groups[i], err = t.describeGroup(ctx, id); err != nil {
-			return javaError(err)
+			return java.Exception(err)
 		}
 	}
 	for _, g := range groups {
-		if g.GroupState == "Empty" && (t.members.has || t.state.has) {
+		if g.GroupState == "Empty" && (t.members.Given || t.state.Given) {
 			t.env.warnf("\nShare group '%s' has no active members.", g.GroupID)
 		}
 		switch {
-		case t.members.has:
+		case t.members.Given:
 			t.printShareMembers(g)
-		case t.state.has:
+		case t.state.Given:
 			t.printShareState(g)
 		default:
 			if err := t.printShareOffsets(ctx, g.GroupID); err != nil {
@@ -161,7 +162,7 @@ const (
 func (t shareGroupsTool) printTable(columns []shareColumn, rows [][]any) {
 	lines := make([][]string, 1+len(rows))
 	for i, c := range columns {
-		if c.layout == verboseOnly && !t.verbose.has {
+		if c.layout == verboseOnly && !t.verbose.Given {
 			continue
 		}
 		cells := []string{c.title}

@@ -12,49 +12,50 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
-func storageArguments() *arguments {
-	a := newArguments("kafka-storage", "Prepares and inspects the log directories of a node.")
-	config := func(c *arguments) { c.store("--config", "-c").need().about("The node's server.properties.") }
-	info := a.sub("info", "Say what is in the log directories.")
+func storageArguments() *java.Arguments {
+	a := java.NewArguments("kafka-storage", "Prepares and inspects the log directories of a node.")
+	config := func(c *java.Arguments) { c.Store("--config", "-c").Required().Help("The node's server.properties.") }
+	info := a.Sub("info", "Say what is in the log directories.")
 	config(info)
-	format := a.sub("format", "Make the log directories ready for a node.")
+	format := a.Sub("format", "Make the log directories ready for a node.")
 	config(format)
-	format.store("--cluster-id", "-t").need().about("The id of the cluster; kafka-storage random-uuid makes one.")
-	format.collect("--add-scram", "-S").about("A SCRAM credential to start with: SCRAM-SHA-256=[name=alice,password=secret].")
-	format.toggle("--ignore-formatted", "-g").about("Skip directories that are formatted already; else they are an error.")
-	format.store("--release-version", "-r").about("The release whose feature levels to start with; " + newestFormat() + " when left out.")
-	format.collect("--feature", "-f").about("The level of one feature, as name=level.")
-	format.exclusive(
-		format.toggle("--standalone", "-s").about("This node alone is the quorum of controllers."),
-		format.toggle("--no-initial-controllers", "-N").about("This node joins controllers that exist."),
-		format.store("--initial-controllers", "-I").about("The quorum to start with: id@host:port:directory, with commas between."),
+	format.Store("--cluster-id", "-t").Required().Help("The id of the cluster; kafka-storage random-uuid makes one.")
+	format.Collect("--add-scram", "-S").Help("A SCRAM credential to start with: SCRAM-SHA-256=[name=alice,password=secret].")
+	format.Toggle("--ignore-formatted", "-g").Help("Skip directories that are formatted already; else they are an error.")
+	format.Store("--release-version", "-r").Help("The release whose feature levels to start with; " + newestFormat() + " when left out.")
+	format.Collect("--feature", "-f").Help("The level of one feature, as name=level.")
+	format.Exclusive(
+		format.Toggle("--standalone", "-s").Help("This node alone is the quorum of controllers."),
+		format.Toggle("--no-initial-controllers", "-N").Help("This node joins controllers that exist."),
+		format.Store("--initial-controllers", "-I").Help("The quorum to start with: id@host:port:directory, with commas between."),
 	)
-	mapping := a.sub("version-mapping", "Show the feature levels of a release.")
-	mapping.store("--release-version", "-r").about("The release; " + latestRelease + " when left out.")
-	needs := a.sub("feature-dependencies", "Show what a feature level rests on.")
-	needs.collect("--feature", "-f").need().about("name=level; may be repeated.")
-	a.sub("random-uuid", "Print a new id.")
+	mapping := a.Sub("version-mapping", "Show the feature levels of a release.")
+	mapping.Store("--release-version", "-r").Help("The release; " + latestRelease + " when left out.")
+	needs := a.Sub("feature-dependencies", "Show what a feature level rests on.")
+	needs.Collect("--feature", "-f").Required().Help("name=level; may be repeated.")
+	a.Sub("random-uuid", "Print a new id.")
 	return a
 }
 
 func runStorage(_ context.Context, e *Env, args []string) error {
-	ns, err := storageArguments().parse(e, args)
+	ns, err := storageArguments().Parse(e.Out, args)
 	if err != nil {
 		return err
 	}
-	switch ns.get("command") {
+	switch ns.Get("command") {
 	case "random-uuid":
-		e.println(uuidText(randomUUID()))
+		e.println(java.UUIDText(java.RandomUUID()))
 		return nil
 	case "version-mapping":
 		return printRelease(e, ns)
 	case "feature-dependencies":
-		return printFeatureDependencies(e, ns.list("feature"))
+		return printFeatureDependencies(e, ns.List("feature"))
 	}
-	conf, err := loadProperties(ns.get("config"))
+	conf, err := loadProperties(ns.Get("config"))
 	if err != nil {
 		return err
 	}
@@ -62,7 +63,7 @@ func runStorage(_ context.Context, e *Env, args []string) error {
 	if err != nil {
 		return err
 	}
-	if ns.get("command") == "info" {
+	if ns.Get("command") == "info" {
 		return storageInfo(e, node)
 	}
 	return storageFormat(e, ns, node)
@@ -96,13 +97,13 @@ func readNodeConf(p client.Properties) (nodeConf, error) {
 		if v, ok := p[name]; ok {
 			id, err := strconv.Atoi(strings.TrimSpace(v))
 			if err != nil || id < 0 {
-				return n, failf("Invalid value %s for configuration %s: it must be a number from 0 on", v, name)
+				return n, java.Failf("Invalid value %s for configuration %s: it must be a number from 0 on", v, name)
 			}
 			n.id = id
 			break
 		}
 		if name == "broker.id" {
-			return n, failf("Missing required configuration \"node.id\" which has no default value.")
+			return n, java.Failf("Missing required configuration \"node.id\" which has no default value.")
 		}
 	}
 	dirs := words("log.dirs")
@@ -181,7 +182,7 @@ func storageInfo(e *Env, n nodeConf) error {
 		e.println("Found problems:")
 	}
 	e.printf("  %s\n\n", strings.Join(problems, "\n  "))
-	return &exit{status: 1}
+	return &java.Exit{Status: 1}
 }
 
 // existing is path if there is such a file, else "".

@@ -15,6 +15,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/quorum"
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/config"
 )
 
@@ -23,71 +24,71 @@ import (
 //
 // Differs from Kafka: that is files of the quorum's own, no bootstrap.checkpoint
 // and no snapshot of the voters, because the metadata log is not Kafka's.
-func storageFormat(e *Env, ns *namespace, n nodeConf) error {
+func storageFormat(e *Env, ns *java.Namespace, n nodeConf) error {
 	if len(n.roles) == 0 {
-		return failf("process.roles is not set: only nodes in KRaft mode can be formatted.")
+		return java.Failf("process.roles is not set: only nodes in KRaft mode can be formatted.")
 	}
 	name := newestFormat()
 	levels := map[string]int{}
-	for _, arg := range ns.list("feature") {
+	for _, arg := range ns.List("feature") {
 		f, num, ok := strings.Cut(arg, "=")
 		level, err := strconv.ParseInt(strings.TrimSpace(num), 10, 16)
 		if !ok || err != nil {
-			return failf("Can't parse feature=level string %s", arg)
+			return java.Failf("Can't parse feature=level string %s", arg)
 		}
 		levels[strings.TrimSpace(f)] = int(level)
 	}
-	if ns.has("release_version") {
-		name = ns.get("release_version")
+	if ns.Has("release_version") {
+		name = ns.Get("release_version")
 		if _, both := levels["metadata.version"]; both {
-			return failf("Use --release-version instead of --feature metadata.version=X to avoid ambiguity.")
+			return java.Failf("Use --release-version instead of --feature metadata.version=X to avoid ambiguity.")
 		}
 	}
 	rel, err := findRelease(name)
 	if err != nil {
-		return failf("%s", err)
+		return java.Failf("%s", err)
 	}
 	if l, ok := levels["metadata.version"]; ok {
 		i := slices.IndexFunc(releases, func(r release) bool { return r.level == l })
 		if i < 0 {
-			return failf("No MetadataVersion with feature level %d", l)
+			return java.Failf("No MetadataVersion with feature level %d", l)
 		}
 		rel = releases[i]
 	}
 	if stable, _ := findRelease(latestRelease); rel.level > stable.level {
-		return failf("metadata.version %s is not yet stable.", rel.name)
+		return java.Failf("metadata.version %s is not yet stable.", rel.name)
 	}
 	controller := slices.Contains(n.roles, "controller")
-	standalone, joins, initial := ns.on("standalone"), ns.on("no_initial_controllers"), ns.get("initial_controllers")
+	standalone, joins, initial := ns.On("standalone"), ns.On("no_initial_controllers"), ns.Get("initial_controllers")
 	switch {
 	case n.voters != "" && (standalone || initial != ""):
-		return failf("You cannot specify controller.quorum.voters and format the node with --initial-controllers or --standalone. If you want to use dynamic quorum, please remove controller.quorum.voters and specify controller.quorum.bootstrap.servers instead.")
+		return java.Failf("You cannot specify controller.quorum.voters and format the node with --initial-controllers or --standalone. If you want to use dynamic quorum, please remove controller.quorum.voters and specify controller.quorum.bootstrap.servers instead.")
 	case initial != "" && !controller:
-		return failf("You can only use --initial-controllers on a controller.")
+		return java.Failf("You can only use --initial-controllers on a controller.")
 	case standalone && !controller:
-		return failf("You can only use --standalone on a controller.")
+		return java.Failf("You can only use --standalone on a controller.")
 	case !joins && controller && n.voters == "" && !standalone && initial == "":
-		return failf("Because controller.quorum.voters is not set on this controller, you must specify one of the following: --standalone, --initial-controllers, or --no-initial-controllers.")
+		return java.Failf("Because controller.quorum.voters is not set on this controller, you must specify one of the following: --standalone, --initial-controllers, or --no-initial-controllers.")
 	}
 	features, left, err := initialLevels(rel, levels, n.voters == "")
 	if err != nil {
 		return err
 	}
-	users, err := foundingUsers(ns.list("add_scram"))
+	users, err := foundingUsers(ns.List("add_scram"))
 	if err != nil {
 		return err
 	}
 	if level := features[meta.GregorVersion]; len(users) > 0 && level < meta.SecurityLevel {
-		return failf("--add-scram needs %s %d, and not %d.", meta.GregorVersion, meta.SecurityLevel, level)
+		return java.Failf("--add-scram needs %s %d, and not %d.", meta.GregorVersion, meta.SecurityLevel, level)
 	}
 	voters, err := parseVoters(initial, n.controllerListener())
 	if err != nil {
-		return failf("%s", err)
+		return java.Failf("%s", err)
 	}
-	cluster := ns.get("cluster_id")
+	cluster := ns.Get("cluster_id")
 	if strings.ContainsFunc(cluster, func(r rune) bool { return r < ' ' || r == '\\' }) || strings.TrimSpace(cluster) != cluster {
 		// Differs from Kafka: it takes any text, which a tool that reads the file's lines would misread.
-		return failf("Cluster ID %q must not have line ends, backslashes, or spaces around it. `kafka-storage random-uuid` makes one.", cluster)
+		return java.Failf("Cluster ID %q must not have line ends, backslashes, or spaces around it. `kafka-storage random-uuid` makes one.", cluster)
 	}
 	var fresh []string
 	for _, dir := range n.dirs {
@@ -99,11 +100,11 @@ func storageFormat(e *Env, ns *namespace, n nodeConf) error {
 		case len(meta) == 0:
 			fresh = append(fresh, dir)
 		case meta["cluster.id"] != cluster:
-			return failf("Invalid cluster.id in: %s. Expected %s, but read %s", filepath.Join(dir, metaFile), cluster, meta["cluster.id"])
+			return java.Failf("Invalid cluster.id in: %s. Expected %s, but read %s", filepath.Join(dir, metaFile), cluster, meta["cluster.id"])
 		case meta["node.id"] != strconv.Itoa(n.id):
-			return failf("Stored node id %s doesn't match previous node id %d in: %s", meta["node.id"], n.id, filepath.Join(dir, metaFile))
-		case !ns.on("ignore_formatted"):
-			return failf("Log directory %s is already formatted. Use --ignore-formatted to ignore this directory and format the others.", dir)
+			return java.Failf("Stored node id %s doesn't match previous node id %d in: %s", meta["node.id"], n.id, filepath.Join(dir, metaFile))
+		case !ns.On("ignore_formatted"):
+			return java.Failf("Log directory %s is already formatted. Use --ignore-formatted to ignore this directory and format the others.", dir)
 		}
 	}
 	if len(fresh) == 0 {
@@ -115,7 +116,7 @@ func storageFormat(e *Env, ns *namespace, n nodeConf) error {
 	}
 	e.println("Bootstrap metadata: " + bootstrapText(features))
 	for _, dir := range fresh {
-		id, kind := randomUUID(), "data directory"
+		id, kind := java.RandomUUID(), "data directory"
 		if dir == n.metadataDir {
 			own := slices.IndexFunc(voters, func(v quorum.Voter) bool { return int(v.ID) == n.id })
 			switch {
@@ -123,7 +124,7 @@ func storageFormat(e *Env, ns *namespace, n nodeConf) error {
 				kind = "dynamic metadata voter directory"
 				self, err := n.asVoter(id)
 				if err != nil {
-					return failf("%s", err)
+					return java.Failf("%s", err)
 				}
 				voters = []quorum.Voter{self}
 			case own >= 0:
@@ -136,22 +137,22 @@ func storageFormat(e *Env, ns *namespace, n nodeConf) error {
 		}
 		e.printf("Formatting %s %s with metadata.version %s.\n", kind, dir, rel.name)
 		if err := os.MkdirAll(dir, 0o755); err != nil {
-			return failf("%s", err)
+			return java.Failf("%s", err)
 		}
-		text := fmt.Sprintf("#\nversion=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n", cluster, n.id, uuidText(id))
+		text := fmt.Sprintf("#\nversion=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n", cluster, n.id, java.UUIDText(id))
 		if err := writeMeta(dir, text); err != nil {
-			return failf("Error while writing meta.properties file %s: %s", dir, err)
+			return java.Failf("Error while writing meta.properties file %s: %s", dir, err)
 		}
 		if dir == n.metadataDir && controller {
 			if err := quorum.WriteLevels(vfs.OS(), filepath.Join(dir, config.MetadataTopic+"-0"), features); err != nil {
-				return failf("Error while formatting %s: %s", dir, err)
+				return java.Failf("Error while formatting %s: %s", dir, err)
 			}
 			if err := writeUsers(filepath.Join(dir, config.MetadataTopic+"-0"), users); err != nil {
-				return failf("Error while formatting %s: %s", dir, err)
+				return java.Failf("Error while formatting %s: %s", dir, err)
 			}
 			f := quorum.Bootstrap{Node: int32(n.id), Directory: id, Cluster: cluster, Voters: voters}
 			if err := quorum.Format(vfs.OS(), filepath.Join(dir, config.MetadataTopic+"-0"), f); err != nil {
-				return failf("Error while formatting %s: %s", dir, err)
+				return java.Failf("Error while formatting %s: %s", dir, err)
 			}
 		}
 	}
@@ -208,7 +209,7 @@ func parseVoters(s, listener string) (out []quorum.Voter, err error) {
 		if i < 0 || !strings.Contains(rest[:i], ":") {
 			return nil, fmt.Errorf("No directory id found in dynamic voter string %s: expected id@host:port:directory", w)
 		}
-		dir, err := parseUUID(rest[i+1:])
+		dir, err := java.ParseUUID(rest[i+1:])
 		if err != nil {
 			return nil, fmt.Errorf("Failed to parse directory id in dynamic voter string %s: %w", w, err)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/node"
+	"gregor/internal/cli/kafka/java"
 )
 
 // initialLevels are the levels at which a cluster begins, by the release and by
@@ -26,7 +27,7 @@ func initialLevels(rel release, asked map[string]int, dynamic bool) (levels map[
 		known[f.Name] = f
 	}
 	if f := known[meta.MetadataVersion]; !f.Contains(int16(rel.level)) {
-		return nil, nil, failf("metadata.version %s is not supported by this program: it knows %s to %s.", rel.name, levelText(f.Name, f.Min), levelText(f.Name, f.Max))
+		return nil, nil, java.Failf("metadata.version %s is not supported by this program: it knows %s to %s.", rel.name, levelText(f.Name, f.Min), levelText(f.Name, f.Max))
 	}
 	implied := map[string]int{meta.MetadataVersion: rel.level}
 	for _, f := range rel.features() {
@@ -48,20 +49,20 @@ func initialLevels(rel release, asked map[string]int, dynamic bool) (levels map[
 			all := slices.AppendSeq(slices.Collect(maps.Keys(featureDependencies)), maps.Keys(known))
 			all = slices.DeleteFunc(all, func(name string) bool { return name == meta.MetadataVersion })
 			slices.Sort(all)
-			return nil, nil, failf("Unsupported feature: %s. Supported features are: %s", f, strings.Join(slices.Compact(all), ", "))
+			return nil, nil, java.Failf("Unsupported feature: %s. Supported features are: %s", f, strings.Join(slices.Compact(all), ", "))
 		case f == "kraft.version" && l == 0 && dynamic:
-			return nil, nil, failf("Cannot set kraft.version to 0 if controller.quorum.voters is empty and one of the flags --standalone, --initial-controllers, or --no-initial-controllers is used. For dynamic controllers support, try removing the --feature flag for kraft.version.")
+			return nil, nil, java.Failf("Cannot set kraft.version to 0 if controller.quorum.voters is empty and one of the flags --standalone, --initial-controllers, or --no-initial-controllers is used. For dynamic controllers support, try removing the --feature flag for kraft.version.")
 		case !exists:
-			return nil, nil, failf("No feature:%s with feature level %d", f, l)
+			return nil, nil, java.Failf("No feature:%s with feature level %d", f, l)
 		case !ours:
 			left = append(left, fmt.Sprintf("%s=%d", f, l))
 			continue
 		case !own.Contains(int16(l)):
-			return nil, nil, failf("%s could not be set to %d: this program knows levels %d to %d", f, l, own.Min, own.Max)
+			return nil, nil, java.Failf("%s could not be set to %d: this program knows levels %d to %d", f, l, own.Min, own.Max)
 		}
 		for _, need := range needs {
 			if rel.level < need.level {
-				return nil, nil, failf("%s could not be set to %d because it depends on %s level %d", f, l, need.name, need.level)
+				return nil, nil, java.Failf("%s could not be set to %d because it depends on %s level %d", f, l, need.name, need.level)
 			}
 		}
 		implied[f] = l

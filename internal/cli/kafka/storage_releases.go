@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/node"
+	"gregor/internal/cli/kafka/java"
 )
 
 // release is one metadata.version that Kafka 4.4 knows, with the levels that
@@ -98,28 +99,28 @@ func printFeatureDependencies(e *Env, list []string) error {
 	for _, arg := range list {
 		name, num, ok := strings.Cut(arg, "=")
 		if !ok {
-			return failf("Invalid feature format: %s. Expected format: 'feature=version' (e.g. 'group.version=1')", arg)
+			return java.Failf("Invalid feature format: %s. Expected format: 'feature=version' (e.g. 'group.version=1')", arg)
 		}
 		name, num = strings.TrimSpace(name), strings.TrimSpace(num)
 		level, err := strconv.ParseInt(num, 10, 16)
 		if err != nil {
-			return failf("Invalid version format: %s for feature %s", num, name)
+			return java.Failf("Invalid version format: %s for feature %s", num, name)
 		}
 		if name == "metadata.version" {
 			i := slices.IndexFunc(releases, func(r release) bool { return r.level == int(level) })
 			if i < 0 {
-				return failf("Unknown metadata.version %d", level)
+				return java.Failf("Unknown metadata.version %d", level)
 			}
 			e.printf("%s=%d (%s) has no dependencies.\n", name, level, releases[i].name)
 			continue
 		}
 		levels, known := featureDependencies[name]
 		if !known {
-			return failf("Unknown feature: %s", name)
+			return java.Failf("Unknown feature: %s", name)
 		}
 		needs, known := levels[int(level)]
 		if !known {
-			return failf("Feature level %d is not supported for feature %s", level, name)
+			return java.Failf("Feature level %d is not supported for feature %s", level, name)
 		}
 		if len(needs) == 0 {
 			e.printf("%s=%d has no dependencies.\n", name, level)
@@ -135,14 +136,14 @@ func printFeatureDependencies(e *Env, list []string) error {
 }
 
 // printRelease prints the levels of the release that was asked for.
-func printRelease(e *Env, ns *namespace) error {
+func printRelease(e *Env, ns *java.Namespace) error {
 	name := latestRelease
-	if ns.has("release_version") {
-		name = ns.get("release_version")
+	if ns.Has("release_version") {
+		name = ns.Get("release_version")
 	}
 	r, err := findRelease(name)
 	if err != nil {
-		return failf("%s", err)
+		return java.Failf("%s", err)
 	}
 	e.printf("metadata.version=%d (%s)\n", r.level, name)
 	for _, f := range r.features() {

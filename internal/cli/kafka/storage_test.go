@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/quorum"
+	"gregor/internal/cli/kafka/java"
 )
 
 func TestStorageFormat(t *testing.T) {
@@ -53,7 +54,7 @@ func TestStorageFormat(t *testing.T) {
 	if err != nil || meta["cluster.id"] != "abc" || meta["node.id"] != "7" || meta["version"] != "1" {
 		t.Fatalf("%v, %v", meta, err)
 	}
-	if _, err := parseUUID(meta["directory.id"]); err != nil {
+	if _, err := java.ParseUUID(meta["directory.id"]); err != nil {
 		t.Error(err)
 	}
 	if _, complaints, status := run(t, "kafka-storage", "format", "-s", "-t", "abc", "-c", conf); status != 1 || !strings.Contains(complaints, "is already formatted") {

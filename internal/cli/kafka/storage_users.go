@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -22,13 +23,13 @@ func foundingUsers(args []string) (out []meta.ScramRecord, err error) {
 		mechanism, known := client.ScramMechanism(name)
 		switch {
 		case !ok: // Differs from Kafka: no message repeats the argument, which may have a password.
-			return nil, failf("Failed to find equals sign in SCRAM argument")
+			return nil, java.Failf("Failed to find equals sign in SCRAM argument")
 		case !known:
-			return nil, failf("The add-scram mechanism %s is not supported.", name)
+			return nil, java.Failf("The add-scram mechanism %s is not supported.", name)
 		case !strings.HasPrefix(rest, "["):
-			return nil, failf("Expected configuration string to start with [")
+			return nil, java.Failf("Expected configuration string to start with [")
 		case len(rest) < 2 || !strings.HasSuffix(rest, "]"):
-			return nil, failf("Expected configuration string to end with ]")
+			return nil, java.Failf("Expected configuration string to end with ]")
 		}
 		user, err := foundingUser(mechanism, rest[1:len(rest)-1])
 		if err != nil {
@@ -44,7 +45,7 @@ func foundingUser(m client.Mechanism, text string) (r meta.ScramRecord, err erro
 	for _, part := range strings.Split(text, ",") {
 		key, value, ok := strings.Cut(part, "=")
 		if !ok {
-			return r, failf("No equals sign found in a SCRAM component")
+			return r, java.Failf("No equals sign found in a SCRAM component")
 		}
 		if len(value) >= 2 && strings.HasPrefix(value, `"`) && strings.HasSuffix(value, `"`) {
 			value = value[1 : len(value)-1]
@@ -60,22 +61,22 @@ func foundingUser(m client.Mechanism, text string) (r meta.ScramRecord, err erro
 	var named bool
 	r.Name, named = take("name")
 	if !named {
-		return r, failf("You must supply 'name' to add-scram")
+		return r, java.Failf("You must supply 'name' to add-scram")
 	}
 	if r.Name == "" {
-		return r, failf("The name of a SCRAM user must not be empty")
+		return r, java.Failf("The name of a SCRAM user must not be empty")
 	}
 	salt := client.NewSalt()
 	text, salted := take("salt")
 	if salted {
 		if salt, err = base64.StdEncoding.DecodeString(text); err != nil {
-			return r, failf("Failed to decode given salt")
+			return r, java.Failf("Failed to decode given salt")
 		}
 	}
 	if text, ok := take("iterations"); ok {
 		n, err := strconv.ParseInt(text, 10, 32)
 		if err != nil {
-			return r, failf("Failed to parse iterations count: %s", text)
+			return r, java.Failf("Failed to parse iterations count: %s", text)
 		}
 		r.Iterations = int32(n)
 	}
@@ -83,15 +84,15 @@ func foundingUser(m client.Mechanism, text string) (r meta.ScramRecord, err erro
 	text, hasKey := take("saltedpassword")
 	switch {
 	case len(parts) > 0:
-		return r, failf("Unknown SCRAM configurations: %s", strings.Join(slices.Sorted(maps.Keys(parts)), ", "))
+		return r, java.Failf("Unknown SCRAM configurations: %s", strings.Join(slices.Sorted(maps.Keys(parts)), ", "))
 	case !hasPassword && !hasKey:
-		return r, failf("You must supply one of 'password' or 'saltedpassword' to add-scram")
+		return r, java.Failf("You must supply one of 'password' or 'saltedpassword' to add-scram")
 	case !hasPassword && !salted:
-		return r, failf("You must supply 'salt' with 'saltedpassword' to add-scram")
+		return r, java.Failf("You must supply 'salt' with 'saltedpassword' to add-scram")
 	case r.Iterations < client.MinScramIterations:
-		return r, failf("The 'iterations' value must be >= %d for add-scram using %s", client.MinScramIterations, m.Name)
+		return r, java.Failf("The 'iterations' value must be >= %d for add-scram using %s", client.MinScramIterations, m.Name)
 	case r.Iterations > client.MaxScramIterations:
-		return r, failf("The 'iterations' value must be <= %d for add-scram using %s", client.MaxScramIterations, m.Name)
+		return r, java.Failf("The 'iterations' value must be <= %d for add-scram using %s", client.MaxScramIterations, m.Name)
 	}
 	var key []byte
 	if hasPassword {
@@ -100,7 +101,7 @@ func foundingUser(m client.Mechanism, text string) (r meta.ScramRecord, err erro
 		key, err = base64.StdEncoding.DecodeString(text)
 	}
 	if err != nil || len(key) == 0 {
-		return r, failf("Failed to decode given saltedPassword")
+		return r, java.Failf("Failed to decode given saltedPassword")
 	}
 	r.Scram = plan.NewScram(m.Hash, salt, key, r.Iterations)
 	return r, nil

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/client/streamsapp"
 )
@@ -37,13 +38,13 @@ func inputTopics(g *describedStreams) (all []string) {
 // Differs from Kafka, where --delete-internal-topic deletes any topic.
 func (t *streamsGroupsTool) topicsToDelete(g *describedStreams) (all []string, err error) {
 	input := inputTopics(g)
-	if !t.deleteAllTopics.has {
-		for _, topic := range t.deleteTopic.values {
+	if !t.deleteAllTopics.Given {
+		for _, topic := range t.deleteTopic.Values {
 			if !streamsapp.NamedAsInternal(topic, g.Group) || slices.Contains(input, topic) {
-				return nil, failf("'%s' is not an internal topic of the group '%s'.", topic, g.Group)
+				return nil, java.Failf("'%s' is not an internal topic of the group '%s'.", topic, g.Group)
 			}
 		}
-		return t.deleteTopic.values, nil
+		return t.deleteTopic.Values, nil
 	}
 	for _, s := range g.Topology.Subtopologies {
 		for _, topic := range topicInfoNames(slices.Concat(s.RepartitionSourceTopics, s.StateChangelogTopics)) {
@@ -65,9 +66,9 @@ func (t *streamsGroupsTool) deleteAll(ctx context.Context, ids []string) error {
 		switch g, err := streamsapp.Describe(ctx, t.cl, id, false); {
 		case errors.Is(err, kerr.GroupIDNotFound):
 			failed[id] = "java.lang.IllegalArgumentException: Group '" + id + "' does not exist or is not a streams group."
-		case errors.Is(err, kerr.TopicAuthorizationFailed) && !t.deleteAllTopics.has: // a streams group, whose topics are not needed
+		case errors.Is(err, kerr.TopicAuthorizationFailed) && !t.deleteAllTopics.Given: // a streams group, whose topics are not needed
 		case err != nil:
-			failed[id] = exceptionText(err)
+			failed[id] = java.ExceptionText(err)
 		case len(g.Members) > 0:
 			failed[id] = "org.apache.kafka.common.errors.GroupNotEmptyException: Streams group '" + id + "' is not EMPTY."
 		default:
@@ -93,24 +94,24 @@ func (t *streamsGroupsTool) deleteAll(ctx context.Context, ids []string) error {
 // offsetsInScope returns the offsets of a group; with --all-input-topics only those of input topics.
 func (t *streamsGroupsTool) offsetsInScope(ctx context.Context, id string) (map[client.TopicPartition]kadm.Offset, error) {
 	offsets, err := t.committed(ctx, id)
-	if err != nil || !t.allTopics.has {
+	if err != nil || !t.allTopics.Given {
 		return offsets, err
 	}
 	g, err := streamsapp.Describe(ctx, t.cl, id, false)
 	input := inputTopics(g)
 	maps.DeleteFunc(offsets, func(tp client.TopicPartition, _ kadm.Offset) bool { return !slices.Contains(input, tp.Topic) })
-	return offsets, javaError(err)
+	return offsets, java.Exception(err)
 }
 
 func (t *streamsGroupsTool) deleteInputOffsets(ctx context.Context) error {
-	if t.allTopics.has {
-		offsets, err := t.offsetsInScope(ctx, t.group.value())
+	if t.allTopics.Given {
+		offsets, err := t.offsetsInScope(ctx, t.group.Value())
 		if err != nil {
 			return err
 		}
-		t.topic.values = nil
+		t.topic.Values = nil
 		for tp := range offsets {
-			t.topic.values = append(t.topic.values, fmt.Sprintf("%s:%d", tp.Topic, tp.Partition))
+			t.topic.Values = append(t.topic.Values, fmt.Sprintf("%s:%d", tp.Topic, tp.Partition))
 		}
 	}
 	return t.doDeleteOffsets(ctx)
@@ -125,7 +126,7 @@ func (t *streamsGroupsTool) resetAll(ctx context.Context, ids []string) error {
 		}
 		plan = append(plan, groupOffsets{id, offsets})
 	}
-	if t.export.has || len(plan) == 0 {
+	if t.export.Given || len(plan) == 0 {
 		t.printReset(plan)
 		return nil
 	}
@@ -144,8 +145,8 @@ func (t *streamsGroupsTool) resetAll(ctx context.Context, ids []string) error {
 // Differs from Kafka, which deletes internal topics even if it has refused to reset the offsets.
 func (t *streamsGroupsTool) resetOne(ctx context.Context, id string) (map[client.TopicPartition]int64, error) {
 	g, err := streamsapp.Describe(ctx, t.cl, id, false)
-	if err != nil && (t.deleteTopic.has || !errors.Is(err, kerr.GroupIDNotFound)) {
-		return nil, javaError(err)
+	if err != nil && (t.deleteTopic.Given || !errors.Is(err, kerr.GroupIDNotFound)) {
+		return nil, java.Exception(err)
 	}
 	if len(g.Members) > 0 {
 		t.problem(fmt.Sprintf("Assignments can only be reset if the group '%s' is inactive, but the current state is %s.", id, g.State))
@@ -156,7 +157,7 @@ func (t *streamsGroupsTool) resetOne(ctx context.Context, id string) (map[client
 		return nil, err
 	}
 	offsets, err := t.planReset(ctx, id)
-	if err != nil || t.fromFile.has && len(offsets) == 0 {
+	if err != nil || t.fromFile.Given && len(offsets) == 0 {
 		return nil, err
 	}
 	committed, err := t.committed(ctx, id)
@@ -165,12 +166,12 @@ func (t *streamsGroupsTool) resetOne(ctx context.Context, id string) (map[client
 	}
 	for tp := range offsets {
 		// Differs from Kafka, which also refuses input topics if one partition has no offset yet.
-		if _, ok := committed[tp]; !ok && !t.fromFile.has && !slices.Contains(inputTopics(g), tp.Topic) {
+		if _, ok := committed[tp]; !ok && !t.fromFile.Given && !slices.Contains(inputTopics(g), tp.Topic) {
 			t.problem("One or more topics are not part of the group '" + id + "'.")
 			return nil, nil
 		}
 	}
-	if !t.execute.has {
+	if !t.execute.Given {
 		return offsets, nil
 	}
 	return offsets, streamsapp.Rewind(ctx, t.adm, id, offsets, internal)

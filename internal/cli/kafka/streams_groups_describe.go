@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/client/streamsapp"
 )
@@ -37,7 +38,7 @@ func (t *streamsGroupsTool) printRows(widths []int, rows [][]any) {
 
 // printVerbose is printRows with columns, in descending order, that only --verbose shows.
 func (t *streamsGroupsTool) printVerbose(widths []int, rows [][]any, verbose ...int) {
-	if !t.verbose.has {
+	if !t.verbose.Given {
 		for _, column := range verbose {
 			widths = slices.Delete(widths, column, column+1)
 			for i := range rows {
@@ -50,7 +51,7 @@ func (t *streamsGroupsTool) printVerbose(widths []int, rows [][]any, verbose ...
 }
 
 func (t *streamsGroupsTool) printList(groups []kmsg.ListGroupsResponseGroup) {
-	if !t.state.has {
+	if !t.state.Given {
 		for _, g := range groups {
 			t.env.println(g.Group)
 		}
@@ -65,20 +66,20 @@ func (t *streamsGroupsTool) printList(groups []kmsg.ListGroupsResponseGroup) {
 
 func (t *streamsGroupsTool) describeAll(ctx context.Context, ids []string) (incomplete error) {
 	for _, id := range ids {
-		g, err := streamsapp.Describe(ctx, t.cl, id, t.topology.has)
+		g, err := streamsapp.Describe(ctx, t.cl, id, t.topology.Given)
 		switch {
 		case err != nil:
-			err = javaError(client.RequestError(err, "describeStreamsGroups"))
-		case t.topology.has && g.TopologyDescription == nil:
+			err = java.Exception(client.RequestError(err, "describeStreamsGroups"))
+		case t.topology.Given && g.TopologyDescription == nil:
 			t.problem("No topology description is stored for streams group '" + id + "'.")
-			incomplete = &exit{status: 1}
-		case t.topology.has:
+			incomplete = &java.Exit{Status: 1}
+		case t.topology.Given:
 			t.printTopology(g.TopologyDescription)
-		case t.state.has:
+		case t.state.Given:
 			err = t.printGroupState(ctx, g)
 		case len(g.Members) == 0:
 			t.env.warnf("Streams group '%s' has no active members.", id) // Differs from Kafka, which prints nothing.
-		case t.members.has:
+		case t.members.Given:
 			t.printThreads(g)
 		default:
 			err = t.printLags(ctx, g)
@@ -93,7 +94,7 @@ func (t *streamsGroupsTool) describeAll(ctx context.Context, ids []string) (inco
 func (t *streamsGroupsTool) printGroupState(ctx context.Context, g *describedStreams) error {
 	c := t.adm.FindGroupCoordinators(ctx, g.Group)[g.Group]
 	if c.Err != nil {
-		return javaError(c.Err)
+		return java.Exception(c.Err)
 	}
 	if len(g.Members) == 0 {
 		t.problem("Streams group '" + g.Group + "' has no active members.")
@@ -112,7 +113,7 @@ func (t *streamsGroupsTool) printThreads(g *describedStreams) {
 		if m.IsClassic {
 			protocol = "classic"
 		}
-		if t.verbose.has {
+		if t.verbose.Given {
 			tasks += streamsTasksText("TARGET-", &m.TargetAssignment)
 		}
 		rows = append(rows, []any{g.Group, g.AssignmentEpoch, g.Topology.Epoch, m.MemberID, protocol, m.MemberEpoch, m.ProcessID, m.ClientID, tasks})
@@ -127,7 +128,7 @@ func streamsTasksText(prefix string, a *kmsg.StreamsAssignment) string {
 			b.WriteString(prefix + []string{"ACTIVE: ", "STANDBY: ", "WARMUP: "}[i])
 		}
 		for _, l := range list {
-			fmt.Fprintf(&b, "%s:[%s]; ", l.SubtopologyID, commaList(l.Partitions))
+			fmt.Fprintf(&b, "%s:[%s]; ", l.SubtopologyID, java.CommaList(l.Partitions))
 		}
 	}
 	return b.String()
@@ -164,7 +165,7 @@ func (t *streamsGroupsTool) printLags(ctx context.Context, g *describedStreams) 
 			ends, err = t.adm.ListEndOffsets(ctx, client.TopicsOf(list)...)
 		}
 		if err = cmp.Or(err, starts.Error(), ends.Error()); err != nil {
-			return javaError(err)
+			return java.Exception(err)
 		}
 	}
 	rows := [][]any{{"GROUP", "TOPIC", "PARTITION", "CURRENT-OFFSET", "LEADER-EPOCH", "LOG-END-OFFSET", "OFFSET-LAG"}}

@@ -16,7 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/admin"
 	"gregor/internal/client/streamsapp"
 )
 
@@ -26,53 +28,53 @@ import (
 // groups too, and removes no members in a dry run.
 type streamsResetTool struct {
 	*groupsTool
-	input, intermediate, internal, force, oldConfig *option
+	input, intermediate, internal, force, oldConfig *java.Option
 }
 
 func newStreamsResetTool(e *Env) *streamsResetTool {
 	t := &streamsResetTool{groupsTool: newGroupsTool(e)}
 	t.current = t.positions
-	o := newOptions("Resets a stopped Kafka Streams application: sets the offsets of its input topics, and deletes its internal topics for good. Try --dry-run first. Afterwards delete the state directory of every instance.")
+	o := java.NewOptions("Resets a stopped Kafka Streams application: sets the offsets of its input topics, and deletes its internal topics for good. Try --dry-run first. Afterwards delete the state directory of every instance.")
 	t.o = o
-	o.specs = append(o.specs, t.config, t.toOffset, t.toDatetime, t.byDuration, t.toEarliest, t.toLatest, t.fromFile, t.shift)
-	t.group = o.text("application-id", "id", "REQUIRED: The application.id.")
-	t.server = o.text("bootstrap-server", "server to connect to", "host:port of a broker, or several with commas between.").def("localhost:9092")
-	t.input = o.text("input-topics", "list", "Topics whose offsets are reset, by default to the oldest record.")
-	t.intermediate = o.text("intermediate-topics", "list", "Deprecated. Topics that the application writes and reads; their offsets are set to the end.")
-	t.internal = o.text("internal-topics", "list", "Delete only these of the internal topics that --dry-run shows.")
-	t.force = o.flag("force", "Remove members whose sessions have not expired yet. All instances must be stopped.")
-	t.dryRun = o.flag("dry-run", "Show what would be done.")
-	t.oldConfig = o.text("config-file", "file name", "Deprecated: use --command-config.")
+	o.All = append(o.All, t.config, t.toOffset, t.toDatetime, t.byDuration, t.toEarliest, t.toLatest, t.fromFile, t.shift)
+	t.group = o.Text("application-id", "id", "REQUIRED: The application.id.")
+	t.server = o.Text("bootstrap-server", "server to connect to", "host:port of a broker, or several with commas between.").Default("localhost:9092")
+	t.input = o.Text("input-topics", "list", "Topics whose offsets are reset, by default to the oldest record.")
+	t.intermediate = o.Text("intermediate-topics", "list", "Deprecated. Topics that the application writes and reads; their offsets are set to the end.")
+	t.internal = o.Text("internal-topics", "list", "Delete only these of the internal topics that --dry-run shows.")
+	t.force = o.Flag("force", "Remove members whose sessions have not expired yet. All instances must be stopped.")
+	t.dryRun = o.Flag("dry-run", "Show what would be done.")
+	t.oldConfig = o.Text("config-file", "file name", "Deprecated: use --command-config.")
 	return t
 }
 
 func runStreamsReset(ctx context.Context, e *Env, args []string) error {
 	t := newStreamsResetTool(e)
 	o := t.o
-	if err := o.start(e, args); err != nil {
+	if err := o.Start(e.Out, args); err != nil {
 		return err
 	}
-	given := slices.DeleteFunc(t.scenarios(), func(s *option) bool { return !s.has })
+	given := slices.DeleteFunc(t.scenarios(), func(s *java.Option) bool { return !s.Given })
 	if len(given) == 0 {
-		t.toEarliest.has, given = true, []*option{t.toEarliest}
+		t.toEarliest.Given, given = true, []*java.Option{t.toEarliest}
 	}
-	err := cmp.Or(o.required(t.group), o.onlyOne(t.input, t.intermediate, t.internal), o.invalid(given[0], given[1:]...), o.invalid(t.oldConfig, t.config))
+	err := cmp.Or(o.Require(t.group), o.CheckRepeats(t.input, t.intermediate, t.internal), o.Exclude(given[0], given[1:]...), o.Exclude(t.oldConfig, t.config))
 	if err != nil {
 		return err
 	}
-	for _, s := range []*option{t.input, t.intermediate, t.internal} {
-		s.values = strings.FieldsFunc(strings.Join(s.values, ","), func(r rune) bool { return r == ',' || r == ' ' })
+	for _, s := range []*java.Option{t.input, t.intermediate, t.internal} {
+		s.Values = strings.FieldsFunc(strings.Join(s.Values, ","), func(r rune) bool { return r == ',' || r == ' ' })
 	}
-	if t.oldConfig.has {
+	if t.oldConfig.Given {
 		e.println("Option --config-file has been deprecated and will be removed in a future version. Use --command-config instead.")
 	}
-	if t.adm, t.cl, err = connect(e, cmp.Or(t.oldConfig.value(), t.config.value()), t.server.value()); err != nil {
+	if t.adm, t.cl, err = connect(e, cmp.Or(t.oldConfig.Value(), t.config.Value()), t.server.Value()); err != nil {
 		return err
 	}
 	defer t.cl.Close()
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	if err := t.resetApplication(ctx, t.group.value()); err != nil {
+	if err := t.resetApplication(ctx, t.group.Value()); err != nil {
 		return fmt.Errorf("ERROR: %w", err)
 	}
 	return nil
@@ -84,8 +86,8 @@ func (t *streamsResetTool) resetApplication(ctx context.Context, id string) erro
 	switch {
 	case err != nil:
 		return err
-	case len(members) > 0 && !t.force.has:
-		return fmt.Errorf("group '%s' is still active and has the members %s: stop all instances, then wait for their sessions to expire or use --force", id, javaList(members))
+	case len(members) > 0 && !t.force.Given:
+		return fmt.Errorf("group '%s' is still active and has the members %s: stop all instances, then wait for their sessions to expire or use --force", id, java.List(members))
 	}
 	topics, err := t.adm.ListTopics(ctx)
 	if err != nil {
@@ -98,7 +100,7 @@ func (t *streamsResetTool) resetApplication(ctx context.Context, id string) erro
 	if len(members) > 0 {
 		t.env.println("Force deleting all active members in the group: " + id)
 	}
-	if t.dryRun.has {
+	if t.dryRun.Given {
 		t.env.println("----Dry run displays the actions which will be performed when running Streams Reset Tool----")
 	}
 	allFound := t.announceTopics(topics)
@@ -106,7 +108,7 @@ func (t *streamsResetTool) resetApplication(ctx context.Context, id string) erro
 	if err != nil {
 		return err
 	}
-	if !t.dryRun.has {
+	if !t.dryRun.Given {
 		for _, m := range members {
 			if err := remove(m); err != nil && !errors.Is(err, kerr.UnknownMemberID) {
 				return fmt.Errorf("removing member %s: %w", m, err)
@@ -119,9 +121,9 @@ func (t *streamsResetTool) resetApplication(ctx context.Context, id string) erro
 	if len(plan.offsets) > 0 {
 		t.env.println("Done.")
 	}
-	t.env.printf("Deleting %s internal topics %s\nDone.\n", how, javaList(internal))
+	t.env.printf("Deleting %s internal topics %s\nDone.\n", how, java.List(internal))
 	if !allFound {
-		return &exit{status: 1}
+		return &java.Exit{Status: 1}
 	}
 	return nil
 }
@@ -129,7 +131,7 @@ func (t *streamsResetTool) resetApplication(ctx context.Context, id string) erro
 // activeMembers returns the members of a streams group or a classic one, and how to remove one.
 func (t *streamsResetTool) activeMembers(ctx context.Context, id string) (members []string, remove func(member string) error, err error) {
 	g, err := streamsapp.Describe(ctx, t.cl, id, false)
-	if err != nil && (errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.UnsupportedVersion) || isUnsupported(err)) {
+	if errors.Is(err, kerr.GroupIDNotFound) || admin.IsUnsupported(err) {
 		return t.classicMembers(ctx, id)
 	}
 	for _, m := range g.Members {
@@ -166,39 +168,39 @@ func (t *streamsResetTool) classicMembers(ctx context.Context, id string) (membe
 
 // internalTopics returns the topics to delete, and how they were chosen.
 func (t *streamsResetTool) internalTopics(id string, all []string) (topics []string, how string, err error) {
-	topics = slices.DeleteFunc(hashOrder(all, 16, stringHash), func(topic string) bool {
-		return !streamsapp.NamedAsInternal(topic, id) || slices.Contains(t.input.values, topic) || slices.Contains(t.intermediate.values, topic)
+	topics = slices.DeleteFunc(java.HashOrder(all, 16, java.StringHash), func(topic string) bool {
+		return !streamsapp.NamedAsInternal(topic, id) || slices.Contains(t.input.Values, topic) || slices.Contains(t.intermediate.Values, topic)
 	})
-	if !t.internal.has {
+	if !t.internal.Given {
 		return topics, "inferred", nil
 	}
-	for _, topic := range t.internal.values {
+	for _, topic := range t.internal.Values {
 		if !slices.Contains(topics, topic) {
-			return nil, "", fmt.Errorf("%s in --internal-topics is not one of the application's internal topics, which are %s", topic, javaList(topics))
+			return nil, "", fmt.Errorf("%s in --internal-topics is not one of the application's internal topics, which are %s", topic, java.List(topics))
 		}
 	}
-	return t.internal.values, "specified", nil
+	return t.internal.Values, "specified", nil
 }
 
 // announceTopics prints the input and intermediate topics, and drops those that do not exist.
 func (t *streamsResetTool) announceTopics(existing kadm.TopicDetails) (allFound bool) {
-	if t.intermediate.has {
+	if t.intermediate.Given {
 		t.env.println("WARN: `--intermediate-topics` is deprecated and will be removed in a future release")
 	}
-	if len(t.input.values) > 0 {
-		t.env.println("Reset-offsets for input topics " + javaList(t.input.values))
+	if len(t.input.Values) > 0 {
+		t.env.println("Reset-offsets for input topics " + java.List(t.input.Values))
 	}
-	if len(t.intermediate.values) > 0 {
-		t.env.println("Seek-to-end for intermediate topics " + javaList(t.intermediate.values))
-	} else if len(t.input.values) == 0 {
+	if len(t.intermediate.Values) > 0 {
+		t.env.println("Seek-to-end for intermediate topics " + java.List(t.intermediate.Values))
+	} else if len(t.input.Values) == 0 {
 		t.env.println("No input or intermediate topics specified. Skipping seek.")
 	}
-	drop := func(s *option, kind, label string) int {
-		missing := slices.DeleteFunc(slices.Clone(s.values), existing.Has)
+	drop := func(s *java.Option, kind, label string) int {
+		missing := slices.DeleteFunc(slices.Clone(s.Values), existing.Has)
 		if len(missing) > 0 {
 			t.env.println("Following " + kind + " topics are not found, skipping them" + label + strings.Join(missing, label))
 		}
-		s.values = slices.DeleteFunc(s.values, func(topic string) bool { return !existing.Has(topic) })
+		s.Values = slices.DeleteFunc(s.Values, func(topic string) bool { return !existing.Has(topic) })
 		return len(missing)
 	}
 	return drop(t.input, "input", "\nTopic: ")+drop(t.intermediate, "intermediate", "\nTopic:") == 0
@@ -207,7 +209,7 @@ func (t *streamsResetTool) announceTopics(existing kadm.TopicDetails) (allFound 
 // planOffsets decides and prints the new offsets.
 func (t *streamsResetTool) planOffsets(ctx context.Context, id string) (plan groupOffsets, err error) {
 	plan = groupOffsets{id, map[client.TopicPartition]int64{}}
-	if len(t.input.values) > 0 {
+	if len(t.input.Values) > 0 {
 		t.topic = t.input
 		if plan.offsets, err = t.planReset(ctx, id); err != nil {
 			return plan, err
@@ -220,13 +222,13 @@ func (t *streamsResetTool) planOffsets(ctx context.Context, id string) (plan gro
 			t.env.printf("Topic: %s Partition: %d Offset: %d\n", tp.Topic, tp.Partition, plan.offsets[tp])
 		}
 	}
-	if len(t.intermediate.values) == 0 {
+	if len(t.intermediate.Values) == 0 {
 		return plan, nil
 	}
-	ends, err := t.endOffsets(ctx, t.intermediate.values)
+	ends, err := t.endOffsets(ctx, t.intermediate.Values)
 	t.env.println("Following intermediate topics offsets will be reset to end (for consumer group " + id + ")")
 	for _, tp := range slices.SortedFunc(maps.Keys(ends), client.ComparePartitions) {
-		if !slices.Contains(t.input.values, tp.Topic) {
+		if !slices.Contains(t.input.Values, tp.Topic) {
 			plan.offsets[tp] = ends[tp].At
 			t.env.println("Topic: " + tp.Topic)
 		}
@@ -236,12 +238,12 @@ func (t *streamsResetTool) planOffsets(ctx context.Context, id string) (plan gro
 
 // checkFile refuses a plan from a file unless it has exactly the partitions of the input topics.
 func (t *streamsResetTool) checkFile(ctx context.Context, plan groupOffsets) error {
-	if !t.fromFile.has {
+	if !t.fromFile.Given {
 		return nil
 	}
-	all, err := t.endOffsets(ctx, t.input.values)
+	all, err := t.endOffsets(ctx, t.input.Values)
 	if err == nil && !maps.EqualFunc(all, plan.offsets, func(kadm.Offset, int64) bool { return true }) {
-		err = fmt.Errorf("%s must have an offset for each partition of the input topics, and no others", t.fromFile.value())
+		err = fmt.Errorf("%s must have an offset for each partition of the input topics, and no others", t.fromFile.Value())
 	}
 	return err
 }
@@ -255,7 +257,7 @@ func (t *streamsResetTool) endOffsets(ctx context.Context, topics []string) (map
 
 // positions are where --shift-by begins: at the committed offset, or else at the end.
 func (t *streamsResetTool) positions(ctx context.Context, id string) (map[client.TopicPartition]kadm.Offset, error) {
-	all, err := t.endOffsets(ctx, t.input.values)
+	all, err := t.endOffsets(ctx, t.input.Values)
 	if err != nil {
 		return nil, err
 	}

@@ -14,10 +14,8 @@
 // Each tool is a function from arguments to an exit status over an Env, in the
 // file named after it without "kafka-" (console_consumer.go); what belongs to it
 // alone is in files that begin with that name. A tool keeps no state between runs
-// and starts no goroutine that outlives it. Two parsers behave as the two that
-// Kafka uses (joptsimple.go, argparse4j.go), since their corner cases (single
-// dash names, `--a=b`, repeated options) are part of what scripts rely on; the
-// files that begin with java print what Java prints.
+// and starts no goroutine that outlives it. Package java parses arguments and
+// formats values as Java does, and package dump prints the files of a log.
 package kafka
 
 import (
@@ -28,6 +26,7 @@ import (
 	"io"
 	"strings"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -143,16 +142,16 @@ func (t Tool) exec(ctx context.Context, e *Env, args []string) (status int, part
 	if b, ok := e.Out.(*bufio.Writer); ok {
 		b.Flush()
 	}
-	quit := (*exit)(nil)
+	quit := (*java.Exit)(nil)
 	switch {
 	case errors.As(err, &quit):
-		if quit.text != "" {
-			fmt.Fprintln(e.Err, quit.text)
+		if quit.Text != "" {
+			fmt.Fprintln(e.Err, quit.Text)
 		}
-		if quit.usage != nil {
-			quit.usage(e.Err)
+		if quit.Usage != nil {
+			quit.Usage(e.Err)
 		}
-		status, partly = quit.status, quit.partly
+		status, partly = quit.Status, quit.Partly
 	case err != nil:
 		fmt.Fprintln(e.Err, err)
 		status = 1
@@ -162,20 +161,4 @@ func (t Tool) exec(ctx context.Context, e *Env, args []string) (status int, part
 		status = s
 	}
 	return status, partly
-}
-
-// exit ends a tool: with a status, a last word on standard error and, where
-// the arguments were wrong, the usage beneath it.
-type exit struct {
-	status int
-	text   string
-	usage  func(io.Writer)
-	partly bool // the tool did less than it was asked for, and has said so
-}
-
-func (x *exit) Error() string { return x.text }
-
-// failf ends a tool with status 1 and a line on standard error.
-func failf(format string, args ...any) error {
-	return &exit{status: 1, text: fmt.Sprintf(format, args...)}
 }

@@ -4,28 +4,27 @@ package kafka
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
 const useConfigs = " (Topic configurations are changed with kafka-configs.)"
 
 type topicsTool struct {
-	o *options
+	o *java.Options
 
-	server, config, list, create, remove, alter, describe  *option
-	topic, topicID, conf, deleteConf                       *option
-	partitions, factor, assignment                         *option
-	underReplicated, unavailable, underMin, atMin, changed *option
-	ifExists, ifNotExists, noInternal, pageSize            *option
+	server, config, list, create, remove, alter, describe  *java.Option
+	topic, topicID, conf, deleteConf                       *java.Option
+	partitions, factor, assignment                         *java.Option
+	underReplicated, unavailable, underMin, atMin, changed *java.Option
+	ifExists, ifNotExists, noInternal, pageSize            *java.Option
 
 	env *Env
 	adm *kadm.Client
@@ -33,39 +32,39 @@ type topicsTool struct {
 }
 
 func newTopicsTool(e *Env) *topicsTool {
-	o := newOptions("Creates, lists, describes, alters and deletes topics.")
+	o := java.NewOptions("Creates, lists, describes, alters and deletes topics.")
 	t := &topicsTool{o: o, env: e}
-	t.server = o.text("bootstrap-server", "server to connect to", "REQUIRED: host:port of a broker, or several with commas between.")
-	t.config = o.text("command-config", "command config property file", "File of client properties, for brokers that ask for a login or TLS.")
-	t.list = o.flag("list", "List the topics.")
-	t.create = o.flag("create", "Create a topic.")
-	t.remove = o.flag("delete", "Delete topics.")
-	t.alter = o.flag("alter", "Add partitions to topics."+useConfigs)
-	t.describe = o.flag("describe", "Show topics and their partitions.")
-	t.topic = o.text("topic", "topic", "The topic; a regular expression except with --create.")
-	t.topicID = o.text("topic-id", "topic-id", "The id of the topic to describe.")
-	t.conf = o.text("config", "name=value", "With --create: a configuration of the new topic; may be repeated."+useConfigs)
-	t.deleteConf = o.text("delete-config", "name", "No longer supported, as in Kafka since 4.0.")
-	t.partitions = o.integer("partitions", "# of partitions", "How many partitions the topic shall have. With --create the broker's num.partitions is the default. Adding partitions changes where the keys of new records go.")
-	t.factor = o.integer("replication-factor", "replication factor", "How many replicas each partition shall have; the broker's default when left out.")
-	t.assignment = o.text("replica-assignment", "broker_id_for_part1_replica1 : broker_id_for_part1_replica2 , broker_id_for_part2_replica1 : broker_id_for_part2_replica2 , ...", "The brokers of each partition, by hand.")
-	t.underReplicated = o.flag("under-replicated-partitions", "With --describe: only partitions with fewer in-sync replicas than replicas.")
-	t.unavailable = o.flag("unavailable-partitions", "With --describe: only partitions without a live leader.")
-	t.underMin = o.flag("under-min-isr-partitions", "With --describe: only partitions with fewer in-sync replicas than min.insync.replicas.")
-	t.atMin = o.flag("at-min-isr-partitions", "With --describe: only partitions with exactly min.insync.replicas in sync.")
-	t.changed = o.flag("topics-with-overrides", "With --describe: only topics with configurations of their own.")
-	t.ifExists = o.flag("if-exists", "With --alter, --delete, --describe: a topic that is not there is no error.")
-	t.ifNotExists = o.flag("if-not-exists", "With --create: a topic that is there already is no error.")
-	t.noInternal = o.flag("exclude-internal", "With --list and --describe: leave out internal topics.")
-	t.pageSize = o.integer("partition-size-limit-per-response", "maximum number of partitions per response", "How many partitions one DescribeTopicPartitions answer may hold.")
+	t.server = o.Text("bootstrap-server", "server to connect to", "REQUIRED: host:port of a broker, or several with commas between.")
+	t.config = o.Text("command-config", "command config property file", "File of client properties, for brokers that ask for a login or TLS.")
+	t.list = o.Flag("list", "List the topics.")
+	t.create = o.Flag("create", "Create a topic.")
+	t.remove = o.Flag("delete", "Delete topics.")
+	t.alter = o.Flag("alter", "Add partitions to topics."+useConfigs)
+	t.describe = o.Flag("describe", "Show topics and their partitions.")
+	t.topic = o.Text("topic", "topic", "The topic; a regular expression except with --create.")
+	t.topicID = o.Text("topic-id", "topic-id", "The id of the topic to describe.")
+	t.conf = o.Text("config", "name=value", "With --create: a configuration of the new topic; may be repeated."+useConfigs)
+	t.deleteConf = o.Text("delete-config", "name", "No longer supported, as in Kafka since 4.0.")
+	t.partitions = o.Integer("partitions", "# of partitions", "How many partitions the topic shall have. With --create the broker's num.partitions is the default. Adding partitions changes where the keys of new records go.")
+	t.factor = o.Integer("replication-factor", "replication factor", "How many replicas each partition shall have; the broker's default when left out.")
+	t.assignment = o.Text("replica-assignment", "broker_id_for_part1_replica1 : broker_id_for_part1_replica2 , broker_id_for_part2_replica1 : broker_id_for_part2_replica2 , ...", "The brokers of each partition, by hand.")
+	t.underReplicated = o.Flag("under-replicated-partitions", "With --describe: only partitions with fewer in-sync replicas than replicas.")
+	t.unavailable = o.Flag("unavailable-partitions", "With --describe: only partitions without a live leader.")
+	t.underMin = o.Flag("under-min-isr-partitions", "With --describe: only partitions with fewer in-sync replicas than min.insync.replicas.")
+	t.atMin = o.Flag("at-min-isr-partitions", "With --describe: only partitions with exactly min.insync.replicas in sync.")
+	t.changed = o.Flag("topics-with-overrides", "With --describe: only topics with configurations of their own.")
+	t.ifExists = o.Flag("if-exists", "With --alter, --delete, --describe: a topic that is not there is no error.")
+	t.ifNotExists = o.Flag("if-not-exists", "With --create: a topic that is there already is no error.")
+	t.noInternal = o.Flag("exclude-internal", "With --list and --describe: leave out internal topics.")
+	t.pageSize = o.Integer("partition-size-limit-per-response", "maximum number of partitions per response", "How many partitions one DescribeTopicPartitions answer may hold.")
 	return t
 }
 
 func runTopics(ctx context.Context, e *Env, args []string) error {
 	t := newTopicsTool(e)
-	late, err := t.o.parseLazily(args, t.conf)
+	late, err := t.o.ParseLazily(args, t.conf)
 	if err != nil {
-		return failf("%s", err)
+		return java.Failf("%s", err)
 	}
 	if err := t.check(); err != nil {
 		return err
@@ -73,15 +72,15 @@ func runTopics(ctx context.Context, e *Env, args []string) error {
 	if late != nil {
 		return t.failed(late)
 	}
-	if t.adm, t.cl, err = connect(e, t.config.value(), t.server.value()); err != nil {
+	if t.adm, t.cl, err = connect(e, t.config.Value(), t.server.Value()); err != nil {
 		return err
 	}
 	defer t.cl.Close()
-	act := map[*option]func(context.Context) error{
+	act := map[*java.Option]func(context.Context) error{
 		t.create: t.doCreate, t.alter: t.doAlter, t.list: t.doList, t.describe: t.doDescribe, t.remove: t.doDelete,
 	}
 	for o, do := range act {
-		if o.has {
+		if o.Given {
 			err = do(ctx)
 		}
 	}
@@ -93,57 +92,51 @@ func runTopics(ctx context.Context, e *Env, args []string) error {
 
 func (t *topicsTool) failed(err error) error {
 	t.env.println("Error while executing topic command : " + err.Error())
-	return &exit{status: 1}
+	return &java.Exit{Status: 1}
 }
 
 func (t *topicsTool) check() error {
 	o := t.o
-	if err := o.maybeHelp(t.env); err != nil {
+	if err := o.MaybeHelp(t.env.Out); err != nil {
 		return err
 	}
-	actions := []*option{t.alter, t.create, t.describe, t.list, t.remove}
-	n := 0
-	for _, a := range actions {
-		if a.has {
-			n++
-		}
+	actions := []*java.Option{t.alter, t.create, t.describe, t.list, t.remove}
+	if java.CountGiven(actions...) != 1 {
+		return o.Usage("Command must include exactly one action: --list, --describe, --create, --alter or --delete")
 	}
-	if n != 1 {
-		return o.usage("Command must include exactly one action: --list, --describe, --create, --alter or --delete")
-	}
-	if t.deleteConf.has {
+	if t.deleteConf.Given {
 		t.env.warnf("--delete-config does nothing since Kafka 4.0.")
 	}
-	if !t.server.has {
-		return failf("--bootstrap-server must be specified")
+	if !t.server.Given {
+		return java.Failf("--bootstrap-server must be specified")
 	}
-	if t.describe.has && t.ifExists.has {
-		if !t.topic.has && !t.topicID.has {
-			return o.usage("--topic or --topic-id is required to describe a topic")
+	if t.describe.Given && t.ifExists.Given {
+		if !t.topic.Given && !t.topicID.Given {
+			return o.Usage("--topic or --topic-id is required to describe a topic")
 		}
-		if t.topic.has && t.topicID.has {
+		if t.topic.Given && t.topicID.Given {
 			t.env.println("Only topic id will be used when both --topic and --topic-id are specified and topicId is not Uuid.ZERO_UUID")
 		}
 	}
-	if !t.list.has && !t.describe.has {
-		if err := o.required(t.topic); err != nil {
+	if !t.list.Given && !t.describe.Given {
+		if err := o.Require(t.topic); err != nil {
 			return err
 		}
 	}
-	if t.alter.has {
-		if t.conf.has {
-			return o.usage("Option combination \"%s\" can't be used with option \"%s\"%s", []string{t.server.String(), t.conf.String()}, t.alter, useConfigs)
+	if t.alter.Given {
+		if t.conf.Given {
+			return o.Usage("Option combination \"%s\" can't be used with option \"%s\"%s", []string{t.server.String(), t.conf.String()}, t.alter, useConfigs)
 		}
-		if err := o.required(t.partitions); err != nil {
+		if err := o.Require(t.partitions); err != nil {
 			return err
 		}
 	}
-	except := func(keep ...*option) []*option {
-		return slices.DeleteFunc(slices.Clone(actions), func(a *option) bool { return slices.Contains(keep, a) })
+	except := func(keep ...*java.Option) []*java.Option {
+		return slices.DeleteFunc(slices.Clone(actions), func(a *java.Option) bool { return slices.Contains(keep, a) })
 	}
 	rules := []struct {
-		used   *option
-		others []*option
+		used   *java.Option
+		others []*java.Option
 	}{
 		{t.conf, except(t.alter, t.create)},
 		{t.partitions, except(t.alter, t.create)},
@@ -158,14 +151,14 @@ func (t *topicsTool) check() error {
 		{t.ifNotExists, except(t.create)},
 		{t.noInternal, except(t.list, t.describe)},
 	}
-	if t.create.has {
+	if t.create.Given {
 		rules = append(rules, struct {
-			used   *option
-			others []*option
-		}{t.assignment, []*option{t.partitions, t.factor}})
+			used   *java.Option
+			others []*java.Option
+		}{t.assignment, []*java.Option{t.partitions, t.factor}})
 	}
 	for _, r := range rules {
-		if err := o.invalid(r.used, r.others...); err != nil {
+		if err := o.Exclude(r.used, r.others...); err != nil {
 			return err
 		}
 	}
@@ -179,8 +172,8 @@ func (t *topicsTool) names(ctx context.Context) ([]string, error) {
 		return nil, client.RequestError(err, "listTopics")
 	}
 	raw := ".*"
-	if t.topic.has {
-		raw = t.topic.value()
+	if t.topic.Given {
+		raw = t.topic.Value()
 	}
 	wanted, err := topicFilter(raw)
 	if err != nil {
@@ -192,7 +185,7 @@ func (t *topicsTool) names(ctx context.Context) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		if ok && !(t.noInternal.has && isInternal(d.Topic)) {
+		if ok && !(t.noInternal.Given && isInternal(d.Topic)) {
 			names = append(names, d.Topic)
 		}
 	}
@@ -200,7 +193,7 @@ func (t *topicsTool) names(ctx context.Context) ([]string, error) {
 }
 
 func (t *topicsTool) mustExist(found []string) error {
-	if name := t.topic.value(); name != "" && !t.ifExists.has && len(found) == 0 {
+	if name := t.topic.Value(); name != "" && !t.ifExists.Given && len(found) == 0 {
 		return fmt.Errorf("Topic '%s' does not exist as expected", name)
 	}
 	return nil
@@ -213,10 +206,4 @@ func (t *topicsTool) doList(ctx context.Context) error {
 	}
 	t.env.println(strings.Join(names, "\n"))
 	return nil
-}
-
-// isUnsupported tells that the broker does not know the request at all.
-func isUnsupported(err error) bool {
-	return errors.Is(err, kerr.UnsupportedVersion) || strings.Contains(err.Error(), "does not support") ||
-		strings.Contains(err.Error(), "broker is too old")
 }

@@ -15,16 +15,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
 // parseAssignment reads "1:2,2:3": partitions by commas, replicas by colons.
 func parseAssignment(s string) ([][]int32, error) {
 	var out [][]int32
-	for i, part := range javaSplit(s, ",") {
+	for i, part := range java.Split(s, ",") {
 		var brokers []int32
 		var twice []string
-		for _, b := range javaSplit(part, ":") {
+		for _, b := range java.Split(part, ":") {
 			id, err := strconv.ParseInt(strings.TrimSpace(b), 10, 32)
 			if err != nil {
 				return nil, fmt.Errorf("For input string: %q", strings.TrimSpace(b))
@@ -39,7 +40,7 @@ func parseAssignment(s string) ([][]int32, error) {
 		}
 		out = append(out, brokers)
 		if len(brokers) != len(out[0]) {
-			return nil, fmt.Errorf("Partition %d has different replication factor: %s", i, javaList(brokers))
+			return nil, fmt.Errorf("Partition %d has different replication factor: %s", i, java.List(brokers))
 		}
 	}
 	return out, nil
@@ -48,15 +49,15 @@ func parseAssignment(s string) ([][]int32, error) {
 var spacedEquals = regexp.MustCompile(`\s*=\s*`)
 
 func (t *topicsTool) doCreate(ctx context.Context) error {
-	name := t.topic.value()
+	name := t.topic.Value()
 	if name == "" {
 		return errors.New("The given topic name '' cannot be represented in a request.")
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
 	rt := kmsg.NewCreateTopicsRequestTopic()
 	rt.Topic, rt.NumPartitions, rt.ReplicationFactor = name, -1, -1
-	if t.assignment.has && t.assignment.value() != "" {
-		lists, err := parseAssignment(t.assignment.value())
+	if t.assignment.Given && t.assignment.Value() != "" {
+		lists, err := parseAssignment(t.assignment.Value())
 		if err != nil {
 			return err
 		}
@@ -66,7 +67,7 @@ func (t *topicsTool) doCreate(ctx context.Context) error {
 			rt.ReplicaAssignment = append(rt.ReplicaAssignment, a)
 		}
 	}
-	for _, kv := range t.conf.values {
+	for _, kv := range t.conf.Values {
 		pair := spacedEquals.Split(kv, -1)
 		for len(pair) > 0 && pair[len(pair)-1] == "" {
 			pair = pair[:len(pair)-1] // as Java's split drops trailing empties
@@ -81,18 +82,18 @@ func (t *topicsTool) doCreate(ctx context.Context) error {
 	if strings.ContainsAny(name, "._") {
 		t.env.println("WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To avoid issues it is best to use either, but not both.")
 	}
-	if t.factor.has {
-		rf := t.factor.int()
+	if t.factor.Given {
+		rf := t.factor.Int()
 		if rf > math.MaxInt16 || rf < 1 {
 			return fmt.Errorf("The replication factor must be between 1 and %d inclusive", math.MaxInt16)
 		}
 		rt.ReplicationFactor = int16(rf)
 	}
-	if t.partitions.has {
-		if t.partitions.int() < 1 {
+	if t.partitions.Given {
+		if t.partitions.Int() < 1 {
 			return errors.New("The partitions must be greater than 0")
 		}
-		rt.NumPartitions = int32(t.partitions.int())
+		rt.NumPartitions = int32(t.partitions.Int())
 	}
 	req.Topics = append(req.Topics, rt)
 	req.TimeoutMillis = 30_000
@@ -102,7 +103,7 @@ func (t *topicsTool) doCreate(ctx context.Context) error {
 	}
 	for _, r := range resp.Topics {
 		if err := client.CodeError(r.ErrorCode, r.ErrorMessage); err != nil {
-			if errors.Is(err, kerr.TopicAlreadyExists) && t.ifNotExists.has {
+			if errors.Is(err, kerr.TopicAlreadyExists) && t.ifNotExists.Given {
 				return nil
 			}
 			return err
@@ -121,8 +122,8 @@ func (t *topicsTool) doAlter(ctx context.Context) error {
 		return err
 	}
 	var lists [][]int32
-	if t.assignment.has && t.assignment.value() != "" {
-		if lists, err = parseAssignment(t.assignment.value()); err != nil {
+	if t.assignment.Given && t.assignment.Value() != "" {
+		if lists, err = parseAssignment(t.assignment.Value()); err != nil {
 			return err
 		}
 	}
@@ -134,7 +135,7 @@ func (t *topicsTool) doAlter(ctx context.Context) error {
 	req.TimeoutMillis = 30_000
 	for _, name := range names {
 		rt := kmsg.NewCreatePartitionsRequestTopic()
-		rt.Topic, rt.Count = name, int32(t.partitions.int())
+		rt.Topic, rt.Count = name, int32(t.partitions.Int())
 		if have := len(topics[name].Partitions); lists != nil {
 			rt.Assignment = []kmsg.CreatePartitionsRequestTopicAssignment{}
 			for _, brokers := range lists[min(have, len(lists)):] {

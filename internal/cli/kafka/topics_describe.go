@@ -12,7 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/admin"
 	"gregor/internal/client/reassign"
 )
 
@@ -54,13 +56,13 @@ func (t *topicsTool) view(ctx context.Context, names []string) ([]topicView, err
 		req.Topics = append(req.Topics, rt)
 	}
 	req.ResponsePartitionLimit = 2000
-	if t.pageSize.has {
-		req.ResponsePartitionLimit = int32(t.pageSize.int())
+	if t.pageSize.Given {
+		req.ResponsePartitionLimit = int32(t.pageSize.Int())
 	}
 	for {
 		resp, err := req.RequestWith(ctx, t.cl)
 		if err != nil {
-			if isUnsupported(err) {
+			if admin.IsUnsupported(err) {
 				return t.viewByMetadata(ctx, names)
 			}
 			return nil, client.RequestError(err, "describeTopicPartitions")
@@ -125,8 +127,8 @@ func (t *topicsTool) doDescribe(ctx context.Context) error {
 	var names []string
 	var wanted [16]byte
 	byID := false
-	if t.topicID.has {
-		id, err := parseUUID(t.topicID.value())
+	if t.topicID.Given {
+		id, err := java.ParseUUID(t.topicID.Value())
 		if err != nil {
 			return err
 		}
@@ -138,12 +140,12 @@ func (t *topicsTool) doDescribe(ctx context.Context) error {
 			return client.RequestError(err, "listTopics")
 		}
 		for _, d := range all {
-			if d.ID == wanted && !(t.noInternal.has && d.IsInternal) {
+			if d.ID == wanted && !(t.noInternal.Given && d.IsInternal) {
 				names = append(names, d.Topic)
 			}
 		}
-		if len(names) == 0 && !t.ifExists.has {
-			return fmt.Errorf("TopicId '%s' does not exist as expected", uuidText(wanted))
+		if len(names) == 0 && !t.ifExists.Given {
+			return fmt.Errorf("TopicId '%s' does not exist as expected", java.UUIDText(wanted))
 		}
 	} else {
 		var err error
@@ -180,7 +182,7 @@ func (t *topicsTool) doDescribe(ctx context.Context) error {
 			}
 		}
 	}
-	for _, v := range hashOrder(views, len(views), func(v topicView) int32 { return stringHash(v.name) }) {
+	for _, v := range java.HashOrder(views, len(views), func(v topicView) int32 { return java.StringHash(v.name) }) {
 		conf, err := confs.On(v.name, nil)
 		if err == nil {
 			err = conf.Err
@@ -197,7 +199,7 @@ func (t *topicsTool) doDescribe(ctx context.Context) error {
 func (t *topicsTool) print(v topicView, conf []kadm.Config, live []int32) {
 	var own []string
 	minISR := 1
-	for _, c := range hashOrder(conf, 16, func(c kadm.Config) int32 { return stringHash(c.Key) }) {
+	for _, c := range java.HashOrder(conf, 16, func(c kadm.Config) int32 { return java.StringHash(c.Key) }) {
 		if c.Source != kmsg.ConfigSourceDefaultConfig {
 			val := "null"
 			if c.Value != nil {
@@ -209,24 +211,24 @@ func (t *topicsTool) print(v topicView, conf []kadm.Config, live []int32) {
 			minISR, _ = strconv.Atoi(*c.Value)
 		}
 	}
-	only := t.unavailable.has || t.underReplicated.has || t.underMin.has || t.atMin.has
-	if !only && (!t.changed.has || len(own) > 0) && len(v.partitions) > 0 {
+	only := t.unavailable.Given || t.underReplicated.Given || t.underMin.Given || t.atMin.Given
+	if !only && (!t.changed.Given || len(own) > 0) && len(v.partitions) > 0 {
 		t.env.printf("Topic: %s", v.name)
 		if v.id != [16]byte{} {
-			t.env.printf("\tTopicId: %s", uuidText(v.id))
+			t.env.printf("\tTopicId: %s", java.UUIDText(v.id))
 		}
 		t.env.printf("\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: %s\n", len(v.partitions), v.partitions[0].factor(), strings.Join(own, ","))
 	}
-	if t.changed.has {
+	if t.changed.Given {
 		return
 	}
 	for _, p := range v.partitions {
 		led := p.leader >= 0
 		show := !only ||
-			t.underReplicated.has && p.factor() > len(p.isr) ||
-			t.unavailable.has && (!led || !slices.Contains(live, p.leader)) ||
-			t.underMin.has && (!led || len(p.isr) < minISR) ||
-			t.atMin.has && len(p.isr) == minISR
+			t.underReplicated.Given && p.factor() > len(p.isr) ||
+			t.unavailable.Given && (!led || !slices.Contains(live, p.leader)) ||
+			t.underMin.Given && (!led || len(p.isr) < minISR) ||
+			t.atMin.Given && len(p.isr) == minISR
 		if !show {
 			continue
 		}
@@ -234,12 +236,12 @@ func (t *topicsTool) print(v topicView, conf []kadm.Config, live []int32) {
 		if led {
 			leader = strconv.Itoa(int(p.leader))
 		}
-		t.env.printf("\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s", v.name, p.id, leader, commaList(p.replicas), commaList(p.isr))
+		t.env.printf("\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s", v.name, p.id, leader, java.CommaList(p.replicas), java.CommaList(p.isr))
 		if p.moving {
-			t.env.printf("\tAdding Replicas: %s\tRemoving Replicas: %s", commaList(p.adding), commaList(p.removing))
+			t.env.printf("\tAdding Replicas: %s\tRemoving Replicas: %s", java.CommaList(p.adding), java.CommaList(p.removing))
 		}
 		if p.hasElr {
-			t.env.printf("\tElr: %s\tLastKnownElr: %s\n", commaList(p.elr), commaList(p.lastElr))
+			t.env.printf("\tElr: %s\tLastKnownElr: %s\n", java.CommaList(p.elr), java.CommaList(p.lastElr))
 		} else {
 			t.env.printf("\tElr: N/A\tLastKnownElr: N/A\n")
 		}

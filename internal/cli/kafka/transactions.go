@@ -17,36 +17,37 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
-func transactionsArguments() *arguments {
-	a := newArguments("kafka-transactions", "Shows the transactions of producers, finds those that hang, and ends them.")
-	a.toggle("--version", "-v").about("Print the version of Kafka whose tool this is.")
-	a.store("--command-config").about("File of client properties.")
-	a.store("--bootstrap-server").need().about("Brokers to ask: host:port with commas between.")
-	l := a.sub("list", "List transactional ids.")
-	l.store("--duration-filter").number().about("Only transactions that have been running for longer than so many ms; all, when below 0.")
-	l.store("--transactional-id-pattern").about("Only ids that match this regular expression.")
-	a.sub("describe", "Show the state of a transactional id.").store("--transactional-id").need().about("The id.")
-	p := a.sub("describe-producers", "Show the producers of a partition.")
-	p.store("--broker-id").number().about("The replica to ask; the leader when left out.")
-	p.store("--topic").need().about("The topic.")
-	p.store("--partition").need().number().about("The partition.")
-	x := a.sub("abort", "Abort a hanging transaction in one partition.")
-	x.store("--topic").need().about("The topic.")
-	x.store("--partition").need().number().about("The partition.")
-	x.store("--start-offset").number().about("Where the transaction begins; enough for brokers since 3.0.")
-	x.store("--producer-id").number().about("The producer's id, for older brokers.")
-	x.store("--producer-epoch").number().about("The producer's epoch, for older brokers.")
-	x.store("--coordinator-epoch").number().about("The coordinator's epoch, for older brokers.")
-	h := a.sub("find-hanging", "Find transactions that nobody will end.")
-	h.store("--broker-id").number().about("Look at the partitions of this broker.")
-	h.store("--max-transaction-timeout").number().def("15").about("How long transactions may take, in minutes; 15 when left out.")
-	h.store("--topic").about("Look at this topic only; needed with --partition.")
-	h.store("--partition").number().about("Look at this partition only.")
-	a.sub("forceTerminateTransaction", "Abort the open transaction of a transactional id.").
-		store("--transactionalId").need().about("The id.")
+func transactionsArguments() *java.Arguments {
+	a := java.NewArguments("kafka-transactions", "Shows the transactions of producers, finds those that hang, and ends them.")
+	a.Toggle("--version", "-v").Help("Print the version of Kafka whose tool this is.")
+	a.Store("--command-config").Help("File of client properties.")
+	a.Store("--bootstrap-server").Required().Help("Brokers to ask: host:port with commas between.")
+	l := a.Sub("list", "List transactional ids.")
+	l.Store("--duration-filter").Integer().Help("Only transactions that have been running for longer than so many ms; all, when below 0.")
+	l.Store("--transactional-id-pattern").Help("Only ids that match this regular expression.")
+	a.Sub("describe", "Show the state of a transactional id.").Store("--transactional-id").Required().Help("The id.")
+	p := a.Sub("describe-producers", "Show the producers of a partition.")
+	p.Store("--broker-id").Integer().Help("The replica to ask; the leader when left out.")
+	p.Store("--topic").Required().Help("The topic.")
+	p.Store("--partition").Required().Integer().Help("The partition.")
+	x := a.Sub("abort", "Abort a hanging transaction in one partition.")
+	x.Store("--topic").Required().Help("The topic.")
+	x.Store("--partition").Required().Integer().Help("The partition.")
+	x.Store("--start-offset").Integer().Help("Where the transaction begins; enough for brokers since 3.0.")
+	x.Store("--producer-id").Integer().Help("The producer's id, for older brokers.")
+	x.Store("--producer-epoch").Integer().Help("The producer's epoch, for older brokers.")
+	x.Store("--coordinator-epoch").Integer().Help("The coordinator's epoch, for older brokers.")
+	h := a.Sub("find-hanging", "Find transactions that nobody will end.")
+	h.Store("--broker-id").Integer().Help("Look at the partitions of this broker.")
+	h.Store("--max-transaction-timeout").Integer().Default("15").Help("How long transactions may take, in minutes; 15 when left out.")
+	h.Store("--topic").Help("Look at this topic only; needed with --partition.")
+	h.Store("--partition").Integer().Help("Look at this partition only.")
+	a.Sub("forceTerminateTransaction", "Abort the open transaction of a transactional id.").
+		Store("--transactionalId").Required().Help("The id.")
 	return a
 }
 
@@ -55,17 +56,17 @@ func runTransactions(ctx context.Context, e *Env, args []string) error {
 		e.println(Version)
 		return nil
 	}
-	ns, err := parseHelpIsError(transactionsArguments(), e, args)
+	ns, err := transactionsArguments().ParseHelpIsError(e.Out, args)
 	if err != nil {
 		return err
 	}
-	adm, cl, err := connect(e, ns.get("command_config"), ns.get("bootstrap_server"))
+	adm, cl, err := connect(e, ns.Get("command_config"), ns.Get("bootstrap_server"))
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
 	t := &transactions{env: e, ns: ns, adm: adm, cl: cl}
-	switch ns.get("command") {
+	switch ns.Get("command") {
 	case "list":
 		return t.list(ctx)
 	case "describe":
@@ -83,18 +84,18 @@ func runTransactions(ctx context.Context, e *Env, args []string) error {
 
 type transactions struct {
 	env *Env
-	ns  *namespace
+	ns  *java.Namespace
 	adm *kadm.Client
 	cl  *kgo.Client
 }
 
 // failed ends the tool as Kafka's does.
 func failed(what string, err error) error {
-	text := exceptionText(err)
+	text := java.ExceptionText(err)
 	if i := strings.Index(text, ": "); i >= 0 {
 		text = text[i+2:]
 	}
-	return failf("%s: %s. Enable debug logging for additional detail.", what, text)
+	return java.Failf("%s: %s. Enable debug logging for additional detail.", what, text)
 }
 
 // table prints columns that are as wide as their widest cell.
@@ -115,11 +116,11 @@ func (t *transactions) table(header []string, rows [][]string) {
 
 func (t *transactions) list(ctx context.Context) error {
 	req := kmsg.NewPtrListTransactionsRequest()
-	if t.ns.has("duration_filter") {
-		req.DurationFilterMillis = t.ns.int("duration_filter")
+	if t.ns.Has("duration_filter") {
+		req.DurationFilterMillis = t.ns.Int("duration_filter")
 	}
-	if t.ns.has("transactional_id_pattern") {
-		p := t.ns.get("transactional_id_pattern")
+	if t.ns.Has("transactional_id_pattern") {
+		p := t.ns.Get("transactional_id_pattern")
 		req.TransactionalIDPattern = &p
 	}
 	var rows [][]string
@@ -140,7 +141,7 @@ func (t *transactions) list(ctx context.Context) error {
 }
 
 func (t *transactions) describe(ctx context.Context) error {
-	id := t.ns.get("transactional_id")
+	id := t.ns.Get("transactional_id")
 	all, err := t.adm.DescribeTransactions(ctx, id)
 	if err == nil {
 		err = all[id].Err
@@ -178,8 +179,8 @@ func (t *transactions) producers(ctx context.Context, s kadm.TopicsSet) ([]kmsg.
 		req.Topics = append(req.Topics, rt)
 	}
 	var shards []kgo.ResponseShard
-	if t.ns.has("broker_id") {
-		resp, err := t.cl.Broker(int(t.ns.int("broker_id"))).RetriableRequest(ctx, req)
+	if t.ns.Has("broker_id") {
+		resp, err := t.cl.Broker(int(t.ns.Int("broker_id"))).RetriableRequest(ctx, req)
 		shards = []kgo.ResponseShard{{Resp: resp, Err: err}}
 	} else {
 		shards = t.cl.RequestSharded(ctx, req)
@@ -203,7 +204,7 @@ func (t *transactions) producers(ctx context.Context, s kadm.TopicsSet) ([]kmsg.
 
 func (t *transactions) one() kadm.TopicsSet {
 	s := kadm.TopicsSet{}
-	s.Add(t.ns.get("topic"), int32(t.ns.int("partition")))
+	s.Add(t.ns.Get("topic"), int32(t.ns.Int("partition")))
 	return s
 }
 
@@ -218,10 +219,10 @@ func (t *transactions) describeProducers(ctx context.Context) error {
 	got, err := t.producers(ctx, t.one())
 	if err != nil {
 		on := "leader"
-		if t.ns.has("broker_id") {
-			on = "broker " + t.ns.get("broker_id")
+		if t.ns.Has("broker_id") {
+			on = "broker " + t.ns.Get("broker_id")
 		}
-		return failed(fmt.Sprintf("Failed to describe producers for partition %s-%d on %s", t.ns.get("topic"), t.ns.int("partition"), on), err)
+		return failed(fmt.Sprintf("Failed to describe producers for partition %s-%d on %s", t.ns.Get("topic"), t.ns.Int("partition"), on), err)
 	}
 	var rows [][]string
 	for _, topic := range got {
@@ -237,10 +238,10 @@ func (t *transactions) describeProducers(ctx context.Context) error {
 }
 
 func (t *transactions) abort(ctx context.Context) error {
-	topic, partition := t.ns.get("topic"), int32(t.ns.int("partition"))
+	topic, partition := t.ns.Get("topic"), int32(t.ns.Int("partition"))
 	m := kadm.TxnMarkers{Topics: t.one()}
 	switch {
-	case t.ns.has("start_offset"):
+	case t.ns.Has("start_offset"):
 		got, err := t.producers(ctx, t.one())
 		if err != nil {
 			return failed(fmt.Sprintf("Failed to validate producer state for partition %s-%d", topic, partition), err)
@@ -249,7 +250,7 @@ func (t *transactions) abort(ctx context.Context) error {
 		for _, rt := range got {
 			for _, p := range rt.Partitions {
 				for _, x := range p.ActiveProducers {
-					if x.CurrentTxnStartOffset == t.ns.int("start_offset") && x.CurrentTxnStartOffset >= 0 {
+					if x.CurrentTxnStartOffset == t.ns.Int("start_offset") && x.CurrentTxnStartOffset >= 0 {
 						found = true
 						m.ProducerID, m.ProducerEpoch, m.CoordinatorEpoch = x.ProducerID, int16(x.ProducerEpoch), x.CoordinatorEpoch
 					}
@@ -257,16 +258,16 @@ func (t *transactions) abort(ctx context.Context) error {
 			}
 		}
 		if !found {
-			return failf("Could not find any open transactions starting at offset %d on partition %s-%d", t.ns.int("start_offset"), topic, partition)
+			return java.Failf("Could not find any open transactions starting at offset %d on partition %s-%d", t.ns.Int("start_offset"), topic, partition)
 		}
-	case !t.ns.has("producer_id"):
-		return failf("The transaction to abort must be identified either with --start-offset (for brokers on 3.0 or above) or with --producer-id, --producer-epoch, and --coordinator-epoch (for older brokers)")
-	case !t.ns.has("producer_epoch"):
-		return failf("Missing required argument --producer-epoch")
-	case !t.ns.has("coordinator_epoch"):
-		return failf("Missing required argument --coordinator-epoch")
+	case !t.ns.Has("producer_id"):
+		return java.Failf("The transaction to abort must be identified either with --start-offset (for brokers on 3.0 or above) or with --producer-id, --producer-epoch, and --coordinator-epoch (for older brokers)")
+	case !t.ns.Has("producer_epoch"):
+		return java.Failf("Missing required argument --producer-epoch")
+	case !t.ns.Has("coordinator_epoch"):
+		return java.Failf("Missing required argument --coordinator-epoch")
 	default:
-		m.ProducerID, m.ProducerEpoch, m.CoordinatorEpoch = t.ns.int("producer_id"), int16(t.ns.int("producer_epoch")), int32(t.ns.int("coordinator_epoch"))
+		m.ProducerID, m.ProducerEpoch, m.CoordinatorEpoch = t.ns.Int("producer_id"), int16(t.ns.Int("producer_epoch")), int32(t.ns.Int("coordinator_epoch"))
 	}
 	// A producer whose first transaction hangs has met no coordinator: 0 is
 	// below any that may come.
@@ -290,7 +291,7 @@ func (t *transactions) abort(ctx context.Context) error {
 
 // terminate fences the id's producer, which aborts what it has open.
 func (t *transactions) terminate(ctx context.Context) error {
-	id := t.ns.get("transactionalId")
+	id := t.ns.Get("transactionalId")
 	if err := client.FenceProducer(ctx, t.cl, id); err != nil {
 		return failed("Failed to force terminate transactionalId `"+id+"`", client.RequestError(err, "fenceProducer"))
 	}
@@ -305,17 +306,17 @@ type openTransaction struct {
 }
 
 func (t *transactions) findHanging(ctx context.Context) error {
-	if !t.ns.has("topic") && !t.ns.has("broker_id") {
-		return failf("The `find-hanging` command requires either --topic or --broker-id to limit the scope of the search")
+	if !t.ns.Has("topic") && !t.ns.Has("broker_id") {
+		return java.Failf("The `find-hanging` command requires either --topic or --broker-id to limit the scope of the search")
 	}
-	if t.ns.has("partition") && !t.ns.has("topic") {
-		return failf("The --partition argument requires --topic to be provided")
+	if t.ns.Has("partition") && !t.ns.Has("topic") {
+		return java.Failf("The --partition argument requires --topic to be provided")
 	}
 	set, err := t.search(ctx)
 	if err != nil {
 		return err
 	}
-	longest := t.ns.int("max_transaction_timeout") * time.Minute.Milliseconds()
+	longest := t.ns.Int("max_transaction_timeout") * time.Minute.Milliseconds()
 	var open []openTransaction
 	ids := map[int64]bool{}
 	if len(set) > 0 {
@@ -352,12 +353,12 @@ func (t *transactions) findHanging(ctx context.Context) error {
 
 // search lists the partitions to look at.
 func (t *transactions) search(ctx context.Context) (kadm.TopicsSet, error) {
-	if t.ns.has("partition") {
+	if t.ns.Has("partition") {
 		return t.one(), nil
 	}
 	var topics []string
-	if t.ns.has("topic") {
-		topics = []string{t.ns.get("topic")}
+	if t.ns.Has("topic") {
+		topics = []string{t.ns.Get("topic")}
 	}
 	details, err := t.adm.ListTopicsWithInternal(ctx, topics...)
 	if err != nil {
@@ -369,7 +370,7 @@ func (t *transactions) search(ctx context.Context) (kadm.TopicsSet, error) {
 			return nil, failed("Failed to describe 1 topics", client.WithMessage(d.Err, nil))
 		}
 		for _, p := range d.Partitions.Sorted() {
-			if !t.ns.has("broker_id") || slices.Contains(p.Replicas, int32(t.ns.int("broker_id"))) {
+			if !t.ns.Has("broker_id") || slices.Contains(p.Replicas, int32(t.ns.Int("broker_id"))) {
 				set.Add(d.Topic, p.Partition)
 			}
 		}

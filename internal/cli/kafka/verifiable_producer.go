@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
@@ -20,10 +21,10 @@ type events struct {
 	mu  sync.Mutex // a line at a time
 }
 
-func (v *events) say(name string, more ...member) {
+func (v *events) say(name string, more ...java.Member) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	raw, err := plainJSON(append(ordered{{"timestamp", time.Now().UnixMilli()}, {"name", name}}, more...))
+	raw, err := java.JSON(append(java.Object{{"timestamp", time.Now().UnixMilli()}, {"name", name}}, more...))
 	if err != nil {
 		v.env.println("Bad data can't be written as json: " + err.Error())
 		return
@@ -31,37 +32,37 @@ func (v *events) say(name string, more ...member) {
 	v.env.println(string(raw))
 }
 
-func verifiableProducerArguments() *arguments {
-	a := newArguments("verifiable-producer", "Produces numbers that count up and says of each, as JSON, whether it was acknowledged.")
-	a.store("--topic").need().about("The topic to produce to.")
-	a.exclusiveNeeded(a.store("--bootstrap-server").as("bootstrapServer").about("Brokers: host:port with commas between."))
-	a.store("--max-messages").as("maxMessages").number().def("-1").about("How many; -1 for no end.")
-	a.store("--throughput").number().def("-1").about("Records a second; -1 for as many as go.")
-	a.store("--acks").number().oneOf("0", "1", "-1").def("-1").about("Who must have a record.")
-	a.store("--producer.config").as("producer.config").about("(Deprecated) old name of --command-config.")
-	a.store("--message-create-time").as("createTime").number().def("-1").about("The first record's time, in milliseconds.")
-	a.store("--value-prefix").as("valuePrefix").number().about("A number and a dot before each value.")
-	a.store("--repeating-keys").as("repeatingKeys").number().about("Keys count from 0 to this and begin again.")
-	a.store("--command-config").as("commandConfigFile").about("File of producer configurations.")
+func verifiableProducerArguments() *java.Arguments {
+	a := java.NewArguments("verifiable-producer", "Produces numbers that count up and says of each, as JSON, whether it was acknowledged.")
+	a.Store("--topic").Required().Help("The topic to produce to.")
+	a.RequireOneOf(a.Store("--bootstrap-server").Dest("bootstrapServer").Help("Brokers: host:port with commas between."))
+	a.Store("--max-messages").Dest("maxMessages").Integer().Default("-1").Help("How many; -1 for no end.")
+	a.Store("--throughput").Integer().Default("-1").Help("Records a second; -1 for as many as go.")
+	a.Store("--acks").Integer().OneOf("0", "1", "-1").Default("-1").Help("Who must have a record.")
+	a.Store("--producer.config").Dest("producer.config").Help("(Deprecated) old name of --command-config.")
+	a.Store("--message-create-time").Dest("createTime").Integer().Default("-1").Help("The first record's time, in milliseconds.")
+	a.Store("--value-prefix").Dest("valuePrefix").Integer().Help("A number and a dot before each value.")
+	a.Store("--repeating-keys").Dest("repeatingKeys").Integer().Help("Keys count from 0 to this and begin again.")
+	a.Store("--command-config").Dest("commandConfigFile").Help("File of producer configurations.")
 	return a
 }
 
 // configFile reads the old and the new option for a file of properties.
-func configFile(e *Env, a *arguments, ns *namespace, old string) (client.Properties, error) {
-	file := ns.get("commandConfigFile")
-	if ns.has(old) {
-		if ns.has("commandConfigFile") {
-			return nil, a.errorf("Options --%s and --command-config are mutually exclusive.", old)
+func configFile(e *Env, a *java.Arguments, ns *java.Namespace, old string) (client.Properties, error) {
+	file := ns.Get("commandConfigFile")
+	if ns.Has(old) {
+		if ns.Has("commandConfigFile") {
+			return nil, a.Errorf("Options --%s and --command-config are mutually exclusive.", old)
 		}
 		e.println("Option --" + old + " has been deprecated and will be removed in a future version. Use --command-config instead.")
-		file = ns.get(old)
+		file = ns.Get(old)
 	}
 	return loadProperties(file)
 }
 
 func runVerifiableProducer(ctx context.Context, e *Env, args []string) error {
 	a := verifiableProducerArguments()
-	ns, err := parseEmptyIsHelp(a, e, args)
+	ns, err := a.ParseEmptyIsHelp(e.Out, args)
 	if err != nil {
 		return err
 	}
@@ -69,31 +70,31 @@ func runVerifiableProducer(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return err
 	}
-	p := client.Properties{"bootstrap.servers": ns.get("bootstrapServer"), "acks": ns.get("acks")}
+	p := client.Properties{"bootstrap.servers": ns.Get("bootstrapServer"), "acks": ns.Get("acks")}
 	p.Merge(file)
 	perfDefaults(p)
 	opts, err := p.ProducerOptions(e.Err, 0)
 	if err != nil {
 		return err
 	}
-	if ns.int("createTime") != -1 {
+	if ns.Int("createTime") != -1 {
 		// Franz-go counts the time that DeliveryTimeout takes from a record's timestamp.
 		opts = append(opts, kgo.RecordDeliveryTimeout(0))
 	}
 	cl, err := kgo.NewClient(opts...)
 	if err != nil {
-		return failf("%s", err)
+		return java.Failf("%s", err)
 	}
 	defer cl.Close()
 	out := &events{env: e}
-	topic := ns.get("topic")
+	topic := ns.Get("topic")
 	start := time.Now()
-	throughput := ns.int("throughput")
-	limit := ns.int("maxMessages")
+	throughput := ns.Int("throughput")
+	limit := ns.Int("maxMessages")
 	if limit < 0 {
 		limit = math.MaxInt64
 	}
-	created, hasTime := ns.int("createTime"), ns.int("createTime") != -1
+	created, hasTime := ns.Int("createTime"), ns.Int("createTime") != -1
 	var sent, key int64
 	acked := int64(0) // written by promises, which run one at a time; read after Flush
 	out.say("startup_complete")
@@ -101,16 +102,16 @@ func runVerifiableProducer(ctx context.Context, e *Env, args []string) error {
 	for i := int64(0); i < limit && ctx.Err() == nil; i++ {
 		rec := &kgo.Record{Topic: topic}
 		value := fmt.Sprint(i)
-		if ns.has("valuePrefix") {
-			value = ns.get("valuePrefix") + "." + value
+		if ns.Has("valuePrefix") {
+			value = ns.Get("valuePrefix") + "." + value
 		}
 		rec.Value = []byte(value)
 		var keyText any
-		if ns.has("repeatingKeys") {
+		if ns.Has("repeatingKeys") {
 			k := fmt.Sprint(key)
 			rec.Key, keyText = []byte(k), k
 			key++
-			if key == ns.int("repeatingKeys") {
+			if key == ns.Int("repeatingKeys") {
 				key = 0
 			}
 		}
@@ -121,26 +122,26 @@ func runVerifiableProducer(ctx context.Context, e *Env, args []string) error {
 		sent++
 		cl.Produce(context.WithoutCancel(ctx), rec, func(r *kgo.Record, err error) {
 			if err != nil {
-				class, text, _ := cutException(exceptionText(client.RequestError(err, "send")))
-				out.say("producer_send_error", member{"key", keyText}, member{"value", value}, member{"topic", topic}, member{"exception", "class " + class}, member{"message", text})
+				class, text, _ := cutException(java.ExceptionText(client.RequestError(err, "send")))
+				out.say("producer_send_error", java.Member{"key", keyText}, java.Member{"value", value}, java.Member{"topic", topic}, java.Member{"exception", "class " + class}, java.Member{"message", text})
 				return
 			}
 			acked++
-			out.say("producer_send_success", member{"key", keyText}, member{"value", value}, member{"offset", r.Offset}, member{"topic", r.Topic}, member{"partition", r.Partition})
+			out.say("producer_send_success", java.Member{"key", keyText}, java.Member{"value", value}, java.Member{"offset", r.Offset}, java.Member{"topic", r.Topic}, java.Member{"partition", r.Partition})
 		})
 		speed.wait(ctx, i+1)
 	}
 	_ = client.Flush(context.WithoutCancel(ctx), cl, p.DeliveryTimeout()) // each record tells what became of it
 	out.say("shutdown_complete")
 	avg := 1000 * float64(acked) / float64(max(time.Since(start).Milliseconds(), 1))
-	out.say("tool_data", member{"sent", sent}, member{"acked", acked}, member{"target_throughput", throughput}, member{"avg_throughput", javaNumber(avg)})
+	out.say("tool_data", java.Member{"sent", sent}, java.Member{"acked", acked}, java.Member{"target_throughput", throughput}, java.Member{"avg_throughput", javaNumber(avg)})
 	return nil
 }
 
 // javaNumber is a JSON number as Java writes a double.
 type javaNumber float64
 
-func (n javaNumber) MarshalJSON() ([]byte, error) { return []byte(javaFloat(float64(n), 64)), nil }
+func (n javaNumber) MarshalJSON() ([]byte, error) { return []byte(java.Float(float64(n), 64)), nil }
 
 func cutException(s string) (class, text string, ok bool) {
 	for i := 0; i+1 < len(s); i++ {

@@ -11,64 +11,65 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
 
-func verifiableShareConsumerArguments() *arguments {
-	a := newArguments("verifiable-share-consumer", "Consumes a topic in a share group and says, as JSON, what happens: records and acknowledgements.")
-	a.exclusiveNeeded(a.store("--bootstrap-server").as("bootstrapServer").need().about("Brokers: host:port with commas between."))
-	a.store("--topic").need().about("The topic to read.")
-	a.store("--group-id").as("groupId").need().about("The share group.")
-	a.store("--max-messages").as("maxMessages").number().def("-1").about("Stop when at least so many are acknowledged; -1 for no end.")
-	a.toggle("--verbose").about("A line for each record.")
-	a.store("--acknowledgement-mode").as("mode").def("auto").about("auto, sync or async.")
-	a.store("--ack-pattern").as("pattern").about("A list of accept, release, reject and renew with commas between, indexed by the offset modulo its length. After renew the next entry applies. Not with mode auto.")
-	a.store("--offset-reset-strategy").as("reset").about("earliest or latest: sets share.auto.offset.reset of the group.")
-	a.store("--command-config").as("commandConfigFile").about("File of consumer configurations.")
+func verifiableShareConsumerArguments() *java.Arguments {
+	a := java.NewArguments("verifiable-share-consumer", "Consumes a topic in a share group and says, as JSON, what happens: records and acknowledgements.")
+	a.RequireOneOf(a.Store("--bootstrap-server").Dest("bootstrapServer").Required().Help("Brokers: host:port with commas between."))
+	a.Store("--topic").Required().Help("The topic to read.")
+	a.Store("--group-id").Dest("groupId").Required().Help("The share group.")
+	a.Store("--max-messages").Dest("maxMessages").Integer().Default("-1").Help("Stop when at least so many are acknowledged; -1 for no end.")
+	a.Toggle("--verbose").Help("A line for each record.")
+	a.Store("--acknowledgement-mode").Dest("mode").Default("auto").Help("auto, sync or async.")
+	a.Store("--ack-pattern").Dest("pattern").Help("A list of accept, release, reject and renew with commas between, indexed by the offset modulo its length. After renew the next entry applies. Not with mode auto.")
+	a.Store("--offset-reset-strategy").Dest("reset").Help("earliest or latest: sets share.auto.offset.reset of the group.")
+	a.Store("--command-config").Dest("commandConfigFile").Help("File of consumer configurations.")
 	return a
 }
 
 var ackStatuses = map[string]kgo.AckStatus{"ACCEPT": kgo.AckAccept, "RELEASE": kgo.AckRelease, "REJECT": kgo.AckReject, "RENEW": kgo.AckRenew}
 
 // ackPattern checks the mode, and returns the entries of the pattern as keys of ackStatuses.
-func ackPattern(a *arguments, ns *namespace) (pattern []string, err error) {
-	mode := strings.ToLower(ns.get("mode"))
+func ackPattern(a *java.Arguments, ns *java.Namespace) (pattern []string, err error) {
+	mode := strings.ToLower(ns.Get("mode"))
 	switch {
 	case !slices.Contains([]string{"auto", "sync", "async"}, mode):
-		return nil, failf("--acknowledgement-mode %s: expected auto, sync or async", mode)
-	case ns.get("pattern") == "":
+		return nil, java.Failf("--acknowledgement-mode %s: expected auto, sync or async", mode)
+	case ns.Get("pattern") == "":
 		return nil, nil
 	case mode == "auto":
-		return nil, a.errorf("--ack-pattern needs --acknowledgement-mode sync or async")
+		return nil, a.Errorf("--ack-pattern needs --acknowledgement-mode sync or async")
 	}
-	for _, word := range javaSplit(ns.get("pattern"), ",") {
+	for _, word := range java.Split(ns.Get("pattern"), ",") {
 		name := strings.ToUpper(strings.TrimSpace(word))
 		if _, known := ackStatuses[name]; !known {
-			return nil, failf("--ack-pattern: %q is not accept, release, reject or renew", word)
+			return nil, java.Failf("--ack-pattern: %q is not accept, release, reject or renew", word)
 		}
 		pattern = append(pattern, name)
 	}
 	if !slices.ContainsFunc(pattern, func(name string) bool { return name != "RENEW" }) {
-		return nil, a.errorf("--ack-pattern needs an entry other than renew")
+		return nil, a.Errorf("--ack-pattern needs an entry other than renew")
 	}
 	return pattern, nil
 }
 
 func runVerifiableShareConsumer(ctx context.Context, e *Env, args []string) error {
 	a := verifiableShareConsumerArguments()
-	ns, err := parseEmptyIsHelp(a, e, args)
+	ns, err := a.ParseEmptyIsHelp(e.Out, args)
 	if err != nil {
 		return err
 	}
-	v := &verifiableShareConsumer{events: &events{env: e}, verbose: ns.on("verbose")}
+	v := &verifiableShareConsumer{events: &events{env: e}, verbose: ns.On("verbose")}
 	if v.pattern, err = ackPattern(a, ns); err != nil {
 		return err
 	}
-	p, err := loadProperties(ns.get("commandConfigFile"))
+	p, err := loadProperties(ns.Get("commandConfigFile"))
 	if err != nil {
 		return err
 	}
-	p["bootstrap.servers"], p["group.id"] = ns.get("bootstrapServer"), ns.get("groupId")
+	p["bootstrap.servers"], p["group.id"] = ns.Get("bootstrapServer"), ns.Get("groupId")
 	v.say("startup_complete")
 	if err := v.run(ctx, p, ns); err != nil {
 		e.warnf("%s", client.ErrorText(err))
@@ -95,18 +96,18 @@ type verifiableShareConsumer struct {
 	acknowledged int64
 }
 
-func (v *verifiableShareConsumer) run(ctx context.Context, p client.Properties, ns *namespace) (err error) {
-	if reset := strings.ToLower(ns.get("reset")); reset != "" {
+func (v *verifiableShareConsumer) run(ctx context.Context, p client.Properties, ns *java.Namespace) (err error) {
+	if reset := strings.ToLower(ns.Get("reset")); reset != "" {
 		if err := setShareOffsetReset(ctx, v.env, p, reset); err != nil {
 			return err
 		}
-		v.say("offset_reset_strategy_set", member{"offsetResetStrategy", reset})
+		v.say("offset_reset_strategy_set", java.Member{"offsetResetStrategy", reset})
 	}
-	if v.consumer, err = p.ShareConsumer(v.env.Err, ns.get("topic"), client.NoPrefetch()); err != nil {
+	if v.consumer, err = p.ShareConsumer(v.env.Err, ns.Get("topic"), client.NoPrefetch()); err != nil {
 		return err
 	}
 	defer v.consumer.Close()
-	limit := ns.int("maxMessages")
+	limit := ns.Int("maxMessages")
 	var records []*kgo.Record
 	for renewals := int64(0); (limit < 0 || v.acknowledged < limit) && ctx.Err() == nil; renewals++ {
 		if len(records) == 0 {
@@ -130,12 +131,15 @@ func (v *verifiableShareConsumer) process(ctx context.Context, records []*kgo.Re
 		tp := client.TopicPartition{Topic: r.Topic, Partition: r.Partition}
 		byPartition[tp] = append(byPartition[tp], r)
 		if v.verbose {
-			v.say("record_data", member{"key", textOrNil(r.Key)}, member{"value", textOrNil(r.Value)}, member{"topic", r.Topic}, member{"partition", r.Partition}, member{"offset", r.Offset})
+			v.say("record_data", java.Member{"key", textOrNil(r.Key)}, java.Member{"value", textOrNil(r.Value)}, java.Member{"topic", r.Topic}, java.Member{"partition", r.Partition}, java.Member{"offset", r.Offset})
 		}
 	}
 	partitions := client.SortedPartitions(byPartition)
-	v.say("records_consumed", member{"count", len(records)},
-		member{"partitions", each(partitions, func(tp client.TopicPartition) ordered { return offsetsSummary(byPartition[tp]) })})
+	var summaries []java.Object
+	for _, tp := range partitions {
+		summaries = append(summaries, offsetsSummary(byPartition[tp]))
+	}
+	v.say("records_consumed", java.Member{"count", len(records)}, java.Member{"partitions", summaries})
 	for _, tp := range partitions {
 		renewed = append(renewed, v.acknowledge(ctx, byPartition[tp], renewals)...)
 	}
@@ -157,17 +161,17 @@ func (v *verifiableShareConsumer) acknowledge(ctx context.Context, records []*kg
 		r.Ack(ackStatuses[name])
 	}
 	err := v.consumer.Flush(ctx)
-	fields := []member{{"count", len(records)}, {"partitions", []any{offsetsSummary(records)}}, {"success", err == nil}}
+	fields := []java.Member{{"count", len(records)}, {"partitions", []any{offsetsSummary(records)}}, {"success", err == nil}}
 	if err != nil {
-		v.say("offsets_acknowledged", append(fields, member{"error", err.Error()})...)
+		v.say("offsets_acknowledged", append(fields, java.Member{"error", err.Error()})...)
 		return renewed
 	}
 	if len(v.pattern) > 0 {
-		var byType ordered
-		for _, name := range hashOrder(slices.Sorted(maps.Keys(counts)), 16, stringHash) {
-			byType = append(byType, member{name, counts[name]})
+		var byType java.Object
+		for _, name := range java.HashOrder(slices.Sorted(maps.Keys(counts)), 16, java.StringHash) {
+			byType = append(byType, java.Member{name, counts[name]})
 		}
-		fields = append(fields, member{"ackTypeCounts", byType})
+		fields = append(fields, java.Member{"ackTypeCounts", byType})
 	}
 	v.acknowledged += int64(len(records))
 	v.say("offsets_acknowledged", fields...)
@@ -175,13 +179,13 @@ func (v *verifiableShareConsumer) acknowledge(ctx context.Context, records []*kg
 }
 
 // offsetsSummary describes records of one partition.
-func offsetsSummary(records []*kgo.Record) ordered {
+func offsetsSummary(records []*kgo.Record) java.Object {
 	offsets := make([]int64, len(records))
 	for i, r := range records {
 		offsets[i] = r.Offset
 	}
 	slices.Sort(offsets)
-	return ordered{{"topic", records[0].Topic}, {"partition", records[0].Partition}, {"count", len(offsets)}, {"offsets", offsets}}
+	return java.Object{{"topic", records[0].Topic}, {"partition", records[0].Partition}, {"count", len(offsets)}, {"offsets", offsets}}
 }
 
 func setShareOffsetReset(ctx context.Context, e *Env, p client.Properties, value string) error {

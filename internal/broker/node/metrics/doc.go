@@ -18,4 +18,4 @@
 // and replaced under a leaf mutex; Collect may run beside everything.
 package metrics
 
-//go:generate go run ./gendocs ../../../../docs/reference/metrics.md
+//go:generate go run ../../../cli/gendocs metrics ../../../../docs/reference

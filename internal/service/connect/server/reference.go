@@ -15,7 +15,7 @@ import (
 	"gregor/internal/service/connect/transform"
 )
 
-//go:generate go run ./gendocs ../../../../docs/reference
+//go:generate go run ../../../cli/gendocs connect ../../../../docs/reference
 
 type page struct{ strings.Builder }
 

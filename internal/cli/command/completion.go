@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package command
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// CompleteTopics completes the names of topics.
+func (c *Connection) CompleteTopics(cmd *cobra.Command, have []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	return c.complete(cmd, have, prefix, func(ctx context.Context, a *kadm.Client) ([]string, error) {
+		t, err := a.ListTopics(ctx)
+		return t.Names(), err
+	})
+}
+
+// CompleteGroups completes the names of groups.
+func (c *Connection) CompleteGroups(cmd *cobra.Command, have []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	return c.complete(cmd, have, prefix, func(ctx context.Context, a *kadm.Client) ([]string, error) {
+		g, err := a.ListGroups(ctx)
+		return g.Groups(), err
+	})
+}
+
+// nameLister asks a cluster for names.
+type nameLister func(context.Context, *kadm.Client) ([]string, error)
+
+// complete returns the names that begin with prefix and are not on the command line yet. It has a short
+// timeout, because the shell waits.
+func (c *Connection) complete(cmd *cobra.Command, have []string, prefix string, list nameLister) ([]string, cobra.ShellCompDirective) {
+	quiet := c.Quiet()
+	cl, err := quiet.NewClient()
+	if err != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(cmd.Context(), 2*time.Second)
+	defer cancel()
+	names, err := list(ctx, kadm.NewClient(cl))
+	if err != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	names = slices.DeleteFunc(names, func(n string) bool { return !strings.HasPrefix(n, prefix) || slices.Contains(have, n) })
+	return names, cobra.ShellCompDirectiveNoFileComp
+}
+
+// CompleteUsers completes the names of users.
+func (c *Connection) CompleteUsers(cmd *cobra.Command, have []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	return c.complete(cmd, have, prefix, func(ctx context.Context, a *kadm.Client) (names []string, err error) {
+		users, err := a.DescribeUserSCRAMs(ctx)
+		for _, u := range users.Sorted() {
+			names = append(names, u.User)
+		}
+		return names, err
+	})
+}
+
+// CompleteProfiles completes the names of profiles.
+func (c *Connection) CompleteProfiles(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	names, _ := c.Env.Profiles.Names() // nothing to complete then
+	return names, cobra.ShellCompDirectiveNoFileComp
+}

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package command
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/client"
+)
+
+// Connection holds what all commands for a cluster share: the flags, how to connect, and the output
+// format.
+type Connection struct {
+	Env     *Env
+	Brokers string // --brokers; findBrokers sets it if the flag is missing
+	File    string
+	JSON    bool
+	printed bool // a result was printed, so the command must not be retried
+
+	Profile     string // --profile
+	UsedProfile string // the profile that file belongs to
+}
+
+// AddFlags adds the flags to a command and its subcommands.
+func (c *Connection) AddFlags(cmd *cobra.Command) *cobra.Command {
+	c.AddBrokerFlags(cmd).PersistentFlags().BoolVar(&c.JSON, "json", false, "print JSON, for programs")
+	return cmd
+}
+
+// DefaultBroker is the address of a server that was started without settings.
+const DefaultBroker = "localhost:9092"
+
+// AddBrokerFlags adds the flags for the brokers' addresses.
+func (c *Connection) AddBrokerFlags(cmd *cobra.Command) *cobra.Command {
+	f := cmd.PersistentFlags()
+	f.StringVarP(&c.Brokers, "brokers", "b", "", "brokers to connect to, host:port with commas between; without it bootstrap.servers of --client-config or of the profile, $KAFKA_BROKERS or "+DefaultBroker)
+	f.StringVar(&c.File, "client-config", "", "file of Kafka client properties (bootstrap.servers, security.protocol, sasl.*, ssl.*)")
+	f.StringVar(&c.Profile, "profile", "", "profile that gregor login has saved; without connection flags $KAFKA_PROFILE or the one in use")
+	_ = cmd.RegisterFlagCompletionFunc("profile", c.CompleteProfiles) // fails only for an unknown flag
+	return cmd
+}
+
+// FindBrokers sets the brokers' addresses from the flag, else from the file, the environment or the
+// default, in this order.
+func (c *Connection) FindBrokers() error {
+	if err := c.FindProfile(); err != nil || c.Brokers != "" {
+		return err
+	}
+	named, err := client.FileProperty(c.File, "bootstrap.servers")
+	c.Brokers = cmp.Or(named, os.Getenv("KAFKA_BROKERS"), DefaultBroker)
+	return err
+}
+
+// RequestTimeout is how long a broker may take to respond.
+const RequestTimeout = 10 * time.Second
+
+// NewClient returns a client of the cluster that the flags name.
+func (c *Connection) NewClient(more ...kgo.Opt) (*kgo.Client, error) {
+	opts, err := c.Options()
+	if err != nil {
+		return nil, err
+	}
+	return kgo.NewClient(append(opts, more...)...)
+}
+
+// Options returns the options of such a client.
+func (c *Connection) Options() ([]kgo.Opt, error) {
+	if err := c.FindBrokers(); err != nil {
+		return nil, err
+	}
+	return client.FileOptions(c.File, map[string]string{"client.id": "gregor-cli", "default.api.timeout.ms": "10000"},
+		map[string]string{"bootstrap.servers": c.Brokers}, c.Env.Err)
+}
+
+// Deadline is how long a command may take: default.api.timeout.ms of the properties file, if set.
+func (c *Connection) Deadline() time.Duration {
+	named, _ := client.FileProperty(c.File, "default.api.timeout.ms") // NewClient has reported the error already.
+	if ms, err := strconv.ParseInt(named, 10, 32); err == nil {
+		return time.Duration(ms) * time.Millisecond
+	}
+	return 3 * RequestTimeout
+}
+
+// WithAdmin runs do with an admin client and a deadline, and retries it after retriable errors.
+func (c *Connection) WithAdmin(ctx context.Context, do func(context.Context, *kadm.Client) error) error {
+	return c.WithRequests(ctx, func(ctx context.Context, cl *kgo.Client) error { return do(ctx, kadm.NewClient(cl)) })
+}
+
+// WithRequests is withAdmin for requests that kadm does not have.
+func (c *Connection) WithRequests(ctx context.Context, do func(context.Context, *kgo.Client) error) error {
+	cl, err := c.NewClient()
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(ctx, c.Deadline())
+	defer cancel()
+	began := time.Now()
+	reported := false
+	// The result of Retry may stand for another error, so err is the one that counts.
+	_ = client.Retry(ctx, func() error {
+		err = do(ctx, cl)
+		switch {
+		case c.printed:
+			return nil
+		case DialError(err) != nil && time.Since(began) < failoverTimeout && c.reachableBroker(ctx) != "":
+			return kerr.LeaderNotAvailable // retry until other brokers have taken over
+		case client.IsRetriable(err) && !reported && time.Since(began) > failoverTimeout:
+			reported = true
+			fmt.Fprintf(c.Env.Err, "%s Retrying.\n", client.ErrorText(err))
+		}
+		return err
+	})
+	return c.ExplainError(err)
+}
+
+// failoverTimeout is how long a cluster may take to elect new leaders after a broker has failed.
+const failoverTimeout = 5 * time.Second
+
+// WithClient runs do with a client, and closes it.
+func (c *Connection) WithClient(ctx context.Context, do func(context.Context, *kgo.Client, *kadm.Client) error) error {
+	cl, err := c.NewClient()
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	return c.ExplainError(do(ctx, cl, kadm.NewClient(cl)))
+}
+
+// FindProfile sets the file to that of the profile that counts. With --brokers only --profile does, so
+// that a password is never sent to another cluster by accident.
+func (c *Connection) FindProfile() (err error) {
+	name := c.Profile
+	switch {
+	case c.UsedProfile != "":
+		return nil
+	case name != "" && c.File != "":
+		return Usagef("--profile and --client-config cannot be used together")
+	case name == "" && c.File == "" && c.Brokers == "":
+		name, err = c.Env.DefaultProfile()
+	}
+	if name == "" || err != nil {
+		return err
+	}
+	if c.File, err = c.Env.Profiles.File(name); err == nil {
+		c.UsedProfile = name
+	}
+	return err
+}
+
+// Quiet returns a connection to the same cluster that prints nothing, not even warnings about its properties.
+func (c *Connection) Quiet() *Connection {
+	env := *c.Env
+	env.Out = io.Discard
+	env.Err = io.Discard
+	quiet := *c
+	quiet.Env = &env
+	return &quiet
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package command has what gregor's commands share: their environment, the flags and profiles that
+// lead to a cluster, the output as a table or as JSON, and the errors that decide the exit status.
+package command
+
+import (
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"gregor/connect"
+	"gregor/internal/cli/profile"
+)
+
+// Env is what a command may use of the outside world.
+type Env struct {
+	In       io.Reader
+	Out, Err io.Writer
+	// Terminal: Out is a terminal. Prompt: In is one as well.
+	Terminal, Prompt bool
+	// Self is the path of this program, and Version its release.
+	Self, Version string
+	// Profiles are those of the user, and Profile is the one that $KAFKA_PROFILE names.
+	Profiles profile.Dir
+	Profile  string
+	// Plugins returns the connectors of Connect workers; nil: there are none.
+	Plugins func() []connect.Plugin
+}
+
+// DefaultProfile returns the profile of commands without connection flags, "" if there is none.
+func (e *Env) DefaultProfile() (string, error) {
+	if e == nil || e.Profiles == "" {
+		return "", nil
+	}
+	if e.Profile != "" || os.Getenv("KAFKA_BROKERS") != "" {
+		return e.Profile, nil
+	}
+	return e.Profiles.Current()
+}
+
+// Parent returns a command that only has subcommands. An unknown subcommand is an error; without the
+// check cobra would print the help and succeed.
+func Parent(use, short string) *cobra.Command {
+	return &cobra.Command{
+		Use: use, Short: short, Args: cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				hint := ""
+				cmd.SuggestionsMinimumDistance = 2
+				if like := cmd.SuggestionsFor(args[0]); len(like) > 0 {
+					hint = "; did you mean " + strings.Join(like, " or ") + "?"
+				}
+				return Usagef("%s has no command %q%s (see %s --help)", cmd.CommandPath(), args[0], hint, cmd.CommandPath())
+			}
+			return cmd.Help()
+		},
+	}
+}

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package command
+
+import (
+	"net/url"
+	"testing"
+)
+
+func TestCurrentProfileIsOnlyForItsBrokersHosts(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		scheme, host, brokers string
+		want                  bool
+	}{
+		{"http", "127.0.0.1:8083", "localhost:9092", true},
+		{"https", "b.example:8083", "a.example:9092, b.example:9092", true},
+		{"http", "a.example:8083", "a.example:9092", false},
+		{"https", "other.example", "a.example:9092", false},
+		{"http", "localhost:8083", "a.example:9092", false},
+	} {
+		if got := IsBrokerHost(&url.URL{Scheme: c.scheme, Host: c.host}, c.brokers); got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}

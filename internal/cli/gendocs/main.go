@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Command gendocs writes the reference pages of one subject into a directory. The packages that
+// hold the tables call it in their go:generate lines.
+//
+//	gendocs configs|metrics|apis|tools|connect DIRECTORY
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"gregor/connect/builtin"
+	"gregor/internal/broker/api"
+	"gregor/internal/broker/node/metrics"
+	"gregor/internal/cli/kafka"
+	"gregor/internal/config"
+	"gregor/internal/service/connect/server"
+)
+
+// pages has the text of pages by the names of their files.
+type pages map[string]string
+
+var subjects = map[string]func() (pages, error){
+	"configs": configPages,
+	"metrics": func() (pages, error) { return printed("metrics.md", metrics.PrintReference) },
+	"tools":   func() (pages, error) { return printed("tools.md", kafka.PrintReference) },
+	"connect": func() (pages, error) { return server.ReferencePages(builtin.Plugins()), nil },
+	"apis": func() (pages, error) {
+		text, err := api.Reference()
+		return pages{"apis.md": text}, err
+	},
+}
+
+func main() {
+	if len(os.Args) != 3 || subjects[os.Args[1]] == nil {
+		fmt.Fprintln(os.Stderr, "usage: gendocs configs|metrics|apis|tools|connect DIRECTORY")
+		os.Exit(2)
+	}
+	if err := write(os.Args[1], os.Args[2]); err != nil {
+		fmt.Fprintln(os.Stderr, "gendocs:", err)
+		os.Exit(1)
+	}
+}
+
+func write(subject, dir string) error {
+	all, err := subjects[subject]()
+	if err != nil {
+		return err
+	}
+	for name, text := range all {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func configPages() (pages, error) {
+	all := pages{}
+	for _, page := range config.Pages() {
+		var text strings.Builder
+		if err := page.Print(&text); err != nil {
+			return nil, err
+		}
+		all[page.File] = text.String()
+	}
+	return all, nil
+}
+
+func printed(name string, printPage func(io.Writer) error) (pages, error) {
+	var text strings.Builder
+	err := printPage(&text)
+	return pages{name: text.String()}, err
+}

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package server
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/client"
+	worker "gregor/internal/service/connect/server"
+	"gregor/internal/service/connect/task"
+)
+
+type connectorReplay struct {
+	taskFlags
+	task.ReplayOptions
+	address string
+}
+
+func newConnectReplay(e *command.Env) *cobra.Command {
+	r := &connectorReplay{taskFlags: taskFlags{Connection: command.Connection{Env: e}}}
+	cmd := &cobra.Command{
+		Use: "replay CONNECTOR|FILE", Short: "send the dead letters of a connector again, each once", Args: cobra.ExactArgs(1),
+		Long: "Send dead letters again after their cause is fixed. Without --execute they are only counted.\n\n" +
+			"A sink's are appended to the partitions they came from. Gregor's other sinks skip these copies;\n" +
+			"all other consumers get them. A source's pass through its transforms and converters to their topics.\n" +
+			"The connector is a worker's, by name, or that of a file as for gregor connect run.",
+		Example: "  gregor connect replay orders\n  gregor connect replay orders --execute\n  gregor connect replay logs.json --execute",
+		RunE:    func(cmd *cobra.Command, args []string) error { return r.run(cmd.Context(), args[0]) },
+	}
+	r.addWorkerFlags(r.AddFlags(cmd))
+	f := cmd.Flags()
+	f.StringVar(&r.address, "url", "", "a worker's REST API; without it $KAFKA_CONNECT_URL or "+worker.DefaultURL)
+	f.BoolVar(&r.Execute, "execute", false, "send the records")
+	f.BoolVar(&r.Compacted, "compacted", false, "also to compacted topics, where they replace newer records of their keys")
+	f.Int64Var(&r.From, "from", 0, "give up on the dead letters below this offset of the queue")
+	return cmd
+}
+
+func (r *connectorReplay) run(ctx context.Context, connector string) error {
+	info, err := os.Stat(connector)
+	isFile, defaults := err == nil && !info.IsDir(), client.Properties{}
+	var properties map[string]string
+	if isFile {
+		defaults = builtInProviders()
+		properties, err = readConnector(connector)
+	} else {
+		properties, err = r.fetchConfig(ctx, connector)
+	}
+	if err != nil {
+		return err
+	}
+	defaults["default.api.timeout.ms"] = "10000"
+	o, err := r.runtimeOptions(defaults)
+	if err != nil {
+		return err
+	}
+	rt, err := task.NewRuntime(o)
+	if err != nil {
+		return err
+	}
+	defer rt.Close()
+	if plugin, _ := rt.Find(properties["connector.class"]); plugin.Type == "source" && !isFile && r.workerFile == "" {
+		for _, name := range []string{"key.converter", "value.converter"} {
+			if properties[name]+o.Worker[name] == "" {
+				fmt.Fprintf(r.Env.Err, "assuming that the worker's %s is the default, JSON without schemas; if not, give --worker or --override\n", name)
+			}
+		}
+	}
+	result, err := rt.Replay(ctx, properties, r.ReplayOptions)
+	if err != nil {
+		return err
+	}
+	return r.print(result)
+}
+
+func (r *connectorReplay) fetchConfig(ctx context.Context, name string) (properties map[string]string, _ error) {
+	login := r.Connection // a copy, since finding the profile changes it
+	address, web, err := login.ServiceClient(cmp.Or(r.address, os.Getenv("KAFKA_CONNECT_URL"), worker.DefaultURL))
+	if err != nil {
+		return nil, err
+	}
+	defer web.CloseIdleConnections()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(address, "/")+"/connectors/"+url.PathEscape(name)+"/config", nil)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := web.Do(req)
+	if err != nil {
+		return nil, fmt.Errorf("there is no file %s, and no Connect worker answers (--url): %w", name, err)
+	}
+	defer resp.Body.Close()
+	switch {
+	case resp.StatusCode == http.StatusNotFound:
+		return nil, fmt.Errorf("there is no connector or file %q (see gregor connect status)", name)
+	case resp.StatusCode != http.StatusOK:
+		return nil, fmt.Errorf("%s answered %s", req.URL.Redacted(), resp.Status)
+	case json.NewDecoder(io.LimitReader(resp.Body, 8<<20)).Decode(&properties) != nil || properties == nil:
+		return nil, fmt.Errorf("%s did not answer with a connector's configuration", req.URL.Redacted())
+	}
+	properties["name"] = name
+	return properties, nil
+}
+
+func (r *connectorReplay) print(result task.ReplayResult) error {
+	var rows [][]any
+	for _, topic := range slices.Sorted(maps.Keys(result.Sent)) {
+		rows = append(rows, []any{topic, result.Sent[topic]})
+	}
+	if result.Requeued > 0 {
+		rows = append(rows, []any{"(still bad: back to the queue)", result.Requeued})
+	}
+	if result.Skipped > 0 {
+		rows = append(rows, []any{"(skipped)", result.Skipped})
+	}
+	document := struct {
+		Executed bool `json:"executed"`
+		task.ReplayResult
+	}{r.Execute, result}
+	if len(rows) == 0 {
+		return r.PrintResult(document, "there are no new dead letters")
+	}
+	if !r.Execute {
+		fmt.Fprintln(r.Env.Err, "nothing is sent without --execute")
+	}
+	return r.PrintTable(document, []string{"to", "records"}, rows)
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package server
+
+import (
+	"cmp"
+	"log/slog"
+
+	"github.com/spf13/cobra"
+
+	"gregor/broker"
+	"gregor/internal/broker/node/loggers"
+	"gregor/internal/cli/command"
+	"gregor/internal/client"
+	"gregor/internal/service"
+	"gregor/internal/service/registry"
+)
+
+// newSchemaChecker returns the checker for the topics of a broker that require schemas.
+func newSchemaChecker(b *broker.Broker) *registry.Checker {
+	return registry.NewChecker(func() *service.Env { return service.NewSet(b.Services(), b.Services().Logger()).Env("registry") })
+}
+
+// Registry returns `gregor registry`.
+func Registry(e *command.Env) *cobra.Command {
+	c := &command.Connection{Env: e}
+	var file string
+	var overrides []string
+	cmd := c.AddBrokerFlags(&cobra.Command{
+		Use: "registry", Short: "run a schema registry apart from the brokers", Args: cobra.NoArgs,
+		Long: "Runs a schema registry for any Kafka cluster, by default at http://127.0.0.1:8081.\n" +
+			"To run it in a broker's process, use gregor server --with registry.",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			env, err := registryEnv(c, file, overrides)
+			if err != nil {
+				return err
+			}
+			return service.Run(cmd.Context(), env, e.Out, registry.Start)
+		},
+	})
+	cmd.Flags().StringVarP(&file, "config", "c", "", "a schema-registry.properties to read")
+	cmd.Flags().StringArrayVarP(&overrides, "override", "o", nil, "a setting as name=value, which wins over the file")
+	return cmd
+}
+
+func registryEnv(c *command.Connection, file string, overrides []string) (*service.Env, error) {
+	settings, err := loadServiceSettings(file, overrides)
+	if err != nil {
+		return nil, err
+	}
+	own := registry.ClientProperties(settings)
+	c.Brokers = cmp.Or(c.Brokers, own["bootstrap.servers"])
+	if err := c.FindBrokers(); err != nil {
+		return nil, err
+	}
+	properties, err := client.Load(c.File)
+	if err != nil {
+		return nil, err
+	}
+	own["bootstrap.servers"] = c.Brokers
+	return service.Standalone("registry", settings, properties.Merge(own), loggers.New(logHandler(c.Env.Err), slog.LevelInfo).Logger(loggers.Root))
+}

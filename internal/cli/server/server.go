@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package server has the commands that start something: a node with its services, a service by itself,
+// a connector, a node in a container, and a cluster for development. Each runs until its context ends.
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/lmittmann/tint"
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"gregor/broker"
+	"gregor/internal/broker/access/setup"
+	"gregor/internal/cli/command"
+	"gregor/internal/cli/kafka"
+	"gregor/internal/config"
+	"gregor/internal/service"
+)
+
+// nodeFlags say which node to run.
+type nodeFlags struct {
+	file      string   // a server.properties, "" for none
+	overrides []string // name=value, which win over the file and the environment
+	secure    bool     // secure an empty data directory
+}
+
+// ToolEnv returns the environment of Kafka's tools, some of which start a node or a worker.
+func ToolEnv(e *command.Env) *kafka.Env {
+	return &kafka.Env{
+		In: e.In, Out: e.Out, Err: e.Err, Prompt: e.Prompt, Self: e.Self,
+		Serve: func(ctx context.Context, file string, overrides []string) error {
+			return serve(ctx, e, nodeFlags{file: file, overrides: overrides})
+		},
+		RunWorker: func(ctx context.Context, w kafka.ConnectWorker) error { return runWorker(ctx, e, w) },
+	}
+}
+
+// Node returns `gregor server`.
+func Node(e *command.Env) *cobra.Command {
+	var s nodeFlags
+	var with []string
+	c := &cobra.Command{
+		Use:   "server",
+		Short: "run a broker and controller in this process",
+		Long: "Run one node, broker and controller at once. With no file and no flag it listens on\n" +
+			"127.0.0.1:9092 and keeps its data in ./gregor-data; an empty directory is formatted.\n\n" +
+			"Settings have Kafka's names. Later ones win: defaults, --config, environment\n" +
+			"(GREGOR_LOG_DIRS is log.dirs), --override. `gregor config explain` shows the result.\n\n" +
+			"With --secure, a new node serves only clients that log in: it makes certificates, an\n" +
+			"administrator and its settings in the directory security beside the data. Later starts\n" +
+			"find them there, with or without the flag.\n\n" +
+			"With --with, services run beside the broker: registry (127.0.0.1:8081), gateway (8082) and\n" +
+			"connect (8083). Their settings have their name as a prefix, as in connect.listeners;\n" +
+			"connect.enable=true in a file is the same as --with connect.",
+		Example: "  gregor server\n" +
+			"  gregor server --secure\n" +
+			"  gregor server --with all\n" +
+			"  gregor server --config server.properties\n" +
+			"  gregor server --override log.dirs=/var/lib/gregor --override listeners=PLAINTEXT://:9092",
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			enabled, err := serviceOverrides(with)
+			if err != nil {
+				return err
+			}
+			s.overrides = append(enabled, s.overrides...)
+			return serve(c.Context(), e, s)
+		},
+	}
+	c.Flags().StringVarP(&s.file, "config", "c", "", "server.properties to read")
+	c.Flags().StringArrayVarP(&s.overrides, "override", "o", nil, "name=value that wins over file and environment; may be repeated")
+	c.Flags().BoolVar(&s.secure, "secure", false, "begin a cluster with TLS, logins and access control")
+	c.Flags().StringSliceVar(&with, "with", nil, "services to run beside the broker: connect, registry, gateway, or all")
+	return c
+}
+
+// serve runs a broker until ctx ends or the broker fails.
+func serve(ctx context.Context, e *command.Env, s nodeFlags) error {
+	checks := time.NewTicker(time.Hour)
+	defer checks.Stop()
+	return serveChecked(ctx, e, s, checks.C)
+}
+
+// serveChecked is serve with the times at which the certificate of a secured node is checked.
+func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-chan time.Time) error {
+	log := logHandler(e.Err)
+	for _, name := range config.LiteralSecrets(s.overrides) {
+		slog.New(log).Warn("a secret on the command line shows in the process list; use a file, the environment or a config provider", "setting", name)
+	}
+	node, err := secured(e, &s)
+	if err != nil {
+		return err
+	}
+	b, err := broker.New(broker.Config{File: s.file, Environ: os.Environ(), Overrides: s.overrides, Log: log})
+	if err != nil && node != nil {
+		return fmt.Errorf("%w\n  The settings of this node are in %s. It needs a listener SASL_SSL and a listener NODES", err, node.File)
+	}
+	if err != nil {
+		return err
+	}
+	signal.Ignore(syscall.SIGPIPE) // The server must survive the end of a program that reads its log.
+	serving, served := context.WithCancel(ctx)
+	defer served()
+	go tuneMemory(serving)
+	schemas := newSchemaChecker(b)
+	defer schemas.Close()
+	b.Services().SetSchemaChecker(schemas)
+	began := time.Now()
+	if err := b.Start(ctx); err != nil {
+		return startAdvice(err, node)
+	}
+	services := service.NewSet(b.Services(), b.Services().Logger())
+	addresses, err := startServices(ctx, e, services)
+	if err != nil {
+		return errors.Join(err, stopServices(services), b.Stop())
+	}
+	printStartup(e.Out, e.Version, b, time.Since(began))
+	for _, line := range addresses {
+		fmt.Fprintln(e.Out, line)
+	}
+	if node != nil {
+		printSecured(e.Out, node, b)
+		go keepCertificate(serving, node, checks, slog.New(log))
+	}
+	select {
+	case <-ctx.Done():
+		fmt.Fprintln(e.Out, "stopping")
+	case <-b.Failed():
+	case err = <-services.Failed():
+	}
+	return errors.Join(err, b.Err(), stopServices(services), b.Stop())
+}
+
+// startAdvice adds advice to the most common failure: the port is in use.
+func startAdvice(err error, secured *setup.Node) error {
+	if !errors.Is(err, syscall.EADDRINUSE) {
+		return err
+	}
+	const advice = "%w\n  Another server may be running. Choose another port with "
+	if secured != nil {
+		return fmt.Errorf(advice+"listeners in %s", err, secured.File)
+	}
+	return fmt.Errorf(advice+"--override listeners=PLAINTEXT://127.0.0.1:PORT", err)
+}
+
+// printStartup prints the addresses and data directories.
+func printStartup(w io.Writer, version string, b *broker.Broker, took time.Duration) {
+	fmt.Fprintf(w, "Gregor %s started in %d ms\n", version, took.Milliseconds())
+	fmt.Fprintf(w, "  listens on     %s\n", strings.Join(b.Listening(), ", "))
+	fmt.Fprintf(w, "  advertises     %s\n", strings.Join(b.Advertised(), ", "))
+	for _, d := range b.Dirs() {
+		if abs, err := filepath.Abs(d); err == nil {
+			d = abs
+		}
+		fmt.Fprintf(w, "  data           %s\n", d)
+	}
+	if a := b.HTTPAddr(); a != "" {
+		fmt.Fprintf(w, "  metrics        http://%s/metrics\n", a)
+	}
+}
+
+// logHandler writes readable lines on a terminal, JSON elsewhere.
+func logHandler(w io.Writer) slog.Handler {
+	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+		return tint.NewTextHandler(w, &tint.Options{Level: slog.LevelDebug - 4, TimeFormat: time.TimeOnly})
+	}
+	return slog.NewJSONHandler(w, &slog.HandlerOptions{Level: slog.LevelDebug - 4})
+}
