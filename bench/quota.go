@@ -38,7 +38,9 @@ func exceedQuota(b *broker, topic string) (stop func()) {
 	setQuota(b, kadm.AlterClientQuotaOp{Key: "producer_byte_rate", Value: 1e6})
 	req := kmsg.NewRequestFormatter(kmsg.FormatterClientID(greedyID)).AppendRequest(nil, &kmsg.ProduceRequest{
 		Version: 7, Acks: 1, TimeoutMillis: 30000,
-		Topics: []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: recordBatch(15, 1024)}}}},
+		Topics: []kmsg.ProduceRequestTopic{
+			{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: recordBatch(15, 1024)}}},
+		},
 	}, 1)
 	var running sync.WaitGroup
 	conns := make([]io.Closer, 20)

@@ -75,7 +75,9 @@ func bareTLS(sends bool) (user, total float64) {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		userBefore, totalBefore := threadCPU()
-		transfer(tls.Server(c, &tls.Config{Certificates: []tls.Certificate{cert}, DynamicRecordSizingDisabled: true, SessionTicketsDisabled: true}), sends)
+		transfer(tls.Server(c, &tls.Config{
+			Certificates: []tls.Certificate{cert}, DynamicRecordSizingDisabled: true, SessionTicketsDisabled: true,
+		}), sends)
 		user, total = threadCPU()
 		user, total = (user-userBefore) / *gb, (total-totalBefore) / *gb
 	})

@@ -179,7 +179,8 @@ func txnCPU(b *broker, topic string) result {
 	const size, perTxn = 1024, 1500
 	value := make([]byte, size)
 	one := func(id string) float64 {
-		opts := []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.ProducerBatchMaxBytes(16_384), kgo.ProducerBatchCompression(kgo.NoCompression()),
+		opts := []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.ProducerBatchMaxBytes(16_384),
+			kgo.ProducerBatchCompression(kgo.NoCompression()),
 			kgo.ProducerLinger(time.Millisecond), kgo.MaxBufferedRecords(10_000)}
 		if id != "" {
 			opts = append(opts, kgo.TransactionalID(id))

@@ -72,7 +72,8 @@ func TestFailover(t *testing.T) {
 			client := c.fastRetryClient()
 			defer client.Close()
 			minISR := "2"
-			if _, err := kadm.NewClient(client).CreateTopic(t.Context(), 6, 3, map[string]*string{"min.insync.replicas": &minISR}, "f"); err != nil {
+			if _, err := kadm.NewClient(client).CreateTopic(t.Context(), 6, 3,
+				map[string]*string{"min.insync.replicas": &minISR}, "f"); err != nil {
 				t.Fatal(err)
 			}
 			var took []time.Duration
@@ -206,7 +207,8 @@ func (l *brokerLoss) choose(ctx context.Context, t *testing.T, c *cluster, clien
 				}
 			}
 			if l.active { // it leads nothing: elect its preferred leaders
-				_, _ = kadm.NewClient(client).ElectLeaders(ctx, kadm.ElectPreferredReplica, kadm.TopicsSet{"f": {0: {}, 1: {}, 2: {}, 3: {}, 4: {}, 5: {}}})
+				_, _ = kadm.NewClient(client).ElectLeaders(ctx, kadm.ElectPreferredReplica,
+					kadm.TopicsSet{"f": {0: {}, 1: {}, 2: {}, 3: {}, 4: {}, 5: {}}})
 			}
 		}
 		time.Sleep(100 * time.Millisecond)

@@ -32,7 +32,9 @@ func newTestNetwork(t testing.TB, nodes int) *testNetwork {
 	t.Helper()
 	k := int(networkCount.Add(1))
 	pid := os.Getpid()
-	l := &testNetwork{t: t, name: fmt.Sprintf("gr%x%x", pid&0xffff, k), base: fmt.Sprintf("10.%d.%d", 128+pid%100, (pid/100*16+k)%256), nodes: nodes}
+	l := &testNetwork{
+		t: t, name: fmt.Sprintf("gr%x%x", pid&0xffff, k), base: fmt.Sprintf("10.%d.%d", 128+pid%100, (pid/100*16+k)%256), nodes: nodes,
+	}
 	t.Cleanup(l.remove)
 	l.ip("link", "add", l.name, "type", "bridge")
 	l.ip("addr", "add", l.base+".254/24", "dev", l.name)
@@ -84,7 +86,8 @@ func (l *testNetwork) dropFrom(i int, from string) {
 // dropShare makes node i drop a random share of all packets that arrive.
 func (l *testNetwork) dropShare(i int, part float64) {
 	l.t.Helper()
-	l.runIn(i, "iptables", "-w", "-A", "INPUT", "!", "-i", "lo", "-m", "statistic", "--mode", "random", "--probability", fmt.Sprint(part), "-j", "DROP")
+	l.runIn(i, "iptables", "-w", "-A", "INPUT", "!", "-i", "lo", "-m", "statistic",
+		"--mode", "random", "--probability", fmt.Sprint(part), "-j", "DROP")
 }
 
 // removeFaults reverts dropFrom and dropShare on every node.

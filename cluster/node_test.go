@@ -18,6 +18,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/testing/await"
+	"gregor/internal/testing/process"
 )
 
 // gregor is the binary under test, built by TestMain.
@@ -47,12 +50,11 @@ type cluster struct {
 
 // node is one gregor server.
 type node struct {
-	c    *cluster
-	id   int
-	dir  string // for all files of the node
-	data string
-	cmd  *exec.Cmd
-	done chan struct{} // closed when cmd has ended
+	c       *cluster
+	id      int
+	dir     string // for all files of the node
+	data    string
+	process *process.Process // nil while the test has stopped the node
 
 	mounted bool // data is a file system of its own
 }
@@ -114,73 +116,48 @@ func (n *node) start() {
 	} {
 		args = append(args, "-o", o)
 	}
-	log, err := os.OpenFile(filepath.Join(n.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	cmd := exec.Command("ip", args...) // ip executes the server in its place, so there is one process
+	// If this test is killed, so are the nodes.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	var err error
+	n.process, err = process.StartWithLog(cmd, filepath.Join(n.dir, "log"))
 	if err != nil {
 		n.c.t.Fatal(err)
 	}
-	n.cmd = exec.Command("ip", args...) // ip executes the server in its place, so there is one process
-	n.cmd.Stdout, n.cmd.Stderr = log, log
-	// If this test is killed, so are the nodes.
-	n.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := n.cmd.Start(); err != nil {
-		n.c.t.Fatal(err)
-	}
-	n.done = make(chan struct{})
-	go func() {
-		defer close(n.done)
-		_ = n.cmd.Wait() // the log has the reason
-		_ = log.Close()
-	}()
 }
 
 func (n *node) addr() string { return n.c.lab.addr(n.id) + ":9092" }
 
 func (n *node) signal(s syscall.Signal) {
 	n.c.t.Helper()
-	if err := n.cmd.Process.Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
+	if err := n.process.Signal(s); err != nil {
 		n.c.t.Errorf("node %d: %v: %v", n.id, s, err)
 	}
 }
 
 // kill sends SIGKILL, and returns when the process has ended.
 func (n *node) kill() {
-	if n.cmd == nil {
+	if n.process == nil {
 		return
 	}
-	_ = n.cmd.Process.Kill()
-	<-n.done
-	n.cmd = nil
+	n.process.Kill()
+	n.process = nil
 }
 
 // stop stops the node as an operator does, with SIGTERM.
 func (n *node) stop() {
 	n.c.t.Helper()
-	n.signal(syscall.SIGTERM)
-	select {
-	case <-n.done:
-	case <-time.After(time.Minute):
-		n.c.t.Errorf("node %d does not stop", n.id)
-		n.signal(syscall.SIGQUIT) // for the stacks
-		<-n.done
+	if err := n.process.Stop(time.Minute); err != nil {
+		n.c.t.Errorf("stop of node %d: %v", n.id, err)
 	}
-	if s := n.cmd.ProcessState.ExitCode(); s != 0 {
-		n.c.t.Errorf("node %d stopped with status %d", n.id, s)
-	}
-	n.cmd = nil
+	n.process = nil
 }
 
 func (n *node) pause()  { n.c.t.Helper(); n.signal(syscall.SIGSTOP) }
 func (n *node) resume() { n.c.t.Helper(); n.signal(syscall.SIGCONT) }
 
 // ended tells whether the process has ended without being stopped by the test.
-func (n *node) ended() bool {
-	select {
-	case <-n.done:
-		return true
-	default:
-		return false
-	}
-}
+func (n *node) ended() bool { return n.process.Ended() }
 
 // logTailBytes is how many of a log's last bytes a failing test prints.
 const logTailBytes = 12 << 10
@@ -237,28 +214,27 @@ func (c *cluster) client(opts ...kgo.Opt) *kgo.Client {
 // replicas in sync. Asking one node is not enough: it may have been disconnected without noticing.
 func (c *cluster) awaitBrokers(n int) {
 	c.t.Helper()
-	limit := time.Now().Add(90 * time.Second)
-	for {
+	err := await.Success(90*time.Second, func() error {
 		why := c.notReady(n)
 		if why == "" {
-			return
+			return nil
 		}
 		for _, n := range c.nodes {
-			if n.cmd != nil && n.ended() {
-				c.t.Fatalf("node %d ended by itself: %v", n.id, n.cmd.ProcessState)
+			if n.process != nil && n.ended() {
+				c.t.Fatalf("node %d ended by itself: %v", n.id, n.process.Wait())
 			}
 		}
-		if time.Now().After(limit) {
-			c.t.Fatalf("the cluster does not come together: %s", why)
-		}
-		time.Sleep(50 * time.Millisecond)
+		return errors.New(why)
+	})
+	if err != nil {
+		c.t.Fatalf("the cluster is incomplete: %v", err)
 	}
 }
 
 // notReady returns what a cluster of n brokers lacks according to one of its nodes.
 func (c *cluster) notReady(n int) string {
 	for _, node := range c.nodes {
-		if node.cmd == nil {
+		if node.process == nil {
 			continue
 		}
 		client := c.client(kgo.SeedBrokers(node.addr()))

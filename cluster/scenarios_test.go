@@ -297,7 +297,7 @@ var scenarios = []scenario{
 			o.Fatal(err)
 		}
 		if n.ended() { // a controller that cannot write its log may stop
-			n.cmd = nil
+			n.process = nil
 			n.start()
 		}
 		o.awaitBrokers(3)

@@ -109,7 +109,8 @@ func runTxnScenario(t *testing.T, do func(o *txnScenarioRun)) {
 	c := newCluster(t, 3)
 	c.start()
 	w, err := load.StartTxns(load.TxnConfig{
-		Options: c.options, Seed: seed, Partitions: 3, Replicas: 3, MinISR: 2, Transformers: 2, Pause: 10 * time.Millisecond, Timeout: 5 * time.Second,
+		Options: c.options, Seed: seed, Partitions: 3, Replicas: 3, MinISR: 2,
+		Transformers: 2, Pause: 10 * time.Millisecond, Timeout: 5 * time.Second,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -25,6 +25,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/bench/proc"
+	"gregor/internal/testing/await"
+	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/process"
 )
 
 var (
@@ -46,7 +49,8 @@ func main() {
 
 // serveBare writes each line as a record, without looking at it.
 func serveBare(addr, broker string) error {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.AllowAutoTopicCreation(), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.AllowAutoTopicCreation(),
+		kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		return err
 	}
@@ -76,23 +80,30 @@ func compare() error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	broker, inside, apart, bare := unusedAddr(), unusedAddr(), unusedAddr(), unusedAddr()
+	broker := unusedAddr()
+	inside := unusedAddr()
+	standalone := unusedAddr()
+	bare := unusedAddr()
 	gregor := func(addr string, args ...string) *exec.Cmd {
-		for _, s := range []string{"listener=" + addr, "topics=view:views", "origins=https://shop.example", "requests.per.second=10000000", "requests.burst=10000000"} {
+		for _, s := range []string{
+			"listener=" + addr, "topics=view:views", "origins=https://shop.example",
+			"requests.per.second=10000000", "requests.burst=10000000",
+		} {
 			args = append(args, "-o", "gregor.events."+s)
 		}
 		return exec.Command(*program, args...)
 	}
 	targets := []target{
 		{"bare handler", bare, exec.Command(os.Args[0], "bare", bare, broker)},
-		{"gregor gateway", apart, gregor(apart, "gateway", "-b", broker, "-o", "listeners=none")},
+		{"gregor gateway", standalone, gregor(standalone, "gateway", "-b", broker, "-o", "listeners=none")},
 		{"gregor server", inside, gregor(inside, "server", "-o", "listeners=PLAINTEXT://"+broker, "-o", "log.dirs="+dir, "-o", "gregor.http.listener=none")},
 	}
 	for _, t := range slices.Backward(targets) {
-		if err := t.cmd.Start(); err != nil {
+		running, err := process.Start(t.cmd)
+		if err != nil {
 			return err
 		}
-		defer func() { _, _ = t.cmd.Process.Kill(), t.cmd.Wait() }()
+		defer running.Kill()
 		if err := t.awaitReady(); err != nil {
 			return err
 		}
@@ -102,22 +113,18 @@ func compare() error {
 }
 
 func unusedAddr() string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	addr, err := freeport.Addr()
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer l.Close()
-	return l.Addr().String()
+	return addr
 }
 
-func (t target) awaitReady() (err error) {
-	for range 300 {
-		if _, err = t.load(request(1), 200*time.Millisecond); err == nil {
-			break
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	return err
+func (t target) awaitReady() error {
+	return await.Success(await.Limit, func() error {
+		_, err := t.load(request(1), 200*time.Millisecond)
+		return err
+	})
 }
 
 func measure(targets []target, events int) error {
@@ -141,7 +148,8 @@ func measure(targets []target, events int) error {
 	}
 	median := func(values []float64) float64 { slices.Sort(values); return values[len(values)/2] }
 	for i, t := range targets {
-		fmt.Printf("%6d  %-14s  %10.0f  %7.2f  %6.0f\n", events, t.name, median(rates[i]), median(rates[i])/median(rates[0]), median(costs[i]))
+		fmt.Printf("%6d  %-14s  %10.0f  %7.2f  %6.0f\n", events, t.name,
+			median(rates[i]), median(rates[i])/median(rates[0]), median(costs[i]))
 	}
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -22,6 +21,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/process"
 )
 
 const tolerance = 3 * time.Second
@@ -29,7 +31,7 @@ const tolerance = 3 * time.Second
 type cluster struct {
 	dir       string
 	addresses []string // three each of brokers, controllers and HTTP
-	nodes     [3]*exec.Cmd
+	nodes     [3]*process.Process
 	client    *kgo.Client
 	browsers  sync.WaitGroup
 	profiling sync.WaitGroup
@@ -38,9 +40,7 @@ type cluster struct {
 
 func freeAddresses(n int) (all []string) {
 	for range n {
-		l := must(net.Listen("tcp", "127.0.0.1:0"))
-		defer l.Close()
-		all = append(all, l.Addr().String())
+		all = append(all, must(freeport.Addr()))
 	}
 	return all
 }
@@ -58,7 +58,8 @@ func (c *cluster) start(ctx context.Context) {
 	for i := range c.nodes {
 		c.launch(i)
 	}
-	c.client = must(kgo.NewClient(kgo.SeedBrokers(c.addresses[:3]...), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()),
+	c.client = must(kgo.NewClient(kgo.SeedBrokers(c.addresses[:3]...),
+		kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerBatchMaxBytes(64<<10), kgo.UnknownTopicRetries(-1), kgo.MetadataMinAge(100*time.Millisecond)))
 	c.awaitBrokers(ctx, len(c.nodes))
 	if missing != nil {
@@ -79,7 +80,8 @@ func (c *cluster) command(i int, moreDirs ...string) []string {
 		fmt.Sprint("node.id=", i+1), "process.roles=broker,controller", "controller.listener.names=CONTROLLER",
 		"log.dirs=" + strings.Join(append([]string{filepath.Join(c.dir, fmt.Sprint(i))}, moreDirs...), ","),
 		"listeners=PLAINTEXT://" + a[i] + ",CONTROLLER://" + a[3+i], fmt.Sprintf("controller.quorum.voters=1@%s,2@%s,3@%s", a[3], a[4], a[5]),
-		"gregor.http.listener=" + a[6+i], "gregor.http.pprof.enable=true", fmt.Sprint("gregor.console.tolerance.ms=", tolerance.Milliseconds()),
+		"gregor.http.listener=" + a[6+i], "gregor.http.pprof.enable=true",
+		fmt.Sprint("gregor.console.tolerance.ms=", tolerance.Milliseconds()),
 		"transaction.state.log.num.partitions=3",
 	} {
 		command = append(command, "--override="+setting)
@@ -94,13 +96,13 @@ func (c *cluster) run(i int, command []string) {
 	defer log.Close()
 	node := exec.Command(command[0], command[1:]...)
 	node.Stderr = log
-	check(node.Start())
-	c.nodes[i] = node
+	c.nodes[i] = must(process.Start(node))
 }
 
 func (c *cluster) stop(i int, how os.Signal) {
 	if n := c.nodes[i]; n != nil {
-		_, _ = n.Process.Signal(how), n.Wait()
+		check(n.Signal(how))
+		_ = n.Wait() // The signal may be the cause of an error.
 	}
 }
 
@@ -123,7 +125,9 @@ func (c *cluster) awaitReplicas(ctx context.Context) {
 	lags := func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 || len(p.ISR) < len(p.Replicas) }
 	await(ctx, time.Second, func() bool {
 		m, err := new(kmsg.MetadataRequest).RequestWith(ctx, c.client.SeedBrokers()[0])
-		return err == nil && !slices.ContainsFunc(m.Topics, func(t kmsg.MetadataResponseTopic) bool { return slices.ContainsFunc(t.Partitions, lags) })
+		return err == nil && !slices.ContainsFunc(m.Topics, func(t kmsg.MetadataResponseTopic) bool {
+			return slices.ContainsFunc(t.Partitions, lags)
+		})
 	})
 }
 

@@ -35,7 +35,8 @@ func measureRestart(ctx context.Context, c *cluster) {
 		inPage(tab, fmt.Sprintf("shows(%q, true)", stopped))
 		c.launch(i)
 		c.awaitBrokers(ctx, len(c.nodes))
-		report(fmt.Sprintf("broker %d is shown again after the cluster lists it", i+1), "5 s, as for a cause", "%.1f s", inPage(tab, fmt.Sprintf("shows(%q, false)", stopped))/1000)
+		report(fmt.Sprintf("broker %d is shown again after the cluster lists it", i+1),
+			"5 s, as for a cause", "%.1f s", inPage(tab, fmt.Sprintf("shows(%q, false)", stopped))/1000)
 	}
 	c.awaitReplicas(ctx)
 }
@@ -84,5 +85,5 @@ func (c *cluster) addSmallDisk(ctx context.Context, node int) string {
 	mounted := []string{"unshare", "--map-root-user", "--mount", "sh", "-c", fmt.Sprintf(`mount -t tmpfs -o size=%d none "$0" && exec "$@"`, smallDiskBytes), disk}
 	c.run(node, append(mounted, c.command(node, disk)...))
 	c.awaitReplicas(ctx)
-	return fmt.Sprintf("/proc/%d/root%s", c.nodes[node].Process.Pid, disk)
+	return fmt.Sprintf("/proc/%d/root%s", c.nodes[node].Pid(), disk)
 }

@@ -41,7 +41,9 @@ func measureLatency(ctx context.Context, c *cluster) {
 	}
 	var all []pair
 	var searched atomic.Int64
-	began, others, busy := time.Now(), c.otherCPU(), proc.Busy()-proc.Stolen()
+	began := time.Now()
+	others := c.otherCPU()
+	busy := proc.Busy() - proc.Stolen()
 	for range *pairs {
 		produce(*closed)
 		alone, stolen := produce(turn)
@@ -131,7 +133,7 @@ func pool(all []pair) (alone, loaded []float64) {
 func (c *cluster) otherCPU() float64 {
 	seconds := proc.Busy() - proc.Stolen() - must(proc.CPU(os.Getpid()))
 	for _, n := range c.nodes {
-		seconds -= must(proc.CPU(n.Process.Pid))
+		seconds -= must(proc.CPU(n.Pid()))
 	}
 	return seconds
 }

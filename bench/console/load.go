@@ -47,13 +47,13 @@ type usage struct {
 func (c *cluster) usage(ctx context.Context) (u usage) {
 	began := time.Now()
 	for i, n := range c.nodes {
-		u.cpu[i] = must(proc.CPU(n.Process.Pid))
+		u.cpu[i] = must(proc.CPU(n.Pid()))
 	}
 	c.produce(ctx, *window, time.Second/busyTopics, busyTopics)
 	for i, n := range c.nodes {
-		u.cpu[i] = 100 * (must(proc.CPU(n.Process.Pid)) - u.cpu[i]) / time.Since(began).Seconds()
+		u.cpu[i] = 100 * (must(proc.CPU(n.Pid())) - u.cpu[i]) / time.Since(began).Seconds()
 	}
-	u.resident, u.heap = proc.Status(c.nodes[0].Process.Pid, "RssAnon"), c.liveHeap(0)
+	u.resident, u.heap = proc.Status(c.nodes[0].Pid(), "RssAnon"), c.liveHeap(0)
 	return u
 }
 

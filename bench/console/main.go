@@ -74,7 +74,8 @@ func report(what, target, format string, args ...any) {
 func main() {
 	flag.Parse()
 	names := strings.Split(*selected, ",")
-	if slices.ContainsFunc(names, func(name string) bool { return rows[name] == nil }) || *rounds < 1 || *pairs < 1 || *period <= 0 || *period > openingTime || *topics < 500 {
+	if slices.ContainsFunc(names, func(name string) bool { return rows[name] == nil }) ||
+		*rounds < 1 || *pairs < 1 || *period <= 0 || *period > openingTime || *topics < 500 {
 		flag.Usage()
 		os.Exit(2)
 	}

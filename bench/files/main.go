@@ -22,6 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/bench/proc"
+	"gregor/internal/testing/await"
+	"gregor/internal/testing/process"
 )
 
 var (
@@ -47,17 +49,22 @@ func main() {
 }
 
 func compare(ctx context.Context) error {
-	server := exec.Command(*gregor, "server", "-o", "listeners=PLAINTEXT://"+*broker, "-o", "gregor.http.listener=none", "-o", "gregor.durable=false")
-	if err := server.Start(); err != nil {
+	server := exec.Command(*gregor, "server", "-o", "listeners=PLAINTEXT://"+*broker,
+		"-o", "gregor.http.listener=none", "-o", "gregor.durable=false")
+	running, err := process.Start(server)
+	if err != nil {
 		return err
 	}
-	defer kill(server)
+	defer running.Kill()
 	client, err := kgo.NewClient(kgo.SeedBrokers(*broker))
-	if err := cmp.Or(err, writeLines()); err != nil {
+	if err != nil {
 		return err
 	}
-	for i := 0; i < 100 && client.Ping(ctx) != nil; i++ {
-		time.Sleep(100 * time.Millisecond)
+	if err := writeLines(); err != nil {
+		return err
+	}
+	if err := await.Success(await.Limit, func() error { return client.Ping(ctx) }); err != nil {
+		return err
 	}
 	all := slices.DeleteFunc(agents(*gregor, *connect, *flume), func(a agent) bool { return !strings.Contains(*only, a.name) })
 	results := make([][]result, len(all))
@@ -76,11 +83,6 @@ func compare(ctx context.Context) error {
 		fmt.Printf("%-8s %9.0f lines/s, %5.2f µs of CPU a line, peak RSS %.0f MB, of which %.0f are program files\n", all[i].name, r.rate, r.cpu, r.peakMB, r.filesMB)
 	}
 	return nil
-}
-
-func kill(c *exec.Cmd) {
-	_ = c.Process.Kill()
-	_ = c.Wait()
 }
 
 func writeLines() error {
@@ -107,21 +109,30 @@ func cacheLines() error {
 
 func measure(ctx context.Context, admin *kadm.Client, a agent, topic string) (r result, err error) {
 	dir, err := os.Getwd()
-	err = cmp.Or(err, cacheLines())
-	for name, text := range settings {
-		err = cmp.Or(err, os.WriteFile(name, []byte(strings.NewReplacer("$BROKER", *broker, "$DIR", dir, "$TOPIC", topic).Replace(text)), 0o600))
+	if err != nil {
+		return r, err
 	}
-	if _, createErr := admin.CreateTopic(ctx, 1, 1, nil, topic); cmp.Or(err, createErr) != nil {
-		return r, cmp.Or(err, createErr)
+	if err := cacheLines(); err != nil {
+		return r, err
+	}
+	values := strings.NewReplacer("$BROKER", *broker, "$DIR", dir, "$TOPIC", topic)
+	for name, text := range settings {
+		if err := os.WriteFile(name, []byte(values.Replace(text)), 0o600); err != nil {
+			return r, err
+		}
+	}
+	if _, err := admin.CreateTopic(ctx, 1, 1, nil, topic); err != nil {
+		return r, err
 	}
 	var output bytes.Buffer
 	cmd := exec.Command(a.command[0], a.command[1:]...)
 	cmd.Stdout, cmd.Stderr = &output, &output
-	if err := cmd.Start(); err != nil {
+	running, err := process.Start(cmd)
+	if err != nil {
 		return r, err
 	}
-	r, err = watch(ctx, admin, topic, cmd.Process.Pid)
-	kill(cmd)
+	r, err = watch(ctx, admin, topic, running.Pid())
+	running.Kill()
 	if err != nil {
 		return r, fmt.Errorf("%w\n%s", err, &output)
 	}
@@ -130,20 +141,26 @@ func measure(ctx context.Context, admin *kadm.Client, a agent, topic string) (r 
 }
 
 func watch(ctx context.Context, admin *kadm.Client, topic string, pid int) (result, error) {
-	first, err := await(ctx, admin, topic, *lines/3)
+	first, err := awaitRecords(ctx, admin, topic, *lines/3)
 	if err != nil {
 		return result{}, err
 	}
 	began := time.Now()
 	before, _ := proc.CPU(pid) // the second call reports an error
-	last, err := await(ctx, admin, topic, *lines)
-	after, cpuErr := proc.CPU(pid)
+	last, err := awaitRecords(ctx, admin, topic, *lines)
+	if err != nil {
+		return result{}, err
+	}
+	after, err := proc.CPU(pid)
 	n := float64(last - first)
-	return result{n / time.Since(began).Seconds(), (after - before) / n * 1e6, proc.Status(pid, "VmHWM"), proc.Status(pid, "RssFile")}, cmp.Or(err, cpuErr)
+	return result{
+		rate: n / time.Since(began).Seconds(), cpu: (after - before) / n * 1e6,
+		peakMB: proc.Status(pid, "VmHWM"), filesMB: proc.Status(pid, "RssFile"),
+	}, err
 }
 
-// await returns the number of records in a topic when it has at least so many.
-func await(ctx context.Context, admin *kadm.Client, topic string, want int64) (n int64, err error) {
+// awaitRecords returns the number of records in a topic when it has at least so many.
+func awaitRecords(ctx context.Context, admin *kadm.Client, topic string, want int64) (n int64, err error) {
 	for grew := time.Now(); time.Since(grew) < 30*time.Second; time.Sleep(20 * time.Millisecond) {
 		ends, err := admin.ListEndOffsets(ctx, topic)
 		if end := ends[topic][0].Offset; err != nil || end >= want {

@@ -130,7 +130,9 @@ func (f *floor) serve(tcp *net.TCPConn, conf *tls.Config) {
 	c := &conn{f: f, nc: nc, raw: raw, buf: make([]byte, 64<<10)}
 	if conf != nil {
 		nc = tls.Server(tcp, conf)
-		c.nc, c.raw, c.file = nc, nil, make([]byte, 64<<10)
+		c.nc = nc
+		c.raw = nil
+		c.file = make([]byte, 64<<10)
 	}
 	for {
 		for c.w-c.r >= 4 {
@@ -254,7 +256,8 @@ func (c *conn) produce(body []byte) {
 	}
 	c.out = binary.BigEndian.AppendUint32(b, 0)
 	if len(dirty) > 0 {
-		if done := c.f.synced(dirty); acks == -1 {
+		done := c.f.synced(dirty)
+		if acks == -1 {
 			<-done
 			for i, p := range dirty {
 				p.await(ends[i])
@@ -513,7 +516,10 @@ func (f *floor) metadata(q *kmsg.MetadataRequest, s *kmsg.MetadataResponse) {
 			t.ErrorCode = 0
 			for i := range have.parts {
 				p := kmsg.NewMetadataResponseTopicPartition()
-				p.Partition, p.Leader, p.Replicas, p.ISR = int32(i), 1, []int32{1}, []int32{1}
+				p.Partition = int32(i)
+				p.Leader = 1
+				p.Replicas = []int32{1}
+				p.ISR = []int32{1}
 				t.Partitions = append(t.Partitions, p)
 			}
 		}

@@ -24,7 +24,9 @@ type server struct {
 func (s *server) cpu() float64 { return must(proc.CPU(s.pid)) }
 
 func main() {
-	servers := []*server{{name: "gregor", open: openShareGroup}, {name: "kafka", open: openShareGroup}, {name: "rabbitmq", open: openQuorumQueue}}
+	servers := []*server{
+		{name: "gregor", open: openShareGroup}, {name: "kafka", open: openShareGroup}, {name: "rabbitmq", open: openQuorumQueue},
+	}
 	for _, s := range servers {
 		flag.StringVar(&s.addr, s.name, "", "address; without it, the server is left out")
 		flag.IntVar(&s.pid, s.name+"-pid", 0, "process id")

@@ -143,7 +143,9 @@ func (a *asker) create(ctx context.Context) error {
 		req := kmsg.NewPtrCreateTopicsRequest()
 		req.TimeoutMillis = int32(patience.Milliseconds())
 		t := kmsg.NewCreateTopicsRequestTopic()
-		t.Topic, t.NumPartitions, t.ReplicationFactor = fmt.Sprintf("scale-%02d", i), int32(*perEach), 3
+		t.Topic = fmt.Sprintf("scale-%02d", i)
+		t.NumPartitions = int32(*perEach)
+		t.ReplicationFactor = 3
 		req.Topics = append(req.Topics, t)
 		resp, err := req.RequestWith(ctx, a.cl)
 		if err != nil {

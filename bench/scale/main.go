@@ -118,7 +118,9 @@ func start(ctx context.Context, dir string) (*cluster, error) {
 		if f := row.FindStringSubmatch(lines.Text()); f != nil {
 			pid, _ := strconv.Atoi(f[5])
 			id, _ := strconv.Atoi(f[1])
-			c.brokers[found] = &broker{id: int32(id), pid: pid, addr: f[2], http: f[4], conf: filepath.Join(dir, "node-"+f[1]+".properties")}
+			c.brokers[found] = &broker{
+				id: int32(id), pid: pid, addr: f[2], http: f[4], conf: filepath.Join(dir, "node-"+f[1]+".properties"),
+			}
 			found++
 		}
 	}

@@ -52,7 +52,7 @@ func (m *measuring) begin(name string) *span {
 			go m.takeProfile(b, name)
 		}
 	}
-	return &span{m, time.Now(), m.each(cpu), proc.Busy()}
+	return &span{m: m, at: time.Now(), cpu: m.each(cpu), busy: proc.Busy()}
 }
 
 func (m *measuring) takeProfile(b *broker, name string) {
@@ -103,7 +103,9 @@ func (m *measuring) create(ctx context.Context) error {
 	}
 	s.end("topics created, answered")
 	n := *topics * *perEach
-	if err := m.asker.await(ctx, -1, 50*time.Millisecond, func(all map[place]state) bool { return len(all) == n && whole(all) }); err != nil {
+	if err := m.asker.await(ctx, -1, 50*time.Millisecond, func(all map[place]state) bool {
+		return len(all) == n && whole(all)
+	}); err != nil {
 		return err
 	}
 	s.end("... known, led and in sync")
@@ -143,7 +145,8 @@ func (m *measuring) writeEach(ctx context.Context) error {
 	}
 	for _, what := range []string{"first", "second"} {
 		s := m.begin("write-" + what)
-		if err := m.asker.produce(ctx, places, func(ctx context.Context) (map[place]state, error) { return m.asker.metadata(ctx, -1) }); err != nil {
+		if err := m.asker.produce(ctx, places,
+			func(ctx context.Context) (map[place]state, error) { return m.asker.metadata(ctx, -1) }); err != nil {
 			return err
 		}
 		s.end("a " + what + " record to each partition, acks=all")
@@ -154,7 +157,9 @@ func (m *measuring) writeEach(ctx context.Context) error {
 func (m *measuring) scrape(ctx context.Context) error {
 	const times = 10
 	b := m.cluster.brokers[0]
-	began, before, size := time.Now(), cpu(b.pid), 0
+	began := time.Now()
+	before := cpu(b.pid)
+	size := 0
 	for range times {
 		n, err := get(ctx, b.http)
 		if err != nil {

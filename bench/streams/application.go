@@ -36,10 +36,17 @@ func (t trial) start(ctx context.Context, workload string, first, last int, more
 		"StreamsBench", "workload=" + workload, "bootstrap=" + t.brokers, "protocol=streams", "id=" + t.id, "dir=" + t.dir,
 		"in=" + t.in, "out=" + t.out, fmt.Sprint("first=", first), fmt.Sprint("last=", last),
 	}, more)...)}
-	stdin, inErr := a.StdinPipe()
-	stdout, outErr := a.StdoutPipe()
-	a.Stderr, a.stdin, a.lines = &a.log, stdin, bufio.NewScanner(stdout)
-	return a, cmp.Or(inErr, outErr, a.Start())
+	stdin, err := a.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	stdout, err := a.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	a.Stderr, a.stdin = &a.log, stdin
+	a.lines = bufio.NewScanner(stdout)
+	return a, a.Start()
 }
 
 func (a *application) await(line string) error {

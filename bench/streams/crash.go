@@ -13,7 +13,8 @@ import (
 func (b *bench) crash(ctx context.Context, t trial) error {
 	// The updates exceed the memory for unflushed writes. Each reads the old entry from disk, so more would only take longer.
 	const entryBytes, updates = 4000, 50_000
-	if err := cmp.Or(b.fill(ctx, t.in, 0, 0, 0), b.fill(ctx, t.id+"-state-changelog", int(b.stateGB*1e9/entryBytes), 1<<50, entryBytes)); err != nil {
+	if err := cmp.Or(b.fill(ctx, t.in, 0, 0, 0),
+		b.fill(ctx, t.id+"-state-changelog", int(b.stateGB*1e9/entryBytes), 1<<50, entryBytes)); err != nil {
 		return err
 	}
 	start := func() (*application, time.Duration, error) {

@@ -57,7 +57,9 @@ func main() {
 }
 
 func (b *bench) run(ctx context.Context, workloads []string) (err error) {
-	if b.brokers == "" || b.rounds < 1 || b.records < 1000 || slices.ContainsFunc(workloads, func(w string) bool { return targets[w] == 0 && w != "latency" && w != "crash" }) {
+	if b.brokers == "" || b.rounds < 1 || b.records < 1000 || slices.ContainsFunc(workloads, func(w string) bool {
+		return targets[w] == 0 && w != "latency" && w != "crash"
+	}) {
 		return errors.New("a broker, one round, 1,000 records and known workloads are needed; see -help")
 	}
 	if b.client, err = kgo.NewClient(kgo.SeedBrokers(b.brokers), kgo.ProducerBatchCompression(kgo.NoCompression())); err != nil {

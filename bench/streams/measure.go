@@ -35,7 +35,7 @@ func (b *bench) withTrial(ctx context.Context, l library, f func(context.Context
 	if err := b.fill(ctx, id+"-out", 0, 0, 0); err != nil {
 		return err
 	}
-	return f(ctx, trial{l, b.brokers, id, dir, id + "-in", id + "-out"})
+	return f(ctx, trial{library: l, brokers: b.brokers, id: id, dir: dir, in: id + "-in", out: id + "-out"})
 }
 
 // measure runs a workload.
@@ -43,7 +43,8 @@ func (b *bench) measure(ctx context.Context, t trial, workload string) (r result
 	first, last, measured := b.records/3, b.records, b.records-b.records/3
 	if workload == "restore" { // a task processes its few input records once it has restored its store
 		first, last, measured = 0, 100, b.records
-		if err = cmp.Or(b.fill(ctx, t.in, last, keys, valueBytes), b.fill(ctx, t.id+"-state-changelog", b.records, 1<<30, valueBytes)); err != nil {
+		if err = cmp.Or(b.fill(ctx, t.in, last, keys, valueBytes),
+			b.fill(ctx, t.id+"-state-changelog", b.records, 1<<30, valueBytes)); err != nil {
 			return r, err
 		}
 	} else {

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +24,8 @@ const (
 
 // fill creates a topic if needed, and adds records of random letters, 10,000 for each second of event time.
 func (b *bench) fill(ctx context.Context, topic string, records, distinct, valueBytes int) error {
-	if _, err := kadm.NewClient(b.client).CreateTopic(ctx, partitions, -1, nil, topic); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+	if _, err := kadm.NewClient(b.client).CreateTopic(ctx, partitions, -1, nil, topic); err != nil &&
+		!errors.Is(err, kerr.TopicAlreadyExists) {
 		return fmt.Errorf("creating %s: %w", topic, err)
 	}
 	const step = time.Second / 10_000
@@ -48,21 +48,29 @@ func (b *bench) fill(ctx context.Context, topic string, records, distinct, value
 func (b *bench) checkRun(ctx context.Context, id, out string, records int) error {
 	adm := kadm.NewClient(b.client)
 	offsets, err := adm.FetchOffsets(kadm.RequireStable(ctx), id)
-	ends, endsErr := adm.ListEndOffsets(ctx, out)
+	if err != nil {
+		return err
+	}
+	ends, err := adm.ListEndOffsets(ctx, out)
+	if err != nil {
+		return err
+	}
 	var read, written int64
 	offsets.Each(func(o kadm.OffsetResponse) { read += o.At })
 	ends.Each(func(o kadm.ListedOffset) { written += o.Offset })
-	if err = cmp.Or(err, endsErr); err == nil && (read != int64(records) || written < int64(min(records, keys)/2)) {
-		err = fmt.Errorf("it has committed %d of %d records and written %d", read, records, written)
+	if read != int64(records) || written < int64(min(records, keys)/2) {
+		return fmt.Errorf("it has committed %d of %d records and written %d", read, records, written)
 	}
-	return err
+	return nil
 }
 
 func (b *bench) deleteTopics(ctx context.Context, prefix string) error {
 	adm := kadm.NewClient(b.client)
 	topics, err := adm.ListTopics(ctx)
 	if err == nil {
-		_, err = adm.DeleteTopics(ctx, slices.DeleteFunc(topics.Names(), func(t string) bool { return !strings.HasPrefix(t, prefix+"-") })...)
+		_, err = adm.DeleteTopics(ctx, slices.DeleteFunc(topics.Names(), func(t string) bool {
+			return !strings.HasPrefix(t, prefix+"-")
+		})...)
 	}
 	return err
 }

@@ -65,6 +65,8 @@ func oneLine(s string) string {
 
 // terms returns the tags and the words of the title.
 func (a Article) terms() []string {
-	words := strings.FieldsFunc(strings.ToLower(a.Title), func(r rune) bool { return !unicode.In(r, unicode.Letter, unicode.Mark, unicode.Digit) })
+	words := strings.FieldsFunc(strings.ToLower(a.Title), func(r rune) bool {
+		return !unicode.In(r, unicode.Letter, unicode.Mark, unicode.Digit)
+	})
 	return slices.Compact(slices.Sorted(slices.Values(append(words, a.Tags...))))
 }

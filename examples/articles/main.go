@@ -70,7 +70,9 @@ func (p *pipeline) run(ctx context.Context, e *demo.Env) error {
 	return demo.Together(ctx,
 		func(ctx context.Context) error { return p.crawl(ctx, e) },
 		func(ctx context.Context) error {
-			return streams.Run(ctx, topology(), streams.Config{Brokers: e.Brokers, Dir: e.Dir, DeadLetter: "articles-failed", ExactlyOnce: true})
+			return streams.Run(ctx, topology(), streams.Config{
+				Brokers: e.Brokers, Dir: e.Dir, DeadLetter: "articles-failed", ExactlyOnce: true,
+			})
 		},
 		func(ctx context.Context) error {
 			return e.Follow(ctx, func(records []*kgo.Record) error {

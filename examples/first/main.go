@@ -59,7 +59,8 @@ func run(ctx context.Context, broker, dir string) error {
 		return err
 	}
 	defer producer.Close()
-	if _, err := kadm.NewClient(producer).CreateTopic(ctx, 6, 1, map[string]*string{"max.message.bytes": kadm.StringPtr(strconv.Itoa(longest))}, topic); err != nil {
+	if _, err := kadm.NewClient(producer).CreateTopic(ctx, 6, 1,
+		map[string]*string{"max.message.bytes": kadm.StringPtr(strconv.Itoa(longest))}, topic); err != nil {
 		return fmt.Errorf("create topic %s at %s: %w", topic, broker, err)
 	}
 

@@ -49,7 +49,10 @@ func run(ctx context.Context, e *demo.Env) error {
 			return http.Serve(exporter, http.HandlerFunc(serveMachine))
 		},
 		democonnect.Worker(e, metrics.Plugins(),
-			connect.Config{"name": "scrape", "connector.class": "prometheus-source", "topic": topic, "scrape.targets": targets, "scrape.interval": every.String()},
+			connect.Config{
+				"name": "scrape", "connector.class": "prometheus-source", "topic": topic,
+				"scrape.targets": targets, "scrape.interval": every.String(),
+			},
 			connect.Config{"name": "statsd", "connector.class": "statsd-source", "topic": topic, "statsd.port": *port}),
 		func(ctx context.Context) error {
 			return e.Follow(ctx, func(records []*kgo.Record) error { return show(e, records) }, topic)

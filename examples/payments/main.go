@@ -36,7 +36,8 @@ func topology() *streams.Topology {
 	eventTime := streams.TimeOf(func(a Amount) time.Time { return a.At })
 	orders := streams.From[string, Amount](t, "orders", eventTime)
 	payments := streams.From[string, Amount](t, "payments", eventTime)
-	outcomes := streams.LeftJoin(orders, payments, "outcomes", streams.Within(time.Hour).Grace(10*time.Minute), settle, streams.LateTo("too-late"))
+	outcomes := streams.LeftJoin(orders, payments, "outcomes",
+		streams.Within(time.Hour).Grace(10*time.Minute), settle, streams.LateTo("too-late"))
 	paid, unpaid := outcomes.Branch(func(_ string, o Outcome) bool { return o.Paid >= o.Cents })
 	paid.To("shipments")
 	unpaid.To("reminders")

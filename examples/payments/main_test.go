@@ -17,7 +17,9 @@ func TestTopology(t *testing.T) {
 		streamstest.Topic[string, Amount](d, in.topic).Send(in.order, Amount{in.cents, time.Unix(1e9, 0).Add(in.minute * time.Minute)})
 		d.Crash()
 	}
-	for topic, want := range map[string][]string{"shipments": {"kettle", "rug", "vase"}, "reminders": {"chair", "lamp"}, "too-late": {"clock"}} {
+	for topic, want := range map[string][]string{
+		"shipments": {"kettle", "rug", "vase"}, "reminders": {"chair", "lamp"}, "too-late": {"clock"},
+	} {
 		var got []string
 		for _, r := range streamstest.Topic[[]byte, []byte](d, topic).Read() {
 			got = append(got, string(r.Key))

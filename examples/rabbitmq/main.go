@@ -71,7 +71,9 @@ func publishOrders(channel *amqp.Channel) error {
 		}
 	}
 	for i := range orders {
-		order := amqp.Publishing{MessageId: "order-" + strconv.Itoa(i), ContentType: "application/json", Body: fmt.Appendf(nil, `{"quantity":%d}`, 1+i%7)}
+		order := amqp.Publishing{
+			MessageId: "order-" + strconv.Itoa(i), ContentType: "application/json", Body: fmt.Appendf(nil, `{"quantity":%d}`, 1+i%7),
+		}
 		if err := channel.Publish("", inQueue, false, false, order); err != nil {
 			return err
 		}

@@ -44,7 +44,9 @@ func (tr *tracker) run(ctx context.Context, e *demo.Env) error {
 	}
 	defer listener.Close()
 	t, vehicles, yards := topology(tr.app)
-	app, err := streams.Start(ctx, t, streams.Config{Brokers: e.Brokers, Dir: e.Dir, ExactlyOnce: true, DeadLetter: refused, Listen: "127.0.0.1:0"})
+	app, err := streams.Start(ctx, t, streams.Config{
+		Brokers: e.Brokers, Dir: e.Dir, ExactlyOnce: true, DeadLetter: refused, Listen: "127.0.0.1:0",
+	})
 	if err != nil {
 		return err
 	}

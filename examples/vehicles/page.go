@@ -3,7 +3,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	_ "embed"
 	"html/template"
@@ -23,9 +22,11 @@ func site(vehicles streams.View[string, Vehicle], yards streams.View[string, int
 	mux.Handle("GET /vehicles/{key}", vehicles)
 	mux.Handle("GET /yards/{key}", yards)
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
-		fleet, fleetErr := collect(r.Context(), vehicles)
-		counts, countsErr := collect(r.Context(), yards)
-		err := cmp.Or(fleetErr, countsErr)
+		var counts map[string]int64
+		fleet, err := collect(r.Context(), vehicles)
+		if err == nil {
+			counts, err = collect(r.Context(), yards)
+		}
 		if err != nil {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}

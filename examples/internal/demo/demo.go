@@ -70,7 +70,8 @@ func Run(ctx context.Context, brokers string, out io.Writer, example Example) (e
 	if err := e.Client.Ping(ctx); err != nil {
 		return fmt.Errorf("no broker answers at %s (leave out -brokers for an embedded one): %w", brokers, err)
 	}
-	if err := example(ctx, e); ctx.Err() == nil {
+	err = example(ctx, e)
+	if ctx.Err() == nil {
 		return err
 	}
 	return nil
