@@ -18,6 +18,7 @@ contents:
   - {src: README.md, dst: /usr/share/doc/gregor/README.md}
   - {src: CHANGELOG.md, dst: /usr/share/doc/gregor/CHANGELOG.md}
   - {src: LICENSE, dst: /usr/share/doc/gregor/copyright}
+  - {src: "${NOTICES}", dst: /usr/share/doc/gregor/THIRD-PARTY-NOTICES, expand: true}
 scripts:
   postinstall: release/postinstall
   preremove: release/preremove

@@ -6,10 +6,11 @@ package main
 
 import (
 	"archive/tar"
-	"bytes"
 	"debug/elf"
 	"io"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -43,39 +44,49 @@ func TestArchives(t *testing.T) {
 		if !strings.Contains(path, f.Architecture) {
 			t.Errorf("%s is for %s", path, f.Architecture)
 		}
-		for name, machine := range programs(t, image) {
-			if machine != machines[f.Architecture] {
-				t.Errorf("%s: %s is for %s", path, name, machine)
+		for _, name := range []string{"bin/busybox", "usr/bin/gregor"} {
+			if got, want := machineOf(t, extract(t, image, name)), machines[f.Architecture]; got != want {
+				t.Errorf("%s: %s is for %s, want %s", path, name, got, want)
 			}
+		}
+		program, notices := extract(t, image, "usr/bin/gregor"), extract(t, image, "usr/share/doc/gregor/THIRD-PARTY-NOTICES")
+		if out, err := exec.Command("../check-notices", program, notices).CombinedOutput(); err != nil {
+			t.Errorf("%s: %v\n%s", path, err, out)
 		}
 	}
 }
 
-// programs tells for which processors the image's two programs are.
-func programs(t *testing.T, image v1.Image) map[string]elf.Machine {
+func machineOf(t *testing.T, path string) elf.Machine {
 	t.Helper()
-	found := map[string]elf.Machine{"bin/busybox": elf.EM_NONE, "usr/bin/gregor": elf.EM_NONE}
+	program, err := elf.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer program.Close()
+	return program.Machine
+}
+
+// extract copies a file out of an image, and returns the path of the copy.
+func extract(t *testing.T, image v1.Image, name string) string {
+	t.Helper()
 	files := mutate.Extract(image)
 	defer files.Close()
 	for r := tar.NewReader(files); ; {
 		h, err := r.Next()
-		if err == io.EOF {
-			return found
-		}
 		if err != nil {
-			t.Fatal(err)
+			t.Fatalf("looking for %s: %v", name, err)
 		}
-		if _, ok := found[h.Name]; !ok {
+		if h.Name != name {
 			continue
 		}
 		content, err := io.ReadAll(r)
 		if err != nil {
 			t.Fatal(err)
 		}
-		program, err := elf.NewFile(bytes.NewReader(content))
-		if err != nil {
-			t.Fatalf("%s: %v", h.Name, err)
+		path := filepath.Join(t.TempDir(), filepath.Base(name))
+		if err := os.WriteFile(path, content, 0o700); err != nil {
+			t.Fatal(err)
 		}
-		found[h.Name] = program.Machine
+		return path
 	}
 }

@@ -87,7 +87,8 @@ func TestManifestsFitTogether(t *testing.T) {
 			t.Errorf("the service %s selects other pods", name)
 		}
 	}
-	if !labels.SelectorFromSet(m.set.Spec.Selector.MatchLabels).Matches(pods) || !labels.SelectorFromSet(m.budget.Spec.Selector.MatchLabels).Matches(pods) {
+	if !labels.SelectorFromSet(m.set.Spec.Selector.MatchLabels).Matches(pods) ||
+		!labels.SelectorFromSet(m.budget.Spec.Selector.MatchLabels).Matches(pods) {
 		t.Error("the stateful set or the budget selects other pods")
 	}
 	if voters := strings.Count(m.config.Data["server.properties"], "@"); voters != int(*m.set.Spec.Replicas) {
@@ -175,7 +176,9 @@ func (k *kubernetes) ready(t *testing.T, c *container) {
 // Producers that want all replicas go on while the nodes are replaced one by one.
 func TestKubernetes(t *testing.T) {
 	image, m := load(t), decode(t)
-	k := &kubernetes{manifests: m, image: image, network: newNetwork(t), volumes: t.TempDir(), pods: make([]*container, *m.set.Spec.Replicas)}
+	k := &kubernetes{
+		manifests: m, image: image, network: newNetwork(t), volumes: t.TempDir(), pods: make([]*container, *m.set.Spec.Replicas),
+	}
 	config := filepath.Join(k.volumes, "config")
 	if err := os.Mkdir(config, 0o755); err != nil {
 		t.Fatal(err)

@@ -33,7 +33,10 @@ func pack(files []file) (v1.Layer, error) {
 	var raw bytes.Buffer
 	w := tar.NewWriter(&raw)
 	for _, f := range files {
-		h := &tar.Header{Typeflag: tar.TypeReg, Name: f.name, Mode: f.mode, Uid: f.uid, Gid: f.gid, Size: int64(len(f.content)), ModTime: time.Unix(0, 0)}
+		h := &tar.Header{
+			Typeflag: tar.TypeReg, Name: f.name, Mode: f.mode, Uid: f.uid,
+			Gid: f.gid, Size: int64(len(f.content)), ModTime: time.Unix(0, 0),
+		}
 		switch {
 		case f.link != "":
 			h.Typeflag, h.Linkname, h.Mode = tar.TypeSymlink, f.link, 0o777
@@ -72,7 +75,8 @@ func system(s source) ([]file, error) {
 		"usr/share/", "usr/share/doc/", "usr/share/doc/busybox-static/", "usr/share/doc/gregor/", "var/", "var/lib/", "var/lib/kafka/")
 	root(0o1777, "tmp/", "var/tmp/")
 	// Group 0 may write as well: some clusters run containers as any user of it.
-	for _, name := range []string{"home/appuser/", "opt/kafka/", "opt/kafka/bin/", "opt/kafka/config/", "opt/kafka/logs/", "etc/kafka/docker/",
+	for _, name := range []string{"home/appuser/", "opt/kafka/", "opt/kafka/bin/",
+		"opt/kafka/config/", "opt/kafka/logs/", "etc/kafka/docker/",
 		"etc/kafka/secrets/", "mnt/shared/config/", "usr/logs/", "var/lib/kafka/data/"} {
 		files = append(files, file{name: name, mode: 0o775, uid: appuser})
 	}

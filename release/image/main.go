@@ -33,6 +33,7 @@ type source struct {
 	busyboxVersion          string
 	applets                 string // file with the paths of BusyBox's commands, one a line
 	license                 string // file
+	notices                 string // file with the licences of what the program contains
 }
 
 func main() {
@@ -47,6 +48,7 @@ func main() {
 	flag.StringVar(&s.busyboxVersion, "busybox-version", "", "version of that package")
 	flag.StringVar(&s.applets, "applets", "", "file with what busybox --list-full prints")
 	flag.StringVar(&s.license, "license", "LICENSE", "gregor's licence")
+	flag.StringVar(&s.notices, "notices", "", "file with what release/notices prints")
 	out := flag.String("out", "", "archive to write")
 	flag.Parse()
 	if err := write(s, *out); err != nil {
@@ -79,7 +81,7 @@ func write(s source, out string) error {
 }
 
 // build makes the image: a layer that changes with the system's files only, and
-// one with the program.
+// one with the program and its notices.
 func build(s source) (v1.Image, error) {
 	base, err := system(s)
 	if err != nil {
@@ -89,8 +91,16 @@ func build(s source) (v1.Image, error) {
 	if err != nil {
 		return nil, err
 	}
+	notices, err := os.ReadFile(s.notices)
+	if err != nil {
+		return nil, err
+	}
+	own := []file{
+		{name: "usr/bin/gregor", mode: 0o755, content: program},
+		{name: "usr/share/doc/gregor/THIRD-PARTY-NOTICES", mode: 0o644, content: notices},
+	}
 	image := empty.Image
-	for _, files := range [][]file{base, {{name: "usr/bin/gregor", mode: 0o755, content: program}}} {
+	for _, files := range [][]file{base, own} {
 		layer, err := pack(files)
 		if err != nil {
 			return nil, err

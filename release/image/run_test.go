@@ -71,7 +71,8 @@ func TestStartScript(t *testing.T) {
 	c.start(t)
 	c.ports = append(c.ports, publish(t, "127.0.0.1:32768", c.address, 9092))
 	script := "#!/bin/bash\nexport KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:32768,BROKER://broker:9093\n/etc/kafka/docker/run\n"
-	if err := errors.Join(os.WriteFile(c.path("tmp/copy"), []byte(script), 0o777), os.Chmod(c.path("tmp/copy"), 0o777), os.Rename(c.path("tmp/copy"), c.path("tmp/start.sh"))); err != nil {
+	if err := errors.Join(os.WriteFile(c.path("tmp/copy"), []byte(script), 0o777),
+		os.Chmod(c.path("tmp/copy"), 0o777), os.Rename(c.path("tmp/copy"), c.path("tmp/start.sh"))); err != nil {
 		t.Fatal(err)
 	}
 	c.waitsForRunning(t)
@@ -110,7 +111,10 @@ func TestComposeSingle(t *testing.T) {
 	c := up(t, n, image, "../compose/single.yml", volumes)["broker"]
 	c.healthy(t)
 	here(t, c, "hello\n", "produce", "greetings", "--brokers", "localhost:9092")
-	consume := []string{consumer, "--topic", "greetings", "--bootstrap-server", "broker:19092", "--from-beginning", "--max-messages", "1", "--timeout-ms", "20000"}
+	consume := []string{
+		consumer, "--topic", "greetings", "--bootstrap-server", "broker:19092",
+		"--from-beginning", "--max-messages", "1", "--timeout-ms", "20000",
+	}
 	if got := c.must(t, "", consume...); got != "hello\n" {
 		t.Errorf("consumed %q", got)
 	}
@@ -136,7 +140,8 @@ func TestComposeCluster(t *testing.T) {
 			t.Errorf("consumed %q by port %d", got, port)
 		}
 	}
-	if got := c.must(t, "", topics, "--describe", "--topic", "greetings", "--bootstrap-server", "kafka-1:19092"); !strings.Contains(got, "ReplicationFactor: 3") {
+	if got := c.must(t, "", topics, "--describe", "--topic", "greetings",
+		"--bootstrap-server", "kafka-1:19092"); !strings.Contains(got, "ReplicationFactor: 3") {
 		t.Errorf("the topic is %s", got)
 	}
 	for _, c := range nodes {
