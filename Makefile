@@ -20,13 +20,17 @@ console: ## internal/service/console/web/dist, the console's page; needs no Node
 test: ## the tests, as the README has them
 	$(GO) test ./...
 
+.PHONY: check
+check: ## the suites that this branch's changes can affect; BASE=commit for the changes since another one
+	.ci/check
+
 .PHONY: race
-race: ## the tests under the race detector
-	$(GO) test -race ./...
+race: ## all tests under the race detector
+	.ci/suites/race long
 
 .PHONY: lint
-lint: ## go vet, golangci-lint and the arrows
-	$(GO) vet ./... && golangci-lint run --allow-parallel-runners ./... && $(GO) test -count=1 ./docs/architecture
+lint: ## formatting, style, golangci-lint, other systems' types, the public API and the workflow
+	.ci/suites/lint
 
 .PHONY: arrows
 arrows: ## each package's imports of ours, its files and lines
@@ -50,8 +54,7 @@ fuzz: ## every fuzz target, FUZZTIME each (default 20000x)
 
 .PHONY: sim
 sim: ## simulations of packages and of whole clusters; SEEDS of them (internal/testing/seeds)
-	SEEDS=$${SEEDS:-2000} $(GO) test -tags synctests -count=1 -timeout 60m -run Sim \
-	  $$(grep -rl --include='*_test.go' '^func Test.*Sim' ./internal ./broker | xargs -n1 dirname | sort -u)
+	SEEDS=$${SEEDS:-2000} .ci/suites/sim
 
 .PHONY: interop
 interop: ## real foreign clients and Kafka's own tools against gregor
@@ -59,20 +62,15 @@ interop: ## real foreign clients and Kafka's own tools against gregor
 
 .PHONY: cluster
 cluster: ## three and five real processes in network namespaces, broken in turn (root, Linux); RUN=name: one of them
-	$(GO) test -tags cluster -count=1 -timeout 20m -parallel 3 -run "Scenarios/$${RUN:-}" ./cluster
+	.ci/suites/cluster
 
 .PHONY: failover
 failover: ## how long clients wait when a broker goes, as a table (root, Linux); TRIALS of each kind
 	TRIALS=$${TRIALS:-30} $(GO) test -tags cluster -count=1 -timeout 60m -v -run Failover ./cluster
 
 .PHONY: soak
-soak: ## what takes too long for CI: an hour of simulations, fuzzing, kill -9, foreign clients on three nodes, flipped bits
-	SEEDS=$${SEEDS:-50000} $(MAKE) sim
-	$(MAKE) fuzz
-	STREAMS_SOAK=$${STREAMS_SOAK:-1h} $(GO) test -count=1 -timeout 3h -parallel 5 -run 'JoinAndLeave|GoesAway' ./streams/internal/run
-	ROUNDS=$${ROUNDS:-10} $(GO) test -tags cluster -count=1 -timeout 60m -parallel 3 -run Scenarios ./cluster
-	INTEROP_MYSQL=1 INTEROP_NODES=3 INTEROP_ROUNDS=$${INTEROP_ROUNDS:-3} ./interop/run -timeout 90m
-	KILLS=$${KILLS:-50} FLIPS=$${FLIPS:-20} $(GO) test -count=1 -timeout 60m -run 'Kill|Flipped' ./broker/...
+soak: ## the long form of every suite, which takes hours; SUITES="sim race" for some of them
+	.ci/soak $(SUITES)
 
 .PHONY: bench
 bench: ## kbench's workloads against bin/gregor (see bench/README.md)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package interop holds the test suites that run other projects' clients and Kafka's own tools
-// against Gregor; see README.md. The tests have the build tag interop and are started by ./run,
-// which downloads the clients.
+// Package interop holds the suites that run other projects' clients and Kafka's own tools against Gregor, one
+// package for each; see README.md. Their tests have the build tag interop and are started by ./run, which
+// installs the clients.
 package interop

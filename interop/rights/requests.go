@@ -24,7 +24,9 @@ func Requests(id [16]byte) map[string]func() kmsg.Request {
 			if transactional {
 				b = batchOf(true)
 			}
-			r.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, TopicID: id, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b}}},
+			r.Topics = []kmsg.ProduceRequestTopic{{
+				Topic: topic, TopicID: id, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b}},
+			},
 				{Topic: "x-absent", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b}}}}
 			return r
 		}
@@ -86,7 +88,9 @@ func Requests(id [16]byte) map[string]func() kmsg.Request {
 	out["OffsetFetch"] = func() kmsg.Request {
 		r := kmsg.NewPtrOffsetFetchRequest()
 		r.Group, r.Topics = group, []kmsg.OffsetFetchRequestTopic{{Topic: topic, Partitions: []int32{0}}}
-		r.Groups = []kmsg.OffsetFetchRequestGroup{{Group: group, MemberEpoch: -1, Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: topic, TopicID: id, Partitions: []int32{0}}}}}
+		r.Groups = []kmsg.OffsetFetchRequestGroup{
+			{Group: group, MemberEpoch: -1, Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: topic, TopicID: id, Partitions: []int32{0}}}},
+		}
 		return r
 	}
 	out["OffsetFetch all"] = func() kmsg.Request {
@@ -110,7 +114,9 @@ func Requests(id [16]byte) map[string]func() kmsg.Request {
 	}
 	out["SyncGroup"] = func() kmsg.Request {
 		r := kmsg.NewPtrSyncGroupRequest()
-		r.Group, r.ProtocolType, r.Protocol = group, kmsg.StringPtr("consumer"), kmsg.StringPtr("range")
+		r.Group = group
+		r.ProtocolType = kmsg.StringPtr("consumer")
+		r.Protocol = kmsg.StringPtr("range")
 		return r
 	}
 	out["SyncGroup without protocol"] = func() kmsg.Request {
@@ -129,7 +135,9 @@ func Requests(id [16]byte) map[string]func() kmsg.Request {
 	out["DeleteGroups"] = func() kmsg.Request { r := kmsg.NewPtrDeleteGroupsRequest(); r.Groups = []string{"x-gone"}; return r }
 	out["OffsetDelete"] = func() kmsg.Request {
 		r := kmsg.NewPtrOffsetDeleteRequest()
-		r.Group, r.Topics = group, []kmsg.OffsetDeleteRequestTopic{{Topic: topic, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 7}}}}
+		r.Group, r.Topics = group, []kmsg.OffsetDeleteRequestTopic{
+			{Topic: topic, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 7}}},
+		}
 		return r
 	}
 	out["ConsumerGroupHeartbeat"] = func() kmsg.Request {
@@ -158,7 +166,10 @@ func addTransactionRequests(out map[string]func() kmsg.Request) {
 	out["InitProducerId"] = func() kmsg.Request { return kmsg.NewPtrInitProducerIDRequest() }
 	out["InitProducerId transaction"] = func() kmsg.Request {
 		r := kmsg.NewPtrInitProducerIDRequest()
-		r.TransactionalID, r.TransactionTimeoutMillis, r.ProducerID, r.ProducerEpoch = kmsg.StringPtr("x-new"), 1000, -1, -1
+		r.TransactionalID = kmsg.StringPtr("x-new")
+		r.TransactionTimeoutMillis = 1000
+		r.ProducerID = -1
+		r.ProducerEpoch = -1
 		return r
 	}
 	out["AddPartitionsToTxn"] = func() kmsg.Request {
@@ -167,7 +178,8 @@ func addTransactionRequests(out map[string]func() kmsg.Request) {
 			{Topic: topic, Partitions: []int32{0}}, {Topic: "x-absent", Partitions: []int32{0}}, {Topic: "__consumer_offsets", Partitions: []int32{0}},
 		}
 		t := kmsg.NewAddPartitionsToTxnRequestTransaction()
-		t.TransactionalID, t.ProducerID, t.VerifyOnly, t.Topics = txn, stranger, true, []kmsg.AddPartitionsToTxnRequestTransactionTopic{{Topic: topic, Partitions: []int32{0}}}
+		t.TransactionalID, t.ProducerID, t.VerifyOnly = txn, stranger, true
+		t.Topics = []kmsg.AddPartitionsToTxnRequestTransactionTopic{{Topic: topic, Partitions: []int32{0}}}
 		r.Transactions = append(r.Transactions, t)
 		return r
 	}
@@ -183,14 +195,18 @@ func addTransactionRequests(out map[string]func() kmsg.Request) {
 	}
 	out["WriteTxnMarkers"] = func() kmsg.Request {
 		r := kmsg.NewPtrWriteTxnMarkersRequest()
-		r.Markers = []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: 1, Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "x-absent", Partitions: []int32{0}}}}}
+		r.Markers = []kmsg.WriteTxnMarkersRequestMarker{
+			{ProducerID: 1, Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "x-absent", Partitions: []int32{0}}}},
+		}
 		return r
 	}
 	out["TxnOffsetCommit"] = func() kmsg.Request {
 		r := kmsg.NewPtrTxnOffsetCommitRequest()
 		r.TransactionalID, r.ProducerID, r.Group, r.Generation = txn, stranger, group, -1
 		for _, name := range []string{topic, "x-absent"} {
-			r.Topics = append(r.Topics, kmsg.TxnOffsetCommitRequestTopic{Topic: name, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{}}})
+			r.Topics = append(r.Topics, kmsg.TxnOffsetCommitRequestTopic{
+				Topic: name, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{}},
+			})
 		}
 		return r
 	}
@@ -208,7 +224,9 @@ func addAdminRequests(out map[string]func() kmsg.Request, id [16]byte) {
 		r := kmsg.NewPtrCreateTopicsRequest()
 		t := kmsg.NewCreateTopicsRequestTopic()
 		t.Topic, t.NumPartitions, t.ReplicationFactor = "x-new", 1, 1
-		r.Topics, r.ValidateOnly, r.TimeoutMillis = append(r.Topics, t), true, 5000
+		r.Topics = append(r.Topics, t)
+		r.ValidateOnly = true
+		r.TimeoutMillis = 5000
 		return r
 	}
 	remove := func(fill func(r *kmsg.DeleteTopicsRequest)) func() kmsg.Request {
@@ -230,7 +248,9 @@ func addAdminRequests(out map[string]func() kmsg.Request, id [16]byte) {
 		r := kmsg.NewPtrDeleteRecordsRequest()
 		r.TimeoutMillis = 5000
 		for _, name := range []string{topic, "x-absent"} {
-			r.Topics = append(r.Topics, kmsg.DeleteRecordsRequestTopic{Topic: name, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: 0}}})
+			r.Topics = append(r.Topics, kmsg.DeleteRecordsRequestTopic{
+				Topic: name, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: 0}},
+			})
 		}
 		return r
 	}
@@ -239,7 +259,9 @@ func addAdminRequests(out map[string]func() kmsg.Request, id [16]byte) {
 		r.ReplicaID = -2
 		for _, name := range []string{topic, "x-absent"} {
 			p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
-			r.Topics = append(r.Topics, kmsg.OffsetForLeaderEpochRequestTopic{Topic: name, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{p}})
+			r.Topics = append(r.Topics, kmsg.OffsetForLeaderEpochRequestTopic{
+				Topic: name, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{p},
+			})
 		}
 		return r
 	}
@@ -247,7 +269,9 @@ func addAdminRequests(out map[string]func() kmsg.Request, id [16]byte) {
 	out["DescribeConfigs"] = func() kmsg.Request {
 		r := kmsg.NewPtrDescribeConfigsRequest()
 		for name, kind := range kinds {
-			r.Resources = append(r.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name, ConfigNames: []string{"none"}})
+			r.Resources = append(r.Resources, kmsg.DescribeConfigsRequestResource{
+				ResourceType: kind, ResourceName: name, ConfigNames: []string{"none"},
+			})
 		}
 		return r
 	}
@@ -274,7 +298,9 @@ func addAdminRequests(out map[string]func() kmsg.Request, id [16]byte) {
 	}
 	out["AlterReplicaLogDirs"] = func() kmsg.Request {
 		r := kmsg.NewPtrAlterReplicaLogDirsRequest()
-		r.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: "/none", Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: topic, Partitions: []int32{0}}}}}
+		r.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{
+			{Dir: "/none", Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: topic, Partitions: []int32{0}}}},
+		}
 		return r
 	}
 	out["CreatePartitions"] = func() kmsg.Request {
@@ -292,7 +318,9 @@ func addAdminRequests(out map[string]func() kmsg.Request, id [16]byte) {
 	}
 	out["AlterPartitionReassignments"] = func() kmsg.Request {
 		r := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-		r.TimeoutMillis, r.Topics = 5000, []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{}}}}
+		r.TimeoutMillis, r.Topics = 5000, []kmsg.AlterPartitionAssignmentsRequestTopic{
+			{Topic: topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{}}},
+		}
 		return r
 	}
 	out["ListPartitionReassignments"] = func() kmsg.Request {
@@ -338,14 +366,22 @@ func addAdminRequests(out map[string]func() kmsg.Request, id [16]byte) {
 	describeCluster := kmsg.NewPtrDescribeClusterRequest()
 	describeCluster.EndpointType = 1
 	for name, req := range map[string]kmsg.Request{
-		"DescribeLogDirs": kmsg.NewPtrDescribeLogDirsRequest(), "DescribeQuorum": kmsg.NewPtrDescribeQuorumRequest(),
+		"DescribeLogDirs":  kmsg.NewPtrDescribeLogDirsRequest(),
+		"DescribeQuorum":   kmsg.NewPtrDescribeQuorumRequest(),
 		"UnregisterBroker": unregister, "UnregisterController": controller, "DescribeCluster": describeCluster,
-		"ListConfigResources": kmsg.NewPtrListConfigResourcesRequest(), "GetTelemetrySubscriptions": kmsg.NewPtrGetTelemetrySubscriptionsRequest(),
-		"PushTelemetry": kmsg.NewPtrPushTelemetryRequest(),
-		"AddRaftVoter":  kmsg.NewPtrAddRaftVoterRequest(), "RemoveRaftVoter": kmsg.NewPtrRemoveRaftVoterRequest(), "UpdateRaftVoter": kmsg.NewPtrUpdateRaftVoterRequest(),
-		"AlterPartition": kmsg.NewPtrAlterPartitionRequest(), "Envelope": kmsg.NewPtrEnvelopeRequest(), "BrokerRegistration": kmsg.NewPtrBrokerRegistrationRequest(),
-		"BrokerHeartbeat": kmsg.NewPtrBrokerHeartbeatRequest(), "ControllerRegistration": kmsg.NewPtrControllerRegistrationRequest(),
-		"AllocateProducerIds": kmsg.NewPtrAllocateProducerIDsRequest(), "AssignReplicasToDirs": kmsg.NewPtrAssignReplicasToDirsRequest(),
+		"ListConfigResources":       kmsg.NewPtrListConfigResourcesRequest(),
+		"GetTelemetrySubscriptions": kmsg.NewPtrGetTelemetrySubscriptionsRequest(),
+		"PushTelemetry":             kmsg.NewPtrPushTelemetryRequest(),
+		"AddRaftVoter":              kmsg.NewPtrAddRaftVoterRequest(),
+		"RemoveRaftVoter":           kmsg.NewPtrRemoveRaftVoterRequest(),
+		"UpdateRaftVoter":           kmsg.NewPtrUpdateRaftVoterRequest(),
+		"AlterPartition":            kmsg.NewPtrAlterPartitionRequest(),
+		"Envelope":                  kmsg.NewPtrEnvelopeRequest(),
+		"BrokerRegistration":        kmsg.NewPtrBrokerRegistrationRequest(),
+		"BrokerHeartbeat":           kmsg.NewPtrBrokerHeartbeatRequest(),
+		"ControllerRegistration":    kmsg.NewPtrControllerRegistrationRequest(),
+		"AllocateProducerIds":       kmsg.NewPtrAllocateProducerIDsRequest(),
+		"AssignReplicasToDirs":      kmsg.NewPtrAssignReplicasToDirsRequest(),
 	} {
 		out[name] = func() kmsg.Request { return req }
 	}
@@ -374,7 +410,8 @@ func addSecurityRequests(out map[string]func() kmsg.Request) {
 	for name, req := range map[string]kmsg.Request{
 		"DescribeAcls": describe, "CreateAcls": create, "DeleteAcls": remove,
 		"DescribeUserScramCredentials": describeUsers, "AlterUserScramCredentials": users,
-		"DescribeClientQuotas": kmsg.NewPtrDescribeClientQuotasRequest(), "AlterClientQuotas": quotas,
+		"DescribeClientQuotas": kmsg.NewPtrDescribeClientQuotasRequest(),
+		"AlterClientQuotas":    quotas,
 	} {
 		out[name] = func() kmsg.Request { return req }
 	}

@@ -19,18 +19,30 @@ func addShareRequests(out map[string]func() kmsg.Request, id [16]byte) {
 		&kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{
 			{GroupID: group, Topics: []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{{Topic: "x-absent", Partitions: []int32{0}}}}}},
 		&kmsg.AlterShareGroupOffsetsRequest{GroupID: "x-idle",
-			Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: "x-absent", Partitions: make([]kmsg.AlterShareGroupOffsetsRequestTopicPartition, 1)}}},
+			Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
+				{Topic: "x-absent", Partitions: make([]kmsg.AlterShareGroupOffsetsRequestTopicPartition, 1)},
+			}},
 		&kmsg.DeleteShareGroupOffsetsRequest{GroupID: group, Topics: []kmsg.DeleteShareGroupOffsetsRequestTopic{{Topic: topic}}},
 		&kmsg.InitializeShareGroupStateRequest{GroupID: group,
-			Topics: []kmsg.InitializeShareGroupStateRequestTopic{{TopicID: id, Partitions: make([]kmsg.InitializeShareGroupStateRequestTopicPartition, 1)}}},
+			Topics: []kmsg.InitializeShareGroupStateRequestTopic{
+				{TopicID: id, Partitions: make([]kmsg.InitializeShareGroupStateRequestTopicPartition, 1)},
+			}},
 		&kmsg.ReadShareGroupStateRequest{GroupID: group,
-			Topics: []kmsg.ReadShareGroupStateRequestTopic{{TopicID: id, Partitions: make([]kmsg.ReadShareGroupStateRequestTopicPartition, 1)}}},
+			Topics: []kmsg.ReadShareGroupStateRequestTopic{
+				{TopicID: id, Partitions: make([]kmsg.ReadShareGroupStateRequestTopicPartition, 1)},
+			}},
 		&kmsg.WriteShareGroupStateRequest{GroupID: group,
-			Topics: []kmsg.WriteShareGroupStateRequestTopic{{TopicID: id, Partitions: make([]kmsg.WriteShareGroupStateRequestTopicPartition, 1)}}},
+			Topics: []kmsg.WriteShareGroupStateRequestTopic{
+				{TopicID: id, Partitions: make([]kmsg.WriteShareGroupStateRequestTopicPartition, 1)},
+			}},
 		&kmsg.DeleteShareGroupStateRequest{GroupID: group,
-			Topics: []kmsg.DeleteShareGroupStateRequestTopic{{TopicID: id, Partitions: make([]kmsg.DeleteShareGroupStateRequestTopicPartition, 1)}}},
+			Topics: []kmsg.DeleteShareGroupStateRequestTopic{
+				{TopicID: id, Partitions: make([]kmsg.DeleteShareGroupStateRequestTopicPartition, 1)},
+			}},
 		&kmsg.ReadShareGroupStateSummaryRequest{GroupID: group,
-			Topics: []kmsg.ReadShareGroupStateSummaryRequestTopic{{TopicID: id, Partitions: make([]kmsg.ReadShareGroupStateSummaryRequestTopicPartition, 1)}}},
+			Topics: []kmsg.ReadShareGroupStateSummaryRequestTopic{
+				{TopicID: id, Partitions: make([]kmsg.ReadShareGroupStateSummaryRequestTopicPartition, 1)},
+			}},
 	} {
 		out[kmsg.NameForKey(req.Key())] = func() kmsg.Request { return req }
 	}

@@ -14,9 +14,11 @@ func tokenRequest(owner string) *kmsg.CreateDelegationTokenRequest {
 
 func addTokenRequests(out map[string]func() kmsg.Request) {
 	for name, req := range map[string]kmsg.Request{
-		"CreateDelegationToken":        &kmsg.CreateDelegationTokenRequest{},
-		"CreateDelegationToken other":  tokenRequest("x-bob"),
-		"CreateDelegationToken group":  &kmsg.CreateDelegationTokenRequest{Renewers: []kmsg.CreateDelegationTokenRequestRenewer{{PrincipalType: "Group", PrincipalName: "g"}}},
+		"CreateDelegationToken":       &kmsg.CreateDelegationTokenRequest{},
+		"CreateDelegationToken other": tokenRequest("x-bob"),
+		"CreateDelegationToken group": &kmsg.CreateDelegationTokenRequest{
+			Renewers: []kmsg.CreateDelegationTokenRequestRenewer{{PrincipalType: "Group", PrincipalName: "g"}},
+		},
 		"RenewDelegationToken":         &kmsg.RenewDelegationTokenRequest{HMAC: []byte("unknown")},
 		"ExpireDelegationToken":        &kmsg.ExpireDelegationTokenRequest{HMAC: []byte("unknown")},
 		"DescribeDelegationToken":      &kmsg.DescribeDelegationTokenRequest{},

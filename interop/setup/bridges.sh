@@ -4,7 +4,7 @@ need "compgen -G '/usr/lib/postgresql/*/bin/postgres'" postgresql
 need "command -v mariadbd" mariadb-server
 need "test -x /usr/lib/rabbitmq/bin/rabbitmq-server" rabbitmq-server
 jars activemq "$cache/activemq"
-javac -proc:none -d "$cache/activemq" -cp "$cache/activemq/libs/*" activemq/Brokers.java
+classes "$cache/activemq" "$cache/activemq" activemq/Brokers.java
 
 if [ -n "${INTEROP_MYSQL:-}" ] && [ ! -x "$cache/mysql/bin/mysqld" ]; then
   command -v micromamba >/dev/null || { echo "install micromamba, or put MySQL's server at $cache/mysql/bin/mysqld" >&2; exit 1; }

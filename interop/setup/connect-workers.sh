@@ -1,4 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
 # Kafka's file connectors, and logging, for a Java worker in one group with ours.
 jars java/workers "$cache/java-workers"
-javac -d "$cache/java-workers" java/workers/*.java
+classes "$cache/java-workers" "$cache/java-workers" java/workers/*.java

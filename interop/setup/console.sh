@@ -2,5 +2,4 @@
 # The browser, the accessibility checker and the type checker for the console's page.
 need "command -v chromium" chromium
 need "compgen -G '/usr/share/fonts/*/dejavu/DejaVuSansMono.ttf'" fonts-dejavu-core
-need "command -v npm" npm
 node console "$cache/console" console/page.js

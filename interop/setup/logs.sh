@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-# For the file, syslog, metrics and object connectors: senders, an S3 server, HDFS, and readers of Parquet and Avro.
+# For the file, syslog, metrics and object connectors: senders, an S3 server and HDFS.
 need "command -v logrotate" logrotate
 need "command -v rsyslogd" rsyslog
 need "command -v logger" bsdutils
 need "command -v openssl" openssl
 
-python objects/requirements.txt "$cache/objects-python"
 jars objects "$cache/hdfs"
-javac -proc:none -d "$cache/hdfs" -cp "$cache/hdfs/libs/*" objects/MiniHdfs.java
+classes "$cache/hdfs" "$cache/hdfs" objects/MiniHdfs.java
 
 if [ ! -x "$cache/minio/bin/minio" ]; then
   command -v micromamba >/dev/null || { echo "install micromamba, or put MinIO's server at $cache/minio/bin/minio" >&2; exit 1; }

@@ -87,7 +87,8 @@ var Scenarios = []Scenario{
 		out(streams.Cogroup(streams.Feed(b.group("l"), add), streams.Feed(b.rekeyed("r").GroupByKey(), minus)).Aggregate("s"))
 	}},
 	{"cogroup-windows", func(b *builder) {
-		out(streams.Cogroup(streams.Feed(b.windows(tumbling), add), streams.Feed(streams.InWindows(b.group("r"), tumbling), minus)).Aggregate("s", kept))
+		out(streams.Cogroup(streams.Feed(b.windows(tumbling), add),
+			streams.Feed(streams.InWindows(b.group("r"), tumbling), minus)).Aggregate("s", kept))
 	}},
 	{"table", func(b *builder) { out(b.table("l")) }},
 	{"to-table", func(b *builder) { out(b.rekeyed("l").ToTable("s")) }},

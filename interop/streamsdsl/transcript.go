@@ -43,7 +43,9 @@ type Step struct {
 
 // Random returns n steps with few keys, with nulls, and with times that repeat, go back and leap.
 func (s Scenario) Random(seed uint64, n int) []Step {
-	b, random, steps := s.built(), rand.New(rand.NewPCG(seed, 0)), make([]Step, n)
+	b := s.built()
+	random := rand.New(rand.NewPCG(seed, 0))
+	steps := make([]Step, n)
 	orNull := func(v string) string {
 		if random.IntN(10) == 0 {
 			return "~"
@@ -104,7 +106,10 @@ func Load(t testing.TB, path string) (runs []Run) {
 				t.Fatalf("%s: no scenario %q", path, words[1])
 			}
 			runs = append(runs, Run{Scenario: Scenarios[i], Modes: words[2:]})
-		} else if run := &runs[len(runs)-1]; line[0] == '\t' {
+			continue
+		}
+		run := &runs[len(runs)-1]
+		if line[0] == '\t' {
 			step := &run.Steps[len(run.Steps)-1]
 			step.Output = append(step.Output, trimmed)
 		} else {

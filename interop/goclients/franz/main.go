@@ -153,7 +153,8 @@ func group(a Args) {
 		balancer = kgo.CooperativeStickyBalancer()
 	}
 	opts := []kgo.Opt{kgo.ConsumerGroup(a["group"]), kgo.ConsumeTopics(a["topic"]), kgo.Balancers(balancer),
-		kgo.DisableAutoCommit(), kgo.SessionTimeout(time.Duration(a.Num("session", 6000)) * time.Millisecond), kgo.HeartbeatInterval(500 * time.Millisecond),
+		kgo.DisableAutoCommit(), kgo.SessionTimeout(time.Duration(a.Num("session", 6000)) * time.Millisecond),
+		kgo.HeartbeatInterval(500 * time.Millisecond),
 		kgo.RebalanceTimeout(10 * time.Second), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, m map[string][]int32) { say(m[a["topic"]], true) }),
 		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, m map[string][]int32) { say(m[a["topic"]], false) }),
@@ -181,7 +182,8 @@ func group(a Args) {
 func copyAll(a Args) {
 	ctx := context.Background()
 	s, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(a.Seeds()...), kgo.ClientID("franz-interop"), kgo.TransactionalID(a["id"]),
-		kgo.TransactionTimeout(20*time.Second), kgo.ConsumerGroup(a["group"]), kgo.ConsumeTopics(a["in"]), kgo.SessionTimeout(6*time.Second),
+		kgo.TransactionTimeout(20*time.Second), kgo.ConsumerGroup(a["group"]),
+		kgo.ConsumeTopics(a["in"]), kgo.SessionTimeout(6*time.Second),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	Must(err)
 	Out(map[string]any{"ready": true})
@@ -204,7 +206,9 @@ func copyAll(a Args) {
 }
 
 func admin(a Args) {
-	ctx, topic, grp := context.Background(), a["topic"], a["group"]
+	ctx := context.Background()
+	topic := a["topic"]
+	grp := a["group"]
 	c := client(a, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	defer c.Close()
 	ad := kadm.NewClient(c)

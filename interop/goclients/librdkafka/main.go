@@ -67,7 +67,9 @@ func show(m *kafka.Message) {
 }
 
 func consume(a Args) {
-	c, err := kafka.NewConsumer(config(a, kafka.ConfigMap{"group.id": "none", "enable.auto.commit": false, "auto.offset.reset": "earliest"}))
+	c, err := kafka.NewConsumer(config(a, kafka.ConfigMap{
+		"group.id": "none", "enable.auto.commit": false, "auto.offset.reset": "earliest",
+	}))
 	Must(err)
 	topic := a["topic"]
 	m, err := c.GetMetadata(&topic, false, 10_000)
@@ -117,8 +119,9 @@ func next(c *kafka.Consumer) *kafka.Message {
 }
 
 func group(a Args) {
-	c, err := kafka.NewConsumer(config(a, kafka.ConfigMap{"group.id": a["group"], "enable.auto.commit": false, "auto.offset.reset": "earliest",
-		"session.timeout.ms": 6000, "heartbeat.interval.ms": 500, "partition.assignment.strategy": "range"}))
+	c, err := kafka.NewConsumer(config(a,
+		kafka.ConfigMap{"group.id": a["group"], "enable.auto.commit": false, "auto.offset.reset": "earliest",
+			"session.timeout.ms": 6000, "heartbeat.interval.ms": 500, "partition.assignment.strategy": "range"}))
 	Must(err)
 	Must(c.SubscribeTopics([]string{a["topic"]}, func(c *kafka.Consumer, e kafka.Event) error {
 		ps := []int32{}

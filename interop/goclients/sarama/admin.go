@@ -12,8 +12,6 @@ import (
 	. "gregor/interop/goclients/verbs"
 )
 
-func init() { functions["admin"] = admin }
-
 func admin(a Args) {
 	topic, grp := a["topic"], a["group"]
 	cl, err := sarama.NewClient(a.Seeds(), config(a))
@@ -21,7 +19,9 @@ func admin(a Args) {
 	ad, err := sarama.NewClusterAdminFromClient(cl)
 	Must(err)
 	hour := "3600000"
-	Must(ad.CreateTopic(topic, &sarama.TopicDetail{NumPartitions: 3, ReplicationFactor: -1, ConfigEntries: map[string]*string{"retention.ms": &hour}}, false))
+	Must(ad.CreateTopic(topic, &sarama.TopicDetail{
+		NumPartitions: 3, ReplicationFactor: -1, ConfigEntries: map[string]*string{"retention.ms": &hour},
+	}, false))
 	count := func() int {
 		ts, err := ad.DescribeTopics([]string{topic})
 		Must(err)
@@ -29,7 +29,8 @@ func admin(a Args) {
 	}
 	Eventually("create", func() bool { return count() == 3 })
 	value := func() string {
-		es, err := ad.DescribeConfig(sarama.ConfigResource{Type: sarama.TopicResource, Name: topic, ConfigNames: []string{"retention.ms"}}) //nolint:staticcheck // deprecated, but existing applications call it
+		resource := sarama.ConfigResource{Type: sarama.TopicResource, Name: topic, ConfigNames: []string{"retention.ms"}}
+		es, err := ad.DescribeConfig(resource) //nolint:staticcheck // deprecated, but existing applications call it
 		Must(err)
 		return es[0].Value
 	}

@@ -14,9 +14,9 @@ import (
 	. "gregor/interop/goclients/verbs"
 )
 
-var functions = map[string]func(Args){"produce": produce, "consume": consume, "group": group}
-
-func main() { Run(functions) }
+func main() {
+	Run(map[string]func(Args){"produce": produce, "consume": consume, "group": group, "admin": admin})
+}
 
 func config(a Args) *sarama.Config {
 	c := sarama.NewConfig()

@@ -46,7 +46,9 @@ func login(a Args) {
 }
 
 func produce(a Args) {
-	codec := map[string]kafka.Compression{"gzip": kafka.Gzip, "snappy": kafka.Snappy, "lz4": kafka.Lz4, "zstd": kafka.Zstd}[a.Str("codec", "none")]
+	codec := map[string]kafka.Compression{
+		"gzip": kafka.Gzip, "snappy": kafka.Snappy, "lz4": kafka.Lz4, "zstd": kafka.Zstd,
+	}[a.Str("codec", "none")]
 	acks := kafka.RequireAll
 	if a.Str("acks", "all") == "1" {
 		acks = kafka.RequireOne
@@ -105,7 +107,9 @@ func consume(a Args) {
 	from, ms := a.At()
 	msgs := make(chan kafka.Message)
 	for _, p := range partitions(a) {
-		r := kafka.NewReader(kafka.ReaderConfig{Brokers: a.Seeds(), Topic: p.Topic, Partition: p.ID, MaxBytes: 10 << 20, MaxWait: 500 * time.Millisecond})
+		r := kafka.NewReader(kafka.ReaderConfig{
+			Brokers: a.Seeds(), Topic: p.Topic, Partition: p.ID, MaxBytes: 10 << 20, MaxWait: 500 * time.Millisecond,
+		})
 		switch from {
 		case "start":
 			Must(r.SetOffset(kafka.FirstOffset))
@@ -145,7 +149,8 @@ func consume(a Args) {
 // group uses ConsumerGroup, which reports each generation's assignment.
 func group(a Args) {
 	g, err := kafka.NewConsumerGroup(kafka.ConsumerGroupConfig{ID: a["group"], Brokers: a.Seeds(), Topics: []string{a["topic"]},
-		SessionTimeout: 6 * time.Second, HeartbeatInterval: 500 * time.Millisecond, RebalanceTimeout: 10 * time.Second, StartOffset: kafka.FirstOffset})
+		SessionTimeout: 6 * time.Second, HeartbeatInterval: 500 * time.Millisecond,
+		RebalanceTimeout: 10 * time.Second, StartOffset: kafka.FirstOffset})
 	Must(err)
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() { <-Stopped(); cancel() }()
@@ -168,7 +173,9 @@ func group(a Args) {
 }
 
 func read(ctx context.Context, a Args, gen *kafka.Generation, p kafka.PartitionAssignment) {
-	r := kafka.NewReader(kafka.ReaderConfig{Brokers: a.Seeds(), Topic: a["topic"], Partition: p.ID, MaxBytes: 10 << 20, MaxWait: 300 * time.Millisecond})
+	r := kafka.NewReader(kafka.ReaderConfig{
+		Brokers: a.Seeds(), Topic: a["topic"], Partition: p.ID, MaxBytes: 10 << 20, MaxWait: 300 * time.Millisecond,
+	})
 	defer func() { _ = r.Close() }()
 	Must(r.SetOffset(p.Offset))
 	for {
@@ -182,10 +189,13 @@ func read(ctx context.Context, a Args, gen *kafka.Generation, p kafka.PartitionA
 }
 
 func admin(a Args) {
-	ctx, topic, grp := context.Background(), a["topic"], a["group"]
+	ctx := context.Background()
+	topic := a["topic"]
+	grp := a["group"]
 	c := &kafka.Client{Addr: kafka.TCP(a.Seeds()...)}
-	cr, err := c.CreateTopics(ctx, &kafka.CreateTopicsRequest{Topics: []kafka.TopicConfig{{Topic: topic, NumPartitions: 3, ReplicationFactor: -1,
-		ConfigEntries: []kafka.ConfigEntry{{ConfigName: "retention.ms", ConfigValue: "3600000"}}}}})
+	cr, err := c.CreateTopics(ctx,
+		&kafka.CreateTopicsRequest{Topics: []kafka.TopicConfig{{Topic: topic, NumPartitions: 3, ReplicationFactor: -1,
+			ConfigEntries: []kafka.ConfigEntry{{ConfigName: "retention.ms", ConfigValue: "3600000"}}}}})
 	Must(err)
 	Must(cr.Errors[topic])
 	Eventually("create", func() bool { return len(partitions(a)) == 3 })
@@ -197,10 +207,14 @@ func admin(a Args) {
 	Must(err)
 	Must(cp.Errors[topic])
 	Eventually("partitions", func() bool { return len(partitions(a)) == 5 })
-	cr, err = c.CreateTopics(ctx, &kafka.CreateTopicsRequest{Topics: []kafka.TopicConfig{{Topic: topic, NumPartitions: 3, ReplicationFactor: -1}}})
+	cr, err = c.CreateTopics(ctx, &kafka.CreateTopicsRequest{
+		Topics: []kafka.TopicConfig{{Topic: topic, NumPartitions: 3, ReplicationFactor: -1}},
+	})
 	Must(err)
 	Step("exists", errors.Is(cr.Errors[topic], kafka.TopicAlreadyExists))
-	oc, err := c.OffsetCommit(ctx, &kafka.OffsetCommitRequest{GroupID: grp, GenerationID: -1, Topics: map[string][]kafka.OffsetCommit{topic: {{Partition: 0, Offset: 7}}}})
+	oc, err := c.OffsetCommit(ctx, &kafka.OffsetCommitRequest{
+		GroupID: grp, GenerationID: -1, Topics: map[string][]kafka.OffsetCommit{topic: {{Partition: 0, Offset: 7}}},
+	})
 	Must(err)
 	Must(oc.Topics[topic][0].Error)
 	of, err := c.OffsetFetch(ctx, &kafka.OffsetFetchRequest{GroupID: grp, Topics: map[string][]int{topic: {0}}})

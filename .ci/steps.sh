@@ -1,0 +1,40 @@
+# SPDX-License-Identifier: Apache-2.0
+# Runs steps of suites, and prints the table of their results. .ci/run, .ci/check and .ci/soak source this file.
+# shellcheck shell=bash
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit
+results=$PWD/.ci/results
+rm -rf "$results"
+mkdir -p "$results"
+touch "$results/steps.tsv" "$results/times.tsv"
+
+# step runs one step of a suite, and records its result, its start, its duration and its processor time.
+step() { # suite, step
+  local result=ok start=$SECONDS user system TIMEFORMAT='%0U %0S'
+  printf '\n== %s %s (%s)\n' "$1" "$2" "$(date +%T)"
+  { time ".ci/suites/$1" "$2" </dev/null 2>&1; } 2>"$results/$1-$2.cpu" || result=FAILED
+  read -r user system < <(tail -n 1 "$results/$1-$2.cpu")
+  rm "$results/$1-$2.cpu"
+  printf '%s\t%s\t%s\t%d\t%d\t%d\n' "$1" "$2" "$result" "$start" $((SECONDS - start)) $((user + system)) >>"$results/steps.tsv"
+}
+
+slowest() { # kind
+  printf '\nThe slowest %ss (all are in .ci/results/times.tsv):\n' "$1"
+  awk -F '\t' -v kind="$1" '$2 == kind { printf "%6d s  %-13s %s\n", $4, $1, $3 }' "$results/times.tsv" | sort -rn | sed -n 1,25p
+}
+
+# finish prints the table, and exits with status 1 if a step has failed.
+finish() {
+  slowest package
+  slowest test
+  printf '\n%-14s %-6s %-7s %7s %7s %7s\n' suite step result start time CPU
+  awk -F '\t' '
+    function clock(s) { return sprintf("%d:%02d", s / 60, s % 60) }
+    $2 == "short" || $2 == "long" || $3 != "ok" || $5 > 0 {
+      printf "%-14s %-6s %-7s %7s %7s %7s\n", $1, $2, $3, clock($4), clock($5), clock($6)
+    }
+    { cpu += $6 }
+    END { printf "%-37s %7s %7s\n", "all", clock(total), clock(cpu) }' total=$SECONDS "$results/steps.tsv"
+  if grep -q FAILED "$results/steps.tsv"; then exit 1; fi
+  exit 0
+}

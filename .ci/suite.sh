@@ -1,0 +1,71 @@
+# SPDX-License-Identifier: Apache-2.0
+# What all scripts in .ci/suites share. A suite sources this file, defines what follows, and calls main.
+#
+#   short, long  the two forms of its checks
+#   fetch        installs what it needs, and compiles no Go
+#   build        compiles what it needs; it has no deadlines, so .ci/run may call it at a low priority
+#   paths        an extended regular expression for the files whose changes can affect it
+#
+# shellcheck shell=bash disable=SC2034
+set -euo pipefail
+suite=$(basename "$0")
+cd "$(dirname "$0")/../.."
+results=$PWD/.ci/results
+mkdir -p "$results"
+
+# With the flags of a release, all suites share their compiled packages.
+export CGO_ENABLED=0
+GOFLAGS=$(go env GOFLAGS)
+[[ $GOFLAGS == *-trimpath* ]] || GOFLAGS+=" -trimpath"
+export GOFLAGS
+PATH=$(go env GOPATH)/bin:$PATH:/usr/sbin
+
+broker_paths='internal/(base|protocol|config|security|balance|broker)/|internal/cli/server|cmd/'
+paths=.
+fetch() { :; }
+build() { :; }
+
+# report turns the output of go test -json into that of go test, and records the times of tests and packages.
+report() { go run ./internal/testing/report tests "$suite" "$results/times.tsv"; }
+
+# go_test is go test with that record. The suite lint runs go vet.
+go_test() { go test -json -vet=off "$@" | report; }
+
+# compile_tests compiles packages with their tests, and links nothing.
+compile_tests() { GOGC=400 go list -deps -test -export "$@" >/dev/null; }
+
+# selected keeps those lines of its input that begin with a folder in PACKAGES, or all if that is not set.
+selected() {
+  awk -v all="${PACKAGES-all}" 'BEGIN { n = split(all, list, " "); for (i = 1; i <= n; i++) wanted[list[i]] }
+    all == "all" || $1 in wanted'
+}
+
+# interop_suite defines a suite that is the package of its name in interop.
+interop_suite() { # how many tests run at a time, paths beside those of the suite itself
+  parallel=$1
+  paths="interop/($suite/|fixture/|setup/|java/|goclients/|install|run)|internal/testing/(process|await|freeport)/|$2"
+  fetch() { interop/install "$suite"; }
+  short() { interop/run "$suite" -json -short -parallel "$parallel" -timeout 15m | report; }
+  long() {
+    interop/run "$suite" -json -parallel "$parallel" | report
+    INTEROP_NODES=3 INTEROP_ROUNDS=${INTEROP_ROUNDS:-3} interop/run "$suite" -json -timeout 90m | report
+  }
+}
+
+main() {
+  form=${1:-short}
+  case $form in
+  fetch | build) "$form" ;;
+  affected) grep -qE "^(go\.(mod|sum)$|\.ci/suite\.sh$|\.ci/suites/$suite$|$paths)" ;; # by the files on standard input
+  short | long)
+    trap 'echo "suite $suite ($form) ended with status $? after $((SECONDS / 60)) min $((SECONDS % 60)) s"' EXIT
+    fetch
+    build
+    "$form"
+    ;;
+  *)
+    echo "usage: $0 [short|long|fetch|build|affected]" >&2
+    exit 2
+    ;;
+  esac
+}

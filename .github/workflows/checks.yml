@@ -1,0 +1,71 @@
+# SPDX-License-Identifier: Apache-2.0
+name: checks
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+    inputs:
+      form:
+        description: The form of the suites
+        type: choice
+        options: [short, long]
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  suite:
+    name: ${{ matrix.suite }}
+    runs-on: ubuntu-latest
+    timeout-minutes: ${{ inputs.form == 'long' && 350 || 45 }}
+    # The suites install Debian's packages as root, and some create network namespaces.
+    container:
+      image: golang:1.26-bookworm
+      options: --init --privileged
+    strategy:
+      fail-fast: false
+      matrix:
+        suite:
+          - clients
+          - cluster
+          - connect
+          - connectors
+          - console
+          - groups
+          - images
+          - lint
+          - race
+          - raw
+          - release
+          - security
+          - services
+          - sim
+          - streams
+          - streams-soak
+          - tools
+          - unit
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # The tests of upgrades build earlier releases.
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+        if: matrix.suite == 'connectors'
+        with:
+          init-shell: none
+      - name: Run the suite
+        env:
+          SUITE: ${{ matrix.suite }}
+          FORM: ${{ inputs.form || 'short' }}
+        run: |
+          git config --global --add safe.directory "$PWD"
+          ".ci/suites/$SUITE" "$FORM"

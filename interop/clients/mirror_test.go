@@ -1,0 +1,295 @@
+//go:build interop
+
+// SPDX-License-Identifier: Apache-2.0
+
+package clients
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/testing/await"
+	"gregor/interop/fixture"
+)
+
+// TestMirrorMaker moves a topic and its consumer group from Apache Kafka to gregor and back with
+// MirrorMaker 2, as docs/guide/migrating.md says: the producer and the consumer go on meanwhile, and
+// every record is consumed.
+func TestMirrorMaker(t *testing.T) {
+	t.Parallel()
+	fixture.UseBrokers(t)
+	k := fixture.NewKafka(t)
+	k.Start(t)
+	m := &migration{topic: fixture.Name(t, ""), group: fixture.Name(t, "g")}
+	kafka, gregor := site{"kafka", k.Addr}, site{"gregor", fixture.Bootstrap(t)}
+	cleanup, retention := "compact,delete", "172800000"
+	if _, err := kafka.admin(t).CreateTopic(t.Context(), 3, 1,
+		map[string]*string{"cleanup.policy": &cleanup, "retention.ms": &retention}, m.topic); err != nil {
+		t.Fatal(err)
+	}
+	m.producer = startNumbers(t, kafka.addr, m.topic, 0)
+	m.members = []*groupMember{startGroupMember(t, kafka.addr, m.topic, m.group)}
+
+	m.move(t, kafka, gregor)
+	checkTopic(t, gregor, m.topic, map[string]string{"cleanup.policy": cleanup, "retention.ms": retention})
+
+	if _, err := kafka.admin(t).DeleteTopics(t.Context(), m.topic); err != nil {
+		t.Fatal(err)
+	}
+	m.move(t, gregor, kafka)
+	checkTopic(t, kafka, m.topic, map[string]string{"cleanup.policy": cleanup, "retention.ms": retention})
+
+	n := m.producer.stop()
+	twice := 0
+	await.Until(t, "every record is consumed", func() (bool, string) {
+		once := 0
+		twice = 0
+		for i := range n {
+			switch m.consumed(i) {
+			case 0:
+			case 1:
+				once++
+			default:
+				twice++
+			}
+		}
+		return once+twice == n, fmt.Sprintf("%d of %d", once+twice, n)
+	})
+	t.Logf("%d records, %d consumed by more than one member", n, twice)
+	if most := 2 * 3 * 2 * mostRepeated; twice > most { // moves, partitions, and as much again until the consumer stops
+		t.Errorf("%d records were consumed by more than one member, want %d at most", twice, most)
+	}
+}
+
+// mostRepeated is how far a group's offset in the new cluster may be below that in the old one, in each
+// partition, when the consumers move: MirrorMaker notes one offset in 100 (offset.lag.max), once a second.
+const mostRepeated = 300
+
+// site is a cluster by the name that MirrorMaker's settings give it.
+type site struct{ name, addr string }
+
+func (s site) admin(t *testing.T) *kadm.Client { return kadm.NewClient(fixture.Connect(t, s.addr)) }
+
+// migration is a topic with its producer and its consumer group, wherever they are.
+type migration struct {
+	topic, group string
+	producer     *numbers
+	members      []*groupMember // the last one is at work
+}
+
+// consumed counts the members that got record i.
+func (m *migration) consumed(i int) int {
+	n := 0
+	for _, member := range m.members {
+		if member.has(i) {
+			n++
+		}
+	}
+	return n
+}
+
+// move takes the topic with the group and the producer from one cluster to the other.
+func (m *migration) move(t *testing.T, from, to site) {
+	t.Helper()
+	mirror := startMirror(t, from, to, m.topic, m.group)
+	waitFor := func(what string, ok func() (bool, string)) {
+		t.Helper()
+		await.Until(t, what, func() (bool, string) {
+			good, why := ok()
+			return good, why + "\n" + mirror.Stderr.String()
+		})
+	}
+
+	// The consumers move first, once the group's offsets in the new cluster are little below those in the
+	// old one in every partition.
+	source, target := from.admin(t), to.admin(t)
+	waitFor("the group's offsets are copied", func() (bool, string) {
+		now, err := source.FetchOffsets(t.Context(), m.group)
+		if err != nil {
+			return false, err.Error()
+		}
+		copied, err := target.FetchOffsets(t.Context(), m.group)
+		if err != nil {
+			return false, err.Error()
+		}
+		var behind []int64
+		for _, o := range now[m.topic] {
+			c, ok := copied.Lookup(m.topic, o.Partition)
+			if !ok || o.At-c.At > mostRepeated {
+				behind = append(behind, o.At-c.At)
+			}
+		}
+		return len(now[m.topic]) == 3 && len(behind) == 0, fmt.Sprint(behind)
+	})
+	old := m.members[len(m.members)-1]
+	old.stop()
+	if old.count() == 0 {
+		t.Fatalf("nothing was consumed from %s", from.name)
+	}
+	m.members = append(m.members, startGroupMember(t, to.addr, m.topic, m.group))
+
+	// Then the producer, once all that it wrote is there.
+	n := m.producer.stop()
+	waitFor("all records are copied", func() (bool, string) {
+		ends, err := target.ListEndOffsets(t.Context(), m.topic)
+		if err != nil {
+			return false, err.Error()
+		}
+		sum := int64(0)
+		ends.Each(func(o kadm.ListedOffset) { sum += o.Offset })
+		return sum >= int64(n), fmt.Sprintf("%d of %d", sum, n)
+	})
+	mirror.Kill()
+	m.producer = startNumbers(t, to.addr, m.topic, n)
+	await.Until(t, "the producer goes on", func() (bool, string) { return m.producer.sent.Load() > int64(n)+100, "" })
+}
+
+// startMirror runs MirrorMaker 2 with the settings of docs/guide/migrating.md.
+func startMirror(t *testing.T, from, to site, topic, group string) *fixture.Program {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "guide", "migrating.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, settings, _ := strings.Cut(string(page), "```properties\n")
+	settings, _, _ = strings.Cut(settings, "```")
+	for _, x := range [][2]string{
+		{"clusters=kafka,gregor", "clusters=" + from.name + "," + to.name},
+		{"kafka.bootstrap.servers=old:9092", from.name + ".bootstrap.servers=" + from.addr},
+		{"gregor.bootstrap.servers=new:9092", to.name + ".bootstrap.servers=" + to.addr},
+		{"kafka->gregor.", from.name + "->" + to.name + "."},
+		{"orders.*", topic}, {"billing.*", group},
+		{"replication.factor=3", "replication.factor=1"},
+		{"interval.seconds=5", "interval.seconds=1"},
+	} {
+		if !strings.Contains(settings, x[0]) {
+			t.Fatalf("%q is not in the settings:\n%s", x[0], settings)
+		}
+		settings = strings.ReplaceAll(settings, x[0], x[1])
+	}
+	file := filepath.Join(t.TempDir(), "mirror.properties")
+	if err := os.WriteFile(file, []byte(settings), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return fixture.Launch(t, "mirror", append(fixture.JavaWith(fixture.Cache("java-mirror", "libs", "*")),
+		"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "org.apache.kafka.connect.mirror.MirrorMaker", file, "--clusters", to.name))
+}
+
+// checkTopic compares what MirrorMaker made with the original.
+func checkTopic(t *testing.T, at site, topic string, want map[string]string) {
+	t.Helper()
+	topics, err := at.admin(t).ListTopics(t.Context(), topic)
+	if err != nil || len(topics[topic].Partitions) != 3 {
+		t.Errorf("%d partitions in %s, want 3: %v", len(topics[topic].Partitions), at.name, err)
+	}
+	await.Until(t, "the topic's settings are copied", func() (bool, string) {
+		configs, err := at.admin(t).DescribeTopicConfigs(t.Context(), topic)
+		if err != nil {
+			return false, err.Error()
+		}
+		got := map[string]string{}
+		for _, r := range configs {
+			for _, c := range r.Configs {
+				if want[c.Key] != "" {
+					got[c.Key] = c.MaybeValue()
+				}
+			}
+		}
+		return maps.Equal(got, want), fmt.Sprint(got)
+	})
+}
+
+// numbers is a producer of the records first, first+1, …, one after the other.
+type numbers struct {
+	sent atomic.Int64 // the next number
+	end  func()
+}
+
+func startNumbers(t *testing.T, addr, topic string, first int) *numbers {
+	t.Helper()
+	p := &numbers{}
+	p.sent.Store(int64(first))
+	cl := fixture.Connect(t, addr, kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0))
+	ctx, cancel := context.WithCancel(context.Background())
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for ctx.Err() == nil {
+			i := strconv.FormatInt(p.sent.Load(), 10)
+			if err := cl.ProduceSync(context.Background(), &kgo.Record{Key: []byte("key-" + i), Value: []byte(i)}).FirstErr(); err != nil {
+				t.Errorf("record %s: %v", i, err)
+				return
+			}
+			p.sent.Add(1)
+			time.Sleep(2 * time.Millisecond)
+		}
+	})
+	p.end = sync.OnceFunc(func() { cancel(); wg.Wait(); cl.Close() })
+	t.Cleanup(p.end)
+	return p
+}
+
+// stop ends the producer and returns how many numbers are written.
+func (p *numbers) stop() int {
+	p.end()
+	return int(p.sent.Load())
+}
+
+// groupMember consumes numbers and commits what it has consumed.
+type groupMember struct {
+	mu   sync.Mutex
+	seen map[int]bool
+	stop func()
+}
+
+func startGroupMember(t *testing.T, addr, topic, group string) *groupMember {
+	t.Helper()
+	m := &groupMember{seen: map[int]bool{}}
+	cl := fixture.Connect(t, addr, kgo.ConsumeTopics(topic), kgo.ConsumerGroup(group), kgo.DisableAutoCommit(),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	ctx, cancel := context.WithCancel(context.Background())
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for ctx.Err() == nil {
+			f := cl.PollFetches(ctx)
+			m.mu.Lock()
+			f.EachRecord(func(r *kgo.Record) {
+				i, err := strconv.Atoi(string(r.Value))
+				if err != nil {
+					t.Error(err)
+				}
+				m.seen[i] = true
+			})
+			m.mu.Unlock()
+			if err := cl.CommitUncommittedOffsets(context.Background()); err != nil {
+				t.Logf("commit: %v", err)
+			}
+		}
+	})
+	m.stop = sync.OnceFunc(func() { cancel(); wg.Wait(); cl.Close() })
+	t.Cleanup(m.stop)
+	return m
+}
+
+func (m *groupMember) has(i int) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.seen[i]
+}
+
+func (m *groupMember) count() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.seen)
+}

@@ -1,0 +1,93 @@
+//go:build interop
+
+// SPDX-License-Identifier: Apache-2.0
+
+package clients
+
+import (
+	"fmt"
+	"testing"
+
+	"gregor/interop/fixture"
+)
+
+// Transactional clients copy a topic, consuming, producing and committing offsets in transactions,
+// of which every fourth is aborted, while the broker and the copiers are killed. A read_committed
+// consumer of each library then finds each input once in the copy.
+func TestExactlyOnce(t *testing.T) {
+	t.Parallel()
+	const n = 4000
+	for _, c := range []fixture.Client{fixture.Java, fixture.Confluent, fixture.Franz} {
+		t.Run(c.Name, func(t *testing.T) {
+			t.Parallel()
+			brokers := fixture.OwnCluster(t, fixture.Nodes(t))
+			in, out := fixture.NewTopic(t, "in"), fixture.NewTopic(t, "out")
+			fixture.Franz.Run(t, "produce", "topic="+in, fmt.Sprintf("n=%d", n), "idempotent=1", "keyed=1")
+			args := []string{"in=" + in, "out=" + out, "group=" + fixture.Name(t, "copy"), "id=" + fixture.Name(t, "copier"), "size=40"}
+			copied, restarts := 0, 0
+			p := c.Start(t, "copy", args...)
+			// Output whose confirmation was lost by a kill is not counted, so this does not wait
+			// for the last tenth.
+			for copied < n*9/10 {
+				l, ok := p.Next()
+				if !ok {
+					// Some libraries end when their broker fails in the middle of an operation; a
+					// supervisor would start them again too.
+					restarts++
+					if restarts > 20 {
+						_ = p.Wait()
+						t.Fatalf("%s ends again and again:\n%s", c.Name, p.Stderr.String())
+					}
+					p = c.Start(t, "copy", args...)
+					continue
+				}
+				before := copied
+				if l.Step == "commit" {
+					copied += l.I
+				}
+				at := func(share int) bool { return before < n*share/10 && copied >= n*share/10 }
+				switch {
+				case at(2), at(6):
+					brokers.Kill()
+				case at(4), at(8):
+					p.Kill()
+					p = c.Start(t, "copy", args...)
+				}
+			}
+			stop, stopped := make(chan struct{}), make(chan struct{})
+			go func() {
+				defer close(stopped)
+				for {
+					select {
+					case <-stop:
+						p.Kill()
+						return
+					case _, ok := <-p.Lines:
+						if !ok {
+							_ = p.Wait()
+							p = c.Start(t, "copy", args...)
+						}
+					}
+				}
+			}()
+			consume := []string{"topic=" + out, fmt.Sprintf("n=%d", n), "isolation=read_committed", "timeout=60"}
+			wantOnce(t, c.Run(t, "consume", consume...), n)
+			close(stop)
+			<-stopped
+			for _, other := range []fixture.Client{fixture.Java, fixture.Confluent, fixture.Franz} {
+				wantOnce(t, other.Run(t, "consume", consume...), n)
+			}
+		})
+	}
+}
+
+func wantOnce(t *testing.T, got []fixture.Line, n int) {
+	t.Helper()
+	seen := map[int]int{}
+	for _, l := range got {
+		seen[l.I]++
+	}
+	if len(got) != n || len(seen) != n {
+		t.Errorf("%d records, %d different ones, want %d", len(got), len(seen), n)
+	}
+}

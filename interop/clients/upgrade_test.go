@@ -1,0 +1,96 @@
+//go:build interop
+
+// SPDX-License-Identifier: Apache-2.0
+
+package clients
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"gregor/internal/testing/await"
+	"gregor/interop/fixture"
+)
+
+// TestUpgrade upgrades a cluster of each release node by node while a producer and a consumer work, and raises
+// its feature levels (docs/guide/cluster.md). Before that, the old program can be put back.
+func TestUpgrade(t *testing.T) {
+	t.Parallel()
+	text, err := os.ReadFile("releases.txt")
+	fixture.Check(t, err)
+	commits := strings.Fields(string(text)) // the newest first
+	for _, commit := range fixture.Cases(commits[:1:1], commits[1:]...) {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			upgrade(t, fixture.Cache("gregor-"+commit), commit == commits[len(commits)-1])
+		})
+	}
+}
+
+func upgrade(t *testing.T, old string, isFirstRelease bool) {
+	const nodes = 3
+	current := fixture.Cache("gregor")
+	c := fixture.StartClusterOf(t, old, nodes)
+	topic := fixture.Name(t, "")
+	if _, err := (site{"gregor", c.Seeds()}).admin(t).CreateTopic(t.Context(), 3, nodes, nil, topic); err != nil {
+		t.Fatal(err)
+	}
+	producer := startNumbers(t, c.Seeds(), topic, 0)
+	consumer := startGroupMember(t, c.Seeds(), topic, fixture.Name(t, "g"))
+	defer consumer.stop()
+	replace := func(s *fixture.Server, program string) {
+		t.Helper()
+		s.Stop()
+		s.Program = program
+		s.Start()
+		c.Await()
+		sent := producer.sent.Load()
+		await.Until(t, "the producer goes on", func() (bool, string) {
+			now := producer.sent.Load()
+			return now > sent+50, fmt.Sprintf("%d records, then %d", sent, now)
+		})
+	}
+	for _, program := range []string{current, old, current} {
+		for _, s := range c.Nodes {
+			replace(s, program)
+		}
+	}
+
+	features := func(args ...string) string {
+		t.Helper()
+		out, err := exec.Command(current, append([]string{"kafka-features", "--bootstrap-server", c.Seeds()}, args...)...).CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v: %v\n%s", args, err, out)
+		}
+		return string(out)
+	}
+	levels := regexp.MustCompile(`Feature: (\S+)\s.*SupportedMaxVersion: (\S+)\s+FinalizedVersionLevel: (\S+)`)
+	raised := 0
+	for _, m := range levels.FindAllStringSubmatch(features("describe"), -1) {
+		if m[2] != m[3] {
+			raised++
+		}
+	}
+	if raised == 0 && isFirstRelease {
+		t.Error("no feature of the first release's cluster has a higher level now")
+	}
+	features("upgrade", "--release-version", "4.4")
+	for _, m := range levels.FindAllStringSubmatch(features("describe"), -1) {
+		if m[2] != m[3] {
+			t.Errorf("%s is at level %s, not %s", m[1], m[3], m[2])
+		}
+	}
+	for _, s := range c.Nodes {
+		replace(s, current)
+	}
+
+	n := producer.stop()
+	await.Until(t, "every record is consumed", func() (bool, string) {
+		return consumer.count() == n, fmt.Sprintf("%d of %d", consumer.count(), n)
+	})
+	t.Logf("%d records, %d features raised", n, raised)
+}

@@ -1,0 +1,13 @@
+//go:build oldest
+
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"errors"
+
+	. "gregor/interop/goclients/verbs"
+)
+
+func admin(Args) { Must(errors.New("the verb admin needs the current version of sarama")) }

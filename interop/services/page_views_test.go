@@ -1,0 +1,38 @@
+//go:build interop
+
+// SPDX-License-Identifier: Apache-2.0
+
+package services
+
+import (
+	"io"
+	"net/http"
+	"os/exec"
+	"testing"
+
+	"gregor/internal/testing/await"
+	"gregor/interop/fixture"
+)
+
+func TestExamplePageViews(t *testing.T) {
+	t.Parallel()
+	archive := t.TempDir()
+	expect := fixture.StartExample(t, "pageviews", "-archive", archive, "-file-age", "1s")
+	site := expect(`Open (\S+) `)
+	openInChromium(t, site+"/robot")
+	expect(`suspect ".+": 25 views`)
+	await.Until(t, "the live count", func() (bool, string) {
+		resp, err := http.Get(site + "/counts")
+		fixture.Check(t, err)
+		defer resp.Body.Close()
+		body, _ := io.ReadAll(resp.Body)
+		return string(body) == `{"/robot":25}`+"\n", string(body)
+	})
+	expect(`hour=\d\d/.*\.parquet`)
+	await.Until(t, "the views in Parquet", func() (bool, string) {
+		query := "import duckdb, sys; print(duckdb.execute('select path, count(*) from read_parquet(?, union_by_name=true) group by 1', sys.argv[1:]).fetchall())"
+		out, _ := exec.Command(fixture.Cache("objects-python", "bin", "python"),
+			"-c", query, archive+"/web.pageviews/**/*.parquet").CombinedOutput()
+		return string(out) == "[('/robot', 25)]\n", string(out)
+	})
+}

@@ -1,0 +1,3 @@
+# SPDX-License-Identifier: Apache-2.0
+# An OpenID provider.
+node issuer "$cache/issuer" issuer/issuer.js
