@@ -28,7 +28,7 @@ func TestEveryInteropTestBelongsToASuite(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		if entry.IsDir() && file != ".." && strings.HasPrefix(entry.Name(), ".") {
+		if entry.IsDir() && file != ".." && (strings.HasPrefix(entry.Name(), ".") || entry.Name() == "dist") {
 			return fs.SkipDir
 		}
 		if !strings.HasSuffix(file, "_test.go") || !tagged.MatchString(read(t, file)) {

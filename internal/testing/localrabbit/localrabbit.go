@@ -12,7 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/process"
 )
 
 //go:embed serve
@@ -28,24 +30,31 @@ func Start(ctx context.Context, settings ...string) (address string, stop func()
 		_, port, _ := net.SplitHostPort(address)
 		cmd.Args = append(cmd.Args, port)
 	}
-	var output strings.Builder
-	cmd.Args, cmd.Stdout, cmd.Stderr = append(cmd.Args, settings...), &output, &output
+	var output process.Output
+	cmd.Args = append(cmd.Args, settings...)
+	cmd.Stdout, cmd.Stderr = &output, &output
 	input, err := cmd.StdinPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
 	if err != nil {
 		return "", nil, err
 	}
-	running, ended := context.WithCancel(context.Background())
-	go func() { _ = cmd.Wait(); ended() }()
-	stop = func() { _ = input.Close(); <-running.Done() }
-	for start := time.Now(); running.Err() == nil && ctx.Err() == nil && time.Since(start) < 3*time.Minute; time.Sleep(100 * time.Millisecond) {
-		if conn, err := net.Dial("tcp", address); err == nil {
-			_ = conn.Close()
-			return address, stop, nil
-		}
+	server, err := process.Start(cmd)
+	if err != nil {
+		return "", nil, err
 	}
-	stop()
-	return "", nil, fmt.Errorf("RabbitMQ did not start: %s", strings.TrimSpace(output.String()))
+	stop = func() {
+		_ = input.Close() // The script stops RabbitMQ at the end of its input.
+		_ = server.Wait()
+	}
+	isOver := func() bool { return server.Ended() || ctx.Err() != nil }
+	err = await.Success(await.Limit, func() error {
+		if isOver() {
+			return nil
+		}
+		return await.Listener(time.Second, address)
+	})
+	if err != nil || isOver() {
+		stop()
+		return "", nil, fmt.Errorf("RabbitMQ did not start: %s", strings.TrimSpace(output.String()))
+	}
+	return address, stop, nil
 }
