@@ -5,6 +5,7 @@ package meta
 import (
 	"cmp"
 	"iter"
+	"math"
 
 	"gregor/internal/protocol/fields"
 )
@@ -53,6 +54,18 @@ func (r *reader) acl() ACL {
 
 // ACLs yields every access control entry in the order of CompareACLs.
 func (i *Image) ACLs() iter.Seq[ACL] { return keys(i.acls.all()) }
+
+// ACLsOf yields the entries with exactly this type, pattern and name of a resource, in the order of CompareACLs.
+func (i *Image) ACLsOf(resource, pattern int8, name string) iter.Seq[ACL] {
+	first := ACL{Resource: resource, Pattern: pattern, Name: name, Operation: math.MinInt8, Permission: math.MinInt8}
+	return func(yield func(ACL) bool) {
+		for a := range i.acls.from(first) {
+			if a.Resource != resource || a.Pattern != pattern || a.Name != name || !yield(a) {
+				return
+			}
+		}
+	}
+}
 
 // ACLCount is the number of access control entries.
 func (i *Image) ACLCount() int { return i.acls.len() }

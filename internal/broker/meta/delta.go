@@ -21,7 +21,7 @@ type Delta struct {
 	Configs     []Resource
 	Features    []string
 
-	// What these name is read off New as a whole.
+	// These only tell that something changed; see ChangedACLs and ChangedQuotas.
 	ACLs, Scram, Tokens, Quotas bool
 }
 
@@ -102,7 +102,7 @@ func (c TopicChange) Partitions() iter.Seq2[int32, PartitionChange] {
 type PartitionChange struct{ Old, New *Partition }
 
 // Diff compares two Images whole, as a node does that jumps to a snapshot. It
-// walks both, in the order of keys.
+// walks what they do not share, in the order of keys.
 func Diff(old, after *Image) *Delta {
 	return &Delta{
 		Old: old, New: after,
@@ -117,34 +117,6 @@ func Diff(old, after *Image) *Delta {
 		Tokens:      len(diffTrees(old.tokens, after.tokens, (*Token).equal)) > 0,
 		Quotas:      len(diffTrees(old.quotas, after.quotas, maps.Equal[map[string]float64])) > 0,
 	}
-}
-
-// diffTrees merges two ordered maps and returns the keys that differ.
-func diffTrees[K, V any](a, b tree[K, V], same func(x, y V) bool) (keys []K) {
-	if a.root == b.root {
-		return nil
-	}
-	next, stop := iter.Pull2(b.all())
-	defer stop()
-	kb, vb, ok := next()
-	for ka, va := range a.all() {
-		for ok && a.cmp(kb, ka) < 0 {
-			keys = append(keys, kb)
-			kb, vb, ok = next()
-		}
-		if ok && a.cmp(kb, ka) == 0 {
-			if !same(va, vb) {
-				keys = append(keys, ka)
-			}
-			kb, vb, ok = next()
-			continue
-		}
-		keys = append(keys, ka)
-	}
-	for ; ok; kb, _, ok = next() {
-		keys = append(keys, kb)
-	}
-	return keys
 }
 
 func (t *Topic) equal(u *Topic) bool {

@@ -2,6 +2,8 @@
 
 package quota
 
+import "gregor/internal/base/hashtrie"
+
 // Entity is whom a quota is for: a user, a client id or both, each by name or as the default for all
 // without a quota of their own.
 type Entity struct {
@@ -13,13 +15,14 @@ type Entity struct {
 // for a client id, and ID if it is for a user with all its clients.
 type Client struct{ User, ID string }
 
-// Limits are the values of one kind of quota, by entity.
+// Limits are the values of one kind of quota, by entity. A copy can be changed without changing the
+// original, at a cost that does not grow with the other entities.
 type Limits struct {
-	userClient    map[Client]float64
-	userAnyClient map[string]float64 // by user
-	user          map[string]float64
-	anyUserClient map[string]float64 // by client id
-	client        map[string]float64
+	userClient    hashtrie.Map[Client, float64]
+	userAnyClient hashtrie.Map[string, float64] // by user
+	user          hashtrie.Map[string, float64]
+	anyUserClient hashtrie.Map[string, float64] // by client id
+	client        hashtrie.Map[string, float64]
 	anyUserAny    *float64 // default user with default client id
 	anyUser       *float64
 	anyClient     *float64
@@ -44,34 +47,43 @@ func (l *Limits) With(o Override) *Limits {
 }
 
 // Set sets the value of an entity. It must not be called when the Limits are in use.
-func (l *Limits) Set(e Entity, value float64) {
-	put := func(m *map[string]float64, key string) {
-		if *m == nil {
-			*m = map[string]float64{}
-		}
-		(*m)[key] = value
-	}
+func (l *Limits) Set(e Entity, value float64) { l.change(e, &value) }
+
+// Remove removes the value of an entity. It must not be called when the Limits are in use.
+func (l *Limits) Remove(e Entity) { l.change(e, nil) }
+
+// Empty tells whether no entity has a value.
+func (l *Limits) Empty() bool {
+	named := l.userClient.Len() + l.userAnyClient.Len() + l.user.Len() + l.anyUserClient.Len() + l.client.Len()
+	return named == 0 && l.anyUserAny == nil && l.anyUser == nil && l.anyClient == nil
+}
+
+func (l *Limits) change(e Entity, value *float64) {
 	switch {
 	case e.User != "" && e.Client != "":
-		if l.userClient == nil {
-			l.userClient = map[Client]float64{}
-		}
-		l.userClient[Client{e.User, e.Client}] = value
+		l.userClient = changed(l.userClient, Client{e.User, e.Client}, value)
 	case e.User != "" && e.DefaultClient:
-		put(&l.userAnyClient, e.User)
+		l.userAnyClient = changed(l.userAnyClient, e.User, value)
 	case e.User != "":
-		put(&l.user, e.User)
+		l.user = changed(l.user, e.User, value)
 	case e.DefaultUser && e.Client != "":
-		put(&l.anyUserClient, e.Client)
+		l.anyUserClient = changed(l.anyUserClient, e.Client, value)
 	case e.DefaultUser && e.DefaultClient:
-		l.anyUserAny = &value
+		l.anyUserAny = value
 	case e.DefaultUser:
-		l.anyUser = &value
+		l.anyUser = value
 	case e.Client != "":
-		put(&l.client, e.Client)
+		l.client = changed(l.client, e.Client, value)
 	case e.DefaultClient:
-		l.anyClient = &value
+		l.anyClient = value
 	}
+}
+
+func changed[K comparable](values hashtrie.Map[K, float64], key K, value *float64) hashtrie.Map[K, float64] {
+	if value == nil {
+		return values.Without(key)
+	}
+	return values.With(key, *value)
 }
 
 // Of returns the limit of a client, and the counter that it uses. ok is false if it has no limit. The
@@ -89,18 +101,18 @@ func (l *Limits) Of(user, id string) (counter Client, limit float64, ok bool) {
 func (l *Limits) configured(user, id string) (counter Client, limit float64, ok bool) {
 	named := id != ""
 	if named {
-		if v, ok := l.userClient[Client{user, id}]; ok {
+		if v, ok := l.userClient.Get(Client{user, id}); ok {
 			return Client{user, id}, v, true
 		}
-		if v, ok := l.userAnyClient[user]; ok {
+		if v, ok := l.userAnyClient.Get(user); ok {
 			return Client{user, id}, v, true
 		}
 	}
-	if v, ok := l.user[user]; ok {
+	if v, ok := l.user.Get(user); ok {
 		return Client{User: user}, v, true
 	}
 	if named {
-		if v, ok := l.anyUserClient[id]; ok {
+		if v, ok := l.anyUserClient.Get(id); ok {
 			return Client{user, id}, v, true
 		}
 		if l.anyUserAny != nil {
@@ -111,7 +123,7 @@ func (l *Limits) configured(user, id string) (counter Client, limit float64, ok 
 		return Client{User: user}, *l.anyUser, true
 	}
 	if named {
-		if v, ok := l.client[id]; ok {
+		if v, ok := l.client.Get(id); ok {
 			return Client{ID: id}, v, true
 		}
 		if l.anyClient != nil {

@@ -49,6 +49,15 @@ func (q *Quota) SetLimits(l *Limits) {
 	}
 }
 
+// Limits returns a copy of the limits, to be changed and passed to SetLimits.
+func (q *Quota) Limits() *Limits {
+	var limits Limits
+	if l := q.load(); l != nil {
+		limits = *l
+	}
+	return &limits
+}
+
 // Enabled tells whether there are limits. It is false for a nil Quota.
 func (q *Quota) Enabled() bool { return q.load() != nil }
 

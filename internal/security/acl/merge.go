@@ -10,6 +10,29 @@ import (
 // maxMergedEntries bounds the entries of all merged tables, which take some 200 bytes each.
 const maxMergedEntries = 200_000
 
+// mergedTable has the entries of its parts.
+type mergedTable struct {
+	table
+	parts []*table
+	size  int
+}
+
+// keepMerged takes over the merged tables of former rules whose parts have not changed, while r is not in use yet.
+func (r *Rules) keepMerged(former *Rules) {
+	replaced := func(part *table) bool {
+		first := part.entries[0]
+		return r.tablesOf(first.Principal)[first.Host] != part
+	}
+	former.mu.RLock()
+	defer former.mu.RUnlock()
+	for key, m := range former.merged {
+		if !slices.ContainsFunc(m.parts, replaced) {
+			r.merged[key] = m
+			r.mergedEntries += m.size
+		}
+	}
+}
+
 // merge returns one table in place of many, so that the time of a decision does not grow with a client's
 // groups and roles. Clients with the same ones share it. Beyond maxMergedEntries the tables stay apart.
 func (r *Rules) merge(tables []*table) []*table {
@@ -26,7 +49,7 @@ func (r *Rules) merge(tables []*table) []*table {
 	r.mu.Lock()
 	all := r.merged[key]
 	if all == nil && r.mergedEntries+size <= maxMergedEntries {
-		all = &table{}
+		all = &mergedTable{parts: tables, size: size}
 		r.merged[key], r.mergedEntries = all, r.mergedEntries+size
 	}
 	r.mu.Unlock()
@@ -40,5 +63,5 @@ func (r *Rules) merge(tables []*table) []*table {
 		}
 		all.compile()
 	})
-	return []*table{all}
+	return []*table{&all.table}
 }

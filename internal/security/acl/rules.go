@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"gregor/internal/base/hashtrie"
 )
 
 // Options are the settings of the authorizer.
@@ -20,18 +22,18 @@ type Options struct {
 	Custom func(who Client, t ResourceType, op Operation, name string, byACLs bool) bool
 }
 
-// Rules are all entries of the cluster. They do not change, so that a new Rules replaces them.
+// Rules are all entries of the cluster. They do not change, so that a new Rules replaces them; see With.
 type Rules struct {
 	options Options
 	// byPrincipal has a table for each host that the entries of a principal name. Of the same
 	// principal and host there is one table for all clients, however many there are.
-	byPrincipal map[string]map[string]*table
-	// every returns a table of all entries, to find resources without any.
-	every func() *table
+	byPrincipal hashtrie.Map[string, map[string]*table]
+	resources   resources
+	lastTable   int // the highest id of a table
 
 	mu            sync.RWMutex
 	rights        map[clientKey]*Rights
-	merged        map[string]*table // by the ids of their parts
+	merged        map[string]*mergedTable // by the ids of their parts
 	mergedEntries int
 }
 
@@ -54,42 +56,14 @@ const maxClients = 4096
 
 // NewRules makes rules of all entries.
 func NewRules(entries iter.Seq[Entry], o Options) *Rules {
-	r := &Rules{options: o, byPrincipal: map[string]map[string]*table{}, rights: map[clientKey]*Rights{}, merged: map[string]*table{}}
-	r.every = sync.OnceValue(r.tableOfAll)
-	tables := 0
-	for e := range entries {
-		hosts := r.byPrincipal[e.Principal]
-		if hosts == nil {
-			hosts = map[string]*table{}
-			r.byPrincipal[e.Principal] = hosts
-		}
-		t := hosts[e.Host]
-		if t == nil {
-			tables++
-			t = &table{id: tables}
-			hosts[e.Host] = t
-		}
-		t.entries = append(t.entries, e)
-		if e.IsBinding() {
-			t.bindings = append(t.bindings, e)
-		}
-	}
-	return r
+	empty := &Rules{options: o}
+	return empty.With(slices.Collect(entries), nil)
 }
 
-// tableOfAll returns a table whose masks tell only whether there is an entry.
-func (r *Rules) tableOfAll() *table {
-	all := &table{}
-	for _, hosts := range r.byPrincipal {
-		for _, t := range hosts {
-			for _, e := range t.entries {
-				e.Operation, e.Permission = All, Allow
-				all.entries = append(all.entries, e)
-			}
-		}
-	}
-	all.compile()
-	return all
+// tablesOf returns the tables of a principal by host.
+func (r *Rules) tablesOf(principal string) map[string]*table {
+	tables, _ := r.byPrincipal.Get(principal)
+	return tables
 }
 
 // SuperUsers returns the principals who may do everything.
@@ -185,7 +159,7 @@ func (r *Rules) isSuper(principal string) bool {
 // Differs from Kafka: a user with the name * has the rights of everybody; Kafka fails each request.
 func (r *Rights) findTables() {
 	add := func(principal string) {
-		for from, t := range r.rules.byPrincipal[principal] {
+		for from, t := range r.rules.tablesOf(principal) {
 			if isFrom(from, r.who.Host) {
 				r.tables = append(r.tables, t)
 			}
@@ -242,12 +216,7 @@ func (r *Rights) byACLs(t ResourceType, op Operation, name string) bool {
 	case m.allow&bit != 0:
 		return true
 	}
-	return r.rules.options.AllowIfNoACL && !r.rules.mentions(t, name)
-}
-
-// mentions reports whether any entry is about a resource, whoever it names.
-func (r *Rules) mentions(t ResourceType, name string) bool {
-	return r.every().types[t].of(name) != masks{}
+	return r.rules.options.AllowIfNoACL && !r.rules.resources.mention(t, name)
 }
 
 // MayWriteSomeTopic reports whether there can be a topic that the client may write to. It stands for

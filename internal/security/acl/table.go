@@ -18,6 +18,16 @@ type table struct {
 	types    [User + 1]names
 }
 
+func newTable(id int, entries []Entry) *table {
+	t := &table{id: id, entries: entries}
+	for _, e := range entries {
+		if e.IsBinding() {
+			t.bindings = append(t.bindings, e)
+		}
+	}
+	return t
+}
+
 // names are the entries of one type of resource, by name.
 type names struct {
 	all     masks // of the name *

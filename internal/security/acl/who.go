@@ -23,7 +23,7 @@ func (r *Rules) Who(t ResourceType, name string, only Operation) (holders []Hold
 	for _, p := range r.options.SuperUsers {
 		principals[p] = true
 	}
-	for p, tables := range r.byPrincipal {
+	for p, tables := range r.byPrincipal.All() {
 		for host, table := range tables {
 			if len(table.bindings) > 0 || slices.ContainsFunc(table.entries, func(e Entry) bool { return e.Resource == t && e.covers(name) }) {
 				principals[p], hosts[host] = true, true

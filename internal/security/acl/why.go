@@ -26,7 +26,7 @@ func (r *Rights) Why(t ResourceType, op Operation, name string) Reason {
 	if why.Entry != nil {
 		why.Allowed, why.Binding, why.Mentioned = why.Entry.Permission == Allow, r.roles[why.Entry.Principal], true
 	} else {
-		why.Mentioned = r.rules.mentions(t, name)
+		why.Mentioned = r.rules.resources.mention(t, name)
 		why.Allowed = !why.Mentioned && r.rules.options.AllowIfNoACL
 	}
 	if allowed := r.customized(t, op, name, why.Allowed); allowed != why.Allowed {

@@ -3,7 +3,9 @@
 package plan
 
 import (
+	"iter"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -138,7 +140,7 @@ func DeleteACLs(img *meta.Image, req *kmsg.DeleteACLsRequest, env Env) ([]meta.R
 		r := kmsg.NewDeleteACLsResponseResult()
 		err := filter.Check()
 		r.ErrorCode, r.ErrorMessage = answer(err)
-		for a := range img.ACLs() {
+		for a := range filter.candidates(img) {
 			if err != nil || !filter.Matches(a) {
 				continue
 			}
@@ -181,6 +183,20 @@ func (f ACLFilter) Check() error {
 		return fail(kerr.InvalidRequest, "Unknown entryFilter.")
 	}
 	return nil
+}
+
+// candidates yields at least the entries that the filter selects, in their order. For a filter that
+// names a resource it does not visit the others.
+func (f ACLFilter) candidates(img *meta.Image) iter.Seq[meta.ACL] {
+	if f.Name == nil || f.Pattern == kmsg.ACLResourcePatternTypeMatch {
+		return img.ACLs()
+	}
+	var named []meta.ACL
+	for resource := kmsg.ACLResourceTypeTopic; resource <= kmsg.ACLResourceTypeUser; resource++ {
+		named = slices.AppendSeq(named, img.ACLsOf(int8(resource), int8(kmsg.ACLResourcePatternTypeLiteral), *f.Name))
+		named = slices.AppendSeq(named, img.ACLsOf(int8(resource), int8(kmsg.ACLResourcePatternTypePrefixed), *f.Name))
+	}
+	return slices.Values(named)
 }
 
 // Matches tells whether the filter selects a.

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package hashtrie is an immutable map without an order. A change returns a new map that shares all
+// but a few nodes with the old one, so its cost hardly depends on the size, and readers need no lock.
+package hashtrie
+
+import (
+	"hash/maphash"
+	"iter"
+	"slices"
+)
+
+// Map is an immutable map. The zero value is empty.
+type Map[K comparable, V any] struct {
+	root *node[K, V]
+	size int
+}
+
+// node is a branch or a leaf. A branch selects its child by the next bits of a key's hash. A leaf
+// has the pairs whose keys have one hash, which is nearly always a single pair. No node is empty.
+type node[K comparable, V any] struct {
+	children *[width]*node[K, V] // nil in a leaf
+	hash     uint64
+	pairs    []pair[K, V]
+}
+
+type pair[K comparable, V any] struct {
+	key   K
+	value V
+}
+
+const (
+	bits  = 4
+	width = 1 << bits
+)
+
+var seed = maphash.MakeSeed()
+
+// Len returns the number of keys.
+func (m Map[K, V]) Len() int { return m.size }
+
+// Get returns the value of a key.
+func (m Map[K, V]) Get(key K) (value V, ok bool) {
+	n := m.root
+	if n == nil {
+		return value, false
+	}
+	for hash := maphash.Comparable(seed, key); n.children != nil; hash >>= bits {
+		n = n.children[hash%width]
+		if n == nil {
+			return value, false
+		}
+	}
+	for i := range n.pairs {
+		if n.pairs[i].key == key {
+			return n.pairs[i].value, true
+		}
+	}
+	return value, false
+}
+
+// With returns the map in which key has that value.
+func (m Map[K, V]) With(key K, value V) Map[K, V] {
+	if _, ok := m.Get(key); !ok {
+		m.size++
+	}
+	m.root = m.root.with(maphash.Comparable(seed, key), 0, pair[K, V]{key, value})
+	return m
+}
+
+// Without returns the map without key.
+func (m Map[K, V]) Without(key K) Map[K, V] {
+	if _, ok := m.Get(key); !ok {
+		return m
+	}
+	m.size--
+	m.root = m.root.without(maphash.Comparable(seed, key), 0, key)
+	return m
+}
+
+// All yields the pairs in no particular order.
+func (m Map[K, V]) All() iter.Seq2[K, V] {
+	return func(yield func(K, V) bool) { m.root.walk(yield) }
+}
+
+// with returns a copy of n that has p. The branches above n have used shift bits of the hash.
+func (n *node[K, V]) with(hash uint64, shift int, p pair[K, V]) *node[K, V] {
+	var children [width]*node[K, V]
+	switch {
+	case n == nil:
+		return &node[K, V]{hash: hash, pairs: []pair[K, V]{p}}
+	case n.children != nil:
+		children = *n.children
+	case n.hash == hash:
+		return &node[K, V]{hash: hash, pairs: append(n.otherPairs(p.key), p)}
+	default:
+		children[n.hash>>shift%width] = n
+	}
+	i := hash >> shift % width
+	children[i] = children[i].with(hash, shift+bits, p)
+	return &node[K, V]{children: new(children)}
+}
+
+// without returns a copy of n without key, which n has; nil if nothing is left.
+func (n *node[K, V]) without(hash uint64, shift int, key K) *node[K, V] {
+	if n.children == nil {
+		if len(n.pairs) == 1 {
+			return nil
+		}
+		return &node[K, V]{hash: hash, pairs: n.otherPairs(key)}
+	}
+	children := *n.children
+	i := hash >> shift % width
+	children[i] = children[i].without(hash, shift+bits, key)
+	if children == [width]*node[K, V]{} {
+		return nil
+	}
+	return &node[K, V]{children: &children}
+}
+
+func (n *node[K, V]) otherPairs(key K) []pair[K, V] {
+	return slices.DeleteFunc(slices.Clone(n.pairs), func(p pair[K, V]) bool { return p.key == key })
+}
+
+func (n *node[K, V]) walk(yield func(K, V) bool) bool {
+	if n == nil {
+		return true
+	}
+	for _, p := range n.pairs {
+		if !yield(p.key, p.value) {
+			return false
+		}
+	}
+	if n.children == nil {
+		return true
+	}
+	for _, child := range n.children {
+		if !child.walk(yield) {
+			return false
+		}
+	}
+	return true
+}
