@@ -55,7 +55,13 @@ func (k *cataloguedLog) size() (n int64) {
 }
 
 func encodeCatalogue(nonce [16]byte, names []Name, logs map[Name]*cataloguedLog) []byte {
-	b := append([]byte(catalogueMagic), nonce[:]...)
+	const header, perLog, perEpoch, perSegment = 32, 66, 12, 40
+	size := header
+	for n, k := range logs {
+		size += perLog + len(n.Topic) + perEpoch*len(k.epochs) + perSegment*len(k.segs) + len(k.producers)
+	}
+	b := append(make([]byte, 0, size), catalogueMagic...)
+	b = append(b, nonce[:]...)
 	b = binary.BigEndian.AppendUint32(b, uint32(len(names)))
 	i64 := func(v int64) { b = binary.BigEndian.AppendUint64(b, uint64(v)) }
 	u32 := func(v int) { b = binary.BigEndian.AppendUint32(b, uint32(v)) }

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/segment"
@@ -52,26 +53,14 @@ func (d *Dir) closeClean(logs []*Log) error {
 		// must not count as clean: the next start then rebuilds the index from the batches.
 		return fmt.Errorf("%s: %w: indexes of rolled segments could not be written", d.path, ErrNoSpace)
 	}
-	w := &cleanStopFiles{d: d}
-	all := map[Name]*cataloguedLog{}
-	for _, l := range logs {
-		if !l.filesOpen.Load() {
-			all[l.name] = l.catalogueEntry
-			continue
-		}
-		if err := w.log(l); err != nil {
-			return fmt.Errorf("close log %s: %w", l.name, err)
-		}
-		if d.isFuture(l) {
-			continue // the next start reads its end from the files
-		}
-		l.mu.Lock()
-		all[l.name] = l.catalogueEntryLocked()
-		l.mu.Unlock()
+	w := &cleanStopFiles{d: d, catalogue: map[Name]*cataloguedLog{}}
+	if err := w.writeAll(logs); err != nil {
+		return err
 	}
 	if err := w.sync(); err != nil {
 		return err
 	}
+	all := w.catalogue
 	for _, l := range logs {
 		if !l.filesOpen.Load() {
 			continue
@@ -127,11 +116,49 @@ func (d *Dir) closeClean(logs []*Log) error {
 	return vfs.WriteFileAtomic(d.fs, filepath.Join(d.path, cleanShutdownName), b)
 }
 
-// cleanStopFiles collects the files that a clean stop writes, to sync them together.
+// cleanStopFiles writes the files of the logs at a clean stop, and collects them to sync them together.
 type cleanStopFiles struct {
-	d     *Dir
-	paths []string
-	dirs  []string
+	d *Dir
+
+	mu        sync.Mutex // a leaf; guards what follows while writeAll runs
+	paths     []string
+	dirs      []string
+	catalogue map[Name]*cataloguedLog
+}
+
+// logsInOneGo is how many logs a goroutine writes in a row, so that a small directory needs only one.
+const logsInOneGo = 64
+
+// writeAll writes several logs at a time: the time is that of the system calls that create their files.
+func (w *cleanStopFiles) writeAll(logs []*Log) error {
+	chunks := slices.Collect(slices.Chunk(logs, logsInOneGo))
+	return inParallel(len(chunks), func(i int) error {
+		for _, l := range chunks[i] {
+			if err := w.write(l); err != nil {
+				return fmt.Errorf("close log %s: %w", l.name, err)
+			}
+		}
+		return nil
+	})
+}
+
+func (w *cleanStopFiles) write(l *Log) error {
+	entry := l.catalogueEntry
+	if l.filesOpen.Load() {
+		if err := w.log(l); err != nil {
+			return err
+		}
+		if w.d.isFuture(l) {
+			return nil // the next start reads its end from the files
+		}
+		l.mu.Lock()
+		entry = l.catalogueEntryLocked()
+		l.mu.Unlock()
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.catalogue[l.name] = entry
+	return nil
 }
 
 func (w *cleanStopFiles) log(l *Log) error {
@@ -154,6 +181,13 @@ func (w *cleanStopFiles) log(l *Log) error {
 			return err
 		}
 	}
+	w.syncLater(l, end)
+	return l.removeLeftovers(end)
+}
+
+func (w *cleanStopFiles) syncLater(l *Log, end int64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	for _, name := range []string{segment.FileName(end, segment.SnapshotSuffix), epochCheckpointName, partitionMetaName} {
 		w.paths = append(w.paths, filepath.Join(l.path, name))
 	}
@@ -163,7 +197,6 @@ func (w *cleanStopFiles) log(l *Log) error {
 		}
 	}
 	w.dirs = append(w.dirs, l.path)
-	return l.removeLeftovers(end)
 }
 
 // removeLeftovers removes files that a start from the catalogue would not find: segments that

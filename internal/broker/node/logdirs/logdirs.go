@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"gregor/internal/base/vfs"
@@ -219,12 +220,16 @@ func (s *Set) CleanShutdownEpoch() int64 {
 
 // Close closes all directories, so that the next start finds a clean shutdown.
 func (s *Set) Close() error {
-	var errs []error
-	for _, d := range s.all {
-		if err := d.Close(); err != nil {
-			errs = append(errs, fmt.Errorf("close %s: %w", d.Path(), err))
-		}
+	errs := make([]error, len(s.all))
+	var closing sync.WaitGroup // each directory may have a disk of its own
+	for i, d := range s.all {
+		closing.Go(func() {
+			if err := d.Close(); err != nil {
+				errs[i] = fmt.Errorf("close %s: %w", d.Path(), err)
+			}
+		})
 	}
+	closing.Wait()
 	return errors.Join(errs...)
 }
 

@@ -49,6 +49,7 @@ func (t *Table) ids() []int64 {
 // AppendSnapshot appends the snapshot file's bytes to b.
 func (t *Table) AppendSnapshot(b []byte) []byte {
 	start := len(b)
+	b = slices.Grow(b, snapshotHeader+snapshotEntry*len(t.entries))
 	b = binary.BigEndian.AppendUint16(b, snapshotVersion)
 	b = append(b, 0, 0, 0, 0)
 	b = binary.BigEndian.AppendUint32(b, uint32(len(t.entries)))
@@ -117,6 +118,7 @@ func (t *Table) put(pid int64, e entry) {
 // i64, delta i32, timestamp i64}; then the ended transactions: count u32, each
 // {first, last, id i64}. The file that contains the table has the checksum.
 func (t *Table) AppendFull(b []byte) []byte {
+	b = slices.Grow(b, t.fullSize())
 	b = binary.BigEndian.AppendUint32(b, uint32(len(t.entries)))
 	for _, pid := range t.ids() {
 		e := t.entries[pid]
@@ -140,6 +142,16 @@ func (t *Table) AppendFull(b []byte) []byte {
 		b = binary.BigEndian.AppendUint64(b, uint64(x.pid))
 	}
 	return b
+}
+
+// fullSize is the number of bytes that AppendFull appends.
+func (t *Table) fullSize() int {
+	const counts, perProducer, perBatch, perEnded = 8, 31, 24, 24
+	size := counts + perEnded*len(t.ended)
+	for _, e := range t.entries {
+		size += perProducer + perBatch*int(e.n)
+	}
+	return size
 }
 
 // LoadFull replaces the content of the table by what AppendFull wrote, and returns the remaining
