@@ -19,14 +19,19 @@ func OS() FS { return &osFS{} }
 // be repeated when there is free space. A failed sync must never be repeated: the next one
 // would succeed without the data being durable.
 func IsNoSpace(err error) bool {
+	return !isSync(err) && (errors.Is(err, syscall.ENOSPC) || isSystemNoSpace(err))
+}
+
+func isSync(err error) bool {
 	var path *fs.PathError
-	if errors.As(err, &path) {
-		switch path.Op {
-		case "sync", "fdatasync", "syncfs", "syncdir": // operations of os.File, osFile and Faulty
-			return false
-		}
+	if !errors.As(err, &path) {
+		return false
 	}
-	return errors.Is(err, syscall.ENOSPC) || isSystemNoSpace(err)
+	switch path.Op {
+	case "sync", "fdatasync", "syncfs", "syncdir": // operations of os.File, osFile and Faulty
+		return true
+	}
+	return false
 }
 
 type osFS struct {
@@ -74,7 +79,7 @@ func (*osFS) restrictToOwner(dir string) error { return os.Chmod(dir, 0o700) }
 // RestrictToOwner makes a directory unreadable for other users of the machine. It does nothing where
 // a file system is not the system's, and on Windows.
 func RestrictToOwner(fs FS, dir string) error {
-	if f, ok := fs.(interface{ restrictToOwner(dir string) error }); ok {
+	if f, ok := withoutRetries(fs).(interface{ restrictToOwner(dir string) error }); ok {
 		return f.restrictToOwner(dir)
 	}
 	return nil

@@ -183,6 +183,9 @@ func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64) error {
 	if err != nil {
 		return l.ioError(err)
 	}
+	if !h.MayIdle() {
+		defer l.dropHandleLocked()
+	}
 	b, pooled := contiguous(vs, total)
 	l.dir.appends.begin()
 	defer l.dir.appends.end()

@@ -113,12 +113,14 @@ type Dir struct {
 // reads what the last clean stop left, and starts the committer.
 func OpenDir(cfg DirConfig) (*Dir, error) {
 	cfg = cfg.withDefaults()
-	d := &Dir{cfg: cfg, opened: time.Now(), fs: cfg.FS, path: cfg.Path, files: segment.NewFiles(cfg.FS, cfg.MaxOpenFiles),
+	d := &Dir{cfg: cfg, opened: time.Now(), path: cfg.Path,
 		logs: map[Name]*Log{}, onDisk: map[Name]*cataloguedLog{}, futures: map[Name]*future{}, previousEpoch: -1,
 		nextDone: make(chan struct{}), wakeCommit: make(chan struct{}, 1), quit: make(chan struct{}),
 		commitEnded: make(chan struct{}, 1), coldReading: make(chan struct{}, 1),
 		checkpointing: make(chan struct{}, 1), writingEpochs: make(chan struct{}, 1), sealing: make(chan struct{}, 1),
 		maintenance: maintenance{wake: make(chan struct{}, 1)}, watcher: watcher{suspects: make(chan *Log, 16)}}
+	d.waitInShortages()
+	d.files = segment.NewFiles(d.fs, cfg.MaxOpenFiles)
 	d.brokerEpoch.Store(cfg.BrokerEpoch)
 	d.scrubRate.Store(cfg.ScrubRate)
 	parents, err := makeDir(d.fs, d.path)
@@ -255,6 +257,13 @@ func (d *Dir) Usage() (vfs.Usage, error) {
 
 // OpenFiles is the number of files open now.
 func (d *Dir) OpenFiles() int { return d.files.Open() }
+
+// LogCount returns how many logs were opened, and how many Logs lists.
+func (d *Dir) LogCount() (open, all int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.logs), len(d.logs) + len(d.onDisk)
+}
 
 // Logs lists the logs on disk, without those waiting to be removed.
 func (d *Dir) Logs() []Name {

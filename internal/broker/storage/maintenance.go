@@ -214,11 +214,9 @@ func (l *Log) closeIfIdle(now time.Time) (flushDue bool) {
 		l.idleSince, l.idleAt = now, end
 	}
 	if now.Sub(l.idleSince) >= l.dir.cfg.IdleClose {
-		if l.handle != nil {
-			_ = l.active.Trim() // zeroes that are left do no harm
-			l.smallCommits, l.smallAppends = 0, 0
-			l.dropHandleLocked()
-		}
+		_ = l.active.Trim() // zeroes that are left do no harm
+		l.smallCommits, l.smallAppends = 0, 0
+		l.dropHandleLocked()
 		if l.unflushed == 0 {
 			l.dir.busy.remove(l)
 		}

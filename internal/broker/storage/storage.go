@@ -12,7 +12,8 @@
 //   - Recovery truncates a log only above its durable point. Damage below it is
 //     reported, and stays in the file.
 //   - The first failed write or sync of a directory fails the whole directory
-//     (a full disk does not: writes are refused until space is free).
+//     (a full disk does not: writes are refused until space is free; nor does
+//     a lack of descriptors or memory, which is waited out).
 //
 // Concurrency: a Dir has one committer, which syncs all dirty logs together and calls
 // Events; a Log has one lock for appends and for changes of its segments, which readers do
@@ -169,6 +170,8 @@ type Events struct {
 	DirFailed func(dir string, err error)
 	// NoSpace: the directory's disk became full, or has free space again.
 	NoSpace func(dir string, full bool)
+	// Shortage: calls wait for descriptors or memory. It is repeated every 30 s while they do.
+	Shortage func(dir string, err error)
 }
 
 // Recovery is what opening a log after an unclean stop has found.

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/descriptors"
 	"gregor/internal/base/vfs"
 )
 
@@ -41,6 +42,7 @@ type Handle struct {
 	vfs.File
 	files *Files
 	path  string
+	fd    int // 0 for a file in memory
 	refs  int
 	gone  bool // no longer in open; close at the last release
 	used  time.Time
@@ -56,6 +58,19 @@ func (h *Handle) ReadAhead(on bool) {
 	}
 }
 
+// descriptorOf returns the descriptor of a file that was just opened, and reads the limit for MayIdle.
+func descriptorOf(file vfs.File) int {
+	fd, ok := file.SysFd()
+	if !ok {
+		return 0
+	}
+	descriptors.Read()
+	return int(fd)
+}
+
+// MayIdle tells whether the file may stay open between uses, because descriptors are not scarce.
+func (h *Handle) MayIdle() bool { return h.fd < descriptors.LastRead().IdleFiles() }
+
 // Acquire opens path or finds it open.
 func (f *Files) Acquire(path string) (*Handle, error) {
 	f.mu.Lock()
@@ -68,13 +83,14 @@ func (f *Files) Acquire(path string) (*Handle, error) {
 	if err != nil {
 		return nil, err
 	}
+	fd := descriptorOf(file)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if h := f.reuse(path); h != nil { // another goroutine has opened it meanwhile
 		_ = file.Close()
 		return h, nil
 	}
-	h := &Handle{File: file, files: f, path: path, refs: 1}
+	h := &Handle{File: file, files: f, path: path, fd: fd, refs: 1}
 	f.open[path] = h
 	return h, nil
 }
@@ -85,9 +101,10 @@ func (f *Files) Create(path string) (*Handle, error) {
 	if err != nil {
 		return nil, err
 	}
+	fd := descriptorOf(file)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	h := &Handle{File: file, files: f, path: path, refs: 1}
+	h := &Handle{File: file, files: f, path: path, fd: fd, refs: 1}
 	f.open[path] = h
 	return h, nil
 }
@@ -119,15 +136,18 @@ func (h *Handle) Release() {
 	f.mu.Lock()
 	h.refs--
 	var closing *Handle
-	if h.refs == 0 {
-		if h.gone {
-			closing = h
-		} else {
-			h.used = time.Now()
-			h.elem = f.unused.PushFront(h)
-			if f.unused.Len() > f.most {
-				closing = f.evict(f.unused.Back())
-			}
+	switch {
+	case h.refs > 0:
+	case h.gone:
+		closing = h
+	case !h.MayIdle():
+		delete(f.open, h.path)
+		closing = h
+	default:
+		h.used = time.Now()
+		h.elem = f.unused.PushFront(h)
+		if f.unused.Len() > f.most {
+			closing = f.evict(f.unused.Back())
 		}
 	}
 	f.mu.Unlock()
@@ -159,6 +179,9 @@ func (f *Files) CloseIdle(t time.Time) int {
 	}
 	return n
 }
+
+// CloseUnused closes all files that are not in use.
+func (f *Files) CloseUnused() { f.CloseIdle(time.Now().Add(time.Hour)) }
 
 // Renamed tells the cache that a file has another path now.
 func (f *Files) Renamed(from, to string) {
