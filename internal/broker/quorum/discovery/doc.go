@@ -24,6 +24,8 @@
 // Therefore a voter that lost its disk can be told from a new one. In Kafka it can vote again
 // with an empty log, and committed records can be lost.
 //
+// The same handshakes find voters whose addresses have changed; see Locator.
+//
 // A handshake, and its answer:
 //
 //	format u8 = 0 | node uvarint | directory 16 | incarnation 16 | cluster string

@@ -43,6 +43,9 @@ type Config struct {
 	BackOff, MaxBackOff time.Duration
 	// Buffers has the memory of responses (*[]byte), for short-lived peers to share; default: its own.
 	Buffers *sync.Pool
+	// FollowAddress replaces the connection when the address changes, because another node may have the
+	// former one. The address is then looked up for each request.
+	FollowAddress bool
 	// Ended is called when a connection has ended, except by Close. It must not block. May be nil.
 	Ended func(why error)
 }
@@ -105,6 +108,7 @@ type Peer struct {
 	// the following fields.
 	lock      chan struct{}
 	conn      *conn
+	dialed    string // the address of conn
 	failures  int
 	dialAfter time.Time // earliest next connection attempt
 	lastErr   error
@@ -214,6 +218,7 @@ func (p *Peer) send(ctx context.Context, q Request, w *pendingRequest) (*conn, e
 		return nil, ErrClosed
 	default:
 	}
+	p.closeIfMoved()
 	c := p.conn
 	if c == nil || !c.ready() {
 		connecting, cancel := context.WithDeadline(ctx, w.deadline)
@@ -224,6 +229,18 @@ func (p *Peer) send(ctx context.Context, q Request, w *pendingRequest) (*conn, e
 		}
 	}
 	return c, p.write(ctx, q, c, w)
+}
+
+var errMoved = errors.New("the node has another address")
+
+// closeIfMoved implements Config.FollowAddress. lock is held.
+func (p *Peer) closeIfMoved() {
+	if !p.cfg.FollowAddress || p.conn == nil {
+		return
+	}
+	if addr, err := p.addr(); err == nil && addr != p.dialed {
+		p.conn.close(errMoved)
+	}
 }
 
 // write writes a request. lock is held.
@@ -302,6 +319,7 @@ func (p *Peer) dial(ctx context.Context) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	p.dialed = addr
 	// Close must not wait for the connection attempt.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
