@@ -101,7 +101,7 @@ var quorumRows = []Property{
 	},
 	{
 		Name: "initial.broker.registration.timeout.ms", Type: Int, Default: "60000", Importance: Medium,
-		Doc: "How long a starting broker tries to register, and then waits until the controller lets it serve, before it gives up.",
+		Doc: "How long a starting broker waits for the controller without progress before it gives up. The recovery of logs does not count.",
 	},
 	{
 		Name: "internal.metadata.delete.delay.millis", Type: Long, Default: "60000", Importance: Low, Standing: NoEffect, Internal: true,

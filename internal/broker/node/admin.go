@@ -5,8 +5,11 @@ package node
 import (
 	"context"
 	"errors"
+	"net"
 
+	"gregor/internal/base/descriptors"
 	"gregor/internal/broker/node/admin"
+	"gregor/internal/protocol/accept"
 )
 
 // startAdmin serves metrics and health checks. It starts before the logs are opened, so that a
@@ -18,7 +21,7 @@ func (n *Node) startAdmin(context.Context) error {
 	}
 	s, err := admin.Start(admin.Config{
 		Addr: h.Addr, Fallback: !h.Asked, Pprof: h.Pprof, Gatherer: n.registry,
-		Live: n.alive, Ready: n.ready,
+		Live: n.alive, Ready: n.ready, Listen: n.listenForAdmin,
 		Failed: func(err error) { n.log.Error("metrics are no longer served", "error", err) },
 	})
 	if err != nil {
@@ -29,6 +32,16 @@ func (n *Node) startAdmin(context.Context) error {
 		n.log.Info("the port of metrics is taken; a free one is used", "wanted", h.Addr, "addr", s.Addr())
 	}
 	return nil
+}
+
+// listenForAdmin gives health checks the share of nodes, so that clients that leak connections do not
+// get the process restarted.
+func (n *Node) listenForAdmin(addr string) (net.Listener, error) {
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	return accept.Within(l, descriptors.Limit.Nodes, n.log), nil
 }
 
 func (n *Node) closeAdmin(ctx context.Context) {

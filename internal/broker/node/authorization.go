@@ -24,7 +24,7 @@ type authorization struct {
 	stopAwaiting func()      // ends awaitRules; nil: it was not started
 
 	rules  atomic.Pointer[acl.Rules]
-	loaded bool // guarded by Node.publishing
+	source *meta.Image // whose entries the rules have, nil: none yet; guarded by Node.publishing
 	custom *customRules
 }
 
@@ -79,21 +79,30 @@ func exposedListeners(b *config.Broker) (names []string) {
 	return names
 }
 
-// apply makes rules of the entries of an image, if they have changed. Requests must get them before
+// apply changes the rules to the entries of an image. Requests must get them before
 // the image, so that a topic whose name was used before is not served by the rules of that time.
-func (a *authorization) apply(s config.Security, img *meta.Image, d *meta.Delta) {
-	if !s.Authorizer || a.loaded && !d.ACLs {
+func (a *authorization) apply(s config.Security, img *meta.Image) {
+	if !s.Authorizer {
 		return
 	}
-	a.loaded = true
-	entries := func(yield func(acl.Entry) bool) {
-		for e := range img.ACLs() {
-			if !yield(entryOf(e)) {
-				return
-			}
-		}
+	old := a.source
+	a.source = img
+	if old == nil {
+		all, _ := meta.ChangedACLs(meta.Empty(), img)
+		a.rules.Store(acl.NewRules(slices.Values(entriesOf(all)), a.custom.aclOptions(s)))
+		return
 	}
-	a.rules.Store(acl.NewRules(entries, a.custom.aclOptions(s)))
+	if added, removed := meta.ChangedACLs(old, img); len(added)+len(removed) > 0 {
+		a.rules.Store(a.rules.Load().With(entriesOf(added), entriesOf(removed)))
+	}
+}
+
+func entriesOf(acls []meta.ACL) []acl.Entry {
+	entries := make([]acl.Entry, len(acls))
+	for i, a := range acls {
+		entries[i] = entryOf(a)
+	}
+	return entries
 }
 
 // rightsOf returns the rights of a client for which another node asks the controller.

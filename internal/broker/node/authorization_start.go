@@ -68,7 +68,7 @@ func (n *Node) catchUpRules(ctx context.Context) bool {
 // loadRules makes the first rules, when the image has caught up. Those of an older image could allow what
 // has been denied since. The caller holds publishing.
 func (n *Node) loadRules() {
-	n.access.apply(n.live.Broker().Security, n.image.Load(), &meta.Delta{ACLs: true})
+	n.access.apply(n.live.Broker().Security, n.image.Load())
 	n.access.current.Store(true)
 }
 

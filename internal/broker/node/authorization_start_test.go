@@ -39,9 +39,10 @@ func TestControllerBeforeACLs(t *testing.T) {
 	if ann, bob, super := list("ann"), list("bob"), list("ANONYMOUS"); !errors.Is(ann, kerr.NotController) || !errors.Is(bob, kerr.NotController) || super != nil {
 		t.Errorf("before: %v; %v; %v", ann, bob, super)
 	}
-	if err := v.nodes[0].catchUp(t.Context()); err != nil {
+	if err := v.nodes[0].awaitMetadata(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	v.nodes[0].catchUp()
 	if ann, bob := list("ann"), list("bob"); ann != nil || !errors.Is(bob, kerr.ClusterAuthorizationFailed) {
 		t.Errorf("after: %v; %v", ann, bob)
 	}

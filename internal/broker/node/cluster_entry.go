@@ -26,7 +26,7 @@ import (
 // clusterEntry finds or creates the cluster before the quorum is open, and replaces a damaged
 // metadata log. Later phases of the start use the results.
 //
-// Concurrency: used by the goroutine that starts the node, except for discovery.
+// Concurrency: used by the goroutine that starts the node, except for discovery and locator.
 type clusterEntry struct {
 	live    *config.Live
 	fs      vfs.FS
@@ -42,6 +42,9 @@ type clusterEntry struct {
 
 	// discovery answers the handshakes of other nodes; nil: they have to wait.
 	discovery atomic.Pointer[discovery.Discovery]
+
+	// locator finds voters that have moved; nil: this node is no controller of a dynamic quorum.
+	locator atomic.Pointer[discovery.Locator]
 
 	// cluster is the cluster's id, and incarnation that of this process.
 	cluster     string

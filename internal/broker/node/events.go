@@ -34,6 +34,7 @@ func storageEvents(log *slog.Logger) storage.Events {
 		DirFailed: func(dir string, err error) {
 			log.Error("log directory is offline", "dir", dir, "error", err)
 		},
+		Shortage: func(dir string, err error) { logShortage(log.With("dir", dir), err) },
 		NoSpace: func(dir string, full bool) {
 			if full {
 				log.Error("disk is full: it takes no records until there is room; other replicas take over where they can", "dir", dir)
@@ -42,6 +43,10 @@ func storageEvents(log *slog.Logger) storage.Events {
 			}
 		},
 	}
+}
+
+func logShortage(log *slog.Logger, err error) {
+	log.Error("out of open files or memory: storage waits and stays online; raise the limit (ulimit -n, LimitNOFILE) or free memory", "error", err)
 }
 
 // coordEvents logs events of group coordinators.

@@ -14,6 +14,7 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/config"
+	"gregor/internal/protocol/accept"
 	"gregor/internal/protocol/wire"
 )
 
@@ -22,14 +23,17 @@ import (
 type listeners struct {
 	// listen binds an address.
 	listen func(ctx context.Context, addr string) (net.Listener, error)
+	// share returns the descriptors that the connections of a listener may use.
+	share func(listener string) accept.Share
 	// fail stops the node, because a listener has failed.
 	fail   func(error)
 	log    *slog.Logger
 	server *wire.Server // set by serve
 
-	changing sync.Mutex // one change of listeners at a time; before mu
-	closed   bool       // guarded by changing
-	mu       sync.Mutex // guards bound; a leaf
+	changing sync.Mutex    // one change of listeners at a time; before mu
+	closed   bool          // guarded by changing
+	closing  chan struct{} // closed when closed is set
+	mu       sync.Mutex    // guards bound; a leaf
 	bound    []listener
 
 	serving sync.WaitGroup // one Serve for each listener
@@ -57,7 +61,7 @@ func (s *listeners) bindOne(ctx context.Context, l config.Listener) (listener, e
 	if err != nil {
 		return listener{}, fmt.Errorf("listener %s: %w", l.Endpoint, err)
 	}
-	b := listener{nl, l.Name}
+	b := listener{accept.Within(nl, s.share(l.Name), s.log), l.Name}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.bound = append(s.bound, b)
@@ -122,6 +126,9 @@ func (s *listeners) change(wanted []config.Listener) {
 // close closes all, and lets none be added.
 func (s *listeners) close() {
 	s.changing.Lock()
+	if !s.closed {
+		close(s.closing)
+	}
 	s.closed = true
 	s.changing.Unlock()
 	for _, l := range s.all() {

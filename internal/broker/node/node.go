@@ -39,6 +39,7 @@ import (
 	"gregor/internal/broker/quorum/transport"
 	"gregor/internal/broker/quorum/voting"
 	"gregor/internal/broker/replica"
+	"gregor/internal/broker/storage"
 	"gregor/internal/config"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/protocol/wire/peer"
@@ -190,6 +191,12 @@ func New(cfg Config) *Node {
 	}
 	n.logs = loggers.New(h, level(n.live.Broker().LogLevel), logNode, logController, logStorage, logQuorum, logWire, logCoord, logAPI, logCleaner, logClients, logReplica)
 	n.log = n.logs.Logger(logNode)
+	n.listeners.closing = make(chan struct{})
+	n.listeners.share = n.descriptorShare
+	// Log directories wait in shortages by themselves. This is for the other files of the node.
+	disk := n.fs
+	shortage := &storage.Shortage{Stopping: n.listeners.closing, Report: func(err error) { logShortage(n.logs.Logger(logStorage), err) }}
+	n.fs = shortage.FS(disk)
 	n.listeners.listen, n.listeners.fail, n.listeners.log = cfg.Listen, n.fail, n.log
 	if cfg.Listen == nil {
 		n.listeners.listen = func(ctx context.Context, addr string) (net.Listener, error) {
@@ -208,7 +215,7 @@ func New(cfg Config) *Node {
 	n.access.start(n.live.Broker().Security)
 	n.quotas = newQuotas(n.live.Broker(), n.cfg.Now, n.custom.quotaOverride)
 	n.formerLeader.Store(-1)
-	n.dirs = logdirs.New(logdirs.Config{FS: n.fs, Settings: n.live, Now: n.cfg.Now, NewID: newID})
+	n.dirs = logdirs.New(logdirs.Config{FS: disk, Settings: n.live, Now: n.cfg.Now, NewID: newID})
 	n.cleaner = cleaner.New(cleaner.Config{FS: n.fs, Settings: n.live, Now: n.cfg.Now, Logger: n.logs.Logger(logCleaner)})
 	n.stopping = shutdown.New(shutdown.Config{
 		NodeID: n.live.Broker().NodeID, Voters: func() []quorum.Voter { return n.quorum.Membership().Voters },
@@ -252,7 +259,7 @@ func (n *Node) Start(ctx context.Context) error {
 		}
 	}()
 	for _, p := range n.phases() {
-		if err := p.run(ctx); err != nil {
+		if err := n.runPhase(ctx, p); err != nil {
 			select {
 			case <-n.failed:
 				err = n.failure

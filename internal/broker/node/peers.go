@@ -19,7 +19,9 @@ import (
 
 // peerConfig is the configuration of connections to controllers.
 func (n *Node) peerConfig() peer.Config {
-	return n.peerConfigFor(n.live.Broker().ControllerListener())
+	cfg := n.peerConfigFor(n.live.Broker().ControllerListener())
+	cfg.FollowAddress = true
+	return cfg
 }
 
 // peerConfigFor is the configuration of connections to a listener of other nodes.
@@ -108,4 +110,29 @@ func voterAddr(b *config.Broker, v quorum.Voter) (string, error) {
 	return net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))), nil
 }
 
-func (n *Node) voterAddr(v quorum.Voter) (string, error) { return voterAddr(n.live.Broker(), v) }
+// voterAddr is the address of a voter, or the one at which it was found after a move.
+func (n *Node) voterAddr(v quorum.Voter) (string, error) {
+	addr, err := voterAddr(n.live.Broker(), v)
+	if locator := n.entry.locator.Load(); locator != nil && err == nil {
+		return locator.Address(v, addr), nil
+	}
+	return addr, err
+}
+
+// startLocator starts the search for voters that have moved. A static quorum has its addresses in the settings.
+func (n *Node) startLocator() {
+	b := n.live.Broker()
+	if !b.IsController || len(b.QuorumVoters) > 0 {
+		return
+	}
+	n.entry.locator.Store(discovery.StartLocator(discovery.LocatorConfig{
+		Node: b.NodeID, Cluster: n.entry.cluster, Membership: n.quorum.Membership, Candidates: n.entry.bootstrap(),
+		Stored:    func(v quorum.Voter) (string, error) { return voterAddr(b, v) },
+		Handshake: n.entry.handshakeWith,
+		HasLeader: func() bool {
+			_, ok := n.quorum.Leader()
+			return ok
+		},
+		Logger: n.logs.Logger(logQuorum),
+	}))
+}

@@ -119,6 +119,7 @@ func (n *Node) openQuorum() error {
 func (n *Node) connectQuorum() {
 	n.receiver.Store(transport.NewReceiver(n.entry.cluster, n.quorum.Step))
 	n.raftSender.Start(n.quorum)
+	n.startLocator()
 	n.entry.discovery.Load().SetVoters(func() []quorum.Voter { return n.quorum.Membership().Voters })
 	n.controllers = peer.NewPool(n.peerConfig(), func(id int32) (string, error) {
 		v, ok := n.quorum.Membership().ByID(id)
@@ -171,6 +172,9 @@ func (n *Node) controllerAddrs() (addrs []string) {
 
 // disconnectQuorum closes the connections to other controllers.
 func (n *Node) disconnectQuorum() {
+	if locator := n.entry.locator.Load(); locator != nil {
+		locator.Close()
+	}
 	if n.voterUpdater != nil {
 		n.voterUpdater.Close()
 	}

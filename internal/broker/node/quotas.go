@@ -5,6 +5,7 @@ package node
 import (
 	"context"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,7 +27,8 @@ type quotas struct {
 	mutations   *quota.Quota // created and deleted partitions per second, on the active controller
 	connections *quota.Quota // new connections per second, by IP address as client id
 
-	override func(key string) quota.Override // of a kind of quota; nil: none
+	override  func(key string) quota.Override // of a kind of quota; nil: none
+	spellings spellings
 
 	exempt quota.Exempt
 	// refused and delayed are the waits of connections, by listener: before they were closed because of
@@ -37,46 +39,71 @@ type quotas struct {
 func newQuotas(b *config.Broker, now func() time.Time, override func(key string) quota.Override) *quotas {
 	window := quota.Window{Samples: b.ClientQuotas.Samples, Size: b.ClientQuotas.Size}
 	mutations := quota.Window{Samples: b.MutationQuotas.Samples, Size: b.MutationQuotas.Size}
-	q := &quotas{now: now, override: override}
+	q := &quotas{now: now, override: override, spellings: spellings{}}
 	q.clients = api.Quotas{
 		Produce: quota.New(window, 0, now()), Fetch: quota.New(window, 0, now()),
 		Request: quota.New(window, window.Size, now()), Exempt: q.exempt.Record,
 	}
 	q.mutations = quota.New(mutations, 0, now())
 	q.connections = quota.New(window, window.Size, now())
-	q.apply(meta.Empty())
+	q.apply(meta.Empty(), meta.Empty())
 	return q
 }
 
-// apply replaces the limits by those of an image.
-func (q *quotas) apply(img *meta.Image) {
-	kinds := map[string]struct {
-		quota *quota.Quota
-		made  *quota.Limits
-	}{
-		"producer_byte_rate":       {quota: q.clients.Produce},
-		"consumer_byte_rate":       {quota: q.clients.Fetch},
-		"request_percentage":       {quota: q.clients.Request},
-		"controller_mutation_rate": {quota: q.mutations},
-		"connection_creation_rate": {quota: q.connections},
-	}
-	for entity, values := range img.Quotas() {
-		e := quotaEntity(entity)
-		for key, value := range values {
-			k, ok := kinds[key]
-			if !ok {
+// apply changes the limits from those of the image old, which are in force, to those of img. It is not
+// called concurrently.
+func (q *quotas) apply(old, img *meta.Image) {
+	changed := meta.ChangedQuotas(old, img)
+	for key, kind := range map[string]*quota.Quota{
+		"producer_byte_rate":       q.clients.Produce,
+		"consumer_byte_rate":       q.clients.Fetch,
+		"request_percentage":       q.clients.Request,
+		"controller_mutation_rate": q.mutations,
+		"connection_creation_rate": q.connections,
+	} {
+		limits := kind.Limits()
+		for _, entity := range changed {
+			_, had := old.QuotasOf(entity)[key]
+			_, has := img.QuotasOf(entity)[key]
+			if !had && !has {
 				continue
 			}
-			if k.made == nil {
-				k.made = new(quota.Limits)
-				kinds[key] = k
+			if value, ok := img.QuotasOf(q.spellings.inForce(entity, has))[key]; ok {
+				limits.Set(quotaEntity(entity), value)
+			} else {
+				limits.Remove(quotaEntity(entity))
 			}
-			k.made.Set(e, value)
 		}
+		if limits.Empty() {
+			limits = nil // so that nothing is counted
+		}
+		kind.SetLimits(limits.With(q.override(key)))
 	}
-	for key, k := range kinds {
-		k.quota.SetLimits(k.made.With(q.override(key)))
+}
+
+// spellings has the texts under which an address has a quota, sorted. The metadata takes 10.0.0.1 and
+// ::ffff:10.0.0.1 for two entities.
+type spellings map[quota.Entity][]string
+
+// inForce notes whether an entity has a quota, and returns the one that counts for it: of several
+// spellings of an address the last, whatever the order of their changes.
+func (s spellings) inForce(e meta.QuotaEntity, hasQuota bool) meta.QuotaEntity {
+	if e.Parts&meta.QuotaIP == 0 {
+		return e
 	}
+	address := quotaEntity(e)
+	texts := slices.DeleteFunc(s[address], func(text string) bool { return text == e.IP })
+	if hasQuota {
+		texts = append(texts, e.IP)
+	}
+	if len(texts) == 0 {
+		delete(s, address)
+		return e
+	}
+	slices.Sort(texts)
+	s[address] = texts
+	e.IP = texts[len(texts)-1]
+	return e
 }
 
 func quotaEntity(e meta.QuotaEntity) quota.Entity {

@@ -80,11 +80,10 @@ func (n *Node) misplacedReplicas(img *meta.Image) []plan.DirAssignment {
 
 // register registers this broker, and waits until its own image contains the registration.
 func (n *Node) register(ctx context.Context) error {
-	b := n.live.Broker()
-	if !b.IsBroker {
+	if !n.live.Broker().IsBroker {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, b.Quorum.RegistrationTimeout)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() { // ends with ctx
 		select {
@@ -106,11 +105,16 @@ func (n *Node) register(ctx context.Context) error {
 
 // registerBroker catches up with the metadata, registers, and starts the heartbeats.
 func (n *Node) registerBroker(ctx context.Context) error {
-	if err := n.catchUp(ctx); err != nil {
-		return fmt.Errorf("the active controller is not reached (initial.broker.registration.timeout.ms): %w", err)
+	if err := n.awaitMetadata(ctx); err != nil {
+		return fmt.Errorf("the active controller is not reached: %w", err)
 	}
+	n.catchUp()
 	ready := n.alone() // then it can be unfenced without a heartbeat
-	epoch, err := n.membership.Register(ctx, n.controllerClient, ready)
+	var epoch int64
+	err := n.registrationTimeout().run(ctx, func(ctx context.Context) (err error) {
+		epoch, err = n.membership.Register(ctx, n.controllerClient, ready)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -118,7 +122,7 @@ func (n *Node) registerBroker(ctx context.Context) error {
 	n.table.Strays(n.image.Load(), metadataLog)
 	// Partitions that lost the end of their log in an unclean stop get a new leader epoch before
 	// the first client request, so that no client has to retry.
-	if err := n.requests.RaiseEpochs(ctx, n.controllerClient); err != nil {
+	if err := n.registrationTimeout().run(ctx, n.raiseEpochs); err != nil {
 		return err
 	}
 	for _, d := range n.dirs.All() {
@@ -127,9 +131,20 @@ func (n *Node) registerBroker(ctx context.Context) error {
 	n.requests.Start(n.controllerClient)
 	n.beginRepairs()
 	n.table.Registered(epoch)
+	n.membership.Start(n.controllerClient, ready) // before the flush, which may take longer than a session
 	n.flushRecovered()
-	n.membership.Start(n.controllerClient, ready)
 	return nil
+}
+
+// awaitMetadata waits until this node has everything that is committed, for as long as it gets more of it.
+func (n *Node) awaitMetadata(ctx context.Context) error {
+	timeout := n.registrationTimeout()
+	timeout.position = func() int64 { return n.Image().Version() }
+	return timeout.run(ctx, n.controllerClient.CatchUp)
+}
+
+func (n *Node) raiseEpochs(ctx context.Context) error {
+	return n.requests.RaiseEpochs(ctx, n.controllerClient)
 }
 
 // registeredAgain sets this broker's new epoch.
@@ -140,13 +155,10 @@ func (n *Node) registeredAgain(epoch int64) {
 
 // unfence has this broker unfenced, now that requests are served.
 func (n *Node) unfence(ctx context.Context) error {
-	b := n.live.Broker()
-	if !b.IsBroker { // a controller has no partitions to serve
+	if !n.live.Broker().IsBroker { // a controller has no partitions to serve
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, b.Quorum.RegistrationTimeout)
-	defer cancel()
-	return n.membership.Unfence(ctx)
+	return n.registrationTimeout().run(ctx, n.membership.Unfence)
 }
 
 // alone tells whether this node is the only broker and the active controller.

@@ -6,8 +6,10 @@ import (
 	"context"
 	"slices"
 
+	"gregor/internal/base/descriptors"
 	"gregor/internal/broker/api"
 	"gregor/internal/config"
+	"gregor/internal/protocol/accept"
 	"gregor/internal/protocol/wire"
 )
 
@@ -20,6 +22,14 @@ func (n *Node) bind(ctx context.Context) error {
 func (n *Node) inner(listener string) bool {
 	b := n.live.Broker()
 	return listener == b.InterBrokerListener || slices.Contains(b.ControllerListenerNames, listener)
+}
+
+// descriptorShare lets nodes connect when clients are refused already, if they have a listener of their own.
+func (n *Node) descriptorShare(listener string) accept.Share {
+	if connectionLimits(n.live.Broker()).Apart[listener] {
+		return descriptors.Limit.Nodes
+	}
+	return descriptors.Limit.Clients
 }
 
 // Addr is the address that a listener is bound to, "" when there is none of

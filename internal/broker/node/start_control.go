@@ -145,7 +145,7 @@ func (n *Node) publish(img *meta.Image, d *meta.Delta) {
 	n.checkLevel(img)
 	n.applySettings(img, d)
 	if d.Quotas {
-		n.quotas.apply(img)
+		n.quotas.apply(d.Old, img)
 	}
 	if !n.caughtUp {
 		n.image.Store(img)
@@ -154,11 +154,9 @@ func (n *Node) publish(img *meta.Image, d *meta.Delta) {
 	n.apply(img, d)
 }
 
-// catchUp waits until this node has everything that is committed, and then applies it.
-func (n *Node) catchUp(ctx context.Context) error {
-	if err := n.controllerClient.CatchUp(ctx); err != nil {
-		return err
-	}
+// catchUp applies the metadata, once this node has everything that is committed. That opens the logs,
+// and recovers them after an unclean stop.
+func (n *Node) catchUp() {
 	n.publishing <- struct{}{}
 	defer func() { <-n.publishing }()
 	n.caughtUp = true
@@ -166,7 +164,6 @@ func (n *Node) catchUp(ctx context.Context) error {
 	img := n.image.Load()
 	n.apply(img, meta.Diff(meta.Empty(), img))
 	n.compareMinISR(img)
-	return nil
 }
 
 const minISR = "min.insync.replicas"
@@ -192,7 +189,7 @@ func (n *Node) apply(img *meta.Image, d *meta.Delta) {
 	}
 	deleted()
 	if n.access.current.Load() {
-		n.access.apply(n.live.Broker().Security, img, d)
+		n.access.apply(n.live.Broker().Security, img)
 	}
 	n.image.Store(img)
 	n.metrics.MetadataChanged(d, n.leadsQuorum())

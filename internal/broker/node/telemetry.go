@@ -44,10 +44,8 @@ func (n *Node) subscribeTelemetry(img *meta.Image, d *meta.Delta) {
 		return
 	}
 	resources := map[string]map[string]string{}
-	for r, s := range img.Configs() {
-		if r.Type == meta.ClientMetricsResource {
-			resources[r.Name] = s.Map()
-		}
+	for name, s := range img.ConfigsOf(meta.ClientMetricsResource) {
+		resources[name] = s.Map()
 	}
 	subscriptions, err := api.NewTelemetrySubscriptions(resources)
 	if err != nil {
