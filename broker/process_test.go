@@ -23,6 +23,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/connect/file"
 	"gregor/internal/cli"
 	"gregor/internal/testing/freeport"
 )
@@ -47,7 +48,9 @@ func TestMain(m *testing.M) {
 		os.Exit(3)
 	}()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	status := cli.Main(ctx, os.Args, cli.OSEnv())
+	env := cli.OSEnv()
+	env.Plugins = file.Plugins
+	status := cli.Main(ctx, os.Args, env)
 	stop()
 	os.Exit(status)
 }

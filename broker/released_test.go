@@ -2,10 +2,12 @@
 
 // What released versions stored opens in this one, whole. For each release
 // testdata/released has two directories that its program left behind, one after
-// a clean stop and one after kill -9 (docs/formats/versions.md). To add them for
-// a new release, build its program and run
+// a clean stop and one after kill -9 (docs/formats/versions.md). From version 0.2 on,
+// testdata/released/work has the files of the applications that belong to each.
+// To add a release, build its program, and run this at its commit, because the test's own
+// package streams writes the state of a Streams application:
 //
-//	RELEASED=v2 PROGRAM=/path/to/gregor go test -run TestReleasedData ./broker
+//	RELEASED=COMMIT PROGRAM=/path/to/gregor go test -run TestReleasedData ./broker
 package broker_test
 
 import (
@@ -19,6 +21,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -34,11 +37,18 @@ const releasedData = "testdata/released"
 
 // Settings that would delete data by its age are off: the directories become older every day. An
 // authorizer is on, so that there are ACLs.
-var keepForever = []string{"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
-	"offsets.retention.minutes=2147483647", "offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=2", "log.cleaner.backoff.ms=100"}
+var keepForever = []string{
+	"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
+	"offsets.retention.minutes=2147483647", "offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=2",
+	"log.cleaner.backoff.ms=100",
+}
 
 func TestReleasedData(t *testing.T) {
 	t.Parallel()
+	if addr := os.Getenv(counterEnv); addr != "" {
+		runCounter(t, addr)
+		return
+	}
 	if program := os.Getenv("PROGRAM"); program != "" {
 		for _, end := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 			makeReleased(t, os.Getenv("RELEASED"), program, end)
@@ -51,37 +61,72 @@ func TestReleasedData(t *testing.T) {
 	for _, path := range archives {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".tar.gz"), func(t *testing.T) {
 			t.Parallel()
-			p := newProcess(t, keepForever...)
-			unpack(t, path, p.dir)
-			for i := range 2 { // the files that this version has written open too
-				p.start()
-				checkReleased(t, p.addr)
-				if i == 0 && strings.HasPrefix(filepath.Base(path), "c48a1ad") {
-					raiseReleased(t, p.addr)
-				}
-				checkReleasedSecurity(t, p.addr)
-				p.stop()
+			if _, err := os.Stat(workArchive(path)); err == nil {
+				openReleasedNode(t, path)
+			} else {
+				openReleasedBroker(t, path)
 			}
 		})
 	}
 }
 
+func workArchive(archive string) string {
+	return filepath.Join(releasedData, "work", filepath.Base(archive))
+}
+
+// openReleasedBroker checks a directory from before version 0.2. It does so twice, because the files
+// that this version has written must open too.
+func openReleasedBroker(t *testing.T, archive string) {
+	p := newProcess(t, keepForever...)
+	unpack(t, archive, p.dir)
+	for restarts := range 2 {
+		p.start()
+		checkReleased(t, p.addr, "")
+		if restarts == 0 && strings.HasPrefix(filepath.Base(archive), "c48a1ad") {
+			raiseReleased(t, p.addr)
+		}
+		checkReleasedSecurity(t, p.addr)
+		p.stop()
+	}
+}
+
+// openReleasedNode does the same for later directories, with their services and applications.
+func openReleasedNode(t *testing.T, archive string) {
+	n := newReleasedNode(t)
+	unpack(t, archive, n.dir)
+	unpack(t, workArchive(archive), n.work)
+	for restarts := range 2 {
+		n.start()
+		n.check(t, restarts)
+		checkReleased(t, n.addr, laterTopics)
+		checkReleasedSecurity(t, n.addr)
+		n.stop()
+	}
+}
+
+// laterTopics are the topics of a releasedNode that earlier directories do not have.
+const laterTopics = "_schemas connect-configs connect-offsets connect-status jobs lines window-counts word-counts " +
+	"word-count-counts-changelog word-count-counts-repartition word-count-window-counts-changelog word-count-window-counts-repartition"
+
 // makeReleased starts a released program on a new directory, writes data, and packs the directory.
 func makeReleased(t *testing.T, name, program string, end syscall.Signal) {
 	t.Helper()
-	p := newProcess(t, keepForever...)
-	p.program = program
-	p.start()
-	fillReleased(t, p.addr)
-	fillReleasedSecurity(t, p.addr)
+	n := newReleasedNode(t)
+	n.program = program
+	n.start()
+	fillReleasedSecurity(t, n.addr)
+	n.fill(t, end)
+	fillReleased(t, n.addr)
 	how := "killed"
 	if end == syscall.SIGTERM {
 		how = "stopped"
-		p.stop()
+		n.stop()
 	} else {
-		p.kill()
+		n.kill()
 	}
-	pack(t, p.dir, filepath.Join(releasedData, name+"-"+how+".tar.gz"))
+	archive := filepath.Join(releasedData, name+"-"+how+".tar.gz")
+	pack(t, n.dir, archive)
+	pack(t, n.work, workArchive(archive))
 }
 
 // The codecs in which the topic of the same name has ten records each.
@@ -228,7 +273,7 @@ func produceReleased(t *testing.T, cl *kgo.Client, r *kgo.Record) {
 	}
 }
 
-func checkReleased(t *testing.T, addr string) {
+func checkReleased(t *testing.T, addr, moreTopics string) {
 	t.Helper()
 	ctx := within(t, time.Minute)
 	cl := client(t, addr)
@@ -238,8 +283,10 @@ func checkReleased(t *testing.T, addr string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := strings.Join(topics.Names(), " "); got != "compacted gzip lz4 none orders payments snappy zstd" {
-		t.Errorf("topics: %s", got)
+	want := strings.Fields("compacted gzip lz4 none orders payments snappy zstd " + moreTopics)
+	slices.Sort(want)
+	if got := topics.Names(); !slices.Equal(got, want) {
+		t.Errorf("the topics are %v, want %v", got, want)
 	}
 	for p := range int32(2) {
 		got := readReleased(t, addr, "orders", p)
