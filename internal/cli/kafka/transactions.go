@@ -142,6 +142,8 @@ func (t *transactions) list(ctx context.Context) error {
 
 func (t *transactions) describe(ctx context.Context) error {
 	id := t.ns.Get("transactional_id")
+	// A new cluster has no coordinator yet. If none appears, the request reports the cause.
+	_ = client.AwaitCoordinators(ctx, t.cl, client.TransactionCoordinator, id)
 	all, err := t.adm.DescribeTransactions(ctx, id)
 	if err == nil {
 		err = all[id].Err
