@@ -24,6 +24,7 @@ import (
 //     end of the connection, closes it and releases the member's records.
 //   - Acknowledgements are answered when they are stored. Those of a partition count all or none.
 //   - Records are acquired after that, and sent from the log's file without being copied.
+//   - A fetch with MaxBytes 0 acquires nothing; with more it gets at least one batch.
 //   - Differs from Kafka: a fetch with acknowledgements does not wait for records, because its client
 //     waits for their outcome.
 //   - Both requests return UNSUPPORTED_VERSION until the feature share.version is at level 1.

@@ -19,7 +19,9 @@ func (s *shareCall) limitToQuota(r *delivery.FetchRequest) {
 		return
 	}
 	who := s.call.quotaClient()
-	r.MaxBytes = int(min(float64(r.MaxBytes), q.Largest(who.user, who.id)))
+	// A quota below one byte must not become a MaxBytes of 0, with which nothing is ever acquired.
+	largest := max(q.Largest(who.user, who.id), 1)
+	r.MaxBytes = int(min(float64(r.MaxBytes), largest))
 	if q.Record(who.user, who.id, 0, time.Now()) > 0 {
 		r.MaxRecords, r.MaxWait = 0, 0
 	}

@@ -42,6 +42,11 @@ func (n *Node) startSharePartitions(here hosted) []api.Route {
 			}
 			return nil, here.absent(n.Image().TopicByID(id.Topic), id.Index, kerr.UnknownTopicID)
 		},
+		StillLeads: func(log *replica.Partition) bool {
+			// Without another replica there can be no other leader.
+			p := n.Image().Partition(log.Topic(), log.Index())
+			return p != nil && len(p.Replicas) < 2 || n.inService()
+		},
 		DeadLetters: &deadletter.Writer{
 			Settings: n.live.Broker, Image: n.Image, Controller: n.controllerClient.Do, Table: n.table, Peers: peers, Now: n.cfg.Now,
 			MaxBatch: func(topic string) int { return n.topicConfig(n.Image(), topic).MaxMessageBytes },

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/broker/replica/inflight"
 	"gregor/internal/broker/storage"
 	"gregor/internal/config"
+	"gregor/internal/protocol/apierror"
 )
 
 // An attempt reads a partition at most maxReads times, up to readBytes each. It takes several reads if
@@ -60,6 +61,10 @@ func (f *fetch) fill(p *partition, claim *inflight.Claim, out *Fetched) error {
 		}
 		if err := s.scan(read, first, count, f.settings.Schedule); err != nil {
 			release(read.Slice)
+			return p.scanError(err)
+		}
+		if err := f.confirmLeadership(p); err != nil {
+			release(read.Slice)
 			return err
 		}
 		p.change(f.settings, func(w *inflight.Window, now time.Time) { w.Acquire(now, claim, s.spans) })
@@ -68,6 +73,16 @@ func (f *fetch) fill(p *partition, claim *inflight.Claim, out *Fetched) error {
 	}
 	f.wake.Wake(0) // there is more to look at
 	return nil
+}
+
+// scanError returns the error for a request whose batches could not be read. A former leader
+// truncates its log, also under a request that has begun to read it.
+func (p *partition) scanError(err error) error {
+	ended := p.ended()
+	if ended != nil {
+		return ended
+	}
+	return apierror.New(kerr.KafkaStorageError, "The records cannot be read: %v", err)
 }
 
 // next is inflight.Window.Next, if the share partition is in service.

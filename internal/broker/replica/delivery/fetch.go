@@ -15,7 +15,8 @@ import (
 
 // FetchRequest asks for records of the partitions of a session.
 type FetchRequest struct {
-	MaxWait            time.Duration
+	MaxWait time.Duration
+	// The first batch is acquired even if it exceeds MaxBytes, unless that is 0.
 	MinBytes, MaxBytes int
 	// MaxRecords, Strict and PieceSize are those of inflight.Claim, the first for all partitions.
 	MaxRecords, PieceSize int64
@@ -59,6 +60,9 @@ type fetch struct {
 	// The share partitions that wake it, and those whose logs do.
 	watched, awaited []*partition
 	bytes            int // acquired
+	// confirmBy is when the fetch stops waiting for confirmations of its leadership. It is zero
+	// before the first one of an attempt.
+	confirmBy time.Time
 }
 
 // Fetch acquires records, and waits for some if there are none. It returns the partitions that have
@@ -109,6 +113,7 @@ func (f *fetch) attempt(last bool) (results []Fetched, done bool) {
 		return nil, true
 	}
 	f.settings = s.service.cfg.Settings(s.key.group)
+	f.confirmBy = time.Time{}
 	if !last && f.MinBytes > 1 && f.tooLittle() {
 		return nil, false
 	}
@@ -116,7 +121,7 @@ func (f *fetch) attempt(last bool) (results []Fetched, done bool) {
 		x := s.order[(s.turn+i)%len(s.order)]
 		result := Fetched{ID: x.id}
 		result.Err = f.join(x)
-		if result.Err == nil && f.MaxRecords > 0 && f.bytes < max(f.MaxBytes, 1) {
+		if result.Err == nil && f.MaxRecords > 0 && f.bytes < f.MaxBytes {
 			f.acquire(x.partition, &result)
 		}
 		done = done || result.Bytes > 0 || x.isNew(result.Err)

@@ -222,3 +222,12 @@ func TestRightsAndQuota(t *testing.T) {
 	other.gets("")
 	r.equal(a.last.ThrottleMillis > 0 && other.last.ThrottleMillis > 0, "true")
 }
+
+func TestFetchOfZeroBytesAcquiresNothing(t *testing.T) {
+	r := start(t)
+	r.append(2)
+	a := r.member("a")
+	a.gets("0-0#1", exactly(1))
+	a.gets("", noWait, func(q *kmsg.ShareFetchRequest) { q.MaxBytes = 0 })
+	a.gets("1-1#1")
+}

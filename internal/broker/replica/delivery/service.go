@@ -40,7 +40,10 @@ type DeadLetters interface {
 // Config configures a Service.
 type Config struct {
 	// Find returns a partition of this broker, or Kafka's error.
-	Find        func(id PartitionID) (*replica.Partition, error)
+	Find func(id PartitionID) (*replica.Partition, error)
+	// StillLeads tells whether this broker certainly leads a partition: no other leader can have been
+	// elected without its knowledge. It must not block. If it is nil, that is always certain.
+	StillLeads  func(log *replica.Partition) bool
 	Settings    func(group string) config.GroupDelivery
 	Store       Store
 	DeadLetters DeadLetters
