@@ -97,6 +97,8 @@ type Route struct {
 	// Denied, for a private key, is called for a node without the right to it, and returns the
 	// response; if that or Denied is nil, the connection is closed.
 	Denied func(c *Call, body []byte) []byte
+	// offered tells whether ApiVersions returns the key at present; nil: always. It is served either way.
+	offered func() bool
 	// quick: the handler does not block; it may return a wire.Pending. See wire.Kind.
 	quick bool
 	// access is set by New.

@@ -29,7 +29,9 @@ import (
 // PushTelemetry 0.
 //
 // Behaviours:
-//   - Both requests are served, and returned by ApiVersions, only if there is a receiver.
+//   - Both requests are served only if there is a receiver.
+//   - ApiVersions returns them only while there is a subscription, because librdkafka prints a line
+//     wherever they are offered. Differs from Kafka, which offers them if a plug-in receives metrics.
 //   - A client first gets its subscription: an instance id if it has none, the metrics of all
 //     matching client metrics resources, the shortest of their intervals, and a subscription id. If
 //     the subscription has changed since, a push returns UNKNOWN_SUBSCRIPTION_ID, and the client
@@ -92,10 +94,19 @@ func (t *Telemetry) Routes() []Route {
 	if t.Receiver == nil {
 		return nil
 	}
-	return []Route{
+	routes := []Route{
 		On(kmsg.GetTelemetrySubscriptions, 0, 0, t.subscriptions),
 		On(kmsg.PushTelemetry, 0, 0, t.push),
 	}
+	for i := range routes {
+		routes[i].offered = t.hasSubscriptions
+	}
+	return routes
+}
+
+func (t *Telemetry) hasSubscriptions() bool {
+	s := t.Subscriptions()
+	return s != nil && len(s.all) > 0
 }
 
 // --- Subscriptions

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/protocol/batch"
+	"gregor/internal/protocol/wire"
 )
 
 // Goal: clients are asked for what matches them and may push it in time and
@@ -244,5 +245,37 @@ func TestTelemetrySubscriptionsAreRead(t *testing.T) {
 	})
 	if len(s.all) != 1 || err == nil {
 		t.Errorf("%d subscriptions, %v", len(s.all), err)
+	}
+}
+
+func TestTelemetryIsOfferedOnlyWithASubscription(t *testing.T) {
+	t.Parallel()
+	f := newTelemetry(t)
+	a, err := New(Config{}, f.Routes())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		name string
+		subs *TelemetrySubscriptions
+		want []int16
+	}{
+		{"before the metadata is read", nil, []int16{18}},
+		{"with subscriptions", f.subs, []int16{18, 71, 72}},
+		{"after the last one was deleted", subscriptionsOf(t, nil), []int16{18}},
+	} {
+		f.subs = c.subs
+		reply, _ := a.Serve(t.Context(), &wire.Request{Key: int16(kmsg.ApiVersions)})
+		var resp kmsg.ApiVersionsResponse
+		if err := resp.ReadFrom(reply.Body); err != nil {
+			t.Fatal(err)
+		}
+		var got []int16
+		for _, k := range resp.ApiKeys {
+			got = append(got, k.ApiKey)
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: ApiVersions has the keys %v, want %v", c.name, got, c.want)
+		}
 	}
 }

@@ -96,6 +96,9 @@ func (a *API) apiVersions(_ context.Context, c *Call, body []byte) (wire.Reply, 
 			// not served on this listener, or not for clients
 			continue
 		}
+		if r.offered != nil && !r.offered() {
+			continue
+		}
 		resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{
 			ApiKey: int16(key), MinVersion: r.AdvertiseMin, MaxVersion: r.Max})
 	}
