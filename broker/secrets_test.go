@@ -185,7 +185,10 @@ func TestSecretsStayHidden(t *testing.T) {
 	check("DescribeConfigs", text, err, "plugin.password", "last.password", "plain.sasl.jaas.config")
 
 	// The stacks of all goroutines are what a crash prints.
-	for path, sign := range map[string]string{"/metrics": "failed_authentication_total", "/debug/pprof/goroutine?debug=2": "gregor/internal/protocol/wire", "/debug/pprof/cmdline": "Unknown profile"} {
+	for path, sign := range map[string]string{
+		"/metrics": "failed_authentication_total", "/debug/pprof/goroutine?debug=2": "gregor/internal/protocol/wire",
+		"/debug/pprof/cmdline": os.Args[0],
+	} {
 		resp, err := http.Get("http://" + b.HTTPAddr() + path)
 		check(path, nil, err)
 		text, err := io.ReadAll(resp.Body)

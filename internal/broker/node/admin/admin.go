@@ -22,12 +22,15 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
+	"os"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"gregor/internal/config"
 )
 
 // Config is the configuration of a Server.
@@ -59,10 +62,10 @@ type Server struct {
 // Limits for clients. A scrape of a large node takes a second, and few are needed at a time.
 const (
 	maxScrapes     = 4
-	scrapePatience = 30 * time.Second
-	headerPatience = 10 * time.Second
+	scrapeTimeout  = 30 * time.Second
+	headerTimeout  = 10 * time.Second
 	maxHeaderBytes = 16 << 10
-	idlePatience   = 2 * time.Minute
+	idleTimeout    = 2 * time.Minute
 	maxConnections = 256
 )
 
@@ -88,8 +91,8 @@ func Start(cfg Config) (*Server, error) {
 	s := &Server{
 		listener: l, moved: moved, done: make(chan struct{}),
 		http: &http.Server{
-			ReadHeaderTimeout: headerPatience, ReadTimeout: headerPatience,
-			IdleTimeout: idlePatience, MaxHeaderBytes: maxHeaderBytes,
+			ReadHeaderTimeout: headerTimeout, ReadTimeout: headerTimeout,
+			IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes,
 		},
 	}
 	s.mux = s.routes(cfg)
@@ -132,7 +135,7 @@ func (s *Server) routes(cfg Config) *http.ServeMux {
 		// If one series fails, the others are served.
 		ErrorHandling:       promhttp.ContinueOnError,
 		MaxRequestsInFlight: maxScrapes,
-		Timeout:             scrapePatience,
+		Timeout:             scrapeTimeout,
 		EnableOpenMetrics:   true,
 	}))
 	mux.Handle("GET /health/live", health(cfg.Live))
@@ -141,7 +144,9 @@ func (s *Server) routes(cfg Config) *http.ServeMux {
 	if cfg.Pprof {
 		links += "/debug/pprof/\n"
 		mux.HandleFunc("GET /debug/pprof/", pprof.Index)
-		// Not pprof.Cmdline: --override may have passwords.
+		mux.HandleFunc("GET /debug/pprof/cmdline", func(w http.ResponseWriter, _ *http.Request) {
+			say(w, http.StatusOK, maskedCommandLine(os.Args))
+		})
 		mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 		mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 		mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
@@ -156,6 +161,22 @@ func (s *Server) routes(cfg Config) *http.ServeMux {
 	return mux
 }
 
+// maskedCommandLine returns the arguments separated by NUL bytes, as pprof.Cmdline does, but without
+// the values of secrets.
+func maskedCommandLine(args []string) string {
+	masked := make([]string, len(args))
+	previous := ""
+	for i, arg := range args {
+		start := config.SecretStart(previous, arg)
+		masked[i] = arg[:start]
+		if start < len(arg) {
+			masked[i] += "[hidden]"
+		}
+		previous = arg
+	}
+	return strings.Join(masked, "\x00")
+}
+
 func health(check func() error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if err := check(); err != nil {
@@ -168,6 +189,7 @@ func health(check func() error) http.Handler {
 
 func say(w http.ResponseWriter, status int, words string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
 	io.WriteString(w, words) //nolint:errcheck // the client has closed the connection

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -95,6 +96,34 @@ func TestProfilesOnlyWhenAskedFor(t *testing.T) {
 	s := start(t, func(c *Config) { c.Pprof = true })
 	if code, body := ask(t, s, "/debug/pprof/"); code != 200 || !strings.Contains(body, "goroutine") {
 		t.Error(code, body)
+	}
+}
+
+func TestCommandLineIsServed(t *testing.T) {
+	t.Parallel()
+	s := start(t, func(c *Config) { c.Pprof = true })
+	code, body := ask(t, s, "/debug/pprof/cmdline")
+	if code != 200 || !strings.HasPrefix(body, os.Args[0]) {
+		t.Errorf("status %d with %q, want 200 with the command line", code, body)
+	}
+}
+
+func TestCommandLineHasNoSecrets(t *testing.T) {
+	t.Parallel()
+	for given, want := range map[string]string{
+		"gregor server -o node.id=1 --topic secrets":     "gregor server -o node.id=1 --topic secrets",
+		"-o listeners=A://h:1,B://h:2":                   "-o listeners=A://h:1,B://h:2",
+		"--override=ssl.key.password=a=b -o node.id=1":   "--override=ssl.key.password=[hidden] -o node.id=1",
+		"-o listener.name.a.plain.sasl.jaas.config=x":    "-o listener.name.a.plain.sasl.jaas.config=[hidden]",
+		"-o delegation.token.secret.key=x":               "-o delegation.token.secret.key=[hidden]",
+		"-o ssl.keystore.key=x --hmac x":                 "-o ssl.keystore.key=[hidden] --hmac [hidden]",
+		"embedding --db-password x --verbose":            "embedding --db-password [hidden] --verbose",
+		"-o jwks.endpoint.url=https://me:x@example.org/": "-o jwks.endpoint.url=https://me:[hidden]",
+	} {
+		got := strings.ReplaceAll(maskedCommandLine(strings.Fields(given)), "\x00", " ")
+		if got != want {
+			t.Errorf("%q is shown as %q, want %q", given, got, want)
+		}
 	}
 }
 
