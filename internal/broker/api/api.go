@@ -232,7 +232,7 @@ func (a *API) callOf(q *wire.Request, by Listeners) Call {
 func (a *API) serveTyped(ctx context.Context, r *Route, c *Call, raw []byte) wire.Reply {
 	held, err := a.admit(ctx, r, c.Version, raw)
 	if err != nil {
-		return wire.Reply{None: true, Close: true, Why: err.Error()}
+		return closeFor(ctx, err)
 	}
 	defer func() { a.cfg.Memory.release(held) }()
 	req := kmsg.RequestForKey(c.Key)
@@ -256,7 +256,7 @@ func (a *API) serveTyped(ctx context.Context, r *Route, c *Call, raw []byte) wir
 	}
 	if err != nil {
 		if ctx.Err() != nil || errors.Is(err, ErrClose) {
-			return wire.Reply{None: true, Close: true, Why: err.Error()}
+			return closeFor(ctx, err)
 		}
 		resp = a.errorResponse(c, req, err)
 		if resp == nil {
@@ -274,6 +274,15 @@ func (a *API) serveTyped(ctx context.Context, r *Route, c *Call, raw []byte) wir
 	// The reservation is released when the response is written.
 	reply.Owner.(*body).held, held = held, 0
 	return reply
+}
+
+// closeFor returns a reply that closes the connection because of err. It gives no reason for the log
+// if the connection has ended already.
+func closeFor(ctx context.Context, err error) wire.Reply {
+	if ctx.Err() != nil {
+		return wire.Reply{None: true, Close: true}
+	}
+	return wire.Reply{None: true, Close: true, Why: err.Error()}
 }
 
 // encode returns a reply with the encoded response, in a pooled buffer.

@@ -74,8 +74,10 @@ func coordEvents(log *slog.Logger) coord.Events {
 func (n *Node) wireEvents() func(wire.Event) {
 	log := n.logs.Logger(logWire)
 	failures := &handshakeFailures{log: log}
+	disconnects := &disconnectLog{log: log}
 	return func(e wire.Event) {
 		failures.add(e)
+		disconnects.add(e)
 		if e.Kind == wire.SessionOver {
 			n.metrics.SessionExpired(e.Listener)
 		}

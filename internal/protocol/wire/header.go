@@ -62,12 +62,13 @@ func parseHeader(frame []byte, kind func(key, version int16) (Kind, bool)) (head
 	if r.Bad {
 		return header{}, Kind{}, nil, errShortHeader
 	}
+	// The client id is read first, so that the log can name a client whose request is not served.
+	if n := r.Int16(); n != -1 {
+		h.clientID = r.Take(int(n))
+	}
 	k, ok := kind(h.key, h.version)
 	if !ok {
 		return h, k, nil, &UnknownAPIError{h.key, h.version}
-	}
-	if n := r.Int16(); n != -1 {
-		h.clientID = r.Take(int(n))
 	}
 	if r.Bad {
 		return h, k, nil, errShortHeader
