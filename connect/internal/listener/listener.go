@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"gregor/connect"
+	"gregor/internal/base/descriptors"
+	"gregor/internal/protocol/accept"
 )
 
 const handshakeTimeout = 10 * time.Second
@@ -63,6 +65,7 @@ func Listen(ctx context.Context, task connect.Task, o Options) (*Listener, error
 		if streams, err = config.Listen(ctx, "tcp", o.Address); err != nil {
 			return nil, errors.Join(err, l.Close())
 		}
+		streams = accept.Within(streams, descriptors.Limit.Clients, task.Log())
 		l.sockets = append(l.sockets, streams)
 		task.Go("accept", func(ctx context.Context) error { return l.accept(ctx, streams) })
 	}

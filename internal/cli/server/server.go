@@ -113,7 +113,10 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	signal.Ignore(syscall.SIGPIPE) // The server must survive the end of a program that reads its log.
 	serving, served := context.WithCancel(ctx)
 	defer served()
-	go tuneMemory(serving)
+	// The limit must follow the heap until the stop is over, which allocates for all producers and logs.
+	tuning, tuned := context.WithCancel(context.WithoutCancel(ctx))
+	defer tuned()
+	go tuneMemory(tuning)
 	schemas := newSchemaChecker(b)
 	defer schemas.Close()
 	b.Services().SetSchemaChecker(schemas)

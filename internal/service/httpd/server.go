@@ -24,6 +24,8 @@ import (
 
 	"golang.org/x/net/netutil"
 
+	"gregor/internal/base/descriptors"
+	"gregor/internal/protocol/accept"
 	"gregor/internal/service"
 )
 
@@ -132,6 +134,7 @@ func (s *Server) bind(address string) error {
 		return err
 	}
 	bound := l.Addr().(*net.TCPAddr)
+	l = accept.Within(l, descriptors.Limit.Clients, s.env.Log)
 	l = netutil.LimitListener(timedListener{l}, s.values.Int("max.connections"))
 	if u.Scheme == "https" {
 		l = tls.NewListener(l, &tls.Config{GetConfigForClient: s.stores.server})
