@@ -3,6 +3,7 @@
 package console
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
@@ -11,22 +12,6 @@ import (
 	"gregor/broker/brokertest"
 	"gregor/internal/broker/access/audit"
 )
-
-func init() {
-	routeExamples["access"] = func(*fixture) []routeExample {
-		const entry = `{"principal":"carol","resource":"topic","name":"orders","operations":["read"]}`
-		return []routeExample{
-			{"user/save", `{"name":"carol","password":"secret"}`, ""}, {"acl/add", entry, ""}, {"quota/set", `{"entity":{"user":"carol"},"quota":"producer_byte_rate","value":"1000"}`, ""},
-			{"users", `{}`, ""}, {"acls", `{}`, ""}, {"roles", `{}`, ""}, {"quotas", `{}`, ""}, {"quotas/throttled", `{}`, ""}, {"acl/why", entry, ""}, {"topic/access", `{"topic":"orders"}`, ""},
-			{"acl/remove", `{"key":"\"User:carol\" \"orders\" \"*\" 2 3 3 3"}`, ""}, {"user/delete", `{"name":"carol"}`, "carol"},
-		}
-	}
-	routeExamples["audit"] = func(f *fixture) []routeExample {
-		f.broker.Topic("audit", 1)
-		f.console.settings.Settings["audit.topic"] = "audit"
-		return []routeExample{{"audit/topic", `{}`, ""}, {"audit", `{}`, ""}}
-	}
-}
 
 func TestAccessIsChangedAndAudited(t *testing.T) {
 	t.Parallel()
@@ -65,11 +50,17 @@ func TestRefusedChangeIsAudited(t *testing.T) {
 }
 
 func TestAuditFoldsOnlyRefusals(t *testing.T) {
-	event := func(id string, outcome audit.Outcome) audit.Record {
-		return audit.Record{ID: id, Count: 2, Event: audit.Event{Action: audit.Action{Outcome: outcome}}}
+	t.Parallel()
+	f := startFixture(t, brokertest.Override("gregor.console.audit.topic=audit"))
+	f.broker.Topic("audit", 1)
+	event := func(id string, outcome audit.Outcome) string {
+		text, err := json.Marshal(audit.Record{ID: id, Count: 2, Event: audit.Event{Action: audit.Action{Outcome: outcome}}})
+		f.check(err)
+		return string(text)
 	}
-	rows := foldAudit([]audit.Record{event("a", audit.Denied), event("a", audit.Denied), event("b", audit.Succeeded), event("c", audit.Denied), event("d", audit.Succeeded)})
-	if len(rows) != 3 || rows[0].Count != 4 {
-		t.Errorf("got %+v, want 3 rows, the first with 4 refusals", rows)
-	}
+	f.produce("audit", event("a", audit.Denied), event("a", audit.Denied), event("b", audit.Succeeded), "not JSON")
+	f.produce("audit", event("c", audit.Denied), event("d", audit.Succeeded))
+	v := f.visit()
+	v.call("audit", `{}`, `"total":3`)
+	v.call("audit", `{"outcome":"denied"}`, `"total":1`, `"count":4`)
 }

@@ -17,18 +17,6 @@ import (
 	"gregor/internal/service/connect/server"
 )
 
-func init() {
-	routeExamples["connectors"] = func(f *fixture) []routeExample {
-		f.startService("connect", server.Options{Plugins: file.Plugins()}.Start)
-		const name = `{"name":"copy"}`
-		form := sinkForm("copy", filepath.Join(f.t.TempDir(), "out"), canary, false)
-		return []routeExample{
-			{"connector/plugins", `{}`, ""}, {"connector/validate", form, ""}, {"connector/save", form, ""}, {"connectors", `{}`, ""}, {"connector", name, ""},
-			{"connector/config", name, ""}, {"connector/offsets", name, ""}, {"connector/seek", name, "copy"}, {"connector/control", `{"name":"copy","action":"delete"}`, "copy"},
-		}
-	}
-}
-
 // startService runs a sibling of the console on a free port.
 func (f *fixture) startService(name string, start service.Start) {
 	_, err := f.services.Start(f.t.Context(), name, func(ctx context.Context, env *service.Env) (*service.Running, error) {
@@ -78,7 +66,7 @@ func TestUnavailableConnectIsACause(t *testing.T) {
 	check := func(worker *httptest.Server, parts ...string) {
 		t.Helper()
 		address := strings.Replace(worker.URL, "//", "//ann:"+canary+"@", 1)
-		if body := f.visitApart(f.client, map[string]string{settingPrefix + "connect.url": address}).call("overview", `{}`, parts...); strings.Contains(body, canary) {
+		if body := f.visitStandalone(f.client, map[string]string{settingPrefix + "connect.url": address}).call("overview", `{}`, parts...); strings.Contains(body, canary) {
 			t.Errorf("the password is shown: %s", body)
 		}
 	}

@@ -49,8 +49,6 @@ func TestRequestLimits(t *testing.T) {
 	v.expect(413, "login", strings.Repeat(" ", 65<<10))
 	v.expect(400, "stream?apply", `{"views":[{"route":"topic/create","input":{"topic":"t"}}]}`, "not a view")
 	v.expect(400, "stream", `{"views":[{},{},{},{},{},{},{},{},{}]}`, "at most 8")
-	f.console.streams.Add(maxStreams)
-	v.expect(503, "stream", `{}`)
 
 	size := 0
 	for name, file := range pageFiles() {
@@ -72,17 +70,35 @@ func TestRequestLimits(t *testing.T) {
 func TestExposure(t *testing.T) {
 	t.Parallel()
 	open, secured := startFixture(t), startSecured(t)
-	for address, want := range map[string][2]bool{"http://[::1]:1": {true, true}, "http://0.0.0.0:1": {false, false}, "https://0.0.0.0:1": {false, true}} {
-		if got := [2]bool{open.console.checkExposure(address, false) == nil, secured.console.checkExposure(address, false) == nil}; got != want {
-			t.Errorf("%s without and with security: %v", address, got)
+	for _, c := range []struct {
+		address       string
+		open, secured bool
+	}{
+		{"http://[::1]:1", true, true},
+		{"http://0.0.0.0:1", false, false},
+		{"https://0.0.0.0:1", false, true},
+	} {
+		if got := open.console.checkExposure(c.address, false) == nil; got != c.open {
+			t.Errorf("%s is allowed without security: %v, want %v", c.address, got, c.open)
 		}
-		open.check(open.console.checkExposure(address, true))
+		if got := secured.console.checkExposure(c.address, false) == nil; got != c.secured {
+			t.Errorf("%s is allowed with security: %v, want %v", c.address, got, c.secured)
+		}
+		open.check(open.console.checkExposure(c.address, true))
 	}
-	for name, value := range map[string]string{"enable": "true", "changes": "no", "secret": "short", "metrics.url": "javascript:1", "oidc.client.id": "x", "tolerance.ms": "0", "listeners": "https://127.0.0.1:0"} {
-		env := open.services.Env("console")
+}
+
+func TestWrongSettingsAreNamed(t *testing.T) {
+	t.Parallel()
+	f := startFixture(t)
+	for name, value := range map[string]string{
+		"enable": "true", "changes": "no", "secret": "short", "metrics.url": "javascript:1", "oidc.client.id": "x", "tolerance.ms": "0",
+		"listeners": "https://127.0.0.1:0", "streams.networks": "all", "streams.tls": "all", "search.bytes.per.second": "-1",
+	} {
+		env := f.services.Env("console")
 		env.Settings = service.Settings{settingPrefix + name: value}
 		if _, err := (Options{}).Start(t.Context(), env); err == nil || !strings.Contains(err.Error(), settingPrefix+name) {
-			t.Errorf("%s=%s: %v", name, value, err)
+			t.Errorf("%s=%s: got %v, want an error that names the setting", name, value, err)
 		}
 	}
 }

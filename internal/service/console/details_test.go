@@ -11,8 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client/voters"
+	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/activity"
 	"gregor/internal/security/acl"
 	"gregor/internal/service"
+	"gregor/internal/service/console/source"
 )
 
 // The brokers check these rights themselves, since any client can send Gregor's tagged fields.
@@ -27,14 +30,23 @@ func TestTaggedRequestsNeedRights(t *testing.T) {
 	ann, err := kgo.NewClient(options...)
 	f.check(err)
 	defer ann.Close()
-	for cl, want := range map[*kgo.Client]struct {
+	reporting := &source.Snapshot{Brokers: []source.Broker{{Broker: diagnose.Broker{ID: 1}}}}
+	reporting.Brokers[0].Reports = true
+	for _, c := range []struct {
+		who     string
+		client  *kgo.Client
 		writers int
 		resign  error
-	}{ann: {0, kerr.ClusterAuthorizationFailed}, f.client: {1, kerr.EligibleLeadersNotAvailable}} {
-		d, err := askDetails(t.Context(), cl.Broker(1), []byte(`{"topic":"orders"}`)), voters.Resign(t.Context(), cl, 1)
-		if len(d.Writers) != want.writers || !errors.Is(err, want.resign) {
-			t.Errorf("got %v and %v, want %v", d, err, want)
+	}{
+		{"ann", ann, 0, kerr.ClusterAuthorizationFailed},
+		{"the console", f.client, 1, kerr.EligibleLeadersNotAvailable},
+	} {
+		if got := reporting.Details(t.Context(), c.client, activity.DetailsRequest{Topic: "orders"}).Writers; len(got) != c.writers {
+			t.Errorf("%s sees the writers %v, want %d", c.who, got, c.writers)
+		}
+		if err := voters.Resign(t.Context(), c.client, 1); !errors.Is(err, c.resign) {
+			t.Errorf("%s makes the leader resign: got %v, want %v", c.who, err, c.resign)
 		}
 	}
-	f.check(voters.Resign(t.Context(), f.client, 2)) // which does not lead
+	f.check(voters.Resign(t.Context(), f.client, 2)) // Node 2 does not lead, so there is nothing to do.
 }

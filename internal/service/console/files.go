@@ -60,7 +60,7 @@ func serveFile(w http.ResponseWriter, r *http.Request) {
 	if f.compressed && strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
 		h.Set("Content-Encoding", "gzip")
 	} else if f.compressed {
-		z, _ := gzip.NewReader(bytes.NewReader(content)) // TestDist has read it
+		z, _ := gzip.NewReader(bytes.NewReader(content)) // TestDist has checked that it can be read.
 		content, _ = io.ReadAll(z)
 	}
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(content))

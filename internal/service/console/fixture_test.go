@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -23,47 +24,108 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/service"
+	"gregor/internal/service/console/route"
 )
 
 // fixture is a console beside a broker, on a port of its own.
 type fixture struct {
-	t        *testing.T
+	t        testing.TB
 	broker   *brokertest.Broker
 	services *service.Set
 	console  *Console
 	url      string
-	secured  bool
+	requests *requestLog
 	client   *kgo.Client // may do everything
 	admin    *kadm.Client
 }
 
 // startFixture runs a broker without logins.
-func startFixture(t *testing.T, options ...brokertest.Option) *fixture {
+func startFixture(t testing.TB, options ...brokertest.Option) *fixture {
 	return consoleBeside(t, brokertest.Start(t, append(options, smallInternalTopics...)...))
 }
 
-var smallInternalTopics = []brokertest.Option{brokertest.Override("offsets.topic.num.partitions=1"), brokertest.Override("transaction.state.log.num.partitions=1")}
+var smallInternalTopics = []brokertest.Option{
+	brokertest.Override("offsets.topic.num.partitions=1"),
+	brokertest.Override("transaction.state.log.num.partitions=1"),
+}
 
 // startSecured runs a broker with logins and access control.
-func startSecured(t *testing.T, options ...brokertest.Option) *fixture {
+func startSecured(t testing.TB, options ...brokertest.Option) *fixture {
 	return startFixture(t, append(options, brokertest.Secure())...)
 }
 
-func consoleBeside(t *testing.T, b *brokertest.Broker) *fixture {
+func consoleBeside(t testing.TB, b *brokertest.Broker) *fixture {
 	t.Helper()
-	f := &fixture{t: t, broker: b, services: service.NewSet(b.Services(), nil)}
-	var err error
-	f.console, err = New(f.services.Env("console"), Options{})
-	f.check(err)
-	server := httptest.NewServer(http.StripPrefix(basePath, f.console))
-	t.Cleanup(func() {
-		f.console.Close()
-		server.Close()
-		f.check(f.services.Stop(context.Background()))
-	})
-	f.url, f.secured, f.client = server.URL+basePath, f.console.loginRequired(), f.newClient()
+	f := &fixture{t: t, broker: b, services: service.NewSet(b.Services(), nil), requests: &requestLog{}}
+	t.Cleanup(func() { f.check(f.services.Stop(context.Background())) })
+	env := f.services.Env("console")
+	env.Cluster = loggingCluster{env.Cluster, env.Self().Principal, f.requests}
+	f.serve(env)
+	f.client = f.newClient()
 	f.admin = kadm.NewClient(f.client)
 	return f
+}
+
+// serve starts the console on a port of its own.
+func (f *fixture) serve(env *service.Env) {
+	c, err := New(env, Options{})
+	f.check(err)
+	server := httptest.NewServer(http.StripPrefix(route.BasePath, c))
+	f.t.Cleanup(func() {
+		c.Close()
+		server.Close()
+	})
+	f.console = c
+	f.url = server.URL + route.BasePath
+}
+
+// visitStandalone opens a standalone console that connects like the client.
+func (f *fixture) visitStandalone(cl *kgo.Client, settings map[string]string) *visitor {
+	env, err := service.Standalone("console", settings, map[string]string{"bootstrap.servers": f.broker.Addr()}, nil)
+	f.check(err)
+	env.Cluster = loggingCluster{clusterOfClient{env.Cluster, cl}, env.Self().Principal, f.requests}
+	standalone := *f
+	standalone.serve(env)
+	return standalone.visit()
+}
+
+// loggingCluster notes the requests that the console sends in the name of its callers.
+type loggingCluster struct {
+	service.Cluster
+	self string
+	log  *requestLog
+}
+
+func (c loggingCluster) ClientOptions(who service.Identity) ([]kgo.Opt, error) {
+	options, err := c.Cluster.ClientOptions(who)
+	if who.Principal != c.self {
+		options = append(slices.Clip(options), kgo.WithHooks(c.log))
+	}
+	return options, err
+}
+
+type requestLog struct {
+	mu   sync.Mutex
+	sent map[kmsg.Key]int
+}
+
+// OnBrokerRead is called before the response is returned, so a request is noted by the time that its route responds.
+func (l *requestLog) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.sent == nil {
+		l.sent = map[kmsg.Key]int{}
+	}
+	l.sent[kmsg.Key(key)]++
+}
+
+// take returns the number of requests of each kind since the last call.
+func (l *requestLog) take() map[kmsg.Key]int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	sent := l.sent
+	l.sent = nil
+	return sent
 }
 
 func (f *fixture) check(err error) {
@@ -78,10 +140,17 @@ func (f *fixture) newClient(more ...kgo.Opt) *kgo.Client {
 	options, err := f.console.env.ClientOptions(f.console.env.Self())
 	f.check(err)
 	quickly := kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond })
-	cl, err := kgo.NewClient(append(append(options, quickly, kgo.RequestRetries(1000), kgo.RecordPartitioner(kgo.ManualPartitioner())), more...)...)
+	own := []kgo.Opt{quickly, kgo.RequestRetries(1000), kgo.RecordPartitioner(kgo.ManualPartitioner())}
+	cl, err := kgo.NewClient(slices.Concat(options, own, more)...)
 	f.check(err)
 	f.t.Cleanup(cl.Close)
 	return cl
+}
+
+// write produces records with a client of the test's choice.
+func (f *fixture) write(cl *kgo.Client, records ...*kgo.Record) {
+	f.t.Helper()
+	f.check(cl.ProduceSync(f.t.Context(), records...).FirstErr())
 }
 
 // produce writes values to partition 0.
@@ -100,9 +169,8 @@ func (f *fixture) commit(group, topic string, offset int64) {
 
 // refresh makes the console see what the test has done.
 func (f *fixture) refresh() {
-	_, err := f.console.source.Refresh(f.t.Context())
-	f.check(err)
-	f.console.results.forget()
+	f.t.Helper()
+	f.check(f.console.Refresh(f.t.Context()))
 }
 
 func (f *fixture) grant(user string, op kmsg.ACLOperation, t kmsg.ACLResourceType, name string) {
@@ -141,7 +209,7 @@ func (f *fixture) logIn(user string) *visitor {
 	return v
 }
 
-// withChanges returns a second browser of the same person, which may make changes.
+// withChanges returns a second browser of the same identity, which may make changes.
 func (v *visitor) withChanges() *visitor {
 	other := v.visit()
 	address, err := url.Parse(v.url)

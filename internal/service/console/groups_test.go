@@ -11,6 +11,7 @@ import (
 	"gregor/broker/brokertest"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/diagnosis"
+	"gregor/internal/service/console/area/groups"
 	"gregor/internal/service/console/source"
 )
 
@@ -43,8 +44,8 @@ func TestSlowGroupHasItsRates(t *testing.T) {
 	} {
 		g := &source.Group{Topics: []source.TopicLag{{Topic: "a", Lag: 5}, {Topic: "b", Lag: 5}}}
 		g.Group = diagnose.Group{Members: 4, Partitions: 12, Lag: 10, Consumed: c.consumed, Produced: c.produced, Verdict: diagnosis.Slow}
-		if got := groupRowOf(g, time.Now(), func(topic string) bool { return topic != c.hidden }).State; got != c.want {
-			t.Errorf("got %q, want %q", got, c.want)
+		if got := groups.RowOf(g, time.Now(), func(topic string) bool { return topic != c.hidden }).State; got != c.want {
+			t.Errorf("%v of %v records/s: got %q, want %q", c.consumed, c.produced, got, c.want)
 		}
 	}
 }

@@ -17,20 +17,9 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/schema"
+	"gregor/internal/schema/registryclient"
 	"gregor/internal/service/registry/registrytest"
 )
-
-func init() {
-	routeExamples["records"] = func(f *fixture) []routeExample {
-		f.broker.Topic("typed", 1)
-		const orders = `{"topic":"orders"}`
-		return []routeExample{
-			{"records/topic", orders, ""}, {"records/search", orders, ""}, {"records/follow", orders, ""}, {"records/fields", orders, ""},
-			{"records/export", `{"topic":"orders","format":"csv"}`, ""}, {"record", orders, ""}, {"record/bytes", orders, ""},
-			{"records/send", `{"topic":"typed","value":{"text":"a"}}`, ""},
-		}
-	}
-}
 
 func TestRecordRanges(t *testing.T) {
 	t.Parallel()
@@ -68,7 +57,7 @@ func TestRecordRanges(t *testing.T) {
 func TestRecordSchemas(t *testing.T) {
 	t.Parallel()
 	f := startFixture(t, brokertest.Override("gregor.console.registry.url="+registrytest.Start(t)))
-	schemas, err := (&call{Console: f.console}).recordRegistry(f.console.env.Self())
+	registry, err := registryclient.New(registryclient.Config{URLs: f.console.settings.registryURLs})
 	f.check(err)
 	v := f.visit().withChanges()
 	for format, text := range map[schema.Format]string{
@@ -78,7 +67,7 @@ func TestRecordSchemas(t *testing.T) {
 	} {
 		topic := string(format)
 		f.broker.Topic(topic, 1)
-		_, err := schemas.Register(t.Context(), topic+"-value", schema.Source{Format: format, Text: text}, false)
+		_, err := registry.Register(t.Context(), topic+"-value", schema.Source{Format: format, Text: text}, false)
 		f.check(err)
 		f.refresh()
 		in := `{"topic":"` + topic + `",`

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"gregor/broker/brokertest"
+	"gregor/internal/service/console/route"
 )
 
 var update = flag.Bool("update", false, "write the generated types and route tables")
@@ -23,43 +24,45 @@ var update = flag.Bool("update", false, "write the generated types and route tab
 // routeExample is a valid request. Those of an area are applied in their order.
 type routeExample struct{ route, input, confirm string }
 
-// routeExamples has a function for each area, which prepares the cluster and returns an example of each route.
-// The topic "orders" with three records and the group "billing" exist, and must remain.
-var routeExamples = map[string]func(*fixture) []routeExample{}
-
 // canary is a secret in the broker's settings.
 const canary = "canary-0123456789-0123456789-0123456789"
 
 // TestRoutes compares the status of each route for each kind of caller with testdata/routes.
 func TestRoutes(t *testing.T) {
 	t.Parallel()
-	f := startSecured(t, brokertest.Override("gregor.console.secret="+canary), brokertest.Override("delegation.token.secret.key="+canary))
-	f.broker.Topic("orders", 2)
-	f.produce("orders", "a", "b", "c")
-	f.commit("billing", "orders", 1)
-	examples := map[string][]routeExample{}
-	for _, a := range areas {
-		if prepare := routeExamples[a.name]; prepare != nil {
-			examples[a.name] = prepare(f)
-		}
-	}
-	admin, stranger := f.logIn("admin"), f.logIn("stranger")
+	f := startSecured(t,
+		brokertest.Override("gregor.console.secret="+canary),
+		brokertest.Override("delegation.token.secret.key="+canary),
+		brokertest.Override("gregor.console.audit.topic=audit"))
+	examples := f.prepareExamples()
+	allowed, stranger := f.logIn("admin").withChanges(), f.logIn("stranger")
 	f.refresh()
-	for _, a := range areas {
+	for _, a := range f.console.areas {
 		const line = "%-26v %-9v %-13v %-15v %-11v %-10v %-7v %-8v %v\n"
 		table := fmt.Sprintf(line, "route", "kind", "foreign-host", "foreign-origin", "no-session", "view-only", "denied", "allowed", "rights")
-		for _, e := range examples[a.name] {
-			r, allowed, viewer := routeTable()[e.route], admin.withChanges(), admin.withChanges()
+		untried := map[string]route.Route{}
+		for _, r := range a.Routes {
+			untried[r.Name] = r
+		}
+		for _, e := range examples[a.Name] {
+			r := untried[e.route]
+			delete(untried, e.route)
+			// Each example gets browsers of its own, because some end their session.
+			changer, viewer := allowed.withChanges(), allowed.withChanges()
 			viewer.call("session/changes", `{"allow":false}`)
-			table += fmt.Sprintf(line, r.name, r.kind, e.try(allowed.with("Host", "other.example")), e.try(allowed.with("Origin", "https://other.example")),
-				e.try(f.visit(), "orders", "billing"), e.try(viewer), e.try(stranger.withChanges(), "orders", "billing"), e.try(allowed), r.rights)
+			table += fmt.Sprintf(line, r.Name, r.Kind,
+				e.try(changer.with("Host", "other.example")),
+				e.try(changer.with("Origin", "https://other.example")),
+				e.try(f.visit(), "orders", "billing"),
+				e.try(viewer),
+				e.try(stranger.withChanges(), "orders", "billing"),
+				e.try(changer),
+				r.Rights)
 		}
-		for _, r := range a.routes() {
-			if !strings.Contains(table, "\n"+r.name+" ") {
-				t.Errorf("route %s has no example in routeExamples[%q]", r.name, a.name)
-			}
+		for name := range untried {
+			t.Errorf("route %s of the area %s has no example in prepareExamples", name, a.Name)
 		}
-		compareGenerated(t, "testdata/routes/"+a.name+".txt", table)
+		compareGenerated(t, "testdata/routes/"+a.Name+".txt", table)
 	}
 }
 
@@ -82,7 +85,7 @@ func (e routeExample) try(v *visitor, hidden ...string) int {
 // read returns the whole body. Of a stream that does not end, it returns the events up to the first of each view,
 // or the first if it follows records.
 func (e routeExample) read(v *visitor, body io.Reader) (text string) {
-	var in struct{ Views []viewRequest }
+	var in struct{ Views []json.RawMessage }
 	v.check(json.Unmarshal([]byte(e.input), &in))
 	var awaited []string
 	for i := range in.Views {

@@ -12,17 +12,8 @@ import (
 	"gregor/broker/brokertest"
 	"gregor/internal/config"
 	"gregor/internal/protocol/batch"
-	"gregor/internal/service/registry"
 	"gregor/internal/service/registry/registrytest"
 )
-
-func init() {
-	routeExamples["schemas"] = func(f *fixture) []routeExample {
-		f.startService("registry", registry.Start)
-		const subject = `{"subject":"orders-value","level":"FULL","schema":"\"int\""}`
-		return []routeExample{{"schema/register", subject, ""}, {"schemas", `{}`, ""}, {"schema", subject, ""}, {"schema/compatibility", subject, ""}, {"schema/delete", subject, "orders-value"}}
-	}
-}
 
 func TestSchemaVersions(t *testing.T) {
 	t.Parallel()

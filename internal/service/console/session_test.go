@@ -5,14 +5,11 @@ package console
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
-	"slices"
+	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -21,10 +18,11 @@ import (
 	"gregor/internal/security/acl"
 	"gregor/internal/security/certs/certstest"
 	"gregor/internal/service"
+	"gregor/internal/service/console/route"
 	"gregor/internal/service/console/source"
 )
 
-func TestPeopleSeeWhatTheyMayDescribe(t *testing.T) {
+func TestIdentitiesSeeWhatTheyMayDescribe(t *testing.T) {
 	t.Parallel()
 	f := startSecured(t)
 	for _, topic := range []string{"open", "hidden"} {
@@ -65,74 +63,48 @@ func TestPeopleSeeWhatTheyMayDescribe(t *testing.T) {
 	}
 }
 
-func (v *visitor) setSession(s session, edit func(string) string) *visitor {
-	data, err := json.Marshal(s)
-	v.check(err)
-	name := v.console.settings.cookie
-	return v.visit().with("Cookie", name+"="+edit(v.console.sign(name, data)))
-}
-
-func TestSessionEnds(t *testing.T) {
+// Route's own tests have the ways in which a session ends. Here the broker's password really changes.
+func TestNewPasswordEndsTheSession(t *testing.T) {
 	t.Parallel()
-	f := startSecured(t, brokertest.Override("gregor.console.secret="+canary))
+	f := startSecured(t)
 	ann := f.logIn("ann")
-	_, stream := ann.open("stream", `{}`)
+	ann.call("topics", `{}`)
 	f.setPassword("ann", "another")
-	if events, _ := io.ReadAll(stream); !strings.Contains(string(events), "The session has ended") {
-		t.Errorf("after a new password the stream has %s", events)
-	}
-	ann.expect(401, "topics", `{}`)
-
-	past, future := time.Now().Add(-time.Second), time.Now().Add(time.Hour)
-	valid := session{Principal: "User:admin", Until: future, ChangesUntil: past}
-	ann.setSession(valid, strings.Clone).expect(423, "topic/create?apply", `{"topic":"t"}`)
-	ann.setSession(valid, func(s string) string { return s + "A" }).expect(401, "topics", `{}`)
-	ann.setSession(session{Principal: "User:admin", Until: past}, strings.Clone).expect(401, "topics", `{}`)
-	ann.setSession(session{Until: future}, strings.Clone).expect(401, "topics", `{}`)
-
+	ann.expect(http.StatusUnauthorized, "topics", `{}`, "The session has ended")
 	for _, user := range []string{"ann", "nobody"} {
-		ann.expect(401, "login", `{"user":"`+user+`","password":"wrong"}`, "The user or the password is wrong")
+		ann.expect(http.StatusUnauthorized, "login", `{"user":"`+user+`","password":"wrong"}`, "The user or the password is wrong")
 	}
-	for range freeFailuresOfUser {
-		f.console.failures.attempt("ann", "elsewhere", future)
-	}
-	ann.expect(429, "login", `{"user":"ann","password":"another"}`)
+	ann.call("login", `{"user":"ann","password":"another"}`)
 }
 
-func TestFailedLoginsWaitLonger(t *testing.T) {
-	var l loginFailures
-	var waits []float64
-	for now := time.Now(); len(waits) < 8; {
-		if wait := l.attempt("ann", now.String(), now); wait > 0 {
-			waits, now = append(waits, wait.Seconds()), now.Add(wait)
-		}
-	}
-	if !slices.Equal(waits, []float64{1, 2, 4, 8, 16, 32, 60, 60}) {
-		t.Errorf("a user waits %v", waits)
-	}
-	now := time.Now()
-	for i := range freeFailuresOfHost + 1 {
-		if l.attempt("own", "host", now) == 0 {
-			l.succeeded("own", "host")
-		}
-		if wait := l.attempt(fmt.Sprint(i), "host", now); (wait > 0) != (i == freeFailuresOfHost) {
-			t.Errorf("attempt %d of an address waits %s", i, wait)
-		}
-	}
-}
-
-func TestViewOnlyClientCannotChange(t *testing.T) {
+func TestPlanCannotChange(t *testing.T) {
 	t.Parallel()
-	f := startFixture(t, brokertest.Override("gregor.console.changes=never"))
-	c := &call{Console: f.console, person: service.Anonymous("127.0.0.1")}
-	defer c.release()
-	_, refused := c.admin().CreateTopic(t.Context(), 1, 1, nil, "t")
-	if topics, err := c.admin().ListTopics(t.Context()); refused == nil || err != nil || len(topics) > 0 {
-		t.Errorf("creation: %v; topics %v, %v", refused, topics, err)
+	f := startFixture(t)
+	create := func(c *route.Call) error {
+		_, err := c.Admin().CreateTopic(c.Ctx, 1, 1, nil, "t")
+		return err
 	}
-	v, future := f.visit(), time.Now().Add(time.Hour)
-	v.expect(403, "session/changes", `{"allow":true}`)
-	v.setSession(session{Until: future, ChangesUntil: future}, strings.Clone).expect(423, "topic/create?apply", `{"topic":"t"}`)
+	careless := route.Area{Routes: append(route.Session(),
+		route.Read("read", "", func(c *route.Call, _ route.None) (bool, error) { return true, create(c) }),
+		route.Change("plan", "", func(c *route.Call, _ route.None) (*route.Plan, error) {
+			return &route.Plan{Summary: fmt.Sprint("refused: ", create(c) != nil), Apply: func() error { return create(c) }}, nil
+		}))}
+	s, err := route.NewServer(f.console.env, f.console.settings.server, []route.Area{careless})
+	f.check(err)
+	defer s.Close()
+	server := httptest.NewServer(s)
+	defer server.Close()
+	f.url = server.URL
+	v := f.visit().withChanges()
+	v.expect(http.StatusBadGateway, "read", `{}`)
+	// Apply would fail if one of the earlier attempts had created the topic.
+	v.call("plan?apply", `{}`, "refused: true")
+}
+
+func TestChangesNever(t *testing.T) {
+	t.Parallel()
+	v := startFixture(t, brokertest.Override("gregor.console.changes=never")).visit()
+	v.expect(http.StatusForbidden, "session/changes", `{"allow":true}`, "changes=never")
 }
 
 func TestLoginByCertificate(t *testing.T) {

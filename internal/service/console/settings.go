@@ -8,97 +8,134 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"net"
-	"net/url"
+	"net/http"
 	"strings"
-	"time"
 
+	"gregor/internal/config"
 	"gregor/internal/service"
+	"gregor/internal/service/console/area/applications"
+	"gregor/internal/service/console/route"
 	"gregor/internal/service/console/source"
 	"gregor/internal/service/httpd"
 )
 
-const settingPrefix = "gregor.console."
+const (
+	settingPrefix   = "gregor.console."
+	minSecretLength = 32
+)
 
-// knownSettings are without the prefix. An area that reads others adds them in its init function.
-var knownSettings = []string{
-	"enable", "listeners", "name", "hosts", "changes", "export", "secret", "tolerance.ms", "metrics.url", "search.bytes.per.second",
-	"oidc.issuer", "oidc.client.id", "oidc.client.secret", "oidc.scope",
-}
+// enableProperty is read before the others, so that a console that is off does not refuse their values.
+var enableProperty = config.Property{Name: "enable", Type: config.String, Default: "auto", Valid: config.OneOf("auto", "true", "false")}
 
+// properties are described in docs/guide/console.md and the pages that it links.
+var properties = service.Properties{
+	enableProperty,
+	{Name: "listeners", Type: config.String},
+	{Name: "ssl.*"},
+	{Name: "name", Type: config.String},
+	{Name: "hosts", Type: config.List},
+	{Name: "changes", Type: config.String, Default: "ask", Valid: config.OneOf("ask", "never")},
+	{Name: "export", Type: config.Boolean, Default: "true"},
+	{Name: "secret", Type: config.Password},
+	{Name: "tolerance.ms", Type: config.Int, Default: fmt.Sprint(source.DefaultTolerance.Milliseconds()), Valid: config.AtLeast(1)},
+	{Name: "metrics.url", Type: config.String},
+	{Name: "oidc.issuer", Type: config.String},
+	{Name: "oidc.client.id", Type: config.String},
+	{Name: "oidc.client.secret", Type: config.Password},
+	{Name: "oidc.scope", Type: config.String},
+	{Name: "search.bytes.per.second", Type: config.Int, Default: "64000000", Valid: config.AtLeast(0)},
+	{Name: "preview", Type: config.String}, // Only true switches it on, and no value is refused.
+	{Name: "audit.topic", Type: config.String},
+	{Name: "connect.url", Type: config.String},
+	{Name: "registry.url", Type: config.List},
+	{Name: "streams.networks", Type: config.List},
+	{Name: "streams.tls", Type: config.Boolean, Default: "false"},
+	{Name: "streams.ssl.*"},
+}.Prefixed(settingPrefix)
+
+// settings are the checked properties, sorted by the parts that get them.
 type settings struct {
-	service.Settings // without the prefix
+	server       route.Config
+	hasListeners bool
 
-	name, issuer string
-	hosts        httpd.Hosts
-	instances    instanceDialing
-	changesNever bool
-	export       bool
-	tolerance    time.Duration
-	key          []byte // signs cookies; nil: the node does
-	cookie       string // the name of the session's
+	auditTopic   string
+	connectURL   string
+	registryURLs []string
+	preview      bool
+	searchRate   int
+	dialing      applications.Dialing
 }
 
-const minSecretLength = 32
+// readEnable returns "auto", "true" or "false".
+func readEnable(env *service.Env) (string, error) {
+	v, err := service.Properties{enableProperty}.Prefixed(settingPrefix).Read(env.Settings)
+	return v.Choice(settingPrefix + "enable"), err
+}
 
+// readSettings names all wrong values in its error, so that the operator can correct them at once.
 func readSettings(env *service.Env) (settings, error) {
-	s := settings{Settings: env.Settings.Below(settingPrefix)}
-	changes, badChanges := env.Settings.Choice(settingPrefix+"changes", "ask", "never")
-	export, badExport := env.Settings.Choice(settingPrefix+"export", "true", "false")
-	tolerance, badTolerance := env.Settings.Int(settingPrefix+"tolerance.ms", int(source.DefaultTolerance.Milliseconds()), 1)
-	_, badRate := env.Settings.Int(settingPrefix+"search.bytes.per.second", 0, 0)
-	s.name, s.issuer = s.Text("name"), s.Text("oidc.issuer")
-	s.changesNever, s.export, s.tolerance = changes == "never", export == "true", time.Duration(tolerance)*time.Millisecond
+	v, tableErr := properties.Read(env.Settings)
+	dialing, dialingErr := applications.ReadDialing(env, v.List(settingPrefix+"streams.networks"), v.Bool(settingPrefix+"streams.tls"))
+	s := settings{
+		server:       serverConfig(env, v),
+		hasListeners: v.Text(settingPrefix+"listeners") != "",
+		auditTopic:   v.Text(settingPrefix + "audit.topic"),
+		connectURL:   v.Text(settingPrefix + "connect.url"),
+		registryURLs: v.List(settingPrefix + "registry.url"),
+		preview:      v.Bool(settingPrefix + "preview"),
+		searchRate:   v.Int(settingPrefix + "search.bytes.per.second"),
+		dialing:      dialing,
+	}
+	return s, errors.Join(tableErr, dialingErr, check(s.server, v.Text(settingPrefix+"secret")))
+}
 
-	names, cluster := s.List("hosts"), rand.Text()
+func serverConfig(env *service.Env, v service.Values) route.Config {
+	c := route.Config{
+		Name:         v.Text(settingPrefix + "name"),
+		Page:         http.HandlerFunc(serveFile),
+		Build:        buildID,
+		ChangesNever: v.Choice(settingPrefix+"changes") == "never",
+		Export:       v.Bool(settingPrefix + "export"),
+		Tolerance:    v.Millis(settingPrefix + "tolerance.ms"),
+		MetricsURL:   v.Text(settingPrefix + "metrics.url"),
+		OIDC: route.OIDC{
+			Issuer:       v.Text(settingPrefix + "oidc.issuer"),
+			ClientID:     v.Text(settingPrefix + "oidc.client.id"),
+			ClientSecret: v.Text(settingPrefix + "oidc.client.secret"),
+			Scope:        v.Text(settingPrefix + "oidc.scope"),
+		},
+	}
+	hosts := v.List(settingPrefix + "hosts")
+	cluster := rand.Text()
 	if env.Node != nil {
 		cluster = env.Node.ClusterID()
-		s.name = cmp.Or(s.name, cluster)
+		c.Name = cmp.Or(c.Name, cluster)
 		for _, e := range env.Node.Settings().Broker().Advertised {
-			names = append(names, e.Host)
+			hosts = append(hosts, e.Host)
 		}
 	}
+	c.Hosts = httpd.NewHosts(hosts...)
 	// A browser shares cookies among all ports of a host, so the name depends on the cluster.
-	s.hosts, s.cookie = httpd.NewHosts(names...), fmt.Sprintf("gregor-%.6x", sha256.Sum256([]byte(cluster)))
-	if s.Text("secret") != "" || env.Node == nil {
-		s.key = []byte(cmp.Or(s.Text("secret"), rand.Text()))
+	c.Cookie = fmt.Sprintf("gregor-%.6x", sha256.Sum256([]byte(cluster)))
+	if secret := v.Text(settingPrefix + "secret"); secret != "" {
+		c.Key = []byte(secret)
+	} else if env.Node == nil {
+		c.Key = []byte(rand.Text())
 	}
-	var badInstances error
-	s.instances, badInstances = readInstanceDialing(env)
-	return s, errors.Join(badInstances, badChanges, badExport, badTolerance, badRate, s.check())
+	return c
 }
 
-func (s settings) check() error {
-	secret, dashboards := s.Text("secret"), s.Text("metrics.url")
+// check has the rules that the table cannot express.
+func check(c route.Config, secret string) error {
 	switch {
 	case secret != "" && len(secret) < minSecretLength:
 		return fmt.Errorf("%ssecret must have at least %d characters", settingPrefix, minSecretLength)
-	case dashboards != "" && !strings.HasPrefix(dashboards, "http://") && !strings.HasPrefix(dashboards, "https://"):
+	case c.MetricsURL != "" && !strings.HasPrefix(c.MetricsURL, "http://") && !strings.HasPrefix(c.MetricsURL, "https://"):
 		return fmt.Errorf("%smetrics.url must begin with http:// or https://", settingPrefix)
-	case (s.issuer == "") != (s.Text("oidc.client.id") == ""):
+	case (c.OIDC.Issuer == "") != (c.OIDC.ClientID == ""):
 		return fmt.Errorf("%soidc.issuer and %[1]soidc.client.id must be set together", settingPrefix)
-	case s.issuer != "" && !isPrivate(s.issuer):
+	case c.OIDC.Issuer != "" && !route.IsPrivate(c.OIDC.Issuer):
 		return fmt.Errorf("%soidc.issuer must begin with https://", settingPrefix)
 	}
 	return nil
-}
-
-func warnOfUnknownSettings(env *service.Env) {
-	var known []string
-	for _, name := range knownSettings {
-		known = append(known, settingPrefix+name)
-	}
-	env.WarnUnknown(known, func(name string) bool {
-		return strings.HasPrefix(name, settingPrefix+"ssl.") || strings.HasPrefix(name, settingPrefix+"streams.ssl.")
-	})
-}
-
-func isLoopback(address string) bool {
-	u, err := url.Parse(address)
-	return err == nil && (u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback())
-}
-
-// isPrivate tells whether other machines cannot read what is sent to a URL.
-func isPrivate(address string) bool {
-	return strings.HasPrefix(address, "https://") || strings.HasPrefix(address, "http://") && isLoopback(address)
 }

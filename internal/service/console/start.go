@@ -9,47 +9,58 @@ import (
 	"net/http"
 
 	"gregor/internal/service"
+	"gregor/internal/service/console/route"
 	"gregor/internal/service/httpd"
 )
 
-const basePath = "/console"
-
 // Start serves the console beside a broker: on the node's HTTP listener, or on gregor.console.listeners.
+// It returns nil if the console is off.
 func (o Options) Start(ctx context.Context, env *service.Env) (*service.Running, error) {
-	enable, err := env.Settings.Choice(settingPrefix+"enable", "auto", "true", "false")
+	enable, err := readEnable(env)
 	if err != nil || enable == "false" {
 		return nil, err
 	}
-	warnOfUnknownSettings(env)
+	env.WarnOfUnknown(properties)
 	c, err := New(env, o)
 	if err != nil {
 		return nil, err
 	}
-	if c.settings.Text("listeners") != "" {
-		return c.listen(ctx, enable == "true")
+	forced := enable == "true"
+	if c.settings.hasListeners {
+		return c.listen(ctx, forced)
 	}
-	address := "http://" + env.Node.HTTPAddr()
-	switch {
-	case env.Node.HTTPAddr() == "" && enable == "true":
+	if env.Node.HTTPAddr() != "" {
+		return c.mount(forced), nil
+	}
+	if forced {
 		return nil, errors.New("gregor.console.enable=true needs gregor.http.listener or gregor.console.listeners")
-	case env.Node.HTTPAddr() == "":
-		return nil, nil
 	}
-	if err := c.checkExposure(address, enable == "true"); err != nil {
-		env.Log.Info("the console is off", "reason", err)
-		env.Node.Mount(basePath+"/", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	return nil, nil
+}
+
+// mount serves the console on the node's HTTP listener. If that is not safe, the broker runs without a console,
+// and its path says why.
+func (c *Console) mount(forced bool) *service.Running {
+	address := "http://" + c.env.Node.HTTPAddr()
+	if err := c.checkExposure(address, forced); err != nil {
+		c.env.Log.Info("the console is off", "reason", err)
+		c.env.Node.Mount(route.BasePath+"/", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			http.Error(w, "The console is off: "+err.Error(), http.StatusNotFound)
 		}))
-		return nil, nil //nolint:nilerr // the broker runs without a console
+		return nil
 	}
-	env.Node.Mount(basePath+"/", http.StripPrefix(basePath, c))
-	return &service.Running{URLs: []string{address + basePath + "/"}, Stop: func(context.Context) error { c.Close(); return nil }}, nil
+	c.env.Node.Mount(route.BasePath+"/", http.StripPrefix(route.BasePath, c))
+	return &service.Running{URLs: []string{address + route.BasePath + "/"}, Stop: func(context.Context) error {
+		c.Close()
+		return nil
+	}}
 }
 
 // checkExposure refuses an address that other machines reach without TLS, logins and access control,
 // unless the operator insists.
 func (c *Console) checkExposure(address string, forced bool) error {
-	if isLoopback(address) || isPrivate(address) && c.loginRequired() && c.env.Node.Settings().Broker().Security.Authorizer {
+	secured := route.LoginRequired(c.env) && c.env.Node.Settings().Broker().Security.Authorizer
+	if route.IsLoopback(address) || route.IsPrivate(address) && secured {
 		return nil
 	}
 	if forced {
@@ -69,17 +80,20 @@ func (c *Console) listen(ctx context.Context, forced bool) (*service.Running, er
 	if err != nil {
 		return nil, err
 	}
-	running := &service.Running{Stop: func(ctx context.Context) error { c.Close(); return server.Close(ctx) }}
+	running := &service.Running{Stop: func(ctx context.Context) error {
+		c.Close()
+		return server.Close(ctx)
+	}}
 	for _, address := range server.URLs() {
 		if err := c.checkExposure(address, forced); err != nil {
 			return nil, errors.Join(err, running.Stop(ctx))
 		}
-		running.URLs = append(running.URLs, address+basePath+"/")
+		running.URLs = append(running.URLs, address+route.BasePath+"/")
 	}
-	c.certificate = server.Certificate
+	c.Certificate = server.Certificate
 	mux := http.NewServeMux()
-	mux.Handle(basePath+"/", http.StripPrefix(basePath, c))
-	mux.Handle("/{$}", http.RedirectHandler(basePath+"/", http.StatusFound))
+	mux.Handle(route.BasePath+"/", http.StripPrefix(route.BasePath, c))
+	mux.Handle("/{$}", http.RedirectHandler(route.BasePath+"/", http.StatusFound))
 	server.Serve(mux)
 	return running, nil
 }

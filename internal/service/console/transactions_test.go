@@ -5,7 +5,6 @@ package console
 import (
 	"errors"
 	"net/http"
-	"net/http/httptest"
 	"testing"
 	"time"
 
@@ -17,20 +16,6 @@ import (
 	"gregor/internal/client/admin"
 	"gregor/internal/service"
 )
-
-// visitApart opens a standalone console that connects like the client.
-func (f *fixture) visitApart(cl *kgo.Client, settings map[string]string) *visitor {
-	env, err := service.Standalone("console", settings, map[string]string{"bootstrap.servers": f.broker.Addr()}, nil)
-	f.check(err)
-	env.Cluster = clusterOfClient{env.Cluster, cl}
-	apart := *f
-	apart.console, err = New(env, Options{})
-	f.check(err)
-	server := httptest.NewServer(apart.console)
-	f.t.Cleanup(func() { apart.console.Close(); server.Close() })
-	apart.url = server.URL
-	return apart.visit()
-}
 
 type clusterOfClient struct {
 	service.Cluster
@@ -51,7 +36,7 @@ func TestStandaloneAbortOfHangingNeedsConfirmation(t *testing.T) {
 	f.grant("ann", kmsg.ACLOperationAll, kmsg.ACLResourceTypeCluster, "kafka-cluster")
 	f.beginTransaction("billing", "orders")
 	const partition = `{"topic":"orders"}`
-	v := f.visitApart(ann, map[string]string{settingPrefix + "tolerance.ms": "1"}).withChanges()
+	v := f.visitStandalone(ann, map[string]string{settingPrefix + "tolerance.ms": "1"}).withChanges()
 	v.expect(http.StatusConflict, "transaction/abort?apply", partition, "typing orders-0")
 	v.call("transaction/abort", partition, "may not describe", `"confirm":"orders-0"`)
 	v.await("overview", `{}`, "may not describe")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/jsontext"
 	"gregor/internal/schema"
 	"gregor/internal/schema/registryclient"
 )
@@ -210,7 +211,7 @@ func decodeAs(format Format, raw []byte) Data {
 }
 
 func converted(format Format, raw, text []byte, err error) Data {
-	if err == nil && !isJSON(text) {
+	if err == nil && !jsontext.Valid(text) {
 		err = errors.New("it is not valid JSON")
 	}
 	if err != nil {
@@ -232,7 +233,7 @@ func (d Data) detect() Data {
 	if d.Format != Auto {
 		return d
 	}
-	if text := bytes.TrimPrefix(d.Bytes, []byte("\ufeff")); isJSON(text) && utf8.Valid(text) {
+	if text := bytes.TrimPrefix(d.Bytes, []byte("\ufeff")); jsontext.Valid(text) && utf8.Valid(text) {
 		return Data{Format: JSON, Bytes: bytes.TrimSpace(text), IsJSON: true, Problem: d.Problem}
 	}
 	return d.textOrHex()

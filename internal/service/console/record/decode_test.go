@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/base/jsontext"
 	"gregor/internal/service/connect/expr"
 )
 
@@ -121,8 +123,8 @@ func FuzzRecord(f *testing.F) {
 }
 
 func compareWithLibrary(t *testing.T, b []byte) {
-	if isJSON(b) != json.Valid(b) || !bytes.Equal(appendLower(nil, b), append(bytes.ToLower(b), 0)) {
-		t.Fatalf("%.200q: isJSON %v, lower case %.200q", b, isJSON(b), appendLower(nil, b))
+	if jsontext.Valid(b) != json.Valid(b) || !bytes.Equal(appendLower(nil, b), append(bytes.ToLower(b), 0)) {
+		t.Fatalf("%.200q: isJSON %v, lower case %.200q", b, jsontext.Valid(b), appendLower(nil, b))
 	}
 	var some selection
 	some.add([]any{"Z"})
@@ -142,7 +144,7 @@ func TestFastPathsAgreeWithLibrary(t *testing.T) {
 			compareWithLibrary(t, slices.Insert([]byte(text), i, byte(c)))
 		}
 	}
-	for _, depth := range []int{maxJSONDepth, maxJSONDepth + 1} {
+	for _, depth := range []int{jsontext.DefaultMaxDepth, jsontext.DefaultMaxDepth + 1} {
 		compareWithLibrary(t, []byte(strings.Repeat("[", depth)+strings.Repeat("]", depth)))
 	}
 }

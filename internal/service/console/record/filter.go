@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/jsontext"
 	"gregor/internal/service/connect/expr"
 )
 
@@ -61,14 +62,14 @@ func NewFilter(d *Decoder, key, text string) (*Filter, error) {
 
 // Match tells whether a record, after masking, has the key and meets the condition.
 func (f *Filter) Match(r *kgo.Record) bool {
-	switch {
-	case len(f.key) > 0 && !f.hasKey(r):
+	if len(f.key) > 0 && !f.hasKey(r) {
 		return false
-	case f.condition != nil:
-		value := f.readAllButValue(r)
-		return !f.prefilter.rulesOut(value.Bytes, &f.current) && f.condition.Match(f.withValue(value))
 	}
-	return len(f.words) == 0 || f.hasWords(r)
+	if f.condition == nil {
+		return len(f.words) == 0 || f.hasWords(r)
+	}
+	value := f.readAllButValue(r)
+	return !f.prefilter.rulesOut(value.Bytes, &f.current) && f.condition.Match(f.withValue(value))
 }
 
 // part is Key or Value without the cost of detect, where that is possible.
@@ -86,20 +87,29 @@ func (f *Filter) part(r *kgo.Record, isKey bool) Data {
 	return d
 }
 
+// hasKey accepts the key as its bytes are, as it is shown, as hex digits, and as the content of a JSON string.
 func (f *Filter) hasKey(r *kgo.Record) bool {
 	d := f.part(r, true)
-	if len(d.Bytes) > 0 && (d.Bytes[0] == '"' || bytes.Equal(d.Bytes, f.binaryKey) || bytes.Contains(d.Bytes, f.key)) {
-		shown := d.detect()
-		return bytes.Equal(d.Bytes, f.key) || bytes.Equal(shown.Bytes, f.key) || shown.Format == Hex && bytes.Equal(d.Bytes, f.binaryKey) ||
-			shown.IsJSON && shown.Bytes[0] == '"' && bytes.Equal(unquote(shown.Bytes), f.key)
+	// This test spares most records the cost of detect.
+	if len(d.Bytes) == 0 || d.Bytes[0] != '"' && !bytes.Equal(d.Bytes, f.binaryKey) && !bytes.Contains(d.Bytes, f.key) {
+		return false
 	}
-	return false
+	switch shown := d.detect(); {
+	case bytes.Equal(d.Bytes, f.key), bytes.Equal(shown.Bytes, f.key):
+		return true
+	case shown.IsJSON:
+		return bytes.Equal(jsontext.Unquote(shown.Bytes), f.key)
+	default:
+		return shown.Format == Hex && bytes.Equal(d.Bytes, f.binaryKey)
+	}
 }
 
 func (f *Filter) hasWords(r *kgo.Record) bool {
-	f.text = f.appendSearchable(f.appendSearchable(f.text[:0], f.part(r, true)), f.part(r, false))
+	f.text = f.appendSearchable(f.text[:0], f.part(r, true))
+	f.text = f.appendSearchable(f.text, f.part(r, false))
 	for _, h := range r.Headers {
-		f.text = f.appendSearchable(appendLower(f.text, []byte(h.Key)), f.Header(h))
+		f.text = appendLower(f.text, []byte(h.Key))
+		f.text = f.appendSearchable(f.text, f.Header(h))
 	}
 	return !slices.ContainsFunc(f.words, func(w word) bool { return !w.occursIn(f.text) })
 }
@@ -113,13 +123,19 @@ func (f *Filter) appendSearchable(out []byte, d Data) []byte {
 	if bytes.IndexByte(d.Bytes, '\\') < 0 || !d.detect().IsJSON {
 		return out
 	}
-	for rest := d.Bytes; ; {
-		start := bytes.IndexByte(rest, '"')
-		if start < 0 {
+	// Outside of the strings of valid JSON, each quote begins one.
+	in := scanner{Text: d.Bytes}
+	for {
+		skipped := bytes.IndexByte(d.Bytes[in.Pos:], '"')
+		if skipped < 0 {
 			return out
 		}
-		end := start + valueLength(rest[start:])
-		out, rest = appendLower(out, unquote(rest[start:end])), rest[end:]
+		in.Pos += skipped
+		content, err := in.ReadString()
+		if err != nil {
+			return out
+		}
+		out = appendLower(out, content)
 	}
 }
 
@@ -161,7 +177,8 @@ func (f *Filter) Columns() (names []string) {
 }
 
 func (f *Filter) cells(r *kgo.Record) []string {
-	cells, variables := make([]string, len(f.columns)), f.withValue(f.readAllButValue(r))
+	variables := f.withValue(f.readAllButValue(r))
+	cells := make([]string, len(f.columns))
 	for i, p := range f.columns {
 		switch v := p.Get(variables).(type) {
 		case nil:

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/jsontext"
 	"gregor/internal/base/textfile"
 )
 
@@ -145,7 +146,7 @@ func literal(text, binary []byte) []byte {
 	case len(text) == 0 || text[0] == 'n':
 		return binary
 	case text[0] == '"':
-		return unquote(text)
+		return jsontext.Unquote(text)
 	}
 	return text
 }

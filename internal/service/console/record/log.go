@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/client/fetch"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/service/console/view"
 )
@@ -59,65 +61,77 @@ type Log struct {
 }
 
 // Ranges returns the offsets between two times in milliseconds, of which 0 is no bound, and the partitions
-// that do not respond.
+// that do not respond. It fails only if none does.
 func (l *Log) Ranges(ctx context.Context, partitions []int32, since, until int64) (ranges []Range, unavailable []int32, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	const latest, earliest = -1, -2
-	starts, startErr := l.offsets(ctx, partitions, cmp.Or(since, earliest))
-	ends, endErr := l.offsets(ctx, partitions, latest)
+	starts, err := l.offsets(ctx, partitions, cmp.Or(since, earliest))
+	if err != nil {
+		return nil, nil, err
+	}
+	// Each step asks only the partitions that have responded so far.
+	ends, err := l.offsets(ctx, slices.Collect(maps.Keys(starts)), latest)
+	if err != nil {
+		return nil, nil, err
+	}
 	limits := ends
 	if until > 0 {
-		limits, err = l.offsets(ctx, partitions, until)
+		if limits, err = l.offsets(ctx, slices.Collect(maps.Keys(ends)), until); err != nil {
+			return nil, nil, err
+		}
 	}
 	for _, p := range partitions {
-		from, hasStart := starts[p]
-		end, hasEnd := ends[p]
-		to, hasLimit := limits[p]
-		if !hasStart || !hasEnd || !hasLimit {
+		if to, ok := limits[p]; ok {
+			ranges = append(ranges, Range{p, orEnd(starts[p], ends[p]), orEnd(to, ends[p])})
+		} else {
 			unavailable = append(unavailable, p)
-			continue
 		}
-		orEnd := func(offset int64) view.Int64 {
-			if offset < 0 { // no record is that late
-				offset = end
-			}
-			return view.Int64(offset)
-		}
-		ranges = append(ranges, Range{p, orEnd(from), orEnd(to)})
-	}
-	if len(ranges) == 0 {
-		return nil, unavailable, cmp.Or(startErr, endErr, err)
 	}
 	return ranges, unavailable, nil
 }
 
-// offsets returns those that it could get, and an error about the others.
-func (l *Log) offsets(ctx context.Context, partitions []int32, timestamp int64) (found map[int32]int64, err error) {
+// orEnd replaces the offset that says that no record is as late as a time.
+func orEnd(offset, end int64) view.Int64 {
+	if offset < 0 {
+		return view.Int64(end)
+	}
+	return view.Int64(offset)
+}
+
+// offsets returns those that it could get, or an error if there are none.
+func (l *Log) offsets(ctx context.Context, partitions []int32, timestamp int64) (map[int32]int64, error) {
 	topic := kmsg.ListOffsetsRequestTopic{Topic: l.Topic}
 	for _, p := range partitions {
-		topic.Partitions = append(topic.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: p, CurrentLeaderEpoch: -1, Timestamp: timestamp})
+		topic.Partitions = append(topic.Partitions, kmsg.ListOffsetsRequestTopicPartition{
+			Partition: p, CurrentLeaderEpoch: -1, Timestamp: timestamp,
+		})
 	}
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.Topics, found = []kmsg.ListOffsetsRequestTopic{topic}, map[int32]int64{}
+	req.Topics = []kmsg.ListOffsetsRequestTopic{topic}
 	if l.Committed {
 		req.IsolationLevel = 1
 	}
+	found := map[int32]int64{}
+	cause := fetch.ErrIncomplete
 	for _, shard := range l.Client.RequestSharded(ctx, req) {
-		err = cmp.Or(err, shard.Err)
 		if shard.Err != nil {
+			cause = shard.Err
 			continue
 		}
 		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
 			for _, p := range t.Partitions {
-				err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
 				if p.ErrorCode == 0 {
 					found[p.Partition] = p.Offset
+				} else {
+					cause = kerr.ErrorForCode(p.ErrorCode)
 				}
 			}
 		}
 	}
-	return found, err
+	if len(found) == 0 {
+		return nil, cause
+	}
+	return found, nil
 }
 
 // Fetch follows changes of the leader, and skips what retention has removed meanwhile.
@@ -245,3 +259,6 @@ func Get(ctx context.Context, log Fetcher, partition int32, offset int64) (*kgo.
 	}
 	return chunk.Records[0], nil
 }
+
+// The timestamps of ListOffsets that stand for the ends of a log.
+const latest, earliest = -1, -2

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"gregor/internal/base/jsontext"
 )
 
 const (
@@ -66,17 +68,17 @@ func (m *Mask) appendMasked(out []byte, path string, text []byte, depth int) []b
 	if !isContainer(text) {
 		path += "." // address.* also hides an address that is one string
 	}
-	if depth > maxDepth || len(path) > maxMaskedPath || m.hides(path) || text[0] == '"' && hasFields(unquote(text)) {
+	if depth > maxDepth || len(path) > maxMaskedPath || m.hides(path) || text[0] == '"' && hasFields(jsontext.Unquote(text)) {
 		return append(out, `"`+hidden+`"`...)
 	}
 	if !isContainer(text) {
 		return append(out, text...)
 	}
 	out = append(out, text[0])
-	for name, value := range members(text) {
+	for name, value := range jsontext.Items(text) {
 		inner := path
 		if name != nil {
-			out, inner = append(append(out, name...), ':'), path+"."+string(unquote(name))
+			out, inner = append(append(out, name...), ':'), path+"."+string(jsontext.Unquote(name))
 		}
 		out = append(m.appendMasked(out, inner, value, depth+1), ',')
 	}

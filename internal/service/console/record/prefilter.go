@@ -98,22 +98,23 @@ func (p *prefilter) someGuessMatches(open []guessedField, r *expr.Record, needsO
 }
 
 // find collects the values after the name. It gives up if there are many, or if one is not a scalar.
-func (f *guessedField) find(t jsonText) bool {
-	for f.found = f.found[:0]; len(f.found) < maxGuesses; {
-		i := indexQuoted(t, f.quoted)
+func (f *guessedField) find(text []byte) bool {
+	f.found = f.found[:0]
+	for len(f.found) < maxGuesses {
+		i := indexQuoted(text, f.quoted)
 		if i < 0 {
 			return true
 		}
-		if colon := t.skipSpace(i + len(f.quoted)); t.at(colon) == ':' {
-			start := t.skipSpace(colon + 1)
-			if isContainer(t[start:]) {
+		in := scanner{Text: text, Pos: i + len(f.quoted)}
+		if in.Accept(':') {
+			if c := in.Peek(); c == '{' || c == '[' {
 				return false
 			}
-			if end := t.skipValue(start, 0); end <= len(t) {
-				f.found = append(f.found, t[start:end])
+			if value, err := in.Raw(); err == nil {
+				f.found = append(f.found, value)
 			}
 		}
-		t = t[i+1:]
+		text = text[i+1:]
 	}
 	return false
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/jsontext"
 	"gregor/internal/service/connect/expr"
 	"gregor/internal/service/console/view"
 )
@@ -74,11 +75,11 @@ func (f Fields) walk(variable string, steps []any, text []byte) {
 		f[path] = true
 		return
 	}
-	for name, value := range members(text) {
+	for name, value := range jsontext.Items(text) {
 		if name == nil {
 			f.walk(variable, append(slices.Clip(steps), int64(0)), value)
 			return
 		}
-		f.walk(variable, append(slices.Clip(steps), string(unquote(name))), value)
+		f.walk(variable, append(slices.Clip(steps), string(jsontext.Unquote(name))), value)
 	}
 }

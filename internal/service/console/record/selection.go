@@ -6,6 +6,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"unicode/utf8"
+
+	"gregor/internal/base/jsontext"
 )
 
 // selection names the parts of a JSON value that a condition needs. Building only those is several times
@@ -51,8 +53,10 @@ func (s *selection) emptyObject() map[string]any {
 
 // of returns the value of data for an expression. It is valid until the next call.
 func (s *selection) of(d Data) any {
-	if t := jsonText(d.Bytes); d.Format == Auto && t.at(0) == '{' { // the usual case, in one pass
-		if v, end := s.parse(t, 0, 0); t.skipSpace(end) == len(t) && utf8.Valid(t) {
+	// An object is the usual case, and is checked and read in one pass.
+	if d.Format == Auto && len(d.Bytes) > 0 && d.Bytes[0] == '{' {
+		in := scanner{Text: d.Bytes}
+		if v, err := s.parse(&in); err == nil && in.AtEnd() && utf8.Valid(d.Bytes) {
 			return v
 		}
 	}
@@ -61,39 +65,38 @@ func (s *selection) of(d Data) any {
 	case d.Format == Null:
 		return nil
 	case d.IsJSON:
-		v, _ := s.parse(d.Bytes, 0, 0)
+		v, _ := s.parse(&scanner{Text: d.Bytes}) // The text is known to be valid.
 		return v
 	}
 	return d.String()
 }
 
-// parse is skipValue that also builds what is selected.
-func (s *selection) parse(t jsonText, i, depth int) (v any, end int) {
-	if t.at(i) == '{' && !s.whole {
-		object := s.emptyObject()
-		return object, t.skipMembers(i+1, depth+1, '}', s)
-	}
-	end = t.skipValue(i, depth)
-	if end > len(t) {
-		return nil, end
-	}
-	return parseValid(t[i:end]), end
-}
+type scanner = jsontext.Scanner[[]byte]
 
-// parseMember is skipValue for the value of a field, whose valid name has its quotes.
-func (s *selection) parseMember(t jsonText, name []byte, i, depth int) (end int) {
-	f := s.field(unquote(name))
-	if f == nil {
-		return t.skipValue(i, depth)
+// parse checks the next value, and builds the parts of it that are selected.
+func (s *selection) parse(in *scanner) (any, error) {
+	if in.Peek() != '{' || s.whole {
+		text, err := in.Raw()
+		if err != nil {
+			return nil, err
+		}
+		return parseValid(text), nil
 	}
-	s.object[f.name], end = f.parse(t, i, depth)
-	return end
+	object := s.emptyObject()
+	return object, in.Object(func(name []byte) (err error) {
+		f := s.field(name)
+		if f == nil {
+			return in.Skip()
+		}
+		object[f.name], err = f.parse(in)
+		return err
+	})
 }
 
 func parseValid(text []byte) any {
 	switch text[0] {
 	case '"':
-		return string(unquote(text))
+		return string(jsontext.Unquote(text))
 	case 't', 'f':
 		return text[0] == 't'
 	case 'n':

@@ -41,19 +41,23 @@ type Field struct {
 	Key string
 }
 
-// Fields returns the fields that the page gets of a struct.
+// Fields returns the fields that the page gets of a struct. The tag view:"-" leaves a field out.
 func Fields(t reflect.Type) (all []Field) {
 	for _, f := range reflect.VisibleFields(t) {
-		if !f.IsExported() || f.Anonymous {
-			continue
+		if f.IsExported() && !f.Anonymous && f.Tag.Get("view") != "-" {
+			all = append(all, Field{f, lowerCamelCase(f.Name)})
 		}
-		capitals := len(f.Name) - len(strings.TrimLeftFunc(f.Name, unicode.IsUpper))
-		if rest := f.Name[capitals:]; capitals > 1 && len(rest) > 1 { // HTTPAddr, but not IDs
-			capitals--
-		}
-		all = append(all, Field{f, strings.ToLower(f.Name[:capitals]) + f.Name[capitals:]})
 	}
 	return all
+}
+
+func lowerCamelCase(name string) string {
+	capitals := len(name) - len(strings.TrimLeftFunc(name, unicode.IsUpper))
+	// The last of several capitals begins the next word, as in HTTPAddr, unless only a plural's s follows.
+	if rest := name[capitals:]; capitals > 1 && len(rest) > 1 {
+		capitals--
+	}
+	return strings.ToLower(name[:capitals]) + name[capitals:]
 }
 
 // Tree converts a value to maps, lists and scalars for JSON. Nil slices and maps become empty ones, times

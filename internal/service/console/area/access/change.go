@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package access
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/client"
+	"gregor/internal/diagnose"
+	"gregor/internal/security/acl"
+	"gregor/internal/service/console/route"
+)
+
+// aclForm has the words of gregor acl add: a name that ends with * is a prefix.
+type aclForm struct {
+	Principal, Resource, Name, Host string
+	Operations                      []string
+	Deny                            bool
+}
+
+// entries returns at least one, or an error.
+func (in aclForm) entries() (all []client.ACL, err error) {
+	a, ok := in.withoutOperation()
+	if !ok || len(in.Operations) == 0 {
+		return nil, route.Invalid("Name a principal, a resource and an operation.")
+	}
+	for _, word := range in.Operations {
+		if a.Operation, err = client.ParseACLOperation(strings.ReplaceAll(word, "-", "")); err != nil {
+			return nil, route.Invalid("%.300v.", err)
+		}
+		if err := client.CheckACLOperation(a.Type, a.Operation); err != nil {
+			return nil, route.Invalid("%.300v.", err)
+		}
+		all = append(all, a)
+	}
+	return all, nil
+}
+
+// withoutOperation returns what the entries have in common, and false if the principal or the resource is missing.
+func (in aclForm) withoutOperation() (a client.ACL, ok bool) {
+	resource, err := kmsg.ParseACLResourceType(in.Resource)
+	if err != nil {
+		return a, false
+	}
+	a = client.ACL{
+		ACLResource: client.ACLResource{Type: resource, Name: strings.TrimSpace(in.Name), Pattern: kmsg.ACLResourcePatternTypeLiteral},
+		Principal:   strings.TrimSpace(in.Principal),
+		Host:        cmp.Or(strings.TrimSpace(in.Host), "*"),
+		Permission:  kmsg.ACLPermissionTypeAllow,
+	}
+	if resource == kmsg.ACLResourceTypeCluster {
+		a.Name = acl.ClusterName
+	}
+	if a.Principal == "" || strings.HasSuffix(a.Principal, ":") || a.Name == "" {
+		return a, false
+	}
+	if !strings.Contains(a.Principal, ":") {
+		a.Principal = "User:" + a.Principal
+	}
+	if prefix, ok := strings.CutSuffix(a.Name, "*"); ok && prefix != "" {
+		a.Name, a.Pattern = prefix, kmsg.ACLResourcePatternTypePrefixed
+	}
+	if in.Deny {
+		a.Permission = kmsg.ACLPermissionTypeDeny
+	}
+	return a, true
+}
+
+func addACLs(c *route.Call, in aclForm) (*route.Plan, error) {
+	added, err := in.entries()
+	if err != nil {
+		return nil, err
+	}
+	a, count := added[0], diagnose.Count(len(added), "ACL")
+	p := &route.Plan{
+		Summary: "Adds " + count + " for " + a.Principal + ".",
+		Command: aclCommand("add", added),
+		Done:    "Added " + count + ".",
+		Apply:   func() error { return client.CreateACLs(c.Ctx, c.Client(), added) },
+	}
+	if role, ok := strings.CutPrefix(a.Name, acl.RolePrefix); ok && a.Type == kmsg.ACLResourceTypeUser && !in.Deny {
+		if strings.HasPrefix(a.Principal, acl.RolePrefix) {
+			return nil, route.Invalid("A role cannot be assigned to a role.")
+		}
+		p.Summary = "Gives " + a.Principal + " the role " + role + "."
+		p.Command = diagnose.Command("role assign", role, a.Principal)
+		p.Done = "Assigned the role."
+	}
+	_, policy, err := accessPolicy(c)
+	if err != nil {
+		return nil, err
+	}
+	if in.Deny {
+		p.Warning = "An entry that denies overrules all that allow."
+	} else if policy != nil && policy.AllowIfNoACL {
+		p.Warning = "A resource that has an ACL is no longer open to everyone."
+	}
+	return p, nil
+}
+
+// aclCommand returns that for entries which differ only in their operations, or "" if no flag names their resource.
+func aclCommand(verb string, entries []client.ACL) string {
+	a := entries[0]
+	looksLikePrefix := a.Pattern == kmsg.ACLResourcePatternTypeLiteral && a.Name != "*" && strings.HasSuffix(a.Name, "*")
+	if a.Type > kmsg.ACLResourceTypeTransactionalId || looksLikePrefix {
+		return ""
+	}
+	pattern, args := "acl "+verb+" {}", []any{a.Principal}
+	for _, each := range entries {
+		pattern += " " + route.OperationWord(acl.Operation(each.Operation))
+	}
+	if a.Pattern == kmsg.ACLResourcePatternTypePrefixed {
+		a.Name += "*"
+	}
+	pattern += " --" + route.ACLWord(a.Type.String())
+	if a.Type != kmsg.ACLResourceTypeCluster {
+		pattern += " {}"
+		args = append(args, a.Name)
+	}
+	if a.Host != "*" {
+		pattern += " --host {}"
+		args = append(args, a.Host)
+	}
+	if a.Permission == kmsg.ACLPermissionTypeDeny {
+		pattern += " --deny"
+	}
+	return diagnose.Command(pattern, args...)
+}
+
+// removeACLCommand returns "" if the command would remove other entries too: it selects neither by host nor by
+// permission.
+func removeACLCommand(e acl.Entry, all []acl.Entry) string {
+	alsoRemoved := func(other acl.Entry) bool {
+		differs := other != e
+		other.Host, other.Permission = e.Host, e.Permission
+		return differs && other == e
+	}
+	if slices.ContainsFunc(all, alsoRemoved) {
+		return ""
+	}
+	if role, ok := assignedRole(e); ok && !strings.ContainsAny(role, "*:") {
+		return diagnose.Command("role unassign", role, e.Principal)
+	}
+	resource := client.ACLResource{Type: kmsg.ACLResourceType(e.Resource), Name: e.Name, Pattern: kmsg.ACLResourcePatternType(e.Pattern)}
+	entry := client.ACL{ACLResource: resource, Principal: e.Principal, Host: "*", Operation: kmsg.ACLOperation(e.Operation)}
+	return aclCommand("remove", []client.ACL{entry})
+}
+
+func removeACL(c *route.Call, in struct{ Key string }) (*route.Plan, error) {
+	entries, _, err := accessPolicy(c)
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(entries, func(e acl.Entry) bool { return aclRowOf(e).Key == in.Key })
+	if i < 0 {
+		return nil, route.NotFound("This ACL no longer exists.")
+	}
+	e := entries[i]
+	p := &route.Plan{Summary: fmt.Sprintf("Removes the entry: %s.", e), Command: removeACLCommand(e, entries), Done: "Removed the ACL."}
+	if e.Principal == c.Identity.Principal {
+		p.Warning = "This changes your own rights."
+	}
+	p.Apply = func() error {
+		_, err := client.DeleteACLs(c.Ctx, c.Client(), []client.ACLFilter{{
+			Principal: &e.Principal, Host: &e.Host,
+			Type: kmsg.ACLResourceType(e.Resource), Name: &e.Name, Pattern: kmsg.ACLResourcePatternType(e.Pattern),
+			Operation: kmsg.ACLOperation(e.Operation), Permission: kmsg.ACLPermissionType(e.Permission),
+		}})
+		return err
+	}
+	return p, nil
+}

@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package brokers
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/balance"
+	"gregor/internal/client/reassign"
+	"gregor/internal/diagnose"
+	"gregor/internal/security/acl"
+	"gregor/internal/service/console/area/configs"
+	"gregor/internal/service/console/route"
+	"gregor/internal/service/console/source"
+)
+
+const (
+	drainSetting = "gregor.broker.drain"
+	// These are the defaults of gregor cluster balance.
+	moveBatch    = 20
+	moveThrottle = 50 << 20
+)
+
+// mover carries out one plan of moves at a time, in a goroutine that ends with the plan or the console.
+//
+// state.Running is set under mu before the goroutine starts, and only the goroutine clears it. None starts after
+// the console's context has ended.
+type mover struct {
+	running sync.WaitGroup
+	mu      sync.Mutex // guards state
+	state   moveProgress
+}
+
+type moveProgress struct {
+	Running     bool
+	Done, Total int
+	Error       string // of the last plan
+}
+
+func (m *mover) progress() moveProgress {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.state
+}
+
+func (m *mover) report(p moveProgress) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.state = p
+}
+
+var errMoving = &route.Failure{Status: http.StatusConflict, Message: "Partitions are being moved already. Wait until that has ended."}
+
+// start closes cl when the moves have ended, unless it returns an error.
+func (m *mover) start(ctx context.Context, cl *kgo.Client, moves []balance.Move) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.state.Running || ctx.Err() != nil {
+		return errMoving
+	}
+	m.state = moveProgress{Running: true, Total: len(moves)}
+	m.running.Go(func() {
+		defer cl.Close()
+		err := reassign.Execute(ctx, cl, moves, moveBatch, moveThrottle, func(done int) {
+			m.report(moveProgress{Running: true, Done: done, Total: len(moves)})
+		})
+		var result moveProgress
+		if err != nil {
+			result.Error = err.Error()
+		}
+		m.report(result)
+	})
+	return nil
+}
+
+// wait may be called once the context of start has ended. Taking the lock orders it after a start that is in progress.
+func (m *mover) wait() {
+	if m.progress().Running {
+		m.running.Wait()
+	}
+}
+
+// balanceRequest has the Mode "replicas", "leaders", or "drain" or "undrain" with a Broker.
+type balanceRequest struct {
+	Mode   string
+	Broker int32
+}
+
+func (r balanceRequest) concerns(b *source.Broker) bool { return r.namesBroker() && b.ID == r.Broker }
+
+func (r balanceRequest) namesBroker() bool { return r.Mode == "drain" || r.Mode == "undrain" }
+
+// flags returns those of gregor cluster balance, and whether the mode exists.
+func (r balanceRequest) flags() (flags string, ok bool) {
+	switch {
+	case r.namesBroker():
+		return fmt.Sprintf(" --%s %d", r.Mode, r.Broker), true
+	case r.Mode == "leaders":
+		return " --leaders", true
+	}
+	return "", r.Mode == "replicas"
+}
+
+// compute moves only the partitions that are visible, and counts the others: for draining, those on the broker.
+func (r balanceRequest) compute(s *source.Snapshot, visible func(topic string) bool) (computed balance.Plan, hidden int) {
+	var cluster balance.Cluster
+	for _, b := range s.Brokers {
+		if r.concerns(&b) {
+			b.Draining = r.Mode == "drain"
+		}
+		cluster.Brokers = append(cluster.Brokers, balance.Broker{ID: b.ID, Rack: b.Rack, Down: b.Fenced || b.Silent, Leaving: b.Draining})
+	}
+	for _, t := range s.Topics {
+		shown := visible(t.Name)
+		for i, p := range t.Partitions {
+			if shown {
+				cluster.Partitions = append(cluster.Partitions, balance.Partition{
+					Topic: t.Name, Index: int32(i), Replicas: p.Replicas, Bytes: max(p.Size, 0), Busy: p.Leader < 0 || len(p.Adding) > 0,
+				})
+			} else if r.Mode != "drain" || slices.Contains(p.Replicas, r.Broker) {
+				hidden++
+			}
+		}
+	}
+	return balance.Compute(cluster, balance.Options{RepairOnly: r.Mode == "drain", LeadersOnly: r.Mode == "leaders"}), hidden
+}
+
+func (m *mover) balance(c *route.Call, in balanceRequest) (*route.Plan, error) {
+	s, err := c.SnapshotWith(acl.Cluster, acl.Alter, acl.ClusterName)
+	if err != nil {
+		return nil, err
+	}
+	flags, known := in.flags()
+	if !known || in.namesBroker() && s.Broker(in.Broker) == nil {
+		return nil, route.Invalid("There is no such broker or way to balance.")
+	}
+	if m.progress().Running {
+		return nil, errMoving
+	}
+	computed, hidden := in.compute(s, c.Visible().Topic)
+	p := describeBalance(&computed)
+	if hidden > 0 {
+		warning := "The plan, with its table, leaves out " + diagnose.Count(hidden, "partition") + " of topics that you may not describe. "
+		if in.Mode == "drain" {
+			warning += "The broker will not be empty. "
+		}
+		p.Warning = strings.TrimSpace(warning + p.Warning)
+	}
+	p.Command = diagnose.Command("cluster balance" + flags + " --execute")
+	p.Apply = func() error {
+		if err := in.markBroker(c, s); err != nil {
+			return err
+		}
+		return m.startAsCaller(c, computed.Moves)
+	}
+	return p, nil
+}
+
+// markBroker sets or removes the mark that keeps new replicas off a broker. Only a running broker of Gregor has it.
+func (r balanceRequest) markBroker(c *route.Call, s *source.Snapshot) error {
+	b := s.Broker(r.Broker)
+	if !r.namesBroker() || !b.Reports || b.Fenced {
+		return nil
+	}
+	change := brokerSetting(b, drainSetting, "true")
+	change.Unset = r.Mode == "undrain"
+	return configs.Alter(c, change)
+}
+
+func (m *mover) startAsCaller(c *route.Call, moves []balance.Move) error {
+	if len(moves) == 0 {
+		return nil
+	}
+	cl, err := c.NewClient(c.Identity)
+	if err != nil {
+		return err
+	}
+	if err := m.start(c.Life(), cl, moves); err != nil {
+		cl.Close()
+		return err
+	}
+	return nil
+}
+
+func describeBalance(computed *balance.Plan) *route.Plan {
+	p := &route.Plan{
+		Summary: "No partition will move.",
+		Columns: []string{"Broker", "Replicas", "Leaders", "On disk"},
+		Done:    "No partition was moved.",
+	}
+	if len(computed.Moves) > 0 {
+		copies, size := computed.Copies()
+		p.Summary = fmt.Sprintf("Changes %s, %d at a time, and copies %s (%s) at up to %s/s.",
+			diagnose.Count(len(computed.Moves), "partition"), moveBatch,
+			diagnose.Count(copies, "replica"), diagnose.Size(size), diagnose.Size(moveThrottle))
+		p.Done = "The moves have begun."
+	}
+	for i, before := range computed.Before {
+		after := computed.After[i]
+		p.AddRow(before.Broker,
+			transition(diagnose.Number(before.Replicas), diagnose.Number(after.Replicas)),
+			transition(diagnose.Number(before.Leaders), diagnose.Number(after.Leaders)),
+			transition(diagnose.Size(before.Bytes), diagnose.Size(after.Bytes)))
+	}
+	if n := len(computed.Problems); n > 0 {
+		first := computed.Problems[0]
+		p.Warning = fmt.Sprintf("%s cannot be placed as wanted. %s-%d: %s.", diagnose.Count(n, "partition"), first.Topic, first.Index, first.Text)
+	}
+	return p
+}
+
+func transition(before, after string) string {
+	if before == after {
+		return before
+	}
+	return before + " → " + after
+}

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package brokers shows brokers with their disks and limits, and moves replicas between them.
+package brokers
+
+import (
+	"fmt"
+	"slices"
+
+	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/service/console/route"
+	"gregor/internal/service/console/source"
+	"gregor/internal/service/console/view"
+)
+
+// Area returns the routes of brokers and disks.
+func Area() route.Area {
+	m := &mover{}
+	return route.Area{Name: "brokers", Wait: m.wait, Routes: []route.Route{
+		route.Read("brokers", "Describe on the cluster", m.readBrokers),
+		route.Read("broker", "Describe on the cluster", readBroker),
+		route.Change("brokers/balance", "Alter and AlterConfigs on the cluster, AlterConfigs on the topics", m.balance),
+		route.Change("disk/cordon", "AlterConfigs on the cluster", cordonDisk),
+		route.Change("disk/move", "Alter on the cluster", moveToDisk),
+	}}
+}
+
+func findBroker(c *route.Call, id int32) (*source.Snapshot, *source.Broker, error) {
+	s, err := c.ClusterSnapshot()
+	if err != nil {
+		return nil, nil, err
+	}
+	b := s.Broker(id)
+	if b == nil {
+		return nil, nil, route.NotFound("There is no such broker.")
+	}
+	return s, b, nil
+}
+
+// BrokerRow is a broker in a list.
+type BrokerRow struct {
+	ID                     int32
+	Address, Rack, Release string
+	Leaders, Replicas      int
+	Size                   int64
+	Fullest                float64 // the share of a disk that is used
+	DiskSeverity           diagnose.Severity
+	Draining               bool
+	view.Health
+}
+
+func brokerRowOf(b *source.Broker) BrokerRow {
+	row := BrokerRow{
+		ID: b.ID, Address: b.Address, Rack: b.Rack, Release: b.Release, Leaders: b.Leaders, Replicas: b.Replicas,
+		Size: source.Unknown, Fullest: source.Unknown, Draining: b.Draining, Health: view.HealthOf("", "In service"),
+	}
+	for _, d := range diskRows(b, noTopics) {
+		row.Size = b.Size
+		row.Fullest = max(row.Fullest, d.Used)
+		if d.Urgency > row.Urgency {
+			row.Health, row.DiskSeverity = d.Health, d.Severity
+		}
+	}
+	switch {
+	case b.Fenced && b.Port == diagnose.Refuses:
+		row.Health = view.HealthOf(diagnose.Problem, "Stopped")
+	case b.Fenced:
+		row.Health = view.HealthOf(diagnose.Problem, "Fenced")
+	case b.Silent:
+		row.Health = view.HealthOf(diagnose.Problem, "No response")
+	case b.Draining && b.Replicas == 0:
+		row.Health = view.HealthOf(view.Idle, "Drained")
+	case b.Draining:
+		row.Health = view.HealthOf(view.Idle, "Draining")
+	}
+	return row
+}
+
+// Rows returns all brokers. Showing them needs Describe on the cluster.
+func Rows(s *source.Snapshot) (rows []BrokerRow) {
+	for i := range s.Brokers {
+		rows = append(rows, brokerRowOf(&s.Brokers[i]))
+	}
+	return rows
+}
+
+type brokersPage struct {
+	Brokers []BrokerRow
+	Disks   []diskRow
+	Moving  int // partitions
+	Balance moveProgress
+}
+
+func (m *mover) readBrokers(c *route.Call, _ route.None) (brokersPage, error) {
+	s, err := c.ClusterSnapshot()
+	if err != nil {
+		return brokersPage{}, err
+	}
+	page := brokersPage{Brokers: Rows(s), Moving: s.Moving, Balance: m.progress()}
+	for i := range s.Brokers {
+		page.Disks = append(page.Disks, diskRows(&s.Brokers[i], noTopics)...)
+	}
+	return page, nil
+}
+
+type brokerPage struct {
+	BrokerRow
+	Reports bool
+	// Needed counts the partitions that have their only in-sync replica here.
+	Needed   int
+	Causes   []diagnose.Cause
+	Traffic  source.Traffic
+	Disks    []diskRow
+	Damage   []activity.Damage
+	Clients  []activity.Clients
+	Requests []activity.RequestTimes
+}
+
+func readBroker(c *route.Call, in struct{ Broker int32 }) (brokerPage, error) {
+	s, b, err := findBroker(c, in.Broker)
+	if err != nil {
+		return brokerPage{}, err
+	}
+	v := c.Visible()
+	page := brokerPage{
+		BrokerRow: brokerRowOf(b), Reports: b.Reports, Clients: b.Clients, Requests: b.Requests,
+		Disks:  diskRows(b, v.Topic),
+		Causes: route.CausesAffecting(route.Causes(c, s), "brokers", fmt.Sprint(b.ID)),
+		Damage: slices.DeleteFunc(slices.Clone(b.Damage), func(d activity.Damage) bool { return !v.Topic(d.Topic) }),
+	}
+	if len(b.History) > 0 {
+		page.Traffic = source.TrafficOf(activity.Sum(b.History[0].Slot, b.History.Last(), b.History))
+	}
+	for _, t := range s.Topics {
+		page.Needed += view.CountOf(t.Partitions, func(p source.Partition) bool { return len(p.ISR) == 1 && p.Leader == b.ID })
+	}
+	return page, nil
+}

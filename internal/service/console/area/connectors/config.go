@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package connectors
+
+import (
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"gregor/connect"
+	"gregor/internal/client/admin"
+	"gregor/internal/service/connect/secret"
+	"gregor/internal/service/console/route"
+)
+
+type connectorPlugin struct{ Class, Type string }
+
+func (w worker) listConnectorPlugins(c *route.Call, _ route.None) (plugins []connectorPlugin, err error) {
+	err = w.ask(c, http.MethodGet, "/connector-plugins", nil, &plugins)
+	return plugins, err
+}
+
+func pluginPath(settings map[string]string) string {
+	return "/connector-plugins/" + route.PathSegment(settings["connector.class"]) + "/config"
+}
+
+// withoutPasswords returns the settings of a connector as the page gets them.
+func (w worker) withoutPasswords(c *route.Call, settings map[string]string) (map[string]string, error) {
+	var definitions []struct{ Name, Type string }
+	if err := w.ask(c, http.MethodGet, pluginPath(settings), nil, &definitions); err != nil {
+		return nil, err
+	}
+	var known []connect.Setting
+	for _, d := range definitions {
+		known = append(known, connect.Setting{Name: d.Name, Type: d.Type})
+	}
+	shown, secrets, err := secret.Resolve(settings, nil, known, connect.Access{})
+	for name, value := range shown {
+		shown[name] = secrets.Hide(value)
+	}
+	return shown, err
+}
+
+func (w worker) connectorConfig(c *route.Call, n connectorName) (stored, shown map[string]string, err error) {
+	if err := w.ask(c, http.MethodGet, n.path()+"/config", nil, &stored); err != nil {
+		return nil, nil, err
+	}
+	shown, err = w.withoutPasswords(c, stored)
+	return stored, shown, err
+}
+
+func (w worker) readConnectorConfig(c *route.Call, in connectorName) (map[string]string, error) {
+	_, shown, err := w.connectorConfig(c, in)
+	return shown, err
+}
+
+type connectorForm struct {
+	Name   string
+	Exists bool
+	Config map[string]string
+}
+
+// connectorDraft is a validated form whose hidden values are restored.
+type connectorDraft struct {
+	settings, stored, shown map[string]string
+	fields                  []connectorField
+}
+
+type connectorField struct {
+	Name, Doc, Default            string
+	Required, Important, Password bool
+	Choices, Errors               []string
+}
+
+func (w worker) draftConnector(c *route.Call, in connectorForm) (d connectorDraft, err error) {
+	if in.Config["connector.class"] == "" {
+		return d, route.Invalid("Choose a plugin.")
+	}
+	if in.Exists {
+		if d.stored, d.shown, err = w.connectorConfig(c, connectorName{in.Name}); err != nil {
+			return d, err
+		}
+	}
+	d.settings = maps.Clone(in.Config)
+	for name, value := range in.Config {
+		if value == d.shown[name] {
+			d.settings[name] = d.stored[name]
+		} else if strings.Contains(value, "[hidden]") {
+			return d, route.Invalid("%s: type the password in place of [hidden].", name)
+		}
+	}
+	d.settings["name"] = in.Name
+	d.fields, err = w.connectorFields(c, d.settings)
+	return d, err
+}
+
+func (w worker) connectorFields(c *route.Call, settings map[string]string) (fields []connectorField, err error) {
+	var body struct {
+		Configs []struct {
+			Definition struct {
+				Name, Type, Importance, Documentation string
+				Required                              bool
+				Default                               string `json:"default_value"`
+			}
+			Value struct {
+				Choices []string `json:"recommended_values"`
+				Errors  []string
+				Visible bool
+			}
+		}
+	}
+	if err := w.ask(c, http.MethodPut, pluginPath(settings)+"/validate", settings, &body); err != nil {
+		return nil, err
+	}
+	for _, s := range body.Configs {
+		if d, v := s.Definition, s.Value; v.Visible || len(v.Errors) > 0 || settings[d.Name] != "" {
+			fields = append(fields, connectorField{
+				Name: d.Name, Doc: d.Documentation, Default: d.Default,
+				Required: d.Required, Important: d.Importance == "HIGH", Password: d.Type == "PASSWORD",
+				Choices: v.Choices, Errors: v.Errors,
+			})
+		}
+	}
+	return fields, nil
+}
+
+func (w worker) validateConnector(c *route.Call, in connectorForm) ([]connectorField, error) {
+	d, err := w.draftConnector(c, in)
+	return d.fields, err
+}
+
+func (w worker) saveConnector(c *route.Call, in connectorForm) (*route.Plan, error) {
+	d, err := w.draftConnector(c, in)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range d.fields {
+		if len(f.Errors) > 0 {
+			return nil, route.Invalid("%s: %s", f.Name, f.Errors[0])
+		}
+	}
+	if in.Exists {
+		return w.updateConnector(c, connectorName{in.Name}, d)
+	}
+	body := map[string]any{"name": in.Name, "config": d.settings}
+	return &route.Plan{
+		Summary: "Creates " + in.Name + " and starts it.",
+		Done:    "Created " + in.Name + ".",
+		Apply:   func() error { return w.ask(c, http.MethodPost, "/connectors", body, nil) },
+	}, nil
+}
+
+func (w worker) updateConnector(c *route.Call, n connectorName, d connectorDraft) (*route.Plan, error) {
+	shown, err := w.withoutPasswords(c, d.settings)
+	if err != nil {
+		return nil, err
+	}
+	p := &route.Plan{
+		Summary: "Saves the settings and restarts the tasks.",
+		Columns: []string{"Setting", "Old value", "New value"},
+		Done:    "Saved " + n.Name + ".",
+		Apply:   func() error { return w.ask(c, http.MethodPut, n.path()+"/config", d.settings, nil) },
+	}
+	names := slices.AppendSeq(slices.Collect(maps.Keys(d.stored)), maps.Keys(d.settings))
+	for _, name := range admin.SortedSet(names) {
+		if d.stored[name] != d.settings[name] {
+			p.AddRow(name, d.shown[name], shown[name])
+		}
+	}
+	return p, nil
+}

@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package groups
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gregor/internal/client"
+	"gregor/internal/client/admin"
+	"gregor/internal/diagnose"
+	"gregor/internal/security/acl"
+	"gregor/internal/service/console/route"
+)
+
+// Empty returns a group on which the caller has a right, and refuses one that has members.
+func Empty(c *route.Call, id string, op acl.Operation) (*admin.Group, error) {
+	if err := c.Need(acl.Group, op, id); err != nil {
+		return nil, err
+	}
+	g, err := admin.GroupWithLag(c.Ctx, c.Client(), id)
+	if err != nil {
+		return nil, err
+	}
+	if g.Type == "" {
+		return nil, route.NotFound("There is no group %.300s.", id)
+	}
+	var members []string
+	for _, m := range g.Members {
+		members = append(members, cmp.Or(m.Client, m.ID)+" on "+strings.TrimPrefix(m.Host, "/"))
+	}
+	if len(members) > 0 {
+		return nil, route.Fail(http.StatusConflict, "The group has %s: %s. Stop its consumers first.",
+			diagnose.Count(len(members), "member"), diagnose.List(members))
+	}
+	return g, nil
+}
+
+// ParsePosition reads an offset, a time, "start" or "end".
+func ParsePosition(to string) (client.Start, error) {
+	if offset, err := strconv.ParseUint(to, 10, 63); err == nil {
+		return client.AtOffset(int64(offset)), nil
+	}
+	if at, err := time.Parse(time.RFC3339, to); err == nil && at.Unix() >= 0 {
+		return client.Since(at), nil
+	}
+	switch to {
+	case "start":
+		return client.AtStart(), nil
+	case "end":
+		return client.AtEnd(false), nil
+	}
+	return client.Start{}, route.Invalid("%.50q is neither an offset nor a time since 1970.", to)
+}
+
+// seekGroup sets the offsets in all topics and partitions of a group, unless some are named.
+func seekGroup(c *route.Call, in struct{ Group, Topic, Partitions, To string }) (*route.Plan, error) {
+	position, err := ParsePosition(in.To)
+	if err != nil {
+		return nil, err
+	}
+	only, err := route.ParseIDs("Partitions", in.Partitions)
+	if err != nil {
+		return nil, err
+	}
+	g, err := Empty(c, in.Group, acl.Read)
+	if err != nil {
+		return nil, err
+	}
+	names := g.Subscribed
+	if in.Topic != "" {
+		names = []string{in.Topic}
+	}
+	target, err := findTarget(c, position, names, only)
+	if err != nil {
+		return nil, err
+	}
+	p := SeekPlan(g.Committed(), target)
+	switch {
+	case len(only) > 0: // The command cannot select partitions.
+	case in.Topic != "":
+		p.Command = diagnose.Command("group seek {} --topic {} --to {} --execute", g.ID, in.Topic, in.To)
+	default:
+		p.Command = diagnose.Command("group seek {} --to {} --execute", g.ID, in.To)
+	}
+	isShare := g.Type == admin.ShareGroup
+	if isShare {
+		p.Warning = "The group forgets which records after the new offsets it has acknowledged."
+	}
+	p.Apply = func() error { return admin.SetOffsets(c.Ctx, c.Client(), g.ID, isShare, target) }
+	return p, nil
+}
+
+// findTarget returns the new offsets in some topics: in all their partitions, unless only names some.
+func findTarget(c *route.Call, position client.Start, topics []string, only []int32) (map[client.TopicPartition]int64, error) {
+	if len(topics) == 0 {
+		return nil, route.Invalid("The group has no offsets. Name a topic.")
+	}
+	// With several topics Need would mislead, because the brokers' refusal does not tell which one it concerns.
+	if len(topics) == 1 {
+		if err := c.Need(acl.Topic, acl.Read, topics[0]); err != nil {
+			return nil, err
+		}
+	}
+	target, err := admin.FindOffsets(c.Ctx, c.Admin(), position, topics)
+	if err != nil {
+		return nil, err
+	}
+	if len(only) > 0 {
+		maps.DeleteFunc(target, func(p client.TopicPartition, _ int64) bool { return !slices.Contains(only, p.Partition) })
+	}
+	if len(target) == 0 {
+		return nil, route.Invalid("There are no such partitions.")
+	}
+	// Only now is it known which of several topics have one of the partitions.
+	for _, at := range client.SortedPartitions(target) {
+		if err := c.Require(acl.Topic, acl.Read, at.Topic); err != nil {
+			return nil, err
+		}
+	}
+	return target, nil
+}
+
+// SeekPlan describes how offsets change.
+func SeekPlan(committed, target map[client.TopicPartition]int64) *route.Plan {
+	p := &route.Plan{Columns: []string{"Partition", "Old offset", "New offset", "Effect"}, Done: "Moved the offsets."}
+	var repeated, skipped int64
+	for _, at := range client.SortedPartitions(target) {
+		old, has := committed[at]
+		was, effect := diagnose.Number(old), ""
+		switch step := target[at] - old; {
+		case !has:
+			was = "none"
+		case step < 0:
+			repeated -= step
+			effect = "repeats " + diagnose.Number(-step)
+		case step > 0:
+			skipped += step
+			effect = "skips " + diagnose.Number(step)
+		}
+		p.AddRow(at, was, diagnose.Number(target[at]), effect)
+	}
+	p.Summary = fmt.Sprintf("The group will read %s again and skip %s.", diagnose.Count(repeated, "record"), diagnose.Number(skipped))
+	return p
+}
+
+func deleteGroup(c *route.Call, in GroupName) (*route.Plan, error) {
+	g, err := Empty(c, in.Group, acl.Delete)
+	if err != nil {
+		return nil, err
+	}
+	return &route.Plan{
+		Summary: fmt.Sprintf("Deletes %s with its offsets in %s.", g.ID, diagnose.Count(len(g.Committed()), "partition")),
+		Warning: "Consumers that join it later begin where their auto.offset.reset says.",
+		Command: diagnose.Command("group delete", g.ID),
+		Done:    "Deleted " + g.ID + ".",
+		Apply: func() error {
+			deleted, err := c.Admin().DeleteGroup(c.Ctx, g.ID)
+			if err != nil {
+				return err
+			}
+			return deleted.Err
+		},
+	}, nil
+}

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package overview has the console's first screen: what is wrong, and what would go wrong next.
+package overview
+
+import (
+	"cmp"
+	"slices"
+
+	"gregor/internal/diagnose"
+	"gregor/internal/service/console/area/brokers"
+	"gregor/internal/service/console/area/groups"
+	"gregor/internal/service/console/route"
+	"gregor/internal/service/console/source"
+	"gregor/internal/service/console/view"
+)
+
+// Area returns the overview's route.
+func Area() route.Area {
+	return route.Area{Name: "overview", Routes: []route.Route{route.Read("overview", "Describe on what is shown", readOverview)}}
+}
+
+const (
+	maxCauses       = 50
+	maxGroupsBehind = 6
+)
+
+type overview struct {
+	Problems, Warnings int
+	Causes             []diagnose.Cause
+	Limits             []brokers.NextLimit
+	// Lost counts records. It is Unknown if not every broker tells.
+	Lost                   int64
+	Partitions, Leaderless int
+	Groups, GroupsBehind   int
+	Behind                 []groups.GroupRow
+
+	// The following need Describe on the cluster.
+	Traffic    *source.Traffic
+	Brokers    []brokers.BrokerRow
+	Controller int32
+	Reports    bool // the brokers report their activity
+}
+
+func readOverview(c *route.Call, _ route.None) (overview, error) {
+	s, err := c.Snapshot()
+	if err != nil {
+		return overview{}, err
+	}
+	v := c.Visible()
+	o := overview{Lost: source.Unknown, Controller: source.Unknown}
+	o.setCauses(route.Causes(c, s))
+	o.setGroups(groups.Rows(s, v))
+	for _, t := range s.Topics {
+		if v.Topic(t.Name) {
+			o.Partitions += len(t.Partitions)
+			o.Leaderless += t.Leaderless
+		}
+	}
+	if v.Cluster {
+		o.setCluster(s)
+	}
+	return o, nil
+}
+
+func (o *overview) setCauses(all []diagnose.Cause) {
+	o.Problems = view.CountOf(all, func(c diagnose.Cause) bool { return c.Severity == diagnose.Problem })
+	o.Warnings = len(all) - o.Problems
+	o.Causes = all[:min(len(all), maxCauses)]
+}
+
+func (o *overview) setGroups(rows []groups.GroupRow) {
+	o.Groups = len(rows)
+	behind := slices.DeleteFunc(rows, func(g groups.GroupRow) bool { return !g.Behind })
+	slices.SortStableFunc(behind, func(a, b groups.GroupRow) int { return cmp.Or(b.Urgency-a.Urgency, cmp.Compare(b.Lag, a.Lag)) })
+	o.GroupsBehind = len(behind)
+	o.Behind = behind[:min(len(behind), maxGroupsBehind)]
+}
+
+func (o *overview) setCluster(s *source.Snapshot) {
+	o.Traffic = new(source.TrafficOf(s.History))
+	o.Brokers = brokers.Rows(s)
+	o.Limits = brokers.NextLimits(s)
+	if q := s.Facts.Quorum; len(q.Voters) > 0 && !q.Leaderless {
+		o.Controller = q.Leader
+	}
+	o.Reports = s.HasReports()
+	if o.Reports {
+		o.Lost, _ = s.Facts.LostRecords()
+	}
+}

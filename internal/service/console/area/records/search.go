@@ -1,0 +1,279 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package records
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/diagnose"
+	"gregor/internal/service/console/record"
+	"gregor/internal/service/console/route"
+	"gregor/internal/service/console/source"
+	"gregor/internal/service/console/view"
+)
+
+const (
+	recordsPerPage   = 200
+	recordsForFields = 100
+	admitTimeout     = 2 * time.Second
+)
+
+type recordQuery struct {
+	recordSource
+	Key, Filter  string
+	Oldest       bool
+	Since, Until int64       // milliseconds; 0: no bound
+	Partition    *int32      // nil: all
+	Offset       *view.Int64 // the first one in the order of the search
+	Limit        int         // of matches
+	// Rest continues an earlier search. For following, it has what was read.
+	Rest []record.Range
+}
+
+type recordProgress struct {
+	record.Update
+	Columns     []string
+	Unavailable []int32 // partitions
+	Undecoded   int
+	Bytes       int64
+	Reached     int64
+	Total, Left int64 // offsets at the start, and now
+	LeftOut     int64 // offsets that a resumed following does not read
+	Rest        []record.Range
+	Ended       bool // tells the last event from a lost connection
+}
+
+// recordSearch is a search that has a place in the budget until its call ends.
+type recordSearch struct {
+	*topicReader
+	record.Search
+	filter      *record.Filter
+	ranges      []record.Range
+	unavailable []int32
+}
+
+func (o Options) startSearch(c *route.Call, q recordQuery) (s *recordSearch, err error) {
+	s = &recordSearch{}
+	if s.topicReader, err = o.open(c, q.recordSource); err != nil {
+		return nil, err
+	}
+	if s.filter, err = record.NewFilter(s.decoder, q.Key, q.Filter); err != nil {
+		return nil, route.Invalid("The filter is not valid: %v", err)
+	}
+	if err := o.admit(c); err != nil {
+		return nil, err
+	}
+	if dial := c.Env.Dialer(s.actor); dial != nil {
+		disconnect := s.log.Connect(dial)
+		c.Defer(disconnect)
+	}
+	if err := q.check(s.topic); err != nil {
+		return nil, err
+	}
+	if err := s.findRanges(c.Ctx, q); err != nil {
+		return nil, err
+	}
+	var preferred []int32
+	if q.Key != "" {
+		preferred = record.KeyPartitions([]byte(q.Key), len(s.topic.Partitions))
+	}
+	s.Search = record.Search{Log: s.log, Oldest: q.Oldest, Match: func(r *kgo.Record) bool {
+		return c.Ctx.Err() == nil && (q.Since == 0 || r.Timestamp.UnixMilli() >= q.Since) && s.filter.Match(r)
+	}}
+	s.Start(s.ranges, preferred)
+	return s, nil
+}
+
+// admit takes a place in the budget until the call ends.
+func (o Options) admit(c *route.Call) error {
+	principal := ""
+	if route.LoginRequired(c.Env) {
+		principal = c.Identity.Principal
+	}
+	release, err := o.Budget.Admit(c.Ctx, principal, admitTimeout)
+	if err != nil {
+		return route.Fail(http.StatusTooManyRequests, "The search cannot start: %v.", err)
+	}
+	c.Defer(release)
+	return nil
+}
+
+func (q recordQuery) check(t *source.Topic) error {
+	isOutside := func(r record.Range) bool { return r.From < 0 || t.Partition(r.Partition) == nil }
+	switch {
+	case q.Since < 0, q.Until < 0, q.Until > 0 && q.Until <= q.Since:
+		return route.Invalid("The period must begin after 1970, and end after it begins.")
+	case q.Offset != nil && *q.Offset < 0:
+		return route.Invalid("The offset must not be negative.")
+	case q.Partition != nil && t.Partition(*q.Partition) == nil:
+		return route.NotFound("The topic has no partition %d.", *q.Partition)
+	case len(q.Rest) > len(t.Partitions), slices.ContainsFunc(q.Rest, isOutside):
+		return route.Invalid("The topic has changed. Search again.")
+	}
+	return nil
+}
+
+func (s *recordSearch) findRanges(ctx context.Context, q recordQuery) (err error) {
+	if len(q.Rest) > 0 {
+		s.ranges = q.Rest
+		return nil
+	}
+	var led, leaderless []int32
+	for i, p := range s.topic.Partitions {
+		switch {
+		case q.Partition != nil && *q.Partition != int32(i):
+		case p.Leader < 0:
+			leaderless = append(leaderless, int32(i))
+		default:
+			led = append(led, int32(i))
+		}
+	}
+	if len(led) == 0 {
+		return kerr.LeaderNotAvailable
+	}
+	if s.ranges, s.unavailable, err = s.log.Ranges(ctx, led, q.Since, q.Until); err != nil {
+		return err
+	}
+	s.unavailable = append(s.unavailable, leaderless...)
+	for i, r := range s.ranges {
+		if q.Offset != nil && q.Oldest {
+			s.ranges[i].From = max(r.From, *q.Offset)
+		} else if q.Offset != nil {
+			s.ranges[i].To = min(r.To-1, *q.Offset) + 1
+		}
+	}
+	return nil
+}
+
+func (s *recordSearch) progress(u record.Update) recordProgress {
+	return recordProgress{
+		Update: u, Columns: s.filter.Columns(), Undecoded: s.filter.Undecoded,
+		Unavailable: s.unavailable, Bytes: s.Bytes, Reached: s.Reached,
+	}
+}
+
+func (o Options) search(c *route.Call, q recordQuery, send func(recordProgress) error) error {
+	s, err := o.startSearch(c, q)
+	if err != nil {
+		return err
+	}
+	_, total := s.Rest()
+	wanted := min(cmp.Or(q.Limit, recordsPerPage), recordsPerPage)
+	for {
+		// Rows that were found before an error are still sent, with the ranges from which the page can go on.
+		rows, searchErr := s.nextRows(c.Ctx, wanted)
+		if err := o.checkResult(c, s); err != nil {
+			return err
+		}
+		wanted -= len(rows)
+		p := s.progress(record.Update{Rows: rows})
+		p.Rest, p.Left = s.Rest()
+		p.Total = total
+		p.Ended = wanted <= 0 || s.Done()
+		if err := send(p); err != nil {
+			return err
+		}
+		if searchErr != nil || p.Ended {
+			return searchErr
+		}
+	}
+}
+
+// checkResult must pass before what a search has found counts, because once the call has ended no record matches.
+func (o Options) checkResult(c *route.Call, s *recordSearch) error {
+	if err := c.Ctx.Err(); err != nil {
+		return err
+	}
+	return o.checkAccess(c, s.topicReader)
+}
+
+// nextRows searches until the page is due for an update.
+func (s *recordSearch) nextRows(ctx context.Context, wanted int) (rows []record.Preview, _ error) {
+	due := time.Now().Add(record.UpdatePeriod)
+	for len(rows) < wanted && !s.Done() && time.Now().Before(due) {
+		r, err := s.Step(ctx)
+		if err != nil {
+			return rows, err
+		}
+		if r != nil {
+			rows = append(rows, s.filter.Preview(r))
+		}
+	}
+	return rows, nil
+}
+
+func (o Options) follow(c *route.Call, q recordQuery, send func(recordProgress) error) error {
+	s, err := o.startSearch(c, recordQuery{recordSource: q.recordSource, Key: q.Key, Filter: q.Filter, Partition: q.Partition})
+	if err != nil {
+		return err
+	}
+	read := slices.DeleteFunc(q.Rest, func(r record.Range) bool { return s.topic.Partition(r.Partition) == nil })
+	ranges, leftOut := record.Resume(s.ranges, read)
+	consumer, err := c.NewClient(s.actor, s.log.FollowOptions(ranges)...)
+	if err != nil {
+		return err
+	}
+	defer consumer.Close()
+	return record.Follow(c.Ctx, consumer, ranges, s.filter, o.Budget, func(u record.Update) error {
+		if err := o.checkAccess(c, s.topicReader); err != nil {
+			return err
+		}
+		p := s.progress(u)
+		p.LeftOut = leftOut
+		return send(p)
+	})
+}
+
+func (o Options) listFields(c *route.Call, in recordSource) ([]string, error) {
+	s, err := o.startSearch(c, recordQuery{recordSource: in})
+	if err != nil {
+		return nil, err
+	}
+	fields := record.Fields{}
+	for seen := 0; seen < recordsForFields && !s.Done(); {
+		r, err := s.Step(c.Ctx)
+		if err != nil {
+			return nil, err
+		}
+		if r != nil {
+			fields.Add(s.decoder, r)
+			seen++
+		}
+	}
+	return slices.Sorted(maps.Keys(fields)), nil
+}
+
+type recordExport struct {
+	recordQuery
+	Format string
+}
+
+func (o Options) export(c *route.Call, in recordExport, w io.Writer) error {
+	if in.Limit < 0 || in.Limit > record.MaxExportRecords {
+		return route.Invalid("An export has at most %s.", diagnose.Count(record.MaxExportRecords, "record"))
+	}
+	s, err := o.startSearch(c, in.recordQuery)
+	if err != nil {
+		return err
+	}
+	if len(s.unavailable) > 0 {
+		return route.Fail(http.StatusServiceUnavailable, "Partition %d is not available, so the export would be incomplete.", s.unavailable[0])
+	}
+	e, err := record.NewExporter(w, in.Format, s.filter)
+	if err != nil {
+		return route.Invalid("The export cannot start: %v.", err)
+	}
+	if err := e.Export(c.Ctx, &s.Search, cmp.Or(in.Limit, record.MaxExportRecords)); err != nil {
+		return err
+	}
+	return o.checkResult(c, s)
+}

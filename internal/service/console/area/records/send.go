@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package records
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/client"
+	"gregor/internal/diagnose"
+	"gregor/internal/schema/registryclient"
+	"gregor/internal/security/acl"
+	"gregor/internal/service/console/area/schemas"
+	"gregor/internal/service/console/record"
+	"gregor/internal/service/console/route"
+)
+
+const (
+	maxSendBytes   = 16 << 20 // of a request, which has a file as base64
+	sendBatchBytes = 16 << 10
+	sendTimeout    = 20 * time.Second
+)
+
+// recordsToSend are a draft, or the lines of a file.
+type recordsToSend struct {
+	Topic string
+	record.Draft
+	Original         *recordAddress
+	File             []byte
+	ValuesOnly, Keep bool // see record.Encoder.Lines
+}
+
+func (o Options) send(c *route.Call, in recordsToSend) (*route.Plan, error) {
+	if err := c.Require(acl.Topic, acl.Write, in.Topic); err != nil {
+		return nil, err
+	}
+	_, t, err := c.Topic(in.Topic)
+	if err != nil {
+		return nil, err
+	}
+	if t.Internal {
+		return nil, route.Invalid("Only the cluster writes to %s.", t.Name)
+	}
+	finder := &schemaFinder{call: c, registry: o.Registry, topic: t.Name, used: map[bool]*registryclient.Value{}}
+	if in.Original != nil {
+		if finder.reader, finder.original, err = o.fetchRaw(c, *in.Original); err != nil {
+			return nil, err
+		}
+	}
+	records, err := in.compose(&record.Encoder{Schema: finder.find, Original: finder.original})
+	if err != nil {
+		return nil, invalidRecords(err)
+	}
+	if err := record.Address(records, t.Name, len(t.Partitions)); err != nil {
+		return nil, invalidRecords(err)
+	}
+	p := sendPlan(records)
+	p.Summary += finder.describe(true, "Keys") + finder.describe(false, "Values")
+	p.Apply = func() error {
+		if err := produceRecords(c, records); err != nil {
+			return err
+		}
+		if len(records) == 1 {
+			p.Done = fmt.Sprintf("Sent to partition %d of %s, offset %d.", records[0].Partition, t.Name, records[0].Offset)
+		}
+		return nil
+	}
+	return p, nil
+}
+
+// invalidRecords makes a sentence of an error.
+func invalidRecords(err error) error {
+	text := err.Error()
+	return route.Invalid("%s%.1000s.", strings.ToUpper(text[:1]), text[1:])
+}
+
+func (in recordsToSend) compose(e *record.Encoder) ([]*kgo.Record, error) {
+	if in.File != nil {
+		return e.Lines(in.File, in.ValuesOnly, in.Keep)
+	}
+	r, err := e.Compose(in.Draft)
+	return []*kgo.Record{r}, err
+}
+
+func sendPlan(records []*kgo.Record) *route.Plan {
+	size, tombstones := 0, 0
+	for _, r := range records {
+		size += len(r.Key) + len(r.Value)
+		if r.Value == nil {
+			tombstones++
+		}
+	}
+	count := diagnose.Count(len(records), "record")
+	p := &route.Plan{
+		Summary: fmt.Sprintf("%s (%s) will be appended to %s.", count, diagnose.Size(int64(size)), records[0].Topic),
+		Done:    "Sent " + count + ".",
+	}
+	if tombstones > 0 {
+		p.Warning = "This sends " + diagnose.Count(tombstones, "tombstone") + ". In a compacted topic a tombstone deletes its key."
+	}
+	return p
+}
+
+// schemaFinder finds the schema of the record that is sent again, or else the latest of the topic's subject.
+type schemaFinder struct {
+	call     *route.Call
+	registry schemas.Registry
+	topic    string
+	reader   *topicReader
+	original *kgo.Record
+	used     map[bool]*registryclient.Value // by isKey
+}
+
+func (f *schemaFinder) find(isKey bool) (v *registryclient.Value, err error) {
+	v, known := f.used[isKey]
+	if !known {
+		v, err = f.lookUp(isKey)
+		f.used[isKey] = v
+	}
+	return v, err
+}
+
+// describe returns a sentence for the plan if the keys or the values have used a schema.
+func (f *schemaFinder) describe(isKey bool, parts string) string {
+	if f.used[isKey] == nil {
+		return ""
+	}
+	return fmt.Sprintf(" %s are written as %s.", parts, recordSchemaTitle(f.used[isKey]))
+}
+
+func (f *schemaFinder) lookUp(isKey bool) (*registryclient.Value, error) {
+	subject, decode := f.topic+"-value", (*record.Decoder).Value
+	if isKey {
+		subject, decode = f.topic+"-key", (*record.Decoder).Key
+	}
+	if f.original != nil {
+		if v := decode(f.reader.decoder, f.original).Schema; v != nil {
+			return v, nil
+		}
+	}
+	cl, err := f.registry.Client(f.call.Env, f.call.Identity)
+	if err != nil || cl == nil {
+		return nil, err
+	}
+	latest, err := cl.Version(f.call.Ctx, subject, registryclient.Latest)
+	if registryclient.IsNotFound(err) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the subject %s cannot be read: %w", subject, err)
+	}
+	return &registryclient.Value{Registered: latest}, nil
+}
+
+// produceRecords has a client of its own, and so has to check itself that a plan is being applied.
+func produceRecords(c *route.Call, records []*kgo.Record) error {
+	if !c.Applying() {
+		return route.ErrViewOnly
+	}
+	options, err := c.Env.ClientOptions(c.Identity)
+	if err != nil {
+		return err
+	}
+	options = slices.Concat(options, []kgo.Opt{kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableClientMetrics()})
+	sender, err := client.NewSender(options, client.Limits{Batch: sendBatchBytes, Delivery: sendTimeout})
+	if err != nil {
+		return err
+	}
+	acknowledged, err := sendAndClose(c.Ctx, sender, records)
+	if err != nil && acknowledged > 0 {
+		return route.Fail(http.StatusBadGateway, "Only %d of %d records were acknowledged, and sending again repeats them. %s",
+			acknowledged, len(records), c.Explain(err).Message)
+	}
+	return err
+}
+
+// sendAndClose returns the first error of a record, unless the time ran out, which then is the cause.
+func sendAndClose(ctx context.Context, sender *client.Sender, records []*kgo.Record) (acknowledged int, err error) {
+	results := make(chan error, len(records))
+	for _, r := range records {
+		sender.Produce(ctx, r, func(_ *kgo.Record, err error) { results <- err })
+	}
+	timeout := sender.Flush(ctx)
+	// Closing fails the records that still wait, so each has a result afterwards.
+	sender.Close()
+	for range records {
+		if result := <-results; result == nil {
+			acknowledged++
+		} else if err == nil {
+			err = cmp.Or(timeout, result)
+		}
+	}
+	return acknowledged, err
+}

@@ -1,0 +1,240 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package topics
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/client"
+	"gregor/internal/diagnose"
+	"gregor/internal/security/acl"
+	"gregor/internal/service/console/route"
+	"gregor/internal/service/console/source"
+)
+
+// needOnTopicOrCluster is Need for creating and deleting topics, which the right on the cluster allows as well.
+func needOnTopicOrCluster(c *route.Call, op acl.Operation, topic string) error {
+	// Need comes first in either case, so that a refusal of the brokers names this right.
+	err := c.Need(acl.Topic, op, topic)
+	if c.Rights().May(acl.Cluster, op, acl.ClusterName) {
+		return nil
+	}
+	return err
+}
+
+// newTopic has -1 for a number that is left to the brokers.
+type newTopic struct {
+	name                 string
+	partitions, replicas int64
+	settings             []setting
+}
+
+type setting struct{ name, value string }
+
+func createTopic(c *route.Call, in struct{ Topic, Partitions, Replicas, Settings string }) (_ *route.Plan, err error) {
+	t := newTopic{name: strings.TrimSpace(in.Topic)}
+	if err := client.CheckTopicName(t.name); err != nil {
+		return nil, route.Invalid("%v.", err)
+	}
+	if t.partitions, err = route.ParseNumber("Partitions", in.Partitions, 1, math.MaxInt32); err != nil {
+		return nil, err
+	}
+	if t.replicas, err = route.ParseNumber("Replicas", in.Replicas, 1, math.MaxInt16); err != nil {
+		return nil, err
+	}
+	if err := needOnTopicOrCluster(c, acl.Create, t.name); err != nil {
+		return nil, err
+	}
+	if t.settings, err = parseSettings(in.Settings); err != nil {
+		return nil, err
+	}
+	return &route.Plan{
+		Summary: t.summary(),
+		Command: t.command(),
+		Done:    "Created " + t.name + ".",
+		Apply:   func() error { return t.create(c) },
+	}, nil
+}
+
+// parseSettings reads a name=value from each line that is not empty.
+func parseSettings(text string) (settings []setting, err error) {
+	for line := range strings.Lines(text) {
+		name, value, hasValue := strings.Cut(line, "=")
+		name = strings.TrimSpace(name)
+		if hasValue {
+			settings = append(settings, setting{name, strings.TrimSpace(value)})
+		} else if name != "" {
+			return nil, route.Invalid("The setting %.50q is not name=value.", name)
+		}
+	}
+	return settings, nil
+}
+
+func (t newTopic) summary() string {
+	partitions := "the default number of partitions"
+	if t.partitions > 0 {
+		partitions = diagnose.Count(t.partitions, "partition")
+	}
+	replicas := "the default replication factor"
+	if t.replicas > 0 {
+		replicas = diagnose.Count(t.replicas, "replica") + " of each"
+	}
+	return fmt.Sprintf("Creates %.300s with %s and %s.", t.name, partitions, replicas)
+}
+
+func (t newTopic) command() string {
+	pattern, args := "topic create {}", []any{t.name}
+	if t.partitions > 0 {
+		pattern += " -p {}"
+		args = append(args, t.partitions)
+	}
+	if t.replicas > 0 {
+		pattern += " -r {}"
+		args = append(args, t.replicas)
+	}
+	for _, s := range t.settings {
+		pattern += " -c {}"
+		args = append(args, s.name+"="+s.value)
+	}
+	return diagnose.Command(pattern, args...)
+}
+
+func (t newTopic) create(c *route.Call) error {
+	settings := map[string]*string{}
+	for _, s := range t.settings {
+		settings[s.name] = &s.value
+	}
+	created, err := c.Admin().CreateTopic(c.Ctx, int32(t.partitions), int16(t.replicas), settings, t.name)
+	return route.WithMessage(err, created.ErrMessage)
+}
+
+func growTopic(c *route.Call, in struct{ Topic, Partitions string }) (*route.Plan, error) {
+	_, t, err := c.Topic(in.Topic)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.Need(acl.Topic, acl.Alter, t.Name); err != nil {
+		return nil, err
+	}
+	count, err := route.ParseNumber("Partitions", in.Partitions, 1, math.MaxInt32)
+	if err != nil {
+		return nil, err
+	}
+	if count <= int64(len(t.Partitions)) {
+		return nil, route.Invalid("%s has %s. Enter a larger number.", t.Name, diagnose.Count(len(t.Partitions), "partition"))
+	}
+	return &route.Plan{
+		Summary: fmt.Sprintf("%s grows from %d to %s partitions.", t.Name, len(t.Partitions), diagnose.Number(count)),
+		Warning: "New records with a key may go to another partition than earlier ones with that key. Partitions cannot be removed again.",
+		Command: diagnose.Command("topic grow {} -p {}", t.Name, count),
+		Done:    "Added the partitions.",
+		Apply: func() error {
+			results, err := c.Admin().UpdatePartitions(c.Ctx, int(count), t.Name)
+			if err != nil {
+				return err
+			}
+			return route.WithMessage(results[t.Name].Err, results[t.Name].ErrMessage)
+		},
+	}, nil
+}
+
+// truncateTopic deletes the records before an offset of one partition. Without an offset it deletes all, and
+// without a partition those of the whole topic.
+func truncateTopic(c *route.Call, in struct{ Topic, Partition, Before string }) (*route.Plan, error) {
+	s, t, err := c.Topic(in.Topic)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.Need(acl.Topic, acl.Delete, t.Name); err != nil {
+		return nil, err
+	}
+	only, err := route.ParseNumber("The partition", in.Partition, 0, int64(len(t.Partitions)-1))
+	if err != nil {
+		return nil, err
+	}
+	before, err := route.ParseNumber("The offset", in.Before, 0, math.MaxInt64)
+	if err != nil {
+		return nil, err
+	}
+	p, offsets, err := truncation(t, only, before)
+	if err != nil {
+		return nil, err
+	}
+	p.Warning = LossWarning(c, s, t)
+	p.Apply = func() error { return deleteRecords(c, offsets) }
+	return p, nil
+}
+
+// truncation takes -1 for all partitions and for all records. As an offset, the brokers read it as the high watermark.
+func truncation(t *source.Topic, only, before int64) (*route.Plan, kadm.Offsets, error) {
+	p := &route.Plan{Columns: []string{"Partition", "First offset", "New first offset"}, Confirm: t.Name, Done: "Deleted the records."}
+	offsets := kadm.Offsets{}
+	var lost Loss
+	for i, partition := range t.Partitions {
+		if only >= 0 && only != int64(i) {
+			continue
+		}
+		first := partition.End
+		if before >= 0 {
+			first = max(before, partition.Start)
+		}
+		switch {
+		case !partition.Current() && before < 0:
+			p.AddRow(i, "unknown", "the end")
+		case !partition.Current():
+			p.AddRow(i, "unknown", diagnose.Number(first))
+		case first > partition.End:
+			return nil, nil, route.Invalid("Partition %d ends at offset %s.", i, diagnose.Number(partition.End))
+		default:
+			p.AddRow(i, diagnose.Number(partition.Start), diagnose.Number(first))
+		}
+		const noEpoch = -1
+		offsets.AddOffset(t.Name, int32(i), before, noEpoch)
+		lost.Add(&partition, first)
+	}
+	p.Summary = fmt.Sprintf("Deletes %s of %s.", lost.Describe("about"), t.Name)
+	return p, offsets, nil
+}
+
+func deleteRecords(c *route.Call, before kadm.Offsets) error {
+	results, err := c.Admin().DeleteRecords(c.Ctx, before)
+	if err != nil {
+		return err
+	}
+	err = results.Error()
+	if errors.Is(err, kerr.PolicyViolation) {
+		return route.Invalid("Records can be deleted only if cleanup.policy contains delete.")
+	}
+	return err
+}
+
+func deleteTopic(c *route.Call, in topicName) (*route.Plan, error) {
+	s, t, err := c.Topic(in.Topic)
+	if err != nil {
+		return nil, err
+	}
+	if err := needOnTopicOrCluster(c, acl.Delete, t.Name); err != nil {
+		return nil, err
+	}
+	var lost Loss
+	for _, p := range t.Partitions {
+		lost.Add(&p, p.End)
+	}
+	return &route.Plan{
+		Summary: fmt.Sprintf("Deletes %s with %s.", t.Name, lost.Describe("about")),
+		Warning: LossWarning(c, s, t),
+		Command: diagnose.Command("topic delete", t.Name),
+		Confirm: t.Name,
+		Done:    "Deleted " + t.Name + ".",
+		Apply: func() error {
+			deleted, err := c.Admin().DeleteTopic(c.Ctx, t.Name)
+			return route.WithMessage(err, deleted.ErrMessage)
+		},
+	}, nil
+}

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package route
+
+import (
+	"strconv"
+	"strings"
+
+	"gregor/internal/diagnose"
+)
+
+// ParseNumber reads a field of a form. An empty one is -1.
+func ParseNumber(field, text string, least, most int64) (int64, error) {
+	text = strings.TrimSpace(text)
+	if text == "" {
+		return -1, nil
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || n < least || n > most {
+		return 0, Invalid("%s must be a whole number from %s to %s.", field, diagnose.Number(least), diagnose.Number(most))
+	}
+	return n, nil
+}
+
+// ParseIDs reads numbers with commas or spaces between them.
+func ParseIDs(field, text string) (ids []int32, err error) {
+	for word := range strings.FieldsSeq(strings.ReplaceAll(text, ",", " ")) {
+		id, err := strconv.ParseUint(word, 10, 31)
+		if err != nil {
+			return nil, Invalid("%s must be numbers with commas between them, not %.20q.", field, word)
+		}
+		ids = append(ids, int32(id))
+	}
+	return ids, nil
+}

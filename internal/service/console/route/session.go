@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package route
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"gregor/internal/base/wait"
+	"gregor/internal/service"
+)
+
+const (
+	sessionTime    = 8 * time.Hour
+	changesTime    = 30 * time.Minute
+	verifyTimeout  = 3 * time.Second
+	maxCookieBytes = 4000 // browsers drop larger ones
+)
+
+// session is the content of the signed cookie. Without logins it has only the times.
+type session struct {
+	Principal    string   `json:",omitempty"`
+	Groups       []string `json:",omitempty"`
+	User, Stamp  string   `json:",omitempty"` // of a login by password; see service.Node.CredentialStamp
+	Until        time.Time
+	ChangesUntil time.Time `json:",omitzero"`
+}
+
+// sessions keeps each session in a signed cookie and nothing on the server, so that any node can serve any request.
+// The name of a cookie is signed with it, so one kind of cookie cannot be used as another.
+type sessions struct {
+	env    *service.Env
+	cookie string
+	key    []byte // nil: the node signs
+}
+
+// isValid is false for a session from before logins were switched on or off, or before its password was changed.
+func (all sessions) isValid(s session) bool {
+	hasLogin := s.Principal != ""
+	if !time.Now().Before(s.Until) || hasLogin != LoginRequired(all.env) {
+		return false
+	}
+	return s.User == "" || s.Stamp == all.env.Node.CredentialStamp(s.User)
+}
+
+// identify sets the session and the identity of a call. It returns false if a login is needed.
+func (all sessions) identify(c *Call) bool {
+	if !all.readCookie(c, all.cookie, &c.session) || !all.isValid(c.session) {
+		c.session = session{}
+	}
+	host := remoteHost(c.r)
+	if !LoginRequired(all.env) {
+		c.Identity = service.Anonymous(host)
+		return true
+	}
+	c.Identity = service.Identity{Principal: c.session.Principal, Groups: c.session.Groups, Host: host, Expires: c.session.Until}
+	return c.Identity.Principal != ""
+}
+
+// watch calls end when the session is no longer valid. It returns at the latest with ctx.
+func (all sessions) watch(ctx context.Context, s session, end context.CancelCauseFunc) {
+	for wait.Sleep(ctx, heartbeat) == nil {
+		if LoginRequired(all.env) && !all.isValid(s) {
+			end(errNoSession)
+		}
+	}
+}
+
+func (all sessions) write(c *Call, s session) error {
+	return all.writeCookie(c, all.cookie, s, s.Until, http.SameSiteStrictMode)
+}
+
+func (all sessions) sign(purpose string, data []byte) string {
+	if all.key == nil {
+		return all.env.Node.Sign(purpose, data)
+	}
+	mac := hmac.New(sha256.New, all.key)
+	mac.Write(append([]byte(purpose+"\n"), data...))
+	return base64.RawURLEncoding.EncodeToString(data) + "." + base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
+}
+
+func (all sessions) verify(ctx context.Context, purpose, token string) ([]byte, bool) {
+	if all.key == nil {
+		ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
+		defer cancel()
+		data, err := all.env.Node.Verify(ctx, purpose, token)
+		return data, err == nil
+	}
+	encoded, _, _ := strings.Cut(token, ".")
+	data, err := base64.RawURLEncoding.DecodeString(encoded)
+	return data, err == nil && hmac.Equal([]byte(all.sign(purpose, data)), []byte(token))
+}
+
+func (all sessions) readCookie(c *Call, name string, content any) bool {
+	cookie, err := c.r.Cookie(name)
+	if err != nil {
+		return false
+	}
+	data, ok := all.verify(c.Ctx, name, cookie.Value)
+	return ok && json.Unmarshal(data, content) == nil
+}
+
+// writeCookie removes the cookie if until has passed.
+func (all sessions) writeCookie(c *Call, name string, content any, until time.Time, sameSite http.SameSite) error {
+	data, err := json.Marshal(content)
+	if err != nil {
+		return err
+	}
+	value := all.sign(name, data)
+	if len(value) > maxCookieBytes {
+		return Invalid("The user has too many groups for a session cookie of %d bytes.", maxCookieBytes)
+	}
+	http.SetCookie(c.w, &http.Cookie{
+		Name: name, Value: value, Path: "/",
+		MaxAge:   int(max(time.Until(until)/time.Second, -1)),
+		HttpOnly: true, Secure: usesTLS(c.r), SameSite: sameSite,
+	})
+	return nil
+}
+
+func remoteHost(r *http.Request) string {
+	host, _, _ := net.SplitHostPort(r.RemoteAddr)
+	return host
+}
+
+func usesTLS(r *http.Request) bool {
+	return r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https"
+}
+
+// changesFor returns how much longer the session allows changes.
+func changesFor(c *Call) time.Duration {
+	if c.server.config.ChangesNever {
+		return 0
+	}
+	return max(time.Until(c.session.ChangesUntil), 0)
+}
