@@ -306,6 +306,7 @@ func (u *Client) Heartbeat(ctx context.Context, b plan.HeartbeatRequest) (plan.H
 	if b.Cordoned != nil {
 		req.CordonedLogDirs = append([][16]byte{}, b.Cordoned...)
 	}
+	setHeartbeatGeneration(req, b.Generation)
 	sent := time.Now()
 	resp, version, _, here, err := u.callOnce(ctx, u.heartbeats, req)
 	if err != nil {

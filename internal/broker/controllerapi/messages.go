@@ -18,12 +18,29 @@ import (
 
 // Gregor's tagged fields in Kafka's messages (docs/formats/inner-protocol.md).
 const (
-	tagLosses    = 10000 // registration: replicas that lost records in an unclean stop; present = all logs were checked
-	tagVoter     = 10001 // registration: the process is this controller too, as a metadata frame
-	tagCordoned  = 10002 // registration: directories that take no new replicas
-	tagReady     = 10003 // registration: the only broker, in the controller's process, which has applied everything
-	tagDirectory = 10004 // controller registration: id of the metadata log's directory
+	tagLosses     = 10000 // registration: replicas that lost records in an unclean stop; present = all logs were checked
+	tagVoter      = 10001 // registration: the process is this controller too, as a metadata frame
+	tagCordoned   = 10002 // registration: directories that take no new replicas
+	tagReady      = 10003 // registration: the only broker, in the controller's process, which has applied everything
+	tagDirectory  = 10004 // controller registration: id of the metadata log's directory
+	tagGeneration = 10005 // heartbeat: the generation of the broker's directories, as a varint
 )
+
+// heartbeatGeneration returns the generation that a heartbeat reports, 0 if it has none.
+func heartbeatGeneration(req *kmsg.BrokerHeartbeatRequest) (generation int64) {
+	req.UnknownTags.Each(func(tag uint32, v []byte) {
+		if tag == tagGeneration {
+			generation, _ = binary.Varint(v) // It is 0 for a malformed value.
+		}
+	})
+	return generation
+}
+
+func setHeartbeatGeneration(req *kmsg.BrokerHeartbeatRequest, generation int64) {
+	if generation > 0 {
+		req.UnknownTags.Set(tagGeneration, binary.AppendVarint(nil, generation))
+	}
+}
 
 // registration is a Registration and Ready, which only the broker in the controller's
 // process may set.

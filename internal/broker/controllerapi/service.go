@@ -285,7 +285,8 @@ func (d *Service) register(img *meta.Image, req *kmsg.BrokerRegistrationRequest)
 
 func (d *Service) heartbeat(img *meta.Image, req *kmsg.BrokerHeartbeatRequest) ([]meta.Record, kmsg.Response, error) {
 	b := plan.HeartbeatRequest{Broker: req.BrokerID, Epoch: req.BrokerEpoch, Applied: req.CurrentMetadataOffset,
-		Fence: req.WantFence, ShutDown: req.WantShutdown, Offline: req.OfflineLogDirs, Cordoned: req.CordonedLogDirs}
+		Fence: req.WantFence, ShutDown: req.WantShutdown, Offline: req.OfflineLogDirs, Cordoned: req.CordonedLogDirs,
+		Generation: heartbeatGeneration(req)}
 	var rs []meta.Record
 	var reply plan.HeartbeatReply
 	var err error

@@ -24,6 +24,7 @@ func (m *Membership) sendHeartbeats(ctx context.Context) {
 		request := m.wanted
 		m.mu.Unlock()
 		request.Applied = m.cfg.Image().Version()
+		// These are read after the generation, which a directory that has failed does not have.
 		request.Offline, request.Cordoned = m.cfg.Offline(), m.cfg.Cordoned()
 		moved := m.controller.ControllerChanged()
 		reply, err := m.send(ctx, request, s.Quorum.BrokerSession)

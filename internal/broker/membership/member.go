@@ -72,19 +72,24 @@ type Config struct {
 //	Register            the broker is registered, and fenced
 //	Start               sends a heartbeat every broker.heartbeat.interval.ms, and at
 //	                    once when another controller becomes active
+//	StartGenerations    dates the log directories from now on (generation.go)
 //	Unfence             heartbeats request to be unfenced, then and whenever the broker
 //	                    is fenced later
 //	ControlledShutdown  heartbeats request to shut down until the controller has moved
 //	                    all leaderships of this broker (controlled.shutdown.enable)
 //
-// Concurrency: one goroutine sends heartbeats; Close ends it. mu guards wanted.
+// Concurrency: one goroutine sends heartbeats, another raises generations; Close ends them.
+// mu guards wanted.
 type Membership struct {
 	cfg        Config
 	controller Controller
 	wake       chan struct{} // capacity 1
 
 	mu     sync.Mutex            // a leaf
-	wanted plan.HeartbeatRequest // Fence and ShutDown only
+	wanted plan.HeartbeatRequest // Fence, ShutDown and Generation only
+
+	// lastGeneration asks for a generation at once; the channel in it is closed when that is written.
+	lastGeneration chan chan struct{}
 
 	dirs dirReports
 	// compared is the metadata with which the directories of all replicas were last
@@ -246,6 +251,7 @@ func (m *Membership) ControlledShutdown(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, ShutdownTimeout)
 	defer cancel()
 	began := time.Now()
+	m.raiseLastGeneration(ctx)
 	m.setWanted(func(b *plan.HeartbeatRequest) { b.ShutDown = true })
 	log := m.cfg.Logger
 	select {

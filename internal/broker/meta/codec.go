@@ -80,10 +80,13 @@ func (r *reader) body(k kind) Record {
 		return RemoveControllerRecord{r.int32()}
 	case kindBroker:
 		b := Broker{ID: r.int32(), Epoch: r.Varint(), Incarnation: r.UUID(), Endpoints: r.endpoints(), Rack: r.Text(), Dirs: r.uuids(), Features: r.features()}
-		flags := r.flags(brokerFenced | brokerStopping | brokerCordoned)
+		flags := r.flags(brokerFenced | brokerStopping | brokerCordoned | brokerGeneration)
 		b.Fenced, b.Stopping = flags&brokerFenced != 0, flags&brokerStopping != 0
 		if flags&brokerCordoned != 0 {
 			b.Cordoned = r.uuids()
+		}
+		if flags&brokerGeneration != 0 {
+			b.Generation = r.Varint()
 		}
 		return BrokerRecord{b}
 	case kindRemoveBroker:
@@ -127,9 +130,10 @@ func (r *reader) body(k kind) Record {
 }
 
 const (
-	brokerFenced   = 1
-	brokerStopping = 2
-	brokerCordoned = 4 // cordoned directories follow
+	brokerFenced     = 1
+	brokerStopping   = 2
+	brokerCordoned   = 4 // cordoned directories follow
+	brokerGeneration = 8 // the generation follows
 
 	partitionRecovering = 1
 	partitionDirs       = 2 // a directory is named for each replica
@@ -165,9 +169,13 @@ func (r BrokerRecord) appendBody(b []byte) []byte {
 	b = fields.AppendBytes(b, r.Rack)
 	b = appendUUIDs(b, r.Dirs)
 	b = appendFeatures(b, r.Features)
-	b = append(b, flag(r.Fenced, brokerFenced)|flag(r.Stopping, brokerStopping)|flag(len(r.Cordoned) > 0, brokerCordoned))
+	b = append(b, flag(r.Fenced, brokerFenced)|flag(r.Stopping, brokerStopping)|
+		flag(len(r.Cordoned) > 0, brokerCordoned)|flag(r.Generation != 0, brokerGeneration))
 	if len(r.Cordoned) > 0 {
 		b = appendUUIDs(b, r.Cordoned)
+	}
+	if r.Generation != 0 {
+		b = binary.AppendVarint(b, r.Generation)
 	}
 	return b
 }

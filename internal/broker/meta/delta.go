@@ -137,7 +137,7 @@ func (t *Topic) equal(u *Topic) bool {
 // Equal compares two registrations.
 func (b *Broker) Equal(c *Broker) bool {
 	return b == c || b.ID == c.ID && b.Epoch == c.Epoch && b.Incarnation == c.Incarnation && b.Rack == c.Rack &&
-		b.Fenced == c.Fenced && b.Stopping == c.Stopping && slices.Equal(b.Endpoints, c.Endpoints) &&
+		b.Fenced == c.Fenced && b.Stopping == c.Stopping && b.Generation == c.Generation && slices.Equal(b.Endpoints, c.Endpoints) &&
 		slices.Equal(b.Dirs, c.Dirs) && slices.Equal(b.Cordoned, c.Cordoned) && slices.Equal(b.Features, c.Features)
 }
 

@@ -20,6 +20,9 @@ const firstLevel = 1
 // delegation tokens and quotas.
 const SecurityLevel = 2
 
+// GenerationLevel is the lowest level of GregorVersion with Broker.Generation.
+const GenerationLevel = 3
+
 // requiredLevels is the lowest level of GregorVersion at which a kind of record may be
 // written. An entry never changes, so that a program that supports the level in force can
 // read every record of the log. 0 marks a number without a kind.
@@ -31,9 +34,14 @@ var requiredLevels = [...]int16{
 	kindToken: SecurityLevel, kindRemoveToken: SecurityLevel,
 }
 
-// RequiredLevel is the lowest level of GregorVersion at which r may be written. If a
-// later level adds a field to an existing kind, this is the place to check for it.
-func RequiredLevel(r Record) int16 { return requiredLevels[r.kind()] }
+// RequiredLevel is the lowest level of GregorVersion at which r may be written: that of its
+// kind, or of a field that a later level has added.
+func RequiredLevel(r Record) int16 {
+	if b, ok := r.(BrokerRecord); ok && b.Generation != 0 {
+		return GenerationLevel
+	}
+	return requiredLevels[r.kind()]
+}
 
 // Level is the level of GregorVersion in force.
 func (i *Image) Level() int16 { return max(i.Feature(GregorVersion), firstLevel) }

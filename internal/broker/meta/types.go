@@ -182,6 +182,9 @@ type Broker struct {
 	Features    []FeatureRange
 	Fenced      bool // must lead nothing, is hidden from clients
 	Stopping    bool // in controlled shutdown
+	// Generation is a number that each of Dirs has durably reached (storage.Generation); 0: none
+	// was reported. It is kept from one registration to the next.
+	Generation int64
 }
 
 // Active tells whether the broker may lead and take replicas.

@@ -10,7 +10,9 @@ import (
 	"gregor/internal/broker/membership"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
+	"gregor/internal/broker/replica"
 	"gregor/internal/broker/replica/partition"
+	"gregor/internal/broker/storage"
 )
 
 // newMembership makes this broker's Membership.
@@ -109,6 +111,11 @@ func (n *Node) registerBroker(ctx context.Context) error {
 		return fmt.Errorf("the active controller is not reached: %w", err)
 	}
 	n.catchUp()
+	for _, d := range n.table.OutdatedDirs() {
+		n.log.Error("a log directory is an older copy of what this broker had: its replicas do not lead until they have caught up, "+
+			"and a partition without another complete replica has no leader until an unclean election", "dir", d.Path())
+	}
+	n.table.TellTruncations(n.truncationEvents())
 	ready := n.alone() // then it can be unfenced without a heartbeat
 	var epoch int64
 	err := n.registrationTimeout().run(ctx, func(ctx context.Context) (err error) {
@@ -119,7 +126,7 @@ func (n *Node) registerBroker(ctx context.Context) error {
 		return err
 	}
 	n.dirs.SetBrokerEpoch(epoch)
-	n.table.Strays(n.image.Load(), metadataLog)
+	n.logLeftovers(n.table.Strays(n.image.Load(), metadataLog))
 	// Partitions that lost the end of their log in an unclean stop get a new leader epoch before
 	// the first client request, so that no client has to retry.
 	if err := n.registrationTimeout().run(ctx, n.raiseEpochs); err != nil {
@@ -132,6 +139,7 @@ func (n *Node) registerBroker(ctx context.Context) error {
 	n.beginRepairs()
 	n.table.Registered(epoch)
 	n.membership.Start(n.controllerClient, ready) // before the flush, which may take longer than a session
+	n.membership.StartGenerations(n.table)
 	n.flushRecovered()
 	return nil
 }
@@ -145,6 +153,37 @@ func (n *Node) awaitMetadata(ctx context.Context) error {
 
 func (n *Node) raiseEpochs(ctx context.Context) error {
 	return n.requests.RaiseEpochs(ctx, n.controllerClient)
+}
+
+// logLeftovers logs what became of logs that the broker found on its disks and does not use.
+func (n *Node) logLeftovers(leftovers []replica.Leftover) {
+	log := n.logs.Logger(logReplica)
+	for _, l := range leftovers {
+		name := l.Name.String()
+		switch {
+		case l.Err != nil:
+			log.Warn("a log that this broker no longer uses cannot be removed", "dir", l.Dir, "log", name, "error", l.Err)
+		case l.KeptAt != "":
+			log.Warn("a log is set aside, because another directory has a newer copy", "log", name, "kept_at", l.KeptAt)
+		default:
+			log.Info("a replica is deleted, because it was moved away while this broker was down", "dir", l.Dir, "log", name)
+		}
+	}
+}
+
+// truncationEvents logs the truncation of committed records.
+func (n *Node) truncationEvents() replica.TruncationEvents {
+	log := n.logs.Logger(logReplica)
+	return replica.TruncationEvents{
+		Kept: func(name storage.Name, r storage.TruncatedRecords) {
+			log.Error("the leader lacks acknowledged records: they are removed from this replica, and kept aside",
+				"topic", name.Topic, "partition", name.Partition, "first_offset", r.First, "last_offset", r.Next-1, "kept_at", r.Path)
+		},
+		Failed: func(name storage.Name, err error) {
+			log.Error("the leader lacks acknowledged records, and they cannot be kept aside: this replica does not follow until they can",
+				"topic", name.Topic, "partition", name.Partition, "error", err)
+		},
+	}
 }
 
 // registeredAgain sets this broker's new epoch.

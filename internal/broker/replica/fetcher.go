@@ -438,7 +438,12 @@ func (f *fetcher) apply(x *followed, part *FetchedPartition, now time.Time) {
 			f.truncated(x, end)
 		}
 	default:
-		if err = f.appendFetched(x, part); err == nil && len(part.Records) > 0 {
+		start := p.LogStart()
+		err = f.appendFetched(x, part)
+		if err == nil && p.LogStart() != start {
+			f.addToRequest(x) // DeleteRecords waits at the leader for the new start.
+		}
+		if err == nil && len(part.Records) > 0 {
 			if ev.Fetched != nil {
 				ev.Fetched(p.topic, len(part.Records))
 			}

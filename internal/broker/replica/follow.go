@@ -171,10 +171,14 @@ func (p *Partition) appendFromLeader(epoch int32, records []byte, leaderHW, lead
 		p.applyFollowerEffects(f.Started(leaderStart))
 	}
 	p.mu.Unlock()
-	if !starts {
-		return nil
+	var err error
+	switch {
+	case starts:
+		err = log.IncrementStart(leaderStart)
+	case len(records) == 0 && heard.Wake:
+		err = log.NoteHighWatermark() // No commit follows that would write it.
 	}
-	if err := log.IncrementStart(leaderStart); err != nil {
+	if err != nil {
 		p.failed(err)
 		return translate(err)
 	}
@@ -238,6 +242,9 @@ func (p *Partition) appendChecked(log *storage.Log, vs []batch.View) error {
 
 // diverged truncates the log at the offset where, as the leader answered, the two diverge.
 func (p *Partition) diverged(epoch int32, leader EpochEnd) error {
+	if err := p.keepDiverging(epoch, leader); err != nil {
+		return err
+	}
 	return p.truncate(epoch, func(f *partition.Follower, log *storage.Log) (func() error, error) {
 		ownEpoch, ownEnd := log.EpochEnd(leader.Epoch)
 		cut, _ := f.Diverged(leader.Epoch, leader.End, ownEpoch, ownEnd)
@@ -253,6 +260,9 @@ func (p *Partition) diverged(epoch int32, leader EpochEnd) error {
 // outOfRange truncates or restarts the log after the leader answered that it does not
 // have the follower's log end: the leader's log begins above it or ends below it.
 func (p *Partition) outOfRange(epoch int32, leaderStart, leaderEnd int64) error {
+	if err := p.keepTruncated(epoch, leaderEnd); err != nil {
+		return err
+	}
 	return p.truncate(epoch, func(f *partition.Follower, log *storage.Log) (func() error, error) {
 		end := log.End()
 		switch {

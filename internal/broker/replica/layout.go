@@ -3,6 +3,8 @@
 package replica
 
 import (
+	"slices"
+
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/storage"
 )
@@ -100,6 +102,7 @@ func (l *layout) newest(n storage.Name, id meta.UUID, at []*storage.Dir) *storag
 	if len(own) == 0 {
 		return at[0] // it belongs to another topic or cannot be read, which opening it reports
 	}
+	own = l.setAsideOutdated(n, id, own)
 	var best *storage.Dir
 	most := int64(-1)
 	for _, d := range own {
@@ -126,4 +129,23 @@ func (l *layout) newest(n storage.Name, id meta.UUID, at []*storage.Dir) *storag
 		}
 	}
 	return best
+}
+
+// setAsideOutdated returns those of the directories with a log that took part in the latest run
+// of the broker. The others were missing then, and the log was created again without them. Their
+// copies are set aside, because the next start could no longer tell which is older.
+func (l *layout) setAsideOutdated(n storage.Name, id meta.UUID, at []*storage.Dir) []*storage.Dir {
+	t := l.table
+	var latest int64
+	for _, d := range at {
+		latest = max(latest, t.histories[d].lastEpoch())
+	}
+	return slices.DeleteFunc(at, func(d *storage.Dir) bool {
+		if epoch := t.histories[d].lastEpoch(); l.caughtUp || epoch <= 0 || epoch == latest {
+			return false
+		}
+		path, err := d.SetAsideOutdated(n, id)
+		t.leftovers = append(t.leftovers, Leftover{Dir: d.Path(), Name: n, KeptAt: path, Err: err})
+		return true
+	})
 }

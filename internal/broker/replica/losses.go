@@ -15,16 +15,17 @@ type Place struct {
 	Partition int32
 }
 
-// Loss is a partition whose log may lack records. Gone means that it lacks all of them and
-// another replica may have them: this replica must not lead before that one, which would
-// otherwise truncate its log to an empty one.
+// Loss is a partition whose log may lack records. Gone means that it lacks all of them, or is an
+// older copy, and that another replica may have them: this replica must not lead before that one, which would
+// otherwise truncate its log.
 type Loss struct {
 	Place
 	Gone bool
 }
 
 // Losses returns the partitions hosted here whose logs may lack acknowledged records after
-// an unclean stop: see mayLack. They are reported with the broker's registration, once
+// an unclean stop, or in an outdated directory: see mayLack.
+// They are reported with the broker's registration, once
 // Apply has seen everything that was committed.
 func (t *Table) Losses() []Loss {
 	var out []Loss
@@ -40,7 +41,7 @@ func (p *Partition) isGone() bool {
 	s := p.membership.Load()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return s != nil && len(s.replicas) > 1 && (p.emptyLog.Load() || p.logWasMissing && p.hadDurablePoint)
+	return s != nil && len(s.replicas) > 1 && (p.emptyLog.Load() || p.outdated || p.logWasMissing && p.hadDurablePoint)
 }
 
 // mayLack tells whether the log may lack a record that was acknowledged while
@@ -56,7 +57,7 @@ func (p *Partition) mayLack() bool {
 	defer p.mu.Unlock()
 	log := p.log.Load()
 	switch {
-	case p.offline || log == nil:
+	case p.offline || log == nil || p.outdated:
 		return true
 	case p.lostTail < 0:
 		return false

@@ -114,7 +114,8 @@ func (p *Partition) EpochEnd(epoch, currentEpoch int32) (EpochEnd, error) {
 const HighWatermarkOffset = -1
 
 // DeleteRecords moves the log's start up to offset and returns the low
-// watermark: the smallest start among the live replicas.
+// watermark: the smallest start among the live replicas, -1 if one has not reported its
+// start yet. It does not wait for the followers; AwaitLowWatermark does.
 func (p *Partition) DeleteRecords(offset int64) (low int64, err error) {
 	p.roleMu.RLock()
 	defer p.roleMu.RUnlock()
@@ -143,6 +144,7 @@ func (p *Partition) DeleteRecords(offset int64) (low int64, err error) {
 	if p.leader == nil {
 		return -1, kerr.NotLeaderForPartition
 	}
+	p.waiters.wakeReaders(ReadAll, 0) // The followers are told of the new start.
 	return p.leader.LowWatermark(log.Start()), nil
 }
 

@@ -99,6 +99,9 @@ func (o *opening) open() {
 		o.err = fmt.Errorf("open %s in %s: %w", o.name, o.dir.Path(), err)
 		return
 	}
+	if log.Config().Delete != c.Delete {
+		log.Configure(c) // Strays has opened it without retention.
+	}
 	o.log = log
 }
 
@@ -153,7 +156,8 @@ func (p *Partition) attach(log *storage.Log, m *meta.Partition, gone bool) {
 	if len(log.Recovery().Damage) > 0 && log.Start() == log.End() {
 		p.noteLogLost()
 	}
-	if gone || log.Recovery().LostTail {
+	p.outdated = p.table.outdated[log.Dir()] && !p.table.caughtUp.Load()
+	if gone || p.outdated || log.Recovery().LostTail {
 		p.lostTail = max(log.LatestEpoch(), m.LeaderEpoch)
 	}
 }

@@ -52,6 +52,10 @@ type Partition struct {
 	repair     atomic.Pointer[Damage]
 	// producersUnknownUntil: the last batches of producers may be damaged, see producersKnown.
 	producersUnknownUntil atomic.Int64
+	// Of keep_truncated.go: the number of copies made since the start; one more than that number
+	// when the disk was last found to have none; and whether the last copy failed.
+	keptCopies, noCopiesAt atomic.Int64
+	keepFails              atomic.Bool
 
 	mu          sync.Mutex
 	leader      *partition.Leader   // nil: not the leader
@@ -65,6 +69,7 @@ type Partition struct {
 	// this node leads again only in a newer one.
 	lostTail      int32
 	waitsForEpoch bool // the controller was asked for that epoch
+	outdated      bool // the log was found in an outdated directory, see outdated.go
 	// logWasMissing: the log must have existed and was not found; hadDurablePoint: its
 	// directory has a durable point of it. assignedDir is the directory that the metadata
 	// name for it.
@@ -373,6 +378,7 @@ func (p *Partition) updateBrokerEpochs(now time.Time) {
 // watermark first, because its last stable offset depends on it; then the waiting
 // requests are woken. mu is held.
 func (p *Partition) applyEffects(e partition.Effects) {
+	p.waiters.wakeDeleters() // Each event may have changed a start, a replica or a broker's state.
 	if e.Propose != nil {
 		p.table.config.Controller.ChangeISR(p.id, p.index, e.Propose)
 	}

@@ -70,9 +70,8 @@ type Config struct {
 type Table struct {
 	config Config
 	dirs   []*storage.Dir
-	// found are the logs that directories had after an unclean stop. Until caughtUp is
-	// set, a partition that is not among them has lost its log, because no new
-	// partitions are created before that.
+	// found are the logs that directories had at the start. Until caughtUp is set, a
+	// partition that is not among them may have lost its log; see wasMissing.
 	found       map[storage.Name]bool
 	fetchers    *fetchers
 	repairs     *repairs
@@ -81,6 +80,10 @@ type Table struct {
 	brokers     atomic.Pointer[map[int32]knownBroker]
 	unclean     map[*storage.Dir]bool
 	caughtUp    atomic.Bool
+	histories   map[*storage.Dir]dirHistory
+	generation  int64 // the highest that a directory may have; it belongs to RaiseGeneration
+
+	truncationEvents TruncationEvents
 
 	mu     sync.RWMutex
 	topics map[string]*topic
@@ -89,9 +92,13 @@ type Table struct {
 	all    atomic.Pointer[[]*Partition] // the result of All; nil after a change
 
 	// applying is held by Apply, and while Tick makes the logs for which the disk had no
-	// space; taken before mu. It guards late.
-	applying sync.Mutex
-	late     map[*Partition]*late
+	// space; taken before mu. It guards the fields below it.
+	applying  sync.Mutex
+	late      map[*Partition]*late
+	compared  bool         // previous was looked up
+	previous  *meta.Broker // the registration of the process before this one; nil: there is none
+	outdated  map[*storage.Dir]bool
+	leftovers []Leftover // until Strays returns them
 
 	movers *movers
 
@@ -120,7 +127,7 @@ func NewTable(c Config) *Table {
 	t := &Table{
 		config: c, fetchers: newFetchers(c.Fetch), found: map[storage.Name]bool{}, unclean: map[*storage.Dir]bool{},
 		topics: map[string]*topic{}, ids: map[meta.UUID]*topic{}, byLog: map[*storage.Log]*Partition{},
-		late: map[*Partition]*late{},
+		late: map[*Partition]*late{}, histories: map[*storage.Dir]dirHistory{}, outdated: map[*storage.Dir]bool{},
 	}
 	t.movers, t.repairs = newMovers(t), newRepairs(t)
 	t.brokers.Store(&map[int32]knownBroker{})
@@ -136,6 +143,17 @@ func (t *Table) Events() storage.Events {
 		}
 		if t.config.Events.Flushed != nil {
 			t.config.Events.Flushed(l, end)
+		}
+	}
+	e.Follows = t.follows
+	e.StartMoved = func(l *storage.Log, start int64) {
+		t.inBackground(func() {
+			if p := t.ofLog(l); p != nil {
+				p.announceStart()
+			}
+		})
+		if t.config.Events.StartMoved != nil {
+			t.config.Events.StartMoved(l, start)
 		}
 	}
 	e.Corrupt = func(n storage.Name, c *storage.CorruptError) {
@@ -167,10 +185,9 @@ func (t *Table) inBackground(f func()) {
 // the table.
 func (t *Table) AddDir(d *storage.Dir) {
 	t.dirs = append(t.dirs, d)
-	if d.Clean() {
-		return
-	}
-	t.unclean[d] = true
+	t.histories[d] = historyOf(d)
+	t.generation = max(t.generation, t.histories[d].generation.Number)
+	t.unclean[d] = !d.Clean()
 	for _, n := range d.Logs() {
 		t.found[n] = true
 	}
@@ -247,6 +264,7 @@ func (t *Table) Apply(d *meta.Delta) error {
 	now := time.Now()
 	var errs []error
 	t.learnBrokers(d, now)
+	t.findOutdatedDirs(d.New)
 	// Deletions come first: a topic that is created again needs the directory's name.
 	for c := range d.TopicChanges() {
 		gone := c.New == nil || c.Recreated()
@@ -332,8 +350,7 @@ func (t *Table) host(mt *meta.Topic, i int32, m *meta.Partition, o *opening) *Pa
 	p := &Partition{table: t, topic: mt.Name, id: mt.ID, index: i, lostTail: -1}
 	p.config.Store(o.config)
 	p.role.Store(&role{epoch: -1, refusal: kerr.NotLeaderForPartition})
-	// A log that must have existed and is created again has lost its tail.
-	gone := o.dir != nil && !t.caughtUp.Load() && t.unclean[o.dir] && !t.found[o.name]
+	gone := t.wasMissing(o)
 	if log := o.log; log == nil {
 		p.offline = true
 		p.role.Store(&role{epoch: -1, refusal: kerr.KafkaStorageError})
@@ -366,6 +383,15 @@ func (t *Table) host(mt *meta.Topic, i int32, m *meta.Partition, o *opening) *Pa
 		o.log.Watch(p.version)
 	}
 	return p
+}
+
+// wasMissing tells whether a log that was created just now may have existed before the start.
+// After a clean stop that needs evidence, because its topic may be newer than the stop.
+func (t *Table) wasMissing(o *opening) bool {
+	if o.dir == nil || t.caughtUp.Load() || t.found[o.name] {
+		return false
+	}
+	return t.unclean[o.dir] || o.log != nil && o.log.HasDurablePoint()
 }
 
 // drop stops hosting a partition and deletes its log.
@@ -411,23 +437,6 @@ func (t *Table) askForEpoch(p *Partition, m *meta.Partition) {
 	p.mu.Unlock()
 	if ask {
 		t.config.Controller.RaiseEpoch(p.id, p.index, m.LeaderEpoch)
-	}
-}
-
-// Strays calls Config.Stray for the logs on disk that img does not assign to this node.
-// Call it as soon as img is what the cluster has committed, before any topic can be
-// created again.
-func (t *Table) Strays(img *meta.Image, except ...storage.Name) {
-	t.caughtUp.Store(true)
-	if t.config.Stray == nil {
-		return
-	}
-	for _, d := range t.dirs {
-		for _, n := range d.Logs() {
-			if img.Partition(n.Topic, n.Partition) == nil && !slices.Contains(except, n) {
-				t.config.Stray(d.Path(), n)
-			}
-		}
 	}
 }
 

@@ -32,6 +32,8 @@ type waiters struct {
 	committers []committer // sorted by upTo; those before index first were woken
 	first      int
 	readers    []reader
+	// lowWatermark is closed when the low watermark may have changed; nil: nobody waits for that.
+	lowWatermark chan struct{}
 }
 
 type committer struct {
@@ -82,10 +84,19 @@ func (g *waiters) wakeReaders(iso Isolation, newBytes int) {
 	}
 }
 
+// wakeDeleters wakes those that wait for the low watermark.
+func (g *waiters) wakeDeleters() {
+	if g.lowWatermark != nil {
+		close(g.lowWatermark)
+		g.lowWatermark = nil
+	}
+}
+
 // wakeAll wakes everybody and removes the committers: this node no longer leads as it
 // did when they appended.
 func (g *waiters) wakeAll() {
 	g.wakeCommitters(1<<63 - 1)
+	g.wakeDeleters()
 	for _, r := range g.readers {
 		r.waker.Wake(manyBytes)
 	}
@@ -174,7 +185,7 @@ func (p *Partition) AwaitReadable(iso Isolation, seen int64, w Waker) bool {
 }
 
 // Watch registers w to be woken whenever the log end moves and, with 0 bytes, whenever
-// the high watermark moves, until Forget. It returns false, and registers nothing, if
+// the high watermark or the log start offset moves, until Forget. It returns false, and registers nothing, if
 // the partition cannot be read here.
 func (p *Partition) Watch(w Waker) bool {
 	p.mu.Lock()

@@ -21,6 +21,7 @@ type maintenance struct {
 	// written has hashes of the checkpoint files, which are not written again without a change.
 	written map[string]uint64
 	scrub   scrubPosition
+	clock   retentionClock
 }
 
 // removal is a directory, file or segment to be deleted after file.delete.delay.ms.
@@ -66,6 +67,7 @@ func (k *maintenance) renamed(from, to string) {
 // maintain is the goroutine for background work: it seals segments, closes idle files, writes
 // checkpoints, applies retention, scrubs, and removes deleted files. quit ends it.
 func (d *Dir) maintain() {
+	d.maintenance.clock.read(d.cfg.Now(), time.Since(d.opened)) // The first round needs a reading before it.
 	defer d.running.Done()
 	idle := time.NewTicker(max(d.cfg.IdleClose/2, time.Millisecond))
 	defer idle.Stop()
@@ -111,7 +113,7 @@ func (d *Dir) maintain() {
 				}
 			}
 		case <-retain:
-			d.retainAll(d.cfg.Now())
+			d.retainAll(d.maintenance.clock.read(d.cfg.Now(), time.Since(d.opened)))
 		case <-scrub:
 			d.scrubSome()
 		}

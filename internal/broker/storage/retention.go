@@ -8,6 +8,26 @@ import (
 	"gregor/internal/broker/storage/segment"
 )
 
+// retentionClock is the wall clock by which records and producers expire. It follows a step
+// forwards only when two consecutive rounds of retention have seen it, so a clock that is wrong
+// for less than log.retention.check.interval.ms deletes nothing.
+//
+// Differs from Kafka, which deletes by whatever the clock says.
+type retentionClock struct {
+	origin time.Time // the wall time of the last reading, less the uptime then; zero: there was none
+}
+
+// read returns the time for a round that begins at the wall time now, after a monotonic uptime.
+func (c *retentionClock) read(now time.Time, uptime time.Duration) time.Time {
+	now = now.Round(0) // Comparisons must not use the monotonic reading.
+	last := c.origin
+	c.origin = now.Add(-uptime)
+	if expected := last.Add(uptime); !last.IsZero() && expected.Before(now) {
+		return expected
+	}
+	return now
+}
+
 // retainAll applies retention to every log. Logs whose files are not open yet are opened only
 // if a segment may have to be deleted.
 func (d *Dir) retainAll(now time.Time) {
@@ -49,11 +69,13 @@ func (l *Log) catalogued() *cataloguedLog {
 }
 
 // Retain deletes the segments that retention permits to delete, and returns their number. The
-// directory calls it regularly. Only segments below the high watermark are deleted.
+// directory calls it regularly. Only segments below the high watermark are deleted, and of a
+// follower only those below the log start offset: see deletableEnd.
 func (l *Log) Retain(now time.Time) (int, error) {
 	if err := l.ensureOpen(); err != nil {
 		return 0, err
 	}
+	follows := l.follows()
 	l.changingSegments <- struct{}{}
 	defer func() { <-l.changingSegments }()
 	l.mu.Lock()
@@ -64,7 +86,7 @@ func (l *Log) Retain(now time.Time) (int, error) {
 	cfg := l.cfg.Load()
 	l.producers.Expire(now.UnixMilli(), cfg.ProducerExpiry.Milliseconds())
 	segs := *l.segs.Load()
-	n := l.expiredLocked(cfg, segs, now)
+	n := l.expiredLocked(cfg, segs, now, l.deletableEnd(follows))
 	if n == 0 {
 		return 0, nil
 	}
@@ -91,9 +113,27 @@ func (l *Log) Retain(now time.Time) (int, error) {
 	return n, l.ioError(err)
 }
 
-// expiredLocked returns how many of the oldest segments are to be deleted.
-func (l *Log) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now time.Time) int {
-	hw, start := l.hw.Load(), l.start.Load()
+// follows tells whether the log takes its start offset from another log.
+func (l *Log) follows() bool {
+	ask := l.dir.cfg.Events.Follows
+	return l.dir.isFuture(l) || ask != nil && ask(l)
+}
+
+// deletableEnd returns the offset below which retention may delete. A follower deletes only what
+// its leader has deleted: otherwise a wrong clock or setting on its broker would empty a replica
+// that still counts as in sync. On a full disk it fetches nothing, so it decides by itself.
+//
+// Differs from Kafka, where each replica applies retention on its own.
+func (l *Log) deletableEnd(follows bool) int64 {
+	if follows && !l.dir.Full() {
+		return l.start.Load()
+	}
+	return l.hw.Load()
+}
+
+// expiredLocked returns how many of the oldest segments, which end at or below limit, are to be deleted.
+func (l *Log) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now time.Time, limit int64) int {
+	start := l.start.Load()
 	total := l.size.Load()
 	n := 0
 	for i, s := range segs {
@@ -101,7 +141,7 @@ func (l *Log) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now time.Ti
 		if i+1 < len(segs) {
 			next = segs[i+1].Base()
 		}
-		if next > hw || size == 0 && i == len(segs)-1 {
+		if next > limit || size == 0 && i == len(segs)-1 {
 			break
 		}
 		tooOld := cfg.Delete && cfg.Retention >= 0 && l.olderThan(s, cfg.Retention, now)

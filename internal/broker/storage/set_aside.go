@@ -13,6 +13,16 @@ import (
 // log's name and ".damaged.<number>". The log need not be open; if it does not exist, the path is empty.
 // A log of the same name and id may be created afterwards.
 func (d *Dir) SetAside(n Name, id [16]byte) (path string, err error) {
+	return d.setAside(n, id, "damaged")
+}
+
+// SetAsideOutdated is SetAside for a log of which another directory has a newer copy. The name
+// ends in ".outdated.<number>".
+func (d *Dir) SetAsideOutdated(n Name, id [16]byte) (path string, err error) {
+	return d.setAside(n, id, "outdated")
+}
+
+func (d *Dir) setAside(n Name, id [16]byte, reason string) (path string, err error) {
 	if err := d.Err(); err != nil {
 		return "", err
 	}
@@ -36,7 +46,7 @@ func (d *Dir) SetAside(n Name, id [16]byte) (path string, err error) {
 		return "", nil
 	}
 	for i := 1; ; i++ {
-		path = fmt.Sprintf("%s.damaged.%d", from, i)
+		path = fmt.Sprintf("%s.%s.%d", from, reason, i)
 		if _, err := d.fs.Stat(path); errors.Is(err, fs.ErrNotExist) {
 			break
 		} else if err != nil {

@@ -154,6 +154,9 @@ type Events struct {
 	Committed func(took time.Duration)
 	// StartMoved: retention raised the log start offset.
 	StartMoved func(l *Log, start int64)
+	// Follows tells whether another replica decides where the log starts; see Log.Retain. It is
+	// called without a lock.
+	Follows func(l *Log) bool
 	// Truncated: the log now ends at end, lower than before. It is called on the goroutine
 	// that truncated, without a lock, and may write files.
 	Truncated func(l *Log, end int64)

@@ -274,6 +274,14 @@ func (l *Log) IncrementStart(off int64) error {
 	return l.incrementStartLocked(off)
 }
 
+// FlushStart makes the log start offset durable, which otherwise takes up to a second.
+func (l *Log) FlushStart() error {
+	if err := l.usable(); err != nil {
+		return err
+	}
+	return l.ioError(l.dir.durablePoints.sync())
+}
+
 func (l *Log) incrementStartLocked(off int64) error {
 	if off <= l.start.Load() {
 		return nil

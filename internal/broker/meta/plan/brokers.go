@@ -71,6 +71,9 @@ func RegisterBroker(img *meta.Image, r Registration, env Env) ([]meta.Record, in
 	b := meta.Broker{ID: r.ID, Incarnation: r.Incarnation, Endpoints: r.Endpoints, Rack: r.Rack,
 		Dirs: sortedUUIDs(r.Dirs), Cordoned: sortedUUIDs(r.Cordoned), Features: r.Features, Fenced: true}
 	old := img.Broker(r.ID)
+	if old != nil {
+		b.Generation = old.Generation
+	}
 	if old != nil && old.Incarnation == r.Incarnation {
 		b.Epoch, b.Fenced, b.Stopping = old.Epoch, old.Fenced, old.Stopping
 		return append(records, meta.BrokerRecord{Broker: b}), b.Epoch, nil
@@ -133,6 +136,9 @@ func (r *Registration) lost(img *meta.Image, old *meta.Broker) func(meta.UUID, i
 		losses[place{l.Topic, l.Partition}] = l.Loss
 	}
 	clean := old != nil && old.Epoch == r.Clean
+	// The broker has run again since the clean stop that its disk remembers, so the disk is an
+	// older copy. Brokers of earlier releases do not report that among their losses.
+	outdated := old != nil && r.Clean > 0 && r.Clean < old.Epoch
 	return func(topic meta.UUID, index, broker int32) Loss {
 		if broker != r.ID {
 			return LostNothing
@@ -141,10 +147,14 @@ func (r *Registration) lost(img *meta.Image, old *meta.Broker) func(meta.UUID, i
 		if d := p.Dir(r.ID); d != meta.DirUnassigned && d != meta.DirMigrating && !slices.Contains(r.Dirs, d) {
 			return LostAll // or offline, until the directory comes back
 		}
+		if outdated && len(p.Replicas) > 1 {
+			// Differs from Kafka, which elects it if it is the last known leader.
+			return LostAll
+		}
 		if l := losses[place{topic, index}]; l != LostNothing {
 			return l
 		}
-		if !clean && !r.Checked {
+		if outdated || !clean && !r.Checked {
 			return LostTail
 		}
 		return LostNothing
@@ -198,6 +208,8 @@ type HeartbeatRequest struct {
 	Offline []meta.UUID
 	// Cordoned are the directories that take no new replicas; nil: unchanged.
 	Cordoned []meta.UUID
+	// Generation is a number that all directories but those in Offline have durably reached.
+	Generation int64
 }
 
 // HeartbeatReply is the answer to a HeartbeatRequest.
@@ -243,12 +255,17 @@ func Heartbeat(img *meta.Image, b HeartbeatRequest, shutdownApplied bool, env En
 		reply.ShutDown = true
 	}
 	reply.Fenced = next.Fenced
-	if same := next; !same.Equal(&now) {
+	if !next.Equal(&now) {
 		s := &partitionChange{img: img, env: &env, in: &next}
 		unfenced := now.Fenced && !next.Fenced
 		records = s.decideAll([]int32{b.Broker}, func(p *meta.Partition) bool {
 			return !unfenced || p.Leader == meta.NoLeader || p.Leader == b.Broker || isReassigning(p)
 		})
+	}
+	if img.Level() >= meta.GenerationLevel && img.BrokerCount() > 1 {
+		next.Generation = max(now.Generation, b.Generation)
+	}
+	if !next.Equal(&now) {
 		records = append(records, meta.BrokerRecord{Broker: next})
 	}
 	return records, reply, nil

@@ -32,7 +32,7 @@ import (
 //	    holds.
 //	R6  If ISR and ELR are empty, the last known leader is elected when it returns (it may
 //	    lack some records: the partition is marked as recovering), unless it lost its whole
-//	    log.
+//	    log or has an older copy of it.
 //	R7  Any other replica is elected only by an unclean election: on request, or by the
 //	    topic's unclean.leader.election.enable.
 //
@@ -59,7 +59,7 @@ const (
 	LostNothing Loss = iota
 	// LostTail: the log may end below its former end.
 	LostTail
-	// LostAll: the log is lost.
+	// LostAll: the log is lost, or is an older copy.
 	LostAll
 )
 

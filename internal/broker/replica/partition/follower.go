@@ -63,8 +63,7 @@ func (f *Follower) Diverged(epoch int32, leaderEnd int64, ownEpoch int32, ownEnd
 }
 
 // Truncated is called before the log is truncated to end at to. A high watermark above
-// to was known only here: an earlier leader had computed it from replicas of which
-// another has been elected since.
+// to means that the leader has lost committed records.
 func (f *Follower) Truncated(to int64) Effects {
 	invariant.Holds(to <= f.end, "truncated to %d past the log end %d", to, f.end)
 	f.end = to

@@ -357,10 +357,10 @@ func (l *Leader) UnderReplicated() bool { return len(l.state.ISR) < len(l.state.
 func (l *Leader) HWInEpoch() bool { return l.hw >= l.epochStart }
 
 // LowWatermark is the smallest start among this log's and those of the live
-// replicas.
+// replicas. It is Unknown until each of them has reported its start.
 func (l *Leader) LowWatermark(start int64) int64 {
 	for i := range l.peers {
-		if p := &l.peers[i]; p.broker != NoBroker && p.start != Unknown && p.start < start {
+		if p := &l.peers[i]; p.broker != NoBroker && p.start < start {
 			start = p.start
 		}
 	}

@@ -330,6 +330,9 @@ func TestLowWatermark(t *testing.T) {
 	t.Parallel()
 	l := lead(t, Config{MinISR: 1}, 1, 2)
 	l.SetBrokerEpoch(2, 1, t0)
+	if got := l.LowWatermark(40); got != Unknown {
+		t.Errorf("low watermark before a live replica has fetched = %d, want it unknown", got)
+	}
 	l.Started(2, 20)
 	l.Started(3, 10) // its broker has failed
 	if got := l.LowWatermark(40); got != 20 {

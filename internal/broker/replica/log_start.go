@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package replica
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/broker/storage"
+)
+
+// The leader alone moves the log start offset, by retention or for DeleteRecords. It wakes the
+// fetches of its followers then, which take the new start and report it with their next fetch.
+
+// announceStart has the followers told of a new log start offset.
+func (p *Partition) announceStart() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.waiters.wakeReaders(ReadAll, 0)
+}
+
+// follows implements storage.Events.Follows. A replica that does not lead waits for a leader,
+// unless it is the only one.
+func (t *Table) follows(l *storage.Log) bool {
+	p := t.ofLog(l)
+	if p == nil {
+		return false
+	}
+	s := p.membership.Load()
+	return !p.role.Load().leads && (s == nil || len(s.replicas) > 1)
+}
+
+// AwaitLowWatermark waits until the logs of all replicas on live brokers start at offset or above,
+// and returns the lowest start. On a durable topic the leader's start is on its disk then. If ctx
+// ends first, the error is REQUEST_TIMED_OUT.
+func (p *Partition) AwaitLowWatermark(ctx context.Context, offset int64) (int64, error) {
+	if log := p.log.Load(); log != nil && p.config.Load().Log.Durable {
+		if err := log.FlushStart(); err != nil {
+			p.failed(err)
+			return -1, translate(err)
+		}
+	}
+	for {
+		low, changed, err := p.watchLowWatermark()
+		if err != nil || low >= offset {
+			return low, err
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return low, kerr.RequestTimedOut
+		}
+	}
+}
+
+// watchLowWatermark returns the low watermark, and a channel that is closed when it may have changed.
+func (p *Partition) watchLowWatermark() (low int64, changed <-chan struct{}, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case p.offline:
+		return -1, nil, kerr.KafkaStorageError
+	case p.leader == nil:
+		return -1, nil, kerr.NotLeaderForPartition
+	}
+	if p.waiters.lowWatermark == nil {
+		p.waiters.lowWatermark = make(chan struct{})
+	}
+	return p.leader.LowWatermark(p.LogStart()), p.waiters.lowWatermark, nil
+}
