@@ -96,6 +96,7 @@ func (f *Fetch) serveReplica(ctx context.Context, c *Call, s *fetchState) (wire.
 		asked.inRequest, asked.replicaPartition = true, p
 		p.request, p.lastRequest = *asked, x.requests
 	}
+	x.addToldStarts(s)
 	x.addChanged(s)
 	s.readForReplica(c)
 	wait := time.Duration(q.maxWait) * time.Millisecond
@@ -231,6 +232,9 @@ func (s *fetchState) markReported() {
 			p.replicaPartition.highWatermark, p.replicaPartition.logStart = -1, -1
 		default:
 			p.replicaPartition.highWatermark, p.replicaPartition.logStart = p.result.HighWatermark, p.result.LogStart
+			if p.result.LogStart > p.logStart {
+				s.replicaSession.toldStarts = append(s.replicaSession.toldStarts, p.replicaPartition)
+			}
 		}
 	}
 }

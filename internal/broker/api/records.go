@@ -19,6 +19,8 @@ import (
 // Behaviours:
 //   - Increases the log start offset to the given one, or to the high watermark for -1, and returns
 //     the low watermark. OFFSET_OUT_OF_RANGE: the offset is negative or above the high watermark.
+//   - The response waits until the replicas on all live brokers have the new start. Otherwise it is
+//     REQUEST_TIMED_OUT, with the lowest start; the leader has deleted the records all the same.
 //   - Differs from Kafka: if the offset is not above the log end, the request first waits, up to
 //     its timeout, for the high watermark. In a durable topic, a record acknowledged with acks=1 is
 //     below the high watermark only after the next flush, and its producer may delete it at once.
@@ -48,6 +50,7 @@ func (r *Records) delete(ctx context.Context, _ *Call, req *kmsg.DeleteRecordsRe
 		}
 	}
 	at := map[string]int{} // index in resp.Topics
+	var pending []deletion
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
 			key := topicPartition{t.Topic, p.Partition}
@@ -66,24 +69,41 @@ func (r *Records) delete(ctx context.Context, _ *Call, req *kmsg.DeleteRecordsRe
 			}
 			rp := kmsg.NewDeleteRecordsResponseTopicPartition()
 			rp.Partition = p.Partition
-			low, err := r.one(ctx, t.Topic, p.Partition, offset)
-			if err != nil {
-				low = -1
+			partition, err := r.one(ctx, t.Topic, p.Partition, offset)
+			rp.LowWatermark, rp.ErrorCode = -1, apierror.Code(err)
+			if err == nil {
+				if offset == replica.HighWatermarkOffset {
+					offset = partition.LogStart()
+				}
+				pending = append(pending, deletion{partition: partition, offset: offset, topic: i, index: len(resp.Topics[i].Partitions)})
 			}
-			rp.LowWatermark, rp.ErrorCode = low, apierror.Code(err)
 			resp.Topics[i].Partitions = append(resp.Topics[i].Partitions, rp)
 		}
+	}
+	// All starts are raised before the first wait, so that followers take them with one fetch.
+	for _, d := range pending {
+		low, err := d.partition.AwaitLowWatermark(ctx, d.offset)
+		rp := &resp.Topics[d.topic].Partitions[d.index]
+		rp.LowWatermark, rp.ErrorCode = low, apierror.Code(err)
 	}
 	return resp, nil
 }
 
-func (r *Records) one(ctx context.Context, topic string, index int32, offset int64) (low int64, err error) {
+// deletion is a partition whose followers are yet to take the start offset.
+type deletion struct {
+	partition    *replica.Partition
+	offset       int64
+	topic, index int // in the response
+}
+
+// one raises the leader's log start offset of a partition.
+func (r *Records) one(ctx context.Context, topic string, index int32, offset int64) (*replica.Partition, error) {
 	p, err := r.Partitions.Find(topic, index)
 	if err != nil {
-		return -1, err
+		return nil, err
 	}
 	if internaltopic.Is(topic) {
-		return -1, kerr.InvalidTopicException
+		return nil, kerr.InvalidTopicException
 	}
 	upTo, end := offset, p.LogEnd()
 	if offset == replica.HighWatermarkOffset {
@@ -92,8 +112,9 @@ func (r *Records) one(ctx context.Context, topic string, index int32, offset int
 	if epoch, leads := p.LeaderEpoch(); leads && upTo <= end && upTo > p.HighWatermark() {
 		_ = p.Wait(ctx, upTo, epoch) // DeleteRecords returns the error
 		if ctx.Err() != nil {
-			return -1, kerr.RequestTimedOut
+			return nil, kerr.RequestTimedOut
 		}
 	}
-	return p.DeleteRecords(offset)
+	_, err = p.DeleteRecords(offset)
+	return p, err
 }
