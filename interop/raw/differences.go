@@ -28,6 +28,9 @@ func mustDiffer(d Difference) bool {
 		return strings.HasSuffix(d.Path, "UsableBytes") || strings.HasSuffix(d.Path, "Size") && strings.Contains(d.full, `Topics["__`)
 	case kmsg.DescribeQuorum:
 		return strings.HasSuffix(d.Path, "Offset") || strings.HasSuffix(d.Path, "HighWatermark") || strings.HasSuffix(d.Path, "LeaderEpoch")
+	case kmsg.Metadata, kmsg.DescribeCluster:
+		// Brokers name any live broker as the controller.
+		return d.Path == "ControllerID" && d.Kafka != "-1" && d.Gregor != "-1"
 	case kmsg.ApiVersions:
 		return d.Path == "FinalizedFeaturesEpoch"
 	case kmsg.GetTelemetrySubscriptions:
@@ -149,6 +152,8 @@ var differences = [...]Entry{
 		Reason: "A negative leader epoch has no end offset. Kafka takes those below -1 for epochs before the first."},
 	{API: kmsg.Fetch, Path: "Topics*", Element: `#\d+\]`, Kafka: absent,
 		Reason: "A partition that a request names twice is read twice; no client sends such requests."},
+	{API: kmsg.DeleteRecords, Path: "Topics.Partitions.ErrorCode", Kafka: "^1$", Gregor: "^7$", Request: `Topic:"everywhere" Partitions:\[\{Offset:12\}`,
+		Reason: "For an offset between the high watermark and the log end, the request waits for the high watermark up to its timeout. Kafka refuses it at once."},
 	{API: kmsg.ListGroups, Path: "Groups", Element: `\["joined-`, Gregor: absent,
 		Reason: "A group begins when its first member has joined. Kafka also lists groups whose members were all refused."},
 }

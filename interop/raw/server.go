@@ -19,75 +19,111 @@ import (
 // clusterID is the id of both clusters.
 const clusterID = "aW50ZXJvcC1vZi1ncmVnbw"
 
-// Server is a broker and controller with a directory of its own.
+// Server is a node with a directory of its own.
 type Server struct {
 	*Broker
 	process *exec.Cmd
 	log     *os.File
 }
 
-// StartKafka formats and starts Apache Kafka, whose jars are in libs.
-func StartKafka(libs, dir string) (*Server, error) {
-	java := []string{"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m", "-cp", filepath.Join(libs, "*")}
-	return start("kafka", dir, slices.Concat(java, []string{"kafka.tools.StorageTool"}), slices.Concat(java, []string{"kafka.Kafka"}))
+// program is Kafka or Gregor: the commands that format a directory and run a node.
+type program struct {
+	name        string
+	format, run []string
 }
+
+func kafkaProgram(libs string) program {
+	java := []string{"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m", "-cp", filepath.Join(libs, "*")}
+	return program{
+		name:   "kafka",
+		format: slices.Concat(java, []string{"kafka.tools.StorageTool"}),
+		run:    slices.Concat(java, []string{"kafka.Kafka"}),
+	}
+}
+
+func gregorProgram(path string) program {
+	return program{name: "gregor", format: []string{path, "kafka-storage"}, run: []string{path, "server", "--config"}}
+}
+
+// StartKafka formats and starts Apache Kafka, whose jars are in libs.
+func StartKafka(libs, dir string) (*Server, error) { return kafkaProgram(libs).startAlone(dir) }
 
 // StartGregor formats and starts the program gregor.
-func StartGregor(program, dir string) (*Server, error) {
-	return start("gregor", dir, []string{program, "kafka-storage"}, []string{program, "server", "--config"})
+func StartGregor(path, dir string) (*Server, error) { return gregorProgram(path).startAlone(dir) }
+
+func (p program) startAlone(dir string) (*Server, error) {
+	addrs, err := freeAddrs(2)
+	if err != nil {
+		return nil, err
+	}
+	return p.start(dir, 1, addrs[1], addrs[0])
 }
 
-// start runs format and then run, each with the same server.properties.
-func start(name, dir string, format, run []string) (*Server, error) {
-	var ports [2]string
-	for i := range ports {
+// freeAddrs returns n different addresses at which nothing listens.
+func freeAddrs(n int) ([]string, error) {
+	var addrs []string
+	for range n {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			return nil, err
 		}
-		ports[i] = l.Addr().String()
-		defer func() { _ = l.Close() }() // only when both are known
+		addrs = append(addrs, l.Addr().String())
+		defer func() { _ = l.Close() }() // They stay taken until all are known.
 	}
-	data, file := filepath.Join(dir, name), filepath.Join(dir, name+".properties")
-	settings := strings.Join([]string{
-		"process.roles=broker,controller", "node.id=1", "controller.listener.names=CONTROLLER",
-		"listeners=PLAINTEXT://" + ports[0] + ",CONTROLLER://" + ports[1], "advertised.listeners=PLAINTEXT://" + ports[0] + ",CONTROLLER://" + ports[1],
+	return addrs, nil
+}
+
+// start formats and runs the broker with an id at addr. Broker 1 is also the only controller.
+func (p program) start(dir string, id int, addr, controller string, more ...string) (*Server, error) {
+	base := filepath.Join(dir, fmt.Sprint(p.name, id))
+	roles, listeners := "broker", "PLAINTEXT://"+addr
+	format := slices.Concat(p.format[1:], []string{"format", "-t", clusterID, "-c", base + ".properties"})
+	if id == 1 {
+		roles = "broker,controller"
+		listeners += ",CONTROLLER://" + controller
+		format = append(format, "--standalone")
+	}
+	settings := strings.Join(append([]string{
+		"process.roles=" + roles, fmt.Sprint("node.id=", id), "controller.listener.names=CONTROLLER",
+		"listeners=" + listeners, "advertised.listeners=" + listeners,
 		"listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
-		"controller.quorum.bootstrap.servers=" + ports[1], "log.dirs=" + data,
+		"controller.quorum.bootstrap.servers=" + controller, "log.dirs=" + base,
 		"offsets.topic.replication.factor=1", "offsets.topic.num.partitions=3",
 		"transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=3",
 		"group.streams.initial.rebalance.delay.ms=0", "group.streams.assignment.interval.ms=0",
 		"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1", "share.coordinator.state.topic.num.partitions=1",
 		"group.initial.rebalance.delay.ms=0",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS", // for requests about ACLs
-	}, "\n")
-	if err := os.WriteFile(file, []byte(settings+"\n"), 0o600); err != nil {
+	}, more...), "\n")
+	if err := os.WriteFile(base+".properties", []byte(settings+"\n"), 0o600); err != nil {
 		return nil, err
 	}
-	args := slices.Concat(format[1:], []string{"format", "--standalone", "-t", clusterID, "-c", file})
-	if out, err := exec.Command(format[0], args...).CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("%s: format: %w: %s", name, err, out)
+	if out, err := exec.Command(p.format[0], format...).CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("%s: format: %w: %s", p.name, err, out)
 	}
-	log, err := os.Create(filepath.Join(dir, name+".log"))
+	log, err := os.Create(base + ".log")
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{Broker: NewBroker(name, ports[0], data), log: log}
-	s.process = exec.Command(run[0], append(run[1:len(run):len(run)], file)...)
+	s := &Server{Broker: NewBroker(p.name, addr, base), log: log}
+	s.process = exec.Command(p.run[0], slices.Concat(p.run[1:], []string{base + ".properties"})...)
 	s.process.Stdout, s.process.Stderr = log, log
 	s.process.Env = append(os.Environ(), "GREGOR_GREGOR_HTTP_LISTENER=none")
 	return s, s.process.Start()
 }
 
 // Await waits until the broker serves clients.
-func (s *Server) Await(patience time.Duration) error {
+func (s *Server) Await(patience time.Duration) error { return s.awaitBrokers(1, patience) }
+
+// awaitBrokers waits until the broker serves clients, and knows of n brokers.
+func (s *Server) awaitBrokers(n int, patience time.Duration) error {
 	for end := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
-		if m, ok := s.ask(frameOf(kmsg.NewPtrMetadataRequest())).resp.(*kmsg.MetadataResponse); ok && len(m.Brokers) == 1 {
+		if m, ok := s.ask(frameOf(kmsg.NewPtrMetadataRequest())).resp.(*kmsg.MetadataResponse); ok && len(m.Brokers) == n {
 			return nil
 		}
 		if time.Now().After(end) {
 			log, err := os.ReadFile(s.log.Name())
-			return errors.Join(fmt.Errorf("%s does not serve clients after %v:\n%s", s.Name, patience, log), err)
+			return errors.Join(fmt.Errorf("%s does not list %d brokers after %v:\n%s", s.Name, n, patience, log), err)
 		}
 	}
 }

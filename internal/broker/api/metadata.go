@@ -450,9 +450,9 @@ func (v *metadataView) describeTopic(t *meta.Topic, first int32, limit int) (kms
 			return r, i
 		}
 		p := t.Partition(i)
-		code, leader := v.leader(p)
+		_, leader := v.leader(p) // As in Kafka, a partition without a leader has no error here.
 		r.Partitions = append(r.Partitions, kmsg.DescribeTopicPartitionsResponseTopicPartition{
-			ErrorCode: code, Partition: i, LeaderID: leader, LeaderEpoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR,
+			Partition: i, LeaderID: leader, LeaderEpoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR,
 			EligibleLeaderReplicas: emptyIfNil(p.ELR), LastKnownELR: emptyIfNil(p.LastELR), OfflineReplicas: v.offline(p),
 		})
 	}

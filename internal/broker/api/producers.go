@@ -15,7 +15,7 @@ import (
 // DescribeProducers: 0
 //
 // Behaviours:
-//   - The partition's leader returns the producers that have state in it, and the start of their
+//   - Each replica of the partition returns the producers that have state in it, and the start of their
 //     open transactions (KIP-664).
 
 // Producers serves DescribeProducers.

@@ -148,10 +148,10 @@ func (p *Partition) DeleteRecords(offset int64) (low int64, err error) {
 	return p.leader.LowWatermark(log.Start()), nil
 }
 
-// Producers are the producers with state in this partition.
+// Producers are the producers with state in this replica, which may be a follower.
 func (p *Partition) Producers() ([]storage.ProducerState, error) {
 	for {
-		log, _, err := p.readable(NoEpoch, true)
+		log, _, err := p.readable(NoEpoch, false)
 		if err != nil {
 			return nil, err
 		}

@@ -83,9 +83,9 @@ func electOne(img *meta.Image, env *Env, topic string, index int32, kind electio
 	next, changed := sc.decide(t, index, p, *p, kind)
 	switch {
 	case kind == preferred && next.Leader != p.Replicas[0]:
-		return nil, standardError(kerr.PreferredLeaderNotAvailable)
+		return nil, fail(kerr.PreferredLeaderNotAvailable, "The preferred leader was not available.")
 	case !changed || next.Leader == meta.NoLeader:
-		return nil, standardError(kerr.EligibleLeadersNotAvailable)
+		return nil, fail(kerr.EligibleLeadersNotAvailable, "Eligible topic partition leaders are not available.")
 	}
 	return meta.PartitionRecord{Topic: t.ID, Index: index, Partition: next}, nil
 }
