@@ -23,10 +23,11 @@ const tagDamage = 10000
 
 // logDamage is the content of that field: the damage in one broker's log. Offsets are [first, next).
 type logDamage struct {
-	Damaged  [][2]int64 `json:"damaged"`
-	WaitsFor []int32    `json:"waits_for"`
-	Repaired int        `json:"repaired"`
-	Lost     [][2]int64 `json:"lost"`
+	Damaged   [][2]int64 `json:"damaged"`
+	WaitsFor  []int32    `json:"waits_for"`
+	Repaired  int        `json:"repaired"`
+	Lost      [][2]int64 `json:"lost"`
+	Truncated [][2]int64 `json:"truncated"`
 }
 
 // parseDamageTag reads the tag; ok is false when there is none.
@@ -68,6 +69,8 @@ type replicaDamage struct {
 	Damaged  []offsetRange `json:"damaged"`   // waits for a repair
 	WaitsFor []int32       `json:"waits_for"` // brokers that may have the records
 	Repaired int           `json:"repaired"`  // ranges, since the broker's start
+	// Truncated are acknowledged records that the leader lacked, and that this replica keeps aside.
+	Truncated []offsetRange `json:"truncated,omitempty"`
 }
 
 type offsetRange struct {
@@ -103,8 +106,11 @@ func damageReport(told map[client.TopicPartition]map[int32]logDamage) []damageSt
 			for _, r := range inclusive(d.Lost) {
 				lost[r] = true
 			}
-			if len(d.Damaged)+d.Repaired > 0 {
-				s.Replicas = append(s.Replicas, replicaDamage{id, inclusive(d.Damaged), append([]int32{}, d.WaitsFor...), d.Repaired})
+			if len(d.Damaged)+d.Repaired+len(d.Truncated) > 0 {
+				s.Replicas = append(s.Replicas, replicaDamage{
+					Broker: id, Damaged: inclusive(d.Damaged), WaitsFor: append([]int32{}, d.WaitsFor...),
+					Repaired: d.Repaired, Truncated: inclusive(d.Truncated),
+				})
 			}
 		}
 		s.Lost = slices.SortedFunc(maps.Keys(lost), func(a, b offsetRange) int { return cmp.Compare(a.First, b.First) })
@@ -116,9 +122,14 @@ func damageReport(told map[client.TopicPartition]map[int32]logDamage) []damageSt
 	return out
 }
 
-// needsRepair tells whether records wait for a repair.
+// hasTruncated tells whether a replica keeps acknowledged records aside.
+func (s *damageStatus) hasTruncated() bool {
+	return slices.ContainsFunc(s.Replicas, func(r replicaDamage) bool { return len(r.Truncated) > 0 })
+}
+
+// needsRepair tells whether records wait for a repair, or for the operator to restore them.
 func (s *damageStatus) needsRepair() bool {
-	return slices.ContainsFunc(s.Replicas, func(r replicaDamage) bool { return len(r.Damaged) > 0 })
+	return s.hasTruncated() || slices.ContainsFunc(s.Replicas, func(r replicaDamage) bool { return len(r.Damaged) > 0 })
 }
 
 // messages describes the damage in sentences, the most severe first.
@@ -128,6 +139,9 @@ func (s *damageStatus) messages() (messages []string) {
 		messages = append(messages, fmt.Sprintf("%s has lost records for good: they were damaged on every replica; offsets %s", name, offsetsText(s.Lost)))
 	}
 	for _, r := range s.Replicas {
+		if len(r.Truncated) > 0 {
+			messages = append(messages, fmt.Sprintf("%s has lost acknowledged records, which its leader lacked; broker %d keeps them in %s/gregor-truncated; offsets %s", name, r.Broker, name, offsetsText(r.Truncated)))
+		}
 		switch {
 		case len(r.Damaged) > 0 && len(r.WaitsFor) > 0:
 			messages = append(messages, fmt.Sprintf("%s has damaged records on broker %d, which wait for broker %s; offsets %s", name, r.Broker, joinIDs(r.WaitsFor), offsetsText(r.Damaged)))
@@ -173,6 +187,9 @@ func damageFindings(report []damageStatus) []finding {
 		f := finding{Check: "records of " + client.TopicPartition{Topic: s.Topic, Partition: s.Partition}.String(), State: stateWarning, Found: strings.Join(s.messages(), "; "),
 			Do: "check the disks of these brokers: stored data has changed"}
 		switch {
+		case s.hasTruncated():
+			f.State = stateProblem
+			f.Do = "read the files in gregor-truncated with gregor kafka-dump-log, write the records again that are needed, and then remove that directory"
 		case s.needsRepair():
 			f.State, f.Do = stateProblem, "start the brokers that may have the records; if there are none, restore them from a backup"
 		case len(s.Lost) > 0:

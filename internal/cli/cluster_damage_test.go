@@ -47,6 +47,7 @@ func TestDamageReport(t *testing.T) {
 	at("none", 2, `{"damaged":[[3,4]]}`)
 	at("lost", 1, `{"lost":[[5,8]]}`)
 	at("lost", 2, `{"lost":[[5,8],[9,10]],"repaired":1}`)
+	at("x", 2, `{"truncated":[[100,1000]]}`)
 	r := v.report(nil)
 	var got []string
 	for _, s := range r.Damage {
@@ -58,6 +59,7 @@ func TestDamageReport(t *testing.T) {
 		"mended-0 had damaged records on broker 1, which were replaced; check its disk",
 		"none-0 has damaged records on broker 2, and no replica to take them from; offsets 3",
 		"waits-0 has damaged records on broker 1, which wait for broker 2,3; offsets 3, 10-19",
+		"x-0 has lost acknowledged records, which its leader lacked; broker 2 keeps them in x-0/gregor-truncated; offsets 100-999",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("%q", got)
@@ -70,7 +72,7 @@ func TestDamageReport(t *testing.T) {
 	for _, f := range damageFindings(r.Damage) {
 		states[f.Check] = f.State
 	}
-	for check, state := range map[string]string{"records of lost-0": stateWarning, "records of mended-0": stateWarning, "records of none-0": stateProblem, "records of waits-0": stateProblem} {
+	for check, state := range map[string]string{"records of lost-0": stateWarning, "records of mended-0": stateWarning, "records of none-0": stateProblem, "records of waits-0": stateProblem, "records of x-0": stateProblem} {
 		if states[check] != state {
 			t.Errorf("%s: %q", check, states[check])
 		}
@@ -81,7 +83,7 @@ func TestDamageReport(t *testing.T) {
 	for _, c := range []struct {
 		tag  string
 		well bool
-	}{{`{"repaired":1}`, true}, {`{"lost":[[1,2]]}`, true}, {`{"damaged":[[1,2]]}`, false}} {
+	}{{`{"repaired":1}`, true}, {`{"lost":[[1,2]]}`, true}, {`{"damaged":[[1,2]]}`, false}, {`{"truncated":[[1,2]]}`, false}} {
 		v := &clusterView{}
 		v.addDamage(client.TopicPartition{Topic: "t", Partition: 0}, 1, damaged(t, c.tag))
 		if r := v.report(nil); r.healthy() != c.well {

@@ -135,7 +135,7 @@ func addReplica(rd *kmsg.DescribeLogDirsResponseDir, p *replica.Partition, size,
 	rp := kmsg.NewDescribeLogDirsResponseDirTopicPartition()
 	rp.Partition, rp.Size, rp.OffsetLag, rp.IsFuture = p.Index(), size, lag, future
 	if !future {
-		addDamage(&rp, p.Damage())
+		addDamage(&rp, p.Damage(), p.Truncated())
 	}
 	rt := &rd.Topics[len(rd.Topics)-1]
 	rt.Partitions = append(rt.Partitions, rp)

@@ -22,10 +22,12 @@ type logDamage struct {
 	WaitsFor []int32    `json:"waits_for,omitempty"`
 	Repaired int        `json:"repaired,omitempty"`
 	Lost     [][2]int64 `json:"lost,omitempty"`
+	// Truncated are committed records that the leader lacked, and that are kept aside.
+	Truncated [][2]int64 `json:"truncated,omitempty"`
 }
 
-func addDamage(rp *kmsg.DescribeLogDirsResponseDirTopicPartition, d replica.Damage) {
-	if len(d.Open)+d.Repaired+len(d.Lost) == 0 {
+func addDamage(rp *kmsg.DescribeLogDirsResponseDirTopicPartition, d replica.Damage, truncated []storage.TruncatedRecords) {
+	if len(d.Open)+d.Repaired+len(d.Lost)+len(truncated) == 0 {
 		return
 	}
 	ranges := func(rs []storage.LostRecords) (out [][2]int64) {
@@ -34,7 +36,11 @@ func addDamage(rp *kmsg.DescribeLogDirsResponseDirTopicPartition, d replica.Dama
 		}
 		return out
 	}
-	b, err := json.Marshal(logDamage{ranges(d.Open), d.Brokers, d.Repaired, ranges(d.Lost)})
+	tag := logDamage{Damaged: ranges(d.Open), WaitsFor: d.Brokers, Repaired: d.Repaired, Lost: ranges(d.Lost)}
+	for _, r := range truncated {
+		tag.Truncated = append(tag.Truncated, [2]int64{r.First, r.Next})
+	}
+	b, err := json.Marshal(tag)
 	if err == nil {
 		rp.UnknownTags.Set(tagDamage, b)
 	}

@@ -44,7 +44,7 @@ func TestStorageFormat(t *testing.T) {
 	if !strings.HasPrefix(out, "Bootstrap metadata: ") || !strings.Contains(out, "name='share.version', featureLevel=1)") || !strings.Contains(out, "name='transaction.version', featureLevel=1)") {
 		t.Error(out)
 	}
-	if levels, err := quorum.ReadLevels(vfs.OS(), filepath.Join(data, "__cluster_metadata-0")); err != nil || levels["transaction.version"] != 1 || levels["metadata.version"] != 29 || levels["gregor.version"] != 2 || levels["group.version"] != 1 || len(levels) != 8 {
+	if levels, err := quorum.ReadLevels(vfs.OS(), filepath.Join(data, "__cluster_metadata-0")); err != nil || levels["transaction.version"] != 1 || levels["metadata.version"] != 29 || levels["gregor.version"] != 3 || levels["group.version"] != 1 || len(levels) != 8 {
 		t.Errorf("%v %v", levels, err)
 	}
 	if status != 0 || !strings.HasSuffix(out, "Formatting dynamic metadata voter directory "+data+" with metadata.version 4.2-IV1.\n") {

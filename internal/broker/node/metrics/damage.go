@@ -16,6 +16,7 @@ type Damage struct {
 	Damaged   int   // ranges of offsets that wait for a repair
 	Repaired  int   // ranges that were replaced since the start
 	Lost      int64 // records that no replica has any more
+	Truncated int64 // committed records that the leader lacked, and that are kept aside
 }
 
 // damageRows describe its series, as catalogue does those of Metrics.
@@ -23,6 +24,7 @@ var damageRows = []row{
 	{"gregor_storage_damaged_ranges", gauge, []string{"topic", "partition"}, "Ranges of offsets whose records are damaged here and wait for a repair.", ""},
 	{"gregor_storage_repaired_ranges_total", counter, []string{"topic", "partition"}, "Ranges of offsets whose damaged records were replaced since the start.", ""},
 	{"gregor_storage_lost_records", gauge, []string{"topic", "partition"}, "Offsets whose records were damaged on every replica and are lost for good.", ""},
+	{"gregor_storage_truncated_records", gauge, []string{"topic", "partition"}, "Offsets of acknowledged records that the leader lacked; this replica keeps them in gregor-truncated until they are removed.", ""},
 }
 
 // damage collects it. Only partitions that have any have series.
@@ -48,7 +50,7 @@ func (d *damage) Describe(c chan<- *prometheus.Desc) {
 
 func (d *damage) Collect(c chan<- prometheus.Metric) {
 	for x := range d.ask {
-		for i, v := range []float64{float64(x.Damaged), float64(x.Repaired), float64(x.Lost)} {
+		for i, v := range []float64{float64(x.Damaged), float64(x.Repaired), float64(x.Lost), float64(x.Truncated)} {
 			c <- prometheus.MustNewConstMetric(d.descs[i], damageRows[i].kind, v, x.Topic, strconv.Itoa(int(x.Partition)))
 		}
 	}

@@ -13,7 +13,10 @@ import (
 func TestDamage(t *testing.T) {
 	t.Parallel()
 	r := prometheus.NewPedanticRegistry()
-	r.MustRegister(NewDamage(slices.Values([]Damage{{"t", 1, 2, 3, 40}, {"u", 0, 0, 1, 0}})))
+	r.MustRegister(NewDamage(slices.Values([]Damage{
+		{Topic: "t", Partition: 1, Damaged: 2, Repaired: 3, Lost: 40, Truncated: 5},
+		{Topic: "u", Repaired: 1},
+	})))
 	families, err := r.Gather()
 	if err != nil {
 		t.Fatal(err)
@@ -24,7 +27,7 @@ func TestDamage(t *testing.T) {
 			got = append(got, strings.Join(strings.Fields(f.GetName()+" "+m.String()), " "))
 		}
 	}
-	for _, want := range []string{"damaged_ranges", "repaired_ranges_total", "lost_records"} {
+	for _, want := range []string{"damaged_ranges", "repaired_ranges_total", "lost_records", "truncated_records"} {
 		n := 0
 		for _, s := range got {
 			if strings.Contains(s, "gregor_storage_"+want) {

@@ -36,7 +36,10 @@ func Damages(table *replica.Table, yield func(Damage) bool) {
 		for _, r := range d.Lost {
 			x.Lost += r.Next - r.First
 		}
-		if (x.Damaged > 0 || x.Repaired > 0 || x.Lost > 0) && !yield(x) {
+		for _, r := range p.Truncated() {
+			x.Truncated += r.Next - r.First
+		}
+		if (x.Damaged > 0 || x.Repaired > 0 || x.Lost > 0 || x.Truncated > 0) && !yield(x) {
 			return
 		}
 	}
