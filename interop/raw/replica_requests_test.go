@@ -108,9 +108,8 @@ func elect(kind int8) request {
 func reassign(topic string, replicas ...int32) request {
 	return func(*Broker) kmsg.Request {
 		r := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-		r.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{
-			{Replicas: replicas},
-		}}}
+		partitions := []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: replicas}}
+		r.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic, Partitions: partitions}}
 		return r
 	}
 }

@@ -205,7 +205,8 @@ func (c *clusters) createTopics() {
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Version, create.TimeoutMillis = 7, 30_000
 	create.Topics = []kmsg.CreateTopicsRequestTopic{
-		assigned(everywhere, "2", 1, 2, 3), assigned(strict, "3", 1, 2, 3), assigned(pair, "1", 1, 2), assigned(third, "1", 3, 1), assigned(lonely, "1", 3),
+		assigned(everywhere, "2", 1, 2, 3), assigned(strict, "3", 1, 2, 3),
+		assigned(pair, "1", 1, 2), assigned(third, "1", 3, 1), assigned(lonely, "1", 3),
 	}
 	for _, servers := range [][]*Server{c.kafka, c.gregor} {
 		a := servers[0].ask(frameOf(create))

@@ -31,7 +31,9 @@ func TestGenerationsAreReportedOnceWritten(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newBroker()
-		img, _, err := meta.Empty().With([]meta.Record{meta.BrokerRecord{Broker: meta.Broker{ID: 1}}, meta.BrokerRecord{Broker: meta.Broker{ID: 2}}})
+		img, _, err := meta.Empty().With([]meta.Record{
+			meta.BrokerRecord{Broker: meta.Broker{ID: 1}}, meta.BrokerRecord{Broker: meta.Broker{ID: 2}},
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
