@@ -44,7 +44,7 @@ func TestCompare(t *testing.T) {
 			return append(Compare(reader, writer, lenient), Problem{})[0].Code
 		}
 		if backward, forward := code(changed, old, false), code(old, changed, false); backward != c.backward || forward != c.forward {
-			t.Errorf("%s to %s: backward %q, forward %q", c.old, c.changed, backward, forward)
+			t.Errorf("%s to %s: backward %q, forward %q; want %q, %q", c.old, c.changed, backward, forward, c.backward, c.forward)
 		}
 		if strings.HasSuffix(c.backward+c.forward, "MODEL") && code(changed, old, true)+code(old, changed, true) != "" {
 			t.Errorf("%s to %s is refused although the policy is lenient", c.old, c.changed)
@@ -70,14 +70,19 @@ func randomJSONSchema(r *rand.Rand, depth int) string {
 	return text
 }
 
-// The validator judges the comparison: a compatible reader accepts every value of the writer.
-func TestCompatibleJSONSchemasAcceptTheWritersValues(t *testing.T) {
+func sampleJSONValues() []string {
 	var values []string
 	for shape := range strings.FieldsSeq(`V [V] [V,V] [1,V] {"a":V} {"b":V} {"ab":V} {"a":1,"c":V}`) {
 		for v := range strings.FieldsSeq(`null true 0 1 1.5 2 "a" "ab" "b" [] {} {"a":0}`) {
 			values = append(values, strings.ReplaceAll(shape, "V", v))
 		}
 	}
+	return values
+}
+
+// The validator judges the comparison: a compatible reader accepts every value of the writer.
+func TestCompatibleJSONSchemasAcceptTheWritersValues(t *testing.T) {
+	values := sampleJSONValues()
 	r, accepts := rand.New(rand.NewPCG(1, 2)), map[*Schema][]bool{}
 	for range 100 {
 		s := parse(t, JSON, randomJSONSchema(r, 2))

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"strings"
@@ -50,6 +51,20 @@ func TestEventsAgreeWithEncodingJSON(t *testing.T) {
 		}
 		compareWithStandard(t, body)
 		compareWithStandard(t, body[:random.IntN(len(body))])
+	}
+}
+
+func TestDepthOfEvents(t *testing.T) {
+	nested := func(depth int) string { return strings.Repeat(`{"a":`, depth) + "1" + strings.Repeat("}", depth) }
+	for _, c := range []struct{ name, body, want string }{
+		{"at the limit", nested(MaxDepth), "<nil>"},
+		{"an array of events does not count", "[" + nested(MaxDepth) + "," + nested(MaxDepth) + "]" + nested(MaxDepth), "<nil>"},
+		{"beyond the limit", "[{}," + nested(MaxDepth+1) + "]", "event 2: nested more than 32 levels deep"},
+		{"an array of arrays", "[[]]", "event 1: expected a JSON object"},
+	} {
+		if err := Events([]byte(c.body), func([]Member) error { return nil }); fmt.Sprint(err) != c.want {
+			t.Errorf("%s: error %v, want %s", c.name, err, c.want)
+		}
 	}
 }
 
