@@ -131,7 +131,8 @@ func makeReleased(t *testing.T, name, program string, end syscall.Signal) {
 
 // The codecs in which the topic of the same name has ten records each.
 var releasedCodecs = map[string]kgo.CompressionCodec{
-	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(),
+	"zstd": kgo.ZstdCompression(),
 }
 
 func fillReleased(t *testing.T, addr string) {
@@ -141,7 +142,9 @@ func fillReleased(t *testing.T, addr string) {
 	adm := kadm.NewClient(cl)
 	forever := map[string]*string{"retention.ms": new("-1")}
 	compacted := maps.Clone(forever)
-	compacted["cleanup.policy"], compacted["min.cleanable.dirty.ratio"], compacted["segment.bytes"] = new("compact"), new("0.01"), new("1048576")
+	compacted["cleanup.policy"] = new("compact")
+	compacted["min.cleanable.dirty.ratio"] = new("0.01")
+	compacted["segment.bytes"] = new("1048576")
 	for _, topic := range []string{"orders", "payments", "gone", "compacted", "none", "gzip", "snappy", "lz4", "zstd"} {
 		configs := forever
 		if topic == "compacted" {
@@ -152,8 +155,10 @@ func fillReleased(t *testing.T, addr string) {
 		}
 	}
 	for i := range 100 { // two partitions, and a header on each record
-		produceReleased(t, cl, &kgo.Record{Topic: "orders", Partition: int32(i % 2), Key: fmt.Append(nil, i), Value: fmt.Append(nil, "order ", i),
-			Headers: []kgo.RecordHeader{{Key: "h", Value: fmt.Append(nil, i)}}})
+		produceReleased(t, cl, &kgo.Record{
+			Topic: "orders", Partition: int32(i % 2), Key: fmt.Append(nil, i), Value: fmt.Append(nil, "order ", i),
+			Headers: []kgo.RecordHeader{{Key: "h", Value: fmt.Append(nil, i)}},
+		})
 	}
 	for name, codec := range releasedCodecs {
 		c := client(t, addr, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(codec))
@@ -162,7 +167,9 @@ func fillReleased(t *testing.T, addr string) {
 		}
 	}
 	for i := range 60 { // several segments, of which all but the last are cleaned
-		produceReleased(t, cl, &kgo.Record{Topic: "compacted", Key: fmt.Append(nil, i%5), Value: fmt.Append(nil, strings.Repeat("x", 50_000), i)})
+		produceReleased(t, cl, &kgo.Record{
+			Topic: "compacted", Key: fmt.Append(nil, i%5), Value: fmt.Append(nil, strings.Repeat("x", 50_000), i),
+		})
 	}
 	for _, commit := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort} {
 		tx := client(t, addr, kgo.TransactionalID(fmt.Sprint("payments-", commit)), kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -176,7 +183,8 @@ func fillReleased(t *testing.T, addr string) {
 			t.Fatal(err)
 		}
 	}
-	open := client(t, addr, kgo.TransactionalID("open"), kgo.TransactionTimeout(time.Second), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	open := client(t, addr,
+		kgo.TransactionalID("open"), kgo.TransactionTimeout(time.Second), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err := open.BeginTransaction(); err != nil {
 		t.Fatal(err)
 	}
@@ -206,7 +214,9 @@ func fillReleased(t *testing.T, addr string) {
 func fillReleasedSecurity(t *testing.T, addr string) {
 	t.Helper()
 	ctx, adm := within(t, time.Minute), kadm.NewClient(client(t, addr))
-	users, err := adm.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{{User: "alice", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "secret"}})
+	users, err := adm.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{
+		{User: "alice", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "secret"},
+	})
 	if err == nil {
 		err = users.Error()
 	}
@@ -227,7 +237,8 @@ func fillReleasedSecurity(t *testing.T, addr string) {
 }
 
 func releasedACL() *kadm.ACLBuilder {
-	return kadm.NewACLs().Allow("User:alice").AllowHosts("*").Topics("orders").ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpRead)
+	forAlice := kadm.NewACLs().Allow("User:alice").AllowHosts("*")
+	return forAlice.Topics("orders").ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpRead)
 }
 
 // raiseReleased raises the level of a cluster of version 1, and uses what it brings.
@@ -292,7 +303,8 @@ func checkReleased(t *testing.T, addr, moreTopics string) {
 		got := readReleased(t, addr, "orders", p)
 		for i, r := range got {
 			n := 2*i + int(p)
-			if r.Offset != int64(i) || string(r.Key) != fmt.Sprint(n) || string(r.Value) != fmt.Sprint("order ", n) || len(r.Headers) != 1 || string(r.Headers[0].Value) != fmt.Sprint(n) {
+			if r.Offset != int64(i) || string(r.Key) != fmt.Sprint(n) || string(r.Value) != fmt.Sprint("order ", n) ||
+				len(r.Headers) != 1 || string(r.Headers[0].Value) != fmt.Sprint(n) {
 				t.Errorf("orders-%d at %d: %+v", p, i, r)
 			}
 		}

@@ -62,7 +62,8 @@ func TestClusterOperations(t *testing.T) {
 	t.Parallel()
 	elsewhere := map[kmsg.Key]string{
 		kmsg.DescribeCluster: "its handler, on controllers' listeners only",
-		kmsg.Vote:            "not served", kmsg.BeginQuorumEpoch: "not served", kmsg.EndQuorumEpoch: "not served", kmsg.FetchSnapshot: "not served",
+		kmsg.Vote:            "not served", kmsg.BeginQuorumEpoch: "not served",
+		kmsg.EndQuorumEpoch: "not served", kmsg.FetchSnapshot: "not served",
 		83: "not served", 84: "not served", 85: "not served", 86: "not served", 87: "not served",
 	}
 	for i, row := range accessByKey {

@@ -59,12 +59,17 @@ func (f *ACLs) describe(_ context.Context, c *Call, req *kmsg.DescribeACLsReques
 		}
 		if len(resp.Resources) == 0 || a.Resource != last.Resource || a.Pattern != last.Pattern || a.Name != last.Name {
 			r := kmsg.NewDescribeACLsResponseResource()
-			r.ResourceType, r.ResourcePatternType, r.ResourceName = kmsg.ACLResourceType(a.Resource), kmsg.ACLResourcePatternType(a.Pattern), a.Name
+			r.ResourceType = kmsg.ACLResourceType(a.Resource)
+			r.ResourcePatternType = kmsg.ACLResourcePatternType(a.Pattern)
+			r.ResourceName = a.Name
 			resp.Resources = append(resp.Resources, r)
 			last = a
 		}
 		e := kmsg.NewDescribeACLsResponseResourceACL()
-		e.Principal, e.Host, e.Operation, e.PermissionType = a.Principal, a.Host, kmsg.ACLOperation(a.Operation), kmsg.ACLPermissionType(a.Permission)
+		e.Principal = a.Principal
+		e.Host = a.Host
+		e.Operation = kmsg.ACLOperation(a.Operation)
+		e.PermissionType = kmsg.ACLPermissionType(a.Permission)
 		r := &resp.Resources[len(resp.Resources)-1]
 		r.ACLs = append(r.ACLs, e)
 	}

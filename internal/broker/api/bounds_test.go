@@ -69,7 +69,9 @@ func TestApiVersionsKeepsLittle(t *testing.T) { // alone: it counts what is allo
 	_, dial := serve(t)
 	c := dial()
 	for n, code := range map[int]int16{200: 0, 30_000: kerr.InvalidRequest.Code} {
-		for _, req := range []*kmsg.ApiVersionsRequest{askVersions(3, strings.Repeat("a", n), "1"), askVersions(3, "a", strings.Repeat("1", n))} {
+		for _, req := range []*kmsg.ApiVersionsRequest{
+			askVersions(3, strings.Repeat("a", n), "1"), askVersions(3, "a", strings.Repeat("1", n)),
+		} {
 			if resp := c.ask(req).(*kmsg.ApiVersionsResponse); resp.ErrorCode != code {
 				t.Errorf("%d letters: code %d", n, resp.ErrorCode)
 			}
@@ -178,7 +180,9 @@ func TestMarkersBoundGoroutines(t *testing.T) {
 		c := &concurrentWrites{}
 		m := &Markers{Groups: c, Timeout: time.Minute}
 		req := kmsg.NewPtrWriteTxnMarkersRequest()
-		req.Markers = []kmsg.WriteTxnMarkersRequestMarker{{Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: internaltopic.Offsets, Partitions: make([]int32, 10_000)}}}}
+		req.Markers = []kmsg.WriteTxnMarkersRequestMarker{
+			{Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: internaltopic.Offsets, Partitions: make([]int32, 10_000)}}},
+		}
 		resp := m.Write(t.Context(), req)
 		if n := len(resp.Markers[0].Topics[0].Partitions); n != 10_000 || resp.Markers[0].Topics[0].Partitions[n-1].ErrorCode != 0 {
 			t.Errorf("%d answers", n)

@@ -3,7 +3,6 @@
 package api
 
 import (
-	"encoding/binary"
 	"errors"
 	"math"
 
@@ -90,24 +89,22 @@ func (c *bodyReader) tags(known func(tag int, content *fields.Reader)) {
 
 // The following functions append fields of a response.
 
-func appendInt16(b []byte, v int16) []byte { return binary.BigEndian.AppendUint16(b, uint16(v)) }
-func appendInt32(b []byte, v int32) []byte { return binary.BigEndian.AppendUint32(b, uint32(v)) }
-func appendInt64(b []byte, v int64) []byte { return binary.BigEndian.AppendUint64(b, uint64(v)) }
+func appendInt16(b []byte, v int16) []byte { return fields.AppendInt16(b, v) }
+func appendInt32(b []byte, v int32) []byte { return fields.AppendInt32(b, v) }
+func appendInt64(b []byte, v int64) []byte { return fields.AppendInt64(b, v) }
 
 func appendArrayLength(b []byte, flexible bool, n int) []byte {
 	if flexible {
-		return binary.AppendUvarint(b, uint64(n+1))
+		return fields.AppendCompactLength(b, n)
 	}
 	return appendInt32(b, int32(n))
 }
 
 func appendString[S string | []byte](b []byte, flexible bool, s S) []byte {
 	if flexible {
-		b = binary.AppendUvarint(b, uint64(len(s)+1))
-	} else {
-		b = appendInt16(b, int16(len(s)))
+		return fields.AppendCompactString(b, s)
 	}
-	return append(b, s...)
+	return fields.AppendString(b, s)
 }
 
 func appendNullableString(b []byte, flexible bool, s *string) []byte {
@@ -141,7 +138,7 @@ func appendNodeEndpoints(b []byte, leaders []Leader) []byte {
 		return append(b, 0)
 	}
 	b = append(b, 1, 0)
-	content := binary.AppendUvarint(nil, uint64(n+1))
+	content := fields.AppendCompactLength(nil, n)
 	for i, l := range leaders {
 		if l.Node >= 0 && l.Host != "" && !seenNode(leaders[:i], l.Node) {
 			content = appendInt32(content, l.Node)
@@ -151,8 +148,7 @@ func appendNodeEndpoints(b []byte, leaders []Leader) []byte {
 			content = append(content, 0)
 		}
 	}
-	b = binary.AppendUvarint(b, uint64(len(content)))
-	return append(b, content...)
+	return fields.AppendBytes(b, content)
 }
 
 // seenNode tells whether the endpoint of a node is among leaders.

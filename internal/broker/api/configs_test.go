@@ -130,7 +130,8 @@ func (f *Configs) one(t *testing.T, kind int8, name, key string) string {
 	for _, y := range c.ConfigSynonyms {
 		synonyms = append(synonyms, fmt.Sprintf("%d:%s=%s", y.Source, y.Name, *y.Value))
 	}
-	return fmt.Sprintf("%s source=%d readonly=%v sensitive=%v type=%d doc=%v [%s]", value, c.Source, c.ReadOnly, c.IsSensitive, c.ConfigType, c.Documentation != nil, strings.Join(synonyms, " "))
+	return fmt.Sprintf("%s source=%d readonly=%v sensitive=%v type=%d doc=%v [%s]",
+		value, c.Source, c.ReadOnly, c.IsSensitive, c.ConfigType, c.Documentation != nil, strings.Join(synonyms, " "))
 }
 
 const (
@@ -143,7 +144,8 @@ const (
 func TestIncrementalThenDescribe(t *testing.T) {
 	t.Parallel()
 	f := newConfigs(t)
-	if code, words := f.change(t, false, topicResource, "t", "segment.bytes", opSet, "3000000", "cleanup.policy", opAppend, "compact"); code != 0 {
+	code, words := f.change(t, false, topicResource, "t", "segment.bytes", opSet, "3000000", "cleanup.policy", opAppend, "compact")
+	if code != 0 {
 		t.Fatal(code, words)
 	}
 	if code, words := f.change(t, false, brokerResource, "", "log.segment.bytes", opSet, "4000000"); code != 0 {
@@ -178,7 +180,8 @@ func TestIncrementalThenDescribe(t *testing.T) {
 			t.Errorf("%d %q %s\n got %s\nwant %s", c.kind, c.name, c.key, got, c.want)
 		}
 	}
-	if code, _ := f.change(t, false, topicResource, "t", "cleanup.policy", opSubtract, "delete", "segment.bytes", opDelete, nil); code != 0 {
+	code, _ = f.change(t, false, topicResource, "t", "cleanup.policy", opSubtract, "delete", "segment.bytes", opDelete, nil)
+	if code != 0 {
 		t.Fatal(code)
 	}
 	if got := f.one(t, topicResource, "t", "cleanup.policy"); !strings.HasPrefix(got, "compact source=1") {
@@ -249,13 +252,17 @@ func (c *farController) Do(_ context.Context, req kmsg.Request) (kmsg.Response, 
 	case *kmsg.AlterConfigsRequest:
 		resp := kmsg.NewPtrAlterConfigsResponse()
 		for _, r := range req.Resources {
-			resp.Resources = append(resp.Resources, kmsg.AlterConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName})
+			resp.Resources = append(resp.Resources, kmsg.AlterConfigsResponseResource{
+				ResourceType: r.ResourceType, ResourceName: r.ResourceName,
+			})
 		}
 		return resp, nil
 	case *kmsg.IncrementalAlterConfigsRequest:
 		resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
 		for _, r := range req.Resources {
-			resp.Resources = append(resp.Resources, kmsg.IncrementalAlterConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName})
+			resp.Resources = append(resp.Resources, kmsg.IncrementalAlterConfigsResponseResource{
+				ResourceType: r.ResourceType, ResourceName: r.ResourceName,
+			})
 		}
 		return resp, nil
 	}
@@ -329,7 +336,9 @@ func TestBrokerChecksItsSettings(t *testing.T) {
 func TestDescribeOfAnInvalidName(t *testing.T) {
 	t.Parallel()
 	f := newConfigs(t)
-	for name, want := range map[string]string{"a b": "INVALID_TOPIC_EXCEPTION", "": "INVALID_TOPIC_EXCEPTION", "u": "UNKNOWN_TOPIC_OR_PARTITION"} {
+	for name, want := range map[string]string{
+		"a b": "INVALID_TOPIC_EXCEPTION", "": "INVALID_TOPIC_EXCEPTION", "u": "UNKNOWN_TOPIC_OR_PARTITION",
+	} {
 		if got := f.one(t, topicResource, name, "retention.ms"); got != want {
 			t.Errorf("%q: %s, want %s", name, got, want)
 		}

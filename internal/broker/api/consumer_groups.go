@@ -65,7 +65,9 @@ func (g *ConsumerGroups) heartbeat(ctx context.Context, c *Call, req *kmsg.Consu
 	return resp, nil
 }
 
-func (g *ConsumerGroups) beat(ctx context.Context, c *Call, req *kmsg.ConsumerGroupHeartbeatRequest) (*kmsg.ConsumerGroupHeartbeatResponse, error) {
+func (g *ConsumerGroups) beat(
+	ctx context.Context, c *Call, req *kmsg.ConsumerGroupHeartbeatRequest,
+) (*kmsg.ConsumerGroupHeartbeatResponse, error) {
 	if err := consumer.Validate(req, g.Assignors); err != nil {
 		return nil, err
 	}

@@ -88,7 +88,7 @@ func (e *Elections) resign(ctx context.Context, c *Call, req *kmsg.ElectLeadersR
 	switch {
 	case !c.mayOnCluster(acl.Alter):
 		return kerr.ClusterAuthorizationFailed
-	case len(leader) != 4 || len(req.Topics) != 1 || req.Topics[0].Topic != internaltopic.Metadata || !slices.Equal(req.Topics[0].Partitions, []int32{0}):
+	case len(leader) != 4 || !namesMetadataPartition(req):
 		return kerr.InvalidRequest
 	}
 	return e.Resign(ctx, req, int32(binary.BigEndian.Uint32(leader)))
@@ -156,4 +156,13 @@ func assignmentTimedOut(req *kmsg.AlterPartitionAssignmentsRequest) kmsg.Respons
 		resp.Topics = append(resp.Topics, rt)
 	}
 	return resp
+}
+
+// namesMetadataPartition tells whether a request is for the metadata log and nothing else.
+func namesMetadataPartition(req *kmsg.ElectLeadersRequest) bool {
+	if len(req.Topics) != 1 {
+		return false
+	}
+	t := req.Topics[0]
+	return t.Topic == internaltopic.Metadata && slices.Equal(t.Partitions, []int32{0})
 }

@@ -354,7 +354,7 @@ func (g *Groups) list(ctx context.Context, _ *Call, req *kmsg.ListGroupsRequest)
 	if g.ShareTroubles != nil {
 		ofShares = CoordinatorTroubles(internaltopic.ShareState, g.ShareTroubles())
 	}
-	if tellTroubles(&req.UnknownTags, &resp.UnknownTags, internaltopic.Offsets, g.Shards.Troubles, ofShares...) {
+	if reportTroubles(&req.UnknownTags, &resp.UnknownTags, internaltopic.Offsets, g.Shards.Troubles, ofShares...) {
 		return resp, nil
 	}
 	err := g.Shards.ReadAll(ctx, func(_ int32, s *group.Shard) {
@@ -440,9 +440,11 @@ func (g *Groups) Progress(ctx context.Context) (groups []GroupSummary, offsets [
 		var os []CommittedOffset
 		err := g.Shards.Read(ctx, p, func(s *group.Shard) {
 			s.EachGroup(func(id string, cg group.Group) {
-				gs = append(gs, GroupSummary{id, cg.Type(), cg.StateName(), cg.ProtocolType(), cg.Size()})
+				gs = append(gs, GroupSummary{
+					Group: id, Type: cg.Type(), State: cg.StateName(), ProtocolType: cg.ProtocolType(), Members: cg.Size(),
+				})
 				s.FetchAll(group.Committed, id, func(topic string, partition int32, o *group.Offset) {
-					os = append(os, CommittedOffset{id, topic, partition, o.Offset})
+					os = append(os, CommittedOffset{Group: id, Topic: topic, Partition: partition, Offset: o.Offset})
 				})
 			})
 		})

@@ -246,7 +246,8 @@ func TestGroupLifeInAllVersions(t *testing.T) {
 			d.Groups, d.IncludeAuthorizedOperations = []string{"g", "none"}, true
 			dv := min(v, 6)
 			got := askGroups[*kmsg.DescribeGroupsResponse](f, dv, d).Groups
-			if got[0].State != "Stable" || got[0].Protocol != "range" || len(got[0].Members) != 1 || got[0].Members[0].ClientID != "client" || string(got[0].Members[0].MemberAssignment) != "all" {
+			if got[0].State != "Stable" || got[0].Protocol != "range" || len(got[0].Members) != 1 ||
+				got[0].Members[0].ClientID != "client" || string(got[0].Members[0].MemberAssignment) != "all" {
 				t.Errorf("version %d: described as %+v", dv, got[0])
 			}
 			if dv >= 3 && got[0].AuthorizedOperations != (*acl.Rights)(nil).Operations(acl.Group, "") {
@@ -280,7 +281,8 @@ func TestGroupLifeInAllVersions(t *testing.T) {
 
 			li := kmsg.NewPtrListGroupsRequest()
 			listed := askGroups[*kmsg.ListGroupsResponse](f, min(v, 5), li).Groups
-			if len(listed) != 1 || listed[0].Group != "g" || listed[0].ProtocolType != "consumer" || v >= 4 && listed[0].GroupState != "Empty" || v >= 5 && listed[0].GroupType != "classic" {
+			if len(listed) != 1 || listed[0].Group != "g" || listed[0].ProtocolType != "consumer" ||
+				v >= 4 && listed[0].GroupState != "Empty" || v >= 5 && listed[0].GroupType != "classic" {
 				t.Errorf("version %d: listed %+v", v, listed)
 			}
 			gone = askGroups[*kmsg.DeleteGroupsResponse](f, min(v, 2), del).Groups

@@ -50,9 +50,9 @@ func CoordinatorTroubles(topic string, ts []coord.Trouble) []CoordinatorTrouble 
 	return out
 }
 
-// tellTroubles adds the problems to a response if the request asks for them, and tells whether it
+// reportTroubles adds the problems to a response if the request asks for them, and tells whether it
 // does.
-func tellTroubles(asked, answer *kmsg.Tags, topic string, troubles func() []coord.Trouble, more ...CoordinatorTrouble) bool {
+func reportTroubles(asked, answer *kmsg.Tags, topic string, troubles func() []coord.Trouble, more ...CoordinatorTrouble) bool {
 	if !hasTag(asked, tagTroubles) {
 		return false
 	}

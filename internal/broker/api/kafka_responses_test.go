@@ -23,7 +23,9 @@ func TestNoTimeToWait(t *testing.T) {
 	topics, elections := &Topics{Controller: asked, DeleteEnabled: func() bool { return true }}, &Elections{Controller: asked}
 	want := kerr.RequestTimedOut.Code
 
-	created, _ := topics.create(t.Context(), &Call{Version: 5}, &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "t"}}})
+	created, _ := topics.create(t.Context(), &Call{Version: 5}, &kmsg.CreateTopicsRequest{
+		Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "t"}},
+	})
 	if r := created.(*kmsg.CreateTopicsResponse).Topics[0]; r.ErrorCode != want || r.ErrorMessage != nil || r.Configs == nil {
 		t.Errorf("CreateTopics: %+v", r)
 	}
@@ -35,11 +37,15 @@ func TestNoTimeToWait(t *testing.T) {
 	if r := grown.(*kmsg.CreatePartitionsResponse).Topics[0]; r.ErrorCode != want || r.ErrorMessage != nil {
 		t.Errorf("CreatePartitions: %+v", r)
 	}
-	elected, _ := elections.elect(t.Context(), &Call{Version: 1}, &kmsg.ElectLeadersRequest{Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: []int32{3}}}})
-	if r := elected.(*kmsg.ElectLeadersResponse); r.ErrorCode != want || r.Topics[0].Partitions[0].Partition != 3 || r.Topics[0].Partitions[0].ErrorCode != want {
+	elected, _ := elections.elect(t.Context(), &Call{Version: 1}, &kmsg.ElectLeadersRequest{
+		Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: []int32{3}}},
+	})
+	r := elected.(*kmsg.ElectLeadersResponse)
+	if r.ErrorCode != want || r.Topics[0].Partitions[0].Partition != 3 || r.Topics[0].Partitions[0].ErrorCode != want {
 		t.Errorf("ElectLeaders: %+v", r)
 	}
-	moved, _ := elections.assign(t.Context(), &Call{}, &kmsg.AlterPartitionAssignmentsRequest{Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{
+	ctx := t.Context()
+	moved, _ := elections.assign(ctx, &Call{}, &kmsg.AlterPartitionAssignmentsRequest{Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{
 		{Topic: "t", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: 3}}}}})
 	if r := moved.(*kmsg.AlterPartitionAssignmentsResponse); r.ErrorCode != want || r.Topics[0].Partitions[0].ErrorCode != want {
 		t.Errorf("AlterPartitionReassignments: %+v", r)

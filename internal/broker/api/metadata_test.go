@@ -51,7 +51,9 @@ func metadataImage(t testing.TB) *meta.Image {
 		rs = append(rs, meta.TopicRecord{Name: name, ID: id})
 		for p := range int32(3) {
 			rs = append(rs, meta.PartitionRecord{Topic: id, Index: p, Partition: meta.Partition{
-				Replicas: []int32{int32(i + 1), 2}, Dirs: make([]meta.UUID, 2), ISR: []int32{int32(i + 1)}, Leader: int32(i + 1), LeaderEpoch: 7}})
+				Replicas: []int32{int32(i + 1), 2}, Dirs: make([]meta.UUID, 2),
+				ISR: []int32{int32(i + 1)}, Leader: int32(i + 1), LeaderEpoch: 7,
+			}})
 		}
 	}
 	img, _, err := meta.Empty().With(rs)
@@ -81,7 +83,8 @@ func TestMetadataShowsTheListener(t *testing.T) {
 	t.Parallel()
 	m := &Metadata{Images: &oneImage{metadataImage(t)}, NodeID: 1}
 	resp := askMetadata(t, m, 12)
-	if len(resp.Brokers) != 1 || resp.Brokers[0].Host != "host1" || *resp.Brokers[0].Rack != "r1" || *resp.ClusterID != "kluster" || resp.ControllerID != 1 {
+	if len(resp.Brokers) != 1 || resp.Brokers[0].Host != "host1" || *resp.Brokers[0].Rack != "r1" ||
+		*resp.ClusterID != "kluster" || resp.ControllerID != 1 {
 		t.Errorf("%+v", resp.Brokers)
 	}
 	// One that is fenced, or has no such listener, names another: clients look
@@ -107,7 +110,8 @@ func TestMetadataShowsTheListener(t *testing.T) {
 	}{{0, 1, []int32{2}, 0}, {kerr.LeaderNotAvailable.Code, -1, []int32{2, 2}, 0}, {kerr.ListenerNotFound.Code, -1, []int32{2}, 0}} {
 		rt := resp.Topics[i]
 		p := rt.Partitions[2]
-		if p.ErrorCode != want.code || p.Leader != want.leader || p.LeaderEpoch != 7 || !slices.Equal(p.OfflineReplicas, want.offline) || rt.TopicID != (meta.UUID{15: byte(i + 1)}) {
+		if p.ErrorCode != want.code || p.Leader != want.leader || p.LeaderEpoch != 7 ||
+			!slices.Equal(p.OfflineReplicas, want.offline) || rt.TopicID != (meta.UUID{15: byte(i + 1)}) {
 			t.Errorf("%s: %+v", *rt.Topic, p)
 		}
 	}
@@ -193,7 +197,8 @@ func TestMetadataCreatesTopics(t *testing.T) {
 	if got := ask(9, false, "new"); !slices.Equal(got, []int16{kerr.UnknownTopicOrPartition.Code}) || asked != nil {
 		t.Errorf("the client does not allow it: %v, created %v", got, asked)
 	}
-	if got := ask(9, true, "a", "new", "new", "bad/name", "refused"); !slices.Equal(got, []int16{0, 0, kerr.InvalidTopicException.Code, kerr.InvalidReplicationFactor.Code}) ||
+	wantCodes := []int16{0, 0, kerr.InvalidTopicException.Code, kerr.InvalidReplicationFactor.Code}
+	if got := ask(9, true, "a", "new", "new", "bad/name", "refused"); !slices.Equal(got, wantCodes) ||
 		!slices.Equal(asked, []string{"new", "refused"}) {
 		t.Errorf("%v, created %v", got, asked)
 	}
@@ -292,7 +297,9 @@ func TestDescribeCluster(t *testing.T) {
 	if _, err := ask(1, 3, false); !errors.Is(err, kerr.UnsupportedEndpointType) {
 		t.Errorf("an unknown type: %v", err)
 	}
-	images.img, _, _ = images.img.With([]meta.Record{meta.ControllerRecord{Controller: meta.Controller{ID: 1, Endpoints: []meta.Endpoint{{Host: "ctl", Port: 9093}}}}})
+	images.img, _, _ = images.img.With([]meta.Record{
+		meta.ControllerRecord{Controller: meta.Controller{ID: 1, Endpoints: []meta.Endpoint{{Host: "ctl", Port: 9093}}}},
+	})
 	if r, err := ask(1, 2, false); err != nil || len(r.Brokers) != 1 || r.Brokers[0].Host != "ctl" {
 		t.Errorf("controllers: %+v %v", r, err)
 	}
@@ -314,7 +321,10 @@ func BenchmarkMetadata(b *testing.B) {
 				id := meta.UUID{0: byte(i), 1: byte(i >> 8), 2: 1}
 				add(meta.TopicRecord{Name: fmt.Sprint("topic-", i), ID: id})
 				for p := range int32(10) {
-					add(meta.PartitionRecord{Topic: id, Index: p, Partition: meta.Partition{Replicas: []int32{0, 1, 2}, Dirs: make([]meta.UUID, 3), ISR: []int32{0, 1, 2}}})
+					add(meta.PartitionRecord{
+						Topic: id, Index: p,
+						Partition: meta.Partition{Replicas: []int32{0, 1, 2}, Dirs: make([]meta.UUID, 3), ISR: []int32{0, 1, 2}},
+					})
 				}
 			}
 			m := &Metadata{Images: &oneImage{l.Image()}}

@@ -29,7 +29,8 @@ func TestNodeRequestsOnClientListener(t *testing.T) {
 	} {
 		served := false
 		a, err := New(Config{
-			Rules: func() *acl.Rules { return tt.rules }, Listeners: func(string) Listeners { return ClientListener }, Images: &oneImage{img: meta.Empty()},
+			Rules: func() *acl.Rules { return tt.rules }, Listeners: func(string) Listeners { return ClientListener },
+			Images: &oneImage{img: meta.Empty()},
 		}, []Route{On(kmsg.AlterPartition, 2, 2, func(context.Context, *Call, *kmsg.AlterPartitionRequest) (kmsg.Response, error) {
 			served = true
 			return kmsg.NewPtrAlterPartitionResponse(), nil

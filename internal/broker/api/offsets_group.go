@@ -189,13 +189,15 @@ func dropRepeated(seen seenSet[offsetKey], q *kmsg.OffsetFetchRequestGroup) {
 	for i := range q.Topics {
 		t := &q.Topics[i]
 		t.Partitions = slices.DeleteFunc(t.Partitions, func(p int32) bool {
-			return !seen.add(offsetKey{q.Group, t.Topic, t.TopicID, p})
+			return !seen.add(offsetKey{group: q.Group, topic: t.Topic, id: t.TopicID, partition: p})
 		})
 	}
 }
 
 // fetchGroup returns the offsets of one group; nil topics mean all.
-func (g *Groups) fetchGroup(ctx context.Context, c *Call, req *kmsg.OffsetFetchRequestGroup, stable bool) (kmsg.OffsetFetchResponseGroup, error) {
+func (g *Groups) fetchGroup(
+	ctx context.Context, c *Call, req *kmsg.OffsetFetchRequestGroup, stable bool,
+) (kmsg.OffsetFetchResponseGroup, error) {
 	byID := c.Version >= 10
 	var rg kmsg.OffsetFetchResponseGroup
 	answer := func(s *group.Shard, v group.View) {
@@ -305,7 +307,9 @@ func refuseUnstable(s *group.Shard, rg *kmsg.OffsetFetchResponseGroup) {
 func committedOffset(partition int32, o *group.Offset) kmsg.OffsetFetchResponseGroupTopicPartition {
 	rp := kmsg.NewOffsetFetchResponseGroupTopicPartition()
 	rp.Partition = partition
-	rp.Offset, rp.LeaderEpoch, rp.Metadata = -1, -1, kmsg.StringPtr("")
+	rp.Offset = -1
+	rp.LeaderEpoch = -1
+	rp.Metadata = kmsg.StringPtr("")
 	if o != nil {
 		rp.Offset, rp.LeaderEpoch, rp.Metadata = o.Offset, o.LeaderEpoch, &o.Metadata
 	}
@@ -360,9 +364,10 @@ func (g *Groups) deleteOffsets(ctx context.Context, _ *Call, req *kmsg.OffsetDel
 	refused := len(resp.Topics) > 0
 	resp.Topics = append(resp.Topics, reply.(*kmsg.OffsetDeleteResponse).Topics...)
 	if refused {
-		resp.Topics = mergeTopics(resp.Topics, func(t *kmsg.OffsetDeleteResponseTopic) (topicKey, *[]kmsg.OffsetDeleteResponseTopicPartition) {
+		partsOf := func(t *kmsg.OffsetDeleteResponseTopic) (topicKey, *[]kmsg.OffsetDeleteResponseTopicPartition) {
 			return topicKey{name: t.Topic}, &t.Partitions
-		})
+		}
+		resp.Topics = mergeTopics(resp.Topics, partsOf)
 	}
 	return resp, nil
 }

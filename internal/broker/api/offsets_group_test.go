@@ -205,7 +205,8 @@ func TestFetchOfManyGroups(t *testing.T) {
 		req := offsetFetch(8, "a", nil)
 		req.Groups = append(req.Groups, offsetFetch(8, "b", nil).Groups[0], offsetFetch(8, "c", nil).Groups[0])
 		r := askGroups[*kmsg.OffsetFetchResponse](f, 8, req)
-		if len(r.Groups) != 3 || r.Groups[0].Topics[0].Partitions[0].Offset != 1 || r.Groups[1].Topics[0].Topic != "payments" || len(r.Groups[2].Topics) != 0 {
+		if len(r.Groups) != 3 || r.Groups[0].Topics[0].Partitions[0].Offset != 1 || r.Groups[1].Topics[0].Topic != "payments" ||
+			len(r.Groups[2].Topics) != 0 {
 			t.Errorf("fetched %+v", r.Groups)
 		}
 		groups, offsets := f.groups.Progress(t.Context())
@@ -299,7 +300,8 @@ func TestAskedForTwiceToldOnce(t *testing.T) {
 		for range 1000 {
 			dr.Groups = append(dr.Groups, "g", "h")
 		}
-		if d := askGroups[*kmsg.DescribeGroupsResponse](f, 5, dr); len(d.Groups) != 2 || d.Groups[0].Group != "g" || len(d.Groups[0].Members) != 1 || d.Groups[1].Group != "h" {
+		d := askGroups[*kmsg.DescribeGroupsResponse](f, 5, dr)
+		if len(d.Groups) != 2 || d.Groups[0].Group != "g" || len(d.Groups[0].Members) != 1 || d.Groups[1].Group != "h" {
 			t.Errorf("%d groups are described", len(d.Groups))
 		}
 		all, some := offsetFetch(9, "h", nil), offsetFetch(9, "h", map[string][]int32{"orders": {1, 2, 1, 1}})
@@ -308,7 +310,8 @@ func TestAskedForTwiceToldOnce(t *testing.T) {
 		}
 		all.Groups = append(all.Groups, some.Groups[0], some.Groups[0])
 		r := askGroups[*kmsg.OffsetFetchResponse](f, 9, all)
-		if len(r.Groups) != 3 || len(r.Groups[0].Topics) != 1 || len(r.Groups[1].Topics) != 1 || len(r.Groups[2].Topics[0].Partitions) != 0 {
+		if len(r.Groups) != 3 || len(r.Groups[0].Topics) != 1 || len(r.Groups[1].Topics) != 1 ||
+			len(r.Groups[2].Topics[0].Partitions) != 0 {
 			t.Errorf("%d groups: %+v", len(r.Groups), r.Groups)
 			return
 		}
@@ -326,7 +329,9 @@ func TestOffsetDeleteOfOneTopicManyTimes(t *testing.T) {
 		req := kmsg.NewPtrOffsetDeleteRequest()
 		req.Group = "g"
 		for range 1000 {
-			req.Topics = append(req.Topics, kmsg.OffsetDeleteRequestTopic{Topic: "orders", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 1}, {Partition: 9}}})
+			req.Topics = append(req.Topics, kmsg.OffsetDeleteRequestTopic{
+				Topic: "orders", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 1}, {Partition: 9}},
+			})
 		}
 		n := 0
 		for _, rt := range askGroups[*kmsg.OffsetDeleteResponse](f, 0, req).Topics {

@@ -18,7 +18,8 @@ func families() [][]Route {
 		new(Offsets).Routes(), new(Records).Routes(), new(Producers).Routes(), new(LogDirs).Routes(), new(Elections).Routes(),
 		new(Metadata).Routes(), new(Topics).Routes(), new(Cluster).Routes(), new(Configs).Routes(), new(Groups).Routes(),
 		new(ConsumerGroups).Routes(), new(ShareGroups).Routes(), new(ShareState).Routes(), new(ShareFetch).Routes(),
-		(&Telemetry{Receiver: noReceiver{}}).Routes(), new(Brokers).Routes(), new(Voters).Routes(), new(SASL).Routes(), new(Txns).Routes(), new(Markers).Routes(),
+		(&Telemetry{Receiver: noReceiver{}}).Routes(), new(Brokers).Routes(), new(Voters).Routes(), new(SASL).Routes(),
+		new(Txns).Routes(), new(Markers).Routes(),
 		new(StreamsGroups).Routes(),
 		new(ACLs).Routes(), new(ScramUsers).Routes(), new(Tokens).Routes(), new(ClientQuotas).Routes(),
 	}

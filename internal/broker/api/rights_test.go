@@ -20,7 +20,9 @@ import (
 func TestOldController(t *testing.T) {
 	t.Parallel()
 	for _, level := range []int16{1, meta.SecurityLevel} {
-		img, _, err := meta.Empty().With([]meta.Record{meta.ClusterRecord{ID: "c"}, meta.FeatureRecord{Name: meta.GregorVersion, Level: level}})
+		img, _, err := meta.Empty().With([]meta.Record{
+			meta.ClusterRecord{ID: "c"}, meta.FeatureRecord{Name: meta.GregorVersion, Level: level},
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -35,12 +37,15 @@ func TestOldController(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		reply, _ := a.Serve(t.Context(), &wire.Request{Key: int16(kmsg.UnregisterBroker), Body: kmsg.NewPtrUnregisterBrokerRequest().AppendTo(nil)})
+		reply, _ := a.Serve(t.Context(), &wire.Request{
+			Key: int16(kmsg.UnregisterBroker), Body: kmsg.NewPtrUnregisterBrokerRequest().AppendTo(nil),
+		})
 		resp := kmsg.NewPtrUnregisterBrokerResponse()
 		if err := resp.ReadFrom(reply.Body); err != nil {
 			t.Fatal(err)
 		}
-		if refused := resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code; refused == forwarded || forwarded != (level >= meta.SecurityLevel) {
+		refused := resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code
+		if refused == forwarded || forwarded != (level >= meta.SecurityLevel) {
 			t.Errorf("level %d: forwarded %v, error %d", level, forwarded, resp.ErrorCode)
 		}
 	}

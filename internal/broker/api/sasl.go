@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/security/sasl"
 )
@@ -142,7 +143,9 @@ func saslIllegalState(resp *kmsg.SASLAuthenticateResponse) kmsg.Response {
 
 // step takes a message of the client. When the login is complete, the connection gets its new
 // identity, and session is the time until the client must log in again, 0: never.
-func (s *SASL) step(ctx context.Context, conn *wire.Conn, listener string, l *saslLogin, message []byte, version int16) (answer []byte, done bool, session time.Duration, err error) {
+func (s *SASL) step(
+	ctx context.Context, conn *wire.Conn, listener string, l *saslLogin, message []byte, version int16,
+) (answer []byte, done bool, session time.Duration, err error) {
 	answer, done, err = l.step(message, version)
 	if r, ok := errors.AsType[*sasl.Refusal](err); ok && r.Challenge && l.refused == nil {
 		s.report(ctx, conn, l, err) // now, because many clients leave without acknowledging it
@@ -187,10 +190,5 @@ func (s *SASL) report(ctx context.Context, conn *wire.Conn, l *saslLogin, err er
 	if s.Done != nil {
 		s.Done(Login{Conn: conn, Mechanism: l.mechanism, Again: l.again, Renews: l.renews, Took: time.Since(l.began), Err: err})
 	}
-	delay := time.NewTimer(s.FailureDelay())
-	defer delay.Stop()
-	select {
-	case <-delay.C:
-	case <-ctx.Done():
-	}
+	_ = wait.Sleep(ctx, s.FailureDelay()) // The login has failed, however the delay ends.
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/replica/delivery"
 	"gregor/internal/broker/replica/inflight"
 	"gregor/internal/protocol/apierror"
@@ -109,9 +110,9 @@ func (f *ShareFetch) serve(ctx context.Context, c *Call, body []byte) (wire.Repl
 		s.acknowledge(session)
 	}
 	q := &s.request
-	wait := time.Duration(q.maxWait) * time.Millisecond
+	maxWait := time.Duration(q.maxWait) * time.Millisecond
 	if len(q.acks) > 0 {
-		wait = 0
+		maxWait = 0
 	}
 	// A request that waits holds no memory reservation.
 	q.acks, q.partitions, q.forgotten = nil, nil, nil
@@ -119,15 +120,13 @@ func (f *ShareFetch) serve(ctx context.Context, c *Call, body []byte) (wire.Repl
 
 	c.watch.pause()
 	if errors.Is(err, kerr.ShareSessionLimitReached) {
-		select { // as in Kafka, so that the client does not ask again at once
-		case <-time.After(wait):
-		case <-ctx.Done():
-		}
+		// As in Kafka, the client must not ask again at once. The response is the same if ctx ends.
+		_ = wait.Sleep(ctx, maxWait)
 	}
 	s.awaitReceipts(ctx)
 	c.watch.resume()
 	if err == nil && q.fetch && !q.renewal && q.epoch != delivery.CloseEpoch {
-		s.fetch(ctx, session, wait)
+		s.fetch(ctx, session, maxWait)
 	}
 	return s.reply(err), nil
 }
@@ -207,10 +206,10 @@ func (s *shareCall) awaitReceipts(ctx context.Context) {
 	}
 }
 
-func (s *shareCall) fetch(ctx context.Context, session *delivery.Session, wait time.Duration) {
+func (s *shareCall) fetch(ctx context.Context, session *delivery.Session, maxWait time.Duration) {
 	q := &s.request
 	r := delivery.FetchRequest{
-		MaxWait: wait, MinBytes: int(q.minBytes), MaxBytes: max(0, min(int(q.maxBytes), s.MaxBytes)),
+		MaxWait: maxWait, MinBytes: int(q.minBytes), MaxBytes: max(0, min(int(q.maxBytes), s.MaxBytes)),
 		MaxRecords: int64(q.maxRecords), Strict: q.mode == recordLimit,
 		Forbidden: s.forbidden, Pause: s.call.watch.pause, Resume: s.call.watch.resume,
 	}

@@ -13,7 +13,9 @@ import (
 func shareFetchWith(partitions, acks int) []byte {
 	topic := kmsg.ShareFetchRequestTopic{Partitions: make([]kmsg.ShareFetchRequestTopicPartition, partitions)}
 	topic.Partitions[0].AcknowledgementBatches = make([]kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch, acks)
-	return (&kmsg.ShareFetchRequest{Version: 2, GroupID: new("g"), MaxRecords: 7, Topics: []kmsg.ShareFetchRequestTopic{topic}}).AppendTo(nil)
+	return (&kmsg.ShareFetchRequest{
+		Version: 2, GroupID: new("g"), MaxRecords: 7, Topics: []kmsg.ShareFetchRequestTopic{topic},
+	}).AppendTo(nil)
 }
 
 func TestShareRequestCutOrTooLarge(t *testing.T) {

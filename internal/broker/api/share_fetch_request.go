@@ -46,7 +46,11 @@ func parseShareRequest(fetch bool, version int16, body []byte) (shareRequest, er
 	r := newBodyReader(body, true)
 	q := shareRequest{fetch: fetch, group: string(r.nullableString()), member: string(r.nullableString()), epoch: r.Int32()}
 	if fetch {
-		q.maxWait, q.minBytes, q.maxBytes, q.maxRecords, q.batchSize = r.Int32(), r.Int32(), r.Int32(), r.Int32(), r.Int32()
+		q.maxWait = r.Int32()
+		q.minBytes = r.Int32()
+		q.maxBytes = r.Int32()
+		q.maxRecords = r.Int32()
+		q.batchSize = r.Int32()
 	}
 	if version >= 2 {
 		if fetch {

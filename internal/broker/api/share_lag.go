@@ -76,7 +76,9 @@ func (g *ShareGroups) describedTopics(ctx context.Context, q kmsg.DescribeShareG
 // that does not exist, or has no state, has the offset -1.
 //
 // Differs from Kafka, which also returns -1, without an error, if a share coordinator does not answer.
-func (g *ShareGroups) addStartOffsets(ctx context.Context, rg *kmsg.DescribeShareGroupOffsetsResponseGroup, topics []record.ShareTopic) (started []describedShare) {
+func (g *ShareGroups) addStartOffsets(
+	ctx context.Context, rg *kmsg.DescribeShareGroupOffsetsResponseGroup, topics []record.ShareTopic,
+) (started []describedShare) {
 	var ops []share.Op
 	var asked []describedShare
 	for _, t := range topics {
@@ -136,13 +138,18 @@ func (g *ShareGroups) addLags(ctx context.Context, started []describedShare) {
 }
 
 // endOffsets returns the answers of a leader, or none.
-func (g *ShareGroups) endOffsets(ctx context.Context, leader int32, led []describedShare) map[topicPartition]kmsg.ListOffsetsResponseTopicPartition {
+func (g *ShareGroups) endOffsets(
+	ctx context.Context, leader int32, led []describedShare,
+) map[topicPartition]kmsg.ListOffsetsResponseTopicPartition {
 	req := &kmsg.ListOffsetsRequest{Version: 7, ReplicaID: consumerReplica}
 	seen := seenSet[topicPartition]{}
 	for _, d := range led {
 		if seen.add(topicPartition{d.topic, d.Partition}) {
-			p := kmsg.ListOffsetsRequestTopicPartition{Partition: d.Partition, CurrentLeaderEpoch: replica.NoEpoch, Timestamp: replica.Latest}
-			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: d.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}})
+			p := kmsg.ListOffsetsRequestTopicPartition{
+				Partition: d.Partition, CurrentLeaderEpoch: replica.NoEpoch, Timestamp: replica.Latest,
+			}
+			topic := kmsg.ListOffsetsRequestTopic{Topic: d.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}
+			req.Topics = append(req.Topics, topic)
 		}
 	}
 	var resp kmsg.Response

@@ -140,12 +140,16 @@ func (g *ShareGroups) DeleteAllState(ctx context.Context, id string) error {
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return nil
 	}
+	if err != nil {
+		return err
+	}
 	for _, failed := range byTopic {
-		if !errors.Is(failed, kerr.UnknownTopicOrPartition) { // the state of a deleted topic is deleted with it
-			err = cmp.Or(err, failed)
+		// The state of a deleted topic is deleted with it.
+		if failed != nil && !errors.Is(failed, kerr.UnknownTopicOrPartition) {
+			return failed
 		}
 	}
-	return err
+	return nil
 }
 
 // topicIDIn returns the id of a topic, or zero.

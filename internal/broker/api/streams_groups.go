@@ -113,7 +113,9 @@ func (g *StreamsGroups) createTopics(ctx context.Context, c *Call, topics []kmsg
 		if partitions > streamsCreatePartitions && len(req.Topics) > 0 {
 			continue
 		}
-		x := kmsg.CreateTopicsRequestTopic{Topic: t.Topic, NumPartitions: t.NumPartitions, ReplicationFactor: cmp.Or(t.ReplicationFactor, -1)}
+		x := kmsg.CreateTopicsRequestTopic{
+			Topic: t.Topic, NumPartitions: t.NumPartitions, ReplicationFactor: cmp.Or(t.ReplicationFactor, -1),
+		}
 		for _, kv := range t.Configs {
 			x.Configs = append(x.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: kv.Key, Value: &kv.Value})
 		}
@@ -139,7 +141,9 @@ func (g *StreamsGroups) createTopics(ctx context.Context, c *Call, topics []kmsg
 	return ""
 }
 
-func (g *StreamsGroups) setDescription(ctx context.Context, _ *Call, req *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) (kmsg.Response, error) {
+func (g *StreamsGroups) setDescription(
+	ctx context.Context, _ *Call, req *kmsg.StreamsGroupTopologyDescriptionUpdateRequest,
+) (kmsg.Response, error) {
 	_, err := g.decide(ctx, req.Group, streams.ValidateDescription(req), func(s *group.Shard, _ time.Time) coord.Result {
 		return s.SetStreamsDescription(req)
 	})

@@ -85,7 +85,7 @@ type TelemetryPush struct {
 // minute at least, is removed.
 const (
 	maxTelemetryClients = 16384
-	telemetryMemory     = time.Minute
+	telemetryMinIdle    = time.Minute
 	telemetryInterval   = 5 * time.Minute // if no subscription has a shorter one
 )
 
@@ -209,7 +209,7 @@ type telemetryClient struct {
 	interval     time.Duration
 
 	asked, pushed time.Time
-	heard         time.Time
+	lastActive    time.Time
 	terminated    bool
 	lastError     error
 	at            *list.Element
@@ -223,14 +223,14 @@ func (t *Telemetry) client(ctx context.Context, c *Call, id [16]byte, now time.T
 	subs := t.Subscriptions()
 	old := t.clients[id]
 	if old != nil && old.from == subs {
-		old.heard = now
+		old.lastActive = now
 		t.recent.MoveToFront(old.at)
 		return old
 	}
 	if old != nil {
 		t.drop(old)
 	}
-	cl := &telemetryClient{id: id, from: subs, interval: telemetryInterval, heard: now}
+	cl := &telemetryClient{id: id, from: subs, interval: telemetryInterval, lastActive: now}
 	attributes := telemetryAttributes(c, id)
 	wanted := map[string]bool{}
 	if subs != nil {
@@ -268,7 +268,7 @@ func (t *Telemetry) client(ctx context.Context, c *Call, id [16]byte, now time.T
 func (t *Telemetry) forget(now time.Time) {
 	for e := t.recent.Back(); e != nil; e = t.recent.Back() {
 		cl := e.Value.(*telemetryClient)
-		if t.recent.Len() < maxTelemetryClients && now.Sub(cl.heard) < max(telemetryMemory, 3*cl.interval) {
+		if t.recent.Len() < maxTelemetryClients && now.Sub(cl.lastActive) < max(telemetryMinIdle, 3*cl.interval) {
 			return
 		}
 		t.drop(cl)
@@ -320,7 +320,8 @@ func (t *Telemetry) subscriptions(ctx context.Context, c *Call, req *kmsg.GetTel
 	if cl.pushed.After(last) {
 		last = cl.pushed
 	}
-	if now.Sub(last) < cl.interval && !errors.Is(cl.lastError, kerr.UnknownSubscriptionID) && !errors.Is(cl.lastError, kerr.UnsupportedCompressionType) {
+	mustAskAgain := errors.Is(cl.lastError, kerr.UnknownSubscriptionID) || errors.Is(cl.lastError, kerr.UnsupportedCompressionType)
+	if now.Sub(last) < cl.interval && !mustAskAgain {
 		return nil, kerr.ThrottlingQuotaExceeded
 	}
 	if now.Sub(last) >= cl.interval {

@@ -94,7 +94,8 @@ func TestTelemetryFlow(t *testing.T) {
 			t.Fatal(err)
 		}
 		if a.ClientInstanceID != [16]byte{9, 1} || a.PushIntervalMillis != 30_000 || !a.DeltaTemporality || a.TelemetryMaxBytes != 1000 ||
-			!slices.Equal(a.RequestedMetrics, []string{"consumer.", "producer."}) || !slices.Equal(a.AcceptedCompressionTypes, []int8{4, 3, 1, 2}) {
+			!slices.Equal(a.RequestedMetrics, []string{"consumer.", "producer."}) ||
+			!slices.Equal(a.AcceptedCompressionTypes, []int8{4, 3, 1, 2}) {
 			t.Errorf("subscription is %+v", a)
 		}
 		id, sub := a.ClientInstanceID, a.SubscriptionID
@@ -135,7 +136,8 @@ func TestTelemetrySubscriptionsChange(t *testing.T) {
 			t.Errorf("push under the old subscription: %v", err)
 		}
 		b, err := f.ask(a.ClientInstanceID) // at once, for it was told to
-		if err != nil || b.SubscriptionID == a.SubscriptionID || !slices.Equal(b.RequestedMetrics, []string{"*"}) || b.PushIntervalMillis != 300_000 {
+		if err != nil || b.SubscriptionID == a.SubscriptionID || !slices.Equal(b.RequestedMetrics, []string{"*"}) ||
+			b.PushIntervalMillis != 300_000 {
 			t.Errorf("new subscription %+v, %v", b, err)
 		}
 	})

@@ -70,7 +70,9 @@ func (a *API) chargeTyped(r *Route, c *Call) {
 	if !c.watch.on {
 		return
 	}
-	q, took, now := a.cfg.Quotas, c.watch.read(), time.Now()
+	q := a.cfg.Quotas
+	took := c.watch.read()
+	now := time.Now()
 	if r.access.exempt(r.Key) {
 		q.chargeExempt(took, now)
 		return

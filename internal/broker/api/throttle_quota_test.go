@@ -77,11 +77,13 @@ func TestThrottledFetch(t *testing.T) {
 		t.Fatalf("the first: %d bytes, %d ms, session %d", records(first), first.ThrottleMillis, first.SessionID)
 	}
 	for range 2 { // the same each time: nothing was counted
-		if r := fetch(0, 0, -1); records(r) != 0 || r.ThrottleMillis < 2000 || r.ThrottleMillis > 6000 || r.SessionID != 0 || r.ErrorCode != 0 {
+		if r := fetch(0, 0, -1); records(r) != 0 || r.ThrottleMillis < 2000 || r.ThrottleMillis > 6000 ||
+			r.SessionID != 0 || r.ErrorCode != 0 {
 			t.Errorf("over the quota: %d bytes, %d ms, session %d", records(r), r.ThrottleMillis, r.SessionID)
 		}
 	}
-	if r := fetch(1, first.SessionID, -1); records(r) != 0 || r.ThrottleMillis < 2000 || r.SessionID != first.SessionID || r.ErrorCode != 0 {
+	r := fetch(1, first.SessionID, -1)
+	if records(r) != 0 || r.ThrottleMillis < 2000 || r.SessionID != first.SessionID || r.ErrorCode != 0 {
 		t.Errorf("in a session: %d bytes, %d ms, session %d, error %d", records(r), r.ThrottleMillis, r.SessionID, r.ErrorCode)
 	}
 	quotas.Fetch.SetLimits(nil)

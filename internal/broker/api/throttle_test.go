@@ -63,7 +63,8 @@ func TestThrottleOfRecords(t *testing.T) {
 	parts.add("empty", 2, 1)
 	for version := int16(3); version <= 12; version++ {
 		req := produceTo(version, 1, "orders", 0, 0)
-		reply, _ := NewProduce(ProduceConfig{Partitions: &parts}).serve(t.Context(), &Call{Version: version, Throttle: time.Second}, req.AppendTo(nil))
+		call := &Call{Version: version, Throttle: time.Second}
+		reply, _ := NewProduce(ProduceConfig{Partitions: &parts}).serve(t.Context(), call, req.AppendTo(nil))
 		resp := kmsg.NewPtrProduceResponse()
 		resp.Version = version
 		if err := resp.ReadFrom(reply.Body); err != nil || resp.ThrottleMillis != 1000 {

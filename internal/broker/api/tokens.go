@@ -90,7 +90,10 @@ func (f *Tokens) describe(_ context.Context, c *Call, req *kmsg.DescribeDelegati
 		if req.Owners != nil && !tokenNames(t, asked) {
 			continue
 		}
-		if !tokenNames(t, caller) && !rights.May(acl.DelegationToken, acl.Describe, t.ID) && !rights.May(acl.User, acl.DescribeTokens, t.Owner) {
+		visible := tokenNames(t, caller) ||
+			rights.May(acl.DelegationToken, acl.Describe, t.ID) ||
+			rights.May(acl.User, acl.DescribeTokens, t.Owner)
+		if !visible {
 			continue
 		}
 		// Differs from Kafka, where the tokens of a former key get new HMACs: here they are void.
@@ -107,7 +110,9 @@ func tokenNames(t *meta.Token, principals map[string]bool) bool {
 }
 
 func describeToken(t *meta.Token, mac []byte) kmsg.DescribeDelegationTokenResponseTokenDetail {
-	d := kmsg.DescribeDelegationTokenResponseTokenDetail{TokenID: t.ID, HMAC: mac, IssueTimestamp: t.Issued, ExpiryTimestamp: t.Expires, MaxTimestamp: t.MaxExpires}
+	d := kmsg.DescribeDelegationTokenResponseTokenDetail{
+		TokenID: t.ID, HMAC: mac, IssueTimestamp: t.Issued, ExpiryTimestamp: t.Expires, MaxTimestamp: t.MaxExpires,
+	}
 	d.PrincipalType, d.PrincipalName, _ = strings.Cut(t.Owner, ":")
 	d.TokenRequesterPrincipalType, d.TokenRequesterPrincipalName, _ = strings.Cut(t.Requester, ":")
 	for _, p := range t.Renewers {

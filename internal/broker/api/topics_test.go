@@ -23,7 +23,8 @@ func (f controllerFunc) Do(ctx context.Context, req kmsg.Request) (kmsg.Response
 func TestTopicsWithoutController(t *testing.T) {
 	t.Parallel()
 	deleting := true
-	f := &Topics{DeleteEnabled: func() bool { return deleting }, Controller: controllerFunc(func(ctx context.Context, _ kmsg.Request) (kmsg.Response, error) {
+	enabled := func() bool { return deleting }
+	f := &Topics{DeleteEnabled: enabled, Controller: controllerFunc(func(ctx context.Context, _ kmsg.Request) (kmsg.Response, error) {
 		if _, ok := ctx.Deadline(); !ok {
 			t.Error("the controller is waited for without a bound")
 		}
@@ -34,7 +35,8 @@ func TestTopicsWithoutController(t *testing.T) {
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "a"}, {Topic: "b"}}
 	r, err := f.create(t.Context(), &Call{}, create)
-	if got := r.(*kmsg.CreateTopicsResponse); err != nil || len(got.Topics) != 2 || got.Topics[1].Topic != "b" || got.Topics[1].ErrorCode != want {
+	got := r.(*kmsg.CreateTopicsResponse)
+	if err != nil || len(got.Topics) != 2 || got.Topics[1].Topic != "b" || got.Topics[1].ErrorCode != want {
 		t.Errorf("%+v %v", r, err)
 	}
 	grow := kmsg.NewPtrCreatePartitionsRequest()
@@ -54,7 +56,8 @@ func TestTopicsWithoutController(t *testing.T) {
 		deleting = c.enabled
 		r, err = f.delete(t.Context(), &Call{Version: c.version}, remove)
 		got := r.(*kmsg.DeleteTopicsResponse)
-		if err != nil || len(got.Topics) != 2 || got.Topics[0].ErrorCode != c.want || got.Topics[1].ErrorCode != c.want || got.Topics[1].TopicID != [16]byte{1} {
+		if err != nil || len(got.Topics) != 2 || got.Topics[0].ErrorCode != c.want || got.Topics[1].ErrorCode != c.want ||
+			got.Topics[1].TopicID != [16]byte{1} {
 			t.Errorf("%+v: %+v %v", c, got, err)
 		}
 	}
@@ -76,7 +79,8 @@ func TestCreatePartitionsOfRepeatedTopics(t *testing.T) {
 	}
 	grow.Topics = append(grow.Topics, kmsg.CreatePartitionsRequestTopic{Topic: "b"})
 	r, err := f.grow(t.Context(), &Call{}, grow)
-	if got := r.(*kmsg.CreatePartitionsResponse); err != nil || asked != 1 || len(got.Topics) != 3 || got.Topics[0].ErrorCode != kerr.RequestTimedOut.Code {
+	got := r.(*kmsg.CreatePartitionsResponse)
+	if err != nil || asked != 1 || len(got.Topics) != 3 || got.Topics[0].ErrorCode != kerr.RequestTimedOut.Code {
 		t.Errorf("asked %d times: %+v %v", asked, r, err)
 	}
 }

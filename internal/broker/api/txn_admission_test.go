@@ -146,7 +146,9 @@ func TestAdmissionAtAnotherNode(t *testing.T) {
 			t.Errorf("%+v: %v", c, got)
 		}
 	}
-	for v, want := range map[int16]txnSupport{3: defaultErrors, 10: defaultErrors, 11: abortableErrors, 12: addsPartitions, 13: addsPartitions} {
+	for v, want := range map[int16]txnSupport{
+		3: defaultErrors, 10: defaultErrors, 11: abortableErrors, 12: addsPartitions, 13: addsPartitions,
+	} {
 		if got := produceTxnSupport(v); got != want {
 			t.Errorf("Produce version %d is %d", v, got)
 		}

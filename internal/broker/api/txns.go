@@ -95,7 +95,9 @@ func (x *Txns) partition(id string) (int32, bool) {
 
 // write runs op on the id's partition. It returns an error for clients, or that of ctx. If op needs
 // a new producer id, it is called again with one.
-func (x *Txns) write(ctx context.Context, id string, op func(s *txn.Shard, now time.Time, t coord.Ticket, next int64) coord.Result) (any, error) {
+func (x *Txns) write(
+	ctx context.Context, id string, op func(s *txn.Shard, now time.Time, t coord.Ticket, next int64) coord.Result,
+) (any, error) {
 	if id == "" {
 		return nil, kerr.InvalidRequest
 	}
@@ -210,7 +212,9 @@ func (x *Txns) addPartitions(ctx context.Context, c *Call, req *kmsg.AddPartitio
 }
 
 // addTransaction serves one transaction of a partition leader's request.
-func (x *Txns) addTransaction(ctx context.Context, req *kmsg.AddPartitionsToTxnRequestTransaction) kmsg.AddPartitionsToTxnResponseTransaction {
+func (x *Txns) addTransaction(
+	ctx context.Context, req *kmsg.AddPartitionsToTxnRequestTransaction,
+) kmsg.AddPartitionsToTxnResponseTransaction {
 	r := kmsg.NewAddPartitionsToTxnResponseTransaction()
 	r.TransactionalID = req.TransactionalID
 	var ps []txn.Partition

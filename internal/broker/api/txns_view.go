@@ -43,7 +43,9 @@ func (x *Txns) describe(ctx context.Context, _ *Call, req *kmsg.DescribeTransact
 			resp.TransactionStates = append(resp.TransactionStates, r)
 			continue
 		}
-		r.State, r.TimeoutMillis, r.StartTimestamp = t.State.String(), t.TimeoutMillis, t.Started
+		r.State = t.State.String()
+		r.TimeoutMillis = t.TimeoutMillis
+		r.StartTimestamp = t.Started
 		r.ProducerID, r.ProducerEpoch = t.Producer, t.Epoch
 		for _, p := range x.partitionsWithoutMarker(t) {
 			if n := len(r.Topics); n == 0 || r.Topics[n-1].Topic != p.Topic {
@@ -91,7 +93,7 @@ func (x *Txns) findTransaction(ctx context.Context, id string) (*txn.Txn, error)
 
 func (x *Txns) list(ctx context.Context, _ *Call, req *kmsg.ListTransactionsRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrListTransactionsResponse()
-	if tellTroubles(&req.UnknownTags, &resp.UnknownTags, internaltopic.Transactions, x.Shards.Troubles) {
+	if reportTroubles(&req.UnknownTags, &resp.UnknownTags, internaltopic.Transactions, x.Shards.Troubles) {
 		return resp, nil
 	}
 	var states []txn.State
@@ -125,7 +127,9 @@ func (x *Txns) list(ctx context.Context, _ *Call, req *kmsg.ListTransactionsRequ
 				return
 			}
 			r := kmsg.NewListTransactionsResponseTransactionState()
-			r.TransactionalID, r.ProducerID, r.TransactionState = t.ID, t.Producer, t.State.String()
+			r.TransactionalID = t.ID
+			r.ProducerID = t.Producer
+			r.TransactionState = t.State.String()
 			found = append(found, r)
 		})
 	})

@@ -28,7 +28,9 @@ func TestApiVersions(t *testing.T) {
 		if resp.ErrorCode != 0 || len(resp.ApiKeys) != 3 {
 			t.Fatalf("v%d: %+v", version, resp)
 		}
-		for i, want := range []kmsg.ApiVersionsResponseApiKey{{ApiKey: 0, MaxVersion: 13}, {ApiKey: 1, MinVersion: 4, MaxVersion: 18}, {ApiKey: 18, MaxVersion: 5}} {
+		for i, want := range []kmsg.ApiVersionsResponseApiKey{
+			{ApiKey: 0, MaxVersion: 13}, {ApiKey: 1, MinVersion: 4, MaxVersion: 18}, {ApiKey: 18, MaxVersion: 5},
+		} {
 			if got := resp.ApiKeys[i]; got.ApiKey != want.ApiKey || got.MinVersion != want.MinVersion || got.MaxVersion != want.MaxVersion {
 				t.Errorf("v%d: %+v, want %+v", version, got, want)
 			}
@@ -53,7 +55,8 @@ func TestApiVersions(t *testing.T) {
 		}
 		resp := kmsg.NewPtrApiVersionsResponse()
 		c.receive(resp)
-		if resp.ErrorCode != kerr.UnsupportedVersion.Code || len(resp.ApiKeys) != 1 || resp.ApiKeys[0].ApiKey != 18 || resp.ApiKeys[0].MaxVersion != 5 {
+		if resp.ErrorCode != kerr.UnsupportedVersion.Code || len(resp.ApiKeys) != 1 || resp.ApiKeys[0].ApiKey != 18 ||
+			resp.ApiKeys[0].MaxVersion != 5 {
 			t.Fatalf("v%d: %+v", version, resp)
 		}
 	}

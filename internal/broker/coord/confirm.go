@@ -46,7 +46,7 @@ func (r *Runtime[S]) SetNode(n Node) { r.cfg.Node = n }
 // timers write another.
 const confirmWithin = time.Second
 
-func (l *loop[S]) surelyLeads() bool {
+func (l *loop[S]) certainlyLeads() bool {
 	return l.cfg.Node == nil || l.cfg.Node.StillLeads(l.partition)
 }
 
@@ -79,7 +79,7 @@ func (l *loop[S]) confirm(then func(), ms ...ticketed[S]) {
 // tick fires the shard's timers. Operations in the queue are executed first: after the loop was
 // blocked, heartbeats that renew sessions may be among them.
 func (l *loop[S]) tick(now time.Time) {
-	if !l.surelyLeads() {
+	if !l.certainlyLeads() {
 		// Do not try again before that, whatever the outcome is.
 		l.timersAfter = now.Add(confirmWithin)
 		l.confirm(func() {

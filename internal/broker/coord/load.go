@@ -151,7 +151,9 @@ func (l *loop[S]) load() error {
 		buf = b
 		l.shard.Committed(min(from, l.log.Committed()))
 	}
-	l.written, l.loaded, l.committed = end, end, min(end, l.log.Committed())
+	l.written = end
+	l.loaded = end
+	l.committed = min(end, l.log.Committed())
 	l.shard.Committed(l.committed)
 	l.trouble.Store(found)
 	if f := l.cfg.Events.Loaded; f != nil {

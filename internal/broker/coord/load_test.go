@@ -174,7 +174,9 @@ func TestUnsureProvesItsLead(t *testing.T) {
 				return err
 			},
 			"refusal": func() error {
-				_, err := f.Write(context.Background(), 7, func(*sums, time.Time, Ticket) Result { return Result{Err: kerr.ProducerFenced} })
+				_, err := f.Write(context.Background(), 7, func(*sums, time.Time, Ticket) Result {
+					return Result{Err: kerr.ProducerFenced}
+				})
 				return err
 			},
 		}

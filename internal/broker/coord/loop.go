@@ -176,7 +176,7 @@ func (l *loop[S]) serve(m operation[S]) {
 	switch {
 	case l.stopped():
 		l.answer(x.t, nil, kerr.NotCoordinator)
-	case !l.surelyLeads():
+	case !l.certainlyLeads():
 		l.confirm(nil, x)
 	default:
 		l.do(x)

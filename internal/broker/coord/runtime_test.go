@@ -240,7 +240,8 @@ func TestRefusedAppend(t *testing.T) {
 		if w, _ := f.sum(t); w != 7 {
 			t.Errorf("sum %d", w)
 		}
-		if _, err := f.Write(context.Background(), 7, func(*sums, time.Time, Ticket) Result { return Result{Err: kerr.IllegalGeneration} }); !errors.Is(err, kerr.IllegalGeneration) {
+		_, err = f.Write(context.Background(), 7, func(*sums, time.Time, Ticket) Result { return Result{Err: kerr.IllegalGeneration} })
+		if !errors.Is(err, kerr.IllegalGeneration) {
 			t.Errorf("refusal is %v", err)
 		}
 	})

@@ -32,7 +32,8 @@ func TestNewGroupNeedsMemberID(t *testing.T) {
 	r.waiting(j)
 	r.pass(3 * time.Second)
 	a := r.joined(j)
-	if a.ErrorCode != 0 || a.Generation != 1 || a.LeaderID != id || len(a.Members) != 1 || *a.Protocol != "range" || *a.ProtocolType != "consumer" {
+	if a.ErrorCode != 0 || a.Generation != 1 || a.LeaderID != id || len(a.Members) != 1 || *a.Protocol != "range" ||
+		*a.ProtocolType != "consumer" {
 		t.Errorf("answer is %+v", a)
 	}
 	if r.state("g") != "CompletingRebalance" {
@@ -109,7 +110,8 @@ func TestStableGroupOfThree(t *testing.T) {
 		t.Errorf("assignment is %q", a.MemberAssignment)
 	}
 	d, ok := r.s.Describe("g")
-	if !ok || d.State != "Stable" || d.Protocol != "range" || d.ProtocolType != "consumer" || len(d.Members) != 3 || d.Members[0].ClientHost != "/127.0.0.1" {
+	if !ok || d.State != "Stable" || d.Protocol != "range" || d.ProtocolType != "consumer" || len(d.Members) != 3 ||
+		d.Members[0].ClientHost != "/127.0.0.1" {
 		t.Errorf("described as %+v", d)
 	}
 }
@@ -168,7 +170,8 @@ func TestLastMemberLeaves(t *testing.T) {
 	r := newRig(t)
 	ids := r.stable("g", 1)
 	n := len(r.log)
-	if errs := r.leave("g", kmsg.LeaveGroupRequestMember{MemberID: "x"}, kmsg.LeaveGroupRequestMember{MemberID: ids[0]}); !errors.Is(errs[0], kerr.UnknownMemberID) || errs[1] != nil {
+	errs := r.leave("g", kmsg.LeaveGroupRequestMember{MemberID: "x"}, kmsg.LeaveGroupRequestMember{MemberID: ids[0]})
+	if !errors.Is(errs[0], kerr.UnknownMemberID) || errs[1] != nil {
 		t.Errorf("leave: %v", errs)
 	}
 	if r.state("g") != "Empty" || len(r.log) != n+1 {
@@ -386,7 +389,8 @@ func TestListShowsCommitted(t *testing.T) {
 		t.Errorf("lists %v", l)
 	}
 	r.commit(len(r.log))
-	if l := r.s.List([]string{"stable", " EMPTY"}, []string{"Classic"}); len(l) != 1 || l[0].GroupState != "Empty" || l[0].GroupType != "classic" {
+	l := r.s.List([]string{"stable", " EMPTY"}, []string{"Classic"})
+	if len(l) != 1 || l[0].GroupState != "Empty" || l[0].GroupType != "classic" {
 		t.Errorf("lists %v", l)
 	}
 	if l := r.s.List([]string{"Stable"}, nil); len(l) != 0 {

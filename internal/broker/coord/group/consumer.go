@@ -98,7 +98,9 @@ func (s *Shard) ConsumerHeartbeat(now time.Time, req *kmsg.ConsumerGroupHeartbea
 	}
 	if from != nil {
 		r.Answers = from.RefuseAll(kerr.RebalanceInProgress).Answers
-		r.Notes = append(r.Notes, coord.Note{Text: "group changed to the consumer protocol", Subject: id, Generation: g.Generation(), Reason: "a member joined with it"})
+		r.Notes = append(r.Notes, coord.Note{
+			Text: "group changed to the consumer protocol", Subject: id, Generation: g.Generation(), Reason: "a member joined with it",
+		})
 	}
 	r.Records = append(before, r.Records...)
 	s.stats.Rebalances += g.Rebalances()

@@ -291,7 +291,8 @@ func (s *consumerSim) classicStep(m *simMember) {
 			m.member = ""
 		}
 		m.generation = -1
-		m.call, m.joining = s.join(m.group, m.member, func(r *kmsg.JoinGroupRequest) { r.Protocols[0].Metadata = subscribe(m.topics...) }), true
+		m.call = s.join(m.group, m.member, func(r *kmsg.JoinGroupRequest) { r.Protocols[0].Metadata = subscribe(m.topics...) })
+		m.joining = true
 	}
 	var answer any
 	if m.call != 0 {
@@ -395,7 +396,9 @@ func (s *consumerSim) isMember(m *simMember) bool {
 	}
 	switch g := s.s.group(m.group).(type) {
 	case *consumer.Group:
-		return slices.ContainsFunc(g.Describe().Members, func(d kmsg.ConsumerGroupDescribeResponseGroupMember) bool { return d.MemberID == id })
+		return slices.ContainsFunc(g.Describe().Members, func(d kmsg.ConsumerGroupDescribeResponseGroupMember) bool {
+			return d.MemberID == id
+		})
 	case *classic.Group:
 		return g.State() == classic.Stable && g.Generation() == m.generation &&
 			slices.ContainsFunc(g.Members(), func(c classic.Member) bool { return c.ID == id })

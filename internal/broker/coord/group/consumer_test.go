@@ -35,7 +35,10 @@ func (r *rig) setTopics(topics ...string) {
 		}
 		records = append(records, meta.TopicRecord{Name: name, ID: topicID(name)})
 		for i := range n {
-			records = append(records, meta.PartitionRecord{Topic: topicID(name), Index: i, Partition: meta.Partition{Replicas: []int32{1}, Dirs: make([]meta.UUID, 1), ISR: []int32{1}, Leader: 1}})
+			records = append(records, meta.PartitionRecord{
+				Topic: topicID(name), Index: i,
+				Partition: meta.Partition{Replicas: []int32{1}, Dirs: make([]meta.UUID, 1), ISR: []int32{1}, Leader: 1},
+			})
 		}
 	}
 	for range old.Version() { // versions only rise
@@ -274,7 +277,8 @@ func TestConsumerGroupWithLostRecords(t *testing.T) {
 	fresh := New(&r.cfg)
 	fresh.MetadataLoaded(r.s.Metadata())
 	for i, rec := range r.log {
-		if c, err := record.Decode(rec.Key, rec.Value); err == nil && c.Type == record.TypeTargetOfMember && c.Name == "two" || i == len(r.log)-1 {
+		c, err := record.Decode(rec.Key, rec.Value)
+		if err == nil && c.Type == record.TypeTargetOfMember && c.Name == "two" || i == len(r.log)-1 {
 			fresh.Lost(int64(i), int64(i+1))
 			continue
 		}
@@ -325,7 +329,9 @@ func TestConsumerGroupOffsets(t *testing.T) {
 		{"none", one.epoch, kept, 9, kerr.UnknownMemberID},
 		{"", -1, kept, 9, kerr.UnknownMemberID},
 	} {
-		err := r.commitOffset("g", c.member, c.epoch, "orders", c.partition, 1, byID, func(q *kmsg.OffsetCommitRequest) { q.Version = c.version })
+		err := r.commitOffset("g", c.member, c.epoch, "orders", c.partition, 1, byID, func(q *kmsg.OffsetCommitRequest) {
+			q.Version = c.version
+		})
 		if !errors.Is(err, c.want) || c.want == nil && err != nil {
 			t.Errorf("%+v: %v", c, err)
 		}
@@ -343,7 +349,10 @@ func TestConsumerGroupOffsets(t *testing.T) {
 		t.Errorf("fetch of a partition that moved: %v", err)
 	}
 	req := kmsg.NewPtrOffsetDeleteRequest()
-	req.Group, req.Topics = "g", []kmsg.OffsetDeleteRequestTopic{{Topic: "orders", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: kept}}}}
+	req.Group = "g"
+	req.Topics = []kmsg.OffsetDeleteRequestTopic{
+		{Topic: "orders", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: kept}}},
+	}
 	x := r.call(func(coord.Ticket) coord.Result { return r.s.DeleteOffsets(req) })
 	r.wantCode(r.answers[x].(*kmsg.OffsetDeleteResponse).Topics[0].Partitions[0].ErrorCode, kerr.GroupSubscribedToTopic)
 	x = r.call(func(coord.Ticket) coord.Result { return r.s.DeleteGroups([]string{"g"}) })

@@ -15,7 +15,9 @@ var _ coord.MetadataFollower = (*Shard)(nil)
 
 // MetadataLoaded sets the metadata when the shard is loaded.
 func (s *Shard) MetadataLoaded(img *meta.Image) {
-	s.image, s.cluster.Image, s.cluster.NewTopics = img, img, img.Version()
+	s.image = img
+	s.cluster.Image = img
+	s.cluster.NewTopics = img.Version()
 }
 
 // MetadataChanged sets the new metadata, deletes the offsets of deleted topics, and tells

@@ -128,7 +128,8 @@ func TestTwoViews(t *testing.T) {
 	r.commitOffset("h", "", -1, "t", 0, 9)
 	see := func(want string) {
 		t.Helper()
-		got := fmt.Sprint(r.fetch(Committed, "g", "t", 0), r.fetch(Written, "g", "t", 0), r.fetch(Committed, "h", "t", 0), len(r.s.List(nil, nil)))
+		got := fmt.Sprint(r.fetch(Committed, "g", "t", 0),
+			r.fetch(Written, "g", "t", 0), r.fetch(Committed, "h", "t", 0), len(r.s.List(nil, nil)))
 		if got != want {
 			t.Errorf("sees %s, want %s", got, want)
 		}
@@ -388,6 +389,8 @@ func TestCommittedViewGoesThroughAllStates(t *testing.T) {
 func (r *rig) deleteOffsetsOnHold(group, topic string, partition int32) {
 	req := kmsg.NewPtrOffsetDeleteRequest()
 	req.Group = group
-	req.Topics = []kmsg.OffsetDeleteRequestTopic{{Topic: topic, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: partition}}}}
+	req.Topics = []kmsg.OffsetDeleteRequestTopic{
+		{Topic: topic, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: partition}}},
+	}
 	r.call(func(coord.Ticket) coord.Result { return r.s.DeleteOffsets(req) })
 }

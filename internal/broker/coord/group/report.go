@@ -29,7 +29,9 @@ func (s *Shard) Report(now time.Time) []activity.Group {
 			g.Commits = slices.Grow(g.Commits, len(slots))
 			for partition, sl := range slots {
 				if sl.committed != nil {
-					g.Commits = append(g.Commits, activity.Commit{Topic: topic, Partition: partition, Offset: sl.committed.Offset, Advanced: sl.advancedAt})
+					g.Commits = append(g.Commits, activity.Commit{
+						Topic: topic, Partition: partition, Offset: sl.committed.Offset, Advanced: sl.advancedAt,
+					})
 				}
 			}
 		}

@@ -50,7 +50,8 @@ func newRig(t *testing.T) *rig {
 		cfg: Config{
 			Classic: classic.Config{InitialRebalanceDelay: 3 * time.Second, MaxSize: 10},
 			Consumer: consumer.Config{
-				MaxSize: 10, MaxClassicSize: 10, Assignors: []string{"uniform", "range"}, PatternRefresh: 10 * time.Minute, Upgrade: true, Downgrade: true,
+				MaxSize: 10, MaxClassicSize: 10, Assignors: []string{"uniform", "range"}, PatternRefresh: 10 * time.Minute, Upgrade: true,
+				Downgrade: true,
 				Intervals: func(*meta.Image, string) consumer.Intervals {
 					return consumer.Intervals{Session: 45 * time.Second, Heartbeat: 5 * time.Second, Assignment: time.Second}
 				},
@@ -327,7 +328,9 @@ func (r *rig) leave(group string, members ...kmsg.LeaveGroupRequestMember) []err
 }
 
 // commitOffset commits one offset; generation -1 for no member.
-func (r *rig) commitOffset(group, member string, generation int32, topic string, partition int32, offset int64, opts ...func(*kmsg.OffsetCommitRequest)) error {
+func (r *rig) commitOffset(
+	group, member string, generation int32, topic string, partition int32, offset int64, opts ...func(*kmsg.OffsetCommitRequest),
+) error {
 	req := kmsg.NewPtrOffsetCommitRequest()
 	req.Version = 9
 	req.Group, req.MemberID, req.Generation = group, member, generation

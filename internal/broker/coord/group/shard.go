@@ -144,7 +144,8 @@ func New(cfg *Config) *Shard {
 		s.kinds[int16(t)] = s.readStreams
 	}
 	for _, t := range []record.Type{
-		record.TypeGroup, record.TypeTopics, record.TypeMember, record.TypeTargetEpoch, record.TypeTargetOfMember, record.TypeCurrent, record.TypeExpression,
+		record.TypeGroup, record.TypeTopics, record.TypeMember, record.TypeTargetEpoch, record.TypeTargetOfMember,
+		record.TypeCurrent, record.TypeExpression,
 	} {
 		s.kinds[int16(t)] = s.readConsumer
 	}
@@ -312,7 +313,7 @@ func (s *Shard) Committed(upTo int64) {
 		}
 		c.slot.queued--
 		c.slot.commit(c.offset)
-		s.removeSlotIfUnused(place{c.entry, c.slot, c.topic, c.partition})
+		s.removeSlotIfUnused(place{entry: c.entry, slot: c.slot, topic: c.topic, partition: c.partition})
 	}
 	s.queue = s.queue[n:]
 	if len(s.queue) == 0 {

@@ -96,7 +96,9 @@ func BenchmarkHeartbeatOfThousand(b *testing.B) {
 func BenchmarkLoadOffset(b *testing.B) {
 	records := make([]coord.Record, 10_000)
 	for i := range records {
-		records[i] = offsetRecord(fmt.Sprint("group", i/100), "orders", int32(i%100), Offset{Offset: int64(i), LeaderEpoch: 1, ExpiresAt: -1})
+		records[i] = offsetRecord(fmt.Sprint("group", i/100), "orders", int32(i%100), Offset{
+			Offset: int64(i), LeaderEpoch: 1, ExpiresAt: -1,
+		})
 	}
 	b.ReportAllocs()
 	s, i := New(benchConfig()), 0

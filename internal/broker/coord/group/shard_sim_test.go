@@ -191,7 +191,9 @@ func (s *sim) step() {
 		case 2:
 			req := kmsg.NewPtrOffsetDeleteRequest()
 			req.Group = c.group
-			req.Topics = []kmsg.OffsetDeleteRequestTopic{{Topic: "t2", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 0}, {Partition: 1}}}}
+			req.Topics = []kmsg.OffsetDeleteRequestTopic{
+				{Topic: "t2", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 0}, {Partition: 1}}},
+			}
 			s.call(func(coord.Ticket) coord.Result { return s.s.DeleteOffsets(req) })
 		case 3:
 			s.pass(time.Duration(s.rng.Intn(30)) * time.Minute)
@@ -205,7 +207,9 @@ func (s *sim) syncSorted(c *simClient, assign map[string]string) coord.Ticket {
 	req.Group, req.MemberID, req.Generation = c.group, c.id, c.generation
 	for _, o := range s.clients {
 		if a, ok := assign[o.id]; ok {
-			req.GroupAssignment = append(req.GroupAssignment, kmsg.SyncGroupRequestGroupAssignment{MemberID: o.id, MemberAssignment: []byte(a)})
+			req.GroupAssignment = append(req.GroupAssignment, kmsg.SyncGroupRequestGroupAssignment{
+				MemberID: o.id, MemberAssignment: []byte(a),
+			})
 		}
 	}
 	return s.call(func(t coord.Ticket) coord.Result { return s.s.Sync(s.now, t, req) })

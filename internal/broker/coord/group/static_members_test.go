@@ -101,7 +101,7 @@ func TestStaticMemberSkipsRebalance(t *testing.T) {
 func TestStaticMemberRemovedByAdmin(t *testing.T) {
 	t.Parallel()
 	r, _ := staticPair(t)
-	errs := r.leave("g", kmsg.LeaveGroupRequestMember{InstanceID: kmsg.StringPtr("two")}, kmsg.LeaveGroupRequestMember{InstanceID: kmsg.StringPtr("six")})
+	errs := r.leave("g", kmsg.LeaveGroupRequestMember{InstanceID: new("two")}, kmsg.LeaveGroupRequestMember{InstanceID: new("six")})
 	if errs[0] != nil || !errors.Is(errs[1], kerr.UnknownMemberID) {
 		t.Errorf("leave: %v", errs)
 	}

@@ -111,7 +111,9 @@ func (s *streamsSim) disturb() {
 func (s *streamsSim) checkOwners() {
 	seen := map[[3]string]bool{}
 	claim := func(view, process string, a *kmsg.StreamsAssignment) {
-		for scope, tasks := range map[string][]string{"the group": taskNames(a.ActiveTasks), process: taskNames(a.ActiveTasks, a.StandbyTasks, a.WarmupTasks)} {
+		for scope, tasks := range map[string][]string{
+			"the group": taskNames(a.ActiveTasks), process: taskNames(a.ActiveTasks, a.StandbyTasks, a.WarmupTasks),
+		} {
 			for _, task := range tasks {
 				key := [3]string{view, scope, task}
 				if seen[key] {
@@ -172,7 +174,8 @@ func (s *streamsSim) rest() {
 		}
 		processes[th.process], actives, standbys = true, actives+n, standbys+len(taskNames(th.owned.StandbyTasks))
 	}
-	if state := s.described().State; state != "Stable" || actives != 2*s.partitions || standbys != s.partitions*min(s.set.Standbys, len(processes)-1) {
+	state := s.described().State
+	if state != "Stable" || actives != 2*s.partitions || standbys != s.partitions*min(s.set.Standbys, len(processes)-1) {
 		s.t.Errorf("%s with %d active and %d standby tasks for %d partitions", state, actives, standbys, s.partitions)
 	}
 }

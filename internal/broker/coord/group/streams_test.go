@@ -23,7 +23,9 @@ func TestStreamsInternalTopics(t *testing.T) {
 	joinWith := func(partitions int32, sources ...string) func(*record.Subtopology) {
 		return func(s *record.Subtopology) {
 			s.SourceTopics, s.RepartitionSourceTopics[0].NumPartitions = sources, partitions
-			s.CopartitionGroups = []record.CopartitionGroup{{SourceTopics: []int16{0, 1}[:len(sources)], RepartitionSourceTopics: []int16{0}}}
+			s.CopartitionGroups = []record.CopartitionGroup{
+				{SourceTopics: []int16{0, 1}[:len(sources)], RepartitionSourceTopics: []int16{0}},
+			}
 		}
 	}
 	for _, c := range []struct {
@@ -178,7 +180,9 @@ func TestStreamsOffsetsAndOtherKinds(t *testing.T) {
 	r.wantError(commit("a", a.epoch+1, 0), kerr.StaleMemberEpoch)
 	r.wantError(commit("", -1, 0), kerr.UnknownMemberID)
 	r.wantError(r.txnCommit("app", "a", old, 1, "in", 1, 9), kerr.IllegalGeneration)
-	r.wantError(r.s.CheckFetch(Written, &kmsg.OffsetFetchRequestGroup{Group: "app", MemberID: new("a"), MemberEpoch: old}), kerr.StaleMemberEpoch)
+	r.wantError(r.s.CheckFetch(Written, &kmsg.OffsetFetchRequestGroup{
+		Group: "app", MemberID: new("a"), MemberEpoch: old,
+	}), kerr.StaleMemberEpoch)
 	r.wantCode(r.joined(r.join("app", "")).ErrorCode, kerr.InconsistentGroupProtocol)
 
 	r.wantError(errors.Join(a.leave(-1), b.leave(-1)), nil)
@@ -200,7 +204,8 @@ func TestStreamsEndpointsAndShutdown(t *testing.T) {
 		q.UserEndpoint = &kmsg.StreamsGroupHeartbeatRequestUserEndpoint{Host: "b", Port: 1}
 	}
 	r.settle(a, b)
-	if got := a.last.Response.PartitionsByUserEndpoint; len(got) != 1 || len(got[0].ActivePartitions) != 1 || !slices.Equal(got[0].ActivePartitions[0].Partitions, []int32{1}) {
+	got := a.last.Response.PartitionsByUserEndpoint
+	if len(got) != 1 || len(got[0].ActivePartitions) != 1 || !slices.Equal(got[0].ActivePartitions[0].Partitions, []int32{1}) {
 		t.Errorf("endpoints %+v, want in-1 at b", got)
 	}
 	a.always = func(q *streamsBeat) { q.EndpointInformationEpoch = a.last.Response.EndpointInformationEpoch }

@@ -114,7 +114,7 @@ func (s *Shard) ReplayInTxn(offset int64, p coord.Producer, r coord.Record) erro
 	}
 	sl.pending = append(sl.pending, pending{p.ID, o})
 	e.open++
-	s.open[p.ID] = append(s.open[p.ID], place{e, sl, k.Topic, k.Partition})
+	s.open[p.ID] = append(s.open[p.ID], place{entry: e, slot: sl, topic: k.Topic, partition: k.Partition})
 	return nil
 }
 

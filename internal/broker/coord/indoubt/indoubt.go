@@ -261,7 +261,8 @@ func (r *Resolver) producersAt(ctx context.Context, leader int32, ps []txn.Parti
 			}
 			for _, a := range p.ActiveProducers {
 				seen = append(seen, producerAt{
-					Partition: txn.Partition{Topic: t.Topic, Partition: p.Partition}, leader: leader, id: a.ProducerID, epoch: int16(a.ProducerEpoch),
+					Partition: txn.Partition{Topic: t.Topic, Partition: p.Partition}, leader: leader,
+					id: a.ProducerID, epoch: int16(a.ProducerEpoch),
 					coordinator: a.CoordinatorEpoch, last: a.LastTimestamp, start: a.CurrentTxnStartOffset,
 				})
 			}
@@ -358,7 +359,10 @@ func (r *Resolver) endHanging(ctx context.Context, p producerAt, all []producerA
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
 	req.Version = 1
 	m := kmsg.NewWriteTxnMarkersRequestMarker()
-	m.ProducerID, m.ProducerEpoch, m.Committed, m.CoordinatorEpoch = p.id, p.epoch, f.Committed, max(p.coordinator, 0)
+	m.ProducerID = p.id
+	m.ProducerEpoch = p.epoch
+	m.Committed = f.Committed
+	m.CoordinatorEpoch = max(p.coordinator, 0)
 	m.Topics = []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: p.Topic, Partitions: []int32{p.Partition.Partition}}}
 	req.Markers = append(req.Markers, m)
 	resp, err := r.cfg.SendMarkers(ctx, p.leader, req)

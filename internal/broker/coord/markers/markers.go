@@ -35,6 +35,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/coord/txn"
 )
 
@@ -407,7 +408,8 @@ func (l *Loop) finishLocked(j *job) {
 		return
 	}
 	l.wg.Go(func() {
-		for pause := firstPause; ; pause = min(2*pause, lastPause) {
+		backoff := wait.Backoff{First: firstPause, Longest: lastPause}
+		for failures := 1; ; failures++ {
 			err := l.cfg.Done(l.ctx, j.partition, j.order)
 			l.mu.Lock()
 			if err == nil || errors.Is(err, kerr.NotCoordinator) || j.off || l.closed {
@@ -417,9 +419,7 @@ func (l *Loop) finishLocked(j *job) {
 			}
 			j.unconfirmed = true
 			l.mu.Unlock()
-			select {
-			case <-time.After(pause):
-			case <-l.ctx.Done():
+			if wait.Sleep(l.ctx, backoff.Delay(failures)) != nil {
 				return
 			}
 		}

@@ -105,7 +105,9 @@ func (w *world) send(ctx context.Context, node int32, req *kmsg.WriteTxnMarkersR
 					code, w.answers[at] = a[0], a[1:]
 				}
 				if code == 0 {
-					w.sent = append(w.sent, fmt.Sprintf("%d:%s-%d pid %d/%d epoch %d v%d %v", node, t.Topic, p, m.ProducerID, m.ProducerEpoch, m.CoordinatorEpoch, m.TransactionVersion, m.Committed))
+					w.sent = append(w.sent,
+						fmt.Sprintf("%d:%s-%d pid %d/%d epoch %d v%d %v",
+							node, t.Topic, p, m.ProducerID, m.ProducerEpoch, m.CoordinatorEpoch, m.TransactionVersion, m.Committed))
 				}
 				rt.Partitions = append(rt.Partitions, kmsg.WriteTxnMarkersResponseMarkerTopicPartition{Partition: p, ErrorCode: code})
 			}

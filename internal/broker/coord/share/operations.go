@@ -63,7 +63,9 @@ func (s *Shard) Do(now time.Time, op Op) coord.Result {
 		if op.LeaderEpoch > e.LeaderEpoch {
 			r.Records = s.update(now, op.Key, e, State{LeaderEpoch: op.LeaderEpoch, Start: e.Start, Complete: e.Complete})
 		}
-		r.Reply = State{StateEpoch: e.StateEpoch, LeaderEpoch: op.LeaderEpoch, Start: e.Start, Complete: -1, Batches: slices.Clone(e.Batches)}
+		r.Reply = State{
+			StateEpoch: e.StateEpoch, LeaderEpoch: op.LeaderEpoch, Start: e.Start, Complete: -1, Batches: slices.Clone(e.Batches),
+		}
 	case op.Kind == Write:
 		r.Records, r.Err = s.write(now, op, e)
 	case op.Kind == Delete:

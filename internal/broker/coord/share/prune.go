@@ -17,7 +17,9 @@ const metadataLag = time.Minute
 
 // Loaded starts the timers.
 func (s *Shard) Loaded(now time.Time) coord.Result {
-	s.loadedAt, s.pruneAt, s.coldAt = now, now.Add(s.cfg.PruneInterval), now.Add(s.cfg.ColdInterval)
+	s.loadedAt = now
+	s.pruneAt = now.Add(s.cfg.PruneInterval)
+	s.coldAt = now.Add(s.cfg.ColdInterval)
 	return coord.Result{}
 }
 

@@ -47,7 +47,8 @@ func topicToRead(op Op) (t kmsg.ReadShareGroupStateRequestTopic) {
 
 func topicToWrite(op Op) (t kmsg.WriteShareGroupStateRequestTopic) {
 	p := kmsg.WriteShareGroupStateRequestTopicPartition{
-		Partition: op.Key.Partition, StateEpoch: op.StateEpoch, LeaderEpoch: op.LeaderEpoch, StartOffset: op.Start, DeliveryCompleteCount: op.Complete,
+		Partition: op.Key.Partition, StateEpoch: op.StateEpoch, LeaderEpoch: op.LeaderEpoch,
+		StartOffset: op.Start, DeliveryCompleteCount: op.Complete,
 	}
 	for _, b := range op.Batches {
 		p.StateBatches = append(p.StateBatches, kmsg.WriteShareGroupStateRequestTopicPartitionStateBatch{
@@ -87,7 +88,8 @@ func Outcomes(resp kmsg.Response) (all []Outcome) {
 			for _, p := range t.Partitions {
 				state := State{StateEpoch: p.StateEpoch, Start: p.StartOffset, Complete: -1}
 				for _, b := range p.StateBatches {
-					state.Batches = append(state.Batches, Batch{b.FirstOffset, b.LastOffset, b.DeliveryState, b.DeliveryCount})
+					batch := Batch{First: b.FirstOffset, Last: b.LastOffset, State: b.DeliveryState, Count: b.DeliveryCount}
+					state.Batches = append(state.Batches, batch)
 				}
 				add(state, p.ErrorCode, p.ErrorMessage)
 			}
@@ -107,7 +109,10 @@ func Outcomes(resp kmsg.Response) (all []Outcome) {
 	case *kmsg.ReadShareGroupStateSummaryResponse:
 		for _, t := range r.Topics {
 			for _, p := range t.Partitions {
-				add(State{StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, Start: p.StartOffset, Complete: p.DeliveryCompleteCount}, p.ErrorCode, p.ErrorMessage)
+				state := State{
+					StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, Start: p.StartOffset, Complete: p.DeliveryCompleteCount,
+				}
+				add(state, p.ErrorCode, p.ErrorMessage)
 			}
 		}
 	}

@@ -86,7 +86,8 @@ func respondToWrite(req *kmsg.WriteShareGroupStateRequest, do func(Op) Outcome) 
 		for _, p := range t.Partitions {
 			state := State{StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, Start: p.StartOffset, Complete: p.DeliveryCompleteCount}
 			for _, b := range p.StateBatches {
-				state.Batches = append(state.Batches, Batch{b.FirstOffset, b.LastOffset, b.DeliveryState, b.DeliveryCount})
+				batch := Batch{First: b.FirstOffset, Last: b.LastOffset, State: b.DeliveryState, Count: b.DeliveryCount}
+				state.Batches = append(state.Batches, batch)
 			}
 			o := do(Op{Write, Key{req.GroupID, t.TopicID, p.Partition}, state})
 			rp := kmsg.NewWriteShareGroupStateResponseTopicPartition()

@@ -68,7 +68,9 @@ func (s *Shard) Replay(offset int64, raw coord.Record) error {
 		v.Batches = ascending(v.Batches)
 		s.entries[r.Key] = &entry{Value: *v, first: offset}
 	default:
-		e.Start, e.LeaderEpoch, e.Complete = max(e.Start, v.Start), max(e.LeaderEpoch, v.LeaderEpoch), v.Complete
+		e.Start = max(e.Start, v.Start)
+		e.LeaderEpoch = max(e.LeaderEpoch, v.LeaderEpoch)
+		e.Complete = v.Complete
 		e.Batches = merge(e.Batches, ascending(v.Batches), e.Start)
 		e.updates++
 	}

@@ -41,7 +41,10 @@ func newRig(t *testing.T) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &rig{t: t, now: time.UnixMilli(1e12), s: New(Config{UpdatesPerSnapshot: 7, PruneInterval: 20 * time.Second, ColdInterval: 30 * time.Second})}
+	r := &rig{
+		t: t, now: time.UnixMilli(1e12),
+		s: New(Config{UpdatesPerSnapshot: 7, PruneInterval: 20 * time.Second, ColdInterval: 30 * time.Second}),
+	}
 	r.s.MetadataLoaded(img)
 	r.s.Loaded(r.now)
 	return r
@@ -186,7 +189,9 @@ func TestDeletedTopic(t *testing.T) {
 		r := newRig(t)
 		r.do(Initialize, testKey, State{})
 		if told {
-			r.execute(r.s.MetadataChanged(r.now, coord.MetadataChange{Delta: meta.Diff(r.s.image, meta.Empty()), Deleted: []string{"jobs"}}))
+			r.execute(r.s.MetadataChanged(r.now, coord.MetadataChange{
+				Delta: meta.Diff(r.s.image, meta.Empty()), Deleted: []string{"jobs"},
+			}))
 		} else {
 			r.s.MetadataLoaded(meta.Empty())
 		}

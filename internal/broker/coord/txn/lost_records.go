@@ -104,7 +104,9 @@ func (s *Shard) Resolve(now time.Time, id string, found Found) coord.Result {
 	n.Epoch, n.LastEpoch, n.Next, n.Version, n.Partitions = Fencing, NoEpoch, NoProducer, 2, nil
 	r := coord.Result{Reply: true, Notes: []coord.Note{{Text: "producer fenced", Subject: id, Reason: "records of its transactional id are lost"}}}
 	if len(found.Open) > 0 {
-		n.State, n.Partitions, n.Started = outcome(found.Committed), (&Txn{}).with(found.Open), max(n.Started, 0)
+		n.State = outcome(found.Committed)
+		n.Partitions = (&Txn{}).with(found.Open)
+		n.Started = max(n.Started, 0)
 		r.Effects = []coord.Effect{s.order(n)}
 	}
 	r.Records = []coord.Record{record(n)}

@@ -48,7 +48,9 @@ func TestDoubtHoldsEverythingUp(t *testing.T) {
 		r.want(r.init("a", nil), kerr.CoordinatorLoadInProgress)
 		r.want(r.add("a", p, 2, time.Second, part("t", 1)), kerr.CoordinatorLoadInProgress)
 		r.want(r.end("a", p, 2, true), kerr.CoordinatorLoadInProgress)
-		r.want(r.call(func(coord.Ticket) coord.Result { return r.s.Verify("a", p, []Partition{part("t", 1)}) }), kerr.CoordinatorLoadInProgress)
+		r.want(r.call(func(coord.Ticket) coord.Result {
+			return r.s.Verify("a", p, []Partition{part("t", 1)})
+		}), kerr.CoordinatorLoadInProgress)
 		r.state("a", state)
 		r.mustInit("b") // of which nothing is left
 

@@ -20,7 +20,9 @@ import (
 
 func start(t *testing.T, change func(*Config)) *Server {
 	t.Helper()
-	cfg := Config{Addr: "127.0.0.1:0", Gatherer: prometheus.NewRegistry(), Live: func() error { return nil }, Ready: func() error { return nil }}
+	cfg := Config{
+		Addr: "127.0.0.1:0", Gatherer: prometheus.NewRegistry(), Live: func() error { return nil }, Ready: func() error { return nil },
+	}
 	if change != nil {
 		change(&cfg)
 	}

@@ -30,7 +30,9 @@ func (s *Session) Acknowledge(id PartitionID, acks []inflight.Ack) (Receipt, err
 	if x == nil || x.partition == nil || x.partition.ended() != nil {
 		return Receipt{}, inflight.ErrNotHeld
 	}
-	p, receipt, err := x.partition, Receipt{}, error(inflight.ErrNotHeld)
+	p := x.partition
+	var receipt Receipt
+	err := error(inflight.ErrNotHeld) // It remains if the window is not loaded.
 	p.change(p.settings(), func(w *inflight.Window, now time.Time) {
 		if err = w.Acknowledge(now, s.holder, acks); err == nil {
 			receipt = Receipt{p, w.Needed()}
@@ -47,7 +49,9 @@ func (r Receipt) Wait(ctx context.Context) error {
 	}
 	for {
 		p.mu.Lock()
-		stored, written, ended := p.window.IsStored(r.write), p.written, p.ended()
+		stored := p.window.IsStored(r.write)
+		written := p.written
+		ended := p.ended()
 		p.mu.Unlock()
 		switch {
 		case stored:

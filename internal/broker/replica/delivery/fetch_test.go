@@ -174,7 +174,8 @@ func TestScheduleAndRetryDelay(t *testing.T) {
 	r := start(t)
 	r.configure("gregor.share.schedule.enable=true", "gregor.share.retry.delay.ms=200")
 	later := time.Now().Add(time.Hour).Format(time.RFC3339)
-	r.produce(with(shareheader.NotBefore, later), with(shareheader.ExpiresAt, later), with(shareheader.ExpiresAt, "1"), with(shareheader.NotBefore, "soon"))
+	r.produce(with(shareheader.NotBefore, later),
+		with(shareheader.ExpiresAt, later), with(shareheader.ExpiresAt, "1"), with(shareheader.NotBefore, "soon"))
 	a := r.member("a")
 	a.gets("1-1#1 3-3#1")
 
@@ -214,7 +215,8 @@ func TestRightsAndQuota(t *testing.T) {
 	allow(kadm.NewACLs().Topics(topic))
 
 	_, err := r.admin.AlterClientQuotas(r.ctx, []kadm.AlterClientQuotaEntry{{
-		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: new("ann")}}, Ops: []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 1000}},
+		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: new("ann")}},
+		Ops:    []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 1000}},
 	}})
 	r.ok(err)
 	other := &member{rig: r, conn: b.User("ann"), name: "b"}

@@ -37,8 +37,9 @@ func (p *partition) writeLetters() {
 			continue
 		}
 		counts.letterFailures.Add(1)
-		if err.Error() != logged && p.ended() == nil {
-			logged = err.Error()
+		warning := err.Error()
+		if warning != logged && p.ended() == nil {
+			logged = warning
 			p.warn("dead letters cannot be written; their records wait", err)
 		}
 		failures++

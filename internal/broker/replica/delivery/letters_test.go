@@ -76,7 +76,9 @@ func TestDeadLetters(t *testing.T) {
 		"0/2": "[+0  rejected 1 client-a ]", "0/3": "[key+200 true expired 0  ]",
 	} {
 		l := letters[at]
-		r.equal([]string{l["content"], l[shareheader.Copied], l[shareheader.How], l[shareheader.DeliveryCount], l[shareheader.Client], l["trace"]}, want)
+		r.equal([]string{
+			l["content"], l[shareheader.Copied], l[shareheader.How], l[shareheader.DeliveryCount], l[shareheader.Client], l["trace"],
+		}, want)
 		r.equal(l[shareheader.Topic]+l[shareheader.Group], topic+group)
 	}
 }
@@ -92,7 +94,9 @@ func TestDeadLettersWaitForTheirTopic(t *testing.T) {
 	a.gets("0-0#1", exactly(1))
 	a.gets("1-1#1", acking(0, 0, reject))
 	log.await(r, "it does not exist")
-	for name, reason := range map[string]string{"other": "its name must begin", "dlq.closed": "it needs " + acceptLetters, "dlq.small": "MESSAGE_TOO_LARGE"} {
+	for name, reason := range map[string]string{
+		"other": "its name must begin", "dlq.closed": "it needs " + acceptLetters, "dlq.small": "MESSAGE_TOO_LARGE",
+	} {
 		r.configure("errors.deadletterqueue.topic.name=" + name)
 		log.await(r, reason)
 	}
@@ -124,7 +128,8 @@ func TestDeadLetterTopicOnAFullDisk(t *testing.T) {
 	create := func(name string, on *brokertest.Broker) {
 		config, value, _ := strings.Cut(acceptLetters, "=")
 		_, err := (&kmsg.CreateTopicsRequest{TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{{
-			Topic: name, NumPartitions: -1, ReplicationFactor: -1, Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: config, Value: &value}},
+			Topic: name, NumPartitions: -1, ReplicationFactor: -1,
+			Configs:           []kmsg.CreateTopicsRequestTopicConfig{{Name: config, Value: &value}},
 			ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{on.ID()}}},
 		}}}).RequestWith(t.Context(), clients())
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/coord/share"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/replica/inflight"
@@ -168,8 +169,6 @@ func (p *partition) warn(message string, err error) {
 
 // backOff waits after a number of failures in a row.
 func (p *partition) backOff(failures int) {
-	select {
-	case <-time.After(25 * time.Millisecond << min(failures, 7)):
-	case <-p.ctx.Done():
-	}
+	backoff := wait.Backoff{First: 50 * time.Millisecond, Longest: 3200 * time.Millisecond}
+	_ = wait.Sleep(p.ctx, backoff.Delay(failures)) // The callers check whether the share partition has ended.
 }

@@ -54,7 +54,8 @@ func options(more ...brokertest.Option) (opts []brokertest.Option) {
 }
 
 var quick = []kgo.Opt{
-	kgo.DefaultProduceTopic(topic), kgo.MetadataMinAge(20 * time.Millisecond), kgo.RequestRetries(1000), kgo.RequestTimeoutOverhead(patience),
+	kgo.DefaultProduceTopic(topic), kgo.MetadataMinAge(20 * time.Millisecond), kgo.RequestRetries(1000),
+	kgo.RequestTimeoutOverhead(patience),
 	kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
 }
 
@@ -153,7 +154,9 @@ func (r *rig) configure(configs ...string) {
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
 	}
 	r.until("the configs are set", func() bool {
-		resp, err := (&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}).RequestWith(r.ctx, r.cl.Broker(int(r.broker.ID())))
+		resp, err := (&kmsg.IncrementalAlterConfigsRequest{
+			Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource},
+		}).RequestWith(r.ctx, r.cl.Broker(int(r.broker.ID())))
 		return err == nil && resp.Resources[0].ErrorCode == 0
 	})
 }
@@ -223,8 +226,9 @@ func acking(first, last int64, t inflight.AckType) edit {
 // fetch returns the acquired records as "first-last#count", and the first error of the response.
 func (m *member) fetch(edits ...edit) (string, error) {
 	q := &kmsg.ShareFetchRequest{
-		GroupID: new(group), MemberID: &m.name, ShareSessionEpoch: m.epoch, MaxWaitMillis: math.MaxInt32, MaxBytes: 1 << 20, MaxRecords: 500,
-		Topics: []kmsg.ShareFetchRequestTopic{{TopicID: m.id, Partitions: make([]kmsg.ShareFetchRequestTopicPartition, 1)}},
+		GroupID: new(group), MemberID: &m.name, ShareSessionEpoch: m.epoch, MaxWaitMillis: math.MaxInt32, MaxBytes: 1 << 20,
+		MaxRecords: 500,
+		Topics:     []kmsg.ShareFetchRequestTopic{{TopicID: m.id, Partitions: make([]kmsg.ShareFetchRequestTopicPartition, 1)}},
 	}
 	for _, e := range edits {
 		e(q)

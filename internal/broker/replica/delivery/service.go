@@ -34,7 +34,9 @@ type Store interface {
 type DeadLetters interface {
 	// Write writes the first of the letters, and returns the offset of the last record that has one
 	// now.
-	Write(ctx context.Context, group string, settings config.GroupDelivery, source *replica.Partition, letters []inflight.Letter) (last int64, err error)
+	Write(
+		ctx context.Context, group string, settings config.GroupDelivery, source *replica.Partition, letters []inflight.Letter,
+	) (last int64, err error)
 }
 
 // Config configures a Service.

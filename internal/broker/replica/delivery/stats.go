@@ -65,7 +65,9 @@ func (s *Service) Stats() Stats {
 	for _, p := range partitions {
 		p.mu.Lock()
 		if p.window != nil && p.ended() == nil {
-			out.Partitions = append(out.Partitions, PartitionStats{p.key.Group, p.log.Topic(), p.key.Partition, p.window.Stats()})
+			out.Partitions = append(out.Partitions, PartitionStats{
+				Group: p.key.Group, Topic: p.log.Topic(), Index: p.key.Partition, Stats: p.window.Stats(),
+			})
 		}
 		p.mu.Unlock()
 	}

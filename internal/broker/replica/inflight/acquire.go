@@ -156,7 +156,9 @@ func (a *acquisition) deliver(first, last int64, count int16) bool {
 		return false
 	}
 	r := a.take(first, first+n-1)
-	r.state, r.count, r.until = Acquired, count+1, a.now.Add(a.w.Rules.Lock)
+	r.state = Acquired
+	r.count = count + 1
+	r.until = a.now.Add(a.w.Rules.Lock)
 	r.Holder, r.LastDelivery = c.Holder, a.now.UnixMilli()
 	if count == 0 {
 		r.FirstDelivery = r.LastDelivery

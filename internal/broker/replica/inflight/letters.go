@@ -51,7 +51,7 @@ func (w *Window) Letters() []Letter {
 	var out []Letter
 	for i := range w.runs {
 		if r := &w.runs[i]; r.state == Archiving && r.write == 0 {
-			out = append(out, Letter{r.first, r.last, r.count, r.History})
+			out = append(out, Letter{First: r.first, Last: r.last, Count: r.count, History: r.History})
 		}
 	}
 	return out

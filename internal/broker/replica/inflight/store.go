@@ -63,7 +63,7 @@ func (w *Window) BeginWrite() Write {
 	out := Write{Number: w.begun, Start: w.start, Complete: int32(min(w.complete, math.MaxInt32))}
 	for i := range w.runs {
 		if r := &w.runs[i]; r.write != 0 {
-			out.Ranges = append(out.Ranges, Stored{r.first, r.last, r.state, r.count})
+			out.Ranges = append(out.Ranges, Stored{First: r.first, Last: r.last, State: r.state, Count: r.count})
 		}
 	}
 	return out

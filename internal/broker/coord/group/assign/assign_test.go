@@ -211,7 +211,9 @@ func TestNoMembersOrTopics(t *testing.T) {
 		if got := Assign(Spec{Assignor: assignor}, TopicView{{Name: "a", Partitions: 1}}); len(got) != 0 {
 			t.Errorf("no members: got %v", got)
 		}
-		spec := Spec{Assignor: assignor, Members: []Member{{ID: "m", Topics: []string{"a"}, Target: []Partitions{{Partitions: []int32{0}}}}}}
+		spec := Spec{
+			Assignor: assignor, Members: []Member{{ID: "m", Topics: []string{"a"}, Target: []Partitions{{Partitions: []int32{0}}}}},
+		}
 		if got := Assign(spec, nil); len(got) != 1 || len(got[0]) != 0 {
 			t.Errorf("no topics: got %v", got)
 		}

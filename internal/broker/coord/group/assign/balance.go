@@ -45,7 +45,8 @@ func (g *group) assignBalanced() {
 	}
 }
 
-// byPartitionsPerSubscriber returns the topics that have subscribers. The topics that burden their subscribers most come first, so that the others can even it out.
+// byPartitionsPerSubscriber returns the topics that have subscribers. The topics that burden their
+// subscribers most come first, so that the others can even it out.
 func (g *group) byPartitionsPerSubscriber() []*topic {
 	var order []*topic
 	for i := range g.topics {

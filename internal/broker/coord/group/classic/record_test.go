@@ -86,7 +86,8 @@ func TestRestoreAllVersions(t *testing.T) {
 			instance = ""
 		}
 		m := g.members[0]
-		if g.state != Stable || g.generation != 1 || g.leader != "one-1" || *g.protocol != "range" || g.since != since || len(g.members) != 2 ||
+		if g.state != Stable || g.generation != 1 || g.leader != "one-1" || *g.protocol != "range" || g.since != since ||
+			len(g.members) != 2 ||
 			m.rebalance != rebalance || m.session != 10*time.Second || deref(m.instance) != instance || m.clientHost != "/127.0.0.1" ||
 			string(m.assignment) != "A" || string(m.metadata("range")) != "\x01\x02\x03" || g.topicsKnown {
 			t.Errorf("version %d: %+v, first member %+v", v, g, m)

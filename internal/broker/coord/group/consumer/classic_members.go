@@ -233,7 +233,9 @@ func (g *Group) Leave(now time.Time, req *kmsg.LeaveGroupRequest) coord.Result {
 			}
 			gone = append(gone, Removal{m.ID, why, rebalance.Left})
 		}
-		reply.Members = append(reply.Members, kmsg.LeaveGroupResponseMember{MemberID: ask.MemberID, InstanceID: ask.InstanceID, ErrorCode: coord.Code(err)})
+		reply.Members = append(reply.Members, kmsg.LeaveGroupResponseMember{
+			MemberID: ask.MemberID, InstanceID: ask.InstanceID, ErrorCode: coord.Code(err),
+		})
 	}
 	r := g.remove(now, gone)
 	r.Reply = reply

@@ -156,7 +156,9 @@ func (g *Group) downgrade(now time.Time, gone map[string]bool, joined *Member, r
 	if !reassign {
 		s.r.NoteRebalance(g.id, g.live.history.End(now, g.Type(), g.epoch))
 	}
-	g.live.conversion = &Conversion{now, reassign, "the group changed to the classic protocol", g.live.history.Clone()}
+	g.live.conversion = &Conversion{
+		At: now, Rebalance: reassign, Why: "the group changed to the classic protocol", History: g.live.history.Clone(),
+	}
 	s.note("group changed to the classic protocol", "", "its last member of the consumer protocol is gone")
 	return s.r
 }

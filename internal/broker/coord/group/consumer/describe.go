@@ -17,7 +17,10 @@ const (
 // Describe fills in the response of ConsumerGroupDescribe.
 func (g *Group) Describe() kmsg.ConsumerGroupDescribeResponseGroup {
 	d := kmsg.NewConsumerGroupDescribeResponseGroup()
-	d.Group, d.State, d.Epoch, d.AssignmentEpoch = g.id, g.StateName(), g.epoch, g.targetEpoch
+	d.Group = g.id
+	d.State = g.StateName()
+	d.Epoch = g.epoch
+	d.AssignmentEpoch = g.targetEpoch
 	members := (&step{g: g}).members()
 	d.AssignorName = g.preferredAssignor(members)
 	for _, m := range members {

@@ -30,7 +30,7 @@ func (g *Group) Heartbeat(now time.Time, req *kmsg.ConsumerGroupHeartbeatRequest
 	if req.MemberEpoch < 0 {
 		return g.leave(now, req)
 	}
-	id, joining := req.MemberID, req.MemberEpoch == joins
+	id, joining := req.MemberID, req.MemberEpoch == joinEpoch
 	if g.isFull(id, req.InstanceID) {
 		return coord.Result{Err: apierror.New(kerr.GroupMaxSizeReached, "The consumer group has reached its maximum capacity of %d members.", g.cfg.MaxSize)}
 	}
@@ -87,7 +87,9 @@ func (g *Group) Heartbeat(now time.Time, req *kmsg.ConsumerGroupHeartbeatRequest
 	if joining || full || !slices.Equal(before.Assigned, after.Assigned) {
 		reply.Assignment = &kmsg.ConsumerGroupHeartbeatResponseAssignment{}
 		after.Assigned.byTopic(func(topic meta.UUID, indexes []int32) {
-			reply.Assignment.Topics = append(reply.Assignment.Topics, kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{TopicID: topic, Partitions: indexes})
+			reply.Assignment.Topics = append(reply.Assignment.Topics, kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{
+				TopicID: topic, Partitions: indexes,
+			})
 		})
 	}
 	s.r.Reply = reply
@@ -127,7 +129,7 @@ func (s *step) admit(id string, instance *string, mayCreate, classic bool) (*Mem
 	case mayCreate:
 		// A member of the consumer protocol must have left before. Members of the classic protocol
 		// are replaced whether they have or not (KAFKA-17228).
-		if !classic && old.Classic == nil && old.Epoch != leavesAway {
+		if !classic && old.Classic == nil && old.Epoch != staticLeaveEpoch {
 			return nil, apierror.New(kerr.UnreleasedInstanceID, "Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.", id, *instance, old.ID)
 		}
 		m := *old
@@ -160,7 +162,7 @@ func (g *Group) checkInstance(id, instance string) (*Member, error) {
 // the client owns nothing else than what it was assigned: it did not receive the last response.
 func checkEpoch(m *Member, epoch int32, owned Partitions, reported bool) error {
 	switch {
-	case epoch == joins || epoch == m.Epoch: // a member may always join again
+	case epoch == joinEpoch || epoch == m.Epoch: // a member may always join again
 		return nil
 	case epoch > m.Epoch:
 		return apierror.New(kerr.FencedMemberEpoch, "The consumer group member has a greater member epoch (%d) than the one known by the group coordinator (%d). The member must abandon all its partitions and rejoin.", epoch, m.Epoch)

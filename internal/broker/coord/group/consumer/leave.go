@@ -26,11 +26,13 @@ func (g *Group) leave(now time.Time, req *kmsg.ConsumerGroupHeartbeatRequest) co
 	} else if m == nil {
 		return coord.Result{Err: g.unknown(req.MemberID)}
 	}
-	if req.MemberEpoch == leavesAway {
+	if req.MemberEpoch == staticLeaveEpoch {
 		// It keeps its partitions until it returns or its session ends. Its successor has them
 		// from epoch 0 on.
 		away := *m
-		away.Epoch, away.Revoking, away.Assigned = leavesAway, nil, m.Assigned.at(0)
+		away.Epoch = staticLeaveEpoch
+		away.Revoking = nil
+		away.Assigned = m.Assigned.at(0)
 		return coord.Result{Records: []coord.Record{g.assignmentRecord(&away)}, Reply: reply}
 	}
 	r := g.remove(now, []Removal{{m.ID, "left", rebalance.Left}})

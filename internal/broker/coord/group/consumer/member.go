@@ -24,9 +24,9 @@ const (
 
 // Epochs of members with a special meaning, in requests and records.
 const (
-	joins      = 0
-	leaves     = -1
-	leavesAway = -2 // a static member that will return
+	joinEpoch        = 0
+	leaveEpoch       = -1
+	staticLeaveEpoch = -2 // a static member that will return
 )
 
 // Member is one member. It is never changed, but replaced.

@@ -136,7 +136,8 @@ func (s *step) refreshPatterns(who Caller, fresh bool) {
 	}
 	slices.Sort(all)
 	l.resolving = s.now
-	s.r.Effects = append(s.r.Effects, coord.Effect(&ResolvePatterns{g.id, all, g.cluster.Image, s.now, who.MayDescribe}))
+	resolve := &ResolvePatterns{Group: g.id, patterns: all, image: g.cluster.Image, at: s.now, allowed: who.MayDescribe}
+	s.r.Effects = append(s.r.Effects, coord.Effect(resolve))
 }
 
 // PatternsResolved stores the topics that match the patterns of the group.

@@ -140,7 +140,10 @@ func (g *Group) Apply(c record.Change) bool {
 	case *record.Member:
 		m := g.member(c.Name)
 		m.Instance, m.Rack, m.ClientID, m.ClientHost = v.InstanceID, v.RackID, v.ClientID, v.ClientHost
-		m.Topics, m.Pattern, m.Rebalance, m.Assignor = sortedNames(v.TopicNames), v.TopicRegex, v.RebalanceTimeoutMillis, v.ServerAssignor
+		m.Topics = sortedNames(v.TopicNames)
+		m.Pattern = v.TopicRegex
+		m.Rebalance = v.RebalanceTimeoutMillis
+		m.Assignor = v.ServerAssignor
 		m.Classic = nil
 		if k := v.Classic; k != nil {
 			m.Classic = &ClassicMember{Session: k.SessionTimeoutMillis}
@@ -151,7 +154,9 @@ func (g *Group) Apply(c record.Change) bool {
 		g.put(&m)
 	case *record.Current:
 		m := g.member(c.Name)
-		m.Epoch, m.Previous, m.State = v.Epoch, v.PreviousEpoch, State(v.State)
+		m.Epoch = v.Epoch
+		m.Previous = v.PreviousEpoch
+		m.State = State(v.State)
 		m.Assigned, m.Revoking = collected(v.Assigned, v.Epoch), collected(v.PendingRevocation, v.Epoch)
 		g.put(&m)
 	}
@@ -177,7 +182,7 @@ func (g *Group) unset(c record.Change) bool {
 	case record.TypeCurrent:
 		if old := g.members[c.Name]; old != nil {
 			m := *old
-			m.Epoch, m.Previous, m.State, m.Assigned, m.Revoking = leaves, leaves, Stable, nil, nil
+			m.Epoch, m.Previous, m.State, m.Assigned, m.Revoking = leaveEpoch, leaveEpoch, Stable, nil, nil
 			g.put(&m)
 		}
 	}
@@ -189,5 +194,5 @@ func (g *Group) member(id string) Member {
 	if m := g.members[id]; m != nil {
 		return *m
 	}
-	return Member{ID: id, Previous: leaves, Pattern: new(string)}
+	return Member{ID: id, Previous: leaveEpoch, Pattern: new(string)}
 }

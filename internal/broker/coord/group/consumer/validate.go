@@ -19,7 +19,7 @@ func Validate(req *kmsg.ConsumerGroupHeartbeatRequest, assignors []string) error
 	blank := func(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
 	epoch := req.MemberEpoch
 	switch {
-	case (req.Version >= 1 || epoch > 0 || epoch == leaves) && blank(&req.MemberID):
+	case (req.Version >= 1 || epoch > 0 || epoch == leaveEpoch) && blank(&req.MemberID):
 		return invalid("MemberId can't be empty.")
 	case blank(&req.Group):
 		return invalid("GroupId can't be empty.")
@@ -27,15 +27,15 @@ func Validate(req *kmsg.ConsumerGroupHeartbeatRequest, assignors []string) error
 		return invalid("InstanceId can't be empty.")
 	case blank(req.RackID):
 		return invalid("RackId can't be empty.")
-	case epoch == joins && req.RebalanceTimeoutMillis == -1:
+	case epoch == joinEpoch && req.RebalanceTimeoutMillis == -1:
 		return invalid("RebalanceTimeoutMs must be provided in first request.")
-	case epoch == joins && (req.Topics == nil || len(req.Topics) > 0):
+	case epoch == joinEpoch && (req.Topics == nil || len(req.Topics) > 0):
 		return invalid("TopicPartitions must be empty when (re-)joining.")
-	case epoch == joins && req.SubscribedTopicNames == nil && req.SubscribedTopicRegex == nil:
+	case epoch == joinEpoch && req.SubscribedTopicNames == nil && req.SubscribedTopicRegex == nil:
 		return invalid("Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
-	case epoch == leavesAway && req.InstanceID == nil:
+	case epoch == staticLeaveEpoch && req.InstanceID == nil:
 		return invalid("InstanceId can't be null.")
-	case epoch < leavesAway:
+	case epoch < staticLeaveEpoch:
 		return invalid("MemberEpoch is invalid.")
 	case req.ServerAssignor != nil && !slices.Contains(assignors, *req.ServerAssignor):
 		return apierror.New(kerr.UnsupportedAssignor, "ServerAssignor %s is not supported. Supported assignors: %s.", *req.ServerAssignor, strings.Join(assignors, ", "))

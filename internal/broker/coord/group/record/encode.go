@@ -5,6 +5,8 @@ package record
 import (
 	"encoding/binary"
 	"slices"
+
+	"gregor/internal/protocol/fields"
 )
 
 // valueVersion is the only version of all values so far. Later releases add tagged fields.
@@ -27,9 +29,9 @@ func (t Type) named() bool {
 func (c Change) Key() []byte {
 	b := make([]byte, 0, 6+len(c.Group)+len(c.Name))
 	b = binary.BigEndian.AppendUint16(b, uint16(c.Type))
-	b = appendKeyString(b, c.Group)
+	b = fields.AppendString(b, c.Group)
 	if c.Type.named() {
-		b = appendKeyString(b, c.Name)
+		b = fields.AppendString(b, c.Name)
 	}
 	return b
 }
@@ -42,29 +44,25 @@ func (c Change) Encode() (key, value []byte) {
 	return c.Key(), c.Value.append(binary.BigEndian.AppendUint16(nil, valueVersion))
 }
 
-func appendKeyString(b []byte, s string) []byte {
-	return append(binary.BigEndian.AppendUint16(b, uint16(len(s))), s...)
-}
-
 func (v *Group) append(b []byte) []byte {
-	b = appendInt32(b, v.Epoch)
+	b = fields.AppendInt32(b, v.Epoch)
 	var known []Tag
 	if v.MetadataHash != 0 {
-		known = append(known, Tag{0, appendInt64(nil, v.MetadataHash)})
+		known = append(known, Tag{0, fields.AppendInt64(nil, v.MetadataHash)})
 	}
 	return appendTags(b, known, v.Unknown)
 }
 
 func (v *Topics) append(b []byte) []byte {
-	b = appendLength(b, len(v.Topics))
+	b = fields.AppendCompactLength(b, len(v.Topics))
 	for i := range v.Topics {
 		t := &v.Topics[i]
 		b = append(b, t.TopicID[:]...)
-		b = appendString(b, t.Name)
-		b = appendInt32(b, t.Partitions)
-		b = appendLength(b, len(t.Racks))
+		b = fields.AppendCompactString(b, t.Name)
+		b = fields.AppendInt32(b, t.Partitions)
+		b = fields.AppendCompactLength(b, len(t.Racks))
 		for _, p := range t.Racks {
-			b = appendInt32(b, p.Partition)
+			b = fields.AppendInt32(b, p.Partition)
 			b = appendStrings(b, p.Racks)
 			b = appendTags(b, nil, p.Unknown)
 		}
@@ -74,14 +72,14 @@ func (v *Topics) append(b []byte) []byte {
 }
 
 func (v *Member) append(b []byte) []byte {
-	b = appendNullable(b, v.InstanceID)
-	b = appendNullable(b, v.RackID)
-	b = appendString(b, v.ClientID)
-	b = appendString(b, v.ClientHost)
+	b = fields.AppendCompactNullable(b, v.InstanceID)
+	b = fields.AppendCompactNullable(b, v.RackID)
+	b = fields.AppendCompactString(b, v.ClientID)
+	b = fields.AppendCompactString(b, v.ClientHost)
 	b = appendStrings(b, v.TopicNames)
-	b = appendNullable(b, v.TopicRegex)
-	b = appendInt32(b, v.RebalanceTimeoutMillis)
-	b = appendNullable(b, v.ServerAssignor)
+	b = fields.AppendCompactNullable(b, v.TopicRegex)
+	b = fields.AppendInt32(b, v.RebalanceTimeoutMillis)
+	b = fields.AppendCompactNullable(b, v.ServerAssignor)
 	var known []Tag
 	if v.Classic != nil {
 		known = append(known, Tag{0, v.Classic.append([]byte{1})}) // 1: not null
@@ -90,21 +88,21 @@ func (v *Member) append(b []byte) []byte {
 }
 
 func (v *ClassicMember) append(b []byte) []byte {
-	b = appendInt32(b, v.SessionTimeoutMillis)
-	b = appendLength(b, len(v.Protocols))
+	b = fields.AppendInt32(b, v.SessionTimeoutMillis)
+	b = fields.AppendCompactLength(b, len(v.Protocols))
 	for _, p := range v.Protocols {
-		b = appendString(b, p.Name)
-		b = appendString(b, p.Metadata)
+		b = fields.AppendCompactString(b, p.Name)
+		b = fields.AppendCompactString(b, p.Metadata)
 		b = appendTags(b, nil, p.Unknown)
 	}
 	return appendTags(b, nil, v.Unknown)
 }
 
 func (v *TargetEpoch) append(b []byte) []byte {
-	b = appendInt32(b, v.Epoch)
+	b = fields.AppendInt32(b, v.Epoch)
 	var known []Tag
 	if v.Timestamp != 0 {
-		known = append(known, Tag{0, appendInt64(nil, v.Timestamp)})
+		known = append(known, Tag{0, fields.AppendInt64(nil, v.Timestamp)})
 	}
 	return appendTags(b, known, v.Unknown)
 }
@@ -114,8 +112,8 @@ func (v *Target) append(b []byte) []byte {
 }
 
 func (v *Current) append(b []byte) []byte {
-	b = appendInt32(b, v.Epoch)
-	b = appendInt32(b, v.PreviousEpoch)
+	b = fields.AppendInt32(b, v.Epoch)
+	b = fields.AppendInt32(b, v.PreviousEpoch)
 	b = append(b, byte(v.State))
 	b = appendPartitions(b, v.Assigned, true)
 	b = appendPartitions(b, v.PendingRevocation, true)
@@ -124,13 +122,13 @@ func (v *Current) append(b []byte) []byte {
 
 func (v *Expression) append(b []byte) []byte {
 	b = appendStrings(b, v.Topics)
-	b = appendInt64(b, v.Version)
-	b = appendInt64(b, v.Timestamp)
+	b = fields.AppendInt64(b, v.Version)
+	b = fields.AppendInt64(b, v.Timestamp)
 	return appendTags(b, nil, v.Unknown)
 }
 
 func appendPartitions(b []byte, list []Partitions, epochs bool) []byte {
-	b = appendLength(b, len(list))
+	b = fields.AppendCompactLength(b, len(list))
 	for i := range list {
 		p := &list[i]
 		b = append(b, p.TopicID[:]...)
@@ -166,35 +164,18 @@ func appendTags(b []byte, known, unknown []Tag) []byte {
 	return b
 }
 
-func appendInt32(b []byte, v int32) []byte { return binary.BigEndian.AppendUint32(b, uint32(v)) }
-func appendInt64(b []byte, v int64) []byte { return binary.BigEndian.AppendUint64(b, uint64(v)) }
-
-// appendLength appends the length of a list or string, where 0 means null.
-func appendLength(b []byte, n int) []byte { return binary.AppendUvarint(b, uint64(n)+1) }
-
-func appendString[T ~string | ~[]byte](b []byte, s T) []byte {
-	return append(appendLength(b, len(s)), s...)
-}
-
-func appendNullable(b []byte, s *string) []byte {
-	if s == nil {
-		return append(b, 0)
-	}
-	return appendString(b, *s)
-}
-
 func appendStrings(b []byte, list []string) []byte {
-	b = appendLength(b, len(list))
+	b = fields.AppendCompactLength(b, len(list))
 	for _, s := range list {
-		b = appendString(b, s)
+		b = fields.AppendCompactString(b, s)
 	}
 	return b
 }
 
 func appendInt32s(b []byte, list []int32) []byte {
-	b = appendLength(b, len(list))
+	b = fields.AppendCompactLength(b, len(list))
 	for _, v := range list {
-		b = appendInt32(b, v)
+		b = fields.AppendInt32(b, v)
 	}
 	return b
 }

@@ -81,8 +81,11 @@ func TestOneRecordOfEachType(t *testing.T) {
 		{TypeTargetEpoch, "g", "", &TargetEpoch{Epoch: 7, Timestamp: 1}},
 		{TypeTargetOfMember, "g", "m", &Target{Partitions: []Partitions{{TopicID: id, Partitions: []int32{0, 1}}}}},
 		{TypeCurrent, "g", "m", &Current{
-			Epoch: 7, PreviousEpoch: 6, State: 2, Assigned: []Partitions{{TopicID: id, Partitions: []int32{0, 1}, AssignmentEpochs: []int32{6, 7}}},
-			PendingRevocation: []Partitions{{TopicID: id, Partitions: []int32{2}}, {TopicID: id, Partitions: []int32{3}, AssignmentEpochs: []int32{}}},
+			Epoch: 7, PreviousEpoch: 6, State: 2,
+			Assigned: []Partitions{{TopicID: id, Partitions: []int32{0, 1}, AssignmentEpochs: []int32{6, 7}}},
+			PendingRevocation: []Partitions{
+				{TopicID: id, Partitions: []int32{2}}, {TopicID: id, Partitions: []int32{3}, AssignmentEpochs: []int32{}},
+			},
 		}},
 		{TypeExpression, "g", "a.*", &Expression{Topics: []string{"ab"}, Version: 9, Timestamp: 1}},
 		{TypeGroup, "", "", nil},
@@ -114,7 +117,9 @@ func TestOrderOfTags(t *testing.T) {
 
 func TestInvalidRecords(t *testing.T) {
 	t.Parallel()
-	key, value := Change{TypeCurrent, "g", "m", &Current{Assigned: []Partitions{{Partitions: []int32{1}, AssignmentEpochs: []int32{1}}}}}.Encode()
+	key, value := Change{
+		TypeCurrent, "g", "m", &Current{Assigned: []Partitions{{Partitions: []int32{1}, AssignmentEpochs: []int32{1}}}},
+	}.Encode()
 	for n := range key {
 		if _, err := Decode(key[:n], value); err == nil {
 			t.Errorf("a key of %d bytes was read", n)

@@ -2,6 +2,8 @@
 
 package record
 
+import "gregor/internal/protocol/fields"
+
 // The types of the records of share groups (KIP-932).
 const (
 	TypeShareMember      Type = 10 // *ShareMember
@@ -62,8 +64,8 @@ func (*ShareCurrent) Type() Type     { return TypeShareCurrent }
 func (*ShareTopics) Type() Type      { return TypeShareTopics }
 
 func (v *ShareMember) append(b []byte) []byte {
-	b = appendNullable(b, v.RackID)
-	b = appendString(appendString(b, v.ClientID), v.ClientHost)
+	b = fields.AppendCompactNullable(b, v.RackID)
+	b = fields.AppendCompactString(fields.AppendCompactString(b, v.ClientID), v.ClientHost)
 	return appendTags(appendStrings(b, v.TopicNames), nil, v.Unknown)
 }
 
@@ -72,7 +74,7 @@ func (v *ShareMember) decode(r *reader) {
 }
 
 func (v *ShareGroup) append(b []byte) []byte {
-	return appendTags(appendInt64(appendInt32(b, v.Epoch), v.MetadataHash), nil, v.Unknown)
+	return appendTags(fields.AppendInt64(fields.AppendInt32(b, v.Epoch), v.MetadataHash), nil, v.Unknown)
 }
 
 func (v *ShareGroup) decode(r *reader) {
@@ -80,12 +82,16 @@ func (v *ShareGroup) decode(r *reader) {
 }
 
 func (v *ShareCurrent) append(b []byte) []byte {
-	b = append(appendInt32(appendInt32(b, v.Epoch), v.PreviousEpoch), byte(v.State))
+	b = append(fields.AppendInt32(fields.AppendInt32(b, v.Epoch), v.PreviousEpoch), byte(v.State))
 	return appendTags(appendPartitions(b, v.Assigned, false), nil, v.Unknown)
 }
 
 func (v *ShareCurrent) decode(r *reader) {
-	*v = ShareCurrent{Epoch: r.Int32(), PreviousEpoch: r.Int32(), State: int8(r.Byte()), Assigned: r.partitions(false), Unknown: r.tags(nil)}
+	v.Epoch = r.Int32()
+	v.PreviousEpoch = r.Int32()
+	v.State = int8(r.Byte())
+	v.Assigned = r.partitions(false)
+	v.Unknown = r.tags(nil)
 }
 
 func (v *ShareTopics) append(b []byte) []byte {
@@ -95,13 +101,16 @@ func (v *ShareTopics) append(b []byte) []byte {
 }
 
 func (v *ShareTopics) decode(r *reader) {
-	*v = ShareTopics{Initializing: r.shareTopics(true), Initialized: r.shareTopics(true), Deleting: r.shareTopics(false), Unknown: r.tags(nil)}
+	v.Initializing = r.shareTopics(true)
+	v.Initialized = r.shareTopics(true)
+	v.Deleting = r.shareTopics(false)
+	v.Unknown = r.tags(nil)
 }
 
 func appendShareTopics(b []byte, topics []ShareTopic, partitions bool) []byte {
-	b = appendLength(b, len(topics))
+	b = fields.AppendCompactLength(b, len(topics))
 	for _, t := range topics {
-		b = appendString(append(b, t.TopicID[:]...), t.Name)
+		b = fields.AppendCompactString(append(b, t.TopicID[:]...), t.Name)
 		if partitions {
 			b = appendInt32s(b, t.Partitions)
 		}

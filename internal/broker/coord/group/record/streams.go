@@ -17,7 +17,9 @@ const (
 )
 
 // StreamsTypes are all of these types.
-var StreamsTypes = []Type{TypeStreamsGroup, TypeStreamsMember, TypeStreamsTargetEpoch, TypeStreamsTarget, TypeStreamsCurrent, TypeStreamsTopology}
+var StreamsTypes = []Type{
+	TypeStreamsGroup, TypeStreamsMember, TypeStreamsTargetEpoch, TypeStreamsTarget, TypeStreamsCurrent, TypeStreamsTopology,
+}
 
 // StreamsGroup is the state of the group itself.
 type StreamsGroup struct {

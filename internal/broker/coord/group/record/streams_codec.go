@@ -14,7 +14,9 @@ import (
 func newStreamsValue(t Type) decoder {
 	switch t {
 	case TypeStreamsGroup:
-		return &StreamsGroup{ValidatedTopologyEpoch: -1, AssignmentConfigs: []KeyValue{}, StoredDescriptionEpoch: -1, FailedDescriptionEpoch: -1}
+		return &StreamsGroup{
+			ValidatedTopologyEpoch: -1, AssignmentConfigs: []KeyValue{}, StoredDescriptionEpoch: -1, FailedDescriptionEpoch: -1,
+		}
 	case TypeStreamsMember:
 		return &StreamsMember{}
 	case TypeStreamsTargetEpoch:
@@ -30,11 +32,11 @@ func newStreamsValue(t Type) decoder {
 }
 
 func (v *StreamsGroup) append(b []byte) []byte {
-	b = appendInt64(appendInt32(b, v.Epoch), v.MetadataHash)
+	b = fields.AppendInt64(fields.AppendInt32(b, v.Epoch), v.MetadataHash)
 	var known []Tag
 	epoch := func(tag int, e int32) {
 		if e != -1 {
-			known = append(known, Tag{tag, appendInt32(nil, e)})
+			known = append(known, Tag{tag, fields.AppendInt32(nil, e)})
 		}
 	}
 	epoch(0, v.ValidatedTopologyEpoch)
@@ -72,14 +74,14 @@ func (v *StreamsGroup) decode(r *reader) {
 }
 
 func (v *StreamsMember) append(b []byte) []byte {
-	b = appendNullable(appendNullable(b, v.InstanceID), v.RackID)
-	b = appendString(appendString(b, v.ClientID), v.ClientHost)
-	b = appendInt32(appendInt32(b, v.RebalanceTimeoutMillis), v.TopologyEpoch)
-	b = appendString(b, v.ProcessID)
+	b = fields.AppendCompactNullable(fields.AppendCompactNullable(b, v.InstanceID), v.RackID)
+	b = fields.AppendCompactString(fields.AppendCompactString(b, v.ClientID), v.ClientHost)
+	b = fields.AppendInt32(fields.AppendInt32(b, v.RebalanceTimeoutMillis), v.TopologyEpoch)
+	b = fields.AppendCompactString(b, v.ProcessID)
 	if e := v.Endpoint; e == nil {
 		b = append(b, 0xff)
 	} else {
-		b = appendString(append(b, 1), e.Host)
+		b = fields.AppendCompactString(append(b, 1), e.Host)
 		b = appendTags(binary.BigEndian.AppendUint16(b, e.Port), nil, nil)
 	}
 	return appendTags(appendKeyValues(b, v.ClientTags), nil, nil)
@@ -110,19 +112,21 @@ func (v *StreamsTarget) decode(r *reader) {
 }
 
 func (v *StreamsCurrent) append(b []byte) []byte {
-	b = append(appendInt32(appendInt32(b, v.Epoch), v.PreviousEpoch), byte(v.State))
+	b = append(fields.AppendInt32(fields.AppendInt32(b, v.Epoch), v.PreviousEpoch), byte(v.State))
 	return appendTags(v.PendingRevocation.append(v.Assigned.append(b, true), true), nil, nil)
 }
 
 func (v *StreamsCurrent) decode(r *reader) {
-	v.Epoch, v.PreviousEpoch, v.State = r.Int32(), r.Int32(), int8(r.Byte())
+	v.Epoch = r.Int32()
+	v.PreviousEpoch = r.Int32()
+	v.State = int8(r.Byte())
 	v.Assigned, v.PendingRevocation = r.tasksWithEpochs(), r.tasksWithEpochs()
 	r.tags(nil)
 }
 
 func (v *TasksByRole) append(b []byte, epochs bool) []byte {
 	for _, tasks := range v {
-		b = appendLength(b, len(tasks))
+		b = fields.AppendCompactLength(b, len(tasks))
 		for _, t := range tasks {
 			var known []Tag
 			if epochs && t.AssignmentEpochs == nil { // the default is an empty list
@@ -130,7 +134,7 @@ func (v *TasksByRole) append(b []byte, epochs bool) []byte {
 			} else if len(t.AssignmentEpochs) > 0 {
 				known = []Tag{{0, appendInt32s(nil, t.AssignmentEpochs)}}
 			}
-			b = appendTags(appendInt32s(appendString(b, t.Subtopology), t.Partitions), known, nil)
+			b = appendTags(appendInt32s(fields.AppendCompactString(b, t.Subtopology), t.Partitions), known, nil)
 		}
 	}
 	return b
@@ -153,15 +157,15 @@ func (r *reader) tasksWithEpochs() (all TasksByRole) {
 }
 
 func (v *StreamsTopology) append(b []byte) []byte {
-	b = appendStructures(appendInt32(b, v.Epoch), v.Subtopologies, func(b []byte, s *Subtopology) []byte {
-		b = appendString(b, s.SubtopologyID)
+	b = appendStructures(fields.AppendInt32(b, v.Epoch), v.Subtopologies, func(b []byte, s *Subtopology) []byte {
+		b = fields.AppendCompactString(b, s.SubtopologyID)
 		b = appendStrings(appendStrings(b, s.SourceTopics), s.SourceTopicRegex)
 		b = appendStructures(b, s.StateChangelogTopics, appendTopicInfo)
 		b = appendStrings(b, s.RepartitionSinkTopics)
 		b = appendStructures(b, s.RepartitionSourceTopics, appendTopicInfo)
 		return appendStructures(b, s.CopartitionGroups, func(b []byte, g *CopartitionGroup) []byte {
 			for _, indexes := range [][]int16{g.SourceTopics, g.SourceTopicRegex, g.RepartitionSourceTopics} {
-				b = appendLength(b, len(indexes))
+				b = fields.AppendCompactLength(b, len(indexes))
 				for _, i := range indexes {
 					b = binary.BigEndian.AppendUint16(b, uint16(i))
 				}
@@ -182,25 +186,34 @@ func (v *StreamsTopology) decode(r *reader) {
 		s.RepartitionSinkTopics = r.strings()
 		s.RepartitionSourceTopics = structures(r, 9, r.topicInfo)
 		s.CopartitionGroups = structures(r, 4, func(g *CopartitionGroup) {
-			g.SourceTopics, g.SourceTopicRegex, g.RepartitionSourceTopics = indexes(), indexes(), indexes()
+			g.SourceTopics = indexes()
+			g.SourceTopicRegex = indexes()
+			g.RepartitionSourceTopics = indexes()
 		})
 	})
 	r.tags(nil)
 }
 
 func appendTopicInfo(b []byte, t *kmsg.TopicInfo) []byte {
-	b = appendInt32(appendString(b, t.Topic), t.NumPartitions)
+	b = fields.AppendInt32(fields.AppendCompactString(b, t.Topic), t.NumPartitions)
 	b = binary.BigEndian.AppendUint16(b, uint16(t.ReplicationFactor))
-	return appendStructures(b, t.Configs, func(b []byte, c *kmsg.TopicInfoConfig) []byte { return appendString(appendString(b, c.Key), c.Value) })
+	return appendStructures(b, t.Configs, func(b []byte, c *kmsg.TopicInfoConfig) []byte {
+		b = fields.AppendCompactString(b, c.Key)
+		return fields.AppendCompactString(b, c.Value)
+	})
 }
 
 func (r *reader) topicInfo(t *kmsg.TopicInfo) {
-	t.Topic, t.NumPartitions, t.ReplicationFactor = r.string(), r.Int32(), r.Int16()
+	t.Topic = r.string()
+	t.NumPartitions = r.Int32()
+	t.ReplicationFactor = r.Int16()
 	t.Configs = structures(r, 3, func(c *kmsg.TopicInfoConfig) { c.Key, c.Value = r.string(), r.string() })
 }
 
 func appendKeyValues(b []byte, all []KeyValue) []byte {
-	return appendStructures(b, all, func(b []byte, kv *KeyValue) []byte { return appendString(appendString(b, kv.Key), kv.Value) })
+	return appendStructures(b, all, func(b []byte, kv *KeyValue) []byte {
+		return fields.AppendCompactString(fields.AppendCompactString(b, kv.Key), kv.Value)
+	})
 }
 
 func (r *reader) keyValues() []KeyValue {
@@ -209,7 +222,7 @@ func (r *reader) keyValues() []KeyValue {
 
 // appendStructures appends a list of structures without tagged fields.
 func appendStructures[T any](b []byte, all []T, one func([]byte, *T) []byte) []byte {
-	b = appendLength(b, len(all))
+	b = fields.AppendCompactLength(b, len(all))
 	for i := range all {
 		b = appendTags(one(b, &all[i]), nil, nil)
 	}

@@ -88,7 +88,9 @@ func (g *Group) Heartbeat(now time.Time, req *kmsg.ShareGroupHeartbeatRequest, w
 	if req.SubscribedTopicNames != nil || req.MemberEpoch != before.Epoch || !samePartitions(before.Assigned, after.Assigned) {
 		a := &kmsg.ShareGroupHeartbeatResponseAssignment{}
 		for _, p := range after.Assigned {
-			a.TopicPartitions = append(a.TopicPartitions, kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition{TopicID: p.TopicID, Partitions: p.Partitions})
+			a.TopicPartitions = append(a.TopicPartitions, kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition{
+				TopicID: p.TopicID, Partitions: p.Partitions,
+			})
 		}
 		reply.Assignment = a
 	}

@@ -43,7 +43,8 @@ func (s *step) start(ops []share.Op, reset bool) *StateChange {
 	s.editTopics(func(t topics) {
 		added := map[meta.UUID][]int32{}
 		for _, op := range ops {
-			if id := op.Key.Topic; op.Kind == share.Delete {
+			id := op.Key.Topic
+			if op.Kind == share.Delete {
 				delete(t.initializing, id)
 				delete(t.initialized, id)
 				t.deleting[id] = nil
@@ -67,7 +68,8 @@ func (s *step) start(ops []share.Op, reset bool) *StateChange {
 }
 
 func (g *Group) initializeOp(topic meta.UUID, index int32, start int64) share.Op {
-	return share.Op{Kind: share.Initialize, Key: share.Key{Group: g.id, Topic: topic, Partition: index}, State: share.State{StateEpoch: g.epoch, Start: start}}
+	key := share.Key{Group: g.id, Topic: topic, Partition: index}
+	return share.Op{Kind: share.Initialize, Key: key, State: share.State{StateEpoch: g.epoch, Start: start}}
 }
 
 // initialize has the state of subscribed partitions created, and tells whether all have one already.

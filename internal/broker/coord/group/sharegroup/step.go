@@ -27,7 +27,9 @@ func (g *Group) begin(now time.Time) *step { return &step{Group: g, now: now} }
 func (s *step) add(c record.Change) {
 	if len(s.result.Records) == 0 {
 		g := *s.Group
-		g.members, g.targets, g.current = maps.Clone(g.members), maps.Clone(g.targets), maps.Clone(g.current)
+		g.members = maps.Clone(g.members)
+		g.targets = maps.Clone(g.targets)
+		g.current = maps.Clone(g.current)
 		s.Group = &g
 	}
 	s.Apply(c)

@@ -36,7 +36,9 @@ func (s *step) editTopics(edit func(topics)) {
 	t := topics{maps.Clone(s.topics.initializing), maps.Clone(s.topics.initialized), maps.Clone(s.topics.deleting)}
 	edit(t)
 	img := s.image()
-	s.write("", &record.ShareTopics{Initializing: t.initializing.list(img), Initialized: t.initialized.list(img), Deleting: t.deleting.list(img)})
+	s.write("", &record.ShareTopics{
+		Initializing: t.initializing.list(img), Initialized: t.initialized.list(img), Deleting: t.deleting.list(img),
+	})
 }
 
 // existing returns the ids of the topics that exist and may have state, ascending.

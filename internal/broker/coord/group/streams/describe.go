@@ -15,12 +15,17 @@ import (
 func (g *Group) Describe(written *Group, withDescription bool) kmsg.StreamsGroupDescribeResponseGroup {
 	l := cmp.Or(written, g).live
 	d := kmsg.NewStreamsGroupDescribeResponseGroup()
-	d.Group, d.State, d.Epoch, d.AssignmentEpoch = g.id, g.StateName(), g.state.Epoch, g.targetEpoch
+	d.Group = g.id
+	d.State = g.StateName()
+	d.Epoch = g.state.Epoch
+	d.AssignmentEpoch = g.targetEpoch
 	d.AssignorName, d.Topology = new(assignorName), g.describeTopology()
 	for _, m := range g.sorted() {
 		x := kmsg.StreamsGroupDescribeResponseGroupMember{
-			MemberID: m.id, MemberEpoch: m.epoch, InstanceID: m.InstanceID, RackID: m.RackID, ClientID: m.ClientID, ClientHost: m.ClientHost,
-			TopologyEpoch: m.TopologyEpoch, ProcessID: m.ProcessID, Assignment: m.assigned.assignment(), TargetAssignment: g.targets[m.id].assignment(),
+			MemberID: m.id, MemberEpoch: m.epoch, InstanceID: m.InstanceID, RackID: m.RackID,
+			ClientID: m.ClientID, ClientHost: m.ClientHost,
+			TopologyEpoch: m.TopologyEpoch, ProcessID: m.ProcessID,
+			Assignment: m.assigned.assignment(), TargetAssignment: g.targets[m.id].assignment(),
 		}
 		if e := m.Endpoint; e != nil {
 			x.UserEndpoint = &kmsg.StreamsGroupDescribeResponseGroupMemberUserEndpoint{Host: e.Host, Port: e.Port}
@@ -37,7 +42,8 @@ func (g *Group) Describe(written *Group, withDescription bool) kmsg.StreamsGroup
 		const notStored, available = 1, 3
 		d.TopologyDescriptionStatus = notStored
 		if l.description != nil {
-			d.TopologyDescriptionStatus, d.TopologyDescription = available, (*kmsg.StreamsGroupDescribeResponseGroupTopologyDescription)(l.description)
+			d.TopologyDescriptionStatus = available
+			d.TopologyDescription = (*kmsg.StreamsGroupDescribeResponseGroupTopologyDescription)(l.description)
 		}
 	}
 	return d
@@ -69,9 +75,10 @@ func (g *Group) describeTopology() *kmsg.StreamsGroupDescribeResponseGroupTopolo
 	d.Epoch = g.topology.Epoch
 	for _, s := range g.topology.Subtopologies {
 		d.Subtopologies = append(d.Subtopologies, kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology{
-			SubtopologyID: s.SubtopologyID,
-			SourceTopics:  slices.Sorted(slices.Values(s.SourceTopics)), RepartitionSinkTopics: slices.Sorted(slices.Values(s.RepartitionSinkTopics)),
-			StateChangelogTopics: internal(s.StateChangelogTopics), RepartitionSourceTopics: internal(s.RepartitionSourceTopics),
+			SubtopologyID:         s.SubtopologyID,
+			SourceTopics:          slices.Sorted(slices.Values(s.SourceTopics)),
+			RepartitionSinkTopics: slices.Sorted(slices.Values(s.RepartitionSinkTopics)),
+			StateChangelogTopics:  internal(s.StateChangelogTopics), RepartitionSourceTopics: internal(s.RepartitionSourceTopics),
 		})
 	}
 	return d

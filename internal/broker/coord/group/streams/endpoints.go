@@ -33,11 +33,13 @@ func (g *Group) currentEndpoints() *endpoints {
 		if m.Endpoint == nil {
 			continue
 		}
-		at := kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpoint{UserEndpoint: kmsg.Endpoint{Host: m.Endpoint.Host, Port: m.Endpoint.Port}}
+		endpoint := kmsg.Endpoint{Host: m.Endpoint.Host, Port: m.Endpoint.Port}
+		at := kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpoint{UserEndpoint: endpoint}
 		all := m.assigned.listed(false)
 		at.ActivePartitions = g.sourcePartitions(all[active])
 		for _, p := range g.sourcePartitions(slices.Concat(all[standby], all[warmup])) {
-			at.StandbyPartitions = append(at.StandbyPartitions, kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpointStandbyPartition(p))
+			standby := kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpointStandbyPartition(p)
+			at.StandbyPartitions = append(at.StandbyPartitions, standby)
 		}
 		e.list = append(e.list, at)
 	}
@@ -56,7 +58,8 @@ type topicPartitions = kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpoin
 func (g *Group) sourcePartitions(list []record.Tasks) (all []topicPartitions) {
 	l, subs := g.topology.layoutIn(g.image()), g.topology.Subtopologies
 	for _, ts := range list {
-		i, ok := slices.BinarySearchFunc(subs, ts.Subtopology, func(s record.Subtopology, id string) int { return cmp.Compare(s.SubtopologyID, id) })
+		byID := func(s record.Subtopology, id string) int { return cmp.Compare(s.SubtopologyID, id) }
+		i, ok := slices.BinarySearchFunc(subs, ts.Subtopology, byID)
 		if !ok {
 			continue
 		}

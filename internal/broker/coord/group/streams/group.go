@@ -48,9 +48,9 @@ type Settings struct {
 
 // Member epochs with a meaning.
 const (
-	joins      = 0
-	leaves     = -1
-	leavesAway = -2 // a static member that will return
+	joinEpoch        = 0
+	leaveEpoch       = -1
+	staticLeaveEpoch = -2 // a static member that will return
 )
 
 // States of a member, as they are stored.

@@ -42,9 +42,11 @@ func (g *Group) Heartbeat(now time.Time, req *kmsg.StreamsGroupHeartbeatRequest,
 }
 
 func (s *step) heartbeat(req *kmsg.StreamsGroupHeartbeatRequest, who Caller) error {
-	id, first, owned := req.MemberID, len(s.members) == 0, ownedTasks(req)
+	id := req.MemberID
+	first := len(s.members) == 0
+	owned := ownedTasks(req)
 	var err error
-	if req.MemberEpoch == joins {
+	if req.MemberEpoch == joinEpoch {
 		err = s.admit(req)
 	} else {
 		err = s.checkMember(req, owned)
@@ -71,7 +73,9 @@ func (s *step) heartbeat(req *kmsg.StreamsGroupHeartbeatRequest, who Caller) err
 	resp := s.response(req, m)
 	// Differs from Kafka, which does not repeat the tasks to a member that reports others, although
 	// the last response may have been lost.
-	if req.MemberEpoch == joins || m != before && !m.assigned.sameRoles(before.assigned) || owned != nil && !m.assigned.sameRoles(owned) {
+	joined := req.MemberEpoch == joinEpoch
+	reassigned := !joined && m != before && !m.assigned.sameRoles(before.assigned)
+	if joined || reassigned || owned != nil && !m.assigned.sameRoles(owned) {
 		a := m.assigned.assignment()
 		resp.ActiveTasks, resp.StandbyTasks, resp.WarmupTasks = a.ActiveTasks, a.StandbyTasks, a.WarmupTasks
 	}

@@ -24,7 +24,7 @@ func (s *step) admit(req *kmsg.StreamsGroupHeartbeatRequest) error {
 		return apierror.New(kerr.GroupMaxSizeReached, "The streams group has reached its maximum capacity of %d members.", s.cfg.MaxSize)
 	case old == nil || old.id == id:
 		// Differs from Kafka, which refuses a static member that repeats its own join.
-	case old.epoch != leavesAway || s.members[id] != nil:
+	case old.epoch != staticLeaveEpoch || s.members[id] != nil:
 		return apierror.New(kerr.UnreleasedInstanceID, "Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.", id, *req.InstanceID, old.id)
 	default:
 		target := s.targets[old.id]
@@ -127,7 +127,7 @@ func (s *step) updateMember(req *kmsg.StreamsGroupHeartbeatRequest, who Caller) 
 		return nil
 	}
 	s.write(id, v)
-	if v.ProcessID != old.ProcessID && req.MemberEpoch == joins {
+	if v.ProcessID != old.ProcessID && req.MemberEpoch == joinEpoch {
 		s.enterProcess(s.members[id])
 	}
 	// Differs from Kafka, which also rebalances for fields that the assignor does not read.
@@ -144,7 +144,7 @@ func updated(v record.StreamsMember, req *kmsg.StreamsGroupHeartbeatRequest, who
 	if req.RebalanceTimeoutMillis != -1 {
 		v.RebalanceTimeoutMillis = req.RebalanceTimeoutMillis
 	}
-	if req.MemberEpoch == joins {
+	if req.MemberEpoch == joinEpoch {
 		v.TopologyEpoch, v.Endpoint = req.Topology.Epoch, nil
 	}
 	if req.ProcessID != nil {
@@ -178,7 +178,7 @@ func (s *step) leave(req *kmsg.StreamsGroupHeartbeatRequest) error {
 	}
 	s.requestShutdown(req)
 	s.result.Reply = Reply{Response: newResponse(m.id, req.MemberEpoch)}
-	if req.MemberEpoch == leaves {
+	if req.MemberEpoch == leaveEpoch {
 		s.remove([]rebalance.Cause{m.cause(rebalance.Left, "left")})
 		return nil
 	}
@@ -187,7 +187,7 @@ func (s *step) leave(req *kmsg.StreamsGroupHeartbeatRequest) error {
 	for t, h := range m.assigned {
 		kept[t] = holding{role: h.role}
 	}
-	s.writeCurrent(m.id, current{epoch: leavesAway, previous: m.previous, state: stable, assigned: kept})
+	s.writeCurrent(m.id, current{epoch: staticLeaveEpoch, previous: m.previous, state: stable, assigned: kept})
 	return nil
 }
 

@@ -30,7 +30,10 @@ func (g *Group) Apply(c record.Change) bool {
 	case *record.StreamsMember:
 		g.replace(c.Name).StreamsMember = *v
 	case *record.StreamsCurrent:
-		g.replace(c.Name).current = current{v.Epoch, v.PreviousEpoch, v.State, collected(&v.Assigned, v.Epoch), collected(&v.PendingRevocation, v.Epoch)}
+		g.replace(c.Name).current = current{
+			epoch: v.Epoch, previous: v.PreviousEpoch, state: v.State,
+			assigned: collected(&v.Assigned, v.Epoch), revoking: collected(&v.PendingRevocation, v.Epoch),
+		}
 	}
 	return true
 }
@@ -119,7 +122,8 @@ func (s *step) deleteMember(id string) {
 
 func (s *step) writeCurrent(id string, c current) {
 	s.write(id, &record.StreamsCurrent{
-		Epoch: c.epoch, PreviousEpoch: c.previous, State: c.state, Assigned: c.assigned.listed(true), PendingRevocation: c.revoking.listed(true),
+		Epoch: c.epoch, PreviousEpoch: c.previous, State: c.state,
+		Assigned: c.assigned.listed(true), PendingRevocation: c.revoking.listed(true),
 	})
 }
 
@@ -133,7 +137,8 @@ func (s *step) writeTargetEpoch(at int64) {
 }
 
 func (s *step) note(text, member, reason string) {
-	s.result.Notes = append(s.result.Notes, coord.Note{Text: text, Subject: s.id, Member: member, Generation: s.state.Epoch, Reason: reason})
+	note := coord.Note{Text: text, Subject: s.id, Member: member, Generation: s.state.Epoch, Reason: reason}
+	s.result.Notes = append(s.result.Notes, note)
 }
 
 // sameValue tells whether two values are stored as the same bytes.

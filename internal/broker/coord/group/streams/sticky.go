@@ -88,7 +88,7 @@ func (s *step) assign(l *layout) []*thread {
 			p = &process{}
 			processes[m.ProcessID], a.processes = p, append(a.processes, p)
 		}
-		th := &thread{m, s.live.session(m.id), p, s.targets[m.id], tasks{}}
+		th := &thread{member: m, session: s.live.session(m.id), process: p, before: s.targets[m.id], target: tasks{}}
 		p.threads, a.threads = append(p.threads, th), append(a.threads, th)
 		for t := range th.before {
 			former[t] = append(former[t], th)
@@ -126,7 +126,8 @@ func (a *sticky) placeActives() {
 		p.give(th, active)
 	}
 	// In this order a thread with too many tasks keeps some of each subtopology.
-	byPartition := slices.SortedStableFunc(slices.Values(a.tasks), func(x, y *placement) int { return cmp.Compare(x.partition, y.partition) })
+	compare := func(x, y *placement) int { return cmp.Compare(x.partition, y.partition) }
+	byPartition := slices.SortedStableFunc(slices.Values(a.tasks), compare)
 	for claim := range claimOnDisk + 1 {
 		for _, p := range byPartition {
 			for _, th := range p.former {

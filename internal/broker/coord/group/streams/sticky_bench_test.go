@@ -15,7 +15,9 @@ import (
 // BenchmarkAssign assigns 10,000 stateful tasks with a standby each to 1,000 new threads in 250 processes.
 func BenchmarkAssign(b *testing.B) {
 	g := New(&Config{}, meta.Empty, "app")
-	g.topology = newTopology(&record.StreamsTopology{Subtopologies: []record.Subtopology{{SubtopologyID: "0", StateChangelogTopics: make([]kmsg.TopicInfo, 1)}}})
+	g.topology = newTopology(&record.StreamsTopology{
+		Subtopologies: []record.Subtopology{{SubtopologyID: "0", StateChangelogTopics: make([]kmsg.TopicInfo, 1)}},
+	})
 	for i := range 1000 {
 		g.replace(strconv.Itoa(i)).ProcessID = strconv.Itoa(i / 4)
 	}

@@ -22,7 +22,8 @@ func (s *step) updateEpoch(l *layout, causes []rebalance.Cause) {
 	}
 	next.AssignmentConfigs = []record.KeyValue{{Key: "num.standby.replicas", Value: strconv.Itoa(s.set.Standbys)}}
 	if len(s.set.RackTags) > 0 {
-		next.AssignmentConfigs = append(next.AssignmentConfigs, record.KeyValue{Key: "rack.aware.assignment.tags", Value: strings.Join(s.set.RackTags, ",")})
+		rackTags := record.KeyValue{Key: "rack.aware.assignment.tags", Value: strings.Join(s.set.RackTags, ",")}
+		next.AssignmentConfigs = append(next.AssignmentConfigs, rackTags)
 	}
 	switch {
 	case len(causes) > 0:

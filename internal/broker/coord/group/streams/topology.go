@@ -26,7 +26,8 @@ type topology struct {
 
 func newTopology(v *record.StreamsTopology) *topology {
 	t := &topology{StreamsTopology: *v, readers: map[string]*record.Subtopology{}}
-	t.Subtopologies = slices.SortedFunc(slices.Values(v.Subtopologies), func(a, b record.Subtopology) int { return cmp.Compare(a.SubtopologyID, b.SubtopologyID) })
+	byID := func(a, b record.Subtopology) int { return cmp.Compare(a.SubtopologyID, b.SubtopologyID) }
+	t.Subtopologies = slices.SortedFunc(slices.Values(v.Subtopologies), byID)
 	for i := range t.Subtopologies {
 		s := &t.Subtopologies[i]
 		for _, topic := range sources(s) {

@@ -71,11 +71,11 @@ func Validate(req *kmsg.StreamsGroupHeartbeatRequest, checkName func(string) err
 		return invalid("A member can't report more than %d tasks.", maxTasks)
 	case len(req.ClientTags) > maxClientTags:
 		return invalid("A member can't have more than %d client tags.", maxClientTags)
-	case epoch == joins:
+	case epoch == joinEpoch:
 		return validateJoin(req)
-	case epoch == leavesAway && req.InstanceID == nil:
+	case epoch == staticLeaveEpoch && req.InstanceID == nil:
 		return invalid("InstanceId can't be null.")
-	case epoch < leavesAway:
+	case epoch < staticLeaveEpoch:
 		return invalid("MemberEpoch is %d, but must be greater than or equal to -2.", epoch)
 	case (req.ActiveTasks == nil) != (req.StandbyTasks == nil), (req.ActiveTasks == nil) != (req.WarmupTasks == nil):
 		return invalid("If one task-type is non-null, all must be non-null.")

@@ -96,7 +96,7 @@ func (a *sticky) deferMoves() {
 	for _, p := range a.tasks {
 		to := p.holders[0]
 		i := slices.IndexFunc(p.former, func(th *thread) bool {
-			return p.claim(th) == claimActive && th.assigned.hasAs(p.task, active) && th.epoch != leavesAway
+			return p.claim(th) == claimActive && th.assigned.hasAs(p.task, active) && th.epoch != staticLeaveEpoch
 		})
 		if !p.stateful || i < 0 || p.former[i].process == to.process || to.mayTakeOver(p.task, a.now, &a.set) {
 			continue

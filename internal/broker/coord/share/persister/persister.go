@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/coord/share"
 	"gregor/internal/broker/meta"
@@ -25,8 +26,8 @@ import (
 )
 
 const (
-	// Patience is how long operations are retried. It is below the 30 s that clients wait.
-	Patience = 25 * time.Second
+	// RetryTimeout is how long operations are retried. It is below the 30 s that clients wait.
+	RetryTimeout = 25 * time.Second
 
 	// The pause between attempts doubles from the first to the last.
 	firstPause = 10 * time.Millisecond
@@ -89,7 +90,7 @@ func (c *Client) Write(ctx context.Context, k share.Key, change share.State) err
 // Do runs operations at their coordinators. One that ends with COORDINATOR_NOT_AVAILABLE may still
 // take effect.
 func (c *Client) Do(ctx context.Context, ops []share.Op) []share.Outcome {
-	ctx, cancel := context.WithTimeout(ctx, Patience)
+	ctx, cancel := context.WithTimeout(ctx, RetryTimeout)
 	defer cancel()
 	return inParallel(ops, func(op share.Op) share.Outcome { return c.retry(ctx, op) })
 }
@@ -137,14 +138,15 @@ func (c *Client) locate(k share.Key) (partition, leader int32, ok bool) {
 
 func (c *Client) retry(ctx context.Context, op share.Op) share.Outcome {
 	var last error
-	for pause := firstPause; ctx.Err() == nil && c.ctx.Err() == nil; pause = min(2*pause, lastPause) {
+	backoff := wait.Backoff{First: firstPause, Longest: lastPause}
+	for failures := 1; ctx.Err() == nil && c.ctx.Err() == nil; failures++ {
 		o := c.attempt(ctx, op)
 		if o.Err == nil || !c.temporary(o.Err, op.Key) {
 			return o
 		}
 		last = o.Err
 		select {
-		case <-time.After(pause):
+		case <-time.After(backoff.Delay(failures)):
 		case <-ctx.Done():
 		case <-c.ctx.Done():
 		}

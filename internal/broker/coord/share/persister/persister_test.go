@@ -27,7 +27,9 @@ func newClient(t *testing.T, remote func(ctx context.Context, ops []share.Op) er
 	image.Store(meta.Empty())
 	elect := func(leader int32) {
 		p := meta.Partition{Replicas: []int32{1, 2}, Dirs: make([]meta.UUID, 2), ISR: []int32{1, 2}, Leader: leader}
-		img, _, err := meta.Empty().With([]meta.Record{meta.TopicRecord{Name: internaltopic.ShareState, ID: meta.UUID{1}}, meta.PartitionRecord{Topic: meta.UUID{1}, Partition: p}})
+		img, _, err := meta.Empty().With([]meta.Record{
+			meta.TopicRecord{Name: internaltopic.ShareState, ID: meta.UUID{1}}, meta.PartitionRecord{Topic: meta.UUID{1}, Partition: p},
+		})
 		if err != nil {
 			t.Error(err)
 		}
@@ -42,7 +44,9 @@ func newClient(t *testing.T, remote func(ctx context.Context, ops []share.Op) er
 			return share.Serve(req, func(ops []share.Op) (all []share.Outcome) {
 				err := remote(ctx, ops)
 				for _, op := range ops {
-					all = append(all, share.Outcome{State: share.State{Start: int64(op.Key.Partition), StateEpoch: int32(len(op.Key.Group))}, Err: err})
+					all = append(all, share.Outcome{
+						State: share.State{Start: int64(op.Key.Partition), StateEpoch: int32(len(op.Key.Group))}, Err: err,
+					})
 				}
 				return all
 			}), ctx.Err()
@@ -84,7 +88,7 @@ func TestRetries(t *testing.T) {
 			c, _ := newClient(t, func(context.Context, []share.Op) error { return answer })
 			began := time.Now()
 			err := c.Write(t.Context(), testKey, share.State{})
-			if took := time.Since(began); !errors.Is(err, want) || (took == Patience) != errors.Is(want, kerr.CoordinatorNotAvailable) {
+			if took := time.Since(began); !errors.Is(err, want) || (took == RetryTimeout) != errors.Is(want, kerr.CoordinatorNotAvailable) {
 				t.Errorf("%v: %v after %v", answer, err, took)
 			}
 		})
