@@ -27,7 +27,8 @@ type filledNode struct {
 
 func newFilledNode(tb testing.TB, size int) filledNode {
 	s, err := config.Load(config.Options{SingleNode: true, Overrides: []string{
-		"listeners=PLAINTEXT://127.0.0.1:0", "log.dirs=" + tb.TempDir(), "gregor.http.listener=none", "super.users=User:ANONYMOUS",
+		"listeners=PLAINTEXT://127.0.0.1:0", "log.dirs=" + tb.TempDir() + "," + tb.TempDir(),
+		"gregor.http.listener=none", "super.users=User:ANONYMOUS",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true",
 	}})
 	if err != nil {
@@ -133,6 +134,7 @@ var metadataChanges = []struct {
 	{"group-setting", func(n filledNode, i int) { n.submit(numberedGroupSetting(i)) }},
 	{"topic-setting", func(n filledNode, i int) { n.set(meta.TopicResource, "topic-0", "retention.ms", i) }},
 	{"telemetry-setting", func(n filledNode, i int) { n.set(meta.ClientMetricsResource, "all", "interval.ms", 1000+i%1000) }},
+	{"other-broker-setting", func(n filledNode, i int) { n.set(meta.BrokerResource, "7", "log.retention.ms", i) }},
 	{"register-broker", func(n filledNode, i int) {
 		n.submit(meta.BrokerRecord{Broker: meta.Broker{ID: 7, Epoch: int64(i), Fenced: true}})
 	}},

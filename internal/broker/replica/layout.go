@@ -13,7 +13,6 @@ import (
 type layout struct {
 	dirs     []*storage.Dir
 	table    *Table
-	where    map[storage.Name][]*storage.Dir
 	count    map[*storage.Dir]int
 	caughtUp bool
 }
@@ -23,14 +22,21 @@ func (t *Table) layout() *layout {
 	if len(t.dirs) == 1 {
 		return l
 	}
-	l.where, l.count = map[storage.Name][]*storage.Dir{}, map[*storage.Dir]int{}
+	l.count = map[*storage.Dir]int{}
 	for _, d := range t.dirs {
-		for _, n := range d.Logs() {
-			l.where[n] = append(l.where[n], d)
-			l.count[d]++
-		}
+		_, l.count[d] = d.LogCount()
 	}
 	return l
+}
+
+// where returns the directories that have a log of that name.
+func (l *layout) where(n storage.Name) (at []*storage.Dir) {
+	for _, d := range l.dirs {
+		if d.HasLog(n) {
+			at = append(at, d)
+		}
+	}
+	return at
 }
 
 // choose returns the directory for a log: the one that has it, else the one that a request
@@ -41,7 +47,7 @@ func (l *layout) choose(n storage.Name, id, want meta.UUID) *storage.Dir {
 	if len(l.dirs) == 1 {
 		return l.dirs[0]
 	}
-	switch at := l.where[n]; len(at) {
+	switch at := l.where(n); len(at) {
 	case 0:
 	case 1:
 		return at[0]

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -322,6 +323,9 @@ func (t *Table) configure(d *meta.Delta, now time.Time) {
 		case meta.TopicResource:
 			names[r.Name] = true
 		case meta.BrokerResource:
+			if r.Name != "" && r.Name != strconv.Itoa(int(t.config.NodeID)) {
+				continue // The settings are those of another broker.
+			}
 			for n := range t.topics {
 				names[n] = true
 			}

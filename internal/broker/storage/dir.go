@@ -265,6 +265,14 @@ func (d *Dir) LogCount() (open, all int) {
 	return len(d.logs), len(d.logs) + len(d.onDisk)
 }
 
+// HasLog tells whether Logs lists a name.
+func (d *Dir) HasLog(n Name) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	_, unopened := d.onDisk[n]
+	return unopened || d.logs[n] != nil
+}
+
 // Logs lists the logs on disk, without those waiting to be removed.
 func (d *Dir) Logs() []Name {
 	d.mu.Lock()
