@@ -29,7 +29,8 @@ type avroReader struct {
 }
 
 func (r *avroReader) read(t *avro.Type, payload []byte) error {
-	r.Rest, r.steps = payload, stepsFor(payload)
+	r.Rest = payload
+	r.steps = stepsFor(payload)
 	r.value(t, 0)
 	if len(r.Rest) > 0 {
 		r.Fail(fmt.Errorf("%d bytes follow the end of the value", len(r.Rest)))

@@ -85,7 +85,8 @@ func (c *comparison) once(pair any, compare func() problems) problems {
 		return found
 	}
 	first := len(c.assumed)
-	c.results[pair], c.assumed = nil, append(c.assumed, pair)
+	c.results[pair] = nil
+	c.assumed = append(c.assumed, pair)
 	c.depth++
 	found := compare()
 	c.depth--
@@ -93,7 +94,8 @@ func (c *comparison) once(pair any, compare func() problems) problems {
 		for _, dependent := range c.assumed[first:] {
 			delete(c.results, dependent)
 		}
-		c.results[pair], c.assumed = found, c.assumed[:first]
+		c.results[pair] = found
+		c.assumed = c.assumed[:first]
 	}
 	return found
 }

@@ -66,7 +66,8 @@ func (k keywords) readIdentifiers() {
 	if base != n.resource.base {
 		outer := n.resource
 		n.resource = k.addResource(base, outer.draft, k.object)
-		if k.compile(outer.document, outer) == n { // one document with two addresses
+		// An $id at the root gives one document a second address.
+		if k.compile(outer.document, outer) == n {
 			*outer = *n.resource
 		}
 	}
@@ -251,7 +252,8 @@ func (k keywords) number(name string) (decimal, bool) {
 }
 
 func (k keywords) bound(inclusive, exclusive string, direction int) (b bound) {
-	flag, isFlag := k.object[exclusive].(bool) // draft 4
+	// In draft 4 the exclusive keyword is a flag of the inclusive one.
+	flag, isFlag := k.object[exclusive].(bool)
 	if limit, ok := k.number(inclusive); ok {
 		b = bound{limit, direction, flag}
 	}

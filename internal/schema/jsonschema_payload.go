@@ -45,7 +45,8 @@ func validateJSON(n *jsonNode, payload []byte) (err error) {
 	if c.tokens, err = scanJSON(c.tokens, payload); err != nil {
 		return err
 	}
-	defer clear(c.tokens) // they point into the payload
+	// The tokens point into the payload, which the pool must not keep.
+	defer clear(c.tokens)
 	c.budget = budget{steps: stepsFor(payload)}
 	err = c.check(n, c.tokens, nil)
 	if c.steps < 0 {

@@ -122,7 +122,8 @@ func protobufTokens(text string) iter.Seq[string] {
 		var s scanner.Scanner
 		s.Init(strings.NewReader(text))
 		s.Mode &^= scanner.ScanRawStrings
-		s.Error = func(*scanner.Scanner, string) {} // the compiler reports errors
+		// The compiler reports the errors.
+		s.Error = func(*scanner.Scanner, string) {}
 		for s.Scan() != scanner.EOF {
 			if !yield(s.TokenText()) {
 				return
@@ -179,7 +180,8 @@ func (c *protobufCodec) message(indexes []int) (message protoreflect.MessageDesc
 			return nil, fmt.Errorf("the schema has no message with the indexes %v", slices.Clone(indexes))
 		}
 		message = list.Get(i)
-		if message.IsMapEntry() { // a client that counts only the declared messages
+		// No record is a map's entry, so the client has counted only the declared messages.
+		if message.IsMapEntry() {
 			declared := slices.DeleteFunc(slices.Collect(each(list)), protoreflect.MessageDescriptor.IsMapEntry)
 			if i < len(declared) {
 				message = declared[i]
@@ -215,7 +217,8 @@ func (c *protobufCodec) toJSON(payload []byte, indexes []int, style Style, limit
 	if err != nil {
 		return nil, err
 	}
-	return compactJSON(text) // protojson varies its spaces on purpose
+	// Package protojson varies its spaces on purpose.
+	return compactJSON(text)
 }
 
 func (c *protobufCodec) fromJSON(text []byte, indexes []int) ([]byte, error) {

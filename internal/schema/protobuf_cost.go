@@ -23,7 +23,8 @@ func (s *protobufBudget) message(message protoreflect.MessageDescriptor, b []byt
 	fields := message.Fields()
 	for field := range each(fields) {
 		s.left--
-		if !field.HasPresence() { // it is written even if it is absent
+		// A field without presence is written even if it is absent.
+		if !field.HasPresence() {
 			s.left -= len(field.Name()) + len(`"":0`) + enumNameSize(field, 0)
 		}
 	}

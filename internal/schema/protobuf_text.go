@@ -67,7 +67,8 @@ func (p *protobufPrinter) block(keyword string, d protoreflect.Descriptor, body 
 
 func (p *protobufPrinter) header(file protoreflect.FileDescriptor) {
 	if file.Syntax() == protoreflect.Editions {
-		p.linef(`edition = "2023";`) // the only one that the compiler accepts
+		// The compiler accepts no other edition.
+		p.linef(`edition = "2023";`)
 	} else {
 		p.linef("syntax = %q;", file.Syntax())
 	}
@@ -165,7 +166,8 @@ func (p *protobufPrinter) message(m protoreflect.MessageDescriptor) {
 
 func (p *protobufPrinter) enum(enum protoreflect.EnumDescriptor) {
 	values := slices.Collect(each(enum.Values()))
-	if p.normalize && len(values) > 0 { // the first value is the default
+	// The first value keeps its place, because it is the default.
+	if p.normalize && len(values) > 0 {
 		slices.SortStableFunc(values[1:], func(a, b protoreflect.EnumValueDescriptor) int { return cmp.Compare(a.Number(), b.Number()) })
 	}
 	for _, v := range values {
@@ -212,7 +214,8 @@ func (p *protobufPrinter) field(f protoreflect.FieldDescriptor) {
 		return
 	}
 	p.braces(fmt.Sprintf("%sgroup %s = %d%s", label, f.Message().Name(), f.Number(), bracketed(options)), func() {
-		if f.Message().Parent() == f.Parent() { // a forged descriptor could nest a group in itself
+		// A forged descriptor could nest a group in itself.
+		if f.Message().Parent() == f.Parent() {
 			p.message(f.Message())
 		}
 	})

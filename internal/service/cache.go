@@ -25,8 +25,10 @@ type cache[V any] struct {
 func (c *cache[V]) get(key Key, load func() (V, error)) (V, error) {
 	c.mu.Lock()
 	if now := time.Now(); now.After(c.until) || len(c.values) >= cacheEntries {
-		c.values, c.until = map[Key]V{}, now.Add(cacheTime)
+		c.values = map[Key]V{}
+		c.until = now.Add(cacheTime)
 	}
+	// A slow load stores its result in this generation of the map, so it cannot outlive cacheTime.
 	values := c.values
 	v, ok := values[key]
 	c.mu.Unlock()

@@ -32,7 +32,8 @@ type parser struct {
 func translate(source string) (expression string, groups map[string]int, err error) {
 	p := &parser{in: []rune(source)}
 	err = p.all()
-	if err == nil && p.refs > p.opened { // now it is known which groups are missing
+	// Only after the first pass is it known which groups are missing.
+	if err == nil && p.refs > p.opened {
 		p = &parser{in: p.in, groups: p.opened}
 		err = p.all()
 	}
@@ -111,7 +112,8 @@ func (p *parser) alternatives() error {
 			p.out.WriteByte('|')
 		default:
 			start := p.out.Len()
-			if p.take(`\Q`) { // a quantifier after \E belongs to the last character
+			// A quantifier after \E belongs to the last character.
+			if p.take(`\Q`) {
 				for p.more() && !p.take(`\E`) {
 					start = p.out.Len()
 					p.literal(p.next())
@@ -339,7 +341,8 @@ func (p *parser) escape() error {
 func (p *parser) reference(n int) {
 	p.refs = max(p.refs, n)
 	if p.groups > 0 && n > p.groups {
-		p.out.WriteString("(?!)") // a group that is not there matches nothing
+		// A reference to a group that is not there matches nothing.
+		p.out.WriteString("(?!)")
 		return
 	}
 	flag := ""

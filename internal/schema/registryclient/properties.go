@@ -67,7 +67,8 @@ func addTLS(transport *http.Transport, settings map[string]string) error {
 			return nil, err
 		}
 		host, _, _ := net.SplitHostPort(address)
-		return tls.Client(conn, endpoint.Client(host)), nil // the transport does the handshake
+		// The transport does the handshake.
+		return tls.Client(conn, endpoint.Client(host)), nil
 	}
 	return nil
 }

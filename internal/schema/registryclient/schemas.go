@@ -104,7 +104,8 @@ func (c *Client) post(ctx context.Context, subject, route string, src schema.Sou
 		q.references = fmt.Sprintf("%#v", src.References)
 	}
 	return c.cached(q, func() (Registered, error) {
-		known := Entry{Subject: subject, Source: src} // older registries respond only with the id
+		// Older registries respond only with the id.
+		known := Entry{Subject: subject, Source: src}
 		known.References = slices.Clone(src.References)
 		return c.fetch(ctx, http.MethodPost, q.path, src, known)
 	})

@@ -55,14 +55,24 @@ func MediaType(r *http.Request) string {
 // ReadJSON decodes a request's body, which may have a byte-order mark or be UTF-16. Numbers in an interface
 // become json.Number. The error is an *Error.
 func ReadJSON(r *http.Request, v any) error {
-	body, err := io.ReadAll(r.Body)
-	if err == nil {
-		body, err = textfile.Decode(body)
-	}
+	body, err := ReadText(r)
 	if err != nil {
-		return BodyError(err)
+		return err
 	}
 	return DecodeJSON(body, v)
+}
+
+// ReadText returns a request's body as UTF-8 without a byte-order mark. The error is an *Error.
+func ReadText(r *http.Request) ([]byte, error) {
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		return nil, BodyError(err)
+	}
+	text, err := textfile.Decode(body)
+	if err != nil {
+		return nil, BodyError(err)
+	}
+	return text, nil
 }
 
 // DecodeJSON is ReadJSON for text in UTF-8.

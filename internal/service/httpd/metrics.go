@@ -26,7 +26,8 @@ func (s *Server) reportExposure(listener url.URL, bound net.IP) {
 		lacks, warning = "tls", "passwords and tokens reach a listener unencrypted; use https"
 	}
 	s.env.Log.Warn(warning, "listener", listener.String())
-	_ = s.env.Metrics.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{ // fails only if it is there already
+	// Registering fails only if the gauge is there already.
+	_ = s.env.Metrics.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "gregor_http_listener_exposed", Help: "1 for a listener that other machines reach, and that lacks a login or TLS.",
 		ConstLabels: prometheus.Labels{"service": s.env.Name, "listener": listener.String(), "lacks": lacks},
 	}, func() float64 { return 1 }))

@@ -41,7 +41,8 @@ func Start(_ context.Context, env *service.Env) (*service.Running, error) {
 		},
 	})
 	gauge := writerGauge(s)
-	_ = env.Metrics.Register(gauge) // fails only for a second registry in the process
+	// Registering fails only for a second registry in the process.
+	_ = env.Metrics.Register(gauge)
 	stop := func(ctx context.Context) error {
 		env.Metrics.Unregister(gauge)
 		defer s.Close()

@@ -34,8 +34,11 @@ func registrySettings() []connect.Setting {
 	strategy := func(part string) connect.Setting {
 		return connect.Setting{
 			Name: part + ".subject.name.strategy", Default: "TopicNameStrategy",
-			Doc:   "How the subjects of " + part + "s are named: TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy.",
-			Check: func(name string) error { _, err := schema.ParseStrategy(name); return err },
+			Doc: "How the subjects of " + part + "s are named: TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy.",
+			Check: func(name string) error {
+				_, err := schema.ParseStrategy(name)
+				return err
+			},
 		}
 	}
 	return []connect.Setting{
@@ -140,7 +143,8 @@ func (r *registryConverter) Decode(topic string, headers []connect.Header, b []b
 	v, err := r.client.Split(r.ctx, b, id)
 	if errors.Is(err, schema.ErrNoID) {
 		return connect.Data{}, fmt.Errorf("%w; plain JSON needs JsonConverter, and text StringConverter", err)
-	} else if err != nil {
+	}
+	if err != nil {
 		return connect.Data{}, classify(err)
 	}
 	key := readerKey{topic: topic, schema: v.Schema}
@@ -191,27 +195,39 @@ func (r *registryConverter) Encode(topic string, headers *[]connect.Header, d co
 	return r.slab.keep(w.append(append(r.slab.next(), w.prefix...), d))
 }
 
+// The times after which the registry is asked again.
+const (
+	refusalLifetime     = 200 * time.Millisecond
+	givenSchemaLifetime = 10 * time.Second
+)
+
+func refusedWriter(err error) *writer {
+	return &writer{err: err, expires: time.Now().Add(refusalLifetime)}
+}
+
 func (r *registryConverter) newWriter(key writerKey) *writer {
-	w := &writer{}
 	s, err := r.schemaFor(key)
-	if err == nil {
-		indexes := messageIndexes(s.Schema, key.schema)
-		w.prefix = s.AppendPrefix(nil, s.ID, indexes)
-		w.codec, err = r.newCodec(s, indexes)
-	}
-	w.err = err
 	if err != nil {
-		w.expires = time.Now().Add(200 * time.Millisecond)
-	} else if usesGivenSchema(r.config) {
-		w.expires = time.Now().Add(10 * time.Second)
+		return refusedWriter(err)
+	}
+	indexes := messageIndexes(s.Schema, key.schema)
+	c, err := r.newCodec(s, indexes)
+	if err != nil {
+		return refusedWriter(err)
+	}
+	w := &writer{codec: c, prefix: s.AppendPrefix(nil, s.ID, indexes)}
+	if usesGivenSchema(r.config) {
+		w.expires = time.Now().Add(givenSchemaLifetime)
 	}
 	return w
 }
 
 func (r *registryConverter) schemaFor(key writerKey) (s registryclient.Registered, err error) {
 	text, name, err := r.describe(key.schema)
-	subject, given := r.strategy.Subject(key.topic, r.isKey, name), usesGivenSchema(r.config)
-	source, normalize := schema.Source{Format: r.format, Text: text}, r.config.Bool("normalize.schemas")
+	subject := r.strategy.Subject(key.topic, r.isKey, name)
+	given := usesGivenSchema(r.config)
+	source := schema.Source{Format: r.format, Text: text}
+	normalize := r.config.Bool("normalize.schemas")
 	switch {
 	case given && r.config.Int("use.schema.id") >= 0:
 		return r.client.ByID(r.ctx, r.config.Int("use.schema.id"))

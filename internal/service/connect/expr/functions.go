@@ -23,7 +23,8 @@ func plain(v any) any {
 		n, _ := values.Int(v)
 		return n
 	case float32, uint64, uint32:
-		return parseNumber(values.Literal(v)) // so that the float32 0.1 equals 0.1
+		// The way through text makes the float32 0.1 equal to 0.1.
+		return parseNumber(values.Literal(v))
 	case json.Number:
 		return parseNumber(string(x))
 	case []byte:
@@ -72,7 +73,8 @@ func scalarText(v any) (string, bool) {
 // call applies a function. Every function of null is null.
 func call(name string, argument term) term {
 	f := function(name)
-	example, _ := f(int64(0)) // each function has one type of result
+	// Each function has one type of result, so any argument shows it.
+	example, _ := f(int64(0))
 	return term{typeOf(example), func(r *Record) (any, error) {
 		v, err := argument.eval(r)
 		v = plain(v)

@@ -143,10 +143,12 @@ func (p *parser) list() term {
 	}
 	return term{listOf(items), func(r *Record) (_ any, err error) {
 		list := make([]any, len(items))
-		for i := 0; i < len(items) && err == nil; i++ {
-			list[i], err = items[i].eval(r)
+		for i, item := range items {
+			if list[i], err = item.eval(r); err != nil {
+				return nil, err
+			}
 		}
-		return list, err
+		return list, nil
 	}}
 }
 

@@ -76,7 +76,10 @@ func castWhole(kind connect.Kind) edit {
 		return out, err
 	}
 	return func(_ *connect.Record, d connect.Data) (out connect.Data, err error) {
-		if out.Value, err = castValue(d.Schema, d.Value, kind); err == nil && d.Schema != nil {
+		if out.Value, err = castValue(d.Schema, d.Value, kind); err != nil {
+			return out, err
+		}
+		if d.Schema != nil {
 			out.Schema, err = schemas.Get(d.Schema, retype)
 		}
 		return out, err

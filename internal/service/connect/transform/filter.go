@@ -56,6 +56,7 @@ func newTopicNameMatches(c connect.Config) (condition, error) {
 	var topics cache.Map[string, bool]
 	return func(r *connect.Record) bool {
 		matches, err := topics.Get(r.Topic, pattern.Match)
-		return err == nil && matches // a match that times out is none
+		// A match that times out counts as none.
+		return err == nil && matches
 	}, nil
 }

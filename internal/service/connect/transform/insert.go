@@ -81,10 +81,18 @@ func (in *inserter) edit(r *connect.Record, d connect.Data) (connect.Data, error
 		})
 	}
 	out, err := in.structs.reshape(d.Value)
+	if err != nil {
+		return connect.Data{}, err
+	}
+	inserted := out.Values[len(out.Values)-len(in.fields):]
 	for i, f := range in.fields {
-		if v, known := f.value(r); known && err == nil {
-			out.Values[len(out.Values)-len(in.fields)+i], err = f.Schema.Logical(v)
+		v, known := f.value(r)
+		if !known {
+			continue
+		}
+		if inserted[i], err = f.Schema.Logical(v); err != nil {
+			return connect.Data{}, err
 		}
 	}
-	return structData(out, err)
+	return structData(out, nil)
 }

@@ -32,10 +32,11 @@ func newRegexRouter(c connect.Config) (change, error) {
 	var topics cache.Map[string, string]
 	return func(r *connect.Record) error {
 		topic, err := topics.Get(r.Topic, rename)
-		if err == nil {
-			r.Topic = topic
+		if err != nil {
+			return err
 		}
-		return err
+		r.Topic = topic
+		return nil
 	}, nil
 }
 

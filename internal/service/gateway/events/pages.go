@@ -222,7 +222,8 @@ func (b *eventBatch) copyMembers(members []payload.Member) (value, key, id []byt
 func givenID(collector []byte) []byte {
 	if id, ok := bytes.CutPrefix(collector, []byte(`{"id":`)); ok && len(id) <= maxIDBytes && len(id) > 3 &&
 		id[0] == '"' && bytes.IndexByte(id[1:], '"') == len(id)-3 {
-		return id[:len(id)-1] // as gregor.js writes it
+		// This is the form that gregor.js writes, which needs no decoding.
+		return id[:len(id)-1]
 	}
 	var given struct{ ID string }
 	if json.Unmarshal(collector, &given) != nil || given.ID == "" || len(given.ID) > maxIDBytes {
@@ -237,7 +238,8 @@ func oneLine(value []byte) []byte {
 		return value
 	}
 	var compact bytes.Buffer
-	_ = json.Compact(&compact, value) // it was checked
+	// The value was checked, so this cannot fail.
+	_ = json.Compact(&compact, value)
 	return compact.Bytes()
 }
 

@@ -54,11 +54,11 @@ func (c *collector) postRemoteWrite(r *request) error {
 	if httpd.MediaType(r.Request) != protobufType || strings.Contains(r.Header.Get("Content-Type"), "write.v2") {
 		return httpd.Errorf(http.StatusUnsupportedMediaType, "Expected remote write 1.0: %s with a prometheus.WriteRequest", protobufType)
 	}
-	err := c.push(r, c.metricsTopic, payload.RemoteWrite)
-	if err == nil {
-		r.w.WriteHeader(http.StatusNoContent)
+	if err := c.push(r, c.metricsTopic, payload.RemoteWrite); err != nil {
+		return err
 	}
-	return err
+	r.w.WriteHeader(http.StatusNoContent)
+	return nil
 }
 
 func (c *collector) push(r *request, topic string, convert func([]byte, payload.Emit) error) error {

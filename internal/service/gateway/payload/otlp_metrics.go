@@ -85,7 +85,8 @@ func (w *metricWriter) metric(m *metricspb.Metric) {
 func eachPoint[P dataPoint](w *metricWriter, kind string, points []P, write func(P)) {
 	for _, p := range points {
 		if w.err == nil && p.GetFlags()&uint32(metricspb.DataPointFlags_DATA_POINT_FLAGS_NO_RECORDED_VALUE_MASK) == 0 {
-			w.base.kind, w.base.millis = kind, millis(p.GetTimeUnixNano(), w.now)
+			w.base.kind = kind
+			w.base.millis = millis(p.GetTimeUnixNano(), w.now)
 			w.base.labels = encodeLabels(withLabels(maps.Clone(w.resource), p.GetAttributes()))
 			write(p)
 		}

@@ -117,7 +117,8 @@ func (c *consumer) subscribe(topics []string, pattern string) error {
 	defer close(connected)
 	options := []kgo.Opt{
 		kgo.ConsumerGroup(c.group), kgo.ConsumeTopics(topics...), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
-		kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()), // as Java's consumer
+		// These are the assignors of Java's consumer, so that both can share a group.
+		kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()),
 		kgo.OnPartitionsLost(c.lose), kgo.OnPartitionsRevoked(func(ctx context.Context, cl *kgo.Client, revoked map[string][]int32) {
 			c.commitAutomatically(cl)
 			c.lose(ctx, cl, revoked)

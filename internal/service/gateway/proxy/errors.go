@@ -82,7 +82,8 @@ func codeOf(err error) int {
 	case strings.HasSuffix(err.Error(), "too long to encode"):
 		return http.StatusBadRequest
 	}
-	return codeRetriable // the network, or a timeout
+	// What remains are failures of the network, and timeouts.
+	return codeRetriable
 }
 
 func kafkaCode(e *kerr.Error) int {

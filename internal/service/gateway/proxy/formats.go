@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/jsontext"
 	"gregor/internal/schema"
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/security/acl"
@@ -163,13 +164,18 @@ type consumed struct {
 // decodeRecord embeds a record. Keys that are no JSON or have no schema become strings: most producers
 // write them so, where Confluent's proxy fails.
 func (s *session) decodeRecord(ctx context.Context, f format, r *kgo.Record) (consumed, error) {
-	key, badKey := s.decode(ctx, f, r.Key, schemaHeader(r, true))
-	if (errors.Is(badKey, errNotJSON) || errors.Is(badKey, schema.ErrNoID)) && utf8.Valid(r.Key) {
-		key, badKey = string(r.Key), nil
+	unreadable := func(err error) error {
+		return errorf(codeKafka, "The record at offset %d of %s-%d cannot be read as %s: %v", r.Offset, r.Topic, r.Partition, f, err)
 	}
-	value, badValue := s.decode(ctx, f, r.Value, schemaHeader(r, false))
-	if err := cmp.Or(badValue, badKey); err != nil {
-		return consumed{}, errorf(codeKafka, "The record at offset %d of %s-%d cannot be read as %s: %v", r.Offset, r.Topic, r.Partition, f, err)
+	value, err := s.decode(ctx, f, r.Value, schemaHeader(r, false))
+	if err != nil {
+		return consumed{}, unreadable(err)
+	}
+	key, err := s.decode(ctx, f, r.Key, schemaHeader(r, true))
+	if (errors.Is(err, errNotJSON) || errors.Is(err, schema.ErrNoID)) && utf8.Valid(r.Key) {
+		key = string(r.Key)
+	} else if err != nil {
+		return consumed{}, unreadable(err)
 	}
 	return consumed{Topic: r.Topic, Key: key, Value: value, Partition: r.Partition, Offset: r.Offset}, nil
 }
@@ -193,15 +199,15 @@ func (s *session) decode(ctx context.Context, f format, data, header []byte) (an
 		return string(data), nil
 	case f.hasSchema():
 		value, err := s.registry.Split(ctx, data, header)
-		if err == nil {
-			data, err = value.JSON(schema.TaggedUnions)
-		}
 		if err != nil {
+			return nil, err
+		}
+		if data, err = value.JSON(schema.TaggedUnions); err != nil {
 			return nil, err
 		}
 	}
 	data = bytes.TrimPrefix(data, []byte("\uFEFF"))
-	if !json.Valid(data) || !utf8.Valid(data) {
+	if !jsontext.Valid(data) || !utf8.Valid(data) {
 		return nil, errNotJSON
 	}
 	return json.RawMessage(data), nil

@@ -3,6 +3,7 @@
 package proxy
 
 import (
+	"errors"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -33,6 +34,9 @@ type session struct {
 	lastUsed time.Time
 }
 
+// sessions are the open sessions, by identity.
+//
+// mu guards open. Each acquire is followed by one release, and only closeAll closes a session between them.
 type sessions struct {
 	env    *service.Env
 	config producer.Config
@@ -43,27 +47,26 @@ type sessions struct {
 
 func (all *sessions) acquire(p service.Identity) (*session, error) {
 	if all.env.Node == nil || !all.env.Node.Settings().Broker().Security.Authorizer && p.Principal == service.Anonymous("").Principal {
-		p.Host = all.env.Self().Host // the address makes no difference, so all share their batches
+		// The address makes no difference here, so all clients can share their batches.
+		p.Host = all.env.Self().Host
 	}
-	s, err := all.find(p)
-	if s == nil && err == nil {
-		all.closeIdle(0)
-		s, err = all.find(p)
+	if s, err := all.find(p); !errors.Is(err, errTooManySessions) {
+		return s, err
 	}
-	if s == nil && err == nil {
-		err = errorf(http.StatusTooManyRequests, "The gateway serves %d users at a time.", maxSessions)
-	}
-	return s, err
+	all.closeIdle(0)
+	return all.find(p)
 }
 
-// find returns nil if a new session has no room.
+var errTooManySessions = errorf(http.StatusTooManyRequests, "The gateway serves %d users at a time.", maxSessions)
+
+// find opens the session if there is none, and counts the caller as its user.
 func (all *sessions) find(p service.Identity) (*session, error) {
 	key := p.Key()
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.open[key] == nil {
 		if len(all.open) >= maxSessions {
-			return nil, nil
+			return nil, errTooManySessions
 		}
 		schemas, err := producer.Registry(all.env, all.env.Settings, p)
 		if err != nil {
@@ -82,7 +85,8 @@ func (all *sessions) find(p service.Identity) (*session, error) {
 func (all *sessions) release(s *session) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	s.users, s.lastUsed = s.users-1, time.Now()
+	s.users--
+	s.lastUsed = time.Now()
 }
 
 func (all *sessions) closeIdle(idle time.Duration) {

@@ -216,7 +216,8 @@ func readRecords(c *call, i *instance) (any, error) {
 	for _, r := range records {
 		var decoded consumed
 		if decoded, err = c.decodeRecord(c.r.Context(), i.format, r); err != nil {
-			break // the next request reports it
+			// The records before this one are delivered, and the next request reports the error.
+			break
 		}
 		list = append(list, decoded)
 	}

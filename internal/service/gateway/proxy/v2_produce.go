@@ -60,19 +60,26 @@ func produceV2(c *call) (any, error) {
 	var keys, values encoder
 	if slices.ContainsFunc(sent, func(r recordV2) bool { return !isNull(r.Key) }) {
 		keys, err = c.encoderV2(schemaChoice{Schema: req.KeySchema, ID: int(req.KeySchemaID)}, true)
+		if err != nil {
+			return nil, err
+		}
 	}
-	if err == nil && slices.ContainsFunc(sent, func(r recordV2) bool { return !isNull(r.Value) }) {
+	if slices.ContainsFunc(sent, func(r recordV2) bool { return !isNull(r.Value) }) {
 		values, err = c.encoderV2(schemaChoice{Schema: req.ValueSchema, ID: int(req.ValueSchemaID)}, false)
-	}
-	if err != nil {
-		return nil, err
+		if err != nil {
+			return nil, err
+		}
 	}
 	records, err := c.recordsV2(sent, keys, values)
 	if err != nil {
 		return nil, err
 	}
-	results, err := resultsV2(records, c.producer.Write(records))
-	return object{"offsets": results, "key_schema_id": orNull(keys.schema.ID), "value_schema_id": orNull(values.schema.ID)}, err
+	failed := c.producer.Write(records)
+	results, err := resultsV2(records, failed)
+	if err != nil {
+		return nil, err
+	}
+	return object{"offsets": results, "key_schema_id": orNull(keys.schema.ID), "value_schema_id": orNull(values.schema.ID)}, nil
 }
 
 // decodeList counts the elements of an array before it takes memory for them.
@@ -131,7 +138,8 @@ func (c *call) recordsV2(sent []recordV2, keys, values encoder) ([]*kgo.Record, 
 			if *chosen < 0 {
 				return nil, errNoPartition
 			}
-			records[i].Partition, highest.Partition = *chosen, max(highest.Partition, *chosen)
+			records[i].Partition = *chosen
+			highest.Partition = max(highest.Partition, *chosen)
 		}
 	}
 	if highest.Partition == producer.AnyPartition {

@@ -3,7 +3,6 @@
 package proxy
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -71,7 +70,13 @@ func getOffsetsV2(c *call) (any, error) {
 		return nil, err
 	}
 	p := partition{c.path("topic"), described[0].Partition}
-	starts, noStart := listOffsets(c.ctx, c.kafka, []partition{p}, earliest, false)
-	ends, noEnd := listOffsets(c.ctx, c.kafka, []partition{p}, latest, false)
-	return object{"beginning_offset": starts[p], "end_offset": ends[p]}, cmp.Or(noStart, noEnd)
+	starts, err := listOffsets(c.ctx, c.kafka, []partition{p}, earliest, false)
+	if err != nil {
+		return nil, err
+	}
+	ends, err := listOffsets(c.ctx, c.kafka, []partition{p}, latest, false)
+	if err != nil {
+		return nil, err
+	}
+	return object{"beginning_offset": starts[p], "end_offset": ends[p]}, nil
 }

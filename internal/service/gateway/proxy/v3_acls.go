@@ -24,7 +24,8 @@ func parseACLFilter(values url.Values, required []string) (f client.ACLFilter, e
 		}
 	}
 	for name := range values {
-		if !slices.Contains(aclFields, name) { // a misspelled name would widen the filter
+		// Ignoring a misspelled name would widen the filter.
+		if !slices.Contains(aclFields, name) {
 			return f, errorf(http.StatusBadRequest, "%.40q is none of %v.", name, aclFields)
 		}
 	}

@@ -125,6 +125,7 @@ func (c *call) sendRecord(ctx context.Context, f format, r *kgo.Record) {
 }
 
 func (c *call) sendEvent(fields string, data any) {
-	line, _ := json.Marshal(data) // embedded JSON was checked, and loses its line breaks here
+	// Embedded JSON was checked, and loses its line breaks here.
+	line, _ := json.Marshal(data)
 	fmt.Fprintf(c.w, "%sdata: %s\n\n", fields, line)
 }

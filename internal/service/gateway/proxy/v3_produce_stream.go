@@ -28,12 +28,9 @@ func produceV3(c *call) (any, error) {
 		c.produceStream(c.unlimited)
 		return written{}, nil
 	}
-	body, err := io.ReadAll(c.r.Body)
-	if err == nil {
-		body, err = textfile.Decode(body)
-	}
+	body, err := httpd.ReadText(c.r)
 	if err != nil {
-		return nil, httpd.BodyError(err)
+		return nil, err
 	}
 	first := json.NewDecoder(bytes.NewReader(body))
 	if first.Decode(new(json.RawMessage)) == nil && first.More() {
@@ -48,20 +45,22 @@ func produceV3(c *call) (any, error) {
 // produceStream writes one batch at a time. A second goroutine reads the next.
 func (c *call) produceStream(body io.Reader) {
 	control := http.NewResponseController(c.w)
-	_ = control.EnableFullDuplex() // HTTP/2 always is
+	// This fails only for HTTP/2, which is always full duplex.
+	_ = control.EnableFullDuplex()
 	c.w.Header().Set("Content-Type", "application/json")
-	c.w.Header().Set("Connection", "close") // the body may be left unread
+	// The connection cannot be reused, because the body may be left unread.
+	c.w.Header().Set("Connection", "close")
 	ctx, cancel := c.lasting()
 	q := newRecordQueue()
-	var helpers sync.WaitGroup
+	var readers sync.WaitGroup
 	defer func() {
 		cancel()
-		helpers.Wait()
+		readers.Wait()
 		// net/http reads the rest of the body: closing with unread bytes could discard the last reports.
 		_ = control.SetReadDeadline(time.Now().Add(time.Second))
 	}()
-	helpers.Go(func() { q.end(readRecordsV3(&idleReader{ctx, body, control}, c.maxBytes, q)) })
-	helpers.Go(func() {
+	readers.Go(func() { q.end(readRecordsV3(&idleReader{ctx, body, control}, c.maxBytes, q)) })
+	readers.Go(func() {
 		<-ctx.Done()
 		q.end(errorf(codeRetriable, "The gateway stops, or the login has expired; the records after the last report were not written."))
 		_ = control.SetReadDeadline(time.Now())
@@ -75,7 +74,8 @@ func (c *call) produceStream(body io.Reader) {
 		if _, err := c.w.Write(reportLines(reports)); err != nil || ended != nil {
 			return
 		}
-		_ = control.Flush() // a client that has gone ends ctx
+		// The error is ignored, because a client that has gone ends ctx.
+		_ = control.Flush()
 	}
 }
 
@@ -83,7 +83,8 @@ func reportLines(reports []report) []byte {
 	var lines bytes.Buffer
 	e := json.NewEncoder(&lines)
 	for i := range reports {
-		_ = e.Encode(&reports[i]) // has only numbers, strings and a checked time
+		// A report has only numbers, strings and a checked time, so this cannot fail.
+		_ = e.Encode(&reports[i])
 	}
 	return lines.Bytes()
 }
@@ -122,7 +123,8 @@ func (r *idleReader) Read(b []byte) (int, error) {
 
 // recordQueue collects the next batch of a stream.
 //
-// Concurrency: guarded by changed.L.
+// One goroutine calls put and one calls take; any may call end, and the first reason stays. changed.L guards
+// the fields. The queue holds at most one batch, which bounds the memory of a stream.
 type recordQueue struct {
 	changed *sync.Cond
 	texts   []json.RawMessage
@@ -139,7 +141,8 @@ func (q *recordQueue) put(text json.RawMessage) bool {
 	for q.ended == nil && (len(q.texts) == maxBatch || q.bytes >= streamBatchBytes) {
 		q.changed.Wait()
 	}
-	q.texts, q.bytes = append(q.texts, text), q.bytes+len(text)
+	q.texts = append(q.texts, text)
+	q.bytes += len(text)
 	q.changed.Broadcast()
 	return q.ended == nil
 }

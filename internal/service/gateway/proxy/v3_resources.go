@@ -85,7 +85,8 @@ func (of collection) get(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	wanted := strings.Join(strings.Split(c.r.URL.Path, "/")[4:], "/") // after /v3/clusters/ID
+	// The path of a resource begins after /v3/clusters/ID.
+	wanted := strings.Join(strings.Split(c.r.URL.Path, "/")[4:], "/")
 	for _, r := range resources {
 		if path, _ := url.PathUnescape(r.path); strings.TrimPrefix(path, "/") == wanted {
 			return c.render(of.kind, r), nil

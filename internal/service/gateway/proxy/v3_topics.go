@@ -127,8 +127,9 @@ func addPartitions(c *call) (any, error) {
 
 func deleteTopic(c *call) (any, error) {
 	_, err := c.admin.DeleteTopic(c.ctx, c.path("topic"))
-	if err == nil {
-		c.kafka.PurgeTopicsFromClient(c.path("topic"))
+	if err != nil {
+		return nil, err
 	}
-	return nil, err
+	c.kafka.PurgeTopicsFromClient(c.path("topic"))
+	return nil, nil
 }

@@ -90,7 +90,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		httpd.WriteJSON(w, e.Code.Status(), e)
 	case isRaw:
 		w.WriteHeader(raw.status)
-		_, _ = w.Write(raw.body) // fails if the client has gone
+		// Writing fails only if the client has gone.
+		_, _ = w.Write(raw.body)
 	default:
 		httpd.WriteJSON(w, http.StatusOK, result)
 	}
@@ -145,7 +146,8 @@ func (c *call) serve() (any, error) {
 		c.refusals.Add(c.name.String(), fmt.Sprintf("%.300s", strings.TrimSuffix(reason, "]")), time.Now())
 	}
 	if err != nil && c.stale != nil && apiError(err).Code.Status() == http.StatusNotFound {
-		return nil, c.stale // clients take "not found" as final
+		// Clients take "not found" as final, so it must not come from an outdated state.
+		return nil, c.stale
 	}
 	return result, err
 }
@@ -179,7 +181,8 @@ func (c *call) decode(v any) error {
 		return httpd.BodyError(err)
 	}
 	if err := httpd.DecodeJSON(text, v); err != nil {
-		embedded := strings.NewReplacer(".Content", "", ".Source", "") // names of Go types, not of JSON fields
+		// The message names embedded Go types, which are no JSON fields.
+		embedded := strings.NewReplacer(".Content", "", ".Source", "")
 		return httpd.Errorf(http.StatusBadRequest, "%s", embedded.Replace(err.Error()))
 	}
 	return nil

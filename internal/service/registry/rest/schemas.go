@@ -64,10 +64,13 @@ func (c *call) identified() ([]*subjects.Version, error) {
 		return nil, subjects.SchemaNotFound.Errorf("Schema %.100s not found", c.params["id"]+c.params["guid"])
 	}
 	found, err := c.visible(found)
-	if err == nil && len(found) == 0 {
-		err = subjects.Forbidden.Errorf("The request needs DESCRIBE on the topic of a subject that has the schema")
+	if err != nil {
+		return nil, err
 	}
-	return found, err
+	if len(found) == 0 {
+		return nil, subjects.Forbidden.Errorf("The request needs DESCRIBE on the topic of a subject that has the schema")
+	}
+	return found, nil
 }
 
 // inContext keeps the versions of one context. A subject parameter that names

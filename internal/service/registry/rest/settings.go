@@ -24,7 +24,8 @@ func (c *call) setConfig() (any, error) {
 	if err := c.decode(&update); err != nil {
 		return nil, err
 	}
-	if update.Alias != nil && *update.Alias != "" { // it redirects the changes of other users to its target
+	// An alias redirects the changes of other users to its target.
+	if update.Alias != nil && *update.Alias != "" {
 		if err := c.authorize(acl.AlterConfigs, subjects.ParseName(*update.Alias, c.name.Context)); err != nil {
 			return nil, err
 		}
@@ -57,7 +58,8 @@ func (c *call) setMode() (any, error) {
 		return nil, err
 	}
 	body.Mode = strings.ToUpper(body.Mode)
-	if body.Mode == "IMPORT" { // it allows choosing ids, which all subjects share
+	// An import chooses ids, which all subjects share.
+	if body.Mode == "IMPORT" {
 		if err := c.authorize(acl.AlterConfigs, subjects.Name{}); err != nil {
 			return nil, err
 		}

@@ -78,12 +78,15 @@ func (c *call) referencedBy() (any, error) {
 
 func (c *call) latestWithMetadata() (any, error) {
 	versions, err := c.state.Versions(c.name, c.flag("deleted"))
+	if err != nil {
+		return nil, err
+	}
 	for _, v := range slices.Backward(versions) {
 		if slices.EqualFunc(c.query["key"], c.query["value"], func(key, value string) bool { return v.Property(key) == value }) {
 			return c.entryOf(v)
 		}
 	}
-	return nil, cmp.Or(err, subjects.SchemaNotFound.Errorf("Schema not found"))
+	return nil, subjects.SchemaNotFound.Errorf("Schema not found")
 }
 
 // schemaRequest reads the body. A reference reveals its target, so it needs the permission to read that.
@@ -142,17 +145,27 @@ func (c *call) register() (any, error) {
 }
 
 func (c *call) testCompatibility() (any, error) {
-	number, badVersion := c.versionNumber()
-	request, err := c.schemaRequest()
-	if err := cmp.Or(badVersion, err, c.stale); err != nil {
+	number, err := c.versionNumber()
+	if err != nil {
 		return nil, err
 	}
+	request, err := c.schemaRequest()
+	if err != nil {
+		return nil, err
+	}
+	// An outdated state could lack the very version that the schema does not fit.
+	if c.stale != nil {
+		return nil, c.stale
+	}
 	messages, err := c.state.Test(c.name, request, number)
+	if err != nil {
+		return nil, err
+	}
 	result := subjects.Object{"is_compatible": len(messages) == 0}
 	if c.flag("verbose") {
 		result["messages"] = append([]string{}, messages...)
 	}
-	return result, err
+	return result, nil
 }
 
 func (c *call) deleteSubject() (any, error) {

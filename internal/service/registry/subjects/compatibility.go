@@ -16,7 +16,8 @@ func (s *State) Test(name Name, r Request, number int) ([]string, error) {
 	versions := s.versions(name, false)
 	if number > 0 || number == Latest && len(versions) > 0 {
 		v, err := s.Version(name, number, false)
-		if err != nil { // also for an unknown subject, as in Karapace
+		// An unknown subject has this error too, as in Karapace.
+		if err != nil {
 			return nil, VersionNotFound.Errorf("Version %d not found.", number)
 		}
 		versions = []*Version{v}

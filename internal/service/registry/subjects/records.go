@@ -4,7 +4,6 @@ package subjects
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -123,9 +122,13 @@ func (s *State) applySchema(name Name, number int, r Record) error {
 	}
 	var value schemaValue
 	err := decode(r.Value, &value)
-	s.reserveID(name.Context, value.ID) // also if another field is invalid
-	if err != nil || number < 1 || value.Text == "" {
-		return cmp.Or(err, errors.New("the version or the schema is missing"))
+	// The id is never given out again, even if another field is invalid.
+	s.reserveID(name.Context, value.ID)
+	if err != nil {
+		return err
+	}
+	if number < 1 || value.Text == "" {
+		return errors.New("the version or the schema is missing")
 	}
 	v := newVersion(name, value.Content)
 	v.Number, v.ID, v.Deleted, v.value = number, value.ID, value.Deleted, r.Value

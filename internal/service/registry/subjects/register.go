@@ -40,7 +40,8 @@ func (s *State) prepare(name Name, r Request) (*candidate, error) {
 	r.References = slices.Clone(r.References)
 	for i, ref := range r.References {
 		if target, err := s.Version(ParseName(ref.Subject, name.Context), ref.Version, false); err == nil {
-			r.References[i].Version = target.Number // replaces Latest
+			// A reference to Latest is stored with the number that it has now.
+			r.References[i].Version = target.Number
 		}
 	}
 	parsed, err := s.parse(r.Source, name.Context)

@@ -65,7 +65,8 @@ func newVersion(name Name, content Content) *Version {
 	v := &Version{Name: name, Content: content, fingerprint: content.Fingerprint(), parsed: new(atomic.Pointer[schema.Schema])}
 	content.Text = ""
 	identity := append(v.fingerprint[:], encode(content)...)
-	if len(content.References) > 0 { // they mean other schemas in another context
+	// The same references mean other schemas in another context.
+	if len(content.References) > 0 {
 		identity = append(identity, name.Context...)
 	}
 	v.digest = uuid.NewHash(sha256.New(), uuid.Nil, identity, 8)
@@ -171,12 +172,15 @@ func (s *State) Versions(name Name, deleted bool) ([]*Version, error) {
 // Version returns one version of a subject.
 func (s *State) Version(name Name, number int, deleted bool) (*Version, error) {
 	list, err := s.Versions(name, deleted)
+	if err != nil {
+		return nil, err
+	}
 	for _, v := range slices.Backward(list) {
 		if number == Latest || number == v.Number {
 			return v, nil
 		}
 	}
-	return nil, cmp.Or(err, VersionNotFound.Errorf("Version %d not found.", number))
+	return nil, VersionNotFound.Errorf("Version %d not found.", number)
 }
 
 // ReferencedBy returns the ids of the live schemas that reference a version.

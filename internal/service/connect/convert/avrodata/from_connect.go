@@ -64,7 +64,8 @@ func (w *describer) nullable(s *connect.Schema) any {
 	switch {
 	case !s.Optional:
 		return w.required(s)
-	case s.Default != nil: // a default belongs to the first branch
+	case s.Default != nil:
+		// A default belongs to the first branch.
 		return append(branches, w.required(s), "null")
 	}
 	return append(branches, "null", w.required(s))
@@ -110,7 +111,8 @@ func (w *describer) define(o *jsondata.Object, s *connect.Schema) (name string, 
 	bare := *s
 	bare.Optional, bare.Default = false, nil
 	for _, d := range w.defined {
-		if strings.Contains(d.name, ".") && d.schema.Equal(&bare) { // a name without a namespace cannot be used inside one
+		// A name without a namespace cannot be used inside one.
+		if strings.Contains(d.name, ".") && d.schema.Equal(&bare) {
 			return d.name, true
 		}
 	}
@@ -189,7 +191,8 @@ func (w *describer) annotate(o *jsondata.Object, s *connect.Schema) {
 			o.Set("connect.version", s.Version)
 		}
 		o.SetParams("connect.parameters", s.Params)
-		if s.Default != nil && !o.Has("name") { // other uses of a named type must not get it
+		// A named type has no default of its own, because its other uses would get it too.
+		if s.Default != nil && !o.Has("name") {
 			o.Set("connect.default", w.defaultOf(s, nil))
 		}
 		o.SetText("connect.name", s.Name)

@@ -86,7 +86,8 @@ func (m *mapper) schema(t *avro.Type) *connect.Schema {
 	case avro.Union:
 		s.Fields = m.members(t)
 	case avro.Map:
-		s.Key, s.Elem = &connect.Schema{Kind: connect.KindString}, m.use(t.Element, nil)
+		s.Key = &connect.Schema{Kind: connect.KindString}
+		s.Elem = m.use(t.Element, nil)
 	case avro.Array:
 		s.Elem = m.use(t.Element, nil)
 		if holdsEntries(t) {

@@ -41,14 +41,23 @@ func guess(text string) connect.Data {
 		}
 		return guessNumber(text)
 	case text[0] == '[' || text[0] == '{':
-		if v, err := (Format{}).Decode(text, nil); err == nil {
-			schema := commonSchema([]any{v})
-			if v, err = (Format{}).Decode(text, schema); err == nil {
-				return connect.Data{Schema: schema, Value: v}
-			}
-		}
+		return guessCollection(text)
 	}
 	return connect.Data{}
+}
+
+// guessCollection reads the text twice: to find a schema, and to give the values its types.
+func guessCollection(text string) connect.Data {
+	untyped, err := Format{}.Decode(text, nil)
+	if err != nil {
+		return connect.Data{}
+	}
+	schema := commonSchema([]any{untyped})
+	v, err := Format{}.Decode(text, schema)
+	if err != nil {
+		return connect.Data{}
+	}
+	return connect.Data{Schema: schema, Value: v}
 }
 
 func guessTime(text string) connect.Data {

@@ -128,7 +128,8 @@ func (d *decoder) fields(m *message, b []byte, depth int) (fields []any, err err
 		if err != nil {
 			return nil, values.InField(f.name, err)
 		}
-		if f.member >= 0 { // the members of a oneof are declared in a row
+		// The last member of a oneof wins. Its members are declared in a row.
+		if f.member >= 0 {
 			clear(fields[f.index-f.member:][:len(m.schema.Fields[f.slot].Schema.Fields)])
 		}
 		fields[f.index] = v
@@ -168,14 +169,17 @@ func (d *decoder) merge(f *field, before any, r record, depth int) (v any, err e
 
 func (f *field) unpack(list []any, b []byte) (_ []any, err error) {
 	r := record{typ: f.wireType()}
-	for len(b) > 0 && err == nil {
-		var v any
-		if b, err = r.readValue(b); err == nil {
-			v, err = f.scalar(r.bits, nil)
+	for len(b) > 0 {
+		if b, err = r.readValue(b); err != nil {
+			return nil, err
+		}
+		v, err := f.scalar(r.bits, nil)
+		if err != nil {
+			return nil, err
 		}
 		list = append(list, v)
 	}
-	return list, err
+	return list, nil
 }
 
 var errRequired = errors.New("it is required")
@@ -196,7 +200,8 @@ func (d *decoder) finish(f *field, v any, depth int) (any, error) {
 		return v, nil
 	case f.repeated:
 		return []any{}, nil
-	case f.message != nil && f.ContainingMessage().IsMapEntry(): // a map has no absent values
+	case f.message != nil && f.ContainingMessage().IsMapEntry():
+		// A map has no absent values.
 		return d.message(f, nil, depth)
 	case f.required:
 		return nil, errRequired

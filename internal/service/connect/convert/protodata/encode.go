@@ -78,8 +78,8 @@ func (e *encoder) collect(m *message, fields []any, v any) (err error) {
 		}
 		return nil
 	}
-	for i := 0; i < len(x.Values) && err == nil; i++ {
-		f, member := x.Schema.Fields[i], x.Values[i]
+	for i, member := range x.Values {
+		f := x.Schema.Fields[i]
 		if !f.Schema.Optional || !e.keepNull && !isOneof(x.Schema) {
 			member = x.At(i)
 		}
@@ -91,8 +91,11 @@ func (e *encoder) collect(m *message, fields []any, v any) (err error) {
 		default:
 			err = e.assign(m, fields, f.Name, member)
 		}
+		if err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 // assign refuses to drop a field that has a value.
@@ -101,7 +104,8 @@ func (e *encoder) assign(m *message, fields []any, name string, v any) error {
 	case v == nil:
 	case f != nil:
 		fields[f.index] = v
-	case m.schema.Index(name) >= 0 && connect.KindOf(v) >= connect.KindMap: // a oneof
+	case m.schema.Index(name) >= 0 && connect.KindOf(v) >= connect.KindMap:
+		// The name is that of a oneof, whose members are fields of the message.
 		return e.collect(m, fields, v)
 	default:
 		return fmt.Errorf("the Protobuf message %s has no field %q", m.name, name)

@@ -74,7 +74,8 @@ func (o Options) New(md protoreflect.MessageDescriptor, version int32) *Codec {
 	m := mapper{o, map[protoreflect.FullName]*message{}}
 	root := &field{message: m.message(md)}
 	root.schema = root.message.valueSchema(o.RootWrapper)
-	root.schema.Optional, root.schema.Version = false, cmp.Or(root.schema.Version, version)
+	root.schema.Optional = false
+	root.schema.Version = cmp.Or(root.schema.Version, version)
 	return &Codec{root, values.Finite(root.schema), o.KeepNull}
 }
 

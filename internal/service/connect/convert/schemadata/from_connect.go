@@ -44,7 +44,8 @@ func (w *describer) nullable(s *connect.Schema) jsondata.Object {
 		alternatives = append(alternatives, ofType("null"))
 	}
 	switch {
-	case values.IsUnion(s): // anyOf, since a value may fit several members
+	case values.IsUnion(s):
+		// It is anyOf and not oneOf, because a value may fit several members.
 		for _, f := range s.Fields {
 			alternatives = append(alternatives, w.required(f.Schema))
 		}

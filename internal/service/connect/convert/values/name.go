@@ -40,10 +40,12 @@ func Identifier(name string, scrub bool) (string, error) {
 // FullName is Identifier for each part of a name with dots.
 func FullName(name string, scrub bool) (_ string, err error) {
 	parts := strings.Split(name, ".")
-	for i := 0; i < len(parts) && err == nil; i++ {
-		parts[i], err = Identifier(parts[i], scrub)
+	for i, part := range parts {
+		if parts[i], err = Identifier(part, scrub); err != nil {
+			return "", err
+		}
 	}
-	return strings.Join(parts, "."), err
+	return strings.Join(parts, "."), nil
 }
 
 // SplitName cuts a full name at its last dot.
