@@ -47,18 +47,15 @@ func openBareTask(t testing.TB, send func(*task.Output), build func(*streams.Top
 }
 
 func (b *bareTask) process(topic string, records ...task.Record) {
-	b.processBatch(topic, batchOf(records))
-}
-
-func batchOf(records []task.Record) (batch format.Records) {
+	var batches []format.Records
 	for _, r := range records {
-		batch.Append(&r)
+		batches = append(batches, format.RecordsOf(r))
 	}
-	return batch
+	b.processBatch(topic, batches...)
 }
 
-func (b *bareTask) processBatch(topic string, batch format.Records) {
-	b.Input(topic).AddBatches([]format.Records{batch}, 0)
+func (b *bareTask) processBatch(topic string, batches ...format.Records) {
+	b.Input(topic).AddBatches(batches, 0)
 	if _, err := b.Process(0, math.MaxInt); err != nil {
 		b.t.Fatal(err)
 	}
@@ -90,7 +87,7 @@ func numberedRecords(n int) (records []task.Record) {
 
 func TestStatelessChainAllocatesNothingPerRecord(t *testing.T) {
 	const runs = 100
-	records := batchOf(numberedRecords(256)) // 4 KiB
+	records := format.RecordsOf(numberedRecords(256)...) // 4 KiB
 	allocations := func(build func(*streams.Topology)) float64 {
 		sent := 0
 		b := openBareTask(t, func(*task.Output) { sent++ }, build)
@@ -142,7 +139,7 @@ func BenchmarkTask(b *testing.B) {
 	const batch = 500
 	var batches []format.Records
 	for records := range slices.Chunk(numberedRecords(100_000), batch) {
-		batches = append(batches, batchOf(records))
+		batches = append(batches, format.RecordsOf(records...))
 	}
 	run := func(name string, build func(*streams.Topology)) {
 		b.Run(name, func(b *testing.B) {

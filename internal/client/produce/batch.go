@@ -3,18 +3,32 @@
 package produce
 
 import (
+	"bytes"
+	"fmt"
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/protocol/batch"
 )
 
-// Batch is a record batch to send. The Sender recycles it when it is acknowledged.
+// Batch is a record batch to send. It must not be changed after the first attempt, and the Sender
+// recycles it when it is acknowledged.
 type Batch struct {
 	builder  batch.Builder
 	attempts int
+
+	sealed    batch.View // These bytes were sent last. It is nil before the first attempt.
+	sealedFor sequence
+}
+
+// sequence identifies a batch among those of its partition.
+type sequence struct {
+	producer producerID
+	first    int32
 }
 
 // A busy partition alternates between two batches. The pool alone would keep one more for each processor,
@@ -24,12 +38,21 @@ var (
 	freeBatches   = sync.Pool{New: func() any { return new(Batch) }}
 )
 
-const maxRecycledBytes = 2 << 20
+// NewBatch returns an empty batch.
+func NewBatch() *Batch {
+	var b *Batch
+	select {
+	case b = <-recentBatches:
+	default:
+		b = freeBatches.Get().(*Batch)
+	}
+	b.builder.Reset()
+	return b
+}
 
 func (b *Batch) recycle() {
-	if b.Size() > maxRecycledBytes {
-		return
-	}
+	b.attempts = 0
+	b.sealed = nil
 	select {
 	case recentBatches <- b:
 	default:
@@ -37,50 +60,82 @@ func (b *Batch) recycle() {
 	}
 }
 
-// NewBatch returns an empty batch.
-func NewBatch() (b *Batch) {
-	select {
-	case b = <-recentBatches:
-	default:
-		b = freeBatches.Get().(*Batch)
-	}
-	b.builder.Reset()
-	b.attempts = 0
-	return b
-}
-
 // Size returns the bytes of the records before compression.
 func (b *Batch) Size() int { return b.builder.Size() - batch.HeaderSize }
 
-// Add copies a record with a timestamp in Unix milliseconds, and returns its size.
-func (b *Batch) Add(r *kgo.Record, millis int64) int {
+// Add copies a record with a timestamp in Unix milliseconds, and returns its size. A nil key or value is null.
+func (b *Batch) Add(millis int64, key, value []byte, headers []batch.Header) int {
+	before := b.builder.Size()
+	b.builder.Append(millis, key, value, headers...)
+	return b.builder.Size() - before
+}
+
+// AddRecord is Add for a record of franz-go, whose own timestamp is ignored.
+func (b *Batch) AddRecord(r *kgo.Record, millis int64) int {
 	var headers []batch.Header
 	if len(r.Headers) > 0 {
-		headers = make([]batch.Header, 0, 16) // on the stack
+		headers = make([]batch.Header, 0, 16) // The constant capacity keeps the slice on the stack.
 		for _, h := range r.Headers {
 			headers = append(headers, batch.Header(h))
 		}
 	}
-	before := b.Size()
-	b.builder.Append(millis, r.Key, r.Value, headers...)
-	return b.Size() - before
+	return b.Add(millis, r.Key, r.Value, headers)
 }
 
-func (b *Batch) encode(codec batch.Codec) (batch.View, error) {
-	b.builder.SetCodec(codec, batch.DefaultLevel)
-	encoded, err := b.builder.Bytes()
-	if len(encoded) > b.builder.Size() {
-		return b.encode(batch.None)
+// seal returns the bytes to send. They stay the same as long as the sequence does. The compressor may be nil.
+func (b *Batch) seal(s sequence, transactional bool, compressor kgo.Compressor) (batch.View, error) {
+	if b.sealed != nil && b.sealedFor == s {
+		return b.sealed, nil
 	}
-	return encoded, err
+	if s.producer != noProducerID {
+		b.builder.SetProducer(s.producer.id, s.producer.epoch, s.first)
+		b.builder.SetTransactional(transactional)
+	}
+	encoded, err := b.builder.Bytes()
+	if err != nil {
+		// The code tells callers that another attempt cannot succeed.
+		return nil, fmt.Errorf("%w: %w", kerr.InvalidRecord, err)
+	}
+	if compressor != nil {
+		encoded = compress(encoded, compressor)
+	}
+	b.sealed = encoded
+	b.sealedFor = s
+	return encoded, nil
+}
+
+var compressionBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+// compress returns plain itself unless compression makes it smaller, so that a batch
+// never exceeds a limit that its records were measured against.
+func compress(plain batch.View, compressor kgo.Compressor) batch.View {
+	buffer := compressionBuffers.Get().(*bytes.Buffer)
+	defer compressionBuffers.Put(buffer)
+	buffer.Reset()
+	packed, codec := compressor.Compress(buffer, plain.Records())
+	if codec <= kgo.CodecNone || len(packed) >= len(plain.Records()) {
+		return plain
+	}
+	var parsed kmsg.RecordBatch
+	if parsed.ReadFrom(plain) != nil {
+		return plain
+	}
+	size := batch.HeaderSize + len(packed)
+	parsed.Length = int32(size - batch.LogOverhead)
+	parsed.Attributes |= int16(codec)
+	parsed.Records = packed
+	compressed := batch.View(parsed.AppendTo(make([]byte, 0, size)))
+	compressed.UpdateCRC()
+	return compressed
 }
 
 // records decodes the batch. They share its memory.
-func (b *Batch) records() (records []kgo.Record, _ error) {
-	encoded, err := b.encode(batch.None)
+func (b *Batch) records() ([]kgo.Record, error) {
+	encoded, err := b.builder.Bytes()
 	if err != nil {
 		return nil, err
 	}
+	var records []kgo.Record
 	err = encoded.Each(nil, func(r batch.Record) error {
 		record := kgo.Record{Key: r.Key, Value: r.Value, Timestamp: time.UnixMilli(encoded.Timestamp(r))}
 		for key, value := range r.Headers() {

@@ -21,7 +21,8 @@ func BlamesRecord(err error) bool {
 func (s *Sender) Bisect(t *Target) (refused *kgo.Record, _ error) {
 	b := t.Batches[0]
 	if b.attempts > 1 {
-		s.ForgetProducerID() // if an earlier attempt was written, the next batch could pass for its duplicate
+		// If an earlier attempt was written, the next batch could be taken for its duplicate.
+		s.ForgetProducerID()
 	}
 	records, err := b.records()
 	if err != nil {
@@ -29,12 +30,14 @@ func (s *Sender) Bisect(t *Target) (refused *kgo.Record, _ error) {
 	}
 	if len(records) == 1 {
 		t.Batches = slices.Delete(t.Batches, 0, 1)
-		records[0].Topic, records[0].Partition = t.Topic, t.Index
-		return &records[0], nil
+		refused = &records[0]
+		refused.Topic = t.Topic
+		refused.Partition = t.Index
+		return refused, nil
 	}
 	halves := []*Batch{NewBatch(), NewBatch()}
 	for i := range records {
-		halves[2*i/len(records)].Add(&records[i], records[i].Timestamp.UnixMilli())
+		halves[2*i/len(records)].AddRecord(&records[i], records[i].Timestamp.UnixMilli())
 	}
 	t.Batches = slices.Replace(t.Batches, 0, 1, halves...)
 	return nil, nil

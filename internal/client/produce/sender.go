@@ -1,45 +1,55 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package produce writes record batches for source tasks. franz-go's producer
-// locks and keeps state for each record, which costs more than the rest of their work.
-//
-// Callers choose partitions and decide on retries.
 package produce
 
 import (
 	"context"
-	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/connect"
 	"gregor/internal/protocol/batch"
 )
 
-// Options are the settings of a Sender. It takes acks and timeouts from its client.
+// Options are the settings of a Sender. It takes acks, compression and timeouts from its client.
 type Options struct {
-	TransactionalID *string // nil without transactions
-	TransactionsV2  bool    // KIP-890
+	TransactionalID *string // It is nil without transactions.
+	TransactionsV2  bool    // The cluster has KIP-890.
 	NotIdempotent   bool
-	Compression     string // a valid compression.type
-	MaxRequestBytes int    // of the batches in a request, unless it has only one; 0 for no limit
+	// MaxRequestBytes limits the batches of a request, unless it has only one. 0 is no limit.
+	MaxRequestBytes int
+	// UsualBatchBytes is the size up to which the memory of a batch is used again, if that is above 2 MiB.
+	UsualBatchBytes int
+	// BeforeRequest may delay or refuse each request with batches. Calls for different leaders are concurrent.
+	BeforeRequest func(context.Context) error
 }
 
-// Sender is an idempotent producer (KIP-98). One batch of a partition is in flight,
-// and it is repeated unchanged. One goroutine at a time uses the sender and its targets.
+const (
+	minRecycledBytes = 2 << 20
+	// entryOverhead is the most that a request needs for a partition, besides the batch and the topic's name.
+	entryOverhead = 16
+	// unconfirmedLeaderAge is how long a leader is trusted with acks=0, where no response tells of a new one.
+	unconfirmedLeaderAge = time.Second
+)
+
+// Sender writes the batches of targets, with the invariants of the package comment. One goroutine at a time uses
+// the sender and its targets. Send starts a goroutine for each leader, which changes only the targets of that
+// leader, and waits for them.
 type Sender struct {
-	Options
-	client        *kgo.Client
-	codec         batch.Codec
-	timeout       time.Duration
-	noAcks        bool
+	options            Options
+	cluster            kmsg.Requestor
+	broker             func(id int32) kmsg.Requestor
+	compressor         kgo.Compressor // It is nil without compression.
+	requestTimeout     time.Duration
+	transactionTimeout time.Duration
+	noAcks             bool
+
 	id            producerID
-	inTransaction map[partition]bool // only without KIP-890
+	inTransaction map[partition]bool // It is used only before KIP-890.
 }
 
 type producerID struct {
@@ -49,36 +59,45 @@ type producerID struct {
 
 var noProducerID = producerID{-1, -1}
 
-var errNoAnswer = errors.New("the response lacks the partition")
-
-// NewSender returns a sender for a client that has the option o.Versions.
+// NewSender returns a sender for a client whose versions were limited by LimitVersions.
 func NewSender(client *kgo.Client, o Options) *Sender {
-	s := &Sender{Options: o, client: client, id: noProducerID, inTransaction: map[partition]bool{}}
-	for codec := range batch.Zstd + 1 {
-		if strings.EqualFold(codec.String(), o.Compression) {
-			s.codec = codec
-		}
+	s := &Sender{
+		options:       o,
+		cluster:       client,
+		broker:        func(id int32) kmsg.Requestor { return client.Broker(int(id)) },
+		noAcks:        client.OptValue(kgo.RequiredAcks) == kgo.NoAck(),
+		id:            noProducerID,
+		inTransaction: map[partition]bool{},
 	}
-	s.timeout, _ = client.OptValue(kgo.ProduceRequestTimeout).(time.Duration)
-	s.noAcks = client.OptValue(kgo.RequiredAcks) == kgo.NoAck()
+	s.compressor, _ = client.OptValue(kgo.WithCompressor).(kgo.Compressor)
+	s.requestTimeout, _ = client.OptValue(kgo.ProduceRequestTimeout).(time.Duration)
+	s.transactionTimeout, _ = client.OptValue(kgo.TransactionTimeout).(time.Duration)
 	return s
 }
 
 // Send makes one attempt to write all batches of the targets. It returns the targets that failed,
-// or an error if it could not begin.
-func (s *Sender) Send(ctx context.Context, targets []*Target) (failed []*Target, err error) {
-	finished := func(t *Target) bool { return len(t.Batches) == 0 }
-	targets = slices.DeleteFunc(slices.Clone(targets), finished)
+// each of which has an Err, or an error if it could not begin.
+func (s *Sender) Send(ctx context.Context, targets []*Target) (failed []*Target, _ error) {
+	targets = slices.DeleteFunc(slices.Clone(targets), (*Target).finished)
 	if len(targets) == 0 {
 		return nil, nil
 	}
-	if err := s.prepare(ctx, targets); err != nil {
+	if s.id == noProducerID && !s.options.NotIdempotent {
+		if err := s.Initialize(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.locate(ctx, targets); err != nil {
+		return nil, err
+	}
+	if err := s.addToTransaction(ctx, targets); err != nil {
 		return nil, err
 	}
 	byLeader := map[int32][]*Target{}
 	for _, t := range targets {
-		if t.leader >= 0 {
-			byLeader[t.leader], t.err = append(byLeader[t.leader], t), nil
+		if t.leader != noLeader {
+			t.err = nil
+			byLeader[t.leader] = append(byLeader[t.leader], t)
 		}
 	}
 	var requests sync.WaitGroup
@@ -86,34 +105,57 @@ func (s *Sender) Send(ctx context.Context, targets []*Target) (failed []*Target,
 		requests.Go(func() { s.sendTo(ctx, leader, led) })
 	}
 	requests.Wait()
-	return slices.DeleteFunc(targets, finished), nil
+	return slices.DeleteFunc(targets, (*Target).finished), nil
 }
 
-func (s *Sender) prepare(ctx context.Context, targets []*Target) error {
-	if s.id == noProducerID && !s.NotIdempotent {
-		if err := s.Initialize(ctx); err != nil {
-			return err
+// locate finds the leaders of new partitions and of those that failed, with one request.
+func (s *Sender) locate(ctx context.Context, targets []*Target) error {
+	var due []*Target
+	topics := map[string]kmsg.MetadataResponseTopic{}
+	for _, t := range targets {
+		if t.leader == noLeader || s.noAcks && time.Since(t.locatedAt) >= unconfirmedLeaderAge {
+			due = append(due, t)
+			// This stays in place if the response lacks the topic, which does not mean that it was deleted.
+			topics[t.Topic] = kmsg.MetadataResponseTopic{ErrorCode: kerr.LeaderNotAvailable.Code}
 		}
 	}
-	if err := s.locate(ctx, targets); err != nil {
+	if len(due) == 0 {
+		return nil
+	}
+	req := kmsg.NewPtrMetadataRequest()
+	for name := range topics {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	resp, err := req.RequestWith(ctx, s.cluster)
+	if err != nil {
 		return err
 	}
-	return s.addToTransaction(ctx, targets)
+	for _, topic := range resp.Topics {
+		if topic.Topic != nil {
+			topics[*topic.Topic] = topic
+		}
+	}
+	for _, t := range due {
+		t.setLeader(topics[t.Topic])
+	}
+	return nil
 }
 
 // sendTo sends to one broker until each target has failed or has no more batches.
 func (s *Sender) sendTo(ctx context.Context, leader int32, targets []*Target) {
 	for len(targets) > 0 {
 		s.sendFirstBatches(ctx, leader, s.fitRequest(targets))
-		targets = slices.DeleteFunc(targets, func(t *Target) bool { return t.err != nil || len(t.Batches) == 0 })
+		targets = slices.DeleteFunc(targets, func(t *Target) bool { return t.err != nil || t.finished() })
 	}
 }
 
+// fitRequest returns those of the first targets whose first batches fit into one request.
 func (s *Sender) fitRequest(targets []*Target) []*Target {
+	limit := s.options.MaxRequestBytes
 	size := 0
 	for i, t := range targets {
-		size += t.Batches[0].builder.Size()
-		if i > 0 && s.MaxRequestBytes > 0 && size > s.MaxRequestBytes {
+		size += entryOverhead + len(t.Topic) + batch.HeaderSize + t.Batches[0].Size()
+		if i > 0 && limit > 0 && size > limit {
 			return targets[:i]
 		}
 	}
@@ -121,53 +163,80 @@ func (s *Sender) fitRequest(targets []*Target) []*Target {
 }
 
 func (s *Sender) sendFirstBatches(ctx context.Context, leader int32, targets []*Target) {
-	results := map[partition]kmsg.ProduceResponseTopicPartition{}
 	resp, err := s.request(ctx, leader, targets)
-	if err == nil && !s.noAcks {
-		err = errNoAnswer
-		for _, t := range resp.Topics {
-			for _, p := range t.Partitions {
-				results[partition{t.Topic, p.Partition}] = p
-			}
+	if err != nil {
+		for _, t := range targets {
+			t.fail(err)
+		}
+		return
+	}
+	results := make(map[partition]kmsg.ProduceResponseTopicPartition, len(targets))
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			results[partition{t.Topic, p.Partition}] = p
 		}
 	}
 	for _, t := range targets {
-		switch result, ok := results[t.partition]; {
-		case ok:
-			t.accept(result)
-		case err == nil:
-			t.accept(kmsg.ProduceResponseTopicPartition{BaseOffset: -1})
+		result, answered := results[t.partition]
+		switch {
+		case answered:
+			s.apply(t, result)
+		case s.noAcks:
+			s.apply(t, kmsg.ProduceResponseTopicPartition{BaseOffset: -1})
 		default:
-			t.leader, t.err = -1, err
+			t.fail(ErrMissingPartition)
+		}
+	}
+}
+
+// apply takes the leader's answer to the first batch of a target.
+func (s *Sender) apply(t *Target, result kmsg.ProduceResponseTopicPartition) {
+	err := refusal(result)
+	switch {
+	case BlamesRecord(err):
+		t.err = err // The leader is the right one.
+	case err != nil:
+		t.fail(err)
+	default:
+		b := t.acknowledge(result.BaseOffset)
+		if b.Size() <= max(s.options.UsualBatchBytes, minRecycledBytes) {
+			b.recycle()
 		}
 	}
 }
 
 func (s *Sender) request(ctx context.Context, leader int32, targets []*Target) (*kmsg.ProduceResponse, error) {
-	byTopic := map[string][]kmsg.ProduceRequestTopicPartition{}
+	// The client sets Acks.
+	req := kmsg.ProduceRequest{TransactionID: s.options.TransactionalID, TimeoutMillis: int32(s.requestTimeout.Milliseconds())}
+	positions := map[string]int{}
 	for _, t := range targets {
-		records, err := s.encodeFirstBatch(t)
+		records, err := s.sealFirstBatch(t)
 		if err != nil {
-			return nil, connect.Permanent(err)
+			return nil, err
 		}
-		byTopic[t.Topic] = append(byTopic[t.Topic], kmsg.ProduceRequestTopicPartition{Partition: t.Index, Records: records})
+		i, listed := positions[t.Topic]
+		if !listed {
+			i = len(req.Topics)
+			positions[t.Topic] = i
+			req.Topics = append(req.Topics, kmsg.ProduceRequestTopic{Topic: t.Topic})
+		}
+		topic := &req.Topics[i]
+		topic.Partitions = append(topic.Partitions, kmsg.ProduceRequestTopicPartition{Partition: t.Index, Records: records})
 	}
-	req := kmsg.ProduceRequest{TransactionID: s.TransactionalID, TimeoutMillis: int32(s.timeout.Milliseconds())} // the client sets Acks
-	for topic, partitions := range byTopic {
-		req.Topics = append(req.Topics, kmsg.ProduceRequestTopic{Topic: topic, Partitions: partitions})
+	// This comes after the compression, so that no time passes between the permission and the request.
+	if s.options.BeforeRequest != nil {
+		if err := s.options.BeforeRequest(ctx); err != nil {
+			return nil, err
+		}
 	}
-	return req.RequestWith(ctx, s.client.Broker(int(leader)))
+	return req.RequestWith(ctx, s.broker(leader))
 }
 
-func (s *Sender) encodeFirstBatch(t *Target) (batch.View, error) {
-	if t.producer != s.id {
-		t.producer, t.sequence = s.id, 0
+func (s *Sender) sealFirstBatch(t *Target) (batch.View, error) {
+	if t.next.producer != s.id {
+		t.next = sequence{producer: s.id}
 	}
 	b := t.Batches[0]
 	b.attempts++
-	if !s.NotIdempotent {
-		b.builder.SetProducer(s.id.id, s.id.epoch, t.sequence)
-		b.builder.SetTransactional(s.TransactionalID != nil)
-	}
-	return b.encode(s.codec)
+	return b.seal(t.next, s.Transactional(), s.compressor)
 }

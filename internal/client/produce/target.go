@@ -3,7 +3,6 @@
 package produce
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,8 +11,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/client/topics"
 	"gregor/internal/protocol/batch"
+)
+
+var (
+	// ErrTopicDeleted means that a topic that a target has written to is missing. The error also matches
+	// kerr.UnknownTopicOrPartition, because a broker whose metadata is behind gives the same answer.
+	ErrTopicDeleted = errors.New("the topic was deleted")
+	// ErrTopicRecreated means that the topic has another id than before, so that earlier records may be gone.
+	ErrTopicRecreated = errors.New("the topic was deleted and created again")
+	// ErrMissingPartition means that a response says nothing about a partition of the request, which may be repeated.
+	ErrMissingPartition = errors.New("the response lacks the partition")
 )
 
 type partition struct {
@@ -28,73 +36,91 @@ func (p partition) wrap(err error) error {
 	return fmt.Errorf("topic %q, partition %d: %w", p.Topic, p.Index, err)
 }
 
+const noLeader = -1
+
 // Target is a partition to write to. It holds the sequence number, so a Sender must have only one for a partition.
 type Target struct {
 	partition
-	Batches []*Batch // not yet acknowledged, oldest first
-	// Acknowledged is called for each batch, concurrently for different targets.
+	// Batches are not yet acknowledged, oldest first.
+	Batches []*Batch
+	// Acknowledged is called for each batch in order, and concurrently for different targets.
 	// The offset is negative if the broker does not tell it.
 	Acknowledged func(offset int64, records int)
 
-	leader    int32 // -1 if it is not known
+	topicID   [16]byte // It is zero until the topic has been seen.
+	leader    int32
 	locatedAt time.Time
-	producer  producerID // that sequence belongs to
-	sequence  int32
+	next      sequence // This is the sequence of the first of the Batches.
 	err       error
 }
 
 // NewTarget returns a target without batches.
 func NewTarget(topic string, index int32) *Target {
-	return &Target{partition: partition{topic, index}, leader: -1}
+	return &Target{partition: partition{topic, index}, leader: noLeader}
 }
 
 // Err returns why the last attempt failed at the first of the Batches, or nil.
 func (t *Target) Err() error { return t.wrap(t.err) }
 
-// accept applies the broker's answer to the first batch.
-func (t *Target) accept(result kmsg.ProduceResponseTopicPartition) {
-	t.err = kerr.ErrorForCode(result.ErrorCode)
-	if t.err != nil && !errors.Is(t.err, kerr.DuplicateSequenceNumber) {
-		if !BlamesRecord(t.err) {
-			t.leader = -1
-		}
-		if result.ErrorMessage != nil {
-			t.err = fmt.Errorf("%w (%s)", t.err, *result.ErrorMessage)
-		}
+// AcceptNewTopic lets the next attempt write to the topic that has the name now, after ErrTopicRecreated.
+func (t *Target) AcceptNewTopic() { t.topicID = [16]byte{} }
+
+func (t *Target) finished() bool { return len(t.Batches) == 0 }
+
+// fail makes the next attempt look for the leader again.
+func (t *Target) fail(err error) {
+	t.err = err
+	t.leader = noLeader
+}
+
+// setLeader applies the metadata of the target's topic. Afterwards the target has a leader or an error.
+func (t *Target) setLeader(topic kmsg.MetadataResponseTopic) {
+	t.locatedAt = time.Now()
+	if err := t.checkTopic(topic); err != nil {
+		t.fail(err)
 		return
 	}
+	t.topicID = topic.TopicID
+	i := slices.IndexFunc(topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == t.Index })
+	switch {
+	case i < 0:
+		t.fail(kerr.UnknownTopicOrPartition)
+	case topic.Partitions[i].Leader < 0:
+		t.fail(kerr.LeaderNotAvailable)
+	default:
+		t.leader = topic.Partitions[i].Leader
+	}
+}
+
+func (t *Target) checkTopic(topic kmsg.MetadataResponseTopic) error {
+	err := kerr.ErrorForCode(topic.ErrorCode)
+	seen := t.topicID != [16]byte{}
+	switch {
+	case seen && errors.Is(err, kerr.UnknownTopicOrPartition):
+		return fmt.Errorf("%w: %w", ErrTopicDeleted, err)
+	case seen && err == nil && topic.TopicID != t.topicID:
+		return ErrTopicRecreated
+	}
+	return err
+}
+
+// refusal returns why the leader did not write a batch. A duplicate was written by an earlier attempt.
+func refusal(result kmsg.ProduceResponseTopicPartition) error {
+	err := kerr.ErrorForCode(result.ErrorCode)
+	if err == nil || errors.Is(err, kerr.DuplicateSequenceNumber) {
+		return nil
+	}
+	if result.ErrorMessage != nil {
+		return fmt.Errorf("%w (%s)", err, *result.ErrorMessage)
+	}
+	return err
+}
+
+// acknowledge removes the first batch, which was written at an offset, and returns it.
+func (t *Target) acknowledge(offset int64) *Batch {
 	b := t.Batches[0]
-	t.sequence = batch.AddSequence(t.sequence, int32(b.builder.Count()))
-	t.Batches, t.err = slices.Delete(t.Batches, 0, 1), nil
-	t.Acknowledged(result.BaseOffset, b.builder.Count())
-	b.recycle()
-}
-
-// locate finds the leaders of new partitions and of those that failed.
-func (s *Sender) locate(ctx context.Context, targets []*Target) error {
-	described := map[string]kmsg.MetadataResponseTopic{}
-	for _, t := range targets {
-		if t.leader >= 0 && (!s.noAcks || time.Since(t.locatedAt) < time.Second) { // without responses, a new leader goes unnoticed
-			continue
-		}
-		if _, ok := described[t.Topic]; !ok {
-			topic, err := topics.Describe(ctx, s.client, t.Topic, false)
-			if err != nil {
-				return err
-			}
-			described[t.Topic] = topic
-		}
-		t.setLeader(described[t.Topic])
-	}
-	return nil
-}
-
-// setLeader also sets the error that applies if there is no leader.
-func (t *Target) setLeader(topic kmsg.MetadataResponseTopic) {
-	t.leader, t.err, t.locatedAt = -1, kerr.UnknownTopicOrPartition, time.Now()
-	for _, p := range topic.Partitions {
-		if p.Partition == t.Index {
-			t.leader, t.err = p.Leader, kerr.LeaderNotAvailable
-		}
-	}
+	t.Batches = slices.Delete(t.Batches, 0, 1)
+	t.next.first = batch.AddSequence(t.next.first, int32(b.builder.Count()))
+	t.Acknowledged(offset, b.builder.Count())
+	return b
 }

@@ -57,16 +57,17 @@ func (b *Buffered) Size() int64 {
 
 // ParseBuffered returns a value that points into data.
 func ParseBuffered(data []byte) (Buffered, error) {
-	r := reader{rest: data}
-	b := Buffered{Time: r.int64(), Offset: r.int64(), Topic: string(r.sized()), Partition: r.int32()}
-	for n := r.int32(); n > 0 && r.err == nil; n-- {
+	r := newReader(data)
+	b := Buffered{Time: r.Int64(), Offset: r.Int64(), Topic: string(r.sized()), Partition: r.Int32()}
+	for n := r.Int32(); n > 0 && !r.Bad; n-- {
 		b.Headers = append(b.Headers, Header{string(r.sized()), r.sized()})
 	}
 	b.Prior = r.sized()
 	b.Old = b.Prior
-	if size := r.int32(); size != sameAsPrior {
+	if size := r.Int32(); size != sameAsPrior {
 		b.Old = r.nullable(size)
 	}
-	b.New, b.Since = r.sized(), r.int64()
-	return b, r.err
+	b.New = r.sized()
+	b.Since = r.Int64()
+	return b, r.err()
 }

@@ -35,9 +35,9 @@ func ParseChange(b []byte) (newValue, oldValue []byte, err error) {
 		return values, nil, nil
 	case newAndOld:
 		if size, n := binary.Varint(values); n > 0 {
-			r := reader{rest: values[n:]}
-			newValue = r.take(int(size))
-			return newValue, r.rest, r.err
+			r := newReader(values[n:])
+			newValue = r.Take(int(size))
+			return newValue, r.B, r.err()
 		}
 	}
 	return nil, nil, ErrMalformed

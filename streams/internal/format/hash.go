@@ -37,7 +37,9 @@ func ValueHash(b []byte) []byte {
 	const seed, c1, c2 = 104729, 0x87c37b91114253d5, 0x4cf5ad432745937f
 	low := func(b []byte) uint64 { return bits.RotateLeft64(binary.LittleEndian.Uint64(b)*c1, 31) * c2 }
 	high := func(b []byte) uint64 { return bits.RotateLeft64(binary.LittleEndian.Uint64(b[8:])*c2, 33) * c1 }
-	h1, h2, size := uint64(seed), uint64(seed), uint64(len(b))
+	h1 := uint64(seed)
+	h2 := uint64(seed)
+	size := uint64(len(b))
 	for ; len(b) >= hashSize; b = b[hashSize:] {
 		h1 = (bits.RotateLeft64(h1^low(b), 27)+h2)*5 + 0x52dce729
 		h2 = (bits.RotateLeft64(h2^high(b), 31)+h1)*5 + 0x38495ab5

@@ -30,16 +30,19 @@ func (m OffsetMetadata) String() string {
 // tool may have committed the offset.
 func ParseOffsetMetadata(s string) OffsetMetadata {
 	b, err := base64.StdEncoding.DecodeString(s)
-	r := reader{b, err}
-	version := r.byte()
-	m := OffsetMetadata{Time: r.int64(), Marks: map[string]int64{}}
-	if len(r.rest) > 0 {
-		for n := r.int32(); n > 0 && r.err == nil; n-- {
+	if err != nil {
+		return OffsetMetadata{Time: -1}
+	}
+	r := newReader(b)
+	version := r.Byte()
+	m := OffsetMetadata{Time: r.Int64(), Marks: map[string]int64{}}
+	if len(r.B) > 0 {
+		for n := r.Int32(); n > 0 && !r.Bad; n-- {
 			name := string(r.sized())
-			m.Marks[name] = r.int64()
+			m.Marks[name] = r.Int64()
 		}
 	}
-	if r.err != nil || version < 1 || version > 2 {
+	if r.Bad || version < 1 || version > 2 {
 		return OffsetMetadata{Time: -1}
 	}
 	return m

@@ -8,6 +8,8 @@ package format
 import (
 	"encoding/binary"
 	"errors"
+
+	"gregor/internal/protocol/fields"
 )
 
 // ErrMalformed reports bytes that do not have the expected format.
@@ -30,37 +32,23 @@ func AppendSized(dst, b []byte) []byte {
 	return append(AppendInt32(dst, int32(len(b))), b...)
 }
 
-// reader returns zero values from its first error on.
-type reader struct {
-	rest []byte
-	err  error
-}
+// reader adds Java's nullable byte arrays to the fields of the protocol.
+type reader struct{ fields.Reader }
 
-func (r *reader) take(n int) []byte {
-	if r.err != nil || n < 0 || n > len(r.rest) {
-		r.err = ErrMalformed
-		return nil
-	}
-	b := r.rest[:n:n]
-	r.rest = r.rest[n:]
-	return b
-}
+func newReader(b []byte) reader { return reader{fields.Reader{B: b}} }
 
-func (r *reader) number(size int) (n int64) {
-	for _, b := range r.take(size) {
-		n = n<<8 | int64(b)
-	}
-	return n
-}
-
-func (r *reader) byte() byte    { return byte(r.number(1)) }
-func (r *reader) int32() int32  { return int32(r.number(4)) }
-func (r *reader) int64() int64  { return r.number(8) }
-func (r *reader) sized() []byte { return r.nullable(r.int32()) }
+func (r *reader) sized() []byte { return r.nullable(r.Int32()) }
 
 func (r *reader) nullable(size int32) []byte {
 	if size == -1 {
 		return nil
 	}
-	return r.take(int(size))
+	return r.Take(int(size))
+}
+
+func (r *reader) err() error {
+	if r.Bad {
+		return ErrMalformed
+	}
+	return nil
 }

@@ -3,9 +3,9 @@
 package format
 
 import (
-	"encoding/binary"
-	"math/bits"
 	"runtime"
+
+	"gregor/internal/protocol/batch"
 )
 
 // Record is a record as bytes. A nil key or value is null.
@@ -25,34 +25,28 @@ type Records struct {
 	Bytes                []byte
 }
 
-// Append adds a record.
-func (b *Records) Append(r *Record) {
-	b.Count++
-	if b.Count == 1 {
-		b.BaseOffset, b.BaseTime = r.Offset, r.Time
+// RecordsOf encodes records that follow each other. Only the offset of the first is used.
+func RecordsOf(records ...Record) Records {
+	if len(records) == 0 {
+		return Records{}
 	}
-	at, offset := r.Time-b.BaseTime, r.Offset-b.BaseOffset
-	size := 1 + varintSize(at) + varintSize(offset) + fieldSize(len(r.Key)) + fieldSize(len(r.Value)) + varintSize(int64(len(r.Headers)))
-	for _, h := range r.Headers {
-		size += fieldSize(len(h.Key)) + fieldSize(len(h.Value))
+	var builder batch.Builder
+	for _, r := range records {
+		builder.Append(r.Time, r.Key, r.Value, AppendBatchHeaders(nil, r.Headers)...)
 	}
-	dst := append(binary.AppendVarint(b.Bytes, int64(size)), 0) // no attributes
-	dst = binary.AppendVarint(binary.AppendVarint(dst, at), offset)
-	dst = binary.AppendVarint(appendField(appendField(dst, r.Key), r.Value), int64(len(r.Headers)))
-	for _, h := range r.Headers {
-		dst = appendField(append(binary.AppendVarint(dst, int64(len(h.Key))), h.Key...), h.Value)
+	encoded, err := builder.Bytes()
+	if err != nil {
+		panic("broken invariant: records exceed the size of a batch: " + err.Error())
 	}
-	b.Bytes = dst
+	return Records{BaseOffset: records[0].Offset, BaseTime: records[0].Time, Count: len(records), Bytes: encoded.Records()}
 }
 
-func varintSize(n int64) int { return (bits.Len64(uint64(n<<1^n>>63)|1) + 6) / 7 }
-func fieldSize(n int) int    { return varintSize(int64(n)) + n }
-
-func appendField(dst, b []byte) []byte {
-	if b == nil {
-		return binary.AppendVarint(dst, -1)
+// AppendBatchHeaders converts headers for the encoder of record batches.
+func AppendBatchHeaders(dst []batch.Header, headers []Header) []batch.Header {
+	for _, h := range headers {
+		dst = append(dst, batch.Header(h))
 	}
-	return append(binary.AppendVarint(dst, int64(len(b))), b...)
+	return dst
 }
 
 // Next removes the first record and stores it in r, which then points into Bytes.
@@ -68,7 +62,9 @@ func (b *Records) Next(r *Record) bool {
 		r.Time = b.BaseTime
 	}
 	r.Offset = b.BaseOffset + in.number()
-	r.Key, r.Value, r.Headers = in.field(), in.field(), nil
+	r.Key = in.field()
+	r.Value = in.field()
+	r.Headers = nil
 	for n := in.number(); n > 0 && !in.failed; n-- {
 		r.Headers = append(r.Headers, Header{string(in.field()), in.field()})
 	}
@@ -102,6 +98,7 @@ func (b Records) From(offset int64) (Records, bool) {
 	return rest, b.Count == 0
 }
 
+// varintReader is used instead of fields.Reader because it advances an index, not a slice, and Next runs for every record.
 type varintReader struct {
 	bytes  []byte
 	at     int

@@ -36,7 +36,7 @@ func (r *reader) hash(version byte) []byte {
 	if version&noHash != 0 {
 		return nil
 	}
-	return r.take(hashSize)
+	return r.Take(hashSize)
 }
 
 // Bytes encodes s in version 1.
@@ -46,19 +46,19 @@ func (s Subscription) Bytes() []byte {
 
 // ParseSubscription returns a value that points into b.
 func ParseSubscription(b []byte) (Subscription, error) {
-	r := reader{rest: b}
-	version := r.byte()
-	s := Subscription{Instruction: Instruction(r.byte()), Hash: r.hash(version)}
+	r := newReader(b)
+	version := r.Byte()
+	s := Subscription{Instruction: Instruction(r.Byte()), Hash: r.hash(version)}
 	switch {
 	case version&^noHash > 1 || s.Instruction > SubscribeAndRespondIfFound:
 		return s, ErrMalformed
 	case version&^noHash == 0:
-		s.Key, s.Partition = r.rest, -1
+		s.Key, s.Partition = r.B, -1
 	default:
-		s.Key = r.take(len(r.rest) - 4)
-		s.Partition = r.int32()
+		s.Key = r.Take(len(r.B) - 4)
+		s.Partition = r.Int32()
 	}
-	return s, r.err
+	return s, r.err()
 }
 
 // Response encodes the right value for a subscription (SubscriptionResponseWrapper).
@@ -68,14 +68,14 @@ func Response(hash, value []byte) []byte {
 
 // ParseResponse returns values that point into b. The format cannot tell an empty value from none.
 func ParseResponse(b []byte) (hash, value []byte, err error) {
-	r := reader{rest: b}
-	version := r.byte()
+	r := newReader(b)
+	version := r.Byte()
 	if version&^noHash != 0 {
 		return nil, nil, ErrMalformed
 	}
 	hash = r.hash(version)
-	if len(r.rest) > 0 {
-		value = r.rest
+	if len(r.B) > 0 {
+		value = r.B
 	}
-	return hash, value, r.err
+	return hash, value, r.err()
 }

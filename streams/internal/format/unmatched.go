@@ -18,14 +18,14 @@ func ParseUnmatched(b []byte) (values [][]byte, err error) {
 	if b == nil {
 		return nil, nil
 	}
-	r := reader{rest: b}
-	r.byte()
-	for n := r.int32(); n > 0; n-- {
+	r := newReader(b)
+	r.Byte()
+	for n := r.Int32(); n > 0; n-- {
 		v := r.sized()
 		if len(v) == 0 {
 			return nil, ErrMalformed
 		}
 		values = append(values, v[1:])
 	}
-	return values, r.err
+	return values, r.err()
 }

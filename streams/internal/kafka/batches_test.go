@@ -14,20 +14,34 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/protocol/batch"
 	"gregor/streams/internal/format"
-	"gregor/streams/internal/task"
 )
+
+func encodeBatch(h kmsg.RecordBatch, records format.Records, compressor kgo.Compressor) []byte {
+	h.Magic = 2
+	h.FirstTimestamp = records.BaseTime
+	h.NumRecords = int32(records.Count)
+	h.LastOffsetDelta = h.NumRecords - 1
+	h.Records = records.Bytes
+	if compressor != nil {
+		var codec kgo.CompressionCodecType
+		h.Records, codec = compressor.Compress(new(bytes.Buffer), records.Bytes)
+		h.Attributes |= int16(codec)
+	}
+	h.Length = int32(batch.HeaderSize - batch.LogOverhead + len(h.Records))
+	encoded := batch.View(h.AppendTo(nil))
+	encoded.UpdateCRC()
+	return encoded
+}
 
 // randomLog returns a log of one plain and two transactional producers, and its committed records.
 func randomLog(random *rand.Rand, compressor kgo.Compressor) (log kmsg.FetchResponseTopicPartition, committed map[int64]format.Record) {
 	committed = map[int64]format.Record{}
 	field := func() []byte { return [][]byte{nil, {}, bytes.Repeat([]byte{'x'}, random.IntN(200))}[random.IntN(3)] }
 	write := func(producer int64, attributes int16, records ...format.Record) {
-		b := newBatch()
-		for _, r := range records {
-			b.add(&task.Output{Key: r.Key, Value: r.Value, Headers: r.Headers, Time: r.Time}, nil)
-		}
-		log.RecordBatches = append(log.RecordBatches, b.seal(kmsg.RecordBatch{FirstOffset: log.HighWatermark, ProducerID: producer, Attributes: attributes}, compressor)...)
+		header := kmsg.RecordBatch{FirstOffset: log.HighWatermark, ProducerID: producer, Attributes: attributes}
+		log.RecordBatches = append(log.RecordBatches, encodeBatch(header, format.RecordsOf(records...), compressor)...)
 		log.HighWatermark += int64(len(records))
 	}
 	open := map[int64][]format.Record{}
@@ -37,7 +51,9 @@ func randomLog(random *rand.Rand, compressor kgo.Compressor) (log kmsg.FetchResp
 			commit := byte(random.IntN(2))
 			write(producer, transactionalBit|controlBit, format.Record{Key: []byte{0, 0, 0, commit}})
 			if commit == 0 {
-				log.AbortedTransactions = append(log.AbortedTransactions, abortedTransaction{ProducerID: producer, FirstOffset: open[producer][0].Offset})
+				log.AbortedTransactions = append(log.AbortedTransactions, abortedTransaction{
+					ProducerID: producer, FirstOffset: open[producer][0].Offset,
+				})
 				for _, r := range open[producer] {
 					delete(committed, r.Offset)
 				}
@@ -62,14 +78,17 @@ func randomLog(random *rand.Rand, compressor kgo.Compressor) (log kmsg.FetchResp
 // legacyRecords parses with franz-go, so it also checks the encoding.
 func TestCommittedRecordsAreReadAsTheyWereWritten(t *testing.T) {
 	random, decompressor := rand.New(rand.NewPCG(1, 2)), kgo.DefaultDecompressor()
-	for _, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
+	for _, codec := range []kgo.CompressionCodec{
+		kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression(),
+	} {
 		compressor, _ := kgo.DefaultCompressor(codec)
 		for range 3 {
 			log, want := randomLog(random, compressor)
-			log.RecordBatches = append(log.RecordBatches, log.RecordBatches[:random.IntN(batchHeaderBytes)]...) // an incomplete batch
+			log.RecordBatches = append(log.RecordBatches, log.RecordBatches[:random.IntN(batch.HeaderSize)]...) // an incomplete batch
 			from := random.Int64N(2)
 			delete(want, from-1)
-			for i, read := range []func(*kmsg.FetchResponseTopicPartition, int64, kgo.Decompressor) ([]format.Records, int64, error){committedRecords, legacyRecords} {
+			type reader = func(*kmsg.FetchResponseTopicPartition, int64, kgo.Decompressor) ([]format.Records, int64, error)
+			for i, read := range []reader{committedRecords, legacyRecords} {
 				batches, next, err := read(&log, from, decompressor)
 				got := map[int64]format.Record{}
 				for _, b := range batches {
@@ -86,23 +105,23 @@ func TestCommittedRecordsAreReadAsTheyWereWritten(t *testing.T) {
 }
 
 func TestDamagedBatchesAreRefused(t *testing.T) {
-	encode := func(change func(*batch)) []byte {
-		b := newBatch()
-		b.add(&task.Output{Value: []byte("value")}, nil)
-		change(b)
-		return b.seal(kmsg.RecordBatch{}, nil)
+	encode := func(change func(*format.Records)) []byte {
+		records := format.RecordsOf(format.Record{Value: []byte("value")})
+		change(&records)
+		return encodeBatch(kmsg.RecordBatch{}, records, nil)
 	}
-	flipped := encode(func(*batch) {})
+	flipped := encode(func(*format.Records) {})
 	flipped[len(flipped)-2] ^= 1
 	for name, c := range map[string]struct {
 		batch []byte
 		want  error
 	}{
 		"a flipped bit":       {flipped, kerr.CorruptMessage},
-		"a missing record":    {encode(func(b *batch) { b.records.Count++ }), kerr.InvalidRecord},
-		"a wrong record size": {encode(func(b *batch) { b.records.Bytes[batchHeaderBytes] -= 4 }), kerr.InvalidRecord},
+		"a missing record":    {encode(func(r *format.Records) { r.Count++ }), kerr.InvalidRecord},
+		"a wrong record size": {encode(func(r *format.Records) { r.Bytes[0] -= 4 }), kerr.InvalidRecord},
 	} {
-		if got, next, err := committedRecords(&kmsg.FetchResponseTopicPartition{RecordBatches: c.batch}, 0, nil); got != nil || next != 0 || !errors.Is(err, c.want) {
+		if got, next, err := committedRecords(&kmsg.FetchResponseTopicPartition{RecordBatches: c.batch}, 0, nil); got != nil ||
+			next != 0 || !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, next %d, error %v", name, got, next, err)
 		}
 	}

@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"gregor/internal/client/produce"
 )
 
 const connectTimeout = 15 * time.Second
@@ -48,18 +50,12 @@ type Client struct {
 func (c Cluster) Client() (*Client, error) { return c.client(nil, nil) }
 
 func (c Cluster) client(defaults, required []kgo.Opt) (*Client, error) {
-	versions := kversion.Stable() // limited to those that name topics and a single group
+	// The versions are limited to those that name topics and a single group.
+	versions := produce.LimitVersions(c.TransactionsV2)
 	versions.SetMaxKeyVersion(kmsg.OffsetCommit.Int16(), 9)
 	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), 7)
 	versions.SetMaxKeyVersion(kmsg.StreamsGroupHeartbeat.Int16(), 1)
 	versions.SetMaxKeyVersion(kmsg.StreamsGroupTopologyDescriptionUpdate.Int16(), 0)
-	versions.SetMaxKeyVersion(kmsg.AddPartitionsToTxn.Int16(), 3)
-	for key, version := range map[kmsg.Key]int16{kmsg.Produce: 11, kmsg.TxnOffsetCommit: 4, kmsg.EndTxn: 4} {
-		if c.TransactionsV2 { // the next version of each selects KIP-890
-			version++
-		}
-		versions.SetMaxKeyVersion(key.Int16(), version)
-	}
 	creating.Lock()
 	defer creating.Unlock()
 	cl, err := kgo.NewClient(slices.Concat(
@@ -97,8 +93,9 @@ func (c *Cluster) Probe(ctx context.Context) error {
 			levels[f.Name] = f.MaxVersionLevel
 		}
 		version, ok := kversion.FromApiVersionsResponse(resp).LookupMaxKeyVersion(kmsg.StreamsGroupHeartbeat.Int16())
-		c.StreamsGroups, c.TaskOffsets = ok && levels["streams.version"] >= 1, version >= 1
-		c.TransactionsV2 = levels["transaction.version"] >= 2
+		c.StreamsGroups = ok && levels["streams.version"] >= 1
+		c.TaskOffsets = version >= 1
+		c.TransactionsV2 = produce.SupportsTransactionsV2(resp)
 		return kerr.ErrorForCode(resp.ErrorCode)
 	})
 }

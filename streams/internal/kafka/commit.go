@@ -3,12 +3,12 @@
 package kafka
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/client/produce"
 	"gregor/streams/internal/member"
 	"gregor/streams/internal/task"
 )
@@ -20,7 +20,8 @@ type Positions map[string]map[int32]task.Position
 // sources, by topic. It fails while a transaction may still change them.
 func (c *Client) Committed(ctx context.Context, sources []Partition) (map[string]task.Position, error) {
 	req := kmsg.NewPtrOffsetFetchRequest()
-	req.Group, req.RequireStable = c.App, true
+	req.Group = c.App
+	req.RequireStable = true
 	for _, p := range sources {
 		req.Topics = append(req.Topics, kmsg.OffsetFetchRequestTopic{Topic: p.Topic, Partitions: []int32{p.Index}})
 	}
@@ -28,16 +29,39 @@ func (c *Client) Committed(ctx context.Context, sources []Partition) (map[string
 	if err != nil {
 		return nil, err
 	}
-	found, err := map[string]task.Position{}, kerr.ErrorForCode(resp.ErrorCode)
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return nil, err
+	}
+	found := map[string]task.Position{}
+	codes := map[Partition]int16{}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			err = cmp.Or(err, partitionError(t.Topic, p.Partition, p.ErrorCode))
-			if p.Offset >= 0 {
-				found[t.Topic] = task.Position{Offset: p.Offset, Metadata: *cmp.Or(p.Metadata, new(""))}
+			codes[Partition{t.Topic, p.Partition}] = p.ErrorCode
+			if p.Offset < 0 {
+				continue
 			}
+			position := task.Position{Offset: p.Offset}
+			if p.Metadata != nil {
+				position.Metadata = *p.Metadata
+			}
+			found[t.Topic] = position
 		}
 	}
-	return found, err
+	return found, checkAnswers(sources, codes)
+}
+
+// checkAnswers returns nil only if a response has each partition of its request, without an error.
+func checkAnswers(asked []Partition, codes map[Partition]int16) error {
+	for _, p := range asked {
+		code, answered := codes[p]
+		if !answered {
+			return p.wrap(produce.ErrMissingPartition)
+		}
+		if err := kerr.ErrorForCode(code); err != nil {
+			return p.wrap(err)
+		}
+	}
+	return nil
 }
 
 func partitionError(topic string, index int32, code int16) error {
@@ -53,27 +77,39 @@ func (p *Producer) Commit(ctx context.Context, positions Positions, view func() 
 	if p.Err() != nil {
 		return p.Err()
 	}
-	inTransaction := p.dirty && p.sender.transactionalID != nil
+	inTransaction := p.dirty && p.sender.Transactional()
 	err := p.Retry(ctx, "commit offsets", func(ctx context.Context) error {
 		if inTransaction {
 			return p.commitInTransaction(ctx, positions, view())
 		}
 		return p.commitOffsets(ctx, positions, view())
 	})
-	if err == nil && inTransaction {
-		err = p.Retry(ctx, "commit the transaction", p.sender.commitTransaction)
+	if err != nil {
+		return err
 	}
-	p.dirty = p.dirty && err != nil
-	return err
+	if inTransaction {
+		end := func(ctx context.Context) error { return p.sender.EndTransaction(ctx, true) }
+		if err := p.Retry(ctx, "commit the transaction", end); err != nil {
+			return err
+		}
+	}
+	p.dirty = false
+	return nil
 }
 
 func (p *Producer) commitOffsets(ctx context.Context, positions Positions, m member.View) error {
 	req := kmsg.NewPtrOffsetCommitRequest()
-	req.Group, req.MemberID, req.Generation = p.App, m.ID, m.Epoch
+	req.Group = p.App
+	req.MemberID = m.ID
+	req.Generation = m.Epoch
+	var asked []Partition
 	for topic, partitions := range positions {
 		t := kmsg.OffsetCommitRequestTopic{Topic: topic}
 		for index, at := range partitions {
-			t.Partitions = append(t.Partitions, kmsg.OffsetCommitRequestTopicPartition{Partition: index, Offset: at.Offset, LeaderEpoch: -1, Metadata: &at.Metadata})
+			asked = append(asked, Partition{topic, index})
+			t.Partitions = append(t.Partitions, kmsg.OffsetCommitRequestTopicPartition{
+				Partition: index, Offset: at.Offset, LeaderEpoch: -1, Metadata: &at.Metadata,
+			})
 		}
 		req.Topics = append(req.Topics, t)
 	}
@@ -81,41 +117,28 @@ func (p *Producer) commitOffsets(ctx context.Context, positions Positions, m mem
 	if err != nil {
 		return err
 	}
+	codes := map[Partition]int16{}
 	for _, t := range resp.Topics {
 		for _, result := range t.Partitions {
-			err = cmp.Or(err, partitionError(t.Topic, result.Partition, result.ErrorCode))
+			codes[Partition{t.Topic, result.Partition}] = result.ErrorCode
 		}
 	}
-	return err
+	return checkAnswers(asked, codes)
 }
 
-func (p *Producer) commitInTransaction(ctx context.Context, positions Positions, m member.View) (err error) {
+func (p *Producer) commitInTransaction(ctx context.Context, positions Positions, m member.View) error {
 	req := kmsg.NewPtrTxnOffsetCommitRequest()
-	req.TransactionalID, req.Group, req.MemberID, req.Generation = *p.sender.transactionalID, p.App, m.ID, m.Epoch
-	req.ProducerID, req.ProducerEpoch = p.sender.id.id, p.sender.id.epoch
-	if !p.TransactionsV2 {
-		add := kmsg.AddOffsetsToTxnRequest{TransactionalID: *p.sender.transactionalID, ProducerID: req.ProducerID, ProducerEpoch: req.ProducerEpoch, Group: p.App}
-		if added, err := add.RequestWith(ctx, p.kgo); err != nil {
-			return err
-		} else if added.ErrorCode != 0 {
-			return kerr.ErrorForCode(added.ErrorCode)
-		}
-	}
+	req.Group = p.App
+	req.MemberID = m.ID
+	req.Generation = m.Epoch
 	for topic, partitions := range positions {
 		t := kmsg.TxnOffsetCommitRequestTopic{Topic: topic}
 		for index, at := range partitions {
-			t.Partitions = append(t.Partitions, kmsg.TxnOffsetCommitRequestTopicPartition{Partition: index, Offset: at.Offset, LeaderEpoch: -1, Metadata: &at.Metadata})
+			t.Partitions = append(t.Partitions, kmsg.TxnOffsetCommitRequestTopicPartition{
+				Partition: index, Offset: at.Offset, LeaderEpoch: -1, Metadata: &at.Metadata,
+			})
 		}
 		req.Topics = append(req.Topics, t)
 	}
-	resp, err := req.RequestWith(ctx, p.kgo)
-	if err != nil {
-		return err
-	}
-	for _, t := range resp.Topics {
-		for _, result := range t.Partitions {
-			err = cmp.Or(err, partitionError(t.Topic, result.Partition, result.ErrorCode))
-		}
-	}
-	return err
+	return p.sender.CommitOffsets(ctx, req)
 }

@@ -42,6 +42,8 @@ type Cursor struct {
 }
 
 // Fetcher reads partitions for one goroutine, with one request in flight per broker.
+// A request has a goroutine that only parses its response. Cursors change only in Request and Accept,
+// and a cursor is in at most one request, so its records are delivered once and in order.
 //
 // franz-go's consumer shows neither empty responses nor its position after
 // aborted or compacted records. A restore needs them to know that it is
@@ -69,7 +71,7 @@ type read struct {
 
 // Fetcher returns a fetcher. A client should have only one, because they would share connections.
 func (c *Client) Fetcher() *Fetcher {
-	return &Fetcher{make(chan Response, 1), c, map[int32]bool{}, kgo.DefaultDecompressor()}
+	return &Fetcher{Responses: make(chan Response, 1), client: c, busy: map[int32]bool{}, decompressor: kgo.DefaultDecompressor()}
 }
 
 // Request sends a request to each idle broker that leads one of the partitions.
@@ -99,7 +101,8 @@ func (f *Fetcher) locate(ctx context.Context, cursors []*Cursor) error {
 	var names []string
 	for _, c := range cursors {
 		if !c.located && time.Now().After(c.retryAt) {
-			due, names = append(due, c), append(names, c.Topic)
+			due = append(due, c)
+			names = append(names, c.Topic)
 		}
 	}
 	if due == nil {
@@ -108,7 +111,9 @@ func (f *Fetcher) locate(ctx context.Context, cursors []*Cursor) error {
 	topics, err := f.client.metadata(ctx, false, names)
 	for _, c := range due {
 		t, ok := topics[c.Topic]
-		i := slices.IndexFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == c.Index && p.Leader >= 0 })
+		i := slices.IndexFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
+			return p.Partition == c.Index && p.Leader >= 0
+		})
 		var cause error = kerr.LeaderNotAvailable
 		switch {
 		case !ok:
@@ -116,7 +121,9 @@ func (f *Fetcher) locate(ctx context.Context, cursors []*Cursor) error {
 		case t.TopicID != c.TopicID:
 			return RollbackError{c.wrap(errors.New("the topic was deleted and created again"))}
 		case i >= 0:
-			c.leader, c.leaderEpoch, c.located = t.Partitions[i].Leader, t.Partitions[i].LeaderEpoch, true
+			c.leader = t.Partitions[i].Leader
+			c.leaderEpoch = t.Partitions[i].LeaderEpoch
+			c.located = true
 			continue
 		}
 		if err := f.failed(c, cause); err != nil {
@@ -133,13 +140,21 @@ func (f *Fetcher) failed(c *Cursor, err error) error {
 
 func fetchRequest(reads []*read, wait time.Duration) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
-	req.MaxWaitMillis, req.MinBytes, req.MaxBytes, req.IsolationLevel, req.SessionEpoch = int32(wait.Milliseconds()), 1, fetchBytes, 1, -1
-	for _, pick := range rand.Perm(len(reads)) { // brokers fill a response in the order of the request
+	req.MaxWaitMillis = int32(wait.Milliseconds())
+	req.MinBytes = 1
+	req.MaxBytes = fetchBytes
+	req.IsolationLevel = 1
+	req.SessionEpoch = -1
+	for _, pick := range rand.Perm(len(reads)) { // Brokers fill a response in the order of the request.
 		c, p := reads[pick].cursor, kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.FetchOffset, p.CurrentLeaderEpoch, p.PartitionMaxBytes = c.Index, c.Next, c.leaderEpoch, partitionBytes
+		p.Partition = c.Index
+		p.FetchOffset = c.Next
+		p.CurrentLeaderEpoch = c.leaderEpoch
+		p.PartitionMaxBytes = partitionBytes
 		i := slices.IndexFunc(req.Topics, func(t kmsg.FetchRequestTopic) bool { return t.Topic == c.Topic })
 		if i < 0 {
-			i, req.Topics = len(req.Topics), append(req.Topics, kmsg.FetchRequestTopic{Topic: c.Topic, TopicID: c.TopicID})
+			i = len(req.Topics)
+			req.Topics = append(req.Topics, kmsg.FetchRequestTopic{Topic: c.Topic, TopicID: c.TopicID})
 		}
 		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
 	}
@@ -166,7 +181,7 @@ func (f *Fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest, out Respons
 
 func (f *Fetcher) parse(resp *kmsg.FetchResponse, r *read) {
 	c := r.cursor
-	r.err = kerr.ThrottlingQuotaExceeded // a throttled response has no partitions
+	r.err = kerr.ThrottlingQuotaExceeded // A throttled response has no partitions.
 	for _, t := range resp.Topics {
 		if t.Topic != c.Topic && (t.Topic != "" || t.TopicID != c.TopicID) {
 			continue
@@ -192,7 +207,9 @@ func (f *Fetcher) Accept(resp Response) (err error) {
 		case r.err != nil:
 			err = f.failed(c, r.err)
 		default:
-			c.Next, c.End, c.outage = r.next, r.end, Outage{}
+			c.Next = r.next
+			c.End = r.end
+			c.outage = Outage{}
 			err = c.wrap(c.Deliver(r.records))
 		}
 		if err != nil {

@@ -20,8 +20,7 @@ import (
 const (
 	lengthAt, lengthEnd = 8, 12
 	magicAt             = 16
-	crcAt, crcEnd       = 17, 21
-	batchHeaderBytes    = 61
+	crcEnd              = 21
 
 	codecBits        = 0x07
 	appendTimeBit    = 0x08
@@ -44,7 +43,7 @@ func committedRecords(p *kmsg.FetchResponseTopicPartition, from int64, d kgo.Dec
 	for rest := p.RecordBatches; len(rest) > magicAt; {
 		size := lengthEnd + int64(binary.BigEndian.Uint32(rest[lengthAt:]))
 		if size > int64(len(rest)) {
-			break // a response may end in the middle of a batch
+			break // A response may end in the middle of a batch.
 		}
 		if rest[magicAt] != 2 {
 			return legacyRecords(p, from, d)
@@ -68,7 +67,8 @@ func committedRecords(p *kmsg.FetchResponseTopicPartition, from int64, d kgo.Dec
 				all = append(all, records)
 			}
 		}
-		rest, next = rest[size:], max(next, end)
+		rest = rest[size:]
+		next = max(next, end)
 	}
 	return all, next, kerr.ErrorForCode(p.ErrorCode)
 }
@@ -99,14 +99,15 @@ func isAbortMarker(control format.Records) bool {
 
 // legacyRecords is committedRecords for logs with the message formats of Kafka before 0.11.
 func legacyRecords(p *kmsg.FetchResponseTopicPartition, from int64, d kgo.Decompressor) ([]format.Records, int64, error) {
-	parsed, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: from, IsolationLevel: kgo.ReadCommitted()}, p, d, nil)
-	var records format.Records
+	options := kgo.ProcessFetchPartitionOpts{Offset: from, IsolationLevel: kgo.ReadCommitted()}
+	parsed, next := kgo.ProcessFetchPartition(options, p, d, nil)
+	var batches []format.Records
 	for _, r := range parsed.Records {
 		record := format.Record{Key: r.Key, Value: r.Value, Time: r.Timestamp.UnixMilli(), Offset: r.Offset}
 		for _, h := range r.Headers {
 			record.Headers = append(record.Headers, format.Header(h))
 		}
-		records.Append(&record)
+		batches = append(batches, format.RecordsOf(record))
 	}
-	return []format.Records{records}, next, parsed.Err
+	return batches, next, parsed.Err
 }

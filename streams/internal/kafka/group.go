@@ -62,7 +62,9 @@ func (g *streamsGroup) Heartbeat(ctx context.Context) (member.View, time.Duratio
 func (g *streamsGroup) Lease() time.Duration { return g.member.Interval }
 
 func (g *streamsGroup) describe(ctx context.Context) {
-	req := kmsg.StreamsGroupTopologyDescriptionUpdateRequest{Group: g.App, MemberID: g.member.ID, TopologyDescription: member.Description(g.member.Plan)}
+	req := kmsg.StreamsGroupTopologyDescriptionUpdateRequest{
+		Group: g.App, MemberID: g.member.ID, TopologyDescription: member.Description(g.member.Plan),
+	}
 	resp, err := req.RequestWith(ctx, g.coordinator)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
@@ -74,7 +76,9 @@ func (g *streamsGroup) describe(ctx context.Context) {
 
 func (g *streamsGroup) Remove(ctx context.Context, id string) error {
 	req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
-	req.Group, req.MemberID, req.MemberEpoch = g.App, id, -1
+	req.Group = g.App
+	req.MemberID = id
+	req.MemberEpoch = -1
 	_, err := g.send(ctx, req)
 	return err
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/client/produce"
+	"gregor/internal/protocol/batch"
 	"gregor/streams/internal/format"
 	"gregor/streams/internal/task"
 )
@@ -24,7 +26,8 @@ const (
 	metadataMaxAge     = 5 * time.Minute
 	batchOverhead      = 100 // at most, for a batch of one record
 	headerOverhead     = 10
-	stickyRecords      = 256 // without a key, go to one partition in a row
+	requestOverhead    = 1024 // of a request, besides its partitions
+	stickyRecords      = 256  // without a key, go to one partition in a row
 )
 
 // LeaveTimeout limits requests that only save other instances from waiting.
@@ -47,20 +50,23 @@ type Changelog struct {
 
 // Producer sends records and commits for one goroutine. After an error it can only be closed.
 //
-// It encodes records straight into batches. franz-go's producer allocates and locks
-// for each record, which costs more than most operators do.
+// At most one further goroutine sends. While inFlight is not nil, it owns the sender and all targets,
+// and the caller's goroutine fills the batches of the outputPartitions.
 type Producer struct {
 	*Client
-	sender    *sender
+	sender    *produce.Sender
 	maxRecord int
 	topics    map[string]*outputTopic
-	last      *outputTopic // spares most records a lookup
+	last      *outputTopic   // spares most records a lookup
+	headers   []batch.Header // Its memory serves one record after another.
 	stages    []stage
 	sentAt    time.Time
 	inFlight  chan error // the result of the sender; nil while it is idle
 	wake      func()
 	dirty     bool // records were sent since the last commit
 	err       error
+	closing   context.Context // It ends when Close is called.
+	interrupt context.CancelFunc
 }
 
 type stage struct {
@@ -76,30 +82,49 @@ type outputTopic struct {
 }
 
 type outputPartition struct {
-	target  *target
-	batches []*batch
+	target  *produce.Target
+	batches []*produce.Batch
+	logs    []*Changelog // For each batch, it has the changelog of its records, or nil.
 }
 
 // Producer returns a producer. With a transactional id, it ends the transaction that a predecessor
 // left open. wake asks for a call of Dispatch, from any goroutine. Without a transactional id,
 // nothing fences the producer, so each request waits for permit.
-func (c Cluster) Producer(ctx context.Context, transactionalID string, commitEvery time.Duration, wake func(), permit func(context.Context) error) (*Producer, error) {
+func (c Cluster) Producer(
+	ctx context.Context, transactionalID string, commitEvery time.Duration, wake func(), permit func(context.Context) error,
+) (*Producer, error) {
 	defaults := []kgo.Opt{kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.TransactionTimeout(transactionTimeout + commitEvery)}
 	client, err := c.client(defaults, []kgo.Opt{kgo.RequiredAcks(kgo.AllISRAcks())})
 	if err != nil {
 		return nil, err
 	}
-	limit, _ := client.kgo.OptValue(kgo.ProducerBatchMaxBytes).(int32)
-	p := &Producer{Client: client, sender: newSender(client), maxRecord: int(limit) - batchOverhead, topics: map[string]*outputTopic{}, stages: make([]stage, commitStage), wake: wake}
+	maxBatch, _ := client.kgo.OptValue(kgo.ProducerBatchMaxBytes).(int32)
+	maxRequest, _ := client.kgo.OptValue(kgo.BrokerMaxWriteBytes).(int32)
+	options := produce.Options{
+		TransactionsV2:  c.TransactionsV2,
+		MaxRequestBytes: max(int(maxRequest)-requestOverhead, 1),
+		UsualBatchBytes: int(maxBatch),
+	}
 	if transactionalID == "" {
-		p.sender.permit = permit
-		return p, nil
+		options.BeforeRequest = permit
+	} else {
+		options.TransactionalID = &transactionalID
 	}
-	p.sender.transactionalID = &transactionalID
-	if err = c.Retry(ctx, "initialize transactions", p.sender.initialize); err != nil {
-		client.Close()
-		return nil, err
+	p := &Producer{
+		Client:    client,
+		sender:    produce.NewSender(client.kgo, options),
+		maxRecord: int(maxBatch) - batchOverhead,
+		topics:    map[string]*outputTopic{},
+		stages:    make([]stage, commitStage),
+		wake:      wake,
 	}
+	if p.sender.Transactional() {
+		if err := c.Retry(ctx, "initialize transactions", p.sender.Initialize); err != nil {
+			client.Close()
+			return nil, err
+		}
+	}
+	p.closing, p.interrupt = context.WithCancel(context.Background())
 	return p, nil
 }
 
@@ -137,8 +162,7 @@ func (p *Producer) Send(ctx context.Context, o *task.Output, log *Changelog) err
 	}
 	p.dirty = true
 	if to := p.partition(ctx, o); to != nil {
-		s := p.stageOf(log)
-		s.bytes += p.batchWithRoom(s, to, size).add(o, log)
+		p.enqueue(to, o, size, log)
 	}
 	if p.stages[resultStage].bytes > maxQueuedBytes {
 		p.sendQueued(ctx, p.stages[:stepStage])
@@ -147,7 +171,7 @@ func (p *Producer) Send(ctx context.Context, o *task.Output, log *Changelog) err
 }
 
 func (p *Producer) stageOf(log *Changelog) *stage {
-	if log == nil || p.sender.transactionalID != nil {
+	if log == nil || p.sender.Transactional() {
 		return &p.stages[resultStage]
 	}
 	for len(p.stages) <= stepStage+log.Below {
@@ -186,21 +210,37 @@ func (p *Producer) partition(ctx context.Context, o *task.Output) *outputPartiti
 func (p *Producer) countPartitions(ctx context.Context, name string, t *outputTopic) error {
 	n, err := p.Sink(ctx, name)
 	for i := int32(len(t.partitions)); i < n; i++ {
-		t.partitions = append(t.partitions, &outputPartition{target: &target{Partition: Partition{name, i}, leader: -1}})
+		t.partitions = append(t.partitions, &outputPartition{target: produce.NewTarget(name, i)})
 	}
 	t.countedAt = time.Now()
 	return err
 }
 
-func (p *Producer) batchWithRoom(s *stage, to *outputPartition, size int) *batch {
-	if n := len(to.batches); n == 0 {
+// enqueue adds a record of about size bytes to the last batch of its partition, or to a new one.
+func (p *Producer) enqueue(to *outputPartition, o *task.Output, size int, log *Changelog) {
+	s := p.stageOf(log)
+	last := len(to.batches) - 1
+	if last < 0 {
 		s.queued = append(s.queued, to)
-	} else if last := to.batches[n-1]; last.size()+size <= p.maxRecord {
-		return last
 	}
-	b := newBatch()
-	to.batches = append(to.batches, b)
-	return b
+	if last < 0 || to.batches[last].Size()+size > p.maxRecord {
+		to.batches = append(to.batches, produce.NewBatch())
+		to.logs = append(to.logs, nil)
+		last++
+	}
+	if log != nil {
+		to.logs[last] = log
+	}
+	at := o.Time
+	if at < 0 {
+		at = time.Now().UnixMilli()
+	}
+	if len(o.Headers) == 0 {
+		s.bytes += to.batches[last].Add(at, o.Key, o.Value, nil)
+		return
+	}
+	p.headers = format.AppendBatchHeaders(p.headers[:0], o.Headers)
+	s.bytes += to.batches[last].Add(at, o.Key, o.Value, p.headers)
 }
 
 // Dispatch is called between steps, and sends the queued records unless others are in flight.
@@ -221,7 +261,7 @@ func (p *Producer) sendQueued(ctx context.Context, stages []stage) {
 	if p.err != nil {
 		return
 	}
-	var rounds [][]*target
+	var rounds [][]*produce.Target
 	for i := range stages {
 		if len(stages[i].queued) > 0 {
 			rounds = append(rounds, p.take(&stages[i]))
@@ -231,11 +271,12 @@ func (p *Producer) sendQueued(ctx context.Context, stages []stage) {
 		return
 	}
 	result := make(chan error, 1)
-	p.sentAt, p.inFlight = time.Now(), result
+	p.sentAt = time.Now()
+	p.inFlight = result
 	go func() {
 		var err error
 		for i := 0; i < len(rounds) && err == nil; i++ {
-			err = p.sender.send(ctx, rounds[i])
+			err = p.deliver(ctx, rounds[i])
 		}
 		result <- err
 		p.wake()
@@ -243,16 +284,33 @@ func (p *Producer) sendQueued(ctx context.Context, stages []stage) {
 }
 
 // take empties a stage, and returns the targets that now have its batches.
-func (p *Producer) take(s *stage) []*target {
-	targets := make([]*target, len(s.queued))
+func (p *Producer) take(s *stage) []*produce.Target {
+	targets := make([]*produce.Target, len(s.queued))
 	for i, q := range s.queued {
-		targets[i], q.target.batches, q.batches = q.target, q.batches, nil
+		targets[i] = q.handOver()
 		if t := p.topics[q.target.Topic]; time.Since(t.countedAt) > metadataMaxAge {
 			t.countedAt = time.Time{}
 		}
 	}
-	s.queued, s.bytes = s.queued[:0], 0
+	s.queued = s.queued[:0]
+	s.bytes = 0
 	return targets
+}
+
+// handOver moves the batches to the target, which must have none.
+func (q *outputPartition) handOver() *produce.Target {
+	logs := q.logs
+	q.target.Batches = q.batches
+	q.target.Acknowledged = func(offset int64, records int) {
+		// A broker may not know the offset of a duplicate.
+		if logs[0] != nil && offset >= 0 {
+			logs[0].End.Store(offset + int64(records))
+		}
+		logs = logs[1:]
+	}
+	q.batches = nil
+	q.logs = nil
+	return q.target
 }
 
 func (p *Producer) awaitSender() {
@@ -275,11 +333,12 @@ func (p *Producer) flush(ctx context.Context) {
 // Close tries to abort an open transaction, which would block readers until it times out.
 func (p *Producer) Close() {
 	defer p.Client.Close()
-	p.sender.stop()
+	p.interrupt()
 	p.awaitSender()
-	if p.dirty && p.sender.transactionalID != nil {
+	if p.dirty && p.sender.Transactional() {
 		ctx, cancel := context.WithTimeout(context.Background(), LeaveTimeout)
 		defer cancel()
-		_ = p.sender.initialize(ctx) // unlike EndTxn, this is valid in every state
+		// Unlike EndTxn, this is valid in every state. If it fails, the transaction times out.
+		_ = p.sender.Initialize(ctx)
 	}
 }

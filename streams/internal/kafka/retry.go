@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/base/wait"
 )
 
 const (
@@ -33,13 +35,21 @@ func transient(err error) bool {
 		return false
 	}
 	coded, ok := errors.AsType[*kerr.Error](err)
-	return !ok || coded.Retriable || isAny(err, kerr.ConcurrentTransactions, kerr.RebalanceInProgress, kerr.StaleMemberEpoch, kerr.IllegalGeneration)
+	if !ok || coded.Retriable {
+		return true
+	}
+	return isAny(err, kerr.ConcurrentTransactions, kerr.RebalanceInProgress, kerr.StaleMemberEpoch, kerr.IllegalGeneration)
+}
+
+var rollbackCauses = []error{
+	kerr.UnknownMemberID, kerr.FencedMemberEpoch, kerr.ProducerFenced, kerr.InvalidProducerEpoch, kerr.InvalidProducerIDMapping,
+	kerr.InvalidTxnState, kerr.TransactionAbortable, kerr.UnknownProducerID, kerr.OutOfOrderSequenceNumber,
+	kerr.OffsetOutOfRange, kerr.UnknownServerError,
 }
 
 // Classify makes a RollbackError of an error that says that the membership or the transaction is lost.
 func Classify(err error) error {
-	if isAny(err, kerr.UnknownMemberID, kerr.FencedMemberEpoch, kerr.ProducerFenced, kerr.InvalidProducerEpoch, kerr.InvalidProducerIDMapping,
-		kerr.InvalidTxnState, kerr.TransactionAbortable, kerr.UnknownProducerID, kerr.OutOfOrderSequenceNumber, kerr.OffsetOutOfRange, kerr.UnknownServerError) {
+	if isAny(err, rollbackCauses...) {
 		return RollbackError{err}
 	}
 	return err
@@ -54,7 +64,9 @@ type Outage struct {
 // Pause returns the time to wait before the next attempt.
 func (o *Outage) Pause() time.Duration { return backoff(o.failures) }
 
-func backoff(failures int) time.Duration { return 10 * time.Millisecond << min(failures, 6) }
+func backoff(failures int) time.Duration {
+	return wait.Backoff{First: 10 * time.Millisecond, Longest: 640 * time.Millisecond}.Delay(failures + 1)
+}
 
 // Tolerate records the result of an attempt. It returns an error if there is no point in another one.
 func (c *Cluster) Tolerate(o *Outage, what string, err error) error {
@@ -65,14 +77,15 @@ func (c *Cluster) Tolerate(o *Outage, what string, err error) error {
 	now := time.Now()
 	o.failures++
 	if o.since.IsZero() {
-		o.since, o.warnAt = now, now.Add(firstWarning)
+		o.since = now
+		o.warnAt = now.Add(firstWarning)
 	}
 	switch {
 	case !transient(err):
 		return Classify(fmt.Errorf("cannot %s: %w", what, err))
 	case now.Sub(o.since) >= c.Timeout:
 		return fmt.Errorf("cannot %s within %v: %w: check the brokers and the network, then start again; processing resumes at the last commit", what, c.Timeout, err)
-	case now.After(o.warnAt) && !errors.Is(err, kerr.UnstableOffsetCommit): // expected after a crash
+	case now.After(o.warnAt) && !errors.Is(err, kerr.UnstableOffsetCommit): // An unstable offset is expected after a crash.
 		o.warnAt = now.Add(warnEvery)
 		c.Log.Warn("cannot "+what+"; trying again: check the brokers and the network", "error", err, "time_left", (c.Timeout - now.Sub(o.since)).Round(time.Second))
 	}
@@ -90,7 +103,7 @@ func (c *Cluster) Retry(ctx context.Context, what string, attempt func(context.C
 		if err == nil {
 			return nil
 		}
-		if last == nil || limited.Err() == nil { // the deadline says less than the error before it
+		if last == nil || limited.Err() == nil { // The deadline says less than the error before it.
 			last = err
 		}
 		if ctx.Err() != nil {
@@ -99,17 +112,15 @@ func (c *Cluster) Retry(ctx context.Context, what string, attempt func(context.C
 		if err := c.Tolerate(&o, what, last); err != nil {
 			return err
 		}
-		_ = Sleep(limited, o.Pause()) // the next round sees the end of either context
+		_ = wait.Sleep(limited, o.Pause()) // The next round sees the end of either context.
 	}
 	return context.Cause(ctx)
 }
 
-// Sleep waits for d, or returns the cause of the end of ctx.
+// Sleep is wait.Sleep that returns the cause of the end of ctx, which tells a rollback from a stop.
 func Sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
+	if wait.Sleep(ctx, d) != nil {
 		return context.Cause(ctx)
 	}
+	return nil
 }

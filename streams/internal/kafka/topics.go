@@ -33,7 +33,8 @@ func (c *Client) metadata(ctx context.Context, create bool, topics []string) (ma
 	req.AllowAutoTopicCreation, req.Topics = create, []kmsg.MetadataRequestTopic{}
 	for _, t := range topics {
 		if !seen[t] {
-			req.Topics, seen[t] = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &t}), true
+			req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &t})
+			seen[t] = true
 		}
 	}
 	resp, err := req.RequestWith(ctx, c.kgo)

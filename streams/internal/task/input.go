@@ -48,9 +48,7 @@ func (t *Task) Input(topic string) *Input {
 
 // Add queues a copy of a record.
 func (in *Input) Add(r Record) {
-	var b format.Records
-	b.Append(&r)
-	in.AddBatches([]format.Records{b}, r.Offset+1)
+	in.AddBatches([]format.Records{format.RecordsOf(r)}, r.Offset+1)
 }
 
 // AddBatches queues well-formed records, which are all that lie below end. Their bytes must never change.
@@ -61,9 +59,11 @@ func (in *Input) AddBatches(batches []format.Records, end int64) {
 		in.size += int64(len(b.Bytes))
 	}
 	if 2*in.first >= len(in.batches) {
-		in.batches, in.first = slices.Delete(in.batches, 0, in.first), 0
+		in.batches = slices.Delete(in.batches, 0, in.first)
+		in.first = 0
 	}
-	in.batches, in.end = append(in.batches, batches...), max(in.end, end)
+	in.batches = append(in.batches, batches...)
+	in.end = max(in.end, end)
 	if empty {
 		in.parse()
 	}
@@ -136,8 +136,9 @@ func (t *Task) step() bool {
 		return false
 	}
 	t.begin(next)
-	next.decoded = false // a retry decodes again: operators may change the value
-	next.time, t.streamTime = max(next.time, next.headTime), max(t.streamTime, next.headTime)
+	next.decoded = false // A retry decodes again: operators may change the value.
+	next.time = max(next.time, next.headTime)
+	t.streamTime = max(t.streamTime, next.headTime)
 	next.source.Forward()
 	t.finish(next)
 	t.fire(StreamTime, t.streamTime)

@@ -92,7 +92,8 @@ func (e *encoder) millis(t time.Time) int64 {
 
 func (e *encoder) useTopic(name string) {
 	if e.topic == nil || e.topic.name != name {
-		e.topic, e.out = e.partitioner.use(name), nil
+		e.topic = e.partitioner.use(name)
+		e.out = nil
 	}
 }
 
@@ -100,7 +101,7 @@ func (e *encoder) encode(r *kgo.Record, millis int64) {
 	if chosen := e.partitioner.choose(r); e.out == nil || chosen != e.partition {
 		e.partition, e.out = chosen, e.output(connect.TopicPartition{Topic: e.topic.name, Partition: chosen})
 	}
-	e.bytes += int64(e.out.batchFor(r, e.topic.fillBytes).Add(r, millis))
+	e.bytes += int64(e.out.batchFor(r, e.topic.fillBytes).AddRecord(r, millis))
 	e.out.expect(int32(e.count))
 	e.count++
 	e.sent++

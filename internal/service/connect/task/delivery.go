@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/client/produce"
 )
 
@@ -20,23 +21,28 @@ func (s *sender) deliver(b *batch) (skipped int, _ error) {
 	targets := s.enqueue(b)
 	defer func() {
 		for _, t := range targets {
-			t.Acknowledged = nil // frees b
+			t.Acknowledged = nil // The target outlives b, and must not keep it in memory.
 		}
 	}()
-	for o := (outage{what: "Kafka to acknowledge records"}); ; {
+	o := outage{what: "Kafka to acknowledge records"}
+	for {
 		failed, failure := s.writer.Send(s.ctx, targets)
 		if failure == nil && len(failed) == 0 {
 			return skipped, nil
 		}
 		for _, t := range failed {
-			if s.boundary == "" && produce.BlamesRecord(t.Err()) {
+			switch cause := t.Err(); {
+			case s.boundary == "" && produce.BlamesRecord(cause):
 				n, err := s.isolateBadRecord(t)
 				skipped += n
 				if err != nil {
 					return skipped, err
 				}
-			} else if failure == nil || !isTransient(t.Err()) {
-				failure = t.Err()
+			case s.boundary == "" && errors.Is(cause, produce.ErrTopicRecreated):
+				s.log.Warn("a topic was deleted and created again; continuing with the new one", "topic", t.Topic)
+				t.AcceptNewTopic()
+			case failure == nil || !isTransient(cause):
+				failure = cause
 			}
 		}
 		if err := s.prepareResend(&o, failure); err != nil {
@@ -53,8 +59,10 @@ func (s *sender) enqueue(b *batch) (targets []*produce.Target) {
 			t = produce.NewTarget(to.Topic, to.Partition)
 			s.partitions[to] = t
 		}
-		t.Batches, t.Acknowledged = out.batches, func(offset int64, count int) { b.answered(to, offset, count) }
-		targets, s.inTransaction = append(targets, t), s.boundary != ""
+		t.Batches = out.batches
+		t.Acknowledged = func(offset int64, count int) { b.answered(to, offset, count) }
+		targets = append(targets, t)
+		s.inTransaction = s.boundary != ""
 	}
 	return targets
 }
@@ -81,7 +89,7 @@ func (s *sender) prepareResend(o *outage, failure error) error {
 		return failure
 	case errors.Is(failure, kerr.UnknownTopicOrPartition):
 		if o.topicMissing.IsZero() {
-			o.topicMissing = time.Now() // a broker's metadata may be behind
+			o.topicMissing = time.Now() // A broker's metadata may be behind.
 		} else if time.Since(o.topicMissing) > s.topicTimeout {
 			return failure
 		}
@@ -92,7 +100,8 @@ func (s *sender) prepareResend(o *outage, failure error) error {
 		return failure
 	}
 	if s.boundary == "" {
-		if err := s.commitIfDue(); err != nil { // the earlier batches need not wait for this one
+		// The earlier batches need not wait for this one.
+		if err := s.commitIfDue(); err != nil {
 			return err
 		}
 	}
@@ -100,13 +109,21 @@ func (s *sender) prepareResend(o *outage, failure error) error {
 }
 
 func lostSequence(err error) bool {
-	return errors.Is(err, kerr.OutOfOrderSequenceNumber) || errors.Is(err, kerr.UnknownProducerID) || errors.Is(err, kerr.InvalidProducerEpoch)
+	return errors.Is(err, kerr.OutOfOrderSequenceNumber) || errors.Is(err, kerr.UnknownProducerID) ||
+		errors.Is(err, kerr.InvalidProducerEpoch)
 }
 
 // isTransient reports whether the same request may succeed later. An error without a code is one of the network.
 func isTransient(err error) bool {
+	// A transaction that has lost records with their topic must not be committed.
+	if isPermanent(err) || errors.Is(err, produce.ErrTopicRecreated) {
+		return false
+	}
 	coded, ok := errors.AsType[*kerr.Error](err)
-	return !isPermanent(err) && (!ok || coded.Retriable && coded.Code != kerr.CorruptMessage.Code || coded.Code == kerr.ConcurrentTransactions.Code)
+	if !ok {
+		return true
+	}
+	return coded.Retriable && coded.Code != kerr.CorruptMessage.Code || coded.Code == kerr.ConcurrentTransactions.Code
 }
 
 // outage follows the consecutive failures of one request.
@@ -122,14 +139,15 @@ func (s *sender) backOff(ctx context.Context, o *outage, failure error) error {
 		o.since = time.Now()
 	}
 	s.waits.store(waitKafka, fmt.Sprintf("%s: %v", o.what, failure), o.since)
-	sleep(ctx, backoff(10*time.Millisecond, time.Second, o.failures, rand.Float64()))
-	return ctx.Err()
+	delay := wait.Backoff{First: 10 * time.Millisecond, Longest: time.Second}.Delay(o.failures)
+	return wait.Sleep(ctx, wait.Jitter(delay, rand.Float64()))
 }
 
 // request repeats an attempt for as long as its error is transient.
 func (s *sender) request(ctx context.Context, what string, attempt func(context.Context) error) error {
 	defer s.waits.begin(waitKafka, "Kafka to "+what)()
-	for o := (outage{what: "Kafka to " + what}); ; {
+	o := outage{what: "Kafka to " + what}
+	for {
 		err := attempt(ctx)
 		if err == nil {
 			return nil

@@ -4,13 +4,16 @@ package task_test
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -83,7 +86,9 @@ func (f *fixture) downgradeTransactions() {
 	f.check(err)
 	defer cl.Close()
 	downgrade := kmsg.NewPtrUpdateFeaturesRequest()
-	downgrade.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "transaction.version", MaxVersionLevel: 1, UpgradeType: 2}}
+	downgrade.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{
+		{Feature: "transaction.version", MaxVersionLevel: 1, UpgradeType: 2},
+	}
 	_, err = downgrade.RequestWith(f.t.Context(), cl)
 	f.check(err)
 	f.Await("the downgrade", func() bool {
@@ -106,7 +111,8 @@ func TestPartitionsAndBatchLimit(t *testing.T) {
 	f := newFixture(t)
 	f.broker.Topic("t", 5)
 	f.finish(source, "words=a name=keyed")
-	f.equal(f.Records("t")[0].Partition, fmt.Sprint(kgo.StickyKeyPartitioner(nil).ForTopic("t").Partition(&kgo.Record{Key: []byte("k")}, 5)))
+	f.equal(f.Records("t")[0].Partition,
+		fmt.Sprint(kgo.StickyKeyPartitioner(nil).ForTopic("t").Partition(&kgo.Record{Key: []byte("k")}, 5)))
 	f.broker.Topic("spread", 3, "max.message.bytes=8000")
 	f.finish(source, once, "topic=spread keyless=true words="+strings.Repeat("large,", 42)) // a transaction survives no refusal
 	f.Await("the commit markers", func() bool { return len(f.Records("spread")) >= 42 })
@@ -146,4 +152,26 @@ func TestPackedLinesArriveLikeOthers(t *testing.T) {
 		first := f.Records(topic)[0]
 		f.equal(fmt.Sprint(first.Key == nil, first.Value == nil, first.Timestamp.Year() > 2000), "true false true")
 	}
+}
+
+func TestSourceContinuesInARecreatedTopic(t *testing.T) {
+	f, path := newFixture(t), filepath.Join(t.TempDir(), "app.log")
+	f.options.Plugins = file.Plugins()
+	f.check(os.WriteFile(path, []byte("old\n"), 0o600))
+	f.broker.Topic("t", 1)
+	f.start("connector.class=file-source gregor.restart=never name=log topic=t", "file="+path)
+	f.Await("the first line", func() bool { return len(f.Values("t")) == 1 })
+
+	cl, err := kgo.NewClient(kgo.SeedBrokers(f.broker.Addr()))
+	f.check(err)
+	defer cl.Close()
+	_, err = kadm.NewClient(cl).DeleteTopic(t.Context(), "t")
+	f.check(err)
+	f.broker.Topic("t", 1)
+	f.broker.Fail(kmsg.Produce, kerr.NotLeaderForPartition, 1) // The sender then looks at the topic again.
+	log, err := os.OpenFile(path, os.O_APPEND|os.O_WRONLY, 0)
+	f.check(err)
+	_, err = log.WriteString("new\n")
+	f.check(errors.Join(err, log.Close()))
+	f.Await("the second line", func() bool { return slices.Equal(f.Values("t"), []string{"new"}) })
 }

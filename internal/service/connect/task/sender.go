@@ -16,6 +16,9 @@ import (
 
 // sender produces a source's batches and, in this order, awaits their acknowledgement, stores their positions
 // and tells the source. One goroutine owns it.
+//
+// A position is stored only when Kafka has acknowledged all records up to it, or they were skipped as errors.
+// With transactions, the records and their positions are committed together, and no record is skipped after sending.
 type sender struct {
 	*attempt
 	producer     *producer
@@ -53,25 +56,28 @@ func newSender(a *attempt, cc clientConfig) (s *sender, err error) {
 		s.producer.newTopic = a.newTopic
 	}
 	store, err := a.offsetStore(a.ctx)
-	if err == nil && a.exactlyOnce() {
-		s.boundary = a.config.String("transaction.boundary")
-		store, err = s.transactional(store), s.initTransactions()
-	}
 	if err != nil {
 		return nil, err
+	}
+	if a.exactlyOnce() {
+		s.boundary = a.config.String("transaction.boundary")
+		store = s.transactional(store)
+		if err := s.initTransactions(); err != nil {
+			return nil, err
+		}
 	}
 	return s, a.loadPositions(store)
 }
 
 func (s *sender) openProducer(cc clientConfig) (err error) {
-	o := produce.Options{Compression: cc.properties["compression.type"]}
+	var o produce.Options
 	if id := cc.properties["transactional.id"]; id != "" {
 		o.TransactionalID = &id
 		if o.TransactionsV2, err = s.probeTransactions(cc); err != nil {
 			return err
 		}
 	}
-	if s.producer, err = s.newProducer(cc, o.Versions()); err != nil {
+	if s.producer, err = s.newProducer(cc, kgo.MaxVersions(produce.LimitVersions(o.TransactionsV2))); err != nil {
 		return err
 	}
 	o.MaxRequestBytes = s.producer.maxBytes
@@ -101,8 +107,9 @@ func (s *sender) run() (err error) {
 			}
 		case <-s.commits.C:
 			err = s.flush()
-		case <-stopping: // in case Read never returns
-			stopping, err = nil, s.flush()
+		case <-stopping: // Read may never return.
+			stopping = nil
+			err = s.flush()
 		case <-s.ctx.Done():
 			err = s.ctx.Err()
 		}
@@ -145,7 +152,7 @@ func (s *sender) accept(b *batch) error {
 	s.collect(b)
 	if err != nil {
 		if s.boundary == "" {
-			_ = s.commit() // spares duplicates of the earlier Reads; err is what matters
+			_ = s.commit() // This spares duplicates of the earlier Reads, and err is the error that matters.
 		}
 		return err
 	}
@@ -163,7 +170,8 @@ func (s *sender) collect(b *batch) {
 		maps.Copy(s.changes, r.changes)
 	}
 	if s.acknowledger != nil {
-		s.originals, s.heldBytes = append(s.originals, b.originals[:end]...), s.heldBytes+b.bytes
+		s.originals = append(s.originals, b.originals[:end]...)
+		s.heldBytes = s.heldBytes + b.bytes
 	}
 }
 
@@ -230,5 +238,7 @@ func (s *sender) storePositions() error {
 
 func (s *sender) forgetAcknowledged() {
 	clear(s.changes)
-	s.dirty, s.originals, s.heldBytes = false, nil, 0
+	s.dirty = false
+	s.originals = nil
+	s.heldBytes = 0
 }
