@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package databasetest has a scripted PostgreSQL server in memory, for the tests of the SQL connectors.
+package databasetest
+
+import (
+	"context"
+	"net"
+	"strings"
+	"sync"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"gregor/connect"
+)
+
+// URL is the connection.url of a Server. Nothing is sent to its address.
+const URL = "jdbc:postgresql://127.0.0.1/shop?user=test&sslmode=disable"
+
+// Null stands for NULL in rows and arguments.
+const Null = "NULL"
+
+// The OIDs of some types.
+const (
+	Bytea, Bigint, Text, Timestamp, Numeric = 17, 20, 25, 1114, 1700
+)
+
+// Column is a column of a result.
+type Column struct {
+	Name     string
+	OID      uint32
+	Modifier int32
+}
+
+// Result is the answer to a statement.
+type Result struct {
+	Columns []Column
+	Rows    [][]string
+	State   string // The SQLSTATE of an error.
+}
+
+// Rows returns a result with columns of text.
+func Rows(rows ...[]string) Result {
+	r := Result{Columns: []Column{{OID: Text}}, Rows: rows}
+	for len(rows) > 0 && len(r.Columns) < len(rows[0]) {
+		r.Columns = append(r.Columns, Column{OID: Text})
+	}
+	return r
+}
+
+// Server passes each statement to a function. Each connection has a goroutine, which ends when the client closes it.
+type Server struct {
+	// Answer is never called concurrently.
+	Answer func(sql string, args []string) Result
+
+	mu sync.Mutex
+}
+
+// Change runs f while no statement is answered.
+func (s *Server) Change(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+}
+
+// Context returns a context whose connections lead to the server.
+func (s *Server) Context(ctx context.Context) context.Context {
+	return connect.WithAccess(ctx, connect.Access{Dial: func(context.Context, string, string) (net.Conn, error) {
+		client, server := net.Pipe()
+		go s.serve(server)
+		return client, nil
+	}})
+}
+
+func (s *Server) serve(conn net.Conn) {
+	defer conn.Close()
+	backend := pgproto3.NewBackend(conn, conn)
+	if _, err := backend.ReceiveStartupMessage(); err != nil {
+		return
+	}
+	backend.Send(&pgproto3.AuthenticationOk{})
+	for {
+		backend.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
+		if backend.Flush() != nil || !s.serveUntilSync(backend) {
+			return
+		}
+	}
+}
+
+// serveUntilSync skips the statements after an error, as PostgreSQL does. It reports whether the client goes on.
+func (s *Server) serveUntilSync(backend *pgproto3.Backend) bool {
+	sql, failed := "", false
+	for {
+		message, err := backend.Receive()
+		if err != nil {
+			return false
+		}
+		switch m := message.(type) {
+		case *pgproto3.Parse:
+			sql = m.Query
+		case *pgproto3.Bind:
+			failed = failed || !s.execute(backend, sql, m.Parameters)
+		case *pgproto3.Sync:
+			return true
+		case *pgproto3.Terminate:
+			return false
+		}
+	}
+}
+
+func (s *Server) execute(backend *pgproto3.Backend, sql string, parameters [][]byte) (ok bool) {
+	if strings.HasPrefix(sql, "SET ") {
+		sendResult(backend, Result{})
+		return true
+	}
+	args := make([]string, len(parameters))
+	for i, p := range parameters {
+		args[i] = string(p)
+		if p == nil {
+			args[i] = Null
+		}
+	}
+	var result Result
+	s.Change(func() { result = s.Answer(sql, args) })
+	if result.State != "" {
+		backend.Send(&pgproto3.ErrorResponse{Severity: "ERROR", Code: result.State, Message: "refused"})
+		return false
+	}
+	sendResult(backend, result)
+	return true
+}
+
+func sendResult(backend *pgproto3.Backend, result Result) {
+	if len(result.Columns) > 0 {
+		var description pgproto3.RowDescription
+		for _, c := range result.Columns {
+			field := pgproto3.FieldDescription{Name: []byte(c.Name), DataTypeOID: c.OID, TypeModifier: c.Modifier}
+			description.Fields = append(description.Fields, field)
+		}
+		backend.Send(&description)
+	}
+	for _, row := range result.Rows {
+		values := make([][]byte, len(row))
+		for i, text := range row {
+			if text != Null {
+				values[i] = []byte(text)
+			}
+		}
+		backend.Send(&pgproto3.DataRow{Values: values})
+	}
+	backend.Send(&pgproto3.CommandComplete{CommandTag: []byte("OK")})
+}

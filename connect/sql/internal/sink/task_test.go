@@ -1,0 +1,264 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package sink
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"gregor/connect"
+	fake "gregor/connect/sql/internal/databasetest"
+	"gregor/connect/tasktest"
+)
+
+// fixture is a sink task with a database that knows the columns of its tables, and logs all changes.
+type fixture struct {
+	*testing.T
+	runtime    *tasktest.Task
+	task       connect.SinkTask
+	tables     map[string][]string
+	log        []string
+	nextOffset string            // The offsets table holds it.
+	refusals   map[string]string // A statement with one of these arguments fails with the SQLSTATE.
+}
+
+func configure(settings string) (connect.Config, error) {
+	properties := map[string]string{"connection.url": fake.URL}
+	for setting := range strings.FieldsSeq(settings) {
+		name, value, _ := strings.Cut(setting, "=")
+		properties[name] = value
+	}
+	return Plugin().Configure(properties)
+}
+
+// open starts a task. The table "t" has the given columns, or does not exist.
+func open(t *testing.T, settings string, columns ...string) *fixture {
+	f := &fixture{
+		T: t, runtime: tasktest.New(t), tables: map[string][]string{"t": columns}, nextOffset: "-1", refusals: map[string]string{},
+	}
+	f.runtime.Tolerant = true
+	config, err := configure(settings)
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &fake.Server{Answer: f.answer}
+	if f.task, err = (connector{}).Open(server.Context(t.Context()), config, f.runtime); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = f.task.Close() })
+	return f
+}
+
+var (
+	quotedName    = regexp.MustCompile(`"([^"]*)"`)
+	definedColumn = regexp.MustCompile(`"([^"]*)" [A-Z]{3,}(?: |,|\)|$)`)
+)
+
+func (f *fixture) answer(sql string, args []string) (result fake.Result) {
+	switch {
+	case strings.Contains(sql, "pg_attribute"):
+		result = fake.Rows()
+		if len(f.tables[args[1]]) > 0 {
+			result = fake.Rows([]string{"", "0", "0"})
+		}
+		return result
+	case strings.HasSuffix(sql, "LIMIT 0"):
+		for _, name := range f.tables[quotedName.FindStringSubmatch(sql)[1]] {
+			result.Columns = append(result.Columns, fake.Column{Name: name, OID: fake.Text})
+		}
+		return result
+	case strings.HasSuffix(sql, "FOR UPDATE"):
+		return fake.Rows([]string{f.nextOffset})
+	case strings.HasPrefix(sql, "CREATE"), strings.HasPrefix(sql, "ALTER"):
+		table := quotedName.FindStringSubmatchIndex(sql)
+		name := sql[table[2]:table[3]]
+		for _, match := range definedColumn.FindAllStringSubmatch(sql[table[1]:], -1) {
+			f.tables[name] = append(f.tables[name], match[1])
+		}
+	}
+	if len(args) > 0 {
+		sql += fmt.Sprint(" ", args)
+	}
+	f.log = append(f.log, strings.ReplaceAll(sql, `"`, ""))
+	for _, arg := range args {
+		result.State += f.refusals[arg]
+	}
+	return result
+}
+
+type object = map[string]any
+
+var origin = connect.TopicPartition{Topic: "t", Partition: 2}
+
+// records returns a record for each key and value, from offset 0 on.
+func records(keysAndValues ...any) (all []connect.Record) {
+	for pair := range slices.Chunk(keysAndValues, 2) {
+		key, value := connect.Data{Value: pair[0]}, connect.Data{Value: pair[1]}
+		all = append(all, connect.Record{Topic: "t", Origin: origin, Offset: int64(len(all)), Key: key, Value: value})
+	}
+	return all
+}
+
+func (f *fixture) write(records []connect.Record) {
+	f.Helper()
+	if err := f.task.Write(f.Context(), records); err != nil {
+		f.Fatal(err)
+	}
+}
+
+func (f *fixture) expect(want ...string) {
+	f.Helper()
+	if !slices.Equal(f.log, want) {
+		f.Errorf("statements:\n%s\nwant:\n%s", strings.Join(f.log, "\n"), strings.Join(want, "\n"))
+	}
+	f.log = nil
+}
+
+const begin, commit = "START TRANSACTION", "COMMIT"
+
+func TestStatementsOfEachMode(t *testing.T) {
+	const byKey, onConflict = " pk.mode=record_key pk.fields=id", " ON CONFLICT (id) DO UPDATE SET a = EXCLUDED.a"
+	x, y := object{"a": "x"}, object{"a": "y"}
+	schema := &connect.Schema{
+		Kind: connect.KindStruct, Fields: []connect.Field{{Name: "id", Schema: &connect.Schema{Kind: connect.KindString}}},
+	}
+	for name, c := range map[string]struct {
+		settings string
+		records  []connect.Record
+		want     []string
+	}{
+		"inserts are joined while their columns agree": {"", records(nil, x, nil, y, nil, object{"B": nil, "unknown": nil}),
+			[]string{"INSERT INTO t (a) VALUES ($1),($2) [x y]", "INSERT INTO t (b) VALUES ($1) [NULL]"}},
+		"a key is upserted once in a statement": {"insert.mode=upsert" + byKey, records("1", x, "2", x, "1", y), []string{
+			"INSERT INTO t (a, id) VALUES ($1,$2),($3,$4)" + onConflict + " [x 1 x 2]", "INSERT INTO t (a, id) VALUES ($1,$2)" + onConflict + " [y 1]"}},
+		"updates and deletions keep their order": {"insert.mode=update delete.enabled=true" + byKey, records("1", x, "1", nil, "2", object{}),
+			[]string{"UPDATE t SET a = $1 WHERE id = $2 [x 1]", "DELETE FROM t WHERE id = $1 [1]"}},
+		"all fields of a struct are the key": {"pk.mode=record_key", records(connect.Struct{Schema: schema, Values: []any{"1"}}, x),
+			[]string{"INSERT INTO t (a, id) VALUES ($1,$2) [x 1]"}},
+		"a whitelist spares the key": {"pk.mode=record_value pk.fields=id fields.whitelist=b", records(nil, object{"id": "1", "a": "x", "b": "y"}),
+			[]string{"INSERT INTO t (b, id) VALUES ($1,$2) [y 1]"}},
+		"the record's position is the key": {"pk.mode=kafka pk.fields=id,b,c", records(nil, x),
+			[]string{"INSERT INTO t (a, id, b, c) VALUES ($1,$2,$3,$4) [x t 2 0]"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := open(t, c.settings, "id", "a", "b", "c")
+			f.write(c.records)
+			f.expect(slices.Concat([]string{begin}, c.want, []string{commit})...)
+		})
+	}
+}
+
+func TestTableIsCreatedAndExtended(t *testing.T) {
+	f := open(t, "auto.create=true auto.evolve=true pk.mode=record_key pk.fields=id quote.sql.identifiers=never")
+	f.write(records(int64(1), object{"Price": int64(10)}, int64(2), object{"Price": 2.5}))
+	f.expect("CREATE TABLE IF NOT EXISTS t (id BIGINT, price DOUBLE PRECISION, PRIMARY KEY (id))",
+		begin, "INSERT INTO t (price, id) VALUES ($1,$2),($3,$4) [10 1 2.5 2]", commit)
+	f.write(records(int64(3), object{"paid": true}))
+	f.expect("ALTER TABLE t ADD COLUMN paid BOOLEAN", begin, "INSERT INTO t (paid, id) VALUES ($1,$2) [true 3]", commit)
+}
+
+func TestMissingTableIsNotTheFaultOfARecord(t *testing.T) {
+	f := open(t, "")
+	err := f.task.Write(t.Context(), records(nil, object{"a": "x"}))
+	if err == nil || !strings.Contains(err.Error(), "auto.create") || len(f.runtime.Rejected()) > 0 {
+		t.Errorf("error %v and %d rejections, want advice on auto.create and none", err, len(f.runtime.Rejected()))
+	}
+}
+
+func TestBadRecordsAreRejected(t *testing.T) {
+	for want, c := range map[string]struct {
+		settings   string
+		key, value any
+	}{
+		"the value is null":                {"", nil, nil},
+		"must be a struct":                 {"", nil, "text"},
+		"has 0 fields":                     {"", nil, object{}},
+		`it has no column "z"`:             {"", nil, object{"z": "x"}},
+		"has no column of its own":         {"", nil, object{"a": "x", "A": "y"}},
+		"only null fields":                 {"", nil, object{"z": nil}},
+		`field "id" is missing or null`:    {"pk.mode=record_value pk.fields=id", nil, object{"a": "x"}},
+		"a plain key and one column":       {"pk.mode=record_key", "k", object{"a": "x"}},
+		"cannot name a table or column":    {"auto.evolve=true", nil, object{"": "x"}},
+		"adds those outside the primary k": {"auto.evolve=true pk.mode=record_key pk.fields=z", "k", object{"a": "x"}},
+	} {
+		f := open(t, c.settings, "id", "a")
+		f.write(records(c.key, c.value))
+		if got := f.runtime.Rejected(); len(got) != 1 || !strings.Contains(got[0].Cause.Error(), want) {
+			t.Errorf("rejections %v, want one with %q", got, want)
+		}
+		if slices.Contains(f.log, commit) {
+			t.Errorf("%s: statements %q, want no commit", want, f.log)
+		}
+	}
+}
+
+func TestRowThatTheDatabaseRefusesIsIsolated(t *testing.T) {
+	f := open(t, "", "a")
+	f.refusals["bad"] = "23505"
+	f.write(records(nil, object{"a": "x"}, nil, object{"a": "bad"}, nil, object{"a": "y"}))
+	var committed []string
+	for i, statement := range f.log {
+		if statement == commit {
+			committed = append(committed, f.log[i-1])
+		}
+	}
+	f.log = committed
+	f.expect("INSERT INTO t (a) VALUES ($1) [x]", "INSERT INTO t (a) VALUES ($1) [y]")
+	if got := f.runtime.Rejected(); len(got) != 1 || got[0].Record.Offset != 1 {
+		t.Errorf("rejections %v, want offset 1", got)
+	}
+}
+
+func TestRepeatedWriteLeavesOutWhatWasCommitted(t *testing.T) {
+	f := open(t, "batch.size=1", "a")
+	f.refusals["y"] = "40P01"
+	all := records(nil, object{"a": "x"}, nil, object{"a": "y"})
+	if err := f.task.Write(t.Context(), all); !errors.As(err, new(*connect.RetriableError)) {
+		t.Fatalf("error %v after a deadlock, want a retriable one", err)
+	}
+	clear(f.refusals)
+	f.log = nil
+	f.write(all)
+	f.expect(begin, "INSERT INTO t (a) VALUES ($1) [y]", commit)
+}
+
+func TestOffsetsAreWrittenWithTheRows(t *testing.T) {
+	f := open(t, "gregor.offsets.table=offsets", "a")
+	if got := len(f.tables["offsets"]); got != 5 {
+		t.Fatalf("the offsets table has %d columns, want 5", got)
+	}
+	for _, c := range []struct {
+		stored string
+		want   map[connect.TopicPartition]int64
+	}{{"-1", nil}, {"1", map[connect.TopicPartition]int64{origin: 1}}} {
+		f.nextOffset = c.stored
+		got, err := f.task.Assigned(t.Context(), map[connect.TopicPartition]int64{origin: 7})
+		if err != nil || !maps.Equal(got, c.want) {
+			t.Errorf("stored offset %s: start at %v, %v; want %v", c.stored, got, err, c.want)
+		}
+	}
+	f.log = nil
+	f.write(records(nil, object{"a": "written before"}, nil, object{"a": "new"}))
+	f.log = slices.Delete(f.log, 1, 2) // This statement creates the row of the partition if it is missing.
+	const where = " WHERE connector = $2 AND kafka_topic = $3 AND kafka_topic_id = $4 AND kafka_partition = $5"
+	f.expect(begin, "UPDATE offsets SET next_offset = $1"+where+" [2 "+f.runtime.Connector()+" t id 2]",
+		"INSERT INTO t (a) VALUES ($1) [new]", commit)
+}
+
+func TestContradictorySettingsAreRefused(t *testing.T) {
+	for settings, want := range map[string]string{
+		"insert.mode=upsert": "pk.mode", "delete.enabled=true": "delete.enabled", "pk.mode=kafka pk.fields=a": "pk.fields",
+		"table.name.format=a,b": "table.name.format", "gregor.offsets.table=a,b": "gregor.offsets.table",
+		"connection.url=jdbc:oracle:thin": "connection.url",
+	} {
+		_, err := configure(settings)
+		if refusal, ok := errors.AsType[*connect.SettingError](err); !ok || refusal.Name != want {
+			t.Errorf("%s: error %v, want one about %s", settings, err, want)
+		}
+	}
+}
