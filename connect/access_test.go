@@ -17,7 +17,9 @@ func TestCheckPath(t *testing.T) {
 	if err := errors.Join(os.MkdirAll("in/data", 0o700), os.MkdirAll("out/sub", 0o700)); err != nil {
 		t.Fatal(err)
 	}
-	for link, target := range map[string]string{"in/exit": "../out/sub", "in/dangling": "../out/new", "in/alias": "data", "in/loop": "loop", "out/entry": "../in"} {
+	for link, target := range map[string]string{
+		"in/exit": "../out/sub", "in/dangling": "../out/new", "in/alias": "data", "in/loop": "loop", "out/entry": "../in",
+	} {
 		if err := os.Symlink(target, link); err != nil {
 			t.Skip("no symbolic links:", err)
 		}

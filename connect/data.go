@@ -46,7 +46,9 @@ const (
 	KindStruct
 )
 
-var kindNames = [...]string{"unknown", "int8", "int16", "int32", "int64", "float32", "float64", "boolean", "string", "bytes", "array", "map", "struct"}
+var kindNames = [...]string{
+	"unknown", "int8", "int16", "int32", "int64", "float32", "float64", "boolean", "string", "bytes", "array", "map", "struct",
+}
 
 // String returns Kafka's name of the kind, in lower case.
 func (k Kind) String() string {

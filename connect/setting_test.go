@@ -20,7 +20,8 @@ func TestConfigure(t *testing.T) {
 	}}
 	valid := Config{"list": " x,, y ", "ms": " ", "mode": " B", "suffix": "", "on": "TRUE "}
 	c, err := p.Configure(valid)
-	if got := fmt.Sprintln(c.List("list"), c.Millis("ms"), c["mode"], c.Has("suffix"), c.Bool("on"), err); got != "[x y] 5ms b false true <nil>\n" {
+	if got := fmt.Sprintln(c.List("list"), c.Millis("ms"), c["mode"], c.Has("suffix"), c.Bool("on"),
+		err); got != "[x y] 5ms b false true <nil>\n" {
 		t.Error(got)
 	}
 	for _, bad := range [][3]string{

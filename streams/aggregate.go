@@ -32,7 +32,7 @@ func (g *Group[K, V]) Count(store string, o ...Option) *Table[K, int64] {
 //
 // Options: those of [Aggregate], except MergeSessions.
 func (g *Group[K, V]) Reduce(store string, f func(result, value V) V, o ...Option) *Table[K, V] {
-	fold := func(result *V, present bool, v V) error { //nolint:unparam // the type of all folds
+	fold := func(result *V, present bool, v V) error { //nolint:unparam // All folds have this type.
 		if present {
 			v = f(*result, v)
 		}
@@ -159,7 +159,7 @@ func aggregate[K, A any](c *call, name string, value Serde[A], merge func(*A, A)
 		clock := name + "/t"
 		if i > 0 && !windows.OnClose {
 			clock += strconv.Itoa(i)
-		} // as in Java, each input has its own stream time
+		} // As in Java, each input has its own stream time.
 		connect(n, s.spec, func(t *task.Task) *operator.Aggregation[A] {
 			a := &operator.Aggregation[A]{Task: t, Node: n, Cache: openCache(t), Windows: windows}
 			a.Merge = func(into *A, from A) { task.Raise(task.Processing, merge(into, from)) }

@@ -23,7 +23,9 @@ func MapAsync[K, V, W any](s *Stream[K, V], inFlight int, f func(context.Context
 	out, hide := sameKeys[W](c, s), hidden[V]()
 	out.node.Async = true
 	s.feed(c, out.node, func(t *task.Task) flow[K, V] {
-		calls, pass, next := operator.NewAsync(t, out.node, inFlight), out.open(t), out.openValues(t)
+		calls := operator.NewAsync(t, out.node, inFlight)
+		pass := out.open(t)
+		next := out.openValues(t)
 		return func(k K, v V, m meta) {
 			var w W
 			if m.null&hide != 0 {

@@ -127,5 +127,8 @@ func (c *call) repartitionTopic(name, suffix string, partitions int32) *plan.Top
 // store declares the store name+suffix.
 func (c *call) store(name, suffix string, layout store.Layout, inMemory bool) *plan.Store {
 	c.claim("store", name+suffix, "choose another name")
-	return &plan.Store{Name: name + suffix, Site: c.site, Changelog: c.internalName("store", name, suffix+"-changelog"), Layout: layout, InMemory: inMemory}
+	return &plan.Store{
+		Name: name + suffix, Site: c.site, Changelog: c.internalName("store", name, suffix+"-changelog"), Layout: layout,
+		InMemory: inMemory,
+	}
 }

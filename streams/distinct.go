@@ -30,18 +30,22 @@ func (s *Stream[K, V]) distinct(c *call, name string, within time.Duration) *Str
 	out, period := s.sameRecords(c), c.millis("the period", within, time.Millisecond)
 	seen := newStored(out.node, c.store(name, "", store.Layout{}, c.inMemory()), serdes[K, []byte]{s.key, Bytes()})
 	s.feed(c, out.node, func(t *task.Task) flow[K, V] {
-		next, entries, keys, streamTime := out.open(t), seen.cache(t), seen.key.Coder(), t.Mark(name+"/t")
+		next := out.open(t)
+		entries := seen.cache(t)
+		keys := seen.key.Coder()
+		streamTime := t.Mark(name + "/t")
 		entries.ExpireBefore(func() int64 { return *streamTime - period })
 		var origin Origin
 		var encoded []byte
-		passed := map[string]bool{} // the keys passed on for origin, which may yield several records
+		passed := map[string]bool{} // These keys were passed on for origin, which may yield several records.
 		return func(k K, v V, m meta) {
 			if m.null != 0 {
 				next(k, v, m)
 				return
 			}
 			if o := t.Origin(); o != origin || o.Offset < 0 {
-				origin, encoded = o, append(format.AppendInt64(encoded[:0], o.Offset), o.Topic...)
+				origin = o
+				encoded = append(format.AppendInt64(encoded[:0], o.Offset), o.Topic...)
 				clear(passed)
 			}
 			*streamTime = max(*streamTime, m.Time)

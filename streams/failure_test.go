@@ -33,7 +33,9 @@ func TestDeadLettersOfEachStage(t *testing.T) {
 		return streams.DeadLetter
 	}}
 	d := drive(t, config, func(topology *streams.Topology, _ textStream) {
-		lists := streams.From[string, []float64](topology, "lists", streams.TimeOf(func(l []float64) time.Time { return time.Unix(int64(l[0]), 0) }))
+		lists := streams.From[string, []float64](topology, "lists", streams.TimeOf(func(l []float64) time.Time {
+			return time.Unix(int64(l[0]), 0)
+		}))
 		streams.MapValues(lists, func(l []float64) []float64 { return []float64{l[0] / l[1]} }).To("out")
 	})
 	pipeText(d, "lists", "a=[6,2] b={ c=[-1,1] d=[1] e=[1,0] f=[8,2]")
@@ -41,13 +43,15 @@ func TestDeadLettersOfEachStage(t *testing.T) {
 	expectEqual(t, stages, []streams.Stage{streams.StageDecode, streams.StageDecode, streams.StageProcess, streams.StageEncode})
 	letters := streamstest.Topic[string, string](d, "dead").Read()
 	expectEqual(t, letters[0].Key+letters[0].Value, "b{")
-	expectError(t, fmt.Errorf("%s", letters[0].Headers), "{__streams.errors.exception *json.SyntaxError}", ".message not a valid []float64", ".topic lists}", ".partition 0}", ".offset 1}")
+	expectError(t, fmt.Errorf("%s", letters[0].Headers), "{__streams.errors.exception *json.SyntaxError}",
+		".message not a valid []float64", ".topic lists}", ".partition 0}", ".offset 1}")
 	expectError(t, fmt.Errorf("%s", letters[2].Headers), "index out of range", "TestDeadLettersOfEachStage")
 }
 
 func TestFailureAfterACacheKeepsTheOtherResults(t *testing.T) {
 	d := drive(t, streamstest.Config{DeadLetter: "dead", ManualCommit: true}, func(_ *streams.Topology, in textStream) {
-		streams.TryMapValues(in.GroupByKey().Reduce("s", concatenate).ToStream(), strconv.Atoi).To("out", streams.Value(streams.JSON[int]()))
+		streams.TryMapValues(in.GroupByKey().Reduce("s", concatenate).ToStream(), strconv.Atoi).To("out",
+			streams.Value(streams.JSON[int]()))
 	})
 	pipeText(d, "in", "a=1 b=2 b=x c=3")
 	d.Commit()

@@ -29,7 +29,8 @@ func global[K, V any](c *call, topic, name string) *Global[K, V] {
 	spec.Changelog, spec.Global = c.topic(topic).Name, true
 	c.claim("topic", topic, readOnce)
 	g := &Global[K, V]{t, stored[K, V]{spec: spec, codecs: serdesOf[K, V](t).with(c).publishedAt(t, topic)}}
-	t.globals, t.connected[g] = append(t.globals, spec), g.stored
+	t.globals = append(t.globals, spec)
+	t.connected[g] = g.stored
 	return g
 }
 

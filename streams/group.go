@@ -53,7 +53,9 @@ func (s *Stream[K, V]) groupInput(c *call) groupInput[V] {
 		}
 		codec, lateSink := codecAt(s.key, spec.Changelog, true), s.lateSink(n, spec.Name)
 		s.feed(c, n, func(t *task.Task) flow[K, V] {
-			add, late, keys := open(t), lateSink(t), codec.Coder()
+			add := open(t)
+			late := lateSink(t)
+			keys := codec.Coder()
 			return func(k K, v V, m meta) {
 				if !m.hasKey() {
 					t.Drop(n, task.NullKey)

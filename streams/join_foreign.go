@@ -18,12 +18,16 @@ import (
 //
 // Options: [As], and with it [Key], [Value], [History], [InMemory]. The result
 // needs As to be joined, grouped or suppressed.
-func JoinForeign[K, A, F, B, C any](left *Table[K, A], right *Table[F, B], name string, key func(K, A) F, f func(A, B) C, o ...Option) *Table[K, C] {
+func JoinForeign[K, A, F, B, C any](
+	left *Table[K, A], right *Table[F, B], name string, key func(K, A) F, f func(A, B) C, o ...Option,
+) *Table[K, C] {
 	return joinForeign(left.topology.call("JoinForeign", o, key, f), left, right, name, key, innerJoiner(f))
 }
 
 // LeftJoinForeign is [JoinForeign] that calls f with nil if there is no right entry.
-func LeftJoinForeign[K, A, F, B, C any](left *Table[K, A], right *Table[F, B], name string, key func(K, A) F, f func(A, *B) C, o ...Option) *Table[K, C] {
+func LeftJoinForeign[K, A, F, B, C any](
+	left *Table[K, A], right *Table[F, B], name string, key func(K, A) F, f func(A, *B) C, o ...Option,
+) *Table[K, C] {
 	return joinForeign(left.topology.call("LeftJoinForeign", o, key, f), left, right, name, key, leftJoiner(f))
 }
 
@@ -42,7 +46,9 @@ type foreignJoin[K, A, F, B any] struct {
 	rightCodecs         codecs[F, B]
 }
 
-func joinForeign[K, A, F, B, C any](c *call, left *Table[K, A], right *Table[F, B], name string, key func(K, A) F, j joiner[A, B, C]) *Table[K, C] {
+func joinForeign[K, A, F, B, C any](
+	c *call, left *Table[K, A], right *Table[F, B], name string, key func(K, A) F, j joiner[A, B, C],
+) *Table[K, C] {
 	fj := foreignJoin[K, A, F, B]{call: c, left: left, right: right,
 		requests:  c.repartitionTopic(name, "-subscription-registration-topic", 0),
 		responses: c.repartitionTopic(name, "-subscription-response-topic", 0),
@@ -63,7 +69,9 @@ func resolveForeign[K, A, F, B, C any](fj *foreignJoin[K, A, F, B], key func(K, 
 	left.readBy(c, out.node)
 	results := out.results(c)
 	responses.feed(c, out.node, func(t *task.Task) flow[K, []byte] {
-		next, get, join := results(t), left.reader(t), j.entries()
+		next := results(t)
+		get := left.reader(t)
+		join := j.entries()
 		leftKeys, rightKeys := fj.leftCodecs.key.Coder(), fj.rightCodecs.key.Coder()
 		leftValues, rightValues := fj.leftCodecs.value.Coder(), fj.rightCodecs.value.Coder()
 		return func(k K, response []byte, m meta) {
@@ -79,7 +87,9 @@ func resolveForeign[K, A, F, B, C any](fj *foreignJoin[K, A, F, B], key func(K, 
 				// missing, so dropping this one would leave the old result in place. Ask again.
 				if hasA {
 					if to := rightKeys.Bytes(key(k, a)); to != nil {
-						fj.request(t, to, format.Subscription{Instruction: format.SubscribeAndRespond, Hash: current, Key: leftKeys.Bytes(k)}, m)
+						fj.request(t, to, format.Subscription{
+							Instruction: format.SubscribeAndRespond, Hash: current, Key: leftKeys.Bytes(k),
+						}, m)
 						return
 					}
 				}
@@ -159,8 +169,12 @@ func (fj *foreignJoin[K, A, F, B]) respond(spec *plan.Store) {
 	})
 }
 
-func (fj *foreignJoin[K, A, F, B]) onRequest(t *task.Task, subscriptions *task.State, respond flow[format.Subscription, []byte]) flow[F, []byte] {
-	get, keys, values := fj.right.reader(t), fj.rightCodecs.key.Coder(), fj.rightCodecs.value.Coder()
+func (fj *foreignJoin[K, A, F, B]) onRequest(
+	t *task.Task, subscriptions *task.State, respond flow[format.Subscription, []byte],
+) flow[F, []byte] {
+	get := fj.right.reader(t)
+	keys := fj.rightCodecs.key.Coder()
+	values := fj.rightCodecs.value.Coder()
 	return func(k F, request []byte, m meta) {
 		s, err := format.ParseSubscription(request)
 		task.Raise(task.Decoding, err)

@@ -45,7 +45,8 @@ func (s *Stream[K, V]) requirePartitioned(c *call) {
 func (t *Table[K, V]) readBy(c *call, n *plan.Node) {
 	t.requireStore(c)
 	if c.owns(t.topology) {
-		n.Lookups, n.Copartitioned = append(n.Lookups, t.node), true
+		n.Lookups = append(n.Lookups, t.node)
+		n.Copartitioned = true
 	}
 }
 
@@ -86,7 +87,10 @@ func (s *Stream[K, V]) delay(c *call, grace joinGrace) *Stream[K, V] {
 	out, period := s.sameRecords(c), c.millis("JoinGrace", grace.period, 0)
 	buffer := newStored(out.node, c.store(grace.name, "-Buffer", store.Layout{}, false), s.serdes)
 	s.feed(c, out.node, func(t *task.Task) flow[K, V] {
-		next, state, keys, values := out.open(t), t.State(buffer.spec), buffer.key.Coder(), buffer.value.Coder()
+		next := out.open(t)
+		state := t.State(buffer.spec)
+		keys := buffer.key.Coder()
+		values := buffer.value.Coder()
 		delay := operator.NewDelay(t, out.node, buffer.spec, period, func(key, value []byte, s cache.Stamp) {
 			next(keys.Stored(state, key), values.Stored(state, value), meta{Stamp: s})
 		})

@@ -48,7 +48,8 @@ func OuterJoin[K, A, B, C any](left *Stream[K, A], right *Stream[K, B], name str
 
 // declare adds the stores of a join to n, under the names of Java's KStreamImplJoin.
 func (s Span) declare(c *call, n *plan.Node, name string, keepLeft, keepRight bool) *operator.JoinSpec {
-	n.Copartitioned, n.Late = true, c.lateTopic()
+	n.Copartitioned = true
+	n.Late = c.lateTopic()
 	spec := &operator.JoinSpec{Name: name, Node: n, Grace: c.millis("the grace period", s.grace, 0), DivertLate: n.Late != nil,
 		Outer: [2]bool{operator.Left: keepLeft, operator.Right: keepRight},
 		Ahead: [2]int64{operator.Left: s.after.Milliseconds(), operator.Right: s.before.Milliseconds()},
@@ -78,7 +79,7 @@ func joinStreams[K, A, B, C any](c *call, left *Stream[K, A], right *Stream[K, B
 	key := left.key
 	if left.rekeyed && !right.rekeyed {
 		key = right.key
-	} // the side that stays decides where a key belongs
+	} // The side that stays decides where a key belongs.
 	key = takeSerde(c, "Key", key)
 	left = (&Stream[K, A]{left.port, serdes[K, A]{key, left.value}, left.rekeyed}).byKey(c, name+"-left", 0)
 	right = (&Stream[K, B]{right.port, serdes[K, B]{key, right.value}, right.rekeyed}).byKey(c, name+"-right", 0)
@@ -94,11 +95,18 @@ func joinStreams[K, A, B, C any](c *call, left *Stream[K, A], right *Stream[K, B
 	return out
 }
 
-func joinSide[K, A, B, C any](c *call, spec *operator.JoinSpec, side operator.Side, in *Stream[K, A], own codecs[K, A], other serde.Codec[B], j joiner[A, B, C], out *Stream[K, C]) {
+func joinSide[K, A, B, C any](
+	c *call, spec *operator.JoinSpec, side operator.Side, in *Stream[K, A], own codecs[K, A], other serde.Codec[B],
+	j joiner[A, B, C], out *Stream[K, C],
+) {
 	lateSink := in.lateSink(spec.Node, spec.Name)
 	in.feed(c, spec.Node, func(t *task.Task) flow[K, A] {
 		window := task.Local(t, spec, func() *operator.WindowJoin { return spec.Open(t) })
-		next, late, keys, values, partners := out.openValues(t), lateSink(t), own.key.Coder(), own.value.Coder(), other.Coder()
+		next := out.openValues(t)
+		late := lateSink(t)
+		keys := own.key.Coder()
+		values := own.value.Coder()
+		partners := other.Coder()
 		ownState, otherState := t.State(spec.Stores[side]), t.State(spec.Stores[1-side])
 		emit := func(k K, a A, partner []byte, m meta) {
 			t.Try(spec.Node, func() { next(k, j.join(a, true, partners.Stored(otherState, partner), partner != nil), m) })

@@ -35,11 +35,13 @@ func joinTables[K, A, B, C any](c *call, left *Table[K, A], right *Table[K, B], 
 		out.windows = right.windows
 	}
 	out.reader = func(t *task.Task) lookup[K, C] {
-		getLeft, getRight, join := left.reader(t), right.reader(t), j.entries()
+		getLeft := left.reader(t)
+		getRight := right.reader(t)
+		join := j.entries()
 		return func(k K, asOf int64) (C, int64, bool) {
 			if asOf != cache.Emitted {
 				asOf = cache.Latest
-			} // the result is not versioned
+			} // The result is not versioned.
 			a, timeA, hasA := getLeft(k, asOf)
 			b, timeB, hasB := getRight(k, asOf)
 			result, ok := join(a, hasA, b, hasB)
@@ -59,13 +61,18 @@ func joinTables[K, A, B, C any](c *call, left *Table[K, A], right *Table[K, B], 
 //
 // Differs from Kafka: the old result is computed from what the other side has
 // emitted. Otherwise a result would remain if both caches delete its key in one commit.
-func joinTableSide[K, A, B, C any](c *call, in *Table[K, A], other *Table[K, B], j joiner[A, B, C], out *Table[K, C], results func(*task.Task) flow[K, cache.Change[C]]) {
+func joinTableSide[K, A, B, C any](
+	c *call, in *Table[K, A], other *Table[K, B], j joiner[A, B, C], out *Table[K, C],
+	results func(*task.Task) flow[K, cache.Change[C]],
+) {
 	other.readBy(c, out.node)
 	if j.keepLeft {
 		in.requestOld()
 	}
 	in.feedLatest(c, out.node, func(t *task.Task) flow[K, cache.Change[A]] {
-		next, get, join := results(t), other.reader(t), j.entries()
+		next := results(t)
+		get := other.reader(t)
+		join := j.entries()
 		return func(k K, ch cache.Change[A], m meta) {
 			b, at, hasB := get(k, cache.Latest)
 			oldB, hadB := b, hasB

@@ -127,10 +127,11 @@ func TestWindowsShareNoMemory(t *testing.T) {
 	var sums *streams.Table[streams.Windowed[string], map[string]int]
 	d := drive(t, streamstest.Config{ManualCommit: true}, func(_ *streams.Topology, in textStream) {
 		ones := streams.MapValues(in, func(v string) map[string]int { return map[string]int{v: 1} })
-		sums = streams.InWindows(ones.GroupByKey(), streams.Hopping(2*time.Second, time.Second)).Reduce("s", func(sum, one map[string]int) map[string]int {
-			sum["x"] += one["x"]
-			return sum
-		})
+		sums = streams.InWindows(ones.GroupByKey(), streams.Hopping(2*time.Second, time.Second)).Reduce("s",
+			func(sum, one map[string]int) map[string]int {
+				sum["x"] += one["x"]
+				return sum
+			})
 	})
 	pipeText(d, "in", "a=x@5 a=x@5")
 	d.Commit()
@@ -161,7 +162,9 @@ func TestWindowsCloseAndExpireWhenTimeLeaps(t *testing.T) {
 }
 
 func TestSessionContinuesAfterExactlyTheGap(t *testing.T) {
-	d := drive(t, streamstest.Config{}, func(_ *streams.Topology, in textStream) { windowCounts(in, streams.Sessions(5*time.Second).OnClose()) })
+	d := drive(t, streamstest.Config{}, func(_ *streams.Topology, in textStream) {
+		windowCounts(in, streams.Sessions(5*time.Second).OnClose())
+	})
 	pipeText(d, "in", "a=@1 b=@6 a=@6 c=@99")
 	expectText(t, d, "out", "a1-6=2 b6-6=1")
 }

@@ -21,7 +21,9 @@ import (
 //
 // The processor can use the stores that are listed. If there are any but global
 // tables, a stream with new keys first passes <app>-<name>-repartition.
-func Process[K, V, K2, V2 any](s *Stream[K, V], name string, start func(*Context[K2, V2]) func(Record[K, V]) error, stores ...Store) *Stream[K2, V2] {
+func Process[K, V, K2, V2 any](
+	s *Stream[K, V], name string, start func(*Context[K2, V2]) func(Record[K, V]) error, stores ...Store,
+) *Stream[K2, V2] {
 	c := s.topology.call("Process", nil, start)
 	s = s.forStores(c, name, stores)
 	return process(c, s, newKeys[K2, V2](c), name, start, stores)
@@ -29,7 +31,9 @@ func Process[K, V, K2, V2 any](s *Stream[K, V], name string, start func(*Context
 
 // ProcessValues is [Process] for a processor that emits only keys that its task
 // has received, so that its results need no repartition.
-func ProcessValues[K, V, W any](s *Stream[K, V], name string, start func(*Context[K, W]) func(Record[K, V]) error, stores ...Store) *Stream[K, W] {
+func ProcessValues[K, V, W any](
+	s *Stream[K, V], name string, start func(*Context[K, W]) func(Record[K, V]) error, stores ...Store,
+) *Stream[K, W] {
 	c := s.topology.call("ProcessValues", nil, start)
 	s = s.forStores(c, name, stores)
 	return process(c, s, sameKeys[W](c, s), name, start, stores)
@@ -45,7 +49,10 @@ func (s *Stream[K, V]) forStores(c *call, name string, stores []Store) *Stream[K
 	return s
 }
 
-func process[K, V, K2, V2 any](c *call, s *Stream[K, V], out *Stream[K2, V2], name string, start func(*Context[K2, V2]) func(Record[K, V]) error, stores []Store) *Stream[K2, V2] {
+func process[K, V, K2, V2 any](
+	c *call, s *Stream[K, V], out *Stream[K2, V2], name string, start func(*Context[K2, V2]) func(Record[K, V]) error,
+	stores []Store,
+) *Stream[K2, V2] {
 	n := out.node
 	n.Name = name
 	s.topology.keepNullKeys(s.node)
@@ -61,7 +68,9 @@ func process[K, V, K2, V2 any](c *call, s *Stream[K, V], out *Stream[K2, V2], na
 	}
 	stores = slices.Clone(stores)
 	s.feed(c, n, func(t *task.Task) flow[K, V] {
-		ctx := &Context[K2, V2]{processor{task: t, node: n, stores: map[Store]any{}}, out.open(t), serde.TraitsOf[K2](), serde.TraitsOf[V2]()}
+		ctx := &Context[K2, V2]{
+			processor{task: t, node: n, stores: map[Store]any{}}, out.open(t), serde.TraitsOf[K2](), serde.TraitsOf[V2](),
+		}
 		p := &ctx.state
 		for _, st := range stores {
 			p.stores[st] = openers[st](t)
@@ -124,10 +133,12 @@ func (c *Context[K, V]) Emit(r Record[K, V]) {
 	}
 	var zero Record[K, V]
 	if !m.hasKey() || c.keys.IsNil(r.Key) {
-		r.Key, m = zero.Key, m.with(NullKey, true)
+		r.Key = zero.Key
+		m = m.with(NullKey, true)
 	}
 	if !m.hasValue() || c.values.IsNil(r.Value) {
-		r.Value, m = zero.Value, m.with(NullValue, true)
+		r.Value = zero.Value
+		m = m.with(NullValue, true)
 	}
 	c.next(r.Key, r.Value, m)
 }

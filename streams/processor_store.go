@@ -83,7 +83,7 @@ func connectStore[K, V any](c *call, n *plan.Node, s Store, declare func() store
 		h := &storeHandle[K, V]{st.cache(t), st.key.Coder()}
 		if n != st.owner {
 			t.Register(task.Hooks{Node: n, Flush: h.Flush})
-		} // a cache before n may make it write after the owner's turn
+		} // A cache before n may make it write after the owner's turn.
 		return h
 	}
 }

@@ -49,7 +49,9 @@ func TestDefaultSerdes(t *testing.T) {
 func TestWindowedSerde(t *testing.T) {
 	const one, three = "\x00\x00\x00\x00\x00\x00\x00\x01", "\x00\x00\x00\x00\x00\x00\x00\x03"
 	key := streams.Windowed[string]{Key: "k", Start: time.UnixMilli(1).UTC(), End: time.UnixMilli(3).UTC()}
-	for encoded, window := range map[string]streams.Window{"k" + one: streams.Tumbling(2 * time.Millisecond), "k" + three + one: streams.Sessions(time.Hour)} {
+	for encoded, window := range map[string]streams.Window{
+		"k" + one: streams.Tumbling(2 * time.Millisecond), "k" + three + one: streams.Sessions(time.Hour),
+	} {
 		s := streams.WindowedSerde(streams.String(), window)
 		expectSerde(t, s, key, encoded)
 		_, err := s.Decode([]byte(encoded[2:]))

@@ -26,7 +26,9 @@ func (s *Stream[K, V]) To(topic string, o ...Option) {
 // Options: [Key], [Value], [PartitionBy].
 func (s *Stream[K, V]) ToEach(topic func(Record[K, V]) string, o ...Option) {
 	c := s.topology.call("ToEach", o, topic)
-	n, with, partition := c.node(), s.with(c), takePartitioner[K, V](c)
+	n := c.node()
+	with := s.with(c)
+	partition := takePartitioner[K, V](c)
 	n.Sink = &plan.Topic{Site: c.site}
 	s.topology.dynamic = append(s.topology.dynamic, func(name string) testhook.Codecs { return with.at(name).hook() })
 	s.feed(c, n, func(t *task.Task) flow[K, V] {

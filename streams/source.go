@@ -49,7 +49,9 @@ func source[K, V any](c *call, topic *plan.Topic, s serdes[K, V], eventTime func
 	out, codec := newPort[K, V](c), s.publishedAt(c.topology, topic.Name)
 	out.node.Source = topic
 	c.topology.sources[out.node] = func(t *task.Task) task.Source {
-		next, keys, values := out.open(t), codec.key.Coder(), codec.value.Coder()
+		next := out.open(t)
+		keys := codec.key.Coder()
+		values := codec.value.Coder()
 		decodeValues := eventTime != nil || out.ignoring < len(out.consumers)
 		var (
 			k K
@@ -58,7 +60,9 @@ func source[K, V any](c *call, topic *plan.Topic, s serdes[K, V], eventTime func
 		)
 		decode := func(r *task.Record) int64 {
 			k = keys.Value(r.Key)
-			m.Time, m.Headers, m.null = r.Time, r.Headers, 0
+			m.Time = r.Time
+			m.Headers = r.Headers
+			m.null = 0
 			if r.Key == nil || keys.IsNil(k) {
 				m.null = NullKey
 			}

@@ -201,7 +201,9 @@ type keyValue[K, V any] struct {
 }
 
 func flatMap[K, V, K2, V2 any](c *call, s *Stream[K, V], f func(K, V, func(K2, V2)) error) *Stream[K2, V2] {
-	out, hide, keys := newKeys[K2, V2](c), hidden[V](), serde.TraitsOf[K2]()
+	out := newKeys[K2, V2](c)
+	hide := hidden[V]()
+	keys := serde.TraitsOf[K2]()
 	s.feed(c, out.node, func(t *task.Task) flow[K, V] {
 		next := out.openValues(t)
 		var results []keyValue[K2, V2]

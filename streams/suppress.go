@@ -44,7 +44,9 @@ func UntilTimeLimit(name string, d time.Duration) Suppression {
 
 // AtMost limits the buffer of each task. Zero is no limit.
 func (s Suppression) AtMost(records int, bytes int64, full WhenFull) Suppression {
-	s.records, s.bytes, s.full = records, bytes, full
+	s.records = records
+	s.bytes = bytes
+	s.full = full
 	return s
 }
 
@@ -81,7 +83,11 @@ func (t *Table[K, V]) Suppress(until Suppression) *Table[K, V] {
 		return task.Local(tk, spec, func() *operator.Suppressor { return spec.Open(tk) })
 	}
 	out.reader = func(tk *task.Task) lookup[K, V] {
-		buffer, get, state, keys, values := open(tk), t.reader(tk), tk.State(s.spec), s.key.Coder(), s.value.Coder()
+		buffer := open(tk)
+		get := t.reader(tk)
+		state := tk.State(s.spec)
+		keys := s.key.Coder()
+		values := s.value.Coder()
 		return func(k K, asOf int64) (V, int64, bool) {
 			if b := buffer.Held(keys.Bytes(k)); b != nil {
 				return values.Stored(state, b.Prior), -1, b.Prior != nil
@@ -90,8 +96,12 @@ func (t *Table[K, V]) Suppress(until Suppression) *Table[K, V] {
 		}
 	}
 	t.feed(c, out.node, func(tk *task.Task) flow[K, cache.Change[V]] {
-		buffer, next, state := open(tk), out.open(tk), tk.State(s.spec)
-		keys, values, oldValues := s.key.Coder(), s.value.Coder(), s.value.Coder()
+		buffer := open(tk)
+		next := out.open(tk)
+		state := tk.State(s.spec)
+		keys := s.key.Coder()
+		values := s.value.Coder()
+		oldValues := s.value.Coder()
 		buffer.Emit = func(key []byte, b *format.Buffered) {
 			if b.New == nil && until.untilClosed {
 				return

@@ -49,11 +49,15 @@ func (t *Table[K, V]) requireStore(c *call) {
 func (t *Table[K, V]) materialize(c *call, name string, layout store.Layout) (stored[K, V], func(*task.Task) *cache.Cache[V]) {
 	s := newStored(t.node, c.store(name, "", layout, c.inMemory()), t.serdes)
 	t.topology.connected[t] = s
-	t.reader, t.upstream, t.repeats = s.lookup, nil, false
+	t.reader = s.lookup
+	t.upstream = nil
+	t.repeats = false
 	t.versioned, t.history = layout.Kind == store.Versioned, layout.Retention
 	return s, func(tk *task.Task) *cache.Cache[V] {
 		return task.Local(tk, t, func() *cache.Cache[V] {
-			entries, next, keys := s.cache(tk), t.open(tk), s.key.Coder()
+			entries := s.cache(tk)
+			next := t.open(tk)
+			keys := s.key.Coder()
 			entries.DecodeOld = t.sendOld
 			entries.Emit = func(key []byte, ch cache.Change[V], at cache.Stamp) {
 				next(keys.Stored(entries.State, key), ch, meta{Stamp: at})
@@ -70,7 +74,8 @@ func (t *Table[K, V]) storeAs(c *call, name string) func(*task.Task) flow[K, cac
 	return func(tk *task.Task) flow[K, cache.Change[V]] {
 		entries, keys := open(tk), s.key.Coder()
 		return func(k K, ch cache.Change[V], m meta) {
-			if e := entries.Entry(keys.Bytes(k)); ch.HasNew {
+			e := entries.Entry(keys.Bytes(k))
+			if ch.HasNew {
 				entries.Set(e, ch.New, m.Time, m.Stamp)
 			} else {
 				entries.Delete(e, m.Time, m.Stamp)
@@ -154,7 +159,10 @@ func MapTable[K, V, W any](t *Table[K, V], f func(V) W, o ...Option) *Table[K, W
 // derive applies f to each entry. With omitEmpty, the deletion of what was not there is not passed on.
 func derive[K, V, W any](c *call, in *Table[K, V], value Serde[W], omitEmpty bool, f func(K, V) (W, bool)) *Table[K, W] {
 	out := newTable(c, serdes[K, W]{in.key, value})
-	out.versioned, out.history, out.windows, out.upstream = in.versioned, in.history, in.windows, []func(){in.requestOld}
+	out.versioned = in.versioned
+	out.history = in.history
+	out.windows = in.windows
+	out.upstream = []func(){in.requestOld}
 	out.repeats = in.repeats
 	if omitEmpty {
 		in.requestOld()

@@ -115,7 +115,8 @@ func aggregateTable[K, V, A any](c *call, g *TableGroup[K, V], name string, add,
 			task.Raise(task.Decoding, err)
 			e, at := entries.Entry(key), m.Time
 			// A copy, so that nothing is subtracted if add fails.
-			result, present = entries.Value(e), e.Present
+			result = entries.Value(e)
+			present = e.Present
 			if present {
 				at = max(at, e.Time)
 			}
@@ -138,11 +139,15 @@ func aggregateTable[K, V, A any](c *call, g *TableGroup[K, V], name string, add,
 
 // repartition returns the encoded changes by their new keys, and the codec of the values in them.
 func (g *TableGroup[K, V]) repartition(c *call, name string) (*Stream[K, []byte], serde.Codec[V]) {
-	n, topic, with := c.node(), c.repartitionTopic(name, "-repartition", g.partitions), serdes[K, []byte]{g.key, Bytes()}
+	n := c.node()
+	topic := c.repartitionTopic(name, "-repartition", g.partitions)
+	with := serdes[K, []byte]{g.key, Bytes()}
 	n.Sink = topic
 	codec, changes := codecAt(g.value, topic.Name, false), with.at(topic.Name)
 	g.changes.feed(c, n, func(t *task.Task) flow[K, cache.Change[V]] {
-		write, newValues, oldValues := changes.writer(t, topic.Name, nil), codec.Coder(), codec.Coder()
+		write := changes.writer(t, topic.Name, nil)
+		newValues := codec.Coder()
+		oldValues := codec.Coder()
 		var b []byte
 		return func(k K, ch cache.Change[V], m meta) {
 			b = format.AppendChange(b[:0], newValues.Optional(ch.New, ch.HasNew), oldValues.Optional(ch.Old, ch.HasOld))

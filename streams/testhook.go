@@ -10,27 +10,27 @@ import (
 	"gregor/streams/internal/testhook"
 )
 
-func init() {
-	testhook.Open = func(topology any) (testhook.Topology, error) {
-		t, _ := topology.(*Topology)
-		p, err := t.compile()
-		if err != nil {
-			return testhook.Topology{}, err
-		}
-		return testhook.Topology{Program: p, Topics: t.topics, Dynamic: t.dynamic}, nil
+// hook gives the embedded field of Topology a name that is not exported.
+type hook = testhook.Hook
+
+func (t *Topology) openForTest() (testhook.Topology, error) {
+	program, err := t.compile()
+	if err != nil {
+		return testhook.Topology{}, err
 	}
-	testhook.Store = func(topology, queryable any) (*plan.Store, testhook.Codecs, error) {
-		t, _ := topology.(*Topology)
-		s, _ := queryable.(Store)
-		found, ok := t.connected[s].(interface {
-			untyped() (*plan.Store, testhook.Codecs)
-		})
-		if !ok {
-			return nil, testhook.Codecs{}, errNoStore
-		}
-		spec, codecs := found.untyped()
-		return spec, codecs, nil
+	return testhook.Topology{Program: program, Topics: t.topics, Dynamic: t.dynamic}, nil
+}
+
+func (t *Topology) storeForTest(queryable any) (*plan.Store, testhook.Codecs, error) {
+	s, _ := queryable.(Store)
+	found, ok := t.connected[s].(interface {
+		untyped() (*plan.Store, testhook.Codecs)
+	})
+	if !ok {
+		return nil, testhook.Codecs{}, errNoStore
 	}
+	spec, codecs := found.untyped()
+	return spec, codecs, nil
 }
 
 func (s stored[K, V]) untyped() (*plan.Store, testhook.Codecs) { return s.spec, s.hook() }

@@ -14,6 +14,7 @@ import (
 // Topology is the graph of an application's operators. It is built by one
 // goroutine, and must not be extended once it runs.
 type Topology struct {
+	hook
 	app       string
 	nodes     []*plan.Node
 	globals   []*plan.Store
@@ -30,8 +31,16 @@ type Topology struct {
 // New returns an empty topology. app is Java's application.id: the name of the
 // group, and the prefix of internal topics.
 func New(app string) *Topology {
-	t := &Topology{app: app, sources: map[*plan.Node]func(*task.Task) task.Source{}, claims: map[string]string{}, nullKeys: map[*plan.Node]bool{},
-		serdes: map[reflect.Type]any{}, connected: map[Store]any{}, topics: map[string][]testhook.Codecs{}}
+	t := &Topology{
+		app:       app,
+		sources:   map[*plan.Node]func(*task.Task) task.Source{},
+		claims:    map[string]string{},
+		nullKeys:  map[*plan.Node]bool{},
+		serdes:    map[reflect.Type]any{},
+		connected: map[Store]any{},
+		topics:    map[string][]testhook.Codecs{},
+	}
+	t.hook = testhook.New(testhook.Inside{Open: t.openForTest, Store: t.storeForTest})
 	t.call("New", nil).checkName("application", app)
 	return t
 }

@@ -41,7 +41,8 @@ func TestMistakesAreReportedTogetherWithTheirLines(t *testing.T) {
 	reports("JoinTable: the stream has new keys", streams.JoinTable(streams.SelectKey(in, byValue), table, concatenate))
 	reports("JoinTable: JoinGrace needs a table with a History", streams.JoinTable(in, table, concatenate, streams.JoinGrace("e", time.Second)))
 	reports("JoinTable: the result of a foreign-key join has no store", streams.JoinTable(in, foreign, concatenate))
-	reports("GroupTable: a join of tables needs the option As", streams.GroupTable(streams.JoinTables(table, table, concatenate), func(k, v string) (string, string) { return v, k }))
+	joined, swap := streams.JoinTables(table, table, concatenate), func(k, v string) (string, string) { return v, k }
+	reports("GroupTable: a join of tables needs the option As", streams.GroupTable(joined, swap))
 	reports("Suppress: UntilWindowCloses needs", table.Suppress(streams.UntilWindowCloses("f")))
 	reports("Merge: the inputs belong to different topologies", in.Merge(streams.From[string, string](streams.New("other"), "in")))
 
@@ -63,7 +64,10 @@ func TestPartitionCounts(t *testing.T) {
 	}
 	counts, err := inside.Program.Partitions(map[string]int32{"left": 7, "right": 2, "table": 2})
 	expectEqual(t, err, nil)
-	expectEqual(t, counts, map[string]int32{"left": 7, "right": 2, "table": 2, "app-p-repartition": 2, "app-t-changelog": 2, "app-c-repartition": 7, "app-c-changelog": 7})
+	expectEqual(t, counts, map[string]int32{
+		"left": 7, "right": 2, "table": 2, "app-p-repartition": 2, "app-t-changelog": 2, "app-c-repartition": 7,
+		"app-c-changelog": 7,
+	})
 	_, err = inside.Program.Partitions(map[string]int32{"left": 7})
 	expectError(t, err, `"right" does not exist`, `"table" does not exist`)
 	_, err = inside.Program.Partitions(map[string]int32{"left": 7, "right": 2, "table": 3, "app-c-changelog": 4})

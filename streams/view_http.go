@@ -57,9 +57,9 @@ func (v View[K, V]) serveAll(w http.ResponseWriter, r *http.Request) {
 			serveError(w, err)
 			return
 		} else if err != nil {
-			panic(http.ErrAbortHandler) // the status is sent: only a broken response can tell the client
+			panic(http.ErrAbortHandler) // The status is sent: only a broken response can tell the client.
 		}
-		_, _ = fmt.Fprintf(w, "%s%s", before, encoded) // a failure ends the request's context
+		_, _ = fmt.Fprintf(w, "%s%s", before, encoded) // A failure ends the request's context.
 		before, end = ",\n", "]"
 	}
 	_, _ = fmt.Fprintln(w, end)

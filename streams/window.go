@@ -47,7 +47,10 @@ func (w Window) OnClose() Window {
 }
 
 func (w Window) check(c *call) operator.Windows {
-	checked := operator.Windows{Kind: w.kind, Size: c.millis("the size of the window", w.size, time.Millisecond), Grace: c.millis("the grace period", w.grace, 0), OnClose: w.onClose}
+	checked := operator.Windows{
+		Kind: w.kind, Size: c.millis("the size of the window", w.size, time.Millisecond),
+		Grace: c.millis("the grace period", w.grace, 0), OnClose: w.onClose,
+	}
 	checked.Advance = checked.Size
 	if w.kind == operator.Hopping && w.advance != w.size {
 		checked.Advance = c.millis("the advance of the window", w.advance, time.Millisecond)

@@ -49,7 +49,8 @@ func jmsSinkPlugin() connect.Plugin {
 			{Name: "jms.message.format", Default: "auto", OneOf: []string{"auto", "string", "json", "bytes"}, Doc: "auto sends bytes as a BytesMessage and all else as a TextMessage."},
 			{Name: "jms.producer.delivery.mode", Default: "persistent", OneOf: []string{"persistent", "non_persistent"}, Doc: "Whether the broker writes messages to disk."},
 			{Name: "jms.producer.time.to.live.ms", Type: connect.SettingLong, Default: "0", Check: connect.Between(0, math.MaxUint32), Doc: "When messages expire; 0 for never."},
-		}, forwardingSettings(jmsPrefix), jmsSettings(), remote.Ignored("jms.connection.max.retries", "jms.connection.backoff.ms", "jms.producer.disable.message.timestamp")),
+		}, forwardingSettings(jmsPrefix), jmsSettings(),
+			remote.Ignored("jms.connection.max.retries", "jms.connection.backoff.ms", "jms.producer.disable.message.timestamp")),
 		Validate: validateBrokerURL,
 		Isolated: connect.Always,
 		Sink:     func() connect.Sink { return jmsSink{} },
@@ -86,7 +87,7 @@ func jmsDestination(c connect.Config) link.Destination {
 type jmsSource struct{}
 
 func (jmsSource) Plan(_ context.Context, c connect.Config, maxTasks int) ([]connect.Config, error) {
-	if jmsDestination(c).IsTopic { // each subscriber would get every message
+	if jmsDestination(c).IsTopic { // Each subscriber would get every message.
 		maxTasks = 1
 	}
 	return c.Repeat(maxTasks), nil
@@ -95,7 +96,8 @@ func (jmsSource) Plan(_ context.Context, c connect.Config, maxTasks int) ([]conn
 func (jmsSource) Open(ctx context.Context, c connect.Config, t connect.Task) (connect.SourceTask, error) {
 	s, d := newSourceTask(c, t, jmsPrefix), jmsDestination(c)
 	if d.IsTopic && c.Bool("jms.subscription.durable") {
-		d.Subscription, d.ClientID = cmp.Or(c.String("jms.subscription.name"), t.Connector()), cmp.Or(c.String("jms.client.id"), t.Connector())
+		d.Subscription = cmp.Or(c.String("jms.subscription.name"), t.Connector())
+		d.ClientID = cmp.Or(c.String("jms.client.id"), t.Connector())
 	} else if d.IsTopic {
 		t.Log().Warn("messages are lost while this task is down; set jms.subscription.durable=true to keep them")
 	}

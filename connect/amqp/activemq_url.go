@@ -42,7 +42,8 @@ func parseBrokerURLs(text string) ([]brokerURL, error) {
 			return nil, errors.New("must have no login; use activemq.username and activemq.password")
 		}
 		b := schemes[u.Scheme]
-		b.host, b.port = u.Hostname(), cmp.Or(u.Port(), b.port)
+		b.host = u.Hostname()
+		b.port = cmp.Or(u.Port(), b.port)
 		urls = append(urls, b)
 	}
 	return urls, nil

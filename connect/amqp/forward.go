@@ -28,7 +28,7 @@ func forwardingSettings(prefix string) []connect.Setting {
 
 func newForwarding(c connect.Config, prefix string) forwarding {
 	c = c.Prefixed(prefix + "forward.kafka.")
-	return forwarding{prefix, c.Bool("key"), c.Bool("metadata"), c.Bool("headers")}
+	return forwarding{prefix: prefix, key: c.Bool("key"), metadata: c.Bool("metadata"), headers: c.Bool("headers")}
 }
 
 func (f forwarding) message(r *connect.Record) (m link.Message, err error) {

@@ -12,6 +12,8 @@ import (
 
 // inbox holds received messages until Read takes them. Brokers limit their prefetch by count only, and the
 // libraries buffer all that arrives, so a full inbox stops the reading of the sockets instead of blocking put.
+//
+// Records leave in the order of put, which acknowledgements rely on. After close the inbox stays empty.
 type inbox struct {
 	limit int // in bytes
 
@@ -40,14 +42,19 @@ func (in *inbox) update(change func()) {
 func (in *inbox) put(r connect.Record, size int) {
 	in.update(func() {
 		if in.err == nil {
-			in.records, in.size = append(in.records, r), in.size+size
+			in.records = append(in.records, r)
+			in.size = in.size + size
 		}
 	})
 }
 
 // close discards the messages: they can no longer be acknowledged, so the broker delivers them again.
 func (in *inbox) close(cause error) {
-	in.update(func() { in.err, in.records, in.size = cmp.Or(in.err, cause), nil, 0 })
+	in.update(func() {
+		in.err = cmp.Or(in.err, cause)
+		in.records = nil
+		in.size = 0
+	})
 }
 
 func (in *inbox) awaitRoom() {
@@ -67,7 +74,9 @@ func (in *inbox) take(ctx context.Context) (records []connect.Record, err error)
 		}
 		if err = cmp.Or(in.err, ctx.Err()); err == nil {
 			records = in.records
-			in.records, in.spare, in.size = in.spare[:0], records, 0
+			in.records = in.spare[:0]
+			in.spare = records
+			in.size = 0
 		}
 	})
 	return records, err

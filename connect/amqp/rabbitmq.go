@@ -46,7 +46,8 @@ func rabbitSinkPlugin() connect.Plugin {
 			{Name: "rabbitmq.delivery.mode", Default: "PERSISTENT", OneOf: []string{"PERSISTENT", "TRANSIENT"}, Doc: "Whether RabbitMQ writes messages to disk."},
 			{Name: "rabbitmq.publish.max.batch.size", Type: connect.SettingInt, Default: "4000", Check: connect.Between(1, math.MaxUint16), Doc: "Most messages that await their confirmation."},
 			{Name: "gregor.mandatory", Type: connect.SettingBoolean, Default: "true", Doc: "Treat a message that reaches no queue as a bad record."},
-		}, forwardingSettings(rabbitPrefix), rabbitSettings(), remote.Ignored("rabbitmq.publish.ack.timeout", "rabbitmq.publish.max.retries")),
+		}, forwardingSettings(rabbitPrefix), rabbitSettings(),
+			remote.Ignored("rabbitmq.publish.ack.timeout", "rabbitmq.publish.max.retries")),
 		Isolated: connect.Always,
 		Sink:     func() connect.Sink { return rabbitSink{} },
 	}
@@ -64,7 +65,8 @@ func rabbitSettings() []connect.Setting {
 		{Name: "rabbitmq.connection.timeout.ms", Group: group, Type: connect.SettingInt, Default: "60000", Check: connect.AtLeast(0), Doc: "Time to connect and log in; 0 for no limit."},
 		{Name: "rabbitmq.requested.heartbeat.seconds", Group: group, Type: connect.SettingInt, Default: "60", Check: connect.Between(0, math.MaxUint16), Doc: "The heartbeat timeout to ask for."},
 	}, remote.TLSSettings("rabbitmq.https."), remote.Ignored(
-		"rabbitmq.automatic.recovery.enabled", "rabbitmq.topology.recovery.enabled", "rabbitmq.network.recovery.interval.ms", "rabbitmq.handshake.timeout.ms",
+		"rabbitmq.automatic.recovery.enabled", "rabbitmq.topology.recovery.enabled", "rabbitmq.network.recovery.interval.ms",
+		"rabbitmq.handshake.timeout.ms",
 		"rabbitmq.shutdown.timeout.ms", "rabbitmq.requested.channel.max", "rabbitmq.requested.frame.max", "confluent.*"))
 }
 
@@ -90,7 +92,8 @@ func rabbitServer(ctx context.Context, c connect.Config, t connect.Task) (s rabb
 			Address: net.JoinHostPort(c.String("host"), c.String("port")), User: c.String("username"), Password: c.String("password"),
 			Timeout: cmp.Or(c.Millis("connection.timeout.ms"), math.MaxInt64), Access: connect.AccessFrom(ctx),
 		},
-		VirtualHost: c.String("virtual.host"), Heartbeat: time.Duration(c.Int("requested.heartbeat.seconds")) * time.Second, ClientName: t.ID(),
+		VirtualHost: c.String("virtual.host"), Heartbeat: time.Duration(c.Int("requested.heartbeat.seconds")) * time.Second,
+		ClientName: t.ID(),
 	}
 	if c.String("security.protocol") == "SSL" {
 		s.TLS, err = remote.TLS(s.Access, c, "https.", c.String("host"))

@@ -13,6 +13,7 @@ import (
 )
 
 // sinkTask returns from Write when the message broker has confirmed every message.
+// A repeated Write sends only the messages without a confirmation.
 type sinkTask struct {
 	remote.Sink
 	batchSize int

@@ -15,6 +15,7 @@ var (
 )
 
 // sourceTask stores no offsets: the message broker keeps a message until Kafka has it and Acked is called.
+// Each receiver has a goroutine, and the first that fails closes the inbox for all.
 type sourceTask struct {
 	task      connect.Task
 	topic     string
@@ -53,18 +54,20 @@ func (s *sourceTask) receive(receiver link.Receiver, index int) error {
 			if err := s.task.Reject(r, m.Err); err != nil {
 				return err
 			}
-			r.Topic = "" // only acknowledged
+			r.Topic = "" // The message is only acknowledged.
 		}
 		s.inbox.put(r, size)
 	}
 }
 
 func (s *sourceTask) record(m *link.Message) (r connect.Record, size int) {
-	r = connect.Record{Topic: s.topic, Partition: connect.AnyPartition, Headers: make([]connect.Header, 0, len(m.Properties)+len(m.Headers))}
+	r = connect.Record{
+		Topic: s.topic, Partition: connect.AnyPartition, Headers: make([]connect.Header, 0, len(m.Properties)+len(m.Headers)),
+	}
 	switch {
 	case m.Text:
 		r.Value = text(string(m.Body))
-	case m.Body == nil: // an empty message is not a tombstone
+	case m.Body == nil: // An empty message is not a tombstone.
 		r.Value = connect.Data{Schema: bytesSchema, Value: []byte{}}
 	default:
 		r.Value = connect.Data{Schema: bytesSchema, Value: m.Body}

@@ -41,7 +41,8 @@ type Harness struct {
 // New returns a harness for the broker at address.
 func New(t testing.TB, address string, plugins ...connect.Plugin) *Harness {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(address, ",")...), kgo.ProducerLinger(0), kgo.MetadataMinAge(10*time.Millisecond))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(address, ",")...), kgo.ProducerLinger(0),
+		kgo.MetadataMinAge(10*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +78,9 @@ func (h *Harness) start(properties connect.Config, intercept func(string, bool) 
 	h.t.Helper()
 	out := &testOutput{w: h.t.Output()}
 	h.t.Cleanup(out.discard)
-	rt, err := task.NewRuntime(task.Options{Plugins: h.plugins, Intercept: intercept, Worker: h.Worker, Log: slog.New(slog.NewTextHandler(out, nil))})
+	rt, err := task.NewRuntime(task.Options{
+		Plugins: h.plugins, Intercept: intercept, Worker: h.Worker, Log: slog.New(slog.NewTextHandler(out, nil)),
+	})
 	h.check(err)
 	const backoff = "gregor.restart.backoff.ms"
 	c := &Connector{runtime: rt}

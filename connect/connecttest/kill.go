@@ -105,7 +105,9 @@ func (k *killer) intercept(method string, after bool) (kill bool) {
 func (k *killer) rearm() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.lastActive, k.killAt, k.restarted = time.Time{}, "", time.Now()
+	k.lastActive = time.Time{}
+	k.killAt = ""
+	k.restarted = time.Now()
 	return k.killed
 }
 

@@ -105,7 +105,7 @@ func (c charset) boundary(raw string, at int) int {
 	if len(c.lf) == 2 {
 		at &^= 1
 		if high := raw[at-2+strings.IndexByte(c.lf, 0)]; high&0xfc == 0xd8 {
-			at -= 2 // keep a surrogate pair together
+			at -= 2 // A surrogate pair stays together.
 		}
 		return at
 	}

@@ -71,7 +71,8 @@ func (c *content) decompressAt(buf []byte, offset int64) (int, error) {
 	}
 	for {
 		skip := min(offset-c.windowAt, int64(len(c.window)))
-		c.window, c.windowAt = slices.Delete(c.window, 0, int(skip)), c.windowAt+skip
+		c.window = slices.Delete(c.window, 0, int(skip))
+		c.windowAt = c.windowAt + skip
 		if len(c.window) >= len(buf) && c.windowAt == offset {
 			return copy(buf, c.window), nil
 		}
@@ -86,7 +87,12 @@ func (c *content) decompressAt(buf []byte, offset int64) (int, error) {
 }
 
 // rewind frees the decompressor.
-func (c *content) rewind() { c.stream, c.window, c.windowAt, c.err = nil, nil, 0, nil }
+func (c *content) rewind() {
+	c.stream = nil
+	c.window = nil
+	c.windowAt = 0
+	c.err = nil
+}
 
 func (c *content) decompressor() (io.Reader, error) {
 	r := io.NewSectionReader(c.file, 0, math.MaxInt64)

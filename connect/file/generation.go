@@ -39,7 +39,10 @@ func (g *generation) close() {
 }
 
 func (g *generation) setHead(h head) {
-	g.head, g.HeadStart, g.HeadSize, g.Head = h, h.start, uint16(len(h.text)), xxhash.Sum64(h.text)
+	g.head = h
+	g.HeadStart = h.start
+	g.HeadSize = uint16(len(h.text))
+	g.Head = xxhash.Sum64(h.text)
 }
 
 // verifyHead checks the open file's head, and extends the checkpoint's while the file is short.
@@ -70,7 +73,7 @@ const (
 // compare reads the file anew, because it may have been truncated or completed since it was listed.
 func (g *generation) compare(c *content) (relation, head, error) {
 	defer c.rewind()
-	compressed := c.compression != "" // read errors then mean an incomplete file, which is a shorter one
+	compressed := c.compression != "" // Read errors then mean an incomplete file, which is a shorter one.
 	h, err := c.readHead()
 	switch {
 	case err != nil && !compressed:
@@ -101,13 +104,13 @@ func (g *generation) differsBehindHead(other *content) bool {
 		return false
 	}
 	defer other.rewind()
-	ours, _ := g.content.read(make([]byte, comparedBytes), g.HeadStart) // either file may be incomplete
+	ours, _ := g.content.read(make([]byte, comparedBytes), g.HeadStart) // Either file may be incomplete.
 	theirs, _ := other.read(make([]byte, len(ours)), g.HeadStart)
 	g.content.rewind()
 	if bytes.HasPrefix(ours, theirs) {
 		return false
 	}
-	related, _, _ := g.compare(g.content) // it may have been truncated just now
+	related, _, _ := g.compare(g.content) // It may have been truncated just now.
 	return related != unrelated
 }
 
@@ -123,7 +126,7 @@ func (g *generation) observe(now time.Time) (bool, error) {
 		g.content.rewind()
 	}
 	g.seen = info
-	unfinished := g.DoneSize == 0 && g.HeadSize > 0 // even if it was truncated to nothing
+	unfinished := g.DoneSize == 0 && g.HeadSize > 0 // This holds even if it was truncated to nothing.
 	return unfinished || info.Size() != g.DoneSize || changed && !g.rotated && g.content.compression == "", nil
 }
 

@@ -51,7 +51,9 @@ func (s *splitter) line() (piece, bool) {
 	if s.cr <= s.at {
 		s.cr = s.charset.index(s.raw, s.at, s.charset.cr)
 	}
-	from, end, unit := s.at, min(s.lf, s.cr), len(s.charset.lf)
+	from := s.at
+	end := min(s.lf, s.cr)
+	unit := len(s.charset.lf)
 	switch {
 	case end-from >= s.maxBytes+unit:
 		s.at = s.charset.boundary(s.raw, from+s.maxBytes)

@@ -16,7 +16,8 @@ var rotatedNames = sync.OnceValue(func() []*regexp.Regexp {
 	return []*regexp.Regexp{
 		regexp.MustCompile(`^(.+?)(?:` + date + `|\.\d+|\.old|\.tmp)()$`),
 		regexp.MustCompile(`^(.+?)(?:` + date + `|\.\d+)(\.[A-Za-z]\w*)$`),
-		regexp.MustCompile(`^(.+\.[A-Za-z]\w*)(?:` + date + `|\.\d+)\.(?:log|old|txt|backup)()$`), // logrotate's addextension, and its name for a file that is in its way
+		// logrotate's addextension, and its name for a file that is in its way
+		regexp.MustCompile(`^(.+\.[A-Za-z]\w*)(?:` + date + `|\.\d+)\.(?:log|old|txt|backup)()$`),
 	}
 })
 
@@ -92,7 +93,8 @@ func splitPath(path string) []string {
 
 // patternRoot returns the directory before the first wildcard, and the rest.
 func patternRoot(pattern string) (dir string, parts []string) {
-	for dir = filepath.Clean(pattern); len(parts) == 0 || strings.ContainsAny(dir[len(filepath.VolumeName(dir)):], "*?["); dir = filepath.Dir(dir) {
+	hasWildcard := func(path string) bool { return strings.ContainsAny(path[len(filepath.VolumeName(path)):], "*?[") }
+	for dir = filepath.Clean(pattern); len(parts) == 0 || hasWildcard(dir); dir = filepath.Dir(dir) {
 		parts = slices.Insert(parts, 0, filepath.Base(dir))
 	}
 	return dir, parts

@@ -64,7 +64,8 @@ func (r *reader) readChunk(g *generation, name string, idle time.Duration) (atEn
 		return true, err
 	}
 	tail := data[:min(g.tailSize(), len(data))]
-	s.raw, atEnd = r.text(data[len(tail):]), len(data) < size
+	s.raw = r.text(data[len(tail):])
+	atEnd = len(data) < size
 	if settled := compressed || g.tailStart()+int64(len(data)) == g.seen.Size(); atEnd && settled && readErr == nil {
 		s.endsLine = compressed || g.rotated && idle >= r.rotatedTimeout
 		s.endsRecord = s.endsLine || idle >= r.multilineTimeout
@@ -93,7 +94,7 @@ func (r *reader) readChunk(g *generation, name string, idle time.Duration) (atEn
 	case s.at == 0 && !atEnd:
 		g.chunk = 2 * size
 	default:
-		g.chunk = min(r.bytes+r.bytes/8, r.maxBytes) // a little more than a batch
+		g.chunk = min(r.bytes+r.bytes/8, r.maxBytes) // That is a little more than a batch.
 	}
 	return atEnd, nil
 }
@@ -114,7 +115,7 @@ func (r *reader) seekText(g *generation) (charset, error) {
 
 // seekEnd moves the position behind the last complete line.
 func (r *reader) seekEnd(g *generation) error {
-	c, _, _ := r.rules.charset.detect(g.head.text) // reading reports an unsupported encoding
+	c, _, _ := r.rules.charset.detect(g.head.text) // Reading reports an unsupported encoding.
 	size := g.content.info.Size()
 	from := max(size-int64(r.rules.maxBytes), 0) &^ 1
 	data, err := g.content.read(make([]byte, size-from), from)

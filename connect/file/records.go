@@ -55,7 +55,10 @@ func newBatch(c connect.Config, t connect.Task) (*batch, error) {
 func (b *batch) reset() {
 	n := len(b.records)
 	clear(b.records[n:max(n, b.used)])
-	b.records, b.used, b.lines, b.bytes = b.records[:0], n, 0, 0
+	b.records = b.records[:0]
+	b.used = n
+	b.lines = 0
+	b.bytes = 0
 	if b.packed != nil {
 		b.packed.Reset()
 	}

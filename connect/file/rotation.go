@@ -98,7 +98,7 @@ func (m matching) verifyOpen() error {
 			}
 		}
 		if wasLive && g.rotated {
-			g.changed = m.now // the writer has yet to flush and reopen
+			g.changed = m.now // The writer has yet to flush and reopen.
 		}
 	}
 	return nil
@@ -107,7 +107,9 @@ func (m matching) verifyOpen() error {
 // findClosed looks for the other generations by content, with the strongest evidence first.
 func (m matching) findClosed() error {
 	m.generations = slices.DeleteFunc(m.generations, func(g *generation) bool { return g.content == nil && g.HeadSize == 0 })
-	longestFirst := slices.SortedStableFunc(slices.Values(m.generations), func(a, b *generation) int { return cmp.Compare(b.Position, a.Position) })
+	longestFirst := slices.SortedStableFunc(slices.Values(m.generations), func(a, b *generation) int {
+		return cmp.Compare(b.Position, a.Position)
+	})
 	for _, pass := range []struct {
 		want     relation
 		eligible func(*generation, *candidate) bool
@@ -153,9 +155,14 @@ func (m matching) try(g *generation, c *candidate, want relation) error {
 }
 
 func (m matching) attach(g *generation, c *candidate, h head) {
-	g.content, c.content, c.claimed = c.content, nil, true
+	g.content = c.content
+	c.content = nil
+	c.claimed = true
 	g.setHead(h)
-	g.Inode, g.rotated, g.missing, g.damage = g.content.inode, !c.live, time.Time{}, nil
+	g.Inode = g.content.inode
+	g.rotated = !c.live
+	g.missing = time.Time{}
+	g.damage = nil
 	g.modified = max(g.modified, c.info.ModTime().UnixNano())
 	g.changed = c.info.ModTime()
 	if g.changed.After(m.now) {

@@ -108,8 +108,12 @@ func simulate(t *testing.T, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
 	mode, ext := pick("create", "create", "renamecopy", "copy", "copytruncate", "sparse"), pick("", ".gz", ".zst")
-	naming := pick("app.log.%d", "app.%d.log", "app.log-202612%02d", "app-2026-12-18T10-00-%02d.000.log", "old/app.log.%d", "app.log-20261218%02d.backup")
-	s := simulation{fixture: newFixture(t, pick("batch.size=7", "batch.size=100"), pick("files=", "files=@/**"), "rotated.dir=old"), random: random}
+	naming := pick("app.log.%d", "app.%d.log", "app.log-202612%02d", "app-2026-12-18T10-00-%02d.000.log", "old/app.log.%d",
+		"app.log-20261218%02d.backup")
+	s := simulation{
+		fixture: newFixture(t, pick("batch.size=7", "batch.size=100"), pick("files=", "files=@/**"), "rotated.dir=old"),
+		random:  random,
+	}
 	s.must(os.Mkdir(s.path("old"), 0o755))
 	s.expect()
 	s.reopen(map[bool]int{true: os.O_APPEND}[mode != "sparse"])

@@ -68,7 +68,7 @@ func (t *tailer) discover(dirs directories) {
 	for _, pattern := range t.patterns {
 		paths = append(paths, dirs.glob(patternRoot(pattern))...)
 	}
-	slices.SortStableFunc(paths, func(a, b string) int { return cmp.Compare(len(a), len(b)) }) // app.log before app.log.1
+	slices.SortStableFunc(paths, func(a, b string) int { return cmp.Compare(len(a), len(b)) }) // app.log comes before app.log.1.
 	owners := sync.OnceValue(t.logsByInode)
 	for _, path := range paths {
 		if t.known[path] || isUnreadableArchive(path) || t.isRotated(path) || !t.selects(path) {
@@ -81,7 +81,7 @@ func (t *tailer) discover(dirs directories) {
 		l := t.newLog(path)
 		if owner := owners()[inodeOf(info)]; owner != nil {
 			if current, err := os.Stat(owner.name); err == nil && os.SameFile(current, info) {
-				continue // a link to a file that is followed already
+				continue // It is a link to a file that is followed already.
 			}
 			t.inherit(l, owner)
 		}
@@ -162,12 +162,12 @@ func (t *tailer) scanLog(l *log, dirs directories, now time.Time) (unreadable er
 	for _, e := range entries {
 		c, err := t.open(e.path)
 		if err == nil {
-			h, _ := c.readHead() // a compressed file may be incomplete
+			h, _ := c.readHead() // A compressed file may be incomplete.
 			c.rewind()
 			m.candidates = append(m.candidates, &candidate{entry: e, content: c, head: h})
 		}
 		if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(c.info, e.info) {
-			return nil // in the middle of a rotation
+			return nil // A rotation is under way.
 		}
 		if err != nil && e.live {
 			return err
@@ -179,7 +179,9 @@ func (t *tailer) scanLog(l *log, dirs directories, now time.Time) (unreadable er
 		return err
 	}
 	l.unsaved = l.unsaved || l.fresh || !slices.Equal(before.Files, l.state().Files)
-	l.listed, l.stale, l.fresh = entries, unreadable != nil, false
+	l.listed = entries
+	l.stale = unreadable != nil
+	l.fresh = false
 	return unreadable
 }
 
@@ -189,7 +191,7 @@ func (t *tailer) list(l *log, dirs directories) ([]entry, error) {
 	switch info, err := os.Stat(l.name); {
 	case errors.Is(err, fs.ErrNotExist):
 		if l.fresh && l.begin > 0 {
-			return nil, err // keep a Java worker's position until the file is there
+			return nil, err // A Java worker's position is kept until the file is there.
 		}
 	case err != nil:
 		return nil, err

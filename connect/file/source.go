@@ -134,7 +134,8 @@ func (t *tailer) newLog(name string) *log {
 
 func (t *tailer) follow(l *log) {
 	if name := filepath.Clean(l.name); !t.known[name] {
-		t.known[name], t.logs = true, append(t.logs, l)
+		t.known[name] = true
+		t.logs = append(t.logs, l)
 	}
 }
 

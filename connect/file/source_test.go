@@ -214,7 +214,8 @@ func TestFormats(t *testing.T) {
 	f.append("app.log", "hi\n")
 	r := f.drain()[0]
 	f.must(r.Value.Schema.Validate(r.Value.Value))
-	if e := r.Value.Value.(connect.Struct); e.Get("message") != "hi" || e.Get("app") != "app" || e.Get("file") != f.path("app.log") || r.Key.Value != "web1" {
+	if e := r.Value.Value.(connect.Struct); e.Get("message") != "hi" || e.Get("app") != "app" || e.Get("file") != f.path("app.log") ||
+		r.Key.Value != "web1" {
 		t.Errorf("event %v", e.Values)
 	}
 }
@@ -241,7 +242,9 @@ func TestMultiline(t *testing.T) {
 }
 
 func TestFirstStart(t *testing.T) {
-	for setting, want := range map[string][]string{"gregor.from=start": {"a", "bc"}, "gregor.from=end": {"bc"}, "files=@/*": {"older", "old", "a", "bc"}} {
+	for setting, want := range map[string][]string{
+		"gregor.from=start": {"a", "bc"}, "gregor.from=end": {"bc"}, "files=@/*": {"older", "old", "a", "bc"},
+	} {
 		f := newFixture(t, setting)
 		f.append("app.log.2.gz", compress(".gz", "older\n"))
 		f.must(os.Chtimes(f.path("app.log.2.gz"), f.now, f.now.Add(-time.Hour)))

@@ -61,7 +61,9 @@ func (t *streamTask) Read(ctx context.Context) ([]connect.Record, error) {
 		}
 		select {
 		case chunk, open := <-t.input.chunks:
-			t.pending, t.closed, idle = t.pending+chunk, !open, false
+			t.pending = t.pending + chunk
+			t.closed = !open
+			idle = false
 		case <-timeout:
 			idle = true
 		case <-ctx.Done():
@@ -72,7 +74,9 @@ func (t *streamTask) Read(ctx context.Context) ([]connect.Record, error) {
 
 func (t *streamTask) split(idle bool) error {
 	s := t.rules
-	s.raw, s.endsLine, s.endsRecord = t.pending, t.closed, t.closed || idle
+	s.raw = t.pending
+	s.endsLine = t.closed
+	s.endsRecord = t.closed || idle
 	if !t.begun {
 		var err error
 		if s.charset, s.at, err = s.charset.detect([]byte(s.raw[:min(4, len(s.raw))])); err != nil {
@@ -85,7 +89,8 @@ func (t *streamTask) split(idle bool) error {
 	t.fill(&s, "stdin")
 	if s.at > 0 {
 		t.rules.charset, t.begun = s.charset, true
-		t.pending, t.afterCR = s.raw[s.at:], strings.HasSuffix(s.raw[:s.at], s.charset.cr)
+		t.pending = s.raw[s.at:]
+		t.afterCR = strings.HasSuffix(s.raw[:s.at], s.charset.cr)
 	}
 	return nil
 }

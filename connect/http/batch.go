@@ -25,7 +25,10 @@ func newBatchFormat(c connect.Config) batchFormat {
 		}
 		return "\n"
 	}
-	return batchFormat{c.Int("batch.max.size"), c["batch.prefix"], orLineFeed("batch.separator"), orLineFeed("batch.suffix")}
+	return batchFormat{
+		size: c.Int("batch.max.size"), prefix: c["batch.prefix"], separator: orLineFeed("batch.separator"),
+		suffix: orLineFeed("batch.suffix"),
+	}
 }
 
 func (f batchFormat) encode(records []connect.Record) ([]byte, error) {

@@ -37,7 +37,9 @@ func newEndpoint(access connect.Access, c connect.Config, setting string) (*endp
 	}
 	transport := &http.Transport{DialContext: access.DialContext, IdleConnTimeout: time.Minute}
 	if c.Has("http.proxy.host") {
-		transport.Proxy = http.ProxyURL(&url.URL{Scheme: "http", Host: net.JoinHostPort(c.String("http.proxy.host"), c.String("http.proxy.port"))})
+		transport.Proxy = http.ProxyURL(&url.URL{
+			Scheme: "http", Host: net.JoinHostPort(c.String("http.proxy.host"), c.String("http.proxy.port")),
+		})
 	}
 	if u.Scheme == "https" {
 		transport.TLSClientConfig, err = remote.TLS(access, c, "http.", u.Hostname())
@@ -62,7 +64,7 @@ func (e *endpoint) send(ctx context.Context, method string, header http.Header, 
 		return 0, nil, remote.Retriable(fmt.Errorf("request to %s: %w", e.url.Host, err))
 	}
 	defer resp.Body.Close()
-	answer, _ = io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes)) // the status decides
+	answer, _ = io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes)) // The status decides.
 	status = resp.StatusCode
 	if status/100 == 2 {
 		return status, answer, nil

@@ -66,7 +66,8 @@ func (s *tokenSource) authorization(ctx context.Context) (string, error) {
 	if seconds, ok := answer["expires_in"].(float64); ok && seconds < lifetime.Seconds() {
 		lifetime = time.Duration(seconds) * time.Second
 	}
-	s.current, s.renewAt = scheme+" "+token, time.Now().Add(lifetime*9/10)
+	s.current = scheme + " " + token
+	s.renewAt = time.Now().Add(lifetime * 9 / 10)
 	return s.current, nil
 }
 

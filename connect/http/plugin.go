@@ -93,7 +93,9 @@ func requestHeader(c connect.Config) (http.Header, error) {
 		}
 		header.Add(name, strings.TrimSpace(value))
 	}
-	for name, setting := range map[string]string{"Content-Type": "http.headers.content.type", "Authorization": "http.headers.authorization"} {
+	for name, setting := range map[string]string{
+		"Content-Type": "http.headers.content.type", "Authorization": "http.headers.authorization",
+	} {
 		if c.Has(setting) {
 			header.Set(name, c.String(setting))
 		}

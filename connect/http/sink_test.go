@@ -67,7 +67,9 @@ func open(t *testing.T, c connect.Config) (write func(...any) error, _ *tasktest
 
 func TestBadRecordsLeaveTheirBatch(t *testing.T) {
 	url, accepted := serve(t, refuseBad)
-	write, task := open(t, connect.Config{"http.url": url, "batching.enabled": "true", "batch.prefix": "[", "batch.separator": ",", "batch.suffix": "]"})
+	write, task := open(t, connect.Config{
+		"http.url": url, "batching.enabled": "true", "batch.prefix": "[", "batch.separator": ",", "batch.suffix": "]",
+	})
 	err := write("1", map[string]any{"a": true}, "bad", nil, []byte("2"))
 	if got := strings.Join(accepted(), ""); err != nil || got != `[1,{"a":true}][2]` || len(task.Rejected()) != 2 {
 		t.Error(err, got, task.Rejected())
@@ -113,8 +115,11 @@ func TestRefusedTokenIsRenewed(t *testing.T) {
 }
 
 func TestWrongSettings(t *testing.T) {
-	for name, value := range map[string]string{"http.url": "host/path", "http.headers.additional": "a:b\nc:d", "http.authorization.type": "static"} {
-		if _, err := Plugins()[0].Configure(connect.Config{"http.url": "http://host"}.With(name, value)); !strings.Contains(fmt.Sprint(err), name) {
+	for name, value := range map[string]string{
+		"http.url": "host/path", "http.headers.additional": "a:b\nc:d", "http.authorization.type": "static",
+	} {
+		if _, err := Plugins()[0].Configure(connect.Config{"http.url": "http://host"}.With(name,
+			value)); !strings.Contains(fmt.Sprint(err), name) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -129,9 +134,13 @@ func TestKilledAtEveryCall(t *testing.T) {
 		url, accepted := serve(t, refuseBad)
 		h.Produce(name, "a", "bad", "b")
 		return connecttest.Round{
-			Config: connect.Config{"connector.class": "http-sink", "topics": name, "http.url": url, "errors.tolerance": "all", "errors.deadletterqueue.topic.name": name + "_dead"},
+			Config: connect.Config{
+				"connector.class": "http-sink", "topics": name, "http.url": url, "errors.tolerance": "all",
+				"errors.deadletterqueue.topic.name": name + "_dead",
+			},
 			Done: func() bool {
-				return slices.Contains(accepted(), "a") && slices.Contains(accepted(), "b") && slices.Contains(h.Values(name+"_dead"), "bad")
+				return slices.Contains(accepted(), "a") && slices.Contains(accepted(), "b") &&
+					slices.Contains(h.Values(name+"_dead"), "bad")
 			},
 		}
 	})

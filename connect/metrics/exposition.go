@@ -62,7 +62,8 @@ func (p point) flatten(m *dto.Metric) (points []point) {
 			count := cmp.Or(b.GetCumulativeCountFloat(), float64(b.GetCumulativeCount()))
 			points = append(points, p.with("_bucket", count).labelled("le", b.GetUpperBound()))
 		}
-		return append(points, p.with("_sum", h.GetSampleSum()), p.with("_count", cmp.Or(h.GetSampleCountFloat(), float64(h.GetSampleCount()))))
+		return append(points, p.with("_sum", h.GetSampleSum()),
+			p.with("_count", cmp.Or(h.GetSampleCountFloat(), float64(h.GetSampleCount()))))
 	}
 	if s := m.GetSummary(); s != nil {
 		for _, q := range s.GetQuantile() {

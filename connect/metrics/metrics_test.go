@@ -80,7 +80,8 @@ func TestStatsD(t *testing.T) {
 	if n := task.Counter("lines_invalid"); n != int64(2*len(bad)) {
 		t.Errorf("%d invalid lines", n)
 	}
-	if points, _ := parseStatsD("a:1|ms|T1700000000", map[string]any{}, time.Now()); points[0].time.Unix() != 1700000000 || points[0].unit != "ms" {
+	if points, _ := parseStatsD("a:1|ms|T1700000000", map[string]any{}, time.Now()); points[0].time.Unix() != 1700000000 ||
+		points[0].unit != "ms" {
 		t.Error(points)
 	}
 }
@@ -149,7 +150,8 @@ func TestFailingTargets(t *testing.T) {
 
 func TestBadSettings(t *testing.T) {
 	for name, value := range map[string]string{"scrape.targets": "ftp://a", "scrape.interval": "15", "scrape.include": "[", "labels": "a"} {
-		if _, err := Prometheus().Configure(connect.Config{"scrape.targets": "a:1"}.With(name, value)); err == nil || !strings.Contains(err.Error(), name) {
+		if _, err := Prometheus().Configure(connect.Config{"scrape.targets": "a:1"}.With(name, value)); err == nil ||
+			!strings.Contains(err.Error(), name) {
 			t.Errorf("%s=%s: %v", name, value, err)
 		}
 	}

@@ -72,7 +72,9 @@ func (p point) record(topic string) connect.Record {
 	schema := pointSchema()
 	return connect.Record{
 		Topic: topic, Partition: connect.AnyPartition,
-		Key:   connect.Data{Schema: stringSchema, Value: p.name},
-		Value: connect.Data{Schema: schema, Value: connect.Struct{Schema: schema, Values: []any{p.name, p.kind, value, p.labels, unit, p.time}}},
+		Key: connect.Data{Schema: stringSchema, Value: p.name},
+		Value: connect.Data{
+			Schema: schema, Value: connect.Struct{Schema: schema, Values: []any{p.name, p.kind, value, p.labels, unit, p.time}},
+		},
 	}
 }

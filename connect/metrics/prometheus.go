@@ -103,7 +103,7 @@ func (prometheusSource) Open(ctx context.Context, c connect.Config, task connect
 		return nil, err
 	}
 	for i := int(index); i < len(targets); i += int(tasks) {
-		delay := s.interval / time.Duration(len(targets)) * time.Duration(i) // spreads the load and the memory
+		delay := s.interval / time.Duration(len(targets)) * time.Duration(i) // The delay spreads the load and the memory.
 		task.Go("scrape", func(ctx context.Context) error {
 			s.follow(ctx, targets[i], delay)
 			return nil

@@ -18,6 +18,7 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/internal/remote"
+	"gregor/internal/base/wait"
 )
 
 // scraper has a goroutine for each target, so a slow one delays no other. While Read is not called,
@@ -52,7 +53,7 @@ func newScraper(access connect.Access, c connect.Config, task connect.Task) (_ *
 func (s *scraper) follow(ctx context.Context, target *url.URL, delay time.Duration) {
 	labels := map[string]any{"job": s.task.Connector(), "instance": target.Host}
 	maps.Copy(labels, s.labels)
-	for next := time.Now().Add(delay); remote.Sleep(ctx, time.Until(next)) == nil && ctx.Err() == nil; {
+	for next := time.Now().Add(delay); wait.Sleep(ctx, time.Until(next)) == nil; {
 		s.scrape(ctx, target, labels)
 		missed := time.Since(next) / s.interval
 		s.task.Count("scrapes_missed", int64(missed))

@@ -72,7 +72,8 @@ func (s *statsdTask) Read(ctx context.Context) (records []connect.Record, err er
 		}
 		points, err := parseStatsD(line, s.labels, m.Received)
 		if m.Truncated {
-			points, err = nil, errors.New("the line is too long or incomplete")
+			points = nil
+			err = errors.New("the line is too long or incomplete")
 		}
 		if err != nil {
 			s.skip(line, m.Sender, err)

@@ -39,7 +39,9 @@ func parseStatsD(line string, labels map[string]any, now time.Time) (points []po
 		return nil, err
 	}
 	if fields[1] == "s" {
-		p.kind, p.value, p.labels["member"] = "set", 1, values
+		p.kind = "set"
+		p.value = 1
+		p.labels["member"] = values
 		return []point{p}, nil
 	}
 	for value := range strings.SplitSeq(values, ":") {

@@ -66,7 +66,8 @@ func TestOddValuesAreEncodable(t *testing.T) {
 		} {
 			list := records(t, "0")
 			list[0].Value = d
-			if err := writeAll(openDirectory(t, t.TempDir(), "format.class="+format), list); err != nil && !errors.As(err, new(*connect.RecordError)) {
+			if err := writeAll(openDirectory(t, t.TempDir(), "format.class="+format), list); err != nil &&
+				!errors.As(err, new(*connect.RecordError)) {
 				t.Errorf("%s, %v: %v", format, d.Value, err)
 			}
 		}
@@ -87,7 +88,8 @@ func TestNewSchemaBeginsAFile(t *testing.T) {
 func TestRowGroupsFitTheBudget(t *testing.T) {
 	dir, task := t.TempDir(), tasktest.New(t)
 	task.Memory = 100_000
-	must(t, writeAll(openWriter(t, task, Directory(), config(dir, "format.class=parquet")), records(t, slices.Repeat([]string{`"` + strings.Repeat("x", 1000) + `"`}, 100)...)))
+	must(t, writeAll(openWriter(t, task, Directory(), config(dir, "format.class=parquet")),
+		records(t, slices.Repeat([]string{`"` + strings.Repeat("x", 1000) + `"`}, 100)...)))
 	if f := openParquet(t, dir); len(f.RowGroups()) != 4 || f.NumRows() != 100 {
 		t.Errorf("%d rows in %d groups", f.NumRows(), len(f.RowGroups()))
 	}

@@ -50,7 +50,8 @@ func newLayout(c connect.Config) (l layout, err error) {
 		l.duration = c.Int64("partition.duration.ms")
 	}
 	if pattern != "" || c.Int64("rotate.interval.ms") > 0 {
-		l.extractor, l.timeField = c.String("timestamp.extractor"), c.String("timestamp.field")
+		l.extractor = c.String("timestamp.extractor")
+		l.timeField = c.String("timestamp.field")
 	}
 	if pattern == "" {
 		return l, err
@@ -90,7 +91,9 @@ func (l layout) parseTime(v any) (time.Time, bool) {
 		return v, true
 	case string:
 		v = strings.Replace(strings.TrimSpace(v), " ", "T", 1)
-		for _, form := range []string{time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05Z07", "2006-01-02T15:04:05", time.DateOnly} {
+		for _, form := range []string{
+			time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05Z07", "2006-01-02T15:04:05", time.DateOnly,
+		} {
 			if t, err := time.ParseInLocation(form, v, l.zone); err == nil {
 				return t, true
 			}

@@ -68,7 +68,7 @@ func (d *directory) objectAt(ctx context.Context, target store.Store, offset int
 	}
 	d.existing = d.existing[1:]
 	if len(d.existing) == 0 {
-		d.existing = nil // frees the listing
+		d.existing = nil // This frees the listing.
 	}
 	return nil, nil
 }

@@ -56,7 +56,8 @@ func S3() connect.Plugin {
 			{Name: "enable.conditional.writes", Type: connect.SettingBoolean, Default: "true", Doc: "Send If-None-Match, so that a task that was replaced cannot overwrite an object."},
 			unsupported("store.kafka.keys"), unsupported("store.kafka.headers"),
 		}, fileSettings("JsonFormat"), layoutSettings(), remote.TLSSettings(""),
-			remote.Ignored("s3.credentials.provider.class", "s3.retry.backoff.ms", "s3.wan.mode", "s3.http.send.expect.continue", "s3.object.tagging", "s3.elastic.buffer.enable")),
+			remote.Ignored("s3.credentials.provider.class", "s3.retry.backoff.ms", "s3.wan.mode", "s3.http.send.expect.continue",
+				"s3.object.tagging", "s3.elastic.buffer.enable")),
 		Validate: func(c connect.Config) error {
 			return errors.Join(validate(c), requiredIf(c, c.Has("aws.access.key.id"), "with aws.access.key.id", "aws.secret.access.key"))
 		},
@@ -84,7 +85,8 @@ func HDFS() connect.Plugin {
 			{Name: "connect.hdfs.keytab", Doc: "The keytab of that principal."},
 			{Name: "hdfs.namenode.principal", Doc: "The NameNode's principal. The default comes from hadoop.conf.dir, or is nn/_HOST."},
 			unsupported("hive.integration"),
-		}, fileSettings("AvroFormat"), layoutSettings(), remote.TLSSettings(""), remote.Ignored("logs.dir", "hadoop.home", "kerberos.ticket.renew.period.ms")),
+		}, fileSettings("AvroFormat"), layoutSettings(), remote.TLSSettings(""),
+			remote.Ignored("logs.dir", "hadoop.home", "kerberos.ticket.renew.period.ms")),
 		Validate: func(c connect.Config) error {
 			return errors.Join(validate(c), requiredIf(c, !c.Has("store.url"), "unless store.url is set", "hdfs.url"),
 				requiredIf(c, c.Bool("hdfs.authentication.kerberos"), "for Kerberos", "connect.hdfs.principal", "connect.hdfs.keytab"))

@@ -30,7 +30,8 @@ func fileSettings(defaultFormat string) []connect.Setting {
 		{Name: "avro.codec", Default: "null", OneOf: []string{"null", "deflate", "snappy", "zstandard"}, Doc: "The compression of Avro blocks."},
 		{Name: "format.bytearray.extension", Default: ".bin", Check: checkNamePart, Doc: "The extension of ByteArrayFormat's files."},
 		{Name: "format.bytearray.separator", Default: `\n`, Doc: `What follows each value in ByteArrayFormat. Escapes such as \n and \u001e are understood.`},
-	}, remote.Ignored("storage.class", "schema.compatibility", "schema.generator.class", "schemas.cache.config", "enhanced.avro.schema.support",
+	}, remote.Ignored("storage.class", "schema.compatibility", "schema.generator.class", "schemas.cache.config",
+		"enhanced.avro.schema.support",
 		"connect.meta.data", "retry.backoff.ms", "shutdown.timeout.ms", "locale")...))
 }
 
@@ -58,12 +59,13 @@ func inGroup(group string, settings []connect.Setting) []connect.Setting {
 
 // unsupported is a switch of the Java class that must not be ignored silently.
 func unsupported(name string) connect.Setting {
-	return connect.Setting{Name: name, Type: connect.SettingBoolean, Importance: "LOW", Doc: "Only false is supported.", Check: func(value string) error {
-		if strings.EqualFold(value, "true") {
-			return errors.New("not supported")
-		}
-		return nil
-	}}
+	return connect.Setting{Name: name, Type: connect.SettingBoolean, Importance: "LOW", Doc: "Only false is supported.",
+		Check: func(value string) error {
+			if strings.EqualFold(value, "true") {
+				return errors.New("not supported")
+			}
+			return nil
+		}}
 }
 
 func classSetting(name, defaultClass, suffix string, classes ...string) connect.Setting {
@@ -127,7 +129,9 @@ func newFormat(c connect.Config, rowGroupBytes int) format.Format {
 	case "string":
 		lines.Append, lines.Suffix = format.AppendText, ".txt"
 	case "bytearray":
-		lines.Append, lines.Suffix, lines.Separator = format.AppendBytes, c.String("format.bytearray.extension"), c["format.bytearray.separator"]
+		lines.Append = format.AppendBytes
+		lines.Suffix = c.String("format.bytearray.extension")
+		lines.Separator = c["format.bytearray.separator"]
 		if unescaped, err := strconv.Unquote(`"` + lines.Separator + `"`); err == nil {
 			lines.Separator = unescaped
 		}

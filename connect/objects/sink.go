@@ -32,12 +32,15 @@ func (openTarget sink) Open(ctx context.Context, c connect.Config, task connect.
 	}
 	w.rotation = newRotation(c, w.layout)
 	if !w.layout.repeatable() {
-		w.filesPerPartition = 1 // then a file has every record of its range
+		w.filesPerPartition = 1 // Then a file has every record of its range.
 	}
 	if w.spoolDir, err = task.SpoolDir(); err != nil {
 		return nil, err
 	}
-	naming := store.Naming{Delimiter: cmp.Or(c.String("file.delim"), "+"), Extension: w.format.Extension(), Width: c.Int("filename.offset.zero.pad.width")}
+	naming := store.Naming{
+		Delimiter: cmp.Or(c.String("file.delim"), "+"), Extension: w.format.Extension(),
+		Width: c.Int("filename.offset.zero.pad.width"),
+	}
 	target, err := openTarget(ctx, c, naming)
 	if err != nil {
 		return nil, err

@@ -64,7 +64,10 @@ func records(t testing.TB, texts ...string) (list []connect.Record) {
 	for i, text := range texts {
 		v, err := convert.ParseJSON([]byte(text))
 		must(t, err)
-		list = append(list, connect.Record{Topic: "t", Origin: origin, Offset: int64(i), Time: noon.Add(time.Duration(i) * time.Minute), Value: connect.Data{Value: v}})
+		list = append(list, connect.Record{
+			Topic: "t", Origin: origin, Offset: int64(i), Time: noon.Add(time.Duration(i) * time.Minute),
+			Value: connect.Data{Value: v},
+		})
 	}
 	return list
 }
@@ -137,7 +140,8 @@ func TestBadRecordsAffectNoOthers(t *testing.T) {
 	} {
 		dir, list := t.TempDir(), records(t, `{"f":1}`, c[1], `{"f":1}`)
 		w := openDirectory(t, dir, c[0])
-		if bad, ok := errors.AsType[*connect.RecordError](w.Write(t.Context(), list)); !ok || bad.Index != 1 || !strings.Contains(bad.Error(), c[2]) {
+		if bad, ok := errors.AsType[*connect.RecordError](w.Write(t.Context(), list)); !ok || bad.Index != 1 ||
+			!strings.Contains(bad.Error(), c[2]) {
 			t.Fatalf("%s: %v", c[2], bad)
 		}
 		must(t, writeAll(w, list[2:]))

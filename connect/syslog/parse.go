@@ -48,7 +48,8 @@ func parse(raw string, now time.Time) message {
 	if !ok {
 		m = parse3164(rest, now)
 	}
-	m.priority, m.text = int(priority), strings.TrimPrefix(m.text, "\ufeff")
+	m.priority = int(priority)
+	m.text = strings.TrimPrefix(m.text, "\ufeff")
 	return m
 }
 
@@ -66,7 +67,8 @@ func parse5424(s string, zone *time.Location) (m message, ok bool) {
 	}
 	m.form, m.text = rfc5424, s
 	if elements, rest := structuredData(s); rest == "" || rest[0] == ' ' {
-		m.elements, m.text = elements, strings.TrimPrefix(rest, " ")
+		m.elements = elements
+		m.text = strings.TrimPrefix(rest, " ")
 	}
 	return m, true
 }
@@ -163,7 +165,7 @@ func legacyTime(s string, now time.Time) (_ time.Time, rest string) {
 	if err != nil {
 		return time.Time{}, s
 	}
-	if !hasYear { // the year that puts it at most a month ahead
+	if !hasYear { // The year is the one that puts it at most a month ahead.
 		year = now.Year()
 		if ahead := t.Month() - now.Month(); ahead > 1 {
 			year--

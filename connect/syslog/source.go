@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package syslog has a source that receives syslog messages by UDP, TCP and TLS.
+//
+// The parser is not a library because it must never refuse a message: devices follow RFC 3164 and RFC 5424 only
+// loosely, and what cannot be recognized is kept as text.
 package syslog
 
 import (

@@ -119,9 +119,14 @@ func TestTLS(t *testing.T) {
 	cert, key := authority.Issue(t, "localhost")
 	os.WriteFile(dir+"/cert", []byte(cert), 0o600)
 	os.WriteFile(dir+"/key", []byte(key), 0o600)
-	s := start(t, 1<<20, connect.Config{"syslog.listener": "TCPSSL", "syslog.ssl.cert.chain.path": dir + "/cert", "syslog.ssl.key.path": dir + "/key", "syslog.ssl.client.ca.path": trust})
+	s := start(t, 1<<20, connect.Config{
+		"syslog.listener": "TCPSSL", "syslog.ssl.cert.chain.path": dir + "/cert", "syslog.ssl.key.path": dir + "/key",
+		"syslog.ssl.client.ca.path": trust,
+	})
 	for _, keyStore := range []string{"", keys} {
-		config, err := remote.TLS(s.Access, connect.Config{"ssl.truststore.location": trust, "ssl.keystore.location": keyStore}, "", "localhost")
+		config, err := remote.TLS(s.Access, connect.Config{
+			"ssl.truststore.location": trust, "ssl.keystore.location": keyStore,
+		}, "", "localhost")
 		if err != nil {
 			t.Fatal(err)
 		}

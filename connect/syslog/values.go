@@ -23,7 +23,9 @@ var (
 
 func eventValue(m message, in listener.Message) connect.Data {
 	attributes := map[string]any{"sender": in.Sender}
-	e := logevent.Event{Message: m.text, Time: cmp.Or(m.time, in.Received), Host: cmp.Or(m.host, in.Sender), App: m.app, Attributes: attributes}
+	e := logevent.Event{
+		Message: m.text, Time: cmp.Or(m.time, in.Received), Host: cmp.Or(m.host, in.Sender), App: m.app, Attributes: attributes,
+	}
 	if m.form != unknownForm {
 		e.Severity, attributes["facility"] = severities[m.priority%8], facilities[m.priority/8]
 	}
@@ -98,7 +100,9 @@ func javaValue(m message, in listener.Message) connect.Data {
 	for _, e := range m.elements {
 		params := map[string]any{}
 		e.addParams(params, "")
-		elements = append(elements, connect.Struct{Schema: v.Schema.Fields[v.Schema.Index("structuredData")].Schema.Elem, Values: []any{e.id, params}})
+		elements = append(elements, connect.Struct{
+			Schema: v.Schema.Fields[v.Schema.Index("structuredData")].Schema.Elem, Values: []any{e.id, params},
+		})
 	}
 	if elements != nil {
 		set("structuredData", elements)

@@ -60,7 +60,8 @@ func Start(ctx context.Context, c Config) (*Worker, error) {
 		return nil, err
 	}
 	running, err := server.Options{
-		Plugins: c.Plugins, Standalone: c.Standalone || len(c.ConnectorFiles) > 0, ConnectorFiles: c.ConnectorFiles, Version: cmp.Or(c.Version, "dev"),
+		Plugins: c.Plugins, Standalone: c.Standalone || len(c.ConnectorFiles) > 0,
+		ConnectorFiles: c.ConnectorFiles, Version: cmp.Or(c.Version, "dev"),
 		ChildCommand: c.childCommand,
 	}.Start(ctx, env)
 	if err != nil {
@@ -120,6 +121,6 @@ func runProgram(args []string, plugins []connect.Plugin) error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	context.AfterFunc(ctx, stop) // a second signal ends the process at once
+	context.AfterFunc(ctx, stop) // A second signal ends the process at once.
 	return Run(ctx, Config{Plugins: plugins, File: args[0], ConnectorFiles: args[1:], childCommand: []string{self, childFlag}})
 }

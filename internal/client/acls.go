@@ -29,12 +29,16 @@ type ACL struct {
 
 // Filter selects exactly this entry.
 func (a ACL) Filter() ACLFilter {
-	return ACLFilter{Type: a.Type, Name: &a.Name, Pattern: a.Pattern, Principal: &a.Principal, Host: &a.Host, Operation: a.Operation, Permission: a.Permission}
+	return ACLFilter{
+		Type: a.Type, Name: &a.Name, Pattern: a.Pattern, Principal: &a.Principal, Host: &a.Host, Operation: a.Operation,
+		Permission: a.Permission,
+	}
 }
 
 // CompareACLs orders entries by resource, principal and operation.
 func CompareACLs(a, b ACL) int {
-	return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Pattern, b.Pattern), cmp.Compare(a.Principal, b.Principal),
+	return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Pattern, b.Pattern),
+		cmp.Compare(a.Principal, b.Principal),
 		cmp.Compare(a.Operation, b.Operation), cmp.Compare(a.Permission, b.Permission), cmp.Compare(a.Host, b.Host))
 }
 
@@ -51,8 +55,10 @@ type ACLFilter struct {
 
 // whole is the filter as the protocol has it, in which ANY has a code of its own.
 func (f ACLFilter) whole() ACLFilter {
-	f.Type, f.Pattern = max(f.Type, kmsg.ACLResourceTypeAny), max(f.Pattern, kmsg.ACLResourcePatternTypeAny)
-	f.Operation, f.Permission = max(f.Operation, kmsg.ACLOperationAny), max(f.Permission, kmsg.ACLPermissionTypeAny)
+	f.Type = max(f.Type, kmsg.ACLResourceTypeAny)
+	f.Pattern = max(f.Pattern, kmsg.ACLResourcePatternTypeAny)
+	f.Operation = max(f.Operation, kmsg.ACLOperationAny)
+	f.Permission = max(f.Permission, kmsg.ACLPermissionTypeAny)
 	return f
 }
 
@@ -116,15 +122,23 @@ func DescribeACLsTagged(ctx context.Context, to kmsg.Requestor, f ACLFilter, ask
 	f = f.whole()
 	req := kmsg.NewPtrDescribeACLsRequest()
 	req.UnknownTags = asked
-	req.ResourceType, req.ResourceName, req.ResourcePatternType = f.Type, f.Name, f.Pattern
-	req.Principal, req.Host, req.Operation, req.PermissionType = f.Principal, f.Host, f.Operation, f.Permission
+	req.ResourceType = f.Type
+	req.ResourceName = f.Name
+	req.ResourcePatternType = f.Pattern
+	req.Principal = f.Principal
+	req.Host = f.Host
+	req.Operation = f.Operation
+	req.PermissionType = f.Permission
 	resp, err := req.RequestWith(ctx, to)
 	if err != nil {
 		return nil, tags, err
 	}
 	for _, r := range resp.Resources {
 		for _, a := range r.ACLs {
-			out = append(out, ACL{ACLResource{r.ResourceType, r.ResourceName, r.ResourcePatternType}, a.Principal, a.Host, a.Operation, a.PermissionType})
+			out = append(out, ACL{
+				ACLResource: ACLResource{r.ResourceType, r.ResourceName, r.ResourcePatternType},
+				Principal:   a.Principal, Host: a.Host, Operation: a.Operation, Permission: a.PermissionType,
+			})
 		}
 	}
 	return out, resp.UnknownTags, CodeError(resp.ErrorCode, resp.ErrorMessage)
@@ -135,8 +149,13 @@ func CreateACLs(ctx context.Context, to kmsg.Requestor, acls []ACL) error {
 	req := kmsg.NewPtrCreateACLsRequest()
 	for _, a := range acls {
 		c := kmsg.NewCreateACLsRequestCreation()
-		c.ResourceType, c.ResourceName, c.ResourcePatternType = a.Type, a.Name, a.Pattern
-		c.Principal, c.Host, c.Operation, c.PermissionType = a.Principal, a.Host, a.Operation, a.Permission
+		c.ResourceType = a.Type
+		c.ResourceName = a.Name
+		c.ResourcePatternType = a.Pattern
+		c.Principal = a.Principal
+		c.Host = a.Host
+		c.Operation = a.Operation
+		c.PermissionType = a.Permission
 		req.Creations = append(req.Creations, c)
 	}
 	resp, err := req.RequestWith(ctx, to)
@@ -157,8 +176,13 @@ func DeleteACLs(ctx context.Context, to kmsg.Requestor, filters []ACLFilter) (ou
 	for _, f := range filters {
 		f = f.whole()
 		c := kmsg.NewDeleteACLsRequestFilter()
-		c.ResourceType, c.ResourceName, c.ResourcePatternType = f.Type, f.Name, f.Pattern
-		c.Principal, c.Host, c.Operation, c.PermissionType = f.Principal, f.Host, f.Operation, f.Permission
+		c.ResourceType = f.Type
+		c.ResourceName = f.Name
+		c.ResourcePatternType = f.Pattern
+		c.Principal = f.Principal
+		c.Host = f.Host
+		c.Operation = f.Operation
+		c.PermissionType = f.Permission
 		req.Filters = append(req.Filters, c)
 	}
 	resp, err := req.RequestWith(ctx, to)
@@ -170,7 +194,10 @@ func DeleteACLs(ctx context.Context, to kmsg.Requestor, filters []ACLFilter) (ou
 			return out, err
 		}
 		for _, a := range r.MatchingACLs {
-			out = append(out, ACL{ACLResource{a.ResourceType, a.ResourceName, a.ResourcePatternType}, a.Principal, a.Host, a.Operation, a.PermissionType})
+			out = append(out, ACL{
+				ACLResource: ACLResource{a.ResourceType, a.ResourceName, a.ResourcePatternType},
+				Principal:   a.Principal, Host: a.Host, Operation: a.Operation, Permission: a.PermissionType,
+			})
 		}
 	}
 	return out, nil

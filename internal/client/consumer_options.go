@@ -42,7 +42,7 @@ func (p Properties) ConsumerOptions(warnings io.Writer) ([]kgo.Opt, *Positions, 
 	if strings.ToLower(p["allow.auto.create.topics"]) != "false" {
 		add(kgo.AllowAutoTopicCreation())
 	}
-	if id := p["client.rack"]; id != "" && len(id) <= rackMost { // else any replica serves
+	if id := p["client.rack"]; id != "" && len(id) <= rackMost { // Otherwise any replica serves.
 		add(kgo.Rack(id))
 	}
 	group := p["group.id"]

@@ -30,7 +30,10 @@ func TestMemberFindsItsNextCoordinator(t *testing.T) {
 	t.Parallel()
 	c := brokertest.StartCluster(t, 3, brokertest.Override("offsets.topic.num.partitions=1"),
 		brokertest.Override("group.consumer.min.heartbeat.interval.ms=100"), brokertest.Override("group.consumer.heartbeat.interval.ms=100"))
-	opts, _, err := client.Properties{"bootstrap.servers": strings.Join(c.Addrs(), ","), "group.id": "g", "group.protocol": "consumer", "enable.auto.commit": "false"}.ConsumerOptions(io.Discard)
+	opts, _, err := client.Properties{
+		"bootstrap.servers": strings.Join(c.Addrs(), ","), "group.id": "g", "group.protocol": "consumer",
+		"enable.auto.commit": "false",
+	}.ConsumerOptions(io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,7 +32,7 @@ func (d *dialReports) OnBrokerConnect(m kgo.BrokerMetadata, _ time.Duration, _ n
 		return
 	}
 	d.last = time.Now()
-	if m.NodeID < 0 { // an address that the user gave
+	if m.NodeID < 0 { // The user gave this address.
 		fmt.Fprintf(d.warnings, "Cannot connect to %s:%d (%s); trying again.\n", m.Host, m.Port, err)
 		return
 	}

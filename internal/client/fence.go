@@ -10,28 +10,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/wait"
 )
 
-// FenceProducer ends what a transactional id has open, and its producer: it
-// initialises the id anew and drops the producer id that it gets.
+// FenceProducer aborts the open transaction of a transactional id and fences its producer,
+// by asking for a new producer id that it does not use.
 func FenceProducer(ctx context.Context, cl *kgo.Client, id string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	for {
+	isEnding := func(err error) bool { return errors.Is(err, kerr.ConcurrentTransactions) }
+	return wait.Retry(ctx, every(50*time.Millisecond), isEnding, func() error {
 		req := kmsg.NewPtrInitProducerIDRequest()
-		req.TransactionalID, req.TransactionTimeoutMillis = &id, 30_000
+		req.TransactionalID = &id
+		req.TransactionTimeoutMillis = 30_000
 		resp, err := req.RequestWith(ctx, cl)
 		if err != nil {
 			return err
 		}
-		err = kerr.ErrorForCode(resp.ErrorCode)
-		if !errors.Is(err, kerr.ConcurrentTransactions) {
-			return err
-		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
-			return err
-		}
-	}
+		return kerr.ErrorForCode(resp.ErrorCode)
+	})
 }

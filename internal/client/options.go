@@ -44,12 +44,12 @@ func (p Properties) Options(warnings io.Writer) ([]kgo.Opt, error) {
 	if len(seeds) == 0 {
 		return nil, fmt.Errorf("No resolvable bootstrap urls given in bootstrap.servers")
 	}
-	patience, age := time.Minute, 5*time.Minute
+	apiTimeout, age := time.Minute, 5*time.Minute
 	if p["group.id"] != "" {
 		age = memberMetadataAge
 	}
 	if err := p.apply([]setting{
-		{"default.api.timeout.ms", 0, anyInt, func(v int64) { patience = millisBetween(v, time.Millisecond, anyInt*time.Millisecond) }},
+		{"default.api.timeout.ms", 0, anyInt, func(v int64) { apiTimeout = millisBetween(v, time.Millisecond, anyInt*time.Millisecond) }},
 		{"metadata.max.age.ms", 0, anyLng, func(v int64) { age = millisBetween(v, ageLeast, ageMost) }},
 	}); err != nil {
 		return nil, err
@@ -57,8 +57,8 @@ func (p Properties) Options(warnings io.Writer) ([]kgo.Opt, error) {
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(seeds...),
 		kgo.SoftwareNameAndVersion("gregor", KafkaVersion),
-		kgo.RetryTimeout(patience),
-		kgo.RequestRetries(1 << 20), // bounded by RetryTimeout and by ctx
+		kgo.RetryTimeout(apiTimeout),
+		kgo.RequestRetries(1 << 20), // RetryTimeout and the context limit them.
 		kgo.RetryBackoffFn(func(int) time.Duration { return 200 * time.Millisecond }),
 		kgo.MetadataMaxAge(age),
 		kgo.MetadataMinAge(min(100*time.Millisecond, age)),

@@ -26,5 +26,7 @@ func IsTransient(err error) bool {
 	}
 	answer := (*kerr.Error)(nil)
 	return !errors.As(err, &answer) || answer.Retriable ||
-		slices.Contains([]error{kerr.RebalanceInProgress, kerr.UnknownMemberID, kerr.IllegalGeneration, kerr.MemberIDRequired}, error(answer))
+		slices.Contains([]error{
+			kerr.RebalanceInProgress, kerr.UnknownMemberID, kerr.IllegalGeneration, kerr.MemberIDRequired,
+		}, error(answer))
 }

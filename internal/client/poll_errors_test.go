@@ -14,7 +14,7 @@ import (
 
 // A group that rebalances or looks for its coordinator ends no consumer; one
 // that may not be read does.
-func TestPassing(t *testing.T) {
+func TestIsTransient(t *testing.T) {
 	t.Parallel()
 	for err, want := range map[error]bool{
 		context.DeadlineExceeded:                                   true,

@@ -42,9 +42,10 @@ func AtEnd(committed bool) Start {
 
 // Since begins with the first record of that time or a later one.
 func Since(t time.Time) Start {
-	return Start{kgo.NewOffset().AfterMilli(t.UnixMilli()), func(ctx context.Context, a *kadm.Client, topics ...string) (kadm.ListedOffsets, error) {
-		return a.ListOffsetsAfterMilli(ctx, t.UnixMilli(), topics...)
-	}}
+	return Start{kgo.NewOffset().AfterMilli(t.UnixMilli()),
+		func(ctx context.Context, a *kadm.Client, topics ...string) (kadm.ListedOffsets, error) {
+			return a.ListOffsetsAfterMilli(ctx, t.UnixMilli(), topics...)
+		}}
 }
 
 // AtOffset begins at an offset, or at the end of the log that is nearer.
@@ -99,7 +100,7 @@ func NewPositions(start Start, every time.Duration) *Positions {
 func (p *Positions) Options() []kgo.Opt {
 	return []kgo.Opt{
 		kgo.DisableAutoCommit(), kgo.KeepControlRecords(),
-		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), // below zero: so begin tells what is committed
+		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), // It is negative, so begin can tell it from a commit.
 		kgo.ConsumeResetOffset(p.start.Offset),
 		kgo.OnOffsetsFetched(func(_ context.Context, cl *kgo.Client, _ *kmsg.OffsetFetchResponse) error {
 			p.mu.Lock()
@@ -146,7 +147,7 @@ func (p *Positions) begin(ctx context.Context, offsets map[string]map[int32]kgo.
 					at, p.changed = kgo.EpochOffset{Epoch: l.LeaderEpoch, Offset: l.Offset}, true
 					o = kgo.NewOffset().At(l.Offset)
 				} else {
-					o = p.start.Offset // the client looks for it; the first record tells
+					o = p.start.Offset // The client finds the offset, and the first record sets the position.
 				}
 			}
 			parts[n], p.at[t][n] = o, at
@@ -167,7 +168,7 @@ func (p *Positions) Assigned(context.Context, *kgo.Client, map[string][]int32) {
 
 // Revoked commits before other members take the partitions over.
 func (p *Positions) Revoked(ctx context.Context, cl *kgo.Client, lost map[string][]int32) {
-	_ = p.Commit(ctx, cl) // who reads on begins at the commit before: nothing is skipped
+	_ = p.Commit(ctx, cl) // After a failure the next owner begins at the previous commit, so nothing is skipped.
 	p.Lost(ctx, cl, lost)
 }
 
@@ -224,9 +225,9 @@ func (p *Positions) CommitDue(ctx context.Context, cl *kgo.Client) {
 	due := time.Since(p.committed) >= p.every
 	p.mu.Unlock()
 	if due {
-		soon, cancel := context.WithTimeout(ctx, 5*time.Second) // a rebalance holds commits up
+		soon, cancel := context.WithTimeout(ctx, 5*time.Second) // A rebalance delays commits.
 		defer cancel()
-		_ = p.Commit(soon, cl) // the next one tries again, and the last one tells
+		_ = p.Commit(soon, cl) // The next commit tries again, and CommitLast reports its failure.
 	}
 }
 
@@ -247,7 +248,8 @@ func (p *Positions) Commit(ctx context.Context, cl *kgo.Client) error {
 			}
 		}
 	}
-	p.changed, p.committed = false, time.Now()
+	p.changed = false
+	p.committed = time.Now()
 	p.mu.Unlock()
 	if len(offsets) == 0 {
 		return nil

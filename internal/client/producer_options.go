@@ -30,7 +30,9 @@ func (p Properties) ProducerOptions(warnings io.Writer, largest int) ([]kgo.Opt,
 	bad := func(name string) error {
 		return fmt.Errorf("Invalid value %s for configuration %s", p[name], name)
 	}
-	acks := map[string]kgo.Acks{"": kgo.AllISRAcks(), "all": kgo.AllISRAcks(), "-1": kgo.AllISRAcks(), "1": kgo.LeaderAck(), "0": kgo.NoAck()}
+	acks := map[string]kgo.Acks{
+		"": kgo.AllISRAcks(), "all": kgo.AllISRAcks(), "-1": kgo.AllISRAcks(), "1": kgo.LeaderAck(), "0": kgo.NoAck(),
+	}
 	a, ok := acks[strings.TrimSpace(p["acks"])]
 	if !ok {
 		return nil, bad("acks")
@@ -52,14 +54,20 @@ func (p Properties) ProducerOptions(warnings io.Writer, largest int) ([]kgo.Opt,
 		return nil, err
 	}
 	add(kgo.ProducerBatchCompression(codec))
-	batch, request, linger, answer, delivery := int64(batchSizeDefault), int64(requestSizeDefault), int64(0), int64(30_000), int64(deliveryDefault)
-	inFlight := int64(5)
+	var (
+		batch    int64 = batchSizeDefault
+		request  int64 = requestSizeDefault
+		linger   int64
+		timeout  int64 = 30_000
+		delivery int64 = deliveryDefault
+		inFlight int64 = 5
+	)
 	keep := func(to *int64) func(int64) { return func(v int64) { *to = v } }
 	err = p.apply([]setting{
 		{"batch.size", 0, anyInt, keep(&batch)},
 		{"max.request.size", 0, anyInt, keep(&request)},
 		{"linger.ms", 0, anyLng, keep(&linger)},
-		{"request.timeout.ms", 0, anyInt, keep(&answer)},
+		{"request.timeout.ms", 0, anyInt, keep(&timeout)},
 		{"delivery.timeout.ms", 0, anyInt, keep(&delivery)},
 		{"retries", 0, anyInt, func(v int64) {
 			if txn == "" && v < 1<<30 {
@@ -70,7 +78,7 @@ func (p Properties) ProducerOptions(warnings io.Writer, largest int) ([]kgo.Opt,
 		{"max.block.ms", 0, anyLng, func(v int64) { add(kgo.UnknownTopicRetries(int(max(4, v/250)))) }},
 		{"max.in.flight.requests.per.connection", 1, anyInt, func(v int64) {
 			inFlight = v
-			if !idempotent { // else five, as Java's producer at most
+			if !idempotent { // An idempotent producer has five, the most that Java allows.
 				add(kgo.MaxProduceRequestsInflightPerBroker(int(v)))
 			}
 		}},
@@ -86,7 +94,7 @@ func (p Properties) ProducerOptions(warnings io.Writer, largest int) ([]kgo.Opt,
 	if idempotent && inFlight > 5 {
 		return nil, fmt.Errorf("To use the idempotent producer, max.in.flight.requests.per.connection must be set to at most 5. Current value is %d.", inFlight)
 	}
-	least := min(min(linger, anyInt)+answer, anyInt)
+	least := min(min(linger, anyInt)+timeout, anyInt)
 	if delivery < least {
 		if _, set := p["delivery.timeout.ms"]; set {
 			return nil, fmt.Errorf("delivery.timeout.ms should be equal to or larger than linger.ms + request.timeout.ms")
@@ -94,7 +102,7 @@ func (p Properties) ProducerOptions(warnings io.Writer, largest int) ([]kgo.Opt,
 		delivery = least
 	}
 	add(kgo.ProducerLinger(millisBetween(linger, 0, lingerMost)),
-		kgo.ProduceRequestTimeout(millisBetween(answer, timeoutLeast, anyInt*time.Millisecond)),
+		kgo.ProduceRequestTimeout(millisBetween(timeout, timeoutLeast, anyInt*time.Millisecond)),
 		kgo.RecordDeliveryTimeout(millisBetween(delivery, deliveryLeast, anyInt*time.Millisecond)))
 	add(batchLimits(int(min(max(batch, min(int64(largest), request), batchLeast), batchMost-writeMargin)))...)
 	return opts, nil
@@ -104,7 +112,8 @@ func (p Properties) ProducerOptions(warnings io.Writer, largest int) ([]kgo.Opt,
 // given.
 func (p Properties) ProducerNumber(name string) int64 {
 	n, err := p.Integer(name, map[string]int64{
-		"batch.size": batchSizeDefault, "max.request.size": requestSizeDefault, "delivery.timeout.ms": deliveryDefault, "max.block.ms": 60_000,
+		"batch.size": batchSizeDefault, "max.request.size": requestSizeDefault, "delivery.timeout.ms": deliveryDefault,
+		"max.block.ms": 60_000,
 	}[name])
 	if err != nil {
 		return 0
@@ -112,13 +121,19 @@ func (p Properties) ProducerNumber(name string) int64 {
 	return n
 }
 
+// SenderLimits returns the limits of a Sender with these properties.
 func (p Properties) SenderLimits() Limits {
-	return Limits{Batch: int(p.ProducerNumber("batch.size")), Record: int(p.ProducerNumber("max.request.size")), Delivery: p.DeliveryTimeout()}
+	return Limits{
+		Batch: int(p.ProducerNumber("batch.size")), Record: int(p.ProducerNumber("max.request.size")),
+		Delivery: p.DeliveryTimeout(),
+	}
 }
 
 // DeliveryTimeout bounds how long a tool waits for acknowledgements.
 func (p Properties) DeliveryTimeout() time.Duration {
-	return time.Duration(max(p.ProducerNumber("delivery.timeout.ms"), min(p.ProducerNumber("linger.ms"), anyInt)+p.ProducerNumber("request.timeout.ms"), deliveryLeast.Milliseconds())) * time.Millisecond
+	oneAttempt := min(p.ProducerNumber("linger.ms"), anyInt) + p.ProducerNumber("request.timeout.ms")
+	millis := max(p.ProducerNumber("delivery.timeout.ms"), oneAttempt, deliveryLeast.Milliseconds())
+	return time.Duration(millis) * time.Millisecond
 }
 
 func compression(name string) (kgo.CompressionCodec, error) {

@@ -53,7 +53,10 @@ func TestClientPropertiesThatAreNotKnown(t *testing.T) {
 
 func TestHugeNumbers(t *testing.T) {
 	t.Parallel()
-	p := Properties{"metadata.max.age.ms": "9223372036854775807", "batch.size": "3000000000", "buffer.memory": "3000000000", "default.api.timeout.ms": "2147483648"}
+	p := Properties{
+		"metadata.max.age.ms": "9223372036854775807", "batch.size": "3000000000", "buffer.memory": "3000000000",
+		"default.api.timeout.ms": "2147483648",
+	}
 	if d, err := p.Millis("metadata.max.age.ms", 0); err != nil || d != span.Forever {
 		t.Errorf("%v, %v", d, err)
 	}

@@ -17,7 +17,9 @@ type Send func(context.Context, kmsg.Request) (kmsg.Response, error)
 
 // DescribeQuorum asks for the state of the metadata log's voters and observers,
 // and for where the controllers are.
-func DescribeQuorum(ctx context.Context, send Send) (p kmsg.DescribeQuorumResponseTopicPartition, nodes []kmsg.DescribeQuorumResponseNode, err error) {
+func DescribeQuorum(
+	ctx context.Context, send Send,
+) (p kmsg.DescribeQuorumResponseTopicPartition, nodes []kmsg.DescribeQuorumResponseNode, err error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	t := kmsg.NewDescribeQuorumRequestTopic()
 	t.Topic = config.MetadataTopic

@@ -24,7 +24,8 @@ func TestReadAt(t *testing.T) {
 	}
 	defer cl.Close()
 	for range 2 { // records at the offsets 0 and 2, markers at 1 and 3
-		if err := errors.Join(cl.BeginTransaction(), cl.ProduceSync(ctx, kgo.StringRecord("x")).FirstErr(), cl.EndTransaction(ctx, kgo.TryCommit)); err != nil {
+		if err := errors.Join(cl.BeginTransaction(), cl.ProduceSync(ctx, kgo.StringRecord("x")).FirstErr(),
+			cl.EndTransaction(ctx, kgo.TryCommit)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -11,12 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/wait"
 )
 
-// retriable are the answers that Kafka calls retriable and that say that nothing
-// was done: the same request succeeds soon. Franz-go asks again after most of
-// them, but not when a coordinator is looked for, which on a new cluster is
-// when the topic of its records is created.
+// retriable are the errors that Kafka calls retriable and that say that nothing was done.
+// franz-go repeats a request after most of them, but not the search for a coordinator,
+// which fails on a new cluster until the coordinator's topic is created.
 var retriable = []error{
 	kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.NotCoordinator,
 	kerr.LeaderNotAvailable, kerr.NotLeaderForPartition, kerr.ReplicaNotAvailable, kerr.ListenerNotFound,
@@ -25,26 +26,17 @@ var retriable = []error{
 	kerr.PreferredLeaderNotAvailable, kerr.EligibleLeadersNotAvailable,
 }
 
-// IsRetriable is whether err is an answer that goes away by itself.
+// IsRetriable reports whether err is an error of a broker that goes away by itself.
 func IsRetriable(err error) bool {
 	return slices.ContainsFunc(retriable, func(e error) bool { return errors.Is(err, e) })
 }
 
-// Retry asks until the answer is none that is IsRetriable, or ctx ends; it returns
-// the last one.
-func Retry(ctx context.Context, ask func() error) error {
-	for {
-		err := ask()
-		if !IsRetriable(err) {
-			return err
-		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
-			return err
-		}
-	}
+// Retry repeats a request until its error is not IsRetriable, or ctx ends. It returns the last error.
+func Retry(ctx context.Context, request func() error) error {
+	return wait.Retry(ctx, every(100*time.Millisecond), IsRetriable, request)
 }
+
+func every(d time.Duration) wait.Backoff { return wait.Backoff{First: d, Longest: d} }
 
 // Kinds of coordinators, as FindCoordinator counts them.
 const (

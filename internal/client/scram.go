@@ -42,7 +42,7 @@ func ScramMechanism(name string) (Mechanism, bool) {
 // NewSalt returns a random salt.
 func NewSalt() []byte {
 	salt := make([]byte, 24)
-	rand.Read(salt) // never fails
+	rand.Read(salt) // It never fails.
 	return salt
 }
 
@@ -54,7 +54,10 @@ func (m Mechanism) SaltedPassword(password string, salt []byte, iterations int32
 // SetPassword sets a user's password for one mechanism.
 func (m Mechanism) SetPassword(ctx context.Context, to kmsg.Requestor, user, password string, iterations int32) error {
 	u := kmsg.NewAlterUserSCRAMCredentialsRequestUpsertion()
-	u.Name, u.Mechanism, u.Iterations, u.Salt = user, m.Code, iterations, NewSalt()
+	u.Name = user
+	u.Mechanism = m.Code
+	u.Iterations = iterations
+	u.Salt = NewSalt()
 	var err error
 	if u.SaltedPassword, err = m.SaltedPassword(password, u.Salt, iterations); err != nil {
 		return err

@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/base/wait"
 )
 
 // Limits are what a Sender keeps to.
@@ -56,7 +58,7 @@ func batchLimits(batch int) []kgo.Opt {
 // BatchSize is the most that a batch with r alone takes, as Java estimates it:
 // a null has a length of one byte.
 func BatchSize(r *kgo.Record) int {
-	const head = 61 + 21 // of the batch, and of the record at most
+	const head = 61 + 21 // These are the header of the batch, and the largest one of a record.
 	text := func(n int) int { return varintSize(n) + n }
 	n := head + text(len(r.Key)) + text(len(r.Value)) + varintSize(len(r.Headers))
 	for _, h := range r.Headers {
@@ -84,7 +86,8 @@ func (s *Sender) Produce(ctx context.Context, r *kgo.Record, done func(*kgo.Reco
 		return
 	}
 	s.large.Produce(ctx, r, done)
-	_ = Flush(ctx, s.large, s.limits.Delivery) // done is told what became of it, or the last Flush tells
+	// The record's error goes to done, and a timeout is reported again by the final Flush.
+	_ = Flush(ctx, s.large, s.limits.Delivery)
 }
 
 // Flush waits until every record is acknowledged or has failed.
@@ -118,19 +121,10 @@ func TooLarge(size, limit int) error {
 // AwaitBroker returns when a broker answers cl, as Java's producer waits for
 // metadata before it sends.
 func AwaitBroker(ctx context.Context, cl interface{ Ping(context.Context) error }, limit time.Duration) error {
-	bounded, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for {
-		err := cl.Ping(bounded)
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-bounded.Done():
-			return err
-		}
-	}
+	always := func(error) bool { return true }
+	return wait.Retry(ctx, every(100*time.Millisecond), always, func() error { return cl.Ping(ctx) })
 }
 
 // Ping asks any broker for an answer.

@@ -38,7 +38,9 @@ func (p Properties) ShareConsumer(warnings io.Writer, topic string, more ...kgo.
 	if err != nil {
 		return nil, err
 	}
-	if err := plain.apply([]setting{{"max.poll.records", 1, anyInt, func(v int64) { opts = append(opts, kgo.ShareMaxRecords(int32(v))) }}}); err != nil {
+	if err := plain.apply([]setting{
+		{"max.poll.records", 1, anyInt, func(v int64) { opts = append(opts, kgo.ShareMaxRecords(int32(v))) }},
+	}); err != nil {
 		return nil, err
 	}
 	switch mode := plain["share.acquire.mode"]; strings.ToLower(mode) {
@@ -116,6 +118,7 @@ func (c *ShareConsumer) checkType(ctx context.Context) error {
 	req.GroupIDs = []string{c.group}
 	if resp, err := req.RequestWith(ctx, c.cl); err == nil && len(resp.Groups) == 1 {
 		refused := CodeError(resp.Groups[0].ErrorCode, resp.Groups[0].ErrorMessage)
+		// Style exception: Kafka has one error code for both cases.
 		if refused != nil && strings.HasSuffix(refused.Error(), "is not a share group.") {
 			return refused
 		}
@@ -135,7 +138,10 @@ func (c *ShareConsumer) Flush(ctx context.Context) error {
 	err := c.cl.FlushAcks(ctx)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	err, c.failed = cmp.Or(c.failed, err), nil
+	if c.failed != nil {
+		err = c.failed
+		c.failed = nil
+	}
 	return WithMessage(err, nil)
 }
 

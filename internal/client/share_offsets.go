@@ -19,7 +19,9 @@ func AlterShareOffsets(ctx context.Context, cl *kgo.Client, group string, offset
 			req.Topics = append(req.Topics, kmsg.AlterShareGroupOffsetsRequestTopic{Topic: tp.Topic})
 		}
 		t := &req.Topics[len(req.Topics)-1]
-		t.Partitions = append(t.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: tp.Partition, StartOffset: offsets[tp]})
+		t.Partitions = append(t.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{
+			Partition: tp.Partition, StartOffset: offsets[tp],
+		})
 	}
 	return Retry(ctx, func() error {
 		resp, err := req.RequestWith(ctx, cl)

@@ -58,7 +58,7 @@ func firstRecord(batches []byte, at, end int64) (int64, error) {
 	for len(batches) > 0 {
 		v, rest, err := batch.Next(batches)
 		if errors.Is(err, batch.ErrIncomplete) {
-			break // the answer was full
+			break // The response was full.
 		}
 		if err != nil {
 			return at, err
@@ -76,7 +76,8 @@ func firstRecord(batches []byte, at, end int64) (int64, error) {
 		if err != nil {
 			return at, err
 		}
-		at, batches = max(at, v.NextOffset()), rest
+		at = max(at, v.NextOffset())
+		batches = rest
 	}
 	return at, nil
 }

@@ -30,7 +30,8 @@ func TestStoresOfClients(t *testing.T) {
 			p[k] = v
 		}
 		_, err := p.Options(io.Discard)
-		if (err == nil) != (c.want == "") || err != nil && (!strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "canary")) {
+		if (err == nil) != (c.want == "") ||
+			err != nil && (!strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "canary")) {
 			t.Errorf("%v: %v, want %q", c.properties, err, c.want)
 		}
 	}

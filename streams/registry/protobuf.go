@@ -42,7 +42,7 @@ func (r *Registry) protoSchema(file protoreflect.FileDescriptor, versions map[st
 		imported := file.Imports().Get(i)
 		path := imported.Path()
 		if strings.HasPrefix(path, "google/protobuf/") || strings.HasPrefix(path, "google/type/") || strings.HasPrefix(path, "confluent/") {
-			continue // built into registries
+			continue // Registries have it built in.
 		}
 		if versions[path] == 0 {
 			target, err := r.protoSchema(imported.FileDescriptor, versions)
@@ -67,9 +67,10 @@ func encodeIndexes(d protoreflect.Descriptor) []byte {
 	var indexes []byte
 	count := int64(0)
 	for ; d.Parent() != nil; d = d.Parent() {
-		indexes, count = append(binary.AppendVarint(nil, int64(d.Index())), indexes...), count+1
+		indexes = append(binary.AppendVarint(nil, int64(d.Index())), indexes...)
+		count = count + 1
 	}
-	if bytes.Equal(indexes, []byte{0}) { // the short form for the first message
+	if bytes.Equal(indexes, []byte{0}) { // This is the short form for the first message.
 		return indexes
 	}
 	return append(binary.AppendVarint(nil, count), indexes...)

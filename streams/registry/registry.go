@@ -22,6 +22,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
+
+	"gregor/internal/base/wait"
 )
 
 // ErrUnavailable is wrapped by the error of a serde whose registry did not
@@ -103,7 +105,8 @@ func New(c Config) (*Registry, error) {
 func retry[T any](r *Registry, request func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), r.config.Timeout)
 	defer cancel()
-	for backoff := 20 * time.Millisecond; ; backoff = min(2*backoff, time.Second) {
+	backoff := wait.Backoff{First: 20 * time.Millisecond, Longest: time.Second}
+	for failures := 1; ; failures++ {
 		result, err := request(ctx)
 		switch response, responded := errors.AsType[*sr.ResponseError](err); {
 		case responded && response.StatusCode == http.StatusUnauthorized:
@@ -111,9 +114,7 @@ func retry[T any](r *Registry, request func(context.Context) (T, error)) (T, err
 		case err == nil, responded && response.StatusCode < 500 && response.StatusCode != http.StatusTooManyRequests:
 			return result, err
 		}
-		select {
-		case <-time.After(backoff):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, backoff.Delay(failures)) != nil {
 			return result, fmt.Errorf("%w: %w", ErrUnavailable, err)
 		}
 	}

@@ -63,7 +63,8 @@ func roundTrip[T any](t *testing.T, judge *registryclient.Client, serde streams.
 	bound := serde.At("t", false)
 	data := must(bound.Append(nil, must(bound.Decode(must(bound.Append(nil, v))))))
 	value := must(judge.Split(t.Context(), data, nil))
-	if got := must(value.JSON(schema.Plain)); !strings.Contains(string(got), want) || value.ID != must(judge.Version(t.Context(), subject, 1)).ID {
+	if got := must(value.JSON(schema.Plain)); !strings.Contains(string(got), want) ||
+		value.ID != must(judge.Version(t.Context(), subject, 1)).ID {
 		t.Errorf("%s: %s with id %d", subject, got, value.ID)
 	}
 	for _, size := range []int{0, 5, len(data) - 1} {
@@ -75,10 +76,12 @@ func roundTrip[T any](t *testing.T, judge *registryclient.Client, serde streams.
 
 func TestFormatsAndReferences(t *testing.T) {
 	r, judge := connect(t, registry.Config{Subject: registry.TopicRecordName})
-	roundTrip(t, judge, registry.Proto[*resource.Resource](r), &resource.Resource{DroppedAttributesCount: 3}, "t-opentelemetry.proto.resource.v1.Resource", `_count":3`)
+	roundTrip(t, judge, registry.Proto[*resource.Resource](r), &resource.Resource{DroppedAttributesCount: 3},
+		"t-opentelemetry.proto.resource.v1.Resource", `_count":3`)
 	roundTrip(t, judge, registry.Proto[*wrapperspb.StringValue](r), wrapperspb.String("x"), "t-google.protobuf.StringValue", `"x"`)
 	roundTrip(t, judge, registry.Avro[Order](r, ""), Order{1}, "t-Order", `{"id":1}`)
-	roundTrip(t, judge, registry.Avro[[]Order](r, `{"type":"array","items":"Order"}`, registry.Reference{Name: "Order", Subject: "t-Order", Version: 1}), []Order{{1}}, "t-", `[{"id":1}]`)
+	roundTrip(t, judge, registry.Avro[[]Order](r, `{"type":"array","items":"Order"}`,
+		registry.Reference{Name: "Order", Subject: "t-Order", Version: 1}), []Order{{1}}, "t-", `[{"id":1}]`)
 
 	must(judge.Register(t.Context(), "id", schema.Source{Format: schema.JSON, Text: `{"minimum":1}`}, false))
 	serde := registry.JSON[Order](r, `{"title":"J","properties":{"id":{"$ref":"id.json"}}}`, registry.Reference{Name: "id.json", Subject: "id", Version: 1})
@@ -101,7 +104,8 @@ func TestSubjectStrategies(t *testing.T) {
 		}
 	}
 	r, _ := connect(t, registry.Config{Subject: registry.RecordName})
-	if _, err := registry.JSON[Order](r, `{}`).At("t", false).Append(nil, Order{1}); err == nil || !strings.Contains(err.Error(), "a name or title") {
+	if _, err := registry.JSON[Order](r, `{}`).At("t", false).Append(nil, Order{1}); err == nil ||
+		!strings.Contains(err.Error(), "a name or title") {
 		t.Errorf("a schema without a title: %v", err)
 	}
 }
@@ -117,7 +121,9 @@ func TestLookupOnly(t *testing.T) {
 }
 
 func TestUnavailableRegistry(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
 	defer server.Close()
 	r := must(registry.New(registry.Config{URLs: []string{server.URL}, Timeout: 50 * time.Millisecond}))
 	if _, err := registry.Avro[Order](r, "").Decode([]byte{0, 0, 0, 0, 1, 2}); !errors.Is(err, registry.ErrUnavailable) {

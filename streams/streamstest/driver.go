@@ -64,15 +64,21 @@ func New(t testing.TB, topology *streams.Topology) *Driver {
 // NewWith is [New] with a configuration.
 func NewWith(t testing.TB, topology *streams.Topology, c Config) *Driver {
 	t.Helper()
-	d := &Driver{t: t, config: c, topology: topology, readers: map[string][]*runner{}, globals: map[*plan.Store]*store.Memory{}, logs: map[string]*topicLog{}}
+	if topology == nil {
+		t.Fatal("the topology is nil")
+	}
+	inside, err := testhook.Open(topology)
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := &Driver{
+		t: t, config: c, topology: topology, inside: inside,
+		readers: map[string][]*runner{}, globals: map[*plan.Store]*store.Memory{}, logs: map[string]*topicLog{},
+	}
 	if !c.Start.IsZero() {
 		d.now = c.Start.UnixMilli()
 	}
-	var err error
-	if d.inside, err = testhook.Open(topology); err == nil {
-		err = d.planTasks()
-	}
-	if err != nil {
+	if err := d.planTasks(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(d.closeTasks)

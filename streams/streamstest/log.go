@@ -57,6 +57,6 @@ func (d *Driver) write(m message) {
 	for spec, global := range d.globals {
 		if spec.Changelog == m.topic {
 			_ = new(store.Restorer).Apply(global, m.Key, m.Value, m.Time)
-		} // only keys of windows can be malformed
+		} // Only keys of windows can be malformed.
 	}
 }

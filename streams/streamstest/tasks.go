@@ -30,7 +30,8 @@ func (d *Driver) partitionCount(topic string) int32 {
 func (d *Driver) planTasks() (err error) {
 	p, existing := d.inside.Program, map[string]int32{}
 	for _, g := range p.Globals {
-		existing[g.Changelog], d.globals[g] = d.partitionCount(g.Changelog), store.NewMemory()
+		existing[g.Changelog] = d.partitionCount(g.Changelog)
+		d.globals[g] = store.NewMemory()
 	}
 	for _, sub := range p.Subtopologies {
 		for _, s := range sub.Sources {
@@ -63,7 +64,10 @@ func (d *Driver) openTasks() {
 			Cache: !d.config.NoCache, DeadLetter: d.config.DeadLetter, OnError: d.config.OnError,
 			Store: func(s *plan.Store) store.Reader { return cmp.Or(r.stores[s], d.globals[s]) },
 			Send: func(o *task.Output) {
-				d.write(message{o.Topic, o.Partition, task.Record{Key: bytes.Clone(o.Key), Value: bytes.Clone(o.Value), Headers: o.Headers, Time: o.Time}})
+				d.write(message{
+					o.Topic, o.Partition,
+					task.Record{Key: bytes.Clone(o.Key), Value: bytes.Clone(o.Value), Headers: o.Headers, Time: o.Time},
+				})
 			},
 			Partitions: func(topic string) (int32, error) { return d.partitionCount(topic), nil },
 			Sleep:      d.sleep,

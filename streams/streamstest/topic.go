@@ -111,7 +111,10 @@ func (p *Pipe[K, V]) records(messages []message) (records []streams.Record[K, V]
 	t := p.driver.t
 	t.Helper()
 	for _, m := range messages {
-		r := streams.Record[K, V]{Key: decode(t, p.key, m.Key), Value: decode(t, p.value, m.Value), Time: time.UnixMilli(m.Time).UTC(), Headers: m.Headers}
+		r := streams.Record[K, V]{
+			Key: decode(t, p.key, m.Key), Value: decode(t, p.value, m.Value), Time: time.UnixMilli(m.Time).UTC(),
+			Headers: m.Headers,
+		}
 		if m.Key == nil {
 			r.Null |= streams.NullKey
 		}

@@ -66,7 +66,10 @@ func fileSource(support string) scenario {
 		dir := t.TempDir()
 		os.WriteFile(dir+"/app.log.1", []byte("a\nb\nc\nd\ne\n"), 0o600)
 		os.WriteFile(dir+"/app.log", []byte("f\ng\nh\ni\nj\n"), 0o600)
-		c := connect.Config{"connector.class": "file-source", "files": dir + "/*", "topic": name, "batch.size": "4", "exactly.once.support": support}
+		c := connect.Config{
+			"connector.class": "file-source", "files": dir + "/*", "topic": name, "batch.size": "4",
+			"exactly.once.support": support,
+		}
 		return allLetters(t, c, support == "required", func() []string { return h.Values(name) })
 	}
 }
@@ -80,7 +83,10 @@ func fileSink(t *testing.T, h *connecttest.Harness, name string) connecttest.Rou
 func directorySink(t *testing.T, h *connecttest.Harness, name string) connecttest.Round {
 	h.Produce(name, letters...)
 	dir := t.TempDir()
-	c := connect.Config{"connector.class": "directory-sink", "topics.dir": dir, "topics": name, "format.class": "String", "flush.size": "4", "gregor.file.max.ms": "1"}
+	c := connect.Config{
+		"connector.class": "directory-sink", "topics.dir": dir, "topics": name, "format.class": "String", "flush.size": "4",
+		"gregor.file.max.ms": "1",
+	}
 	return allLetters(t, c, true, linesOf(dir+"/*/*/*.txt"))
 }
 
@@ -130,7 +136,9 @@ func scraping(t *testing.T, h *connecttest.Harness, name string) connecttest.Rou
 		io.WriteString(w, fmt.Sprintln("numbered", scrapes.Add(1)))
 	}))
 	t.Cleanup(server.Close)
-	return resumes(t, h, connect.Config{"connector.class": "prometheus-source", "scrape.targets": server.URL, "scrape.interval": "150ms", "topic": name}, func() {})
+	return resumes(t, h, connect.Config{
+		"connector.class": "prometheus-source", "scrape.targets": server.URL, "scrape.interval": "150ms", "topic": name,
+	}, func() {})
 }
 
 // recreatedTopic replaces the topic of a running sink by one that begins with an aborted record.
@@ -142,14 +150,16 @@ func recreatedTopic(t *testing.T, addr string) {
 	round.Config["name"] = topic
 	h.Start(round.Config)
 	h.Await("the first topic", round.Done)
-	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.TransactionalID(topic), kgo.DefaultProduceTopic(topic), kgo.MetadataMinAge(10*time.Millisecond))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.TransactionalID(topic), kgo.DefaultProduceTopic(topic),
+		kgo.MetadataMinAge(10*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer cl.Close()
 	_, deleteErr := kadm.NewClient(cl).DeleteTopic(ctx, topic)
 	_, createErr := kadm.NewClient(cl).CreateTopic(ctx, 1, 1, nil, topic)
-	if err := errors.Join(deleteErr, createErr, cl.BeginTransaction(), cl.ProduceSync(ctx, kgo.StringRecord("aborted")).FirstErr(), cl.EndTransaction(ctx, kgo.TryAbort)); err != nil {
+	if err := errors.Join(deleteErr, createErr, cl.BeginTransaction(), cl.ProduceSync(ctx, kgo.StringRecord("aborted")).FirstErr(),
+		cl.EndTransaction(ctx, kgo.TryAbort)); err != nil {
 		t.Fatal(err)
 	}
 	connecttest.New(t, addr).Produce(topic, letters...)

@@ -23,8 +23,10 @@ func Line(r *bufio.Reader, maxBytes int) (m Message, _ error) {
 		part, _, _ = bytes.Cut(part, []byte{0})
 		room := maxBytes - text.Len()
 		text.Write(part[:min(len(part), room)])
-		m.Text, m.Truncated = text.String(), m.Truncated || len(part) > room
-		if _, err := r.Discard(min(len(part)+1, len(buffered))); len(part) < len(buffered) {
+		m.Text = text.String()
+		m.Truncated = m.Truncated || len(part) > room
+		_, err := r.Discard(min(len(part)+1, len(buffered)))
+		if len(part) < len(buffered) {
 			return m, err
 		}
 	}

@@ -91,7 +91,7 @@ func closeWith(ctx context.Context, c io.Closer) (stop func() bool) {
 
 func (l *Listener) receive(ctx context.Context, conn *net.UDPConn) error {
 	defer closeWith(ctx, conn)()
-	_ = conn.SetReadBuffer(4 << 20) // the system may allow less
+	_ = conn.SetReadBuffer(4 << 20) // The system may allow less.
 	for buf := make([]byte, 64<<10); ; {
 		n, from, err := conn.ReadFromUDPAddrPort(buf)
 		if errors.Is(err, net.ErrClosed) {
@@ -100,7 +100,7 @@ func (l *Listener) receive(ctx context.Context, conn *net.UDPConn) error {
 			return fmt.Errorf("receive: %w", err)
 		}
 		size := min(n, l.options.MaxBytes)
-		l.put(Message{string(buf[:size]), size < n, from.Addr().Unmap().String(), time.Now()}, false)
+		l.put(Message{Text: string(buf[:size]), Truncated: size < n, Sender: from.Addr().Unmap().String(), Received: time.Now()}, false)
 	}
 }
 
@@ -111,7 +111,7 @@ func (l *Listener) accept(ctx context.Context, socket net.Listener) error {
 		conn, err := socket.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return nil
-		} else if err != nil { // out of descriptors: keep the connections that exist
+		} else if err != nil { // The process may be out of descriptors, so the open connections are kept.
 			l.refused(err)
 			time.Sleep(100 * time.Millisecond)
 			continue
@@ -151,7 +151,8 @@ func (l *Listener) serve(ctx context.Context, conn net.Conn) {
 	}
 	for r := bufio.NewReaderSize(conn, 16<<10); ; {
 		m, err := l.options.Frame(r, l.options.MaxBytes)
-		m.Sender, m.Received = sender, time.Now()
+		m.Sender = sender
+		m.Received = time.Now()
 		l.put(m, true)
 		if err != nil {
 			return

@@ -44,7 +44,8 @@ func (q *queue) put(m Message, wait bool) {
 	}
 	dropped := q.bytes > q.limit || q.closed
 	if !dropped {
-		q.messages, q.bytes = append(q.messages, m), q.bytes+len(m.Text)+messageOverhead
+		q.messages = append(q.messages, m)
+		q.bytes = q.bytes + len(m.Text) + messageOverhead
 		q.changed.Broadcast()
 	}
 	q.mu.Unlock()

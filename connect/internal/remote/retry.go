@@ -3,9 +3,7 @@
 package remote
 
 import (
-	"context"
 	"errors"
-	"time"
 
 	"gregor/connect"
 )
@@ -16,13 +14,4 @@ func Retriable(err error) error {
 		return err
 	}
 	return connect.Retriable(err)
-}
-
-// Sleep waits for d, or until ctx ends.
-func Sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err()
 }

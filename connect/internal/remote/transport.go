@@ -33,6 +33,6 @@ func Transport(access connect.Access, c connect.Config) (*http.Transport, error)
 		}
 		return secure, nil
 	}
-	_, err := TLS(access, c, "", "") // reports unreadable stores now
+	_, err := TLS(access, c, "", "") // This reports unreadable stores now.
 	return &http.Transport{DialContext: access.DialContext, DialTLSContext: dialTLS, IdleConnTimeout: 90 * time.Second}, err
 }

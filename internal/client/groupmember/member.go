@@ -17,6 +17,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/wait"
 )
 
 // Config names a group and its timeouts.
@@ -61,6 +63,10 @@ type Handler interface {
 }
 
 // Member is one member. Its methods are safe for concurrent use.
+//
+// Run's goroutine joins and calls the handler, and a second one sends heartbeats during each session.
+// A session expires, counted from the sending of its last answered heartbeat, no later than the coordinator
+// lets it expire. The member leaves the group only after Handler.Lost has returned.
 type Member struct {
 	config   Config
 	client   kmsg.Requestor
@@ -130,26 +136,23 @@ func (m *Member) runSession(ctx context.Context) {
 	}
 }
 
-const minBackoff, maxBackoff = 50 * time.Millisecond, 2 * time.Second
+var joinBackoff = wait.Backoff{First: 50 * time.Millisecond, Longest: 2 * time.Second}
 
 func (m *Member) stayJoined(ctx context.Context) error {
-	reason, backoff := "", minBackoff
+	reason, failures := "", 0
 	for ctx.Err() == nil {
 		switch err := m.rebalance(ctx, reason); {
 		case err == nil:
 			m.failure.Store(nil)
-			backoff = minBackoff
+			failures = 0
 			reason = m.awaitRejoin(ctx)
 		case errors.Is(err, kerr.UnknownMemberID):
 			return err
 		case ctx.Err() != nil, errors.Is(err, kerr.MemberIDRequired), errors.Is(err, kerr.RebalanceInProgress):
 		default:
 			m.report(err)
-			select {
-			case <-time.After(backoff):
-			case <-ctx.Done():
-			}
-			backoff = min(2*backoff, maxBackoff)
+			failures++
+			_ = wait.Sleep(ctx, joinBackoff.Delay(failures)) // The loop sees the end of ctx.
 		}
 	}
 	return context.Cause(ctx)
@@ -173,7 +176,9 @@ func (m *Member) awaitRejoin(ctx context.Context) string {
 
 // report keeps err for Err, and logs it unless it repeats the last one.
 func (m *Member) report(err error) {
-	if last := m.failure.Swap(&err); last == nil || (*last).Error() != err.Error() {
+	last := m.failure.Swap(&err)
+	// Style exception: the texts are compared because the log shows nothing else.
+	if last == nil || (*last).Error() != err.Error() {
 		m.config.Log.Warn("not in the group; trying to join again", "error", err)
 	}
 }

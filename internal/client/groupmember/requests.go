@@ -19,7 +19,10 @@ func (m *Member) join(ctx context.Context, protocols []Protocol, reason string) 
 	ctx, cancel := context.WithTimeout(ctx, m.config.RebalanceTimeout+responseMargin)
 	defer cancel()
 	req := kmsg.NewPtrJoinGroupRequest()
-	req.Group, req.ProtocolType, req.MemberID, req.Reason = m.config.Group, m.config.ProtocolType, m.id, &reason
+	req.Group = m.config.Group
+	req.ProtocolType = m.config.ProtocolType
+	req.MemberID = m.id
+	req.Reason = &reason
 	req.SessionTimeoutMillis = int32(m.config.SessionTimeout.Milliseconds())
 	req.RebalanceTimeoutMillis = int32(m.config.RebalanceTimeout.Milliseconds())
 	for _, p := range protocols {
@@ -47,7 +50,9 @@ func (m *Member) sync(ctx context.Context, g Generation, assignments map[string]
 	ctx, cancel := context.WithTimeout(ctx, m.config.RebalanceTimeout+responseMargin)
 	defer cancel()
 	req := kmsg.NewPtrSyncGroupRequest()
-	req.Group, req.MemberID, req.Generation = m.config.Group, g.MemberID, g.Number
+	req.Group = m.config.Group
+	req.MemberID = g.MemberID
+	req.Generation = g.Number
 	req.ProtocolType, req.Protocol = &m.config.ProtocolType, &g.Protocol
 	for id, a := range assignments {
 		req.GroupAssignment = append(req.GroupAssignment, kmsg.SyncGroupRequestGroupAssignment{MemberID: id, MemberAssignment: a})
@@ -101,7 +106,9 @@ func (m *Member) heartbeat(ctx context.Context, g *Generation, deadline time.Tim
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	req := kmsg.NewPtrHeartbeatRequest()
-	req.Group, req.MemberID, req.Generation = m.config.Group, g.MemberID, g.Number
+	req.Group = m.config.Group
+	req.MemberID = g.MemberID
+	req.Generation = g.Number
 	resp, err := req.RequestWith(ctx, m.client)
 	if err != nil {
 		return err

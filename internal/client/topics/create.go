@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/client"
 )
 
@@ -63,7 +64,9 @@ func Describe(ctx context.Context, cl *kgo.Client, topic string, autoCreate bool
 // Setting returns a setting of a topic, or "" if the broker does not tell it.
 func Setting(ctx context.Context, cl *kgo.Client, topic, name string) string {
 	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{name}}}
+	req.Resources = []kmsg.DescribeConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{name}},
+	}
 	resp, err := req.RequestWith(ctx, cl)
 	if err != nil || len(resp.Resources) != 1 {
 		return ""
@@ -78,15 +81,11 @@ func Setting(ctx context.Context, cl *kgo.Client, topic, name string) string {
 
 // Settle repeats a request while the brokers are creating a topic or electing its leaders, for up to ten seconds.
 func Settle(ctx context.Context, request func() error) error {
-	for delay := 10 * time.Millisecond; ; delay *= 2 {
-		err := request()
-		if !kerr.IsRetriable(err) || delay > 6*time.Second {
-			return err
-		}
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
-			return err
-		}
+	const maxAttempts = 11
+	attempts := 0
+	mayRepeat := func(err error) bool {
+		attempts++
+		return attempts < maxAttempts && kerr.IsRetriable(err)
 	}
+	return wait.Retry(ctx, wait.Backoff{First: 10 * time.Millisecond, Longest: 6 * time.Second}, mayRepeat, request)
 }

@@ -98,7 +98,7 @@ func (c *Cache[V]) Entry(key []byte) *Entry[V] {
 	s := c.State.Get(key)
 	e := &Entry[V]{Present: s.Value != nil, listed: s.Value != nil, Time: s.Time, flushedTime: s.Time, encoded: s.Value, flushed: s.Value}
 	e.key = append(e.shortKey[:0], key...)
-	if c.kind() != store.Versioned { // as in Java, versions are not cached
+	if c.kind() != store.Versioned { // As in Java, versions are not cached.
 		c.entries.add(e)
 		c.size += e.size()
 	}
@@ -181,7 +181,10 @@ func (c *Cache[V]) setEncoded(e *Entry[V], b []byte) {
 func (c *Cache[V]) reset(e *Entry[V], encoded []byte, at int64) {
 	var zero V
 	c.setEncoded(e, encoded)
-	e.value, e.decoded, e.Present, e.Time = zero, false, encoded != nil, at
+	e.value = zero
+	e.decoded = false
+	e.Present = encoded != nil
+	e.Time = at
 }
 
 // Set gives the entry a copy of v, with the time at. A nil pointer deletes it.
@@ -196,7 +199,10 @@ func (c *Cache[V]) Set(e *Entry[V], v V, at int64, cause Stamp) {
 // Adopt is Set for a value that nothing else refers to. It is encoded when it is flushed.
 func (c *Cache[V]) Adopt(e *Entry[V], v V, at int64, cause Stamp) {
 	c.setEncoded(e, nil)
-	e.value, e.decoded, e.Present, e.Time = v, true, !c.coder.IsNil(v), at
+	e.value = v
+	e.decoded = true
+	e.Present = !c.coder.IsNil(v)
+	e.Time = at
 	c.updated(e, cause)
 }
 
@@ -225,7 +231,8 @@ func (c *Cache[V]) updated(e *Entry[V], cause Stamp) {
 	c.dirty = append(c.dirty, e)
 	e.dirty = int32(len(c.dirty))
 	if c.gaps > 1024 && c.gaps > len(c.dirty)/4*3 {
-		c.dirty, c.gaps = slices.DeleteFunc(c.dirty, func(e *Entry[V]) bool { return e == nil }), 0
+		c.dirty = slices.DeleteFunc(c.dirty, func(e *Entry[V]) bool { return e == nil })
+		c.gaps = 0
 		for i, e := range c.dirty {
 			e.dirty = int32(i + 1)
 		}

@@ -23,7 +23,9 @@ func (c *Cache[V]) sweep() {
 		return
 	}
 	from, budget := x.cursor, least+2*x.credit
-	x.swept, x.cursor, x.credit = x.horizon(), nil, 0
+	x.swept = x.horizon()
+	x.cursor = nil
+	x.credit = 0
 	for stored := range c.State.Range(from, nil) {
 		budget--
 		if budget < 0 {

@@ -31,7 +31,9 @@ func (c *Cache[V]) Flush() {
 	}
 	clear(c.dirty)
 	clear(c.unlisted)
-	c.dirty, c.unlisted, c.gaps = c.dirty[:0], c.unlisted[:0], 0
+	c.dirty = c.dirty[:0]
+	c.unlisted = c.unlisted[:0]
+	c.gaps = 0
 	c.sweep()
 }
 
@@ -51,14 +53,19 @@ func (c *Cache[V]) write(e *Entry[V], merged bool) {
 	c.key = append(c.key[:0], e.key...)
 	if c.kind() != store.Versioned {
 		encoded = c.State.Put(c.key, encoded, logged)
-	} else if change.Outdated = e.Time < e.flushedTime; !c.State.PutVersion(c.key, encoded, e.Time) {
-		c.task.Drop(c.node, task.Late)
-		return
+	} else {
+		change.Outdated = e.Time < e.flushedTime
+		if !c.State.PutVersion(c.key, encoded, e.Time) {
+			c.task.Drop(c.node, task.Late)
+			return
+		}
 	}
 	decoded := e.decoded
 	// The decoded value is handed on, so the next update starts from what a restore would give.
 	c.reset(e, encoded, e.Time)
-	e.flushed, e.flushedTime, e.listed = encoded, e.Time, e.Present
+	e.flushed = encoded
+	e.flushedTime = e.Time
+	e.listed = e.Present
 	if c.Emit == nil {
 		return
 	}

@@ -18,11 +18,11 @@ import (
 // ClassicGroup is a membership by JoinGroup and SyncGroup. Tasks keep running during a rebalance.
 type ClassicGroup struct {
 	*Client
-	Protocol string
-	Endpoint string
-	Report   Report
-	Assign   func([]member.Subscription) []member.Assignment
-	Named    func(id string) // is told the member's ID before it joins
+	Protocol   string
+	Endpoint   string
+	Report     Report
+	Assign     func([]member.Subscription) []member.Assignment
+	OnMemberID func(id string) // It gets the member's ID before the member joins.
 
 	view    member.View
 	synced  bool
@@ -88,7 +88,7 @@ func (g *ClassicGroup) join(ctx context.Context) error {
 	}
 	if g.view.ID == "" && resp.MemberID != "" {
 		g.view.ID = resp.MemberID
-		g.Named(g.view.ID)
+		g.OnMemberID(g.view.ID)
 		if resp.ErrorCode == kerr.MemberIDRequired.Code {
 			return g.join(ctx)
 		}
@@ -100,7 +100,10 @@ func (g *ClassicGroup) join(ctx context.Context) error {
 }
 
 func (g *ClassicGroup) sync(ctx context.Context, joined *kmsg.JoinGroupResponse) (err error) {
-	req := kmsg.SyncGroupRequest{Group: g.App, MemberID: g.view.ID, Generation: joined.Generation, ProtocolType: new(member.ProtocolType), Protocol: &g.Protocol}
+	req := kmsg.SyncGroupRequest{
+		Group: g.App, MemberID: g.view.ID, Generation: joined.Generation, ProtocolType: new(member.ProtocolType),
+		Protocol: &g.Protocol,
+	}
 	if len(joined.Members) > 0 {
 		if req.GroupAssignment, err = g.lead(joined.Members); err != nil {
 			return err
@@ -109,14 +112,18 @@ func (g *ClassicGroup) sync(ctx context.Context, joined *kmsg.JoinGroupResponse)
 	resp, err := req.RequestWith(ctx, g.kgo)
 	if err != nil {
 		return err
-	} else if resp.ErrorCode != 0 {
+	}
+	if resp.ErrorCode != 0 {
 		return kerr.ErrorForCode(resp.ErrorCode)
 	}
 	var a member.Assignment
 	if err := json.Unmarshal(resp.MemberAssignment, &a); err != nil {
 		return err
 	}
-	g.view.Epoch, g.view.Tasks, g.view.Routes, g.synced = joined.Generation, a.Tasks, a.Routes, true
+	g.view.Epoch = joined.Generation
+	g.view.Tasks = a.Tasks
+	g.view.Routes = a.Routes
+	g.synced = true
 	return nil
 }
 

@@ -38,7 +38,7 @@ type Assignment struct {
 // Assign returns an assignment for each member. A task that moves is given to
 // nobody: its owner gives it up and joins again (as in KIP-429).
 func Assign(p *plan.Plan, partitions map[string]int32, members []Subscription, standbys int) []Assignment {
-	var all []Task // by partition, so that each member gets a part of each subtopology
+	var all []Task // They are ordered by partition, so that each member gets a part of each subtopology.
 	for _, sub := range p.Subtopologies {
 		for partition := range sub.Tasks(partitions) {
 			all = append(all, Task{sub.ID, partition})
@@ -58,7 +58,8 @@ func Assign(p *plan.Plan, partitions map[string]int32, members []Subscription, s
 		}
 	}
 	for _, id := range all {
-		if others := b.candidates(id); len(p.Subtopologies[id.Subtopology].Stores) > 0 {
+		if len(p.Subtopologies[id.Subtopology].Stores) > 0 {
+			others := b.candidates(id)
 			for _, i := range others[:min(standbys, len(others))] {
 				b.tasks[i][id] = Standby
 			}

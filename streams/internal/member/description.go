@@ -24,7 +24,9 @@ func Description(p *plan.Plan) (d kmsg.TopologyDescription) {
 	}
 	for _, g := range p.Globals {
 		d.GlobalStores = append(d.GlobalStores, kmsg.TopologyDescriptionGlobalStore{
-			Source:    kmsg.TopologyDescriptionNode{Name: g.Name + "-source", NodeType: sourceNode, SourceTopics: []string{g.Changelog}, Successors: []string{g.Name}},
+			Source: kmsg.TopologyDescriptionNode{
+				Name: g.Name + "-source", NodeType: sourceNode, SourceTopics: []string{g.Changelog}, Successors: []string{g.Name},
+			},
 			Processor: kmsg.TopologyDescriptionNode{Name: g.Name, NodeType: processorNode, Stores: []string{g.Name}},
 		})
 	}
@@ -37,7 +39,8 @@ func describeNode(sub *plan.Subtopology, n *plan.Node) kmsg.TopologyDescriptionN
 	case n.Source != nil:
 		d.NodeType, d.SourceTopics = sourceNode, []string{n.Source.Name}
 	case n.Sink == nil:
-		d.NodeType, d.Stores = processorNode, n.StoreNames()
+		d.NodeType = processorNode
+		d.Stores = n.StoreNames()
 	case n.Sink.Name != "":
 		d.SinkTopic = &n.Sink.Name
 	}

@@ -54,15 +54,21 @@ type Streams struct {
 // Request returns the next heartbeat. It repeats all that can change, so it also replaces a lost one.
 func (m *Streams) Request(owned Tasks, progress map[Task]Progress) *kmsg.StreamsGroupHeartbeatRequest {
 	req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
-	req.Group, req.MemberID, req.MemberEpoch, req.EndpointInformationEpoch = m.Plan.App, m.ID, m.Epoch, m.routesEpoch
-	req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = owned.list(Active), owned.list(Standby), owned.list(Warmup)
+	req.Group = m.Plan.App
+	req.MemberID = m.ID
+	req.MemberEpoch = m.Epoch
+	req.EndpointInformationEpoch = m.routesEpoch
+	req.ActiveTasks = owned.list(Active)
+	req.StandbyTasks = owned.list(Standby)
+	req.WarmupTasks = owned.list(Warmup)
 	req.RebalanceTimeoutMillis = int32(RebalanceTimeout.Milliseconds())
 	m.unanswered++
 	if m.unanswered > 1 {
-		req.EndpointInformationEpoch = -1 // a new coordinator counts from the start
+		req.EndpointInformationEpoch = -1 // A new coordinator counts from the start.
 	}
 	if m.Epoch == 0 {
-		req.Topology, req.ProcessID = Topology(m.Plan), &m.Process
+		req.Topology = Topology(m.Plan)
+		req.ProcessID = &m.Process
 		req.ClientTags = []kmsg.StreamsGroupHeartbeatRequestClientTag{}
 	}
 	if host, port, err := SplitEndpoint(m.Endpoint); err == nil {
@@ -81,7 +87,7 @@ func (m *Streams) Request(owned Tasks, progress map[Task]Progress) *kmsg.Streams
 
 // SplitEndpoint parses an address at which other members can reach this one.
 func SplitEndpoint(endpoint string) (string, uint16, error) {
-	host, text, _ := net.SplitHostPort(endpoint) // both are empty after an error
+	host, text, _ := net.SplitHostPort(endpoint) // Both are empty after an error.
 	port, err := strconv.ParseUint(text, 10, 16)
 	if err != nil || port == 0 || host == "" || net.ParseIP(host).IsUnspecified() {
 		return "", 0, fmt.Errorf("other instances cannot connect to %q: set Config.Advertise to this instance's host:port", endpoint)
@@ -119,7 +125,9 @@ func (m *Streams) Receive(resp *kmsg.StreamsGroupHeartbeatResponse) error {
 		// Kafka sends an assignment only once.
 		return fmt.Errorf("an assignment may have been lost: %w", kerr.FencedMemberEpoch)
 	}
-	m.Epoch, m.Waiting, m.unanswered = resp.MemberEpoch, "", 0
+	m.Epoch = resp.MemberEpoch
+	m.Waiting = ""
+	m.unanswered = 0
 	m.Interval = time.Duration(resp.HeartbeatIntervalMillis) * time.Millisecond
 	for _, s := range resp.Status {
 		switch s.StatusCode {
@@ -154,6 +162,7 @@ func (m *Streams) refusal(resp *kmsg.StreamsGroupHeartbeatResponse) error {
 		return fmt.Errorf("the group was deleted: %w", kerr.UnknownMemberID)
 	case errors.Is(err, kerr.GroupIDNotFound), errors.Is(err, kerr.StreamsInvalidTopologyEpoch), errors.Is(err, kerr.StreamsTopologyFenced):
 		return Conflict(m.Plan.App, err)
+	// Style exception: the broker has no error code of its own for a changed topology.
 	case errors.Is(err, kerr.InvalidRequest) && strings.Contains(err.Error(), "Topology updates"):
 		return Conflict(m.Plan.App, errors.New(*resp.ErrorMessage))
 	}

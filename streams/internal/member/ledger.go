@@ -84,7 +84,8 @@ func (l *Ledger) Assign(tasks Tasks) {
 		load[s.role][s.worker]++
 	}
 	for _, id := range Sorted(tasks) {
-		if counts := load[tasks[id]]; l.slots[id] == nil {
+		if l.slots[id] == nil {
+			counts := load[tasks[id]]
 			worker := slices.Index(counts, slices.Min(counts))
 			l.slots[id] = &slot{worker: worker, role: tasks[id]}
 			counts[worker]++

@@ -88,7 +88,9 @@ type Aggregation[A any] struct {
 
 // Add aggregates the record in progress, and reports whether it was too late for every window.
 func (a *Aggregation[A]) Add(key []byte, s cache.Stamp) (late bool) {
-	a.key, a.stamp, a.failed = key, s, false
+	a.key = key
+	a.stamp = s
+	a.failed = false
 	if a.Windows.Kind == NoWindows {
 		a.update(key)
 		return false

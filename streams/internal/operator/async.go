@@ -40,7 +40,7 @@ func (a *Async) Start(run func(context.Context) error, finish func(error)) {
 	a.task.Changed()
 	a.reduceTo(a.limit - 1)
 	c := &asyncCall{record: *a.task.Current(), run: run, finish: finish, done: make(chan struct{})}
-	c.record.Key = bytes.Clone(c.record.Key) // a cache only lends it
+	c.record.Key = bytes.Clone(c.record.Key) // A cache only lends it.
 	a.calls = append(a.calls, c)
 	config := a.task.Config()
 	go func() {
@@ -84,7 +84,7 @@ func (a *Async) reduceTo(n int) {
 			}
 			if c.err != nil {
 				task.Abort(ctx.Err())
-			} // a cancelled call is no fault of the record
+			} // A cancelled call is no fault of the record.
 			c.finish(c.err)
 		})
 	}

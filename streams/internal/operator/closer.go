@@ -80,7 +80,8 @@ func (c *Closer[A]) close(closeTime int64, cause cache.Stamp) {
 	for next, ok := c.open.Min(); ok && next.time < c.firstOpen(); next, ok = c.open.Min() {
 		c.open.DeleteMin()
 		held := *c.task.Current()
-		held.Key, held.Value = []byte(next.key), nil
+		held.Key = []byte(next.key)
+		held.Value = nil
 		e := c.cache.Entry(held.Key)
 		if !e.Present {
 			continue

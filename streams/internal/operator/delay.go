@@ -23,7 +23,10 @@ type Delay struct {
 
 // NewDelay returns the buffer of a task.
 func NewDelay(t *task.Task, n *plan.Node, spec *plan.Store, grace int64, emit func(key, value []byte, s cache.Stamp)) *Delay {
-	return &Delay{task: t, node: n, state: t.State(spec), grace: grace, emit: emit, streamTime: t.Mark(spec.Name + "/t"), sequence: t.Mark(spec.Name + "/s")}
+	return &Delay{
+		task: t, node: n, state: t.State(spec), grace: grace, emit: emit, streamTime: t.Mark(spec.Name + "/t"),
+		sequence: t.Mark(spec.Name + "/s"),
+	}
 }
 
 // Add holds a record and emits those that are due. It returns false for one that is overdue itself.
@@ -35,7 +38,8 @@ func (d *Delay) Add(key, value []byte, s cache.Stamp) bool {
 	if s.Time < due {
 		return false
 	}
-	d.state.Put(format.AppendInt32(append(prefix(s.Time), key...), nextSequence(d.sequence)), buffered(d.task, value, s).Append(nil), d.task.Now())
+	d.state.Put(format.AppendInt32(append(prefix(s.Time), key...), nextSequence(d.sequence)), buffered(d.task, value, s).Append(nil),
+		d.task.Now())
 	d.floor = min(d.floor, s.Time)
 	if d.floor > due {
 		return true

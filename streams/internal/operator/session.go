@@ -15,7 +15,8 @@ func (a *Aggregation[A]) addSession(closeTime int64) (late bool) {
 	near := slices.DeleteFunc(a.windows(at-gap, math.MaxInt64), func(w window[A]) bool { return w.start > at+gap })
 	start, end := at, at
 	for _, w := range near {
-		start, end = min(start, w.start), max(end, w.Time)
+		start = min(start, w.start)
+		end = max(end, w.Time)
 	}
 	if end < closeTime {
 		return true

@@ -35,7 +35,8 @@ func (a *Aggregation[A]) addSliding(closeTime int64) (late bool) {
 	if exists := s.exists(at + 1); exists {
 		s.near = s.near[:len(s.near)-1]
 	} else if n := len(s.near); n > 0 && s.near[n-1].Time > at {
-		s.right, s.rightTime = a.Cache.Value(s.near[n-1].Entry), s.near[n-1].Time
+		s.right = a.Cache.Value(s.near[n-1].Entry)
+		s.rightTime = s.near[n-1].Time
 	}
 	if at < size {
 		s.addEarly()
@@ -48,7 +49,7 @@ func (a *Aggregation[A]) addSliding(closeTime int64) (late bool) {
 func (s *slide[A]) add() {
 	at := s.stamp.Time
 	leftStart := at - s.Windows.Size
-	var before *cache.Entry[A] // the last window that ends before the record
+	var before *cache.Entry[A] // It is the last window that ends before the record.
 	for _, w := range slices.Backward(s.near) {
 		newest := w.Time
 		if w.start < leftStart {
@@ -59,7 +60,7 @@ func (s *slide[A]) add() {
 		if w.start == leftStart {
 			if newest == at {
 				return
-			} // a record with the same time has created all windows
+			} // A record with the same time has created all windows.
 			s.previous = newest
 		}
 	}

@@ -72,8 +72,10 @@ func buffered(t *task.Task, value []byte, s cache.Stamp) *format.Buffered {
 	o, headers := t.Origin(), slices.Clone(s.Headers)
 	for i, h := range headers {
 		headers[i].Value = bytes.Clone(h.Value)
-	} // or they would keep a whole fetch in memory
-	return &format.Buffered{Time: s.Time, Headers: headers, Topic: o.Topic, Partition: o.Partition, Offset: o.Offset, New: bytes.Clone(value)}
+	} // Otherwise they would keep a whole fetch in memory.
+	return &format.Buffered{
+		Time: s.Time, Headers: headers, Topic: o.Topic, Partition: o.Partition, Offset: o.Offset, New: bytes.Clone(value),
+	}
 }
 
 func resumed(key []byte, b *format.Buffered) task.Current {
@@ -85,7 +87,8 @@ func (s *Suppressor) Add(key, newValue, oldValue []byte, since int64, stamp cach
 	s.task.Changed()
 	*s.streamTime = max(*s.streamTime, stamp.Time)
 	b := buffered(s.task, newValue, stamp)
-	b.Old, b.Since = bytes.Clone(oldValue), since
+	b.Old = bytes.Clone(oldValue)
+	b.Since = since
 	b.Prior = b.Old
 	s.hold(string(key), b)
 	s.dirty[string(key)] = true

@@ -53,10 +53,12 @@ type WindowJoin struct {
 func (spec *JoinSpec) Open(t *task.Task) *WindowJoin {
 	j := &WindowJoin{JoinSpec: spec, task: t, streamTime: t.Mark(spec.Name + "/jt")}
 	for side, s := range spec.Stores {
-		j.states[side], j.sequences[side] = t.State(s), t.Mark(spec.Name+"/j"+strconv.Itoa(side))
+		j.states[side] = t.State(s)
+		j.sequences[side] = t.Mark(spec.Name + "/j" + strconv.Itoa(side))
 	}
 	if spec.Unmatched != nil {
-		j.unmatched, j.trigger = t.State(spec.Unmatched), t.Mark(spec.Name+"/ju")
+		j.unmatched = t.State(spec.Unmatched)
+		j.trigger = t.Mark(spec.Name + "/ju")
 	}
 	return j
 }
@@ -76,7 +78,8 @@ func (j *WindowJoin) Add(side Side, key, value []byte, s cache.Stamp, emit func(
 		j.task.Drop(j.Node, task.NullKey)
 	}
 	if key != nil && (!late || !j.DivertLate) {
-		j.states[side].Put(format.AppendInt32(format.AppendInt64(slices.Clip(key), s.Time), nextSequence(j.sequences[side])), value, s.Time, s.Headers...)
+		j.states[side].Put(format.AppendInt32(format.AppendInt64(slices.Clip(key), s.Time), nextSequence(j.sequences[side])),
+			value, s.Time, s.Headers...)
 	}
 	return late
 }
@@ -145,7 +148,9 @@ func (j *WindowJoin) expire(cause cache.Stamp) {
 		if len(e.Key) < unmatchedPrefix {
 			j.unmatched.Check(format.ErrMalformed)
 		}
-		at, side, key := format.Int64(e.Key), Side(e.Key[8]&1), e.Key[unmatchedPrefix:]
+		at := format.Int64(e.Key)
+		side := Side(e.Key[8] & 1)
+		key := e.Key[unmatchedPrefix:]
 		values, err := format.ParseUnmatched(e.Value)
 		j.unmatched.Check(err)
 		*j.trigger = at
@@ -155,11 +160,14 @@ func (j *WindowJoin) expire(cause cache.Stamp) {
 				return
 			}
 			if !closed {
-				open[side], j.floor = true, min(j.floor, at)
+				open[side] = true
+				j.floor = min(j.floor, at)
 				continue
 			}
 			held := *j.task.Current()
-			held.Key, held.Value, held.Time = key, value, at
+			held.Key = key
+			held.Value = value
+			held.Time = at
 			j.task.Resume(j.Node, held, func() { j.Expired[side](key, value, cause.At(at)) })
 		}
 		if closed {

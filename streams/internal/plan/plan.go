@@ -178,7 +178,8 @@ func (s sets[T]) root(x T) T {
 }
 
 func (s sets[T]) join(a, b T) {
-	a, b = s.root(a), s.root(b)
+	a = s.root(a)
+	b = s.root(b)
 	if a != b {
 		s[a] = b
 	}

@@ -15,7 +15,9 @@ const changelogMargin = 24 * 60 * 60 * 1000
 
 // Configs returns the settings of a repartition topic (Java's RepartitionTopicConfig).
 func (*Topic) Configs() map[string]string {
-	return map[string]string{"message.timestamp.type": "CreateTime", "cleanup.policy": "delete", "retention.ms": "-1", "segment.bytes": "52428800"}
+	return map[string]string{
+		"message.timestamp.type": "CreateTime", "cleanup.policy": "delete", "retention.ms": "-1", "segment.bytes": "52428800",
+	}
 }
 
 // Configs returns the settings of the store's changelog.

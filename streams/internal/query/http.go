@@ -45,7 +45,7 @@ func (l *Local) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err := l.Read(q, func(e store.Entry) bool { return out.Encode(line{Entry: &e}) == nil }); err != nil {
 		last.Error = err.Error()
 	}
-	_ = out.Encode(last) // the client notices its absence
+	_ = out.Encode(last) // The client notices its absence.
 }
 
 // lookup answers for the keys of a store with its own types.
@@ -133,7 +133,7 @@ func (r *Remote) read(ctx context.Context, endpoint string, q Request, yield fun
 		case l.Error != "":
 			return errors.New(l.Error)
 		case l.Entry == nil:
-			_, err := io.Copy(io.Discard, resp.Body) // lets the connection be reused
+			_, err := io.Copy(io.Discard, resp.Body) // Reading to the end lets the connection be reused.
 			return err
 		case !yield(*l.Entry):
 			return nil

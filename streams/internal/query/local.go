@@ -90,7 +90,8 @@ func (o *Offer) Scan(from, to []byte, yield func(key, value []byte) bool) error 
 		size = 0
 		err := o.use(func(r store.Reader) error {
 			return r.Scan(from, to, func(key, value []byte) bool {
-				page, size = append(page, store.Entry{Key: key, Value: value}.Clone()), size+len(key)+len(value)
+				page = append(page, store.Entry{Key: key, Value: value}.Clone())
+				size = size + len(key) + len(value)
 				if size >= pageBytes {
 					from = append(bytes.Clone(key), 0)
 				}

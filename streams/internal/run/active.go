@@ -28,7 +28,8 @@ type active struct {
 func (w *worker) advance(ctx context.Context, r *replica) error {
 	if r.extents == nil && time.Now().After(r.retryAt) {
 		failure := w.locate(ctx, r)
-		if err := w.cluster.Tolerate(&r.outage, "open task "+r.name(), failure); failure != nil {
+		err := w.cluster.Tolerate(&r.outage, "open task "+r.name(), failure)
+		if failure != nil {
 			r.extents, r.retryAt = nil, time.Now().Add(r.outage.Pause())
 			return err
 		}
@@ -74,7 +75,8 @@ func (w *worker) locate(ctx context.Context, r *replica) (err error) {
 	r.start = maps.Clone(r.committed)
 	for t, p := range w.sources(r) {
 		at, ok := r.committed[t.Name]
-		if e := r.extents[p]; !ok {
+		e := r.extents[p]
+		if !ok {
 			if at.Offset, err = w.firstOffset(ctx, t.Start, p, e); err != nil {
 				return err
 			}
@@ -117,7 +119,7 @@ func (w *worker) activate(ctx context.Context, r *replica) (err error) {
 			return nil
 		}
 		if _, ok := r.committed[t.Name]; !ok && t.Start != (plan.Start{}) {
-			w.commitAt = time.Time{} // after a crash, the latest offset would be a later one
+			w.commitAt = time.Time{} // After a crash, the latest offset would be a later one.
 		}
 	}
 	w.serve(r, false)
@@ -131,7 +133,8 @@ func (w *worker) activate(ctx context.Context, r *replica) (err error) {
 func (w *worker) taskConfig(ctx context.Context, r *replica) task.Config {
 	c := task.Config{
 		Subtopology: r.id.Subtopology, Partition: r.id.Partition, Committed: r.start, Cache: w.config.CacheBytes >= 0,
-		DeadLetter: w.config.DeadLetter, OnError: w.config.OnError, Context: ctx, Wake: w.wake.send, Yield: func() bool { return w.overtime.Load() },
+		DeadLetter: w.config.DeadLetter, OnError: w.config.OnError, Context: ctx, Wake: w.wake.send,
+		Yield: func() bool { return w.overtime.Load() },
 		Sleep: func(d time.Duration) error {
 			if w.stopping.Err() != nil {
 				return kafka.RollbackError{Err: fmt.Errorf("task %s was stopped while it retried a record", r.id)}

@@ -31,7 +31,9 @@ func (f *fixture) sendAt(topic, value string, at time.Time) {
 
 func (f *fixture) limitBatches(topic string, bytes int) {
 	f.Helper()
-	altered, err := f.admin.AlterTopicConfigs(f.Context(), []kadm.AlterConfig{{Name: "max.message.bytes", Value: new(strconv.Itoa(bytes))}}, topic)
+	altered, err := f.admin.AlterTopicConfigs(f.Context(), []kadm.AlterConfig{
+		{Name: "max.message.bytes", Value: new(strconv.Itoa(bytes))},
+	}, topic)
 	f.check(err)
 	f.check(altered[0].Err)
 }
@@ -51,7 +53,8 @@ func TestChangelogsWaitForResults(t *testing.T) {
 		want            []string
 	}{
 		"suppress": {later: "b", want: []string{"a"}, build: func(t *streams.Topology) {
-			latest := streams.InWindows(stream(t).GroupByKey(), streams.Tumbling(time.Second)).Reduce("latest", func(_, v string) string { return v })
+			latest := streams.InWindows(stream(t).GroupByKey(), streams.Tumbling(time.Second)).Reduce("latest",
+				func(_, v string) string { return v })
 			latest.Suppress(streams.UntilWindowCloses("final")).ToStream().To("out")
 		}},
 		"left join": {later: "b", want: []string{"a"}, build: func(t *streams.Topology) {
@@ -101,7 +104,8 @@ func TestChangelogWaitsForAsynchronousCalls(t *testing.T) {
 	called := make(chan struct{}, 1)
 	start := func(c streams.Config, call func(context.Context, string) (string, error)) *instance {
 		t := streams.New("app")
-		alone := streams.LeftJoin(streams.From[string, string](t, "in"), streams.From[string, string](t, "other"), "pairs", streams.Within(time.Second),
+		alone := streams.LeftJoin(streams.From[string, string](t, "in"), streams.From[string, string](t, "other"),
+			"pairs", streams.Within(time.Second),
 			func(a string, _ *string) string { return a })
 		streams.MapAsync(alone, 2, call).To("out")
 		return f.start(t, c)

@@ -34,7 +34,7 @@ func (w *worker) commit(ctx context.Context) error {
 			positions[topic][r.id.Partition] = at
 		}
 		moved = moved || !maps.Equal(reached, r.committed)
-		running, r.committed = append(running, r), reached // a failure ends the worker
+		running, r.committed = append(running, r), reached // A failure ends the worker.
 	}
 	if sent := w.producer.Dirty(); moved || sent || w.producer.Err() != nil {
 		if err := w.producer.Commit(ctx, positions, w.currentView); err != nil {
@@ -53,7 +53,8 @@ func (w *worker) save(running []*replica) error {
 		r.task.Drain(func(s *plan.Store) store.Writer { return b.Add(r.parts[s].Part) })
 		for _, p := range r.parts {
 			if next := p.written.End.Load(); next > p.Offsets[r.id.Partition] {
-				p.Offsets[r.id.Partition], p.Current = next, time.Now()
+				p.Offsets[r.id.Partition] = next
+				p.Current = time.Now()
 				b.Add(p.Part)
 			}
 		}

@@ -27,7 +27,8 @@ func TestStartRefuses(t *testing.T) {
 		_, err := f.tryStart(t, c)
 		f.expectError(err, parts...)
 	}
-	f.expectError(streams.Run(t.Context(), nil, streams.Config{Workers: -1, CommitEvery: 100, Advertise: "x"}), "topology is nil", "Brokers is empty", "Workers", "CommitEvery", "Advertise needs Listen")
+	f.expectError(streams.Run(t.Context(), nil, streams.Config{Workers: -1, CommitEvery: 100, Advertise: "x"}), "topology is nil",
+		"Brokers is empty", "Workers", "CommitEvery", "Advertise needs Listen")
 	dir := t.TempDir() // a refusal unlocks it
 	refuses(joining(), streams.Config{Dir: dir}, "restart_test.go:", `topic "other" does not exist`)
 	f.broker.Topic("other", 3)
@@ -52,7 +53,9 @@ func TestBadRecordsStopOrBecomeDeadLetters(t *testing.T) {
 	f := newFixture(t)
 	repeat := func() *streams.Topology {
 		t := streams.New("app")
-		streams.MapValues(streams.From[string, struct{ N int }](t, "in"), func(v struct{ N int }) string { return strings.Repeat("x", v.N) }).To("out")
+		streams.MapValues(streams.From[string, struct{ N int }](t, "in"), func(v struct{ N int }) string {
+			return strings.Repeat("x", v.N)
+		}).To("out")
 		return t
 	}
 	f.send("in", `k={"N":1}`, "k=not JSON", `k={"N":2000000}`, `k={"N":2}`)
@@ -77,7 +80,9 @@ func TestBadRecordsStopOrBecomeDeadLetters(t *testing.T) {
 func TestNullsHeadersAndTimesPassThrough(t *testing.T) {
 	f := newFixture(t)
 	at := time.Now().Add(-time.Hour).Truncate(time.Millisecond)
-	f.check(f.client.ProduceSync(t.Context(), &kgo.Record{Topic: "in", Value: []byte{}, Timestamp: at, Headers: []kgo.RecordHeader{{Key: "h", Value: []byte("v")}}}).FirstErr())
+	f.check(f.client.ProduceSync(t.Context(), &kgo.Record{
+		Topic: "in", Value: []byte{}, Timestamp: at, Headers: []kgo.RecordHeader{{Key: "h", Value: []byte("v")}},
+	}).FirstErr())
 	f.start(copying(), streams.Config{})
 	f.read("out", func(r *kgo.Record) bool {
 		if r.Key != nil || r.Value == nil || !r.Timestamp.Equal(at) || len(r.Headers) != 1 || string(r.Headers[0].Value) != "v" {
@@ -116,7 +121,10 @@ func TestTransactionTimesOutInASlowFunction(t *testing.T) {
 			}
 		}).To("out")
 		f.send("in", "k=first")
-		in := f.start(t, streams.Config{ExactlyOnce: true, Classic: classic, CommitEvery: time.Hour, Kafka: []kgo.Opt{kgo.TransactionTimeout(300 * time.Millisecond)}})
+		in := f.start(t, streams.Config{
+			ExactlyOnce: true, Classic: classic, CommitEvery: time.Hour,
+			Kafka: []kgo.Opt{kgo.TransactionTimeout(300 * time.Millisecond)},
+		})
 		f.eventually("the open transaction", func() bool {
 			ends, _ := f.admin.ListEndOffsets(f.Context(), "out")
 			return ends["out"][0].Offset > 0
@@ -145,7 +153,9 @@ func TestSlowRecordsAfterFastOnesAreCommitted(t *testing.T) {
 		}
 	}).To("out")
 	f.send("in", append(slices.Repeat([]string{"k=fast"}, fast), slices.Repeat([]string{"k=slow"}, slow)...)...)
-	in := f.start(topology, streams.Config{ExactlyOnce: true, CommitEvery: 500 * time.Millisecond, Kafka: []kgo.Opt{kgo.TransactionTimeout(3 * time.Second)}})
+	in := f.start(topology, streams.Config{
+		ExactlyOnce: true, CommitEvery: 500 * time.Millisecond, Kafka: []kgo.Opt{kgo.TransactionTimeout(3 * time.Second)},
+	})
 	f.expectValues("out", append(slices.Repeat([]string{"fast"}, fast), slices.Repeat([]string{"slow"}, slow)...)...)
 	if n := in.Status().Rollbacks; n > 0 {
 		t.Errorf("%d rollbacks", n)
@@ -186,7 +196,9 @@ func TestStateDirectoryFails(t *testing.T) {
 // With STREAMS_SOAK, the broker stays away for a minute.
 func TestBrokerGoesAway(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]streams.Config{"at least once": {}, "exactly once": {ExactlyOnce: true}, "classic": {ExactlyOnce: true, Classic: true}} {
+	for name, c := range map[string]streams.Config{
+		"at least once": {}, "exactly once": {ExactlyOnce: true}, "classic": {ExactlyOnce: true, Classic: true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
 			f.check(f.countWords(c).Ready(t.Context()))

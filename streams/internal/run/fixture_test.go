@@ -123,7 +123,8 @@ func (f *fixture) awaitLog(text string) {
 }
 
 func (f *fixture) connect(options ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(append(slices.Concat(f.login, options), kgo.SeedBrokers(f.broker.Addr()), kgo.MetadataMinAge(50*time.Millisecond), kgo.DisableClientMetrics())...)
+	client, err := kgo.NewClient(append(slices.Concat(f.login, options), kgo.SeedBrokers(f.broker.Addr()),
+		kgo.MetadataMinAge(50*time.Millisecond), kgo.DisableClientMetrics())...)
 	f.check(err)
 	f.Cleanup(client.Close)
 	return client
@@ -226,7 +227,9 @@ type instanceConn struct {
 }
 
 func (c instanceConn) Write(request []byte) (int, error) {
-	if c.in.deaf.Load() && slices.Contains([]kmsg.Key{kmsg.StreamsGroupHeartbeat, kmsg.Heartbeat, kmsg.JoinGroup}, kmsg.Key(binary.BigEndian.Uint16(request[4:]))) {
+	if c.in.deaf.Load() && slices.Contains([]kmsg.Key{
+		kmsg.StreamsGroupHeartbeat, kmsg.Heartbeat, kmsg.JoinGroup,
+	}, kmsg.Key(binary.BigEndian.Uint16(request[4:]))) {
 		return 0, errors.New("the heartbeat is lost")
 	}
 	return c.Conn.Write(request)

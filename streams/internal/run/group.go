@@ -32,7 +32,7 @@ func (s *session) group() kafka.Group {
 	}
 	return &kafka.ClassicGroup{
 		Client: s.client, Protocol: member.Protocol(p), Endpoint: s.config.Advertise, Report: s.holdings,
-		Named: func(id string) { _ = s.db.SetID(memberID, id) }, // a failure ends the instance through Health
+		OnMemberID: func(id string) { _ = s.db.SetID(memberID, id) }, // A failure ends the instance through Health.
 		Assign: func(members []member.Subscription) []member.Assignment {
 			return member.Assign(p, s.counts, members, s.config.Standbys)
 		},
@@ -46,7 +46,7 @@ func (s *session) participate(ctx context.Context, g kafka.Group, loaded signal)
 	case <-ctx.Done():
 		return nil
 	}
-	if len(s.workers) == 0 { // only global tables
+	if len(s.workers) == 0 { // The topology has only global tables.
 		return s.assign(member.View{})
 	}
 	if err := s.prepareToJoin(ctx, g); err != nil {
@@ -61,7 +61,8 @@ func (s *session) participate(ctx context.Context, g kafka.Group, loaded signal)
 		}
 		s.renewLease(sent.Add(g.Lease()))
 		if old := s.currentView(); view.Epoch != old.Epoch || view.Waiting != old.Waiting || !maps.Equal(view.Tasks, old.Tasks) {
-			changed, waiting = time.Now(), time.Now()
+			changed = time.Now()
+			waiting = time.Now()
 		} else if view.Waiting != "" && time.Since(waiting) > quickFor {
 			waiting = time.Now()
 			s.config.Log.Warn("the group assigns no tasks yet", "reason", view.Waiting)
@@ -88,7 +89,8 @@ func (s *session) participate(ctx context.Context, g kafka.Group, loaded signal)
 func (s *session) prepareToJoin(ctx context.Context, g kafka.Group) error {
 	s.config.Log.Info("joining the group", "classic", !s.cluster.StreamsGroups, "exactly_once", s.config.ExactlyOnce, "dir", s.config.Dir)
 	if old := s.db.ID(memberID); old != "" {
-		if err := s.cluster.Retry(ctx, "reach the group coordinator", func(ctx context.Context) error { return g.Remove(ctx, old) }); err != nil {
+		if err := s.cluster.Retry(ctx, "reach the group coordinator",
+			func(ctx context.Context) error { return g.Remove(ctx, old) }); err != nil {
 			return err
 		}
 	}

@@ -62,11 +62,13 @@ func TestInstancesJoinAndLeave(t *testing.T) {
 		start := func(dir string) *instance {
 			t := streams.New("app")
 			lines := streams.From[string, string](t, "in")
-			counts := streams.GroupBy(streams.FlatMapValues(lines, strings.Fields), func(_, word string) string { return word }).Count("counts").ToStream()
+			counts := streams.GroupBy(streams.FlatMapValues(lines, strings.Fields),
+				func(_, word string) string { return word }).Count("counts").ToStream()
 			counts.To("out")
 			o.watch(lines)
-			return f.start(t, streams.Config{Dir: dir, ExactlyOnce: true, Classic: classic, CommitEvery: time.Duration(size) * 10 * time.Millisecond,
-				Kafka: []kgo.Opt{kgo.HeartbeatInterval(heartbeat)}})
+			return f.start(t, streams.Config{Dir: dir, ExactlyOnce: true, Classic: classic,
+				CommitEvery: time.Duration(size) * 10 * time.Millisecond,
+				Kafka:       []kgo.Opt{kgo.HeartbeatInterval(heartbeat)}})
 		}
 		var all []*instance
 		for range size {

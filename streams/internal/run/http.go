@@ -74,7 +74,10 @@ func (in *Instance) listen(ctx context.Context) error {
 	mux.Handle("POST "+query.Path(in.program.App), &in.local)
 	mux.HandleFunc("GET "+query.Path(in.program.App), in.serveState)
 	mux.HandleFunc("GET "+query.Path(in.program.App)+"/{store}", in.local.ServeLookup)
-	server := &http.Server{Handler: mux, ReadTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, ErrorLog: slog.NewLogLogger(c.Log.Handler(), slog.LevelWarn)}
+	server := &http.Server{
+		Handler: mux, ReadTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
+		ErrorLog: slog.NewLogLogger(c.Log.Handler(), slog.LevelWarn),
+	}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -83,7 +86,7 @@ func (in *Instance) listen(ctx context.Context) error {
 		}
 	}()
 	in.closers = append(in.closers, func() {
-		_ = server.Close() // nothing depends on it
+		_ = server.Close() // Nothing depends on it.
 		<-done
 	})
 	return nil

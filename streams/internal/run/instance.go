@@ -59,7 +59,8 @@ type Config struct {
 	Log         *slog.Logger
 }
 
-// Instance is safe for concurrent use.
+// Instance is safe for concurrent use. Its goroutine runs one session at a time, and begins the next
+// only when all workers of the last have ended. It releases the state directory before Wait returns.
 type Instance struct {
 	config  Config
 	program *task.Program
@@ -158,7 +159,8 @@ func (in *Instance) supervise(ctx context.Context) error {
 			return err
 		}
 		if attempt == 1 || s.recovered.Load() || time.Since(began) > in.config.Timeout {
-			attempt, failingSince = 1, time.Now()
+			attempt = 1
+			failingSince = time.Now()
 		}
 		if time.Since(failingSince) > in.config.Timeout {
 			return fmt.Errorf("no progress for %v: %w", in.config.Timeout, err)

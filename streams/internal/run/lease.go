@@ -13,7 +13,8 @@ func (s *session) renewLease(until time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	close(s.renewed)
-	s.leaseEnd, s.renewed = until, make(chan struct{})
+	s.leaseEnd = until
+	s.renewed = make(chan struct{})
 }
 
 // awaitLease waits for a heartbeat if the last one is too old to prove the membership. Brokers

@@ -25,7 +25,9 @@ func TestRepeatedBatchesArriveOnceAndInOrder(t *testing.T) {
 	f.broker.Fail(kmsg.Produce, kerr.NotLeaderForPartition, 2)
 	topology := streams.New("app")
 	streams.FlatMapValues(streams.From[string, string](topology, "in"), strings.Fields).To("out")
-	f.start(topology, streams.Config{Kafka: []kgo.Opt{kgo.ProducerBatchMaxBytes(1024), kgo.ProducerBatchCompression(kgo.GzipCompression())}})
+	f.start(topology, streams.Config{
+		Kafka: []kgo.Opt{kgo.ProducerBatchMaxBytes(1024), kgo.ProducerBatchCompression(kgo.GzipCompression())},
+	})
 	f.expectValues("out", want...)
 	f.read("out", func(r *kgo.Record) bool {
 		if codec := r.Attrs.CompressionType(); codec != uint8(kgo.CodecGzip) {
@@ -38,7 +40,9 @@ func TestRepeatedBatchesArriveOnceAndInOrder(t *testing.T) {
 func TestTransactionsOfKafka3(t *testing.T) {
 	f := newFixture(t)
 	downgrade := kmsg.NewPtrUpdateFeaturesRequest()
-	downgrade.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "transaction.version", MaxVersionLevel: 1, UpgradeType: 2}}
+	downgrade.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{
+		{Feature: "transaction.version", MaxVersionLevel: 1, UpgradeType: 2},
+	}
 	_, err := downgrade.RequestWith(f.Context(), f.client)
 	f.check(err)
 	f.eventually("the downgrade", func() bool {

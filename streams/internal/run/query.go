@@ -48,7 +48,7 @@ func (in *Instance) Read(ctx context.Context, spec *plan.Store, q query.Request,
 				return err
 			}
 		}
-		s.heartbeat.send() // brings new routes
+		s.heartbeat.send() // The heartbeat brings new routes.
 		if cause := in.pause(ctx); cause != nil || time.Since(start) > queryPatience {
 			return errors.Join(cause, fmt.Errorf("store %q, partition %d: %w", q.Store, q.Partition, err))
 		}

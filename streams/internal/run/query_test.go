@@ -77,7 +77,8 @@ func (f *fixture) get(h http.Handler, path string, code int) string {
 func TestHTTP(t *testing.T) {
 	f := newFixture(t)
 	topology := streams.New("app")
-	lengths := streams.GroupBy(streams.From[string, string](topology, "in"), func(_, v string) int64 { return int64(len(v)) }).Count("lengths")
+	lengths := streams.GroupBy(streams.From[string, string](topology, "in"),
+		func(_, v string) int64 { return int64(len(v)) }).Count("lengths")
 	in := f.start(topology, streams.Config{})
 	view, mux := streams.Query(in.App, lengths), http.NewServeMux()
 	mux.Handle("/lengths/{key...}", view)
@@ -136,7 +137,8 @@ func TestGlobalTable(t *testing.T) {
 		t := streams.New("app")
 		names := streams.GlobalFrom[string, string](t, "names", "names")
 		if join {
-			streams.JoinGlobal(streams.From[string, string](t, "in"), names, func(_, v string) string { return v }, func(_, name string) string { return name }).To("out")
+			streams.JoinGlobal(streams.From[string, string](t, "in"), names, func(_, v string) string { return v },
+				func(_, name string) string { return name }).To("out")
 		}
 		in := f.start(t, streams.Config{})
 		f.check(in.Ready(f.Context()))

@@ -53,12 +53,17 @@ func (r *replica) describe() report {
 		t.StoreBytes[spec.Name] = p.Size()
 		progress.Offset += p.Offsets[r.id.Partition]
 	}
-	progress.End, t.At = progress.Offset+t.Lag, time.Now()
+	progress.End = progress.Offset + t.Lag
+	t.At = time.Now()
 	if r.task != nil {
 		t.Received = r.task.Received()
 		stats := r.task.Stats()
-		t.Processed, t.Sent, t.DeadLetters, t.Retries = stats.Processed, stats.Sent, stats.DeadLetters+r.letters, stats.Retries
-		t.CacheBytes, progress.End = r.task.Memory(), progress.Offset
+		t.Processed = stats.Processed
+		t.Sent = stats.Sent
+		t.DeadLetters = stats.DeadLetters + r.letters
+		t.Retries = stats.Retries
+		t.CacheBytes = r.task.Memory()
+		progress.End = progress.Offset
 		for d, n := range stats.Dropped {
 			t.Dropped = append(t.Dropped, status.Dropped{Node: d.Node, Reason: d.Reason, Records: n})
 		}
@@ -80,8 +85,10 @@ func (s *session) report(r *replica) {
 		if done := r.loggedLag - d.Lag; done > 0 {
 			left = time.Duration(float64(elapsed) * float64(d.Lag) / float64(done)).Round(time.Second).String()
 		}
-		s.config.Log.Info("restoring", "task", d.ID, "records", r.restored, "bytes", r.restoredBytes, "records_left", d.Lag, "time_left", left)
-		r.loggedAt, r.loggedLag = time.Now(), d.Lag
+		s.config.Log.Info("restoring", "task", d.ID, "records", r.restored, "bytes", r.restoredBytes, "records_left",
+			d.Lag, "time_left", left)
+		r.loggedAt = time.Now()
+		r.loggedLag = d.Lag
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,13 +97,18 @@ func (s *session) report(r *replica) {
 
 // Status describes the instance.
 func (in *Instance) Status() status.Instance {
-	out := status.Instance{App: in.program.App, State: status.Running, Commits: in.commits.Load(), Rollbacks: in.rollbacks.Load(), Tasks: []status.Task{}}
+	out := status.Instance{
+		App: in.program.App, State: status.Running, Commits: in.commits.Load(), Rollbacks: in.rollbacks.Load(),
+		Tasks: []status.Task{},
+	}
 	s := in.current.Load()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, id := range member.Sorted(s.reports) {
 		t := s.reports[id].Task
-		t.StoreBytes, t.Received, t.Dropped = maps.Clone(t.StoreBytes), maps.Clone(t.Received), slices.Clone(t.Dropped)
+		t.StoreBytes = maps.Clone(t.StoreBytes)
+		t.Received = maps.Clone(t.Received)
+		t.Dropped = slices.Clone(t.Dropped)
 		out.Tasks = append(out.Tasks, t)
 	}
 	for id, role := range s.view.Tasks {

@@ -82,7 +82,9 @@ func TestStateOlderThanTombstonesIsDiscarded(t *testing.T) {
 	f.expectCounts(true)
 	f.check(in.Close(t.Context()))
 	f.send("app-counts-changelog", "w0=\x00\x00\x00\x00\x00\x00\x00\x01")
-	_, err := f.admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "delete.retention.ms", Value: new("0")}}, "app-counts-changelog")
+	_, err := f.admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{
+		{Name: "delete.retention.ms", Value: new("0")},
+	}, "app-counts-changelog")
 	f.check(err)
 	f.awaitView(f.countWords(in.config).counts)
 	f.awaitLog("older than delete.retention.ms")
@@ -118,7 +120,10 @@ func TestStartOffsets(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
 			for _, age := range []int{2, 1} {
-				r := &kgo.Record{Topic: "in", Key: []byte("k"), Value: fmt.Append(nil, age), Timestamp: now.Add(-time.Duration(age) * time.Minute)}
+				r := &kgo.Record{
+					Topic: "in", Key: []byte("k"), Value: fmt.Append(nil, age),
+					Timestamp: now.Add(-time.Duration(age) * time.Minute),
+				}
 				f.check(f.client.ProduceSync(t.Context(), r).FirstErr())
 			}
 			in := f.start(copying(c.option), streams.Config{})

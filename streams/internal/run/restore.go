@@ -91,7 +91,9 @@ func (r *replica) suspend() {
 			p.offer.Withdraw()
 		}
 	}
-	r.active, r.extents, r.serving = active{}, nil, false
+	r.active = active{}
+	r.extents = nil
+	r.serving = false
 }
 
 func (r *replica) stopFetching() {

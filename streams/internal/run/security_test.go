@@ -30,7 +30,8 @@ func TestDocumentedRightsSuffice(t *testing.T) {
 			f := startFixture(t, true, nil)
 			f.allow(kadm.NewACLs().Topics("in").Groups("app"), kadm.ACLPatternLiteral, kadm.OpRead)
 			f.allow(kadm.NewACLs().Topics("out"), kadm.ACLPatternLiteral, kadm.OpWrite)
-			f.allow(kadm.NewACLs().Topics("app-"), kadm.ACLPatternPrefixed, kadm.OpCreate, kadm.OpRead, kadm.OpWrite, kadm.OpDelete, kadm.OpDescribeConfigs)
+			f.allow(kadm.NewACLs().Topics("app-"), kadm.ACLPatternPrefixed, kadm.OpCreate, kadm.OpRead, kadm.OpWrite, kadm.OpDelete,
+				kadm.OpDescribeConfigs)
 			f.allow(kadm.NewACLs().TransactionalIDs("app-"), kadm.ACLPatternPrefixed, kadm.OpWrite)
 			f.countWords(streams.Config{Classic: classic, ExactlyOnce: true, Kafka: f.userOptions()})
 			f.sendWords()

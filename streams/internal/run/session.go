@@ -56,7 +56,9 @@ func (in *Instance) newSession(ctx context.Context) error {
 		ledger: member.NewLedger(in.config.Workers), reports: map[member.Task]report{}, consumed: map[kafka.Partition]int64{},
 	}
 	for i := range min(in.config.Workers, len(s.tasks())) {
-		s.workers = append(s.workers, &worker{session: s, index: i, wake: make(signal, 1), replicas: map[member.Task]*replica{}, sinks: map[string]int32{}})
+		s.workers = append(s.workers, &worker{
+			session: s, index: i, wake: make(signal, 1), replicas: map[member.Task]*replica{}, sinks: map[string]int32{},
+		})
 	}
 	in.current.Store(s)
 	return in.checkSinks(ctx)

@@ -165,7 +165,7 @@ func (w *worker) processAll() (time.Time, error) {
 			return began, err
 		}
 		if w.overtime.Load() && time.Now().After(w.commitAt) {
-			return began, w.producer.Err() // the next turn takes the tasks in another order
+			return began, w.producer.Err() // The next turn takes the tasks in another order.
 		}
 		next = min(next, r.task.Deadline())
 		if n > 0 {

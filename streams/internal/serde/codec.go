@@ -87,7 +87,7 @@ func (c *Coder[T]) Bytes(v T) []byte {
 	switch {
 	case b == nil:
 		return c.buffer[:0]
-	case len(b) > cap(c.buffer): // b is not reused: a careless serde returns memory of v
+	case len(b) > cap(c.buffer): // b is not reused, because a careless serde returns memory of v.
 		c.buffer = make([]byte, 0, 2*len(b))
 	}
 	return b

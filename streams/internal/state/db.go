@@ -70,8 +70,8 @@ func open(dir string, log *slog.Logger, files vfs.FS) (*DB, error) {
 			DataCorruption:  func(info pebble.DataCorruptionInfo) { _ = d.fail(info.Details) },
 		},
 	}
-	o.Levels[0].FilterPolicy, o.Levels[0].BlockSize = bloom.FilterPolicy(bloomBitsPerKey), blockBytes // the other levels inherit them
-	o.Levels[0].Compression = func() *sstable.CompressionProfile { return sstable.NoCompression }     // these files are soon rewritten
+	o.Levels[0].FilterPolicy, o.Levels[0].BlockSize = bloom.FilterPolicy(bloomBitsPerKey), blockBytes // The other levels inherit them.
+	o.Levels[0].Compression = func() *sstable.CompressionProfile { return sstable.NoCompression }     // These files are soon rewritten.
 	o.Levels[1].Compression = func() *sstable.CompressionProfile { return sstable.SnappyCompression }
 	err = d.await(func() (err error) {
 		d.pebble, err = pebble.Open(dir, o)

@@ -70,7 +70,8 @@ func (d *DB) Part(s *plan.Store, partition int32) (p *Part, err error) {
 func (p *Part) Close() {
 	p.db.mu.Lock()
 	defer p.db.mu.Unlock()
-	p.db.inUse[p.name], p.db.released[p.name] = false, time.Now()
+	p.db.inUse[p.name] = false
+	p.db.released[p.name] = time.Now()
 }
 
 // Size estimates the bytes of the part. On disk it counts only what was flushed.

@@ -60,7 +60,7 @@ func Metrics(s Instance) string {
 		name = "kafka_streams_" + name
 		pairs := []string{fmt.Sprintf("application_id=%q", s.App)}
 		for pair := range slices.Chunk(labels, 2) {
-			pairs = append(pairs, fmt.Sprintf("%s=%q", pair[0], pair[1])) // all values are printable ASCII
+			pairs = append(pairs, fmt.Sprintf("%s=%q", pair[0], pair[1])) // All values are printable ASCII.
 		}
 		samples[name] = append(samples[name], fmt.Sprintf("%s{%s} %d\n", name, strings.Join(pairs, ","), value))
 	}

@@ -56,7 +56,9 @@ func (b *Buffer) Scan(from, to []byte, yield func(key, value []byte) bool) error
 			b.order.ReplaceOrInsert(k)
 		}
 	}
-	next, remaining, wanted := string(from), true, true
+	next := string(from)
+	remaining := true
+	wanted := true
 	yieldWrites := func(below []byte, bounded bool) {
 		if !remaining || bounded && next >= string(below) {
 			return

@@ -125,7 +125,8 @@ func (l Layout) AppendChangelogKey(dst, key []byte) []byte {
 func (l Layout) Entry(key, value []byte) Entry {
 	e := Entry{Key: key}
 	if len(value) >= timeSize {
-		e.Time, e.Value = format.Int64(value), value[timeSize:]
+		e.Time = format.Int64(value)
+		e.Value = value[timeSize:]
 	}
 	if l.Kind == Versioned {
 		end := len(key) - timeSize

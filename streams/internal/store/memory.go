@@ -64,7 +64,7 @@ func (m *Memory) Delete(key []byte) {
 // DeleteRange implements Writer.
 func (m *Memory) DeleteRange(from, to []byte) {
 	var keys [][]byte
-	_ = m.Scan(from, to, func(key, _ []byte) bool { // never fails
+	_ = m.Scan(from, to, func(key, _ []byte) bool { // A scan of memory never fails.
 		keys = append(keys, key)
 		return true
 	})

@@ -28,8 +28,10 @@ type write struct {
 
 // Set implements Writer.
 func (l *WriteLog) Set(key, value []byte) {
-	l.writes = append(l.writes, write{0, len(l.keys), len(l.values), int32(len(key)), int32(len(value))})
-	l.keys, l.values = append(append(l.keys, key...), 0), append(l.values, value...) // the 0 gives empty keys an order too
+	l.writes = append(l.writes, write{
+		digits: 0, key: len(l.keys), value: len(l.values), keySize: int32(len(key)), valueSize: int32(len(value)),
+	})
+	l.keys, l.values = append(append(l.keys, key...), 0), append(l.values, value...) // The 0 gives empty keys an order too.
 }
 
 // Delete implements Writer.
@@ -67,7 +69,10 @@ func (l *WriteLog) Drain(to Writer) {
 	for _, r := range l.ranges {
 		to.DeleteRange(r[0], r[1])
 	}
-	*l = WriteLog{keys: emptied(l.keys), values: emptied(l.values), writes: emptied(l.writes), scratch: emptied(l.scratch[:min(len(l.writes), cap(l.scratch))])}
+	*l = WriteLog{
+		keys: emptied(l.keys), values: emptied(l.values), writes: emptied(l.writes),
+		scratch: emptied(l.scratch[:min(len(l.writes), cap(l.scratch))]),
+	}
 }
 
 // sort orders writes whose keys begin with the same depth bytes, by key and then by age.
@@ -80,7 +85,7 @@ func (l *WriteLog) sort(writes []write, depth int) {
 	}
 	for i, w := range writes {
 		var digits [step + 1]byte
-		digits[step] = byte(copy(digits[:step], l.key(w)[depth:])) // a shorter key comes first
+		digits[step] = byte(copy(digits[:step], l.key(w)[depth:])) // A shorter key comes first.
 		writes[i].digits = binary.BigEndian.Uint64(digits[:])
 	}
 	l.sortByDigits(writes)

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/streams/internal/plan"
 )
 
@@ -161,7 +162,8 @@ func (t *Task) Recovered(n *plan.Node, p any, f func()) { t.settle(n, Processing
 
 func (t *Task) settle(n *plan.Node, stage Stage, failure *Failure, retry func()) bool {
 	for attempt := 1; failure != nil; attempt++ {
-		failure.Stage, failure.Attempt = cmp.Or(failure.Stage, stage), attempt
+		failure.Stage = cmp.Or(failure.Stage, stage)
+		failure.Attempt = attempt
 		if !t.handle(n, *failure) {
 			return false
 		}
@@ -185,7 +187,7 @@ func Catch(f func()) (failure *Failure) {
 
 func failureOf(recovered any) *Failure {
 	switch p := recovered.(type) {
-	case nil: // runtime.Goexit
+	case nil: // The goroutine called runtime.Goexit.
 		return nil
 	case aborted, rewound:
 		panic(p)
@@ -200,8 +202,13 @@ func failureOf(recovered any) *Failure {
 // handle carries out the verdict on f, and reports whether to try again now.
 func (t *Task) handle(n *plan.Node, f Failure) bool {
 	c := &t.current
-	f.Node, f.Site, f.Origin = n.Name, n.Site, t.Origin()
-	f.Key, f.Value, f.Headers, f.Time = bytes.Clone(c.Key), bytes.Clone(c.Value), c.Headers, time.UnixMilli(c.Time).UTC()
+	f.Node = n.Name
+	f.Site = n.Site
+	f.Origin = t.Origin()
+	f.Key = bytes.Clone(c.Key)
+	f.Value = bytes.Clone(c.Value)
+	f.Headers = c.Headers
+	f.Time = time.UnixMilli(c.Time).UTC()
 	if c.Time < 0 {
 		f.Time = time.UnixMilli(t.now).UTC()
 	}
@@ -232,4 +239,6 @@ func (t *Task) handle(n *plan.Node, f Failure) bool {
 }
 
 // Backoff returns the pause after a failed attempt: 100 ms, doubled up to 3.2 s.
-func Backoff(attempt int) time.Duration { return 100 * time.Millisecond << min(attempt-1, 5) }
+func Backoff(attempt int) time.Duration {
+	return wait.Backoff{First: 100 * time.Millisecond, Longest: 3200 * time.Millisecond}.Delay(attempt)
+}

@@ -34,7 +34,10 @@ type State struct {
 // State returns the task's view of a store.
 func (t *Task) State(spec *plan.Store) *State {
 	return Local(t, spec, func() *State {
-		s := &State{Spec: spec, task: t, layout: spec.Layout, buffer: store.NewBuffer(t.config.Store(spec)), scratch: []byte{}, written: map[int64]*store.KeyFilter{}}
+		s := &State{
+			Spec: spec, task: t, layout: spec.Layout, buffer: store.NewBuffer(t.config.Store(spec)), scratch: []byte{},
+			written: map[int64]*store.KeyFilter{},
+		}
 		if s.layout.Kind != store.KeyValue {
 			s.newest = t.Mark(spec.Name + "/n")
 		}
@@ -82,7 +85,10 @@ func (s *State) neverWritten(key []byte) bool {
 func (s *State) Put(key, value []byte, at int64, headers ...Header) []byte {
 	kept := s.PutUnlogged(key, value, at)
 	s.scratch = s.layout.AppendChangelogKey(s.scratch[:0], key)
-	s.task.Send(Output{Topic: s.Spec.Changelog, Partition: s.task.config.Partition, Key: s.scratch, Value: value, Headers: headers, Time: at, Store: s.Spec})
+	s.task.Send(Output{
+		Topic: s.Spec.Changelog, Partition: s.task.config.Partition, Key: s.scratch, Value: value, Headers: headers, Time: at,
+		Store: s.Spec,
+	})
 	return kept
 }
 

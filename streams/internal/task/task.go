@@ -270,5 +270,6 @@ func (t *Task) Close() {
 			h.Close()
 		}
 	}
-	t.hooks, t.err = nil, errors.New("the task is closed")
+	t.hooks = nil
+	t.err = errors.New("the task is closed")
 }

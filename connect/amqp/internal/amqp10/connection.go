@@ -32,7 +32,8 @@ func (c *connection) open(ctx context.Context, socket net.Conn, s link.Server, c
 	}
 	c.socket = socket
 	if c.conn, err = amqp.NewConn(ctx, socket, options); err != nil {
-		if strings.Contains(err.Error(), "auth") { // the library has no type for a failed login
+		// Style exception: the library has no type for a failed login.
+		if strings.Contains(err.Error(), "auth") {
 			return connect.Permanent(fmt.Errorf("login as %q: %w", s.User, err))
 		}
 		return fmt.Errorf("AMQP 1.0 handshake: %w (OpenWire is not supported: for ActiveMQ Classic use amqp://HOST:5672 or stomp://HOST:61613)", err)
@@ -115,7 +116,7 @@ func (p *publisher) Send(ctx context.Context, messages []link.Message) ([]error,
 	receipts, outcomes := make([]amqp.SendReceipt, len(messages)), make([]error, len(messages))
 	for i := range messages {
 		receipt, err := p.sender.SendWithReceipt(ctx, encode(&messages[i], p.destination), nil)
-		if refusal, ok := errors.AsType[*amqp.Error](err); ok && refusal.Condition == amqp.ErrCondMessageSizeExceeded && !errors.As(err, new(*amqp.LinkError)) {
+		if isTooLarge(err) {
 			outcomes[i] = remote.BadData(err)
 		} else if err != nil {
 			return nil, err
@@ -133,6 +134,12 @@ func (p *publisher) Send(ctx context.Context, messages []link.Message) ([]error,
 		outcomes[i] = outcome(state)
 	}
 	return outcomes, nil
+}
+
+// isTooLarge reports whether the library has refused a message for its size, and the link is still open.
+func isTooLarge(err error) bool {
+	refusal, ok := errors.AsType[*amqp.Error](err)
+	return ok && refusal.Condition == amqp.ErrCondMessageSizeExceeded && !errors.As(err, new(*amqp.LinkError))
 }
 
 // outcome blames the message only where the broker does: brokers also reject when they are full.

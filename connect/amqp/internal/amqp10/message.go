@@ -74,7 +74,8 @@ func encode(m *link.Message, d link.Destination) *amqp.Message {
 		ApplicationProperties: make(map[string]any, len(m.Headers)),
 	}
 	if m.Text {
-		out.Value, out.Annotations = string(m.Body), amqp.Annotations{typeAnnotation: textMessage}
+		out.Value = string(m.Body)
+		out.Annotations = amqp.Annotations{typeAnnotation: textMessage}
 	} else {
 		out.Data, out.Annotations = [][]byte{m.Body}, amqp.Annotations{typeAnnotation: bytesMessage}
 	}

@@ -38,7 +38,8 @@ func Open[T any](ctx context.Context, s Server, handshake func(net.Conn) (T, err
 	conn = gated
 	if s.TLS != nil {
 		secure := tls.Client(conn, s.TLS)
-		conn, err = secure, secure.HandshakeContext(ctx)
+		conn = secure
+		err = secure.HandshakeContext(ctx)
 	}
 	var opened T
 	if err == nil {

@@ -94,7 +94,8 @@ func (p *publisher) publish(messages []link.Message) (_ []error, err error) {
 		sent[i], outcomes[i] = p.encode(&messages[i])
 		if outcomes[i] == nil {
 			outcomes[i] = errNotTaken
-			sent[i].confirmation, err = p.channel.PublishWithDeferredConfirm(p.route.Exchange, sent[i].key, p.route.Mandatory, false, sent[i].Publishing)
+			sent[i].confirmation, err = p.channel.PublishWithDeferredConfirm(p.route.Exchange, sent[i].key, p.route.Mandatory,
+				false, sent[i].Publishing)
 		}
 	}
 	if err != nil {
@@ -138,7 +139,8 @@ func (p *publication) matches(r *amqp.Return) bool {
 			return false
 		}
 	}
-	return p.confirmation != nil && p.key == r.RoutingKey && p.MessageId == r.MessageId && p.CorrelationId == r.CorrelationId && bytes.Equal(p.Body, r.Body)
+	return p.confirmation != nil && p.key == r.RoutingKey && p.MessageId == r.MessageId && p.CorrelationId == r.CorrelationId &&
+		bytes.Equal(p.Body, r.Body)
 }
 
 func (p *publisher) encode(m *link.Message) (publication, error) {

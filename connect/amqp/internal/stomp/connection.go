@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package stomp consumes and publishes by STOMP 1.2, with the headers of ActiveMQ.
+//
+// It is not a library because the connectors need only a few frames, and control over them: a receipt for each of
+// many messages in flight, limits on the size of frames, and reads that stop while Kafka is slow.
 package stomp
 
 import (
@@ -30,7 +33,8 @@ func (c *connection) open(socket net.Conn, s link.Server, clientID string) error
 	if strings.ContainsAny(s.User+s.Password+clientID, "\r\n\x00") {
 		return connect.Permanent(errors.New("STOMP allows no line breaks in the user name, the password and the client id"))
 	}
-	c.socket, c.reader = socket, bufio.NewReaderSize(socket, 64<<10)
+	c.socket = socket
+	c.reader = bufio.NewReaderSize(socket, 64<<10)
 	host, _, _ := net.SplitHostPort(s.Address)
 	f := frame{command: "CONNECT"}
 	f.add("accept-version", "1.2")

@@ -62,7 +62,7 @@ func (c *consumer) Receive() (_ link.Message, err error) {
 // decode follows ActiveMQ, which sends a content-length only with a BytesMessage.
 func decode(f frame) link.Message {
 	m := link.Message{Body: f.body, Text: f.get("content-length") == "", Receipt: f.get("ack")}
-	if m.Text && len(m.Body) == 0 { // acknowledging it might lose its content
+	if m.Text && len(m.Body) == 0 { // Acknowledging it might lose its content.
 		m.Err = errors.New("the message has no body in STOMP, as is the case with a MapMessage or an ObjectMessage; read this queue by AMQP")
 	}
 	for _, h := range f.headers {

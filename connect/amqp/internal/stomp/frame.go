@@ -49,8 +49,9 @@ var (
 func (f *frame) appendTo(b []byte) []byte {
 	b = append(append(b, f.command...), '\n')
 	for _, h := range f.headers {
-		if f.command != "CONNECT" { // which has no escapes
-			h.Name, h.Value = escaper.Replace(h.Name), escaper.Replace(h.Value)
+		if f.command != "CONNECT" { // CONNECT has no escapes.
+			h.Name = escaper.Replace(h.Name)
+			h.Value = escaper.Replace(h.Value)
 		}
 		b = append(append(b, h.Name...), ':')
 		b = append(append(b, h.Value...), '\n')
@@ -59,7 +60,7 @@ func (f *frame) appendTo(b []byte) []byte {
 }
 
 func readFrame(r *bufio.Reader) (f frame, err error) {
-	for f.command == "" { // empty lines are heartbeats
+	for f.command == "" { // Empty lines are heartbeats.
 		if first, err := r.Peek(1); err == nil && first[0] == 0 {
 			return f, errors.New("the server does not speak STOMP; ActiveMQ's port for it is usually 61613")
 		}

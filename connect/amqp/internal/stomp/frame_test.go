@@ -12,7 +12,9 @@ import (
 
 func TestRecordsStayInsideTheirFrame(t *testing.T) {
 	const odd = "a:\\n\r\n\nb"
-	f := encode(&link.Message{Text: true, Body: []byte("x\x00y"), Headers: []link.Field{{Name: odd, Value: odd}, {Name: "receipt", Value: "1"}}}, link.Destination{Name: "q"})
+	f := encode(&link.Message{
+		Text: true, Body: []byte("x\x00y"), Headers: []link.Field{{Name: odd, Value: odd}, {Name: "receipt", Value: "1"}},
+	}, link.Destination{Name: "q"})
 	got, err := readFrame(bufio.NewReader(strings.NewReader("\r\n\n" + string(f.appendTo(nil)))))
 	if err != nil || string(got.body) != "x\x00y" || got.get(odd) != odd || got.get("receipt") != "" || got.get("kafka_receipt") != "1" {
 		t.Errorf("%q, %v", got, err)

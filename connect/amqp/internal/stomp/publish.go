@@ -59,7 +59,8 @@ func (p *publisher) sendWindow(messages []link.Message) ([]error, error) {
 		f.add("receipt", strconv.Itoa(i))
 		outcomes[i] = remote.BadData(checkHeaders(f))
 		if outcomes[i] == nil {
-			frames, outcomes[i] = append(frames, f), errNoReceipt
+			frames = append(frames, f)
+			outcomes[i] = errNoReceipt
 		}
 	}
 	if err := p.write(frames...); err != nil {
@@ -81,7 +82,7 @@ func encode(m *link.Message, d link.Destination) frame {
 	f := frame{command: "SEND", body: m.Body}
 	f.add("destination", path(d))
 	f.add("persistent", strconv.FormatBool(d.Persistent))
-	if !m.Text || bytes.IndexByte(m.Body, 0) >= 0 { // without a length, a zero byte would end the frame
+	if !m.Text || bytes.IndexByte(m.Body, 0) >= 0 { // Without a length, a zero byte would end the frame.
 		f.add("content-length", strconv.Itoa(len(m.Body)))
 	}
 	if d.TimeToLive > 0 {

@@ -92,7 +92,7 @@ func (a avroFile) compress(block []byte) []byte {
 	case "zstandard":
 		return zstd.EncodeTo(nil, block)
 	case "deflate":
-		var out bytes.Buffer // writing to it cannot fail
+		var out bytes.Buffer // Writing to it cannot fail.
 		w, _ := flate.NewWriter(&out, flate.DefaultCompression)
 		_, _ = w.Write(block)
 		_ = w.Close()

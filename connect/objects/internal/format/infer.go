@@ -112,7 +112,8 @@ func (s *shape) makeSchema(name string, fieldName func(string) string) *connect.
 	case sawTime:
 		schema = connect.TimestampSchema()
 	case sawArray:
-		schema.Kind, schema.Elem = connect.KindArray, s.elem.makeSchema(name, fieldName)
+		schema.Kind = connect.KindArray
+		schema.Elem = s.elem.makeSchema(name, fieldName)
 	case sawObject:
 		s.keys = slices.Sorted(maps.Keys(s.fields))
 		for i, key := range s.keys {
@@ -121,7 +122,9 @@ func (s *shape) makeSchema(name string, fieldName func(string) string) *connect.
 				field = fieldName(key) + "_" + strconv.Itoa(i+n)
 			}
 			schema.Kind, schema.Name = connect.KindStruct, name
-			schema.Fields = append(schema.Fields, connect.Field{Name: field, Schema: s.fields[key].makeSchema(name+"_"+strconv.Itoa(i), fieldName)})
+			schema.Fields = append(schema.Fields, connect.Field{
+				Name: field, Schema: s.fields[key].makeSchema(name+"_"+strconv.Itoa(i), fieldName),
+			})
 		}
 	}
 	schema.Optional, s.schema = true, schema

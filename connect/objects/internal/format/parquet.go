@@ -14,7 +14,9 @@ import (
 
 // Parquet returns the Parquet format. The codec is none, snappy, gzip, brotli, lz4 or zstd.
 func Parquet(codec string, rowGroupBytes int) Format {
-	codecs := map[string]compress.Codec{"snappy": &parquet.Snappy, "gzip": &parquet.Gzip, "brotli": &parquet.Brotli, "lz4": &parquet.Lz4Raw, "zstd": &parquet.Zstd}
+	codecs := map[string]compress.Codec{
+		"snappy": &parquet.Snappy, "gzip": &parquet.Gzip, "brotli": &parquet.Brotli, "lz4": &parquet.Lz4Raw, "zstd": &parquet.Zstd,
+	}
 	infixes := map[string]string{"snappy": ".snappy", "gzip": ".gz", "brotli": ".br", "lz4": ".lz4", "zstd": ".zstd"}
 	return &tableFormat{container: parquetFile{cmp.Or[compress.Codec](codecs[codec], &parquet.Uncompressed), infixes[codec], rowGroupBytes}}
 }
@@ -50,7 +52,9 @@ func (p parquetFile) write(w io.Writer, s *connect.Schema, rows rows) error {
 		parquet.DataPageVersion(1), parquet.DefaultEncodingFor(parquet.ByteArray, &parquet.Plain),
 		parquet.PageBufferSize(min(256<<10, max(1<<10, p.rowGroupBytes/8/len(columns.leaves)))),
 		parquet.ColumnPageBuffers(parquet.NewChunkBufferPool(8<<10)))
-	batch, count, buffered := make([]parquet.Row, 64), 0, 0
+	batch := make([]parquet.Row, 64)
+	count := 0
+	buffered := 0
 	err = rows(func(v any, size int) (err error) {
 		if batch[count], err = columns.appendRow(batch[count][:0], v); err != nil {
 			return err
@@ -61,7 +65,8 @@ func (p parquetFile) write(w io.Writer, s *connect.Schema, rows rows) error {
 			count = 0
 		}
 		if err == nil && buffered >= p.rowGroupBytes {
-			buffered, err = 0, writer.Flush()
+			buffered = 0
+			err = writer.Flush()
 		}
 		return err
 	})

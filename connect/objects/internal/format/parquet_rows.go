@@ -27,7 +27,8 @@ func (sh *shredder) appendRow(row parquet.Row, v any) (parquet.Row, error) {
 	}
 	err := sh.add(c, v, 0, 0)
 	for i, leaf := range sh.leaves {
-		row, sh.leaves[i] = append(row, leaf...), leaf[:0]
+		row = append(row, leaf...)
+		sh.leaves[i] = leaf[:0]
 	}
 	return row, err
 }
@@ -40,7 +41,7 @@ func (sh *shredder) add(c *column, v any, repetition, definition int) error {
 	if v != nil && c.schema.Optional {
 		definition++
 	}
-	var leaf parquet.Value // null for an absent value and an empty collection
+	var leaf parquet.Value // It is null for an absent value and an empty collection.
 	switch x := v.(type) {
 	case nil:
 	case connect.Struct:

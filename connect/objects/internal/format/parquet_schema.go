@@ -66,7 +66,8 @@ func (sh *shredder) newColumn(s *connect.Schema, repetition, depth int) (_ *colu
 		sh.narrower = sh.narrower || s.Key.Optional
 	case connect.KindStruct:
 	default:
-		sh.leaves, sh.narrower = append(sh.leaves, nil), sh.narrower || s.Name == connect.DecimalName
+		sh.leaves = append(sh.leaves, nil)
+		sh.narrower = sh.narrower || s.Name == connect.DecimalName
 	}
 	for _, f := range children {
 		child, err := sh.newColumn(f.Schema, repetition, depth+1)

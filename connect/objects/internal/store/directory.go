@@ -34,7 +34,7 @@ func (localFiles) list(_ context.Context, dir string) (files []fileInfo, _ error
 			return nil, err
 		}
 	}
-	return files, vfs.OS().SyncDir(dir) // an earlier task may have died between its rename and its sync
+	return files, vfs.OS().SyncDir(dir) // An earlier task may have died between its rename and its sync.
 }
 
 func (l localFiles) mkdirAll(_ context.Context, dir string) error {

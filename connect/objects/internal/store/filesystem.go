@@ -38,7 +38,9 @@ type renamingStore struct {
 
 func newRenamingStore(files fileSystem, root string, c connect.Config, naming Naming) Store {
 	naming.withLast = true
-	return &renamingStore{files, root, c.String("name"), naming, map[connect.TopicPartition]string{}}
+	return &renamingStore{
+		fileSystem: files, root: root, connector: c.String("name"), naming: naming, staging: map[connect.TopicPartition]string{},
+	}
 }
 
 func (s *renamingStore) Claim(ctx context.Context, p connect.TopicPartition) error {

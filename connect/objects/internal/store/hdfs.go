@@ -19,6 +19,7 @@ import (
 	"github.com/colinmarc/hdfs/v2/hadoopconf"
 
 	"gregor/connect"
+	"gregor/internal/base/wait"
 	"gregor/internal/config"
 	"gregor/internal/security/sasl/gssapi"
 )
@@ -206,12 +207,8 @@ func (r rpcFiles) create(ctx context.Context, name string, content *io.SectionRe
 		return errors.Join(err, w.Close())
 	}
 	// The NameNode completes the file once the DataNodes have reported its last block.
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-		if err := w.Close(); !errors.Is(err, hdfs.ErrReplicating) {
-			return err
-		}
-		time.Sleep(pause)
-	}
+	replicating := func(err error) bool { return errors.Is(err, hdfs.ErrReplicating) }
+	return wait.Retry(ctx, wait.Backoff{First: 5 * time.Millisecond, Longest: time.Second}, replicating, w.Close)
 }
 
 func (r rpcFiles) rename(ctx context.Context, from, to string) error {
@@ -221,7 +218,7 @@ func (r rpcFiles) rename(ctx context.Context, from, to string) error {
 
 func (r rpcFiles) Close() error {
 	r.disconnect()
-	_ = r.client.Close() // its connection is closed already
+	_ = r.client.Close() // Its connection is closed already.
 	logOut(r.options)
 	return nil
 }

@@ -160,7 +160,7 @@ func (s *s3Store) list(ctx context.Context, prefix string) (files []fileInfo, _ 
 		if info.Err != nil {
 			return nil, s.explain("list", path.Dir(prefix), info.Err)
 		}
-		if info.Key != prefix { // some tools create an object for each directory
+		if info.Key != prefix { // Some tools create an object for each directory.
 			files = append(files, fileInfo{path.Base(info.Key), info.LastModified})
 		}
 	}
@@ -230,12 +230,13 @@ func (s *s3Store) putParts(ctx context.Context, o Object, content *io.SectionRea
 	}
 	parts, err := s.uploadParts(ctx, key, upload, content)
 	if err == nil {
-		_, err = s.client.CompleteMultipartUpload(ctx, s.bucket, key, upload, parts, s.ifAbsent(o, minio.PutObjectOptions{ServerSideEncryption: s.customerKey()}))
+		_, err = s.client.CompleteMultipartUpload(ctx, s.bucket, key, upload, parts,
+			s.ifAbsent(o, minio.PutObjectOptions{ServerSideEncryption: s.customerKey()}))
 	}
 	if err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 		defer cancel()
-		_ = s.client.AbortMultipartUpload(ctx, s.bucket, key, upload) // otherwise left to the bucket's lifecycle rule
+		_ = s.client.AbortMultipartUpload(ctx, s.bucket, key, upload) // After a failure, the bucket's lifecycle rule removes the parts.
 	}
 	return err
 }

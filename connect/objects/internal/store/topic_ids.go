@@ -49,13 +49,13 @@ func (s *topicIDStore) resolve(ctx context.Context, topic string) (*storedTopic,
 	id := s.task.TopicID(topic)
 	withID := &storedTopic{id: id, name: topic + "@" + id}
 	own, err := s.Marks(ctx, markDir(withID.name))
-	if err != nil || len(own) > 0 { // the mark of the other topic may have expired since
+	if err != nil || len(own) > 0 { // The mark of the other topic may have expired since.
 		return withID, err
 	}
 	owners, err := s.Marks(ctx, markDir(topic))
 	if err == nil && len(owners) == 0 {
 		if err = s.Mark(ctx, markDir(topic), id); err == nil {
-			owners, err = s.Marks(ctx, markDir(topic)) // of two that mark at once, at most one sees only itself
+			owners, err = s.Marks(ctx, markDir(topic)) // Of two that mark at once, at most one sees only itself.
 		}
 	}
 	if err != nil {
@@ -65,7 +65,7 @@ func (s *topicIDStore) resolve(ctx context.Context, topic string) (*storedTopic,
 		return &storedTopic{id: id, name: topic}, nil
 	}
 	s.task.Log().Info("another topic of this name was written to the target, so file names include the topic's id", "topic", topic, "id", id)
-	return withID, s.renewMark(ctx, withID) // now, so that tasks that start before the first Put choose alike
+	return withID, s.renewMark(ctx, withID) // It is marked now, so that tasks that start before the first Put choose alike.
 }
 
 func (s *topicIDStore) renewMark(ctx context.Context, t *storedTopic) (err error) {

@@ -77,13 +77,14 @@ func (w *webHDFS) send(ctx context.Context, method, address string, content *io.
 	if err != nil {
 		return r, err
 	}
-	req.Header.Set("X-XSRF-HEADER", "gregor") // dfs.webhdfs.rest-csrf.enabled
+	req.Header.Set("X-XSRF-HEADER", "gregor") // dfs.webhdfs.rest-csrf.enabled requires it.
 	if content != nil {
-		req.Body, req.ContentLength = io.NopCloser(content), content.Size()
+		req.Body = io.NopCloser(content)
+		req.ContentLength = content.Size()
 		req.Header.Set("Content-Type", "application/octet-stream")
 	}
 	query := req.URL.Query()
-	what := fmt.Sprintf("%s %s%s", query.Get("op"), req.URL.Host, req.URL.Path) // without the delegation token
+	what := fmt.Sprintf("%s %s%s", query.Get("op"), req.URL.Host, req.URL.Path) // The delegation token is left out.
 	if w.options.KerberosClient != nil && !query.Has("delegation") {
 		if err := spnego.SetSPNEGOHeader(w.options.KerberosClient, req, "HTTP/"+req.URL.Hostname()); err != nil {
 			return r, fmt.Errorf("%s: %w", what, err)
@@ -94,7 +95,8 @@ func (w *webHDFS) send(ctx context.Context, method, address string, content *io.
 		return r, fmt.Errorf("%s: %w", what, err)
 	}
 	defer resp.Body.Close()
-	r.status, r.location = resp.StatusCode, resp.Header.Get("Location")
+	r.status = resp.StatusCode
+	r.location = resp.Header.Get("Location")
 	err = json.NewDecoder(io.LimitReader(resp.Body, 512<<20)).Decode(&r)
 	message, _, _ := strings.Cut(r.RemoteException.Message, "\n")
 	switch {

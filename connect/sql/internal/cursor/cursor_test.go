@@ -63,7 +63,8 @@ func (s *simulation) finish(oneIn int) {
 func (s *simulation) query() []Row {
 	return slices.DeleteFunc(slices.Clone(s.committed), func(r Row) bool {
 		if c, ok := s.cursor.(*IDs); ok {
-			return r.ID <= c.Complete() || r.ID <= c.Highest && !slices.ContainsFunc(c.Gaps, func(g Gap) bool { return g.First <= r.ID && r.ID <= g.Last })
+			return r.ID <= c.Complete() ||
+				r.ID <= c.Highest && !slices.ContainsFunc(c.Gaps, func(g Gap) bool { return g.First <= r.ID && r.ID <= g.Last })
 		}
 		return r.Time <= s.cursor.(*Timestamps).Floor.Time
 	})
@@ -123,7 +124,10 @@ func (s *simulation) poll(meanwhile func()) {
 
 func TestEveryCommittedRowIsSent(t *testing.T) {
 	for seed := range seeds.All(t, 60, 4) {
-		s := &simulation{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, byID: seed%2 == 0, crashes: seed%3 > 0, open: map[string][]Row{}, sent: map[Row]int{}}
+		s := &simulation{
+			Rand: rand.New(rand.NewPCG(seed, 0)), t: t, byID: seed%2 == 0, crashes: seed%3 > 0, open: map[string][]Row{},
+			sent: map[Row]int{},
+		}
 		exactlyOnce := s.byID || !s.crashes
 		s.restart()
 		for range 40 {
@@ -148,7 +152,9 @@ func TestOffsetsOfJavaAndOfPeople(t *testing.T) {
 	if c, err := NewTimestamps(java, None, 1); err != nil || c.Floor != (Key{1_500_123, 3}) || !maps.Equal(c.Offset(), java) {
 		t.Error(c, err)
 	}
-	for _, offset := range []map[string]any{{"incrementing": "3"}, {"incrementing": int64(1), "gregor.highest": int64(9), "gregor.gaps": "5:6"}} {
+	for _, offset := range []map[string]any{
+		{"incrementing": "3"}, {"incrementing": int64(1), "gregor.highest": int64(9), "gregor.gaps": "5:6"},
+	} {
 		if _, err := NewIDs(offset); err == nil {
 			t.Errorf("%v was accepted", offset)
 		}

@@ -31,10 +31,12 @@ func NewIDs(offset map[string]any) (*IDs, error) {
 	previous := complete
 	for item := range strings.FieldsSeq(gaps) {
 		var g Gap
-		if _, err := fmt.Sscanf(item, "%d:%d", &g.First, &g.Last); err != nil || g.First <= previous || g.Last < g.First || g.Last >= highest {
+		_, err := fmt.Sscanf(item, "%d:%d", &g.First, &g.Last)
+		if err != nil || g.First <= previous || g.Last < g.First || g.Last >= highest {
 			return nil, errInconsistent
 		}
-		c.Gaps, previous = append(c.Gaps, g), g.Last
+		c.Gaps = append(c.Gaps, g)
+		previous = g.Last
 	}
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, err
@@ -66,7 +68,7 @@ func (c *IDs) Next(r Row) Verdict {
 	if r.ID <= c.Highest {
 		i = slices.IndexFunc(c.Gaps, func(g Gap) bool { return g.First <= r.ID && r.ID <= g.Last })
 		if i < 0 {
-			return Send // a second row with the id of the one before, as in a join
+			return Send // It is a second row with the id of the one before, as in a join.
 		}
 		around, replaced = c.Gaps[i], 1
 	}
@@ -80,7 +82,8 @@ func (c *IDs) Next(r Row) Verdict {
 	if len(rest) > replaced && len(c.Gaps) >= MaxGaps {
 		return Stop
 	}
-	c.Gaps, c.Highest = slices.Replace(c.Gaps, i, i+replaced, rest...), max(c.Highest, r.ID)
+	c.Gaps = slices.Replace(c.Gaps, i, i+replaced, rest...)
+	c.Highest = max(c.Highest, r.ID)
 	return Send
 }
 

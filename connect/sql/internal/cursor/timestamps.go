@@ -58,7 +58,7 @@ func NewTimestamps(offset map[string]any, initial int64, limit int) (*Timestamps
 	c := &Timestamps{Floor: Key{initial, id}, limit: limit, window: newWindow()}
 	if millis != None {
 		c.Floor.Time = millis * 1000
-		if nanos != None { // the whole fraction of the second, as in java.sql.Timestamp
+		if nanos != None { // It is the whole fraction of the second, as in java.sql.Timestamp.
 			c.Floor.Time = time.Unix(time.UnixMilli(millis).Unix(), nanos).UnixMicro()
 		}
 	}
@@ -86,7 +86,10 @@ func (c *Timestamps) Restore(scan func(upTo int64, each func(Row)) error) error 
 }
 
 func (c *Timestamps) Begin(settled int64) {
-	c.settled, c.last, c.sent, c.window = settled, c.Floor, c.window, newWindow()
+	c.settled = settled
+	c.last = c.Floor
+	c.sent = c.window
+	c.window = newWindow()
 }
 
 func (c *Timestamps) Next(r Row) Verdict {
@@ -105,7 +108,7 @@ func (c *Timestamps) Next(r Row) Verdict {
 	case r.Time > c.sent.highest:
 		return Stop
 	default:
-		return Skip // for a later scan; rows that must stay in the window follow
+		return Skip // A later scan sends it, because rows that must stay in the window follow.
 	}
 	return verdict
 }

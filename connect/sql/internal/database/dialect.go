@@ -116,7 +116,8 @@ func (d *Dialect) OnConflict(s Shape) string {
 
 // Update returns the statement that updates a row.
 func (d *Dialect) Update(s Shape) string {
-	return "UPDATE " + d.Table(s.Table) + " SET " + d.equalities(s.Values, 1, ", ") + " WHERE " + d.equalities(s.Keys, len(s.Values)+1, " AND ")
+	return "UPDATE " + d.Table(s.Table) + " SET " + d.equalities(s.Values, 1, ", ") + " WHERE " +
+		d.equalities(s.Keys, len(s.Values)+1, " AND ")
 }
 
 // Delete returns the statement that deletes a row. It takes only the keys.

@@ -20,6 +20,7 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/internal/remote"
+	"gregor/internal/base/wait"
 )
 
 // MySQL is the dialect of MariaDB and MySQL.
@@ -43,13 +44,17 @@ type mysql struct {
 
 func (s Server) openMySQL(ctx context.Context, h host) (_ Conn, err error) {
 	config := driver.NewConfig()
-	config.Net, config.Addr, config.DBName = "tcp", net.JoinHostPort(h.name, h.port), s.database
+	config.Net = "tcp"
+	config.Addr = net.JoinHostPort(h.name, h.port)
+	config.DBName = s.database
 	config.User, config.Passwd = s.User, s.Password
-	config.DialFunc, config.Logger, config.MaxAllowedPacket = s.Access.DialContext, &driver.NopLogger{}, 0
+	config.DialFunc = s.Access.DialContext
+	config.Logger = &driver.NopLogger{}
+	config.MaxAllowedPacket = 0
 	config.Params = map[string]string{
 		"autocommit":        "1",
-		"sql_mode":          "CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'STRICT_ALL_TABLES')", // refuse values instead of cutting them
-		"net_write_timeout": "3600",                                                        // a scan waits while Kafka is slow
+		"sql_mode":          "CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'STRICT_ALL_TABLES')", // Values are refused instead of cut.
+		"net_write_timeout": "3600",                                                        // A scan waits while Kafka is slow.
 	}
 	mode, _ := s.tlsMode()
 	config.AllowFallbackToPlaintext = mode == "prefer"
@@ -86,8 +91,10 @@ func (s Server) mysqlTLS(mode string, h host) (*tls.Config, error) {
 		settings["ssl.endpoint.identification.algorithm"] = ""
 	}
 	config, err := remote.TLS(s.Access, settings, "", h.name)
-	if err == nil && (mode == "prefer" || mode == "require") { // these modes encrypt and do not verify
-		config.InsecureSkipVerify, config.VerifyConnection, config.VerifyPeerCertificate = true, nil, nil
+	if err == nil && (mode == "prefer" || mode == "require") { // These modes encrypt and do not verify.
+		config.InsecureSkipVerify = true
+		config.VerifyConnection = nil
+		config.VerifyPeerCertificate = nil
 	}
 	return config, err
 }
@@ -114,7 +121,9 @@ func readMySQLRows(rows *sql.Rows, begin func([]Column) (RowFunc, error)) error 
 	if err != nil {
 		return err
 	}
-	columns, row, targets := make([]Column, len(types)), make([][]byte, len(types)), make([]any, len(types))
+	columns := make([]Column, len(types))
+	row := make([][]byte, len(types))
+	targets := make([]any, len(types))
 	for i, t := range types {
 		columns[i], targets[i] = mysqlColumn(t), (*sql.RawBytes)(&row[i])
 	}
@@ -131,7 +140,8 @@ func mysqlColumn(t *sql.ColumnType) Column {
 	c := Column{Name: t.Name(), Type: mysqlTypes[t.DatabaseTypeName()]}
 	if c.Type == Decimal {
 		precision, scale, _ := t.DecimalSize()
-		c.Precision, c.Scale = int(max(1, precision)), int(scale)
+		c.Precision = int(max(1, precision))
+		c.Scale = int(scale)
 	}
 	return c
 }
@@ -147,7 +157,7 @@ var mysqlTypes = map[string]Type{
 
 func (m *mysql) Exec(ctx context.Context, statements ...Statement) error {
 	for _, s := range statements {
-		if size := packetSize(s); size > m.maxPacket { // the server would close the connection
+		if size := packetSize(s); size > m.maxPacket { // The server would close the connection.
 			return remote.BadData(fmt.Errorf("the row has %d bytes, more than the server's max_allowed_packet of %d", size, m.maxPacket))
 		}
 		if _, err := m.conn.ExecContext(ctx, s.SQL, s.Args...); err != nil {
@@ -176,11 +186,15 @@ const innodbCacheIdle = 100 * time.Millisecond
 
 // Writers pauses first, which also lets an insert that has just drawn its id start its transaction.
 func (m *mysql) Writers(ctx context.Context) (ids []string, err error) {
-	if readOnly, err := Value(ctx, m, "SELECT @@read_only"); err != nil || readOnly != "0" && readOnly != "OFF" {
-		return nil, cmp.Or(err, fmt.Errorf("%w on a replica", ErrWritersHidden))
+	readOnly, err := Value(ctx, m, "SELECT @@read_only")
+	if err != nil {
+		return nil, err
+	}
+	if readOnly != "0" && readOnly != "OFF" {
+		return nil, fmt.Errorf("%w on a replica", ErrWritersHidden)
 	}
 	for attempt := range 4 {
-		if err := remote.Sleep(ctx, innodbCacheIdle+rand.N(innodbCacheIdle/2<<attempt)); err != nil {
+		if err := wait.Sleep(ctx, innodbCacheIdle+rand.N(innodbCacheIdle/2<<attempt)); err != nil {
 			return nil, err
 		}
 		if ids, err = m.readTransactions(ctx); !errors.Is(err, ErrWritersStale) {
@@ -245,7 +259,8 @@ func mysqlError(err error) error {
 	switch e.Number {
 	case errLockTimeout, errReadOnly:
 		return connect.Retriable(err)
-	case errDuplicateColumn, errTableName, errTooManyColumns, errRowSize, errColumnName, errTruncated, errCharacter, errNoDefault, errWrongValue, errCheck:
+	case errDuplicateColumn, errTableName, errTooManyColumns, errRowSize, errColumnName,
+		errTruncated, errCharacter, errNoDefault, errWrongValue, errCheck:
 		return remote.BadData(err)
 	}
 	switch state := string(e.SQLState[:]); {

@@ -53,7 +53,7 @@ func (s Server) openPostgres(ctx context.Context, h host) (Conn, error) {
 	if err != nil {
 		return nil, connect.Permanent(fmt.Errorf("connection.url: %w", cmp.Or(errors.Unwrap(err), err)))
 	}
-	config.Password = s.Password // never that of the worker's environment
+	config.Password = s.Password // The password of the worker's environment is never used.
 	config.DialFunc = s.Access.DialContext
 	config.LookupFunc = func(_ context.Context, name string) ([]string, error) { return []string{name}, nil }
 	config.RuntimeParams = map[string]string{
@@ -80,7 +80,9 @@ func (s Server) openPostgres(ctx context.Context, h host) (Conn, error) {
 // postgresSettings names every file, so that none comes from the worker's home directory.
 func (s Server) postgresSettings(h host) string {
 	mode, _ := s.tlsMode()
-	settings := map[string]string{"host": h.name, "port": h.port, "user": s.User, "dbname": s.database, "sslmode": mode, "passfile": os.DevNull}
+	settings := map[string]string{
+		"host": h.name, "port": h.port, "user": s.User, "dbname": s.database, "sslmode": mode, "passfile": os.DevNull,
+	}
 	for _, name := range []string{"sslrootcert", "sslcert", "sslkey", "sslpassword"} {
 		settings[name] = s.options[name]
 	}
@@ -104,7 +106,7 @@ func (p postgres) Query(ctx context.Context, s Statement, begin func([]Column) (
 		err = readPostgresRows(result, fields, begin)
 	}
 	if err != nil {
-		_ = p.conn.Conn().Close() // or else the rest of the result is read
+		_ = p.conn.Conn().Close() // Otherwise the rest of the result would be read.
 	}
 	_, closeErr := result.Close()
 	return cmp.Or(err, postgresError(closeErr))
@@ -142,7 +144,7 @@ func postgresColumn(f pgconn.FieldDescription) Column {
 		c.Type = postgresTypes[f.DataTypeOID]
 	}
 	if modifier := f.TypeModifier - 4; c.Type == Decimal && modifier >= 0 {
-		c.Precision, c.Scale = int(modifier>>16), int(modifier<<21>>21) // the scale has 11 bits with a sign
+		c.Precision, c.Scale = int(modifier>>16), int(modifier<<21>>21) // The scale has 11 bits with a sign.
 	}
 	return c
 }
@@ -194,7 +196,8 @@ func postgresError(err error) error {
 	switch {
 	case !ok, hasPrefix(e.Code, "08", "25006", "40", "53", "55P03", "57"): // connection, read-only, deadlock, resources, lock, shutdown
 		return remote.Retriable(err)
-	case hasPrefix(e.Code, "21", "22", "23", "44", "54", "P0001", "42701"): // cardinality, data, constraint, view, limit, trigger, column name
+		// cardinality, data, constraint, view, limit, trigger, column name
+	case hasPrefix(e.Code, "21", "22", "23", "44", "54", "P0001", "42701"):
 		return remote.BadData(err)
 	case hasPrefix(e.Code, "28"):
 		return connect.Permanent(err)

@@ -36,7 +36,8 @@ func Configure(ctx context.Context, c connect.Config) (Server, error) {
 	if err != nil {
 		return s, connect.InvalidSetting("connection.url", "%v", err)
 	}
-	s.User, s.Password = cmp.Or(c.String("connection.user"), s.User), cmp.Or(c.String("connection.password"), s.Password)
+	s.User = cmp.Or(c.String("connection.user"), s.User)
+	s.Password = cmp.Or(c.String("connection.password"), s.Password)
 	s.Access = connect.AccessFrom(ctx)
 	s.Zone, err = time.LoadLocation(c.String("db.timezone"))
 	return s, err

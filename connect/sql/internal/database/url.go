@@ -59,7 +59,8 @@ func ParseURL(text string) (s Server, err error) {
 			return s, errors.New("must have the form jdbc:" + scheme + "://HOST:PORT/DATABASE")
 		}
 		password, _ := u.User.Password()
-		s.User, s.Password = cmp.Or(s.User, u.User.Username()), cmp.Or(s.Password, password)
+		s.User = cmp.Or(s.User, u.User.Username())
+		s.Password = cmp.Or(s.Password, password)
 		s.hosts = append(s.hosts, host{cmp.Or(u.Hostname(), "localhost"), cmp.Or(u.Port(), port)})
 	}
 	_, err = s.tlsMode()

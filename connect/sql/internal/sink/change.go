@@ -56,7 +56,10 @@ func newMapping(c connect.Config, d *database.Dialect) *mapping {
 
 func (m *mapping) change(r *connect.Record) (c change, err error) {
 	expand := func(format string) string { return m.fold(strings.ReplaceAll(format, "${topic}", r.Topic)) }
-	c = change{op: m.op, table: database.Table{Schema: expand(m.table.Schema), Name: expand(m.table.Name)}, origin: r.Origin, offset: r.Offset}
+	c = change{
+		op: m.op, table: database.Table{Schema: expand(m.table.Schema), Name: expand(m.table.Name)}, origin: r.Origin,
+		offset: r.Offset,
+	}
 	values, structured := fieldsOf(r.Value)
 	switch {
 	case r.Value.Value == nil && m.deletes:

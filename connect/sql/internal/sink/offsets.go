@@ -3,7 +3,6 @@
 package sink
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -22,17 +21,20 @@ type offsetTable struct {
 }
 
 func openOffsetTable(ctx context.Context, conn database.Conn, name database.Table, task connect.Task) (*offsetTable, error) {
-	o := &offsetTable{database.Shape{Table: name, Values: []string{"next_offset"}, Keys: []string{"connector", "kafka_topic", "kafka_topic_id", "kafka_partition"}}, task}
+	keys := []string{"connector", "kafka_topic", "kafka_topic_id", "kafka_partition"}
+	o := &offsetTable{database.Shape{Table: name, Values: []string{"next_offset"}, Keys: keys}, task}
 	// Looking first lets a user work who may not create tables.
 	if columns, err := database.Describe(ctx, conn, name); err != nil || columns != nil {
 		return o, err
 	}
 	createErr := conn.Exec(ctx, database.Statement{SQL: conn.Dialect().CreateTable(name, []database.Column{
-		{Name: o.Keys[0]}, {Name: o.Keys[1]}, {Name: o.Keys[2]}, {Name: o.Keys[3], Type: database.Int32}, {Name: o.Values[0], Type: database.Int64, NotNull: true},
-	}, o.Keys)})
-	columns, err := database.Describe(ctx, conn, name) // another task may have been first
-	if columns == nil {
-		err = cmp.Or(createErr, err)
+		{Name: keys[0]}, {Name: keys[1]}, {Name: keys[2]}, {Name: keys[3], Type: database.Int32},
+		{Name: o.Values[0], Type: database.Int64, NotNull: true},
+	}, keys)})
+	// The creation also fails if another task was first, so the table decides.
+	columns, err := database.Describe(ctx, conn, name)
+	if columns == nil && createErr != nil {
+		return nil, createErr
 	}
 	return o, err
 }
@@ -44,7 +46,8 @@ func (o *offsetTable) args(next int64, p connect.TopicPartition) []any {
 // lock returns the next offset of a partition, -1 if nothing was written yet. It creates the row if needed.
 func (o *offsetTable) lock(ctx context.Context, conn database.Conn, p connect.TopicPartition) (int64, error) {
 	d, args := conn.Dialect(), o.args(-1, p)
-	if err := conn.Exec(ctx, database.Statement{SQL: d.Insert(o.Shape, 1) + d.OnConflict(database.Shape{Keys: o.Keys}), Args: args}); err != nil {
+	create := d.Insert(o.Shape, 1) + d.OnConflict(database.Shape{Keys: o.Keys})
+	if err := conn.Exec(ctx, database.Statement{SQL: create, Args: args}); err != nil {
 		return 0, fmt.Errorf("gregor.offsets.table: %w", err)
 	}
 	text, err := database.Value(ctx, conn, d.SelectForUpdate(o.Shape), args[1:]...)

@@ -64,11 +64,13 @@ func validate(c connect.Config) error {
 		}
 	}
 	keyMode := c.String("pk.mode")
-	refuse(keyMode == keyNone && c.String("insert.mode") != opInsert, "pk.mode", "insert.mode="+c.String("insert.mode")+" needs a primary key")
+	refuse(keyMode == keyNone && c.String("insert.mode") != opInsert,
+		"pk.mode", "insert.mode="+c.String("insert.mode")+" needs a primary key")
 	refuse(keyMode != keyRecord && c.Bool("delete.enabled"), "delete.enabled", "needs pk.mode=record_key")
 	refuse(keyMode == keyKafka && c.Has("pk.fields") && len(c.List("pk.fields")) != 3, "pk.fields", "pk.mode=kafka needs three names, for topic, partition and offset")
 	refuse(len(database.ParseTables(c.String("table.name.format"))) != 1, "table.name.format", "must name one table")
-	refuse(c.Has("gregor.offsets.table") && len(database.ParseTables(c.String("gregor.offsets.table"))) != 1, "gregor.offsets.table", "must name one table")
+	refuse(c.Has("gregor.offsets.table") && len(database.ParseTables(c.String("gregor.offsets.table"))) != 1,
+		"gregor.offsets.table", "must name one table")
 	return errors.Join(errs...)
 }
 

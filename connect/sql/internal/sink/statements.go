@@ -24,7 +24,7 @@ type statementBuilder struct {
 }
 
 func (b *statementBuilder) add(c *change, columns []database.Column) error {
-	if c.op == opDelete && columns == nil { // the table is yet to be created
+	if c.op == opDelete && columns == nil { // The table is yet to be created.
 		return nil
 	}
 	names, args, err := b.bind(slices.Concat(c.values, c.keys), columns)
@@ -41,9 +41,13 @@ func (b *statementBuilder) add(c *change, columns []database.Column) error {
 	}
 	if !b.canJoin(c.op, shape, key) || len(b.args)+len(args) > database.MaxArgs {
 		b.finish()
-		b.op, b.shape, b.keys = c.op, shape, map[string]bool{}
+		b.op = c.op
+		b.shape = shape
+		b.keys = map[string]bool{}
 	}
-	b.args, b.rows, b.keys[key] = append(b.args, args...), b.rows+1, true
+	b.args = append(b.args, args...)
+	b.rows = b.rows + 1
+	b.keys[key] = true
 	return nil
 }
 
@@ -54,7 +58,9 @@ func (b *statementBuilder) canJoin(op string, s database.Shape, key string) bool
 
 // bind returns the column and the argument of each field.
 func (b *statementBuilder) bind(fields []field, columns []database.Column) ([]string, []any, error) {
-	names, args, used := make([]string, 0, len(fields)), make([]any, 0, len(fields)), make([]bool, len(columns))
+	names := make([]string, 0, len(fields))
+	args := make([]any, 0, len(fields))
+	used := make([]bool, len(columns))
 	for _, f := range fields {
 		i := database.Find(columns, f.name)
 		if i < 0 && f.isUntyped() {
@@ -67,7 +73,9 @@ func (b *statementBuilder) bind(fields []field, columns []database.Column) ([]st
 		if err != nil {
 			return nil, nil, fmt.Errorf("field %q: %w", f.name, err)
 		}
-		names, args, used[i] = append(names, columns[i].Name), append(args, arg), true
+		names = append(names, columns[i].Name)
+		args = append(args, arg)
+		used[i] = true
 	}
 	if len(names) == 0 {
 		return nil, nil, errors.New("the record has only null fields, and none has a column")
@@ -89,5 +97,8 @@ func (b *statementBuilder) finish() {
 	case opDelete:
 		s.SQL = b.dialect.Delete(b.shape)
 	}
-	b.statements, b.op, b.args, b.rows = append(b.statements, s), "", nil, 0
+	b.statements = append(b.statements, s)
+	b.op = ""
+	b.args = nil
+	b.rows = 0
 }

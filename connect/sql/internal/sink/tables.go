@@ -46,7 +46,7 @@ func (t *task) prepareTable(ctx context.Context, c *change, later []change) erro
 	}
 	ddlErr := t.conn.Exec(ctx, ddl...)
 	remaining, err := t.describe(ctx, c)
-	if err == nil && len(remaining) < len(missing) { // by us, or by another task at the same time
+	if err == nil && len(remaining) < len(missing) { // This task has added columns, or another one at the same time.
 		return t.prepareTable(ctx, c, later)
 	}
 	return cmp.Or(err, ddlErr, errors.New("the new columns are not visible to this user"))

@@ -62,7 +62,9 @@ func (t *task) Assigned(ctx context.Context, committed map[connect.TopicPartitio
 
 func (t *task) Write(ctx context.Context, records []connect.Record) error {
 	return t.connected(ctx, func() error {
-		return t.WriteBatches(records, max(1, t.config.Int("batch.size")), func(batch []connect.Record) error { return t.writeBatch(ctx, batch) })
+		return t.WriteBatches(records, max(1, t.config.Int("batch.size")), func(batch []connect.Record) error {
+			return t.writeBatch(ctx, batch)
+		})
 	})
 }
 
@@ -82,7 +84,7 @@ func (t *task) connected(ctx context.Context, f func() error) (err error) {
 func (t *task) writeBatch(ctx context.Context, records []connect.Record) error {
 	cached := len(t.columns) > 0
 	err := t.tryBatch(ctx, records)
-	if remote.IsBadData(err) && len(records) == 1 && cached { // the table may have been altered to suit the record
+	if remote.IsBadData(err) && len(records) == 1 && cached { // The table may have been altered to suit the record.
 		clear(t.columns)
 		err = t.tryBatch(ctx, records)
 	}
@@ -109,11 +111,13 @@ func (t *task) tryBatch(ctx context.Context, records []connect.Record) (err erro
 
 func (t *task) transact(ctx context.Context, changes []change) error {
 	err := t.conn.Exec(ctx, database.Statement{SQL: "START TRANSACTION"})
-	if err == nil && t.offsets != nil {
-		changes, err = t.offsets.advance(ctx, t.conn, changes)
-	}
 	if err != nil {
 		return err
+	}
+	if t.offsets != nil {
+		if changes, err = t.offsets.advance(ctx, t.conn, changes); err != nil {
+			return err
+		}
 	}
 	b := statementBuilder{encoder: t.encoder}
 	for i := range changes {

@@ -16,9 +16,17 @@ import (
 )
 
 var kindTypes = [...]database.Type{
-	connect.KindInt8: database.Int8, connect.KindInt16: database.Int16, connect.KindInt32: database.Int32, connect.KindInt64: database.Int64,
-	connect.KindFloat32: database.Float32, connect.KindFloat64: database.Float64, connect.KindBool: database.Bool, connect.KindBytes: database.Bytes,
-	connect.KindArray: database.JSON, connect.KindMap: database.JSON, connect.KindStruct: database.JSON,
+	connect.KindInt8:    database.Int8,
+	connect.KindInt16:   database.Int16,
+	connect.KindInt32:   database.Int32,
+	connect.KindInt64:   database.Int64,
+	connect.KindFloat32: database.Float32,
+	connect.KindFloat64: database.Float64,
+	connect.KindBool:    database.Bool,
+	connect.KindBytes:   database.Bytes,
+	connect.KindArray:   database.JSON,
+	connect.KindMap:     database.JSON,
+	connect.KindStruct:  database.JSON,
 }
 
 // columnFor returns the column to create for a field.
@@ -31,7 +39,8 @@ func columnFor(f field) database.Column {
 	switch schema.Name {
 	case connect.DecimalName:
 		scale, _ := schema.Scale()
-		c.Type, c.Scale = database.Decimal, int(scale)
+		c.Type = database.Decimal
+		c.Scale = int(scale)
 	case connect.DateName:
 		c.Type = database.Date
 	case connect.TimeName:

@@ -3,7 +3,6 @@
 package source
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,10 +11,10 @@ import (
 	"strings"
 
 	"gregor/connect"
-	"gregor/connect/internal/remote"
 	"gregor/connect/sql/internal/cursor"
 	"gregor/connect/sql/internal/database"
 	"gregor/internal/base/javaregexp"
+	"gregor/internal/base/wait"
 )
 
 // connector spreads the tables over tasks, in the property "tables".
@@ -42,7 +41,7 @@ func (s *connector) Plan(ctx context.Context, c connect.Config, maxTasks int) (_
 // Watch ignores an unreachable database, which the tasks report.
 func (s *connector) Watch(ctx context.Context, c connect.Config) error {
 	for {
-		if err := remote.Sleep(ctx, c.Millis("table.poll.interval.ms")); err != nil {
+		if err := wait.Sleep(ctx, c.Millis("table.poll.interval.ms")); err != nil {
 			return err
 		}
 		if c.Has("query") {
@@ -83,8 +82,11 @@ func findTables(ctx context.Context, c connect.Config) ([]database.Table, error)
 		pattern = c.String("catalog.pattern")
 	}
 	tables, err := database.Tables(ctx, conn, pattern, c.List("table.types"))
+	if err != nil {
+		return nil, err
+	}
 	tables = slices.DeleteFunc(tables, filter.excludes)
-	return tables, cmp.Or(err, checkTopics(c, tables))
+	return tables, checkTopics(c, tables)
 }
 
 func checkTopics(c connect.Config, tables []database.Table) error {

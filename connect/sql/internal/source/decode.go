@@ -72,7 +72,7 @@ func numericType(c database.Column, mapping string) database.Type {
 		return integerType(digits)
 	case mapping == "best_fit" && fits, mapping == "best_fit_eager_double" && (c.Scale > 0 || c.Precision == 0):
 		return database.Float64
-	case c.Precision == 0: // each value has its own scale, but a schema has only one
+	case c.Precision == 0: // Each value has its own scale, but a schema has only one.
 		return database.Text
 	}
 	return database.Decimal
@@ -105,7 +105,10 @@ func columnType(c database.Column) (*connect.Schema, parser) {
 	case database.Int64:
 		return plain(connect.KindInt64), parseInt[int64](64)
 	case database.Float32:
-		return plain(connect.KindFloat32), func(b []byte) (any, error) { f, err := strconv.ParseFloat(string(b), 32); return float32(f), err }
+		return plain(connect.KindFloat32), func(b []byte) (any, error) {
+			f, err := strconv.ParseFloat(string(b), 32)
+			return float32(f), err
+		}
 	case database.Float64:
 		return plain(connect.KindFloat64), func(b []byte) (any, error) { return strconv.ParseFloat(string(b), 64) }
 	case database.Decimal:

@@ -54,7 +54,8 @@ func findID(columns []database.Column, name string) (int, error) {
 		}
 		return 0, errors.New("it has no auto-increment column; set incrementing.column.name")
 	}
-	if i := findQualified(columns, name); i >= 0 && (columns[i].Type.IsInteger() || columns[i].Type == database.Decimal && columns[i].Scale == 0) {
+	isWhole := func(c database.Column) bool { return c.Type.IsInteger() || c.Type == database.Decimal && c.Scale == 0 }
+	if i := findQualified(columns, name); i >= 0 && isWhole(columns[i]) {
 		return i, nil
 	}
 	return 0, fmt.Errorf("it has no integer column %q (incrementing.column.name)", name)

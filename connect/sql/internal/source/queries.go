@@ -35,7 +35,7 @@ func (q *queries) setKeys(columns []database.Column, keys keyColumns) {
 
 func (q *queries) literal(micros int64) string {
 	if micros == cursor.None {
-		return "'0001-01-01'" // above MySQL's zero date and PostgreSQL's -infinity
+		return "'0001-01-01'" // This is above MySQL's zero date and PostgreSQL's -infinity.
 	}
 	return "'" + q.dialect.Timestamp(time.UnixMicro(micros).In(q.zone)) + "'"
 }

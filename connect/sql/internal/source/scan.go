@@ -47,18 +47,19 @@ func (t *table) beginScan(ctx context.Context) (err error) {
 }
 
 func (t *table) query(ctx context.Context, upTo int64, each func(cursor.Row, [][]byte) error) error {
-	return t.task.conn.Query(ctx, database.Statement{SQL: t.queries.rows(t.cursor, upTo)}, func(columns []database.Column) (database.RowFunc, error) {
-		if !slices.EqualFunc(columns, t.columns, func(a, b database.Column) bool { return a.Name == b.Name }) {
-			return nil, errors.New("its columns changed during a poll")
-		}
-		return func(row [][]byte) error {
-			key, err := t.keys.read(row, t.task.server.Zone)
-			if err != nil {
-				return err
+	return t.task.conn.Query(ctx, database.Statement{SQL: t.queries.rows(t.cursor, upTo)},
+		func(columns []database.Column) (database.RowFunc, error) {
+			if !slices.EqualFunc(columns, t.columns, func(a, b database.Column) bool { return a.Name == b.Name }) {
+				return nil, errors.New("its columns changed during a poll")
 			}
-			return each(key, row)
-		}, nil
-	})
+			return func(row [][]byte) error {
+				key, err := t.keys.read(row, t.task.server.Zone)
+				if err != nil {
+					return err
+				}
+				return each(key, row)
+			}, nil
+		})
 }
 
 // batch collects the records of a scan.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"gregor/connect"
-	"gregor/connect/internal/remote"
 	"gregor/connect/sql/internal/database"
+	"gregor/internal/base/wait"
 )
 
 // blindWait is how long a transaction is assumed to last when the database does not show it.
@@ -82,7 +82,7 @@ func (t *task) pollUntilError(ctx context.Context) error {
 		if err := t.poll(ctx); err != nil {
 			return err
 		}
-		if err := remote.Sleep(ctx, t.config.Millis("poll.interval.ms")); err != nil {
+		if err := wait.Sleep(ctx, t.config.Millis("poll.interval.ms")); err != nil {
 			return err
 		}
 	}

@@ -19,7 +19,7 @@ func Of(plugins ...connect.Plugin) []Entry {
 	for _, p := range plugins {
 		add := func(role string, has bool) {
 			if has {
-				entries = append(entries, Entry{Class(p), role, p.Doc, p.Settings})
+				entries = append(entries, Entry{Class: Class(p), Type: role, Doc: p.Doc, Settings: p.Settings})
 			}
 		}
 		add("converter", p.Converter != nil)

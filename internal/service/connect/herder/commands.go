@@ -50,7 +50,7 @@ func (h *Herder) SetClusterLogLevel(ctx context.Context, logger, level string) e
 
 func (h *Herder) applyLogLevel(logger, level string) {
 	if !h.startup.Load().ready {
-		return // as in Kafka, levels do not survive a restart
+		return // As in Kafka, levels do not survive a restart.
 	}
 	if _, err := h.Levels.Set(logger, level); err != nil {
 		h.Log.Warn("ignored a log level from the config topic", "logger", logger, "error", err)

@@ -24,7 +24,10 @@ const InvalidHint = "\nYou can also find the above list of errors at the endpoin
 
 // Create adds a connector. initialState is RUNNING, PAUSED, STOPPED or empty (KIP-980).
 func (h *Herder) Create(ctx context.Context, name string, config map[string]string, initialState string) error {
-	targets := map[string]store.Target{"": store.TargetStarted, store.Running: store.TargetStarted, store.Paused: store.TargetPaused, store.Stopped: store.TargetStopped}
+	targets := map[string]store.Target{
+		"": store.TargetStarted, store.Running: store.TargetStarted, store.Paused: store.TargetPaused,
+		store.Stopped: store.TargetStopped,
+	}
 	target, ok := targets[strings.ToUpper(initialState)]
 	if !ok {
 		return Errorf(http.StatusBadRequest, "initial_state must be RUNNING, PAUSED or STOPPED, not %q", initialState)
@@ -80,7 +83,8 @@ func (h *Herder) validRecord(name string, config connect.Config) (store.Record, 
 	switch {
 	case config.Has("name") && config.String("name") != name:
 		return record, Errorf(http.StatusBadRequest, "Connector name configuration (%s) doesn't match connector name in the URL (%s)", config["name"], name)
-	case len(name) > maxNameBytes || name == "." || name == ".." || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
+	case len(name) > maxNameBytes || name == "." || name == ".." || !utf8.ValidString(name) ||
+		strings.ContainsFunc(name, unicode.IsControl):
 		return record, Errorf(http.StatusBadRequest, `A connector name has at most %d bytes of UTF-8 without control characters, and is not "." or ".."`, maxNameBytes)
 	case len(record.Value) > maxConfigBytes:
 		return record, Errorf(http.StatusRequestEntityTooLarge, "The configuration has %d bytes; the limit is %d", len(record.Value), maxConfigBytes)

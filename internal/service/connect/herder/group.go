@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/client/groupmember"
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/store"
@@ -54,19 +55,23 @@ type group struct {
 
 // runGroup keeps the worker in its group whenever it can do its share there.
 func (h *Herder) runGroup(ctx context.Context, configTopic *store.Topic) {
-	for ; ctx.Err() == nil; pause(ctx, retryPause) {
+	for ctx.Err() == nil {
 		err := within(ctx, requestTimeout, h.configLog.ReadToEnd)
 		if err == nil {
 			err = h.checkEligible(ctx, "")
 		}
 		if err == nil {
 			h.runMember(ctx, configTopic)
-		} else if last := h.membership.Load(); ctx.Err() == nil && fmt.Sprint(last.excluded) != err.Error() {
+		} else if last := h.membership.Load(); ctx.Err() == nil && !sameMessage(last.excluded, err) {
 			h.Log.Warn("the worker stays out of its group", "reason", err)
 			h.membership.Store(membership{excluded: err, generation: last.generation})
 		}
+		_ = wait.Sleep(ctx, retryPause)
 	}
 }
+
+// sameMessage keeps a failure that repeats from being logged again. Either error may be nil.
+func sameMessage(a, b error) bool { return fmt.Sprint(a) == fmt.Sprint(b) }
 
 func (h *Herder) runMember(ctx context.Context, configTopic *store.Topic) {
 	ctx, leave := context.WithCancel(ctx)
@@ -108,7 +113,8 @@ func (h *Herder) requestRebalances(ctx context.Context) {
 
 func (g *group) Protocols(context.Context) ([]groupmember.Protocol, error) {
 	m := g.h.membership.Load()
-	m.stable, g.began = false, time.Now()
+	m.stable = false
+	g.began = time.Now()
 	g.h.membership.Store(m)
 	metadata := plan.Metadata{URL: g.h.URL, ConfigOffset: g.h.configs.Load().Offset, Jobs: m.jobs}
 	var protocols []groupmember.Protocol
@@ -137,7 +143,10 @@ func (g *group) Assign(ctx context.Context, generation groupmember.Generation, p
 	}
 	encoded := map[string][]byte{}
 	for i, a := range g.result.Assignments {
-		a.Mismatch, a.Leader, a.LeaderURL, a.ConfigOffset = mismatch, generation.MemberID, g.h.URL, s.Offset
+		a.Mismatch = mismatch
+		a.Leader = generation.MemberID
+		a.LeaderURL = g.h.URL
+		a.ConfigOffset = s.Offset
 		encoded[peers[i].ID] = a.Encode(generation.Protocol)
 	}
 	return encoded, nil
@@ -161,7 +170,9 @@ func (g *group) resign() {
 	if g.exclusive != nil {
 		g.exclusive.Close()
 	}
-	g.assignor, g.result, g.exclusive = nil, plan.Result{}, nil
+	g.assignor = nil
+	g.result = plan.Result{}
+	g.exclusive = nil
 }
 
 // syncAttempts is how often Kafka lets worker.sync.timeout.ms pass before a worker gives up its jobs.
@@ -236,6 +247,6 @@ func (g *group) Lost(error) {
 // awaitStopped returns when revoked jobs have stopped and, if the brokers respond, are reported as unassigned.
 // Their next owner's status then comes after ours.
 func (g *group) awaitStopped() {
-	_ = awaitPass(context.Background(), g.h.jobRequests) // stopping a job takes bounded time
+	_ = awaitPass(context.Background(), g.h.jobRequests) // Stopping a job takes bounded time.
 	_ = within(context.Background(), 2*time.Second, func(ctx context.Context) error { return awaitPass(ctx, g.h.flushRequests) })
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/service/connect/store"
 )
 
@@ -118,6 +119,6 @@ func (h *Herder) callLeader(ctx context.Context, local func() error, remote func
 		if err == nil || ctx.Err() != nil || time.Now().After(deadline) {
 			return err
 		}
-		pause(ctx, backoff)
+		_ = wait.Sleep(ctx, backoff)
 	}
 }

@@ -64,7 +64,8 @@ func emit(out chan<- prometheus.Metric, name, help string, value int64, labels p
 		kind = prometheus.CounterValue
 	}
 	// A name in the config topic that is not UTF-8 makes an invalid label.
-	if metric, err := prometheus.NewConstMetric(prometheus.NewDesc("kafka_connect_"+name, help, nil, labels), kind, float64(value)); err == nil {
+	if metric, err := prometheus.NewConstMetric(prometheus.NewDesc("kafka_connect_"+name, help, nil, labels), kind,
+		float64(value)); err == nil {
 		out <- metric
 	}
 }
@@ -96,7 +97,9 @@ func (h *Herder) collectJobs(out chan<- prometheus.Metric) {
 }
 
 func (h *Herder) collectRebalances(out chan<- prometheus.Metric, completed int64) {
-	c, m, rebalancing := &h.counters, h.membership.Load(), int64(1)
+	c := &h.counters
+	m := h.membership.Load()
+	rebalancing := int64(1)
 	if m.stable {
 		rebalancing = 0
 	}

@@ -18,7 +18,7 @@ func (h *Herder) Snapshot() store.Snapshot { return h.configs.Load() }
 // Refresh tries for a short time to read what other workers have written to the config topic.
 func (h *Herder) Refresh(ctx context.Context) {
 	if h.startup.Load().ready {
-		_ = within(ctx, rebalanceWait, h.configLog.ReadToEnd) // without brokers, the last known state is served
+		_ = within(ctx, rebalanceWait, h.configLog.ReadToEnd) // Without brokers, the last known state is served.
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/store"
 )
@@ -30,7 +31,7 @@ func (h *Herder) reportStatuses(ctx context.Context) {
 		_, membershipChanged := h.membership.Watch()
 		if err := r.report(ctx); err != nil && ctx.Err() == nil {
 			h.Log.Warn("cannot report the status of tasks; trying again", "error", err)
-			pause(ctx, 2*time.Second)
+			_ = wait.Sleep(ctx, 2*time.Second)
 			continue
 		}
 		close(done)
@@ -43,7 +44,7 @@ func (h *Herder) reportStatuses(ctx context.Context) {
 		case <-membershipChanged:
 		case <-ctx.Done():
 		}
-		pause(ctx, reportPause)
+		_ = wait.Sleep(ctx, reportPause)
 	}
 }
 
@@ -58,13 +59,15 @@ func (r *reporter) report(ctx context.Context) error {
 
 func (h *Herder) localStatus(in *instance) store.Status {
 	s := in.status()
-	trace := strings.ToValidUTF8(s.Trace[:min(len(s.Trace), maxTrace)], "?") // it must read back equal
+	trace := strings.ToValidUTF8(s.Trace[:min(len(s.Trace), maxTrace)], "?") // It must read back equal.
 	return store.Status{State: s.State, Trace: trace, WorkerID: h.WorkerID, Version: in.version}
 }
 
 // reportJobs writes what has changed here, and what a former owner has overwritten.
 func (r *reporter) reportJobs(ctx context.Context) error {
-	s, stored, generation := r.h.configs.Load(), r.h.statuses.Load().Jobs, r.h.membership.Load().generation
+	s := r.h.configs.Load()
+	stored := r.h.statuses.Load().Jobs
+	generation := r.h.membership.Load().generation
 	current := map[plan.Job]store.Status{}
 	var records []store.Record
 	for j, in := range r.h.running.Load() {
@@ -88,7 +91,9 @@ func (r *reporter) reportJobs(ctx context.Context) error {
 }
 
 func unassigned(s store.Status, generation int32) store.Status {
-	s.State, s.Trace, s.Generation = store.Unassigned, "", generation
+	s.State = store.Unassigned
+	s.Trace = ""
+	s.Generation = generation
 	return s
 }
 
@@ -102,7 +107,8 @@ func (r *reporter) reportTopics(ctx context.Context) error {
 			topic, _ := key.(string)
 			use := store.TopicUse{Connector: j.Connector, Topic: topic}
 			if was, _ := reported.(bool); !was {
-				added, records = append(added, topic), append(records, use.Record(j.Task, time.Now()))
+				added = append(added, topic)
+				records = append(records, use.Record(j.Task, time.Now()))
 			} else if !stored[use] {
 				in.topics.Delete(topic)
 				in.handle.ResetTopics()
@@ -123,7 +129,9 @@ func (r *reporter) reportTopics(ctx context.Context) error {
 //
 // Differs from Kafka, where the tasks of a dead worker stay RUNNING until another worker has started them.
 func (r *reporter) removeOutdated(ctx context.Context) error {
-	stored, m, s := r.h.statuses.Load(), r.h.membership.Load(), r.h.configs.Load()
+	stored := r.h.statuses.Load()
+	m := r.h.membership.Load()
+	s := r.h.configs.Load()
 	if !m.stable || !m.leader {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"math"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/store"
 )
@@ -30,7 +31,7 @@ func (h *Herder) rotateKeys(ctx context.Context) {
 			if err := h.asLeader(ctx, h.writeKey); err != nil && ctx.Err() == nil {
 				h.Log.Warn("cannot write a new session key; trying again", "error", err)
 			}
-			pause(ctx, retryPause)
+			_ = wait.Sleep(ctx, retryPause)
 		case <-changed:
 		case <-ctx.Done():
 		}
@@ -53,6 +54,6 @@ func (h *Herder) writeKey(u update) error {
 		Key:       make([]byte, h.Settings.Int("inter.worker.key.size")/8),
 		Algorithm: h.Settings.String("inter.worker.key.generation.algorithm"), Created: time.Now().UnixMilli(),
 	}
-	_, _ = rand.Read(key.Key) // never fails
+	_, _ = rand.Read(key.Key) // It never fails.
 	return u.write(key.Record())
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/client/topics"
 	"gregor/internal/service/connect/store"
 )
@@ -95,10 +96,10 @@ func (h *Herder) load(ctx context.Context) error {
 		if err == nil || errors.Is(err, errUnusableTopic) && !h.Lazy {
 			return err
 		}
-		if ctx.Err() == nil && fmt.Sprint(last) != err.Error() {
+		if ctx.Err() == nil && !sameMessage(last, err) {
 			h.Log.Warn("the worker cannot start yet; trying again", "error", err)
 		}
-		pause(ctx, retryPause)
+		_ = wait.Sleep(ctx, retryPause)
 	}
 	return nil
 }

@@ -90,7 +90,8 @@ func (h *Herder) checkCurrent(ctx context.Context, j plan.Job, revision int64) e
 	if err := h.configLog.ReadToEnd(ctx); err != nil {
 		return err
 	}
-	if h.configs.Load().Connectors[j.Connector].TasksRevision != revision || !h.Standalone && !slices.Contains(h.membership.Load().jobs, j) {
+	if h.configs.Load().Connectors[j.Connector].TasksRevision != revision ||
+		!h.Standalone && !slices.Contains(h.membership.Load().jobs, j) {
 		return errSuperseded
 	}
 	return nil

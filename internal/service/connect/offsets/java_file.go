@@ -32,7 +32,7 @@ type javaReader struct {
 func parseJava(data []byte) ([]Entry, error) {
 	r := javaReader{rest: data}
 	r.damaged = !r.skip(javaMagic + javaHashMap)
-	r.take(4 + 4 + 2 + 4) // load factor, threshold, block header, buckets
+	r.take(4 + 4 + 2 + 4) // These are the load factor, the threshold, the block header and the buckets.
 	var entries []Entry
 	for n := r.number(); n > 0 && !r.damaged; n-- {
 		entries = append(entries, Entry{Key: r.array(), Value: r.array()})

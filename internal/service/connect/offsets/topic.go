@@ -49,7 +49,7 @@ func (t *Topic) Read(ctx context.Context, connector string) ([]Entry, error) {
 	})
 	if err != nil {
 		if ctx.Err() == nil {
-			t.index = nil // the topic may have been deleted
+			t.index = nil // The topic may have been deleted.
 		}
 		return nil, fmt.Errorf("read offsets topic %s: %w", t.spec.Name, err)
 	}

@@ -85,7 +85,7 @@ func (v *View) Positions() ([]connect.Position, error) {
 	defer v.mu.Unlock()
 	var positions []connect.Position
 	for _, key := range slices.Sorted(maps.Keys(v.values)) {
-		_, partition, _ := position.DecodeKey([]byte(key)) // encoded by v.key
+		_, partition, _ := position.DecodeKey([]byte(key)) // v.key encoded it, so it is valid.
 		offset, err := v.decode(key)
 		if err != nil {
 			return nil, err
@@ -101,7 +101,7 @@ func (v *View) Deletions() []connect.Position {
 	defer v.mu.Unlock()
 	var positions []connect.Position
 	for key := range v.values {
-		_, partition, _ := position.DecodeKey([]byte(key)) // encoded by v.key
+		_, partition, _ := position.DecodeKey([]byte(key)) // v.key encoded it, so it is valid.
 		positions = append(positions, connect.Position{Partition: partition})
 	}
 	return positions

@@ -108,6 +108,8 @@ func (b *Buffer) Take() *Values {
 		return nil
 	}
 	v := &Values{b.all.data[b.takenBytes:], b.all.sizes[b.takenValues:], b.all.longest}
-	b.takenBytes, b.takenValues, b.all.longest = len(b.all.data), b.all.Len(), 0
+	b.takenBytes = len(b.all.data)
+	b.takenValues = b.all.Len()
+	b.all.longest = 0
 	return v
 }

@@ -125,7 +125,8 @@ func byLoad(a, b *load) int {
 
 func giveToLeastLoaded(loads []*load, j Job) {
 	l := slices.MinFunc(loads, byLoad)
-	l.jobs, l.assignment.Assigned = append(l.jobs, j), append(l.assignment.Assigned, j)
+	l.jobs = append(l.jobs, j)
+	l.assignment.Assigned = append(l.assignment.Assigned, j)
 }
 
 // balance revokes what exceeds an even share, or returns the pause before it may do so. Without pauses, a

@@ -72,7 +72,7 @@ func (a *API) show(view func(ctx context.Context, name string, c store.Connector
 }
 
 func (a *API) connectorInfo(ctx context.Context, name string, c store.Connector) any {
-	info := connectorInfo{name, a.visible(ctx, c, c.Config), []taskID{}, a.Herder.Plugin(c).Type}
+	info := connectorInfo{Name: name, Config: a.visible(ctx, c, c.Config), Tasks: []taskID{}, Type: a.Herder.Plugin(c).Type}
 	for i := range c.Tasks {
 		info.Tasks = append(info.Tasks, taskID{name, i})
 	}

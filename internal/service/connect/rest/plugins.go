@@ -47,7 +47,8 @@ func define(s connect.Setting, groupSizes map[string]int) definition {
 		d.Importance = cmp.Or(s.Importance, "HIGH")
 	}
 	if s.Ignored {
-		d.Importance, d.Documentation = "LOW", strings.TrimSpace("Accepted without effect. "+s.Doc)
+		d.Importance = "LOW"
+		d.Documentation = strings.TrimSpace("Accepted without effect. " + s.Doc)
 	}
 	if s.Default != "" {
 		d.Default = &s.Default
@@ -114,7 +115,10 @@ func validationBody(v task.Validation) map[string]any {
 		}
 		configs = append(configs, map[string]any{
 			"definition": define(s, groupSizes),
-			"value":      validatedValue{s.Name, value.Value, append([]string{}, value.Recommended...), append([]string{}, value.Errors...), !s.Ignored},
+			"value": validatedValue{
+				Name: s.Name, Value: value.Value, Recommended: append([]string{}, value.Recommended...),
+				Errors: append([]string{}, value.Errors...), Visible: !s.Ignored,
+			},
 		})
 	}
 	// Differs from Kafka, which is silent about unknown properties. They are no errors.

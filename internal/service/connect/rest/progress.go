@@ -35,7 +35,7 @@ func (a *API) progress(ctx context.Context, r request) (response, error) {
 		return response{}, err
 	}
 	s, all := a.Herder.Snapshot(), []ConnectorStatus{}
-	remote := map[string]map[plan.Job]*JobStatus{} // by worker
+	remote := map[string]map[plan.Job]*JobStatus{} // The outer key is the worker.
 	for _, name := range s.Names() {
 		c := a.statusOf(name, s.Connectors[name], store.Restart{})
 		for i := range c.Tasks {
@@ -80,7 +80,8 @@ func (a *API) addRemoteProgress(ctx context.Context, worker string, tasks map[pl
 	defer cancel()
 	scheme, _, _ := strings.Cut(a.Herder.URL, ":")
 	var all []ConnectorStatus
-	if (Call{Method: http.MethodGet, URL: scheme + "://" + worker + ProgressPath + "?forward=false"}).Do(ctx, a.Server.Client(), &all) != nil {
+	call := Call{Method: http.MethodGet, URL: scheme + "://" + worker + ProgressPath + "?forward=false"}
+	if call.Do(ctx, a.Server.Client(), &all) != nil {
 		return
 	}
 	for _, c := range all {

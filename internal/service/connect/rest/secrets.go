@@ -20,7 +20,7 @@ func (a *API) visible(ctx context.Context, c store.Connector, config map[string]
 	if may, err := a.Cluster.May(ctx, service.IdentityOf(ctx), acl.Cluster, acl.Alter, acl.ClusterName); may && err == nil {
 		return config
 	}
-	shown, secrets, _ := secret.Resolve(config, nil, a.Herder.Plugin(c).Settings, connect.Access{}) // without providers, it cannot fail
+	shown, secrets, _ := secret.Resolve(config, nil, a.Herder.Plugin(c).Settings, connect.Access{}) // Without providers, it cannot fail.
 	for name, value := range shown {
 		shown[name] = secrets.Hide(value)
 	}

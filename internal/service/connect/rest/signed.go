@@ -52,7 +52,7 @@ func (a *API) verify(r request) error {
 	permitted := a.Herder.Settings.List("inter.worker.verification.algorithms")
 	switch {
 	case signature == "" && !required:
-		return nil // it has passed the login and the ACLs instead
+		return nil // It has passed the login and the ACLs instead.
 	case signature == "":
 		return httpd.Errorf(http.StatusBadRequest, "Internal request missing required signature")
 	case hashes[algorithm] == nil || !slices.Contains(permitted, algorithm):
@@ -95,7 +95,9 @@ func (l LeaderClient) PutTasks(ctx context.Context, url string, key store.Sessio
 	if err != nil {
 		return err
 	}
-	return l.send(ctx, key, Call{Method: http.MethodPost, URL: strings.TrimSuffix(url, "/") + connectorPath(connector) + "/tasks", Body: body})
+	return l.send(ctx, key, Call{
+		Method: http.MethodPost, URL: strings.TrimSuffix(url, "/") + connectorPath(connector) + "/tasks", Body: body,
+	})
 }
 
 // Fence asks the leader for a round of fencing.

@@ -32,7 +32,10 @@ type JobStatus struct {
 
 // statusOf shows the jobs that restart covers as RESTARTING.
 func (a *API) statusOf(name string, c store.Connector, restart store.Restart) ConnectorStatus {
-	s := ConnectorStatus{name, a.jobStatus(plan.ConnectorJob(name), restart), make([]JobStatus, len(c.Tasks)), a.Herder.Plugin(c).Type}
+	s := ConnectorStatus{
+		Name: name, Connector: a.jobStatus(plan.ConnectorJob(name), restart), Tasks: make([]JobStatus, len(c.Tasks)),
+		Type: a.Herder.Plugin(c).Type,
+	}
 	for i := range s.Tasks {
 		s.Tasks[i] = a.jobStatus(plan.Job{Connector: name, Task: i}, restart)
 	}

@@ -14,7 +14,10 @@ import (
 // serverInfo names Kafka's version, by which tools choose their requests.
 func (a *API) serverInfo(ctx context.Context, _ request) (response, error) {
 	id, err := a.Herder.ClusterID(ctx)
-	return response{status: http.StatusOK, body: map[string]string{"version": client.KafkaVersion, "commit": "gregor-" + a.Version, "kafka_cluster_id": id}}, err
+	return response{
+		status: http.StatusOK,
+		body:   map[string]string{"version": client.KafkaVersion, "commit": "gregor-" + a.Version, "kafka_cluster_id": id},
+	}, err
 }
 
 func (a *API) health(ctx context.Context, _ request) (response, error) {
@@ -24,12 +27,18 @@ func (a *API) health(ctx context.Context, _ request) (response, error) {
 	}
 	cause := err.Error()
 	if a.Cluster.LoginRequired() {
-		cause = "see its log" // this route needs no login
+		cause = "see its log" // This route needs no login.
 	}
 	if !started {
-		return response{status: http.StatusServiceUnavailable, body: map[string]string{"status": "starting", "message": "Worker is still starting up: " + cause}}, nil
+		return response{
+			status: http.StatusServiceUnavailable,
+			body:   map[string]string{"status": "starting", "message": "Worker is still starting up: " + cause},
+		}, nil
 	}
-	return response{status: http.StatusInternalServerError, body: map[string]string{"status": "unhealthy", "message": "Worker cannot handle requests: " + cause}}, nil
+	return response{
+		status: http.StatusInternalServerError,
+		body:   map[string]string{"status": "unhealthy", "message": "Worker cannot handle requests: " + cause},
+	}, nil
 }
 
 func (a *API) listLoggers(context.Context, request) (response, error) {

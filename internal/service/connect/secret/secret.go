@@ -54,7 +54,7 @@ func Resolve(raw, worker connect.Config, settings []connect.Setting, access conn
 				return ref
 			}
 			if text != ref && text != "" {
-				set.references[text] = min(ref, cmp.Or(set.references[text], ref)) // the same plan every time
+				set.references[text] = min(ref, cmp.Or(set.references[text], ref)) // The choice gives the same plan every time.
 			}
 			return text
 		})
@@ -80,7 +80,7 @@ func lookup(ref string, worker connect.Config, access connect.Access) (string, e
 		if strings.HasSuffix(worker.String(prefix+"class"), "DirectoryConfigProvider") {
 			path = filepath.Join(path, key)
 		}
-		path, err := filepath.Abs(path) // as the provider does
+		path, err := filepath.Abs(path) // The provider does the same.
 		if err = cmp.Or(err, access.CheckPath(path)); err != nil {
 			return "", err
 		}
@@ -98,7 +98,7 @@ func lookup(ref string, worker connect.Config, access connect.Access) (string, e
 func passwords(c connect.Config, settings []connect.Setting) (found []string) {
 	for name, value := range c {
 		if reference().FindString(value) == value {
-			continue // unresolved, and an error must be able to name it
+			continue // It is unresolved, and an error must be able to name it.
 		}
 		if secretName().MatchString(name) || slices.ContainsFunc(settings, func(s connect.Setting) bool {
 			prefix, wildcard := strings.CutSuffix(s.Name, "*")

@@ -38,7 +38,9 @@ type numbers struct {
 
 func (n *numbers) plugins() []connect.Plugin {
 	return []connect.Plugin{{
-		Name: "numbers", Classes: []connect.Class{{Connector: "example.NumbersConnector", Task: "example.NumbersTask"}}, Source: func() connect.Source { return n },
+		Name: "numbers", Classes: []connect.Class{
+			{Connector: "example.NumbersConnector", Task: "example.NumbersTask"},
+		}, Source: func() connect.Source { return n },
 		Settings: []connect.Setting{{Name: "topic", Required: true}, {Name: "pin", Type: connect.SettingPassword}},
 	}}
 }
@@ -118,8 +120,10 @@ func testLog(t *testing.T) *slog.Logger { return slog.New(slog.NewTextHandler(t.
 
 func (c *cluster) config(settings ...string) worker.Config {
 	properties := map[string]string{
-		"bootstrap.servers": c.broker.Addr(), "listeners": "http://127.0.0.1:0", "offset.storage.partitions": "1", "status.storage.partitions": "2",
-		"heartbeat.interval.ms": "100", "session.timeout.ms": "60000", "scheduled.rebalance.max.delay.ms": "0", "offset.flush.interval.ms": "50",
+		"bootstrap.servers": c.broker.Addr(), "listeners": "http://127.0.0.1:0", "offset.storage.partitions": "1",
+		"status.storage.partitions": "2",
+		"heartbeat.interval.ms":     "100", "session.timeout.ms": "60000", "scheduled.rebalance.max.delay.ms": "0",
+		"offset.flush.interval.ms":          "50",
 		"task.shutdown.graceful.timeout.ms": "60000", "offset.storage.file.filename": filepath.Join(c.t.TempDir(), "offsets"),
 	}
 	for _, s := range settings {

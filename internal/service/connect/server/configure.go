@@ -42,7 +42,9 @@ func replaceExtensions(env *service.Env) error {
 }
 
 func checkCombinations(c connect.Config) error {
-	topics := map[string]bool{c.String("config.storage.topic"): true, c.String("offset.storage.topic"): true, c.String("status.storage.topic"): true}
+	topics := map[string]bool{
+		c.String("config.storage.topic"): true, c.String("offset.storage.topic"): true, c.String("status.storage.topic"): true,
+	}
 	switch {
 	case len(topics) < 3:
 		return errors.New("config.storage.topic, offset.storage.topic and status.storage.topic must be three different topics")
@@ -55,22 +57,21 @@ func checkCombinations(c connect.Config) error {
 }
 
 func warnAboutSettings(env *service.Env, table []connect.Setting) {
-	var names, prefixes []string
+	var known service.Properties
 	for _, s := range table {
-		if prefix, wildcard := strings.CutSuffix(s.Name, "*"); wildcard {
-			prefixes = append(prefixes, prefix)
-		} else {
-			names = append(names, s.Name)
-		}
+		known = append(known, config.Property{Name: s.Name})
 		if value := env.Settings.Text(s.Name); s.Ignored && value != "" {
 			env.Log.Info("configuration", "note", env.SettingName(s.Name)+" has no effect here")
 		} else if config.Quoted(value) {
 			env.Log.Warn("configuration", "warning", "the quotes around "+env.SettingName(s.Name)+" are part of its value")
 		}
 	}
-	env.WarnUnknown(names, func(name string) bool {
-		return httpd.IsSetting(name) || client.IsProperty(name) || slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
-	})
+	for name := range env.Settings {
+		if client.IsProperty(name) {
+			known = append(known, config.Property{Name: name})
+		}
+	}
+	env.WarnOfUnknown(known, httpd.Properties)
 	if env.Settings.Text("rest.advertised.host.name") != "" && env.Settings.Text("listeners") == "" {
 		env.Log.Warn("configuration", "warning", "other machines cannot reach "+DefaultURL+"; set "+env.SettingName("listeners"))
 	}

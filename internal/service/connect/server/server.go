@@ -63,7 +63,8 @@ type worker struct {
 // Start implements service.Start.
 func (o Options) Start(ctx context.Context, given *service.Env) (_ *service.Running, err error) {
 	env, levels := *given, loglevel.New()
-	env.Log, env.Settings = levels.Logger(env.Log.Handler()), service.Settings{}
+	env.Log = levels.Logger(env.Log.Handler())
+	env.Settings = service.Settings{}
 	maps.Copy(env.Settings, given.Settings)
 	settings, err := configure(&env)
 	if err != nil {
@@ -89,7 +90,8 @@ func (o Options) Start(ctx context.Context, given *service.Env) (_ *service.Runn
 			failed <- err
 		}
 	})
-	if err := errors.Join(env.Metrics.Register(h), env.Metrics.Register(w.runtime), createConnectors(ctx, h, o.ConnectorFiles)); err != nil {
+	if err := errors.Join(env.Metrics.Register(h), env.Metrics.Register(w.runtime),
+		createConnectors(ctx, h, o.ConnectorFiles)); err != nil {
 		return nil, err
 	}
 	urls := w.serve(&env, &rest.API{Herder: h, Cluster: env.Cluster, Server: w.api, Version: o.Version})
@@ -97,7 +99,8 @@ func (o Options) Start(ctx context.Context, given *service.Env) (_ *service.Runn
 }
 
 func (w *worker) listen(env *service.Env) (err error) {
-	if w.api, err = httpd.Listen(env, httpd.Options{Default: DefaultURL, Public: rest.IsPublic}); err != nil || env.Settings.Text("admin.listeners") == "" {
+	w.api, err = httpd.Listen(env, httpd.Options{Default: DefaultURL, Public: rest.IsPublic})
+	if err != nil || env.Settings.Text("admin.listeners") == "" {
 		return err
 	}
 	admin := *env
@@ -111,8 +114,8 @@ func (w *worker) listen(env *service.Env) (err error) {
 }
 
 func (w *worker) serve(env *service.Env, api *rest.API) (urls []string) {
-	_, adminApart := env.Settings["admin.listeners"] // if it is empty, /admin is off
-	w.api.Serve(api.Handler(true, !adminApart))
+	_, hasAdminListeners := env.Settings["admin.listeners"] // If it is empty, /admin is off.
+	w.api.Serve(api.Handler(true, !hasAdminListeners))
 	if w.admin == nil {
 		return w.api.URLs()
 	}
@@ -125,10 +128,14 @@ func (w *worker) newHerder(o Options, env *service.Env, settings connect.Config,
 	if err != nil {
 		return nil, err
 	}
-	tasks := task.Options{Plugins: o.Plugins, Worker: maps.Clone(env.Settings), Standalone: o.Standalone, ChildCommand: o.ChildCommand, Version: o.Version, Log: env.Log}
+	tasks := task.Options{
+		Plugins: o.Plugins, Worker: maps.Clone(env.Settings), Standalone: o.Standalone, ChildCommand: o.ChildCommand,
+		Version: o.Version, Log: env.Log,
+	}
 	if env.Node != nil {
 		tasks.Worker["bootstrap.servers"] = env.Node.Bootstrap()
-		tasks.Dial, tasks.Forbidden = env.Dialer(env.Self()), env.Node.Settings().Broker().LogDirs
+		tasks.Dial = env.Dialer(env.Self())
+		tasks.Forbidden = env.Node.Settings().Broker().LogDirs
 		tasks.RegistryURL, tasks.RegistryHTTP, _ = env.Sibling("registry", env.Self())
 	}
 	if w.runtime, err = task.NewRuntime(tasks); err != nil {

@@ -23,7 +23,10 @@ import (
 // startBeside starts a worker in a broker's process.
 func startBeside(t *testing.T, b *brokertest.Broker, source *numbers) api {
 	env := service.NewSet(b.Services(), testLog(t)).Env("connect")
-	env.Settings = service.Settings{"listeners": "http://127.0.0.1:0", "offset.storage.partitions": "1", "status.storage.partitions": "1", "heartbeat.interval.ms": "100"}
+	env.Settings = service.Settings{
+		"listeners": "http://127.0.0.1:0", "offset.storage.partitions": "1", "status.storage.partitions": "1",
+		"heartbeat.interval.ms": "100",
+	}
 	running, err := server.Options{Plugins: source.plugins()}.Start(t.Context(), env)
 	if err != nil {
 		t.Fatal(err)
@@ -56,10 +59,13 @@ func TestLoginsAndACLs(t *testing.T) {
 	b := brokertest.Start(t, noJoinDelay, brokertest.Secure())
 	admin, a := kadm.NewClient(b.User("admin")), startBeside(t, b, &numbers{})
 	user := func(name string, op kadm.ACLOperation) api {
-		if _, err := admin.CreateACLs(t.Context(), kadm.NewACLs().Allow("User:"+name).Clusters().Operations(op).ResourcePatternType(kadm.ACLPatternLiteral)); err != nil {
+		if _, err := admin.CreateACLs(t.Context(),
+			kadm.NewACLs().Allow("User:"+name).Clusters().Operations(op).ResourcePatternType(kadm.ACLPatternLiteral)); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := admin.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{{User: name, Mechanism: kadm.ScramSha512, Iterations: 4096, Password: "pw"}}); err != nil {
+		if _, err := admin.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{
+			{User: name, Mechanism: kadm.ScramSha512, Iterations: 4096, Password: "pw"},
+		}); err != nil {
 			t.Fatal(err)
 		}
 		return a.with(http.Header{"Authorization": {"Basic " + base64.StdEncoding.EncodeToString([]byte(name+":pw"))}})

@@ -84,9 +84,15 @@ func topicSettings() (all []connect.Setting) {
 	} {
 		all = append(all,
 			connect.Setting{Name: t.prefix + "topic", Default: t.name, Required: true, Doc: "The topic for " + t.content + "."},
-			connect.Setting{Name: t.prefix + "replication.factor", Type: connect.SettingShort, Default: "-1", Check: orDefault, Doc: "Its replicas; -1 is the broker's default. Kafka: 3."})
+			connect.Setting{
+				Name: t.prefix + "replication.factor", Type: connect.SettingShort, Default: "-1", Check: orDefault,
+				Doc: "Its replicas; -1 is the broker's default. Kafka: 3.",
+			})
 		if t.partitions != "" {
-			all = append(all, connect.Setting{Name: t.prefix + "partitions", Type: connect.SettingInt, Default: t.partitions, Check: orDefault, Doc: "Its partitions; -1 is the broker's default."})
+			all = append(all, connect.Setting{
+				Name: t.prefix + "partitions", Type: connect.SettingInt, Default: t.partitions, Check: orDefault,
+				Doc: "Its partitions; -1 is the broker's default.",
+			})
 		}
 		all = append(all, connect.Setting{Name: t.prefix + "*", Doc: "Topic settings for its creation."})
 	}
@@ -125,7 +131,8 @@ func signatureSettings() []connect.Setting {
 }
 
 func ignoredSettings() (all []connect.Setting) {
-	for _, name := range []string{"plugin.path", "plugin.discovery", "client.id", "metric.reporters", "response.http.headers.config", "worker.unsync.backoff.ms",
+	for _, name := range []string{"plugin.path", "plugin.discovery", "client.id", "metric.reporters",
+		"response.http.headers.config", "worker.unsync.backoff.ms",
 		"key.converter.plugin.version", "value.converter.plugin.version", "header.converter.plugin.version"} {
 		all = append(all, connect.Setting{Name: name, Ignored: true})
 	}

@@ -69,7 +69,10 @@ type Configs struct {
 
 // NewConfigs returns the state of an empty topic. The functions get the records that are commands.
 func NewConfigs(log *slog.Logger, onRestart func(Restart), onLogger func(logger, level string)) *Configs {
-	c := &Configs{log: log, onRestart: onRestart, onLogger: onLogger, all: map[string]Connector{}, proposed: map[string]map[int]map[string]string{}}
+	c := &Configs{
+		log: log, onRestart: onRestart, onLogger: onLogger, all: map[string]Connector{},
+		proposed: map[string]map[int]map[string]string{},
+	}
 	c.Store(Snapshot{Offset: -1, JobsOffset: -1})
 	return c
 }
@@ -155,7 +158,9 @@ func (c *Configs) setConfig(s *Snapshot, name string, config map[string]string) 
 		connector = Connector{Target: connector.Target, Producers: connector.Producers}
 		delete(c.proposed, name)
 	}
-	connector.Config, connector.Revision, connector.Target = config, s.Offset, cmp.Or(connector.Target, TargetStarted)
+	connector.Config = config
+	connector.Revision = s.Offset
+	connector.Target = cmp.Or(connector.Target, TargetStarted)
 	c.all[name] = connector
 }
 
@@ -165,7 +170,7 @@ func (c *Configs) setTarget(s *Snapshot, name string, target Target) error {
 	}
 	connector := c.all[name]
 	if connector.Target == TargetStopped || target == TargetStopped {
-		connector.Revision = s.Offset // a worker that reads stop and resume together must still plan tasks again
+		connector.Revision = s.Offset // A worker that reads stop and resume together must still plan tasks again.
 	}
 	connector.Target = target
 	c.all[name] = connector
@@ -191,9 +196,12 @@ func (c *Configs) commit(s *Snapshot, name string, count int) {
 	connector, proposed := c.all[name], c.proposed[name]
 	delete(c.proposed, name)
 	if connector.Config == nil {
-		return // compaction has left the tasks of a deleted connector (KAFKA-16838)
+		return // Compaction has left the tasks of a deleted connector (KAFKA-16838).
 	}
-	connector.Tasks, connector.TasksFrom, connector.TasksRevision, connector.NeedsFencing = nil, connector.Config, s.Offset, true
+	connector.Tasks = nil
+	connector.TasksFrom = connector.Config
+	connector.TasksRevision = s.Offset
+	connector.NeedsFencing = true
 	for i := range count {
 		if proposed[i] == nil {
 			connector.Tasks, connector.TasksFrom = nil, nil

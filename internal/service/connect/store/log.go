@@ -55,7 +55,7 @@ func (m *Memory) Append(_ context.Context, records ...Record) error {
 func (m *Memory) ReadToEnd(context.Context) error { return nil }
 
 func newRecord(key string, value any) Record {
-	b, _ := json.Marshal(value) // strings, numbers and maps of them cannot fail
+	b, _ := json.Marshal(value) // Strings, numbers and maps of them cannot fail.
 	return Record{Key: key, Value: b}
 }
 

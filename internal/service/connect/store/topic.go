@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/client/topics"
 )
 
@@ -116,12 +117,8 @@ func (t *Topic) Follow(ctx context.Context, log *slog.Logger) {
 	for ctx.Err() == nil {
 		fetches := consumer.PollFetches(ctx)
 		t.deliver(fetches.Records())
-		if err := fetches.Err(); err != nil {
-			select {
-			case <-time.After(time.Second):
-				log.Warn("cannot read a topic; trying again", "topic", t.name, "error", err)
-			case <-ctx.Done():
-			}
+		if err := fetches.Err(); err != nil && wait.Sleep(ctx, time.Second) == nil {
+			log.Warn("cannot read a topic; trying again", "topic", t.name, "error", err)
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"gregor/connect"
+	"gregor/internal/base/wait"
 	"gregor/internal/service/connect/offsets"
 )
 
@@ -49,7 +50,8 @@ type attempt struct {
 
 func (h *Handle) newAttempt(c *configured) *attempt {
 	a := &attempt{configured: c, handle: h, stats: &h.stats, log: c.secrets.Logger(h.log)}
-	a.memory.limit, a.memory.freed = c.config.Int64(taskMemory), make(chan struct{}, 1)
+	a.memory.limit = c.config.Int64(taskMemory)
+	a.memory.freed = make(chan struct{}, 1)
 	a.ctx, a.fail = context.WithCancelCause(connect.WithAccess(context.Background(), h.rt.access))
 	a.opened, a.closing = context.WithCancel(a.ctx)
 	a.stopping = either(a.ctx, h.stopping)
@@ -166,7 +168,7 @@ func (a *attempt) awaitRetry(ctx context.Context, err error, delay time.Duration
 	a.stats.add(retries, 1)
 	a.waits.set(waitRetry, "retrying: "+err.Error())
 	a.log.Warn("retrying", "error", err, "in", delay.Round(time.Millisecond))
-	return sleep(ctx, delay)
+	return wait.Sleep(ctx, delay) == nil
 }
 
 // open runs the connector's Open, which a stop interrupts.

@@ -80,7 +80,10 @@ func (ch *chain) encode(r *connect.Record, out *kgo.Record) (keep bool, err erro
 			return false, err
 		}
 	}
-	out.Topic, out.Partition, out.Timestamp, out.Headers = r.Topic, r.Partition, r.Time, nil
+	out.Topic = r.Topic
+	out.Partition = r.Partition
+	out.Timestamp = r.Time
+	out.Headers = nil
 	ch.headers = ch.headers[:0]
 	for _, h := range r.Headers {
 		b, err := ch.header.EncodeHeader(r.Topic, h.Key, h.Data)

@@ -48,8 +48,8 @@ func ServeChild(plugins []connect.Plugin) error {
 		return errors.New("the program was replaced by another version; restart the worker")
 	}
 	c := &child{pipe: pipe{out: os.Stdout}, replies: make(chan *childReply, 4)}
-	os.Stdout = os.Stderr                        // what a driver prints must not look like a message
-	signal.Ignore(os.Interrupt, syscall.SIGTERM) // these reach the whole group, and the worker stops its tasks in order
+	os.Stdout = os.Stderr                        // What a driver prints must not look like a message.
+	signal.Ignore(os.Interrupt, syscall.SIGTERM) // These reach the whole group, and the worker stops its tasks in order.
 	start.Options.Plugins = plugins
 	if err := c.prepare(&start); err != nil {
 		return err
@@ -64,7 +64,7 @@ func ServeChild(plugins []connect.Plugin) error {
 		select {
 		case <-tick:
 			c.report()
-			c.handle.ResetTopics() // the worker knows which are new
+			c.handle.ResetTopics() // The worker knows which are new.
 		case err := <-ended:
 			c.report()
 			c.send(fromChild{Exit: &childExit{
@@ -98,7 +98,8 @@ func (c *child) prepare(start *childStart) error {
 	spec := start.Spec
 	spec.OnStatus = func(Status) { c.report() }
 	spec.OnTopic = func(topic string) { c.send(fromChild{Topic: topic}) }
-	spec.BeforeProducer, spec.AfterProducer = c.hook(beforeProducer), c.hook(afterProducer)
+	spec.BeforeProducer = c.hook(beforeProducer)
+	spec.AfterProducer = c.hook(afterProducer)
 	c.handle = rt.newHandle(spec, start.Options.Log)
 	c.handle.stats.restore(start.Stats)
 	return nil

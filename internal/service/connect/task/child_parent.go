@@ -4,7 +4,6 @@ package task
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -39,7 +38,10 @@ func (a *attempt) isolated() bool {
 
 // runChild runs the attempt in a child process, which is killed when the attempt is cancelled.
 func runChild(a *attempt) error {
-	start := childStart{Protocol: childProtocol, Options: a.rt.options, Spec: a.handle.spec, Stats: a.stats.snapshot(), Debug: a.log.Enabled(a.ctx, slog.LevelDebug)}
+	start := childStart{
+		Protocol: childProtocol, Options: a.rt.options, Spec: a.handle.spec, Stats: a.stats.snapshot(),
+		Debug: a.log.Enabled(a.ctx, slog.LevelDebug),
+	}
 	start.Spec.Paused = false
 	cleanUp, err := a.startRelays(&start)
 	defer cleanUp()
@@ -50,11 +52,7 @@ func runChild(a *attempt) error {
 	cmd := exec.CommandContext(a.ctx, command[0], command[1:]...)
 	var stderr crashOutput
 	cmd.Stderr, cmd.WaitDelay = &stderr, time.Second
-	in, inErr := cmd.StdinPipe()
-	out, outErr := cmd.StdoutPipe()
-	if err = cmp.Or(inErr, outErr); err == nil {
-		err = cmd.Start()
-	}
+	in, out, err := startWithPipes(cmd)
 	if err != nil {
 		return fmt.Errorf("start the task's process: %w", err)
 	}
@@ -64,7 +62,7 @@ func runChild(a *attempt) error {
 	exit := a.listenToChild(child, out)
 	_ = in.Close()
 	defer time.AfterFunc(2*time.Second, func() { _ = cmd.Process.Kill() }).Stop()
-	_ = cmd.Wait() // ProcessState tells
+	_ = cmd.Wait() // The error is ignored because the message below includes cmd.ProcessState.
 	if exit != nil {
 		return exit.err()
 	}
@@ -131,7 +129,7 @@ func (a *attempt) serveChildRequest(request *childRequest) *childReply {
 }
 
 func (a *attempt) logForChild(line []byte) {
-	fields, _ := position.Decode(line) // written by slog's JSON handler
+	fields, _ := position.Decode(line) // slog's JSON handler wrote it, so it is valid.
 	var level slog.Level
 	_ = level.UnmarshalText(fmt.Append(nil, fields[slog.LevelKey]))
 	var attrs []any
@@ -166,3 +164,15 @@ func (c *crashOutput) Write(p []byte) (int, error) {
 
 // wholeLines leaves out a line that was cut, since half a secret would not be hidden.
 func (c *crashOutput) wholeLines() []byte { return c.text[:bytes.LastIndexByte(c.text, '\n')+1] }
+
+func startWithPipes(cmd *exec.Cmd) (io.WriteCloser, io.ReadCloser, error) {
+	in, err := cmd.StdinPipe()
+	if err != nil {
+		return nil, nil, err
+	}
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		return nil, nil, err
+	}
+	return in, out, cmd.Start()
+}

@@ -17,6 +17,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"gregor/internal/base/wait"
 )
 
 // startRelays gives a child the worker's in-memory connections, through Unix sockets in a private directory.
@@ -30,23 +32,29 @@ func (a *attempt) startRelays(start *childStart) (cleanUp func(), err error) {
 	if err != nil {
 		return func() {}, err
 	}
-	listen := func(name string, serve func(net.Listener)) string {
-		path := filepath.Join(dir, name)
-		l, listenErr := net.Listen("unix", path)
-		err = cmp.Or(err, listenErr)
-		if listenErr == nil {
-			context.AfterFunc(a.ctx, func() { _ = l.Close() })
-			a.goroutines.Go(func() { serve(l) })
-		}
-		return path
-	}
+	cleanUp = func() { _ = os.RemoveAll(dir) }
 	if o.Dial != nil {
-		start.KafkaSocket = listen("kafka", a.relayKafka)
+		start.KafkaSocket = filepath.Join(dir, "kafka")
+		if err := a.listen(start.KafkaSocket, a.relayKafka); err != nil {
+			return cleanUp, err
+		}
 	}
 	if o.RegistryHTTP != nil {
-		start.RegistrySocket = listen("registry", a.relayRegistry)
+		start.RegistrySocket = filepath.Join(dir, "registry")
+		return cleanUp, a.listen(start.RegistrySocket, a.relayRegistry)
 	}
-	return func() { _ = os.RemoveAll(dir) }, err
+	return cleanUp, nil
+}
+
+// listen serves a Unix socket until the attempt ends.
+func (a *attempt) listen(path string, serve func(net.Listener)) error {
+	l, err := net.Listen("unix", path)
+	if err != nil {
+		return err
+	}
+	context.AfterFunc(a.ctx, func() { _ = l.Close() })
+	a.goroutines.Go(func() { serve(l) })
+	return nil
 }
 
 func (a *attempt) relayKafka(l net.Listener) {
@@ -54,7 +62,7 @@ func (a *attempt) relayKafka(l net.Listener) {
 		if conn, err := l.Accept(); err == nil {
 			a.goroutines.Go(func() { a.relayConnection(conn) })
 		} else {
-			sleep(a.ctx, 100*time.Millisecond)
+			_ = wait.Sleep(a.ctx, 100*time.Millisecond)
 		}
 	}
 }
@@ -91,7 +99,7 @@ func (a *attempt) relayRegistry(l net.Listener) {
 		r.SetURL(registry)
 		r.Out.RequestURI = ""
 	}}
-	_ = (&http.Server{Handler: proxy, ReadHeaderTimeout: time.Minute}).Serve(l) // until l is closed
+	_ = (&http.Server{Handler: proxy, ReadHeaderTimeout: time.Minute}).Serve(l) // It serves until l is closed.
 }
 
 // useRelays is the child's side of startRelays.

@@ -71,7 +71,9 @@ func TestSecretsStayHidden(t *testing.T) {
 type stringRegistry struct{}
 
 func (stringRegistry) RoundTrip(*http.Request) (*http.Response, error) {
-	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: io.NopCloser(strings.NewReader(`{"id":7,"schema":"\"string\""}`))}, nil
+	return &http.Response{
+		StatusCode: http.StatusOK, Header: http.Header{}, Body: io.NopCloser(strings.NewReader(`{"id":7,"schema":"\"string\""}`)),
+	}, nil
 }
 
 func TestChildUsesTheWorkersRegistry(t *testing.T) {

@@ -80,8 +80,9 @@ func (c *configured) clientDefaults(role string) client.Properties {
 		return client.Properties{"linger.ms": "1", "max.block.ms": "10000"}
 	case roleConsumer:
 		return client.Properties{
-			"group.id": "connect-" + c.name(), "auto.offset.reset": "earliest", "partition.assignment.strategy": "CooperativeStickyAssignor",
-			"session.timeout.ms": "15000", "metadata.max.age.ms": "30000", "fetch.max.wait.ms": "500",
+			"group.id": "connect-" + c.name(), "auto.offset.reset": "earliest",
+			"partition.assignment.strategy": "CooperativeStickyAssignor",
+			"session.timeout.ms":            "15000", "metadata.max.age.ms": "30000", "fetch.max.wait.ms": "500",
 			"isolation.level": "read_committed", // Differs from Kafka, whose sinks write aborted records to their targets.
 			"fetch.max.bytes": strconv.FormatInt(min(c.config.Int64(taskMemory)/16, 50<<20), 10),
 		}
@@ -97,22 +98,29 @@ func (cc clientConfig) withoutRole() clientConfig {
 
 func (cc clientConfig) options() (opts []kgo.Opt, err error) {
 	p := maps.Clone(cc.properties)
-	delete(p, "security.protocol") // applied below, with the dialers
+	delete(p, "security.protocol") // It is applied below, with the dialers.
 	switch cc.role {
 	case roleProducer:
-		delete(p, "buffer.memory") // the task limits what is in flight, so that Produce never blocks
+		delete(p, "buffer.memory") // The task limits what is in flight, so that Produce never blocks.
 		opts, err = p.ProducerOptions(cc.warnings, math.MaxInt32)
 		// kgo counts a delivery timeout from the timestamp of a record, so old records would expire at once.
-		opts = append(opts, kgo.RecordDeliveryTimeout(0), kgo.RecordPartitioner(topics.Partitioner{}), kgo.MaxBufferedRecords(math.MaxInt32))
+		opts = append(opts, kgo.RecordDeliveryTimeout(0), kgo.RecordPartitioner(topics.Partitioner{}),
+			kgo.MaxBufferedRecords(math.MaxInt32))
 	case roleConsumer:
 		p["enable.auto.commit"] = "false"
 		opts, _, err = p.ConsumerOptions(cc.warnings)
 	default:
 		opts, err = p.Options(cc.warnings)
 	}
+	if err != nil {
+		return nil, connect.Permanent(err)
+	}
 	p["security.protocol"] = cc.properties["security.protocol"]
-	security, securityErr := p.SecurityOptions(cc.dialers())
-	return append(append(opts, security...), kgo.DisableClientMetrics()), connect.Permanent(cmp.Or(err, securityErr))
+	security, err := p.SecurityOptions(cc.dialers())
+	if err != nil {
+		return nil, connect.Permanent(err)
+	}
+	return append(append(opts, security...), kgo.DisableClientMetrics()), nil
 }
 
 // dialers applies the worker's rule on link-local addresses to the servers that a connector names.

@@ -38,7 +38,8 @@ func TestOverridesObeyAccessRules(t *testing.T) {
 	}
 	rt.access.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("dialled") }
 	c := &configured{rt: rt, config: connect.Config{
-		"admin.override." + tokenEndpoint: "https://tokens.invalid", "admin.override.sasl.jaas.config": jaas.OAuthModule + " required clientId=a clientSecret=b;",
+		"admin.override." + tokenEndpoint: "https://tokens.invalid",
+		"admin.override.sasl.jaas.config": jaas.OAuthModule + " required clientId=a clientSecret=b;",
 	}}
 	cc := c.clientConfig(roleAdmin, "test")
 	if cc.properties[secret] != "" {
@@ -48,19 +49,29 @@ func TestOverridesObeyAccessRules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := cl.OptValue(kgo.SASL).([]sasl.Mechanism)[0].Authenticate(t.Context(), ""); !strings.Contains(fmt.Sprint(err), "is link-local") {
+	if _, _, err := cl.OptValue(kgo.SASL).([]sasl.Mechanism)[0].Authenticate(t.Context(), ""); !strings.Contains(fmt.Sprint(err),
+		"is link-local") {
 		t.Errorf("token endpoint: %v", err)
 	}
-	if err := rt.allowOverride("sasl.jaas.config", fmt.Sprintf("%s required keyTab=%q", jaas.Krb5Module, filepath.Join(forbidden, "k"))); !errors.Is(err, connect.ErrNotAllowed) {
+	if err := rt.allowOverride("sasl.jaas.config",
+		fmt.Sprintf("%s required keyTab=%q", jaas.Krb5Module, filepath.Join(forbidden, "k"))); !errors.Is(err, connect.ErrNotAllowed) {
 		t.Errorf("keytab: %v", err)
 	}
 }
 
 func TestOtherBrokersGetNoCredentialsAndAreChecked(t *testing.T) {
-	rt := &Runtime{options: Options{Log: slog.New(slog.DiscardHandler)}, worker: connect.Config{"sasl.jaas.config": "x", "producer.ssl.key.password": "y"}}
+	rt := &Runtime{
+		options: Options{Log: slog.New(slog.DiscardHandler)},
+		worker:  connect.Config{"sasl.jaas.config": "x", "producer.ssl.key.password": "y"},
+	}
 	rt.access.Lookup = func(context.Context, string) ([]netip.Addr, error) { return nil, connect.ErrNotAllowed }
 	for _, protocol := range []string{"PLAINTEXT", "SSL"} {
-		c := &configured{rt: rt, config: connect.Config{"producer.override.bootstrap.servers": "other.invalid:1", "producer.override.security.protocol": protocol}}
+		c := &configured{
+			rt: rt,
+			config: connect.Config{
+				"producer.override.bootstrap.servers": "other.invalid:1", "producer.override.security.protocol": protocol,
+			},
+		}
 		cc := c.clientConfig(roleProducer, "")
 		if cc.properties["sasl.jaas.config"]+cc.properties["ssl.key.password"] != "" {
 			t.Errorf("inherited: %v", cc.properties)

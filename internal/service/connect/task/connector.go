@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/connect"
+	"gregor/internal/base/wait"
 	"gregor/internal/config"
 )
 
@@ -60,7 +61,7 @@ func (a *attempt) planAndWatch(ctx context.Context, connector connect.Planner, s
 		<-ctx.Done()
 		return nil
 	}
-	sleep(ctx, 100*time.Millisecond) // a Watch that returns at once must not spin
+	_ = wait.Sleep(ctx, 100*time.Millisecond) // A Watch that returns at once must not spin.
 	return a.retry(ctx, -1, func() error { return watcher.Watch(ctx, maps.Clone(a.config)) })
 }
 

@@ -90,7 +90,7 @@ func scalars(fields map[string]json.RawMessage) (map[string]string, error) {
 		case 'n':
 			continue
 		case '"':
-			_ = json.Unmarshal(raw, &text) // it was parsed before
+			_ = json.Unmarshal(raw, &text) // It was parsed before.
 		}
 		properties[name] = text
 	}

@@ -56,7 +56,9 @@ func (s wordsSource) Open(ctx context.Context, c connect.Config, t connect.Task)
 func (w *words) Read(ctx context.Context) (records []connect.Record, _ error) {
 	for w.boundary = connect.ContinueTransaction; w.next < len(w.all) && len(records) < 2; w.next++ {
 		word := w.all[w.next]
-		r := connect.Record{Topic: w.topic, Partition: connect.AnyPartition, Key: connect.Data{Value: "k"}, Value: connect.Data{Value: word}}
+		r := connect.Record{
+			Topic: w.topic, Partition: connect.AnyPartition, Key: connect.Data{Value: "k"}, Value: connect.Data{Value: word},
+		}
 		r.Position = &connect.Position{Partition: map[string]any{"list": "words"}, Offset: map[string]any{"next": w.next + 1}}
 		r.Time = time.Unix(1e9, 0) // old records must not count as timed out
 		w.act(word, &r)

@@ -41,7 +41,8 @@ func (rt *Runtime) converterConfig(c connect.Config, name string) (class string,
 	if c.Has(name) {
 		return c.String(name), c.Prefixed(name + ".")
 	}
-	class, settings = rt.worker.String(name), rt.worker.Prefixed(name+".")
+	class = rt.worker.String(name)
+	settings = rt.worker.Prefixed(name + ".")
 	maps.Copy(settings, c.Prefixed(name+"."))
 	switch {
 	case class != "":
@@ -54,7 +55,9 @@ func (rt *Runtime) converterConfig(c connect.Config, name string) (class string,
 
 func (rt *Runtime) newConverter(ctx context.Context, c connect.Config, name string) (made converter, err error) {
 	class, settings := rt.converterConfig(c, name)
-	builtIn := convert.Plugins(convert.Options{RegistryURL: rt.options.RegistryURL, HTTP: rt.options.RegistryHTTP, Context: connect.WithAccess(ctx, rt.access)})
+	builtIn := convert.Plugins(convert.Options{
+		RegistryURL: rt.options.RegistryURL, HTTP: rt.options.RegistryHTTP, Context: connect.WithAccess(ctx, rt.access),
+	})
 	p, known, _ := findPlugin(slices.Concat(rt.options.Plugins, builtIn), class)
 	if p.Converter == nil {
 		return made, rt.unknownConverter(class)

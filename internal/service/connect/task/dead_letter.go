@@ -40,7 +40,10 @@ func (l letter) where() string {
 
 // envelopeConverter writes and reads data with its schema, so that a replay gets the record that the source made.
 func envelopeConverter() connect.Converter {
-	c, _ := convert.New(convert.JSONClass, map[string]string{"schemas.enable": "true", "replace.null.with.default": "false"}, convert.Options{}) // valid settings
+	// valid settings
+	c, _ := convert.New(convert.JSONClass, map[string]string{
+		"schemas.enable": "true", "replace.null.with.default": "false",
+	}, convert.Options{})
 	return c
 }
 
@@ -51,7 +54,7 @@ func sourceLetter(r *connect.Record) letter {
 			d.Schema = &connect.Schema{Kind: connect.KindBytes}
 		}
 		b, err := envelope.Encode(r.Topic, new([]connect.Header), d)
-		if err != nil { // the data contradicts its schema: keep at least its text
+		if err != nil { // The data contradicts its schema, so only its text is kept.
 			b, _ = envelope.Encode(r.Topic, new([]connect.Header), connect.Data{Value: string(convert.AppendText(nil, d.Value))})
 		}
 		return b
@@ -66,8 +69,10 @@ func sourceLetter(r *connect.Record) letter {
 // deadLetter returns the record for the dead letter queue.
 func (a *attempt) deadLetter(l letter, failure *stageError) *kgo.Record {
 	in := l.record
-	out := &kgo.Record{Topic: a.config.String(deadLetterTopic), Partition: -1, Key: in.Key, Value: in.Value, Headers: slices.Clone(in.Headers)}
-	if in.Timestamp.Unix() >= 0 && !in.Timestamp.After(time.Now()) { // a broker refuses times far ahead
+	out := &kgo.Record{
+		Topic: a.config.String(deadLetterTopic), Partition: -1, Key: in.Key, Value: in.Value, Headers: slices.Clone(in.Headers),
+	}
+	if in.Timestamp.Unix() >= 0 && !in.Timestamp.After(time.Now()) { // A broker refuses times far ahead.
 		out.Timestamp = in.Timestamp
 	}
 	if !a.config.Bool("errors.deadletterqueue.context.headers.enable") {

@@ -81,7 +81,8 @@ func (c *configured) commitInterval() time.Duration {
 
 func (a *attempt) sourceProducerConfig() clientConfig {
 	cc := a.clientConfig(roleProducer, "connector-producer-"+a.ID())
-	if p := cc.properties; a.exactlyOnce() {
+	if a.exactlyOnce() {
+		p := cc.properties
 		p["transactional.id"], p["acks"] = a.transactionalID(a.handle.spec.Index), "all"
 		if a.config.String("transaction.boundary") == boundaryInterval && p["transaction.timeout.ms"] == "" {
 			p["transaction.timeout.ms"] = strconv.FormatInt(a.commitInterval().Milliseconds()+60_000, 10)

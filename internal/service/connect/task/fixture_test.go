@@ -47,7 +47,10 @@ func newFixture(t *testing.T, worker ...string) *fixture {
 		brokertest.Override("offsets.topic.num.partitions=1"), brokertest.Override("transaction.state.log.num.partitions=1"))}
 	f.Harness = connecttest.New(t, f.broker.Addr(), f.plugins()...)
 	maps.Copy(f.Worker, properties(worker...))
-	f.options = task.Options{Plugins: f.plugins(), Worker: f.Worker, ChildCommand: []string{os.Args[0], "child"}, Log: slog.New(slog.NewTextHandler(&f.log, nil))}
+	f.options = task.Options{
+		Plugins: f.plugins(), Worker: f.Worker, ChildCommand: []string{os.Args[0], "child"},
+		Log: slog.New(slog.NewTextHandler(&f.log, nil)),
+	}
 	f.rt = sync.OnceValue(func() *task.Runtime {
 		rt, err := task.NewRuntime(f.options)
 		f.check(err)

@@ -64,7 +64,10 @@ var (
 )
 
 func (rt *Runtime) newHandle(spec Spec, log *slog.Logger) *Handle {
-	h := &Handle{rt: rt, spec: spec, log: log, raw: connect.Config{}, paused: spec.Paused, stopped: make(chan struct{}), status: Status{State: Unassigned}}
+	h := &Handle{
+		rt: rt, spec: spec, log: log, raw: connect.Config{}, paused: spec.Paused, stopped: make(chan struct{}),
+		status: Status{State: Unassigned},
+	}
 	maps.Copy(h.raw, spec.ConnectorConfig)
 	maps.Copy(h.raw, spec.Config)
 	h.raw["name"] = spec.Connector
@@ -104,7 +107,7 @@ func (h *Handle) Kill() {
 func (h *Handle) end(cause error) {
 	h.stop(cause)
 	<-h.stopped
-	h.reportMu.Lock() // waits for a report under way
+	h.reportMu.Lock() // This waits for a report under way.
 	defer h.reportMu.Unlock()
 	h.rt.forget(h)
 }
@@ -114,7 +117,8 @@ func (h *Handle) Status() Status {
 	h.mu.Lock()
 	s := h.status
 	h.mu.Unlock()
-	s.Records, s.Restarts = h.stats.get(recordsWritten), int(h.stats.get(restarts))
+	s.Records = h.stats.get(recordsWritten)
+	s.Restarts = int(h.stats.get(restarts))
 	if ms := h.stats.get(lastCommitMillis); ms > 0 {
 		s.PositionTime = time.UnixMilli(ms)
 	}

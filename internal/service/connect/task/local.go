@@ -36,7 +36,9 @@ func (rt *Runtime) StartLocal(properties map[string]string, onStatus func(id str
 	l := &Local{rt: rt, config: maps.Clone(properties), onStatus: onStatus}
 	l.tasks.Store(new([]*Handle))
 	name := l.config.String("name")
-	l.connector = rt.StartConnector(ConnectorSpec{Name: name, Config: l.config, OnPlan: l.replan, OnStatus: func(s Status) { onStatus(name, s) }})
+	l.connector = rt.StartConnector(ConnectorSpec{
+		Name: name, Config: l.config, OnPlan: l.replan, OnStatus: func(s Status) { onStatus(name, s) },
+	})
 	return l, nil
 }
 

@@ -20,7 +20,9 @@ var ErrInvalidOffsets = errors.New("invalid offsets")
 
 // withConnector serves a request about a connector. Clients opened with f's context are closed afterwards.
 // A connector of an unknown class, or with wrong settings, has offsets all the same.
-func (rt *Runtime) withConnector(ctx context.Context, name string, properties connect.Config, f func(context.Context, *configured) error) error {
+func (rt *Runtime) withConnector(
+	ctx context.Context, name string, properties connect.Config, f func(context.Context, *configured) error,
+) error {
 	c, _ := rt.configure(properties.With("name", name))
 	if c.config == nil {
 		var err error
@@ -43,7 +45,9 @@ type connectorOffsets interface {
 	alter(ctx context.Context, positions []connect.Position) error
 }
 
-func (rt *Runtime) withOffsets(ctx context.Context, name string, properties connect.Config, f func(*configured, connectorOffsets) error) error {
+func (rt *Runtime) withOffsets(
+	ctx context.Context, name string, properties connect.Config, f func(*configured, connectorOffsets) error,
+) error {
 	return rt.withConnector(ctx, name, properties, func(ctx context.Context, c *configured) error {
 		load := loadSourceOffsets
 		if c.isSink() || !isConnector(c.plugin) && (c.config.Has("topics") || c.config.Has("topics.regex")) {
@@ -73,7 +77,9 @@ func (rt *Runtime) AlterOffsets(ctx context.Context, name string, properties map
 
 // ResetOffsets deletes all offsets of a stopped connector.
 func (rt *Runtime) ResetOffsets(ctx context.Context, name string, properties map[string]string) error {
-	return rt.withOffsets(ctx, name, properties, func(c *configured, o connectorOffsets) error { return c.alterOffsets(ctx, o, o.Deletions()) })
+	return rt.withOffsets(ctx, name, properties, func(c *configured, o connectorOffsets) error {
+		return c.alterOffsets(ctx, o, o.Deletions())
+	})
 }
 
 func (c *configured) alterOffsets(ctx context.Context, o connectorOffsets, positions []connect.Position) error {

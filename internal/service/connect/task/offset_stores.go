@@ -25,11 +25,13 @@ func (rt *Runtime) workerStore() (offsets.Store, error) {
 		rt.store, rt.closeStore = file, file.Close
 		return file, nil
 	}
-	cl, err := (&configured{rt: rt}).clientConfig("worker", rt.worker.String("group.id")+"-offsets").newClient(kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	cl, err := (&configured{rt: rt}).clientConfig("worker", rt.worker.String("group.id")+"-offsets").newClient(kgo.ProducerLinger(0),
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		return nil, err
 	}
-	rt.store, rt.closeStore = offsets.NewTopic(rt.offsetsTopicSpec(rt.worker.String("offset.storage.topic")), cl, cl, cl), cl.Close
+	rt.store = offsets.NewTopic(rt.offsetsTopicSpec(rt.worker.String("offset.storage.topic")), cl, cl, cl)
+	rt.closeStore = cl.Close
 	return rt.store, nil
 }
 
@@ -56,15 +58,24 @@ func (c *configured) offsetStore(ctx context.Context) (offsets.Store, error) {
 		return shared, nil
 	}
 	cc.properties["acks"] = "all"
-	writer, writerErr := cc.open(ctx)
-	admin, adminErr := c.clientLike(roleAdmin, cc, id).open(ctx)
-	consumer, consumerErr := c.clientLike(roleConsumer, cc, id).open(ctx)
+	writer, err := cc.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	admin, err := c.clientLike(roleAdmin, cc, id).open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	consumer, err := c.clientLike(roleConsumer, cc, id).open(ctx)
+	if err != nil {
+		return nil, err
+	}
 	return offsets.Layered{
 		Own: offsets.NewTopic(c.rt.offsetsTopicSpec(c.offsetsTopic()), admin, consumer, writer), Worker: shared,
 		CopyFailed: func(err error) {
 			c.rt.options.Log.Warn("cannot copy positions to the worker's store", "connector", c.name(), "error", err)
 		},
-	}, cmp.Or(writerErr, adminErr, consumerErr)
+	}, nil
 }
 
 func (a *attempt) loadPositions(store offsets.Store) (err error) {

@@ -44,6 +44,7 @@ func (c *configured) checkOverrides() error {
 		cc := c.clientConfig(role, "")
 		cc.warnings = io.Discard
 		if _, err := cc.options(); err != nil {
+			// Style exception: the message is the only place that names the property.
 			named := slices.IndexFunc(names, func(name string) bool { return strings.Contains(err.Error(), name) })
 			errs = append(errs, &connect.SettingError{Name: prefix + names[max(0, named)], Message: err.Error()})
 		}
@@ -78,7 +79,7 @@ func (rt *Runtime) allowOverride(name, value string) error {
 func (rt *Runtime) checkLoginFiles(config string) (refusal error) {
 	login, err := jaas.Parse(config)
 	if err != nil {
-		login, _ = jaas.Parse(config + ";") // as the client does, which reports a syntax error
+		login, _ = jaas.Parse(config + ";") // The client does the same, and reports a syntax error.
 	}
 	for _, option := range []string{"keyTab", "ticketCache", "ssl.keystore.location", "ssl.truststore.location"} {
 		if path := strings.TrimSpace(login.Text(option)); path != "" {

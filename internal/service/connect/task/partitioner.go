@@ -33,7 +33,8 @@ func newPartitioner(p *producer) *partitioner {
 
 // use selects the topic of the next records.
 func (p *partitioner) use(name string) *target {
-	p.topic, p.turn = p.producer.known(name), p.turns[name]
+	p.topic = p.producer.known(name)
+	p.turn = p.turns[name]
 	if p.turn == nil || p.turn.index >= len(p.topic.available) {
 		p.turn = &turn{index: rand.IntN(len(p.topic.available))}
 		p.turns[p.topic.name] = p.turn

@@ -31,7 +31,7 @@ func (rt *Runtime) Plugins() []PluginInfo {
 		infos = append(infos, rt.describe(p, p.Name))
 	}
 	for _, e := range slices.Concat(convert.Catalog(), transform.Catalog()) {
-		infos = append(infos, PluginInfo{e.Class, e.Type, rt.options.Version, e.Doc, e.Settings})
+		infos = append(infos, PluginInfo{Class: e.Class, Type: e.Type, Version: rt.options.Version, Doc: e.Doc, Settings: e.Settings})
 	}
 	return infos
 }
@@ -42,7 +42,7 @@ func (rt *Runtime) Find(name string) (PluginInfo, bool) {
 		return rt.describe(p, class.Connector), true
 	}
 	e, ok := transform.Find(name)
-	return PluginInfo{e.Class, e.Type, rt.options.Version, e.Doc, e.Settings}, ok
+	return PluginInfo{Class: e.Class, Type: e.Type, Version: rt.options.Version, Doc: e.Doc, Settings: e.Settings}, ok
 }
 
 func (rt *Runtime) describe(p connect.Plugin, class string) PluginInfo {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
+	"gregor/internal/base/wait"
 	"gregor/internal/service/connect/convert"
 )
 
@@ -30,7 +31,7 @@ func runPreview(a *attempt) error {
 	}
 	defer a.close(source)
 	a.setState(Running)
-	for err == nil && sleep(a.stopping, time.Millisecond) {
+	for err == nil && wait.Sleep(a.stopping, time.Millisecond) == nil {
 		err = a.retry(a.stopping, -1, func() error {
 			records, err := source.Read(a.stopping)
 			return cmp.Or(a.previewRecords(records), err)
@@ -46,7 +47,8 @@ func (a *attempt) previewRecords(records []connect.Record) error {
 		}
 		out := new(kgo.Record)
 		if keep, err := a.chain.encode(&in, out); keep {
-			out.Offset, out.Timestamp = -1, cmp.Or(out.Timestamp, time.Now().Truncate(time.Millisecond))
+			out.Offset = -1
+			out.Timestamp = cmp.Or(out.Timestamp, time.Now().Truncate(time.Millisecond))
 			a.rt.options.Preview(out)
 		} else if err := a.tolerate(sourceLetter(&in), err); err != nil {
 			return err
@@ -58,7 +60,7 @@ func (a *attempt) previewRecords(records []connect.Record) error {
 // previewSink reads the topics from their start, outside the group, and shows as JSON what the sink would get.
 func previewSink(a *attempt) error {
 	if a.handle.spec.Index > 0 {
-		return connect.ErrDone // the first task reads all partitions
+		return connect.ErrDone // The first task reads all partitions.
 	}
 	cc := a.clientConfig(roleConsumer, "connector-consumer-"+a.ID())
 	cc.properties["group.id"], cc.properties["allow.auto.create.topics"] = "", "false"

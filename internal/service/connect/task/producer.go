@@ -133,14 +133,16 @@ func (p *producer) describePartitions(ctx context.Context, t *target) error {
 		if partition.Leader >= 0 {
 			led = append(led, partition.Partition)
 		} else {
-			leaderless, maxAge = append(leaderless, partition.Partition), min(maxAge, shortMaxAge)
+			leaderless = append(leaderless, partition.Partition)
+			maxAge = min(maxAge, shortMaxAge)
 		}
 	}
 	t.available = led
 	if led == nil {
 		t.available = leaderless
 	}
-	t.partitions, t.expires = int32(len(described.Partitions)), time.Now().Add(maxAge)
+	t.partitions = int32(len(described.Partitions))
+	t.expires = time.Now().Add(maxAge)
 	return nil
 }
 

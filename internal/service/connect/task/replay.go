@@ -37,7 +37,7 @@ type ReplayResult struct {
 // Replay sends a connector's dead letters to the topics that they came from or were meant for, each once.
 // It runs them through an exactly-once source, which keeps its position in replayTopic.
 func (rt *Runtime) Replay(ctx context.Context, properties map[string]string, o ReplayOptions) (ReplayResult, error) {
-	c, err := rt.configure(properties) // the connector's own settings may be valid on its worker only
+	c, err := rt.configure(properties) // The connector's own settings may be valid on its worker only.
 	if !isConnector(c.plugin) {
 		return ReplayResult{}, err
 	}
@@ -86,7 +86,8 @@ func (r *replay) run(ctx context.Context) error {
 	}
 	defer rt.Close()
 	h := rt.newHandle(Spec{Connector: r.name(), Config: map[string]string{
-		"connector.class": "replay", "key.converter": convert.ByteArrayClass, "value.converter": convert.ByteArrayClass, "header.converter": convert.ByteArrayClass,
+		"connector.class": "replay", "key.converter": convert.ByteArrayClass, "value.converter": convert.ByteArrayClass,
+		"header.converter": convert.ByteArrayClass,
 	}}, o.Log)
 	defer context.AfterFunc(ctx, func() { h.stop(errStopped) })()
 	return h.runAttempt(runTask)
@@ -104,7 +105,7 @@ func (r *replay) Open(ctx context.Context, _ connect.Config, t connect.Task) (_ 
 	if err != nil {
 		return nil, err
 	}
-	partition := func(p int32) map[string]any { // by id, so that a recreated queue starts over
+	partition := func(p int32) map[string]any { // It has the topic's id, so that a recreated queue starts over.
 		return map[string]any{"topic_id": hex.EncodeToString(described.TopicID[:]), "partition": p}
 	}
 	next := map[int32]int64{}
@@ -135,7 +136,9 @@ func (r *replay) forward(ctx context.Context, letters []*kgo.Record, partition m
 			return err
 		}
 		if out != nil {
-			records[i] = connect.Record{Topic: out.Topic, Partition: out.Partition, Time: out.Timestamp, Key: rawData(out.Key), Value: rawData(out.Value)}
+			records[i] = connect.Record{
+				Topic: out.Topic, Partition: out.Partition, Time: out.Timestamp, Key: rawData(out.Key), Value: rawData(out.Value),
+			}
 			for _, h := range out.Headers {
 				records[i].Headers = append(records[i].Headers, rawHeader(h.Key, h.Value))
 			}

@@ -61,7 +61,7 @@ func (r *replay) obstacle(l *kgo.Record) string {
 		return "its data was too large for the queue"
 	case lastHeader(l, contextPrefix+"stage") == stagePoll:
 		return "the source itself rejected it"
-	case r.isSink() && !r.subscribed(topic): // whoever may write to the queue must not reach other topics
+	case r.isSink() && !r.subscribed(topic): // Whoever may write to the queue must not reach other topics.
 		return fmt.Sprintf("the connector does not read topic %q", topic)
 	}
 	return ""
@@ -73,8 +73,13 @@ func (r *replay) restore(l *kgo.Record) (*kgo.Record, error) {
 	if err != nil {
 		partition = -1
 	}
-	out := &kgo.Record{Topic: lastHeader(l, contextPrefix+"topic"), Partition: int32(partition), Timestamp: l.Timestamp, Key: l.Key, Value: l.Value}
-	out.Headers = slices.DeleteFunc(slices.Clone(l.Headers), func(h kgo.RecordHeader) bool { return isContextHeader(h) || h.Key == headerReplay })
+	out := &kgo.Record{
+		Topic: lastHeader(l, contextPrefix+"topic"), Partition: int32(partition), Timestamp: l.Timestamp, Key: l.Key,
+		Value: l.Value,
+	}
+	out.Headers = slices.DeleteFunc(slices.Clone(l.Headers), func(h kgo.RecordHeader) bool {
+		return isContextHeader(h) || h.Key == headerReplay
+	})
 	if r.isSink() {
 		addHeader(out, headerReplay, r.name())
 	}

@@ -3,17 +3,16 @@
 package task
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/connect"
+	"gregor/internal/base/wait"
 )
 
 // healthyAfter is how long an attempt must last for the back-off to start over.
@@ -26,7 +25,7 @@ func (h *Handle) supervise(body func(*attempt) error) {
 	defer close(h.stopped)
 	policy, err := connect.Plugin{Settings: limitSettings()}.Configure(h.raw)
 	if err != nil {
-		policy, _ = connect.Plugin{Settings: limitSettings()}.Configure(nil) // the attempt reports the error
+		policy, _ = connect.Plugin{Settings: limitSettings()}.Configure(nil) // The attempt reports the error.
 	}
 	for failures := 1; ; failures++ {
 		began := time.Now()
@@ -44,7 +43,10 @@ func (h *Handle) supervise(body func(*attempt) error) {
 		case time.Since(began) > healthyAfter:
 			failures = 1
 		}
-		if !h.backOff(policy, cmp.Or(err, errStopped), failures) {
+		if err == nil {
+			err = errStopped
+		}
+		if !h.backOff(policy, err, failures) {
 			return
 		}
 		h.stats.add(restarts, 1)
@@ -69,7 +71,7 @@ func (h *Handle) backOff(policy connect.Config, err error, failures int) bool {
 	status.Trace, status.Waiting = status.Trace+"\n"+next, next
 	h.log.Error("failed", "error", err, "restart_in", delay.Round(time.Millisecond))
 	h.report(h.stopping, status)
-	return sleep(h.stopping, delay)
+	return wait.Sleep(h.stopping, delay) == nil
 }
 
 // stayDone keeps the state of a finished task at what was asked for, since operators wait for that.
@@ -90,8 +92,7 @@ func (h *Handle) stayDone() {
 
 // backoff doubles first with each failure up to longest, and spreads it by 20 % with random, from 0 to 1.
 func backoff(first, longest time.Duration, failures int, random float64) time.Duration {
-	delay := min(float64(first)*math.Exp2(float64(failures-1)), float64(longest))
-	return time.Duration(delay * (0.8 + 0.4*random))
+	return wait.Jitter(wait.Backoff{First: first, Longest: longest}.Delay(failures), random)
 }
 
 func isPermanent(err error) bool {
@@ -101,15 +102,6 @@ func isPermanent(err error) bool {
 
 func isInterruption(err error) bool {
 	return errors.Is(err, errStopped) || errors.Is(err, errKilled) || errors.Is(err, context.Canceled) || errors.Is(err, connect.ErrDone)
-}
-
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }
 
 // closedWithin reports whether done is closed in time.

@@ -135,19 +135,20 @@ func (w *writer) deliver(fetches kgo.Fetches) error {
 	began := time.Now()
 	converted, err := w.convertAll(polled)
 	defer clear(w.records)
-	if err := w.deadLetters.flush(); err != nil { // before a sink can store an offset behind them
+	if err := w.deadLetters.flush(); err != nil { // This must happen before a sink can store an offset behind them.
 		return err
 	}
 	accepted, writeErr := w.write(w.records)
 	if writeErr != nil {
 		first, _ := w.records[accepted].Receipt.(*kgo.Record)
-		converted, err = max(0, slices.Index(polled, first)), writeErr
+		converted = max(0, slices.Index(polled, first))
+		err = writeErr
 	}
 	w.advance(polled[:converted], w.records[:accepted])
 	w.stats.addBatch(0, began)
 	w.waits.begin(waitInput, "new records")
 	if errors.As(err, new(*badRecordError)) || errors.Is(err, errStopped) {
-		_ = w.flush(true) // err is what matters
+		_ = w.flush(true) // err is the error that matters.
 	} else if err != nil {
 		_ = w.commit()
 	}

@@ -32,7 +32,9 @@ func newProgress(start, committed int64) *progress {
 func (p *progress) fetched(first, end int64) {
 	p.end = end
 	if p.consumed < 0 || first < p.consumed {
-		p.consumed, p.written, p.durable = first, first, first
+		p.consumed = first
+		p.written = first
+		p.durable = first
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
+	"gregor/internal/base/wait"
 )
 
 const (
@@ -30,15 +31,16 @@ func (w *writer) join() (leave func(), err error) {
 		return nil, connect.Permanent(err)
 	}
 	if id := cc.properties["group.instance.id"]; id != "" && w.handle.spec.Index > 0 {
-		cc.properties["group.instance.id"] = id + "-" + strconv.Itoa(w.handle.spec.Index) // or the tasks would fence each other
+		cc.properties["group.instance.id"] = id + "-" + strconv.Itoa(w.handle.spec.Index) // Otherwise the tasks would fence each other.
 	}
 	w.pollRecords = int(max(limit, 1))
 	w.waits.begin(waitInput, noPartitions)
-	w.turn <- struct{}{} // callbacks wait until w.consumer is set
+	w.turn <- struct{}{} // Callbacks wait until w.consumer is set.
 	defer func() { <-w.turn }()
 	connected, disconnect := context.WithCancel(context.Background())
 	w.consumer, err = cc.newClient(kgo.WithContext(connected), kgo.ConsumeTopics(w.config.List("topics")...), kgo.KeepControlRecords(),
-		kgo.BlockRebalanceOnPoll(), kgo.AdjustFetchOffsetsFn(w.onAssigned), kgo.OnPartitionsRevoked(w.onRevoked), kgo.OnPartitionsLost(w.onLost))
+		kgo.BlockRebalanceOnPoll(), kgo.AdjustFetchOffsetsFn(w.onAssigned), kgo.OnPartitionsRevoked(w.onRevoked),
+		kgo.OnPartitionsLost(w.onLost))
 	if err != nil {
 		disconnect()
 		return nil, err
@@ -70,13 +72,13 @@ func (a *attempt) followTopics(cl *kgo.Client) {
 	matches, known := a.subscription(), map[string]bool{}
 	a.Go("topic search", func(ctx context.Context) error {
 		for ctx.Err() == nil {
-			listed, _ := kadm.NewClient(cl).ListTopics(ctx) // the next search tries again
+			listed, _ := kadm.NewClient(cl).ListTopics(ctx) // The next search tries again.
 			found := slices.DeleteFunc(listed.Names(), func(topic string) bool { return known[topic] || !matches(topic) })
 			for _, topic := range found {
 				known[topic] = true
 			}
 			cl.AddConsumeTopics(found...)
-			sleep(ctx, topicSearchInterval)
+			_ = wait.Sleep(ctx, topicSearchInterval)
 		}
 		return nil
 	})
@@ -111,7 +113,8 @@ func (w *writer) assign(starts startOffsets) error {
 	}
 	for tp, start := range committed {
 		if offset, ok := chosen[tp]; ok && offset >= 0 {
-			start, starts[tp.Topic][tp.Partition] = offset, kgo.NewOffset().At(offset).WithEpoch(-1)
+			start = offset
+			starts[tp.Topic][tp.Partition] = kgo.NewOffset().At(offset).WithEpoch(-1)
 		}
 		w.partitions[tp] = newProgress(start, committed[tp])
 	}

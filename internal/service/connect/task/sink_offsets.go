@@ -57,7 +57,9 @@ func (o sinkOffsets) Positions() ([]connect.Position, error) {
 
 func (o sinkOffsets) Deletions() (positions []connect.Position) {
 	for _, c := range o.committed.Sorted() {
-		positions = append(positions, connect.Position{Partition: map[string]any{"kafka_topic": c.Topic, "kafka_partition": int64(c.Partition)}})
+		positions = append(positions, connect.Position{
+			Partition: map[string]any{"kafka_topic": c.Topic, "kafka_partition": int64(c.Partition)},
+		})
 	}
 	return positions
 }

@@ -42,7 +42,7 @@ func (w *writer) lookUpTopicID(ctx context.Context, topic string) error {
 func (w *writer) checkTopicIDs(fetches kgo.Fetches) error {
 	for _, f := range fetches {
 		for _, t := range f.Topics {
-			if t.TopicID == [16]byte{} { // old versions of Fetch have none
+			if t.TopicID == [16]byte{} { // Old versions of Fetch have none.
 				continue
 			}
 			if err := w.noteTopicID(t.Topic, t.TopicID); err != nil {

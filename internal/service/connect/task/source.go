@@ -51,7 +51,7 @@ func runSource(a *attempt) error {
 	s.acknowledger, _ = r.source.(connect.Acknowledger)
 	s.window.fixed = bufferMemory
 	if s.acknowledger != nil && bufferMemory <= 0 {
-		s.window.fixed = maxWindow // its records are held twice, and each batch waits for the origin too
+		s.window.fixed = maxWindow // Its records are held twice, and each batch waits for the origin too.
 	}
 	if s.boundary == boundaryConnector {
 		r.definer, _ = r.source.(connect.TransactionDefiner)
@@ -65,7 +65,7 @@ func runSource(a *attempt) error {
 	err = recovered(func() error { return a.whileRunning(r.run) })
 	close(s.incoming)
 	s.hurry()
-	if err != nil && !isInterruption(err) { // do not look healthy for long if Kafka is down too
+	if err != nil && !isInterruption(err) { // The task must not look healthy for long if Kafka is down too.
 		defer time.AfterFunc(a.rt.worker.Millis("offset.flush.timeout.ms"), func() { a.fail(err) }).Stop()
 	}
 	sending.Wait()
@@ -106,7 +106,7 @@ func (r *reader) run(running context.Context) error {
 		}
 		failures = 0
 		if len(records) == 0 {
-			time.Sleep(time.Millisecond - time.Since(began)) // a Read that never waits must not spin
+			time.Sleep(time.Millisecond - time.Since(began)) // A Read that never waits must not spin.
 		}
 	}
 	barrier := &batch{barrier: make(chan struct{})}
@@ -145,7 +145,7 @@ func (r *reader) submit(b *batch) {
 	last := b.barrier != nil || b.boundary != connect.ContinueTransaction
 	r.extensible, r.lastBytes = !last && b.bytes < r.window/2, b.bytes
 	if !r.extensible {
-		r.sender.hurry() // for a batch that is in the way
+		r.sender.hurry() // An earlier batch may be in the way.
 		defer r.sender.hurry()
 	}
 	select {
@@ -168,12 +168,12 @@ func (r *reader) forward(records []connect.Record) error {
 	if err != nil {
 		return err
 	}
-	clear(r.converted[min(len(records), len(r.converted)):]) // the others are overwritten
+	clear(r.converted[min(len(records), len(r.converted)):]) // The others are overwritten.
 	r.converted = slices.Grow(r.converted[:0], len(records))[:len(records)]
 	done, err := r.convertAll(records)
 	if err != nil {
 		if r.sender.boundary != "" {
-			return err // a transaction takes a whole Read or nothing of it
+			return err // A transaction takes a whole Read or nothing of it.
 		}
 		records = records[:resumable(records, done)]
 	}
@@ -202,7 +202,8 @@ func (r *reader) extend(b *batch, records []connect.Record, changes offsets.Chan
 	if r.sender.acknowledger != nil {
 		b.keep(records, b.bytes-bytes)
 	}
-	b.reads, b.bytes = append(b.reads, read{b.count, changes}), b.bytes+readOverhead
+	b.reads = append(b.reads, read{b.count, changes})
+	b.bytes = b.bytes + readOverhead
 	r.memory.inFlight.Add(b.bytes - bytes)
 	r.stats.add(recordsActive, b.sent-sent)
 }

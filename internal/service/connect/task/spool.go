@@ -59,13 +59,13 @@ func removeOrphanedSpools(root string) {
 		}
 		dir := filepath.Join(root, entry.Name())
 		if _, err := os.Stat(filepath.Join(dir, "files")); err != nil {
-			continue // its task has yet to lock it
+			continue // Its task has yet to lock it.
 		}
 		if info, err := os.Lstat(filepath.Join(dir, spoolLock)); err != nil || !info.Mode().IsRegular() {
 			continue
 		}
 		if lock, err := vfs.OS().Lock(filepath.Join(dir, spoolLock)); err == nil {
-			_ = errors.Join(lock.Close(), os.RemoveAll(dir)) // the next task tries again
+			_ = errors.Join(lock.Close(), os.RemoveAll(dir)) // The next task tries again.
 		}
 	}
 }

@@ -51,7 +51,7 @@ func (*badRecordError) Unwrap() error { return nil }
 // Differs from Kafka: a record that fails the task is no dead letter, since each restart would add a copy.
 func (a *attempt) tolerate(l letter, err error) error {
 	failure, ok := errors.AsType[*stageError](err)
-	if !ok || a.ctx.Err() != nil { // a cancelled request is not the fault of its record
+	if !ok || a.ctx.Err() != nil { // A cancelled request is not the fault of its record.
 		return err
 	}
 	a.stats.add(recordErrors, 1)

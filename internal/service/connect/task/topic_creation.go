@@ -52,7 +52,10 @@ func (c *configured) newTopic(name string) topics.Spec {
 
 // topicSpec reads partitions and replication.factor from rules. The rest, but for omit, are topic settings.
 func topicSpec(name string, rules connect.Config, omit ...string) topics.Spec {
-	spec := topics.Spec{Name: name, Partitions: cmp.Or(rules.Int("partitions"), -1), Replicas: cmp.Or(rules.Int("replication.factor"), -1), Settings: rules}
+	spec := topics.Spec{
+		Name: name, Partitions: cmp.Or(rules.Int("partitions"), -1), Replicas: cmp.Or(rules.Int("replication.factor"), -1),
+		Settings: rules,
+	}
 	for _, name := range append(omit, "partitions", "replication.factor") {
 		delete(rules, name)
 	}

@@ -71,7 +71,8 @@ func (c *configured) checkTopics() error {
 	case listed || c.config.Has("topics.regex"):
 		return nil
 	}
-	return errors.Join(&connect.SettingError{Name: "topics", Message: message}, &connect.SettingError{Name: "topics.regex", Message: message})
+	return errors.Join(&connect.SettingError{Name: "topics", Message: message},
+		&connect.SettingError{Name: "topics.regex", Message: message})
 }
 
 // Validation is the verdict on a connector's configuration.
