@@ -2,7 +2,11 @@
 
 package format
 
-import "bytes"
+import (
+	"bytes"
+
+	"gregor/internal/protocol/fields"
+)
 
 // Header is a record header.
 type Header struct {
@@ -29,14 +33,14 @@ const sameAsPrior = -2
 // Append appends the encoding of b.
 func (b *Buffered) Append(dst []byte) []byte {
 	dst = AppendInt64(AppendInt64(dst, b.Time), b.Offset)
-	dst = AppendInt32(AppendSized(dst, []byte(b.Topic)), b.Partition)
-	dst = AppendInt32(dst, int32(len(b.Headers)))
+	dst = fields.AppendInt32(AppendSized(dst, []byte(b.Topic)), b.Partition)
+	dst = fields.AppendInt32(dst, int32(len(b.Headers)))
 	for _, h := range b.Headers {
 		dst = AppendSized(AppendSized(dst, []byte(h.Key)), h.Value)
 	}
 	dst = AppendSized(dst, b.Prior)
 	if b.Old != nil && b.Prior != nil && bytes.Equal(b.Old, b.Prior) {
-		dst = AppendInt32(dst, sameAsPrior)
+		dst = fields.AppendInt32(dst, sameAsPrior)
 	} else {
 		dst = AppendSized(dst, b.Old)
 	}

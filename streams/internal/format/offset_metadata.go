@@ -6,6 +6,8 @@ import (
 	"encoding/base64"
 	"maps"
 	"slices"
+
+	"gregor/internal/protocol/fields"
 )
 
 // OffsetMetadata is committed with an offset (TopicPartitionMetadata).
@@ -18,7 +20,7 @@ type OffsetMetadata struct {
 func (m OffsetMetadata) String() string {
 	b := AppendInt64([]byte{2}, m.Time)
 	if len(m.Marks) > 0 {
-		b = AppendInt32(b, int32(len(m.Marks)))
+		b = fields.AppendInt32(b, int32(len(m.Marks)))
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.Marks)) {
 		b = AppendInt64(AppendSized(b, []byte(name)), m.Marks[name])

@@ -16,10 +16,7 @@ import (
 var ErrMalformed = errors.New("not in the format of Kafka Streams")
 
 // AppendInt64 appends n.
-func AppendInt64(dst []byte, n int64) []byte { return binary.BigEndian.AppendUint64(dst, uint64(n)) }
-
-// AppendInt32 appends n.
-func AppendInt32(dst []byte, n int32) []byte { return binary.BigEndian.AppendUint32(dst, uint32(n)) }
+func AppendInt64(dst []byte, n int64) []byte { return fields.AppendInt64(dst, n) }
 
 // Int64 reads the first eight bytes of b.
 func Int64(b []byte) int64 { return int64(binary.BigEndian.Uint64(b)) }
@@ -27,9 +24,9 @@ func Int64(b []byte) int64 { return int64(binary.BigEndian.Uint64(b)) }
 // AppendSized appends the length of b, or -1 for nil, and b.
 func AppendSized(dst, b []byte) []byte {
 	if b == nil {
-		return AppendInt32(dst, -1)
+		return fields.AppendInt32(dst, -1)
 	}
-	return append(AppendInt32(dst, int32(len(b))), b...)
+	return append(fields.AppendInt32(dst, int32(len(b))), b...)
 }
 
 // reader adds Java's nullable byte arrays to the fields of the protocol.

@@ -2,7 +2,11 @@
 
 package format
 
-import "slices"
+import (
+	"slices"
+
+	"gregor/internal/protocol/fields"
+)
 
 // Instruction tells the right side of a foreign-key join what to do.
 type Instruction byte
@@ -41,7 +45,7 @@ func (r *reader) hash(version byte) []byte {
 
 // Bytes encodes s in version 1.
 func (s Subscription) Bytes() []byte {
-	return AppendInt32(slices.Concat([]byte{versionByte(1, s.Hash), byte(s.Instruction)}, s.Hash, s.Key), s.Partition)
+	return fields.AppendInt32(slices.Concat([]byte{versionByte(1, s.Hash), byte(s.Instruction)}, s.Hash, s.Key), s.Partition)
 }
 
 // ParseSubscription returns a value that points into b.

@@ -2,13 +2,15 @@
 
 package format
 
+import "gregor/internal/protocol/fields"
+
 // AppendUnmatched appends the values of one side of an outer join that wait for
 // a partner: a list (ListValueStore) of values, each after its side (LeftOrRightValue).
 func AppendUnmatched(dst []byte, side byte, values [][]byte) []byte {
 	const variableSizes = 1
-	dst = AppendInt32(append(dst, variableSizes), int32(len(values)))
+	dst = fields.AppendInt32(append(dst, variableSizes), int32(len(values)))
 	for _, v := range values {
-		dst = append(append(AppendInt32(dst, int32(1+len(v))), side), v...)
+		dst = append(append(fields.AppendInt32(dst, int32(1+len(v))), side), v...)
 	}
 	return dst
 }

@@ -3,6 +3,7 @@
 package operator
 
 import (
+	"gregor/internal/protocol/fields"
 	"gregor/streams/internal/cache"
 	"gregor/streams/internal/format"
 	"gregor/streams/internal/plan"
@@ -38,7 +39,7 @@ func (d *Delay) Add(key, value []byte, s cache.Stamp) bool {
 	if s.Time < due {
 		return false
 	}
-	d.state.Put(format.AppendInt32(append(prefix(s.Time), key...), nextSequence(d.sequence)), buffered(d.task, value, s).Append(nil),
+	d.state.Put(fields.AppendInt32(append(prefix(s.Time), key...), nextSequence(d.sequence)), buffered(d.task, value, s).Append(nil),
 		d.task.Now())
 	d.floor = min(d.floor, s.Time)
 	if d.floor > due {

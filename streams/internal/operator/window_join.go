@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"gregor/internal/protocol/fields"
 	"gregor/streams/internal/cache"
 	"gregor/streams/internal/format"
 	"gregor/streams/internal/plan"
@@ -78,7 +79,7 @@ func (j *WindowJoin) Add(side Side, key, value []byte, s cache.Stamp, emit func(
 		j.task.Drop(j.Node, task.NullKey)
 	}
 	if key != nil && (!late || !j.DivertLate) {
-		j.states[side].Put(format.AppendInt32(format.AppendInt64(slices.Clip(key), s.Time), nextSequence(j.sequences[side])),
+		j.states[side].Put(fields.AppendInt32(format.AppendInt64(slices.Clip(key), s.Time), nextSequence(j.sequences[side])),
 			value, s.Time, s.Headers...)
 	}
 	return late

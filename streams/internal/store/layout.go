@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/internal/protocol/fields"
 	"gregor/streams/internal/format"
 )
 
@@ -86,7 +87,7 @@ func DeleteSegments(w Writer, first int64) {
 }
 
 func appendPlainKey(dst, key []byte) []byte {
-	return append(format.AppendInt32(dst, int32(len(key))), key...)
+	return append(fields.AppendInt32(dst, int32(len(key))), key...)
 }
 
 // AppendKey appends the engine's key of e.
@@ -98,7 +99,7 @@ func (l Layout) AppendKey(dst []byte, e Entry) []byte {
 		return format.AppendInt64(appendPlainKey(dst, e.Key), ^e.Time)
 	}
 	dst = format.AppendInt64(dst, l.Segment(l.KeyTime(e.Key)))
-	return append(format.AppendInt32(dst, int32(len(l.PlainKey(e.Key)))), e.Key...)
+	return append(fields.AppendInt32(dst, int32(len(l.PlainKey(e.Key)))), e.Key...)
 }
 
 // AppendValue appends the engine's value of e, or returns nil if the key is to be deleted.
@@ -116,7 +117,7 @@ func (l Layout) AppendValue(dst []byte, e Entry) []byte {
 func (l Layout) AppendChangelogKey(dst, key []byte) []byte {
 	dst = append(dst, key...)
 	if l.Kind == Window {
-		dst = format.AppendInt32(dst, 0)
+		dst = fields.AppendInt32(dst, 0)
 	}
 	return dst
 }

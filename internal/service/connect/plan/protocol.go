@@ -3,7 +3,6 @@
 package plan
 
 import (
-	"encoding/binary"
 	"errors"
 	"maps"
 	"slices"
@@ -51,9 +50,12 @@ var errMalformed = errors.New("malformed message of the Connect group protocol")
 
 // Encode returns the metadata for JoinGroup.
 func (m Metadata) Encode(protocol string) []byte {
-	b := binary.BigEndian.AppendUint64(appendString(header(protocol), m.URL), uint64(m.ConfigOffset))
 	current := Assignment{ConfigOffset: m.ConfigOffset, Assigned: m.Jobs}.Encode(protocol)
-	return append(appendInt32(b, len(current)), current...)
+	b := header(protocol)
+	b = fields.AppendString(b, m.URL)
+	b = fields.AppendInt64(b, m.ConfigOffset)
+	b = fields.AppendInt32(b, int32(len(current)))
+	return append(b, current...)
 }
 
 // DecodeMetadata ignores further bytes, as later versions may append fields.
@@ -71,14 +73,18 @@ func DecodeMetadata(b []byte) (Metadata, error) {
 
 // Encode returns the assignment for SyncGroup.
 func (a Assignment) Encode(protocol string) []byte {
-	var code byte
+	var code int16
 	if a.Mismatch {
 		code = 1
 	}
-	b := appendString(appendString(append(header(protocol), 0, code), a.Leader), a.LeaderURL)
-	b = binary.BigEndian.AppendUint64(b, uint64(a.ConfigOffset))
-	b = appendJobs(appendJobs(b, a.Assigned), a.Revoked)
-	return appendInt32(b, int((a.Delay + time.Millisecond - 1).Milliseconds()))
+	b := header(protocol)
+	b = fields.AppendInt16(b, code)
+	b = fields.AppendString(b, a.Leader)
+	b = fields.AppendString(b, a.LeaderURL)
+	b = fields.AppendInt64(b, a.ConfigOffset)
+	b = appendJobs(b, a.Assigned)
+	b = appendJobs(b, a.Revoked)
+	return fields.AppendInt32(b, int32((a.Delay + time.Millisecond - 1).Milliseconds()))
 }
 
 // DecodeAssignment ignores further bytes, as later versions may append fields.
@@ -102,12 +108,6 @@ func header(protocol string) []byte {
 	return []byte{0, 1}
 }
 
-func appendInt32(b []byte, n int) []byte { return binary.BigEndian.AppendUint32(b, uint32(n)) }
-
-func appendString(b []byte, s string) []byte {
-	return append(binary.BigEndian.AppendUint16(b, uint16(len(s))), s...)
-}
-
 func readString(r *fields.Reader) string { return string(r.Take(int(r.Uint16()))) }
 
 func appendJobs(b []byte, jobs []Job) []byte {
@@ -115,11 +115,12 @@ func appendJobs(b []byte, jobs []Job) []byte {
 	for _, j := range jobs {
 		tasks[j.Connector] = append(tasks[j.Connector], j.Task)
 	}
-	b = appendInt32(b, len(tasks))
+	b = fields.AppendInt32(b, int32(len(tasks)))
 	for _, name := range slices.Sorted(maps.Keys(tasks)) {
-		b = appendInt32(appendString(b, name), len(tasks[name]))
+		b = fields.AppendString(b, name)
+		b = fields.AppendInt32(b, int32(len(tasks[name])))
 		for _, task := range tasks[name] {
-			b = appendInt32(b, task)
+			b = fields.AppendInt32(b, int32(task))
 		}
 	}
 	return b
