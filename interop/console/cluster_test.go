@@ -75,7 +75,7 @@ func keepClicking(t *testing.T, brokers string) {
 
 // TestConsoleCluster goes through the screens of three nodes, and from causes to their remedies.
 func TestConsoleCluster(t *testing.T) {
-	t.Parallel()
+	// The test runs alone, because the console would report the replicas of a slow machine as a problem.
 	c := fixture.StartCluster(t, 3, "gregor.http.listener=127.0.0.1:0", "gregor.console.name=shop-eu", "gregor.console.tolerance.ms=2000",
 		"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3")
 	t.Cleanup(func() {

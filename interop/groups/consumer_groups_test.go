@@ -30,7 +30,14 @@ var consumerClients = []fixture.Client{fixture.Java, fixture.Confluent, fixture.
 // TestConsumerGroups: as TestGroups, with the new protocol.
 func TestConsumerGroups(t *testing.T) {
 	t.Parallel()
-	fixture.UseBrokers(t)
+	var settings []string
+	if testing.Short() { // By default a killed member keeps its partitions for 45 seconds.
+		settings = []string{
+			"group.consumer.min.session.timeout.ms=10000", "group.consumer.session.timeout.ms=10000",
+			"group.consumer.min.heartbeat.interval.ms=1000", "group.consumer.heartbeat.interval.ms=1000",
+		}
+	}
+	fixture.UseBrokers(t, settings...)
 	for _, c := range consumerClients {
 		t.Run(c.Name, func(t *testing.T) {
 			t.Parallel()
