@@ -8,11 +8,13 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"gregor/internal/base/wait"
 )
 
 const (
-	maxPerPerson = 2
-	maxPerNode   = 8
+	maxPerPrincipal = 2
+	maxPerNode      = 8
 )
 
 // Budget limits the searches of a node: how many run, and how fast they read together.
@@ -23,55 +25,53 @@ type Budget struct {
 	Pressure func() time.Duration
 
 	mu      sync.Mutex // guards the rest
-	running []string   // the person of each search
+	running []string   // the principal of each search
 	paidAt  time.Time  // when all that was read is within the rate
 	backOff backOff
 }
 
-// Admit reserves a place for a search. It waits up to patience for one, since a page starts a search just
-// after it has aborted another. The person is "" where people cannot be told apart.
-func (b *Budget) Admit(ctx context.Context, person string, patience time.Duration) (release func(), err error) {
-	for deadline := time.Now().Add(patience); ; {
-		if err = b.enter(person); err == nil {
-			return func() { b.leave(person) }, nil
+// Admit reserves a place for a search. It waits up to timeout for one, since a page starts a search just
+// after it has aborted another. The principal is "" where callers cannot be told apart.
+func (b *Budget) Admit(ctx context.Context, principal string, timeout time.Duration) (release func(), err error) {
+	for deadline := time.Now().Add(timeout); ; {
+		if err = b.enter(principal); err == nil {
+			return func() { b.leave(principal) }, nil
 		}
-		if !time.Now().Before(deadline) || pause(ctx, 20*time.Millisecond) != nil {
+		if !time.Now().Before(deadline) || wait.Sleep(ctx, 20*time.Millisecond) != nil {
 			return nil, err
 		}
 	}
 }
 
-func (b *Budget) enter(person string) error {
+func (b *Budget) enter(principal string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	own := 0
 	for _, p := range b.running {
-		if p == person {
+		if p == principal {
 			own++
 		}
 	}
 	switch {
-	case person != "" && own >= maxPerPerson:
+	case principal != "" && own >= maxPerPrincipal:
 		return fmt.Errorf("you are running %d searches already", own)
 	case len(b.running) >= maxPerNode:
 		return fmt.Errorf("this server is running %d searches already", maxPerNode)
 	}
-	b.running = append(b.running, person)
+	b.running = append(b.running, principal)
 	return nil
 }
 
-func (b *Budget) leave(person string) {
+func (b *Budget) leave(principal string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	i := slices.Index(b.running, person)
+	i := slices.Index(b.running, principal)
 	b.running = slices.Delete(b.running, i, i+1)
 }
 
-func (b *Budget) limits() bool { return b != nil && b.BytesPerSecond > 0 }
-
 // Spend waits until bytes that were read are within the rate. A nil budget has no limit.
 func (b *Budget) Spend(ctx context.Context, bytes int) error {
-	if !b.limits() || bytes <= 0 {
+	if b == nil || b.BytesPerSecond <= 0 || bytes <= 0 {
 		return ctx.Err()
 	}
 	const burst = 50 * time.Millisecond
@@ -83,13 +83,5 @@ func (b *Budget) Spend(ctx context.Context, bytes int) error {
 	debt := max(time.Until(b.paidAt), -burst) + cost
 	b.paidAt = time.Now().Add(debt)
 	b.mu.Unlock()
-	return pause(ctx, debt)
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err()
+	return wait.Sleep(ctx, debt)
 }

@@ -8,26 +8,28 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"maps"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/client/fetch"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/service/console/view"
 )
 
 const (
-	fetchBytes   = 1 << 20
-	fetchTimeout = 15 * time.Second
+	fetchBytes = 1 << 20
+	// besideBrokerBytes are searched in about a millisecond, for which a request to the broker may have to wait.
+	besideBrokerBytes = 256 << 10
+	fetchTimeout      = 15 * time.Second
 )
+
+var fetchBackoff = wait.Backoff{First: 100 * time.Millisecond, Longest: 100 * time.Millisecond}
 
 // Range is the offsets of a partition from From up to, but without, To.
 type Range struct {
@@ -47,17 +49,17 @@ type Fetcher interface {
 	Fetch(ctx context.Context, partition int32, offset int64, maxBytes int) (Chunk, error)
 }
 
-// Log reads a topic without a consumer or a group.
+// Log reads a topic without a consumer or a group. It reuses the memory of the records for each fetch.
 type Log struct {
 	Client    *kgo.Client
 	Topic     string
 	Committed bool    // leave out open and aborted transactions
 	Budget    *Budget // may be nil
+	// BesideBroker makes fetches smaller, because the search shares its process with a broker.
+	BesideBroker bool
 
-	layout  *kmsg.MetadataResponseTopic
-	brokers atomic.Pointer[[]kmsg.MetadataResponseBroker] // read while a connection is opened
-	direct  *directFetcher                                // nil: Client fetches
-	memory  fetchMemory
+	reader *fetch.Reader // nil before the first fetch
+	memory fetchMemory
 }
 
 // Ranges returns the offsets between two times in milliseconds, of which 0 is no bound, and the partitions
@@ -136,83 +138,45 @@ func (l *Log) offsets(ctx context.Context, partitions []int32, timestamp int64) 
 
 // Fetch follows changes of the leader, and skips what retention has removed meanwhile.
 func (l *Log) Fetch(ctx context.Context, partition int32, offset int64, maxBytes int) (Chunk, error) {
+	if l.BesideBroker {
+		maxBytes = min(maxBytes, besideBrokerBytes)
+	}
+	// Waiting for the budget does not count towards the time limit.
 	limited, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	wanted := maxBytes
-	if l.direct != nil {
-		maxBytes = min(maxBytes, directFetchBytes)
-	}
-	got, err := l.request(limited, partition, offset, int32(maxBytes))
-	for kerr.IsRetriable(err) && pause(limited, 100*time.Millisecond) == nil {
-		l.layout = nil
-		got, err = l.request(limited, partition, offset, int32(maxBytes))
-	}
+	resp, err := l.request(limited, fetch.Request{Partition: partition, Offset: offset, MaxBytes: int32(maxBytes), Committed: l.Committed})
 	if errors.Is(err, kerr.OffsetOutOfRange) {
-		starts, err := l.offsets(limited, []int32{partition}, -2)
+		starts, err := l.offsets(limited, []int32{partition}, earliest)
 		return Chunk{Next: max(offset, starts[partition])}, err
 	}
 	if err != nil {
 		return Chunk{}, err
 	}
-	if err := l.Budget.Spend(ctx, len(got.RecordBatches)); err != nil {
+	size := len(resp.RecordBatches)
+	if err := l.Budget.Spend(ctx, size); err != nil {
 		return Chunk{}, err
 	}
 	l.memory.reset()
-	options := kgo.ProcessFetchPartitionOpts{Topic: l.Topic, Partition: partition, Offset: offset, Pools: []kgo.Pool{&l.memory}}
-	if l.Committed {
-		options.IsolationLevel = kgo.ReadCommitted()
+	decoded, next, err := resp.Records(&l.memory, &l.memory)
+	if err != nil {
+		return Chunk{}, err
 	}
-	read, next := kgo.ProcessFetchPartition(options, got, &l.memory, nil)
-	if next <= offset && len(got.RecordBatches) > 0 {
-		return Chunk{}, fmt.Errorf("offset %d of partition %d cannot be read: %w", offset, partition, cmp.Or(read.Err, io.ErrUnexpectedEOF))
+	// Compressed batches count with their size after decompression, which is what the search has to read.
+	if err := l.Budget.Spend(ctx, len(l.memory.inflated)-size); err != nil {
+		return Chunk{}, err
 	}
-	// Within a budget there is time to wait, and the second core is left to the broker.
-	if l.direct != nil && !l.Budget.limits() && wanted > len(got.RecordBatches)+maxBytes {
-		l.direct.readAhead(ctx, next)
-	}
-	return Chunk{read.Records, next, len(got.RecordBatches)}, l.Budget.Spend(ctx, len(l.memory.inflated)-len(got.RecordBatches))
+	return Chunk{Records: decoded, Next: next, Bytes: size}, nil
 }
 
-func (l *Log) leader(ctx context.Context, partition int32) (int, error) {
-	if l.layout == nil {
-		resp, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &l.Topic}}}).RequestWith(ctx, l.Client)
-		if err != nil || len(resp.Topics) != 1 {
-			return 0, cmp.Or[error](err, kerr.UnknownTopicOrPartition)
-		}
-		l.layout = &resp.Topics[0]
-		l.brokers.Store(&resp.Brokers)
+func (l *Log) request(ctx context.Context, req fetch.Request) (resp fetch.Response, err error) {
+	if l.reader == nil {
+		l.reader = &fetch.Reader{Client: l.Client, Topic: l.Topic}
 	}
-	for _, p := range l.layout.Partitions {
-		if p.Partition == partition && p.Leader >= 0 {
-			return int(p.Leader), nil
-		}
-	}
-	return 0, cmp.Or[error](kerr.ErrorForCode(l.layout.ErrorCode), kerr.LeaderNotAvailable)
-}
-
-func (l *Log) request(ctx context.Context, partition int32, offset int64, maxBytes int32) (*kmsg.FetchResponseTopicPartition, error) {
-	leader, err := l.leader(ctx, partition)
-	if err != nil {
-		return nil, err
-	}
-	req, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.FetchOffset, p.PartitionMaxBytes = partition, offset, maxBytes
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: l.Topic, TopicID: l.layout.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	if l.Committed {
-		req.IsolationLevel = 1
-	}
-	resp, err := l.send(ctx, leader, req)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", kerr.NetworkException, err) // another broker may lead by now
-	}
-	for _, t := range resp.Topics {
-		for _, got := range t.Partitions {
-			if resp.ThrottleMillis == 0 || len(got.RecordBatches) > 0 {
-				return &got, kerr.ErrorForCode(got.ErrorCode)
-			}
-		}
-	}
-	return nil, cmp.Or[error](kerr.ErrorForCode(resp.ErrorCode), kerr.ThrottlingQuotaExceeded) // a quota empties the response
+	err = wait.Retry(ctx, fetchBackoff, kerr.IsRetriable, func() error {
+		resp, err = l.reader.Fetch(ctx, req)
+		return err
+	})
+	return resp, err
 }
 
 // fetchMemory holds the records of one fetch after another.

@@ -95,7 +95,9 @@ func (o Options) open(c *route.Call, in recordSource) (r *topicReader, err error
 	if r.registry != nil {
 		r.decoder.UseRegistry(c.Ctx, r.registry)
 	}
-	r.log = &record.Log{Client: c.ClientOf(r.actor), Topic: in.Topic, Committed: in.Committed, Budget: o.Budget}
+	r.log = &record.Log{
+		Client: c.ClientOf(r.actor), Topic: in.Topic, Committed: in.Committed, Budget: o.Budget, BesideBroker: c.Env.Node != nil,
+	}
 	return r, nil
 }
 
