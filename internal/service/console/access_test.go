@@ -44,7 +44,8 @@ func TestRefusedChangeIsAudited(t *testing.T) {
 	carol := f.logIn("carol").withChanges()
 	carol.expect(http.StatusForbidden, "topic/create", `{"topic":"planned"}`, "needs the right CREATE")
 	carol.expect(http.StatusForbidden, "topic/create?apply", `{"topic":"attempted"}`, "needs the right CREATE")
-	if rows := f.logIn("admin").await("audit", `{"outcome":"denied"}`, "topic/create", "attempted", "User:carol"); strings.Contains(rows, "planned") {
+	rows := f.logIn("admin").await("audit", `{"outcome":"denied"}`, "topic/create", "attempted", "User:carol")
+	if strings.Contains(rows, "planned") {
 		t.Errorf("a plan was audited: %s", rows)
 	}
 }

@@ -36,7 +36,7 @@ func TestTopicAndGroupChanges(t *testing.T) {
 	plain := f.newClient(kgo.DisableIdempotentWrite(), kgo.ClientID("till-4"), kgo.SoftwareNameAndVersion("till", "1.2"))
 	f.broker.Topic("u", 1)
 	f.broker.Topic("w", 1)
-	f.check(plain.ProduceSync(t.Context(), &kgo.Record{Topic: "u", Timestamp: time.UnixMilli(1700000000000)}, &kgo.Record{Topic: "w"}).FirstErr())
+	f.write(plain, &kgo.Record{Topic: "u", Timestamp: time.UnixMilli(1700000000000)}, &kgo.Record{Topic: "w"})
 	v.await("topic/latest", `{"topic":"u"}`, "[1700000000000]")
 	for _, name := range []string{"u", "w"} {
 		v.await("topic/producers", `{"topic":"`+name+`"}`, `"client":"till-4"`, `"software":"till 1.2"`, `"total":1`)
@@ -141,7 +141,9 @@ func TestCluster(t *testing.T) {
 		t.Errorf("node %d still leads", after.Leader)
 	}
 	// A follower forwards the request.
-	v.check(client.Retry(t.Context(), func() error { return voters.Resign(t.Context(), v.client.Broker(before.Leader), int32(after.Leader)) }))
+	v.check(client.Retry(t.Context(), func() error {
+		return voters.Resign(t.Context(), v.client.Broker(before.Leader), int32(after.Leader))
+	}))
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
 		v.refresh()
 		if _, end := v.post("quorum/snapshot", `{}`); regexp.MustCompile(`^"[1-9]`).MatchString(end) {

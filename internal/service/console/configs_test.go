@@ -17,7 +17,7 @@ func TestRetentionPlanEstimatesTheLoss(t *testing.T) {
 	f.broker.Topic("table", 1, "cleanup.policy=compact")
 	plain := f.newClient(kgo.ProducerBatchCompression(kgo.NoCompression()))
 	for _, hours := range []time.Duration{5, 4, 3, 1} {
-		f.check(plain.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: make([]byte, 100_000), Timestamp: time.Now().Add(-hours * time.Hour)}).FirstErr())
+		f.write(plain, &kgo.Record{Topic: "t", Value: make([]byte, 100_000), Timestamp: time.Now().Add(-hours * time.Hour)})
 	}
 	f.commit("g", "t", 0)
 	f.check(f.newClient(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t")).PollFetches(t.Context()).Err())

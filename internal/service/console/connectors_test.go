@@ -22,7 +22,9 @@ func (f *fixture) startService(name string, start service.Start) {
 	_, err := f.services.Start(f.t.Context(), name, func(ctx context.Context, env *service.Env) (*service.Running, error) {
 		env.Settings["listeners"] = "http://127.0.0.1:0"
 		if name == "connect" {
-			env.Settings["offset.storage.partitions"], env.Settings["status.storage.partitions"], env.Settings["offset.flush.interval.ms"] = "1", "1", "100"
+			env.Settings["offset.storage.partitions"] = "1"
+			env.Settings["status.storage.partitions"] = "1"
+			env.Settings["offset.flush.interval.ms"] = "100"
 		}
 		return start(ctx, env)
 	})
@@ -48,7 +50,8 @@ func TestConnectorIsRepaired(t *testing.T) {
 	v.call("connector/save?apply", strings.Replace(sinkForm(name, path, canary, false), "storage.String", "json.Json", 1))
 	v.await("overview", `{}`, "connector_failed")
 	v.call("connector/config", input, `"store.password":"[hidden]"`)
-	if changes := v.call("connector/save?apply", sinkForm(name, path, "[hidden]", true), "value.converter"); strings.Contains(changes, "store.password") {
+	changes := v.call("connector/save?apply", sinkForm(name, path, "[hidden]", true), "value.converter")
+	if strings.Contains(changes, "store.password") {
 		t.Errorf("the password has changed: %s", changes)
 	}
 	v.await("connector/offsets", input, `kafka_offset\":1`)
@@ -66,11 +69,14 @@ func TestUnavailableConnectIsACause(t *testing.T) {
 	check := func(worker *httptest.Server, parts ...string) {
 		t.Helper()
 		address := strings.Replace(worker.URL, "//", "//ann:"+canary+"@", 1)
-		if body := f.visitStandalone(f.client, map[string]string{settingPrefix + "connect.url": address}).call("overview", `{}`, parts...); strings.Contains(body, canary) {
+		v := f.visitStandalone(f.client, map[string]string{settingPrefix + "connect.url": address})
+		if body := v.call("overview", `{}`, parts...); strings.Contains(body, canary) {
 			t.Errorf("the password is shown: %s", body)
 		}
 	}
-	for status, want := range map[int]string{200: `"problems":0`, 403: `"problems":0`, 401: "refuses the console's login", 500: "HTTP 500", 0: "no response in time"} {
+	for status, want := range map[int]string{
+		200: `"problems":0`, 403: `"problems":0`, 401: "refuses the console's login", 500: "HTTP 500", 0: "no response in time",
+	} {
 		worker := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if status == 0 {
 				<-r.Context().Done()

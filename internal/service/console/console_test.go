@@ -106,7 +106,8 @@ func TestWrongSettingsAreNamed(t *testing.T) {
 func TestStandaloneNeedsItsKey(t *testing.T) {
 	t.Parallel()
 	f := startFixture(t)
-	env, err := service.Standalone("console", map[string]string{settingPrefix + "name": "a:1"}, map[string]string{"bootstrap.servers": f.broker.Addr()}, nil)
+	settings := map[string]string{settingPrefix + "name": "a:1"}
+	env, err := service.Standalone("console", settings, map[string]string{"bootstrap.servers": f.broker.Addr()}, nil)
 	f.check(err)
 	if _, err := (Options{}).StartStandalone(":0", nil); err == nil {
 		t.Error("it listens on all addresses")

@@ -56,5 +56,6 @@ func TestRefusalOfTheBrokerNamesTheRight(t *testing.T) {
 	t.Parallel()
 	f := startFixture(t)
 	f.broker.Fail(kmsg.CreateTopics, kerr.TopicAuthorizationFailed, 1)
-	f.visit().withChanges().expect(http.StatusForbidden, "topic/create?apply", `{"topic":"t"}`, "needs the right CREATE on topic t", "create --topic t")
+	v := f.visit().withChanges()
+	v.expect(http.StatusForbidden, "topic/create?apply", `{"topic":"t"}`, "needs the right CREATE on topic t", "create --topic t")
 }

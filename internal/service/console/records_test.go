@@ -26,14 +26,20 @@ func TestRecordRanges(t *testing.T) {
 	f := startFixture(t)
 	f.broker.Topic("orders", 2, "retention.ms=-1")
 	for i := range int64(14) { // more than one fetch decompresses
-		f.check(f.client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: make([]byte, 900_000), Timestamp: time.UnixMilli(100 + i)}).FirstErr())
+		f.write(f.client, &kgo.Record{Topic: "orders", Value: make([]byte, 900_000), Timestamp: time.UnixMilli(100 + i)})
 	}
 	f.beginTransaction("open", "orders")
 	f.refresh()
 	v, offset := f.visit(), regexp.MustCompile(`"offset":"(\d+)"`)
 	for query, want := range map[string]string{
-		`"limit":2`: "14 13", `"limit":2,"committed":true`: "13 12", `"since":102,"until":104`: "3 2", `"offset":"1"`: "1 0", `"partition":1`: "",
-		`"offset":"13","oldest":true`: "13 14", `"rest":[{"from":"13","to":"9000"}]`: "14 13", `"oldest":true`: "0 1 2 3 4 5 6 7 8 9 10 11 12 13 14",
+		`"limit":2`:                          "14 13",
+		`"limit":2,"committed":true`:         "13 12",
+		`"since":102,"until":104`:            "3 2",
+		`"offset":"1"`:                       "1 0",
+		`"partition":1`:                      "",
+		`"offset":"13","oldest":true`:        "13 14",
+		`"rest":[{"from":"13","to":"9000"}]`: "14 13",
+		`"oldest":true`:                      "0 1 2 3 4 5 6 7 8 9 10 11 12 13 14",
 	} {
 		var got []string
 		for _, m := range offset.FindAllStringSubmatch(v.call("records/search", `{"topic":"orders",`+query+`}`, `"ended":true`), -1) {
@@ -43,7 +49,9 @@ func TestRecordRanges(t *testing.T) {
 			t.Errorf("%s: got %v, want %s", query, got, want)
 		}
 	}
-	for _, query := range []string{`"since":5,"until":4`, `"offset":"-1"`, `"offset":"x"`, `"rest":[{"partition":7}]`, `"valueFormat":"x"`} {
+	for _, query := range []string{
+		`"since":5,"until":4`, `"offset":"-1"`, `"offset":"x"`, `"rest":[{"partition":7}]`, `"valueFormat":"x"`,
+	} {
 		v.expect(http.StatusBadRequest, "records/search", `{"topic":"orders",`+query+`}`)
 	}
 	v = v.withChanges()
@@ -86,20 +94,29 @@ func TestRecordPreviewRevealsNothingMasked(t *testing.T) {
 	f := startSecured(t, brokertest.Override("gregor.console.preview=true"))
 	f.broker.Topic("cards", 1, "gregor.mask=card,key", "gregor.mask.preview=true")
 	f.broker.Topic("closed", 1, "gregor.mask=card")
-	f.check(f.client.ProduceSync(t.Context(), &kgo.Record{Topic: "cards", Key: []byte("secret"), Value: []byte(`{"card":{"secret":1},"city":"Oslo"}`),
-		Headers: []kgo.RecordHeader{{Key: "card", Value: []byte("secret")}, {Key: "__dlq.errors.topic", Value: []byte("a")}, {Key: "__dlq.errors.message", Value: []byte("secret")}},
-	}).FirstErr())
+	f.write(f.client, &kgo.Record{
+		Topic: "cards", Key: []byte("secret"), Value: []byte(`{"card":{"secret":1},"city":"Oslo"}`),
+		Headers: []kgo.RecordHeader{
+			{Key: "card", Value: []byte("secret")},
+			{Key: "__dlq.errors.topic", Value: []byte("a")},
+			{Key: "__dlq.errors.message", Value: []byte("secret")},
+		},
+	})
 	f.grant("support", kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, "cards")
 	f.grant("support", kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic, "closed")
 	f.grant("owner", kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "cards")
 	v, cards := f.logIn("support").withChanges(), `{"topic":"cards"}`
 	f.logIn("owner").await("record", cards, "secret")
-	for _, c := range [][2]string{{"records/search"}, {"records/fields"}, {"record"}, {"records/export", `,"format":"jsonl"`}, {"records/export", `,"format":"csv"`}} {
+	for _, c := range [][2]string{
+		{"records/search"}, {"records/fields"}, {"record"}, {"records/export", `,"format":"jsonl"`}, {"records/export", `,"format":"csv"`},
+	} {
 		if body := v.call(c[0], `{"topic":"cards","valueFormat":"text"`+c[1]+`}`, "city"); strings.Contains(body, "secret") {
 			t.Errorf("%s: %s", c, body)
 		}
 	}
-	for _, guess := range []string{`"key":"secret"`, `"filter":"secret"`, `"filter":"value.card.secret == 1"`, `"filter":"headers.card == \"secret\""`} {
+	for _, guess := range []string{
+		`"key":"secret"`, `"filter":"secret"`, `"filter":"value.card.secret == 1"`, `"filter":"headers.card == \"secret\""`,
+	} {
 		if strings.Contains(v.call("records/search", `{"topic":"cards",`+guess+`}`), "Oslo") {
 			t.Errorf("%s finds the record", guess)
 		}

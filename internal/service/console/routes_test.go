@@ -39,7 +39,8 @@ func TestRoutes(t *testing.T) {
 	f.refresh()
 	for _, a := range f.console.areas {
 		const line = "%-26v %-9v %-13v %-15v %-11v %-10v %-7v %-8v %v\n"
-		table := fmt.Sprintf(line, "route", "kind", "foreign-host", "foreign-origin", "no-session", "view-only", "denied", "allowed", "rights")
+		table := fmt.Sprintf(line,
+			"route", "kind", "foreign-host", "foreign-origin", "no-session", "view-only", "denied", "allowed", "rights")
 		untried := map[string]route.Route{}
 		for _, r := range a.Routes {
 			untried[r.Name] = r
@@ -109,9 +110,10 @@ func (e routeExample) read(v *visitor, body io.Reader) (text string) {
 func TestExamplesAreReadBeyondTheFirstLine(t *testing.T) {
 	v := &visitor{fixture: &fixture{t: t}}
 	for e, body := range map[routeExample]string{
-		{"export", `{}`, ""}:                "name,value\r\na," + canary,
-		{"records/search", `{}`, ""}:        "data: {}\n\ndata: " + canary + "\n\n",
-		{"stream", `{"views":[{},{}]}`, ""}: `data: {"view":-1}` + "\n\n" + `data: {"view":1}` + "\n\n" + `data: {"patch":"` + canary + `","view":0}` + "\n",
+		{"export", `{}`, ""}:         "name,value\r\na," + canary,
+		{"records/search", `{}`, ""}: "data: {}\n\ndata: " + canary + "\n\n",
+		{"stream", `{"views":[{},{}]}`, ""}: "data: {\"view\":-1}\n\ndata: {\"view\":1}\n\n" +
+			`data: {"patch":"` + canary + `","view":0}` + "\n",
 	} {
 		if got := e.read(v, strings.NewReader(body)); got != body {
 			t.Errorf("%s: got %q, want %q", e.route, got, body)

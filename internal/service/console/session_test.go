@@ -38,9 +38,12 @@ func TestIdentitiesSeeWhatTheyMayDescribe(t *testing.T) {
 	ann := f.logIn("ann")
 	ann.await("group", `{"group":"both"}`, `"lag":"3"`)
 	ann.call("topics", `{}`, `"groups":1`, `"retention":-1`)
-	for _, route := range []string{"overview", "find", "topics", "topic/groups", "groups", "group", "group/partitions", "transactions", "brokers", "broker"} {
-		if body := ann.call(route, `{"topic":"open","group":"both","broker":1}`); strings.Contains(body, "hidden") || strings.Contains(body, "readers") {
-			t.Errorf("%s reveals too much: %s", route, body)
+	for _, name := range []string{
+		"overview", "find", "topics", "topic/groups", "groups", "group", "group/partitions", "transactions", "brokers", "broker",
+	} {
+		body := ann.call(name, `{"topic":"open","group":"both","broker":1}`)
+		if strings.Contains(body, "hidden") || strings.Contains(body, "readers") {
+			t.Errorf("%s reveals too much: %s", name, body)
 		}
 	}
 	ann.expect(403, "topic", `{"topic":"missing"}`, "gregor acl why ann describe --topic missing")
@@ -51,7 +54,8 @@ func TestIdentitiesSeeWhatTheyMayDescribe(t *testing.T) {
 	for user, sees := range map[string]bool{"ann": true, "bob": false} {
 		resp, err := f.broker.User(user).Broker(1).Request(t.Context(), req)
 		f.check(err)
-		if raw := string(resp.AppendTo(nil)); strings.Contains(raw, "both") != sees || strings.Contains(raw, "hidden") || strings.Contains(raw, "readers") {
+		raw := string(resp.AppendTo(nil))
+		if strings.Contains(raw, "both") != sees || strings.Contains(raw, "hidden") || strings.Contains(raw, "readers") {
 			t.Errorf("%s gets the report %q", user, raw)
 		}
 	}

@@ -72,7 +72,8 @@ func (c *Console) checkExposure(address string, forced bool) error {
 }
 
 func listen(env *service.Env, byDefault string) (*httpd.Server, error) {
-	return httpd.Listen(env, httpd.Options{Setting: settingPrefix + "listeners", Default: byDefault, Prefix: settingPrefix, Unguarded: true})
+	options := httpd.Options{Setting: settingPrefix + "listeners", Default: byDefault, Prefix: settingPrefix, Unguarded: true}
+	return httpd.Listen(env, options)
 }
 
 func (c *Console) listen(ctx context.Context, forced bool) (*service.Running, error) {

@@ -68,7 +68,8 @@ func TestEndedTransactionDoesNotHang(t *testing.T) {
 
 	observer := f.newClient(kgo.WithHooks(afterListOffsets(func() {
 		// The write of the next transaction waits until the commit is complete.
-		err := errors.Join(producer.EndTransaction(ctx, kgo.TryCommit), producer.BeginTransaction(), producer.ProduceSync(ctx, &kgo.Record{Topic: "orders", Partition: 1}).FirstErr())
+		err := errors.Join(producer.EndTransaction(ctx, kgo.TryCommit), producer.BeginTransaction(),
+			producer.ProduceSync(ctx, &kgo.Record{Topic: "orders", Partition: 1}).FirstErr())
 		if err != nil {
 			t.Error(err)
 		}

@@ -42,9 +42,11 @@ func DeadLetterOf(r *kgo.Record) *DeadLetter {
 	}
 	for _, prefix := range []string{shareheader.KafkaPrefix, connectPrefix, streamsPrefix} {
 		l := &DeadLetter{
-			Topic: header(prefix + "topic"), Partition: int32(number(prefix+"partition", 32)), Offset: view.Int64(number(prefix+"offset", 64)),
-			Reason: cmp.Or(header(prefix+"message"), header(prefix+"exception.message")),
-			IsCopy: (r.Key != nil || r.Value != nil) && header(gregorPrefix+"format") != "json",
+			Topic:     header(prefix + "topic"),
+			Partition: int32(number(prefix+"partition", 32)),
+			Offset:    view.Int64(number(prefix+"offset", 64)),
+			Reason:    cmp.Or(header(prefix+"message"), header(prefix+"exception.message")),
+			IsCopy:    (r.Key != nil || r.Value != nil) && header(gregorPrefix+"format") != "json",
 		}
 		if group := header(prefix + "group"); group != "" {
 			l.Command = diagnose.Command("group redrive {}", group)

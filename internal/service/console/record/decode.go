@@ -176,7 +176,8 @@ func (d *Decoder) decodeWithSchema(raw, header []byte, isKey bool) Data {
 	v, err := d.Split(raw, header)
 	if v.Schema == nil {
 		err = fmt.Errorf("its schema %s is not available: %w", envelope.String(), err)
-		problem, lookups.failed = err, lookups.failed+1
+		problem = err
+		lookups.failed++
 	}
 	lookups.results[envelope.Identifier] = problem
 	if err != nil {

@@ -59,7 +59,8 @@ func TestFilter(t *testing.T) {
 	}
 	for text, want := range map[string]bool{
 		"value.id == 9007199254740993": true, "value.id == 9007199254740992": false, `value.a.b[1].c > 1 && value.a.name contains "ü"`: true,
-		`headers.Region == "eu"`: true, "müller école region cafe": true, "müller absent": false, "regioneu": false, "offset > 0": false, " ": true,
+		`headers.Region == "eu"`: true, "müller école region cafe": true, "müller absent": false,
+		"regioneu": false, "offset > 0": false, " ": true,
 	} {
 		if filterOf(t, &Decoder{}, "CAFE", text).Match(r) != want || filterOf(t, &Decoder{}, "ca", text).Match(r) {
 			t.Errorf("%s: want %v", text, want)
@@ -72,9 +73,14 @@ func TestFilter(t *testing.T) {
 
 func TestFilterKeepsNothingOfEarlierRecords(t *testing.T) {
 	f := filterOf(t, &Decoder{}, "", `value.a.b == 1 || headers.h == "1"`)
-	for _, value := range []string{`{"a":{}}`, `{}`, `{"a":{"b":1},"a":{}}`, `{"a":{"b":1}`, `{"a":{"b":1}}x`, "{\"a\":{\"b\":1},\"\xff\":0}", ""} {
-		if !f.Match(&kgo.Record{Value: []byte(`{"a":{"b":1}}`), Headers: []kgo.RecordHeader{{Key: "h", Value: []byte("1")}}}) || f.Match(&kgo.Record{Value: []byte(value)}) {
-			t.Errorf("%q", value)
+	for _, value := range []string{
+		`{"a":{}}`, `{}`, `{"a":{"b":1},"a":{}}`, `{"a":{"b":1}`, `{"a":{"b":1}}x`, "{\"a\":{\"b\":1},\"\xff\":0}", "",
+	} {
+		if !f.Match(&kgo.Record{Value: []byte(`{"a":{"b":1}}`), Headers: []kgo.RecordHeader{{Key: "h", Value: []byte("1")}}}) {
+			t.Fatal("the record that meets the condition does not match")
+		}
+		if f.Match(&kgo.Record{Value: []byte(value)}) {
+			t.Errorf("%q matches after a record that did", value)
 		}
 	}
 }
@@ -84,10 +90,15 @@ func TestMask(t *testing.T) {
 	for value, want := range map[string]string{
 		`{"card":1,"C\u0061rd":{"a":1},"cards":2,"x":[{"card":3},{}]}`: `{"card":"#","C\u0061rd":"#","cards":2,"x":[{"card":"#"},{}]}`,
 		`{"address":{"city":"a"},"b":{"address":"c"},"card.n":1}`:      `{"address":{"city":"#"},"b":{"address":"#"},"card.n":"#"}`,
-		`{"after":"{\"card\":1}"}`:                                     `{"after":"#"}`, `{"card":1`: "#", "4111": "#", `{"pinCode":1}`: `{"pinCode":"#"}`, "\xff": "#",
+		`{"after":"{\"card\":1}"}`:                                     `{"after":"#"}`,
+		`{"card":1`:                                                    "#",
+		"4111":                                                         "#",
+		`{"pinCode":1}`:                                                `{"pinCode":"#"}`,
+		"\xff":                                                         "#",
 	} {
-		if got := (&Decoder{Mask: mask, ValueFormat: Hex}).Value(&kgo.Record{Value: []byte(value)}).String(); got != strings.ReplaceAll(want, "#", hidden) {
-			t.Errorf("%s: got %s", value, got)
+		got := (&Decoder{Mask: mask, ValueFormat: Hex}).Value(&kgo.Record{Value: []byte(value)}).String()
+		if want := strings.ReplaceAll(want, "#", hidden); got != want {
+			t.Errorf("%s: got %s, want %s", value, got, want)
 		}
 	}
 	for _, list := range []string{" , ", "$.card", "a[0].b", "a;b", "a b", ".card"} {
@@ -129,7 +140,8 @@ func compareWithLibrary(t *testing.T, b []byte) {
 	var some selection
 	some.add([]any{"Z"})
 	path, all := expr.Path{Variable: "value", Steps: []any{"Z"}}, selection{whole: true}
-	got, want := path.Get(&expr.Record{Value: some.of(Data{Bytes: bytes.TrimLeft(b, " ")})}), path.Get(&expr.Record{Value: all.of(Data{Bytes: bytes.TrimLeft(b, " ")}.detect())})
+	got := path.Get(&expr.Record{Value: some.of(Data{Bytes: bytes.TrimLeft(b, " ")})})
+	want := path.Get(&expr.Record{Value: all.of(Data{Bytes: bytes.TrimLeft(b, " ")}.detect())})
 	if !reflect.DeepEqual(got, want) {
 		t.Fatalf("%.200q: selected %v, want %v", b, got, want)
 	}

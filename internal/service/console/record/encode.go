@@ -54,7 +54,7 @@ func (e *Encoder) Compose(d Draft) (r *kgo.Record, err error) {
 	for line := range strings.Lines(d.Headers) {
 		if name, value, ok := strings.Cut(line, "="); ok {
 			r.Headers = append(r.Headers, kgo.RecordHeader{Key: strings.TrimSpace(name), Value: []byte(strings.TrimSpace(value))})
-		} else if line = strings.TrimSpace(line); line != "" {
+		} else if line := strings.TrimSpace(line); line != "" {
 			return nil, fmt.Errorf("the header %.50q is not written as name=value", line)
 		}
 	}
@@ -74,7 +74,8 @@ func (e *Encoder) keptHeaders(d Draft) (kept []kgo.RecordHeader) {
 	}
 	slices.Sort(d.DropHeaders)
 	for i, h := range e.Original.Headers {
-		stale := h.Key == schema.HeaderName(true) && d.Key.Format != Original || h.Key == schema.HeaderName(false) && d.Value.Format != Original
+		stale := h.Key == schema.HeaderName(true) && d.Key.Format != Original ||
+			h.Key == schema.HeaderName(false) && d.Value.Format != Original
 		if _, dropped := slices.BinarySearch(d.DropHeaders, i); !dropped && !stale {
 			kept = append(kept, h)
 		}
@@ -117,8 +118,11 @@ func (e *Encoder) withSchema(text []byte, isKey bool) ([]byte, error) {
 	if err == nil {
 		return encoded, nil
 	}
-	if encoded, err := s.Encode(marshal(string(text)), s.Indexes); isKey && err == nil { // a string typed without quotes
-		return encoded, nil
+	if isKey {
+		// The key may be a string that was typed without quotes.
+		if encoded, err := s.Encode(marshal(string(text)), s.Indexes); err == nil {
+			return encoded, nil
+		}
 	}
 	return nil, fmt.Errorf("it does not match schema %d: %w", s.ID, err)
 }
@@ -147,7 +151,7 @@ func Address(records []*kgo.Record, topic string, partitions int) error {
 		if r.Partition < 0 || int(r.Partition) >= partitions {
 			return fmt.Errorf("the topic %s has no partition %d", topic, r.Partition)
 		}
-		if t := r.Timestamp; !t.IsZero() && (t.Unix() < 0 || t.Year() > 2261) { // franz-go computes with nanoseconds
+		if t := r.Timestamp; !t.IsZero() && (t.Unix() < 0 || t.Year() > 2261) { // Later ones overflow franz-go's nanoseconds.
 			return errors.New("a timestamp must be in the years 1970 to 2261")
 		}
 	}

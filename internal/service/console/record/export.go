@@ -53,25 +53,34 @@ func (e *Exporter) Export(ctx context.Context, s *Search, limit int) error {
 	count := 0
 	for count < limit && e.bytes < maxExportBytes && !s.Done() {
 		r, err := s.Step(ctx)
-		if r != nil {
-			count, err = count+1, e.write(r)
-		}
 		if err != nil {
 			return err
 		}
-	}
-	incomplete := !s.Done() && (count < limit || count == MaxExportRecords)
-	note := fmt.Sprintf("The export stopped at its limit after %d records.", count)
-	if e.lines != nil {
-		if incomplete {
-			fmt.Fprintf(e.lines, "{\"incomplete\":%q}\n", note)
+		if r == nil {
+			continue
 		}
+		if err := e.write(r); err != nil {
+			return err
+		}
+		count++
+	}
+	if incomplete := !s.Done() && (count < limit || count == MaxExportRecords); incomplete {
+		if err := e.writeNote(fmt.Sprintf("The export stopped at its limit after %d records.", count)); err != nil {
+			return err
+		}
+	}
+	if e.lines != nil {
 		return e.lines.Flush()
 	}
-	if incomplete {
-		_ = e.table.Write([]string{note}) // Close returns the error too
-	}
 	return e.table.Close()
+}
+
+func (e *Exporter) writeNote(note string) error {
+	if e.lines != nil {
+		_, err := fmt.Fprintf(e.lines, "{\"incomplete\":%q}\n", note)
+		return err
+	}
+	return e.table.Write([]string{note})
 }
 
 func (e *Exporter) write(r *kgo.Record) error {
@@ -85,8 +94,10 @@ func (e *Exporter) write(r *kgo.Record) error {
 	for _, h := range r.Headers {
 		headers = append(headers, h.Key+"="+f.Header(h).String())
 	}
-	row := []string{r.Timestamp.UTC().Format("2006-01-02T15:04:05.000Z"), strconv.Itoa(int(r.Partition)), strconv.FormatInt(r.Offset, 10), f.Key(r).String()}
-	row = slices.Concat(row, f.cells(r), []string{f.Value(r).String(), strings.Join(headers, "\n")})
+	at := r.Timestamp.UTC().Format("2006-01-02T15:04:05.000Z")
+	row := []string{at, strconv.Itoa(int(r.Partition)), strconv.FormatInt(r.Offset, 10), f.Key(r).String()}
+	row = append(row, f.cells(r)...)
+	row = append(row, f.Value(r).String(), strings.Join(headers, "\n"))
 	for _, cell := range row {
 		e.bytes += len(cell)
 	}

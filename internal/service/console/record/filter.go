@@ -55,7 +55,9 @@ func NewFilter(d *Decoder, key, text string) (*Filter, error) {
 			f.columns = append(f.columns, p)
 		}
 	}
-	f.needed.key, f.needed.value, f.needed.headers = variables.field([]byte("key")), variables.field([]byte("value")), variables.field([]byte("headers"))
+	f.needed.key = variables.field([]byte("key"))
+	f.needed.value = variables.field([]byte("value"))
+	f.needed.headers = variables.field([]byte("headers"))
 	f.prefilter = newPrefilter(e, f.needed.value)
 	return f, nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
 	"gregor/internal/client"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/service/console/view"
@@ -62,7 +63,9 @@ func (l *Log) FollowOptions(ranges []Range) []kgo.Opt {
 		isolation = kgo.ReadCommitted()
 	}
 	return []kgo.Opt{
-		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{l.Topic: offsets}), kgo.FetchIsolationLevel(isolation), kgo.KeepControlRecords(),
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{l.Topic: offsets}),
+		kgo.FetchIsolationLevel(isolation),
+		kgo.KeepControlRecords(),
 		kgo.FetchMaxBytes(fetchBytes), kgo.MaxDecompressBatchBytes(batch.DefaultMaxInflated),
 	}
 }
@@ -116,7 +119,8 @@ func (t *tail) add(fetches kgo.Fetches) (bytes int) {
 		}
 		if n := len(p.Records); n > 0 {
 			next := p.Records[n-1].Offset + 1
-			t.read[p.Partition], t.behind[p.Partition] = next, max(p.LastStableOffset-next, 0)
+			t.read[p.Partition] = next
+			t.behind[p.Partition] = max(p.LastStableOffset-next, 0)
 		}
 	})
 	slices.SortStableFunc(matches, func(a, b *kgo.Record) int { return a.Timestamp.Compare(b.Timestamp) })
@@ -138,6 +142,7 @@ func (t *tail) flush() Update {
 		u.Read = append(u.Read, Range{Partition: partition, To: view.Int64(next)})
 	}
 	clear(t.read)
-	t.rows, t.allowance = nil, min(t.allowance-len(u.Rows)+int(followPerSecond*UpdatePeriod/time.Second), followPerSecond)
+	t.rows = nil
+	t.allowance = min(t.allowance-len(u.Rows)+int(followPerSecond*UpdatePeriod/time.Second), followPerSecond)
 	return u
 }

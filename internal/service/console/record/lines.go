@@ -4,7 +4,6 @@ package record
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -81,12 +80,14 @@ func (e *Encoder) Lines(file []byte, valuesOnly, keep bool) (records []*kgo.Reco
 	number := 0
 	file = bytes.ReplaceAll(bytes.ReplaceAll(file, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
 	for text := range bytes.Lines(file) {
-		number, text = number+1, bytes.TrimSpace(text)
+		number++
+		text = bytes.TrimSpace(text)
 		if len(text) == 0 {
 			continue
 		}
 		r := &kgo.Record{Partition: AnyPartition}
-		switch err = checkJSON(text); {
+		err = checkJSON(text)
+		switch {
 		case len(records) == maxLines:
 			err = fmt.Errorf("a file may have %d records", maxLines)
 		case err != nil:
@@ -106,7 +107,7 @@ func (e *Encoder) Lines(file []byte, valuesOnly, keep bool) (records []*kgo.Reco
 	return records, nil
 }
 
-func (e *Encoder) readLine(text []byte, r *kgo.Record, keep bool) error {
+func (e *Encoder) readLine(text []byte, r *kgo.Record, keep bool) (err error) {
 	var l line
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
@@ -127,10 +128,11 @@ func (e *Encoder) readLine(text []byte, r *kgo.Record, keep bool) error {
 	for _, h := range l.Headers {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: string(literal(h.Key, h.KeyBase64)), Value: literal(h.Value, h.ValueBase64)})
 	}
-	var keyErr, valueErr error
-	r.Key, keyErr = e.field(l.Key, l.KeyBase64, true)
-	r.Value, valueErr = e.field(l.Value, l.ValueBase64, false)
-	return cmp.Or(keyErr, valueErr)
+	if r.Key, err = e.field(l.Key, l.KeyBase64, true); err != nil {
+		return err
+	}
+	r.Value, err = e.field(l.Value, l.ValueBase64, false)
+	return err
 }
 
 // field applies the topic's schema to JSON other than a string or null.

@@ -54,7 +54,7 @@ func (m *Mask) apply(path string, d Data) Data {
 	if m == nil || d.Format == Null {
 		return d
 	}
-	d.Problem = nil // it may quote the data
+	d.Problem = nil // It may quote the data.
 	switch {
 	case d.IsJSON && isContainer(d.Bytes):
 		d.Bytes = m.appendMasked(nil, path, d.Bytes, 0)
@@ -66,7 +66,7 @@ func (m *Mask) apply(path string, d Data) Data {
 
 func (m *Mask) appendMasked(out []byte, path string, text []byte, depth int) []byte {
 	if !isContainer(text) {
-		path += "." // address.* also hides an address that is one string
+		path += "." // So address.* also hides an address that is one string.
 	}
 	if depth > maxDepth || len(path) > maxMaskedPath || m.hides(path) || text[0] == '"' && hasFields(jsontext.Unquote(text)) {
 		return append(out, `"`+hidden+`"`...)
@@ -78,7 +78,9 @@ func (m *Mask) appendMasked(out []byte, path string, text []byte, depth int) []b
 	for name, value := range jsontext.Items(text) {
 		inner := path
 		if name != nil {
-			out, inner = append(append(out, name...), ':'), path+"."+string(jsontext.Unquote(name))
+			out = append(out, name...)
+			out = append(out, ':')
+			inner += "." + string(jsontext.Unquote(name))
 		}
 		out = append(m.appendMasked(out, inner, value, depth+1), ',')
 	}

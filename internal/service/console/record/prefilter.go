@@ -39,7 +39,7 @@ func newPrefilter(condition *expr.Expr, value *selection) *prefilter {
 	p := &prefilter{condition: condition}
 	p.value = p.addFields(value)
 	if slices.ContainsFunc(p.fields, func(f guessedField) bool { return strings.ContainsAny(f.name, "\"\\/\b\f\n\r\t") }) {
-		return nil // the name has escapes other than \u
+		return nil // Such a name can be written with escapes other than \u.
 	}
 	onlyValue := !slices.ContainsFunc(condition.Paths(), func(path expr.Path) bool { return path.Variable != "value" })
 	p.needsField = onlyValue && !condition.Match(&expr.Record{})
@@ -60,7 +60,8 @@ func (p *prefilter) addFields(s *selection) map[string]any {
 
 // rulesOut takes the decoded value, and the other variables in r. It overwrites r.Value.
 func (p *prefilter) rulesOut(text []byte, r *expr.Record) bool {
-	if p == nil || bytes.Contains(text, []byte(`\u`)) { // which could spell a name
+	// An escape with \u could spell a name.
+	if p == nil || bytes.Contains(text, []byte(`\u`)) {
 		return false
 	}
 	guesses := 1
@@ -93,7 +94,7 @@ func (p *prefilter) someGuessMatches(open []guessedField, r *expr.Record, needsO
 	if needsOne && len(open) == 1 {
 		return false
 	}
-	f.parent[f.name] = nil // to an expression the same as missing
+	f.parent[f.name] = nil // To an expression, that is the same as a missing field.
 	return p.someGuessMatches(open[1:], r, needsOne)
 }
 
@@ -132,7 +133,8 @@ func indexQuoted(text, quoted []byte) int {
 
 // skipToPair returns the first index at which a has x and b has y, or at which one of them ends.
 func skipToPair(a, b []byte, x, y byte) (i int) {
-	n, xs, ys := min(len(a), len(b)), uint64(x)*ones, uint64(y)*ones
+	n := min(len(a), len(b))
+	xs, ys := uint64(x)*ones, uint64(y)*ones
 	for a, b = a[:n:n], b[:n:n]; i+16 <= n; i += 16 {
 		p, q := (*[16]byte)(a[i:i+16:i+16]), (*[16]byte)(b[i:i+16:i+16])
 		low := (binary.LittleEndian.Uint64(p[:]) ^ xs) | (binary.LittleEndian.Uint64(q[:]) ^ ys)

@@ -13,7 +13,8 @@ func TestPrefilterMissesNoMatch(t *testing.T) {
 	var values []string
 	for _, text := range []string{
 		`{"x":{"ab":0},"s":"\"ab\":0", "ab" : 2,"o":{"c":"z\n"},"pad":"ab"}`, `{"ab":2,"ab":0,"c":"z","":1,"a\/b":1,"l":[1,{"ab":null}]}`,
-		`{"\u0061b":2,"o":{"c":"\u007a"}}`, "\ufeff" + `{"o":{"ab":2,"c":true},"é":1}`, `{"l":[` + strings.Repeat(`{"ab":0},`, 9) + `0],"ab":2}`,
+		`{"\u0061b":2,"o":{"c":"\u007a"}}`, "\ufeff" + `{"o":{"ab":2,"c":true},"é":1}`,
+		`{"l":[` + strings.Repeat(`{"ab":0},`, 9) + `0],"ab":2}`,
 	} {
 		for i := range len(text) {
 			for _, inserted := range []string{"", " ", `"`, `\`, "1", "\xff"} {

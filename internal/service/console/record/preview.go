@@ -42,7 +42,10 @@ func (f *Filter) Preview(r *kgo.Record) Preview {
 	for i, cell := range cells {
 		cells[i], _ = Data{Bytes: []byte(cell)}.Show(previewBytes)
 	}
-	return Preview{r.Partition, view.Int64(r.Offset), r.Timestamp.UnixMilli(), f.Key(r).Excerpt(previewBytes), f.Value(r).Excerpt(previewBytes), cells}
+	return Preview{
+		Partition: r.Partition, Offset: view.Int64(r.Offset), Time: r.Timestamp.UnixMilli(),
+		Key: f.Key(r).Excerpt(previewBytes), Value: f.Value(r).Excerpt(previewBytes), Cells: cells,
+	}
 }
 
 const (

@@ -102,7 +102,8 @@ func (s *Search) Rest() (rest []Range, offsets int64) {
 		} else if len(c.pending) > 0 {
 			to = c.pending[0].offset + 1
 		}
-		rest, offsets = append(rest, Range{c.partition, view.Int64(from), view.Int64(to)}), offsets+to-from
+		rest = append(rest, Range{c.partition, view.Int64(from), view.Int64(to)})
+		offsets += to - from
 	}
 	return rest, offsets
 }
@@ -161,7 +162,8 @@ func (s *Search) readForward(ctx context.Context, c *cursor) error {
 	if err != nil {
 		return err
 	}
-	c.from, c.window = min(chunk.Next, c.to), min(c.window*8, fetchBytes)
+	c.from = min(chunk.Next, c.to)
+	c.window = min(c.window*8, fetchBytes)
 	held := 0
 	for _, r := range chunk.Records {
 		if held > s.share() {
@@ -171,17 +173,20 @@ func (s *Search) readForward(ctx context.Context, c *cursor) error {
 		c.frontier = r.Timestamp.UnixMilli()
 		if s.Match(r) {
 			h := s.hold(r)
-			c.pending, held = append(c.pending, h), held+h.size
+			c.pending = append(c.pending, h)
+			held += h.size
 		}
 	}
 	return nil
 }
 
+// readBackward reads the window before what is read already. It keeps the newest matches that fit into the
+// partition's share of memory, and leaves the older ones to a later window.
 func (s *Search) readBackward(ctx context.Context, c *cursor) error {
-	var hits []hit
-	start, frontier, read, held := max(c.from, c.to-c.window), int64(math.MaxInt64), 0, 0
-	for at := start; at < c.to; {
-		if read > 4*windowBytes { // the log is denser here, as after a gap that compaction has left
+	w := backwardWindow{start: max(c.from, c.to-c.window), frontier: math.MaxInt64}
+	for at := w.start; at < c.to; {
+		if w.read > 4*windowBytes {
+			// The log is denser here, as after a gap that compaction has left, so a smaller window is tried.
 			c.window = max((c.to-at)/2, 1)
 			return nil
 		}
@@ -190,29 +195,56 @@ func (s *Search) readBackward(ctx context.Context, c *cursor) error {
 			return err
 		}
 		at = chunk.Next
-		if len(chunk.Records) > 0 {
-			read, frontier = read+chunk.Bytes, min(frontier, chunk.Records[0].Timestamp.UnixMilli())
-		}
-		for _, r := range chunk.Records {
-			if s.Match(r) {
-				h := s.hold(r)
-				hits, held = append(hits, h), held+h.size
-			}
-			for ; held > s.share() && len(hits) > 1; hits = hits[1:] { // a later window finds it again
-				start, held, hits[0] = hits[0].offset+1, held-hits[0].size, hit{}
-			}
-		}
+		w.add(s, chunk)
 	}
-	if start > max(c.from, c.to-c.window) {
-		frontier = hits[0].time
+	if w.shortened {
+		w.frontier = w.hits[0].time
 	}
-	if frontier != math.MaxInt64 {
-		c.frontier = frontier
+	if w.frontier != math.MaxInt64 {
+		c.frontier = w.frontier
 	}
-	slices.Reverse(hits)
-	growth := min(8, windowBytes/float64(read+1), float64(s.share())/float64(held+1))
-	c.pending, c.to, c.window = hits, start, int64(min(float64(c.to-start)*growth+1, 1<<60))
+	growth := min(8, windowBytes/float64(w.read+1), float64(s.share())/float64(w.held+1))
+	c.window = int64(min(float64(c.to-w.start)*growth+1, 1<<60))
+	c.to = w.start
+	slices.Reverse(w.hits)
+	c.pending = w.hits
 	return nil
+}
+
+// backwardWindow has all matches from start up to what has been read of the window.
+type backwardWindow struct {
+	start      int64
+	shortened  bool  // start was moved forward to free memory
+	hits       []hit // the oldest first
+	frontier   int64 // the lowest timestamp with which a fetch began
+	read, held int   // bytes
+}
+
+func (w *backwardWindow) add(s *Search, chunk Chunk) {
+	if len(chunk.Records) == 0 {
+		return
+	}
+	w.read += chunk.Bytes
+	w.frontier = min(w.frontier, chunk.Records[0].Timestamp.UnixMilli())
+	for _, r := range chunk.Records {
+		if !s.Match(r) {
+			continue
+		}
+		h := s.hold(r)
+		w.hits = append(w.hits, h)
+		w.held += h.size
+		for w.held > s.share() && len(w.hits) > 1 {
+			w.dropOldest()
+		}
+	}
+}
+
+func (w *backwardWindow) dropOldest() {
+	w.start = w.hits[0].offset + 1
+	w.shortened = true
+	w.held -= w.hits[0].size
+	w.hits[0] = hit{} // The slice's memory would keep the record alive.
+	w.hits = w.hits[1:]
 }
 
 // hold copies a record, because the next fetch reuses its memory.
@@ -221,7 +253,8 @@ func (s *Search) hold(r *kgo.Record) hit {
 	h := hit{offset: r.Offset, time: r.Timestamp.UnixMilli(), size: recordOverhead + client.BatchSize(r) + headerOverhead*len(r.Headers)}
 	if h.size <= s.share() {
 		own := *r
-		own.Key, own.Value, own.Headers, own.Context = bytes.Clone(r.Key), bytes.Clone(r.Value), nil, nil
+		own.Key, own.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
+		own.Headers, own.Context = nil, nil
 		for _, header := range r.Headers {
 			own.Headers = append(own.Headers, kgo.RecordHeader{Key: strings.Clone(header.Key), Value: bytes.Clone(header.Value)})
 		}

@@ -82,9 +82,9 @@ func TestKeyPartitionsComeFirst(t *testing.T) {
 
 func TestBudget(t *testing.T) {
 	b, admitted := Budget{BytesPerSecond: 1000}, ""
-	for _, person := range "aaabbcdefg" {
-		if _, err := b.Admit(t.Context(), string(person), 0); err == nil {
-			admitted += string(person)
+	for _, principal := range "aaabbcdefg" {
+		if _, err := b.Admit(t.Context(), string(principal), 0); err == nil {
+			admitted += string(principal)
 		}
 	}
 	b.leave("a")

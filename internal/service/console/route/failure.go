@@ -84,7 +84,8 @@ func connectionFailure(err error) *Failure {
 	case errors.Is(err, io.EOF):
 		return &Failure{Status: http.StatusBadGateway, Message: "The other side has closed the connection."}
 	case unreachable:
-		return &Failure{Status: http.StatusBadGateway, Message: "The connection failed: " + network.Error(), Command: diagnose.Command("doctor")}
+		message := "The connection failed: " + network.Error()
+		return &Failure{Status: http.StatusBadGateway, Message: message, Command: diagnose.Command("doctor")}
 	}
 	return nil
 }

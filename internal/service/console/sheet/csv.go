@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package sheet streams rows of text as files for spreadsheets, which neither run nor convert any cell.
+//
+// XLSX is written here instead of by a library, because an export needs only one sheet of text cells. That takes about
+// a hundred lines with archive/zip and holds one row at a time, whereas the libraries model whole workbooks with their
+// styles and formulas, and would add more to the binary than this feature is worth.
 package sheet
 
 import (
@@ -29,7 +33,7 @@ type csvWriter struct {
 // NewCSV returns a writer of CSV. Unless exact is set, the file has a byte order mark, and an apostrophe
 // precedes each cell that a spreadsheet could run or convert.
 func NewCSV(w io.Writer, exact bool) Writer {
-	buffered := bufio.NewWriter(w) // which csv adopts
+	buffered := bufio.NewWriter(w) // Package csv adopts this buffer, and so flushes the mark too.
 	if !exact {
 		_, _ = buffered.WriteString("\ufeff")
 	}
@@ -68,7 +72,8 @@ func protect(cell string) string {
 		cell = innerFormula().ReplaceAllString(cell, "$1'$2")
 	}
 	first, _ := utf8.DecodeRuneInString(cell)
-	if cell == "" || first == '{' || first == '[' || plainInteger().MatchString(cell) || unicode.IsLetter(first) && !convertedWord().MatchString(cell) {
+	isPlainWord := unicode.IsLetter(first) && !convertedWord().MatchString(cell)
+	if cell == "" || first == '{' || first == '[' || isPlainWord || plainInteger().MatchString(cell) {
 		return cell
 	}
 	return "'" + cell

@@ -21,11 +21,15 @@ func TestCSV(t *testing.T) {
 			t.Errorf("%q: got %q, %v; want %q", cell, &b, err, want)
 		}
 	}
-	for _, cell := range []string{"=1+1", "+1", "-1", "@A1", "＝1", "00123", "23958446825181076828", "1e5", "2026-01-02", "1.10", "MARCH1", "true", "'a", "$5"} {
+	for _, cell := range []string{
+		"=1+1", "+1", "-1", "@A1", "＝1", "00123", "23958446825181076828", "1e5", "2026-01-02", "1.10", "MARCH1", "true", "'a", "$5",
+	} {
 		check(false, cell, "\ufeff'"+cell)
 		check(true, cell, cell)
 	}
-	for cell, want := range map[string]string{"orders": "orders", "120": "120", "  =1": "'  =1", "a;=1": "a;'=1", `{"a":1}`: `"{""a"":1}"`} {
+	for cell, want := range map[string]string{
+		"orders": "orders", "120": "120", "  =1": "'  =1", "a;=1": "a;'=1", `{"a":1}`: `"{""a"":1}"`,
+	} {
 		check(false, cell, "\ufeff"+want)
 	}
 }
@@ -33,7 +37,8 @@ func TestCSV(t *testing.T) {
 func TestXLSX(t *testing.T) {
 	var b bytes.Buffer
 	w := NewXLSX(&b)
-	if err := errors.Join(w.Write([]string{"=1+1", " <a>&\r\n", "\x00\xff", "_x0041_ a_xy", strings.Repeat("😀", 20000)}), w.Close()); err != nil {
+	row := []string{"=1+1", " <a>&\r\n", "\x00\xff", "_x0041_ a_xy", strings.Repeat("😀", 20000)}
+	if err := errors.Join(w.Write(row), w.Close()); err != nil {
 		t.Fatal(err)
 	}
 	archive, err := zip.NewReader(bytes.NewReader(b.Bytes()), int64(b.Len()))
@@ -49,7 +54,8 @@ func TestXLSX(t *testing.T) {
 			t.Fatal(f.Name, err)
 		}
 	}
-	if !slices.Equal(got.Cells, []string{"=1+1", " <a>&\r\n", "_x0000_\ufffd", "_x005F_x0041_ a_xy", strings.Repeat("😀", 16376) + truncated}) {
-		t.Errorf("got %.40q", got.Cells)
+	want := []string{"=1+1", " <a>&\r\n", "_x0000_\ufffd", "_x005F_x0041_ a_xy", strings.Repeat("😀", 16376) + truncated}
+	if !slices.Equal(got.Cells, want) {
+		t.Errorf("got %.40q, want %.40q", got.Cells, want)
 	}
 }

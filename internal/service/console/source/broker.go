@@ -43,7 +43,8 @@ func (b *broker) poll(ctx context.Context, background bool) {
 		return
 	}
 	err := b.fetchReport(ctx, background)
-	if err != nil && !errors.Is(err, context.DeadlineExceeded) { // the connection may be from before a restart
+	if err != nil && !errors.Is(err, context.DeadlineExceeded) {
+		// The connection may be from before a restart.
 		err = b.fetchReport(ctx, background)
 	}
 	b.Silent = err != nil
@@ -53,7 +54,7 @@ func (b *broker) poll(ctx context.Context, background bool) {
 }
 
 // askActivity returns the broker's directories, and a page of its report if it gives one.
-func askActivity(ctx context.Context, to kmsg.Requestor, ask activity.Request) (dirs []kmsg.DescribeLogDirsResponseDir, page []byte, err error) {
+func askActivity(ctx context.Context, to kmsg.Requestor, ask activity.Request) (dirs []logDir, page []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	content, err := json.Marshal(ask)
@@ -77,7 +78,8 @@ func askActivity(ctx context.Context, to kmsg.Requestor, ask activity.Request) (
 func (b *broker) fetchReport(ctx context.Context, background bool) error {
 	for from := 0; ; {
 		sent := time.Now()
-		dirs, page, err := askActivity(ctx, b, activity.Request{Checksums: b.mirror.Checksums(), From: from, After: b.History.Last(), Background: background && from == 0})
+		ask := activity.Request{Checksums: b.mirror.Checksums(), From: from, After: b.History.Last(), Background: background && from == 0}
+		dirs, page, err := askActivity(ctx, b, ask)
 		if err != nil {
 			return err
 		}
@@ -92,7 +94,9 @@ func (b *broker) fetchReport(ctx context.Context, background bool) error {
 			return err
 		}
 		node.History = b.History.With(node.History...)
-		b.Node, b.ClockOffset = *node, max(time.Until(node.Now), 0)+min(node.Now.Sub(sent), 0)
+		b.Node = *node
+		// Only a time outside of the exchange proves that the broker's clock differs.
+		b.ClockOffset = max(time.Until(node.Now), 0) + min(node.Now.Sub(sent), 0)
 		if next <= from {
 			return nil
 		}
@@ -100,13 +104,17 @@ func (b *broker) fetchReport(ctx context.Context, background bool) error {
 	}
 }
 
-func (b *broker) setDisks(dirs []kmsg.DescribeLogDirsResponseDir, now time.Time) {
+type logDir = kmsg.DescribeLogDirsResponseDir
+
+func (b *broker) setDisks(dirs []logDir, now time.Time) {
 	b.Disks, b.Growth = nil, nil
 	for _, d := range dirs {
 		reading := diskReading{now, d.UsableBytes}
 		window := b.freeSpace[d.Dir].with(reading, d.TotalBytes)
 		b.freeSpace[d.Dir] = window
-		b.Disks = append(b.Disks, diagnose.Disk{Path: d.Dir, Failed: d.ErrorCode != 0, Cordoned: d.IsCordoned, Total: d.TotalBytes, Free: d.UsableBytes})
+		b.Disks = append(b.Disks, diagnose.Disk{
+			Path: d.Dir, Failed: d.ErrorCode != 0, Cordoned: d.IsCordoned, Total: d.TotalBytes, Free: d.UsableBytes,
+		})
 		b.Growth = append(b.Growth, window.growth(reading))
 	}
 }
@@ -137,7 +145,10 @@ func (s *Snapshot) TopicHistory(ctx context.Context, cl *kgo.Client, t *Topic) a
 		if b := s.Broker(h.broker); len(h.Replicas) == 0 || !b.Reports || b.Fenced || b.Silent {
 			continue
 		}
-		_, page, _ := askActivity(ctx, cl.Broker(int(h.broker)), activity.Request{HistoryOf: t.Name}) // Apply fails without a page
+		_, page, err := askActivity(ctx, cl.Broker(int(h.broker)), activity.Request{HistoryOf: t.Name})
+		if err != nil {
+			continue
+		}
 		if node, _, err := activity.NewMirror().Apply(page); err == nil && len(node.History) > 0 {
 			all = append(all, node.History)
 		}

@@ -32,7 +32,8 @@ func TestChangesGiveTheSameAsRecounting(t *testing.T) {
 			i := random.IntN(len(topics))
 			topics[i] = nil
 			if random.IntN(8) > 0 {
-				topics[i] = &activity.Topic{Name: l.topics[i].name, BytesRead: round, Replicas: []activity.Replica{{Dir: int16(random.IntN(2)), End: round, Size: random.Int64N(50)}}}
+				replica := activity.Replica{Dir: int16(random.IntN(2)), End: round, Size: random.Int64N(50)}
+				topics[i] = &activity.Topic{Name: l.topics[i].name, BytesRead: round, Replicas: []activity.Replica{replica}}
 			}
 		}
 		report := new(activity.Report)
@@ -47,7 +48,9 @@ func TestChangesGiveTheSameAsRecounting(t *testing.T) {
 			if _, _, err := c.brokers[0].mirror.Apply(page); err != nil {
 				t.Fatal(err)
 			}
-			if s := (&Snapshot{At: time.Unix(2*round, 0)}); round%7 > 0 { // otherwise the poll fails after the report
+			// In every seventh round the poll fails after the report.
+			if round%7 > 0 {
+				s := &Snapshot{At: time.Unix(2*round, 0)}
 				c.buildBrokers(s)
 				c.buildTopics(s)
 				c.last = s

@@ -65,7 +65,9 @@ func (c *collector) collect(ctx context.Context) *Snapshot {
 		c.buildFacts(ctx, s)
 	}
 	s.derived = &derived{values: map[any]func() (any, error){}}
-	s.tried, s.Replaced, c.last = began, make(chan struct{}), s
+	s.tried = began
+	s.Replaced = make(chan struct{})
+	c.last = s
 	return s
 }
 
@@ -138,7 +140,8 @@ func (c *collector) setBrokers(listed []kmsg.DescribeClusterResponseBroker) {
 		if b.Address != "" && b.Address != address {
 			c.cl.ForceMetadataRefresh()
 		}
-		b.ID, b.Address, b.Fenced, b.Rack = l.NodeID, address, l.IsFenced, *cmp.Or(l.Rack, new(string))
+		b.ID, b.Address, b.Fenced = l.NodeID, address, l.IsFenced
+		b.Rack = *cmp.Or(l.Rack, new(string))
 		next = append(next, b)
 	}
 	slices.SortFunc(next, func(a, b *broker) int { return cmp.Compare(a.ID, b.ID) })
@@ -159,7 +162,8 @@ func (c *collector) fetchQuorum(ctx context.Context, contact *kgo.Broker) diagno
 		c.quorumFailures = 0
 		return admin.QuorumFacts(p)
 	case !errors.Is(err, admin.ErrNoController):
-		return diagnose.Quorum{} // not allowed, or the cluster has ZooKeeper
+		// The request is not allowed, or the cluster has ZooKeeper.
+		return diagnose.Quorum{}
 	}
 	c.quorumFailures++
 	q := c.last.Facts.Quorum
@@ -173,7 +177,8 @@ func (c *collector) buildHistory(s *Snapshot) {
 	first, last := int64(math.MaxInt64), int64(math.MaxInt64)
 	for _, b := range c.brokers {
 		if len(b.History) > 0 {
-			all, first = append(all, b.History), min(first, b.History[0].Slot)
+			all = append(all, b.History)
+			first = min(first, b.History[0].Slot)
 			if !b.absent() {
 				last = min(last, b.History.Last())
 			}

@@ -30,12 +30,16 @@ func (c *collector) buildBrokers(s *Snapshot) {
 			updateContents(b.contents, nil, b.topics)
 		}
 		x := b.Broker
-		x.Disks, x.Leaders, x.Replicas = slices.Clone(x.Disks), c.layout.leaders[b.ID], c.layout.replicas[b.ID]
+		x.Disks = slices.Clone(x.Disks)
+		x.Leaders, x.Replicas = c.layout.leaders[b.ID], c.layout.replicas[b.ID]
 		for dir, d := range b.contents {
 			disk := &x.Disks[dir]
-			x.Size, disk.Logs, disk.Replicas, disk.Largest = x.Size+d.size, d.size, d.replicas, slices.Clone(d.largest)
+			x.Size += d.size
+			disk.Logs, disk.Replicas = d.size, d.replicas
+			disk.Largest = slices.Clone(d.largest)
 		}
-		s.Brokers, s.Transactions = append(s.Brokers, x), append(s.Transactions, b.transactions...)
+		s.Brokers = append(s.Brokers, x)
+		s.Transactions = append(s.Transactions, b.transactions...)
 	}
 	slices.SortFunc(s.Transactions, func(a, b Transaction) int { return cmp.Compare(a.TransactionalID, b.TransactionalID) })
 }
@@ -56,7 +60,8 @@ func updateContents(disks []diskContent, counted, current activity.Topics) bool 
 				}
 				d.largest = slices.Delete(d.largest, i, i+1)
 			}
-			d.replicas, d.size = d.replicas-replicas, d.size-size
+			d.replicas -= replicas
+			d.size -= size
 			d.add(&now, dir)
 		}
 	}
@@ -65,7 +70,8 @@ func updateContents(disks []diskContent, counted, current activity.Topics) bool 
 
 func (d *diskContent) add(t *activity.Topic, dir int) {
 	replicas, size := onDisk(t, dir)
-	d.replicas, d.size = d.replicas+replicas, d.size+size
+	d.replicas += replicas
+	d.size += size
 	if size <= 0 || internaltopic.Is(t.Name) {
 		return
 	}
@@ -79,7 +85,8 @@ func (d *diskContent) add(t *activity.Topic, dir int) {
 func onDisk(t *activity.Topic, dir int) (replicas int, size int64) {
 	for _, r := range t.Replicas {
 		if int(r.Dir) == dir {
-			replicas, size = replicas+1, size+r.Size
+			replicas++
+			size += r.Size
 		}
 	}
 	return replicas, size

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/client/admin"
 	"gregor/internal/diagnose/diagnosis"
 )
@@ -25,6 +26,9 @@ const (
 
 // examiner finds out why groups lag, in the way of gregor group show. That takes several requests and
 // reads records, so it examines only groups whose figures are suspect, one at a time.
+//
+// The collector's goroutine calls judge before it publishes a snapshot, and only judge writes to groups. The
+// examiner's own goroutine only reads them, and holds mu during no request.
 type examiner struct {
 	cl        *kgo.Client
 	tolerance time.Duration
@@ -74,12 +78,15 @@ func (e *examiner) judge(groups []*Group, now time.Time) {
 	results := map[string]examination{}
 	for _, g := range groups {
 		if !g.hidesLag() && (g.Lag == 0 || g.idle < e.tolerance && float64(g.Lag) <= g.Produced*e.tolerance.Seconds()) {
-			continue // a group without lag may be shared with the last snapshot
+			// A group without lag may be shared with the last snapshot, and so must not be written.
+			continue
 		}
 		if g.Members == 0 && g.idle >= e.tolerance {
-			g.Verdict, empty = diagnosis.Unassigned, append(empty, g)
+			g.Verdict = diagnosis.Unassigned
+			empty = append(empty, g)
 		} else {
-			g.Verdict, active = "", append(active, g)
+			g.Verdict = ""
+			active = append(active, g)
 		}
 		if x, ok := e.results[g.ID]; ok && x.holdsFor(g) {
 			results[g.ID] = x
@@ -90,17 +97,21 @@ func (e *examiner) judge(groups []*Group, now time.Time) {
 		slices.SortStableFunc(list, func(a, b *Group) int { return cmp.Compare(b.Lag, a.Lag) })
 	}
 	active = append(active, empty[:min(len(empty), maxExaminedEmpty)]...)
-	e.results, e.suspects = results, active
-	e.suspects = slices.DeleteFunc(e.suspects, func(g *Group) bool { return !e.due(g, now) })
+	e.results = results
+	e.suspects = slices.DeleteFunc(active, func(g *Group) bool { return !e.due(g, now) })
 	slices.SortStableFunc(e.suspects, func(a, b *Group) int { return results[a.ID].at.Compare(results[b.ID].at) })
 }
 
 func (e *examiner) due(g *Group, now time.Time) bool {
 	x, ok := e.results[g.ID]
-	if ok && !g.hidesLag() && (x.verdict == diagnosis.Unassigned || x.verdict == diagnosis.OK && x.waiting.IsZero() && x.of.Lag == g.Lag) {
+	if !ok {
+		return true
+	}
+	resting := x.verdict == diagnosis.Unassigned || x.verdict == diagnosis.OK && x.waiting.IsZero() && x.of.Lag == g.Lag
+	if resting && !g.hidesLag() {
 		return now.Sub(x.at) >= restingValidity
 	}
-	return !ok || now.Sub(x.at) >= e.tolerance/2
+	return now.Sub(x.at) >= e.tolerance/2
 }
 
 // holdsFor is false if the group has changed in a way that contradicts the result.
@@ -110,7 +121,8 @@ func (x examination) holdsFor(g *Group) bool {
 }
 
 func (x examination) applyTo(g *Group) {
-	g.Verdict, g.Topic, g.Partition, g.Offset, g.Waiting = cmp.Or(x.verdict, g.Verdict), x.topic, x.partition, x.offset, x.waiting
+	g.Verdict = cmp.Or(x.verdict, g.Verdict)
+	g.Topic, g.Partition, g.Offset, g.Waiting = x.topic, x.partition, x.offset, x.waiting
 	g.findings = x.findings
 	if ms := g.commit(g.Topic, g.Partition).Advanced; ms > 0 {
 		g.Advanced = time.UnixMilli(ms)
@@ -125,12 +137,8 @@ func (x examination) applyTo(g *Group) {
 
 // run works for at most a fifth of the time.
 func (e *examiner) run(ctx context.Context) {
-	for pause := examinerPause; ; {
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return
-		}
+	pause := examinerPause
+	for wait.Sleep(ctx, pause) == nil {
 		began := time.Now()
 		e.step(ctx)
 		pause = max(examinerPause, 4*time.Since(began))
@@ -173,7 +181,8 @@ func (e *examiner) examine(ctx context.Context, g *Group) examination {
 	x.verdict = diagnosis.OK
 	for _, p := range o.Partitions {
 		if n := len(x.topics); n == 0 || x.topics[n-1].Topic != p.Topic {
-			x.topics, x.findings = append(x.topics, TopicLag{Topic: p.Topic}), append(x.findings, finding{verdict: diagnosis.OK, topic: p.Topic})
+			x.topics = append(x.topics, TopicLag{Topic: p.Topic})
+			x.findings = append(x.findings, finding{verdict: diagnosis.OK, topic: p.Topic})
 		}
 		last, facts := len(x.topics)-1, o.Facts[p.TopicPartition]
 		x.topics[last].Lag += max(p.Lag, 0)

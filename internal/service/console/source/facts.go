@@ -18,7 +18,8 @@ const maxBlocked = 500
 
 func (c *collector) buildFacts(ctx context.Context, s *Snapshot) {
 	f := &s.Facts
-	f.Tolerance, f.Transactions = c.tolerance, c.fetchBlocking(ctx, s)
+	f.Tolerance = c.tolerance
+	f.Transactions = c.fetchBlocking(ctx, s)
 	for _, b := range s.Brokers {
 		f.Brokers = append(f.Brokers, b.Broker)
 	}
@@ -28,7 +29,9 @@ func (c *collector) buildFacts(ctx context.Context, s *Snapshot) {
 		}
 		for _, p := range t.Partitions {
 			if len(p.OutOfSync) > 0 {
-				f.Partitions = append(f.Partitions, diagnose.Partition{Topic: t.Name, Leader: p.Leader, OutOfSync: p.OutOfSync, BelowMinISR: p.BelowMinISR})
+				f.Partitions = append(f.Partitions, diagnose.Partition{
+					Topic: t.Name, Leader: p.Leader, OutOfSync: p.OutOfSync, BelowMinISR: p.BelowMinISR,
+				})
 			}
 		}
 	}
@@ -37,6 +40,12 @@ func (c *collector) buildFacts(ctx context.Context, s *Snapshot) {
 			f.Groups = append(f.Groups, g.Group)
 		}
 	}
+	c.setOnsets(s)
+}
+
+// setOnsets notes when each cause was first seen.
+func (c *collector) setOnsets(s *Snapshot) {
+	f := &s.Facts
 	s.since = map[causeKey]onset{}
 	for _, cause := range diagnose.Causes(f, s.At) {
 		key := causeKey{cause.Kind, cause.Subject}
@@ -80,7 +89,10 @@ func (c *collector) fetchBlocking(ctx context.Context, s *Snapshot) (all []diagn
 		return c.last.Facts.Transactions
 	}
 	for _, b := range blocking {
-		t := diagnose.Transaction{ID: b.ID, Producer: b.Producer, Since: b.Since, Topic: b.Topic, Partition: b.Partition, Offset: b.StableOffset, AsUser: c.local == nil}
+		t := diagnose.Transaction{
+			ID: b.ID, Producer: b.Producer, Since: b.Since, AsUser: c.local == nil,
+			Topic: b.Topic, Partition: b.Partition, Offset: b.StableOffset,
+		}
 		for _, g := range s.Groups {
 			examined := g.Verdict == diagnosis.Transaction && g.Topic == t.Topic && g.Partition == t.Partition
 			if examined || g.Members > 0 && g.Lag > 0 && g.commit(t.Topic, t.Partition).Offset == t.Offset {

@@ -26,7 +26,9 @@ func TestWhenCausesBegan(t *testing.T) {
 	for _, cause := range c.last.Causes(&c.last.Facts) {
 		got[cause.Subject] = onset{cause.Since, cause.SinceBefore}
 	}
-	for subject, want := range map[string]onset{"1": {time.Unix(1, 0), true}, "2": {time.Unix(2, 0), false}, "3": {time.Unix(-5, 0), false}, "g": {time.Unix(2, 0), true}} {
+	for subject, want := range map[string]onset{
+		"1": {time.Unix(1, 0), true}, "2": {time.Unix(2, 0), false}, "3": {time.Unix(-5, 0), false}, "g": {time.Unix(2, 0), true},
+	} {
 		if got[subject] != want {
 			t.Errorf("%s: got %v, want %v", subject, got[subject], want)
 		}

@@ -46,7 +46,8 @@ func (g *Group) VerdictIn(counted func(topic string) bool) (diagnosis.Verdict, t
 				worst = f
 			}
 		}
-	case g.Verdict != diagnosis.Unavailable || slices.ContainsFunc(g.Topics, func(t TopicLag) bool { return t.unavailable && counted(t.Topic) }):
+	case g.Verdict != diagnosis.Unavailable,
+		slices.ContainsFunc(g.Topics, func(t TopicLag) bool { return t.unavailable && counted(t.Topic) }):
 		worst.verdict = g.Verdict
 	}
 	return worst.verdict, worst.waiting
@@ -131,12 +132,17 @@ func measureGroup(reported *activity.Group, old *Group, s *Snapshot) (*Group, ma
 			continue
 		}
 		if p.End < 0 {
-			g.Verdict, g.Topics[len(g.Topics)-1].unavailable = diagnosis.Unavailable, true
+			g.Verdict = diagnosis.Unavailable
+			g.Topics[len(g.Topics)-1].unavailable = true
 			continue
 		}
-		g.Partitions, now.committed, now.end = g.Partitions+1, now.committed+commit.Offset, now.end+p.End
-		if lag := p.End - commit.Offset; lag > 0 { // the coordinator's report may be newer than the leader's
-			g.Lag, g.idle = g.Lag+lag, max(g.idle, s.At.Sub(time.UnixMilli(commit.Advanced)))
+		g.Partitions++
+		now.committed += commit.Offset
+		now.end += p.End
+		// The difference is negative if the coordinator's report is newer than the leader's.
+		if lag := p.End - commit.Offset; lag > 0 {
+			g.Lag += lag
+			g.idle = max(g.idle, s.At.Sub(time.UnixMilli(commit.Advanced)))
 			g.Topics[len(g.Topics)-1].Lag += lag
 		}
 	}
@@ -151,14 +157,16 @@ func (g *Group) setRates(now mark, old *Group, previous time.Time, window time.D
 		return
 	}
 	g.marks = old.marks
-	if skipped := previous.Sub(g.marks[1].at) - window; skipped > 0 { // the marks of an unchanged group are not replaced
+	// The marks of a group were not replaced while it was unchanged, so they are moved forward now.
+	if skipped := previous.Sub(g.marks[1].at) - window; skipped > 0 {
 		g.marks[0].at, g.marks[1].at = g.marks[0].at.Add(skipped), g.marks[1].at.Add(skipped)
 	}
 	if now.at.Sub(g.marks[1].at) >= window {
 		g.marks = [2]mark{g.marks[1], now}
 	}
 	if watched := now.at.Sub(g.marks[0].at); watched >= window/3 {
-		g.Consumed, g.Produced = float64(now.committed-g.marks[0].committed)/watched.Seconds(), float64(now.end-g.marks[0].end)/watched.Seconds()
+		g.Consumed = float64(now.committed-g.marks[0].committed) / watched.Seconds()
+		g.Produced = float64(now.end-g.marks[0].end) / watched.Seconds()
 	}
 }
 

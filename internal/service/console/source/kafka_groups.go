@@ -5,7 +5,6 @@ package source
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -37,7 +36,9 @@ func (b *broker) fetchGroups(ctx context.Context, m *polled, layout []*topicLayo
 	}
 	for groupType, all := range withMembers {
 		for ids := range slices.Chunk(all, groupsPerRequest) {
-			err = errors.Join(err, b.countMembers(ctx, m, groupType, ids))
+			if err := b.countMembers(ctx, m, groupType, ids); err != nil {
+				return err
+			}
 		}
 	}
 	names := map[[16]byte]string{}
@@ -45,9 +46,11 @@ func (b *broker) fetchGroups(ctx context.Context, m *polled, layout []*topicLayo
 		names[l.id] = l.name
 	}
 	for ids := range slices.Chunk(committing, groupsPerRequest) {
-		err = errors.Join(err, b.fetchCommits(ctx, m, ids, names))
+		if err := b.fetchCommits(ctx, m, ids, names); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 func (b *broker) countMembers(ctx context.Context, m *polled, groupType string, ids []string) error {
@@ -59,6 +62,9 @@ func (b *broker) countMembers(ctx context.Context, m *polled, groupType string, 
 		return nil
 	}
 	resp, err := b.Request(ctx, req)
+	if err != nil {
+		return err
+	}
 	counts := map[string]int{}
 	switch r := resp.(type) {
 	case *kmsg.DescribeGroupsResponse:
@@ -81,7 +87,7 @@ func (b *broker) countMembers(ctx context.Context, m *polled, groupType string, 
 	for _, id := range ids {
 		m.groups[id].Members = counts[id]
 	}
-	return err
+	return nil
 }
 
 // fetchCommits needs OffsetFetch version 8 (Kafka 3.0), which takes many groups.
@@ -102,7 +108,8 @@ func (b *broker) fetchCommits(ctx context.Context, m *polled, ids []string, topi
 		}
 		for _, t := range fetched.Topics {
 			for _, p := range t.Partitions {
-				commit := activity.Commit{Topic: cmp.Or(t.Topic, topicNames[t.TopicID]), Partition: p.Partition, Offset: p.Offset, Advanced: now}
+				topic := cmp.Or(t.Topic, topicNames[t.TopicID])
+				commit := activity.Commit{Topic: topic, Partition: p.Partition, Offset: p.Offset, Advanced: now}
 				if was := findCommit(old.Commits, commit.Topic, commit.Partition); was.Offset == commit.Offset {
 					commit.Advanced = was.Advanced
 				}

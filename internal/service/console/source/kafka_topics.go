@@ -5,7 +5,6 @@ package source
 import (
 	"cmp"
 	"context"
-	"errors"
 	"math"
 	"slices"
 	"strconv"
@@ -27,23 +26,52 @@ func (b *broker) pollKafka(ctx context.Context, layout []*topicLayout, retention
 		t := &activity.Topic{Name: l.name, BytesRead: Unknown, Retention: cmp.Or(retentions[l.name], Unknown)}
 		for i, a := range l.partitions {
 			if slices.Contains(a.Replicas, b.ID) {
-				t.Replicas = append(t.Replicas, activity.Replica{Partition: int32(i), Dir: Unknown, Start: Unknown, Stable: Unknown, End: Unknown, Size: Unknown})
+				t.Replicas = append(t.Replicas, activity.Replica{
+					Partition: int32(i), Dir: Unknown, Start: Unknown, Stable: Unknown, End: Unknown, Size: Unknown,
+				})
 				m.topics[l.name] = t
 			}
 		}
 	}
-	const latest, earliest, committed = -1, -2, 1
-	err := errors.Join(
-		b.fetchGroups(ctx, m, layout), b.fetchSizes(ctx, m),
-		b.listOffsets(ctx, m, layout, earliest, 0, func(r *activity.Replica) *int64 { return &r.Start }),
-		b.listOffsets(ctx, m, layout, latest, 0, func(r *activity.Replica) *int64 { return &r.End }),
-		b.listOffsets(ctx, m, layout, latest, committed, func(r *activity.Replica) *int64 { return &r.Stable }),
-		b.markBelowMinISR(ctx, m, layout),
-	)
+	err := b.fetchPolled(ctx, m, layout)
 	b.Silent = err != nil
 	if err == nil {
 		b.mirror.Set(m.report())
 	}
+}
+
+// fetchPolled stops at the first error, because an incomplete result is not used.
+func (b *broker) fetchPolled(ctx context.Context, m *polled, layout []*topicLayout) error {
+	if err := b.fetchGroups(ctx, m, layout); err != nil {
+		return err
+	}
+	if err := b.fetchSizes(ctx, m); err != nil {
+		return err
+	}
+	for _, query := range offsetQueries {
+		if err := b.listOffsets(ctx, m, layout, query); err != nil {
+			return err
+		}
+	}
+	return b.markBelowMinISR(ctx, m, layout)
+}
+
+// offsetQuery is a ListOffsets request, and the field of a replica that gets its result.
+type offsetQuery struct {
+	timestamp int64
+	isolation int8
+	field     func(*activity.Replica) *int64
+}
+
+const (
+	latest, earliest       = -1, -2
+	uncommitted, committed = 0, 1
+)
+
+var offsetQueries = []offsetQuery{
+	{earliest, uncommitted, func(r *activity.Replica) *int64 { return &r.Start }},
+	{latest, uncommitted, func(r *activity.Replica) *int64 { return &r.End }},
+	{latest, committed, func(r *activity.Replica) *int64 { return &r.Stable }},
 }
 
 // polled is what Kafka's requests have found on one broker.
@@ -64,7 +92,8 @@ func (m *polled) report() *activity.Report {
 }
 
 func (b *broker) fetchSizes(ctx context.Context, m *polled) error {
-	if len(b.Disks) == 0 { // not allowed
+	if len(b.Disks) == 0 {
+		// The user may not describe the log directories.
 		return nil
 	}
 	resp, err := new(kmsg.DescribeLogDirsRequest).RequestWith(ctx, b)
@@ -85,14 +114,16 @@ func (b *broker) fetchSizes(ctx context.Context, m *polled) error {
 }
 
 // listOffsets sets a field of each replica that the broker leads.
-func (b *broker) listOffsets(ctx context.Context, m *polled, layout []*topicLayout, timestamp int64, isolation int8, field func(*activity.Replica) *int64) error {
+func (b *broker) listOffsets(ctx context.Context, m *polled, layout []*topicLayout, query offsetQuery) error {
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.IsolationLevel = isolation
+	req.IsolationLevel = query.isolation
 	for _, l := range layout {
 		t := kmsg.ListOffsetsRequestTopic{Topic: l.name}
 		for i, a := range l.partitions {
 			if a.Leader == b.ID {
-				t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: int32(i), CurrentLeaderEpoch: -1, Timestamp: timestamp})
+				t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{
+					Partition: int32(i), CurrentLeaderEpoch: -1, Timestamp: query.timestamp,
+				})
 			}
 		}
 		if len(t.Partitions) > 0 {
@@ -106,7 +137,7 @@ func (b *broker) listOffsets(ctx context.Context, m *polled, layout []*topicLayo
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			if r := m.topics[t.Topic].Replica(p.Partition); r != nil && p.ErrorCode == 0 {
-				*field(r) = p.Offset
+				*query.field(r) = p.Offset
 			}
 		}
 	}
@@ -130,13 +161,17 @@ func (b *broker) markBelowMinISR(ctx context.Context, m *polled, layout []*topic
 }
 
 // topicSettings returns some settings by topic.
-func topicSettings(ctx context.Context, from kmsg.Requestor, topics []*topicLayout, names ...string) (map[string]map[string]string, error) {
+func topicSettings(
+	ctx context.Context, from kmsg.Requestor, topics []*topicLayout, names ...string,
+) (map[string]map[string]string, error) {
 	all, req := map[string]map[string]string{}, kmsg.NewPtrDescribeConfigsRequest()
 	if len(topics) == 0 {
 		return all, nil
 	}
 	for _, t := range topics {
-		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.name, ConfigNames: names})
+		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.name, ConfigNames: names,
+		})
 	}
 	resp, err := req.RequestWith(ctx, from)
 	if err != nil {
@@ -159,7 +194,7 @@ func (c *collector) fetchRetentions(ctx context.Context, from kmsg.Requestor) {
 		c.retentions, c.retentionsAt = map[string]int64{}, time.Now()
 	}
 	missing := slices.DeleteFunc(slices.Clone(c.layout.topics), func(l *topicLayout) bool { return c.retentions[l.name] != 0 })
-	all, _ := topicSettings(ctx, from, missing, "retention.ms", "cleanup.policy") // the next round tries again
+	all, _ := topicSettings(ctx, from, missing, "retention.ms", "cleanup.policy") // After an error, the next round tries again.
 	for topic, settings := range all {
 		switch ms, err := strconv.ParseInt(settings["retention.ms"], 10, 64); {
 		case err != nil:

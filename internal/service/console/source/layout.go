@@ -73,7 +73,7 @@ func (c *collector) fetchLayout(ctx context.Context, from *kgo.Broker) error {
 	if c.quorumFailures == 0 && slices.ContainsFunc(resp.Topics, lacksReplicas) {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
-		moving, _ = reassign.List(ctx, from.Request, nil) // without it, new replicas count as out of sync
+		moving, _ = reassign.List(ctx, from.Request, nil) // After an error, new replicas count as out of sync.
 	}
 	c.layout = newLayout(version, resp.Topics, moving)
 	return nil
@@ -89,10 +89,14 @@ func newLayout(version int64, topics []kmsg.MetadataResponseTopic, moving map[cl
 		if t.Topic == nil || len(t.Partitions) == 0 {
 			continue
 		}
-		topic := &topicLayout{*t.Topic, t.TopicID, t.IsInternal || strings.HasPrefix(*t.Topic, "__"), make([]*Assignment, len(t.Partitions))}
+		topic := &topicLayout{
+			name: *t.Topic, id: t.TopicID, internal: t.IsInternal || strings.HasPrefix(*t.Topic, "__"),
+			partitions: make([]*Assignment, len(t.Partitions)),
+		}
 		slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
 		for i, p := range t.Partitions {
-			topic.partitions[i] = shared.get(p.Leader, p.Replicas, p.ISR, moving[client.TopicPartition{Topic: topic.name, Partition: p.Partition}].AddingReplicas)
+			move := moving[client.TopicPartition{Topic: topic.name, Partition: p.Partition}]
+			topic.partitions[i] = shared.get(p.Leader, p.Replicas, p.ISR, move.AddingReplicas)
 		}
 		l.topics = append(l.topics, topic)
 	}
@@ -113,7 +117,9 @@ func layoutOfImage(img *meta.Image) layout {
 			}
 		}
 		if len(partitions) > 0 {
-			l.topics = append(l.topics, &topicLayout{strings.Clone(t.Name), t.ID, strings.HasPrefix(t.Name, "__"), slices.Clone(partitions)})
+			l.topics = append(l.topics, &topicLayout{
+				name: strings.Clone(t.Name), id: t.ID, internal: strings.HasPrefix(t.Name, "__"), partitions: slices.Clone(partitions),
+			})
 		}
 	}
 	l.leaders, l.replicas = shared.count()
@@ -149,7 +155,9 @@ func (all assignments) get(leader int32, replicas, isr, adding []int32) *Assignm
 	}
 	a := all[string(key)]
 	if a == nil {
-		a = &countedAssignment{Assignment: Assignment{leader, replicas, isr, adding, diagnose.OutOfSync(replicas, isr, adding)}}
+		a = &countedAssignment{Assignment: Assignment{
+			Leader: leader, Replicas: replicas, ISR: isr, Adding: adding, OutOfSync: diagnose.OutOfSync(replicas, isr, adding),
+		}}
 		if leader < 0 {
 			a.OutOfSync = replicas
 		}

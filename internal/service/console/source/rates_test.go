@@ -34,13 +34,15 @@ func TestGroupRates(t *testing.T) {
 		s := &Snapshot{At: time.Unix(second, 0), Topics: []*Topic{{Name: "t", Partitions: []Partition{{End: 100 * second}}}}}
 		for id, rate := range map[string]int64{"ahead": 200, "fast": 100, "slow": 50} {
 			at := (second - 1) / 5 * 5
-			m.Groups[id] = &activity.Group{ID: id, Members: 1, Commits: []activity.Commit{{Topic: "t", Offset: rate * at, Advanced: 1000 * at}}}
+			commit := activity.Commit{Topic: "t", Offset: rate * at, Advanced: 1000 * at}
+			m.Groups[id] = &activity.Group{ID: id, Members: 1, Commits: []activity.Commit{commit}}
 		}
 		c.buildGroups(s)
 		c.last = s
 	}
 	ahead, fast, slow := c.last.Group("ahead"), c.last.Group("fast"), c.last.Group("slow")
-	if ahead.Lag != 0 || fast.Lag != 500 || fast.Verdict != diagnosis.OK || slow.Consumed != 50 || slow.Produced != 100 || !slices.Equal(c.examiner.suspects, []*Group{slow}) {
+	if ahead.Lag != 0 || fast.Lag != 500 || fast.Verdict != diagnosis.OK ||
+		slow.Consumed != 50 || slow.Produced != 100 || !slices.Equal(c.examiner.suspects, []*Group{slow}) {
 		t.Errorf("%+v\n%+v\n%+v\n%d suspects", ahead, fast, slow, len(c.examiner.suspects))
 	}
 }

@@ -171,7 +171,8 @@ type onset struct {
 func (s *Snapshot) Causes(f *diagnose.Facts) []diagnose.Cause {
 	causes := diagnose.Causes(f, s.At)
 	for i, c := range causes {
-		if seen := s.since[causeKey{c.Kind, c.Subject}]; c.Since.IsZero() {
+		if c.Since.IsZero() {
+			seen := s.since[causeKey{c.Kind, c.Subject}]
 			causes[i].Since, causes[i].SinceBefore = seen.at, seen.before
 		}
 	}

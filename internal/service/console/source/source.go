@@ -26,6 +26,9 @@ const (
 const DefaultTolerance = 30 * time.Second
 
 // Source holds no connection and no goroutine until it is used.
+//
+// At most one collector runs, and one does whenever current is not nil and the source is open. Only that collector
+// replaces current. It closes Replaced of each snapshot at most once, when it publishes the next.
 type Source struct {
 	options   []kgo.Opt
 	local     Local
@@ -61,7 +64,7 @@ func (s *Source) Close() {
 func (s *Source) Snapshot(ctx context.Context) (*Snapshot, error) { return s.after(ctx, time.Time{}) }
 
 // Prepare starts collecting, for a page that is still loading.
-func (s *Source) Prepare() { _, _ = s.use() } // Snapshot returns the error
+func (s *Source) Prepare() { _, _ = s.use() } // Snapshot will return the error.
 
 // Membership changes when a broker stops or returns. It does not start collecting.
 func (s *Source) Membership() (states string) {
@@ -202,7 +205,8 @@ func (s *Source) endIfPaused() bool {
 func Once(ctx context.Context, cl *kgo.Client) (*Snapshot, error) {
 	const maxExamined = 20
 	c := newCollector(cl, DefaultTolerance)
-	s, examined := c.collect(ctx), 0
+	s := c.collect(ctx)
+	examined := 0
 	for examined < maxExamined && c.examiner.step(ctx) {
 		examined++
 	}

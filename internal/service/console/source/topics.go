@@ -14,7 +14,8 @@ const minRateTime = time.Second
 
 // buildTopics reuses the topics of the last snapshot that are idle and have not changed.
 func (c *collector) buildTopics(s *Snapshot) {
-	s.Topics, s.Moving = make([]*Topic, len(c.layout.topics)), c.layout.moving
+	s.Topics = make([]*Topic, len(c.layout.topics))
+	s.Moving = c.layout.moving
 	active := c.active
 	c.active = nil
 	build := func(i int, old *Topic) {
@@ -46,9 +47,10 @@ func (c *collector) buildTopics(s *Snapshot) {
 	}
 }
 
-// sameLayout tells whether the last snapshot was made from the current layout.
+// sameLayout tells whether the last snapshot was made from the current layout. Layouts share no topics, so
+// comparing one is enough.
 func (c *collector) sameLayout() bool {
-	return min(len(c.last.Topics), len(c.layout.topics)) > 0 && c.last.Topics[0].layout == c.layout.topics[0] // layouts share nothing
+	return min(len(c.last.Topics), len(c.layout.topics)) > 0 && c.last.Topics[0].layout == c.layout.topics[0]
 }
 
 func (c *collector) onlyFiguresChanged(s *Snapshot) bool {
@@ -133,14 +135,18 @@ func buildPartition(a *Assignment, r *activity.Replica, old *Partition, elapsed 
 		}
 		return Partition{Assignment: a, Start: old.Start, Stable: old.Stable, End: old.End, Size: old.Size, Written: Unknown}
 	}
-	p := Partition{a, r.Start, r.Stable, r.End, r.Size, Unknown, r.BelowMinISR && len(a.OutOfSync) > 0, true}
+	p := Partition{
+		Assignment: a, Start: r.Start, Stable: r.Stable, End: r.End, Size: r.Size, Written: Unknown,
+		BelowMinISR: r.BelowMinISR && len(a.OutOfSync) > 0, current: true,
+	}
 	switch {
 	case old == nil || !old.current || p.Size < 0:
 	case elapsed < minRateTime:
 		p.Written = old.Written
 	case p.Size >= old.Size && p.Start == old.Start && p.Leader == old.Leader:
 		p.Written = float32(float64(p.Size-old.Size) / elapsed.Seconds())
-	default: // the sizes cannot be compared, so new records count with the average size
+	default:
+		// The sizes cannot be compared, so new records count with the average size.
 		p.Written = float32(float64(max(p.End-old.End, 0)) * float64(p.Size) / float64(max(p.End-p.Start, 1)) / elapsed.Seconds())
 	}
 	return p

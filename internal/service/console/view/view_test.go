@@ -61,7 +61,8 @@ func TestReusedTreesGiveTheSamePatches(t *testing.T) {
 			return []any{nil, 1000, int64(1000), 2000, "", "x", true, 0.5, Int64(7), []int(nil)}[random.IntN(10)]
 		}
 		a, b := value(depth-1), value(random.IntN(depth))
-		return []any{first{a, b}, &first{b, a}, second{a, b}, struct{ A any }{a}, []any{a}, []any{a, b}, map[string]any{"a": a}}[random.IntN(7)]
+		shapes := []any{first{a, b}, &first{b, a}, second{a, b}, struct{ A any }{a}, []any{a}, []any{a, b}, map[string]any{"a": a}}
+		return shapes[random.IntN(len(shapes))]
 	}
 	var shown Shown
 	last := value(2)

@@ -86,7 +86,8 @@ func (s *Selector) Select(rows any, q Query) Window {
 	if len(shown) != count {
 		shown = t.first(order, q.Sort, w.From+count)[w.From:]
 	}
-	w.Rows, w.keys = t.pick(shown), make([]string, len(shown))
+	w.Rows = t.pick(shown)
+	w.keys = make([]string, len(shown))
 	for i, row := range shown {
 		w.keys[i] = t.text(row, &t.fields[0])
 	}
@@ -116,7 +117,8 @@ func (t table) matching(find string) []int {
 		}
 	}
 	t.order = slices.Grow(t.order[:0], t.rows.Len())
-	words, found := slices.Compact(slices.Sorted(strings.FieldsSeq(strings.ToLower(find)))), t.order
+	words := slices.Compact(slices.Sorted(strings.FieldsSeq(strings.ToLower(find))))
+	found := t.order
 	for row := range t.rows.Len() {
 		lacks := func(word string) bool {
 			return !slices.ContainsFunc(searched, func(f *Field) bool { return strings.Contains(strings.ToLower(t.text(row, f)), word) })

@@ -133,10 +133,12 @@ type sample struct {
 
 // sample asks twice, so that nothing is kept between requests.
 func (in instance) sample(ctx context.Context) (s sample) {
-	if s.before, s.err = in.state(ctx); s.err != nil {
+	s.before, s.err = in.state(ctx)
+	if s.err != nil {
 		return s
 	}
-	if s.err = wait.Sleep(ctx, rateWindow); s.err != nil {
+	s.err = wait.Sleep(ctx, rateWindow)
+	if s.err != nil {
 		return s
 	}
 	s.after, s.err = in.state(ctx)

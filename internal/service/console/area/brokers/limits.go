@@ -65,7 +65,8 @@ func mostOpenFiles(s *source.Snapshot) (limit NextLimit) {
 	for _, b := range s.Brokers {
 		if share := float64(b.OpenFiles) / float64(max(b.FileLimit, 1)); share > most {
 			most = share
-			limit = NextLimit{"Open files", diagnose.Number(b.OpenFiles), fmt.Sprintf("of %s on broker %d", diagnose.Number(b.FileLimit), b.ID)}
+			detail := fmt.Sprintf("of %s on broker %d", diagnose.Number(b.FileLimit), b.ID)
+			limit = NextLimit{"Open files", diagnose.Number(b.OpenFiles), detail}
 		}
 	}
 	return limit
