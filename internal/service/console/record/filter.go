@@ -25,7 +25,6 @@ type Filter struct {
 	key, binaryKey []byte
 	condition      *expr.Expr                               // nil for words
 	needed         struct{ key, value, headers *selection } // nil: not at all
-	prefilter      *prefilter                               // may be nil
 	columns        []expr.Path
 	words          []word
 	hexWord        bool        // one of the words could be in a hex dump
@@ -58,7 +57,6 @@ func NewFilter(d *Decoder, key, text string) (*Filter, error) {
 	f.needed.key = variables.field([]byte("key"))
 	f.needed.value = variables.field([]byte("value"))
 	f.needed.headers = variables.field([]byte("headers"))
-	f.prefilter = newPrefilter(e, f.needed.value)
 	return f, nil
 }
 
@@ -70,8 +68,7 @@ func (f *Filter) Match(r *kgo.Record) bool {
 	if f.condition == nil {
 		return len(f.words) == 0 || f.hasWords(r)
 	}
-	value := f.readAllButValue(r)
-	return !f.prefilter.rulesOut(value.Bytes, &f.current) && f.condition.Match(f.withValue(value))
+	return f.condition.Match(f.variables(r))
 }
 
 // part is Key or Value without the cost of detect, where that is possible.
@@ -141,15 +138,15 @@ func (f *Filter) appendSearchable(out []byte, d Data) []byte {
 	}
 }
 
-// readAllButValue sets the current variables, and returns the value if the condition needs it.
-func (f *Filter) readAllButValue(r *kgo.Record) (value Data) {
+// variables returns the parts of a record that the condition needs. They are valid until the next call.
+func (f *Filter) variables(r *kgo.Record) *expr.Record {
 	v := &f.current
 	v.Topic, v.Partition, v.Offset, v.Time = r.Topic, r.Partition, r.Offset, r.Timestamp
 	if f.needed.key != nil {
 		v.Key = f.needed.key.of(f.part(r, true))
 	}
 	if f.needed.value != nil {
-		value = f.part(r, false)
+		v.Value = f.needed.value.of(f.part(r, false))
 	}
 	if headers := f.needed.headers; headers != nil {
 		v.Headers = headers.emptyObject()
@@ -159,15 +156,7 @@ func (f *Filter) readAllButValue(r *kgo.Record) (value Data) {
 			}
 		}
 	}
-	return value
-}
-
-// withValue completes the current variables.
-func (f *Filter) withValue(value Data) *expr.Record {
-	if f.needed.value != nil {
-		f.current.Value = f.needed.value.of(value)
-	}
-	return &f.current
+	return v
 }
 
 // Columns returns the fields that the condition names.
@@ -179,7 +168,7 @@ func (f *Filter) Columns() (names []string) {
 }
 
 func (f *Filter) cells(r *kgo.Record) []string {
-	variables := f.withValue(f.readAllButValue(r))
+	variables := f.variables(r)
 	cells := make([]string, len(f.columns))
 	for i, p := range f.columns {
 		switch v := p.Get(variables).(type) {
