@@ -32,16 +32,22 @@ func (s symptoms) with(p Partition) symptoms {
 // addTo describes the symptoms in their cause, and makes it a problem if clients notice them.
 func (s symptoms) addTo(c *Cause) {
 	if s.leaderless > 0 {
-		c.Severity, c.Detail = Problem, c.Detail.and("{} without a leader cannot be read or written.", Count(s.leaderless, "partition"))
+		c.Severity = Problem
+		c.Detail = c.Detail.and("{} without a leader cannot be read or written.", Count(s.leaderless, "partition"))
 	}
 	if s.belowMin > 0 {
-		c.Severity, c.Detail = Problem, c.Detail.and("Writes with acks=all are refused in {} below min.insync.replicas.", Count(s.belowMin, "partition"))
+		c.Severity = Problem
+		c.Detail = c.Detail.and("Writes with acks=all are refused in {} below min.insync.replicas.", Count(s.belowMin, "partition"))
 	}
 	if rest := s.all - s.leaderless - s.belowMin; rest > 0 {
 		c.Detail = c.Detail.and("{} can still be used, with fewer replicas.", Count(rest, "partition"))
 	}
 	if s.all > 0 {
-		c.Affects = append(c.Affects, Link{Count(s.all, "partition") + " of " + Count(len(s.topics), "topic"), []string{"topics"}, map[string]string{"show": "problems"}})
+		c.Affects = append(c.Affects, Link{
+			Title:  Count(s.all, "partition") + " of " + Count(len(s.topics), "topic"),
+			Path:   []string{"topics"},
+			Params: map[string]string{"show": "problems"},
+		})
 	}
 }
 
@@ -57,7 +63,8 @@ func (f *Facts) brokerCauses() (causes []Cause) {
 			unexplained = unexplained.with(p)
 		}
 		for _, id := range p.OutOfSync {
-			if p.Leader >= 0 || failing[id] { // without a leader a healthy replica cannot catch up
+			// Without a leader a healthy replica cannot catch up, so its broker is not to blame.
+			if p.Leader >= 0 || failing[id] {
 				missed[id] = missed[id].with(p)
 			}
 		}
@@ -84,7 +91,12 @@ func (f *Facts) brokerCauses() (causes []Cause) {
 		causes = append(causes, c)
 	}
 	if unexplained.all > 0 {
-		c := Cause{Kind: NoLeader, Title: "Partitions have no leader", Detail: Say("No available replica is known to have every record."), Command: Command("cluster status")}
+		c := Cause{
+			Kind:    NoLeader,
+			Title:   "Partitions have no leader",
+			Detail:  Say("No available replica is known to have every record."),
+			Command: Command("cluster status"),
+		}
 		unexplained.addTo(&c)
 		causes = append(causes, c)
 	}
@@ -96,7 +108,10 @@ func brokerLink(id int32) Link {
 }
 
 func brokerCause(kind Kind, id int32, title string, detail Text) Cause {
-	return Cause{Kind: kind, Severity: Warning, Subject: fmt.Sprint(id), Title: fmt.Sprintf(title, id), Detail: detail, Affects: []Link{brokerLink(id)}}
+	return Cause{
+		Kind: kind, Severity: Warning, Subject: fmt.Sprint(id),
+		Title: fmt.Sprintf(title, id), Detail: detail, Affects: []Link{brokerLink(id)},
+	}
 }
 
 // absence explains why a broker is fenced or silent.

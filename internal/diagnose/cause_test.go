@@ -60,17 +60,26 @@ var examples = []struct {
 	{NoLeader, Problem, "every record", func(f *Facts, _ *Broker) { f.miss(-1, false, 1, 2) }},
 	{ReplicaBehind, Problem, "acks=all", func(f *Facts, _ *Broker) { f.miss(0, true, 2) }},
 	{TransactionOpen, Problem, "holds group billing back", func(f *Facts, _ *Broker) {
-		f.Transactions = []Transaction{{ID: "a", Topic: "clicks"}, {ID: "a", Topic: "orders", Waiting: []string{"billing"}}, {ID: "young", Producer: 1, Since: now}}
+		f.Transactions = []Transaction{
+			{ID: "a", Topic: "clicks"},
+			{ID: "a", Topic: "orders", Waiting: []string{"billing"}},
+			{ID: "young", Producer: 1, Since: now},
+		}
 		f.Groups = []Group{{ID: "billing", Verdict: diagnosis.Transaction}}
 	}},
 	{TransactionOpen, Problem, "txn end --at orders/3", func(f *Facts, _ *Broker) { f.Transactions = []Transaction{{Topic: "orders", Partition: 3}} }},
 	{GroupStuck, Problem, "offset 1,234", func(f *Facts, _ *Broker) { f.Groups = []Group{{ID: "billing", Verdict: diagnosis.Stuck, Offset: 1234}} }},
 	{GroupSlow, Warning, "2 more members", func(f *Facts, _ *Broker) {
-		f.Groups = []Group{{Verdict: diagnosis.Slow, Members: 4, Partitions: 8, Consumed: 31, Produced: 46}, {Verdict: diagnosis.Slow, Consumed: 2, Produced: 1}}
+		f.Groups = []Group{
+			{Verdict: diagnosis.Slow, Members: 4, Partitions: 8, Consumed: 31, Produced: 46},
+			{Verdict: diagnosis.Slow, Consumed: 2, Produced: 1},
+		}
 	}},
 	{GroupRebalancing, Warning, "11 rebalances", func(f *Facts, _ *Broker) { f.Groups = []Group{{Members: 1, Rebalances: 11}} }},
 	{GroupAbandoned, Warning, "2 groups", func(f *Facts, _ *Broker) {
-		f.Groups = []Group{{Verdict: diagnosis.Unassigned, Produced: 1}, {Verdict: diagnosis.Unassigned, Produced: 1}, {Verdict: diagnosis.Unassigned}}
+		f.Groups = []Group{
+			{Verdict: diagnosis.Unassigned, Produced: 1}, {Verdict: diagnosis.Unassigned, Produced: 1}, {Verdict: diagnosis.Unassigned},
+		}
 	}},
 	{VoteLost, Warning, "replace-controller 2", func(f *Facts, _ *Broker) {
 		f.Quorum.Observers = []Replica{{ID: 2, Directory: [16]byte{1}, LastFetch: now}}
@@ -87,10 +96,18 @@ var examples = []struct {
 	}},
 	{ConnectUnavailable, Problem, "HTTP 500", func(f *Facts, _ *Broker) { f.ConnectError = "HTTP 500" }},
 	{ConnectorFailed, Problem, "copy has failed Task 1: no space gregor connect status copy", func(f *Facts, _ *Broker) {
-		f.ConnectorJobs = []ConnectorJob{{Connector: "copy"}, {"copy", "Task 1", true, "no space\nat write", nil}, {Connector: "copy", Failed: true}, {Connector: "fine"}}
+		f.ConnectorJobs = []ConnectorJob{
+			{Connector: "copy"},
+			{"copy", "Task 1", true, "no space\nat write", nil},
+			{Connector: "copy", Failed: true},
+			{Connector: "fine"},
+		}
 	}},
 	{ApplicationRestoring, Warning, "7 changelog records", func(f *Facts, _ *Broker) {
-		f.Applications = []Application{{"billing", []ApplicationTask{{true, 3}, {true, 4}, {true, -1}, {false, 9}}}, {"ready", []ApplicationTask{{true, 0}, {false, 9}}}}
+		f.Applications = []Application{
+			{"billing", []ApplicationTask{{true, 3}, {true, 4}, {true, -1}, {false, 9}}},
+			{"ready", []ApplicationTask{{true, 0}, {false, 9}}},
+		}
 	}},
 	{LoginsRefused, Warning, "About 60", func(_ *Facts, b *Broker) { b.FailedLogins = 1 }},
 	{ClientsThrottled, Warning, "ann exceeded", func(_ *Facts, b *Broker) { b.Throttled = []string{"ann"} }},
@@ -111,7 +128,8 @@ func TestEachFaultHasOneCause(t *testing.T) {
 			t.Errorf("names are not hidden: %s", hidden)
 		}
 		causes := Causes(f, now)
-		if len(causes) != 1 || causes[0].Kind != e.kind || causes[0].Severity != e.severity || !strings.Contains(fmt.Sprint(causes), e.text) {
+		isExpected := len(causes) == 1 && causes[0].Kind == e.kind && causes[0].Severity == e.severity
+		if !isExpected || !strings.Contains(fmt.Sprint(causes), e.text) {
 			t.Errorf("got %v, want the %s %s with %q", causes, e.severity, e.kind, e.text)
 		}
 		seen[e.kind] = true
@@ -159,16 +177,19 @@ func TestRemediesForDisks(t *testing.T) {
 }
 
 func TestWorstFirst(t *testing.T) {
-	causes := []Cause{{Kind: BrokerDown, Severity: Warning}, {Kind: ConnectorFailed, Severity: Problem}, {Kind: GroupStuck, Severity: Problem}}
+	causes := []Cause{
+		{Kind: BrokerDown, Severity: Warning}, {Kind: ConnectorFailed, Severity: Problem}, {Kind: GroupStuck, Severity: Problem},
+	}
 	Sort(causes)
 	if causes[0].Kind != GroupStuck || causes[2].Kind != BrokerDown {
-		t.Error(causes)
+		t.Errorf("got %v, want the stuck group first and the warning last", causes)
 	}
 }
 
 func TestCommandQuotesNames(t *testing.T) {
 	for name, want := range map[string]string{
-		"a.b": "gregor x a.b", "": "gregor x ''", "it's $(so); {}": `gregor x 'it'\''s $(so); {}'`, "--all": "", "a\nb": "", "a\u202e": "", "\xff": "",
+		"a.b": "gregor x a.b", "": "gregor x ''", "it's $(so); {}": `gregor x 'it'\''s $(so); {}'`,
+		"--all": "", "a\nb": "", "a\u202e": "", "\xff": "",
 	} {
 		if got := Command("x", name); got != want {
 			t.Errorf("%q: got %s, want %s", name, got, want)

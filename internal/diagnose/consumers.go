@@ -38,13 +38,16 @@ func (f *Facts) transactionCauses(now time.Time) (causes []Cause) {
 func transactionCause(blocked []Transaction, now time.Time) Cause {
 	t := blocked[0]
 	c := Cause{
-		Kind: TransactionOpen, Severity: problemIf(t.ID == ""), Subject: fmt.Sprint(t.Producer), Since: t.Since, Title: "An open transaction blocks topic " + t.Topic,
-		Detail: Say("Producer {} began it {} ago.", Name(t.ID), Duration(now.Sub(t.Since))), Command: Command("txn end", t.ID),
+		Kind: TransactionOpen, Severity: problemIf(t.ID == ""), Subject: fmt.Sprint(t.Producer), Since: t.Since,
+		Title:   "An open transaction blocks topic " + t.Topic,
+		Detail:  Say("Producer {} began it {} ago.", Name(t.ID), Duration(now.Sub(t.Since))),
+		Command: Command("txn end", t.ID),
 		Action:  &Action{"Abort the transaction…", "abort", map[string]any{"id": t.ID, "topic": t.Topic, "partition": t.Partition}},
 		Affects: []Link{{Title: Count(len(blocked), "blocked partition"), Path: []string{"transactions"}}},
 	}
 	if t.ID == "" {
-		c.Detail, c.Command = Say("No coordinator knows this transaction of producer {}, so it never ends by itself.", t.Producer), Command("txn end --at {}/{}", t.Topic, t.Partition)
+		c.Detail = Say("No coordinator knows this transaction of producer {}, so it never ends by itself.", t.Producer)
+		c.Command = Command("txn end --at {}/{}", t.Topic, t.Partition)
 		if t.AsUser {
 			c.Detail = c.Detail.and(MayBeRunning)
 		}
@@ -52,7 +55,9 @@ func transactionCause(blocked []Transaction, now time.Time) Cause {
 	c.Detail = c.Detail.and("Consumers that read committed data wait at {} partition {}, offset {}.", Name(t.Topic), t.Partition, Number(t.Offset))
 	if i := slices.IndexFunc(blocked, func(t Transaction) bool { return len(t.Waiting) > 0 }); i >= 0 {
 		group := blocked[i].Waiting[0]
-		c.Severity, c.Title, c.Affects = Problem, "An open transaction holds group "+group+" back", append(c.Affects, groupLink(group))
+		c.Severity = Problem
+		c.Title = "An open transaction holds group " + group + " back"
+		c.Affects = append(c.Affects, groupLink(group))
 	}
 	return c
 }
@@ -89,14 +94,20 @@ func (f *Facts) groupCauses() (causes []Cause) {
 		c.Kind, c.Severity = g.State()
 		switch c.Kind {
 		case GroupStuck:
-			c.Title, c.Since = "Group "+g.ID+" is stuck at one record", g.Advanced
+			c.Title = "Group " + g.ID + " is stuck at one record"
+			c.Since = g.Advanced
 			if !g.Advanced.IsZero() && g.Waiting.After(g.Advanced) {
 				c.Since = g.Waiting
 			}
 			c.Detail = Say("A member has {} partition {} and does not get past offset {}. The application's log should say why.", Name(g.Topic), g.Partition, Number(g.Offset))
-			c.Affects = append(c.Affects, Link{"Show the record", []string{"topics", g.Topic, "records"}, map[string]string{"partition": fmt.Sprint(g.Partition), "offset": fmt.Sprint(g.Offset)}})
+			c.Affects = append(c.Affects, Link{
+				Title:  "Show the record",
+				Path:   []string{"topics", g.Topic, "records"},
+				Params: map[string]string{"partition": fmt.Sprint(g.Partition), "offset": fmt.Sprint(g.Offset)},
+			})
 		case GroupRebalancing:
-			c.Title, c.Affects[0].Path = "Group "+g.ID+" rebalances often", []string{"groups", g.ID, "rebalances"}
+			c.Title = "Group " + g.ID + " rebalances often"
+			c.Affects[0].Path = []string{"groups", g.ID, "rebalances"}
 			c.Detail = Say("It had {} rebalances in {}. Members may be restarting, or exceed max.poll.interval.ms.", g.Rebalances, Duration(activity.RecentRebalances))
 		case GroupSlow:
 			c.Title = "Group " + g.ID + " is too slow"
@@ -115,10 +126,13 @@ func (f *Facts) groupCauses() (causes []Cause) {
 		causes = append(causes, c)
 	}
 	if len(abandoned) > 0 {
-		causes = append(causes, Cause{Kind: GroupAbandoned, Severity: Warning, Title: "Records wait for " + Count(len(abandoned), "group") + " without members",
+		causes = append(causes, Cause{
+			Kind: GroupAbandoned, Severity: Warning,
+			Title:   "Records wait for " + Count(len(abandoned), "group") + " without members",
 			Command: Command("group list"),
 			Detail:  Say("The lag of {} grows. Start the consumers, or delete groups that are no longer needed.", Name(List(abandoned))),
-			Affects: []Link{{"Groups that are behind", []string{"groups"}, map[string]string{"show": "behind"}}}})
+			Affects: []Link{{"Groups that are behind", []string{"groups"}, map[string]string{"show": "behind"}}},
+		})
 	}
 	return causes
 }

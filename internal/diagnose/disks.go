@@ -58,7 +58,8 @@ func (b *Broker) diskCauses(roomElsewhere bool) (causes []Cause) {
 			c = brokerCause(kind, b.ID, "The disk of broker %d is full", Say("{} has 0 of {} left. Its partitions refuse writes and still serve reads.", Name(d.Path), Size(d.Total)))
 			d.recommendSpace(&c, roomElsewhere)
 		case DiskNearlyFull:
-			c = brokerCause(kind, b.ID, "The disk of broker %d is nearly full", Say("{} has {} of {} left.", Name(d.Path), Size(d.Free), Size(d.Total)))
+			c = brokerCause(kind, b.ID, "The disk of broker %d is nearly full",
+				Say("{} has {} of {} left.", Name(d.Path), Size(d.Free), Size(d.Total)))
 			d.recommendSpace(&c, roomElsewhere)
 		case DiskCordoned:
 			c = brokerCause(kind, b.ID, "A disk of broker %d is cordoned", Say("{} gets no new replicas.", Name(d.Path)))
@@ -67,7 +68,8 @@ func (b *Broker) diskCauses(roomElsewhere bool) (causes []Cause) {
 		default:
 			continue
 		}
-		c.Severity, c.Subject = severity, c.Subject+":"+d.Path
+		c.Severity = severity
+		c.Subject += ":" + d.Path
 		causes = append(causes, c)
 	}
 	return causes
@@ -120,7 +122,11 @@ func (d Disk) recommendRetention(c *Cause) {
 	}
 	value := fmt.Sprint(shorter.Milliseconds())
 	c.Command = Command("config set {} retention.ms={}", t.Topic, value)
-	c.Action = &Action{"Keep it for " + Duration(shorter) + "…", "setting", map[string]any{"kind": "topic", "name": t.Topic, "setting": "retention.ms", "value": value}}
+	c.Action = &Action{
+		Title:  "Keep it for " + Duration(shorter) + "…",
+		Form:   "setting",
+		Values: map[string]any{"kind": "topic", "name": t.Topic, "setting": "retention.ms", "value": value},
+	}
 }
 
 // LostRecords returns the number of records that were damaged on every replica, and their partitions.
@@ -129,7 +135,8 @@ func (f *Facts) LostRecords() (records int64, partitions []string) {
 	for _, b := range f.Brokers {
 		for _, d := range b.Damage {
 			if name := fmt.Sprintf("%s-%d", d.Topic, d.Partition); d.Lost > lost[name] {
-				records, lost[name] = records+d.Lost-lost[name], d.Lost
+				records += d.Lost - lost[name]
+				lost[name] = d.Lost
 			}
 		}
 	}

@@ -79,8 +79,12 @@ func clockCauses(brokers []Broker) []Cause {
 	if difference <= maxClockDifference {
 		return nil
 	}
-	return []Cause{{Kind: ClocksDiffer, Severity: Warning, Title: "The clocks of the brokers differ", Affects: []Link{brokerLink(ahead.ID), brokerLink(behind.ID)},
-		Detail: Say("Broker {} is {} ahead of broker {}. Retention and searches by time depend on the clocks: set them with NTP.", ahead.ID, Duration(difference), behind.ID)}}
+	return []Cause{{
+		Kind: ClocksDiffer, Severity: Warning,
+		Title:   "The clocks of the brokers differ",
+		Affects: []Link{brokerLink(ahead.ID), brokerLink(behind.ID)},
+		Detail:  Say("Broker {} is {} ahead of broker {}. Retention and searches by time depend on the clocks: set them with NTP.", ahead.ID, Duration(difference), behind.ID),
+	}}
 }
 
 // clientCauses are for the whole cluster, because a client meets the same on every broker.
@@ -88,20 +92,28 @@ func clientCauses(brokers []Broker) (causes []Cause) {
 	var failed float64
 	var throttled, open []string
 	for _, b := range brokers {
-		failed, throttled, open = failed+b.FailedLogins, append(throttled, b.Throttled...), append(open, b.OpenListeners...)
+		failed += b.FailedLogins
+		throttled = append(throttled, b.Throttled...)
+		open = append(open, b.OpenListeners...)
 	}
 	distinct := func(names []string) Name { return Name(List(slices.Compact(slices.Sorted(slices.Values(names))))) }
 	if failed > maxFailedLogins {
-		causes = append(causes, Cause{Kind: LoginsRefused, Severity: Warning, Title: "Logins are being refused", Command: Command("user list"),
-			Detail: Say("About {} fail each minute. The brokers' logs and the audit log have the users and addresses.", Number(int(failed*60)))})
+		causes = append(causes, Cause{
+			Kind: LoginsRefused, Severity: Warning, Title: "Logins are being refused", Command: Command("user list"),
+			Detail: Say("About {} fail each minute. The brokers' logs and the audit log have the users and addresses.", Number(int(failed*60))),
+		})
 	}
 	if len(throttled) > 0 {
-		causes = append(causes, Cause{Kind: ClientsThrottled, Severity: Warning, Title: "Clients are throttled", Command: Command("quota list"),
-			Detail: Say("{} exceeded a quota in the last minute.", distinct(throttled))})
+		causes = append(causes, Cause{
+			Kind: ClientsThrottled, Severity: Warning, Title: "Clients are throttled", Command: Command("quota list"),
+			Detail: Say("{} exceeded a quota in the last minute.", distinct(throttled)),
+		})
 	}
 	if len(open) > 0 {
-		causes = append(causes, Cause{Kind: ListenerOpen, Severity: Warning, Title: "A listener is open to everybody", Command: Command("doctor"),
-			Detail: Say("Whoever reaches {} may read and change everything without a login.", distinct(open))})
+		causes = append(causes, Cause{
+			Kind: ListenerOpen, Severity: Warning, Title: "A listener is open to everybody", Command: Command("doctor"),
+			Detail: Say("Whoever reaches {} may read and change everything without a login.", distinct(open)),
+		})
 	}
 	return causes
 }

@@ -46,7 +46,8 @@ func (f *Facts) quorumCauses(now time.Time) (causes []Cause) {
 		case q.LostVote(v, now):
 			c.Kind, c.Title = VoteLost, fmt.Sprintf("Controller %d has lost its vote", v.ID)
 			c.Detail = Say("It runs with a new metadata directory, and the voter is still the old one.")
-			c.Command, c.Action = Command("cluster replace-controller", v.ID), &Action{"Replace the voter…", "promote", map[string]any{"node": v.ID}}
+			c.Command = Command("cluster replace-controller", v.ID)
+			c.Action = &Action{"Replace the voter…", "promote", map[string]any{"node": v.ID}}
 		case q.Behind(v, now) && !absent:
 			c.Kind, c.Title = VoterBehind, fmt.Sprintf("Controller %d is behind", v.ID)
 			c.Detail = Say("It lacks {} of the metadata log, so the quorum survives one failure less. Check that it runs, and its disk and network.", Count(q.HighWatermark-max(v.End, 0), "record"))

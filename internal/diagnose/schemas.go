@@ -22,7 +22,9 @@ func schemaCauses(brokers []Broker, now time.Time) (causes []Cause) {
 		for _, r := range b.SchemaRefusals {
 			if other, ok := byTopic[r.Name]; ok {
 				times := []time.Time{r.First, r.Last, other.First, other.Last}
-				r.Count, r.First, r.Last = r.Count+other.Count, slices.MinFunc(times, time.Time.Compare), slices.MaxFunc(times, time.Time.Compare)
+				r.Count += other.Count
+				r.First = slices.MinFunc(times, time.Time.Compare)
+				r.Last = slices.MaxFunc(times, time.Time.Compare)
 			}
 			byTopic[r.Name] = r
 		}
@@ -30,7 +32,8 @@ func schemaCauses(brokers []Broker, now time.Time) (causes []Cause) {
 	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
 		r := byTopic[topic]
 		causes = append(causes, Cause{
-			Kind: SchemaRefused, Severity: refusalSeverity(r, now), Subject: topic, Since: r.First, Title: "Topic " + topic + " refuses records that fail its schema check",
+			Kind: SchemaRefused, Severity: refusalSeverity(r, now), Subject: topic, Since: r.First,
+			Title:   "Topic " + topic + " refuses records that fail its schema check",
 			Detail:  Say("{} to {} failed. The producer's log has the reason: register its schema, or correct its serializer.", Count(r.Count, "write"), Name(topic)),
 			Command: Command("config show", topic),
 			Affects: []Link{{Title: "Schema of " + topic, Path: []string{"topics", topic, "schema"}}},
@@ -42,7 +45,8 @@ func schemaCauses(brokers []Broker, now time.Time) (causes []Cause) {
 // IncompatibleSchema is the cause for a subject whose new versions the registry refuses.
 func IncompatibleSchema(r activity.Refusal, now time.Time) Cause {
 	return Cause{
-		Kind: SchemaRefused, Severity: refusalSeverity(r, now), Subject: "subject " + r.Name, Since: r.First, Title: "The registry refuses a new schema for " + r.Name,
+		Kind: SchemaRefused, Severity: refusalSeverity(r, now), Subject: "subject " + r.Name, Since: r.First,
+		Title:   "The registry refuses a new schema for " + r.Name,
 		Detail:  Say("{} to register it failed, so a producer that uses it cannot write. {}", Count(r.Count, "attempt"), r.Reason),
 		Command: Command("schema get", r.Name),
 		Affects: []Link{{Title: "Subject " + r.Name, Path: []string{"schemas", r.Name}}},

@@ -73,14 +73,16 @@ func Count[N ~int | ~int32 | ~int64](n N, noun string) string {
 
 // Size formats bytes in decimal units.
 func Size(bytes int64) string {
-	n, unit, decimals := float64(bytes), 0, 0
+	units := []string{"B", "KB", "MB", "GB", "TB", "PB", "EB"}
+	n := float64(bytes)
+	unit, decimals := 0, 0
 	for ; n >= 999.5; unit++ {
 		n /= 1000
 	}
 	if n < 100 {
 		decimals = 1
 	}
-	return strings.TrimSuffix(strconv.FormatFloat(n, 'f', decimals, 64), ".0") + " " + []string{"B", "KB", "MB", "GB", "TB", "PB", "EB"}[unit]
+	return strings.TrimSuffix(strconv.FormatFloat(n, 'f', decimals, 64), ".0") + " " + units[unit]
 }
 
 const day = 24 * time.Hour
@@ -113,10 +115,11 @@ func Command(pattern string, args ...any) string {
 	special := func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("._-/:=,@+", r)
 	}
+	invisible := func(r rune) bool { return !unicode.IsPrint(r) || r == unicode.ReplacementChar }
 	quoted := make([]any, len(args))
 	for i, a := range args {
 		word := fmt.Sprint(a)
-		if strings.HasPrefix(word, "-") || strings.ContainsFunc(word, func(r rune) bool { return !unicode.IsPrint(r) || r == unicode.ReplacementChar }) {
+		if strings.HasPrefix(word, "-") || strings.ContainsFunc(word, invisible) {
 			return ""
 		}
 		if word == "" || strings.ContainsFunc(word, special) {

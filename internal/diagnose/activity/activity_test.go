@@ -11,7 +11,8 @@ import (
 )
 
 func sampleTopic(i int, end int64) *Topic {
-	return &Topic{Name: fmt.Sprintf("%0200d", i), BytesRead: Unknown, Retention: Compacted, Replicas: []Replica{{3, 1, true, 1, 2, end, math.MaxInt64}}}
+	replicas := []Replica{{3, 1, true, 1, 2, end, math.MaxInt64}}
+	return &Topic{Name: fmt.Sprintf("%0200d", i), BytesRead: Unknown, Retention: Compacted, Replicas: replicas}
 }
 
 func decoded(topics Topics) map[string]*Topic {
@@ -54,8 +55,10 @@ func TestMirrorGetsOnlyDifferences(t *testing.T) {
 		second.AddTopic(sampleTopic(i, 5))
 	}
 	second.AddTopic(changed)
-	if _, size := catchUp(t, m, second); size > 15_000 || len(m.Groups) > 0 || !reflect.DeepEqual(decoded(m.Topics)[changed.Name], changed) {
-		t.Errorf("%d bytes, groups %v, %v", size, m.Groups, decoded(m.Topics)[changed.Name])
+	_, changeSize := catchUp(t, m, second)
+	if changeSize > 15_000 || len(m.Groups) > 0 || !reflect.DeepEqual(decoded(m.Topics)[changed.Name], changed) {
+		t.Errorf("got %d bytes, the groups %v and %v; want at most 15000, none and %v",
+			changeSize, m.Groups, decoded(m.Topics)[changed.Name], changed)
 	}
 	want := []string{sampleTopic(0, 0).Name, changed.Name}
 	for _, got := range [][]string{slices.Sorted(m.Topics.ChangedSince(before)), slices.Sorted(before.ChangedSince(m.Topics))} {

@@ -65,7 +65,10 @@ func Sum(first, last int64, histories ...History) History {
 		for _, s := range h {
 			if first <= s.Slot && s.Slot <= last {
 				t := &sum[s.Slot-first]
-				*t = Sample{s.Slot, t.Written + s.Written, t.Read + s.Read, t.Refused + s.Refused, max(t.Latency, s.Latency)}
+				t.Written += s.Written
+				t.Read += s.Read
+				t.Refused += s.Refused
+				t.Latency = max(t.Latency, s.Latency)
 			}
 		}
 	}

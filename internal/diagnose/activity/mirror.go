@@ -106,7 +106,7 @@ func readGroup(r *fields.Reader) *Group {
 	topic := ""
 	for i := range g.Commits {
 		topic = cmp.Or(r.Text(), topic)
-		g.Commits[i] = Commit{topic, int32(r.Varint()), r.Varint(), r.Varint()}
+		g.Commits[i] = Commit{Topic: topic, Partition: int32(r.Varint()), Offset: r.Varint(), Advanced: r.Varint()}
 	}
 	return g
 }

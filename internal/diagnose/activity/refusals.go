@@ -35,9 +35,11 @@ func (r *Refusals) Add(name, reason string, now time.Time) {
 	defer r.mu.Unlock()
 	r.expire(now)
 	if i := slices.IndexFunc(r.all, func(x Refusal) bool { return x.Name == name }); i >= 0 {
-		r.all[i] = Refusal{name, r.all[i].Count + 1, r.all[i].First, now, reason}
+		known := &r.all[i]
+		known.Count++
+		known.Last, known.Reason = now, reason
 	} else if len(r.all) < maxRefusals {
-		r.all = append(r.all, Refusal{name, 1, now, now, reason})
+		r.all = append(r.all, Refusal{Name: name, Count: 1, First: now, Last: now, Reason: reason})
 	}
 }
 

@@ -60,7 +60,10 @@ func readTopic(r *fields.Reader, t *Topic) {
 	count := r.Elements(r.Uvarint(), 7)
 	t.Replicas = slices.Grow(t.Replicas[:0], count)[:count]
 	for i := range t.Replicas {
-		t.Replicas[i] = Replica{int32(r.Varint()), int16(r.Varint()), r.Varint()&1 != 0, r.Varint(), r.Varint(), r.Varint(), r.Varint()}
+		t.Replicas[i] = Replica{
+			Partition: int32(r.Varint()), Dir: int16(r.Varint()), BelowMinISR: r.Varint()&1 != 0,
+			Start: r.Varint(), Stable: r.Varint(), End: r.Varint(), Size: r.Varint(),
+		}
 	}
 }
 
@@ -79,7 +82,7 @@ func (ts Topics) bucket(i int) *topicBucket {
 
 // Read decodes a topic into t, whose memory it reuses. A topic that the broker lacks has no replicas.
 func (ts Topics) Read(name string, t *Topic) {
-	*t = Topic{name, Unknown, Unknown, t.Replicas[:0]}
+	*t = Topic{Name: name, BytesRead: Unknown, Retention: Unknown, Replicas: t.Replicas[:0]}
 	if topic := ts.bucket(BucketOf(name)).find(name); topic != nil {
 		readTopic(&fields.Reader{B: topic}, t)
 	}
@@ -94,13 +97,16 @@ func (ts Topics) ChangedSince(old Topics) iter.Seq[string] {
 				var changed []byte
 				switch {
 				case w == was.len() || n < now.len() && bytes.Compare(nameOf(now.at(n)), nameOf(was.at(w))) < 0:
-					changed, n = now.at(n), n+1
+					changed = now.at(n)
+					n++
 				case n == now.len() || !bytes.Equal(nameOf(now.at(n)), nameOf(was.at(w))):
-					changed, w = was.at(w), w+1
+					changed = was.at(w)
+					w++
 				case bytes.Equal(now.at(n), was.at(w)):
 					n, w = n+1, w+1
 				default:
-					changed, n, w = now.at(n), n+1, w+1
+					changed = now.at(n)
+					n, w = n+1, w+1
 				}
 				if changed != nil && !yield(string(nameOf(changed))) {
 					return

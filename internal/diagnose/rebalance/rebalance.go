@@ -126,7 +126,9 @@ func (h *History) Because(now time.Time, c Cause) {
 	if h.running == nil {
 		h.running = &Report{Began: now}
 	}
-	c.Member, c.Client, c.Text = shorten(c.Member), shorten(c.Client), shorten(c.Text)
+	c.Member = shorten(c.Member)
+	c.Client = shorten(c.Client)
+	c.Text = shorten(c.Text)
 	switch r := h.running; {
 	case slices.Contains(r.Causes, c):
 	case len(r.Causes) < maxCauses:
