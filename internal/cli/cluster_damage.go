@@ -170,7 +170,7 @@ func offsetsText(rs []offsetRange) string {
 
 // checkDamagedRecords is doctor's check of the damaged records that brokers report.
 func checkDamagedRecords(ctx context.Context, cl *kgo.Client, brokers []kmsg.MetadataResponseBroker) []finding {
-	v := &clusterView{dirs: map[int32][]dirView{}, logs: map[client.TopicPartition]map[int32]logView{}, unresponsive: map[int32]error{}}
+	v := newClusterView()
 	for _, b := range brokers {
 		v.Brokers = append(v.Brokers, brokerView{ID: b.NodeID})
 	}

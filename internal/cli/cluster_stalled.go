@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/client"
 )
 
@@ -28,14 +29,11 @@ func (v *clusterView) findStalledReplicas(ctx context.Context, cl *kgo.Client) {
 	if len(v.laggingReplicas()) == 0 {
 		return
 	}
-	t := time.NewTimer(stallWindow)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
+	if wait.Sleep(ctx, stallWindow) != nil {
 		return
 	}
-	later := &clusterView{Brokers: v.Brokers, dirs: map[int32][]dirView{}, logs: map[client.TopicPartition]map[int32]logView{}, unresponsive: map[int32]error{}}
+	later := newClusterView()
+	later.Brokers = v.Brokers
 	later.fetchLogDirs(ctx, cl)
 	v.markStalled(later.logs)
 }

@@ -46,6 +46,15 @@ type clusterView struct {
 	stalled      map[replicaLink]bool                          // see markStalled; set by status only
 }
 
+func newClusterView() *clusterView {
+	return &clusterView{
+		dirs:         map[int32][]dirView{},
+		logs:         map[client.TopicPartition]map[int32]logView{},
+		unresponsive: map[int32]error{},
+		draining:     map[int32]bool{},
+	}
+}
+
 type brokerView struct {
 	ID      int32
 	Address string
@@ -72,7 +81,7 @@ const brokerTimeout = 3 * time.Second
 func viewCluster(ctx context.Context, cl *kgo.Client, adm *kadm.Client) (*clusterView, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*command.RequestTimeout)
 	defer cancel()
-	v := &clusterView{dirs: map[int32][]dirView{}, logs: map[client.TopicPartition]map[int32]logView{}, unresponsive: map[int32]error{}, draining: map[int32]bool{}}
+	v := newClusterView()
 	md, err := adm.Metadata(ctx)
 	if err != nil {
 		return nil, err

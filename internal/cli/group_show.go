@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/admin"
 	"gregor/internal/diagnose/diagnosis"
@@ -82,10 +83,8 @@ func reportGroup(ctx context.Context, c *command.Connection, id string, toleranc
 	}
 	r := &groupReport{Group: id, LagSeconds: diagnosis.Unknown, Verdict: diagnosis.OK, Partitions: []partitionReport{}, Rebalances: []rebalance.Report{}}
 	if earlier := o; watch > 0 {
-		select {
-		case <-time.After(watch):
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := wait.Sleep(ctx, watch); err != nil {
+			return nil, err
 		}
 		if err := c.WithRequests(ctx, observe); err != nil {
 			return nil, err

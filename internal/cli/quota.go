@@ -12,10 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/cli/command"
-	"gregor/internal/client"
+	"gregor/internal/client/admin"
 )
 
 func newQuota(e *Env) *cobra.Command {
@@ -46,12 +45,12 @@ func (q *quotaEntity) addFlags(c *command.Connection, cmd *cobra.Command) {
 }
 
 // parts is the entity as the protocol has it.
-func (q *quotaEntity) parts() (out []kmsg.AlterClientQuotasRequestEntryEntity, err error) {
+func (q *quotaEntity) parts() (out []admin.EntityPart, err error) {
 	for _, p := range []struct {
 		kind, name string
 		byDefault  bool
-	}{{"user", q.user, q.userDefault}, {"client-id", q.client, q.clientDefault}, {"ip", q.ip, q.ipDefault}} {
-		part := kmsg.AlterClientQuotasRequestEntryEntity{Type: p.kind}
+	}{{admin.QuotaUser, q.user, q.userDefault}, {admin.QuotaClient, q.client, q.clientDefault}, {admin.QuotaIP, q.ip, q.ipDefault}} {
+		part := admin.EntityPart{Type: p.kind}
 		switch {
 		case p.name != "":
 			part.Name = &p.name
@@ -73,45 +72,23 @@ type quotaRow struct {
 	Quotas map[string]float64 `json:"quotas"`
 }
 
-// quotas asks for the quotas of exactly the entity; nil: for all.
-func quotas(ctx context.Context, cl *kgo.Client, entity []kmsg.AlterClientQuotasRequestEntryEntity) (out []quotaRow, err error) {
-	req := kmsg.NewPtrDescribeClientQuotasRequest()
-	req.Strict = len(entity) > 0
-	for _, p := range entity {
-		x := kmsg.NewDescribeClientQuotasRequestComponent()
-		x.EntityType, x.Match = p.Type, p.Name
-		if p.Name == nil {
-			x.MatchType = kmsg.QuotasMatchTypeDefault
+func newQuotaRow(q admin.Quota) quotaRow {
+	r := quotaRow{Quotas: map[string]float64{}}
+	for _, part := range q.Entity {
+		name := deref(part.Name)
+		switch part.Type {
+		case admin.QuotaUser:
+			r.User = &name
+		case admin.QuotaClient:
+			r.Client = &name
+		case admin.QuotaIP:
+			r.IP = &name
 		}
-		req.Components = append(req.Components, x)
 	}
-	resp, err := req.RequestWith(ctx, cl)
-	if err == nil {
-		err = client.CodeError(resp.ErrorCode, resp.ErrorMessage)
+	for _, v := range q.Values {
+		r.Quotas[v.Key] = v.Value
 	}
-	if err != nil {
-		return nil, err
-	}
-	for _, e := range resp.Entries {
-		r := quotaRow{Quotas: map[string]float64{}}
-		for _, p := range e.Entity {
-			name := deref(p.Name)
-			switch p.Type {
-			case "user":
-				r.User = &name
-			case "client-id":
-				r.Client = &name
-			case "ip":
-				r.IP = &name
-			}
-		}
-		for _, v := range e.Values {
-			r.Quotas[v.Key] = v.Value
-		}
-		out = append(out, r)
-	}
-	slices.SortFunc(out, func(a, b quotaRow) int { return strings.Compare(a.who(), b.who()) })
-	return out, nil
+	return r
 }
 
 func (r quotaRow) who() string {
@@ -131,14 +108,24 @@ func (r quotaRow) who() string {
 	return strings.Join(words, ", ")
 }
 
-func printQuotas(c *command.Connection, all []quotaRow) error {
-	rows := [][]any{}
+// printQuotas prints the quotas of exactly one entity, or with nil those of all.
+func printQuotas(ctx context.Context, c *command.Connection, cl *kgo.Client, entity []admin.EntityPart) error {
+	quotas, err := admin.DescribeQuotas(ctx, cl, entity)
+	if err != nil {
+		return err
+	}
+	all := []quotaRow{}
+	for _, q := range quotas {
+		all = append(all, newQuotaRow(q))
+	}
+	slices.SortFunc(all, func(a, b quotaRow) int { return strings.Compare(a.who(), b.who()) })
+	var rows [][]any
 	for _, r := range all {
 		for _, key := range slices.Sorted(maps.Keys(r.Quotas)) {
 			rows = append(rows, []any{r.who(), key, strconv.FormatFloat(r.Quotas[key], 'f', -1, 64)})
 		}
 	}
-	return c.PrintTable(append([]quotaRow{}, all...), []string{"for", "quota", "value"}, rows)
+	return c.PrintTable(all, []string{"for", "quota", "value"}, rows)
 }
 
 func quotaList(c *command.Connection) *cobra.Command {
@@ -147,11 +134,7 @@ func quotaList(c *command.Connection) *cobra.Command {
 		Example: "  gregor quota list",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
-				all, err := quotas(ctx, cl, nil)
-				if err != nil {
-					return err
-				}
-				return printQuotas(c, all)
+				return printQuotas(ctx, c, cl, nil)
 			})
 		},
 	}
@@ -173,15 +156,15 @@ and IP addresses have
 			if err != nil {
 				return err
 			}
-			var ops []kmsg.AlterClientQuotasRequestEntryOp
+			var values []admin.QuotaValue
 			for _, key := range slices.Sorted(maps.Keys(set)) {
 				value, err := strconv.ParseFloat(*set[key], 64)
 				if err != nil {
 					return command.Usagef("%s=%s: expected a number", key, *set[key])
 				}
-				ops = append(ops, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Value: value})
+				values = append(values, admin.QuotaValue{Key: key, Value: value})
 			}
-			return changeQuotas(cmd.Context(), c, &entity, ops)
+			return changeQuotas(cmd.Context(), c, &entity, values, nil)
 		},
 	}
 	entity.addFlags(c, cmd)
@@ -194,11 +177,7 @@ func quotaRemove(c *command.Connection) *cobra.Command {
 		Use: "remove [QUOTA...]", Aliases: []string{"rm"}, Short: "remove quotas of a user, a client or an address; without names all of them", Args: cobra.ArbitraryArgs,
 		Example: "  gregor quota remove --user alice\n  gregor quota remove --user alice producer_byte_rate",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var ops []kmsg.AlterClientQuotasRequestEntryOp
-			for _, key := range args {
-				ops = append(ops, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Remove: true})
-			}
-			return changeQuotas(cmd.Context(), c, &entity, ops)
+			return changeQuotas(cmd.Context(), c, &entity, nil, args)
 		},
 	}
 	entity.addFlags(c, cmd)
@@ -207,42 +186,25 @@ func quotaRemove(c *command.Connection) *cobra.Command {
 
 // changeQuotas makes changes, and prints the quotas that the entity has afterwards. Without changes it
 // removes them all.
-func changeQuotas(ctx context.Context, c *command.Connection, entity *quotaEntity, ops []kmsg.AlterClientQuotasRequestEntryOp) error {
+func changeQuotas(ctx context.Context, c *command.Connection, entity *quotaEntity, set []admin.QuotaValue, remove []string) error {
 	parts, err := entity.parts()
 	if err != nil {
 		return err
 	}
 	return c.WithRequests(ctx, func(ctx context.Context, cl *kgo.Client) error {
-		changes := slices.Clone(ops)
-		if len(changes) == 0 {
-			have, err := quotas(ctx, cl, parts)
+		if len(set) == 0 && len(remove) == 0 {
+			have, err := admin.DescribeQuotas(ctx, cl, parts)
 			if err != nil {
 				return err
 			}
-			for _, r := range have {
-				for key := range r.Quotas {
-					changes = append(changes, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Remove: true})
-				}
-			}
-			if len(changes) == 0 {
+			remove = admin.QuotaKeys(have)
+			if len(remove) == 0 {
 				return errors.New("there are no such quotas (see gregor quota list)")
 			}
 		}
-		req := kmsg.NewPtrAlterClientQuotasRequest()
-		req.Entries = []kmsg.AlterClientQuotasRequestEntry{{Entity: parts, Ops: changes}}
-		resp, err := req.RequestWith(ctx, cl)
-		if err != nil {
+		if err := admin.AlterQuotas(ctx, cl, parts, set, remove); err != nil {
 			return err
 		}
-		for _, e := range resp.Entries {
-			if err := client.CodeError(e.ErrorCode, e.ErrorMessage); err != nil {
-				return err
-			}
-		}
-		left, err := quotas(ctx, cl, parts)
-		if err != nil {
-			return err
-		}
-		return printQuotas(c, left)
+		return printQuotas(ctx, c, cl, parts)
 	})
 }

@@ -5,7 +5,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,46 +36,15 @@ func txnList(c *command.Connection) *cobra.Command {
 		Example: "  gregor txn list\n  gregor txn list --all",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return c.WithAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
-				var states []string
-				if !all {
-					states = []string{"Ongoing", "PrepareCommit", "PrepareAbort"}
+				states := openStates
+				if all {
+					states = nil
 				}
-				listed, err := a.ListTransactions(ctx, nil, states)
+				described, err := admin.Transactions(ctx, a, states)
 				if err != nil {
 					return err
 				}
-				ids := slices.Sorted(maps.Keys(listed))
-				described := kadm.DescribedTransactions{}
-				if len(ids) > 0 {
-					if described, err = a.DescribeTransactions(ctx, ids...); err != nil {
-						return err
-					}
-				}
-				type row struct {
-					ID          string `json:"transactional_id"`
-					State       string `json:"state"`
-					Producer    int64  `json:"producer_id"`
-					Epoch       int16  `json:"producer_epoch"`
-					Coordinator int32  `json:"coordinator"`
-					Seconds     int64  `json:"open_seconds"`
-					Timeout     int64  `json:"timeout_seconds"`
-					Partitions  int    `json:"partitions"`
-				}
-				list, rows := []row{}, [][]any{}
-				for _, d := range described.Sorted() {
-					if d.Err != nil {
-						continue // gone meanwhile
-					}
-					r := row{d.TxnID, d.State, d.ProducerID, d.ProducerEpoch, d.Coordinator, -1, int64(d.TimeoutMillis) / 1000, 0}
-					d.Topics.Each(func(string, int32) { r.Partitions++ })
-					since := "-"
-					if age, open := openFor(d); open {
-						r.Seconds, since = int64(age.Seconds()), age.Round(time.Second).String()
-					}
-					list = append(list, r)
-					rows = append(rows, []any{r.ID, r.State, since, (time.Duration(r.Timeout) * time.Second).String(), r.Partitions, r.Producer, r.Epoch, r.Coordinator})
-				}
-				return c.PrintTable(list, []string{"id", "state", "open for", "timeout", "partitions", "producer", "epoch", "coordinator"}, rows)
+				return printTransactions(c, described)
 			})
 		},
 	}
@@ -84,12 +52,40 @@ func txnList(c *command.Connection) *cobra.Command {
 	return cmd
 }
 
-func openFor(d kadm.DescribedTransaction) (time.Duration, bool) {
-	switch d.State {
-	case "Ongoing", "PrepareCommit", "PrepareAbort":
-		return time.Since(time.UnixMilli(d.StartTimestamp)), true
+// openStates are the states of a transaction that has not ended.
+var openStates = []string{"Ongoing", "PrepareCommit", "PrepareAbort"}
+
+type txnRow struct {
+	ID          string `json:"transactional_id"`
+	State       string `json:"state"`
+	Producer    int64  `json:"producer_id"`
+	Epoch       int16  `json:"producer_epoch"`
+	Coordinator int32  `json:"coordinator"`
+	Seconds     int64  `json:"open_seconds"` // -1 if it is not open
+	Timeout     int64  `json:"timeout_seconds"`
+	Partitions  int    `json:"partitions"`
+}
+
+func printTransactions(c *command.Connection, described []kadm.DescribedTransaction) error {
+	list := []txnRow{}
+	var rows [][]any
+	for _, d := range described {
+		r := txnRow{
+			ID: d.TxnID, State: d.State, Producer: d.ProducerID, Epoch: d.ProducerEpoch,
+			Coordinator: d.Coordinator, Seconds: -1, Timeout: int64(d.TimeoutMillis) / 1000,
+		}
+		d.Topics.Each(func(string, int32) { r.Partitions++ })
+		openFor := "-"
+		if slices.Contains(openStates, d.State) {
+			age := time.Since(time.UnixMilli(d.StartTimestamp))
+			r.Seconds = int64(age.Seconds())
+			openFor = age.Round(time.Second).String()
+		}
+		list = append(list, r)
+		timeout := time.Duration(r.Timeout) * time.Second
+		rows = append(rows, []any{r.ID, r.State, openFor, timeout.String(), r.Partitions, r.Producer, r.Epoch, r.Coordinator})
 	}
-	return 0, false
+	return c.PrintTable(list, []string{"id", "state", "open for", "timeout", "partitions", "producer", "epoch", "coordinator"}, rows)
 }
 
 func txnHolders(c *command.Connection) *cobra.Command {
@@ -194,11 +190,8 @@ func txnEnd(c *command.Connection) *cobra.Command {
 func abortTxn(ctx context.Context, c *command.Connection, cl *kgo.Client, a *kadm.Client, id string) error {
 	// Fencing would create an unknown id, so this checks first whether it exists.
 	err := client.Retry(ctx, func() error {
-		all, err := a.DescribeTransactions(ctx, id)
-		if err != nil {
-			return err
-		}
-		return all[id].Err
+		_, err := admin.DescribeTransaction(ctx, a, id)
+		return err
 	})
 	if err == nil {
 		err = client.FenceProducer(ctx, cl, id)

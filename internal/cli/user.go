@@ -3,24 +3,17 @@
 package cli
 
 import (
-	"bufio"
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"os"
+	"maps"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/term"
 
-	"gregor/internal/base/textfile"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/admin"
 )
 
 func newUser(e *Env) *cobra.Command {
@@ -36,41 +29,13 @@ type scramUser struct {
 	Mechanisms map[string]int32 `json:"mechanisms"`
 }
 
-// scramUsers asks for users; without names for all. Those that do not exist are left out.
-func scramUsers(ctx context.Context, cl *kgo.Client, names ...string) (out []scramUser, err error) {
-	req := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
-	for _, n := range names {
-		u := kmsg.NewDescribeUserSCRAMCredentialsRequestUser()
-		u.Name = n
-		req.Users = append(req.Users, u)
+// existingUser returns a user, or an error if there is none of that name.
+func existingUser(ctx context.Context, cl *kgo.Client, name string) (admin.User, error) {
+	user, found, err := admin.FindUser(ctx, cl, name)
+	if err == nil && !found {
+		return user, fmt.Errorf("there is no user %s (see gregor user list)", name)
 	}
-	resp, err := req.RequestWith(ctx, cl)
-	if err == nil {
-		err = client.CodeError(resp.ErrorCode, resp.ErrorMessage)
-	}
-	if err != nil {
-		return nil, err
-	}
-	for _, r := range resp.Results {
-		err := client.CodeError(r.ErrorCode, r.ErrorMessage)
-		if errors.Is(err, kerr.ResourceNotFound) {
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		u := scramUser{r.User, map[string]int32{}}
-		for _, info := range r.CredentialInfos {
-			for _, m := range client.Mechanisms {
-				if m.Code == info.Mechanism {
-					u.Mechanisms[m.Name] = info.Iterations
-				}
-			}
-		}
-		out = append(out, u)
-	}
-	slices.SortFunc(out, func(a, b scramUser) int { return strings.Compare(a.Name, b.Name) })
-	return out, nil
+	return user, err
 }
 
 func userList(c *command.Connection) *cobra.Command {
@@ -79,19 +44,23 @@ func userList(c *command.Connection) *cobra.Command {
 		Example: "  gregor user list",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
-				users, err := scramUsers(ctx, cl)
+				users, err := admin.ListUsers(ctx, cl)
 				if err != nil {
 					return err
 				}
-				rows := [][]any{}
+				list := []scramUser{}
+				var rows [][]any
 				for _, u := range users {
-					for _, m := range client.Mechanisms {
-						if n, ok := u.Mechanisms[m.Name]; ok {
-							rows = append(rows, []any{u.Name, m.Name, n})
-						}
+					iterations := map[string]int32{}
+					for _, credential := range u.Credentials {
+						iterations[credential.Mechanism.Name] = credential.Iterations
+					}
+					list = append(list, scramUser{u.Name, iterations})
+					for _, mechanism := range slices.Sorted(maps.Keys(iterations)) {
+						rows = append(rows, []any{u.Name, mechanism, iterations[mechanism]})
 					}
 				}
-				return c.PrintTable(append([]scramUser{}, users...), []string{"user", "mechanism", "iterations"}, rows)
+				return c.PrintTable(list, []string{"user", "mechanism", "iterations"}, rows)
 			})
 		},
 	}
@@ -109,17 +78,17 @@ func userAdd(c *command.Connection) *cobra.Command {
 			}
 			password := ""
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
-				have, err := scramUsers(ctx, cl, args[0])
+				_, found, err := admin.FindUser(ctx, cl, args[0])
 				if err != nil {
 					return err
 				}
-				if len(have) > 0 {
+				if found {
 					return fmt.Errorf("there is a user %s already; gregor user password sets a new password", args[0])
 				}
 				if err := needPassword(c, args[0], &password); err != nil {
 					return err
 				}
-				if err := m.SetPassword(ctx, cl, args[0], password, client.MinScramIterations); err != nil {
+				if err := admin.NewUser(args[0], m).SetPassword(ctx, cl, password); err != nil {
 					return err
 				}
 				return c.PrintResult(map[string]any{"user": args[0], "added": true}, "added %s", args[0])
@@ -137,22 +106,15 @@ func userPassword(c *command.Connection) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			password := ""
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
-				have, err := scramUsers(ctx, cl, args[0])
+				user, err := existingUser(ctx, cl, args[0])
 				if err != nil {
 					return err
-				}
-				if len(have) == 0 {
-					return fmt.Errorf("there is no user %s (see gregor user list)", args[0])
 				}
 				if err := needPassword(c, args[0], &password); err != nil {
 					return err
 				}
-				for _, m := range client.Mechanisms { // one a request: Kafka refuses a user twice
-					if n, ok := have[0].Mechanisms[m.Name]; ok {
-						if err := m.SetPassword(ctx, cl, args[0], password, n); err != nil {
-							return err
-						}
-					}
+				if err := user.SetPassword(ctx, cl, password); err != nil {
+					return err
 				}
 				return c.PrintResult(map[string]any{"user": args[0], "changed": true}, "changed the password of %s", args[0])
 			})
@@ -167,22 +129,12 @@ func userDelete(c *command.Connection) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				for _, name := range args {
-					have, err := scramUsers(ctx, cl, name)
+					user, err := existingUser(ctx, cl, name)
 					if err != nil {
 						return err
 					}
-					if len(have) == 0 {
-						return fmt.Errorf("there is no user %s (see gregor user list)", name)
-					}
-					for _, m := range client.Mechanisms {
-						if _, ok := have[0].Mechanisms[m.Name]; !ok {
-							continue
-						}
-						req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
-						req.Deletions = append(req.Deletions, kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: name, Mechanism: m.Code})
-						if err := client.AlterScram(ctx, cl, req); err != nil {
-							return err
-						}
+					if err := user.Delete(ctx, cl); err != nil {
+						return err
 					}
 					if err := c.PrintResult(map[string]any{"user": name, "deleted": true}, "deleted %s", name); err != nil {
 						return err
@@ -192,38 +144,4 @@ func userDelete(c *command.Connection) *cobra.Command {
 			})
 		},
 	}
-}
-
-// needPassword reads a password unless there is one: from the terminal, twice and without an echo, or
-// the first line of standard input. It is never an argument, which other users of the machine could see.
-func needPassword(c *command.Connection, user string, password *string) error {
-	if *password != "" {
-		return nil
-	}
-	var text string
-	var err error
-	if f, ok := c.Env.In.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		var again string
-		if text, err = askPassword(c, f, "Password for "+user+": "); err == nil {
-			again, err = askPassword(c, f, "Again: ")
-		}
-		if err == nil && text != again {
-			err = errors.New("the two passwords differ")
-		}
-	} else if text, err = bufio.NewReader(textfile.NewReader(c.Env.In)).ReadString('\n'); errors.Is(err, io.EOF) {
-		err = nil
-	}
-	text = strings.TrimRight(text, "\r\n")
-	if err == nil && text == "" {
-		err = errors.New("the password is empty")
-	}
-	*password = text
-	return err
-}
-
-func askPassword(c *command.Connection, f *os.File, question string) (string, error) {
-	fmt.Fprint(c.Env.Err, question)
-	text, err := term.ReadPassword(int(f.Fd()))
-	fmt.Fprintln(c.Env.Err)
-	return string(text), err
 }

@@ -4,6 +4,7 @@ package kafka
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -14,136 +15,171 @@ import (
 	"gregor/internal/client"
 )
 
-func runClientMetrics(ctx context.Context, e *Env, args []string) error {
+// metricsTool is kafka-client-metrics.
+type metricsTool struct {
+	o   *java.Options
+	env *Env
+	cl  *kgo.Client
+
+	server, config, alter, remove, describe, list *java.Option
+	name, generate, interval, match, metrics      *java.Option
+}
+
+func newMetricsTool(e *Env) *metricsTool {
 	o := java.NewOptions("Shows and changes which metrics brokers ask of their clients.")
-	server := o.Text("bootstrap-server", "server to connect to", "REQUIRED: host:port of a broker, or several with commas between.")
-	config := o.Text("command-config", "command config property file", "File of client properties.")
-	alter := o.Flag("alter", "Change a subscription.")
-	remove := o.Flag("delete", "Remove a subscription.")
-	describe := o.Flag("describe", "Show subscriptions.")
-	list := o.Flag("list", "List subscriptions.")
-	name := o.Text("name", "name", "The subscription.")
-	generate := o.Flag("generate-name", "With --alter: make up a name.")
-	interval := o.Text("interval", "push interval", "How often clients send, in milliseconds; empty for the default.")
-	match := o.Text("match", "k1=v1,k2=v2", "Which clients: client_id, client_instance_id, client_software_name, client_software_version, client_source_address, client_source_port.")
-	metrics := o.Text("metrics", "m1,m2", "Prefixes of the metrics asked for.")
-	if err := o.Start(e.Out, args); err != nil {
+	t := &metricsTool{o: o, env: e}
+	t.server = o.Text("bootstrap-server", "server to connect to", "REQUIRED: host:port of a broker, or several with commas between.")
+	t.config = o.Text("command-config", "command config property file", "File of client properties.")
+	t.alter = o.Flag("alter", "Change a subscription.")
+	t.remove = o.Flag("delete", "Remove a subscription.")
+	t.describe = o.Flag("describe", "Show subscriptions.")
+	t.list = o.Flag("list", "List subscriptions.")
+	t.name = o.Text("name", "name", "The subscription.")
+	t.generate = o.Flag("generate-name", "With --alter: make up a name.")
+	t.interval = o.Text("interval", "push interval", "How often clients send, in milliseconds; empty for the default.")
+	t.match = o.Text("match", "k1=v1,k2=v2", "Which clients: client_id, client_instance_id, client_software_name, client_software_version, client_source_address, client_source_port.")
+	t.metrics = o.Text("metrics", "m1,m2", "Prefixes of the metrics asked for.")
+	return t
+}
+
+func runClientMetrics(ctx context.Context, e *Env, args []string) error {
+	t := newMetricsTool(e)
+	if err := t.o.Start(e.Out, args); err != nil {
 		return err
 	}
-	if java.CountGiven(alter, remove, describe, list) != 1 {
-		return o.Usage("Command must include exactly one action: --alter, --delete, --describe or --list.")
+	if err := t.check(); err != nil {
+		return err
 	}
-	if !server.Given {
+	if err := t.o.CheckRepeats(t.match, t.metrics); err != nil {
+		return t.failed(err)
+	}
+	_, cl, err := connect(e, t.config.Value(), t.server.Value())
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	t.cl = cl
+	switch {
+	case t.alter.Given:
+		err = t.doAlter(ctx)
+	case t.remove.Given:
+		err = t.doDelete(ctx)
+	default:
+		err = t.doDescribe(ctx)
+	}
+	if err != nil {
+		return t.failed(client.RequestError(err, "describeConfigs"))
+	}
+	return nil
+}
+
+func (t *metricsTool) failed(err error) error {
+	t.env.println("Error while executing client metrics command : " + err.Error())
+	return &java.Exit{Status: 1}
+}
+
+func (t *metricsTool) check() error {
+	if java.CountGiven(t.alter, t.remove, t.describe, t.list) != 1 {
+		return t.o.Usage("Command must include exactly one action: --alter, --delete, --describe or --list.")
+	}
+	if !t.server.Given {
 		return java.Failf("--bootstrap-server must be specified.")
 	}
-	for _, r := range [][]*java.Option{{remove, generate, interval, match, metrics}, {describe, generate, interval, match, metrics}, {list, name, generate, interval, match, metrics}} {
-		if err := o.Exclude(r[0], r[1:]...); err != nil {
+	for _, r := range [][]*java.Option{
+		{t.remove, t.generate, t.interval, t.match, t.metrics},
+		{t.describe, t.generate, t.interval, t.match, t.metrics},
+		{t.list, t.name, t.generate, t.interval, t.match, t.metrics},
+	} {
+		if err := t.o.Exclude(r[0], r[1:]...); err != nil {
 			return err
 		}
 	}
-	if alter.Given {
-		if err := o.CheckRepeats(name, match, metrics); err != nil {
+	if t.alter.Given {
+		if err := t.o.CheckRepeats(t.name, t.match, t.metrics); err != nil {
 			return java.Failf("%s", err)
 		}
-		if name.Given == generate.Given {
+		if t.name.Given == t.generate.Given {
 			return java.Failf("One of --name or --generate-name must be specified with --alter.")
 		}
-		if v := interval.Value(); v != "" {
+		if v := t.interval.Value(); v != "" {
 			if _, err := strconv.ParseInt(v, 10, 32); err != nil {
 				return java.Failf("Invalid interval value. Enter an integer, or leave empty to reset.")
 			}
 		}
 	}
-	if remove.Given && !name.Given {
+	if t.remove.Given && !t.name.Given {
 		return java.Failf("A client metrics resource name must be specified with --delete.")
 	}
-	failed := func(err error) error {
-		e.println("Error while executing client metrics command : " + err.Error())
-		return &java.Exit{Status: 1}
+	return nil
+}
+
+func (t *metricsTool) doAlter(ctx context.Context) error {
+	name := t.name.Value()
+	if t.generate.Given {
+		name = java.UUIDText(java.RandomUUID())
 	}
-	if err := o.CheckRepeats(match, metrics); err != nil {
-		return failed(err)
+	set := map[string]string{}
+	for key, s := range map[string]*java.Option{"interval.ms": t.interval, "metrics": t.metrics, "match": t.match} {
+		if s.Given {
+			set[key] = strings.Join(s.Values, ",")
+		}
 	}
-	adm, cl, err := connect(e, config.Value(), server.Value())
+	if err := t.change(ctx, name, set); err != nil {
+		return err
+	}
+	t.env.println("Altered client metrics config for " + name + ".")
+	return nil
+}
+
+func (t *metricsTool) doDelete(ctx context.Context) error {
+	name := t.name.Value()
+	configs, err := t.configs(ctx, name)
 	if err != nil {
 		return err
 	}
-	defer cl.Close()
-	t := &configsTool{env: e, adm: adm, cl: cl}
-	m := metricsTool{t, cl}
-	switch {
-	case alter.Given:
-		id := name.Value()
-		if generate.Given {
-			id = java.UUIDText(java.RandomUUID())
-		}
-		set := map[string]string{}
-		for key, s := range map[string]*java.Option{"interval.ms": interval, "metrics": metrics, "match": match} {
-			if s.Given {
-				set[key] = strings.Join(s.Values, ",")
-			}
-		}
-		if err = m.change(ctx, id, set); err == nil {
-			e.println("Altered client metrics config for " + id + ".")
-		}
-	case remove.Given:
-		var have []kmsg.DescribeConfigsResponseResourceConfig
-		x := entity{kind: "client-metrics", name: name.Value()}
-		if have, err = t.configsOf(ctx, x, true); err == nil {
-			set := map[string]string{}
-			for _, c := range have {
-				set[c.Name] = ""
-			}
-			if err = m.change(ctx, x.name, set); err == nil {
-				e.println("Deleted client metrics config for " + x.name + ".")
-			}
-		}
-	default:
-		var names []string
-		if names, err = m.names(ctx); err != nil {
-			break
-		}
-		if list.Given {
-			e.println(strings.Join(names, "\n"))
-			break
-		}
-		if name.Given {
-			found := false
-			for _, n := range names {
-				found = found || n == name.Value()
-			}
-			if !found {
-				e.println("The client metric resource " + name.Value() + " doesn't exist and doesn't have dynamic config.")
-				break
-			}
-			names = []string{name.Value()}
-		}
-		for _, n := range names {
-			var have []kmsg.DescribeConfigsResponseResourceConfig
-			if have, err = m.configs(ctx, n); err != nil {
-				break
-			}
-			e.println("Client metrics configs for " + n + " are:")
-			for _, c := range have {
-				e.println("  " + c.Name + "=" + java.OrNull(c.Value))
-			}
-		}
+	unset := map[string]string{}
+	for _, c := range configs {
+		unset[c.Name] = ""
 	}
-	if err == nil || java.IsExit(err) {
+	if err := t.change(ctx, name, unset); err != nil {
 		return err
 	}
-	return failed(client.RequestError(err, "describeConfigs"))
+	t.env.println("Deleted client metrics config for " + name + ".")
+	return nil
 }
 
-type metricsTool struct {
-	*configsTool
-	cl *kgo.Client
+// doDescribe serves --describe and --list.
+func (t *metricsTool) doDescribe(ctx context.Context) error {
+	names, err := t.names(ctx)
+	switch {
+	case err != nil:
+		return err
+	case t.list.Given:
+		t.env.println(strings.Join(names, "\n"))
+		return nil
+	case t.name.Given && !slices.Contains(names, t.name.Value()):
+		t.env.println("The client metric resource " + t.name.Value() + " doesn't exist and doesn't have dynamic config.")
+		return nil
+	case t.name.Given:
+		names = []string{t.name.Value()}
+	}
+	for _, name := range names {
+		configs, err := t.configs(ctx, name)
+		if err != nil {
+			return err
+		}
+		t.env.println("Client metrics configs for " + name + " are:")
+		for _, c := range configs {
+			t.env.println("  " + c.Name + "=" + java.OrNull(c.Value))
+		}
+	}
+	return nil
 }
 
-func (m metricsTool) names(ctx context.Context) ([]string, error) {
+func (t *metricsTool) names(ctx context.Context) ([]string, error) {
 	req := kmsg.NewPtrListConfigResourcesRequest()
 	req.ResourceTypes = []int8{int8(kmsg.ConfigResourceTypeClientMetrics)}
-	resp, err := req.RequestWith(ctx, m.cl)
+	resp, err := req.RequestWith(ctx, t.cl)
 	if err != nil {
 		return nil, err
 	}
@@ -158,12 +194,12 @@ func (m metricsTool) names(ctx context.Context) ([]string, error) {
 }
 
 // configs are a subscription's settings in the order of the broker's answer.
-func (m metricsTool) configs(ctx context.Context, name string) ([]kmsg.DescribeConfigsResponseResourceConfig, error) {
+func (t *metricsTool) configs(ctx context.Context, name string) ([]kmsg.DescribeConfigsResponseResourceConfig, error) {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	r := kmsg.NewDescribeConfigsRequestResource()
 	r.ResourceType, r.ResourceName = kmsg.ConfigResourceTypeClientMetrics, name
 	req.Resources = append(req.Resources, r)
-	raw, err := m.cl.Request(ctx, req)
+	raw, err := t.cl.Request(ctx, req)
 	if err != nil {
 		return nil, err
 	}
@@ -174,7 +210,7 @@ func (m metricsTool) configs(ctx context.Context, name string) ([]kmsg.DescribeC
 }
 
 // change sets what has a value and deletes what has none.
-func (m metricsTool) change(ctx context.Context, name string, set map[string]string) error {
+func (t *metricsTool) change(ctx context.Context, name string, set map[string]string) error {
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	r := kmsg.NewIncrementalAlterConfigsRequestResource()
 	r.ResourceType, r.ResourceName = kmsg.ConfigResourceTypeClientMetrics, name
@@ -187,7 +223,7 @@ func (m metricsTool) change(ctx context.Context, name string, set map[string]str
 		r.Configs = append(r.Configs, c)
 	}
 	req.Resources = append(req.Resources, r)
-	raw, err := m.cl.Request(ctx, req)
+	raw, err := t.cl.Request(ctx, req)
 	if err != nil {
 		return err
 	}

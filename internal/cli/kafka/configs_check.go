@@ -20,31 +20,65 @@ func (t *configsTool) check(args []string) error {
 	if err := o.Exclude(t.describe, t.alter, t.add, t.remove); err != nil {
 		return err
 	}
-	var kinds, names []string
-	kinds = append(kinds, t.kind.Values...)
+	given := t.readEntities(args)
+	if err := t.checkKinds(given); err != nil {
+		return err
+	}
+	if err := given.checkNames(); err != nil {
+		return err
+	}
+	if err := t.checkAction(given); err != nil {
+		return err
+	}
+	if len(given.names) > len(given.kinds) {
+		return java.Failf("More entity names specified than entity types")
+	}
+	for i, kind := range given.kinds {
+		x := entity{kind: kind, hasName: i < len(given.names)}
+		if x.hasName {
+			x.name = given.names[i]
+		}
+		t.entities = append(t.entities, x)
+	}
+	return nil
+}
+
+// entityArguments are the entity types and names of a command line. The name "" stands for the default.
+type entityArguments struct {
+	kinds, names []string
+	specific     bool // A flag such as --topic has given them.
+}
+
+func (a entityArguments) has(kinds ...string) bool {
+	return slices.ContainsFunc(kinds, func(kind string) bool { return slices.Contains(a.kinds, kind) })
+}
+
+func (t *configsTool) readEntities(args []string) entityArguments {
+	given := entityArguments{kinds: slices.Clone(t.kind.Values)}
 	// Names and defaults keep the order in which they were given.
 	next := 0
 	for _, a := range args {
 		switch word, _, _ := strings.Cut(strings.TrimLeft(a, "-"), "="); {
 		case !strings.HasPrefix(a, "-"):
 		case word == "entity-name" && next < len(t.name.Values):
-			names = append(names, t.name.Values[next])
+			given.names = append(given.names, t.name.Values[next])
 			next++
 		case word == "entity-default":
-			names = append(names, "")
+			given.names = append(given.names, "")
 		}
 	}
-	specific := false
-	for _, f := range t.flags {
+	for _, f := range slices.Concat(t.flags, t.defaults) {
 		if f.o.Given {
-			kinds, names, specific = append(kinds, f.kind), append(names, f.o.Value()), true
+			given.kinds = append(given.kinds, f.kind)
+			given.names = append(given.names, f.o.Value()) // The flags for defaults have no value.
+			given.specific = true
 		}
 	}
-	for _, f := range t.defaults {
-		if f.o.Given {
-			kinds, names, specific = append(kinds, f.kind), append(names, ""), true
-		}
-	}
+	return given
+}
+
+func (t *configsTool) checkKinds(given entityArguments) error {
+	kinds := given.kinds
 	seen := map[string]bool{}
 	for _, k := range kinds {
 		if seen[k] {
@@ -66,59 +100,58 @@ func (t *configsTool) check(args []string) error {
 	if len(kinds) > 1 && (len(kinds) != 2 || !seen["users"] || !seen["clients"]) {
 		return java.Failf("Only 'users' and 'clients' entity types may be specified together")
 	}
-	if specific && (t.name.Given || t.kind.Given || t.byDefault.Given) {
+	if given.specific && (t.name.Given || t.kind.Given || t.byDefault.Given) {
 		return java.Failf("--entity-{type,name,default} should not be used in conjunction with specific entity flags")
 	}
 	if t.server.Given && t.controller.Given {
 		return java.Failf("Only one of --bootstrap-server or --bootstrap-controller can be specified")
 	}
-	hasName := slices.ContainsFunc(names, func(n string) bool { return n != "" })
-	hasDefault := slices.Contains(names, "")
-	for _, n := range names {
+	return nil
+}
+
+func (a entityArguments) checkNames() error {
+	for _, n := range a.names {
 		if n == "" {
 			continue
 		}
-		if seen["brokers"] || seen["broker-loggers"] {
+		if a.has("brokers", "broker-loggers") {
 			if _, err := strconv.ParseInt(n, 10, 32); err != nil {
-				return java.Failf("The entity name for %s must be a valid integer broker id, but it is: %s", kinds[0], n)
+				return java.Failf("The entity name for %s must be a valid integer broker id, but it is: %s", a.kinds[0], n)
 			}
 		}
-		if seen["ips"] {
+		if a.has("ips") {
 			if _, err := net.LookupHost(n); err != nil {
-				return java.Failf("The entity name for %s must be a valid IP or resolvable host, but it is: %s", kinds[0], n)
+				return java.Failf("The entity name for %s must be a valid IP or resolvable host, but it is: %s", a.kinds[0], n)
 			}
 		}
 	}
-	quota := seen["users"] || seen["clients"] || seen["ips"]
+	return nil
+}
+
+// checkAction checks that --describe or --alter has the names and the settings that it needs.
+func (t *configsTool) checkAction(given entityArguments) error {
+	kinds := strings.Join(given.kinds, ",")
+	hasName := slices.ContainsFunc(given.names, func(n string) bool { return n != "" })
+	allowsDefault := given.has("users", "clients", "ips", "brokers")
 	if t.describe.Given {
-		if !quota && !seen["brokers"] && t.byDefault.Given {
-			return java.Failf("--entity-default must not be specified with --describe of %s", strings.Join(kinds, ","))
+		if !allowsDefault && t.byDefault.Given {
+			return java.Failf("--entity-default must not be specified with --describe of %s", kinds)
 		}
-		if seen["broker-loggers"] && !hasName {
-			return java.Failf("An entity name must be specified with --describe of %s", strings.Join(kinds, ","))
+		if given.has("broker-loggers") && !hasName {
+			return java.Failf("An entity name must be specified with --describe of %s", kinds)
 		}
 	}
 	if t.alter.Given {
 		switch {
-		case (quota || seen["brokers"]) && !hasName && !hasDefault:
+		case allowsDefault && len(given.names) == 0:
 			return java.Failf("An entity-name or default entity must be specified with --alter of users, clients, brokers or ips")
-		case !quota && !seen["brokers"] && !hasName:
-			return java.Failf("An entity name must be specified with --alter of %s", strings.Join(kinds, ","))
+		case !allowsDefault && !hasName:
+			return java.Failf("An entity name must be specified with --alter of %s", kinds)
 		case t.add.Given && t.addFile.Given:
 			return java.Failf("Only one of --add-config or --add-config-file must be specified")
 		case !t.add.Given && !t.addFile.Given && !t.remove.Given:
 			return java.Failf("At least one of --add-config, --add-config-file, or --delete-config must be specified with --alter")
 		}
-	}
-	if len(names) > len(kinds) {
-		return java.Failf("More entity names specified than entity types")
-	}
-	for i, k := range kinds {
-		x := entity{kind: k}
-		if i < len(names) {
-			x.name, x.hasName = names[i], true
-		}
-		t.entities = append(t.entities, x)
 	}
 	return nil
 }

@@ -119,7 +119,7 @@ func (t *configsTool) names(ctx context.Context, x entity) ([]string, error) {
 		}
 		var out []string
 		if x.kind == "groups" {
-			groups, err := listGroups(ctx, t.cl, nil, nil, func(kmsg.ListGroupsResponseGroup) bool { return true })
+			groups, err := listGroups(ctx, t.cl, nil, nil, anyGroup)
 			if err != nil {
 				return nil, err
 			}

@@ -15,18 +15,26 @@ import (
 
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/admin"
 )
 
 var scramNames = map[string]int8{"SCRAM-SHA-256": 1, "SCRAM-SHA-512": 2}
 
 var userQuotas = []string{"producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate"}
 
-// quotaParts are the components of a quota's entity.
-func (t *configsTool) quotaParts() (types []string) {
+// quotaTypes has the protocol's names of the entity types that have quotas.
+var quotaTypes = map[string]string{"users": admin.QuotaUser, "clients": admin.QuotaClient, "ips": admin.QuotaIP}
+
+// quotaEntity returns the entity that the options name.
+func (t *configsTool) quotaEntity() (entity []admin.EntityPart) {
 	for _, x := range t.entities {
-		types = append(types, map[string]string{"users": "user", "clients": "client-id", "ips": "ip"}[x.kind])
+		part := admin.EntityPart{Type: quotaTypes[x.kind], Any: !x.hasName}
+		if x.name != "" {
+			part.Name = &x.name
+		}
+		entity = append(entity, part)
 	}
-	return types
+	return entity
 }
 
 func (t *configsTool) alterQuota(ctx context.Context, add map[string]string, remove []string) error {
@@ -56,53 +64,28 @@ func (t *configsTool) alterQuota(ctx context.Context, add map[string]string, rem
 		}
 		return t.alterScram(ctx, head.name, add, remove)
 	}
-	have, err := t.quotaEntries(ctx)
+	return t.alterLimits(ctx, add, remove)
+}
+
+func (t *configsTool) alterLimits(ctx context.Context, add map[string]string, remove []string) error {
+	quotas, err := admin.DescribeQuotas(ctx, requestor(t.request), t.quotaEntity())
 	if err != nil {
 		return err
 	}
-	unknown = slices.DeleteFunc(slices.Clone(remove), func(name string) bool {
-		return slices.ContainsFunc(have, func(e kmsg.DescribeClientQuotasResponseEntry) bool {
-			return slices.ContainsFunc(e.Values, func(v kmsg.DescribeClientQuotasResponseEntryValue) bool { return v.Key == name })
-		})
-	})
+	have := admin.QuotaKeys(quotas)
+	unknown := slices.DeleteFunc(slices.Clone(remove), func(name string) bool { return slices.Contains(have, name) })
 	if len(unknown) > 0 {
 		return java.Failf("Invalid config(s): %s", strings.Join(unknown, ","))
 	}
-	req := kmsg.NewPtrAlterClientQuotasRequest()
-	entry := kmsg.NewAlterClientQuotasRequestEntry()
-	for i, kind := range t.quotaParts() {
-		p := kmsg.NewAlterClientQuotasRequestEntryEntity()
-		p.Type = kind
-		if n := t.entities[i].name; n != "" {
-			p.Name = &n
-		}
-		entry.Entity = append(entry.Entity, p)
-	}
-	for _, k := range slices.Sorted(maps.Keys(add)) {
-		f, err := strconv.ParseFloat(add[k], 64)
+	var set []admin.QuotaValue
+	for _, key := range slices.Sorted(maps.Keys(add)) {
+		value, err := strconv.ParseFloat(add[key], 64)
 		if err != nil {
-			return java.Failf("Cannot parse quota configuration value for %s: %s", k, add[k])
+			return java.Failf("Cannot parse quota configuration value for %s: %s", key, add[key])
 		}
-		op := kmsg.NewAlterClientQuotasRequestEntryOp()
-		op.Key, op.Value = k, f
-		entry.Ops = append(entry.Ops, op)
+		set = append(set, admin.QuotaValue{Key: key, Value: value})
 	}
-	for _, k := range remove {
-		op := kmsg.NewAlterClientQuotasRequestEntryOp()
-		op.Key, op.Remove = k, true
-		entry.Ops = append(entry.Ops, op)
-	}
-	req.Entries = append(req.Entries, entry)
-	raw, err := t.request(ctx, req)
-	if err != nil {
-		return err
-	}
-	for _, r := range raw.(*kmsg.AlterClientQuotasResponse).Entries {
-		if err := client.CodeError(r.ErrorCode, r.ErrorMessage); err != nil {
-			return err
-		}
-	}
-	return nil
+	return admin.AlterQuotas(ctx, requestor(t.request), t.quotaEntity(), set, remove)
 }
 
 var scramValue = regexp.MustCompile(`^(?:iterations=(-?[0-9]*),)?password=(.*)$`)
@@ -127,8 +110,9 @@ func (t *configsTool) alterScram(ctx context.Context, user string, add map[strin
 			return java.Failf("Iterations %d is less than the minimum %d required for %s", rounds, client.MinScramIterations, n)
 		}
 		mechanism, _ := client.ScramMechanism(n)
-		u := kmsg.NewAlterUserSCRAMCredentialsRequestUpsertion()
-		u.Name, u.Mechanism, u.Iterations, u.Salt = user, mechanism.Code, int32(rounds), client.NewSalt()
+		u := kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
+			Name: user, Mechanism: mechanism.Code, Iterations: int32(rounds), Salt: client.NewSalt(),
+		}
 		var err error
 		if u.SaltedPassword, err = mechanism.SaltedPassword(m[2], u.Salt, u.Iterations); err != nil {
 			return err
@@ -145,40 +129,8 @@ func (r requestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Response
 	return r(ctx, req)
 }
 
-// quotaEntries asks for the quotas of the entities that the options name, in the order of Java's tool.
-func (t *configsTool) quotaEntries(ctx context.Context) ([]kmsg.DescribeClientQuotasResponseEntry, error) {
-	req := kmsg.NewPtrDescribeClientQuotasRequest()
-	req.Strict = true
-	for i, kind := range t.quotaParts() {
-		c := kmsg.NewDescribeClientQuotasRequestComponent()
-		c.EntityType = kind
-		switch x := t.entities[i]; {
-		case !x.hasName:
-			c.MatchType = kmsg.QuotasMatchTypeAny
-		case x.name == "":
-			c.MatchType = kmsg.QuotasMatchTypeDefault
-		default:
-			c.MatchType, c.Match = kmsg.QuotasMatchTypeExact, &x.name
-		}
-		req.Components = append(req.Components, c)
-	}
-	raw, err := t.request(ctx, req)
-	if err != nil {
-		return nil, err
-	}
-	resp := raw.(*kmsg.DescribeClientQuotasResponse)
-	if err := client.CodeError(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return nil, err
-	}
-	for i := range resp.Entries {
-		e := &resp.Entries[i]
-		e.Values = java.HashOrder(e.Values, len(e.Values), func(v kmsg.DescribeClientQuotasResponseEntryValue) int32 { return java.StringHash(v.Key) })
-	}
-	return java.HashOrder(resp.Entries, len(resp.Entries), quotaEntityHash), nil
-}
-
 // quotaEntityHash is ClientQuotaEntity.hashCode.
-func quotaEntityHash(e kmsg.DescribeClientQuotasResponseEntry) int32 {
+func quotaEntityHash(e admin.Quota) int32 {
 	h := int32(31)
 	for _, p := range e.Entity {
 		name := int32(0)
@@ -190,67 +142,58 @@ func quotaEntityHash(e kmsg.DescribeClientQuotasResponseEntry) int32 {
 	return h
 }
 
+// describeQuotas prints quotas in the order of Java's maps, and then the credentials of the users among the entities.
 func (t *configsTool) describeQuotas(ctx context.Context) error {
-	entries, err := t.quotaEntries(ctx)
+	quotas, err := admin.DescribeQuotas(ctx, requestor(t.request), t.quotaEntity())
 	if err != nil {
 		return err
 	}
-	var users []string
-	scram := true
-	for i, kind := range t.quotaParts() {
-		x := t.entities[i]
-		scram = scram && kind == "user" && (!x.hasName || x.name != "")
-		if x.name != "" {
-			users = append(users, x.name)
+	for _, q := range java.HashOrder(quotas, len(quotas), quotaEntityHash) {
+		var limits []string
+		for _, v := range java.HashOrder(q.Values, len(q.Values), func(v admin.QuotaValue) int32 { return java.StringHash(v.Key) }) {
+			limits = append(limits, v.Key+"="+java.Float(v.Value, 64))
 		}
+		t.env.println("Quota configs for " + quotaEntityText(q.Entity) + " are " + strings.Join(limits, ", "))
 	}
-	labels := [][2]string{{"user", "user-principal"}, {"client-id", "client-id"}, {"ip", "ip"}}
-	for _, entry := range entries {
-		var who, what []string
-		for _, l := range labels {
-			for _, p := range entry.Entity {
-				if p.Type == l[0] && p.Name != nil {
-					who = append(who, l[1]+" '"+*p.Name+"'")
-				} else if p.Type == l[0] {
-					who = append(who, "the default "+l[1])
-				}
-			}
-		}
-		for _, v := range entry.Values {
-			what = append(what, v.Key+"="+java.Float(v.Value, 64))
-		}
-		t.env.println("Quota configs for " + strings.Join(who, ", ") + " are " + strings.Join(what, ", "))
-	}
-	if !scram {
+	switch x := t.entities[0]; {
+	case len(t.entities) > 1, x.kind != "users", x.hasName && x.name == "":
 		return nil
+	case x.hasName:
+		return t.describeCredentials(ctx, x.name)
 	}
-	sr := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
-	for _, u := range users {
-		x := kmsg.NewDescribeUserSCRAMCredentialsRequestUser()
-		x.Name = u
-		sr.Users = append(sr.Users, x)
+	return t.describeCredentials(ctx)
+}
+
+func quotaEntityText(entity []admin.EntityPart) string {
+	var words []string
+	for _, kind := range []struct{ name, label string }{
+		{admin.QuotaUser, "user-principal"}, {admin.QuotaClient, "client-id"}, {admin.QuotaIP, "ip"},
+	} {
+		for _, part := range entity {
+			switch {
+			case part.Type != kind.name:
+			case part.Name == nil:
+				words = append(words, "the default "+kind.label)
+			default:
+				words = append(words, kind.label+" '"+*part.Name+"'")
+			}
+		}
 	}
-	raw, err := t.request(ctx, sr)
+	return strings.Join(words, ", ")
+}
+
+// describeCredentials prints those of the named users, or of all.
+func (t *configsTool) describeCredentials(ctx context.Context, names ...string) error {
+	users, err := admin.DescribeUsers(ctx, requestor(t.request), names...)
 	if err != nil {
 		return err
 	}
-	sresp := raw.(*kmsg.DescribeUserSCRAMCredentialsResponse)
-	if err := client.CodeError(sresp.ErrorCode, sresp.ErrorMessage); err != nil {
-		return err
-	}
-	for _, r := range sresp.Results {
-		if err := client.CodeError(r.ErrorCode, r.ErrorMessage); err != nil {
-			continue // a user without credentials is no news
-		}
+	for _, u := range users {
 		var words []string
-		for _, c := range r.CredentialInfos {
-			for n, m := range scramNames {
-				if m == c.Mechanism {
-					words = append(words, fmt.Sprintf("%s=iterations=%d", n, c.Iterations))
-				}
-			}
+		for _, c := range u.Credentials {
+			words = append(words, fmt.Sprintf("%s=iterations=%d", c.Mechanism.Name, c.Iterations))
 		}
-		t.env.println("SCRAM credential configs for user-principal '" + r.User + "' are " + strings.Join(words, ", "))
+		t.env.println("SCRAM credential configs for user-principal '" + u.Name + "' are " + strings.Join(words, ", "))
 	}
 	return nil
 }

@@ -89,7 +89,7 @@ func runConsoleConsumer(ctx context.Context, e *Env, args []string) error {
 		defer stop()
 	}
 	c := &consoleConsumer{env: e, cl: cl, format: format, skip: skip.Given, out: bufio.NewWriterSize(e.Out, 64<<10), positions: positions}
-	c.limit, c.patience = f.limits()
+	c.limit, c.timeout = f.limits()
 	err = c.run(ctx)
 	positions.CommitLast(ctx, e.Err, cl)
 	cl.Close()
@@ -118,7 +118,7 @@ type consoleConsumer struct {
 	format    formatter
 	out       *bufio.Writer
 	limit     int64         // -1: no end
-	patience  time.Duration // 0: for ever
+	timeout   time.Duration // 0: for ever
 	skip      bool
 	positions *client.Positions // nil without a group
 	count     int64
@@ -127,17 +127,17 @@ type consoleConsumer struct {
 // maxPollWait bounds a poll: positions are committed between two.
 const maxPollWait = time.Second
 
-// run prints records until the limit, the patience or ctx ends it; none of
+// run prints records until the limit, the timeout or ctx ends it; none of
 // these is an error, as in Kafka.
 func (c *consoleConsumer) run(ctx context.Context) error {
 	defer c.out.Flush()
 	since := time.Now() // when the last record came
 	for c.limit < 0 || c.count < c.limit {
 		wait := maxPollWait
-		if c.patience > 0 {
-			wait = min(wait, c.patience-time.Since(since))
+		if c.timeout > 0 {
+			wait = min(wait, c.timeout-time.Since(since))
 			if wait <= 0 {
-				c.env.warnf("No record within %s.", c.patience)
+				c.env.warnf("No record within %s.", c.timeout)
 				return nil
 			}
 		}

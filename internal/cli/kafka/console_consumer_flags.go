@@ -121,15 +121,15 @@ func (f *consoleFlags) formatter() (formatter, error) {
 }
 
 // limits returns how many records to print (negative: no end), and how long to wait for one (0: for ever).
-func (f *consoleFlags) limits() (records int64, patience time.Duration) {
+func (f *consoleFlags) limits() (records int64, timeout time.Duration) {
 	records = -1
 	if f.maxMessages.Given {
 		records = f.maxMessages.Int()
 	}
 	if f.timeout.Given && f.timeout.Int() >= 0 {
-		patience = span.Millis(f.timeout.Int())
+		timeout = span.Millis(f.timeout.Int())
 	}
-	return records, patience
+	return records, timeout
 }
 
 func (f *consoleFlags) finish(count int64) {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/base/javaregexp"
+	"gregor/internal/base/wait"
 	"gregor/internal/client"
 )
 
@@ -50,13 +51,8 @@ func consumeMatching(ctx context.Context, cl *kgo.Client, include string) (stop 
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(topicRefresh):
-				_ = look(ctx) // what fails now is tried again
-			}
+		for wait.Sleep(ctx, topicRefresh) == nil {
+			_ = look(ctx) // What fails now is tried again.
 		}
 	}()
 	return func() { cancel(); <-done }, nil

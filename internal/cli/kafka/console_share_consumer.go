@@ -53,8 +53,8 @@ func runConsoleShareConsumer(ctx context.Context, e *Env, args []string) error {
 	if c.member, err = p.ShareConsumer(e.Err, f.topic.Value(), opts...); err != nil {
 		return err
 	}
-	limit, patience := f.limits()
-	err = c.run(ctx, limit, patience)
+	limit, timeout := f.limits()
+	err = c.run(ctx, limit, timeout)
 	c.member.Close()
 	f.finish(c.count)
 	return err
@@ -70,15 +70,15 @@ type consoleShareConsumer struct {
 	count     int64
 }
 
-// run prints records until the limit, the patience or ctx ends it. As in Kafka, only a record that
+// run prints records until the limit, the timeout or ctx ends it. As in Kafka, only a record that
 // cannot be formatted is a failure.
-func (c *consoleShareConsumer) run(ctx context.Context, limit int64, patience time.Duration) error {
+func (c *consoleShareConsumer) run(ctx context.Context, limit int64, timeout time.Duration) error {
 	for last := time.Now(); (limit == -1 || c.count < limit) && ctx.Err() == nil; {
 		wait := maxPollWait
-		if patience > 0 {
-			wait = min(wait, patience-time.Since(last))
+		if timeout > 0 {
+			wait = min(wait, timeout-time.Since(last))
 			if wait <= 0 {
-				return &java.Exit{Text: "No record within " + patience.String() + "."}
+				return &java.Exit{Text: "No record within " + timeout.String() + "."}
 			}
 		}
 		records, err := c.member.Poll(ctx, wait, int(limit-c.count))

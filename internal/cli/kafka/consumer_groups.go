@@ -21,6 +21,10 @@ import (
 
 const noValue = "-"
 
+// committedOffsets are the offsets that a group has.
+type committedOffsets = map[client.TopicPartition]kadm.Offset
+
+// groupsTool is kafka-consumer-groups, and what the tools for share groups and streams groups have in common with it.
 type groupsTool struct {
 	o   *java.Options
 	env *Env
@@ -29,7 +33,7 @@ type groupsTool struct {
 	// noun is the kind of the groups in messages.
 	noun string
 	// current returns the offsets that a group has.
-	current func(ctx context.Context, group string) (map[client.TopicPartition]kadm.Offset, error)
+	current func(ctx context.Context, group string) (committedOffsets, error)
 
 	server, group, topic, allTopics, list, describe, allGroups, remove, timeout, config *java.Option
 	reset, deleteOffsets, dryRun, execute, export                                       *java.Option
@@ -248,17 +252,17 @@ func (t *groupsTool) wanted(ctx context.Context) ([]string, error) {
 	groups, err := t.consumerGroups(ctx, nil, nil)
 	var ids []string
 	for _, g := range groups {
-		ids = append(ids, g.id)
+		ids = append(ids, g.Group)
 	}
 	return ids, err
 }
 
-func (t *groupsTool) committed(ctx context.Context, group string) (map[client.TopicPartition]kadm.Offset, error) {
+func (t *groupsTool) committed(ctx context.Context, group string) (committedOffsets, error) {
 	resps, err := t.adm.FetchOffsets(ctx, group)
 	if err != nil {
 		return nil, java.Exception(client.RequestError(err, "offsetFetch"))
 	}
-	out := map[client.TopicPartition]kadm.Offset{}
+	out := committedOffsets{}
 	resps.Each(func(r kadm.OffsetResponse) {
 		if r.Err == nil && r.At >= 0 {
 			out[client.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = r.Offset

@@ -15,18 +15,48 @@ import (
 
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/admin"
 )
 
+// describeGroups describes groups of either protocol, in the order of their ids. It fails for the first that it cannot describe.
+func (t *groupsTool) describeGroups(ctx context.Context, ids []string) ([]*admin.Group, error) {
+	groups, err := admin.DescribeConsumerGroups(ctx, t.cl, ids)
+	if err != nil {
+		return nil, java.Exception(client.RequestError(err, "describeGroups"))
+	}
+	for _, g := range groups {
+		if g.Err != nil {
+			return nil, java.Exception(g.Err)
+		}
+	}
+	return groups, nil
+}
+
+// epochText is the text of an epoch, which only the groups of the consumer protocol have.
+func epochText(g *admin.Group, epoch int32) string {
+	if g.Type != admin.ConsumerGroup {
+		return noValue
+	}
+	return strconv.Itoa(int(epoch))
+}
+
+func partitionsOf(set kadm.TopicsSet) (list []client.TopicPartition) {
+	set.Each(func(topic string, partition int32) {
+		list = append(list, client.TopicPartition{Topic: topic, Partition: partition})
+	})
+	return list
+}
+
 // warnAboutState says on standard error what is unusual about a group's state.
-func (t *groupsTool) warnAboutState(v groupView, rows int) bool {
-	switch v.state {
+func (t *groupsTool) warnAboutState(g *admin.Group, rows int) bool {
+	switch g.State {
 	case "Dead":
-		t.problem("Consumer group '" + v.id + "' does not exist.")
+		t.problem("Consumer group '" + g.ID + "' does not exist.")
 		return false
 	case "Empty":
-		t.env.warnf("\nConsumer group '%s' has no active members.", v.id)
+		t.env.warnf("\nConsumer group '%s' has no active members.", g.ID)
 	case "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling":
-		t.env.warnf("\nWarning: Consumer group '%s' is rebalancing.", v.id)
+		t.env.warnf("\nWarning: Consumer group '%s' is rebalancing.", g.ID)
 	}
 	return rows > 0
 }
@@ -36,136 +66,137 @@ func (t *groupsTool) doDescribe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	views, err := t.views(ctx, ids)
+	groups, err := t.describeGroups(ctx, ids)
 	if err != nil {
 		return err
 	}
 	switch {
 	case t.members.Given:
-		for _, v := range views {
-			t.printMembers(v)
+		for _, g := range groups {
+			t.printMembers(g)
 		}
 	case t.state.Given:
-		for _, v := range views {
-			t.printState(v)
+		for _, g := range groups {
+			t.printState(g)
 		}
 	default:
-		type table struct {
-			v    groupView
-			rows [][]string
-		}
-		var tables []table
-		for _, v := range views {
-			rows, err := t.offsetRows(ctx, v)
-			if err != nil {
+		// As in Kafka, nothing is printed unless the offsets of all groups are known.
+		tables := make([][][]string, len(groups))
+		for i, g := range groups {
+			if tables[i], err = t.offsetRows(ctx, g); err != nil {
 				return err
 			}
-			tables = append(tables, table{v, rows})
 		}
-		for _, tb := range tables {
-			t.printOffsets(tb.v, tb.rows)
+		for i, g := range groups {
+			t.printOffsets(g, tables[i])
 		}
 	}
 	return nil
 }
 
-func (t *groupsTool) printState(v groupView) {
-	if !t.warnAboutState(v, 1) {
+func (t *groupsTool) printState(g *admin.Group) {
+	if !t.warnAboutState(g, 1) {
 		return
 	}
-	where := fmt.Sprintf("%s:%d  (%d)", v.coordinator.Host, v.coordinator.Port, v.coordinator.NodeID)
-	dash := func(s string) string { return cmp.Or(s, noValue) }
-	gw, cw := max(15, len(v.id)), max(25, len(where))
-	n := strconv.Itoa(len(v.members))
+	where := fmt.Sprintf("%s:%d  (%d)", g.Coordinator.Host, g.Coordinator.Port, g.Coordinator.NodeID)
+	groupWidth, coordinatorWidth := max(15, len(g.ID)), max(25, len(where))
+	n := strconv.Itoa(len(g.Members))
 	row := func(group, coordinator, assignor, state, epoch, target, members string) {
-		t.env.printf("\n%-*s %-*s %-20s %-20s", gw, group, cw, coordinator, assignor, state)
+		t.env.printf("\n%-*s %-*s %-20s %-20s", groupWidth, group, coordinatorWidth, coordinator, assignor, state)
 		if t.verbose.Given {
 			t.env.printf(" %-15s %-25s", epoch, target)
 		}
 		t.env.printf(" %s", members)
 	}
 	row("GROUP", "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY", "STATE", "GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH", "#MEMBERS")
-	row(v.id, where, dash(v.assignor), v.state, dash(v.epoch), dash(v.targetEpoch), n)
+	row(g.ID, where, cmp.Or(g.Assignor, noValue), g.State, epochText(g, g.Epoch), epochText(g, g.TargetEpoch), n)
 	t.env.printf("\n")
 }
 
-func assignmentText(a map[string][]int32) string {
-	if len(a) == 0 {
+func assignmentText(assigned kadm.TopicsSet) string {
+	if len(assigned) == 0 {
 		return noValue
 	}
 	var words []string
-	for topic, ps := range a {
-		words = append(words, topic+":"+java.CommaList(slices.Sorted(slices.Values(ps))))
+	for _, topic := range assigned.Sorted() {
+		words = append(words, topic.Topic+":"+java.CommaList(topic.Partitions))
 	}
 	slices.Sort(words)
 	return strings.Join(words, ";")
 }
 
-func (t *groupsTool) printMembers(v groupView) {
-	show := t.warnAboutState(v, len(v.members))
-	gw, iw, nw, hw, cw, aw, tw := 15, 15, 17, 15, 15, 20, 20
-	static, classic, consumer := false, false, false
-	if show {
-		for _, m := range v.members {
-			gw, iw, nw = max(gw, len(v.id)), max(iw, len(m.id)), max(nw, len(m.instance))
-			hw, cw = max(hw, len(m.host)), max(cw, len(m.client))
-			aw, tw = max(aw, len(assignmentText(m.assigned))), max(tw, len(assignmentText(m.target)))
-			static = static || m.instance != ""
-			classic, consumer = classic || m.kind == 0, consumer || m.kind == 1
+func (t *groupsTool) printMembers(g *admin.Group) {
+	const ( // the columns
+		group = iota
+		id
+		instance
+		host
+		clientID
+		count
+		epoch
+		assigned
+		targetEpoch
+		target
+		upgraded
+	)
+	rows := [][]string{{
+		"GROUP", "CONSUMER-ID", "GROUP-INSTANCE-ID", "HOST", "CLIENT-ID", "#PARTITIONS",
+		"CURRENT-EPOCH", "CURRENT-ASSIGNMENT", "TARGET-EPOCH", "TARGET-ASSIGNMENT", "UPGRADED",
+	}}
+	widths := []int{15, 15, 17, 15, 15, 15, 15, 20, 15, 20, 0}
+	t.warnAboutState(g, len(g.Members))
+	static := false
+	protocols := map[string]bool{}
+	for _, m := range g.Members {
+		row := []string{
+			g.ID, m.ID, *cmp.Or(m.InstanceID, new("")), m.Host, m.Client, strconv.Itoa(len(partitionsOf(m.Assigned))),
+			epochText(g, m.Epoch), assignmentText(m.Assigned), epochText(g, g.TargetEpoch), assignmentText(m.Target), noValue,
 		}
+		if m.Protocol != "" {
+			row[upgraded] = strconv.FormatBool(m.Protocol == admin.ConsumerGroup)
+			protocols[m.Protocol] = true
+		}
+		for _, i := range []int{group, id, instance, host, clientID, assigned, target} {
+			widths[i] = max(widths[i], len(row[i]))
+		}
+		static = static || row[instance] != ""
+		rows = append(rows, row)
 	}
-	mixed := classic && consumer
-	row := func(id, instance, host, client, n string, more ...string) {
-		t.env.printf("%-*s %-*s ", gw, v.idOr(id == "CONSUMER-ID"), iw, id)
-		if static {
-			t.env.printf("%-*s ", nw, instance)
-		}
-		t.env.printf("%-*s %-*s %-15s ", hw, host, cw, client, n)
-		if t.verbose.Given {
-			t.env.printf("%-15s %-*s %-15s %-*s", more[0], aw, more[1], more[2], tw, more[3])
-			if mixed {
-				t.env.printf(" %s", more[4])
+	t.env.println("")
+	for _, row := range rows {
+		for _, i := range []int{group, id, instance, host, clientID, count} {
+			if i != instance || static {
+				t.env.printf("%-*s ", widths[i], row[i])
 			}
 		}
-		t.env.printf("\n")
-	}
-	t.env.printf("\n")
-	row("CONSUMER-ID", "GROUP-INSTANCE-ID", "HOST", "CLIENT-ID", "#PARTITIONS", "CURRENT-EPOCH", "CURRENT-ASSIGNMENT", "TARGET-EPOCH", "TARGET-ASSIGNMENT", "UPGRADED")
-	for _, m := range v.members {
-		upgraded := noValue
-		if m.kind >= 0 {
-			upgraded = strconv.FormatBool(m.kind == 1)
+		if t.verbose.Given {
+			for _, i := range []int{epoch, assigned, targetEpoch} {
+				t.env.printf("%-*s ", widths[i], row[i])
+			}
+			t.env.printf("%-*s", widths[target], row[target])
+			if len(protocols) > 1 {
+				t.env.printf(" %s", row[upgraded])
+			}
 		}
-		row(m.id, m.instance, m.host, m.client, strconv.Itoa(m.count()), cmp.Or(m.epoch, noValue), assignmentText(m.assigned),
-			cmp.Or(v.targetEpoch, noValue), assignmentText(m.target), upgraded)
+		t.env.println("")
 	}
-}
-
-func (v groupView) idOr(header bool) string {
-	if header {
-		return "GROUP"
-	}
-	return v.id
 }
 
 // offsetRows are the rows of --offsets: members with the most partitions
 // first, then what no member owns.
-func (t *groupsTool) offsetRows(ctx context.Context, v groupView) ([][]string, error) {
-	committed, err := t.committed(ctx, v.id)
+func (t *groupsTool) offsetRows(ctx context.Context, g *admin.Group) ([][]string, error) {
+	committed, err := t.committed(ctx, g.ID)
 	if err != nil {
 		return nil, err
 	}
+	members := slices.DeleteFunc(slices.Clone(g.Members), func(m admin.Member) bool { return len(partitionsOf(m.Assigned)) == 0 })
+	slices.SortStableFunc(members, func(a, b admin.Member) int { return len(partitionsOf(b.Assigned)) - len(partitionsOf(a.Assigned)) })
 	topics := map[string]bool{}
 	owned := map[client.TopicPartition]bool{}
-	members := slices.Clone(v.members)
-	members = slices.DeleteFunc(members, func(m memberView) bool { return m.count() == 0 })
-	slices.SortStableFunc(members, func(a, b memberView) int { return b.count() - a.count() })
 	for _, m := range members {
-		for topic, ps := range m.assigned {
-			topics[topic] = true
-			for _, p := range ps {
-				owned[client.TopicPartition{Topic: topic, Partition: p}] = true
-			}
+		for _, tp := range partitionsOf(m.Assigned) {
+			topics[tp.Topic] = true
+			owned[tp] = true
 		}
 	}
 	for tp := range committed {
@@ -195,7 +226,7 @@ func (t *groupsTool) offsetRows(ctx context.Context, v groupView) ([][]string, e
 					lag = strconv.FormatInt(o.Offset-c.At, 10)
 				}
 			}
-			row := []string{v.id, tp.Topic, strconv.Itoa(int(tp.Partition)), epoch, offset, end, lag, id, host, clientID}
+			row := []string{g.ID, tp.Topic, strconv.Itoa(int(tp.Partition)), epoch, offset, end, lag, id, host, clientID}
 			if !t.verbose.Given {
 				row = slices.Delete(row, 3, 4)
 			}
@@ -203,13 +234,7 @@ func (t *groupsTool) offsetRows(ctx context.Context, v groupView) ([][]string, e
 		}
 	}
 	for _, m := range members {
-		var list []client.TopicPartition
-		for topic, ps := range m.assigned {
-			for _, p := range ps {
-				list = append(list, client.TopicPartition{Topic: topic, Partition: p})
-			}
-		}
-		add(list, m.id, m.host, m.client)
+		add(partitionsOf(m.Assigned), m.ID, m.Host, m.Client)
 	}
 	var rest []client.TopicPartition
 	for tp := range committed {
@@ -221,8 +246,8 @@ func (t *groupsTool) offsetRows(ctx context.Context, v groupView) ([][]string, e
 	return rows, nil
 }
 
-func (t *groupsTool) printOffsets(v groupView, rows [][]string) {
-	if !t.warnAboutState(v, len(rows)) {
+func (t *groupsTool) printOffsets(g *admin.Group, rows [][]string) {
+	if !t.warnAboutState(g, len(rows)) {
 		return
 	}
 	header := []string{"GROUP", "TOPIC", "PARTITION", "LEADER-EPOCH", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST", "CLIENT-ID"}

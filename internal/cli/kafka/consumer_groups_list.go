@@ -14,24 +14,17 @@ import (
 	"gregor/internal/cli/kafka/java"
 )
 
-type listedGroup struct{ id, kind, state string }
+type listedGroup = kmsg.ListGroupsResponseGroup
 
 // consumerGroups lists groups of consumers, in the order Java's map has.
 func (t *groupsTool) consumerGroups(ctx context.Context, states, kinds []string) ([]listedGroup, error) {
 	if len(kinds) == 0 {
 		kinds = []string{"Classic", "Consumer"}
 	}
-	groups, err := listGroups(ctx, t.cl, states, kinds, func(g kmsg.ListGroupsResponseGroup) bool {
+	groups, err := listGroups(ctx, t.cl, states, kinds, func(g listedGroup) bool {
 		return g.ProtocolType == "" || g.ProtocolType == "consumer"
 	})
-	if err != nil {
-		return nil, java.Exception(err)
-	}
-	out := make([]listedGroup, len(groups))
-	for i, g := range groups {
-		out[i] = listedGroup{g.Group, cmp.Or(groupTypes[strings.ToLower(g.GroupType)], "Unknown"), g.GroupState}
-	}
-	return out, nil
+	return groups, java.Exception(err)
 }
 
 var groupStates = map[string]string{
@@ -69,13 +62,13 @@ func (t *groupsTool) doList(ctx context.Context) error {
 	}
 	if !t.state.Given && !t.kind.Given {
 		for _, g := range groups {
-			t.env.println(g.id)
+			t.env.println(g.Group)
 		}
 		return nil
 	}
 	width := 15
 	for _, g := range groups {
-		width = max(width, len(g.id))
+		width = max(width, len(g.Group))
 	}
 	row := func(id, kind, state string) {
 		t.env.printf("%-*s", width+10, id)
@@ -89,7 +82,7 @@ func (t *groupsTool) doList(ctx context.Context) error {
 	}
 	row("GROUP", "TYPE", "STATE")
 	for _, g := range groups {
-		row(g.id, g.kind, g.state)
+		row(g.Group, cmp.Or(groupTypes[strings.ToLower(g.GroupType)], "Unknown"), g.GroupState)
 	}
 	return nil
 }

@@ -115,10 +115,10 @@ type perfConsumer struct {
 	records, bytes int64
 }
 
-func (c *perfConsumer) run(ctx context.Context, total int64, patience, every time.Duration) {
+func (c *perfConsumer) run(ctx context.Context, total int64, timeout, every time.Duration) {
 	reported, last := time.Now(), time.Now()
 	var lastBytes, lastRecords int64
-	for c.records < total && time.Since(last) <= patience && ctx.Err() == nil {
+	for c.records < total && time.Since(last) <= timeout && ctx.Err() == nil {
 		poll, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
 		fetches := c.cl.PollRecords(poll, 500)
 		cancel()
@@ -152,7 +152,7 @@ func (c *perfConsumer) run(ctx context.Context, total int64, patience, every tim
 		c.positions.CommitDue(ctx, c.cl)
 	}
 	if c.records < total {
-		c.env.printf(perfTimeoutWarning, patience.Milliseconds())
+		c.env.printf(perfTimeoutWarning, timeout.Milliseconds())
 	}
 }
 

@@ -4,12 +4,15 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"math"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/javaregexp"
@@ -75,95 +78,134 @@ func parsePartitionRule(s string) (partitionRule, error) {
 	return r, nil
 }
 
-func runGetOffsets(ctx context.Context, e *Env, args []string) error {
+// offsetsTool is kafka-get-offsets.
+type offsetsTool struct {
+	o   *java.Options
+	env *Env
+
+	server, rules, topic, parts, at, config *java.Option
+	noInternal                              *java.Option
+}
+
+func newOffsetsTool(e *Env) *offsetsTool {
 	o := java.NewOptions("Prints offsets of partitions, as topic:partition:offset.")
-	server := o.Text("bootstrap-server", "HOST1:PORT1,...,HOST3:PORT3", "REQUIRED: host:port of a broker, or several with commas between.")
-	rules := o.Text("topic-partitions", "topic1:1,topic2:0-3,topic3,topic4:5-,topic5:-3", "Patterns with commas between: a topic's regular expression and after a colon a partition or a range of which the end is not included.")
-	topic := o.Text("topic", "topic", "The topic, or a regular expression; all when left out.")
-	parts := o.Text("partitions", "partition ids", "Ids of partitions with commas between; all when left out.")
-	at := o.Text("time", "<timestamp> / -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload", "The first offset at or after this time in milliseconds, or a special one.").Default("latest")
-	config := o.Text("command-config", "config file", "File of client properties.")
-	noInternal := o.Flag("exclude-internal-topics", "Leave out internal topics.")
-	if len(args) > 0 {
-		if err := o.Parse(args); err != nil {
-			return java.Failf("Error occurred: %s", err)
-		}
-	}
-	if err := o.MaybeHelp(e.Out); err != nil {
+	t := &offsetsTool{o: o, env: e}
+	t.server = o.Text("bootstrap-server", "HOST1:PORT1,...,HOST3:PORT3", "REQUIRED: host:port of a broker, or several with commas between.")
+	t.rules = o.Text("topic-partitions", "topic1:1,topic2:0-3,topic3,topic4:5-,topic5:-3", "Patterns with commas between: a topic's regular expression and after a colon a partition or a range of which the end is not included.")
+	t.topic = o.Text("topic", "topic", "The topic, or a regular expression; all when left out.")
+	t.parts = o.Text("partitions", "partition ids", "Ids of partitions with commas between; all when left out.")
+	t.at = o.Text("time", "<timestamp> / -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload", "The first offset at or after this time in milliseconds, or a special one.").Default("latest")
+	t.config = o.Text("command-config", "config file", "File of client properties.")
+	t.noInternal = o.Flag("exclude-internal-topics", "Leave out internal topics.")
+	return t
+}
+
+func runGetOffsets(ctx context.Context, e *Env, args []string) error {
+	t := newOffsetsTool(e)
+	if err := t.parse(args); err != nil {
 		return err
 	}
-	if err := o.Require(server); err != nil {
-		return err
-	}
-	if err := o.CheckRepeats(); err != nil {
-		return java.Failf("Error occurred: %s", err)
-	}
-	if err := checkServers(server.Value()); err != nil {
-		return o.Usage("%s", err)
-	}
-	if rules.Given && (topic.Given || parts.Given) {
-		return java.Failf("Error occurred: --topic-partitions cannot be used with --topic or --partitions")
-	}
-	ms, named := times[at.Value()]
+	ms, named := times[t.at.Value()]
 	if !named {
 		var err error
-		if ms, err = strconv.ParseInt(at.Value(), 10, 64); err != nil {
-			return java.Failf("Error occurred: Malformed time argument %s. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload, or a specified long format timestamp", at.Value())
+		if ms, err = strconv.ParseInt(t.at.Value(), 10, 64); err != nil {
+			return java.Failf("Error occurred: Malformed time argument %s. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload, or a specified long format timestamp", t.at.Value())
 		}
 	}
-	var filter []partitionRule
-	if rules.Given {
-		for _, w := range java.Split(rules.Value(), ",") {
-			r, err := parsePartitionRule(w)
-			if err != nil {
-				return err
-			}
-			filter = append(filter, r)
-		}
-	} else {
-		name := topic.Value()
-		if !topic.Given {
-			name = ".*"
-		}
-		re, err := topicFilter(name)
-		if err != nil {
-			return java.Failf("Error occurred: %s", err)
-		}
-		r := partitionRule{topic: re, upTo: math.MaxInt64}
-		if parts.Value() != "" {
-			for _, w := range java.Split(parts.Value(), ",") {
-				n, err := strconv.ParseInt(w, 10, 32)
-				if err != nil {
-					return java.Failf("Error occurred: --partitions expects a comma separated list of numeric partition ids, but received: %s", parts.Value())
-				}
-				r.ids = append(r.ids, n)
-			}
-		}
-		filter = []partitionRule{r}
-	}
-	conf, err := loadProperties(config.Value())
+	filter, err := t.filter()
 	if err != nil {
 		return err
 	}
-	conf["bootstrap.servers"], conf["client.id"] = server.Value(), "GetOffsetShell"
+	conf, err := loadProperties(t.config.Value())
+	if err != nil {
+		return err
+	}
+	conf["bootstrap.servers"], conf["client.id"] = t.server.Value(), "GetOffsetShell"
 	adm, cl, err := connectWith(e, conf)
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
+	list, err := t.selectPartitions(ctx, adm, filter)
+	if err != nil {
+		return java.Failf("Error occurred: %s", err)
+	}
+	return t.printOffsets(ctx, cl, list, ms)
+}
+
+func (t *offsetsTool) parse(args []string) error {
+	if len(args) > 0 {
+		if err := t.o.Parse(args); err != nil {
+			return java.Failf("Error occurred: %s", err)
+		}
+	}
+	if err := t.o.MaybeHelp(t.env.Out); err != nil {
+		return err
+	}
+	if err := t.o.Require(t.server); err != nil {
+		return err
+	}
+	if err := t.o.CheckRepeats(); err != nil {
+		return java.Failf("Error occurred: %s", err)
+	}
+	if err := checkServers(t.server.Value()); err != nil {
+		return t.o.Usage("%s", err)
+	}
+	if t.rules.Given && (t.topic.Given || t.parts.Given) {
+		return java.Failf("Error occurred: --topic-partitions cannot be used with --topic or --partitions")
+	}
+	return nil
+}
+
+// filter returns the rules of --topic-partitions, or the one that --topic and --partitions make.
+func (t *offsetsTool) filter() ([]partitionRule, error) {
+	if t.rules.Given {
+		var rules []partitionRule
+		for _, word := range java.Split(t.rules.Value(), ",") {
+			r, err := parsePartitionRule(word)
+			if err != nil {
+				return nil, err
+			}
+			rules = append(rules, r)
+		}
+		return rules, nil
+	}
+	name := t.topic.Value()
+	if !t.topic.Given {
+		name = ".*"
+	}
+	re, err := topicFilter(name)
+	if err != nil {
+		return nil, java.Failf("Error occurred: %s", err)
+	}
+	r := partitionRule{topic: re, upTo: math.MaxInt64}
+	if t.parts.Value() != "" {
+		for _, w := range java.Split(t.parts.Value(), ",") {
+			n, err := strconv.ParseInt(w, 10, 32)
+			if err != nil {
+				return nil, java.Failf("Error occurred: --partitions expects a comma separated list of numeric partition ids, but received: %s", t.parts.Value())
+			}
+			r.ids = append(r.ids, n)
+		}
+	}
+	return []partitionRule{r}, nil
+}
+
+// selectPartitions returns the partitions that match one of the rules, in the order of their names.
+func (t *offsetsTool) selectPartitions(ctx context.Context, adm *kadm.Client, filter []partitionRule) ([]client.TopicPartition, error) {
 	topics, err := adm.ListTopicsWithInternal(ctx)
 	if err != nil {
-		return java.Failf("Error occurred: %s", client.RequestError(err, "listTopics"))
+		return nil, client.RequestError(err, "listTopics")
 	}
 	var list []client.TopicPartition
 	for _, d := range topics {
-		if noInternal.Given && (d.IsInternal || isInternal(d.Topic)) {
+		if t.noInternal.Given && (d.IsInternal || isInternal(d.Topic)) {
 			continue
 		}
 		for _, r := range filter {
 			ids, err := r.of(d.Topic, d.Partitions.Numbers())
 			if err != nil {
-				return java.Failf("Error occurred: %s", err)
+				return nil, err
 			}
 			for _, p := range ids {
 				list = append(list, client.TopicPartition{Topic: d.Topic, Partition: p})
@@ -171,10 +213,13 @@ func runGetOffsets(ctx context.Context, e *Env, args []string) error {
 		}
 	}
 	if len(list) == 0 {
-		return java.Failf("Error occurred: Could not match any topic-partitions with the specified filters")
+		return nil, errors.New("Could not match any topic-partitions with the specified filters")
 	}
 	slices.SortFunc(list, func(a, b client.TopicPartition) int { return strings.Compare(a.String(), b.String()) })
-	list = slices.Compact(list)
+	return slices.Compact(list), nil
+}
+
+func (t *offsetsTool) printOffsets(ctx context.Context, cl *kgo.Client, list []client.TopicPartition, ms int64) error {
 	req := listOffsetsRequest(list, ms)
 	found := map[client.TopicPartition]int64{}
 	for _, shard := range cl.RequestSharded(ctx, req) {
@@ -185,7 +230,7 @@ func runGetOffsets(ctx context.Context, e *Env, args []string) error {
 			for _, p := range rt.Partitions {
 				tp := client.TopicPartition{Topic: rt.Topic, Partition: p.Partition}
 				if err := client.CodeError(p.ErrorCode, nil); err != nil {
-					e.warnf("Skip getting offsets for topic-partition %s due to error: %s", tp, java.ExceptionText(err))
+					t.env.warnf("Skip getting offsets for topic-partition %s due to error: %s", tp, java.ExceptionText(err))
 				} else if p.Offset >= 0 {
 					found[tp] = p.Offset
 				}
@@ -194,7 +239,7 @@ func runGetOffsets(ctx context.Context, e *Env, args []string) error {
 	}
 	for _, tp := range list {
 		if o, ok := found[tp]; ok {
-			e.printf("%s:%d:%d\n", tp.Topic, tp.Partition, o)
+			t.env.printf("%s:%d:%d\n", tp.Topic, tp.Partition, o)
 		}
 	}
 	return nil

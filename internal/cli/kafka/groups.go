@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/admin"
 )
 
 // groupTypes are the types of groups, in lower case, as Kafka prints them.
@@ -60,7 +60,7 @@ func runGroups(ctx context.Context, e *Env, args []string) error {
 		return err
 	}
 	defer cl.Close()
-	groups, err := listGroups(ctx, cl, nil, nil, func(g kmsg.ListGroupsResponseGroup) bool {
+	groups, err := listGroups(ctx, cl, nil, nil, func(g listedGroup) bool {
 		typed := func(name string) bool { return strings.EqualFold(g.GroupType, name) }
 		switch {
 		case kind.Given:
@@ -91,27 +91,16 @@ func runGroups(ctx context.Context, e *Env, args []string) error {
 	return nil
 }
 
+// anyGroup as the filter of listGroups keeps all groups.
+func anyGroup(listedGroup) bool { return true }
+
 // listGroups asks all brokers for their groups, and gives those to keep in the
 // order Java's map has.
-func listGroups(ctx context.Context, cl *kgo.Client, states, kinds []string, keep func(kmsg.ListGroupsResponseGroup) bool) ([]kmsg.ListGroupsResponseGroup, error) {
-	req := kmsg.NewPtrListGroupsRequest()
-	req.StatesFilter, req.TypesFilter = states, kinds
-	seen := map[string]bool{}
-	var out []kmsg.ListGroupsResponseGroup
-	for _, shard := range cl.RequestSharded(ctx, req) {
-		if shard.Err != nil {
-			return nil, client.RequestError(shard.Err, "listGroups")
-		}
-		resp := shard.Resp.(*kmsg.ListGroupsResponse)
-		if err := client.CodeError(resp.ErrorCode, nil); err != nil {
-			return nil, err
-		}
-		for _, g := range resp.Groups {
-			if !seen[g.Group] && keep(g) {
-				seen[g.Group] = true
-				out = append(out, g)
-			}
-		}
+func listGroups(ctx context.Context, cl *kgo.Client, states, kinds []string, keep func(listedGroup) bool) ([]listedGroup, error) {
+	groups, err := admin.ListGroups(ctx, cl, states, kinds)
+	if err != nil {
+		return nil, client.RequestError(err, "listGroups")
 	}
-	return java.HashOrder(out, 16, func(g kmsg.ListGroupsResponseGroup) int32 { return java.StringHash(g.Group) }), nil
+	groups = slices.DeleteFunc(groups, func(g listedGroup) bool { return !keep(g) })
+	return java.HashOrder(groups, 16, func(g listedGroup) int32 { return java.StringHash(g.Group) }), nil
 }

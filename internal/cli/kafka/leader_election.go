@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -19,84 +20,43 @@ import (
 	"gregor/internal/client/reassign"
 )
 
-func runLeaderElection(ctx context.Context, e *Env, args []string) error {
+// electionTool is kafka-leader-election.
+type electionTool struct {
+	o   *java.Options
+	env *Env
+
+	server, oldConfig, config, file, topic, index *java.Option
+	all, kind                                     *java.Option
+}
+
+func newElectionTool(e *Env) *electionTool {
 	o := java.NewOptions("This tool attempts to elect a new leader for a set of topic partitions. The type of elections supported are preferred replicas and unclean replicas.")
-	server := o.Text("bootstrap-server", "host:port", "REQUIRED: host:port of a broker, or several with commas between.")
-	oldConfig := o.Text("admin.config", "config file", "(Deprecated) old name of --command-config.")
-	config := o.Text("command-config", "Config file", "File of client properties.")
-	file := o.Text("path-to-json-file", "Path to JSON file", "File that names partitions, as\n{\"partitions\":\n  [{\"topic\": \"foo\", \"partition\": 1},\n   {\"topic\": \"foobar\", \"partition\": 2}]}\nNot with --all-topic-partitions or --topic.")
-	topic := o.Text("topic", "topic name", "The topic. Not with --path-to-json-file or --all-topic-partitions.")
-	index := o.Integer("partition", "partition id", "The partition. REQUIRED with --topic.")
-	all := o.Flag("all-topic-partitions", "Every partition that needs it. Not with --topic or --path-to-json-file.")
-	kind := o.Text("election-type", "election type", "REQUIRED: preferred (where the leader is not the first replica) or unclean (where there is no leader: a replica that may lack records takes over).")
-	if err := o.Parse(args); err != nil {
-		return java.Failf("%s", err)
-	}
-	if kind.Given && kindOfElection(kind.Value()) < 0 {
-		return java.Failf("Cannot parse argument '%s' of option election-type", kind.Value())
-	}
-	if err := o.MaybeHelp(e.Out); err != nil {
+	t := &electionTool{o: o, env: e}
+	t.server = o.Text("bootstrap-server", "host:port", "REQUIRED: host:port of a broker, or several with commas between.")
+	t.oldConfig = o.Text("admin.config", "config file", "(Deprecated) old name of --command-config.")
+	t.config = o.Text("command-config", "Config file", "File of client properties.")
+	t.file = o.Text("path-to-json-file", "Path to JSON file", "File that names partitions, as\n{\"partitions\":\n  [{\"topic\": \"foo\", \"partition\": 1},\n   {\"topic\": \"foobar\", \"partition\": 2}]}\nNot with --all-topic-partitions or --topic.")
+	t.topic = o.Text("topic", "topic name", "The topic. Not with --path-to-json-file or --all-topic-partitions.")
+	t.index = o.Integer("partition", "partition id", "The partition. REQUIRED with --topic.")
+	t.all = o.Flag("all-topic-partitions", "Every partition that needs it. Not with --topic or --path-to-json-file.")
+	t.kind = o.Text("election-type", "election type", "REQUIRED: preferred (where the leader is not the first replica) or unclean (where there is no leader: a replica that may lack records takes over).")
+	return t
+}
+
+func runLeaderElection(ctx context.Context, e *Env, args []string) error {
+	t := newElectionTool(e)
+	if err := t.parse(args); err != nil {
 		return err
 	}
-	if err := o.CheckRepeats(); err != nil {
-		return java.Failf("%s", err)
-	}
-	var missing []string
-	for _, s := range []*java.Option{server, kind} {
-		if !s.Given {
-			missing = append(missing, s.Names[0])
-		}
-	}
-	if len(missing) > 0 {
-		return java.Failf("Missing required option(s): %s", strings.Join(missing, ", "))
-	}
-	if err := o.Exclude(oldConfig, config); err != nil {
-		return err
-	}
-	n := 0
-	for _, s := range []*java.Option{topic, all, file} {
-		if s.Given {
-			n++
-		}
-	}
-	switch {
-	case n != 1:
-		return java.Failf("One and only one of the following options is required: topic, all-topic-partitions, path-to-json-file")
-	case topic.Given && !index.Given:
-		return java.Failf("Missing required option(s): partition")
-	case index.Given && !topic.Given:
-		return java.Failf("Option partition is only allowed if topic is used")
-	}
-	var list []client.TopicPartition // none: all
-	if file.Given {
-		raw, err := readInput(file.Value())
-		if err != nil {
-			return java.Failf("%s", err)
-		}
-		if list, err = parseElections(raw); err != nil {
-			return java.Failf("%s", err)
-		}
-	}
-	if topic.Given {
-		list = []client.TopicPartition{{Topic: topic.Value(), Partition: int32(index.Int())}}
-	}
-	path := config.Value()
-	if oldConfig.Given {
-		e.println("Option --admin.config has been deprecated and will be removed in a future version. Use --command-config instead.")
-		path = oldConfig.Value()
-	}
-	conf, err := loadProperties(path)
+	list, err := t.partitions()
 	if err != nil {
 		return err
 	}
-	conf["bootstrap.servers"] = server.Value()
-	if conf["default.api.timeout.ms"] == "" {
-		conf["default.api.timeout.ms"] = "30000"
+	conf, err := t.properties()
+	if err != nil {
+		return err
 	}
-	if conf["request.timeout.ms"] == "" {
-		conf["request.timeout.ms"] = "15000"
-	}
-	patience, err := conf.Millis("default.api.timeout.ms", 0)
+	timeout, err := conf.Millis("default.api.timeout.ms", 0)
 	if err != nil {
 		return err
 	}
@@ -105,39 +65,121 @@ func runLeaderElection(ctx context.Context, e *Env, args []string) error {
 		return err
 	}
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	resp, err := t.request(list, timeout).RequestWith(ctx, cl)
+	if err != nil {
+		return t.failed(err)
+	}
+	if err := client.CodeError(resp.ErrorCode, nil); err != nil {
+		return t.failed(err)
+	}
+	return printElections(e, strings.ToUpper(t.kind.Value()), resp)
+}
 
+func (t *electionTool) parse(args []string) error {
+	if err := t.o.Parse(args); err != nil {
+		return java.Failf("%s", err)
+	}
+	if t.kind.Given && kindOfElection(t.kind.Value()) < 0 {
+		return java.Failf("Cannot parse argument '%s' of option election-type", t.kind.Value())
+	}
+	if err := t.o.MaybeHelp(t.env.Out); err != nil {
+		return err
+	}
+	if err := t.o.CheckRepeats(); err != nil {
+		return java.Failf("%s", err)
+	}
+	var missing []string
+	for _, s := range []*java.Option{t.server, t.kind} {
+		if !s.Given {
+			missing = append(missing, s.Names[0])
+		}
+	}
+	if len(missing) > 0 {
+		return java.Failf("Missing required option(s): %s", strings.Join(missing, ", "))
+	}
+	if err := t.o.Exclude(t.oldConfig, t.config); err != nil {
+		return err
+	}
+	switch {
+	case java.CountGiven(t.topic, t.all, t.file) != 1:
+		return java.Failf("One and only one of the following options is required: topic, all-topic-partitions, path-to-json-file")
+	case t.topic.Given && !t.index.Given:
+		return java.Failf("Missing required option(s): partition")
+	case t.index.Given && !t.topic.Given:
+		return java.Failf("Option partition is only allowed if topic is used")
+	}
+	return nil
+}
+
+// partitions returns those that the command line names; none with --all-topic-partitions.
+func (t *electionTool) partitions() ([]client.TopicPartition, error) {
+	if t.topic.Given {
+		return []client.TopicPartition{{Topic: t.topic.Value(), Partition: int32(t.index.Int())}}, nil
+	}
+	if !t.file.Given {
+		return nil, nil
+	}
+	raw, err := readInput(t.file.Value())
+	if err != nil {
+		return nil, err
+	}
+	return parseElections(raw)
+}
+
+func (t *electionTool) properties() (client.Properties, error) {
+	path := t.config.Value()
+	if t.oldConfig.Given {
+		t.env.println("Option --admin.config has been deprecated and will be removed in a future version. Use --command-config instead.")
+		path = t.oldConfig.Value()
+	}
+	conf, err := loadProperties(path)
+	if err != nil {
+		return nil, err
+	}
+	conf["bootstrap.servers"] = t.server.Value()
+	if conf["default.api.timeout.ms"] == "" {
+		conf["default.api.timeout.ms"] = "30000"
+	}
+	if conf["request.timeout.ms"] == "" {
+		conf["request.timeout.ms"] = "15000"
+	}
+	return conf, nil
+}
+
+func (t *electionTool) request(list []client.TopicPartition, timeout time.Duration) *kmsg.ElectLeadersRequest {
 	req := kmsg.NewPtrElectLeadersRequest()
-	req.ElectionType, req.TimeoutMillis = kindOfElection(kind.Value()), int32(min(patience/2, time.Minute)/time.Millisecond)
-	if !all.Given {
-		req.Topics = []kmsg.ElectLeadersRequestTopic{}
+	req.ElectionType = kindOfElection(t.kind.Value())
+	req.TimeoutMillis = int32(min(timeout/2, time.Minute) / time.Millisecond)
+	if !t.all.Given {
+		req.Topics = []kmsg.ElectLeadersRequestTopic{} // nil would stand for all.
 	}
 	for _, tp := range list {
-		i := slices.IndexFunc(req.Topics, func(t kmsg.ElectLeadersRequestTopic) bool { return t.Topic == tp.Topic })
+		i := slices.IndexFunc(req.Topics, func(rt kmsg.ElectLeadersRequestTopic) bool { return rt.Topic == tp.Topic })
 		if i < 0 {
-			i, req.Topics = len(req.Topics), append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: tp.Topic})
+			i = len(req.Topics)
+			req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: tp.Topic})
 		}
 		req.Topics[i].Partitions = append(req.Topics[i].Partitions, tp.Partition)
 	}
-	resp, err := req.RequestWith(ctx, cl)
-	if err == nil {
-		err = client.CodeError(resp.ErrorCode, nil)
+	return req
+}
+
+// failed reports the failure of the whole request.
+func (t *electionTool) failed(err error) error {
+	_, unreachable := errors.AsType[net.Error](err)
+	var text string
+	switch {
+	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+		text = "Not authorized to perform leader election"
+	case unreachable, errors.Is(err, context.DeadlineExceeded), errors.Is(err, kerr.RequestTimedOut):
+		text = "Timeout waiting for election results"
+	default:
+		return java.Failf("java.util.concurrent.ExecutionException: %s", java.ExceptionText(client.RequestError(err, "electLeaders")))
 	}
-	if err != nil {
-		err = client.RequestError(err, "electLeaders")
-		switch {
-		case errors.Is(err, kerr.ClusterAuthorizationFailed):
-			err = errors.New("Not authorized to perform leader election")
-		case strings.HasPrefix(err.Error(), "Timed out"), errors.Is(err, kerr.RequestTimedOut):
-			err = errors.New("Timeout waiting for election results")
-		default:
-			return java.Failf("java.util.concurrent.ExecutionException: %s", java.ExceptionText(err))
-		}
-		e.println(err.Error())
-		return java.Failf("%s", err)
-	}
-	return printElections(e, strings.ToUpper(kind.Value()), resp)
+	t.env.println(text)
+	return java.Failf("%s", text)
 }
 
 // kindOfElection is Kafka's number for a kind, -1 when it is none.
@@ -163,30 +205,21 @@ func printElections(e *Env, kind string, resp *kmsg.ElectLeadersResponse) error 
 			case errors.Is(err, kerr.ElectionNotNeeded):
 				noNeed = append(noNeed, tp)
 			default:
-				failed, why[tp] = append(failed, tp), err
+				failed = append(failed, tp)
+				why[tp] = err
 			}
 		}
 	}
-	order := func(list []client.TopicPartition) []client.TopicPartition {
-		return java.PartitionOrder(list)
-	}
-	join := func(list []client.TopicPartition) string {
-		words := []string{}
-		for _, tp := range order(list) {
-			words = append(words, tp.String())
-		}
-		return strings.Join(words, ", ")
-	}
 	if len(done) > 0 {
-		e.printf("Successfully completed leader election (%s) for partitions %s\n", kind, join(done))
+		e.printf("Successfully completed leader election (%s) for partitions %s\n", kind, java.Join(java.PartitionOrder(done), ", "))
 	}
 	if len(noNeed) > 0 {
-		e.printf("Valid replica already elected for partitions %s\n", join(noNeed))
+		e.printf("Valid replica already elected for partitions %s\n", java.Join(java.PartitionOrder(noNeed), ", "))
 	}
 	if len(failed) == 0 {
 		return nil
 	}
-	for _, tp := range order(failed) {
+	for _, tp := range java.PartitionOrder(failed) {
 		e.printf("Error completing leader election (%s) for partition: %s: %s\n", kind, tp, java.ExceptionText(why[tp]))
 	}
 	return java.Failf("%d replica(s) could not be elected", len(failed))

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/cli/kafka/java"
@@ -42,19 +43,39 @@ func runLogDirs(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return java.Failf("%s", client.RequestError(err, "listNodes"))
 	}
-	intOrder := func(list []int32) []int32 {
-		list = slices.Compact(slices.Sorted(slices.Values(list)))
-		return java.HashOrder(list, 16, func(v int32) int32 { return v })
+	ids, err := selectBrokers(brokers.Value(), meta.Brokers.NodeIDs())
+	if err != nil {
+		return err
 	}
-	all := intOrder(meta.Brokers.NodeIDs())
-	ask, gone := []int32{}, []int32{}
-	for _, w := range strings.Split(brokers.Value(), ",") {
+	wanted := strings.FieldsFunc(topics.Value(), func(r rune) bool { return r == ',' })
+	e.println("Querying brokers for log directories information")
+	list := []java.Object{}
+	for _, id := range ids {
+		dirs, err := describeLogDirs(ctx, cl.Broker(int(id)), wanted)
+		if err != nil {
+			return err
+		}
+		list = append(list, java.Object{{"broker", id}, {"logDirs", dirs}})
+	}
+	e.printf("Received log directory information from brokers %s\n", java.CommaList(ids))
+	line, err := java.JSON(java.Object{{"brokers", list}, {"version", 1}})
+	if err != nil {
+		return err
+	}
+	e.println(string(line))
+	return nil
+}
+
+// selectBrokers returns the brokers of --broker-list, or all if it names none.
+func selectBrokers(list string, all []int32) ([]int32, error) {
+	var ask, gone []int32
+	for _, w := range strings.Split(list, ",") {
 		if w == "" {
 			continue
 		}
 		id, err := strconv.ParseInt(w, 10, 32)
 		if err != nil {
-			return java.Failf("For input string: %q", w)
+			return nil, java.Failf("For input string: %q", w)
 		}
 		if slices.Contains(all, int32(id)) {
 			ask = append(ask, int32(id))
@@ -63,58 +84,52 @@ func runLogDirs(ctx context.Context, e *Env, args []string) error {
 		}
 	}
 	if len(gone) > 0 {
-		return java.Failf("ERROR: The given brokers do not exist from --broker-list: %s. Current existent brokers: %s", java.CommaList(intOrder(gone)), java.CommaList(all))
+		return nil, java.Failf("ERROR: The given brokers do not exist from --broker-list: %s. Current existent brokers: %s", java.CommaList(java.IDSet(gone)), java.CommaList(java.IDSet(all)))
 	}
 	if len(ask) == 0 {
 		ask = all
 	}
-	ask = intOrder(ask)
-	wanted := strings.FieldsFunc(topics.Value(), func(r rune) bool { return r == ',' })
-	e.println("Querying brokers for log directories information")
-	list := []any{}
-	for _, id := range ask {
-		dirs := []any{}
-		raw, err := cl.Broker(int(id)).RetriableRequest(ctx, kmsg.NewPtrDescribeLogDirsRequest())
-		if err != nil {
-			return java.Failf("%s", client.RequestError(err, "describeLogDirs"))
-		}
-		resp := raw.(*kmsg.DescribeLogDirsResponse)
-		if err := client.CodeError(resp.ErrorCode, nil); err != nil {
-			return java.Failf("%s", java.ExceptionText(err))
-		}
-		for _, d := range java.HashOrder(resp.Dirs, 16, func(d kmsg.DescribeLogDirsResponseDir) int32 { return java.StringHash(d.Dir) }) {
-			var bad any
-			if err := kerr.ErrorForCode(d.ErrorCode); err != nil {
-				bad, _, _ = strings.Cut(java.ExceptionText(err), ":")
-			}
-			type row struct {
-				tp   client.TopicPartition
-				size int64
-				lag  int64
-				next bool
-			}
-			var rows []row
-			for _, rt := range d.Topics {
-				if len(wanted) > 0 && !slices.Contains(wanted, rt.Topic) {
-					continue
-				}
-				for _, p := range rt.Partitions {
-					rows = append(rows, row{client.TopicPartition{Topic: rt.Topic, Partition: p.Partition}, p.Size, p.OffsetLag, p.IsFuture})
-				}
-			}
-			partitions := []any{}
-			for _, r := range java.HashOrder(rows, 16, func(r row) int32 { return java.PartitionHash(r.tp.Topic, r.tp.Partition) }) {
-				partitions = append(partitions, java.Object{{"partition", r.tp.String()}, {"size", r.size}, {"offsetLag", r.lag}, {"isFuture", r.next}})
-			}
-			dirs = append(dirs, java.Object{{"partitions", partitions}, {"error", bad}, {"logDir", d.Dir}})
-		}
-		list = append(list, java.Object{{"broker", id}, {"logDirs", dirs}})
-	}
-	e.printf("Received log directory information from brokers %s\n", java.CommaList(ask))
-	line, err := java.JSON(java.Object{{"brokers", list}, {"version", 1}})
+	return java.IDSet(ask), nil
+}
+
+// describeLogDirs returns a broker's directories with the partitions of the wanted topics, or of all.
+func describeLogDirs(ctx context.Context, broker *kgo.Broker, wanted []string) ([]java.Object, error) {
+	raw, err := broker.RetriableRequest(ctx, kmsg.NewPtrDescribeLogDirsRequest())
 	if err != nil {
-		return err
+		return nil, java.Failf("%s", client.RequestError(err, "describeLogDirs"))
 	}
-	e.println(string(line))
-	return nil
+	resp := raw.(*kmsg.DescribeLogDirsResponse)
+	if err := client.CodeError(resp.ErrorCode, nil); err != nil {
+		return nil, java.Failf("%s", java.ExceptionText(err))
+	}
+	dirs := []java.Object{}
+	for _, d := range java.HashOrder(resp.Dirs, 16, func(d kmsg.DescribeLogDirsResponseDir) int32 { return java.StringHash(d.Dir) }) {
+		var bad any
+		if err := kerr.ErrorForCode(d.ErrorCode); err != nil {
+			bad, _, _ = strings.Cut(java.ExceptionText(err), ":")
+		}
+		dirs = append(dirs, java.Object{{"partitions", logDirPartitions(d, wanted)}, {"error", bad}, {"logDir", d.Dir}})
+	}
+	return dirs, nil
+}
+
+func logDirPartitions(d kmsg.DescribeLogDirsResponseDir, wanted []string) []java.Object {
+	type replica struct {
+		tp client.TopicPartition
+		kmsg.DescribeLogDirsResponseDirTopicPartition
+	}
+	var replicas []replica
+	for _, rt := range d.Topics {
+		if len(wanted) > 0 && !slices.Contains(wanted, rt.Topic) {
+			continue
+		}
+		for _, p := range rt.Partitions {
+			replicas = append(replicas, replica{client.TopicPartition{Topic: rt.Topic, Partition: p.Partition}, p})
+		}
+	}
+	list := []java.Object{}
+	for _, r := range java.HashOrder(replicas, 16, func(r replica) int32 { return java.PartitionHash(r.tp.Topic, r.tp.Partition) }) {
+		list = append(list, java.Object{{"partition", r.tp.String()}, {"size", r.Size}, {"offsetLag", r.OffsetLag}, {"isFuture", r.IsFuture}})
+	}
+	return list
 }

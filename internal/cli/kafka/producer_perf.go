@@ -4,6 +4,7 @@ package kafka
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -13,7 +14,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -65,35 +65,59 @@ func runProducerPerf(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return err
 	}
-	total, warmup, every := ns.Int("numRecords"), max(ns.Int("warmupRecords"), 0), ns.Int("reportingInterval")
-	size := ns.Int("recordSize")
-	txnTime := ns.Int("transactionDurationMs")
+	if err := checkProducerPerf(a, ns); err != nil {
+		return err
+	}
+	t := &producerPerf{env: e, ns: ns, random: rand.New(rand.NewPCG(uint64(ns.Int("randomSeed")), 0))}
+	if t.keyOf, err = recordKeys(a, ns); err != nil {
+		return err
+	}
+	if t.payloads, err = readPayloads(e, ns); err != nil {
+		return err
+	}
+	if t.properties, err = producerPerfProperties(e, ns); err != nil {
+		return err
+	}
+	opts, err := t.properties.ProducerOptions(e.Err, t.largestBatch())
+	if err != nil {
+		return err
+	}
+	if t.cl, err = kgo.NewClient(opts...); err != nil {
+		return java.Failf("%s", err)
+	}
+	defer t.cl.Close()
+	maxBlock := time.Duration(max(t.properties.ProducerNumber("max.block.ms"), 1)) * time.Millisecond
+	if err := client.AwaitBroker(ctx, t.cl, maxBlock); err != nil {
+		return java.Failf("%s", java.ExceptionText(client.RequestError(err, "send")))
+	}
+	return t.run(ctx)
+}
+
+func checkProducerPerf(a *java.Arguments, ns *java.Namespace) error {
+	ways := []string{"bootstrapServer", "commandProperties", "producerConfig", "producerConfigFile", "commandConfigFile"}
 	switch {
-	case total <= 0:
+	case ns.Int("numRecords") <= 0:
 		return a.Errorf("--num-records should be greater than zero.")
-	case warmup >= total:
+	case ns.Int("warmupRecords") >= ns.Int("numRecords"):
 		return a.Errorf("The value for --warmup-records must be strictly fewer than the number of records in the test, --num-records.")
-	case ns.Has("recordSize") && size <= 0:
+	case ns.Has("recordSize") && ns.Int("recordSize") <= 0:
 		return a.Errorf("--record-size should be greater than zero.")
-	case !ns.Has("bootstrapServer") && !ns.Has("commandProperties") && !ns.Has("producerConfig") && !ns.Has("producerConfigFile") && !ns.Has("commandConfigFile"):
+	case !slices.ContainsFunc(ways, ns.Has):
 		return a.Errorf("At least one of --bootstrap-server, --command-property, --producer-props, --producer.config or --command-config must be specified.")
 	case ns.Has("commandProperties") && ns.Has("producerConfig"):
 		return a.Errorf("--command-property and --producer-props cannot be specified together.")
 	case ns.Has("commandConfigFile") && ns.Has("producerConfigFile"):
 		return a.Errorf("--command-config and --producer.config cannot be specified together.")
-	case ns.Has("transactionDurationMs") && txnTime <= 0:
+	case ns.Has("transactionDurationMs") && ns.Int("transactionDurationMs") <= 0:
 		return a.Errorf("--transaction-duration-ms should be greater than zero.")
-	case every <= 0:
+	case ns.Int("reportingInterval") <= 0:
 		return a.Errorf("--reporting-interval should be greater than zero.")
 	}
-	keyOf, err := recordKeys(a, ns)
-	if err != nil {
-		return err
-	}
-	payloads, err := readPayloads(e, ns)
-	if err != nil {
-		return err
-	}
+	return nil
+}
+
+// producerPerfProperties returns the producer's configuration. It has a transactional.id if the test uses transactions.
+func producerPerfProperties(e *Env, ns *java.Namespace) (client.Properties, error) {
 	list, file := ns.List("commandProperties"), ns.Get("commandConfigFile")
 	if ns.Has("producerConfig") {
 		e.println("Option --producer-props has been deprecated and will be removed in a future version. Use --command-property instead.")
@@ -105,12 +129,12 @@ func runProducerPerf(ctx context.Context, e *Env, args []string) error {
 	}
 	p, err := loadProperties(file)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, kv := range list {
 		k, v, ok := strings.Cut(kv, "=")
 		if !ok || v == "" || strings.Contains(v, "=") {
-			return java.Failf("Invalid property: %s", kv)
+			return nil, java.Failf("Invalid property: %s", kv)
 		}
 		p[k] = v
 	}
@@ -120,126 +144,152 @@ func runProducerPerf(ctx context.Context, e *Env, args []string) error {
 	if p["client.id"] == "" {
 		p["client.id"] = "perf-producer-client"
 	}
-	inTxn := ns.Has("transactionDurationMs") || ns.Has("transactionalId") || p["transactional.id"] != ""
-	if inTxn {
-		if ns.Has("transactionalId") {
-			p["transactional.id"] = ns.Get("transactionalId")
-		} else if p["transactional.id"] == "" {
-			p["transactional.id"] = "performance-producer-" + java.UUIDText(java.RandomUUID())
-		}
-		if !ns.Has("transactionDurationMs") {
-			txnTime = 3000
-		}
+	if ns.Has("transactionalId") {
+		p["transactional.id"] = ns.Get("transactionalId")
+	} else if ns.Has("transactionDurationMs") && p["transactional.id"] == "" {
+		p["transactional.id"] = "performance-producer-" + java.UUIDText(java.RandomUUID())
 	}
 	perfDefaults(p)
-	largest := make([]byte, size)
-	for _, v := range payloads {
+	return p, nil
+}
+
+// producerPerf is one run of kafka-producer-perf-test. One goroutine sends. The client's promises run on
+// another, and use only the perfStats that existed when their record was sent.
+type producerPerf struct {
+	env        *Env
+	ns         *java.Namespace
+	properties client.Properties
+	cl         *kgo.Client
+	keyOf      func(i int64, r *rand.Rand) []byte
+	payloads   [][]byte
+	random     *rand.Rand
+
+	stats    *perfStats
+	steady   *perfStats // nil during the warm-up, and without one
+	txnStart time.Time  // zero while no transaction is open
+}
+
+func (t *producerPerf) largestBatch() int {
+	largest := make([]byte, t.ns.Int("recordSize"))
+	for _, v := range t.payloads {
 		if len(v) > len(largest) {
 			largest = v
 		}
 	}
-	opts, err := p.ProducerOptions(e.Err, client.BatchSize(&kgo.Record{Key: keyOf(0, rand.New(rand.NewPCG(0, 0))), Value: largest}))
-	if err != nil {
-		return err
+	// The test's own random numbers must not depend on this key.
+	return client.BatchSize(&kgo.Record{Key: t.keyOf(0, rand.New(rand.NewPCG(0, 0))), Value: largest})
+}
+
+func (t *producerPerf) run(ctx context.Context) error {
+	total := t.ns.Int("numRecords")
+	if warmup := t.ns.Int("warmupRecords"); warmup > 0 {
+		t.env.printf("Warmup first %d records. Steady state results will print after the complete test summary.\n", warmup)
 	}
-	cl, err := kgo.NewClient(opts...)
+	t.stats = newPerfStats(t.env, total, t.ns.Int("reportingInterval"), false)
+	if err := t.sendAll(ctx, total); err != nil {
+		return java.Failf("%s", err)
+	}
+	err := t.flush(ctx)
+	t.report()
 	if err != nil {
 		return java.Failf("%s", err)
 	}
-	defer cl.Close()
-	if err := client.AwaitBroker(ctx, cl, time.Duration(max(p.ProducerNumber("max.block.ms"), 1))*time.Millisecond); err != nil {
-		return java.Failf("%s", java.ExceptionText(client.RequestError(err, "send")))
+	if t.stats.count < total {
+		return &java.Exit{Partly: true}
 	}
-	if warmup > 0 {
-		e.printf("Warmup first %d records. Steady state results will print after the complete test summary.\n", warmup)
-	}
-	stats := newPerfStats(e, total, every, false)
-	var steady *perfStats
-	throughput, _ := strconv.ParseFloat(ns.Get("throughput"), 64)
+	return nil
+}
+
+func (t *producerPerf) sendAll(ctx context.Context, total int64) error {
+	warmup := t.ns.Int("warmupRecords")
+	size := int(t.ns.Int("recordSize"))
+	limit := int(t.properties.ProducerNumber("max.request.size"))
+	transactional := t.ns.Has("transactionalId") || t.properties["transactional.id"] != ""
+	txnTime := time.Duration(cmp.Or(t.ns.Int("transactionDurationMs"), 3000)) * time.Millisecond
+	throughput, _ := strconv.ParseFloat(t.ns.Get("throughput"), 64) // The parser has checked it.
 	speed := rateLimiter{throughput, time.Now()}
-	random := rand.New(rand.NewPCG(uint64(ns.Int("randomSeed")), 0))
-	end := context.WithoutCancel(ctx) // what was sent counts, also after a signal
-	limit := int(p.ProducerNumber("max.request.size"))
-	var inTxnNow bool
-	var txnStart time.Time
-	commit := func() error {
-		if err := client.Flush(end, cl, p.DeliveryTimeout()); err != nil {
-			return err
-		}
-		inTxnNow = false
-		return cl.EndTransaction(end, kgo.TryCommit)
-	}
 	for i := int64(0); i < total && ctx.Err() == nil; i++ {
-		key, value := keyOf(i, random), []byte(nil)
-		switch {
-		case len(payloads) > 0:
-			value = payloads[random.IntN(len(payloads))]
-		case ns.On("payloadMonotonic"):
-			value = strconv.AppendInt(nil, i, 10)
-		default:
-			value = randomLetters(random, int(size))
-		}
-		if inTxn && !inTxnNow {
-			if err := cl.BeginTransaction(); err != nil {
-				return java.Failf("%s", err)
+		rec := t.newRecord(i, size)
+		if transactional && t.txnStart.IsZero() {
+			if err := t.cl.BeginTransaction(); err != nil {
+				return err
 			}
-			inTxnNow, txnStart = true, time.Now()
+			t.txnStart = time.Now()
 		}
 		sent := time.Now()
 		if warmup > 0 && i == warmup {
-			s := newPerfStats(e, total-warmup, every, true)
-			stats.quiet()
-			steady = s
+			t.steady = newPerfStats(t.env, total-warmup, t.ns.Int("reportingInterval"), true)
+			t.stats.quiet()
 		}
-		also := steady
-		rec := &kgo.Record{Topic: ns.Get("topic"), Key: key, Value: value}
-		done := func(r *kgo.Record, err error) {
-			if err != nil && ctx.Err() == nil { // a signal drops what was not sent
-				e.warnf("%s", java.ExceptionText(client.RequestError(err, "send")))
-			}
-			if err != nil {
-				return
-			}
-			now := time.Now()
-			stats.record(now.Sub(sent), len(value), now)
-			if also != nil {
-				also.record(now.Sub(sent), len(value), now)
-			}
-		}
+		done := t.promise(ctx, sent, len(rec.Value))
 		if n := client.BatchSize(rec); n > limit {
 			done(rec, client.TooLarge(n, limit))
 		} else {
-			cl.Produce(ctx, rec, done)
+			t.cl.Produce(ctx, rec, done)
 		}
-		if inTxn && sent.Sub(txnStart) >= time.Duration(txnTime)*time.Millisecond {
-			if err := commit(); err != nil {
-				return java.Failf("%s", err)
+		if transactional && sent.Sub(t.txnStart) >= txnTime {
+			if err := t.flush(ctx); err != nil {
+				return err
 			}
 		}
 		speed.wait(ctx, i+1)
 	}
-	if inTxnNow {
-		err = commit()
-	} else {
-		err = client.Flush(end, cl, p.DeliveryTimeout())
+	return nil
+}
+
+func (t *producerPerf) newRecord(i int64, size int) *kgo.Record {
+	rec := &kgo.Record{Topic: t.ns.Get("topic"), Key: t.keyOf(i, t.random)}
+	switch {
+	case len(t.payloads) > 0:
+		rec.Value = t.payloads[t.random.IntN(len(t.payloads))]
+	case t.ns.On("payloadMonotonic"):
+		rec.Value = strconv.AppendInt(nil, i, 10)
+	default:
+		rec.Value = randomLetters(t.random, size)
 	}
-	stats.total()
-	if steady != nil {
-		steady.total()
+	return rec
+}
+
+// promise returns the function that counts a record when it is acknowledged.
+func (t *producerPerf) promise(ctx context.Context, sent time.Time, size int) func(*kgo.Record, error) {
+	steady := t.steady
+	return func(_ *kgo.Record, err error) {
+		if err != nil {
+			if ctx.Err() == nil { // A signal drops what was not sent, which is no news.
+				t.env.warnf("%s", java.ExceptionText(client.RequestError(err, "send")))
+			}
+			return
+		}
+		now := time.Now()
+		t.stats.record(now.Sub(sent), size, now)
+		if steady != nil {
+			steady.record(now.Sub(sent), size, now)
+		}
 	}
-	if ns.On("printMetrics") {
-		printClientMetrics(e, map[string]string{
-			"producer-metrics:record-send-total:{client-id=" + p["client.id"] + "}": fmt.Sprintf("%.3f", float64(stats.count)),
-			"producer-metrics:record-byte-total:{client-id=" + p["client.id"] + "}": fmt.Sprintf("%.3f", float64(stats.bytes)),
+}
+
+// flush waits for all records and commits the open transaction. What was sent counts, also after a signal.
+func (t *producerPerf) flush(ctx context.Context) error {
+	ctx = context.WithoutCancel(ctx)
+	if err := client.Flush(ctx, t.cl, t.properties.DeliveryTimeout()); err != nil || t.txnStart.IsZero() {
+		return err
+	}
+	t.txnStart = time.Time{}
+	return t.cl.EndTransaction(ctx, kgo.TryCommit)
+}
+
+func (t *producerPerf) report() {
+	t.stats.total()
+	if t.steady != nil {
+		t.steady.total()
+	}
+	if t.ns.On("printMetrics") {
+		labels := ":{client-id=" + t.properties["client.id"] + "}"
+		printClientMetrics(t.env, map[string]string{
+			"producer-metrics:record-send-total" + labels: fmt.Sprintf("%.3f", float64(t.stats.count)),
+			"producer-metrics:record-byte-total" + labels: fmt.Sprintf("%.3f", float64(t.stats.bytes)),
 		})
 	}
-	if err != nil {
-		return java.Failf("%s", err)
-	}
-	if stats.count < total {
-		return &java.Exit{Partly: true}
-	}
-	return nil
 }
 
 // recordKeys makes the key of each record, by its number.
@@ -294,105 +344,4 @@ func readPayloads(e *Env, ns *java.Namespace) ([][]byte, error) {
 	}
 	e.printf("Number of records read: %d\n", len(list))
 	return list, nil
-}
-
-// printClientMetrics lists values by name, as Kafka's --print-metrics does.
-func printClientMetrics(e *Env, values map[string]string) {
-	var names []string
-	width := 0
-	for n := range values {
-		names = append(names, n)
-		width = max(width, len(n))
-	}
-	slices.Sort(names)
-	e.printf("\n%-*s   %s\n", width, "Metric Name", "Value")
-	for _, n := range names {
-		e.printf("%-*s : %s\n", width, n, values[n])
-	}
-}
-
-// perfStats counts acknowledged records and their latencies, of which it keeps
-// at most half a million for percentiles.
-type perfStats struct {
-	env      *Env
-	start    time.Time
-	sampling int64
-	every    time.Duration
-	steady   bool
-
-	mu        sync.Mutex // guards all below: promises run on the client's goroutine
-	silent    bool
-	latencies []int64 // ms
-	count     int64
-	bytes     int64
-	sum, max  int64
-	window    struct {
-		start                  time.Time
-		count, bytes, sum, max int64
-	}
-}
-
-func newPerfStats(e *Env, total, everyMillis int64, steady bool) *perfStats {
-	s := &perfStats{env: e, start: time.Now(), sampling: total / min(total, 500_000), every: time.Duration(everyMillis) * time.Millisecond, steady: steady}
-	s.window.start = s.start
-	return s
-}
-
-func (s *perfStats) quiet() { s.mu.Lock(); s.silent = true; s.mu.Unlock() }
-
-func (s *perfStats) record(took time.Duration, size int, now time.Time) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	ms := took.Milliseconds()
-	if s.count%s.sampling == 0 {
-		s.latencies = append(s.latencies, ms)
-	}
-	s.count++
-	s.bytes += int64(size)
-	s.sum += ms
-	s.max = max(s.max, ms)
-	w := &s.window
-	w.count++
-	w.bytes += int64(size)
-	w.sum += ms
-	w.max = max(w.max, ms)
-	elapsed := now.Sub(w.start)
-	if elapsed < s.every {
-		return
-	}
-	if s.steady && s.count == w.count {
-		s.env.println("In steady state.")
-	}
-	if !s.silent {
-		sec := elapsed.Seconds()
-		s.env.printf("%d records sent, %.1f records/sec (%.2f MB/sec), %.1f ms avg latency, %.1f ms max latency.\n",
-			w.count, float64(w.count)/sec, float64(w.bytes)/sec/(1<<20), float64(w.sum)/float64(w.count), float64(w.max))
-	}
-	*w = struct {
-		start                  time.Time
-		count, bytes, sum, max int64
-	}{start: now}
-}
-
-func (s *perfStats) total() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	sec := time.Since(s.start).Seconds()
-	slices.Sort(s.latencies)
-	at := func(p float64) int64 {
-		if len(s.latencies) == 0 {
-			return 0
-		}
-		return s.latencies[min(int(p*float64(len(s.latencies))), len(s.latencies)-1)]
-	}
-	steady := ""
-	if s.steady {
-		steady = " steady state"
-	}
-	avg := "NaN"
-	if s.count > 0 {
-		avg = fmt.Sprintf("%.2f", float64(s.sum)/float64(s.count))
-	}
-	s.env.printf("%d%s records sent, %f records/sec (%.2f MB/sec), %s ms avg latency, %.2f ms max latency, %d ms 50th, %d ms 95th, %d ms 99th, %d ms 99.9th.\n",
-		s.count, steady, float64(s.count)/sec, float64(s.bytes)/sec/(1<<20), avg, float64(s.max), at(0.5), at(0.95), at(0.99), at(0.999))
 }

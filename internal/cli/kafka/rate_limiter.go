@@ -5,6 +5,8 @@ package kafka
 import (
 	"context"
 	"time"
+
+	"gregor/internal/base/wait"
 )
 
 // rateLimiter holds a loop to a rate: wait(i) returns when the i-th step, counted
@@ -25,11 +27,6 @@ func (p rateLimiter) wait(ctx context.Context, i int64) {
 	due := p.start.Add(time.Duration(float64(i) / p.perSecond * float64(time.Second)))
 	// A millisecond early is near enough, and saves a timer per record.
 	if d := time.Until(due); d > time.Millisecond {
-		t := time.NewTimer(d)
-		defer t.Stop()
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-		}
+		_ = wait.Sleep(ctx, d) // The caller's loop checks ctx.
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/client/reassign"
@@ -164,14 +165,7 @@ func (t *reassignTool) replicas(ctx context.Context, list []client.TopicPartitio
 		}
 	}
 	if len(gone) > 0 {
-		gone = java.PartitionOrder(gone)
-		words := ""
-		for i, tp := range gone {
-			if i > 0 {
-				words += ", "
-			}
-			words += tp.String()
-		}
+		words := java.Join(java.PartitionOrder(gone), ", ")
 		return nil, errors.New("org.apache.kafka.common.errors.UnknownTopicOrPartitionException: Unable to find partition: " + words)
 	}
 	return out, nil
@@ -231,10 +225,8 @@ func (t *reassignTool) moveDirs(ctx context.Context, dirs map[reassign.Replica]s
 		if !time.Now().Before(deadline) {
 			return &terseError{fmt.Sprintf("Timed out before log directory move%s could be started for: %s", plural(len(left)), java.CommaList(reassign.SortedReplicas(left)))}
 		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := wait.Sleep(ctx, 100*time.Millisecond); err != nil {
+			return err
 		}
 	}
 	return nil

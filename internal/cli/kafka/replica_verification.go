@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 	"gregor/internal/protocol/batch"
@@ -54,7 +55,7 @@ func runReplicaVerification(ctx context.Context, e *Env, args []string) error {
 	o := java.NewOptions("Validate that all replicas for a set of topics have the same data.")
 	server := o.Text("broker-list", "hostname:port,...,hostname:port", "REQUIRED: host:port of a broker, or several with commas between.")
 	fetchSize := o.Integer("fetch-size", "bytes", "How much one request asks of a partition.").Default("1048576")
-	wait := o.Integer("max-wait-ms", "ms", "How long a request may wait for records.").Default("1000")
+	maxWait := o.Integer("max-wait-ms", "ms", "How long a request may wait for records.").Default("1000")
 	include := o.Text("topics-include", "Java regex (String)", "Only topics whose names match.").Default(".*")
 	at := o.Long("time", "timestamp/-1(latest)/-2(earliest)", "Where to begin: a time, -1 for the end, -2 for the start.").Default("-1")
 	interval := o.Long("report-interval-ms", "ms", "How often to report.").Default("30000")
@@ -75,7 +76,7 @@ func runReplicaVerification(ctx context.Context, e *Env, args []string) error {
 		return java.Failf("%s", java.ExceptionText(client.RequestError(err, "listTopics")))
 	}
 	v := &verifier{
-		env: e, cl: cl, fetchSize: int32(fetchSize.Int()), wait: time.Duration(wait.Int()) * time.Millisecond,
+		env: e, cl: cl, fetchSize: int32(fetchSize.Int()), wait: time.Duration(maxWait.Int()) * time.Millisecond,
 		ids: map[string][16]byte{}, byBroker: map[int32][]client.TopicPartition{}, replicas: map[client.TopicPartition]int{},
 	}
 	for _, t := range topics.Sorted() {
@@ -142,11 +143,8 @@ func (v *verifier) run(ctx context.Context, interval time.Duration) error {
 			v.say("max lag is " + strconv.FormatInt(lag, 10) + " for partition " + name + " at offset " +
 				strconv.FormatInt(v.offsetOf(worst, lag), 10) + " among " + strconv.Itoa(len(v.order)) + " partitions")
 		}
-		if silent { // a broker is down: its partitions wait for it
-			select {
-			case <-ctx.Done():
-			case <-time.After(v.wait):
-			}
+		if silent {
+			_ = wait.Sleep(ctx, v.wait) // A broker is down. The next round notices the end of ctx.
 		}
 	}
 }

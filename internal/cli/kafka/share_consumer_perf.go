@@ -92,9 +92,9 @@ type sharePerfMember struct {
 type consumption struct{ records, bytes int64 }
 
 func (t *sharePerf) consume(ctx context.Context, m *sharePerfMember) error {
-	total, patience, every := t.num.Int(), span.Millis(t.timeout.Int()), span.Millis(t.interval.Int())
+	total, timeout, every := t.num.Int(), span.Millis(t.timeout.Int()), span.Millis(t.interval.Int())
 	last, reportedAt, reported := time.Now(), time.Now(), consumption{}
-	for t.consumed.Load() < total && time.Since(last) <= patience && ctx.Err() == nil {
+	for t.consumed.Load() < total && time.Since(last) <= timeout && ctx.Err() == nil {
 		records, err := m.Poll(ctx, 100*time.Millisecond, 0)
 		if err != nil {
 			return err

@@ -50,8 +50,8 @@ func (t shareGroupsTool) checkReset() error {
 		t.o.RequireOneOf(t.toOffset, t.toDatetime, t.toEarliest, t.toLatest, t.toCurrent, t.fromFile))
 }
 
-func (t shareGroupsTool) shareGroups(ctx context.Context, states []string) ([]kmsg.ListGroupsResponseGroup, error) {
-	return listGroups(ctx, t.cl, states, []string{"Share"}, func(g kmsg.ListGroupsResponseGroup) bool { return g.ProtocolType == "share" })
+func (t shareGroupsTool) shareGroups(ctx context.Context, states []string) ([]listedGroup, error) {
+	return listGroups(ctx, t.cl, states, []string{"Share"}, func(g listedGroup) bool { return g.ProtocolType == "share" })
 }
 
 // selected returns the ids of --group or --all-groups, sorted.
@@ -107,7 +107,7 @@ func (t shareGroupsTool) doDelete(ctx context.Context) error {
 	}
 	refused := map[string]string{}
 	for _, id := range ids {
-		switch i := slices.IndexFunc(groups, func(g kmsg.ListGroupsResponseGroup) bool { return g.Group == id }); {
+		switch i := slices.IndexFunc(groups, func(g listedGroup) bool { return g.Group == id }); {
 		case i < 0:
 			refused[id] = java.ExceptionText(&client.Error{Err: kerr.GroupIDNotFound, Text: "Group '" + id + "' is not a share group."})
 		case groups[i].GroupState != "Empty":
@@ -119,9 +119,9 @@ func (t shareGroupsTool) doDelete(ctx context.Context) error {
 }
 
 // startOffsets returns the partitions of a group. Offsets that are not chosen yet are -1.
-func (t shareGroupsTool) startOffsets(ctx context.Context, group string) (map[client.TopicPartition]kadm.Offset, error) {
+func (t shareGroupsTool) startOffsets(ctx context.Context, group string) (committedOffsets, error) {
 	described, err := t.describeOffsets(ctx, group)
-	offsets := map[client.TopicPartition]kadm.Offset{}
+	offsets := committedOffsets{}
 	for tp, o := range described {
 		offsets[tp] = kadm.Offset{At: o.StartOffset}
 	}

@@ -101,10 +101,11 @@ func (t shareGroupsTool) printShareMembers(g describedShareGroup) {
 	slices.SortFunc(g.Members, func(a, b kmsg.ShareGroupDescribeResponseGroupMember) int { return cmp.Compare(a.MemberID, b.MemberID) })
 	var rows [][]any
 	for _, m := range g.Members {
-		assigned, count := map[string][]int32{}, 0
+		var assigned kadm.TopicsSet
 		for _, topic := range m.Assignment.TopicPartitions {
-			assigned[topic.Topic], count = topic.Partitions, count+len(topic.Partitions)
+			assigned.Add(topic.Topic, topic.Partitions...)
 		}
+		count := len(partitionsOf(assigned))
 		text := ""
 		if count > 0 {
 			text = assignmentText(assigned)

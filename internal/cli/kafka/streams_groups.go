@@ -96,7 +96,7 @@ func (t *streamsGroupsTool) act(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		groups, err := listGroups(ctx, t.cl, states, []string{"Streams"}, func(kmsg.ListGroupsResponseGroup) bool { return true })
+		groups, err := listGroups(ctx, t.cl, states, []string{"Streams"}, anyGroup)
 		if err != nil {
 			return java.Exception(err)
 		}

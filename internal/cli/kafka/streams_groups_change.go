@@ -92,7 +92,7 @@ func (t *streamsGroupsTool) deleteAll(ctx context.Context, ids []string) error {
 }
 
 // offsetsInScope returns the offsets of a group; with --all-input-topics only those of input topics.
-func (t *streamsGroupsTool) offsetsInScope(ctx context.Context, id string) (map[client.TopicPartition]kadm.Offset, error) {
+func (t *streamsGroupsTool) offsetsInScope(ctx context.Context, id string) (committedOffsets, error) {
 	offsets, err := t.committed(ctx, id)
 	if err != nil || !t.allTopics.Given {
 		return offsets, err

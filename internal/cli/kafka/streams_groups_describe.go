@@ -50,7 +50,7 @@ func (t *streamsGroupsTool) printVerbose(widths []int, rows [][]any, verbose ...
 	t.printRows(widths, rows)
 }
 
-func (t *streamsGroupsTool) printList(groups []kmsg.ListGroupsResponseGroup) {
+func (t *streamsGroupsTool) printList(groups []listedGroup) {
 	if !t.state.Given {
 		for _, g := range groups {
 			t.env.println(g.Group)

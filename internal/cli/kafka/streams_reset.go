@@ -147,14 +147,18 @@ func (t *streamsResetTool) activeMembers(ctx context.Context, id string) (member
 
 func (t *streamsResetTool) classicMembers(ctx context.Context, id string) (members []string, remove func(member string) error, err error) {
 	groups, err := t.adm.DescribeGroups(ctx, id)
-	if err = cmp.Or(err, groups[id].Err); errors.Is(err, kerr.GroupIDNotFound) {
-		err = nil
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := groups[id].Err; err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, nil, err
 	}
 	for _, m := range groups[id].Members {
 		members = append(members, m.MemberID)
 	}
 	return members, func(member string) error {
-		resp, err := (&kmsg.LeaveGroupRequest{Group: id, MemberID: member, Members: []kmsg.LeaveGroupRequestMember{{MemberID: member}}}).RequestWith(ctx, t.cl)
+		req := &kmsg.LeaveGroupRequest{Group: id, MemberID: member, Members: []kmsg.LeaveGroupRequestMember{{MemberID: member}}}
+		resp, err := req.RequestWith(ctx, t.cl)
 		if err != nil {
 			return err
 		}
@@ -163,7 +167,7 @@ func (t *streamsResetTool) classicMembers(ctx context.Context, id string) (membe
 			code = cmp.Or(code, m.ErrorCode)
 		}
 		return client.CodeError(code, nil)
-	}, err
+	}, nil
 }
 
 // internalTopics returns the topics to delete, and how they were chosen.
@@ -248,15 +252,15 @@ func (t *streamsResetTool) checkFile(ctx context.Context, plan groupOffsets) err
 	return err
 }
 
-func (t *streamsResetTool) endOffsets(ctx context.Context, topics []string) (map[client.TopicPartition]kadm.Offset, error) {
+func (t *streamsResetTool) endOffsets(ctx context.Context, topics []string) (committedOffsets, error) {
 	ends, err := t.adm.ListEndOffsets(ctx, topics...)
-	all := map[client.TopicPartition]kadm.Offset{}
+	all := committedOffsets{}
 	ends.Offsets().Each(func(o kadm.Offset) { all[client.TopicPartition{Topic: o.Topic, Partition: o.Partition}] = o })
 	return all, cmp.Or(err, ends.Error())
 }
 
 // positions are where --shift-by begins: at the committed offset, or else at the end.
-func (t *streamsResetTool) positions(ctx context.Context, id string) (map[client.TopicPartition]kadm.Offset, error) {
+func (t *streamsResetTool) positions(ctx context.Context, id string) (committedOffsets, error) {
 	all, err := t.endOffsets(ctx, t.input.Values)
 	if err != nil {
 		return nil, err

@@ -5,8 +5,8 @@ package kafka
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -41,9 +41,32 @@ func runVerifiableConsumer(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return err
 	}
-	p, err := configFile(e, a, ns, "consumer.config")
+	p, err := verifiableConsumerProperties(e, a, ns)
 	if err != nil {
 		return err
+	}
+	opts, positions, err := p.ConsumerOptions(e.Err)
+	if err != nil {
+		return err
+	}
+	v := &verifiableConsumer{events: &events{env: e}, positions: positions, verbose: ns.On("verbose"), autoCommit: ns.On("useAutoCommit")}
+	opts = append(opts, kgo.ConsumeTopics(ns.Get("topic")),
+		kgo.OnPartitionsAssigned(v.reporting("partitions_assigned", positions.Assigned)),
+		kgo.OnPartitionsRevoked(v.reporting("partitions_revoked", positions.Revoked)),
+		kgo.OnPartitionsLost(v.reporting("partitions_revoked", positions.Lost)))
+	v.say("startup_complete")
+	if v.cl, err = kgo.NewClient(opts...); err != nil {
+		return java.Failf("%s", err)
+	}
+	v.consume(ctx, ns.Int("maxMessages"))
+	v.shutDown(ctx, time.Duration(ns.Int("closeTimeout"))*time.Millisecond)
+	return nil
+}
+
+func verifiableConsumerProperties(e *Env, a *java.Arguments, ns *java.Namespace) (client.Properties, error) {
+	p, err := configFile(e, a, ns, "consumer.config")
+	if err != nil {
+		return nil, err
 	}
 	p["group.protocol"] = ns.Get("groupProtocol")
 	p["partition.assignment.strategy"] = ns.Get("assignmentStrategy")
@@ -52,105 +75,111 @@ func runVerifiableConsumer(ctx context.Context, e *Env, args []string) error {
 			p[name] = ns.Get(dest)
 		}
 	}
-	p["bootstrap.servers"], p["group.id"], p["auto.offset.reset"] = ns.Get("bootstrapServer"), ns.Get("groupId"), ns.Get("resetPolicy")
-	auto := ns.On("useAutoCommit")
-	p["enable.auto.commit"] = fmt.Sprint(auto)
-	opts, positions, err := p.ConsumerOptions(e.Err)
-	if err != nil {
-		return err
-	}
-	out := &events{env: e}
-	list := func(m map[string][]int32) java.Member {
-		all := []any{}
-		for t, ps := range m {
-			for _, n := range ps {
-				all = append(all, java.Object{{"topic", t}, {"partition", n}})
+	p["bootstrap.servers"] = ns.Get("bootstrapServer")
+	p["group.id"] = ns.Get("groupId")
+	p["auto.offset.reset"] = ns.Get("resetPolicy")
+	p["enable.auto.commit"] = strconv.FormatBool(ns.On("useAutoCommit"))
+	return p, nil
+}
+
+// verifiableConsumer prints the events of VerifiableConsumer.java.
+type verifiableConsumer struct {
+	*events
+	cl                  *kgo.Client
+	positions           *client.Positions
+	verbose, autoCommit bool
+}
+
+type rebalanceCallback = func(context.Context, *kgo.Client, map[string][]int32)
+
+// reporting returns a callback that calls first, and then prints an event with the partitions.
+func (v *verifiableConsumer) reporting(event string, first rebalanceCallback) rebalanceCallback {
+	return func(ctx context.Context, cl *kgo.Client, assignment map[string][]int32) {
+		first(ctx, cl, assignment)
+		list := []java.Object{}
+		for topic, partitions := range assignment {
+			for _, p := range partitions {
+				list = append(list, java.Object{{"topic", topic}, {"partition", p}})
 			}
 		}
-		return java.Member{"partitions", all}
+		v.say(event, java.Member{"partitions", list})
 	}
-	type callback = func(context.Context, *kgo.Client, map[string][]int32)
-	tell := func(name string, first callback) callback {
-		return func(ctx context.Context, cl *kgo.Client, m map[string][]int32) {
-			first(ctx, cl, m)
-			out.say(name, list(m))
-		}
-	}
-	opts = append(opts, kgo.ConsumeTopics(ns.Get("topic")),
-		kgo.OnPartitionsAssigned(tell("partitions_assigned", positions.Assigned)),
-		kgo.OnPartitionsRevoked(tell("partitions_revoked", positions.Revoked)), kgo.OnPartitionsLost(tell("partitions_revoked", positions.Lost)))
-	out.say("startup_complete")
-	cl, err := kgo.NewClient(opts...)
-	if err != nil {
-		return java.Failf("%s", err)
-	}
-	limit, count := ns.Int("maxMessages"), int64(0)
+}
+
+// consume polls until it has got limit records, if that is not negative, or until ctx ends.
+func (v *verifiableConsumer) consume(ctx context.Context, limit int64) {
+	count := int64(0)
 	for (limit < 0 || count < limit) && ctx.Err() == nil {
 		n := 500
 		if limit >= 0 {
 			n = int(min(500, limit-count))
 		}
 		poll, cancel := context.WithTimeout(ctx, maxPollWait)
-		fetches := cl.PollRecords(poll, n)
+		fetches := v.cl.PollRecords(poll, n)
 		cancel()
 		if ctx.Err() != nil {
 			break
 		}
 		fetches.EachError(func(t string, p int32, err error) {
 			if !client.IsTransient(err) {
-				e.warnf("%s-%d: %s", t, p, err)
+				v.env.warnf("%s-%d: %s", t, p, err)
 			}
 		})
-		positions.CommitDue(ctx, cl)
-		parts, commits, got := []any{}, []any{}, 0
-		fetches.EachPartition(func(f kgo.FetchTopicPartition) {
-			f.Records = slices.DeleteFunc(f.Records, func(r *kgo.Record) bool { return !positions.Read(r) })
-			if len(f.Records) == 0 {
-				return
-			}
-			first, last := f.Records[0], f.Records[len(f.Records)-1]
-			if ns.On("verbose") {
-				for _, r := range f.Records {
-					out.say("record_data", java.Member{"key", textOrNil(r.Key)}, java.Member{"value", textOrNil(r.Value)}, java.Member{"topic", r.Topic}, java.Member{"partition", r.Partition}, java.Member{"offset", r.Offset})
-				}
-			}
-			parts = append(parts, java.Object{{"topic", f.Topic}, {"partition", f.Partition}, {"count", len(f.Records)}, {"minOffset", first.Offset}, {"maxOffset", last.Offset}})
-			commits = append(commits, java.Object{{"topic", f.Topic}, {"partition", f.Partition}, {"offset", last.Offset + 1}})
-			got += len(f.Records)
-		})
-		if got == 0 {
-			continue
-		}
-		count += int64(got)
-		out.say("records_consumed", java.Member{"count", got}, java.Member{"partitions", parts})
-		if !auto {
-			if err := cl.CommitRecords(ctx, fetches.Records()...); err != nil {
-				out.say("offsets_committed", java.Member{"offsets", commits}, java.Member{"error", client.WithMessage(err, nil).Error()}, java.Member{"success", false})
-			} else {
-				out.say("offsets_committed", java.Member{"offsets", commits}, java.Member{"success", true})
-			}
-		}
+		v.positions.CommitDue(ctx, v.cl)
+		count += int64(v.process(ctx, fetches))
 	}
-	signalled := ctx.Err() != nil
-	if signalled {
-		out.say("shutdown_requested")
-	}
-	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Duration(ns.Int("closeTimeout"))*time.Millisecond)
-	defer cancel()
-	if err := cmp.Or(positions.Commit(end, cl), cl.LeaveGroupContext(end)); err != nil {
-		e.warnf("%s", err)
-	}
-	cl.Close()
-	out.say("shutdown_complete")
-	if !signalled {
-		out.say("shutdown_requested") // Kafka's tool says it last where it ends by itself
-	}
-	return nil
 }
 
-func textOrNil(b []byte) any {
-	if b == nil {
-		return nil
+// process reports and commits the records of one poll, and returns their number.
+func (v *verifiableConsumer) process(ctx context.Context, fetches kgo.Fetches) (count int) {
+	var consumed, commits []java.Object
+	fetches.EachPartition(func(f kgo.FetchTopicPartition) {
+		records := slices.DeleteFunc(slices.Clone(f.Records), func(r *kgo.Record) bool { return !v.positions.Read(r) })
+		if len(records) == 0 {
+			return
+		}
+		if v.verbose {
+			for _, r := range records {
+				v.sayRecord(r)
+			}
+		}
+		first, last := records[0].Offset, records[len(records)-1].Offset
+		consumed = append(consumed, java.Object{
+			{"topic", f.Topic}, {"partition", f.Partition}, {"count", len(records)}, {"minOffset", first}, {"maxOffset", last},
+		})
+		commits = append(commits, java.Object{{"topic", f.Topic}, {"partition", f.Partition}, {"offset", last + 1}})
+		count += len(records)
+	})
+	if count == 0 {
+		return 0
 	}
-	return string(b)
+	v.say("records_consumed", java.Member{"count", count}, java.Member{"partitions", consumed})
+	if v.autoCommit {
+		return count
+	}
+	result := java.Object{{"offsets", commits}}
+	err := v.cl.CommitRecords(ctx, fetches.Records()...)
+	if err != nil {
+		result = append(result, java.Member{"error", client.WithMessage(err, nil).Error()})
+	}
+	v.say("offsets_committed", append(result, java.Member{"success", err == nil})...)
+	return count
+}
+
+// shutDown commits, leaves the group and closes the client.
+func (v *verifiableConsumer) shutDown(ctx context.Context, timeout time.Duration) {
+	signalled := ctx.Err() != nil
+	if signalled {
+		v.say("shutdown_requested")
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	if err := cmp.Or(v.positions.Commit(ctx, v.cl), v.cl.LeaveGroupContext(ctx)); err != nil {
+		v.env.warnf("%s", err)
+	}
+	v.cl.Close()
+	v.say("shutdown_complete")
+	if !signalled {
+		v.say("shutdown_requested") // Kafka's tool says it last when it ends by itself.
+	}
 }

@@ -6,7 +6,7 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"sync"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,23 +14,6 @@ import (
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
 )
-
-// events prints one JSON object a line, each with its time and name first.
-type events struct {
-	env *Env
-	mu  sync.Mutex // a line at a time
-}
-
-func (v *events) say(name string, more ...java.Member) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	raw, err := java.JSON(append(java.Object{{"timestamp", time.Now().UnixMilli()}, {"name", name}}, more...))
-	if err != nil {
-		v.env.println("Bad data can't be written as json: " + err.Error())
-		return
-	}
-	v.env.println(string(raw))
-}
 
 func verifiableProducerArguments() *java.Arguments {
 	a := java.NewArguments("verifiable-producer", "Produces numbers that count up and says of each, as JSON, whether it was acknowledged.")
@@ -122,19 +105,25 @@ func runVerifiableProducer(ctx context.Context, e *Env, args []string) error {
 		sent++
 		cl.Produce(context.WithoutCancel(ctx), rec, func(r *kgo.Record, err error) {
 			if err != nil {
-				class, text, _ := cutException(java.ExceptionText(client.RequestError(err, "send")))
-				out.say("producer_send_error", java.Member{"key", keyText}, java.Member{"value", value}, java.Member{"topic", topic}, java.Member{"exception", "class " + class}, java.Member{"message", text})
+				class, text, _ := strings.Cut(java.ExceptionText(client.RequestError(err, "send")), ": ")
+				out.say("producer_send_error", java.Object{
+					{"key", keyText}, {"value", value}, {"topic", topic}, {"exception", "class " + class}, {"message", text},
+				}...)
 				return
 			}
 			acked++
-			out.say("producer_send_success", java.Member{"key", keyText}, java.Member{"value", value}, java.Member{"offset", r.Offset}, java.Member{"topic", r.Topic}, java.Member{"partition", r.Partition})
+			out.say("producer_send_success", java.Object{
+				{"key", keyText}, {"value", value}, {"offset", r.Offset}, {"topic", r.Topic}, {"partition", r.Partition},
+			}...)
 		})
 		speed.wait(ctx, i+1)
 	}
 	_ = client.Flush(context.WithoutCancel(ctx), cl, p.DeliveryTimeout()) // each record tells what became of it
 	out.say("shutdown_complete")
 	avg := 1000 * float64(acked) / float64(max(time.Since(start).Milliseconds(), 1))
-	out.say("tool_data", java.Member{"sent", sent}, java.Member{"acked", acked}, java.Member{"target_throughput", throughput}, java.Member{"avg_throughput", javaNumber(avg)})
+	out.say("tool_data", java.Object{
+		{"sent", sent}, {"acked", acked}, {"target_throughput", throughput}, {"avg_throughput", javaNumber(avg)},
+	}...)
 	return nil
 }
 
@@ -142,12 +131,3 @@ func runVerifiableProducer(ctx context.Context, e *Env, args []string) error {
 type javaNumber float64
 
 func (n javaNumber) MarshalJSON() ([]byte, error) { return []byte(java.Float(float64(n), 64)), nil }
-
-func cutException(s string) (class, text string, ok bool) {
-	for i := 0; i+1 < len(s); i++ {
-		if s[i] == ':' {
-			return s[:i], s[i+2:], true
-		}
-	}
-	return s, "", false
-}

@@ -131,7 +131,7 @@ func (v *verifiableShareConsumer) process(ctx context.Context, records []*kgo.Re
 		tp := client.TopicPartition{Topic: r.Topic, Partition: r.Partition}
 		byPartition[tp] = append(byPartition[tp], r)
 		if v.verbose {
-			v.say("record_data", java.Member{"key", textOrNil(r.Key)}, java.Member{"value", textOrNil(r.Value)}, java.Member{"topic", r.Topic}, java.Member{"partition", r.Partition}, java.Member{"offset", r.Offset})
+			v.sayRecord(r)
 		}
 	}
 	partitions := client.SortedPartitions(byPartition)

@@ -81,7 +81,8 @@ func AlterDirs(ctx context.Context, cl *kgo.Client, dirs map[Replica]string) (do
 		if i < 0 {
 			d := kmsg.NewAlterReplicaLogDirsRequestDir()
 			d.Dir = dirs[r]
-			i, req.Dirs = len(req.Dirs), append(req.Dirs, d)
+			i = len(req.Dirs)
+			req.Dirs = append(req.Dirs, d)
 		}
 		d := &req.Dirs[i]
 		if n := len(d.Topics); n == 0 || d.Topics[n-1].Topic != r.Topic {
@@ -109,9 +110,6 @@ func AlterDirs(ctx context.Context, cl *kgo.Client, dirs map[Replica]string) (do
 			}
 		}
 	}
-	byReplica := map[Replica]bool{}
-	for _, r := range done {
-		byReplica[r] = true
-	}
-	return SortedReplicas(byReplica), refused, nil
+	slices.SortFunc(done, compareReplicas)
+	return done, refused, nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/balance"
+	"gregor/internal/base/wait"
 	"gregor/internal/client"
 )
 
@@ -34,12 +35,14 @@ func Execute(ctx context.Context, cl *kgo.Client, moves []balance.Move, batchSiz
 }
 
 func moveBatch(ctx context.Context, cl *kgo.Client, batch []balance.Move, rate int64) error {
-	from, to := map[client.TopicPartition][]int32{}, map[client.TopicPartition][]int32{}
+	from := map[client.TopicPartition][]int32{}
+	to := map[client.TopicPartition][]int32{}
 	var brokers []int32
 	copies := 0
 	for _, m := range batch {
 		p := client.TopicPartition{Topic: m.Topic, Partition: m.Index}
-		from[p], to[p] = m.From, m.To
+		from[p] = m.From
+		to[p] = m.To
 		brokers = slices.Concat(brokers, m.From, m.To)
 		copies += m.Copies()
 	}
@@ -77,7 +80,8 @@ func moveBatch(ctx context.Context, cl *kgo.Client, batch []balance.Move, rate i
 
 // waitForReassignments returns when no partition of batch is being moved any more.
 func waitForReassignments(ctx context.Context, cl *kgo.Client, batch []balance.Move) error {
-	for wait := 50 * time.Millisecond; ; wait = min(2*wait, time.Second) {
+	backoff := wait.Backoff{First: 50 * time.Millisecond, Longest: time.Second}
+	for polls := 1; ; polls++ {
 		moving, err := List(ctx, cl.Request, nil)
 		if err != nil {
 			return err
@@ -89,10 +93,8 @@ func waitForReassignments(ctx context.Context, cl *kgo.Client, batch []balance.M
 		if !busy {
 			return nil
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := wait.Sleep(ctx, backoff.Delay(polls)); err != nil {
+			return err
 		}
 	}
 }

@@ -29,12 +29,11 @@ func (r Replica) String() string { return fmt.Sprintf("%s-%d", r.TopicPartition,
 
 // SortedReplicas are the keys of m by broker, topic and partition.
 func SortedReplicas[V any](m map[Replica]V) []Replica {
-	return slices.SortedFunc(maps.Keys(m), func(a, b Replica) int {
-		if a.Broker != b.Broker {
-			return int(a.Broker) - int(b.Broker)
-		}
-		return client.ComparePartitions(a.TopicPartition, b.TopicPartition)
-	})
+	return slices.SortedFunc(maps.Keys(m), compareReplicas)
+}
+
+func compareReplicas(a, b Replica) int {
+	return cmp.Or(cmp.Compare(a.Broker, b.Broker), client.ComparePartitions(a.TopicPartition, b.TopicPartition))
 }
 
 // Plan is what --reassignment-json-file says, in its order.
@@ -47,7 +46,7 @@ type Plan struct {
 
 // ParsePlan reads a plan.
 func ParsePlan(raw []byte) (Plan, error) {
-	a := Plan{Replicas: map[client.TopicPartition][]int32{}, Dirs: map[Replica]string{}}
+	plan := Plan{Replicas: map[client.TopicPartition][]int32{}, Dirs: map[Replica]string{}}
 	var doc struct {
 		Version    *int
 		Partitions []struct {
@@ -58,58 +57,61 @@ func ParsePlan(raw []byte) (Plan, error) {
 		}
 	}
 	if len(bytes.TrimSpace(raw)) == 0 {
-		return a, errors.New("The input string shouldn't be empty")
+		return plan, errors.New("The input string shouldn't be empty")
 	}
 	if err := json.Unmarshal(raw, &doc); err != nil {
-		return a, err
+		return plan, err
 	}
 	if doc.Version != nil && *doc.Version != 1 {
-		return a, fmt.Errorf("Not supported version field value %d", *doc.Version)
+		return plan, fmt.Errorf("Not supported version field value %d", *doc.Version)
 	}
 	for _, p := range doc.Partitions {
 		switch {
 		case p.Topic == nil:
-			return a, errors.New("No such field exists: `topic`")
+			return plan, errors.New("No such field exists: `topic`")
 		case p.Partition == nil:
-			return a, errors.New("No such field exists: `partition`")
+			return plan, errors.New("No such field exists: `partition`")
 		case p.Replicas == nil:
-			return a, errors.New("No such field exists: `replicas`")
+			return plan, errors.New("No such field exists: `replicas`")
 		}
-		tp, replicas := client.TopicPartition{Topic: *p.Topic, Partition: *p.Partition}, *p.Replicas
+		tp := client.TopicPartition{Topic: *p.Topic, Partition: *p.Partition}
+		replicas := *p.Replicas
 		if p.Dirs != nil {
 			if len(*p.Dirs) != len(replicas) {
-				return a, fmt.Errorf("Size of replicas list %s is different from size of log dirs list %s for partition %s", "["+join(replicas, ", ")+"]", "["+join(*p.Dirs, ", ")+"]", tp)
+				return plan, fmt.Errorf("Size of replicas list [%s] is different from size of log dirs list [%s] for partition %s",
+					join(replicas, ", "), join(*p.Dirs, ", "), tp)
 			}
 			for i, d := range *p.Dirs {
 				if d != AnyDir {
-					a.Dirs[Replica{tp, replicas[i]}] = d
+					plan.Dirs[Replica{tp, replicas[i]}] = d
 				}
 			}
 		}
-		if _, has := a.Replicas[tp]; has {
-			a.twice = append(a.twice, tp)
+		if _, has := plan.Replicas[tp]; has {
+			plan.twice = append(plan.twice, tp)
 		}
-		a.List, a.Replicas[tp] = append(a.List, tp), replicas
+		plan.List = append(plan.List, tp)
+		plan.Replicas[tp] = replicas
 	}
-	return a, nil
+	return plan, nil
 }
 
 // Check refuses what cannot be carried out, though it can be verified.
-func (a Plan) Check() error {
-	if len(a.List) == 0 {
+func (plan Plan) Check() error {
+	if len(plan.List) == 0 {
 		return errors.New("Partition reassignment list cannot be empty")
 	}
 	var doubled []string
-	for _, tp := range a.List {
-		if len(a.Replicas[tp]) == 0 {
+	for _, tp := range plan.List {
+		if len(plan.Replicas[tp]) == 0 {
 			return errors.New("Partition replica list cannot be empty")
 		}
-		if twice := Duplicates(a.Replicas[tp]); len(twice) > 0 {
+		if twice := Duplicates(plan.Replicas[tp]); len(twice) > 0 {
 			doubled = append(doubled, fmt.Sprintf("%s contains multiple entries for %s", tp, join(twice, ",")))
 		}
 	}
-	if len(a.twice) > 0 {
-		return fmt.Errorf("Partition reassignment contains duplicate topic partitions: %s", join(slices.Compact(a.twice), ","))
+	if len(plan.twice) > 0 {
+		return fmt.Errorf("Partition reassignment contains duplicate topic partitions: %s", join(slices.Compact(plan.twice), ","))
 	}
 	if len(doubled) > 0 {
 		return fmt.Errorf("Partition replica lists may not contain duplicate entries: %s", strings.Join(doubled, ". "))
@@ -153,7 +155,7 @@ func FormatPlan(replicas map[client.TopicPartition][]int32, dirs map[Replica]str
 		for _, r := range replicas[tp] {
 			where = append(where, cmp.Or(dirs[Replica{tp, r}], AnyDir))
 		}
-		doc.Partitions = append(doc.Partitions, partition{tp.Topic, tp.Partition, replicas[tp], where})
+		doc.Partitions = append(doc.Partitions, partition{Topic: tp.Topic, Partition: tp.Partition, Replicas: replicas[tp], Dirs: where})
 	}
 	var b strings.Builder
 	enc := json.NewEncoder(&b)

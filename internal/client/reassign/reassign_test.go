@@ -3,6 +3,7 @@
 package reassign
 
 import (
+	"fmt"
 	"testing"
 
 	"gregor/internal/client"
@@ -52,5 +53,19 @@ func TestThrottledReplicas(t *testing.T) {
 	followers := throttledReplicas(moves, func(m Move) []int32 { return m.Destinations })["foo"]
 	if leaders != "0:1,0:2,1:1,1:2,2:1,2:2" || followers != "0:3,1:3,2:3" {
 		t.Errorf("leaders %s, followers %s", leaders, followers)
+	}
+}
+
+func TestParseTopics(t *testing.T) {
+	t.Parallel()
+	for file, want := range map[string]string{
+		`{"version":1,"topics":[{"topic":"a"},{"topic":"b"}]}`: "[a b] <nil>",
+		`{"version":2}`:   "[] Not supported version field value 2",
+		`{"topics":[{}]}`: "[] No such field exists: `topic`",
+		`{`:               "[] The input string is not a valid JSON",
+	} {
+		if got := fmt.Sprint(ParseTopics([]byte(file))); got != want {
+			t.Errorf("%s: got %s, want %s", file, got, want)
+		}
 	}
 }

@@ -23,7 +23,8 @@ func List(ctx context.Context, send client.Send, only []client.TopicPartition) (
 		if i < 0 {
 			rt := kmsg.NewListPartitionReassignmentsRequestTopic()
 			rt.Topic = tp.Topic
-			i, req.Topics = len(req.Topics), append(req.Topics, rt)
+			i = len(req.Topics)
+			req.Topics = append(req.Topics, rt)
 		}
 		req.Topics[i].Partitions = append(req.Topics[i].Partitions, tp.Partition)
 	}
@@ -67,11 +68,10 @@ func Alter(ctx context.Context, send client.Send, targets map[client.TopicPartit
 		return nil, client.RequestError(err, "alterPartitionReassignments")
 	}
 	resp := raw.(*kmsg.AlterPartitionAssignmentsResponse)
-	top := client.CodeError(resp.ErrorCode, resp.ErrorMessage)
 	refused := map[client.TopicPartition]error{}
-	for tp := range targets {
-		if top != nil {
-			refused[tp] = top
+	if err := client.CodeError(resp.ErrorCode, resp.ErrorMessage); err != nil {
+		for tp := range targets {
+			refused[tp] = err
 		}
 	}
 	for _, rt := range resp.Topics {

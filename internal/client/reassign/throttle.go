@@ -59,10 +59,11 @@ func ProposedMoves(underWay map[client.TopicPartition]Ongoing, targets, current 
 func throttledReplicas(moves map[client.TopicPartition]Move, side func(Move) []int32) map[string]string {
 	words := map[string][]string{}
 	for tp, m := range moves {
-		words[tp.Topic] = append(words[tp.Topic], []string{}...)
+		pairs := words[tp.Topic] // A topic without pairs gets an entry too, which empties its setting.
 		for _, r := range side(m) {
-			words[tp.Topic] = append(words[tp.Topic], fmt.Sprintf("%d:%d", tp.Partition, r))
+			pairs = append(pairs, fmt.Sprintf("%d:%d", tp.Partition, r))
 		}
+		words[tp.Topic] = pairs
 	}
 	out := map[string]string{}
 	for topic, w := range words {
@@ -79,8 +80,8 @@ func SetThrottle(ctx context.Context, send client.Send, moves map[client.TopicPa
 	var ops []setting
 	for _, topic := range slices.Sorted(maps.Keys(leaders)) {
 		ops = append(ops,
-			setting{kmsg.ConfigResourceTypeTopic, topic, leaderReplicas, kmsg.StringPtr(leaders[topic])},
-			setting{kmsg.ConfigResourceTypeTopic, topic, followerReplicas, kmsg.StringPtr(followers[topic])})
+			topicSetting(topic, leaderReplicas, kmsg.StringPtr(leaders[topic])),
+			topicSetting(topic, followerReplicas, kmsg.StringPtr(followers[topic])))
 	}
 	if err := change(ctx, send, ops); err != nil {
 		return err
@@ -95,8 +96,8 @@ func SetThrottle(ctx context.Context, send client.Send, moves map[client.TopicPa
 	value := strconv.FormatInt(rate, 10)
 	for _, b := range slices.Sorted(maps.Keys(brokers)) {
 		ops = append(ops,
-			setting{kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(b)), leaderRate, &value},
-			setting{kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(b)), followerRate, &value})
+			brokerSetting(b, leaderRate, &value),
+			brokerSetting(b, followerRate, &value))
 	}
 	return change(ctx, send, ops)
 }
@@ -109,7 +110,7 @@ func SetDirThrottle(ctx context.Context, send client.Send, replicas []Replica, r
 	for _, r := range replicas {
 		if !slices.Contains(seen, r.Broker) {
 			seen = append(seen, r.Broker)
-			ops = append(ops, setting{kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(r.Broker)), dirRate, &value})
+			ops = append(ops, brokerSetting(r.Broker, dirRate, &value))
 		}
 	}
 	return change(ctx, send, ops)
@@ -120,12 +121,12 @@ func Unthrottle(ctx context.Context, send client.Send, brokers []int32, topics [
 	var ops []setting
 	for _, b := range brokers {
 		for _, k := range []string{leaderRate, followerRate, dirRate} {
-			ops = append(ops, setting{kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(b)), k, nil})
+			ops = append(ops, brokerSetting(b, k, nil))
 		}
 	}
 	for _, topic := range topics {
 		for _, k := range []string{leaderReplicas, followerReplicas} {
-			ops = append(ops, setting{kmsg.ConfigResourceTypeTopic, topic, k, nil})
+			ops = append(ops, topicSetting(topic, k, nil))
 		}
 	}
 	return change(ctx, send, ops)
@@ -139,8 +140,19 @@ type setting struct {
 	value *string
 }
 
+func topicSetting(topic, key string, value *string) setting {
+	return setting{kind: kmsg.ConfigResourceTypeTopic, name: topic, key: key, value: value}
+}
+
+func brokerSetting(broker int32, key string, value *string) setting {
+	return setting{kind: kmsg.ConfigResourceTypeBroker, name: strconv.Itoa(int(broker)), key: key, value: value}
+}
+
 // change sends ops as one request; those of one resource must stand together.
 func change(ctx context.Context, send client.Send, ops []setting) error {
+	if len(ops) == 0 {
+		return nil
+	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	for _, op := range ops {
 		if n := len(req.Resources); n == 0 || req.Resources[n-1].ResourceName != op.name || req.Resources[n-1].ResourceType != op.kind {
@@ -156,14 +168,11 @@ func change(ctx context.Context, send client.Send, ops []setting) error {
 		last := &req.Resources[len(req.Resources)-1]
 		last.Configs = append(last.Configs, c)
 	}
-	if len(ops) == 0 {
-		return nil
-	}
 	raw, err := send(ctx, req)
 	if err != nil {
-		if err.Error() == "unknown broker" { // kgo does not export it
-			// A setting of a broker is asked of that broker, and there is none;
-			// Kafka's client waits for it to appear.
+		// Style exception: franz-go does not export this error.
+		if err.Error() == "unknown broker" {
+			// A broker's setting is sent to that broker. Kafka's client waits in vain for it to appear.
 			err = &client.Error{Err: kerr.RequestTimedOut, Text: "Timed out waiting for a node assignment. Call: incrementalAlterConfigs"}
 		}
 		return client.RequestError(err, "incrementalAlterConfigs")

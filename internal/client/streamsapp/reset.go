@@ -3,7 +3,6 @@
 package streamsapp
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/client"
+	"gregor/internal/client/admin"
 )
 
 // Deletable returns those of an application's declared internal topics that a reset deletes. Java may use an
@@ -24,18 +24,28 @@ func Deletable(id string, declared, input []string) []string {
 }
 
 // Reset is Rewind, after which an application may also start with another topology.
-func Reset(ctx context.Context, adm *kadm.Client, id string, streamsGroup bool, offsets map[client.TopicPartition]int64, internal []string) error {
-	err := Rewind(ctx, adm, id, offsets, internal)
-	if err == nil && streamsGroup { // only deleting the group removes its topology
-		deleted, failed := adm.DeleteGroup(ctx, id)
-		if err = cmp.Or(failed, deleted.Err); err == nil {
-			if err := Rewind(ctx, adm, id, offsets, nil); err != nil {
-				return fmt.Errorf("%s is reset but has no offsets; set them with `gregor group seek`: %w", id, err)
-			}
-		}
-	}
-	if err != nil {
+func Reset(
+	ctx context.Context, adm *kadm.Client, id string, streamsGroup bool, offsets map[client.TopicPartition]int64, internal []string,
+) error {
+	incomplete := func(err error) error {
 		return fmt.Errorf("the reset is incomplete; repeat it before %s starts: %w", id, err)
+	}
+	if err := Rewind(ctx, adm, id, offsets, internal); err != nil {
+		return incomplete(err)
+	}
+	if !streamsGroup {
+		return nil
+	}
+	// Only deleting the group removes its topology. That also deletes the offsets, which are therefore committed again.
+	deleted, err := adm.DeleteGroup(ctx, id)
+	if err != nil {
+		return incomplete(err)
+	}
+	if deleted.Err != nil {
+		return incomplete(deleted.Err)
+	}
+	if err := Rewind(ctx, adm, id, offsets, nil); err != nil {
+		return fmt.Errorf("%s is reset but has no offsets; set them with `gregor group seek`: %w", id, err)
 	}
 	return nil
 }
@@ -57,7 +67,7 @@ func Rewind(ctx context.Context, adm *kadm.Client, id string, offsets map[client
 
 // DeleteTopics deletes those of the topics that exist.
 func DeleteTopics(ctx context.Context, adm *kadm.Client, topics []string) error {
-	deleted, err := adm.DeleteTopics(ctx, slices.Compact(slices.Sorted(slices.Values(topics)))...)
+	deleted, err := adm.DeleteTopics(ctx, admin.SortedSet(topics)...)
 	for _, d := range deleted.Sorted() {
 		if d.Err != nil && !errors.Is(d.Err, kerr.UnknownTopicOrPartition) {
 			err = errors.Join(err, fmt.Errorf("deleting topic %s: %w", d.Topic, d.Err))

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
+	"gregor/internal/client/admin"
 )
 
 // joinSuffix matches the ends of the names that Kafka Streams gives to the topics of foreign-key joins.
@@ -54,11 +54,7 @@ func Describe(ctx context.Context, cl *kgo.Client, id string, description bool) 
 // no error that is retriable.
 func AtCoordinator[R kmsg.Response](ctx context.Context, cl *kgo.Client, id string, req kmsg.Request, read func(R) error) error {
 	return client.Retry(ctx, func() error {
-		c := kadm.NewClient(cl).FindGroupCoordinators(ctx, id)[id]
-		if c.Err != nil {
-			return c.Err
-		}
-		resp, err := cl.Broker(int(c.NodeID)).RetriableRequest(ctx, req)
+		resp, err := admin.AskCoordinator(ctx, cl, id, req)
 		if err != nil {
 			return err
 		}

@@ -3,13 +3,11 @@
 package voters
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
@@ -33,18 +31,21 @@ func Resign(ctx context.Context, cl kmsg.Requestor, leader int32) error {
 	}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			err = client.CodeError(p.ErrorCode, p.ErrorMessage)
+			err := client.CodeError(p.ErrorCode, p.ErrorMessage)
+			if errors.Is(err, kerr.UnknownTopicOrPartition) {
+				return errors.New("these brokers cannot change the leader of the quorum on request; restart the leader instead")
+			}
+			if err != nil {
+				return err
+			}
 		}
 	}
-	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return errors.New("these brokers cannot change the leader of the quorum on request; restart the leader instead")
-	}
-	return cmp.Or(err, kerr.ErrorForCode(resp.ErrorCode))
+	return kerr.ErrorForCode(resp.ErrorCode)
 }
 
 // SnapshotEnd returns the offset up to which the leader's last snapshot has the metadata log: 0 if there is
 // none, and -1 if the leader does not tell.
-func SnapshotEnd(ctx context.Context, cl *kgo.Client) (end int64, err error) {
+func SnapshotEnd(ctx context.Context, cl kmsg.Requestor) (end int64, err error) {
 	p, _, err := client.DescribeQuorum(ctx, func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		req.(*kmsg.DescribeQuorumRequest).UnknownTags.Set(tagSnapshot, nil)
 		return cl.Request(ctx, req)

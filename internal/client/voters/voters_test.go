@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package voters
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// fakeQuorum responds as a leader does, and notes the changes that it is asked for.
+type fakeQuorum struct {
+	voters, observers []replicaState
+	observersFrom     time.Time // It reports no observers before.
+	code              int16     // of every change
+	snapshotEnd       []byte
+	changes           []string
+}
+
+func (q *fakeQuorum) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	switch r := req.(type) {
+	case *kmsg.AddRaftVoterRequest:
+		q.changes = append(q.changes, fmt.Sprintf("add %d/%d at %s", r.VoterID, r.VoterDirectoryID[0], r.Listeners[0].Host))
+		return &kmsg.AddRaftVoterResponse{ErrorCode: q.code}, nil
+	case *kmsg.RemoveRaftVoterRequest:
+		q.changes = append(q.changes, fmt.Sprintf("remove %d/%d", r.VoterID, r.VoterDirectoryID[0]))
+		return &kmsg.RemoveRaftVoterResponse{ErrorCode: q.code, ErrorMessage: new("refused")}, nil
+	case *kmsg.ElectLeadersRequest:
+		r.UnknownTags.Each(func(tag uint32, value []byte) { q.changes = append(q.changes, fmt.Sprintf("tag %d: %x", tag, value)) })
+		results := []kmsg.ElectLeadersResponseTopicPartition{{ErrorCode: q.code}}
+		return &kmsg.ElectLeadersResponse{Topics: []kmsg.ElectLeadersResponseTopic{{Partitions: results}}}, nil
+	}
+	p := kmsg.DescribeQuorumResponseTopicPartition{CurrentVoters: q.voters}
+	if !time.Now().Before(q.observersFrom) {
+		p.Observers = q.observers
+	}
+	if q.snapshotEnd != nil && req.(*kmsg.DescribeQuorumRequest).UnknownTags.Len() > 0 {
+		p.UnknownTags.Set(tagSnapshot, q.snapshotEnd)
+	}
+	return &kmsg.DescribeQuorumResponse{
+		Topics: []kmsg.DescribeQuorumResponseTopic{{Partitions: []kmsg.DescribeQuorumResponseTopicPartition{p}}},
+		Nodes: []kmsg.DescribeQuorumResponseNode{
+			{NodeID: 1, Listeners: []kmsg.DescribeQuorumResponseNodeListener{{Host: "one"}}},
+			{NodeID: 2, Listeners: []kmsg.DescribeQuorumResponseNodeListener{{Host: "two"}}},
+		},
+	}, nil
+}
+
+func TestPromote(t *testing.T) {
+	old := []replicaState{{ReplicaID: 2, ReplicaDirectoryID: [16]byte{5}}}
+	fresh := []replicaState{{ReplicaID: 2, ReplicaDirectoryID: [16]byte{6}}}
+	for _, c := range []struct {
+		name        string
+		quorum      fakeQuorum
+		late        time.Duration
+		wantChanges []string
+		wantBefore  string
+		wantError   string
+	}{
+		{name: "a new controller", quorum: fakeQuorum{observers: fresh}, wantChanges: []string{"add 2/6 at two"}},
+		{name: "one that is still starting", quorum: fakeQuorum{observers: fresh}, late: time.Second, wantChanges: []string{"add 2/6 at two"}},
+		{
+			name: "one with a new disk", quorum: fakeQuorum{voters: old, observers: fresh},
+			wantChanges: []string{"remove 2/5", "add 2/6 at two"}, wantBefore: "BQAAAAAAAAAAAAAAAAAAAA",
+		},
+		{name: "a voter", quorum: fakeQuorum{voters: old}, wantError: "node 2 is not an observer"},
+		{
+			name: "a refused removal", quorum: fakeQuorum{voters: old, observers: fresh, code: kerr.RequestTimedOut.Code},
+			wantChanges: []string{"remove 2/5"}, wantBefore: "BQAAAAAAAAAAAAAAAAAAAA", wantError: "refused (REQUEST_TIMED_OUT",
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c.quorum.observersFrom = time.Now().Add(c.late)
+			got, err := Promote(t.Context(), &c.quorum, 2)
+			if !strings.Contains(fmt.Sprint(err), cmp.Or(c.wantError, "<nil>")) {
+				t.Errorf("%s: error %v, want %q", c.name, err, c.wantError)
+			}
+			if !slices.Equal(c.quorum.changes, c.wantChanges) {
+				t.Errorf("%s: changes %q, want %q", c.name, c.quorum.changes, c.wantChanges)
+			}
+			if got.Before != c.wantBefore {
+				t.Errorf("%s: former directory %q, want %q", c.name, got.Before, c.wantBefore)
+			}
+		})
+	}
+}
+
+func TestResign(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		code int16
+		want string
+	}{
+		{"the leader resigns", 0, "<nil>"},
+		{"Apache Kafka, which ignores the tag", kerr.UnknownTopicOrPartition.Code, "restart the leader instead"},
+		{"another node leads", kerr.ElectionNotNeeded.Code, kerr.ElectionNotNeeded.Description},
+	} {
+		q := fakeQuorum{code: c.code}
+		if err := Resign(t.Context(), &q, 3); !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s: error %v, want %s", c.name, err, c.want)
+		}
+		if want := []string{"tag 10000: 00000003"}; !slices.Equal(q.changes, want) {
+			t.Errorf("%s: the request has %q, want %q", c.name, q.changes, want)
+		}
+	}
+}
+
+func TestSnapshotEnd(t *testing.T) {
+	for want, tag := range map[int64][]byte{300: binary.AppendVarint(nil, 300), -1: nil} {
+		if got, err := SnapshotEnd(t.Context(), &fakeQuorum{snapshotEnd: tag}); got != want || err != nil {
+			t.Errorf("end for the tag %x = %d (%v), want %d", tag, got, err, want)
+		}
+	}
+}
