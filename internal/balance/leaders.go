@@ -69,7 +69,8 @@ func (s *state) shiftLeadership(hop [][]*partition, by []load) bool {
 				if came[b] >= 0 || hop[a][b] == nil {
 					continue
 				}
-				came[b], queue = a, append(queue, b)
+				came[b] = a
+				queue = append(queue, b)
 				if best < 0 || by[b].leaders < by[best].leaders {
 					best = b
 				}

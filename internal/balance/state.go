@@ -63,7 +63,8 @@ func newState(c Cluster) *state {
 		b := brokers[id]
 		number[id] = i
 		s.rack = append(s.rack, b.Rack)
-		s.canReceive, s.leaving = append(s.canReceive, !b.Down && !b.Leaving), append(s.leaving, b.Leaving)
+		s.canReceive = append(s.canReceive, !b.Down && !b.Leaving)
+		s.leaving = append(s.leaving, b.Leaving)
 		if s.canReceive[i] && !has(racks, b.Rack) {
 			racks = append(racks, b.Rack)
 		}
@@ -156,7 +157,7 @@ func (s *state) canMove(p *partition, k, b int) bool {
 func (s *state) loads() (out []Share) {
 	for i, id := range s.ids {
 		t := s.total[i]
-		out = append(out, Share{id, t.replicas, t.leaders, t.bytes})
+		out = append(out, Share{Broker: id, Replicas: t.replicas, Leaders: t.leaders, Bytes: t.bytes})
 	}
 	return out
 }
@@ -172,7 +173,7 @@ func (s *state) moves() (out []Move) {
 			}
 		}
 		if !slices.Equal(to, p.Replicas) {
-			out = append(out, Move{p.Topic, p.Index, p.Replicas, to, fresh * p.Bytes})
+			out = append(out, Move{Topic: p.Topic, Index: p.Index, From: p.Replicas, To: to, Bytes: fresh * p.Bytes})
 		}
 	}
 	return out

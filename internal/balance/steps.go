@@ -25,14 +25,16 @@ func Compute(c Cluster, o Options) Plan {
 		for moved, round := true, 0; moved && round < maxRounds; round++ {
 			moved = false
 			for _, t := range s.topics {
-				moved = s.balanceReplicas(t.partitions, func(b int) int { return t.perBroker[b].replicas }, func(*partition, int, int) bool { return true }) || moved
+				ofTopic := func(b int) int { return t.perBroker[b].replicas }
+				anyMove := func(*partition, int, int) bool { return true }
+				moved = s.balanceReplicas(t.partitions, ofTopic, anyMove) || moved
 			}
 			moved = s.balanceReplicas(s.partitions, func(b int) int { return s.total[b].replicas }, keepsTopic) || moved
 			moved = s.balanceBytes(cmp.Or(o.Slack, 10)) || moved
 		}
 	}
 	s.balanceLeaders()
-	return Plan{s.moves(), before, s.loads(), s.problems}
+	return Plan{Moves: s.moves(), Before: before, After: s.loads(), Problems: s.problems}
 }
 
 // keepsTopic tells whether p's topic is no less even with a replica on `to` in
@@ -122,7 +124,8 @@ func (s *state) balanceReplicas(parts []*partition, of func(b int) int, ok func(
 func (s *state) moveOneReplica(brokers []int, on [][]*partition, of func(b int) int, ok func(p *partition, from, to int) bool) bool {
 	order := slices.Clone(brokers)
 	slices.SortStableFunc(order, func(a, b int) int {
-		return cmp.Or(cmp.Compare(of(a), of(b)), cmp.Compare(s.total[a].replicas, s.total[b].replicas), cmp.Compare(s.total[a].bytes, s.total[b].bytes))
+		return cmp.Or(cmp.Compare(of(a), of(b)), cmp.Compare(s.total[a].replicas, s.total[b].replicas),
+			cmp.Compare(s.total[a].bytes, s.total[b].bytes))
 	})
 	for i := len(order) - 1; i > 0; i-- {
 		from := order[i]
@@ -181,7 +184,8 @@ func (s *state) balanceBytes(slack int) (moved bool) {
 	var sum int64
 	for b := range s.ids {
 		if s.canReceive[b] {
-			brokers, sum = append(brokers, b), sum+s.total[b].bytes
+			brokers = append(brokers, b)
+			sum = sum + s.total[b].bytes
 		}
 	}
 	if len(brokers) < 2 || sum == 0 {
@@ -244,7 +248,8 @@ func (s *state) exchangePartitions(from, to int, least int64) bool {
 				continue
 			}
 			if rest := abs(gap - 2*shift); best.p == nil || rest < left {
-				best, left = choice{h.p, q.q, h.kp, q.kq}, rest
+				best = choice{p: h.p, q: q.q, kp: h.kp, kq: q.kq}
+				left = rest
 			}
 		}
 	}

@@ -56,7 +56,9 @@ func (r *aclResources) list() (out []client.ACLResource) {
 		}
 	}
 	if r.cluster {
-		out = append(out, client.ACLResource{Type: kmsg.ACLResourceTypeCluster, Name: "kafka-cluster", Pattern: kmsg.ACLResourcePatternTypeLiteral})
+		out = append(out, client.ACLResource{
+			Type: kmsg.ACLResourceTypeCluster, Name: "kafka-cluster", Pattern: kmsg.ACLResourcePatternTypeLiteral,
+		})
 	}
 	return out
 }
@@ -105,9 +107,14 @@ func printACLs(c *command.Connection, acls []client.ACL) error {
 		}
 		return client.CompareACLs(a, b)
 	})
-	list, rows := []aclRow{}, [][]any{}
+	list := []aclRow{}
+	rows := [][]any{}
 	for _, a := range acls {
-		r := aclRow{a.Principal, aclWord(a.Permission.String()), aclWord(client.ACLOperationName(a.Operation)), aclWord(a.Type.String()), a.Name, aclWord(a.Pattern.String()), a.Host}
+		r := aclRow{
+			Principal: a.Principal, Permission: aclWord(a.Permission.String()),
+			Operation: aclWord(client.ACLOperationName(a.Operation)), Resource: aclWord(a.Type.String()), Name: a.Name,
+			Pattern: aclWord(a.Pattern.String()), Host: a.Host,
+		}
 		list = append(list, r)
 		name := r.Name
 		if a.Pattern == kmsg.ACLResourcePatternTypePrefixed {
@@ -121,7 +128,8 @@ func printACLs(c *command.Connection, acls []client.ACL) error {
 func aclList(c *command.Connection) *cobra.Command {
 	var resources aclResources
 	cmd := &cobra.Command{
-		Use: "list [USER]", Aliases: []string{"ls"}, Short: "list ACLs; with --topic, --group and so on those that apply to it", Args: cobra.MaximumNArgs(1), ValidArgsFunction: c.CompleteUsers,
+		Use: "list [USER]", Aliases: []string{"ls"}, Short: "list ACLs; with --topic, --group and so on those that apply to it",
+		Args: cobra.MaximumNArgs(1), ValidArgsFunction: c.CompleteUsers,
 		Example: "  gregor acl list\n  gregor acl list alice\n  gregor acl list --topic orders",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			filters := []client.ACLFilter{{}}
@@ -157,7 +165,8 @@ func aclAdd(c *command.Connection) *cobra.Command {
 	var hosts []string
 	var deny bool
 	cmd := &cobra.Command{
-		Use: "add USER OPERATION...", Short: "allow a user operations on topics, groups and so on, or deny them", Args: cobra.MinimumNArgs(2),
+		Use: "add USER OPERATION...", Short: "allow a user operations on topics, groups and so on, or deny them",
+		Args: cobra.MinimumNArgs(2),
 		Long: "Allow a user operations on resources, or deny them. Reading, writing, deleting and altering\ninclude describing. '*' as the user means everybody.",
 		Example: "  gregor acl add alice read --topic 'orders*' --group billing\n  gregor acl add alice write --topic orders --host 10.1.0.0/16\n" +
 			"  gregor acl add '*' all --topic secrets --deny",
@@ -177,7 +186,9 @@ func aclAdd(c *command.Connection) *cobra.Command {
 						return command.Usage(err)
 					}
 					for _, host := range hosts {
-						acls = append(acls, client.ACL{ACLResource: r, Principal: principalOf(args[0]), Host: host, Operation: o, Permission: permission})
+						acls = append(acls, client.ACL{
+							ACLResource: r, Principal: principalOf(args[0]), Host: host, Operation: o, Permission: permission,
+						})
 					}
 				}
 			}
@@ -201,7 +212,8 @@ func aclAdd(c *command.Connection) *cobra.Command {
 func aclRemove(c *command.Connection) *cobra.Command {
 	var resources aclResources
 	cmd := &cobra.Command{
-		Use: "remove USER [OPERATION...]", Aliases: []string{"rm"}, Short: "remove a user's ACLs for topics, groups and so on", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteUsers,
+		Use: "remove USER [OPERATION...]", Aliases: []string{"rm"}, Short: "remove a user's ACLs for topics, groups and so on",
+		Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteUsers,
 		Long:    "Remove the ACLs of a user for exactly the named resources; without operations those for all.\nThe removed entries are printed.",
 		Example: "  gregor acl remove alice write --topic 'orders*'\n  gregor acl remove alice --topic orders --group billing",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -212,7 +224,9 @@ func aclRemove(c *command.Connection) *cobra.Command {
 			var filters []client.ACLFilter
 			for _, r := range resources.list() {
 				for _, o := range operations {
-					filters = append(filters, client.ACLFilter{Type: r.Type, Name: &r.Name, Pattern: r.Pattern, Principal: new(principalOf(args[0])), Operation: o})
+					filters = append(filters, client.ACLFilter{
+						Type: r.Type, Name: &r.Name, Pattern: r.Pattern, Principal: new(principalOf(args[0])), Operation: o,
+					})
 				}
 			}
 			if len(filters) == 0 {

@@ -191,15 +191,21 @@ func aclWho(c *command.Connection) *cobra.Command {
 				return err
 			}
 			return withRules(cmd.Context(), c, func(rules *acl.Rules, _ []client.ACL) error {
-				holders, rows := []aclHolder{}, [][]any{}
+				holders := []aclHolder{}
+				rows := [][]any{}
 				for _, r := range list {
 					for _, h := range rules.Who(acl.ResourceType(r.Type), r.Name, only) {
-						x := aclHolder{aclWord(r.Type.String()), r.Name, h.Principal, h.Host, []string{}, append([]string{}, h.Through...)}
+						x := aclHolder{
+							Resource: aclWord(r.Type.String()), Name: r.Name, Principal: h.Principal, Host: h.Host,
+							Operations: []string{}, Through: append([]string{}, h.Through...),
+						}
 						for _, op := range h.Operations {
 							x.Operations = append(x.Operations, operationWord(op))
 						}
 						holders = append(holders, x)
-						rows = append(rows, []any{x.Resource, x.Name, x.Principal, x.Host, listOr(x.Operations, "none"), listOr(x.Through, "-")})
+						rows = append(rows, []any{
+							x.Resource, x.Name, x.Principal, x.Host, listOr(x.Operations, "none"), listOr(x.Through, "-"),
+						})
 					}
 				}
 				return c.PrintTable(holders, []string{"resource", "name", "principal", "host", "operations", "through"}, rows)
@@ -220,7 +226,8 @@ func listOr(words []string, none string) string {
 func aclRights(c *command.Connection) *cobra.Command {
 	var from aclClient
 	cmd := &cobra.Command{
-		Use: "rights USER", Short: "list the ACLs that apply to a user, with those of roles, groups and everybody", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteUsers,
+		Use: "rights USER", Short: "list the ACLs that apply to a user, with those of roles, groups and everybody",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteUsers,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return from.withRights(cmd.Context(), c, args[0], func(rights *acl.Rights, all []client.ACL) error {
 				if rights.Super() {

@@ -71,7 +71,8 @@ func TestLogOfNothing(t *testing.T) {
 		"log dump kafka/testdata/none": "no such file",
 	} {
 		var errs bytes.Buffer
-		if status := Main(t.Context(), append([]string{"gregor"}, strings.Fields(line)...), &Env{Out: io.Discard, Err: &errs}); status != 1 || !strings.Contains(errs.String(), says) {
+		if status := Main(t.Context(), append([]string{"gregor"}, strings.Fields(line)...),
+			&Env{Out: io.Discard, Err: &errs}); status != 1 || !strings.Contains(errs.String(), says) {
 			t.Errorf("%s: status %d, %s", line, status, &errs)
 		}
 	}
@@ -105,7 +106,8 @@ func TestFindings(t *testing.T) {
 
 func TestFactorThatCannotBe(t *testing.T) {
 	t.Parallel()
-	if f, bad := factorFinding("__consumer_offsets", "offsets.topic.replication.factor", "3", 1); !bad || f.State != stateWarning || f.Do == "" {
+	if f, bad := factorFinding("__consumer_offsets", "offsets.topic.replication.factor",
+		"3", 1); !bad || f.State != stateWarning || f.Do == "" {
 		t.Errorf("three replicas on one broker: %+v", f)
 	}
 	if f, bad := factorFinding("__consumer_offsets", "offsets.topic.replication.factor", "3", 3); bad {
@@ -144,7 +146,10 @@ func TestParseFrom(t *testing.T) {
 
 func TestPrintRecord(t *testing.T) {
 	t.Parallel()
-	r := &kgo.Record{Topic: "t", Partition: 1, Offset: 2, Key: []byte("k"), Value: []byte{0xff}, Headers: []kgo.RecordHeader{{Key: "a", Value: []byte("b")}}, Timestamp: time.UnixMilli(0)}
+	r := &kgo.Record{
+		Topic: "t", Partition: 1, Offset: 2, Key: []byte("k"), Value: []byte{0xff},
+		Headers: []kgo.RecordHeader{{Key: "a", Value: []byte("b")}}, Timestamp: time.UnixMilli(0),
+	}
 	for format, want := range map[string]string{`%t-%p@%o %k %h\n`: "t-1@2 k a=b\n", `%T\t%x%`: "1970-01-01T00:00:00Z\t%x%"} {
 		var b bytes.Buffer
 		w := bufio.NewWriter(&b)
@@ -165,7 +170,10 @@ func TestPrintRecord(t *testing.T) {
 
 func TestMain_statuses(t *testing.T) {
 	t.Parallel()
-	for line, want := range map[string]int{"gregor version": 0, "gregor --version": 0, "gregor bogus": 2, "gregor topic grow t": 2, "gregor topic bogus": 2, "gregor --bogus": 2, "gregor kafka-topics": 1, "bin/kafka-topics.sh --version": 0, "gregor kafka-topics.sh --version": 0} {
+	for line, want := range map[string]int{
+		"gregor version": 0, "gregor --version": 0, "gregor bogus": 2, "gregor topic grow t": 2, "gregor topic bogus": 2,
+		"gregor --bogus": 2, "gregor kafka-topics": 1, "bin/kafka-topics.sh --version": 0, "gregor kafka-topics.sh --version": 0,
+	} {
 		e := &Env{In: strings.NewReader(""), Out: io.Discard, Err: io.Discard}
 		if got := Main(context.Background(), strings.Fields(line), e); got != want {
 			t.Errorf("%s: status %d, want %d", line, got, want)

@@ -97,7 +97,8 @@ func TestGroupPassesMarkers(t *testing.T) {
 	}
 	defer cl.Close()
 	for i := range 3 {
-		err := errors.Join(cl.BeginTransaction(), cl.ProduceSync(t.Context(), kgo.StringRecord(fmt.Sprint(i))).FirstErr(), cl.EndTransaction(t.Context(), kgo.TryCommit))
+		err := errors.Join(cl.BeginTransaction(), cl.ProduceSync(t.Context(), kgo.StringRecord(fmt.Sprint(i))).FirstErr(),
+			cl.EndTransaction(t.Context(), kgo.TryCommit))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -208,7 +209,8 @@ func TestTopicsWithoutLeader(t *testing.T) {
 	}
 	c.Leader("single", 0).Kill()
 	for line, want := range map[string]string{"topic list": "orders", "topic show single": "-1"} {
-		if out, errs, status := typed(t.Context(), nil, line+on); status != 0 || !strings.Contains(out, want) || !strings.Contains(errs, "the offsets of 1 partition are not known:") {
+		if out, errs, status := typed(t.Context(), nil, line+on); status != 0 || !strings.Contains(out, want) ||
+			!strings.Contains(errs, "the offsets of 1 partition are not known:") {
 			t.Errorf("%s: status %d, %s%s", line, status, out, errs)
 		}
 	}
@@ -259,7 +261,8 @@ func TestProduceLargeLines(t *testing.T) {
 			t.Errorf("%s: status %d, %d bytes of %d, %s", topic, status, len(out), len(want), errs)
 		}
 	}
-	if _, errs, status := typed(t.Context(), strings.NewReader(huge), "produce narrow -b "+b.Addr()); status != 1 || !strings.Contains(errs, "0 records sent: ") {
+	if _, errs, status := typed(t.Context(), strings.NewReader(huge), "produce narrow -b "+b.Addr()); status != 1 ||
+		!strings.Contains(errs, "0 records sent: ") {
 		t.Errorf("a line above the topic's limit: status %d, %s", status, errs)
 	}
 	// Kafka's tool ends with 0 whatever became of the records; ours does not.
@@ -313,7 +316,10 @@ func TestEveryCommandTakesBrokers(t *testing.T) {
 	if err := os.WriteFile(file, []byte("bootstrap.servers="+b.Addr()+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, line := range []string{"topic list", "group list", "txn list", "config show bench", "cluster show", "perf produce bench -n 5", "perf consume bench -n 5", "perf latency bench -n 1"} {
+	for _, line := range []string{
+		"topic list", "group list", "txn list", "config show bench", "cluster show",
+		"perf produce bench -n 5", "perf consume bench -n 5", "perf latency bench -n 1",
+	} {
 		if out, errs, status := typed(t.Context(), nil, line+" --client-config "+file); status != 0 || strings.Contains(out, "WARNING") {
 			t.Errorf("%s: status %d, %s%s", line, status, out, errs)
 		}
@@ -326,7 +332,8 @@ func TestConsumeCommitted(t *testing.T) {
 	b := brokertest.Start(t)
 	b.Topic("orders", 1)
 	begin := func(value string) *kgo.Client {
-		cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.TransactionalID(value), kgo.TransactionTimeout(10*time.Minute), kgo.DefaultProduceTopic("orders"))
+		cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.TransactionalID(value),
+			kgo.TransactionTimeout(10*time.Minute), kgo.DefaultProduceTopic("orders"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -339,7 +346,8 @@ func TestConsumeCommitted(t *testing.T) {
 	committed, aborted, _ := begin("committed"), begin("aborted"), begin("open")
 	for cl, end := range map[*kgo.Client]kgo.TransactionEndTry{committed: kgo.TryCommit, aborted: kgo.TryAbort} {
 		// The next transaction waits for the marker.
-		if err := errors.Join(cl.EndTransaction(t.Context(), end), cl.BeginTransaction(), cl.ProduceSync(t.Context(), kgo.StringRecord("next")).FirstErr()); err != nil {
+		if err := errors.Join(cl.EndTransaction(t.Context(), end), cl.BeginTransaction(),
+			cl.ProduceSync(t.Context(), kgo.StringRecord("next")).FirstErr()); err != nil {
 			t.Fatal(err)
 		}
 	}

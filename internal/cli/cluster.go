@@ -35,9 +35,13 @@ func newCluster(e *Env) *cobra.Command {
 					Replicas   int     `json:"replicas"`
 					Bytes      int64   `json:"bytes"`
 				}
-				list, rows := []row{}, [][]any{}
+				list := []row{}
+				rows := [][]any{}
 				for _, b := range meta.Brokers {
-					r := row{ID: b.NodeID, Address: fmt.Sprintf("%s:%d", b.Host, b.Port), Rack: b.Rack, Controller: b.NodeID == meta.Controller}
+					r := row{
+						ID: b.NodeID, Address: fmt.Sprintf("%s:%d", b.Host, b.Port),
+						Rack: b.Rack, Controller: b.NodeID == meta.Controller,
+					}
 					meta.Topics.EachPartition(func(p kadm.PartitionDetail) {
 						if p.Leader == b.NodeID {
 							r.Leaders++
@@ -61,7 +65,8 @@ func newCluster(e *Env) *cobra.Command {
 				if !c.JSON {
 					fmt.Fprintf(c.Env.Out, "cluster %s\n\n", meta.Cluster)
 				}
-				return c.PrintTable(map[string]any{"cluster": meta.Cluster, "brokers": list}, []string{"id", "address", "role", "leaders", "replicas", "on disk"}, rows)
+				header := []string{"id", "address", "role", "leaders", "replicas", "on disk"}
+				return c.PrintTable(map[string]any{"cluster": meta.Cluster, "brokers": list}, header, rows)
 			})
 		},
 	})

@@ -106,7 +106,9 @@ func (v *clusterView) balanceInput(drain, undrain []int32) balance.Cluster {
 		_, busy := v.Moving[p.TopicPartition]
 		// A partition without a leader cannot be moved.
 		busy = busy || p.Leader < 0
-		c.Partitions = append(c.Partitions, balance.Partition{Topic: p.Topic, Index: p.Partition, Replicas: p.Replicas, Bytes: p.Bytes, Busy: busy})
+		c.Partitions = append(c.Partitions, balance.Partition{
+			Topic: p.Topic, Index: p.Partition, Replicas: p.Replicas, Bytes: p.Bytes, Busy: busy,
+		})
 	}
 	return c
 }
@@ -124,7 +126,9 @@ func (t *balanceTask) run(ctx context.Context, cl *kgo.Client, adm *kadm.Client)
 			return fmt.Errorf("broker %d is not registered", id)
 		}
 	}
-	plan := balance.Compute(v.balanceInput(t.drain, t.undrain), balance.Options{RepairOnly: len(t.drain) > 0, LeadersOnly: t.leadersOnly, Slack: t.slack})
+	plan := balance.Compute(v.balanceInput(t.drain, t.undrain), balance.Options{
+		RepairOnly: len(t.drain) > 0, LeadersOnly: t.leadersOnly, Slack: t.slack,
+	})
 	if err := t.print(v, &plan); err != nil {
 		return err
 	}
@@ -189,10 +193,11 @@ func (t *balanceTask) print(v *clusterView, plan *balance.Plan) error {
 			Problems   []planProblem `json:"problems"`
 		}{1, []row{}, nil, nil, []planProblem{}}
 		for i := range plan.Before {
-			doc.Before, doc.After = append(doc.Before, brokerLoad(plan.Before[i])), append(doc.After, brokerLoad(plan.After[i]))
+			doc.Before = append(doc.Before, brokerLoad(plan.Before[i]))
+			doc.After = append(doc.After, brokerLoad(plan.After[i]))
 		}
 		for _, m := range plan.Moves {
-			doc.Partitions = append(doc.Partitions, row{m.Topic, m.Index, m.To, m.From, m.Bytes})
+			doc.Partitions = append(doc.Partitions, row{Topic: m.Topic, Partition: m.Index, Replicas: m.To, From: m.From, Bytes: m.Bytes})
 		}
 		for _, p := range plan.Problems {
 			doc.Problems = append(doc.Problems, planProblem{p.Topic, p.Index, p.Text})
@@ -206,7 +211,10 @@ func (t *balanceTask) print(v *clusterView, plan *balance.Plan) error {
 		if x, ok := v.broker(b.Broker); ok {
 			rack = x.Rack
 		}
-		rows = append(rows, []any{b.Broker, rack, beforeAfterText(b.Replicas, a.Replicas), beforeAfterText(b.Leaders, a.Leaders), beforeAfterText(sizeText(b.Bytes), sizeText(a.Bytes))})
+		rows = append(rows, []any{
+			b.Broker, rack, beforeAfterText(b.Replicas, a.Replicas),
+			beforeAfterText(b.Leaders, a.Leaders), beforeAfterText(sizeText(b.Bytes), sizeText(a.Bytes)),
+		})
 	}
 	if err := t.c.PrintTable(nil, []string{"broker", "rack", "replicas", "first", "on disk"}, rows); err != nil {
 		return err

@@ -34,7 +34,8 @@ func (v *clusterView) causes(r *statusReport, now time.Time) []diagnose.Cause {
 	for _, u := range r.Unhealthy {
 		p := diagnose.Partition{Topic: u.Topic, Leader: u.Leader, OutOfSync: u.Replicas, BelowMinISR: u.State == belowMin}
 		if u.Leader >= 0 {
-			p.OutOfSync = diagnose.OutOfSync(u.Replicas, u.InSync, v.Moving[client.TopicPartition{Topic: u.Topic, Partition: u.Partition}].AddingReplicas)
+			p.OutOfSync = diagnose.OutOfSync(u.Replicas, u.InSync,
+				v.Moving[client.TopicPartition{Topic: u.Topic, Partition: u.Partition}].AddingReplicas)
 		}
 		f.Partitions = append(f.Partitions, p)
 	}

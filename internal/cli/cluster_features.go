@@ -94,7 +94,8 @@ func levelRejection(ctx context.Context, cl *kgo.Client, s featureStatus) string
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
 	req := kmsg.NewPtrUpdateFeaturesRequest()
-	req.ValidateOnly, req.TimeoutMillis = true, int32(brokerTimeout.Milliseconds())
+	req.ValidateOnly = true
+	req.TimeoutMillis = int32(brokerTimeout.Milliseconds())
 	u := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
 	u.Feature, u.MaxVersionLevel, u.UpgradeType = s.Name, s.Highest, 1
 	req.FeatureUpdates = append(req.FeatureUpdates, u)

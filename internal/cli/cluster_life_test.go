@@ -269,7 +269,9 @@ func TestToolsNameALostMajority(t *testing.T) {
 	}
 	var running sync.WaitGroup
 	defer running.Wait()
-	for line, want := range map[string]string{"cluster status": "have no majority", "doctor --json": `"no_majority"`, "cluster balance": ""} {
+	for line, want := range map[string]string{
+		"cluster status": "have no majority", "doctor --json": `"no_majority"`, "cluster balance": "",
+	} {
 		running.Go(func() {
 			if out, status := runLine(t, line+" -b "+addrs[0]); status != 1 || !strings.Contains(out, want) {
 				t.Errorf("%s: status %d, want 1 and %q:\n%s", line, status, want, out)

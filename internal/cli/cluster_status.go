@@ -122,7 +122,12 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 }
 
 func (v *clusterView) report(minimum map[string]int) statusReport {
-	r := statusReport{Cluster: v.ID, Controller: v.Controller, Voters: v.Voters, LateVoters: append([]int32{}, v.LateVoters...), Brokers: []brokerStatus{}, Unhealthy: []unhealthyPartition{}, Damage: damageReport(v.damage), Problems: []string{}, Features: append([]featureStatus{}, v.Features...)}
+	r := statusReport{
+		Cluster: v.ID, Controller: v.Controller, Voters: v.Voters,
+		LateVoters: append([]int32{}, v.LateVoters...), Brokers: []brokerStatus{},
+		Unhealthy: []unhealthyPartition{}, Damage: damageReport(v.damage), Problems: []string{},
+		Features: append([]featureStatus{}, v.Features...),
+	}
 	for _, b := range v.Brokers {
 		s := brokerStatus{ID: b.ID, Address: b.Address, Rack: b.Rack, State: "up"}
 		switch {
@@ -133,13 +138,11 @@ func (v *clusterView) report(minimum map[string]int) statusReport {
 		case v.draining[b.ID]:
 			s.State = "draining"
 		}
-		var roles []string
 		if b.ID == v.Controller {
-			roles = append(roles, "controller")
+			s.Roles = "controller"
 		} else if slices.Contains(v.Voters, b.ID) {
-			roles = append(roles, "voter")
+			s.Roles = "voter"
 		}
-		s.Roles = strings.Join(roles, ",")
 		for _, l := range v.logs {
 			s.Bytes += l[b.ID].bytes
 		}
@@ -202,7 +205,9 @@ const (
 // checkPartition returns the state of a partition, and false if it is healthy. Replicas that are being
 // added by a reassignment need not be in sync.
 func (v *clusterView) checkPartition(p partitionView, minimum map[string]int) (unhealthyPartition, bool) {
-	u := unhealthyPartition{Topic: p.Topic, Partition: p.Partition, Leader: p.Leader, Replicas: p.Replicas, InSync: p.ISR, Reasons: []string{}}
+	u := unhealthyPartition{
+		Topic: p.Topic, Partition: p.Partition, Leader: p.Leader, Replicas: p.Replicas, InSync: p.ISR, Reasons: []string{},
+	}
 	least := min(minimum[p.Topic], v.factor(p)) // as Kafka counts it
 	switch {
 	case p.Leader < 0:
@@ -273,7 +278,8 @@ func (r *statusReport) print(c *command.Connection) error {
 	for _, b := range r.Brokers {
 		rows = append(rows, []any{b.ID, b.Address, b.Rack, b.State, b.Roles, b.Leaders, b.Replicas, b.OutOfSync, sizeText(b.Bytes)})
 	}
-	if err := c.PrintTable(nil, []string{"id", "address", "rack", "state", "role", "leaders", "replicas", "behind", "on disk"}, rows); err != nil {
+	header := []string{"id", "address", "rack", "state", "role", "leaders", "replicas", "behind", "on disk"}
+	if err := c.PrintTable(nil, header, rows); err != nil {
 		return err
 	}
 	fmt.Fprintf(c.Env.Out, "\n%s\n", r.Partitions.text())
@@ -328,7 +334,10 @@ func printUnhealthy(c *command.Connection, list []unhealthyPartition) error {
 		if u.Leader >= 0 {
 			leader = fmt.Sprint(u.Leader)
 		}
-		rows = append(rows, []any{client.TopicPartition{Topic: u.Topic, Partition: u.Partition}.String(), u.State, leader, joinIDs(u.Replicas), joinIDs(u.InSync), strings.Join(u.Reasons, "; ")})
+		rows = append(rows, []any{
+			client.TopicPartition{Topic: u.Topic, Partition: u.Partition}.String(), u.State, leader,
+			joinIDs(u.Replicas), joinIDs(u.InSync), strings.Join(u.Reasons, "; "),
+		})
 	}
 	if err := c.PrintTable(nil, []string{"partition", "state", "leader", "replicas", "in sync", "why"}, rows); err != nil {
 		return err

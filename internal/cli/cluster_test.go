@@ -72,7 +72,8 @@ func TestClusterReport(t *testing.T) {
 	if r.Partitions != (statusCounts{All: 9, Leaderless: 3, UnderReplicated: 6, BelowMinInSync: 1, Moving: 1, NotLedByPreferred: 1}) {
 		t.Errorf("%+v", r.Partitions)
 	}
-	if b := r.Brokers[1]; b.State != "up" || b.Roles != "voter" || b.Leaders != 1 || b.Replicas != 5 || b.OutOfSync != 3 || b.Bytes != 100+4000+1<<20 {
+	if b := r.Brokers[1]; b.State != "up" || b.Roles != "voter" || b.Leaders != 1 || b.Replicas != 5 || b.OutOfSync != 3 ||
+		b.Bytes != 100+4000+1<<20 {
 		t.Errorf("%+v", b)
 	}
 	if r.Brokers[2].State != "down" || r.healthy() {
@@ -90,7 +91,8 @@ func TestClusterReport(t *testing.T) {
 		t.Error("a cluster with a lagging voter is healthy")
 	}
 	var out bytes.Buffer
-	if err := r.print(&command.Connection{Env: &Env{Out: &out}}); err != nil || !strings.HasPrefix(out.String(), "cluster c\ncontroller 1, of voters 1,2; lagging behind the metadata log: 2\n") || !strings.Contains(out.String(), "9 partitions, 3 without a leader, 1 below min.insync.replicas, 6 under-replicated, 1 being moved, 1 not led by the first replica\n") {
+	if err := r.print(&command.Connection{Env: &Env{Out: &out}}); err != nil || !strings.HasPrefix(out.String(), "cluster c\ncontroller 1, of voters 1,2; lagging behind the metadata log: 2\n") ||
+		!strings.Contains(out.String(), "9 partitions, 3 without a leader, 1 below min.insync.replicas, 6 under-replicated, 1 being moved, 1 not led by the first replica\n") {
 		t.Errorf("%v\n%s", err, &out)
 	}
 }
@@ -153,7 +155,9 @@ func TestFeatureText(t *testing.T) {
 func TestBalanceInput(t *testing.T) {
 	t.Parallel()
 	c := unhealthyCluster().balanceInput([]int32{1}, nil)
-	if want := []balance.Broker{{ID: 1, Rack: "a", Leaving: true}, {ID: 2, Rack: "b"}, {ID: 3, Rack: "c", Down: true}}; !slices.Equal(c.Brokers, want) {
+	if want := []balance.Broker{
+		{ID: 1, Rack: "a", Leaving: true}, {ID: 2, Rack: "b"}, {ID: 3, Rack: "c", Down: true},
+	}; !slices.Equal(c.Brokers, want) {
 		t.Errorf("%+v", c.Brokers)
 	}
 	for _, p := range c.Partitions {

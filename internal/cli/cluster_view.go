@@ -98,7 +98,10 @@ func viewCluster(ctx context.Context, cl *kgo.Client, adm *kadm.Client) (*cluste
 	v.fetchDraining(ctx, adm)
 	for _, t := range md.Topics.Sorted() {
 		for _, p := range t.Partitions.Sorted() {
-			pv := partitionView{TopicPartition: client.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, Offline: p.OfflineReplicas}
+			pv := partitionView{
+				TopicPartition: client.TopicPartition{Topic: t.Topic, Partition: p.Partition},
+				Leader:         p.Leader, Replicas: p.Replicas, ISR: p.ISR, Offline: p.OfflineReplicas,
+			}
 			for _, l := range v.logs[pv.TopicPartition] {
 				pv.Bytes = max(pv.Bytes, l.bytes)
 			}
@@ -153,11 +156,15 @@ func (v *clusterView) fetchBrokers(ctx context.Context, cl *kgo.Client, md kadm.
 	}
 	if err != nil { // an old cluster
 		for _, b := range md.Brokers {
-			v.Brokers = append(v.Brokers, brokerView{b.NodeID, fmt.Sprintf("%s:%d", b.Host, b.Port), deref(b.Rack), false})
+			v.Brokers = append(v.Brokers, brokerView{
+				ID: b.NodeID, Address: fmt.Sprintf("%s:%d", b.Host, b.Port), Rack: deref(b.Rack), Fenced: false,
+			})
 		}
 	} else {
 		for _, b := range resp.Brokers {
-			v.Brokers = append(v.Brokers, brokerView{b.NodeID, fmt.Sprintf("%s:%d", b.Host, b.Port), deref(b.Rack), b.IsFenced})
+			v.Brokers = append(v.Brokers, brokerView{
+				ID: b.NodeID, Address: fmt.Sprintf("%s:%d", b.Host, b.Port), Rack: deref(b.Rack), Fenced: b.IsFenced,
+			})
 		}
 	}
 	slices.SortFunc(v.Brokers, func(a, b brokerView) int { return cmp.Compare(a.ID, b.ID) })
@@ -168,7 +175,8 @@ func (v *clusterView) fetchQuorum(ctx context.Context, cl *kgo.Client) {
 	var first, last kmsg.Requestor = cl, cl
 	up := v.responding()
 	if len(up) > 0 {
-		first, last = cl.Broker(int(up[0])), cl.Broker(int(up[len(up)-1]))
+		first = cl.Broker(int(up[0]))
+		last = cl.Broker(int(up[len(up)-1]))
 	}
 	p, err := admin.AskQuorum(ctx, first)
 	if errors.Is(err, admin.ErrNoController) {
@@ -183,7 +191,8 @@ func (v *clusterView) fetchQuorum(ctx context.Context, cl *kgo.Client) {
 	}
 	now := time.Now()
 	v.findLostVotes(p, now)
-	v.Controller, v.quorum = p.LeaderID, admin.QuorumFacts(p)
+	v.Controller = p.LeaderID
+	v.quorum = admin.QuorumFacts(p)
 	for _, r := range v.quorum.Voters {
 		v.Voters = append(v.Voters, r.ID)
 		if v.quorum.Behind(r, now) {
@@ -194,7 +203,7 @@ func (v *clusterView) fetchQuorum(ctx context.Context, cl *kgo.Client) {
 
 // fetchLogDirs asks all unfenced brokers for their logs, in parallel.
 func (v *clusterView) fetchLogDirs(ctx context.Context, cl *kgo.Client) {
-	var mu sync.Mutex // guards v.logs, v.damage, v.dirs and v.silent
+	var mu sync.Mutex // guards v.logs, v.damage, v.dirs and v.unresponsive
 	var wg sync.WaitGroup
 	for _, b := range v.Brokers {
 		if b.Fenced {
@@ -211,7 +220,9 @@ func (v *clusterView) fetchLogDirs(ctx context.Context, cl *kgo.Client) {
 				return
 			}
 			for _, d := range raw.(*kmsg.DescribeLogDirsResponse).Dirs {
-				v.dirs[b.ID] = append(v.dirs[b.ID], dirView{d.Dir, d.ErrorCode != 0, d.IsCordoned, d.TotalBytes, d.UsableBytes})
+				v.dirs[b.ID] = append(v.dirs[b.ID], dirView{
+					path: d.Dir, failed: d.ErrorCode != 0, cordoned: d.IsCordoned, total: d.TotalBytes, avail: d.UsableBytes,
+				})
 				for _, t := range d.Topics {
 					for _, p := range t.Partitions {
 						if p.IsFuture {

@@ -5,6 +5,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strconv"
@@ -44,7 +45,8 @@ func configTarget(s string) (topic string, broker []int32, isBroker bool, err er
 func configShow(c *command.Connection) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
-		Use: "show TOPIC|broker:ID|brokers", Short: "show the configurations set on a topic or broker", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteTopics,
+		Use: "show TOPIC|broker:ID|brokers", Short: "show the configurations set on a topic or broker",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteTopics,
 		Example: "  gregor config show orders\n  gregor config show broker:1 --all",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			topic, broker, isBroker, err := configTarget(args[0])
@@ -68,10 +70,11 @@ func configShow(c *command.Connection) *cobra.Command {
 					Source string  `json:"source"`
 					Unused string  `json:"unused,omitempty"` // stored, but without effect
 				}
-				list, rows := []row{}, [][]any{}
+				list := []row{}
+				rows := [][]any{}
 				for _, r := range got {
 					if r.Err != nil {
-						return fmt.Errorf("%s", cmp.Or(r.ErrMessage, client.ErrorText(r.Err)))
+						return errors.New(cmp.Or(r.ErrMessage, client.ErrorText(r.Err)))
 					}
 					for _, x := range r.Configs {
 						if all || !strings.HasPrefix(x.Source.String(), "DEFAULT") && !strings.HasPrefix(x.Source.String(), "STATIC") {
@@ -83,7 +86,7 @@ func configShow(c *command.Connection) *cobra.Command {
 									source += ": " + unused + ", which has no effect; remove it with --unset"
 								}
 							}
-							list = append(list, row{x.Key, x.Value, x.Source.String(), unused})
+							list = append(list, row{Name: x.Key, Value: x.Value, Source: x.Source.String(), Unused: unused})
 							rows = append(rows, []any{x.Key, x.MaybeValue(), source})
 						}
 					}
@@ -111,7 +114,8 @@ func withoutEffect(c kadm.Config) string {
 func configSet(c *command.Connection) *cobra.Command {
 	var unset []string
 	cmd := &cobra.Command{
-		Use: "set TOPIC|broker:ID|brokers NAME=VALUE...", Short: "set configurations of a topic or broker", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteTopics,
+		Use: "set TOPIC|broker:ID|brokers NAME=VALUE...", Short: "set configurations of a topic or broker",
+		Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteTopics,
 		Example: "  gregor config set orders retention.ms=86400000\n  gregor config set orders --unset retention.ms",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			topic, broker, isBroker, err := configTarget(args[0])
@@ -145,7 +149,7 @@ func configSet(c *command.Connection) *cobra.Command {
 				}
 				for _, r := range resps {
 					if r.Err != nil {
-						return fmt.Errorf("%s", cmp.Or(r.ErrMessage, client.ErrorText(r.Err)))
+						return errors.New(cmp.Or(r.ErrMessage, client.ErrorText(r.Err)))
 					}
 				}
 				return c.PrintResult(map[string]any{"target": args[0], "changes": len(changes)}, "changed %s", args[0])
@@ -171,7 +175,8 @@ func configExplain(c *command.Connection) *cobra.Command {
 					return err
 				}
 				if n != nil {
-					file, overrides = n.File, append(n.Overrides, overrides...)
+					file = n.File
+					overrides = append(n.Overrides, overrides...)
 				}
 			}
 			s, err := config.Load(config.Options{File: file, Environ: os.Environ(), Overrides: overrides, SingleNode: file == ""})
@@ -196,11 +201,13 @@ func explain(c *command.Connection, s *config.Settings, names []string, all bool
 		Where   string  `json:"where,omitempty"`
 		Note    string  `json:"note,omitempty"`
 	}
-	wanted, known := map[string]bool{}, []string{}
+	wanted := map[string]bool{}
+	known := []string{}
 	for _, n := range names {
 		wanted[n] = true
 	}
-	list, rows := []row{}, [][]any{}
+	list := []row{}
+	rows := [][]any{}
 	for _, x := range s.Explain() {
 		known = append(known, x.Name)
 		if len(names) > 0 && !wanted[x.Name] || len(names) == 0 && !all && x.Value == x.Default {

@@ -24,7 +24,8 @@ import (
 )
 
 func newConnectStatus(e *Env) *cobra.Command {
-	c, address := &command.Connection{Env: e}, ""
+	c := &command.Connection{Env: e}
+	address := ""
 	cmd := &cobra.Command{
 		Use: "status [CONNECTOR...]", Short: "show the state of connectors and tasks, what they wait for and how old their positions are",
 		Long: "Show every connector and task of a worker's group. POSITION AGE is the time since a task last\n" +
@@ -83,7 +84,8 @@ func printConnectors(c *command.Connection, all []rest.ConnectorStatus, names []
 			}
 		}
 	}
-	if err := c.PrintTable(all, []string{"connector", "part", "state", "worker", "records", "position age", "detail"}, rows); err != nil || len(failures) == 0 {
+	header := []string{"connector", "part", "state", "worker", "records", "position age", "detail"}
+	if err := c.PrintTable(all, header, rows); err != nil || len(failures) == 0 {
 		return err
 	}
 	if len(names) > 0 && !c.JSON {
@@ -98,7 +100,8 @@ func connectorRow(s rest.ConnectorStatus, j rest.JobStatus) []any {
 		part = "task " + strconv.Itoa(*j.ID)
 	}
 	if p := j.Progress; p != nil {
-		records, age = strconv.FormatInt(p.Records, 10), "-"
+		records = strconv.FormatInt(p.Records, 10)
+		age = "-"
 		if p.PositionAgeMs != nil {
 			age = (time.Duration(*p.PositionAgeMs) * time.Millisecond).Round(time.Second).String()
 		}

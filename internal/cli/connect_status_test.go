@@ -17,7 +17,10 @@ func TestConnectStatus(t *testing.T) {
 		"progress":{"waiting":"a.log does not exist","position_age_ms":61000,"records":7,"restarts":2}}]}`
 	const bad = `{"name":"bad","type":"sink","connector":{"state":"FAILED","trace":"refused \u001b[2J\nsecond line"},"tasks":[]}`
 	mux := http.NewServeMux()
-	for path, body := range map[string]string{"/ours/gregor/status": "[" + bad + "," + good + "]", "/java/connectors": `{"good":{"status":` + good + `}}`, "/empty/gregor/status": "[]"} {
+	for path, body := range map[string]string{
+		"/ours/gregor/status": "[" + bad + "," + good + "]",
+		"/java/connectors":    `{"good":{"status":` + good + `}}`, "/empty/gregor/status": "[]",
+	} {
 		mux.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, body) })
 	}
 	worker := httptest.NewServer(mux)
@@ -39,7 +42,8 @@ func TestConnectStatus(t *testing.T) {
 		var out strings.Builder
 		status := Main(t.Context(), strings.Fields("gregor connect status --url "+worker.URL+c.args), &Env{Out: &out, Err: &out})
 		got := strings.Join(strings.Fields(out.String()), " ")
-		if status != c.status || !strings.Contains(got, c.want) || strings.Contains(got, "\x1b") || strings.Contains(c.args, "--json") != json.Valid([]byte(got)) {
+		if status != c.status || !strings.Contains(got, c.want) || strings.Contains(got, "\x1b") ||
+			strings.Contains(c.args, "--json") != json.Valid([]byte(got)) {
 			t.Errorf("%s: status %d and %q, want %d and %q", c.args, status, got, c.status, c.want)
 		}
 	}

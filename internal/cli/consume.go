@@ -99,7 +99,8 @@ func (c *consumer) run(ctx context.Context) error {
 	var opts []kgo.Opt
 	switch {
 	case c.group != "":
-		opts = append(c.at.Options(), kgo.ConsumeTopics(c.names...), kgo.ConsumerGroup(c.group), kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()))
+		opts = append(c.at.Options(), kgo.ConsumeTopics(c.names...), kgo.ConsumerGroup(c.group),
+			kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()))
 	case c.follow:
 		opts = []kgo.Opt{kgo.ConsumeTopics(c.names...), kgo.ConsumeResetOffset(c.start.Offset)}
 	default:
@@ -155,7 +156,8 @@ func (c *consumer) checkTopicsExist(ctx context.Context) error {
 
 // findUnreadPartitions returns the partitions with records at or after the start position.
 func (c *consumer) findUnreadPartitions(ctx context.Context) (map[string]map[int32]kgo.Offset, error) {
-	from, at := map[string]map[int32]kgo.Offset{}, map[string]map[int32]int64{}
+	from := map[string]map[int32]kgo.Offset{}
+	at := map[string]map[int32]int64{}
 	err := c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
 		starts, err := c.start.List(ctx, a, c.names...)
 		if err == nil {
@@ -231,7 +233,7 @@ func pollError(fetches kgo.Fetches) error {
 			return fmt.Errorf("%s-%d: the data after the last record shown is damaged on the broker's disk; `gregor doctor --data` finds the place, --from OFFSET continues after it", f.Topic, f.Partition)
 		case f.Err == nil, client.IsTransient(f.Err), kerr.IsRetriable(f.Err):
 		case f.Topic == "":
-			return fmt.Errorf("%s", client.ErrorText(f.Err))
+			return errors.New(client.ErrorText(f.Err))
 		default:
 			return fmt.Errorf("%s-%d: %s", f.Topic, f.Partition, client.ErrorText(f.Err))
 		}
@@ -273,7 +275,9 @@ func (c *consumer) finished(ctx context.Context, silent time.Duration) (bool, er
 	}
 	ask, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	held, left, first := 0, int64(0), ""
+	held := 0
+	left := int64(0)
+	first := ""
 	for t, parts := range at {
 		for p, o := range parts {
 			held++

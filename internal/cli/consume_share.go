@@ -136,7 +136,9 @@ func (c *consumer) shareGroupFinished(ctx context.Context, silent time.Duration)
 	if err != nil {
 		return false, err
 	}
-	left, served := int64(0), !slices.ContainsFunc(c.names, func(topic string) bool { return !slices.Contains(g.Subscribed, topic) })
+	left := int64(0)
+	// The group is served if it knows all topics, and each partition with records left has a member and a known lag.
+	served := !slices.ContainsFunc(c.names, func(topic string) bool { return !slices.Contains(g.Subscribed, topic) })
 	for _, p := range g.Partitions {
 		if !slices.Contains(c.names, p.Topic) {
 			continue
@@ -145,7 +147,8 @@ func (c *consumer) shareGroupFinished(ctx context.Context, silent time.Duration)
 			set(c.ends, p.Topic, p.Partition, p.End)
 		}
 		if p.Lag < 0 || p.Lag > 0 && p.Committed < c.ends[p.Topic][p.Partition] {
-			left, served = left+p.Lag, served && p.Lag > 0 && len(p.Owners) > 0
+			left += p.Lag
+			served = served && p.Lag > 0 && len(p.Owners) > 0
 		}
 	}
 	switch {

@@ -114,10 +114,13 @@ func (v *clusterView) coordinatorMessages(ctx context.Context, cl *kgo.Client) [
 func checkCoordinators(ctx context.Context, cl *kgo.Client, broker int32) []finding {
 	var list []finding
 	for _, t := range fetchCoordinatorProblems(ctx, cl, broker) {
-		f := finding{Check: fmt.Sprintf("coordinator of %s-%d", t.Topic, t.Partition), State: stateWarning, Found: fmt.Sprintf("broker %d %s", broker, t.text()),
+		f := finding{
+			Check: fmt.Sprintf("coordinator of %s-%d", t.Topic, t.Partition),
+			State: stateWarning, Found: fmt.Sprintf("broker %d %s", broker, t.text()),
 			Do: "check the disk. To survive the loss of a disk, set offsets.topic.replication.factor and transaction.state.log.replication.factor to 3 before these topics are created"}
 		if t.Failing != "" {
-			f.State, f.Do = stateProblem, "see the broker's log; the broker retries the load automatically"
+			f.State = stateProblem
+			f.Do = "see the broker's log; the broker retries the load automatically"
 		}
 		list = append(list, f)
 	}

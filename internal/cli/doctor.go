@@ -3,13 +3,8 @@
 package cli
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"io/fs"
-	"math"
 	"net"
 	"path/filepath"
 	"strconv"
@@ -53,7 +48,8 @@ func newDoctor(e *Env) *cobra.Command {
 		Example: "  gregor doctor\n  gregor doctor -b broker.example.com:9092 --data /var/lib/gregor",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			list := runChecks(cmd.Context(), c, dirs, metrics)
-			rows, bad := [][]any{}, false
+			rows := [][]any{}
+			bad := false
 			for _, f := range list {
 				rows = append(rows, []any{f.State, f.Check, f.Found})
 				if f.Do != "" {
@@ -95,7 +91,8 @@ func runChecks(ctx context.Context, c *command.Connection, dirs []string, metric
 	var brokers []string // addresses
 	if reached {
 		more, found := diagnoseCluster(c, ctx)
-		list, brokers = append(list, more...), found
+		list = append(list, more...)
+		brokers = found
 	}
 	switch {
 	case metrics != "":
@@ -182,7 +179,8 @@ func diagnoseCluster(c *command.Connection, parent context.Context) (list []find
 		return append(list, finding{Check: "partitions", State: stateProblem, Found: client.ErrorText(err)}), addresses
 	}
 	list = append(list, checkInternalTopics(ctx, a, usable, topics, len(meta.Brokers))...)
-	return append(append(list, checkPartitions(topics)), checkCauses(parent, cl)...), addresses
+	list = append(list, checkPartitions(topics))
+	return append(list, checkCauses(parent, cl)...), addresses
 }
 
 // checkInternalTopics finds internal topics that cannot be created because their replication factor is
@@ -263,49 +261,6 @@ func checkDisks(ctx context.Context, cl *kgo.Client, id int32) []finding {
 	return list
 }
 
-// checkClock compares this machine's time with the newest record's timestamp.
-func checkClock(ctx context.Context, cl *kgo.Client) finding {
-	a := kadm.NewClient(cl)
-	newest, err := a.ListMaxTimestampOffsets(ctx)
-	if err != nil {
-		return finding{Check: "clock", State: stateWarning, Found: "cannot be compared: " + client.ErrorText(err)}
-	}
-	var latest int64
-	newest.Each(func(o kadm.ListedOffset) { latest = max(latest, o.Timestamp) })
-	return clockFinding(latest, time.Now())
-}
-
-func clockFinding(latest int64, now time.Time) finding {
-	ahead := time.UnixMilli(latest).Sub(now).Round(time.Second)
-	switch {
-	case now.Year() < 2024:
-		return finding{Check: "clock", State: stateProblem, Found: "this machine's date is " + now.Format(time.DateOnly), Do: "set the clock, preferably with NTP: retention deletes by time"}
-	case ahead > 5*time.Minute:
-		return finding{Check: "clock", State: stateProblem, Found: fmt.Sprintf("the newest record is %s in the future", ahead), Do: "the clock of this machine or of a producer is wrong. Retention keeps such records too long; message.timestamp.after.max.ms rejects them"}
-	case latest <= 0:
-		return finding{Check: "clock", State: stateOK, Found: "there are no records to compare with"}
-	}
-	return finding{Check: "clock", State: stateOK, Found: "no record is from the future"}
-}
-
-// checkFileTimes compares this machine's time with the modification times in a data directory. A time
-// in the future means that the clock was set back.
-func checkFileTimes(dir string, now time.Time) finding {
-	f := finding{Check: "clock and files of " + filepath.Clean(dir), State: stateOK, Found: "no file is from the future"}
-	_ = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return nil //nolint:nilerr // checkSegments reports what cannot be read
-		}
-		if st, err := d.Info(); err == nil && st.ModTime().Sub(now) > time.Minute {
-			f.State, f.Found = stateProblem, fmt.Sprintf("%s was written %s in the future", path, st.ModTime().Sub(now).Round(time.Second))
-			f.Do = "the clock is wrong or was wrong when the file was written: set it, preferably with NTP. Retention and searches by time depend on it"
-			return fs.SkipAll
-		}
-		return nil
-	})
-	return f
-}
-
 func checkPartitions(topics kadm.TopicDetails) finding {
 	n, leaderless, behind := 0, 0, 0
 	topics.EachPartition(func(p kadm.PartitionDetail) {
@@ -318,93 +273,18 @@ func checkPartitions(topics kadm.TopicDetails) finding {
 	})
 	switch {
 	case leaderless > 0:
-		return finding{Check: "partitions", State: stateProblem, Found: fmt.Sprintf("without a leader: %d of %d", leaderless, n), Do: "start the brokers that have their replicas, and check their logs for failed log directories"}
+		return finding{
+			Check: "partitions", State: stateProblem, Found: fmt.Sprintf("without a leader: %d of %d", leaderless, n),
+			Do: "start the brokers that have their replicas, and check their logs for failed log directories",
+		}
 	case behind > 0:
-		return finding{Check: "partitions", State: stateWarning, Found: fmt.Sprintf("with replicas that lag: %d of %d", behind, n), Do: "find the broker that is slow or down with gregor cluster status"}
+		return finding{
+			Check: "partitions", State: stateWarning,
+			Found: fmt.Sprintf("with replicas that lag: %d of %d", behind, n),
+			Do:    "find the broker that is slow or down with gregor cluster status",
+		}
 	}
 	return finding{Check: "partitions", State: stateOK, Found: fmt.Sprintf("%d, all with a leader and in sync", n)}
-}
-
-// checkFileLimit checks the limit of open files of the server that serves metrics at addr. If there is
-// none, it checks the limit of this shell, which a server started from it would inherit. If brokers is
-// not empty, the server must belong to their cluster, because addr is a default.
-func checkFileLimit(ctx context.Context, addr string, brokers []string) finding {
-	f := fileLimit()
-	f.Found += " in this shell"
-	page, err := httpGet(ctx, addr, "/metrics")
-	limit, ok := metricValue(page, "process_max_fds")
-	if err != nil || !ok {
-		f.Found += "; no server has metrics at " + addr
-		return f
-	}
-	if len(brokers) > 0 && !metricsListBroker(page, brokers) {
-		f.Found += "; the server at " + addr + " belongs to another cluster (set --metrics to the address of this one's)"
-		return f
-	}
-	f = fileLimitFinding(uint64(limit))
-	if open, ok := metricValue(page, "process_open_fds"); ok {
-		f.Found += fmt.Sprintf(" in the server at %s, %.0f are open", addr, open)
-		if diagnose.FileSeverity(int64(open), int64(min(limit, math.MaxInt32))) == diagnose.Problem {
-			f.State = stateProblem
-			f.Do = "at the limit the server accepts no connections: raise LimitNOFILE (at least 65536) and restart it"
-		}
-	}
-	return f
-}
-
-// metricsListBroker tells whether a page of metrics is from a cluster with one of the brokers.
-func metricsListBroker(page string, brokers []string) bool {
-	for _, b := range brokers {
-		if strings.Contains(page, fmt.Sprintf("kafka_broker_info{address=%q,", b)) {
-			return true
-		}
-	}
-	return false
-}
-
-// httpGet sends a GET request by HTTP 1.0. It saves linking net/http.
-func httpGet(ctx context.Context, addr, path string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
-	defer cancel()
-	var d net.Dialer
-	conn, err := d.DialContext(ctx, "tcp", addr)
-	if err != nil {
-		return "", err
-	}
-	defer conn.Close()
-	if deadline, ok := ctx.Deadline(); ok {
-		_ = conn.SetDeadline(deadline)
-	}
-	if _, err := fmt.Fprintf(conn, "GET %s HTTP/1.0\r\nHost: %s\r\n\r\n", path, addr); err != nil {
-		return "", err
-	}
-	b, err := io.ReadAll(io.LimitReader(conn, 64<<20))
-	if err != nil || !bytes.HasPrefix(b, []byte("HTTP/1.")) {
-		return "", errors.Join(err, errNoPage)
-	}
-	return string(b), nil
-}
-
-var errNoPage = errors.New("no page of metrics")
-
-// metricValue returns the value of a metric without labels.
-func metricValue(page, name string) (float64, bool) {
-	for line := range strings.Lines(page) {
-		if rest, ok := strings.CutPrefix(line, name+" "); ok {
-			v, err := strconv.ParseFloat(strings.TrimSpace(rest), 64)
-			return v, err == nil
-		}
-	}
-	return 0, false
-}
-
-func fileLimitFinding(limit uint64) finding {
-	f := finding{Check: "file limit", State: stateOK, Found: counted(int64(min(limit, math.MaxInt64)), "file", "files") + " may be open"}
-	if diagnose.FileSeverity(0, int64(min(limit, math.MaxInt64))) == diagnose.Warning {
-		f.State = stateWarning
-		f.Do = "allow at least 65536: `ulimit -n 65536`, or LimitNOFILE in the systemd unit. Each connection and each open segment needs one"
-	}
-	return f
 }
 
 func diskFinding(what string, free, size uint64) finding {
@@ -412,9 +292,11 @@ func diskFinding(what string, free, size uint64) finding {
 	f := finding{Check: what, State: stateOK, Found: fmt.Sprintf("%s of %s are free", sizeText(int64(free)), sizeText(int64(size)))}
 	switch severity {
 	case diagnose.Problem:
-		f.State, f.Do = stateProblem, "free space now: lower retention.bytes or retention.ms of large topics (gregor topic list), or enlarge the disk. A full disk makes the broker reject records"
+		f.State = stateProblem
+		f.Do = "free space now: lower retention.bytes or retention.ms of large topics (gregor topic list), or enlarge the disk. A full disk makes the broker reject records"
 	case diagnose.Warning:
-		f.State, f.Do = stateWarning, "free space before it is full: lower the retention of large topics, or enlarge the disk"
+		f.State = stateWarning
+		f.Do = "free space before it is full: lower the retention of large topics, or enlarge the disk"
 	}
 	return f
 }
@@ -426,8 +308,10 @@ func checkSegments(c *command.Connection, dir string) finding {
 	case err != nil:
 		return finding{Check: what, State: stateProblem, Found: err.Error(), Do: "check that this is in the server's log.dirs and that you may read it"}
 	case len(bad) > 0:
-		return finding{Check: what, State: stateProblem, Found: fmt.Sprintf("%d damaged, first %s at %d: %s", len(bad), bad[0].File, bad[0].Position, bad[0].Reason),
-			Do: "the disk may be failing: copy the directory, test the disk, and list all damage with `gregor log verify " + dir + "`"}
+		return finding{
+			Check: what, State: stateProblem,
+			Found: fmt.Sprintf("%d damaged, first %s at %d: %s", len(bad), bad[0].File, bad[0].Position, bad[0].Reason),
+			Do:    "the disk may be failing: copy the directory, test the disk, and list all damage with `gregor log verify " + dir + "`"}
 	}
 	return finding{Check: what, State: stateOK, Found: "every batch is valid"}
 }

@@ -48,7 +48,8 @@ func exposedServices(metricsPage string) (list []finding) {
 		f := finding{Check: service, State: stateWarning, Found: fmt.Sprintf("everybody who reaches %s may use it, without a login", listener),
 			Do: "set its listeners to 127.0.0.1, or turn on logins (docs/guide/services.md)"}
 		if lacks == "tls" {
-			f.Found, f.Do = fmt.Sprintf("passwords and tokens reach %s unencrypted", listener), "use https in its listeners (docs/guide/services.md)"
+			f.Found = fmt.Sprintf("passwords and tokens reach %s unencrypted", listener)
+			f.Do = "use https in its listeners (docs/guide/services.md)"
 		} else if service == "connect" {
 			f.Found += ", and so read and write files as its process"
 		}

@@ -9,7 +9,9 @@ import (
 
 func TestAccessFinding(t *testing.T) {
 	t.Parallel()
-	for addr, want := range map[string]bool{"localhost:9092": false, "127.0.0.1:9092": false, "[::1]:9092": false, "10.0.0.1:9092": true, "kafka-1.example:9092": true} {
+	for addr, want := range map[string]bool{
+		"localhost:9092": false, "127.0.0.1:9092": false, "[::1]:9092": false, "10.0.0.1:9092": true, "kafka-1.example:9092": true,
+	} {
 		if isRemote(addr) != want {
 			t.Errorf("%s: remote %v", addr, !want)
 		}

@@ -15,7 +15,8 @@ import (
 
 // checkedInDetail are the causes for which doctor has checks of its own.
 var checkedInDetail = []diagnose.Kind{
-	diagnose.BrokerUnreachable, diagnose.DiskFailed, diagnose.DiskFull, diagnose.DiskNearlyFull, diagnose.RecordsDamaged, diagnose.RecordsLost,
+	diagnose.BrokerUnreachable, diagnose.DiskFailed, diagnose.DiskFull,
+	diagnose.DiskNearlyFull, diagnose.RecordsDamaged, diagnose.RecordsLost,
 	diagnose.CoordinatorFailed, diagnose.NoLeader, diagnose.ReplicaBehind, diagnose.FileLimit, diagnose.ListenerOpen,
 }
 
@@ -30,7 +31,9 @@ func checkCauses(ctx context.Context, cl *kgo.Client) (list []finding) {
 	}
 	for _, c := range s.Causes(&s.Facts) {
 		if !slices.Contains(checkedInDetail, c.Kind) && len(list) < maxListed {
-			f := finding{Check: string(c.Kind), State: stateWarning, Found: escapeControls(c.Title + ". " + c.Detail.String()), Do: c.Command}
+			f := finding{
+				Check: string(c.Kind), State: stateWarning, Found: escapeControls(c.Title + ". " + c.Detail.String()), Do: c.Command,
+			}
 			if c.Kind == diagnose.NoMajority {
 				f.State = stateProblem
 			}

@@ -44,12 +44,13 @@ func groupList(c *command.Connection) *cobra.Command {
 					Lag     int64  `json:"lag"`
 					Type    string `json:"type"`
 				}
-				list, rows := []row{}, [][]any{}
+				list := []row{}
+				rows := [][]any{}
 				for _, g := range groups {
 					if g.Err != nil {
 						fmt.Fprintf(c.Env.Err, "%s is shown incompletely: %s\n", escapeControls(g.ID), client.ErrorText(g.Err))
 					}
-					r := row{g.ID, g.State, g.Protocol, len(g.Members), g.Lag(), g.Type}
+					r := row{Group: g.ID, State: g.State, Kind: g.Protocol, Members: len(g.Members), Lag: g.Lag(), Type: g.Type}
 					list = append(list, r)
 					rows = append(rows, []any{escapeControls(r.Group), r.State, escapeControls(r.Kind), r.Members, r.Lag, r.Type})
 				}
@@ -61,7 +62,8 @@ func groupList(c *command.Connection) *cobra.Command {
 
 func groupDelete(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "delete GROUP...", Aliases: []string{"rm"}, Short: "delete groups that have no members", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteGroups,
+		Use: "delete GROUP...", Aliases: []string{"rm"}, Short: "delete groups that have no members",
+		Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteGroups,
 		Example: "  gregor group delete old-billing",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.WithAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {

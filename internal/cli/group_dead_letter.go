@@ -41,7 +41,8 @@ func (l deadLetter) source() (client.TopicPartition, int64, error) {
 func resent(r *kgo.Record, to client.TopicPartition) *kgo.Record {
 	out := &kgo.Record{Topic: to.Topic, Partition: to.Partition, Key: r.Key, Value: r.Value}
 	for _, h := range r.Headers {
-		if !strings.HasPrefix(h.Key, shareheader.KafkaPrefix) && !strings.HasPrefix(h.Key, shareheader.GregorPrefix) && h.Key != shareheader.ExpiresAt {
+		ofDeadLetter := strings.HasPrefix(h.Key, shareheader.KafkaPrefix) || strings.HasPrefix(h.Key, shareheader.GregorPrefix)
+		if !ofDeadLetter && h.Key != shareheader.ExpiresAt {
 			out.Headers = append(out.Headers, h)
 		}
 	}

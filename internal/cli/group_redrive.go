@@ -50,7 +50,8 @@ type redrive struct {
 func groupRedrive(c *command.Connection) *cobra.Command {
 	r := &redrive{Connection: c, sent: map[client.TopicPartition]int{}}
 	cmd := &cobra.Command{
-		Use: "redrive GROUP", Short: "send the dead letters of a share group back", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
+		Use: "redrive GROUP", Short: "send the dead letters of a share group back",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
 		Long: "Append the records that a share group has given up to their partitions again. All groups of these topics\n" +
 			"receive them. Without --execute they are counted and not sent.\n\n" +
 			"The dead letters stay in their topic. The offsets of the group GROUP" + redriveSuffix + " say which were sent.",
@@ -103,7 +104,10 @@ func (r *redrive) full(more int) bool { return r.limit > 0 && r.total+more >= r.
 // prepare finds the topics, and the dead letters that exist now and were not sent yet.
 func (r *redrive) prepare(ctx context.Context, cl *kgo.Client) error {
 	g, err := admin.GroupWithLag(ctx, cl, r.group)
-	if err = cmp.Or(err, g.CheckShare()); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := g.CheckShare(); err != nil {
 		return err
 	}
 	if g.Type == "" {
@@ -115,7 +119,8 @@ func (r *redrive) prepare(ctx context.Context, cl *kgo.Client) error {
 			return err
 		}
 	}
-	a, named := kadm.NewClient(cl), []string{r.from, cmp.Or(r.to, r.from)}
+	a := kadm.NewClient(cl)
+	named := []string{r.from, cmp.Or(r.to, r.from)}
 	if r.details, err = a.ListTopics(ctx, admin.SortedSet(slices.Concat(named, r.consumed))...); err != nil {
 		return err
 	}
@@ -134,7 +139,8 @@ func (r *redrive) prepare(ctx context.Context, cl *kgo.Client) error {
 	if err != nil {
 		return err
 	}
-	committed, positions := done.Committed(), kadm.Offsets{}
+	committed := done.Committed()
+	positions := kadm.Offsets{}
 	for tp, start := range r.starts {
 		r.starts[tp] = max(start, committed[tp])
 		positions.AddOffset(tp.Topic, tp.Partition, r.starts[tp], -1)
@@ -149,7 +155,9 @@ func (r *redrive) prepare(ctx context.Context, cl *kgo.Client) error {
 func deadLetterTopic(ctx context.Context, cl *kgo.Client, group string) (string, error) {
 	const name = "errors.deadletterqueue.topic.name"
 	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group, ConfigNames: []string{name}}}
+	req.Resources = []kmsg.DescribeConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group, ConfigNames: []string{name}},
+	}
 	resp, err := req.RequestWith(ctx, cl)
 	if err != nil {
 		return "", err
@@ -261,7 +269,8 @@ func (r *redrive) original(ctx context.Context, tp client.TopicPartition, offset
 	}
 	if !slices.ContainsFunc(r.originals, wanted) {
 		var err error
-		if r.originals, err = client.ReadAt(ctx, r.cl, r.details[tp.Topic], tp.Partition, offset, 64<<10); err != nil && !errors.Is(err, kerr.OffsetOutOfRange) {
+		r.originals, err = client.ReadAt(ctx, r.cl, r.details[tp.Topic], tp.Partition, offset, 64<<10)
+		if err != nil && !errors.Is(err, kerr.OffsetOutOfRange) {
 			return nil, err
 		}
 	}
@@ -293,7 +302,8 @@ func (r *redrive) send(ctx context.Context, records []*kgo.Record, tp client.Top
 }
 
 func (r *redrive) print() error {
-	list, rows := []map[string]any{}, [][]any{}
+	list := []map[string]any{}
+	rows := [][]any{}
 	for _, tp := range client.SortedPartitions(r.sent) {
 		list = append(list, map[string]any{"topic": tp.Topic, "partition": tp.Partition, "records": r.sent[tp]})
 		rows = append(rows, []any{r.from, tp.Topic, tp.Partition, r.sent[tp]})
@@ -301,8 +311,10 @@ func (r *redrive) print() error {
 	if !r.execute {
 		fmt.Fprintln(r.Env.Err, "nothing is sent without --execute")
 	}
-	err := r.PrintTable(map[string]any{"group": r.group, "from": r.from, "executed": r.execute, "records": r.total, "skipped": r.skipped, "partitions": list},
-		[]string{"from", "to", "partition", "records"}, rows)
+	result := map[string]any{
+		"group": r.group, "from": r.from, "executed": r.execute, "records": r.total, "skipped": r.skipped, "partitions": list,
+	}
+	err := r.PrintTable(result, []string{"from", "to", "partition", "records"}, rows)
 	if err == nil && r.skipped > 0 {
 		return fmt.Errorf("%s cannot be sent back", counted(r.skipped, "dead letter", "dead letters"))
 	}

@@ -29,7 +29,8 @@ func groupSeek(c *command.Connection) *cobra.Command {
 	s := &seek{Connection: c}
 	var to string
 	cmd := &cobra.Command{
-		Use: "seek GROUP", Short: "set the offsets of a group without members", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
+		Use: "seek GROUP", Short: "set the offsets of a group without members",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
 		Long: "Set a group's offsets to the start or the end, to an offset or to a time. Without --execute\nthe changes are shown and not made.\n\n" +
 			"A share group forgets which records after the new offset it has acknowledged.",
 		Example: "  gregor group seek billing --to 1h --execute\n  gregor group seek billing --to start --topic orders",
@@ -92,9 +93,11 @@ func (s *seek) print(have, target map[client.TopicPartition]int64, result map[st
 		Old       int64  `json:"old"`
 		New       int64  `json:"new"`
 	}
-	list, rows := []row{}, [][]any{}
+	list := []row{}
+	rows := [][]any{}
 	for _, tp := range client.SortedPartitions(target) {
-		r, effect := row{tp.Topic, tp.Partition, -1, target[tp]}, ""
+		r := row{Topic: tp.Topic, Partition: tp.Partition, Old: -1, New: target[tp]}
+		effect := ""
 		if old, ok := have[tp]; ok {
 			r.Old = old
 			if r.New < old {
@@ -103,7 +106,8 @@ func (s *seek) print(have, target map[client.TopicPartition]int64, result map[st
 				effect = fmt.Sprintf("skips %d", r.New-old)
 			}
 		}
-		list, rows = append(list, r), append(rows, []any{r.Topic, r.Partition, r.Old, r.New, effect})
+		list = append(list, r)
+		rows = append(rows, []any{r.Topic, r.Partition, r.Old, r.New, effect})
 	}
 	result["executed"], result["partitions"] = s.execute, list
 	return s.PrintTable(result, []string{"topic", "partition", "old", "new", "effect"}, rows)

@@ -70,7 +70,9 @@ func TestRedrive(t *testing.T) {
 			cl := r.client()
 			for _, key := range []string{"a", "b", "c"} {
 				headers := []kgo.RecordHeader{{Key: "trace", Value: []byte("7")}, {Key: shareheader.ExpiresAt, Value: []byte("1")}}
-				r.must(cl.ProduceSync(r.ctx, &kgo.Record{Topic: "jobs", Key: []byte(key), Value: []byte("job"), Headers: headers}).FirstErr())
+				r.must(cl.ProduceSync(r.ctx, &kgo.Record{
+					Topic: "jobs", Key: []byte(key), Value: []byte("job"), Headers: headers,
+				}).FirstErr())
 			}
 			r.expect("group redrive workers", "1: gregor: there is no group")
 			r.expect("group seek workers --share -t jobs --to start --execute", "0:")
@@ -98,7 +100,9 @@ func TestRedriveSkipsWhatItCannotSend(t *testing.T) {
 	r.produce(cl, "jobs", "deleted", "kept")
 	_, err := kadm.NewClient(cl).DeleteRecords(r.ctx, kadm.OffsetsList{{Topic: "jobs", At: 1}}.Offsets())
 	r.must(err)
-	for _, letter := range []string{"workers jobs 0 0", "workers jobs 0 x", "workers jobs 9 1", "workers other 0 0", "others jobs 0 1", "workers jobs 0 1"} {
+	for _, letter := range []string{
+		"workers jobs 0 0", "workers jobs 0 x", "workers jobs 9 1", "workers other 0 0", "others jobs 0 1", "workers jobs 0 1",
+	} {
 		record := &kgo.Record{Topic: "dlq.jobs"}
 		for i, name := range []string{shareheader.Group, shareheader.Topic, shareheader.Partition, shareheader.Offset} {
 			record.Headers = append(record.Headers, kgo.RecordHeader{Key: name, Value: []byte(strings.Fields(letter)[i])})
@@ -122,7 +126,9 @@ func TestShowStreamsGroup(t *testing.T) {
 	req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
 	req.Group, req.MemberID, req.ProcessID, req.RebalanceTimeoutMillis = "counter", "m", kmsg.StringPtr("p"), 60_000
 	req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
-	req.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"lines"}}}}
+	req.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{
+		Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"lines"}}},
+	}
 	_, err := admin.AskCoordinator(r.ctx, cl, "counter", req)
 	r.must(err)
 	r.await("group show counter --tolerance 1h", `0: .* lines 0 1 2 1 m /127.0.0.1 2h\S+ slow streams group counter is Stable .* joined 0-0$`)

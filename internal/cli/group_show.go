@@ -23,7 +23,8 @@ import (
 func groupShow(c *command.Connection) *cobra.Command {
 	var tolerance, watch time.Duration
 	cmd := &cobra.Command{
-		Use: "show GROUP", Aliases: []string{"lag"}, Short: "show a group's lag, why it lags, and its last rebalances", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
+		Use: "show GROUP", Aliases: []string{"lag"}, Short: "show a group's lag, why it lags, and its last rebalances",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
 		Long: "Show the lag of a group in records and in time, and a verdict for each partition: ok, slow, stuck,\n" +
 			"rebalancing, transaction (an open one holds the group), unassigned, or behind (slow or stuck: --watch\ntells which).",
 		Example: "  gregor group show billing\n  gregor group show workers --watch 30s",
@@ -81,8 +82,12 @@ func reportGroup(ctx context.Context, c *command.Connection, id string, toleranc
 	if err := c.WithRequests(ctx, observe); err != nil {
 		return nil, err
 	}
-	r := &groupReport{Group: id, LagSeconds: diagnosis.Unknown, Verdict: diagnosis.OK, Partitions: []partitionReport{}, Rebalances: []rebalance.Report{}}
-	if earlier := o; watch > 0 {
+	r := &groupReport{
+		Group: id, LagSeconds: diagnosis.Unknown, Verdict: diagnosis.OK,
+		Partitions: []partitionReport{}, Rebalances: []rebalance.Report{},
+	}
+	if watch > 0 {
+		earlier := o
 		if err := wait.Sleep(ctx, watch); err != nil {
 			return nil, err
 		}
@@ -91,7 +96,10 @@ func reportGroup(ctx context.Context, c *command.Connection, id string, toleranc
 		}
 		r.Rates = o.Compare(earlier, tolerance)
 	}
-	r.Type, r.State, r.Members, r.Lag = o.Type, o.State, len(o.Members), o.Lag()
+	r.Type = o.Type
+	r.State = o.State
+	r.Members = len(o.Members)
+	r.Lag = o.Lag()
 	r.Rebalances = append(r.Rebalances, o.Activity.Rebalances...)
 	for _, p := range o.Partitions {
 		r.Partitions = append(r.Partitions, reportPartition(p, o.Facts[p.TopicPartition], tolerance))
@@ -100,14 +108,18 @@ func reportGroup(ctx context.Context, c *command.Connection, id string, toleranc
 	for _, p := range r.Partitions {
 		r.LagSeconds = max(r.LagSeconds, p.LagSeconds)
 		if p.Verdict.WorseThan(r.Verdict) {
-			r.Verdict, r.Reason = p.Verdict, fmt.Sprintf("%s-%d: %s", p.Topic, p.Partition, p.Reason)
+			r.Verdict = p.Verdict
+			r.Reason = fmt.Sprintf("%s-%d: %s", p.Topic, p.Partition, p.Reason)
 		}
 	}
 	return r, nil
 }
 
 func reportPartition(p admin.PartitionLag, f diagnosis.Facts, tolerance time.Duration) partitionReport {
-	r := partitionReport{Topic: p.Topic, Partition: p.Partition, Committed: p.Committed, End: p.End, Lag: p.Lag, Members: len(p.Owners), LagSeconds: diagnosis.Unknown}
+	r := partitionReport{
+		Topic: p.Topic, Partition: p.Partition, Committed: p.Committed, End: p.End,
+		Lag: p.Lag, Members: len(p.Owners), LagSeconds: diagnosis.Unknown,
+	}
 	if len(p.Owners) > 0 {
 		r.Member, r.Host = p.Owners[0].ID, p.Owners[0].Host
 	}
@@ -128,7 +140,8 @@ func nameTransactions(ctx context.Context, c *command.Connection, partitions []p
 	for i, p := range partitions {
 		if p.Verdict == diagnosis.Transaction {
 			name := fmt.Sprintf("%s/%d", p.Topic, p.Partition)
-			names, held[name] = append(names, name), &partitions[i]
+			names = append(names, name)
+			held[name] = &partitions[i]
 		}
 	}
 	if len(names) == 0 {
@@ -153,15 +166,20 @@ func (r *groupReport) print(c *command.Connection) error {
 	var rows [][]any
 	for _, p := range r.Partitions {
 		if p.Members > 1 {
-			p.Member, p.Host = fmt.Sprintf("%d members", p.Members), ""
+			p.Member = fmt.Sprintf("%d members", p.Members)
+			p.Host = ""
 		}
-		rows = append(rows, []any{p.Topic, p.Partition, p.Committed, p.End, p.Lag, escapeControls(p.Member), p.Host, lagTimeText(p.LagSeconds), p.Verdict})
+		rows = append(rows, []any{
+			p.Topic, p.Partition, p.Committed, p.End, p.Lag, escapeControls(p.Member), p.Host, lagTimeText(p.LagSeconds), p.Verdict,
+		})
 	}
-	if err := c.PrintTable(r, []string{"topic", "partition", "committed", "end", "lag", "member", "host", "waiting", "verdict"}, rows); err != nil || c.JSON {
+	header := []string{"topic", "partition", "committed", "end", "lag", "member", "host", "waiting", "verdict"}
+	if err := c.PrintTable(r, header, rows); err != nil || c.JSON {
 		return err
 	}
 	out := c.Env.Out
-	fmt.Fprintf(out, "\n%s group %s is %s with %s, and lags by %s\n", r.Type, r.Group, r.State, counted(r.Members, "member", "members"), counted(r.Lag, "record", "records"))
+	fmt.Fprintf(out, "\n%s group %s is %s with %s, and lags by %s\n",
+		r.Type, r.Group, r.State, counted(r.Members, "member", "members"), counted(r.Lag, "record", "records"))
 	if r.Reason != "" {
 		fmt.Fprintf(out, "%s: %s\n", r.Verdict, escapeControls(r.Reason))
 	}

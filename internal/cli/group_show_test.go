@@ -103,7 +103,8 @@ func TestGroupShowExplainsLag(t *testing.T) {
 	r.await("group show billing --tolerance 1ms", `0: .* orders 0 0 2 2 2h\S+ unassigned classic group billing is Empty`)
 	r.expect("group show billing --tolerance 3h --json", `0: .*"lag": 2, "lag_seconds": 7\d\d\d, "verdict": "ok"`)
 
-	member := r.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(), kgo.ClientID("till\x1b"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	member := r.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
+		kgo.ClientID("till\x1b"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	consumeOne := func() { r.must(member.CommitRecords(r.ctx, member.PollRecords(r.ctx, 1).Records()...)) }
 	consumeOne()
 	r.expect("group show billing --tolerance 1h", `0: .* slow: orders-0: .* REBALANCE .*\(client till\\x1b at /127.0.0.1\): joined.* orders-0$`)

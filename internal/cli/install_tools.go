@@ -27,7 +27,8 @@ func newInstall(e *Env) *cobra.Command {
 		RunE: func(_ *cobra.Command, args []string) error {
 			n, err := installTools(args[0], e.Self)
 			if err == nil {
-				_, err = fmt.Fprintf(e.Out, "%d links in %s, settings in %s\n", n, filepath.Join(args[0], "bin"), filepath.Join(args[0], "config", "server.properties"))
+				_, err = fmt.Fprintf(e.Out, "%d links in %s, settings in %s\n",
+					n, filepath.Join(args[0], "bin"), filepath.Join(args[0], "config", "server.properties"))
 			}
 			return err
 		},

@@ -140,7 +140,8 @@ func verifyDir(e *Env, dir string) ([]segmentDamage, error) {
 		case d.IsDir():
 		case dump.IsSegment(path):
 			if st, err := d.Info(); err == nil {
-				files, total = append(files, path), total+st.Size()
+				files = append(files, path)
+				total = total + st.Size()
 			}
 		default:
 			reportSkippedFile(e, path)
@@ -228,17 +229,24 @@ func verifySegment(path string, next int64, progress io.Writer) ([]segmentDamage
 		}
 		if st.Size()-at < batch.HeaderSize {
 			if !newest || hasValidBatchAfter(f, at) {
-				bad = append(bad, segmentDamage{path, at, -1, fmt.Sprintf("%s left, which is too short for a batch", counted(st.Size()-at, "byte is", "bytes are"))})
+				bad = append(bad, segmentDamage{
+					File: path, Position: at, Offset: -1,
+					Reason: fmt.Sprintf("%s left, which is too short for a batch", counted(st.Size()-at, "byte is", "bytes are")),
+				})
 			}
 			break
 		}
 		if _, err := io.ReadFull(r, head); err != nil {
 			return bad, err
 		}
-		offset, size := int64(binary.BigEndian.Uint64(head)), int64(binary.BigEndian.Uint32(head[8:]))+batch.LogOverhead
+		offset := int64(binary.BigEndian.Uint64(head))
+		size := int64(binary.BigEndian.Uint32(head[8:])) + batch.LogOverhead
 		if size < batch.HeaderSize || size > st.Size()-at {
 			if !newest || hasValidBatchAfter(f, at) {
-				bad = append(bad, segmentDamage{path, at, offset, fmt.Sprintf("the batch length is %d, but only %d bytes are left in the file", size, st.Size()-at)})
+				bad = append(bad, segmentDamage{
+					File: path, Position: at, Offset: offset,
+					Reason: fmt.Sprintf("the batch length is %d, but only %d bytes are left in the file", size, st.Size()-at),
+				})
 			}
 			break
 		}
@@ -250,10 +258,12 @@ func verifySegment(path string, next int64, progress io.Writer) ([]segmentDamage
 		v := batch.View(whole)
 		switch {
 		case v.Magic() != 2:
-			bad = append(bad, segmentDamage{path, at, offset, fmt.Sprintf("batch format %d is not known", v.Magic())})
+			bad = append(bad, segmentDamage{
+				File: path, Position: at, Offset: offset, Reason: fmt.Sprintf("batch format %d is not known", v.Magic()),
+			})
 		default:
 			if err := v.CheckCRC(); err != nil {
-				bad = append(bad, segmentDamage{path, at, offset, err.Error()})
+				bad = append(bad, segmentDamage{File: path, Position: at, Offset: offset, Reason: err.Error()})
 			} else {
 				bad = append(bad, order.check(at, v)...)
 			}

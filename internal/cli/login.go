@@ -34,7 +34,8 @@ type loginCommand struct {
 func newLogin(e *Env) *cobra.Command {
 	l := &loginCommand{Connection: command.Connection{Env: e}}
 	cmd := &cobra.Command{
-		Use: "login PROFILE", Short: "log in to a cluster, and save the connection for later commands", Args: cobra.ExactArgs(1), ValidArgsFunction: l.CompleteProfiles,
+		Use: "login PROFILE", Short: "log in to a cluster, and save the connection for later commands",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: l.CompleteProfiles,
 		Long: "Connect to a cluster and, if that works, save addresses and credentials as a profile, which\n" +
 			"later commands use. The password of --user is asked for, or read from standard input.\n" +
 			"For client certificates, OAuth and Kerberos, give their properties with --client-config.",
@@ -128,7 +129,8 @@ func (l *loginCommand) addAuthority(p client.Properties) error {
 	}
 	delete(p, "ssl.truststore.location")
 	delete(p, "ssl.truststore.password")
-	p["ssl.truststore.type"], p["ssl.truststore.certificates"] = "PEM", string(text)
+	p["ssl.truststore.type"] = "PEM"
+	p["ssl.truststore.certificates"] = string(text)
 	return nil
 }
 
@@ -136,7 +138,8 @@ func (l *loginCommand) addUser(p client.Properties) (err error) {
 	if l.user == "" {
 		return nil
 	}
-	mechanism, module := strings.ToUpper(strings.TrimSpace(cmp.Or(l.mechanism, p["sasl.mechanism"], config.ScramSHA512))), jaas.ScramModule
+	mechanism := strings.ToUpper(strings.TrimSpace(cmp.Or(l.mechanism, p["sasl.mechanism"], config.ScramSHA512)))
+	module := jaas.ScramModule
 	if mechanism == config.Plain {
 		module = jaas.PlainModule
 	} else if _, ok := client.ScramMechanism(mechanism); !ok {
@@ -148,13 +151,16 @@ func (l *loginCommand) addUser(p client.Properties) (err error) {
 	} else {
 		err = needPassword(&l.Connection, l.user, &password)
 	}
-	if err == nil && !utf8.ValidString(l.user+password) {
-		err = errors.New("the name and the password must be UTF-8")
+	if err != nil {
+		return err
+	}
+	if !utf8.ValidString(l.user + password) {
+		return errors.New("the name and the password must be UTF-8")
 	}
 	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, "${", `$\{`).Replace
 	p["sasl.mechanism"] = mechanism
 	p["sasl.jaas.config"] = module + ` required username="` + quote(l.user) + `" password="` + quote(password) + `";`
-	return err
+	return nil
 }
 
 // try sends a request that needs a login, but no rights.

@@ -50,7 +50,8 @@ func perfProduce(c *command.Connection) *cobra.Command {
 		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteTopics,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return measure(cmd.Context(), c, "kafka-producer-perf-test", "--topic", args[0],
-				"--num-records", fmt.Sprint(records), "--record-size", fmt.Sprint(size), "--throughput", fmt.Sprint(rate), "--reporting-interval", "1000")
+				"--num-records", fmt.Sprint(records), "--record-size", fmt.Sprint(size),
+				"--throughput", fmt.Sprint(rate), "--reporting-interval", "1000")
 		},
 	}
 	cmd.Flags().Int64VarP(&records, "records", "n", 1_000_000, "how many records")
@@ -78,7 +79,8 @@ func perfLatency(c *command.Connection) *cobra.Command {
 		Use: "latency TOPIC", Short: "measure the end-to-end latency", Example: "  gregor perf latency bench -n 10000",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteTopics,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return measure(cmd.Context(), c, "kafka-e2e-latency", "--topic", args[0], "--num-records", fmt.Sprint(records), "--producer-acks", "all", "--record-size", "100")
+			return measure(cmd.Context(), c, "kafka-e2e-latency", "--topic", args[0], "--num-records",
+				fmt.Sprint(records), "--producer-acks", "all", "--record-size", "100")
 		},
 	}
 	cmd.Flags().Int64VarP(&records, "records", "n", 10_000, "how many records")

@@ -24,80 +24,94 @@ import (
 	"gregor/internal/client"
 )
 
+// producer has the flags of gregor produce.
+type producer struct {
+	*command.Connection
+	key, separator, file, codec string
+	headers                     []string
+}
+
 func newProduce(e *Env) *cobra.Command {
-	c := &command.Connection{Env: e}
-	var key, sep, file, codec string
-	var headers []string
-	cmd := c.AddFlags(&cobra.Command{
-		Use: "produce TOPIC", Short: "send lines as records", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteTopics,
+	p := &producer{Connection: &command.Connection{Env: e}}
+	cmd := p.AddFlags(&cobra.Command{
+		Use: "produce TOPIC", Short: "send lines as records", Args: cobra.ExactArgs(1), ValidArgsFunction: p.CompleteTopics,
 		Example: "  echo hello | gregor produce greetings\n  gregor produce orders --key-separator : < orders.txt\n  gregor produce logs --file big.log --compression zstd",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			codecs := map[string]kgo.CompressionCodec{"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression()}
-			codecOf, ok := codecs[codec]
-			if !ok {
-				return command.Usagef("--compression %s: none, gzip, snappy, lz4 or zstd", codec)
-			}
-			var hs []kgo.RecordHeader // not a map: the order counts, and names may repeat
-			for _, h := range headers {
-				name, value, ok := strings.Cut(h, "=")
-				if !ok {
-					return command.Usagef("--header %q: expected name=value", h)
-				}
-				hs = append(hs, kgo.RecordHeader{Key: name, Value: []byte(value)})
-			}
-			in := e.In
-			size := int64(-1)
-			if file != "" {
-				f, err := os.Open(file)
-				if err != nil {
-					return err
-				}
-				defer f.Close()
-				if st, err := f.Stat(); err == nil {
-					size = st.Size()
-				}
-				in = f
-			}
-			batch, err := batchSize(cmd.Context(), c, args[0])
-			if err != nil {
-				return err
-			}
-			opts, err := c.Options()
-			if err != nil {
-				return err
-			}
-			to, err := client.NewSender(append(opts, kgo.AllowAutoTopicCreation(), kgo.ProducerBatchCompression(codecOf), kgo.RecordDeliveryTimeout(deliveryTimeout), kgo.UnknownTopicRetries(20)),
-				client.Limits{Batch: batch, Delivery: deliveryTimeout})
-			if err != nil {
-				return err
-			}
-			defer to.Close()
-			bar := progress(e, size, "sending")
-			lines := lineSender{to: to, topic: args[0], key: []byte(key), sep: []byte(sep), headers: hs}
-			n, err := lines.send(cmd.Context(), io.TeeReader(in, bar))
-			_ = bar.Finish()
-			if err != nil {
-				return fmt.Errorf("%s sent: %w", counted(n, "record", "records"), c.ExplainError(err))
-			}
-			if c.JSON {
-				err = command.PrintJSON(e.Out, map[string]any{"topic": args[0], "records": n})
-			} else {
-				fmt.Fprintf(e.Err, "%s sent to %s\n", counted(n, "record", "records"), args[0])
-			}
-			if status := kafka.SignalStatus(cmd.Context()); err == nil && status != 0 {
-				return command.ExitStatus(status)
-			}
-			return err
-		},
+		RunE:    func(cmd *cobra.Command, args []string) error { return p.run(cmd.Context(), args[0]) },
 	})
 	f := cmd.Flags()
-	f.StringVarP(&key, "key", "k", "", "key of every record")
-	f.StringVarP(&sep, "key-separator", "K", "", "text between key and value in each line")
-	f.StringArrayVarP(&headers, "header", "H", nil, "name=value header of every record; may be repeated")
-	f.StringVarP(&file, "file", "f", "", "file to read instead of standard input")
-	f.StringVarP(&codec, "compression", "z", "none", "none, gzip, snappy, lz4 or zstd")
-	_ = cmd.RegisterFlagCompletionFunc("compression", cobra.FixedCompletions([]string{"none", "gzip", "snappy", "lz4", "zstd"}, cobra.ShellCompDirectiveNoFileComp))
+	f.StringVarP(&p.key, "key", "k", "", "key of every record")
+	f.StringVarP(&p.separator, "key-separator", "K", "", "text between key and value in each line")
+	f.StringArrayVarP(&p.headers, "header", "H", nil, "name=value header of every record; may be repeated")
+	f.StringVarP(&p.file, "file", "f", "", "file to read instead of standard input")
+	f.StringVarP(&p.codec, "compression", "z", "none", "none, gzip, snappy, lz4 or zstd")
+	codecs := cobra.FixedCompletions([]string{"none", "gzip", "snappy", "lz4", "zstd"}, cobra.ShellCompDirectiveNoFileComp)
+	_ = cmd.RegisterFlagCompletionFunc("compression", codecs)
 	return cmd
+}
+
+func (p *producer) run(ctx context.Context, topic string) error {
+	codec, ok := map[string]kgo.CompressionCodec{
+		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
+		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+	}[p.codec]
+	if !ok {
+		return command.Usagef("--compression %s: none, gzip, snappy, lz4 or zstd", p.codec)
+	}
+	lines := lineSender{topic: topic, key: []byte(p.key), sep: []byte(p.separator)}
+	for _, h := range p.headers {
+		name, value, ok := strings.Cut(h, "=")
+		if !ok {
+			return command.Usagef("--header %q: expected name=value", h)
+		}
+		lines.headers = append(lines.headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
+	}
+	in := p.Env.In
+	size := int64(-1)
+	if p.file != "" {
+		f, err := os.Open(p.file)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		if st, err := f.Stat(); err == nil {
+			size = st.Size()
+		}
+		in = f
+	}
+	var err error
+	if lines.to, err = p.newSender(ctx, topic, codec); err != nil {
+		return err
+	}
+	defer lines.to.Close()
+	bar := progress(p.Env, size, "sending")
+	sent, err := lines.send(ctx, io.TeeReader(in, bar))
+	_ = bar.Finish()
+	if err != nil {
+		return fmt.Errorf("%s sent: %w", counted(sent, "record", "records"), p.ExplainError(err))
+	}
+	if !p.JSON {
+		fmt.Fprintf(p.Env.Err, "%s sent to %s\n", counted(sent, "record", "records"), topic)
+	} else if err := command.PrintJSON(p.Env.Out, map[string]any{"topic": topic, "records": sent}); err != nil {
+		return err
+	}
+	if status := kafka.SignalStatus(ctx); status != 0 {
+		return command.ExitStatus(status)
+	}
+	return nil
+}
+
+func (p *producer) newSender(ctx context.Context, topic string, codec kgo.CompressionCodec) (*client.Sender, error) {
+	size, err := batchSize(ctx, p.Connection, topic)
+	if err != nil {
+		return nil, err
+	}
+	opts, err := p.Options()
+	if err != nil {
+		return nil, err
+	}
+	opts = append(opts, kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(20),
+		kgo.ProducerBatchCompression(codec), kgo.RecordDeliveryTimeout(deliveryTimeout))
+	return client.NewSender(opts, client.Limits{Batch: size, Delivery: deliveryTimeout})
 }
 
 // progress returns a progress bar on standard error. It is silent if the size is unknown or small, or
@@ -107,7 +121,8 @@ func progress(e *Env, size int64, what string) *progressbar.ProgressBar {
 	if size < 1<<20 || !ok || !e.Terminal {
 		return progressbar.DefaultBytesSilent(size, what)
 	}
-	return progressbar.NewOptions64(size, progressbar.OptionSetWriter(f), progressbar.OptionShowBytes(true), progressbar.OptionSetDescription(what), progressbar.OptionClearOnFinish(), progressbar.OptionThrottle(100*time.Millisecond))
+	return progressbar.NewOptions64(size, progressbar.OptionSetWriter(f), progressbar.OptionShowBytes(true),
+		progressbar.OptionSetDescription(what), progressbar.OptionClearOnFinish(), progressbar.OptionThrottle(100*time.Millisecond))
 }
 
 // deliveryTimeout is how long a record may wait for its acknowledgement.

@@ -37,7 +37,10 @@ func summarizeProfile(e *Env, name, inUse string) (profileSummary, error) {
 	}
 	p, err := client.Load(file)
 	login, _ := jaas.Parse(p["sasl.jaas.config"]) // there may be none
-	return profileSummary{name, name == inUse, p["bootstrap.servers"], cmp.Or(p["security.protocol"], "PLAINTEXT"), login.Username()}, err
+	return profileSummary{
+		Name: name, InUse: name == inUse, Brokers: p["bootstrap.servers"],
+		Protocol: cmp.Or(p["security.protocol"], "PLAINTEXT"), User: login.Username(),
+	}, err
 }
 
 func profileList(c *command.Connection) *cobra.Command {
@@ -49,7 +52,8 @@ func profileList(c *command.Connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			all, rows := []profileSummary{}, [][]any{}
+			all := []profileSummary{}
+			rows := [][]any{}
 			for _, name := range names {
 				s, err := summarizeProfile(c.Env, name, inUse)
 				if err != nil {
@@ -60,7 +64,8 @@ func profileList(c *command.Connection) *cobra.Command {
 				if s.InUse {
 					mark = "*"
 				}
-				all, rows = append(all, s), append(rows, []any{s.Name, mark, s.Brokers, s.Protocol, s.User})
+				all = append(all, s)
+				rows = append(rows, []any{s.Name, mark, s.Brokers, s.Protocol, s.User})
 			}
 			return errors.Join(c.PrintTable(all, []string{"profile", "in use", "brokers", "protocol", "user"}, rows), problems)
 		},
@@ -70,7 +75,8 @@ func profileList(c *command.Connection) *cobra.Command {
 func profileUse(c *command.Connection) *cobra.Command {
 	var none bool
 	cmd := &cobra.Command{
-		Use: "use {PROFILE | --none}", Short: "choose the profile of commands without connection flags", Args: cobra.MaximumNArgs(1), ValidArgsFunction: c.CompleteProfiles,
+		Use: "use {PROFILE | --none}", Short: "choose the profile of commands without connection flags",
+		Args: cobra.MaximumNArgs(1), ValidArgsFunction: c.CompleteProfiles,
 		Example: "  gregor profile use prod\n  gregor profile use --none",
 		RunE: func(_ *cobra.Command, args []string) error {
 			if none == (len(args) == 1) {
@@ -106,7 +112,8 @@ func useProfile(c *command.Connection, name string) error {
 
 func profilePath(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "path PROFILE", Short: "print the path of a profile's file, for Kafka's tools and clients", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteProfiles,
+		Use: "path PROFILE", Short: "print the path of a profile's file, for Kafka's tools and clients",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteProfiles,
 		Example: "  gregor profile path prod",
 		RunE: func(_ *cobra.Command, args []string) error {
 			file, err := c.Env.Profiles.File(args[0])
@@ -120,7 +127,8 @@ func profilePath(c *command.Connection) *cobra.Command {
 
 func profileDelete(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "delete PROFILE", Aliases: []string{"rm"}, Short: "delete a profile with its password", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteProfiles,
+		Use: "delete PROFILE", Aliases: []string{"rm"}, Short: "delete a profile with its password",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteProfiles,
 		Example: "  gregor profile delete prod",
 		RunE: func(_ *cobra.Command, args []string) error {
 			if err := c.Env.Profiles.Delete(args[0]); err != nil {

@@ -38,7 +38,8 @@ func TestProfiles(t *testing.T) {
 		e := env
 		e.In, e.Out, e.Err = strings.NewReader(in), &out, &out
 		got := Main(t.Context(), strings.Fields("gregor "+line), &e)
-		if got != status || !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) || strings.Contains(out.String(), "pä") {
+		if got != status || !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) ||
+			strings.Contains(out.String(), "pä") {
 			t.Fatalf("%s: status %d, want %d and %q\n%s", line, got, status, want, &out)
 		}
 	}

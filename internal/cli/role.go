@@ -48,8 +48,9 @@ func onRole(cmd *cobra.Command, use, short, example string) *cobra.Command {
 
 // roleBinding is the entry that gives a role, as Role:name, to a principal.
 func roleBinding(role, principal string) client.ACL {
-	return client.ACL{ACLResource: client.ACLResource{Type: kmsg.ACLResourceTypeUser, Name: role, Pattern: kmsg.ACLResourcePatternTypeLiteral},
-		Principal: principal, Host: "*", Operation: kmsg.ACLOperationAll, Permission: kmsg.ACLPermissionTypeAllow}
+	return client.ACL{
+		ACLResource: client.ACLResource{Type: kmsg.ACLResourceTypeUser, Name: role, Pattern: kmsg.ACLResourcePatternTypeLiteral},
+		Principal:   principal, Host: "*", Operation: kmsg.ACLOperationAll, Permission: kmsg.ACLPermissionTypeAllow}
 }
 
 // roleFilters select the grants and the bindings of a role.
@@ -106,12 +107,14 @@ func roleList(c *command.Connection) *cobra.Command {
 						row(a.Name).AssignedTo = append(row(a.Name).AssignedTo, a.Principal)
 					}
 				}
-				list, rows := []*roleRow{}, [][]any{}
+				list := []*roleRow{}
+				rows := [][]any{}
 				for _, role := range slices.Sorted(maps.Keys(roles)) {
 					r := roles[role]
 					slices.Sort(r.AssignedTo)
 					r.AssignedTo = slices.Compact(r.AssignedTo)
-					list, rows = append(list, r), append(rows, []any{r.Role, r.Grants, listOr(r.AssignedTo, "-")})
+					list = append(list, r)
+					rows = append(rows, []any{r.Role, r.Grants, listOr(r.AssignedTo, "-")})
 				}
 				return c.PrintTable(list, []string{"role", "grants", "assigned to"}, rows)
 			})

@@ -27,7 +27,8 @@ func newSchema(e *Env) *cobra.Command {
 	c := &registryConnection{Connection: command.Connection{Env: e}}
 	cmd := command.Parent("schema", "list, register, test and delete the schemas of a schema registry")
 	c.addRegistryFlags(cmd)
-	cmd.AddCommand(schemaList(c), schemaGet(c), schemaRegister(c), schemaCheck(c), schemaValidate(c), schemaDelete(c), schemaCompatibility(c), schemaMode(c))
+	cmd.AddCommand(schemaList(c), schemaGet(c), schemaRegister(c), schemaCheck(c), schemaValidate(c),
+		schemaDelete(c), schemaCompatibility(c), schemaMode(c))
 	return cmd
 }
 
@@ -43,7 +44,8 @@ func schemaList(c *registryConnection) *cobra.Command {
 	cmd := &cobra.Command{Use: "list [SUBJECT]", Short: "list the subjects, or the versions of one", Args: cobra.MaximumNArgs(1)}
 	deleted := cmd.Flags().Bool("deleted", false, "include softly deleted versions")
 	cmd.RunE = c.withRegistry(func(ctx context.Context, r *registryclient.Client, args []string) error {
-		subject, found := strings.Join(args, ""), []schemaRow{}
+		subject := strings.Join(args, "")
+		found := []schemaRow{}
 		path := fmt.Sprintf("/schemas?subjectPrefix=%s&latestOnly=%t&deleted=%t", url.QueryEscape(cmp.Or(subject, ":*:")), subject == "", *deleted)
 		if err := r.Do(ctx, http.MethodGet, path, nil, &found); err != nil {
 			return err
@@ -68,7 +70,8 @@ func schemaGet(c *registryConnection) *cobra.Command {
 	id := cmd.Flags().Int("id", 0, "the id of the schema, instead of a subject")
 	cmd.MarkFlagsMutuallyExclusive("version", "id")
 	cmd.RunE = c.withRegistry(func(ctx context.Context, r *registryclient.Client, args []string) error {
-		path, entry := "/schemas/ids/"+strconv.Itoa(*id), registryclient.Entry{ID: *id, Source: schema.Source{Format: schema.Avro}}
+		path := "/schemas/ids/" + strconv.Itoa(*id)
+		entry := registryclient.Entry{ID: *id, Source: schema.Source{Format: schema.Avro}}
 		if cmd.Flags().Changed("id") == (len(args) == 1) {
 			return command.Usagef("expected either SUBJECT or --id")
 		}
@@ -82,7 +85,8 @@ func schemaGet(c *registryConnection) *cobra.Command {
 		if err := r.Do(ctx, http.MethodGet, path, nil, &entry); err != nil {
 			return err
 		}
-		text, indented := strings.TrimSpace(entry.Text), bytes.Buffer{}
+		text := strings.TrimSpace(entry.Text)
+		indented := bytes.Buffer{}
 		if json.Indent(&indented, []byte(text), "", "  ") == nil {
 			text = indented.String()
 		}
@@ -113,7 +117,8 @@ func schemaDelete(c *registryConnection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			path, response = registryclient.VersionPath(args[0], number), &versions[0]
+			path = registryclient.VersionPath(args[0], number)
+			response = &versions[0]
 		}
 		if err := r.Do(ctx, http.MethodDelete, path+"?permanent="+strconv.FormatBool(*permanent), nil, response); err != nil {
 			return err
@@ -125,7 +130,9 @@ func schemaDelete(c *registryConnection) *cobra.Command {
 }
 
 // changeSchemaSetting sets or resets a configuration or mode, and reads the one in effect.
-func changeSchemaSetting(ctx context.Context, r *registryclient.Client, path string, changes map[string]string, reset bool, result any) (err error) {
+func changeSchemaSetting(
+	ctx context.Context, r *registryclient.Client, path string, changes map[string]string, reset bool, result any,
+) (err error) {
 	maps.DeleteFunc(changes, func(_, value string) bool { return value == "" })
 	if len(changes) > 0 {
 		err = r.Do(ctx, http.MethodPut, path, changes, nil)

@@ -37,7 +37,9 @@ func (c *registryConnection) addRegistryFlags(cmd *cobra.Command) {
 }
 
 // withRegistry returns the function of a command that needs a client.
-func (c *registryConnection) withRegistry(do func(ctx context.Context, r *registryclient.Client, args []string) error) func(*cobra.Command, []string) error {
+func (c *registryConnection) withRegistry(
+	do func(ctx context.Context, r *registryclient.Client, args []string) error,
+) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		if slices.Contains(args, "") {
 			return command.Usagef("an argument is empty")

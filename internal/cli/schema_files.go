@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -42,11 +41,18 @@ func (c *registryConnection) readText(file string) ([]byte, error) {
 		in = f
 	}
 	data, err := io.ReadAll(io.LimitReader(in, maxSchemaInput+1))
-	if err != nil || len(data) > maxSchemaInput {
-		return nil, cmp.Or(err, fmt.Errorf("%s is larger than %s", file, sizeText(maxSchemaInput)))
+	if err != nil {
+		return nil, err
 	}
-	if data, err = textfile.Decode(data); err != nil || !utf8.Valid(data) {
-		return nil, fmt.Errorf("%s: %w", file, cmp.Or(err, errors.New("the text is neither UTF-8 nor UTF-16")))
+	if len(data) > maxSchemaInput {
+		return nil, fmt.Errorf("%s is larger than %s", file, sizeText(maxSchemaInput))
+	}
+	data, err = textfile.Decode(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	if !utf8.Valid(data) {
+		return nil, fmt.Errorf("%s: the text is neither UTF-8 nor UTF-16", file)
 	}
 	return bytes.ReplaceAll(bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n")), nil
 }
@@ -109,10 +115,15 @@ func guessSchemaFormat(file string, text []byte) schema.Format {
 		return schema.Avro
 	case extension == ".proto" || extension != ".json" && !bytes.HasPrefix(text, []byte("{")):
 		return schema.Protobuf
-	case json.Unmarshal(text, &object) == nil && (object["fields"] != nil || slices.Contains([]string{"record", "enum", "fixed", "map"}, object.Text("type"))):
+	case json.Unmarshal(text, &object) == nil && isAvroType(object):
 		return schema.Avro
 	}
 	return schema.JSON
+}
+
+// isAvroType reports whether a JSON object has what only a schema of Avro has.
+func isAvroType(object subjects.Object) bool {
+	return object["fields"] != nil || slices.Contains([]string{"record", "enum", "fixed", "map"}, object.Text("type"))
 }
 
 func schemaRegister(c *registryConnection) *cobra.Command {
@@ -132,7 +143,9 @@ func schemaRegister(c *registryConnection) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return c.PrintResult(schemaRow{Subject: v.Subject, Version: v.Version, ID: v.ID, Type: v.Format}, "%s version %d has id %d (%s)", v.Subject, v.Version, v.ID, v.Format)
+		return c.PrintResult(schemaRow{
+			Subject: v.Subject, Version: v.Version, ID: v.ID, Type: v.Format,
+		}, "%s version %d has id %d (%s)", v.Subject, v.Version, v.ID, v.Format)
 	})
 	return cmd
 }
@@ -150,7 +163,8 @@ func schemaCheck(c *registryConnection) *cobra.Command {
 			Compatible bool     `json:"is_compatible"`
 			Messages   []string `json:"messages"`
 		}
-		if err := r.Do(ctx, http.MethodPost, "/compatibility"+registryclient.SubjectPath(args[0])+"/versions?verbose=true", src, &result); err != nil {
+		path := "/compatibility" + registryclient.SubjectPath(args[0]) + "/versions?verbose=true"
+		if err := r.Do(ctx, http.MethodPost, path, src, &result); err != nil {
 			return err
 		}
 		return c.printVerdict("compatible", result.Compatible, result.Messages...)
@@ -162,9 +176,12 @@ func schemaValidate(c *registryConnection) *cobra.Command {
 	cmd := &cobra.Command{Use: "validate SUBJECT FILE", Short: "test whether a JSON document is valid for a schema; status 1 if not", Args: cobra.ExactArgs(2)}
 	version := cmd.Flags().String("version", "latest", "the version of the subject")
 	cmd.RunE = c.withRegistry(func(ctx context.Context, r *registryclient.Client, args []string) error {
-		number, badVersion := parseSchemaVersion(*version)
+		number, err := parseSchemaVersion(*version)
+		if err != nil {
+			return err
+		}
 		document, err := c.readText(args[1])
-		if err := cmp.Or(badVersion, err); err != nil {
+		if err != nil {
 			return err
 		}
 		v, err := r.Version(ctx, args[0], number)
@@ -184,5 +201,8 @@ func (c *registryConnection) printVerdict(quality string, ok bool, messages ...s
 	if ok {
 		return c.PrintResult(result, "%s", quality)
 	}
-	return cmp.Or(c.PrintResult(result, "not %s:\n  %s", quality, strings.Join(messages, "\n  ")), error(command.ExitStatus(1)))
+	if err := c.PrintResult(result, "not %s:\n  %s", quality, strings.Join(messages, "\n  ")); err != nil {
+		return err
+	}
+	return command.ExitStatus(1)
 }

@@ -45,7 +45,8 @@ func TestSchemaCommands(t *testing.T) {
 		{"mode --set readonly", "", 0, "READONLY"},
 	} {
 		var out strings.Builder
-		status := Main(t.Context(), strings.Fields("gregor schema -r "+address+" "+c.command), &Env{In: strings.NewReader(c.in), Out: &out, Err: &out})
+		status := Main(t.Context(), strings.Fields("gregor schema -r "+address+" "+c.command),
+			&Env{In: strings.NewReader(c.in), Out: &out, Err: &out})
 		if status != c.status || !strings.Contains(out.String(), c.want) {
 			t.Errorf("%s: status %d, %q; want %d, %q", c.command, status, &out, c.status, c.want)
 		}

@@ -23,8 +23,9 @@ func TestServerWithGateway(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	if body, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusCreated {
-		t.Errorf("%s: %s", resp.Status, body)
+	body, _ := io.ReadAll(resp.Body)
+	if resp.StatusCode != http.StatusCreated {
+		t.Errorf("creating a topic: %s, want 201: %s", resp.Status, body)
 	}
 }
 

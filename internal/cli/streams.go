@@ -48,7 +48,8 @@ func streamsList(c *command.Connection) *cobra.Command {
 
 func streamsDescribe(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "describe APPLICATION", Aliases: []string{"show"}, Short: "show topology, state sizes, lag and tasks", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
+		Use: "describe APPLICATION", Aliases: []string{"show"}, Short: "show topology, state sizes, lag and tasks",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
 		Long:    "Show the topics of each subtopology with their lag and size, and the tasks of each member.\nThe size of a store is that of its changelog, for one replica.",
 		Example: "  gregor streams describe word-count",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -64,7 +65,8 @@ func streamsDescribe(c *command.Connection) *cobra.Command {
 }
 
 func printApplication(c *command.Connection, a *application) error {
-	err := c.PrintResult(a, "%s: %s, %s, lag %d, changelogs %s\n", escapeControls(a.ID), a.State, counted(len(a.Members), "member", "members"), a.Lag, knownSize(a.StateBytes))
+	err := c.PrintResult(a, "%s: %s, %s, lag %d, changelogs %s\n",
+		escapeControls(a.ID), a.State, counted(len(a.Members), "member", "members"), a.Lag, knownSize(a.StateBytes))
 	if err != nil || c.JSON {
 		return err
 	}
@@ -82,7 +84,8 @@ func printApplication(c *command.Connection, a *application) error {
 		}
 		topics = append(topics, row)
 	}
-	if err := c.PrintTable(nil, []string{"subtopology", "role", "topic", "partitions", "lag", "size"}, topics); err != nil || len(a.Members) == 0 {
+	header := []string{"subtopology", "role", "topic", "partitions", "lag", "size"}
+	if err := c.PrintTable(nil, header, topics); err != nil || len(a.Members) == 0 {
 		return err
 	}
 	cell := func(words ...string) string { return cmp.Or(escapeControls(strings.Join(words, " ")), "-") }

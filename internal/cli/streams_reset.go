@@ -28,7 +28,8 @@ func streamsReset(c *command.Connection) *cobra.Command {
 	r := &applicationReset{seek: seek{Connection: c}}
 	var to string
 	cmd := &cobra.Command{
-		Use: "reset APPLICATION", Short: "delete the state of a stopped application and rewind its input", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
+		Use: "reset APPLICATION", Short: "delete the state of a stopped application and rewind its input",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
 		Long: "Delete an application's changelog and repartition topics and set the offsets of its input.\n" +
 			"It may then start with a different topology. Output topics keep their records.\nWithout --execute the changes are shown and not made.",
 		Example: "  gregor streams reset word-count\n  gregor streams reset word-count --to 24h --execute",
@@ -67,7 +68,8 @@ func (r *applicationReset) run(ctx context.Context, cl *kgo.Client) error {
 		if err := r.apply(ctx, cl, a, offsets, internal); err != nil {
 			return err
 		}
-		verb, note = "deleted", "if the application is in Java, delete the state directory of each instance before it starts"
+		verb = "deleted"
+		note = "if the application is in Java, delete the state directory of each instance before it starts"
 	}
 	if err := r.print(a.Committed(), offsets, map[string]any{"application": a.ID, "deleted_topics": internal}); err != nil {
 		return err
@@ -81,7 +83,9 @@ func (r *applicationReset) run(ctx context.Context, cl *kgo.Client) error {
 	return nil
 }
 
-func (r *applicationReset) apply(ctx context.Context, cl *kgo.Client, a *application, offsets map[client.TopicPartition]int64, internal []string) error {
+func (r *applicationReset) apply(
+	ctx context.Context, cl *kgo.Client, a *application, offsets map[client.TopicPartition]int64, internal []string,
+) error {
 	if len(a.Members) > 0 {
 		if !r.force {
 			return fmt.Errorf("%s has %s: stop all instances, then wait for their sessions to expire or add --force", a.ID, counted(len(a.Members), "member", "members"))
@@ -90,5 +94,5 @@ func (r *applicationReset) apply(ctx context.Context, cl *kgo.Client, a *applica
 			return err
 		}
 	}
-	return streamsapp.Reset(ctx, kadm.NewClient(cl), a.ID, a.Type == "streams", offsets, internal)
+	return streamsapp.Reset(ctx, kadm.NewClient(cl), a.ID, a.Type == admin.StreamsGroup, offsets, internal)
 }

@@ -14,7 +14,9 @@ import (
 
 // joinStreams makes "m" the member of an application that repartitions "lines" into stores.
 func (r *groupRig) joinStreams(id string, changelogs ...string) {
-	stateful := kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{SubtopologyID: "1", RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: id + "-words-repartition"}}}
+	stateful := kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{
+		SubtopologyID: "1", RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: id + "-words-repartition"}},
+	}
 	for _, topic := range changelogs {
 		stateful.StateChangelogTopics = append(stateful.StateChangelogTopics, kmsg.TopicInfo{Topic: topic})
 	}
@@ -68,7 +70,9 @@ func TestStreamsGroupIsDescribedAndReset(t *testing.T) {
 func TestStreamsTopicsOfClassicGroupsAreInferred(t *testing.T) {
 	t.Parallel()
 	r := newGroupRig(t)
-	for _, topic := range []string{"lines", "app-output", "app-input-changelog", "app-counts-changelog", "app-words-repartition", "app-v2-counts-changelog"} {
+	for _, topic := range []string{
+		"lines", "app-output", "app-input-changelog", "app-counts-changelog", "app-words-repartition", "app-v2-counts-changelog",
+	} {
 		r.Topic(topic, 1)
 	}
 	for _, group := range []string{"app -t app-input-changelog -t app-words-repartition", "app-v2", "billing"} {

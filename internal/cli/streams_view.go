@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -93,7 +92,7 @@ func listApplications(ctx context.Context, cl *kgo.Client) ([]*application, erro
 	groups, err := admin.GroupsWithLag(ctx, cl, c.groups)
 	apps := []*application{}
 	for _, g := range groups {
-		if g.Type == "streams" || g.Type == "classic" && len(c.namedAfter(g.ID)) > 0 {
+		if g.Type == admin.StreamsGroup || g.Type == admin.ClassicGroup && len(c.namedAfter(g.ID)) > 0 {
 			apps = append(apps, c.describe(ctx, cl, g))
 		}
 	}
@@ -107,7 +106,7 @@ func findApplication(ctx context.Context, cl *kgo.Client, id string) (*applicati
 		return nil, err
 	case g.Type == "":
 		return nil, fmt.Errorf("there is no application %s; see `gregor streams list`", id)
-	case g.Type != "streams" && g.Type != "classic":
+	case g.Type != admin.StreamsGroup && g.Type != admin.ClassicGroup:
 		return nil, fmt.Errorf("%s is a %s group, not a streams application; see `gregor group`", id, g.Type)
 	}
 	c, err := fetchStreamsCluster(ctx, cl)
@@ -131,10 +130,14 @@ func (c *streamsCluster) namedAfter(id string) (topics []string) {
 }
 
 func (c *streamsCluster) describe(ctx context.Context, cl *kgo.Client, g *admin.Group) *application {
-	a := &application{ID: g.ID, Type: g.Type, State: g.State, Lag: g.Lag(), Topics: []applicationTopic{}, Members: []applicationMember{}, Group: g}
-	if g.Type == "streams" {
+	a := &application{
+		ID: g.ID, Type: g.Type, State: g.State, Lag: g.Lag(), Topics: []applicationTopic{}, Members: []applicationMember{}, Group: g,
+	}
+	if g.Type == admin.StreamsGroup {
 		d, err := streamsapp.Describe(ctx, cl, g.ID, false)
-		a.Err = cmp.Or(a.Err, err)
+		if a.Err == nil {
+			a.Err = err
+		}
 		a.addStreamsGroup(d)
 	} else {
 		for _, m := range g.Members {

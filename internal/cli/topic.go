@@ -47,12 +47,16 @@ func topicList(c *command.Connection) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				list, rows, unknown := []topicRow{}, [][]any{}, 0
+				list := []topicRow{}
+				rows := [][]any{}
+				unknown := 0
 				for _, t := range topics.Sorted() {
 					if t.IsInternal && !internal {
 						continue
 					}
-					r := topicRow{Topic: t.Topic, Partitions: len(t.Partitions), Replicas: t.Partitions.NumReplicas(), Internal: t.IsInternal}
+					r := topicRow{
+						Topic: t.Topic, Partitions: len(t.Partitions), Replicas: t.Partitions.NumReplicas(), Internal: t.IsInternal,
+					}
 					for _, p := range t.Partitions {
 						start, end, err := offsets.startAndEnd(p)
 						if err != nil {
@@ -139,7 +143,9 @@ func topicShow(c *command.Connection) *cobra.Command {
 					Start     int64   `json:"start"`
 					End       int64   `json:"end"`
 				}
-				list, rows, unknown := []row{}, [][]any{}, 0
+				list := []row{}
+				rows := [][]any{}
+				unknown := 0
 				for _, p := range topics[args[0]].Partitions.Sorted() {
 					start, end, err := offsets.startAndEnd(p)
 					if err != nil {
@@ -148,9 +154,11 @@ func topicShow(c *command.Connection) *cobra.Command {
 					if start < 0 {
 						unknown++
 					}
-					r := row{p.Partition, p.Leader, p.Replicas, p.ISR, start, end}
+					r := row{Partition: p.Partition, Leader: p.Leader, Replicas: p.Replicas, InSync: p.ISR, Start: start, End: end}
 					list = append(list, r)
-					rows = append(rows, []any{r.Partition, r.Leader, joinIDs(r.Replicas), joinIDs(r.InSync), r.Start, r.End, r.End - r.Start})
+					rows = append(rows, []any{
+						r.Partition, r.Leader, joinIDs(r.Replicas), joinIDs(r.InSync), r.Start, r.End, r.End - r.Start,
+					})
 				}
 				reportUnknownOffsets(c, unknown)
 				return c.PrintTable(list, []string{"partition", "leader", "replicas", "in sync", "start", "end", "records"}, rows)
@@ -195,8 +203,11 @@ func topicCreate(c *command.Connection) *cobra.Command {
 						failed = append(failed, topicError(r.Topic, r.Err, r.ErrMessage))
 						continue
 					}
-					if err := c.PrintResult(map[string]any{"topic": r.Topic, "id": r.ID.String(), "partitions": r.NumPartitions, "replicas": r.ReplicationFactor},
-						"created %s with %s", r.Topic, counted(r.NumPartitions, "partition", "partitions")); err != nil {
+					result := map[string]any{
+						"topic": r.Topic, "id": r.ID.String(), "partitions": r.NumPartitions, "replicas": r.ReplicationFactor,
+					}
+					partitions := counted(r.NumPartitions, "partition", "partitions")
+					if err := c.PrintResult(result, "created %s with %s", r.Topic, partitions); err != nil {
 						return err
 					}
 				}
@@ -234,7 +245,8 @@ func topicGrow(c *command.Connection) *cobra.Command {
 				if r := resps[args[0]]; r.Err != nil {
 					return topicError(r.Topic, r.Err, r.ErrMessage)
 				}
-				return c.PrintResult(map[string]any{"topic": args[0], "partitions": partitions}, "%s has %s now", args[0], counted(partitions, "partition", "partitions"))
+				result := map[string]any{"topic": args[0], "partitions": partitions}
+				return c.PrintResult(result, "%s has %s now", args[0], counted(partitions, "partition", "partitions"))
 			})
 		},
 	}
@@ -245,7 +257,8 @@ func topicGrow(c *command.Connection) *cobra.Command {
 
 func topicDelete(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "delete TOPIC...", Aliases: []string{"rm"}, Short: "delete topics and their records", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteTopics,
+		Use: "delete TOPIC...", Aliases: []string{"rm"}, Short: "delete topics and their records",
+		Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteTopics,
 		Example: "  gregor topic delete old-orders",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.WithAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {

@@ -102,9 +102,13 @@ func txnHolders(c *command.Connection) *cobra.Command {
 				}
 				rows := [][]any{}
 				for _, h := range list {
-					rows = append(rows, []any{h.Topic, h.Partition, h.StableOffset, h.Behind, h.Name(), h.State, time.Since(h.Since).Round(time.Second).String(), h.Since.Format(time.DateTime)})
+					rows = append(rows, []any{
+						h.Topic, h.Partition, h.StableOffset, h.Behind, h.Name(), h.State,
+						time.Since(h.Since).Round(time.Second).String(), h.Since.Format(time.DateTime),
+					})
 				}
-				return c.PrintTable(list, []string{"topic", "partition", "stable offset", "behind", "held by", "state", "for", "since"}, rows)
+				header := []string{"topic", "partition", "stable offset", "behind", "held by", "state", "for", "since"}
+				return c.PrintTable(list, header, rows)
 			})
 		},
 	}
@@ -199,7 +203,8 @@ func abortTxn(ctx context.Context, c *command.Connection, cl *kgo.Client, a *kad
 	if err != nil {
 		return fmt.Errorf("%s: %w", id, err)
 	}
-	return c.PrintResult(map[string]any{"transactional_id": id, "ended": true}, "aborted the transaction of %s", id)
+	result := map[string]any{"transactional_id": id, "ended": true}
+	return c.PrintResult(result, "aborted the transaction of %s", id)
 }
 
 func abortBlockingTxn(ctx context.Context, c *command.Connection, cl *kgo.Client, a *kadm.Client, at string) error {
@@ -221,6 +226,6 @@ func abortBlockingTxn(ctx context.Context, c *command.Connection, cl *kgo.Client
 	if err := h.AbortHanging(ctx, a); err != nil {
 		return fmt.Errorf("%s: %w", at, err)
 	}
-	return c.PrintResult(map[string]any{"topic": h.Topic, "partition": h.Partition, "producer_id": h.Producer, "ended": true},
-		"aborted the transaction of producer %d in %s", h.Producer, at)
+	result := map[string]any{"topic": h.Topic, "partition": h.Partition, "producer_id": h.Producer, "ended": true}
+	return c.PrintResult(result, "aborted the transaction of producer %d in %s", h.Producer, at)
 }

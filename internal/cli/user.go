@@ -101,7 +101,8 @@ func userAdd(c *command.Connection) *cobra.Command {
 
 func userPassword(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "password USER", Short: "set a new password; it is asked for, or read from standard input", Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteUsers,
+		Use: "password USER", Short: "set a new password; it is asked for, or read from standard input",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteUsers,
 		Example: "  gregor user password alice",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			password := ""
@@ -124,7 +125,8 @@ func userPassword(c *command.Connection) *cobra.Command {
 
 func userDelete(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "delete USER...", Aliases: []string{"rm"}, Short: "delete users; their ACLs and quotas stay", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteUsers,
+		Use: "delete USER...", Aliases: []string{"rm"}, Short: "delete users; their ACLs and quotas stay",
+		Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteUsers,
 		Example: "  gregor user delete alice",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {

@@ -22,12 +22,14 @@ func versionText() string {
 			}
 		}
 	}
-	return fmt.Sprintf("gregor %s%s (Kafka %s, %s, %s/%s)", Version, revision, kafka.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	return fmt.Sprintf("gregor %s%s (Kafka %s, %s, %s/%s)",
+		Version, revision, kafka.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }
 
 // addVersionFlag replaces cobra's flag, whose text/template keeps the linker from removing unused methods.
 func addVersionFlag(root *cobra.Command, e *Env) {
-	asked, otherwise := root.Flags().BoolP("version", "v", false, "version for gregor"), root.RunE
+	asked := root.Flags().BoolP("version", "v", false, "version for gregor")
+	otherwise := root.RunE
 	root.RunE = func(c *cobra.Command, args []string) error {
 		if !*asked {
 			return otherwise(c, args)

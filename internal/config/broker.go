@@ -369,7 +369,8 @@ func (s *Settings) identity(b *Broker) error {
 	if len(roles) == 0 {
 		roles = []string{"broker", "controller"}
 	}
-	b.IsBroker, b.IsController = slices.Contains(roles, "broker"), slices.Contains(roles, "controller")
+	b.IsBroker = slices.Contains(roles, "broker")
+	b.IsController = slices.Contains(roles, "controller")
 	b.Rack = s.text("broker.rack")
 	return nil
 }
@@ -455,7 +456,8 @@ func (s *Settings) network(b *Broker) error {
 		MaxConnectionsPerSec: s.int("max.connection.creation.rate"),
 		MaxPerIPOverrides:    map[string]int{},
 	}
-	b.ClientQuotas, b.MutationQuotas = s.quotaWindow(""), s.quotaWindow("controller.")
+	b.ClientQuotas = s.quotaWindow("")
+	b.MutationQuotas = s.quotaWindow("controller.")
 	b.Fetch = Fetch{MaxBytes: s.int("fetch.max.bytes"), SessionSlots: s.int("max.incremental.fetch.session.cache.slots")}
 	b.Creation = Creation{
 		Auto:              s.flag("auto.create.topics.enable"),
@@ -521,7 +523,8 @@ func (s *Settings) coordinators(b *Broker) {
 	}
 	b.Streams = s.streamsGroups()
 	b.Consumer = s.consumerGroups()
-	b.ShareGroups, b.ShareState = s.shareGroups(), s.shareState()
+	b.ShareGroups = s.shareGroups()
+	b.ShareState = s.shareState()
 	b.Delivery = s.shareDelivery()
 	b.Offsets = Offsets{
 		TopicPartitions:   int32(s.long("offsets.topic.num.partitions")),

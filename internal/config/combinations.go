@@ -29,7 +29,8 @@ func (s *Settings) checkCombinations(b *Broker) error {
 	need(b.Groups.MinSession <= b.Groups.MaxSession, "group.min.session.timeout.ms", "must not be above group.max.session.timeout.ms")
 	need(b.Cleaner.Threads == 0 || b.Cleaner.DedupeBuffer/int64(max(1, b.Cleaner.Threads)) > 1<<20,
 		"log.cleaner.dedupe.buffer.size", "must be more than 1 MiB for each of log.cleaner.threads")
-	need(b.Cleaner.DedupeLoadFactor > 0 && b.Cleaner.DedupeLoadFactor <= 1, "log.cleaner.io.buffer.load.factor", "must be above 0 and at most 1")
+	need(b.Cleaner.DedupeLoadFactor > 0 && b.Cleaner.DedupeLoadFactor <= 1, "log.cleaner.io.buffer.load.factor",
+		"must be above 0 and at most 1")
 	need(b.Creation.ReplicationFactor > 0, "default.replication.factor", "must be at least 1")
 	need(slices.Contains(s.list("group.coordinator.rebalance.protocols"), "classic"),
 		"group.coordinator.rebalance.protocols", "disabling the classic protocol is not supported")
@@ -92,7 +93,8 @@ func (s *Settings) refusedByKafka() []ValueError {
 	const updates = "share.coordinator.snapshot.update.records.per.snapshot"
 	need(s.long(updates) <= 500, updates, "must be at most 500")
 	need(s.cordonable(), "cordoned.log.dirs", "must be directories of log.dirs, or * alone")
-	idle, delay := s.long("connections.max.idle.ms"), s.long("connection.failed.authentication.delay.ms")
+	idle := s.long("connections.max.idle.ms")
+	delay := s.long("connection.failed.authentication.delay.ms")
 	need(idle < 0 || idle > delay, "connections.max.idle.ms", "must be above connection.failed.authentication.delay.ms")
 	need(s.long("log.cleaner.threads") > 0, "log.cleaner.threads", "must be at least 1: without one no log is compacted")
 	need(s.long("max.connections.per.ip") > 0 || s.text("max.connections.per.ip.overrides") != "",

@@ -28,14 +28,18 @@ type GroupInterval struct {
 // groupInterval reads an interval of a kind of group, such as "consumer".
 func (s *Settings) groupInterval(kind, name string) GroupInterval {
 	prefix := "group." + kind + "."
-	return GroupInterval{Default: s.int32ms(prefix + name), Min: s.int32ms(prefix + "min." + name), Max: s.int32ms(prefix + "max." + name), name: kind + "." + name}
+	return GroupInterval{
+		Default: s.int32ms(prefix + name), Min: s.int32ms(prefix + "min." + name),
+		Max: s.int32ms(prefix + "max." + name), name: kind + "." + name,
+	}
 }
 
 func (s *Settings) consumerGroups() ConsumerGroups {
 	interval := func(name string) GroupInterval { return s.groupInterval("consumer", name) }
 	policy := strings.ToLower(s.text("group.consumer.migration.policy"))
 	return ConsumerGroups{
-		Session: interval("session.timeout.ms"), Heartbeat: interval("heartbeat.interval.ms"), Assignment: interval("assignment.interval.ms"),
+		Session:   interval("session.timeout.ms"),
+		Heartbeat: interval("heartbeat.interval.ms"), Assignment: interval("assignment.interval.ms"),
 		MaxSize: s.int("group.consumer.max.size"), Assignors: s.list("group.consumer.assignors"),
 		PatternRefresh: s.ms("group.consumer.regex.refresh.interval.ms"),
 		Upgrade:        policy == "upgrade" || policy == "bidirectional",

@@ -59,7 +59,8 @@ func TestDefinesWhatKafkaDefines(t *testing.T) {
 	for what, table := range resources {
 		for _, name := range table.Names() {
 			vendor, _, _ := strings.Cut(name, ".")
-			if !theirs[what+" "+name] && vendor != "gregor" && vendor != "confluent" && vendor != "redpanda" && !table.Lookup(name).Undefined {
+			if !theirs[what+" "+name] && vendor != "gregor" && vendor != "confluent" && vendor != "redpanda" &&
+				!table.Lookup(name).Undefined {
 				t.Errorf("%s: Kafka does not have %s", what, name)
 			}
 		}

@@ -122,7 +122,8 @@ func (s *Settings) WithDynamic(clusterDefault, thisBroker map[string]string) (*S
 // with adds dynamic values, all or none.
 func (s *Settings) with(values []dynamicValue) (*Settings, error) {
 	next := *s
-	next.layers[FromClusterDefault], next.layers[FromThisBroker] = map[string]entry{}, map[string]entry{}
+	next.layers[FromClusterDefault] = map[string]entry{}
+	next.layers[FromThisBroker] = map[string]entry{}
 	for _, v := range values {
 		next.layers[v.src][v.name] = v.entry
 	}
@@ -157,10 +158,12 @@ func (s *Settings) withSome(values []dynamicValue, leave func(dynamicValue, erro
 		for _, v := range values {
 			next, err := s.with(append(taken[:len(taken):len(taken)], v))
 			if err != nil {
-				rest, reasons = append(rest, v), append(reasons, err)
+				rest = append(rest, v)
+				reasons = append(reasons, err)
 				continue
 			}
-			best, taken = next, append(taken, v)
+			best = next
+			taken = append(taken, v)
 		}
 		if len(rest) == 0 || len(rest) == len(values) {
 			for i, v := range rest {
@@ -218,7 +221,8 @@ func ValidateDynamic(all, old map[string]string, own bool) error {
 func (s *Settings) ValidateBroker(values map[string]string, own bool) error {
 	clusterDefault, thisBroker := s.allStored(FromClusterDefault), values
 	if !own {
-		clusterDefault, thisBroker = values, s.allStored(FromThisBroker)
+		clusterDefault = values
+		thisBroker = s.allStored(FromThisBroker)
 	}
 	next, _ := s.WithDynamic(clusterDefault, thisBroker)
 	var problems []error

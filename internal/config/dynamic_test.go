@@ -28,7 +28,8 @@ func TestInvalidStoredSettingsAreIgnored(t *testing.T) {
 		t.Errorf("problems: %q", problems)
 	}
 	b := l.Broker()
-	if !b.Creation.Auto || !slices.Equal(b.LogDirs, []string{"./gregor-data"}) || b.NodeID != 1 || b.Cleaner.Threads != 1 || len(b.Listeners) != 1 {
+	if !b.Creation.Auto || !slices.Equal(b.LogDirs, []string{"./gregor-data"}) || b.NodeID != 1 || b.Cleaner.Threads != 1 ||
+		len(b.Listeners) != 1 {
 		t.Errorf("in force: %+v", b)
 	}
 	if b.TopicDefaults.RetentionMs != 5000 || b.TopicDefaults.RetentionBytes != 7 {
@@ -95,12 +96,15 @@ func TestDynamicSettingsTogether(t *testing.T) {
 			t.Errorf("%v: problems %q, but as a change: %v", c.values, problems, err)
 		}
 	}
-	if next, _ := s.WithDynamic(nil, map[string]string{"log.cleaner.threads": "9", "plugin.setting": "x"}); next.layers[FromThisBroker]["plugin.setting"].value != "x" {
+	if next, _ := s.WithDynamic(nil, map[string]string{
+		"log.cleaner.threads": "9", "plugin.setting": "x",
+	}); next.layers[FromThisBroker]["plugin.setting"].value != "x" {
 		t.Error("a plug-in's setting is lost beside one that does not fit")
 	}
 	// A default for all brokers must be valid together with this broker's own settings.
 	s, _ = s.WithDynamic(nil, map[string]string{"log.cleaner.dedupe.buffer.size": "4000000"})
-	if err := s.ValidateBroker(map[string]string{"log.cleaner.threads": "9"}, false); err == nil || !strings.Contains(err.Error(), "1 MiB") {
+	if err := s.ValidateBroker(map[string]string{"log.cleaner.threads": "9"}, false); err == nil ||
+		!strings.Contains(err.Error(), "1 MiB") {
 		t.Errorf("a default that this broker cannot run with: %v", err)
 	}
 }
@@ -116,7 +120,8 @@ func TestZeroTimes(t *testing.T) {
 	if b.Cleaner.Backoff <= 0 || b.Replica.FetchBackoff <= 0 || b.Replica.FetchWait <= 0 || b.Replica.LagMax <= 0 {
 		t.Errorf("zero reads as not set: %+v %+v", b.Cleaner, b.Replica)
 	}
-	if b.Quorum.SnapshotInterval != Forever || b.Groups.MinSession != 0 || b.Groups.InitialRebalanceDelay != 0 || b.TopicDefaults.RetentionMs != -1 {
+	if b.Quorum.SnapshotInterval != Forever || b.Groups.MinSession != 0 || b.Groups.InitialRebalanceDelay != 0 ||
+		b.TopicDefaults.RetentionMs != -1 {
 		t.Errorf("%v %+v %d", b.Quorum.SnapshotInterval, b.Groups, b.TopicDefaults.RetentionMs)
 	}
 }

@@ -44,7 +44,8 @@ func TestDynamicSecretFromProvider(t *testing.T) {
 	for _, secret := range []string{"first", "second"} {
 		t.Setenv("SECRET_OF_TEST", secret)
 		problems := live.Apply(nil, own)
-		if e, _, _ := live.Settings().raw(name); len(problems) > 0 || e.value != secret || !maps.Equal(live.Settings().allStored(FromThisBroker), own) {
+		if e, _, _ := live.Settings().raw(name); len(problems) > 0 || e.value != secret ||
+			!maps.Equal(live.Settings().allStored(FromThisBroker), own) {
 			t.Errorf("%+v, %v", e, problems)
 		}
 	}

@@ -48,7 +48,9 @@ func (s *Settings) ValidateGroup(overrides map[string]string) error {
 		if _, given := overrides[b.name]; !given {
 			continue
 		}
-		n, lo, hi := get(b.name), s.long(b.least), s.long(b.most)
+		n := get(b.name)
+		lo := s.long(b.least)
+		hi := s.long(b.most)
 		switch {
 		case b.most == "" && n < lo:
 			problems = append(problems, fmt.Errorf("%s must be greater than or equal to %d", b.name, lo))
@@ -76,7 +78,9 @@ func (s *Settings) ValidateGroup(overrides map[string]string) error {
 }
 
 // Selectors are the client properties that a client metrics subscription can match.
-var Selectors = []string{"client_id", "client_instance_id", "client_software_name", "client_software_version", "client_source_address", "client_source_port"}
+var Selectors = []string{
+	"client_id", "client_instance_id", "client_software_name", "client_software_version", "client_source_address", "client_source_port",
+}
 
 // Match is one condition of a client metrics subscription.
 type Match struct {

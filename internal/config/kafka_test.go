@@ -30,7 +30,8 @@ listener.name.plaintext.max.connections=77
 `
 
 var sourceNames = map[int8]string{
-	SourceTopic: "DYNAMIC_TOPIC_CONFIG", SourceDynamicBroker: "DYNAMIC_BROKER_CONFIG", SourceDynamicDefault: "DYNAMIC_DEFAULT_BROKER_CONFIG",
+	SourceTopic:         "DYNAMIC_TOPIC_CONFIG",
+	SourceDynamicBroker: "DYNAMIC_BROKER_CONFIG", SourceDynamicDefault: "DYNAMIC_DEFAULT_BROKER_CONFIG",
 	SourceStaticBroker: "STATIC_BROKER_CONFIG", SourceDefault: "DEFAULT_CONFIG",
 }
 

@@ -73,7 +73,8 @@ func (s *Settings) protocolMap(controllers []string) (map[string]string, error) 
 	protocols := map[string]string{}
 	for _, pair := range SplitList(e.value) {
 		name, protocol, ok := strings.Cut(pair, ":")
-		name, protocol = strings.ToUpper(strings.TrimSpace(name)), strings.ToUpper(strings.TrimSpace(protocol))
+		name = strings.ToUpper(strings.TrimSpace(name))
+		protocol = strings.ToUpper(strings.TrimSpace(protocol))
 		if !ok || name == "" || !slices.Contains([]string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}, protocol) {
 			return nil, &ValueError{key, e.value, fmt.Sprintf("%q is not name:protocol with one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL", pair)}
 		}

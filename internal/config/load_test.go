@@ -304,7 +304,9 @@ func TestTypingMistakes(t *testing.T) {
 	}
 	s := mustLoad(t, "Num.Partitions=7\nbroker.rack=\"r1\"\nlog.retention.hour=1\nnum.io.threads= 9 \ncompression.type=gzip  \n", Options{})
 	all := strings.Join(s.Warnings(), "\n")
-	for _, want := range []string{"Num.Partitions", "did you mean num.partitions?", "quotes around broker.rack", "did you mean log.retention.hours?"} {
+	for _, want := range []string{
+		"Num.Partitions", "did you mean num.partitions?", "quotes around broker.rack", "did you mean log.retention.hours?",
+	} {
 		if !strings.Contains(all, want) {
 			t.Errorf("nothing says %q:\n%s", want, all)
 		}
@@ -335,7 +337,10 @@ func TestProviders(t *testing.T) {
 	if b.TopicDefaults.SegmentBytes != 2097152 || b.Creation.NumPartitions != 9 || b.Rack != "r7-${other:x}" {
 		t.Errorf("got %d, %d, %q", b.TopicDefaults.SegmentBytes, b.Creation.NumPartitions, b.Rack)
 	}
-	for _, bad := range []string{"broker.rack=${dir:/etc:hostname}", "broker.rack=${file:" + dir + "/more.properties:none}", "broker.rack=${env:GREGOR_TEST_NOT_SET}"} {
+	for _, bad := range []string{
+		"broker.rack=${dir:/etc:hostname}",
+		"broker.rack=${file:" + dir + "/more.properties:none}", "broker.rack=${env:GREGOR_TEST_NOT_SET}",
+	} {
 		_, err := load(t, "config.providers=env,file,dir\nconfig.providers.env.class=EnvVarConfigProvider\nconfig.providers.file.class=FileConfigProvider\nconfig.providers.dir.class=DirectoryConfigProvider\n"+
 			"config.providers.dir.param.allowed.paths="+dir+"\n"+bad+"\n", Options{})
 		if err == nil || !strings.Contains(err.Error(), "broker.rack") {
@@ -352,7 +357,10 @@ func TestPropertiesForm(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := Last(all)
-	for k, want := range map[string]string{"b": "twolines", "c": "three", "d": "é${x}", "a": "last", "empty": "", "e k:": `v\`, "f": "q", "g": "x  ", "h": "\U0001d6cc\u00e9", "i": "\ufffd\ufffdx"} {
+	for k, want := range map[string]string{
+		"b": "twolines", "c": "three", "d": "é${x}", "a": "last", "empty": "", "e k:": `v\`,
+		"f": "q", "g": "x  ", "h": "\U0001d6cc\u00e9", "i": "\ufffd\ufffdx",
+	} {
 		if got[k] != want {
 			t.Errorf("%s = %q, want %q", k, got[k], want)
 		}
@@ -385,7 +393,8 @@ func TestNearest(t *testing.T) {
 	names := Brokers.Names()
 	for typo, want := range map[string]string{
 		"log.retention.hour": "log.retention.hours", "advertised.listener": "advertised.listeners",
-		"num.partition": "num.partitions", "qqqqqqqq": "", "LOG.DIRS": "log.dirs", "Num.Partition": "num.partitions", "log_dirs": "log.dirs",
+		"num.partition": "num.partitions", "qqqqqqqq": "", "LOG.DIRS": "log.dirs",
+		"Num.Partition": "num.partitions", "log_dirs": "log.dirs",
 	} {
 		if got := Nearest(typo, names); got != want {
 			t.Errorf("%s: %q, want %q", typo, got, want)

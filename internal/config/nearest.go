@@ -23,7 +23,9 @@ func Nearest(name string, known []string) string {
 // distance is the number of letters to insert, delete, replace or swap with their neighbour to turn
 // a into b (optimal string alignment). Names are ASCII, so it counts bytes; three rows suffice.
 func distance(a, b string) int {
-	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
+	before := make([]int, len(b)+1)
+	last := make([]int, len(b)+1)
+	row := make([]int, len(b)+1)
 	for j := range last {
 		last[j] = j
 	}

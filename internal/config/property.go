@@ -386,7 +386,9 @@ func anyList(empty bool) Valid {
 // distinctList allows lists of non-empty items that all differ.
 func distinctList() Valid {
 	v := anyList(true)
-	v.Text, v.Why, v.distinct = "items, none empty, none twice", "must be a list of items, none empty, none twice", true
+	v.Text = "items, none empty, none twice"
+	v.Why = "must be a list of items, none empty, none twice"
+	v.distinct = true
 	return v
 }
 
@@ -423,9 +425,12 @@ func offsetReset() Valid {
 	return Valid{
 		Text: words, Why: "must be one of " + words,
 		ok: func(v any) bool {
-			s := v.(string)
-			back, by := strings.CutPrefix(s, "by_duration:")
-			return s == "latest" || s == "earliest" || by && duration.MatchString(back) && strings.ContainsAny(back, "0123456789") && !strings.HasSuffix(strings.ToUpper(back), "T")
+			back, byDuration := strings.CutPrefix(v.(string), "by_duration:")
+			if !byDuration {
+				return v == "latest" || v == "earliest"
+			}
+			// The expression also matches durations without a number, and with nothing after the T.
+			return duration.MatchString(back) && strings.ContainsAny(back, "0123456789") && !strings.HasSuffix(strings.ToUpper(back), "T")
 		},
 	}
 }

@@ -31,7 +31,8 @@ func TestMechanismSettings(t *testing.T) {
 	s := mustLoad(t, mechanismsFile, Options{})
 	for listener, want := range map[string]string{"A": "mechanism [listener] /keytab", "B": "all [all] "} {
 		l := s.Broker().Security.SASL[listener]
-		if got := fmt.Sprintf("%s %s %s", l.OAuth.Validation.Issuer, l.OAuth.Validation.Audiences, l.Kerberos.Keytab); got != want || l.OAuth.Request.ClientSecret.Reveal() != canary {
+		if got := fmt.Sprintf("%s %s %s", l.OAuth.Validation.Issuer, l.OAuth.Validation.Audiences, l.Kerberos.Keytab); got != want ||
+			l.OAuth.Request.ClientSecret.Reveal() != canary {
 			t.Errorf("listener %s: %q, want %q and the secret", listener, got, want)
 		}
 	}

@@ -149,7 +149,8 @@ func (s *Settings) sasl(listener string) (SASL, error) {
 }
 
 var loginModules = map[string]string{
-	Plain: jaas.PlainModule, ScramSHA256: jaas.ScramModule, ScramSHA512: jaas.ScramModule, OAuthBearer: jaas.OAuthModule, GSSAPI: jaas.Krb5Module,
+	Plain: jaas.PlainModule, ScramSHA256: jaas.ScramModule,
+	ScramSHA512: jaas.ScramModule, OAuthBearer: jaas.OAuthModule, GSSAPI: jaas.Krb5Module,
 }
 
 // checkMechanisms refuses mechanisms that are unknown or lack settings where a listener needs them.
@@ -162,7 +163,10 @@ func (s *Settings) checkMechanisms(b *Broker, protocols map[string]string) error
 		mechanisms := b.Security.SASL[l.Name].Mechanisms
 		for _, m := range mechanisms {
 			if !slices.Contains(kafkaMechanisms, m) {
-				return &ValueError{"sasl.enabled.mechanisms", strings.Join(mechanisms, ","), fmt.Sprintf("listener %s would offer %s, which %s", l.Name, m, unknown)}
+				return &ValueError{
+					"sasl.enabled.mechanisms", strings.Join(mechanisms, ","),
+					fmt.Sprintf("listener %s would offer %s, which %s", l.Name, m, unknown),
+				}
 			}
 			if err := b.Security.SASL[l.Name].checkServer(l.Name, m); err != nil {
 				return fmt.Errorf("listener %s offers %s, so %w", l.Name, m, err)

@@ -106,7 +106,10 @@ func TestReadsSecurity(t *testing.T) {
 			"NODES": {
 				Mechanisms: []string{Plain, ScramSHA256},
 				Logins:     map[string]jaas.Login{Plain: login},
-				MaxSession: map[string]time.Duration{Plain: time.Minute, ScramSHA256: time.Second, ScramSHA512: time.Minute, OAuthBearer: time.Minute, GSSAPI: time.Minute},
+				MaxSession: map[string]time.Duration{
+					Plain: time.Minute, ScramSHA256: time.Second,
+					ScramSHA512: time.Minute, OAuthBearer: time.Minute, GSSAPI: time.Minute,
+				},
 			},
 			"CONTROLLER": {Mechanisms: []string{ScramSHA512}, Logins: map[string]jaas.Login{Plain: login}, MaxSession: map[string]time.Duration{}},
 		},

@@ -263,7 +263,10 @@ func (s *Settings) describe(name string) Described {
 	e, _, ok := s.raw(name)
 	d.Null = !ok
 	if p := Brokers.Lookup(base); p != nil {
-		d.Type, d.Doc, d.Sensitive, d.ReadOnly = p.Type, p.Doc, p.Sensitive() || p.Undefined, p.Mode == ReadOnly
+		d.Type = p.Type
+		d.Doc = p.Doc
+		d.Sensitive = p.Sensitive() || p.Undefined
+		d.ReadOnly = p.Mode == ReadOnly
 		if ok {
 			d.Value = p.Canonical(e.value)
 		}

@@ -10,7 +10,8 @@ var groupRows = []Property{
 		Doc:   "Shortest time between two assignments of a consumer group.",
 	},
 	{
-		Name: "group.consumer.assignor.offload.enable", Type: Boolean, Default: "true", Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
+		Name: "group.consumer.assignor.offload.enable", Type: Boolean, Default: "true",
+		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
 		Doc: "Whether Kafka's coordinator computes the assignments of consumer groups on a thread of their own.",
 	},
 	{

@@ -88,7 +88,8 @@ var nodeRows = []Property{
 		Doc:   "Partitions of topics that are created automatically or with count -1.",
 	},
 	{
-		Name: "server.max.startup.time.ms", Type: Long, Default: "9223372036854775807", Importance: Medium, Standing: NoEffect, Internal: true,
+		Name: "server.max.startup.time.ms", Type: Long,
+		Default: "9223372036854775807", Importance: Medium, Standing: NoEffect, Internal: true,
 		Valid: atLeast(0),
 		Doc:   "Longest time that a step of Kafka's start may take.",
 	},

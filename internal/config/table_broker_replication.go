@@ -15,12 +15,14 @@ var replicationRows = []Property{
 		Doc:   "Length of one such sample.",
 	},
 	{
-		Name: "follower.replication.throttled.rate", Type: Long, Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide, Internal: true,
+		Name: "follower.replication.throttled.rate", Type: Long,
+		Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide, Internal: true,
 		Valid: atLeast(0),
 		Doc:   "Bytes a second this broker takes in for throttled replicas. Dynamic only.",
 	},
 	{
-		Name: "leader.replication.throttled.rate", Type: Long, Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide, Internal: true,
+		Name: "leader.replication.throttled.rate", Type: Long,
+		Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide, Internal: true,
 		Valid: atLeast(0),
 		Doc:   "Bytes a second this broker sends for throttled replicas. Dynamic only.",
 	},

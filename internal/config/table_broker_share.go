@@ -18,7 +18,8 @@ var shareRows = []Property{
 		Doc:   "Shortest time between two assignments of a share group.",
 	},
 	{
-		Name: "group.share.assignor.offload.enable", Type: Boolean, Default: "true", Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
+		Name: "group.share.assignor.offload.enable", Type: Boolean, Default: "true",
+		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
 		Doc: "Compute the assignments of share groups outside of the loop that answers requests.",
 	},
 	{
@@ -32,8 +33,10 @@ var shareRows = []Property{
 		Doc:   "How often a record is delivered to a share group before it is given up.",
 	},
 	{
-		Name: "group.share.dlq.manager.class.name", Type: String, Default: "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager", Importance: Medium, Standing: NotBuilt, Internal: true,
-		Doc: "A Java class that writes to dead-letter queue topics.",
+		Name: "group.share.dlq.manager.class.name", Type: String,
+		Default: "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager", Importance: Medium, Standing: NotBuilt,
+		Internal: true,
+		Doc:      "A Java class that writes to dead-letter queue topics.",
 	},
 	{
 		Name: "group.share.heartbeat.interval.ms", Type: Int, Default: "5000", Importance: Medium,
@@ -121,8 +124,10 @@ var shareRows = []Property{
 		Doc:   "Most records of one partition locked for one share group.",
 	},
 	{
-		Name: "group.share.persister.class.name", Type: String, Default: "org.apache.kafka.server.share.persister.DefaultStatePersister", Importance: Medium, Standing: NotBuilt, Internal: true,
-		Doc: "A Java class that keeps the state of share groups.",
+		Name: "group.share.persister.class.name", Type: String,
+		Default: "org.apache.kafka.server.share.persister.DefaultStatePersister", Importance: Medium, Standing: NotBuilt,
+		Internal: true,
+		Doc:      "A Java class that keeps the state of share groups.",
 	},
 	{
 		Name: "group.share.record.lock.duration.ms", Type: Int, Default: "30000", Importance: Medium,

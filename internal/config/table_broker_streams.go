@@ -15,7 +15,8 @@ var streamsRows = []Property{
 		Doc:   "Shortest time between two assignments of a streams group.",
 	},
 	{
-		Name: "group.streams.assignor.offload.enable", Type: Boolean, Default: "true", Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
+		Name: "group.streams.assignor.offload.enable", Type: Boolean, Default: "true",
+		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
 		Doc: "Compute the assignments of streams groups outside of the loop that answers requests.",
 	},
 	{

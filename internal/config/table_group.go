@@ -11,7 +11,8 @@ var groupTable = []Property{
 		Doc:   "Shortest time between two assignments of the consumer group.",
 	},
 	{
-		Name: "consumer.assignor.offload.enable", Type: Boolean, Default: "true", Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
+		Name: "consumer.assignor.offload.enable", Type: Boolean, Default: "true",
+		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
 		From: []Synonym{{"group.consumer.assignor.offload.enable", 1}},
 		Doc:  "Whether Kafka's coordinator computes the assignments of the consumer group on a thread of their own.",
 	},
@@ -56,7 +57,8 @@ var groupTable = []Property{
 		Doc:   "Shortest time between two assignments of the share group.",
 	},
 	{
-		Name: "share.assignor.offload.enable", Type: Boolean, Default: "true", Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
+		Name: "share.assignor.offload.enable", Type: Boolean, Default: "true",
+		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
 		From: []Synonym{{"group.share.assignor.offload.enable", 1}},
 		Doc:  "Compute the assignments of the share group outside of the loop that answers requests.",
 	},
@@ -122,7 +124,8 @@ var groupTable = []Property{
 		Doc:  "Assignor of the streams group, one of the broker's; not set, the first of them.",
 	},
 	{
-		Name: "streams.assignor.offload.enable", Type: Boolean, Default: "true", Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
+		Name: "streams.assignor.offload.enable", Type: Boolean, Default: "true",
+		Importance: Medium, Mode: ClusterWide, Standing: NoEffect, Internal: true,
 		From: []Synonym{{"group.streams.assignor.offload.enable", 1}},
 		Doc:  "Compute the assignments of the streams group outside of the loop that answers requests.",
 	},

@@ -59,11 +59,13 @@ func ParseTLS(get func(name string) string) (TLS, error) {
 		ClientAuth: map[string]ClientAuth{"requested": ClientAuthRequested, "required": ClientAuthRequired}[get("ssl.client.auth")],
 		CheckHost:  get("ssl.endpoint.identification.algorithm") != "",
 		KeyStore: Store{
-			File: get("ssl.keystore.location"), Password: NewSecret(get("ssl.keystore.password")), KeyPassword: NewSecret(get("ssl.key.password")),
+			File:     get("ssl.keystore.location"),
+			Password: NewSecret(get("ssl.keystore.password")), KeyPassword: NewSecret(get("ssl.key.password")),
 			Key: NewSecret(get("ssl.keystore.key")), Certificates: NewSecret(get("ssl.keystore.certificate.chain")),
 		},
 		TrustStore: Store{
-			File: get("ssl.truststore.location"), Password: NewSecret(get("ssl.truststore.password")), Certificates: NewSecret(get("ssl.truststore.certificates")),
+			File:     get("ssl.truststore.location"),
+			Password: NewSecret(get("ssl.truststore.password")), Certificates: NewSecret(get("ssl.truststore.certificates")),
 		},
 		PrincipalRules:     get("ssl.principal.mapping.rules"),
 		AllowNameChange:    strings.EqualFold(get("ssl.allow.dn.changes"), "true"),
@@ -86,7 +88,8 @@ func (t *TLS) versions(get func(name string) string) error {
 			if !ok {
 				return &ValueError{enabled, get(enabled), name + " is not supported; use TLSv1.2, TLSv1.3"}
 			}
-			t.MinVersion, t.MaxVersion = min(t.MinVersion, v), max(t.MaxVersion, v)
+			t.MinVersion = min(t.MinVersion, v)
+			t.MaxVersion = max(t.MaxVersion, v)
 		}
 	}
 	t.ClientMaxVersion = t.MaxVersion
@@ -101,7 +104,9 @@ func (t *TLS) versions(get func(name string) string) error {
 	for _, name := range SplitList(get(suites)) {
 		s := cipherSuite(name)
 		if s == nil {
-			return &ValueError{suites, get(suites), fmt.Sprintf("%s is not supported; supported are %s", name, strings.Join(cipherSuiteNames(), ", "))}
+			return &ValueError{
+				suites, get(suites), fmt.Sprintf("%s is not supported; supported are %s", name, strings.Join(cipherSuiteNames(), ", ")),
+			}
 		}
 		versions = append(versions, s.SupportedVersions...)
 		if slices.Contains(s.SupportedVersions, tls.VersionTLS12) {
@@ -166,7 +171,8 @@ func (b *Broker) Protocol(listener string) string { return b.protocols[listener]
 
 // secureListeners sets the TLS settings of each listener, and "" has those of any other one.
 func (s *Settings) secureListeners(b *Broker, protocols map[string]string) error {
-	b.protocols, b.tls = protocols, map[string]TLS{}
+	b.protocols = protocols
+	b.tls = map[string]TLS{}
 	b.tls[""], _ = s.listenerTLS("", "")
 	var problems []error
 	for name, protocol := range protocols {

@@ -29,7 +29,8 @@ sasl.enabled.mechanisms=SCRAM-SHA-512
 		auth           ClientAuth
 	}{{"INNER", "/inner", ClientAuthRequired}, {"OUTER", "/all", NoClientAuth}, {"LOGIN", "/all", NoClientAuth}} {
 		x := b.TLS(c.listener)
-		if x.KeyStore.File != c.file || x.ClientAuth != c.auth || x.KeyStore.Password.Reveal() != "canary" || !x.CheckHost || x.MaxVersion != tls.VersionTLS12 {
+		if x.KeyStore.File != c.file || x.ClientAuth != c.auth || x.KeyStore.Password.Reveal() != "canary" || !x.CheckHost ||
+			x.MaxVersion != tls.VersionTLS12 {
 			t.Errorf("%s: %+v", c.listener, x)
 		}
 		if strings.Contains(fmt.Sprintf("%v %+v %#v", x, x, &x), "canary") {

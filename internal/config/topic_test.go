@@ -18,7 +18,10 @@ func TestTopicResolution(t *testing.T) {
 	if d.SegmentMs != 7200_000 || d.RetentionMs != -1 || d.CompressionType != "zstd" || d.CompressionLevel != 7 || d.Durable {
 		t.Errorf("defaults %+v", d)
 	}
-	own := b.Topic("t", map[string]string{"cleanup.policy": "compact, delete", "segment.ms": "5", "compression.type": "gzip", "gregor.durable": "true", "segment.bytes": "nonsense"})
+	own := b.Topic("t", map[string]string{
+		"cleanup.policy": "compact, delete", "segment.ms": "5",
+		"compression.type": "gzip", "gregor.durable": "true", "segment.bytes": "nonsense",
+	})
 	if !own.Delete || !own.Compact || own.SegmentMs != 5 || own.CompressionLevel != -1 || !own.Durable || own.SegmentBytes != 1<<30 {
 		t.Errorf("own %+v", own)
 	}

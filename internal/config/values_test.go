@@ -73,7 +73,9 @@ func TestAcceptsWhatKafkaAccepts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tables := map[string]*Table{"broker": Brokers, "dynamic": Brokers, "default": Brokers, "topic": Topics, "group": Groups, "client-metrics": ClientMetrics}
+	tables := map[string]*Table{
+		"broker": Brokers, "dynamic": Brokers, "default": Brokers, "topic": Topics, "group": Groups, "client-metrics": ClientMetrics,
+	}
 	try := map[string]func(name, value string) error{
 		"broker": func(name, value string) error {
 			s, err := Options{File: "f", Hostname: "box"}.settings(append(file[:len(file):len(file)], Assignment{Key: name, Value: value}))

@@ -21,7 +21,11 @@ func PrintRecord(w *bufio.Writer, r *kgo.Record, asJSON bool, format string) {
 		for _, h := range r.Headers {
 			headers[h.Key] = textOrBytes(h.Value)
 		}
-		fields := map[string]any{"topic": r.Topic, "partition": r.Partition, "offset": r.Offset, "timestamp": r.Timestamp.UTC().Format(time.RFC3339Nano), "key": textOrBytes(r.Key), "value": textOrBytes(r.Value), "headers": headers}
+		fields := map[string]any{
+			"topic": r.Topic, "partition": r.Partition, "offset": r.Offset,
+			"timestamp": r.Timestamp.UTC().Format(time.RFC3339Nano), "key": textOrBytes(r.Key), "value": textOrBytes(r.Value),
+			"headers": headers,
+		}
 		if n := r.DeliveryCount(); n > 0 {
 			fields["delivery_count"] = n
 		}

@@ -39,7 +39,8 @@ func TestVariablesBecomeProperties(t *testing.T) {
 	)
 	want := []string{
 		".x=u", "=", "a--b=6", "a-.b=4", "a-_b=5",
-		"abc-def=dash", "abc.def=dot", "abc_def=underscore", "escaped=a\\tb\\\\", "kafka.valid.property=Value", "log.retention.ms=5", "message=a=b",
+		"abc-def=dash", "abc.def=dot", "abc_def=underscore", "escaped=a\\tb\\\\",
+		"kafka.valid.property=Value", "log.retention.ms=5", "message=a=b",
 		"open=C:\\\\", "ssl.endpoint.identification.algorithm=", "two.lines=one\ntwo=2", "valid-property_all.cases=All Cases Value", "valid.property=Value",
 		"with space=s", "x.=v",
 	}
@@ -52,7 +53,8 @@ func TestVariablesBecomeProperties(t *testing.T) {
 }
 
 func TestJVMVariablesAreIgnored(t *testing.T) {
-	s := read(t, "KAFKA_HEAP_OPTS=-Xmx1g", "KAFKA_OPTS=-Dx=y", "KAFKA_JMX_PORT=9101", "KAFKA_JMX_HOSTNAME=localhost", "KAFKA_VERSION=4.4.0", "KAFKA_GC_LOG_OPTS=")
+	s := read(t, "KAFKA_HEAP_OPTS=-Xmx1g", "KAFKA_OPTS=-Dx=y", "KAFKA_JMX_PORT=9101", "KAFKA_JMX_HOSTNAME=localhost",
+		"KAFKA_VERSION=4.4.0", "KAFKA_GC_LOG_OPTS=")
 	if len(s.Lines) != 0 || !slices.Equal(s.Ignored, []string{"KAFKA_HEAP_OPTS", "KAFKA_JMX_HOSTNAME", "KAFKA_JMX_PORT", "KAFKA_OPTS"}) {
 		t.Errorf("lines %q, ignored %q", s.Lines, s.Ignored)
 	}
@@ -102,7 +104,8 @@ func TestListenersFollowAdvertisedOnes(t *testing.T) {
 }
 
 func TestControllerAdvertisesNothing(t *testing.T) {
-	if s := read(t, "KAFKA_PROCESS_ROLES=controller", "KAFKA_ADVERTISED_LISTENERS="); !slices.Equal(s.Lines, []string{"process.roles=controller"}) {
+	if s := read(t, "KAFKA_PROCESS_ROLES=controller",
+		"KAFKA_ADVERTISED_LISTENERS="); !slices.Equal(s.Lines, []string{"process.roles=controller"}) {
 		t.Errorf("lines are %q", s.Lines)
 	}
 	_, err := Read([]string{"KAFKA_PROCESS_ROLES=controller", "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://x:9092"}, noFile)
@@ -165,7 +168,8 @@ func TestLogLevel(t *testing.T) {
 			t.Errorf("%s gives %q", value, s.Lines)
 		}
 	}
-	if s := read(t, "KAFKA_LOG4J_ROOT_LOGLEVEL=WARN", "KAFKA_GREGOR_LOG_LEVEL=debug"); !slices.Equal(s.Lines, []string{"gregor.log.level=debug"}) {
+	if s := read(t, "KAFKA_LOG4J_ROOT_LOGLEVEL=WARN",
+		"KAFKA_GREGOR_LOG_LEVEL=debug"); !slices.Equal(s.Lines, []string{"gregor.log.level=debug"}) {
 		t.Errorf("gregor's own setting does not win: %q", s.Lines)
 	}
 }

@@ -71,7 +71,10 @@ func runACLs(ctx context.Context, e *Env, args []string) error {
 		e.println("Error while executing ACL command: " + err.Error())
 		return &java.Exit{Status: 1}
 	}
-	if err := t.o.CheckRepeats(t.topic, t.group, t.txn, t.token, t.user, t.operation, t.allow, t.deny, t.principal, t.allowHost, t.denyHost); err != nil {
+	repeatable := []*java.Option{
+		t.topic, t.group, t.txn, t.token, t.user, t.operation, t.allow, t.deny, t.principal, t.allowHost, t.denyHost,
+	}
+	if err := t.o.CheckRepeats(repeatable...); err != nil {
 		return failed(err)
 	}
 	servers := t.server.Value()

@@ -15,7 +15,9 @@ import (
 )
 
 // clusterResource is the only resource of its type.
-var clusterResource = client.ACLResource{Type: kmsg.ACLResourceTypeCluster, Name: "kafka-cluster", Pattern: kmsg.ACLResourcePatternTypeLiteral}
+var clusterResource = client.ACLResource{
+	Type: kmsg.ACLResourceTypeCluster, Name: "kafka-cluster", Pattern: kmsg.ACLResourcePatternTypeLiteral,
+}
 
 func (t *aclsTool) patternType() (kmsg.ACLResourcePatternType, error) {
 	for p := kmsg.ACLResourcePatternTypeAny; p <= kmsg.ACLResourcePatternTypePrefixed; p++ {
@@ -157,7 +159,9 @@ func (t *aclsTool) entries(r client.ACLResource, operations []kmsg.ACLOperation)
 		for _, p := range principals {
 			for _, o := range operations {
 				for _, host := range hosts {
-					out = append(out, client.ACL{ACLResource: r, Principal: p, Host: strings.TrimSpace(host), Operation: o, Permission: side.permission})
+					out = append(out, client.ACL{
+						ACLResource: r, Principal: p, Host: strings.TrimSpace(host), Operation: o, Permission: side.permission,
+					})
 				}
 			}
 		}

@@ -73,7 +73,7 @@ func runBrokerAPIVersions(ctx context.Context, e *Env, args []string) error {
 		return java.Failf("Request METADATA failed on brokers %s", server.Value())
 	}
 	for _, b := range meta.Brokers {
-		printAPIVersions(ctx, e, cl.Broker(int(b.NodeID)), apiNode{b.NodeID, b.Host, b.Port, b.Rack, false})
+		printAPIVersions(ctx, e, cl.Broker(int(b.NodeID)), apiNode{id: b.NodeID, host: b.Host, port: b.Port, rack: b.Rack, fenced: false})
 	}
 	return nil
 }

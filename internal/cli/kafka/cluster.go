@@ -132,7 +132,10 @@ func runCluster(ctx context.Context, e *Env, args []string) error {
 func unregister(ctx context.Context, e *Env, a clusterClient, command string, id int32) error {
 	kind, name, api, forget := "broker", "Broker", "unregisterBroker", unregisterBroker
 	if command == "unregister-controller" {
-		kind, name, api, forget = "controller", "Controller", "unregisterController", unregisterController
+		kind = "controller"
+		name = "Controller"
+		api = "unregisterController"
+		forget = unregisterController
 	}
 	err := forget(ctx, a, id)
 	switch {
@@ -159,7 +162,9 @@ func unregisterBroker(ctx context.Context, a clusterClient, id int32) error {
 
 // clusterAPIVersions asks each node, in the order of their ids. Controllers are not
 // in the metadata of a client, so each gets a connection of its own.
-func clusterAPIVersions(ctx context.Context, e *Env, conf client.Properties, a clusterClient, nodes []kmsg.DescribeClusterResponseBroker) error {
+func clusterAPIVersions(
+	ctx context.Context, e *Env, conf client.Properties, a clusterClient, nodes []kmsg.DescribeClusterResponseBroker,
+) error {
 	slices.SortFunc(nodes, func(a, b kmsg.DescribeClusterResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	for _, n := range nodes {
 		to := a.cl.Broker(int(n.NodeID))
@@ -172,7 +177,7 @@ func clusterAPIVersions(ctx context.Context, e *Env, conf client.Properties, a c
 			defer cl.Close()
 			to = cl.SeedBrokers()[0]
 		}
-		printAPIVersions(ctx, e, to, apiNode{n.NodeID, n.Host, n.Port, n.Rack, n.IsFenced})
+		printAPIVersions(ctx, e, to, apiNode{id: n.NodeID, host: n.Host, port: n.Port, rack: n.Rack, fenced: n.IsFenced})
 	}
 	return nil
 }

@@ -81,7 +81,9 @@ func newConfigsTool(e *Env) *configsTool {
 	} {
 		t.flags = append(t.flags, entityFlag{o.Text(f[0], "", f[2]), f[1]})
 	}
-	for _, f := range [][2]string{{"client-defaults", "clients"}, {"user-defaults", "users"}, {"broker-defaults", "brokers"}, {"ip-defaults", "ips"}} {
+	for _, f := range [][2]string{
+		{"client-defaults", "clients"}, {"user-defaults", "users"}, {"broker-defaults", "brokers"}, {"ip-defaults", "ips"},
+	} {
 		t.defaults = append(t.defaults, entityFlag{o.Flag(f[0], "What all "+f[1]+" start from."), f[1]})
 	}
 	return t

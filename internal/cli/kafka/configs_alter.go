@@ -55,7 +55,9 @@ func (t *configsTool) alterResource(ctx context.Context, x entity, add map[strin
 	}
 	for _, k := range slices.Sorted(maps.Keys(add)) {
 		c := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
-		c.Name, c.Op, c.Value = k, kmsg.IncrementalAlterConfigOpSet, kmsg.StringPtr(add[k])
+		c.Name = k
+		c.Op = kmsg.IncrementalAlterConfigOpSet
+		c.Value = kmsg.StringPtr(add[k])
 		rr.Configs = append(rr.Configs, c)
 	}
 	req.Resources = append(req.Resources, rr)

@@ -28,7 +28,9 @@ func runConnectDistributed(ctx context.Context, e *Env, args []string) error {
 func runConnectWorker(ctx context.Context, e *Env, args []string, standalone bool) error {
 	tool, output, more := "connect-distributed", "connectDistributed.out", ""
 	if standalone {
-		tool, output, more = "connect-standalone", "connectStandalone.out", " [connector1.properties connector2.json ...]"
+		tool = "connect-standalone"
+		output = "connectStandalone.out"
+		more = " [connector1.properties connector2.json ...]"
 	}
 	daemon := len(args) > 0 && args[0] == "-daemon"
 	if daemon {

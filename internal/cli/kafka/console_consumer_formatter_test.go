@@ -15,7 +15,10 @@ import (
 
 func TestDefaultFormatter(t *testing.T) {
 	t.Parallel()
-	rec := &kgo.Record{Topic: "t", Partition: 3, Offset: 9, Key: []byte("k"), Headers: []kgo.RecordHeader{{Key: "a", Value: []byte("b")}, {Key: "c"}}, Timestamp: time.UnixMilli(17)}
+	rec := &kgo.Record{
+		Topic: "t", Partition: 3, Offset: 9, Key: []byte("k"),
+		Headers: []kgo.RecordHeader{{Key: "a", Value: []byte("b")}, {Key: "c"}}, Timestamp: time.UnixMilli(17),
+	}
 	for want, p := range map[string]client.Properties{
 		"null\n": {},
 		"CreateTime:17\tPartition:3\tOffset:9\tEpoch:NOT_PRESENT\ta:b,c:null\tk\tnull\n": {"print.timestamp": "true", "print.partition": "true", "print.offset": "true", "print.epoch": "true", "print.headers": "true", "print.key": "true"},

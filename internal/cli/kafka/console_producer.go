@@ -143,7 +143,8 @@ func (t *producerTool) properties() (client.Properties, error) {
 	}
 	for name, s := range map[string]*java.Option{
 		"linger.ms": t.linger, "acks": t.acks, "request.timeout.ms": t.reqTimeout, "retries": t.retries, "retry.backoff.ms": t.backoff,
-		"send.buffer.bytes": t.socket, "buffer.memory": t.memory, "batch.size": t.batch, "metadata.max.age.ms": t.expiry, "max.block.ms": t.block,
+		"send.buffer.bytes": t.socket, "buffer.memory": t.memory,
+		"batch.size": t.batch, "metadata.max.age.ms": t.expiry, "max.block.ms": t.block,
 	} {
 		if _, set := p[name]; s.Given || !set {
 			p[name] = s.Value()

@@ -45,7 +45,9 @@ func (l *lineReader) configure(p client.Properties) error {
 			*to = v
 		}
 	}
-	l.parseKey, l.parseHeaders, l.lenient = yes("parse.key"), yes("parse.headers"), yes("ignore.error")
+	l.parseKey = yes("parse.key")
+	l.parseHeaders = yes("parse.headers")
+	l.lenient = yes("ignore.error")
 	sep := ","
 	set(&l.keySep, "key.separator")
 	set(&l.headersDelim, "headers.delimiter")
@@ -65,10 +67,10 @@ func (l *lineReader) configure(p client.Properties) error {
 	}
 	if l.hasNull {
 		clashes = append(clashes,
-			clash{l.null, l.keySep, "null.marker", "key.separator"},
-			clash{l.null, sep, "null.marker", "headers.separator"},
-			clash{l.null, l.headersDelim, "null.marker", "headers.delimiter"},
-			clash{l.null, l.headerKeySep, "null.marker", "headers.key.separator"})
+			clash{a: l.null, b: l.keySep, an: "null.marker", bn: "key.separator"},
+			clash{a: l.null, b: sep, an: "null.marker", bn: "headers.separator"},
+			clash{a: l.null, b: l.headersDelim, an: "null.marker", bn: "headers.delimiter"},
+			clash{a: l.null, b: l.headerKeySep, an: "null.marker", bn: "headers.key.separator"})
 	}
 	for _, c := range clashes {
 		if c.a == c.b {

@@ -42,7 +42,8 @@ func TestLineReader(t *testing.T) {
 	}
 	in := bufio.NewReader(strings.NewReader("h1:v1,h2:\tk\tv\r\nNULL\tNULL\tNULL\rx\ty"))
 	r, err := l.next(in)
-	if err != nil || string(r.Key) != "k" || string(r.Value) != "v" || len(r.Headers) != 2 || r.Headers[0].Key != "h1" || string(r.Headers[0].Value) != "v1" || r.Headers[1].Value == nil {
+	if err != nil || string(r.Key) != "k" || string(r.Value) != "v" || len(r.Headers) != 2 || r.Headers[0].Key != "h1" ||
+		string(r.Headers[0].Value) != "v1" || r.Headers[1].Value == nil {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	if r, err = l.next(in); err != nil || r.Key != nil || r.Value != nil || r.Headers != nil {

@@ -250,10 +250,13 @@ func (t *groupsTool) printOffsets(g *admin.Group, rows [][]string) {
 	if !t.warnAboutState(g, len(rows)) {
 		return
 	}
-	header := []string{"GROUP", "TOPIC", "PARTITION", "LEADER-EPOCH", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST", "CLIENT-ID"}
+	header := []string{
+		"GROUP", "TOPIC", "PARTITION", "LEADER-EPOCH", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST", "CLIENT-ID",
+	}
 	width := []int{15, 15, 10, 15, 15, 15, 15, 15, 15, 0}
 	if !t.verbose.Given {
-		header, width = slices.Delete(header, 3, 4), slices.Delete(width, 3, 4)
+		header = slices.Delete(header, 3, 4)
+		width = slices.Delete(width, 3, 4)
 	}
 	n := len(header)
 	for _, row := range rows {

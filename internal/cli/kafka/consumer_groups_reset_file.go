@@ -113,11 +113,15 @@ func parseDateTime(s string) (int64, error) {
 	for i, word := range m {
 		n[i], _ = strconv.Atoi(word) // 0 where there is no number
 	}
-	ts := time.Date(n[1], time.Month(n[2]), n[3], n[4], n[5], n[6], n[7]*int(time.Millisecond), time.UTC)
-	if ts.Year() != n[1] || int(ts.Month()) != n[2] || ts.Day() != n[3] || ts.Hour() != n[4] || ts.Minute() != n[5] || ts.Second() != n[6] || n[7] > 999 || n[9] > 23 || n[10] > 59 {
+	wallClock := [6]int(n[1:7])
+	millis, zoneHours, zoneMinutes := n[7], n[9], n[10]
+	ts := time.Date(n[1], time.Month(n[2]), n[3], n[4], n[5], n[6], millis*int(time.Millisecond), time.UTC)
+	// time.Date carries what is out of range into the next field, so an invalid date comes back as another.
+	valid := wallClock == [6]int{ts.Year(), int(ts.Month()), ts.Day(), ts.Hour(), ts.Minute(), ts.Second()}
+	if !valid || millis > 999 || zoneHours > 23 || zoneMinutes > 59 {
 		return 0, wrong
 	}
-	zone := time.Duration(n[9])*time.Hour + time.Duration(n[10])*time.Minute
+	zone := time.Duration(zoneHours)*time.Hour + time.Duration(zoneMinutes)*time.Minute
 	if m[8] == "-" {
 		zone = -zone
 	}

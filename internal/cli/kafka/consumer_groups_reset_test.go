@@ -65,7 +65,10 @@ func TestDateTime(t *testing.T) {
 			t.Errorf("%s: %d, %v, want %d", text, got, err, want)
 		}
 	}
-	for _, text := range []string{"", "1970-01-01", "1970-01-01T", "1970-01-01T00:00:00", "1970-02-30T00:00:00.0", "1970-01-01T24:00:00.0", "1970-01-01T00:00:00.1000", "1970-01-01T00:00:00.0Zulu"} {
+	for _, text := range []string{
+		"", "1970-01-01", "1970-01-01T", "1970-01-01T00:00:00", "1970-02-30T00:00:00.0",
+		"1970-01-01T24:00:00.0", "1970-01-01T00:00:00.1000", "1970-01-01T00:00:00.0Zulu",
+	} {
 		if got, err := parseDateTime(text); err == nil {
 			t.Errorf("%s is taken for %d", text, got)
 		}

@@ -138,14 +138,7 @@ func (c *perfConsumer) run(ctx context.Context, total int64, timeout, every time
 			}
 			joined := c.joins.round()
 			if c.detailed {
-				took := now.Sub(reported)
-				mb, n := float64(c.bytes-lastBytes)/(1<<20), float64(c.records-lastRecords)
-				fetching := took.Milliseconds() - joined
-				mbs, ns := 0.0, 0.0
-				if fetching > 0 {
-					mbs, ns = 1000*mb/float64(fetching), 1000*n/float64(fetching)
-				}
-				c.env.printf("%s, 0, %.4f, %.4f, %d, %.4f, %d, %d, %.4f, %.4f\n", c.layout(now), float64(c.bytes)/(1<<20), mb/took.Seconds(), c.records, n/took.Seconds(), joined, fetching, mbs, ns)
+				c.printInterval(now, now.Sub(reported), joined, c.bytes-lastBytes, c.records-lastRecords)
 			}
 			reported, lastBytes, lastRecords = now, c.bytes, c.records
 		}
@@ -154,6 +147,20 @@ func (c *perfConsumer) run(ctx context.Context, total int64, timeout, every time
 	if c.records < total {
 		c.env.printf(perfTimeoutWarning, timeout.Milliseconds())
 	}
+}
+
+// printInterval prints a line of --show-detailed-stats, for an interval of which joinedMillis were spent without partitions.
+func (c *perfConsumer) printInterval(now time.Time, took time.Duration, joinedMillis, bytes, records int64) {
+	megabytes := float64(bytes) / (1 << 20)
+	fetchingMillis := took.Milliseconds() - joinedMillis
+	var fetchedMegabytes, fetchedRecords float64 // a second
+	if fetchingMillis > 0 {
+		fetchedMegabytes = 1000 * megabytes / float64(fetchingMillis)
+		fetchedRecords = 1000 * float64(records) / float64(fetchingMillis)
+	}
+	c.env.printf("%s, 0, %.4f, %.4f, %d, %.4f, %d, %d, %.4f, %.4f\n",
+		c.layout(now), float64(c.bytes)/(1<<20), megabytes/took.Seconds(), c.records, float64(records)/took.Seconds(),
+		joinedMillis, fetchingMillis, fetchedMegabytes, fetchedRecords)
 }
 
 // rebalanceTimes measures how long the consumer had no partitions.
@@ -169,7 +176,8 @@ func (j *rebalanceTimes) assigned(_ context.Context, _ *kgo.Client, m map[string
 	defer j.mu.Unlock()
 	if len(j.owned) == 0 {
 		ms := time.Since(j.since).Milliseconds()
-		j.sum, j.recent = j.sum+ms, j.recent+ms
+		j.sum += ms
+		j.recent += ms
 	}
 	for t, ps := range m {
 		for _, p := range ps {
@@ -191,7 +199,11 @@ func (j *rebalanceTimes) revoked(m map[string][]int32) {
 	}
 }
 
-func (j *rebalanceTimes) all() int64 { j.mu.Lock(); defer j.mu.Unlock(); return j.sum }
+func (j *rebalanceTimes) all() int64 {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.sum
+}
 
 // round is the time since it was last asked for.
 func (j *rebalanceTimes) round() int64 {

@@ -84,6 +84,7 @@ func (f *perfFlags) properties(clientID string) (client.Properties, error) {
 	if p["client.id"] == "" {
 		p["client.id"] = clientID
 	}
-	p["bootstrap.servers"], p["group.id"] = f.server.Value(), f.group.Value()
+	p["bootstrap.servers"] = f.server.Value()
+	p["group.id"] = f.group.Value()
 	return p, nil
 }

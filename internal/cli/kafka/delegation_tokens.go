@@ -74,7 +74,7 @@ func runDelegationTokens(ctx context.Context, e *Env, args []string) error {
 		return err
 	}
 	defer cl.Close()
-	t := tokensTool{e, cl, owner.Values, renewer.Values}
+	t := tokensTool{env: e, to: cl, owners: owner.Values, renewers: renewer.Values}
 	switch {
 	case create.Given:
 		return t.create(ctx, lifetime.Int())
@@ -95,7 +95,8 @@ func (t tokensTool) create(ctx context.Context, lifetime int64) error {
 	for _, p := range t.renewers {
 		kind, name, _ := strings.Cut(p, ":")
 		r := kmsg.CreateDelegationTokenRequestRenewer{PrincipalType: kind, PrincipalName: name}
-		req.Renewers, renewers = append(req.Renewers, r), append(renewers, kmsg.DescribeDelegationTokenResponseTokenDetailRenewer(r))
+		req.Renewers = append(req.Renewers, r)
+		renewers = append(renewers, kmsg.DescribeDelegationTokenResponseTokenDetailRenewer(r))
 	}
 	if len(t.owners) > 0 {
 		kind, name, _ := strings.Cut(t.owners[0], ":")
@@ -115,7 +116,9 @@ func (t tokensTool) create(ctx context.Context, lifetime int64) error {
 	return nil
 }
 
-func (t tokensTool) setExpiry(ctx context.Context, verb, hmac string, period int64, send func(context.Context, []byte, int64) (int64, error)) error {
+func (t tokensTool) setExpiry(
+	ctx context.Context, verb, hmac string, period int64, send func(context.Context, []byte, int64) (int64, error),
+) error {
 	t.env.printf("Calling %s token operation with hmac :%s , %s-time-period :%d\n", verb, hmac, verb, period)
 	mac, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(hmac, "="))
 	if err != nil {

@@ -39,7 +39,8 @@ func featuresArguments() *java.Arguments {
 	s.Collect("--feature").Help("The feature; may be repeated.")
 	s.Toggle("--unsafe").Help("Even where metadata is lost for good.")
 	s.Toggle("--dry-run").Help("Only say whether it could be done.")
-	a.Sub("version-mapping", "Show the levels of a release.").Store("--release-version").Help("The release; " + latestRelease + " when left out.")
+	a.Sub("version-mapping", "Show the levels of a release.").Store("--release-version").Help("The release; " + latestRelease +
+		" when left out.")
 	a.Sub("feature-dependencies", "Show what a level rests on.").Collect("--feature").Required().Help("name=level; may be repeated.")
 	return a
 }
@@ -111,7 +112,9 @@ func describeFeatures(ctx context.Context, e *Env, a clusterClient, ns *java.Nam
 		return java.Failf("%s", java.ExceptionText(client.RequestError(err, "describeFeatures")))
 	}
 	resp := raw.(*kmsg.ApiVersionsResponse)
-	slices.SortFunc(resp.SupportedFeatures, func(a, b kmsg.ApiVersionsResponseSupportedFeature) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(resp.SupportedFeatures, func(a, b kmsg.ApiVersionsResponseSupportedFeature) int {
+		return strings.Compare(a.Name, b.Name)
+	})
 	epoch := "-"
 	if resp.FinalizedFeaturesEpoch >= 0 {
 		epoch = strconv.FormatInt(resp.FinalizedFeaturesEpoch, 10)

@@ -120,7 +120,8 @@ func runGetOffsets(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return err
 	}
-	conf["bootstrap.servers"], conf["client.id"] = t.server.Value(), "GetOffsetShell"
+	conf["bootstrap.servers"] = t.server.Value()
+	conf["client.id"] = "GetOffsetShell"
 	adm, cl, err := connectWith(e, conf)
 	if err != nil {
 		return err

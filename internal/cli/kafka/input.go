@@ -20,8 +20,8 @@ func NewInput(ctx context.Context, r io.Reader) *bufio.Reader {
 	return bufio.NewReaderSize(textfile.NewReader(&interruptible{ctx: ctx, in: r}), 64<<10)
 }
 
-// interruptible reads ahead by one piece. The goroutine that reads ends with
-// that piece: one that waits for a terminal ends with the process.
+// interruptible reads ahead by one piece, in a goroutine that ends with that piece; one that waits for a
+// terminal ends with the process. At most one such goroutine exists, and next is not nil while it does.
 type interruptible struct {
 	ctx  context.Context
 	in   io.Reader

@@ -129,7 +129,9 @@ func logDirPartitions(d kmsg.DescribeLogDirsResponseDir, wanted []string) []java
 	}
 	list := []java.Object{}
 	for _, r := range java.HashOrder(replicas, 16, func(r replica) int32 { return java.PartitionHash(r.tp.Topic, r.tp.Partition) }) {
-		list = append(list, java.Object{{"partition", r.tp.String()}, {"size", r.Size}, {"offsetLag", r.OffsetLag}, {"isFuture", r.IsFuture}})
+		list = append(list, java.Object{
+			{"partition", r.tp.String()}, {"size", r.Size}, {"offsetLag", r.OffsetLag}, {"isFuture", r.IsFuture},
+		})
 	}
 	return list
 }

@@ -185,7 +185,8 @@ func (q *quorumInfo) printReplication(e *Env, human bool) error {
 			if which(r.ReplicaID) {
 				rows = append(rows, []string{
 					strconv.Itoa(int(r.ReplicaID)), java.UUIDText(r.ReplicaDirectoryID), strconv.FormatInt(r.LogEndOffset, 10),
-					strconv.FormatInt(q.leader.LogEndOffset-r.LogEndOffset, 10), when(r.LastFetchTimestamp), when(r.LastCaughtUpTimestamp), status,
+					strconv.FormatInt(q.leader.LogEndOffset-r.LogEndOffset, 10),
+					when(r.LastFetchTimestamp), when(r.LastCaughtUpTimestamp), status,
 				})
 			}
 		}
@@ -248,7 +249,8 @@ func addController(ctx context.Context, e *Env, a clusterClient, ns *java.Namesp
 	if !ns.On("dry_run") {
 		done = "Added"
 		req := kmsg.NewPtrAddRaftVoterRequest()
-		req.VoterID, req.VoterDirectoryID = int32(id), dir
+		req.VoterID = int32(id)
+		req.VoterDirectoryID = dir
 		for _, x := range ends {
 			l := kmsg.NewAddRaftVoterRequestListener()
 			l.Name, l.Host, l.Port = x.Listener, x.Host, x.Port

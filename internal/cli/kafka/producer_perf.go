@@ -52,7 +52,9 @@ func producerPerfArguments() *java.Arguments {
 // perfDefaults are what Java's producer does when nothing is said, so that
 // figures of the two tools compare.
 func perfDefaults(p client.Properties) {
-	for k, v := range map[string]string{"linger.ms": "5", "batch.size": "16384", "buffer.memory": "33554432", "max.in.flight.requests.per.connection": "5"} {
+	for k, v := range map[string]string{
+		"linger.ms": "5", "batch.size": "16384", "buffer.memory": "33554432", "max.in.flight.requests.per.connection": "5",
+	} {
 		if _, set := p[k]; !set {
 			p[k] = v
 		}

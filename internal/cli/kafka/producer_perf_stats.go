@@ -34,7 +34,10 @@ type perfWindow struct {
 }
 
 func newPerfStats(e *Env, total, everyMillis int64, steady bool) *perfStats {
-	s := &perfStats{env: e, start: time.Now(), sampling: total / min(total, 500_000), every: time.Duration(everyMillis) * time.Millisecond, steady: steady}
+	s := &perfStats{
+		env: e, start: time.Now(), sampling: total / min(total, 500_000),
+		every: time.Duration(everyMillis) * time.Millisecond, steady: steady,
+	}
 	s.window.start = s.start
 	return s
 }

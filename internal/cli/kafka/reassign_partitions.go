@@ -112,13 +112,17 @@ func (t *reassignTool) check() error {
 	var needs, may []*java.Option
 	switch action {
 	case t.verify:
-		needs, may = []*java.Option{t.file}, []*java.Option{t.server, t.config, t.keepThrottles}
+		needs = []*java.Option{t.file}
+		may = []*java.Option{t.server, t.config, t.keepThrottles}
 	case t.generate:
-		needs, may = []*java.Option{t.topicsFile, t.nodes}, []*java.Option{t.server, t.config, t.noRacks}
+		needs = []*java.Option{t.topicsFile, t.nodes}
+		may = []*java.Option{t.server, t.config, t.noRacks}
 	case t.execute:
-		needs, may = []*java.Option{t.file}, []*java.Option{t.additional, t.server, t.config, t.throttle, t.dirThrottle, t.timeout, t.sameFactor}
+		needs = []*java.Option{t.file}
+		may = []*java.Option{t.additional, t.server, t.config, t.throttle, t.dirThrottle, t.timeout, t.sameFactor}
 	case t.cancel:
-		needs, may = []*java.Option{t.file}, []*java.Option{from, t.config, t.keepThrottles, t.timeout}
+		needs = []*java.Option{t.file}
+		may = []*java.Option{from, t.config, t.keepThrottles, t.timeout}
 	case t.list:
 		may = []*java.Option{from, t.config}
 	}

@@ -25,7 +25,9 @@ func RepairMetadata(dir string, alone bool) (r MetadataRepair, err error) {
 	if s == nil {
 		return r, err
 	}
-	r = MetadataRepair{Directory: dir, Topics: s.Image.TopicCount(), Missing: s.Missing + uint64(s.Skipped), Damage: []string{}, Voters: []int32{}}
+	r = MetadataRepair{
+		Directory: dir, Topics: s.Image.TopicCount(), Missing: s.Missing + uint64(s.Skipped), Damage: []string{}, Voters: []int32{},
+	}
 	for _, d := range s.Damage {
 		r.Damage = append(r.Damage, d.Error())
 	}

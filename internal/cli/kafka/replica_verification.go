@@ -5,9 +5,9 @@ package kafka
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -22,7 +22,7 @@ import (
 	"gregor/internal/protocol/batch"
 )
 
-// debugConsumer is the replica id of one who may read from any replica up to
+// debugConsumer is the replica id of a client that may read from any replica up to
 // its log end, as this tool must.
 const debugConsumer = -2
 
@@ -90,7 +90,8 @@ func runReplicaVerification(ctx context.Context, e *Env, args []string) error {
 		v.ids[t.Topic] = t.ID
 		for _, p := range t.Partitions.Sorted() {
 			tp := client.TopicPartition{Topic: t.Topic, Partition: p.Partition}
-			v.order, v.replicas[tp] = append(v.order, tp), len(p.Replicas)
+			v.order = append(v.order, tp)
+			v.replicas[tp] = len(p.Replicas)
 			for _, r := range p.Replicas {
 				v.byBroker[r] = append(v.byBroker[r], tp)
 			}
@@ -103,12 +104,13 @@ func runReplicaVerification(ctx context.Context, e *Env, args []string) error {
 	if v.at, err = listAtTime(ctx, cl, v.order, at.Int()); err != nil {
 		return java.Failf("%s", java.ExceptionText(err))
 	}
-	v.say("verification process is started")
+	v.sayf("verification process is started")
 	return v.run(ctx, time.Duration(interval.Int())*time.Millisecond)
 }
 
-// say prints a line with the time in front, as log4j writes it.
-func (v *verifier) say(text string) {
+// sayf prints a line with the time in front, as log4j writes it.
+func (v *verifier) sayf(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
 	v.env.println(strings.Replace(time.Now().Format("2006-01-02 15:04:05.000"), ".", ",", 1) + ": " + text)
 }
 
@@ -121,7 +123,8 @@ func (v *verifier) run(ctx context.Context, interval time.Duration) error {
 		if stopped() {
 			return nil // the way to end it
 		}
-		worst, lag := client.TopicPartition{}, int64(-1)
+		worst := client.TopicPartition{}
+		lag := int64(-1)
 		for _, tp := range v.order {
 			if err := v.compare(tp, got[tp]); err != nil {
 				return err
@@ -140,8 +143,7 @@ func (v *verifier) run(ctx context.Context, interval time.Duration) error {
 			if lag < 0 {
 				name = "null"
 			}
-			v.say("max lag is " + strconv.FormatInt(lag, 10) + " for partition " + name + " at offset " +
-				strconv.FormatInt(v.offsetOf(worst, lag), 10) + " among " + strconv.Itoa(len(v.order)) + " partitions")
+			v.sayf("max lag is %d for partition %s at offset %d among %d partitions", lag, name, v.offsetOf(worst, lag), len(v.order))
 		}
 		if silent {
 			_ = wait.Sleep(ctx, v.wait) // A broker is down. The next round notices the end of ctx.
@@ -181,8 +183,12 @@ func (v *verifier) round(ctx context.Context) (got map[client.TopicPartition]map
 
 func (v *verifier) fetch(ctx context.Context, broker int32) (map[client.TopicPartition]fetched, error) {
 	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = debugConsumer, debugConsumer, -1
-	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(v.wait/time.Millisecond), 1, 1<<31-1
+	req.ReplicaID = debugConsumer
+	req.ReplicaState.ID = debugConsumer
+	req.ReplicaState.Epoch = -1
+	req.MaxWaitMillis = int32(v.wait / time.Millisecond)
+	req.MinBytes = 1
+	req.MaxBytes = 1<<31 - 1
 	req.SessionEpoch = -1
 	for _, tp := range v.byBroker[broker] {
 		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != tp.Topic {
@@ -191,7 +197,10 @@ func (v *verifier) fetch(ctx context.Context, broker int32) (map[client.TopicPar
 			req.Topics = append(req.Topics, rt)
 		}
 		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.FetchOffset, p.PartitionMaxBytes, p.CurrentLeaderEpoch = tp.Partition, v.at[tp], v.fetchSize, -1
+		p.Partition = tp.Partition
+		p.FetchOffset = v.at[tp]
+		p.PartitionMaxBytes = v.fetchSize
+		p.CurrentLeaderEpoch = -1
 		last := &req.Topics[len(req.Topics)-1]
 		last.Partitions = append(last.Partitions, p)
 	}
@@ -246,13 +255,12 @@ func (v *verifier) compare(tp client.TopicPartition, got map[int32]fetched) erro
 			case first == nil:
 				first = one
 			case first.LastOffset() != one.LastOffset():
-				v.say("partition " + tp.String() + ": replica " + strconv.Itoa(int(brokers[0])) + "'s offset " + strconv.FormatInt(first.LastOffset(), 10) +
-					" doesn't match replica " + strconv.Itoa(int(b)) + "'s offset " + strconv.FormatInt(one.LastOffset(), 10))
+				v.sayf("partition %s: replica %d's offset %d doesn't match replica %d's offset %d",
+					tp, brokers[0], first.LastOffset(), b, one.LastOffset())
 				return &java.Exit{Status: 1}
 			case first.CRC() != one.CRC():
-				v.say("partition " + tp.String() + " has unmatched checksum at offset " + strconv.FormatInt(one.LastOffset(), 10) +
-					"; replica " + strconv.Itoa(int(brokers[0])) + "'s checksum " + strconv.FormatUint(uint64(first.CRC()), 10) +
-					"; replica " + strconv.Itoa(int(b)) + "'s checksum " + strconv.FormatUint(uint64(one.CRC()), 10))
+				v.sayf("partition %s has unmatched checksum at offset %d; replica %d's checksum %d; replica %d's checksum %d",
+					tp, one.LastOffset(), brokers[0], first.CRC(), b, one.CRC())
 			}
 		}
 		if first == nil {

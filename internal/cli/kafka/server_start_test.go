@@ -31,7 +31,8 @@ func TestServers(t *testing.T) {
 func TestHelpStopsNoServer(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
-		"": "  false", "--help": "  true", "--node-id=3 -h": " 3 true", "--process-role=broker": "broker  false", "config/server.properties": "  false",
+		"": "  false", "--help": "  true", "--node-id=3 -h": " 3 true",
+		"--process-role=broker": "broker  false", "config/server.properties": "  false",
 	} {
 		role, node, help := serversToStop(strings.Fields(line))
 		if got := fmt.Sprint(role, " ", node, " ", help); got != want {

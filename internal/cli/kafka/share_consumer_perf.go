@@ -3,7 +3,6 @@
 package kafka
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -63,10 +62,11 @@ func runShareConsumerPerf(ctx context.Context, e *Env, args []string) error {
 		if failed := m.Flush(ctx); failed != nil {
 			e.warnf("Records of share consumer %d were not acknowledged: %s", m.number, failed)
 		}
-		err = cmp.Or(err, m.err)
 	}
-	if err != nil {
-		return client.WithMessage(err, nil)
+	for _, m := range members {
+		if m.err != nil {
+			return client.WithMessage(m.err, nil)
+		}
 	}
 	return test.report(members, start, end, perMember.Given)
 }
@@ -78,7 +78,7 @@ type sharePerf struct {
 	*perfFlags
 	layout   func(time.Time) string
 	consumed atomic.Int64 // by all members
-	output   sync.Mutex   // a leaf
+	output   sync.Mutex   // keeps the lines of the members apart
 }
 
 type sharePerfMember struct {
@@ -92,8 +92,12 @@ type sharePerfMember struct {
 type consumption struct{ records, bytes int64 }
 
 func (t *sharePerf) consume(ctx context.Context, m *sharePerfMember) error {
-	total, timeout, every := t.num.Int(), span.Millis(t.timeout.Int()), span.Millis(t.interval.Int())
-	last, reportedAt, reported := time.Now(), time.Now(), consumption{}
+	total := t.num.Int()
+	timeout := span.Millis(t.timeout.Int())
+	every := span.Millis(t.interval.Int())
+	last := time.Now()
+	reportedAt := time.Now()
+	reported := consumption{}
 	for t.consumed.Load() < total && time.Since(last) <= timeout && ctx.Err() == nil {
 		records, err := m.Poll(ctx, 100*time.Millisecond, 0)
 		if err != nil {
@@ -122,7 +126,8 @@ func (t *sharePerf) consume(ctx context.Context, m *sharePerfMember) error {
 func (t *sharePerf) line(start, end time.Time, before, after consumption) string {
 	took := end.Sub(start)
 	return fmt.Sprintf("%s, %s, %.4f, %s, %s, %d, %d", t.layout(start), t.layout(end), float64(after.bytes)/(1<<20),
-		rate(float64(after.bytes-before.bytes)/(1<<20), took.Seconds()), rate(float64(after.records-before.records), took.Seconds()), after.records, took.Milliseconds())
+		rate(float64(after.bytes-before.bytes)/(1<<20), took.Seconds()),
+		rate(float64(after.records-before.records), took.Seconds()), after.records, took.Milliseconds())
 }
 
 func (t *sharePerf) report(members []*sharePerfMember, start, end time.Time, perMember bool) (err error) {

@@ -178,7 +178,8 @@ func (t shareGroupsTool) doDeleteOffsets(ctx context.Context) error {
 	})
 	switch err := cmp.Or(whole, first); {
 	case err == nil, errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.UnknownTopicOrPartition):
-	case errors.Is(err, kerr.InvalidGroupID), errors.Is(err, kerr.GroupIDNotFound), errors.Is(err, kerr.GroupAuthorizationFailed), errors.Is(err, kerr.NonEmptyGroup):
+	case errors.Is(err, kerr.InvalidGroupID), errors.Is(err, kerr.GroupIDNotFound),
+		errors.Is(err, kerr.GroupAuthorizationFailed), errors.Is(err, kerr.NonEmptyGroup):
 		t.problem(err.Error())
 	default:
 		t.problem("Encounter some unknown error: " + java.ExceptionText(err))

@@ -44,17 +44,21 @@ func (t shareGroupsTool) describeGroup(ctx context.Context, id string) (g descri
 // describeOffsets leaves out partitions with an error.
 func (t shareGroupsTool) describeOffsets(ctx context.Context, id string) (map[client.TopicPartition]kadm.ShareOffset, error) {
 	described, err := t.adm.DescribeShareGroupOffsets(ctx, id)
+	if err != nil {
+		return nil, client.RequestError(err, "describeShareGroupOffsets")
+	}
 	all := map[client.TopicPartition]kadm.ShareOffset{}
 	for topic, partitions := range described[id].Offsets {
 		for partition, o := range partitions {
-			if tp := (client.TopicPartition{Topic: topic, Partition: partition}); o.Err != nil {
+			tp := client.TopicPartition{Topic: topic, Partition: partition}
+			if o.Err != nil {
 				t.env.warnf("%s is left out: %s", tp, client.ErrorText(o.Err))
 			} else {
 				all[tp] = o
 			}
 		}
 	}
-	return all, client.RequestError(cmp.Or(err, described[id].Err), "describeShareGroupOffsets")
+	return all, client.RequestError(described[id].Err, "describeShareGroupOffsets")
 }
 
 func (t shareGroupsTool) doDescribe(ctx context.Context) error {

@@ -91,7 +91,9 @@ func readNodeConf(p client.Properties) (nodeConf, error) {
 		}
 		return out
 	}
-	n := nodeConf{roles: words("process.roles"), voters: strings.TrimSpace(p["controller.quorum.voters"]), controllers: words("controller.listener.names"),
+	n := nodeConf{
+		roles:  words("process.roles"),
+		voters: strings.TrimSpace(p["controller.quorum.voters"]), controllers: words("controller.listener.names"),
 		listeners: words("listeners"), advertised: words("advertised.listeners")}
 	for _, name := range []string{"node.id", "broker.id"} {
 		if v, ok := p[name]; ok {

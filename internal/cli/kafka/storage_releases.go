@@ -101,7 +101,8 @@ func printFeatureDependencies(e *Env, list []string) error {
 		if !ok {
 			return java.Failf("Invalid feature format: %s. Expected format: 'feature=version' (e.g. 'group.version=1')", arg)
 		}
-		name, num = strings.TrimSpace(name), strings.TrimSpace(num)
+		name = strings.TrimSpace(name)
+		num = strings.TrimSpace(num)
 		level, err := strconv.ParseInt(num, 10, 16)
 		if err != nil {
 			return java.Failf("Invalid version format: %s for feature %s", num, name)

@@ -34,7 +34,8 @@ func TestFoundingUsers(t *testing.T) {
 	if err != nil || len(users) != 3 {
 		t.Fatalf("%v, %v", users, err)
 	}
-	if !reflect.DeepEqual(users[0], users[1]) || users[0].ScramUser != (meta.ScramUser{Name: "alice", Mechanism: 2}) || users[2].Iterations != 4096 || len(users[2].Salt) == 0 {
+	if !reflect.DeepEqual(users[0], users[1]) || users[0].ScramUser != (meta.ScramUser{Name: "alice", Mechanism: 2}) ||
+		users[2].Iterations != 4096 || len(users[2].Salt) == 0 {
 		t.Errorf("%+v", users)
 	}
 	const secret = "hunter2"
@@ -54,7 +55,8 @@ func TestFoundingUsers(t *testing.T) {
 		"SCRAM-SHA-512=[name=a,password=x,iterations=x]":          "Failed to parse iterations",
 		"SCRAM-SHA-512=[name=a,password=x,rounds=5000]":           "Unknown SCRAM configurations: rounds",
 	} {
-		if _, err := foundingUsers([]string{arg}); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), secret) {
+		if _, err := foundingUsers([]string{arg}); err == nil || !strings.Contains(err.Error(), want) ||
+			strings.Contains(err.Error(), secret) {
 			t.Errorf("%s: %v, want %s", arg, err, want)
 		}
 	}
@@ -69,7 +71,8 @@ func TestStorageFormatAddScram(t *testing.T) {
 		t.Fatal(err)
 	}
 	format := []string{"format", "-s", "-t", "abc", "-c", conf, "--add-scram", "SCRAM-SHA-256=[name=alice,password=hunter2]"}
-	if _, complaints, status := run(t, "kafka-storage", append(format, "-f", "gregor.version=1")...); status != 1 || !strings.Contains(complaints, "--add-scram needs gregor.version 2") {
+	if _, complaints, status := run(t, "kafka-storage", append(format, "-f", "gregor.version=1")...); status != 1 ||
+		!strings.Contains(complaints, "--add-scram needs gregor.version 2") {
 		t.Errorf("at level 1: status %d, %s", status, complaints)
 	}
 	out, complaints, status := run(t, "kafka-storage", format...)
@@ -80,7 +83,8 @@ func TestStorageFormatAddScram(t *testing.T) {
 	if err != nil || len(users) != 1 || users[0].Name != "alice" {
 		t.Errorf("%v, %v", users, err)
 	}
-	if info, err := os.Stat(filepath.Join(data, "__cluster_metadata-0", quorum.UsersFile)); err != nil || runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
+	if info, err := os.Stat(filepath.Join(data, "__cluster_metadata-0", quorum.UsersFile)); err != nil ||
+		runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
 		t.Errorf("%v, %v", info, err)
 	}
 }

@@ -43,7 +43,8 @@ func (t *streamsGroupsTool) checkArguments() error {
 	switch {
 	case java.CountGiven(t.list, t.describe, t.remove, t.reset, t.deleteOffsets) != 1:
 		return o.Usage("Command must include exactly one action: --list, --describe, --delete, --reset-offsets, or --delete-offsets.")
-	case java.CountGiven(t.members, t.offsets, t.topology, t.verbose) > 0 && !t.describe.Given, t.state.Given && java.CountGiven(t.describe, t.list) == 0:
+	case java.CountGiven(t.members, t.offsets, t.topology, t.verbose) > 0 && !t.describe.Given,
+		t.state.Given && java.CountGiven(t.describe, t.list) == 0:
 		return java.Failf("Option(s) are unavailable given other options on the command line")
 	case java.CountGiven(t.members, t.offsets, t.state, t.topology) > 1:
 		return o.Usage("Option [describe] takes at most one of these options: [members], [offsets], [state], [topology]")
@@ -66,14 +67,14 @@ func (t *streamsGroupsTool) checkArguments() error {
 
 func runStreamsGroups(ctx context.Context, e *Env, args []string) error {
 	t := newStreamsGroupsTool(e)
-	err := t.o.Start(e.Out, args)
-	if err == nil {
-		err = t.checkArguments()
+	if err := t.o.Start(e.Out, args); err != nil {
+		return err
 	}
-	if err == nil {
-		t.adm, t.cl, err = connect(e, t.config.Value(), t.server.Value())
+	if err := t.checkArguments(); err != nil {
+		return err
 	}
-	if err != nil {
+	var err error
+	if t.adm, t.cl, err = connect(e, t.config.Value(), t.server.Value()); err != nil {
 		return err
 	}
 	defer t.cl.Close()
@@ -91,7 +92,10 @@ func (t *streamsGroupsTool) act(ctx context.Context) error {
 	_ = client.AwaitCoordinators(ctx, t.cl, client.GroupCoordinator, t.group.Values...) // the request itself will tell what is wrong
 	ids := t.group.Values
 	if t.list.Given || t.allGroups.Given {
-		known := map[string]string{"empty": "Empty", "notready": "NotReady", "assigning": "Assigning", "reconciling": "Reconciling", "stable": "Stable", "dead": "Dead"}
+		known := map[string]string{
+			"empty": "Empty", "notready": "NotReady", "assigning": "Assigning",
+			"reconciling": "Reconciling", "stable": "Stable", "dead": "Dead",
+		}
 		states, err := t.listed(t.state, known, "state")
 		if err != nil {
 			return err

@@ -61,7 +61,8 @@ func (t *streamsGroupsTool) topicsToDelete(g *describedStreams) (all []string, e
 }
 
 func (t *streamsGroupsTool) deleteAll(ctx context.Context, ids []string) error {
-	failed, internal := map[string]string{}, map[string][]string{}
+	failed := map[string]string{}
+	internal := map[string][]string{}
 	for _, id := range ids {
 		switch g, err := streamsapp.Describe(ctx, t.cl, id, false); {
 		case errors.Is(err, kerr.GroupIDNotFound):
@@ -81,7 +82,8 @@ func (t *streamsGroupsTool) deleteAll(ctx context.Context, ids []string) error {
 	var owners, topics []string
 	for _, id := range ids {
 		if failed[id] == "" && len(internal[id]) > 0 {
-			owners, topics = append(owners, id), append(topics, internal[id]...)
+			owners = append(owners, id)
+			topics = append(topics, internal[id]...)
 		}
 	}
 	err := streamsapp.DeleteTopics(ctx, t.adm, topics)

@@ -107,7 +107,10 @@ func (t *streamsGroupsTool) printGroupState(ctx context.Context, g *describedStr
 }
 
 func (t *streamsGroupsTool) printThreads(g *describedStreams) {
-	rows := [][]any{{"GROUP", "TARGET-ASSIGNMENT-EPOCH", "TOPOLOGY-EPOCH", "MEMBER", "MEMBER-PROTOCOL", "MEMBER-EPOCH", "PROCESS", "CLIENT-ID", "ASSIGNMENTS"}}
+	rows := [][]any{{
+		"GROUP", "TARGET-ASSIGNMENT-EPOCH", "TOPOLOGY-EPOCH", "MEMBER",
+		"MEMBER-PROTOCOL", "MEMBER-EPOCH", "PROCESS", "CLIENT-ID", "ASSIGNMENTS",
+	}}
 	for _, m := range g.Members {
 		protocol, tasks := "streams", streamsTasksText("", &m.Assignment)
 		if m.IsClassic {
@@ -116,7 +119,9 @@ func (t *streamsGroupsTool) printThreads(g *describedStreams) {
 		if t.verbose.Given {
 			tasks += streamsTasksText("TARGET-", &m.TargetAssignment)
 		}
-		rows = append(rows, []any{g.Group, g.AssignmentEpoch, g.Topology.Epoch, m.MemberID, protocol, m.MemberEpoch, m.ProcessID, m.ClientID, tasks})
+		rows = append(rows, []any{
+			g.Group, g.AssignmentEpoch, g.Topology.Epoch, m.MemberID, protocol, m.MemberEpoch, m.ProcessID, m.ClientID, tasks,
+		})
 	}
 	t.printVerbose([]int{15, 25, 14, 15, 15, 15, 15, 15, 0}, rows, 5, 4, 2, 1)
 }
@@ -161,10 +166,13 @@ func (t *streamsGroupsTool) printLags(ctx context.Context, g *describedStreams) 
 	}
 	var starts, ends kadm.ListedOffsets
 	if len(list) > 0 {
-		if starts, err = t.adm.ListStartOffsets(ctx, client.TopicsOf(list)...); err == nil {
-			ends, err = t.adm.ListEndOffsets(ctx, client.TopicsOf(list)...)
+		if starts, err = t.adm.ListStartOffsets(ctx, client.TopicsOf(list)...); err != nil {
+			return java.Exception(err)
 		}
-		if err = cmp.Or(err, starts.Error(), ends.Error()); err != nil {
+		if ends, err = t.adm.ListEndOffsets(ctx, client.TopicsOf(list)...); err != nil {
+			return java.Exception(err)
+		}
+		if err := cmp.Or(starts.Error(), ends.Error()); err != nil {
 			return java.Exception(err)
 		}
 	}
@@ -211,7 +219,8 @@ func (t *streamsGroupsTool) printSubtopology(title string, nodes ...kmsg.Topolog
 	}
 	t.env.println("   Sub-topology: " + title)
 	for _, n := range nodes {
-		to, from := "\n      --> "+cmp.Or(sorted(n.Successors), "none"), "\n      <-- "+cmp.Or(sorted(predecessors[n.Name]), "none")
+		to := "\n      --> " + cmp.Or(sorted(n.Successors), "none")
+		from := "\n      <-- " + cmp.Or(sorted(predecessors[n.Name]), "none")
 		switch n.NodeType {
 		case source:
 			t.env.printf("    Source: %s (topics: [%s])%s\n", n.Name, sorted(n.SourceTopics), to)

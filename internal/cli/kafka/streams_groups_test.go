@@ -22,7 +22,10 @@ import (
 func joinStreams(t *testing.T, cl *kgo.Client, id string, replicas int16, want string) {
 	t.Helper()
 	none := []kmsg.TaskIDs{}
-	changelog := kmsg.TopicInfo{Topic: id + "-store-changelog", ReplicationFactor: replicas, Configs: []kmsg.TopicInfoConfig{{Key: "cleanup.policy", Value: "compact"}}}
+	changelog := kmsg.TopicInfo{
+		Topic: id + "-store-changelog", ReplicationFactor: replicas,
+		Configs: []kmsg.TopicInfoConfig{{Key: "cleanup.policy", Value: "compact"}},
+	}
 	req := &kmsg.StreamsGroupHeartbeatRequest{
 		Group: id, MemberID: "m", RebalanceTimeoutMillis: 60_000, ActiveTasks: none, StandbyTasks: none, WarmupTasks: none,
 		Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []record.Subtopology{
@@ -49,7 +52,9 @@ const streamsReady = "<nil>, status []"
 
 func startForStreams(t *testing.T, opts ...brokertest.Option) *brokertest.Broker {
 	t.Helper()
-	for _, kv := range []string{"initial.rebalance.delay.ms=0", "assignment.interval.ms=0", "max.session.timeout.ms=600000", "session.timeout.ms=600000"} {
+	for _, kv := range []string{
+		"initial.rebalance.delay.ms=0", "assignment.interval.ms=0", "max.session.timeout.ms=600000", "session.timeout.ms=600000",
+	} {
 		opts = append(opts, brokertest.Override("group.streams."+kv))
 	}
 	b := brokertest.Start(t, opts...)
@@ -120,7 +125,8 @@ func TestStreamsTopicsNeedTheRightsOfTheMember(t *testing.T) {
 	admin, app := kadm.NewClient(b.User("admin")), b.User("app")
 	allow := func(rule *kadm.ACLBuilder) {
 		t.Helper()
-		if _, err := admin.CreateACLs(t.Context(), rule.ResourcePatternType(kadm.ACLPatternPrefixed).Allow("User:app").AllowHosts("*")); err != nil {
+		if _, err := admin.CreateACLs(t.Context(),
+			rule.ResourcePatternType(kadm.ACLPatternPrefixed).Allow("User:app").AllowHosts("*")); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -56,9 +56,11 @@ func runStreamsReset(ctx context.Context, e *Env, args []string) error {
 	}
 	given := slices.DeleteFunc(t.scenarios(), func(s *java.Option) bool { return !s.Given })
 	if len(given) == 0 {
-		t.toEarliest.Given, given = true, []*java.Option{t.toEarliest}
+		t.toEarliest.Given = true
+		given = []*java.Option{t.toEarliest}
 	}
-	err := cmp.Or(o.Require(t.group), o.CheckRepeats(t.input, t.intermediate, t.internal), o.Exclude(given[0], given[1:]...), o.Exclude(t.oldConfig, t.config))
+	err := cmp.Or(o.Require(t.group), o.CheckRepeats(t.input, t.intermediate, t.internal),
+		o.Exclude(given[0], given[1:]...), o.Exclude(t.oldConfig, t.config))
 	if err != nil {
 		return err
 	}
@@ -173,7 +175,8 @@ func (t *streamsResetTool) classicMembers(ctx context.Context, id string) (membe
 // internalTopics returns the topics to delete, and how they were chosen.
 func (t *streamsResetTool) internalTopics(id string, all []string) (topics []string, how string, err error) {
 	topics = slices.DeleteFunc(java.HashOrder(all, 16, java.StringHash), func(topic string) bool {
-		return !streamsapp.NamedAsInternal(topic, id) || slices.Contains(t.input.Values, topic) || slices.Contains(t.intermediate.Values, topic)
+		return !streamsapp.NamedAsInternal(topic, id) || slices.Contains(t.input.Values, topic) ||
+			slices.Contains(t.intermediate.Values, topic)
 	})
 	if !t.internal.Given {
 		return topics, "inferred", nil

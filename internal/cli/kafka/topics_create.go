@@ -63,7 +63,8 @@ func (t *topicsTool) doCreate(ctx context.Context) error {
 		}
 		for i, brokers := range lists {
 			a := kmsg.NewCreateTopicsRequestTopicReplicaAssignment()
-			a.Partition, a.Replicas = int32(i), brokers
+			a.Partition = int32(i)
+			a.Replicas = brokers
 			rt.ReplicaAssignment = append(rt.ReplicaAssignment, a)
 		}
 	}
@@ -76,7 +77,8 @@ func (t *topicsTool) doCreate(ctx context.Context) error {
 			return errors.New("requirement failed: Invalid topic config: all configs to be added must be in the format \"key=val\".")
 		}
 		c := kmsg.NewCreateTopicsRequestTopicConfig()
-		c.Name, c.Value = strings.TrimSpace(pair[0]), kmsg.StringPtr(strings.TrimSpace(pair[1]))
+		c.Name = strings.TrimSpace(pair[0])
+		c.Value = kmsg.StringPtr(strings.TrimSpace(pair[1]))
 		rt.Configs = append(rt.Configs, c)
 	}
 	if strings.ContainsAny(name, "._") {
@@ -135,8 +137,10 @@ func (t *topicsTool) doAlter(ctx context.Context) error {
 	req.TimeoutMillis = 30_000
 	for _, name := range names {
 		rt := kmsg.NewCreatePartitionsRequestTopic()
-		rt.Topic, rt.Count = name, int32(t.partitions.Int())
-		if have := len(topics[name].Partitions); lists != nil {
+		rt.Topic = name
+		rt.Count = int32(t.partitions.Int())
+		if lists != nil {
+			have := len(topics[name].Partitions)
 			rt.Assignment = []kmsg.CreatePartitionsRequestTopicAssignment{}
 			for _, brokers := range lists[min(have, len(lists)):] {
 				a := kmsg.NewCreatePartitionsRequestTopicAssignment()

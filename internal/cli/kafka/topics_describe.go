@@ -77,7 +77,8 @@ func (t *topicsTool) view(ctx context.Context, names []string) ([]topicView, err
 			v := byName[*rt.Topic]
 			if v == nil {
 				v = &topicView{name: *rt.Topic, id: rt.TopicID}
-				byName[*rt.Topic], order = v, append(order, *rt.Topic)
+				byName[*rt.Topic] = v
+				order = append(order, *rt.Topic)
 			}
 			for _, p := range rt.Partitions {
 				v.partitions = append(v.partitions, partitionView{
@@ -132,7 +133,8 @@ func (t *topicsTool) doDescribe(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		wanted, byID = id, id != [16]byte{}
+		wanted = id
+		byID = id != [16]byte{}
 	}
 	if byID {
 		all, err := t.adm.ListTopicsWithInternal(ctx)

@@ -203,9 +203,13 @@ func (t *transactions) describeProducers(ctx context.Context) error {
 		}
 		return failed(fmt.Sprintf("Failed to describe producers for partition %s-%d on %s", t.ns.Get("topic"), t.ns.Int("partition"), on), err)
 	}
-	rows := [][]any{{"ProducerId", "ProducerEpoch", "LatestCoordinatorEpoch", "LastSequence", "LastTimestamp", "CurrentTransactionStartOffset"}}
+	rows := [][]any{
+		{"ProducerId", "ProducerEpoch", "LatestCoordinatorEpoch", "LastSequence", "LastTimestamp", "CurrentTransactionStartOffset"},
+	}
 	for _, p := range got {
-		rows = append(rows, []any{p.ProducerID, p.ProducerEpoch, p.CoordinatorEpoch, p.LastSequence, p.LastTimestamp, orNone(p.CurrentTxnStartOffset)})
+		rows = append(rows, []any{
+			p.ProducerID, p.ProducerEpoch, p.CoordinatorEpoch, p.LastSequence, p.LastTimestamp, orNone(p.CurrentTxnStartOffset),
+		})
 	}
 	t.table(rows)
 	return nil

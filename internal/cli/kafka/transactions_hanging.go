@@ -34,7 +34,9 @@ func (t *transactions) findHanging(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	rows := [][]any{{"Topic", "Partition", "ProducerId", "ProducerEpoch", "CoordinatorEpoch", "StartOffset", "LastTimestamp", "Duration(min)"}}
+	rows := [][]any{
+		{"Topic", "Partition", "ProducerId", "ProducerEpoch", "CoordinatorEpoch", "StartOffset", "LastTimestamp", "Duration(min)"},
+	}
 	for _, p := range hanging {
 		minutes := int64(time.Since(time.UnixMilli(p.LastTimestamp)).Minutes())
 		rows = append(rows, []any{

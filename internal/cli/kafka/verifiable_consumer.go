@@ -70,7 +70,9 @@ func verifiableConsumerProperties(e *Env, a *java.Arguments, ns *java.Namespace)
 	}
 	p["group.protocol"] = ns.Get("groupProtocol")
 	p["partition.assignment.strategy"] = ns.Get("assignmentStrategy")
-	for name, dest := range map[string]string{"session.timeout.ms": "sessionTimeout", "group.instance.id": "groupInstanceId", "group.remote.assignor": "groupRemoteAssignor"} {
+	for name, dest := range map[string]string{
+		"session.timeout.ms": "sessionTimeout", "group.instance.id": "groupInstanceId", "group.remote.assignor": "groupRemoteAssignor",
+	} {
 		if ns.Has(dest) {
 			p[name] = ns.Get(dest)
 		}

@@ -92,7 +92,8 @@ func runVerifiableProducer(ctx context.Context, e *Env, args []string) error {
 		var keyText any
 		if ns.Has("repeatingKeys") {
 			k := fmt.Sprint(key)
-			rec.Key, keyText = []byte(k), k
+			rec.Key = []byte(k)
+			keyText = k
 			key++
 			if key == ns.Int("repeatingKeys") {
 				key = 0

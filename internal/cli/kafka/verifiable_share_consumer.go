@@ -29,7 +29,9 @@ func verifiableShareConsumerArguments() *java.Arguments {
 	return a
 }
 
-var ackStatuses = map[string]kgo.AckStatus{"ACCEPT": kgo.AckAccept, "RELEASE": kgo.AckRelease, "REJECT": kgo.AckReject, "RENEW": kgo.AckRenew}
+var ackStatuses = map[string]kgo.AckStatus{
+	"ACCEPT": kgo.AckAccept, "RELEASE": kgo.AckRelease, "REJECT": kgo.AckReject, "RENEW": kgo.AckRenew,
+}
 
 // ackPattern checks the mode, and returns the entries of the pattern as keys of ackStatuses.
 func ackPattern(a *java.Arguments, ns *java.Namespace) (pattern []string, err error) {
@@ -69,7 +71,8 @@ func runVerifiableShareConsumer(ctx context.Context, e *Env, args []string) erro
 	if err != nil {
 		return err
 	}
-	p["bootstrap.servers"], p["group.id"] = ns.Get("bootstrapServer"), ns.Get("groupId")
+	p["bootstrap.servers"] = ns.Get("bootstrapServer")
+	p["group.id"] = ns.Get("groupId")
 	v.say("startup_complete")
 	if err := v.run(ctx, p, ns); err != nil {
 		e.warnf("%s", client.ErrorText(err))
@@ -197,7 +200,9 @@ func setShareOffsetReset(ctx context.Context, e *Env, p client.Properties, value
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: p["group.id"],
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Op: kmsg.IncrementalAlterConfigOpSet, Value: &value}},
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
+			{Name: "share.auto.offset.reset", Op: kmsg.IncrementalAlterConfigOpSet, Value: &value},
+		},
 	}}
 	resp, err := req.RequestWith(ctx, cl)
 	if err != nil || len(resp.Resources) == 0 {

@@ -80,6 +80,7 @@ func runWorker(ctx context.Context, e *command.Env, w kafka.ConnectWorker) error
 		return err
 	}
 	o := workerOptions(e)
-	o.Standalone, o.ConnectorFiles = w.Standalone || len(w.ConnectorFiles) > 0, w.ConnectorFiles
+	o.Standalone = w.Standalone || len(w.ConnectorFiles) > 0
+	o.ConnectorFiles = w.ConnectorFiles
 	return service.Run(ctx, env, e.Out, o.Start)
 }

@@ -51,7 +51,8 @@ func newConnectReplay(e *command.Env) *cobra.Command {
 
 func (r *connectorReplay) run(ctx context.Context, connector string) error {
 	info, err := os.Stat(connector)
-	isFile, defaults := err == nil && !info.IsDir(), client.Properties{}
+	isFile := err == nil && !info.IsDir()
+	defaults := client.Properties{}
 	var properties map[string]string
 	if isFile {
 		defaults = builtInProviders()
@@ -93,7 +94,8 @@ func (r *connectorReplay) fetchConfig(ctx context.Context, name string) (propert
 		return nil, err
 	}
 	defer web.CloseIdleConnections()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(address, "/")+"/connectors/"+url.PathEscape(name)+"/config", nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet,
+		strings.TrimSuffix(address, "/")+"/connectors/"+url.PathEscape(name)+"/config", nil)
 	if err != nil {
 		return nil, err
 	}

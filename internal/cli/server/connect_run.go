@@ -4,7 +4,6 @@ package server
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,12 +58,15 @@ func (f *taskFlags) runtimeOptions(defaults client.Properties) (task.Options, er
 		worker[strings.TrimSpace(name)] = value
 	}
 	if worker["bootstrap.servers"] == "" || f.Brokers+f.File+f.Profile != "" {
-		findErr := f.FindBrokers()
-		login, err := client.Load(f.File)
-		if err = cmp.Or(findErr, err); err != nil {
+		if err := f.FindBrokers(); err != nil {
 			return task.Options{}, err
 		}
-		worker.Merge(login)["bootstrap.servers"] = f.Brokers
+		login, err := client.Load(f.File)
+		if err != nil {
+			return task.Options{}, err
+		}
+		worker.Merge(login)
+		worker["bootstrap.servers"] = f.Brokers
 	}
 	worker = defaults.Merge(worker)
 	return task.Options{
@@ -90,7 +92,8 @@ func readConnector(path string) (map[string]string, error) {
 	return properties, err
 }
 
-// connectorRun runs one connector in the foreground.
+// connectorRun runs one connector in the foreground. The runtime calls print and onStatus from the goroutines
+// of the tasks; run sets log and stop before it starts them.
 type connectorRun struct {
 	taskFlags
 	dry   bool
@@ -136,7 +139,9 @@ func (r *connectorRun) run(ctx context.Context, path string) error {
 	}
 	r.log = o.Log
 	if r.dry {
-		r.out, o.Preview, properties["gregor.restart"] = bufio.NewWriter(r.Env.Out), r.print, "never"
+		r.out = bufio.NewWriter(r.Env.Out)
+		o.Preview = r.print
+		properties["gregor.restart"] = "never"
 	}
 	rt, err := task.NewRuntime(o)
 	if err != nil {
@@ -169,7 +174,9 @@ func (r *connectorRun) onStatus(id string, s task.Status) {
 
 // watch reports progress until ctx ends or all tasks have finished.
 func (r *connectorRun) watch(ctx context.Context, local *task.Local) {
-	check, report, reported := time.Tick(100*time.Millisecond), time.Tick(5*time.Second), map[int]string{}
+	check := time.Tick(100 * time.Millisecond)
+	report := time.Tick(5 * time.Second)
+	reported := map[int]string{}
 	for {
 		select {
 		case <-ctx.Done():
@@ -177,11 +184,15 @@ func (r *connectorRun) watch(ctx context.Context, local *task.Local) {
 		case <-report:
 			r.reportProgress(local, "progress", reported)
 		case <-check:
-			if tasks := local.Tasks(); len(tasks) > 0 && !slices.ContainsFunc(tasks, func(h *task.Handle) bool { return !h.Status().Done }) {
+			if allDone(local.Tasks()) {
 				return
 			}
 		}
 	}
+}
+
+func allDone(tasks []*task.Handle) bool {
+	return len(tasks) > 0 && !slices.ContainsFunc(tasks, func(h *task.Handle) bool { return !h.Status().Done })
 }
 
 // reportProgress logs the tasks that have changed since reported.

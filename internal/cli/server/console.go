@@ -95,5 +95,6 @@ func consoleCluster(c *command.Connection, overrides []string) (*service.Env, er
 		}
 		settings[prefix+strings.TrimPrefix(strings.TrimSpace(name), prefix)] = value
 	}
-	return service.Standalone("console", settings, properties.Merge(map[string]string{"bootstrap.servers": c.Brokers}), slog.New(logHandler(c.Env.Err)))
+	properties["bootstrap.servers"] = c.Brokers
+	return service.Standalone("console", settings, properties, slog.New(logHandler(c.Env.Err)))
 }

@@ -37,7 +37,8 @@ type devCluster struct {
 	sets  []string
 }
 
-// devNode is one of its processes.
+// devNode is one of its processes. The goroutine that start leaves behind waits for the process, sets err and
+// closes exited; all other fields belong to the goroutine of devCluster.run.
 type devNode struct {
 	id                  int
 	broker, voter, http string // addresses
@@ -196,7 +197,7 @@ func (d *devCluster) start(n *devNode) error {
 		return fmt.Errorf("node %d: %w", n.id, err)
 	}
 	n.cmd = cmd
-	go func() { // ends with the process; stop waits for it
+	go func() {
 		n.err = cmd.Wait()
 		out.Close()
 		close(n.exited)
@@ -308,13 +309,13 @@ func (d *devCluster) stop(nodes []*devNode) {
 		}
 		wg.Go(func() {
 			if err := interrupt(n.cmd.Process); err != nil {
-				_ = n.cmd.Process.Kill() // it is gone already, or goes now
+				_ = n.cmd.Process.Kill() // It fails only if the process has exited.
 			}
 			select {
 			case <-n.exited:
 			case <-time.After(devStopTimeout):
 				fmt.Fprintf(d.env.Err, "node %d does not stop and is killed\n", n.id)
-				_ = n.cmd.Process.Kill() // as above
+				_ = n.cmd.Process.Kill() // It fails only if the process has exited.
 				<-n.exited
 			}
 		})

@@ -32,7 +32,8 @@ func TestDevPrepare(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, line := range []string{
-		"node.id=2", "controller.quorum.voters=1@" + port(1000) + ",2@" + port(1001), "listeners=PLAINTEXT://" + port(1) + ",CONTROLLER://" + port(1001),
+		"node.id=2", "controller.quorum.voters=1@" + port(1000) + ",2@" + port(1001),
+		"listeners=PLAINTEXT://" + port(1) + ",CONTROLLER://" + port(1001),
 		"log.dirs=" + filepath.ToSlash(nodes[1].data), "default.replication.factor=2", "min.insync.replicas=1", "broker.rack=rack-2",
 	} {
 		if !strings.Contains(string(raw), line+"\n") {

@@ -4,13 +4,11 @@ package server
 
 import (
 	"cmp"
-	"log/slog"
 	"maps"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"gregor/internal/broker/node/loggers"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/service"
@@ -64,9 +62,10 @@ func gatewayEnv(conn *command.Connection, settings service.Settings) (*service.E
 	if err != nil {
 		return nil, err
 	}
-	properties.Merge(settings.Below("client."))["bootstrap.servers"] = conn.Brokers
+	properties.Merge(settings.Below("client."))
+	properties["bootstrap.servers"] = conn.Brokers
 	maps.DeleteFunc(settings, func(name, _ string) bool {
 		return name == "bootstrap.servers" || strings.HasPrefix(name, "client.") || strings.HasPrefix(name, "config.providers")
 	})
-	return service.Standalone("gateway", settings, properties, loggers.New(logHandler(conn.Env.Err), slog.LevelInfo).Logger(loggers.Root))
+	return service.Standalone("gateway", settings, properties, serviceLogger(conn.Env))
 }

@@ -4,12 +4,10 @@ package server
 
 import (
 	"cmp"
-	"log/slog"
 
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
-	"gregor/internal/broker/node/loggers"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/service"
@@ -58,5 +56,5 @@ func registryEnv(c *command.Connection, file string, overrides []string) (*servi
 		return nil, err
 	}
 	own["bootstrap.servers"] = c.Brokers
-	return service.Standalone("registry", settings, properties.Merge(own), loggers.New(logHandler(c.Env.Err), slog.LevelInfo).Logger(loggers.Root))
+	return service.Standalone("registry", settings, properties.Merge(own), serviceLogger(c.Env))
 }

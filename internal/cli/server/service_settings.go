@@ -3,8 +3,10 @@
 package server
 
 import (
+	"log/slog"
 	"strings"
 
+	"gregor/internal/broker/node/loggers"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/config"
@@ -25,4 +27,9 @@ func loadServiceSettings(file string, overrides []string) (service.Settings, err
 		settings[strings.TrimSpace(name)] = value
 	}
 	return service.Settings(settings), config.ResolveProviders(settings)
+}
+
+// serviceLogger returns the logger of a service that runs without a broker.
+func serviceLogger(e *command.Env) *slog.Logger {
+	return loggers.New(logHandler(e.Err), slog.LevelInfo).Logger(loggers.Root)
 }

@@ -48,7 +48,8 @@ func TestThrottledReplicas(t *testing.T) {
 		foo(0): {Replicas: []int32{3, 1, 2}, AddingReplicas: []int32{3}, RemovingReplicas: []int32{2}},
 		foo(1): {Replicas: []int32{3, 2, 1}, AddingReplicas: []int32{3}, RemovingReplicas: []int32{1}},
 	}
-	moves := ProposedMoves(underWay, map[client.TopicPartition][]int32{foo(2): {1, 2, 3}}, map[client.TopicPartition][]int32{foo(2): {1, 2}})
+	moves := ProposedMoves(underWay, map[client.TopicPartition][]int32{foo(2): {1, 2, 3}},
+		map[client.TopicPartition][]int32{foo(2): {1, 2}})
 	leaders := throttledReplicas(moves, func(m Move) []int32 { return m.Sources })["foo"]
 	followers := throttledReplicas(moves, func(m Move) []int32 { return m.Destinations })["foo"]
 	if leaders != "0:1,0:2,1:1,1:2,2:1,2:2" || followers != "0:3,1:3,2:3" {

@@ -48,7 +48,9 @@ func List(ctx context.Context, send client.Send, only []client.TopicPartition) (
 // Alter asks for replicas of partitions, nil ones to cancel what is under way,
 // and returns what was refused. With sameFactor a change of the number of
 // replicas is refused.
-func Alter(ctx context.Context, send client.Send, targets map[client.TopicPartition][]int32, sameFactor bool) (map[client.TopicPartition]error, error) {
+func Alter(
+	ctx context.Context, send client.Send, targets map[client.TopicPartition][]int32, sameFactor bool,
+) (map[client.TopicPartition]error, error) {
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	req.TimeoutMillis = 30_000
 	req.AllowReplicationFactorChange = !sameFactor

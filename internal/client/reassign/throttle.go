@@ -30,7 +30,9 @@ const (
 type Move struct{ Sources, Destinations []int32 }
 
 // ProposedMoves joins the reassignments under way with those that are asked for.
-func ProposedMoves(underWay map[client.TopicPartition]Ongoing, targets, current map[client.TopicPartition][]int32) map[client.TopicPartition]Move {
+func ProposedMoves(
+	underWay map[client.TopicPartition]Ongoing, targets, current map[client.TopicPartition][]int32,
+) map[client.TopicPartition]Move {
 	without := func(list, others []int32) (out []int32) {
 		for _, r := range list {
 			if !slices.Contains(others, r) {

@@ -96,7 +96,8 @@ func TestErrorsRepeatNothing(t *testing.T) {
 	const canary = "tweety"
 	for _, text := range []string{
 		canary, canary + " required;", PlainModule + " " + canary, PlainModule + " required password=\"a\"" + canary + ";",
-		PlainModule + " required password=\"" + canary, PlainModule + " required password=" + canary + "@x;", PlainModule + " required " + canary,
+		PlainModule + " required password=\"" + canary,
+		PlainModule + " required password=" + canary + "@x;", PlainModule + " required " + canary,
 		PlainModule + " required password=\"" + canary + "\nx\";", PlainModule + " required a=" + canary + "; " + canary + " required;",
 	} {
 		_, err := Parse(text)

@@ -18,7 +18,8 @@ func consumerGroupRecord(rawKey, rawValue []byte) (key, value any, err error) {
 	}
 	k := java.Object{{"groupId", c.Group}}
 	switch c.Type {
-	case record.TypeMember, record.TypeTargetOfMember, record.TypeCurrent, record.TypeStreamsMember, record.TypeStreamsTarget, record.TypeStreamsCurrent,
+	case record.TypeMember, record.TypeTargetOfMember, record.TypeCurrent,
+		record.TypeStreamsMember, record.TypeStreamsTarget, record.TypeStreamsCurrent,
 		record.TypeShareMember, record.TypeShareTarget, record.TypeShareCurrent:
 		k = append(k, java.Member{"memberId", c.Name})
 	case record.TypeExpression:

@@ -125,7 +125,8 @@ func (d *dumper) batch(v batch.View, at int64) {
 	}
 	a := v.Attributes()
 	fmt.Fprintf(d.out, "baseOffset: %d lastOffset: %d count: %d baseSequence: %d lastSequence: %d producerId: %d producerEpoch: %d partitionLeaderEpoch: %d isTransactional: %t isControl: %t deleteHorizonMs: %s",
-		v.BaseOffset(), v.LastOffset(), v.Count(), v.BaseSequence(), v.LastSequence(), v.ProducerID(), v.ProducerEpoch(), v.LeaderEpoch(), a&attrTxn != 0, a&attrControl != 0, horizon)
+		v.BaseOffset(), v.LastOffset(), v.Count(), v.BaseSequence(), v.LastSequence(), v.ProducerID(),
+		v.ProducerEpoch(), v.LeaderEpoch(), a&attrTxn != 0, a&attrControl != 0, horizon)
 	fmt.Fprintf(d.out, " position: %d %s: %d size: %d magic: %d compresscodec: %s crc: %d isvalid: %t\n",
 		at, timestampType(v), v.MaxTimestamp(), v.Size(), v.Magic(), batch.Codec(a&7), v.CRC(), v.CheckCRC() == nil)
 }

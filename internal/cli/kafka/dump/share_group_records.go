@@ -13,7 +13,9 @@ import (
 func shareGroupValue(c record.Change) any {
 	switch v := c.Value.(type) {
 	case *record.ShareMember:
-		return java.Object{{"rackId", v.RackID}, {"clientId", v.ClientID}, {"clientHost", v.ClientHost}, {"subscribedTopicNames", v.TopicNames}}
+		return java.Object{
+			{"rackId", v.RackID}, {"clientId", v.ClientID}, {"clientHost", v.ClientHost}, {"subscribedTopicNames", v.TopicNames},
+		}
 	case *record.ShareGroup:
 		return java.Object{{"epoch", v.Epoch}, {"metadataHash", v.MetadataHash}}
 	case *record.ShareTargetEpoch:
@@ -21,7 +23,10 @@ func shareGroupValue(c record.Change) any {
 	case *record.ShareTarget:
 		return java.Object{{"topicPartitions", each(v.Partitions, topicPartitionsFields)}}
 	case *record.ShareCurrent:
-		return java.Object{{"memberEpoch", v.Epoch}, {"previousMemberEpoch", v.PreviousEpoch}, {"state", v.State}, {"assignedPartitions", each(v.Assigned, topicPartitionsFields)}}
+		return java.Object{
+			{"memberEpoch", v.Epoch}, {"previousMemberEpoch", v.PreviousEpoch},
+			{"state", v.State}, {"assignedPartitions", each(v.Assigned, topicPartitionsFields)},
+		}
 	case *record.ShareTopics:
 		topic := func(t record.ShareTopic) java.Object {
 			return java.Object{{"topicId", java.UUIDText(t.TopicID)}, {"topicName", t.Name}}
@@ -29,7 +34,10 @@ func shareGroupValue(c record.Change) any {
 		partitions := func(t record.ShareTopic) java.Object {
 			return append(topic(t), java.Member{"partitions", t.Partitions})
 		}
-		return java.Object{{"initializingTopics", each(v.Initializing, partitions)}, {"initializedTopics", each(v.Initialized, partitions)}, {"deletingTopics", each(v.Deleting, topic)}}
+		return java.Object{
+			{"initializingTopics", each(v.Initializing, partitions)},
+			{"initializedTopics", each(v.Initialized, partitions)}, {"deletingTopics", each(v.Deleting, topic)},
+		}
 	}
 	return nil
 }

@@ -74,14 +74,19 @@ func tasksFields(all *record.TasksByRole, suffix string, epochs bool) (o java.Ob
 func subtopologyFields(s record.Subtopology) java.Object {
 	topic := func(t kmsg.TopicInfo) java.Object {
 		configs := each(t.Configs, func(c kmsg.TopicInfoConfig) java.Object { return java.Object{{"key", c.Key}, {"value", c.Value}} })
-		return java.Object{{"name", t.Topic}, {"partitions", t.NumPartitions}, {"replicationFactor", t.ReplicationFactor}, {"topicConfigs", configs}}
+		return java.Object{
+			{"name", t.Topic}, {"partitions", t.NumPartitions}, {"replicationFactor", t.ReplicationFactor}, {"topicConfigs", configs},
+		}
 	}
 	return java.Object{
 		{"subtopologyId", s.SubtopologyID}, {"sourceTopics", s.SourceTopics}, {"sourceTopicRegex", s.SourceTopicRegex},
 		{"stateChangelogTopics", each(s.StateChangelogTopics, topic)}, {"repartitionSinkTopics", s.RepartitionSinkTopics},
 		{"repartitionSourceTopics", each(s.RepartitionSourceTopics, topic)},
 		{"copartitionGroups", each(s.CopartitionGroups, func(g record.CopartitionGroup) java.Object {
-			return java.Object{{"sourceTopics", g.SourceTopics}, {"sourceTopicRegex", g.SourceTopicRegex}, {"repartitionSourceTopics", g.RepartitionSourceTopics}}
+			return java.Object{
+				{"sourceTopics", g.SourceTopics}, {"sourceTopicRegex", g.SourceTopicRegex},
+				{"repartitionSourceTopics", g.RepartitionSourceTopics},
+			}
 		})},
 	}
 }

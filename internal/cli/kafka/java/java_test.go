@@ -32,7 +32,10 @@ func TestJavaSplit(t *testing.T) {
 // The order in which Kafka's tool listed these groups.
 func TestHashOrder(t *testing.T) {
 	t.Parallel()
-	want := []string{"console-consumer-10034", "console-consumer-5030", "console-consumer-26815", "g1", "console-consumer-70888", "console-consumer-78007"}
+	want := []string{
+		"console-consumer-10034", "console-consumer-5030", "console-consumer-26815",
+		"g1", "console-consumer-70888", "console-consumer-78007",
+	}
 	got := HashOrder(slices.Sorted(slices.Values(want)), 16, StringHash)
 	if !slices.Equal(got, want) {
 		t.Errorf("got %v", got)
@@ -44,7 +47,10 @@ func TestHashOrder(t *testing.T) {
 
 func TestJavaNumbers(t *testing.T) {
 	t.Parallel()
-	for f, want := range map[float64]string{0: "0.0", 10: "10.0", 4.37956204379562: "4.37956204379562", 1e7: "1.0E7", 1234567890: "1.23456789E9", 0.0005: "5.0E-4", 0.001: "0.001"} {
+	for f, want := range map[float64]string{
+		0: "0.0", 10: "10.0", 4.37956204379562: "4.37956204379562", 1e7: "1.0E7",
+		1234567890: "1.23456789E9", 0.0005: "5.0E-4", 0.001: "0.001",
+	} {
 		if got := Float(f, 64); got != want {
 			t.Errorf("%g: got %s, want %s", f, got, want)
 		}
