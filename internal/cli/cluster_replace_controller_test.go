@@ -27,13 +27,17 @@ func TestReplaceController(t *testing.T) {
 	if !ok {
 		t.Fatalf("no command in %q", v.lostVoteAdvice(3))
 	}
-	if out := mustDo(t, line); !strings.Contains(out, "controller 3 is a voter again") {
-		t.Errorf("%s: %s", line, out)
+	out := mustDo(t, line)
+	_, directory, ok := strings.Cut(out, "controller 3 is a voter again, with directory ")
+	if !ok {
+		t.Fatalf("%s: %s", line, out)
 	}
+	directory = strings.Fields(directory)[0]
+	// The leader may still list the lost directory as an observer.
 	quorum := mustDo(t, "kafka-metadata-quorum --bootstrap-server "+addrs[0]+" describe --status")
-	_, observers, _ := strings.Cut(quorum, "CurrentObservers:")
-	if strings.TrimSpace(observers) != "[]" {
-		t.Errorf("after it:\n%s", quorum)
+	voters, observers, _ := strings.Cut(quorum, "CurrentObservers:")
+	if strings.Count(voters, `"id"`) != 3 || !strings.Contains(voters, directory) || strings.Contains(observers, directory) {
+		t.Errorf("want three voters, and %s only among them:\n%s", directory, quorum)
 	}
 	if _, status := runLine(t, line); status == 0 {
 		t.Error("a controller that votes is replaced")

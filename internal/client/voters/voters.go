@@ -7,7 +7,6 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -66,17 +65,29 @@ type candidate struct {
 }
 
 // awaitObserver returns when the node is an observer, and fails if it is none within observerTimeout.
+//
+// The leader goes on listing a directory that has stopped fetching, such as the lost one of a controller that
+// was replaced a moment ago. Taking it would remove the working voter, so an observer replaces a voter only
+// after it was seen to fetch again.
 func awaitObserver(ctx context.Context, cl kmsg.Requestor, id int32) (candidate, error) {
-	deadline := time.Now().Add(observerTimeout)
+	began := time.Now()
+	lastFetch := map[[16]byte]int64{} // by directory
 	for {
 		quorum, nodes, err := client.DescribeQuorum(ctx, cl.Request)
 		if err != nil {
 			return candidate{}, err
 		}
+		timeout := observerTimeout
 		if observer := findReplica(quorum.Observers, id); observer != nil {
-			return candidate{observer: observer, voter: findReplica(quorum.CurrentVoters, id), listeners: listenersOf(nodes, id)}, nil
+			voter := findReplica(quorum.CurrentVoters, id)
+			before, seen := lastFetch[observer.ReplicaDirectoryID]
+			if voter == nil || seen && observer.LastFetchTimestamp > before {
+				return candidate{observer: observer, voter: voter, listeners: listenersOf(nodes, id)}, nil
+			}
+			lastFetch[observer.ReplicaDirectoryID] = observer.LastFetchTimestamp
+			timeout += requestTimeout
 		}
-		if time.Now().After(deadline) {
+		if time.Since(began) > timeout {
 			return candidate{}, fmt.Errorf("node %d is not an observer of the controller quorum: it is a voter already, is not started, or has no controller role", id)
 		}
 		if err := wait.Sleep(ctx, 100*time.Millisecond); err != nil {
@@ -85,21 +96,25 @@ func awaitObserver(ctx context.Context, cl kmsg.Requestor, id int32) (candidate,
 	}
 }
 
-func findReplica(replicas []replicaState, id int32) *replicaState {
-	i := slices.IndexFunc(replicas, func(r replicaState) bool { return r.ReplicaID == id })
-	if i < 0 {
-		return nil
+// findReplica returns the replica with an id that has fetched last, or nil.
+func findReplica(replicas []replicaState, id int32) (found *replicaState) {
+	for i, r := range replicas {
+		if r.ReplicaID == id && (found == nil || r.LastFetchTimestamp > found.LastFetchTimestamp) {
+			found = &replicas[i]
+		}
 	}
-	return &replicas[i]
+	return found
 }
 
+// listenersOf returns each listener of a node once. The response has the node once for each of its directories.
 func listenersOf(nodes []kmsg.DescribeQuorumResponseNode, id int32) (listeners []kmsg.AddRaftVoterRequestListener) {
+	seen := map[string]bool{}
 	for _, n := range nodes {
-		if n.NodeID != id {
-			continue
-		}
 		for _, l := range n.Listeners {
-			listeners = append(listeners, kmsg.AddRaftVoterRequestListener{Name: l.Name, Host: l.Host, Port: l.Port})
+			if n.NodeID == id && !seen[l.Name] {
+				seen[l.Name] = true
+				listeners = append(listeners, kmsg.AddRaftVoterRequestListener{Name: l.Name, Host: l.Host, Port: l.Port})
+			}
 		}
 	}
 	return listeners

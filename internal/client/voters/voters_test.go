@@ -20,8 +20,9 @@ import (
 // fakeQuorum responds as a leader does, and notes the changes that it is asked for.
 type fakeQuorum struct {
 	voters, observers []replicaState
-	observersFrom     time.Time // It reports no observers before.
-	code              int16     // of every change
+	stopped           []replicaState // observers that no longer fetch
+	observersFrom     time.Time      // It reports no observers before.
+	code              int16          // of every change
 	snapshotEnd       []byte
 	changes           []string
 }
@@ -39,9 +40,12 @@ func (q *fakeQuorum) Request(_ context.Context, req kmsg.Request) (kmsg.Response
 		results := []kmsg.ElectLeadersResponseTopicPartition{{ErrorCode: q.code}}
 		return &kmsg.ElectLeadersResponse{Topics: []kmsg.ElectLeadersResponseTopic{{Partitions: results}}}, nil
 	}
-	p := kmsg.DescribeQuorumResponseTopicPartition{CurrentVoters: q.voters}
+	p := kmsg.DescribeQuorumResponseTopicPartition{CurrentVoters: q.voters, Observers: slices.Clone(q.stopped)}
 	if !time.Now().Before(q.observersFrom) {
-		p.Observers = q.observers
+		for _, o := range q.observers {
+			o.LastFetchTimestamp = time.Now().UnixMilli()
+			p.Observers = append(p.Observers, o)
+		}
 	}
 	if q.snapshotEnd != nil && req.(*kmsg.DescribeQuorumRequest).UnknownTags.Len() > 0 {
 		p.UnknownTags.Set(tagSnapshot, q.snapshotEnd)
@@ -72,6 +76,8 @@ func TestPromote(t *testing.T) {
 			name: "one with a new disk", quorum: fakeQuorum{voters: old, observers: fresh},
 			wantChanges: []string{"remove 2/5", "add 2/6 at two"}, wantBefore: "BQAAAAAAAAAAAAAAAAAAAA",
 		},
+		{name: "one that was just replaced", quorum: fakeQuorum{voters: fresh, stopped: old}, wantError: "node 2 is not an observer"},
+		{name: "one beside its lost directory", quorum: fakeQuorum{stopped: old, observers: fresh}, wantChanges: []string{"add 2/6 at two"}},
 		{name: "a voter", quorum: fakeQuorum{voters: old}, wantError: "node 2 is not an observer"},
 		{
 			name: "a refused removal", quorum: fakeQuorum{voters: old, observers: fresh, code: kerr.RequestTimedOut.Code},
