@@ -185,7 +185,7 @@ func (s *state) balanceBytes(slack int) (moved bool) {
 	for b := range s.ids {
 		if s.canReceive[b] {
 			brokers = append(brokers, b)
-			sum = sum + s.total[b].bytes
+			sum += s.total[b].bytes
 		}
 	}
 	if len(brokers) < 2 || sum == 0 {

@@ -71,8 +71,9 @@ func TestLogOfNothing(t *testing.T) {
 		"log dump kafka/testdata/none": "no such file",
 	} {
 		var errs bytes.Buffer
-		if status := Main(t.Context(), append([]string{"gregor"}, strings.Fields(line)...),
-			&Env{Out: io.Discard, Err: &errs}); status != 1 || !strings.Contains(errs.String(), says) {
+		status := Main(t.Context(), append([]string{"gregor"}, strings.Fields(line)...),
+			&Env{Out: io.Discard, Err: &errs})
+		if status != 1 || !strings.Contains(errs.String(), says) {
 			t.Errorf("%s: status %d, %s", line, status, &errs)
 		}
 	}
@@ -106,8 +107,9 @@ func TestFindings(t *testing.T) {
 
 func TestFactorThatCannotBe(t *testing.T) {
 	t.Parallel()
-	if f, bad := factorFinding("__consumer_offsets", "offsets.topic.replication.factor",
-		"3", 1); !bad || f.State != stateWarning || f.Do == "" {
+	f, bad := factorFinding("__consumer_offsets", "offsets.topic.replication.factor",
+		"3", 1)
+	if !bad || f.State != stateWarning || f.Do == "" {
 		t.Errorf("three replicas on one broker: %+v", f)
 	}
 	if f, bad := factorFinding("__consumer_offsets", "offsets.topic.replication.factor", "3", 3); bad {

@@ -184,14 +184,17 @@ func damageFindings(report []damageStatus) []finding {
 	}
 	var list []finding
 	for _, s := range report[:min(len(report), maxListed)] {
-		f := finding{Check: "records of " + client.TopicPartition{Topic: s.Topic, Partition: s.Partition}.String(), State: stateWarning, Found: strings.Join(s.messages(), "; "),
+		f := finding{
+			Check: "records of " + client.TopicPartition{Topic: s.Topic, Partition: s.Partition}.String(),
+			State: stateWarning, Found: strings.Join(s.messages(), "; "),
 			Do: "check the disks of these brokers: stored data has changed"}
 		switch {
 		case s.hasTruncated():
 			f.State = stateProblem
 			f.Do = "read the files in gregor-truncated with gregor kafka-dump-log, write the records again that are needed, and then remove that directory"
 		case s.needsRepair():
-			f.State, f.Do = stateProblem, "start the brokers that may have the records; if there are none, restore them from a backup"
+			f.State = stateProblem
+			f.Do = "start the brokers that may have the records; if there are none, restore them from a backup"
 		case len(s.Lost) > 0:
 			f.Do = "write the lost records again if their source still has them; the damaged bytes are kept beside the partition's segments in files that end in .cut"
 		}

@@ -25,7 +25,9 @@ func damaged(t *testing.T, tag string) *kmsg.DescribeLogDirsResponseDirTopicPart
 	}
 	sent := kmsg.NewPtrDescribeLogDirsResponse()
 	sent.Version = 4
-	sent.Dirs = []kmsg.DescribeLogDirsResponseDir{{Topics: []kmsg.DescribeLogDirsResponseDirTopic{{Partitions: []kmsg.DescribeLogDirsResponseDirTopicPartition{p}}}}}
+	sent.Dirs = []kmsg.DescribeLogDirsResponseDir{
+		{Topics: []kmsg.DescribeLogDirsResponseDirTopic{{Partitions: []kmsg.DescribeLogDirsResponseDirTopicPartition{p}}}},
+	}
 	got := kmsg.NewPtrDescribeLogDirsResponse()
 	got.Version = 4
 	if err := got.ReadFrom(sent.AppendTo(nil)); err != nil {
@@ -72,7 +74,10 @@ func TestDamageReport(t *testing.T) {
 	for _, f := range damageFindings(r.Damage) {
 		states[f.Check] = f.State
 	}
-	for check, state := range map[string]string{"records of lost-0": stateWarning, "records of mended-0": stateWarning, "records of none-0": stateProblem, "records of waits-0": stateProblem, "records of x-0": stateProblem} {
+	for check, state := range map[string]string{
+		"records of lost-0": stateWarning, "records of mended-0": stateWarning,
+		"records of none-0": stateProblem, "records of waits-0": stateProblem, "records of x-0": stateProblem,
+	} {
 		if states[check] != state {
 			t.Errorf("%s: %q", check, states[check])
 		}

@@ -141,7 +141,7 @@ func verifyDir(e *Env, dir string) ([]segmentDamage, error) {
 		case dump.IsSegment(path):
 			if st, err := d.Info(); err == nil {
 				files = append(files, path)
-				total = total + st.Size()
+				total += st.Size()
 			}
 		default:
 			reportSkippedFile(e, path)

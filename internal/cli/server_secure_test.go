@@ -78,8 +78,9 @@ func TestServerSecure(t *testing.T) {
 			if _, words, ok := strings.Cut(line, " gregor "); ok && (flags != nil || !strings.HasPrefix(words, "user add")) {
 				var out bytes.Buffer
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-				if status := Main(ctx, append([]string{"gregor"}, strings.Fields(words)...),
-					&Env{Out: &out, Err: &out, In: strings.NewReader("pw\n")}); status != 0 {
+				status := Main(ctx, append([]string{"gregor"}, strings.Fields(words)...),
+					&Env{Out: &out, Err: &out, In: strings.NewReader("pw\n")})
+				if status != 0 {
 					t.Errorf("gregor %s: status %d, %s", words, status, &out)
 				}
 				cancel()

@@ -104,9 +104,9 @@ func TestListenersFollowAdvertisedOnes(t *testing.T) {
 }
 
 func TestControllerAdvertisesNothing(t *testing.T) {
-	if s := read(t, "KAFKA_PROCESS_ROLES=controller",
-		"KAFKA_ADVERTISED_LISTENERS="); !slices.Equal(s.Lines, []string{"process.roles=controller"}) {
-		t.Errorf("lines are %q", s.Lines)
+	last := read(t, "KAFKA_PROCESS_ROLES=controller", "KAFKA_ADVERTISED_LISTENERS=")
+	if !slices.Equal(last.Lines, []string{"process.roles=controller"}) {
+		t.Errorf("lines are %q", last.Lines)
 	}
 	_, err := Read([]string{"KAFKA_PROCESS_ROLES=controller", "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://x:9092"}, noFile)
 	if err == nil || !strings.Contains(err.Error(), "KAFKA_ADVERTISED_LISTENERS") {
@@ -168,9 +168,9 @@ func TestLogLevel(t *testing.T) {
 			t.Errorf("%s gives %q", value, s.Lines)
 		}
 	}
-	if s := read(t, "KAFKA_LOG4J_ROOT_LOGLEVEL=WARN",
-		"KAFKA_GREGOR_LOG_LEVEL=debug"); !slices.Equal(s.Lines, []string{"gregor.log.level=debug"}) {
-		t.Errorf("gregor's own setting does not win: %q", s.Lines)
+	last := read(t, "KAFKA_LOG4J_ROOT_LOGLEVEL=WARN", "KAFKA_GREGOR_LOG_LEVEL=debug")
+	if !slices.Equal(last.Lines, []string{"gregor.log.level=debug"}) {
+		t.Errorf("gregor's own setting does not win: %q", last.Lines)
 	}
 }
 

@@ -39,8 +39,8 @@ func featuresArguments() *java.Arguments {
 	s.Collect("--feature").Help("The feature; may be repeated.")
 	s.Toggle("--unsafe").Help("Even where metadata is lost for good.")
 	s.Toggle("--dry-run").Help("Only say whether it could be done.")
-	a.Sub("version-mapping", "Show the levels of a release.").Store("--release-version").Help("The release; " + latestRelease +
-		" when left out.")
+	mapping := a.Sub("version-mapping", "Show the levels of a release.")
+	mapping.Store("--release-version").Help("The release; " + latestRelease + " when left out.")
 	a.Sub("feature-dependencies", "Show what a level rests on.").Collect("--feature").Required().Help("name=level; may be repeated.")
 	return a
 }

@@ -17,12 +17,20 @@ func TestStorageFormat(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	data, conf := filepath.Join(dir, "data"), filepath.Join(dir, "server.properties")
-	if err := os.WriteFile(conf, []byte("process.roles=broker,controller\nnode.id=7\nlog.dirs="+data+"\ncontroller.listener.names=C\n"), 0o644); err != nil {
+	properties := "process.roles=broker,controller\nnode.id=7\nlog.dirs=" + data + "\ncontroller.listener.names=C\n"
+	if err := os.WriteFile(conf, []byte(properties), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, complaints, status := run(t, "kafka-storage", "format", "-t", "abc", "-c", conf); status != 1 || !strings.Contains(complaints, "--standalone") {
-		t.Fatalf("without a quorum: status %d, %s", status, complaints)
+	format := func(args ...string) (out, complaints string, status int) {
+		return run(t, "kafka-storage", append([]string{"format", "-c", conf}, args...)...)
 	}
+	refused := func(says string, args ...string) {
+		t.Helper()
+		if _, complaints, status := format(args...); status != 1 || !strings.Contains(complaints, says) {
+			t.Errorf("%q: status %d and %q, want 1 and %q", args, status, complaints, says)
+		}
+	}
+	refused("--standalone", "-t", "abc")
 	for _, c := range []struct{ option, value, says string }{
 		{"--feature", "kraft.version=0", "Cannot set kraft.version to 0"},
 		{"--feature", "transaction.version=3", "No feature:transaction.version with feature level 3"},
@@ -33,22 +41,30 @@ func TestStorageFormat(t *testing.T) {
 		{"--release-version", "3.9", "metadata.version 3.9-IV0 is not supported by this program"},
 		{"--release-version", "4.5-IV0", "is not yet stable"},
 	} {
-		if _, complaints, status := run(t, "kafka-storage", "format", "-s", "-t", "abc", "-c", conf, c.option, c.value); status != 1 || !strings.Contains(complaints, c.says) {
-			t.Errorf("%s %s: status %d, %s", c.option, c.value, status, complaints)
-		}
+		refused(c.says, "-s", "-t", "abc", c.option, c.value)
 	}
-	if _, complaints, status := run(t, "kafka-storage", "format", "-s", "-t", "abc\n", "-c", conf); status != 1 || !strings.Contains(complaints, "line ends") {
-		t.Errorf("a cluster id with a line end: status %d, %s", status, complaints)
-	}
-	out, complaints, status := run(t, "kafka-storage", "format", "--standalone", "-t", "abc", "-c", conf, "-r", "4.2", "-f", "transaction.version=1", "-f", "group.version=1", "-f", "share.version=1")
-	if !strings.HasPrefix(out, "Bootstrap metadata: ") || !strings.Contains(out, "name='share.version', featureLevel=1)") || !strings.Contains(out, "name='transaction.version', featureLevel=1)") {
-		t.Error(out)
-	}
-	if levels, err := quorum.ReadLevels(vfs.OS(), filepath.Join(data, "__cluster_metadata-0")); err != nil || levels["transaction.version"] != 1 || levels["metadata.version"] != 29 || levels["gregor.version"] != 3 || levels["group.version"] != 1 || len(levels) != 8 {
-		t.Errorf("%v %v", levels, err)
-	}
+	refused("line ends", "-s", "-t", "abc\n")
+
+	out, complaints, status := format("--standalone", "-t", "abc", "-r", "4.2",
+		"-f", "transaction.version=1", "-f", "group.version=1", "-f", "share.version=1")
 	if status != 0 || !strings.HasSuffix(out, "Formatting dynamic metadata voter directory "+data+" with metadata.version 4.2-IV1.\n") {
 		t.Fatalf("status %d, %s%s", status, out, complaints)
+	}
+	for _, want := range []string{
+		"Bootstrap metadata: ", "name='share.version', featureLevel=1)", "name='transaction.version', featureLevel=1)",
+	} {
+		if !strings.Contains(out, want) {
+			t.Errorf("the output lacks %q:\n%s", want, out)
+		}
+	}
+	levels, err := quorum.ReadLevels(vfs.OS(), filepath.Join(data, "__cluster_metadata-0"))
+	if err != nil || len(levels) != 8 {
+		t.Errorf("levels = %v (%v), want eight", levels, err)
+	}
+	for name, want := range map[string]int16{"transaction.version": 1, "metadata.version": 29, "gregor.version": 3, "group.version": 1} {
+		if got := levels[name]; got != want {
+			t.Errorf("level of %s = %d, want %d", name, got, want)
+		}
 	}
 	meta, err := loadProperties(filepath.Join(data, metaFile))
 	if err != nil || meta["cluster.id"] != "abc" || meta["node.id"] != "7" || meta["version"] != "1" {
@@ -57,16 +73,16 @@ func TestStorageFormat(t *testing.T) {
 	if _, err := java.ParseUUID(meta["directory.id"]); err != nil {
 		t.Error(err)
 	}
-	if _, complaints, status := run(t, "kafka-storage", "format", "-s", "-t", "abc", "-c", conf); status != 1 || !strings.Contains(complaints, "is already formatted") {
-		t.Errorf("again: status %d, %s", status, complaints)
+
+	refused("is already formatted", "-s", "-t", "abc")
+	refused("Invalid cluster.id", "-s", "-g", "-t", "xyz")
+	out, _, status = format("-s", "-g", "-t", "abc")
+	if want := "All of the log directories are already formatted.\n"; status != 0 || out != want {
+		t.Errorf("again, with --ignore-formatted: status %d and %q, want 0 and %q", status, out, want)
 	}
-	if out, _, status := run(t, "kafka-storage", "format", "-s", "-g", "-t", "abc", "-c", conf); status != 0 || out != "All of the log directories are already formatted.\n" {
-		t.Errorf("again, ignoring: status %d, %s", status, out)
-	}
-	if _, complaints, status := run(t, "kafka-storage", "format", "-s", "-g", "-t", "xyz", "-c", conf); status != 1 || !strings.Contains(complaints, "Invalid cluster.id") {
-		t.Errorf("another cluster: status %d, %s", status, complaints)
-	}
-	if out, _, status := run(t, "kafka-storage", "info", "-c", conf); status != 0 || !strings.Contains(out, "Found metadata: {cluster.id=abc, directory.id="+meta["directory.id"]+", node.id=7, version=1}") {
-		t.Errorf("info: status %d, %s", status, out)
+	out, _, status = run(t, "kafka-storage", "info", "-c", conf)
+	want := "Found metadata: {cluster.id=abc, directory.id=" + meta["directory.id"] + ", node.id=7, version=1}"
+	if status != 0 || !strings.Contains(out, want) {
+		t.Errorf("info: status %d and %q, want 0 and %q", status, out, want)
 	}
 }

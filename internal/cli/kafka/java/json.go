@@ -17,6 +17,7 @@ type Member = struct {
 	Value any
 }
 
+// MarshalJSON writes the members in their order.
 func (o Object) MarshalJSON() ([]byte, error) {
 	out := []byte{'{'}
 	for i, m := range o {
