@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gregor/internal/cli/command"
+	"gregor/internal/config"
 	"gregor/internal/service"
 	"gregor/internal/service/gateway/events"
 	"gregor/internal/service/gateway/proxy"
@@ -82,16 +83,20 @@ func serviceEnabled(env *service.Env) (bool, error) {
 	if !slices.Contains(optionalServices, env.Name) {
 		return isBroker, nil
 	}
-	enable, err := env.Settings.Choice("enable", "false", "true")
+	// An error must have the name as the operator has written it.
+	name := env.SettingName("enable")
+	values, err := service.Properties{{Name: name, Type: config.Boolean}}.Read(service.Settings{name: env.Settings["enable"]})
+	if err != nil {
+		return false, err
+	}
+	enable := values.Bool(name)
 	switch {
-	case err != nil:
-		return false, fmt.Errorf("%s.%w", env.Name, err)
-	case enable == "true" && !isBroker:
+	case enable && !isBroker:
 		return false, errors.New(env.Name + " runs only on a node with broker in process.roles")
 	case env.Settings.Text("enable") == "" && len(env.Settings) > len(env.Settings.Below("gregor.")):
 		env.Log.Warn("configuration", "warning", fmt.Sprintf("%s.* has no effect without --with %[1]s or %[1]s.enable=true", env.Name))
 	}
-	return enable == "true", nil
+	return enable, nil
 }
 
 func stopServices(set *service.Set) error {

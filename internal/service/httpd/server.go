@@ -56,9 +56,6 @@ const (
 	idleTimeout    = 2 * time.Minute
 )
 
-// IsSetting tells whether this package reads a setting.
-func IsSetting(name string) bool { return Properties.Has(name) }
-
 // Server is the HTTP server of a service.
 //
 // The order of calls is Listen, Serve and Close; Close may also follow Listen directly. The other methods
