@@ -21,7 +21,7 @@ type Facts struct {
 	// Tolerance is how long a transaction may block readers.
 	Tolerance time.Duration
 
-	// The console asks for the following in each person's name, so Restricted leaves them out.
+	// The console asks for the following in each caller's name, so Restricted leaves them out.
 	ConnectError  string // why Connect has not listed its connectors
 	ConnectorJobs []ConnectorJob
 	Applications  []Application
