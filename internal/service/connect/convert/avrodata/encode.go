@@ -205,7 +205,7 @@ func (e *encoder) record(t *avro.Type, v any, depth int) error {
 		return e.anything(t, v, depth)
 	}
 	x, ok := v.(connect.Struct)
-	if !ok || !slices.EqualFunc(t.Fields, x.Schema.Fields, sameName) {
+	if !ok || !sameNames(t.Fields, x.Schema.Fields) {
 		return e.recordByName(t, v, depth)
 	}
 	for i, f := range x.Schema.Fields {
@@ -216,7 +216,18 @@ func (e *encoder) record(t *avro.Type, v any, depth int) error {
 	return nil
 }
 
-func sameName(a avro.Field, b connect.Field) bool { return a.Name == b.Name }
+// sameNames runs for every record, so it does not copy the fields as slices.EqualFunc would.
+func sameNames(a []avro.Field, b []connect.Field) bool {
+	if len(a) != len(b) {
+		return false
+	}
+	for i := range a {
+		if a[i].Name != b[i].Name {
+			return false
+		}
+	}
+	return true
+}
 
 // recordByName refuses to drop a field that has a value.
 func (e *encoder) recordByName(t *avro.Type, v any, depth int) (err error) {
