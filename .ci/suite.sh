@@ -59,6 +59,7 @@ main() {
   affected) grep -qE "^(go\.(mod|sum)$|\.ci/suite\.sh$|\.ci/suites/$suite$|$paths)" ;; # by the files on standard input
   short | long)
     trap 'echo "suite $suite ($form) ended with status $? after $((SECONDS / 60)) min $((SECONDS % 60)) s"' EXIT
+    trap 'exit 130' INT TERM
     fetch
     build
     "$form"
