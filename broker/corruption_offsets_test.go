@@ -139,7 +139,7 @@ func damageOffsets(ctx context.Context, t *testing.T, dir string, commit func(*k
 	admin = kadm.NewClient(client(t, b.Addr()))
 	for g := range away {
 		if o, err := admin.FetchOffsets(ctx, fmt.Sprintf("group-%d", g)); err != nil || o["t"][0].At != 2 {
-			t.Errorf("group-%d, mended: %+v, %v", g, o, err)
+			t.Errorf("group-%d, repaired: %+v, %v", g, o, err)
 		}
 	}
 }

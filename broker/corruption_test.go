@@ -68,7 +68,12 @@ func takeImages(ctx context.Context, t *testing.T) images {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := client(t, b.Addr(), kgo.ProducerBatchMaxBytes(bitValue+1000), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DefaultProduceTopic("t"))
+	c := client(t,
+		b.Addr(),
+		kgo.ProducerBatchMaxBytes(bitValue+1000),
+		kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.DefaultProduceTopic("t"),
+	)
 	admin := kadm.NewClient(c)
 	segment := "1048576"
 	if _, err := admin.CreateTopic(ctx, 1, 1, map[string]*string{"segment.bytes": &segment}, "t"); err != nil {

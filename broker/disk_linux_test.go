@@ -84,9 +84,9 @@ func TestFullTmpfs(t *testing.T) {
 	if got := readPartition(ctx, t, p.addr, "keep", 0); len(got) != kept {
 		t.Fatalf("%d records on a full disk, want %d", len(got), kept)
 	}
-	patient := client(t, p.addr, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DefaultProduceTopic("keep"))
+	retrying := client(t, p.addr, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DefaultProduceTopic("keep"))
 	done := make(chan error, 1)
-	go func() { done <- patient.ProduceSync(ctx, &kgo.Record{Value: make([]byte, 500_000)}).FirstErr() }()
+	go func() { done <- retrying.ProduceSync(ctx, &kgo.Record{Value: make([]byte, 500_000)}).FirstErr() }()
 	if _, err := admin.DeleteTopic(ctx, "big"); err != nil {
 		t.Fatalf("delete a topic on a full disk: %v", err)
 	}

@@ -38,18 +38,23 @@ func TestDeletingTopicFreesSpace(t *testing.T) {
 	}
 	b.FillDisk()
 	for p := range int32(3) {
-		if err := once.ProduceSync(ctx, &kgo.Record{Topic: "keep", Partition: p, Value: []byte("x")}).FirstErr(); !errors.Is(err, kerr.KafkaStorageError) {
+		err := once.ProduceSync(ctx, &kgo.Record{Topic: "keep", Partition: p, Value: []byte("x")}).FirstErr()
+		if !errors.Is(err, kerr.KafkaStorageError) {
 			t.Fatalf("a full disk: %v", err)
 		}
 	}
 	if got := readPartition(ctx, t, b.Addr(), "big", 0); len(got) != bigRecords {
 		t.Fatalf("%d records on a full disk", len(got))
 	}
-	patient := client(t, b.Addr(), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	retrying := client(t, b.Addr(), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	const each = 20
 	done := make(chan error, 3*each)
 	for i := range 3 * each {
-		patient.Produce(ctx, &kgo.Record{Topic: "keep", Partition: int32(i % 3), Key: fmt.Append(nil, i/3)}, func(_ *kgo.Record, err error) { done <- err })
+		retrying.Produce(ctx, &kgo.Record{
+			Topic:     "keep",
+			Partition: int32(i % 3),
+			Key:       fmt.Append(nil, i/3),
+		}, func(_ *kgo.Record, err error) { done <- err })
 	}
 	if _, err := kadm.NewClient(once).DeleteTopic(ctx, "big"); err != nil {
 		t.Fatalf("delete a topic on a full disk: %v", err)
@@ -184,7 +189,8 @@ func TestFailedSync(t *testing.T) {
 		if len(got) < len(want) || fmt.Sprint(got[:len(want)]) != fmt.Sprint(want) {
 			t.Errorf("partition %d holds %v, acknowledged was %v", p, got, want)
 		}
-		if err := client(t, b.Addr(), kgo.RecordPartitioner(kgo.ManualPartitioner())).ProduceSync(ctx, &kgo.Record{Topic: "t", Partition: p}).FirstErr(); err != nil {
+		producer := client(t, b.Addr(), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		if err := producer.ProduceSync(ctx, &kgo.Record{Topic: "t", Partition: p}).FirstErr(); err != nil {
 			t.Errorf("partition %d after the repair: %v", p, err)
 		}
 	}

@@ -55,7 +55,8 @@ func (l *load) run(ctx context.Context, t *testing.T, c *kgo.Client, stop <-chan
 		p := i % killPartitions
 		n := l.sent[p]
 		l.sent[p]++
-		c.Produce(ctx, &kgo.Record{Topic: l.topic, Partition: int32(p), Key: []byte(strconv.Itoa(n)), Value: padding}, func(r *kgo.Record, err error) {
+		record := &kgo.Record{Topic: l.topic, Partition: int32(p), Key: []byte(strconv.Itoa(n)), Value: padding}
+		c.Produce(ctx, record, func(r *kgo.Record, err error) {
 			if err != nil {
 				t.Errorf("%s-%d record %d: %v", l.topic, p, n, err)
 				return
@@ -134,20 +135,23 @@ func (m *member) run(ctx context.Context, c *kgo.Client) {
 			return
 		}
 		f.EachRecord(func(*kgo.Record) {})
-		c.CommitOffsetsSync(ctx, c.UncommittedOffsets(), func(_ *kgo.Client, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {
-			if err != nil {
-				return
-			}
-			m.mu.Lock()
-			defer m.mu.Unlock()
-			for i, topic := range resp.Topics {
-				for k, p := range topic.Partitions {
-					if p.ErrorCode == 0 {
-						m.committed[p.Partition] = req.Topics[i].Partitions[k].Offset
+		c.CommitOffsetsSync(ctx,
+			c.UncommittedOffsets(),
+			func(_ *kgo.Client, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {
+				if err != nil {
+					return
+				}
+				m.mu.Lock()
+				defer m.mu.Unlock()
+				for i, topic := range resp.Topics {
+					for k, p := range topic.Partitions {
+						if p.ErrorCode == 0 {
+							m.committed[p.Partition] = req.Topics[i].Partitions[k].Offset
+						}
 					}
 				}
-			}
-		})
+			},
+		)
 	}
 }
 
@@ -185,7 +189,11 @@ func TestKill(t *testing.T) {
 	once, plain := &load{topic: "once"}, &load{topic: "plain"}
 	stop := make(chan struct{})
 	var producers sync.WaitGroup
-	common := []kgo.Opt{kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MaxBufferedRecords(200), kgo.ProducerBatchCompression(kgo.NoCompression())}
+	common := []kgo.Opt{
+		kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.MaxBufferedRecords(200),
+		kgo.ProducerBatchCompression(kgo.NoCompression()),
+	}
 	idempotent := client(t, server.addr, append(common, kgo.StopProducerOnDataLossDetected())...)
 	producers.Go(func() { once.run(ctx, t, idempotent, stop) })
 	acksAll := client(t, server.addr, append(common, kgo.DisableIdempotentWrite(), kgo.RecordRetries(1<<30))...)

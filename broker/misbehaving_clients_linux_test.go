@@ -189,7 +189,11 @@ type normalClient struct {
 func startNormalClient(t *testing.T, addr string) *normalClient {
 	b := &normalClient{stop: make(chan struct{})}
 	w := client(t, addr, kgo.DefaultProduceTopic("good"), kgo.RequestRetries(0), kgo.RecordRetries(0), kgo.ProducerLinger(0))
-	r := client(t, addr, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"good": {0: kgo.NewOffset().At(0)}}), kgo.KeepRetryableFetchErrors())
+	r := client(t,
+		addr,
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"good": {0: kgo.NewOffset().At(0)}}),
+		kgo.KeepRetryableFetchErrors(),
+	)
 	b.group.Go(func() {
 		for consumed := 0; ; {
 			select {
@@ -297,7 +301,8 @@ func lengths(t *testing.T, p *process) {
 }
 
 func unknownRequests(t *testing.T, p *process) {
-	for _, r := range []struct{ key, version int16 }{{999, 0}, {-1, 0}, {93, 0}, {3, 99}, {3, -1}, {0, 2}, {1, 3}, {4, 0}, {11, 100}, {7, 3}} {
+	cases := []struct{ key, version int16 }{{999, 0}, {-1, 0}, {93, 0}, {3, 99}, {3, -1}, {0, 2}, {1, 3}, {4, 0}, {11, 100}, {7, 3}}
+	for _, r := range cases {
 		s := dial(t, p.addr)
 		s.send(header(r.key, r.version, make([]byte, 10)))
 		s.wantClosed(fmt.Sprintf("key %d version %d", r.key, r.version))
@@ -507,7 +512,9 @@ func decompressionBombs(t *testing.T, p *process) {
 	}
 	squeeze(gzip.NewWriter(&g), bomb(size/2))
 	for name, b := range map[string][]byte{
-		"zstd": rawBatch(4, -1, -1, -1, z.Bytes()), "gzip": rawBatch(1, -1, -1, -1, g.Bytes()), "zeros": rawBatch(4, -1, -1, -1, nothing.Bytes()),
+		"zstd":  rawBatch(4, -1, -1, -1, z.Bytes()),
+		"gzip":  rawBatch(1, -1, -1, -1, g.Bytes()),
+		"zeros": rawBatch(4, -1, -1, -1, nothing.Bytes()),
 	} {
 		var all sync.WaitGroup
 		for range 8 {
@@ -581,7 +588,8 @@ func topicNames(t *testing.T, p *process) {
 		if m == nil || m.Topics[0].ErrorCode != kerr.InvalidTopicException.Code {
 			t.Errorf("metadata of %q: %+v", name, m)
 		}
-		if err := s.produce(name, rawBatch(0, -1, -1, -1, oneRecord)); err != error(kerr.UnknownTopicOrPartition) && err != error(kerr.InvalidTopicException) {
+		err := s.produce(name, rawBatch(0, -1, -1, -1, oneRecord))
+		if err != error(kerr.UnknownTopicOrPartition) && err != error(kerr.InvalidTopicException) {
 			t.Errorf("produce to %q: %v", name, err)
 		}
 	}

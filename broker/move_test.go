@@ -28,7 +28,8 @@ func TestMoveBetweenDirectories(t *testing.T) {
 	c := client(t, b.Addr(), kgo.DefaultProduceTopic("t"), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	admin := kadm.NewClient(c)
 	compact, segment, ratio := "compact", "1048576", "0.01"
-	if _, err := admin.CreateTopic(ctx, 1, 1, map[string]*string{"cleanup.policy": &compact, "segment.bytes": &segment, "min.cleanable.dirty.ratio": &ratio}, "t"); err != nil {
+	configs := map[string]*string{"cleanup.policy": &compact, "segment.bytes": &segment, "min.cleanable.dirty.ratio": &ratio}
+	if _, err := admin.CreateTopic(ctx, 1, 1, configs, "t"); err != nil {
 		t.Fatal(err)
 	}
 	value := make([]byte, 100_000)
@@ -42,7 +43,8 @@ func TestMoveBetweenDirectories(t *testing.T) {
 		return err == nil && strings.Contains(string(b), "\nt 0 ")
 	}
 	backoff := "10" // it is 15 s
-	if _, err := admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "log.cleaner.backoff.ms", Value: &backoff}}); err != nil {
+	changes := []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "log.cleaner.backoff.ms", Value: &backoff}}
+	if _, err := admin.AlterBrokerConfigs(ctx, changes); err != nil {
 		t.Fatal(err)
 	}
 	await(ctx, t, func() bool { return checkpointed(dirs[0]) || checkpointed(dirs[1]) }, "the first cleaning")

@@ -54,14 +54,26 @@ func canarySettings(t *testing.T, dir string) (file, keyLine string) {
 	cert, key := certstest.New(t, "authority").Issue(t, "localhost")
 	values := config.SingleNode()
 	for name, value := range map[string]string{
-		"log.dirs": filepath.Join(dir, "data"), "listeners": "SASL_PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0", "inter.broker.listener.name": "SSL",
-		"gregor.log.level": "debug", "gregor.http.listener": "127.0.0.1:0", "gregor.http.pprof.enable": "true",
-		"gregor.audit.file": filepath.Join(dir, "audit.log"), "gregor.audit.topic": "audit",
-		"config.providers": "env,file,dir", "config.providers.env.class": "EnvVarConfigProvider",
-		"config.providers.file.class": "FileConfigProvider", "config.providers.dir.class": "DirectoryConfigProvider",
-		"ssl.keystore.type": "PEM", "ssl.keystore.key": key, "ssl.keystore.certificate.chain": cert, "ssl.key.password": canary, "plugin.password": canary,
-		"delegation.token.secret.key": canary,
-		"sasl.enabled.mechanisms":     "PLAIN,SCRAM-SHA-512", "connection.failed.authentication.delay.ms": "0",
+		"log.dirs":                                  filepath.Join(dir, "data"),
+		"listeners":                                 "SASL_PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0",
+		"inter.broker.listener.name":                "SSL",
+		"gregor.log.level":                          "debug",
+		"gregor.http.listener":                      "127.0.0.1:0",
+		"gregor.http.pprof.enable":                  "true",
+		"gregor.audit.file":                         filepath.Join(dir, "audit.log"),
+		"gregor.audit.topic":                        "audit",
+		"config.providers":                          "env,file,dir",
+		"config.providers.env.class":                "EnvVarConfigProvider",
+		"config.providers.file.class":               "FileConfigProvider",
+		"config.providers.dir.class":                "DirectoryConfigProvider",
+		"ssl.keystore.type":                         "PEM",
+		"ssl.keystore.key":                          key,
+		"ssl.keystore.certificate.chain":            cert,
+		"ssl.key.password":                          canary,
+		"plugin.password":                           canary,
+		"delegation.token.secret.key":               canary,
+		"sasl.enabled.mechanisms":                   "PLAIN,SCRAM-SHA-512",
+		"connection.failed.authentication.delay.ms": "0",
 		"listener.name.sasl_plaintext.plain.sasl.jaas.config": jaas.PlainModule + ` required user_inline="` + canary + `-inline" user_env="${env:CANARY_OF_TEST}"` +
 			` user_file="${file:secrets.properties:password}" user_dir="${dir:.:password}";`,
 	} {
@@ -116,8 +128,10 @@ func TestSecretsStayHidden(t *testing.T) {
 	check("create the log", nil, err)
 	defer log.Close()
 	b, err := broker.New(broker.Config{
-		File: file, Overrides: append(issuer.Settings(), "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512,OAUTHBEARER"),
-		Log: slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug - 4}), Rules: broker.Rules{AlterConfigPolicy: carelessPolicy{}},
+		File:      file,
+		Overrides: append(issuer.Settings(), "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512,OAUTHBEARER"),
+		Log:       slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug - 4}),
+		Rules:     broker.Rules{AlterConfigPolicy: carelessPolicy{}},
 	})
 	check("configuration", nil, err)
 	check("start", nil, b.Start(ctx))
@@ -134,7 +148,9 @@ func TestSecretsStayHidden(t *testing.T) {
 	c := client(t, b.Addr(), kgo.SASL(as("inline", canary+"-inline")), kgo.MetadataMinAge(50*time.Millisecond))
 	defer c.Close()
 	admin := kadm.NewClient(c)
-	_, err = admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{{User: "ann", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: canary}})
+	_, err = admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{
+		{User: "ann", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: canary},
+	})
 	check("set a password", nil, err)
 	token, err := admin.CreateDelegationToken(ctx, kadm.CreateDelegationToken{})
 	check("create a token", nil, err)
@@ -152,7 +168,10 @@ func TestSecretsStayHidden(t *testing.T) {
 		}
 	}
 	for _, wrong := range []sasl.Mechanism{
-		as("env", canary), as("nobody", canary), as("env", canary+"\x00"+canary), scram.Auth{User: "ann", Pass: canary + "?"}.AsSha512Mechanism(),
+		as("env", canary),
+		as("nobody", canary),
+		as("env", canary+"\x00"+canary),
+		scram.Auth{User: "ann", Pass: canary + "?"}.AsSha512Mechanism(),
 	} {
 		err := client(t, b.Addr(), kgo.SASL(wrong)).Ping(ctx)
 		check("a refused login", fmt.Append(nil, err), nil, kerr.SaslAuthenticationFailed.Message)
@@ -178,7 +197,8 @@ func TestSecretsStayHidden(t *testing.T) {
 		}
 	}
 	described, err := c.Request(ctx, &kmsg.DescribeConfigsRequest{
-		IncludeSynonyms: true, Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1"}},
+		IncludeSynonyms: true,
+		Resources:       []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1"}},
 	})
 	check("DescribeConfigs", nil, err)
 	text, err := json.Marshal(described)

@@ -31,7 +31,8 @@ func auditSummary(t *testing.T, line string) string {
 	if r.Request == audit.Login {
 		r.Detail, _, _ = strings.Cut(r.Detail, ":")
 	}
-	return strings.Join(strings.Fields(fmt.Sprintln(r.Node, r.Principal, r.Request, r.Operation, r.ResourceType, r.Resource, r.Detail, r.Outcome)), " ")
+	text := fmt.Sprintln(r.Node, r.Principal, r.Request, r.Operation, r.ResourceType, r.Resource, r.Detail, r.Outcome)
+	return strings.Join(strings.Fields(text), " ")
 }
 
 // awaitAudit consumes until each of want was the beginning of a record's summary.
@@ -65,7 +66,8 @@ func TestAuditLog(t *testing.T) {
 	b.Topic("orders", 1, "retention.ms=123456789")
 	b.Topic("hidden", 1)
 	root, ann := b.User("admin", kgo.AllowAutoTopicCreation()), b.User("ann")
-	entry := kadm.NewACLs().Allow("User:ann").AllowHosts("*").Topics("orders").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpWrite)
+	entry := kadm.NewACLs().Allow("User:ann").AllowHosts("*").Topics("orders").
+		ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpWrite)
 	must(kadm.NewClient(root).CreateACLs(ctx, entry))
 	must(root.ProduceSync(ctx, &kgo.Record{Topic: "auto"}).First())
 	must(ann.ProduceSync(ctx, &kgo.Record{Topic: "orders"}).First())
@@ -80,7 +82,8 @@ func TestAuditLog(t *testing.T) {
 	if err := client(t, b, b.security.options("ann", "wrong")...).Ping(ctx); err == nil {
 		t.Fatal("a wrong password is accepted")
 	}
-	entry = kadm.NewACLs().Allow("User:bob").AllowHosts("*").Groups("g").ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpRead)
+	entry = kadm.NewACLs().Allow("User:bob").AllowHosts("*").Groups("g").
+		ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpRead)
 	must(kadm.NewClient(root).CreateACLs(ctx, entry))
 	must(kadm.NewClient(root).DeleteACLs(ctx, entry))
 	consumer.Close()
@@ -121,14 +124,21 @@ func TestAuditTopicInCluster(t *testing.T) {
 		var want []string
 		for _, b := range running {
 			name := fmt.Sprintf("t%d-%d", round, b.ID())
-			req := &kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: name, NumPartitions: 1, ReplicationFactor: 1}}}
+			req := &kmsg.CreateTopicsRequest{
+				TimeoutMillis: 30_000,
+				Topics:        []kmsg.CreateTopicsRequestTopic{{Topic: name, NumPartitions: 1, ReplicationFactor: 1}},
+			}
 			if _, err := client(t, b).SeedBrokers()[0].RetriableRequest(ctx, req); err != nil {
 				t.Fatal(err)
 			}
 			want = append(want, fmt.Sprintf("%d User:ANONYMOUS CreateTopics Create topic %s", b.ID(), name))
 		}
 		leader := c.Leader("audit", 0)
-		consumer, err := kgo.NewClient(kgo.SeedBrokers(running[0].Addr()), kgo.ConsumeTopics("audit"), kgo.MetadataMinAge(50*time.Millisecond))
+		consumer, err := kgo.NewClient(
+			kgo.SeedBrokers(running[0].Addr()),
+			kgo.ConsumeTopics("audit"),
+			kgo.MetadataMinAge(50*time.Millisecond),
+		)
 		if err != nil {
 			t.Fatal(err)
 		}

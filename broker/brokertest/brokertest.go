@@ -64,7 +64,7 @@ func OnDisk(t testing.TB) Option { return func(o *options) { o.disk = t.TempDir(
 func Override(kv string) Option { return func(o *options) { o.overrides = append(o.overrides, kv) } }
 
 // Seed decides what power cuts leave behind; without it every cut is drawn
-// anew and the seed is logged.
+// at random and the seed is logged.
 func Seed(seed uint64) Option { return func(o *options) { o.seed = seed } }
 
 // Log writes the broker's lines to w instead of the test's output.
@@ -156,12 +156,17 @@ func (b *Broker) boot() error {
 			b.founded = true
 		}
 	}
-	s, err := config.Load(config.Options{SingleNode: true, Overrides: slices.Concat(overrides, b.o.overrides, node.RuleOverrides(b.o.rules))})
+	all := slices.Concat(overrides, b.o.overrides, node.RuleOverrides(b.o.rules))
+	s, err := config.Load(config.Options{SingleNode: true, Overrides: all})
 	if err != nil {
 		return err
 	}
 	c := node.Config{
-		Settings: s, Rules: b.o.rules, FS: b.disk, Log: slog.NewTextHandler(b.o.log, &slog.HandlerOptions{Level: slog.LevelDebug}), Around: b.faults.around,
+		Settings: s,
+		Rules:    b.o.rules,
+		FS:       b.disk,
+		Log:      slog.NewTextHandler(b.o.log, &slog.HandlerOptions{Level: slog.LevelDebug}),
+		Around:   b.faults.around,
 	}
 	if b.gate != nil {
 		c.Listen, c.Dial = b.gate.listen, b.gate.dial
@@ -231,7 +236,7 @@ func (b *Broker) FillDisk() { b.disk.Limit(0) }
 func (b *Broker) FreeDisk() { b.disk.Limit(-1) }
 
 // Disk is the file system that the running broker uses, for faults of other
-// kinds. A restart makes it anew.
+// kinds. A restart recreates it.
 func (b *Broker) Disk() *vfs.Faulty { return b.disk }
 
 // Failed is closed when the running broker cannot go on; Kill it then.

@@ -22,7 +22,12 @@ import (
 
 func client(t *testing.T, b *Broker, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	c, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(b.Addr()), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(20 * time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 5 * time.Millisecond })}, opts...)...)
+	c, err := kgo.NewClient(append([]kgo.Opt{
+		kgo.SeedBrokers(b.Addr()),
+		kgo.AlwaysRetryEOF(),
+		kgo.MetadataMinAge(20 * time.Millisecond),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 5 * time.Millisecond }),
+	}, opts...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +99,13 @@ func TestFullDisk(t *testing.T) {
 	b := Start(t)
 	b.Topic("t", 1)
 	ctx := within(t, 30*time.Second)
-	once := client(t, b, kgo.DefaultProduceTopic("t"), kgo.RecordRetries(0), kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck()))
+	once := client(t,
+		b,
+		kgo.DefaultProduceTopic("t"),
+		kgo.RecordRetries(0),
+		kgo.DisableIdempotentWrite(),
+		kgo.RequiredAcks(kgo.LeaderAck()),
+	)
 	if err := once.ProduceSync(ctx, kgo.StringRecord("0")).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
@@ -105,9 +116,9 @@ func TestFullDisk(t *testing.T) {
 	if got := fmt.Sprint(read(t, b, "t", 1)); got != "[0]" {
 		t.Fatalf("reading on a full disk: %s", got)
 	}
-	patient := client(t, b, kgo.DefaultProduceTopic("t"))
+	retrying := client(t, b, kgo.DefaultProduceTopic("t"))
 	done := make(chan error, 1)
-	go func() { done <- patient.ProduceSync(ctx, kgo.StringRecord("1")).FirstErr() }()
+	go func() { done <- retrying.ProduceSync(ctx, kgo.StringRecord("1")).FirstErr() }()
 	select {
 	case err := <-done:
 		t.Fatalf("produced to a full disk: %v", err)

@@ -28,7 +28,13 @@ var (
 	_ func(string) brokertest.Option                                  = brokertest.Override
 	_ func(uint64) brokertest.Option                                  = brokertest.Seed
 	_ func(io.Writer) brokertest.Option                               = brokertest.Log
-	_                                                                 = broker.Config{File: "", Environ: []string(nil), Overrides: []string(nil), Log: slog.Handler(nil), StopTimeout: time.Duration(0)}
+	_                                                                 = broker.Config{
+		File:        "",
+		Environ:     []string(nil),
+		Overrides:   []string(nil),
+		Log:         slog.Handler(nil),
+		StopTimeout: time.Duration(0),
+	}
 
 	_ interface {
 		Start(context.Context) error

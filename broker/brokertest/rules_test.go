@@ -75,7 +75,10 @@ func (teams) ClientQuota(q broker.QuotaRequest) broker.Quota {
 func wantCreation(t *testing.T, c *kgo.Client, want error, topic string, partitions int32, retention string) string {
 	t.Helper()
 	req := &kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{{
-		Topic: topic, NumPartitions: partitions, ReplicationFactor: -1, Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "retention.ms", Value: &retention}},
+		Topic:             topic,
+		NumPartitions:     partitions,
+		ReplicationFactor: -1,
+		Configs:           []kmsg.CreateTopicsRequestTopicConfig{{Name: "retention.ms", Value: &retention}},
 	}}}
 	resp, err := req.RequestWith(within(t, time.Minute), c.SeedBrokers()[0])
 	if err != nil {
@@ -101,7 +104,8 @@ func TestCustomPrincipalsAndAuthorizer(t *testing.T) {
 	if err := ann.ProduceSync(ctx, &kgo.Record{Topic: "shop.orders"}).FirstErr(); err != nil {
 		t.Error(err)
 	}
-	entry := kadm.NewACLs().Allow("Team:shop").AllowHosts("*").Topics("bank.loans").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpCreate)
+	entry := kadm.NewACLs().Allow("Team:shop").AllowHosts("*").Topics("bank.loans").
+		ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpCreate)
 	if _, err := kadm.NewClient(b.User("admin")).CreateACLs(ctx, entry); err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +124,8 @@ func TestCustomPrincipalsAndAuthorizer(t *testing.T) {
 
 func TestCustomPolicies(t *testing.T) {
 	t.Parallel()
-	b, ctx := Start(t, Override("num.partitions=3"), Rules(broker.Rules{CreateTopicPolicy: teams{}, AlterConfigPolicy: teams{}})), within(t, 2*time.Minute)
+	b := Start(t, Override("num.partitions=3"), Rules(broker.Rules{CreateTopicPolicy: teams{}, AlterConfigPolicy: teams{}}))
+	ctx := within(t, 2*time.Minute)
 	c := client(t, b)
 	if told := wantCreation(t, c, kerr.PolicyViolation, "t", -1, "1000"); told != "3 partitions of 1 replicas are too many" {
 		t.Errorf("the client is told %q", told)
@@ -131,7 +136,8 @@ func TestCustomPolicies(t *testing.T) {
 	wantCreation(t, c, nil, "__consumer_offsets", 3, "1000")
 	admin := kadm.NewClient(c)
 	for value, want := range map[string]error{"2000": nil, "-1": kerr.PolicyViolation, "soon": kerr.InvalidConfig} {
-		if r, err := admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: &value}}, "t"); err != nil || !errors.Is(r[0].Err, want) {
+		changes := []kadm.AlterConfig{{Name: "retention.ms", Value: &value}}
+		if r, err := admin.AlterTopicConfigs(ctx, changes, "t"); err != nil || !errors.Is(r[0].Err, want) {
 			t.Errorf("retention.ms=%s: %v, %v", value, r, err)
 		}
 	}

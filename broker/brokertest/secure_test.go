@@ -26,7 +26,8 @@ func TestSecure(t *testing.T) {
 			if err := billing.ProduceSync(ctx, kgo.StringRecord("x")).FirstErr(); !errors.Is(err, kerr.TopicAuthorizationFailed) {
 				t.Fatalf("without an ACL: %v", err)
 			}
-			acl := kadm.NewACLs().Topics("orders").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpWrite).Allow("User:billing").AllowHosts("*")
+			acl := kadm.NewACLs().Topics("orders").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpWrite).
+				Allow("User:billing").AllowHosts("*")
 			if _, err := kadm.NewClient(b.User("admin")).CreateACLs(ctx, acl); err != nil {
 				t.Fatal(err)
 			}

@@ -4,5 +4,5 @@ package brokertest
 
 import "gregor/internal/broker/node"
 
-// Services is broker.Broker.Services of the running broker. A restart makes it anew.
+// Services is broker.Broker.Services of the running broker. A restart recreates it.
 func (b *Broker) Services() *node.Services { return b.node.Services() }

@@ -35,7 +35,12 @@ func generations(t *testing.T, test func(t *testing.T, opts ...kgo.Opt)) {
 func committed(t *testing.T, b *Broker, n int, topics ...string) []string {
 	t.Helper()
 	ctx := within(t, 20*time.Second)
-	c := client(t, b, kgo.ConsumeTopics(topics...), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	c := client(t,
+		b,
+		kgo.ConsumeTopics(topics...),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+	)
 	var out []string
 	for len(out) < n {
 		f := c.PollFetches(ctx)
@@ -296,7 +301,15 @@ func TestSimAtomicity(t *testing.T) {
 		rng := rand.New(rand.NewPCG(uint64(len(opts)), 1))
 		acked := map[int]bool{}
 		for round := range rounds {
-			p := client(t, b, append(opts, kgo.TransactionalID("tx"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.RecordDeliveryTimeout(10*time.Second))...)
+			p := client(t,
+				b,
+				append(
+					opts,
+					kgo.TransactionalID("tx"),
+					kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
+					kgo.RecordDeliveryTimeout(10*time.Second),
+				)...,
+			)
 			if err := p.BeginTransaction(); err != nil {
 				t.Fatal(err)
 			}
@@ -314,18 +327,21 @@ func TestSimAtomicity(t *testing.T) {
 			}()
 			var failed kgo.FirstErrPromise
 			for i := range perTxn {
-				p.Produce(ctx, &kgo.Record{Topic: []string{"a", "b"}[i%2], Value: fmt.Appendf(nil, "%03d/%02d", round, i)}, failed.Promise())
+				p.Produce(ctx, &kgo.Record{
+					Topic: []string{"a", "b"}[i%2],
+					Value: fmt.Appendf(nil, "%03d/%02d", round, i),
+				}, failed.Promise())
 			}
 			// Every other producer dies too, at a moment of its own.
-			patience := 10 * time.Second
+			flushTimeout := 10 * time.Second
 			if round%2 == 1 {
-				patience = time.Duration(rng.IntN(4_000)) * time.Microsecond
+				flushTimeout = time.Duration(rng.IntN(4_000)) * time.Microsecond
 			}
 			ended := make(chan error, 1)
 			go func() {
 				err := failed.Err()
 				if err == nil {
-					short, cancel := context.WithTimeout(ctx, patience)
+					short, cancel := context.WithTimeout(ctx, flushTimeout)
 					defer cancel()
 					err = p.EndTransaction(short, kgo.TryCommit)
 				}
@@ -350,7 +366,12 @@ func TestSimAtomicity(t *testing.T) {
 			t.Fatal(err)
 		}
 		seen, ends := map[int]int{}, 0
-		cons := client(t, b, kgo.ConsumeTopics("a", "b"), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+		cons := client(t,
+			b,
+			kgo.ConsumeTopics("a", "b"),
+			kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+		)
 		for quiet := 0; quiet < 3; {
 			short, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 			f := cons.PollFetches(short)

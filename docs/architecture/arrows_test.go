@@ -23,7 +23,10 @@ var (
 	productFolders = []string{"cmd", "internal", "broker", "streams", "connect"}
 
 	impureImports = []string{"sync", "sync/atomic", "context", "os", "net", "math/rand", "math/rand/v2", "crypto/rand"}
-	impureCalls   = []string{"time.Now(", "time.Sleep(", "time.After(", "time.NewTimer(", "time.AfterFunc(", "time.NewTicker(", "time.Since("}
+	impureCalls   = []string{
+		"time.Now(", "time.Sleep(", "time.After(", "time.NewTimer(", "time.AfterFunc(", "time.NewTicker(",
+		"time.Since(",
+	}
 )
 
 // rows are the lines of one section of arrows.txt, split into names.

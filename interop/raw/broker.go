@@ -43,8 +43,8 @@ func (b *Broker) Close() {
 	}
 }
 
-// patience is how long a broker may take for an answer.
-const patience = 10 * time.Second
+// requestTimeout is how long a broker may take for an answer.
+const requestTimeout = 10 * time.Second
 
 // answer is what came back for a request.
 type answer struct {
@@ -64,7 +64,13 @@ type frame struct {
 }
 
 func frameOf(req kmsg.Request) frame {
-	f := frame{key: req.Key(), version: req.GetVersion(), body: req.AppendTo(nil), flexible: req.IsFlexible(), text: describe(reflect.ValueOf(req))}
+	f := frame{
+		key:      req.Key(),
+		version:  req.GetVersion(),
+		body:     req.AppendTo(nil),
+		flexible: req.IsFlexible(),
+		text:     describe(reflect.ValueOf(req)),
+	}
 	if p, ok := req.(*kmsg.ProduceRequest); ok {
 		f.silent = p.Acks == 0
 	}
@@ -90,14 +96,14 @@ func (f frame) append(dst []byte, correlation int32) []byte {
 // ask sends a request and reads what comes back.
 func (b *Broker) ask(f frame) answer {
 	if b.conn == nil {
-		c, err := net.DialTimeout("tcp", b.Addr, patience)
+		c, err := net.DialTimeout("tcp", b.Addr, requestTimeout)
 		if err != nil {
 			return answer{err: err}
 		}
 		b.conn = c
 	}
 	b.correlation++
-	_ = b.conn.SetDeadline(time.Now().Add(patience))
+	_ = b.conn.SetDeadline(time.Now().Add(requestTimeout))
 	out := f.append(nil, b.correlation)
 	if f.silent {
 		// The answer to the next request shows that the connection is still open.
@@ -113,7 +119,7 @@ func (b *Broker) ask(f frame) answer {
 	if err != nil {
 		b.Close()
 		if n, ok := errors.AsType[net.Error](err); ok && n.Timeout() {
-			return answer{err: fmt.Errorf("no answer within %v", patience)}
+			return answer{err: fmt.Errorf("no answer within %v", requestTimeout)}
 		}
 		return answer{closed: true}
 	}
@@ -124,9 +130,9 @@ func (b *Broker) ask(f frame) answer {
 	return a
 }
 
-// patient repeats a request while the transaction before it is being ended, as clients do.
-func (b *Broker) patient(f frame) answer {
-	for end := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
+// sendWithRetries repeats a request while the transaction before it is being ended, as clients do.
+func (b *Broker) sendWithRetries(f frame) answer {
+	for end := time.Now().Add(requestTimeout); ; time.Sleep(20 * time.Millisecond) {
 		a := b.ask(f)
 		if a.resp == nil || time.Now().After(end) || !strings.Contains(fmt.Sprint(errorsOf(reflect.ValueOf(a.resp))), "[51]") {
 			return a

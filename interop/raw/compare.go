@@ -242,9 +242,11 @@ func join(path, name string) string {
 
 // identifying are fields that tell the elements of an array apart. Brokers may
 // list elements in any order.
-var identifying = []string{"Topic", "TopicID", "Name", "Partition", "Group", "GroupID", "TransactionalID", "ApiKey", "ResourceType", "ResourceName",
-	"ConfigName", "NodeID", "ReplicaID", "Feature", "Dir", "Key", "Source",
-	"ResourcePatternType", "Principal", "Host", "Operation", "PermissionType", "User"}
+var identifying = []string{
+	"Topic", "TopicID", "Name", "Partition", "Group", "GroupID", "TransactionalID", "ApiKey",
+	"ResourceType", "ResourceName", "ConfigName", "NodeID", "ReplicaID", "Feature", "Dir", "Key", "Source",
+	"ResourcePatternType", "Principal", "Host", "Operation", "PermissionType", "User",
+}
 
 func (b *Broker) identity(v reflect.Value) string {
 	if v.Kind() != reflect.Struct {

@@ -196,8 +196,15 @@ var pools = map[string]func(*filler) choice{
 	"DescribeClientQuotas.Match":      fixed("alice", null{}, "10.0.0.1", ""),
 	"AlterClientQuotas.Type":          fixed("user", "client-id", "ip", "", unknownName),
 	"AlterClientQuotas.Name":          fixed("alice", null{}, "10.0.0.1", ""),
-	"AlterClientQuotas.Key":           fixed("producer_byte_rate", "consumer_byte_rate", "request_percentage", "connection_creation_rate", "", unknownName),
-	"AlterClientQuotas.Value":         fixed(1024, 0, -1, 0.5, 1.5, 1e10, 1e30),
+	"AlterClientQuotas.Key": fixed(
+		"producer_byte_rate",
+		"consumer_byte_rate",
+		"request_percentage",
+		"connection_creation_rate",
+		"",
+		unknownName,
+	),
+	"AlterClientQuotas.Value": fixed(1024, 0, -1, 0.5, 1.5, 1e10, 1e30),
 
 	"DescribeUserSCRAMCredentials.Users":       fixed(null{}, nil, empty{}, twice{}),
 	"DescribeUserSCRAMCredentials.Name":        fixed("alice", "", unknownName),

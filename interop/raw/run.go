@@ -43,7 +43,9 @@ func (r *Run) Requests() int { return r.requests }
 
 // Compare sends everything; each is the number of requests for a version of an API.
 func (r *Run) Compare(seed uint64, each int) error {
-	r.ids, r.random, r.sent = newComparison(), rand.New(rand.NewPCG(seed, 0)), map[string]bool{}
+	r.ids = newComparison()
+	r.random = rand.New(rand.NewPCG(seed, 0))
+	r.sent = map[string]bool{}
 	if err := r.prepare(); err != nil {
 		return err
 	}
@@ -101,10 +103,17 @@ func (r *Run) ranges() ([]served, error) {
 				if b == r.Gregor {
 					missing = r.Kafka
 				}
-				found[kmsg.Key(k.ApiKey)] = &served{kmsg.Key(k.ApiKey), k.MinVersion, k.MaxVersion, false, missing}
+				found[kmsg.Key(k.ApiKey)] = &served{
+					key:     kmsg.Key(k.ApiKey),
+					from:    k.MinVersion,
+					to:      k.MaxVersion,
+					missing: missing,
+				}
 				continue
 			}
-			s.from, s.to, s.both = min(s.from, k.MinVersion), max(s.to, k.MaxVersion), true
+			s.from = min(s.from, k.MinVersion)
+			s.to = max(s.to, k.MaxVersion)
+			s.both = true
 		}
 	}
 	var out []served
@@ -130,8 +139,8 @@ func (r *Run) both(request func(b *Broker) frame) {
 	for pause := 20 * time.Millisecond; ; pause *= 2 {
 		var x, y answer
 		var wg sync.WaitGroup
-		wg.Go(func() { x = r.Kafka.patient(f) })
-		y = r.Gregor.patient(g)
+		wg.Go(func() { x = r.Kafka.sendWithRetries(f) })
+		y = r.Gregor.sendWithRetries(g)
 		wg.Wait()
 		var unknown []Difference
 		for _, d := range r.ids.answers(f, r.Kafka, r.Gregor, x, y) {
@@ -249,14 +258,21 @@ func (r *Run) prepare() error {
 	}
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Version, create.TimeoutMillis = 5, 30_000
-	create.Topics = []kmsg.CreateTopicsRequestTopic{topic(orders, 2), topic(inbox, 1), topic(compacted, 1, "cleanup.policy", "compact"), topic(configured, 1)}
+	create.Topics = []kmsg.CreateTopicsRequestTopic{
+		topic(orders, 2),
+		topic(inbox, 1),
+		topic(compacted, 1, "cleanup.policy", "compact"),
+		topic(configured, 1),
+	}
 	find := kmsg.NewPtrFindCoordinatorRequest()
 	find.CoordinatorKey = group
 	findTxn := kmsg.NewPtrFindCoordinatorRequest()
 	findTxn.Version, findTxn.CoordinatorKey, findTxn.CoordinatorType = 1, txnID, 1
 	upgrade := kmsg.NewPtrUpdateFeaturesRequest()
 	upgrade.Version, upgrade.TimeoutMillis = 1, 30_000
-	upgrade.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "metadata.version", MaxVersionLevel: metadataVersion, UpgradeType: 1}}
+	upgrade.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{
+		{Feature: "metadata.version", MaxVersionLevel: metadataVersion, UpgradeType: 1},
+	}
 	for _, b := range []*Broker{r.Kafka, r.Gregor} {
 		for _, req := range []kmsg.Request{upgrade, create, find, findTxn} {
 			if err := b.until(req); err != nil {

@@ -113,17 +113,17 @@ func (p program) start(dir string, id int, addr, controller string, more ...stri
 }
 
 // Await waits until the broker serves clients.
-func (s *Server) Await(patience time.Duration) error { return s.awaitBrokers(1, patience) }
+func (s *Server) Await(timeout time.Duration) error { return s.awaitBrokers(1, timeout) }
 
 // awaitBrokers waits until the broker serves clients, and knows of n brokers.
-func (s *Server) awaitBrokers(n int, patience time.Duration) error {
-	for end := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+func (s *Server) awaitBrokers(n int, timeout time.Duration) error {
+	for end := time.Now().Add(timeout); ; time.Sleep(100 * time.Millisecond) {
 		if m, ok := s.ask(frameOf(kmsg.NewPtrMetadataRequest())).resp.(*kmsg.MetadataResponse); ok && len(m.Brokers) == n {
 			return nil
 		}
 		if time.Now().After(end) {
 			log, err := os.ReadFile(s.log.Name())
-			return errors.Join(fmt.Errorf("%s does not list %d brokers after %v:\n%s", s.Name, n, patience, log), err)
+			return errors.Join(fmt.Errorf("%s does not list %d brokers after %v:\n%s", s.Name, n, timeout, log), err)
 		}
 	}
 }

@@ -57,7 +57,8 @@ var sharePools = map[string]func(*filler) choice{
 
 // startShareCoordinator has __share_group_state created, and waits until its partition is loaded.
 func (b *Broker) startShareCoordinator() error {
-	if err := b.until(&kmsg.FindCoordinatorRequest{Version: 6, CoordinatorType: 2, CoordinatorKeys: []string{"a:b:" + clusterID + ":0"}}); err != nil {
+	req := &kmsg.FindCoordinatorRequest{Version: 6, CoordinatorType: 2, CoordinatorKeys: []string{"a:b:" + clusterID + ":0"}}
+	if err := b.until(req); err != nil {
 		return err
 	}
 	f := filler{b: b, key: kmsg.ReadShareGroupStateSummary}
@@ -82,12 +83,18 @@ func (r *Run) shareState() {
 	}
 	for i := range int32(60) {
 		p := kmsg.WriteShareGroupStateRequestTopicPartition{
-			StateEpoch: 1 + random.Int32N(5), LeaderEpoch: i/10 + random.Int32N(4), StartOffset: int64(i + random.Int32N(5)), DeliveryCompleteCount: random.Int32N(9),
+			StateEpoch:            1 + random.Int32N(5),
+			LeaderEpoch:           i/10 + random.Int32N(4),
+			StartOffset:           int64(i + random.Int32N(5)),
+			DeliveryCompleteCount: random.Int32N(9),
 		}
 		for range random.IntN(4) {
 			first := int64(i + random.Int32N(30))
 			p.StateBatches = append(p.StateBatches, kmsg.WriteShareGroupStateRequestTopicPartitionStateBatch{
-				FirstOffset: first, LastOffset: first + random.Int64N(8), DeliveryState: int8(2 * random.IntN(3)), DeliveryCount: int16(random.IntN(3)),
+				FirstOffset:   first,
+				LastOffset:    first + random.Int64N(8),
+				DeliveryState: int8(2 * random.IntN(3)),
+				DeliveryCount: int16(random.IntN(3)),
 			})
 		}
 		send(r, 1, func(_ *Broker, req *kmsg.WriteShareGroupStateRequest) {

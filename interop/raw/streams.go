@@ -26,7 +26,16 @@ func (r *Run) streamsGroups() {
 	}
 	beat := func(member string, epoch int32, active ...int32) *heartbeat {
 		none := []kmsg.TaskIDs{}
-		q := &heartbeat{Version: 1, Group: "streams", MemberID: member, MemberEpoch: epoch, RebalanceTimeoutMillis: -1, ActiveTasks: none, StandbyTasks: none, WarmupTasks: none}
+		q := &heartbeat{
+			Version:                1,
+			Group:                  "streams",
+			MemberID:               member,
+			MemberEpoch:            epoch,
+			RebalanceTimeoutMillis: -1,
+			ActiveTasks:            none,
+			StandbyTasks:           none,
+			WarmupTasks:            none,
+		}
 		if len(active) > 0 {
 			q.ActiveTasks = []kmsg.TaskIDs{{SubtopologyID: "0", Partitions: active}}
 		}
@@ -48,8 +57,14 @@ func (r *Run) streamsGroups() {
 		join("streams-internal", "a", reads("__consumer_offsets")),
 		join("streams-illegal", "a", reads("a/b")),
 		join("streams-missing", "a", reads("streams-source")),
-		join("streams-unequal", "a", subtopology{SourceTopics: []string{inbox, orders}, CopartitionGroups: []copartition{{SourceTopics: []int16{0, 1}}}}),
-		join("streams-changelog", "a", subtopology{SourceTopics: []string{orders}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: compacted}}}),
+		join("streams-unequal", "a", subtopology{
+			SourceTopics:      []string{inbox, orders},
+			CopartitionGroups: []copartition{{SourceTopics: []int16{0, 1}}},
+		}),
+		join("streams-changelog", "a", subtopology{
+			SourceTopics:         []string{orders},
+			StateChangelogTopics: []kmsg.TopicInfo{{Topic: compacted}},
+		}),
 	} {
 		send(q)
 	}

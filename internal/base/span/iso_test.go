@@ -9,7 +9,8 @@ import (
 
 func TestParseISO(t *testing.T) {
 	t.Parallel()
-	for s, want := range map[string]time.Duration{"PT0S": 0, "P1DT2H": 26 * time.Hour, "PT1.5S": 1500 * time.Millisecond, "-PT1M": -time.Minute} {
+	cases := map[string]time.Duration{"PT0S": 0, "P1DT2H": 26 * time.Hour, "PT1.5S": 1500 * time.Millisecond, "-PT1M": -time.Minute}
+	for s, want := range cases {
 		if got, err := ParseISO(s); err != nil || got != want {
 			t.Errorf("%s: got %s, %v", s, got, err)
 		}

@@ -40,7 +40,7 @@ func TestSimSyncedSurvives(t *testing.T) {
 }
 
 // A second power cut changes nothing, and a clone shares no memory with the original.
-func TestSimCloneIsDurableAndApart(t *testing.T) {
+func TestSimCloneIsDurableAndIndependent(t *testing.T) {
 	t.Parallel()
 	for seed := range seeds.All(t, 60, 3) {
 		m, rng := NewMem(), rand.New(rand.NewPCG(seed, 0))

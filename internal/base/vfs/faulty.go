@@ -3,6 +3,7 @@
 package vfs
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"io/fs"
@@ -483,8 +484,6 @@ func (h *faultyFile) Preallocate(off, n int64) error {
 // Close closes the file below even if a rule makes it fail.
 func (h *faultyFile) Close() error {
 	_, err := h.enter(OpClose, 0, 0)
-	if cerr := h.File.Close(); err == nil {
-		err = cerr
-	}
+	err = cmp.Or(err, h.File.Close())
 	return err
 }

@@ -3,6 +3,7 @@
 package vfs
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -27,9 +28,7 @@ func writeFileAtomic(fsys FS, name string, data []byte) error {
 			path.Op = "write" // a repeated call writes everything again, so IsNoSpace may be true
 		}
 	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
+	err = cmp.Or(err, f.Close())
 	if err == nil {
 		err = fsys.Rename(tmp, name)
 	}

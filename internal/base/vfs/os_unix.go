@@ -5,6 +5,7 @@
 package vfs
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -26,9 +27,7 @@ func syncDir(dir string) error {
 		return err
 	}
 	err = d.Sync()
-	if cerr := d.Close(); err == nil {
-		err = cerr
-	}
+	err = cmp.Or(err, d.Close())
 	return err
 }
 

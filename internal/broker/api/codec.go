@@ -89,15 +89,11 @@ func (c *bodyReader) tags(known func(tag int, content *fields.Reader)) {
 
 // The following functions append fields of a response.
 
-func appendInt16(b []byte, v int16) []byte { return fields.AppendInt16(b, v) }
-func appendInt32(b []byte, v int32) []byte { return fields.AppendInt32(b, v) }
-func appendInt64(b []byte, v int64) []byte { return fields.AppendInt64(b, v) }
-
 func appendArrayLength(b []byte, flexible bool, n int) []byte {
 	if flexible {
 		return fields.AppendCompactLength(b, n)
 	}
-	return appendInt32(b, int32(n))
+	return fields.AppendInt32(b, int32(n))
 }
 
 func appendString[S string | []byte](b []byte, flexible bool, s S) []byte {
@@ -114,14 +110,14 @@ func appendNullableString(b []byte, flexible bool, s *string) []byte {
 	if flexible {
 		return append(b, 0)
 	}
-	return appendInt16(b, -1)
+	return fields.AppendInt16(b, -1)
 }
 
 // appendLeader appends a tagged field of type LeaderIdAndEpoch (KIP-951).
 func appendLeader(b []byte, tag byte, l Leader) []byte {
 	b = append(b, tag, 9)
-	b = appendInt32(b, l.Node)
-	b = appendInt32(b, l.Epoch)
+	b = fields.AppendInt32(b, l.Node)
+	b = fields.AppendInt32(b, l.Epoch)
 	return append(b, 0)
 }
 
@@ -141,9 +137,9 @@ func appendNodeEndpoints(b []byte, leaders []Leader) []byte {
 	content := fields.AppendCompactLength(nil, n)
 	for i, l := range leaders {
 		if l.Node >= 0 && l.Host != "" && !seenNode(leaders[:i], l.Node) {
-			content = appendInt32(content, l.Node)
+			content = fields.AppendInt32(content, l.Node)
 			content = appendString(content, true, l.Host)
-			content = appendInt32(content, l.Port)
+			content = fields.AppendInt32(content, l.Port)
 			content = appendNullableString(content, true, l.Rack)
 			content = append(content, 0)
 		}

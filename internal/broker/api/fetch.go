@@ -93,7 +93,10 @@ func NewFetch(cfg FetchConfig) *Fetch {
 
 // Routes returns the routes of Fetch and FlushNotice.
 func (f *Fetch) Routes() []Route {
-	return []Route{Private(keyFlushNotice, f.flushNotice), {Key: kmsg.Fetch, Min: 4, Max: 18, AdvertiseMin: 4, ParksLong: true, raw: f.serve}}
+	return []Route{
+		Private(keyFlushNotice, f.flushNotice),
+		{Key: kmsg.Fetch, Min: 4, Max: 18, AdvertiseMin: 4, ParksLong: true, raw: f.serve},
+	}
 }
 
 // fetchState is the state of one request. It is pooled.
@@ -193,7 +196,9 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 	}
 	s := f.newState()
 	s.reservedMemory, s.throttle = held, c.throttleMillis()
-	s.request, s.listener, s.rights = q, c.Listener(), c.rights
+	s.request = q
+	s.listener = c.Listener()
+	s.rights = c.rights
 	if len(q.rack) > 0 {
 		s.rack = string(q.rack)
 	} else {

@@ -170,7 +170,13 @@ func (s *fetchState) readForReplica(c *Call) {
 			if s.replicaSession.forRepair {
 				r.AnyReplica = true
 			} else if p.inRequest {
-				at = replica.FollowerPosition{Replica: s.request.replica, BrokerEpoch: s.request.replicaEpoch, Cut: p.lastTruncation, Flushed: p.flushed, Start: p.logStart}
+				at = replica.FollowerPosition{
+					Replica:     s.request.replica,
+					BrokerEpoch: s.request.replicaEpoch,
+					Cut:         p.lastTruncation,
+					Flushed:     p.flushed,
+					Start:       p.logStart,
+				}
 				r.Follower = &at
 			}
 			p.result, err = now.Read(r)
@@ -222,7 +228,8 @@ func (p *fetchPartition) offsetsChanged() bool {
 func (s *fetchState) markReported() {
 	for i := range s.partitions {
 		p := &s.partitions[i]
-		p.omit = s.replicaSession.id != noSession && p.code == 0 && p.result.Slice.N == 0 && p.result.Diverging == nil && !p.offsetsChanged()
+		nothingRead := p.code == 0 && p.result.Slice.N == 0 && p.result.Diverging == nil
+		p.omit = s.replicaSession.id != noSession && nothingRead && !p.offsetsChanged()
 		switch {
 		case p.omit || p.code != 0:
 		case p.result.Diverging != nil:

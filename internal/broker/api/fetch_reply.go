@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/broker/replica"
 	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/fields"
 	"gregor/internal/protocol/wire"
 )
 
@@ -38,10 +39,10 @@ func (s *fetchState) reply() wire.Reply {
 		}
 	}
 	flexible := q.version >= 12
-	b := appendInt32(s.body, s.throttle)
+	b := fields.AppendInt32(s.body, s.throttle)
 	if q.version >= 7 {
-		b = appendInt16(b, s.errorCode)
-		b = appendInt32(b, sessionID)
+		b = fields.AppendInt16(b, s.errorCode)
+		b = fields.AppendInt32(b, sessionID)
 	}
 	// Adjacent partitions of a topic share one topic entry.
 	topics := 0
@@ -100,21 +101,23 @@ func (s *fetchState) encode(b []byte, i int) []byte {
 	p, v := &s.partitions[i], s.request.version
 	r := &p.result
 	flexible := v >= 12
-	b = appendInt32(b, p.key.index)
-	b = appendInt16(b, p.code)
-	b = appendInt64(b, r.HighWatermark)
-	b = appendInt64(b, r.LastStable)
+	b = fields.AppendInt32(b, p.key.index)
+	b = fields.AppendInt16(b, p.code)
+	b = fields.AppendInt64(b, r.HighWatermark)
+	b = fields.AppendInt64(b, r.LastStable)
 	if v >= 5 {
-		b = appendInt64(b, r.LogStart)
+		b = fields.AppendInt64(b, r.LogStart)
 	}
 	switch {
-	case s.isolation() == replica.ReadCommitted && p.code == 0, p.code == kerr.UnknownTopicOrPartition.Code, p.code == kerr.UnknownTopicID.Code,
+	case s.isolation() == replica.ReadCommitted && p.code == 0,
+		p.code == kerr.UnknownTopicOrPartition.Code,
+		p.code == kerr.UnknownTopicID.Code,
 		p.code == kerr.TopicAuthorizationFailed.Code:
 		// Kafka returns an empty array for partitions that it does not look up, and null for other errors.
 		b = appendArrayLength(b, flexible, len(r.Aborted))
 		for _, t := range r.Aborted {
-			b = appendInt64(b, t.ProducerID)
-			b = appendInt64(b, t.FirstOffset)
+			b = fields.AppendInt64(b, t.ProducerID)
+			b = fields.AppendInt64(b, t.FirstOffset)
 			if flexible {
 				b = append(b, 0)
 			}
@@ -122,19 +125,19 @@ func (s *fetchState) encode(b []byte, i int) []byte {
 	case flexible:
 		b = append(b, 0)
 	default:
-		b = appendInt32(b, -1)
+		b = fields.AppendInt32(b, -1)
 	}
 	if v >= 11 {
 		preferred := int32(-1)
 		if r.Nearer != nil {
 			preferred = *r.Nearer
 		}
-		b = appendInt32(b, preferred)
+		b = fields.AppendInt32(b, preferred)
 	}
 	if flexible {
 		b = binary.AppendUvarint(b, uint64(r.Slice.N+1))
 	} else {
-		b = appendInt32(b, int32(r.Slice.N))
+		b = fields.AppendInt32(b, int32(r.Slice.N))
 	}
 	if r.Slice.N > 0 {
 		s.recordPositions = append(s.recordPositions, recordPosition{len(b), i})
@@ -162,8 +165,8 @@ func (s *fetchState) encode(b []byte, i int) []byte {
 	b = append(b, byte(tags))
 	if r.Diverging != nil {
 		b = append(b, 0, 13)
-		b = appendInt32(b, r.Diverging.Epoch)
-		b = appendInt64(b, r.Diverging.End)
+		b = fields.AppendInt32(b, r.Diverging.Epoch)
+		b = fields.AppendInt64(b, r.Diverging.End)
 		b = append(b, 0)
 	}
 	if p.leader >= 0 {
@@ -172,7 +175,7 @@ func (s *fetchState) encode(b []byte, i int) []byte {
 	if p.leaderLogEnd >= 0 {
 		b = binary.AppendUvarint(b, tagLogEnd)
 		b = append(b, 8)
-		b = appendInt64(b, p.leaderLogEnd)
+		b = fields.AppendInt64(b, p.leaderLogEnd)
 	}
 	return b
 }

@@ -53,7 +53,10 @@ func parseFetch(version int16, body []byte, s *fetchState) (fetchRequest, error)
 	if version <= 14 {
 		q.replica = c.Int32()
 	}
-	q.maxWait, q.minBytes, q.maxBytes, q.isolation = c.Int32(), c.Int32(), c.Int32(), int8(c.Byte())
+	q.maxWait = c.Int32()
+	q.minBytes = c.Int32()
+	q.maxBytes = c.Int32()
+	q.isolation = int8(c.Byte())
 	if version >= 7 {
 		q.sessionID, q.sessionEpoch = c.Int32(), c.Int32()
 	}

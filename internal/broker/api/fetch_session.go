@@ -256,7 +256,9 @@ func (s *fetchSession) lessValuable(privileged bool, size int, id int32) bool {
 // incremental finds the session that a request continues, applies the request's changes to it,
 // and returns all its partitions in parts. A session without partitions ends; then incremental
 // returns nil, and the request is served without a session.
-func (c *Sessions) incremental(now time.Time, q *fetchRequest, parts []fetchPartition, forgotten []partitionKey) (*fetchSession, []fetchPartition, error) {
+func (c *Sessions) incremental(
+	now time.Time, q *fetchRequest, parts []fetchPartition, forgotten []partitionKey,
+) (*fetchSession, []fetchPartition, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.byID[q.sessionID]

@@ -63,7 +63,8 @@ func TestFetchVersions(t *testing.T) {
 		if ps[0].HighWatermark != 3 || ps[0].PreferredReadReplica != -1 || ps[1].ErrorCode != kerr.NotLeaderForPartition.Code {
 			t.Fatalf("v%d: %+v", version, ps)
 		}
-		if got := fmt.Sprint(len(ps[0].AbortedTransactions), ps[2].AbortedTransactions == nil); req.IsolationLevel == 1 && got != "1 false" ||
+		got := fmt.Sprint(len(ps[0].AbortedTransactions), ps[2].AbortedTransactions == nil)
+		if req.IsolationLevel == 1 && got != "1 false" ||
 			req.IsolationLevel == 0 && got != "0 true" {
 			t.Fatalf("v%d: aborted %s", version, got)
 		}
@@ -345,7 +346,8 @@ func TestUnusedSessionsGiveWay(t *testing.T) {
 	for i := range more {
 		more[i].key.index = int32(i)
 	}
-	if got, _, err := c.incremental(later, &fetchRequest{version: 12, sessionID: s.id, sessionEpoch: s.epoch}, more, nil); err != nil || got != s {
+	req := &fetchRequest{version: 12, sessionID: s.id, sessionEpoch: s.epoch}
+	if got, _, err := c.incremental(later, req, more, nil); err != nil || got != s {
 		t.Fatalf("a session that grows beside those that nobody uses: %v", err)
 	}
 	if got := c.Stats(); got.Sessions != 3 || got.Evictions != 2 {
@@ -389,7 +391,8 @@ func TestParseFetchAgainstKmsg(t *testing.T) {
 			}
 			for _, topic := range back.Topics {
 				for _, p := range topic.Partitions {
-					want = append(want, fmt.Sprint(partitionKey{topic.Topic, topic.TopicID, p.Partition}, p.CurrentLeaderEpoch, p.FetchOffset, p.LastFetchedEpoch, p.PartitionMaxBytes))
+					key := partitionKey{topic.Topic, topic.TopicID, p.Partition}
+					want = append(want, fmt.Sprint(key, p.CurrentLeaderEpoch, p.FetchOffset, p.LastFetchedEpoch, p.PartitionMaxBytes))
 				}
 			}
 			for _, topic := range back.ForgottenTopics {
@@ -405,7 +408,8 @@ func TestParseFetchAgainstKmsg(t *testing.T) {
 				replica = back.ReplicaState.ID
 			}
 			if q.replica != replica || q.maxWait != back.MaxWaitMillis || q.minBytes != back.MinBytes || q.maxBytes != back.MaxBytes ||
-				q.isolation != back.IsolationLevel || version >= 7 && (q.sessionID != back.SessionID || q.sessionEpoch != back.SessionEpoch) ||
+				q.isolation != back.IsolationLevel ||
+				version >= 7 && (q.sessionID != back.SessionID || q.sessionEpoch != back.SessionEpoch) ||
 				version >= 11 && string(q.rack) != back.Rack || q.partitions != len(want) {
 				t.Fatalf("v%d: %+v, want %+v", version, q, back)
 			}

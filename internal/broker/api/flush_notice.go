@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/replica"
+	"gregor/internal/protocol/fields"
 	"gregor/internal/protocol/wire"
 )
 
@@ -42,7 +43,10 @@ type flushNoticeHandler interface {
 // parseFlushNotice reads a request and passes each partition to take, unless that is nil.
 func parseFlushNotice(body []byte, take func(replica.FlushedEnd)) (who int32, brokerEpoch int64, session, epoch int32, err error) {
 	c := newBodyReader(body, true)
-	who, brokerEpoch, session, epoch = c.Int32(), c.Int64(), c.Int32(), c.Int32()
+	who = c.Int32()
+	brokerEpoch = c.Int64()
+	session = c.Int32()
+	epoch = c.Int32()
 	for topics := c.arrayLength(18); topics > 0 && !c.Bad; topics-- {
 		id := c.UUID()
 		for n := c.arrayLength(24); n > 0 && !c.Bad; n-- {
@@ -78,10 +82,10 @@ func (f *Fetch) flushNotice(_ context.Context, _ *Call, body []byte) (wire.Reply
 		f.replicaSessions.respondNow(who, session, epoch)
 	}
 	b := make([]byte, 0, 8+4*len(left))
-	b = appendInt16(b, 0)
+	b = fields.AppendInt16(b, 0)
 	b = binary.AppendUvarint(b, uint64(len(left)+1))
 	for _, i := range left {
-		b = appendInt32(b, i)
+		b = fields.AppendInt32(b, i)
 	}
 	b = append(b, 0)
 	return wire.Reply{Body: b, Flexible: true}, nil

@@ -352,9 +352,9 @@ func (g *Groups) list(ctx context.Context, _ *Call, req *kmsg.ListGroupsRequest)
 	resp := kmsg.NewPtrListGroupsResponse()
 	var ofShares []CoordinatorTrouble
 	if g.ShareTroubles != nil {
-		ofShares = CoordinatorTroubles(internaltopic.ShareState, g.ShareTroubles())
+		ofShares = coordinatorProblems(internaltopic.ShareState, g.ShareTroubles())
 	}
-	if reportTroubles(&req.UnknownTags, &resp.UnknownTags, internaltopic.Offsets, g.Shards.Troubles, ofShares...) {
+	if reportLoadProblems(&req.UnknownTags, &resp.UnknownTags, internaltopic.Offsets, g.Shards.Troubles, ofShares...) {
 		return resp, nil
 	}
 	err := g.Shards.ReadAll(ctx, func(_ int32, s *group.Shard) {

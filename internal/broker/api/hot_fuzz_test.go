@@ -85,7 +85,8 @@ func FuzzProduce(f *testing.F) {
 				topics++
 			}
 		}
-		if n != q.partitions || req.Acks != q.acks || req.TimeoutMillis != q.timeoutMillis || (req.TransactionID == nil) != (q.transactionalID == nil) {
+		if n != q.partitions || req.Acks != q.acks || req.TimeoutMillis != q.timeoutMillis ||
+			(req.TransactionID == nil) != (q.transactionalID == nil) {
 			t.Fatalf("%+v, kmsg has %d partitions of %+v", q, n, req)
 		}
 		// Serving what was parsed must answer what kmsg reads.

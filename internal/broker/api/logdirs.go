@@ -103,7 +103,10 @@ func (l *LogDirs) describe(ctx context.Context, c *Call, req *kmsg.DescribeLogDi
 		resp.Dirs = append(resp.Dirs, rd)
 	}
 	if req.Topics != nil && len(asked) == 0 {
-		return resp, cmp.Or(l.addActivity(ctx, c, &req.UnknownTags, &resp.UnknownTags), l.addDetails(c, &req.UnknownTags, &resp.UnknownTags))
+		return resp, cmp.Or(
+			l.addActivity(ctx, c, &req.UnknownTags, &resp.UnknownTags),
+			l.addDetails(c, &req.UnknownTags, &resp.UnknownTags),
+		)
 	}
 	for _, p := range l.Hosted.All() { // by topic and index
 		if req.Topics != nil && !asked[topicPartition{p.Topic(), p.Index()}] {
@@ -133,7 +136,10 @@ func addReplica(rd *kmsg.DescribeLogDirsResponseDir, p *replica.Partition, size,
 		rd.Topics = append(rd.Topics, rt)
 	}
 	rp := kmsg.NewDescribeLogDirsResponseDirTopicPartition()
-	rp.Partition, rp.Size, rp.OffsetLag, rp.IsFuture = p.Index(), size, lag, future
+	rp.Partition = p.Index()
+	rp.Size = size
+	rp.OffsetLag = lag
+	rp.IsFuture = future
 	if !future {
 		addDamage(&rp, p.Damage(), p.Truncated())
 	}

@@ -274,7 +274,9 @@ func (v *metadataView) requestedTopic(q kmsg.MetadataRequestTopic, missing map[s
 		return v.topic(t)
 	}
 	r := kmsg.NewMetadataResponseTopic()
-	r.Topic, r.IsInternal, r.ErrorCode = q.Topic, internaltopic.Is(*q.Topic), kerr.UnknownTopicOrPartition.Code
+	r.Topic = q.Topic
+	r.IsInternal = internaltopic.Is(*q.Topic)
+	r.ErrorCode = kerr.UnknownTopicOrPartition.Code
 	err := missing[*q.Topic]
 	if err == nil {
 		err = plan.CheckName(*q.Topic)
@@ -293,7 +295,9 @@ func (v *metadataView) requestedTopic(q kmsg.MetadataRequestTopic, missing map[s
 // topic returns a topic with all its partitions.
 func (v *metadataView) topic(t *meta.Topic) kmsg.MetadataResponseTopic {
 	r := kmsg.NewMetadataResponseTopic()
-	r.Topic, r.TopicID, r.IsInternal = &t.Name, t.ID, internaltopic.Is(t.Name)
+	r.Topic = &t.Name
+	r.TopicID = t.ID
+	r.IsInternal = internaltopic.Is(t.Name)
 	r.AuthorizedOperations = v.call.topicOperations(v.operations, t.Name)
 	r.Partitions = make([]kmsg.MetadataResponseTopicPartition, 0, t.Len())
 	for i, p := range t.Partitions() {
@@ -426,7 +430,9 @@ func (m *Metadata) topicsToDescribe(img *meta.Image, req *kmsg.DescribeTopicPart
 // unknownTopic returns the description of a topic that does not exist.
 func (v *metadataView) unknownTopic(name string) kmsg.DescribeTopicPartitionsResponseTopic {
 	r := kmsg.NewDescribeTopicPartitionsResponseTopic()
-	r.Topic, r.ErrorCode, r.AuthorizedOperations = &name, kerr.UnknownTopicOrPartition.Code, v.call.topicOperations(true, name)
+	r.Topic = &name
+	r.ErrorCode = kerr.UnknownTopicOrPartition.Code
+	r.AuthorizedOperations = v.call.topicOperations(true, name)
 	if err := plan.CheckName(name); err != nil {
 		r.ErrorCode = apierror.Code(err)
 	}
@@ -444,7 +450,10 @@ func cursorAt(topic string, partition int32) *kmsg.DescribeTopicPartitionsRespon
 // partition after them, or -1.
 func (v *metadataView) describeTopic(t *meta.Topic, first int32, limit int) (kmsg.DescribeTopicPartitionsResponseTopic, int32) {
 	r := kmsg.NewDescribeTopicPartitionsResponseTopic()
-	r.Topic, r.TopicID, r.IsInternal, r.AuthorizedOperations = &t.Name, t.ID, internaltopic.Is(t.Name), v.call.topicOperations(true, t.Name)
+	r.Topic = &t.Name
+	r.TopicID = t.ID
+	r.IsInternal = internaltopic.Is(t.Name)
+	r.AuthorizedOperations = v.call.topicOperations(true, t.Name)
 	for i := first; int(i) < t.Len(); i++ {
 		if len(r.Partitions) == limit {
 			return r, i

@@ -152,7 +152,14 @@ func (o *Offsets) awaitFlushes(ctx context.Context, req *kmsg.ListOffsetsRequest
 	}
 }
 
-func (o *Offsets) one(rp *kmsg.ListOffsetsResponseTopicPartition, topic string, p kmsg.ListOffsetsRequestTopicPartition, iso replica.Isolation, leaderOnly bool, version int16) {
+func (o *Offsets) one(
+	rp *kmsg.ListOffsetsResponseTopicPartition,
+	topic string,
+	p kmsg.ListOffsetsRequestTopicPartition,
+	iso replica.Isolation,
+	leaderOnly bool,
+	version int16,
+) {
 	if first, known := firstVersion[p.Timestamp]; p.Timestamp < 0 && (!known || version < first) {
 		rp.ErrorCode = kerr.UnsupportedVersion.Code
 		return

@@ -179,7 +179,7 @@ func TestTxnOffsetCommitInAllVersions(t *testing.T) {
 	}
 }
 
-// A topic made anew under its old name has another id, and does not inherit
+// A topic recreated under its old name has another id, and does not inherit
 // offsets that were committed by id.
 func TestOffsetsOfRecreatedTopic(t *testing.T) {
 	t.Parallel()

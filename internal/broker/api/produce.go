@@ -225,7 +225,9 @@ func (s *produceState) forbidden(c *Call, name []byte, id [16]byte) error {
 const adminClient = "__admin_client"
 
 // appendPartition appends one batch. It tells whether its commit must be awaited.
-func (s *produceState) appendPartition(c *Call, part Partition, r *producePartitionResult, records []byte, acks int16, o replica.AppendOptions) bool {
+func (s *produceState) appendPartition(
+	c *Call, part Partition, r *producePartitionResult, records []byte, acks int16, o replica.AppendOptions,
+) bool {
 	var err error
 	var done replica.Result
 	topic := part.Topic()
@@ -255,7 +257,8 @@ func (s *produceState) appendPartition(c *Call, part Partition, r *producePartit
 		m.Produced(topic, len(records), int(count.Int32()))
 	}
 	if c.Conn != nil && len(records) >= 61 {
-		c.Conn.NoteWrite(wire.Write{Topic: topic, ClientID: c.ClientID, Producer: int64(binary.BigEndian.Uint64(records[43:])), At: c.Received})
+		producer := int64(binary.BigEndian.Uint64(records[43:]))
+		c.Conn.NoteWrite(wire.Write{Topic: topic, ClientID: c.ClientID, Producer: producer, At: c.Received})
 	}
 	r.result = done
 	if acks == -1 {

@@ -4,6 +4,7 @@ package api
 
 import (
 	"gregor/internal/broker/replica"
+	"gregor/internal/protocol/fields"
 	"gregor/internal/protocol/wire"
 )
 
@@ -81,7 +82,7 @@ func (s *produceState) reply() wire.Reply {
 		}
 		from, nameFrom = t.resultsEnd, t.nameEnd
 	}
-	b = appendInt32(b, s.throttle)
+	b = fields.AppendInt32(b, s.throttle)
 	if s.version >= 10 {
 		b = appendNodeEndpoints(b, s.leaders)
 	} else if flexible {
@@ -93,17 +94,17 @@ func (s *produceState) reply() wire.Reply {
 
 func (s *produceState) encode(b []byte, r *producePartitionResult) []byte {
 	flexible := s.version >= 9
-	b = appendInt32(b, r.index)
-	b = appendInt16(b, r.code)
-	b = appendInt64(b, r.result.BaseOffset)
-	b = appendInt64(b, r.result.LogAppendTime)
+	b = fields.AppendInt32(b, r.index)
+	b = fields.AppendInt16(b, r.code)
+	b = fields.AppendInt64(b, r.result.BaseOffset)
+	b = fields.AppendInt64(b, r.result.LogAppendTime)
 	if s.version >= 5 {
-		b = appendInt64(b, r.result.LogStart)
+		b = fields.AppendInt64(b, r.result.LogStart)
 	}
 	if s.version >= 8 {
 		b = appendArrayLength(b, flexible, len(r.records))
 		for i := range r.records {
-			b = appendInt32(b, r.records[i].Index)
+			b = fields.AppendInt32(b, r.records[i].Index)
 			b = appendString(b, flexible, truncateMessage(r.records[i].Message))
 			if flexible {
 				b = append(b, 0)

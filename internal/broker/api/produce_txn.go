@@ -49,7 +49,7 @@ func (s *produceState) verifyTransactions(ctx context.Context, c *Call, q *produ
 		}
 		s.guards[i] = txnGuard{guard, err}
 		if err == nil {
-			asked = append(asked, txnStart{i, part, v, txn.Partition{Topic: part.Topic(), Partition: index}})
+			asked = append(asked, txnStart{i: i, part: part, v: v, at: txn.Partition{Topic: part.Topic(), Partition: index}})
 		}
 	})
 	if err != nil {
@@ -99,7 +99,9 @@ func beginTxn(part Partition, v batch.View, g txnSupport) (uint64, error) {
 // checkTransactionalBatches fails unless all transactional batches are of one producer. It calls
 // fn, unless that is nil, for each hosted partition with such a batch that the client may write to; i is the partition's index
 // in the request.
-func (s *produceState) checkTransactionalBatches(c *Call, q *produceRequest, fn func(i int, part Partition, index int32, v batch.View)) error {
+func (s *produceState) checkTransactionalBatches(
+	c *Call, q *produceRequest, fn func(i int, part Partition, index int32, v batch.View),
+) error {
 	first := coord.Producer{ID: batch.NoProducerID}
 	t, i := q.topics, -1
 	var err error

@@ -72,7 +72,9 @@ func (p *Producers) active(rp *kmsg.DescribeProducersResponseTopicPartition, top
 	states, err := part.Producers()
 	for _, s := range states {
 		a := kmsg.NewDescribeProducersResponseTopicPartitionActiveProducer()
-		a.ProducerID, a.ProducerEpoch, a.LastSequence = s.ProducerID, int32(s.Epoch), s.LastSequence
+		a.ProducerID = s.ProducerID
+		a.ProducerEpoch = int32(s.Epoch)
+		a.LastSequence = s.LastSequence
 		a.LastTimestamp, a.CoordinatorEpoch, a.CurrentTxnStartOffset = s.LastTimestamp, s.CoordinatorEpoch, s.TxnStart
 		rp.ActiveProducers = append(rp.ActiveProducers, a)
 	}

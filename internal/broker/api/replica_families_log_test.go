@@ -59,13 +59,18 @@ func serveLogsOn(t *testing.T, fs vfs.FS) *servedLogs {
 		Ended:          func(_, to *storage.Log, _ error) { s.moved <- to },
 		BytesPerSecond: s.rate.Load,
 	}
-	s.table = replica.NewTable(replica.Config{NodeID: 1, Controller: quiet{}, Moves: moves, Topic: func(_ *meta.Image, name string) *replica.TopicConfig {
-		return &replica.TopicConfig{
-			Log:             storage.LogConfig{Durable: true, Delete: name != "compacted", Compact: name == "compacted"},
-			MaxMessageBytes: 1 << 20, MinISR: 1,
-			Rules: batch.Rules{BeforeMax: math.MaxInt64, AfterMax: math.MaxInt64},
-		}
-	}})
+	s.table = replica.NewTable(replica.Config{
+		NodeID:     1,
+		Controller: quiet{},
+		Moves:      moves,
+		Topic: func(_ *meta.Image, name string) *replica.TopicConfig {
+			return &replica.TopicConfig{
+				Log:             storage.LogConfig{Durable: true, Delete: name != "compacted", Compact: name == "compacted"},
+				MaxMessageBytes: 1 << 20, MinISR: 1,
+				Rules: batch.Rules{BeforeMax: math.MaxInt64, AfterMax: math.MaxInt64},
+			}
+		},
+	})
 	for _, path := range []string{"/a", "/b"} {
 		d, err := storage.OpenDir(storage.DirConfig{FS: fs, Path: path, Events: s.table.Events(), NodeID: 1})
 		if err != nil {
@@ -150,10 +155,12 @@ func TestListOffsetsOfRealLogs(t *testing.T) {
 			t.Errorf("asked for %d: leader epoch %d", c.ask, got.LeaderEpoch)
 		}
 	}
-	ends, err := o.epochEnds(context.Background(), &Call{}, &kmsg.OffsetForLeaderEpochRequest{Topics: []kmsg.OffsetForLeaderEpochRequestTopic{
-		{Topic: "t", Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{
-			{Partition: 0, CurrentLeaderEpoch: 2, LeaderEpoch: 2}, {Partition: 0, CurrentLeaderEpoch: 1, LeaderEpoch: 2}, {Partition: 9, CurrentLeaderEpoch: -1, LeaderEpoch: 2},
-		}}}})
+	ends, err := o.epochEnds(context.Background(), &Call{}, &kmsg.OffsetForLeaderEpochRequest{
+		Topics: []kmsg.OffsetForLeaderEpochRequestTopic{
+			{Topic: "t", Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{
+				{Partition: 0, CurrentLeaderEpoch: 2, LeaderEpoch: 2}, {Partition: 0, CurrentLeaderEpoch: 1, LeaderEpoch: 2}, {Partition: 9, CurrentLeaderEpoch: -1, LeaderEpoch: 2},
+			}}},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -227,8 +234,11 @@ func TestDeleteRecordsThatAreNotFlushed(t *testing.T) {
 	}
 	r := &Records{Partitions: s}
 	del := func(timeout int32) kmsg.DeleteRecordsResponseTopicPartition {
-		resp, err := r.delete(context.Background(), &Call{}, &kmsg.DeleteRecordsRequest{TimeoutMillis: timeout, Topics: []kmsg.DeleteRecordsRequestTopic{
-			{Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: 0, Offset: 1}}}}})
+		resp, err := r.delete(context.Background(), &Call{}, &kmsg.DeleteRecordsRequest{
+			TimeoutMillis: timeout,
+			Topics: []kmsg.DeleteRecordsRequestTopic{
+				{Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: 0, Offset: 1}}}},
+		})
 		if err != nil {
 			t.Error(err)
 		}
@@ -259,15 +269,20 @@ func TestDescribeProducersOfRealLogs(t *testing.T) {
 	s := serveLogs(t)
 	s.produce(t, "t", 1, 8, 0, 1234, 3)
 	p := &Producers{Partitions: s, ValidName: func(string) error { return nil }}
-	resp, err := p.describe(context.Background(), &Call{}, &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: "t", Partitions: []int32{0, 1, 2}}}})
+	resp, err := p.describe(context.Background(), &Call{}, &kmsg.DescribeProducersRequest{
+		Topics: []kmsg.DescribeProducersRequestTopic{{Topic: "t", Partitions: []int32{0, 1, 2}}},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	ps := resp.(*kmsg.DescribeProducersResponse).Topics[0].Partitions
-	if len(ps[0].ActiveProducers) != 0 || ps[0].ErrorCode != 0 || ps[2].ErrorCode != kerr.UnknownTopicOrPartition.Code || len(ps[1].ActiveProducers) != 1 {
+	if len(ps[0].ActiveProducers) != 0 || ps[0].ErrorCode != 0 ||
+		ps[2].ErrorCode != kerr.UnknownTopicOrPartition.Code || len(ps[1].ActiveProducers) != 1 {
 		t.Fatalf("%+v", ps)
 	}
-	if a := ps[1].ActiveProducers[0]; a.ProducerID != 8 || a.ProducerEpoch != 0 || a.LastSequence != 2 || a.LastTimestamp != 1234 || a.CurrentTxnStartOffset != -1 || a.CoordinatorEpoch != -1 {
+	a := ps[1].ActiveProducers[0]
+	if a.ProducerID != 8 || a.ProducerEpoch != 0 || a.LastSequence != 2 ||
+		a.LastTimestamp != 1234 || a.CurrentTxnStartOffset != -1 || a.CoordinatorEpoch != -1 {
 		t.Errorf("%+v", a)
 	}
 	twice, err := p.describe(context.Background(), &Call{}, &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{
@@ -275,7 +290,8 @@ func TestDescribeProducersOfRealLogs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if ts := twice.(*kmsg.DescribeProducersResponse).Topics; len(ts[0].Partitions) != 1 || len(ts[1].Partitions) != 1 || ts[1].Partitions[0].Partition != 0 {
+	ts := twice.(*kmsg.DescribeProducersResponse).Topics
+	if len(ts[0].Partitions) != 1 || len(ts[1].Partitions) != 1 || ts[1].Partitions[0].Partition != 0 {
 		t.Errorf("asked for twice: %+v", ts)
 	}
 }
@@ -312,7 +328,8 @@ func TestLogDirsOfRealLogs(t *testing.T) {
 	if names, size := describe(nil); !slices.Equal(names, []string{"compacted-0", "t-0", "t-1"}) || size < 61 {
 		t.Errorf("all: %v, %d bytes", names, size)
 	}
-	if names, _ := describe([]kmsg.DescribeLogDirsRequestTopic{{Topic: "t", Partitions: []int32{1, 7}}}); !slices.Equal(names, []string{"t-1"}) {
+	someOfT := []kmsg.DescribeLogDirsRequestTopic{{Topic: "t", Partitions: []int32{1, 7}}}
+	if names, _ := describe(someOfT); !slices.Equal(names, []string{"t-1"}) {
 		t.Errorf("one: %v", names)
 	}
 	if names, _ := describe([]kmsg.DescribeLogDirsRequestTopic{}); len(names) != 0 {
@@ -343,7 +360,8 @@ func TestLogDirsOfRealLogs(t *testing.T) {
 	for i := range int32(3) {
 		s.produce(t, "t", 0, 5, 4+i, 2, 1)
 	}
-	if err := s.table.Move(s.table.Named("t", 0), s.dirs[slices.IndexFunc(s.dirs, func(d *storage.Dir) bool { return d.Path() == here })]); err != nil {
+	target := s.dirs[slices.IndexFunc(s.dirs, func(d *storage.Dir) bool { return d.Path() == here })]
+	if err := s.table.Move(s.table.Named("t", 0), target); err != nil {
 		t.Fatal(err)
 	}
 	resp, err := l.describe(context.Background(), &Call{Version: 4}, &kmsg.DescribeLogDirsRequest{

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/fields"
 	"gregor/internal/protocol/wire"
 )
 
@@ -30,7 +31,7 @@ func (s *shareCall) reply(err error) wire.Reply {
 	e := shareEncoder{shareCall: s, b: make([]byte, 4, 64+64*len(s.results))} // the throttle time is known last
 	e.outcome(err)
 	if s.request.fetch || s.call.Version >= 2 {
-		e.b = appendInt32(e.b, int32(s.lock.Milliseconds()))
+		e.b = fields.AppendInt32(e.b, int32(s.lock.Milliseconds()))
 	}
 	topics := s.results.byTopic()
 	e.b = appendArrayLength(e.b, true, len(topics))
@@ -45,8 +46,11 @@ func (s *shareCall) reply(err error) wire.Reply {
 	}
 	e.b = appendArrayLength(e.b, true, len(e.leaders))
 	for _, l := range e.leaders {
-		e.b = appendString(appendInt32(e.b, l.Node), true, l.Host)
-		e.b = append(appendNullableString(appendInt32(e.b, l.Port), true, l.Rack), 0)
+		e.b = fields.AppendInt32(e.b, l.Node)
+		e.b = appendString(e.b, true, l.Host)
+		e.b = fields.AppendInt32(e.b, l.Port)
+		e.b = appendNullableString(e.b, true, l.Rack)
+		e.b = append(e.b, 0)
 	}
 	e.b = append(e.b, 0)
 	e.endPart()
@@ -81,11 +85,12 @@ func (e *shareEncoder) outcome(err error) {
 	if code != 0 {
 		e.Errors(e.call.Key, code, 1)
 	}
-	e.b = appendNullableString(appendInt16(e.b, code), true, message)
+	e.b = fields.AppendInt16(e.b, code)
+	e.b = appendNullableString(e.b, true, message)
 }
 
 func (e *shareEncoder) partition(topic string, r *shareResult) {
-	e.b = appendInt32(e.b, r.ID.Index)
+	e.b = fields.AppendInt32(e.b, r.ID.Index)
 	if e.request.fetch {
 		e.outcome(r.Err)
 	}
@@ -97,7 +102,9 @@ func (e *shareEncoder) partition(topic string, r *shareResult) {
 			e.leaders = append(e.leaders, leader)
 		}
 	}
-	e.b = append(appendInt32(appendInt32(e.b, leader.Node), leader.Epoch), 0)
+	e.b = fields.AppendInt32(e.b, leader.Node)
+	e.b = fields.AppendInt32(e.b, leader.Epoch)
+	e.b = append(e.b, 0)
 	if e.request.fetch {
 		e.records(topic, r)
 	}
@@ -116,6 +123,9 @@ func (e *shareEncoder) records(topic string, r *shareResult) {
 	}
 	e.b = appendArrayLength(e.b, true, len(r.Deliveries))
 	for _, d := range r.Deliveries {
-		e.b = append(appendInt16(appendInt64(appendInt64(e.b, d.First), d.Last), d.Count), 0)
+		e.b = fields.AppendInt64(e.b, d.First)
+		e.b = fields.AppendInt64(e.b, d.Last)
+		e.b = fields.AppendInt16(e.b, d.Count)
+		e.b = append(e.b, 0)
 	}
 }

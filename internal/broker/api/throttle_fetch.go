@@ -54,7 +54,9 @@ func (s *fetchState) responseBytes() float64 {
 // connection and takes the records out of the response: the client fetches them again when it may, and
 // they are counted then.
 func (s *fetchState) throttleReply() {
-	q, who, now := s.f.cfg.Quotas, s.quota.client, time.Now()
+	q := s.f.cfg.Quotas
+	who := s.quota.client
+	now := time.Now()
 	var forTime time.Duration
 	if s.quota.watch.on {
 		forTime = q.chargeTime(who, s.quota.watch.read(), now)

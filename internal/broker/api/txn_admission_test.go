@@ -25,12 +25,12 @@ func TestGuardsAreAskedFor(t *testing.T) {
 	for losses := range 5 {
 		var parts fakePartitions
 		log := parts.add("orders", 1, 1)[0]
-		guard, vouched, asks := uint64(1), uint64(0), 0
+		guard, verified, asks := uint64(1), uint64(0), 0
 		log.begin = func() uint64 { return guard }
 		a := &Admission{
 			Cluster: &groupWorld{partitions: 50}, Self: 9, Enabled: func() bool { return true }, Timeout: time.Minute,
 			Ask: func(_ context.Context, _ int32, req *kmsg.AddPartitionsToTxnRequest) (*kmsg.AddPartitionsToTxnResponse, error) {
-				vouched = guard
+				verified = guard
 				asks++
 				if asks <= losses {
 					guard++ // a marker and the next request of the producer
@@ -58,8 +58,8 @@ func TestGuardsAreAskedFor(t *testing.T) {
 		id := "tx"
 		req.TransactionID, req.Topics[0].Partitions[0].Records = &id, v
 		dial().ask(req)
-		if log.appended != 1 || log.guard == guard && vouched != guard {
-			t.Errorf("with %d guards lost the append has guard %d, which counts; asked for was %d", losses, log.guard, vouched)
+		if log.appended != 1 || log.guard == guard && verified != guard {
+			t.Errorf("with %d guards lost the append has guard %d, which counts; asked for was %d", losses, log.guard, verified)
 		}
 	}
 }
@@ -105,7 +105,7 @@ func TestAdmissionAtAnotherNode(t *testing.T) {
 		}
 	}
 	answer(0, 0, 0)
-	check("all let in", addsPartitions, nil, nil, nil)
+	check("all admitted", addsPartitions, nil, nil, nil)
 	if x := asked.Transactions[0]; asked.Version != 5 || x.VerifyOnly || x.ProducerID != 5 || x.ProducerEpoch != 2 || len(x.Topics) != 2 {
 		t.Errorf("%+v", asked)
 	}
@@ -116,7 +116,7 @@ func TestAdmissionAtAnotherNode(t *testing.T) {
 	answer(kerr.TransactionAbortable.Code, kerr.ProducerFenced.Code, kerr.ConcurrentTransactions.Code)
 	check("old", defaultErrors, kerr.InvalidTxnState, kerr.InvalidProducerEpoch, kerr.ConcurrentTransactions)
 	check("newer", abortableErrors, kerr.TransactionAbortable, kerr.InvalidProducerEpoch, kerr.ConcurrentTransactions)
-	answer(0) // the others are not named, so they were not let in
+	answer(0) // the others are not named, so they were not admitted
 	check("part", addsPartitions, nil, kerr.NetworkException, kerr.NetworkException)
 	resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
 	check("not allowed", addsPartitions, kerr.InvalidTxnState, kerr.InvalidTxnState, kerr.InvalidTxnState)

@@ -115,7 +115,7 @@ func New(cfg Config) *Client {
 		u.heartbeats = peer.NewPool(cfg.Peer, cfg.Location.Address)
 		u.isr = peer.NewPool(cfg.Peer, cfg.Location.Address)
 		shared := cfg.Peer
-		shared.Patience = sharedTimeout
+		shared.StallTimeout = sharedTimeout
 		u.others = peer.NewPool(shared, cfg.Location.Address)
 	}
 	return u
@@ -174,7 +174,9 @@ var errControllerMoved = fmt.Errorf("the controller moved: %w", kerr.NotControll
 
 // callOnce sends a request to the present active controller once. here tells that it is
 // in this process.
-func (u *Client) callOnce(ctx context.Context, pool *peer.Pool, req kmsg.Request) (resp kmsg.Response, version int64, moved <-chan struct{}, here bool, err error) {
+func (u *Client) callOnce(
+	ctx context.Context, pool *peer.Pool, req kmsg.Request,
+) (resp kmsg.Response, version int64, moved <-chan struct{}, here bool, err error) {
 	id := u.cfg.Node
 	if u.cfg.Location != nil {
 		id, moved = u.cfg.Location.Controller()
@@ -300,7 +302,9 @@ func (u *Client) RegisterController(ctx context.Context, c meta.Controller) erro
 func (u *Client) Heartbeat(ctx context.Context, b plan.HeartbeatRequest) (plan.HeartbeatReply, error) {
 	req := kmsg.NewPtrBrokerHeartbeatRequest()
 	req.Version = 2 // Kafka 4.3's, for the cordoned directories
-	req.BrokerID, req.BrokerEpoch, req.CurrentMetadataOffset = u.cfg.Node, u.epoch.Load(), b.Applied
+	req.BrokerID = u.cfg.Node
+	req.BrokerEpoch = u.epoch.Load()
+	req.CurrentMetadataOffset = b.Applied
 	req.WantFence, req.WantShutdown = b.Fence, b.ShutDown
 	req.OfflineLogDirs = append(req.OfflineLogDirs, b.Offline...)
 	if b.Cordoned != nil {
@@ -359,7 +363,9 @@ func (u *Client) RaiseLeaderEpochs(ctx context.Context, asked []plan.PartitionAt
 // what was accepted.
 func (u *Client) AlterPartition(ctx context.Context, asked []plan.ISRProposal) ([]plan.ISRResult, error) {
 	req := kmsg.NewPtrAlterPartitionRequest()
-	req.Version, req.BrokerID, req.BrokerEpoch = 3, u.cfg.Node, u.epoch.Load()
+	req.Version = 3
+	req.BrokerID = u.cfg.Node
+	req.BrokerEpoch = u.epoch.Load()
 	for i := range asked {
 		a := &asked[i]
 		if n := len(req.Topics); n == 0 || req.Topics[n-1].TopicID != a.Topic {
@@ -368,7 +374,10 @@ func (u *Client) AlterPartition(ctx context.Context, asked []plan.ISRProposal) (
 			req.Topics = append(req.Topics, t)
 		}
 		p := kmsg.NewAlterPartitionRequestTopicPartition()
-		p.Partition, p.LeaderEpoch, p.PartitionEpoch, p.LeaderRecoveryState = a.Partition, a.LeaderEpoch, a.PartitionEpoch, recoveryState(a.Recovering)
+		p.Partition = a.Partition
+		p.LeaderEpoch = a.LeaderEpoch
+		p.PartitionEpoch = a.PartitionEpoch
+		p.LeaderRecoveryState = recoveryState(a.Recovering)
 		for _, m := range a.ISR {
 			x := kmsg.NewAlterPartitionRequestTopicPartitionNewEpochISR()
 			x.BrokerID, x.BrokerEpoch = m.Broker, m.Epoch
@@ -392,7 +401,13 @@ func (u *Client) AlterPartition(ctx context.Context, asked []plan.ISRProposal) (
 			if p.ErrorCode != 0 {
 				r.Err = kerr.TypedErrorForCode(p.ErrorCode)
 			}
-			r.State = meta.Partition{Leader: p.LeaderID, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, ISR: p.ISR, Recovering: p.LeaderRecoveryState != 0}
+			r.State = meta.Partition{
+				Leader:         p.LeaderID,
+				LeaderEpoch:    p.LeaderEpoch,
+				PartitionEpoch: p.PartitionEpoch,
+				ISR:            p.ISR,
+				Recovering:     p.LeaderRecoveryState != 0,
+			}
 			results = append(results, r)
 		}
 	}

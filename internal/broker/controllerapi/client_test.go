@@ -69,7 +69,13 @@ func registered(t *testing.T) (*Client, *fakeController) {
 	env := plan.Env{Random: new(ones), Schema: anySchema{}, Partitions: 2, Replication: 1}
 	u := New(Config{Node: 4, Local: NewService(f, nil, env), Follower: f})
 	t.Cleanup(u.Close)
-	epoch, err := u.Register(t.Context(), plan.Registration{ID: 4, ClusterID: "c", Incarnation: meta.UUID{1}, Dirs: []meta.UUID{{2}}, Voter: &meta.Controller{ID: 4}}, true)
+	epoch, err := u.Register(t.Context(), plan.Registration{
+		ID:          4,
+		ClusterID:   "c",
+		Incarnation: meta.UUID{1},
+		Dirs:        []meta.UUID{{2}},
+		Voter:       &meta.Controller{ID: 4},
+	}, true)
 	if err != nil || epoch != u.Epoch() || !f.img.Broker(4).Active() || f.img.Controller(4) == nil {
 		t.Fatalf("epoch %d, %v", epoch, err)
 	}
@@ -90,8 +96,16 @@ func TestDo(t *testing.T) {
 	if f.behind != f.img.Version() {
 		t.Errorf("answered at version %d, this broker was waited for at %d", f.img.Version(), f.behind)
 	}
-	for _, req := range []kmsg.Request{kmsg.NewPtrDeleteTopicsRequest(), kmsg.NewPtrCreatePartitionsRequest(), kmsg.NewPtrIncrementalAlterConfigsRequest(),
-		kmsg.NewPtrAlterConfigsRequest(), kmsg.NewPtrElectLeadersRequest(), kmsg.NewPtrUpdateFeaturesRequest(), kmsg.NewPtrListPartitionReassignmentsRequest()} {
+	requests := []kmsg.Request{
+		kmsg.NewPtrDeleteTopicsRequest(),
+		kmsg.NewPtrCreatePartitionsRequest(),
+		kmsg.NewPtrIncrementalAlterConfigsRequest(),
+		kmsg.NewPtrAlterConfigsRequest(),
+		kmsg.NewPtrElectLeadersRequest(),
+		kmsg.NewPtrUpdateFeaturesRequest(),
+		kmsg.NewPtrListPartitionReassignmentsRequest(),
+	}
+	for _, req := range requests {
 		resp, err := u.Do(t.Context(), req)
 		if err != nil || resp == nil || resp.Key() != req.Key() {
 			t.Errorf("%T: %T %v", req, resp, err)

@@ -47,7 +47,9 @@ func (d *Service) Envelope(connected context.Context, e *kmsg.EnvelopeRequest) (
 
 func (d *Service) unwrap(b []byte) (kmsg.Request, uint32, error) {
 	r := fields.Reader{B: b}
-	key, version, correlation := r.Int16(), r.Int16(), r.Uint32()
+	key := r.Int16()
+	version := r.Int16()
+	correlation := r.Uint32()
 	if n := r.Int16(); n > 0 {
 		if int(n) > len(r.B) {
 			return nil, 0, kerr.InvalidRequest

@@ -23,7 +23,18 @@ func TestEnvelopeOfClient(t *testing.T) {
 	t.Parallel()
 	_, c := registered(t)
 	d := NewService(c, nil, plan.Env{Random: new(ones), Schema: anySchema{}, Partitions: 1, Replication: 1})
-	rules := acl.NewRules(slices.Values([]acl.Entry{{Resource: acl.Topic, Pattern: acl.Literal, Name: "mine", Principal: "User:ann", Host: "10.0.0.1", Operation: acl.Create, Permission: acl.Allow}}), acl.Options{})
+	rules := acl.NewRules(
+		slices.Values([]acl.Entry{{
+			Resource:   acl.Topic,
+			Pattern:    acl.Literal,
+			Name:       "mine",
+			Principal:  "User:ann",
+			Host:       "10.0.0.1",
+			Operation:  acl.Create,
+			Permission: acl.Allow,
+		}}),
+		acl.Options{},
+	)
 	d.Rights = func(principal, host string, _ ...string) *acl.Rights {
 		if len(host) > 0 {
 			host = host[1:]
@@ -38,13 +49,19 @@ func TestEnvelopeOfClient(t *testing.T) {
 		req.Topics = append(req.Topics, rt)
 	}
 	data := append([]byte{0, 19, 0, 2, 1, 2, 3, 4, 0xff, 0xff}, req.AppendTo(nil)...)
-	e, err := d.Envelope(t.Context(), &kmsg.EnvelopeRequest{RequestData: data, RequestPrincipal: ann, ClientHostAddress: []byte{10, 0, 0, 1}})
+	e, err := d.Envelope(t.Context(), &kmsg.EnvelopeRequest{
+		RequestData:       data,
+		RequestPrincipal:  ann,
+		ClientHostAddress: []byte{10, 0, 0, 1},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	resp := kmsg.NewPtrCreateTopicsResponse()
 	resp.Version = 2
-	if err := resp.ReadFrom(e.ResponseData[4:]); err != nil || len(resp.Topics) != 2 || resp.Topics[0].ErrorCode != 0 || resp.Topics[1].ErrorCode != kerr.TopicAuthorizationFailed.Code {
+	err = resp.ReadFrom(e.ResponseData[4:])
+	if err != nil || len(resp.Topics) != 2 || resp.Topics[0].ErrorCode != 0 ||
+		resp.Topics[1].ErrorCode != kerr.TopicAuthorizationFailed.Code {
 		t.Errorf("%+v %v", resp, err)
 	}
 	for _, bad := range []struct {
@@ -56,7 +73,8 @@ func TestEnvelopeOfClient(t *testing.T) {
 		{ann[:8], []byte{10, 0, 0, 1}, kerr.PrincipalDeserializationFailure},
 		{ann, []byte("10.0.0.1"), kerr.InvalidRequest},
 	} {
-		if _, err := d.Envelope(t.Context(), &kmsg.EnvelopeRequest{RequestData: data, RequestPrincipal: bad.principal, ClientHostAddress: bad.address}); !errors.Is(err, bad.want) {
+		request := &kmsg.EnvelopeRequest{RequestData: data, RequestPrincipal: bad.principal, ClientHostAddress: bad.address}
+		if _, err := d.Envelope(t.Context(), request); !errors.Is(err, bad.want) {
 			t.Errorf("%q from %v: %v, want %v", bad.principal, bad.address, err, bad.want)
 		}
 	}

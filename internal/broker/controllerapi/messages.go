@@ -244,7 +244,10 @@ func (f *ForwardRequest) ReadFrom(b []byte) error {
 	}
 	f.Key, f.Version = r.Int16(), r.Int16()
 	f.TimeoutMillis = r.Int32()
-	f.Principal, f.Host, f.ClientID, f.Groups = r.Text(), r.Text(), "", nil
+	f.Principal = r.Text()
+	f.Host = r.Text()
+	f.ClientID = ""
+	f.Groups = nil
 	if format >= 1 {
 		f.ClientID = r.Text()
 	}

@@ -21,10 +21,21 @@ import (
 // read is written the same.
 func FuzzMessages(f *testing.F) {
 	f.Add((&ForwardRequest{Key: 19, Version: 7, Principal: "User:a", ClientID: "c", Body: []byte{1, 2}}).AppendTo(nil))
-	f.Add((&ForwardRequest{Key: 63, Version: 1, TimeoutMillis: 400, Principal: "User:a", Host: "/127.0.0.1", Body: []byte{1, 2}}).AppendTo(nil))
+	f.Add((&ForwardRequest{
+		Key:           63,
+		Version:       1,
+		TimeoutMillis: 400,
+		Principal:     "User:a",
+		Host:          "/127.0.0.1",
+		Body:          []byte{1, 2},
+	}).AppendTo(nil))
 	f.Add((&ForwardRequest{Key: 19, Principal: "User:a", Groups: []string{"g", ""}}).AppendTo(nil))
 	f.Add((&ForwardResponse{Code: 41, Message: "no", Version: 77, Body: []byte{3}}).AppendTo(nil))
-	f.Add((&partitionList{Broker: 1, BrokerEpoch: 12, Asked: []plan.PartitionAtEpoch{{Topic: meta.UUID{1}, Partition: 2, Epoch: 3}}}).AppendTo(nil))
+	f.Add((&partitionList{
+		Broker:      1,
+		BrokerEpoch: 12,
+		Asked:       []plan.PartitionAtEpoch{{Topic: meta.UUID{1}, Partition: 2, Epoch: 3}},
+	}).AppendTo(nil))
 	f.Add(appendLosses(nil, []plan.ReplicaLoss{{Topic: meta.UUID{4}, Partition: 5, Loss: plan.LostAll}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var forward, forward2 ForwardRequest
@@ -57,9 +68,18 @@ func FuzzMessages(f *testing.F) {
 // FuzzDesk: no request that another node forwards, in whatever form, makes the
 // controller panic.
 func FuzzDesk(f *testing.F) {
-	reg := encodeRegistration(&registration{Registration: plan.Registration{ID: 7, ClusterID: "c", Incarnation: meta.UUID{7}, Dirs: []meta.UUID{{8}}, Checked: true,
-		Losses: []plan.ReplicaLoss{{}}, Cordoned: []meta.UUID{{8}}, Voter: &meta.Controller{ID: 7}}})
-	for _, req := range []kmsg.Request{reg, kmsg.NewPtrBrokerHeartbeatRequest(), kmsg.NewPtrAlterPartitionRequest(), kmsg.NewPtrCreateTopicsRequest(), &RaiseEpochsRequest{}} {
+	reg := encodeRegistration(&registration{
+		Registration: plan.Registration{ID: 7, ClusterID: "c", Incarnation: meta.UUID{7}, Dirs: []meta.UUID{{8}}, Checked: true,
+			Losses: []plan.ReplicaLoss{{}}, Cordoned: []meta.UUID{{8}}, Voter: &meta.Controller{ID: 7}},
+	})
+	requests := []kmsg.Request{
+		reg,
+		kmsg.NewPtrBrokerHeartbeatRequest(),
+		kmsg.NewPtrAlterPartitionRequest(),
+		kmsg.NewPtrCreateTopicsRequest(),
+		&RaiseEpochsRequest{},
+	}
+	for _, req := range requests {
 		if _, ok := req.(*kmsg.AlterPartitionRequest); ok {
 			req.SetVersion(3)
 		}
@@ -87,10 +107,24 @@ func FuzzDesk(f *testing.F) {
 func TestRegistrationTravels(t *testing.T) {
 	t.Parallel()
 	r := &registration{Ready: true, Registration: plan.Registration{
-		ID: 7, ClusterID: "c", Incarnation: meta.UUID{7}, Rack: "r", Dirs: []meta.UUID{{8}, {9}}, Cordoned: []meta.UUID{{9}}, Clean: 55, Checked: true,
-		Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: "h", Port: 9092, Protocol: 2}}, Features: []meta.FeatureRange{{Name: "f", Min: 1, Max: 2}},
-		Losses: []plan.ReplicaLoss{{Topic: meta.UUID{1}, Partition: 300, Loss: plan.LostTail}},
-		Voter:  &meta.Controller{ID: 7, Directory: meta.UUID{3}, Incarnation: meta.UUID{7}, Endpoints: []meta.Endpoint{{Listener: "C", Host: "h", Port: 1}}, Features: []meta.FeatureRange{{Name: "f", Max: 2}}},
+		ID:          7,
+		ClusterID:   "c",
+		Incarnation: meta.UUID{7},
+		Rack:        "r",
+		Dirs:        []meta.UUID{{8}, {9}},
+		Cordoned:    []meta.UUID{{9}},
+		Clean:       55,
+		Checked:     true,
+		Endpoints:   []meta.Endpoint{{Listener: "PLAINTEXT", Host: "h", Port: 9092, Protocol: 2}},
+		Features:    []meta.FeatureRange{{Name: "f", Min: 1, Max: 2}},
+		Losses:      []plan.ReplicaLoss{{Topic: meta.UUID{1}, Partition: 300, Loss: plan.LostTail}},
+		Voter: &meta.Controller{
+			ID:          7,
+			Directory:   meta.UUID{3},
+			Incarnation: meta.UUID{7},
+			Endpoints:   []meta.Endpoint{{Listener: "C", Host: "h", Port: 1}},
+			Features:    []meta.FeatureRange{{Name: "f", Max: 2}},
+		},
 	}}
 	req := kmsg.NewPtrBrokerRegistrationRequest()
 	req.Version = 4
@@ -156,10 +190,14 @@ func TestForwardedIsMeasured(t *testing.T) {
 		return errMessage
 	}
 	var got ForwardResponse
-	if err := got.ReadFrom(d.Forward(t.Context(), (&ForwardRequest{Key: 19, Version: 7, Body: []byte("forwarded")}).AppendTo(nil), nil)); err != nil || got.Code != kerr.InvalidRequest.Code || string(seen) != "forwarded" {
+	forward := &ForwardRequest{Key: 19, Version: 7, Body: []byte("forwarded")}
+	answer := d.Forward(t.Context(), forward.AppendTo(nil), nil)
+	if err := got.ReadFrom(answer); err != nil || got.Code != kerr.InvalidRequest.Code || string(seen) != "forwarded" {
 		t.Errorf("%+v %v, measured %q", got, err, seen)
 	}
-	_, err := d.Envelope(t.Context(), &kmsg.EnvelopeRequest{RequestData: append([]byte{0, 19, 0, 7, 1, 2, 3, 4, 0xff, 0xff, 0}, "wrapped"...)})
+	_, err := d.Envelope(t.Context(), &kmsg.EnvelopeRequest{
+		RequestData: append([]byte{0, 19, 0, 7, 1, 2, 3, 4, 0xff, 0xff, 0}, "wrapped"...),
+	})
 	if !errors.Is(err, kerr.InvalidRequest) || string(seen) != "wrapped" {
 		t.Errorf("%v, measured %q", err, seen)
 	}

@@ -79,7 +79,11 @@ func (l *partitionList) ReadFrom(b []byte) error {
 	n := r.Elements(r.Uvarint(), 18)
 	l.Asked = make([]plan.PartitionAtEpoch, 0, n)
 	for range n {
-		l.Asked = append(l.Asked, plan.PartitionAtEpoch{Topic: r.UUID(), Partition: int32(r.UvarintUpTo(math.MaxInt32)), Epoch: int32(r.Varint())})
+		l.Asked = append(l.Asked, plan.PartitionAtEpoch{
+			Topic:     r.UUID(),
+			Partition: int32(r.UvarintUpTo(math.MaxInt32)),
+			Epoch:     int32(r.Varint()),
+		})
 	}
 	if !r.Whole() {
 		return errMessage

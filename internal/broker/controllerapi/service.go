@@ -333,7 +333,10 @@ func (d *Service) alterPartition(img *meta.Image, req *kmsg.AlterPartitionReques
 			if r.Err != nil {
 				rp.ErrorCode = r.Err.Code
 			} else {
-				rp.LeaderID, rp.LeaderEpoch, rp.PartitionEpoch, rp.ISR = r.State.Leader, r.State.LeaderEpoch, r.State.PartitionEpoch, r.State.ISR
+				rp.LeaderID = r.State.Leader
+				rp.LeaderEpoch = r.State.LeaderEpoch
+				rp.PartitionEpoch = r.State.PartitionEpoch
+				rp.ISR = r.State.ISR
 				rp.LeaderRecoveryState = recoveryState(r.State.Recovering)
 			}
 			rt.Partitions = append(rt.Partitions, rp)
@@ -455,7 +458,14 @@ func (d *Service) Forward(connected context.Context, body []byte, conn any) []by
 	}
 	ctx, cancel := context.WithTimeout(connected, time.Duration(max(f.TimeoutMillis, 1))*time.Millisecond)
 	defer cancel()
-	resp, version, err := d.Serve(ctx, req, Caller{Principal: f.Principal, Host: f.Host, Groups: f.Groups, ClientID: f.ClientID, Conn: conn, Context: connected})
+	resp, version, err := d.Serve(ctx, req, Caller{
+		Principal: f.Principal,
+		Host:      f.Host,
+		Groups:    f.Groups,
+		ClientID:  f.ClientID,
+		Conn:      conn,
+		Context:   connected,
+	})
 	if err != nil {
 		return answerError(version, err)
 	}

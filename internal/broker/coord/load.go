@@ -91,7 +91,7 @@ func (l *loop[S]) loadUntilDone() bool {
 			pause = notLedRetry
 		} else {
 			next = min(2*next, lastRetry)
-			l.trouble.Store(&Trouble{Partition: l.partition, Failing: err})
+			l.lastLoad.Store(&Trouble{Partition: l.partition, Failing: err})
 			if f := l.cfg.Events.LoadFailed; f != nil {
 				f(l.partition, err)
 			}
@@ -155,7 +155,7 @@ func (l *loop[S]) load() error {
 	l.loaded = end
 	l.committed = min(end, l.log.Committed())
 	l.shard.Committed(l.committed)
-	l.trouble.Store(found)
+	l.lastLoad.Store(found)
 	if f := l.cfg.Events.Loaded; f != nil {
 		f(l.partition, records, time.Since(began))
 	}
@@ -301,23 +301,23 @@ func (l *loop[S]) replayControl(v batch.View, from int64, found *Trouble) {
 func (r *Runtime[S]) Troubles() []Trouble {
 	var all []Trouble
 	for _, p := range r.Owned() {
-		if t := r.troubleOf(p); t != nil && (t.Failing != nil || t.Losses > 0) {
+		if t := r.lastLoadOf(p); t != nil && (t.Failing != nil || t.Losses > 0) {
 			all = append(all, *t)
 		}
 	}
 	return all
 }
 
-func (r *Runtime[S]) troubleOf(partition int32) *Trouble {
+func (r *Runtime[S]) lastLoadOf(partition int32) *Trouble {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if l := r.owned[partition]; l != nil {
-		return l.trouble.Load()
+		return l.lastLoad.Load()
 	}
 	return nil
 }
 
 func (r *Runtime[S]) failing(partition int32) bool {
-	t := r.troubleOf(partition)
+	t := r.lastLoadOf(partition)
 	return t != nil && t.Failing != nil
 }

@@ -42,12 +42,12 @@ func TestLoadFailures(t *testing.T) {
 		f.log.readErr = nil
 		f.log.mu.Unlock()
 		if got := f.Troubles(); len(got) != 1 || got[0].Failing == nil {
-			t.Errorf("troubles %v", got)
+			t.Errorf("problems %v", got)
 		}
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
 		if got := f.Troubles(); len(got) != 1 || got[0].Failing != nil || got[0].Losses != 1 {
-			t.Errorf("troubles %v", got)
+			t.Errorf("problems %v", got)
 		}
 		if w, c := f.sum(t); w != 103 || c != 103 || posted != 1 {
 			t.Errorf("sums %d and %d, posted %d", w, c, posted)

@@ -97,7 +97,7 @@ func TestLossesArePassedOver(t *testing.T) {
 					}
 				}
 				if !slices.Equal(told, c.lost) && c.lost != nil || len(f.bad) != len(told)/2 {
-					t.Errorf("troubles %v, events %v", told, f.bad)
+					t.Errorf("problems %v, events %v", told, f.bad)
 				}
 				if _, err := f.add(5); err != nil || int(node.damaged.Load()) != min(1, len(c.lost)) {
 					t.Errorf("%v, the node was told %d times", err, node.damaged.Load())
@@ -131,7 +131,7 @@ func TestLossesThatAnotherReplicaHas(t *testing.T) {
 					t.Error(err)
 				}
 				if got := f.Troubles(); len(got) != 1 || got[0].Losses != 0 || !errors.Is(got[0].Failing, errRepair) {
-					t.Errorf("troubles %v", got)
+					t.Errorf("problems %v", got)
 				}
 				want := int64(1)
 				if repaired {
@@ -255,7 +255,7 @@ func TestForeignRecords(t *testing.T) {
 		}
 		f.elect()
 		if w, _ := f.sum(t); w != 11 || len(f.bad) != 1 || len(f.Troubles()) != 0 {
-			t.Errorf("sum %d, events %v, troubles %v", w, f.bad, f.Troubles())
+			t.Errorf("sum %d, events %v, problems %v", w, f.bad, f.Troubles())
 		}
 	})
 }

@@ -42,11 +42,11 @@ type loop[S Shard] struct {
 	epoch     int32
 	log       Log
 
-	phase   atomic.Int32
-	trouble atomic.Pointer[Trouble] // of the last load; nil: there was none yet
-	queue   chan operation[S]       // capacity queueSize, never closed
-	stop    chan struct{}
-	done    chan struct{}
+	phase    atomic.Int32
+	lastLoad atomic.Pointer[Trouble] // nil: there was none yet
+	queue    chan operation[S]       // capacity queueSize, never closed
+	stop     chan struct{}
+	done     chan struct{}
 
 	postMu   sync.Mutex // guards posts, metadata and follows; a leaf
 	posts    []func(S, time.Time) Result
@@ -140,7 +140,7 @@ func (l *loop[S]) run() {
 	defer l.timer.Stop()
 	l.startShard()
 	l.phase.Store(int32(active))
-	if t := l.trouble.Load(); t.Losses > 0 && l.cfg.Node != nil {
+	if t := l.lastLoad.Load(); t.Losses > 0 && l.cfg.Node != nil {
 		l.cfg.Node.Damaged(l.partition)
 	}
 	for {

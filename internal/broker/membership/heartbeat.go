@@ -45,7 +45,7 @@ func (m *Membership) sendHeartbeats(ctx context.Context) {
 			fenced = false
 		case !request.Fence && !fenced && m.servedBefore():
 			fenced = true
-			m.cfg.Logger.Warn("the controller has taken this broker out of service; it asks to be let in again")
+			m.cfg.Logger.Warn("the controller has taken this broker out of service; it asks to be unfenced")
 		}
 		m.reportDirs(ctx, request.Offline, err == nil)
 		if err == nil {

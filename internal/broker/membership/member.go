@@ -21,6 +21,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/config"
@@ -108,7 +109,14 @@ type Membership struct {
 // New makes a Membership.
 func New(cfg Config) *Membership {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Membership{cfg: cfg, wake: make(chan struct{}, 1), unfenced: make(chan struct{}), shutdownGranted: make(chan struct{}), ctx: ctx, cancel: cancel}
+	return &Membership{
+		cfg:             cfg,
+		wake:            make(chan struct{}, 1),
+		unfenced:        make(chan struct{}),
+		shutdownGranted: make(chan struct{}),
+		ctx:             ctx,
+		cancel:          cancel,
+	}
 }
 
 // idInUseRetry is the pause between attempts to register under an id that another
@@ -125,7 +133,7 @@ func (m *Membership) Register(ctx context.Context, c Controller, ready bool) (ep
 	var before error
 	for {
 		epoch, err := c.Register(ctx, m.cfg.Registration(), ready)
-		if errors.Is(err, kerr.RequestTimedOut) && pause(ctx, retryPause) {
+		if errors.Is(err, kerr.RequestTimedOut) && wait.Sleep(ctx, retryPause) == nil {
 			continue // the controller has changed or is busy; a second registration of this process does no harm
 		}
 		if !errors.Is(err, kerr.DuplicateBrokerRegistration) {
@@ -138,19 +146,9 @@ func (m *Membership) Register(ctx context.Context, c Controller, ready bool) (ep
 			m.cfg.Logger.Warn("another process is registered under this node.id; waiting for its session to end", "node_id", id, "error", err)
 		}
 		before = err
-		if !pause(ctx, idInUseRetry) {
+		if wait.Sleep(ctx, idInUseRetry) != nil {
 			return 0, inUse(err)
 		}
-	}
-}
-
-// pause returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

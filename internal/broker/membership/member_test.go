@@ -103,7 +103,8 @@ func TestRegisterWaitsForAnIDInUse(t *testing.T) {
 		defer m.Close()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := m.Register(ctx, c, false); !errors.Is(err, kerr.DuplicateBrokerRegistration) || !strings.Contains(err.Error(), "node.id 1 is in use") {
+		_, err := m.Register(ctx, c, false)
+		if !errors.Is(err, kerr.DuplicateBrokerRegistration) || !strings.Contains(err.Error(), "node.id 1 is in use") {
 			t.Errorf("while another process holds the id: %v", err)
 		}
 		if epoch, err := m.Register(t.Context(), c, false); epoch != 12 || err != nil {

@@ -81,8 +81,14 @@ type partitionID struct {
 func NewRequests(cfg RequestsConfig) *Requests {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &Requests{
-		cfg: cfg, epochs: map[plan.PartitionAtEpoch]bool{}, changes: map[partitionID]*partition.ISRChange{}, leaving: map[plan.PartitionAtEpoch]bool{},
-		wakeEpochs: make(chan struct{}, 1), wakeISR: make(chan struct{}, 1), ctx: ctx, cancel: cancel,
+		cfg:        cfg,
+		epochs:     map[plan.PartitionAtEpoch]bool{},
+		changes:    map[partitionID]*partition.ISRChange{},
+		leaving:    map[plan.PartitionAtEpoch]bool{},
+		wakeEpochs: make(chan struct{}, 1),
+		wakeISR:    make(chan struct{}, 1),
+		ctx:        ctx,
+		cancel:     cancel,
 	}
 }
 

@@ -23,8 +23,15 @@ type ACL struct {
 
 // CompareACLs orders entries by resource first, so that those of a resource are together.
 func CompareACLs(a, b ACL) int {
-	return cmp.Or(cmp.Compare(a.Resource, b.Resource), cmp.Compare(a.Pattern, b.Pattern), cmp.Compare(a.Name, b.Name),
-		cmp.Compare(a.Principal, b.Principal), cmp.Compare(a.Host, b.Host), cmp.Compare(a.Operation, b.Operation), cmp.Compare(a.Permission, b.Permission))
+	return cmp.Or(
+		cmp.Compare(a.Resource, b.Resource),
+		cmp.Compare(a.Pattern, b.Pattern),
+		cmp.Compare(a.Name, b.Name),
+		cmp.Compare(a.Principal, b.Principal),
+		cmp.Compare(a.Host, b.Host),
+		cmp.Compare(a.Operation, b.Operation),
+		cmp.Compare(a.Permission, b.Permission),
+	)
 }
 
 // ACLRecord adds an access control entry. Adding it again changes nothing.

@@ -46,7 +46,9 @@ func AppendRecord(b []byte, r Record) []byte {
 // record borrows nothing from b.
 func DecodeRecord(b []byte) (Record, []byte, error) {
 	r := reader{Reader: fields.Reader{B: b}}
-	k, version, n := r.Uvarint(), r.Uvarint(), r.Uvarint()
+	k := r.Uvarint()
+	version := r.Uvarint()
+	n := r.Uvarint()
 	if r.Bad {
 		return nil, nil, r.cause()
 	}
@@ -75,11 +77,21 @@ func (r *reader) body(k kind) Record {
 	case kindFeature:
 		return FeatureRecord{Name: r.Text(), Level: r.int16()}
 	case kindController:
-		return ControllerRecord{Controller{ID: r.int32(), Directory: r.UUID(), Incarnation: r.UUID(), Endpoints: r.endpoints(), Features: r.features()}}
+		return ControllerRecord{
+			Controller{ID: r.int32(), Directory: r.UUID(), Incarnation: r.UUID(), Endpoints: r.endpoints(), Features: r.features()},
+		}
 	case kindRemoveController:
 		return RemoveControllerRecord{r.int32()}
 	case kindBroker:
-		b := Broker{ID: r.int32(), Epoch: r.Varint(), Incarnation: r.UUID(), Endpoints: r.endpoints(), Rack: r.Text(), Dirs: r.uuids(), Features: r.features()}
+		b := Broker{
+			ID:          r.int32(),
+			Epoch:       r.Varint(),
+			Incarnation: r.UUID(),
+			Endpoints:   r.endpoints(),
+			Rack:        r.Text(),
+			Dirs:        r.uuids(),
+			Features:    r.features(),
+		}
 		flags := r.flags(brokerFenced | brokerStopping | brokerCordoned | brokerGeneration)
 		b.Fenced, b.Stopping = flags&brokerFenced != 0, flags&brokerStopping != 0
 		if flags&brokerCordoned != 0 {
@@ -244,9 +256,14 @@ func (r *reader) partition() PartitionRecord {
 	} else {
 		p.ISR = r.ints()
 	}
-	p.Leader, p.LeaderEpoch, p.PartitionEpoch = r.int32(), r.int32(), r.int32()
+	p.Leader = r.int32()
+	p.LeaderEpoch = r.int32()
+	p.PartitionEpoch = r.int32()
 	if flags&partitionExtra != 0 {
-		p.ELR, p.LastELR, p.Adding, p.Removing = r.ints(), r.ints(), r.ints(), r.ints()
+		p.ELR = r.ints()
+		p.LastELR = r.ints()
+		p.Adding = r.ints()
+		p.Removing = r.ints()
 	}
 	return p
 }
@@ -434,7 +451,9 @@ func (r *reader) features() []FeatureRange {
 // NextFrame cuts the frame of the first record off b without reading its body.
 func NextFrame(b []byte) (frame, rest []byte, err error) {
 	r := reader{Reader: fields.Reader{B: b}}
-	_, _, n := r.Uvarint(), r.Uvarint(), r.Uvarint()
+	r.Uvarint() // kind
+	r.Uvarint() // version
+	n := r.Uvarint()
 	if r.Bad || n > uint64(len(r.B)) {
 		return nil, nil, errTruncated
 	}

@@ -27,11 +27,13 @@ type Delta struct {
 
 // Empty tells whether nothing that Delta names changed.
 func (d *Delta) Empty() bool {
-	return !d.Cluster && !d.ACLs && !d.Scram && !d.Tokens && !d.Quotas && len(d.Topics)+len(d.Brokers)+len(d.Controllers)+len(d.Configs)+len(d.Features) == 0
+	flagged := d.Cluster || d.ACLs || d.Scram || d.Tokens || d.Quotas
+	listed := len(d.Topics) + len(d.Brokers) + len(d.Controllers) + len(d.Configs) + len(d.Features)
+	return !flagged && listed == 0
 }
 
 // TopicChange is one topic before (nil: there was none) and after (nil: it is
-// gone). A topic deleted and made anew within one Delta has two different ids.
+// gone). A topic deleted and recreated within one Delta has two different ids.
 type TopicChange struct {
 	Name     string
 	Old, New *Topic

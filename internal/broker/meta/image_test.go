@@ -149,7 +149,8 @@ func TestRandomHistory(t *testing.T) {
 			}
 		}
 		loaded := l.Image()
-		if d := Diff(img, loaded); !d.Empty() || loaded.Version() != img.Version() || loaded.PartitionCount() != img.PartitionCount() || loaded.NextProducerID() != img.NextProducerID() {
+		if d := Diff(img, loaded); !d.Empty() || loaded.Version() != img.Version() ||
+			loaded.PartitionCount() != img.PartitionCount() || loaded.NextProducerID() != img.NextProducerID() {
 			t.Fatalf("seed %d: the snapshot differs: %+v", seed, d)
 		}
 	}
@@ -214,7 +215,10 @@ func randomRecords(rng *rand.Rand, img *Image) []Record {
 		}
 		return []Record{c}
 	case 2:
-		return []Record{FeatureRecord{fmt.Sprint("f", rng.IntN(3)), int16(rng.IntN(3))}, ProducerIDsRecord{1, 2, img.NextProducerID() + 1000}}
+		return []Record{
+			FeatureRecord{fmt.Sprint("f", rng.IntN(3)), int16(rng.IntN(3))},
+			ProducerIDsRecord{1, 2, img.NextProducerID() + 1000},
+		}
 	case 3:
 		for t := range img.Topics() {
 			return []Record{RemoveTopicRecord{t.ID}}

@@ -27,11 +27,27 @@ const GenerationLevel = 3
 // written. An entry never changes, so that a program that supports the level in force can
 // read every record of the log. 0 marks a number without a kind.
 var requiredLevels = [...]int16{
-	kindCluster: 1, kindFeature: 1, kindController: 1, kindRemoveController: 1, kindBroker: 1, kindRemoveBroker: 1,
-	kindTopic: 1, kindRemoveTopic: 1, kindPartition: 1, kindConfig: 1, kindProducerIDs: 1,
-	kindBeginTransaction: 1, kindEndTransaction: 1, kindAbortTransaction: 1,
-	kindACL: SecurityLevel, kindRemoveACL: SecurityLevel, kindScram: SecurityLevel, kindRemoveScram: SecurityLevel, kindQuota: SecurityLevel,
-	kindToken: SecurityLevel, kindRemoveToken: SecurityLevel,
+	kindCluster:          1,
+	kindFeature:          1,
+	kindController:       1,
+	kindRemoveController: 1,
+	kindBroker:           1,
+	kindRemoveBroker:     1,
+	kindTopic:            1,
+	kindRemoveTopic:      1,
+	kindPartition:        1,
+	kindConfig:           1,
+	kindProducerIDs:      1,
+	kindBeginTransaction: 1,
+	kindEndTransaction:   1,
+	kindAbortTransaction: 1,
+	kindACL:              SecurityLevel,
+	kindRemoveACL:        SecurityLevel,
+	kindScram:            SecurityLevel,
+	kindRemoveScram:      SecurityLevel,
+	kindQuota:            SecurityLevel,
+	kindToken:            SecurityLevel,
+	kindRemoveToken:      SecurityLevel,
 }
 
 // RequiredLevel is the lowest level of GregorVersion at which r may be written: that of its

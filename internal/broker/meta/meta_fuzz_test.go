@@ -18,12 +18,24 @@ func FuzzDecodeRecord(f *testing.F) {
 			f.Add(AppendRecord(nil, r))
 		}
 	}
-	for _, r := range []Record{ClusterRecord{"c", 5}, RemoveControllerRecord{3}, RemoveBrokerRecord{3}, BeginTransactionRecord{"x"}, EndTransactionRecord{}, AbortTransactionRecord{},
+	records := []Record{
+		ClusterRecord{"c", 5},
+		RemoveControllerRecord{3},
+		RemoveBrokerRecord{3},
+		BeginTransactionRecord{"x"},
+		EndTransactionRecord{},
+		AbortTransactionRecord{},
 		ControllerRecord{Controller{ID: 1, Endpoints: []Endpoint{{"A", "b", 9, 1}}}},
-		ACLRecord{ACL{2, 3, "t", "User:a", "*", 3, 3}}, RemoveACLRecord{ACL{2, 4, "", "User:*", "::1", 2, 2}},
-		ScramRecord{ScramUser{"a", 1}, Scram{Secret("salt"), Secret("stored"), Secret("server"), 4096}}, RemoveScramRecord{ScramUser{"a", 2}},
-		TokenRecord{Token{"id", Secret("digest"), "User:a", "User:b", []string{"User:c"}, []string{"g"}, 1, 2, 3}}, RemoveTokenRecord{"id"},
-		QuotaRecord{QuotaEntity{Parts: QuotaUser | QuotaDefaultClient, User: "a"}, "producer_byte_rate", new(1024.5)}, QuotaRecord{QuotaEntity{Parts: QuotaIP, IP: "::1"}, "k", nil}} {
+		ACLRecord{ACL{2, 3, "t", "User:a", "*", 3, 3}},
+		RemoveACLRecord{ACL{2, 4, "", "User:*", "::1", 2, 2}},
+		ScramRecord{ScramUser{"a", 1}, Scram{Secret("salt"), Secret("stored"), Secret("server"), 4096}},
+		RemoveScramRecord{ScramUser{"a", 2}},
+		TokenRecord{Token{"id", Secret("digest"), "User:a", "User:b", []string{"User:c"}, []string{"g"}, 1, 2, 3}},
+		RemoveTokenRecord{"id"},
+		QuotaRecord{QuotaEntity{Parts: QuotaUser | QuotaDefaultClient, User: "a"}, "producer_byte_rate", new(1024.5)},
+		QuotaRecord{QuotaEntity{Parts: QuotaIP, IP: "::1"}, "k", nil},
+	}
+	for _, r := range records {
 		f.Add(AppendRecord(nil, r))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -47,10 +59,23 @@ func FuzzDecodeRecord(f *testing.F) {
 // Image that cannot be carried on by its own records.
 func FuzzWith(f *testing.F) {
 	var all []byte
-	for _, r := range []Record{ClusterRecord{"c", 1}, TopicRecord{"a.b", id(1)}, part(id(1), 0, 1, 1, 2), part(id(1), 1, 1, 2),
-		ConfigRecord{Resource{TopicResource, "a.b"}, "k", ptr("v")}, BeginTransactionRecord{"x"}, RemoveTopicRecord{id(1)}, EndTransactionRecord{},
-		ACLRecord{ACL{2, 3, "t", "User:a", "*", 3, 3}}, ScramRecord{ScramUser{"a", 1}, Scram{Iterations: 4096}}, QuotaRecord{QuotaEntity{Parts: QuotaDefaultUser}, "k", new(1.0)},
-		BrokerRecord{Broker{ID: 1}}, ProducerIDsRecord{1, 2, 1000}, FeatureRecord{"f", 1}, RemoveBrokerRecord{1}} {
+	for _, r := range []Record{
+		ClusterRecord{"c", 1},
+		TopicRecord{"a.b", id(1)},
+		part(id(1), 0, 1, 1, 2),
+		part(id(1), 1, 1, 2),
+		ConfigRecord{Resource{TopicResource, "a.b"}, "k", ptr("v")},
+		BeginTransactionRecord{"x"},
+		RemoveTopicRecord{id(1)},
+		EndTransactionRecord{},
+		ACLRecord{ACL{2, 3, "t", "User:a", "*", 3, 3}},
+		ScramRecord{ScramUser{"a", 1}, Scram{Iterations: 4096}},
+		QuotaRecord{QuotaEntity{Parts: QuotaDefaultUser}, "k", new(1.0)},
+		BrokerRecord{Broker{ID: 1}},
+		ProducerIDsRecord{1, 2, 1000},
+		FeatureRecord{"f", 1},
+		RemoveBrokerRecord{1},
+	} {
 		all = AppendRecord(all, r)
 		f.Add(all)
 	}

@@ -39,7 +39,13 @@ type Scram struct {
 }
 
 func (s *Scram) equal(t *Scram) bool {
-	return s == t || s.Iterations == t.Iterations && bytes.Equal(s.Salt, t.Salt) && bytes.Equal(s.StoredKey, t.StoredKey) && bytes.Equal(s.ServerKey, t.ServerKey)
+	if s == t {
+		return true
+	}
+	return s.Iterations == t.Iterations &&
+		bytes.Equal(s.Salt, t.Salt) &&
+		bytes.Equal(s.StoredKey, t.StoredKey) &&
+		bytes.Equal(s.ServerKey, t.ServerKey)
 }
 
 // ScramRecord sets the credential of a user for one mechanism.

@@ -19,7 +19,10 @@ func randomSecurityRecords(rng *rand.Rand) []Record {
 	n := rng.IntN(6)
 	acl := ACL{2, int8(3 + n%2), fmt.Sprint("t", n), "User:a", "*", int8(n), 3}
 	user := ScramUser{fmt.Sprint("u", n), int8(1 + n%2)}
-	quota := QuotaRecord{QuotaEntity: QuotaEntity{Parts: QuotaUser | QuotaDefaultClient, User: fmt.Sprint(n)}, Key: fmt.Sprint("k", rng.IntN(3))}
+	quota := QuotaRecord{
+		QuotaEntity: QuotaEntity{Parts: QuotaUser | QuotaDefaultClient, User: fmt.Sprint(n)},
+		Key:         fmt.Sprint("k", rng.IntN(3)),
+	}
 	if n == 0 {
 		quota.QuotaEntity = QuotaEntity{Parts: QuotaClient | QuotaDefaultUser, Client: "c"}
 	}
@@ -40,7 +43,8 @@ func TestSecurityRecords(t *testing.T) {
 	if !d.ACLs || !d.Scram || !d.Quotas || d.Empty() {
 		t.Errorf("the delta misses something: %+v", d)
 	}
-	if !slices.Equal(slices.Collect(a.ACLs()), []ACL{entry}) || a.ACLCount() != 1 || !a.HasACL(entry) || a.Scram("alice", 1).Iterations != 4096 || a.Scram("alice", 2) != nil {
+	if !slices.Equal(slices.Collect(a.ACLs()), []ACL{entry}) || a.ACLCount() != 1 || !a.HasACL(entry) ||
+		a.Scram("alice", 1).Iterations != 4096 || a.Scram("alice", 2) != nil {
 		t.Error("the entry or the credential is not there once")
 	}
 	b, d := mustWith(t, a, QuotaRecord{alice, "producer_byte_rate", nil})
@@ -61,7 +65,13 @@ func TestSecurityRecords(t *testing.T) {
 
 func TestDecodeRefusesQuotas(t *testing.T) {
 	t.Parallel()
-	for _, q := range []QuotaRecord{{Key: "k"}, {QuotaEntity{Parts: QuotaUser | QuotaDefaultUser}, "k", nil}, {QuotaEntity{Parts: QuotaUser}, "k", new(math.NaN())}, {QuotaEntity{Parts: 64}, "k", nil}} {
+	cases := []QuotaRecord{
+		{Key: "k"},
+		{QuotaEntity{Parts: QuotaUser | QuotaDefaultUser}, "k", nil},
+		{QuotaEntity{Parts: QuotaUser}, "k", new(math.NaN())},
+		{QuotaEntity{Parts: 64}, "k", nil},
+	}
+	for _, q := range cases {
 		if r, _, err := DecodeRecord(AppendRecord(nil, q)); err == nil {
 			t.Errorf("%+v was decoded", r)
 		}
@@ -88,7 +98,14 @@ func TestSecretsAreHidden(t *testing.T) {
 		texts = append(texts, fmt.Sprintf(verb, r))
 	}
 	for _, text := range texts {
-		for _, form := range []string{secret, fmt.Sprintf("%x", secret), strings.Trim(fmt.Sprintf("%v", []byte(secret)), "[]"), fmt.Sprintf("%#v", []byte(secret))[7:30], "aHVudGVyMg"} {
+		cases := []string{
+			secret,
+			fmt.Sprintf("%x", secret),
+			strings.Trim(fmt.Sprintf("%v", []byte(secret)), "[]"),
+			fmt.Sprintf("%#v", []byte(secret))[7:30],
+			"aHVudGVyMg",
+		}
+		for _, form := range cases {
 			if strings.Contains(text, form) {
 				t.Errorf("%s shows %s", text, form)
 			}

@@ -37,7 +37,7 @@ func ReadBootstrap(fsys vfs.FS, dir string) (f Bootstrap, ok bool, err error) {
 			break
 		}
 		if fd, ok := decodeBootstrap(b[i*statePage : (i+1)*statePage]); ok {
-			return Bootstrap{fd.node, fd.directory, fd.cluster, fd.voters}, true, nil
+			return Bootstrap{Node: fd.node, Directory: fd.directory, Cluster: fd.cluster, Voters: fd.voters}, true, nil
 		}
 	}
 	return f, false, nil
@@ -65,7 +65,13 @@ func Format(fsys vfs.FS, dir string, f Bootstrap) error {
 	if err := fsys.MkdirAll(dir); err != nil {
 		return fmt.Errorf("format metadata directory: %w", err)
 	}
-	s := newState(fsys, dir, bootstrapState{f.Node, f.Directory, RaftID(f.Node, f.Directory), f.Cluster, sortVoters(f.Voters)})
+	s := newState(fsys, dir, bootstrapState{
+		node:      f.Node,
+		directory: f.Directory,
+		raftID:    RaftID(f.Node, f.Directory),
+		cluster:   f.Cluster,
+		voters:    sortVoters(f.Voters),
+	})
 	if err := s.create(hardState{}); err != nil {
 		return err
 	}

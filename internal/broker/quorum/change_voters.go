@@ -56,11 +56,11 @@ type changing struct {
 // ChangeVoters makes a change and waits until it is committed, unless AckEarly is set.
 // Besides the refusals, err may be meta.ErrNotLeader and meta.ErrUnknown.
 func (n *Node) ChangeVoters(ctx context.Context, ch VoterChange) error {
-	patience := 2 * n.cfg.Tick * time.Duration(n.cfg.ElectionTicks)
+	contactTimeout := 2 * n.cfg.Tick * time.Duration(n.cfg.ElectionTicks)
 	for began := time.Now(); ; {
-		err := n.tryChange(ctx, ch, patience)
+		err := n.tryChange(ctx, ch, contactTimeout)
 		// A new leader has not received messages of all voters yet.
-		if !errors.Is(err, ErrNoQuorum) || time.Since(began) > patience {
+		if !errors.Is(err, ErrNoQuorum) || time.Since(began) > contactTimeout {
 			return err
 		}
 		t := time.NewTimer(n.cfg.Tick)
@@ -73,9 +73,9 @@ func (n *Node) ChangeVoters(ctx context.Context, ch VoterChange) error {
 	}
 }
 
-func (n *Node) tryChange(ctx context.Context, ch VoterChange, patience time.Duration) error {
+func (n *Node) tryChange(ctx context.Context, ch VoterChange, contactTimeout time.Duration) error {
 	got := make(chan error, 1)
-	if err := n.do(func() { n.core.changeVoters(ch, time.Now().Add(-patience), func(err error) { got <- err }) }); err != nil {
+	if err := n.do(func() { n.core.changeVoters(ch, time.Now().Add(-contactTimeout), func(err error) { got <- err }) }); err != nil {
 		return err
 	}
 	select {

@@ -118,7 +118,7 @@ type LostEntriesError struct {
 }
 
 func (e *LostEntriesError) Error() string {
-	return fmt.Sprintf("the metadata log ends at index %d, but this controller had acknowledged index %d: the log lost its end (was an older copy of the directory put in its place?); the next start fetches it anew", e.Last, e.Had)
+	return fmt.Sprintf("the metadata log ends at index %d, but this controller had acknowledged index %d: the log lost its end (was an older copy of the directory put in its place?); the next start fetches it again", e.Last, e.Had)
 }
 
 // step passes a message to Raft. A voter acknowledges entries only after they are on its

@@ -147,7 +147,8 @@ func (c *core) propose(group []*meta.Proposal) {
 				frames = meta.AppendRecord(frames, r)
 			}
 			c.waiting[c.sequence] = p
-			m.Entries = append(m.Entries, &pb.Entry{Data: change{sequence: c.sequence, base: p.Base, time: p.Time, frames: frames}.encode()})
+			data := change{sequence: c.sequence, base: p.Base, time: p.Time, frames: frames}.encode()
+			m.Entries = append(m.Entries, &pb.Entry{Data: data})
 		}
 	})
 	if err := c.rn.Step(m); err != nil {
@@ -217,7 +218,10 @@ func (c *core) install(p *pb.Snapshot) error {
 		return err
 	}
 	old := c.image
-	c.image, c.applied, c.conf, c.bytes = img, p.GetMetadata().GetIndex(), p.GetMetadata().GetConfState(), 0
+	c.image = img
+	c.applied = p.GetMetadata().GetIndex()
+	c.conf = p.GetMetadata().GetConfState()
+	c.bytes = 0
 	c.setVoters(c.st.lastSnapshot().voters)
 	c.callbacks.members(c.membership())
 	c.st.compute(func() { c.callbacks.committed(img, meta.Diff(old, img)) })
@@ -273,7 +277,10 @@ func (c *core) announceLeadership() {
 	if last := c.st.lastIndex(); c.applied != last || c.st.lastTerm() != st.GetTerm() {
 		return
 	}
-	c.leading, c.term, c.announced, c.followingAnnounced = true, st.GetTerm(), true, false
+	c.leading = true
+	c.term = st.GetTerm()
+	c.announced = true
+	c.followingAnnounced = false
 	c.callbacks.leading(c.term, c.image)
 }
 
@@ -376,7 +383,14 @@ func (c *core) applyChange(e *pb.Entry) error {
 func (c *core) snapshotAt() snapshotMeta {
 	term, err := c.st.Term(c.applied)
 	invariant.Holds(err == nil, "term of applied index %d: %v", c.applied, err)
-	return snapshotMeta{c.applied, term, c.st.next(c.applied), c.image.Version(), proto.Clone(c.conf).(*pb.ConfState), c.members()}
+	return snapshotMeta{
+		index:   c.applied,
+		term:    term,
+		next:    c.st.next(c.applied),
+		version: c.image.Version(),
+		conf:    proto.Clone(c.conf).(*pb.ConfState),
+		voters:  c.members(),
+	}
 }
 
 // raftLogger drops the log lines of Raft's library; Node logs what operators need.

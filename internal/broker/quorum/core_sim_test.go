@@ -44,7 +44,9 @@ func TestSimPowerCuts(t *testing.T) {
 				total.add(s.stats)
 			}
 			t.Logf("%+v", total)
-			if !seeds.One() && (total.acked == 0 || total.restarts == 0 || total.snapshots == 0 || voters > 1 && (total.installed == 0 || total.dropped == 0)) {
+			if !seeds.One() &&
+				(total.acked == 0 || total.restarts == 0 || total.snapshots == 0 ||
+					voters > 1 && (total.installed == 0 || total.dropped == 0)) {
 				t.Errorf("the simulation does not reach what it should: %+v", total)
 			}
 		})
@@ -180,7 +182,14 @@ func (n *simNode) open() {
 	n.left = -1
 	n.bad = vfs.NewFaulty(n.fs)
 	n.log.fail = func(string) error { return n.call() }
-	st, _, err := openStable(Config{NodeID: int32(n.i), Directory: meta.UUID{1: byte(n.i)}, Voters: n.s.ids, FS: n.bad, Dir: simDir, Log: n.log})
+	st, _, err := openStable(Config{
+		NodeID:    int32(n.i),
+		Directory: meta.UUID{1: byte(n.i)},
+		Voters:    n.s.ids,
+		FS:        n.bad,
+		Dir:       simDir,
+		Log:       n.log,
+	})
 	if err != nil {
 		n.s.fatalf("node %d does not open: %v", n.i, err)
 	}
@@ -303,18 +312,23 @@ func (s *sim) propose(n *simNode) {
 	for i := range 1 + s.rng.IntN(4) {
 		s.names++
 		name := "f" + strconv.Itoa(s.names)
-		group = append(group, &meta.Proposal{Base: base + int64(i), Term: n.c.term, Records: []meta.Record{meta.FeatureRecord{Name: name, Level: 1}}, Done: func(err error) {
-			switch {
-			case err == nil:
-				s.acked[name] = true
-				s.stats.acked++
-			case errors.Is(err, meta.ErrUnknown):
-				s.stats.unknown++
-			default:
-				s.dropped[name] = true
-				s.stats.dropped++
-			}
-		}})
+		group = append(group, &meta.Proposal{
+			Base:    base + int64(i),
+			Term:    n.c.term,
+			Records: []meta.Record{meta.FeatureRecord{Name: name, Level: 1}},
+			Done: func(err error) {
+				switch {
+				case err == nil:
+					s.acked[name] = true
+					s.stats.acked++
+				case errors.Is(err, meta.ErrUnknown):
+					s.stats.unknown++
+				default:
+					s.dropped[name] = true
+					s.stats.dropped++
+				}
+			},
+		})
 	}
 	n.c.propose(group)
 }
@@ -395,13 +409,23 @@ func (s *sim) finish() {
 	for range 200 {
 		if st := n.c.rn.BasicStatus(); st.LeadTransferee != raft.None {
 			// It waits for one that never heard of it; time would free it.
-			_ = n.c.rn.Step(&pb.Message{Type: pb.MsgAppResp.Enum(), From: new(st.LeadTransferee), To: new(n.c.id), Term: new(st.GetTerm() + 1)})
+			_ = n.c.rn.Step(&pb.Message{
+				Type: pb.MsgAppResp.Enum(),
+				From: new(st.LeadTransferee),
+				To:   new(n.c.id),
+				Term: new(st.GetTerm() + 1),
+			})
 			n.work()
 		}
 		if !n.c.leading { // or it was taken out of the quorum
 			n = s.elect()
 		}
-		n.c.propose([]*meta.Proposal{{Base: n.c.image.Version(), Term: n.c.term, Records: []meta.Record{meta.FeatureRecord{Name: "last", Level: 1}}, Done: func(err error) { ok = ok || err == nil }}})
+		n.c.propose([]*meta.Proposal{{
+			Base:    n.c.image.Version(),
+			Term:    n.c.term,
+			Records: []meta.Record{meta.FeatureRecord{Name: "last", Level: 1}},
+			Done:    func(err error) { ok = ok || err == nil },
+		}})
 		n.work()
 		for range 3 {
 			for _, o := range s.nodes {
@@ -450,7 +474,17 @@ func (s *sim) elect() *simNode {
 		s.settle()
 	}
 	for _, n := range s.nodes {
-		s.t.Logf("node %d %x: %+v, last %d of term %d, applied %d, conf %v, %d messages", n.i, n.c.id, n.c.rn.BasicStatus(), n.c.st.lastIndex(), n.c.st.lastTerm(), n.c.applied, n.c.conf, len(s.net))
+		s.t.Logf(
+			"node %d %x: %+v, last %d of term %d, applied %d, conf %v, %d messages",
+			n.i,
+			n.c.id,
+			n.c.rn.BasicStatus(),
+			n.c.st.lastIndex(),
+			n.c.st.lastTerm(),
+			n.c.applied,
+			n.c.conf,
+			len(s.net),
+		)
 	}
 	s.fatalf("no leader when all is well")
 	return nil

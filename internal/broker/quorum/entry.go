@@ -51,7 +51,9 @@ func readChange(data []byte) (c change, head int, err error) {
 		return c, 0, errMalformedChange
 	}
 	r := fields.Reader{B: data[1:]}
-	c.sequence, c.base, c.time = r.Uvarint(), r.Varint(), r.Varint()
+	c.sequence = r.Uvarint()
+	c.base = r.Varint()
+	c.time = r.Varint()
 	if r.Bad {
 		return c, 0, errMalformedChange
 	}

@@ -111,7 +111,9 @@ func DecodeFetchRequest(b []byte) (q FetchRequest, err error) {
 	q.Node, q.Directory = int32(r.UvarintUpTo(math.MaxInt32)), r.UUID()
 	flags, snapshot := r.Byte(), r.Byte()
 	q.Controller, q.Verify, q.Snapshot = flags&1 != 0, flags&2 != 0, snapshot == 1
-	q.Index, q.Term, q.At = r.Uint64(), r.Uint64(), r.Int64()
+	q.Index = r.Uint64()
+	q.Term = r.Uint64()
+	q.At = r.Int64()
 	wait, most := r.Uvarint(), r.Uvarint()
 	if !r.Whole() || format != 0 || flags > 3 || snapshot > 1 || q.At < 0 {
 		return FetchRequest{}, errMalformedFetch
@@ -146,7 +148,9 @@ func DecodeFetchResponse(b []byte) (a FetchResponse, err error) {
 		v := readVoter(&r)
 		a.Leader = &v
 	}
-	a.Index, a.SnapshotOf, a.Size = r.Uint64(), r.Uint64(), r.Int64()
+	a.Index = r.Uint64()
+	a.SnapshotOf = r.Uint64()
+	a.Size = r.Int64()
 	a.Bytes = r.B
 	if r.Bad || format != 0 || a.Code > FetchedNothing || some > 1 || a.Size < 0 {
 		return FetchResponse{}, errMalformedFetch
@@ -171,10 +175,18 @@ type served struct {
 func (n *Node) publishServed(stopping bool) {
 	c := n.core
 	index := max(c.applied, c.st.compacted.index)
-	s := &served{term: c.rn.BasicStatus().GetTerm(), index: index, next: c.st.next(index), compacted: c.st.compacted.index, snapshot: c.st.lastSnapshot(), stopping: stopping}
+	s := &served{
+		term:      c.rn.BasicStatus().GetTerm(),
+		index:     index,
+		next:      c.st.next(index),
+		compacted: c.st.compacted.index,
+		snapshot:  c.st.lastSnapshot(),
+		stopping:  stopping,
+	}
 	s.ofTerm, _ = c.st.Term(index) // not compacted, so it is known
 	old := n.served.Load()
-	if old != nil && old.term == s.term && old.index == s.index && old.compacted == s.compacted && old.snapshot.index == s.snapshot.index && !stopping {
+	samePosition := old != nil && old.term == s.term && old.index == s.index && old.compacted == s.compacted
+	if samePosition && old.snapshot.index == s.snapshot.index && !stopping {
 		return
 	}
 	s.moved = make(chan struct{})

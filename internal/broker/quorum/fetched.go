@@ -125,9 +125,10 @@ func (c *core) appendFetched(a FetchResponse, entries []*pb.Entry) error {
 		if err != nil {
 			return err
 		}
+		newest := entries[len(entries)-1]
 		_ = c.rn.Step(&pb.Message{ // if Raft ignores it, the position stays as it is
-			Type: pb.MsgApp.Enum(), From: new(from), To: new(c.id), Term: new(max(a.Term, entries[len(entries)-1].GetTerm(), c.rn.BasicStatus().GetTerm())),
-			Index: new(before), LogTerm: new(term), Entries: entries, Commit: new(entries[len(entries)-1].GetIndex()),
+			Type: pb.MsgApp.Enum(), From: new(from), To: new(c.id), Term: new(max(a.Term, newest.GetTerm(), c.rn.BasicStatus().GetTerm())),
+			Index: new(before), LogTerm: new(term), Entries: entries, Commit: new(newest.GetIndex()),
 		})
 	}
 	if !c.leading && !c.followingAnnounced {
@@ -150,8 +151,15 @@ func (c *core) installFetched(term uint64, data []byte) error {
 	}
 	if t, err := c.st.Term(m.index); err == nil && t == m.term {
 		// The log has all its entries, but does not know that they are committed.
-		_ = c.rn.Step(&pb.Message{Type: pb.MsgApp.Enum(), From: new(c.unknownLeader()), To: new(c.id), Term: new(max(term, c.rn.BasicStatus().GetTerm())),
-			Index: new(m.index), LogTerm: new(m.term), Commit: new(m.index)})
+		_ = c.rn.Step(&pb.Message{
+			Type:    pb.MsgApp.Enum(),
+			From:    new(c.unknownLeader()),
+			To:      new(c.id),
+			Term:    new(max(term, c.rn.BasicStatus().GetTerm())),
+			Index:   new(m.index),
+			LogTerm: new(m.term),
+			Commit:  new(m.index),
+		})
 		return nil
 	}
 	p := &pb.Snapshot{Data: data, Metadata: &pb.SnapshotMetadata{ConfState: m.conf, Index: new(m.index), Term: new(m.term)}}

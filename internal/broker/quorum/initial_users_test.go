@@ -19,7 +19,10 @@ func TestWriteUsersRestrictsDirectory(t *testing.T) {
 		t.Skip("Windows has no permissions of this kind")
 	}
 	dir := filepath.Join(t.TempDir(), "__cluster_metadata-0")
-	alice := meta.ScramRecord{ScramUser: meta.ScramUser{Name: "alice", Mechanism: 1}, Scram: meta.Scram{Salt: meta.Secret("s"), StoredKey: meta.Secret("k"), ServerKey: meta.Secret("v"), Iterations: 4096}}
+	alice := meta.ScramRecord{
+		ScramUser: meta.ScramUser{Name: "alice", Mechanism: 1},
+		Scram:     meta.Scram{Salt: meta.Secret("s"), StoredKey: meta.Secret("k"), ServerKey: meta.Secret("v"), Iterations: 4096},
+	}
 	if err := WriteUsers(vfs.OS(), dir, []meta.ScramRecord{alice}); err != nil {
 		t.Fatal(err)
 	}

@@ -72,8 +72,11 @@ func (k *keepAlive) ticked() {
 func (n *Node) compute(work func()) {
 	k := &n.keepAlive
 	k.mu.Lock()
-	k.computing, k.status, k.voters = true, n.core.rn.BasicStatus(), n.core.conf.GetVoters()
-	if due := n.heartbeatInterval() - time.Since(k.last); k.timer == nil {
+	k.computing = true
+	k.status = n.core.rn.BasicStatus()
+	k.voters = n.core.conf.GetVoters()
+	due := n.heartbeatInterval() - time.Since(k.last)
+	if k.timer == nil {
 		k.timer = time.AfterFunc(due, n.sendKeepAlives)
 	} else {
 		k.timer.Reset(due)

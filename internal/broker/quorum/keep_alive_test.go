@@ -11,7 +11,8 @@ import (
 // Voters that take several election timeouts to apply a change keep their leader, and blame no disk.
 func TestSlowChangeCausesNoElection(t *testing.T) {
 	t.Parallel()
-	for name, slow := range map[string]struct{ leader, followers bool }{"leader": {true, false}, "followers": {false, true}, "all": {true, true}} {
+	cases := map[string]struct{ leader, followers bool }{"leader": {true, false}, "followers": {false, true}, "all": {true, true}}
+	for name, slow := range cases {
 		synctest.Test(t, func(t *testing.T) {
 			tr := newTrio(t)
 			defer time.Sleep(time.Second) // for messages on their way

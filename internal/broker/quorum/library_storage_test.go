@@ -202,7 +202,15 @@ func TestImpossibleMessages(t *testing.T) {
 			return &pb.Entry{Index: new(index), Term: new(term), Type: pb.EntryNormal.Enum(), Data: []byte(data)}
 		}
 		app := func(entries ...*pb.Entry) *pb.Message {
-			return &pb.Message{Type: pb.MsgApp.Enum(), From: new(from), Term: new(term), Index: new(at.Index), LogTerm: new(at.Term), Entries: entries, Commit: new(at.Index)}
+			return &pb.Message{
+				Type:    pb.MsgApp.Enum(),
+				From:    new(from),
+				Term:    new(term),
+				Index:   new(at.Index),
+				LogTerm: new(at.Term),
+				Entries: entries,
+				Commit:  new(at.Index),
+			}
 		}
 		snap := &pb.Message{Type: pb.MsgSnap.Enum(), From: new(from), Term: new(term), Snapshot: &pb.Snapshot{Data: []byte("x"),
 			Metadata: &pb.SnapshotMetadata{Index: new(at.Index + 5), Term: new(term), ConfState: &pb.ConfState{Voters: []uint64{id, id}}}}}
@@ -260,10 +268,11 @@ func TestLogWentBack(t *testing.T) {
 		tr.start(bad)
 		<-bad.node.done
 		var lost *LostEntriesError
-		if err := bad.close(); !errors.As(err, &lost) || lost.Leader != lead.node.core.id || !strings.Contains(err.Error(), "the log lost its end") {
+		err := bad.close()
+		if !errors.As(err, &lost) || lost.Leader != lead.node.core.id || !strings.Contains(err.Error(), "the log lost its end") {
 			t.Errorf("it stopped with %v", err)
 		}
-		var damage *LostLogError // though the log that is left is sound
+		var damage *LostLogError // though the log that is left is intact
 		if err := bad.open(); !errors.As(err, &damage) {
 			t.Errorf("the next start: %v", err)
 		}
@@ -275,7 +284,8 @@ func TestLogWentBack(t *testing.T) {
 // refused as damaged.
 func TestImpossibleConfiguration(t *testing.T) {
 	t.Parallel()
-	for _, conf := range []*pb.ConfState{{}, {Voters: []uint64{0}}, {Voters: []uint64{4, 4}}, {Voters: []uint64{4}, Learners: []uint64{4}}} {
+	cases := []*pb.ConfState{{}, {Voters: []uint64{0}}, {Voters: []uint64{4, 4}}, {Voters: []uint64{4}, Learners: []uint64{4}}}
+	for _, conf := range cases {
 		var raw []byte
 		m := snapshotMeta{index: 5, term: 2, next: 17, conf: conf}
 		if err := encodeSnapshot(m, meta.Empty(), func(b []byte) error { raw = append(raw, b...); return nil }); err != nil {

@@ -107,7 +107,7 @@ func remove(t *testing.T, fs *vfs.Mem, path string) {
 }
 
 // TestDamagedLog: each kind of damage is told as a loss, and never begins a
-// cluster anew; what still reads is salvaged, and a log made of that is gone on
+// cluster again; what still reads is salvaged, and a log made of that is gone on
 // with.
 func TestDamagedLog(t *testing.T) {
 	t.Parallel()

@@ -70,7 +70,8 @@ func (n *Node) countNewRecords() {
 		return
 	}
 	end := st.next(last)
-	if w := &n.metrics.taken; end > n.countedEnd && n.countedIndex > 0 {
+	if end > n.countedEnd && n.countedIndex > 0 {
+		w := &n.metrics.taken
 		if n.core.leading {
 			w = &n.metrics.appended
 		}
@@ -101,7 +102,9 @@ func (w *window) turn(now time.Time) {
 	switch gone := now.Sub(w.began); {
 	case w.began.IsZero() || gone < windowLength:
 	case gone < 2*windowLength:
-		w.old, w.now, w.began = w.now, windowHalf{}, w.began.Add(windowLength)
+		w.old = w.now
+		w.now = windowHalf{}
+		w.began = w.began.Add(windowLength)
 	default:
 		w.old, w.now, w.began = windowHalf{}, windowHalf{}, now
 	}

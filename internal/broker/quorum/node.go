@@ -129,7 +129,13 @@ func openStable(cfg Config) (*raftStorage, []error, error) {
 	if err := CheckVoters(cfg.Voters); err != nil {
 		return nil, nil, fmt.Errorf("found the cluster: %w", err)
 	}
-	fd := bootstrapState{cfg.NodeID, cfg.Directory, RaftID(cfg.NodeID, cfg.Directory), cfg.Cluster, sortVoters(cfg.Voters)}
+	fd := bootstrapState{
+		node:      cfg.NodeID,
+		directory: cfg.Directory,
+		raftID:    RaftID(cfg.NodeID, cfg.Directory),
+		cluster:   cfg.Cluster,
+		voters:    sortVoters(cfg.Voters),
+	}
 	st := &raftStorage{fs: cfg.FS, dir: cfg.Dir, log: cfg.Log}
 	lost := func(why error) error { return &LostLogError{Dir: cfg.Dir, Why: why, Voters: cfg.Voters} }
 	var warnings []error

@@ -51,7 +51,9 @@ func newRig() *rig {
 }
 
 func (r *rig) open() error {
-	r.ctl = controller.New(controller.Config{BootstrapRecords: func() []meta.Record { return []meta.Record{meta.ClusterRecord{ID: "c", Created: 1}} }})
+	r.ctl = controller.New(controller.Config{
+		BootstrapRecords: func() []meta.Record { return []meta.Record{meta.ClusterRecord{ID: "c", Created: 1}} },
+	})
 	cfg := r.cfg
 	cfg.FS, cfg.Log, cfg.Controller = r.fs, r.log, slowController{r.ctl, &r.applyTime}
 	cfg.Publish = func(img *meta.Image, _ *meta.Delta) {
@@ -298,7 +300,7 @@ func flip(t *testing.T, fsys vfs.FS, name string, at int64) {
 }
 
 // TestStateFileDamage flips a bit in every byte of the state file in turn. One
-// damaged place is mended from the other copy; both copies of a page together refuse
+// damaged place is repaired from the other copy; both copies of a page together refuse
 // the start, or fall back only to a state whose write was the last.
 func TestStateFileDamage(t *testing.T) {
 	t.Parallel()
@@ -324,15 +326,15 @@ func TestStateFileDamage(t *testing.T) {
 	}
 	for at := range used {
 		flip(t, fsys, s.path, at)
-		got, mended, err := openState(fsys, simDir)
+		got, repaired, err := openState(fsys, simDir)
 		if err != nil || got.hard != want || got.node != 3 || len(got.voters) != 2 {
 			t.Fatalf("byte %d: %+v %v", at, got, err)
 		}
-		if page := at % statePage; page < hardSize && at >= 2*statePage && !mended {
+		if page := at % statePage; page < hardSize && at >= 2*statePage && !repaired {
 			t.Fatalf("byte %d: damage was not noticed", at)
 		}
 		_ = got.close()
-		if !mended {
+		if !repaired {
 			flip(t, fsys, s.path, at)
 		}
 	}
@@ -416,7 +418,11 @@ func TestLargeChange(t *testing.T) {
 		_, err := r.ctl.Submit(t.Context(), "large", func(*meta.Image) ([]meta.Record, error) {
 			rs := []meta.Record{meta.TopicRecord{Name: "t", ID: id}}
 			for i := range int32(60_000) {
-				rs = append(rs, meta.PartitionRecord{Topic: id, Index: i, Partition: meta.Partition{Replicas: []int32{1}, Dirs: []meta.UUID{{3: 3}}, ISR: []int32{1}, Leader: 1}})
+				rs = append(rs, meta.PartitionRecord{
+					Topic:     id,
+					Index:     i,
+					Partition: meta.Partition{Replicas: []int32{1}, Dirs: []meta.UUID{{3: 3}}, ISR: []int32{1}, Leader: 1},
+				})
 			}
 			return rs, nil
 		})
@@ -488,7 +494,8 @@ func TestSlowPublisher(t *testing.T) {
 		if err := r.node.Await(t.Context(), version); err != nil {
 			t.Fatal(err)
 		}
-		if img := r.node.Image(); img != last || img.Feature("f0") != 1 || img.Feature(fmt.Sprint("f", changes-1)) != 1 || calls > maxQueued+2 {
+		if img := r.node.Image(); img != last || img.Feature("f0") != 1 ||
+			img.Feature(fmt.Sprint("f", changes-1)) != 1 || calls > maxQueued+2 {
 			t.Errorf("%d calls", calls)
 		}
 		if err := r.close(); err != nil {

@@ -14,7 +14,12 @@ import (
 
 func sampleEntries() []*pb.Entry {
 	ch := change{sequence: 7, base: 3, time: 1700000000000}
-	for _, r := range []meta.Record{meta.ClusterRecord{ID: "c", Created: 5}, meta.TopicRecord{Name: "t", ID: meta.UUID{1}}, meta.FeatureRecord{Name: "f", Level: 2}} {
+	records := []meta.Record{
+		meta.ClusterRecord{ID: "c", Created: 5},
+		meta.TopicRecord{Name: "t", ID: meta.UUID{1}},
+		meta.FeatureRecord{Name: "f", Level: 2},
+	}
+	for _, r := range records {
 		ch.frames = meta.AppendRecord(ch.frames, r)
 	}
 	return []*pb.Entry{
@@ -37,7 +42,8 @@ func TestEntryRoundTrip(t *testing.T) {
 			t.Fatal(err)
 		}
 		got, err := decodeEntry(v)
-		if err != nil || got.GetIndex() != e.GetIndex() || got.GetTerm() != e.GetTerm() || got.GetType() != e.GetType() || !bytes.Equal(got.GetData(), e.GetData()) {
+		if err != nil || got.GetIndex() != e.GetIndex() || got.GetTerm() != e.GetTerm() ||
+			got.GetType() != e.GetType() || !bytes.Equal(got.GetData(), e.GetData()) {
 			t.Errorf("%v came back as %v, %v", e, got, err)
 		}
 		shown, err := DecodeEntry(v)

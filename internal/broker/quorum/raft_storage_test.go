@@ -26,7 +26,13 @@ func TestVoteAfterFailedSync(t *testing.T) {
 	}
 	disk := vfs.NewFaulty(mem)
 	dir := meta.UUID{5: 1}
-	s := newState(disk, simDir, bootstrapState{node: 1, directory: dir, raftID: RaftID(1, dir), cluster: "c", voters: []Voter{{ID: 1, Directory: dir}}})
+	s := newState(disk, simDir, bootstrapState{
+		node:      1,
+		directory: dir,
+		raftID:    RaftID(1, dir),
+		cluster:   "c",
+		voters:    []Voter{{ID: 1, Directory: dir}},
+	})
 	if err := s.save(1, 0, 0); err != nil {
 		t.Fatal(err)
 	}

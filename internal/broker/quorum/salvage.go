@@ -164,7 +164,7 @@ func (s *Salvage) readSnapshot(fsys vfs.FS, path string) error {
 // one.
 func (s *Salvage) readSegment(path string, b []byte, voters map[uint64]Voter) {
 	end := len(bytes.TrimRight(b, "\x00")) // the rest is preallocated space
-	for at, sound := 0, true; at < end; {
+	for at, intact := 0, true; at < end; {
 		v, _, err := batch.Next(b[at:])
 		var e *pb.Entry
 		if err == nil {
@@ -173,13 +173,13 @@ func (s *Salvage) readSegment(path string, b []byte, voters map[uint64]Voter) {
 		if err == nil {
 			s.addEntry(v, e, voters)
 			at += len(v)
-			sound = true
+			intact = true
 			continue
 		}
-		if sound {
+		if intact {
 			s.Damage = append(s.Damage, &DamageError{path, int64(at), err.Error()})
 		}
-		sound = false
+		intact = false
 		at++
 		next := -1
 		if at+batchMagicAt < len(b) {
@@ -278,7 +278,13 @@ func (s *Salvage) Restore(fsys vfs.FS, dir string, f Bootstrap) error {
 	if _, err := writeSnapshot(fsys, dir, m, load.Image()); err != nil {
 		return err
 	}
-	st := newState(fsys, dir, bootstrapState{f.Node, f.Directory, RaftID(f.Node, f.Directory), f.Cluster, self})
+	st := newState(fsys, dir, bootstrapState{
+		node:      f.Node,
+		directory: f.Directory,
+		raftID:    RaftID(f.Node, f.Directory),
+		cluster:   f.Cluster,
+		voters:    self,
+	})
 	if err := st.create(hardState{term: m.term, commit: m.index}); err != nil {
 		return err
 	}

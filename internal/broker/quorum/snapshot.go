@@ -3,6 +3,7 @@
 package quorum
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -273,9 +274,7 @@ func writeSnapshot(fsys vfs.FS, dir string, m snapshotMeta, img *meta.Image) (si
 	if err == nil {
 		err = f.Sync()
 	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
+	err = cmp.Or(err, f.Close())
 	if err == nil {
 		err = fsys.Rename(tmp, path)
 	}

@@ -33,7 +33,11 @@ func BenchmarkSnapshot(b *testing.B) {
 		for i := range int32(10) {
 			r := []int32{(int32(t) + i) % 500, (int32(t) + i + 7) % 500, (int32(t) + i + 31) % 500}
 			dirs := []meta.UUID{{1, 2, 3, byte(r[0])}, {1, 2, 3, byte(r[1])}, {1, 2, 3, byte(r[2])}}
-			add(meta.PartitionRecord{Topic: id, Index: i, Partition: meta.Partition{Replicas: r, Dirs: dirs, ISR: r, Leader: r[0], LeaderEpoch: 5, PartitionEpoch: 12}})
+			add(meta.PartitionRecord{
+				Topic:     id,
+				Index:     i,
+				Partition: meta.Partition{Replicas: r, Dirs: dirs, ISR: r, Leader: r[0], LeaderEpoch: 5, PartitionEpoch: 12},
+			})
 		}
 	}
 	img := l.Image()

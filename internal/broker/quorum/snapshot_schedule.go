@@ -24,7 +24,9 @@ func (n *Node) maybeSnapshot() error {
 	if spoiled != nil && n.cfg.Events.Warning != nil {
 		n.cfg.Events.Warning(spoiled)
 	}
-	n.writingSnapshot, n.lastSnapshotAt, c.bytes = true, time.Now(), 0
+	n.writingSnapshot = true
+	n.lastSnapshotAt = time.Now()
+	c.bytes = 0
 	n.wg.Go(func() {
 		began := time.Now()
 		size, err := writeSnapshot(n.cfg.FS, n.cfg.Dir, m, img)

@@ -33,7 +33,9 @@ func TestProposalOfAnEarlierLeadership(t *testing.T) {
 		topic := meta.UUID{1}
 		outcome := make(chan error, 2)
 		hand := func(base int64, r meta.Record) {
-			err := old.node.Propose([]*meta.Proposal{{Base: base, Term: term, Records: []meta.Record{r}, Done: func(err error) { outcome <- err }}})
+			err := old.node.Propose([]*meta.Proposal{
+				{Base: base, Term: term, Records: []meta.Record{r}, Done: func(err error) { outcome <- err }},
+			})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -108,7 +110,11 @@ func TestCutSnapshotCommitsNothingElse(t *testing.T) {
 	// Node 1 leads in term 1 and appends what nobody else gets.
 	var entries []*pb.Entry
 	for i := range uint64(5) {
-		data := change{sequence: i + 1, base: int64(i), frames: meta.AppendRecord(nil, meta.FeatureRecord{Name: "lost", Level: int16(i) + 1})}.encode()
+		data := change{
+			sequence: i + 1,
+			base:     int64(i),
+			frames:   meta.AppendRecord(nil, meta.FeatureRecord{Name: "lost", Level: int16(i) + 1}),
+		}.encode()
 		entries = append(entries, &pb.Entry{Term: new(uint64(1)), Index: new(i + 1), Type: pb.EntryNormal.Enum(), Data: data})
 	}
 	step := func(m *pb.Message) {
@@ -118,7 +124,15 @@ func TestCutSnapshotCommitsNothingElse(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	step(&pb.Message{Type: pb.MsgApp.Enum(), From: new(one), Term: new(uint64(1)), Index: new(uint64(0)), LogTerm: new(uint64(0)), Entries: entries, Commit: new(uint64(0))})
+	step(&pb.Message{
+		Type:    pb.MsgApp.Enum(),
+		From:    new(one),
+		Term:    new(uint64(1)),
+		Index:   new(uint64(0)),
+		LogTerm: new(uint64(0)),
+		Entries: entries,
+		Commit:  new(uint64(0)),
+	})
 	if err := c.processReady(); err != nil {
 		t.Fatal(err)
 	}

@@ -212,7 +212,7 @@ func (s *stateFile) load(b []byte) (repaired bool, err error) {
 
 // save makes a hard state durable.
 func (s *stateFile) save(term, vote, commit uint64) error {
-	h := hardState{s.hard.sequence + 1, term, vote, commit}
+	h := hardState{sequence: s.hard.sequence + 1, term: term, vote: vote, commit: commit}
 	invariant.Holds(term >= s.hard.term, "term goes back from %d to %d", s.hard.term, term)
 	invariant.Holds(term > s.hard.term || s.hard.vote == 0 || vote == s.hard.vote,
 		"vote in term %d changes from %x to %x", term, s.hard.vote, vote)
@@ -299,7 +299,7 @@ func decodeHard(b []byte) (h hardState, ok bool) {
 	if len(b) < hardSize || string(b[:8]) != hardMagic || crc32.Checksum(b[:hardSize-4], castagnoli) != be.Uint32(b[hardSize-4:]) {
 		return h, false
 	}
-	return hardState{be.Uint64(b[8:]), be.Uint64(b[16:]), be.Uint64(b[24:]), be.Uint64(b[32:])}, true
+	return hardState{sequence: be.Uint64(b[8:]), term: be.Uint64(b[16:]), vote: be.Uint64(b[24:]), commit: be.Uint64(b[32:])}, true
 }
 
 // ErrKafkaDirectory: the metadata in the directory was written by Apache Kafka.

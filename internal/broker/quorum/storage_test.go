@@ -29,7 +29,8 @@ type disk struct {
 
 func (d *disk) open(cfg Config) error {
 	var err error
-	if d.dir, err = storage.OpenDir(storage.DirConfig{FS: d.fs, Path: "/d", ClusterID: "c", DirectoryID: [16]byte{5: 1}, RetentionInterval: -1}); err != nil {
+	dirConfig := storage.DirConfig{FS: d.fs, Path: "/d", ClusterID: "c", DirectoryID: [16]byte{5: 1}, RetentionInterval: -1}
+	if d.dir, err = storage.OpenDir(dirConfig); err != nil {
 		return err
 	}
 	log, err := d.dir.Open(storage.Name{Topic: "__cluster_metadata"}, [16]byte{15: 1}, storage.LogConfig{
@@ -154,7 +155,11 @@ func BenchmarkSubmit(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			log, err := dir.Open(storage.Name{Topic: "__cluster_metadata"}, [16]byte{15: 1}, storage.LogConfig{Create: true, Durable: true, Retention: -1})
+			log, err := dir.Open(
+				storage.Name{Topic: "__cluster_metadata"},
+				[16]byte{15: 1},
+				storage.LogConfig{Create: true, Durable: true, Retention: -1},
+			)
 			if err != nil {
 				b.Fatal(err)
 			}

@@ -176,7 +176,7 @@ func (m *attempt) checkAnswer(x *FetchedPartition, id int32, at int64, h storage
 	}
 	from := at
 	for b := x.Records; at < h.Next; {
-		v, rest := soundBatch(b)
+		v, rest := intactBatch(b)
 		if v == nil {
 			break // the end, or damaged in transit
 		}
@@ -234,8 +234,8 @@ func missingUpTo(x *FetchedPartition, at, next int64) int64 {
 	return 0
 }
 
-// soundBatch returns the first batch of b, nil if it is incomplete or damaged.
-func soundBatch(b []byte) (v batch.View, rest []byte) {
+// intactBatch returns the first batch of b, nil if it is incomplete or damaged.
+func intactBatch(b []byte) (v batch.View, rest []byte) {
 	v, rest, err := batch.Next(b)
 	if err != nil || v.CheckCRC() != nil {
 		return nil, nil

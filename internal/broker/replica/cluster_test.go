@@ -82,7 +82,16 @@ func (e exchange) String() string {
 
 // note keeps an exchange for who wants to know what led to a failure.
 func (c *cluster) note(s *memSource, q *FetchRequest, a *FetchAnswer, err error) {
-	e := exchange{at: time.Now(), me: s.me, leader: s.leader, epoch: q.SessionEpoch, maxWait: q.MaxWait, asked: slices.Clone(q.Partitions), forgotten: len(q.Forgotten), err: err}
+	e := exchange{
+		at:        time.Now(),
+		me:        s.me,
+		leader:    s.leader,
+		epoch:     q.SessionEpoch,
+		maxWait:   q.MaxWait,
+		asked:     slices.Clone(q.Partitions),
+		forgotten: len(q.Forgotten),
+		err:       err,
+	}
 	if a != nil {
 		if a.Code != 0 {
 			e.err = kerr.ErrorForCode(a.Code)
@@ -186,7 +195,13 @@ func (c *cluster) startMember(id int32, fs vfs.FS, paused bool) *member {
 			c.t.Logf("repair %s on node %d: %v", topic, id, err)
 		},
 	})
-	d, err := storage.OpenDir(storage.DirConfig{FS: fs, Path: "/d" + strconv.Itoa(int(id)), Events: m.table.Events(), NodeID: id, RetentionInterval: -1})
+	d, err := storage.OpenDir(storage.DirConfig{
+		FS:                fs,
+		Path:              "/d" + strconv.Itoa(int(id)),
+		Events:            m.table.Events(),
+		NodeID:            id,
+		RetentionInterval: -1,
+	})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -345,7 +360,12 @@ func (m *member) ChangeISR(topic [16]byte, index int32, ch *partition.ISRChange)
 // topic makes a topic on all members, led by 1.
 func (c *cluster) topic(id byte, name string, n int32, change func(*TopicConfig)) {
 	c.t.Helper()
-	x := &TopicConfig{MaxMessageBytes: 1 << 20, MinISR: 1, Rules: batch.Rules{BeforeMax: math.MaxInt64, AfterMax: 3_600_000}, Log: storage.LogConfig{Delete: true, RetentionBytes: -1, Durable: true}}
+	x := &TopicConfig{
+		MaxMessageBytes: 1 << 20,
+		MinISR:          1,
+		Rules:           batch.Rules{BeforeMax: math.MaxInt64, AfterMax: 3_600_000},
+		Log:             storage.LogConfig{Delete: true, RetentionBytes: -1, Durable: true},
+	}
 	if change != nil {
 		change(x)
 	}
@@ -388,7 +408,7 @@ func (c *cluster) leads(id byte) int32 {
 	return c.img.TopicByID(meta.UUID{id}).Partition(0).Leader
 }
 
-// link cuts or mends what one node fetches from another.
+// link cuts or restores what one node fetches from another.
 func (c *cluster) link(follower, leader int32, up bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -636,7 +656,14 @@ func (s *memSource) read(a *FetchAnswer, m *member, q *FetchRequest, parts []Fet
 		var r Read
 		err := error(kerr.UnknownTopicID)
 		if p != nil {
-			rq := ReadRequest{From: x.From, MaxBytes: int(x.MaxBytes), MinOne: true, Isolation: ReadAll, CurrentLeaderEpoch: x.LeaderEpoch, LastFetchedEpoch: x.LastEpoch}
+			rq := ReadRequest{
+				From:               x.From,
+				MaxBytes:           int(x.MaxBytes),
+				MinOne:             true,
+				Isolation:          ReadAll,
+				CurrentLeaderEpoch: x.LeaderEpoch,
+				LastFetchedEpoch:   x.LastEpoch,
+			}
 			rq.Recheck = x.Recheck
 			if first {
 				rq.Follower = &FollowerPosition{Replica: s.me, BrokerEpoch: q.BrokerEpoch, Cut: x.Cut, Flushed: x.Flushed, Start: x.Start}

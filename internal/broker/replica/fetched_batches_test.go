@@ -28,7 +28,8 @@ func TestFollowerDoesNotCopyFreshDamage(t *testing.T) {
 				}
 				c.link(3, 1, false)
 				for i := 2; i < batches; i++ {
-					if _, err := leader.table.Named("t", 0).Append(records(t, 100+i, 1), 1, AppendOptions{ExpectedEpoch: NoEpoch}); err != nil {
+					_, err := leader.table.Named("t", 0).Append(records(t, 100+i, 1), 1, AppendOptions{ExpectedEpoch: NoEpoch})
+					if err != nil {
 						t.Fatal(err)
 					}
 				}

@@ -68,7 +68,7 @@ type followed struct {
 	p         *Partition
 	id        PartitionID
 	epoch     int32 // leader epoch
-	queued    bool  // in mention
+	queued    bool  // in nextRequest
 	inSession bool
 	until     time.Time // in delayed until then; zero: it is not
 	failures  int
@@ -363,7 +363,10 @@ func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 	if a.Code != 0 {
 		err := kerr.ErrorForCode(a.Code)
 		f.session = 0
-		if errors.Is(err, kerr.FetchSessionIDNotFound) || errors.Is(err, kerr.InvalidFetchSessionEpoch) || errors.Is(err, kerr.FetchSessionTopicIDError) {
+		sessionLost := errors.Is(err, kerr.FetchSessionIDNotFound) ||
+			errors.Is(err, kerr.InvalidFetchSessionEpoch) ||
+			errors.Is(err, kerr.FetchSessionTopicIDError)
+		if sessionLost {
 			// The leader has closed the session.
 			f.failures++
 			if f.failures == 1 {

@@ -54,7 +54,14 @@ func (p *Partition) fetchState(epoch int32) (fetchState, error) {
 		return fetchState{}, errNotFollowing
 	}
 	p.toldFlushed = p.follower.Flushed()
-	return fetchState{end: log.End(), lastEpoch: log.LatestEpoch(), start: log.Start(), flushed: p.toldFlushed, lastTruncation: p.lastTruncation, hw: p.follower.HW()}, nil
+	return fetchState{
+		end:            log.End(),
+		lastEpoch:      log.LatestEpoch(),
+		start:          log.Start(),
+		flushed:        p.toldFlushed,
+		lastTruncation: p.lastTruncation,
+		hw:             p.follower.HW(),
+	}, nil
 }
 
 // agrees notes that the leader of epoch found no divergence of the logs.
@@ -302,7 +309,9 @@ func (p *Partition) truncate(epoch int32, decide func(*partition.Follower, *stor
 	return p.endTruncation(f, log, cut())
 }
 
-func (p *Partition) beginTruncation(epoch int32, decide func(*partition.Follower, *storage.Log) (func() error, error)) (func() error, *partition.Follower, *storage.Log, error) {
+func (p *Partition) beginTruncation(
+	epoch int32, decide func(*partition.Follower, *storage.Log) (func() error, error),
+) (func() error, *partition.Follower, *storage.Log, error) {
 	p.roleMu.RLock()
 	defer p.roleMu.RUnlock()
 	log := p.log.Load()
@@ -445,7 +454,8 @@ func (t *Table) FollowerFlushed(replica int32, brokerEpoch int64, n FlushedEnd) 
 	if p.leader == nil || p.leader.State().LeaderEpoch != n.LeaderEpoch {
 		return false
 	}
-	e, ok := p.leader.Flushed(partition.Replica(replica), partition.Incarnation{BrokerEpoch: brokerEpoch, Truncation: n.Cut}, n.Flushed, time.Now())
+	incarnation := partition.Incarnation{BrokerEpoch: brokerEpoch, Truncation: n.Cut}
+	e, ok := p.leader.Flushed(partition.Replica(replica), incarnation, n.Flushed, time.Now())
 	p.applyEffects(e)
 	return ok
 }

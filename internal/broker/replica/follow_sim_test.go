@@ -27,7 +27,7 @@ import (
 //
 //   - what was committed (told to acks=all, or below any high watermark) is at
 //     its offset in every log that shows it;
-//   - at the end, with everything mended, all replicas come to be in sync and
+//   - at the end, with everything healed, all replicas come to be in sync and
 //     have the same bytes, with all of that.
 //
 // What is done follows the seed; when fetchers and committers run, on threads
@@ -144,7 +144,7 @@ func (s *followSim) run() {
 			break
 		}
 	}
-	s.mend()
+	s.heal()
 	s.c.close()
 }
 
@@ -381,7 +381,7 @@ func (s *followSim) tick() {
 	}
 }
 
-func (s *followSim) mend() {
+func (s *followSim) heal() {
 	for a := int32(1); a <= 3; a++ {
 		s.let(a)
 		for b := int32(1); b <= 3; b++ {

@@ -13,7 +13,7 @@ import (
 // A replica that cannot be relied on leaves the ISR and the ELR and gives up the lead.
 // The controller grants that only where another replica can lead.
 //
-//	log lost        ─► leaves ISR and ELR ─► fetches everything anew ─► in sync again
+//	log lost        ─► leaves ISR and ELR ─► fetches everything again ─► in sync again
 //	disk unresponsive ─► leaves ISR and ELR ─► the disk answers ─► catches up ─► in sync again
 //
 // A replica with a damaged log stays a member, and the log is repaired (see repair.go).
@@ -71,7 +71,7 @@ func (p *Partition) leaveISR() {
 }
 
 // setMembership applies what the metadata says; mu is held. A replica that lost its log
-// and is no longer a member of the ISR or the ELR is fetched anew.
+// and is no longer a member of the ISR or the ELR is fetched again.
 func (p *Partition) setMembership(s *membership) {
 	p.membership.Store(s)
 	if p.damaged.Load() {

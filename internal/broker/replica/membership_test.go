@@ -14,9 +14,9 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// A log that a crash has left without any file is fetched anew, from where it
+// A log that a crash has left without any file is fetched again, from where it
 // began. If its node leads it stops leading.
-func TestEmptiedLogIsFetchedAnew(t *testing.T) {
+func TestEmptiedLogIsFetchedAgain(t *testing.T) {
 	t.Parallel()
 	for _, victim := range []int32{1, 2} {
 		t.Run(fmt.Sprintf("node %d of leader 1", victim), func(t *testing.T) {

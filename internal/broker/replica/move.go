@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/storage"
 	"gregor/internal/protocol/batch"
 )
@@ -307,7 +308,7 @@ func (m *movers) retryIfTransient(v *move, err error) (more bool, _ error) {
 		v.damagedSince = time.Now()
 	}
 	if errors.Is(err, storage.ErrNoSpace) || damaged && time.Since(v.damagedSince) < moveRepairTimeout {
-		return true, sleep(v.ctx, moveRetry)
+		return true, wait.Sleep(v.ctx, moveRetry)
 	}
 	return false, err
 }
@@ -489,7 +490,9 @@ func (v *move) append(b []byte, path string) error {
 				return err
 			}
 		}
-		group, bytes, b = append(group, x), bytes+int64(len(x)), rest
+		group = append(group, x)
+		bytes += int64(len(x))
+		b = rest
 	}
 	return write()
 }

@@ -209,7 +209,7 @@ func TestMoveWhileUsed(t *testing.T) {
 }
 
 // TestMoveThrottled: a slow move shows its future log; one to a third directory
-// ends it and begins anew, one to where the log is gives it up; and a stop in the
+// ends it and begins again, one to where the log is gives it up; and a stop in the
 // middle goes on after the next start. Time is the bubble's.
 func TestMoveThrottled(t *testing.T) {
 	t.Parallel()
@@ -402,7 +402,7 @@ func TestMoveOfDeleted(t *testing.T) {
 }
 
 // TestMoveFollowsCuts: a log that is cut while it moves takes its copy along,
-// also where the same offsets are written anew in a later epoch.
+// also where the same offsets are rewritten in a later epoch.
 func TestMoveFollowsCuts(t *testing.T) {
 	t.Parallel()
 	w := begin(t, vfs.NewMem(), 2)
@@ -412,7 +412,14 @@ func TestMoveFollowsCuts(t *testing.T) {
 	w.stop()
 	w.start(2)
 	p := w.topic(1, "t", 1, nil)[0]
-	two := meta.Partition{Replicas: []int32{1, 2}, Dirs: []meta.UUID{{}, {}}, ISR: []int32{1, 2}, Leader: 1, LeaderEpoch: 1, PartitionEpoch: 1}
+	two := meta.Partition{
+		Replicas:       []int32{1, 2},
+		Dirs:           []meta.UUID{{}, {}},
+		ISR:            []int32{1, 2},
+		Leader:         1,
+		LeaderEpoch:    1,
+		PartitionEpoch: 1,
+	}
 	w.mustApply(meta.PartitionRecord{Topic: meta.UUID{1}, Index: 0, Partition: two})
 	for i := range 10 {
 		w.produce(p, records(t, i, 1), 1) // not committed: there is no second replica
@@ -587,7 +594,14 @@ func moveFails(t *testing.T, side, below string, k int64) bool {
 	from, to := p.Log().Dir(), w.other(p)
 	where := map[string]*storage.Dir{"to": to, "from": from}[side].Path()
 	var hit atomic.Bool
-	f.Add(vfs.Rule{Ops: vfs.AnyChange, Path: where + below, From: k, Times: 1, Err: syscall.EIO, Before: func(vfs.Call) { hit.Store(true) }})
+	f.Add(vfs.Rule{
+		Ops:    vfs.AnyChange,
+		Path:   where + below,
+		From:   k,
+		Times:  1,
+		Err:    syscall.EIO,
+		Before: func(vfs.Call) { hit.Store(true) },
+	})
 	if w.table.Move(p, to) == nil {
 		<-w.ended
 	}

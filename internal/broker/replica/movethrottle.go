@@ -6,6 +6,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"gregor/internal/base/wait"
 )
 
 // throttle limits copied bytes to a rate, which may change at any time.
@@ -36,20 +38,9 @@ func (t *throttle) wait(ctx context.Context, n int, rate func() int64) error {
 		if debt == 0 {
 			return ctx.Err()
 		}
-		wait := min(time.Duration(debt/float64(r)*float64(time.Second)), time.Second)
-		if err := sleep(ctx, max(wait, time.Microsecond)); err != nil {
+		delay := min(time.Duration(debt/float64(r)*float64(time.Second)), time.Second)
+		if err := wait.Sleep(ctx, max(delay, time.Microsecond)); err != nil {
 			return err
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }

@@ -172,9 +172,13 @@ func (p *Partition) Status() Status {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := Status{Leads: r.leads, LeaderEpoch: r.epoch, Offline: p.offline, Waiting: p.waiters.count(), Readers: len(p.waiters.readers)}
-	s.Follows, s.Lag, s.FetchFails = p.follower != nil, p.lag.Load(), p.fetchFails.Load()
+	s.Follows = p.follower != nil
+	s.Lag = p.lag.Load()
+	s.FetchFails = p.fetchFails.Load()
 	if p.leader != nil {
-		s.UnderMin, s.AtMin, s.UnderReplicated = p.leader.UnderMin(), p.leader.AtMin(), p.leader.UnderReplicated()
+		s.UnderMin = p.leader.UnderMin()
+		s.AtMin = p.leader.AtMin()
+		s.UnderReplicated = p.leader.UnderReplicated()
 	}
 	return s
 }
@@ -314,7 +318,8 @@ func (p *Partition) beginRole(m *meta.Partition, self int32, now time.Time) erro
 	}
 	var e partition.Effects
 	p.end = log.End()
-	p.leader, e = partition.Lead(p.leaderConfig(), partition.Replica(self), stateOf(m), p.end, log.Flushed(), max(p.hw.Load(), log.HighWatermark()), now)
+	hw := max(p.hw.Load(), log.HighWatermark())
+	p.leader, e = partition.Lead(p.leaderConfig(), partition.Replica(self), stateOf(m), p.end, log.Flushed(), hw, now)
 	p.unseenBytes = 0
 	e.Wake = true // also if the high watermark is the same: it may not be published yet
 	p.applyEffects(e)

@@ -245,7 +245,7 @@ func (s *cutSim) cut() {
 
 func (s *cutSim) verify() {
 	for i := range s.promised {
-		// What recovery kept is flushed anew before it is shown again.
+		// What recovery kept is flushed again before it becomes visible.
 		p := s.partition(i)
 		epoch, _ := p.LeaderEpoch()
 		if err := p.Wait(s.t.Context(), p.LogEnd(), epoch); err != nil {
@@ -304,7 +304,8 @@ func TestKills(t *testing.T) {
 			t.Fatalf("round %d: %d records, want %d; %v", round, len(got), end, err)
 		}
 		// The last batch again: known from the log's headers.
-		if r, err := p.Append(idempotent(t, 5, 0, int32(end-1), int(end-1), 1), 1, AppendOptions{ExpectedEpoch: NoEpoch}); err != nil || !r.Duplicate {
+		r, err := p.Append(idempotent(t, 5, 0, int32(end-1), int(end-1), 1), 1, AppendOptions{ExpectedEpoch: NoEpoch})
+		if err != nil || !r.Duplicate {
 			t.Fatalf("round %d: %+v, %v", round, r, err)
 		}
 	}

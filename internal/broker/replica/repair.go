@@ -279,7 +279,9 @@ func (r *repairs) repair(ctx context.Context, p *Partition, try *repairTry) bool
 		return false
 	}
 	p.publishDamage(log, holes, true, m.silent, repaired)
-	if s := p.membership.Load(); m.leads && try.failures == repairAlone && slices.ContainsFunc(m.silent, func(id int32) bool { return slices.Contains(s.isr, id) }) {
+	s := p.membership.Load()
+	inSync := func(id int32) bool { return slices.Contains(s.isr, id) }
+	if m.leads && try.failures == repairAlone && slices.ContainsFunc(m.silent, inSync) {
 		p.leaveISR()
 	}
 	return len(holes) == 0 && !m.failed
@@ -298,7 +300,8 @@ func (r *repairs) report(p *Partition, filled []storage.Hole, lost []storage.Los
 	}
 	for _, l := range lost {
 		// A range that was not filled in the end is tried again.
-		if r.events.Lost != nil && slices.ContainsFunc(filled, func(h storage.Hole) bool { return h.First <= l.First && l.Next <= h.Next }) {
+		covers := func(h storage.Hole) bool { return h.First <= l.First && l.Next <= h.Next }
+		if r.events.Lost != nil && slices.ContainsFunc(filled, covers) {
 			r.events.Lost(p.topic, p.index, l.First, l.Next)
 		}
 	}
@@ -319,7 +322,8 @@ func (p *Partition) publishDamage(log *storage.Log, holes []storage.Hole, asked 
 	d.Lost, _ = log.Lost() // it is informative only, so an error is ignored
 	p.repair.Store(d)
 	p.version.Raise()
-	if tell := p.table.repairs.events.Waits; tell != nil && asked && len(d.Open) > 0 && (was == nil || len(was.Open) == 0 || !slices.Equal(was.Brokers, silent)) {
+	changed := was == nil || len(was.Open) == 0 || !slices.Equal(was.Brokers, silent)
+	if tell := p.table.repairs.events.Waits; tell != nil && asked && len(d.Open) > 0 && changed {
 		tell(p.topic, p.index, d.Open[0].First, d.Open[len(d.Open)-1].Next, silent)
 	}
 }

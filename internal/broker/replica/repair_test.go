@@ -26,7 +26,9 @@ const (
 
 // damagedCluster makes a topic of single records on n nodes. It stops them, lets
 // hurt change each disk, and starts them again.
-func damagedCluster(t *testing.T, n int, clean bool, hurt func(node int32, batch func(i, at int64)), files ...func(node int32, disk vfs.FS)) *cluster {
+func damagedCluster(
+	t *testing.T, n int, clean bool, hurt func(node int32, batch func(i, at int64)), files ...func(node int32, disk vfs.FS),
+) *cluster {
 	t.Helper()
 	c := newCluster(t, n)
 	size := int64(len(records(t, 100, 1)))

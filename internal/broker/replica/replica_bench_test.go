@@ -79,7 +79,7 @@ func BenchmarkRead(b *testing.B) {
 	w.stop()
 }
 
-// BenchmarkCreate makes a topic of 1,000 partitions, then starts the node anew
+// BenchmarkCreate makes a topic of 1,000 partitions, then starts the node again
 // after a clean stop.
 func BenchmarkCreate(b *testing.B) {
 	var creating, starting time.Duration

@@ -36,7 +36,8 @@ func TestAppendAndRead(t *testing.T) {
 				var want []value
 				for i := 0; i < 30; i += 3 {
 					r := w.produce(p, records(t, i, 3), -1)
-					if r.BaseOffset != int64(i) || r.LastOffset != int64(i+2) || r.LogAppendTime != -1 || r.LogStart != 0 || r.LeaderEpoch != 0 {
+					if r.BaseOffset != int64(i) || r.LastOffset != int64(i+2) ||
+						r.LogAppendTime != -1 || r.LogStart != 0 || r.LeaderEpoch != 0 {
 						t.Fatalf("append %d: %+v", i, r)
 					}
 					for k := range 3 {
@@ -91,7 +92,8 @@ func TestNothingIsSeenBeforeItIsFlushed(t *testing.T) {
 	if err := p.Committed(2, r.LeaderEpoch); err != kerr.RequestTimedOut {
 		t.Fatalf("committed before the flush: %v", err)
 	}
-	if !p.AwaitCommitted(2, r.LeaderEpoch, acks) || !p.AwaitReadable(ReadUncommitted, 0, data) || !p.AwaitReadable(ReadCommitted, 0, stable) {
+	if !p.AwaitCommitted(2, r.LeaderEpoch, acks) || !p.AwaitReadable(ReadUncommitted, 0, data) ||
+		!p.AwaitReadable(ReadCommitted, 0, stable) {
 		t.Fatal("nothing to wait for")
 	}
 	if acks.now() || data.now() || stable.now() {
@@ -438,7 +440,11 @@ func TestConfigurationChangesLive(t *testing.T) {
 		f(&c)
 		w.configs["t"] = &c
 		v := "x"
-		w.mustApply(meta.ConfigRecord{Resource: meta.Resource{Type: meta.TopicResource, Name: "t"}, Key: fmt.Sprint(w.img.Version()), Value: &v})
+		w.mustApply(meta.ConfigRecord{
+			Resource: meta.Resource{Type: meta.TopicResource, Name: "t"},
+			Key:      fmt.Sprint(w.img.Version()),
+			Value:    &v,
+		})
 	}
 	change(func(c *TopicConfig) { c.MaxMessageBytes = 100 })
 	_, err := p.Append(records(t, 0, 50), 1, AppendOptions{ExpectedEpoch: NoEpoch})
@@ -559,7 +565,10 @@ func TestTopicMadeOnAFullDisk(t *testing.T) {
 	f.Limit(0)
 	for id, name := range map[byte]string{2: "new", 3: "gone"} {
 		w.configs[name] = w.configs["old"]
-		err := w.apply(meta.TopicRecord{Name: name, ID: meta.UUID{id}}, meta.PartitionRecord{Topic: meta.UUID{id}, Index: 0, Partition: ledBy(1, 0)})
+		err := w.apply(
+			meta.TopicRecord{Name: name, ID: meta.UUID{id}},
+			meta.PartitionRecord{Topic: meta.UUID{id}, Index: 0, Partition: ledBy(1, 0)},
+		)
 		if !errors.Is(err, storage.ErrNoSpace) {
 			t.Fatalf("a log was made on a full disk: %v", err)
 		}

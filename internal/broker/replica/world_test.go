@@ -91,7 +91,14 @@ func (w *world) start(n int) {
 	})
 	w.dirs = nil
 	for i := range n {
-		d, err := storage.OpenDir(storage.DirConfig{FS: w.fs, Path: w.root + "/d" + strconv.Itoa(i), Events: w.table.Events(), NodeID: 1, RetentionInterval: -1, ZeroAhead: 100})
+		d, err := storage.OpenDir(storage.DirConfig{
+			FS:                w.fs,
+			Path:              w.root + "/d" + strconv.Itoa(i),
+			Events:            w.table.Events(),
+			NodeID:            1,
+			RetentionInterval: -1,
+			ZeroAhead:         100,
+		})
 		if err != nil {
 			w.t.Fatal(err)
 		}
@@ -144,7 +151,12 @@ func (w *world) mustApply(records ...meta.Record) {
 // topic makes a topic with id {id} and returns its partitions.
 func (w *world) topic(id byte, name string, n int32, change func(*TopicConfig)) []*Partition {
 	w.t.Helper()
-	c := &TopicConfig{MaxMessageBytes: 1 << 20, MinISR: 1, Rules: batch.Rules{BeforeMax: math.MaxInt64, AfterMax: 3_600_000}, Log: storage.LogConfig{Delete: true, RetentionBytes: -1, Durable: true}}
+	c := &TopicConfig{
+		MaxMessageBytes: 1 << 20,
+		MinISR:          1,
+		Rules:           batch.Rules{BeforeMax: math.MaxInt64, AfterMax: 3_600_000},
+		Log:             storage.LogConfig{Delete: true, RetentionBytes: -1, Durable: true},
+	}
 	if change != nil {
 		change(c)
 	}

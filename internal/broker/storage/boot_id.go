@@ -86,7 +86,8 @@ func (d *Dir) dropCaches() {
 	for len(dirs) > 0 {
 		entries, _ := d.fs.List(dirs[0])
 		for _, e := range entries {
-			if path := filepath.Join(dirs[0], e.Name()); e.IsDir() {
+			path := filepath.Join(dirs[0], e.Name())
+			if e.IsDir() {
 				dirs = append(dirs, path)
 			} else {
 				paths = append(paths, path)

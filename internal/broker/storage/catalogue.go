@@ -111,7 +111,10 @@ func parseCatalogue(b []byte) (nonce [16]byte, logs map[Name]*cataloguedLog, err
 		k := &cataloguedLog{}
 		name := Name{Topic: string(r.Take(int(r.Uint16()))), Partition: r.Int32()}
 		k.id = r.UUID()
-		k.start, k.end, k.hw, k.unstable = r.Int64(), r.Int64(), r.Int64(), r.Int64()
+		k.start = r.Int64()
+		k.end = r.Int64()
+		k.hw = r.Int64()
+		k.unstable = r.Int64()
 		k.epochs = make([]epoch.Entry, list(12))
 		for i := range k.epochs {
 			k.epochs[i] = epoch.Entry{Epoch: r.Int32(), Start: r.Int64()}
@@ -215,7 +218,13 @@ func (l *Log) catalogueEntryLocked() *cataloguedLog {
 	for _, s := range *l.segs.Load() {
 		size, next := s.Tail()
 		latest := s.MaxTime()
-		k.segs = append(k.segs, segment.Known{Base: s.Base(), Size: size, Next: next, MaxTimestamp: latest.Timestamp, MaxOffset: latest.Offset})
+		k.segs = append(k.segs, segment.Known{
+			Base:         s.Base(),
+			Size:         size,
+			Next:         next,
+			MaxTimestamp: latest.Timestamp,
+			MaxOffset:    latest.Offset,
+		})
 	}
 	return k
 }

@@ -4,6 +4,7 @@ package storage
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -34,12 +35,8 @@ func (d *Dir) Close() error {
 		d.noteFailure() // a sync may have failed
 	}
 	d.releaseAll(logs)
-	if cerr := d.durablePoints.f.Close(); err == nil {
-		err = cerr
-	}
-	if cerr := d.lock.Close(); err == nil {
-		err = cerr
-	}
+	err = cmp.Or(err, d.durablePoints.f.Close())
+	err = cmp.Or(err, d.lock.Close())
 	return err
 }
 

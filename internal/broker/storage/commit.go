@@ -3,6 +3,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -382,9 +383,7 @@ func (d *Dir) syncFile(path string) error {
 		return err
 	}
 	err = f.Datasync()
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
+	err = cmp.Or(err, f.Close())
 	if err != nil {
 		return fmt.Errorf("sync %s: %w", path, err)
 	}

@@ -52,13 +52,13 @@ type crashSim struct {
 	seed uint64
 	mem  *vfs.Mem
 	disk *vfs.Faulty // above mem
-	// apart: files are synced one by one, not the whole file system.
-	apart   bool
-	failing bool // the next sync fails
-	failed  chan struct{}
-	d       *Dir
-	logs    []*simLog
-	open    []*Log
+	// syncEach: files are synced one by one, not the whole file system.
+	syncEach bool
+	failing  bool // the next sync fails
+	failed   chan struct{}
+	d        *Dir
+	logs     []*simLog
+	open     []*Log
 	// ahead is DirConfig.ZeroAhead.
 	ahead int64
 	log   bytes.Buffer
@@ -80,7 +80,7 @@ func (s *crashSim) config(i int) LogConfig {
 func (s *crashSim) start() {
 	s.corrupt = nil
 	s.disk = vfs.NewFaulty(s.mem)
-	if s.apart {
+	if s.syncEach {
 		s.disk.Add(vfs.Rule{Ops: vfs.OpSyncFS, Err: vfs.ErrUnsupported})
 	}
 	var err error
@@ -323,7 +323,7 @@ func (s *crashSim) failSync() {
 	s.failing = true
 	defer func() { s.failing = false }()
 	ops := vfs.OpSync | vfs.OpSyncFS
-	if s.apart {
+	if s.syncEach {
 		ops = vfs.OpSync
 	}
 	s.disk.Add(vfs.Rule{Ops: ops, Err: syscall.EIO, Times: 1})
@@ -349,7 +349,7 @@ func TestSimCrash(t *testing.T) {
 			s.logs = append(s.logs, &simLog{name: Name{"t", int32(i)}})
 		}
 		s.ahead = []int64{0, 300, 1000, -1}[s.rng.IntN(4)]
-		s.apart = s.rng.IntN(2) == 0
+		s.syncEach = s.rng.IntN(2) == 0
 		s.start()
 		for range 4 {
 			for range s.rng.IntN(60) {

@@ -112,7 +112,9 @@ func TestSimDamageAndPowerCuts(t *testing.T) {
 				t.Fatal(err)
 			}
 			for i, b := range all {
-				lost := slices.ContainsFunc(holes, func(h Hole) bool { return b != nil && h.First <= b.BaseOffset() && b.BaseOffset() < h.Next })
+				lost := slices.ContainsFunc(holes, func(h Hole) bool {
+					return b != nil && h.First <= b.BaseOffset() && b.BaseOffset() < h.Next
+				})
 				switch {
 				case lost && i < flushed:
 					t.Fatalf("seed %d: the flushed batch at %d is lost; damage: %v", seed, b.BaseOffset(), holes)

@@ -16,7 +16,7 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the golden files anew")
+var rewrite = flag.Bool("rewrite", false, "write the golden files again")
 
 // TestFileCalls compares the file calls of a short run with testdata/trace.txt: which files are
 // used, in which order, and what is synced before what. go test -rewrite writes the file; review

@@ -4,6 +4,7 @@ package storage
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -56,9 +57,7 @@ func runFaulty(fsys vfs.FS) (flushed int64, err error) {
 			}
 		}
 	}
-	if cerr := d.Close(); err == nil {
-		err = cerr
-	}
+	err = cmp.Or(err, d.Close())
 	return 0, err
 }
 

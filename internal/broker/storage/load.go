@@ -134,7 +134,10 @@ func (l *Log) finishSwap(base int64, names map[string]bool) error {
 	}
 	for name := range names {
 		b, suffix, _ := parseFileName(name)
-		if b < base || b >= next || suffix == segment.SnapshotSuffix || strings.HasSuffix(suffix, segment.SwapSuffix) || strings.HasSuffix(suffix, setAsideSuffix) {
+		kept := suffix == segment.SnapshotSuffix ||
+			strings.HasSuffix(suffix, segment.SwapSuffix) ||
+			strings.HasSuffix(suffix, setAsideSuffix)
+		if b < base || b >= next || kept {
 			continue
 		}
 		if err := fsys.Remove(filepath.Join(l.path, name)); err != nil {

@@ -82,7 +82,8 @@ func TestCheckpointsFollowTheListOfLogs(t *testing.T) {
 			want += fmt.Sprintf("t %d 0\n", p)
 		}
 		err := d.writeCheckpoints()
-		if got, _ := vfs.ReadFile(mem, "/data/"+recoveryPointName); err != nil || string(got) != want || len(d.recovery) != len(partitions) {
+		got, _ := vfs.ReadFile(mem, "/data/"+recoveryPointName)
+		if err != nil || string(got) != want || len(d.recovery) != len(partitions) {
 			t.Errorf("%q, %d in memory (%v), want %q", got, len(d.recovery), err, want)
 		}
 	}

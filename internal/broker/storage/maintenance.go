@@ -3,6 +3,7 @@
 package storage
 
 import (
+	"cmp"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -178,9 +179,7 @@ func (l *Log) replaceFile(name string, b []byte, sync bool) error {
 	if err == nil && sync {
 		err = f.Sync()
 	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
+	err = cmp.Or(err, f.Close())
 	if err == nil {
 		err = fsys.Rename(tmp, path)
 	}

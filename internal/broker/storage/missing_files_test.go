@@ -22,7 +22,14 @@ import (
 // is written.
 func TestMissingFileFailsDirectory(t *testing.T) {
 	t.Parallel()
-	for _, path := range []string{"/data", "/data/meta.properties", "/data/t-0", "/data/t-0/00000000000000000000.log", "/data/t-0/00000000000000000003.log"} {
+	cases := []string{
+		"/data",
+		"/data/meta.properties",
+		"/data/t-0",
+		"/data/t-0/00000000000000000000.log",
+		"/data/t-0/00000000000000000003.log",
+	}
+	for _, path := range cases {
 		for _, grows := range []bool{true, false} {
 			synctest.Test(t, func(t *testing.T) {
 				mem := vfs.NewMem()
@@ -201,7 +208,8 @@ func TestDiskErrorsBecomeStorageErrors(t *testing.T) {
 	// os.Rename wraps in a type of its own.
 	d, l := openOne(t, vfs.NewFaulty(vfs.NewMem()), LogConfig{})
 	defer d.Abandon()
-	if err := l.ioError(&os.LinkError{Op: "rename", Old: "a", New: "b", Err: syscall.EROFS}); !errors.Is(err, ErrDirFailed) || d.Err() == nil {
+	linkErr := &os.LinkError{Op: "rename", Old: "a", New: "b", Err: syscall.EROFS}
+	if err := l.ioError(linkErr); !errors.Is(err, ErrDirFailed) || d.Err() == nil {
 		t.Errorf("a rename: %v", err)
 	}
 }

@@ -59,7 +59,9 @@ var errFound = errors.New("found")
 
 // findRecord looks for the first record that fits, in the batches from offset
 // from on that may hold one.
-func (l *Log) findRecord(s *segment.Segment, from int64, may func(batch.View) bool, fits func(TimestampOffset) bool) (t TimestampOffset, ok bool, err error) {
+func (l *Log) findRecord(
+	s *segment.Segment, from int64, may func(batch.View) bool, fits func(TimestampOffset) bool,
+) (t TimestampOffset, ok bool, err error) {
 	_, next := s.Tail()
 	for from < next {
 		at := int64(-1)

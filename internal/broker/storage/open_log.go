@@ -3,6 +3,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -121,20 +122,18 @@ func (d *Dir) checkTopicID(l *Log) error {
 func (l *Log) writePartitionMeta() error {
 	path := filepath.Join(l.path, partitionMetaName)
 	f, err := l.dir.fs.Create(path)
-	anew := errors.Is(err, fs.ErrExist)
-	if anew {
+	existed := errors.Is(err, fs.ErrExist)
+	if existed {
 		f, err = l.dir.fs.OpenRW(path)
 	}
 	if err != nil {
 		return err
 	}
 	b := []byte(partitionMetaVersion + encodeID(l.id))
-	if _, err = f.WriteAt(b, 0); err == nil && anew {
+	if _, err = f.WriteAt(b, 0); err == nil && existed {
 		err = f.Truncate(int64(len(b)))
 	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
+	err = cmp.Or(err, f.Close())
 	return err
 }
 
@@ -164,10 +163,16 @@ func (l *Log) create() error {
 }
 
 func (d *Dir) segmentConfig(l *Log, c *LogConfig) segment.Config {
-	return segment.Config{Files: d.files, IndexInterval: c.IndexInterval, Dense: !c.Compact, CheckHeader: l.epochMismatch, Hooks: segment.Hooks{
-		Damaged: func(x *segment.Damage) {
-			l.reportDamage(&CorruptError{Path: x.Path, Pos: x.Pos, Offset: x.First, Next: x.Next, Reason: x.Reason})
+	return segment.Config{
+		Files:         d.files,
+		IndexInterval: c.IndexInterval,
+		Dense:         !c.Compact,
+		CheckHeader:   l.epochMismatch,
+		Hooks: segment.Hooks{
+			Damaged: func(x *segment.Damage) {
+				l.reportDamage(&CorruptError{Path: x.Path, Pos: x.Pos, Offset: x.First, Next: x.Next, Reason: x.Reason})
+			},
+			Rebuilt: d.cfg.Events.rebuilt,
 		},
-		Rebuilt: d.cfg.Events.rebuilt,
-	}}
+	}
 }

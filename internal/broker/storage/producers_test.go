@@ -164,7 +164,10 @@ func TestTransactions(t *testing.T) {
 		bound(6)
 		a, err := l.Aborted(0, 6)
 		must(err)
-		want := []AbortedTxn{{ProducerID: 1, FirstOffset: 0, LastOffset: 2, StableOffset: 1}, {ProducerID: 1, FirstOffset: 3, LastOffset: 5, StableOffset: 6}}
+		want := []AbortedTxn{
+			{ProducerID: 1, FirstOffset: 0, LastOffset: 2, StableOffset: 1},
+			{ProducerID: 1, FirstOffset: 3, LastOffset: 5, StableOffset: 6},
+		}
 		if fmt.Sprint(a) != fmt.Sprint(want) {
 			t.Fatalf("aborted %v, want %v", a, want)
 		}

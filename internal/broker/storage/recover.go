@@ -3,6 +3,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -172,7 +173,13 @@ func (r *logRecovery) scan(bases []int64) error {
 			return r.truncate(s, got, bases[i+1:])
 		}
 		if i+1 < len(bases) && r.end < bases[i+1] && r.end < r.durable && len(got.Damage) == 0 && !r.mayHaveGaps() {
-			r.damaged(&CorruptError{Path: s.Path(segment.LogSuffix), Pos: got.Good, Offset: r.end, Next: bases[i+1], Reason: "the segment ends before the next one begins"})
+			r.damaged(&CorruptError{
+				Path:   s.Path(segment.LogSuffix),
+				Pos:    got.Good,
+				Offset: r.end,
+				Next:   bases[i+1],
+				Reason: "the segment ends before the next one begins",
+			})
 			if bases[i+1] <= r.durable {
 				if err := s.NoteMissing(bases[i+1]); err != nil && !vfs.IsNoSpace(err) {
 					return err
@@ -291,9 +298,7 @@ func (l *Log) setAside(path string, from, upTo int64) error {
 		}
 		at += int64(n)
 	}
-	if cerr := out.Close(); err == nil {
-		err = cerr
-	}
+	err = cmp.Or(err, out.Close())
 	if vfs.IsNoSpace(err) {
 		_ = l.dir.fs.Remove(name) // the disk is full, and the records were never acknowledged
 		return nil
@@ -309,7 +314,13 @@ func (r *logRecovery) finish(start int64) error {
 	size, _ := active.Tail()
 	lost := r.end < r.durable
 	if lost && len(r.r.Damage) == 0 {
-		r.damaged(&CorruptError{Path: active.Path(segment.LogSuffix), Pos: size, Offset: r.end, Next: r.durable, Reason: "the end of the log is missing"})
+		r.damaged(&CorruptError{
+			Path:   active.Path(segment.LogSuffix),
+			Pos:    size,
+			Offset: r.end,
+			Next:   r.durable,
+			Reason: "the end of the log is missing",
+		})
 	}
 	// Nothing is appended to a segment that ends in damage, and offsets below the durable
 	// point are not assigned a second time.
@@ -356,7 +367,7 @@ func (r *logRecovery) finish(start int64) error {
 	}
 	for i, s := range r.segs[:len(r.segs)-1] {
 		if s.Base() >= r.r.From {
-			l.dir.sealLater(sealJob{l, s, r.segs[i+1].Base(), nil, l.truncations})
+			l.dir.sealLater(sealJob{log: l, seg: s, base: r.segs[i+1].Base(), truncations: l.truncations})
 		}
 	}
 	r.r.End = r.end

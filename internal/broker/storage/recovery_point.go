@@ -116,7 +116,7 @@ func (d *Dir) checkpointedOffsets() ([]checkpointed, error) {
 	logs := sorted()
 	all := make([]checkpointed, 0, len(logs)+len(unopened))
 	for _, l := range logs {
-		c := checkpointed{l.name, l.recoveryPoint(), l.hw.Load(), noOffset}
+		c := checkpointed{name: l.name, recovery: l.recoveryPoint(), hw: l.hw.Load(), start: noOffset}
 		if start := l.start.Load(); start > 0 && start > l.firstBase() {
 			c.start = start
 		}
@@ -143,16 +143,16 @@ func (d *Dir) unopenedOffsetsLocked() (all []checkpointed) {
 			}
 			return noOffset
 		}
-		return checkpointed{n, in(d.recovery), in(d.hws), in(d.starts)}
+		return checkpointed{name: n, recovery: in(d.recovery), hw: in(d.hws), start: in(d.starts)}
 	}
 	for n, k := range d.onDisk {
 		switch {
 		case k == nil:
 			all = append(all, asBefore(n))
 		case k.start > k.segs[0].Base:
-			all = append(all, checkpointed{n, k.end, k.hw, k.start})
+			all = append(all, checkpointed{name: n, recovery: k.end, hw: k.hw, start: k.start})
 		default:
-			all = append(all, checkpointed{n, k.end, k.hw, noOffset})
+			all = append(all, checkpointed{name: n, recovery: k.end, hw: k.hw, start: noOffset})
 		}
 	}
 	for n, f := range d.futures {

@@ -171,7 +171,7 @@ func (g *segmentCopy) fill(hole Hole, fill Fill) (whole bool, err error) {
 		g.size += int64(len(v))
 		return nil
 	}
-	if whole, err = g.from.Sound(hole.damage, add); err == nil && !whole {
+	if whole, err = g.from.Reread(hole.damage, add); err == nil && !whole {
 		whole, err = fill(hole, add)
 	}
 	switch {

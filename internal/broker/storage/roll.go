@@ -95,7 +95,7 @@ func (l *Log) rollLocked(base int64) error {
 			old.Preallocated()
 		}
 		old.Retire()
-		l.dir.sealLater(sealJob{l, old, base, l.producers.AppendSnapshot(nil), l.truncations})
+		l.dir.sealLater(sealJob{log: l, seg: old, base: base, snapshot: l.producers.AppendSnapshot(nil), truncations: l.truncations})
 	}
 	l.dir.cfg.Events.rolled(l, base)
 	return nil

@@ -66,7 +66,7 @@ func (l *Log) queueUnsealed() {
 	segs := *l.segs.Load()
 	for i, s := range segs[:len(segs)-1] {
 		if next := segs[i+1].Base(); next > sealed {
-			l.dir.sealLater(sealJob{l, s, next, nil, cuts})
+			l.dir.sealLater(sealJob{log: l, seg: s, base: next, truncations: cuts})
 		}
 	}
 }

@@ -4,6 +4,7 @@ package batch
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -135,9 +136,7 @@ func compressGzip(level int, dst, src []byte) ([]byte, error) {
 	}
 	defer gzipWriters[level].Put(z)
 	_, err := z.Write(src)
-	if cerr := z.Close(); err == nil {
-		err = cerr
-	}
+	err = cmp.Or(err, z.Close())
 	z.Reset(nil)
 	return w.b, err
 }
@@ -164,9 +163,7 @@ func compressLZ4(level int, dst, src []byte) ([]byte, error) {
 		return dst, err
 	}
 	_, err = z.Write(src)
-	if cerr := z.Close(); err == nil {
-		err = cerr
-	}
+	err = cmp.Or(err, z.Close())
 	z.Reset(nil)
 	return w.b, err
 }
@@ -208,9 +205,7 @@ func compressZstd(level int, dst, src []byte) ([]byte, error) {
 	defer zstdWriters[speed].Put(z)
 	z.ResetContentSize(&w, int64(len(src)))
 	_, err := z.Write(src)
-	if cerr := z.Close(); err == nil {
-		err = cerr
-	}
+	err = cmp.Or(err, z.Close())
 	z.Reset(nil)
 	return w.b, err
 }

@@ -182,7 +182,8 @@ func TestValidateCopiedAppendTime(t *testing.T) {
 				t.Errorf("%v to %v: %v", codec, to, err)
 				continue
 			}
-			if err := out.CheckCRC(); err != nil || out.Attributes().LogAppendTime() || info.MaxTimestamp != now-10 || out.MaxTimestamp() != now-10 {
+			err = out.CheckCRC()
+			if err != nil || out.Attributes().LogAppendTime() || info.MaxTimestamp != now-10 || out.MaxTimestamp() != now-10 {
 				t.Errorf("%v to %v: %v, %+v, header %d, attributes %v", codec, to, err, info, out.MaxTimestamp(), out.Attributes())
 			}
 			rules.LogAppendTime = true
@@ -205,7 +206,8 @@ func TestValidateCorrectsMaxTimestamp(t *testing.T) {
 			v.SetMaxTimestamp(lie, false)
 			v.UpdateCRC()
 			out, info, err := Validate(v, rules)
-			if err != nil || info.MaxTimestamp != now+7 || info.OffsetOfMaxTimestamp != 1 || out.MaxTimestamp() != now+7 || out.CheckCRC() != nil {
+			if err != nil || info.MaxTimestamp != now+7 || info.OffsetOfMaxTimestamp != 1 ||
+				out.MaxTimestamp() != now+7 || out.CheckCRC() != nil {
 				t.Errorf("%v: %v %+v", codec, err, info)
 			}
 		}
@@ -341,7 +343,9 @@ func TestValidateBoundsDecompressedRecords(t *testing.T) {
 			}
 			rules := anyTime
 			rules.MaxRecord = int32(size)
-			if _, _, err := Validate(v, rules); codec != None && (!errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), "record 1 has")) || codec == None && err != nil {
+			_, _, err = Validate(v, rules)
+			if codec != None && (!errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), "record 1 has")) ||
+				codec == None && err != nil {
 				t.Errorf("%v, %d bytes: %v", codec, size, err)
 			}
 			rules.MaxRecord += 100
@@ -390,7 +394,7 @@ func TestValidateLarge(t *testing.T) {
 		}
 		rules.MaxInflated, rules.Recompress, rules.Codec, rules.Level = 0, true, Gzip, DefaultLevel
 		if _, _, err := Validate(v, rules); codec != Gzip && !errors.Is(err, ErrTooLarge) {
-			t.Errorf("%v, too large to be built anew: %v", codec, err)
+			t.Errorf("%v, too large to be rebuilt: %v", codec, err)
 		}
 		v[len(v)-3] ^= 0x40
 		if _, _, err := Validate(v, rules); err == nil {

@@ -203,11 +203,11 @@ func (c *Conn) stopReading() { _ = c.nc.SetReadDeadline(time.Unix(1, 0)) }
 // overdue returns the timeout for which the connection must be closed, or "". short tells that
 // requests wait for memory, guestsShort that those of clients that have not authenticated do.
 func (c *Conn) overdue(now int64, short, guestsShort bool) EventKind {
-	patience := int64(c.s.cfg.WriteStall)
+	stallLimit := int64(c.s.cfg.WriteStall)
 	if short {
-		patience = min(patience, int64(stallUnderPressure))
+		stallLimit = min(stallLimit, int64(stallUnderPressure))
 	}
-	if w := c.writeProgress.Load(); w != 0 && now-w > patience {
+	if w := c.writeProgress.Load(); w != 0 && now-w > stallLimit {
 		return SlowReader
 	}
 	switch c.phase.Load() {

@@ -19,7 +19,8 @@ func TestIdentity(t *testing.T) {
 		{&net.UnixAddr{Name: "pipe", Net: "unix"}, "/pipe"},
 		{nil, "/"},
 	} {
-		if got, want := *identityOf(c.remote, "INNER"), (Identity{Principal: "User:ANONYMOUS", Host: c.host, Listener: "INNER"}); !reflect.DeepEqual(got, want) {
+		got, want := *identityOf(c.remote, "INNER"), (Identity{Principal: "User:ANONYMOUS", Host: c.host, Listener: "INNER"})
+		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%v: %+v, want %+v", c.remote, got, want)
 		}
 	}

@@ -116,7 +116,7 @@ func TestNodesAreLetInBesideTheLimits(t *testing.T) {
 				t.Fatalf("%s was opened", got)
 			}
 		case <-time.After(20 * time.Second):
-			t.Fatalf("nobody is let in over %s", name)
+			t.Fatalf("nobody is admitted over %s", name)
 		}
 	}
 }

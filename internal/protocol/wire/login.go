@@ -25,8 +25,8 @@ type login struct {
 	guarded    bool
 	sessionEnd time.Time // zero: never
 	tokens     func(token []byte) (reply []byte, done bool, err error)
-	// patience is how long the connection waits for its client until the login is complete.
-	patience time.Duration
+	// loginTimeLeft is how long the connection waits for its client until the login is complete.
+	loginTimeLeft time.Duration
 }
 
 // Identity returns the identity of the client.
@@ -77,7 +77,7 @@ func (c *Conn) secure() bool {
 	if c.authenticated.Load() { // by ServeLocal
 		return true
 	}
-	c.patience = c.s.cfg.LoginTimeout
+	c.loginTimeLeft = c.s.cfg.LoginTimeout
 	if secure := c.s.cfg.Secure; secure != nil {
 		inner := newTLSSocket(c)
 		nc, principal, err := secure(inner, c.listener)
@@ -99,7 +99,7 @@ func (c *Conn) secure() bool {
 	}
 	if c.s.cfg.NeedsLogin != nil && c.s.cfg.NeedsLogin(c.listener) {
 		c.pool, c.maxFrame = c.s.guests, min(c.s.cfg.MaxLoginBytes, c.s.cfg.MaxRequestBytes)
-		c.patience = c.s.cfg.LoginTimeout
+		c.loginTimeLeft = c.s.cfg.LoginTimeout
 	} else {
 		c.authenticated.Store(true)
 	}
@@ -191,12 +191,12 @@ func (c *Conn) serveToken(token []byte) bool {
 func (c *Conn) awaitLogin() {
 	now := c.s.nanos(time.Now())
 	c.phaseSince.Store(now)
-	c.frameDeadline.Store(now + int64(c.patience))
+	c.frameDeadline.Store(now + int64(c.loginTimeLeft))
 	c.phase.Store(phaseLogin)
 }
 
 func (c *Conn) clientActed() {
 	if p := c.phase.Swap(phaseServe); p == phaseLogin || p == phaseLoginFrame {
-		c.patience -= time.Duration(c.s.nanos(time.Now()) - c.phaseSince.Load())
+		c.loginTimeLeft -= time.Duration(c.s.nanos(time.Now()) - c.phaseSince.Load())
 	}
 }

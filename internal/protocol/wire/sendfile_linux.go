@@ -39,7 +39,11 @@ func (f *fileSend) send(fd uintptr, off int64, want int) (int, error) {
 	if f.sendfile == nil {
 		f.sendfile = f.trySendfile
 	}
-	f.fd, f.off, f.want, f.n, f.err = int(fd), off, want, 0, nil
+	f.fd = int(fd)
+	f.off = off
+	f.want = want
+	f.n = 0
+	f.err = nil
 	if err := f.raw.Write(f.sendfile); err != nil {
 		return f.n, err
 	}

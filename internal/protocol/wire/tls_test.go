@@ -41,7 +41,11 @@ func testCertificate(t testing.TB) tls.Certificate {
 // startTLS serves e on a listener with TLS and returns a client.
 func startTLS(t testing.TB, cfg Config) (*Server, *tls.Conn) {
 	t.Helper()
-	conf := &tls.Config{Certificates: []tls.Certificate{testCertificate(t)}, DynamicRecordSizingDisabled: true, MinVersion: tls.VersionTLS12}
+	conf := &tls.Config{
+		Certificates:                []tls.Certificate{testCertificate(t)},
+		DynamicRecordSizingDisabled: true,
+		MinVersion:                  tls.VersionTLS12,
+	}
 	cfg.Secure = func(nc net.Conn, _ string) (net.Conn, string, error) {
 		c := tls.Server(nc, conf)
 		return c, "", c.HandshakeContext(t.Context())

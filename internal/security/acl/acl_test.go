@@ -34,7 +34,10 @@ func TestKafka(t *testing.T) {
 			options.AllowIfNoACL = everyone == 1
 			entries, rules = nil, nil
 		case '+':
-			_, err = fmt.Sscanf(line, "+ %d %d %s %s %s %d %d", &e.Resource, &e.Pattern, &e.Name, &e.Principal, &e.Host, &e.Operation, &e.Permission)
+			_, err = fmt.Sscanf(
+				line, "+ %d %d %s %s %s %d %d", &e.Resource, &e.Pattern, &e.Name, &e.Principal, &e.Host,
+				&e.Operation, &e.Permission,
+			)
 			entries = append(entries, e)
 		case '?':
 			_, err = fmt.Sscanf(line, "? %s %s %d %s %x %d", &principal, &host, &resource, &name, &allowed, &writer)

@@ -72,8 +72,30 @@ type Entry struct {
 }
 
 var (
-	resourceNames   = map[ResourceType]string{Topic: "topic", Group: "group", Cluster: "cluster", TransactionalID: "transactional id", DelegationToken: "delegation token", User: "user"}
-	operationNames  = [...]string{All: "All", Read: "Read", Write: "Write", Create: "Create", Delete: "Delete", Alter: "Alter", Describe: "Describe", ClusterAction: "ClusterAction", DescribeConfigs: "DescribeConfigs", AlterConfigs: "AlterConfigs", IdempotentWrite: "IdempotentWrite", CreateTokens: "CreateTokens", DescribeTokens: "DescribeTokens", TwoPhaseCommit: "TwoPhaseCommit"}
+	resourceNames = map[ResourceType]string{
+		Topic:           "topic",
+		Group:           "group",
+		Cluster:         "cluster",
+		TransactionalID: "transactional id",
+		DelegationToken: "delegation token",
+		User:            "user",
+	}
+	operationNames = [...]string{
+		All:             "All",
+		Read:            "Read",
+		Write:           "Write",
+		Create:          "Create",
+		Delete:          "Delete",
+		Alter:           "Alter",
+		Describe:        "Describe",
+		ClusterAction:   "ClusterAction",
+		DescribeConfigs: "DescribeConfigs",
+		AlterConfigs:    "AlterConfigs",
+		IdempotentWrite: "IdempotentWrite",
+		CreateTokens:    "CreateTokens",
+		DescribeTokens:  "DescribeTokens",
+		TwoPhaseCommit:  "TwoPhaseCommit",
+	}
 	permissionNames = map[Permission]string{Deny: "deny", Allow: "allow"}
 )
 

@@ -34,7 +34,7 @@ func (r *Rules) keepMerged(former *Rules) {
 }
 
 // merge returns one table in place of many, so that the time of a decision does not grow with a client's
-// groups and roles. Clients with the same ones share it. Beyond maxMergedEntries the tables stay apart.
+// groups and roles. Clients with the same ones share it. Beyond maxMergedEntries the tables stay separate.
 func (r *Rules) merge(tables []*table) []*table {
 	if len(tables) <= 2 {
 		return tables

@@ -39,7 +39,8 @@ func TestRoles(t *testing.T) {
 		{"nested", "", nil, false}, {"tokens", "", nil, false}, {"Role:reader", "", nil, false},
 	} {
 		rights := rules.Of("User:"+c.user, c.host, c.groups...)
-		if why := rights.Why(Topic, Read, "orders"); rights.May(Topic, Read, "orders") != c.want || why.Allowed != c.want || (why.Binding != nil) != c.want {
+		why := rights.Why(Topic, Read, "orders")
+		if rights.May(Topic, Read, "orders") != c.want || why.Allowed != c.want || (why.Binding != nil) != c.want {
 			t.Errorf("%+v: %s", c, why)
 		}
 	}
@@ -51,7 +52,10 @@ func TestManyRoles(t *testing.T) {
 	names := []string{"a", "b", "c", "d", "e"}
 	entries := []Entry{{Topic, Literal, "a", "Role:e", anything, Read, Deny}}
 	for _, n := range names {
-		entries = append(entries, Entry{Topic, Prefixed, n, RolePrefix + n, anything, Read, Allow}, binding(n, GroupPrefix+n, anything, Allow))
+		entries = append(entries,
+			Entry{Topic, Prefixed, n, RolePrefix + n, anything, Read, Allow},
+			binding(n, GroupPrefix+n, anything, Allow),
+		)
 	}
 	for _, used := range []int{0, maxMergedEntries} {
 		rules := NewRules(slices.Values(entries), Options{})
@@ -96,7 +100,15 @@ func TestWho(t *testing.T) {
 func BenchmarkRequest(b *testing.B) {
 	var all []Entry
 	for i := range 10_000 {
-		all = append(all, Entry{Topic, Prefixed, fmt.Sprintf("team-%d.topic-%d", i%100, i), fmt.Sprint(RolePrefix, i%100), anything, Read, Allow})
+		all = append(all, Entry{
+			Topic,
+			Prefixed,
+			fmt.Sprintf("team-%d.topic-%d", i%100, i),
+			fmt.Sprint(RolePrefix, i%100),
+			anything,
+			Read,
+			Allow,
+		})
 	}
 	var groups []string
 	for i := range 100 {

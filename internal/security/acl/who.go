@@ -25,7 +25,8 @@ func (r *Rules) Who(t ResourceType, name string, only Operation) (holders []Hold
 	}
 	for p, tables := range r.byPrincipal.All() {
 		for host, table := range tables {
-			if len(table.bindings) > 0 || slices.ContainsFunc(table.entries, func(e Entry) bool { return e.Resource == t && e.covers(name) }) {
+			covers := func(e Entry) bool { return e.Resource == t && e.covers(name) }
+			if len(table.bindings) > 0 || slices.ContainsFunc(table.entries, covers) {
 				principals[p], hosts[host] = true, true
 			}
 		}

@@ -284,7 +284,8 @@ func (e *Endpoint) CheckOwn() error {
 			if usage == x509.ExtKeyUsageClientAuth && s.settings.ClientAuth == config.NoClientAuth {
 				continue
 			}
-			if _, err := c.Leaf.Verify(x509.VerifyOptions{Roots: s.roots, Intermediates: others, KeyUsages: []x509.ExtKeyUsage{usage}}); err != nil {
+			options := x509.VerifyOptions{Roots: s.roots, Intermediates: others, KeyUsages: []x509.ExtKeyUsage{usage}}
+			if _, err := c.Leaf.Verify(options); err != nil {
 				return fmt.Errorf("the trust store does not accept this node's own certificate, so other nodes would not either: %w", err)
 			}
 		}

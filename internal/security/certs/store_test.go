@@ -34,7 +34,11 @@ func secret(s string) config.Secret { return config.NewSecret(s) }
 func TestKeyStores(t *testing.T) {
 	t.Parallel()
 	pem := func(key string) config.Store {
-		return config.Store{Key: secret(text(t, key)), Certificates: secret(text(t, "node.crt") + text(t, "ca.pem")), KeyPassword: secret("keypass")}
+		return config.Store{
+			Key:          secret(text(t, key)),
+			Certificates: secret(text(t, "node.crt") + text(t, "ca.pem")),
+			KeyPassword:  secret("keypass"),
+		}
 	}
 	for name, s := range map[string]config.Store{
 		"JKS":               {File: file("node.jks"), Password: secret("storepass"), KeyPassword: secret("otherpass")},

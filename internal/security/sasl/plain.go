@@ -31,7 +31,9 @@ func (p *plain) Step(message []byte) ([]byte, bool, error) {
 	if len(parts) != 3 {
 		return same(fmt.Sprintf("Invalid SASL/PLAIN response: expected 3 tokens, got %d", min(len(parts), 4)))
 	}
-	as, user, password := string(parts[0]), string(parts[1]), parts[2]
+	as := string(parts[0])
+	user := string(parts[1])
+	password := parts[2]
 	if user == "" {
 		return same("Authentication failed: username not specified")
 	}

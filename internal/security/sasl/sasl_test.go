@@ -105,7 +105,8 @@ func TestRefuses(t *testing.T) {
 	for _, name := range mechanisms {
 		told := map[string]bool{}
 		lengths := map[int]bool{}
-		for _, c := range []struct{ user, cause string }{{"admin", `wrong password for user "admin"`}, {"nob\nody", `there is no user "nob\nody"`}} {
+		cases := []struct{ user, cause string }{{"admin", `wrong password for user "admin"`}, {"nob\nody", `there is no user "nob\nody"`}}
+		for _, c := range cases {
 			s := New(name, everybody)
 			messages, err := login(t, s, mechanismOf(name, c.user, "tweety"))
 			var r *Refusal
@@ -350,7 +351,15 @@ func TestScramRepeatedNonce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for nonce, ok := range map[string]bool{"minetheirs": true, "mineminetheirs": true, "minemineminetheirs": false, "theirs": false, "xminetheirs": false, "minetheirsmine": false} {
+	cases := map[string]bool{
+		"minetheirs":         true,
+		"mineminetheirs":     true,
+		"minemineminetheirs": false,
+		"theirs":             false,
+		"xminetheirs":        false,
+		"minetheirsmine":     false,
+	}
+	for nonce, ok := range cases {
 		s := New(ScramSHA512, credentials{"user": c}).(*scram)
 		s.nonce = "theirs"
 		first, _, err := s.Step([]byte("n,,n=user,r=mine"))
@@ -398,7 +407,8 @@ func TestDecoy(t *testing.T) {
 func TestCredentialsPrintNoKeys(t *testing.T) {
 	t.Parallel()
 	c := Credential{Salt: []byte("tweety"), StoredKey: []byte("tweety"), ServerKey: []byte("tweety"), Iterations: 4096}
-	if text := fmt.Sprintf("%v %+v %#v %s", c, c, c, []Credential{c}); strings.Contains(text, "tweety") || strings.Contains(text, "116") || !strings.Contains(text, "4096") {
+	text := fmt.Sprintf("%v %+v %#v %s", c, c, c, []Credential{c})
+	if strings.Contains(text, "tweety") || strings.Contains(text, "116") || !strings.Contains(text, "4096") {
 		t.Error(text)
 	}
 }

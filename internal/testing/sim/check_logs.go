@@ -56,7 +56,7 @@ type readerOf struct {
 }
 
 func newLogs() logs {
-	return logs{map[partitionKey]map[int64]archived{}, map[readerOf]position{}, newProducers(), 0}
+	return logs{archive: map[partitionKey]map[int64]archived{}, at: map[readerOf]position{}, producers: newProducers()}
 }
 
 // source is the part of storage.Log that the checkers use.
@@ -140,7 +140,7 @@ func (c *logs) batches(p partitionKey, id int32, b []byte, at position, hw int64
 		if v.LeaderEpoch() < at.epoch {
 			return at, fmt.Errorf("%s: node %d: offset %d is of epoch %d, after one of epoch %d", p, id, base, v.LeaderEpoch(), at.epoch)
 		}
-		this := archived{sha256.Sum256(b[:len(b)-len(rest)]), v.NextOffset(), v.LeaderEpoch(), id}
+		this := archived{sum: sha256.Sum256(b[:len(b)-len(rest)]), next: v.NextOffset(), epoch: v.LeaderEpoch(), node: id}
 		if before, ok := archive[base]; !ok {
 			archive[base] = this
 			if err := c.producers.batch(p, v); err != nil {

@@ -41,7 +41,13 @@ type checks struct {
 const maxFound = 20
 
 func newChecks() *checks {
-	return &checks{moves: moves{began: time.Now()}, images: newImages(), leaders: newLeaders(), watermarks: newWatermarks(), logs: newLogs()}
+	return &checks{
+		moves:      moves{began: time.Now()},
+		images:     newImages(),
+		leaders:    newLeaders(),
+		watermarks: newWatermarks(),
+		logs:       newLogs(),
+	}
 }
 
 func (c *checks) add(err error) {
@@ -106,7 +112,7 @@ func (c *checks) sample(machines []*machine) {
 			}
 			c.add(c.leaders.leads(key, epoch, id))
 			c.add(c.watermarks.moved(key, epoch, hw))
-			leads = append(leads, lead{key, id, epoch, hw})
+			leads = append(leads, lead{key: key, id: id, epoch: epoch, hw: hw})
 		}
 	}
 	for _, l := range leads {

@@ -107,7 +107,9 @@ func inService(m *machine) (n int) {
 // active requests the active controller and its term.
 func active(t *testing.T, c *Cluster) (id, term int32) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
-	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{
+		{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}},
+	}
 	err := c.operator(func(ctx context.Context, client *kgo.Client) error {
 		resp, err := req.RequestWith(ctx, client)
 		if err != nil {

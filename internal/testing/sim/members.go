@@ -46,7 +46,9 @@ func (c *Cluster) finishPending() (last error) {
 		done, err := d.retry()
 		if done {
 			c.Note("done: %s", d.what)
-		} else if last = fmt.Errorf("%s: %w", d.what, err); err == nil {
+		} else if err != nil {
+			last = fmt.Errorf("%s: %w", d.what, err)
+		} else {
 			last = errors.New(d.what)
 		}
 		return done
@@ -134,7 +136,9 @@ func (c *Cluster) operator(f func(ctx context.Context, client *kgo.Client) error
 // quorum requests the voters and the observers of the quorum.
 func (c *Cluster) quorum() (voters, observers []kmsg.DescribeQuorumResponseTopicPartitionReplicaState, err error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
-	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: internaltopic.Metadata, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{
+		{Topic: internaltopic.Metadata, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}},
+	}
 	err = c.operator(func(ctx context.Context, client *kgo.Client) error {
 		resp, err := req.RequestWith(ctx, client)
 		if err != nil {
@@ -177,9 +181,13 @@ func (c *Cluster) removeVoter(id int32, directory [16]byte) error {
 
 func (c *Cluster) addVoter(m *machine, directory [16]byte) error {
 	req := kmsg.NewPtrAddRaftVoterRequest()
-	req.VoterID, req.VoterDirectoryID, req.TimeoutMillis = m.id, directory, int32(requestTimeout.Milliseconds())
+	req.VoterID = m.id
+	req.VoterDirectoryID = directory
+	req.TimeoutMillis = int32(requestTimeout.Milliseconds())
 	l := kmsg.NewAddRaftVoterRequestListener()
-	l.Name, l.Host, l.Port = "CONTROLLER", ip(m.id), 9093
+	l.Name = "CONTROLLER"
+	l.Host = ip(m.id)
+	l.Port = 9093
 	req.Listeners = append(req.Listeners, l)
 	return c.operator(func(ctx context.Context, client *kgo.Client) error {
 		resp, err := req.RequestWith(ctx, client)
@@ -240,7 +248,8 @@ func removeVote(c *Cluster) (string, func()) {
 	c.voteRemoved = true
 	return fmt.Sprintf("node %d (%v)", m.id, err), func() {
 		c.voteRemoved = false
-		c.pending = append(c.pending, pendingChange{fmt.Sprintf("node %d votes again", m.id), func() (bool, error) { return c.restoreVote(m) }})
+		restore := func() (bool, error) { return c.restoreVote(m) }
+		c.pending = append(c.pending, pendingChange{fmt.Sprintf("node %d votes again", m.id), restore})
 	}
 }
 
@@ -346,7 +355,8 @@ func (c *Cluster) drain(m *machine, on bool) error {
 		op = kadm.DeleteConfig
 	}
 	return c.operator(func(ctx context.Context, client *kgo.Client) error {
-		resp, err := kadm.NewClient(client).AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Op: op, Name: "gregor.broker.drain", Value: &value}}, m.id)
+		changes := []kadm.AlterConfig{{Op: op, Name: "gregor.broker.drain", Value: &value}}
+		resp, err := kadm.NewClient(client).AlterBrokerConfigs(ctx, changes, m.id)
 		if err != nil {
 			return err
 		}

@@ -286,7 +286,8 @@ func lostDisk(c *Cluster) (string, func()) {
 		m.restart()
 		c.voteRemoved = false
 		if !m.plain {
-			c.pending = append(c.pending, pendingChange{fmt.Sprintf("node %d is a voter with its new disk", m.id), func() (bool, error) { return c.restoreVote(m) }})
+			restore := func() (bool, error) { return c.restoreVote(m) }
+			c.pending = append(c.pending, pendingChange{fmt.Sprintf("node %d is a voter with its new disk", m.id), restore})
 		}
 	}
 }

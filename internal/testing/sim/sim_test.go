@@ -114,7 +114,8 @@ func TestSimLostSyncs(t *testing.T) {
 			endWatch()
 			c.Close()
 			for _, x := range append(c.checks.violations(), w.Wrong()...) {
-				for _, kind := range []history.Kind{history.Lost, history.Unseen, history.FallenEnd, history.LostCommit, history.Inconsistent} {
+				cases := []history.Kind{history.Lost, history.Unseen, history.FallenEnd, history.LostCommit, history.Inconsistent}
+				for _, kind := range cases {
 					if strings.Contains(x, string(kind)) {
 						found[string(kind)] = true
 					}

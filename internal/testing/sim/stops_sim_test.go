@@ -139,7 +139,18 @@ func stops(t *testing.T, old, commit bool) {
 	defer admin.Close()
 	for i, s := range steps {
 		for k, who := range []string{"coordinator", "leader", "producer"} {
-			s := &stop{T: t, c: c, x: x, admin: admin, step: s, who: who, crash: (i+k)%2 == 0, old: old, commit: commit, id: fmt.Sprintf("%s-%d", who, i)}
+			s := &stop{
+				T:      t,
+				c:      c,
+				x:      x,
+				admin:  admin,
+				step:   s,
+				who:    who,
+				crash:  (i+k)%2 == 0,
+				old:    old,
+				commit: commit,
+				id:     fmt.Sprintf("%s-%d", who, i),
+			}
 			began := time.Now()
 			s.run()
 			t.Logf("the %s fails when %s: %v", who, s.step.name, time.Since(began))
@@ -268,7 +279,10 @@ func (s *stop) create(ctx context.Context, a, b, c int32) {
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = s.id, -1, -1
 	for i, replicas := range [][]int32{{a, b, c}, {b, a, c}} {
-		topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: replicas})
+		topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{
+			Partition: int32(i),
+			Replicas:  replicas,
+		})
 	}
 	minISR := "2"
 	topic.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: &minISR}}
@@ -305,8 +319,11 @@ func (s *stop) transaction(ctx context.Context, name string, commit bool) (asked
 	if err := client.BeginTransaction(); err != nil {
 		return false, err
 	}
-	err = client.ProduceSync(ctx,
-		&kgo.Record{Topic: s.id, Partition: 0, Value: []byte(name + "-0")}, &kgo.Record{Topic: s.id, Partition: 1, Value: []byte(name + "-1")}).FirstErr()
+	err = client.ProduceSync(
+		ctx,
+		&kgo.Record{Topic: s.id, Partition: 0, Value: []byte(name + "-0")},
+		&kgo.Record{Topic: s.id, Partition: 1, Value: []byte(name + "-1")},
+	).FirstErr()
 	commit = commit && err == nil
 	return commit, errors.Join(err, client.EndTransaction(ctx, kgo.TransactionEndTry(commit)))
 }
@@ -358,7 +375,11 @@ func (s *stop) read(ctx context.Context) []string {
 	if len(left) == 0 {
 		return nil
 	}
-	client := s.c.Client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{s.id: from}), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
+	client := s.c.Client(
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{s.id: from}),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		kgo.KeepControlRecords(),
+	)
 	defer client.Close()
 	var out []string
 	for len(left) > 0 {

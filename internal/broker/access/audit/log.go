@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/base/wait"
 )
 
 // interval is how long equal rejections are counted before they are written, and the time between
@@ -58,7 +60,7 @@ func Start(cfg Config) *Log {
 		l.startQueue(ctx, "topic", cfg.Topic)
 	}
 	l.running.Go(func() {
-		for sleep(ctx, interval) {
+		for wait.Sleep(ctx, interval) == nil {
 			l.endInterval()
 		}
 	})
@@ -72,16 +74,6 @@ func (l *Log) startQueue(ctx context.Context, name string, write Writer) *queue 
 	l.queues = append(l.queues, q)
 	l.running.Go(func() { q.run(ctx) })
 	return q
-}
-
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // fileWait bounds how long a request waits for a file whose disk does not respond.

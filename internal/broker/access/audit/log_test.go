@@ -106,7 +106,8 @@ func TestFailingDestination(t *testing.T) {
 			t.Errorf("after %v: %d wait, %d dropped", time.Since(began), waiting, dropped)
 		}
 		d.locked(func() { d.broken = nil })
-		if got := d.counts(); got[" succeeded"] != int(waiting) || got[" dropped"] != int(dropped) || !slices.Equal(d.changes, []error{full, nil}) {
+		got := d.counts()
+		if got[" succeeded"] != int(waiting) || got[" dropped"] != int(dropped) || !slices.Equal(d.changes, []error{full, nil}) {
 			t.Errorf("%v, %v", got, d.changes)
 		}
 	})
@@ -129,7 +130,8 @@ func TestFileAfterCrashAndRotation(t *testing.T) {
 		t.Fatal(err)
 	}
 	write, err := File(path)
-	if err := errors.Join(err, write(t.Context(), [][]byte{{'1'}, {'2'}}), os.Rename(path, path+".1"), write(t.Context(), [][]byte{{'3'}})); err != nil {
+	err = errors.Join(err, write(t.Context(), [][]byte{{'1'}, {'2'}}), os.Rename(path, path+".1"), write(t.Context(), [][]byte{{'3'}}))
+	if err != nil {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{path + ".1": "{\"to\n1\n2\n", path: "3\n"} {

@@ -5,6 +5,8 @@ package audit
 import (
 	"context"
 	"sync"
+
+	"gregor/internal/base/wait"
 )
 
 const (
@@ -65,7 +67,7 @@ func (q *queue) run(ctx context.Context) {
 			q.changed(err)
 		}
 		if err != nil {
-			sleep(ctx, interval)
+			_ = wait.Sleep(ctx, interval)
 		}
 	}
 }
@@ -97,7 +99,9 @@ func (q *queue) finish(n int, err error) (changed bool) {
 	q.records, q.written = q.records[n:], q.written+int64(n)
 	if q.untold > 0 {
 		gap := q.gap(q.untold)
-		q.records, q.bytes, q.untold = append(q.records, gap), q.bytes+len(gap), 0
+		q.records = append(q.records, gap)
+		q.bytes += len(gap)
+		q.untold = 0
 	}
 	return changed
 }

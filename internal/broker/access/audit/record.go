@@ -90,7 +90,10 @@ func (e Event) bounded() Event {
 	if e.Outcome.rejected() {
 		limit = maxName
 	}
-	e.Principal, e.ID, e.Resource, e.Detail = cut(e.Principal, maxName), cut(e.ID, maxName), cut(e.Resource, maxName), cut(e.Detail, limit)
+	e.Principal = cut(e.Principal, maxName)
+	e.ID = cut(e.ID, maxName)
+	e.Resource = cut(e.Resource, maxName)
+	e.Detail = cut(e.Detail, limit)
 	return e
 }
 

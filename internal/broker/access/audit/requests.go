@@ -63,7 +63,8 @@ func (a *Attempt) topics(req kmsg.Request, img *meta.Image) {
 	case *kmsg.CreateTopicsRequest:
 		a.readOnly = q.ValidateOnly
 		for _, t := range q.Topics {
-			a.add(acl.Create, topic, t.Topic, list(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) string { return "set " + c.Name }))
+			detail := list(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) string { return "set " + c.Name })
+			a.add(acl.Create, topic, t.Topic, detail)
 		}
 	case *kmsg.DeleteTopicsRequest:
 		for _, name := range q.TopicNames {
@@ -94,7 +95,8 @@ func (a *Attempt) topics(req kmsg.Request, img *meta.Image) {
 	case *kmsg.WriteTxnMarkersRequest:
 		for _, m := range q.Markers {
 			for _, t := range m.Topics {
-				a.add(acl.Alter, topic, t.Topic, fmt.Sprintf("producer %d, commit %t, partitions %v", m.ProducerID, m.Committed, t.Partitions))
+				detail := fmt.Sprintf("producer %d, commit %t, partitions %v", m.ProducerID, m.Committed, t.Partitions)
+				a.add(acl.Alter, topic, t.Topic, detail)
 			}
 		}
 	}
@@ -148,7 +150,8 @@ func (a *Attempt) configs(req kmsg.Request) {
 	case *kmsg.AlterConfigsRequest:
 		a.readOnly = q.ValidateOnly
 		for _, r := range q.Resources {
-			add(r.ResourceType, r.ResourceName, list(r.Configs, func(c kmsg.AlterConfigsRequestResourceConfig) string { return "set " + c.Name }))
+			detail := list(r.Configs, func(c kmsg.AlterConfigsRequestResourceConfig) string { return "set " + c.Name })
+			add(r.ResourceType, r.ResourceName, detail)
 		}
 	case *kmsg.IncrementalAlterConfigsRequest:
 		a.readOnly = q.ValidateOnly
@@ -195,7 +198,8 @@ func (a *Attempt) security(req kmsg.Request) {
 	switch q := req.(type) {
 	case *kmsg.CreateACLsRequest:
 		for i, e := range q.Creations {
-			a.addPart(i, acl.Alter, words(e.ResourceType), e.ResourceName, aclText(e.PermissionType, e.Principal, e.Host, e.Operation, e.ResourcePatternType))
+			detail := aclText(e.PermissionType, e.Principal, e.Host, e.Operation, e.ResourcePatternType)
+			a.addPart(i, acl.Alter, words(e.ResourceType), e.ResourceName, detail)
 		}
 	case *kmsg.DeleteACLsRequest:
 		for i, f := range q.Filters {

@@ -55,7 +55,13 @@ func TestEveryAdministrativeRequest(t *testing.T) {
 		if !changes.MatchString(name) || ofNodesAndMembers.MatchString(name) {
 			continue
 		}
-		for code, want := range map[int16]Outcome{0: Succeeded, kerr.ClusterAuthorizationFailed.Code: Denied, kerr.InvalidRequest.Code: Failed, kerr.RequestTimedOut.Code: Unknown} {
+		cases := map[int16]Outcome{
+			0:                                    Succeeded,
+			kerr.ClusterAuthorizationFailed.Code: Denied,
+			kerr.InvalidRequest.Code:             Failed,
+			kerr.RequestTimedOut.Code:            Unknown,
+		}
+		for code, want := range cases {
 			req, resp := kmsg.RequestForKey(key), kmsg.ResponseForKey(key)
 			fill(reflect.ValueOf(req).Elem(), "", 0)
 			fill(reflect.ValueOf(resp).Elem(), "", code)

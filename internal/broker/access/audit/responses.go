@@ -53,8 +53,12 @@ func (a *Attempt) deletedACLs(resp *kmsg.DeleteACLsResponse) (out []Action) {
 	for _, r := range resp.Results {
 		for _, e := range r.MatchingACLs {
 			out = append(out, Action{
-				Request: a.request, Operation: acl.Alter.String(), ResourceType: words(e.ResourceType), Resource: e.ResourceName,
-				Detail: aclText(e.PermissionType, e.Principal, e.Host, e.Operation, e.ResourcePatternType), Outcome: result{code: e.ErrorCode}.outcome(),
+				Request:      a.request,
+				Operation:    acl.Alter.String(),
+				ResourceType: words(e.ResourceType),
+				Resource:     e.ResourceName,
+				Detail:       aclText(e.PermissionType, e.Principal, e.Host, e.Operation, e.ResourcePatternType),
+				Outcome:      result{code: e.ErrorCode}.outcome(),
 			})
 		}
 	}

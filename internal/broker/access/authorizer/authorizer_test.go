@@ -56,10 +56,15 @@ func TestDecide(t *testing.T) {
 func TestNodes(t *testing.T) {
 	t.Parallel()
 	called := false
-	_, _, err := Decide(rightsOf(), meta.Empty(), kmsg.NewPtrAllocateProducerIDsRequest(), func(kmsg.Request) ([]meta.Record, kmsg.Response, error) {
-		called = true
-		return nil, nil, nil
-	})
+	_, _, err := Decide(
+		rightsOf(),
+		meta.Empty(),
+		kmsg.NewPtrAllocateProducerIDsRequest(),
+		func(kmsg.Request) ([]meta.Record, kmsg.Response, error) {
+			called = true
+			return nil, nil, nil
+		},
+	)
 	if err != nil || !called {
 		t.Errorf("%v, %v", called, err)
 	}
@@ -71,7 +76,9 @@ func TestNothingMeansAll(t *testing.T) {
 	t.Parallel()
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.Version = 8
-	req.Groups = []kmsg.OffsetFetchRequestGroup{{Group: "g", Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: "t", Partitions: []int32{0}}}}}
+	req.Groups = []kmsg.OffsetFetchRequestGroup{
+		{Group: "g", Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: "t", Partitions: []int32{0}}}},
+	}
 	refused, finish := Check(rightsOf(acl.Entry{Resource: acl.Group, Name: "g", Operation: acl.Describe}), meta.Empty(), req)
 	if refused != nil || finish == nil || req.Groups[0].Topics == nil || len(req.Groups[0].Topics) != 0 {
 		t.Errorf("%v, topics %#v", refused, req.Groups[0].Topics)

@@ -51,7 +51,12 @@ func (c check) alterConfigs(q *kmsg.AlterConfigsRequest) (kmsg.Response, func(km
 	take(&q.Resources, func(r *kmsg.AlterConfigsRequestResource) bool {
 		err := c.config(acl.AlterConfigs, r.ResourceType, r.ResourceName)
 		if err != nil {
-			out = append(out, kmsg.AlterConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName, ErrorCode: err.Code, ErrorMessage: &err.Description})
+			out = append(out, kmsg.AlterConfigsResponseResource{
+				ResourceType: r.ResourceType,
+				ResourceName: r.ResourceName,
+				ErrorCode:    err.Code,
+				ErrorMessage: &err.Description,
+			})
 		}
 		return err != nil
 	})
@@ -66,7 +71,12 @@ func (c check) incrementalAlterConfigs(q *kmsg.IncrementalAlterConfigsRequest) (
 	take(&q.Resources, func(r *kmsg.IncrementalAlterConfigsRequestResource) bool {
 		err := c.config(acl.AlterConfigs, r.ResourceType, r.ResourceName)
 		if err != nil {
-			out = append(out, kmsg.IncrementalAlterConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName, ErrorCode: err.Code, ErrorMessage: &err.Description})
+			out = append(out, kmsg.IncrementalAlterConfigsResponseResource{
+				ResourceType: r.ResourceType,
+				ResourceName: r.ResourceName,
+				ErrorCode:    err.Code,
+				ErrorMessage: &err.Description,
+			})
 		}
 		return err != nil
 	})

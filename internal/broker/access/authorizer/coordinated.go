@@ -139,7 +139,13 @@ func (c check) findCoordinator(q *kmsg.FindCoordinatorRequest) (kmsg.Response, f
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.FindCoordinatorResponse)
 		for _, key := range refused {
-			r.Coordinators = append(r.Coordinators, kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, Port: -1, ErrorCode: err.Code, ErrorMessage: new(string)})
+			r.Coordinators = append(r.Coordinators, kmsg.FindCoordinatorResponseCoordinator{
+				Key:          key,
+				NodeID:       -1,
+				Port:         -1,
+				ErrorCode:    err.Code,
+				ErrorMessage: new(string),
+			})
 		}
 	}
 }
@@ -163,7 +169,9 @@ func (c check) listGroups(q *kmsg.ListGroupsRequest) (kmsg.Response, func(kmsg.R
 	q.UnknownTags = kmsg.Tags{} // ours, which return more than groups
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.ListGroupsResponse)
-		r.Groups = slices.DeleteFunc(r.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return !c.May(acl.Group, acl.Describe, g.Group) })
+		r.Groups = slices.DeleteFunc(r.Groups, func(g kmsg.ListGroupsResponseGroup) bool {
+			return !c.May(acl.Group, acl.Describe, g.Group)
+		})
 	}
 }
 
@@ -233,7 +241,10 @@ func (c check) deleteOffsets(q *kmsg.OffsetDeleteRequest) (kmsg.Response, func(k
 		for _, t := range refused {
 			rt := kmsg.OffsetDeleteResponseTopic{Topic: t.Topic}
 			for _, p := range t.Partitions {
-				rt.Partitions = append(rt.Partitions, kmsg.OffsetDeleteResponseTopicPartition{Partition: p.Partition, ErrorCode: topicRefused})
+				rt.Partitions = append(rt.Partitions, kmsg.OffsetDeleteResponseTopicPartition{
+					Partition: p.Partition,
+					ErrorCode: topicRefused,
+				})
 			}
 			r.Topics = append(r.Topics, rt)
 		}

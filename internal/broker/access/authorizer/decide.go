@@ -13,7 +13,9 @@ import (
 
 // Decide passes what a client may do of a request to decide, a decision of the active controller on the
 // same image. Requests of nodes are not restricted: who sends them is checked with the connection.
-func Decide(rights *acl.Rights, img *meta.Image, req kmsg.Request, decide func(kmsg.Request) ([]meta.Record, kmsg.Response, error)) ([]meta.Record, kmsg.Response, error) {
+func Decide(
+	rights *acl.Rights, img *meta.Image, req kmsg.Request, decide func(kmsg.Request) ([]meta.Record, kmsg.Response, error),
+) ([]meta.Record, kmsg.Response, error) {
 	if rights == nil || !OnController(kmsg.Key(req.Key())) {
 		return decide(req)
 	}

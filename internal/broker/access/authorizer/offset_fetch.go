@@ -29,7 +29,13 @@ func (c check) fetchOffsets(q *kmsg.OffsetFetchRequest) (kmsg.Response, func(kms
 			}
 			rt := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, TopicID: t.TopicID}
 			for _, p := range t.Partitions {
-				rt.Partitions = append(rt.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition{Partition: p, Offset: -1, LeaderEpoch: -1, Metadata: new(string), ErrorCode: code})
+				rt.Partitions = append(rt.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition{
+					Partition:   p,
+					Offset:      -1,
+					LeaderEpoch: -1,
+					Metadata:    new(string),
+					ErrorCode:   code,
+				})
 			}
 			topics[g.Group] = append(topics[g.Group], rt)
 			return true
@@ -79,7 +85,13 @@ func refusedOffsets(topics []kmsg.OffsetFetchRequestTopic, code int16) (out []km
 	for _, t := range topics {
 		rt := kmsg.OffsetFetchResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
-			rt.Partitions = append(rt.Partitions, kmsg.OffsetFetchResponseTopicPartition{Partition: p, Offset: -1, LeaderEpoch: -1, Metadata: new(string), ErrorCode: code})
+			rt.Partitions = append(rt.Partitions, kmsg.OffsetFetchResponseTopicPartition{
+				Partition:   p,
+				Offset:      -1,
+				LeaderEpoch: -1,
+				Metadata:    new(string),
+				ErrorCode:   code,
+			})
 		}
 		out = append(out, rt)
 	}

@@ -77,7 +77,11 @@ func Refuse(req kmsg.Request, err error) kmsg.Response {
 		for _, t := range q.Topics {
 			rt := kmsg.ElectLeadersResponseTopic{Topic: t.Topic}
 			for _, p := range t.Partitions {
-				rt.Partitions = append(rt.Partitions, kmsg.ElectLeadersResponseTopicPartition{Partition: p, ErrorCode: code, ErrorMessage: message})
+				rt.Partitions = append(rt.Partitions, kmsg.ElectLeadersResponseTopicPartition{
+					Partition:    p,
+					ErrorCode:    code,
+					ErrorMessage: message,
+				})
 			}
 			r.Topics = append(r.Topics, rt)
 		}
@@ -86,7 +90,11 @@ func Refuse(req kmsg.Request, err error) kmsg.Response {
 		for _, t := range q.Topics {
 			rt := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: t.Topic}
 			for _, p := range t.Partitions {
-				rt.Partitions = append(rt.Partitions, kmsg.AlterPartitionAssignmentsResponseTopicPartition{Partition: p.Partition, ErrorCode: code, ErrorMessage: message})
+				rt.Partitions = append(rt.Partitions, kmsg.AlterPartitionAssignmentsResponseTopicPartition{
+					Partition:    p.Partition,
+					ErrorCode:    code,
+					ErrorMessage: message,
+				})
 			}
 			r.Topics = append(r.Topics, rt)
 		}

@@ -43,7 +43,13 @@ func (c check) findShareCoordinator(q *kmsg.FindCoordinatorRequest) kmsg.Respons
 	}
 	r, err := &kmsg.FindCoordinatorResponse{Version: q.Version}, kerr.ClusterAuthorizationFailed
 	for _, key := range q.CoordinatorKeys {
-		r.Coordinators = append(r.Coordinators, kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, Port: -1, ErrorCode: err.Code, ErrorMessage: &err.Description})
+		r.Coordinators = append(r.Coordinators, kmsg.FindCoordinatorResponseCoordinator{
+			Key:          key,
+			NodeID:       -1,
+			Port:         -1,
+			ErrorCode:    err.Code,
+			ErrorMessage: &err.Description,
+		})
 	}
 	return r
 }
@@ -51,12 +57,20 @@ func (c check) findShareCoordinator(q *kmsg.FindCoordinatorRequest) kmsg.Respons
 // describeShareGroups hides a whole group if a member has a topic that the client may not know of.
 func (c check) describeShareGroups(q *kmsg.ShareGroupDescribeRequest) func(kmsg.Response) {
 	refuse := func(id string, code int16, why *string) kmsg.ShareGroupDescribeResponseGroup {
-		return kmsg.ShareGroupDescribeResponseGroup{GroupID: id, ErrorCode: code, ErrorMessage: why, AuthorizedOperations: acl.OperationsNotRequested}
+		return kmsg.ShareGroupDescribeResponseGroup{
+			GroupID:              id,
+			ErrorCode:            code,
+			ErrorMessage:         why,
+			AuthorizedOperations: acl.OperationsNotRequested,
+		}
 	}
 	hasHidden := func(m kmsg.ShareGroupDescribeResponseGroupMember) bool {
-		return slices.ContainsFunc(m.Assignment.TopicPartitions, func(t kmsg.ShareGroupDescribeResponseGroupMemberAssignmentTopicPartition) bool {
-			return c.isHidden(t.Topic)
-		})
+		return slices.ContainsFunc(
+			m.Assignment.TopicPartitions,
+			func(t kmsg.ShareGroupDescribeResponseGroupMemberAssignmentTopicPartition) bool {
+				return c.isHidden(t.Topic)
+			},
+		)
 	}
 	refused := take(&q.GroupIDs, func(id *string) bool { return !c.May(acl.Group, acl.Describe, *id) })
 	return func(resp kmsg.Response) {
@@ -84,7 +98,11 @@ func (c check) describeShareOffsets(q *kmsg.DescribeShareGroupOffsetsRequest) fu
 			rt := kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: t.Topic}
 			for _, p := range t.Partitions {
 				rt.Partitions = append(rt.Partitions, kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{
-					Partition: p, StartOffset: -1, Lag: -1, ErrorCode: topicRefused, ErrorMessage: &kerr.TopicAuthorizationFailed.Description,
+					Partition:    p,
+					StartOffset:  -1,
+					Lag:          -1,
+					ErrorCode:    topicRefused,
+					ErrorMessage: &kerr.TopicAuthorizationFailed.Description,
 				})
 			}
 			hidden[g.GroupID] = append(hidden[g.GroupID], rt)

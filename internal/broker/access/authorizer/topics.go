@@ -57,7 +57,11 @@ func (c check) deleteRecords(q *kmsg.DeleteRecordsRequest) (kmsg.Response, func(
 		for _, t := range refused {
 			rt := kmsg.DeleteRecordsResponseTopic{Topic: t.Topic}
 			for _, p := range t.Partitions {
-				rt.Partitions = append(rt.Partitions, kmsg.DeleteRecordsResponseTopicPartition{Partition: p.Partition, LowWatermark: -1, ErrorCode: topicRefused})
+				rt.Partitions = append(rt.Partitions, kmsg.DeleteRecordsResponseTopicPartition{
+					Partition:    p.Partition,
+					LowWatermark: -1,
+					ErrorCode:    topicRefused,
+				})
 			}
 			r.Topics = append(r.Topics, rt)
 		}
@@ -104,7 +108,9 @@ func (c check) createTopics(q *kmsg.CreateTopicsRequest) (kmsg.Response, func(km
 		}
 		for _, t := range refused {
 			rt := kmsg.NewCreateTopicsResponseTopic()
-			rt.Topic, rt.ErrorCode, rt.ErrorMessage = t.Topic, topicRefused, kmsg.StringPtr("Authorization failed.")
+			rt.Topic = t.Topic
+			rt.ErrorCode = topicRefused
+			rt.ErrorMessage = kmsg.StringPtr("Authorization failed.")
 			rt.Configs = []kmsg.CreateTopicsResponseTopicConfig{}
 			r.Topics = append(r.Topics, rt)
 		}

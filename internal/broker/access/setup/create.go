@@ -96,7 +96,8 @@ func newNode(b *config.Broker, o Options, authority string) ([]Setting, *config.
 		for _, name := range slices.Sorted(maps.Keys(plain)) {
 			s = append(s, Setting{name, plain[name]})
 		}
-		return append(s, NodeSettings(b.NodeID, listeners, authority, Setting{keyStoreProperty, dirs[0] + "/" + Dir + "/" + keyStoreFile})...)
+		keyStore := Setting{keyStoreProperty, dirs[0] + "/" + Dir + "/" + keyStoreFile}
+		return append(s, NodeSettings(b.NodeID, listeners, authority, keyStore)...)
 	}
 	preset := map[string]string{}
 	for _, s := range all(defaultListeners) {

@@ -129,7 +129,9 @@ func location(o Options) (*config.Broker, error) {
 		return !ours || other(strings.ReplaceAll(strings.ToLower(name), "_", "."))
 	}
 	s, err := config.Load(config.Options{
-		SingleNode: true, Environ: slices.DeleteFunc(slices.Clone(o.Environ), otherVariable), Overrides: slices.DeleteFunc(slices.Clone(o.Overrides), other),
+		SingleNode: true,
+		Environ:    slices.DeleteFunc(slices.Clone(o.Environ), otherVariable),
+		Overrides:  slices.DeleteFunc(slices.Clone(o.Overrides), other),
 	})
 	if err != nil {
 		return nil, err

@@ -67,7 +67,8 @@ func TestSecureOnce(t *testing.T) {
 	}
 	n := open(t, options(dir, true, start))
 	b := load(t, n)
-	if !b.Security.Authorizer || b.Security.AllowIfNoACL || b.Protocol("SASL_SSL") != "SASL_SSL" || b.TLS("NODES").ClientAuth != config.ClientAuthRequired {
+	if !b.Security.Authorizer || b.Security.AllowIfNoACL || b.Protocol("SASL_SSL") != "SASL_SSL" ||
+		b.TLS("NODES").ClientAuth != config.ClientAuthRequired {
 		t.Errorf("open: %+v", b.Security)
 	}
 	server, admin := content(t, n.File), content(t, n.AdminFile)
@@ -91,7 +92,11 @@ func TestSecureOnce(t *testing.T) {
 func TestDirectoryOfEnvironment(t *testing.T) {
 	t.Parallel()
 	first, second := t.TempDir(), t.TempDir()
-	o := Options{Secure: true, Environ: []string{"GREGOR_LOG_DIRS=" + first + "," + second, "GREGOR_NODE_ID=3", "GREGOR_NUM_PARTITIONS=5"}, Now: start}
+	o := Options{
+		Secure:  true,
+		Environ: []string{"GREGOR_LOG_DIRS=" + first + "," + second, "GREGOR_NODE_ID=3", "GREGOR_NUM_PARTITIONS=5"},
+		Now:     start,
+	}
 	n := open(t, o)
 	if b := load(t, n); b.NodeID != 3 || len(b.LogDirs) != 2 || filepath.Dir(filepath.Dir(n.File)) != first {
 		t.Errorf("node %d, %v, %s", b.NodeID, b.LogDirs, n.File)

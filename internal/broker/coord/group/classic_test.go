@@ -307,7 +307,7 @@ func TestMaxSize(t *testing.T) {
 	ids := r.stable("g", 2)
 	r.wantCode(r.joined(r.join("g", "")).ErrorCode, kerr.GroupMaxSizeReached)
 	r.join("g", ids[0])
-	// While rejoining the count starts anew: the first two to come are in.
+	// While rejoining the count starts again: the first two to come are in.
 	third := r.newID("g")
 	r.waiting(r.join("g", third))
 	r.wantCode(r.joined(r.join("g", ids[1])).ErrorCode, kerr.GroupMaxSizeReached)

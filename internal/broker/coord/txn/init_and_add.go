@@ -67,7 +67,7 @@ func (s *Shard) Init(now time.Time, in Init) coord.Result {
 		return coord.Result{
 			Records: []coord.Record{record(n)}, Effects: []coord.Effect{s.order(n)},
 			Reply: Initialised{Err: kerr.ConcurrentTransactions},
-			Notes: []coord.Note{{Text: "transaction aborted", Subject: t.ID, Reason: "its producer was initialised anew"}},
+			Notes: []coord.Note{{Text: "transaction aborted", Subject: t.ID, Reason: "its producer was initialised again"}},
 		}
 	}
 	n := t.step(Empty, ms)

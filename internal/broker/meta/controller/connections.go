@@ -66,7 +66,9 @@ func (n *connectionTracker) init(session time.Duration) {
 
 func (n *connectionTracker) reset(now time.Time) {
 	clear(n.byBroker)
-	n.closed, n.unseen, n.probeSilentAt = nil, nil, now.Add(firstProbeDelay)
+	n.closed = nil
+	n.unseen = nil
+	n.probeSilentAt = now.Add(firstProbeDelay)
 }
 
 // probeUnseen has a broker dialled that has sent this controller no heartbeat.
@@ -183,7 +185,8 @@ func (m *Members) probe(now time.Time) {
 	if m.cfg.Stopped == nil {
 		return
 	}
-	m.connections.probeSilent(m.sessions.notHeardFrom, func(id int32) int64 { return m.sessions.brokers[id].epoch }, len(m.sessions.brokers), now)
+	epochOf := func(id int32) int64 { return m.sessions.brokers[id].epoch }
+	m.connections.probeSilent(m.sessions.notHeardFrom, epochOf, len(m.sessions.brokers), now)
 	for {
 		c, ok := m.connections.nextProbe(now)
 		if !ok {

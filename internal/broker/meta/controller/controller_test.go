@@ -103,7 +103,10 @@ func (l *fakeLog) commit() {
 }
 
 func start(seed uint64) (*Controller, *fakeLog) {
-	c := New(Config{BootstrapRecords: func() []meta.Record { return []meta.Record{meta.ClusterRecord{ID: "c"}} }, Fault: func(_ string, err error) { panic(err) }})
+	c := New(Config{
+		BootstrapRecords: func() []meta.Record { return []meta.Record{meta.ClusterRecord{ID: "c"}} },
+		Fault:            func(_ string, err error) { panic(err) },
+	})
 	l := newFakeLog(c, seed)
 	c.Start(l)
 	return c, l
@@ -202,7 +205,11 @@ func TestOpenChangeIsDropped(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, l := start(1)
-		img, _, err := l.img.With([]meta.Record{meta.ClusterRecord{ID: "c"}, meta.BeginTransactionRecord{Name: "half"}, meta.FeatureRecord{Name: "half", Level: 1}})
+		img, _, err := l.img.With([]meta.Record{
+			meta.ClusterRecord{ID: "c"},
+			meta.BeginTransactionRecord{Name: "half"},
+			meta.FeatureRecord{Name: "half", Level: 1},
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,7 +7,7 @@
 // brokers are models that follow it late, append, fetch, acknowledge as KIP-966
 // says (nothing below min.insync.replicas), and propose ISRs on what they know.
 // One goroutine, one seed: killed, stopped, silent and returning brokers, lost
-// disks and tails, controllers that begin anew without sessions, refused
+// disks and tails, controllers that begin again without sessions, refused
 // connections, controlled shutdown, preferred leaders, reassignments.
 package controller
 
@@ -262,7 +262,12 @@ func (w *world) heartbeat(b *simBroker) {
 	b.lastHeartbeat = w.now
 	w.follow(b, w.img)
 	back := w.s.heartbeat(b.id, b.epoch, b.img.Version(), w.now)
-	records, reply, err := plan.Heartbeat(w.img, plan.HeartbeatRequest{Broker: b.id, Epoch: b.epoch, Applied: b.img.Version(), ShutDown: b.stopping}, w.s.appliedByOthers(b.id), w.env())
+	records, reply, err := plan.Heartbeat(w.img, plan.HeartbeatRequest{
+		Broker:   b.id,
+		Epoch:    b.epoch,
+		Applied:  b.img.Version(),
+		ShutDown: b.stopping,
+	}, w.s.appliedByOthers(b.id), w.env())
 	if err != nil {
 		w.fatal("heartbeat of %d: %v", b.id, err)
 	}

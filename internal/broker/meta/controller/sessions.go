@@ -81,7 +81,10 @@ func (s *sessions) heartbeat(id int32, epoch, applied int64, now time.Time) (bac
 	}
 	back = !s.recentlyHeard(id, now) || s.awaited[id]
 	delete(s.awaited, id)
-	x.lastHeartbeat, x.disconnected, x.deadline, x.appliedVersion = now, false, now.Add(s.timeout), max(x.appliedVersion, applied)
+	x.lastHeartbeat = now
+	x.disconnected = false
+	x.deadline = now.Add(s.timeout)
+	x.appliedVersion = max(x.appliedVersion, applied)
 	return back
 }
 

@@ -28,13 +28,19 @@ func TestSessions(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1000, 0)
 	at := func(ms int) time.Time { return now.Add(time.Duration(ms) * time.Millisecond) }
-	img := brokersOf(t, meta.Broker{ID: 1, Epoch: 11}, meta.Broker{ID: 2, Epoch: 12}, meta.Broker{ID: 3, Epoch: 13}, meta.Broker{ID: 4, Epoch: 14, Fenced: true})
+	img := brokersOf(t,
+		meta.Broker{ID: 1, Epoch: 11},
+		meta.Broker{ID: 2, Epoch: 12},
+		meta.Broker{ID: 3, Epoch: 13},
+		meta.Broker{ID: 4, Epoch: 14, Fenced: true},
+	)
 	s := newSessions(2 * time.Second)
 	s.reset(img, 3, now)
 	if s.recentlyHeard(1, now) || !slices.Equal(s.notHeardFrom(), []int32{1, 2, 3}) {
 		t.Errorf("at the start: %v", s.notHeardFrom())
 	}
-	if !s.heartbeat(1, 11, 5, at(100)) || s.heartbeat(1, 11, 6, at(500)) || s.heartbeat(1, 10, 6, at(600)) || s.heartbeat(4, 14, 6, at(600)) {
+	if !s.heartbeat(1, 11, 5, at(100)) || s.heartbeat(1, 11, 6, at(500)) ||
+		s.heartbeat(1, 10, 6, at(600)) || s.heartbeat(4, 14, 6, at(600)) {
 		t.Error("who comes back")
 	}
 	if !s.recentlyHeard(1, at(1499)) || s.recentlyHeard(1, at(1500)) {
@@ -57,7 +63,10 @@ func TestSessions(t *testing.T) {
 		t.Error("an ended connection, and another")
 	}
 	// 2 stops: everybody else must have applied the version that says so.
-	img, _, _ = img.With([]meta.Record{meta.BrokerRecord{Broker: meta.Broker{ID: 2, Epoch: 12, Stopping: true}}, meta.BrokerRecord{Broker: meta.Broker{ID: 4, Epoch: 14}}})
+	img, _, _ = img.With([]meta.Record{
+		meta.BrokerRecord{Broker: meta.Broker{ID: 2, Epoch: 12, Stopping: true}},
+		meta.BrokerRecord{Broker: meta.Broker{ID: 4, Epoch: 14}},
+	})
 	s.update(img, at(800), at(800))
 	if !s.recentlyHeard(4, at(800)) || s.appliedByOthers(2) {
 		t.Error("4 is in service, and nobody applied the stop of 2")
@@ -74,7 +83,7 @@ func TestSessions(t *testing.T) {
 	img, _, _ = img.With([]meta.Record{meta.RemoveBrokerRecord{ID: 1}, meta.BrokerRecord{Broker: meta.Broker{ID: 3, Epoch: 20}}})
 	s.update(img, at(950), at(950))
 	if s.recentlyHeard(1, at(950)) || s.heartbeat(3, 13, 1, at(950)) || !s.recentlyHeard(3, at(950)) {
-		t.Error("one is gone, another registered anew")
+		t.Error("one is gone, another registered again")
 	}
 }
 

@@ -136,7 +136,15 @@ func DeleteACLs(img *meta.Image, req *kmsg.DeleteACLsRequest, env Env) ([]meta.R
 	var records []meta.Record
 	gone := map[meta.ACL]bool{}
 	for _, f := range req.Filters {
-		filter := ACLFilter{f.ResourceType, f.ResourcePatternType, f.ResourceName, f.Principal, f.Host, f.Operation, f.PermissionType}
+		filter := ACLFilter{
+			Resource:   f.ResourceType,
+			Pattern:    f.ResourcePatternType,
+			Name:       f.ResourceName,
+			Principal:  f.Principal,
+			Host:       f.Host,
+			Operation:  f.Operation,
+			Permission: f.PermissionType,
+		}
 		r := kmsg.NewDeleteACLsResponseResult()
 		err := filter.Check()
 		r.ErrorCode, r.ErrorMessage = answer(err)
@@ -154,8 +162,13 @@ func DeleteACLs(img *meta.Image, req *kmsg.DeleteACLsRequest, env Env) ([]meta.R
 				return nil, nil, fail(kerr.InvalidRequest, "Cannot remove more than %d acls in a single delete operation.", maxRecords)
 			}
 			m := kmsg.NewDeleteACLsResponseResultMatchingACL()
-			m.ResourceType, m.ResourcePatternType, m.ResourceName = kmsg.ACLResourceType(a.Resource), kmsg.ACLResourcePatternType(a.Pattern), a.Name
-			m.Principal, m.Host, m.Operation, m.PermissionType = a.Principal, a.Host, kmsg.ACLOperation(a.Operation), kmsg.ACLPermissionType(a.Permission)
+			m.ResourceType = kmsg.ACLResourceType(a.Resource)
+			m.ResourcePatternType = kmsg.ACLResourcePatternType(a.Pattern)
+			m.ResourceName = a.Name
+			m.Principal = a.Principal
+			m.Host = a.Host
+			m.Operation = kmsg.ACLOperation(a.Operation)
+			m.PermissionType = kmsg.ACLPermissionType(a.Permission)
 			r.MatchingACLs = append(r.MatchingACLs, m)
 		}
 		resp.Results = append(resp.Results, r)
@@ -177,9 +190,11 @@ type ACLFilter struct {
 // Check refuses codes that Kafka does not have.
 func (f ACLFilter) Check() error {
 	switch {
-	case f.Resource < kmsg.ACLResourceTypeAny || f.Resource > kmsg.ACLResourceTypeUser || f.Pattern < kmsg.ACLResourcePatternTypeAny || f.Pattern > kmsg.ACLResourcePatternTypePrefixed:
+	case f.Resource < kmsg.ACLResourceTypeAny || f.Resource > kmsg.ACLResourceTypeUser,
+		f.Pattern < kmsg.ACLResourcePatternTypeAny || f.Pattern > kmsg.ACLResourcePatternTypePrefixed:
 		return fail(kerr.InvalidRequest, "Unknown patternFilter.")
-	case f.Operation < kmsg.ACLOperationAny || f.Operation > lastOperation || f.Permission < kmsg.ACLPermissionTypeAny || f.Permission > kmsg.ACLPermissionTypeAllow:
+	case f.Operation < kmsg.ACLOperationAny || f.Operation > lastOperation,
+		f.Permission < kmsg.ACLPermissionTypeAny || f.Permission > kmsg.ACLPermissionTypeAllow:
 		return fail(kerr.InvalidRequest, "Unknown entryFilter.")
 	}
 	return nil

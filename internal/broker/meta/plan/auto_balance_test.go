@@ -16,10 +16,18 @@ func full(t *testing.T, n int) *meta.Image {
 	t.Helper()
 	img := cluster(t, n)
 	id := meta.UUID{15: 77}
-	rs := []meta.Record{meta.RemoveTopicRecord{ID: img.Topic("old").ID}, meta.RemoveTopicRecord{ID: img.Topic("wide").ID}, meta.TopicRecord{Name: "t", ID: id}}
+	rs := []meta.Record{
+		meta.RemoveTopicRecord{ID: img.Topic("old").ID},
+		meta.RemoveTopicRecord{ID: img.Topic("wide").ID},
+		meta.TopicRecord{Name: "t", ID: id},
+	}
 	for i := range int32(24) {
 		a, b := i%int32(n-1)+1, (i+1)%int32(n-1)+1
-		rs = append(rs, meta.PartitionRecord{Topic: id, Index: i, Partition: meta.Partition{Replicas: []int32{a, b}, Dirs: make([]meta.UUID, 2), ISR: []int32{a, b}, Leader: a}})
+		rs = append(rs, meta.PartitionRecord{
+			Topic:     id,
+			Index:     i,
+			Partition: meta.Partition{Replicas: []int32{a, b}, Dirs: make([]meta.UUID, 2), ISR: []int32{a, b}, Leader: a},
+		})
 	}
 	return with(t, img, rs...)
 }

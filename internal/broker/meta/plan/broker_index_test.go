@@ -10,7 +10,7 @@ import (
 	"gregor/internal/broker/meta"
 )
 
-// TestDecisionsByIndex makes up clusters, sound and unsound, and has the same
+// TestDecisionsByIndex makes up clusters, consistent and inconsistent, and has the same
 // decided three times: with the index from brokers to partitions, without it,
 // and by looking at every partition as the rules are written.
 func TestDecisionsByIndex(t *testing.T) {

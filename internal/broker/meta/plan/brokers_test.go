@@ -21,7 +21,13 @@ func fence(img *meta.Image, id int32) meta.Record {
 func TestBrokerLife(t *testing.T) {
 	t.Parallel()
 	img := cluster(t, 2)
-	r := Registration{ID: 3, ClusterID: "c", Incarnation: dir(50), Dirs: []meta.UUID{dir(51)}, Features: []meta.FeatureRange{{Name: "metadata.version", Min: 1, Max: 5}}}
+	r := Registration{
+		ID:          3,
+		ClusterID:   "c",
+		Incarnation: dir(50),
+		Dirs:        []meta.UUID{dir(51)},
+		Features:    []meta.FeatureRange{{Name: "metadata.version", Min: 1, Max: 5}},
+	}
 	records, epoch, err := RegisterBroker(img, r, env())
 	if err != nil {
 		t.Fatal(err)
@@ -103,11 +109,19 @@ func TestUnregisterMovesLeaders(t *testing.T) {
 	if p := next.Partition("wide", 0); p.Leader != 2 || !slices.Equal(p.ISR, []int32{2}) || p.PartitionEpoch != 9 || p.LeaderEpoch != 4 {
 		t.Errorf("wide: %+v", p)
 	}
-	if p := next.Partition("old", 0); p.Leader != meta.NoLeader || len(p.ISR) != 0 || !slices.Equal(p.ELR, []int32{1}) || p.LeaderEpoch != 1 {
+	p := next.Partition("old", 0)
+	if p.Leader != meta.NoLeader || len(p.ISR) != 0 || !slices.Equal(p.ELR, []int32{1}) || p.LeaderEpoch != 1 {
 		t.Errorf("old: %+v", p)
 	}
 	// It comes back: its partitions have a leader again.
-	records, epoch, err := RegisterBroker(next, Registration{ID: 1, ClusterID: "c", Incarnation: dir(9), Features: []meta.FeatureRange{{Name: "metadata.version", Min: 1, Max: 5}}, Dirs: []meta.UUID{dir(1)}, Checked: true}, env())
+	records, epoch, err := RegisterBroker(next, Registration{
+		ID:          1,
+		ClusterID:   "c",
+		Incarnation: dir(9),
+		Features:    []meta.FeatureRange{{Name: "metadata.version", Min: 1, Max: 5}},
+		Dirs:        []meta.UUID{dir(1)},
+		Checked:     true,
+	}, env())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -36,7 +36,8 @@ func TestElectLeaders(t *testing.T) {
 		return kmsg.ElectLeadersRequestTopic{Topic: name, Partitions: ps}
 	}
 	next, got := ask(img, 0)
-	if p := next.Partition("wide", 0); fmt.Sprint(got) != "[wide-0 0]" || p.Leader != 1 || p.LeaderEpoch != 5 || p.PartitionEpoch != 9 || len(p.ISR) != 2 {
+	if p := next.Partition("wide", 0); fmt.Sprint(got) != "[wide-0 0]" || p.Leader != 1 ||
+		p.LeaderEpoch != 5 || p.PartitionEpoch != 9 || len(p.ISR) != 2 {
 		t.Errorf("preferred: %v %+v", got, p)
 	}
 	if _, got := ask(img, 0, of("old", 0, 7), of("none", 0), of("wide", 0, 0)); fmt.Sprint(got) != "[old-0 84 old-7 3 none-0 3 wide-0 0]" {
@@ -54,7 +55,8 @@ func TestElectLeaders(t *testing.T) {
 		t.Errorf("preferred without ISR: %v", got)
 	}
 	next, got = ask(lost, 1, of("wide", 0), of("old", 0))
-	if p := next.Partition("wide", 0); fmt.Sprint(got) != "[wide-0 0 old-0 84]" || p.Leader != 2 || !p.Recovering || !slices.Equal(p.ISR, []int32{2}) {
+	if p := next.Partition("wide", 0); fmt.Sprint(got) != "[wide-0 0 old-0 84]" ||
+		p.Leader != 2 || !p.Recovering || !slices.Equal(p.ISR, []int32{2}) {
 		t.Errorf("unclean: %v %+v", got, p)
 	}
 	req := kmsg.NewPtrElectLeadersRequest()
@@ -68,11 +70,14 @@ func TestRaiseLeaderEpochs(t *testing.T) {
 	t.Parallel()
 	img := cluster(t, 2)
 	wide, old := img.Topic("wide").ID, img.Topic("old").ID
-	records, err := RaiseLeaderEpochs(img, 2, 11, []PartitionAtEpoch{{wide, 0, 4}, {wide, 0, 4}, {wide, 0, 3}, {old, 0, 0}, {meta.UUID{9}, 0, 0}, {wide, 8, 0}})
+	records, err := RaiseLeaderEpochs(img, 2, 11, []PartitionAtEpoch{
+		{wide, 0, 4}, {wide, 0, 4}, {wide, 0, 3}, {old, 0, 0}, {meta.UUID{9}, 0, 0}, {wide, 8, 0},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p := with(t, img, records...).Partition("wide", 0); len(records) != 1 || p.LeaderEpoch != 5 || p.Leader != 2 || p.PartitionEpoch != 9 {
+	p := with(t, img, records...).Partition("wide", 0)
+	if len(records) != 1 || p.LeaderEpoch != 5 || p.Leader != 2 || p.PartitionEpoch != 9 {
 		t.Errorf("%d records, %+v", len(records), p)
 	}
 	if _, err := RaiseLeaderEpochs(img, 2, 10, nil); !errors.Is(err, kerr.StaleBrokerEpoch) {

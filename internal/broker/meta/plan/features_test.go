@@ -74,7 +74,13 @@ func TestHeldBack(t *testing.T) {
 	if _, err := RegisterController(img, meta.Controller{ID: 6, Features: older}); !errors.Is(err, kerr.UnsupportedVersion) {
 		t.Errorf("an older controller: %v", err)
 	}
-	_, _, err := RegisterBroker(img, Registration{ID: 3, ClusterID: "c", Incarnation: dir(103), Dirs: []meta.UUID{dir(3)}, Features: older}, e)
+	_, _, err := RegisterBroker(img, Registration{
+		ID:          3,
+		ClusterID:   "c",
+		Incarnation: dir(103),
+		Dirs:        []meta.UUID{dir(3)},
+		Features:    older,
+	}, e)
 	if !errors.Is(err, kerr.UnsupportedVersion) || !strings.Contains(err.Error(), "finalized version 5 of metadata.version") {
 		t.Errorf("an older broker: %v", err)
 	}

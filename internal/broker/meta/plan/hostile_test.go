@@ -63,7 +63,8 @@ func TestManyKeysAreRefusedInTime(t *testing.T) {
 	req.Resources = append(req.Resources, r)
 	img := cluster(t, 1)
 	inTime(t, func() {
-		if records, resp := IncrementalAlterConfigs(img, req, env()); len(records) != 0 || resp.Resources[0].ErrorCode != kerr.InvalidConfig.Code {
+		records, resp := IncrementalAlterConfigs(img, req, env())
+		if len(records) != 0 || resp.Resources[0].ErrorCode != kerr.InvalidConfig.Code {
 			t.Errorf("%d records, code %d", len(records), resp.Resources[0].ErrorCode)
 		}
 	})
@@ -78,7 +79,8 @@ func TestNamedInTwoPlaces(t *testing.T) {
 		elect.Topics = append(elect.Topics, kmsg.ElectLeadersRequestTopic{Topic: "wide", Partitions: []int32{0, 0}})
 	}
 	records, resp, err := ElectLeaders(img, elect, env())
-	if err != nil || len(records) != 1 || len(resp.Topics) != 3 || len(resp.Topics[0].Partitions) != 1 || len(resp.Topics[1].Partitions) != 0 {
+	if err != nil || len(records) != 1 || len(resp.Topics) != 3 ||
+		len(resp.Topics[0].Partitions) != 1 || len(resp.Topics[1].Partitions) != 0 {
 		t.Errorf("%d records, %+v %v", len(records), resp.Topics, err)
 	}
 	p := *img.Partition("wide", 0)

@@ -154,7 +154,10 @@ func (s *partitionChange) finish(target *meta.Partition) {
 		FinishReassignment(target)
 		return
 	}
-	if done := *target; !FinishReassignment(&done) || slices.ContainsFunc(target.ISR, func(r int32) bool { return stays(r) && !s.mayLead(target, r) }) {
+	if done := *target; !FinishReassignment(&done) {
+		return
+	}
+	if slices.ContainsFunc(target.ISR, func(r int32) bool { return stays(r) && !s.mayLead(target, r) }) {
 		return
 	}
 	if rest := without(target.ISR, stays); slices.ContainsFunc(rest, func(r int32) bool { return s.mayLead(target, r) }) {
@@ -166,7 +169,9 @@ func (s *partitionChange) finish(target *meta.Partition) {
 // is the requested state: the old one, or one with another ISR (a leader's proposal),
 // assignment or directories. A reassignment that can be completed is completed. It returns
 // false if nothing differs from old.
-func (s *partitionChange) decide(t *meta.Topic, index int32, old *meta.Partition, target meta.Partition, kind election) (meta.Partition, bool) {
+func (s *partitionChange) decide(
+	t *meta.Topic, index int32, old *meta.Partition, target meta.Partition, kind election,
+) (meta.Partition, bool) {
 	s.finish(&target)
 	next := target
 	lost := func(r int32) Loss {

@@ -42,7 +42,13 @@ func trio(t testing.TB) *meta.Image {
 	img := cluster(t, 4)
 	id := meta.UUID{15: 3}
 	return with(t, img, meta.TopicRecord{Name: "trio", ID: id}, meta.PartitionRecord{Topic: id, Index: 0, Partition: meta.Partition{
-		Replicas: []int32{1, 2, 3}, Dirs: []meta.UUID{dir(1), dir(2), dir(3)}, ISR: []int32{1, 2, 3}, Leader: 1, LeaderEpoch: 5, PartitionEpoch: 9}})
+		Replicas:       []int32{1, 2, 3},
+		Dirs:           []meta.UUID{dir(1), dir(2), dir(3)},
+		ISR:            []int32{1, 2, 3},
+		Leader:         1,
+		LeaderEpoch:    5,
+		PartitionEpoch: 9,
+	}})
 }
 
 func membersOf(img *meta.Image) string {
@@ -102,7 +108,8 @@ func TestAlterPartition(t *testing.T) {
 		{"a fenced one", with(t, img, fence(img, 2)), 1, func(*ISRProposal) {}, kerr.IneligibleReplica},
 		{"one that stops", with(t, img, meta.BrokerRecord{Broker: stopping}), 1, func(a *ISRProposal) { a.ISR = members(1, 3) }, kerr.IneligibleReplica},
 	} {
-		if next, got := ask(c.img, c.broker, c.change); got != c.want || next.Version() != c.img.Version()+1 || membersOf(next) != membersOf(c.img) {
+		next, got := ask(c.img, c.broker, c.change)
+		if got != c.want || next.Version() != c.img.Version()+1 || membersOf(next) != membersOf(c.img) {
 			t.Errorf("%s: %v, %s", c.what, got, membersOf(next))
 		}
 	}
@@ -145,7 +152,15 @@ func TestELR(t *testing.T) {
 	back := func(id int32, loss Loss) {
 		t.Helper()
 		old := img.Broker(id)
-		r := Registration{ID: id, ClusterID: "c", Incarnation: meta.UUID{0: 0xee, 1: byte(img.Version()), 2: byte(id)}, Dirs: old.Dirs, Features: old.Features, Clean: -1, Checked: true}
+		r := Registration{
+			ID:          id,
+			ClusterID:   "c",
+			Incarnation: meta.UUID{0: 0xee, 1: byte(img.Version()), 2: byte(id)},
+			Dirs:        old.Dirs,
+			Features:    old.Features,
+			Clean:       -1,
+			Checked:     true,
+		}
 		if loss != LostNothing {
 			r.Losses = []ReplicaLoss{{img.Topic("trio").ID, 0, loss}}
 		}
@@ -318,7 +333,7 @@ func TestControlledShutdown(t *testing.T) {
 		t.Errorf("one that lags: %+v", p)
 	}
 	if p := heartbeat(4, true, func(*HeartbeatRequest) {}); !p.CaughtUp || p.Fenced {
-		t.Errorf("one that wants to be let in: %+v", p)
+		t.Errorf("one that wants to be unfenced: %+v", p)
 	}
 	if p := heartbeat(4, true, func(b *HeartbeatRequest) { b.Fence = true }); !p.Fenced {
 		t.Errorf("one that wants to be fenced: %+v", p)
@@ -368,7 +383,7 @@ func TestDirectories(t *testing.T) {
 	}
 	gone, _ := assign(failed, DirAssignment{dir(30), img.Topic("old").ID, 0})
 	if p := gone.Partition("old", 0); p.Leader != meta.NoLeader || len(p.ELR)+len(p.LastELR) > 0 {
-		t.Errorf("a replica made anew elsewhere leads what it does not have: %+v", p)
+		t.Errorf("a replica recreated elsewhere leads what it does not have: %+v", p)
 	}
 	away, _ := assign(img, DirAssignment{dir(77), id, 0})
 	says(t, "now in a directory that is not online", away, "leader 2 epoch 6.10 isr [2 3] elr [] last []")

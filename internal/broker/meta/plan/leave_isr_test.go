@@ -19,12 +19,19 @@ func TestLeaveISR(t *testing.T) {
 	env := Env{}
 	// The leader leaves, and the other one leads. Other epochs, unknown topics,
 	// and partitions without anybody else are passed over.
-	records, err := LeaveISR(img, 2, 11, []PartitionAtEpoch{{wide, 0, 4}, {wide, 0, 4}, {wide, 0, 3}, {meta.UUID{9}, 0, 0}, {wide, 7, 0}}, env)
+	records, err := LeaveISR(img, 2, 11, []PartitionAtEpoch{
+		{wide, 0, 4},
+		{wide, 0, 4},
+		{wide, 0, 3},
+		{meta.UUID{9}, 0, 0},
+		{wide, 7, 0},
+	}, env)
 	if err != nil {
 		t.Fatal(err)
 	}
 	next := with(t, img, records...)
-	if p := next.Partition("wide", 0); len(records) != 1 || p.Leader != 1 || p.LeaderEpoch != 5 || !slices.Equal(p.ISR, []int32{1}) || slices.Contains(p.ELR, 2) {
+	p := next.Partition("wide", 0)
+	if len(records) != 1 || p.Leader != 1 || p.LeaderEpoch != 5 || !slices.Equal(p.ISR, []int32{1}) || slices.Contains(p.ELR, 2) {
 		t.Errorf("%d records, %+v", len(records), p)
 	}
 	if records, err := LeaveISR(next, 1, 10, []PartitionAtEpoch{{wide, 0, 5}, {old, 0, 0}}, env); err != nil || len(records) != 0 {

@@ -41,7 +41,11 @@ func TestLowerMinISR(t *testing.T) {
 	} {
 		e := env()
 		e.Schema = openSchema{minSchema{min: strconv.Itoa(c.byDefault), unclean: "false"}}
-		img := with(t, trio(t), meta.ConfigRecord{Resource: meta.Resource{Type: meta.ResourceType(c.kind), Name: c.name}, Key: "min.insync.replicas", Value: c.had})
+		img := with(t, trio(t), meta.ConfigRecord{
+			Resource: meta.Resource{Type: meta.ResourceType(c.kind), Name: c.name},
+			Key:      "min.insync.replicas",
+			Value:    c.had,
+		})
 		img = with(t, img, FenceBrokers(img, []int32{3}, e)...)
 		img = with(t, img, FenceBrokers(img, []int32{2}, e)...)
 		if p := img.Partition("trio", 0); len(p.ISR) != 1 || len(p.ELR) == 0 {

@@ -60,18 +60,35 @@ func cluster(t testing.TB, n int) *meta.Image {
 	t.Helper()
 	rs := []meta.Record{meta.ClusterRecord{ID: "c"}, meta.FeatureRecord{Name: "metadata.version", Level: 3}}
 	for i := range int32(n) {
-		rs = append(rs, meta.BrokerRecord{Broker: meta.Broker{ID: i + 1, Epoch: int64(i + 10), Incarnation: dir(byte(100 + i)), Dirs: []meta.UUID{dir(byte(i + 1))},
-			Features: []meta.FeatureRange{{Name: "kraft.version", Min: 0, Max: 1}, {Name: "metadata.version", Min: 1, Max: 5}}}})
+		rs = append(rs, meta.BrokerRecord{
+			Broker: meta.Broker{ID: i + 1, Epoch: int64(i + 10), Incarnation: dir(byte(100 + i)), Dirs: []meta.UUID{dir(byte(i + 1))},
+				Features: []meta.FeatureRange{{Name: "kraft.version", Min: 0, Max: 1}, {Name: "metadata.version", Min: 1, Max: 5}}},
+		})
 	}
 	old := meta.UUID{15: 1}
 	rs = append(rs, meta.TopicRecord{Name: "old", ID: old})
 	for i := range int32(2) {
-		rs = append(rs, meta.PartitionRecord{Topic: old, Index: i, Partition: meta.Partition{Replicas: []int32{1}, Dirs: []meta.UUID{dir(1)}, ISR: []int32{1}, Leader: 1}})
+		rs = append(rs, meta.PartitionRecord{
+			Topic:     old,
+			Index:     i,
+			Partition: meta.Partition{Replicas: []int32{1}, Dirs: []meta.UUID{dir(1)}, ISR: []int32{1}, Leader: 1},
+		})
 	}
 	if n > 1 {
 		wide := meta.UUID{15: 2}
 		rs = append(rs, meta.TopicRecord{Name: "wide", ID: wide},
-			meta.PartitionRecord{Topic: wide, Index: 0, Partition: meta.Partition{Replicas: []int32{1, 2}, Dirs: make([]meta.UUID, 2), ISR: []int32{2, 1}, Leader: 2, LeaderEpoch: 4, PartitionEpoch: 8}})
+			meta.PartitionRecord{
+				Topic: wide,
+				Index: 0,
+				Partition: meta.Partition{
+					Replicas:       []int32{1, 2},
+					Dirs:           make([]meta.UUID, 2),
+					ISR:            []int32{2, 1},
+					Leader:         2,
+					LeaderEpoch:    4,
+					PartitionEpoch: 8,
+				},
+			})
 	}
 	return with(t, meta.Empty(), rs...)
 }

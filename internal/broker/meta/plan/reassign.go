@@ -93,7 +93,9 @@ func setReplicas(p *meta.Partition, replicas []int32, img *meta.Image) {
 
 // AlterReassignments begins, changes and cancels reassignments. The partitions of a request
 // are independent of each other.
-func AlterReassignments(img *meta.Image, req *kmsg.AlterPartitionAssignmentsRequest, env Env) ([]meta.Record, *kmsg.AlterPartitionAssignmentsResponse) {
+func AlterReassignments(
+	img *meta.Image, req *kmsg.AlterPartitionAssignmentsRequest, env Env,
+) ([]meta.Record, *kmsg.AlterPartitionAssignmentsResponse) {
 	resp := req.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse)
 	mayResize := req.AllowReplicationFactorChange // true where the version has no such field
 	resp.AllowReplicationFactorChange = mayResize
@@ -126,7 +128,9 @@ func AlterReassignments(img *meta.Image, req *kmsg.AlterPartitionAssignmentsRequ
 	return records, resp
 }
 
-func reassignOne(img *meta.Image, topic string, asked kmsg.AlterPartitionAssignmentsRequestTopicPartition, mayResize bool, env Env) (meta.Record, error) {
+func reassignOne(
+	img *meta.Image, topic string, asked kmsg.AlterPartitionAssignmentsRequestTopicPartition, mayResize bool, env Env,
+) (meta.Record, error) {
 	t := img.Topic(topic)
 	if t == nil {
 		return nil, fail(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", topic)
@@ -154,7 +158,9 @@ func reassignOne(img *meta.Image, topic string, asked kmsg.AlterPartitionAssignm
 // first has added stay in Adding, even if the second adds none or removes them again. So a
 // cancel always restores the replicas from before the first. Kafka drops them from the list,
 // and a cancel can leave more replicas than either target.
-func withReplicas(img *meta.Image, t *meta.Topic, index int32, p *meta.Partition, target []int32, mayResize bool, env Env) (meta.Partition, error) {
+func withReplicas(
+	img *meta.Image, t *meta.Topic, index int32, p *meta.Partition, target []int32, mayResize bool, env Env,
+) (meta.Partition, error) {
 	if err := checkReplicas(img, target, p.Replicas); err != nil {
 		return *p, err
 	}
@@ -191,7 +197,9 @@ func cancelled(img *meta.Image, t *meta.Topic, index int32, p *meta.Partition, e
 	if len(origin) == 0 {
 		return *p, fail(kerr.InvalidReplicaAssignment, "Unable to revert partition assignment for %s:%d: all its replicas were added.", topic, index)
 	}
-	next.ISR, next.ELR, next.LastELR = difference(p.ISR, p.Adding), difference(p.ELR, p.Adding), difference(p.LastELR, p.Adding)
+	next.ISR = difference(p.ISR, p.Adding)
+	next.ELR = difference(p.ELR, p.Adding)
+	next.LastELR = difference(p.LastELR, p.Adding)
 	nobody := len(p.ISR) == 0 && len(p.ELR)+len(p.LastELR) > 0 && len(next.ELR)+len(next.LastELR) == 0
 	if len(p.ISR) > 0 && len(next.ISR) == 0 || nobody { // only added replicas have all records
 		if !dirty {

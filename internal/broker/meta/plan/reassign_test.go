@@ -162,25 +162,36 @@ func TestReassignmentRefused(t *testing.T) {
 	}
 	req := reassignRequest("wide", 0, []int32{1, 2, 3})
 	req.AllowReplicationFactorChange = false
-	if records, resp := AlterReassignments(img, req, env()); len(records) > 0 || resp.Topics[0].Partitions[0].ErrorCode != kerr.InvalidReplicationFactor.Code {
+	if records, resp := AlterReassignments(img, req, env()); len(records) > 0 ||
+		resp.Topics[0].Partitions[0].ErrorCode != kerr.InvalidReplicationFactor.Code {
 		t.Errorf("factor 2 to 3: %+v", resp.Topics)
 	}
 	req = reassignRequest("wide", 0, []int32{3, 2})
 	req.AllowReplicationFactorChange = false
 	req.Topics = append(req.Topics, req.Topics[0])
 	records, resp := AlterReassignments(img, req, env())
-	if len(records) != 1 || resp.Topics[0].Partitions[0].ErrorCode != 0 || resp.Topics[1].Partitions[0].ErrorCode != kerr.InvalidRequest.Code {
+	if len(records) != 1 || resp.Topics[0].Partitions[0].ErrorCode != 0 ||
+		resp.Topics[1].Partitions[0].ErrorCode != kerr.InvalidRequest.Code {
 		t.Errorf("twice: %d record(s), %+v", len(records), resp.Topics)
 	}
 	// All that is in sync was added: going back may lose records.
 	p := *img.Partition("wide", 0)
-	p.Replicas, p.Dirs, p.Adding, p.Removing, p.ISR, p.Leader = []int32{3, 1, 2}, make([]meta.UUID, 3), []int32{3}, []int32{1, 2}, []int32{3}, 3
+	p.Replicas = []int32{3, 1, 2}
+	p.Dirs = make([]meta.UUID, 3)
+	p.Adding = []int32{3}
+	p.Removing = []int32{1, 2}
+	p.ISR = []int32{3}
+	p.Leader = 3
 	stuck := with(t, img, meta.PartitionRecord{Topic: img.Topic("wide").ID, Partition: p})
 	if _, code := reassign(t, stuck, "wide", 0, nil); code != kerr.InvalidReplicaAssignment.Code {
 		t.Errorf("an unclean way back: %d", code)
 	}
 	yes := "true"
-	dirty := with(t, stuck, meta.ConfigRecord{Resource: meta.Resource{Type: meta.TopicResource, Name: "wide"}, Key: setUncleanElection, Value: &yes})
+	dirty := with(t, stuck, meta.ConfigRecord{
+		Resource: meta.Resource{Type: meta.TopicResource, Name: "wide"},
+		Key:      setUncleanElection,
+		Value:    &yes,
+	})
 	back, code := reassign(t, dirty, "wide", 0, nil)
 	check(t, "an unclean way back that is allowed", code, nil)
 	if p := back.Partition("wide", 0); show(p) != "replicas [1 2] adding [] removing [] isr [1] leader 1 epoch 5.9" || !p.Recovering {
@@ -221,7 +232,8 @@ func TestReassignmentSteps(t *testing.T) {
 				var code int16
 				img, code = reassign(t, img, "wide", 0, nil)
 				what = "cancel"
-				if code == 0 && !slices.Equal(slices.Sorted(slices.Values(img.Partition("wide", 0).Replicas)), slices.Sorted(slices.Values(origin))) {
+				if code == 0 &&
+					!slices.Equal(slices.Sorted(slices.Values(img.Partition("wide", 0).Replicas)), slices.Sorted(slices.Values(origin))) {
 					t.Fatalf("seed %d step %d: cancelled to %v, began with %v", seed, step, img.Partition("wide", 0).Replicas, origin)
 				}
 			default:
@@ -277,7 +289,11 @@ func TestListReassignments(t *testing.T) {
 	if resp := ListReassignments(img, req); len(resp.Topics) != 1 || resp.Topics[0].Topic != "wide" || len(resp.Topics[0].Partitions) != 1 {
 		t.Errorf("all: %+v", resp.Topics)
 	}
-	req.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{{Topic: "old", Partitions: []int32{0}}, {Topic: "none", Partitions: []int32{0}}, {Topic: "wide", Partitions: []int32{1}}}
+	req.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{
+		{Topic: "old", Partitions: []int32{0}},
+		{Topic: "none", Partitions: []int32{0}},
+		{Topic: "wide", Partitions: []int32{1}},
+	}
 	if resp := ListReassignments(img, req); len(resp.Topics) != 0 {
 		t.Errorf("others: %+v", resp.Topics)
 	}

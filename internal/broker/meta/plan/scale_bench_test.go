@@ -31,8 +31,14 @@ func largeCluster(tb testing.TB, n, brokers int) *meta.Image {
 		}
 	}
 	for i := range int32(brokers) {
-		add(meta.BrokerRecord{Broker: meta.Broker{ID: i, Epoch: 1, Incarnation: meta.UUID{0: 1, 15: byte(i)}, Rack: fmt.Sprint(i % 5),
-			Dirs: []meta.UUID{largeDir(i)}, Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: fmt.Sprintf("broker-%d.example", i), Port: 9092}}}})
+		add(meta.BrokerRecord{Broker: meta.Broker{
+			ID:          i,
+			Epoch:       1,
+			Incarnation: meta.UUID{0: 1, 15: byte(i)},
+			Rack:        fmt.Sprint(i % 5),
+			Dirs:        []meta.UUID{largeDir(i)},
+			Endpoints:   []meta.Endpoint{{Listener: "PLAINTEXT", Host: fmt.Sprintf("broker-%d.example", i), Port: 9092}},
+		}})
 	}
 	made, topics := 0, 0
 	for size := 1; made < n; size = nextSize(size, made, n) {

@@ -31,7 +31,9 @@ type scramChange struct {
 
 // AlterSCRAMCredentials decides on an AlterUserScramCredentials request. Users are independent of each
 // other, and each may appear once. As in Kafka, the response has those that were refused last.
-func AlterSCRAMCredentials(img *meta.Image, req *kmsg.AlterUserSCRAMCredentialsRequest) ([]meta.Record, *kmsg.AlterUserSCRAMCredentialsResponse, error) {
+func AlterSCRAMCredentials(
+	img *meta.Image, req *kmsg.AlterUserSCRAMCredentialsRequest,
+) ([]meta.Record, *kmsg.AlterUserSCRAMCredentialsResponse, error) {
 	if err := CheckSecurityLevel(img); err != nil {
 		return nil, nil, err
 	}
@@ -83,7 +85,8 @@ func alterScram(img *meta.Image, c scramChange) (meta.Record, error) {
 	case len(c.upsert.SaltedPassword) == 0:
 		return nil, fail(kerr.UnacceptableCredential, "The salted password must not be empty")
 	}
-	return meta.ScramRecord{ScramUser: c.ScramUser, Scram: NewScram(newHash, c.upsert.Salt, c.upsert.SaltedPassword, c.upsert.Iterations)}, nil
+	credential := NewScram(newHash, c.upsert.Salt, c.upsert.SaltedPassword, c.upsert.Iterations)
+	return meta.ScramRecord{ScramUser: c.ScramUser, Scram: credential}, nil
 }
 
 // NewScram computes the credential that a server keeps of a salted password (RFC 5802, section 3).

@@ -108,7 +108,9 @@ func TestCreateACLs(t *testing.T) {
 func TestDeleteACLs(t *testing.T) {
 	t.Parallel()
 	entry := func(pattern int8, name, principal string) meta.Record {
-		return meta.ACLRecord{ACL: meta.ACL{Resource: 2, Pattern: pattern, Name: name, Principal: principal, Host: "*", Operation: 3, Permission: 3}}
+		return meta.ACLRecord{
+			ACL: meta.ACL{Resource: 2, Pattern: pattern, Name: name, Principal: principal, Host: "*", Operation: 3, Permission: 3},
+		}
 	}
 	img := with(t, secured(t), entry(3, "orders", "User:a"), entry(4, "or", "User:a"), entry(3, "*", "User:b"), entry(3, "other", "User:b"))
 	filter := func(pattern kmsg.ACLResourcePatternType, name, principal *string) kmsg.DeleteACLsRequestFilter {
@@ -141,7 +143,8 @@ func TestDeleteACLs(t *testing.T) {
 			t.Errorf("removed %v, want %s", got, c.want)
 		}
 		for _, r := range resp.Results {
-			if unknown := c.filters[0].ResourcePatternType == 9; unknown != (r.ErrorCode == kerr.InvalidRequest.Code) || !unknown && len(r.MatchingACLs) != len(records) {
+			unknown := c.filters[0].ResourcePatternType == 9
+			if unknown != (r.ErrorCode == kerr.InvalidRequest.Code) || !unknown && len(r.MatchingACLs) != len(records) {
 				t.Errorf("%+v", r)
 			}
 		}
@@ -152,7 +155,9 @@ func TestDeleteACLsIsBounded(t *testing.T) {
 	t.Parallel()
 	var all []meta.Record
 	for i := range maxRecords + 1 {
-		all = append(all, meta.ACLRecord{ACL: meta.ACL{Resource: 2, Pattern: 3, Name: fmt.Sprint(i), Principal: "User:a", Host: "*", Operation: 3, Permission: 3}})
+		all = append(all, meta.ACLRecord{
+			ACL: meta.ACL{Resource: 2, Pattern: 3, Name: fmt.Sprint(i), Principal: "User:a", Host: "*", Operation: 3, Permission: 3},
+		})
 	}
 	req := kmsg.NewPtrDeleteACLsRequest()
 	f := kmsg.NewDeleteACLsRequestFilter()
@@ -161,7 +166,8 @@ func TestDeleteACLsIsBounded(t *testing.T) {
 	if _, _, err := DeleteACLs(with(t, secured(t), all...), req, Env{Authorizer: true}); !errors.Is(err, kerr.InvalidRequest) {
 		t.Errorf("%v", err)
 	}
-	if records, _, err := DeleteACLs(with(t, secured(t), all[1:]...), req, Env{Authorizer: true}); err != nil || len(records) != maxRecords {
+	records, _, err := DeleteACLs(with(t, secured(t), all[1:]...), req, Env{Authorizer: true})
+	if err != nil || len(records) != maxRecords {
 		t.Errorf("%d, %v", len(records), err)
 	}
 }
@@ -203,7 +209,13 @@ func TestAlterSCRAMCredentials(t *testing.T) {
 		req.Deletions = append(req.Deletions, kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: name, Mechanism: mechanism})
 	}
 	upsert := func(name string, mechanism int8, iterations int32, salted string) {
-		req.Upsertions = append(req.Upsertions, kmsg.AlterUserSCRAMCredentialsRequestUpsertion{Name: name, Mechanism: mechanism, Iterations: iterations, Salt: []byte("s"), SaltedPassword: []byte(salted)})
+		req.Upsertions = append(req.Upsertions, kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
+			Name:           name,
+			Mechanism:      mechanism,
+			Iterations:     iterations,
+			Salt:           []byte("s"),
+			SaltedPassword: []byte(salted),
+		})
 	}
 	remove("old", 1)
 	remove("absent", 1)
@@ -281,7 +293,8 @@ func TestAlterClientQuotas(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := resp.Entries[0]
-		if len(records) != c.n || c.want == "" && r.ErrorCode != 0 || c.want != "" && (r.ErrorCode != kerr.InvalidRequest.Code || !strings.Contains(*r.ErrorMessage, c.want)) {
+		if len(records) != c.n || c.want == "" && r.ErrorCode != 0 ||
+			c.want != "" && (r.ErrorCode != kerr.InvalidRequest.Code || !strings.Contains(*r.ErrorMessage, c.want)) {
 			t.Errorf("%v %v: %d %v, %v", c.entity, c.ops, r.ErrorCode, r.ErrorMessage, records)
 		}
 		req.ValidateOnly = true
@@ -293,10 +306,14 @@ func TestAlterClientQuotas(t *testing.T) {
 	}
 	req := kmsg.NewPtrAlterClientQuotasRequest()
 	for range 2 {
-		req.Entries = append(req.Entries, kmsg.AlterClientQuotasRequestEntry{Entity: entity("user=a", "client-id=c"), Ops: []op{{Key: "producer_byte_rate", Value: 1}}})
+		req.Entries = append(req.Entries, kmsg.AlterClientQuotasRequestEntry{
+			Entity: entity("user=a", "client-id=c"),
+			Ops:    []op{{Key: "producer_byte_rate", Value: 1}},
+		})
 	}
 	records, resp, err := AlterClientQuotas(img, req)
-	if err != nil || len(records) != 0 || len(resp.Entries) != 1 || !slices.Equal(entityTypes(resp.Entries[0].Entity), []string{"client-id", "user"}) {
+	if err != nil || len(records) != 0 || len(resp.Entries) != 1 ||
+		!slices.Equal(entityTypes(resp.Entries[0].Entity), []string{"client-id", "user"}) {
 		t.Errorf("an entity twice: %v, %+v, %v", records, resp, err)
 	}
 }

@@ -16,7 +16,9 @@ import (
 
 // IncrementalAlterConfigs decides on changes of single settings. Resources are independent of
 // each other: an invalid key refuses all changes of its resource only.
-func IncrementalAlterConfigs(img *meta.Image, req *kmsg.IncrementalAlterConfigsRequest, env Env) ([]meta.Record, *kmsg.IncrementalAlterConfigsResponse) {
+func IncrementalAlterConfigs(
+	img *meta.Image, req *kmsg.IncrementalAlterConfigsRequest, env Env,
+) ([]meta.Record, *kmsg.IncrementalAlterConfigsResponse) {
 	resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
 	type res = kmsg.IncrementalAlterConfigsRequestResource
 	records := alterEach(req.Resources, func(r *res) string { return resourceKey(r.ResourceType, r.ResourceName) },
@@ -35,7 +37,9 @@ func IncrementalAlterConfigs(img *meta.Image, req *kmsg.IncrementalAlterConfigsR
 
 // alterEach calls alter for each resource that a request names once, as far as the records
 // fit one request, and report with the outcome.
-func alterEach[R any](resources []R, key func(*R) string, alter func(*R) ([]meta.Record, error), report func(*R, error)) (records []meta.Record) {
+func alterEach[R any](
+	resources []R, key func(*R) string, alter func(*R) ([]meta.Record, error), report func(*R, error),
+) (records []meta.Record) {
 	for _, n := range uniqueNames(resources, func(r R) string { return key(&r) }) {
 		r := &resources[n.at]
 		err := error(fail(kerr.InvalidRequest, "Each resource must appear at most once."))

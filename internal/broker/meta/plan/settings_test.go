@@ -14,7 +14,12 @@ import (
 
 func TestIncrementalAlterConfigs(t *testing.T) {
 	t.Parallel()
-	const set, del, app, sub = kmsg.IncrementalAlterConfigOpSet, kmsg.IncrementalAlterConfigOpDelete, kmsg.IncrementalAlterConfigOpAppend, kmsg.IncrementalAlterConfigOpSubtract
+	const (
+		set = kmsg.IncrementalAlterConfigOpSet
+		del = kmsg.IncrementalAlterConfigOpDelete
+		app = kmsg.IncrementalAlterConfigOpAppend
+		sub = kmsg.IncrementalAlterConfigOpSubtract
+	)
 	type op struct {
 		key   string
 		op    kmsg.IncrementalAlterConfigOp
@@ -59,7 +64,11 @@ func TestIncrementalAlterConfigs(t *testing.T) {
 		{"client metrics", 16, "m", []op{{"any", set, "x"}}, nil, "[{any x}]", 1},
 		{"an unknown type", 77, "m", []op{{"any", set, "x"}}, kerr.InvalidRequest, "", 0},
 	} {
-		img := with(t, cluster(t, 2), meta.ConfigRecord{Resource: res, Key: "number", Value: &five}, meta.ConfigRecord{Resource: res, Key: "list", Value: &list})
+		img := with(t,
+			cluster(t, 2),
+			meta.ConfigRecord{Resource: res, Key: "number", Value: &five},
+			meta.ConfigRecord{Resource: res, Key: "list", Value: &list},
+		)
 		req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 		r := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: c.typ, ResourceName: c.name}
 		for _, o := range c.ops {
@@ -83,9 +92,17 @@ func TestAlterConfigs(t *testing.T) {
 	t.Parallel()
 	res := meta.Resource{Type: meta.TopicResource, Name: "old"}
 	five, list, x := "5", "a,b", "x"
-	img := with(t, cluster(t, 1), meta.ConfigRecord{Resource: res, Key: "number", Value: &five}, meta.ConfigRecord{Resource: res, Key: "list", Value: &list})
+	img := with(t,
+		cluster(t, 1),
+		meta.ConfigRecord{Resource: res, Key: "number", Value: &five},
+		meta.ConfigRecord{Resource: res, Key: "list", Value: &list},
+	)
 	req := kmsg.NewPtrAlterConfigsRequest()
-	r := kmsg.AlterConfigsRequestResource{ResourceType: 2, ResourceName: "old", Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: "text", Value: &x}, {Name: "number", Value: &five}}}
+	r := kmsg.AlterConfigsRequestResource{
+		ResourceType: 2,
+		ResourceName: "old",
+		Configs:      []kmsg.AlterConfigsRequestResourceConfig{{Name: "text", Value: &x}, {Name: "number", Value: &five}},
+	}
 	req.Resources = append(req.Resources, r)
 	records, resp := AlterConfigs(img, req, env())
 	check(t, "replace", resp.Resources[0].ErrorCode, nil)
@@ -101,7 +118,8 @@ func TestAlterConfigs(t *testing.T) {
 	check(t, "illegal topic, a null value", resp.Resources[0].ErrorCode, kerr.InvalidRequest)
 	check(t, "illegal topic", resp.Resources[1].ErrorCode, kerr.InvalidTopicException)
 	req.Resources = append(req.Resources, r)
-	if records, resp := AlterConfigs(img, req, env()); len(records) > 0 || len(resp.Resources) != 1 || resp.Resources[0].ErrorCode != kerr.InvalidRequest.Code {
+	if records, resp := AlterConfigs(img, req, env()); len(records) > 0 ||
+		len(resp.Resources) != 1 || resp.Resources[0].ErrorCode != kerr.InvalidRequest.Code {
 		t.Errorf("a resource twice: %+v", resp.Resources)
 	}
 }

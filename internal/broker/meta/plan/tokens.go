@@ -65,7 +65,9 @@ func CreateTokenResponse(req *kmsg.CreateDelegationTokenRequest, requester strin
 }
 
 // Create decides on a CreateDelegationToken request.
-func (s TokenIssuer) Create(img *meta.Image, req *kmsg.CreateDelegationTokenRequest, by TokenCaller, random Random) ([]meta.Record, *kmsg.CreateDelegationTokenResponse) {
+func (s TokenIssuer) Create(
+	img *meta.Image, req *kmsg.CreateDelegationTokenRequest, by TokenCaller, random Random,
+) ([]meta.Record, *kmsg.CreateDelegationTokenResponse) {
 	t, err := s.newToken(img, req, by)
 	resp := CreateTokenResponse(req, by.Principal, err)
 	if err != nil {
@@ -114,7 +116,9 @@ func fitsResponses(t *meta.Token) bool {
 }
 
 // Renew decides on a RenewDelegationToken request.
-func (s TokenIssuer) Renew(img *meta.Image, req *kmsg.RenewDelegationTokenRequest, by TokenCaller) ([]meta.Record, *kmsg.RenewDelegationTokenResponse, error) {
+func (s TokenIssuer) Renew(
+	img *meta.Image, req *kmsg.RenewDelegationTokenRequest, by TokenCaller,
+) ([]meta.Record, *kmsg.RenewDelegationTokenResponse, error) {
 	t, err := s.find(img, req.HMAC)
 	switch {
 	case err != nil:
@@ -125,11 +129,14 @@ func (s TokenIssuer) Renew(img *meta.Image, req *kmsg.RenewDelegationTokenReques
 		return nil, nil, kerr.DelegationTokenOwnerMismatch
 	}
 	t.Expires = min(t.MaxExpires, timeAfter(by.Now, shortened(s.Lifetime, req.RenewTimeMillis)))
-	return []meta.Record{meta.TokenRecord{Token: t}}, &kmsg.RenewDelegationTokenResponse{Version: req.Version, ExpiryTimestamp: t.Expires}, nil
+	resp := &kmsg.RenewDelegationTokenResponse{Version: req.Version, ExpiryTimestamp: t.Expires}
+	return []meta.Record{meta.TokenRecord{Token: t}}, resp, nil
 }
 
 // Expire decides on an ExpireDelegationToken request. A negative period removes the token.
-func (s TokenIssuer) Expire(img *meta.Image, req *kmsg.ExpireDelegationTokenRequest, by TokenCaller) ([]meta.Record, *kmsg.ExpireDelegationTokenResponse, error) {
+func (s TokenIssuer) Expire(
+	img *meta.Image, req *kmsg.ExpireDelegationTokenRequest, by TokenCaller,
+) ([]meta.Record, *kmsg.ExpireDelegationTokenResponse, error) {
 	t, err := s.find(img, req.HMAC)
 	resp := &kmsg.ExpireDelegationTokenResponse{Version: req.Version, ExpiryTimestamp: by.Now}
 	switch {

@@ -99,7 +99,9 @@ func TestRenewAndExpireToken(t *testing.T) {
 			t.Errorf("%+v: renew %s, expire %s", c, renew, expire)
 		}
 	}
-	if got := outcome(TokenIssuer{Key: meta.Secret("new")}.Renew(img, &kmsg.RenewDelegationTokenRequest{HMAC: token.HMAC}, TokenCaller{Principal: "User:owner"})); got != "error 62" {
+	rekeyed := TokenIssuer{Key: meta.Secret("new")}
+	got := outcome(rekeyed.Renew(img, &kmsg.RenewDelegationTokenRequest{HMAC: token.HMAC}, TokenCaller{Principal: "User:owner"}))
+	if got != "error 62" {
 		t.Errorf("with another key: %s", got)
 	}
 	if records, _ := RemoveExpiredTokens(img, 100); len(records) > 0 {

@@ -82,11 +82,13 @@ func TestCreateTopics(t *testing.T) {
 		}
 		next := with(t, img, records...)
 		made := next.Topic(c.topic.Topic)
-		if made == nil || made.Len() != c.parts || got.NumPartitions != int32(c.parts) || got.TopicID != made.ID || got.ErrorMessage != nil {
+		if made == nil || made.Len() != c.parts || got.NumPartitions != int32(c.parts) ||
+			got.TopicID != made.ID || got.ErrorMessage != nil {
 			t.Fatalf("%s: %+v in the image, %+v answered", c.name, made, got)
 		}
 		for i, p := range made.Partitions() {
-			if p.Leader != p.Replicas[0] || len(p.Replicas) != int(got.ReplicationFactor) || !slices.Equal(p.ISR, p.Replicas) || p.Dirs[0] != dir(byte(p.Replicas[0])) {
+			if p.Leader != p.Replicas[0] || len(p.Replicas) != int(got.ReplicationFactor) ||
+				!slices.Equal(p.ISR, p.Replicas) || p.Dirs[0] != dir(byte(p.Replicas[0])) {
 				t.Errorf("%s: partition %d is %+v", c.name, i, p)
 			}
 		}
@@ -114,7 +116,8 @@ func TestCreateTopicsTogether(t *testing.T) {
 		t.Error("the wrong topics were made")
 	}
 	req.Topics = []kmsg.CreateTopicsRequestTopic{topic("a", 6_000, 1), topic("b", 4_001, 1)}
-	if records, resp := CreateTopics(img, req, env()); len(records) > 0 || resp.Topics[0].ErrorCode != kerr.PolicyViolation.Code || resp.Topics[1].ErrorCode != kerr.PolicyViolation.Code {
+	if records, resp := CreateTopics(img, req, env()); len(records) > 0 ||
+		resp.Topics[0].ErrorCode != kerr.PolicyViolation.Code || resp.Topics[1].ErrorCode != kerr.PolicyViolation.Code {
 		t.Errorf("10,001 partitions in two topics: %+v", resp.Topics)
 	}
 }
@@ -139,8 +142,16 @@ func TestDeleteTopics(t *testing.T) {
 		}
 		got[k] += r.ErrorCode
 	}
-	want := map[string]int16{"old": 0, "wide": kerr.InvalidRequest.Code, meta.FormatUUID(meta.UUID{}): kerr.InvalidRequest.Code, "x": kerr.InvalidRequest.Code,
-		"none": kerr.UnknownTopicOrPartition.Code, meta.FormatUUID(meta.UUID{1}): kerr.UnknownTopicID.Code, "dup": kerr.InvalidRequest.Code, meta.FormatUUID(meta.UUID{2}): kerr.InvalidRequest.Code}
+	want := map[string]int16{
+		"old":                         0,
+		"wide":                        kerr.InvalidRequest.Code,
+		meta.FormatUUID(meta.UUID{}):  kerr.InvalidRequest.Code,
+		"x":                           kerr.InvalidRequest.Code,
+		"none":                        kerr.UnknownTopicOrPartition.Code,
+		meta.FormatUUID(meta.UUID{1}): kerr.UnknownTopicID.Code,
+		"dup":                         kerr.InvalidRequest.Code,
+		meta.FormatUUID(meta.UUID{2}): kerr.InvalidRequest.Code,
+	}
 	if fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("%v\nwant %v", got, want)
 	}

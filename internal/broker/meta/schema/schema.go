@@ -74,7 +74,8 @@ func (s Schema) Validate(r meta.Resource, all, old map[string]string) error {
 	case meta.ClientMetricsResource:
 		err = config.ValidateClientMetrics(all)
 	case meta.BrokerResource:
-		if own := r.Name != ""; s.Here {
+		own := r.Name != ""
+		if s.Here {
 			err = settings.ValidateBroker(all, own)
 		} else {
 			err = config.ValidateDynamic(all, old, own)

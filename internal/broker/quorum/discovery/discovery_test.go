@@ -54,7 +54,11 @@ func TestSimFounding(t *testing.T) {
 		n := 1 + rng.IntN(5)
 		var static []StaticVoter
 		for i := range n {
-			static = append(static, StaticVoter{ID: int32(i), Addr: fmt.Sprint("a", i), Endpoint: meta.Endpoint{Host: "h", Port: uint16(i)}})
+			static = append(static, StaticVoter{
+				ID:       int32(i),
+				Addr:     fmt.Sprint("a", i),
+				Endpoint: meta.Endpoint{Host: "h", Port: uint16(i)},
+			})
 		}
 		dirs := byte(0)
 		fresh := func() meta.UUID { dirs++; return meta.UUID{0: dirs} }
@@ -133,7 +137,8 @@ func TestSimFounding(t *testing.T) {
 			// Of one founding's voters none is in another.
 			for _, a := range places {
 				for _, b := range places {
-					if a.began != nil && b.began != nil && a.voted && b.voted && a.began.Cluster == b.began.Cluster && !reflect.DeepEqual(a.began.Voters, b.began.Voters) {
+					if a.began != nil && b.began != nil && a.voted && b.voted &&
+						a.began.Cluster == b.began.Cluster && !reflect.DeepEqual(a.began.Voters, b.began.Voters) {
 						t.Fatalf("seed %d: %+v and %+v", seed, a.began, b.began)
 					}
 				}
@@ -162,7 +167,17 @@ func TestThreeMeet(t *testing.T) {
 		return Handshake{}, errors.New("down")
 	}
 	for i := range 3 {
-		ms = append(ms, New(Config{Node: int32(i), Directory: meta.UUID{byte(i + 1)}, Fresh: true, StaticVoters: static, Handshake: ask, NewCluster: func() string { return "c" }}))
+		ms = append(
+			ms,
+			New(Config{
+				Node:         int32(i),
+				Directory:    meta.UUID{byte(i + 1)},
+				Fresh:        true,
+				StaticVoters: static,
+				Handshake:    ask,
+				NewCluster:   func() string { return "c" },
+			}),
+		)
 	}
 	var got []Outcome
 	for range 2 {

@@ -50,7 +50,9 @@ func (g Handshake) Append(b []byte) []byte {
 func Decode(b []byte) (g Handshake, err error) {
 	r := fields.Reader{B: b}
 	format := r.Byte()
-	g.Node, g.Directory, g.Incarnation = int32(r.UvarintUpTo(math.MaxInt32)), r.UUID(), r.UUID()
+	g.Node = int32(r.UvarintUpTo(math.MaxInt32))
+	g.Directory = r.UUID()
+	g.Incarnation = r.UUID()
 	g.Cluster = string(r.BytesUpTo(maxText))
 	founded := r.Byte()
 	g.Bootstrapped = founded == 1

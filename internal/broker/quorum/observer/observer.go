@@ -21,6 +21,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/quorum"
 	"gregor/internal/protocol/wire/peer"
@@ -111,7 +112,7 @@ func (o *Observer) run() {
 		if !o.cfg.Log.Follows() {
 			o.disconnect()
 			o.failures = 0
-			o.sleep(checkInterval)
+			_ = wait.Sleep(o.ctx, checkInterval)
 			continue
 		}
 		err := o.fetch()
@@ -127,7 +128,7 @@ func (o *Observer) run() {
 			o.unreachable, o.unreachableUntil = o.addr, time.Now().Add(unreachablePause)
 		}
 		o.leader = nil
-		o.sleep(retryPause(o.failures, len(o.cfg.Sources())))
+		_ = wait.Sleep(o.ctx, retryPause(o.failures, len(o.cfg.Sources())))
 		o.failures++
 	}
 }
@@ -138,16 +139,7 @@ func retryPause(failures, sources int) time.Duration {
 	if failures < sources {
 		return minPause
 	}
-	return min(backOff<<min(failures-sources, 10), maxBackOff)
-}
-
-func (o *Observer) sleep(d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-o.ctx.Done():
-	}
+	return wait.Backoff{First: backOff, Longest: maxBackOff}.Delay(failures - sources + 1)
 }
 
 // reportState reports a failure once every source was tried, and the first success after it.
@@ -214,7 +206,14 @@ func (o *Observer) fetch() error {
 		return err
 	}
 	p := o.cfg.Log.Position()
-	a, release, err := o.request(quorum.FetchRequest{Index: p.Index, Term: p.Term, At: p.Next, Wait: maxWait, MaxBytes: fetchBytes, Verify: !o.verified})
+	a, release, err := o.request(quorum.FetchRequest{
+		Index:    p.Index,
+		Term:     p.Term,
+		At:       p.Next,
+		Wait:     maxWait,
+		MaxBytes: fetchBytes,
+		Verify:   !o.verified,
+	})
 	if err != nil {
 		return fmt.Errorf("%s: %w", o.addr, err)
 	}
@@ -248,7 +247,13 @@ func (o *Observer) fetchSnapshot(of quorum.FetchResponse) error {
 	}
 	var data []byte
 	for int64(len(data)) < of.Size {
-		a, release, err := o.request(quorum.FetchRequest{Snapshot: true, Index: of.Index, Term: of.SnapshotOf, At: int64(len(data)), MaxBytes: fetchBytes})
+		a, release, err := o.request(quorum.FetchRequest{
+			Snapshot: true,
+			Index:    of.Index,
+			Term:     of.SnapshotOf,
+			At:       int64(len(data)),
+			MaxBytes: fetchBytes,
+		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", o.addr, err)
 		}

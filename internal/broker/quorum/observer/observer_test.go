@@ -143,9 +143,9 @@ func (l *fakeLog) got() (fed, snapshots []string) {
 
 type rig struct {
 	*script
-	log     *fakeLog
-	trouble []error
-	o       *Observer
+	log      *fakeLog
+	reported []error
+	o        *Observer
 }
 
 func start(sources ...string) *rig {
@@ -157,17 +157,17 @@ func start(sources ...string) *rig {
 		StateChanged: func(err error) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			r.trouble = append(r.trouble, err)
+			r.reported = append(r.reported, err)
 		},
 	})
 	return r
 }
 
-// told is what the observer said of its trouble so far.
+// told is what the observer said of its failures so far.
 func (r *rig) told() []error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Clone(r.trouble)
+	return slices.Clone(r.reported)
 }
 
 func (r *rig) close() {
@@ -225,7 +225,7 @@ func TestAsksTheLeader(t *testing.T) {
 }
 
 // A snapshot comes in pieces; when another takes its place in between, it is
-// begun anew.
+// begun again.
 func TestSnapshotInPieces(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -242,7 +242,12 @@ func TestSnapshotInPieces(t *testing.T) {
 				data, size = "abcde", 5 // another
 				return &quorum.FetchResponse{Code: quorum.FetchedSnapshotChunk, Index: 7, Size: size, Bytes: []byte("ab")}
 			case q.Snapshot:
-				return &quorum.FetchResponse{Code: quorum.FetchedSnapshotChunk, Index: 7, Size: size, Bytes: []byte(data[q.At:min(q.At+4, size)])}
+				return &quorum.FetchResponse{
+					Code:  quorum.FetchedSnapshotChunk,
+					Index: 7,
+					Size:  size,
+					Bytes: []byte(data[q.At:min(q.At+4, size)]),
+				}
 			case q.Index < 7:
 				return &quorum.FetchResponse{Code: quorum.FetchNeedsSnapshot, Index: 7, Size: size}
 			}
@@ -257,7 +262,7 @@ func TestSnapshotInPieces(t *testing.T) {
 
 // Whoever refuses, or has a log that does not go on from here, is left for
 // another; when nobody serves it is said once, and once when somebody does.
-func TestTrouble(t *testing.T) {
+func TestFailuresAreReported(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r := start("a", "b")
@@ -272,12 +277,12 @@ func TestTrouble(t *testing.T) {
 			t.Errorf("asked %d times: %q", len(got), got)
 		}
 		if got := r.told(); len(got) != 1 || got[0] == nil {
-			t.Errorf("trouble %v", got)
+			t.Errorf("reported %v", got)
 		}
 		r.set("b", entries("ok", -1))
 		time.Sleep(5 * time.Second)
 		if got := r.told(); len(got) != 2 || got[1] != nil {
-			t.Errorf("trouble %v", got)
+			t.Errorf("reported %v", got)
 		}
 		if fed, _ := r.log.got(); len(fed) == 0 {
 			t.Error("nothing was fed")
@@ -287,7 +292,7 @@ func TestTrouble(t *testing.T) {
 		r.log.mu.Unlock()
 		time.Sleep(10 * time.Second)
 		if got := r.told(); len(got) != 3 || got[2] == nil {
-			t.Errorf("with a log that does not fit: trouble %v", got)
+			t.Errorf("with a log that does not fit: reported %v", got)
 		}
 	})
 }

@@ -106,10 +106,19 @@ func decodeChunk(b []byte) (k chunk, err error) {
 		return k, errMalformed
 	}
 	k.cluster = r.Text()
-	k.from, k.to, k.index, k.term = r.Uint64(), r.Uint64(), r.Uint64(), r.Uint64()
+	k.from = r.Uint64()
+	k.to = r.Uint64()
+	k.index = r.Uint64()
+	k.term = r.Uint64()
 	k.size, k.at = r.Uvarint(), r.Uvarint()
 	k.piece, k.message = r.Bytes(), r.Bytes()
-	if !r.Whole() || k.size > maxSnapshot || k.at > k.size || uint64(len(k.piece)) > k.size-k.at || len(k.piece) == 0 && k.size > 0 || k.last() != (len(k.message) > 0) {
+	if !r.Whole() || k.size > maxSnapshot || k.at > k.size {
+		return k, errMalformed
+	}
+	overflows := uint64(len(k.piece)) > k.size-k.at
+	makesNoProgress := len(k.piece) == 0 && k.size > 0
+	hasMessage := len(k.message) > 0
+	if overflows || makesNoProgress || k.last() != hasMessage {
 		return k, errMalformed
 	}
 	return k, nil

@@ -143,7 +143,7 @@ func TestProbeEnds(t *testing.T) {
 		_ = far.Close()
 		mu.Unlock()
 		synctest.Wait()
-		k.Send([]*pb.Message{app(1, 2)}) // dials anew
+		k.Send([]*pb.Message{app(1, 2)}) // dials again
 		synctest.Wait()
 		began := time.Now()
 		k.Close()

@@ -105,7 +105,11 @@ func (r *Receiver) chunk(body []byte) ([]byte, error) {
 		return encodeAnswer(accepted, ""), nil
 	}
 	m := &pb.Message{}
-	if err := proto.Unmarshal(k.message, m); err != nil || m.GetType() != pb.MsgSnap || m.GetSnapshot().GetMetadata() == nil || m.GetSnapshot().GetMetadata().GetIndex() != k.index {
+	if err := proto.Unmarshal(k.message, m); err != nil {
+		return nil, errMalformed
+	}
+	metadata := m.GetSnapshot().GetMetadata()
+	if m.GetType() != pb.MsgSnap || metadata == nil || metadata.GetIndex() != k.index {
 		return nil, errMalformed
 	}
 	m.Snapshot.Data = data

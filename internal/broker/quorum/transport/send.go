@@ -311,10 +311,19 @@ func (l *link) snapshot(m *pb.Message) error {
 		return err
 	}
 	meta := m.GetSnapshot().GetMetadata()
-	k := chunk{cluster: l.c.cfg.Cluster, from: m.GetFrom(), to: m.GetTo(), index: meta.GetIndex(), term: meta.GetTerm(), size: uint64(len(data))}
+	k := chunk{
+		cluster: l.c.cfg.Cluster,
+		from:    m.GetFrom(),
+		to:      m.GetTo(),
+		index:   meta.GetIndex(),
+		term:    meta.GetTerm(),
+		size:    uint64(len(data)),
+	}
 	for range maxSnapshotAttempts {
 		for at := 0; ; {
-			k.at, k.piece, k.message = uint64(at), data[at:min(len(data), at+chunkBytes)], nil
+			k.at = uint64(at)
+			k.piece = data[at:min(len(data), at+chunkBytes)]
+			k.message = nil
 			if k.last() {
 				k.message = message
 			}

@@ -40,7 +40,8 @@ func (c *Changes) AtLeader(ctx context.Context, req kmsg.Request, tags *kmsg.Tag
 	for {
 		moved := c.cfg.Quorum.LeaderChanged()
 		resp, err := c.tryLeader(ctx, req, once, f)
-		if err == nil || once || !errors.Is(err, kerr.NotController) && !errors.Is(err, peer.ErrUnreachable) && !errors.Is(err, peer.ErrLost) {
+		retriable := errors.Is(err, kerr.NotController) || errors.Is(err, peer.ErrUnreachable) || errors.Is(err, peer.ErrLost)
+		if once || !retriable {
 			return resp, err
 		}
 		t := time.NewTimer(100 * time.Millisecond)

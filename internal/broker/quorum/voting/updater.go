@@ -77,6 +77,7 @@ func (v *Updater) run(ctx context.Context) {
 			return
 		}
 		err := v.check(ctx)
+		// Style exception: the text is compared only to avoid logging the same message twice in a row.
 		if err != nil && ctx.Err() == nil && err.Error() != last {
 			v.cfg.Logger.Warn("this controller's place in the quorum could not be changed; it is tried again", "error", err)
 		}

@@ -39,7 +39,9 @@ type Writer struct {
 }
 
 // Write writes as many of the letters as fit one batch, and returns the offset in source of the last.
-func (w *Writer) Write(ctx context.Context, group string, g config.GroupDelivery, source *replica.Partition, letters []inflight.Letter) (int64, error) {
+func (w *Writer) Write(
+	ctx context.Context, group string, g config.GroupDelivery, source *replica.Partition, letters []inflight.Letter,
+) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, w.Settings().RequestTimeout)
 	defer cancel()
 	topic, err := w.topic(ctx, g.DeadLetterTopic)
@@ -85,10 +87,17 @@ func (w *Writer) topic(ctx context.Context, name string) (*meta.Topic, error) {
 func (w *Writer) timeoutMillis() int32 { return int32(w.Settings().RequestTimeout.Milliseconds()) }
 
 func (w *Writer) create(ctx context.Context, name string) error {
-	resp, err := w.Controller(ctx, &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: w.timeoutMillis(), Topics: []kmsg.CreateTopicsRequestTopic{{
-		Topic: name, NumPartitions: -1, ReplicationFactor: -1,
-		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: enableConfig, Value: new("true")}, {Name: "message.timestamp.type", Value: new("CreateTime")}},
-	}}})
+	resp, err := w.Controller(ctx, &kmsg.CreateTopicsRequest{
+		Version:       7,
+		TimeoutMillis: w.timeoutMillis(),
+		Topics: []kmsg.CreateTopicsRequestTopic{{
+			Topic: name, NumPartitions: -1, ReplicationFactor: -1,
+			Configs: []kmsg.CreateTopicsRequestTopicConfig{
+				{Name: enableConfig, Value: new("true")},
+				{Name: "message.timestamp.type", Value: new("CreateTime")},
+			},
+		}},
+	})
 	if created, ok := resp.(*kmsg.CreateTopicsResponse); err == nil && ok && len(created.Topics) == 1 {
 		return apierror.FromAnswer(created.Topics[0].ErrorCode, created.Topics[0].ErrorMessage)
 	}
@@ -110,7 +119,9 @@ func (w *Writer) produce(ctx context.Context, topic *meta.Topic, index int32, re
 	}
 	resp, err := peer.Ask[*kmsg.ProduceResponse](ctx, w.Peers.To(leader), &kmsg.ProduceRequest{
 		Version: 13, Acks: -1, TimeoutMillis: w.timeoutMillis(),
-		Topics: []kmsg.ProduceRequestTopic{{TopicID: topic.ID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: index, Records: records}}}},
+		Topics: []kmsg.ProduceRequestTopic{
+			{TopicID: topic.ID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: index, Records: records}}},
+		},
 	})
 	if err != nil {
 		return err

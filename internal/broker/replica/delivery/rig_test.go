@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	group, topic = "work:ers", "jobs"
-	patience     = time.Minute
+	group, topic   = "work:ers", "jobs"
+	requestTimeout = time.Minute
 
 	accept, release, reject, renew = inflight.Accept, inflight.Release, inflight.Reject, inflight.Renew
 )
@@ -55,7 +55,7 @@ func options(more ...brokertest.Option) (opts []brokertest.Option) {
 
 var quick = []kgo.Opt{
 	kgo.DefaultProduceTopic(topic), kgo.MetadataMinAge(20 * time.Millisecond), kgo.RequestRetries(1000),
-	kgo.RequestTimeoutOverhead(patience),
+	kgo.RequestTimeoutOverhead(requestTimeout),
 	kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
 }
 
@@ -71,7 +71,7 @@ func plainClients(t testing.TB, addrs ...string) func(...kgo.Opt) *kgo.Client {
 }
 
 func newRig(t testing.TB, b *brokertest.Broker, client func(...kgo.Opt) *kgo.Client) *rig {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*requestTimeout)
 	t.Cleanup(cancel)
 	r := &rig{TB: t, ctx: ctx, broker: b, client: client, cl: client(kgo.ManualFlushing(), kgo.MaxBufferedRecords(1<<30))}
 	r.admin = kadm.NewClient(r.cl)

@@ -19,50 +19,46 @@ const (
 
 var errMalformed = errors.New("link: malformed response")
 
-func appendInt32(b []byte, v int32) []byte { return binary.BigEndian.AppendUint32(b, uint32(v)) }
-func appendInt64(b []byte, v int64) []byte { return binary.BigEndian.AppendUint64(b, uint64(v)) }
-func appendLength(b []byte, n int) []byte  { return binary.AppendUvarint(b, uint64(n+1)) }
-
 // appendFetch appends the body of a Fetch request.
 func appendFetch(b []byte, node int32, q *replica.FetchRequest) []byte {
-	b = appendInt32(b, int32(min(q.MaxWait.Milliseconds(), 1<<31-1)))
-	b = appendInt32(b, int32(q.MinBytes))
-	b = appendInt32(b, int32(q.MaxBytes))
+	b = fields.AppendInt32(b, int32(min(q.MaxWait.Milliseconds(), 1<<31-1)))
+	b = fields.AppendInt32(b, int32(q.MinBytes))
+	b = fields.AppendInt32(b, int32(q.MaxBytes))
 	b = append(b, 0) // isolation level; it has no effect for replicas
-	b = appendInt32(b, q.Session)
-	b = appendInt32(b, q.SessionEpoch)
-	b = appendLength(b, countTopics(q.Partitions, func(p *replica.FetchPartition) *[16]byte { return &p.Topic }))
+	b = fields.AppendInt32(b, q.Session)
+	b = fields.AppendInt32(b, q.SessionEpoch)
+	b = fields.AppendCompactLength(b, countTopics(q.Partitions, func(p *replica.FetchPartition) *[16]byte { return &p.Topic }))
 	for i := 0; i < len(q.Partitions); {
 		n := sameTopic(q.Partitions[i:], func(p *replica.FetchPartition) *[16]byte { return &p.Topic })
 		b = append(b, q.Partitions[i].Topic[:]...)
-		b = appendLength(b, n)
+		b = fields.AppendCompactLength(b, n)
 		for _, p := range q.Partitions[i : i+n] {
-			b = appendInt32(b, p.Index)
-			b = appendInt32(b, p.LeaderEpoch)
-			b = appendInt64(b, p.From)
-			b = appendInt32(b, p.LastEpoch)
-			b = appendInt64(b, p.Start)
-			b = appendInt32(b, p.MaxBytes)
+			b = fields.AppendInt32(b, p.Index)
+			b = fields.AppendInt32(b, p.LeaderEpoch)
+			b = fields.AppendInt64(b, p.From)
+			b = fields.AppendInt32(b, p.LastEpoch)
+			b = fields.AppendInt64(b, p.Start)
+			b = fields.AppendInt32(b, p.MaxBytes)
 			b = appendPartitionTags(b, &p)
 		}
 		b = append(b, 0)
 		i += n
 	}
-	b = appendLength(b, countTopics(q.Forgotten, func(p *replica.PartitionID) *[16]byte { return &p.Topic }))
+	b = fields.AppendCompactLength(b, countTopics(q.Forgotten, func(p *replica.PartitionID) *[16]byte { return &p.Topic }))
 	for i := 0; i < len(q.Forgotten); {
 		n := sameTopic(q.Forgotten[i:], func(p *replica.PartitionID) *[16]byte { return &p.Topic })
 		b = append(b, q.Forgotten[i].Topic[:]...)
-		b = appendLength(b, n)
+		b = fields.AppendCompactLength(b, n)
 		for _, p := range q.Forgotten[i : i+n] {
-			b = appendInt32(b, p.Index)
+			b = fields.AppendInt32(b, p.Index)
 		}
 		b = append(b, 0)
 		i += n
 	}
 	b = append(b, 1)        // no rack
 	b = append(b, 1, 1, 13) // one tagged field, 1 with 13 bytes: the replica state
-	b = appendInt32(b, node)
-	b = appendInt64(b, q.BrokerEpoch)
+	b = fields.AppendInt32(b, node)
+	b = fields.AppendInt64(b, q.BrokerEpoch)
 	return append(b, 0)
 }
 
@@ -74,8 +70,8 @@ func appendPartitionTags(b []byte, p *replica.FetchPartition) []byte {
 	b = append(b, count)
 	b = binary.AppendUvarint(b, tagFlushed)
 	b = append(b, 16)
-	b = appendInt64(b, p.Flushed)
-	b = appendInt64(b, p.Cut)
+	b = fields.AppendInt64(b, p.Flushed)
+	b = fields.AppendInt64(b, p.Cut)
 	if p.Recheck {
 		b = binary.AppendUvarint(b, tagRecheck)
 		b = append(b, 0)
@@ -103,21 +99,21 @@ func countTopics[T any](s []T, topic func(*T) *[16]byte) int {
 
 // appendNotice appends the body of a FlushNotice request.
 func appendNotice(b []byte, node int32, n *replica.FlushNotice) []byte {
-	b = appendInt32(b, node)
-	b = appendInt64(b, n.BrokerEpoch)
-	b = appendInt32(b, n.Session)
-	b = appendInt32(b, n.SessionEpoch)
+	b = fields.AppendInt32(b, node)
+	b = fields.AppendInt64(b, n.BrokerEpoch)
+	b = fields.AppendInt32(b, n.Session)
+	b = fields.AppendInt32(b, n.SessionEpoch)
 	topic := func(e *replica.FlushedEnd) *[16]byte { return &e.Topic }
-	b = appendLength(b, countTopics(n.Flushed, topic))
+	b = fields.AppendCompactLength(b, countTopics(n.Flushed, topic))
 	for i := 0; i < len(n.Flushed); {
 		k := sameTopic(n.Flushed[i:], topic)
 		b = append(b, n.Flushed[i].Topic[:]...)
-		b = appendLength(b, k)
+		b = fields.AppendCompactLength(b, k)
 		for _, e := range n.Flushed[i : i+k] {
-			b = appendInt32(b, e.Index)
-			b = appendInt32(b, e.LeaderEpoch)
-			b = appendInt64(b, e.Cut)
-			b = appendInt64(b, e.Flushed)
+			b = fields.AppendInt32(b, e.Index)
+			b = fields.AppendInt32(b, e.LeaderEpoch)
+			b = fields.AppendInt64(b, e.Cut)
+			b = fields.AppendInt64(b, e.Flushed)
 		}
 		b = append(b, 0)
 		i += k

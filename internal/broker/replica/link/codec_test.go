@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/replica"
+	"gregor/internal/protocol/fields"
 )
 
 // What is written is what kmsg reads, which knows Kafka's schema and keeps tags
@@ -41,12 +42,13 @@ func TestFetchIsKafkas(t *testing.T) {
 		t.Fatalf("topics %+v", k.Topics)
 	}
 	p := k.Topics[0].Partitions[0]
-	if p.Partition != 1 || p.CurrentLeaderEpoch != 3 || p.FetchOffset != 100 || p.LastFetchedEpoch != 2 || p.LogStartOffset != 10 || p.PartitionMaxBytes != 1<<20 {
+	if p.Partition != 1 || p.CurrentLeaderEpoch != 3 || p.FetchOffset != 100 ||
+		p.LastFetchedEpoch != 2 || p.LogStartOffset != 10 || p.PartitionMaxBytes != 1<<20 {
 		t.Errorf("%+v", p)
 	}
 	tags := map[uint32][]byte{}
 	p.UnknownTags.Each(func(k uint32, v []byte) { tags[k] = v })
-	if want := appendInt64(appendInt64(nil, 90), 4); !reflect.DeepEqual(tags, map[uint32][]byte{tagFlushed: want}) {
+	if want := fields.AppendInt64(fields.AppendInt64(nil, 90), 4); !reflect.DeepEqual(tags, map[uint32][]byte{tagFlushed: want}) {
 		t.Errorf("tags %v", tags)
 	}
 	if len(k.ForgottenTopics) != 1 || k.ForgottenTopics[0].TopicID != b || k.ForgottenTopics[0].Partitions[0] != 9 {
@@ -69,7 +71,7 @@ func answer(t testing.TB) []byte {
 	p.Partition, p.HighWatermark = 5, -1
 	p.DivergingEpoch.Epoch, p.DivergingEpoch.EndOffset = 3, 30
 	p.AbortedTransactions = []kmsg.FetchResponseTopicPartitionAbortedTransaction{{ProducerID: 1, FirstOffset: 2}}
-	p.UnknownTags.Set(tagLogEnd, appendInt64(nil, 60))
+	p.UnknownTags.Set(tagLogEnd, fields.AppendInt64(nil, 60))
 	tp.Partitions = append(tp.Partitions, p)
 	k.Topics = append(k.Topics, tp)
 	k.Brokers = append(k.Brokers, kmsg.NewFetchResponseBroker())

@@ -415,7 +415,15 @@ func (l *Leader) setState(s State, now time.Time) {
 			peers = append(peers, *p)
 			continue
 		}
-		p := peer{id: r, end: Unknown, flushed: Unknown, start: Unknown, mustReach: Unknown, incarnation: Incarnation{BrokerEpoch: NoBroker}, broker: NoBroker}
+		p := peer{
+			id:          r,
+			end:         Unknown,
+			flushed:     Unknown,
+			start:       Unknown,
+			mustReach:   Unknown,
+			incarnation: Incarnation{BrokerEpoch: NoBroker},
+			broker:      NoBroker,
+		}
 		// Members have MaxLag from the election on for their first fetch.
 		if first && slices.Contains(s.ISR, r) {
 			p.caughtUp = now
@@ -434,7 +442,13 @@ func (l *Leader) propose(isr []Replica) *ISRChange {
 			epochs[i] = p.incarnation.BrokerEpoch
 		}
 	}
-	l.proposed = &ISRChange{LeaderEpoch: l.state.LeaderEpoch, PartitionEpoch: l.state.PartitionEpoch, ISR: isr, Epochs: epochs, Shrinks: len(isr) < len(l.state.ISR)}
+	l.proposed = &ISRChange{
+		LeaderEpoch:    l.state.LeaderEpoch,
+		PartitionEpoch: l.state.PartitionEpoch,
+		ISR:            isr,
+		Epochs:         epochs,
+		Shrinks:        len(isr) < len(l.state.ISR),
+	}
 	return l.proposed
 }
 

@@ -96,7 +96,8 @@ func TestStandsStillBelowMinISR(t *testing.T) {
 	if e := fetched(l, 2, 150, 150, at(3)); e.Propose != nil {
 		t.Error("a second proposal while one is on its way")
 	}
-	if e := l.Changed(State{Leader: 1, LeaderEpoch: 5, PartitionEpoch: 8, Replicas: []Replica{1, 2, 3}, ISR: []Replica{1, 2}}, at(4)); e.HW != 150 || !e.Wake {
+	state := State{Leader: 1, LeaderEpoch: 5, PartitionEpoch: 8, Replicas: []Replica{1, 2, 3}, ISR: []Replica{1, 2}}
+	if e := l.Changed(state, at(4)); e.HW != 150 || !e.Wake {
 		t.Fatalf("%+v: the committed set has two members now", e)
 	}
 }
@@ -146,7 +147,8 @@ func TestLaggardLeavesAndTheProposalIsConservative(t *testing.T) {
 		t.Errorf("%+v", e)
 	}
 	l.Tick(at(33))
-	if e := l.Changed(State{Leader: 1, LeaderEpoch: 5, PartitionEpoch: 8, Replicas: []Replica{1, 2, 3}, ISR: []Replica{1, 2}}, at(34)); e.HW != 200 {
+	state := State{Leader: 1, LeaderEpoch: 5, PartitionEpoch: 8, Replicas: []Replica{1, 2, 3}, ISR: []Replica{1, 2}}
+	if e := l.Changed(state, at(34)); e.HW != 200 {
 		t.Errorf("%+v, want 200 without replica 3", e)
 	}
 }
@@ -321,7 +323,8 @@ func TestIdleIsCaughtUp(t *testing.T) {
 func TestStaleStateIsIgnored(t *testing.T) {
 	t.Parallel()
 	l := lead(t, Config{MinISR: 1}, 1, 2, 3)
-	if e := l.Changed(State{Leader: 1, LeaderEpoch: 5, PartitionEpoch: 7, Replicas: []Replica{1}, ISR: []Replica{1}}, at(1)); e.Wake || len(l.State().ISR) != 3 {
+	state := State{Leader: 1, LeaderEpoch: 5, PartitionEpoch: 7, Replicas: []Replica{1}, ISR: []Replica{1}}
+	if e := l.Changed(state, at(1)); e.Wake || len(l.State().ISR) != 3 {
 		t.Errorf("%+v", e)
 	}
 }

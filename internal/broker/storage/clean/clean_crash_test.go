@@ -50,7 +50,14 @@ func keepAll(n int64) int64 { return min(1, n-1) }
 // error, if any.
 func cleanOnce(t *testing.T, fsys vfs.FS) (touched int64, failed error) {
 	t.Helper()
-	d, err := storage.OpenDir(storage.DirConfig{FS: fsys, Path: "d", NodeID: 1, ClusterID: "c", IdleClose: time.Hour, RetentionInterval: -1})
+	d, err := storage.OpenDir(storage.DirConfig{
+		FS:                fsys,
+		Path:              "d",
+		NodeID:            1,
+		ClusterID:         "c",
+		IdleClose:         time.Hour,
+		RetentionInterval: -1,
+	})
 	if err != nil {
 		return 0, err
 	}
@@ -165,7 +172,8 @@ func TestFullDisk(t *testing.T) {
 		disk := mem.CrashClone(keepAll)
 		faulty := vfs.NewFaulty(disk)
 		faulty.Limit(space)
-		if _, err := cleanOnce(t, faulty); err != nil && !errors.Is(err, storage.ErrNoSpace) && !vfs.IsNoSpace(err) && !errors.Is(err, storage.ErrDirFailed) {
+		_, err := cleanOnce(t, faulty)
+		if err != nil && !errors.Is(err, storage.ErrNoSpace) && !vfs.IsNoSpace(err) && !errors.Is(err, storage.ErrDirFailed) {
 			t.Fatalf("%d bytes left: %v", space, err)
 		}
 		disk.Kill()

@@ -80,7 +80,12 @@ func (m *model) write(p int64) error {
 	b.SetTransactional(p >= 6)
 	recs := make([]written, n)
 	for i := range recs {
-		r := written{ts: now - m.rng.Int64N(100), key: fmt.Sprint("key-", m.rng.IntN(m.keys)), value: fmt.Sprint(m.rng.Uint64()), headers: m.rng.IntN(2)}
+		r := written{
+			ts:      now - m.rng.Int64N(100),
+			key:     fmt.Sprint("key-", m.rng.IntN(m.keys)),
+			value:   fmt.Sprint(m.rng.Uint64()),
+			headers: m.rng.IntN(2),
+		}
 		value := []byte(r.value)
 		r.null = m.rng.IntN(4) == 0
 		if r.null {
@@ -279,7 +284,15 @@ func openLog(t testing.TB, fsys vfs.FS, create bool, edit func(*storage.LogConfi
 		t.Fatal(err)
 	}
 	t.Cleanup(d.Abandon)
-	c := storage.LogConfig{Create: create, Compact: true, SegmentBytes: 2000, IndexInterval: 200, MinDirtyRatio: 0.01, DeleteRetention: time.Hour, FileDeleteDelay: -1}
+	c := storage.LogConfig{
+		Create:          create,
+		Compact:         true,
+		SegmentBytes:    2000,
+		IndexInterval:   200,
+		MinDirtyRatio:   0.01,
+		DeleteRetention: time.Hour,
+		FileDeleteDelay: -1,
+	}
 	if edit != nil {
 		edit(&c)
 	}

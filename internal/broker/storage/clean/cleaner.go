@@ -121,7 +121,7 @@ func New(cfg Config) *Cleaner {
 		cfg: cfg, checkpoints: newCheckpoints(cfg.FS),
 		busy: map[key]*task{}, paused: map[key]int{}, failed: map[key]error{}, known: map[key]assessment{}, truncations: map[key]uint64{},
 	}
-	c.SetTuning(Tuning{cfg.MapBytes, cfg.MapLoad, cfg.BufferBytes, cfg.Backoff})
+	c.SetTuning(Tuning{MapBytes: cfg.MapBytes, MapLoad: cfg.MapLoad, BufferBytes: cfg.BufferBytes, Backoff: cfg.Backoff})
 	return c
 }
 
@@ -292,7 +292,7 @@ func (c *Cleaner) assess(l Log) (DirtyRange, error) {
 	// A repair, too, makes segments cleanable without another append.
 	awaitsRepair := slices.ContainsFunc(s.segments, func(s storage.SegmentInfo) bool { return s.HasDamage })
 	if !sealing(s.segments) && !awaitsRepair {
-		c.known[k] = assessment{s.start, s.end, s.stable, d}
+		c.known[k] = assessment{start: s.start, end: s.end, stable: s.stable, dirty: d}
 	}
 	return d, nil
 }

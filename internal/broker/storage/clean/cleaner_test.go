@@ -145,7 +145,11 @@ func TestDirtiestLogFirst(t *testing.T) {
 func TestCompactionLags(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{MinDirtyRatio: 0.99, MinCompactionLag: time.Hour, MaxCompactionLag: 3 * time.Hour}, nil)
+		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{
+			MinDirtyRatio:    0.99,
+			MinCompactionLag: time.Hour,
+			MaxCompactionLag: 3 * time.Hour,
+		}, nil)
 		w := b.cleaner.NewWorker()
 		fill(t, b.logs[0], 50)
 		if w.Step(context.Background()) {

@@ -54,7 +54,15 @@ func filterOf(latest int64, keys map[string]int64, aborted ...storage.AbortedTxn
 		m.put([]byte(k), o)
 	}
 	m.seen(latest)
-	return &filter{keys: m, txns: newTxns(aborted), highWatermark: -1, now: 1000, retention: 100, builder: batch.NewBuilder(batch.None), stats: &Stats{}}
+	return &filter{
+		keys:          m,
+		txns:          newTxns(aborted),
+		highWatermark: -1,
+		now:           1000,
+		retention:     100,
+		builder:       batch.NewBuilder(batch.None),
+		stats:         &Stats{},
+	}
 }
 
 // shape describes the batch properties that the cases below compare.
@@ -204,8 +212,12 @@ func TestMarkers(t *testing.T) {
 // the next one.
 func TestConsecutiveTransactions(t *testing.T) {
 	t.Parallel()
-	f := filterOf(50, map[string]int64{"a": 0},
-		storage.AbortedTxn{ProducerID: 7, FirstOffset: 20, LastOffset: 22}, storage.AbortedTxn{ProducerID: 7, FirstOffset: 1, LastOffset: 3})
+	f := filterOf(
+		50,
+		map[string]int64{"a": 0},
+		storage.AbortedTxn{ProducerID: 7, FirstOffset: 20, LastOffset: 22},
+		storage.AbortedTxn{ProducerID: 7, FirstOffset: 1, LastOffset: 3},
+	)
 	f.expect(t, one(t, 1, txnOf(7), "a", "1"), "gone")
 	// The marker at 3 is in a segment that is not cleaned.
 	f.expect(t, one(t, 5, txnOf(7), "a", "1"), "[5,5] a@5")

@@ -257,7 +257,9 @@ func (s *Segment) walkFrom(h vfs.File, e index.Entry, known bool, upTo int64, vi
 }
 
 // entryFor asks the index, in memory or in its file.
-func (s *Segment) entryFor(mem func(*index.Offset) (index.Entry, bool), file func(h vfs.File, size int64) (index.Entry, bool, error)) (e index.Entry, ok bool, bad string, err error) {
+func (s *Segment) entryFor(
+	mem func(*index.Offset) (index.Entry, bool), file func(h vfs.File, size int64) (index.Entry, bool, error),
+) (e index.Entry, ok bool, bad string, err error) {
 	if x := s.offsets.Load(); x != nil {
 		e, ok = mem(x)
 		return e, ok, "", nil

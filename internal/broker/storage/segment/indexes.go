@@ -3,6 +3,7 @@
 package segment
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"math"
@@ -178,13 +179,11 @@ func (s *Segment) writeFile(kind string, b []byte, sync bool) error {
 	if err == nil && sync {
 		err = f.Sync()
 	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
+	err = cmp.Or(err, f.Close())
 	return err
 }
 
-// Rebuild reads the whole segment, makes its offset and time index anew, and
+// Rebuild reads the whole segment, recreates its offset and time index, and
 // notes what is damaged.
 func (s *Segment) Rebuild(reason string) error {
 	s.wmu.Lock()
@@ -232,7 +231,7 @@ func (s *Segment) rebuildLocked(path, reason string) error {
 	if inMemory {
 		return nil
 	}
-	// The files of a sealed segment are written anew, and stay in memory until
+	// The files of a sealed segment are rewritten, and stay in memory until
 	// the next start should that fail.
 	s.mu.Lock()
 	in := s.txnsIn

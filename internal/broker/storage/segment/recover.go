@@ -24,8 +24,8 @@ type Recovered struct {
 	Damage   []*Damage
 }
 
-// Recover reads and checks the whole file, making indexes and largest
-// timestamp anew, and visits each batch in order. Bad bytes where offsets
+// Recover reads and checks the whole file, rebuilding the indexes and the largest
+// timestamp, and visits each batch in order. Bad bytes where offsets
 // below durable should be are noted as damage and stepped over; the first bad
 // byte above ends the walk. until is where the next segment begins, MaxInt64
 // when there is none. Config.CheckHeader is not called, because the log's state is built from the visits;
@@ -66,15 +66,15 @@ func (s *Segment) recoverLocked(h vfs.File, size, maxNext, durable, kept int64, 
 	}
 	// No later batch confirms the base offset of the last batch. After a gap it is accepted only if it
 	// ends at or below the known end.
-	vouched := min(maxNext, kept)
-	if vouched == math.MaxInt64 {
-		vouched = -1
+	knownEnd := min(maxNext, kept)
+	if knownEnd == math.MaxInt64 {
+		knownEnd = -1
 	}
 	for pos < size {
 		end, reason, err := Walk(h, pos, size, r.Next, true, func(p int64, v batch.View) error {
 			gap := v.BaseOffset() > r.Next
 			if v.LastOffset()-s.base > math.MaxInt32 || v.NextOffset() > maxNext ||
-				gap && s.cfg.Dense && p+int64(v.Size()) >= content && v.NextOffset() > vouched {
+				gap && s.cfg.Dense && p+int64(v.Size()) >= content && v.NextOffset() > knownEnd {
 				return errOffsetTooFar
 			}
 			if visit == nil {

@@ -77,10 +77,10 @@ func holesBelow(holes []*Damage, end int64) []*Damage {
 	return left
 }
 
-// Sound reads a hole again, past the page cache where that is possible, and
+// Reread reads a hole again, past the page cache where that is possible, and
 // visits the batches that it holds after all, whole. It is true when they fill
 // the hole: then the bytes were wrong in memory and not on the disk.
-func (s *Segment) Sound(d *Damage, visit func(v batch.View) error) (bool, error) {
+func (s *Segment) Reread(d *Damage, visit func(v batch.View) error) (bool, error) {
 	if d.End-d.Pos < batch.HeaderSize {
 		return false, nil
 	}

@@ -23,7 +23,7 @@ import (
 	"gregor/internal/protocol/batch"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the golden files anew")
+var rewrite = flag.Bool("rewrite", false, "write the golden files again")
 
 const dir = "/s"
 
@@ -158,7 +158,7 @@ func (w *fixture) runScript(t testing.TB, step func(string)) (synced int, err er
 }
 
 // TestTrace keeps the file calls of the script in testdata/trace.txt. go test
-// -rewrite makes it anew; the diff is for review.
+// -rewrite recreates it; the diff is for review.
 func TestTrace(t *testing.T) {
 	t.Parallel()
 	f := vfs.NewFaulty(vfs.NewMem())
@@ -356,7 +356,7 @@ func TestIndexesAreRebuilt(t *testing.T) {
 		}
 	}
 	if rebuilt < 10 {
-		t.Errorf("%d indexes were made anew", rebuilt)
+		t.Errorf("%d indexes were recreated", rebuilt)
 	}
 }
 

@@ -39,7 +39,9 @@ var errStop = errors.New("stop")
 // Walk returns the position after the last good batch; when that is not limit
 // and reason is not empty, the bytes there are no batch, and reason says why.
 // Offsets must rise, beginning at or above minOffset.
-func Walk(r io.ReaderAt, from, limit, minOffset int64, check bool, visit func(pos int64, v batch.View) error) (end int64, reason string, err error) {
+func Walk(
+	r io.ReaderAt, from, limit, minOffset int64, check bool, visit func(pos int64, v batch.View) error,
+) (end int64, reason string, err error) {
 	pool := &hopBuffers
 	if check {
 		pool = &walkBuffers

@@ -11,7 +11,7 @@
 //   - A response belongs to the request with the same correlation id. One that is out of order ends
 //     the connection.
 //   - A request without a response within its timeout ends the connection, because all later
-//     requests would wait too. Config.Patience prevents that a caller with a short timeout ends a
+//     requests would wait too. Config.StallTimeout prevents that a caller with a short timeout ends a
 //     connection that others use.
 //   - A frame above Config.MaxFrame ends the connection before memory is allocated for it.
 //

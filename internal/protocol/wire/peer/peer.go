@@ -35,9 +35,9 @@ type Config struct {
 	InFlight int
 	// Timeout is the timeout of a request, including the time to connect; default 30 s.
 	Timeout time.Duration
-	// Patience is how long a connection must have been without a response to be closed after a
+	// StallTimeout is how long a connection must have been without a response to be closed after a
 	// request timeout; default 0.
-	Patience time.Duration
+	StallTimeout time.Duration
 	// BackOff is the time after a failed connection attempt in which requests fail at once; default
 	// 50 ms. It doubles with each failure up to MaxBackOff, default 1 s.
 	BackOff, MaxBackOff time.Duration
@@ -156,7 +156,7 @@ func (p *Peer) await(ctx context.Context, q Request, c *conn, w *pendingRequest)
 		err = ctx.Err()
 	case <-w.timeout.C:
 	}
-	if errors.Is(err, context.DeadlineExceeded) && c.sinceProgress() >= p.cfg.Patience {
+	if errors.Is(err, context.DeadlineExceeded) && c.sinceProgress() >= p.cfg.StallTimeout {
 		c.close(fmt.Errorf("no response to api key %d in time", q.Key))
 	}
 	return Answer{}, fmt.Errorf("peer: api key %d: %w", q.Key, err)
@@ -302,7 +302,9 @@ func (p *Peer) open(ctx context.Context) (*conn, error) {
 	}
 	c := &conn{nc: nc, waiting: make(chan *pendingRequest, p.cfg.InFlight), closed: make(chan struct{}), created: time.Now()}
 	if s, ok := nc.(Session); ok {
-		c.session, c.nc, c.loginAt = s, s.Inner(), c.created
+		c.session = s
+		c.nc = s.Inner()
+		c.loginAt = c.created
 	}
 	p.conn = c
 	p.readers.Go(func() {

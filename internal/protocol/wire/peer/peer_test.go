@@ -35,7 +35,12 @@ func readFrame(c net.Conn) (frame, error) {
 	if _, err := io.ReadFull(c, b); err != nil {
 		return frame{}, err
 	}
-	return frame{int16(binary.BigEndian.Uint16(b)), int16(binary.BigEndian.Uint16(b[2:])), int32(binary.BigEndian.Uint32(b[4:])), b[8:]}, nil
+	return frame{
+		int16(binary.BigEndian.Uint16(b)),
+		int16(binary.BigEndian.Uint16(b[2:])),
+		int32(binary.BigEndian.Uint32(b[4:])),
+		b[8:],
+	}, nil
 }
 
 func answer(correlation int32, body ...byte) []byte {
@@ -291,8 +296,8 @@ func TestShortTimeEndsNobodyElse(t *testing.T) {
 		_, _ = c.Write(answer(third.correlation, 3))
 		_, _ = readFrame(c)
 	})
-	p := to(t, Config{Patience: time.Hour}, addr)
-	patient := make(chan error, 1)
+	p := to(t, Config{StallTimeout: time.Hour}, addr)
+	slowCall := make(chan error, 1)
 	sent := make(chan struct{})
 	go func() {
 		w := p.newPendingRequest(t.Context())
@@ -308,7 +313,7 @@ func TestShortTimeEndsNobodyElse(t *testing.T) {
 				err = c.closeErr
 			}
 		}
-		patient <- err
+		slowCall <- err
 	}()
 	<-sent
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
@@ -317,7 +322,7 @@ func TestShortTimeEndsNobodyElse(t *testing.T) {
 		t.Fatalf("got %v", err)
 	}
 	close(gaveUp)
-	if err := <-patient; err != nil {
+	if err := <-slowCall; err != nil {
 		t.Fatalf("who has time: %v", err)
 	}
 	if a, err := p.Do(t.Context(), Request{Key: 5}); err != nil || a.Body[0] != 3 {

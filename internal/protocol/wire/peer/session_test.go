@@ -102,7 +102,11 @@ func TestRefusedLogin(t *testing.T) {
 		}
 	})
 	refused := errors.New("wrong password")
-	p := New(Config{Dial: dialLogin(&loginConn{refused: refused}), BackOff: time.Minute, MaxBackOff: time.Minute}, func() (string, error) { return addr, nil })
+	p := New(Config{
+		Dial:       dialLogin(&loginConn{refused: refused}),
+		BackOff:    time.Minute,
+		MaxBackOff: time.Minute,
+	}, func() (string, error) { return addr, nil })
 	for range 3 {
 		if _, err := p.Do(t.Context(), Request{Key: 3}); !errors.Is(err, ErrUnreachable) || !errors.Is(err, refused) {
 			t.Errorf("%v", err)

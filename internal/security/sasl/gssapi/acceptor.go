@@ -91,7 +91,7 @@ func (a *Acceptor) accept(token []byte, now time.Time) (*accepted, error) {
 		return nil, err
 	}
 	mutual := req.APOptions.At(flags.APOptionMutualRequired) == 1 || auth.Cksum.Checksum[flagsOffset]&flagMutual != 0
-	return &accepted{user, ticket.Key, auth, mutual}, nil
+	return &accepted{user: user, sessionKey: ticket.Key, authenticator: auth, mutual: mutual}, nil
 }
 
 // open decrypts a ticket.

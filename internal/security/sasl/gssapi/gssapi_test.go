@@ -225,7 +225,13 @@ func TestReadsConfig(t *testing.T) {
 	if err != nil || c.LibDefaults.DefaultRealm != "HOME" || c.LibDefaults.Clockskew != time.Minute || len(c.Realms) != 2 {
 		t.Errorf("%+v, %v", c, err)
 	}
-	for _, text := range []string{"include " + filepath.Join(dir, "bad"), "include " + filepath.Join(dir, "missing"), "[realms]\n}", "[realms]\nA = { }"} {
+	cases := []string{
+		"include " + filepath.Join(dir, "bad"),
+		"include " + filepath.Join(dir, "missing"),
+		"[realms]\n}",
+		"[realms]\nA = { }",
+	}
+	for _, text := range cases {
 		if _, err := readConfig(writeFile(t, dir, "bad", text)); err == nil {
 			t.Errorf("%q is accepted", text)
 		}

@@ -76,7 +76,7 @@ func requestTGT(s *config.Kerberos, conf *krbconfig.Config) (credential, error) 
 	})
 	kdc := krbclient.NewWithKeytab(client.PrincipalNameString(), client.realm, keys, conf, krbclient.DisablePAFXFAST(true))
 	rep, err := kdc.ASExchange(client.realm, req, 0)
-	return credential{client, rep.Ticket, rep.DecryptedEncPart.Key, rep.DecryptedEncPart.EndTime}, err
+	return credential{client: client, ticket: rep.Ticket, key: rep.DecryptedEncPart.Key, expires: rep.DecryptedEncPart.EndTime}, err
 }
 
 // exchange gets a ticket for a service from the KDC of a realm.
@@ -84,5 +84,5 @@ func exchange(tgt credential, conf *krbconfig.Config, realm string, service type
 	kdc := krbclient.NewWithKeytab(tgt.client.PrincipalNameString(), tgt.client.realm, keytab.New(), conf)
 	defer kdc.Destroy()
 	_, rep, err := kdc.TGSREQGenerateAndExchange(service, realm, tgt.ticket, tgt.key, false)
-	return credential{tgt.client, rep.Ticket, rep.DecryptedEncPart.Key, rep.DecryptedEncPart.EndTime}, err
+	return credential{client: tgt.client, ticket: rep.Ticket, key: rep.DecryptedEncPart.Key, expires: rep.DecryptedEncPart.EndTime}, err
 }

@@ -94,7 +94,8 @@ func reply(a *accepted, sequence int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	encrypted, err := crypto.GetEncryptedData(asn1tools.AddASNAppTag(part, asnAppTag.EncAPRepPart), a.sessionKey, keyusage.AP_REP_ENCPART, 0)
+	tagged := asn1tools.AddASNAppTag(part, asnAppTag.EncAPRepPart)
+	encrypted, err := crypto.GetEncryptedData(tagged, a.sessionKey, keyusage.AP_REP_ENCPART, 0)
 	if err != nil {
 		return nil, err
 	}

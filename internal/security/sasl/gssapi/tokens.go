@@ -45,7 +45,10 @@ const noSecurityLayer = 1
 
 // encryptionTypes are those of AES. RFC 6649 and RFC 8429 deprecate DES, 3DES and RC4.
 var encryptionTypes = []int32{
-	etypeID.AES256_CTS_HMAC_SHA1_96, etypeID.AES128_CTS_HMAC_SHA1_96, etypeID.AES256_CTS_HMAC_SHA384_192, etypeID.AES128_CTS_HMAC_SHA256_128,
+	etypeID.AES256_CTS_HMAC_SHA1_96,
+	etypeID.AES128_CTS_HMAC_SHA1_96,
+	etypeID.AES256_CTS_HMAC_SHA384_192,
+	etypeID.AES128_CTS_HMAC_SHA256_128,
 }
 
 func checkEncryptionType(id int32) error {

@@ -37,7 +37,9 @@ func newAssertion(a *config.Assertion, now time.Time) (string, error) {
 	c := claims{"iss": a.Issuer, "sub": a.Subject, "aud": a.Audience}
 	maps.DeleteFunc(c, func(_ string, v any) bool { return v == "" })
 	maps.Copy(c, template.Payload)
-	c["iat"], c["exp"], c["nbf"] = now.Unix(), now.Add(a.Lifetime).Unix(), now.Add(-a.Backdate).Unix()
+	c["iat"] = now.Unix()
+	c["exp"] = now.Add(a.Lifetime).Unix()
+	c["nbf"] = now.Add(-a.Backdate).Unix()
 	if a.WithID {
 		c["jti"] = rand.Text()
 	}

@@ -43,7 +43,10 @@ func TestRequestsToken(t *testing.T) {
 	provider.StartTLS()
 	defer provider.Close()
 	s := clientSettings(provider.URL)
-	s.TLS.TrustStore.Certificates = config.NewSecret(string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: provider.Certificate().Raw})))
+	s.TLS.TrustStore.Certificates = config.NewSecret(string(pem.EncodeToMemory(&pem.Block{
+		Type:  "CERTIFICATE",
+		Bytes: provider.Certificate().Raw,
+	})))
 	c := must(NewClient(t.Context(), s, map[string]string{"pool": "7"}))
 	for range 2 {
 		if _, message, err := c.Authenticate(t.Context(), ""); string(message) != "n,,\x01auth=Bearer abc\x01pool=7\x01\x01" || requests.Load() != 3 {

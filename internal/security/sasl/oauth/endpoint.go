@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"gregor/internal/base/textfile"
+	"gregor/internal/base/wait"
 	"gregor/internal/config"
 	"gregor/internal/security/certs"
 )
@@ -121,18 +122,8 @@ func retry(ctx context.Context, b config.Backoff, try func() error) error {
 	for pause := b.First; ; pause *= 2 {
 		err := try()
 		left := b.Max - time.Since(began)
-		if !isTransient(err) || left <= 0 || !sleep(ctx, min(pause, left)) {
+		if !isTransient(err) || left <= 0 || wait.Sleep(ctx, min(pause, left)) != nil {
 			return err
 		}
-	}
-}
-
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/config"
 	"gregor/internal/security/sasl"
 )
@@ -136,6 +137,6 @@ func (v *Validator) Run(ctx context.Context, failed func(error)) {
 		for _, done := range logins {
 			close(done)
 		}
-		sleep(ctx, minRefresh)
+		_ = wait.Sleep(ctx, minRefresh)
 	}
 }

@@ -56,8 +56,15 @@ func writeFile(t *testing.T, content string) string {
 
 func validation(keysURL string) config.TokenValidation {
 	return config.TokenValidation{
-		KeysURL: keysURL, KeysRefresh: time.Hour, KeysBackoff: config.Backoff{First: 100 * time.Millisecond, Max: 10 * time.Second},
-		Issuer: "issuer", Audiences: []string{"kafka", "gregor"}, ClockSkew: 30 * time.Second, SubjectClaim: "sub", ScopeClaim: "scp", GroupsClaim: "groups",
+		KeysURL:      keysURL,
+		KeysRefresh:  time.Hour,
+		KeysBackoff:  config.Backoff{First: 100 * time.Millisecond, Max: 10 * time.Second},
+		Issuer:       "issuer",
+		Audiences:    []string{"kafka", "gregor"},
+		ClockSkew:    30 * time.Second,
+		SubjectClaim: "sub",
+		ScopeClaim:   "scp",
+		GroupsClaim:  "groups",
 	}
 }
 
@@ -232,7 +239,8 @@ func FuzzClaims(f *testing.F) {
 	f.Add(oauthtest.Claims(claims{"groups": []string{"b", "a"}, "nbf": 1.5}))
 	v, now := validation(""), time.Unix(1000, 0)
 	f.Fuzz(func(t *testing.T, payload []byte) {
-		if user, a, err := checkClaims(payload, &v, now); err == nil && (user == "" || !a.Expires.After(now) || !slices.IsSorted(a.Groups)) {
+		user, a, err := checkClaims(payload, &v, now)
+		if err == nil && (user == "" || !a.Expires.After(now) || !slices.IsSorted(a.Groups)) {
 			t.Fatalf("%q %+v", user, a)
 		}
 	})

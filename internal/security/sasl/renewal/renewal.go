@@ -16,8 +16,8 @@ import (
 const (
 	// minInterval is the shortest time between two fetches.
 	minInterval = time.Second
-	// patience is how long a fetch may delay those who could use the previous credential.
-	patience = 500 * time.Millisecond
+	// maxFetchWait is how long a fetch may delay those who could use the previous credential.
+	maxFetchWait = 500 * time.Millisecond
 )
 
 // Cache holds one credential. While its issuer fails, the credential is used until it expires.
@@ -72,8 +72,8 @@ func (c *Cache[T]) fetchIfDue() (fetched <-chan struct{}, giveUp <-chan time.Tim
 		c.fetching, c.began = make(chan struct{}), now
 		go c.fetch()
 	}
-	if c.expires.Sub(now) > patience {
-		giveUp = time.After(patience - now.Sub(c.began))
+	if c.expires.Sub(now) > maxFetchWait {
+		giveUp = time.After(maxFetchWait - now.Sub(c.began))
 	}
 	return c.fetching, giveUp
 }

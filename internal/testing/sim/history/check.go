@@ -256,13 +256,18 @@ func (c *checker) ends(p Partition, l *log) {
 		for i, r := range q.Records {
 			// Leaders of later epochs have the last record of this epoch.
 			if i == len(q.Records)-1 || q.Records[i+1].Epoch != r.Epoch {
-				marks = append(marks, mark{q.At, r.Offset + 1, r.Epoch + 1, fmt.Sprintf("reader %d got %d", q.Process, r.Offset)})
+				marks = append(marks, mark{
+					at:     q.At,
+					offset: r.Offset + 1,
+					epoch:  r.Epoch + 1,
+					what:   fmt.Sprintf("reader %d got %d", q.Process, r.Offset),
+				})
 			}
 		}
 	}
 	for _, e := range l.looks {
 		if e.Group == "" {
-			marks = append(marks, mark{e.Ended, e.Offset, e.Epoch, fmt.Sprintf("the end was %d", e.Offset)})
+			marks = append(marks, mark{at: e.Ended, offset: e.Offset, epoch: e.Epoch, what: fmt.Sprintf("the end was %d", e.Offset)})
 		}
 	}
 	slices.SortStableFunc(marks, func(a, b mark) int { return cmp.Compare(a.at, b.at) })

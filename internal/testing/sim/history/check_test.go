@@ -74,7 +74,7 @@ func TestCheck(t *testing.T) {
 		s    *script
 		want []Kind
 	}{
-		"sound":           {new(script).sent(1, "a", 0).sent(1, "b", 1).poll(9, 0, "a", 1, "b"), nil},
+		"valid":           {new(script).sent(1, "a", 0).sent(1, "b", 1).poll(9, 0, "a", 1, "b"), nil},
 		"gap of nothing":  {new(script).sent(1, "a", 0).sent(1, "b", 5).poll(9, 0, "a", 5, "b"), nil},
 		"unknown, there":  {new(script).unknown("a").sent(2, "b", 1).poll(9, 0, "a", 1, "b"), nil},
 		"unknown, absent": {new(script).unknown("a").sent(2, "b", 0).poll(9, 0, "b"), nil},
@@ -90,10 +90,12 @@ func TestCheck(t *testing.T) {
 		"nonmonotonic send": {new(script).sent(1, "a", 1).sent(1, "b", 0).poll(9, 0, "b", 1, "a"), []Kind{NonmonotonicSend}},
 		"overtaken":         {new(script).sent(1, "a", 1).sent(2, "b", 0).poll(9, 0, "b", 1, "a"), []Kind{Overtaken}},
 		"skipped in a poll": {
-			new(script).sent(1, "a", 0).sent(1, "b", 1).sent(1, "c", 2).poll(8, 0, "a", 2, "c").poll(9, 0, "a", 1, "b", 2, "c"), []Kind{SkippedPoll},
+			new(script).sent(1, "a", 0).sent(1, "b", 1).sent(1, "c", 2).poll(8, 0, "a", 2, "c").poll(9, 0, "a", 1, "b", 2, "c"),
+			[]Kind{SkippedPoll},
 		},
 		"skipped between polls": {
-			new(script).sent(1, "a", 0).sent(1, "b", 1).sent(1, "c", 2).poll(8, 0, "a").poll(8, 2, "c").poll(9, 0, "a", 1, "b", 2, "c"), []Kind{SkippedPoll},
+			new(script).sent(1, "a", 0).sent(1, "b", 1).sent(1, "c", 2).poll(8, 0, "a").poll(8, 2, "c").poll(9, 0, "a", 1, "b", 2, "c"),
+			[]Kind{SkippedPoll},
 		},
 		"nonmonotonic poll": {new(script).sent(1, "a", 0).sent(1, "b", 1).poll(8, 0, "a", 1, "b").poll(8, 1, "b"), []Kind{NonmonotonicPoll}},
 		"back by assignment": {
@@ -124,7 +126,8 @@ func TestCheck(t *testing.T) {
 			new(script).sent(1, "a", 0).sent(1, "b", 1).assign(8, "g").poll(8, 1, "b").poll(9, 0, "a"), []Kind{SkippedPoll},
 		},
 		"member skips over a refused commit": {
-			new(script).sent(1, "a", 0).sent(1, "b", 1).commit(1, Rejected).assign(8, "g").poll(8, 1, "b").poll(9, 0, "a"), []Kind{SkippedPoll},
+			new(script).sent(1, "a", 0).sent(1, "b", 1).commit(1, Rejected).assign(8, "g").poll(8, 1, "b").poll(9, 0, "a"),
+			[]Kind{SkippedPoll},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -158,8 +161,8 @@ func TestNotIdempotent(t *testing.T) {
 	expect(t, s.r.History(), Unseen)
 }
 
-// sound returns a correct history with many concurrent clients.
-func sound(random *rand.Rand) (*Recorder, []string) {
+// validHistory returns a correct history with many concurrent clients.
+func validHistory(random *rand.Rand) (*Recorder, []string) {
 	var (
 		r       Recorder
 		log     []string
@@ -212,10 +215,10 @@ func sound(random *rand.Rand) (*Recorder, []string) {
 	return &r, log
 }
 
-func TestSimSoundHistories(t *testing.T) {
+func TestSimValidHistories(t *testing.T) {
 	t.Parallel()
 	for seed := range seeds.All(t, 20, 5) {
-		r, log := sound(rand.New(rand.NewPCG(seed, 0)))
+		r, log := validHistory(rand.New(rand.NewPCG(seed, 0)))
 		expect(t, r.History())
 
 		h := r.History() // the last consumer skips a record that acknowledgements or others show

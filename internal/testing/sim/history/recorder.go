@@ -26,7 +26,9 @@ func (r *Recorder) Send(process int, p Partition, value string, once bool) (answ
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		s := &r.h.Sends[i]
-		s.Ended, s.Outcome, s.Offset = r.tick(), o, offset
+		s.Ended = r.tick()
+		s.Outcome = o
+		s.Offset = offset
 	}
 }
 

@@ -144,7 +144,7 @@ func (r *TxnRecorder) Find(p Partition, records []Record) {
 	defer r.mu.Unlock()
 	at := r.tick()
 	for _, x := range records {
-		r.h.Finds = append(r.h.Finds, Find{p, x.Offset, x.Value, at})
+		r.h.Finds = append(r.h.Finds, Find{Partition: p, Offset: x.Offset, Value: x.Value, At: at})
 	}
 }
 
@@ -155,9 +155,9 @@ func (r *TxnRecorder) Finish(p Partition, records []Record, committed bool) {
 	at := r.tick()
 	for _, x := range records {
 		if committed {
-			r.h.Committed = append(r.h.Committed, Find{p, x.Offset, x.Value, at})
+			r.h.Committed = append(r.h.Committed, Find{Partition: p, Offset: x.Offset, Value: x.Value, At: at})
 		} else {
-			r.h.Everything = append(r.h.Everything, Find{p, x.Offset, x.Value, at})
+			r.h.Everything = append(r.h.Everything, Find{Partition: p, Offset: x.Offset, Value: x.Value, At: at})
 		}
 	}
 }

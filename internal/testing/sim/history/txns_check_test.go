@@ -26,8 +26,14 @@ func TestCheckTxns(t *testing.T) {
 			Committed: []Find{
 				{in, 0, "a", 40}, {in, 1, "b", 40}, {out0, 0, "one:a:0", 40}, {out1, 0, "one:a:1", 40}, {out0, 4, "three:b:0", 40}, {out1, 2, "three:b:1", 40},
 			},
-			Everything: []Find{{out0, 0, "one:a:0", 41}, {out1, 0, "one:a:1", 41}, {out0, 2, "two:b:0", 41}, {out0, 4, "three:b:0", 41}, {out1, 2, "three:b:1", 41}},
-			Offsets:    map[string]map[Partition]int64{"g": {in: 2}},
+			Everything: []Find{
+				{out0, 0, "one:a:0", 41},
+				{out1, 0, "one:a:1", 41},
+				{out0, 2, "two:b:0", 41},
+				{out0, 4, "three:b:0", 41},
+				{out1, 2, "three:b:1", 41},
+			},
+			Offsets: map[string]map[Partition]int64{"g": {in: 2}},
 		}
 	}
 	if found := CheckTxns(good()); len(found) > 0 {

@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/testing/sim/history"
 )
 
@@ -76,7 +77,8 @@ func Start(c Config) (*Load, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	minISR := strconv.Itoa(c.MinISR)
-	if _, err := w.admin.CreateTopic(ctx, c.Partitions, c.Replicas, map[string]*string{"min.insync.replicas": &minISR, "segment.bytes": new("1048576")}, c.Topic); err != nil {
+	configs := map[string]*string{"min.insync.replicas": &minISR, "segment.bytes": new("1048576")}
+	if _, err := w.admin.CreateTopic(ctx, c.Partitions, c.Replicas, configs, c.Topic); err != nil {
 		w.admin.Close()
 		return nil, fmt.Errorf("create the topic: %w", err)
 	}
@@ -104,8 +106,13 @@ func (w *Load) fail(format string, args ...any) {
 // produce runs an idempotent producer with acks=all.
 func (w *Load) produce(ctx context.Context, id int) {
 	random := rand.New(rand.NewPCG(w.c.Seed, uint64(1000+id)))
-	client := w.c.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(time.Duration(random.IntN(10))*time.Millisecond),
-		kgo.MaxBufferedRecords(100), kgo.StopProducerOnDataLossDetected(), kgo.ProduceRequestTimeout(5*time.Second))
+	client := w.c.Client(
+		kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerLinger(time.Duration(random.IntN(10))*time.Millisecond),
+		kgo.MaxBufferedRecords(100),
+		kgo.StopProducerOnDataLossDetected(),
+		kgo.ProduceRequestTimeout(5*time.Second),
+	)
 	defer client.Close()
 	for n := 0; ctx.Err() == nil; n++ {
 		p := history.Partition{Topic: w.c.Topic, Index: random.Int32N(w.c.Partitions)}
@@ -121,7 +128,7 @@ func (w *Load) produce(ctx context.Context, id int) {
 			w.acked.Add(1)
 			answer(history.Done, r.Offset)
 		})
-		pause(ctx, time.Duration(random.ExpFloat64()*float64(w.c.Pause)))
+		_ = wait.Sleep(ctx, time.Duration(random.ExpFloat64()*float64(w.c.Pause)))
 	}
 	if err := client.Flush(w.waiting); err != nil {
 		w.fail("producer %d has %d records that are not acknowledged %v after the last fault", id, client.BufferedProduceRecords(), serveTimeout)
@@ -191,7 +198,7 @@ func (w *Load) commit(ctx context.Context, client *kgo.Client) {
 func (w *Load) watch(ctx context.Context) {
 	for ctx.Err() == nil {
 		w.look(ctx)
-		pause(ctx, 200*time.Millisecond)
+		_ = wait.Sleep(ctx, 200*time.Millisecond)
 	}
 }
 
@@ -262,7 +269,10 @@ func (w *Load) readAll() {
 			from[o.Partition] = kgo.NewOffset().At(0)
 		}
 	})
-	client := w.c.Client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{w.c.Topic: from}), kgo.ConsumeResetOffset(kgo.NoResetOffset()))
+	client := w.c.Client(
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{w.c.Topic: from}),
+		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
+	)
 	defer client.Close()
 	for len(missing) > 0 {
 		fetches := client.PollFetches(ctx)
@@ -291,7 +301,7 @@ func (w *Load) ends(ctx context.Context) (kadm.ListedOffsets, error) {
 		if err == nil || ctx.Err() != nil {
 			return ends, err
 		}
-		pause(ctx, 100*time.Millisecond)
+		_ = wait.Sleep(ctx, 100*time.Millisecond)
 	}
 }
 
@@ -323,14 +333,4 @@ func (w *Load) Wrong() []string {
 		out = append(out, a.String())
 	}
 	return out
-}
-
-// pause sleeps for d, or until ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/testing/sim/history"
 )
 
@@ -31,7 +32,7 @@ func (w *Txns) await(s history.Stage) {
 				return
 			}
 		}
-		pause(w.waiting, time.Second)
+		_ = wait.Sleep(w.waiting, time.Second)
 	}
 	w.fail("group %s has not processed all of %s %v after the last fault", s.Group, s.From, serveTimeout)
 }
@@ -54,7 +55,7 @@ func (w *Txns) offsets(s history.Stage, fn func(p history.Partition, at int64)) 
 // awaitTxnsEnded waits until no transaction is open.
 func (w *Txns) awaitTxnsEnded() {
 	var open []history.Anomaly
-	for end := time.Now().Add(w.c.Timeout + serveTimeout); time.Now().Before(end); pause(context.Background(), 500*time.Millisecond) {
+	for end := time.Now().Add(w.c.Timeout + serveTimeout); time.Now().Before(end); time.Sleep(500 * time.Millisecond) {
 		var err error
 		if open, err = w.open(); err == nil && len(open) == 0 {
 			return
@@ -120,7 +121,7 @@ func (w *Txns) readTopic(topic string, committed bool) (map[int32][]history.Reco
 		if ctx.Err() != nil {
 			return nil, err
 		}
-		pause(ctx, 100*time.Millisecond)
+		_ = wait.Sleep(ctx, 100*time.Millisecond)
 	}
 	missing, from := map[int32]int64{}, map[int32]kgo.Offset{}
 	ends.Each(func(o kadm.ListedOffset) {
@@ -134,8 +135,12 @@ func (w *Txns) readTopic(topic string, committed bool) (map[int32][]history.Reco
 		return out, nil
 	}
 	// With the transaction markers, the last offset of a partition is returned too.
-	client := w.client(ctx, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: from}), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
-		kgo.FetchIsolationLevel(isolation), kgo.KeepControlRecords())
+	client := w.client(ctx,
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: from}),
+		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
+		kgo.FetchIsolationLevel(isolation),
+		kgo.KeepControlRecords(),
+	)
 	defer client.Close()
 	for len(missing) > 0 {
 		fetches := client.PollFetches(ctx)
@@ -145,7 +150,11 @@ func (w *Txns) readTopic(topic string, committed bool) (map[int32][]history.Reco
 		fetches.EachPartition(func(t kgo.FetchTopicPartition) {
 			for _, r := range t.Records {
 				if !r.Attrs.IsControl() {
-					out[t.Partition] = append(out[t.Partition], history.Record{Offset: r.Offset, Value: string(r.Value), Epoch: r.LeaderEpoch})
+					out[t.Partition] = append(out[t.Partition], history.Record{
+						Offset: r.Offset,
+						Value:  string(r.Value),
+						Epoch:  r.LeaderEpoch,
+					})
 				}
 				if r.Offset+1 >= missing[t.Partition] {
 					delete(missing, t.Partition)

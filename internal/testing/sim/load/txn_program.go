@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/testing/sim/history"
 )
 
@@ -19,9 +20,15 @@ import (
 func (w *Txns) transform(ctx context.Context, s history.Stage, id int) {
 	random := rand.New(rand.NewPCG(w.c.Seed, uint64(2000+id)))
 	for n := 0; ctx.Err() == nil; n++ {
-		p := &program{w: w, stage: s, id: fmt.Sprintf("%s-%d", s.Group, id), name: fmt.Sprintf("%d.%d", id, n), random: rand.New(rand.NewPCG(random.Uint64(), 0))}
+		p := &program{
+			w:      w,
+			stage:  s,
+			id:     fmt.Sprintf("%s-%d", s.Group, id),
+			name:   fmt.Sprintf("%d.%d", id, n),
+			random: rand.New(rand.NewPCG(random.Uint64(), 0)),
+		}
 		p.run(ctx)
-		pause(ctx, 100*time.Millisecond)
+		_ = wait.Sleep(ctx, 100*time.Millisecond)
 	}
 }
 
@@ -108,7 +115,11 @@ func (p *program) transaction(ctx context.Context) (again, zombie bool) {
 	var inputs []history.Take
 	fetches.EachPartition(func(t kgo.FetchTopicPartition) {
 		for _, r := range p.w.record(t) {
-			inputs = append(inputs, history.Take{Partition: history.Partition{Topic: t.Topic, Index: t.Partition}, Offset: r.Offset, Value: r.Value})
+			inputs = append(inputs, history.Take{
+				Partition: history.Partition{Topic: t.Topic, Index: t.Partition},
+				Offset:    r.Offset,
+				Value:     r.Value,
+			})
 		}
 	})
 	if len(inputs) == 0 {
@@ -151,7 +162,7 @@ func (p *program) transaction(ctx context.Context) (again, zombie bool) {
 		p.w.workers.Go(func() {
 			defer cancel()
 			defer p.close()
-			pause(p.w.waiting, paused)
+			_ = wait.Sleep(p.w.waiting, paused)
 			p.send(trying, txn, late, "", &failed)
 			p.end(trying, txn, failed.Err() == nil)
 		})
@@ -159,7 +170,7 @@ func (p *program) transaction(ctx context.Context) (again, zombie bool) {
 	case action < 8: // it exceeds the transaction timeout
 		p.w.overdue.Add(1)
 		ok := failed.Err() == nil
-		pause(ctx, p.w.c.Timeout+time.Duration(p.random.IntN(3000))*time.Millisecond)
+		_ = wait.Sleep(ctx, p.w.c.Timeout+time.Duration(p.random.IntN(3000))*time.Millisecond)
 		return p.end(trying, txn, ok), false
 	case action < 18:
 		return p.end(trying, txn, false), false

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/testing/sim/history"
 )
 
@@ -112,15 +113,21 @@ func (w *Txns) client(ctx context.Context, opts ...kgo.Opt) *kgo.Client {
 // produceInputs produces the inputs of the first stage, without transactions.
 func (w *Txns) produceInputs(ctx context.Context) {
 	random := rand.New(rand.NewPCG(w.c.Seed, 500))
-	client := w.client(w.waiting, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MaxBufferedRecords(100), kgo.ProduceRequestTimeout(5*time.Second))
+	client := w.client(
+		w.waiting,
+		kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.MaxBufferedRecords(100),
+		kgo.ProduceRequestTimeout(5*time.Second),
+	)
 	defer client.Close()
 	for n := 0; ctx.Err() == nil; n++ {
-		client.Produce(w.waiting, &kgo.Record{Topic: "in", Partition: random.Int32N(w.c.Partitions), Value: []byte("i" + strconv.Itoa(n))}, func(_ *kgo.Record, err error) {
+		record := &kgo.Record{Topic: "in", Partition: random.Int32N(w.c.Partitions), Value: []byte("i" + strconv.Itoa(n))}
+		client.Produce(w.waiting, record, func(_ *kgo.Record, err error) {
 			if err != nil {
 				w.fail("input %d: %v", n, err)
 			}
 		})
-		pause(ctx, time.Duration(random.ExpFloat64()*float64(w.c.Pause)))
+		_ = wait.Sleep(ctx, time.Duration(random.ExpFloat64()*float64(w.c.Pause)))
 	}
 	if err := client.Flush(w.waiting); err != nil {
 		w.fail("there are %d inputs that are not acknowledged %v after the last fault", client.BufferedProduceRecords(), serveTimeout)

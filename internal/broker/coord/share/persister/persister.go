@@ -50,6 +50,14 @@ type Config struct {
 }
 
 // Client is safe for concurrent use. Operations that run at the same time have no order.
+//
+// Invariants:
+//   - A connection has at most one sender goroutine, and so at most one request in flight. The
+//     sender ends when it finds the queue of its broker empty.
+//   - A request has operations of one kind and one group, and at most one for each share partition.
+//   - A call that a sender has taken gets exactly one outcome. Delivering it never blocks, even if
+//     the caller has given up.
+//   - An operation may reach a coordinator more than once, because an unanswered one is retried.
 type Client struct {
 	cfg     Config
 	ctx     context.Context // ends with Close

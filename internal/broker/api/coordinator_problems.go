@@ -10,10 +10,10 @@ import (
 	"gregor/internal/broker/coord"
 )
 
-// tagTroubles is a tagged field of ListGroups and ListTransactions. A request with it gets the
+// tagLoadProblems is a tagged field of ListGroups and ListTransactions. A request with it gets the
 // problems of the broker's coordinators instead of a list: the response has a JSON array of
 // CoordinatorTrouble in the same tag. Kafka's brokers ignore the tag and return the list.
-const tagTroubles = 10000
+const tagLoadProblems = 10000
 
 // CoordinatorTrouble is a partition of an internal topic that its coordinator could not load, or
 // not completely.
@@ -34,8 +34,8 @@ type LostOffsets struct {
 	Reason string `json:"reason"`
 }
 
-// CoordinatorTroubles converts the problems that a coordinator reports for a topic.
-func CoordinatorTroubles(topic string, ts []coord.Trouble) []CoordinatorTrouble {
+// coordinatorProblems converts the problems that a coordinator reports for a topic.
+func coordinatorProblems(topic string, ts []coord.Trouble) []CoordinatorTrouble {
 	out := make([]CoordinatorTrouble, 0, len(ts))
 	for _, t := range ts {
 		c := CoordinatorTrouble{Topic: topic, Partition: t.Partition, Losses: t.Losses}
@@ -50,17 +50,17 @@ func CoordinatorTroubles(topic string, ts []coord.Trouble) []CoordinatorTrouble 
 	return out
 }
 
-// reportTroubles adds the problems to a response if the request asks for them, and tells whether it
+// reportLoadProblems adds the problems to a response if the request asks for them, and tells whether it
 // does.
-func reportTroubles(asked, answer *kmsg.Tags, topic string, troubles func() []coord.Trouble, more ...CoordinatorTrouble) bool {
-	if !hasTag(asked, tagTroubles) {
+func reportLoadProblems(asked, answer *kmsg.Tags, topic string, problems func() []coord.Trouble, more ...CoordinatorTrouble) bool {
+	if !hasTag(asked, tagLoadProblems) {
 		return false
 	}
-	b, err := json.Marshal(append(CoordinatorTroubles(topic, troubles()), more...))
+	b, err := json.Marshal(append(coordinatorProblems(topic, problems()), more...))
 	if err != nil {
 		panic("broken invariant: strings and numbers that are no JSON: " + err.Error())
 	}
-	answer.Set(tagTroubles, b)
+	answer.Set(tagLoadProblems, b)
 	return true
 }
 
