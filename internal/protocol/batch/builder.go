@@ -98,32 +98,33 @@ func (b *Builder) set(a Attributes, on bool) {
 // arguments are copied.
 func (b *Builder) Append(ts int64, key, value []byte, headers ...Header) {
 	b.prepare()
-	at := b.begin(b.offset, ts, bodyTail(key, value)+sizeHeaders(headers))
-	b.buf = appendBytes(b.buf, key)
-	b.buf = appendBytes(b.buf, value)
-	b.buf = appendVarint(b.buf, int64(len(headers)))
+	buf, at := b.begin(b.offset, ts, bodyTail(key, value)+sizeHeaders(headers))
+	buf = appendBytes(buf, key)
+	buf = appendBytes(buf, value)
+	buf = appendVarint(buf, int64(len(headers)))
 	for _, h := range headers {
-		b.buf = appendVarint(b.buf, int64(len(h.Key)))
-		b.buf = append(b.buf, h.Key...)
-		b.buf = appendBytes(b.buf, h.Value)
+		buf = appendVarint(buf, int64(len(h.Key)))
+		buf = append(buf, h.Key...)
+		buf = appendBytes(buf, h.Value)
 	}
-	b.end(at)
+	b.end(buf, at)
 }
 
 // AppendRecord adds a record of another batch at its own offset, which must
 // not be below the offsets added before.
 func (b *Builder) AppendRecord(offset, ts int64, r Record) {
 	b.prepare()
-	at := b.begin(offset, ts, bodyTail(r.Key, r.Value)+sizeVarint(int64(r.headerCount))+len(r.headers))
-	b.buf = appendBytes(b.buf, r.Key)
-	b.buf = appendBytes(b.buf, r.Value)
-	b.buf = appendVarint(b.buf, int64(r.headerCount))
-	b.buf = append(b.buf, r.headers...)
-	b.end(at)
+	buf, at := b.begin(offset, ts, bodyTail(r.Key, r.Value)+sizeVarint(int64(r.headerCount))+len(r.headers))
+	buf = appendBytes(buf, r.Key)
+	buf = appendBytes(buf, r.Value)
+	buf = appendVarint(buf, int64(r.headerCount))
+	buf = append(buf, r.headers...)
+	b.end(buf, at)
 }
 
-// begin writes a record's fields up to the key; tail is the size of the rest.
-func (b *Builder) begin(offset, ts int64, tail int) (end int) {
+// begin writes a record's fields up to the key; tail is the size of the rest. The buffer is passed on
+// to end, not stored after each field, so that it stays in registers.
+func (b *Builder) begin(offset, ts int64, tail int) (buf []byte, end int) {
 	if b.count == 0 {
 		b.baseTS = ts
 		if b.attributes.HasDeleteHorizon() {
@@ -133,20 +134,21 @@ func (b *Builder) begin(offset, ts int64, tail int) (end int) {
 	b.maxTS = max(b.maxTS, ts)
 	delta, offsetDelta := ts-b.baseTS, offset-b.baseOffset
 	size := 1 + sizeVarint(delta) + sizeVarint(offsetDelta) + tail
-	b.buf = appendVarint(b.buf, int64(size))
-	end = len(b.buf) + size
-	b.buf = append(b.buf, 0)
-	b.buf = appendVarint(b.buf, delta)
-	b.buf = appendVarint(b.buf, offsetDelta)
+	buf = appendVarint(b.buf, int64(size))
+	end = len(buf) + size
+	buf = append(buf, 0)
+	buf = appendVarint(buf, delta)
+	buf = appendVarint(buf, offsetDelta)
 	b.offset = offset + 1
 	b.count++
-	return end
+	return buf, end
 }
 
-func (b *Builder) end(at int) {
-	if len(b.buf) != at {
+func (b *Builder) end(buf []byte, at int) {
+	if len(buf) != at {
 		panic("broken invariant: record size differs from what was computed")
 	}
+	b.buf = buf
 }
 
 func bodyTail(key, value []byte) int { return sizeBytes(key) + sizeBytes(value) }
