@@ -25,6 +25,7 @@ type Filter struct {
 	key, binaryKey []byte
 	condition      *expr.Expr                               // nil for words
 	needed         struct{ key, value, headers *selection } // nil: not at all
+	prefilter      *prefilter                               // may be nil
 	columns        []expr.Path
 	words          []word
 	hexWord        bool        // one of the words could be in a hex dump
@@ -57,6 +58,7 @@ func NewFilter(d *Decoder, key, text string) (*Filter, error) {
 	f.needed.key = variables.field([]byte("key"))
 	f.needed.value = variables.field([]byte("value"))
 	f.needed.headers = variables.field([]byte("headers"))
+	f.prefilter = newPrefilter(e, f.needed.value)
 	return f, nil
 }
 
@@ -68,7 +70,8 @@ func (f *Filter) Match(r *kgo.Record) bool {
 	if f.condition == nil {
 		return len(f.words) == 0 || f.hasWords(r)
 	}
-	return f.condition.Match(f.variables(r))
+	value := f.readAllButValue(r)
+	return !f.prefilter.rulesOut(value.Bytes, &f.current) && f.condition.Match(f.withValue(value))
 }
 
 // part is Key or Value without the cost of detect, where that is possible.
@@ -138,15 +141,15 @@ func (f *Filter) appendSearchable(out []byte, d Data) []byte {
 	}
 }
 
-// variables returns the parts of a record that the condition needs. They are valid until the next call.
-func (f *Filter) variables(r *kgo.Record) *expr.Record {
+// readAllButValue sets the current variables, and returns the value if the condition needs it.
+func (f *Filter) readAllButValue(r *kgo.Record) (value Data) {
 	v := &f.current
 	v.Topic, v.Partition, v.Offset, v.Time = r.Topic, r.Partition, r.Offset, r.Timestamp
 	if f.needed.key != nil {
 		v.Key = f.needed.key.of(f.part(r, true))
 	}
 	if f.needed.value != nil {
-		v.Value = f.needed.value.of(f.part(r, false))
+		value = f.part(r, false)
 	}
 	if headers := f.needed.headers; headers != nil {
 		v.Headers = headers.emptyObject()
@@ -156,7 +159,15 @@ func (f *Filter) variables(r *kgo.Record) *expr.Record {
 			}
 		}
 	}
-	return v
+	return value
+}
+
+// withValue completes the current variables.
+func (f *Filter) withValue(value Data) *expr.Record {
+	if f.needed.value != nil {
+		f.current.Value = f.needed.value.of(value)
+	}
+	return &f.current
 }
 
 // Columns returns the fields that the condition names.
@@ -168,7 +179,7 @@ func (f *Filter) Columns() (names []string) {
 }
 
 func (f *Filter) cells(r *kgo.Record) []string {
-	variables := f.variables(r)
+	variables := f.withValue(f.readAllButValue(r))
 	cells := make([]string, len(f.columns))
 	for i, p := range f.columns {
 		switch v := p.Get(variables).(type) {

@@ -11,8 +11,6 @@ import (
 	"unicode/utf8"
 )
 
-// With bytes.ToLower and bytes.Contains in place of this file, a search for words takes more than twice as long.
-
 // word is split before its rarest byte, because bytes.Index is fast while the first byte seldom occurs.
 type word struct{ whole, head, tail []byte }
 
