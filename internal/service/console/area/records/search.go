@@ -72,6 +72,10 @@ func (o Options) startSearch(c *route.Call, q recordQuery) (s *recordSearch, err
 	if err := o.admit(c); err != nil {
 		return nil, err
 	}
+	if dial := c.Env.Dialer(s.actor); dial != nil {
+		disconnect := s.log.Connect(dial)
+		c.Defer(disconnect)
+	}
 	if err := q.check(s.topic); err != nil {
 		return nil, err
 	}
