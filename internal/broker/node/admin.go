@@ -21,7 +21,7 @@ func (n *Node) startAdmin(context.Context) error {
 	}
 	s, err := admin.Start(admin.Config{
 		Addr: h.Addr, Fallback: !h.Asked, Pprof: h.Pprof, Gatherer: n.registry,
-		Live: n.alive, Ready: n.ready, Listen: n.listenForAdmin,
+		Live: n.state.err, Ready: n.ready, Listen: n.listenForAdmin,
 		Failed: func(err error) { n.log.Error("metrics are no longer served", "error", err) },
 	})
 	if err != nil {
@@ -45,7 +45,7 @@ func (n *Node) listenForAdmin(addr string) (net.Listener, error) {
 }
 
 func (n *Node) closeAdmin(ctx context.Context) {
-	n.up.Store(false)
+	n.state.up.Store(false)
 	if n.admin != nil {
 		_ = n.admin.Close(ctx) // an error means that requests were cancelled
 	}
@@ -59,24 +59,14 @@ func (n *Node) HTTPAddr() string {
 	return n.admin.Addr()
 }
 
-// alive returns an error if the process has to be restarted.
-func (n *Node) alive() error {
-	select {
-	case <-n.failed:
-		return n.failure
-	default:
-		return nil
-	}
-}
-
 var errStarting = errors.New("the node is starting or stopping")
 
 // ready returns an error while clients are not served.
 func (n *Node) ready() error {
-	if err := n.alive(); err != nil {
+	if err := n.state.err(); err != nil {
 		return err
 	}
-	if !n.up.Load() {
+	if !n.state.up.Load() {
 		return errStarting
 	}
 	if b := n.Image().Broker(n.live.Broker().NodeID); b == nil || b.Fenced {

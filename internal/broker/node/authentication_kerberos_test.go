@@ -50,12 +50,16 @@ func TestKerberosSettingsChange(t *testing.T) {
 	}
 	var c *rawClient
 	eventually(t, "GSSAPI is offered", func() bool { c = dialRaw(t, addr); return c.handshake(1, "GSSAPI") == 0 })
-	if code, text, _ := c.authenticate(alice); code != 58 || !c.ended() || !strings.Contains(log.String(), "not the expected Kerberos token") {
+	if code, text, _ := c.authenticate(alice); code != 58 || !c.ended() ||
+		!strings.Contains(log.String(), "not the expected Kerberos token") {
 		t.Errorf("a message of PLAIN: %d %s", code, text)
 	}
-	before, _ := n.mechanisms.acceptor("CLIENTS")
+	before, _ := n.authenticator.Acceptor("CLIENTS")
 	if err := alter("kafka/host@HOME", "RULE:[1:$1]/L"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the acceptor is replaced", func() bool { a, err := n.mechanisms.acceptor("CLIENTS"); return err == nil && a != before })
+	eventually(t, "the acceptor is replaced", func() bool {
+		a, err := n.authenticator.Acceptor("CLIENTS")
+		return err == nil && a != before
+	})
 }

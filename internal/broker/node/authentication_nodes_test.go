@@ -28,6 +28,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/node/authn"
 	"gregor/internal/config/jaas"
 )
 
@@ -86,7 +87,7 @@ func testNodesLogIn(t *testing.T, protocol string) {
 	defer v.close()
 	v.startLogins(protocol)
 	v.await("three brokers", func(n *Node) bool { return inService(n) == 3 })
-	leader := v.nodes[slices.IndexFunc(v.nodes, func(n *Node) bool { return n.controller.Active() })]
+	leader := v.nodes[slices.IndexFunc(v.nodes, func(n *Node) bool { return n.control.controller.Active() })]
 	setScram(t, leader, "alice", "old")
 	v.await("the password", func(n *Node) bool { return n.Image().Scram("alice", 2) != nil })
 	v.create(leader, "t", 3, 3)
@@ -96,7 +97,8 @@ func testNodesLogIn(t *testing.T, protocol string) {
 	defer cancel()
 	var mu sync.Mutex
 	password := "old"
-	c, err := kgo.NewClient(append(opts, kgo.SeedBrokers(v.addrs...), kgo.DefaultProduceTopic("t"), kgo.MetadataMinAge(20*time.Millisecond), kgo.RecordRetries(3),
+	c, err := kgo.NewClient(append(opts, kgo.SeedBrokers(v.addrs...), kgo.DefaultProduceTopic("t"),
+		kgo.MetadataMinAge(20*time.Millisecond), kgo.RecordRetries(3),
 		kgo.SASL(scram.Sha512(func(context.Context) (scram.Auth, error) {
 			mu.Lock()
 			defer mu.Unlock()
@@ -143,7 +145,8 @@ func testNodesLogIn(t *testing.T, protocol string) {
 		return true
 	})
 	for i, n := range v.nodes {
-		if again, expired := sumOf(t, n, "successful_reauthentication_total"), sumOf(t, n, "expired_connections_killed_count"); expired >= again/2 { // on a busy machine some are late
+		if again, expired := sumOf(t, n, "successful_reauthentication_total"), sumOf(t, n,
+			"expired_connections_killed_count"); expired >= again/2 { // on a busy machine some are late
 			t.Errorf("node %d: %v later logins, %v connections whose session ended", i+1, again, expired)
 		}
 	}
@@ -158,8 +161,10 @@ func newCertificate(t *testing.T) (key, certificate string, trust *tls.Config) {
 		t.Fatal(err)
 	}
 	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "localhost"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
-		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
+		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "localhost"}, NotBefore: time.Now().Add(-time.Hour),
+		NotAfter:    time.Now().Add(time.Hour),
+		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, IsCA: true, BasicConstraintsValid: true,
+		KeyUsage:    x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
@@ -210,7 +215,7 @@ func TestRefusedNodeSaysWhy(t *testing.T) {
 		n := v.make(2, nodeLogins("SASL_PLAINTEXT", 2, "tweety")...)
 		err := n.Start(ctx)
 		cancel()
-		var refused *LoginError
+		var refused *authn.LoginError
 		if err == nil || !errors.As(err, &refused) && !strings.Contains(err.Error(), "refuse") {
 			t.Errorf("%s: %v", name, err)
 			continue

@@ -29,7 +29,9 @@ func bearerMessage(token string) string { return "n,,\x01auth=Bearer " + token +
 func (c *rawClient) bearer(token string) (challenge string, session time.Duration) {
 	c.t.Helper()
 	c.handshake(1, "OAUTHBEARER")
-	resp, ok := c.ask(&kmsg.SASLAuthenticateRequest{Version: 2, SASLAuthBytes: []byte(bearerMessage(token))}).(*kmsg.SASLAuthenticateResponse)
+	resp, ok := c.ask(&kmsg.SASLAuthenticateRequest{
+		Version: 2, SASLAuthBytes: []byte(bearerMessage(token)),
+	}).(*kmsg.SASLAuthenticateResponse)
 	if !ok || resp.ErrorCode != 0 {
 		c.t.Fatalf("%+v", resp)
 	}
@@ -106,7 +108,8 @@ func TestBearerTokenGroups(t *testing.T) {
 		"authorizer.class.name="+config.StandardAuthorizer, "super.users=User:ANONYMOUS")
 	allow := func(principal string, kind kmsg.ACLResourceType, name string) kmsg.CreateACLsRequestCreation {
 		return kmsg.CreateACLsRequestCreation{Principal: principal, Host: "*", ResourceType: kind, ResourceName: name,
-			ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral, Operation: kmsg.ACLOperationAll, PermissionType: kmsg.ACLPermissionTypeAllow}
+			ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral, Operation: kmsg.ACLOperationAll,
+			PermissionType: kmsg.ACLPermissionTypeAllow}
 	}
 	dialRaw(t, n.Addr("PLAINTEXT")).ask(&kmsg.CreateACLsRequest{Version: 3, Creations: []kmsg.CreateACLsRequestCreation{
 		allow("Role:owner", kmsg.ACLResourceTypeTopic, "orders"), allow("Group:ops", kmsg.ACLResourceTypeUser, "Role:owner"),
@@ -115,7 +118,9 @@ func TestBearerTokenGroups(t *testing.T) {
 	allowed := func() (describe, create bool) {
 		m := c.ask(&kmsg.MetadataRequest{Version: 4, Topics: []kmsg.MetadataRequestTopic{{Topic: new("orders")}}}).(*kmsg.MetadataResponse)
 		r := c.ask(&kmsg.CreateTopicsRequest{Version: 4, ValidateOnly: true, TimeoutMillis: 10_000,
-			Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "orders", NumPartitions: 1, ReplicationFactor: 1}}}).(*kmsg.CreateTopicsResponse)
+			Topics: []kmsg.CreateTopicsRequestTopic{
+				{Topic: "orders", NumPartitions: 1, ReplicationFactor: 1},
+			}}).(*kmsg.CreateTopicsResponse)
 		return m.Topics[0].ErrorCode != kerr.TopicAuthorizationFailed.Code, r.Topics[0].ErrorCode == 0
 	}
 	c.bearer(issuer.Token(map[string]any{"teams": []string{"ops", "dev"}}))

@@ -70,7 +70,10 @@ func startLogins(t *testing.T, more ...string) (*Node, string, *syncBuffer) {
 		t.Fatal(err)
 	}
 	log := &syncBuffer{}
-	n := New(Config{Settings: s, FS: vfs.NewMem(), Log: slog.NewTextHandler(io.MultiWriter(log, t.Output()), &slog.HandlerOptions{Level: slog.LevelDebug})})
+	n := New(Config{
+		Settings: s, FS: vfs.NewMem(),
+		Log: slog.NewTextHandler(io.MultiWriter(log, t.Output()), &slog.HandlerOptions{Level: slog.LevelDebug}),
+	})
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	if err := n.Start(ctx); err != nil {
@@ -84,7 +87,7 @@ func startLogins(t *testing.T, more ...string) (*Node, string, *syncBuffer) {
 func setScram(t *testing.T, n *Node, user, password string) {
 	t.Helper()
 	var records []meta.Record
-	for mechanism, code := range scramCodes {
+	for mechanism, code := range map[string]int8{sasl.ScramSHA256: 1, sasl.ScramSHA512: 2} {
 		c, err := sasl.Derive(mechanism, password, []byte("salt of "+user+password), sasl.MinIterations)
 		if err != nil {
 			t.Fatal(err)
@@ -94,7 +97,8 @@ func setScram(t *testing.T, n *Node, user, password string) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	if _, err := n.controller.Submit(ctx, "set a password", func(*meta.Image) ([]meta.Record, error) { return records, nil }); err != nil {
+	if _, err := n.control.controller.Submit(ctx,
+		"set a password", func(*meta.Image) ([]meta.Record, error) { return records, nil }); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -123,7 +127,8 @@ func TestClientsLogIn(t *testing.T) {
 		if err := logIn(t, addr, scram.Auth{User: user, Pass: password}.AsSha512Mechanism()); err != nil {
 			t.Errorf("%q: %v", user, err)
 		}
-		if err := logIn(t, addr, scram.Auth{User: user, Pass: password + "x"}.AsSha512Mechanism()); !errors.Is(err, kerr.SaslAuthenticationFailed) {
+		if err := logIn(t, addr,
+			scram.Auth{User: user, Pass: password + "x"}.AsSha512Mechanism()); !errors.Is(err, kerr.SaslAuthenticationFailed) {
 			t.Errorf("%q with a wrong password: %v", user, err)
 		}
 	}
@@ -133,7 +138,9 @@ func TestClientsLogIn(t *testing.T) {
 		}
 	}
 	began := time.Now()
-	for user, password := range map[string]string{"alice": "tweety", "bob": "tweety-2", "forged\ntime=0 level=INFO msg=\"logged in\"": "tweety", "ALICE": alicesPassword} {
+	for user, password := range map[string]string{
+		"alice": "tweety", "bob": "tweety-2", "forged\ntime=0 level=INFO msg=\"logged in\"": "tweety", "ALICE": alicesPassword,
+	} {
 		if err := logIn(t, addr, plain.Auth{User: user, Pass: password}.AsMechanism()); !errors.Is(err, kerr.SaslAuthenticationFailed) {
 			t.Errorf("%q with a wrong password: %v", user, err)
 		}
@@ -172,7 +179,8 @@ func TestPasswordChangesUnderLoad(t *testing.T) {
 		eventually(t, "the new password works", func() bool { return logIn(t, addr, as(password)) == nil })
 	}
 	change("old")
-	c, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.SASL(as("old")), kgo.DefaultProduceTopic("t"), kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(20*time.Millisecond))
+	c, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.SASL(as("old")), kgo.DefaultProduceTopic("t"), kgo.AllowAutoTopicCreation(),
+		kgo.MetadataMinAge(20*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -300,7 +308,9 @@ func TestLoginStates(t *testing.T) {
 			return code == 0 && text == "" && session == 0 && c.served()
 		},
 		"versions first": func(c *rawClient) bool {
-			v, ok := c.ask(&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "x", ClientSoftwareVersion: "1"}).(*kmsg.ApiVersionsResponse)
+			v, ok := c.ask(&kmsg.ApiVersionsRequest{
+				Version: 3, ClientSoftwareName: "x", ClientSoftwareVersion: "1",
+			}).(*kmsg.ApiVersionsResponse)
 			code := c.handshake(1, "PLAIN")
 			x, _, _ := c.authenticate(alice)
 			return ok && len(v.ApiKeys) > 30 && code == 0 && x == 0 && c.served()
@@ -411,7 +421,8 @@ func TestSessionsEnd(t *testing.T) {
 	}
 	other := enter()
 	other.handshake(1, "SCRAM-SHA-256")
-	if code, text, _ := other.authenticate("n,,n=alice,r=x"); code != 58 || !strings.Contains(text, "is not supported for re-authentication of mechanism 'PLAIN'") || !other.ended() {
+	if code, text, _ := other.authenticate("n,,n=alice,r=x"); code != 58 ||
+		!strings.Contains(text, "is not supported for re-authentication of mechanism 'PLAIN'") || !other.ended() {
 		t.Errorf("another mechanism: %d %s", code, text)
 	}
 	other = enter()

@@ -19,7 +19,9 @@ import (
 	"gregor/internal/security/certs/certstest"
 )
 
-var openIfNoACL = []string{"authorizer.class.name=" + config.StandardAuthorizer, "super.users=User:ANONYMOUS", "allow.everyone.if.no.acl.found=true"}
+var openIfNoACL = []string{
+	"authorizer.class.name=" + config.StandardAuthorizer, "super.users=User:ANONYMOUS", "allow.everyone.if.no.acl.found=true",
+}
 
 // An active controller that has not loaded the ACLs neither allows nor denies: brokers must ask again.
 func TestControllerBeforeACLs(t *testing.T) {
@@ -30,19 +32,21 @@ func TestControllerBeforeACLs(t *testing.T) {
 	v.startAll() // up to the metadata log
 	v.commitRecords(allowAll("User:ann", kmsg.ACLResourceTypeCluster, acl.ClusterName))
 	list := func(user string) error {
-		resp, _, err := v.nodes[0].controllerService.Serve(t.Context(), kmsg.NewPtrListPartitionReassignmentsRequest(), controllerapi.Caller{Principal: "User:" + user})
+		resp, _, err := v.nodes[0].control.service.Serve(t.Context(), kmsg.NewPtrListPartitionReassignmentsRequest(),
+			controllerapi.Caller{Principal: "User:" + user})
 		if err != nil {
 			return err
 		}
 		return kerr.ErrorForCode(resp.(*kmsg.ListPartitionReassignmentsResponse).ErrorCode)
 	}
-	if ann, bob, super := list("ann"), list("bob"), list("ANONYMOUS"); !errors.Is(ann, kerr.NotController) || !errors.Is(bob, kerr.NotController) || super != nil {
+	if ann, bob, super := list("ann"), list("bob"), list("ANONYMOUS"); !errors.Is(ann, kerr.NotController) ||
+		!errors.Is(bob, kerr.NotController) || super != nil {
 		t.Errorf("before: %v; %v; %v", ann, bob, super)
 	}
 	if err := v.nodes[0].awaitMetadata(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	v.nodes[0].catchUp()
+	v.nodes[0].publisher.catchUp()
 	if ann, bob := list("ann"), list("bob"); ann != nil || !errors.Is(bob, kerr.ClusterAuthorizationFailed) {
 		t.Errorf("after: %v; %v", ann, bob)
 	}
@@ -56,7 +60,7 @@ func TestControllerWithOldACLs(t *testing.T) {
 	defer v.close()
 	v.startAllWhole()
 	may := func(n *Node, user string) bool {
-		return n.access.rules.Load().Of("User:"+user, "").May(acl.Topic, acl.Read, "orders")
+		return n.access.Rules.Load().Of("User:"+user, "").May(acl.Topic, acl.Read, "orders")
 	}
 	v.await("rules", func(n *Node) bool { return may(n, "bob") })
 	stop(t, v.nodes[2])
@@ -85,10 +89,12 @@ func TestMappedPrincipals(t *testing.T) {
 	}
 	defer v.close()
 	v.startAllWhole()
-	v.commitRecords(allowAll("User:ann", kmsg.ACLResourceTypeTopic, "mapped"), allowAll("User:CN=Ann", kmsg.ACLResourceTypeTopic, "subject"))
+	v.commitRecords(allowAll("User:ann", kmsg.ACLResourceTypeTopic, "mapped"),
+		allowAll("User:CN=Ann", kmsg.ACLResourceTypeTopic, "subject"))
 	ann := tlsClient(t, ca, "Ann")
 	for _, addr := range v.addrs {
-		if mapped, subject := mayCreateTopic(t, addr, ann, "mapped"), mayCreateTopic(t, addr, ann, "subject"); mapped != 0 || subject != 29 {
+		if mapped, subject := mayCreateTopic(t, addr, ann,
+			"mapped"), mayCreateTopic(t, addr, ann, "subject"); mapped != 0 || subject != 29 {
 			t.Errorf("%s: errors %d and %d", addr, mapped, subject)
 		}
 	}

@@ -30,7 +30,7 @@ func TestRightsOnEveryBroker(t *testing.T) {
 	defer v.close()
 	v.startLogins("SASL_PLAINTEXT")
 	v.await("three brokers", func(n *Node) bool { return inService(n) == 3 })
-	leader := v.nodes[slices.IndexFunc(v.nodes, func(n *Node) bool { return n.controller.Active() })]
+	leader := v.nodes[slices.IndexFunc(v.nodes, func(n *Node) bool { return n.control.controller.Active() })]
 	setScram(t, leader, "alice", "alice")
 	setScram(t, leader, "admin", "admin")
 	v.await("the users", func(n *Node) bool { return n.Image().Scram("alice", 2) != nil && n.Image().Scram("admin", 2) != nil })
@@ -40,7 +40,8 @@ func TestRightsOnEveryBroker(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 	defer cancel()
 	as := func(user string) *kgo.Client {
-		c, err := kgo.NewClient(kgo.SeedBrokers(v.addrs...), kgo.DefaultProduceTopic("orders"), kgo.RecordRetries(0), kgo.DisableIdempotentWrite(),
+		c, err := kgo.NewClient(kgo.SeedBrokers(v.addrs...), kgo.DefaultProduceTopic("orders"), kgo.RecordRetries(0),
+			kgo.DisableIdempotentWrite(),
 			kgo.MetadataMinAge(20*time.Millisecond), kgo.SASL(scram.Auth{User: user, Pass: user}.AsSha512Mechanism()))
 		if err != nil {
 			t.Fatal(err)
@@ -105,57 +106,5 @@ func TestRightsOnEveryBroker(t *testing.T) {
 	v.await("no entries", func(n *Node) bool { return n.Image().ACLCount() == 0 })
 	if got := create(2); !slices.Equal(got, refused) {
 		t.Errorf("topics are created with rights that were taken away: %v", got)
-	}
-}
-
-func TestAnonymousNodes(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		settings []string
-		starts   bool
-		open     []string
-	}{
-		{[]string{"listeners=PLAINTEXT://:1"}, false, nil},
-		{[]string{"listeners=PLAINTEXT://:1", "super.users=User:admin"}, false, nil},
-		{[]string{"listeners=PLAINTEXT://:1", "super.users=User:ANONYMOUS"}, true, []string{"PLAINTEXT"}},
-		{[]string{"listeners=NODES://:1,PLAINTEXT://:2", "listener.security.protocol.map=NODES:PLAINTEXT,PLAINTEXT:PLAINTEXT",
-			"inter.broker.listener.name=NODES", "super.users=User:ANONYMOUS"}, true, []string{"PLAINTEXT"}},
-	} {
-		s, err := config.Load(config.Options{Overrides: append([]string{
-			"process.roles=broker,controller", "node.id=1", "controller.quorum.voters=1@a:1,2@b:1,3@c:1", "authorizer.class.name=" + config.StandardAuthorizer,
-		}, c.settings...)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		b := config.NewLive(s).Broker()
-		if err := checkNodeRights(b); (err == nil) != c.starts {
-			t.Errorf("%v: %v", c.settings, err)
-		}
-		if got := openListeners(b); !slices.Equal(got, c.open) {
-			t.Errorf("%v: open listeners %v", c.settings, got)
-		}
-	}
-}
-
-func TestExposedListeners(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		settings []string
-		want     []string
-	}{
-		{[]string{"listeners=PLAINTEXT://localhost:1,CONTROLLER://[::1]:2"}, nil},
-		{[]string{"listeners=PLAINTEXT://:1,CONTROLLER://127.0.0.1:2"}, []string{"PLAINTEXT"}},
-		{[]string{"listeners=PLAINTEXT://10.0.0.1:1,CONTROLLER://:2"}, []string{"PLAINTEXT", "CONTROLLER"}},
-		{[]string{"listeners=PLAINTEXT://:1,CONTROLLER://:2", "authorizer.class.name=" + config.StandardAuthorizer, "super.users=User:ANONYMOUS"}, nil},
-	} {
-		s, err := config.Load(config.Options{Overrides: append([]string{
-			"process.roles=broker,controller", "node.id=1", "controller.quorum.voters=1@localhost:2", "controller.listener.names=CONTROLLER",
-		}, c.settings...)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := exposedListeners(config.NewLive(s).Broker()); !slices.Equal(got, c.want) {
-			t.Errorf("%v: %v", c.settings, got)
-		}
 	}
 }

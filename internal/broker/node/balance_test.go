@@ -24,7 +24,7 @@ func (v *voters) setBroker(n *Node, broker, key, value string) {
 	ctx, cancel := context.WithTimeout(v.t.Context(), 10*time.Second)
 	defer cancel()
 	for {
-		resp, err := n.controllerClient.Do(ctx, req)
+		resp, err := n.control.client.Do(ctx, req)
 		if err != nil {
 			v.t.Fatal(err)
 		}

@@ -54,7 +54,8 @@ func TestNodesWithTLS(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
 	defer cancel()
-	client, err := kgo.NewClient(kgo.SeedBrokers(v.addrs...), tlsClient(t, ca, "client"), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic("t"),
+	client, err := kgo.NewClient(kgo.SeedBrokers(v.addrs...), tlsClient(t, ca, "client"), kgo.AllowAutoTopicCreation(),
+		kgo.DefaultProduceTopic("t"),
 		kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0), kgo.MetadataMinAge(20*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
@@ -87,7 +88,7 @@ func TestNodesWithTLS(t *testing.T) {
 	}()
 	open := make([]int, len(v.nodes))
 	for i, n := range v.nodes {
-		open[i] = n.server.Connections()
+		open[i] = n.server.wire.Connections()
 	}
 	cert, key := ca.Issue(t, "node")
 	if err := os.WriteFile(keys, []byte(key+cert), 0o600); err != nil {
@@ -103,7 +104,7 @@ func TestNodesWithTLS(t *testing.T) {
 	}
 	was := serial(v.nodes[0])
 	for _, n := range v.nodes {
-		n.certificates.changed <- struct{}{} // the watcher would look after filesCheck
+		n.authenticator.RecheckCertificates() // the watcher would look after filesCheck
 	}
 	v.await("new certificate", func(n *Node) bool { return serial(n) != was })
 	before := written.Load()
@@ -111,7 +112,7 @@ func TestNodesWithTLS(t *testing.T) {
 		time.Sleep(time.Millisecond)
 	}
 	for i, n := range v.nodes {
-		if now := n.server.Connections(); now < open[i] {
+		if now := n.server.wire.Connections(); now < open[i] {
 			t.Errorf("node %d has %d connections, had %d", i+1, now, open[i])
 		}
 	}
@@ -170,7 +171,8 @@ func TestTLSSettingsChange(t *testing.T) {
 	defer client.Close()
 	set := func(name, value string) error {
 		t.Helper()
-		got, err := kadm.NewClient(client).AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: name, Value: &value}}, 1)
+		got, err := kadm.NewClient(client).AlterBrokerConfigs(t.Context(),
+			[]kadm.AlterConfig{{Op: kadm.SetConfig, Name: name, Value: &value}}, 1)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,6 +5,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"strconv"
 	"sync/atomic"
@@ -17,7 +18,166 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/controller"
 	"gregor/internal/broker/meta/plan"
+	"gregor/internal/broker/meta/schema"
+	"gregor/internal/broker/node/authn"
+	"gregor/internal/broker/node/authz"
+	"gregor/internal/broker/node/balancer"
+	"gregor/internal/broker/node/join"
+	"gregor/internal/broker/node/peers"
+	"gregor/internal/broker/node/quotas"
+	"gregor/internal/broker/node/topics"
 )
+
+// controlPlane is this node's controller, and the client of whichever controller is active. Every node has
+// both; the controller acts only while the node leads the quorum.
+//
+// The start calls prepare before the quorum is open, and start after it.
+type controlPlane struct {
+	env
+	entry     *join.Entry
+	self      *identity
+	connector *peers.Connector
+	access    *authz.Authorization
+	quotas    *quotas.Set
+	quorum    *quorumMember
+	policies  plan.Policies
+
+	controller *controller.Controller
+	members    *controller.Members
+	service    *controllerapi.Service
+	client     *controllerapi.Client
+	ids        *controllerapi.ProducerIDs
+	balancer   *balancer.Balancer
+	// formerLeader is the last active controller other than this node, -1: unknown.
+	formerLeader      atomic.Int32
+	stopAwaitingRules func() // nil: awaitRules was not started
+}
+
+// prepare makes the controller and the service for requests to it.
+func (cp *controlPlane) prepare() {
+	b := cp.live.Broker()
+	cp.formerLeader.Store(-1)
+	cp.controller = controller.New(controller.Config{
+		BootstrapRecords: cp.initialRecords, Now: cp.now,
+		Fault: func(name string, err error) {
+			cp.log.Error("controller contradicts itself", "request", name, "error", err)
+		},
+	})
+	env := plan.Env{
+		Random: rand.NewPCG(rand.Uint64(), rand.Uint64()), Schema: schema.Schema{Live: cp.live},
+		Partitions: b.Creation.NumPartitions, Replication: b.Creation.ReplicationFactor,
+		Supported: cp.self.features, Voters: cp.quorum.voterIDs, Node: b.NodeID, Authorizer: b.Security.Authorizer,
+		Policies: cp.policies,
+	}
+	cp.members = cp.newMembers(env)
+	cp.service = controllerapi.NewService(cp.controller, cp.members, env)
+	cp.service.Measure = api.Measure
+	cp.service.Rights = cp.access.RightsOf
+	cp.service.Quota = cp.quotas.Mutation
+	cp.service.Tokens = authn.TokenIssuer(b)
+	cp.service.Now = cp.now
+	cp.service.RightsKnown = cp.access.Loaded
+}
+
+// start starts the controller and makes the client.
+func (cp *controlPlane) start() {
+	b := cp.live.Broker()
+	cp.controller.Start(cp.quorum.raft)
+	cp.members.Start()
+	cp.client = controllerapi.New(controllerapi.Config{
+		Node: b.NodeID, Local: cp.service, Follower: cp.quorum.raft,
+		Location: controllerLocation{
+			nodeID: b.NodeID, changed: cp.quorum.raft.LeaderChanged, leader: cp.quorum.leader, former: &cp.formerLeader,
+		},
+		Peer: cp.connector.ToControllers(), Timeout: b.RequestTimeout, Caller: api.CallerOf, Groups: cp.forwardedGroups,
+		ClientID: cp.quotas.ForwardedID,
+	})
+	cp.ids = controllerapi.NewProducerIDs(cp.client)
+}
+
+func (cp *controlPlane) startBalancer() {
+	cp.balancer = balancer.Start(balancer.Config{
+		Settings: cp.live.Broker, Image: cp.image.Load, Active: cp.controller.Active, Do: cp.client.Do, Log: cp.log,
+	})
+}
+
+// close stops the controller and its clients.
+func (cp *controlPlane) close() {
+	if cp.stopAwaitingRules != nil {
+		cp.stopAwaitingRules()
+	}
+	if cp.balancer != nil {
+		cp.balancer.Close()
+	}
+	if cp.controller != nil {
+		cp.controller.Close()
+	}
+	if cp.members != nil {
+		cp.members.Close()
+	}
+	if cp.client != nil {
+		cp.client.Close()
+	}
+}
+
+// initialRecords are the first records of a new cluster: its id, feature levels, users and
+// controllers.
+func (cp *controlPlane) initialRecords() []meta.Record {
+	records := []meta.Record{meta.ClusterRecord{ID: cp.entry.Cluster, Created: cp.now().UnixMilli()}}
+	for _, f := range cp.self.features {
+		records = append(records, meta.FeatureRecord{Name: f.Name, Level: cp.initialLevel(f)})
+	}
+	// The setting is the same for all brokers, because the controller and the leaders must
+	// agree on which replicas are eligible leaders.
+	if v, ok := cp.live.Broker().TopicDefault(topics.MinISR); ok {
+		records = append(records, meta.ConfigRecord{Resource: meta.Resource{Type: meta.BrokerResource}, Key: topics.MinISR, Value: &v})
+	}
+	for _, u := range cp.entry.Users {
+		records = append(records, u)
+	}
+	for _, v := range cp.entry.Voters {
+		if len(v.Endpoints) > 0 {
+			records = append(records, meta.ControllerRecord{
+				Controller: meta.Controller{ID: v.ID, Directory: v.Directory, Endpoints: v.Endpoints},
+			})
+		}
+	}
+	return records
+}
+
+// initialLevel is the level of f in a new cluster.
+func (cp *controlPlane) initialLevel(f meta.FeatureRange) int16 {
+	level, told := cp.entry.Levels[f.Name]
+	switch {
+	case !told:
+		return f.Max
+	case !f.Contains(level):
+		cp.log.Warn("the metadata directory was formatted with a level that this program does not know; the highest is taken", "feature", f.Name, "level", level, "known", f.Max)
+		return f.Max
+	}
+	return level
+}
+
+// inService tells whether this broker cannot have been fenced yet, according to its heartbeats.
+func (cp *controlPlane) inService() bool {
+	q := cp.live.Broker().Quorum
+	terms := controllerapi.LeaseTimes{Session: q.BrokerSession, Election: join.ElectionTick(q) * join.ElectionTicks}
+	return cp.client.InService(terms, cp.controller.Active())
+}
+
+// registerController registers this controller with the active one, if that does not know it
+// yet. The registration of a broker includes that of its controller, which can be removed since.
+func (cp *controlPlane) registerController(ctx context.Context) error {
+	own, img := cp.self.asController(), cp.image.Load()
+	c := img.Controller(own.ID)
+	if cp.live.Broker().IsBroker && (c != nil || img.Broker(own.ID) == nil) {
+		return nil
+	}
+	if img.ClusterID() == "" || c != nil && c.Incarnation == own.Incarnation && c.Directory == own.Directory {
+		return nil
+	}
+	return cp.client.RegisterController(ctx, *own)
+}
 
 // controllerLocation implements controllerapi.ControllerLocation.
 type controllerLocation struct {
@@ -48,19 +208,19 @@ func (l controllerLocation) Address(id int32) (string, error) {
 }
 
 // newMembers makes the controller's Members.
-func (n *Node) newMembers(env plan.Env) *controller.Members {
-	b := n.live.Broker()
-	log := n.logs.Logger(logController)
-	return controller.NewMembers(n.controller, controller.MembersConfig{
+func (cp *controlPlane) newMembers(env plan.Env) *controller.Members {
+	b := cp.live.Broker()
+	log := cp.logs.Logger(logController)
+	return controller.NewMembers(cp.controller, controller.MembersConfig{
 		Env: env, Session: b.Quorum.BrokerSession, TokenCheck: b.Security.Tokens.ExpiryCheck,
 		Rebalance: func() time.Duration {
-			if b := n.live.Broker(); b.Quorum.LeaderRebalance {
+			if b := cp.live.Broker(); b.Quorum.LeaderRebalance {
 				return b.Quorum.LeaderCheck
 			}
 			return 0
 		},
-		PreviousLeader: n.formerLeader.Load,
-		Stopped:        n.probe,
+		PreviousLeader: cp.formerLeader.Load,
+		Stopped:        cp.probe,
 		Events: controller.MemberEvents{
 			Fenced: func(ids []int32, refused bool) {
 				log.Warn("brokers are taken out of service", "brokers", ids, "connection_refused", refused)
@@ -77,12 +237,12 @@ func (n *Node) newMembers(env plan.Env) *controller.Members {
 
 // probe tells whether a broker's process has ended: its host refuses connections to the
 // inter-broker listener.
-func (n *Node) probe(ctx context.Context, b *meta.Broker) bool {
-	e, ok := b.Endpoint(n.live.Broker().InterBrokerListener)
+func (cp *controlPlane) probe(ctx context.Context, b *meta.Broker) bool {
+	e, ok := b.Endpoint(cp.live.Broker().InterBrokerListener)
 	if !ok {
 		return false
 	}
-	return n.portRefuses(ctx, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
+	return cp.connector.PortRefuses(ctx, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
 }
 
 // controllerService adapts controllerapi.Service to package api.
@@ -91,7 +251,9 @@ type controllerService struct{ s *controllerapi.Service }
 var _ api.ControllerService = controllerService{}
 
 func (s controllerService) Serve(ctx context.Context, c *api.Call, req kmsg.Request) (kmsg.Response, error) {
-	resp, _, err := s.s.Serve(ctx, req, controllerapi.Caller{Principal: c.Principal(), Host: c.Host(), Groups: api.GroupsOf(ctx), Conn: c.Conn, Context: ctx})
+	resp, _, err := s.s.Serve(ctx, req, controllerapi.Caller{
+		Principal: c.Principal(), Host: c.Host(), Groups: api.GroupsOf(ctx), Conn: c.Conn, Context: ctx,
+	})
 	return resp, err
 }
 
@@ -105,34 +267,10 @@ func (s controllerService) Envelope(conn context.Context, _ *api.Call, req *kmsg
 
 // forwardedGroups returns the groups of the client whose request goes to the controller. Below the
 // level with ACLs they mean nothing, and the controller may not know their format.
-func (n *Node) forwardedGroups(ctx context.Context) []string {
+func (cp *controlPlane) forwardedGroups(ctx context.Context) []string {
 	groups := api.GroupsOf(ctx)
-	if len(groups) == 0 || n.Image().Level() < meta.SecurityLevel {
+	if len(groups) == 0 || cp.image.Load().Level() < meta.SecurityLevel {
 		return nil
 	}
 	return groups
-}
-
-// controllerEndpoints are this node's endpoints as a controller.
-func (n *Node) controllerEndpoints() []meta.Endpoint {
-	b := n.live.Broker()
-	if len(b.AdvertisedControllers) > 0 {
-		return endpoints(n.listeners.resolve(b.AdvertisedControllers))
-	}
-	var out []meta.Endpoint
-	for _, e := range endpoints(n.Advertised()) {
-		if e.Listener == b.InterBrokerListener {
-			out = append(out, e)
-		}
-	}
-	return out
-}
-
-// asController is this node's registration as a controller, nil if it has no such role.
-func (n *Node) asController() *meta.Controller {
-	if !n.live.Broker().IsController {
-		return nil
-	}
-	return &meta.Controller{ID: n.live.Broker().NodeID, Directory: n.entry.voter.ID, Incarnation: n.entry.incarnation,
-		Endpoints: n.controllerEndpoints(), Features: n.supported()}
 }

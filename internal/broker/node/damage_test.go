@@ -132,10 +132,11 @@ func TestDamagedOffsets(t *testing.T) {
 	}
 	req := kmsg.NewPtrListGroupsRequest()
 	got := troubles(t, cl, req, &req.UnknownTags)
-	if len(got) != 1 || got[0].Topic != "__consumer_offsets" || len(got[0].Lost) != 1 || got[0].Lost[0].From != lost[0] || got[0].Lost[0].Next != lost[0]+1 {
+	if len(got) != 1 || got[0].Topic != "__consumer_offsets" || len(got[0].Lost) != 1 || got[0].Lost[0].From != lost[0] ||
+		got[0].Lost[0].Next != lost[0]+1 {
 		t.Errorf("told %+v, lost %v", got, lost)
 	}
-	if m := n.coordinatorTroubles(); len(m) != 1 || m[0].Lost != 1 {
+	if m := n.coordination.coordinatorTroubles(); len(m) != 1 || m[0].Lost != 1 {
 		t.Errorf("metrics tell %+v", m)
 	}
 }
@@ -182,7 +183,7 @@ func TestDamagedTransactions(t *testing.T) {
 			}
 			transact(n)
 			if c.marked {
-				ps, err := n.table.Named("t", 0).Producers()
+				ps, err := n.replicas.table.Named("t", 0).Producers()
 				if err != nil || len(ps) != 1 {
 					t.Fatal(ps, err)
 				}
@@ -192,14 +193,14 @@ func TestDamagedTransactions(t *testing.T) {
 				m.ProducerID, m.ProducerEpoch, m.Committed = ps[0].ProducerID, ps[0].Epoch+1, true
 				m.Topics = []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "t", Partitions: []int32{0}}}
 				req.Markers = append(req.Markers, m)
-				n.markerAPI.Write(ctx, req)
+				n.coordination.markerAPI.Write(ctx, req)
 			}
 			stop(t, n)
 			spoil(t, mem, "__transaction_state-0", c.spoiled)
 			n = start(t, mem, "/data", "transaction.state.log.num.partitions=1")
 			defer stop(t, n)
 			for i := range int32(2) {
-				p := n.table.Named("t", i)
+				p := n.replicas.table.Named("t", i)
 				for p.LastStable() < p.LogEnd() {
 					select {
 					case <-ctx.Done():
@@ -212,7 +213,8 @@ func TestDamagedTransactions(t *testing.T) {
 			if err := transact(n).EndTransaction(ctx, kgo.TryCommit); err != nil {
 				t.Error(err)
 			}
-			r := client(t, n, kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+			r := client(t, n, kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+				kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 			seen := map[int32]int{}
 			for want := c.committed + 2; seen[0]+seen[1] < want; {
 				f := r.PollFetches(ctx)
@@ -266,7 +268,7 @@ func TestDamagedMarkerOfOffsets(t *testing.T) {
 		if err := x.EndTransaction(ctx, kgo.TransactionEndTry(commit)); err != nil {
 			t.Fatal(err)
 		}
-		for n.table.Named("__consumer_offsets", 0).LastStable() < n.table.Named("__consumer_offsets", 0).LogEnd() {
+		for n.replicas.table.Named("__consumer_offsets", 0).LastStable() < n.replicas.table.Named("__consumer_offsets", 0).LogEnd() {
 			time.Sleep(time.Millisecond) // until the marker is there
 		}
 		stop(t, n)

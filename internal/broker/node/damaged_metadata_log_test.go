@@ -34,12 +34,12 @@ func flipAt(t *testing.T, fsys vfs.FS, path string, at int) {
 	}
 }
 
-// votesAnew waits until node i votes under another id than before.
-func (v *voters) votesAnew(i int, before meta.UUID) {
+// awaitNewVoterID waits until node i votes under another id than before.
+func (v *voters) awaitNewVoterID(i int, before meta.UUID) {
 	v.t.Helper()
 	v.await("voters with the new id", func(n *Node) bool {
-		now, ok := n.quorum.Membership().ByID(int32(i + 1))
-		return ok && now.Directory != before && len(n.quorum.Membership().Voters) == 3
+		now, ok := n.quorum.raft.Membership().ByID(int32(i + 1))
+		return ok && now.Directory != before && len(n.quorum.raft.Membership().Voters) == 3
 	})
 }
 
@@ -73,11 +73,11 @@ func TestDamagedLogOfVoter(t *testing.T) {
 				},
 			} {
 				v.leader()
-				home, before := v.nodes[2].dirs.Metadata().ID(), v.nodes[2].entry.voter.ID
+				home, before := v.nodes[2].dirs.Metadata().ID(), v.nodes[2].entry.Voter.ID
 				v.kill(2)
 				damage()
 				v.start(2)
-				v.votesAnew(2, before)
+				v.awaitNewVoterID(2, before)
 				v.set(v.leader(), "after"+string(rune('0'+round)))
 				if v.nodes[2].dirs.Metadata().ID() != home {
 					t.Error("the directory of its replicas has another id")
@@ -112,19 +112,19 @@ func TestVoterByDirectoryID(t *testing.T) {
 	v.kill(2)
 	flipAt(t, v.disks[2], segmentZero, 300)
 	v.startWhole(2)
-	v.votesAnew(2, before)
+	v.awaitNewVoterID(2, before)
 	v.await("end of the replacement", func(*Node) bool { // what would bring it back by itself
 		b, err := vfs.ReadFile(v.disks[2], filepath.Join("/data", VoterIDFile))
 		id, perr := voting.ParseID(b)
 		return err == nil && perr == nil && id.Replaces == meta.UUID{} && !id.Removed
 	})
-	v.change(v.leader(), removeRequest(3, v.nodes[2].entry.voter.ID))
-	v.await("two voters", func(n *Node) bool { return len(n.quorum.Membership().Voters) == 2 })
+	v.change(v.leader(), removeRequest(3, v.nodes[2].entry.Voter.ID))
+	v.await("two voters", func(n *Node) bool { return len(n.quorum.raft.Membership().Voters) == 2 })
 	v.change(v.leader(), addRequest(v.nodes[2]))
-	v.votesAnew(2, before)
+	v.awaitNewVoterID(2, before)
 }
 
-// TestDamagedLogOfBroker: a broker that never votes fetches its copy anew, and
+// TestDamagedLogOfBroker: a broker that never votes fetches its copy again, and
 // stays who it is.
 func TestDamagedLogOfBroker(t *testing.T) {
 	t.Parallel()
@@ -132,20 +132,20 @@ func TestDamagedLogOfBroker(t *testing.T) {
 	defer v.close()
 	v.startAll()
 	v.set(v.leader(), "one")
-	id := v.nodes[1].entry.voter.ID
+	id := v.nodes[1].entry.Voter.ID
 	v.kill(1)
 	flipAt(t, v.disks[1], segmentZero, 300)
 	v.start(1)
 	v.set(v.leader(), "two")
-	if n := v.nodes[1]; n.entry.voter.ID != id || n.Image().Feature("one") != 1 {
+	if n := v.nodes[1]; n.entry.Voter.ID != id || n.Image().Feature("one") != 1 {
 		t.Error("it has another id, or not all of the metadata")
 	}
 }
 
-// TestNobodyFoundsAnew: all controllers lost their metadata logs, while their
+// TestNobodyCreatesANewCluster: all controllers lost their metadata logs, while their
 // directories still hold records of topics. They wait, and do not found a
 // cluster in which those topics are unknown.
-func TestNobodyFoundsAnew(t *testing.T) {
+func TestNobodyCreatesANewCluster(t *testing.T) {
 	t.Parallel()
 	v := newVoters(t, 2)
 	defer v.close()
@@ -207,7 +207,7 @@ func TestRepairAlone(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			cluster := n.entry.cluster
+			cluster := n.entry.Cluster
 			stop(t, n)
 			if err := damage(t, mem); err != nil {
 				t.Fatal(err)
@@ -245,7 +245,9 @@ func TestRepairAlone(t *testing.T) {
 
 func tryStart(t *testing.T, fs vfs.FS) error {
 	t.Helper()
-	s, err := config.Load(config.Options{SingleNode: true, Overrides: []string{"listeners=PLAINTEXT://127.0.0.1:0", "log.dirs=/data", "gregor.http.listener=none"}})
+	s, err := config.Load(config.Options{
+		SingleNode: true, Overrides: []string{"listeners=PLAINTEXT://127.0.0.1:0", "log.dirs=/data", "gregor.http.listener=none"},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -47,7 +47,8 @@ func (v *voters) commitRecords(records ...meta.Record) {
 	var version int64
 	v.await("commit", func(*Node) bool {
 		if version == 0 {
-			version, _ = v.leader().controller.Submit(v.t.Context(), "test", func(*meta.Image) ([]meta.Record, error) { return records, nil })
+			version, _ = v.leader().control.controller.Submit(v.t.Context(),
+				"test", func(*meta.Image) ([]meta.Record, error) { return records, nil })
 		}
 		return version > 0
 	})
@@ -63,7 +64,9 @@ func mayCreateTopic(t *testing.T, addr string, as kgo.Opt, name string) int16 {
 }
 
 func allowAll(principal string, resource kmsg.ACLResourceType, name string) meta.Record {
-	return meta.ACLRecord{ACL: meta.ACL{Resource: int8(resource), Pattern: 3, Name: name, Principal: principal, Host: "*", Operation: 2, Permission: 3}}
+	return meta.ACLRecord{
+		ACL: meta.ACL{Resource: int8(resource), Pattern: 3, Name: name, Principal: principal, Host: "*", Operation: 2, Permission: 3},
+	}
 }
 
 func byToken(id string, mac []byte) scram.Auth {
@@ -121,9 +124,13 @@ func TestDelegationTokenLoginsAreRefused(t *testing.T) {
 	n, addr, log := startLogins(t, "delegation.token.secret.key="+tokenKey)
 	issue := func(id, key string, valid time.Duration) scram.Auth {
 		mac := meta.TokenHMAC(meta.Secret(key), id)
-		r := meta.TokenRecord{Token: meta.Token{ID: id, Digest: meta.TokenDigest(mac), Owner: "User:bob", Expires: time.Now().Add(valid).UnixMilli()}}
-		version, err := n.controller.Submit(t.Context(), "test", func(*meta.Image) ([]meta.Record, error) { return []meta.Record{r}, nil })
-		if err := errors.Join(err, n.quorum.Await(t.Context(), version)); err != nil {
+		r := meta.TokenRecord{
+			Token: meta.Token{ID: id, Digest: meta.TokenDigest(mac), Owner: "User:bob", Expires: time.Now().Add(valid).UnixMilli()},
+		}
+		version, err := n.control.controller.Submit(t.Context(), "test", func(*meta.Image) ([]meta.Record, error) {
+			return []meta.Record{r}, nil
+		})
+		if err := errors.Join(err, n.quorum.raft.Await(t.Context(), version)); err != nil {
 			t.Fatal(err)
 		}
 		return byToken(id, mac)
@@ -145,14 +152,16 @@ func TestDelegationTokenLoginsAreRefused(t *testing.T) {
 		{issue("foreign", "another key", time.Hour), "another delegation.token.secret.key"},
 		{issue("old", tokenKey, -time.Second), "delegation token"}, // expired, or removed already
 	} {
-		if err := logIn(t, addr, c.login.AsSha256Mechanism()); !errors.Is(err, kerr.SaslAuthenticationFailed) || !strings.Contains(log.String(), c.cause) {
+		if err := logIn(t, addr,
+			c.login.AsSha256Mechanism()); !errors.Is(err, kerr.SaslAuthenticationFailed) || !strings.Contains(log.String(), c.cause) {
 			t.Errorf("%s: %v; want %q in the log", c.login.User, err, c.cause)
 		}
 	}
 	if strings.Contains(log.String(), good.Pass[:20]) || strings.Contains(log.String(), tokenKey) {
 		t.Error("the log has a secret")
 	}
-	if r := requestAt[*kmsg.CreateDelegationTokenResponse](t, n.Addr("PLAINTEXT"), kgo.ClientID("anonymous"), &kmsg.CreateDelegationTokenRequest{}); r.ErrorCode != 64 {
+	if r := requestAt[*kmsg.CreateDelegationTokenResponse](t, n.Addr("PLAINTEXT"), kgo.ClientID("anonymous"),
+		&kmsg.CreateDelegationTokenRequest{}); r.ErrorCode != 64 {
 		t.Errorf("without a login: %+v", r)
 	}
 }

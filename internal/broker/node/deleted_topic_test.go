@@ -41,7 +41,7 @@ func TestOffsetsOfDeletedTopic(t *testing.T) {
 	}
 	commit("stays") // answered when all that was written before is committed
 	var kept []string
-	if err := n.groups.ReadAll(ctx, func(_ int32, s *group.Shard) {
+	if err := n.coordination.groups.ReadAll(ctx, func(_ int32, s *group.Shard) {
 		s.FetchAll(group.Committed, "g", func(topic string, _ int32, _ *group.Offset) { kept = append(kept, topic) })
 	}); err != nil || !slices.Equal(kept, []string{"stays"}) {
 		t.Errorf("offsets of %v are kept, error %v", kept, err)

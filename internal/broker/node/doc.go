@@ -1,22 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package node builds the components of a broker and controller, starts and stops them in
-// order, and passes the metadata to them. It contains no logic that a component can have.
+// Package node builds the components of a broker and controller, starts and stops them in order, and
+// passes the metadata to them. It contains no logic that a component can have.
 //
-// Starting (each phase is a method of Node, in this order):
+// A Node consists of parts. Each owns its state and gets what it needs in New; none gets the Node. Those that
+// stand alone are the packages below this one. These connect the broker's components:
 //
-//	bind     listeners are bound, but accept no connections yet: an address that
-//	         is in use is reported before any file is opened
-//	admin    metrics and health over HTTP
-//	dirs     log directories are locked, formatted or checked
-//	server   other nodes are answered; clients wait (startupHandler)
-//	cluster  the cluster is found or created
-//	control  the metadata log is read, and the quorum started
-//	register the broker registers with the controller
-//	serve    clients are served, and the broker is unfenced
+//	server        listeners, connections, and the handler of requests
+//	quorumMember  the metadata log and the connections to the controllers
+//	controlPlane  this node's controller, and the client of the active one
+//	replicaHost   the replicas, and the broker's membership in the cluster
+//	coordination  the coordinators of groups, transactions and share state
+//	publisher     passes each image on: settings, partitions, the pointer that requests read, coordinators
 //
-// Stopping is in reverse order.
-//
-// One goroutine (the quorum's publisher) passes each new image to the components in this order:
-// settings, partitions, the pointer that requests read, coordinators.
+// Node.phases has the order of the start. Listeners are bound early, so that an address in use is reported
+// before a log is opened, and other nodes are answered before the cluster is found, while clients wait. The
+// comment of Node has the order of the stop.
 package node

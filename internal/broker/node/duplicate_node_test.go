@@ -57,16 +57,16 @@ func TestTwins(t *testing.T) {
 	lead := int(v.leader().live.Broker().NodeID) - 1
 	follower := (lead + 1) % 3
 	for what, c := range map[string]struct {
-		node     int
-		patience string
-		want     string
+		node    int
+		timeout string
+		want    string
 	}{
 		"the leader of the quorum": {lead, "20000", "with a copy of this metadata directory"},
 		"another voter":            {follower, "20000", "with a copy of this metadata directory"},
 		"a broker":                 {3, "3000", "DUPLICATE_BROKER_REGISTRATION"},
 	} {
 		before := *v.nodes[0].Image().Broker(int32(c.node + 1))
-		if err := v.duplicate(c.node, "initial.broker.registration.timeout.ms="+c.patience); err == nil || !strings.Contains(err.Error(), c.want) {
+		if err := v.duplicate(c.node, "initial.broker.registration.timeout.ms="+c.timeout); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: the copy ended with %v", what, err)
 		}
 		v.await("the first to go on", func(n *Node) bool {
@@ -76,12 +76,12 @@ func TestTwins(t *testing.T) {
 	}
 	v.create(v.nodes[3], "after", 8, 3)
 	// A copy whose metadata log is damaged does not take the first one's vote.
-	votes, _ := v.leader().quorum.Membership().ByID(int32(follower + 1))
+	votes, _ := v.leader().quorum.raft.Membership().ByID(int32(follower + 1))
 	err := v.twinWith(follower, func(copied *vfs.Mem) { flipAt(t, copied, segmentZero, 300) })
 	if err == nil || !strings.Contains(err.Error(), "with a copy of this metadata directory") {
 		t.Errorf("a damaged copy ended with %v", err)
 	}
-	if now, _ := v.leader().quorum.Membership().ByID(int32(follower + 1)); now.Directory != votes.Directory {
+	if now, _ := v.leader().quorum.raft.Membership().ByID(int32(follower + 1)); now.Directory != votes.Directory {
 		t.Error("it took the vote")
 	}
 
@@ -104,13 +104,13 @@ func TestTwinMovesNoVoter(t *testing.T) {
 	v.more = []string{"controller.quorum.auto.join.enable=true"}
 	v.start(0)
 	v.start(1)
-	v.await("two voters", func(n *Node) bool { return len(n.quorum.Membership().Voters) == 2 })
-	moved, _ := v.nodes[0].quorum.Membership().ByID(2)
-	at := v.nodes[0].controllerEndpoints()[0]
+	v.await("two voters", func(n *Node) bool { return len(n.quorum.raft.Membership().Voters) == 2 })
+	moved, _ := v.nodes[0].quorum.raft.Membership().ByID(2)
+	at := v.nodes[0].self.controllerEndpoints()[0]
 	moved.Endpoints = []meta.Endpoint{at}
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	err := v.nodes[0].ChangeVoters(ctx, voting.UpdateRequest(v.nodes[0].entry.cluster, moved))
+	err := v.nodes[0].quorum.ChangeVoters(ctx, voting.UpdateRequest(v.nodes[0].entry.Cluster, moved))
 	if err == nil || !strings.Contains(err.Error(), "still answers at") {
 		t.Errorf("moved: %v", err)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/node/network"
 	"gregor/internal/config"
 	"gregor/internal/protocol/wire/peer"
 )
@@ -38,12 +39,12 @@ func TestDynamicSettingsTakeEffect(t *testing.T) {
 	}
 	// What a topic without settings of its own is hosted with.
 	topic := func() string {
-		n.table.Named("t", 0) // it is hosted
-		c := n.topicConfig(n.Image(), "t")
-		return fmt.Sprintf("%+v %+v %d %d", n.table.Named("t", 0).Log().Config(), c.Rules, c.MaxMessageBytes, c.MinISR)
+		n.replicas.table.Named("t", 0) // it is hosted
+		c := n.replicas.topicConfig(n.Image(), "t")
+		return fmt.Sprintf("%+v %+v %d %d", n.replicas.table.Named("t", 0).Log().Config(), c.Rules, c.MaxMessageBytes, c.MinISR)
 	}
-	cleaner := func() string { return fmt.Sprintf("%+v", n.cleaner.Settings()) }
-	limits := func() string { return fmt.Sprintf("%+v", connectionLimits(n.live.Broker())) }
+	cleaner := func() string { return fmt.Sprintf("%+v", n.replicas.cleaner.Settings()) }
+	limits := func() string { return fmt.Sprintf("%+v", network.Limits(n.live.Broker())) }
 	// Read at each use: the reader is named.
 	live := func(read func(b *config.Broker) any) func() string {
 		return func() string { return fmt.Sprint(read(n.live.Broker())) }
@@ -72,9 +73,9 @@ func TestDynamicSettingsTakeEffect(t *testing.T) {
 		"listeners":                      {"", nil}, // TestListenersComeAndGo
 		"listener.security.protocol.map": {"", nil},
 
-		"group.streams.assignment.interval.ms":  {"2345", func() string { return fmt.Sprint(n.streamsGroups().Settings(n.Image(), "g")) }},
-		"group.share.assignment.interval.ms":    {"2345", func() string { return fmt.Sprint(n.shareGroups().Intervals(n.Image(), "g")) }},
-		"group.consumer.assignment.interval.ms": {"2345", func() string { return fmt.Sprint(n.consumerGroups().Intervals(n.Image(), "g")) }},
+		"group.streams.assignment.interval.ms":  {"2345", func() string { return fmt.Sprint(n.coordination.streamsGroups().Settings(n.Image(), "g")) }},
+		"group.share.assignment.interval.ms":    {"2345", func() string { return fmt.Sprint(n.coordination.shareGroups().Intervals(n.Image(), "g")) }},
+		"group.consumer.assignment.interval.ms": {"2345", func() string { return fmt.Sprint(n.coordination.consumerGroups().Intervals(n.Image(), "g")) }},
 
 		// replica/deadletter
 		"errors.deadletterqueue.auto.create.topics.enable": {"true", live(func(b *config.Broker) any { return b.Delivery })},
@@ -121,7 +122,7 @@ func TestDynamicSettingsTakeEffect(t *testing.T) {
 		"max.connections.per.ip.overrides": {"10.1.2.3:5", limits},
 
 		"num.replica.fetchers":                           {"2", live(func(b *config.Broker) any { return b.Replica.Fetchers })}, // fetchConfig.Lanes
-		"replica.alter.log.dirs.io.max.bytes.per.second": {"1234", func() string { return fmt.Sprint(n.moveEvents().BytesPerSecond()) }},
+		"replica.alter.log.dirs.io.max.bytes.per.second": {"1234", func() string { return fmt.Sprint(n.replicas.moveEvents().BytesPerSecond()) }},
 		"transaction.partition.verification.enable":      {"false", live(func(b *config.Broker) any { return b.Txn.VerifyPartitions })}, // Node.verifies
 		"unclean.leader.election.enable":                 {"", nil},                                                                     // read from the image by the controller
 		"follower.replication.throttled.rate":            {"1234", live(func(b *config.Broker) any { return b.Replica })},
@@ -196,7 +197,9 @@ func TestEveryBrokerChecksItsSettings(t *testing.T) {
 			{"node.id", "7", kerr.InvalidRequest},
 			{"background.threads", "11", nil},
 		} {
-			got, err := admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: set.name, Value: &set.value}}, id)
+			got, err := admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{
+				{Op: kadm.SetConfig, Name: set.name, Value: &set.value},
+			}, id)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -3,7 +3,6 @@
 package node
 
 import (
-	"fmt"
 	"sync/atomic"
 
 	"gregor/internal/broker/api"
@@ -19,6 +18,16 @@ const (
 
 // groupVersion is the feature for consumer groups (KIP-848): 0 off, 1 on.
 const groupVersion = "group.version"
+
+// shareVersion is the feature for share groups (KIP-932): 0 off, 1 on, 2 with dead letters (KIP-1191).
+const shareVersion = "share.version"
+
+// streamsVersion is the feature for streams groups (KIP-1071): 0 off, 1 on.
+const streamsVersion = "streams.version"
+
+// txnVersion is the feature of KIP-890: at level 2 the end of a transaction raises the
+// producer's epoch.
+const txnVersion = "transaction.version"
 
 // The levels of metadata.version of Kafka 4.2 (4.2-IV1) and 4.4 (4.4-IV2). Clusters of version 4.2
 // can be upgraded to this program.
@@ -40,46 +49,6 @@ func SupportedFeatures() []meta.FeatureRange {
 		{Name: shareVersion, Min: 0, Max: 2},
 		{Name: streamsVersion, Min: 0, Max: 1},
 		{Name: txnVersion, Min: 0, Max: 2},
-	}
-}
-
-// supported are the features of this node.
-func (n *Node) supported() []meta.FeatureRange {
-	if n.cfg.Features != nil {
-		return n.cfg.Features
-	}
-	return SupportedFeatures()
-}
-
-// initialLevel is the level of f in a new cluster.
-func (n *Node) initialLevel(f meta.FeatureRange) int16 {
-	level, told := n.entry.levels[f.Name]
-	switch {
-	case !told:
-		return f.Max
-	case !f.Contains(level):
-		n.log.Warn("the metadata directory was formatted with a level that this program does not know; the highest is taken", "feature", f.Name, "level", level, "known", f.Max)
-		return f.Max
-	}
-	return level
-}
-
-// voterIDs are the controllers of the quorum.
-func (n *Node) voterIDs() (ids []int32) {
-	for _, v := range n.quorum.Membership().Voters {
-		ids = append(ids, v.ID)
-	}
-	return ids
-}
-
-// checkLevel stops the node if the cluster may write records that this program cannot read.
-// Other features are checked when the node registers: after a restart it first gets older
-// metadata, whose levels it need not support any more.
-func (n *Node) checkLevel(img *meta.Image) {
-	for _, f := range n.supported() {
-		if f.Name == meta.GregorVersion && img.Level() > f.Max {
-			n.fail(fmt.Errorf("the cluster is at level %d of %s, which this program does not know: start a newer one", img.Level(), f.Name))
-		}
 	}
 }
 

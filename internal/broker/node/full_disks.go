@@ -22,22 +22,22 @@ import (
 // replicasToRemove lists the replicas that are to leave the in-sync set. again says to call it
 // again after a while, because more replicas may join the in-sync sets while a directory is
 // full or offline.
-func (n *Node) replicasToRemove() (replicas []plan.PartitionAtEpoch, again bool) {
-	for _, d := range n.table.Dirs() {
+func (h *replicaHost) replicasToRemove() (replicas []plan.PartitionAtEpoch, again bool) {
+	for _, d := range h.table.Dirs() {
 		again = again || d.Full() || d.Err() != nil
 	}
 	if !again {
 		return nil, false
 	}
-	img, self := n.image.Load(), n.live.Broker().NodeID
+	img, self := h.image.Load(), h.live.Broker().NodeID
 	topic, minISR := "", 0 // partitions are sorted by topic
-	for _, p := range n.table.All() {
+	for _, p := range h.table.All() {
 		log, at := p.Log(), img.Partition(p.Topic(), p.Index())
 		if log == nil || at == nil || !log.Dir().Full() && log.Dir().Err() == nil {
 			continue
 		}
 		if topic != p.Topic() {
-			topic, minISR = p.Topic(), n.topicConfig(img, p.Topic()).MinISR
+			topic, minISR = p.Topic(), h.topicConfig(img, p.Topic()).MinISR
 		}
 		if mayLeaveISR(at, self, minISR, log.Dir().Err() != nil) {
 			replicas = append(replicas, plan.PartitionAtEpoch{Topic: p.ID(), Partition: p.Index(), Epoch: at.LeaderEpoch})
@@ -59,11 +59,11 @@ func mayLeaveISR(p *meta.Partition, self int32, minISR int, offline bool) bool {
 
 // pauseWhileFull pauses replication to a full disk for replicas that are not in sync. Otherwise
 // one that has all records would join the in-sync set, and leave it again with the next record.
-func (n *Node) pauseWhileFull(t replica.Throttle) replica.Throttle {
+func (h *replicaHost) pauseWhileFull(t replica.Throttle) replica.Throttle {
 	paced := t.Copy
 	t.Copy = func(p *replica.Partition, bytes int) time.Duration {
 		if log := p.Log(); log != nil && log.Dir().Full() {
-			if at := n.image.Load().Partition(p.Topic(), p.Index()); at != nil && !at.InSync(n.live.Broker().NodeID) {
+			if at := h.image.Load().Partition(p.Topic(), p.Index()); at != nil && !at.InSync(h.live.Broker().NodeID) {
 				return membership.DiskCheckInterval
 			}
 		}

@@ -62,7 +62,8 @@ func TestDisksThatTakeNoRecords(t *testing.T) {
 	v.create(v.nodes[0], "t", partitions, 3)
 	v.await("the topic", func(n *Node) bool { return n.Image().Topic("t") != nil })
 
-	c, err := kgo.NewClient(kgo.SeedBrokers(v.addrs...), kgo.AlwaysRetryEOF(), kgo.DefaultProduceTopic("t"), kgo.RequiredAcks(kgo.AllISRAcks()),
+	c, err := kgo.NewClient(kgo.SeedBrokers(v.addrs...), kgo.AlwaysRetryEOF(), kgo.DefaultProduceTopic("t"),
+		kgo.RequiredAcks(kgo.AllISRAcks()),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.MetadataMinAge(20*time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }))
 	if err != nil {
@@ -138,7 +139,7 @@ func TestNewReplicasAvoidAFullDisk(t *testing.T) {
 	n := v.nodes[0]
 	lies := func(topic string) (where []string) {
 		for i := range int32(4) {
-			where = append(where, n.table.Named(topic, i).Log().Dir().Path())
+			where = append(where, n.replicas.table.Named(topic, i).Log().Dir().Path())
 		}
 		return where
 	}
@@ -155,7 +156,8 @@ func TestNewReplicasAvoidAFullDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := n.table.Named("before", int32(i)).Append(records, 1, replica.AppendOptions{ExpectedEpoch: replica.NoEpoch}); !errors.Is(err, kerr.KafkaStorageError) {
+	if _, err := n.replicas.table.Named("before", int32(i)).Append(records, 1,
+		replica.AppendOptions{ExpectedEpoch: replica.NoEpoch}); !errors.Is(err, kerr.KafkaStorageError) {
 		t.Fatal(err)
 	}
 	v.create(n, "after", 4, 1)

@@ -65,7 +65,7 @@ func (v *voters) level(n *Node, levels map[string]int16) error {
 	}
 	ctx, cancel := context.WithTimeout(v.t.Context(), 10*time.Second)
 	defer cancel()
-	raw, err := n.controllerClient.Do(ctx, req)
+	raw, err := n.control.client.Do(ctx, req)
 	if err != nil {
 		return err
 	}
@@ -82,8 +82,10 @@ func (v *voters) addUser(n *Node) error {
 	ctx, cancel := context.WithTimeout(v.t.Context(), 10*time.Second)
 	defer cancel()
 	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
-	req.Upsertions = []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{{Name: "alice", Mechanism: 1, Iterations: 4096, Salt: []byte("salt"), SaltedPassword: []byte("key")}}
-	raw, err := n.controllerClient.Do(ctx, req)
+	req.Upsertions = []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
+		{Name: "alice", Mechanism: 1, Iterations: 4096, Salt: []byte("salt"), SaltedPassword: []byte("key")},
+	}
+	raw, err := n.control.client.Do(ctx, req)
 	if err != nil {
 		return err
 	}
@@ -95,7 +97,8 @@ func (v *voters) addUser(n *Node) error {
 // gives up on fails the test. It tells how much was written to each topic.
 func (v *voters) work(ctx context.Context, stop <-chan struct{}, wg *sync.WaitGroup) *[2]atomic.Int64 {
 	client := func(more ...kgo.Opt) *kgo.Client {
-		c, err := kgo.NewClient(append(more, kgo.SeedBrokers(v.addrs...), kgo.AlwaysRetryEOF(), kgo.ProducerLinger(0), kgo.RequiredAcks(kgo.AllISRAcks()),
+		c, err := kgo.NewClient(append(more, kgo.SeedBrokers(v.addrs...), kgo.AlwaysRetryEOF(), kgo.ProducerLinger(0),
+			kgo.RequiredAcks(kgo.AllISRAcks()),
 			kgo.MetadataMinAge(20*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }))...)
 		if err != nil {
 			v.t.Fatal(err)
@@ -169,10 +172,13 @@ func TestRollToTheNextVersion(t *testing.T) {
 	v.await("three brokers", func(n *Node) bool { return inService(n) == 3 })
 	v.create(v.nodes[0], "plain", 3, 3)
 	v.create(v.nodes[0], "txns", 3, 3)
-	newest := map[string]int16{txnVersion: 2, meta.MetadataVersion: kafka44, meta.GregorVersion: 3, groupVersion: 1, shareVersion: 2, streamsVersion: 1}
+	newest := map[string]int16{
+		txnVersion: 2, meta.MetadataVersion: kafka44, meta.GregorVersion: 3, groupVersion: 1, shareVersion: 2, streamsVersion: 1,
+	}
 	at := func(txn, metadata, gregor int16) func(*Node) bool {
 		return func(n *Node) bool {
-			return n.Image().Level() == gregor && n.Image().Feature(txnVersion) == txn && n.Image().Feature(meta.MetadataVersion) == metadata
+			return n.Image().Level() == gregor && n.Image().Feature(txnVersion) == txn &&
+				n.Image().Feature(meta.MetadataVersion) == metadata
 		}
 	}
 	v.await("the older levels", at(1, kafka42, 1))
@@ -242,7 +248,8 @@ func TestRollToTheNextVersion(t *testing.T) {
 	t.Logf("%d records, %v before the levels", all, before)
 
 	// Every record is there, once.
-	c, err := kgo.NewClient(kgo.SeedBrokers(v.addrs...), kgo.AlwaysRetryEOF(), kgo.ConsumeTopics("plain", "txns"), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+	c, err := kgo.NewClient(kgo.SeedBrokers(v.addrs...), kgo.AlwaysRetryEOF(), kgo.ConsumeTopics("plain", "txns"),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
 		t.Fatal(err)

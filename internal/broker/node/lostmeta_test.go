@@ -11,7 +11,7 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// TestLostMetadataLog: a node that is its whole quorum does not begin anew, as
+// TestLostMetadataLog: a node that is its whole quorum does not create a new cluster, as
 // if nothing had been there, because its metadata log is gone.
 func TestLostMetadataLog(t *testing.T) {
 	t.Parallel()
@@ -27,7 +27,7 @@ func TestLostMetadataLog(t *testing.T) {
 	if err := tryStart(t, mem); err == nil || !strings.Contains(err.Error(), "the metadata log in /data/__cluster_metadata-0 is gone, but /data/t-0 holds") {
 		t.Errorf("it starts: %v", err)
 	}
-	// With nothing to lose it begins anew.
+	// With nothing to lose it creates a new cluster.
 	if err := mem.RemoveAll("/data/t-0"); err != nil {
 		t.Fatal(err)
 	}

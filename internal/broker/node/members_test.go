@@ -23,7 +23,7 @@ import (
 	"gregor/internal/config"
 )
 
-// Goal: brokers of a cluster are let in, heard of, missed and let go. Method:
+// Goal: brokers of a cluster are unfenced, send heartbeats, are fenced and shut down. Method:
 // whole nodes over TCP, with disks in memory; what clients would ask goes
 // through a node's controllerapi.
 
@@ -77,7 +77,7 @@ func (v *voters) create(n *Node, name string, partitions int32, factor int16) *m
 	req.Topics = append(req.Topics, rt)
 	ctx, cancel := context.WithTimeout(v.t.Context(), 10*time.Second)
 	defer cancel()
-	resp, err := n.controllerClient.Do(ctx, req)
+	resp, err := n.control.client.Do(ctx, req)
 	if err != nil {
 		v.t.Fatal(err)
 	}
@@ -99,7 +99,7 @@ func TestThreeBrokers(t *testing.T) {
 			t.Fatalf("%s is not in the image of the node it was created through", name)
 		}
 		// A block of producer ids comes from the controller, wherever that is.
-		if _, err := n.ids.Next(t.Context()); err != nil {
+		if _, err := n.control.ids.Next(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -228,16 +228,16 @@ func TestMovesAreTold(t *testing.T) {
 		n := v.nodes[nodes-1]
 		id := n.live.Broker().NodeID
 		v.create(n, "t", 1, int16(nodes))
-		v.await("the log", func(*Node) bool { p := n.table.Named("t", 0); return p != nil && p.Log() != nil })
-		p := n.table.Named("t", 0)
+		v.await("the log", func(*Node) bool { p := n.replicas.table.Named("t", 0); return p != nil && p.Log() != nil })
+		p := n.replicas.table.Named("t", 0)
 		at := func(want meta.UUID) func(*Node) bool {
 			return func(n *Node) bool { m := n.Image().Partition("t", 0); return m != nil && m.Dir(id) == want }
 		}
 		v.await("its directory", at(p.Log().Dir().ID()))
 		for range 2 { // and back
-			v.await("nothing to tell", func(*Node) bool { return n.membership.ComparedDirs() == n.image.Load() })
+			v.await("nothing to tell", func(*Node) bool { return n.replicas.membership.ComparedDirs() == n.image.Load() })
 			i := slices.IndexFunc(n.dirs.All(), func(d *storage.Dir) bool { return d != p.Log().Dir() })
-			if err := n.table.Move(p, n.dirs.All()[i]); err != nil {
+			if err := n.replicas.table.Move(p, n.dirs.All()[i]); err != nil {
 				t.Fatal(err)
 			}
 			v.await("its new directory", at(n.dirs.All()[i].ID()))
@@ -249,7 +249,7 @@ func TestMovesAreTold(t *testing.T) {
 }
 
 // TestOneIDTwice: a second process under an id is refused while the first is in
-// service, and let in after it died; a process whose id was taken over stops.
+// service, and accepted after it died; a process whose id was taken over stops.
 func TestOneIDTwice(t *testing.T) {
 	t.Parallel()
 	v := newVoters(t, 3)
@@ -275,14 +275,14 @@ func TestOneIDTwice(t *testing.T) {
 		t.Errorf("a second broker 4: %v", err)
 	}
 	// Silent for a session, the first loses its id to another.
-	first.membership.Close()
+	first.replicas.membership.Close()
 	third := duplicate()
 	if err := third.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	defer third.Kill()
-	first.membership = first.newMembership()
-	first.membership.Start(first.controllerClient, true)
+	first.replicas.membership = first.replicas.newMembership()
+	first.replicas.membership.Start(first.control.client, true)
 	<-first.Failed()
 	if err := first.Err(); !strings.Contains(err.Error(), "two nodes must not share a node.id") {
 		t.Errorf("the first broker 4 ends with: %v", err)
@@ -300,7 +300,7 @@ func (v *voters) configure(n *Node, name, value string) {
 	c.Name, c.Value = name, &value
 	r.Configs = append(r.Configs, c)
 	req.Resources = append(req.Resources, r)
-	resp, err := n.controllerClient.Do(v.t.Context(), req)
+	resp, err := n.control.client.Do(v.t.Context(), req)
 	if err != nil {
 		v.t.Fatal(err)
 	}
@@ -334,7 +334,7 @@ func TestCordonedDirectory(t *testing.T) {
 	v.startAllWhole("log.dirs=/data,/more", "metadata.log.dir=/data", "cordoned.log.dirs=/more")
 	n := v.nodes[0]
 	in := func(path, topic string) (count int) {
-		for _, p := range n.table.All() {
+		for _, p := range n.replicas.table.All() {
 			if l := p.Log(); p.Topic() == topic && l != nil && l.Dir().Path() == path {
 				count++
 			}
@@ -375,7 +375,7 @@ func TestCordonedDirectory(t *testing.T) {
 	rt := kmsg.NewCreateTopicsRequestTopic()
 	rt.Topic, rt.NumPartitions, rt.ReplicationFactor = "b", 1, 1
 	topic.Topics = append(topic.Topics, rt)
-	resp, err := n.controllerClient.Do(t.Context(), topic)
+	resp, err := n.control.client.Do(t.Context(), topic)
 	if err != nil || resp.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode != kerr.InvalidReplicationFactor.Code {
 		t.Errorf("%+v %v", resp, err)
 	}

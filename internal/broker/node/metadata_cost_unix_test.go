@@ -79,18 +79,18 @@ func numberedGroupSetting(i int) meta.Record {
 // submit returns when the node has applied the records.
 func (n filledNode) submit(records ...meta.Record) {
 	ctx := context.Background()
-	version, err := n.controller.Submit(ctx, "test", func(*meta.Image) ([]meta.Record, error) { return records, nil })
+	version, err := n.control.controller.Submit(ctx, "test", func(*meta.Image) ([]meta.Record, error) { return records, nil })
 	if err != nil {
 		n.tb.Fatal(err)
 	}
-	if err := n.quorum.Await(ctx, version); err != nil {
+	if err := n.quorum.raft.Await(ctx, version); err != nil {
 		n.tb.Fatal(err)
 	}
 }
 
 func (n filledNode) do(req kmsg.Request) {
 	before := n.Image().Version()
-	resp, err := n.controllerClient.Do(context.Background(), req)
+	resp, err := n.control.client.Do(context.Background(), req)
 	if err != nil || n.Image().Version() == before {
 		n.tb.Fatalf("%T changed nothing: %+v, %v", req, resp, err)
 	}
@@ -116,7 +116,7 @@ var metadataChanges = []struct {
 }{
 	{"add-acl", func(n filledNode, i int) {
 		n.submit(numberedACL(i))
-		n.access.rules.Load().Of("User:0", "127.0.0.1").May(acl.Topic, acl.Read, "other") // because rules are compiled on demand
+		n.access.Rules.Load().Of("User:0", "127.0.0.1").May(acl.Topic, acl.Read, "other") // because rules are compiled on demand
 	}},
 	{"add-and-delete-acl", func(n filledNode, i int) {
 		entry := numberedACL(i)

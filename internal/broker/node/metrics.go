@@ -7,20 +7,25 @@ import (
 	"math"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"gregor/internal/broker/api"
 	"gregor/internal/broker/node/metrics"
-	"gregor/internal/broker/quorum"
+	"gregor/internal/diagnose"
 )
 
-// newMetrics makes the metrics. They are counted even if they are not served over HTTP.
-func (n *Node) newMetrics() {
-	n.registry = prometheus.NewRegistry()
-	n.metrics = metrics.New()
-	n.registry.MustRegister(n.metrics, metrics.NewCauses(n.causes), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+// registerMetrics registers the node's metrics. They are counted even if they are not served over HTTP.
+func (n *Node) registerMetrics() {
+	n.registry.MustRegister(n.metrics, metrics.NewCauses(n.causes))
+	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	n.metrics.Observe(n.metricSources())
+}
+
+func (n *Node) causes() []diagnose.Cause {
+	if !n.state.up.Load() {
+		return nil
+	}
+	return n.reporter.Causes()
 }
 
 // Kafka's numbers of a broker's states (BrokerState.java).
@@ -31,11 +36,11 @@ const (
 
 // metricSources return no values of components that may not exist yet until the node is up.
 func (n *Node) metricSources() metrics.Sources {
-	up := n.up.Load
+	up := n.state.up.Load
 	return metrics.Sources{
 		Node: n.live.Broker().NodeID, Image: n.Image,
 		PartitionLimit:   func() int { return n.live.Broker().MetricPartitionLimit },
-		ActiveController: n.leadsQuorum,
+		ActiveController: n.quorum.leads,
 		State: func() int {
 			if up() {
 				return stateRunning
@@ -44,7 +49,7 @@ func (n *Node) metricSources() metrics.Sources {
 		},
 		Hosted: func(yield func(metrics.Hosted) bool) {
 			if up() {
-				metrics.Partitions(n.table, yield)
+				metrics.Partitions(n.replicas.table, yield)
 			}
 		},
 		Cordoned: func() map[string]bool {
@@ -60,44 +65,33 @@ func (n *Node) metricSources() metrics.Sources {
 			if !up() {
 				return nil
 			}
-			return groupMetrics(n.groupAPI.Progress(ctx))
+			return groupMetrics(n.coordination.groupAPI.Progress(ctx))
 		},
 		Txns: func() metrics.Txns {
 			t := metrics.Txns{LoadMax: math.NaN(), LoadAvg: math.NaN()}
 			if up() {
-				t.Leaderless, t.Unconfirmed = n.markers.Stuck()
-				t.LoadMax, t.LoadAvg = n.txnLoads.Measure(time.Now())
+				t.Leaderless, t.Unconfirmed = n.coordination.markers.Stuck()
+				t.LoadMax, t.LoadAvg = n.coordination.txnLoads.Measure(time.Now())
 			}
 			return t
 		},
-		Quorum: func() metrics.Quorum {
-			if !up() {
-				return metrics.NoQuorum()
-			}
-			return metrics.ReadQuorum(n.quorum, n.live.Broker().NodeID, func(v quorum.Voter) bool {
-				_, err := n.voterAddr(v)
-				return err == nil
-			})
-		},
+		Quorum: n.quorum.measure,
 		Sessions: func() (sessions, partitions int, evictions int64) {
 			if !up() {
 				return 0, 0, 0
 			}
-			s := n.sessions.Stats()
+			s := n.server.sessions.Stats()
 			return s.Sessions, s.Partitions, s.Evictions
 		},
-		Quotas: n.quotas.metrics, Audit: n.auditBacklog,
+		Quotas: n.quotas.Metrics, Audit: n.auditBacklog,
 		BufferedBytes: func() int64 {
 			if !up() {
 				return 0
 			}
-			return n.server.BufferedBytes()
+			return n.server.wire.BufferedBytes()
 		},
 	}
 }
-
-// leadsQuorum tells whether this node is up and the active controller.
-func (n *Node) leadsQuorum() bool { return n.up.Load() && n.quorum.Status().Leading }
 
 func groupMetrics(groups []api.GroupSummary, offsets []api.CommittedOffset) []metrics.Group {
 	out := make([]metrics.Group, len(groups))
@@ -112,4 +106,12 @@ func groupMetrics(groups []api.GroupSummary, offsets []api.CommittedOffset) []me
 		}
 	}
 	return out
+}
+
+// auditBacklog implements metrics.Sources.Audit.
+func (n *Node) auditBacklog() (waiting, dropped int64) {
+	if !n.state.up.Load() || n.audit.Log() == nil {
+		return 0, 0
+	}
+	return n.audit.Log().Backlog()
 }

@@ -23,7 +23,7 @@ func TestLeadersGoByTheClustersMinISR(t *testing.T) {
 	stop(t, n)
 	n = start(t, mem, "/data", "min.insync.replicas=1")
 	defer stop(t, n)
-	if got := n.topicConfig(n.Image(), "t").MinISR; got != 2 {
+	if got := n.replicas.topicConfig(n.Image(), "t").MinISR; got != 2 {
 		t.Errorf("the leader goes by %d", got)
 	}
 }

@@ -36,7 +36,7 @@ func TestQuorumRecoversWhenAllAddressesChange(t *testing.T) {
 			v.startAll()
 			v.await("new addresses in the metadata log", func(n *Node) bool {
 				var stored []string
-				for _, voter := range n.quorum.Membership().Voters {
+				for _, voter := range n.quorum.raft.Membership().Voters {
 					e := voter.Endpoints[0]
 					stored = append(stored, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
 				}

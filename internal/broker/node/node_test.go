@@ -136,7 +136,7 @@ func TestHighWatermarksAfterKill(t *testing.T) {
 	}
 	n = start(t, slow, "/data", "metadata.log.dir=/meta")
 	records := int64(0)
-	for _, p := range n.table.All() {
+	for _, p := range n.replicas.table.All() {
 		if hw, end := p.HighWatermark(), p.LogEnd(); hw != end {
 			t.Errorf("%s-%d: high watermark %d, log end %d", p.Topic(), p.Index(), hw, end)
 		}

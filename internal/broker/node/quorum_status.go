@@ -14,14 +14,16 @@ import (
 
 	"gregor/internal/broker/api"
 	"gregor/internal/broker/meta"
+	"gregor/internal/broker/node/metrics"
+	"gregor/internal/broker/quorum"
 	"gregor/internal/protocol/apierror"
 )
 
 // Status implements api.Quorum, with the response of the leader.
-func (n *Node) Status(ctx context.Context, req *kmsg.DescribeQuorumRequest) (api.QuorumStatus, error) {
+func (qm *quorumMember) Status(ctx context.Context, req *kmsg.DescribeQuorumRequest) (api.QuorumStatus, error) {
 	var out api.QuorumStatus
-	resp, err := n.voters.AtLeader(ctx, req, &req.UnknownTags, func(ctx context.Context) (err error) {
-		out, err = n.describeQuorum(ctx)
+	resp, err := qm.changes.AtLeader(ctx, req, &req.UnknownTags, func(ctx context.Context) (err error) {
+		out, err = qm.describeQuorum(ctx)
 		return err
 	})
 	if err != nil || resp == nil {
@@ -44,11 +46,17 @@ func fromResponse(r *kmsg.DescribeQuorumResponse, out *api.QuorumStatus) error {
 	}
 	replicas := func(rs []kmsg.DescribeQuorumResponseTopicPartitionReplicaState) (out []api.QuorumReplica) {
 		for _, s := range rs {
-			out = append(out, api.QuorumReplica{Node: s.ReplicaID, Directory: s.ReplicaDirectoryID, LogEnd: s.LogEndOffset, LastFetch: s.LastFetchTimestamp, LastCaughtUp: s.LastCaughtUpTimestamp})
+			out = append(out, api.QuorumReplica{
+				Node: s.ReplicaID, Directory: s.ReplicaDirectoryID, LogEnd: s.LogEndOffset, LastFetch: s.LastFetchTimestamp,
+				LastCaughtUp: s.LastCaughtUpTimestamp,
+			})
 		}
 		return out
 	}
-	*out = api.QuorumStatus{Leader: p.LeaderID, LeaderEpoch: p.LeaderEpoch, HighWatermark: p.HighWatermark, Voters: replicas(p.CurrentVoters), Observers: replicas(p.Observers)}
+	*out = api.QuorumStatus{
+		Leader: p.LeaderID, LeaderEpoch: p.LeaderEpoch, HighWatermark: p.HighWatermark, Voters: replicas(p.CurrentVoters),
+		Observers: replicas(p.Observers),
+	}
 	out.SnapshotEnd = -1
 	p.UnknownTags.Each(func(tag uint32, b []byte) {
 		if tag == api.TagSnapshot {
@@ -65,8 +73,8 @@ func fromResponse(r *kmsg.DescribeQuorumResponse, out *api.QuorumStatus) error {
 	return nil
 }
 
-func (n *Node) describeQuorum(ctx context.Context) (api.QuorumStatus, error) {
-	d, err := n.quorum.Describe(ctx)
+func (qm *quorumMember) describeQuorum(ctx context.Context) (api.QuorumStatus, error) {
+	d, err := qm.raft.Describe(ctx)
 	if err != nil {
 		return api.QuorumStatus{}, err
 	}
@@ -78,7 +86,9 @@ func (n *Node) describeQuorum(ctx context.Context) (api.QuorumStatus, error) {
 	}
 	out := api.QuorumStatus{Leader: -1, LeaderEpoch: int32(d.Term), HighWatermark: d.HighWatermark, SnapshotEnd: d.SnapshotEnd}
 	for _, v := range d.Voters {
-		out.Voters = append(out.Voters, api.QuorumReplica{Node: v.Voter.ID, Directory: v.Voter.Directory, LogEnd: v.End, LastFetch: ms(v.LastFetch), LastCaughtUp: ms(v.LastCaughtUp)})
+		out.Voters = append(out.Voters, api.QuorumReplica{
+			Node: v.Voter.ID, Directory: v.Voter.Directory, LogEnd: v.End, LastFetch: ms(v.LastFetch), LastCaughtUp: ms(v.LastCaughtUp),
+		})
 		out.Nodes = append(out.Nodes, api.QuorumNode{Node: v.Voter.ID, Endpoints: v.Voter.Endpoints})
 		if v.ID == d.Leader {
 			out.Leader = v.Voter.ID
@@ -87,10 +97,26 @@ func (n *Node) describeQuorum(ctx context.Context) (api.QuorumStatus, error) {
 	slices.SortFunc(out.Voters, func(a, b api.QuorumReplica) int { return int(a.Node) - int(b.Node) })
 	slices.SortFunc(out.Nodes, func(a, b api.QuorumNode) int { return int(a.Node) - int(b.Node) })
 	for _, o := range d.Observers {
-		out.Observers = append(out.Observers, api.QuorumReplica{Node: o.ID, Directory: o.Directory, LogEnd: o.End, LastFetch: ms(o.LastFetch), LastCaughtUp: ms(o.LastCaughtUp)})
-		if c := n.image.Load().Controller(o.ID); c != nil && c.Directory == o.Directory {
+		out.Observers = append(out.Observers, api.QuorumReplica{
+			Node: o.ID, Directory: o.Directory, LogEnd: o.End, LastFetch: ms(o.LastFetch), LastCaughtUp: ms(o.LastCaughtUp),
+		})
+		if c := qm.image.Load().Controller(o.ID); c != nil && c.Directory == o.Directory {
 			out.Nodes = append(out.Nodes, api.QuorumNode{Node: o.ID, Endpoints: c.Endpoints})
 		}
 	}
 	return out, nil
+}
+
+// leads tells whether this node is up and the active controller.
+func (qm *quorumMember) leads() bool { return qm.state.up.Load() && qm.raft.Status().Leading }
+
+// measure returns the quorum's metrics. It may be called while the node starts.
+func (qm *quorumMember) measure() metrics.Quorum {
+	if !qm.state.up.Load() {
+		return metrics.NoQuorum()
+	}
+	return metrics.ReadQuorum(qm.raft, qm.live.Broker().NodeID, func(v quorum.Voter) bool {
+		_, err := qm.voterAddr(v)
+		return err == nil
+	})
 }

@@ -99,7 +99,9 @@ func (v *voters) build(i int, more ...string) (*Node, error) {
 		name = "CONTROLLER"
 		settings = append(settings, "controller.listener.names=CONTROLLER")
 	}
-	s, err := config.Load(config.Options{Overrides: append(append(settings, "listeners="+name+"://"+v.addrs[i]), append(v.more, more...)...)})
+	s, err := config.Load(config.Options{
+		Overrides: append(append(settings, "listeners="+name+"://"+v.addrs[i]), append(v.more, more...)...),
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -109,12 +111,12 @@ func (v *voters) build(i int, more ...string) (*Node, error) {
 
 func (v *voters) try(i int) error { return v.tryFor(i, 20*time.Second) }
 
-func (v *voters) tryFor(i int, patience time.Duration) error {
+func (v *voters) tryFor(i int, timeout time.Duration) error {
 	n, err := v.build(i)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	for _, p := range n.phases() {
 		if err := p.run(ctx); err != nil {
@@ -185,8 +187,8 @@ func (v *voters) leader() *Node {
 	v.t.Helper()
 	var lead *Node
 	v.await("leader", func(n *Node) bool {
-		id, addr, ok := n.leader()
-		if !ok || v.nodes[id-1] == nil || !v.nodes[id-1].quorum.Status().Leading || addr != v.addrs[id-1] {
+		id, addr, ok := n.quorum.leader()
+		if !ok || v.nodes[id-1] == nil || !v.nodes[id-1].quorum.raft.Status().Leading || addr != v.addrs[id-1] {
 			return false
 		}
 		lead = v.nodes[id-1]
@@ -197,7 +199,7 @@ func (v *voters) leader() *Node {
 
 func (v *voters) set(n *Node, name string) {
 	v.t.Helper()
-	_, err := n.controller.Submit(v.t.Context(), "test", func(*meta.Image) ([]meta.Record, error) {
+	_, err := n.control.controller.Submit(v.t.Context(), "test", func(*meta.Image) ([]meta.Record, error) {
 		return []meta.Record{meta.FeatureRecord{Name: name, Level: 1}}, nil
 	})
 	if err != nil {
@@ -248,8 +250,8 @@ func TestObserver(t *testing.T) {
 	v.startAll()
 	lead := v.leader()
 	v.set(lead, "one")
-	if b := v.nodes[3]; b.quorum.Membership().Self || len(b.quorum.Membership().Voters) != 3 {
-		t.Fatalf("the broker sees %+v", b.quorum.Membership())
+	if b := v.nodes[3]; b.quorum.raft.Membership().Self || len(b.quorum.raft.Membership().Voters) != 3 {
+		t.Fatalf("the broker sees %+v", b.quorum.raft.Membership())
 	}
 	v.kill(3)
 	v.set(v.leader(), "two")
@@ -257,11 +259,11 @@ func TestObserver(t *testing.T) {
 	v.set(v.leader(), "three")
 	lead = v.leader()
 	found := false
-	for _, o := range lead.quorum.Observers() {
+	for _, o := range lead.quorum.raft.Observers() {
 		found = found || o.ID == 4 && !o.Controller && !o.LastCaughtUp.IsZero()
 	}
 	if !found {
-		t.Errorf("the leader knows of %+v", lead.quorum.Observers())
+		t.Errorf("the leader knows of %+v", lead.quorum.raft.Observers())
 	}
 	v.kill(int(lead.live.Broker().NodeID) - 1)
 	v.set(v.leader(), "four")
@@ -282,7 +284,7 @@ func TestObserverTakesSnapshot(t *testing.T) {
 	for i := range 100 {
 		v.set(v.leader(), fmt.Sprint("f", i))
 	}
-	log := v.nodes[0].quorum
+	log := v.nodes[0].quorum.raft
 	v.more = nil // so that it writes none itself
 	v.start(1)
 	v.set(v.leader(), "two")
@@ -292,7 +294,7 @@ func TestObserverTakesSnapshot(t *testing.T) {
 	if names, err := v.snapshots(1); err != nil || len(names) != 1 {
 		t.Errorf("%d snapshots, %v", len(names), err)
 	}
-	if p := v.nodes[1].quorum.Position(); p != log.Position() {
+	if p := v.nodes[1].quorum.raft.Position(); p != log.Position() {
 		t.Errorf("at %+v, the leader at %+v", p, log.Position())
 	}
 }
@@ -316,7 +318,9 @@ func (v *voters) format(i int, cluster string, dir meta.UUID, voters []quorum.Vo
 		err = vfs.WriteFileAtomic(v.disks[i], "/data/meta.properties", []byte(props))
 	}
 	if err == nil {
-		err = quorum.Format(v.disks[i], "/data/__cluster_metadata-0", quorum.Bootstrap{Node: int32(i + 1), Directory: dir, Cluster: cluster, Voters: voters})
+		err = quorum.Format(v.disks[i], "/data/__cluster_metadata-0", quorum.Bootstrap{
+			Node: int32(i + 1), Directory: dir, Cluster: cluster, Voters: voters,
+		})
 	}
 	if err != nil {
 		v.t.Fatal(err)
@@ -356,7 +360,7 @@ func TestInitialControllers(t *testing.T) {
 	v.start(3)
 	v.start(1)
 	v.set(v.leader(), "all")
-	if m := v.nodes[3].quorum.Membership(); m.Self || len(m.Voters) != 3 {
+	if m := v.nodes[3].quorum.raft.Membership(); m.Self || len(m.Voters) != 3 {
 		t.Errorf("node 4 sees %+v", m)
 	}
 }
@@ -372,8 +376,8 @@ func TestStandaloneAndJoiners(t *testing.T) {
 	v.startAll()
 	v.set(v.leader(), "one")
 	for _, n := range v.nodes[1:] {
-		if n.quorum.Membership().Self || n.dirs.Metadata().ClusterID() != "c-2" {
-			t.Errorf("node %d is of cluster %q and votes: %v", n.live.Broker().NodeID, n.dirs.Metadata().ClusterID(), n.quorum.Membership().Self)
+		if n.quorum.raft.Membership().Self || n.dirs.Metadata().ClusterID() != "c-2" {
+			t.Errorf("node %d is of cluster %q and votes: %v", n.live.Broker().NodeID, n.dirs.Metadata().ClusterID(), n.quorum.raft.Membership().Self)
 		}
 	}
 }
@@ -385,7 +389,8 @@ func TestInitialLevels(t *testing.T) {
 	v := newVoters(t, 1)
 	defer v.close()
 	v.dynamic = v.addrs[0]
-	if err := quorum.WriteLevels(v.disks[0], "/data/__cluster_metadata-0", map[string]int16{txnVersion: 1, meta.GregorVersion: 99}); err != nil {
+	if err := quorum.WriteLevels(v.disks[0], "/data/__cluster_metadata-0",
+		map[string]int16{txnVersion: 1, meta.GregorVersion: 99}); err != nil {
 		t.Fatal(err)
 	}
 	alice := meta.ScramRecord{ScramUser: meta.ScramUser{Name: "alice", Mechanism: 1}, Scram: meta.Scram{Iterations: 5000}}
@@ -395,7 +400,8 @@ func TestInitialLevels(t *testing.T) {
 	v.format(0, "c-3", meta.UUID{1: 1}, []quorum.Voter{v.voter(0, meta.UUID{1: 1})})
 	v.startAllWhole()
 	img := v.nodes[0].Image()
-	if img.Feature(txnVersion) != 1 || img.Feature(meta.GregorVersion) != meta.GenerationLevel || img.Feature(meta.MetadataVersion) != kafka44 {
+	if img.Feature(txnVersion) != 1 || img.Feature(meta.GregorVersion) != meta.GenerationLevel ||
+		img.Feature(meta.MetadataVersion) != kafka44 {
 		t.Errorf("levels %d, %d, %d", img.Feature(txnVersion), img.Feature(meta.GregorVersion), img.Feature(meta.MetadataVersion))
 	}
 	if s := img.Scram("alice", 1); s == nil || s.Iterations != 5000 {
@@ -420,7 +426,7 @@ func TestRefusedFormats(t *testing.T) {
 	v.more = []string{"process.roles=broker", "controller.quorum.voters=" + strings.TrimSuffix(list, ",4@"+v.addrs[3])}
 	v.disks[3] = vfs.NewMem()
 	v.format(3, "other", meta.UUID{1: 4}, nil)
-	v.refused(3, "belongs to cluster "+v.nodes[0].entry.cluster+", not other")
+	v.refused(3, "belongs to cluster "+v.nodes[0].entry.Cluster+", not other")
 
 	// A voter whose log is gone, but not its directory's name, takes another.
 	v.more = nil
@@ -430,22 +436,22 @@ func TestRefusedFormats(t *testing.T) {
 	if err := v.disks[2].MkdirAll("/data"); err != nil {
 		t.Fatal(err)
 	}
-	props := fmt.Sprintf("version=1\ncluster.id=%s\nnode.id=3\ndirectory.id=%s\n", v.nodes[0].entry.cluster, meta.FormatUUID(dir))
+	props := fmt.Sprintf("version=1\ncluster.id=%s\nnode.id=3\ndirectory.id=%s\n", v.nodes[0].entry.Cluster, meta.FormatUUID(dir))
 	if err := vfs.WriteFileAtomic(v.disks[2], "/data/meta.properties", []byte(props)); err != nil {
 		t.Fatal(err)
 	}
 	v.start(2)
-	if id := v.nodes[2].entry.voter.ID; id == dir {
+	if id := v.nodes[2].entry.Voter.ID; id == dir {
 		t.Error("a voter that lost its log comes back under its old id")
 	}
-	v.await("its new vote", func(n *Node) bool { w, ok := n.quorum.Membership().ByID(3); return ok && w.Directory != dir })
+	v.await("its new vote", func(n *Node) bool { w, ok := n.quorum.raft.Membership().ByID(3); return ok && w.Directory != dir })
 	v.kill(2)
 
 	// Empty, it comes back and follows.
 	v.disks[2] = vfs.NewMem()
 	v.start(2)
 	v.set(v.leader(), "two")
-	if v.nodes[2].quorum.Membership().Self {
+	if v.nodes[2].quorum.raft.Membership().Self {
 		t.Error("a voter that lost its disk votes again")
 	}
 }

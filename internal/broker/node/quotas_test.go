@@ -19,14 +19,12 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/meta"
-	"gregor/internal/broker/quota"
-	"gregor/internal/config"
 )
 
 // setQuotas replaces the quotas of a node.
 func setQuotas(t *testing.T, n *Node, records ...meta.Record) {
 	t.Helper()
-	version, err := n.controller.Submit(t.Context(), "test", func(img *meta.Image) ([]meta.Record, error) {
+	version, err := n.control.controller.Submit(t.Context(), "test", func(img *meta.Image) ([]meta.Record, error) {
 		var removals []meta.Record
 		for entity, values := range img.Quotas() {
 			for key := range values {
@@ -38,41 +36,8 @@ func setQuotas(t *testing.T, n *Node, records ...meta.Record) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := n.quorum.Await(t.Context(), version); err != nil {
+	if err := n.quorum.raft.Await(t.Context(), version); err != nil {
 		t.Fatal(err)
-	}
-}
-
-func TestQuotaChangesLeaveOtherEntities(t *testing.T) {
-	t.Parallel()
-	address := func(ip string, value *float64) meta.Record {
-		return meta.QuotaRecord{QuotaEntity: meta.QuotaEntity{Parts: meta.QuotaIP, IP: ip}, Key: "connection_creation_rate", Value: value}
-	}
-	b := &config.Broker{}
-	b.ClientQuotas.Samples, b.ClientQuotas.Size = 2, time.Second
-	q, img := newQuotas(b, time.Now, func(string) quota.Override { return nil }), meta.Empty()
-	for i, step := range []struct {
-		record meta.Record
-		want   float64
-	}{
-		{address("::ffff:10.0.0.1", new(1.0)), 1},
-		{address("10.0.0.1", new(2.0)), 1},
-		{quotaOf("10.0.0.1", "producer_byte_rate", 3), 1},
-		{address("::ffff:10.0.0.1", nil), 2},
-		{address("10.0.0.1", nil), 0},
-	} {
-		next, _, err := img.With([]meta.Record{step.record})
-		if err != nil {
-			t.Fatal(err)
-		}
-		q.apply(img, next)
-		img = next
-		if _, got, _ := q.connections.Limits().Of("", "10.0.0.1"); got != step.want || q.connections.Enabled() != (step.want > 0) {
-			t.Errorf("step %d: the address has the limit %v, enabled %t; want %v", i, got, q.connections.Enabled(), step.want)
-		}
-	}
-	if _, got, _ := q.clients.Produce.Limits().Of("", "10.0.0.1"); got != 3 {
-		t.Errorf("the client with the name of the address has the limit %v, want 3", got)
 	}
 }
 
@@ -300,7 +265,9 @@ func TestConnectionRateQuota(t *testing.T) {
 	n := start(t, vfs.NewMem(), "/data")
 	defer stop(t, n)
 	rate := 0.5 // 5 connections in the 10 seconds that may be used at once; one may be the node's own
-	setQuotas(t, n, meta.QuotaRecord{QuotaEntity: meta.QuotaEntity{Parts: meta.QuotaIP, IP: "::ffff:127.0.0.1"}, Key: "connection_creation_rate", Value: &rate})
+	setQuotas(t, n, meta.QuotaRecord{
+		QuotaEntity: meta.QuotaEntity{Parts: meta.QuotaIP, IP: "::ffff:127.0.0.1"}, Key: "connection_creation_rate", Value: &rate,
+	})
 	connect := func() error {
 		nc, err := net.Dial("tcp", n.Addr(""))
 		if err != nil {
@@ -350,7 +317,7 @@ func TestMutationQuotaOfCluster(t *testing.T) {
 	if len(resp.Entries) != 1 || resp.Entries[0].ErrorCode != 0 {
 		t.Fatalf("%+v", resp)
 	}
-	v.await("the quota", func(n *Node) bool { return n.quotas.mutations.Enabled() })
+	v.await("the quota", func(n *Node) bool { return n.quotas.LimitsMutations() })
 	create := func(n *Node, clientID, name string, partitions int32) int16 {
 		req := kmsg.NewPtrCreateTopicsRequest()
 		topic := kmsg.NewCreateTopicsRequestTopic()

@@ -12,7 +12,7 @@ func TestAPIsAreDocumented(t *testing.T) {
 	t.Parallel()
 	n := start(t, vfs.NewMem(), "/data")
 	defer stop(t, n)
-	if !n.api.MatchesReference() {
-		t.Errorf("docs/reference/apis.md differs from what is served: %v", n.api.Served())
+	if !n.server.api.MatchesReference() {
+		t.Errorf("docs/reference/apis.md differs from what is served: %v", n.server.api.Served())
 	}
 }

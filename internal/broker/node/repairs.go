@@ -9,9 +9,9 @@ import (
 )
 
 // beginRepairs starts the repair of damaged logs, with log messages and metrics for it.
-func (n *Node) beginRepairs() {
-	log := n.logs.Logger(logReplica)
-	n.table.TellRepairs(replica.RepairEvents{
+func (h *replicaHost) beginRepairs() {
+	log := h.logs.Logger(logReplica)
+	h.table.TellRepairs(replica.RepairEvents{
 		Repaired: func(topic string, partition int32, first, next int64) {
 			log.Info("damaged records were replaced with those of another replica", "topic", topic, "partition", partition, "first_offset", first, "last_offset", next-1)
 		},
@@ -23,12 +23,13 @@ func (n *Node) beginRepairs() {
 				log.Error("records are damaged on every replica: the coordinator of their partition loads without them", "topic", topic, "partition", partition, "first_offset", first, "last_offset", next-1)
 				return
 			}
-			log.Warn("damaged records wait for a replica that may have them", "topic", topic, "partition", partition, "first_offset", first, "last_offset", next-1, "brokers", brokers)
+			log.Warn("damaged records wait for a replica that may have them", "topic", topic, "partition", partition,
+				"first_offset", first, "last_offset", next-1, "brokers", brokers)
 		},
 		Failed: func(topic string, partition int32, err error) {
 			log.Warn("damaged records cannot be replaced; trying on", "topic", topic, "partition", partition, "error", err)
 		},
 		Required: config.IsInternal,
 	})
-	n.registry.MustRegister(metrics.NewDamage(func(yield func(metrics.Damage) bool) { metrics.Damages(n.table, yield) }))
+	h.registry.MustRegister(metrics.NewDamage(func(yield func(metrics.Damage) bool) { metrics.Damages(h.table, yield) }))
 }

@@ -30,8 +30,11 @@ func TestRequestsOfRepairs(t *testing.T) {
 			t.Helper()
 			l := link.New(peer.Config{}, node, func() (string, error) { return p.addrs[of], nil })
 			defer l.Close()
-			a, err := l.Fetch(t.Context(), &replica.FetchRequest{BrokerEpoch: int64(node) + 10, SessionEpoch: replica.NoSession, MinBytes: 1, MaxBytes: 1 << 20,
-				Partitions: []replica.FetchPartition{{PartitionID: replica.PartitionID{Topic: meta.UUID{1}}, From: from, LastEpoch: -1, MaxBytes: 1 << 20}}})
+			a, err := l.Fetch(t.Context(),
+				&replica.FetchRequest{BrokerEpoch: int64(node) + 10, SessionEpoch: replica.NoSession, MinBytes: 1, MaxBytes: 1 << 20,
+					Partitions: []replica.FetchPartition{
+						{PartitionID: replica.PartitionID{Topic: meta.UUID{1}}, From: from, LastEpoch: -1, MaxBytes: 1 << 20},
+					}})
 			if err != nil {
 				t.Fatal(err)
 			}

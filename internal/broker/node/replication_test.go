@@ -20,6 +20,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/api"
 	"gregor/internal/broker/meta"
+	"gregor/internal/broker/node/hosted"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/replica/link"
 	"gregor/internal/broker/replica/partition"
@@ -109,7 +110,9 @@ func newPairWith(t testing.TB, n int, disk func(i int) (vfs.FS, string), change 
 		table.AddDir(d)
 		img := &atomic.Pointer[meta.Image]{}
 		img.Store(meta.Empty())
-		f := api.NewFetch(api.FetchConfig{Partitions: hosted{table, img}, Flushed: table, Inner: func(string) bool { return p.inner.Load() }})
+		f := api.NewFetch(api.FetchConfig{
+			Partitions: hosted.Partitions{Table: table, Image: img}, Flushed: table, Inner: func(string) bool { return p.inner.Load() },
+		})
 		routes, err := api.New(api.Config{}, f.Routes())
 		if err != nil {
 			t.Fatal(err)
@@ -177,7 +180,10 @@ func (p *pair) apply(rs ...meta.Record) {
 }
 
 func (p *pair) topic(id byte, name string, partitions int, change func(*replica.TopicConfig)) {
-	c := &replica.TopicConfig{MaxMessageBytes: 2 << 20, MinISR: 2, Rules: batch.Rules{BeforeMax: math.MaxInt64, AfterMax: 3_600_000}, Log: storage.LogConfig{Delete: true, RetentionBytes: -1, Durable: true}}
+	c := &replica.TopicConfig{
+		MaxMessageBytes: 2 << 20, MinISR: 2, Rules: batch.Rules{BeforeMax: math.MaxInt64, AfterMax: 3_600_000},
+		Log: storage.LogConfig{Delete: true, RetentionBytes: -1, Durable: true},
+	}
 	if change != nil {
 		change(c)
 	}
@@ -301,9 +307,10 @@ func TestStrangersDoNotReplicate(t *testing.T) {
 	ask := func(node int32, epoch int64) int16 {
 		l := link.New(peer.Config{}, node, func() (string, error) { return p.addrs[0], nil })
 		defer l.Close()
-		a, err := l.Fetch(t.Context(), &replica.FetchRequest{BrokerEpoch: epoch, MinBytes: 1, MaxBytes: 1 << 20, Partitions: []replica.FetchPartition{
-			{PartitionID: replica.PartitionID{Topic: meta.UUID{1}}, LastEpoch: -1, MaxBytes: 1 << 20, Cut: 1 << 40},
-		}})
+		a, err := l.Fetch(t.Context(),
+			&replica.FetchRequest{BrokerEpoch: epoch, MinBytes: 1, MaxBytes: 1 << 20, Partitions: []replica.FetchPartition{
+				{PartitionID: replica.PartitionID{Topic: meta.UUID{1}}, LastEpoch: -1, MaxBytes: 1 << 20, Cut: 1 << 40},
+			}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -339,7 +346,9 @@ func TestSessionsOfReplicas(t *testing.T) {
 		t.Helper()
 		q := &replica.FetchRequest{BrokerEpoch: 11, Session: session, SessionEpoch: epoch, MinBytes: 1, MaxBytes: 1 << 20}
 		if epoch == 0 {
-			q.Partitions = []replica.FetchPartition{{PartitionID: replica.PartitionID{Topic: meta.UUID{1}}, LastEpoch: -1, MaxBytes: 1 << 20, Cut: 1 << 40}}
+			q.Partitions = []replica.FetchPartition{
+				{PartitionID: replica.PartitionID{Topic: meta.UUID{1}}, LastEpoch: -1, MaxBytes: 1 << 20, Cut: 1 << 40},
+			}
 		}
 		got, err := l.Fetch(t.Context(), q)
 		if err != nil {
@@ -396,7 +405,9 @@ func TestDivergedFollowerIsToldTheHighWatermark(t *testing.T) {
 	q := &replica.FetchRequest{BrokerEpoch: 11, MinBytes: 1, MaxBytes: 1 << 20}
 	fetch := func(from int64) replica.FetchedPartition {
 		t.Helper()
-		q.Partitions = []replica.FetchPartition{{PartitionID: replica.PartitionID{Topic: meta.UUID{1}}, From: from, LastEpoch: 0, MaxBytes: 1 << 20, Cut: 1 << 40}}
+		q.Partitions = []replica.FetchPartition{
+			{PartitionID: replica.PartitionID{Topic: meta.UUID{1}}, From: from, LastEpoch: 0, MaxBytes: 1 << 20, Cut: 1 << 40},
+		}
 		a, err := l.Fetch(t.Context(), q)
 		if err != nil {
 			t.Fatal(err)

@@ -51,7 +51,7 @@ func TestSnapshotOfARunningBrokerDoesNotLead(t *testing.T) {
 	v.startWhole(1)
 	v.await("both in sync", func(n *Node) bool { return len(n.Image().Partition("t", 0).ISR) == 2 })
 	for _, n := range v.nodes[1:] {
-		if got := n.table.Named("t", 0).LogEnd(); got != 2 {
+		if got := n.replicas.table.Named("t", 0).LogEnd(); got != 2 {
 			t.Errorf("the log of broker %d ends at %d, want 2", n.live.Broker().NodeID, got)
 		}
 	}

@@ -45,13 +45,16 @@ func checkOtherOperations(t *testing.T, n *Node, rows []rights.Row, requests map
 		req := requests[row.Request]()
 		req.SetVersion(row.Version)
 		with := func(entries []acl.Entry) string {
-			n.access.rules.Store(acl.NewRules(slices.Values(entries), acl.Options{SuperUsers: []string{"User:ANONYMOUS", "User:admin"}}))
+			n.access.Rules.Store(acl.NewRules(slices.Values(entries), acl.Options{SuperUsers: []string{"User:ANONYMOUS", "User:admin"}}))
 			return rights.Summary(ask(t, n, "User:ann", req))
 		}
 		var denied, others []acl.Entry
 		for resource := acl.Topic; resource <= acl.User; resource++ {
 			for op := acl.Read; op <= acl.TwoPhaseCommit; op++ {
-				allow := acl.Entry{Resource: resource, Pattern: acl.Literal, Name: "*", Principal: "User:ann", Host: "*", Operation: op, Permission: acl.Allow}
+				allow := acl.Entry{
+					Resource: resource, Pattern: acl.Literal, Name: "*", Principal: "User:ann", Host: "*", Operation: op,
+					Permission: acl.Allow,
+				}
 				deny := allow
 				deny.Permission = acl.Deny
 				denied = append(denied, allow, deny)

@@ -42,7 +42,8 @@ func (h named) Serve(ctx context.Context, r *wire.Request) (wire.Reply, wire.Pen
 // TestRights sends the requests of rights.txt as a user with the entries of each row.
 func TestRights(t *testing.T) {
 	s, err := config.Load(config.Options{SingleNode: true, Overrides: []string{
-		"listeners=PLAINTEXT://127.0.0.1:0", "log.dirs=/data", "gregor.http.listener=none", "auto.create.topics.enable=true", rights.TokenKey,
+		"listeners=PLAINTEXT://127.0.0.1:0", "log.dirs=/data", "gregor.http.listener=none", "auto.create.topics.enable=true",
+		rights.TokenKey,
 		"authorizer.class.name=" + config.StandardAuthorizer, "super.users=User:ANONYMOUS;User:admin", "group.initial.rebalance.delay.ms=0",
 	}})
 	if err != nil {
@@ -80,7 +81,7 @@ func TestRights(t *testing.T) {
 			}
 			entries = append(entries, one)
 		}
-		n.access.rules.Store(acl.NewRules(slices.Values(entries), acl.Options{SuperUsers: []string{"User:ANONYMOUS", "User:admin"}}))
+		n.access.Rules.Store(acl.NewRules(slices.Values(entries), acl.Options{SuperUsers: []string{"User:ANONYMOUS", "User:admin"}}))
 		if requests[row.Request] == nil {
 			t.Fatalf("there is no request %q", row.Request)
 		}
@@ -99,7 +100,7 @@ func TestRights(t *testing.T) {
 		}
 	}
 	checkOtherOperations(t, n, rows, requests)
-	for _, served := range n.api.Served() {
+	for _, served := range n.server.api.Served() {
 		needsNothing := served.Key == kmsg.ApiVersions || served.Key == kmsg.SASLHandshake || served.Key == kmsg.SASLAuthenticate
 		if !asked[served.Key] && !needsNothing {
 			t.Errorf("no row for %s", served.Key.Name())

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/coord/share"
+	"gregor/internal/broker/node/hosted"
 	"gregor/internal/protocol/internaltopic"
 )
 
@@ -50,7 +51,8 @@ func TestShareStateOnThreeNodes(t *testing.T) {
 	v.await("three brokers", func(n *Node) bool { return inService(n) == 3 })
 	key := share.Key{Group: "q", Topic: v.create(v.nodes[0], "jobs", 1, 3).ID}
 	cl, err := kgo.NewClient(kgo.SeedBrokers(v.nodes[0].Addr(""), v.nodes[1].Addr("")), kgo.DefaultProduceTopic("jobs"),
-		kgo.UnknownTopicRetries(-1), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }), kgo.MetadataMinAge(50*time.Millisecond))
+		kgo.UnknownTopicRetries(-1), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
+		kgo.MetadataMinAge(50*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,12 +91,12 @@ func TestShareStateOnThreeNodes(t *testing.T) {
 	until("ErrorCode:68", alter)
 
 	v.await("write", func(n *Node) bool {
-		state, err := n.shareState.Read(t.Context(), key, 7)
+		state, err := n.coordination.shareState.Read(t.Context(), key, 7)
 		state.Start, state.Complete, state.Batches = 3, 2, []share.Batch{{First: 5, Last: 6, State: 2, Count: 1}}
-		return err == nil && n.shareState.Write(t.Context(), key, state) == nil
+		return err == nil && n.coordination.shareState.Write(t.Context(), key, state) == nil
 	})
 	v.await("pruning", func(n *Node) bool {
-		p, err := hosted{n.table, &n.image}.Find(internaltopic.ShareState, 0)
+		p, err := hosted.Partitions{Table: n.replicas.table, Image: &n.image}.Find(internaltopic.ShareState, 0)
 		return err == nil && p.LogStart() > 0
 	})
 	v.kill(int(max(v.nodes[0].Image().Partition(internaltopic.ShareState, 0).Leader, 1)) - 1)
@@ -102,7 +104,8 @@ func TestShareStateOnThreeNodes(t *testing.T) {
 
 	const none = "StartOffset:-1 LeaderEpoch:0 Lag:-1 ErrorCode:0"
 	until("GroupState:Empty", &kmsg.ShareGroupHeartbeatRequest{GroupID: "q", MemberID: "m", MemberEpoch: -1}, describe)
-	until(none, &kmsg.DeleteShareGroupOffsetsRequest{GroupID: "q", Topics: []kmsg.DeleteShareGroupOffsetsRequestTopic{{Topic: "jobs"}}}, offsets)
+	until(none,
+		&kmsg.DeleteShareGroupOffsetsRequest{GroupID: "q", Topics: []kmsg.DeleteShareGroupOffsetsRequestTopic{{Topic: "jobs"}}}, offsets)
 	until("Lag:9 ", alter, offsets)
 	until("ErrorCode:69", &kmsg.DeleteGroupsRequest{Groups: []string{"q"}}, describe)
 	until(none, offsets)

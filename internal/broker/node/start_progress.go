@@ -110,5 +110,5 @@ func (t idleTimeout) expires(ctx context.Context) bool {
 //
 // Differs from Kafka, whose timeout is one of the clock; it registers before it recovers its logs.
 func (n *Node) registrationTimeout() idleTimeout {
-	return idleTimeout{timeout: n.live.Broker().Quorum.RegistrationTimeout, busy: func() bool { return len(n.publishing) > 0 }}
+	return idleTimeout{timeout: n.live.Broker().Quorum.RegistrationTimeout, busy: n.publisher.busy}
 }

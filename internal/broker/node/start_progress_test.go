@@ -33,7 +33,7 @@ func TestLongRecoveryIsNoRegistrationTimeout(t *testing.T) {
 		}
 		create := kmsg.NewPtrCreateTopicsRequest()
 		create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "t", NumPartitions: 1, ReplicationFactor: 1}}
-		if _, err := first.controllerClient.Do(t.Context(), create); err != nil {
+		if _, err := first.control.client.Do(t.Context(), create); err != nil {
 			t.Fatal(err)
 		}
 		first.Kill()

@@ -35,8 +35,8 @@ func (t telemetryLog) Receive(p api.TelemetryPush) error {
 }
 
 // subscribeTelemetry reads the client-metrics resources when they change.
-func (n *Node) subscribeTelemetry(img *meta.Image, d *meta.Delta) {
-	changed := n.telemetry.Load() == nil
+func (pub *publisher) subscribeTelemetry(img *meta.Image, d *meta.Delta) {
+	changed := pub.telemetry.Load() == nil
 	for _, r := range d.Configs {
 		changed = changed || r.Type == meta.ClientMetricsResource
 	}
@@ -49,7 +49,7 @@ func (n *Node) subscribeTelemetry(img *meta.Image, d *meta.Delta) {
 	}
 	subscriptions, err := api.NewTelemetrySubscriptions(resources)
 	if err != nil {
-		n.log.Warn("a client metrics subscription cannot be used", "error", err)
+		pub.log.Warn("a client metrics subscription cannot be used", "error", err)
 	}
-	n.telemetry.Store(subscriptions)
+	pub.telemetry.Store(subscriptions)
 }

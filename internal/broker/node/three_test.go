@@ -28,7 +28,8 @@ func TestAcknowledgedRecordsSurviveKills(t *testing.T) {
 	v.create(v.nodes[0], "t", partitions, 3)
 	v.await("the topic", func(n *Node) bool { return n.Image().Topic("t") != nil })
 
-	c, err := kgo.NewClient(kgo.SeedBrokers(v.addrs...), kgo.AlwaysRetryEOF(), kgo.DefaultProduceTopic("t"), kgo.RequiredAcks(kgo.AllISRAcks()),
+	c, err := kgo.NewClient(kgo.SeedBrokers(v.addrs...), kgo.AlwaysRetryEOF(), kgo.DefaultProduceTopic("t"),
+		kgo.RequiredAcks(kgo.AllISRAcks()),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.MetadataMinAge(20*time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }))
 	if err != nil {
@@ -87,7 +88,8 @@ func TestAcknowledgedRecordsSurviveKills(t *testing.T) {
 		t.Errorf("only %d records were acknowledged", total)
 	}
 
-	r, err := kgo.NewClient(kgo.SeedBrokers(v.addrs...), kgo.AlwaysRetryEOF(), kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	r, err := kgo.NewClient(kgo.SeedBrokers(v.addrs...), kgo.AlwaysRetryEOF(), kgo.ConsumeTopics("t"),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +113,7 @@ func TestAcknowledgedRecordsSurviveKills(t *testing.T) {
 	}
 	for p := range int32(partitions) {
 		v.await(fmt.Sprintf("high watermark of partition %d", p), func(n *Node) bool {
-			x := n.table.Named("t", p)
+			x := n.replicas.table.Named("t", p)
 			return x.LogEnd() == int64(acked[p]) && x.HighWatermark() == int64(acked[p])
 		})
 	}

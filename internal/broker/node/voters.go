@@ -4,11 +4,13 @@ package node
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/node/join"
 	"gregor/internal/broker/quorum"
 	"gregor/internal/broker/quorum/discovery"
 	"gregor/internal/broker/quorum/voting"
@@ -16,43 +18,122 @@ import (
 	"gregor/internal/protocol/wire/peer"
 )
 
+// voters returns the current voters, or nil before the metadata log is open.
+func (qm *quorumMember) voters() []quorum.Voter {
+	if qm.raft == nil {
+		return nil
+	}
+	return qm.raft.Membership().Voters
+}
+
+// voterIDs are the controllers of the quorum.
+func (qm *quorumMember) voterIDs() (ids []int32) {
+	for _, v := range qm.raft.Membership().Voters {
+		ids = append(ids, v.ID)
+	}
+	return ids
+}
+
+// leader returns the node id and the address of the active controller. ok is false while none
+// is known. It does not block.
+func (qm *quorumMember) leader() (id int32, addr string, ok bool) {
+	v, ok := qm.raft.Leader()
+	if !ok {
+		return -1, "", false
+	}
+	addr, err := qm.voterAddr(v)
+	return v.ID, addr, err == nil
+}
+
+// voterAddr is the address of a voter, or the one at which it was found after a move.
+func (qm *quorumMember) voterAddr(v quorum.Voter) (string, error) {
+	addr, err := join.VoterAddr(qm.live.Broker(), v)
+	if locator := qm.locator.Load(); locator != nil && err == nil {
+		return locator.Address(v, addr), nil
+	}
+	return addr, err
+}
+
+// controllerAddrs are the addresses of other controllers: the voters, and those in the settings.
+func (qm *quorumMember) controllerAddrs() (addrs []string) {
+	add := func(a string) {
+		if !slices.Contains(addrs, a) {
+			addrs = append(addrs, a)
+		}
+	}
+	b := qm.live.Broker()
+	own := quorum.RaftID(b.NodeID, qm.entry.Voter.ID)
+	for _, v := range qm.raft.Membership().Voters {
+		if a, err := qm.voterAddr(v); err == nil && v.RaftID() != own {
+			add(a)
+		}
+	}
+	for _, v := range b.QuorumVoters {
+		if v.ID != b.NodeID {
+			add(v.Addr)
+		}
+	}
+	for _, a := range qm.entry.Bootstrap() {
+		add(a)
+	}
+	return addrs
+}
+
+// startLocator starts the search for voters that have moved. A static quorum has its addresses in the settings.
+func (qm *quorumMember) startLocator() {
+	b := qm.live.Broker()
+	if !b.IsController || len(b.QuorumVoters) > 0 {
+		return
+	}
+	qm.locator.Store(discovery.StartLocator(discovery.LocatorConfig{
+		Node: b.NodeID, Cluster: qm.entry.Cluster, Membership: qm.raft.Membership, Candidates: qm.entry.Bootstrap(),
+		Stored:    func(v quorum.Voter) (string, error) { return join.VoterAddr(b, v) },
+		Handshake: qm.entry.HandshakeWith,
+		HasLeader: func() bool {
+			_, ok := qm.raft.Leader()
+			return ok
+		},
+		Logger: qm.logs.Logger(logQuorum),
+	}))
+}
+
 // newVoterChanges makes the Changes for requests to change voters.
-func (n *Node) newVoterChanges() *voting.Changes {
-	b := n.live.Broker()
+func (qm *quorumMember) newVoterChanges() *voting.Changes {
+	b := qm.live.Broker()
 	return voting.New(voting.Config{
-		NodeID: b.NodeID, Cluster: n.entry.cluster, Listener: controllerListener(b), RequestTimeout: b.Quorum.RequestTimeout,
-		Quorum: n.quorum, Image: n.Image,
+		NodeID: b.NodeID, Cluster: qm.entry.Cluster, Listener: join.ControllerListener(b), RequestTimeout: b.Quorum.RequestTimeout,
+		Quorum: qm.raft, Image: qm.image.Load,
 		Leader: func() (int32, bool) {
-			id, _, ok := n.leader()
+			id, _, ok := qm.leader()
 			return id, ok
 		},
 		Ask: func(ctx context.Context, id int32, req kmsg.Request) (kmsg.Response, error) {
-			return peer.Ask[kmsg.Response](ctx, n.controllers.To(id), req)
+			return peer.Ask[kmsg.Response](ctx, qm.controllers.To(id), req)
 		},
 		Handshake: func(ctx context.Context, addr string) (discovery.Handshake, error) {
-			return n.entry.sendHandshake(ctx, addr, n.entry.handshake())
+			return qm.entry.SendHandshake(ctx, addr, qm.entry.Handshake())
 		},
 	})
 }
 
 // ChangeVoters implements api.VoterChanges.
-func (n *Node) ChangeVoters(ctx context.Context, req kmsg.Request) error {
-	return n.voters.ChangeVoters(ctx, req)
+func (qm *quorumMember) ChangeVoters(ctx context.Context, req kmsg.Request) error {
+	return qm.changes.ChangeVoters(ctx, req)
 }
 
 // resignTimeout is how long another voter may take to become the leader.
 const resignTimeout = 5 * time.Second
 
 // resign has another voter take over from a leader. A repeated request changes nothing.
-func (n *Node) resign(ctx context.Context, req *kmsg.ElectLeadersRequest, leader int32) error {
-	_, err := n.voters.AtLeader(ctx, req, &req.UnknownTags, func(ctx context.Context) error {
-		if leader != n.live.Broker().NodeID {
+func (qm *quorumMember) resign(ctx context.Context, req *kmsg.ElectLeadersRequest, leader int32) error {
+	_, err := qm.changes.AtLeader(ctx, req, &req.UnknownTags, func(ctx context.Context) error {
+		if leader != qm.live.Broker().NodeID {
 			return nil
 		}
 		ctx, cancel := context.WithTimeout(ctx, resignTimeout)
 		defer cancel()
-		n.quorum.TransferLeadership(ctx)
-		if s := n.quorum.Status(); s.Leader == s.ID {
+		qm.raft.TransferLeadership(ctx)
+		if s := qm.raft.Status(); s.Leader == s.ID {
 			return apierror.New(kerr.EligibleLeadersNotAvailable, "No other voter has taken over.")
 		}
 		return nil
@@ -60,31 +141,32 @@ func (n *Node) resign(ctx context.Context, req *kmsg.ElectLeadersRequest, leader
 	return err
 }
 
-// startVoterUpdater starts the voting.Updater if this node is a controller.
-func (n *Node) startVoterUpdater() {
-	b := n.live.Broker()
+// startVoterChanges accepts changes of the voters, and starts the voting.Updater if this node is a controller.
+func (qm *quorumMember) startVoterChanges(register func(context.Context) error) {
+	qm.changes = qm.newVoterChanges()
+	b := qm.live.Broker()
 	if !b.IsController {
 		return
 	}
-	n.voterUpdater = voting.StartUpdater(voting.UpdaterConfig{
-		Changes: n.voters, Settings: n.live.Broker, ID: n.entry.voter, WriteID: n.entry.writeVoterID,
+	qm.voterUpdater = voting.StartUpdater(voting.UpdaterConfig{
+		Changes: qm.changes, Settings: qm.live.Broker, ID: qm.entry.Voter, WriteID: qm.entry.WriteVoterID,
 		Self: func() quorum.Voter {
-			return quorum.Voter{ID: b.NodeID, Directory: n.entry.voter.ID, Endpoints: n.controllerEndpoints()}
+			return quorum.Voter{ID: b.NodeID, Directory: qm.entry.Voter.ID, Endpoints: qm.self.controllerEndpoints()}
 		},
-		Register: n.registerController, HasDuplicate: n.findDuplicate, Logger: n.logs.Logger(logQuorum),
+		Register: register, HasDuplicate: qm.findDuplicate, Logger: qm.logs.Logger(logQuorum),
 	})
 }
 
-// registerController registers this controller with the active one, if that does not know it
-// yet. The registration of a broker includes that of its controller, which can be removed since.
-func (n *Node) registerController(ctx context.Context) error {
-	own, img := n.asController(), n.image.Load()
-	c := img.Controller(own.ID)
-	if n.live.Broker().IsBroker && (c != nil || img.Broker(own.ID) == nil) {
-		return nil
+// findDuplicate sends a handshake to this voter's own address. If another process with a copy
+// of the directory answers, this node fails, because the others communicate with that process.
+func (qm *quorumMember) findDuplicate(ctx context.Context) bool {
+	self, ok := qm.raft.Membership().ByID(qm.live.Broker().NodeID)
+	if !ok || self.Directory != qm.entry.Voter.ID {
+		return false
 	}
-	if img.ClusterID() == "" || c != nil && c.Incarnation == own.Incarnation && c.Directory == own.Directory {
-		return nil
+	if err := qm.entry.FindCopy(ctx, self); err != nil {
+		qm.state.fail(err)
+		return true
 	}
-	return n.controllerClient.RegisterController(ctx, *own)
+	return false
 }

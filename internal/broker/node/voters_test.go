@@ -17,7 +17,7 @@ import (
 func addRequest(n *Node) *kmsg.AddRaftVoterRequest {
 	req := kmsg.NewPtrAddRaftVoterRequest()
 	req.VoterID, req.VoterDirectoryID = n.live.Broker().NodeID, n.dirs.Metadata().ID()
-	for _, e := range n.controllerEndpoints() {
+	for _, e := range n.self.controllerEndpoints() {
 		l := kmsg.NewAddRaftVoterRequestListener()
 		l.Name, l.Host, l.Port = e.Listener, e.Host, e.Port
 		req.Listeners = append(req.Listeners, l)
@@ -35,7 +35,7 @@ func (v *voters) change(at *Node, req kmsg.Request) {
 	v.t.Helper()
 	ctx, cancel := context.WithTimeout(v.t.Context(), 10*time.Second)
 	defer cancel()
-	if err := at.ChangeVoters(ctx, req); err != nil {
+	if err := at.quorum.ChangeVoters(ctx, req); err != nil {
 		v.t.Fatal(err)
 	}
 }
@@ -44,7 +44,7 @@ func (v *voters) refusedChange(at *Node, req kmsg.Request, want *kerr.Error) {
 	v.t.Helper()
 	ctx, cancel := context.WithTimeout(v.t.Context(), 2*time.Second)
 	defer cancel()
-	if err := at.ChangeVoters(ctx, req); !errors.Is(err, want) {
+	if err := at.quorum.ChangeVoters(ctx, req); !errors.Is(err, want) {
 		v.t.Errorf("want %v, got %v", want, err)
 	}
 }
@@ -70,9 +70,9 @@ func TestReplaceVoter(t *testing.T) {
 	v.refusedChange(other, addRequest(v.nodes[lost]), kerr.DuplicateVoter)
 	v.refusedChange(other, removeRequest(id, v.nodes[lost].dirs.Metadata().ID()), kerr.VoterNotFound)
 	v.change(v.nodes[lost], removeRequest(id, old))
-	v.await("two voters", func(n *Node) bool { return len(n.quorum.Membership().Voters) == 2 })
+	v.await("two voters", func(n *Node) bool { return len(n.quorum.raft.Membership().Voters) == 2 })
 	wrong := addRequest(v.nodes[lost])
-	wrong.Listeners[0].Port = other.controllerEndpoints()[0].Port
+	wrong.Listeners[0].Port = other.self.controllerEndpoints()[0].Port
 	v.refusedChange(other, wrong, kerr.InvalidRequest)
 	wrong = addRequest(v.nodes[lost])
 	wrong.Listeners[0].Name = "ELSEWHERE"
@@ -85,7 +85,9 @@ func TestReplaceVoter(t *testing.T) {
 	early := addRequest(v.nodes[lost])
 	early.Version, early.AckWhenCommitted = 1, false // answered once it is begun
 	v.change(v.nodes[lost], early)
-	v.await("three voters", func(n *Node) bool { return len(n.quorum.Membership().Voters) == 3 && n.quorum.Membership().Self })
+	v.await("three voters", func(n *Node) bool {
+		return len(n.quorum.raft.Membership().Voters) == 3 && n.quorum.raft.Membership().Self
+	})
 	v.set(v.leader(), "found")
 
 	// It counts: with one of the two others gone there is still a leader.
@@ -118,7 +120,7 @@ func TestRemoveLeader(t *testing.T) {
 		t.Fatal("it still leads")
 	}
 	v.set(lead, "two")
-	v.await("two voters", func(n *Node) bool { return len(n.quorum.Membership().Voters) == 2 })
+	v.await("two voters", func(n *Node) bool { return len(n.quorum.raft.Membership().Voters) == 2 })
 }
 
 // controller.quorum.auto.join.enable: a controller becomes a voter by itself, and
@@ -131,13 +133,17 @@ func TestAutoJoin(t *testing.T) {
 	v.more = []string{"controller.quorum.auto.join.enable=true"}
 	v.start(0) // bootstrap names itself alone
 	v.start(1)
-	both := func(n *Node) bool { return len(n.quorum.Membership().Voters) == 2 && n.quorum.Membership().Self }
+	both := func(n *Node) bool {
+		return len(n.quorum.raft.Membership().Voters) == 2 && n.quorum.raft.Membership().Self
+	}
 	v.await("two voters", both)
 	v.set(v.leader(), "one")
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	req.Version = 2
-	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
-	s, err := v.nodes[1].Status(t.Context(), req)
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{
+		{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}},
+	}
+	s, err := v.nodes[1].quorum.Status(t.Context(), req)
 	if err != nil || len(s.Voters) != 2 || s.Leader < 0 || len(s.Nodes) != 2 {
 		t.Fatalf("%+v %v", s, err)
 	}
@@ -165,7 +171,7 @@ func TestUnregisteredController(t *testing.T) {
 		defer cancel()
 		req := kmsg.NewPtrUnregisterControllerRequest()
 		req.ControllerID = id
-		resp, err := v.nodes[id%3].controllerClient.Do(ctx, req)
+		resp, err := v.nodes[id%3].control.client.Do(ctx, req)
 		if err != nil {
 			return err
 		}

@@ -72,7 +72,9 @@ func TestSettingsChange(t *testing.T) {
 	if got := rate(); got != 1000 {
 		t.Errorf("the limiter starts with %v bytes per second", got)
 	}
-	if errs := live.Apply(nil, map[string]string{"log.cleaner.io.max.bytes.per.second": "2000", "log.cleaner.threads": "2"}); len(errs) > 0 {
+	if errs := live.Apply(nil, map[string]string{
+		"log.cleaner.io.max.bytes.per.second": "2000", "log.cleaner.threads": "2",
+	}); len(errs) > 0 {
 		t.Fatal(errs)
 	}
 	if got := rate(); got != 2000 {

@@ -24,7 +24,8 @@ func TestLevelsChangeWhileLogging(t *testing.T) {
 	}
 	check := func(when string, storageDebug, apiDebug, apiInfo bool) {
 		t.Helper()
-		if shows(storage, slog.LevelDebug) != storageDebug || shows(api, slog.LevelDebug) != apiDebug || shows(api, slog.LevelInfo) != apiInfo {
+		if shows(storage, slog.LevelDebug) != storageDebug || shows(api, slog.LevelDebug) != apiDebug ||
+			shows(api, slog.LevelInfo) != apiInfo {
 			t.Errorf("%s: wrong lines", when)
 		}
 	}

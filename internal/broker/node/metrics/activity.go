@@ -42,7 +42,9 @@ func (m *Metrics) RequestTimes(now time.Time) (all []activity.RequestTimes) {
 			s.total.quantiles(now, []float64{0.5, 0.99}, ms[:])
 			s.local.quantiles(now, []float64{0.99}, ms[2:])
 			s.remote.quantiles(now, []float64{0.99}, ms[3:])
-			all = append(all, activity.RequestTimes{Name: s.name, Count: s.total.count.Load(), Median: ms[0], Total: ms[1], Local: ms[2], Waiting: ms[3]})
+			all = append(all, activity.RequestTimes{
+				Name: s.name, Count: s.total.count.Load(), Median: ms[0], Total: ms[1], Local: ms[2], Waiting: ms[3],
+			})
 		}
 	}
 	return all

@@ -7,11 +7,9 @@ const (
 	auditDropped = "gregor_audit_records_dropped_total"
 )
 
-func init() {
-	catalogue = append(catalogue,
-		row{auditWaiting, gauge, nil, "Audit records that are not written yet, summed over the file and the topic.", ""},
-		row{auditDropped, counter, nil, "Audit records that exceeded a limit and were only counted.", ""},
-	)
+var auditRows = []row{
+	{auditWaiting, gauge, nil, "Audit records that are not written yet, summed over the file and the topic.", ""},
+	{auditDropped, counter, nil, "Audit records that exceeded a limit and were only counted.", ""},
 }
 
 func (c *collection) audit() {

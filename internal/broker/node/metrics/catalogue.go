@@ -3,6 +3,8 @@
 package metrics
 
 import (
+	"slices"
+
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -180,7 +182,9 @@ var (
 )
 
 // catalogue lists every family in the order in which the page prints them.
-var catalogue = []row{
+var catalogue = slices.Concat(brokerRows, auditRows, quotaRows)
+
+var brokerRows = []row{
 	{messagesIn, counter, byTopic, "Records written by producers.", "kafka.server:type=BrokerTopicMetrics,name=MessagesInPerSec"},
 	{bytesIn, counter, byTopic, "Bytes of records written by producers.", "kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec"},
 	{bytesOut, counter, byTopic, "Bytes of records sent to consumers.", "kafka.server:type=BrokerTopicMetrics,name=BytesOutPerSec"},

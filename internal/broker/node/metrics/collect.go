@@ -393,14 +393,14 @@ func ioAccount() string {
 	return string(account)
 }
 
-// groupsPatience bounds how long a scrape waits for the coordinators.
-const groupsPatience = 2 * time.Second
+// groupsTimeout bounds how long a scrape waits for the coordinators.
+const groupsTimeout = 2 * time.Second
 
 func (c *collection) groups() {
 	if c.s.Groups == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), groupsPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), groupsTimeout)
 	defer cancel()
 	all := c.s.Groups(ctx)
 	byType := map[string]map[string]int{"classic": {}, "consumer": {}, "share": {}, "streams": {}} // and by state

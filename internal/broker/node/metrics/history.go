@@ -38,7 +38,10 @@ type traffic struct{ in, out, refused int64 }
 func (t *topicStats) sample(slot int64, seconds float32) activity.Sample {
 	was := t.sampled
 	t.sampled = traffic{t.bytesIn.Load(), t.bytesOut.Load(), t.badProduce.Load()}
-	return activity.Sample{Slot: slot, Written: float32(t.sampled.in-was.in) / seconds, Read: float32(t.sampled.out-was.out) / seconds, Refused: float32(t.sampled.refused-was.refused) / seconds}
+	return activity.Sample{
+		Slot: slot, Written: float32(t.sampled.in-was.in) / seconds, Read: float32(t.sampled.out-was.out) / seconds,
+		Refused: float32(t.sampled.refused-was.refused) / seconds,
+	}
 }
 
 // Sample extends the history if a new step has begun. It is to be called every second.
@@ -96,7 +99,9 @@ func (h *history) sampleTopics(counters map[string]*topicStats, slot int64, seco
 		}
 	}
 	if len(h.topics) > maxHistories {
-		busiest := slices.SortedFunc(maps.Keys(h.topics), func(a, b string) int { return cmp.Compare(h.topics[b].weight, h.topics[a].weight) })
+		busiest := slices.SortedFunc(maps.Keys(h.topics), func(a, b string) int {
+			return cmp.Compare(h.topics[b].weight, h.topics[a].weight)
+		})
 		for _, name := range busiest[maxHistories:] {
 			delete(h.topics, name)
 		}

@@ -30,14 +30,17 @@ var loginRows = func() []row {
 		{loginOK, "First logins of connections that succeeded"}, {loginFailed, "First logins of connections that failed"},
 		{loginAgainOK, "Later logins of connections that succeeded"}, {loginAgainFailed, "Later logins of connections that failed"},
 	} {
-		rows = append(rows, row{r.name + "total", counter, labels, r.what + ".", mbean}, row{r.name + "rate", gauge, labels, r.what + ", a second.", mbean})
+		rows = append(rows,
+			row{name: r.name + "total", kind: counter, labels: labels, help: r.what + ".", bean: mbean},
+			row{name: r.name + "rate", kind: gauge, labels: labels, help: r.what + ", a second.", bean: mbean},
+		)
 	}
-	return append(rows,
-		row{loginNoRenewal, counter, labels, "First logins of clients that cannot log in again on the same connection.", mbean},
-		row{loginExpired, counter, labels, "Connections closed because their client did not log in again in time.", mbean},
-		row{loginAgainMax, gauge, labels, "Milliseconds of the longest later login of the last 30 s.", mbean},
-		row{loginAgainAvg, gauge, labels, "Mean milliseconds of the later logins of the last 30 s.", mbean},
-	)
+	return append(rows, []row{
+		{loginNoRenewal, counter, labels, "First logins of clients that cannot log in again on the same connection.", mbean},
+		{loginExpired, counter, labels, "Connections closed because their client did not log in again in time.", mbean},
+		{loginAgainMax, gauge, labels, "Milliseconds of the longest later login of the last 30 s.", mbean},
+		{loginAgainAvg, gauge, labels, "Mean milliseconds of the later logins of the last 30 s.", mbean},
+	}...)
 }()
 
 // logins counts the logins at the listeners.

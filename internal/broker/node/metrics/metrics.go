@@ -204,7 +204,10 @@ func (m *Metrics) Flushed(took time.Duration) { m.flushes.add(took) }
 
 // New makes the metrics, a prometheus.Collector to be registered.
 func New() *Metrics {
-	m := &Metrics{descs: map[string]*row{}, conns: map[string]*connStats{}, errors: map[errorKey]int64{}, flushes: newTimings(), full: map[string]bool{}, failed: map[string]bool{}, ioAccount: ioAccount}
+	m := &Metrics{
+		descs: map[string]*row{}, conns: map[string]*connStats{}, errors: map[errorKey]int64{}, flushes: newTimings(),
+		full: map[string]bool{}, failed: map[string]bool{}, ioAccount: ioAccount,
+	}
 	m.topics.Store(&map[string]*topicStats{})
 	m.sources.Store(&Sources{})
 	for i := range catalogue {

@@ -52,8 +52,14 @@ func busy(t *testing.T) (*Metrics, *prometheus.Registry) {
 		meta.BrokerRecord{Broker: meta.Broker{ID: 1, Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: "box", Port: 9092}}}},
 		meta.BrokerRecord{Broker: meta.Broker{ID: 2, Fenced: true}},
 		meta.TopicRecord{Name: "t", ID: meta.UUID{1}},
-		meta.PartitionRecord{Topic: meta.UUID{1}, Index: 0, Partition: meta.Partition{Replicas: []int32{1, 2}, Dirs: make([]meta.UUID, 2), ISR: []int32{1}, Leader: 1}},
-		meta.PartitionRecord{Topic: meta.UUID{1}, Index: 1, Partition: meta.Partition{Replicas: []int32{2}, Dirs: make([]meta.UUID, 1), ISR: []int32{2}, Leader: meta.NoLeader}},
+		meta.PartitionRecord{
+			Topic: meta.UUID{1}, Index: 0,
+			Partition: meta.Partition{Replicas: []int32{1, 2}, Dirs: make([]meta.UUID, 2), ISR: []int32{1}, Leader: 1},
+		},
+		meta.PartitionRecord{
+			Topic: meta.UUID{1}, Index: 1,
+			Partition: meta.Partition{Replicas: []int32{2}, Dirs: make([]meta.UUID, 1), ISR: []int32{2}, Leader: meta.NoLeader},
+		},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -63,9 +69,14 @@ func busy(t *testing.T) (*Metrics, *prometheus.Registry) {
 		ActiveController: func() bool { return true },
 		State:            func() int { return 3 },
 		Hosted: func(yield func(Hosted) bool) {
-			yield(Hosted{Topic: "t", Partition: 0, Leads: true, LogStart: 5, LogEnd: 120, HighWatermark: 110, Bytes: 4096, Segments: 3, RetentionBytes: 8192, UnderReplicated: true, AtMin: true, WaitingFetch: 3})
+			yield(Hosted{
+				Topic: "t", Partition: 0, Leads: true, LogStart: 5, LogEnd: 120, HighWatermark: 110, Bytes: 4096, Segments: 3,
+				RetentionBytes: 8192, UnderReplicated: true, AtMin: true, WaitingFetch: 3,
+			})
 			yield(Hosted{Topic: "t", Partition: 1, LogStart: -1, LogEnd: -1, HighWatermark: -1, Bytes: -1, Offline: true})
-			yield(Hosted{Topic: "t", Partition: 2, LogStart: 0, LogEnd: 7, HighWatermark: 7, Bytes: 1, Follows: true, Lag: 12, FetchFails: true})
+			yield(Hosted{
+				Topic: "t", Partition: 2, LogStart: 0, LogEnd: 7, HighWatermark: 7, Bytes: 1, Follows: true, Lag: 12, FetchFails: true,
+			})
 		},
 		Cordoned: func() map[string]bool { return map[string]bool{"/d": false, "/f": true} },
 		Groups: func(context.Context) []Group {
@@ -73,11 +84,17 @@ func busy(t *testing.T) (*Metrics, *prometheus.Registry) {
 		},
 		Quotas: func() Quotas {
 			u := []Usage{{User: "ann", ClientID: "c", Rate: 5, Tokens: 6, Throttle: 7}}
-			return Quotas{Produce: u, Fetch: u, Request: u, Mutations: u, ExemptTime: 8, RefusedAfter: map[string]float64{"PLAINTEXT": 9}, AcceptedAfter: map[string]float64{"PLAINTEXT": 11}}
+			return Quotas{
+				Produce: u, Fetch: u, Request: u, Mutations: u, ExemptTime: 8, RefusedAfter: map[string]float64{"PLAINTEXT": 9},
+				AcceptedAfter: map[string]float64{"PLAINTEXT": 11},
+			}
 		},
 		Txns: func() Txns { return Txns{Leaderless: 4, Unconfirmed: 5, LoadMax: 6, LoadAvg: 7} },
 		Quorum: func() Quorum {
-			return Quorum{State: "leader", Leader: 1, Vote: 1, Epoch: 4, HighWatermark: 9, LogEnd: 10, Voters: 3, Changing: true, Measures: RaftMeasures{CommitAvg: 2.5, Idle: 0.75}}
+			return Quorum{
+				State: "leader", Leader: 1, Vote: 1, Epoch: 4, HighWatermark: 9, LogEnd: 10, Voters: 3, Changing: true,
+				Measures: RaftMeasures{CommitAvg: 2.5, Idle: 0.75},
+			}
 		},
 		Sessions:       func() (int, int, int64) { return 1, 2, 3 },
 		BufferedBytes:  func() int64 { return 7 },
@@ -102,7 +119,9 @@ func busy(t *testing.T) (*Metrics, *prometheus.Registry) {
 	m.Errors(int16(kmsg.CreateTopics), 36, 2)
 	m.Flushed(3 * time.Millisecond)
 	m.UncleanElections.Add(1)
-	m.Request(&wire.Timing{Key: int16(kmsg.Produce), Version: 9, Local: 2 * time.Millisecond, Remote: 8 * time.Millisecond, In: 1100, Out: 60})
+	m.Request(&wire.Timing{
+		Key: int16(kmsg.Produce), Version: 9, Local: 2 * time.Millisecond, Remote: 8 * time.Millisecond, In: 1100, Out: 60,
+	})
 	m.Request(&wire.Timing{Key: int16(kmsg.Fetch), Version: 13, Local: time.Millisecond, In: 90, Out: 600})
 	for key := range int16(4) { // the last is none of the quorum's
 		m.Request(&wire.Timing{Key: firstQuorumKey + key, In: 100, Out: 10})

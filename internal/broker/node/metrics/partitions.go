@@ -20,7 +20,9 @@ func Partitions(table *replica.Table, yield func(Hosted) bool) {
 			Follows: s.Follows, Lag: s.Lag, FetchFails: s.FetchFails,
 		}
 		if l := p.Log(); l != nil {
-			h.Bytes, h.Segments, h.RetentionBytes = l.Size(), l.SegmentCount(), l.Config().RetentionBytes
+			h.Bytes = l.Size()
+			h.Segments = l.SegmentCount()
+			h.RetentionBytes = l.Config().RetentionBytes
 		}
 		if !yield(h) {
 			return

@@ -26,7 +26,10 @@ func ReadQuorum(n *quorum.Node, node int32, reachable func(quorum.Voter) bool) Q
 	s := n.Status()
 	if d, err := n.Describe(ctx); err == nil {
 		s, q.HighWatermark, q.LogEnd = d.Status, d.HighWatermark, d.HighWatermark
-		q.LogEndEpoch, q.Voters, q.Observers, q.Changing = int64(d.LastTerm), len(d.Voters), len(d.Observers), d.Changing
+		q.LogEndEpoch = int64(d.LastTerm)
+		q.Voters = len(d.Voters)
+		q.Observers = len(d.Observers)
+		q.Changing = d.Changing
 		for _, v := range d.Voters {
 			if v.ID == s.ID && v.End >= 0 {
 				q.LogEnd = v.End

@@ -42,21 +42,19 @@ var byClient = []string{"user", "client_id"}
 
 const averageThrottle = "Milliseconds that a client had to wait, the mean of the last minute; absent when it did not."
 
-func init() {
-	catalogue = append(catalogue,
-		row{produceRate, gauge, byClient, "Bytes of Produce requests a second, of a client with a quota.", "kafka.server:type=Produce,user=,client-id="},
-		row{produceThrottle, gauge, byClient, averageThrottle, "kafka.server:type=Produce,user=,client-id="},
-		row{fetchRate, gauge, byClient, "Bytes of Fetch responses a second, of a client with a quota.", "kafka.server:type=Fetch,user=,client-id="},
-		row{fetchThrottle, gauge, byClient, averageThrottle, "kafka.server:type=Fetch,user=,client-id="},
-		row{requestRate, gauge, byClient, "Time in the handlers of requests, in percent of one processor, of a client with a quota.", "kafka.server:type=Request,user=,client-id="},
-		row{requestThrottle, gauge, byClient, averageThrottle, "kafka.server:type=Request,user=,client-id="},
-		row{requestExempt, gauge, nil, "The same for requests without a quota, of other brokers for example. Counted only while there is a quota for request time.", "kafka.server:type=Request"},
-		row{mutationRate, gauge, byClient, "Partitions created and deleted a second, of a client with a quota.", "kafka.server:type=ControllerMutation,user=,client-id="},
-		row{mutationTokens, gauge, byClient, "Partitions that the client may still create or delete at once; negative when it must wait.", "kafka.server:type=ControllerMutation,user=,client-id="},
-		row{mutationThrottle, gauge, byClient, averageThrottle, "kafka.server:type=ControllerMutation,user=,client-id="},
-		row{acceptedAfter, gauge, []string{"listener"}, "Milliseconds that new connections waited because of max.connection.creation.rate, the mean of the last minute; absent when none did.", "kafka.server:type=socket-server-metrics"},
-		row{refusedAfter, gauge, []string{"listener"}, "Milliseconds after which connections were closed because their address had opened too many, the mean of the last minute.", "kafka.server:type=socket-server-metrics"},
-	)
+var quotaRows = []row{
+	{produceRate, gauge, byClient, "Bytes of Produce requests a second, of a client with a quota.", "kafka.server:type=Produce,user=,client-id="},
+	{produceThrottle, gauge, byClient, averageThrottle, "kafka.server:type=Produce,user=,client-id="},
+	{fetchRate, gauge, byClient, "Bytes of Fetch responses a second, of a client with a quota.", "kafka.server:type=Fetch,user=,client-id="},
+	{fetchThrottle, gauge, byClient, averageThrottle, "kafka.server:type=Fetch,user=,client-id="},
+	{requestRate, gauge, byClient, "Time in the handlers of requests, in percent of one processor, of a client with a quota.", "kafka.server:type=Request,user=,client-id="},
+	{requestThrottle, gauge, byClient, averageThrottle, "kafka.server:type=Request,user=,client-id="},
+	{requestExempt, gauge, nil, "The same for requests without a quota, of other brokers for example. Counted only while there is a quota for request time.", "kafka.server:type=Request"},
+	{mutationRate, gauge, byClient, "Partitions created and deleted a second, of a client with a quota.", "kafka.server:type=ControllerMutation,user=,client-id="},
+	{mutationTokens, gauge, byClient, "Partitions that the client may still create or delete at once; negative when it must wait.", "kafka.server:type=ControllerMutation,user=,client-id="},
+	{mutationThrottle, gauge, byClient, averageThrottle, "kafka.server:type=ControllerMutation,user=,client-id="},
+	{acceptedAfter, gauge, []string{"listener"}, "Milliseconds that new connections waited because of max.connection.creation.rate, the mean of the last minute; absent when none did.", "kafka.server:type=socket-server-metrics"},
+	{refusedAfter, gauge, []string{"listener"}, "Milliseconds after which connections were closed because their address had opened too many, the mean of the last minute.", "kafka.server:type=socket-server-metrics"},
 }
 
 func (c *collection) quotas() {

@@ -26,7 +26,8 @@ Quantiles speak of the last five to ten minutes. Figures of the whole cluster co
 | name | type | labels | what it tells |
 |---|---|---|---|
 `)
-	for _, r := range slices.Concat(catalogue, loginRows, coordinatorRows, rebalanceRows, shareCoordinatorRows, sharePartitionRows, damageRows, causeRows) {
+	for _, r := range slices.Concat(catalogue, loginRows, coordinatorRows, rebalanceRows, shareCoordinatorRows, sharePartitionRows,
+		damageRows, causeRows) {
 		kind := "gauge"
 		if r.kind == prometheus.CounterValue {
 			kind = "counter"

@@ -58,7 +58,9 @@ func (c *ShareCoordinator) advance(now time.Time) {
 	case age >= 2*lately:
 		c.began, c.current, c.last = now, stateWrites{}, stateWrites{}
 	case age >= lately:
-		c.began, c.current, c.last = c.began.Add(lately), stateWrites{}, c.current
+		c.began = c.began.Add(lately)
+		c.last = c.current
+		c.current = stateWrites{}
 	}
 }
 
@@ -71,7 +73,9 @@ func (c *ShareCoordinator) writes(now time.Time) []float64 {
 		return []float64{float64(c.total), 0, math.NaN(), math.NaN()}
 	}
 	seconds := (lately + now.Sub(c.began)).Seconds()
-	return []float64{float64(c.total), n / seconds, (c.current.sumMillis + c.last.sumMillis) / n, max(c.current.maxMillis, c.last.maxMillis)}
+	return []float64{
+		float64(c.total), n / seconds, (c.current.sumMillis + c.last.sumMillis) / n, max(c.current.maxMillis, c.last.maxMillis),
+	}
 }
 
 // Describe implements prometheus.Collector.

@@ -48,7 +48,9 @@ var sharePartitionRows = []row{
 	shareRuns:              {"kafka_server_sharepartitionmetrics_inflightbatchcount", gauge, []string{"group", "topic", "partition"}, "Ranges of offsets whose state a share partition keeps.", "kafka.server:type=SharePartitionMetrics,name=InFlightBatchCount"},
 }
 
-var ackTypeNames = map[inflight.AckType]string{inflight.Accept: "Accept", inflight.Release: "Release", inflight.Reject: "Reject", inflight.Renew: "Renew"}
+var ackTypeNames = map[inflight.AckType]string{
+	inflight.Accept: "Accept", inflight.Release: "Release", inflight.Reject: "Reject", inflight.Renew: "Renew",
+}
 
 type sharePartitions struct {
 	read  func() delivery.Stats

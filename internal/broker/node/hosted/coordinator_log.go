@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hosted
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+
+	"gregor/internal/broker/coord"
+	"gregor/internal/broker/replica"
+	"gregor/internal/broker/storage"
+)
+
+// CoordinatorLog implements coord.Log with a partition that this node leads in a leader epoch.
+type CoordinatorLog struct {
+	Partition *replica.Partition
+	Epoch     int32
+	// Guarded tells whether the first batch of a transaction needs a VerificationGuard.
+	Guarded func() bool
+}
+
+var _ coord.Log = CoordinatorLog{}
+
+// Append implements coord.Log.
+func (l CoordinatorLog) Append(batch []byte, o coord.AppendOptions) (int64, error) {
+	r, err := l.Partition.Append(batch, -1, replica.AppendOptions{
+		Origin: replica.FromCoordinator, ExpectedEpoch: l.Epoch, TxnVersion: o.TxnVersion,
+		Guard: o.VerificationGuard, Unguarded: !l.Guarded(),
+	})
+	if err != nil {
+		return 0, err
+	}
+	return r.LastOffset + 1, nil
+}
+
+// Bounds implements coord.Log.
+func (l CoordinatorLog) Bounds() (int64, int64) { return l.Partition.LogStart(), l.Partition.LogEnd() }
+
+// Committed implements coord.Log.
+func (l CoordinatorLog) Committed() int64 { return l.Partition.HighWatermark() }
+
+// closer closes a channel at the first Wake.
+type closer struct {
+	done chan struct{}
+	once sync.Once
+}
+
+func (c *closer) Wake(int) { c.once.Do(func() { close(c.done) }) }
+
+// Await implements coord.Log.
+func (l CoordinatorLog) Await(end int64) (<-chan struct{}, func()) {
+	c := &closer{done: make(chan struct{})}
+	if !l.Partition.AwaitCommitted(end, l.Epoch, c) {
+		c.Wake(0)
+		return c.done, func() {}
+	}
+	return c.done, func() { l.Partition.Forget(c) }
+}
+
+// Read implements coord.Log.
+func (l CoordinatorLog) Read(from int64, maxBytes int, buf []byte) ([]byte, error) {
+	r, err := l.Partition.Read(replica.ReadRequest{
+		From: from, MaxBytes: maxBytes, MinOne: true, Isolation: replica.ReadAll, Recheck: true,
+		CurrentLeaderEpoch: l.Epoch, LastFetchedEpoch: replica.NoEpoch,
+	})
+	var damage *storage.CorruptError
+	if errors.As(err, &damage) && damage.Next > from {
+		return nil, &coord.LostError{From: from, Next: damage.Next, Cause: damage}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if r.Slice.Release != nil {
+		defer r.Slice.Release()
+	}
+	switch s := r.Slice; {
+	case s.N == 0 && len(s.Bytes) == 0:
+		return nil, nil
+	case s.Bytes != nil:
+		return append(buf[:0], s.Bytes...), nil
+	default:
+		if cap(buf) < s.N {
+			buf = make([]byte, s.N)
+		}
+		buf = buf[:s.N]
+		if n, err := s.File.ReadAt(buf, s.Off); err != nil && !(err == io.EOF && n == s.N) { //nolint:errorlint // ReaderAt's contract
+			return nil, fmt.Errorf("read offset %d: %w", from, err)
+		}
+		return buf, nil
+	}
+}
+
+// Missing returns damage that recovery found. A gap alone does not mean that records are lost,
+// because compaction leaves gaps too.
+func (l CoordinatorLog) Missing(from, next int64) error {
+	log := l.Partition.Log()
+	if log == nil {
+		return nil
+	}
+	for _, d := range log.Recovery().Damage {
+		if d.Offset < next && d.Next > from {
+			return d
+		}
+	}
+	return nil
+}
+
+// MaxBatch implements coord.Log.
+func (l CoordinatorLog) MaxBatch() int { return l.Partition.MaxBatch() }

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package node
+
+import (
+	"slices"
+
+	"gregor/internal/broker/membership"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/meta/plan"
+	"gregor/internal/broker/node/network"
+	"gregor/internal/broker/replica/partition"
+)
+
+// newMembership makes this broker's Membership.
+func (h *replicaHost) newMembership() *membership.Membership {
+	return membership.New(membership.Config{
+		Settings: h.live.Broker, Incarnation: h.entry.Incarnation, Image: h.image.Load,
+		Registration: h.registration, Endpoints: func() []meta.Endpoint { return network.Endpoints(h.self.advertised()) },
+		Registered: h.registeredAgain, Offline: h.dirs.Offline, Cordoned: h.dirs.Cordoned, Misplaced: h.misplacedReplicas,
+		QuorumLost: h.quorumLost, Fail: h.state.fail, Failed: h.state.failed, Err: h.state.err, Logger: h.log,
+	})
+}
+
+// newRequests makes the Requests of this broker's partitions.
+func (h *replicaHost) newRequests() *membership.Requests {
+	return membership.NewRequests(membership.RequestsConfig{
+		ReplicasToRemove: h.replicasToRemove,
+		Refused: func(topic [16]byte, index int32, c *partition.ISRChange) {
+			h.table.Refused(topic, index, c)
+		},
+		TopicName: func(topic [16]byte) string {
+			if t := h.image.Load().TopicByID(topic); t != nil {
+				return t.Name
+			}
+			return ""
+		},
+		Metrics: h.metrics, Logger: h.logs.Logger(logReplica),
+	})
+}
+
+// registration is this broker's registration.
+func (h *replicaHost) registration() plan.Registration {
+	b := h.live.Broker()
+	r := plan.Registration{
+		ID: b.NodeID, ClusterID: h.entry.Cluster, Incarnation: h.entry.Incarnation,
+		Endpoints: network.Endpoints(h.self.advertised()), Rack: b.Rack, Features: h.self.features,
+		Clean: h.dirs.CleanShutdownEpoch(), Checked: true, Voter: h.self.asController(), Cordoned: h.dirs.Cordoned(), Dirs: h.dirs.Online(),
+	}
+	for _, p := range h.table.Losses() {
+		loss := plan.LostTail
+		if p.Gone {
+			loss = plan.LostAll
+		}
+		r.Losses = append(r.Losses, plan.ReplicaLoss{Topic: p.Topic, Partition: p.Partition, Loss: loss})
+	}
+	return r
+}
+
+// misplacedReplicas are the replicas of this broker that are in another directory than in img.
+func (h *replicaHost) misplacedReplicas(img *meta.Image) []plan.DirAssignment {
+	id := h.live.Broker().NodeID
+	var out []plan.DirAssignment
+	var t *meta.Topic
+	for p, dir := range h.table.Homes { // by topic
+		if t == nil || t.ID != p.Topic {
+			t = img.TopicByID(p.Topic)
+		}
+		if t == nil {
+			continue
+		}
+		if m := t.Partition(p.Partition); m != nil && m.HasReplica(id) && m.Dir(id) != dir {
+			out = append(out, plan.DirAssignment{Dir: dir, Topic: p.Topic, Partition: p.Partition})
+		}
+	}
+	slices.SortStableFunc(out, func(a, b plan.DirAssignment) int { return slices.Compare(a.Dir[:], b.Dir[:]) })
+	return out
+}
+
+// registeredAgain sets this broker's new epoch.
+func (h *replicaHost) registeredAgain(epoch int64) {
+	h.dirs.SetBrokerEpoch(epoch)
+	h.table.Registered(epoch)
+}

@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package network has a node's side of incoming connections: the listeners, the handler that holds
+// requests back during the start, and the log of failed connections.
+package network
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+
+	"gregor/internal/base/descriptors"
+	"gregor/internal/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/protocol/accept"
+	"gregor/internal/protocol/wire"
+)
+
+// Listeners are the addresses at which this node accepts connections. They change
+// with the settings while it runs.
+type Listeners struct {
+	// listen binds an address.
+	listen func(ctx context.Context, addr string) (net.Listener, error)
+	live   *config.Live
+	// fail stops the node, because a listener has failed.
+	fail   func(error)
+	log    *slog.Logger
+	server *wire.Server // set by serve
+
+	changing sync.Mutex    // one change of listeners at a time; before mu
+	closed   bool          // guarded by changing
+	closing  chan struct{} // closed when closed is set
+	mu       sync.Mutex    // guards bound; a leaf
+	bound    []listener
+
+	serving sync.WaitGroup // one Serve for each listener
+}
+
+// NewListeners returns Listeners with none bound. A nil listen means TCP; fail is called when a listener fails.
+func NewListeners(
+	live *config.Live, listen func(context.Context, string) (net.Listener, error), fail func(error), log *slog.Logger,
+) *Listeners {
+	if listen == nil {
+		listen = func(ctx context.Context, addr string) (net.Listener, error) {
+			return new(net.ListenConfig).Listen(ctx, "tcp", addr)
+		}
+	}
+	return &Listeners{live: live, listen: listen, fail: fail, log: log, closing: make(chan struct{})}
+}
+
+// Closing is closed by Close.
+func (s *Listeners) Closing() <-chan struct{} { return s.closing }
+
+// Wait waits until no listener accepts connections. The server must be closed.
+func (s *Listeners) Wait() { s.serving.Wait() }
+
+// listener is one that is bound.
+type listener struct {
+	net.Listener
+	name string
+}
+
+// Bind takes the addresses of all. Connections queue up in the system's backlog
+// until serve.
+func (s *Listeners) Bind(ctx context.Context, all []config.Listener) error {
+	for _, l := range all {
+		if _, err := s.bindOne(ctx, l); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Listeners) bindOne(ctx context.Context, l config.Listener) (listener, error) {
+	nl, err := s.listen(ctx, l.Addr())
+	if err != nil {
+		return listener{}, fmt.Errorf("listener %s: %w", l.Endpoint, err)
+	}
+	b := listener{accept.Within(nl, s.descriptorShare(l.Name), s.log), l.Name}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.bound = append(s.bound, b)
+	return b, nil
+}
+
+// all are the listeners that are bound now.
+func (s *Listeners) all() []listener {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.bound)
+}
+
+// Serve begins to accept connections for server.
+func (s *Listeners) Serve(server *wire.Server) {
+	s.server = server
+	for _, l := range s.all() {
+		s.serveOn(l)
+	}
+}
+
+func (s *Listeners) serveOn(l listener) {
+	s.serving.Go(func() {
+		if err := s.server.Serve(l, l.name); err != nil {
+			s.fail(fmt.Errorf("listener %s: %w", l.name, err))
+		}
+	})
+}
+
+// Change opens the listeners that were added to the settings, and closes those that were removed.
+func (s *Listeners) Change(wanted []config.Listener) {
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	if s.closed {
+		return
+	}
+	have := s.all()
+	for _, l := range wanted {
+		if slices.ContainsFunc(have, func(x listener) bool { return x.name == l.Name }) {
+			continue
+		}
+		x, err := s.bindOne(context.Background(), l)
+		if err != nil {
+			s.log.Error("a listener cannot be added", "listener", l.String(), "error", err)
+			continue
+		}
+		s.serveOn(x)
+		s.log.Info("listener added", "listener", l.Name, "address", x.Addr().String())
+	}
+	for _, x := range have {
+		if slices.ContainsFunc(wanted, func(l config.Listener) bool { return l.Name == x.name }) {
+			continue
+		}
+		s.mu.Lock()
+		s.bound = slices.DeleteFunc(s.bound, func(y listener) bool { return y.name == x.name })
+		s.mu.Unlock()
+		s.server.Leave(x, x.name)
+		s.log.Info("listener removed", "listener", x.name)
+	}
+}
+
+// Close closes all, and lets none be added.
+func (s *Listeners) Close() {
+	s.changing.Lock()
+	if !s.closed {
+		close(s.closing)
+	}
+	s.closed = true
+	s.changing.Unlock()
+	for _, l := range s.all() {
+		_ = l.Close() // a second close, where the server has done it
+	}
+}
+
+// Addr is the address that a listener is bound to, "" when there is none of that
+// name; the name "" means the first.
+func (s *Listeners) Addr(name string) string {
+	for _, l := range s.all() {
+		if name == "" || l.name == name {
+			return l.Addr().String()
+		}
+	}
+	return ""
+}
+
+// Resolve fills in the actual port of a listener on port 0, and the host name of one on all
+// addresses.
+func (s *Listeners) Resolve(es []config.Endpoint) []config.Endpoint {
+	out := make([]config.Endpoint, len(es))
+	for i, e := range es {
+		if e.Port == 0 {
+			if _, p, err := net.SplitHostPort(s.Addr(e.Name)); err == nil {
+				e.Port, _ = strconv.Atoi(p)
+			}
+		}
+		if e.Host == "" {
+			if host, err := os.Hostname(); err == nil {
+				e.Host = host
+			} else {
+				e.Host = "localhost"
+			}
+		}
+		out[i] = e
+	}
+	return out
+}
+
+// securityProtocols are Kafka's ids (SecurityProtocol.java).
+var securityProtocols = map[string]int16{"PLAINTEXT": 0, "SSL": 1, "SASL_PLAINTEXT": 2, "SASL_SSL": 3}
+
+// Endpoints converts endpoints of the settings to those of the metadata.
+func Endpoints(es []config.Endpoint) []meta.Endpoint {
+	out := make([]meta.Endpoint, 0, len(es))
+	for _, e := range es {
+		out = append(out, meta.Endpoint{Listener: e.Name, Host: e.Host, Port: uint16(e.Port), Protocol: securityProtocols[e.Protocol]})
+	}
+	return out
+}
+
+// Listening are the addresses that are bound, as NAME://host:port.
+func (s *Listeners) Listening() []string {
+	var out []string
+	for _, l := range s.all() {
+		out = append(out, l.name+"://"+l.Addr().String())
+	}
+	return out
+}
+
+// descriptorShare lets nodes connect when clients are refused already, if they have a listener of their own.
+func (s *Listeners) descriptorShare(listener string) accept.Share {
+	if Limits(s.live.Broker()).Apart[listener] {
+		return descriptors.Limit.Nodes
+	}
+	return descriptors.Limit.Clients
+}
+
+// Limits converts the settings of connections to limits of package wire.
+func Limits(b *config.Broker) wire.Limits {
+	l := wire.Limits{
+		MaxConnections: b.Network.MaxConnections, MaxPerSec: b.Network.MaxConnectionsPerSec,
+		MaxPerIP: b.Network.MaxConnectionsPerIP, PerIP: b.Network.MaxPerIPOverrides,
+		Listeners: map[string]wire.ListenerLimits{}, Apart: map[string]bool{},
+	}
+	for _, x := range b.Listeners {
+		l.Listeners[x.Name] = wire.ListenerLimits{MaxConnections: x.MaxConnections, MaxPerSec: x.MaxConnectionsPerSec}
+		// If clients use the inter-broker listener too, their limits apply to it.
+		clients := slices.ContainsFunc(b.Listeners, func(y config.Listener) bool {
+			return !y.Controller && y.Name != b.InterBrokerListener
+		})
+		l.Apart[x.Name] = x.Controller || clients && x.Name == b.InterBrokerListener
+	}
+	return l
+}

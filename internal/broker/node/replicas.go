@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package node
+
+import (
+	"context"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/membership"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/node/cleaner"
+	"gregor/internal/broker/node/join"
+	"gregor/internal/broker/node/logdirs"
+	"gregor/internal/broker/node/peers"
+	"gregor/internal/broker/node/throttle"
+	"gregor/internal/broker/node/topics"
+	"gregor/internal/broker/quorum"
+	"gregor/internal/broker/replica"
+	"gregor/internal/broker/replica/delivery"
+	"gregor/internal/broker/storage"
+	"gregor/internal/protocol/wire/peer"
+)
+
+// replicaHost has the replicas of this node, their maintenance, and the broker's membership in the cluster.
+//
+// openDirs sets table, membership and requests. The last two exist on a controller that is no broker too, but
+// are not started there.
+type replicaHost struct {
+	env
+	fs          vfs.FS
+	dirs        *logdirs.Set
+	entry       *join.Entry
+	self        *identity
+	connector   *peers.Connector
+	schemaCheck topics.SchemaCheck
+	quorumLost  func(context.Context) <-chan struct{}
+
+	table      *replica.Table
+	membership *membership.Membership
+	requests   *membership.Requests // of partitions, to the controller
+	cleaner    *cleaner.Cleaner
+	ticker     *ticker
+	// delivery serves share groups at the partitions that this node leads.
+	delivery *delivery.Service
+	// deadLetterPeers carry nothing else, so that a slow topic does not delay other requests of brokers.
+	deadLetterPeers *peer.Pool
+}
+
+// openDirs opens the log directories, and the table of the partitions that they hold.
+func (h *replicaHost) openDirs(context.Context) error {
+	b := h.live.Broker()
+	for _, p := range h.dirs.Paths() {
+		if _, err := quorum.CheckDirectory(h.fs, filepath.Join(p, join.MetadataLog.String())); err != nil {
+			return err
+		}
+	}
+	cluster, err := h.dirs.ClusterID()
+	if err != nil {
+		return err
+	}
+	if err := h.entry.Prepare(cluster); err != nil {
+		return err
+	}
+	h.membership = h.newMembership()
+	h.requests = h.newRequests()
+	h.table = replica.NewTable(replica.Config{
+		NodeID: b.NodeID, Controller: h.requests, Topic: h.topicConfig, MaxLag: b.Replica.LagMax,
+		Fetch: h.fetchConfig(), RackAware: func() bool { return h.live.Broker().Replica.RackAware },
+		Events: h.storageEvents(), Cordoned: func(d *storage.Dir) bool { return d.Full() || h.dirs.IsCordoned(d) },
+		Stray: func(dir string, name storage.Name) {
+			h.log.Warn("a log on disk belongs to no topic; it is kept and not used", "dir", dir, "log", name.String())
+		},
+		Moves: h.moveEvents(), Throttle: h.pauseWhileFull(throttle.New(h.live.Broker, h.image.Load)), Now: h.now,
+	})
+	err = h.dirs.Open(h.entry.Cluster, h.table.Events(), h.table.AddDir)
+	h.entry.SetDirs(h.dirs.All(), h.dirs.Metadata())
+	return err
+}
+
+// topicConfig implements replica.Config.Topic.
+func (h *replicaHost) topicConfig(img *meta.Image, name string) *replica.TopicConfig {
+	return topics.ReplicaConfig(h.live.Broker(), img, name, h.schemaCheck)
+}
+
+// startMaintenance starts the periodic checks and the cleaner.
+func (h *replicaHost) startMaintenance() {
+	h.ticker = startTicker(h.table, h.live.Broker().Replica.LagMax, h.metrics.Sample)
+	h.cleaner.Start(h.table)
+}
+
+func (h *replicaHost) stopMaintenance() {
+	if h.ticker != nil {
+		h.ticker.close()
+	}
+	h.cleaner.Close()
+}
+
+// handOver has other brokers lead this one's partitions, and ends the heartbeats.
+func (h *replicaHost) handOver(ctx context.Context) {
+	if h.membership != nil {
+		h.membership.ControlledShutdown(ctx)
+	}
+}
+
+func (h *replicaHost) stopHeartbeats() {
+	if h.membership != nil {
+		h.membership.Close()
+	}
+}
+
+func (h *replicaHost) stopRequests() {
+	if h.requests != nil {
+		h.requests.Close()
+	}
+}
+
+func (h *replicaHost) close() {
+	if h.table != nil {
+		h.table.Close()
+	}
+}
+
+// flushRecovered flushes the logs that were recovered after an unclean stop, before the first
+// client request: until then the high watermark could be lower than before the stop.
+func (h *replicaHost) flushRecovered() {
+	var behind []*storage.Log
+	for _, p := range h.table.All() {
+		if l := p.Log(); l != nil && l.Flushed() < l.End() && l.Config().Durable {
+			behind = append(behind, l)
+			_ = l.Flush(false) // a failed directory is reported by an event
+		}
+	}
+	for _, l := range behind {
+		_ = l.Flush(true) // as above
+	}
+}
+
+// ticker calls the periodic functions of the partition table and of the metrics.
+type ticker struct {
+	stop chan struct{}
+	wg   sync.WaitGroup
+}
+
+func startTicker(table *replica.Table, maxLag time.Duration, everySecond func(time.Time)) *ticker {
+	t := &ticker{stop: make(chan struct{})}
+	every := max(maxLag/2, time.Second)
+	t.wg.Go(func() {
+		tick := time.NewTicker(every)
+		defer tick.Stop()
+		disks := time.NewTicker(time.Second)
+		defer disks.Stop()
+		for {
+			select {
+			case now := <-tick.C:
+				table.Tick(now)
+			case now := <-disks.C:
+				table.CheckDisks(now)
+				everySecond(now)
+			case <-t.stop:
+				return
+			}
+		}
+	})
+	return t
+}
+
+func (t *ticker) close() {
+	close(t.stop)
+	t.wg.Wait()
+}

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package report
+
+import (
+	"gregor/internal/diagnose"
+)
+
+// Causes returns those that the node can tell without asking another: from its metadata, its disks and
+// its process.
+func (r *Reporter) Causes() []diagnose.Cause {
+	img, self := r.cfg.Image(), diagnose.Broker{ID: r.cfg.Live.Broker().NodeID, Node: r.describeSelf()}
+	self.SchemaRefusals = r.cfg.SchemaRefusals(nil)
+	f := &diagnose.Facts{Quorum: diagnose.Quorum{Leaderless: r.cfg.Leaderless()}}
+	for _, d := range r.cfg.Table.Dirs() {
+		usage, err := d.Usage()
+		self.Disks = append(self.Disks, diagnose.Disk{
+			Path: d.Path(), Failed: err != nil || d.Err() != nil, Cordoned: r.cfg.Dirs.IsCordoned(d), Total: usage.Total, Free: usage.Free,
+		})
+	}
+	for t := range img.Topics() {
+		for i, state := range t.Partitions() {
+			p := diagnose.Partition{
+				Topic: t.Name, Leader: state.Leader, OutOfSync: diagnose.OutOfSync(state.Replicas, state.ISR, state.Adding),
+			}
+			if here := r.cfg.Table.Named(t.Name, i); here != nil {
+				p.BelowMinISR, self.Damage = belowMinISR(here, state), appendDamage(self.Damage, here)
+			}
+			if p.Leader < 0 {
+				p.OutOfSync = state.Replicas
+			}
+			if len(p.OutOfSync) > 0 {
+				f.Partitions = append(f.Partitions, p)
+			}
+		}
+	}
+	for b := range img.Brokers() {
+		if b.ID == self.ID {
+			self.Fenced = b.Fenced
+		} else {
+			f.Brokers = append(f.Brokers, diagnose.Broker{ID: b.ID, Fenced: b.Fenced})
+		}
+	}
+	f.Brokers = append(f.Brokers, self)
+	return diagnose.Causes(f, self.Now)
+}

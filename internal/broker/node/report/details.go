@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package report
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/protocol/wire"
+	"gregor/internal/security/acl"
+)
+
+// maxWriters bounds activity.Details.Writers.
+const maxWriters = 2000
+
+// Details leaves out what the client may not see.
+func (r *Reporter) Details(req activity.DetailsRequest, rights *acl.Rights) (d activity.Details) {
+	if req.Topic != "" || len(req.Producers) > 0 {
+		d.Writers = r.writers(req, rights)
+	}
+	if req.ShareGroup == "" || !rights.May(acl.Group, acl.Describe, req.ShareGroup) {
+		return d
+	}
+	for _, p := range r.cfg.Delivery.Deliveries(req.ShareGroup) {
+		if rights.May(acl.Topic, acl.Describe, p.Topic) {
+			d.Shares = append(d.Shares, activity.Share{
+				Topic: p.Topic, Partition: p.Index, Held: p.Held, Released: p.Released, Redelivered: p.Redelivered, Archiving: p.Archiving,
+				MostDeliveries: p.Most, MostDelivered: p.MostAt,
+			})
+		}
+	}
+	return d
+}
+
+// writers returns the connections that have written, which needs the rights of DescribeProducers.
+func (r *Reporter) writers(req activity.DetailsRequest, rights *acl.Rights) (all []activity.Writer) {
+	slices.Sort(req.Producers)
+	for _, c := range r.cfg.Connections() {
+		w, wrote := c.LastWrite(req.Topic)
+		_, named := slices.BinarySearch(req.Producers, w.Producer)
+		if wrote && (named || len(req.Producers) == 0) && len(all) < maxWriters && rights.May(acl.Topic, acl.Read, w.Topic) {
+			who := c.Identity()
+			all = append(all, activity.Writer{
+				Producer: w.Producer, Client: fmt.Sprintf("%.200s", w.ClientID), Software: softwareText(c.Software()),
+				Principal: who.Principal, Host: strings.TrimPrefix(who.Host, "/"), Last: w.At,
+			})
+		}
+	}
+	return all
+}
+
+func softwareText(s wire.Software) string {
+	return strings.TrimSpace(fmt.Sprintf("%.80s %.40s", s.Name, s.Version))
+}

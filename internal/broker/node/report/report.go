@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package report describes a node's topics, groups and clients for the console, and the causes of its
+// problems for the metrics.
+package report
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/base/span"
+	"gregor/internal/broker/coord"
+	"gregor/internal/broker/coord/group"
+	"gregor/internal/broker/coord/share"
+	"gregor/internal/broker/coord/txn"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/meta/plan"
+	"gregor/internal/broker/node/authz"
+	"gregor/internal/broker/node/logdirs"
+	"gregor/internal/broker/node/metrics"
+	"gregor/internal/broker/node/quotas"
+	"gregor/internal/broker/replica"
+	"gregor/internal/broker/replica/delivery"
+	"gregor/internal/broker/storage"
+	"gregor/internal/config"
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/protocol/internaltopic"
+	"gregor/internal/protocol/wire"
+	"gregor/internal/security/acl"
+)
+
+// Config is what a Reporter reads.
+type Config struct {
+	// Release is the version of the program.
+	Release    string
+	Live       *config.Live
+	Image      func() *meta.Image
+	Now        func() time.Time
+	Metrics    *metrics.Metrics
+	Quotas     *quotas.Set
+	Dirs       *logdirs.Set
+	Table      *replica.Table
+	Groups     *coord.Runtime[*group.Shard]
+	Txns       *coord.Runtime[*txn.Shard]
+	ShareState *coord.Runtime[*share.Shard]
+	Delivery   *delivery.Service
+	// Connections returns the open connections.
+	Connections func() []*wire.Conn
+	// Certificates returns when the certificates expire, by listener.
+	Certificates func() map[string]time.Time
+	// SchemaRefusals returns the topics that have lately refused batches, of those that rights may describe.
+	SchemaRefusals func(rights *acl.Rights) []activity.Refusal
+	// Leaderless tells whether this node knows no active controller.
+	Leaderless func() bool
+}
+
+// Reporter describes a running node. It is safe for concurrent use.
+type Reporter struct {
+	cfg       Config
+	inventory atomic.Pointer[inventory] // nil unless a console is open
+}
+
+// New returns a Reporter.
+func New(cfg Config) *Reporter { return &Reporter{cfg: cfg} }
+
+// maxReported bounds each list in activity.Node.
+const maxReported = 200
+
+var reports = sync.Pool{New: func() any { return new(activity.Report) }}
+
+// Activity returns a page of the node's report, without what the client may not describe.
+func (r *Reporter) Activity(ctx context.Context, req activity.Request, rights *acl.Rights) ([]byte, error) {
+	report := reports.Get().(*activity.Report)
+	defer reports.Put(report)
+	report.Reset()
+	if req.HistoryOf != "" {
+		if !rights.May(acl.Topic, acl.Describe, req.HistoryOf) {
+			return nil, kerr.TopicAuthorizationFailed
+		}
+		return report.Page(activity.Request{}, &activity.Node{History: r.cfg.Metrics.History(req.HistoryOf)})
+	}
+	self := r.describeSelf()
+	self.SchemaRefusals = r.cfg.SchemaRefusals(rights)
+	self.Clients = r.clients()
+	self.Requests = r.cfg.Metrics.RequestTimes(time.Now())
+	self.History = r.cfg.Metrics.History("").After(req.After)
+	pace := newPacer(req.Background)
+	r.reportGroups(ctx, report, rights, pace) // before the log ends, so that no commit is beyond them
+	self.Damage = r.AddTopics(report, rights, req.Background, pace)
+	return report.Page(req, &self)
+}
+
+// describeSelf returns what causes depend on, except for damage.
+func (r *Reporter) describeSelf() activity.Node {
+	b := r.cfg.Live.Broker()
+	img := r.cfg.Image()
+	throttled := r.cfg.Quotas.Metrics().Throttled()
+	self := activity.Node{
+		Now: r.cfg.Now(), Release: r.cfg.Release, MetadataVersion: img.Version(), Draining: plan.Draining(img, b.NodeID),
+		Certificates: r.cfg.Certificates(), OpenListeners: append(authz.OpenListeners(b), authz.ExposedListeners(b)...),
+		FailedLogins: r.cfg.Metrics.FailedLogins(time.Now()), Throttled: throttled[:min(len(throttled), maxReported)],
+	}
+	self.OpenFiles, self.FileLimit = metrics.OpenFiles()
+	unloaded := func(topic string, troubles []coord.Trouble) {
+		for _, t := range troubles {
+			if t.Failing != nil {
+				self.Unloaded = append(self.Unloaded, fmt.Sprintf("%s-%d", topic, t.Partition))
+			}
+		}
+	}
+	unloaded(internaltopic.Offsets, r.cfg.Groups.Troubles())
+	unloaded(internaltopic.Transactions, r.cfg.Txns.Troubles())
+	unloaded(internaltopic.ShareState, r.cfg.ShareState.Troubles())
+	return self
+}
+
+// clients returns the most frequent kinds of connections.
+func (r *Reporter) clients() (all []activity.Clients) {
+	counts := map[activity.Clients]int{}
+	for _, c := range r.cfg.Connections() {
+		who := c.Identity()
+		counts[activity.Clients{Principal: who.Principal, Listener: who.Listener, Software: softwareText(c.Software())}]++
+	}
+	for c, count := range counts {
+		c.Connections = count
+		all = append(all, c)
+	}
+	slices.SortFunc(all, func(a, b activity.Clients) int {
+		return cmp.Or(b.Connections-a.Connections, cmp.Compare(a.Software, b.Software), cmp.Compare(a.Principal, b.Principal),
+			cmp.Compare(a.Listener, b.Listener))
+	})
+	return all[:min(len(all), maxReported)]
+}
+
+func (r *Reporter) reportGroups(ctx context.Context, report *activity.Report, rights *acl.Rights, pace *Pacer) {
+	for _, p := range r.cfg.Groups.Owned() {
+		pace.step()
+		var groups []activity.Group // of its own for each read, because one that ctx ended may still run
+		if r.cfg.Groups.Read(ctx, p, func(s *group.Shard) { groups = s.Report(time.Now()) }) != nil {
+			continue
+		}
+		for _, g := range groups {
+			if rights.May(acl.Group, acl.Describe, g.ID) {
+				g.Commits = slices.DeleteFunc(g.Commits, func(c activity.Commit) bool {
+					return !rights.May(acl.Topic, acl.Describe, c.Topic)
+				})
+				report.AddGroup(&g)
+			}
+		}
+	}
+}
+
+// belowMinISR takes the lock of a partition only if replicas are missing.
+func belowMinISR(p *replica.Partition, state *meta.Partition) bool {
+	return len(state.ISR) < len(state.Replicas) && p.Status().UnderMin
+}
+
+func reportedRetention(c storage.LogConfig) int64 {
+	switch {
+	case c.Delete && c.Retention >= 0 && c.Retention != span.Forever:
+		return c.Retention.Milliseconds()
+	case c.Compact:
+		return activity.Compacted
+	}
+	return activity.Forever
+}
+
+func appendDamage(all []activity.Damage, p *replica.Partition) []activity.Damage {
+	d := p.Damage()
+	if len(d.Open)+len(d.Lost) == 0 || len(all) == maxReported {
+		return all
+	}
+	x := activity.Damage{Topic: p.Topic(), Partition: p.Index(), Damaged: len(d.Open)}
+	for _, r := range d.Lost {
+		x.Lost += r.Next - r.First
+	}
+	return append(all, x)
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package node
+
+import (
+	"context"
+
+	"gregor/internal/broker/api"
+	"gregor/internal/broker/meta/plan"
+	"gregor/internal/broker/node/authn"
+	"gregor/internal/broker/node/hosted"
+	"gregor/internal/broker/node/join"
+	"gregor/internal/broker/node/report"
+)
+
+// startServer starts to answer the requests of the quorum, and the logins that they need.
+func (n *Node) startServer(context.Context) error {
+	n.server.memory = api.NewMemory(0)
+	n.server.logins = n.authenticator.SASL()
+	cfg := api.Config{
+		Memory: n.server.memory, Listeners: n.server.listenerKinds, Rules: n.access.Rules.Load, Images: n, Audit: n.audit.Log(),
+	}
+	first, err := api.New(cfg, n.quorum.routes(), n.services.Routes(), n.server.logins.Routes())
+	if err != nil {
+		return err
+	}
+	n.server.start(first, n.authenticator, n.quotas, n.cfg.Around)
+	return nil
+}
+
+// buildAPI makes the table of all requests, from the families of package api.
+func (n *Node) buildAPI() error {
+	b := n.live.Broker()
+	failed := func(c *api.Call, err error) {
+		n.logs.Logger(logAPI).Error("a request failed", "key", c.Key, "version", c.Version, "client_id", c.ClientID, "error", err)
+	}
+	here := hosted.Partitions{Table: n.replicas.table, Image: &n.image}
+	limits := &n.quotas.Clients
+	controller := api.WithoutWaits(n.control.client)
+	n.server.sessions = api.NewSessions(b.Fetch.SessionSlots)
+	admission, txnRows := n.coordination.txnFamilies(n.control.ids)
+	groups := n.coordination.makeGroupAPI(admission)
+	n.replicas.startSharePartitions(n.control.client, n.coordination.shareState, n.control.inService)
+	n.reporter = n.newReporter()
+	families := [][]api.Route{
+		api.NewProduce(api.ProduceConfig{
+			Partitions: here, Metrics: n.metrics, Failed: failed, Errors: n.metrics.Errors, Admission: admission, Quotas: limits,
+		}).Routes(),
+		api.NewFetch(api.FetchConfig{
+			Partitions: here, Sessions: n.server.sessions, MaxBytes: b.Fetch.MaxBytes, Metrics: n.metrics, Failed: failed,
+			Errors: n.metrics.Errors, Flushed: n.replicas.table, Inner: n.server.inner, Quotas: limits,
+		}).Routes(),
+		(&api.ShareFetch{
+			Delivery: n.replicas.delivery, Partitions: here, Enabled: func() bool { return n.Image().Feature(shareVersion) > 0 },
+			MaxBytes: b.Fetch.MaxBytes, Memory: n.server.memory, Quotas: limits, Metrics: n.metrics, Errors: n.metrics.Errors,
+		}).Routes(),
+		(&api.Offsets{Partitions: here}).Routes(),
+		(&api.Records{Partitions: here}).Routes(),
+		(&api.Producers{Partitions: here, ValidName: plan.CheckName}).Routes(),
+		(&api.LogDirs{
+			Partitions: here, Hosted: n.replicas.table, Cordoned: n.dirs.IsCordoned, Activity: n.reporter.Activity,
+			Details: n.reporter.Details,
+		}).Routes(),
+		(&api.Elections{Controller: controller, Resign: n.quorum.resign}).Routes(),
+		(&api.Metadata{
+			Images: n, Creator: n.coordination.topics, NodeID: b.NodeID,
+			DescribeLimit: func() int { return n.live.Broker().MaxPartitionsDescribed },
+		}).Routes(),
+		(&api.Topics{Controller: controller, DeleteEnabled: func() bool { return n.live.Broker().Creation.DeleteEnabled }}).Routes(),
+		(&api.Cluster{Images: n, Controller: controller, Quorum: n.quorum, NodeID: b.NodeID}).Routes(),
+		(&api.Configs{Live: n.live, Image: n.Image, Controller: controller, Loggers: n.logs}).Routes(),
+		(&api.ACLs{Images: n, Controller: controller, Authorizer: func() bool { return b.Security.Authorizer }}).Routes(),
+		(&api.ScramUsers{Images: n, Controller: controller}).Routes(),
+		(&api.Tokens{Images: n, Controller: controller, Issuer: authn.TokenIssuer(n.live.Broker())}).Routes(),
+		(&api.ClientQuotas{Images: n, Controller: controller}).Routes(),
+		groups.Routes(),
+		n.coordination.shareRoutes(),
+		(&api.StreamsGroups{
+			Groups: groups, Controller: api.Audited(controller, n.audit.Log(), n), Enabled: n.coordination.streamsEnabled,
+		}).Routes(),
+		(&api.ConsumerGroups{
+			Groups: groups, Enabled: func() bool { return n.image.Load().Feature(groupVersion) > 0 }, Assignors: b.Consumer.Assignors,
+		}).Routes(),
+		(&api.Telemetry{
+			Receiver: telemetryLog{n.logs.Logger(logClients)}, Subscriptions: n.publisher.telemetry.Load,
+			MaxBytes: b.TelemetryMaxBytes, NewID: join.NewID,
+		}).Routes(),
+		(&api.Brokers{Controller: controllerService{n.control.service}}).Routes(),
+		(&api.Voters{Quorum: n.quorum, Images: n}).Routes(),
+		n.server.logins.Routes(),
+		n.quorum.routes(),
+		n.services.Routes(),
+	}
+	families = append(families, txnRows...)
+	table, err := api.New(api.Config{
+		Memory: n.server.memory, Quotas: limits, Failed: failed, Errors: n.metrics.Errors, Listeners: n.server.listenerKinds,
+		Features: features{n.self.features, &n.image},
+		Identity: func() (string, int32) { return n.entry.Cluster, b.NodeID },
+		Rules:    n.access.Rules.Load, Images: n, Audit: n.audit.Log(),
+	}, families...)
+	if err != nil {
+		return err
+	}
+	n.server.api = table
+	n.server.handler.Build(table)
+	return nil
+}
+
+// newReporter needs the parts that it reads to be started.
+func (n *Node) newReporter() *report.Reporter {
+	return report.New(report.Config{
+		Release: Release, Live: n.live, Image: n.Image, Now: n.cfg.Now, Metrics: n.metrics, Quotas: n.quotas,
+		Dirs: n.dirs, Table: n.replicas.table, Delivery: n.replicas.delivery,
+		Groups: n.coordination.groups, Txns: n.coordination.txns, ShareState: n.coordination.shareShards,
+		Connections: n.server.wire.OpenConns, Certificates: n.authenticator.CertificateExpiries, SchemaRefusals: n.services.SchemaRefusals,
+		Leaderless: func() bool { return n.quorum.measure().Leader < 0 },
+	})
+}

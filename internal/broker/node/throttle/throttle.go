@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package throttle limits the rate of replication for replicas that are not in sync.
+package throttle
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/replica"
+	"gregor/internal/config"
+)
+
+// copyThrottle limits the replication to and from replicas that are not in sync. The limits are
+// Kafka's throttles (a rate of the broker for the replicas that a topic lists), and
+// gregor.balance.bytes.per.second for replicas that the automatic balancing adds here. In-sync
+// replicas are never limited, because producers may wait for them.
+type copyThrottle struct {
+	settings func() *config.Broker
+	image    func() *meta.Image
+
+	copies budget // follower.replication.throttled.rate
+	moves  budget // gregor.balance.bytes.per.second
+	sends  budget // leader.replication.throttled.rate
+}
+
+// New returns the throttle of a broker.
+func New(settings func() *config.Broker, image func() *meta.Image) replica.Throttle {
+	c := &copyThrottle{settings: settings, image: image}
+	return replica.Throttle{Copy: c.copy, Send: c.send}
+}
+
+// A topic's throttled replicas: those that follow, and those that lead.
+const (
+	setFollowerThrottled = "follower.replication.throttled.replicas"
+	setLeaderThrottled   = "leader.replication.throttled.replicas"
+)
+
+// copy implements replica.Throttle.
+func (c *copyThrottle) copy(p *replica.Partition, n int) time.Duration {
+	b := c.settings()
+	if b.Replica.FollowerRate == config.Unthrottled && !b.Balance.Enabled {
+		return 0
+	}
+	img := c.image()
+	at := img.Partition(p.Topic(), p.Index())
+	switch {
+	case at == nil || at.InSync(b.NodeID):
+		return 0
+	case b.Replica.FollowerRate != config.Unthrottled && throttled(img, setFollowerThrottled, p, b.NodeID):
+		return c.copies.spend(n, b.Replica.FollowerRate, time.Now())
+	case b.Balance.Enabled && slices.Contains(at.Adding, b.NodeID):
+		return c.moves.spend(n, b.Balance.BytesPerSecond, time.Now())
+	}
+	return 0
+}
+
+// send implements replica.Throttle. As in Kafka, bytes to in-sync replicas count too, but only
+// the others are delayed.
+func (c *copyThrottle) send(p *replica.Partition, to int32, n int) time.Duration {
+	b := c.settings()
+	if b.Replica.LeaderRate == config.Unthrottled {
+		return 0
+	}
+	img := c.image()
+	at := img.Partition(p.Topic(), p.Index())
+	if at == nil || n == 0 && at.InSync(to) || !throttled(img, setLeaderThrottled, p, b.NodeID) {
+		return 0
+	}
+	return c.sends.spend(n, b.Replica.LeaderRate, time.Now())
+}
+
+// throttled tells whether the topic's setting lists broker's replica of p.
+func throttled(img *meta.Image, setting string, p *replica.Partition, broker int32) bool {
+	list, _ := img.Settings(meta.TopicResource, p.Topic()).Get(setting)
+	if list == "" {
+		return false
+	}
+	mine := strconv.Itoa(int(p.Index())) + ":" + strconv.Itoa(int(broker))
+	for w := range strings.SplitSeq(list, ",") {
+		w = strings.TrimSpace(w)
+		if w == "*" || w == mine {
+			return true
+		}
+	}
+	return false
+}
+
+// budget is a token bucket whose rate may change at any time.
+type budget struct {
+	mu   sync.Mutex // a leaf
+	debt float64    // bytes above the rate
+	at   time.Time  // of the last spend
+}
+
+// maxThrottleWait bounds each wait, so that a higher rate takes effect soon.
+const maxThrottleWait = time.Second
+
+// spend counts n bytes and returns how long to wait before the next ones, at most
+// maxThrottleWait.
+func (b *budget) spend(n int, rate int64, now time.Time) time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	rate = max(rate, 1)
+	b.debt = max(b.debt-float64(rate)*now.Sub(b.at).Seconds(), 0) + float64(n)
+	b.at = now
+	if b.debt < 1 {
+		return 0
+	}
+	return max(min(time.Duration(b.debt/float64(rate)*float64(time.Second)), maxThrottleWait), time.Millisecond)
+}

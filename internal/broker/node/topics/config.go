@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package topics
+
+import (
+	"gregor/internal/base/span"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/replica"
+	"gregor/internal/broker/storage"
+	"gregor/internal/config"
+	"gregor/internal/protocol/batch"
+)
+
+// logConfig converts a topic's settings to those of package storage.
+func logConfig(t config.Topic, b *config.Broker) storage.LogConfig {
+	c := storage.LogConfig{
+		SegmentBytes: int64(t.SegmentBytes), SegmentAge: span.Millis(t.SegmentMs),
+		SegmentJitter: span.Millis(min(t.SegmentJitterMs, t.SegmentMs)),
+		IndexBytes:    int(t.SegmentIndexBytes), IndexInterval: int(t.IndexIntervalBytes),
+		Delete: t.Delete, Compact: t.Compact, Retention: span.Millis(t.RetentionMs), RetentionBytes: t.RetentionBytes,
+		FileDeleteDelay: span.Millis(t.FileDeleteDelayMs),
+		Durable:         t.Durable, FlushMessages: t.FlushMessages, FlushEvery: span.Millis(t.FlushMs),
+		Preallocate: t.Preallocate, ProducerExpiry: b.ProducerIDExpiration,
+		DeleteRetention: span.Millis(t.DeleteRetentionMs), MinCompactionLag: span.Millis(t.MinCompactionLagMs),
+		MaxCompactionLag: span.Millis(t.MaxCompactionLagMs), MinDirtyRatio: t.MinCleanableDirtyRatio,
+		MaxBatchBytes: int(t.MaxMessageBytes),
+	}
+	if c.MaxCompactionLag == span.Forever {
+		c.MaxCompactionLag = -1 // so that the cleaner need not search for old records
+	}
+	// In storage zero means the default, so a zero setting is replaced by a value with the same
+	// effect.
+	if c.FileDeleteDelay == 0 {
+		c.FileDeleteDelay = -1
+	}
+	if c.FlushEvery == 0 {
+		c.FlushEvery = 1
+	}
+	if c.IndexInterval == 0 {
+		c.IndexInterval = 1
+	}
+	if c.DeleteRetention == 0 {
+		c.DeleteRetention = 1
+	}
+	if c.MinDirtyRatio == 0 {
+		c.MinDirtyRatio = -1
+	}
+	if c.Retention == 0 {
+		c.Retention = 1
+	}
+	return c
+}
+
+// SchemaCheck returns the check of a topic's batches, or nil if it has none.
+type SchemaCheck func(topic string, checks config.SchemaChecks) func(batch.View) error
+
+// ReplicaConfig returns the settings of a topic's replicas.
+func ReplicaConfig(b *config.Broker, img *meta.Image, name string, schemaCheck SchemaCheck) *replica.TopicConfig {
+	t := b.Topic(name, img.Settings(meta.TopicResource, name).Map())
+	c := &replica.TopicConfig{
+		Log: logConfig(t, b), MaxMessageBytes: int(t.MaxMessageBytes), MinISR: t.MinInsyncReplicas,
+		Rules: batch.Rules{
+			LogAppendTime: t.TimestampLogAppend, BeforeMax: t.TimestampBeforeMaxMs, AfterMax: t.TimestampAfterMaxMs,
+			Compacted: t.Compact, Level: t.CompressionLevel, InflateAll: b.ValidateAll,
+			MaxRecord: t.MaxDecompressedBytes,
+		},
+	}
+	c.CheckSchemas = schemaCheck(name, t.SchemaChecks)
+	if codec, ok := codecs[t.CompressionType]; ok {
+		c.Rules.Recompress, c.Rules.Codec = true, codec
+	}
+	return c
+}
+
+// codecs are the values of compression.type, except producer.
+var codecs = map[string]batch.Codec{
+	"uncompressed": batch.None, "gzip": batch.Gzip, "snappy": batch.Snappy, "lz4": batch.LZ4, "zstd": batch.Zstd,
+}
