@@ -22,7 +22,6 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"gregor/internal/broker/node"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/cli/profile"
@@ -42,7 +41,6 @@ func OSEnv() *Env {
 		self = os.Args[0]
 	}
 	terminal := term.IsTerminal(int(os.Stdout.Fd()))
-	node.Release = Version
 	return &Env{
 		In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Terminal: terminal, Prompt: terminal && term.IsTerminal(int(os.Stdin.Fd())),
 		Self: self, Version: Version, Profiles: profile.UserDir(), Profile: os.Getenv("KAFKA_PROFILE"),

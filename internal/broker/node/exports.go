@@ -17,10 +17,6 @@ import (
 	"gregor/internal/config"
 )
 
-// Release is the version of the program, which nodes report to the console. It is set before a node
-// starts.
-var Release = "embedded"
-
 // Services is what a started node offers to the services in its process.
 type Services = services.Services
 

@@ -14,6 +14,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/node/report"
+	"gregor/internal/config"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/security/acl"
 )
@@ -85,5 +86,22 @@ func TestBackgroundReportsShowEveryChange(t *testing.T) {
 	}
 	if got := reportedTopic(n, nil, true); len(got.Replicas) != 1 {
 		t.Errorf("after a client without rights the report has %+v", got)
+	}
+}
+
+func TestEachNodeHasItsOwnRelease(t *testing.T) {
+	t.Parallel()
+	settings, err := config.Load(config.Options{SingleNode: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	released := New(Config{Settings: settings})
+	embedded := New(Config{Settings: settings})
+	released.Services().SetRelease("1.2.3")
+	if got := released.services.Release(); got != "1.2.3" {
+		t.Errorf("release after SetRelease = %q, want 1.2.3", got)
+	}
+	if got := embedded.services.Release(); got != "embedded" {
+		t.Errorf("release of another node in the process = %q, want embedded", got)
 	}
 }

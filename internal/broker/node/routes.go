@@ -109,7 +109,7 @@ func (n *Node) buildAPI() error {
 // newReporter needs the parts that it reads to be started.
 func (n *Node) newReporter() *report.Reporter {
 	return report.New(report.Config{
-		Release: Release, Live: n.live, Image: n.Image, Now: n.cfg.Now, Metrics: n.metrics, Quotas: n.quotas,
+		Release: n.services.Release(), Live: n.live, Image: n.Image, Now: n.cfg.Now, Metrics: n.metrics, Quotas: n.quotas,
 		Dirs: n.dirs, Table: n.replicas.table, Delivery: n.replicas.delivery,
 		Groups: n.coordination.groups, Txns: n.coordination.txns, ShareState: n.coordination.shareShards,
 		Connections: n.server.wire.OpenConns, Certificates: n.authenticator.CertificateExpiries, SchemaRefusals: n.services.SchemaRefusals,

@@ -120,6 +120,7 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	schemas := newSchemaChecker(b)
 	defer schemas.Close()
 	b.Services().SetSchemaChecker(schemas)
+	b.Services().SetRelease(e.Version)
 	began := time.Now()
 	if err := b.Start(ctx); err != nil {
 		return startAdvice(err, node)

@@ -14,7 +14,7 @@ import (
 	"gregor/internal/service/registry/store"
 )
 
-// Checker implements node.SchemaChecker. It reads the schemas topic itself, so
+// Checker implements services.SchemaChecker. It reads the schemas topic itself, so
 // the registry may run anywhere. It starts with the first batch to check.
 //
 // Concurrency: safe; opening guards reader and err.

@@ -5,6 +5,7 @@
 package services
 
 import (
+	"cmp"
 	"crypto/rand"
 	"log/slog"
 	"net"
@@ -62,6 +63,9 @@ func (h *Host) Routes() []api.Route {
 	}
 }
 
+// Release returns the version of the program, which nodes report to the console.
+func (h *Host) Release() string { return cmp.Or(h.Services.release, "embedded") }
+
 // Close closes the connections to other brokers.
 func (h *Host) Close() { h.Services.peers().Close() }
 
@@ -76,10 +80,14 @@ type Services struct {
 	cfg Config
 	key []byte // signs tokens
 	schemaChecks
-	urls sync.Map // of the services, by name
+	release string   // "": the broker is embedded in another program
+	urls    sync.Map // of the services, by name
 	// peers are separate from the node's own, so that HTTP requests do not delay transaction markers.
 	peers func() *peer.Pool
 }
+
+// SetRelease sets the version of the program. It may be called only before the node starts.
+func (s *Services) SetRelease(version string) { s.release = version }
 
 // Settings returns the node's current settings.
 func (s *Services) Settings() *config.Settings { return s.cfg.Live.Settings() }
