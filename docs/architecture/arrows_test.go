@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package architecture has only tests. They check the code against the rules in arrows.txt.
+// Package architecture has only tests. They check the code against the rules in arrows.txt, and the paths in README.md.
 package architecture
 
 import (
