@@ -17,7 +17,7 @@ import (
 	"gregor/streams/streamstest"
 )
 
-// Java's TopologyTestDriver wrote the files: see interop/streams_results_test.go.
+// Java's TopologyTestDriver wrote the files: see interop/streams/results_test.go.
 func TestGolden(t *testing.T) {
 	for _, s := range streamsdsl.Scenarios {
 		t.Run(s.Name, func(t *testing.T) {

@@ -65,7 +65,7 @@ func TestLostRecordsOfCoordinators(t *testing.T) {
 	}
 }
 
-func TestCoordinatorTroubleInWords(t *testing.T) {
+func TestCoordinatorProblemInWords(t *testing.T) {
 	t.Parallel()
 	got := coordinatorProblem{Topic: "__transaction_state", Partition: 3, Failing: "the disk is away"}.text()
 	if got != "cannot load __transaction_state-3, whose transactions wait: the disk is away" {

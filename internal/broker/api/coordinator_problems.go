@@ -12,12 +12,12 @@ import (
 
 // tagLoadProblems is a tagged field of ListGroups and ListTransactions. A request with it gets the
 // problems of the broker's coordinators instead of a list: the response has a JSON array of
-// CoordinatorTrouble in the same tag. Kafka's brokers ignore the tag and return the list.
+// CoordinatorProblem in the same tag. Kafka's brokers ignore the tag and return the list.
 const tagLoadProblems = 10000
 
-// CoordinatorTrouble is a partition of an internal topic that its coordinator could not load, or
+// CoordinatorProblem is a partition of an internal topic that its coordinator could not load, or
 // not completely.
-type CoordinatorTrouble struct {
+type CoordinatorProblem struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	// Failing is the error of the last attempt to load the partition. It is tried again.
@@ -35,10 +35,10 @@ type LostOffsets struct {
 }
 
 // coordinatorProblems converts the problems that a coordinator reports for a topic.
-func coordinatorProblems(topic string, ts []coord.Trouble) []CoordinatorTrouble {
-	out := make([]CoordinatorTrouble, 0, len(ts))
+func coordinatorProblems(topic string, ts []coord.LoadProblem) []CoordinatorProblem {
+	out := make([]CoordinatorProblem, 0, len(ts))
 	for _, t := range ts {
-		c := CoordinatorTrouble{Topic: topic, Partition: t.Partition, Losses: t.Losses}
+		c := CoordinatorProblem{Topic: topic, Partition: t.Partition, Losses: t.Losses}
 		if t.Failing != nil {
 			c.Failing = t.Failing.Error()
 		}
@@ -52,7 +52,7 @@ func coordinatorProblems(topic string, ts []coord.Trouble) []CoordinatorTrouble 
 
 // reportLoadProblems adds the problems to a response if the request asks for them, and tells whether it
 // does.
-func reportLoadProblems(asked, answer *kmsg.Tags, topic string, problems func() []coord.Trouble, more ...CoordinatorTrouble) bool {
+func reportLoadProblems(asked, answer *kmsg.Tags, topic string, problems func() []coord.LoadProblem, more ...CoordinatorProblem) bool {
 	if !hasTag(asked, tagLoadProblems) {
 		return false
 	}

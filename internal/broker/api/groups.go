@@ -61,10 +61,10 @@ type Groups struct {
 	Admission *Admission
 	Logs      Finder
 
-	// BeforeDelete deletes what a group has at other coordinators, and ShareTroubles lists the problems
+	// BeforeDelete deletes what a group has at other coordinators, and ShareLoadProblems lists the problems
 	// of this broker's share coordinators. Both may be nil.
-	BeforeDelete  func(ctx context.Context, group string) error
-	ShareTroubles func() []coord.Trouble
+	BeforeDelete      func(ctx context.Context, group string) error
+	ShareLoadProblems func() []coord.LoadProblem
 
 	linger linger
 }
@@ -76,7 +76,7 @@ type GroupShards interface {
 	Read(ctx context.Context, partition int32, op func(s *group.Shard)) error
 	ReadAll(ctx context.Context, op func(partition int32, s *group.Shard)) error
 	Owned() []int32
-	Troubles() []coord.Trouble
+	LoadProblems() []coord.LoadProblem
 }
 
 // GroupCluster finds coordinators.
@@ -350,11 +350,11 @@ func (g *Groups) describe(ctx context.Context, c *Call, req *kmsg.DescribeGroups
 
 func (g *Groups) list(ctx context.Context, _ *Call, req *kmsg.ListGroupsRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrListGroupsResponse()
-	var ofShares []CoordinatorTrouble
-	if g.ShareTroubles != nil {
-		ofShares = coordinatorProblems(internaltopic.ShareState, g.ShareTroubles())
+	var ofShares []CoordinatorProblem
+	if g.ShareLoadProblems != nil {
+		ofShares = coordinatorProblems(internaltopic.ShareState, g.ShareLoadProblems())
 	}
-	if reportLoadProblems(&req.UnknownTags, &resp.UnknownTags, internaltopic.Offsets, g.Shards.Troubles, ofShares...) {
+	if reportLoadProblems(&req.UnknownTags, &resp.UnknownTags, internaltopic.Offsets, g.Shards.LoadProblems, ofShares...) {
 		return resp, nil
 	}
 	err := g.Shards.ReadAll(ctx, func(_ int32, s *group.Shard) {

@@ -63,7 +63,7 @@ type TxnShards interface {
 	Write(ctx context.Context, partition int32, op func(s *txn.Shard, now time.Time, t coord.Ticket) coord.Result) (any, error)
 	Read(ctx context.Context, partition int32, op func(s *txn.Shard)) error
 	ReadAll(ctx context.Context, op func(partition int32, s *txn.Shard)) error
-	Troubles() []coord.Trouble
+	LoadProblems() []coord.LoadProblem
 }
 
 // ProducerIDs returns unique producer ids.

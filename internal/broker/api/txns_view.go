@@ -93,7 +93,7 @@ func (x *Txns) findTransaction(ctx context.Context, id string) (*txn.Txn, error)
 
 func (x *Txns) list(ctx context.Context, _ *Call, req *kmsg.ListTransactionsRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrListTransactionsResponse()
-	if reportLoadProblems(&req.UnknownTags, &resp.UnknownTags, internaltopic.Transactions, x.Shards.Troubles) {
+	if reportLoadProblems(&req.UnknownTags, &resp.UnknownTags, internaltopic.Transactions, x.Shards.LoadProblems) {
 		return resp, nil
 	}
 	var states []txn.State

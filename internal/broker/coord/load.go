@@ -18,7 +18,7 @@ import (
 //	leadership lost)               get COORDINATOR_LOAD_IN_PROGRESS
 //	damaged, but another replica   the same, for repairTimeout: this replica is repaired,
 //	is in sync                     or another one becomes the leader
-//	lost                           they are skipped, and reported by an event, in Troubles
+//	lost                           they are skipped, and reported by an event, in LoadProblems
 //	                               and to the shard (Lost)
 //
 // Differs from Kafka: if one record cannot be read, its group coordinator does not serve the
@@ -35,7 +35,7 @@ const (
 	// Usually the controller moves the leadership within about a second.
 	repairTimeout = 30 * time.Second
 
-	// maxLosses bounds the losses in a Trouble.
+	// maxLosses bounds the losses in a LoadProblem.
 	maxLosses = 20
 )
 
@@ -59,8 +59,8 @@ func (e *LostError) Unwrap() error { return e.Cause }
 // It is skipped, and does not count as lost.
 var ErrForeign = errors.New("a record of an unknown kind")
 
-// Trouble is the outcome of loading a partition, as far as it concerns operators.
-type Trouble struct {
+// LoadProblem is the outcome of loading a partition, as far as it concerns operators.
+type LoadProblem struct {
 	Partition int32
 	// Failing is the error of the last load; nil: the partition is loaded, or is being
 	// loaded for the first time.
@@ -91,7 +91,7 @@ func (l *loop[S]) loadUntilDone() bool {
 			pause = notLedRetry
 		} else {
 			next = min(2*next, lastRetry)
-			l.lastLoad.Store(&Trouble{Partition: l.partition, Failing: err})
+			l.lastLoad.Store(&LoadProblem{Partition: l.partition, Failing: err})
 			if f := l.cfg.Events.LoadFailed; f != nil {
 				f(l.partition, err)
 			}
@@ -118,7 +118,7 @@ func notLed(err error) bool {
 func (l *loop[S]) load() error {
 	began := time.Now()
 	l.shard = l.cfg.New(l.partition)
-	found := &Trouble{Partition: l.partition}
+	found := &LoadProblem{Partition: l.partition}
 	start, end := l.log.Bounds()
 	var buf []byte
 	var records int64
@@ -174,7 +174,7 @@ func (l *loop[S]) mayBeRepaired() bool {
 }
 
 // skipMissing skips the offsets [from, next), which Read did not return. They may be lost.
-func (l *loop[S]) skipMissing(found *Trouble, from, next int64) {
+func (l *loop[S]) skipMissing(found *LoadProblem, from, next int64) {
 	if from >= next {
 		return
 	}
@@ -184,13 +184,13 @@ func (l *loop[S]) skipMissing(found *Trouble, from, next int64) {
 }
 
 // skipLost skips the offsets [from, next), which are lost.
-func (l *loop[S]) skipLost(found *Trouble, from, next int64, cause error) {
+func (l *loop[S]) skipLost(found *LoadProblem, from, next int64, cause error) {
 	l.shard.Lost(from, next)
 	l.recordLoss(found, from, next, cause)
 }
 
 // recordLoss reports a loss.
-func (l *loop[S]) recordLoss(found *Trouble, from, next int64, cause error) {
+func (l *loop[S]) recordLoss(found *LoadProblem, from, next int64, cause error) {
 	e := &LostError{From: from, Next: next, Cause: cause}
 	found.Losses++
 	if found.Losses <= maxLosses {
@@ -204,7 +204,7 @@ func (l *loop[S]) recordLoss(found *Trouble, from, next int64, cause error) {
 // replay passes the records in b from offset *from on to the shard, and sets *from to the
 // offset after the last batch. Keys and values refer to b. The log may have checked its batches
 // long ago, so their checksums, which do not cover the base offset, are checked again.
-func (l *loop[S]) replay(b []byte, from *int64, end int64, found *Trouble) (records int64, err error) {
+func (l *loop[S]) replay(b []byte, from *int64, end int64, found *LoadProblem) (records int64, err error) {
 	for len(b) > 0 {
 		v, rest, err := batch.Next(b)
 		whole := err == nil
@@ -245,7 +245,7 @@ func (l *loop[S]) replay(b []byte, from *int64, end int64, found *Trouble) (reco
 	return records, nil
 }
 
-func (l *loop[S]) replayRecords(v batch.View, from int64, found *Trouble) (records int64) {
+func (l *loop[S]) replayRecords(v batch.View, from int64, found *LoadProblem) (records int64) {
 	txns, _ := any(l.shard).(Transactional)
 	inTxn := txns != nil && v.Attributes().Transactional()
 	p := Producer{ID: v.ProducerID(), Epoch: v.ProducerEpoch()}
@@ -282,7 +282,7 @@ func (l *loop[S]) replayRecords(v batch.View, from int64, found *Trouble) (recor
 
 // replayControl passes transaction markers to the shard. It ignores other control records, and
 // batches whose marker was removed by compaction.
-func (l *loop[S]) replayControl(v batch.View, from int64, found *Trouble) {
+func (l *loop[S]) replayControl(v batch.View, from int64, found *LoadProblem) {
 	txns, _ := any(l.shard).(Transactional)
 	if txns == nil || v.BaseOffset() < from {
 		return
@@ -296,10 +296,10 @@ func (l *loop[S]) replayControl(v batch.View, from int64, found *Trouble) {
 	}
 }
 
-// Troubles lists the owned partitions that cannot be loaded at present, or of
+// LoadProblems lists the owned partitions that cannot be loaded at present, or of
 // which records are lost, in ascending order.
-func (r *Runtime[S]) Troubles() []Trouble {
-	var all []Trouble
+func (r *Runtime[S]) LoadProblems() []LoadProblem {
+	var all []LoadProblem
 	for _, p := range r.Owned() {
 		if t := r.lastLoadOf(p); t != nil && (t.Failing != nil || t.Losses > 0) {
 			all = append(all, *t)
@@ -308,7 +308,7 @@ func (r *Runtime[S]) Troubles() []Trouble {
 	return all
 }
 
-func (r *Runtime[S]) lastLoadOf(partition int32) *Trouble {
+func (r *Runtime[S]) lastLoadOf(partition int32) *LoadProblem {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if l := r.owned[partition]; l != nil {

@@ -41,12 +41,12 @@ func TestLoadFailures(t *testing.T) {
 		f.log.mu.Lock()
 		f.log.readErr = nil
 		f.log.mu.Unlock()
-		if got := f.Troubles(); len(got) != 1 || got[0].Failing == nil {
+		if got := f.LoadProblems(); len(got) != 1 || got[0].Failing == nil {
 			t.Errorf("problems %v", got)
 		}
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
-		if got := f.Troubles(); len(got) != 1 || got[0].Failing != nil || got[0].Losses != 1 {
+		if got := f.LoadProblems(); len(got) != 1 || got[0].Failing != nil || got[0].Losses != 1 {
 			t.Errorf("problems %v", got)
 		}
 		if w, c := f.sum(t); w != 103 || c != 103 || posted != 1 {

@@ -91,7 +91,7 @@ func TestLossesArePassedOver(t *testing.T) {
 					t.Errorf("sum %d and lost %v, want %d and %v", w, lost, c.sum, c.lost)
 				}
 				var told []int64
-				for _, x := range f.Troubles() {
+				for _, x := range f.LoadProblems() {
 					for _, e := range x.Lost {
 						told = append(told, e.From, e.Next)
 					}
@@ -130,7 +130,7 @@ func TestLossesThatAnotherReplicaHas(t *testing.T) {
 				if _, err := f.add(0); !errors.Is(err, kerr.CoordinatorLoadInProgress) {
 					t.Error(err)
 				}
-				if got := f.Troubles(); len(got) != 1 || got[0].Losses != 0 || !errors.Is(got[0].Failing, errRepair) {
+				if got := f.LoadProblems(); len(got) != 1 || got[0].Losses != 0 || !errors.Is(got[0].Failing, errRepair) {
 					t.Errorf("problems %v", got)
 				}
 				want := int64(1)
@@ -254,8 +254,8 @@ func TestForeignRecords(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.elect()
-		if w, _ := f.sum(t); w != 11 || len(f.bad) != 1 || len(f.Troubles()) != 0 {
-			t.Errorf("sum %d, events %v, problems %v", w, f.bad, f.Troubles())
+		if w, _ := f.sum(t); w != 11 || len(f.bad) != 1 || len(f.LoadProblems()) != 0 {
+			t.Errorf("sum %d, events %v, problems %v", w, f.bad, f.LoadProblems())
 		}
 	})
 }

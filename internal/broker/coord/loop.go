@@ -43,8 +43,8 @@ type loop[S Shard] struct {
 	log       Log
 
 	phase    atomic.Int32
-	lastLoad atomic.Pointer[Trouble] // nil: there was none yet
-	queue    chan operation[S]       // capacity queueSize, never closed
+	lastLoad atomic.Pointer[LoadProblem] // nil: there was none yet
+	queue    chan operation[S]           // capacity queueSize, never closed
 	stop     chan struct{}
 	done     chan struct{}
 

@@ -165,7 +165,7 @@ func (r *Runtime[S]) Read(ctx context.Context, partition int32, op func(s S)) er
 }
 
 // ReadAll runs op on all shards, one after another, in the order of their partitions. It skips
-// a partition that this node no longer leads, and one whose load fails, which Troubles reports.
+// a partition that this node no longer leads, and one whose load fails, which LoadProblems reports.
 // If one is still loading it returns an error, because the result would be incomplete.
 func (r *Runtime[S]) ReadAll(ctx context.Context, op func(partition int32, s S)) error {
 	for _, p := range r.Owned() {

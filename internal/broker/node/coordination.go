@@ -112,7 +112,7 @@ func (co *coordination) startCoordinators() {
 		coordinators.Kind{Topic: config.TxnTopic, Runtime: co.txns, Restore: inDoubt.Transactions, Forget: co.markers.Forget},
 		coordinators.Kind{Topic: internaltopic.ShareState, Runtime: co.shareShards},
 	)
-	co.registry.MustRegister(metrics.NewCoordinators(co.coordinatorTroubles))
+	co.registry.MustRegister(metrics.NewCoordinators(co.coordinatorLoadProblems))
 }
 
 // coordinatorLog implements coordinators.Config.Log.
@@ -127,11 +127,11 @@ func (co *coordination) coordinatorLog(topic *meta.Topic, partition, epoch int32
 // verifies is transaction.partition.verification.enable.
 func (co *coordination) verifies() bool { return co.live.Broker().Txn.VerifyPartitions }
 
-// coordinatorTroubles lists the coordinators here that cannot load their logs, or only parts of
+// coordinatorLoadProblems lists the coordinators here that cannot load their logs, or only parts of
 // them.
-func (co *coordination) coordinatorTroubles() []metrics.Coordinator {
+func (co *coordination) coordinatorLoadProblems() []metrics.Coordinator {
 	var out []metrics.Coordinator
-	for topic, t := range co.coordinators.Troubles {
+	for topic, t := range co.coordinators.LoadProblems {
 		out = append(out, metrics.Coordinator{Topic: topic, Partition: t.Partition, Lost: t.Losses, Failing: t.Failing != nil})
 	}
 	return out

@@ -63,7 +63,7 @@ func spoil(t *testing.T, fs vfs.FS, log string, which func(i int, v batch.View, 
 }
 
 // troubles asks as the tools do.
-func troubles(t *testing.T, cl *kgo.Client, req kmsg.Request, tags *kmsg.Tags) (got []api.CoordinatorTrouble) {
+func troubles(t *testing.T, cl *kgo.Client, req kmsg.Request, tags *kmsg.Tags) (got []api.CoordinatorProblem) {
 	t.Helper()
 	tags.Set(10000, nil)
 	resp, err := cl.SeedBrokers()[0].Request(t.Context(), req)
@@ -136,7 +136,7 @@ func TestDamagedOffsets(t *testing.T) {
 		got[0].Lost[0].Next != lost[0]+1 {
 		t.Errorf("told %+v, lost %v", got, lost)
 	}
-	if m := n.coordination.coordinatorTroubles(); len(m) != 1 || m[0].Lost != 1 {
+	if m := n.coordination.coordinatorLoadProblems(); len(m) != 1 || m[0].Lost != 1 {
 		t.Errorf("metrics tell %+v", m)
 	}
 }

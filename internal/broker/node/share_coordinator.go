@@ -127,6 +127,6 @@ func (co *coordination) shareRoutes() []api.Route {
 			return peer.Ask[*kmsg.ListOffsetsResponse](ctx, co.pool.To(broker), req)
 		},
 	}
-	co.groupAPI.BeforeDelete, co.groupAPI.ShareTroubles = co.shareGroupAPI.DeleteAllState, co.shareShards.Troubles
+	co.groupAPI.BeforeDelete, co.groupAPI.ShareLoadProblems = co.shareGroupAPI.DeleteAllState, co.shareShards.LoadProblems
 	return append(co.shareGroupAPI.Routes(), (&api.ShareState{Here: co.shareState.Here}).Routes()...)
 }

@@ -65,7 +65,7 @@ func (p *rateLimiter) giveBack(perSecond int) {
 func (s *Server) giveBackRate(own *rateLimiter, listener string) {
 	l := s.limits.Load()
 	own.giveBack(l.Listeners[listener].MaxPerSec)
-	if !l.Apart[listener] {
+	if !l.Exempt[listener] {
 		s.accepts.giveBack(l.MaxPerSec)
 	}
 }

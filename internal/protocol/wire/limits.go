@@ -14,7 +14,7 @@ import (
 // to change it.
 type Limits struct {
 	// MaxConnections is max.connections. At the limit the server accepts no connection until one
-	// closes, except on listeners in Apart.
+	// closes, except on listeners in Exempt.
 	MaxConnections int
 	// MaxPerIP and PerIP are max.connections.per.ip and its overrides. Further connections are
 	// closed.
@@ -25,9 +25,9 @@ type Limits struct {
 	MaxPerSec int
 	// Listeners are additional limits of single listeners, by name.
 	Listeners map[string]ListenerLimits
-	// Apart are the listeners for brokers and controllers. MaxConnections and MaxPerSec do not
+	// Exempt are the listeners for brokers and controllers. MaxConnections and MaxPerSec do not
 	// apply to them, so that clients at the limit do not block replication.
-	Apart map[string]bool
+	Exempt map[string]bool
 }
 
 // ListenerLimits are the connection limits of one listener.
@@ -51,7 +51,7 @@ func (s *Server) signalRoomLocked() {
 // atLimitLocked tells whether a listener must not accept another connection.
 func (s *Server) atLimitLocked(listener string) bool {
 	l := s.limits.Load()
-	if l.MaxConnections > 0 && len(s.conns) >= l.MaxConnections && !l.Apart[listener] {
+	if l.MaxConnections > 0 && len(s.conns) >= l.MaxConnections && !l.Exempt[listener] {
 		return true
 	}
 	own := l.Listeners[listener].MaxConnections
@@ -95,7 +95,7 @@ func (s *Server) awaitRate(own *rateLimiter, listener string) bool {
 	l := s.limits.Load()
 	now := time.Now()
 	wait := own.take(now, l.Listeners[listener].MaxPerSec)
-	if !l.Apart[listener] {
+	if !l.Exempt[listener] {
 		wait = max(wait, s.accepts.take(now, l.MaxPerSec))
 	}
 	if wait == 0 {

@@ -93,7 +93,7 @@ func TestNodesAreLetInBesideTheLimits(t *testing.T) {
 	t.Parallel()
 	opened := make(chan string, 100)
 	s := NewServer(Config{Handler: newEcho(), Metrics: openings{opened}})
-	s.SetLimits(Limits{MaxPerIP: 100, MaxConnections: 1, MaxPerSec: 1, Apart: map[string]bool{"NODES": true}})
+	s.SetLimits(Limits{MaxPerIP: 100, MaxConnections: 1, MaxPerSec: 1, Exempt: map[string]bool{"NODES": true}})
 	addr := map[string]string{}
 	for _, name := range []string{"CLIENTS", "NODES"} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -14,8 +14,8 @@ import (
 	"gregor/streams/internal/store"
 )
 
-// queryPatience is how long a query waits for a task that moves or restores.
-const queryPatience = 10 * time.Second
+// queryTimeout is how long a query waits for a task that moves or restores.
+const queryTimeout = 10 * time.Second
 
 // Partitions returns the number of partitions that the keys of a store follow, and that of its tasks.
 func (in *Instance) Partitions(spec *plan.Store) (keys, tasks int32) {
@@ -49,7 +49,7 @@ func (in *Instance) Read(ctx context.Context, spec *plan.Store, q query.Request,
 			}
 		}
 		s.heartbeat.send() // The heartbeat brings new routes.
-		if cause := in.pause(ctx); cause != nil || time.Since(start) > queryPatience {
+		if cause := in.pause(ctx); cause != nil || time.Since(start) > queryTimeout {
 			return errors.Join(cause, fmt.Errorf("store %q, partition %d: %w", q.Store, q.Partition, err))
 		}
 	}

@@ -22,7 +22,7 @@ type Runtime interface {
 	Elect(partition, epoch int32, log coord.Log)
 	Resign(partition, epoch int32)
 	Owned() []int32
-	Troubles() []coord.Trouble
+	LoadProblems() []coord.LoadProblem
 	SetNode(n coord.Node)
 }
 
@@ -111,11 +111,11 @@ func (s *Set) apply(k Kind, c meta.TopicChange) {
 	}
 }
 
-// Troubles yields, with their topic, the coordinators that cannot load their logs,
+// LoadProblems yields, with their topic, the coordinators that cannot load their logs,
 // or not all of them.
-func (s *Set) Troubles(yield func(topic string, t coord.Trouble) bool) {
+func (s *Set) LoadProblems(yield func(topic string, t coord.LoadProblem) bool) {
 	for _, k := range s.kinds {
-		for _, t := range k.Runtime.Troubles() {
+		for _, t := range k.Runtime.LoadProblems() {
 			if !yield(k.Topic, t) {
 				return
 			}

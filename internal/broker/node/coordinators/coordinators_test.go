@@ -38,10 +38,10 @@ func (r *recorder) Resign(partition, epoch int32) {
 	r.owned = slices.DeleteFunc(r.owned, func(p int32) bool { return p == partition })
 }
 
-func (r *recorder) Forget(partition, epoch int32) { r.note("forget %d before %d", partition, epoch) }
-func (r *recorder) Owned() []int32                { return slices.Clone(r.owned) }
-func (r *recorder) Troubles() []coord.Trouble     { return []coord.Trouble{{Partition: 7}} }
-func (r *recorder) SetNode(n coord.Node)          { r.node = n }
+func (r *recorder) Forget(partition, epoch int32)     { r.note("forget %d before %d", partition, epoch) }
+func (r *recorder) Owned() []int32                    { return slices.Clone(r.owned) }
+func (r *recorder) LoadProblems() []coord.LoadProblem { return []coord.LoadProblem{{Partition: 7}} }
+func (r *recorder) SetNode(n coord.Node)              { r.node = n }
 
 // A log that nobody reads.
 type noLog struct{ coord.Log }
@@ -101,7 +101,7 @@ func TestCoordinatorsFollowLeadership(t *testing.T) {
 		t.Errorf("the coordinators of another topic were told: %v", other.calls)
 	}
 	var troubles []string
-	for topic, tr := range s.Troubles {
+	for topic, tr := range s.LoadProblems {
 		troubles = append(troubles, fmt.Sprint(topic, " ", tr.Partition))
 	}
 	if want := []string{"__other 7", topic + " 7"}; !slices.Equal(troubles, want) {

@@ -212,7 +212,7 @@ func (s *Listeners) Listening() []string {
 
 // descriptorShare lets nodes connect when clients are refused already, if they have a listener of their own.
 func (s *Listeners) descriptorShare(listener string) accept.Share {
-	if Limits(s.live.Broker()).Apart[listener] {
+	if Limits(s.live.Broker()).Exempt[listener] {
 		return descriptors.Limit.Nodes
 	}
 	return descriptors.Limit.Clients
@@ -223,7 +223,7 @@ func Limits(b *config.Broker) wire.Limits {
 	l := wire.Limits{
 		MaxConnections: b.Network.MaxConnections, MaxPerSec: b.Network.MaxConnectionsPerSec,
 		MaxPerIP: b.Network.MaxConnectionsPerIP, PerIP: b.Network.MaxPerIPOverrides,
-		Listeners: map[string]wire.ListenerLimits{}, Apart: map[string]bool{},
+		Listeners: map[string]wire.ListenerLimits{}, Exempt: map[string]bool{},
 	}
 	for _, x := range b.Listeners {
 		l.Listeners[x.Name] = wire.ListenerLimits{MaxConnections: x.MaxConnections, MaxPerSec: x.MaxConnectionsPerSec}
@@ -231,7 +231,7 @@ func Limits(b *config.Broker) wire.Limits {
 		clients := slices.ContainsFunc(b.Listeners, func(y config.Listener) bool {
 			return !y.Controller && y.Name != b.InterBrokerListener
 		})
-		l.Apart[x.Name] = x.Controller || clients && x.Name == b.InterBrokerListener
+		l.Exempt[x.Name] = x.Controller || clients && x.Name == b.InterBrokerListener
 	}
 	return l
 }

@@ -108,16 +108,16 @@ func (r *Reporter) describeSelf() activity.Node {
 		FailedLogins: r.cfg.Metrics.FailedLogins(time.Now()), Throttled: throttled[:min(len(throttled), maxReported)],
 	}
 	self.OpenFiles, self.FileLimit = metrics.OpenFiles()
-	unloaded := func(topic string, troubles []coord.Trouble) {
+	unloaded := func(topic string, troubles []coord.LoadProblem) {
 		for _, t := range troubles {
 			if t.Failing != nil {
 				self.Unloaded = append(self.Unloaded, fmt.Sprintf("%s-%d", topic, t.Partition))
 			}
 		}
 	}
-	unloaded(internaltopic.Offsets, r.cfg.Groups.Troubles())
-	unloaded(internaltopic.Transactions, r.cfg.Txns.Troubles())
-	unloaded(internaltopic.ShareState, r.cfg.ShareState.Troubles())
+	unloaded(internaltopic.Offsets, r.cfg.Groups.LoadProblems())
+	unloaded(internaltopic.Transactions, r.cfg.Txns.LoadProblems())
+	unloaded(internaltopic.ShareState, r.cfg.ShareState.LoadProblems())
 	return self
 }
 
