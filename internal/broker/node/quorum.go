@@ -200,3 +200,11 @@ func (qm *quorumMember) votersChanged(m *quorum.Membership) {
 	}
 	qm.logs.Logger(logQuorum).Info("the voters changed", "voters", names, "this_node_votes", m.Self)
 }
+
+// snapshotBytes returns how much of snapshots this node has fetched as an observer.
+func (qm *quorumMember) snapshotBytes() int64 {
+	if qm.observer == nil {
+		return 0
+	}
+	return qm.observer.SnapshotBytes()
+}

@@ -65,7 +65,7 @@ func (n *Node) registerBroker(ctx context.Context) error {
 // awaitMetadata waits until this node has everything that is committed, for as long as it gets more of it.
 func (n *Node) awaitMetadata(ctx context.Context) error {
 	timeout := n.registrationTimeout()
-	timeout.position = func() int64 { return n.Image().Version() }
+	timeout.position = func() int64 { return n.Image().Version() + n.quorum.snapshotBytes() }
 	return timeout.run(ctx, n.control.client.CatchUp)
 }
 

@@ -19,6 +19,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/wait"
@@ -77,6 +78,8 @@ type Observer struct {
 	ctx    context.Context // of all requests; Close ends it
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
+
+	snapshotBytes atomic.Int64
 
 	// Owned by the goroutine.
 	peer             *peer.Peer
@@ -241,6 +244,9 @@ func (o *Observer) fetch() error {
 	return fmt.Errorf("%s: an answer of kind %d", o.addr, a.Code)
 }
 
+// SnapshotBytes returns how many bytes of snapshots have arrived. It shows progress while no entry is applied.
+func (o *Observer) SnapshotBytes() int64 { return o.snapshotBytes.Load() }
+
 func (o *Observer) fetchSnapshot(of quorum.FetchResponse) error {
 	if of.Size > maxSnapshot {
 		return fmt.Errorf("%s: a snapshot of %d bytes", o.addr, of.Size)
@@ -266,6 +272,7 @@ func (o *Observer) fetchSnapshot(of quorum.FetchResponse) error {
 			return fmt.Errorf("%s does not give its snapshot of index %d", o.addr, of.Index)
 		}
 		data = append(data, a.Bytes...)
+		o.snapshotBytes.Add(int64(len(a.Bytes)))
 		release()
 	}
 	o.snapshotMissed = false

@@ -254,6 +254,9 @@ func TestSnapshotInPieces(t *testing.T) {
 			return &quorum.FetchResponse{Code: quorum.FetchedNothing}
 		})
 		time.Sleep(5 * time.Second)
+		if got := r.o.SnapshotBytes(); got != 8+5 {
+			t.Errorf("bytes of snapshots = %d, want 8 of the first and 5 of the second", got)
+		}
 		if _, got := r.log.got(); !slices.Equal(got, []string{"abcde"}) {
 			t.Errorf("snapshots %q", got)
 		}
