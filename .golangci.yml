@@ -1,6 +1,8 @@
 version: "2"
 run:
-  build-tags: [synctests, cluster, interop] # the tests that go test ./... leaves out
+  # The tests that go test ./... leaves out. The tag synctests is given only for the simulations, by .ci/suites/lint,
+  # because it changes franz-go, so that every client of it would be compiled a second time.
+  build-tags: [cluster, interop]
 linters:
   default: standard
   enable:

@@ -33,8 +33,8 @@ lint: ## formatting, style, golangci-lint, other systems' types, the public API 
 	.ci/suites/lint
 
 .PHONY: arrows
-arrows: ## each package's imports of ours, its files and lines
-	$(GO) test -count=1 -v -run TestArrows ./docs/architecture
+arrows: ## check the imports against docs/architecture/arrows.txt
+	$(GO) test -count=1 -run TestArrows ./docs/architecture
 
 .PHONY: release
 release: ## dist/: archives for six systems, Debian packages, checksums; tries them (root, Debian)

@@ -37,6 +37,7 @@ jobs:
           - connect
           - connectors
           - console
+          - coverage
           - groups
           - images
           - lint
