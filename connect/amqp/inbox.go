@@ -43,7 +43,7 @@ func (in *inbox) put(r connect.Record, size int) {
 	in.update(func() {
 		if in.err == nil {
 			in.records = append(in.records, r)
-			in.size = in.size + size
+			in.size += size
 		}
 	})
 }

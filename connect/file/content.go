@@ -72,7 +72,7 @@ func (c *content) decompressAt(buf []byte, offset int64) (int, error) {
 	for {
 		skip := min(offset-c.windowAt, int64(len(c.window)))
 		c.window = slices.Delete(c.window, 0, int(skip))
-		c.windowAt = c.windowAt + skip
+		c.windowAt += skip
 		if len(c.window) >= len(buf) && c.windowAt == offset {
 			return copy(buf, c.window), nil
 		}

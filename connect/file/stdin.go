@@ -61,7 +61,7 @@ func (t *streamTask) Read(ctx context.Context) ([]connect.Record, error) {
 		}
 		select {
 		case chunk, open := <-t.input.chunks:
-			t.pending = t.pending + chunk
+			t.pending += chunk
 			t.closed = !open
 			idle = false
 		case <-timeout:

@@ -90,7 +90,7 @@ func runChecks(ctx context.Context, c *command.Connection, dirs []string, metric
 	}
 	var brokers []string // addresses
 	if reached {
-		more, found := diagnoseCluster(c, ctx)
+		more, found := diagnoseCluster(ctx, c)
 		list = append(list, more...)
 		brokers = found
 	}
@@ -135,7 +135,7 @@ func dialCheck(ctx context.Context, what, addr string) finding {
 
 // diagnoseCluster gets the advertised addresses from a broker and connects to them as a client would.
 // It also returns the addresses.
-func diagnoseCluster(c *command.Connection, parent context.Context) (list []finding, addresses []string) {
+func diagnoseCluster(parent context.Context, c *command.Connection) (list []finding, addresses []string) {
 	cl, err := c.Quiet().NewClient()
 	if err != nil {
 		return []finding{{Check: "client", State: stateProblem, Found: err.Error(), Do: "check --brokers and --client-config"}}, nil

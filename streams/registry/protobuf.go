@@ -68,7 +68,7 @@ func encodeIndexes(d protoreflect.Descriptor) []byte {
 	count := int64(0)
 	for ; d.Parent() != nil; d = d.Parent() {
 		indexes = append(binary.AppendVarint(nil, int64(d.Index())), indexes...)
-		count = count + 1
+		count++
 	}
 	if bytes.Equal(indexes, []byte{0}) { // This is the short form for the first message.
 		return indexes

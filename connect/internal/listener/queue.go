@@ -45,7 +45,7 @@ func (q *queue) put(m Message, wait bool) {
 	dropped := q.bytes > q.limit || q.closed
 	if !dropped {
 		q.messages = append(q.messages, m)
-		q.bytes = q.bytes + len(m.Text) + messageOverhead
+		q.bytes += len(m.Text) + messageOverhead
 		q.changed.Broadcast()
 	}
 	q.mu.Unlock()

@@ -64,10 +64,6 @@ func checkAnswers(asked []Partition, codes map[Partition]int16) error {
 	return nil
 }
 
-func partitionError(topic string, index int32, code int16) error {
-	return Partition{topic, index}.wrap(kerr.ErrorForCode(code))
-}
-
 // Commit waits until all records are acknowledged, and commits the positions.
 //
 // A commit with a stale epoch is repeated with the current one. That is safe because

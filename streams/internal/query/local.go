@@ -91,7 +91,7 @@ func (o *Offer) Scan(from, to []byte, yield func(key, value []byte) bool) error 
 		err := o.use(func(r store.Reader) error {
 			return r.Scan(from, to, func(key, value []byte) bool {
 				page = append(page, store.Entry{Key: key, Value: value}.Clone())
-				size = size + len(key) + len(value)
+				size += len(key) + len(value)
 				if size >= pageBytes {
 					from = append(bytes.Clone(key), 0)
 				}

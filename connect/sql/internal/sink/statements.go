@@ -46,7 +46,7 @@ func (b *statementBuilder) add(c *change, columns []database.Column) error {
 		b.keys = map[string]bool{}
 	}
 	b.args = append(b.args, args...)
-	b.rows = b.rows + 1
+	b.rows++
 	b.keys[key] = true
 	return nil
 }

@@ -91,7 +91,7 @@ func (f *fixture) plan(c *connector, settings string, maxTasks int) ([]connect.C
 	if err != nil {
 		f.Fatal(err)
 	}
-	return c.Plan(f.Server.Context(f.T.Context()), config, maxTasks)
+	return c.Plan(f.Context(f.T.Context()), config, maxTasks)
 }
 
 func (f *fixture) open(settings string) error {
@@ -100,7 +100,7 @@ func (f *fixture) open(settings string) error {
 	if err != nil {
 		return err
 	}
-	f.task, err = c.Open(f.Server.Context(f.T.Context()), tasks[0], f.runtime)
+	f.task, err = c.Open(f.Context(f.T.Context()), tasks[0], f.runtime)
 	return err
 }
 
@@ -249,7 +249,7 @@ func TestWatchReturnsAfterATableIsAdded(t *testing.T) {
 		}
 		start := time.Now()
 		time.AfterFunc(90*time.Second, func() { f.Change(func() { f.tables = append(f.tables, "shop.new") }) })
-		if err := c.Watch(f.Server.Context(f.T.Context()), tasks[0]); err != nil || time.Since(start) != 2*time.Minute {
+		if err := c.Watch(f.Context(f.T.Context()), tasks[0]); err != nil || time.Since(start) != 2*time.Minute {
 			f.Errorf("Watch = %v after %v, want nil after the second look", err, time.Since(start))
 		}
 	})

@@ -171,7 +171,7 @@ func (s *sender) collect(b *batch) {
 	}
 	if s.acknowledger != nil {
 		s.originals = append(s.originals, b.originals[:end]...)
-		s.heldBytes = s.heldBytes + b.bytes
+		s.heldBytes += b.bytes
 	}
 }
 

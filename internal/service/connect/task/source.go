@@ -203,7 +203,7 @@ func (r *reader) extend(b *batch, records []connect.Record, changes offsets.Chan
 		b.keep(records, b.bytes-bytes)
 	}
 	b.reads = append(b.reads, read{b.count, changes})
-	b.bytes = b.bytes + readOverhead
+	b.bytes += readOverhead
 	r.memory.inFlight.Add(b.bytes - bytes)
 	r.stats.add(recordsActive, b.sent-sent)
 }
