@@ -27,7 +27,7 @@ func (h *replicaHost) beginRepairs() {
 				"first_offset", first, "last_offset", next-1, "brokers", brokers)
 		},
 		Failed: func(topic string, partition int32, err error) {
-			log.Warn("damaged records cannot be replaced; trying on", "topic", topic, "partition", partition, "error", err)
+			log.Warn("damaged records cannot be replaced; retrying", "topic", topic, "partition", partition, "error", err)
 		},
 		Required: config.IsInternal,
 	})

@@ -80,7 +80,7 @@ func (h *replicaHost) fetchConfig() replica.FetchConfig {
 			Fetched: func(_ string, bytes int) { h.metrics.Followed(bytes) },
 			Failed: func(leader int32, err error) {
 				addr, _ := h.connector.BrokerAddr(leader)
-				log.Warn("a leader cannot be fetched from; trying on", "leader", leader, "advertises", addr, "error", err)
+				log.Warn("fetching from a leader fails; retrying", "leader", leader, "advertises", addr, "error", err)
 			},
 			Truncated: func(topic string, partition int32, from, to int64) {
 				if to > from {

@@ -269,7 +269,7 @@ var brokerRows = []row{
 	{partISR, gauge, byPartition, "In-sync replicas of a led partition.", "kafka.cluster:type=Partition,name=InSyncReplicasCount"},
 	{partReplicas, gauge, byPartition, "Replicas of a led partition.", "kafka.cluster:type=Partition,name=ReplicasCount"},
 	{corruptions, counter, nil, "Places of damage found in logs.", ""},
-	{rebuiltFiles, counter, nil, "Indexes, snapshots and checkpoints that were made anew.", ""},
+	{rebuiltFiles, counter, nil, "Indexes, snapshots and checkpoints that were rebuilt.", ""},
 	{recoveredLogs, counter, nil, "Logs that were recovered after an unclean stop.", ""},
 	{diskFull, gauge, []string{"dir"}, "1 while a log directory has no room; only directories that were full are shown.", ""},
 
