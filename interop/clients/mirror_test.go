@@ -28,6 +28,7 @@ import (
 
 // TestMirrorMaker runs Java's MirrorMaker and Gregor's between Apache Kafka and Gregor.
 func TestMirrorMaker(t *testing.T) {
+	fixture.LongFormOnly(t)
 	t.Parallel()
 	fixture.UseBrokers(t)
 	k := fixture.NewKafka(t, "group.initial.rebalance.delay.ms=0", "transaction.state.log.num.partitions=1",
@@ -44,9 +45,6 @@ func TestMirrorMaker(t *testing.T) {
 	run("turns", func(t *testing.T, kafka, gregor site) {
 		takeTurns(t, gregor, kafka, gregorMaker, javaMaker, gregorMaker)
 	})
-	if testing.Short() {
-		return
-	}
 	run("move-swapped", func(t *testing.T, kafka, gregor site) { moveThereAndBack(t, kafka, gregor, gregorMaker, javaMaker) })
 	run("turns-swapped", func(t *testing.T, kafka, gregor site) { takeTurns(t, kafka, gregor, javaMaker, gregorMaker, javaMaker) })
 	run("java-leads", func(t *testing.T, kafka, gregor site) { shareFlow(t, gregor, kafka, javaMaker, gregorMaker) })

@@ -26,7 +26,8 @@ func oldestClients() []fixture.Client {
 }
 
 func TestOldestClients(t *testing.T) {
+	fixture.LongFormOnly(t)
 	t.Parallel()
 	fixture.UseBrokers(t)
-	runChecks(t, oldestClients(), fixture.Cases([]check{groups, identical, positions}, codecs, large)...)
+	runChecks(t, oldestClients(), groups, identical, positions, codecs, large)
 }

@@ -22,7 +22,8 @@ import (
 
 // TestTierAnswersLikeKafka gives both brokers the same settings for LocalTieredStorage, and then the same requests in turns.
 func TestTierAnswersLikeKafka(t *testing.T) {
-	needsLongForm(t)
+	fixture.LongFormOnly(t)
+	t.Parallel()
 	settings := func() []string {
 		return tierSettings(
 			"remote.log.storage.manager.class.name=org.apache.kafka.server.log.remote.storage.LocalTieredStorage",

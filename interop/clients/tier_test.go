@@ -75,15 +75,9 @@ func awaitLocalStarts(t *testing.T, admin *kadm.Client, topic string) {
 	})
 }
 
-func needsLongForm(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it belongs to the long form")
-	}
-	t.Parallel()
-}
-
 func TestTierStoreOnMinIO(t *testing.T) {
-	needsLongForm(t)
+	fixture.LongFormOnly(t)
+	t.Parallel()
 	settings, err := config.Load(config.Options{SingleNode: true, Overrides: fixture.StartMinIO(t).Settings()})
 	fixture.Check(t, err)
 	store, err := s3.Open(settings.Broker().Tier.Store)
@@ -93,7 +87,8 @@ func TestTierStoreOnMinIO(t *testing.T) {
 
 // TestTierWithKills kills brokers and the store while transactions are written. Each library then reads both tiers.
 func TestTierWithKills(t *testing.T) {
-	needsLongForm(t)
+	fixture.LongFormOnly(t)
+	t.Parallel()
 	store := fixture.StartMinIO(t)
 	c := fixture.OwnCluster(t, 3, tierSettings(store.Settings()...)...)
 	admin, topic := kadm.NewClient(fixture.Connect(t, c.Seeds())), fixture.Name(t, "")
@@ -187,7 +182,8 @@ func (w *transactions) awaitMore(t *testing.T) {
 
 // TestTierWithWrongSettings starts brokers that cannot use their store.
 func TestTierWithWrongSettings(t *testing.T) {
-	needsLongForm(t)
+	fixture.LongFormOnly(t)
+	t.Parallel()
 	store := fixture.StartMinIO(t)
 	for setting, advice := range map[string]string{
 		"gregor.tier.url=s3://none":                           "Create the bucket",

@@ -246,6 +246,7 @@ func (g *mixedGroup) compareResponses(one, other *worker) {
 // TestConnectMixedGroup: Kafka's worker and ours lead and follow each other in one group, and take over when
 // the other is killed. Each line is in the topic once, and reaches the sink.
 func TestConnectMixedGroup(t *testing.T) {
+	fixture.LongFormOnly(t)
 	t.Parallel()
 	fixture.OwnCluster(t, 1)
 	g := &mixedGroup{t: t, dir: t.TempDir(), group: fixture.Name(t, "workers"), topic: fixture.Name(t, "lines")}

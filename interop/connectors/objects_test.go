@@ -299,6 +299,7 @@ func objectsHadoopXML(properties ...string) string {
 }
 
 func TestHDFSSinkWithKerberos(t *testing.T) {
+	fixture.LongFormOnly(t)
 	p := fixture.NewFolder(t)
 	fixture.StartKDC(p)
 	keytab := p.File("node.keytab")

@@ -116,6 +116,7 @@ func repairedFiles(t *testing.T) []fileQuery {
 }
 
 func TestQueriesOfFiles(t *testing.T) {
+	fixture.LongFormOnly(t)
 	t.Parallel()
 	queries := append(writtenNow(t), repairedFiles(t)...)
 	parquetOnly := slices.DeleteFunc(slices.Clone(queries), func(q fileQuery) bool { return q.format != "parquet" })

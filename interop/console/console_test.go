@@ -154,6 +154,7 @@ func runWithConsole(t *testing.T, environment []string, args ...string) string {
 
 // TestConsoleStandalone has profiles of Apache Kafka, of Gregor and of a cluster that is not running.
 func TestConsoleStandalone(t *testing.T) {
+	fixture.LongFormOnly(t)
 	t.Parallel()
 	k := fixture.NewKafka(t, "group.initial.rebalance.delay.ms=0", "transaction.state.log.replication.factor=1",
 		"transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=1")

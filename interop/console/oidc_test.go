@@ -18,6 +18,7 @@ import (
 
 // TestConsoleSingleSignOn logs in at node-oidc-provider, which is another site to the browser.
 func TestConsoleSingleSignOn(t *testing.T) {
+	fixture.LongFormOnly(t)
 	t.Parallel()
 	const secret = "a secret+with/signs"
 	providerAddr, consoleAddr := fixture.FreeAddr(t), fixture.FreeAddr(t)

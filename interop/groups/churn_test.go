@@ -34,6 +34,7 @@ const (
 // brokers is killed. No partition has two owners, no commit is undone, and the group settles. One
 // more member then takes partitions from nobody but those who have too many.
 func TestConsumerGroupChurn(t *testing.T) {
+	fixture.LongFormOnly(t)
 	// The test runs alone, because its sessions of a few seconds need an idle machine.
 	c := fixture.StartCluster(t, 3,
 		fmt.Sprint("group.consumer.min.session.timeout.ms=", churnSession.Milliseconds()),

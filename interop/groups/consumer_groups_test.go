@@ -49,6 +49,7 @@ func TestConsumerGroups(t *testing.T) {
 // TestConsumerGroupMigration: a group of the classic protocol changes to the new one when a member
 // of that joins, and back when it leaves. All the time its partitions have owners.
 func TestConsumerGroupMigration(t *testing.T) {
+	fixture.LongFormOnly(t)
 	t.Parallel()
 	fixture.UseBrokers(t)
 	topic, group := fixture.NewTopic(t, ""), fixture.Name(t, "g")

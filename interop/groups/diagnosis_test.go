@@ -235,6 +235,7 @@ func TestDiagnosisOfConsumers(t *testing.T) {
 
 // TestDiagnosisOfProducers has a producer that is well, and then one with each fault.
 func TestDiagnosisOfProducers(t *testing.T) {
+	fixture.LongFormOnly(t)
 	t.Parallel()
 	ids := map[string]string{"confluent": "confluent-interop", "franz-go": "franz-interop", "java": "java-interop"}
 	for _, c := range diagnosedClients() {

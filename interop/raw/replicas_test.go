@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/interop/fixture"
 )
 
 // The topics of the comparison on three brokers. Each has one partition.
@@ -28,6 +30,7 @@ var replicatedTopics = []string{everywhere, strict, pair, third, lonely}
 // Requests whose responses depend on replicas get the same from three brokers of Kafka and of
 // Gregor: at leaders, followers and other brokers, while all run, one hangs, and one is stopped.
 func TestRawRequestsOnThreeBrokers(t *testing.T) {
+	fixture.LongFormOnly(t)
 	c := startClusters(t)
 	c.createTopics()
 	c.compareHealthy()

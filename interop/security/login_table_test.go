@@ -208,6 +208,7 @@ func TestLoginCredentials(t *testing.T) {
 
 // TestLoginAtKafka: gregor's tools log in at Apache Kafka with a ticket and with a token.
 func TestLoginAtKafka(t *testing.T) {
+	fixture.LongFormOnly(t)
 	p, k := startProviders(t), fixture.NewKafka(t)
 	text, err := os.ReadFile(k.File())
 	if err != nil {

@@ -142,6 +142,7 @@ func TestSessions(t *testing.T) {
 // TestLogins: the client libraries that TestLoginTable leaves out write and read with each kind of
 // password, with and without TLS. Every library is refused with a wrong password.
 func TestLogins(t *testing.T) {
+	fixture.LongFormOnly(t)
 	t.Parallel()
 	s := startLoginServer(t)
 	t.Run("clients", func(t *testing.T) {

@@ -28,9 +28,7 @@ type library func(command string) string
 // One application has the same internal topics, answers to queries, order of inputs, pauses, membership and
 // latencies in both libraries.
 func TestStreamsFeaturesEqualJavas(t *testing.T) {
-	if testing.Short() {
-		t.Skip("only in the long form")
-	}
+	fixture.LongFormOnly(t)
 	t.Parallel()
 	fixture.OwnCluster(t, 1, append([]string{"group.initial.rebalance.delay.ms=0"}, quickStreamsGroups...)...)
 	s, java := newSite(t, fixture.Bootstrap(t)), javaFeatures(t)

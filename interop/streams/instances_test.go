@@ -20,6 +20,7 @@ import (
 // TestStreamsInstances: a second instance of an application warms up stateful tasks before it gets
 // them, and both then keep standbys. Kafka's tools for streams and Gregor's print the same about it.
 func TestStreamsInstances(t *testing.T) {
+	fixture.LongFormOnly(t)
 	t.Parallel()
 	fixture.OwnCluster(t, 1, append([]string{"group.streams.num.warmup.replicas=10"}, quickStreamsGroups...)...)
 	id, topics := fixture.Name(t, "app"), []string{

@@ -29,6 +29,7 @@ func TestStreamsLibrary(t *testing.T) {
 // TestStreamsLibraryOnKafka runs the same application on Apache Kafka, with both group protocols.
 // It is killed, and starts again with and without its state directory.
 func TestStreamsLibraryOnKafka(t *testing.T) {
+	fixture.LongFormOnly(t)
 	t.Parallel()
 	k := fixture.NewKafka(t, append([]string{
 		"transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=3",

@@ -69,12 +69,10 @@ func TestStreamsResultsEqualJavas(t *testing.T) {
 
 // The same holds for random chains of operators. INTEROP_SEED chooses the first, and INTEROP_CHAINS how many.
 func TestComposedStreamsEqualJavas(t *testing.T) {
+	fixture.LongFormOnly(t)
 	t.Parallel()
 	const steps = 100
 	first, count := fixture.Number(t, "INTEROP_SEED", 1), 100*fixture.Rounds(t)
-	if testing.Short() {
-		count = 6
-	}
 	var scenarios []streamsdsl.Scenario
 	for i := range fixture.Number(t, "INTEROP_CHAINS", count) {
 		scenarios = append(scenarios, streamsdsl.Composed(uint64(first+i)))

@@ -78,6 +78,7 @@ func events(t *testing.T, e fixture.Result) (all []event) {
 // TestVerifiableTools: each number is acknowledged and consumed exactly once,
 // at the same place.
 func TestVerifiableTools(t *testing.T) {
+	fixture.LongFormOnly(t)
 	t.Parallel()
 	if nodes := fixture.Nodes(t); nodes > 1 {
 		fixture.OwnCluster(t, nodes) // They are not restarted, because Kafka's tool never sends again what has failed.
@@ -129,6 +130,7 @@ func TestVerifiableTools(t *testing.T) {
 
 // TestPerfTools: the perf tools run to their end and count right.
 func TestPerfTools(t *testing.T) {
+	fixture.LongFormOnly(t)
 	t.Parallel()
 	fixture.UseBrokers(t)
 	eachPair(t, func(t *testing.T, topic string, produce, consume fixture.KafkaTool) {
