@@ -20,6 +20,28 @@ step() { # suite, step
   printf '%s\t%s\t%s\t%d\t%d\t%d\n' "$1" "$2" "$result" "$start" $((SECONDS - start)) $((user + system)) >>"$results/steps.tsv"
 }
 
+# start_background runs a function beside the other steps, until await_background.
+background=
+start_background() { # niceness, function
+  set -m # The job is a process group, so that it can be ended as a whole.
+  (
+    set +m
+    renice -n "$1" -p $BASHPID >/dev/null
+    "$2"
+  ) >"$results/background.log" 2>&1 &
+  background=$!
+  set +m
+}
+
+await_background() {
+  printf '\n== waiting for the steps in the background (%s)\n' "$(date +%T)"
+  wait "$background" || printf 'background\t-\tFAILED\t%d\t0\t0\n' $SECONDS >>"$results/steps.tsv"
+  background=
+  cat "$results/background.log"
+}
+
+trap '[ -z "$background" ] || kill -- "-$background" 2>/dev/null' EXIT
+
 slowest() { # kind
   printf '\nThe slowest %ss (all are in .ci/results/times.tsv):\n' "$1"
   awk -F '\t' -v kind="$1" '$2 == kind { printf "%6d s  %-13s %s\n", $4, $1, $3 }' "$results/times.tsv" | sort -rn | sed -n 1,25p
