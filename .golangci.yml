@@ -67,6 +67,12 @@ linters:
         linters: [errcheck, unparam]
       - path: _test\.go # a test may want the very error, not one that wraps it
         linters: [errorlint]
+      # A function literal often has the results that its use requires, such as a table's or the enclosing function's.
+      - text: '\$\d+ - result \d+ .* is always nil'
+        linters: [unparam]
+      # These methods implement a generic interface, which the linter does not see.
+      - path: ^streams/
+        text: '\)\.queried is unused'
       # The sentences are Kafka's own tools' and broker's; scripts read them.
       - path: ^internal/(cli/kafka|client|config)/
         text: ST1005

@@ -172,8 +172,8 @@ func produceRequest(topic string, records []byte) *kmsg.ProduceRequest {
 // closed.
 func (s *rawConn) produce(topic string, records []byte) error {
 	s.t.Helper()
-	resp, _ := s.request(produceRequest(topic, records), 8).(*kmsg.ProduceResponse)
-	if resp == nil {
+	resp, answered := s.request(produceRequest(topic, records), 8).(*kmsg.ProduceResponse)
+	if !answered {
 		s.t.Fatalf("the connection was closed")
 	}
 	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
