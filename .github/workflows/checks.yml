@@ -62,7 +62,6 @@ jobs:
         with:
           node-version: 20
       - uses: mamba-org/setup-micromamba@v2
-        if: matrix.suite == 'connectors'
         with:
           init-shell: none
       - name: Run the suite
