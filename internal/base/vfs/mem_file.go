@@ -112,12 +112,25 @@ func (f *memFile) written() []byte {
 func (f *memFile) failSync() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.pending) > 0 {
-		f.pending, f.lost = nil, true
-		f.failures++
-		if f.fs != nil {
-			f.fs.failures.Add(1)
-		}
+	f.loseAllButLocked(nil)
+}
+
+// failWriteBack is failSync for the pending writes, and keeps the truncations.
+func (f *memFile) failWriteBack() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.loseAllButLocked(slices.DeleteFunc(slices.Clone(f.pending), func(op dataOp) bool { return !op.truncate }))
+}
+
+// loseAllButLocked leaves only some of the pending changes, and counts a failure if there were others.
+func (f *memFile) loseAllButLocked(kept []dataOp) {
+	if len(kept) == len(f.pending) {
+		return
+	}
+	f.pending, f.lost = kept, true
+	f.failures++
+	if f.fs != nil {
+		f.fs.failures.Add(1)
 	}
 }
 

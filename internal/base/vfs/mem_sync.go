@@ -69,13 +69,14 @@ func (d *memDir) syncTree() {
 }
 
 // FailWriteBack simulates that the system fails to write the unsynced bytes of a file in the background. They
-// stay visible. Only SyncFS and the handles that are open now report it, each once.
+// stay visible. Only SyncFS and the handles that are open now report it, each once. A truncation is not lost: it changes
+// metadata, and a file system that cannot write its metadata stops as a whole.
 func (m *Mem) FailWriteBack(name string) error {
 	f, err := m.Open(name)
 	if err != nil {
 		return err
 	}
-	f.(*memHandle).f.failSync()
+	f.(*memHandle).f.failWriteBack()
 	return f.Close()
 }
 

@@ -442,3 +442,37 @@ func TestSimJournal(t *testing.T) {
 		})
 	}
 }
+
+// An idle segment loses its zeroes without a sync and is closed. A write-back that fails then has nothing to lose.
+func TestAFailedWriteBackAfterTheRemovalOfZeroes(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := &journalSim{t: t, mem: vfs.NewMem(), size: -1}
+		must := func(err error) {
+			t.Helper()
+			if err != nil {
+				s.failf("%v", err)
+			}
+		}
+		commit := func(n int) {
+			t.Helper()
+			for range n {
+				must(s.append(0))
+				must(s.flush(0))
+			}
+		}
+		s.disk = vfs.NewFaulty(s.mem)
+		must(s.start())
+		commit(9)
+		time.Sleep(time.Minute)
+		must(s.failWriteBack(0))
+		commit(3) // The last one begins the next segment.
+		time.Sleep(10 * time.Minute)
+		s.mem = s.mem.CrashClone(func(int64) int64 { return 0 })
+		s.d.Abandon()
+		s.disk = vfs.NewFaulty(s.mem)
+		must(s.start())
+		must(s.verify())
+		s.d.Abandon()
+	})
+}
