@@ -213,13 +213,8 @@ func (d *Dir) open(parents []string) error {
 	if err := d.replayJournal(); err != nil {
 		return err
 	}
-	for _, c := range []struct {
-		name string
-		into *map[Name]int64
-	}{{recoveryPointName, &d.recovery}, {highWatermarkName, &d.hws}, {startOffsetName, &d.starts}} {
-		if *c.into, err = d.readOffsets(c.name); err != nil {
-			return err
-		}
+	if err := d.readCheckpoints(); err != nil {
+		return err
 	}
 	var cat map[Name]*cataloguedLog
 	if d.clean {

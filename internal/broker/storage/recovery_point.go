@@ -41,6 +41,27 @@ func (d *Dir) lowerRecoveryPoint(l *Log, off int64) error {
 	return d.writeCheckpoints()
 }
 
+// readCheckpoints reads Kafka's three offset checkpoints. A crash between their writes can leave a deleted log in only
+// some of them. It gets the recovery point 0 then, so that forgetOffsets finds it.
+func (d *Dir) readCheckpoints() error {
+	for _, c := range []struct {
+		name string
+		into *map[Name]int64
+	}{{recoveryPointName, &d.recovery}, {highWatermarkName, &d.hws}, {startOffsetName, &d.starts}} {
+		offsets, err := d.readOffsets(c.name)
+		if err != nil {
+			return err
+		}
+		*c.into = offsets
+		for n := range offsets {
+			if _, listed := d.recovery[n]; !listed {
+				d.recovery[n] = 0
+			}
+		}
+	}
+	return nil
+}
+
 // forgetOffsets writes the checkpoints if they still contain a deleted log and a new log of the same
 // name is about to be created. The checkpoints do not distinguish the two, so after a kill the new
 // log would seem to have lost the records of the old one.
