@@ -116,7 +116,7 @@ func (f *osFS) Lock(name string) (io.Closer, error) {
 	dir := filepath.Dir(name)
 	d, err := os.Open(dir) // before the first write, whose write-back may fail
 	if err != nil {
-		return nil, errors.Join(err, l.Close())
+		return nil, errors.Join(err, unlock(l))
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -219,5 +219,5 @@ func (l *rootLock) Close() error {
 		delete(l.fs.roots, dir)
 	}
 	l.fs.mu.Unlock()
-	return errors.Join(l.lock.Close(), l.dir.Close())
+	return errors.Join(unlock(l.lock), l.dir.Close())
 }

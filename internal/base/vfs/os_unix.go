@@ -65,6 +65,12 @@ func lock(name string) (*os.File, error) {
 	return nil, &fs.PathError{Op: "lock", Path: name, Err: err}
 }
 
+// unlock ends the lock and closes its file. Closing is not enough while a child process that is just starting shares the file.
+func unlock(f *os.File) error {
+	err := retry(func() error { return unix.Flock(int(f.Fd()), unix.LOCK_UN) })
+	return cmp.Or(f.Close(), err)
+}
+
 // retry repeats call while signals interrupt it, as os.File does.
 func retry(call func() error) error {
 	for {

@@ -94,6 +94,9 @@ func usage(dir string) (Usage, error) {
 	return Usage{Total: int64(total), Free: int64(free)}, nil
 }
 
+// unlock ends the lock and closes its file.
+func unlock(f *os.File) error { return f.Close() }
+
 func lock(name string) (*os.File, error) {
 	f, err := openFile(name, os.O_RDWR|os.O_CREATE, 0)
 	if err != nil {
