@@ -114,7 +114,14 @@ func newBroker(t testing.TB, o options, id int32) *Broker {
 	if o.disk == "" {
 		b.mem = vfs.NewMem()
 	}
+	t.Cleanup(b.releaseDisk)
 	return b
+}
+
+// releaseDisk frees the files in memory, which take megabytes. Package testing keeps the cleanup functions of a parallel
+// test, and with them the broker, until the parent test has ended.
+func (b *Broker) releaseDisk() {
+	b.mem, b.disk = nil, nil
 }
 
 // freeAddr finds a port that the broker keeps across restarts.

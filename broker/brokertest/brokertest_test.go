@@ -9,14 +9,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"strconv"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/vfs"
+	"gregor/internal/testing/await"
 	"gregor/internal/testing/seeds"
 )
 
@@ -131,6 +135,21 @@ func TestFullDisk(t *testing.T) {
 	if got := fmt.Sprint(read(t, b, "t", 2)); got != "[0 1]" {
 		t.Fatal(got)
 	}
+}
+
+func TestEndedTestFreesItsDisk(t *testing.T) {
+	t.Parallel()
+	var b *Broker
+	var disk weak.Pointer[vfs.Mem]
+	t.Run("ended", func(t *testing.T) {
+		b = Start(t)
+		disk = weak.Make(b.mem)
+	})
+	await.Until(t, "the disk is freed", func() (bool, string) {
+		runtime.GC()
+		return disk.Value() == nil, "it is still referenced"
+	})
+	runtime.KeepAlive(b)
 }
 
 // TestSimPowerCut: records acknowledged with acks=all are all there afterwards,
