@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/testing/await"
 	"gregor/interop/fixture"
 )
 
@@ -25,6 +26,17 @@ func kcat(t *testing.T, stdin string, args ...string) string {
 		t.Fatalf("kcat %v: %v\n%s", args, err, errs.String())
 	}
 	return out.String()
+}
+
+// kcatQuery asks for an offset. It asks again if the leader has just changed or stopped, because kcat does not.
+func kcatQuery(t *testing.T, query string) string {
+	t.Helper()
+	var result fixture.Result
+	await.Until(t, "kcat -Q reaches the leader", func() (bool, string) {
+		result = fixture.Tool(t, "", "kcat", "-b", fixture.Bootstrap(t), "-Q", "-t", query)
+		return result.Status == 0 || fixture.Nodes(t) == 1, result.Errs
+	})
+	return result.Good(t).Out
 }
 
 // TestKcat: produce in each codec, consume as JSON, query offsets, list.
@@ -55,7 +67,7 @@ func TestKcat(t *testing.T) {
 			if list := kcat(t, "", "-L", "-t", topic); !strings.Contains(list, topic) || !strings.Contains(list, "5 partitions") {
 				t.Errorf("kcat -L:\n%s", list)
 			}
-			if q := kcat(t, "", "-Q", "-t", topic+":0:-2"); !strings.Contains(q, "offset 0") {
+			if q := kcatQuery(t, topic+":0:-2"); !strings.Contains(q, "offset 0") {
 				t.Errorf("kcat -Q: %s", q)
 			}
 		})

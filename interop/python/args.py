@@ -38,10 +38,17 @@ def record(p, o, key, value, headers):
 
 def step(name, ok):
     """A change is there at once on the broker that answered, and soon on the
-    others: what can be asked is asked again."""
+    others: what can be asked is asked again. So is a question to a broker that
+    is restarting, which raises an exception that the client marks as retriable."""
     until = time.time() + 20
     while callable(ok):
-        if ok():
+        try:
+            answer = ok()
+        except Exception as e:
+            if not getattr(e, "retriable", False) or time.time() > until:
+                raise
+            answer = False
+        if answer:
             ok = True
         elif time.time() > until:
             ok = False

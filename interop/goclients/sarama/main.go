@@ -7,6 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -170,9 +172,18 @@ func group(a Args) {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() { <-Stopped(); cancel() }()
 	for ctx.Err() == nil {
-		if err := g.Consume(ctx, []string{a["topic"]}, member{a["topic"]}); err != nil && !errors.Is(err, sarama.ErrClosedConsumerGroup) {
+		err := g.Consume(ctx, []string{a["topic"]}, member{a["topic"]})
+		switch {
+		case isConnectionError(err): // Sarama leaves it to the program to join again when the coordinator restarts.
+			time.Sleep(100 * time.Millisecond)
+		case !errors.Is(err, sarama.ErrClosedConsumerGroup):
 			Must(err)
 		}
 	}
 	Must(g.Close())
+}
+
+func isConnectionError(err error) bool {
+	var failed *net.OpError
+	return errors.Is(err, io.EOF) || errors.As(err, &failed)
 }
