@@ -50,8 +50,13 @@ interop_suite() { # how many tests run at a time, paths beside those of the suit
   fetch() { interop/install "$suite"; }
   short() { interop/run "$suite" -json -short -parallel "$parallel" -timeout 15m | report; }
   long() {
-    interop/run "$suite" -json -parallel "$parallel" | report
-    INTEROP_NODES=3 INTEROP_ROUNDS=${INTEROP_ROUNDS:-3} interop/run "$suite" -json -timeout 90m | report
+    local scalable=$results/$suite-scalable.txt status=0
+    : >"$scalable"
+    INTEROP_SCALABLE=$scalable interop/run "$suite" -json -parallel "$parallel" | report || status=1
+    [ -s "$scalable" ] || return $status
+    INTEROP_NODES=3 INTEROP_ROUNDS=${INTEROP_ROUNDS:-3} interop/run "$suite" -json -timeout 90m \
+      -run "^($(sort -u "$scalable" | paste -sd'|'))\$" | report || status=1
+    return $status
   }
 }
 

@@ -136,7 +136,7 @@ func TestRegistryWriterKilled(t *testing.T) {
 	for range 4 {
 		load.running.Go(load.register)
 	}
-	for range min(fixture.Number(t, "INTEROP_ROUNDS", 2), 20) {
+	for range min(2*fixture.Rounds(t), 20) {
 		writer := run(addresses[0])
 		load.await("the election", func() bool { return registryIsWriter(addresses[0]) })
 		load.awaitProgress()
