@@ -31,7 +31,9 @@ var consumerClients = []fixture.Client{fixture.Java, fixture.Confluent, fixture.
 func TestConsumerGroups(t *testing.T) {
 	t.Parallel()
 	var settings []string
-	if testing.Short() { // By default a killed member keeps its partitions for 45 seconds.
+	// By default a killed member keeps its partitions for 45 seconds. As in Kafka, that time starts again when the group gets
+	// another coordinator, so it would never end while nodes restart in turn.
+	if testing.Short() || fixture.Nodes(t) > 1 {
 		settings = []string{
 			"group.consumer.min.session.timeout.ms=10000", "group.consumer.session.timeout.ms=10000",
 			"group.consumer.min.heartbeat.interval.ms=1000", "group.consumer.heartbeat.interval.ms=1000",
