@@ -135,7 +135,8 @@ func (w *world) propose(b *simBroker, i int32, shrink bool) {
 		isr = slices.DeleteFunc(isr, func(x int32) bool { return x == r })
 	case l.ends[r].epoch != 0 && l.ends[r].end >= l.hw && l.ends[r].end >= len(b.log(i).entries):
 		isr = append(isr, r)
-		l.proposed = isr
+		// A real leader has one proposal under way. This one also sends outdated ones, so an earlier one may have been accepted.
+		l.proposed = slices.Concat(l.proposed, isr)
 		w.advance(b, i, l)
 	default:
 		return
