@@ -101,6 +101,9 @@ var differences = [...]Entry{
 
 	{API: kmsg.StreamsGroupDescribe, Path: "Groups", Element: `#\d+\]$`, Gregor: absent, Reason: onlyOnce},
 	{API: kmsg.StreamsGroupHeartbeat, Path: "TopologyDescriptionRequired", Gregor: "true", Reason: noPlugin},
+	{API: kmsg.StreamsGroupHeartbeat, Path: "ActiveTasks*", Kafka: absent, Request: afterRevocation, Reason: repeatedTasks},
+	{API: kmsg.StreamsGroupHeartbeat, Path: "StandbyTasks", Kafka: "^null$", Request: afterRevocation, Reason: repeatedTasks},
+	{API: kmsg.StreamsGroupHeartbeat, Path: "WarmupTasks", Kafka: "^null$", Request: afterRevocation, Reason: repeatedTasks},
 	{API: kmsg.StreamsGroupTopologyDescriptionUpdate, Path: "Error*", Kafka: "^35$|plugin", Reason: noPlugin},
 
 	{API: kmsg.AddPartitionsToTxn, Path: "", Kafka: "^no answer", Reason: hangs},

@@ -9,6 +9,11 @@ import (
 // noPlugin is the reason for the differences about descriptions of topologies.
 const noPlugin = "Descriptions of the topologies of streams groups are asked for and kept. Kafka does that only with a plugin."
 
+const repeatedTasks = "A member gets its tasks again if it may have missed the response that had them. Kafka sends them only once."
+
+// afterRevocation matches the heartbeats in which the first member reports that it has given a task back.
+const afterRevocation = `MemberID:"a" MemberEpoch:2 .*Partitions:\[0\]`
+
 // streamsGroups takes streams groups through their states, which generated requests do not reach.
 func (r *Run) streamsGroups() {
 	type (

@@ -163,6 +163,26 @@ func TestStreamsRemovesMemberThatKeepsItsTasks(t *testing.T) {
 	}
 }
 
+func TestStreamsRepeatsLostRevocationOfUnopenedTasks(t *testing.T) {
+	t.Parallel()
+	for _, reported := range []bool{true, false} { // Otherwise the heartbeat whose response is lost has a report.
+		r := newStreamsRig(t, 1)
+		a, b, c := r.thread("a", "p"), r.thread("b", "q"), r.thread("c", "r")
+		r.settle(a, b)
+		kept := taskNames(a.owned.ActiveTasks)
+		r.wantError(b.leave(-1), nil)
+		r.wantError(a.beat(), nil)
+		a.wantTasks("[0_0 1_0] [] []") // It does not open the second task yet.
+		r.wantError(c.beat(), nil)
+
+		a.reported, a.deaf = reported, true
+		r.wantError(a.beat(), nil)
+		a.deaf = false
+		r.wantError(a.beat(), nil)
+		a.wantTasks(fmt.Sprint(kept, " [] []"))
+	}
+}
+
 func TestStreamsOffsetsAndOtherKinds(t *testing.T) {
 	t.Parallel()
 	r := newStreamsRig(t, 2)

@@ -71,11 +71,9 @@ func (s *step) heartbeat(req *kmsg.StreamsGroupHeartbeatRequest, who Caller) err
 
 	m := s.members[id]
 	resp := s.response(req, m)
-	// Differs from Kafka, which does not repeat the tasks to a member that reports others, although
-	// the last response may have been lost.
 	joined := req.MemberEpoch == joinEpoch
 	reassigned := !joined && m != before && !m.assigned.sameRoles(before.assigned)
-	if joined || reassigned || owned != nil && !m.assigned.sameRoles(owned) {
+	if joined || reassigned || mayHaveMissedTasks(before, req.MemberEpoch, owned) {
 		a := m.assigned.assignment()
 		resp.ActiveTasks, resp.StandbyTasks, resp.WarmupTasks = a.ActiveTasks, a.StandbyTasks, a.WarmupTasks
 	}
@@ -86,6 +84,17 @@ func (s *step) heartbeat(req *kmsg.StreamsGroupHeartbeatRequest, who Caller) err
 	}
 	s.result.Reply = Reply{resp, l.missing}
 	return nil
+}
+
+// mayHaveMissedTasks tells whether the last response with a member's tasks may have been lost. A report of the right
+// tasks does not rule that out: the client may be about to open a task that the lost response has taken back.
+//
+// Differs from Kafka, which sends an assignment only once.
+func mayHaveMissedTasks(m *member, epoch int32, owned tasks) bool {
+	if owned == nil {
+		return false
+	}
+	return !m.assigned.sameRoles(owned) || m.state == unrevoked || epoch != m.epoch
 }
 
 func newResponse(id string, epoch int32) *kmsg.StreamsGroupHeartbeatResponse {
