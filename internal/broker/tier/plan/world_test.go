@@ -261,7 +261,9 @@ func (w *world) commit(b *simBroker, clock int64, change metaplan.PointerChange)
 		return false
 	}
 	w.apply(records...)
-	w.floor = max(w.floor, change.Pointer.Start)
+	if !IsFresh(change.Pointer) { // After the metadata went back, a first pointer removes nothing: the store's records are adopted.
+		w.floor = max(w.floor, change.Pointer.Start)
+	}
 	if w.oneIn(8) {
 		return false
 	}
