@@ -110,6 +110,9 @@ func checkPositions(t *testing.T, tested []fixture.Client) {
 // checkAdmin: what each library's admin client can do to topics, configs,
 // groups and offsets.
 func checkAdmin(t *testing.T, tested []fixture.Client) {
+	if nodes := fixture.Nodes(t); nodes > 1 { // Most admin clients give up when a node restarts.
+		fixture.OwnCluster(t, nodes)
+	}
 	for _, c := range tested {
 		t.Run(c.Name, func(t *testing.T) {
 			t.Parallel()

@@ -25,7 +25,10 @@ if (a.ca) security.ssl = { ca: [require('fs').readFileSync(a.ca)] }
 if (a.mechanism) security.sasl = { mechanism: a.mechanism.toLowerCase(), username: a.user, password: a.password }
 if (a.cert) security.ssl.cert = security.ssl.key = require('fs').readFileSync(a.cert)
 if (a.token) security.sasl.oauthBearerProvider = async () => ({ value: a.token })
-const kafka = new Kafka({ clientId: 'kafkajs-interop', brokers: a.bootstrap.split(','), logLevel: logLevel.NOTHING, ...security })
+// Before 2.0, requests have no time-out by default, so one that is lost in a node's restart stops a consumer for ever.
+const kafka = new Kafka({
+  clientId: 'kafkajs-interop', brokers: a.bootstrap.split(','), logLevel: logLevel.NOTHING, enforceRequestTimeout: true, ...security
+})
 const sleep = ms => new Promise(r => setTimeout(r, ms))
 
 const table = new Uint32Array(256).map((_, n) => { for (let k = 0; k < 8; k++) n = n & 1 ? (n >>> 1) ^ 0xedb88320 : n >>> 1; return n >>> 0 })

@@ -38,17 +38,10 @@ def record(p, o, key, value, headers):
 
 def step(name, ok):
     """A change is there at once on the broker that answered, and soon on the
-    others: what can be asked is asked again. So is a question to a broker that
-    is restarting, which raises an exception that the client marks as retriable."""
+    others: what can be asked is asked again."""
     until = time.time() + 20
     while callable(ok):
-        try:
-            answer = ok()
-        except Exception as e:
-            if not getattr(e, "retriable", False) or time.time() > until:
-                raise
-            answer = False
-        if answer:
+        if ok():
             ok = True
         elif time.time() > until:
             ok = False

@@ -80,8 +80,10 @@ func admin(a Args) {
 	Must(err)
 	Step("cluster", len(bs) >= 1)
 	Must(ad.DeleteTopic(topic))
-	ts, err := ad.ListTopics()
-	Must(err)
-	_, there = ts[topic]
-	Step("delete", !there)
+	Eventually("delete", func() bool {
+		ts, err := ad.ListTopics()
+		Must(err)
+		_, there := ts[topic]
+		return !there
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/segmentio/kafka-go"
@@ -233,5 +234,9 @@ func admin(a Args) {
 	dt, err := c.DeleteTopics(ctx, &kafka.DeleteTopicsRequest{Topics: []string{topic}})
 	Must(err)
 	Must(dt.Errors[topic])
-	Step("delete", true)
+	Eventually("delete", func() bool {
+		m, err := c.Metadata(ctx, &kafka.MetadataRequest{})
+		Must(err)
+		return !slices.ContainsFunc(m.Topics, func(t kafka.Topic) bool { return t.Name == topic })
+	})
 }

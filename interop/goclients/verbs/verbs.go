@@ -113,6 +113,7 @@ func Eventually(name string, holds func() bool) {
 func Step(name string, ok bool) {
 	Out(map[string]any{"step": name, "ok": ok})
 	if !ok {
+		fmt.Fprintln(os.Stderr, "the step", name, "has failed")
 		os.Exit(3)
 	}
 }
