@@ -27,7 +27,8 @@ if (a.cert) security.ssl.cert = security.ssl.key = require('fs').readFileSync(a.
 if (a.token) security.sasl.oauthBearerProvider = async () => ({ value: a.token })
 // Before 2.0, requests have no time-out by default, so one that is lost in a node's restart stops a consumer for ever.
 const kafka = new Kafka({
-  clientId: 'kafkajs-interop', brokers: a.bootstrap.split(','), logLevel: logLevel.NOTHING, enforceRequestTimeout: true, ...security
+  clientId: 'kafkajs-interop', brokers: a.bootstrap.split(','), logLevel: logLevel.NOTHING,
+  enforceRequestTimeout: true, requestTimeout: 12000, ...security
 })
 const sleep = ms => new Promise(r => setTimeout(r, ms))
 
@@ -95,6 +96,8 @@ async function consume () {
   c.run({
     eachMessage: async ({ partition, message }) => {
       if (had.has(`${partition}:${message.offset}`)) return
+      // A group that rebalances before its first commit starts again at the beginning.
+      if (Number(message.offset) < Number(at.find(x => x.partition === partition).offset)) return
       record(partition, message)
       if (had.add(`${partition}:${message.offset}`).size === num('n', 1)) finish()
     }
