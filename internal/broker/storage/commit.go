@@ -181,7 +181,7 @@ func (d *Dir) commit(jobs []commitJob, taken *entries) error {
 		d.publish(direct, true, len(direct) <= fewLogs)
 	}
 	if slices.ContainsFunc(direct, func(j commitJob) bool { return j.mayJournal }) {
-		d.journal.noteRefused(len(direct))
+		d.journal.noteRefused()
 	}
 	d.chooseWay(jobs, began)
 	d.cfg.Events.committed(began)

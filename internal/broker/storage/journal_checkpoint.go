@@ -29,8 +29,7 @@ const (
 	// also write the data of other programs.
 	filesSyncedSingly = 64
 
-	firstJournalFile  = 256 << 10
-	commitsPerNewFile = 8
+	firstJournalFile = 256 << 10
 	// journalShareOfDisk: the journal takes at most this fraction of the free space.
 	journalShareOfDisk = 16
 )
@@ -38,20 +37,13 @@ const (
 // largestJournalFile returns the size of the last files of a journal with that bound.
 func largestJournalFile(bound int64) int64 { return max(bound/8/vfs.BlockSize, 1) * vfs.BlockSize }
 
-// nextJournalFile returns the size of the file to add to a journal, or 0 if it must not grow. Files double in size.
-// If a commit of rejected bytes has found no space, the file takes several such commits where the limits allow it,
-// because each further step of growth would cost a direct commit.
-func nextJournalFile(files int, size, bound, free, rejected int64) int64 {
-	room := min(bound, free/journalShareOfDisk) - size
-	doubled := min(firstJournalFile<<min(files, 20), largestJournalFile(bound))
-	fitting := min(commitsPerNewFile*rejected, largestJournalFile(bound))
-	switch {
-	case doubled > room:
+// nextJournalFile returns the size of the file to add to a journal, or 0 if it must not grow.
+func nextJournalFile(files int, size, bound, free int64) int64 {
+	next := min(firstJournalFile<<min(files, 20), largestJournalFile(bound))
+	if size+next > min(bound, free/journalShareOfDisk) {
 		return 0
-	case fitting > room:
-		return doubled
 	}
-	return max(doubled, fitting)
+	return next
 }
 
 // checkpointer runs until quit is closed or the directory fails. It has no timer while the journal is empty.
@@ -83,9 +75,9 @@ func (d *Dir) maintainJournal(lastCheckpoint *time.Time, byTime bool) (idle bool
 	k := &d.journal
 	k.mu.Lock()
 	files, used := k.files, k.refused >= commitsBeforeJournal
-	halfFull, rejected := k.size > 0 && k.live.bytes >= k.size/2, k.rejected
+	halfFull, grow := k.size > 0 && k.live.bytes >= k.size/2, k.tooSmall
 	awaited := k.retired < k.awaited && k.awaited <= k.live.upTo || k.writeFailed
-	k.rejected = 0
+	k.tooSmall = false
 	k.mu.Unlock()
 	if !used {
 		return true, nil
@@ -99,7 +91,6 @@ func (d *Dir) maintainJournal(lastCheckpoint *time.Time, byTime bool) (idle bool
 	if byTime {
 		files.EndFile()
 	}
-	grow := rejected > 0
 	if byTime || halfFull || awaited || grow {
 		grow = grow || halfFull && time.Since(*lastCheckpoint) < growBelow
 		*lastCheckpoint = time.Now()
@@ -107,7 +98,7 @@ func (d *Dir) maintainJournal(lastCheckpoint *time.Time, byTime bool) (idle bool
 			return false, err
 		}
 	}
-	ready, err := d.growJournal(files, grow, rejected)
+	ready, err := d.growJournal(files, grow)
 	if err != nil {
 		return false, err
 	}
@@ -126,7 +117,7 @@ func (k *dirJournal) setPaused(paused bool) {
 
 // growJournal adds a file if that is wanted and allowed. A journal needs two, so that one takes commits while
 // the other waits for a checkpoint. It returns whether the journal has them.
-func (d *Dir) growJournal(files *journal.Journal, wanted bool, rejected int64) (ready bool, err error) {
+func (d *Dir) growJournal(files *journal.Journal, wanted bool) (ready bool, err error) {
 	for {
 		count, size := files.Size()
 		if count >= 2 {
@@ -139,7 +130,7 @@ func (d *Dir) growJournal(files *journal.Journal, wanted bool, rejected int64) (
 		if err != nil {
 			return false, err
 		}
-		next := nextJournalFile(count, size, d.cfg.JournalBytes, usage.Free, rejected)
+		next := nextJournalFile(count, size, d.cfg.JournalBytes, usage.Free)
 		if next == 0 {
 			return count >= 2, nil
 		}

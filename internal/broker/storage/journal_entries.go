@@ -74,8 +74,8 @@ type dirJournal struct {
 	refused        int  // commits that the journal could have taken if it had been ready
 	paused         bool // see journalChoice
 	writeFailed    bool // nothing is written until a checkpoint has passed that commit
+	tooSmall       bool // a commit has found no space
 	size           int64
-	rejected       int64 // the size of the largest commit that has found no space since the journal last grew
 
 	live    liveEntries
 	retired ticket // No entry up to this one is live or will be written.
@@ -214,7 +214,7 @@ func (k *dirJournal) noteWrite(e *entries, next uint64, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if errors.Is(err, journal.ErrFull) {
-		k.rejected = max(k.rejected, int64(e.buffer.Size()))
+		k.tooSmall = true
 		k.wakeUp()
 		return
 	}
@@ -242,17 +242,10 @@ func (k *dirJournal) finish(e *entries) {
 }
 
 // noteRefused counts a direct commit of logs that could use a journal, and asks for one after a few.
-// One commit of many logs is enough, because it takes as long as many small ones.
-func (k *dirJournal) noteRefused(logs int) {
+func (k *dirJournal) noteRefused() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.refused == commitsBeforeJournal {
-		return
-	}
 	k.refused++
-	if logs > filesSyncedSingly {
-		k.refused = commitsBeforeJournal
-	}
 	if k.refused == commitsBeforeJournal {
 		k.wakeUp()
 	}

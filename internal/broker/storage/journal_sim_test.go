@@ -158,7 +158,7 @@ func (s *journalSim) start() error {
 	}
 	s.d = d
 	for range commitsBeforeJournal {
-		d.journal.noteRefused(1)
+		d.journal.noteRefused()
 	}
 	// An interrupted move is cancelled, and an interrupted deletion is completed.
 	for i := range s.logs {

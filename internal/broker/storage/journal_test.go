@@ -319,56 +319,21 @@ func TestARemovedJournalTakesTheDirectoryOffline(t *testing.T) {
 func TestNextJournalFile(t *testing.T) {
 	const mib = 1 << 20
 	for _, c := range []struct {
-		name                              string
-		files                             int
-		size, bound, free, rejected, want int64
+		name                    string
+		files                   int
+		size, bound, free, want int64
 	}{
-		{"the first", 0, 0, 128 * mib, 1 << 40, 0, mib / 4},
-		{"doubled", 3, 2 * mib, 128 * mib, 1 << 40, 0, 2 * mib},
-		{"an eighth of the bound at most", 9, 80 * mib, 128 * mib, 1 << 40, 0, 16 * mib},
-		{"at the bound", 12, 120 * mib, 128 * mib, 1 << 40, 0, 0},
-		{"a nearly full disk", 0, 0, 128 * mib, 3 * mib, 0, 0},
-		{"a bound below one block", 0, 0, 100, 1 << 40, 0, 0},
-		{"after a small commit", 2, mib, 128 * mib, 1 << 40, 4096, mib},
-		{"after a large commit", 2, mib, 128 * mib, 1 << 40, mib, 8 * mib},
-		{"after a very large commit", 2, mib, 128 * mib, 1 << 40, 8 * mib, 16 * mib},
-		{"after a large commit on a small disk", 2, mib, 128 * mib, 64 * mib, mib, mib},
+		{"the first", 0, 0, 128 * mib, 1 << 40, mib / 4},
+		{"doubled", 3, 2 * mib, 128 * mib, 1 << 40, 2 * mib},
+		{"an eighth of the bound at most", 9, 80 * mib, 128 * mib, 1 << 40, 16 * mib},
+		{"at the bound", 12, 120 * mib, 128 * mib, 1 << 40, 0},
+		{"a nearly full disk", 0, 0, 128 * mib, 3 * mib, 0},
+		{"a bound below one block", 0, 0, 100, 1 << 40, 0},
 	} {
-		if got := nextJournalFile(c.files, c.size, c.bound, c.free, c.rejected); got != c.want {
+		if got := nextJournalFile(c.files, c.size, c.bound, c.free); got != c.want {
 			t.Errorf("%s: %d bytes, want %d", c.name, got, c.want)
 		}
 	}
-}
-
-func TestANewDirectoryJournalsABurstAfterTwoDirectCommits(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		j := &journalled{t: t, disk: vfs.NewFaulty(vfs.NewMem())}
-		d, err := OpenDir(DirConfig{FS: j.disk, Path: "/data", NodeID: 1, JournalBytes: 64 << 20, ZeroAhead: -1})
-		j.must(err)
-		defer d.Abandon()
-		logs := make([]*Log, 100)
-		for i := range logs {
-			logs[i], err = d.Open(Name{"t", int32(i)}, testID, LogConfig{Create: true, Durable: true})
-			j.must(err)
-		}
-		synctest.Wait()
-		burst := func() {
-			d.committing <- struct{}{} // All appends go into one commit.
-			for _, l := range logs {
-				_, err := l.Append(testBatch(1, 1, 20_000), Append{})
-				j.must(err)
-			}
-			<-d.committing
-			synctest.Wait()
-		}
-		burst() // It has the journal created.
-		burst() // It finds no space there.
-		syncs := slices.DeleteFunc(j.changes(burst), func(call string) bool { return !strings.HasPrefix(call, "sync") })
-		if want := []string{"sync /data/" + JournalName + "/commits.2"}; !slices.Equal(syncs, want) {
-			t.Fatalf("the third commit has the calls %q, want %q", syncs, want)
-		}
-	})
 }
 
 func TestTheJournalPausesOnlyWhileDirectCommitsAreFaster(t *testing.T) {
