@@ -165,7 +165,8 @@ func TestStreamsRemovesMemberThatKeepsItsTasks(t *testing.T) {
 
 func TestStreamsRepeatsLostRevocationOfUnopenedTasks(t *testing.T) {
 	t.Parallel()
-	for _, reported := range []bool{true, false} { // Otherwise the heartbeat whose response is lost has a report.
+	// The heartbeat whose response is lost lists the owned tasks only if the member has not reported them yet.
+	for _, reported := range []bool{true, false} {
 		r := newStreamsRig(t, 1)
 		a, b, c := r.thread("a", "p"), r.thread("b", "q"), r.thread("c", "r")
 		r.settle(a, b)
