@@ -55,6 +55,7 @@ func TestSimCompactedBackup(t *testing.T) {
 		if err != nil {
 			return []string{err.Error()}
 		}
+		time.Sleep(5 * time.Second) // The faults may have left the cleaner no time.
 		if _, records, end := c.readTable(t); records >= end {
 			t.Errorf("the table has %d records below offset %d, want fewer after cleaning", records, end)
 		}

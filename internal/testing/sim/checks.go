@@ -5,6 +5,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"sync"
@@ -165,7 +166,11 @@ func (c *checks) compare(machines []*machine) {
 		if n == nil || n.Partitions() == nil {
 			continue
 		}
-		c.add(c.compareNode(m.id, n))
+		err := c.compareNode(m.id, n)
+		if errors.Is(err, fs.ErrClosed) && (m.killed.Load() || m.running() != n) {
+			continue // A kill has closed the files during the comparison.
+		}
+		c.add(err)
 	}
 }
 
@@ -186,7 +191,7 @@ func (c *checks) repaired(machines []*machine, d time.Duration) error {
 }
 
 func (c *checks) compareNode(id int32, n *node.Node) error {
-	var wrong []string
+	var wrong []error
 	for _, p := range n.Partitions().All() {
 		l := p.Log()
 		if l == nil || strings.HasPrefix(p.Topic(), "__") { // internal topics are compacted
@@ -194,13 +199,10 @@ func (c *checks) compareNode(id int32, n *node.Node) error {
 		}
 		key := partitionKey{p.ID(), p.Index(), p.Topic()}
 		if err := c.logs.read(key, reader{id, n}, l, p.HighWatermark()); err != nil {
-			wrong = append(wrong, err.Error())
+			wrong = append(wrong, err)
 		}
 	}
-	if len(wrong) > 0 {
-		return fmt.Errorf("%s", strings.Join(wrong, "; "))
-	}
-	return nil
+	return errors.Join(wrong...)
 }
 
 // allInSync returns whether every replica is in sync by the newest metadata.

@@ -9,6 +9,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/objstore"
@@ -37,6 +38,7 @@ type machine struct {
 	disk    *vfs.Faulty
 	process *process // nil while the machine is down
 	wg      sync.WaitGroup
+	killed  atomic.Bool // from just before a kill or a power cut until the next start
 
 	mu  sync.Mutex // guards what follows; a leaf
 	up  *node.Node // not nil while it serves requests
@@ -68,6 +70,7 @@ func (m *machine) boot() {
 	ctx, cancel := context.WithCancel(context.Background())
 	l := &process{cancel: cancel, kill: make(chan struct{}), done: make(chan struct{})}
 	m.process = l
+	m.killed.Store(false)
 	m.disk = vfs.NewFaulty(m.mem)
 	var disk vfs.FS = m.disk
 	if m.c.cfg.WrapDisk != nil {
@@ -190,6 +193,7 @@ func (m *machine) kill() {
 		return
 	}
 	close(m.process.kill)
+	m.killed.Store(true)
 	m.host.Kill()
 	m.mem.Kill()
 	if m.serving() {
@@ -210,6 +214,7 @@ func (m *machine) crash() {
 		return
 	}
 	close(m.process.kill)
+	m.killed.Store(true)
 	m.host.PowerOff()
 	m.mem.Kill() // before the clone, which would not have what is acknowledged afterwards
 	left := m.mem.CrashClone(m.c.random.Int64N)
