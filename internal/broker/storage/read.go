@@ -49,7 +49,12 @@ func (l *Log) read(from, upTo int64, maxBytes int, minOne bool, trust segment.Tr
 		return Slice{}, err
 	}
 	for {
+		// The start rises before segments are removed. So if it has not passed from, segs has all records from there on.
 		segs := *l.segs.Load()
+		start = l.start.Load()
+		if from < start {
+			return Slice{}, ErrOffsetOutOfRange{from, start, l.end.Load()}
+		}
 		gone := false
 		for i := segmentFor(segs, from); i < len(segs); i++ {
 			s := segs[i]
@@ -77,10 +82,6 @@ func (l *Log) read(from, upTo int64, maxBytes int, minOne bool, trust segment.Tr
 		}
 		if !gone {
 			return Slice{First: from, Next: from}, nil
-		}
-		start = l.start.Load()
-		if from < start {
-			return Slice{}, ErrOffsetOutOfRange{from, start, l.end.Load()}
 		}
 		if err := l.usable(); err != nil {
 			return Slice{}, err
