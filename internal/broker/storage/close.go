@@ -174,7 +174,7 @@ func (w *cleanStopFiles) log(l *Log) error {
 		return err
 	}
 	l.mu.Lock()
-	b, end := l.producers.AppendSnapshot(nil), l.end.Load()
+	b, end := l.snapshotOf(l.producers), l.end.Load()
 	l.mu.Unlock()
 	if end > l.active.Base() || end > l.start.Load() {
 		if err := l.writeSnapshot(end, b, false); err != nil {

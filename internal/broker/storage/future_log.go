@@ -224,7 +224,7 @@ func (l *Log) copyStateFrom(old *Log) error {
 	l.hw.Store(max(min(hw, l.end.Load()), l.start.Load()))
 	l.producers.Committed(l.hw.Load())
 	l.noteUnstableLocked()
-	snapshot := l.producers.AppendSnapshot(nil)
+	snapshot := l.snapshotOf(l.producers)
 	l.mu.Unlock()
 	if err != nil {
 		return err

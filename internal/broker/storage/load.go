@@ -302,7 +302,7 @@ func (l *Log) producersAt(segs []*segment.Segment, snapshots []int64, end int64)
 		size, _ := segs[i].Tail()
 		bytes += size
 	}
-	bound := segs[i].Base()
+	bound := max(segs[i].Base(), min(start, end)) // A power cut can bring back segments below the start.
 	t := producer.NewTable()
 	at := start
 	for k := len(snapshots) - 1; k >= 0; k-- {

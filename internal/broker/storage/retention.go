@@ -78,6 +78,10 @@ func (l *Log) Retain(now time.Time) (int, error) {
 	follows, uploaded := l.follows(), l.uploadedEnd()
 	l.changingSegments <- struct{}{}
 	defer func() { <-l.changingSegments }()
+	uploaded, err := l.prepareLocalRetention(now, uploaded)
+	if err != nil {
+		return 0, err
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.usable(); err != nil {
@@ -111,7 +115,7 @@ func (l *Log) Retain(now time.Time) (int, error) {
 	if moved {
 		l.dir.cfg.Events.startMoved(l, next)
 	}
-	err := l.renameAway(gone, true) // after a failure the next start deletes the files
+	err = l.renameAway(gone, true) // after a failure the next start deletes the files
 	l.removeSegments(gone)
 	l.dirtyDir = true
 	return n, l.ioError(err)

@@ -96,7 +96,7 @@ func (l *Log) rollLocked(base int64) error {
 			old.Preallocated()
 		}
 		old.Retire()
-		l.dir.sealLater(sealJob{log: l, seg: old, base: base, snapshot: l.producers.AppendSnapshot(nil), truncations: l.truncations})
+		l.dir.sealLater(sealJob{log: l, seg: old, base: base, snapshot: l.snapshotOf(l.producers), truncations: l.truncations})
 	}
 	l.dir.cfg.Events.rolled(l, base)
 	return nil

@@ -2,15 +2,7 @@
 
 package storage
 
-import (
-	"fmt"
-	"path/filepath"
-	"time"
-
-	"gregor/internal/base/vfs"
-	"gregor/internal/broker/storage/producer"
-	"gregor/internal/broker/storage/segment"
-)
+import "time"
 
 // A tiered log (LogConfig.Tiered) has only the newest part of its partition. Its Start is the local start: what lies below
 // is in a store that this package does not know. Its retention is the local one, and deletes only what is uploaded.
@@ -55,50 +47,16 @@ func (l *Log) SegmentBase(offset int64) (int64, error) {
 	return max(segs[segmentFor(segs, offset)].Base(), l.start.Load()), nil
 }
 
-// ProducerSnapshot returns the state of the producers at the base offset of a segment, for RestartAt; nil if it has no valid snapshot.
-func (l *Log) ProducerSnapshot(base int64) []byte {
-	b, err := vfs.ReadFile(l.dir.fs, filepath.Join(l.dirPath(), segment.FileName(base, segment.SnapshotSuffix)))
-	if err != nil || producer.NewTable().Load(b) != nil {
-		return nil
-	}
-	return b
-}
-
-// RestartAt is TruncateFully for a tiered log, which then knows the producers of a snapshot, unless that is nil. Nothing may
-// be appended meanwhile. After a crash in between, the log has forgotten them, as after retention.
-func (l *Log) RestartAt(start int64, snapshot []byte) error {
-	table := producer.NewTable()
-	if snapshot != nil {
-		if err := table.Load(snapshot); err != nil {
-			return fmt.Errorf("%w: %w", ErrInvalidBatch, err)
-		}
-	}
-	if err := l.TruncateFully(start); err != nil || snapshot == nil {
-		return err
-	}
-	if err := l.writeSnapshot(start, snapshot, true); err != nil {
-		return l.ioError(err)
+// prepareLocalRetention returns the next local start of a tiered log, and makes sure that there is a producer snapshot at it.
+// A segment waits until it is sealed, unless the disk is too full for that. changingSegments is held.
+func (l *Log) prepareLocalRetention(now time.Time, uploaded int64) (int64, error) {
+	if uploaded <= l.start.Load() || l.dir.Full() {
+		return uploaded, nil
 	}
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.producers = table
-	l.noteUnstableLocked()
-	return nil
-}
-
-// usesSnapshot tells whether the producer snapshot at an offset is of use to a log that begins at start. In a tiered log that at the
-// start is too, because the producers' records still exist.
-func (l *Log) usesSnapshot(offset, start int64) bool {
-	return offset > start || offset == start && l.cfg.Load().Tiered
-}
-
-// producersAtStart returns the producer table with which a scan of the whole log begins.
-func (l *Log) producersAtStart(base int64) *producer.Table {
-	table := producer.NewTable()
-	if l.cfg.Load().Tiered {
-		if snapshot := l.ProducerSnapshot(base); snapshot != nil {
-			_ = table.Load(snapshot) // ProducerSnapshot has checked it.
-		}
-	}
-	return table
+	segs, sealed := *l.segs.Load(), l.sealedUpTo
+	expired := l.expiredLocked(l.cfg.Load(), segs, now, min(uploaded, sealed, l.hw.Load()))
+	l.mu.Unlock()
+	next := segs[min(expired, len(segs)-1)].Base()
+	return next, l.ioError(l.ensureSnapshot(next))
 }

@@ -217,14 +217,26 @@ func (l *Log) reloadProducersLocked(end int64) error {
 
 // TruncateFully removes all records; the log continues at offset start.
 func (l *Log) TruncateFully(start int64) error {
+	if l.cfg.Load().Tiered && start == l.start.Load() {
+		return l.truncateFully(start, l.ProducerSnapshot(start))
+	}
+	return l.truncateFully(start, nil)
+}
+
+// truncateFully takes a valid snapshot of the producers at start, or nil.
+func (l *Log) truncateFully(start int64, snapshot []byte) error {
 	if err := l.ensureOpen(); err != nil {
 		return err
 	}
 	l.changingSegments <- struct{}{}
 	defer func() { <-l.changingSegments }()
 	err := l.lowerDurablePoint(start, start)
+	if err == nil && snapshot != nil {
+		l.dir.sealAll() // A seal that is under way may write or remove the same file.
+		err = l.writeSnapshotDurably(start, snapshot)
+	}
 	if err == nil {
-		err = l.restartAt(start)
+		err = l.restartAt(start, snapshot)
 	}
 	if err == nil {
 		err = l.dir.fs.SyncDir(l.dirPath())
@@ -236,7 +248,7 @@ func (l *Log) TruncateFully(start int64) error {
 	return l.ioError(err)
 }
 
-func (l *Log) restartAt(start int64) error {
+func (l *Log) restartAt(start int64, snapshot []byte) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.usable(); err != nil {
@@ -244,7 +256,11 @@ func (l *Log) restartAt(start int64) error {
 	}
 	segs := *l.segs.Load()
 	l.dropHandleLocked()
-	err := l.renameAway(segs, true)
+	var err error
+	for i := 0; i < len(segs) && err == nil; i++ {
+		keepsSnapshot := snapshot != nil && segs[i].Base() == start
+		err = l.renameAway(segs[i:i+1], !keepsSnapshot)
+	}
 	var s *segment.Segment
 	if err == nil {
 		s, err = segment.Create(l.dir.segmentConfig(l, l.cfg.Load()), l.path, start, "")
@@ -256,9 +272,9 @@ func (l *Log) restartAt(start int64) error {
 		return err
 	}
 	l.active = s
+	l.start.Store(start) // Readers rely on this order.
 	l.publishLocked([]*segment.Segment{s})
 	l.removeSegments(segs)
-	l.start.Store(start)
 	l.end.Store(start)
 	l.changed()
 	l.flushed.Store(start)
@@ -267,6 +283,9 @@ func (l *Log) restartAt(start int64) error {
 	l.epochs.Clear()
 	l.epochsDirty = true
 	l.producers.Clear()
+	if snapshot != nil {
+		_ = l.producers.Load(snapshot) // The caller has checked it.
+	}
 	l.noteUnstableLocked()
 	l.dirtyDir = true
 	return nil

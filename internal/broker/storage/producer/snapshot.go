@@ -27,8 +27,8 @@ import (
 //	|        |       |         | i64    | i32    | i64     | i32    | of txn |
 //	+--------+-------+---------+--------+--------+---------+--------+--------+
 //
-// It holds only the last batch of each producer. The catalogue written by a clean stop holds all
-// five, in the format of AppendFull.
+// It holds only the last batch of each producer, except in tiered logs. The catalogue written by a clean
+// stop holds all five, in the format of AppendFull.
 const (
 	snapshotVersion = 1
 	snapshotHeader  = 10
@@ -47,29 +47,43 @@ func (t *Table) ids() []int64 {
 }
 
 // AppendSnapshot appends the snapshot file's bytes to b.
-func (t *Table) AppendSnapshot(b []byte) []byte {
+func (t *Table) AppendSnapshot(b []byte) []byte { return t.appendSnapshot(b, 1) }
+
+// AppendSnapshotOfAll is AppendSnapshot with an entry for each remembered batch, the oldest first. A reader that expects
+// one entry for each producer keeps the last, and so gets the same table from both.
+func (t *Table) AppendSnapshotOfAll(b []byte) []byte { return t.appendSnapshot(b, Retained) }
+
+func (t *Table) appendSnapshot(b []byte, batches int8) []byte {
 	start := len(b)
 	b = slices.Grow(b, snapshotHeader+snapshotEntry*len(t.entries))
 	b = binary.BigEndian.AppendUint16(b, snapshotVersion)
-	b = append(b, 0, 0, 0, 0)
-	b = binary.BigEndian.AppendUint32(b, uint32(len(t.entries)))
+	b = binary.BigEndian.AppendUint64(b, 0) // The checksum and the count are set below.
 	for _, pid := range t.ids() {
 		e := t.entries[pid]
-		m := Meta{LastOffset: -1, LastSeq: -1}
+		last := Meta{LastOffset: -1, LastSeq: -1}
 		if e.n > 0 {
-			m = e.batches[e.n-1]
+			last = e.batches[e.n-1]
+			for _, m := range e.batches[max(e.n-batches, 0) : e.n-1] {
+				b = e.appendTo(b, pid, m)
+			}
 		}
-		b = binary.BigEndian.AppendUint64(b, uint64(pid))
-		b = binary.BigEndian.AppendUint16(b, uint16(e.epoch))
-		b = binary.BigEndian.AppendUint32(b, uint32(m.LastSeq))
-		b = binary.BigEndian.AppendUint64(b, uint64(m.LastOffset))
-		b = binary.BigEndian.AppendUint32(b, uint32(m.OffsetDelta))
-		b = binary.BigEndian.AppendUint64(b, uint64(e.lastTimestamp))
-		b = binary.BigEndian.AppendUint32(b, uint32(e.coordinatorEpoch))
-		b = binary.BigEndian.AppendUint64(b, uint64(e.txnFirst))
+		last.Timestamp = e.lastTimestamp
+		b = e.appendTo(b, pid, last)
 	}
+	binary.BigEndian.PutUint32(b[start+6:], uint32((len(b)-start-snapshotHeader)/snapshotEntry))
 	binary.BigEndian.PutUint32(b[start+2:], crc32.Checksum(b[start+6:], castagnoli))
 	return b
+}
+
+func (e *entry) appendTo(b []byte, pid int64, m Meta) []byte {
+	b = binary.BigEndian.AppendUint64(b, uint64(pid))
+	b = binary.BigEndian.AppendUint16(b, uint16(e.epoch))
+	b = binary.BigEndian.AppendUint32(b, uint32(m.LastSeq))
+	b = binary.BigEndian.AppendUint64(b, uint64(m.LastOffset))
+	b = binary.BigEndian.AppendUint32(b, uint32(m.OffsetDelta))
+	b = binary.BigEndian.AppendUint64(b, uint64(m.Timestamp))
+	b = binary.BigEndian.AppendUint32(b, uint32(e.coordinatorEpoch))
+	return binary.BigEndian.AppendUint64(b, uint64(e.txnFirst))
 }
 
 // Load replaces the content of the table by that of a snapshot.
@@ -92,12 +106,15 @@ func (t *Table) Load(b []byte) error {
 	for range n {
 		e := newEntry()
 		pid := r.Int64()
-		e.epoch = r.Int16()
+		if earlier := t.entries[pid]; earlier != nil {
+			e = *earlier
+		}
+		e.setEpoch(r.Int16())
 		m := Meta{LastSeq: r.Int32(), LastOffset: r.Int64(), OffsetDelta: r.Int32(), Timestamp: r.Int64()}
 		e.lastTimestamp, e.coordinatorEpoch = m.Timestamp, r.Int32()
 		e.txnFirst = max(r.Int64(), -1)
 		if m.LastOffset >= 0 {
-			e.batches[0], e.n = m, 1
+			e.add(e.epoch, m)
 		}
 		t.put(pid, e)
 	}

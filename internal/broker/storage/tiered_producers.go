@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/producer"
+	"gregor/internal/broker/storage/segment"
+)
+
+// A producer may repeat a batch that is only in the store by then. So a tiered log keeps a producer snapshot at its local start.
+
+// snapshotOf encodes the producers for this log.
+//
+// Differs from Kafka, whose snapshots have only the last batch of a producer, so that it refuses the retry of an earlier one.
+// A log that is not tiered finds those in its segments.
+func (l *Log) snapshotOf(t *producer.Table) []byte {
+	if l.cfg.Load().Tiered {
+		return t.AppendSnapshotOfAll(nil)
+	}
+	return t.AppendSnapshot(nil)
+}
+
+// ensureSnapshot precedes the deletion of the segments below base. A segment that was sealed after a crash or a
+// truncation may have no snapshot at its end.
+func (l *Log) ensureSnapshot(base int64) error {
+	if base <= l.start.Load() || l.ProducerSnapshot(base) != nil {
+		return nil
+	}
+	segs := *l.segs.Load()
+	var snapshots []int64
+	if first := segs[segmentFor(segs, l.start.Load())].Base(); l.ProducerSnapshot(first) != nil {
+		snapshots = append(snapshots, first)
+	}
+	table, err := l.producersAt(segs, snapshots, base)
+	if err != nil {
+		return err
+	}
+	return l.writeSnapshotDurably(base, l.snapshotOf(table))
+}
+
+// writeSnapshotDurably leaves the snapshot out on a full disk, because its callers are about to free space.
+func (l *Log) writeSnapshotDurably(offset int64, snapshot []byte) error {
+	err := l.writeSnapshot(offset, snapshot, true)
+	if vfs.IsNoSpace(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return l.dir.fs.SyncDir(l.dirPath())
+}
+
+// ProducerSnapshot returns the state of the producers at the base offset of a segment, for RestartAt; nil if it has no valid snapshot.
+func (l *Log) ProducerSnapshot(base int64) []byte {
+	b, err := vfs.ReadFile(l.dir.fs, filepath.Join(l.dirPath(), segment.FileName(base, segment.SnapshotSuffix)))
+	if err != nil || producer.NewTable().Load(b) != nil {
+		return nil
+	}
+	return b
+}
+
+// RestartAt is TruncateFully for a tiered log, which then knows the producers of a snapshot, unless that is nil. Nothing may
+// be appended meanwhile.
+func (l *Log) RestartAt(start int64, snapshot []byte) error {
+	if snapshot != nil {
+		if err := producer.NewTable().Load(snapshot); err != nil {
+			return fmt.Errorf("%w: %w", ErrInvalidBatch, err)
+		}
+	}
+	return l.truncateFully(start, snapshot)
+}
+
+// usesSnapshot tells whether the producer snapshot at an offset is of use to a log that begins at start. In a tiered log that at the
+// start is too, because the producers' records still exist.
+func (l *Log) usesSnapshot(offset, start int64) bool {
+	return offset > start || offset == start && l.cfg.Load().Tiered
+}
+
+// producersAtStart returns the producer table with which a scan of the whole log begins.
+func (l *Log) producersAtStart(base int64) *producer.Table {
+	table := producer.NewTable()
+	if l.cfg.Load().Tiered {
+		if snapshot := l.ProducerSnapshot(base); snapshot != nil {
+			_ = table.Load(snapshot) // ProducerSnapshot has checked it.
+		}
+	}
+	return table
+}
