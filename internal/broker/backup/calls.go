@@ -3,6 +3,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -162,10 +163,11 @@ func (s *Service) atLeader(ctx context.Context, call *plan.Call, t plan.Task, do
 	return result
 }
 
-// errorText leaves out the name of Kafka's error where there is a message.
+// errorText leaves out the name of Kafka's error where there is a message. The text is never empty, because results and
+// responses without one count as successes.
 func errorText(err error) string {
 	if e, ok := err.(*apierror.Error); ok { //nolint:errorlint // A wrapped error has more to say.
-		return e.Message
+		return cmp.Or(e.Message, e.Kind.Description)
 	}
-	return err.Error()
+	return cmp.Or(err.Error(), "an unknown error")
 }
