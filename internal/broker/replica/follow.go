@@ -335,7 +335,7 @@ func (p *Partition) beginTruncation(
 	}
 	p.lastTruncation, p.toldFlushed = p.table.truncations.Add(1), -1
 	p.truncating = make(chan struct{})
-	p.lowerHWLocked(f.HW())
+	p.lowerHWLocked(min(f.HW(), p.hw.Load())) // That of a log that continues at a later offset rises when it is empty.
 	return cut, f, log, nil
 }
 

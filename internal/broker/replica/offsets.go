@@ -74,13 +74,13 @@ func (p *Partition) offsetAt(ctx context.Context, timestamp int64, iso Isolation
 	if err != nil {
 		return nothingFound, err
 	}
-	bound := p.bound(iso)
 	// Until the high watermark has passed the start of its epoch a new leader
 	// may know an older one than its predecessor told clients.
 	var late error
 	if hw := p.hw.Load(); iso != ReadAll && role.epochFrom > hw {
 		late = &Error{kerr.OffsetNotAvailable, fmt.Errorf("high watermark %d is below the start %d of leader epoch %d", hw, role.epochFrom, role.epoch)}
 	}
+	bound := p.bound(iso) // It is read after that check, so it is not the older one.
 	var at storage.TimestampOffset
 	var found bool
 	switch timestamp {

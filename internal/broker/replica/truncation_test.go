@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/replica/partition"
+	"gregor/internal/broker/storage"
 )
 
 // TestMetadataDoNotWaitForACut: while a follower's log is being cut, and its
@@ -85,5 +87,26 @@ func TestMetadataDoNotWaitForACut(t *testing.T) {
 			})
 			c.same("t", end)
 		})
+	}
+}
+
+// A follower that is about to continue at a later offset must not count its old records as committed.
+func TestHighWatermarkRisesAfterTheLogIsEmptied(t *testing.T) {
+	t.Parallel()
+	c := beginLate(t, 30)
+	defer c.close()
+	c.link(2, 1, false)
+	p := c.member(2).table.Named("t", 0)
+	epoch, _ := p.LeaderEpoch()
+	var during int64
+	err := p.truncate(epoch, func(f *partition.Follower, log *storage.Log) (func() error, error) {
+		f.Restarted(100)
+		return func() error {
+			during = p.HighWatermark()
+			return log.TruncateFully(100)
+		}, nil
+	})
+	if err != nil || during > 60 || p.HighWatermark() != 100 {
+		t.Errorf("the high watermark is %d and then %d, with error %v; want at most 60 and then 100", during, p.HighWatermark(), err)
 	}
 }
