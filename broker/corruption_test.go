@@ -302,7 +302,7 @@ var headerBytes = func() (at []int64) {
 
 func TestFlippedBits(t *testing.T) {
 	t.Parallel()
-	ctx := within(t, 3*time.Minute)
+	ctx := within(t, 30*time.Minute) // The subtests wait for their turn among all parallel tests of the package.
 	im := takeImages(ctx, t)
 	seed := rand.Uint64() >> 1
 	if one, err := strconv.ParseUint(os.Getenv("SEED"), 10, 64); err == nil {

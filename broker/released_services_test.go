@@ -49,6 +49,7 @@ func newReleasedNode(t *testing.T) *releasedNode {
 		"listeners=PLAINTEXT://" + n.addr + ",SASL_PLAINTEXT://" + n.saslAddr, "sasl.enabled.mechanisms=SCRAM-SHA-256",
 		"delegation.token.secret.key=released", "delegation.token.expiry.time.ms=" + century, "delegation.token.max.lifetime.ms=" + century,
 		"log.retention.ms=-1",
+		"log.cleaner.delete.retention.ms=" + century, // Streams discards local state that is older.
 		// The members that were killed must expire soon.
 		"group.streams.min.session.timeout.ms=3000", "group.streams.session.timeout.ms=3000",
 		"connect.session.timeout.ms=6000", "connect.heartbeat.interval.ms=500", "connect.scheduled.rebalance.max.delay.ms=0",

@@ -7,7 +7,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,6 +18,7 @@ import (
 
 	"gregor/broker"
 	"gregor/internal/client/admin"
+	"gregor/internal/testing/freeport"
 )
 
 // These tests run the commands of `gregor cluster` on three nodes in this process, connected by TCP.
@@ -49,16 +49,12 @@ min.insync.replicas=2
 // threeConfs writes the properties of three nodes, the data of each beside them.
 func threeConfs(t *testing.T) (addrs, confs []string) {
 	t.Helper()
-	var held []net.Listener
 	for range 6 { // three of brokers, three of controllers
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		addr, err := freeport.Addr()
 		if err != nil {
 			t.Fatal(err)
 		}
-		held, addrs = append(held, l), append(addrs, l.Addr().String())
-	}
-	for _, l := range held {
-		l.Close()
+		addrs = append(addrs, addr)
 	}
 	var voters []string
 	for i := range 3 {
@@ -80,6 +76,8 @@ func threeConfs(t *testing.T) (addrs, confs []string) {
 // them too.
 func startNodes(t *testing.T, confs ...string) (stops []func() error) {
 	t.Helper()
+	ctx, giveUp := context.WithCancel(t.Context())
+	t.Cleanup(giveUp)
 	var wg sync.WaitGroup
 	for _, conf := range confs {
 		b, err := broker.New(broker.Config{File: conf})
@@ -89,8 +87,9 @@ func startNodes(t *testing.T, confs ...string) (stops []func() error) {
 		stop := sync.OnceValue(b.Stop)
 		stops = append(stops, stop)
 		wg.Go(func() {
-			if err := b.Start(t.Context()); err != nil {
+			if err := b.Start(ctx); err != nil {
 				t.Error(err)
+				giveUp() // The others would wait for this node.
 			}
 		})
 		t.Cleanup(func() {

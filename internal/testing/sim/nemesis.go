@@ -273,10 +273,10 @@ func lostDisk(c *Cluster) (string, func()) {
 		if err != nil || v == nil || len(voters) < c.cfg.Nodes {
 			return "", nil
 		}
+		if !c.checks.allInSync() { // the request took time
+			return "", nil
+		}
 		c.lostDiskID, c.lostDirectory = m.id, v.ReplicaDirectoryID
-	}
-	if !c.checks.allInSync() { // the requests took time
-		return "", nil
 	}
 	c.diskLost = true
 	m.kill()

@@ -313,6 +313,7 @@ func TestOnlyHarmlessWritesAreRetriedAfterATimeout(t *testing.T) {
 			f.slow = c.slow
 			err := f.task.Write(t.Context(), records(nil, object{"a": "x"}))
 			time.Sleep(2 * time.Hour)
+			synctest.Wait()
 			retried, limited := errors.As(err, new(*connect.RetriableError)), errors.As(err, new(*connect.RecurringError))
 			if retried != c.retried || limited == c.retried || slices.Contains(f.log, commit) != c.committed {
 				t.Errorf("%+v: error %v after %q", c, err, f.log)
