@@ -244,7 +244,7 @@ func (n *Node) makeRoles(rules *customrules.Rules) {
 	}
 	n.replicas = &replicaHost{
 		env: shared, fs: files, dirs: n.dirs, entry: entry, self: n.self, connector: n.connector,
-		schemaCheck: n.services.SchemaCheck, quorumLost: n.quorum.stopping.MajorityLost,
+		schemaCheck: n.services.SchemaCheck, inService: n.control.inService, quorumLost: n.quorum.stopping.MajorityLost,
 		mirrors: mirror.New(),
 		cleaner: cleaner.New(cleaner.Config{
 			FS: files, Settings: n.live, Image: n.Image, Now: n.cfg.Now, Logger: n.logs.Logger(logCleaner),

@@ -39,6 +39,7 @@ type replicaHost struct {
 	schemaCheck topics.SchemaCheck
 	remote      replica.Remote // nil: there is no store
 	quorumLost  func(context.Context) <-chan struct{}
+	inService   func() bool // tells whether this broker cannot have been fenced yet
 
 	table      *replica.Table
 	membership *membership.Membership
@@ -72,7 +73,7 @@ func (h *replicaHost) openDirs(context.Context) error {
 	h.membership = h.newMembership()
 	h.requests = h.newRequests()
 	h.table = replica.NewTable(replica.Config{
-		NodeID: b.NodeID, Controller: h.requests, Topic: h.topicConfig, MaxLag: b.Replica.LagMax,
+		NodeID: b.NodeID, Controller: h.requests, Topic: h.topicConfig, MaxLag: b.Replica.LagMax, InService: h.inService,
 		Fetch: h.fetchConfig(), RackAware: func() bool { return h.live.Broker().Replica.RackAware },
 		Events: h.storageEvents(), Cordoned: func(d *storage.Dir) bool { return d.Full() || h.dirs.IsCordoned(d) },
 		Stray: func(dir string, name storage.Name) {

@@ -41,7 +41,7 @@ func (n *Node) buildAPI() error {
 	n.server.sessions = api.NewSessions(b.Fetch.SessionSlots)
 	admission, txnRows := n.coordination.txnFamilies(n.control.ids)
 	groups := n.coordination.makeGroupAPI(admission)
-	n.replicas.startSharePartitions(n.control.client, n.coordination.shareState, n.control.inService)
+	n.replicas.startSharePartitions(n.control.client, n.coordination.shareState)
 	n.reporter = n.newReporter()
 	families := [][]api.Route{
 		api.NewProduce(api.ProduceConfig{

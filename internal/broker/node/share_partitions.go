@@ -19,9 +19,8 @@ import (
 // deadLetterLevel is the level of share.version that brings dead letters (KIP-1191).
 const deadLetterLevel = 2
 
-// startSharePartitions starts the delivery to share groups. inService tells whether this broker cannot have
-// been fenced yet.
-func (h *replicaHost) startSharePartitions(client *controllerapi.Client, store *persister.Client, inService func() bool) {
+// startSharePartitions starts the delivery to share groups.
+func (h *replicaHost) startSharePartitions(client *controllerapi.Client, store *persister.Client) {
 	b := h.live.Broker()
 	here := hosted.Partitions{Table: h.table, Image: h.image}
 	h.deadLetterPeers = h.connector.NewPool()
@@ -35,7 +34,7 @@ func (h *replicaHost) startSharePartitions(client *controllerapi.Client, store *
 		StillLeads: func(log *replica.Partition) bool {
 			// Without another replica there can be no other leader.
 			p := h.image.Load().Partition(log.Topic(), log.Index())
-			return p != nil && len(p.Replicas) < 2 || inService()
+			return p != nil && len(p.Replicas) < 2 || h.inService()
 		},
 		DeadLetters: &deadletter.Writer{
 			Settings: h.live.Broker, Image: h.image.Load, Controller: client.Do, Table: h.table, Peers: h.deadLetterPeers, Now: h.now,

@@ -62,6 +62,10 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 	default:
 		res.Bound = res.LogEnd
 	}
+	if r.From > res.LogEnd && r.Isolation != ReadAll && p.mayBeReplaced() {
+		// Differs from Kafka, whose OFFSET_OUT_OF_RANGE resets a consumer that has the offset from a newer leader.
+		return res, kerr.NotLeaderForPartition
+	}
 	if pointer := p.Tiered(); pointer != nil {
 		local, err := p.readTiered(log, pointer, &r, &res)
 		if !local {
@@ -124,6 +128,12 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 		}
 	}
 	return res, nil
+}
+
+// mayBeReplaced tells whether the partition may have a leader that this broker does not know of.
+func (p *Partition) mayBeReplaced() bool {
+	inService := p.table.config.InService
+	return p.role.Load().hasPeers && inService != nil && !inService()
 }
 
 func readLog(log *storage.Log, r ReadRequest, upTo int64) (storage.Slice, error) {

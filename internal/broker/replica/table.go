@@ -45,6 +45,8 @@ type Config struct {
 	Fetch  FetchConfig   // how this node follows
 	// RackAware: consumers are sent to the replica of their rack; nil: never.
 	RackAware func() bool
+	// InService tells whether this broker cannot have been fenced yet; nil: always.
+	InService func() bool
 	// Events are called for what happens in the directories, after the table has
 	// handled them.
 	Events storage.Events
