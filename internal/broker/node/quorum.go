@@ -43,7 +43,7 @@ type quorumMember struct {
 	sender   *transport.Sender
 	receiver atomic.Pointer[transport.Receiver]
 	observer *observer.Observer
-	// locator finds voters that have moved; nil: this node is no controller of a dynamic quorum.
+	// locator finds voters that have moved or are new; nil: this node is no controller.
 	locator atomic.Pointer[discovery.Locator]
 	// controllers are connections for requests about the quorum, by node id.
 	controllers  *peer.Pool
@@ -84,7 +84,7 @@ func (qm *quorumMember) makeSender() {
 	qm.sender = transport.New(transport.Config{
 		Cluster: qm.entry.Cluster, Peer: qm.connector.ToControllers(), Timeout: b.Quorum.RequestTimeout,
 		Address: func(id uint64) (string, error) {
-			v, ok := qm.raft.Membership().Voter(id)
+			v, ok := qm.voter(id)
 			if !ok {
 				return "", fmt.Errorf("%x is no voter", id)
 			}
@@ -92,7 +92,7 @@ func (qm *quorumMember) makeSender() {
 		},
 		PortRefuses: qm.connector.PortRefuses, Tick: join.ElectionTick(b.Quorum),
 		StateChanged: func(id uint64, err error) {
-			v, _ := qm.raft.Membership().Voter(id)
+			v, _ := qm.voter(id)
 			if err != nil {
 				log.Warn("a controller does not answer", "controller", v.ID, "error", err)
 			} else {

@@ -79,14 +79,24 @@ func (qm *quorumMember) controllerAddrs() (addrs []string) {
 	return addrs
 }
 
-// startLocator starts the search for voters that have moved. A static quorum has its addresses in the settings.
+// voter finds a voter by its Raft id, also one whose addition this node has not applied yet.
+func (qm *quorumMember) voter(raftID uint64) (quorum.Voter, bool) {
+	v, ok := qm.raft.Membership().Voter(raftID)
+	if locator := qm.locator.Load(); locator != nil && !ok {
+		return locator.Reported(raftID)
+	}
+	return v, ok
+}
+
+// startLocator starts the search for voters that have moved or are new.
 func (qm *quorumMember) startLocator() {
 	b := qm.live.Broker()
-	if !b.IsController || len(b.QuorumVoters) > 0 {
+	if !b.IsController {
 		return
 	}
 	qm.locator.Store(discovery.StartLocator(discovery.LocatorConfig{
 		Node: b.NodeID, Cluster: qm.entry.Cluster, Membership: qm.raft.Membership, Candidates: qm.entry.Bootstrap(),
+		Static:    len(b.QuorumVoters) > 0,
 		Stored:    func(v quorum.Voter) (string, error) { return join.VoterAddr(b, v) },
 		Handshake: qm.entry.HandshakeWith,
 		HasLeader: func() bool {

@@ -21,6 +21,8 @@ type LocatorConfig struct {
 	Stored     func(quorum.Voter) (string, error)
 	// Candidates are the addresses at which voters are searched: controller.quorum.bootstrap.servers.
 	Candidates []string
+	// Static: the addresses are in the settings, so voters cannot move.
+	Static bool
 	// Handshake returns the handshake of the node at an address, and false if none answers in time.
 	Handshake func(ctx context.Context, addr string) (Handshake, bool)
 	HasLeader func() bool
@@ -36,14 +38,18 @@ type LocatorConfig struct {
 //
 // Differs from Kafka, whose voters send their requests for votes to the stored addresses only.
 //
-// Concurrency: one goroutine searches until Close. mu is a leaf and guards moved.
+// In every quorum it also collects the voters that other nodes know. A node that has missed the addition of
+// its leader must answer that leader before it gets the change.
+//
+// Concurrency: one goroutine searches until Close. mu is a leaf and guards moved and reported.
 type Locator struct {
 	cfg     LocatorConfig
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	mu    sync.Mutex
-	moved map[uint64]move // by Raft id
+	mu       sync.Mutex
+	moved    map[uint64]move         // by Raft id
+	reported map[uint64]quorum.Voter // by Raft id
 }
 
 type move struct{ stored, found string }
@@ -60,7 +66,7 @@ const (
 // StartLocator makes a Locator and starts its goroutine.
 func StartLocator(cfg LocatorConfig) *Locator {
 	ctx, cancel := context.WithCancel(context.Background())
-	l := &Locator{cfg: cfg, cancel: cancel, moved: map[uint64]move{}}
+	l := &Locator{cfg: cfg, cancel: cancel, moved: map[uint64]move{}, reported: map[uint64]quorum.Voter{}}
 	l.running.Go(func() { l.run(ctx) })
 	return l
 }
@@ -81,6 +87,25 @@ func (l *Locator) Address(v quorum.Voter, stored string) string {
 	return stored
 }
 
+// Reported returns a voter that another node of the cluster has named.
+func (l *Locator) Reported(raftID uint64) (quorum.Voter, bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	v, ok := l.reported[raftID]
+	return v, ok
+}
+
+func (l *Locator) noteVoters(g Handshake) {
+	if g.Refusal != "" || g.Cluster != l.cfg.Cluster {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, v := range g.CurrentVoters {
+		l.reported[v.RaftID()] = v
+	}
+}
+
 func (l *Locator) run(ctx context.Context) {
 	tick := time.NewTicker(searchInterval)
 	defer tick.Stop()
@@ -91,7 +116,7 @@ func (l *Locator) run(ctx context.Context) {
 		case <-tick.C:
 		}
 		// The first search is always made, because that is when voters have most likely moved.
-		if !l.cfg.Membership().Self || l.cfg.HasLeader() && round%searchWithLeaderEvery != 1 {
+		if !l.cfg.Membership().Self || l.cfg.HasLeader() && (l.cfg.Static || round%searchWithLeaderEvery != 1) {
 			continue
 		}
 		missing := l.search(ctx)
@@ -123,6 +148,9 @@ func (l *Locator) search(ctx context.Context) (missing []string) {
 			l.note(v, move{stored[i], stored[i]})
 			continue
 		}
+		if l.cfg.Static {
+			continue
+		}
 		at := slices.IndexFunc(candidates(), isVoter)
 		if at < 0 {
 			missing = append(missing, v.String()+" at "+stored[i])
@@ -141,6 +169,7 @@ func (l *Locator) ask(ctx context.Context, addrs []string) []Handshake {
 		asking.Go(func() {
 			if g, ok := l.cfg.Handshake(ctx, addr); ok {
 				answers[i] = g
+				l.noteVoters(g)
 			}
 		})
 	}
