@@ -69,9 +69,10 @@ func TestSimCompactedBackup(t *testing.T) {
 	})
 }
 
+const writesOfKey = 20
+
 // tableChange returns the record for an offset. Each key is written for a while, and every second one is then deleted.
 func tableChange(offset int64) *kgo.Record {
-	const writesOfKey = 20
 	key := offset / writesOfKey
 	if offset%writesOfKey == 0 && key%2 == 1 {
 		return &kgo.Record{Key: strconv.AppendInt(nil, key-1, 10)}
@@ -124,9 +125,8 @@ func (c *Cluster) checkTable(t *testing.T, p takenPoint) []string {
 	for offset := range end {
 		want.apply(tableChange(offset))
 	}
-	if next := tableChange(end); next.Value == nil && got[string(next.Key)] == "" {
-		want.apply(next)
-		end++
+	if tableChange(end+writesOfKey).Value == nil {
+		end += writesOfKey + 1 // The table is the same when the next key has been written and deleted.
 	}
 	if !maps.Equal(got, want) || end < p.committed {
 		return []string{fmt.Sprintf("the table ends at %d and has %v, want at least %d and %v", end, got, p.committed, want)}
