@@ -139,6 +139,10 @@ func (p *Partition) append(v batch.View, acks int16, o AppendOptions) (Result, e
 	stamp := v.MaxTimestamp()
 	stamped := v.Attributes().LogAppendTime()
 	done, err := log.Append(v, a)
+	if errors.Is(err, storage.ErrOutOfOrderSequence) && p.mayBeReplaced() {
+		// Differs from Kafka, which reports lost records although a newer leader may have the batches in between.
+		return Result{}, kerr.NotLeaderForPartition
+	}
 	if err != nil {
 		p.failed(err)
 		return Result{}, translate(err)

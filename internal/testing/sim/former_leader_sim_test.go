@@ -13,10 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/protocol/batch"
 )
 
 // TestSimFormerLeader: a consumer with old metadata takes over an offset that only the new leader has. The former leader
-// must not call it out of range, because the consumer would then reset its position.
+// must not call it out of range, because the consumer would then reset its position. Nor may it call a producer's next
+// sequence out of order, which tells the producer that records are lost.
 func TestSimFormerLeader(t *testing.T) {
 	t.Parallel()
 	eachSeed(t, Config{Nodes: 3, Replicas: 3}, 3, 10*cost, func(t *testing.T, c *Cluster) []string {
@@ -38,13 +41,21 @@ func TestSimFormerLeader(t *testing.T) {
 				t.Errorf("%s, a fetch at offset %d gets %v, want %v", when, offset, err, want)
 			}
 		}
+		expectOfProducer := func(when string, sequence int32, want error) {
+			if err := produceAt(t, client.SeedBrokers()[id-1], topic.ID, sequence); !errors.Is(err, want) {
+				t.Errorf("%s, a batch with sequence %d gets %v, want %v", when, sequence, err, want)
+			}
+		}
 		time.Sleep(5 * time.Second)
-		expect("while it leads", 2, kerr.OffsetOutOfRange)
+		expect("while it leads", 3, kerr.OffsetOutOfRange)
+		expectOfProducer("while it leads", 0, nil)
+		expectOfProducer("while it leads", 2, kerr.OutOfOrderSequenceNumber)
 		leader := c.machines[id-1 : id]
 		c.net.Part(ips(leader), ips(c.others(leader)))
 		defer c.net.HealAll()
 		time.Sleep(5 * time.Second)
-		expect("when it is cut off", 2, kerr.NotLeaderForPartition)
+		expect("when it is cut off", 3, kerr.NotLeaderForPartition)
+		expectOfProducer("when it is cut off", 2, kerr.NotLeaderForPartition)
 		expect("when it is cut off", 0, nil)
 		return c.checks.violations()
 	})
@@ -55,6 +66,24 @@ func fetchAt(t *testing.T, broker *kgo.Broker, topic [16]byte, offset int64) err
 	partition.FetchOffset = offset
 	req := kmsg.NewPtrFetchRequest()
 	req.Topics = []kmsg.FetchRequestTopic{{TopicID: topic, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
+	resp, err := req.RequestWith(t.Context(), broker)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+}
+
+func produceAt(t *testing.T, broker *kgo.Broker, topic [16]byte, sequence int32) error {
+	b := batch.NewBuilder(batch.None)
+	b.SetProducer(1<<20, 0, sequence)
+	b.Append(time.Now().UnixMilli(), nil, nil)
+	records, err := b.Bytes()
+	if err != nil {
+		return err
+	}
+	req := kmsg.NewPtrProduceRequest()
+	req.Acks = -1
+	req.Topics = []kmsg.ProduceRequestTopic{{TopicID: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: records}}}}
 	resp, err := req.RequestWith(t.Context(), broker)
 	if err != nil {
 		return err
