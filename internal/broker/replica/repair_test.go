@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -333,4 +334,23 @@ func TestRepairKnowsProducers(t *testing.T) {
 	if r := await(10); r.Duplicate || r.BaseOffset != 11 {
 		t.Errorf("the next batch: %+v", r)
 	}
+}
+
+// A repair may first wait for replicas that are down. A retry of a damaged batch must not be appended meanwhile.
+func TestProducersWaitLongerThanARepair(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var p Partition
+		p.producersUnknownUntil.Store(notLedYet)
+		for waits := range 3 {
+			if p.producersKnown() {
+				t.Fatalf("producers are accepted after %d unanswered requests of a repair", waits)
+			}
+			time.Sleep(repairWait)
+		}
+		time.Sleep(repairHolds)
+		if !p.producersKnown() {
+			t.Error("producers are still refused when the time for the repair is over")
+		}
+	})
 }
