@@ -50,7 +50,7 @@ import (
 // After an unclean stop the state of producers is rebuilt from the log, and lacks the
 // damaged batches: the next batches of these producers would seem out of order, and
 // repeated ones new. So idempotent producers are told to try again until the log is
-// repaired, for ten seconds at most.
+// repaired, for one minute at most.
 //
 // The topics of coordinators are an exception: without a lost commit, an older one would
 // count as the newest. Such a range stays damaged, so that the coordinator of that partition

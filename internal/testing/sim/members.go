@@ -113,6 +113,23 @@ func (c *checks) hosts(id int32) bool {
 	return false
 }
 
+// keeps returns whether, by the newest metadata, a broker has a replica of a log that is not being removed.
+func (c *checks) keeps(id int32, log string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.newest == nil {
+		return false
+	}
+	for t := range c.newest.Topics() {
+		for i, p := range t.Partitions() {
+			if fmt.Sprintf("%s-%d", t.Name, i) == log {
+				return slices.Contains(p.Replicas, id) && !slices.Contains(p.Removing, id)
+			}
+		}
+	}
+	return false
+}
+
 // topic returns a topic from the newest metadata, or nil.
 func (c *checks) topic(name string) *meta.Topic {
 	c.mu.Lock()

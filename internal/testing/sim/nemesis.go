@@ -293,7 +293,7 @@ func lostDisk(c *Cluster) (string, func()) {
 }
 
 // flippedBits restarts some nodes, or all, with damaged records. Each damaged record is
-// valid on another disk, so no disk may be lost in the same run.
+// valid on another replica, so no disk may be lost in the same run.
 func flippedBits(c *Cluster) (string, func()) {
 	if c.diskLost {
 		return "", nil
@@ -307,15 +307,12 @@ func flippedBits(c *Cluster) (string, func()) {
 		if m.process != nil {
 			continue
 		}
-		var others []vfs.FS
-		for _, o := range c.others([]*machine{m}) {
-			others = append(others, o.mem.CrashClone(func(int64) int64 { return 0 })) // what is left if the power fails next
-		}
 		dirs, _ := m.mem.List("/data")
 		for _, d := range dirs {
 			if !strings.HasPrefix(d.Name(), "t-") || strings.Contains(d.Name(), ".") { // being deleted
 				continue
 			}
+			others := c.otherReplicaDisks(m, d.Name())
 			at, err := flips.Flip(m.mem, "/data/"+d.Name(), others, 1+c.random.IntN(4), c.random.IntN)
 			if err != nil {
 				c.checks.report("flip bits: " + err.Error())
@@ -327,6 +324,18 @@ func flippedBits(c *Cluster) (string, func()) {
 		}
 	}
 	return what, undo
+}
+
+// otherReplicaDisks returns what a power cut would leave on the disks of a log's other replicas.
+// The disk of a former replica may still have the log, but no repair asks that node.
+func (c *Cluster) otherReplicaDisks(m *machine, log string) []vfs.FS {
+	var disks []vfs.FS
+	for _, o := range c.others([]*machine{m}) {
+		if c.checks.keeps(o.id, log) {
+			disks = append(disks, o.mem.CrashClone(func(int64) int64 { return 0 }))
+		}
+	}
+	return disks
 }
 
 func fullDisk(c *Cluster) (string, func()) {
