@@ -53,9 +53,11 @@ async function produce () {
   const p = kafka.producer({ idempotent: yes('idempotent'), maxInFlightRequests: yes('idempotent') ? 1 : 5 })
   await p.connect()
   const start = num('start', 0); const n = num('n', 1); const size = num('size', 100)
+  // When a leader moves, kafkajs may drop records of a send to several partitions (docs/guide/clients.md).
+  const perSend = a.bootstrap.includes(',') ? 1 : 50
   for (let i = start; i < start + n;) {
     const messages = []
-    for (; i < start + n && messages.length < 50; i++) {
+    for (; i < start + n && messages.length < perSend; i++) {
       messages.push({ key: yes('keyed') ? `key-${i % 17}` : null, value: payload(i, size), headers: yes('headers') ? { [`h-${i}`]: `v-${i}` } : {} })
     }
     // kafkajs reports base offsets by partition, not one a record
