@@ -125,6 +125,9 @@ func (r *logRecovery) scan(bases []int64) error {
 			// the log ends before the gap.
 			return r.dropSegments(bases[i:])
 		}
+		if i > 0 {
+			r.resumeProducers(base)
+		}
 		s := segment.Open(cfg, l.path, segment.Known{Base: base})
 		var aborted []AbortedTxn
 		until := int64(math.MaxInt64)

@@ -72,6 +72,33 @@ func (l *tieredLog) deleteUploaded() {
 func (l *tieredLog) kill()     { l.openOn(l.disk.CrashClone(func(int64) int64 { return 1 })) }
 func (l *tieredLog) cutPower() { l.openOn(l.disk.CrashClone(func(int64) int64 { return 0 })) }
 
+// The deletions of segments can reach the disk in any order, and before the new local start does.
+func TestProducersAfterAPartlyUndoneDeletion(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := &tieredLog{t: t}
+		l.openOn(vfs.NewMem())
+		_, err := l.send(0)
+		l.succeed(err)
+		l.succeed(l.Roll())
+		l.fill()
+		l.succeed(l.FlushStart())
+		l.kill()
+		l.succeed(l.disk.Remove(filepath.Join(l.path, segment.FileName(1, segment.LogSuffix))))
+		l.succeed(l.writeSnapshotDurably(uploadedBatches, l.snapshotOf(l.producers)))
+		l.kill()
+
+		got, err := l.send(1)
+		if err != nil || !got.Duplicate || got.First != 1 {
+			t.Fatalf("retry of a batch of the deleted segment: %+v, %v; want a duplicate at offset 1", got, err)
+		}
+		got, err = l.send(uploadedBatches)
+		if err != nil || got.Duplicate {
+			t.Fatalf("the next batch: %+v, %v; want it appended", got, err)
+		}
+	})
+}
+
 func TestRetriesOfUploadedBatches(t *testing.T) {
 	t.Parallel()
 	for name, events := range map[string]func(*tieredLog){
