@@ -139,7 +139,7 @@ const (
 	repairFirst = 20 * time.Millisecond
 	repairMost  = 5 * time.Second
 	repairWait  = 10 * time.Second // for one answer
-	repairHolds = time.Minute      // producers; several times repairWait, and half of their default delivery.timeout.ms
+	repairHolds = time.Minute      // Producers wait this long: more than repairWait, less than the default delivery.timeout.ms.
 	repairGone  = time.Minute      // for a replica that is being removed
 	repairAlone = 6                // attempts of a leader before it gives up the lead: 1.3 s
 )
