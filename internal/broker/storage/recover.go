@@ -34,6 +34,9 @@ func (l *Log) recover() error {
 		// point does not. If that is too low, the leader or the followers raise it.
 		start, hw = pt.start, pt.hw
 		recoveryPoint = min(recoveryPoint, pt.durable)
+		if f, err = l.finishDeletion(f, start); err != nil {
+			return err
+		}
 	}
 	durable := max(pt.durable, recoveryPoint)
 	if len(f.bases) == 0 {
@@ -124,9 +127,6 @@ func (r *logRecovery) scan(bases []int64) error {
 			// The tail of the segment before never reached the disk, although this one did:
 			// the log ends before the gap.
 			return r.dropSegments(bases[i:])
-		}
-		if i > 0 {
-			r.resumeProducers(base)
 		}
 		s := segment.Open(cfg, l.path, segment.Known{Base: base})
 		var aborted []AbortedTxn

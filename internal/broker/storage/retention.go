@@ -3,8 +3,12 @@
 package storage
 
 import (
+	"errors"
+	"io/fs"
+	"path/filepath"
 	"time"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/segment"
 )
 
@@ -82,6 +86,18 @@ func (l *Log) Retain(now time.Time) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	n, err := l.startAfterExpired(now, follows, uploaded)
+	if n == 0 || err != nil {
+		return 0, err
+	}
+	if err := l.syncBeforeDeletion(); err != nil {
+		return 0, l.ioError(err)
+	}
+	return n, l.deleteOldest(n)
+}
+
+// startAfterExpired raises the log start offset past the expired segments, so that no reader opens them, and returns their number.
+func (l *Log) startAfterExpired(now time.Time, follows bool, uploaded int64) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.usable(); err != nil {
@@ -104,21 +120,67 @@ func (l *Log) Retain(now time.Time) (int, error) {
 		}
 		segs = *l.segs.Load()
 	}
-	// The log start offset is raised first, so that no reader opens a deleted segment.
 	next := segs[n].Base()
 	moved := next > l.start.Load()
 	if err := l.incrementStartLocked(next); err != nil {
 		return 0, err
 	}
-	gone := segs[:n:n]
-	l.publishLocked(segs[n:len(segs):len(segs)])
 	if moved {
 		l.dir.cfg.Events.startMoved(l, next)
 	}
-	err = l.renameAway(gone, true) // after a failure the next start deletes the files
+	return n, nil
+}
+
+// syncBeforeDeletion makes the log start offset and the name of its segment durable. A power cut can undo any part of a
+// deletion, and recovery needs both to tell the resulting gaps from damage. A full disk does not prevent a deletion.
+func (l *Log) syncBeforeDeletion() error {
+	err := l.dir.fs.SyncDir(l.dirPath())
+	if err == nil {
+		err = l.dir.durablePoints.syncWritten()
+	}
+	if vfs.IsNoSpace(err) {
+		return nil
+	}
+	return err
+}
+
+func (l *Log) deleteOldest(n int) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	segs := *l.segs.Load()
+	gone := segs[:n:n]
+	l.publishLocked(segs[n:len(segs):len(segs)])
+	err := l.renameAway(gone, true) // after a failure the next start deletes the files
 	l.removeSegments(gone)
 	l.dirtyDir = true
-	return n, l.ioError(err)
+	return l.ioError(err)
+}
+
+// finishDeletion deletes the segments that end at or below start before a recovery reads them, and returns the remaining files.
+func (l *Log) finishDeletion(f logFiles, start int64) (logFiles, error) {
+	n := 0
+	for n+1 < len(f.bases) && f.bases[n+1] <= start {
+		n++
+	}
+	if n == 0 {
+		return f, nil
+	}
+	if err := l.syncBeforeDeletion(); err != nil { // After a kill, start may be in the page cache only.
+		return f, err
+	}
+	suffixes := []string{segment.SnapshotSuffix, segment.IndexSuffix, segment.TimeSuffix, segment.TxnSuffix, segment.LogSuffix}
+	for _, base := range f.bases[:n] {
+		for _, suffix := range suffixes {
+			err := l.dir.fs.Remove(filepath.Join(l.path, segment.FileName(base, suffix)))
+			if err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return f, err
+			}
+		}
+	}
+	return l.list()
 }
 
 // follows tells whether the log takes its start offset from another log.

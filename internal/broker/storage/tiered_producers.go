@@ -90,12 +90,3 @@ func (l *Log) producersAtStart(base int64) *producer.Table {
 	}
 	return table
 }
-
-// resumeProducers takes the producers from the snapshot at a segment's base if local retention has deleted segments before it.
-// A power cut can bring back only some of those, and the scan has then missed batches.
-func (r *logRecovery) resumeProducers(base int64) {
-	followsDeletion := base == r.l.start.Load() || base > r.end
-	if followsDeletion && r.l.cfg.Load().Tiered && r.l.ProducerSnapshot(base) != nil {
-		r.table = r.l.producersAtStart(base)
-	}
-}

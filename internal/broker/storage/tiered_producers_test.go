@@ -4,6 +4,7 @@ package storage
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"path/filepath"
 	"testing"
 	"testing/synctest"
@@ -66,13 +67,12 @@ func (l *tieredLog) fill() {
 func (l *tieredLog) deleteUploaded() {
 	_, err := l.Retain(time.Now())
 	l.succeed(err)
-	l.succeed(l.FlushStart())
 }
 
 func (l *tieredLog) kill()     { l.openOn(l.disk.CrashClone(func(int64) int64 { return 1 })) }
 func (l *tieredLog) cutPower() { l.openOn(l.disk.CrashClone(func(int64) int64 { return 0 })) }
 
-// The deletions of segments can reach the disk in any order, and before the new local start does.
+// The deletions of segments can reach the disk in any order.
 func TestProducersAfterAPartlyUndoneDeletion(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -82,19 +82,18 @@ func TestProducersAfterAPartlyUndoneDeletion(t *testing.T) {
 		l.succeed(err)
 		l.succeed(l.Roll())
 		l.fill()
-		l.succeed(l.FlushStart())
-		l.kill()
-		l.succeed(l.disk.Remove(filepath.Join(l.path, segment.FileName(1, segment.LogSuffix))))
-		l.succeed(l.writeSnapshotDurably(uploadedBatches, l.snapshotOf(l.producers)))
-		l.kill()
-
-		got, err := l.send(1)
-		if err != nil || !got.Duplicate || got.First != 1 {
-			t.Fatalf("retry of a batch of the deleted segment: %+v, %v; want a duplicate at offset 1", got, err)
-		}
-		got, err = l.send(uploadedBatches)
-		if err != nil || got.Duplicate {
-			t.Fatalf("the next batch: %+v, %v; want it appended", got, err)
+		l.deleteUploaded()
+		disk := l.disk
+		for seed := range uint64(100) {
+			l.openOn(disk.CrashClone(rand.New(rand.NewPCG(seed, 0)).Int64N))
+			got, err := l.send(1)
+			if err != nil || !got.Duplicate || got.First != 1 {
+				t.Fatalf("seed %d: retry of a batch of a deleted segment: %+v, %v; want a duplicate at offset 1", seed, got, err)
+			}
+			got, err = l.send(uploadedBatches)
+			if err != nil || got.Duplicate {
+				t.Fatalf("seed %d: the next batch: %+v, %v; want it appended", seed, got, err)
+			}
 		}
 	})
 }
