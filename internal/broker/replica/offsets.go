@@ -77,10 +77,10 @@ func (p *Partition) offsetAt(ctx context.Context, timestamp int64, iso Isolation
 	// Until the high watermark has passed the start of its epoch a new leader
 	// may know an older one than its predecessor told clients.
 	var late error
-	if hw := p.hw.Load(); iso != ReadAll && role.epochFrom > hw {
+	hw, bound := p.publishedEnds(iso)
+	if iso != ReadAll && role.epochFrom > hw {
 		late = &Error{kerr.OffsetNotAvailable, fmt.Errorf("high watermark %d is below the start %d of leader epoch %d", hw, role.epochFrom, role.epoch)}
 	}
-	bound := p.bound(iso) // It is read after that check, so it is not the older one.
 	var at storage.TimestampOffset
 	var found bool
 	switch timestamp {
@@ -220,4 +220,12 @@ func (p *Partition) Producers() ([]storage.ProducerState, error) {
 			return ps, translate(err)
 		}
 	}
+}
+
+// publishedEnds returns the high watermark and the bound of the same moment. The last stable offset is stored after the high
+// watermark, so without the lock it could lie below an acknowledged record, or below what an earlier leader has answered.
+func (p *Partition) publishedEnds(iso Isolation) (hw, bound int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.hw.Load(), p.bound(iso)
 }
