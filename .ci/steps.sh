@@ -8,9 +8,10 @@ rm -rf "$results"
 mkdir -p "$results"
 touch "$results/steps.tsv" "$results/times.tsv"
 
-# step runs one step of a suite, and records its result, its start, its duration and its processor time.
+# step runs one step of a suite, and records its result, its start, its duration and its processor time. It sets result.
 step() { # suite, step
-  local result=ok start=$SECONDS user system TIMEFORMAT='%0U %0S'
+  local start=$SECONDS user system TIMEFORMAT='%0U %0S'
+  result=ok
   printf '\n== %s %s (%s)\n' "$1" "$2" "$(date +%T)"
   { time ".ci/suites/$1" "$2" </dev/null 2>&1; } 2>"$results/$1-$2.cpu" || result=FAILED
   # Both forms of a suite repeat these steps, so a download that fails once does not fail the run.
