@@ -205,12 +205,17 @@ func (d *Dir) open(parents []string) error {
 		return err
 	}
 	if !d.clean {
-		d.durablePoints.assumeDrops()
+		if err := d.durablePoints.assumeUnsynced(); err != nil {
+			return err
+		}
 	}
 	if bad > 0 {
 		d.cfg.Events.rebuilt(d.durablePoints.path, fmt.Sprintf("%d damaged slots", bad))
 	}
 	if err := d.replayJournal(); err != nil {
+		if vfs.IsSystem(err) && !vfs.IsNoSpace(err) {
+			d.noteFailure() // a sync may have failed
+		}
 		return err
 	}
 	if err := d.readCheckpoints(); err != nil {

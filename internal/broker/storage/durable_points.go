@@ -282,8 +282,18 @@ func (p *durablePoints) drop(key durablePointKey) {
 	p.drops++
 }
 
-// assumeDrops notes that a process that was killed may have freed slots in the page cache only.
-func (p *durablePoints) assumeDrops() { p.drops = min(len(p.free), 1) }
+// assumeUnsynced notes that a process that was killed may have freed or changed slots in the page cache only. It writes
+// them again, because no sync would write them if the last sync of that process has failed.
+func (p *durablePoints) assumeUnsynced() error {
+	p.drops = min(len(p.free), 1)
+	if len(p.img) == 0 {
+		return nil
+	}
+	if _, err := p.f.WriteAt(p.img, 0); err != nil && !vfs.IsNoSpace(err) {
+		return fmt.Errorf("write %s: %w", p.path, err)
+	}
+	return nil
+}
 
 // syncDrops is called before a log is created. A replica may return with the same topic id, and after a power
 // cut the new log would seem to have lost the records of the old one.

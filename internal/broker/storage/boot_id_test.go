@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"errors"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+
+	"gregor/internal/base/vfs"
+)
+
+// A process can be killed after a sync has failed and before it has noted that.
+func TestAFreedSlotStaysFreeAfterAnUnnotedFailure(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewMem()
+		key := durablePointKey{id: testID}
+		d := openTestDir(t, disk, "/data", Events{})
+		set := d.durablePoints.set(key, durablePoint{durable: 1}, true)
+		d.durablePoints.drop(key)
+		lost := disk.FailWriteBack(d.durablePoints.path)
+		_ = d.durablePoints.syncDrops() // It takes the error, which the system reports only once.
+		d.Abandon()
+
+		d = openTestDir(t, disk, "/data", Events{})
+		err := errors.Join(set, lost, d.durablePoints.syncDrops(), disk.SyncDir("/data"))
+		d.Abandon()
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		d = openTestDir(t, disk.CrashClone(func(int64) int64 { return 0 }), "/data", Events{})
+		defer d.Abandon()
+		if point, found := d.durablePoints.lookup(key); found {
+			t.Errorf("a power cut brought back the durable point %+v of a deleted log", point)
+		}
+	})
+}
+
+func TestASyncThatFailsDuringAStartIsNoted(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := &journalSim{t: t, mem: vfs.NewMem(), size: 128 << 10}
+		s.disk = vfs.NewFaulty(s.mem)
+		if err := errors.Join(s.start(), s.append(0), s.flush(0)); err != nil {
+			s.failf("%v", err)
+		}
+		s.d.Abandon()
+
+		s.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: durablePointsName, Times: 1, Err: syscall.EIO})
+		if err := s.start(); !errors.Is(err, syscall.EIO) {
+			s.failf("the start returned %v, want the error of the sync", err)
+		}
+		if note := s.d.readNote(); !strings.HasPrefix(note, failedMark) {
+			t.Errorf("the note is %q, so the next start trusts the page cache", note)
+		}
+	})
+}
