@@ -31,9 +31,28 @@ func Addr() (string, error) {
 	for range number {
 		port := lowest + (int64(os.Getpid())*each+given.Add(1))%number
 		addr := fmt.Sprintf("127.0.0.1:%d", port)
-		if l, err := net.Listen("tcp", addr); err == nil {
-			return addr, l.Close()
+		if canListen(addr) && !acceptsConnections(addr) {
+			return addr, nil
 		}
 	}
 	return "", errors.New("freeport: every port is in use")
+}
+
+func canListen(addr string) bool {
+	listener, err := net.Listen("tcp", addr)
+	if err != nil {
+		return false
+	}
+	return listener.Close() == nil
+}
+
+// acceptsConnections detects a socket that outlives canListen. A child process that another
+// goroutine starts at that moment has a copy of the descriptor until it executes its program.
+func acceptsConnections(addr string) bool {
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		return false
+	}
+	_ = conn.Close() // Nothing was written.
+	return true
 }

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package freeport
+
+import (
+	"net"
+	"os"
+	"os/exec"
+	"sync"
+	"testing"
+)
+
+func TestAddressIsFreeWhileChildProcessesStart(t *testing.T) {
+	var children sync.WaitGroup
+	t.Cleanup(children.Wait)
+	for range 4 {
+		children.Go(func() { startChildren(t) })
+	}
+	// More addresses would reach into those of other packages' tests.
+	for range each {
+		addr, err := Addr()
+		if err != nil {
+			t.Fatal(err)
+		}
+		listener, err := net.Listen("tcp", addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := listener.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// startChildren runs one child process after another until the test ends.
+func startChildren(t *testing.T) {
+	for t.Context().Err() == nil {
+		if err := exec.Command(os.Args[0], "-test.run=^$").Run(); err != nil {
+			t.Error(err)
+			return
+		}
+	}
+}
