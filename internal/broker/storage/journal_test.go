@@ -276,6 +276,24 @@ func TestReplayOnAFullDisk(t *testing.T) {
 	})
 }
 
+func TestACommitWithoutSpaceWaitsForTheSyncOfItsSegment(t *testing.T) {
+	inJournalled(t, func(t *testing.T, j *journalled) {
+		j.disk.Add(vfs.Rule{Ops: vfs.OpWrite, Path: "commits.*", Times: 1, Err: syscall.ENOSPC})
+		j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: "*.log", Before: func(vfs.Call) { time.Sleep(time.Second) }})
+		j.commit(1)
+		if got := j.l.Flushed(); got != commitsBeforeJournal {
+			t.Fatalf("the flushed end is %d before the sync, want %d", got, commitsBeforeJournal)
+		}
+		time.Sleep(3 * time.Second) // The checkpoint syncs the segment too.
+		if j.l.Flushed() != j.l.End() {
+			t.Fatalf("the flushed end is %d after the sync, want %d", j.l.Flushed(), j.l.End())
+		}
+		j.cutPower()
+		j.must(j.open())
+		j.want(commitsBeforeJournal + 1)
+	})
+}
+
 func TestAFailedWriteBackKeepsTheJournal(t *testing.T) {
 	inJournalled(t, func(t *testing.T, j *journalled) {
 		j.commit(3)
