@@ -93,15 +93,46 @@ func (l *Log) epochsDue() bool {
 // epochs are read under the same lock, so that the point belongs to the same state of the list.
 func (l *Log) durablePointLocked(durable int64) durablePoint {
 	pt := durablePoint{durable: durable, start: l.start.Load(), hw: l.hw.Load(), epochs: l.epochsFile.sum}
-	if l.epochsDirty {
-		tail, has, ok := l.epochsFile.tail(l.epochs.Entries(), pt.start, durable)
-		if !ok {
-			pt.epochs = 0
-		} else if has {
-			pt.newest, pt.back = tail.Epoch, uint32(durable-tail.Start)+1
-		}
+	if !l.epochsDirty {
+		return pt
+	}
+	entries := l.epochs.Entries()
+	tail, has, ok := l.epochsFile.tail(entries, pt.start, durable)
+	if !ok {
+		// An epoch without durable records must not displace the one before it, which no file may have yet.
+		entries = epoch.Between(entries, pt.start, durable-1)
+		tail, has, ok = l.epochsFile.tail(entries, pt.start, durable)
+	}
+	if !ok {
+		pt.epochs = 0
+		tail, has = newestInReach(entries, durable)
+	}
+	if has {
+		pt.newest, pt.back = tail.Epoch, uint32(durable-tail.Start)+1
 	}
 	return pt
+}
+
+// newestInReach returns the last entry, if its distance from the durable end fits into the slot.
+func newestInReach(entries []epoch.Entry, durable int64) (epoch.Entry, bool) {
+	if len(entries) == 0 {
+		return epoch.Entry{}, false
+	}
+	newest := entries[len(entries)-1]
+	return newest, durable-newest.Start < math.MaxUint32
+}
+
+// newestStart returns the first offset of the epoch in the point. If there is none, it is above the durable end.
+func (pt durablePoint) newestStart() int64 { return pt.durable + 1 - int64(pt.back) }
+
+// withNewest adds the epoch in the point to a checkpoint that the point does not confirm. If that epoch's first
+// batch is damaged, nothing else tells where it begins.
+func (pt durablePoint) withNewest(entries []epoch.Entry) []epoch.Entry {
+	list := epoch.New(entries)
+	if pt.newestStart() < pt.durable && pt.newest > list.Latest() {
+		list.Assign(pt.newest, pt.newestStart())
+	}
+	return list.Entries()
 }
 
 // proven returns the list of epochs that the point confirms: that of the checkpoint f, with the
@@ -121,7 +152,7 @@ func (pt durablePoint) proven(f epochsInFile) (list []epoch.Entry, ok bool) {
 		}
 		list, later := slices.Clone(f.entries[:n]), f.entries[n:]
 		if pt.back > 0 {
-			tail := epoch.Entry{Epoch: pt.newest, Start: pt.durable + 1 - int64(pt.back)}
+			tail := epoch.Entry{Epoch: pt.newest, Start: pt.newestStart()}
 			if len(later) > 0 && later[0] == tail {
 				later = later[1:]
 			}
@@ -280,8 +311,9 @@ func (l *Log) readEpochs() (votes *epochVotes, bad, err error) {
 	l.mu.Unlock()
 	votes.listed = file.entries
 	if pt, ok := l.dir.durablePoints.lookup(l.key()); ok {
-		if list, ok := pt.proven(file); ok {
-			votes.listed, votes.proven = list, true
+		votes.listed, votes.proven = pt.proven(file)
+		if !votes.proven {
+			votes.listed = pt.withNewest(file.entries)
 		}
 	}
 	return votes, nil, nil
