@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """librdkafka through confluent-kafka."""
+import faulthandler
 import os
 import sys
 import time
@@ -186,15 +187,32 @@ def copy_until_trouble():
         for m in ms:
             p.produce(A["out"], m.value(), m.key())
         if turn % num("aborts", 4):
-            p.send_offsets_to_transaction(c.position(c.assignment()), c.consumer_group_metadata(), 5)
+            send_offsets(p, c)
             p.commit_transaction(10)
             out(step="commit", ok=True, i=len(ms))
             continue
         p.abort_transaction(30)
-        for t in c.committed(c.assignment(), 30):
-            if t.offset < 0:
-                t.offset = OFFSET_BEGINNING
-            c.seek(t)
+        rewind(c, ms)
+
+
+def send_offsets(producer, consumer):
+    """Ends the program if the call hangs. librdkafka ignores the timeout while it waits
+    for a coordinator that has left the metadata (its issues 5456 and 5511)."""
+    offsets = consumer.position(consumer.assignment())
+    faulthandler.dump_traceback_later(10, exit=True)
+    producer.send_offsets_to_transaction(offsets, consumer.consumer_group_metadata(), 5)
+    faulthandler.cancel_dump_traceback_later()
+
+
+def rewind(consumer, messages):
+    """Seeks only in the partitions of the messages, and only to numeric offsets. A seek
+    during an offset lookup leaves a timer in librdkafka that can undo a later seek."""
+    read = [TopicPartition(A["in"], p) for p in {m.partition() for m in messages}]
+    for t in consumer.committed(read, 30):
+        if t.error:
+            raise KafkaException(t.error)
+        t.offset = max(t.offset, 0)
+        consumer.seek(t)
 
 
 def done(futures):

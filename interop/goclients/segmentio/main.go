@@ -213,11 +213,19 @@ func admin(a Args) {
 	})
 	Must(err)
 	Step("exists", errors.Is(cr.Errors[topic], kafka.TopicAlreadyExists))
-	oc, err := c.OffsetCommit(ctx, &kafka.OffsetCommitRequest{
-		GroupID: grp, GenerationID: -1, Topics: map[string][]kafka.OffsetCommit{topic: {{Partition: 0, Offset: 7}}},
+	// The coordinators of a new cluster may not have started yet, and kafka.Client does not retry.
+	Eventually("coordinator", func() bool {
+		oc, err := c.OffsetCommit(ctx, &kafka.OffsetCommitRequest{
+			GroupID: grp, GenerationID: -1, Topics: map[string][]kafka.OffsetCommit{topic: {{Partition: 0, Offset: 7}}},
+		})
+		Must(err)
+		err = oc.Topics[topic][0].Error
+		if errors.Is(err, kafka.NotCoordinatorForGroup) || errors.Is(err, kafka.GroupLoadInProgress) {
+			return false
+		}
+		Must(err)
+		return true
 	})
-	Must(err)
-	Must(oc.Topics[topic][0].Error)
 	of, err := c.OffsetFetch(ctx, &kafka.OffsetFetchRequest{GroupID: grp, Topics: map[string][]int{topic: {0}}})
 	Must(err)
 	Step("commit", of.Topics[topic][0].CommittedOffset == 7)
