@@ -18,6 +18,8 @@ for name, setting in {"protocol": "security_protocol", "ca": "ssl_cafile", "mech
 def produce():
     codec = A.get("codec", "none")
     safe = {"enable_idempotence": True} if yes("idempotent") else {}  # 2.0 does not know the setting
+    if KafkaProducer.DEFAULT_CONFIG["retries"] == 0:  # 2.0 would give up when a leader moves
+        safe.update(retries=100, max_in_flight_requests_per_connection=1)
     p = KafkaProducer(**BASE, **safe, acks="all" if A.get("acks", "all") == "all" else 1,
                       compression_type=None if codec == "none" else codec, max_request_size=2 << 20, linger_ms=5)
     start, n, size = num("start", 0), num("n", 1), num("size", 100)
