@@ -37,31 +37,38 @@ func TestBackgroundReportsShowEveryChange(t *testing.T) {
 		t.Fatal(err)
 	}
 	produce := func(c *kgo.Client) error { return c.ProduceSync(ctx, kgo.StringRecord("v")).FirstErr() }
-	settled := func(holds func() bool) error {
-		for ; !holds() && ctx.Err() == nil; time.Sleep(time.Millisecond) {
-		}
-		return ctx.Err()
-	}
 	// These steps change the metadata, after which every topic is read.
-	if err := cmp.Or(produce(producer), transactional.BeginTransaction(), produce(transactional),
-		transactional.EndTransaction(ctx, kgo.TryAbort)); err != nil {
+	if err := cmp.Or(produce(producer), transactional.BeginTransaction(), produce(transactional)); err != nil {
 		t.Fatal(err)
 	}
 	p := n.replicas.table.Named("t", 0)
+	// EndTxn is answered before the marker is written. A marker that arrives between two reports makes them differ.
+	endTransaction := func(outcome kgo.TransactionEndTry) error {
+		marker := p.LogEnd()
+		if err := transactional.EndTransaction(ctx, outcome); err != nil {
+			return err
+		}
+		eventually(t, "the marker is committed", func() bool { return p.LastStable() > marker })
+		return nil
+	}
+	if err := endTransaction(kgo.TryAbort); err != nil {
+		t.Fatal(err)
+	}
 	for _, step := range []struct {
 		name string
 		do   func() error
 	}{
 		{"produce", func() error { return produce(producer) }},
 		{"begin a transaction", func() error { return cmp.Or(transactional.BeginTransaction(), produce(transactional)) }},
-		{"end it", func() error {
-			end := p.LogEnd()
-			return cmp.Or(transactional.EndTransaction(ctx, kgo.TryCommit), settled(func() bool { return p.LastStable() > end }))
-		}},
+		{"end it", func() error { return endTransaction(kgo.TryCommit) }},
 		{"consume", func() error {
 			consumer := client(t, n, kgo.ConsumeTopics("t"))
 			defer consumer.Close()
-			return cmp.Or(consumer.PollFetches(ctx).Err(), settled(func() bool { return n.metrics.BytesRead("t") > 0 }))
+			if err := consumer.PollFetches(ctx).Err(); err != nil {
+				return err
+			}
+			eventually(t, "the fetched bytes are counted", func() bool { return n.metrics.BytesRead("t") > 0 })
+			return nil
 		}},
 		{"delete records", func() error { _, err := p.DeleteRecords(1); return err }},
 		{"retention", func() error { _, err := p.Log().Retain(time.Now().AddDate(1, 0, 0)); return err }},
