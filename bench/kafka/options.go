@@ -45,9 +45,9 @@ func parseOptions(args []string, getenv func(string) string, usage io.Writer) (o
 		further = append(further, words)
 		return nil
 	})
-	f.IntVar(&o.rounds, "rounds", 3, "rounds of each side in each row")
-	f.DurationVar(&o.duration, "duration", 2*time.Second, "length of a round")
-	f.DurationVar(&o.warm, "warm", 12*time.Second, "load on a new Kafka before its first row; twice as long on three nodes")
+	f.IntVar(&o.rounds, "rounds", 5, "rounds of each side in each row")
+	f.DurationVar(&o.duration, "duration", 3*time.Second, "length of a round")
+	f.DurationVar(&o.warm, "warm", 150*time.Second, "load on a new Kafka before its first row; twice as long on three nodes")
 	f.StringVar(&o.dir, "dir", "", "`folder` on the disk to measure (default: the folder for temporary files)")
 	f.StringVar(&o.out, "out", "dist/bench-kafka", "`folder` for results, plots and profiles")
 	f.BoolVar(&o.pprof, "pprof", false, "save Go's CPU profile of each Gregor node, from a further round of each row")
