@@ -146,7 +146,7 @@ func (u *Client) call(ctx context.Context, pool *peer.Pool, req kmsg.Request) (k
 	for {
 		resp, version, moved, _, err := u.callOnce(ctx, pool, req)
 		if err == nil {
-			return resp, translate(nameOf(req), u.cfg.Follower.Await(ctx, version))
+			return resp, u.awaitApplied(ctx, req, version)
 		}
 		if u.cfg.Location == nil || !isRetriable(err) {
 			return resp, err
@@ -161,6 +161,15 @@ func (u *Client) call(ctx context.Context, pool *peer.Pool, req kmsg.Request) (k
 		case <-t.C:
 		}
 	}
+}
+
+// awaitApplied waits until this broker has applied a committed change. If its metadata log has failed, it never will.
+// That counts as a timeout too, so that the client tries again at another broker.
+func (u *Client) awaitApplied(ctx context.Context, req kmsg.Request, version int64) error {
+	if err := u.cfg.Follower.Await(ctx, version); err != nil {
+		return fmt.Errorf("%s: %w", nameOf(req), kerr.RequestTimedOut)
+	}
+	return nil
 }
 
 // isRetriable tells whether a retry, perhaps at another controller, may succeed.

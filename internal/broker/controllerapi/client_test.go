@@ -24,6 +24,8 @@ type fakeController struct {
 	fail   error
 	asked  int
 	behind int64 // what Await was last asked for
+
+	awaitErr error
 }
 
 func (f *fakeController) Submit(_ context.Context, _ string, d controller.Decision) (int64, error) {
@@ -48,7 +50,7 @@ func (f *fakeController) Await(_ context.Context, version int64) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.behind = version
-	return nil
+	return f.awaitErr
 }
 
 type anySchema struct{}
@@ -134,6 +136,18 @@ func TestErrorsAreKafkas(t *testing.T) {
 		f.fail = err
 		if _, got := u.Do(t.Context(), kmsg.NewPtrDeleteTopicsRequest()); !errors.Is(got, want) {
 			t.Errorf("%v became %v", err, got)
+		}
+	}
+}
+
+// A producer gives up for good if InitProducerId ends with UNKNOWN_SERVER_ERROR, although other brokers can serve it.
+func TestCommittedChangeThatIsNotAppliedTimesOut(t *testing.T) {
+	t.Parallel()
+	u, f := registered(t)
+	for _, cause := range []error{errors.New("the metadata log has stopped"), context.DeadlineExceeded} {
+		f.awaitErr = cause
+		if _, err := NewProducerIDs(u).Next(t.Context()); !errors.Is(err, kerr.RequestTimedOut) {
+			t.Errorf("%v became %v, want REQUEST_TIMED_OUT", cause, err)
 		}
 	}
 }
