@@ -66,7 +66,7 @@ cluster: ## three and five real processes in network namespaces, broken in turn 
 
 .PHONY: failover
 failover: ## how long clients wait when a broker goes, as a table (root, Linux); TRIALS of each kind
-	TRIALS=$${TRIALS:-30} $(GO) test -tags cluster -count=1 -timeout 60m -v -run Failover ./cluster
+	TRIALS=$${TRIALS:-30} $(GO) test -tags cluster -count=1 -timeout 60m -v -run Failover ./test/cluster
 
 .PHONY: soak
 soak: ## the long form of every suite, which takes hours; SUITES="sim race" for some of them

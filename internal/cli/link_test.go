@@ -19,7 +19,7 @@ import (
 	"gregor/broker/brokertest"
 	"gregor/internal/client/admin"
 	"gregor/internal/diagnose/linkstatus"
-	"gregor/internal/service/clusterlink"
+	"gregor/internal/service/linksource"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
 )
@@ -38,7 +38,7 @@ func (r *groupRig) newTarget(settings ...string) (target *groupRig, restart func
 	start := func() {
 		b, err = broker.New(broker.Config{Overrides: settings, Log: slog.NewTextHandler(r.t.Output(), nil)})
 		r.must(err)
-		b.Services().SetLinkSources(clusterlink.Open)
+		b.Services().SetLinkSources(linksource.Open)
 		r.must(b.Start(r.ctx))
 	}
 	start()

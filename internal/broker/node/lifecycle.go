@@ -140,7 +140,7 @@ func (n *Node) startControl(ctx context.Context) error {
 
 // serve starts to serve clients.
 func (n *Node) serve(context.Context) error {
-	n.startMirrors() // Requests use them.
+	n.startLinks() // Requests use them.
 	n.server.open()
 	n.replicas.startMaintenance()
 	n.tier.start()

@@ -9,7 +9,7 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica"
-	"gregor/internal/broker/replica/link"
+	"gregor/internal/broker/replica/leaderconn"
 	"gregor/internal/protocol/wire/peer"
 )
 
@@ -24,7 +24,7 @@ func TestFollowerOfAnEarlierReleaseConfirmsTheStart(t *testing.T) {
 	if err := p.produce(leader, someRecords(t, 5, 10)); err != nil {
 		t.Fatal(err)
 	}
-	l := link.New(peer.Config{}, 1, func() (string, error) { return p.addrs[0], nil })
+	l := leaderconn.New(peer.Config{}, 1, func() (string, error) { return p.addrs[0], nil })
 	defer l.Close()
 	// The high number of truncations makes the leader refuse the fetches of the real follower.
 	q := &replica.FetchRequest{BrokerEpoch: 11, MinBytes: 1, MaxBytes: 1 << 20, Partitions: []replica.FetchPartition{

@@ -16,7 +16,7 @@ import (
 
 // registerMetrics registers the node's metrics. They are counted even if they are not served over HTTP.
 func (n *Node) registerMetrics() {
-	n.registry.MustRegister(n.metrics, metrics.NewCauses(n.causes), metrics.NewLinks(n.replicas.mirrors))
+	n.registry.MustRegister(n.metrics, metrics.NewCauses(n.causes), metrics.NewLinks(n.replicas.links))
 	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	n.metrics.Observe(n.metricSources())
 }

@@ -15,8 +15,8 @@ import (
 	"gregor/internal/base/objstore"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/access/custom"
+	"gregor/internal/broker/link"
 	"gregor/internal/broker/meta"
-	"gregor/internal/broker/mirror"
 	"gregor/internal/broker/node/admin"
 	"gregor/internal/broker/node/auditlog"
 	"gregor/internal/broker/node/authn"
@@ -245,7 +245,7 @@ func (n *Node) makeRoles(rules *customrules.Rules) {
 	n.replicas = &replicaHost{
 		env: shared, fs: files, dirs: n.dirs, entry: entry, self: n.self, connector: n.connector,
 		schemaCheck: n.services.SchemaCheck, inService: n.control.inService, quorumLost: n.quorum.stopping.MajorityLost,
-		mirrors: mirror.New(),
+		links: link.New(),
 		cleaner: cleaner.New(cleaner.Config{
 			FS: files, Settings: n.live, Image: n.Image, Now: n.cfg.Now, Logger: n.logs.Logger(logCleaner),
 		}),

@@ -103,7 +103,7 @@ func (pub *publisher) apply(img *meta.Image, d *meta.Delta) {
 	pub.metrics.MetadataChanged(d, pub.leadsQuorum())
 	pub.coordination.apply(img, d)
 	pub.tier.changed(d)
-	pub.replicas.mirrors.Changed()
+	pub.replicas.links.Changed()
 	if pub.published != nil {
 		pub.published(img)
 	}

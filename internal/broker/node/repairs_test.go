@@ -9,7 +9,7 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica"
-	"gregor/internal/broker/replica/link"
+	"gregor/internal/broker/replica/leaderconn"
 	"gregor/internal/protocol/wire/peer"
 )
 
@@ -28,7 +28,7 @@ func TestRequestsOfRepairs(t *testing.T) {
 	for of := range 2 { // who is asked
 		ask := func(node int32, from int64) replica.FetchedPartition {
 			t.Helper()
-			l := link.New(peer.Config{}, node, func() (string, error) { return p.addrs[of], nil })
+			l := leaderconn.New(peer.Config{}, node, func() (string, error) { return p.addrs[of], nil })
 			defer l.Close()
 			a, err := l.Fetch(t.Context(),
 				&replica.FetchRequest{BrokerEpoch: int64(node) + 10, SessionEpoch: replica.NoSession, MinBytes: 1, MaxBytes: 1 << 20,

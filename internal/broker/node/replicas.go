@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/link"
 	"gregor/internal/broker/membership"
 	"gregor/internal/broker/meta"
-	"gregor/internal/broker/mirror"
 	"gregor/internal/broker/node/cleaner"
 	"gregor/internal/broker/node/join"
 	"gregor/internal/broker/node/logdirs"
@@ -46,9 +46,9 @@ type replicaHost struct {
 	requests   *membership.Requests // of partitions, to the controller
 	cleaner    *cleaner.Cleaner
 	ticker     *ticker
-	mirrors    *mirror.Service
-	// mirrorPeers carry the requests of mirrors to other brokers.
-	mirrorPeers *peer.Pool
+	links      *link.Service
+	// linkPeers carry the requests of links to other brokers.
+	linkPeers *peer.Pool
 	// delivery serves share groups at the partitions that this node leads.
 	delivery *delivery.Service
 	// deadLetterPeers carry nothing else, so that a slow topic does not delay other requests of brokers.
@@ -103,7 +103,7 @@ func (h *replicaHost) stopMaintenance() {
 		h.ticker.close()
 	}
 	h.cleaner.Close()
-	h.stopMirrors()
+	h.stopLinks()
 }
 
 // handOver has other brokers lead this one's partitions, and ends the heartbeats.

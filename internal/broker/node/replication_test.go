@@ -22,7 +22,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/node/hosted"
 	"gregor/internal/broker/replica"
-	"gregor/internal/broker/replica/link"
+	"gregor/internal/broker/replica/leaderconn"
 	"gregor/internal/broker/replica/partition"
 	"gregor/internal/broker/storage"
 	"gregor/internal/protocol/batch"
@@ -97,7 +97,7 @@ func newPairWith(t testing.TB, n int, disk func(i int) (vfs.FS, string), change 
 			NodeID: int32(i), Controller: isrOf{p, i},
 			Topic: func(_ *meta.Image, name string) *replica.TopicConfig { return p.topics[name] },
 			Fetch: replica.FetchConfig{Source: func(leader int32, _ int) replica.Source {
-				return link.New(peer.Config{}, int32(i), func() (string, error) { return p.addrs[leader], nil })
+				return leaderconn.New(peer.Config{}, int32(i), func() (string, error) { return p.addrs[leader], nil })
 			}},
 		}
 		change(&c)
@@ -305,7 +305,7 @@ func TestStrangersDoNotReplicate(t *testing.T) {
 		t.Fatal(err)
 	}
 	ask := func(node int32, epoch int64) int16 {
-		l := link.New(peer.Config{}, node, func() (string, error) { return p.addrs[0], nil })
+		l := leaderconn.New(peer.Config{}, node, func() (string, error) { return p.addrs[0], nil })
 		defer l.Close()
 		a, err := l.Fetch(t.Context(),
 			&replica.FetchRequest{BrokerEpoch: epoch, MinBytes: 1, MaxBytes: 1 << 20, Partitions: []replica.FetchPartition{
@@ -339,10 +339,10 @@ func TestSessionsOfReplicas(t *testing.T) {
 	defer p.close()
 	p.topic(1, "t", 1, func(c *replica.TopicConfig) { c.MinISR = 1 })
 	addr := func() (string, error) { return p.addrs[0], nil }
-	a, b := link.New(peer.Config{}, 1, addr), link.New(peer.Config{}, 1, addr)
+	a, b := leaderconn.New(peer.Config{}, 1, addr), leaderconn.New(peer.Config{}, 1, addr)
 	defer a.Close()
 	defer b.Close()
-	fetch := func(l *link.Link, session, epoch int32) *replica.FetchAnswer {
+	fetch := func(l *leaderconn.Conn, session, epoch int32) *replica.FetchAnswer {
 		t.Helper()
 		q := &replica.FetchRequest{BrokerEpoch: 11, Session: session, SessionEpoch: epoch, MinBytes: 1, MaxBytes: 1 << 20}
 		if epoch == 0 {
@@ -400,7 +400,7 @@ func TestDivergedFollowerIsToldTheHighWatermark(t *testing.T) {
 	if err := p.produce(p.tables[0].Named("t", 0), someRecords(t, 1, 10)); err != nil {
 		t.Fatal(err)
 	}
-	l := link.New(peer.Config{}, 1, func() (string, error) { return p.addrs[0], nil })
+	l := leaderconn.New(peer.Config{}, 1, func() (string, error) { return p.addrs[0], nil })
 	defer l.Close()
 	q := &replica.FetchRequest{BrokerEpoch: 11, MinBytes: 1, MaxBytes: 1 << 20}
 	fetch := func(from int64) replica.FetchedPartition {

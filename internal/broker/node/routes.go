@@ -62,7 +62,7 @@ func (n *Node) buildAPI() error {
 		(&api.LogDirs{
 			Partitions: here, Hosted: n.replicas.table, Cordoned: n.dirs.IsCordoned, Activity: n.reporter.Activity,
 			Details: n.reporter.Details, Tier: api.TierService{Serve: n.tier.serve, Audit: n.audit.Log()},
-			Links: &api.Links{Do: n.replicas.mirrors.Do, Audit: n.audit.Log()},
+			Links: &api.Links{Do: n.replicas.links.Do, Audit: n.audit.Log()},
 		}).Routes(),
 		(&api.Elections{Controller: controller, Resign: n.quorum.resign}).Routes(),
 		(&api.Metadata{
@@ -91,7 +91,7 @@ func (n *Node) buildAPI() error {
 		}).Routes(),
 		(&api.Brokers{Controller: controllerService{n.control.service}}).Routes(),
 		(&api.Voters{Quorum: n.quorum, Images: n}).Routes(),
-		n.replicas.mirrorRoutes(),
+		n.replicas.linkRoutes(),
 		n.server.logins.Routes(),
 		n.quorum.routes(),
 		n.services.Routes(),

@@ -28,7 +28,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/s3"
 	"gregor/internal/service"
-	"gregor/internal/service/clusterlink"
+	"gregor/internal/service/linksource"
 )
 
 // nodeFlags say which node to run.
@@ -141,7 +141,7 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	schemas := newSchemaChecker(b)
 	defer schemas.Close()
 	b.Services().SetSchemaChecker(schemas)
-	b.Services().SetLinkSources(clusterlink.Open)
+	b.Services().SetLinkSources(linksource.Open)
 	b.Services().SetRelease(e.Version)
 	b.Services().SetS3(s3.Open)
 	began := time.Now()

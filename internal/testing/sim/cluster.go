@@ -16,7 +16,7 @@ import (
 
 	"gregor/internal/base/objstore"
 	"gregor/internal/base/vfs"
-	"gregor/internal/broker/mirror"
+	"gregor/internal/broker/link"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/testing/sim/vnet"
 )
@@ -43,7 +43,7 @@ type Config struct {
 	// Beside, if not nil, is another cluster, whose network this one shares.
 	Beside *Cluster
 	// LinkSources, if not nil, returns how a node reaches the sources of links from its host.
-	LinkSources func(host *vnet.Host) mirror.Opener
+	LinkSources func(host *vnet.Host) link.Opener
 }
 
 // Cluster is a cluster under test. Only the test's goroutine may call its methods, except

@@ -21,11 +21,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/wait"
-	"gregor/internal/broker/mirror"
+	"gregor/internal/broker/link"
 	"gregor/internal/client/admin"
 	"gregor/internal/diagnose/linkstatus"
 	"gregor/internal/protocol/batch"
-	"gregor/internal/service/clusterlink"
+	"gregor/internal/service/linksource"
 	"gregor/internal/testing/seeds"
 	"gregor/internal/testing/sim/vnet"
 )
@@ -88,8 +88,8 @@ func startSites(t *testing.T, seed uint64) *sites {
 		c, err := Start(Config{
 			Seed: seed, Nodes: 3, Replicas: 3, Beside: other.Cluster,
 			Overrides: []string{"default.replication.factor=3", "min.insync.replicas=2"},
-			LinkSources: func(host *vnet.Host) mirror.Opener {
-				return func(string) mirror.Source { return clusterlink.OpenWith(other.optionsFrom(host)) }
+			LinkSources: func(host *vnet.Host) link.Opener {
+				return func(string) link.Source { return linksource.OpenWith(other.optionsFrom(host)) }
 			},
 		})
 		own.Cluster = c

@@ -27,7 +27,7 @@ const (
 	linkOffsetsCopied
 )
 
-// LinkSource has the figures of links; mirror.Service implements it.
+// LinkSource has the figures of links; link.Service implements it.
 type LinkSource interface {
 	Copied() map[string]int64
 	Statuses() []*linkstatus.Link

@@ -16,7 +16,7 @@ import (
 	"gregor/internal/broker/node/probe"
 	"gregor/internal/broker/quorum"
 	"gregor/internal/broker/replica"
-	"gregor/internal/broker/replica/link"
+	"gregor/internal/broker/replica/leaderconn"
 	"gregor/internal/config"
 	"gregor/internal/protocol/wire/peer"
 )
@@ -76,7 +76,7 @@ func (c *Connector) Source(leader int32, lane int) replica.Source {
 	cfg.ClientID = fmt.Sprintf("broker-%d-fetcher-%d", b.NodeID, lane)
 	cfg.MaxFrame = max(100<<20, b.Replica.FetchMaxTotal+(1<<20)) // a response contains at least one whole batch
 	cfg.Timeout = b.Replica.SocketTimeout + b.Replica.FetchWait
-	return link.New(cfg, b.NodeID, func() (string, error) { return c.BrokerAddr(leader) })
+	return leaderconn.New(cfg, b.NodeID, func() (string, error) { return c.BrokerAddr(leader) })
 }
 
 // BrokerAddr is the address of a broker's inter-broker listener.

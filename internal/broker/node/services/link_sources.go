@@ -2,13 +2,13 @@
 
 package services
 
-import "gregor/internal/broker/mirror"
+import "gregor/internal/broker/link"
 
 // linkSources holds the way to the sources of links, which is passed in so that a broker links no client.
-type linkSources struct{ open mirror.Opener }
+type linkSources struct{ open link.Opener }
 
 // SetLinkSources must be called before the node starts.
-func (s *linkSources) SetLinkSources(open mirror.Opener) { s.open = open }
+func (s *linkSources) SetLinkSources(open link.Opener) { s.open = open }
 
 // LinkSources returns nil if the node cannot reach sources.
-func (h *Host) LinkSources() mirror.Opener { return h.Services.open }
+func (h *Host) LinkSources() link.Opener { return h.Services.open }

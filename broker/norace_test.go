@@ -1,8 +1,0 @@
-//go:build !race
-
-// SPDX-License-Identifier: Apache-2.0
-
-package broker_test
-
-// raceMemoryFactor is 1 without the race detector.
-const raceMemoryFactor = 1

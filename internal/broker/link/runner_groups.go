@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package link
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/internal/base/wait"
+	"gregor/internal/broker/link/plan"
+	"gregor/internal/broker/meta"
+	metaplan "gregor/internal/broker/meta/plan"
+	"gregor/internal/config"
+	"gregor/internal/diagnose/linkstatus"
+)
+
+func (r *runner) readGroups(ctx context.Context, selector *plan.Selector, s *plan.Snapshot) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
+	defer cancel()
+	s.Groups, err = r.source.Groups(ctx, selector.Group)
+	return err
+}
+
+var errNoLeader = errors.New("it has no leader")
+
+// readEnds completes a snapshot with the high watermarks of the link's topics, and finds promoted ones that were written.
+func (r *runner) readEnds(ctx context.Context, cluster *plan.Cluster, s *plan.Snapshot) {
+	img := r.s.cfg.Image()
+	mirrors := img.Mirrors(r.name)
+	positions, places := map[int32][]plan.Position{}, map[int32][]*plan.Offset{}
+	for _, x := range mirrors {
+		name := img.TopicByID(x.Topic).Name
+		t := cluster.Topics[name]
+		if t == nil || t.Err != nil || t.ID != x.Source {
+			continue
+		}
+		ends := make([]plan.Offset, len(t.Leaders))
+		s.Ends[x.Topic] = ends
+		for i, leader := range t.Leaders {
+			if leader.Broker < 0 {
+				ends[i].Err = errNoLeader
+				continue
+			}
+			position := plan.Position{Topic: name, TopicID: t.ID, Partition: int32(i), LeaderEpoch: leader.Epoch}
+			positions[leader.Broker] = append(positions[leader.Broker], position)
+			places[leader.Broker] = append(places[leader.Broker], &ends[i])
+		}
+	}
+	asking, cancel := context.WithTimeout(ctx, sourceTimeout)
+	defer cancel()
+	var all sync.WaitGroup
+	for broker, asked := range positions {
+		all.Go(func() {
+			for i, end := range r.source.Ends(asking, broker, asked) {
+				*places[broker][i] = end
+			}
+		})
+	}
+	all.Wait()
+	r.findWrites(ctx, img, mirrors, s)
+}
+
+func (r *runner) findWrites(ctx context.Context, img *meta.Image, mirrors []*meta.Import, s *plan.Snapshot) {
+	// The source of a reverse link grows by what it copies from here. If it does not tell, its growth is reported.
+	theirs := sync.OnceValue(func() []linkstatus.Link {
+		links, _ := r.sourceLinks(ctx)
+		return links
+	})
+	written := map[string][]linkstatus.Range{}
+	for _, x := range mirrors {
+		ranges, t := s.Written(img, x), img.TopicByID(x.Topic)
+		switch {
+		case len(ranges) == 0:
+		case plan.CopyOf(img, t, theirs()) != nil:
+			s.Reversed[x.Topic] = true
+		default:
+			written[t.Name] = ranges
+		}
+	}
+	r.found.Written = written
+}
+
+// reachWait is how long one round waits for the mirrors to reach the pending snapshot.
+const reachWait = 2 * time.Second
+
+// finishSnapshot applies the pending snapshot if the mirrors reach it soon, and records what follows from that.
+func (r *runner) finishSnapshot(ctx context.Context, link *meta.Link) {
+	s := r.pending
+	img, progress := r.awaitSnapshot(ctx, s)
+	var round metaplan.LinkRound
+	for _, x := range img.Mirrors(r.name) {
+		if x.Copies() && !x.Copied && plan.FirstCopyComplete(img.TopicByID(x.Topic), progress[x.Topic]) {
+			round.Copied = append(round.Copied, x.Topic)
+		}
+	}
+	r.found.Obstacles = nil
+	if r.found.OffsetsWait == "" {
+		failure := r.applyGroups(ctx, img, link, progress, &round)
+		round.Promote = r.promotions(img, s, progress, failure)
+		round.Synced = s.Sync
+		r.pending, r.lastEnds = nil, s.Ends
+		r.publish() // Who sees that the sync is done must see its findings.
+	}
+	_, _ = r.change(ctx, link, round) // It has logged the error.
+}
+
+// awaitSnapshot sets found.OffsetsWait, and returns the state on which that is based.
+func (r *runner) awaitSnapshot(ctx context.Context, s *plan.Snapshot) (*meta.Image, plan.Progresses) {
+	backoff, began := wait.Backoff{First: 20 * time.Millisecond, Longest: 500 * time.Millisecond}, time.Now()
+	for attempt := 1; ; attempt++ {
+		img := r.s.cfg.Image()
+		progress := r.s.mirrorProgress(ctx, img, r.name)
+		reason, hopeless := s.Waits(img, r.name, progress)
+		r.found.OffsetsWait = reason
+		if hopeless {
+			r.pending = nil
+		}
+		if reason == "" || hopeless || time.Since(began) >= reachWait || wait.Sleep(ctx, backoff.Delay(attempt)) != nil {
+			return img, progress
+		}
+	}
+}
+
+// applyGroups copies the offsets and the settings of the groups. It returns the first obstacle to promotions, or "".
+func (r *runner) applyGroups(
+	ctx context.Context, img *meta.Image, link *meta.Link, progress plan.Progresses, round *metaplan.LinkRound,
+) (failure string) {
+	copies := r.pending.Offsets(img, r.name, progress)
+	sent := slices.Clone(copies)
+	for i, c := range sent {
+		// Each change of a share group's start offsets begins a new epoch of the group.
+		if c.Share && slices.Equal(c.Offsets, r.shareStart[c.ID]) && len(r.pending.Draining) == 0 {
+			sent[i].Offsets = nil
+		}
+	}
+	var replaceBefore int64
+	if link.Reverse {
+		replaceBefore = link.Created
+	}
+	outcomes := r.s.applyOffsets(ctx, sent, replaceBefore)
+	groups, shareStart := []linkstatus.Group{}, map[string][]plan.GroupOffset{}
+	var copied []string
+	for i, o := range outcomes {
+		c := &copies[i]
+		groups = append(groups, plan.GroupStatus(r.name, c, o))
+		failure = cmp.Or(failure, r.pending.GroupObstacle(c, o))
+		if o.Err == "" && !o.InUse && len(c.Offsets) > 0 {
+			copied = append(copied, c.ID)
+			if c.Share {
+				shareStart[c.ID] = c.Offsets
+			}
+		}
+	}
+	r.found.Groups, r.found.OffsetsCopied = groups, r.pending.Taken
+	r.shareStart = shareStart
+	r.copyGroupSettings(ctx, img, copied, round)
+	return failure
+}
+
+func (r *runner) copyGroupSettings(ctx context.Context, img *meta.Image, groups []string, round *metaplan.LinkRound) {
+	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
+	defer cancel()
+	settings, err := r.source.GroupSettings(ctx, groups)
+	if err != nil {
+		return // The next round reports a source that is away.
+	}
+	r.skipped = nil
+	for _, id := range groups {
+		skip := func(reason string) {
+			r.skipped = append(r.skipped, linkstatus.Skipped{Name: "settings of group " + id, Reason: reason})
+		}
+		if err := settings[id].Err; err != nil {
+			skip(err.Error())
+			continue
+		}
+		changes, unknown := plan.CopySettings(config.Groups, settings[id], img.Settings(meta.GroupResource, id))
+		for _, key := range unknown {
+			skip("This cluster does not accept its " + key + ".")
+		}
+		if len(changes) > 0 {
+			round.Settings = append(round.Settings, metaplan.LinkSettings{Group: id, Values: changes})
+		}
+	}
+}
+
+// promotions returns the mirrors that a snapshot has shown to be complete, and notes the obstacles of the others.
+func (r *runner) promotions(img *meta.Image, s *plan.Snapshot, progress plan.Progresses, failure string) (ready []metaplan.Promotion) {
+	obstacles := map[string]string{}
+	for _, x := range img.Mirrors(r.name) {
+		if x.Phase != meta.ImportDraining {
+			continue
+		}
+		t := img.TopicByID(x.Topic)
+		var writable string
+		if r.found.TakesWrites[t.Name] {
+			writable = "The source still takes writes. Run there: gregor config set " + t.Name + " " + config.TopicReadOnly + "=true" +
+				r.releaseDoubt
+		}
+		obstacles[t.Name] = cmp.Or(writable, r.found.Problems[t.Name], s.Obstacle(t, x, r.lastEnds[x.Topic], progress[x.Topic]), failure)
+		if obstacles[t.Name] == "" {
+			ready = append(ready, metaplan.Promotion{Topic: x.Topic, Since: x.Since})
+		}
+	}
+	r.found.Obstacles = obstacles
+	return ready
+}

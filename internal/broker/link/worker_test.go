@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package link
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/broker/link/plan"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/replica"
+)
+
+// wantedSession remembers whether its one partition is fetched.
+type wantedSession struct {
+	Session
+	wanted bool
+}
+
+func (s *wantedSession) Want(plan.Position, int32) { s.wanted = true }
+func (s *wantedSession) Drop(plan.Position)        { s.wanted = false }
+
+func TestReplacedCopierLeavesItsSuccessorAlone(t *testing.T) {
+	t.Parallel()
+	old, next := &copier{partition: &replica.Partition{}}, &copier{partition: &replica.Partition{}, epoch: 1}
+	old.ended.Store(true)
+	session := &wantedSession{}
+	f := newFetcher(&Service{cfg: Config{Image: meta.Empty}}, &meta.Link{}, nil)
+	w := &worker{f: f, session: session, active: map[sourceKey]*copier{next.key(): next}}
+	w.carryOut(t.Context(), []decided{{copier: old}, {copier: next}})
+	if w.active[next.key()] != next || !session.wanted {
+		t.Errorf("active %v, fetched: %v, want the successor active and fetched", w.active, session.wanted)
+	}
+}
+
+func TestOfflineLogIsAnError(t *testing.T) {
+	t.Parallel()
+	c := &copier{partition: &replica.Partition{}}
+	if _, err := c.lastBatch(&plan.Own{End: 1}); !errors.Is(err, errOffline) {
+		t.Errorf("the last batch: %v, want %v", err, errOffline)
+	}
+	if _, err := endedState(c.partition, meta.ImportedPartition{}); !errors.Is(err, errOffline) {
+		t.Errorf("the end of the import: %v, want %v", err, errOffline)
+	}
+}
+
+func TestBatchAboveTheSegmentSizeNamesTheSetting(t *testing.T) {
+	t.Parallel()
+	if got := explainAppend(&replica.Error{Kafka: kerr.RecordListTooLarge}); !strings.Contains(got, "segment.bytes") {
+		t.Errorf("got %q, want segment.bytes named", got)
+	}
+}
