@@ -98,9 +98,6 @@ type aclRow struct {
 	Host       string `json:"host"`
 }
 
-// aclWord spells one of Kafka's constants as the commands do: describe-configs.
-func aclWord(s string) string { return strings.ToLower(strings.ReplaceAll(s, "_", "-")) }
-
 // printACLs prints entries as a table.
 func printACLs(c *command.Connection, acls []client.ACL) error {
 	slices.SortFunc(acls, func(a, b client.ACL) int {
@@ -113,9 +110,9 @@ func printACLs(c *command.Connection, acls []client.ACL) error {
 	rows := [][]any{}
 	for _, a := range acls {
 		r := aclRow{
-			Principal: a.Principal, Permission: aclWord(a.Permission.String()),
-			Operation: aclWord(client.ACLOperationName(a.Operation)), Resource: aclWord(a.Type.String()), Name: a.Name,
-			Pattern: aclWord(a.Pattern.String()), Host: a.Host,
+			Principal: a.Principal, Permission: command.ACLWord(a.Permission.String()),
+			Operation: command.ACLWord(client.ACLOperationName(a.Operation)), Resource: command.ACLWord(a.Type.String()), Name: a.Name,
+			Pattern: command.ACLWord(a.Pattern.String()), Host: a.Host,
 		}
 		list = append(list, r)
 		name := r.Name

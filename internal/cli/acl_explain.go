@@ -26,7 +26,7 @@ func aclEntry(a client.ACL) acl.Entry {
 }
 
 func operationWord(op acl.Operation) string {
-	return aclWord(client.ACLOperationName(kmsg.ACLOperation(op)))
+	return command.ACLWord(client.ACLOperationName(kmsg.ACLOperation(op)))
 }
 
 // withRules calls f with the rules by which a broker decides, and with its entries.
@@ -139,7 +139,7 @@ func aclWhy(c *command.Connection) *cobra.Command {
 				var lines []string
 				for _, r := range list {
 					why := rights.Why(acl.ResourceType(r.Type), op, r.Name)
-					d := aclDecision{Resource: aclWord(r.Type.String()), Name: r.Name, Allowed: why.Allowed, Reason: why.String()}
+					d := aclDecision{Resource: command.ACLWord(r.Type.String()), Name: r.Name, Allowed: why.Allowed, Reason: why.String()}
 					if name, ok := connectorOf(r); ok {
 						d.Resource, d.Name = "connector", name
 					}
@@ -199,7 +199,7 @@ func aclWho(c *command.Connection) *cobra.Command {
 				for _, r := range list {
 					for _, h := range rules.Who(acl.ResourceType(r.Type), r.Name, only) {
 						x := aclHolder{
-							Resource: aclWord(r.Type.String()), Name: r.Name, Principal: h.Principal, Host: h.Host,
+							Resource: command.ACLWord(r.Type.String()), Name: r.Name, Principal: h.Principal, Host: h.Host,
 							Operations: []string{}, Through: append([]string{}, h.Through...),
 						}
 						for _, op := range h.Operations {

@@ -48,7 +48,7 @@ func printPoints(c *command.Connection, s *backupapi.Status, own bool) error {
 		if p.State == backupapi.Unreadable {
 			taken = "-"
 		}
-		rows = append(rows, []any{p.Number, taken, p.State, p.Topics, p.Partitions, sizeText(p.Bytes), escapeControls(p.Problem)})
+		rows = append(rows, []any{p.Number, taken, p.State, p.Topics, p.Partitions, command.SizeText(p.Bytes), command.EscapeControls(p.Problem)})
 	}
 	err := c.PrintTable(s, []string{"point", "taken", "state", "topics", "partitions", "size", "problem"}, rows)
 	switch {
@@ -56,7 +56,7 @@ func printPoints(c *command.Connection, s *backupapi.Status, own bool) error {
 	case !s.Enabled:
 		fmt.Fprintln(c.Env.Err, "Backups are off. They need gregor.tier.url and gregor.backup.enable=true on all brokers.")
 	case s.Failure != "":
-		fmt.Fprintln(c.Env.Err, "The last point has failed:", escapeControls(s.Failure))
+		fmt.Fprintln(c.Env.Err, "The last point has failed:", command.EscapeControls(s.Failure))
 	default:
 		fmt.Fprintf(c.Env.Err, "These are the points of cluster %s.\n", s.Cluster)
 	}
@@ -77,13 +77,13 @@ func backupNow(c *command.Connection) *cobra.Command {
 			if err := c.PrintResult(p, "took point %d: %s", p.Number, contentOf(p)); err != nil || p.State == backupapi.Complete {
 				return err
 			}
-			return fmt.Errorf("the point is partial: %s. gregor doctor finds the cause", escapeControls(p.Problem))
+			return fmt.Errorf("the point is partial: %s. gregor doctor finds the cause", command.EscapeControls(p.Problem))
 		}),
 	}
 }
 
 func contentOf(p backupapi.Point) string {
-	return fmt.Sprintf("%s, %s, %s", diagnose.Count(p.Topics, "topic"), diagnose.Count(p.Partitions, "partition"), sizeText(p.Bytes))
+	return fmt.Sprintf("%s, %s, %s", diagnose.Count(p.Topics, "topic"), diagnose.Count(p.Partitions, "partition"), command.SizeText(p.Bytes))
 }
 
 func (s *backupSession) takePoint(ctx context.Context) (backupapi.Point, error) {
@@ -146,25 +146,25 @@ func (s *backupSession) verify(ctx context.Context, req backupapi.Request) (*bac
 			return all, nil
 		}
 		req.Point, req.From = part.Point.Number, part.Next
-		s.progress("verified %s of %s", sizeText(all.Bytes), sizeText(part.Point.Bytes))
+		s.progress("verified %s of %s", command.SizeText(all.Bytes), command.SizeText(part.Point.Bytes))
 	}
 }
 
 func printVerified(c *command.Connection, v *backupapi.Verified) error {
-	text := fmt.Sprintf("point %d is intact: %s, %s", v.Point.Number, diagnose.Count(v.Objects, "object"), sizeText(v.Bytes))
+	text := fmt.Sprintf("point %d is intact: %s, %s", v.Point.Number, diagnose.Count(v.Objects, "object"), command.SizeText(v.Bytes))
 	if len(v.Problems) == 0 {
 		return c.PrintResult(v, "%s", text)
 	}
-	text = escapeControls(v.Problems[0])
+	text = command.EscapeControls(v.Problems[0])
 	for _, problem := range v.Problems[1:] {
-		text += "\n" + escapeControls(problem)
+		text += "\n" + command.EscapeControls(problem)
 	}
 	if err := c.PrintResult(v, "%s", text); err != nil {
 		return err
 	}
 	return fmt.Errorf("point %d has %s. Put the objects back from a copy of the store. If the cluster still has the records, "+
 		"set gregor.backup=false on their topic and then remove the setting, which uploads them anew",
-		v.Point.Number, counted(len(v.Problems), "missing or damaged object", "missing or damaged objects"))
+		v.Point.Number, command.Counted(len(v.Problems), "missing or damaged object", "missing or damaged objects"))
 }
 
 func backupDelete(c *command.Connection) *cobra.Command {

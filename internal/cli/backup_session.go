@@ -50,7 +50,7 @@ func (s *backupSession) ask(ctx context.Context, req backupapi.Request) (*backup
 
 func (s *backupSession) explain(err error) error {
 	if refusal, ok := errors.AsType[*backups.Refusal](err); ok {
-		refusal.Reason = withoutControlCodes(refusal.Reason)
+		refusal.Reason = command.WithoutControlCodes(refusal.Reason)
 		return refusal
 	}
 	return s.ExplainError(err)

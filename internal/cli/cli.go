@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package cli is gregor's command line. It has the commands that are clients of a cluster, in files
+// Package cli is gregor's command line. The commands that are clients of a cluster are in files or packages
 // named after them: they speak the Kafka protocol as any client would, and only `log` and `doctor` also
 // look at a data directory. Package server has the commands that start something, and package command
 // what both kinds share. Kafka's own tools are in package kafka, and are reached as
@@ -22,10 +22,18 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"gregor/internal/cli/cluster"
 	"gregor/internal/cli/command"
+	"gregor/internal/cli/connectors"
+	"gregor/internal/cli/group"
 	"gregor/internal/cli/kafka"
+	"gregor/internal/cli/link"
 	"gregor/internal/cli/profile"
+	"gregor/internal/cli/records"
+	"gregor/internal/cli/schemas"
+	"gregor/internal/cli/segments"
 	"gregor/internal/cli/server"
+	"gregor/internal/cli/txn"
 )
 
 // Env is what the command line may use of the outside world.
@@ -145,15 +153,15 @@ type commandGroup struct {
 // commandGroups lists gregor's commands by task. Kafka's tools are listed in package kafka.
 func commandGroups(e *Env) []commandGroup {
 	worker := server.Connect(e)
-	worker.AddCommand(connectorCommands(e)...)
+	worker.AddCommand(connectors.Commands(e)...)
 	return []commandGroup{
 		{"run", "Run servers", []*cobra.Command{
 			server.Node(e), server.Registry(e), server.Gateway(e), server.Console(e), server.Container(e),
 		}},
-		{"records", "Send and read records", []*cobra.Command{newTopic(e), newProduce(e), newConsume(e), newSchema(e)}},
-		{"applications", "Look after applications", []*cobra.Command{newGroup(e), newStreams(e), newTxn(e), worker}},
+		{"records", "Send and read records", []*cobra.Command{newTopic(e), records.Produce(e), records.Consume(e), schemas.Command(e)}},
+		{"applications", "Look after applications", []*cobra.Command{group.Command(e), group.Streams(e), txn.Command(e), worker}},
 		{"operate", "Operate a cluster", []*cobra.Command{
-			newCluster(e), newConfig(e), newTier(e), newBackup(e), newRestore(e), newLink(e), newDoctor(e), newLog(e), newPerf(e),
+			cluster.Command(e), newConfig(e), newTier(e), newBackup(e), newRestore(e), link.Command(e), cluster.Doctor(e), segments.Command(e), records.Perf(e),
 		}},
 		{"secure", "Control access", []*cobra.Command{newUser(e), newACL(e), newRole(e), newQuota(e)}},
 		{"setup", "Set up the command line", []*cobra.Command{newLogin(e), newProfile(e), newInstall(e), newVersion(e)}},

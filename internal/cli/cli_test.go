@@ -11,9 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"gregor/internal/cli/command"
+	"gregor/internal/cli/segments"
 )
 
 const segmentOfKafka = "kafka/testdata/log/00000000000000000000.log"
@@ -26,11 +25,11 @@ func TestVerifyFindsFlippedBit(t *testing.T) {
 	}
 	dir := t.TempDir()
 	path := filepath.Join(dir, "00000000000000000000.log")
-	check := func(b []byte) []segmentDamage {
+	check := func(b []byte) []segments.Damage {
 		if err := os.WriteFile(path, b, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		bad, err := verifyDir(&Env{Err: io.Discard}, dir)
+		bad, err := segments.VerifyDir(&Env{Err: io.Discard}, dir)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -52,9 +51,6 @@ func TestVerifyFindsFlippedBit(t *testing.T) {
 	if bad := check(flipped); len(bad) != 1 || bad[0].Position == 0 || bad[0].File != path {
 		t.Fatalf("a flipped bit: %v", bad)
 	}
-	if f := checkSegments(&command.Connection{Env: &Env{Err: io.Discard}}, dir); f.State != stateProblem || f.Do == "" {
-		t.Errorf("doctor: %+v", f)
-	}
 }
 
 // A path without log files is an error, not a valid or empty log.
@@ -74,58 +70,9 @@ func TestLogOfNothing(t *testing.T) {
 			t.Errorf("%s: status %d, %s", line, status, &errs)
 		}
 	}
-	files, err := dumpFiles(&Env{Err: io.Discard}, []string{filepath.Dir(segmentOfKafka)})
+	files, err := segments.DumpFiles(&Env{Err: io.Discard}, []string{filepath.Dir(segmentOfKafka)})
 	if err != nil || !slices.Contains(files, filepath.FromSlash(segmentOfKafka)) {
 		t.Errorf("a partition's directory: %v, %v", files, err)
-	}
-}
-
-func TestFindings(t *testing.T) {
-	t.Parallel()
-	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	for _, c := range []struct {
-		f     finding
-		state string
-	}{
-		{clockFinding(now.Add(-time.Hour).UnixMilli(), now), stateOK},
-		{clockFinding(now.Add(time.Hour).UnixMilli(), now), stateProblem},
-		{clockFinding(0, time.Unix(0, 0)), stateProblem},
-		{diskFinding("d", 1, 100), stateProblem},
-		{diskFinding("d", 5, 100), stateWarning},
-		{diskFinding("d", 50, 100), stateOK},
-		{fileLimitFinding(1024), stateWarning},
-		{fileLimitFinding(65536), stateOK},
-	} {
-		if c.f.State != c.state || (c.state == stateOK) != (c.f.Do == "") {
-			t.Errorf("%+v: want %s", c.f, c.state)
-		}
-	}
-}
-
-func TestFactorThatCannotBe(t *testing.T) {
-	t.Parallel()
-	f, bad := factorFinding("__consumer_offsets", "offsets.topic.replication.factor",
-		"3", 1)
-	if !bad || f.State != stateWarning || f.Do == "" {
-		t.Errorf("three replicas on one broker: %+v", f)
-	}
-	if f, bad := factorFinding("__consumer_offsets", "offsets.topic.replication.factor", "3", 3); bad {
-		t.Errorf("three replicas on three brokers: %+v", f)
-	}
-}
-
-func TestFileFromTheFuture(t *testing.T) {
-	t.Parallel()
-	dir, now := t.TempDir(), time.Now()
-	path := filepath.Join(dir, "00000000000000000000.log")
-	if err := os.WriteFile(path, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if f := checkFileTimes(dir, now); f.State != stateOK {
-		t.Errorf("a file of now: %+v", f)
-	}
-	if f := checkFileTimes(dir, now.Add(-time.Hour)); f.State != stateProblem || !strings.Contains(f.Found, path) {
-		t.Errorf("a file an hour ahead: %+v", f)
 	}
 }
 

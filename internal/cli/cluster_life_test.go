@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker"
+	"gregor/internal/cli/cluster"
 	"gregor/internal/client/admin"
 	"gregor/internal/testing/freeport"
 )
@@ -133,7 +134,7 @@ func TestClusterLife(t *testing.T) {
 	addr := threeNodes(t)
 	on := " -b " + addr
 	kafka := " --bootstrap-server " + addr
-	status := func() (r statusReport) {
+	status := func() (r cluster.StatusReport) {
 		t.Helper()
 		out, _ := runLine(t, "cluster status --json"+on)
 		if err := json.Unmarshal([]byte(out), &r); err != nil {
@@ -143,7 +144,7 @@ func TestClusterLife(t *testing.T) {
 	}
 	// Each broker is let in by itself, after it has begun to serve.
 	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
-		if r := status(); len(r.Brokers) == 3 && r.healthy() {
+		if r := status(); len(r.Brokers) == 3 && r.Healthy() {
 			break
 		}
 		if time.Now().After(deadline) {
@@ -166,7 +167,7 @@ func TestClusterLife(t *testing.T) {
 	}
 	// shows waits until the cluster is as it should be: any broker answers, and
 	// some are a moment behind.
-	shows := func(what, replicas string, ok func(r statusReport) bool) {
+	shows := func(what, replicas string, ok func(r cluster.StatusReport) bool) {
 		t.Helper()
 		for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
 			r := status()
@@ -174,7 +175,7 @@ func TestClusterLife(t *testing.T) {
 			for _, b := range r.Brokers {
 				n = append(n, b.Replicas)
 			}
-			if fmt.Sprint(n) == replicas && ok(r) && r.healthy() {
+			if fmt.Sprint(n) == replicas && ok(r) && r.Healthy() {
 				return
 			}
 			if time.Now().After(deadline) {
@@ -186,13 +187,13 @@ func TestClusterLife(t *testing.T) {
 	if out := mustDo(t, "cluster balance --drain 3"+on); !strings.Contains(out, "this is a plan; --execute carries it out") {
 		t.Errorf("a plan:\n%s", out)
 	}
-	shows("a plan changes nothing", "[4 4 4]", func(r statusReport) bool { return r.Brokers[2].State == "up" })
+	shows("a plan changes nothing", "[4 4 4]", func(r cluster.StatusReport) bool { return r.Brokers[2].State == "up" })
 	mustDo(t, "cluster balance --drain 3 --execute --batch 2 --throttle 0"+on)
-	shows("drained", "[6 6 0]", func(r statusReport) bool { return r.Brokers[2].State == "draining" })
+	shows("drained", "[6 6 0]", func(r cluster.StatusReport) bool { return r.Brokers[2].State == "draining" })
 	mustDo(t, "kafka-topics --create --topic later --partitions 3 --replication-factor 2"+kafka)
-	shows("a new topic while 3 is drained", "[9 9 0]", func(statusReport) bool { return true })
+	shows("a new topic while 3 is drained", "[9 9 0]", func(cluster.StatusReport) bool { return true })
 	mustDo(t, "cluster balance --undrain 3 --execute"+on)
-	shows("taken back", "[6 6 6]", func(r statusReport) bool { return r.Brokers[2].State == "up" && r.Brokers[2].Leaders == 3 })
+	shows("taken back", "[6 6 6]", func(r cluster.StatusReport) bool { return r.Brokers[2].State == "up" && r.Brokers[2].Leaders == 3 })
 	if out := mustDo(t, "cluster balance"+on); !strings.Contains(out, "nothing to do") {
 		t.Errorf("even:\n%s", out)
 	}
@@ -222,7 +223,7 @@ func TestClusterLife(t *testing.T) {
 	if out, status := runLine(t, "kafka-leader-election --election-type preferred --topic t --partition 0"+kafka); status != 0 || !strings.Contains(out, "partitions t-0\n") {
 		t.Errorf("election:\n%s", out)
 	}
-	shows("t-0 has three replicas and its first leads", "[6 7 6]", func(r statusReport) bool { return r.Partitions.NotLedByPreferred == 0 })
+	shows("t-0 has three replicas and its first leads", "[6 7 6]", func(r cluster.StatusReport) bool { return r.Partitions.NotLedByPreferred == 0 })
 	if out := mustDo(t, "kafka-topics --describe --topic t"+kafka); !strings.Contains(out, "Partition: 0\tLeader: 3\tReplicas: 3,2,1\t") {
 		t.Errorf("describe:\n%s", out)
 	}

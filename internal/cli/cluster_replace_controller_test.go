@@ -5,8 +5,11 @@ package cli
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+
+	"gregor/internal/testing/await"
 )
 
 // TestReplaceController starts a controller with an empty disk. The command in the advice must work as
@@ -22,11 +25,12 @@ func TestReplaceController(t *testing.T) {
 		t.Fatal(err)
 	}
 	startNodes(t, confs[2])
-	v := &clusterView{Brokers: []brokerView{{ID: 3, Fenced: true}, {ID: 1, Address: addrs[0]}}}
-	_, line, ok := strings.Cut(v.lostVoteAdvice(3), ": gregor ")
-	if !ok {
-		t.Fatalf("no command in %q", v.lostVoteAdvice(3))
-	}
+	var line string
+	await.Until(t, "the advice to replace the controller", func() (bool, string) {
+		status, _ := runLine(t, "cluster status -b "+addrs[0])
+		line = regexp.MustCompile(`cluster replace-controller .*`).FindString(status)
+		return line != "", status
+	})
 	out := mustDo(t, line)
 	_, directory, ok := strings.Cut(out, "controller 3 is a voter again, with directory ")
 	if !ok {

@@ -102,7 +102,7 @@ func configSet(c *command.Connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			set, err := pairs(args[1:])
+			set, err := command.ParsePairs(args[1:])
 			if err != nil {
 				return err
 			}

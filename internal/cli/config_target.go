@@ -83,7 +83,7 @@ func (t configTarget) describe(ctx context.Context, cl *kgo.Client) (kadm.Resour
 	}
 	var described kadm.ResourceConfigs
 	for _, r := range resp.Resources {
-		group := kadm.ResourceConfig{Name: r.ResourceName, Err: kerr.ErrorForCode(r.ErrorCode), ErrMessage: deref(r.ErrorMessage)}
+		group := kadm.ResourceConfig{Name: r.ResourceName, Err: kerr.ErrorForCode(r.ErrorCode), ErrMessage: command.Deref(r.ErrorMessage)}
 		for _, c := range r.Configs {
 			group.Configs = append(group.Configs, kadm.Config{Key: c.Name, Value: c.Value, Source: c.Source})
 		}
@@ -115,7 +115,7 @@ func (t configTarget) alter(ctx context.Context, cl *kgo.Client, changes []kadm.
 	}
 	var results kadm.AlterConfigsResponses
 	for _, r := range resp.Resources {
-		results = append(results, kadm.AlterConfigsResponse{Err: kerr.ErrorForCode(r.ErrorCode), ErrMessage: deref(r.ErrorMessage)})
+		results = append(results, kadm.AlterConfigsResponse{Err: kerr.ErrorForCode(r.ErrorCode), ErrMessage: command.Deref(r.ErrorMessage)})
 	}
 	return results, nil
 }

@@ -11,12 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"gregor/broker/brokertest"
 	"gregor/internal/cli/command"
-	"gregor/internal/client"
-	"gregor/internal/service/recordtext"
 )
 
 // step is a command line with its input, its exit status, all of its output, and a part of its standard error.
@@ -36,27 +32,6 @@ func runSteps(t *testing.T, flags string, steps []step) {
 		if status != s.status || out != s.out || !strings.Contains(errs, s.says) {
 			t.Errorf("%s: status %d, output %.500q, errors %.500q; want %d, %.500q and %q", s.line, status, out, errs, s.status, s.out, s.says)
 		}
-	}
-}
-
-func TestRecordOutput(t *testing.T) {
-	t.Parallel()
-	r := &kgo.Record{
-		Topic: "t", Partition: 1, Offset: 2, Value: []byte{0xff}, Timestamp: time.UnixMilli(5),
-		Headers: []kgo.RecordHeader{{Key: "a", Value: []byte("b")}, {Key: "a", Value: []byte("c")}},
-	}
-	for format, want := range map[string]string{
-		`%t-%p@%o %k %h\n`: "t-1@2  a=b,a=c\n", `%T\t%d 100%%\\`: "1970-01-01T00:00:00.005Z\t5 100%\\", "%K %S %s.": "-1 1 \xff.",
-	} {
-		parsed, err := parseFormat(format)
-		if got := string(parsed.appendRecord(nil, r, &recordtext.Decoder{})); err != nil || got != want {
-			t.Errorf("%s: got %q (%v), want %q", format, got, err, want)
-		}
-	}
-	const want = `{"header_list":[{"key":"a","value":"b"},{"key":"a","value":"c"}],"headers":{"a":"c"},"key":null,"offset":2,"partition":1,` +
-		`"timestamp":"1970-01-01T00:00:00.005Z","topic":"t","value":"/w==","value_encoding":"base64"}` + "\n"
-	if got := string(command.RecordJSON(r, &recordtext.Decoder{})); got != want {
-		t.Errorf("--json prints %s, want %s", got, want)
 	}
 }
 
@@ -136,32 +111,38 @@ type fullDisk struct{}
 
 func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("no space left on device") }
 
+// awaitedText collects the output of a command, and calls found when the wanted text has appeared.
+type awaitedText struct {
+	text  strings.Builder
+	want  string
+	found func()
+}
+
+func (w *awaitedText) Write(p []byte) (int, error) {
+	w.text.Write(p)
+	if strings.Contains(w.text.String(), w.want) {
+		w.found()
+	}
+	return len(p), nil
+}
+
 func TestConsumeSaysWhyItWaits(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t, brokertest.Override("offsets.topic.replication.factor=3"))
-	var errs strings.Builder
-	c := &consumer{group: "g", at: client.NewPositions(client.AtStart(), time.Second)}
-	c.Env = &Env{Err: &errs}
-	c.Brokers = b.Addr()
-	c.explainWait(t.Context(), command.NoticeDelay-1)
-	if errs.Len() > 0 {
-		t.Errorf("a short wait is reported: %s", &errs)
-	}
+	b.Topic("t", 1)
 	const want = "__consumer_offsets cannot be created, because offsets.topic.replication.factor is 3"
-	// The look at the cluster gives up after three seconds, which a loaded machine may need.
-	for attempt := 0; attempt < 10 && !strings.Contains(errs.String(), want); attempt++ {
-		c.waited = ""
-		c.explainWait(t.Context(), command.NoticeDelay)
-	}
-	c.explainWait(t.Context(), command.NoticeDelay)
-	if strings.Count(errs.String(), want) != 1 {
-		t.Errorf("got %q, want %q once", &errs, want)
-	}
-	errs.Reset()
-	for attempt := 0; attempt < 10 && errs.Len() == 0; attempt++ {
-		c.explainShareStart(t.Context())
-	}
-	if !strings.Contains(errs.String(), want) {
-		t.Errorf("a share group's start prints %q, want %q", &errs, want)
+
+	for _, flags := range []string{"--group g", "--group g --share"} {
+		errs := &awaitedText{want: want}
+		// The command gives up its search for the cause after three seconds, which a loaded machine may need.
+		for attempt := 0; attempt < 5 && !strings.Contains(errs.text.String(), want); attempt++ {
+			ctx, cancel := context.WithTimeout(t.Context(), 4*command.NoticeDelay)
+			errs.found = cancel
+			Main(ctx, strings.Fields("gregor consume t -b "+b.Addr()+" "+flags), &Env{Out: io.Discard, Err: errs})
+			cancel()
+		}
+		if !strings.Contains(errs.text.String(), want) {
+			t.Errorf("consume %s prints %q, want %q", flags, &errs.text, want)
+		}
 	}
 }

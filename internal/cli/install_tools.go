@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/internal/cli/connectors"
 	"gregor/internal/cli/kafka"
 )
 
@@ -63,7 +64,7 @@ func installTools(dir, program string) (int, error) {
 			n++
 		}
 	}
-	for name, content := range connectSamples() {
+	for name, content := range connectors.Samples() {
 		if err := writeSample(filepath.Join(conf, name), content); err != nil {
 			return n, err
 		}

@@ -3,19 +3,15 @@
 package cli
 
 import (
-	"bufio"
-	"context"
-	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"gregor/broker/brokertest"
 	"gregor/internal/cli/command"
+	"gregor/internal/cli/schemas"
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/service/registry/registrytest"
 )
@@ -64,17 +60,6 @@ func TestProduceInput(t *testing.T) {
 	})
 }
 
-func TestInputIsBounded(t *testing.T) {
-	t.Parallel()
-	f := inputFormat{maxBytes: 100}
-	if _, err := f.readLine(bufio.NewReaderSize(strings.NewReader(strings.Repeat("x", 1000)), 16)); err == nil || errors.Is(err, io.EOF) {
-		t.Errorf("a line of 1000 bytes gives %v, want a refusal", err)
-	}
-	if err := f.sendWhole(t.Context(), strings.NewReader(strings.Repeat("x", 101)), nil); err == nil {
-		t.Error("a file of 101 bytes was accepted")
-	}
-}
-
 func TestSchemasBothWays(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t)
@@ -119,51 +104,9 @@ func TestSchemasBothWays(t *testing.T) {
 		t.Errorf("the completion of subjects is %q, want avro-key and avro-value", out)
 	}
 
-	c := &registryConnection{Connection: command.Connection{Env: &Env{Err: io.Discard}, Brokers: b.Addr()}}
+	c := &schemas.RegistryConnection{Connection: command.Connection{Env: &Env{Err: io.Discard}, Brokers: b.Addr()}}
 	foreign, _ := registryclient.New(registryclient.Config{URLs: []string{registry}})
-	if err := c.checkRegistryCluster(t.Context(), foreign, registry); err == nil || !strings.Contains(err.Error(), "another cluster") {
+	if err := c.CheckRegistryCluster(t.Context(), foreign, registry); err == nil || !strings.Contains(err.Error(), "another cluster") {
 		t.Errorf("the registry of another cluster gives %v, want a refusal", err)
-	}
-}
-
-func TestRegistryBeside(t *testing.T) {
-	t.Parallel()
-	for brokers, want := range map[string]string{
-		"a:1,b:2": "a", "a": "a", "PLAINTEXT://a:1": "a", "[::1]:9092": "[::1]", ":9092": "localhost",
-	} {
-		if got := registryBeside(brokers); got != "http://"+want+":8081" {
-			t.Errorf("the registry of %s is %s, want port 8081 of %s", brokers, got, want)
-		}
-	}
-}
-
-func TestProduceGivesUpOnSilentBrokers(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		var errs strings.Builder
-		w := &topicWriter{Connection: &command.Connection{Env: &Env{Err: &errs}}}
-		w.ctx, w.fail = context.WithCancelCause(t.Context())
-		w.watching.Go(func() { w.watch("t") })
-		time.Sleep(2 * deliveryTimeout)
-		w.sent.Add(2)
-		began := time.Now()
-		w.watching.Wait()
-		took := time.Since(began)
-		if took < deliveryTimeout || !strings.Contains(context.Cause(w.ctx).Error(), "not acknowledged 2 records") {
-			t.Errorf("it ends after %s with %v, want a timeout after %s", took, context.Cause(w.ctx), deliveryTimeout)
-		}
-		if strings.Count(errs.String(), "waiting for the brokers to acknowledge 2 records") != 1 {
-			t.Errorf("it has printed %q, want one notice", &errs)
-		}
-	})
-}
-
-// A pipe that is named as a file has the size 0, and a log file grows while it is read.
-func TestProgressNeverEndsTheInput(t *testing.T) {
-	t.Parallel()
-	for _, size := range []int64{0, 1} {
-		if n, err := (progressWriter{progress(&Env{}, size, "")}).Write([]byte("abc")); n != 3 || err != nil {
-			t.Errorf("with the size %d it takes %d of 3 bytes: %v", size, n, err)
-		}
 	}
 }

@@ -75,7 +75,7 @@ type quotaRow struct {
 func newQuotaRow(q admin.Quota) quotaRow {
 	r := quotaRow{Quotas: map[string]float64{}}
 	for _, part := range q.Entity {
-		name := deref(part.Name)
+		name := command.Deref(part.Name)
 		switch part.Type {
 		case admin.QuotaUser:
 			r.User = &name
@@ -152,7 +152,7 @@ and IP addresses have
   connection_creation_rate                 new connections a second, on each broker`,
 		Example: "  gregor quota set --user alice producer_byte_rate=1048576\n  gregor quota set --client-defaults consumer_byte_rate=2097152",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			set, err := pairs(args)
+			set, err := command.ParsePairs(args)
 			if err != nil {
 				return err
 			}

@@ -161,7 +161,7 @@ func planText(p *backupapi.Plan) string {
 func printRestorePlan(c *command.Connection, p *backupapi.Plan) error {
 	var rows [][]any
 	for _, t := range p.Topics {
-		rows = append(rows, []any{t.Name, t.As, t.Partitions, t.Replicas, t.Offsets, sizeText(t.Bytes)})
+		rows = append(rows, []any{t.Name, t.As, t.Partitions, t.Replicas, t.Offsets, command.SizeText(t.Bytes)})
 	}
 	if err := c.PrintTable(p, []string{"topic", "as", "partitions", "replicas", "offsets", "size"}, rows); err != nil || c.JSON {
 		return err
@@ -181,7 +181,7 @@ func printRestoreNotes(c *command.Connection, p *backupapi.Plan) {
 		fmt.Fprintln(c.Env.Err, note)
 	}
 	for _, user := range p.KeptUsers {
-		fmt.Fprintf(c.Env.Err, "User %s keeps the password that it has in this cluster.\n", escapeControls(user))
+		fmt.Fprintf(c.Env.Err, "User %s keeps the password that it has in this cluster.\n", command.EscapeControls(user))
 	}
 }
 
@@ -207,7 +207,7 @@ func restoreWarning(p *backupapi.Plan) (warning, instead string) {
 	instead = "Use --yes to restore it anyway"
 	if p.Point.State != backupapi.Complete {
 		sentences = append(sentences, fmt.Sprintf("Point %d is partial, so records or parts of transactions may be missing (%s).",
-			p.Point.Number, escapeControls(p.Point.Problem)))
+			p.Point.Number, command.EscapeControls(p.Point.Problem)))
 	}
 	for _, t := range p.Topics {
 		if t.Expires {
@@ -255,7 +255,7 @@ func (s *backupSession) follow(ctx context.Context, id int64) error {
 			s.progress("%s", restoreProgress(r))
 		case time.Since(lastMoving) > stuckFor:
 			return fmt.Errorf("the restore cannot go on: %s. Put the object back and run gregor restore --wait, "+
-				"or run gregor restore --cancel and choose another point", withoutControlCodes(r.Obstacle))
+				"or run gregor restore --cancel and choose another point", command.WithoutControlCodes(r.Obstacle))
 		}
 		if wait.Sleep(ctx, backups.PollBackoff.Delay(polls)) != nil {
 			return errors.New("the restore goes on; follow it with gregor restore --wait, or end it with gregor restore --cancel")
@@ -268,7 +268,7 @@ func restoreProgress(r *backupapi.RestoreStatus) string {
 	line := fmt.Sprintf("restored %s of %s offsets; %s of %s are complete",
 		diagnose.Number(p.Copied), diagnose.Number(p.Offsets), diagnose.Number(p.Done), diagnose.Count(p.Partitions, "partition"))
 	if r.Obstacle != "" {
-		line += "; waiting: " + escapeControls(r.Obstacle)
+		line += "; waiting: " + command.EscapeControls(r.Obstacle)
 	}
 	return line
 }

@@ -13,6 +13,7 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/cli/command"
+	"gregor/internal/cli/schemas"
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/service/registry/registrytest"
 )
@@ -64,7 +65,7 @@ func TestSchemaCommands(t *testing.T) {
 func TestWaitForARegistryIsExplainedByItsOwnCluster(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t, brokertest.Override("offsets.topic.replication.factor=3"))
-	c := registryConnection{Connection: *(&command.Connection{Env: &Env{}, Brokers: b.Addr()}).Quiet()}
+	c := schemas.RegistryConnection{Connection: *(&command.Connection{Env: &Env{}, Brokers: b.Addr()}).Quiet()}
 	cl, err := c.NewClient()
 	if err != nil {
 		t.Fatal(err)
@@ -83,7 +84,7 @@ func TestWaitForARegistryIsExplainedByItsOwnCluster(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := c.registryObstacle(t.Context(), r); strings.Contains(got, "offsets.topic.replication.factor is 3") != want {
+		if got := c.RegistryObstacle(t.Context(), r); strings.Contains(got, "offsets.topic.replication.factor is 3") != want {
 			t.Errorf("a registry of the cluster %s waits because of %q, want the factor: %v", cluster, got, want)
 		}
 	}

@@ -52,7 +52,7 @@ func withTier(c *command.Connection, run func(context.Context, tierSession, []st
 func (s tierSession) ask(ctx context.Context, broker int32, req activity.TierRequest) (activity.TierResponse, error) {
 	resp, err := admin.AskTier(ctx, s.client.Broker(int(broker)), req)
 	if refusal, ok := errors.AsType[*admin.TierRefusal](err); ok {
-		refusal.Reason = withoutControlCodes(refusal.Reason)
+		refusal.Reason = command.WithoutControlCodes(refusal.Reason)
 	}
 	return resp, err
 }
@@ -147,16 +147,16 @@ func (r *tierReport) problems() (lines []string) {
 }
 
 func (r *tierReport) leaderless() string {
-	return counted(r.Leaderless, "partition is", "partitions are") + " left out for lack of a leader (see gregor cluster status)"
+	return command.Counted(r.Leaderless, "partition is", "partitions are") + " left out for lack of a leader (see gregor cluster status)"
 }
 
 // failWith prints problems, and returns the error for the exit status if there are any.
 func (s tierSession) failWith(problems []string) error {
 	for _, line := range problems {
-		fmt.Fprintln(s.Env.Err, escapeControls(line))
+		fmt.Fprintln(s.Env.Err, command.EscapeControls(line))
 	}
 	if len(problems) > 0 {
-		return fmt.Errorf("found %s", counted(len(problems), "problem", "problems"))
+		return fmt.Errorf("found %s", command.Counted(len(problems), "problem", "problems"))
 	}
 	return nil
 }
@@ -211,7 +211,7 @@ func (r *tierReport) topicTable() (header []string, rows [][]any) {
 			use = "tiered"
 		}
 		rows = append(rows, []any{
-			p.Topic, use, partitions, sizeText(sum.LocalBytes), sizeText(sum.RemoteBytes), sum.Objects, sizeText(sum.LagBytes),
+			p.Topic, use, partitions, command.SizeText(sum.LocalBytes), command.SizeText(sum.RemoteBytes), sum.Objects, command.SizeText(sum.LagBytes),
 		})
 		sum, partitions = activity.TierPartition{}, 0
 	}
@@ -222,7 +222,7 @@ func (r *tierReport) partitionTable() (header []string, rows [][]any) {
 	for _, p := range r.Partitions {
 		rows = append(rows, []any{
 			p.Partition, p.Leader, p.Start, p.LocalStart, p.UploadedEnd, p.End,
-			sizeText(p.LocalBytes), sizeText(p.RemoteBytes), p.Objects, sizeText(p.LagBytes),
+			command.SizeText(p.LocalBytes), command.SizeText(p.RemoteBytes), p.Objects, command.SizeText(p.LagBytes),
 		})
 	}
 	return []string{"partition", "leader", "start", "local start", "uploaded end", "end", "local", "remote", "objects", "to upload"}, rows
@@ -235,7 +235,7 @@ func (r *tierReport) printStore(w io.Writer) {
 			urls = append(urls, b.URL)
 		}
 	}
-	fmt.Fprintf(w, "The store is %s\n", escapeControls(strings.Join(urls, " and ")))
+	fmt.Fprintf(w, "The store is %s\n", command.EscapeControls(strings.Join(urls, " and ")))
 	if len(r.Deleting) > 0 {
 		fmt.Fprintf(w, "It still has objects of deleted topics: %s\n", diagnose.List(r.Deleting))
 	}

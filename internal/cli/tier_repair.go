@@ -36,13 +36,13 @@ func tierVerify(c *command.Connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = c.PrintResult(all, "checked %s of %s: %s", counted(all.Objects, "object", "objects"),
-				counted(all.Partitions, "partition", "partitions"), sizeText(all.Bytes))
+			err = c.PrintResult(all, "checked %s of %s: %s", command.Counted(all.Objects, "object", "objects"),
+				command.Counted(all.Partitions, "partition", "partitions"), command.SizeText(all.Bytes))
 			if err != nil {
 				return err
 			}
 			for _, url := range all.Strays {
-				fmt.Fprintf(c.Env.Err, "%s belongs to no topic that the metadata knows. It is kept until you delete it.\n", escapeControls(url))
+				fmt.Fprintf(c.Env.Err, "%s belongs to no topic that the metadata knows. It is kept until you delete it.\n", command.EscapeControls(url))
 			}
 			return s.failWith(all.Problems)
 		}),
@@ -139,7 +139,7 @@ func (s tierSession) adoptStore(ctx context.Context, b tierBroker, dryRun bool) 
 	if dryRun {
 		verb = "would be"
 	}
-	return s.PrintResult(map[string]any{"store": b.URL, "adopted": !dryRun}, "the cluster's store %s %s", verb, escapeControls(b.URL))
+	return s.PrintResult(map[string]any{"store": b.URL, "adopted": !dryRun}, "the cluster's store %s %s", verb, command.EscapeControls(b.URL))
 }
 
 // tierAdoption is an element of the output of gregor tier adopt --json.
@@ -165,7 +165,7 @@ func (s tierSession) adopt(ctx context.Context, r *tierReport, dryRun bool) erro
 				local = "replaced"
 			}
 			adopted = append(adopted, tierAdoption{p.Partition, *a})
-			rows = append(rows, []any{p.Partition, a.Start, a.End, local, escapeControls(a.Manifest)})
+			rows = append(rows, []any{p.Partition, a.Start, a.End, local, command.EscapeControls(a.Manifest)})
 		}
 	}
 	if r.Leaderless > 0 {

@@ -3,18 +3,16 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/cli/command"
-	"gregor/internal/client"
+	"gregor/internal/cli/records"
 	"gregor/internal/config"
 )
 
@@ -22,7 +20,7 @@ func newTopic(e *Env) *cobra.Command {
 	c := &command.Connection{Env: e}
 	cmd := c.AddFlags(command.Parent("topic", "list, show, create, extend and delete topics"))
 	cmd.AddCommand(topicList(c), topicShow(c), topicCreate(c), topicGrow(c), topicDelete(c))
-	for _, likeRpk := range []*cobra.Command{newProduce(e), newConsume(e)} {
+	for _, likeRpk := range []*cobra.Command{records.Produce(e), records.Consume(e)} {
 		likeRpk.Hidden = true
 		cmd.AddCommand(likeRpk)
 	}
@@ -119,7 +117,7 @@ func (s partitionOffsets) startAndEnd(p kadm.PartitionDetail) (start, end int64,
 
 func reportUnknownOffsets(c *command.Connection, partitions int) {
 	if partitions > 0 {
-		fmt.Fprintf(c.Env.Err, "the offsets of %s are not known: gregor cluster status shows the partitions without a leader\n", counted(partitions, "partition", "partitions"))
+		fmt.Fprintf(c.Env.Err, "the offsets of %s are not known: gregor cluster status shows the partitions without a leader\n", command.Counted(partitions, "partition", "partitions"))
 	}
 }
 
@@ -162,7 +160,7 @@ func topicShow(c *command.Connection) *cobra.Command {
 					r := row{Partition: p.Partition, Leader: p.Leader, Replicas: p.Replicas, InSync: p.ISR, Start: start, End: end}
 					list = append(list, r)
 					rows = append(rows, []any{
-						r.Partition, r.Leader, joinIDs(r.Replicas), joinIDs(r.InSync), r.Start, r.End, r.End - r.Start,
+						r.Partition, r.Leader, command.JoinIDs(r.Replicas), command.JoinIDs(r.InSync), r.Start, r.End, r.End - r.Start,
 					})
 				}
 				reportUnknownOffsets(c, unknown)
@@ -170,19 +168,6 @@ func topicShow(c *command.Connection) *cobra.Command {
 			})
 		},
 	}
-}
-
-// pairs parses arguments of the form name=value.
-func pairs(words []string) (map[string]*string, error) {
-	m := map[string]*string{}
-	for _, w := range words {
-		k, v, ok := strings.Cut(w, "=")
-		if !ok {
-			return nil, command.Usagef("%q: expected name=value", w)
-		}
-		m[k] = &v
-	}
-	return m, nil
 }
 
 func topicCreate(c *command.Connection) *cobra.Command {
@@ -193,7 +178,7 @@ func topicCreate(c *command.Connection) *cobra.Command {
 		Use: "create TOPIC...", Short: "create topics", Args: cobra.MinimumNArgs(1),
 		Example: "  gregor topic create orders -p 12\n  gregor topic create users -p 3 -c cleanup.policy=compact",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			conf, err := pairs(configs)
+			conf, err := command.ParsePairs(configs)
 			if err != nil {
 				return err
 			}
@@ -205,13 +190,13 @@ func topicCreate(c *command.Connection) *cobra.Command {
 				var failed []error
 				for _, r := range resps.Sorted() {
 					if r.Err != nil {
-						failed = append(failed, topicError(r.Topic, r.Err, r.ErrMessage))
+						failed = append(failed, command.TopicError(r.Topic, r.Err, r.ErrMessage))
 						continue
 					}
 					result := map[string]any{
 						"topic": r.Topic, "id": r.ID.String(), "partitions": r.NumPartitions, "replicas": r.ReplicationFactor,
 					}
-					partitions := counted(r.NumPartitions, "partition", "partitions")
+					partitions := command.Counted(r.NumPartitions, "partition", "partitions")
 					if err := c.PrintResult(result, "created %s with %s", r.Topic, partitions); err != nil {
 						return err
 					}
@@ -227,15 +212,6 @@ func topicCreate(c *command.Connection) *cobra.Command {
 	return cmd
 }
 
-// topicError returns the error for a rejected request about a topic, with the broker's message if it
-// has one.
-func topicError(topic string, err error, message string) error {
-	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return fmt.Errorf("there is no topic %s (see gregor topic list)", topic)
-	}
-	return fmt.Errorf("%s: %s", topic, cmp.Or(message, client.ErrorText(err)))
-}
-
 func topicGrow(c *command.Connection) *cobra.Command {
 	var partitions int
 	cmd := &cobra.Command{
@@ -249,10 +225,10 @@ func topicGrow(c *command.Connection) *cobra.Command {
 					return err
 				}
 				if r := resps[args[0]]; r.Err != nil {
-					return topicError(r.Topic, r.Err, r.ErrMessage)
+					return command.TopicError(r.Topic, r.Err, r.ErrMessage)
 				}
 				result := map[string]any{"topic": args[0], "partitions": partitions}
-				return c.PrintResult(result, "%s has %s now", args[0], counted(partitions, "partition", "partitions"))
+				return c.PrintResult(result, "%s has %s now", args[0], command.Counted(partitions, "partition", "partitions"))
 			})
 		},
 	}
@@ -275,7 +251,7 @@ func topicDelete(c *command.Connection) *cobra.Command {
 				var failed []error
 				for _, r := range resps.Sorted() {
 					if r.Err != nil {
-						failed = append(failed, topicError(r.Topic, r.Err, r.ErrMessage))
+						failed = append(failed, command.TopicError(r.Topic, r.Err, r.ErrMessage))
 						continue
 					}
 					if err := c.PrintResult(map[string]any{"topic": r.Topic, "deleted": true}, "deleted %s", r.Topic); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"gregor/broker/brokertest"
+	"gregor/internal/cli/txn"
 	"gregor/internal/protocol/batch"
 )
 
@@ -29,7 +30,7 @@ func TestTxnHoldersAndEnd(t *testing.T) {
 	run := func(args ...string) string {
 		t.Helper()
 		var out, errs bytes.Buffer
-		cmd := newTxn(&Env{In: strings.NewReader(""), Out: &out, Err: &warnings})
+		cmd := txn.Command(&Env{In: strings.NewReader(""), Out: &out, Err: &warnings})
 		cmd.SetArgs(append(args, "--brokers", b.Addr()))
 		cmd.SetOut(&out)
 		cmd.SetErr(&errs)

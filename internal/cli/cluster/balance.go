@@ -1,0 +1,274 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/balance"
+	"gregor/internal/cli/command"
+	"gregor/internal/client/admin"
+	"gregor/internal/client/reassign"
+)
+
+// balanceTask is one run of `gregor cluster balance`.
+type balanceTask struct {
+	c                    *command.Connection
+	execute, leadersOnly bool
+	drain, undrain       []int32
+	batch                int
+	throttle             string
+	rate                 int64 // of throttle, 0 for none
+	slack                int
+}
+
+func newClusterBalance(c *command.Connection) *cobra.Command {
+	t := &balanceTask{c: c}
+	cmd := &cobra.Command{
+		Use: "balance", Short: "plan, and with --execute carry out, a better distribution of replicas and leaders", Args: cobra.NoArgs,
+		Long: "Plan a distribution of replicas in which each topic, all replicas, bytes on disk and\n" +
+			"leaders are spread evenly over brokers, and each partition over as many racks as possible.\n" +
+			"No partition is put on fewer racks, and as little as possible is copied: a new broker gets\n" +
+			"its share and nothing else moves.\n\n" +
+			"Without --execute nothing changes. With it, a batch of partitions at a time is moved,\n" +
+			"throttled, and the preferred replicas are elected leaders at the end. To remove a broker,\n" +
+			"--drain it, wait for the command to end, and stop the broker. It gets no new replicas until\n" +
+			"it is unregistered or --undrain is given (the setting gregor.broker.drain stores this).",
+		Example: "  gregor cluster balance\n  gregor cluster balance --execute --throttle 20MB\n" +
+			"  gregor cluster balance --drain 3 --execute\n" +
+			"  gregor cluster balance --json > plan.json && gregor kafka-reassign-partitions --bootstrap-server localhost:9092 --execute --reassignment-json-file plan.json",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			var err error
+			if t.rate, err = parseSize(t.throttle); err != nil {
+				return command.Usagef("--throttle: %w", err)
+			}
+			if t.batch < 1 {
+				return command.Usagef("--batch must be 1 or more")
+			}
+			if t.slack < 0 {
+				return command.Usagef("--slack must not be negative")
+			}
+			for _, id := range t.undrain {
+				if slices.Contains(t.drain, id) {
+					return command.Usagef("broker %d is in both --drain and --undrain", id)
+				}
+			}
+			if t.leadersOnly && len(t.drain) > 0 {
+				return command.Usagef("--drain moves replicas, --leaders does not")
+			}
+			return c.WithClient(cmd.Context(), t.run)
+		},
+	}
+	f := cmd.Flags()
+	f.BoolVar(&t.execute, "execute", false, "carry the plan out")
+	f.BoolVar(&t.leadersOnly, "leaders", false, "only change who leads: copy nothing")
+	f.Int32SliceVar(&t.drain, "drain", nil, "move everything off these brokers, and nothing else")
+	f.Int32SliceVar(&t.undrain, "undrain", nil, "let these brokers take replicas again")
+	f.IntVar(&t.batch, "batch", 20, "how many partitions are moved at a time")
+	f.StringVar(&t.throttle, "throttle", "50MiB", "bytes per second that a broker may copy, 0 for no limit")
+	f.IntVar(&t.slack, "slack", 10, "how many percent more than the mean a disk may hold before partitions are exchanged")
+	return cmd
+}
+
+// parseSize parses sizes such as 10MB, 10MiB and 10485760.
+func parseSize(s string) (int64, error) {
+	units := []struct {
+		name string
+		of   int64
+	}{{"KiB", 1 << 10}, {"MiB", 1 << 20}, {"GiB", 1 << 30}, {"KB", 1e3}, {"MB", 1e6}, {"GB", 1e9}, {"B", 1}, {"", 1}}
+	for _, u := range units {
+		if word, ok := strings.CutSuffix(s, u.name); ok {
+			n, err := strconv.ParseInt(strings.TrimSpace(word), 10, 64)
+			if err != nil || n < 0 || n > 1<<62/u.of {
+				break
+			}
+			return n * u.of, nil
+		}
+	}
+	return 0, fmt.Errorf("%q is no size such as 50MiB", s)
+}
+
+// balanceInput returns the cluster in the form that the planner takes.
+func (v *clusterView) balanceInput(drain, undrain []int32) balance.Cluster {
+	var c balance.Cluster
+	for _, b := range v.Brokers {
+		c.Brokers = append(c.Brokers, balance.Broker{
+			ID: b.ID, Rack: b.Rack, Down: b.Fenced || v.unresponsive[b.ID] != nil,
+			Leaving: slices.Contains(drain, b.ID) || v.draining[b.ID] && !slices.Contains(undrain, b.ID),
+		})
+	}
+	for _, p := range v.Partitions {
+		_, busy := v.Moving[p.TopicPartition]
+		// A partition without a leader cannot be moved.
+		busy = busy || p.Leader < 0
+		c.Partitions = append(c.Partitions, balance.Partition{
+			Topic: p.Topic, Index: p.Partition, Replicas: p.Replicas, Bytes: p.Bytes, Busy: busy,
+		})
+	}
+	return c
+}
+
+func (t *balanceTask) run(ctx context.Context, cl *kgo.Client, adm *kadm.Client) error {
+	v, err := viewCluster(ctx, cl, adm)
+	if err != nil {
+		return err
+	}
+	if v.quorum.Leaderless {
+		return fmt.Errorf("%w; see gregor cluster status", admin.ErrNoController)
+	}
+	for _, id := range slices.Concat(t.drain, t.undrain) {
+		if _, known := v.broker(id); !known {
+			return fmt.Errorf("broker %d is not registered", id)
+		}
+	}
+	plan := balance.Compute(v.balanceInput(t.drain, t.undrain), balance.Options{
+		RepairOnly: len(t.drain) > 0, LeadersOnly: t.leadersOnly, Slack: t.slack,
+	})
+	if err := t.print(v, &plan); err != nil {
+		return err
+	}
+	if !t.execute {
+		return nil
+	}
+	if err := t.setDrainSetting(ctx, adm); err != nil {
+		return err
+	}
+	progress := func(done int) { fmt.Fprintf(t.c.Env.Err, "%d of %d partitions moved\n", done, len(plan.Moves)) }
+	if err := reassign.Execute(ctx, cl, plan.Moves, t.batch, t.rate, progress); err != nil {
+		return err
+	}
+	if len(plan.Problems) > 0 {
+		return command.ExitStatus(1)
+	}
+	return nil
+}
+
+// drainSetting marks a broker that is being drained, so that it gets no new replicas.
+const drainSetting = "gregor.broker.drain"
+
+// setDrainSetting sets or deletes drainSetting on the brokers that are drained or undrained. Apache
+// Kafka does not have it; draining works there too.
+func (t *balanceTask) setDrainSetting(ctx context.Context, adm *kadm.Client) error {
+	for _, list := range [][]int32{t.drain, t.undrain} {
+		for _, id := range list {
+			op := kadm.AlterConfig{Op: kadm.DeleteConfig, Name: drainSetting}
+			if slices.Contains(t.drain, id) {
+				op = kadm.AlterConfig{Op: kadm.SetConfig, Name: drainSetting, Value: kadm.StringPtr("true")}
+			}
+			resp, err := adm.AlterBrokerConfigs(ctx, []kadm.AlterConfig{op}, id)
+			if err != nil {
+				return err
+			}
+			for _, r := range resp {
+				if r.Err != nil {
+					fmt.Fprintf(t.c.Env.Err, "broker %d does not accept gregor.broker.drain (%s): it may still get new partitions\n", id, r.Err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// print shows the plan: a table, or with --json a document whose partitions
+// kafka-reassign-partitions can read.
+func (t *balanceTask) print(v *clusterView, plan *balance.Plan) error {
+	if t.c.JSON {
+		type row struct {
+			Topic     string  `json:"topic"`
+			Partition int32   `json:"partition"`
+			Replicas  []int32 `json:"replicas"`
+			From      []int32 `json:"from"`
+			Bytes     int64   `json:"bytes"`
+		}
+		doc := struct {
+			Version    int           `json:"version"`
+			Partitions []row         `json:"partitions"`
+			Before     []brokerLoad  `json:"before"`
+			After      []brokerLoad  `json:"after"`
+			Problems   []planProblem `json:"problems"`
+		}{1, []row{}, nil, nil, []planProblem{}}
+		for i := range plan.Before {
+			doc.Before = append(doc.Before, brokerLoad(plan.Before[i]))
+			doc.After = append(doc.After, brokerLoad(plan.After[i]))
+		}
+		for _, m := range plan.Moves {
+			doc.Partitions = append(doc.Partitions, row{Topic: m.Topic, Partition: m.Index, Replicas: m.To, From: m.From, Bytes: m.Bytes})
+		}
+		for _, p := range plan.Problems {
+			doc.Problems = append(doc.Problems, planProblem{p.Topic, p.Index, p.Text})
+		}
+		return command.PrintJSON(t.c.Env.Out, doc)
+	}
+	var rows [][]any
+	for i, b := range plan.Before {
+		a := plan.After[i]
+		rack := ""
+		if x, ok := v.broker(b.Broker); ok {
+			rack = x.Rack
+		}
+		rows = append(rows, []any{
+			b.Broker, rack, beforeAfterText(b.Replicas, a.Replicas),
+			beforeAfterText(b.Leaders, a.Leaders), beforeAfterText(command.SizeText(b.Bytes), command.SizeText(a.Bytes)),
+		})
+	}
+	if err := t.c.PrintTable(nil, []string{"broker", "rack", "replicas", "first", "on disk"}, rows); err != nil {
+		return err
+	}
+	out := t.c.Env.Out
+	for i, p := range plan.Problems {
+		if i == maxListed {
+			fmt.Fprintf(out, "... and %d more problems\n", len(plan.Problems)-i)
+			break
+		}
+		fmt.Fprintf(out, "%s-%d: %s\n", p.Topic, p.Index, p.Text)
+	}
+	if len(v.Moving) > 0 {
+		fmt.Fprintf(out, "%d partitions are being moved already; they stay as they are\n", len(v.Moving))
+	}
+	if len(plan.Moves) == 0 {
+		fmt.Fprintln(out, "\nnothing to do")
+		return nil
+	}
+	copies, bytes := plan.Copies()
+	fmt.Fprintf(out, "\n%d partitions change, %d replicas are copied (%s)\n", len(plan.Moves), copies, command.SizeText(bytes))
+	for i, m := range plan.Moves {
+		if i == maxListed {
+			fmt.Fprintf(out, "  ... and %d more (--json shows all)\n", len(plan.Moves)-i)
+			break
+		}
+		fmt.Fprintf(out, "  %s-%d: %s -> %s\n", m.Topic, m.Index, command.JoinIDs(m.From), command.JoinIDs(m.To))
+	}
+	if !t.execute {
+		fmt.Fprintln(out, "\nthis is a plan; --execute carries it out")
+	}
+	return nil
+}
+
+type brokerLoad struct {
+	Broker   int32 `json:"broker"`
+	Replicas int   `json:"replicas"`
+	Leaders  int   `json:"leaders"`
+	Bytes    int64 `json:"bytes"`
+}
+
+type planProblem struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Text      string `json:"text"`
+}
+
+// beforeAfterText formats a figure before and after the plan.
+func beforeAfterText(before, after any) string {
+	if before == after {
+		return fmt.Sprint(before)
+	}
+	return fmt.Sprintf("%v -> %v", before, after)
+}

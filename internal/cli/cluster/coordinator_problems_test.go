@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cluster
+
+import (
+	"testing"
+)
+
+func TestCoordinatorProblemInWords(t *testing.T) {
+	t.Parallel()
+	got := coordinatorProblem{Topic: "__transaction_state", Partition: 3, Failing: "the disk is away"}.text()
+	if got != "cannot load __transaction_state-3, whose transactions wait: the disk is away" {
+		t.Error(got)
+	}
+}

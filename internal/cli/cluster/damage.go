@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/client"
+)
+
+// tagDamage is the tagged field, in a partition of a DescribeLogDirs response, that lists damaged
+// records (docs/formats/replication.md).
+const tagDamage = 10000
+
+// logDamage is the content of that field: the damage in one broker's log. Offsets are [first, next).
+type logDamage struct {
+	Damaged   [][2]int64 `json:"damaged"`
+	WaitsFor  []int32    `json:"waits_for"`
+	Repaired  int        `json:"repaired"`
+	Lost      [][2]int64 `json:"lost"`
+	Truncated [][2]int64 `json:"truncated"`
+}
+
+// parseDamageTag reads the tag; ok is false when there is none.
+func parseDamageTag(p *kmsg.DescribeLogDirsResponseDirTopicPartition) (d logDamage, ok bool) {
+	p.UnknownTags.Each(func(tag uint32, b []byte) {
+		if tag == tagDamage {
+			ok = json.Unmarshal(b, &d) == nil
+		}
+	})
+	return d, ok
+}
+
+func (v *clusterView) addDamage(at client.TopicPartition, broker int32, p *kmsg.DescribeLogDirsResponseDirTopicPartition) {
+	d, ok := parseDamageTag(p)
+	if !ok {
+		return
+	}
+	if v.damage == nil {
+		v.damage = map[client.TopicPartition]map[int32]logDamage{}
+	}
+	if v.damage[at] == nil {
+		v.damage[at] = map[int32]logDamage{}
+	}
+	v.damage[at][broker] = d
+}
+
+// damageStatus is a partition with damaged, repaired or lost records, in
+// `gregor cluster status --json`. Offsets are inclusive.
+type damageStatus struct {
+	Topic     string          `json:"topic"`
+	Partition int32           `json:"partition"`
+	Lost      []offsetRange   `json:"lost"` // for good: damaged on every replica
+	Replicas  []replicaDamage `json:"replicas"`
+}
+
+// replicaDamage is the damage of one replica.
+type replicaDamage struct {
+	Broker   int32         `json:"broker"`
+	Damaged  []offsetRange `json:"damaged"`   // waits for a repair
+	WaitsFor []int32       `json:"waits_for"` // brokers that may have the records
+	Repaired int           `json:"repaired"`  // ranges, since the broker's start
+	// Truncated are acknowledged records that the leader lacked, and that this replica keeps aside.
+	Truncated []offsetRange `json:"truncated,omitempty"`
+}
+
+type offsetRange struct {
+	First int64 `json:"first"`
+	Last  int64 `json:"last"`
+}
+
+func (r offsetRange) String() string {
+	if r.First == r.Last {
+		return fmt.Sprint(r.First)
+	}
+	return fmt.Sprintf("%d-%d", r.First, r.Last)
+}
+
+func inclusive(rs [][2]int64) []offsetRange {
+	out := make([]offsetRange, 0, len(rs))
+	for _, r := range rs {
+		out = append(out, offsetRange{r[0], r[1] - 1})
+	}
+	return out
+}
+
+// damageReport combines the brokers' reports by partition.
+func damageReport(told map[client.TopicPartition]map[int32]logDamage) []damageStatus {
+	out := []damageStatus{}
+	for _, p := range slices.SortedFunc(maps.Keys(told), func(a, b client.TopicPartition) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	}) {
+		s := damageStatus{Topic: p.Topic, Partition: p.Partition, Replicas: []replicaDamage{}}
+		lost := map[offsetRange]bool{} // several replicas may report the same range
+		for _, id := range slices.Sorted(maps.Keys(told[p])) {
+			d := told[p][id]
+			for _, r := range inclusive(d.Lost) {
+				lost[r] = true
+			}
+			if len(d.Damaged)+d.Repaired+len(d.Truncated) > 0 {
+				s.Replicas = append(s.Replicas, replicaDamage{
+					Broker: id, Damaged: inclusive(d.Damaged), WaitsFor: append([]int32{}, d.WaitsFor...),
+					Repaired: d.Repaired, Truncated: inclusive(d.Truncated),
+				})
+			}
+		}
+		s.Lost = slices.SortedFunc(maps.Keys(lost), func(a, b offsetRange) int { return cmp.Compare(a.First, b.First) })
+		if s.Lost == nil {
+			s.Lost = []offsetRange{}
+		}
+		out = append(out, s)
+	}
+	return out
+}
+
+// hasTruncated tells whether a replica keeps acknowledged records aside.
+func (s *damageStatus) hasTruncated() bool {
+	return slices.ContainsFunc(s.Replicas, func(r replicaDamage) bool { return len(r.Truncated) > 0 })
+}
+
+// needsRepair tells whether records wait for a repair, or for the operator to restore them.
+func (s *damageStatus) needsRepair() bool {
+	return s.hasTruncated() || slices.ContainsFunc(s.Replicas, func(r replicaDamage) bool { return len(r.Damaged) > 0 })
+}
+
+// messages describes the damage in sentences, the most severe first.
+func (s *damageStatus) messages() (messages []string) {
+	name := client.TopicPartition{Topic: s.Topic, Partition: s.Partition}.String()
+	if len(s.Lost) > 0 {
+		messages = append(messages, fmt.Sprintf("%s has lost records for good: they were damaged on every replica; offsets %s", name, offsetsText(s.Lost)))
+	}
+	for _, r := range s.Replicas {
+		if len(r.Truncated) > 0 {
+			messages = append(messages, fmt.Sprintf("%s has lost acknowledged records, which its leader lacked; broker %d keeps them in %s/gregor-truncated; offsets %s", name, r.Broker, name, offsetsText(r.Truncated)))
+		}
+		switch {
+		case len(r.Damaged) > 0 && len(r.WaitsFor) > 0:
+			messages = append(messages, fmt.Sprintf("%s has damaged records on broker %d, which wait for broker %s; offsets %s", name, r.Broker, command.JoinIDs(r.WaitsFor), offsetsText(r.Damaged)))
+		case len(r.Damaged) > 0:
+			messages = append(messages, fmt.Sprintf("%s has damaged records on broker %d, and no replica to take them from; offsets %s", name, r.Broker, offsetsText(r.Damaged)))
+		case r.Repaired > 0:
+			messages = append(messages, fmt.Sprintf("%s had damaged records on broker %d, which were replaced; check its disk", name, r.Broker))
+		}
+	}
+	return messages
+}
+
+// maxRanges bounds the ranges in a line; --json has all.
+const maxRanges = 5
+
+func offsetsText(rs []offsetRange) string {
+	var words []string
+	for _, r := range rs[:min(len(rs), maxRanges)] {
+		words = append(words, r.String())
+	}
+	if more := len(rs) - maxRanges; more > 0 {
+		words = append(words, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(words, ", ")
+}
+
+// checkDamagedRecords is doctor's check of the damaged records that brokers report.
+func checkDamagedRecords(ctx context.Context, cl *kgo.Client, brokers []kmsg.MetadataResponseBroker) []Finding {
+	v := newClusterView()
+	for _, b := range brokers {
+		v.Brokers = append(v.Brokers, brokerView{ID: b.NodeID})
+	}
+	v.fetchLogDirs(ctx, cl)
+	return damageFindings(damageReport(v.damage))
+}
+
+func damageFindings(report []damageStatus) []Finding {
+	if len(report) == 0 {
+		return []Finding{{Check: "damaged records", State: stateOK, Found: "no broker reports any"}}
+	}
+	var list []Finding
+	for _, s := range report[:min(len(report), maxListed)] {
+		f := Finding{
+			Check: "records of " + client.TopicPartition{Topic: s.Topic, Partition: s.Partition}.String(),
+			State: stateWarning, Found: strings.Join(s.messages(), "; "),
+			Do: "check the disks of these brokers: stored data has changed"}
+		switch {
+		case s.hasTruncated():
+			f.State = stateProblem
+			f.Do = "read the files in gregor-truncated with gregor kafka-dump-log, write the records again that are needed, and then remove that directory"
+		case s.needsRepair():
+			f.State = stateProblem
+			f.Do = "start the brokers that may have the records; if there are none, restore them from a backup"
+		case len(s.Lost) > 0:
+			f.Do = "write the lost records again if their source still has them; the damaged bytes are kept beside the partition's segments in files that end in .cut"
+		}
+		list = append(list, f)
+	}
+	return list
+}

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cluster
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/client"
+)
+
+// damaged returns a partition of a response with the tagged field, encoded and decoded.
+func damaged(t *testing.T, tag string) *kmsg.DescribeLogDirsResponseDirTopicPartition {
+	t.Helper()
+	p := kmsg.NewDescribeLogDirsResponseDirTopicPartition()
+	if tag != "" {
+		p.UnknownTags.Set(tagDamage, []byte(tag))
+	}
+	sent := kmsg.NewPtrDescribeLogDirsResponse()
+	sent.Version = 4
+	sent.Dirs = []kmsg.DescribeLogDirsResponseDir{
+		{Topics: []kmsg.DescribeLogDirsResponseDirTopic{{Partitions: []kmsg.DescribeLogDirsResponseDirTopicPartition{p}}}},
+	}
+	got := kmsg.NewPtrDescribeLogDirsResponse()
+	got.Version = 4
+	if err := got.ReadFrom(sent.AppendTo(nil)); err != nil {
+		t.Fatal(err)
+	}
+	return &got.Dirs[0].Topics[0].Partitions[0]
+}
+
+func TestDamageReport(t *testing.T) {
+	t.Parallel()
+	v := unhealthyCluster()
+	at := func(topic string, broker int32, tag string) {
+		v.addDamage(client.TopicPartition{Topic: topic, Partition: 0}, broker, damaged(t, tag))
+	}
+	at("well", 1, "")
+	at("well", 2, "no JSON")
+	at("mended", 1, `{"repaired":2}`)
+	at("waits", 1, `{"damaged":[[3,4],[10,20]],"waits_for":[2,3],"repaired":1}`)
+	at("none", 2, `{"damaged":[[3,4]]}`)
+	at("lost", 1, `{"lost":[[5,8]]}`)
+	at("lost", 2, `{"lost":[[5,8],[9,10]],"repaired":1}`)
+	at("x", 2, `{"truncated":[[100,1000]]}`)
+	r := v.report(nil)
+	var got []string
+	for _, s := range r.Damage {
+		got = append(got, s.messages()...)
+	}
+	want := []string{
+		"lost-0 has lost records for good: they were damaged on every replica; offsets 5-7, 9",
+		"lost-0 had damaged records on broker 2, which were replaced; check its disk",
+		"mended-0 had damaged records on broker 1, which were replaced; check its disk",
+		"none-0 has damaged records on broker 2, and no replica to take them from; offsets 3",
+		"waits-0 has damaged records on broker 1, which wait for broker 2,3; offsets 3, 10-19",
+		"x-0 has lost acknowledged records, which its leader lacked; broker 2 keeps them in x-0/gregor-truncated; offsets 100-999",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("%q", got)
+	}
+	var out bytes.Buffer
+	if err := r.print(&command.Connection{Env: &command.Env{Out: &out}}); err != nil || !strings.Contains(out.String(), want[0]+"\n") {
+		t.Errorf("%v\n%s", err, &out)
+	}
+	states := map[string]string{}
+	for _, f := range damageFindings(r.Damage) {
+		states[f.Check] = f.State
+	}
+	for check, state := range map[string]string{
+		"records of lost-0": stateWarning, "records of mended-0": stateWarning,
+		"records of none-0": stateProblem, "records of waits-0": stateProblem, "records of x-0": stateProblem,
+	} {
+		if states[check] != state {
+			t.Errorf("%s: %q", check, states[check])
+		}
+	}
+	if fs := damageFindings(nil); len(fs) != 1 || fs[0].State != stateOK {
+		t.Errorf("without damage: %+v", fs)
+	}
+	for _, c := range []struct {
+		tag  string
+		well bool
+	}{{`{"repaired":1}`, true}, {`{"lost":[[1,2]]}`, true}, {`{"damaged":[[1,2]]}`, false}, {`{"truncated":[[1,2]]}`, false}} {
+		v := &clusterView{}
+		v.addDamage(client.TopicPartition{Topic: "t", Partition: 0}, 1, damaged(t, c.tag))
+		if r := v.report(nil); r.Healthy() != c.well {
+			t.Errorf("--check with %s: %v", c.tag, r.Healthy())
+		}
+	}
+}

@@ -1,0 +1,318 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/cli/segments"
+	"gregor/internal/client"
+	"gregor/internal/diagnose"
+	"gregor/internal/protocol/internaltopic"
+)
+
+// Finding is the result of one of doctor's checks.
+type Finding struct {
+	Check string `json:"check"`
+	State string `json:"state"` // ok, warning, problem
+	Found string `json:"found"`
+	Do    string `json:"do,omitempty"`
+}
+
+const (
+	stateOK      = "ok"
+	stateWarning = "warning"
+	stateProblem = "problem"
+)
+
+func Doctor(e *command.Env) *cobra.Command {
+	c := &command.Connection{Env: e}
+	var dirs []string
+	var metrics string
+	cmd := c.AddFlags(&cobra.Command{
+		Use: "doctor", Short: "find what keeps clients and brokers from working", Args: cobra.NoArgs,
+		Long: "Check for common problems: a broker that cannot be reached, or that advertises an address\n" +
+			"that clients cannot reach; a full disk; a wrong clock; a low limit of open files; damaged\n" +
+			"segments; access for everybody. Each finding says what to do. The exit status is 1 if there is a problem.",
+		Example: "  gregor doctor\n  gregor doctor -b broker.example.com:9092 --data /var/lib/gregor",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			list := runChecks(cmd.Context(), c, dirs, metrics)
+			rows := [][]any{}
+			bad := false
+			for _, f := range list {
+				rows = append(rows, []any{f.State, f.Check, f.Found})
+				if f.Do != "" {
+					rows = append(rows, []any{"", "", "→ " + f.Do})
+				}
+				bad = bad || f.State == stateProblem
+			}
+			if err := c.PrintTable(list, []string{"", "check", "found"}, rows); err != nil {
+				return err
+			}
+			if bad {
+				return command.ExitStatus(1)
+			}
+			return nil
+		},
+	})
+	cmd.Flags().StringArrayVarP(&dirs, "data", "d", nil, "data directory to check: its disk and every segment; may be repeated")
+	cmd.Flags().StringVar(&metrics, "metrics", "", "address of the server's metrics (gregor.http.listener), which contain its limit of open files and its unprotected services; default "+defaultMetrics+", if a broker of this cluster serves them there")
+	return cmd
+}
+
+const defaultMetrics = "127.0.0.1:9644"
+
+func runChecks(ctx context.Context, c *command.Connection, dirs []string, metrics string) []Finding {
+	var list []Finding
+	if err := c.FindBrokers(); err != nil {
+		return []Finding{{Check: "client", State: stateProblem, Found: err.Error(), Do: "check --client-config"}}
+	}
+	reached := false
+	for _, addr := range strings.Split(c.Brokers, ",") {
+		f := dialCheck(ctx, "broker "+addr, addr)
+		if f.State != stateOK {
+			f.Do = "check that the server is running and that its `listeners` contain this address. " + listenHint(addr)
+		} else {
+			reached = true
+		}
+		list = append(list, f)
+	}
+	var brokers []string // addresses
+	if reached {
+		more, found := diagnoseCluster(ctx, c)
+		list = append(list, more...)
+		brokers = found
+	}
+	switch {
+	case metrics != "":
+		list = append(list, checkFileLimit(ctx, metrics, nil))
+		list = append(list, checkSharePartitions(ctx, metrics, nil)...)
+		list = append(list, checkServiceAccess(ctx, metrics, nil)...)
+	case len(brokers) > 0:
+		list = append(list, checkFileLimit(ctx, defaultMetrics, brokers))
+		list = append(list, checkSharePartitions(ctx, defaultMetrics, brokers)...)
+		list = append(list, checkServiceAccess(ctx, defaultMetrics, brokers)...)
+	default:
+		f := fileLimit()
+		f.Found += " in this shell"
+		list = append(list, f)
+	}
+	for _, d := range dirs {
+		list = append(list, diskSpace(d), checkFileTimes(d, time.Now()), checkSegments(c, d))
+	}
+	return list
+}
+
+func listenHint(addr string) string {
+	host, _, err := net.SplitHostPort(addr)
+	if ip := net.ParseIP(host); err == nil && (host == "localhost" || ip.IsLoopback()) {
+		return "Inside a container, localhost is the container itself."
+	}
+	return "A server that listens on 127.0.0.1 cannot be reached from other machines."
+}
+
+func dialCheck(ctx context.Context, what, addr string) Finding {
+	d := net.Dialer{Timeout: 3 * time.Second}
+	began := time.Now()
+	conn, err := d.DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return Finding{Check: what, State: stateProblem, Found: err.Error()}
+	}
+	conn.Close()
+	return Finding{Check: what, State: stateOK, Found: fmt.Sprintf("answers in %s", time.Since(began).Round(100*time.Microsecond))}
+}
+
+// diagnoseCluster gets the advertised addresses from a broker and connects to them as a client would.
+// It also returns the addresses.
+func diagnoseCluster(parent context.Context, c *command.Connection) (list []Finding, addresses []string) {
+	cl, err := c.Quiet().NewClient()
+	if err != nil {
+		return []Finding{{Check: "client", State: stateProblem, Found: err.Error(), Do: "check --brokers and --client-config"}}, nil
+	}
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(parent, command.RequestTimeout)
+	defer cancel()
+	raw, err := cl.SeedBrokers()[0].RetriableRequest(ctx, kmsg.NewPtrMetadataRequest())
+	if err != nil {
+		return []Finding{{Check: "Kafka protocol", State: stateProblem, Found: client.ErrorText(err),
+			Do: "the port accepts connections, but does not respond as a Kafka broker: it may be another service, or a listener with TLS or SASL (--client-config)"}}, nil
+	}
+	meta := raw.(*kmsg.MetadataResponse)
+	usable := int32(-1) // a broker that can be reached
+	for _, b := range meta.Brokers {
+		addresses = append(addresses, net.JoinHostPort(b.Host, fmt.Sprint(b.Port)))
+		f := checkAdvertisedAddress(ctx, cl, b, meta.ClusterID)
+		if f.State == stateOK {
+			usable = b.NodeID
+		} else {
+			f.Do = fmt.Sprintf("set advertised.listeners of broker %d to a name and port that clients reach, such as %s", b.NodeID, strings.Split(c.Brokers, ",")[0])
+			if len(meta.Brokers) > 1 {
+				f.Do = fmt.Sprintf("start broker %d if it has stopped; otherwise set its advertised.listeners to a name and port that clients reach", b.NodeID)
+			}
+		}
+		list = append(list, f)
+	}
+	if usable < 0 {
+		return list, addresses
+	}
+	for _, b := range meta.Brokers {
+		list = append(list, checkDisks(ctx, cl, b.NodeID)...)
+		list = append(list, checkCoordinators(ctx, cl, b.NodeID)...)
+	}
+	list = append(list, checkDamagedRecords(ctx, cl, meta.Brokers)...)
+	list = append(list, checkClock(ctx, cl))
+	list = append(list, checkAccess(ctx, c, cl, addresses)...)
+	a := kadm.NewClient(cl)
+	topics, err := a.ListTopicsWithInternal(ctx)
+	if err != nil {
+		return append(list, Finding{Check: "partitions", State: stateProblem, Found: client.ErrorText(err)}), addresses
+	}
+	list = append(list, checkInternalTopics(ctx, a, usable, topics, len(meta.Brokers))...)
+	list = append(list, checkPartitions(topics))
+	return append(list, checkCauses(parent, cl)...), addresses
+}
+
+// checkInternalTopics finds internal topics that cannot be created because their replication factor is
+// higher than the number of brokers. Groups or transactions do not work without them.
+func checkInternalTopics(ctx context.Context, a *kadm.Client, ask int32, topics kadm.TopicDetails, brokers int) []Finding {
+	found, err := a.DescribeBrokerConfigs(ctx, ask)
+	if err != nil || len(found) == 0 {
+		return nil
+	}
+	var list []Finding
+	for _, c := range found[0].Configs {
+		topic := map[string]string{
+			"offsets.topic.replication.factor":         internaltopic.Offsets,
+			"transaction.state.log.replication.factor": internaltopic.Transactions,
+		}[c.Key]
+		if topic == "" || topics.Has(topic) {
+			continue
+		}
+		if f, bad := factorFinding(topic, c.Key, c.MaybeValue(), brokers); bad {
+			list = append(list, f)
+		}
+	}
+	return list
+}
+
+func factorFinding(topic, setting, value string, brokers int) (Finding, bool) {
+	factor, err := strconv.Atoi(value)
+	if err != nil || factor <= brokers {
+		return Finding{}, false
+	}
+	return Finding{Check: "internal topic " + topic, State: stateWarning,
+		Found: fmt.Sprintf("cannot be created: %s is %d, available brokers: %d", setting, factor, brokers),
+		Do:    fmt.Sprintf("start more brokers, or set %s to %d", setting, brokers)}, true
+}
+
+// checkAdvertisedAddress connects to a broker's advertised address and checks the cluster id, because
+// another service or another cluster may use that address.
+func checkAdvertisedAddress(ctx context.Context, cl *kgo.Client, b kmsg.MetadataResponseBroker, cluster *string) Finding {
+	what := fmt.Sprintf("advertised address of broker %d", b.NodeID)
+	addr := net.JoinHostPort(b.Host, fmt.Sprint(b.Port))
+	f := dialCheck(ctx, what, addr)
+	if f.State != stateOK {
+		f.Found = fmt.Sprintf("the address is %s, which cannot be reached from here: %s", addr, f.Found)
+		return f
+	}
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{} // none
+	raw, err := cl.Broker(int(b.NodeID)).Request(ctx, req)
+	if err != nil {
+		return Finding{Check: what, State: stateProblem, Found: fmt.Sprintf("the address is %s, where a service other than a Kafka broker responds: %s", addr, client.ErrorText(err))}
+	}
+	if got := raw.(*kmsg.MetadataResponse).ClusterID; got != nil && cluster != nil && *got != *cluster {
+		return Finding{Check: what, State: stateProblem, Found: fmt.Sprintf("the address is %s, where a broker of cluster %s responds, not of %s", addr, *got, *cluster)}
+	}
+	f.Found = addr + " " + f.Found
+	return f
+}
+
+// checkDisks checks the free space of a broker's log directories. A broker that does not respond was
+// reported before.
+func checkDisks(ctx context.Context, cl *kgo.Client, id int32) []Finding {
+	req := kmsg.NewPtrDescribeLogDirsRequest()
+	req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // none: the directories alone
+	raw, err := cl.Broker(int(id)).Request(ctx, req)
+	if err != nil {
+		return nil
+	}
+	var list []Finding
+	for _, d := range raw.(*kmsg.DescribeLogDirsResponse).Dirs {
+		what := fmt.Sprintf("disk of broker %d, %s", id, d.Dir)
+		switch {
+		case d.ErrorCode != 0:
+			list = append(list, Finding{Check: what, State: stateProblem, Found: "the broker took this directory offline", Do: "see the broker's log for the first error of this directory, repair or replace the disk and restart the broker"})
+		case d.TotalBytes > 0:
+			list = append(list, diskFinding(what, uint64(max(d.UsableBytes, 0)), uint64(d.TotalBytes)))
+		}
+	}
+	return list
+}
+
+func checkPartitions(topics kadm.TopicDetails) Finding {
+	n, leaderless, behind := 0, 0, 0
+	topics.EachPartition(func(p kadm.PartitionDetail) {
+		n++
+		if p.Leader < 0 {
+			leaderless++
+		} else if len(p.ISR) < len(p.Replicas) {
+			behind++
+		}
+	})
+	switch {
+	case leaderless > 0:
+		return Finding{
+			Check: "partitions", State: stateProblem, Found: fmt.Sprintf("without a leader: %d of %d", leaderless, n),
+			Do: "start the brokers that have their replicas, and check their logs for failed log directories",
+		}
+	case behind > 0:
+		return Finding{
+			Check: "partitions", State: stateWarning,
+			Found: fmt.Sprintf("with replicas that lag: %d of %d", behind, n),
+			Do:    "find the broker that is slow or down with gregor cluster status",
+		}
+	}
+	return Finding{Check: "partitions", State: stateOK, Found: fmt.Sprintf("%d, all with a leader and in sync", n)}
+}
+
+func diskFinding(what string, free, size uint64) Finding {
+	_, severity := diagnose.Disk{Total: int64(max(size, 1)), Free: int64(free)}.State()
+	f := Finding{Check: what, State: stateOK, Found: fmt.Sprintf("%s of %s are free", command.SizeText(int64(free)), command.SizeText(int64(size)))}
+	switch severity {
+	case diagnose.Problem:
+		f.State = stateProblem
+		f.Do = "free space now: lower retention.bytes or retention.ms of large topics (gregor topic list), or enlarge the disk. A full disk makes the broker reject records"
+	case diagnose.Warning:
+		f.State = stateWarning
+		f.Do = "free space before it is full: lower the retention of large topics, or enlarge the disk"
+	}
+	return f
+}
+
+func checkSegments(c *command.Connection, dir string) Finding {
+	bad, err := segments.VerifyDir(c.Env, dir)
+	what := "segments of " + filepath.Clean(dir)
+	switch {
+	case err != nil:
+		return Finding{Check: what, State: stateProblem, Found: err.Error(), Do: "check that this is in the server's log.dirs and that you may read it"}
+	case len(bad) > 0:
+		return Finding{
+			Check: what, State: stateProblem,
+			Found: fmt.Sprintf("%d damaged, first %s at %d: %s", len(bad), bad[0].File, bad[0].Position, bad[0].Reason),
+			Do:    "the disk may be failing: copy the directory, test the disk, and list all damage with `gregor log verify " + dir + "`"}
+	}
+	return Finding{Check: what, State: stateOK, Found: "every batch is valid"}
+}

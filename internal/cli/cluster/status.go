@@ -1,0 +1,350 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/client"
+	"gregor/internal/diagnose"
+)
+
+// StatusReport is `gregor cluster status --json`.
+type StatusReport struct {
+	Cluster    string               `json:"cluster"`
+	Controller int32                `json:"controller"`
+	Voters     []int32              `json:"voters"`
+	LateVoters []int32              `json:"late_voters"`
+	Brokers    []brokerStatus       `json:"brokers"`
+	Partitions statusCounts         `json:"partitions"`
+	Unhealthy  []unhealthyPartition `json:"unwell"`
+	Damage     []damageStatus       `json:"damage"`
+	// Problems explains the states of brokers, one sentence for each problem.
+	Problems []string `json:"trouble"`
+	// Causes combine the problems with their symptoms, as the console does.
+	Causes []diagnose.Cause `json:"causes"`
+	// Features are those that can be upgraded.
+	Features []featureStatus `json:"features"`
+}
+
+type brokerStatus struct {
+	ID        int32  `json:"id"`
+	Address   string `json:"address"`
+	Rack      string `json:"rack"`
+	State     string `json:"state"` // up, down, silent, draining
+	Roles     string `json:"roles"`
+	Leaders   int    `json:"leaders"`
+	Replicas  int    `json:"replicas"`
+	OutOfSync int    `json:"behind"` // replicas that are not in sync
+	Bytes     int64  `json:"bytes"`
+}
+
+type statusCounts struct {
+	All               int `json:"all"`
+	Leaderless        int `json:"leaderless"`
+	UnderReplicated   int `json:"under_replicated"`
+	BelowMinInSync    int `json:"below_min_insync"`
+	Moving            int `json:"moving"`
+	NotLedByPreferred int `json:"not_led_by_preferred"`
+}
+
+// unhealthyPartition is a partition without a leader or with replicas that are not in sync.
+type unhealthyPartition struct {
+	Topic     string   `json:"topic"`
+	Partition int32    `json:"partition"`
+	Leader    int32    `json:"leader"`
+	Replicas  []int32  `json:"replicas"`
+	InSync    []int32  `json:"in_sync"`
+	State     string   `json:"state"`
+	Reasons   []string `json:"why"`
+}
+
+// maxListed is how many partitions a table lists; --json lists all.
+const maxListed = 20
+
+func newClusterStatus(c *command.Connection) *cobra.Command {
+	check := false
+	cmd := &cobra.Command{
+		Use: "status", Short: "show brokers, leaders, and under-replicated partitions with the reason", Args: cobra.NoArgs,
+		Long: "Show the brokers of a cluster with their leaders, replicas and disk use; the\n" +
+			"controllers; and every partition without a leader or with replicas that are not in\n" +
+			"sync, with the reason.\n\n" +
+			"With --check the exit status is 1 unless every partition has a leader and all its\n" +
+			"replicas in sync, no damaged records need a repair, and every broker is up. It is\nalways 1 while the controllers have no majority.",
+		Example: "  gregor cluster status\n  gregor cluster status -b broker1:9092 --check",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			var r StatusReport
+			err := c.WithClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client, adm *kadm.Client) error {
+				v, err := viewCluster(ctx, cl, adm)
+				if err != nil {
+					return err
+				}
+				v.fetchFeatures(ctx, cl)
+				v.findStalledReplicas(ctx, cl)
+				topics := map[string]bool{}
+				for _, p := range v.Partitions {
+					if len(p.ISR) < len(p.Replicas) {
+						topics[p.Topic] = true
+					}
+				}
+				r = v.report(minInSync(ctx, adm, topics))
+				r.Problems = append(r.Problems, v.brokerProblems(ctx, cl)...)
+				r.Problems = append(r.Problems, v.coordinatorMessages(ctx, cl)...)
+				r.Causes = v.causes(&r, time.Now())
+				return nil
+			})
+			if err != nil {
+				return err
+			}
+			if c.JSON {
+				err = command.PrintJSON(c.Env.Out, r)
+			} else {
+				err = r.print(c)
+			}
+			if err == nil && (r.noMajority() != nil || check && !r.Healthy()) {
+				return command.ExitStatus(1)
+			}
+			return err
+		},
+	}
+	cmd.Flags().BoolVar(&check, "check", false, "exit with status 1 unless the cluster is healthy")
+	return cmd
+}
+
+func (v *clusterView) report(minimum map[string]int) StatusReport {
+	r := StatusReport{
+		Cluster: v.ID, Controller: v.Controller, Voters: v.Voters,
+		LateVoters: append([]int32{}, v.LateVoters...), Brokers: []brokerStatus{},
+		Unhealthy: []unhealthyPartition{}, Damage: damageReport(v.damage), Problems: []string{},
+		Features: append([]featureStatus{}, v.Features...),
+	}
+	for _, b := range v.Brokers {
+		s := brokerStatus{ID: b.ID, Address: b.Address, Rack: b.Rack, State: "up"}
+		switch {
+		case b.Fenced:
+			s.State = "down"
+		case v.unresponsive[b.ID] != nil:
+			s.State = "silent"
+		case v.draining[b.ID]:
+			s.State = "draining"
+		}
+		if b.ID == v.Controller {
+			s.Roles = "controller"
+		} else if slices.Contains(v.Voters, b.ID) {
+			s.Roles = "voter"
+		}
+		for _, l := range v.logs {
+			s.Bytes += l[b.ID].bytes
+		}
+		r.Brokers = append(r.Brokers, s)
+	}
+	of := func(id int32) *brokerStatus {
+		i := slices.IndexFunc(r.Brokers, func(b brokerStatus) bool { return b.ID == id })
+		if i < 0 {
+			return &brokerStatus{} // a broker that is not registered
+		}
+		return &r.Brokers[i]
+	}
+	for _, p := range v.Partitions {
+		r.Partitions.All++
+		if p.Leader >= 0 {
+			of(p.Leader).Leaders++
+		}
+		for _, b := range p.Replicas {
+			of(b).Replicas++
+		}
+		for _, b := range outOfSync(p) {
+			of(b).OutOfSync++
+		}
+		_, moving := v.Moving[p.TopicPartition]
+		if moving {
+			r.Partitions.Moving++
+		}
+		if p.Leader >= 0 && len(p.Replicas) > 0 && p.Leader != p.Replicas[0] {
+			r.Partitions.NotLedByPreferred++
+		}
+		if u, bad := v.checkPartition(p, minimum); bad {
+			switch u.State {
+			case noLeader:
+				r.Partitions.Leaderless++
+			case belowMin:
+				r.Partitions.BelowMinInSync++
+			}
+			if len(p.ISR) < v.factor(p) {
+				r.Partitions.UnderReplicated++
+			}
+			r.Unhealthy = append(r.Unhealthy, u)
+		}
+	}
+	// The most severe state comes first.
+	slices.SortStableFunc(r.Unhealthy, func(a, b unhealthyPartition) int {
+		return slices.Index(states, a.State) - slices.Index(states, b.State)
+	})
+	return r
+}
+
+// The states of an unhealthy partition, the most severe first.
+var states = []string{noLeader, belowMin, under}
+
+const (
+	noLeader = "no leader"
+	belowMin = "below min.insync.replicas"
+	under    = "under-replicated"
+)
+
+// checkPartition returns the state of a partition, and false if it is healthy. Replicas that are being
+// added by a reassignment need not be in sync.
+func (v *clusterView) checkPartition(p partitionView, minimum map[string]int) (unhealthyPartition, bool) {
+	u := unhealthyPartition{
+		Topic: p.Topic, Partition: p.Partition, Leader: p.Leader, Replicas: p.Replicas, InSync: p.ISR, Reasons: []string{},
+	}
+	least := min(minimum[p.Topic], v.factor(p)) // as Kafka counts it
+	switch {
+	case p.Leader < 0:
+		u.State = noLeader
+	case len(p.ISR) < least:
+		u.State = belowMin
+	case len(p.ISR) < v.factor(p):
+		u.State = under
+	default:
+		return u, false
+	}
+	for _, r := range outOfSync(p) {
+		u.Reasons = append(u.Reasons, v.outOfSyncReason(p, r))
+	}
+	if p.Leader < 0 {
+		u.Reasons = append(u.Reasons, noLeaderReason(p))
+	}
+	return u, true
+}
+
+// noLeaderReason returns which broker must return so that the partition gets a leader.
+func noLeaderReason(p partitionView) string {
+	list := p.ISR
+	if len(list) == 0 {
+		list = p.Eligible
+	}
+	switch len(list) {
+	case 0:
+		return "no replica is known to have every record: see kafka-leader-election --election-type unclean"
+	case 1:
+		return fmt.Sprintf("broker %d, which has every record, must come back", list[0])
+	}
+	return fmt.Sprintf("one of brokers %s, which have every record, must come back", command.JoinIDs(list))
+}
+
+// noMajority returns that cause, or nil.
+func (r *StatusReport) noMajority() *diagnose.Cause {
+	if len(r.Causes) > 0 && r.Causes[0].Kind == diagnose.NoMajority { // the most urgent kind
+		return &r.Causes[0]
+	}
+	return nil
+}
+
+func (r *StatusReport) Healthy() bool {
+	for _, b := range r.Brokers {
+		if b.State != "up" && b.State != "draining" {
+			return false
+		}
+	}
+	return len(r.Unhealthy)+len(r.LateVoters) == 0 && !slices.ContainsFunc(r.Damage, func(s damageStatus) bool { return s.needsRepair() })
+}
+
+func (r *StatusReport) print(c *command.Connection) error {
+	fmt.Fprintf(c.Env.Out, "cluster %s\n", r.Cluster)
+	if cause := r.noMajority(); cause != nil {
+		fmt.Fprintf(c.Env.Out, "%s. %s\nLeaders and in-sync replicas are the last known ones.\n", cause.Title, cause.Detail)
+	} else if len(r.Voters) > 0 {
+		late := ""
+		if len(r.LateVoters) > 0 {
+			late = "; lagging behind the metadata log: " + command.JoinIDs(r.LateVoters)
+		}
+		fmt.Fprintf(c.Env.Out, "controller %d, of voters %s%s\n", r.Controller, command.JoinIDs(r.Voters), late)
+	} else {
+		fmt.Fprintf(c.Env.Out, "controller %d\n", r.Controller)
+	}
+	fmt.Fprintln(c.Env.Out)
+	var rows [][]any
+	for _, b := range r.Brokers {
+		rows = append(rows, []any{b.ID, b.Address, b.Rack, b.State, b.Roles, b.Leaders, b.Replicas, b.OutOfSync, command.SizeText(b.Bytes)})
+	}
+	header := []string{"id", "address", "rack", "state", "role", "leaders", "replicas", "behind", "on disk"}
+	if err := c.PrintTable(nil, header, rows); err != nil {
+		return err
+	}
+	fmt.Fprintf(c.Env.Out, "\n%s\n", r.Partitions.text())
+	for _, line := range r.Problems {
+		fmt.Fprintln(c.Env.Out, line)
+	}
+	for i, s := range r.Damage {
+		if i == maxListed {
+			fmt.Fprintf(c.Env.Out, "... and %d more partitions with damage (--json shows all)\n", len(r.Damage)-maxListed)
+			break
+		}
+		for _, line := range s.messages() {
+			fmt.Fprintln(c.Env.Out, line)
+		}
+	}
+	for _, f := range r.Features {
+		fmt.Fprintf(c.Env.Out, "%s\n", f.text())
+	}
+	if len(r.Unhealthy) == 0 {
+		return nil
+	}
+	fmt.Fprintln(c.Env.Out)
+	return printUnhealthy(c, r.Unhealthy)
+}
+
+func (n statusCounts) text() string {
+	parts := []string{fmt.Sprintf("%d partitions", n.All)}
+	for _, x := range []struct {
+		n    int
+		what string
+	}{
+		{n.Leaderless, "without a leader"}, {n.BelowMinInSync, "below min.insync.replicas"}, {n.UnderReplicated, "under-replicated"},
+		{n.Moving, "being moved"}, {n.NotLedByPreferred, "not led by the first replica"},
+	} {
+		if x.n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", x.n, x.what))
+		}
+	}
+	if n.Leaderless+n.BelowMinInSync+n.UnderReplicated == 0 {
+		parts = append(parts, "every replica is in sync")
+	}
+	return strings.Join(parts, ", ")
+}
+
+func printUnhealthy(c *command.Connection, list []unhealthyPartition) error {
+	var rows [][]any
+	for i, u := range list {
+		if i == maxListed {
+			break
+		}
+		leader := "none"
+		if u.Leader >= 0 {
+			leader = fmt.Sprint(u.Leader)
+		}
+		rows = append(rows, []any{
+			client.TopicPartition{Topic: u.Topic, Partition: u.Partition}.String(), u.State, leader,
+			command.JoinIDs(u.Replicas), command.JoinIDs(u.InSync), strings.Join(u.Reasons, "; "),
+		})
+	}
+	if err := c.PrintTable(nil, []string{"partition", "state", "leader", "replicas", "in sync", "why"}, rows); err != nil {
+		return err
+	}
+	if len(list) > maxListed {
+		_, err := io.WriteString(c.Env.Out, fmt.Sprintf("... and %d more (--json shows all)\n", len(list)-maxListed))
+		return err
+	}
+	return nil
+}

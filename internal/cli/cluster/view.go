@@ -1,0 +1,360 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/client"
+	"gregor/internal/client/admin"
+	"gregor/internal/client/reassign"
+	"gregor/internal/diagnose"
+)
+
+// clusterView is the state of a cluster as a client can see it. It is combined from several responses,
+// which are not from the same moment.
+type clusterView struct {
+	ID           string
+	Controller   int32
+	Voters       []int32
+	LateVoters   []int32      // voters that lag behind the metadata log
+	Brokers      []brokerView // by id
+	Partitions   []partitionView
+	Moving       map[client.TopicPartition]reassign.Ongoing
+	Features     []featureStatus     // that can be upgraded; set by status only
+	dirs         map[int32][]dirView // the log directories of brokers that respond
+	quorum       diagnose.Quorum
+	lostVotes    []string                                      // see findLostVotes
+	logs         map[client.TopicPartition]map[int32]logView   // by broker
+	damage       map[client.TopicPartition]map[int32]logDamage // by broker
+	unresponsive map[int32]error                               // brokers that do not respond
+	draining     map[int32]bool                                // brokers that are being drained
+	stalled      map[replicaLink]bool                          // see markStalled; set by status only
+}
+
+func newClusterView() *clusterView {
+	return &clusterView{
+		dirs:         map[int32][]dirView{},
+		logs:         map[client.TopicPartition]map[int32]logView{},
+		unresponsive: map[int32]error{},
+		draining:     map[int32]bool{},
+	}
+}
+
+type brokerView struct {
+	ID      int32
+	Address string
+	Rack    string
+	Fenced  bool
+}
+
+type partitionView struct {
+	client.TopicPartition
+	Leader        int32
+	Replicas, ISR []int32
+	Offline       []int32 // whose log directory or broker is offline
+	Eligible      []int32 // eligible leader replicas; set if there is no leader
+	Bytes         int64   // of the largest replica
+}
+
+// logView is one replica's log.
+type logView struct{ bytes, lag int64 }
+
+// brokerTimeout is how long one broker may take to respond.
+const brokerTimeout = 3 * time.Second
+
+// viewCluster does not know the reassignments if the quorum has no leader.
+func viewCluster(ctx context.Context, cl *kgo.Client, adm *kadm.Client) (*clusterView, error) {
+	ctx, cancel := context.WithTimeout(ctx, 3*command.RequestTimeout)
+	defer cancel()
+	v := newClusterView()
+	md, err := adm.Metadata(ctx)
+	if err != nil {
+		return nil, err
+	}
+	v.ID, v.Controller = md.Cluster, md.Controller
+	v.fetchBrokers(ctx, cl, md)
+	v.fetchLogDirs(ctx, cl)
+	v.fetchQuorum(ctx, cl)
+	if !v.quorum.Leaderless {
+		if v.Moving, err = reassign.List(ctx, cl.Request, nil); err != nil {
+			return nil, err
+		}
+	}
+	v.fetchDraining(ctx, adm)
+	for _, t := range md.Topics.Sorted() {
+		for _, p := range t.Partitions.Sorted() {
+			pv := partitionView{
+				TopicPartition: client.TopicPartition{Topic: t.Topic, Partition: p.Partition},
+				Leader:         p.Leader, Replicas: p.Replicas, ISR: p.ISR, Offline: p.OfflineReplicas,
+			}
+			for _, l := range v.logs[pv.TopicPartition] {
+				pv.Bytes = max(pv.Bytes, l.bytes)
+			}
+			v.Partitions = append(v.Partitions, pv)
+		}
+	}
+	v.fetchEligibleLeaders(ctx, cl)
+	return v, nil
+}
+
+// fetchEligibleLeaders finds the eligible leader replicas (KIP-966) of partitions without a leader. A
+// cluster that does not support the request has none.
+func (v *clusterView) fetchEligibleLeaders(ctx context.Context, cl *kgo.Client) {
+	led := func(p partitionView) bool { return p.Leader >= 0 }
+	var topics []string
+	for _, p := range v.Partitions {
+		if !led(p) && (len(topics) == 0 || topics[len(topics)-1] != p.Topic) {
+			topics = append(topics, p.Topic)
+		}
+	}
+	eligible := map[client.TopicPartition][]int32{}
+	for names := range slices.Chunk(topics, 100) {
+		req := kmsg.NewPtrDescribeTopicPartitionsRequest()
+		req.ResponsePartitionLimit = 2000
+		for _, n := range names {
+			t := kmsg.NewDescribeTopicPartitionsRequestTopic()
+			t.Topic = n
+			req.Topics = append(req.Topics, t)
+		}
+		resp, err := req.RequestWith(ctx, cl)
+		if err != nil {
+			return
+		}
+		for _, t := range resp.Topics {
+			for _, p := range t.Partitions {
+				eligible[client.TopicPartition{Topic: command.Deref(t.Topic), Partition: p.Partition}] = p.EligibleLeaderReplicas
+			}
+		}
+	}
+	for i := range v.Partitions {
+		v.Partitions[i].Eligible = eligible[v.Partitions[i].TopicPartition]
+	}
+}
+
+// fetchBrokers lists the registered brokers, including fenced ones if the cluster returns them.
+func (v *clusterView) fetchBrokers(ctx context.Context, cl *kgo.Client, md kadm.Metadata) {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeFencedBrokers = true
+	resp, err := req.RequestWith(ctx, cl)
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if err != nil { // an old cluster
+		for _, b := range md.Brokers {
+			v.Brokers = append(v.Brokers, brokerView{
+				ID: b.NodeID, Address: fmt.Sprintf("%s:%d", b.Host, b.Port), Rack: command.Deref(b.Rack), Fenced: false,
+			})
+		}
+	} else {
+		for _, b := range resp.Brokers {
+			v.Brokers = append(v.Brokers, brokerView{
+				ID: b.NodeID, Address: fmt.Sprintf("%s:%d", b.Host, b.Port), Rack: command.Deref(b.Rack), Fenced: b.IsFenced,
+			})
+		}
+	}
+	slices.SortFunc(v.Brokers, func(a, b brokerView) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+// fetchQuorum takes one failure for an election or a broker's broken link, and a second one for a lost majority.
+func (v *clusterView) fetchQuorum(ctx context.Context, cl *kgo.Client) {
+	var first, last kmsg.Requestor = cl, cl
+	up := v.responding()
+	if len(up) > 0 {
+		first = cl.Broker(int(up[0]))
+		last = cl.Broker(int(up[len(up)-1]))
+	}
+	p, err := admin.AskQuorum(ctx, first)
+	if errors.Is(err, admin.ErrNoController) {
+		p, err = admin.AskQuorum(ctx, last)
+	}
+	v.quorum.Leaderless = len(up) > 0 && errors.Is(err, admin.ErrNoController)
+	if v.quorum.Leaderless {
+		v.Controller = -1
+	}
+	if err != nil {
+		return // the status is useful without it
+	}
+	now := time.Now()
+	v.findLostVotes(p, now)
+	v.Controller = p.LeaderID
+	v.quorum = admin.QuorumFacts(p)
+	for _, r := range v.quorum.Voters {
+		v.Voters = append(v.Voters, r.ID)
+		if v.quorum.Behind(r, now) {
+			v.LateVoters = append(v.LateVoters, r.ID)
+		}
+	}
+}
+
+// fetchLogDirs asks all unfenced brokers for their logs, in parallel.
+func (v *clusterView) fetchLogDirs(ctx context.Context, cl *kgo.Client) {
+	var mu sync.Mutex // guards v.logs, v.damage, v.dirs and v.unresponsive
+	var wg sync.WaitGroup
+	for _, b := range v.Brokers {
+		if b.Fenced {
+			continue
+		}
+		wg.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+			defer cancel()
+			raw, err := cl.Broker(int(b.ID)).Request(ctx, kmsg.NewPtrDescribeLogDirsRequest())
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				v.unresponsive[b.ID] = err
+				return
+			}
+			for _, d := range raw.(*kmsg.DescribeLogDirsResponse).Dirs {
+				v.dirs[b.ID] = append(v.dirs[b.ID], dirView{
+					path: d.Dir, failed: d.ErrorCode != 0, cordoned: d.IsCordoned, total: d.TotalBytes, avail: d.UsableBytes,
+				})
+				for _, t := range d.Topics {
+					for _, p := range t.Partitions {
+						if p.IsFuture {
+							continue
+						}
+						at := client.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+						if v.logs[at] == nil {
+							v.logs[at] = map[int32]logView{}
+						}
+						v.logs[at][b.ID] = logView{p.Size, p.OffsetLag}
+						v.addDamage(at, b.ID, &p)
+					}
+				}
+			}
+		})
+	}
+	wg.Wait()
+}
+
+// responding returns the unfenced brokers that have described their logs.
+func (v *clusterView) responding() (up []int32) {
+	for _, b := range v.Brokers {
+		if !b.Fenced && v.unresponsive[b.ID] == nil {
+			up = append(up, b.ID)
+		}
+	}
+	return up
+}
+
+// fetchDraining finds the brokers that are being drained.
+func (v *clusterView) fetchDraining(ctx context.Context, adm *kadm.Client) {
+	up := v.responding()
+	if len(up) == 0 {
+		return
+	}
+	confs, err := adm.DescribeBrokerConfigs(ctx, up...)
+	if err != nil {
+		return
+	}
+	for _, c := range confs {
+		for _, s := range c.Configs {
+			if s.Key == drainSetting && s.Value != nil && *s.Value == "true" {
+				if id, err := strconv.ParseInt(c.Name, 10, 32); err == nil {
+					v.draining[int32(id)] = true
+				}
+			}
+		}
+	}
+}
+
+func (v *clusterView) broker(id int32) (brokerView, bool) {
+	for _, b := range v.Brokers {
+		if b.ID == id {
+			return b, true
+		}
+	}
+	return brokerView{}, false
+}
+
+// outOfSyncReason returns why replica r of p is not in sync.
+func (v *clusterView) outOfSyncReason(p partitionView, r int32) string {
+	b, known := v.broker(r)
+	switch {
+	case !known:
+		return fmt.Sprintf("broker %d is not registered", r)
+	case b.Fenced:
+		return fmt.Sprintf("broker %d is down", r)
+	case v.unresponsive[r] != nil:
+		return fmt.Sprintf("broker %d does not respond", r)
+	case slices.Contains(p.Offline, r):
+		return fmt.Sprintf("the log directory on broker %d failed", r)
+	}
+	l, told := v.logs[p.TopicPartition][r]
+	adding := slices.Contains(v.Moving[p.TopicPartition].AddingReplicas, r)
+	switch {
+	case !told && slices.ContainsFunc(v.dirs[r], func(d dirView) bool { return d.failed }):
+		return fmt.Sprintf("broker %d has lost a log directory, and has no log of the partition", r)
+	case !told && adding:
+		return fmt.Sprintf("broker %d was just added", r)
+	case !told:
+		return fmt.Sprintf("broker %d has no log of the partition yet", r)
+	}
+	doing := "is catching up"
+	if adding {
+		doing = "is copying the partition"
+	}
+	if v.stalled[replicaLink{p.Leader, r}] {
+		doing = fmt.Sprintf("gets no records from broker %d", p.Leader)
+	}
+	if l.lag > 0 {
+		return fmt.Sprintf("broker %d %s, %d records behind", r, doing, l.lag)
+	}
+	if lead := v.logs[p.TopicPartition][p.Leader].bytes; lead > l.bytes {
+		return fmt.Sprintf("broker %d %s, %s behind", r, doing, command.SizeText(lead-l.bytes))
+	}
+	return fmt.Sprintf("broker %d %s", r, doing)
+}
+
+// factor is p's replication factor. Replicas that are being added do not count.
+func (v *clusterView) factor(p partitionView) int {
+	return len(p.Replicas) - len(v.Moving[p.TopicPartition].AddingReplicas)
+}
+
+// outOfSync returns the replicas of p that are not in the in-sync set.
+func outOfSync(p partitionView) (out []int32) {
+	for _, r := range p.Replicas {
+		if !slices.Contains(p.ISR, r) {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+// minInSync returns min.insync.replicas by topic.
+func minInSync(ctx context.Context, adm *kadm.Client, topics map[string]bool) map[string]int {
+	out := map[string]int{}
+	if len(topics) == 0 {
+		return out
+	}
+	confs, err := adm.DescribeTopicConfigs(ctx, slices.Sorted(maps.Keys(topics))...)
+	if err != nil && len(confs) == 0 {
+		return out
+	}
+	for _, c := range confs {
+		for _, s := range c.Configs {
+			if s.Key == "min.insync.replicas" && s.Value != nil {
+				var n int
+				if _, err := fmt.Sscan(*s.Value, &n); err == nil {
+					out[c.Name] = n
+				}
+			}
+		}
+	}
+	return out
+}

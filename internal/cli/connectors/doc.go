@@ -1,0 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package connectors has the subcommands of `gregor connect` that manage connectors through a worker.
+package connectors

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package connectors
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"gregor/internal/cli/command"
+)
+
+// stateChange is a request without a body that applies to one connector.
+type stateChange struct {
+	method, route string
+	result        string // A worker accepts most changes before it has made them, so this may be a word such as "pausing".
+}
+
+// stateCommand completes a command that makes a change to each connector of its arguments.
+func (c *workerConnection) stateCommand(cmd *cobra.Command, change stateChange) *cobra.Command {
+	cmd.Args = namesConnectors(cobra.MinimumNArgs(1))
+	cmd.ValidArgsFunction = c.completeConnectors
+	cmd.Example = "  gregor connect " + cmd.Name() + " orders"
+	cmd.RunE = func(cmd *cobra.Command, names []string) error { return c.changeEach(cmd.Context(), names, change) }
+	return cmd
+}
+
+// changeEach goes on after a connector that fails.
+func (c *workerConnection) changeEach(ctx context.Context, names []string, change stateChange) error {
+	var failed []error
+	for _, name := range names {
+		if err := c.call(ctx, change.method, connectorPath(name)+change.route, nil, nil); err != nil {
+			failed = append(failed, fmt.Errorf("%s: %w", command.EscapeControls(name), err))
+			continue
+		}
+		if err := c.printChange(name, change.result); err != nil {
+			return err
+		}
+	}
+	return errors.Join(failed...)
+}
+
+func connectPause(c *workerConnection) *cobra.Command {
+	cmd := &cobra.Command{Use: "pause CONNECTOR...", Short: "pause connectors; their tasks keep their connections"}
+	return c.stateCommand(cmd, stateChange{http.MethodPut, "/pause", "pausing"})
+}
+
+func connectResume(c *workerConnection) *cobra.Command {
+	cmd := &cobra.Command{Use: "resume CONNECTOR...", Short: "resume connectors that are paused or stopped"}
+	return c.stateCommand(cmd, stateChange{http.MethodPut, "/resume", "resuming"})
+}
+
+func connectStop(c *workerConnection) *cobra.Command {
+	cmd := &cobra.Command{Use: "stop CONNECTOR...", Short: "stop connectors and end their tasks; configurations and offsets stay"}
+	return c.stateCommand(cmd, stateChange{http.MethodPut, "/stop", "stopping"})
+}
+
+func connectDelete(c *workerConnection) *cobra.Command {
+	cmd := &cobra.Command{Use: "delete CONNECTOR...", Aliases: []string{"rm"}, Short: "delete connectors; their topics and offsets stay"}
+	return c.stateCommand(cmd, stateChange{http.MethodDelete, "", "deleted"})
+}
+
+func connectRestart(c *workerConnection) *cobra.Command {
+	var onlyFailed bool
+	var task int
+	cmd := &cobra.Command{
+		Use: "restart CONNECTOR...", Short: "restart connectors with their tasks",
+		Args: namesConnectors(cobra.MinimumNArgs(1)), ValidArgsFunction: c.completeConnectors,
+		Example: "  gregor connect restart orders\n  gregor connect restart orders --failed\n  gregor connect restart orders --task 2",
+		RunE: func(cmd *cobra.Command, names []string) error {
+			if err := command.CheckExclusions(cmd, [][]string{{"task", "failed"}}); err != nil {
+				return err
+			}
+			if task < 0 {
+				return command.Usagef("--task must not be negative")
+			}
+			route := fmt.Sprintf("/restart?includeTasks=true&onlyFailed=%t", onlyFailed)
+			if cmd.Flags().Changed("task") {
+				route = fmt.Sprintf("/tasks/%d/restart", task)
+			}
+			return c.changeEach(cmd.Context(), names, stateChange{http.MethodPost, route, "restarting"})
+		},
+	}
+	cmd.Flags().BoolVar(&onlyFailed, "failed", false, "restart only the connectors and tasks that have failed")
+	cmd.Flags().IntVar(&task, "task", 0, "restart only the task with this number")
+	return cmd
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package group
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/client"
+	"gregor/internal/client/admin"
+)
+
+func Command(e *command.Env) *cobra.Command {
+	c := &command.Connection{Env: e}
+	cmd := c.AddFlags(command.Parent("group", "list groups of all types, explain their lag, set their offsets, resend dead letters"))
+	cmd.AddCommand(groupList(c), groupShow(c), groupSeek(c), groupRedrive(c), groupDelete(c))
+	return cmd
+}
+
+func groupList(c *command.Connection) *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Aliases: []string{"ls"}, Short: "list groups with their state and lag", Args: cobra.NoArgs,
+		Example: "  gregor group list",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+				listed, err := kadm.NewClient(cl).ListGroups(ctx)
+				if err != nil {
+					return err
+				}
+				groups, err := admin.GroupsWithLag(ctx, cl, listed.Groups())
+				if err != nil {
+					return err
+				}
+				type row struct {
+					Group   string `json:"group"`
+					State   string `json:"state"`
+					Kind    string `json:"protocol_type"`
+					Members int    `json:"members"`
+					Lag     int64  `json:"lag"`
+					Type    string `json:"type"`
+				}
+				list := []row{}
+				rows := [][]any{}
+				for _, g := range groups {
+					if g.Err != nil {
+						fmt.Fprintf(c.Env.Err, "%s is shown incompletely: %s\n", command.EscapeControls(g.ID), client.ErrorText(g.Err))
+					}
+					r := row{Group: g.ID, State: g.State, Kind: g.Protocol, Members: len(g.Members), Lag: g.Lag(), Type: g.Type}
+					list = append(list, r)
+					rows = append(rows, []any{command.EscapeControls(r.Group), r.State, command.EscapeControls(r.Kind), r.Members, r.Lag, r.Type})
+				}
+				return c.PrintTable(list, []string{"group", "state", "protocol", "members", "lag", "type"}, rows)
+			})
+		},
+	}
+}
+
+func groupDelete(c *command.Connection) *cobra.Command {
+	return &cobra.Command{
+		Use: "delete GROUP...", Aliases: []string{"rm"}, Short: "delete groups that have no members",
+		Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteGroups,
+		Example: "  gregor group delete old-billing",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return c.WithAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
+				resps, err := a.DeleteGroups(ctx, args...)
+				if err != nil {
+					return err
+				}
+				for _, r := range resps.Sorted() {
+					if r.Err != nil {
+						return fmt.Errorf("%s: %s", r.Group, client.ErrorText(r.Err))
+					}
+					if err := c.PrintResult(map[string]any{"group": r.Group, "deleted": true}, "deleted %s", r.Group); err != nil {
+						return err
+					}
+				}
+				return nil
+			})
+		},
+	}
+}

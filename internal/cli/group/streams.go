@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package group
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/client"
+)
+
+func Streams(e *command.Env) *cobra.Command {
+	c := &command.Connection{Env: e}
+	cmd := c.AddFlags(command.Parent("streams", "list, describe and reset Kafka Streams applications, in Go or Java"))
+	cmd.AddCommand(streamsList(c), streamsDescribe(c), streamsReset(c))
+	return cmd
+}
+
+func streamsList(c *command.Connection) *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Aliases: []string{"ls"}, Short: "list applications with their lag and the size of their state", Args: cobra.NoArgs,
+		Long:    "List streams groups, and the classic groups that have changelog or repartition topics.",
+		Example: "  gregor streams list",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+				apps, err := listApplications(ctx, cl)
+				if err != nil {
+					return err
+				}
+				var rows [][]any
+				for _, a := range apps {
+					if a.Err != nil {
+						fmt.Fprintf(c.Env.Err, "%s is shown incompletely: %s\n", command.EscapeControls(a.ID), client.ErrorText(a.Err))
+					}
+					rows = append(rows, []any{command.EscapeControls(a.ID), a.Type, a.State, len(a.Members), a.Lag, knownSize(a.StateBytes)})
+				}
+				return c.PrintTable(apps, []string{"application", "type", "state", "members", "lag", "changelogs"}, rows)
+			})
+		},
+	}
+}
+
+func streamsDescribe(c *command.Connection) *cobra.Command {
+	return &cobra.Command{
+		Use: "describe APPLICATION", Aliases: []string{"show"}, Short: "show topology, state sizes, lag and tasks",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
+		Long:    "Show the topics of each subtopology with their lag and size, and the tasks of each member.\nThe size of a store is that of its changelog, for one replica.",
+		Example: "  gregor streams describe word-count",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+				a, err := findApplication(ctx, cl, args[0])
+				if err != nil {
+					return err
+				}
+				return printApplication(c, a)
+			})
+		},
+	}
+}
+
+func printApplication(c *command.Connection, a *application) error {
+	err := c.PrintResult(a, "%s: %s, %s, lag %d, changelogs %s\n",
+		command.EscapeControls(a.ID), a.State, command.Counted(len(a.Members), "member", "members"), a.Lag, knownSize(a.StateBytes))
+	if err != nil || c.JSON {
+		return err
+	}
+	if a.Inferred {
+		fmt.Fprintln(c.Env.Err, inferredNote)
+	}
+	var topics, members [][]any
+	for _, t := range a.Topics {
+		row := []any{cmp.Or(command.EscapeControls(t.Subtopology), "-"), t.Role, command.EscapeControls(t.Name), t.Partitions, t.Lag, knownSize(t.Bytes)}
+		if t.Partitions == 0 {
+			row[3] = "missing"
+		}
+		if t.Lag < 0 {
+			row[4] = "-"
+		}
+		topics = append(topics, row)
+	}
+	header := []string{"subtopology", "role", "topic", "partitions", "lag", "size"}
+	if err := c.PrintTable(nil, header, topics); err != nil || len(a.Members) == 0 {
+		return err
+	}
+	cell := func(words ...string) string { return cmp.Or(command.EscapeControls(strings.Join(words, " ")), "-") }
+	for _, m := range a.Members {
+		members = append(members, []any{cell(m.ID), m.Host, cell(m.Endpoint), cell(m.Active...), cell(m.Standby...)})
+	}
+	fmt.Fprintln(c.Env.Out)
+	return c.PrintTable(nil, []string{"member", "host", "endpoint", "active tasks", "standby tasks"}, members)
+}
+
+func knownSize(bytes int64) string {
+	if bytes < 0 {
+		return "-"
+	}
+	return command.SizeText(bytes)
+}

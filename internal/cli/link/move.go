@@ -1,0 +1,300 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package link
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gregor/internal/base/wait"
+	"gregor/internal/cli/command"
+	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/linkstatus"
+)
+
+func linkSync(c *command.Connection) *cobra.Command {
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use: "sync NAME [GROUP...]", Short: "wait until the present records and offsets of the source are copied", Args: cobra.MinimumNArgs(1),
+		Long: "Wait for a round of the link that begins now, and for first copies. Run it between stopping a\n" +
+			"group in the source and starting it here. With groups, it fails unless each of them can move.",
+		Example: "  gregor link sync old\n  gregor link sync old billing && start-billing",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return withLink(cmd, c, args[0], func(ctx context.Context, l *linkClient) error {
+				return l.sync(ctx, args[1:], time.Now().Add(timeout))
+			})
+		},
+	}
+	cmd.Flags().DurationVar(&timeout, "timeout", time.Minute, "how long to wait")
+	return cmd
+}
+
+func (l *linkClient) sync(ctx context.Context, groups []string, until time.Time) error {
+	defer l.Env.NoticeIfSlow("waiting for link %s to catch up", l.name)()
+	for {
+		asked, err := l.askOne(ctx, linkstatus.Request{Action: linkstatus.Sync})
+		if err != nil {
+			return err
+		}
+		status, err := l.await(ctx, until, func(s *linkstatus.Link) bool { return s.SyncsDone >= asked.SyncsAsked })
+		if errors.Is(err, errLinkTimeout) {
+			reason := cmp.Or(status.Unreachable, status.OffsetsWait, "its round has not ended")
+			return fmt.Errorf("link %s has not caught up: %s", l.name, command.EscapeControls(reason))
+		}
+		if err != nil {
+			return err
+		}
+		behind := stillBehind(status, groups)
+		if behind == "" {
+			return l.printSynced(status, groups)
+		}
+		if time.Now().After(until) {
+			return fmt.Errorf("link %s has not caught up: %s", l.name, command.EscapeControls(behind))
+		}
+		if err := wait.Sleep(ctx, 200*time.Millisecond); err != nil {
+			return err
+		}
+	}
+}
+
+// stillBehind returns what another round may bring for the named groups, or for the whole link.
+func stillBehind(status *linkstatus.Link, groups []string) string {
+	if status.OffsetsCopied.IsZero() {
+		return "another broker has taken over its rounds"
+	}
+	for _, g := range status.Groups {
+		if g.State == linkstatus.GroupBehind && (len(groups) == 0 || slices.Contains(groups, g.ID)) {
+			return "group " + g.ID + ": " + g.Advice
+		}
+	}
+	for _, m := range status.Mirrors {
+		if m.State == linkstatus.FirstCopy && len(groups) == 0 {
+			return m.Topic + ": " + m.Advice
+		}
+	}
+	return ""
+}
+
+func (l *linkClient) printSynced(status *linkstatus.Link, groups []string) error {
+	for _, id := range groups {
+		i := slices.IndexFunc(status.Groups, func(g linkstatus.Group) bool { return g.ID == id })
+		if i < 0 {
+			return fmt.Errorf("link %s has no offsets of group %s. It must match %s, have committed in a topic of the link, and be visible to the link's user",
+				l.name, id, strings.Join(status.GroupPatterns, " or "))
+		}
+		if g := status.Groups[i]; !g.Safe {
+			return fmt.Errorf("group %s cannot move now. %s", id, command.EscapeControls(g.Advice))
+		}
+	}
+	if len(groups) > 0 {
+		return l.PrintResult(status, "the offsets of %s are copied; start it here", strings.Join(groups, ", "))
+	}
+	for _, m := range status.Mirrors {
+		if m.State == linkstatus.Stopped || m.State == linkstatus.Paused {
+			return fmt.Errorf("mirror %s of link %s has not caught up. %s", m.Topic, l.name, command.EscapeControls(m.Advice))
+		}
+	}
+	return l.PrintResult(status, "link %s has caught up: %s, %s", l.name,
+		command.Counted(len(status.Mirrors), "topic", "topics"), command.Counted(len(status.Groups), "group", "groups"))
+}
+
+// chosenMirrors returns the named mirrors, or all.
+func chosenMirrors(status *linkstatus.Link, names []string) ([]linkstatus.Mirror, error) {
+	if len(names) == 0 && len(status.Mirrors) == 0 {
+		return nil, fmt.Errorf("link %s has no mirrors", status.Name)
+	}
+	if len(names) == 0 {
+		return status.Mirrors, nil
+	}
+	var mirrors []linkstatus.Mirror
+	for _, name := range names {
+		m := status.Mirror(name)
+		if m == nil {
+			return nil, fmt.Errorf("topic %s is no mirror of link %s (see gregor link status)", name, status.Name)
+		}
+		mirrors = append(mirrors, *m)
+	}
+	return mirrors, nil
+}
+
+func topicsOf(mirrors []linkstatus.Mirror) (names []string) {
+	for _, m := range mirrors {
+		names = append(names, m.Topic)
+	}
+	return names
+}
+
+func linkPromote(c *command.Connection) *cobra.Command {
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use: "promote NAME [TOPIC...]", Short: "make mirrors writable once they have every record of the source", Args: cobra.MinimumNArgs(1),
+		Long: "Stop the producers in the source first. The command waits until the mirrors have every record,\n" +
+			"no transaction is open and the groups' offsets are copied. At its time-out a topic stays a mirror.\n" +
+			"Producers that are started here meanwhile try again until the topic takes writes.\n\n" +
+			"If the source is Gregor, its topics need gregor.read.only=true. Without topics, all are promoted.",
+		Example: "  gregor link promote old orders payments",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return withLink(cmd, c, args[0], func(ctx context.Context, l *linkClient) error { return l.promote(ctx, args[1:], timeout) })
+		},
+	}
+	cmd.Flags().DurationVar(&timeout, "timeout", time.Minute, "how long to wait for the last records")
+	return cmd
+}
+
+// barrierTimeout is how long a command waits for mirrors that no longer copy to take writes.
+const barrierTimeout = time.Minute
+
+func (l *linkClient) promote(ctx context.Context, names []string, timeout time.Duration) error {
+	before, err := l.status(ctx)
+	if err != nil {
+		return err
+	}
+	mirrors, err := chosenMirrors(before, names)
+	if err != nil {
+		return err
+	}
+	names = topicsOf(mirrors)
+	asked, err := l.askOne(ctx, linkstatus.Request{Action: linkstatus.Promote, Topics: names, TimeoutMillis: timeout.Milliseconds()})
+	if err != nil {
+		return err
+	}
+	if !before.SourceIsGregor && !before.LastContact.IsZero() {
+		fmt.Fprintf(l.Env.Err, "The source cannot make a topic read-only. If it has access control, this keeps forgotten producers out:\n"+
+			"  kafka-acls --bootstrap-server SOURCE --add --deny-principal 'User:*' --operation Write --topic %s\n", strings.Join(names, " --topic "))
+	}
+	obstacles, told := map[string]string{}, time.Now()
+	status, err := l.await(ctx, time.Now().Add(timeout+barrierTimeout), func(s *linkstatus.Link) (done bool) {
+		done = true
+		for _, name := range names {
+			m, begun := s.Mirror(name), asked.Mirror(name)
+			// A broker may still show the state before the promotion.
+			if m == nil || m.State != linkstatus.Promoting && m.State != linkstatus.Ending && !m.Since.Before(begun.Since) {
+				continue
+			}
+			done, obstacles[name] = false, cmp.Or(m.Obstacle, obstacles[name])
+			if m.Obstacle != "" && time.Since(told) > 5*time.Second {
+				told = time.Now()
+				fmt.Fprintf(l.Env.Err, "waiting for %s: %s\n", name, command.EscapeControls(m.Obstacle))
+			}
+		}
+		return done
+	})
+	if status == nil {
+		return err
+	}
+	return l.printEnded(status, names, obstacles, "promoted")
+}
+
+// printEnded fails for the first of the topics that takes no writes.
+func (l *linkClient) printEnded(status *linkstatus.Link, names []string, obstacles map[string]string, verb string) error {
+	mirrors, err := chosenMirrors(status, names)
+	if err != nil {
+		return err
+	}
+	writable := slices.DeleteFunc(slices.Clone(mirrors), func(m linkstatus.Mirror) bool { return !m.State.Writable() })
+	if len(writable) > 0 {
+		if err := l.PrintResult(writable, "%s %s; start the producers here", verb, strings.Join(topicsOf(writable), ", ")); err != nil {
+			return err
+		}
+		if !l.JSON {
+			printLines(l.Connection, linkNotes(&linkstatus.Link{Mirrors: writable}))
+		}
+	}
+	for _, m := range mirrors {
+		switch {
+		case m.State == linkstatus.Ending:
+			return fmt.Errorf("%s no longer copies, but takes no writes yet. %s", m.Topic, m.Advice)
+		case !m.State.Writable():
+			return fmt.Errorf("%s stays a mirror. %s", m.Topic, command.EscapeControls(cmp.Or(m.Problem, obstacles[m.Topic], m.Advice)))
+		}
+	}
+	return nil
+}
+
+func linkFailover(c *command.Connection) *cobra.Command {
+	var yes bool
+	cmd := &cobra.Command{
+		Use: "failover NAME [TOPIC...]", Short: "make mirrors writable at once, because the source is lost", Args: cobra.MinimumNArgs(1),
+		Long: "End the copying without asking the source. Records that were not copied are missing, open\n" +
+			"transactions are aborted, and groups read again from the offsets that were last copied.\n" +
+			"It cannot be undone. Without topics, all mirrors of the link become writable.",
+		Example: "  gregor link failover primary\n  gregor link failover primary orders --yes",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return withLink(cmd, c, args[0], func(ctx context.Context, l *linkClient) error { return l.failover(ctx, args[1:], yes) })
+		},
+	}
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	return cmd
+}
+
+func (l *linkClient) failover(ctx context.Context, names []string, confirmed bool) error {
+	before, err := l.status(ctx)
+	if err != nil {
+		return err
+	}
+	mirrors, err := chosenMirrors(before, names)
+	if err != nil {
+		return err
+	}
+	for _, m := range mirrors {
+		fmt.Fprintf(l.Env.Err, "%s: %s\n", m.Topic, possibleLoss(&m))
+	}
+	if before.Unreachable == "" && !before.LastContact.IsZero() && !before.Paused {
+		fmt.Fprintln(l.Env.Err, "The source answered the last round. While it runs, gregor link promote loses nothing.")
+	}
+	if !confirmed {
+		if err := l.confirmFailover(); err != nil {
+			return err
+		}
+	}
+	names = topicsOf(mirrors)
+	if _, err := l.ask(ctx, linkstatus.Request{Action: linkstatus.Failover, Topics: names}); err != nil {
+		return err
+	}
+	status, err := l.await(ctx, time.Now().Add(barrierTimeout), func(s *linkstatus.Link) bool {
+		return !slices.ContainsFunc(names, func(name string) bool { return s.Mirror(name) != nil && !s.Mirror(name).State.Writable() })
+	})
+	if status == nil {
+		return err
+	}
+	return l.printEnded(status, names, nil, "failed over to")
+}
+
+func possibleLoss(m *linkstatus.Mirror) string {
+	if m.State.Writable() || m.State == linkstatus.Ending {
+		return "its copy has ended already"
+	}
+	text := "its lag is not known"
+	if m.Lag >= 0 {
+		text = "it was " + command.Counted(m.Lag, "record", "records") + " behind when the source last answered"
+	}
+	if m.State == linkstatus.FirstCopy {
+		return text + "; its first copy is not complete"
+	}
+	if m.LagSeconds > 0 {
+		lag := time.Duration(m.LagSeconds * float64(time.Second))
+		text += "; what the source took in the last " + diagnose.Duration(lag) + " may be missing"
+	}
+	return text
+}
+
+func (l *linkClient) confirmFailover() error {
+	if !l.Env.Prompt {
+		return errors.New("a failover may lose records and cannot be undone; add --yes to go on")
+	}
+	fmt.Fprint(l.Env.Err, "Fail over? This cannot be undone. [y/N] ")
+	answer, _ := bufio.NewReader(l.Env.In).ReadString('\n') // The end of the input means no.
+	answer = strings.ToLower(strings.TrimSpace(answer))
+	if answer != "y" && answer != "yes" {
+		return errors.New("nothing was changed")
+	}
+	return nil
+}

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package records
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/cli/schemas"
+	"gregor/internal/schema"
+	"gregor/internal/schema/registryclient"
+	"gregor/internal/service/recordtext"
+)
+
+// printFlags say which records are printed, and how.
+type printFlags struct {
+	format, key, filter    string
+	keyFormat, valueFormat string
+	lines, decode          bool
+}
+
+// dataFormats are the values of --key-format and --value-format.
+var dataFormats = []string{"text", "hex", "integer", "cbor", "msgpack", "xml"}
+
+func (p *printFlags) add(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVarP(&p.format, "format", "F", `%v\n`, "how a record is printed")
+	f.BoolVar(&p.lines, "jsonl", false, "print JSON Lines with all bytes of each record, which gregor produce --jsonl and the console read")
+	f.BoolVar(&p.decode, "decode", false, "print Avro, Protobuf and JSON Schema records as JSON, with the schemas of the registry")
+	f.StringVarP(&p.key, "key", "k", "", "print only records with this key")
+	f.StringVar(&p.filter, "filter", "", "print only records that contain these words, or match an expression such as 'value.total > 100'")
+	f.StringVar(&p.keyFormat, "key-format", "", "read keys as text, hex, integer, cbor, msgpack or xml")
+	f.StringVar(&p.valueFormat, "value-format", "", "read values as text, hex, integer, cbor, msgpack or xml")
+	command.CompleteFlag(cmd, "key-format", dataFormats...)
+	command.CompleteFlag(cmd, "value-format", dataFormats...)
+}
+
+// printer filters, decodes and prints records. A record that cannot be decoded is printed as its bytes, and makes the
+// command fail at its end. A registry that does not respond ends the command before the record that needs it.
+type printer struct {
+	out         *bufio.Writer
+	warnings    io.Writer
+	format      recordFormat
+	json, lines bool
+	decoder     recordtext.Decoder
+	filter      *recordtext.Filter // nil: all records match
+	text        []byte             // reused
+
+	suggestDecode bool  // at the first record that seems to have a schema
+	undecoded     bool  // a key or value was not in the expected format
+	registryErr   error // why the registry could not be asked
+}
+
+func (p *printFlags) newPrinter(c *command.Connection) (*printer, error) {
+	for _, name := range []string{p.keyFormat, p.valueFormat} {
+		if name != "" && !slices.Contains(dataFormats, name) {
+			return nil, fmt.Errorf("there is no format %q: use text, hex, integer, cbor, msgpack or xml, or --decode for a schema", name)
+		}
+		if name == string(recordtext.Hex) && (c.JSON || p.lines) {
+			return nil, errors.New("JSON has binary data as base64; the format hex applies only to --format")
+		}
+	}
+	format, err := parseFormat(p.format)
+	if err != nil && !c.JSON { // --json prevails over any format.
+		return nil, err
+	}
+	pr := &printer{out: bufio.NewWriterSize(c.Env.Out, 64<<10), warnings: c.Env.Err, format: format, json: c.JSON, lines: p.lines}
+	pr.decoder.KeyFormat = recordtext.Format(p.keyFormat)
+	pr.decoder.ValueFormat = recordtext.Format(p.valueFormat)
+	pr.decoder.OnProblem = pr.reportProblem
+	if p.key != "" || p.filter != "" {
+		if pr.filter, err = recordtext.NewFilter(&pr.decoder, p.key, p.filter); err != nil {
+			return nil, fmt.Errorf("--filter: %w", err)
+		}
+	}
+	pr.suggestDecode = !p.decode && p.valueFormat == "" && (c.Env.Terminal || pr.filter != nil)
+	return pr, nil
+}
+
+func (p *printer) useRegistry(ctx context.Context, registry *registryclient.Client) {
+	p.decoder.Split = func(subject string, data, header []byte) (registryclient.Value, error) {
+		v, err := registry.SplitIn(ctx, subject, data, header)
+		_, refused := errors.AsType[*registryclient.Error](err)
+		if refused && !registryclient.IsNotFound(err) || errors.Is(err, registryclient.ErrUnreachable) {
+			p.registryErr = schemas.ExplainRegistryError(err)
+		}
+		return v, err
+	}
+}
+
+func (p *printer) reportProblem(r *kgo.Record, isKey bool, problem error) {
+	if p.undecoded || p.registryErr != nil {
+		return
+	}
+	p.undecoded = true
+	part := "value"
+	if isKey {
+		part = "key"
+	}
+	fmt.Fprintf(p.warnings, "the %s at offset %d of %s-%d cannot be decoded (--%[1]s-format chooses another format): %[5]s\n",
+		part, r.Offset, r.Topic, r.Partition, command.WithoutControlCodes(problem.Error()))
+}
+
+func (p *printer) matches(r *kgo.Record) bool {
+	if p.suggestDecode {
+		if id, _, err := schema.SplitID(r.Value); err == nil && id > 0 {
+			p.suggestDecode = false
+			fmt.Fprintf(p.warnings, "the values of %s seem to have a schema; --decode reads them as JSON\n", r.Topic)
+		}
+	}
+	return p.filter == nil || p.filter.Match(r)
+}
+
+// print writes a record to the buffer if it matches. After an error the record counts as not read.
+func (p *printer) print(r *kgo.Record) (printed bool, err error) {
+	if !p.matches(r) {
+		return false, p.registryErr
+	}
+	switch {
+	case p.lines:
+		p.text = p.decoder.Line(r)
+	case p.json:
+		p.text = command.RecordJSON(r, &p.decoder)
+	default:
+		p.text = p.format.appendRecord(p.text[:0], r, &p.decoder)
+	}
+	if p.registryErr != nil {
+		return false, p.registryErr
+	}
+	_, err = p.out.Write(p.text)
+	return err == nil, err
+}
+
+// result is the error with which a command ends that has printed all records.
+func (p *printer) result() error {
+	if p.undecoded {
+		return errors.New("some keys or values could not be decoded, and were filtered and printed as their bytes")
+	}
+	return nil
+}

@@ -1,0 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package records has the commands that send and read records: `gregor produce`, `consume` and `perf`.
+package records

@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/schollz/progressbar/v3"
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/cli/kafka"
+	"gregor/internal/cli/schemas"
+	"gregor/internal/service/recordtext"
+)
+
+// producer has the flags of gregor produce.
+type producer struct {
+	schemas.RegistryConnection
+	input       inputFormat
+	schemas     schemaFlags
+	file, codec string
+	headers     []string
+}
+
+var compressionCodecs = map[string]kgo.CompressionCodec{
+	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
+	"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+}
+
+func Produce(e *command.Env) *cobra.Command {
+	p := &producer{}
+	p.Env = e
+	cmd := p.AddFlags(&cobra.Command{
+		Use: "produce TOPIC", Short: "send lines, files or JSON Lines as records", Args: cobra.ExactArgs(1), ValidArgsFunction: p.CompleteTopics,
+		Long: "Send each line of standard input or of --file as a record. A topic that does not exist is\n" +
+			"created, if the brokers allow it.\n\n" +
+			"With --jsonl each line is a whole record, as gregor consume --jsonl and the console print it:\n" +
+			`{"key":"a","value":"b","partition":0,"headers":[{"key":"h","value":"1"}]}` + "\n" +
+			"Only the value is required, and null is a tombstone.\n\n" +
+			"With --encode each value is JSON, and is sent as Avro, Protobuf or JSON Schema. The schema is\n" +
+			"the latest of the subject TOPIC-value. Keys use TOPIC-key, if that subject exists.",
+		Example: "  echo hello | gregor produce greetings\n" +
+			"  gregor produce orders --key-separator : < orders.txt\n" +
+			"  echo '{\"quantity\":42}' | gregor produce orders --encode\n" +
+			"  echo | gregor produce users --key ann --tombstone\n" +
+			"  gregor produce images --file logo.png --whole\n" +
+			"  gregor produce orders --jsonl --file export.jsonl --compression zstd",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := p.configure(cmd); err != nil {
+				return command.Usage(err)
+			}
+			return p.run(cmd.Context(), args[0])
+		},
+	})
+	f := cmd.Flags()
+	f.StringVarP(&p.input.key, "key", "k", "", "key of every record")
+	f.StringVarP(&p.input.separator, "key-separator", "K", "", "text between key and value in each line")
+	f.StringArrayVarP(&p.headers, "header", "H", nil, "name=value header of every record; may be repeated")
+	f.Int32VarP(&p.input.partition, "partition", "p", recordtext.AnyPartition, "partition of every record; with -1 the key or the line decides")
+	f.BoolVarP(&p.input.tombstones, "tombstone", "Z", false, "send an empty value as null, which deletes its key from a compacted topic")
+	f.BoolVar(&p.input.whole, "whole", false, "send the whole input as one record, byte for byte")
+	f.BoolVar(&p.input.lines, "jsonl", false, "each line is a record in JSON, with its own key, headers, partition and timestamp")
+	f.BoolVar(&p.input.repartition, "repartition", false, "with --jsonl, ignore the partitions of the lines")
+	f.BoolVar(&p.input.newTimestamps, "new-timestamps", false, "with --jsonl, ignore the timestamps of the lines")
+	f.StringVarP(&p.file, "file", "f", "", "file to read instead of standard input")
+	f.StringVarP(&p.codec, "compression", "z", "none", "none, gzip, snappy, lz4 or zstd")
+	command.CompleteFlag(cmd, "compression", "none", "gzip", "snappy", "lz4", "zstd")
+	p.schemas.add(cmd, p.CompleteSubjects)
+	p.AddClusterRegistryFlag(cmd, "--encode, unless a flag names a schema")
+	return cmd
+}
+
+// configure checks the whole command line, before anything connects.
+func (p *producer) configure(cmd *cobra.Command) error {
+	err := command.CheckExclusions(cmd, [][]string{
+		{"jsonl", "whole", "key", "key-separator", "tombstone"}, {"whole", "key-separator"}, {"repartition", "partition"},
+	})
+	if err != nil {
+		return err
+	}
+	if err := command.CheckNotEmpty(cmd, "registry", "key-schema", "value-schema", "message"); err != nil {
+		return err
+	}
+	if _, known := compressionCodecs[p.codec]; !known {
+		return fmt.Errorf("--compression %s: none, gzip, snappy, lz4 or zstd", p.codec)
+	}
+	if p.input.partition < recordtext.AnyPartition {
+		return errors.New("--partition must not be negative")
+	}
+	if (p.input.repartition || p.input.newTimestamps) && !p.input.lines {
+		return errors.New("--repartition and --new-timestamps need --jsonl")
+	}
+	for _, h := range p.headers {
+		name, value, ok := strings.Cut(h, "=")
+		if !ok {
+			name, value, ok = strings.Cut(h, ":") // This is the form of rpk.
+		}
+		if !ok {
+			return fmt.Errorf("--header %q: expected name=value", h)
+		}
+		p.input.headers = append(p.input.headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
+	}
+	return p.schemas.configure(p.URL != "")
+}
+
+func (p *producer) run(ctx context.Context, topic string) error {
+	in := p.Env.In
+	size := int64(-1)
+	if p.file != "" {
+		f, err := os.Open(p.file)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		if st, err := f.Stat(); err == nil && st.Mode().IsRegular() && st.Size() > 0 {
+			size = st.Size()
+		}
+		in = f
+	}
+	to, err := newTopicWriter(ctx, &p.Connection, topic, compressionCodecs[p.codec])
+	if err != nil {
+		return err
+	}
+	defer to.close()
+	to.mayGrow = p.input.lines && p.input.partition == recordtext.AnyPartition
+	if to.exists() && int(p.input.partition) >= to.partitions {
+		return missingPartition(topic, p.input.partition, to.partitions)
+	}
+	if err := p.findSchemas(ctx, topic); err != nil {
+		return err
+	}
+	if p.file == "" && p.Env.Prompt {
+		fmt.Fprintln(p.Env.Err, "reading records from the terminal; Ctrl-D ends the input")
+	}
+	bar := command.ProgressBar(p.Env, size, "sending")
+	p.input.maxBytes = max(maxInputBytes, to.limit)
+	err = p.input.each(ctx, io.TeeReader(in, progressWriter{bar}), to.send)
+	err = to.finish(err)
+	_ = bar.Finish()
+	return p.report(ctx, topic, to.acknowledged.Load(), err)
+}
+
+func (p *producer) report(ctx context.Context, topic string, sent int64, err error) error {
+	if err != nil {
+		return fmt.Errorf("%s sent: %w", command.Counted(sent, "record", "records"), err)
+	}
+	if !p.JSON {
+		fmt.Fprintf(p.Env.Err, "%s sent to %s\n", command.Counted(sent, "record", "records"), topic)
+	} else if err := command.PrintJSON(p.Env.Out, map[string]any{"topic": topic, "records": sent}); err != nil {
+		return err
+	}
+	if status := kafka.SignalStatus(ctx); status != 0 {
+		return command.ExitStatus(status)
+	}
+	return nil
+}
+
+// progressWriter keeps the errors of a bar from ending the input, which may grow beyond the size that it had.
+type progressWriter struct{ bar *progressbar.ProgressBar }
+
+func (w progressWriter) Write(p []byte) (int, error) {
+	_ = w.bar.Add(len(p))
+	return len(p), nil
+}

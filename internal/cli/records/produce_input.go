@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package records
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/base/textfile"
+	"gregor/internal/cli/kafka"
+	"gregor/internal/service/recordtext"
+)
+
+// maxInputBytes bounds the memory for one line or file. It is above the default of socket.request.max.bytes.
+const maxInputBytes = 128 << 20
+
+// inputFormat says how the input of gregor produce becomes records.
+type inputFormat struct {
+	key, separator             string
+	headers                    []kgo.RecordHeader
+	partition                  int32
+	whole, lines, tombstones   bool
+	repartition, newTimestamps bool
+
+	encoder      recordtext.Encoder
+	encodeValues bool // each value is JSON for a schema
+	maxBytes     int  // of one line, or of the whole input
+}
+
+// each calls send for the records of the input until it or ctx ends. A line that a signal has cut off is not sent.
+func (f *inputFormat) each(ctx context.Context, in io.Reader, send func(*kgo.Record) error) error {
+	if f.whole {
+		return f.sendWhole(ctx, in, send)
+	}
+	r := kafka.NewInput(ctx, in)
+	for number := 1; ; {
+		line, err := f.readLine(r)
+		isLast := errors.Is(err, io.EOF)
+		switch {
+		case isLast && len(line) == 0:
+			return nil
+		case err != nil && !isLast:
+			return unlessInterrupted(ctx, fmt.Errorf("line %d: %w", number, err))
+		}
+		// As in Kafka's console producer, a line ends in \n or \r\n. A line of JSON may also end in \r.
+		line = bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r"))
+		for more := true; more; number++ {
+			text := line
+			more = false
+			if f.lines || f.encodeValues {
+				text, line, more = bytes.Cut(line, []byte("\r"))
+			}
+			if err := f.sendLine(text, send); err != nil {
+				return atLine(number, err)
+			}
+		}
+		if isLast {
+			return nil
+		}
+	}
+}
+
+// atLine adds the number of a line to an error, unless that is the failure of an earlier record.
+func atLine(number int, err error) error {
+	if errors.Is(err, errDeliveryFailed) {
+		return err
+	}
+	return fmt.Errorf("line %d: %w", number, err)
+}
+
+// readLine is ReadBytes with a limit.
+func (f *inputFormat) readLine(r *bufio.Reader) (line []byte, _ error) {
+	for len(line) <= f.maxBytes {
+		piece, err := r.ReadSlice('\n')
+		line = append(line, piece...)
+		if !errors.Is(err, bufio.ErrBufferFull) {
+			return line, err
+		}
+	}
+	return nil, f.tooLong()
+}
+
+func (f *inputFormat) tooLong() error {
+	return fmt.Errorf("it has more than %d bytes, which is the most that is read for one record, and above the topic's max.message.bytes", f.maxBytes)
+}
+
+func (f *inputFormat) sendLine(line []byte, send func(*kgo.Record) error) (err error) {
+	// An empty line is a record with an empty value, but it is not JSON.
+	if needsJSON := f.lines || f.encodeValues && !f.tombstones; needsJSON && len(bytes.TrimSpace(line)) == 0 {
+		return nil
+	}
+	var r *kgo.Record
+	if f.lines {
+		r, err = f.jsonRecord(bytes.TrimSpace(line))
+	} else {
+		r, err = f.plainRecord(line)
+	}
+	if err != nil {
+		return err
+	}
+	return send(r)
+}
+
+func (f *inputFormat) sendWhole(ctx context.Context, in io.Reader, send func(*kgo.Record) error) error {
+	var content []byte
+	read := make(chan error, 1)
+	go func() { // No signal interrupts the read of a terminal or a pipe, so the goroutine may outlive the call.
+		var err error
+		content, err = io.ReadAll(io.LimitReader(in, int64(f.maxBytes)+1))
+		read <- err
+	}()
+	var err error
+	select {
+	case err = <-read:
+	case <-ctx.Done():
+		return nil
+	}
+	switch {
+	case err != nil:
+		return err
+	case len(content) > f.maxBytes:
+		return fmt.Errorf("the input: %w", f.tooLong())
+	case f.encodeValues:
+		if content, err = textfile.Decode(content); err != nil {
+			return err
+		}
+	}
+	r, err := f.plainRecord(content)
+	if err != nil {
+		return err
+	}
+	return send(r)
+}
+
+func (f *inputFormat) plainRecord(text []byte) (r *kgo.Record, err error) {
+	r = &kgo.Record{Value: text, Headers: f.headers, Partition: f.partition}
+	if f.key != "" {
+		r.Key = []byte(f.key)
+	}
+	if f.separator != "" {
+		key, value, found := bytes.Cut(text, []byte(f.separator))
+		if !found {
+			return nil, f.missingSeparator(text)
+		}
+		r.Key, r.Value = key, value
+	}
+	if r.Key != nil {
+		if r.Key, err = f.encoder.EncodeBytes(r.Key, true); err != nil {
+			return nil, fmt.Errorf("the key: %w", err)
+		}
+	}
+	if f.tombstones && len(r.Value) == 0 {
+		r.Value = nil
+		return r, nil
+	}
+	if r.Value, err = f.encoder.EncodeBytes(r.Value, false); err != nil {
+		return nil, fmt.Errorf("the value: %w", err)
+	}
+	return r, nil
+}
+
+func (f *inputFormat) missingSeparator(line []byte) error {
+	if f.separator == `\t` {
+		return fmt.Errorf(`%.100q has no key separator \t, which is a backslash and a t; most shells write a tab as $'\t'`, line)
+	}
+	return fmt.Errorf("%.100q has no key separator %q", line, f.separator)
+}
+
+func (f *inputFormat) jsonRecord(line []byte) (*kgo.Record, error) {
+	r, err := f.encoder.ReadLine(line)
+	if err != nil {
+		return nil, err
+	}
+	if f.repartition || f.partition != recordtext.AnyPartition {
+		r.Partition = f.partition
+	}
+	if f.newTimestamps {
+		r.Timestamp = time.Time{}
+	}
+	r.Headers = slices.Concat(r.Headers, f.headers)
+	return r, recordtext.CheckTimestamp(r.Timestamp)
+}

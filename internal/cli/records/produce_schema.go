@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"gregor/internal/cli/schemas"
+	"gregor/internal/schema"
+	"gregor/internal/schema/registryclient"
+)
+
+// schemaFlags choose the schemas of gregor produce.
+type schemaFlags struct {
+	encode     bool
+	key, value string // SUBJECT[:VERSION] or an id
+	message    string
+}
+
+func (s *schemaFlags) add(cmd *cobra.Command, subjects cobra.CompletionFunc) {
+	f := cmd.Flags()
+	f.BoolVar(&s.encode, "encode", false, "encode JSON with the registry's schemas for the topic")
+	f.StringVar(&s.key, "key-schema", "", "encode keys with this schema: SUBJECT, SUBJECT:VERSION or an id")
+	f.StringVar(&s.value, "value-schema", "", "encode values with this schema: SUBJECT, SUBJECT:VERSION or an id")
+	f.StringVar(&s.message, "message", "", "name of the values' Protobuf message; without it the first of the schema")
+	_ = cmd.RegisterFlagCompletionFunc("key-schema", subjects)
+	_ = cmd.RegisterFlagCompletionFunc("value-schema", subjects)
+}
+
+func (s *schemaFlags) configure(namesRegistry bool) error {
+	s.encode = s.encode || namesRegistry && s.key == "" && s.value == ""
+	if s.message != "" && !s.encode && s.value == "" {
+		return errors.New("--message needs --encode or --value-schema")
+	}
+	return nil
+}
+
+// findSchemas sets the encoder of the input. All its records use the same versions.
+func (p *producer) findSchemas(ctx context.Context, topic string) error {
+	var key, value *registryclient.Value
+	p.input.encoder.Schema = func(isKey bool) (*registryclient.Value, error) {
+		if isKey {
+			return key, nil
+		}
+		return value, nil
+	}
+	s := p.schemas
+	if !s.encode && s.key == "" && s.value == "" {
+		return nil
+	}
+	registry, err := p.ClusterRegistry(ctx)
+	if err != nil {
+		return err
+	}
+	defer p.Env.NoticeIfSlow("waiting for the schema registry")()
+	if key, err = s.findKey(ctx, registry, topic); err != nil {
+		return schemas.ExplainRegistryError(err)
+	}
+	if value, err = s.findValue(ctx, registry, topic); err != nil {
+		return schemas.ExplainRegistryError(err)
+	}
+	p.input.encodeValues = value != nil
+	return nil
+}
+
+// findKey returns nil if keys have no schema.
+func (s schemaFlags) findKey(ctx context.Context, registry *registryclient.Client, topic string) (*registryclient.Value, error) {
+	if s.key != "" {
+		return findSchema(ctx, registry, s.key)
+	}
+	if !s.encode {
+		return nil, nil
+	}
+	v, err := findSchema(ctx, registry, topic+"-key")
+	if registryclient.IsNotFound(err) {
+		return nil, nil
+	}
+	return v, err
+}
+
+// findValue returns nil if values have no schema.
+func (s schemaFlags) findValue(ctx context.Context, registry *registryclient.Client, topic string) (*registryclient.Value, error) {
+	name := s.value
+	if name == "" && !s.encode {
+		return nil, nil
+	}
+	if name == "" {
+		name = topic + "-value"
+	}
+	v, err := findSchema(ctx, registry, name)
+	if err != nil || s.message == "" {
+		return v, err
+	}
+	v.Indexes, err = findMessage(v.Schema, s.message)
+	return v, err
+}
+
+// findSchema takes an id, or a subject with or without a version.
+func findSchema(ctx context.Context, registry *registryclient.Client, name string) (v *registryclient.Value, err error) {
+	v = &registryclient.Value{}
+	if id, notNumber := strconv.Atoi(name); notNumber == nil {
+		v.Registered, err = registry.ByID(ctx, id)
+	} else {
+		subject, version := schemas.SplitVersion(name)
+		v.Registered, err = registry.Version(ctx, subject, version)
+	}
+	if registryclient.IsNotFound(err) {
+		return nil, fmt.Errorf("there is no schema %s (%w). See gregor schema list, and gregor schema register SUBJECT FILE", name, err)
+	}
+	return v, err
+}
+
+// findMessage returns the indexes of the Protobuf message with a name, which may lack its package.
+func findMessage(s *schema.Schema, name string) ([]int, error) {
+	if s.Format != schema.Protobuf {
+		return nil, fmt.Errorf("--message applies to Protobuf, and the schema's type is %s", s.Format)
+	}
+	var names []string
+	var matches [][]int
+	for queue := [][]int{nil}; len(queue) > 0; queue = queue[1:] {
+		for i := 0; ; i++ {
+			indexes := append(slices.Clone(queue[0]), i)
+			full := s.Name(indexes)
+			if full == "" {
+				break
+			}
+			if full == name {
+				return indexes, nil
+			}
+			if strings.HasSuffix(full, "."+name) && !slices.Contains(names, full) {
+				matches = append(matches, indexes)
+			}
+			names = append(names, full)
+			queue = append(queue, indexes)
+		}
+	}
+	if len(matches) != 1 {
+		return nil, fmt.Errorf("--message %s: expected one of %.500s", name, strings.Join(names, ", "))
+	}
+	return matches[0], nil
+}

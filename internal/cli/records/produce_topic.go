@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/wait"
+	"gregor/internal/cli/command"
+	"gregor/internal/client"
+)
+
+// TopicFacts are what a producer must know of its topic.
+type TopicFacts struct {
+	name       string
+	partitions int // 0: the topic does not exist
+	limit      int // max.message.bytes; 0: unknown
+}
+
+func (t *TopicFacts) exists() bool { return t.partitions > 0 }
+
+// BatchBytes is the largest batch that the topic accepts, at most 1 MB.
+func (t *TopicFacts) BatchBytes() int {
+	const most = 1_000_000
+	if t.limit == 0 {
+		return most
+	}
+	return min(t.limit, most)
+}
+
+// TooLarge names the size of a record, the limit, and the setting that raises it.
+func (t *TopicFacts) TooLarge(r *kgo.Record) error {
+	size := client.BatchSize(r)
+	if size <= t.limit || t.limit == 0 {
+		return fmt.Errorf("a batch that begins with a record of %d bytes is too large for max.message.bytes of topic %s (see gregor config show %[2]s --all)", size, t.name)
+	}
+	return fmt.Errorf("the record is too large: it takes %d bytes, and max.message.bytes of topic %s is %d. To raise the limit: gregor config set %[2]s max.message.bytes=%[1]d", size, t.name, t.limit)
+}
+
+func DescribeTarget(ctx context.Context, c *command.Connection, topic string) (facts TopicFacts, _ error) {
+	facts.name = topic
+	err := c.WithRequests(ctx, func(ctx context.Context, cl *kgo.Client) (err error) {
+		if facts.partitions, _, err = countPartitions(ctx, cl, topic, false); err != nil || !facts.exists() {
+			return err
+		}
+		facts.limit, err = messageLimit(ctx, kadm.NewClient(cl), topic)
+		return err
+	})
+	return facts, err
+}
+
+// countPartitions returns 0 for a topic that does not exist. With create, the brokers begin to create it.
+func countPartitions(ctx context.Context, to kmsg.Requestor, topic string, create bool) (int, []kmsg.MetadataResponseBroker, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+	req.AllowAutoTopicCreation = create
+	resp, err := req.RequestWith(ctx, to)
+	if err != nil {
+		return 0, nil, err
+	}
+	partitions := 0
+	for _, t := range resp.Topics {
+		if err := kerr.ErrorForCode(t.ErrorCode); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			return 0, nil, err
+		}
+		partitions = len(t.Partitions)
+	}
+	return partitions, resp.Brokers, nil
+}
+
+// messageLimit returns max.message.bytes, or 0 for a user who may write to the topic but not read its settings.
+func messageLimit(ctx context.Context, a *kadm.Client, topic string) (int, error) {
+	found, err := a.DescribeTopicConfigs(ctx, topic)
+	if _, denied := errors.AsType[*kadm.AuthError](err); denied {
+		return 0, nil
+	}
+	for _, t := range found {
+		for _, s := range t.Configs {
+			if s.Key == "max.message.bytes" {
+				return strconv.Atoi(s.MaybeValue())
+			}
+		}
+	}
+	return 0, err
+}
+
+// topicPoll is the pause between two requests for a topic that is being changed.
+const topicPoll = 50 * time.Millisecond
+
+// createTarget has the brokers create a topic as they do for any producer, so that auto.create.topics.enable applies.
+func createTarget(ctx context.Context, c *command.Connection, topic string) (TopicFacts, error) {
+	err := c.WithRequests(ctx, func(ctx context.Context, cl *kgo.Client) error {
+		for began, asked := time.Now(), false; time.Since(began) < command.RequestTimeout; asked = true {
+			partitions, brokers, err := countPartitions(ctx, cl, topic, true)
+			if err != nil {
+				return err
+			}
+			if partitions > 0 {
+				return awaitPartitions(ctx, cl, topic, partitions)
+			}
+			if !asked && len(brokers) > 0 {
+				settings := command.BrokerSettings(ctx, kadm.NewClient(cl), brokers[0].NodeID)
+				if settings["auto.create.topics.enable"] == "false" {
+					return fmt.Errorf("there is no topic %s, and auto.create.topics.enable is false: run gregor topic create %[1]s", topic)
+				}
+			}
+			if err := wait.Sleep(ctx, topicPoll); err != nil {
+				return err
+			}
+		}
+		return fmt.Errorf("there is no topic %s, and the brokers do not create it: run gregor topic create %[1]s", topic)
+	})
+	if err != nil {
+		return TopicFacts{name: topic}, err
+	}
+	return DescribeTarget(ctx, c, topic)
+}
+
+func growTarget(ctx context.Context, c *command.Connection, topic string, partitions int) error {
+	return c.WithRequests(ctx, func(ctx context.Context, cl *kgo.Client) error {
+		resps, err := kadm.NewClient(cl).UpdatePartitions(ctx, partitions, topic)
+		if err != nil {
+			return err
+		}
+		if r := resps[topic]; r.Err != nil {
+			return fmt.Errorf("cannot add the partitions that the input names: %w", command.TopicError(topic, r.Err, r.ErrMessage))
+		}
+		return awaitPartitions(ctx, cl, topic, partitions)
+	})
+}
+
+// awaitPartitions returns when every broker that responds knows the partitions, because a producer may ask any of them.
+func awaitPartitions(ctx context.Context, cl *kgo.Client, topic string, wanted int) error {
+	_, brokers, err := countPartitions(ctx, cl, topic, false)
+	if err != nil {
+		return err
+	}
+	for _, b := range brokers {
+		for {
+			if known, _, err := countPartitions(ctx, cl.Broker(int(b.NodeID)), topic, false); err != nil || known >= wanted {
+				break
+			}
+			if err := wait.Sleep(ctx, topicPoll); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/cli/kafka"
+	"gregor/internal/client"
+	"gregor/internal/service/recordtext"
+)
+
+const (
+	// DeliveryTimeout is how long a record may wait for its acknowledgement.
+	DeliveryTimeout = 6 * command.RequestTimeout
+	// maxGrownPartitions keeps a mistyped line from creating a huge topic.
+	maxGrownPartitions = 1000
+)
+
+// errDeliveryFailed ends the input after the brokers have refused an earlier record. finish returns the cause.
+var errDeliveryFailed = errors.New("a record was not delivered")
+
+// topicWriter sends the records of gregor produce. It creates the topic at the first record.
+//
+// One goroutine calls send, then finish, then close. The callbacks of the sender and the goroutine of watch use only
+// the counters, fail, and fields that change while no record is on its way.
+type topicWriter struct {
+	*command.Connection
+	TopicFacts
+	codec kgo.CompressionCodec
+	// mayGrow lets a topic that this writer has created get the partitions that records name. It ends with the first
+	// record that names none, because more partitions would send its key elsewhere.
+	mayGrow bool
+	created bool
+
+	sender *client.Sender // nil before the first record
+	// ctx outlasts a signal, so that what was read is still sent. It ends with the first record that fails.
+	ctx                context.Context
+	fail               context.CancelCauseFunc
+	release            context.CancelFunc
+	sent, acknowledged atomic.Int64
+	watching           sync.WaitGroup
+}
+
+func newTopicWriter(ctx context.Context, c *command.Connection, topic string, codec kgo.CompressionCodec) (*topicWriter, error) {
+	facts, err := DescribeTarget(ctx, c, topic)
+	if err != nil {
+		return nil, err
+	}
+	w := &topicWriter{Connection: c, TopicFacts: facts, codec: codec}
+	ctx, w.release = kafka.Outlast(ctx, DeliveryTimeout)
+	w.ctx, w.fail = context.WithCancelCause(ctx)
+	w.watching.Go(func() { w.watch(topic) })
+	return w, nil
+}
+
+func (w *topicWriter) send(r *kgo.Record) error {
+	if w.ctx.Err() != nil {
+		return errDeliveryFailed
+	}
+	if err := w.prepareTopic(r.Partition); err != nil {
+		return err
+	}
+	// Only the broker knows whether a compressed record fits, or one within a few bytes of the limit.
+	if w.limit > 0 && len(r.Key)+len(r.Value) > w.limit && w.codec == kgo.NoCompression() {
+		return w.TooLarge(r)
+	}
+	if w.sender == nil {
+		if err := w.connect(); err != nil {
+			return err
+		}
+	}
+	r.Topic = w.name
+	w.sent.Add(1)
+	w.sender.Produce(w.ctx, r, w.onResult)
+	return nil
+}
+
+func (w *topicWriter) onResult(r *kgo.Record, err error) {
+	switch {
+	case err == nil:
+		w.acknowledged.Add(1)
+	case errors.Is(err, kerr.MessageTooLarge):
+		w.fail(w.TooLarge(r))
+	default:
+		w.fail(err)
+	}
+}
+
+// prepareTopic makes sure that the topic exists, and has the partition.
+func (w *topicWriter) prepareTopic(partition int32) (err error) {
+	if !w.exists() {
+		if w.TopicFacts, err = createTarget(w.ctx, w.Connection, w.name); err != nil {
+			return err
+		}
+		w.created = true
+		fmt.Fprintf(w.Env.Err, "created topic %s with %s\n", w.name, command.Counted(w.partitions, "partition", "partitions"))
+	}
+	switch {
+	case partition == recordtext.AnyPartition:
+		w.mayGrow = false
+		return nil
+	case partition >= 0 && int(partition) < w.partitions:
+		return nil
+	case partition >= 0 && partition < maxGrownPartitions && w.created && w.mayGrow:
+		return w.grow(int(partition) + 1)
+	}
+	missing := missingPartition(w.name, partition, w.partitions)
+	if w.mayGrow {
+		return fmt.Errorf("%w. Add partitions with gregor topic grow, or let the keys decide with --repartition", missing)
+	}
+	return missing
+}
+
+// grow replaces the sender, whose clients would learn of the new partitions only later.
+func (w *topicWriter) grow(partitions int) error {
+	if w.flush() != nil {
+		return errDeliveryFailed
+	}
+	if w.sender != nil {
+		w.sender.Close()
+		w.sender = nil
+	}
+	if err := growTarget(w.ctx, w.Connection, w.name, partitions); err != nil {
+		return err
+	}
+	w.partitions = partitions
+	fmt.Fprintf(w.Env.Err, "extended %s to %d partitions, as the input needs\n", w.name, partitions)
+	return nil
+}
+
+func (w *topicWriter) connect() error {
+	opts, err := w.Options()
+	if err != nil {
+		return err
+	}
+	// kgo.RecordDeliveryTimeout counts from a record's timestamp, and would fail every old one. watch has the timeout.
+	opts = append(opts, kgo.UnknownTopicRetries(20), kgo.RecordPartitioner(explicitOrDefault{}), kgo.ProducerBatchCompression(w.codec))
+	w.sender, err = client.NewSender(opts, client.Limits{Batch: w.BatchBytes(), Delivery: DeliveryTimeout})
+	return err
+}
+
+// flush returns the first failure of a record.
+func (w *topicWriter) flush() error {
+	if w.sender != nil {
+		if err := w.sender.Flush(w.ctx); err != nil {
+			w.fail(err)
+		}
+	}
+	return context.Cause(w.ctx)
+}
+
+// finish waits for all records. It takes the error that has ended the input, and returns what went wrong.
+func (w *topicWriter) finish(inputErr error) error {
+	if errors.Is(inputErr, errDeliveryFailed) {
+		inputErr = nil
+	}
+	err := w.flush()
+	if errors.Is(err, kerr.PolicyViolation) { // franz-go does not pass on the broker's reason.
+		err = errors.New("the topic is read-only: it is a mirror (see gregor link status), or has gregor.read.only=true")
+	}
+	return errors.Join(inputErr, w.ExplainError(err))
+}
+
+func (w *topicWriter) close() {
+	w.fail(nil)
+	w.release()
+	w.watching.Wait()
+	if w.sender != nil {
+		w.sender.Close()
+	}
+}
+
+// watch says that records are waiting if none is acknowledged for a whole period, and fails them after deliveryTimeout.
+func (w *topicWriter) watch(topic string) {
+	var sentBefore, acknowledgedBefore int64
+	var stalled time.Duration
+	for tick := time.Tick(command.NoticeDelay); ; {
+		select {
+		case <-w.ctx.Done():
+			return
+		case <-tick:
+		}
+		acknowledged := w.acknowledged.Load()
+		sent := w.sent.Load()
+		stalled += command.NoticeDelay
+		waiting := command.Counted(sent-acknowledged, "record", "records")
+		switch {
+		case acknowledged > acknowledgedBefore || acknowledged >= sentBefore:
+			stalled = 0
+		case stalled == command.NoticeDelay:
+			fmt.Fprintf(w.Env.Err, "waiting for the brokers to acknowledge %s; gregor cluster status shows whether %s lacks a leader or replicas\n", waiting, topic)
+		case stalled >= DeliveryTimeout:
+			w.fail(fmt.Errorf("the brokers have not acknowledged %s within %s; some may have been written", waiting, DeliveryTimeout))
+		}
+		sentBefore, acknowledgedBefore = sent, acknowledged
+	}
+}
+
+// explicitOrDefault sends a record to the partition that it names, and otherwise where Java's producer would.
+type explicitOrDefault struct{ kgo.TopicBackupPartitioner }
+
+func (explicitOrDefault) ForTopic(topic string) kgo.TopicPartitioner {
+	byDefault := kgo.UniformBytesPartitioner(64<<10, true, true, nil).ForTopic(topic)
+	return explicitOrDefault{byDefault.(kgo.TopicBackupPartitioner)}
+}
+
+func (p explicitOrDefault) RequiresConsistency(r *kgo.Record) bool {
+	return r.Partition != recordtext.AnyPartition || p.TopicBackupPartitioner.RequiresConsistency(r)
+}
+
+func (p explicitOrDefault) PartitionByBackup(r *kgo.Record, partitions int, backup kgo.TopicBackupIter) int {
+	if r.Partition != recordtext.AnyPartition {
+		return int(r.Partition)
+	}
+	return p.TopicBackupPartitioner.PartitionByBackup(r, partitions, backup)
+}
