@@ -58,7 +58,7 @@ func installTools(dir, program string) (int, error) {
 			if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return n, err
 			}
-			if err := link(program, path); err != nil {
+			if err := linkTool(program, path); err != nil {
 				return n, err
 			}
 			n++
@@ -85,8 +85,8 @@ func writeSample(path, content string) error {
 	return errors.Join(err, f.Close())
 }
 
-// link makes a symbolic link, or a hard link where symbolic ones are not permitted (Windows).
-func link(program, path string) error {
+// linkTool makes a symbolic link, or a hard link where symbolic ones are not permitted (Windows).
+func linkTool(program, path string) error {
 	if err := os.Symlink(program, path); err != nil {
 		return os.Link(program, path)
 	}

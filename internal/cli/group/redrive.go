@@ -285,11 +285,11 @@ func (r *redrive) original(ctx context.Context, tp client.TopicPartition, offset
 }
 
 // send writes records and then commits the position, even if the user interrupts it.
-func (r *redrive) send(ctx context.Context, records []*kgo.Record, tp client.TopicPartition, next int64) error {
+func (r *redrive) send(ctx context.Context, batch []*kgo.Record, tp client.TopicPartition, next int64) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), records.DeliveryTimeout+command.RequestTimeout)
 	defer cancel()
-	results := make(chan error, len(records))
-	for _, record := range records {
+	results := make(chan error, len(batch))
+	for _, record := range batch {
 		r.sender.Produce(ctx, record, func(sent *kgo.Record, err error) {
 			if errors.Is(err, kerr.MessageTooLarge) {
 				err = r.targets[sent.Topic].TooLarge(sent)
@@ -300,7 +300,7 @@ func (r *redrive) send(ctx context.Context, records []*kgo.Record, tp client.Top
 	if err := r.sender.Flush(ctx); err != nil {
 		return err
 	}
-	for range records {
+	for range batch {
 		if err := <-results; err != nil {
 			return err
 		}
