@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/bench/internal/stats"
 	"gregor/bench/raw"
 )
 
@@ -288,7 +290,7 @@ func reopen(b *broker, topic string) result {
 		fetched = append(fetched, time.Since(t0).Seconds()*1e3)
 		conn.Close()
 	}
-	return result{"produce_ms": median(produced), "fetch_ms": median(fetched), "fetch_max_ms": fetched[len(fetched)-1]}
+	return result{"produce_ms": stats.Median(produced), "fetch_ms": stats.Median(fetched), "fetch_max_ms": slices.Max(fetched)}
 }
 
 // dialUntil connects as soon as the port is open.

@@ -5,6 +5,8 @@ package main
 import (
 	"fmt"
 	"strings"
+
+	"gregor/bench/internal/stats"
 )
 
 // target is the value that a workload must reach; 0: none, the value is only shown beside the
@@ -101,14 +103,14 @@ func verdicts(bs []*broker, all map[string][]map[string]result) {
 			continue
 		}
 		verdict := "met"
-		if got := median(a); t.more && got < t.want || !t.more && got > t.want {
+		if got := stats.Median(a); t.more && got < t.want || !t.more && got > t.want {
 			verdict = "missed"
 		}
 		want := fmt.Sprint(t.want)
 		if t.want == 0 {
 			want, verdict = "–", ""
 		}
-		s := fmt.Sprintf("| %s | %s | %s | %s", t.row, t.unit, want, figure(median(a)))
+		s := fmt.Sprintf("| %s | %s | %s | %s", t.row, t.unit, want, figure(stats.Median(a)))
 		if len(bs) == 2 {
 			b := collect(all[bs[1].name], t)
 			ratios := make([]float64, 0, len(b))
@@ -120,7 +122,7 @@ func verdicts(bs []*broker, all map[string][]map[string]result) {
 				}
 			}
 			if len(ratios) > 0 {
-				s += fmt.Sprintf(" | %s | %.2f", figure(median(b)), median(ratios))
+				s += fmt.Sprintf(" | %s | %.2f", figure(stats.Median(b)), stats.Median(ratios))
 			} else {
 				s += " | | "
 			}

@@ -21,9 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/testing/await"
+	"gregor/bench/internal/servers"
 	"gregor/internal/testing/localpostgres"
-	"gregor/internal/testing/process"
 )
 
 var (
@@ -65,8 +64,8 @@ func run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, b.postgres.Stop()) }()
-	server, err := process.Start(exec.Command(*gregor, "server", "-o", "listeners=PLAINTEXT://"+*broker,
-		"-o", "gregor.http.listener=none", "-o", "gregor.durable=false"))
+	node := servers.Node{Program: *gregor, Addr: *broker, Dir: "gregor-data", Settings: []string{"gregor.durable=false"}}
+	server, err := node.Start(ctx)
 	if err != nil {
 		return err
 	}
@@ -76,9 +75,6 @@ func run(ctx context.Context) (err error) {
 		return err
 	}
 	defer client.Close()
-	if err := await.Success(await.Limit, func() error { return client.Ping(ctx) }); err != nil {
-		return err
-	}
 	b.admin = kadm.NewClient(client)
 	if err := b.sql(`CREATE TABLE orders (id bigserial PRIMARY KEY, customer int NOT NULL, item text NOT NULL, total numeric(10, 2),
 		paid boolean, placed timestamptz); CREATE PUBLICATION dbz_publication FOR ALL TABLES`); err != nil {

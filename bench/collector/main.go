@@ -24,6 +24,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/bench/internal/servers"
+	"gregor/bench/internal/stats"
 	"gregor/bench/proc"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
@@ -93,10 +95,11 @@ func compare() error {
 		}
 		return exec.Command(*program, args...)
 	}
+	node := servers.Node{Program: *program, Addr: broker, Dir: dir}
 	targets := []target{
 		{"bare handler", bare, exec.Command(os.Args[0], "bare", bare, broker)},
 		{"gregor gateway", standalone, gregor(standalone, "gateway", "-b", broker, "-o", "listeners=none")},
-		{"gregor server", inside, gregor(inside, "server", "-o", "listeners=PLAINTEXT://"+broker, "-o", "log.dirs="+dir, "-o", "gregor.http.listener=none")},
+		{"gregor server", inside, gregor(inside, node.CommandLine()[1:]...)},
 	}
 	for _, t := range slices.Backward(targets) {
 		running, err := process.Start(t.cmd)
@@ -146,10 +149,9 @@ func measure(targets []target, events int) error {
 			rates[i], costs[i] = append(rates[i], n/time.Since(began).Seconds()), append(costs[i], (cpu()-before)*1e6/n)
 		}
 	}
-	median := func(values []float64) float64 { slices.Sort(values); return values[len(values)/2] }
 	for i, t := range targets {
 		fmt.Printf("%6d  %-14s  %10.0f  %7.2f  %6.0f\n", events, t.name,
-			median(rates[i]), median(rates[i])/median(rates[0]), median(costs[i]))
+			stats.Median(rates[i]), stats.Median(rates[i])/stats.Median(rates[0]), stats.Median(costs[i]))
 	}
 	return nil
 }

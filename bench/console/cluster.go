@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/bench/internal/servers"
 	"gregor/internal/testing/freeport"
 	"gregor/internal/testing/process"
 )
@@ -75,18 +76,16 @@ func (c *cluster) start(ctx context.Context) {
 }
 
 func (c *cluster) command(i int, moreDirs ...string) []string {
-	a, command := c.addresses, []string{*program, "server"}
-	for _, setting := range []string{
+	a := c.addresses
+	dirs := append([]string{filepath.Join(c.dir, fmt.Sprint(i))}, moreDirs...)
+	settings := []string{
 		fmt.Sprint("node.id=", i+1), "process.roles=broker,controller", "controller.listener.names=CONTROLLER",
-		"log.dirs=" + strings.Join(append([]string{filepath.Join(c.dir, fmt.Sprint(i))}, moreDirs...), ","),
 		"listeners=PLAINTEXT://" + a[i] + ",CONTROLLER://" + a[3+i], fmt.Sprintf("controller.quorum.voters=1@%s,2@%s,3@%s", a[3], a[4], a[5]),
 		"gregor.http.listener=" + a[6+i], "gregor.http.pprof.enable=true",
 		fmt.Sprint("gregor.console.tolerance.ms=", tolerance.Milliseconds()),
 		"transaction.state.log.num.partitions=3",
-	} {
-		command = append(command, "--override="+setting)
 	}
-	return command
+	return servers.Node{Program: *program, Addr: a[i], Dir: strings.Join(dirs, ","), Settings: settings}.CommandLine()
 }
 
 func (c *cluster) launch(i int) { c.run(i, c.command(i)) }

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/bench/internal/stats"
 	"gregor/bench/proc"
 )
 
@@ -53,7 +54,7 @@ func measureLatency(ctx context.Context, c *cluster) {
 		loaded, stolenWith := produce(turn)
 		c.saveHeap()
 		closeAll()
-		fmt.Printf("p99 of a pair: %.2f, %.2f ms; the host withheld %.0f, %.0f %% of a core\n", percentile(alone, 99), percentile(loaded, 99), 100*stolen, 100*stolenWith)
+		fmt.Printf("p99 of a pair: %.2f, %.2f ms; the host withheld %.0f, %.0f %% of a core\n", stats.Percentile(alone, 99), stats.Percentile(loaded, 99), 100*stolen, 100*stolenWith)
 		all = append(all, pair{alone, loaded, max(stolen, stolenWith) > maxStolen})
 	}
 	percent := 100 / time.Since(began).Seconds()
@@ -106,14 +107,14 @@ func reportPairs(which string, all []pair) {
 		}
 		alone, loaded := pool(sample)
 		for i, p := range wanted {
-			ratios[i] = append(ratios[i], percentile(loaded, p)/percentile(alone, p))
+			ratios[i] = append(ratios[i], stats.Percentile(loaded, p)/stats.Percentile(alone, p))
 		}
 	}
 	alone, loaded := pool(all)
 	for i, p := range wanted {
-		without, with := percentile(alone, p), percentile(loaded, p)
+		without, with := stats.Percentile(alone, p), stats.Percentile(loaded, p)
 		report(fmt.Sprintf("producer's p%d alone and with load, %s %d pairs", p, which, len(all)), "1.1 times for p99",
-			"%.2f, %.2f ms: %.2f times (%.2f to %.2f)", without, with, with/without, percentile(ratios[i], 5), percentile(ratios[i], 95))
+			"%.2f, %.2f ms: %.2f times (%.2f to %.2f)", without, with, with/without, stats.Percentile(ratios[i], 5), stats.Percentile(ratios[i], 95))
 	}
 }
 

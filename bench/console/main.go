@@ -63,10 +63,6 @@ func await(ctx context.Context, pause time.Duration, holds func() bool) {
 	}
 }
 
-func percentile(values []float64, p int) float64 {
-	return slices.Sorted(slices.Values(values))[len(values)*p/100]
-}
-
 func report(what, target, format string, args ...any) {
 	fmt.Printf("%-58s %-44s target: %s\n", what, fmt.Sprintf(format, args...), target)
 }

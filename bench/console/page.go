@@ -13,6 +13,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"gregor/bench/internal/stats"
 	"gregor/bench/proc"
 )
 
@@ -94,7 +95,7 @@ func measureOpening(ctx context.Context, c *cluster) {
 		}
 		end()
 	}
-	report("first opening, until the overview is complete", "500 ms", "%.0f ms, of %.0f", percentile(times, 50), times)
+	report("first opening, until the overview is complete", "500 ms", "%.0f ms, of %.0f", stats.Percentile(times, 50), times)
 	report("script, style and font, compressed", "200 KB", "%.0f KB", assets/1000)
 }
 

@@ -21,8 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/bench/internal/servers"
 	"gregor/bench/proc"
-	"gregor/internal/testing/await"
 	"gregor/internal/testing/process"
 )
 
@@ -50,9 +50,8 @@ func main() {
 }
 
 func compare(ctx context.Context) error {
-	server := exec.Command(*gregor, "server", "-o", "listeners=PLAINTEXT://"+*broker,
-		"-o", "gregor.http.listener=none", "-o", fmt.Sprint("gregor.durable=", *durable))
-	running, err := process.Start(server)
+	node := servers.Node{Program: *gregor, Addr: *broker, Dir: "gregor-data", Settings: []string{fmt.Sprint("gregor.durable=", *durable)}}
+	running, err := node.Start(ctx)
 	if err != nil {
 		return err
 	}
@@ -62,9 +61,6 @@ func compare(ctx context.Context) error {
 		return err
 	}
 	if err := writeLines(); err != nil {
-		return err
-	}
-	if err := await.Success(await.Limit, func() error { return client.Ping(ctx) }); err != nil {
 		return err
 	}
 	chosen := strings.Split(*only, ",")

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/bench/internal/stats"
 	"gregor/bench/proc"
 )
 
@@ -87,11 +88,9 @@ func compare(servers []*server, backlog int) {
 	fmt.Printf("== a queue with at most %d messages under way\n", backlog)
 	for i, s := range servers {
 		fmt.Printf("%-8s %8.0f messages/s (%.0f to %.0f), %6.1f µs of the server's CPU a message, peak RSS %.0f MB\n",
-			s.name, median(rates[i]), slices.Min(rates[i]), slices.Max(rates[i]), median(costs[i]), proc.Status(s.pid, "VmHWM"))
+			s.name, stats.Median(rates[i]), slices.Min(rates[i]), slices.Max(rates[i]), stats.Median(costs[i]), proc.Status(s.pid, "VmHWM"))
 	}
 }
-
-func median(v []float64) float64 { return slices.Sorted(slices.Values(v))[len(v)/2] }
 
 func check(err error) {
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/bench/internal/servers"
 	"gregor/internal/diagnose/linkstatus"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
@@ -91,14 +92,9 @@ func (b *bench) start() {
 }
 
 func (b *bench) startNode(name, addr string, settings ...string) node {
-	command := []string{*gregor, "server"}
-	for _, s := range slices.Concat([]string{
-		"listeners=PLAINTEXT://" + addr, "log.dirs=" + filepath.Join(b.dir, name), "gregor.http.listener=none", "gregor.durable=false",
-		"offsets.topic.replication.factor=1", "log.segment.delete.delay.ms=0",
-	}, settings) {
-		command = append(command, "-o", s)
-	}
-	n := node{addr: addr, pid: b.launch(name, command...)}
+	defaults := []string{"gregor.durable=false", "offsets.topic.replication.factor=1", "log.segment.delete.delay.ms=0"}
+	server := servers.Node{Program: *gregor, Addr: addr, Dir: filepath.Join(b.dir, name), Settings: append(defaults, settings...)}
+	n := node{addr: addr, pid: b.launch(name, server.CommandLine()...)}
 	b.check(await.Listener(time.Minute, addr))
 	n.client = b.connect(addr)
 	n.admin = kadm.NewClient(n.client)

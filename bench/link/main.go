@@ -11,7 +11,6 @@ import (
 	"log"
 	"os"
 	"os/signal"
-	"slices"
 	"strings"
 	"time"
 )
@@ -52,8 +51,6 @@ func run() (err error) {
 	}
 	return nil
 }
-
-func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
 
 // printf prints nothing after an error, because the figures are then meaningless.
 func (b *bench) printf(format string, args ...any) {

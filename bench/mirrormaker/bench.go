@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/bench/internal/servers"
 	"gregor/bench/proc"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
@@ -109,21 +110,19 @@ func (b *bench) startNode(ctx context.Context, name string) (n node, err error) 
 	if n.addr, err = freeport.Addr(); err != nil {
 		return n, err
 	}
-	var output process.Output
-	_, err = b.launch(&output, *gregor, "server", "--data-dir", filepath.Join(b.dir, name), "-o", "listeners=PLAINTEXT://"+n.addr,
-		"-o", "gregor.http.listener=none", "-o", "gregor.durable=false", "-o", "group.initial.rebalance.delay.ms=0",
-		"-o", "log.segment.bytes=16000000", "-o", "log.segment.delete.delay.ms=0", "-o", "log.retention.check.interval.ms=1000")
+
+	settings := []string{
+		"gregor.durable=false", "group.initial.rebalance.delay.ms=0",
+		"log.segment.bytes=16000000", "log.segment.delete.delay.ms=0", "log.retention.check.interval.ms=1000",
+	}
+	running, err := servers.Node{Program: *gregor, Addr: n.addr, Dir: filepath.Join(b.dir, name), Settings: settings}.Start(ctx)
 	if err != nil {
 		return n, err
 	}
+	b.processes = append(b.processes, running)
+
 	n.client, err = kgo.NewClient(kgo.SeedBrokers(n.addr), kgo.ProducerBatchCompression(kgo.NoCompression()))
-	if err != nil {
-		return n, err
-	}
-	if err := await.Success(await.Limit, func() error { return n.client.Ping(ctx) }); err != nil {
-		return n, fmt.Errorf("%w\n%s", err, &output)
-	}
-	return n, nil
+	return n, err
 }
 
 func (b *bench) startSide(ctx context.Context, s *side) (err error) {

@@ -11,8 +11,9 @@ import (
 	"log"
 	"os"
 	"os/signal"
-	"slices"
 	"syscall"
+
+	"gregor/bench/internal/stats"
 )
 
 var (
@@ -84,8 +85,7 @@ func printRow(size int, ours, javas []usage) {
 		for round := range values {
 			values[round] = of(round)
 		}
-		slices.Sort(values)
-		return values[len(values)/2]
+		return stats.Median(values)
 	}
 	last := len(ours) - 1
 	fmt.Printf("| %d bytes | %.2f | %.2f | %.2f | %.2f | %.0f against %.0f |\n", size,

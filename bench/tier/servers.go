@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/bench/internal/servers"
 	"gregor/bench/proc"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
@@ -72,11 +73,9 @@ var tiering = []string{
 }
 
 func (t *trial) startGregor(program string, settings ...[]string) *server {
-	s := &server{trial: t, addr: t.freeAddr(), argv: []string{program, "server"}}
-	own := []string{"listeners=PLAINTEXT://" + s.addr, "log.dirs=" + t.newDir(), "gregor.http.listener=none", "gregor.durable=false"}
-	for _, setting := range append(own, slices.Concat(settings...)...) {
-		s.argv = append(s.argv, "-o", setting)
-	}
+	all := append([]string{"gregor.durable=false"}, slices.Concat(settings...)...)
+	node := servers.Node{Program: program, Addr: t.freeAddr(), Dir: t.newDir(), Settings: all}
+	s := &server{trial: t, addr: node.Addr, argv: node.CommandLine()}
 	s.start()
 	return s
 }

@@ -5,6 +5,8 @@ package report
 
 import (
 	"slices"
+
+	"gregor/bench/internal/stats"
 )
 
 // Results is one run. Its JSON has every round, so it can be rendered again.
@@ -90,12 +92,10 @@ type Spread struct {
 }
 
 func spreadOf(values []float64) (Spread, bool) {
-	n := len(values)
-	if n == 0 {
+	if len(values) == 0 {
 		return Spread{}, false
 	}
-	sorted := slices.Sorted(slices.Values(values))
-	return Spread{Median: (sorted[(n-1)/2] + sorted[n/2]) / 2, Low: sorted[0], High: sorted[n-1]}, true
+	return Spread{Median: stats.Median(values), Low: slices.Min(values), High: slices.Max(values)}, true
 }
 
 // values returns a figure of each round of a side, or nothing unless all rounds have it.
