@@ -2,7 +2,9 @@
 # Every target is a line that a person could type.
 
 .DEFAULT_GOAL := targets
-GO ?= go
+export GO ?= go
+# With the same flags, all targets and suites share their compiled packages.
+go := . .ci/go-flags.sh && $(GO)
 
 .PHONY: targets
 targets: ## print the targets
@@ -10,15 +12,15 @@ targets: ## print the targets
 
 .PHONY: build
 build: ## bin/gregor, a static binary
-	CGO_ENABLED=0 $(GO) build -trimpath -ldflags=-s -o bin/gregor ./cmd/gregor
+	$(go) build -ldflags=-s -o bin/gregor ./cmd/gregor
 
 .PHONY: console
 console: ## internal/service/console/web/dist, the console's page; needs no Node
-	$(GO) run ./internal/service/console/web/build
+	$(go) run -C internal/service/console/web/build .
 
 .PHONY: test
 test: ## the tests, as the README has them
-	$(GO) test ./...
+	$(go) test ./...
 
 .PHONY: check
 check: ## the suites that this branch's changes can affect; BASE=commit for the changes since another one
@@ -34,7 +36,7 @@ lint: ## formatting, style, golangci-lint, other systems' types, the public API 
 
 .PHONY: arrows
 arrows: ## check the imports against docs/architecture/arrows.txt
-	$(GO) test -count=1 -run TestArrows ./docs/architecture
+	$(go) test -count=1 -run TestArrows ./docs/architecture
 
 .PHONY: release
 release: ## dist/: archives for six systems, Debian packages, checksums; tries them (root, Debian)
@@ -46,7 +48,7 @@ images: ## dist/: container images for `docker load`, without a container engine
 
 .PHONY: module
 module: ## dist/module: the Go module under a path that others can get; MODULE=example.org/you/gregor
-	$(GO) run ./release/module -path "$(MODULE)" -version "v$$(release/version)"
+	$(go) run ./release/module -path "$(MODULE)" -version "v$$(release/version)"
 
 .PHONY: fuzz
 fuzz: ## every fuzz target, FUZZTIME each (default 20000x)
@@ -66,10 +68,10 @@ cluster: ## three and five real processes in network namespaces, broken in turn 
 
 .PHONY: failover
 failover: ## how long clients wait when a broker goes, as a table (root, Linux); TRIALS of each kind
-	TRIALS=$${TRIALS:-30} $(GO) test -tags cluster -count=1 -timeout 60m -v -run Failover ./test/cluster
+	export TRIALS=$${TRIALS:-30}; $(go) test -tags cluster -count=1 -timeout 60m -v -run Failover ./test/cluster
 
 .PHONY: soak
-soak: ## the long form of every suite, which takes hours; SUITES="sim race" for some of them
+soak: ## the long form of every suite, which takes hours and continues after an interruption; SUITES="sim race" for some of them
 	.ci/soak $(SUITES)
 
 .PHONY: bench
@@ -95,4 +97,4 @@ bench-streams: ## package streams beside Java's Kafka Streams (see bench/streams
 
 .PHONY: docs
 docs: ## regenerate docs/reference from the code
-	$(GO) generate ./...
+	$(go) generate ./...

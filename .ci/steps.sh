@@ -10,15 +10,19 @@ touch "$results/steps.tsv" "$results/times.tsv"
 
 # step runs one step of a suite, and records its result, its start, its duration and its processor time. It sets result.
 step() { # suite, step
-  local start=$SECONDS user system TIMEFORMAT='%0U %0S'
+  local name=$1${PART:+/$PART} start=$SECONDS user system TIMEFORMAT='%0U %0S'
   result=ok
-  printf '\n== %s %s (%s)\n' "$1" "$2" "$(date +%T)"
+  printf '\n== %s %s (%s)\n' "$name" "$2" "$(date +%T)"
   { time ".ci/suites/$1" "$2" </dev/null 2>&1; } 2>"$results/$1-$2.cpu" || result=FAILED
+  if [[ $2 == long ]] && ((SECONDS - start > 30 * 60)); then
+    echo "$name took more than 30 minutes: divide it into more parts"
+    result=FAILED
+  fi
   # Both forms of a suite repeat these steps, so a download that fails once does not fail the run.
   [[ $result == ok || $2 == short || $2 == long ]] || result=retried
   read -r user system < <(tail -n 1 "$results/$1-$2.cpu")
   rm "$results/$1-$2.cpu"
-  printf '%s\t%s\t%s\t%d\t%d\t%d\n' "$1" "$2" "$result" "$start" $((SECONDS - start)) $((user + system)) >>"$results/steps.tsv"
+  printf '%s\t%s\t%s\t%d\t%d\t%d\n' "$name" "$2" "$result" "$start" $((SECONDS - start)) $((user + system)) >>"$results/steps.tsv"
 }
 
 # start_background runs a function beside the other steps, until await_background.
@@ -52,14 +56,14 @@ slowest() { # kind
 finish() {
   slowest package
   slowest test
-  printf '\n%-14s %-6s %-7s %7s %7s %7s\n' suite step result start time CPU
+  printf '\n%-22s %-6s %-7s %7s %7s %7s\n' suite step result start time CPU
   awk -F '\t' '
     function clock(s) { return sprintf("%d:%02d", s / 60, s % 60) }
     $2 == "short" || $2 == "long" || $3 != "ok" || $5 > 0 {
-      printf "%-14s %-6s %-7s %7s %7s %7s\n", $1, $2, $3, clock($4), clock($5), clock($6)
+      printf "%-22s %-6s %-7s %7s %7s %7s\n", $1, $2, $3, clock($4), clock($5), clock($6)
     }
     { cpu += $6 }
-    END { printf "%-37s %7s %7s\n", "all", clock(total), clock(cpu) }' total=$SECONDS "$results/steps.tsv"
+    END { printf "%-45s %7s %7s\n", "all", clock(total), clock(cpu) }' total=$SECONDS "$results/steps.tsv"
   if grep -q FAILED "$results/steps.tsv"; then exit 1; fi
   exit 0
 }

@@ -4,6 +4,7 @@
 #   short, long  the two forms of its checks
 #   fetch        installs what it needs, and compiles no Go
 #   build        compiles what it needs; it has no deadlines, so .ci/run may call it at a low priority
+#   parts        prints the names of the parts of a long form that would take over 30 minutes; each runs with PART set
 #   paths        an extended regular expression for the files whose changes can affect it
 #
 # shellcheck shell=bash disable=SC2034
@@ -13,26 +14,20 @@ cd "$(dirname "$0")/../.."
 results=$PWD/.ci/results
 mkdir -p "$results"
 
-# With the flags of a release, all suites share their compiled packages. Compiling is most of their time, so it leaves out
-# what only debuggers read, and collects garbage less often. Tests do not inherit that GOGC.
-export CGO_ENABLED=0
-GOFLAGS=$(go env GOFLAGS)
-[[ $GOFLAGS == *-trimpath* ]] || GOFLAGS+=" -trimpath"
-[[ $GOFLAGS == *-gcflags* ]] || GOFLAGS+=" -gcflags=all=-dwarf=false"
-[[ $GOFLAGS == *-toolexec* ]] || GOFLAGS+=" '-toolexec=env GOGC=400'"
-export GOFLAGS
+source .ci/go-flags.sh
 PATH=$(go env GOPATH)/bin:$PATH:/usr/sbin
 
 broker_paths='internal/(base|protocol|config|security|balance|broker)/|internal/cli/server|cmd/'
 paths=.
 fetch() { :; }
 build() { :; }
+parts() { echo all; }
 
 # report turns the output of go test -json into that of go test, and records the times of tests and packages.
 report() { go run ./internal/testing/report tests "$suite" "$results/times.tsv"; }
 
-# go_test is go test with that record. The suite lint runs go vet.
-go_test() { go test -json -vet=off "$@" | report; }
+# go_test is go test with that record.
+go_test() { go test -json "$@" | report; }
 
 # compile_tests compiles packages with their tests, and links nothing.
 compile_tests() { go list -deps -test -export "$@" >/dev/null; }
@@ -49,31 +44,38 @@ interop_suite() { # how many tests run at a time, paths beside those of the suit
   paths="interop/($suite/|fixture/|setup/|java/|goclients/|install|run)|internal/testing/(process|await|freeport)/|$2"
   fetch() { interop/install "$suite"; }
   short() { interop/run "$suite" -json -short -parallel "$parallel" -timeout 15m | report; }
+  parts() { echo one-node three-nodes; }
   long() {
-    local scalable=$results/$suite-scalable.txt status=0
-    : >"$scalable"
-    INTEROP_SCALABLE=$scalable interop/run "$suite" -json -parallel "$parallel" | report || status=1
-    [ -s "$scalable" ] || return $status
-    INTEROP_NODES=3 INTEROP_ROUNDS=${INTEROP_ROUNDS:-3} interop/run "$suite" -json -timeout 90m \
-      -run "^($(sort -u "$scalable" | paste -sd'|'))\$" | report || status=1
-    return $status
+    # The tests on one node record which of them can use three. The list outlasts an interrupted soak.
+    local scalable=${INTEROP_CACHE:-$PWD/interop/.cache}/$suite-scalable.txt
+    if [[ $PART == one-node || ! -e $scalable ]]; then
+      : >"$scalable"
+      INTEROP_SCALABLE=$scalable interop/run "$suite" -json -parallel "$parallel" | report
+    fi
+    [[ $PART == three-nodes && -s $scalable ]] || return 0
+    INTEROP_NODES=3 INTEROP_ROUNDS=${INTEROP_ROUNDS:-3} interop/run "$suite" -json \
+      -run "^($(sort -u "$scalable" | paste -sd'|'))\$" | report
   }
 }
 
 main() {
   form=${1:-short}
   case $form in
-  fetch | build) "$form" ;;
-  affected) grep -qE "^(go\.(mod|sum)$|\.ci/suite\.sh$|\.ci/suites/$suite$|$paths)" ;; # by the files on standard input
+  fetch | build | parts) "$form" ;;
+  affected) grep -qE "^(go\.(mod|sum)$|\.ci/(suite|go-flags)\.sh$|\.ci/suites/$suite$|$paths)" ;; # by the files on standard input
   short | long)
     trap 'echo "suite $suite ($form) ended with status $? after $((SECONDS / 60)) min $((SECONDS % 60)) s"' EXIT
     trap 'exit 130' INT TERM
     fetch
     build
-    "$form"
+    if [ "$form" = short ]; then
+      short
+    else
+      for PART in ${PART:-$(parts)}; do long; done
+    fi
     ;;
   *)
-    echo "usage: $0 [short|long|fetch|build|affected]" >&2
+    echo "usage: $0 [short|long|fetch|build|parts|affected]" >&2
     exit 2
     ;;
   esac

@@ -32,6 +32,7 @@ jobs:
       fail-fast: false
       matrix:
         suite:
+          - arm
           - clients
           - cluster
           - connect

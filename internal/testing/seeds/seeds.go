@@ -6,10 +6,12 @@
 //	go test ./...            a few: the test's own number
 //	go test -short ./...     a fifth of them
 //	SEEDS=20000 make sim     20000 of the cheap ones, 20000/cost of others
+//	SEED_BLOCK=2 ...         as many, after skipping twice that number; make soak runs block by block
 //	SEED=17 go test -run X   the seed 17 alone, to see a failure again
 package seeds
 
 import (
+	"cmp"
 	"iter"
 	"os"
 	"strconv"
@@ -24,6 +26,16 @@ func All(t testing.TB, few, cost int) iter.Seq[uint64] {
 	if err != nil {
 		t.Fatal(err)
 	}
+
+	block, err := strconv.ParseUint(cmp.Or(os.Getenv("SEED_BLOCK"), "0"), 10, 32)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !One() {
+		from = block * upTo
+		upTo += from
+	}
+
 	return func(yield func(uint64) bool) {
 		for seed := from; seed < upTo; seed++ {
 			if t.Failed() || !yield(seed) {

@@ -2,7 +2,10 @@
 
 package seeds
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 func TestSpan(t *testing.T) {
 	for _, x := range []struct {
@@ -31,6 +34,17 @@ func TestSpan(t *testing.T) {
 		}
 		if _, _, err := span("", s, false, 1, 1); err == nil {
 			t.Errorf("SEEDS=%s is taken", s)
+		}
+	}
+}
+
+func TestBlocksFollowEachOther(t *testing.T) {
+	t.Setenv("SEED", "")
+	t.Setenv("SEEDS", "30")
+	for block, want := range map[string][]uint64{"": {0, 1, 2}, "1": {3, 4, 5}, "2": {6, 7, 8}} {
+		t.Setenv("SEED_BLOCK", block)
+		if got := slices.Collect(All(t, 1, 10)); !slices.Equal(got, want) {
+			t.Errorf("seeds of block %q = %v, want %v", block, got, want)
 		}
 	}
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Build bundles the console's page into internal/service/console/web/dist. Run it in the root of the
-// repository, with `make console`.
+// Build bundles the console's page into internal/service/console/web/dist. Run it with `make console`.
+// It is a module of its own, so that the product's tests do not compile esbuild.
 package main
 
 import (
@@ -20,7 +20,7 @@ import (
 )
 
 func main() {
-	if err := write("internal/service/console/web"); err != nil {
+	if err := write(".."); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}

@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: Apache-2.0
+# The flags of make and of all suites. Go shares compiled packages only between commands with the same flags.
+# shellcheck shell=sh
+
+# Without cgo the program is static, and Pebble does not compile zstd from C.
+export CGO_ENABLED=0
+
+# Compiling takes most of the time, so it leaves out what only debuggers read, and collects garbage less often.
+# Tests do not inherit that GOGC. The suite lint runs go vet.
+GOFLAGS=$(${GO:-go} env GOFLAGS)
+case $GOFLAGS in *-trimpath*) ;; *) GOFLAGS="$GOFLAGS -trimpath" ;; esac
+case $GOFLAGS in *-gcflags*) ;; *) GOFLAGS="$GOFLAGS -gcflags=all=-dwarf=false" ;; esac
+case $GOFLAGS in *-toolexec*) ;; *) GOFLAGS="$GOFLAGS '-toolexec=env GOGC=400'" ;; esac
+case $GOFLAGS in *-vet=*) ;; *) GOFLAGS="$GOFLAGS -vet=off" ;; esac
+export GOFLAGS
