@@ -43,8 +43,23 @@ type Config struct {
 
 // Broker is one node.
 type Broker struct {
-	node *node.Node
+	node runner
 	stop time.Duration
+}
+
+// runner is a *node.Node. Go compiles the methods of generic types again in every package that can reach them through
+// fields and results, but not through an interface. So this one shortens the build of each package that imports broker.
+type runner interface {
+	Start(context.Context) error
+	Close(context.Context) error
+	Failed() <-chan struct{}
+	Err() error
+	Addr(listener string) string
+	Listening() []string
+	Advertised() []config.Endpoint
+	HTTPAddr() string
+	Dirs() []string
+	Services() *node.Services
 }
 
 // New reads the configuration; its error names all problems. It does not touch any file before

@@ -80,12 +80,21 @@ type Broker struct {
 	addr   string
 	mem    *vfs.Mem // nil on disk
 	disk   *vfs.Faulty
-	node   *node.Node // nil while it is down
+	node   runner // nil while it is down
 	faults *faults
 	random *rand.Rand
 
 	security *security // nil without the option Secure
 	founded  bool      // the first user was written
+}
+
+// runner is a *node.Node. The interface keeps importers from compiling the node's generic types again.
+type runner interface {
+	Close(context.Context) error
+	Kill()
+	Failed() <-chan struct{}
+	Err() error
+	Services() *node.Services
 }
 
 // Start starts a broker and has it stopped when the test ends.

@@ -19,6 +19,7 @@ import (
 	"gregor/broker"
 	"gregor/internal/cli/cluster"
 	"gregor/internal/client/admin"
+	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
 )
 
@@ -143,14 +144,10 @@ func TestClusterLife(t *testing.T) {
 		return r
 	}
 	// Each broker is let in by itself, after it has begun to serve.
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
-		if r := status(); len(r.Brokers) == 3 && r.Healthy() {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("not all brokers are in: %+v", status().Brokers)
-		}
-	}
+	await.Until(t, "all brokers are healthy", func() (bool, string) {
+		r := status()
+		return len(r.Brokers) == 3 && r.Healthy(), fmt.Sprintf("%+v", r)
+	})
 	mustDo(t, "kafka-topics --create --topic t --partitions 6 --replication-factor 2"+kafka)
 	const records = 600
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.DefaultProduceTopic("t"))
@@ -169,19 +166,14 @@ func TestClusterLife(t *testing.T) {
 	// some are a moment behind.
 	shows := func(what, replicas string, ok func(r cluster.StatusReport) bool) {
 		t.Helper()
-		for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+		await.Until(t, what, func() (bool, string) {
 			r := status()
 			var n []int
 			for _, b := range r.Brokers {
 				n = append(n, b.Replicas)
 			}
-			if fmt.Sprint(n) == replicas && ok(r) && r.Healthy() {
-				return
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%s: %+v", what, r)
-			}
-		}
+			return fmt.Sprint(n) == replicas && ok(r) && r.Healthy(), fmt.Sprintf("%+v", r)
+		})
 	}
 
 	if out := mustDo(t, "cluster balance --drain 3"+on); !strings.Contains(out, "this is a plan; --execute carries it out") {
@@ -209,16 +201,13 @@ func TestClusterLife(t *testing.T) {
 	if out := mustDo(t, reassign+" --execute --throttle 100000000"); !strings.Contains(out, "Successfully started partition reassignment for t-0\n") {
 		t.Errorf("execute:\n%s", out)
 	}
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
-		if out := mustDo(t, reassign+" --verify"); strings.Contains(out, "Reassignment of partition t-0 is completed.\n") {
-			if !strings.Contains(out, "Clearing broker-level throttles on brokers 1,2,3\nClearing topic-level throttles on topic t\n") {
-				t.Errorf("verify:\n%s", out)
-			}
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("the reassignment does not end")
-		}
+	var verified string
+	await.Until(t, "the reassignment ends", func() (bool, string) {
+		verified = mustDo(t, reassign+" --verify")
+		return strings.Contains(verified, "Reassignment of partition t-0 is completed.\n"), verified
+	})
+	if !strings.Contains(verified, "Clearing broker-level throttles on brokers 1,2,3\nClearing topic-level throttles on topic t\n") {
+		t.Errorf("--verify does not clear the throttles:\n%s", verified)
 	}
 	if out, status := runLine(t, "kafka-leader-election --election-type preferred --topic t --partition 0"+kafka); status != 0 || !strings.Contains(out, "partitions t-0\n") {
 		t.Errorf("election:\n%s", out)

@@ -3,13 +3,14 @@
 package cli
 
 import (
+	"fmt"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
+	"gregor/internal/testing/await"
 )
 
 // joinStreams makes "m" the member of an application that repartitions "lines" into stores.
@@ -27,19 +28,14 @@ func (r *groupRig) joinStreams(id string, changelogs ...string) {
 			{SubtopologyID: "0", SourceTopics: []string{"lines"}, RepartitionSinkTopics: []string{id + "-words-repartition"}}, stateful,
 		}},
 	}
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+	await.Until(r.t, "the member has tasks", func() (bool, string) {
 		resp, err := admin.AskCoordinator(r.t.Context(), cl, id, req)
-		if err == nil {
-			beat := resp.(*kmsg.StreamsGroupHeartbeatResponse)
-			err = client.CodeError(beat.ErrorCode, beat.ErrorMessage)
-			if len(beat.ActiveTasks) > 0 {
-				return
-			}
+		if err != nil {
+			return false, err.Error()
 		}
-		if time.Now().After(deadline) {
-			r.t.Fatalf("no tasks: %v", err)
-		}
-	}
+		beat := resp.(*kmsg.StreamsGroupHeartbeatResponse)
+		return len(beat.ActiveTasks) > 0, fmt.Sprint(client.CodeError(beat.ErrorCode, beat.ErrorMessage))
+	})
 }
 
 func TestStreamsGroupIsDescribedAndReset(t *testing.T) {

@@ -4,9 +4,7 @@ package cli
 
 import (
 	"net"
-	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 )
@@ -53,16 +51,5 @@ func TestUsualWords(t *testing.T) {
 	probe.Close()
 	if _, errs, status := typed(t.Context(), nil, "topic list -b "+strings.Replace(address, "127.0.0.1", "[::1]", 1)); status != 0 {
 		t.Errorf("a node without a file does not answer on ::1: %s", errs)
-	}
-}
-
-func TestVersionIsThatOfTheChangelog(t *testing.T) {
-	t.Parallel()
-	changes, err := os.ReadFile("../../CHANGELOG.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if newest := regexp.MustCompile(`(?m)^## (\d+\.\d+\.\d+)`).FindSubmatch(changes); string(newest[1]) != Version {
-		t.Errorf("Version in version.go is %s, want %s, the newest release of CHANGELOG.md", Version, newest[1])
 	}
 }

@@ -12,9 +12,9 @@ import (
 	"gregor/internal/cli/kafka"
 )
 
-// Version is the newest release in CHANGELOG.md, which a test checks. It stands in the source so that every way of
-// building knows it; the revision that is printed beside it tells a later commit from the release.
-var Version = "0.2.0"
+// Version is the first version in CHANGELOG.md, and differs from those of all releases; tests check both. It stands in
+// the source so that every way of building knows it.
+var Version = "0.4.0"
 
 // versionText returns the line that `gregor version` and --version print.
 func versionText() string {

@@ -32,6 +32,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/config/jaas"
 	"gregor/internal/security/sasl"
+	"gregor/internal/testing/await"
 )
 
 // syncBuffer is a log that is read while it is written.
@@ -498,9 +499,7 @@ func TestLoginsChangeWhileRunning(t *testing.T) {
 
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within 20 s: %s", what)
-		}
-	}
+	await.Until(t, what, func() (bool, string) {
+		return ok(), "it has not happened"
+	})
 }

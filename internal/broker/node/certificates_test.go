@@ -19,6 +19,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/security/certs"
 	"gregor/internal/security/certs/certstest"
+	"gregor/internal/testing/await"
 )
 
 // tlsClient returns the options of a client whose certificate is from an authority.
@@ -206,11 +207,9 @@ func TestTLSSettingsChange(t *testing.T) {
 	if err := set("listener.name.ssl.ssl.client.auth", "required"); err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(10 * time.Second); connect() == nil; {
-		if time.Now().After(deadline) {
-			t.Fatal("clients without a certificate are still accepted")
-		}
-	}
+	await.Until(t, "clients without a certificate are refused", func() (bool, string) {
+		return connect() != nil, "they are accepted"
+	})
 	if got := n.live.Broker().TLS("SSL").ClientAuth; got != config.ClientAuthRequired {
 		t.Errorf("client authentication %d", got)
 	}

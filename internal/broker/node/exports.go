@@ -18,10 +18,10 @@ import (
 )
 
 // Services is what a started node offers to the services in its process.
-type Services = services.Services
+type Services = services.Handle
 
 // Services returns the node's interface for the services in its process.
-func (n *Node) Services() *Services { return n.services.Services }
+func (n *Node) Services() *Services { return n.services.Handle() }
 
 // Listening are the addresses that are bound, as NAME://host:port.
 func (n *Node) Listening() []string { return n.server.listeners.Listening() }

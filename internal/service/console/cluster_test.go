@@ -16,6 +16,7 @@ import (
 	"gregor/broker/brokertest"
 	"gregor/internal/client"
 	"gregor/internal/client/voters"
+	"gregor/internal/testing/await"
 )
 
 func TestTopicAndGroupChanges(t *testing.T) {
@@ -144,14 +145,11 @@ func TestCluster(t *testing.T) {
 	v.check(client.Retry(t.Context(), func() error {
 		return voters.Resign(t.Context(), v.client.Broker(before.Leader), int32(after.Leader))
 	}))
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+	await.Until(t, "a snapshot has records", func() (bool, string) {
 		v.refresh()
-		if _, end := v.post("quorum/snapshot", `{}`); regexp.MustCompile(`^"[1-9]`).MatchString(end) {
-			break
-		} else if time.Now().After(deadline) {
-			t.Fatalf("the snapshot ends at %s", end)
-		}
-	}
+		_, end := v.post("quorum/snapshot", `{}`)
+		return regexp.MustCompile(`^"[1-9]`).MatchString(end), end
+	})
 	v.await("quorum", `{}`, `"tolerates":1`)
 	v.await("quorum/remove?apply=3", `{"node":3}`, "2 voters and survive 0 failures")
 	v.await("quorum/promote?apply", `{"node":3}`, "Node 3 is a voter")

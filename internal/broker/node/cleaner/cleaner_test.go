@@ -4,6 +4,7 @@ package cleaner
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"math"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica"
 	"gregor/internal/config"
+	"gregor/internal/testing/await"
 )
 
 func TestCleanerMemoryIsBounded(t *testing.T) {
@@ -81,11 +83,9 @@ func TestSettingsChange(t *testing.T) {
 	if got := rate(); got != 2000 {
 		t.Errorf("the limiter goes on with %v bytes per second", got)
 	}
-	for deadline := time.Now().Add(10 * time.Second); c.Settings().Threads != 2; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("the threads run with %+v", c.Settings())
-		}
-	}
+	await.Until(t, "two threads run", func() (bool, string) {
+		return c.Settings().Threads == 2, fmt.Sprintf("%+v", c.Settings())
+	})
 }
 
 func TestBackupsDoNotStopCleaningBeforeTheUpgrade(t *testing.T) {

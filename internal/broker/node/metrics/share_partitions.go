@@ -19,6 +19,7 @@ const (
 	shareLetterFailures
 	shareSessions
 	shareSessionPartitions
+	shareWaitingFetches
 	shareTimeouts
 	shareExpired
 	shareDiscarded
@@ -38,6 +39,7 @@ var sharePartitionRows = []row{
 	shareLetterFailures:    {"gregor_share_dead_letter_failures_total", counter, nil, "Failed attempts to write dead letters; the log has the reason.", ""},
 	shareSessions:          {"kafka_server_sharesessioncache_sharesessionscount", gauge, nil, "Share sessions.", "kafka.server:type=ShareSessionCache,name=ShareSessionsCount"},
 	shareSessionPartitions: {"kafka_server_sharesessioncache_sharepartitionscount", gauge, nil, "Partitions of all share sessions.", "kafka.server:type=ShareSessionCache,name=SharePartitionsCount"},
+	shareWaitingFetches:    {"gregor_share_waiting_fetches", gauge, nil, "Fetches of share groups that wait for records.", ""},
 	shareTimeouts:          {"gregor_share_lock_timeouts_total", counter, nil, "Records whose lock ran out.", ""},
 	shareExpired:           {"gregor_share_expired_records_total", counter, nil, "Records that were not delivered because of gregor.expires.at.", ""},
 	shareDiscarded:         {"gregor_share_discarded_records_total", counter, nil, "Records that share groups without a dead-letter topic have given up.", ""},
@@ -101,7 +103,7 @@ func (c *sharePartitions) Collect(ch chan<- prometheus.Metric) {
 	for i, n := range map[int]int64{
 		shareLetters: s.Letters, shareLetterWrites: s.LetterWrites, shareLetterFailures: s.LetterFailures,
 		shareSessions: s.Sessions, shareSessionPartitions: s.SessionPartitions, shareLoads: s.Loads, shareFull: full,
-		shareTimeouts: s.TimedOut, shareExpired: s.Expired, shareDiscarded: s.Discarded,
+		shareTimeouts: s.TimedOut, shareExpired: s.Expired, shareDiscarded: s.Discarded, shareWaitingFetches: s.WaitingFetches,
 	} {
 		send(i, float64(n))
 	}

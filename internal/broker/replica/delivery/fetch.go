@@ -81,12 +81,15 @@ func (s *Session) Fetch(ctx context.Context, r FetchRequest) []Fetched {
 		if results, done := f.attempt(left <= 0); done {
 			return results
 		}
+
 		r.Pause()
+		s.service.counts.waitingFetches.Add(1)
 		select {
 		case <-f.wake:
 		case <-time.After(left):
 		case <-ctx.Done():
 		}
+		s.service.counts.waitingFetches.Add(-1)
 		r.Resume()
 		f.unwatch()
 	}

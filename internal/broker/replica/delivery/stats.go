@@ -15,6 +15,7 @@ import (
 type Stats struct {
 	inflight.Events
 	Sessions, SessionPartitions           int64
+	WaitingFetches                        int64
 	Letters, LetterWrites, LetterFailures int64
 	Loads                                 int64
 	LoadTime                              time.Duration // of all loads
@@ -32,6 +33,7 @@ type counters struct {
 	acknowledged                          [inflight.Renew + 1]atomic.Int64
 	timedOut, expired, discarded          atomic.Int64
 	letters, letterWrites, letterFailures atomic.Int64
+	waitingFetches                        atomic.Int64
 	loads, loadTime                       atomic.Int64
 }
 
@@ -55,7 +57,7 @@ func (s *Service) Stats() Stats {
 	c := &s.counts
 	out := Stats{
 		Events:   inflight.Events{TimedOut: c.timedOut.Load(), Expired: c.expired.Load(), Discarded: c.discarded.Load()},
-		Sessions: int64(sessions), SessionPartitions: s.slots.Load(),
+		Sessions: int64(sessions), SessionPartitions: s.slots.Load(), WaitingFetches: c.waitingFetches.Load(),
 		Letters: c.letters.Load(), LetterWrites: c.letterWrites.Load(), LetterFailures: c.letterFailures.Load(),
 		Loads: c.loads.Load(), LoadTime: time.Duration(c.loadTime.Load()),
 	}

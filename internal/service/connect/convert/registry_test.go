@@ -14,13 +14,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"gregor/connect"
 	"gregor/internal/schema"
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/service/connect/datatest"
 	"gregor/internal/service/registry/registrytest"
+	"gregor/internal/testing/await"
 	"gregor/internal/testing/seeds"
 )
 
@@ -225,9 +225,10 @@ func TestRegistryOutage(t *testing.T) {
 		t.Fatalf("not both retriable: %v; %v", writeErr, readErr)
 	}
 	up.Store(true)
-	for deadline := time.Now().Add(time.Minute); roundTrip(c, "t", d) != `{"a":true}` && time.Now().Before(deadline); {
-		time.Sleep(20 * time.Millisecond)
-	}
+	await.Until(t, "the registry is used", func() (bool, string) {
+		got := roundTrip(c, "t", d)
+		return got == `{"a":true}`, got
+	})
 	up.Store(false)
 	expect(t, "a known schema needs no registry", roundTrip(c, "t", d), `{"a":true}`)
 }

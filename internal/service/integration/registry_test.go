@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package registry
+package integration
 
 import (
 	"cmp"
@@ -21,6 +21,7 @@ import (
 	"gregor/internal/schema"
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/service"
+	"gregor/internal/service/registry"
 	"gregor/internal/service/registry/store"
 )
 
@@ -36,12 +37,12 @@ func envOf(b *brokertest.Broker) *service.Env {
 }
 
 // start runs a registry with settings that are pairs of names and values.
-func start(t *testing.T, env *service.Env, settings ...string) (address string, stop func()) {
+func startRegistry(t *testing.T, env *service.Env, settings ...string) (address string, stop func()) {
 	env.Settings = service.Settings{"listeners": "http://127.0.0.1:0", "kafkagroup.heartbeat.interval.ms": "50"}
 	for pair := range slices.Chunk(settings, 2) {
 		env.Settings[pair[0]] = pair[1]
 	}
-	running := must(Start(t.Context(), env))
+	running := must(registry.Start(t.Context(), env))
 	stop = sync.OnceFunc(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond) // do not wait for unused connections
 		defer cancel()
@@ -51,7 +52,7 @@ func start(t *testing.T, env *service.Env, settings ...string) (address string, 
 	return running.URLs[0], stop
 }
 
-func connect(address string) *registryclient.Client {
+func connectRegistry(address string) *registryclient.Client {
 	return must(registryclient.New(registryclient.Config{URLs: []string{address}}))
 }
 
@@ -64,38 +65,38 @@ func TestForwardingAndTakeover(t *testing.T) {
 	b, ctx := brokertest.Start(t), t.Context()
 	standalone := func() *service.Env {
 		settings := service.Settings{"kafkastore.bootstrap.servers": "PLAINTEXT://" + b.Addr()}
-		return must(service.Standalone("registry", nil, ClientProperties(settings), nil))
+		return must(service.Standalone("registry", nil, registry.ClientProperties(settings), nil))
 	}
-	follower, _ := start(t, standalone(), "leader.eligibility", "false")
+	follower, _ := startRegistry(t, standalone(), "leader.eligibility", "false")
 	for id := 1; id <= 3; id++ {
-		_, stop := start(t, standalone())
-		if got := must(connect(follower).Register(ctx, fmt.Sprint("s", id), fixed(id), false)); got.ID != id {
+		_, stop := startRegistry(t, standalone())
+		if got := must(connectRegistry(follower).Register(ctx, fmt.Sprint("s", id), fixed(id), false)); got.ID != id {
 			t.Errorf("id %d, want %d", got.ID, id)
 		}
-		if got := must(connect(follower).ByID(ctx, id)); got.Text != fixed(id).Text {
+		if got := must(connectRegistry(follower).ByID(ctx, id)); got.Text != fixed(id).Text {
 			t.Errorf("schema %d is %s", id, got.Text)
 		}
 		stop()
 	}
-	must(connect(follower).Register(ctx, "s1", fixed(1), false)) // needs no writer
+	must(connectRegistry(follower).Register(ctx, "s1", fixed(1), false)) // needs no writer
 }
 
 // A second producer acts as a writer that has not yet noticed that it was replaced.
 func TestWritersFenceEachOther(t *testing.T) {
 	t.Parallel()
 	b, ctx := brokertest.Start(t), t.Context()
-	address, _ := start(t, envOf(b))
-	must(connect(address).Register(ctx, "a", fixed(1), false))
+	address, _ := startRegistry(t, envOf(b))
+	must(connectRegistry(address).Register(ctx, "a", fixed(1), false))
 	other := must(kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.TransactionalID("schema-registry"),
 		kgo.DefaultProduceTopic(store.DefaultTopic)))
 	defer other.Close()
 	record := kgo.KeyStringRecord(`{"keytype":"SCHEMA","subject":"zombie","version":1,"magic":1}`, `{"id":2,"schema":"\"int\""}`)
 	must(0, cmp.Or(other.BeginTransaction(), other.ProduceSync(ctx, record).FirstErr()))
-	if got := must(connect(address).Register(ctx, "b", fixed(2), false)); got.ID != 2 {
+	if got := must(connectRegistry(address).Register(ctx, "b", fixed(2), false)); got.ID != 2 {
 		t.Errorf("id %d, want 2", got.ID)
 	}
 	commit := other.EndTransaction(ctx, kgo.TryCommit)
-	if _, err := connect(address).Version(ctx, "zombie", 1); commit == nil || !registryclient.IsNotFound(err) {
+	if _, err := connectRegistry(address).Version(ctx, "zombie", 1); commit == nil || !registryclient.IsNotFound(err) {
 		t.Errorf("the other writer's commit: %v; its schema: %v", commit, err)
 	}
 }
@@ -104,8 +105,8 @@ func TestTopicMustBeCompacted(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t)
 	b.Topic(store.DefaultTopic, 1)
-	address, _ := start(t, envOf(b))
-	if _, err := connect(address).Register(t.Context(), "a", fixed(1), false); !strings.Contains(fmt.Sprint(err), "must be compact") {
+	address, _ := startRegistry(t, envOf(b))
+	if _, err := connectRegistry(address).Register(t.Context(), "a", fixed(1), false); !strings.Contains(fmt.Sprint(err), "must be compact") {
 		t.Error(err)
 	}
 }
@@ -113,18 +114,18 @@ func TestTopicMustBeCompacted(t *testing.T) {
 func TestDeletedTopicStopsChangesButNotReads(t *testing.T) {
 	t.Parallel()
 	b, ctx := brokertest.Start(t), t.Context()
-	address, _ := start(t, envOf(b))
-	must(connect(address).Register(ctx, "a", fixed(1), false))
+	address, _ := startRegistry(t, envOf(b))
+	must(connectRegistry(address).Register(ctx, "a", fixed(1), false))
 	admin := must(kadm.NewOptClient(kgo.SeedBrokers(b.Addr())))
 	defer admin.Close()
 	must(admin.DeleteTopic(ctx, store.DefaultTopic))
 	for range 2 {
-		if _, err := connect(address).Register(ctx, "b", fixed(2), false); !strings.Contains(fmt.Sprint(err), "was deleted") {
+		if _, err := connectRegistry(address).Register(ctx, "b", fixed(2), false); !strings.Contains(fmt.Sprint(err), "was deleted") {
 			t.Error(err)
 		}
 	}
-	must(connect(address).ByID(ctx, 1))
-	if _, err := connect(address).ByID(ctx, 2); !registryclient.IsRetriable(err) {
+	must(connectRegistry(address).ByID(ctx, 1))
+	if _, err := connectRegistry(address).ByID(ctx, 2); !registryclient.IsRetriable(err) {
 		t.Errorf("an unknown id: %v", err)
 	}
 }
@@ -137,15 +138,15 @@ func TestLoginsAndACLsAreThoseOfTheCluster(t *testing.T) {
 	must(admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{ann}))
 	write := kadm.NewACLs().Allow("User:ann").Topics("orders").Operations(kadm.OpWrite).ResourcePatternType(kadm.ACLPatternLiteral)
 	must(admin.CreateACLs(ctx, write))
-	start(t, envOf(b))
-	follower, _ := start(t, envOf(b), "leader.eligibility", "false")
+	startRegistry(t, envOf(b))
+	follower, _ := startRegistry(t, envOf(b), "leader.eligibility", "false")
 	for _, c := range [][3]string{
 		{"", "orders-value", "error 401"},
 		{"ann:wrong@", "orders-value", "error 401"},
 		{"ann:secret@", "other-value", "error 40301"},
 		{"ann:secret@", "orders-value", "<nil>"},
 	} {
-		_, err := connect(strings.Replace(follower, "//", "//"+c[0], 1)).Register(ctx, c[1], fixed(1), false)
+		_, err := connectRegistry(strings.Replace(follower, "//", "//"+c[0], 1)).Register(ctx, c[1], fixed(1), false)
 		if !strings.Contains(fmt.Sprint(err), c[2]) {
 			t.Errorf("%q registers %s: error %v, want %s", c[0], c[1], err, c[2])
 		}
@@ -169,12 +170,12 @@ func TestBrokerChecksFollowTheTopicsSettings(t *testing.T) {
 	}
 	const prefix = "\x00\x00\x00\x00\x01"
 	expect(prefix+"ab", kerr.InvalidRecord) // no checker
-	checker := NewChecker(func() *service.Env { return envOf(b) })
+	checker := registry.NewChecker(func() *service.Env { return envOf(b) })
 	defer checker.Close()
 	b.Services().SetSchemaChecker(checker)
 	expect(prefix+"ab", kerr.InvalidRecord) // no schemas topic
-	address, stop := start(t, envOf(b))
-	must(connect(address).Register(ctx, "t-value", fixed(2), false))
+	address, stop := startRegistry(t, envOf(b))
+	must(connectRegistry(address).Register(ctx, "t-value", fixed(2), false))
 	stop()
 	expect(prefix+"abc", nil)
 	set("payload")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package delivery_test
+package integration
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -269,6 +270,18 @@ func (m *member) fails(want error, edits ...edit) {
 	m.is(err, want)
 }
 
+// isRaised reports whether a gauge of the broker is above zero.
+func (r *rig) isRaised(gauge string) bool {
+	families, err := r.broker.Services().Metrics().(prometheus.Gatherer).Gather()
+	r.ok(err)
+	for _, family := range families {
+		if family.GetName() == gauge {
+			return family.GetMetric()[0].GetGauge().GetValue() > 0
+		}
+	}
+	return false
+}
+
 // getsAfter checks that a fetch that waits is woken by an action.
 func (m *member) getsAfter(want string, action func(), edits ...edit) {
 	m.Helper()
@@ -277,7 +290,9 @@ func (m *member) getsAfter(want string, action func(), edits ...edit) {
 		got, err := m.fetch(edits...)
 		result <- fmt.Sprint(got, err)
 	}()
-	time.Sleep(30 * time.Millisecond)
+	m.until("the fetch waits for records or for the disk", func() bool {
+		return m.isRaised("gregor_share_waiting_fetches") || m.isRaised("gregor_storage_disk_full")
+	})
 	action()
 	m.equal(<-result, want+"<nil>")
 }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package client_test
+package integration
 
 import (
+	"fmt"
 	"io"
 	"strings"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/client"
+	"gregor/internal/testing/await"
 )
 
 // lastHeartbeat is the broker that has answered it.
@@ -46,11 +48,9 @@ func TestMemberFindsItsNextCoordinator(t *testing.T) {
 	defer member.Close()
 	member.PauseFetchTopics("t")
 	awaitOtherThan := func(old int32) int32 {
-		for deadline := time.Now().Add(time.Minute); last.Load() == old; time.Sleep(20 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("the last heartbeat still went to broker %d", old)
-			}
-		}
+		await.Until(t, "heartbeats go to another broker", func() (bool, string) {
+			return last.Load() != old, fmt.Sprint("the last one went to ", old)
+		})
 		return last.Load()
 	}
 	awaitOtherThan(0)

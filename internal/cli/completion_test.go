@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package command
+package cli
 
 import (
 	"path/filepath"
@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/broker/brokertest"
+	"gregor/internal/cli/command"
 	"gregor/internal/cli/profile"
 	"gregor/internal/client"
 )
@@ -24,7 +25,7 @@ func TestCompletionUsesTheProfile(t *testing.T) {
 	if err := profiles.Save("test", client.Properties{"bootstrap.servers": b.Addr()}); err != nil {
 		t.Fatal(err)
 	}
-	c := &Connection{Env: &Env{Profiles: profiles}, Profile: "test"}
+	c := &command.Connection{Env: &command.Env{Profiles: profiles}, Profile: "test"}
 	cmd := &cobra.Command{}
 	cmd.SetContext(t.Context())
 	var got []string

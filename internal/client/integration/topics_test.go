@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package topics_test
+package integration
 
 import (
 	"context"
@@ -15,13 +15,6 @@ import (
 	"gregor/broker/brokertest"
 	"gregor/internal/client/topics"
 )
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func connect(t *testing.T, b *brokertest.Broker, more ...kgo.Opt) *kgo.Client {
 	cl, err := kgo.NewClient(append(more, kgo.SeedBrokers(b.Addr()), kgo.RecordPartitioner(topics.Partitioner{}))...)

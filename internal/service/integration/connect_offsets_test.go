@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package offsets
+package integration
 
 import (
 	"context"
@@ -15,30 +15,31 @@ import (
 	"gregor/broker/brokertest"
 	"gregor/connect"
 	"gregor/internal/client/topics"
+	"gregor/internal/service/connect/offsets"
 )
 
 // loggingStore has fixed entries, and logs writes.
 type loggingStore struct {
 	name    string
-	entries []Entry
+	entries []offsets.Entry
 	log     *[]string
 	err     error
 }
 
-func (s loggingStore) Read(context.Context, string) ([]Entry, error) { return s.entries, nil }
+func (s loggingStore) Read(context.Context, string) ([]offsets.Entry, error) { return s.entries, nil }
 
-func (s loggingStore) Write(_ context.Context, entries []Entry) error {
+func (s loggingStore) Write(_ context.Context, entries []offsets.Entry) error {
 	*s.log = append(*s.log, fmt.Sprintf("%s %s", s.name, entries))
 	return s.err
 }
 
-func entry(file, value string) Entry {
-	return Entry{Key: []byte(`["logs",{"file":"` + file + `"}]`), Value: []byte(value)}
+func entry(file, value string) offsets.Entry {
+	return offsets.Entry{Key: []byte(`["logs",{"file":"` + file + `"}]`), Value: []byte(value)}
 }
 
-func expectPositions(t *testing.T, store Store, want string) *View {
+func expectPositions(t *testing.T, store offsets.Store, want string) *offsets.View {
 	t.Helper()
-	v, err := Load(t.Context(), store, "logs")
+	v, err := offsets.Load(t.Context(), store, "logs")
 	check(t, err)
 	positions, err := v.Positions()
 	if got := fmt.Sprint(positions); got != want || err != nil {
@@ -48,29 +49,29 @@ func expectPositions(t *testing.T, store Store, want string) *View {
 }
 
 func TestOwnStoreHidesTheWorkers(t *testing.T) {
-	expectPositions(t, Layered{
-		Worker: loggingStore{entries: []Entry{entry("a", `{"at":1}`), entry("b", `{"at":2}`)}},
-		Own:    loggingStore{entries: []Entry{entry("a", `{"at":3}`), {Key: []byte("not a key")}}},
+	expectPositions(t, offsets.Layered{
+		Worker: loggingStore{entries: []offsets.Entry{entry("a", `{"at":1}`), entry("b", `{"at":2}`)}},
+		Own:    loggingStore{entries: []offsets.Entry{entry("a", `{"at":3}`), {Key: []byte("not a key")}}},
 	}, "[{map[file:a] map[at:3]} {map[file:b] map[at:2]}]")
 }
 
 func TestOrderOfLayeredWrites(t *testing.T) {
 	down := errors.New("down")
-	update, deletion := Entry{[]byte("a"), []byte("1")}, Entry{Key: []byte("b")}
+	update, deletion := offsets.Entry{[]byte("a"), []byte("1")}, offsets.Entry{Key: []byte("b")}
 	for name, c := range map[string]struct {
-		entries             []Entry
+		entries             []offsets.Entry
 		ownErr, workerErr   error
 		want                string
 		wantErr, copyFailed error
 	}{
-		"a deletion comes first": {[]Entry{update, deletion}, nil, nil, "worker [{b }], own [{a 1} {b }], worker [{a 1} {b }]", nil, nil},
-		"a failed deletion":      {[]Entry{deletion}, nil, down, "worker [{b }]", down, nil},
-		"a failed copy":          {[]Entry{update}, nil, down, "own [{a 1}], worker [{a 1}]", nil, down},
-		"a failed write":         {[]Entry{update}, down, nil, "own [{a 1}]", down, nil},
+		"a deletion comes first": {[]offsets.Entry{update, deletion}, nil, nil, "worker [{b }], own [{a 1} {b }], worker [{a 1} {b }]", nil, nil},
+		"a failed deletion":      {[]offsets.Entry{deletion}, nil, down, "worker [{b }]", down, nil},
+		"a failed copy":          {[]offsets.Entry{update}, nil, down, "own [{a 1}], worker [{a 1}]", nil, down},
+		"a failed write":         {[]offsets.Entry{update}, down, nil, "own [{a 1}]", down, nil},
 	} {
 		var log []string
 		var copyFailed error
-		err := Layered{
+		err := offsets.Layered{
 			Own: loggingStore{name: "own", log: &log, err: c.ownErr}, Worker: loggingStore{name: "worker", log: &log, err: c.workerErr},
 			CopyFailed: func(err error) { copyFailed = err },
 		}.Write(t.Context(), c.entries)
@@ -81,9 +82,9 @@ func TestOrderOfLayeredWrites(t *testing.T) {
 }
 
 func TestFailedCommitChangesNothing(t *testing.T) {
-	store := loggingStore{entries: []Entry{entry("a", `{"at":1}`)}, log: new([]string), err: errors.New("down")}
+	store := loggingStore{entries: []offsets.Entry{entry("a", `{"at":1}`)}, log: new([]string), err: errors.New("down")}
 	v := expectPositions(t, store, "[{map[file:a] map[at:1]}]")
-	changes, partition := Changes{}, map[string]any{"file": "a"}
+	changes, partition := offsets.Changes{}, map[string]any{"file": "a"}
 	check(t, v.Stage(changes, connect.Position{Partition: partition, Offset: map[string]any{"at": 2}}))
 	commitErr := v.Commit(t.Context(), changes)
 	if offset, err := v.Offset(partition); commitErr == nil || err != nil || offset["at"] != int64(1) {
@@ -97,13 +98,13 @@ func TestTopicStore(t *testing.T) {
 	check(t, err)
 	defer cl.Close()
 	spec := topics.Spec{Name: "offsets", Partitions: 3, Replicas: 1, Settings: map[string]string{"cleanup.policy": "compact"}}
-	store := NewTopic(spec, cl, cl, cl)
+	store := offsets.NewTopic(spec, cl, cl, cl)
 	expectPositions(t, store, "[]")
-	other := Entry{Key: []byte(`["other",{}]`), Value: []byte("{}")}
-	check(t, store.Write(t.Context(), []Entry{entry("a", `{"at":1}`), entry("b", `{"at":2}`), entry("a", `{"at":3}`), other}))
+	other := offsets.Entry{Key: []byte(`["other",{}]`), Value: []byte("{}")}
+	check(t, store.Write(t.Context(), []offsets.Entry{entry("a", `{"at":1}`), entry("b", `{"at":2}`), entry("a", `{"at":3}`), other}))
 	v := expectPositions(t, store, "[{map[file:a] map[at:3]} {map[file:b] map[at:2]}]")
 
-	changes := Changes{}
+	changes := offsets.Changes{}
 	for _, p := range slices.DeleteFunc(v.Deletions(), func(p connect.Position) bool { return p.Partition["file"] == "b" }) {
 		check(t, v.Stage(changes, p))
 	}
@@ -111,7 +112,7 @@ func TestTopicStore(t *testing.T) {
 	expectPositions(t, store, "[{map[file:b] map[at:2]}]")
 
 	b.Topic("expiring", 1, "cleanup.policy=delete")
-	_, err = NewTopic(topics.Spec{Name: "expiring"}, cl, cl, cl).Read(t.Context(), "logs")
+	_, err = offsets.NewTopic(topics.Spec{Name: "expiring"}, cl, cl, cl).Read(t.Context(), "logs")
 	if err == nil || !strings.Contains(err.Error(), "must be compact") {
 		t.Errorf("error %v for a topic that deletes old records, want a refusal", err)
 	}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package gateway_test
+package integration
 
 import (
 	"cmp"
@@ -20,6 +20,7 @@ import (
 	"gregor/internal/service"
 	"gregor/internal/service/gateway/events"
 	"gregor/internal/service/gateway/proxy"
+	"gregor/internal/testing/await"
 )
 
 const (
@@ -126,15 +127,12 @@ func (c caller) want(request, body string, status int, parts ...string) string {
 // await repeats a request until its response has a part.
 func (c caller) await(request, body, part string) string {
 	c.t.Helper()
-	for deadline := time.Now().Add(testTimeout); ; time.Sleep(20 * time.Millisecond) {
-		_, text := c.do(request, body)
-		if strings.Contains(text, part) {
-			return text
-		}
-		if time.Now().After(deadline) {
-			c.t.Fatalf("%s: %s, want %s", request, text, part)
-		}
-	}
+	var text string
+	await.Until(c.t, request+" answers "+part, func() (bool, string) {
+		_, text = c.do(request, body)
+		return strings.Contains(text, part), text
+	})
+	return text
 }
 
 func hasInOrder(text string, parts ...string) bool {
@@ -181,9 +179,7 @@ func utf16(ascii string) string {
 
 func eventually(t *testing.T, condition func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(testTimeout); !condition(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("timed out")
-		}
-	}
+	await.Until(t, "the condition holds", func() (bool, string) {
+		return condition(), "it does not"
+	})
 }

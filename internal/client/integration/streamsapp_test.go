@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package streamsapp
+package integration
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/client"
+	"gregor/internal/client/streamsapp"
 )
 
 func TestInternalTopics(t *testing.T) {
@@ -29,11 +30,11 @@ func TestInternalTopics(t *testing.T) {
 		"application-counts-changelog":                                  false,
 		"orders":                                                        false,
 	} {
-		if got := NamedAsInternal(topic, "app"); got != want {
+		if got := streamsapp.NamedAsInternal(topic, "app"); got != want {
 			t.Errorf("%s is named as an internal topic of app: %t, want %t", topic, got, want)
 		}
 	}
-	got := Deletable("app", []string{"app-counts-changelog", "app-input-changelog", "orders"}, []string{"app-input-changelog"})
+	got := streamsapp.Deletable("app", []string{"app-counts-changelog", "app-input-changelog", "orders"}, []string{"app-input-changelog"})
 	if want := []string{"app-counts-changelog"}; !slices.Equal(got, want) {
 		t.Errorf("deletable topics = %q, want %q", got, want)
 	}
@@ -61,7 +62,7 @@ func TestResetOfAStreamsGroup(t *testing.T) {
 		t.Helper()
 		req.Group = "app"
 		req.MemberID = "member-1"
-		check(AtCoordinator(ctx, cl, "app", req, func(resp *kmsg.StreamsGroupHeartbeatResponse) error {
+		check(streamsapp.AtCoordinator(ctx, cl, "app", req, func(resp *kmsg.StreamsGroupHeartbeatResponse) error {
 			return client.CodeError(resp.ErrorCode, resp.ErrorMessage)
 		}))
 	}
@@ -78,7 +79,7 @@ func TestResetOfAStreamsGroup(t *testing.T) {
 			Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"orders"}}},
 		},
 	})
-	g, err := Describe(ctx, cl, "app", false)
+	g, err := streamsapp.Describe(ctx, cl, "app", false)
 	check(err)
 	if len(g.Members) != 1 || len(g.Topology.Subtopologies) != 1 {
 		t.Fatalf("the group has %d members and %d subtopologies, want one of each", len(g.Members), len(g.Topology.Subtopologies))
@@ -86,7 +87,7 @@ func TestResetOfAStreamsGroup(t *testing.T) {
 
 	offsets := map[client.TopicPartition]int64{{Topic: "orders"}: 7}
 	internal := []string{changelog, "app-deleted-changelog"}
-	if err := Reset(ctx, adm, "app", true, offsets, internal); !errors.Is(err, kerr.UnknownMemberID) {
+	if err := streamsapp.Reset(ctx, adm, "app", true, offsets, internal); !errors.Is(err, kerr.UnknownMemberID) {
 		t.Errorf("a reset while the group has a member: error %v, want UNKNOWN_MEMBER_ID", err)
 	}
 	if !hasChangelog() {
@@ -94,7 +95,7 @@ func TestResetOfAStreamsGroup(t *testing.T) {
 	}
 
 	heartbeat(&kmsg.StreamsGroupHeartbeatRequest{MemberEpoch: -1})
-	check(Reset(ctx, adm, "app", true, offsets, internal))
+	check(streamsapp.Reset(ctx, adm, "app", true, offsets, internal))
 	if hasChangelog() {
 		t.Error("the reset has not deleted the changelog")
 	}
@@ -103,7 +104,7 @@ func TestResetOfAStreamsGroup(t *testing.T) {
 	if got := committed["orders"][0].At; got != 7 {
 		t.Errorf("offset after the reset = %d, want 7", got)
 	}
-	g, err = Describe(ctx, cl, "app", false)
+	g, err = streamsapp.Describe(ctx, cl, "app", false)
 	if !errors.Is(err, kerr.GroupIDNotFound) || len(g.Topology.Subtopologies) > 0 {
 		t.Errorf("after the reset: topology %v and error %v, want an empty one and GROUP_ID_NOT_FOUND", g.Topology, err)
 	}
