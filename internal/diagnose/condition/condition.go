@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package condition names the partial failures of a node that runs: a disk that hangs or is slow, and a broker
+// that it cannot reach. Each node finds its own, and brokers learn those of the others from the controller.
+package condition
+
+import (
+	"fmt"
+	"time"
+)
+
+// Kind is a kind of condition. Its values are part of reports and metrics, and readers skip those that they do not know.
+type Kind string
+
+const (
+	// DiskHangs means that a write or a sync in Dir has not returned for Delay.
+	DiskHangs Kind = "disk_hangs"
+	// DiskSlow means that syncs in Dir take about Delay, or did so until recently.
+	DiskSlow Kind = "disk_slow"
+	// Unreachable means that Node has had no answer for Delay from Peer, which is in service and from which it fetched.
+	Unreachable Kind = "unreachable"
+)
+
+// Condition is one partial failure.
+type Condition struct {
+	Kind Kind `json:"kind"`
+	// Node has found the condition.
+	Node int32 `json:"node"`
+	// Peer is set for Unreachable only.
+	Peer int32 `json:"peer"`
+	// Dir and DirID are the path and the id of a log directory, for the conditions of disks.
+	Dir   string        `json:"dir,omitempty"`
+	DirID [16]byte      `json:"dir_id,omitzero"`
+	Delay time.Duration `json:"delay_ns"`
+	// GivesWay reports that the disks of other brokers do better, so that the replicas in Dir leave the in-sync sets where they can.
+	GivesWay bool `json:"gives_way,omitempty"`
+	// Recovering reports that a slow disk is quick again, but not yet for long enough.
+	Recovering bool `json:"recovering,omitempty"`
+}
+
+// String names the node and the cause.
+func (c Condition) String() string {
+	switch {
+	case c.Kind == DiskHangs:
+		return fmt.Sprintf("the disk of node %d under %s hangs: no answer for %v", c.Node, c.Dir, c.Delay.Round(time.Second))
+	case c.Kind == DiskSlow && c.Recovering:
+		return fmt.Sprintf("the disk of node %d under %s was slow until recently", c.Node, c.Dir)
+	case c.Kind == DiskSlow:
+		return fmt.Sprintf("the disk of node %d under %s is slow: a sync takes %v", c.Node, c.Dir, c.Delay.Round(10*time.Millisecond))
+	case c.Kind == Unreachable:
+		return fmt.Sprintf("broker %d cannot reach broker %d: no answer for %v", c.Node, c.Peer, c.Delay.Round(time.Second))
+	}
+	return fmt.Sprintf("node %d reports %s", c.Node, c.Kind)
+}
