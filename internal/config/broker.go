@@ -69,8 +69,12 @@ type Broker struct {
 	// of compacted topics (gregor.validate.records=all).
 	ValidateAll         bool
 	ScrubBytesPerSecond int64 // 0: no scrubber
-	ZeroAheadBytes      int64 // 0: none
-	JournalBytes        int64 // 0: none
+
+	// SlowDisk is the delay from which a disk may count as slow; 0: none does.
+	SlowDisk time.Duration
+
+	ZeroAheadBytes int64 // 0: none
+	JournalBytes   int64 // 0: none
 
 	ProducerIDExpiration   time.Duration
 	ControlledShutdown     bool
@@ -320,6 +324,7 @@ func (s *Settings) view() (*Broker, error) {
 	}
 	b.Link = s.link()
 	b.ValidateAll = s.text("gregor.validate.records") == "all"
+	b.SlowDisk = s.ms("gregor.disk.slow.ms")
 	b.ScrubBytesPerSecond = s.long("gregor.scrub.bytes.per.second")
 	b.JournalBytes = s.long("gregor.journal.bytes")
 	b.ZeroAheadBytes = s.long("gregor.zero.ahead.bytes")

@@ -33,6 +33,11 @@ var gregorRows = []Property{
 		Doc: "Take this broker out: new replicas go to others where there are any, and balancing moves what it has. `gregor cluster balance --drain` sets it, `--undrain` takes it away.",
 	},
 	{
+		Name: "gregor.disk.slow.ms", Type: Int, Default: "250", Importance: Low, Mode: ClusterWide,
+		Valid: atLeast(0),
+		Doc:   "A disk is slow if for 6 seconds its syncs take at least this long, and four times as long as those of most other brokers. Its replicas then leave the in-sync sets where `min.insync.replicas` allows it. 0: no disk counts as slow; one that hangs still gives way.",
+	},
+	{
 		Name: "gregor.durable", Type: Boolean, Default: "true", Importance: High, Mode: ClusterWide,
 		Doc: "Flush every append before it is acknowledged or shown to consumers, for topics without their own. Off gives Kafka's meaning: replicas and the page cache. Internal topics are always durable.",
 	},

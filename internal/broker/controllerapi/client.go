@@ -320,6 +320,7 @@ func (u *Client) Heartbeat(ctx context.Context, b plan.HeartbeatRequest) (plan.H
 		req.CordonedLogDirs = append([][16]byte{}, b.Cordoned...)
 	}
 	setHeartbeatGeneration(req, b.Generation)
+	setVitals(&req.UnknownTags, b.Vitals)
 	sent := time.Now()
 	resp, version, _, here, err := u.callOnce(ctx, u.heartbeats, req)
 	if err != nil {
@@ -338,7 +339,8 @@ func (u *Client) Heartbeat(ctx context.Context, b plan.HeartbeatRequest) (plan.H
 			}
 		})
 	}
-	return plan.HeartbeatReply{CaughtUp: r.IsCaughtUp, Fenced: r.IsFenced, ShutDown: r.ShouldShutdown}, nil
+	peers := vitalsOf[plan.PeerVitals](&r.UnknownTags)
+	return plan.HeartbeatReply{CaughtUp: r.IsCaughtUp, Fenced: r.IsFenced, ShutDown: r.ShouldShutdown, Peers: peers}, nil
 }
 
 // ControllerChanged is closed when another controller may have become active; nil

@@ -24,6 +24,7 @@ const (
 	tagReady      = 10003 // registration: the only broker, in the controller's process, which has applied everything
 	tagDirectory  = 10004 // controller registration: id of the metadata log's directory
 	tagGeneration = 10005 // heartbeat: the generation of the broker's directories, as a varint
+	tagVitals     = 10006 // heartbeat: plan.Vitals, and plan.PeerVitals in the response, as JSON
 )
 
 // heartbeatGeneration returns the generation that a heartbeat reports, 0 if it has none.

@@ -300,7 +300,7 @@ func (d *Service) register(img *meta.Image, req *kmsg.BrokerRegistrationRequest)
 func (d *Service) heartbeat(img *meta.Image, req *kmsg.BrokerHeartbeatRequest) ([]meta.Record, kmsg.Response, error) {
 	b := plan.HeartbeatRequest{Broker: req.BrokerID, Epoch: req.BrokerEpoch, Applied: req.CurrentMetadataOffset,
 		Fence: req.WantFence, ShutDown: req.WantShutdown, Offline: req.OfflineLogDirs, Cordoned: req.CordonedLogDirs,
-		Generation: heartbeatGeneration(req)}
+		Generation: heartbeatGeneration(req), Vitals: vitalsOf[plan.Vitals](&req.UnknownTags)}
 	var rs []meta.Record
 	var reply plan.HeartbeatReply
 	var err error
@@ -311,6 +311,7 @@ func (d *Service) heartbeat(img *meta.Image, req *kmsg.BrokerHeartbeatRequest) (
 	}
 	resp := req.ResponseKind().(*kmsg.BrokerHeartbeatResponse)
 	resp.IsCaughtUp, resp.IsFenced, resp.ShouldShutdown = reply.CaughtUp, reply.Fenced, reply.ShutDown
+	setVitals(&resp.UnknownTags, reply.Peers)
 	return rs, resp, err
 }
 

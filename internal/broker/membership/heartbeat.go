@@ -26,6 +26,7 @@ func (m *Membership) sendHeartbeats(ctx context.Context) {
 		request.Applied = m.cfg.Image().Version()
 		// These are read after the generation, which a directory that has failed does not have.
 		request.Offline, request.Cordoned = m.cfg.Offline(), m.cfg.Cordoned()
+		m.addVitals(&request)
 		moved := m.controller.ControllerChanged()
 		reply, err := m.send(ctx, request, s.Quorum.BrokerSession)
 		wait := s.Quorum.BrokerHeartbeat
@@ -70,7 +71,20 @@ func (m *Membership) sendHeartbeats(ctx context.Context) {
 func (m *Membership) send(ctx context.Context, b plan.HeartbeatRequest, session time.Duration) (plan.HeartbeatReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, max(session/2, time.Second))
 	defer cancel()
-	return m.controller.Heartbeat(ctx, b)
+	reply, err := m.controller.Heartbeat(ctx, b)
+	if err == nil && m.cfg.Health != nil {
+		m.cfg.Health.Replied(reply.Peers)
+	}
+	return reply, err
+}
+
+func (m *Membership) addVitals(request *plan.HeartbeatRequest) {
+	if m.cfg.Health == nil {
+		return
+	}
+	vitals, fence := m.cfg.Health.Vitals()
+	request.Vitals = vitals
+	request.Fence = request.Fence || fence
 }
 
 // dirReports is the state of reports on log directories to the controller: which have

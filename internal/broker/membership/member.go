@@ -41,6 +41,14 @@ type Controller interface {
 	AssignDirs(ctx context.Context, asked []plan.DirAssignment) error
 }
 
+// Health is the node's monitor of partial failures. Its methods never wait.
+type Health interface {
+	// Vitals returns those for a heartbeat, and whether the broker is to be fenced.
+	Vitals() (vitals *plan.Vitals, fence bool)
+	// Replied is called for each reply, whose peers may be nil.
+	Replied(peers *plan.PeerVitals)
+}
+
 // Config is what a Membership needs of its node.
 type Config struct {
 	Settings    func() *config.Broker
@@ -55,6 +63,8 @@ type Config struct {
 	// Offline and Cordoned are the log directories that failed, and those that
 	// take no new replicas (never nil).
 	Offline, Cordoned func() []meta.UUID
+	// Health is nil if the broker reports no vitals.
+	Health Health
 	// Misplaced returns the replicas here that are in another directory than in img.
 	Misplaced func(img *meta.Image) []plan.DirAssignment
 	// QuorumLost returns a channel that is closed when no controller can be active. It

@@ -210,7 +210,7 @@ func (q *Requests) leaveISRs(c PartitionController) (again bool) {
 	replicas = slices.Compact(replicas)
 	if len(replicas) > 0 {
 		if !slices.Equal(replicas, q.removed) {
-			q.cfg.Logger.Warn("replicas leave in-sync sets: their logs are damaged, or their disk is full, offline or does not answer", "partitions", len(replicas))
+			q.cfg.Logger.Warn("replicas leave in-sync sets: their logs are damaged, or their disk is full or offline", "partitions", len(replicas))
 		}
 		if err := c.LeaveISR(q.ctx, replicas); err != nil && q.ctx.Err() == nil {
 			q.cfg.Logger.Warn("the controller did not take replicas out of in-sync sets; it is asked again", "error", err)

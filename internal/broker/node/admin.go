@@ -23,7 +23,7 @@ func (n *Node) startAdmin(context.Context) (err error) {
 		return nil
 	}
 	cfg := admin.Config{
-		Addr: h.Addr, Fallback: !h.Asked, Pprof: h.Pprof, Gatherer: n.registry,
+		Addr: h.Addr, Fallback: !h.Asked, Pprof: h.Pprof, Gatherer: n.health.gatherer(),
 		User: h.User, Password: h.Password, LoginFailed: n.metricsLoginFailed,
 		Live: n.state.err, Ready: n.ready, Listen: n.listenForAdmin, Log: n.log,
 		Failed: func(err error) { n.log.Error("metrics are no longer served", "error", err) },
@@ -86,7 +86,10 @@ func (n *Node) ready() error {
 	if !n.state.up.Load() {
 		return errStarting
 	}
-	if b := n.Image().Broker(n.live.Broker().NodeID); b == nil || b.Fenced {
+	if c := n.health.monitor.State().Blocked; c != nil {
+		return errors.New(c.String())
+	}
+	if b := n.served.Image().Broker(n.live.Broker().NodeID); b == nil || b.Fenced {
 		return errors.New("the broker is fenced")
 	}
 	return nil

@@ -4,6 +4,7 @@ package node
 
 import (
 	"context"
+	"sync/atomic"
 
 	"gregor/internal/broker/api"
 	"gregor/internal/broker/backup"
@@ -36,6 +37,8 @@ type coordination struct {
 	// inService tells whether this broker cannot have been fenced yet.
 	inService func() bool
 	table     *replica.Table
+	// served is the image by which clients find coordinators; see servedImage.
+	served *atomic.Pointer[meta.Image]
 
 	// coordinators start and stop the shards of all three kinds with the leadership of their partitions.
 	coordinators *coordinators.Set
@@ -72,7 +75,7 @@ func (co *coordination) start(table *replica.Table) {
 
 // startCreator makes the creator of topics, which also runs the coordinators' work in the background.
 func (co *coordination) startCreator(c api.Controller) {
-	co.topics = topics.NewCreator(co.live, c, co.image, co.logs.Logger(logCoord))
+	co.topics = topics.NewCreator(co.live, c, co.served, co.logs.Logger(logCoord))
 }
 
 // apply passes a new image to the coordinators.

@@ -3,13 +3,104 @@
 package node
 
 import (
+	"context"
+	"slices"
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
 
+	"gregor/internal/broker/node/health"
 	"gregor/internal/diagnose/condition"
 )
 
+const (
+	// shortestHang bounds the limit that follows from replica.lag.time.max.ms.
+	shortestHang = 5 * time.Second
+	// disconnectInterval is how often a broker that gets no metadata makes its clients look for another.
+	disconnectInterval = 5 * time.Second
+)
+
+// healthHost has the monitor of partial failures, and carries out on this node what follows from them.
+type healthHost struct {
+	env
+	monitor *health.Monitor
+	served  *servedImage
+	quorum  *quorumMember
+	server  *server
+	// essential has the metrics that never wait for a disk.
+	essential *prometheus.Registry
+
+	// disconnectedAt belongs to the monitor's goroutine. It is zero unless the broker has withdrawn.
+	disconnectedAt time.Time
+}
+
+func (n *Node) makeHealth() {
+	h := &healthHost{env: n.env(), served: n.served, quorum: n.quorum, server: n.server, essential: prometheus.NewRegistry()}
+	h.monitor = health.New(health.Config{
+		Node: n.live.Broker().NodeID, Session: n.live.Broker().Quorum.BrokerSession, Limits: h.limits, Image: n.served.Image,
+		Behind: h.behind, Source: n.connector.Source, Act: h.act, Log: n.log,
+		Resign: func(ctx context.Context) { h.quorum.raft.TransferLeadership(ctx) },
+	})
+	n.health = h
+}
+
 // Conditions returns the partial failures of this node and of the other brokers. It never waits.
-func (n *Node) Conditions() []condition.Condition { return nil }
+func (n *Node) Conditions() []condition.Condition { return slices.Clone(n.health.monitor.State().All) }
 
 // registerEssential registers collectors that never wait for a disk. They are served even while others do.
-func (n *Node) registerEssential(cs ...prometheus.Collector) { n.registry.MustRegister(cs...) }
+func (n *Node) registerEssential(cs ...prometheus.Collector) {
+	n.registry.MustRegister(cs...)
+	n.health.essential.MustRegister(cs...)
+}
+
+// inService tells whether no other broker can have taken this one's place without its partitions knowing.
+func (n *Node) inService() bool { return !n.served.diverges.Load() && n.control.inService() }
+
+func (h *healthHost) start() {
+	var dirs []health.Dir
+	set := h.quorum.dirs
+	for _, d := range set.All() {
+		dirs = append(dirs, health.Dir{Dir: d, Data: slices.Contains(set.Hosting(), d), Metadata: d == set.Metadata()})
+	}
+	h.monitor.Start(dirs)
+}
+
+// limits gives a disk a third of the time that a follower may lag, because nothing is committed while it hangs.
+func (h *healthHost) limits() health.Limits {
+	b := h.live.Broker()
+	return health.Limits{Slow: b.SlowDisk, Hang: max(b.Replica.LagMax/3, shortestHang)}
+}
+
+func (h *healthHost) behind() bool {
+	return h.quorum.raft.Committed().Version() > h.image.Load().Version()
+}
+
+func (h *healthHost) gatherer() prometheus.Gatherer {
+	return &health.Gatherer{All: h.registry, Essential: h.essential, Stalled: func() bool { return h.monitor.State().Stalled }}
+}
+
+// act implements health.Config.Act.
+func (h *healthHost) act(s *health.State) {
+	if s.Stalled || h.served.diverges.Load() {
+		h.served.runAhead(h.quorum.raft.Committed())
+	}
+
+	withdrawn := s.Fence || s.MetadataHangs && h.served.Image().BrokerCount() > 1
+	h.served.setWithdrawn(withdrawn)
+	switch {
+	case !withdrawn:
+		h.disconnectedAt = time.Time{}
+	case h.disconnectedAt.IsZero(), s.MetadataHangs && time.Since(h.disconnectedAt) >= disconnectInterval:
+		h.disconnectedAt = time.Now()
+		h.disconnectClients()
+	}
+}
+
+// disconnectClients frees the clients whose requests wait for the disk. They would otherwise wait for their own timeouts.
+func (h *healthHost) disconnectClients() {
+	for _, c := range h.server.wire.OpenConns() {
+		if !slices.Contains(h.live.Broker().ControllerListenerNames, c.Listener()) {
+			c.Disconnect()
+		}
+	}
+}

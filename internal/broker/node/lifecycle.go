@@ -142,6 +142,7 @@ func (n *Node) startControl(ctx context.Context) error {
 func (n *Node) serve(context.Context) error {
 	n.startLinks() // Requests use them.
 	n.server.open()
+	n.health.start()
 	n.replicas.startMaintenance()
 	n.tier.start()
 	n.coordination.startBackups()
@@ -166,6 +167,7 @@ func (n *Node) Kill() {
 
 // stop does steps 2 to 6 of the order that Node describes.
 func (n *Node) stop(ctx context.Context) error {
+	n.health.monitor.Close()
 	n.closeAdmin(ctx)
 	n.server.close(ctx)
 

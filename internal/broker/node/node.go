@@ -78,7 +78,7 @@ type Config struct {
 // other nodes while it hands over its work. Each part skips what a failed start has not opened.
 //
 //  1. Only in Close: the audit log is flushed, then the leadership of partitions and of the quorum is handed over.
-//  2. Requests: the HTTP server, the listeners and their connections.
+//  2. Requests: the monitor of health, the HTTP server, the listeners and their connections.
 //  3. The users of partitions: share partitions, audit log, ticker, cleaner, the store, coordination, the connections of
 //     the services, and the requests of partitions to the controller.
 //  4. The certificate watcher and the refreshers of keys.
@@ -110,6 +110,8 @@ type Node struct {
 	tier          *tierHost
 	coordination  *coordination
 	publisher     *publisher
+	served        *servedImage
+	health        *healthHost
 
 	// The start sets these two.
 	admin    *admin.Server // nil: metrics are not served
@@ -188,6 +190,7 @@ func (c Config) withDefaults() Config {
 // made or opened later.
 func (n *Node) makeSecurity(rules *customrules.Rules) {
 	n.access = authz.New(n.live.Broker().Security, rules)
+	n.served = newServedImage(n.live, n.access)
 	n.quotas = quotas.New(n.live.Broker(), n.cfg.Now, rules.QuotaOverride)
 	n.audit = auditlog.New(auditlog.Config{
 		Settings: n.cfg.Settings, Live: n.live, Image: n.Image, Now: n.cfg.Now, Log: n.log, Started: n.state.started,
@@ -198,7 +201,8 @@ func (n *Node) makeSecurity(rules *customrules.Rules) {
 		Replica: func(topic string, index int32) *replica.Partition { return n.replicas.table.Named(topic, index) },
 	})
 	n.authenticator = authn.New(authn.Config{
-		Live: n.live, Image: n.Image, Now: n.cfg.Now, Custom: rules, Metrics: n.metrics, Log: n.log, NetworkLog: n.logs.Logger(logWire),
+		Live: n.live, Image: n.served.Image, Now: n.cfg.Now, Custom: rules, Metrics: n.metrics,
+		Log: n.log, NetworkLog: n.logs.Logger(logWire),
 		Cluster:       func() string { return n.self.entry.Cluster },
 		AwaitMetadata: n.server.awaitOpen, LoginFailed: n.audit.LoginFailed, Refused: n.loginRefused,
 	})
@@ -242,18 +246,19 @@ func (n *Node) makeRoles(rules *customrules.Rules) {
 		env: shared, entry: entry, self: n.self, connector: n.connector, access: n.access, quotas: n.quotas, quorum: n.quorum,
 		policies: rules.Policies(),
 	}
+	n.makeHealth()
 	n.replicas = &replicaHost{
 		env: shared, fs: files, dirs: n.dirs, entry: entry, self: n.self, connector: n.connector,
-		schemaCheck: n.services.SchemaCheck, inService: n.control.inService, quorumLost: n.quorum.stopping.MajorityLost,
-		links: link.New(),
+		schemaCheck: n.services.SchemaCheck, inService: n.inService, quorumLost: n.quorum.stopping.MajorityLost,
+		links: link.New(), health: n.health.monitor,
 		cleaner: cleaner.New(cleaner.Config{
 			FS: files, Settings: n.live, Image: n.Image, Now: n.cfg.Now, Logger: n.logs.Logger(logCleaner),
 		}),
 	}
 	n.tier = &tierHost{env: shared}
-	n.coordination = &coordination{env: shared, connector: n.connector, inService: n.control.inService}
+	n.coordination = &coordination{env: shared, connector: n.connector, inService: n.inService, served: &n.served.image}
 	n.publisher = &publisher{
-		env: shared, settings: n.cfg.Settings, self: n.self, access: n.access, quotas: n.quotas, replicas: n.replicas,
+		env: shared, settings: n.cfg.Settings, self: n.self, served: n.served, quotas: n.quotas, replicas: n.replicas,
 		tier: n.tier, coordination: n.coordination, leadsQuorum: n.quorum.leads, published: n.cfg.Published,
 		publishing: make(chan struct{}, 1),
 		caughtUp:   !n.live.Broker().IsBroker, // A controller hosts nothing.

@@ -9,7 +9,6 @@ import (
 
 	"gregor/internal/broker/api"
 	"gregor/internal/broker/meta"
-	"gregor/internal/broker/node/authz"
 	"gregor/internal/broker/node/quotas"
 	"gregor/internal/broker/node/topics"
 	"gregor/internal/config"
@@ -22,7 +21,7 @@ type publisher struct {
 	env
 	settings     *config.Settings
 	self         *identity
-	access       *authz.Authorization
+	served       *servedImage
 	quotas       *quotas.Set
 	replicas     *replicaHost
 	tier         *tierHost
@@ -42,7 +41,7 @@ func (pub *publisher) busy() bool { return len(pub.publishing) > 0 }
 func (pub *publisher) loadRules() {
 	pub.publishing <- struct{}{}
 	defer func() { <-pub.publishing }()
-	pub.access.Load(pub.live.Broker().Security, pub.image.Load())
+	pub.served.loadRules()
 }
 
 // publish processes a new image. Settings are applied at once, because the connection to the
@@ -58,7 +57,7 @@ func (pub *publisher) publish(img *meta.Image, d *meta.Delta) {
 		pub.quotas.Apply(d.Old, img)
 	}
 	if !pub.caughtUp {
-		pub.image.Store(img)
+		pub.served.setApplied(img, pub.image)
 		return
 	}
 	pub.apply(img, d)
@@ -71,7 +70,7 @@ func (pub *publisher) catchUp() {
 	defer func() { <-pub.publishing }()
 	pub.caughtUp = true
 	img := pub.image.Load()
-	pub.access.Load(pub.live.Broker().Security, img)
+	pub.served.loadRules()
 	pub.apply(img, meta.Diff(meta.Empty(), img))
 	pub.compareMinISR(img)
 }
@@ -96,10 +95,7 @@ func (pub *publisher) apply(img *meta.Image, d *meta.Delta) {
 		pub.log.Error("not all of the metadata could be carried out", "error", err)
 	}
 	deleted()
-	if pub.access.Loaded() {
-		pub.access.Apply(pub.live.Broker().Security, img)
-	}
-	pub.image.Store(img)
+	pub.served.setApplied(img, pub.image)
 	pub.metrics.MetadataChanged(d, pub.leadsQuorum())
 	pub.coordination.apply(img, d)
 	pub.tier.changed(d)

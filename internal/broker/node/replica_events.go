@@ -77,7 +77,7 @@ func (h *replicaHost) fetchConfig() replica.FetchConfig {
 	r := b.Replica
 	log := h.logs.Logger(logReplica)
 	return replica.FetchConfig{
-		Source: h.connector.Source, Lanes: func() int { return h.live.Broker().Replica.Fetchers }, MaxBytes: r.FetchMaxBytes,
+		Source: h.health.Source, Lanes: func() int { return h.live.Broker().Replica.Fetchers }, MaxBytes: r.FetchMaxBytes,
 		MaxTotal: r.FetchMaxTotal,
 		MinBytes: r.FetchMinBytes, MaxWait: r.FetchWait, BackOff: r.FetchBackoff,
 		Events: replica.FetchEvents{

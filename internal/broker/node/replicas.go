@@ -13,6 +13,7 @@ import (
 	"gregor/internal/broker/membership"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/node/cleaner"
+	"gregor/internal/broker/node/health"
 	"gregor/internal/broker/node/join"
 	"gregor/internal/broker/node/logdirs"
 	"gregor/internal/broker/node/peers"
@@ -36,6 +37,7 @@ type replicaHost struct {
 	entry       *join.Entry
 	self        *identity
 	connector   *peers.Connector
+	health      *health.Monitor
 	schemaCheck topics.SchemaCheck
 	remote      replica.Remote // nil: there is no store
 	quorumLost  func(context.Context) <-chan struct{}
@@ -94,7 +96,14 @@ func (h *replicaHost) topicConfig(img *meta.Image, name string) *replica.TopicCo
 
 // startMaintenance starts the periodic checks and the cleaner.
 func (h *replicaHost) startMaintenance() {
-	h.ticker = startTicker(h.table, h.live.Broker().Replica.LagMax, h.metrics.Sample)
+	marked := false
+	h.ticker = startTicker(h.table, h.live.Broker().Replica.LagMax, func(now time.Time) {
+		if conditions := h.health.State().All; marked || len(conditions) > 0 {
+			h.table.MarkImpaired(conditions, now)
+			marked = len(conditions) > 0
+		}
+		h.metrics.Sample(now)
+	})
 	h.cleaner.Start(h.table)
 }
 
@@ -165,7 +174,7 @@ func startTicker(table *replica.Table, maxLag time.Duration, everySecond func(ti
 			case now := <-tick.C:
 				table.Tick(now)
 			case now := <-disks.C:
-				table.CheckDisks(now)
+				table.CheckLostLogs()
 				everySecond(now)
 			case <-t.stop:
 				return

@@ -42,6 +42,7 @@ func (p *publication) start() {
 
 func (p *publication) add(img *meta.Image, d *meta.Delta) {
 	p.mu.Lock()
+	p.last = img
 	p.queue = append(p.queue, publishedImage{img, d})
 	if n := len(p.queue); n > maxQueued {
 		p.queue = append(p.queue[:0:0], publishedImage{img, meta.Diff(p.queue[0].delta.Old, img)})
@@ -95,6 +96,13 @@ func (p *publication) await(ctx context.Context, ended <-chan struct{}, version 
 }
 
 func (p *publication) stop() { close(p.done) }
+
+// Committed returns the newest Image, which Config.Publish may not have got yet.
+func (n *Node) Committed() *meta.Image {
+	n.publication.mu.Lock()
+	defer n.publication.mu.Unlock()
+	return n.publication.last
+}
 
 // publish is the publisher goroutine; it ends with the loop.
 func (n *Node) publish() {

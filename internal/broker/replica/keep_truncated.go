@@ -89,7 +89,7 @@ func (p *Partition) Truncated() []storage.TruncatedRecords {
 	if log == nil || p.noCopiesAt.Load() == copies+1 {
 		return nil
 	}
-	kept, err := log.Truncated()
+	kept, err := p.listTruncated(log)
 	if err == nil && len(kept) == 0 {
 		p.noCopiesAt.Store(copies + 1)
 	}

@@ -4,7 +4,6 @@ package replica
 
 import (
 	"slices"
-	"time"
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/storage"
@@ -13,8 +12,7 @@ import (
 // A replica that cannot be relied on leaves the ISR and the ELR and gives up the lead.
 // The controller grants that only where another replica can lead.
 //
-//	log lost        ─► leaves ISR and ELR ─► fetches everything again ─► in sync again
-//	disk unresponsive ─► leaves ISR and ELR ─► the disk answers ─► catches up ─► in sync again
+//	log lost ─► leaves ISR and ELR ─► fetches everything again ─► in sync again
 //
 // A replica with a damaged log stays a member, and the log is repaired (see repair.go).
 // A damaged batch is never sent: storage checks what it reads from the disk, and
@@ -25,6 +23,7 @@ import (
 type membership struct {
 	epoch        int32 // leader epoch
 	replicas     []int32
+	dirs         []meta.UUID // of the replicas
 	removing     []int32
 	isr          []int32
 	member       bool // in the ISR or the ELR
@@ -36,6 +35,7 @@ func membershipOf(m *meta.Partition, self int32) *membership {
 	return &membership{
 		epoch:        m.LeaderEpoch,
 		replicas:     m.Replicas,
+		dirs:         m.Dirs,
 		removing:     m.Removing,
 		isr:          m.ISR,
 		inSync:       m.InSync(self),
@@ -100,36 +100,15 @@ func (p *Partition) restartIfLost(epoch int32) error {
 	return nil
 }
 
-// maxStall is how long a disk may leave a flush or a write unanswered before its
-// replicas leave the ISR: a third of the time that a follower may lag, because nothing
-// is committed meanwhile.
-func (t *Table) maxStall() time.Duration { return t.config.MaxLag / 3 }
-
-// CheckDisks takes the replicas out of the ISR whose disk has not answered for too long,
-// and repeats the requests that the controller has not granted yet. Call it about once a
-// second.
-//
-// Differs from Kafka, which waits for the disk: no other replica can commit what this
-// leader does not flush. The directory stays online, because a disk that hangs may
-// recover; its replicas then catch up and are in sync again.
-func (t *Table) CheckDisks(now time.Time) {
-	var silent []*storage.Dir
-	for _, d := range t.dirs {
-		flush, write := d.CommitSince(), d.AppendSince(now)
-		late := func(since time.Time) bool { return !since.IsZero() && now.Sub(since) > t.maxStall() }
-		if d.Err() == nil && (late(flush) || late(write)) {
-			silent = append(silent, d)
-		}
-	}
-	if len(silent) == 0 && !t.logsLost.Swap(false) {
+// CheckLostLogs repeats the requests to leave the ISR that the controller has not granted yet. Call it about
+// once a second.
+func (t *Table) CheckLostLogs() {
+	if !t.logsLost.Swap(false) {
 		return
 	}
 	for _, p := range t.All() {
-		log := p.log.Load()
 		if p.emptyLog.Load() {
 			t.logsLost.Store(true)
-		}
-		if p.emptyLog.Load() || log != nil && slices.Contains(silent, log.Dir()) && p.config.Load().Log.Durable {
 			p.leaveISR()
 		}
 	}

@@ -58,6 +58,7 @@ type Partition struct {
 	// when the disk was last found to have none; and whether the last copy failed.
 	keptCopies, noCopiesAt atomic.Int64
 	keepFails              atomic.Bool
+	lastTruncated          atomic.Pointer[[]storage.TruncatedRecords] // see listTruncated
 
 	mu          sync.Mutex
 	leader      *partition.Leader   // nil: not the leader
@@ -171,6 +172,10 @@ type Status struct {
 // Status returns what metrics and tools show of the partition.
 func (p *Partition) Status() Status {
 	r := p.role.Load()
+	if log := p.log.Load(); log != nil && log.Dir().Stalled() {
+		return p.stalledStatus(r)
+	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := Status{Leads: r.leads, LeaderEpoch: r.epoch, Offline: p.offline, Waiting: p.waiters.count(), Readers: len(p.waiters.readers)}

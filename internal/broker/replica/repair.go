@@ -97,7 +97,7 @@ type Damage struct {
 func (p *Partition) Damage() Damage {
 	log := p.log.Load()
 	// The first call reads what was noted before the start. An empty log has lost none of its offsets.
-	if p.repair.Load() == nil && log != nil && log.Start() < log.End() {
+	if p.repair.Load() == nil && log != nil && log.Start() < log.End() && !log.Dir().Stalled() {
 		lost, _ := log.Lost() // it is informative only, so an error is ignored
 		p.repair.CompareAndSwap(nil, &Damage{Lost: lost})
 	}

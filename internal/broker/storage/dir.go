@@ -51,9 +51,9 @@ type DirConfig struct {
 }
 
 // Dir is one log directory. Concurrency: mu guards the table of logs, commitMu
-// the committer's queue; both are leaves. Four goroutines run from OpenDir to
+// the committer's queue; both are leaves. Five goroutines run from OpenDir to
 // Close: the committer; the journal's checkpointer; maintenance, which seals segments, applies retention, writes checkpoints,
-// scrubs and removes files; and the watcher, which checks for missing files and free space.
+// scrubs and removes files; the watcher, which checks for missing files and free space; and the prober, which times the disk.
 type Dir struct {
 	cfg  DirConfig
 	fs   vfs.FS
@@ -124,6 +124,7 @@ type Dir struct {
 	busy        busyLogs
 	maintenance maintenance
 	watcher     watcher
+	watchdog    watchdog
 }
 
 // OpenDir locks the directory (making and formatting it when it is empty),
@@ -138,6 +139,7 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 		committing:  make(chan struct{}, 1),
 		writingMeta: make(chan struct{}, 1), syncingWhole: make(chan struct{}, 1), offline: make(chan struct{}),
 		maintenance: maintenance{wake: make(chan struct{}, 1)}, watcher: watcher{suspects: make(chan *Log, 16)}}
+	d.watchdog.wake = make(chan struct{}, 1)
 	d.journal.init()
 	d.waitInShortages()
 	d.files = segment.NewFiles(d.fs, cfg.MaxOpenFiles)
@@ -158,11 +160,12 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 		_ = d.lock.Close()
 		return nil, fmt.Errorf("log directory %s: %w", d.path, err)
 	}
-	d.running.Add(4)
+	d.running.Add(5)
 	go d.committer()
 	go d.checkpointer()
 	go d.maintain()
 	go d.watch()
+	go d.prober()
 	return d, nil
 }
 
@@ -276,7 +279,7 @@ func (d *Dir) SetBrokerEpoch(e int64) { d.brokerEpoch.Store(e) }
 //
 // Differs from Kafka, whose DescribeLogDirs returns the free space of the disk.
 func (d *Dir) Usage() (vfs.Usage, error) {
-	u, err := d.fs.Usage(d.path)
+	u, err := d.readUsage()
 	if d.Full() {
 		u.Free = 0
 	}

@@ -52,3 +52,8 @@ func (c Condition) String() string {
 	}
 	return fmt.Sprintf("node %d reports %s", c.Node, c.Kind)
 }
+
+// HoldsUp tells whether a replica in Dir is to stay out of the in-sync set. Only durable topics wait for slow syncs.
+func (c Condition) HoldsUp(durable bool) bool {
+	return c.GivesWay && (c.Kind == DiskHangs || c.Kind == DiskSlow && durable)
+}

@@ -13,7 +13,7 @@ import (
 
 // MembersConfig is the configuration of Members.
 type MembersConfig struct {
-	// Env is passed to plan. Members sets RecentlyHeard, AwaitHeartbeat and
+	// Env is passed to plan. Members sets Vitals, RecentlyHeard, AwaitHeartbeat and
 	// AwaitingHeartbeat.
 	Env plan.Env
 	// Session is broker.session.timeout.ms.
@@ -41,6 +41,8 @@ type MemberEvents struct {
 	StillRunning func(id int32)
 	// Preferred: preferred leaders were elected.
 	Preferred func(partitions int)
+	// GaveWay: partitions were changed because of the conditions that brokers report.
+	GaveWay func(reporters []int32, partitions int)
 }
 
 // maxElections bounds the partitions of one round of automatic elections, so that
@@ -68,6 +70,10 @@ type Members struct {
 
 	tokensCheckedAt time.Time // for expired delegation tokens, last
 
+	vitalsAt        map[int32]time.Time // when each of cfg.Env.Vitals arrived
+	vitalsCheckedAt time.Time
+	givingWay       bool // a decision on them is enqueued
+
 	stop context.CancelFunc
 	ctx  context.Context
 	wg   sync.WaitGroup
@@ -80,6 +86,8 @@ func NewMembers(c *Controller, cfg MembersConfig) *Members {
 	m.cfg.Env.RecentlyHeard = func(id int32) bool { return m.sessions.recentlyHeard(id, time.Now()) }
 	m.cfg.Env.AwaitHeartbeat = func(id int32) { m.sessions.awaited[id] = true }
 	m.cfg.Env.AwaitingHeartbeat = func(id int32) bool { return m.sessions.awaited[id] }
+	m.cfg.Env.Vitals = plan.ClusterVitals{}
+	m.vitalsAt = map[int32]time.Time{}
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	c.members = m
 	return m
@@ -134,6 +142,8 @@ func (m *Members) start(img *meta.Image) {
 	m.leading, m.img, m.fencing, m.electing, m.rebalancedAt, m.tickedAt = true, img, false, false, now, now
 	m.sessions.reset(img, before, now)
 	m.connections.reset(now)
+	m.givingWay = false
+	clear(m.cfg.Env.Vitals)
 	if x := m.sessions.brokers[before]; x != nil {
 		m.connections.probeUnseen(before, x.epoch)
 	}
@@ -165,6 +175,7 @@ func (m *Members) tick(now time.Time) {
 		m.fence("FenceSilentBrokers", false, func() []int32 { return m.sessions.expired(time.Now()) })
 	}
 	m.probe(now)
+	m.checkVitals(now)
 	if m.cfg.Rebalance == nil {
 		return
 	}
@@ -226,5 +237,12 @@ func (m *Members) Heartbeat(img *meta.Image, b plan.HeartbeatRequest) ([]meta.Re
 	if m.sessions.heartbeat(b.Broker, b.Epoch, b.Applied, now) {
 		m.electPostponed()
 	}
-	return plan.Heartbeat(img, b, m.sessions.appliedByOthers(b.Broker), m.cfg.Env)
+	records, reply, err := plan.Heartbeat(img, b, m.sessions.appliedByOthers(b.Broker), m.cfg.Env)
+	if err != nil {
+		return nil, reply, err
+	}
+
+	m.noteVitals(b, now)
+	reply.Peers = m.cfg.Env.Vitals.PeersOf(img, b.Broker)
+	return records, reply, nil
 }

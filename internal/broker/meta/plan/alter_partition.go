@@ -70,6 +70,10 @@ func AlterPartition(img *meta.Image, broker int32, epoch int64, asked []ISRPropo
 				break
 			}
 			p := t.Partition(a.Partition)
+			if slices.ContainsFunc(a.ISR, func(m ISRMember) bool { return s.keptOut(t, p, m.Broker) }) {
+				r.Err = kerr.IneligibleReplica
+				break
+			}
 			next, changed := s.decide(t, a.Partition, p, proposed(p, a), online)
 			if changed {
 				records = append(records, meta.PartitionRecord{Topic: t.ID, Index: a.Partition, Partition: next})

@@ -210,6 +210,8 @@ type HeartbeatRequest struct {
 	Cordoned []meta.UUID
 	// Generation is a number that all directories but those in Offline have durably reached.
 	Generation int64
+	// Vitals is nil for a broker of a release without them.
+	Vitals *Vitals
 }
 
 // HeartbeatReply is the answer to a HeartbeatRequest.
@@ -218,6 +220,8 @@ type HeartbeatReply struct {
 	Fenced   bool
 	// ShutDown: the broker no longer leads a partition and may stop.
 	ShutDown bool
+	// Peers is nil unless all brokers in service have reported their vitals.
+	Peers *PeerVitals
 }
 
 // Heartbeat decides on a broker's heartbeat. shutdownApplied tells whether every broker in

@@ -142,6 +142,7 @@ const (
 	online    election = iota // keep the leader if it may lead, else the first that may
 	preferred                 // the first replica, if it may lead
 	unclean                   // as online, then any replica in service
+	chosen                    // the target's leader, if it may lead
 )
 
 // finish completes target's reassignment if its ISR allows. Because of R4 the ISR may contain
@@ -185,9 +186,12 @@ func (s *partitionChange) decide(
 	rest := without(members, func(r int32) bool { return !may(r) })
 	next.ISR, next.Leader = s.lead(t, old, members, rest)
 	if kind == preferred && len(rest) > 0 && next.Leader != meta.NoLeader {
-		if first := target.Replicas[0]; slices.Contains(rest, first) && s.recentlyHeard(first) {
+		if first := target.Replicas[0]; slices.Contains(rest, first) && s.recentlyHeard(first) && s.fitToLead(t, &target, first) {
 			next.Leader = first
 		}
+	}
+	if kind == chosen && slices.Contains(rest, target.Leader) && next.Leader != meta.NoLeader {
+		next.Leader = target.Leader
 	}
 	s.eligible(t, &next, old, func(r int32) bool { return lost(r) != LostNothing })
 	if len(next.ISR) == 0 {
@@ -228,6 +232,11 @@ func (s *partitionChange) lead(t *meta.Topic, old *meta.Partition, members, rest
 	others := slices.ContainsFunc(rest, s.recentlyHeard)
 	if b := s.broker(old.Leader); !others && len(rest) > 0 && b != nil && b.Stopping && !b.Fenced && !s.out[b.ID] && s.recentlyHeard(b.ID) {
 		return members, old.Leader // it goes on leading until another replica can
+	}
+	for _, r := range old.Replicas {
+		if slices.Contains(rest, r) && s.recentlyHeard(r) && s.fitToLead(t, old, r) {
+			return rest, r
+		}
 	}
 	for _, r := range old.Replicas {
 		if slices.Contains(rest, r) && s.recentlyHeard(r) {

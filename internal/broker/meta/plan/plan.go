@@ -48,6 +48,8 @@ type Env struct {
 	// not arrived yet. Nil: no decision waits for one. See partitionChange, R4.
 	AwaitHeartbeat    func(broker int32)
 	AwaitingHeartbeat func(broker int32) bool
+	// Vitals are those of the brokers' last heartbeats; see GiveWay.
+	Vitals ClusterVitals
 	// Charge counts partitions that a client creates or deletes, and returns an error if it is over
 	// its quota; nil: there is none.
 	Charge func(partitions int) error

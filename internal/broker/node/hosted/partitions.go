@@ -18,6 +18,8 @@ import (
 type Partitions struct {
 	Table *replica.Table
 	Image *atomic.Pointer[meta.Image]
+	// Outdated tells whether a partition has not applied its role in Image, and must serve nobody; nil: never.
+	Outdated func(*replica.Partition) bool
 }
 
 var (
@@ -25,9 +27,13 @@ var (
 	_ api.Finder     = Partitions{}
 )
 
+func (h Partitions) serves(p *replica.Partition) bool {
+	return p != nil && (h.Outdated == nil || !h.Outdated(p))
+}
+
 // Get implements api.Partitions.
 func (h Partitions) Get(name []byte, index int32) (api.Partition, error) {
-	if p := h.Table.Get(name, index); p != nil {
+	if p := h.Table.Get(name, index); h.serves(p) {
 		return p, nil
 	}
 	return nil, h.Absent(h.Image.Load().Topic(string(name)), index, kerr.UnknownTopicOrPartition)
@@ -35,7 +41,7 @@ func (h Partitions) Get(name []byte, index int32) (api.Partition, error) {
 
 // GetName implements api.Partitions.
 func (h Partitions) GetName(name string, index int32) (api.Partition, error) {
-	if p := h.Table.Named(name, index); p != nil {
+	if p := h.Table.Named(name, index); h.serves(p) {
 		return p, nil
 	}
 	return nil, h.Absent(h.Image.Load().Topic(name), index, kerr.UnknownTopicOrPartition)
@@ -43,7 +49,7 @@ func (h Partitions) GetName(name string, index int32) (api.Partition, error) {
 
 // GetByID implements api.Partitions.
 func (h Partitions) GetByID(id [16]byte, index int32) (api.Partition, error) {
-	if p := h.Table.ByID(id, index); p != nil {
+	if p := h.Table.ByID(id, index); h.serves(p) {
 		return p, nil
 	}
 	return nil, h.Absent(h.Image.Load().TopicByID(id), index, kerr.UnknownTopicID)
@@ -63,7 +69,7 @@ func (h Partitions) Absent(t *meta.Topic, index int32, unknown error) error {
 
 // Find implements api.Finder.
 func (h Partitions) Find(topic string, index int32) (*replica.Partition, error) {
-	if p := h.Table.Named(topic, index); p != nil {
+	if p := h.Table.Named(topic, index); h.serves(p) {
 		return p, nil
 	}
 	return nil, h.Absent(h.Image.Load().Topic(topic), index, kerr.UnknownTopicOrPartition)

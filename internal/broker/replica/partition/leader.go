@@ -126,6 +126,9 @@ type peer struct {
 	// since the controller refused to add it. Before that it is not proposed, because
 	// it may not know of its removal yet.
 	heardSince bool
+	// impaired: its disk is slow or hangs. Unless it is a member, the high watermark does not
+	// wait for it, and it is proposed only while the in-sync set is below the minimum.
+	impaired bool
 }
 
 // eligible tells whether the peer may join the in-sync set: it fetches under the
@@ -279,7 +282,9 @@ func (l *Leader) proposeJoin(e Effects) Effects {
 	}
 	var in []Replica
 	for i := range l.peers {
-		if p := &l.peers[i]; p.heardSince && p.eligible() && l.inSync(p) && !slices.Contains(l.state.ISR, p.id) {
+		p := &l.peers[i]
+		wanted := !p.impaired || l.underMin()
+		if wanted && p.heardSince && p.eligible() && l.inSync(p) && !slices.Contains(l.state.ISR, p.id) {
 			in = append(in, p.id)
 		}
 	}
@@ -304,6 +309,16 @@ func (l *Leader) SetBrokerEpoch(r Replica, epoch int64, now time.Time) Effects {
 		p.heardSince = p.heardSince || epoch != p.broker // it is back, or a new process
 		p.broker = epoch
 	}
+	return l.proposeJoin(l.advance(now))
+}
+
+// SetImpaired sets whether r gives way because of its disk. The controller removes such a member.
+func (l *Leader) SetImpaired(r Replica, impaired bool, now time.Time) Effects {
+	p := l.peer(r)
+	if p == nil || p.impaired == impaired {
+		return Effects{HW: l.hw}
+	}
+	p.impaired = impaired
 	return l.proposeJoin(l.advance(now))
 }
 
@@ -464,7 +479,8 @@ func (l *Leader) advance(now time.Time) Effects {
 	}
 	for i := range l.peers {
 		p := &l.peers[i]
-		if pos := l.position(p); pos < to && (l.member(p.id) || p.eligible() && p.mustReach == Unknown && l.caughtUp(p, now)) {
+		mayJoin := !p.impaired && p.eligible() && p.mustReach == Unknown
+		if pos := l.position(p); pos < to && (l.member(p.id) || mayJoin && l.caughtUp(p, now)) {
 			to = pos
 		}
 	}

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package plan
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/diagnose/condition"
+)
+
+// SlowFactor is how many times longer than those of other brokers a disk must take before it gives way to them.
+const SlowFactor = 4
+
+// Vitals are what a broker reports about itself in each heartbeat. They are immutable.
+type Vitals struct {
+	// DiskDelay is the longest that one of its data disks has taken to answer in the last seconds.
+	DiskDelay  time.Duration         `json:"disk_delay_ns"`
+	Conditions []condition.Condition `json:"conditions,omitempty"`
+}
+
+// PeerVitals are what the reply to a heartbeat tells about the other brokers. They are immutable.
+type PeerVitals struct {
+	// InService is the number of other brokers in service. The delays are the smallest and the upper median of theirs.
+	InService     int           `json:"in_service"`
+	QuickestDelay time.Duration `json:"quickest_delay_ns"`
+	MedianDelay   time.Duration `json:"median_delay_ns"`
+	// Conditions include those of fenced brokers.
+	Conditions []condition.Condition `json:"conditions,omitempty"`
+}
+
+// ClusterVitals are the current vitals by broker.
+type ClusterVitals map[int32]*Vitals
+
+// Complete tells whether every broker in service has reported. That is not so just after a change of the
+// controller, nor while a broker runs a release without vitals.
+func (v ClusterVitals) Complete(img *meta.Image) bool {
+	for b := range img.Brokers() {
+		if b.Active() && v[b.ID] == nil {
+			return false
+		}
+	}
+	return true
+}
+
+// PeersOf sums up the vitals of all brokers but one. It returns nil unless they are complete.
+func (v ClusterVitals) PeersOf(img *meta.Image, self int32) *PeerVitals {
+	if !v.Complete(img) {
+		return nil
+	}
+
+	peers := &PeerVitals{}
+	var delays []time.Duration
+	for b := range img.Brokers() {
+		if b.ID == self || v[b.ID] == nil {
+			continue
+		}
+		peers.Conditions = append(peers.Conditions, v[b.ID].Conditions...)
+		if b.Active() {
+			delays = append(delays, v[b.ID].DiskDelay)
+		}
+	}
+
+	if len(delays) > 0 {
+		slices.Sort(delays)
+		peers.InService = len(delays)
+		peers.QuickestDelay = delays[0]
+		peers.MedianDelay = delays[len(delays)/2]
+	}
+	return peers
+}
+
+// Impaired returns the brokers that report a condition, in order.
+func (v ClusterVitals) Impaired() []int32 {
+	return without(slices.Sorted(maps.Keys(v)), func(id int32) bool { return len(v[id].Conditions) == 0 })
+}
+
+func (v ClusterVitals) conditionsOf(id int32) []condition.Condition {
+	if v[id] == nil {
+		return nil
+	}
+	return v[id].Conditions
+}
+
+// silence returns for how long from has not reached to, or 0 if it reports no such thing.
+func (v ClusterVitals) silence(from, to int32) time.Duration {
+	for _, c := range v.conditionsOf(from) {
+		if c.Kind == condition.Unreachable && c.Peer == to {
+			return c.Delay
+		}
+	}
+	return 0
+}

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package health
+
+import (
+	"slices"
+	"time"
+
+	"gregor/internal/broker/meta/plan"
+	"gregor/internal/broker/storage"
+	"gregor/internal/diagnose/condition"
+)
+
+const (
+	// stalledAfter is when reports and clients' metadata stop waiting for a disk.
+	stalledAfter = 2 * time.Second
+	// slowAfter is by how much a disk's slow time must exceed its quick time.
+	slowAfter = 6 * time.Second
+	// hangsAloneAfter is for how long another broker must have done better than a disk that hangs. Disks that hang
+	// together do not resume at the same instant.
+	hangsAloneAfter = 3 * time.Second
+	// peakWindow is for how long a delay counts in comparisons. It is longer than idleProbeInterval.
+	peakWindow = 5 * time.Second
+
+	// A disk that gave way must be quick for firstProbation before it counts again. That time doubles with each relapse, up
+	// to longestProbation, and is reset after forgiveAfter without one.
+	firstProbation   = 10 * time.Second
+	longestProbation = 320 * time.Second
+	forgiveAfter     = 10 * time.Minute
+)
+
+// Limits are the settings by which disks are judged.
+type Limits struct {
+	// Slow is the delay from which a disk may be slow; 0: none is.
+	Slow time.Duration
+	// Hang is how long a disk may leave a call unanswered.
+	Hang time.Duration
+}
+
+// sample is what is known at one tick.
+type sample struct {
+	storage.Delays
+	// late is how long the tick itself waited for a processor.
+	late time.Duration
+	// peers is nil if nothing current is known about the other brokers.
+	peers *plan.PeerVitals
+	// noVitals reports that the controller answers, but the cluster has a release without vitals.
+	noVitals bool
+}
+
+// disk judges one disk. It is pure, and its time is the number of samples, so a pause of the process does not count.
+type disk struct {
+	recent  [peakWindow / tick]time.Duration
+	samples int
+
+	// unanswered is for how long a call has been seen pending, and unansweredAlone the part of it in which a peer did better.
+	unanswered, unansweredAlone time.Duration
+	// These scores rise with each bad sample and fall with each good one, between 0 and slowAfter.
+	slowerThanPeers, verySlow time.Duration
+
+	hangs, hangsAlone bool
+	// slow names a disk whatever the others do.
+	slow     bool
+	givesWay bool
+	// delay is the peak at the last slow sample.
+	delay time.Duration
+
+	probation time.Duration
+	// quick is the part of the probation that has passed, and healthy the time since its end.
+	quick, healthy time.Duration
+}
+
+func (d *disk) observe(s sample, limits Limits) {
+	delay := max(s.Probe, s.Pending)
+	d.recent[d.samples%len(d.recent)] = delay
+	d.samples++
+	d.observePending(s, limits)
+
+	// A process that lacks processor time also measures long syncs.
+	slow := limits.Slow > 0 && delay >= limits.Slow && delay >= plan.SlowFactor*s.late
+	if slow || d.hangs {
+		d.delay = d.peak()
+	}
+	d.verySlow = score(d.verySlow, slow && delay/plan.SlowFactor >= limits.Slow)
+	d.slow = d.verySlow == slowAfter || d.slow && d.verySlow > 0
+
+	worse := slow
+	if s.peers != nil {
+		worse = slow && s.peers.InService > 0 && delay/plan.SlowFactor >= s.peers.MedianDelay
+	}
+	if s.peers != nil || !slow {
+		d.slowerThanPeers = score(d.slowerThanPeers, worse)
+	}
+	d.updateProbation(worse || d.hangs)
+}
+
+func (d *disk) observePending(s sample, limits Limits) {
+	d.unanswered = min(d.unanswered+tick, s.Pending)
+	peerAnswers := s.peers != nil && s.peers.InService > 0 && s.peers.QuickestDelay <= d.unanswered/plan.SlowFactor
+	if peerAnswers || s.noVitals {
+		d.unansweredAlone = min(d.unansweredAlone+tick, d.unanswered)
+	} else {
+		d.unansweredAlone = 0
+	}
+
+	d.hangs = d.unanswered >= limits.Hang
+	d.hangsAlone = d.hangs && (d.hangsAlone || d.unansweredAlone >= hangsAloneAfter)
+}
+
+func (d *disk) updateProbation(bad bool) {
+	switch {
+	case d.givesWay && bad:
+		// A single slow sync must not restart a long probation, but a disk that is slow a fifth of the time never ends it.
+		d.quick = max(0, d.quick-plan.SlowFactor*tick)
+	case d.givesWay:
+		d.quick += tick
+		d.givesWay = d.quick < d.probation
+	case d.hangsAlone || d.slowerThanPeers == slowAfter:
+		if d.healthy >= forgiveAfter {
+			d.probation = 0
+		}
+		d.givesWay = true
+		d.probation = min(max(2*d.probation, firstProbation), longestProbation)
+		d.quick, d.healthy = 0, 0
+	default:
+		d.healthy += tick
+	}
+}
+
+func score(old time.Duration, bad bool) time.Duration {
+	if bad {
+		return min(old+tick, slowAfter)
+	}
+	return max(old-tick, 0)
+}
+
+func (d *disk) peak() time.Duration { return slices.Max(d.recent[:]) }
+
+func (d *disk) stalled() bool { return d.unanswered >= stalledAfter }
+
+// condition returns that of the disk without its names, and false if it has none.
+func (d *disk) condition() (condition.Condition, bool) {
+	if d.hangs {
+		return condition.Condition{Kind: condition.DiskHangs, Delay: d.unanswered, GivesWay: d.hangsAlone}, true
+	}
+	recovering := d.peak() < d.delay/plan.SlowFactor
+	return condition.Condition{Kind: condition.DiskSlow, Delay: d.delay, GivesWay: d.givesWay, Recovering: recovering}, d.slow || d.givesWay
+}

@@ -1,0 +1,279 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package health finds the partial failures of a node: disks that hang or are slow, and brokers that it cannot
+// reach. Heartbeats carry them to the controller, which moves work away (plan.GiveWay) and replies with those of the others.
+package health
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/base/wait"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/meta/plan"
+	"gregor/internal/broker/replica"
+	"gregor/internal/broker/storage"
+	"gregor/internal/diagnose/condition"
+)
+
+const (
+	tick = 500 * time.Millisecond
+	// A disk is probed at each tick while it has a delay of suspectDelay, and otherwise every idleProbeInterval.
+	suspectDelay      = 100 * time.Millisecond
+	idleProbeInterval = 3 * time.Second
+	// resignInterval is how often a controller with a slow disk tries to have another take over.
+	resignInterval = 5 * time.Second
+	// controllerChange is how much longer than a session the conditions of other brokers are kept without news.
+	controllerChange = 3 * time.Second
+)
+
+// Config is what a Monitor needs of its node. No function may wait for a disk.
+type Config struct {
+	Node   int32
+	Limits func() Limits
+	// Session is broker.session.timeout.ms.
+	Session time.Duration
+	// Image is the newest metadata that the node knows.
+	Image func() *meta.Image
+	// Behind tells whether committed metadata wait to be applied.
+	Behind func() bool
+	// Source connects to a broker.
+	Source func(leader int32, lane int) replica.Source
+	// Act is called at each tick, on the monitor's goroutine.
+	Act func(*State)
+	// Resign has another controller take over if this one is active. It alone may wait.
+	Resign func(context.Context)
+	Log    *slog.Logger
+}
+
+// Dir is a log directory with its uses.
+type Dir struct {
+	*storage.Dir
+	Data, Metadata bool
+}
+
+// State is the result of one tick. It is immutable.
+type State struct {
+	// Own are the conditions of this node, and All include those of other brokers.
+	Own, All []condition.Condition
+	// Vitals are for the next heartbeat.
+	Vitals plan.Vitals
+	// Stalled reports that a disk has not answered for a short while.
+	Stalled bool
+	// Blocked is the condition of a disk whose hang stops the whole node, or nil.
+	Blocked *condition.Condition
+	// Fence reports that the broker is blocked, and that others can do its work.
+	Fence bool
+	// MetadataHangs and MetadataGivesWay are about the disk of the metadata log.
+	MetadataHangs, MetadataGivesWay bool
+}
+
+// Monitor watches a node between Start and Close. Its other methods may be called at any time, and never wait.
+//
+// Concurrency: one goroutine ticks, one resigns, and one for each silent broker probes. They take no lock of a log or a partition.
+type Monitor struct {
+	cfg     Config
+	state   atomic.Pointer[State]
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	// These belong to the goroutine that ticks. behind and connected are for how long metadata have waited, and the
+	// controller has answered.
+	dirs              []Dir
+	disks             []disk
+	behind, connected time.Duration
+
+	mu                 sync.Mutex // a leaf; guards the rest
+	links              map[int32]*link
+	peers              *plan.PeerVitals
+	peersAt, repliedAt time.Time
+}
+
+// New makes a Monitor that knows no condition.
+func New(cfg Config) *Monitor {
+	m := &Monitor{cfg: cfg, links: map[int32]*link{}, cancel: func() {}}
+	m.state.Store(&State{})
+	return m
+}
+
+// Start begins to watch.
+func (m *Monitor) Start(dirs []Dir) {
+	ctx, cancel := context.WithCancel(context.Background())
+	m.cancel = cancel
+	m.dirs = dirs
+	m.disks = make([]disk, len(dirs))
+	m.running.Go(func() { m.run(ctx) })
+	m.running.Go(func() { m.resignWhileSlow(ctx) })
+}
+
+// Close ends the goroutines.
+func (m *Monitor) Close() {
+	m.cancel()
+	m.running.Wait()
+}
+
+// State returns the result of the last tick.
+func (m *Monitor) State() *State { return m.state.Load() }
+
+// Vitals implements membership.Health.
+func (m *Monitor) Vitals() (vitals *plan.Vitals, fence bool) {
+	s := m.State()
+	return &s.Vitals, s.Fence
+}
+
+// Replied implements membership.Health.
+func (m *Monitor) Replied(peers *plan.PeerVitals) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.repliedAt = time.Now()
+	if peers != nil {
+		m.peers, m.peersAt = peers, m.repliedAt
+	}
+}
+
+func (m *Monitor) run(ctx context.Context) {
+	ticker := time.NewTicker(tick)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case due := <-ticker.C:
+			next := m.check(ctx, time.Since(due))
+			previous := m.state.Swap(next)
+			m.cfg.Act(next)
+			m.logChanges(previous, next)
+		}
+	}
+}
+
+func (m *Monitor) resignWhileSlow(ctx context.Context) {
+	for wait.Sleep(ctx, resignInterval) == nil {
+		if m.State().MetadataGivesWay {
+			attempt, cancel := context.WithTimeout(ctx, resignInterval)
+			m.cfg.Resign(attempt)
+			cancel()
+		}
+	}
+}
+
+func (m *Monitor) check(ctx context.Context, late time.Duration) *State {
+	m.behind = lasted(m.behind, m.cfg.Behind())
+	shared, ofPeers := m.readReplies()
+	shared.late = late
+
+	s := m.checkDisks(shared)
+	s.Vitals.Conditions = s.Own
+	s.Own = slices.Concat(s.Own, m.checkLinks(ctx))
+	// A broker that was cut off from the controller too must probe its links again before it blames others.
+	if m.connected > linkProbeTimeout+tick {
+		s.Vitals.Conditions = s.Own
+	}
+	s.All = slices.Concat(s.Own, ofPeers)
+	return s
+}
+
+// readReplies returns what the samples of all disks share, and the conditions of other brokers.
+func (m *Monitor) readReplies() (shared sample, ofPeers []condition.Condition) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.connected = lasted(m.connected, time.Since(m.repliedAt) <= m.cfg.Session)
+
+	age, keep := time.Since(m.peersAt), m.cfg.Session+controllerChange
+	if age > keep {
+		return sample{noVitals: m.connected > keep && m.cfg.Image().BrokerCount() > 1}, nil
+	}
+	if age <= m.cfg.Session {
+		shared.peers = m.peers
+	}
+	return shared, m.peers.Conditions
+}
+
+func (m *Monitor) checkDisks(shared sample) *State {
+	s := &State{}
+	appendsHang, dataDiskAnswers := false, false
+	for i, dir := range m.dirs {
+		d := &m.disks[i]
+		if dir.Err() != nil { // It is reported as offline.
+			dir.SetStalled(false)
+			continue
+		}
+		delays := m.measure(dir, d, shared)
+
+		s.Stalled = s.Stalled || d.stalled()
+		if dir.Data {
+			s.Vitals.DiskDelay = max(s.Vitals.DiskDelay, d.peak())
+			appendsHang = appendsHang || delays.Append >= stalledAfter
+			dataDiskAnswers = dataDiskAnswers || !d.hangs
+		}
+		if dir.Metadata {
+			s.MetadataHangs, s.MetadataGivesWay = d.hangs, d.givesWay
+		}
+		if c, found := d.condition(); found {
+			c.Node = m.cfg.Node
+			c.Dir, c.DirID = dir.Path(), dir.ID()
+			s.Own = append(s.Own, c)
+		}
+	}
+
+	// The other disks are of no use once the fetchers or the metadata wait for the one that hangs. Without vitals the
+	// controller cannot move the replicas of a single disk.
+	wholeNode := !dataDiskAnswers || s.MetadataHangs || appendsHang || m.behind >= stalledAfter || shared.noVitals
+	for i, c := range s.Own {
+		if c.Kind == condition.DiskHangs && (wholeNode || m.State().Blocked != nil) {
+			s.Blocked = &s.Own[i]
+			s.Fence = s.Fence || c.GivesWay
+		}
+	}
+	return s
+}
+
+// measure gives a disk its sample, and starts a probe if one is due.
+func (m *Monitor) measure(dir Dir, d *disk, s sample) storage.Delays {
+	s.Delays = dir.Delays(time.Now())
+	limits := m.cfg.Limits()
+	d.observe(s, limits)
+	dir.SetStalled(d.stalled())
+
+	delay := max(s.Probe, s.Pending)
+	suspect := delay >= suspectDelay || limits.Slow > 0 && delay >= limits.Slow || m.behind > tick
+	// The only broker has nobody to give way to, so its idle disk may sleep.
+	due := d.samples%int(idleProbeInterval/tick) == 0 && m.cfg.Image().BrokerCount() > 1
+	if suspect || due {
+		dir.Probe()
+	}
+	return s.Delays
+}
+
+// lasted adds a tick to the time for which something has held without a break.
+func lasted(before time.Duration, holds bool) time.Duration {
+	if !holds {
+		return 0
+	}
+	return before + tick
+}
+
+func (m *Monitor) logChanges(previous, next *State) {
+	for _, c := range next.Own {
+		same := func(o condition.Condition) bool {
+			return sameSubject(c, o) && c.Kind == o.Kind && c.GivesWay == o.GivesWay
+		}
+		if !slices.ContainsFunc(previous.Own, same) {
+			m.cfg.Log.Warn("this node is impaired", "cause", c.String(), "gives_way", c.GivesWay)
+		}
+	}
+	for _, c := range previous.Own {
+		if !slices.ContainsFunc(next.Own, func(o condition.Condition) bool { return sameSubject(c, o) }) {
+			m.cfg.Log.Info("an impairment of this node has ended", "was", c.String())
+		}
+	}
+	if next.Fence && !previous.Fence {
+		m.cfg.Log.Error("this broker asks to be fenced until its disk answers", "dir", next.Blocked.Dir)
+	}
+}
+
+func sameSubject(a, b condition.Condition) bool { return a.Dir == b.Dir && a.Peer == b.Peer }

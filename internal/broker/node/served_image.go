@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package node
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/node/authz"
+	"gregor/internal/broker/replica"
+	"gregor/internal/config"
+)
+
+// servedImage is the metadata by which clients are authenticated, authorized and sent to brokers. Normally it is the
+// image that the partitions have applied. While they wait for a disk it runs ahead of them.
+//
+// Whatever relies on the partitions having applied a version, such as a change of an ISR, must use the applied image.
+type servedImage struct {
+	live   *config.Live
+	access *authz.Authorization
+	image  atomic.Pointer[meta.Image]
+	// diverges reports that image is not the applied one.
+	diverges atomic.Bool
+
+	mu              sync.Mutex // guards the rest, and changes of access; no disk is used beneath it
+	applied, newest *meta.Image
+	withdrawn       bool
+}
+
+func newServedImage(live *config.Live, access *authz.Authorization) *servedImage {
+	empty := meta.Empty()
+	s := &servedImage{live: live, access: access, applied: empty, newest: empty}
+	s.image.Store(empty)
+	return s
+}
+
+// Image implements api.Images.
+func (s *servedImage) Image() *meta.Image { return s.image.Load() }
+
+// loadRules makes the first rules of access control.
+func (s *servedImage) loadRules() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.access.Load(s.live.Broker().Security, s.newest)
+}
+
+// setApplied serves an image that the partitions have applied, unless a newer one is served. It is stored in
+// applied after its rules are in force, and before clients can see it.
+func (s *servedImage) setApplied(img *meta.Image, applied *atomic.Pointer[meta.Image]) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.advance(img)
+	s.applied = img
+	applied.Store(img)
+	s.publish()
+}
+
+// runAhead serves a committed image that the partitions may not have applied.
+func (s *servedImage) runAhead(img *meta.Image) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.advance(img)
+	s.publish()
+}
+
+// setWithdrawn shows this broker as fenced whatever the metadata say, because none arrive while their own disk hangs.
+func (s *servedImage) setWithdrawn(withdrawn bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.withdrawn != withdrawn {
+		s.withdrawn = withdrawn
+		s.publish()
+	}
+}
+
+func (s *servedImage) advance(img *meta.Image) {
+	if img.Version() < s.newest.Version() {
+		return
+	}
+	s.newest = img
+	if s.access.Loaded() {
+		s.access.Apply(s.live.Broker().Security, img)
+	}
+}
+
+func (s *servedImage) publish() {
+	img := s.newest
+	if s.withdrawn {
+		img = img.AsFenced(s.live.Broker().NodeID)
+	}
+	s.diverges.Store(img != s.applied)
+	s.image.Store(img)
+}
+
+// outdated tells whether a partition may have another role than it knows.
+func (s *servedImage) outdated(p *replica.Partition) bool {
+	if !s.diverges.Load() {
+		return false
+	}
+
+	img := s.Image()
+	self, topic := img.Broker(s.live.Broker().NodeID), img.TopicByID(p.ID())
+	if self == nil || self.Fenced || topic == nil {
+		return true
+	}
+	epoch, _ := p.LeaderEpoch()
+	state := topic.Partition(p.Index())
+	return state == nil || state.LeaderEpoch != epoch
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package replica
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"gregor/internal/broker/replica/partition"
+	"gregor/internal/broker/storage"
+	"gregor/internal/diagnose/condition"
+)
+
+// MarkImpaired tells the partitions that are led here which followers give way because of their disks. Call it about
+// once a second while there are conditions, and once after the last has ended.
+func (t *Table) MarkImpaired(conditions []condition.Condition, now time.Time) {
+	for _, p := range t.All() {
+		if p.role.Load().leads {
+			p.markImpaired(conditions, now)
+		}
+	}
+}
+
+func (p *Partition) markImpaired(conditions []condition.Condition, now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.leader == nil {
+		return
+	}
+
+	members, durable := p.membership.Load(), p.config.Load().Log.Durable
+	for i, dir := range members.dirs {
+		impaired := slices.ContainsFunc(conditions, func(c condition.Condition) bool { return c.DirID == dir && c.HoldsUp(durable) })
+		p.applyEffects(p.leader.SetImpaired(partition.Replica(members.replicas[i]), impaired, now))
+	}
+}
+
+// stalledStatus is Status without the partition's mutex, whose holder may wait for the lock of a log that hangs in a write.
+func (p *Partition) stalledStatus(r *role) Status {
+	s := Status{Leads: r.leads, LeaderEpoch: r.epoch, Follows: r.follows, Lag: p.lag.Load(), FetchFails: p.fetchFails.Load()}
+	if members := p.membership.Load(); r.leads && members != nil {
+		s.UnderMin = r.underMin
+		s.AtMin = len(members.isr) == min(p.config.Load().MinISR, len(members.replicas))
+		s.UnderReplicated = len(members.isr) < len(members.replicas)
+	}
+	return s
+}
+
+var errStalled = errors.New("replica: the disk does not answer")
+
+// listTruncated lists the copies of truncated records. While the disk is stalled it returns the last list, with an error.
+func (p *Partition) listTruncated(log *storage.Log) ([]storage.TruncatedRecords, error) {
+	if log.Dir().Stalled() {
+		if last := p.lastTruncated.Load(); last != nil {
+			return *last, errStalled
+		}
+		return nil, errStalled
+	}
+
+	kept, err := log.Truncated()
+	if err == nil {
+		p.lastTruncated.Store(&kept)
+	}
+	return kept, err
+}

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"encoding/binary"
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/base/vfs"
+)
+
+// diskProbeName is a file that is overwritten and synced to time the disk. Nothing reads it.
+const diskProbeName = "gregor-disk-probe"
+
+// watchdog times a directory's disk. Its users take no lock, because whoever holds one may be waiting for that disk.
+type watchdog struct {
+	wake    chan struct{} // capacity 1
+	began   atomic.Int64  // when the probe under way began, relative to Dir.opened; 0: there is none
+	took    atomic.Int64  // the duration of the last probe
+	stalled atomic.Bool
+	usage   atomic.Pointer[vfs.Usage] // the last that was read
+}
+
+// Delays are the response times of a disk at one moment.
+type Delays struct {
+	// Probe is the duration of the last probe that has ended.
+	Probe time.Duration
+	// Pending is the age of the oldest probe, commit or append that has not returned.
+	Pending time.Duration
+	// Append is the same for appends alone, which hold the locks of their logs.
+	Append time.Duration
+}
+
+// Delays never waits. Only one goroutine may call it, and appends are timed to the accuracy of its calls.
+func (d *Dir) Delays(now time.Time) Delays {
+	age := func(since time.Time) time.Duration {
+		if since.IsZero() {
+			return 0
+		}
+		return now.Sub(since)
+	}
+	delays := Delays{Probe: time.Duration(d.watchdog.took.Load()), Append: age(d.AppendSince(now))}
+	delays.Pending = max(delays.Append, age(d.CommitSince()))
+	if began := d.watchdog.began.Load(); began != 0 {
+		delays.Pending = max(delays.Pending, now.Sub(d.opened)-time.Duration(began))
+	}
+	return delays
+}
+
+// Probe has a small write synced in the background, so that Delays also knows an idle disk.
+func (d *Dir) Probe() {
+	select {
+	case d.watchdog.wake <- struct{}{}:
+	default:
+	}
+}
+
+// SetStalled sets the result of Stalled.
+func (d *Dir) SetStalled(stalled bool) { d.watchdog.stalled.Store(stalled) }
+
+// Stalled tells whether the disk does not answer. Reports then use what they last read, and take no lock of a log.
+func (d *Dir) Stalled() bool { return d.watchdog.stalled.Load() }
+
+// prober is the goroutine that runs probes; quit ends it.
+func (d *Dir) prober() {
+	defer d.running.Done()
+	for {
+		select {
+		case <-d.quit:
+			return
+		case <-d.watchdog.wake:
+		}
+
+		began := time.Now()
+		d.watchdog.began.Store(int64(max(1, began.Sub(d.opened))))
+		// An error is an answer too. The logs find out by their own writes whether the disk is full or has failed.
+		_, _ = d.readUsage()
+		_ = d.writeProbe(began)
+		d.watchdog.took.Store(int64(time.Since(began)))
+		d.watchdog.began.Store(0)
+	}
+}
+
+func (d *Dir) writeProbe(now time.Time) error {
+	path := filepath.Join(d.path, diskProbeName)
+	// This file system does not wait for descriptors, whose lack says nothing about the disk.
+	f, err := d.cfg.FS.OpenRW(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		f, err = d.cfg.FS.Create(path)
+	}
+	if err != nil {
+		return err
+	}
+
+	// The content changes, because some file systems skip a write of the same bytes.
+	if _, err := f.WriteAt(binary.BigEndian.AppendUint64(nil, uint64(now.UnixNano())), 0); err != nil {
+		return errors.Join(err, f.Close())
+	}
+	return errors.Join(f.Datasync(), f.Close())
+}
+
+// readUsage asks the file system, unless the disk is stalled and has answered that before.
+func (d *Dir) readUsage() (vfs.Usage, error) {
+	if last := d.watchdog.usage.Load(); last != nil && d.Stalled() {
+		return *last, nil
+	}
+
+	usage, err := d.fs.Usage(d.path)
+	if err == nil {
+		d.watchdog.usage.Store(&usage)
+	}
+	return usage, err
+}
