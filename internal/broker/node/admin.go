@@ -37,7 +37,7 @@ func (n *Node) startAdmin(context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	n.admin = s
+	n.health.admin = s
 	if s.Moved() {
 		n.log.Info("the port of metrics is taken; a free one is used", "wanted", h.Addr, "addr", s.Addr())
 	}
@@ -63,17 +63,17 @@ func (n *Node) listenForAdmin(addr string) (net.Listener, error) {
 
 func (n *Node) closeAdmin(ctx context.Context) {
 	n.state.up.Store(false)
-	if n.admin != nil {
-		_ = n.admin.Close(ctx) // an error means that requests were cancelled
+	if n.health.admin != nil {
+		_ = n.health.admin.Close(ctx) // an error means that requests were cancelled
 	}
 }
 
 // HTTPAddr is the address of metrics and health checks, "" if they are not served.
 func (n *Node) HTTPAddr() string {
-	if n.admin == nil {
+	if n.health.admin == nil {
 		return ""
 	}
-	return n.admin.Addr()
+	return n.health.admin.Addr()
 }
 
 var errStarting = errors.New("the node is starting or stopping")
@@ -89,7 +89,7 @@ func (n *Node) ready() error {
 	if c := n.health.monitor.State().Blocked; c != nil {
 		return errors.New(c.String())
 	}
-	if b := n.served.Image().Broker(n.live.Broker().NodeID); b == nil || b.Fenced {
+	if b := n.health.served.Image().Broker(n.live.Broker().NodeID); b == nil || b.Fenced {
 		return errors.New("the broker is fenced")
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"gregor/internal/broker/node/admin"
 	"gregor/internal/broker/node/health"
 	"gregor/internal/diagnose/condition"
 )
@@ -27,6 +28,8 @@ type healthHost struct {
 	served  *servedImage
 	quorum  *quorumMember
 	server  *server
+	// admin serves metrics and health checks. The start sets it, unless they are turned off.
+	admin *admin.Server
 	// essential has the metrics that never wait for a disk.
 	essential *prometheus.Registry
 
@@ -34,14 +37,14 @@ type healthHost struct {
 	disconnectedAt time.Time
 }
 
-func (n *Node) makeHealth() {
-	h := &healthHost{env: n.env(), served: n.served, quorum: n.quorum, server: n.server, essential: prometheus.NewRegistry()}
+func (n *Node) makeMonitor() {
+	h := n.health
+	h.quorum = n.quorum
 	h.monitor = health.New(health.Config{
-		Node: n.live.Broker().NodeID, Session: n.live.Broker().Quorum.BrokerSession, Limits: h.limits, Image: n.served.Image,
+		Node: n.live.Broker().NodeID, Session: n.live.Broker().Quorum.BrokerSession, Limits: h.limits, Image: h.served.Image,
 		Behind: h.behind, Source: n.connector.Source, Act: h.act, Log: n.log,
 		Resign: func(ctx context.Context) { h.quorum.raft.TransferLeadership(ctx) },
 	})
-	n.health = h
 }
 
 // Conditions returns the partial failures of this node and of the other brokers. It never waits.
@@ -54,7 +57,7 @@ func (n *Node) registerEssential(cs ...prometheus.Collector) {
 }
 
 // inService tells whether no other broker can have taken this one's place without its partitions knowing.
-func (n *Node) inService() bool { return !n.served.diverges.Load() && n.control.inService() }
+func (n *Node) inService() bool { return !n.health.served.diverges.Load() && n.control.inService() }
 
 func (h *healthHost) start() {
 	var dirs []health.Dir
@@ -81,6 +84,7 @@ func (h *healthHost) gatherer() prometheus.Gatherer {
 
 // act implements health.Config.Act.
 func (h *healthHost) act(s *health.State) {
+	h.quorum.diskHangs.Store(s.MetadataHangs)
 	if s.Stalled || h.served.diverges.Load() {
 		h.served.runAhead(h.quorum.raft.Committed())
 	}

@@ -110,11 +110,9 @@ type Node struct {
 	tier          *tierHost
 	coordination  *coordination
 	publisher     *publisher
-	served        *servedImage
 	health        *healthHost
 
-	// The start sets these two.
-	admin    *admin.Server // nil: metrics are not served
+	// The start sets the reporter.
 	reporter *report.Reporter
 }
 
@@ -190,7 +188,7 @@ func (c Config) withDefaults() Config {
 // made or opened later.
 func (n *Node) makeSecurity(rules *customrules.Rules) {
 	n.access = authz.New(n.live.Broker().Security, rules)
-	n.served = newServedImage(n.live, n.access)
+	n.health = &healthHost{env: n.env(), served: newServedImage(n.live, n.access), server: n.server, essential: prometheus.NewRegistry()}
 	n.quotas = quotas.New(n.live.Broker(), n.cfg.Now, rules.QuotaOverride)
 	n.audit = auditlog.New(auditlog.Config{
 		Settings: n.cfg.Settings, Live: n.live, Image: n.Image, Now: n.cfg.Now, Log: n.log, Started: n.state.started,
@@ -201,7 +199,7 @@ func (n *Node) makeSecurity(rules *customrules.Rules) {
 		Replica: func(topic string, index int32) *replica.Partition { return n.replicas.table.Named(topic, index) },
 	})
 	n.authenticator = authn.New(authn.Config{
-		Live: n.live, Image: n.served.Image, Now: n.cfg.Now, Custom: rules, Metrics: n.metrics,
+		Live: n.live, Image: n.health.served.Image, Now: n.cfg.Now, Custom: rules, Metrics: n.metrics,
 		Log: n.log, NetworkLog: n.logs.Logger(logWire),
 		Cluster:       func() string { return n.self.entry.Cluster },
 		AwaitMetadata: n.server.awaitOpen, LoginFailed: n.audit.LoginFailed, Refused: n.loginRefused,
@@ -217,7 +215,7 @@ func (n *Node) makeConnections() {
 	n.services = services.NewHost(services.Config{
 		Live: n.live, Image: n.Image, Registry: n.registry, Log: n.logs.Logger(loggers.Root), Logins: n.authenticator.HTTPLogins(),
 		Access: n.access, Audit: n.audit, Peers: n.connector, Advertised: n.Advertised, ServeLocal: n.server.serveLocal,
-		Admin: func() *admin.Server { return n.admin },
+		Admin: func() *admin.Server { return n.health.admin },
 	})
 }
 
@@ -246,7 +244,7 @@ func (n *Node) makeRoles(rules *customrules.Rules) {
 		env: shared, entry: entry, self: n.self, connector: n.connector, access: n.access, quotas: n.quotas, quorum: n.quorum,
 		policies: rules.Policies(),
 	}
-	n.makeHealth()
+	n.makeMonitor()
 	n.replicas = &replicaHost{
 		env: shared, fs: files, dirs: n.dirs, entry: entry, self: n.self, connector: n.connector,
 		schemaCheck: n.services.SchemaCheck, inService: n.inService, quorumLost: n.quorum.stopping.MajorityLost,
@@ -256,9 +254,9 @@ func (n *Node) makeRoles(rules *customrules.Rules) {
 		}),
 	}
 	n.tier = &tierHost{env: shared}
-	n.coordination = &coordination{env: shared, connector: n.connector, inService: n.inService, served: &n.served.image}
+	n.coordination = &coordination{env: shared, connector: n.connector, inService: n.inService, served: &n.health.served.image}
 	n.publisher = &publisher{
-		env: shared, settings: n.cfg.Settings, self: n.self, served: n.served, quotas: n.quotas, replicas: n.replicas,
+		env: shared, settings: n.cfg.Settings, self: n.self, served: n.health.served, quotas: n.quotas, replicas: n.replicas,
 		tier: n.tier, coordination: n.coordination, leadsQuorum: n.quorum.leads, published: n.cfg.Published,
 		publishing: make(chan struct{}, 1),
 		caughtUp:   !n.live.Broker().IsBroker, // A controller hosts nothing.

@@ -35,7 +35,7 @@ func (n *Node) buildAPI() error {
 	failed := func(c *api.Call, err error) {
 		n.logs.Logger(logAPI).Error("a request failed", "key", c.Key, "version", c.Version, "client_id", c.ClientID, "error", err)
 	}
-	here := hosted.Partitions{Table: n.replicas.table, Image: &n.served.image, Outdated: n.served.outdated}
+	here := hosted.Partitions{Table: n.replicas.table, Image: &n.health.served.image, Outdated: n.health.served.outdated}
 	limits := &n.quotas.Clients
 	controller := api.WithoutWaits(n.control.client)
 	n.server.sessions = api.NewSessions(b.Fetch.SessionSlots)
@@ -66,13 +66,13 @@ func (n *Node) buildAPI() error {
 		}).Routes(),
 		(&api.Elections{Controller: controller, Resign: n.quorum.resign}).Routes(),
 		(&api.Metadata{
-			Images: n.served, Creator: n.coordination.topics, NodeID: b.NodeID,
+			Images: n.health.served, Creator: n.coordination.topics, NodeID: b.NodeID,
 			DescribeLimit: func() int { return n.live.Broker().MaxPartitionsDescribed },
 		}).Routes(),
 		(&api.Topics{Controller: controller, DeleteEnabled: func() bool { return n.live.Broker().Creation.DeleteEnabled }}).Routes(),
-		(&api.Cluster{Images: n.served, Controller: controller, Quorum: n.quorum, NodeID: b.NodeID}).Routes(),
+		(&api.Cluster{Images: n.health.served, Controller: controller, Quorum: n.quorum, NodeID: b.NodeID}).Routes(),
 		(&api.Configs{Live: n.live, Image: n.Image, Controller: controller, Loggers: n.logs}).Routes(),
-		(&api.ACLs{Images: n.served, Controller: controller, Authorizer: func() bool { return b.Security.Authorizer }}).Routes(),
+		(&api.ACLs{Images: n.health.served, Controller: controller, Authorizer: func() bool { return b.Security.Authorizer }}).Routes(),
 		(&api.ScramUsers{Images: n, Controller: controller}).Routes(),
 		(&api.Tokens{Images: n, Controller: controller, Issuer: authn.TokenIssuer(n.live.Broker())}).Routes(),
 		(&api.ClientQuotas{Images: n, Controller: controller}).Routes(),

@@ -38,6 +38,9 @@ func (qm *quorumMember) voterIDs() (ids []int32) {
 // is known. It does not block.
 func (qm *quorumMember) leader() (id int32, addr string, ok bool) {
 	v, ok := qm.raft.Leader()
+	if qm.diskHangs.Load() {
+		v, ok = qm.raft.HeardLeader()
+	}
 	if !ok {
 		return -1, "", false
 	}

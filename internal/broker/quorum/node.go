@@ -47,6 +47,7 @@ type Node struct {
 	position       atomic.Pointer[Position]
 	checked        atomic.Pointer[checkedFile]
 	reportedLeader atomic.Pointer[Voter] // the leader according to the last FetchResponse
+	heardLeader    atomic.Pointer[heardLeader]
 	// leaderless is when the leader became unknown, as the time since createdAt; 0: it is
 	// known. It is no wall time, because the wall clock may be set.
 	createdAt       time.Time
@@ -239,6 +240,7 @@ func (n *Node) Step(m *pb.Message) error {
 		return err
 	}
 	n.keepAlive.received(m)
+	n.noteLeader(m)
 	return n.do(func() {
 		n.core.step(m)
 		n.core.recordActivity(m, time.Now())

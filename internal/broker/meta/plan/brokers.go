@@ -242,7 +242,7 @@ func Heartbeat(img *meta.Image, b HeartbeatRequest, shutdownApplied bool, env En
 	switch {
 	case now.Fenced && b.ShutDown:
 		reply.ShutDown = true
-	case now.Fenced && !b.Fence && reply.CaughtUp:
+	case now.Fenced && !b.Fence && reply.CaughtUp && (b.Vitals == nil || !b.Vitals.StayFenced):
 		next.Fenced, next.Stopping = false, false
 	case now.Fenced:
 	case b.Fence:

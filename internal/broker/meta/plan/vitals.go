@@ -19,6 +19,8 @@ type Vitals struct {
 	// DiskDelay is the longest that one of its data disks has taken to answer in the last seconds.
 	DiskDelay  time.Duration         `json:"disk_delay_ns"`
 	Conditions []condition.Condition `json:"conditions,omitempty"`
+	// StayFenced asks not to be unfenced: a disk blocks the broker, or is slow and not yet compared with the others.
+	StayFenced bool `json:"stay_fenced,omitempty"`
 }
 
 // PeerVitals are what the reply to a heartbeat tells about the other brokers. They are immutable.

@@ -62,6 +62,8 @@ type disk struct {
 	// slow names a disk whatever the others do.
 	slow     bool
 	givesWay bool
+	// uncompared reports that the disk has been slow for a while, without news of the other brokers.
+	uncompared bool
 	// delay is the peak at the last slow sample.
 	delay time.Duration
 
@@ -88,8 +90,11 @@ func (d *disk) observe(s sample, limits Limits) {
 	if s.peers != nil {
 		worse = slow && s.peers.InService > 0 && delay/plan.SlowFactor >= s.peers.MedianDelay
 	}
-	if s.peers != nil || !slow {
-		d.slowerThanPeers = score(d.slowerThanPeers, worse)
+	d.slowerThanPeers = score(d.slowerThanPeers, worse)
+	// A slow disk can itself keep the controller's replies away. The time counts, but the last sample needs a comparison.
+	d.uncompared = s.peers == nil && d.slowerThanPeers >= slowAfter/2
+	if d.uncompared {
+		d.slowerThanPeers = min(d.slowerThanPeers, slowAfter-tick)
 	}
 	d.updateProbation(worse || d.hangs)
 }

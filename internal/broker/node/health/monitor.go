@@ -102,6 +102,10 @@ func New(cfg Config) *Monitor {
 
 // Start begins to watch.
 func (m *Monitor) Start(dirs []Dir) {
+	for _, d := range dirs {
+		_, _ = d.Usage() // Reports get this value if the disk stalls before its first probe.
+	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
 	m.dirs = dirs
@@ -205,6 +209,7 @@ func (m *Monitor) checkDisks(shared sample) *State {
 		delays := m.measure(dir, d, shared)
 
 		s.Stalled = s.Stalled || d.stalled()
+		s.Vitals.StayFenced = s.Vitals.StayFenced || d.uncompared && !shared.noVitals
 		if dir.Data {
 			s.Vitals.DiskDelay = max(s.Vitals.DiskDelay, d.peak())
 			appendsHang = appendsHang || delays.Append >= stalledAfter
@@ -226,6 +231,7 @@ func (m *Monitor) checkDisks(shared sample) *State {
 	for i, c := range s.Own {
 		if c.Kind == condition.DiskHangs && (wholeNode || m.State().Blocked != nil) {
 			s.Blocked = &s.Own[i]
+			s.Vitals.StayFenced = true
 			s.Fence = s.Fence || c.GivesWay
 		}
 	}

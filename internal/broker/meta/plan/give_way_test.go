@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package plan
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/diagnose/condition"
+)
+
+func diskOf(node int32, kind condition.Kind) condition.Condition {
+	return condition.Condition{Kind: kind, Node: node, DirID: dir(byte(node)), Delay: time.Second, GivesWay: true}
+}
+
+func unreached(from, to int32, seconds int) condition.Condition {
+	return condition.Condition{Kind: condition.Unreachable, Node: from, Peer: to, Delay: time.Duration(seconds) * time.Second}
+}
+
+func reporting(conditions ...condition.Condition) Env {
+	vitals := ClusterVitals{1: {}, 2: {}, 3: {}}
+	for _, c := range conditions {
+		v := vitals[c.Node]
+		v.Conditions = append(v.Conditions, c)
+		if c.Kind != condition.Unreachable {
+			v.DiskDelay = c.Delay
+		}
+	}
+	return Env{Vitals: vitals}
+}
+
+func settingOfT(key, value string) meta.Record {
+	return meta.ConfigRecord{Resource: meta.Resource{Type: meta.TopicResource, Name: "t"}, Key: key, Value: &value}
+}
+
+// onThreeBrokers has a partition t-0, which the first member of isr leads.
+func onThreeBrokers(t *testing.T, minISR int, isr ...int32) *meta.Image {
+	id := meta.UUID{15: 9}
+	p := meta.Partition{Replicas: []int32{1, 2, 3}, Dirs: []meta.UUID{dir(1), dir(2), dir(3)}, ISR: isr, Leader: isr[0]}
+	return with(t, cluster(t, 3),
+		meta.TopicRecord{Name: "t", ID: id}, meta.PartitionRecord{Topic: id, Partition: p}, settingOfT(setMinISR, fmt.Sprint(minISR)))
+}
+
+// settled describes t-0 when neither GiveWay nor preferred elections change anything more.
+func settled(t *testing.T, img *meta.Image, env Env) string {
+	for range 5 {
+		gaveWay, _ := GiveWay(img, 10, env)
+		img = with(t, img, gaveWay...)
+		elected, _ := ElectPreferredLeaders(img, 10, env)
+		img = with(t, img, elected...)
+		if p := img.Partition("t", 0); len(gaveWay)+len(elected) == 0 {
+			return fmt.Sprint(p.Leader, " leads ", p.ISR)
+		}
+	}
+	return "flaps"
+}
+
+func TestGiveWay(t *testing.T) {
+	t.Parallel()
+	const slow, hangs = condition.DiskSlow, condition.DiskHangs
+	otherDisk := diskOf(3, slow)
+	otherDisk.DirID = dir(99)
+	busy, oldRelease, unheard := reporting(diskOf(3, slow)), reporting(diskOf(3, slow)), reporting(diskOf(3, slow))
+	busy.Vitals[2].DiskDelay = time.Second / 2
+	delete(oldRelease.Vitals, 2)
+	unheard.RecentlyHeard = func(id int32) bool { return id != 2 }
+	for _, c := range []struct {
+		name   string
+		minISR int
+		env    Env
+		want   string
+	}{
+		{"slow follower", 2, reporting(diskOf(3, slow)), "1 leads [1 2]"},
+		{"slow leader", 2, reporting(diskOf(1, slow)), "2 leads [2 3]"},
+		{"slow but needed", 3, reporting(diskOf(1, slow)), "1 leads [1 2 3]"},
+		{"two slow", 2, reporting(diskOf(1, slow), diskOf(2, slow)), "1 leads [1 2 3]"},
+		{"another disk is slow", 2, reporting(otherDisk), "1 leads [1 2 3]"},
+		{"a member is hardly quicker", 2, busy, "1 leads [1 2 3]"},
+		{"a broker has no vitals", 2, oldRelease, "1 leads [1 2 3]"},
+		{"a member may have failed", 2, unheard, "1 leads [1 2 3]"},
+		{"hangs although needed", 3, reporting(diskOf(1, hangs)), "2 leads [2 3]"},
+		{"all hang", 1, reporting(diskOf(1, hangs), diskOf(2, hangs), diskOf(3, hangs)), "1 leads [1 2 3]"},
+		{"leader cut off", 2, reporting(unreached(2, 1, 6), unreached(3, 1, 6)), "2 leads [2 3]"},
+		{"leader cut off but needed", 3, reporting(unreached(2, 1, 6), unreached(3, 1, 6)), "2 leads [1 2 3]"},
+		{"only the first report", 2, reporting(unreached(2, 1, 6)), "1 leads [1 2 3]"},
+		{"follower cut off", 2, reporting(unreached(2, 1, 9)), "1 leads [1 3]"},
+		{"pair cut and all needed", 3, reporting(unreached(2, 1, 9), unreached(1, 2, 9)), "3 leads [1 2 3]"},
+	} {
+		if got := settled(t, onThreeBrokers(t, c.minISR, 1, 2, 3), c.env); got != c.want {
+			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+		}
+	}
+
+	notDurable := with(t, onThreeBrokers(t, 2, 1, 2, 3), settingOfT("gregor.durable", "false"))
+	if got, want := settled(t, notDurable, reporting(diskOf(3, slow))), "1 leads [1 2 3]"; got != want {
+		t.Errorf("slow follower of a topic that is not durable: %s, want %s", got, want)
+	}
+}
+
+func TestNoCombinationOfFaultsFlapsOrBreaksTheMinimum(t *testing.T) {
+	t.Parallel()
+	var faults []condition.Condition
+	for _, id := range []int32{1, 2, 3} {
+		faults = append(faults, diskOf(id, condition.DiskSlow), unreached(id, id%3+1, 9), unreached(id%3+1, id, 9))
+	}
+	for minISR := 1; minISR <= 3; minISR++ {
+		img := onThreeBrokers(t, minISR, 1, 2, 3)
+		for set := range 1 << len(faults) {
+			var present []condition.Condition
+			for i, f := range faults {
+				if set>>i&1 == 1 {
+					present = append(present, f)
+				}
+			}
+			got := settled(t, img, reporting(present...))
+			if _, isr, _ := strings.Cut(got, "leads"); len(strings.Fields(isr)) < minISR {
+				t.Fatalf("%v: %s, want a stable ISR of at least %d", present, got, minISR)
+			}
+		}
+	}
+}
+
+func TestImpairedReplicaJoinsOnlyWhereItIsNeeded(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		fault  condition.Condition
+		minISR int
+		joins  bool
+	}{
+		{diskOf(3, condition.DiskSlow), 2, false},
+		{diskOf(3, condition.DiskSlow), 3, true},
+		{diskOf(3, condition.DiskHangs), 3, false},
+		{diskOf(2, condition.DiskSlow), 2, true},
+		{unreached(3, 1, 6), 2, false},
+		{unreached(3, 2, 6), 2, true},
+	} {
+		img := onThreeBrokers(t, c.minISR, 1, 2)
+		proposal := ISRProposal{Topic: img.Topic("t").ID, ISR: []ISRMember{{1, -1}, {2, -1}, {3, -1}}}
+		records, _, err := AlterPartition(img, 1, 10, []ISRProposal{proposal}, reporting(c.fault))
+		if err != nil || len(records) > 0 != c.joins {
+			t.Errorf("%v, minimum %d: %d records, error %v; want broker 3 to join: %v", c.fault, c.minISR, len(records), err, c.joins)
+		}
+	}
+}
+
+func TestBlockedBrokerStaysFenced(t *testing.T) {
+	t.Parallel()
+	img := cluster(t, 3).AsFenced(1)
+	for _, stay := range []bool{false, true} {
+		_, reply, err := Heartbeat(img, HeartbeatRequest{Broker: 1, Epoch: 10, Applied: 10, Vitals: &Vitals{StayFenced: stay}}, true, Env{})
+		if err != nil || reply.Fenced != stay {
+			t.Errorf("fenced %v, error %v; want %v", reply.Fenced, err, stay)
+		}
+	}
+}
+
+func TestPeersHaveTheConditionsOfFencedBrokersButNotTheirDelays(t *testing.T) {
+	t.Parallel()
+	img, vitals := cluster(t, 3), reporting(diskOf(3, condition.DiskHangs)).Vitals
+	if got := vitals.PeersOf(img, 1); got.InService != 2 || got.QuickestDelay != 0 || got.MedianDelay != time.Second {
+		t.Errorf("peers = %+v, want two, with delays of 0 and 1 s", got)
+	}
+	if got := vitals.PeersOf(img.AsFenced(3), 1); got.MedianDelay != 0 || len(got.Conditions) != 1 {
+		t.Errorf("peers with broker 3 fenced = %+v, want its condition and no delay", got)
+	}
+}

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package health
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/base/wait"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/meta/plan"
+	"gregor/internal/broker/replica"
+	"gregor/internal/broker/storage"
+	"gregor/internal/diagnose/condition"
+)
+
+// rig is the monitor of broker 1 with two idle directories, of which the first has the metadata log.
+type rig struct {
+	*Monitor
+	disks       [2]*vfs.Faulty
+	peers       *plan.PeerVitals
+	behind, cut atomic.Bool
+}
+
+func newRig(t *testing.T) *rig {
+	img, _, err := meta.Empty().With([]meta.Record{
+		meta.BrokerRecord{Broker: meta.Broker{ID: 1}}, meta.BrokerRecord{Broker: meta.Broker{ID: 2}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &rig{peers: &plan.PeerVitals{InService: 1}}
+	r.Monitor = New(Config{
+		Node: 1, Limits: func() Limits { return limits }, Session: 2 * time.Second, Image: func() *meta.Image { return img },
+		Behind: r.behind.Load, Source: func(int32, int) replica.Source { return idleLeader{cut: &r.cut} },
+		Act: func(*State) {}, Resign: func(context.Context) {}, Log: slog.New(slog.DiscardHandler),
+	})
+
+	var dirs []Dir
+	for i, path := range []string{"/a", "/b"} {
+		r.disks[i] = vfs.NewFaulty(vfs.NewMem())
+		d, err := storage.OpenDir(storage.DirConfig{FS: r.disks[i], Path: path})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(d.Abandon)
+		dirs = append(dirs, Dir{Dir: d, Data: true, Metadata: i == 0})
+	}
+	r.Start(dirs)
+	t.Cleanup(r.Close)
+	return r
+}
+
+// after lets time pass in which heartbeats are answered.
+func (r *rig) after(d time.Duration) *State {
+	for range d / tick {
+		r.Replied(r.peers)
+		time.Sleep(tick)
+	}
+	synctest.Wait()
+	return r.State()
+}
+
+// idleLeader parks a fetch for its MaxWait, and answers nothing that was sent while it is cut off.
+type idleLeader struct {
+	replica.Source
+	cut *atomic.Bool
+}
+
+func (l idleLeader) Fetch(ctx context.Context, q *replica.FetchRequest) (*replica.FetchAnswer, error) {
+	if l.cut.Load() {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	return &replica.FetchAnswer{}, wait.Sleep(ctx, q.MaxWait)
+}
+
+func (idleLeader) Close() {}
+
+func TestHangOfAnIdleDiskFencesOnlyIfItBlocksTheNode(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name                      string
+		disk                      int
+		behind, oldRelease, fence bool
+	}{
+		{name: "one of two data disks", disk: 1},
+		{name: "metadata wait for it", disk: 1, behind: true, fence: true},
+		{name: "the controller knows no vitals", disk: 1, oldRelease: true, fence: true},
+		{name: "the metadata log's disk", fence: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			r.behind.Store(c.behind)
+			if c.oldRelease {
+				r.peers = nil
+			}
+			r.after(time.Minute)
+
+			resumed := make(chan struct{})
+			r.disks[c.disk].Add(vfs.Rule{Before: func(vfs.Call) { <-resumed }})
+			s := r.after(14 * time.Second)
+			if len(s.Own) != 1 || s.Own[0].Kind != condition.DiskHangs || !s.Own[0].GivesWay || s.Fence != c.fence {
+				t.Errorf("%s: state %+v, want one disk that hangs and gives way, and Fence %v", c.name, s, c.fence)
+			}
+			if _, err := r.dirs[c.disk].Usage(); err != nil {
+				t.Errorf("%s: Usage during the hang: %v", c.name, err)
+			}
+
+			close(resumed)
+			if s := r.after(time.Second); s.Fence || s.Stalled || len(s.Own) != 1 {
+				t.Errorf("%s: state just after the hang %+v, want only a probation", c.name, s)
+			}
+			if s := r.after(12 * time.Second); len(s.Own) > 0 {
+				t.Errorf("%s: conditions after the probation %v, want none", c.name, s.Own)
+			}
+		})
+	}
+}
+
+func TestLeaderIsUnreachableUntilAProbeIsAnswered(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		expect := func(when string, d time.Duration, want int) {
+			if got := r.after(d).Vitals.Conditions; len(got) != want {
+				t.Errorf("%s the conditions are %v, want %d", when, got, want)
+			}
+		}
+		ctx, moved := context.WithCancel(t.Context())
+		go r.Source(2, 0).Fetch(ctx, &replica.FetchRequest{MaxWait: time.Hour})
+		expect("while a fetch is parked", time.Minute, 0)
+		r.cut.Store(true)
+		expect("after the cut", 7*time.Second, 1)
+		moved()
+		expect("after its partitions have moved", time.Minute, 1)
+		r.cut.Store(false)
+		expect("after the repair", 6*time.Second, 0)
+	})
+}
+
+func TestScrapeDoesNotWaitForAStalledDisk(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var calls atomic.Int32
+		stalled := true
+		g := &Gatherer{
+			All: prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+				calls.Add(1)
+				time.Sleep(time.Minute)
+				return make([]*dto.MetricFamily, 1), nil
+			}),
+			Essential: prometheus.NewRegistry(), Stalled: func() bool { return stalled },
+		}
+		for range 10 {
+			if got, _ := g.Gather(); len(got) != 0 || calls.Load() != 1 {
+				t.Errorf("during a stall: %d other metrics after %d attempts, want 0 after 1", len(got), calls.Load())
+			}
+		}
+
+		stalled = false
+		if got, _ := g.Gather(); len(got) != 1 {
+			t.Errorf("a slow scrape without a stall has %d metrics, want 1", len(got))
+		}
+	})
+}
