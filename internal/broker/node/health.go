@@ -89,10 +89,9 @@ func (h *healthHost) act(s *health.State) {
 		h.served.runAhead(h.quorum.raft.Committed())
 	}
 
-	withdrawn := s.Fence || s.MetadataHangs && h.served.Image().BrokerCount() > 1
-	h.served.setWithdrawn(withdrawn)
+	h.served.setWithdrawn(s.Fence)
 	switch {
-	case !withdrawn:
+	case !s.Fence:
 		h.disconnectedAt = time.Time{}
 	case h.disconnectedAt.IsZero(), s.MetadataHangs && time.Since(h.disconnectedAt) >= disconnectInterval:
 		h.disconnectedAt = time.Now()

@@ -16,7 +16,7 @@ const SlowFactor = 4
 
 // Vitals are what a broker reports about itself in each heartbeat. They are immutable.
 type Vitals struct {
-	// DiskDelay is the longest that one of its data disks has taken to answer in the last seconds.
+	// DiskDelay is the longest that one of its disks has taken to answer in the last seconds.
 	DiskDelay  time.Duration         `json:"disk_delay_ns"`
 	Conditions []condition.Condition `json:"conditions,omitempty"`
 	// StayFenced asks not to be unfenced: a disk blocks the broker, or is slow and not yet compared with the others.

@@ -156,8 +156,12 @@ func (m *Monitor) run(ctx context.Context) {
 }
 
 func (m *Monitor) resignWhileSlow(ctx context.Context) {
+	// Controllers that are all slower than the other brokers must not pass the leadership around.
+	slowToo := func(c condition.Condition) bool {
+		return c.Node != m.cfg.Node && c.Dir != "" && m.cfg.Image().Controller(c.Node) != nil
+	}
 	for wait.Sleep(ctx, resignInterval) == nil {
-		if m.State().MetadataGivesWay {
+		if s := m.State(); s.MetadataGivesWay && !slices.ContainsFunc(s.All, slowToo) {
 			attempt, cancel := context.WithTimeout(ctx, resignInterval)
 			m.cfg.Resign(attempt)
 			cancel()
@@ -210,8 +214,8 @@ func (m *Monitor) checkDisks(shared sample) *State {
 
 		s.Stalled = s.Stalled || d.stalled()
 		s.Vitals.StayFenced = s.Vitals.StayFenced || d.uncompared && !shared.noVitals
+		s.Vitals.DiskDelay = max(s.Vitals.DiskDelay, d.peak())
 		if dir.Data {
-			s.Vitals.DiskDelay = max(s.Vitals.DiskDelay, d.peak())
 			appendsHang = appendsHang || delays.Append >= stalledAfter
 			dataDiskAnswers = dataDiskAnswers || !d.hangs
 		}

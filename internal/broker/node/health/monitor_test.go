@@ -28,11 +28,13 @@ type rig struct {
 	disks       [2]*vfs.Faulty
 	peers       *plan.PeerVitals
 	behind, cut atomic.Bool
+	resigned    atomic.Bool
 }
 
 func newRig(t *testing.T) *rig {
 	img, _, err := meta.Empty().With([]meta.Record{
 		meta.BrokerRecord{Broker: meta.Broker{ID: 1}}, meta.BrokerRecord{Broker: meta.Broker{ID: 2}},
+		meta.ControllerRecord{Controller: meta.Controller{ID: 2}},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -41,7 +43,7 @@ func newRig(t *testing.T) *rig {
 	r.Monitor = New(Config{
 		Node: 1, Limits: func() Limits { return limits }, Session: 2 * time.Second, Image: func() *meta.Image { return img },
 		Behind: r.behind.Load, Source: func(int32, int) replica.Source { return idleLeader{cut: &r.cut} },
-		Act: func(*State) {}, Resign: func(context.Context) {}, Log: slog.New(slog.DiscardHandler),
+		Act: func(*State) {}, Resign: func(context.Context) { r.resigned.Store(true) }, Log: slog.New(slog.DiscardHandler),
 	})
 
 	var dirs []Dir
@@ -124,6 +126,21 @@ func TestHangOfAnIdleDiskFencesOnlyIfItBlocksTheNode(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSlowControllerResignsUnlessAnotherIsSlowToo(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.disks[0].Add(vfs.Rule{Ops: vfs.OpSync, Before: func(vfs.Call) { time.Sleep(400 * ms) }})
+		for _, others := range [][]condition.Condition{{{Kind: condition.DiskSlow, Node: 2, Dir: "/a"}}, nil} {
+			r.peers = &plan.PeerVitals{InService: 1, Conditions: others}
+			r.after(time.Minute)
+			if got, want := r.resigned.Load(), others == nil; got != want {
+				t.Errorf("beside %v: resigned %v, want %v", others, got, want)
+			}
+		}
+	})
 }
 
 func TestLeaderIsUnreachableUntilAProbeIsAnswered(t *testing.T) {
