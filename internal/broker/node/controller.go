@@ -87,7 +87,7 @@ func (cp *controlPlane) start() {
 	cp.client = controllerapi.New(controllerapi.Config{
 		Node: b.NodeID, Local: cp.service, Follower: cp.quorum.raft,
 		Location: controllerLocation{
-			nodeID: b.NodeID, changed: cp.quorum.raft.LeaderChanged, leader: cp.quorum.leader, former: &cp.formerLeader,
+			nodeID: b.NodeID, changed: cp.quorum.raft.LeaderChanged, leader: cp.quorum.heardLeader, former: &cp.formerLeader,
 		},
 		Peer: cp.connector.ToControllers(), Timeout: b.RequestTimeout, Caller: api.CallerOf, Groups: cp.forwardedGroups,
 		ClientID: cp.quotas.ForwardedID,

@@ -84,14 +84,15 @@ func (h *healthHost) gatherer() prometheus.Gatherer {
 
 // act implements health.Config.Act.
 func (h *healthHost) act(s *health.State) {
-	h.quorum.diskHangs.Store(s.MetadataHangs)
 	if s.Stalled || h.served.diverges.Load() {
 		h.served.runAhead(h.quorum.raft.Committed())
 	}
 
-	h.served.setWithdrawn(s.Fence)
+	// An election takes a slow disk many syncs, and meanwhile the new controller moves this broker's partitions.
+	withdrawn := s.Fence || s.MetadataGivesWay && h.quorum.raft.MissedElection()
+	h.served.setWithdrawn(withdrawn)
 	switch {
-	case !s.Fence:
+	case !withdrawn:
 		h.disconnectedAt = time.Time{}
 	case h.disconnectedAt.IsZero(), s.MetadataHangs && time.Since(h.disconnectedAt) >= disconnectInterval:
 		h.disconnectedAt = time.Now()

@@ -39,9 +39,6 @@ type quorumMember struct {
 	access    *authz.Authorization
 	stopping  *shutdown.Quorum
 
-	// diskHangs is set while that of the metadata log does. The broker must still find the controller, to report it.
-	diskHangs atomic.Bool
-
 	raft     *quorum.Node
 	sender   *transport.Sender
 	receiver atomic.Pointer[transport.Receiver]

@@ -36,11 +36,14 @@ func (qm *quorumMember) voterIDs() (ids []int32) {
 
 // leader returns the node id and the address of the active controller. ok is false while none
 // is known. It does not block.
-func (qm *quorumMember) leader() (id int32, addr string, ok bool) {
-	v, ok := qm.raft.Leader()
-	if qm.diskHangs.Load() {
-		v, ok = qm.raft.HeardLeader()
-	}
+func (qm *quorumMember) leader() (id int32, addr string, ok bool) { return qm.locate(qm.raft.Leader()) }
+
+// heardLeader is the leader to which the broker sends its requests. Its session must not end because its voter waits for a disk.
+func (qm *quorumMember) heardLeader() (id int32, addr string, ok bool) {
+	return qm.locate(qm.raft.HeardLeader())
+}
+
+func (qm *quorumMember) locate(v quorum.Voter, ok bool) (int32, string, bool) {
 	if !ok {
 		return -1, "", false
 	}
