@@ -51,7 +51,8 @@ func settled(t *testing.T, img *meta.Image, env Env) string {
 		img = with(t, img, gaveWay...)
 		elected, _ := ElectPreferredLeaders(img, 10, env)
 		img = with(t, img, elected...)
-		if p := img.Partition("t", 0); len(gaveWay)+len(elected) == 0 {
+		if len(gaveWay)+len(elected) == 0 {
+			p := img.Partition("t", 0)
 			return fmt.Sprint(p.Leader, " leads ", p.ISR)
 		}
 	}

@@ -90,7 +90,9 @@ func (m *Monitor) checkLinks(ctx context.Context) (conditions []condition.Condit
 			m.running.Go(func() { m.probeLink(ctx, peer, l) })
 		}
 		if l.silence >= unreachableAfter {
-			conditions = append(conditions, condition.Condition{Kind: condition.Unreachable, Node: m.cfg.Node, Peer: peer, Delay: l.silence})
+			conditions = append(conditions, condition.Condition{
+				Kind: condition.Unreachable, Node: m.cfg.Node, Peer: peer, Delay: l.silence,
+			})
 		}
 	}
 	return conditions
