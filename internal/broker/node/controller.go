@@ -87,7 +87,7 @@ func (cp *controlPlane) start() {
 	cp.client = controllerapi.New(controllerapi.Config{
 		Node: b.NodeID, Local: cp.service, Follower: cp.quorum.raft,
 		Location: controllerLocation{
-			nodeID: b.NodeID, changed: cp.quorum.raft.LeaderChanged, leader: cp.quorum.leader, former: &cp.formerLeader,
+			nodeID: b.NodeID, changed: cp.quorum.raft.LeaderChanged, leader: cp.quorum.heardLeader, former: &cp.formerLeader,
 		},
 		Peer: cp.connector.ToControllers(), Timeout: b.RequestTimeout, Caller: api.CallerOf, Groups: cp.forwardedGroups,
 		ClientID: cp.quotas.ForwardedID,
@@ -227,6 +227,9 @@ func (cp *controlPlane) newMembers(env plan.Env) *controller.Members {
 			},
 			StillRunning: func(id int32) {
 				log.Info("a broker's heartbeat connection was closed, but the broker is there", "broker", id)
+			},
+			GaveWay: func(reporters []int32, partitions int) {
+				log.Warn("replicas give way, because a disk is slow or hangs, or a broker is unreachable", "reported_by", reporters, "partitions", partitions)
 			},
 			Preferred: func(partitions int) {
 				log.Info("leaders go back to their preferred replicas", "partitions", partitions)
