@@ -68,9 +68,9 @@ var gregorRows = []Property{
 		Doc:   "How fast segments are read again to find damage. 0 turns the scrubber off.",
 	},
 	{
-		Name: "gregor.validate.records", Type: String, Default: "compacted", Importance: Medium, Mode: ClusterWide,
+		Name: "gregor.validate.records", Type: String, Default: "all", Importance: Medium, Mode: ClusterWide,
 		Valid: oneOf("compacted", "all"),
-		Doc:   "Which compressed batches are inflated and checked: `compacted` those of compacted topics and of topics that recompress, `all` every one. Uncompressed batches are always checked.",
+		Doc:   "Which compressed batches are decompressed and checked. `all` checks every one, as Kafka does. `compacted` saves that CPU time except on compacted topics and those that recompress: a faulty client can then store unreadable batches, or wrong timestamps that mislead retention and searches by time. Uncompressed batches are always checked.",
 	},
 	{
 		Name: "gregor.journal.bytes", Type: Long, Default: "67108864", Importance: Low,

@@ -66,7 +66,7 @@ const (
 	hangs          = "Kafka does not respond to some requests that no client sends, for example with a resource twice."
 	bothStored     = "If a request has two batches for a partition, both are stored. Kafka drops the first and reports success."
 	lowestLevel    = "The lowest `metadata.version` is that of Kafka 4.2, because there are no clusters of older versions."
-	trustedHeader  = "A compressed batch is opened on compacted topics only, unless `gregor.validate.records` is `all`. Kafka opens all, and returns UNKNOWN_SERVER_ERROR if it cannot."
+	undecodable    = "A batch that cannot be decompressed is refused with CORRUPT_MESSAGE. Kafka returns UNKNOWN_SERVER_ERROR."
 	refusedBatches = "Batches that only brokers may write, and those with half of a producer's identity, are refused. Kafka stores them."
 	internalErrors = "Invalid names, operations and types have their own errors where Kafka fails with UNKNOWN_SERVER_ERROR."
 	isolation      = "An unknown isolation level means reading uncommitted records. Kafka returns UNKNOWN_SERVER_ERROR."
@@ -143,10 +143,7 @@ var differences = [...]Entry{
 	{API: kmsg.RemoveRaftVoter, Path: "ErrorMessage", Reason: betterReason},
 	{API: kmsg.DescribeConfigs, Path: "Resources.ErrorMessage", Reason: betterReason},
 	{API: kmsg.UpdateFeatures, Path: "ErrorMessage", Kafka: "only supports versions 7-33", Reason: lowestLevel},
-	{API: kmsg.Produce, Path: "Topics.Partitions*", Element: `"batch-(no-gzip|codec-7)"`, Reason: trustedHeader},
-	{API: kmsg.Fetch, Path: "Topics.Partitions*", Element: `"batch-no-gzip"`, Reason: trustedHeader},
-	{API: kmsg.ListOffsets, Path: "Topics.Partitions*", Element: `"batch-no-gzip"`, Reason: trustedHeader},
-	{API: kmsg.DescribeLogDirs, Path: "Dirs.Topics.Partitions.Size", Element: `"batch-no-gzip"`, Reason: trustedHeader},
+	{API: kmsg.Produce, Path: "Topics.Partitions*", Element: `"batch-(no-gzip|codec-7)"`, Reason: undecodable},
 	{API: kmsg.Produce, Path: "Topics.Partitions*", Element: `"batch-(delete-horizon|no-epoch)"`, Reason: refusedBatches},
 	{API: kmsg.Fetch, Path: "Topics.Partitions*", Element: `"batch-(delete-horizon|no-epoch)"`, Reason: refusedBatches},
 	{API: kmsg.ListOffsets, Path: "Topics.Partitions*", Element: `"batch-(delete-horizon|no-epoch)"`, Reason: refusedBatches},

@@ -177,6 +177,7 @@ func (s *fetchState) readForReplica(c *Call) {
 					Cut:         p.lastTruncation,
 					Flushed:     p.flushed,
 					Start:       p.logStart,
+					Cleaned:     p.cleaned,
 				}
 				r.Follower = &at
 			}

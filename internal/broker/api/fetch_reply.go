@@ -165,6 +165,13 @@ func (s *fetchState) encode(b []byte, i int) []byte {
 	if r.Restart != nil {
 		tags++
 	}
+	compacted := r.Compaction.CleanedByAll > 0 || r.Compaction.RemovedBelow > 0
+	if compacted {
+		tags++
+	}
+	if r.TimesRight {
+		tags++
+	}
 	b = append(b, byte(tags))
 	if r.Diverging != nil {
 		b = append(b, 0, 13)
@@ -184,6 +191,16 @@ func (s *fetchState) encode(b []byte, i int) []byte {
 		b = binary.AppendUvarint(b, tagRestart)
 		b = binary.AppendUvarint(b, uint64(8+len(r.Restart.Producers)))
 		b = append(fields.AppendInt64(b, r.Restart.Offset), r.Restart.Producers...)
+	}
+	if compacted {
+		b = binary.AppendUvarint(b, tagCompaction)
+		b = append(b, 16)
+		b = fields.AppendInt64(b, r.Compaction.CleanedByAll)
+		b = fields.AppendInt64(b, r.Compaction.RemovedBelow)
+	}
+	if r.TimesRight {
+		b = binary.AppendUvarint(b, tagTimesRight)
+		b = append(b, 0)
 	}
 	return b
 }

@@ -33,6 +33,7 @@ type fetchPartition struct {
 	logStart                int64 // of the follower
 	flushed, lastTruncation int64 // of the follower, from tagFlushed; -1: not given
 	recheck                 bool  // the follower has sent tagRecheck
+	cleaned                 int64 // of the follower, from tagCleaned
 
 	replicaPartition *replicaPartition // set for a replica's request
 	inRequest        bool              // the request names it; otherwise it has changed
@@ -86,6 +87,8 @@ func parseFetch(version int16, body []byte, s *fetchState) (fetchRequest, error)
 					p.flushed, p.lastTruncation = content.Int64(), content.Int64()
 				case tagRecheck:
 					p.recheck = true
+				case tagCleaned:
+					p.cleaned = content.Int64()
 				}
 			})
 			q.partitions++

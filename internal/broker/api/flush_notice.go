@@ -35,6 +35,12 @@ const (
 	tagLogEnd = 10000
 	// tagRestart is in the response too: an offset, and a producer snapshot; see replica.Restart.
 	tagRestart = 10010
+	// tagCleaned is in a partition of the request: the offset up to which the follower's log is compacted, int64.
+	tagCleaned = 10002
+	// tagCompaction is in a partition of the response: the two offsets of replica.Compaction.
+	tagCompaction = 10011
+	// tagTimesRight, without content, is in a partition of the response; see replica.Read.TimesRight.
+	tagTimesRight = 10012
 )
 
 // flushNoticeHandler accepts flushed offsets; replica.Table implements it.

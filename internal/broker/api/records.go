@@ -21,6 +21,7 @@ import (
 //     the low watermark. OFFSET_OUT_OF_RANGE: the offset is negative or above the high watermark.
 //   - The response waits until the replicas on all live brokers have the new start. Otherwise it is
 //     REQUEST_TIMED_OUT, with the lowest start; the leader has deleted the records all the same.
+//   - Differs from Kafka: it also waits for a replica that is down but can be elected, which would serve them again.
 //   - Differs from Kafka: if the offset is not above the log end, the request first waits, up to
 //     its timeout, for the high watermark. In a durable topic, a record acknowledged with acks=1 is
 //     below the high watermark only after the next flush, and its producer may delete it at once.

@@ -69,7 +69,7 @@ func TestDynamicSettingsTakeEffect(t *testing.T) {
 		"gregor.broker.drain":             {"", nil}, // read from the image by the controller
 		"gregor.durable":                  {"false", topic},
 		"gregor.scrub.bytes.per.second":   {"77", func() string { return fmt.Sprint(n.dirs.All()[0].ScrubRate()) }},
-		"gregor.validate.records":         {"all", topic},
+		"gregor.validate.records":         {"compacted", topic},
 
 		"cordoned.log.dirs":              {"", nil}, // TestCordonedDirectory
 		"listeners":                      {"", nil}, // TestListenersComeAndGo

@@ -5,6 +5,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -30,6 +31,9 @@ func (p *Partition) Append(records []byte, acks int16, o AppendOptions) (Result,
 
 // MaxBatch returns the present max.message.bytes.
 func (p *Partition) MaxBatch() int { return p.config.Load().MaxMessageBytes }
+
+// maxRatio times max.message.bytes is the size to which a batch may decompress.
+const maxRatio = 100
 
 // check is everything that needs no lock: frame, checksum, records.
 func (p *Partition) check(records []byte, o AppendOptions) (batch.View, error) {
@@ -65,6 +69,10 @@ func (p *Partition) check(records []byte, o AppendOptions) (batch.View, error) {
 	}
 	rules := c.Rules
 	rules.Now = p.table.config.Now().UnixMilli()
+	if !rules.Compacted && rules.MaxInflated == 0 {
+		// The limit grows with max.message.bytes, except where the cleaner has to hold a whole body in memory.
+		rules.MaxInflated = max(batch.DefaultMaxInflated, maxRatio*min(c.MaxMessageBytes, math.MaxInt32/maxRatio))
+	}
 	v, info, err := batch.Validate(v, rules)
 	if err == nil && c.CheckSchemas != nil {
 		err = c.CheckSchemas(v)

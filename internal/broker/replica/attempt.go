@@ -252,12 +252,14 @@ func intactBatch(b []byte) (v batch.View, rest []byte) {
 func (m *attempt) fits(epoch, id int32, at int64, h storage.Hole) bool {
 	here, behind := m.log.EpochAt(at), m.epoch
 	if epoch == here {
-		return true
+		from, unknown := m.log.UnknownEpochFrom()
+		inDoubt := unknown && at >= from && here == m.log.EpochAt(from)
+		return !inDoubt || !m.leads || m.p.hasCommitted(id)
 	}
 	if h.Next < m.log.End() {
 		behind = m.log.EpochAt(h.Next)
 	}
-	if epoch < here || epoch > behind {
+	if epoch < m.log.EpochAt(h.First-1) || epoch > behind {
 		return false
 	}
 	if !m.leads {

@@ -676,14 +676,16 @@ func (s *memSource) read(a *FetchAnswer, m *member, q *FetchRequest, parts []Fet
 				CurrentLeaderEpoch: x.LeaderEpoch,
 				LastFetchedEpoch:   x.LastEpoch,
 			}
-			rq.Recheck = x.Recheck
+			rq.Recheck, rq.Copies, rq.Replica = x.Recheck, true, s.me
 			if first {
 				rq.Follower = &FollowerPosition{Replica: s.me, BrokerEpoch: q.BrokerEpoch, Cut: x.Cut, Flushed: x.Flushed, Start: x.Start}
+				rq.Follower.Cleaned = x.Cleaned
 			}
 			r, err = p.Read(rq)
 			at = append(at, awaited{p, r.Bound})
 		}
 		out.Code, out.HighWatermark, out.Start, out.Diverging = Code(err), r.HighWatermark, r.LogStart, r.Diverging
+		out.Compaction, out.TimesRight = r.Compaction, r.TimesRight
 		if err != nil {
 			out.End = r.LogEnd
 			at = nil

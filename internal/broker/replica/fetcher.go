@@ -48,6 +48,7 @@ type fetcher struct {
 	parts       map[PartitionID]*followed
 	nextRequest []*followed // partitions to name in the next request
 	delayed     []*followed // partitions that are not fetched until a time
+	newStarts   []*followed // partitions whose log start offset is to be flushed
 	forgotten   []PartitionID
 	session     int32
 	epoch       int32 // of the session's next request; 0: a new session
@@ -326,6 +327,7 @@ func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 		q.Partitions = append(q.Partitions, FetchPartition{
 			PartitionID: x.id, LeaderEpoch: x.epoch, From: at.end, LastEpoch: at.lastEpoch,
 			Start: at.start, MaxBytes: int32(cfg.MaxBytes), Flushed: at.flushed, Cut: at.lastTruncation, Recheck: x.recheck,
+			Cleaned: min(x.p.compaction.ownCleaned(), at.hw),
 		})
 	}
 	clear(f.nextRequest)
@@ -400,6 +402,7 @@ func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 		}
 	}
 	f.commit()
+	f.flushStarts(now)
 	return 0
 }
 
@@ -448,6 +451,7 @@ func (f *fetcher) apply(x *followed, part *FetchedPartition, now time.Time) {
 		err = f.appendFetched(x, part)
 		if err == nil && p.LogStart() != start {
 			f.addToRequest(x) // DeleteRecords waits at the leader for the new start.
+			f.newStarts = append(f.newStarts, x)
 		}
 		if err == nil && len(part.Records) > 0 {
 			if ev.Fetched != nil {
@@ -481,13 +485,24 @@ func (f *fetcher) apply(x *followed, part *FetchedPartition, now time.Time) {
 // appendFetched appends the fetched records, after a truncation if the first batch begins below
 // the end of the log.
 func (f *fetcher) appendFetched(x *followed, part *FetchedPartition) error {
-	records := x.trusted(part.Records)
-	if len(records) > 0 {
+	end := x.p.LogEnd()
+	emptied, err := x.p.followCompaction(x.epoch, part)
+	if err != nil {
+		return err
+	}
+	if emptied {
+		f.truncated(x, end)
+		return nil
+	}
+
+	trusted := *part
+	trusted.Records = x.trusted(part.Records)
+	if len(trusted.Records) > 0 {
 		// A move to another directory may end meanwhile.
 		f.noteAppended(x.p.log.Load())
 		defer func() { f.noteAppended(x.p.log.Load()) }()
 	}
-	err := x.p.appendFromLeader(x.epoch, records, part.HighWatermark, part.Start, &f.views)
+	err = x.p.appendFromLeader(x.epoch, &trusted, &f.views)
 	if errors.Is(err, errBadBatch) {
 		x.recheck = true
 	}
@@ -498,7 +513,7 @@ func (f *fetcher) appendFetched(x *followed, part *FetchedPartition) error {
 	if err = x.p.truncateToBatch(x.epoch, below.base); err != nil {
 		return err
 	}
-	return x.p.appendFromLeader(x.epoch, records, part.HighWatermark, part.Start, &f.views)
+	return x.p.appendFromLeader(x.epoch, &trusted, &f.views)
 }
 
 // truncated reports the truncation of a log that ended at was, and fetches on. Often

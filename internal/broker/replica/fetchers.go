@@ -54,7 +54,8 @@ type FetchPartition struct {
 	MaxBytes    int32
 	Flushed     int64
 	Cut         int64
-	Recheck     bool // the leader is to check all batches that it sends
+	Recheck     bool  // the leader is to check all batches that it sends
+	Cleaned     int64 // the follower's log is compacted up to here
 }
 
 // FetchAnswer is the answer to a fetch. In a session, partitions in which nothing changed
@@ -79,6 +80,9 @@ type FetchedPartition struct {
 	Diverging *EpochEnd
 	Restart   *Restart // with OFFSET_MOVED_TO_TIERED_STORAGE
 	Records   []byte
+	// Compaction and TimesRight are those of Read.
+	Compaction Compaction
+	TimesRight bool
 }
 
 // FlushNotice tells a leader what a parked fetch cannot tell it.

@@ -152,7 +152,8 @@ func (p *Partition) lastStableLocked(log *storage.Log) int64 {
 // appendFromLeader appends the batches that the leader of epoch sent, unchanged, after
 // checking each. It may be called without records, to apply the leader's high watermark
 // and log start offset. The caller starts the commit, by storage.Dir.Commit.
-func (p *Partition) appendFromLeader(epoch int32, records []byte, leaderHW, leaderStart int64, views *[]batch.View) error {
+func (p *Partition) appendFromLeader(epoch int32, part *FetchedPartition, views *[]batch.View) error {
+	records, leaderStart := part.Records, part.Start
 	p.roleMu.RLock()
 	defer p.roleMu.RUnlock()
 	r := p.role.Load()
@@ -161,7 +162,7 @@ func (p *Partition) appendFromLeader(epoch int32, records []byte, leaderHW, lead
 		return errNotFollowing
 	}
 	if len(records) > 0 {
-		if err := p.appendFetched(log, epoch, records, views); err != nil {
+		if err := p.appendFetched(log, epoch, part, views); err != nil {
 			return err
 		}
 	}
@@ -178,7 +179,7 @@ func (p *Partition) appendFromLeader(epoch int32, records []byte, leaderHW, lead
 	}
 	// Each of the two may raise the high watermark: the leader's may have been known
 	// before the records below it were written here.
-	wrote, heard := f.Wrote(end, log.Flushed()), f.Heard(leaderHW)
+	wrote, heard := f.Wrote(end, log.Flushed()), f.Heard(part.HighWatermark)
 	p.applyFollowerEffects(partition.Effects{HW: heard.HW, Wake: wrote.Wake || heard.Wake})
 	p.lag.Store(f.Lag())
 	starts := leaderStart > log.Start() && leaderStart <= end
@@ -201,7 +202,8 @@ func (p *Partition) appendFromLeader(epoch int32, records []byte, leaderHW, lead
 }
 
 // appendFetched writes the batches of records that the log does not have yet.
-func (p *Partition) appendFetched(log *storage.Log, epoch int32, records []byte, views *[]batch.View) error {
+func (p *Partition) appendFetched(log *storage.Log, epoch int32, part *FetchedPartition, views *[]batch.View) error {
+	records := part.Records
 	limit := p.config.Load().Log.SegmentBytes
 	if limit <= 0 {
 		limit = 1 << 30
@@ -232,7 +234,7 @@ func (p *Partition) appendFetched(log *storage.Log, epoch int32, records []byte,
 			return fmt.Errorf("%w: offsets %d to %d of epoch %d, at log end %d in epoch %d", errBadBatch, v.BaseOffset(), v.LastOffset(), v.LeaderEpoch(), end, epoch)
 		}
 		if size > 0 && size+int64(len(v)) > limit {
-			if err := p.appendChecked(log, vs); err != nil {
+			if err := p.appendChecked(log, vs, part.TimesRight); err != nil {
 				return err
 			}
 			vs, size = vs[:0], 0
@@ -244,11 +246,11 @@ func (p *Partition) appendFetched(log *storage.Log, epoch int32, records []byte,
 	if len(vs) == 0 {
 		return nil
 	}
-	return p.appendChecked(log, vs)
+	return p.appendChecked(log, vs, part.TimesRight)
 }
 
-func (p *Partition) appendChecked(log *storage.Log, vs []batch.View) error {
-	if _, err := log.AppendAll(vs, storage.Append{Origin: storage.Replication, CallerCommits: true}); err != nil {
+func (p *Partition) appendChecked(log *storage.Log, vs []batch.View, timesRight bool) error {
+	if _, err := log.AppendAll(vs, storage.Append{Origin: storage.Replication, CallerCommits: true, TimesRight: timesRight}); err != nil {
 		p.failed(err)
 		return translate(err)
 	}
@@ -360,6 +362,9 @@ func (p *Partition) afterTruncation(f *partition.Follower, log *storage.Log, err
 	close(p.truncating)
 	p.truncating = nil
 	next, p.nextState = p.nextState, nil
+	if log.End() < p.end {
+		p.compaction.truncated(log.End())
+	}
 	p.end, p.unseenBytes = log.End(), 0
 	if p.follower == f && err == nil {
 		// The log is truncated at the base offset of a batch, which may be lower than
@@ -410,6 +415,7 @@ type FollowerPosition struct {
 	Cut         int64 // number of its log's last truncation, see partition.Incarnation
 	Flushed     int64 // everything below is flushed; its log ends at the fetch offset
 	Start       int64 // its log start offset, -1: not reported
+	Cleaned     int64 // its log is compacted up to here
 }
 
 // followerFetched applies the position of a follower that fetches from at on. A position
@@ -427,14 +433,14 @@ func (p *Partition) followerFetched(f FollowerPosition, at int64, epoch int32) e
 	if !p.leader.IsReplica(who) {
 		return &Error{kerr.NotLeaderForPartition, fmt.Errorf("broker %d is no replica of %s-%d", f.Replica, p.topic, p.index)}
 	}
-	e, ok := p.leader.Fetched(who, partition.Position{
-		End: at, Flushed: f.Flushed, Incarnation: partition.Incarnation{BrokerEpoch: f.BrokerEpoch, Truncation: f.Cut},
-	}, time.Now())
+	life := partition.Incarnation{BrokerEpoch: f.BrokerEpoch, Truncation: f.Cut}
+	p.requireStartLocked()
+	if f.Start >= 0 {
+		p.leader.StartedIn(who, life, f.Start)
+	}
+	e, ok := p.leader.Fetched(who, partition.Position{End: at, Flushed: f.Flushed, Incarnation: life}, time.Now())
 	if !ok {
 		return &Error{kerr.NotLeaderForPartition, fmt.Errorf("a fetch of broker %d that another has overtaken", f.Replica)}
-	}
-	if f.Start >= 0 {
-		p.leader.Started(who, f.Start)
 	}
 	p.applyEffects(e)
 	return nil

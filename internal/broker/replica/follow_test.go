@@ -92,7 +92,7 @@ func TestCatchingUpMovesTheHighWatermark(t *testing.T) {
 	for i := range int64(3) {
 		b := records(t, int(i), 1)
 		batch.View(b).SetBaseOffset(i)
-		if err := p.appendFromLeader(0, b, 3, 0, &views); err != nil {
+		if err := p.appendFromLeader(0, &FetchedPartition{Records: b, HighWatermark: 3}, &views); err != nil {
 			t.Fatal(err)
 		}
 		p.Log().Dir().Commit()

@@ -4,6 +4,7 @@ package replica
 
 import (
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -31,8 +32,8 @@ func (t *Table) follows(l *storage.Log) bool {
 	return !p.role.Load().leads && (s == nil || len(s.replicas) > 1)
 }
 
-// AwaitLowWatermark waits until the logs of all replicas on live brokers start at offset or above,
-// and returns the lowest start. On a durable topic the leader's start is on its disk then. If ctx
+// AwaitLowWatermark waits until the logs of all replicas that are live or can be elected start at offset or above,
+// and returns the lowest start. On a durable topic that start is on their disks then. If ctx
 // ends first, the error is REQUEST_TIMED_OUT.
 func (p *Partition) AwaitLowWatermark(ctx context.Context, offset int64) (int64, error) {
 	if log := p.log.Load(); log != nil && p.config.Load().Log.Durable {
@@ -67,5 +68,41 @@ func (p *Partition) watchLowWatermark() (low int64, changed <-chan struct{}, err
 	if p.waiters.lowWatermark == nil {
 		p.waiters.lowWatermark = make(chan struct{})
 	}
-	return p.leader.LowWatermark(p.LogStart()), p.waiters.lowWatermark, nil
+	return p.lowWatermarkLocked(), p.waiters.lowWatermark, nil
+}
+
+// lowWatermarkLocked returns the low watermark of a leader. From now on no replica joins the ISR with a lower start.
+func (p *Partition) lowWatermarkLocked() int64 {
+	p.requireStartLocked()
+	var elr []int32
+	if s := p.membership.Load(); s != nil && p.Tiered() == nil {
+		elr = s.elr
+	}
+	return p.leader.LowWatermark(p.LogStart(), replicas(elr)...)
+}
+
+// requireStartLocked tells the leader's state of the log start offset. That of a tiered partition is in the metadata, so
+// every replica has it when it is elected.
+func (p *Partition) requireStartLocked() {
+	if p.Tiered() != nil {
+		p.leader.RequireStart(0)
+		return
+	}
+	p.leader.RequireStart(p.LogStart())
+}
+
+// flushStarts makes the log start offsets that an answer has raised durable, before the next fetch reports them. One sync
+// serves all logs of a directory.
+func (f *fetcher) flushStarts(now time.Time) {
+	for _, x := range f.newStarts {
+		log := x.p.log.Load()
+		if log == nil || !x.p.config.Load().Log.Durable {
+			continue
+		}
+		if err := log.FlushStart(); err != nil {
+			x.p.failed(err)
+			f.retryLater(x, now)
+		}
+	}
+	f.newStarts = nil
 }

@@ -68,11 +68,9 @@ func TestDeletionWaitsForLiveReplicas(t *testing.T) {
 		{"nothing changes", func(*cluster) {}, 0, kerr.RequestTimedOut},
 		{"the link is restored", func(c *cluster) { c.link(3, 1, true) }, 90, nil},
 		{"another replica leads", func(c *cluster) { c.elect(1, 2, 1, 2) }, -1, kerr.NotLeaderForPartition},
-		{"the broker is fenced", func(c *cluster) {
-			c.commit(func(*meta.Image) []meta.Record {
-				return []meta.Record{meta.BrokerRecord{Broker: meta.Broker{ID: 3, Fenced: true}}}
-			})
-		}, 90, nil},
+		{"the broker is fenced", func(c *cluster) { c.fenceThird([]int32{1, 2}, nil) }, 90, nil},
+		{"it is fenced and in the ISR", func(c *cluster) { c.fenceThird([]int32{1, 2, 3}, nil) }, 0, kerr.RequestTimedOut},
+		{"it is fenced and in the ELR", func(c *cluster) { c.fenceThird([]int32{1, 2}, []int32{3}) }, 0, kerr.RequestTimedOut},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -93,6 +91,45 @@ func TestDeletionWaitsForLiveReplicas(t *testing.T) {
 			})
 		})
 	}
+}
+
+func (c *cluster) fenceThird(isr, elr []int32) {
+	c.commit(func(img *meta.Image) []meta.Record {
+		p := *img.TopicByID(meta.UUID{1}).Partition(0)
+		p.ISR, p.ELR = isr, elr
+		p.PartitionEpoch++
+		return []meta.Record{
+			meta.BrokerRecord{Broker: meta.Broker{ID: 3, Fenced: true}},
+			meta.PartitionRecord{Topic: meta.UUID{1}, Partition: p},
+		}
+	})
+}
+
+func TestAReplicaJoinsOnlyWithTheNewStart(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := idleTrio(t)
+		defer c.close()
+		c.link(3, 1, false)
+		c.elect(1, 1, 1, 2)
+		p := c.member(1).table.Named("t", 0)
+		if _, err := p.DeleteRecords(90); err != nil {
+			t.Fatal(err)
+		}
+
+		// The answer to this fetch is lost.
+		if err := p.followerFetched(FollowerPosition{Replica: 3, BrokerEpoch: c.member(3).epoch, Flushed: 100}, 100, NoEpoch); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		if isr := c.isr(1); len(isr) != 2 {
+			t.Errorf("ISR = %v, want it without broker 3, which has the deleted records", isr)
+		}
+
+		c.link(3, 1, true)
+		c.eventually("all in sync", func() bool { return len(c.isr(1)) == 3 })
+		c.wantStarts("after the return", 90)
+	})
 }
 
 func TestOnlyTheLeaderExpiresRecords(t *testing.T) {

@@ -27,6 +27,7 @@ type membership struct {
 	replicas     []int32
 	removing     []int32
 	isr          []int32
+	elr          []int32
 	member       bool // in the ISR or the ELR
 	othersInSync bool // another replica is in the ISR
 	inSync       bool
@@ -38,6 +39,7 @@ func membershipOf(m *meta.Partition, self int32) *membership {
 		replicas:     m.Replicas,
 		removing:     m.Removing,
 		isr:          m.ISR,
+		elr:          m.ELR,
 		inSync:       m.InSync(self),
 		member:       m.InSync(self) || slices.Contains(m.ELR, self) || m.Leader == self,
 		othersInSync: slices.ContainsFunc(m.ISR, func(r int32) bool { return r != self }),

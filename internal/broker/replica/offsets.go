@@ -205,7 +205,7 @@ func (p *Partition) raiseLocalStart(offset int64) (low int64, err error) {
 		return -1, kerr.NotLeaderForPartition
 	}
 	p.waiters.wakeReaders(ReadAll, 0) // The followers are told of the new start.
-	return p.leader.LowWatermark(p.LogStart()), nil
+	return p.lowWatermarkLocked(), nil
 }
 
 // Producers are the producers with state in this replica, which may be a follower.

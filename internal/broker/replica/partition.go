@@ -59,6 +59,8 @@ type Partition struct {
 	keptCopies, noCopiesAt atomic.Int64
 	keepFails              atomic.Bool
 
+	compaction compactionState
+
 	mu          sync.Mutex
 	leader      *partition.Leader   // nil: not the leader
 	follower    *partition.Follower // nil: not a follower

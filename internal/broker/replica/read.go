@@ -40,7 +40,7 @@ func (p *Partition) movedFrom(log *storage.Log, err error) bool {
 }
 
 func (p *Partition) read(r ReadRequest) (Read, error) {
-	log, _, err := p.readable(r.CurrentLeaderEpoch, !r.AnyReplica)
+	log, role, err := p.readable(r.CurrentLeaderEpoch, !r.AnyReplica)
 	if s := p.membership.Load(); err == nil && r.Copies && r.AnyReplica && (s == nil || !slices.Contains(s.replicas, r.Replica)) {
 		err = &Error{kerr.NotLeaderForPartition, fmt.Errorf("broker %d is no replica of %s-%d", r.Replica, p.topic, p.index)}
 	}
@@ -91,6 +91,14 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 		}
 		res.HighWatermark = p.hw.Load() // which this may have moved
 	}
+	replicates := r.Copies && !r.AnyReplica
+	if replicates && p.config.Load().Log.Compact {
+		res.Compaction = p.exchangeCompaction(role.epoch, log, r.Follower)
+		if r.From < res.Compaction.RemovedBelow && p.repairAwaits(r.Replica) {
+			// The follower must not empty its log before it was asked for what this one lacks.
+			return res, kerr.ReplicaNotAvailable
+		}
+	}
 	if r.Rack != "" && p.table.config.RackAware != nil && p.table.config.RackAware() {
 		res.Nearer = p.nearer(r)
 		if res.Nearer != nil {
@@ -115,6 +123,7 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 		return res, translate(err)
 	}
 	res.Slice = s
+	res.TimesRight = replicates && s.N > 0 && log.TimesRight(s.First, s.Next)
 	if r.Copies {
 		p.table.config.Throttle.send(p, r.Replica, s.N)
 	}
@@ -189,6 +198,15 @@ func (p *Partition) diverges(log *storage.Log, r ReadRequest) (*EpochEnd, error)
 	}
 	if r.From < log.Start() {
 		return nil, &Error{kerr.OffsetOutOfRange, storage.ErrOffsetOutOfRange{Offset: r.From, Start: log.Start(), End: log.End()}}
+	}
+	if from, unknown := log.UnknownEpochFrom(); unknown && r.Copies && epoch == log.EpochAt(from) {
+		// A later epoch may begin in the damage. Only a replica with all committed records can tell.
+		switch {
+		case !p.hasCommitted(r.Replica):
+			end = min(end, from)
+		case p.hw.Load() >= from:
+			epoch = r.LastFetchedEpoch
+		}
 	}
 	if epoch < r.LastFetchedEpoch || end < r.From {
 		return &EpochEnd{Epoch: epoch, End: end}, nil

@@ -31,7 +31,8 @@ import (
 // epoch is the one that the log has there: a leader writes an offset once in its epoch.
 // The log may have lost the entry of an epoch with the batches; then a batch whose epoch
 // lies between those of the neighbours fits too, if it comes from a replica whose log is
-// known to agree with the leader's.
+// known to agree with the leader's. A range whose epoch is in doubt never counts as one of the
+// older epoch (storage/damaged_epochs.go), so a former leader's uncommitted records do not fit.
 //
 // A follower repairs its log once the leader has found that the two do not diverge: the damage may
 // lie in an end that is to be truncated.
@@ -57,8 +58,7 @@ import (
 // knows what it lacks (coord/load.go).
 //
 // On a compacted topic the other replicas may have removed the damaged records, and nothing
-// replaces them. If one was a tombstone older than delete.retention.ms, the value before it
-// becomes visible again, as in Kafka on a replica that was down for that long.
+// replaces them. A tombstone is removed only when no replica has the value any more (compaction.go).
 //
 // The batches are requested by a Fetch without a session, which every replica answers
 // (docs/formats/replication.md). Older versions answer it only as a leader.
@@ -108,6 +108,18 @@ func (p *Partition) Damage() Damage {
 	now := *d
 	now.Lost = slices.DeleteFunc(slices.Clone(d.Lost), func(r storage.LostRecords) bool { return r.Next <= log.Start() })
 	return now
+}
+
+// repairAwaits tells whether a repair waits for the answer of a replica.
+func (p *Partition) repairAwaits(id int32) bool {
+	d := p.repair.Load()
+	return d != nil && len(d.Open) > 0 && slices.Contains(d.Brokers, id)
+}
+
+// hasCommitted tells whether the controller vouches that a replica has all committed records.
+func (p *Partition) hasCommitted(id int32) bool {
+	s := p.membership.Load()
+	return s != nil && (slices.Contains(s.isr, id) || slices.Contains(s.elr, id))
 }
 
 var errProducersUnknown = &Error{kerr.KafkaStorageError, errors.New("the log has damage, which may hide what the producer wrote last")}

@@ -120,7 +120,8 @@ func (p *Partition) search(ctx context.Context, log *storage.Log, timestamp int6
 	if err != nil || pointer == nil || localStart <= pointer.Start {
 		return at, found, err
 	}
-	if pointer.MaxTimestamp < timestamp || timestamp == MaxTimestamp && found && pointer.MaxTimestamp < at.Timestamp {
+	older := pointer.MaxTimestamp < timestamp || timestamp == MaxTimestamp && found && pointer.MaxTimestamp < at.Timestamp
+	if older && pointer.MaxTimestamp >= 0 { // Batches without a timestamp in their headers may have any.
 		return at, found, nil
 	}
 	if p.table.config.Remote == nil {

@@ -142,6 +142,10 @@ type Read struct {
 	Pending Pending
 	// Restart comes with OFFSET_MOVED_TO_TIERED_STORAGE.
 	Restart *Restart
+	// Compaction is set for a follower of a compacted partition.
+	Compaction Compaction
+	// TimesRight tells a follower that the timestamps in these batch headers are right, so that it need not decompress them.
+	TimesRight bool
 }
 
 // EpochEnd is where a leader epoch ends in this log.

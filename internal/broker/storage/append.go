@@ -118,11 +118,15 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 		})
 		l.noteUnstableLocked()
 	}
+	end := l.end.Load()
+	l.times.noteAppend(vs, a, offsetRange(end, r.Last+1), total)
+	// Only a commit records where an epoch begins. Without one, a flipped bit in a header could move that boundary unnoticed.
+	beginsEpoch := !cfg.Durable && l.epochsDirty && end > r.LogStart && l.epochs.LatestStart() >= end
 	// Stored last, because another goroutine may make it the high watermark, and then the last
 	// stable offset, without taking the lock.
 	l.end.Store(r.Last + 1)
 	l.changed()
-	return r, l.flushDueLocked(cfg, r.Last-r.First+1), nil
+	return r, l.flushDueLocked(cfg, r.Last-r.First+1) || beginsEpoch, nil
 }
 
 // flushDueLocked tells whether the append must request a commit.

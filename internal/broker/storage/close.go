@@ -63,6 +63,7 @@ func (d *Dir) closeClean(logs []*Log) error {
 			continue
 		}
 		l.flushed.Store(l.end.Load())
+		l.saveTimesAtStop()
 		l.mu.Lock()
 		l.sealedUpTo = l.end.Load()
 		pt := l.durablePointLocked(l.end.Load())

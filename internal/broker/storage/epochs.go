@@ -331,11 +331,14 @@ func (l *Log) loadEpochs() error {
 			return err
 		}
 	}
-	if bad != nil {
-		return l.scanEpochs(bad)
+	if bad == nil {
+		l.setEpochs(votes.listed)
+		return nil
 	}
-	l.setEpochs(votes.listed)
-	return nil
+	if err := l.scanEpochs(bad); err != nil {
+		return err
+	}
+	return l.settleDamagedEpochs(votes)
 }
 
 // setEpochs replaces the log's list of epochs.

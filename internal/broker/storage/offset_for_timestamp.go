@@ -4,8 +4,11 @@ package storage
 
 import (
 	"errors"
+	"math"
+	"slices"
 
 	"gregor/internal/broker/storage/segment"
+	"gregor/internal/broker/storage/timecheck"
 	"gregor/internal/protocol/batch"
 )
 
@@ -14,25 +17,50 @@ func (l *Log) OffsetForTimestamp(ts int64) (TimestampOffset, bool, error) {
 	if err := l.ensureOpen(); err != nil {
 		return TimestampOffset{}, false, err
 	}
-	start := l.start.Load()
+	defer l.saveTimes()
 	for _, s := range *l.segs.Load() {
-		if s.MaxTime().Timestamp < ts {
-			continue
-		}
-		if _, next := s.Tail(); next <= start {
-			continue
-		}
-		from, err := s.FirstAtTime(ts)
-		if err != nil {
-			return TimestampOffset{}, false, l.readError(err)
-		}
-		t, ok, err := l.findRecord(s, max(from, start), func(v batch.View) bool { return v.MaxTimestamp() >= ts },
-			func(r TimestampOffset) bool { return r.Timestamp >= ts && r.Offset >= start })
-		if ok || err != nil {
+		if t, ok, err := l.searchSegment(s, ts); ok || err != nil {
 			return t, ok, err
 		}
 	}
 	return TimestampOffset{}, false, nil
+}
+
+// searchSegment searches by the index and the headers, and then looks for an earlier record that a wrong header hides.
+func (l *Log) searchSegment(s *segment.Segment, ts int64) (t TimestampOffset, ok bool, err error) {
+	r := l.liveRange(s)
+	fits := func(x TimestampOffset) bool { return x.Timestamp >= ts && r.First <= x.Offset && x.Offset < r.Next }
+	if r.First < r.Next && s.MaxTime().Timestamp >= ts {
+		from, err := s.FirstAtTime(ts)
+		if err != nil {
+			return t, false, l.readError(err)
+		}
+		t, ok, err = l.findRecord(s, max(from, r.First), r.Next, func(v batch.View) bool { return v.MaxTimestamp() >= ts }, fits)
+		if err != nil {
+			return t, false, err
+		}
+	}
+	if ok {
+		r.Next = t.Offset
+	}
+
+	if err := l.checkTimes(s, r, math.MaxInt64); err != nil {
+		return t, false, err
+	}
+	for _, m := range l.times.misstated(r) {
+		if m.MaxTimestamp < ts {
+			continue
+		}
+		hidden, found, err := l.findRecord(s, m.First, min(m.Next, r.Next), batch.View.MayMisstateTime, fits)
+		if err != nil {
+			return t, false, err
+		}
+		if found {
+			t, ok = hidden, true
+			r.Next = hidden.Offset
+		}
+	}
+	return t, ok, nil
 }
 
 // MaxTimestamp finds the first record with the largest timestamp.
@@ -40,29 +68,65 @@ func (l *Log) MaxTimestamp() (TimestampOffset, bool, error) {
 	if err := l.ensureOpen(); err != nil {
 		return TimestampOffset{}, false, err
 	}
-	var best *segment.Segment
-	for _, s := range *l.segs.Load() {
-		if best == nil || s.MaxTime().Timestamp > best.MaxTime().Timestamp {
-			best = s
+	largest := batch.NoTimestamp
+	for _, s := range slices.Backward(*l.segs.Load()) {
+		var err error
+		if largest, err = l.raiseToLargest(s, largest); err != nil {
+			return TimestampOffset{}, false, err
 		}
 	}
-	m := best.MaxTime()
-	if m.Timestamp < 0 {
+	if largest < 0 {
 		return TimestampOffset{}, false, nil
 	}
-	start := l.start.Load()
-	return l.findRecord(best, max(m.Offset, start), func(v batch.View) bool { return v.MaxTimestamp() >= m.Timestamp },
-		func(r TimestampOffset) bool { return r.Timestamp >= m.Timestamp && r.Offset >= start })
+	return l.OffsetForTimestamp(largest)
+}
+
+// raiseToLargest returns the largest timestamp of a segment's records, and at least the given one.
+func (l *Log) raiseToLargest(s *segment.Segment, largest int64) (int64, error) {
+	r := l.liveRange(s)
+	if err := l.checkTimes(s, r, math.MaxInt64); err != nil {
+		return 0, err
+	}
+	// read raises largest by the records of those batches that may exceed it.
+	read := func(from, upTo int64, may func(batch.View) bool) error {
+		_, _, err := l.findRecord(s, max(from, r.First), upTo, may, func(x TimestampOffset) bool {
+			if x.Offset >= r.First {
+				largest = max(largest, x.Timestamp)
+			}
+			return false
+		})
+		return err
+	}
+
+	for _, m := range slices.Backward(l.times.misstated(r)) {
+		if m.MaxTimestamp <= largest {
+			continue
+		}
+		if err := read(m.First, m.Next, batch.View.MayMisstateTime); err != nil {
+			return 0, err
+		}
+	}
+
+	// The batch that the index names settles it, unless its header is wrong or its newest record is deleted.
+	indexed := s.MaxTime()
+	for _, part := range []timecheck.Range{offsetRange(indexed.Offset, indexed.Offset+1), r} {
+		if indexed.Timestamp <= largest {
+			break
+		}
+		if err := read(part.First, part.Next, func(v batch.View) bool { return v.MaxTimestamp() > largest }); err != nil {
+			return 0, err
+		}
+	}
+	return largest, nil
 }
 
 var errFound = errors.New("found")
 
-// findRecord looks for the first record that fits, in the batches from offset
-// from on that may hold one.
+// findRecord looks for the first record that fits, in the batches of the offsets
+// [from, next) that may hold one.
 func (l *Log) findRecord(
-	s *segment.Segment, from int64, may func(batch.View) bool, fits func(TimestampOffset) bool,
+	s *segment.Segment, from, next int64, may func(batch.View) bool, fits func(TimestampOffset) bool,
 ) (t TimestampOffset, ok bool, err error) {
-	_, next := s.Tail()
 	for from < next {
 		at := int64(-1)
 		err := s.Visit(from, next, func(_ int64, v batch.View) error {

@@ -368,6 +368,9 @@ func (r *logRecovery) finish(start int64) error {
 	if err := l.recoverEpochs(r.epochs, r.epochsBad, r.r.From); err != nil {
 		return err
 	}
+	if err := l.settleDamagedEpochs(r.epochs); err != nil {
+		return err
+	}
 	for i, s := range r.segs[:len(r.segs)-1] {
 		if s.Base() >= r.r.From {
 			l.dir.sealLater(sealJob{log: l, seg: s, base: r.segs[i+1].Base(), truncations: l.truncations})

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/broker/storage/epoch"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/protocol/batch"
 )
@@ -111,6 +111,7 @@ func (l *Log) Repair(base int64, fill Fill) (filled []Hole, err error) {
 	if err := g.noteLost(filled); err != nil {
 		return nil, errors.Join(l.ioError(err), g.discard())
 	}
+	l.repairedFrom.Store(min(base, l.repairedFrom.Load()))
 	if err := l.Replace([]int64{base}, g.out); err != nil {
 		return nil, err
 	}
@@ -122,6 +123,13 @@ func (l *Log) Repair(base int64, fill Fill) (filled []Hole, err error) {
 	}
 	return filled, l.reloadProducersAfterRepair(base, learnt)
 }
+
+// RepairedFrom returns the base offset of the first segment that was repaired, or math.MaxInt64. Compaction has to begin
+// there again: it may have left the segment out, and the new batches may come from a log that is less compacted.
+func (l *Log) RepairedFrom() int64 { return l.repairedFrom.Load() }
+
+// ForgetRepairs resets RepairedFrom, if it is still that offset.
+func (l *Log) ForgetRepairs(from int64) { l.repairedFrom.CompareAndSwap(from, math.MaxInt64) }
 
 // segmentCopy is a segment that is copied with other batches in its holes. The copy
 // begins with the first batch that there is for a hole.
@@ -135,7 +143,13 @@ type segmentCopy struct {
 	size        int64 // of the copy
 	lost        []LostRecords
 	// epochs are those of added batches that differ from the log's list.
-	epochs []epoch.Entry
+	epochs []batchEpoch
+}
+
+// batchEpoch is the leader epoch of the batch with the offsets [first, next).
+type batchEpoch struct {
+	epoch       int32
+	first, next int64
 }
 
 func (g *segmentCopy) fill(hole Hole, fill Fill) (whole bool, err error) {
@@ -165,11 +179,11 @@ func (g *segmentCopy) fill(hole Hole, fill Fill) (whole bool, err error) {
 			g.lost = append(g.lost, LostRecords{v.BaseOffset(), v.NextOffset()})
 		}
 		if e := v.LeaderEpoch(); e != g.l.epochs.At(v.BaseOffset()) {
-			g.epochs = append(g.epochs, epoch.Entry{Epoch: e, Start: v.BaseOffset()})
+			g.epochs = append(g.epochs, batchEpoch{e, v.BaseOffset(), v.NextOffset()})
 		}
 		next = v.NextOffset()
 		g.size += int64(len(v))
-		return nil
+		return g.l.checkRepairedTime(v)
 	}
 	if whole, err = g.from.Reread(hole.damage, add); err == nil && !whole {
 		whole, err = fill(hole, add)
@@ -187,7 +201,7 @@ func (g *segmentCopy) fill(hole Hole, fill Fill) (whole bool, err error) {
 	case begun:
 		g.size = back
 		g.lost = slices.DeleteFunc(g.lost, func(r LostRecords) bool { return r.First >= hole.First })
-		g.epochs = slices.DeleteFunc(g.epochs, func(e epoch.Entry) bool { return e.Start >= hole.First })
+		g.epochs = slices.DeleteFunc(g.epochs, func(e batchEpoch) bool { return e.first >= hole.First })
 	}
 	return whole, nil
 }
@@ -229,8 +243,8 @@ func (g *segmentCopy) finish() error {
 	}
 	g.out.seg.SetAborted(ts)
 	for _, e := range g.epochs {
-		if !l.epochs.Insert(e.Epoch, e.Start) {
-			return fmt.Errorf("%w: offset %d of leader epoch %d, in a log with %v", ErrInvalidBatch, e.Start, e.Epoch, l.epochs.Entries())
+		if !l.epochs.Insert(e.epoch, e.first) && !l.epochs.Lower(e.epoch, e.first, e.next) {
+			return fmt.Errorf("%w: offset %d of leader epoch %d, in a log with %v", ErrInvalidBatch, e.first, e.epoch, l.epochs.Entries())
 		}
 		l.mu.Lock()
 		l.epochsDirty = true

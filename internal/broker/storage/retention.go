@@ -5,11 +5,14 @@ package storage
 import (
 	"errors"
 	"io/fs"
+	"math"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/segment"
+	"gregor/internal/broker/storage/timecheck"
 )
 
 // retentionClock is the wall clock by which records and producers expire. It follows a step
@@ -44,6 +47,7 @@ func (d *Dir) retainAll(now time.Time) {
 		}
 		// Errors are reported to those who append; the next round tries again.
 		_, _ = l.Retain(now)
+		l.saveTimes()
 	}
 }
 
@@ -80,6 +84,9 @@ func (l *Log) Retain(now time.Time) (int, error) {
 		return 0, err
 	}
 	follows, uploaded := l.follows(), l.uploadedEnd()
+	if cfg := l.cfg.Load(); cfg.Delete && cfg.Retention >= 0 {
+		l.checkTimesOfOld(0, cfg.Retention, now)
+	}
 	l.changingSegments <- struct{}{}
 	defer func() { <-l.changingSegments }()
 	uploaded, err := l.prepareLocalRetention(now, uploaded)
@@ -225,7 +232,42 @@ func (l *Log) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now time.Ti
 	return n
 }
 
+// checkTimesOfOld checks the timestamps that olderThan needs for the segments from an offset on. It is called without a lock.
+func (l *Log) checkTimesOfOld(from int64, age time.Duration, now time.Time) {
+	for _, s := range *l.segs.Load() {
+		r := l.liveRange(s)
+		if r.Next <= max(from, r.First) {
+			continue
+		}
+		if !olderByHeaders(s, age, now) {
+			return
+		}
+		if l.mayHideNewRecords(s, age, now) {
+			_ = l.checkTimes(s, r, math.MaxInt64) // After an error the segment stays.
+		}
+		if !l.olderThan(s, age, now) {
+			return
+		}
+	}
+}
+
+// mayHideNewRecords tells whether a segment has unchecked headers and was written within age. An older file has been kept
+// for the whole retention time, so it is not read only to be deleted.
+func (l *Log) mayHideNewRecords(s *segment.Segment, age time.Duration, now time.Time) bool {
+	_, unchecked := l.times.unchecked(l.liveRange(s))
+	return unchecked && now.Sub(s.Modified()) <= age
+}
+
 func (l *Log) olderThan(s *segment.Segment, age time.Duration, now time.Time) bool {
+	if !olderByHeaders(s, age, now) || l.mayHideNewRecords(s, age, now) {
+		return false
+	}
+	return !slices.ContainsFunc(l.times.misstated(l.liveRange(s)), func(m timecheck.Misstated) bool {
+		return now.UnixMilli()-m.MaxTimestamp <= age.Milliseconds()
+	})
+}
+
+func olderByHeaders(s *segment.Segment, age time.Duration, now time.Time) bool {
 	old := func() bool {
 		ts := s.MaxTime().Timestamp
 		if ts < 0 {

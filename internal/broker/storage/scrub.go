@@ -119,6 +119,10 @@ func (l *Log) segmentsToScrub() []*segment.Segment {
 // for, and whether the end of the segment was reached.
 func (d *Dir) scrubSegment(l *Log, s *segment.Segment, budget int64) (n int64, done bool) {
 	from := d.maintenance.scrub.pos
+	if l.filesOpen.Load() {
+		// This spares a later search the work. The check below finds the same errors.
+		_ = l.checkTimes(s, l.liveRange(s), budget)
+	}
 	pos, err := s.Scrub(from, budget)
 	if err != nil {
 		_ = l.ioError(err)

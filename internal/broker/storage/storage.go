@@ -108,6 +108,8 @@ type Append struct {
 	Guard   uint64
 	// CallerCommits leaves it to the caller to start the commit, by Dir.Commit.
 	CallerCommits bool
+	// TimesRight is set if the log from which the batches are replicated vouches for them; see Log.TimesRight.
+	TimesRight bool
 }
 
 // Appended is the result of an append. For a duplicate, First and Last are those of the

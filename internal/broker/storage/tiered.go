@@ -30,6 +30,7 @@ func (l *Log) rollForUploadLocked(cfg *LogConfig, now time.Time) error {
 
 // IsOlder tells whether all segments with offsets in [from, upTo) are older than age, after their timestamps were verified.
 func (l *Log) IsOlder(from, upTo int64, age time.Duration, now time.Time) bool {
+	l.checkTimesOfOld(from, age, now)
 	for _, s := range *l.segs.Load() {
 		if size, next := s.Tail(); size > 0 && next > from && s.Base() < upTo && !l.olderThan(s, age, now) {
 			return false

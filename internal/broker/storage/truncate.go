@@ -35,6 +35,10 @@ func (l *Log) TruncateTo(off int64) error {
 		return l.TruncateFully(start)
 	}
 	defer func() { <-l.changingSegments }()
+	defer l.lockTimes()()
+	if err == nil {
+		err = l.forgetTimes(off)
+	}
 	if err == nil {
 		err = l.lowerDurablePoint(off, l.start.Load())
 	}
@@ -230,6 +234,10 @@ func (l *Log) truncateFully(start int64, snapshot []byte) error {
 	}
 	l.changingSegments <- struct{}{}
 	defer func() { <-l.changingSegments }()
+	defer l.lockTimes()()
+	if err := l.forgetTimes(0); err != nil {
+		return l.ioError(err)
+	}
 	err := l.lowerDurablePoint(start, start)
 	if err == nil && snapshot != nil {
 		l.dir.sealAll() // A seal that is under way may write or remove the same file.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/storage"
@@ -51,11 +52,12 @@ func (l lookup) search(timestamp, upTo int64) (at storage.TimestampOffset, found
 	return at, found, err
 }
 
-// largestTimestamp reads records only of an object that begins below the log start.
+// largestTimestamp reads records only of an object that begins below the log start, or has no timestamp.
 func (l lookup) largestTimestamp(entries []plan.Entry) (int64, error) {
 	largest := batch.NoTimestamp
 	for _, e := range slices.Backward(entries) {
-		if e.First > l.Pointer.Start || e.First == 0 && l.Pointer.Start == 0 {
+		whole := e.First > l.Pointer.Start || e.First == 0 && l.Pointer.Start == 0
+		if whole && e.MaxTimestamp >= 0 {
 			largest = max(largest, e.MaxTimestamp)
 			continue
 		}
@@ -72,11 +74,20 @@ func (l lookup) largestTimestamp(entries []plan.Entry) (int64, error) {
 	return largest, nil
 }
 
+// newestPossible bounds the timestamps of an object or one of its chunks. Releases up to 0.3 noted none if a client had left
+// them out of the headers. By default no record is accepted that is more than an hour ahead of the clock.
+func newestPossible(e plan.Entry, noted int64) int64 {
+	if noted >= 0 {
+		return noted
+	}
+	return e.Uploaded + time.Hour.Milliseconds()
+}
+
 // findRecord finds the first record of an object that fits. It skips chunks and batches whose timestamps are all below least.
 func (l lookup) findRecord(
 	e plan.Entry, least func() int64, fits func(storage.TimestampOffset) bool,
 ) (at storage.TimestampOffset, found bool, err error) {
-	if e.MaxTimestamp < least() {
+	if newestPossible(e, e.MaxTimestamp) < least() {
 		return at, false, nil
 	}
 	rows := []plan.Chunk{{Next: e.Next, MaxTimestamp: e.MaxTimestamp}}
@@ -88,7 +99,7 @@ func (l lookup) findRecord(
 		rows = footer.Chunks
 	}
 	for index, row := range rows {
-		if row.MaxTimestamp < least() || row.Next <= l.Pointer.Start {
+		if newestPossible(e, row.MaxTimestamp) < least() || row.Next <= l.Pointer.Start {
 			continue
 		}
 		x, err := l.chunk(e, index)
@@ -116,7 +127,7 @@ func (l lookup) findInChunk(
 		if err != nil {
 			return at, false, err
 		}
-		if header.MaxTimestamp() < least() || header.NextOffset() <= l.Pointer.Start {
+		if header.MaxTimestamp() < least() && !header.MayMisstateTime() || header.NextOffset() <= l.Pointer.Start {
 			continue
 		}
 		v, err := batches.Whole()

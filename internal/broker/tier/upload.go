@@ -199,6 +199,7 @@ func (o *objectContent) load(slice storage.Slice) ([]byte, error) {
 // check verifies the batches of a slice, and adds them to the footer.
 func (o *objectContent) check(b []byte, slice storage.Slice) error {
 	next := slice.First
+	timesRight := o.log.TimesRight(slice.First, slice.Next)
 	for first := true; len(b) > 0; first = false {
 		v, rest, err := batch.Next(b)
 		if err == nil {
@@ -215,6 +216,10 @@ func (o *objectContent) check(b []byte, slice storage.Slice) error {
 			return fmt.Errorf("the batch at offset %d in %s is damaged: %w", next, slice.Path, err)
 		}
 		o.footer.Add(v)
+		if !timesRight && v.MayMisstateTime() {
+			newest, _ := v.CheckRecords() // Of unreadable records only the header is known.
+			o.footer.AddTimestamp(newest)
+		}
 		next, b = v.NextOffset(), rest
 	}
 	if next > slice.Next || next > o.offsets.Next {

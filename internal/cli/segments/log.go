@@ -43,7 +43,7 @@ func Command(e *command.Env) *cobra.Command {
 	show.Flags().BoolVarP(&records, "records", "r", false, "print records as well as batches")
 	verify := &cobra.Command{
 		Use: "verify DIR...", Short: "check every batch of the segments in data directories", Args: cobra.MinimumNArgs(1),
-		Long:    "Read every .log file under the directories and check the header and the checksum of each\nbatch, and that offsets and leader epochs rise from batch to batch.\nBytes after the last valid batch of a partition's newest segment are not damage,\nbecause a running broker writes there.",
+		Long:    "Read every .log file under the directories and check the header, the checksum and the\nrecords of each batch, and that offsets and leader epochs rise from batch to batch.\nBytes after the last valid batch of a partition's newest segment are not damage,\nbecause a running broker writes there.",
 		Example: "  gregor log verify gregor-data",
 		RunE: func(_ *cobra.Command, args []string) error {
 			var all []Damage
@@ -206,6 +206,20 @@ func onlyZeroesAfter(f io.ReaderAt, at int64) bool {
 	}
 }
 
+// checkRecords reports a batch whose checksum is right, but whose records consumers cannot read. A wrong timestamp in the
+// header is no damage, because brokers go by the records.
+func checkRecords(path string, at int64, v batch.View) []Damage {
+	_, err := v.CheckRecords()
+	if err == nil {
+		return nil
+	}
+	reason := fmt.Sprintf("its producer sent unreadable records, and consumers must skip to offset %d: %v", v.NextOffset(), err)
+	if errors.Is(err, batch.ErrTooLarge) {
+		reason = "its records are too large to be checked"
+	}
+	return []Damage{{File: path, Position: at, Offset: v.BaseOffset(), Reason: reason}}
+}
+
 // verifySegment checks one file. It continues after a wrong checksum, but not after an invalid length,
 // because the start of the next batch is unknown then. next is the base offset of the next segment, -1
 // if this is the newest.
@@ -267,6 +281,7 @@ func verifySegment(path string, next int64, progress io.Writer) ([]Damage, error
 				bad = append(bad, Damage{File: path, Position: at, Offset: offset, Reason: err.Error()})
 			} else {
 				bad = append(bad, order.check(at, v)...)
+				bad = append(bad, checkRecords(path, at, v)...)
 			}
 		}
 		end = v.NextOffset()

@@ -5,6 +5,7 @@ package batch
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"testing"
 )
 
@@ -57,6 +58,33 @@ func benchmarkValidate(b *testing.B, batches []View, crc bool) {
 		}
 	}
 	b.ReportMetric(b.Elapsed().Seconds()/(float64(b.N)*float64(len(batches[0]))/1e9), "s/GB")
+}
+
+// BenchmarkValidateCompressed checks batches of 16 KiB of JSON records. Rates are those of the uncompressed bytes.
+func BenchmarkValidateCompressed(b *testing.B) {
+	for _, codec := range codecs {
+		b.Run(codec.String(), func(b *testing.B) {
+			const size = 16 << 10
+			random := rand.New(rand.NewPCG(1, 1))
+			batches := make([]View, 64)
+			for i := range batches {
+				batches[i] = stamped(b, codec, func(w *Builder) {
+					for w.Size() < size {
+						w.Append(now, nil, fmt.Appendf(nil, `{"order":"%x","customer":%d,"status":"paid","currency":"EUR","cents":%d}`,
+							random.Uint64(), random.IntN(1e6), random.IntN(1e4)))
+					}
+				})
+			}
+			b.SetBytes(size)
+			b.ReportAllocs()
+			for i := 0; b.Loop(); i++ {
+				if _, _, err := Validate(batches[i%len(batches)], checkAll()); err != nil {
+					b.Fatal(err)
+				}
+			}
+			b.ReportMetric(size/float64(len(batches[0])), "ratio")
+		})
+	}
 }
 
 func BenchmarkValidateSmall(b *testing.B) {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"sync"
 )
 
 // Rules are a topic's requirements for the batches of clients.
@@ -78,13 +77,9 @@ const maxRecordErrors = 1000
 // *RecordErrors (INVALID_RECORD, INVALID_TIMESTAMP), *CorruptError
 // (CORRUPT_MESSAGE) or ErrTooLarge.
 //
-// Differs from Kafka: a compressed batch is only opened where the outcome may
-// depend on its records: on compacted topics, to recompress, or by InflateAll
-// or MaxRecord.
-// Kafka opens all, which costs several times the rest of an append. What a
-// client can gain by lying in the header of an unopened batch is a wrong
-// timestamp or count for its own records; timestamps in the header must lie
-// within the bounds all the same.
+// Differs from Kafka: without InflateAll, which brokers set by default, a compressed batch is
+// decompressed only on compacted topics, to recompress it, for MaxRecord, or if its largest
+// timestamp is below its first. That saves CPU time where the clients are trusted.
 // Differs from Kafka: records of an uncompressed batch must number their
 // offsets 0, 1, 2, ...; Kafka appends what comes, and consumers see offsets
 // twice or never. The delete horizon is not for clients to set. Of a batch that
@@ -112,50 +107,46 @@ func Validate(v View, r Rules) (View, Info, error) {
 		}
 		return v, stamp(v, &r, w), nil
 	}
-	if source == target && !r.Compacted && !r.InflateAll && r.MaxRecord == 0 {
+	// Some clients leave the largest timestamp unset, which shows without decompression.
+	plausible := r.LogAppendTime || v.MaxTimestamp() >= v.BaseTimestamp()
+	if source == target && plausible && !r.Compacted && !r.InflateAll && r.MaxRecord == 0 {
 		w, err := trustHeader(v, &r)
 		if err != nil {
 			return nil, Info{}, err
 		}
 		return v, stamp(v, &r, w), nil
 	}
-	buf := inflated.Get().(*[]byte)
-	defer func() {
-		if cap(*buf) <= maxPooled {
-			inflated.Put(buf)
-		}
-	}()
-	body, err := v.Body(*buf, bodyMax(r.MaxInflated))
-	if errors.Is(err, ErrTooLarge) && (r.MaxInflated <= 0 || r.MaxInflated > maxPooled) {
-		return validateLarge(v, target, &r)
-	}
-	if err != nil {
-		return nil, Info{}, err
-	}
-	*buf = body
-	w, err := walk(body, v.Count(), v.BaseTimestamp(), &r)
-	if err != nil {
-		return nil, Info{}, err
-	}
-	// Old clients write wrong offset deltas in compressed batches; Kafka corrects them.
-	if source != target || !w.numbered {
-		return rebuild(v, body, target, &r, w)
-	}
-	return v, stamp(v, &r, w), nil
+	return validateCompressed(v, target, &r)
 }
 
-// inflated holds buffers for Validate. Larger ones are not kept.
-var inflated = sync.Pool{New: func() any { return new([]byte) }}
-
-const maxPooled = 4 << 20
-
-// bodyMax is the size up to which bodies are decompressed in memory; larger ones are read as a
-// stream.
-func bodyMax(inflated int) int {
-	if inflated <= 0 || inflated > maxPooled {
-		return maxPooled
+func validateCompressed(v View, target Codec, r *Rules) (out View, info Info, err error) {
+	source := v.Attributes().Codec()
+	if source == LZ4 {
+		if err := checkLZ4Frame(v.Records()); err != nil {
+			return nil, Info{}, err
+		}
 	}
-	return inflated
+	if r.MaxInflated <= 0 {
+		r.MaxInflated = DefaultMaxInflated
+	}
+
+	err = withBody(v, r.MaxInflated, func(body []byte) error {
+		w, err := walk(body, v.Count(), v.BaseTimestamp(), r)
+		if err != nil {
+			return err
+		}
+		// Old clients write wrong offset deltas in compressed batches; Kafka corrects them.
+		if source != target || !w.numbered {
+			out, info, err = rebuild(v, body, target, r, w)
+			return err
+		}
+		out, info = v, stamp(v, r, w)
+		return nil
+	})
+	if errors.Is(err, errNeedsStream) {
+		return validateLarge(v, target, r)
+	}
+	return out, info, err
 }
 
 func checkHeader(v View, r *Rules) error {

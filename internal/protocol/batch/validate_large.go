@@ -34,28 +34,29 @@ var largeBatch sync.Mutex
 func validateLarge(v View, target Codec, r *Rules) (View, Info, error) {
 	largeBatch.Lock()
 	defer largeBatch.Unlock()
-	most := r.MaxInflated
-	if most <= 0 {
-		most = DefaultMaxInflated
-	}
 	source := v.Attributes().Codec()
-	in, done, err := inflater(source, v.Records(), most)
-	if err != nil {
-		return nil, Info{}, err
-	}
-	w, err := walkStream(in, v.Count(), v.BaseTimestamp(), r)
-	done()
+	w, err := walkLarge(v, r)
 	if err != nil {
 		return nil, Info{}, err
 	}
 	if source == target && w.numbered {
 		return v, stamp(v, r, w), nil
 	}
-	body, err := v.Body(nil, min(most, rebuildMax))
+	body, err := v.Body(nil, min(r.MaxInflated, rebuildMax))
 	if err != nil {
 		return nil, Info{}, err
 	}
 	return rebuild(v, body, target, r, w)
+}
+
+// walkLarge is walk for a compressed batch that is read as a stream. largeBatch is held.
+func walkLarge(v View, r *Rules) (walked, error) {
+	in, done, err := inflater(v.Attributes().Codec(), v.Records(), r.MaxInflated)
+	if err != nil {
+		return walked{}, err
+	}
+	defer done()
+	return walkStream(in, v.Count(), v.BaseTimestamp(), r)
 }
 
 // inflater returns a reader of the decompressed src; done returns the decoder to its pool.

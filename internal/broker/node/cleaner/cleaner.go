@@ -85,7 +85,8 @@ func (c *Cleaner) Start(table *replica.Table) {
 	ctx, cancel := context.WithCancel(context.Background())
 	t.stop = cancel
 	c.threads.Store(t)
-	table.ResumeMoves() // after the Store: a move pauses the cleaning of its log
+	c.compactedLogs(table) // The partitions must know their checkpoints before they lead.
+	table.ResumeMoves()    // after the Store: a move pauses the cleaning of its log
 	t.wg.Go(func() { t.run(ctx, func() config.Cleaner { return c.cfg.Settings.Broker().Cleaner }) })
 	c.cfg.Settings.Subscribe(func(old, now *config.Broker) {
 		if old.Cleaner == now.Cleaner {
@@ -190,12 +191,13 @@ func (c *Cleaner) BeginDelete(table *replica.Table, d *meta.Delta) (deleted func
 	}
 }
 
-// compactedLogs are the logs in table whose topic is compacted.
+// compactedLogs are the logs in table whose topic is compacted. It also tells each partition how far its log is cleaned.
 func (c *Cleaner) compactedLogs(table *replica.Table) []clean.Log {
 	var out []clean.Log
 	for _, p := range table.All() {
 		if l := p.Log(); l != nil && l.Config().Compact {
-			out = append(out, boundedByBackup(c.cfg.Image(), p, clean.WrapLog(l)))
+			log := clean.KeepingTombstones(clean.WrapLog(l), p.TombstoneBound(c.Cleaned(l)))
+			out = append(out, boundedByBackup(c.cfg.Image(), p, log))
 		}
 	}
 	return out

@@ -16,6 +16,10 @@ const (
 	tagRecheck = 10001 // of a partition in the request, without content; see FetchPartition.Recheck
 	tagLogEnd  = 10000 // of a partition in the response: an offset, int64; see FetchedPartition.End
 	tagRestart = 10010 // of a partition in the response: an offset, int64, and a producer snapshot; see replica.Restart
+
+	tagCleaned    = 10002 // of a partition in the request: an offset, int64; see FetchPartition.Cleaned
+	tagCompaction = 10011 // of a partition in the response: two offsets, int64; see replica.Compaction
+	tagTimesRight = 10012 // of a partition in the response, without content; see replica.Read.TimesRight
 )
 
 var errMalformed = errors.New("leaderconn: malformed response")
@@ -68,6 +72,9 @@ func appendPartitionTags(b []byte, p *replica.FetchPartition) []byte {
 	if p.Recheck {
 		count++
 	}
+	if p.Cleaned > 0 {
+		count++
+	}
 	b = append(b, count)
 	b = binary.AppendUvarint(b, tagFlushed)
 	b = append(b, 16)
@@ -76,6 +83,11 @@ func appendPartitionTags(b []byte, p *replica.FetchPartition) []byte {
 	if p.Recheck {
 		b = binary.AppendUvarint(b, tagRecheck)
 		b = append(b, 0)
+	}
+	if p.Cleaned > 0 {
+		b = binary.AppendUvarint(b, tagCleaned)
+		b = append(b, 8)
+		b = fields.AppendInt64(b, p.Cleaned)
 	}
 	return b
 }
@@ -158,6 +170,10 @@ func parseFetch(body []byte, a *replica.FetchAnswer) error {
 					p.Diverging = &replica.EpochEnd{Epoch: c.Int32(), End: c.Int64()}
 				case tagLogEnd:
 					p.End = c.Int64()
+				case tagCompaction:
+					p.Compaction = replica.Compaction{CleanedByAll: c.Int64(), RemovedBelow: c.Int64()}
+				case tagTimesRight:
+					p.TimesRight = true
 				case tagRestart:
 					p.Restart = &replica.Restart{Offset: c.Int64()}
 					p.Restart.Producers = append(p.Restart.Producers, c.B...)

@@ -21,7 +21,7 @@ func TestFetchIsKafkas(t *testing.T) {
 	q := &replica.FetchRequest{
 		BrokerEpoch: 77, Session: 5, SessionEpoch: 6, MaxWait: 500 * time.Millisecond, MinBytes: 1, MaxBytes: 10 << 20,
 		Partitions: []replica.FetchPartition{
-			{PartitionID: replica.PartitionID{Topic: a, Index: 1}, LeaderEpoch: 3, From: 100, LastEpoch: 2, Start: 10, MaxBytes: 1 << 20, Flushed: 90, Cut: 4},
+			{PartitionID: replica.PartitionID{Topic: a, Index: 1}, LeaderEpoch: 3, From: 100, LastEpoch: 2, Start: 10, MaxBytes: 1 << 20, Flushed: 90, Cut: 4, Cleaned: 70},
 			{PartitionID: replica.PartitionID{Topic: a, Index: 2}, From: 7, LastEpoch: -1},
 			{PartitionID: replica.PartitionID{Topic: b, Index: 0}, From: 8},
 		},
@@ -48,7 +48,8 @@ func TestFetchIsKafkas(t *testing.T) {
 	}
 	tags := map[uint32][]byte{}
 	p.UnknownTags.Each(func(k uint32, v []byte) { tags[k] = v })
-	if want := fields.AppendInt64(fields.AppendInt64(nil, 90), 4); !reflect.DeepEqual(tags, map[uint32][]byte{tagFlushed: want}) {
+	want := map[uint32][]byte{tagFlushed: fields.AppendInt64(fields.AppendInt64(nil, 90), 4), tagCleaned: fields.AppendInt64(nil, 70)}
+	if !reflect.DeepEqual(tags, want) {
 		t.Errorf("tags %v", tags)
 	}
 	if len(k.ForgottenTopics) != 1 || k.ForgottenTopics[0].TopicID != b || k.ForgottenTopics[0].Partitions[0] != 9 {
@@ -66,6 +67,8 @@ func answer(t testing.TB) []byte {
 	p := kmsg.NewFetchResponseTopicPartition()
 	p.Partition, p.HighWatermark, p.LastStableOffset, p.LogStartOffset = 4, 50, 40, 2
 	p.RecordBatches = []byte("some records")
+	p.UnknownTags.Set(tagCompaction, fields.AppendInt64(fields.AppendInt64(nil, 20), 10))
+	p.UnknownTags.Set(tagTimesRight, nil)
 	tp.Partitions = append(tp.Partitions, p)
 	p = kmsg.NewFetchResponseTopicPartition()
 	p.Partition, p.HighWatermark = 5, -1
@@ -88,6 +91,7 @@ func TestAnswerIsKafkas(t *testing.T) {
 		{PartitionID: replica.PartitionID{Topic: [16]byte{1}, Index: 4}, HighWatermark: 50, Start: 2, End: -1, Records: []byte("some records")},
 		{PartitionID: replica.PartitionID{Topic: [16]byte{1}, Index: 5}, HighWatermark: -1, Start: -1, End: 60, Diverging: &replica.EpochEnd{Epoch: 3, End: 30}},
 	}
+	want[0].Compaction, want[0].TimesRight = replica.Compaction{CleanedByAll: 20, RemovedBelow: 10}, true
 	if a.Session != 9 || !reflect.DeepEqual(a.Partitions, want) {
 		t.Errorf("%+v", a)
 	}

@@ -89,6 +89,7 @@ type Leader struct {
 	state      State
 	proposed   *ISRChange
 	epochStart int64
+	start      int64 // see RequireStart
 	end        int64
 	flushed    int64
 	hw         int64
@@ -357,10 +358,10 @@ func (l *Leader) UnderReplicated() bool { return len(l.state.ISR) < len(l.state.
 func (l *Leader) HWInEpoch() bool { return l.hw >= l.epochStart }
 
 // LowWatermark is the smallest start among this log's and those of the live
-// replicas. It is Unknown until each of them has reported its start.
-func (l *Leader) LowWatermark(start int64) int64 {
+// replicas and of those that can be elected, given the ELR. It is Unknown until each of them has reported its start.
+func (l *Leader) LowWatermark(start int64, elr ...Replica) int64 {
 	for i := range l.peers {
-		if p := &l.peers[i]; p.broker != NoBroker && p.start < start {
+		if p := &l.peers[i]; l.deletionAwaits(p, elr) && p.start < start {
 			start = p.start
 		}
 	}
@@ -520,7 +521,7 @@ func (l *Leader) underMin() bool { return len(l.state.ISR) < l.minISR() }
 // records above the high watermark that this leader knows.
 func (l *Leader) inSync(p *peer) bool {
 	pos := l.position(p)
-	return pos >= l.hw && pos >= l.epochStart
+	return pos >= l.hw && pos >= l.epochStart && l.hasStart(p)
 }
 
 func (l *Leader) caughtUp(p *peer, now time.Time) bool {

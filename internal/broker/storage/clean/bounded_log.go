@@ -19,3 +19,13 @@ func (b boundedLog) StableBound() int64 {
 	}
 	return b.bound
 }
+
+// KeepingTombstones returns a Log that keeps its tombstones and transaction markers from an offset on, however old they are.
+func KeepingTombstones(l Log, from int64) Log { return keepingLog{l, from} }
+
+type keepingLog struct {
+	Log
+	from int64
+}
+
+func (k keepingLog) KeepTombstonesFrom() int64 { return k.from }

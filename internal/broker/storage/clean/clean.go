@@ -77,7 +77,7 @@ func (c *cleaning) run(dirt DirtyRange, now func() time.Time, inflated int) (Sta
 
 	f := &filter{
 		keys: c.keys, txns: newTxns(aborted), highWatermark: c.log.HighWatermark(), now: began.UnixMilli(),
-		retention: retention(c.config, began), inflated: inflated,
+		retention: retention(c.config, began), inflated: inflated, keepFrom: c.keepFrom(segments),
 		builder: batch.NewBuilder(batch.None), stats: &c.stats,
 	}
 	end := c.keys.latest + 1
@@ -90,6 +90,17 @@ func (c *cleaning) run(dirt DirtyRange, now func() time.Time, inflated int) (Sta
 	c.stats.End = end
 	c.stats.TotalTime = now().Sub(began)
 	return c.stats, nil
+}
+
+// keepFrom returns the offset from which tombstones and markers stay, because the records that they cancel may still exist.
+func (c *cleaning) keepFrom(segments []storage.SegmentInfo) int64 {
+	from := min(c.log.KeepTombstonesFrom(), c.log.RepairedFrom())
+	for _, seg := range segments {
+		if seg.HasDamage {
+			return min(from, seg.Base)
+		}
+	}
+	return from
 }
 
 // retention returns delete.retention.ms; without a limit, tombstones are never deleted.

@@ -258,6 +258,16 @@ func (c *Cleaner) assess(l Log) (DirtyRange, error) {
 	s.checkpoint, damaged = c.checkpoints.get(k.dir, k.name)
 	cuts, lowest := l.Truncations()
 
+	repaired := l.RepairedFrom()
+	if from := max(repaired, s.start); s.checkpoint > from {
+		s.checkpoint = from
+		c.forget(k)
+		if err := c.checkpoints.set(k.dir, k.name, from); err != nil {
+			return DirtyRange{}, err
+		}
+	}
+	l.ForgetRepairs(repaired)
+
 	c.mu.Lock()
 	a, ok := c.known[k]
 	cut := c.truncations[k] != cuts

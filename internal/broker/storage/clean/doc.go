@@ -29,6 +29,8 @@
 //     place of the base timestamp.
 //   - Records of an aborted transaction are deleted at once; its marker is deleted after a delete
 //     horizon of its own, which begins when no record of the transaction is left.
+//   - Tombstones and markers outlast their horizon while another replica needs them, or a segment
+//     before them is left out because of damage.
 //
 // Concurrency: any number of goroutines may call Run or Step of a Cleaner; no other lock is taken
 // while its mutex is held. The code in plan.go, key_map.go, txns.go and filter.go has no side
@@ -55,6 +57,11 @@ type Log interface {
 	End() int64
 	HighWatermark() int64
 	StableBound() int64 // -1: no open transaction
+	// KeepTombstonesFrom returns the offset from which other replicas still need tombstones and markers.
+	KeepTombstonesFrom() int64
+	// RepairedFrom and ForgetRepairs are those of storage.Log.
+	RepairedFrom() int64
+	ForgetRepairs(from int64)
 
 	Segments() ([]storage.SegmentInfo, error)
 	OpenSegment(base int64) (f vfs.File, n int64, release func(), err error)

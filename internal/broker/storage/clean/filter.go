@@ -15,6 +15,7 @@ type filter struct {
 	// highWatermark is the log's. A batch that ends there is kept without records, so that the log
 	// does not seem to end before it.
 	highWatermark int64
+	keepFrom      int64 // Tombstones and markers from this offset on do not expire.
 	now           int64 // ms
 	retention     int64 // delete.retention.ms
 	inflated      int   // the largest decompressed size of a batch
@@ -42,13 +43,14 @@ func (f *filter) apply(v batch.View) (out batch.View, aborted *storage.AbortedTx
 	}
 	control := v.Attributes().Control()
 	horizon, hasHorizon := v.DeleteHorizon()
+	expired := hasHorizon && horizon <= f.now && v.LastOffset() < f.keepFrom
 
 	var drop, emptyTxn bool // no record stays; the marker's transaction has no records left
 	if control {
 		if emptyTxn, aborted, err = f.txns.marker(v); err != nil {
 			return nil, nil, err
 		}
-		drop = emptyTxn && hasHorizon && horizon <= f.now
+		drop = emptyTxn && expired
 	} else {
 		drop = f.txns.data(v)
 	}
@@ -56,7 +58,7 @@ func (f *filter) apply(v batch.View) (out batch.View, aborted *storage.AbortedTx
 	f.keep = f.keep[:0]
 	tombstones := false
 	if !drop {
-		if tombstones, err = f.keepRecords(v, control, hasHorizon && horizon <= f.now); err != nil {
+		if tombstones, err = f.keepRecords(v, control, expired); err != nil {
 			return nil, nil, err
 		}
 	}

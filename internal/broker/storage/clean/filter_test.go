@@ -58,6 +58,7 @@ func filterOf(latest int64, keys map[string]int64, aborted ...storage.AbortedTxn
 		keys:          m,
 		txns:          newTxns(aborted),
 		highWatermark: -1,
+		keepFrom:      1 << 62,
 		now:           1000,
 		retention:     100,
 		builder:       batch.NewBuilder(batch.None),

@@ -4,6 +4,7 @@ package clean
 
 import (
 	"fmt"
+	"math"
 	"time"
 
 	"gregor/internal/broker/storage"
@@ -15,6 +16,8 @@ func WrapLog(l *storage.Log) Log { return storageLog{l} }
 type storageLog struct{ *storage.Log }
 
 func (s storageLog) DirPath() string { return s.Dir().Path() }
+
+func (s storageLog) KeepTombstonesFrom() int64 { return math.MaxInt64 }
 
 func (s storageLog) LastRecords() (map[int64]LastRecord, error) {
 	m := map[int64]LastRecord{}

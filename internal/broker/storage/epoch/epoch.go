@@ -64,6 +64,16 @@ func (c *Cache) Latest() int32 {
 	return c.entries[len(c.entries)-1].Epoch
 }
 
+// LatestStart is the first offset of the last entry, or -1.
+func (c *Cache) LatestStart() int64 {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if len(c.entries) == 0 {
+		return -1
+	}
+	return c.entries[len(c.entries)-1].Start
+}
+
 // End returns the end offset of epoch, in a log that ends at logEnd: the largest known epoch at or
 // below it, and the first offset after that. An epoch older than all known ones ends where the
 // first known one begins, and is returned itself. (-1, -1) if nothing is known.

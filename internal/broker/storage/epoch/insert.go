@@ -33,3 +33,24 @@ func (c *Cache) Insert(epoch int32, start int64) bool {
 	c.entries = entries
 	return true
 }
+
+// Lower notes that the batch of the offsets [first, next), with which an entry begins, has an older epoch. It returns
+// false, and changes nothing, if that contradicts the entry before.
+func (c *Cache) Lower(epoch int32, first, next int64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	i := len(Between(c.entries, -1, first)) - 1
+	if i < 0 || c.entries[i].Epoch <= epoch || i > 0 && c.entries[i-1].Epoch > epoch {
+		return false
+	}
+
+	var parts []Entry
+	if i == 0 || c.entries[i-1].Epoch < epoch {
+		parts = append(parts, Entry{epoch, c.entries[i].Start})
+	}
+	if i+1 == len(c.entries) || next < c.entries[i+1].Start {
+		parts = append(parts, Entry{c.entries[i].Epoch, next})
+	}
+	c.entries = slices.Concat(c.entries[:i], parts, c.entries[i+1:])
+	return true
+}

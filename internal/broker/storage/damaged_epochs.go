@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"errors"
+	"io"
+	"math"
+	"slices"
+
+	"gregor/internal/broker/storage/epoch"
+	"gregor/internal/broker/storage/segment"
+	"gregor/internal/protocol/batch"
+)
+
+// Where no file proves the list of leader epochs, it is made from the valid batches. An epoch that begins in a hole then
+// seems to begin after it. A former leader with uncommitted records at these offsets would seem to agree with this log, so
+// it would keep them, and supply them for the repair. Therefore a hole before a change of the epoch gets:
+//
+//   - the epochs in its own batch headers, if these are intact and in order with their neighbours;
+//   - otherwise the epoch after it. That errs on the safe side: a replica that has only older epochs truncates the range,
+//     and one that has the later epoch provably has this log's batches. The repair corrects the list.
+//
+// At the end of the log there is no later epoch; see UnknownEpochFrom.
+
+// settleDamagedEpochs applies these rules when the log is opened. files has what the checkpoint and the durable point say.
+func (l *Log) settleDamagedEpochs(files *epochVotes) error {
+	first := l.start.Load()
+	if files.proven {
+		first = max(first, l.flushed.Load())
+	}
+	point, _ := l.dir.durablePoints.lookup(l.key())
+	recorded := slices.Concat(point.withNewest(files.listed), l.epochsFile.entries)
+
+	tail := l.end.Load()
+	for _, s := range slices.Backward(*l.segs.Load()) {
+		for _, hole := range slices.Backward(s.Holes()) {
+			from := max(hole.First, first)
+			before, after := l.epochs.At(hole.Next-1), l.epochs.At(hole.Next)
+			atEnd := hole.Next >= tail
+			if atEnd {
+				after = math.MaxInt32
+			}
+			known := slices.Contains(recorded, epoch.Entry{Epoch: after, Start: hole.Next}) ||
+				atEnd && point.back > 0 && point.newest == before
+			if from >= hole.Next || before == after || known {
+				continue
+			}
+
+			entries, err := epochsInHole(s, hole, l.epochs.At(hole.First), after)
+			switch {
+			case err != nil:
+				return err
+			case entries == nil && atEnd:
+				tail = from
+				l.unknownEpoch.Store(&LostRecords{First: from, Next: l.end.Load()})
+			case entries == nil:
+				_, begins := l.EpochEnd(before - 1)
+				entries = []epoch.Entry{{Epoch: after, Start: max(from, begins)}}
+			}
+			for _, e := range entries {
+				if e.Epoch > before && l.epochs.Insert(e.Epoch, max(e.Start, from)) {
+					l.epochsDirty = true
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// epochsInHole returns the epoch of each batch of a hole, or nil unless the headers account for all of it with epochs from
+// lowest to highest. The epoch lies between the length and the magic byte, so damage that spans it spoils one of them.
+func epochsInHole(s *segment.Segment, hole *segment.Damage, lowest, highest int32) (entries []epoch.Entry, _ error) {
+	h, err := s.File()
+	if err != nil {
+		return nil, err
+	}
+	defer h.Release()
+
+	v := make(batch.View, batch.HeaderSize)
+	for pos, next := hole.Pos, hole.First; pos+batch.HeaderSize <= hole.End; {
+		_, err := h.ReadAt(v, pos)
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return nil, err
+		}
+		framed := v.Magic() == 2 && v.Size() >= batch.HeaderSize && pos+int64(v.Size()) <= hole.End
+		if !framed || v.BaseOffset() != next || next >= hole.Next || v.LeaderEpoch() < lowest || v.LeaderEpoch() > highest {
+			break
+		}
+
+		lowest = v.LeaderEpoch()
+		entries = append(entries, epoch.Entry{Epoch: lowest, Start: next})
+		pos += int64(v.Size())
+		next = v.NextOffset()
+		if next == hole.Next {
+			return entries, nil
+		}
+	}
+	return nil, nil
+}
+
+// UnknownEpochFrom returns the first offset of a hole that ended the log when it was opened, and whose epoch nothing tells:
+// it may be later than EpochAt says. found is false if there is none, or no longer.
+func (l *Log) UnknownEpochFrom() (offset int64, found bool) {
+	r := l.unknownEpoch.Load()
+	if r == nil {
+		return 0, false
+	}
+	for _, s := range *l.segs.Load() {
+		for _, hole := range s.Holes() {
+			if hole.First < r.Next && hole.Next > r.First {
+				return max(hole.First, r.First), true
+			}
+		}
+	}
+	l.unknownEpoch.Store(nil)
+	return 0, false
+}
