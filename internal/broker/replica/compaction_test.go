@@ -86,7 +86,8 @@ func TestAReturningReplicaRevivesNoRecord(t *testing.T) {
 				wantEverywhere("meanwhile", x.meanwhile)
 
 				c.assignReplicas(1, 2, 3)
-				if running := c.all(); x.restart {
+				if x.restart {
+					running := c.all()
 					running[0].stop(true)
 					running[1].stop(true)
 					c.start(1, running[0].fs)

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package node
+
+import (
+	"testing"
+	"time"
+
+	"gregor/internal/broker/replica"
+	"gregor/internal/protocol/batch"
+)
+
+func TestFetchesCarryCompactionAndCheckedTimestamps(t *testing.T) {
+	t.Parallel()
+	p := newPair(t, 3, inMemory)
+	defer p.close()
+	p.topic(1, "t", 1, func(c *replica.TopicConfig) { c.Log.Compact = true })
+
+	p.until("the lowest checkpoint on all replicas", func() bool {
+		b := batch.NewBuilder(batch.Snappy)
+		b.Append(time.Now().UnixMilli(), []byte("key"), nil)
+		v, _ := b.Bytes()
+		if err := p.produce(p.tables[0].Named("t", 0), v); err != nil {
+			t.Fatal(err)
+		}
+
+		agree := true
+		for i, table := range p.tables {
+			bound := table.Named("t", 0).TombstoneBound(int64(3 - i))
+			agree = agree && bound == 1
+		}
+		return agree
+	})
+	if !p.tables[1].Named("t", 0).Log().TimesRight(0, 1) {
+		t.Error("the follower does not know that its leader has checked the timestamps")
+	}
+}
