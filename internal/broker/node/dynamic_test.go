@@ -70,7 +70,7 @@ func TestDynamicSettingsTakeEffect(t *testing.T) {
 		"gregor.disk.slow.ms":             {"77", func() string { return n.health.limits().Slow.String() }},
 		"gregor.durable":                  {"false", topic},
 		"gregor.scrub.bytes.per.second":   {"77", func() string { return fmt.Sprint(n.dirs.All()[0].ScrubRate()) }},
-		"gregor.validate.records":         {"all", topic},
+		"gregor.validate.records":         {"compacted", topic},
 
 		"cordoned.log.dirs":              {"", nil}, // TestCordonedDirectory
 		"listeners":                      {"", nil}, // TestListenersComeAndGo

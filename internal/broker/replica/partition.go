@@ -60,6 +60,8 @@ type Partition struct {
 	keepFails              atomic.Bool
 	lastTruncated          atomic.Pointer[[]storage.TruncatedRecords] // see listTruncated
 
+	compaction compactionState
+
 	mu          sync.Mutex
 	leader      *partition.Leader   // nil: not the leader
 	follower    *partition.Follower // nil: not a follower
