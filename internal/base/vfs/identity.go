@@ -27,7 +27,7 @@ func IsSystem(err error) bool {
 // reserve blocks for root.
 func Writable(fsys FS, dir string) (Usage, error) {
 	u, err := fsys.Usage(dir)
-	if _, ok := withoutRetries(fsys).(*osFS); !ok || err != nil {
+	if _, ok := unwrapped(fsys).(*osFS); !ok || err != nil {
 		return u, err
 	}
 	return withReserve(dir, u)

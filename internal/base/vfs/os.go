@@ -80,7 +80,7 @@ func (*osFS) restrictToOwner(dir string) error { return os.Chmod(dir, 0o700) }
 // RestrictToOwner makes a directory unreadable for other users of the machine. It does nothing where
 // a file system is not the system's, and on Windows.
 func RestrictToOwner(fs FS, dir string) error {
-	if f, ok := withoutRetries(fs).(interface{ restrictToOwner(dir string) error }); ok {
+	if f, ok := unwrapped(fs).(interface{ restrictToOwner(dir string) error }); ok {
 		return f.restrictToOwner(dir)
 	}
 	return nil

@@ -49,10 +49,13 @@ type retryingFS struct {
 	again retryPolicy
 }
 
-// withoutRetries returns the FS below a retrying one, and any other as it is.
-func withoutRetries(fsys FS) FS {
+// unwrapped returns the FS below a retrying or a timed one, and any other as it is.
+func unwrapped(fsys FS) FS {
 	if r, ok := fsys.(*retryingFS); ok {
-		return r.FS
+		fsys = r.FS
+	}
+	if t, ok := fsys.(*timedFS); ok {
+		fsys = t.FS
 	}
 	return fsys
 }

@@ -24,7 +24,7 @@ type SyncedFile interface {
 // OpenSynced opens an existing file of at least one block. Where the system can, its writes bypass the page
 // cache and need one system call; elsewhere each is followed by a Datasync.
 func OpenSynced(fsys FS, name string) (SyncedFile, error) {
-	if _, system := withoutRetries(fsys).(*osFS); system {
+	if _, system := unwrapped(fsys).(*osFS); system {
 		f, err := openDirect(name)
 		if !errors.Is(err, ErrUnsupported) {
 			return f, err

@@ -171,7 +171,8 @@ func cacheID(dir string) string {
 	}
 	var stx unix.Statx_t
 	err = retry(func() error { return unix.Statx(unix.AT_FDCWD, dir, 0, unix.STATX_MNT_ID_UNIQUE, &stx) })
-	if err != nil || stx.Mask&unix.STATX_MNT_ID_UNIQUE == 0 {
+	// qemu-user passes on the mask but not the id, and 0 would make all mounts look the same.
+	if err != nil || stx.Mask&unix.STATX_MNT_ID_UNIQUE == 0 || stx.Mnt_id == 0 {
 		return ""
 	}
 	return fmt.Sprintf("%s mount %d", id, stx.Mnt_id)

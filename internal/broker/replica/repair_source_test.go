@@ -22,15 +22,17 @@ func TestRepairTakesOnlyProvenBatches(t *testing.T) {
 		brokers, end int
 		offset, at   int64
 		lost         bool
+		restarts     bool
 	}{
-		{"the first batch of the epoch", 2, 4, 2, content, true},
-		{"its header", 2, 4, 2, magic, true},
-		{"its header, with a third replica", 3, 4, 2, magic, false},
-		{"it ends the log", 2, 3, 2, content, true},
-		{"its header, and it ends the log", 2, 3, 2, magic, true},
-		{"the same with a third replica", 3, 3, 2, magic, false},
-		{"the last batch before the epoch", 2, 4, 1, content, false},
-		{"that batch's header, with a third replica", 3, 4, 1, magic, false},
+		{"the first batch of the epoch", 2, 4, 2, content, true, false},
+		{"its header", 2, 4, 2, magic, true, false},
+		{"its header, with a third replica", 3, 4, 2, magic, false, false},
+		{"it ends the log", 2, 3, 2, content, true, false},
+		{"its header, and it ends the log", 2, 3, 2, magic, true, false},
+		{"the same after another restart", 2, 3, 2, magic, true, true},
+		{"the same with a third replica", 3, 3, 2, magic, false, false},
+		{"the last batch before the epoch", 2, 4, 1, content, false, false},
+		{"that batch's header, with a third replica", 3, 4, 1, magic, false, false},
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -44,6 +46,12 @@ func TestRepairTakesOnlyProvenBatches(t *testing.T) {
 					t.Fatal(err)
 				}
 				flip(t, disk, "/d2/t-0/00000000000000000000.log", x.offset*int64(len(records(t, 100, 1)))+x.at)
+
+				if x.restarts {
+					restarted := c.start(2, disk)
+					time.Sleep(time.Second)
+					restarted.stop(true)
+				}
 
 				c.link(2, 3, false) // The former leader answers first.
 				c.start(2, disk)

@@ -53,7 +53,8 @@ func (l *Log) settleDamagedEpochs(files *epochVotes) error {
 				return err
 			case entries == nil && atEnd:
 				tail = from
-				l.unknownEpoch.Store(&LostRecords{First: from, Next: l.end.Load()})
+				// A full disk must not keep the log closed. It also keeps the list of epochs from being stored as proven.
+				_ = l.unknownEpoch.extend(offsetSpan{from, l.end.Load()})
 			case entries == nil:
 				_, begins := l.EpochEnd(before - 1)
 				entries = []epoch.Entry{{Epoch: after, Start: max(from, begins)}}
@@ -105,17 +106,27 @@ func epochsInHole(s *segment.Segment, hole *segment.Damage, lowest, highest int3
 // UnknownEpochFrom returns the first offset of a hole that ended the log when it was opened, and whose epoch nothing tells:
 // it may be later than EpochAt says. found is false if there is none, or no longer.
 func (l *Log) UnknownEpochFrom() (offset int64, found bool) {
-	r := l.unknownEpoch.Load()
-	if r == nil {
+	r := l.unknownEpoch.get()
+	if r.isEmpty() || l.ensureOpen() != nil {
 		return 0, false
 	}
-	for _, s := range *l.segs.Load() {
+
+	segs := *l.segs.Load()
+	for _, s := range segs[segmentFor(segs, r.first):] {
+		if s.Base() >= r.next {
+			break
+		}
+		// A segment that was not recovered at this start knows its holes only when it has been read.
+		if len(s.Holes()) == 0 && s.Rebuild("the leader epoch of a range is unknown") != nil {
+			return max(s.Base(), r.first), true
+		}
 		for _, hole := range s.Holes() {
-			if hole.First < r.Next && hole.Next > r.First {
-				return max(hole.First, r.First), true
+			if hole.First < r.next && hole.Next > r.first {
+				return max(hole.First, r.first), true
 			}
 		}
 	}
-	l.unknownEpoch.Store(nil)
+
+	l.unknownEpoch.forget(r)
 	return 0, false
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"math"
 	"math/rand/v2"
 	"path/filepath"
 	"sync"
@@ -49,10 +48,9 @@ type Log struct {
 	// isNew: the log's directory may not be durable yet.
 	isNew  atomic.Bool
 	epochs *epoch.Cache
-	// unknownEpoch is the range of UnknownEpochFrom, and repairedFrom the result of RepairedFrom.
-	unknownEpoch atomic.Pointer[LostRecords]
-	repairedFrom atomic.Int64
-	times        checkedTimes
+	// unknownEpoch is the range of UnknownEpochFrom, and recompact that of RepairedFrom.
+	unknownEpoch, recompact *notedRange
+	times                   checkedTimes
 
 	opening chan struct{} // a lock for opening the files; capacity 1
 	// changingSegments is a lock, as a channel of capacity 1, for removing or replacing
@@ -115,7 +113,8 @@ func (d *Dir) newLog(n Name, id [16]byte, c LogConfig) *Log {
 		path: filepath.Join(d.path, n.String()), epochs: &epoch.Cache{}, producers: producer.NewTable()}
 	l.dirName = n.String()
 	l.unstable.Store(-1)
-	l.repairedFrom.Store(math.MaxInt64)
+	l.unknownEpoch = newNotedRange(l, unknownEpochName)
+	l.recompact = newNotedRange(l, recompactName)
 	l.times.working = make(chan struct{}, 1)
 	c = c.withDefaults()
 	l.cfg.Store(&c)

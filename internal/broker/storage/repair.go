@@ -111,10 +111,13 @@ func (l *Log) Repair(base int64, fill Fill) (filled []Hole, err error) {
 	if err := g.noteLost(filled); err != nil {
 		return nil, errors.Join(l.ioError(err), g.discard())
 	}
-	l.repairedFrom.Store(min(base, l.repairedFrom.Load()))
+	if err := l.noteRepair(base); err != nil {
+		return nil, errors.Join(l.ioError(err), g.discard())
+	}
 	if err := l.Replace([]int64{base}, g.out); err != nil {
 		return nil, err
 	}
+	_ = l.noteRepair(base) // The cleaner may have acted on the first note while the old segment was still in place.
 	l.forgetDamage(s.Path(segment.LogSuffix))
 	l.forgetDamage(filepath.Join(l.dirPath(), segment.FileName(base, segment.LogSuffix)))
 	learnt := slices.DeleteFunc(slices.Clone(filled), func(h Hole) bool { return g.hasLost(h) })
@@ -126,10 +129,23 @@ func (l *Log) Repair(base int64, fill Fill) (filled []Hole, err error) {
 
 // RepairedFrom returns the base offset of the first segment that was repaired, or math.MaxInt64. Compaction has to begin
 // there again: it may have left the segment out, and the new batches may come from a log that is less compacted.
-func (l *Log) RepairedFrom() int64 { return l.repairedFrom.Load() }
+func (l *Log) RepairedFrom() int64 {
+	s := l.recompact.get()
+	if s.isEmpty() {
+		return math.MaxInt64
+	}
+	return s.first
+}
+
+func (l *Log) noteRepair(base int64) error {
+	if !l.Config().Compact {
+		return nil
+	}
+	return l.recompact.extend(offsetSpan{base, math.MaxInt64})
+}
 
 // ForgetRepairs resets RepairedFrom, if it is still that offset.
-func (l *Log) ForgetRepairs(from int64) { l.repairedFrom.CompareAndSwap(from, math.MaxInt64) }
+func (l *Log) ForgetRepairs(from int64) { l.recompact.forget(offsetSpan{from, math.MaxInt64}) }
 
 // segmentCopy is a segment that is copied with other batches in its holes. The copy
 // begins with the first batch that there is for a hole.

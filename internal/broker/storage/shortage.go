@@ -67,7 +67,7 @@ func (d *Dir) waitInShortages() {
 			d.cfg.Events.Shortage(d.path, err)
 		}
 	}}
-	d.fs = shortage.FS(d.cfg.FS)
+	d.fs = shortage.FS(d.watchdog.reads.FS(d.cfg.FS))
 }
 
 // releaseFiles closes the files that nobody uses at this moment. The caller may hold a log's lock.

@@ -16,12 +16,16 @@ import (
 // diskProbeName is a file that is overwritten and synced to time the disk. Nothing reads it.
 const diskProbeName = "gregor-disk-probe"
 
+// overdueRead is the age from which a read counts. A healthy disk may take long for consumers of old records.
+const overdueRead = 3 * time.Second
+
 // watchdog times a directory's disk. Its users take no lock, because whoever holds one may be waiting for that disk.
 type watchdog struct {
 	wake    chan struct{} // capacity 1
 	began   atomic.Int64  // when the probe under way began, relative to Dir.opened; 0: there is none
 	took    atomic.Int64  // the duration of the last probe
 	stalled atomic.Bool
+	reads   vfs.ReadTimer
 	usage   atomic.Pointer[vfs.Usage] // the last that was read
 }
 
@@ -29,7 +33,7 @@ type watchdog struct {
 type Delays struct {
 	// Probe is the duration of the last probe that has ended.
 	Probe time.Duration
-	// Pending is the age of the oldest probe, commit or append that has not returned.
+	// Pending is the age of the oldest probe, commit, append or overdue read that has not returned.
 	Pending time.Duration
 	// Append is the same for appends alone, which hold the locks of their logs.
 	Append time.Duration
@@ -47,6 +51,9 @@ func (d *Dir) Delays(now time.Time) Delays {
 	delays.Pending = max(delays.Append, age(d.CommitSince()))
 	if began := d.watchdog.began.Load(); began != 0 {
 		delays.Pending = max(delays.Pending, now.Sub(d.opened)-time.Duration(began))
+	}
+	if read := d.watchdog.reads.Pending(now); read >= overdueRead {
+		delays.Pending = max(delays.Pending, read)
 	}
 	return delays
 }

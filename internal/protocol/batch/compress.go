@@ -51,6 +51,18 @@ func Compress(codec Codec, level int, dst, src []byte) ([]byte, error) {
 // Decompress decompresses src and appends the result to dst. If it is larger than bound bytes (0 =
 // DefaultMaxInflated), the error is ErrTooLarge. Invalid data is a *CorruptError.
 func Decompress(codec Codec, dst, src []byte, bound int) ([]byte, error) {
+	return decompress(codec, dst, src, bound, snappy.Decode)
+}
+
+// decompressStrictly also refuses the extensions of snappy that our usual decoder reads and those of other clients do not.
+func decompressStrictly(codec Codec, dst, src []byte, bound int) ([]byte, error) {
+	return decompress(codec, dst, src, bound, snappy.DecodeStrict)
+}
+
+// snappyDecoder decodes one block.
+type snappyDecoder func(dst, block []byte) ([]byte, error)
+
+func decompress(codec Codec, dst, src []byte, bound int, decode snappyDecoder) ([]byte, error) {
 	if bound <= 0 {
 		bound = DefaultMaxInflated
 	}
@@ -64,7 +76,7 @@ func Decompress(codec Codec, dst, src []byte, bound int) ([]byte, error) {
 	case Gzip:
 		dst, err = decompressGzip(dst, src, bound)
 	case Snappy:
-		dst, err = decompressSnappy(dst, src, bound)
+		dst, err = decompressSnappy(dst, src, bound, decode)
 	case LZ4:
 		dst, err = decompressLZ4(dst, src, bound)
 	case Zstd:
@@ -240,9 +252,9 @@ func compressXerial(dst, src []byte) []byte {
 	return dst
 }
 
-func decompressSnappy(dst, src []byte, bound int) ([]byte, error) {
+func decompressSnappy(dst, src []byte, bound int, decode snappyDecoder) ([]byte, error) {
 	if len(src) < len(xerialHeader) || !bytes.Equal(src[:xerialMagicSize], xerialHeader[:xerialMagicSize]) {
-		return appendSnappyBlock(dst, src, bound)
+		return appendSnappyBlock(dst, src, bound, decode)
 	}
 	start := len(dst)
 	for src = src[len(xerialHeader):]; len(src) > 0; {
@@ -260,7 +272,7 @@ func decompressSnappy(dst, src []byte, bound int) ([]byte, error) {
 			return dst[:start], io.ErrUnexpectedEOF
 		}
 		var err error
-		if dst, err = appendSnappyBlock(dst, src[:n], bound-(len(dst)-start)); err != nil {
+		if dst, err = appendSnappyBlock(dst, src[:n], bound-(len(dst)-start), decode); err != nil {
 			return dst[:start], err
 		}
 		src = src[n:]
@@ -268,7 +280,7 @@ func decompressSnappy(dst, src []byte, bound int) ([]byte, error) {
 	return dst, nil
 }
 
-func appendSnappyBlock(dst, block []byte, bound int) ([]byte, error) {
+func appendSnappyBlock(dst, block []byte, bound int, decode snappyDecoder) ([]byte, error) {
 	n, err := snappy.DecodedLen(block)
 	if err != nil {
 		return dst, err
@@ -283,7 +295,7 @@ func appendSnappyBlock(dst, block []byte, bound int) ([]byte, error) {
 	}
 	at := len(dst)
 	dst = append(dst, make([]byte, n)...)
-	if _, err := snappy.Decode(dst[at:], block); err != nil {
+	if _, err := decode(dst[at:], block); err != nil {
 		return dst[:at], err
 	}
 	return dst, nil

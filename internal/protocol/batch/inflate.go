@@ -42,7 +42,7 @@ func withBody(v View, limit int, use func(body []byte) error) error {
 	buf := inflated.Get().(*[]byte)
 	defer inflated.Put(buf)
 
-	body, err := v.Body(*buf, min(limit, maxPooled))
+	body, err := decompressStrictly(v.Attributes().Codec(), (*buf)[:0], v.Records(), min(limit, maxPooled))
 	*buf = body
 	if errors.Is(err, ErrTooLarge) && limit > maxPooled {
 		return errNeedsStream

@@ -81,7 +81,7 @@ func inflater(codec Codec, src []byte, most int) (in io.Reader, done func(), err
 		}
 		in, done = z, z.Close
 	default: // snappy grows by a factor of 32 at most
-		b, err := Decompress(codec, nil, src, most)
+		b, err := decompressStrictly(codec, nil, src, most)
 		if err != nil {
 			return nil, nil, err
 		}
