@@ -9,14 +9,29 @@ import (
 	"net/http"
 
 	"gregor/streams/internal/plan"
+	"gregor/streams/internal/query"
 	"gregor/streams/internal/run"
 	"gregor/streams/internal/status"
+	"gregor/streams/internal/store"
 )
 
 // App is a running instance of an application. It is safe for concurrent use.
 type App struct {
 	topology *Topology
-	instance *run.Instance
+	instance instance
+}
+
+// instance is a *run.Instance. The interface spares each program the compiling of the generic types in Pebble and franz-go.
+type instance interface {
+	Ready(context.Context) error
+	Wait() error
+	Close(context.Context) error
+	SetPaused(bool)
+	Status() status.Instance
+	Handler() *http.ServeMux
+	ServeLookups(*plan.Store, http.Handler)
+	Partitions(*plan.Store) (keys, tasks int32)
+	Read(context.Context, *plan.Store, query.Request, func(store.Entry) bool) error
 }
 
 // Run is [Start] followed by [App.Wait].

@@ -20,7 +20,7 @@ type queued struct {
 	key         string
 }
 
-func newQueue() *btree.BTreeG[queued] {
+func newQueue() store.Tree[queued] {
 	return btree.NewG(16, func(a, b queued) bool {
 		if c := cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.start, b.start)); c != 0 {
 			return c < 0
@@ -38,7 +38,7 @@ type Closer[A any] struct {
 	cache     *cache.Cache[A]
 	windows   Windows
 	emit      func([]byte, cache.Change[A], cache.Stamp)
-	open      *btree.BTreeG[queued]
+	open      store.Tree[queued]
 	closeTime *int64 // under the name of the store, as in Java
 	day       Day    // of closeTime
 }

@@ -8,11 +8,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/google/btree"
-
 	"gregor/streams/internal/cache"
 	"gregor/streams/internal/format"
 	"gregor/streams/internal/plan"
+	"gregor/streams/internal/store"
 	"gregor/streams/internal/task"
 )
 
@@ -35,7 +34,7 @@ type Suppressor struct {
 	state      *task.State
 	streamTime *int64
 	held       map[string]*format.Buffered
-	queue      *btree.BTreeG[queued]
+	queue      store.Tree[queued]
 	dirty      map[string]bool
 	size       int64
 	emitting   *format.Buffered

@@ -16,9 +16,9 @@ const indexOverhead = 80
 type Buffer struct {
 	base    Reader
 	log     WriteLog
-	indexed int                   // writes of the log
-	writes  map[string]write      // the last of these for each key
-	order   *btree.BTreeG[string] // the keys of writes; built by the first Scan after a commit
+	indexed int              // writes of the log
+	writes  map[string]write // the last of these for each key
+	order   Tree[string]     // the keys of writes; built by the first Scan after a commit
 }
 
 // NewBuffer returns an empty buffer on top of base.

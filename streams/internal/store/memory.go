@@ -10,18 +10,18 @@ import (
 	"github.com/google/btree"
 )
 
-const treeDegree = 16
-
 type pair struct{ key, value []byte }
 
 // Memory is a Reader and Writer in memory, guarded by its own mutex.
 type Memory struct {
 	mu   sync.RWMutex
-	tree *btree.BTreeG[pair]
+	tree Tree[pair]
 	size int64
 }
 
-// NewMemory returns an empty store.
+// NewMemory returns an empty store. It is not inlined, so that its callers do not compile the Tree.
+//
+//go:noinline
 func NewMemory() *Memory {
 	return &Memory{tree: btree.NewG(treeDegree, func(a, b pair) bool { return bytes.Compare(a.key, b.key) < 0 })}
 }
