@@ -8,11 +8,10 @@ import (
 	"maps"
 	"net/http"
 
+	"gregor/streams/internal/engine"
 	"gregor/streams/internal/plan"
-	"gregor/streams/internal/query"
 	"gregor/streams/internal/run"
 	"gregor/streams/internal/status"
-	"gregor/streams/internal/store"
 )
 
 // App is a running instance of an application. It is safe for concurrent use.
@@ -23,15 +22,13 @@ type App struct {
 
 // instance is a *run.Instance. The interface spares each program the compiling of the generic types in Pebble and franz-go.
 type instance interface {
+	engine.Instance
 	Ready(context.Context) error
 	Wait() error
 	Close(context.Context) error
 	SetPaused(bool)
 	Status() status.Instance
 	Handler() *http.ServeMux
-	ServeLookups(*plan.Store, http.Handler)
-	Partitions(*plan.Store) (keys, tasks int32)
-	Read(context.Context, *plan.Store, query.Request, func(store.Entry) bool) error
 }
 
 // Run is [Start] followed by [App.Wait].
@@ -50,21 +47,20 @@ func Start(ctx context.Context, t *Topology, c Config) (*App, error) {
 	if err := errors.Join(err, c.check()); err != nil {
 		return nil, err
 	}
-	config, err := c.withDefaults(t.app)
+	config, err := c.withDefaults(t.engine.App())
 	if err != nil {
 		return nil, err
 	}
 	program.Defaults = plan.TopicDefaults{Settings: maps.Clone(c.TopicSettings), Replicas: int16(c.ReplicationFactor)}
-	for _, warning := range t.warnings {
+	for _, warning := range t.engine.Warnings() {
 		config.Log.Warn(warning)
 	}
 	instance, err := run.Start(ctx, program, config)
 	if err != nil {
 		return nil, err
 	}
-	app := &App{t, instance}
-	app.serveLookups()
-	return app, nil
+	t.engine.ServeLookups(instance)
+	return &App{t, instance}, nil
 }
 
 // Ready waits until the instance has joined its group and restored the tasks

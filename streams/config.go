@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/streams/internal/engine"
 	"gregor/streams/internal/run"
 )
 
@@ -93,7 +94,7 @@ func (c Config) check() error {
 	require(c.Timeout == 0 || c.Timeout >= time.Millisecond, "Timeout must be at least time.Millisecond")
 	require(c.MaxTimeAhead == 0 || c.MaxTimeAhead >= time.Millisecond, "MaxTimeAhead must be at least time.Millisecond")
 	require(c.MaxTaskIdle <= 0 || c.MaxTaskIdle >= time.Millisecond, "MaxTaskIdle must be -1, 0 or at least time.Millisecond")
-	require(c.InstanceID == "" || validName("instance", c.InstanceID) == nil,
+	require(c.InstanceID == "" || engine.ValidName("instance", c.InstanceID) == nil,
 		"InstanceID must have up to 249 ASCII letters, digits, '.', '_' or '-'")
 	require(c.ReplicationFactor >= 0 && c.ReplicationFactor <= math.MaxInt16, "ReplicationFactor must be between 0 and 32767")
 	require(c.TopicSettings["cleanup.policy"] == "",

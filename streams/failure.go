@@ -3,22 +3,16 @@
 package streams
 
 import (
-	"errors"
-
-	"gregor/streams/internal/plan"
+	"gregor/streams/internal/engine"
 	"gregor/streams/internal/task"
 )
-
-type signal string
-
-func (s signal) Error() string { return string(s) }
 
 // Errors by which a function decides about a record. They are no failures.
 const (
 	// Skip drops the record.
-	Skip = signal("skip this record")
+	Skip = engine.Skip
 	// Delete, returned by an aggregator, removes the entry.
-	Delete = signal("delete this entry")
+	Delete = engine.Delete
 )
 
 // Failure is the error of a record that could not be handled:
@@ -70,15 +64,3 @@ const (
 	// Retry tries again after 100 ms, and doubles the pause up to 3.2 s.
 	Retry Verdict = task.Retry
 )
-
-// accepted reports whether a user's function returned nil. Any error but Skip fails the record.
-func accepted(t *task.Task, n *plan.Node, err error) bool {
-	if err == nil {
-		return true
-	}
-	if !errors.Is(err, Skip) {
-		task.Raise(task.Processing, err)
-	}
-	t.Drop(n, task.Skipped)
-	return false
-}

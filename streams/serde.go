@@ -5,6 +5,7 @@ package streams
 import (
 	"reflect"
 
+	"gregor/streams/internal/engine"
 	"gregor/streams/internal/serde"
 )
 
@@ -47,21 +48,7 @@ func JSON[T any]() Serde[T] { return serde.JSON[T]{} }
 
 // Use makes s the serde of T and *T in the whole topology. It must be called before the first source.
 func Use[T any](t *Topology, s Serde[T]) {
-	switch c := t.call("Use", nil); {
-	case s == nil:
-		c.failf("the serde is nil")
-	case len(t.nodes)+len(t.globals) > 0:
-		c.failf("call it before the first source")
-	default:
-		t.serdes[reflect.TypeFor[T]()], t.serdes[reflect.TypeFor[*T]()] = s, pointerSerde[T]{s}
-	}
-}
-
-func serdeOf[T any](t *Topology) Serde[T] {
-	if s, ok := t.serdes[reflect.TypeFor[T]()].(Serde[T]); ok {
-		return s
-	}
-	return Default[T]()
+	engine.Use(call(&t.engine, "Use", nil), reflect.TypeFor[T](), s, pointerSerde[T]{s})
 }
 
 func serdeAt[T any](s Serde[T], topic string, key bool) Serde[T] {
@@ -71,21 +58,10 @@ func serdeAt[T any](s Serde[T], topic string, key bool) Serde[T] {
 	return s
 }
 
-func codecAt[T any](s Serde[T], topic string, key bool) serde.Codec[T] {
-	return serde.NewCodec[T](serdeAt(s, topic, key))
-}
-
-// takeSerde returns the serde of the option Key or Value, or else the inherited one.
-func takeSerde[T any](c *call, option string, inherited Serde[T]) Serde[T] {
-	if s, ok := take[Serde[T]](c, option); ok {
-		return s
-	}
-	return inherited
-}
-
 type pointerSerde[T any] struct{ element Serde[T] }
 
-func (p pointerSerde[T]) wrapped() any { return p.element }
+// Wrapped implements engine.Wrapper.
+func (p pointerSerde[T]) Wrapped() serde.Typed { return p.element }
 
 func (p pointerSerde[T]) At(topic string, key bool) Serde[*T] {
 	return pointerSerde[T]{serdeAt(p.element, topic, key)}
@@ -101,34 +77,4 @@ func (p pointerSerde[T]) Append(dst []byte, v *T) ([]byte, error) {
 func (p pointerSerde[T]) Decode(b []byte) (*T, error) {
 	v, err := p.element.Decode(b)
 	return &v, err
-}
-
-// serdes are those that a stream or table passes on.
-type serdes[K, V any] struct {
-	key   Serde[K]
-	value Serde[V]
-}
-
-func serdesOf[K, V any](t *Topology) serdes[K, V] { return serdes[K, V]{serdeOf[K](t), serdeOf[V](t)} }
-
-// with applies the options Key and Value.
-func (s serdes[K, V]) with(c *call) serdes[K, V] {
-	return serdes[K, V]{takeSerde(c, "Key", s.key), takeSerde(c, "Value", s.value)}
-}
-
-// codecs are the serdes of one topic.
-type codecs[K, V any] struct {
-	key   serde.Codec[K]
-	value serde.Codec[V]
-}
-
-func (s serdes[K, V]) at(topic string) codecs[K, V] {
-	return codecs[K, V]{codecAt(s.key, topic, true), codecAt(s.value, topic, false)}
-}
-
-// publishedAt is at for a topic that tests may write or read.
-func (s serdes[K, V]) publishedAt(t *Topology, topic string) codecs[K, V] {
-	c := s.at(topic)
-	t.topics[topic] = append(t.topics[topic], c.hook())
-	return c
 }

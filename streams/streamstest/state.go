@@ -10,22 +10,20 @@ import (
 )
 
 // state is a store with the parts of all tasks.
-type state[K, V any] struct {
+type state struct {
 	layout store.Layout
 	parts  []*store.Memory
-	key    serde.Codec[K]
-	value  serde.Codec[V]
+	key    *serde.Codec
+	value  *serde.Codec
 }
 
-func stateOf[K, V any](d *Driver, q streams.Queryable[K, V]) state[K, V] {
+func stateOf(d *Driver, q streams.Store) state {
 	d.t.Helper()
 	spec, codecs, err := testhook.Store(d.topology, q)
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	s := state[K, V]{layout: spec.Layout}
-	s.key, _ = codecs.Key.(serde.Codec[K])
-	s.value, _ = codecs.Value.(serde.Codec[V])
+	s := state{layout: spec.Layout, key: codecs.Key, value: codecs.Value}
 	if spec.Global {
 		s.parts = append(s.parts, d.globals[spec])
 	}
@@ -42,12 +40,12 @@ func Get[K, V any](d *Driver, from streams.Queryable[K, V], k K) (v V, ok bool) 
 	d.t.Helper()
 	s := stateOf(d, from)
 	for _, part := range s.parts {
-		e, err := s.layout.Get(part, encode(d.t, s.key, k))
+		e, err := s.layout.Get(part, encode(d.t, s.key, &k))
 		if err != nil {
 			d.t.Fatal(err)
 		}
 		if e.Value != nil {
-			return decode(d.t, s.value, e.Value), true
+			return decode[V](d.t, s.value, e.Value), true
 		}
 	}
 	return v, false
@@ -59,7 +57,7 @@ func All[K comparable, V any](d *Driver, from streams.Queryable[K, V]) map[K]V {
 	s, all := stateOf(d, from), map[K]V{}
 	for _, part := range s.parts {
 		err := s.layout.All(part, func(e store.Entry) bool {
-			all[decode(d.t, s.key, e.Key)] = decode(d.t, s.value, e.Value)
+			all[decode[K](d.t, s.key, e.Key)] = decode[V](d.t, s.value, e.Value)
 			return true
 		})
 		if err != nil {

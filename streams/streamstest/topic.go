@@ -19,8 +19,8 @@ import (
 type Pipe[K, V any] struct {
 	driver *Driver
 	topic  string
-	key    serde.Codec[K]
-	value  serde.Codec[V]
+	key    *serde.Codec
+	value  *serde.Codec
 }
 
 // Topic returns a topic with the serdes that the topology uses for it. With
@@ -28,33 +28,41 @@ type Pipe[K, V any] struct {
 // the dead-letter topic have the default serdes of K and V.
 func Topic[K, V any](d *Driver, name string) *Pipe[K, V] {
 	d.t.Helper()
+	c := d.codecs(name, testhook.Codecs{Key: serde.NewCodec(serde.Default[K]()), Value: serde.NewCodec(serde.Default[V]())})
+	return &Pipe[K, V]{driver: d, topic: name, key: c.Key, value: c.Value}
+}
+
+// codecs returns the codecs of a topic for the types that have the given defaults.
+func (d *Driver) codecs(name string, defaults testhook.Codecs) testhook.Codecs {
+	d.t.Helper()
 	uses := slices.Clone(d.inside.Topics[name])
 	for _, at := range d.inside.Dynamic {
 		uses = append(uses, at(name))
 	}
 	if name == d.config.DeadLetter || d.partitions[name] > 0 && d.inside.Topics[name] == nil {
-		uses = []testhook.Codecs{{Key: serde.NewCodec(serde.Default[K]()), Value: serde.NewCodec(serde.Default[V]())}}
+		uses = []testhook.Codecs{defaults}
 	}
 	if len(uses) == 0 {
 		d.t.Fatalf("the topology has no topic %q, only %q", name, slices.Sorted(maps.Keys(d.inside.Topics)))
 	}
 	for _, use := range uses {
-		key, keyFits := codec[K](use.Key)
-		value, valueFits := codec[V](use.Value)
+		key, keyFits := codec(use.Key, defaults.Key)
+		value, valueFits := codec(use.Value, defaults.Value)
 		if keyFits && valueFits {
-			return &Pipe[K, V]{d, name, key, value}
+			return testhook.Codecs{Key: key, Value: value}
 		}
 	}
-	d.t.Fatalf("topic %q has the types %s, not [%v, %v]", name, uses[0].Types, reflect.TypeFor[K](), reflect.TypeFor[V]())
-	return nil
+	d.t.Fatalf("topic %q has the types [%v, %v], not [%v, %v]",
+		name, uses[0].Key.Reflect, uses[0].Value.Reflect, defaults.Key.Reflect, defaults.Value.Reflect)
+	return defaults
 }
 
-func codec[T any](declared any) (serde.Codec[T], bool) {
-	if raw, ok := any(serde.NewCodec(serde.Default[[]byte]())).(serde.Codec[T]); ok {
-		return raw, true
+// codec returns the codec for a test's type, and reports whether that fits the declared one.
+func codec(declared, byDefault *serde.Codec) (*serde.Codec, bool) {
+	if byDefault.Reflect == reflect.TypeFor[[]byte]() {
+		return byDefault, true
 	}
-	c, ok := declared.(serde.Codec[T])
-	return c, ok
+	return declared, declared.Reflect == byDefault.Reflect
 }
 
 // Send sends a record with the time of the wall clock.
@@ -87,10 +95,10 @@ func (p *Pipe[K, V]) SendRecord(r streams.Record[K, V]) {
 		m.Time = r.Time.UnixMilli()
 	}
 	if r.Null&streams.NullKey == 0 {
-		m.Key = encode(d.t, p.key, r.Key)
+		m.Key = encode(d.t, p.key, &r.Key)
 	}
 	if r.Null&streams.NullValue == 0 {
-		m.Value = encode(d.t, p.value, r.Value)
+		m.Value = encode(d.t, p.value, &r.Value)
 	}
 	if d.err != nil {
 		d.t.Fatalf("the application has stopped: %v", d.err)
@@ -112,7 +120,7 @@ func (p *Pipe[K, V]) records(messages []message) (records []streams.Record[K, V]
 	t.Helper()
 	for _, m := range messages {
 		r := streams.Record[K, V]{
-			Key: decode(t, p.key, m.Key), Value: decode(t, p.value, m.Value), Time: time.UnixMilli(m.Time).UTC(),
+			Key: decode[K](t, p.key, m.Key), Value: decode[V](t, p.value, m.Value), Time: time.UnixMilli(m.Time).UTC(),
 			Headers: m.Headers,
 		}
 		if m.Key == nil {
@@ -141,24 +149,23 @@ func Latest[K comparable, V any](d *Driver, topic string) map[K]V {
 	return latest
 }
 
-func encode[T any](t testing.TB, c serde.Codec[T], v T) []byte {
+func encode(t testing.TB, c *serde.Codec, v serde.Ref) []byte {
 	if c.IsNil(v) {
 		return nil
 	}
 	b, err := c.Append([]byte{}, v)
 	if err != nil {
 		t.Helper()
-		t.Fatalf("cannot encode %v: %v", v, err)
+		t.Fatalf("cannot encode %v: %v", serde.Deref(v), err)
 	}
 	return b
 }
 
-func decode[T any](t testing.TB, c serde.Codec[T], b []byte) (v T) {
+func decode[T any](t testing.TB, c *serde.Codec, b []byte) (v T) {
 	if b == nil {
 		return v
 	}
-	v, err := c.Decode(b)
-	if err != nil {
+	if err := c.Decode(b, &v); err != nil {
 		t.Helper()
 		t.Fatalf("cannot decode %q as %T: %v", b, v, err)
 	}

@@ -24,9 +24,10 @@ type Stamp struct {
 // At returns s with another time.
 func (s Stamp) At(time int64) Stamp { return Stamp{time, s.Headers} }
 
-// Change is an update of a table.
-type Change[V any] struct {
-	New, Old       V
+// Change is an update of a table. New and Old are lent, and mean something only with HasNew and HasOld.
+// Old also needs a consumer that has asked for it.
+type Change struct {
+	New, Old       serde.Ref
 	HasNew, HasOld bool
 	Outdated       bool // a versioned table has a newer version
 }
@@ -35,18 +36,18 @@ type Change[V any] struct {
 const entryOverhead = 256
 
 // Entry is the state of a key. It is valid until the task is flushed.
-type Entry[V any] struct {
-	next     *Entry[V] // in the table
+type Entry struct {
+	next     *Entry // in the table
 	key      []byte
 	shortKey [32]byte
 
 	Time    int64
 	Present bool
 
-	decoded bool  // value holds the current value
+	decoded bool  // value holds the current value, and otherwise the zero value
 	listed  bool  // the State has the key, so that scans find it
 	dirty   int32 // the position in Cache.dirty plus one, or zero
-	value   V
+	value   serde.Ref
 	encoded []byte // the current value, or nil if it is not encoded yet
 
 	// The record that caused the last update.
@@ -58,21 +59,35 @@ type Entry[V any] struct {
 	flushedTime int64
 }
 
-// Cache is owned by one task. No value that it returns or emits shares memory with its entries.
-type Cache[V any] struct {
+// entryOf keeps an entry and its value in one allocation, so that reading the value is no further wait for memory.
+type entryOf[V any] struct {
+	entry Entry
+	value V
+}
+
+// NewEntry returns an empty entry for a cache of V.
+func NewEntry[V any]() *Entry {
+	both := new(entryOf[V])
+	both.entry.value = &both.value
+	return &both.entry
+}
+
+// Cache is owned by one task. No value that it copies out or emits shares memory with its entries.
+type Cache struct {
 	State *task.State
 	// Emit receives the updates of a table, and borrows the key. It may be nil.
-	Emit func(key []byte, c Change[V], s Stamp)
+	Emit func(key []byte, c Change, s Stamp)
 	// DecodeOld says that Emit needs Change.Old.
 	DecodeOld bool
 
 	task     *task.Task
 	node     *plan.Node
-	coder    *serde.Coder[V]
-	entries  table[V]
-	dirty    []*Entry[V] // in the order of their last updates, with gaps
+	coder    *serde.Coder
+	newEntry func() *Entry
+	entries  table
+	dirty    []*Entry // in the order of their last updates, with gaps
 	gaps     int
-	unlisted []*Entry[V]
+	unlisted []*Entry
 	size     int64
 	key      []byte
 	expiry   expiry
@@ -80,27 +95,42 @@ type Cache[V any] struct {
 	// While Emit runs for key, replaced is what the entry had before.
 	emitting bool
 	replaced store.Entry
+
+	// These variables are lent to Emit. Its consumers may read the cache, so reads do not use them.
+	newValue, oldValue serde.Ref
 }
 
-// Of returns the task's cache of a store. It is flushed in the turn of n.
-func Of[V any](t *task.Task, n *plan.Node, spec *plan.Store, codec serde.Codec[V]) *Cache[V] {
+// Of returns the task's cache of a store. It is flushed in the turn of n. newEntry is NewEntry for the type of the codec.
+func Of(t *task.Task, n *plan.Node, spec *plan.Store, codec *serde.Codec, newEntry func() *Entry) *Cache {
 	state := t.State(spec)
-	return task.Local(t, state, func() *Cache[V] {
-		c := &Cache[V]{State: state, task: t, node: n, coder: codec.Coder(), entries: newTable[V](), key: []byte{}}
+	return task.Local(t, state, func() *Cache {
+		c := &Cache{
+			State: state, task: t, node: n, coder: codec.Coder(t), newEntry: newEntry, entries: newTable(), key: []byte{},
+			newValue: codec.Variable(t), oldValue: codec.Variable(t),
+		}
 		t.Register(task.Hooks{Node: n, Flush: c.Flush, Size: func() int64 { return c.size }, Trim: c.trim, Prefetch: c.prefetch})
 		return c
 	})
 }
 
-func (c *Cache[V]) kind() store.Kind { return c.State.Spec.Layout.Kind }
+// Type returns the type of the values.
+func (c *Cache) Type() *serde.Type { return c.coder.Type }
+
+func (c *Cache) kind() store.Kind { return c.State.Spec.Layout.Kind }
 
 // Entry returns the entry of a key, present or not.
-func (c *Cache[V]) Entry(key []byte) *Entry[V] {
+func (c *Cache) Entry(key []byte) *Entry {
 	if e := c.entries.get(key); e != nil {
 		return e
 	}
 	s := c.State.Get(key)
-	e := &Entry[V]{Present: s.Value != nil, listed: s.Value != nil, Time: s.Time, flushedTime: s.Time, encoded: s.Value, flushed: s.Value}
+	e := c.newEntry()
+	e.Present = s.Value != nil
+	e.listed = e.Present
+	e.Time = s.Time
+	e.flushedTime = s.Time
+	e.encoded = s.Value
+	e.flushed = s.Value
 	e.key = append(e.shortKey[:0], key...)
 	if c.kind() != store.Versioned { // As in Java, versions are not cached.
 		c.entries.add(e)
@@ -109,7 +139,7 @@ func (c *Cache[V]) Entry(key []byte) *Entry[V] {
 	return e
 }
 
-func (e *Entry[V]) size() int64 { return int64(entryOverhead + len(e.key) + len(e.encoded)) }
+func (e *Entry) size() int64 { return int64(entryOverhead + len(e.key) + len(e.encoded)) }
 
 // Special times of Get.
 const (
@@ -117,43 +147,52 @@ const (
 	Emitted = Latest - 1    // the newest value that all of the table's consumers have received
 )
 
-// Get returns the value of a key and its time. Only a versioned store looks at an ordinary asOf.
-func (c *Cache[V]) Get(key []byte, asOf int64) (v V, at int64, ok bool) {
+// Get copies the value of a key, if it has one, and returns its time. Only a versioned store looks at an ordinary asOf.
+func (c *Cache) Get(key []byte, asOf int64, into serde.Ref) (at int64, ok bool) {
 	if key == nil {
-		return v, -1, false
+		return -1, false
 	}
+
+	var found store.Entry
 	if asOf == Emitted && c.emitting && bytes.Equal(key, c.key) {
-		if c.replaced.Value != nil {
-			return c.coder.Stored(c.State, key, c.replaced.Value), c.replaced.Time, true
-		}
+		found = c.replaced
 	} else if c.kind() == store.Versioned {
-		if e := c.State.Version(key, asOf); e.Value != nil {
-			return c.coder.Stored(c.State, key, e.Value), e.Time, true
-		}
+		found = c.State.Version(key, asOf)
 	} else if e := c.Entry(key); asOf == Emitted && e.dirty > 0 && c.Emit != nil {
-		if e.flushed != nil {
-			return c.coder.Stored(c.State, key, e.flushed), e.flushedTime, true
-		}
+		found = store.Entry{Value: e.flushed, Time: e.flushedTime}
 	} else if e.Present && !c.expiry.covers(e.Time) {
-		return c.Value(e), e.Time, true
+		c.Value(e, into)
+		return e.Time, true
 	}
-	return v, -1, false
+	if found.Value == nil {
+		return -1, false
+	}
+
+	c.coder.Load(c.State, key, found.Value, into)
+	return found.Time, true
 }
 
-// Value returns a copy of the entry's value.
-func (c *Cache[V]) Value(e *Entry[V]) V {
+// Value copies the entry's value. That of an absent entry is the zero value.
+func (c *Cache) Value(e *Entry, into serde.Ref) {
 	if !e.Present || e.decoded && c.coder.Flat {
-		return e.value
+		c.coder.Copy(into, e.value)
+		return
 	}
-	v := c.coder.Stored(c.State, e.key, c.Encoded(e))
+
+	c.coder.Load(c.State, e.key, c.Encoded(e), into)
+	c.keepFlat(e, into)
+}
+
+// keepFlat spares the next reader the decoding of the entry's value v, if a copy of it is safe to share.
+func (c *Cache) keepFlat(e *Entry, v serde.Ref) {
 	if c.coder.Flat {
-		e.value, e.decoded = v, true
+		c.coder.Copy(e.value, v)
+		e.decoded = true
 	}
-	return v
 }
 
 // Encoded returns the bytes of a present entry.
-func (c *Cache[V]) Encoded(e *Entry[V]) []byte {
+func (c *Cache) Encoded(e *Entry) []byte {
 	if e.encoded == nil {
 		c.setEncoded(e, bytes.Clone(c.coder.Bytes(e.value)))
 	}
@@ -161,57 +200,57 @@ func (c *Cache[V]) Encoded(e *Entry[V]) []byte {
 }
 
 // Current is Get for an entry that a scan has found. It does not add to the cache.
-func (c *Cache[V]) Current(listed store.Entry) (v V, ok bool) {
+func (c *Cache) Current(listed store.Entry, into serde.Ref) (ok bool) {
 	if c.entries.get(listed.Key) != nil {
-		v, _, ok = c.Get(listed.Key, Latest)
+		_, ok = c.Get(listed.Key, Latest, into)
 	} else if ok = !c.expiry.covers(listed.Time); ok {
-		v = c.coder.Stored(c.State, listed.Key, listed.Value)
+		c.coder.Load(c.State, listed.Key, listed.Value, into)
 	}
-	return v, ok
+	return ok
 }
 
-// Take returns the entry's value in order to change it and give it to Adopt.
-// Unlike Value it avoids a copy that would need encoding.
-func (c *Cache[V]) Take(e *Entry[V]) V {
+// Take is Value for a caller that changes the value and gives it to Adopt.
+// It avoids a deep copy that would need encoding.
+func (c *Cache) Take(e *Entry, into serde.Ref) {
 	if e.encoded == nil {
-		return e.value
+		c.coder.Copy(into, e.value)
+	} else {
+		c.Value(e, into)
 	}
-	return c.Value(e)
 }
 
-func (c *Cache[V]) setEncoded(e *Entry[V], b []byte) {
+func (c *Cache) setEncoded(e *Entry, b []byte) {
 	if c.kind() != store.Versioned {
 		c.size += int64(len(b) - len(e.encoded))
 	}
 	e.encoded = b
 }
 
-func (c *Cache[V]) reset(e *Entry[V], encoded []byte, at int64) {
-	var zero V
+func (c *Cache) reset(e *Entry, encoded []byte, at int64) {
 	c.setEncoded(e, encoded)
-	e.value = zero
+	if e.decoded {
+		c.coder.Clear(e.value)
+	}
 	e.decoded = false
 	e.Present = encoded != nil
 	e.Time = at
 }
 
 // Set gives the entry a copy of v, with the time at. A nil pointer deletes it.
-func (c *Cache[V]) Set(e *Entry[V], v V, at int64, cause Stamp) {
+func (c *Cache) Set(e *Entry, v serde.Ref, at int64, cause Stamp) {
 	encoded := c.coder.Bytes(v)
 	if encoded != nil {
 		c.State.Admit(e.key, len(e.key)+len(encoded), at)
 	}
 	c.reset(e, bytes.Clone(encoded), at)
-	if c.coder.Flat {
-		e.value, e.decoded = v, true
-	}
+	c.keepFlat(e, v)
 	c.updated(e, cause)
 }
 
 // Adopt is Set for a value that nothing else refers to. It is encoded when it is flushed.
-func (c *Cache[V]) Adopt(e *Entry[V], v V, at int64, cause Stamp) {
+func (c *Cache) Adopt(e *Entry, v serde.Ref, at int64, cause Stamp) {
 	c.setEncoded(e, nil)
-	e.value = v
+	c.coder.Copy(e.value, v)
 	e.decoded = true
 	e.Present = !c.coder.IsNil(v)
 	e.Time = at
@@ -219,12 +258,12 @@ func (c *Cache[V]) Adopt(e *Entry[V], v V, at int64, cause Stamp) {
 }
 
 // Delete removes the entry's value.
-func (c *Cache[V]) Delete(e *Entry[V], at int64, cause Stamp) {
+func (c *Cache) Delete(e *Entry, at int64, cause Stamp) {
 	c.reset(e, nil, at)
 	c.updated(e, cause)
 }
 
-func (c *Cache[V]) updated(e *Entry[V], cause Stamp) {
+func (c *Cache) updated(e *Entry, cause Stamp) {
 	c.task.Changed()
 	e.cause = cause
 	c.expiry.credit++
@@ -243,7 +282,7 @@ func (c *Cache[V]) updated(e *Entry[V], cause Stamp) {
 	c.dirty = append(c.dirty, e)
 	e.dirty = int32(len(c.dirty))
 	if c.gaps > 1024 && c.gaps > len(c.dirty)/4*3 {
-		c.dirty = slices.DeleteFunc(c.dirty, func(e *Entry[V]) bool { return e == nil })
+		c.dirty = slices.DeleteFunc(c.dirty, func(e *Entry) bool { return e == nil })
 		c.gaps = 0
 		for i, e := range c.dirty {
 			e.dirty = int32(i + 1)
@@ -253,7 +292,7 @@ func (c *Cache[V]) updated(e *Entry[V], cause Stamp) {
 
 // Listed returns the State with the keys of all entries in it. The values that
 // a scan finds there may be out of date: ask Entry or Current.
-func (c *Cache[V]) Listed() *task.State {
+func (c *Cache) Listed() *task.State {
 	for _, e := range c.unlisted {
 		if !e.listed && e.dirty > 0 {
 			c.State.PutUnlogged(e.key, []byte{}, e.Time)
@@ -265,7 +304,7 @@ func (c *Cache[V]) Listed() *task.State {
 }
 
 // trim evicts the entries of expired windows, and then any others.
-func (c *Cache[V]) trim(limit int64) {
+func (c *Cache) trim(limit int64) {
 	if layout := c.State.Spec.Layout; layout.Segmented() {
 		for e := range c.entries.all() {
 			if e.dirty == 0 && layout.KeyTime(e.key) < c.State.Oldest() {
@@ -283,7 +322,7 @@ func (c *Cache[V]) trim(limit int64) {
 	}
 }
 
-func (c *Cache[V]) evict(e *Entry[V]) {
+func (c *Cache) evict(e *Entry) {
 	c.entries.remove(e)
 	c.size -= e.size()
 }

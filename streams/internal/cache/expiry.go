@@ -13,10 +13,10 @@ type expiry struct {
 func (x *expiry) covers(at int64) bool { return x.horizon != nil && at < x.horizon() }
 
 // ExpireBefore hides from Get the entries older than horizon(), and deletes them gradually.
-func (c *Cache[V]) ExpireBefore(horizon func() int64) { c.expiry.horizon = horizon }
+func (c *Cache) ExpireBefore(horizon func() int64) { c.expiry.horizon = horizon }
 
 // sweep examines twice as many entries as were updated, so that it keeps up with any rate of new keys.
-func (c *Cache[V]) sweep() {
+func (c *Cache) sweep() {
 	const least = 16
 	x := &c.expiry
 	if x.horizon == nil || x.horizon() <= x.swept {

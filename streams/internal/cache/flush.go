@@ -3,12 +3,13 @@
 package cache
 
 import (
+	"gregor/streams/internal/serde"
 	"gregor/streams/internal/store"
 	"gregor/streams/internal/task"
 )
 
 // Flush writes, logs and emits the changed entries, in the order of their last updates.
-func (c *Cache[V]) Flush() {
+func (c *Cache) Flush() {
 	for i, e := range c.dirty {
 		if i%prefetchCount == 0 {
 			prefetchEntries(c.dirty[i:min(i+prefetchCount, len(c.dirty))])
@@ -38,7 +39,7 @@ func (c *Cache[V]) Flush() {
 }
 
 // write follows Java's CachingKeyValueStore for merged updates, and its TimestampedTupleForwarder for single ones.
-func (c *Cache[V]) write(e *Entry[V], merged bool) {
+func (c *Cache) write(e *Entry, merged bool) {
 	encoded, old, cause := e.encoded, e.flushed, e.cause
 	e.cause = Stamp{}
 	if e.Present && encoded == nil && !c.task.Try(c.node, func() { encoded = c.coder.Bytes(e.value) }) {
@@ -49,13 +50,15 @@ func (c *Cache[V]) write(e *Entry[V], merged bool) {
 		return
 	}
 	logged, emitted := c.times(e, cause, merged)
-	change := Change[V]{New: e.value, HasNew: e.Present, HasOld: old != nil}
+	change := Change{New: c.newValue, Old: c.oldValue, HasNew: e.Present, HasOld: old != nil}
 	ok := c.admit(e, len(e.key)+len(encoded), logged)
 	if ok && c.DecodeOld && old != nil {
-		change.Old, ok = c.decode(e, old)
+		ok = c.decode(e, old, change.Old)
 	}
-	if ok && c.Emit != nil && !e.decoded && encoded != nil {
-		change.New, ok = c.decode(e, encoded)
+	if ok && c.Emit != nil && e.decoded {
+		c.coder.Copy(change.New, e.value)
+	} else if ok && c.Emit != nil && encoded != nil {
+		ok = c.decode(e, encoded, change.New)
 	}
 	if !ok {
 		c.reset(e, old, e.flushedTime)
@@ -91,21 +94,20 @@ func (c *Cache[V]) write(e *Entry[V], merged bool) {
 }
 
 // admit applies the error policy if the changelog would refuse an entry, and reports whether to write it.
-func (c *Cache[V]) admit(e *Entry[V], size int, at int64) bool {
+func (c *Cache) admit(e *Entry, size int, at int64) bool {
 	if c.State.Accepts(size, at) || !e.Present && c.kind() != store.Versioned {
 		return true
 	}
 	return c.task.Try(c.node, func() { c.State.Admit(e.key, size, at) })
 }
 
-// decode returns an old or new value of an entry, under the error policy.
-func (c *Cache[V]) decode(e *Entry[V], encoded []byte) (v V, ok bool) {
-	ok = c.task.Try(c.node, func() { v = c.coder.Stored(c.State, e.key, encoded) })
-	return v, ok
+// decode decodes an old or new value of an entry, under the error policy.
+func (c *Cache) decode(e *Entry, encoded []byte, into serde.Ref) bool {
+	return c.task.Try(c.node, func() { c.coder.Load(c.State, e.key, encoded, into) })
 }
 
 // times returns the time of an entry's changelog record, and the stamp of its update.
-func (c *Cache[V]) times(e *Entry[V], cause Stamp, merged bool) (int64, Stamp) {
+func (c *Cache) times(e *Entry, cause Stamp, merged bool) (int64, Stamp) {
 	switch session := c.kind() == store.Session; {
 	case session && !merged:
 		return cause.Time, Stamp{Time: e.Time}

@@ -17,7 +17,7 @@ const (
 )
 
 // prefetch loads the entries that records are likely to use: those of their keys, in the window of the last update.
-func (c *Cache[V]) prefetch(records []task.Record) {
+func (c *Cache) prefetch(records []task.Record) {
 	if c.entries.count < prefetchFrom {
 		return
 	}
@@ -28,8 +28,8 @@ func (c *Cache[V]) prefetch(records []task.Record) {
 	}
 	var (
 		key     [64]byte
-		buckets [prefetchCount]**Entry[V]
-		entries [prefetchCount]*Entry[V]
+		buckets [prefetchCount]**Entry
+		entries [prefetchCount]*Entry
 	)
 	n := min(len(records), prefetchCount)
 	for i := range n {
@@ -42,7 +42,7 @@ func (c *Cache[V]) prefetch(records []task.Record) {
 }
 
 // prefetchEntries loads entries, of which some may be nil, and then what they point to.
-func prefetchEntries[V any](entries []*Entry[V]) {
+func prefetchEntries(entries []*Entry) {
 	var sum int64
 	for _, e := range entries {
 		if e != nil {

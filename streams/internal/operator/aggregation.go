@@ -13,6 +13,7 @@ import (
 	"gregor/streams/internal/cache"
 	"gregor/streams/internal/format"
 	"gregor/streams/internal/plan"
+	"gregor/streams/internal/serde"
 	"gregor/streams/internal/store"
 	"gregor/streams/internal/task"
 )
@@ -65,7 +66,7 @@ func (w Windows) Layout() store.Layout {
 	case Hopping:
 		layout := store.Layout{Kind: store.Window, Retention: w.Size + w.Grace}
 		if w.Zone != nil {
-			layout.Slack = w.Size // A change of the clocks makes a day longer.
+			layout.Slack = w.Size // serde.Ref change of the clocks makes a day longer.
 		}
 		return layout
 	case Sliding:
@@ -109,30 +110,39 @@ const (
 )
 
 // Aggregation folds the records of one input into a store.
-type Aggregation[A any] struct {
+type Aggregation struct {
 	Task       *task.Task
 	Node       *plan.Node
-	Cache      *cache.Cache[A]
+	Cache      *cache.Cache
 	Windows    Windows
-	StreamTime *int64     // only with windows
-	Closer     *Closer[A] // only with Windows.OnClose
+	StreamTime *int64  // only with windows
+	Closer     *Closer // only with Windows.OnClose
 	// Fold adds the record in progress. present is false if the aggregate is new.
-	Fold func(aggregate *A, present bool) Outcome
+	Fold func(aggregate serde.Ref, present bool) Outcome
 	// Merge adds a session to an earlier one.
-	Merge func(into *A, from A)
+	Merge func(into, from serde.Ref)
 	// Isolated says that an aggregate cannot share memory with a record.
 	Isolated bool
 
 	key     []byte
 	stamp   cache.Stamp
 	failed  bool
-	work    A
 	scratch []byte
 	day     Day // of the last record
+
+	// work is the aggregate that Fold and Merge change.
+	work serde.Ref
+	// other is a session that is merged, or the content of a sliding window that is yet to be created.
+	other serde.Ref
+}
+
+// NewAggregation returns an aggregation into c. The caller sets the other exported fields.
+func NewAggregation(t *task.Task, n *plan.Node, c *cache.Cache, w Windows) *Aggregation {
+	return &Aggregation{Task: t, Node: n, Cache: c, Windows: w, work: c.Type().Variable(t), other: c.Type().Variable(t)}
 }
 
 // Add aggregates the record in progress, and reports whether it was too late for every window.
-func (a *Aggregation[A]) Add(key []byte, s cache.Stamp) (late bool) {
+func (a *Aggregation) Add(key []byte, s cache.Stamp) (late bool) {
 	a.Cache.State.AdmitTime(key, s.Time)
 	a.key = key
 	a.stamp = s
@@ -156,7 +166,7 @@ func (a *Aggregation[A]) Add(key []byte, s cache.Stamp) (late bool) {
 }
 
 // Advance moves the stream time of windows without aggregating.
-func (a *Aggregation[A]) Advance(s cache.Stamp) {
+func (a *Aggregation) Advance(s cache.Stamp) {
 	*a.StreamTime = max(*a.StreamTime, s.Time)
 	if a.Closer != nil {
 		a.Closer.close(*a.StreamTime-a.Windows.Delay(), s)
@@ -164,7 +174,7 @@ func (a *Aggregation[A]) Advance(s cache.Stamp) {
 }
 
 // addHopping follows KStreamWindowAggregate.
-func (a *Aggregation[A]) addHopping(closeTime int64) (late bool) {
+func (a *Aggregation) addHopping(closeTime int64) (late bool) {
 	w, at := a.Windows, a.stamp.Time
 	if w.Zone != nil {
 		return a.addToDay(closeTime)
@@ -179,7 +189,7 @@ func (a *Aggregation[A]) addHopping(closeTime int64) (late bool) {
 	return late
 }
 
-func (a *Aggregation[A]) addToDay(closeTime int64) (late bool) {
+func (a *Aggregation) addToDay(closeTime int64) (late bool) {
 	a.day.MoveTo(a.stamp.Time, a.Windows.Zone)
 	if a.day.End <= closeTime {
 		return true
@@ -188,26 +198,26 @@ func (a *Aggregation[A]) addToDay(closeTime int64) (late bool) {
 	return false
 }
 
-func (a *Aggregation[A]) windowKey(at int64) []byte {
+func (a *Aggregation) windowKey(at int64) []byte {
 	a.scratch = format.AppendInt64(append(a.scratch[:0], a.key...), at)
 	return a.scratch
 }
 
 // try runs f unless the record has failed in an earlier window: it is reported once.
-func (a *Aggregation[A]) try(f func()) { a.failed = a.failed || !a.Task.Try(a.Node, f) }
+func (a *Aggregation) try(f func()) { a.failed = a.failed || !a.Task.Try(a.Node, f) }
 
-func (a *Aggregation[A]) update(key []byte) {
+func (a *Aggregation) update(key []byte) {
 	e, at := a.Cache.Entry(key), a.stamp.Time
 	if e.Present {
 		at = max(at, e.Time)
 	}
 	a.try(func() {
-		a.work = a.Cache.Take(e)
-		a.save(key, e, a.Fold(&a.work, e.Present), at)
+		a.Cache.Take(e, a.work)
+		a.save(key, e, a.Fold(a.work, e.Present), at)
 	})
 }
 
-func (a *Aggregation[A]) save(key []byte, e *cache.Entry[A], o Outcome, at int64) {
+func (a *Aggregation) save(key []byte, e *cache.Entry, o Outcome, at int64) {
 	if a.Closer != nil && o == Updated && !e.Present {
 		a.Closer.add(key)
 	}
@@ -223,16 +233,16 @@ func (a *Aggregation[A]) save(key []byte, e *cache.Entry[A], o Outcome, at int64
 }
 
 // window is a present entry of the record's key.
-type window[A any] struct {
-	*cache.Entry[A]
+type window struct {
+	*cache.Entry
 	key   []byte
 	start int64
 }
 
-func (a *Aggregation[A]) windows(from, to int64) (found []window[A]) {
+func (a *Aggregation) windows(from, to int64) (found []window) {
 	for _, stored := range a.Cache.Listed().Windows(a.key, from, to) {
 		if e := a.Cache.Entry(stored.Key); e.Present {
-			found = append(found, window[A]{e, stored.Key, store.Start(stored.Key)})
+			found = append(found, window{e, stored.Key, store.Start(stored.Key)})
 		}
 	}
 	return found

@@ -10,6 +10,7 @@ import (
 	"gregor/streams/internal/cache"
 	"gregor/streams/internal/format"
 	"gregor/streams/internal/plan"
+	"gregor/streams/internal/serde"
 	"gregor/streams/internal/store"
 	"gregor/streams/internal/task"
 )
@@ -32,20 +33,21 @@ func newQueue() store.Tree[queued] {
 // Closer emits each window once, when it closes (KIP-825). It keeps the keys of open windows in memory.
 //
 // Differs from Kafka: a window is also emitted if stream time leaps past its retention.
-type Closer[A any] struct {
+type Closer struct {
 	task      *task.Task
 	node      *plan.Node
-	cache     *cache.Cache[A]
+	cache     *cache.Cache
 	windows   Windows
-	emit      func([]byte, cache.Change[A], cache.Stamp)
+	emit      func([]byte, cache.Change, cache.Stamp)
+	result    serde.Ref
 	open      store.Tree[queued]
 	closeTime *int64 // under the name of the store, as in Java
 	day       Day    // of closeTime
 }
 
 // NewCloser takes over the emission from c.
-func NewCloser[A any](t *task.Task, n *plan.Node, c *cache.Cache[A], w Windows) *Closer[A] {
-	cl := &Closer[A]{task: t, node: n, cache: c, windows: w, emit: c.Emit, open: newQueue()}
+func NewCloser(t *task.Task, n *plan.Node, c *cache.Cache, w Windows) *Closer {
+	cl := &Closer{task: t, node: n, cache: c, windows: w, emit: c.Emit, result: c.Type().Variable(t), open: newQueue()}
 	cl.closeTime = t.TimeMark(c.State.Spec.Name)
 	c.Emit = nil
 	layout, first := c.State.Spec.Layout, cl.firstOpen()
@@ -58,7 +60,7 @@ func NewCloser[A any](t *task.Task, n *plan.Node, c *cache.Cache[A], w Windows) 
 }
 
 // firstOpen returns the least KeyTime of an open window.
-func (c *Closer[A]) firstOpen() int64 {
+func (c *Closer) firstOpen() int64 {
 	switch c.windows.Kind {
 	case Hopping:
 		if c.windows.Zone != nil {
@@ -72,14 +74,14 @@ func (c *Closer[A]) firstOpen() int64 {
 	return *c.closeTime
 }
 
-func (c *Closer[A]) item(key []byte) queued {
+func (c *Closer) item(key []byte) queued {
 	return queued{c.cache.State.Spec.Layout.KeyTime(key), store.Start(key), string(key)}
 }
 
-func (c *Closer[A]) add(key []byte)    { c.open.ReplaceOrInsert(c.item(key)) }
-func (c *Closer[A]) remove(key []byte) { c.open.Delete(c.item(key)) }
+func (c *Closer) add(key []byte)    { c.open.ReplaceOrInsert(c.item(key)) }
+func (c *Closer) remove(key []byte) { c.open.Delete(c.item(key)) }
 
-func (c *Closer[A]) close(closeTime int64, cause cache.Stamp) {
+func (c *Closer) close(closeTime int64, cause cache.Stamp) {
 	if closeTime <= *c.closeTime || c.windows.Kind != Sessions && c.windows.Zone == nil && closeTime < c.windows.Size {
 		return
 	}
@@ -96,7 +98,8 @@ func (c *Closer[A]) close(closeTime int64, cause cache.Stamp) {
 		held.Time = e.Time
 		c.task.Resume(c.node, held, func() {
 			c.task.Current().Value = c.cache.Encoded(e)
-			c.emit(held.Key, cache.Change[A]{New: c.cache.Value(e), HasNew: true}, cause.At(e.Time))
+			c.cache.Value(e, c.result)
+			c.emit(held.Key, cache.Change{New: c.result, HasNew: true}, cause.At(e.Time))
 		})
 	}
 }

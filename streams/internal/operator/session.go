@@ -10,9 +10,9 @@ import (
 )
 
 // addSession follows KStreamSessionWindowAggregate. The time of a session's entry is its end.
-func (a *Aggregation[A]) addSession(closeTime int64) (late bool) {
+func (a *Aggregation) addSession(closeTime int64) (late bool) {
 	at, gap := a.stamp.Time, a.Windows.Size
-	near := slices.DeleteFunc(a.windows(at-gap, math.MaxInt64), func(w window[A]) bool { return w.start > at+gap })
+	near := slices.DeleteFunc(a.windows(at-gap, math.MaxInt64), func(w window) bool { return w.start > at+gap })
 	start, end := at, at
 	for _, w := range near {
 		start = min(start, w.start)
@@ -23,16 +23,16 @@ func (a *Aggregation[A]) addSession(closeTime int64) (late bool) {
 	}
 	outcome := Unchanged
 	a.try(func() {
-		var zero A
-		a.work = zero
+		a.Cache.Type().Clear(a.work)
 		for i, w := range near {
 			if i == 0 {
-				a.work = a.Cache.Value(w.Entry)
+				a.Cache.Value(w.Entry, a.work)
 			} else {
-				a.Merge(&a.work, a.Cache.Value(w.Entry))
+				a.Cache.Value(w.Entry, a.other)
+				a.Merge(a.work, a.other)
 			}
 		}
-		outcome = a.Fold(&a.work, len(near) > 0)
+		outcome = a.Fold(a.work, len(near) > 0)
 	})
 	if outcome == Unchanged {
 		return false

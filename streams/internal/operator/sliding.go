@@ -15,27 +15,26 @@ import (
 // order of KStreamSlidingWindowAggregate.
 
 // slide is the work on one record.
-type slide[A any] struct {
-	*Aggregation[A]
+type slide struct {
+	*Aggregation
 	closeTime int64
-	near      []window[A] // those that start in [t-2*size, t+1]
-	previous  int64       // the time of the record before, or -1
+	near      []window // those that start in [t-2*size, t+1]
+	previous  int64    // the time of the record before, or -1
 
-	// The content of the record's right window, if it has to be created.
-	right     A
+	// rightTime is the time of the record's right window if that has to be created, and else -1. Its content is in other.
 	rightTime int64
 }
 
-func (a *Aggregation[A]) addSliding(closeTime int64) (late bool) {
+func (a *Aggregation) addSliding(closeTime int64) (late bool) {
 	at, size := a.stamp.Time, a.Windows.Size
 	if at+size < closeTime {
 		return true
 	}
-	s := slide[A]{Aggregation: a, closeTime: closeTime, near: a.windows(at-2*size, at+1), previous: -1, rightTime: -1}
+	s := slide{Aggregation: a, closeTime: closeTime, near: a.windows(at-2*size, at+1), previous: -1, rightTime: -1}
 	if exists := s.exists(at + 1); exists {
 		s.near = s.near[:len(s.near)-1]
 	} else if n := len(s.near); n > 0 && s.near[n-1].Time > at {
-		s.right = a.Cache.Value(s.near[n-1].Entry)
+		a.Cache.Value(s.near[n-1].Entry, a.other)
 		s.rightTime = s.near[n-1].Time
 	}
 	if at < size {
@@ -46,10 +45,10 @@ func (a *Aggregation[A]) addSliding(closeTime int64) (late bool) {
 	return false
 }
 
-func (s *slide[A]) add() {
+func (s *slide) add() {
 	at := s.stamp.Time
 	leftStart := at - s.Windows.Size
-	var before *cache.Entry[A] // It is the last window that ends before the record.
+	var before *cache.Entry // It is the last window that ends before the record.
 	for _, w := range slices.Backward(s.near) {
 		newest := w.Time
 		if w.start < leftStart {
@@ -60,7 +59,7 @@ func (s *slide[A]) add() {
 		if w.start == leftStart {
 			if newest == at {
 				return
-			} // A record with the same time has created all windows.
+			} // serde.Ref record with the same time has created all windows.
 			s.previous = newest
 		}
 	}
@@ -76,7 +75,7 @@ func (s *slide[A]) add() {
 	s.createRight()
 }
 
-func (s *slide[A]) addEarly() {
+func (s *slide) addEarly() {
 	for _, w := range s.near {
 		if w.start > 0 {
 			s.updateIfOpen(w.start)
@@ -89,45 +88,44 @@ func (s *slide[A]) addEarly() {
 	s.updateIfOpen(0)
 }
 
-func (s *slide[A]) exists(start int64) bool {
-	return slices.ContainsFunc(s.near, func(w window[A]) bool { return w.start == start })
+func (s *slide) exists(start int64) bool {
+	return slices.ContainsFunc(s.near, func(w window) bool { return w.start == start })
 }
 
-func (s *slide[A]) isOpen(start int64) bool { return start+s.Windows.Size >= s.closeTime }
+func (s *slide) isOpen(start int64) bool { return start+s.Windows.Size >= s.closeTime }
 
-func (s *slide[A]) updateIfOpen(start int64) {
+func (s *slide) updateIfOpen(start int64) {
 	if s.isOpen(start) {
 		s.update(s.windowKey(start))
 	}
 }
 
 // create makes a window of the record and the content of base, which may be nil.
-func (s *slide[A]) create(start int64, base *cache.Entry[A]) {
+func (s *slide) create(start int64, base *cache.Entry) {
 	if !s.isOpen(start) {
 		return
 	}
 	s.try(func() {
-		var zero A
-		s.work = zero
+		s.Cache.Type().Clear(s.work)
 		if base != nil {
-			s.work = s.Cache.Value(base)
+			s.Cache.Value(base, s.work)
 		}
 		key := s.windowKey(start)
-		s.save(key, s.Cache.Entry(key), s.Fold(&s.work, base != nil), s.stamp.Time)
+		s.save(key, s.Cache.Entry(key), s.Fold(s.work, base != nil), s.stamp.Time)
 	})
 }
 
-func (s *slide[A]) createPreviousRight() {
+func (s *slide) createPreviousRight() {
 	if s.previous >= 0 && !s.exists(s.previous+1) {
 		s.create(s.previous+1, nil)
 	}
 }
 
-func (s *slide[A]) createRight() {
+func (s *slide) createRight() {
 	if s.rightTime < 0 {
 		return
 	}
-	s.work = s.right
+	s.Cache.Type().Copy(s.work, s.other)
 	key := s.windowKey(s.stamp.Time + 1)
 	s.try(func() { s.save(key, s.Cache.Entry(key), Updated, s.rightTime) })
 }

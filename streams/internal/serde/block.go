@@ -27,18 +27,12 @@ func (s *block) clone(b []byte) []byte {
 	return s.memory[from:s.used:s.used]
 }
 
-type blockStrings struct {
-	String
-	block
+func (s *block) decodeString(b []byte, into Ref) error {
+	*into.(*string) = unsafe.String(unsafe.SliceData(s.clone(b)), len(b))
+	return nil
 }
 
-func (s *blockStrings) Decode(b []byte) (string, error) {
-	return unsafe.String(unsafe.SliceData(s.clone(b)), len(b)), nil
+func (s *block) decodeBytes(b []byte, into Ref) error {
+	*into.(*[]byte) = s.clone(b)
+	return nil
 }
-
-type blockBytes struct {
-	raw
-	block
-}
-
-func (s *blockBytes) Decode(b []byte) ([]byte, error) { return s.clone(b), nil }

@@ -5,7 +5,12 @@ package serde
 import "testing"
 
 func TestDecodedBytesAreIndependent(t *testing.T) {
-	decode, input := Codec[[]byte]{Serde: raw{}}.Coder().Decode, []byte("ab")
+	var memory block
+	decode := func(b []byte) (v []byte, err error) {
+		err = memory.decodeBytes(b, &v)
+		return v, err
+	}
+	input := []byte("ab")
 	first, _ := decode(input)
 	second, _ := decode(input)
 	input[0], first = 'x', append(first, 'c')

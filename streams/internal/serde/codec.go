@@ -2,12 +2,11 @@
 
 // Package serde turns keys and values into bytes and back: the default serde
 // of each type, and the handling of nulls, buffers and errors around a serde.
+// It also describes their types to the operators, which have no type parameters.
 package serde
 
 import (
 	"fmt"
-	"reflect"
-	"time"
 
 	"gregor/streams/internal/task"
 )
@@ -18,67 +17,56 @@ type Serde[T any] interface {
 	Decode(b []byte) (T, error)
 }
 
+// Typed is a Serde[T] in code that does not know T.
+type Typed any
+
 // Codec is the serde of one topic's keys or values. It is immutable.
-type Codec[T any] struct {
-	Serde[T]
-	Traits[T]
+type Codec struct {
+	*Type
+	Serde  Typed
+	Append func(dst []byte, v Ref) ([]byte, error)
+	Decode func(b []byte, into Ref) error
 }
 
 // NewCodec returns the codec of s.
-func NewCodec[T any](s Serde[T]) Codec[T] { return Codec[T]{s, TraitsOf[T]()} }
-
-// Traits are the properties of a type that operators depend on.
-type Traits[T any] struct {
-	Pointer bool // nil stands for null
-	Flat    bool // a copy shares no changeable memory with the original
-}
-
-// TraitsOf returns the traits of T.
-func TraitsOf[T any]() Traits[T] {
-	t := reflect.TypeFor[T]()
-	return Traits[T]{t.Kind() == reflect.Pointer, flat(t)}
-}
-
-// IsNil reports whether v is a nil pointer.
-func (t Traits[T]) IsNil(v T) bool {
-	var zero T
-	return t.Pointer && any(v) == any(zero)
-}
-
-func flat(t reflect.Type) bool {
-	switch t.Kind() {
-	case reflect.Array:
-		return flat(t.Elem())
-	case reflect.Struct:
-		for f := range t.Fields() {
-			if !flat(f.Type) {
-				return t == reflect.TypeFor[time.Time]()
-			}
-		}
-		return true
+func NewCodec[T any](s Serde[T]) *Codec {
+	return &Codec{
+		Type:   TypeOf[T](),
+		Serde:  s,
+		Append: func(dst []byte, v Ref) ([]byte, error) { return s.Append(dst, *v.(*T)) },
+		Decode: func(b []byte, into Ref) (err error) {
+			*into.(*T), err = s.Decode(b)
+			return err
+		},
 	}
-	return t.Kind() <= reflect.Complex128 || t.Kind() == reflect.String
 }
 
 // Coder is a Codec with the buffers of one operator in one task. Its errors fail the record in progress.
-type Coder[T any] struct {
-	Codec[T]
-	buffer []byte
+type Coder struct {
+	Codec
+	buffer  []byte
+	decoded Ref
 }
 
 // Coder returns a new coder.
-func (c Codec[T]) Coder() *Coder[T] {
-	switch any(c.Serde).(type) {
+func (c *Codec) Coder(t *task.Task) *Coder {
+	coder := &Coder{Codec: *c, buffer: []byte{}, decoded: c.Variable(t)}
+	switch c.Serde.(type) {
 	case String:
-		c.Serde, _ = any(&blockStrings{}).(Serde[T])
+		coder.Append = appendString
+		coder.Decode = new(block).decodeString
 	case raw:
-		c.Serde, _ = any(&blockBytes{}).(Serde[T])
+		coder.Append = appendBytes
+		coder.Decode = new(block).decodeBytes
 	}
-	return &Coder[T]{Codec: c, buffer: []byte{}}
+	return coder
 }
 
+func appendString(dst []byte, v Ref) ([]byte, error) { return append(dst, *v.(*string)...), nil }
+func appendBytes(dst []byte, v Ref) ([]byte, error)  { return append(dst, *v.(*[]byte)...), nil }
+
 // Bytes encodes v, or returns nil for a nil pointer. The next call overwrites the result.
-func (c *Coder[T]) Bytes(v T) []byte {
+func (c *Coder) Bytes(v Ref) []byte {
 	if c.IsNil(v) {
 		return nil
 	}
@@ -94,33 +82,37 @@ func (c *Coder[T]) Bytes(v T) []byte {
 }
 
 // Optional is Bytes if the value is present, and else nil.
-func (c *Coder[T]) Optional(v T, present bool) []byte {
+func (c *Coder) Optional(v Ref, present bool) []byte {
 	if !present {
 		return nil
 	}
 	return c.Bytes(v)
 }
 
-// Value decodes b, or returns the zero value for nil.
-func (c *Coder[T]) Value(b []byte) (v T) {
+// Value decodes b, or returns the zero value for nil. The next call of Value or Stored overwrites the result.
+func (c *Coder) Value(b []byte) Ref {
 	if b == nil {
-		return v
+		return c.Zero
 	}
-	v, err := c.Decode(b)
-	if err != nil {
-		task.Raise(task.Decoding, fmt.Errorf("not a valid %v: %w", reflect.TypeFor[T](), err))
+	if err := c.Decode(b, c.decoded); err != nil {
+		task.Raise(task.Decoding, fmt.Errorf("not a valid %v: %w", c.Reflect, err))
 	}
-	return v
+	return c.decoded
 }
 
 // Stored is Value for bytes from the entry of a key in a store. A nil key is that of the record in progress.
-func (c *Coder[T]) Stored(s *task.State, key, b []byte) (v T) {
+func (c *Coder) Stored(s *task.State, key, b []byte) Ref {
+	c.Load(s, key, b, c.decoded)
+	return c.decoded
+}
+
+// Load is Stored with a variable of the caller.
+func (c *Coder) Load(s *task.State, key, b []byte, into Ref) {
 	if b == nil {
-		return v
+		c.Clear(into)
+		return
 	}
-	v, err := c.Decode(b)
-	if err != nil {
-		s.Undecodable(key, fmt.Errorf("the entry is not a valid %v: %w; if the type or serde has changed, give the store a new name", reflect.TypeFor[T](), err))
+	if err := c.Decode(b, into); err != nil {
+		s.Undecodable(key, fmt.Errorf("the entry is not a valid %v: %w; if the type or serde has changed, give the store a new name", c.Reflect, err))
 	}
-	return v
 }

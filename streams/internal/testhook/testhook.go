@@ -7,14 +7,12 @@ import (
 	"errors"
 
 	"gregor/streams/internal/plan"
+	"gregor/streams/internal/serde"
 	"gregor/streams/internal/task"
 )
 
-// Codecs are the serde.Codec of keys and that of values.
-type Codecs struct {
-	Key, Value any
-	Types      string // for messages
-}
+// Codecs are those of the keys and the values in a topic or store.
+type Codecs struct{ Key, Value *serde.Codec }
 
 // Topology is the inside of a streams.Topology.
 type Topology struct {

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package streams
+package engine
 
 import (
 	"fmt"
-	"path/filepath"
 	"reflect"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -17,17 +15,20 @@ import (
 	"gregor/streams/internal/store"
 )
 
-// call is one use of an operator by the program: its place, its options and its mistakes.
-type call struct {
+// Call is one use of an operator by the program: its place, its options and its mistakes.
+type Call struct {
 	topology       *Topology
 	operator, site string
 	options        []Option // those not taken yet
 	errs           []error
 }
 
-// call must be called directly by the exported function, whose caller it records.
-func (t *Topology) call(operator string, options []Option, functions ...any) *call {
-	c := t.callAt(callSite(2), operator, options)
+// Call begins the use of an operator. functions are the program's own, of which none may be nil.
+func (t *Topology) Call(site, operator string, options []Option, functions ...any) *Call {
+	options = slices.DeleteFunc(slices.Clone(options), func(o Option) bool { return o.Name == "" })
+	c := &Call{topology: t, operator: operator, site: site, options: options}
+	t.calls = append(t.calls, c)
+
 	for _, f := range functions {
 		if reflect.ValueOf(f).IsNil() {
 			c.failf("a function is nil")
@@ -36,23 +37,11 @@ func (t *Topology) call(operator string, options []Option, functions ...any) *ca
 	return c
 }
 
-func (t *Topology) callAt(site, operator string, options []Option) *call {
-	options = slices.DeleteFunc(slices.Clone(options), func(o Option) bool { return o.name == "" })
-	c := &call{topology: t, operator: operator, site: site, options: options}
-	t.calls = append(t.calls, c)
-	return c
-}
-
-func callSite(skip int) string {
-	_, file, line, _ := runtime.Caller(skip + 1)
-	return fmt.Sprintf("%s:%d", filepath.Base(file), line)
-}
-
-func (c *call) errorf(message string, args ...any) error {
+func (c *Call) errorf(message string, args ...any) error {
 	return fmt.Errorf("%s: %s: %s", c.site, c.operator, fmt.Sprintf(message, args...))
 }
 
-func (c *call) failf(message string, args ...any) {
+func (c *Call) failf(message string, args ...any) {
 	c.errs = append(c.errs, c.errorf(message, args...))
 }
 
@@ -60,21 +49,22 @@ var namePattern = regexp.MustCompile(`^[a-zA-Z0-9._-]+$`)
 
 const maxTopicName = 249
 
-func validName(kind, name string) error {
+// ValidName returns an error unless a name can be part of the name of a topic.
+func ValidName(kind, name string) error {
 	if namePattern.MatchString(name) && len(name) <= maxTopicName && name != "." && name != ".." {
 		return nil
 	}
 	return fmt.Errorf("the %s name %q must have 1 to %d ASCII letters, digits, '.', '_' or '-'", kind, name, maxTopicName)
 }
 
-func (c *call) checkName(kind, name string) {
-	if err := validName(kind, name); err != nil {
+func (c *Call) checkName(kind, name string) {
+	if err := ValidName(kind, name); err != nil {
 		c.failf("%v", err)
 	}
 }
 
 // claim reserves a name in the topology.
-func (c *call) claim(kind, name, advice string) {
+func (c *Call) claim(kind, name, advice string) {
 	what := fmt.Sprintf("%s %q", kind, name)
 	if site, taken := c.topology.claims[what]; taken {
 		c.failf("the %s is already used at %s: %s", what, site, advice)
@@ -83,7 +73,7 @@ func (c *call) claim(kind, name, advice string) {
 }
 
 // millis checks and converts a duration.
-func (c *call) millis(what string, d, least time.Duration) int64 {
+func (c *Call) millis(what string, d, least time.Duration) int64 {
 	if d < least {
 		c.failf("%s is %v, and must be at least %v", what, d, least)
 	} else if d%time.Millisecond != 0 {
@@ -93,7 +83,7 @@ func (c *call) millis(what string, d, least time.Duration) int64 {
 }
 
 // node adds an operator to the graph. Its name appears in descriptions and metrics, and never in a topic.
-func (c *call) node() *plan.Node {
+func (c *Call) node() *plan.Node {
 	t := c.topology
 	n := &plan.Node{ID: len(t.nodes), Name: fmt.Sprintf("%s-%d", c.operator, len(t.nodes)), Site: c.site}
 	t.nodes = append(t.nodes, n)
@@ -101,19 +91,19 @@ func (c *call) node() *plan.Node {
 }
 
 // owns reports whether an input belongs to the topology of the call.
-func (c *call) owns(t *Topology) bool {
+func (c *Call) owns(t *Topology) bool {
 	if t != c.topology {
 		c.failf("the inputs belong to different topologies")
 	}
 	return t == c.topology
 }
 
-func (c *call) topic(name string) *plan.Topic {
+func (c *Call) topic(name string) *plan.Topic {
 	c.checkName("topic", name)
 	return &plan.Topic{Name: name, Site: c.site}
 }
 
-func (c *call) internalName(kind, name, suffix string) string {
+func (c *Call) internalName(kind, name, suffix string) string {
 	c.checkName(kind, name)
 	topic := c.topology.app + "-" + name + suffix
 	if len(topic) > maxTopicName {
@@ -122,12 +112,12 @@ func (c *call) internalName(kind, name, suffix string) string {
 	return topic
 }
 
-func (c *call) repartitionTopic(name, suffix string, partitions int32) *plan.Topic {
+func (c *Call) repartitionTopic(name, suffix string, partitions int32) *plan.Topic {
 	return &plan.Topic{Name: c.internalName("repartition", name, suffix), Site: c.site, Repartition: true, Partitions: partitions}
 }
 
 // store declares the store name+suffix.
-func (c *call) store(name, suffix string, layout store.Layout, o storage) *plan.Store {
+func (c *Call) store(name, suffix string, layout store.Layout, o storage) *plan.Store {
 	c.claim("store", name+suffix, "choose another name")
 	return &plan.Store{
 		Name: name + suffix, Site: c.site, Changelog: c.internalName("store", name, suffix+"-changelog"), Layout: layout,
@@ -136,18 +126,22 @@ func (c *call) store(name, suffix string, layout store.Layout, o storage) *plan.
 }
 
 // checkWritten reports serdes that would silently lose what they are to write.
-func (c *call) checkWritten(serdes ...any) {
+func (c *Call) checkWritten(serdes ...Serde) {
 	for _, s := range serdes {
-		switch s := s.(type) {
-		case interface{ wrapped() any }:
-			c.checkWritten(s.wrapped())
-		case interface{ JSONType() reflect.Type }:
-			c.checkJSON(s.JSONType())
-		}
+		c.checkSerde(s.Typed)
 	}
 }
 
-func (c *call) checkJSON(t reflect.Type) {
+func (c *Call) checkSerde(s serde.Typed) {
+	switch s := s.(type) {
+	case Wrapper:
+		c.checkSerde(s.Wrapped())
+	case interface{ JSONType() reflect.Type }:
+		c.checkJSON(s.JSONType())
+	}
+}
+
+func (c *Call) checkJSON(t reflect.Type) {
 	if c.topology.examined[t] {
 		return
 	}
