@@ -15,8 +15,8 @@ import (
 // By default a string is its bytes, and so is a []byte. Numbers and bool are
 // big-endian as in Java's Serdes, where int is a Long. A named type has the serde
 // of its underlying type, and a pointer that of its element. Everything else is
-// JSON, which has only exported fields: a topology that would write a struct without
-// any is refused. [Use], [Key] and [Value] change this.
+// JSON, which has only exported fields: a topology that would write a struct and keep
+// none of its data is refused. [Use], [Key] and [Value] change this.
 type Serde[T any] interface {
 	// Append appends the encoding of v to dst.
 	Append(dst []byte, v T) ([]byte, error)

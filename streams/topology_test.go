@@ -96,6 +96,11 @@ func ExampleTopology_Describe() {
 func TestTypesThatJSONWouldEmptyAreRefused(t *testing.T) {
 	topology := streams.New("app")
 	streams.From[string, error](topology, "errors").To("out")
+	type partly struct {
+		Count int
+		Cache *streams.Span
+	}
+	streams.From[string, partly](topology, "partly").To("out")
 	expectEqual(t, topology.Err(), nil)
 	streams.From[string, streams.Span](topology, "spans").To("out")
 	expectError(t, topology.Err(), "topology_test.go:", "To: the type streams.Span has no exported fields", `json:"-"`)

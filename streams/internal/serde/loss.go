@@ -10,14 +10,20 @@ import (
 
 // Loss is what encoding/json leaves out of a type without being told to.
 type Loss struct {
-	Empty  reflect.Type // a struct that has fields and is written as {}, or nil
+	Empty  reflect.Type // a struct that is written as {}, if no field anywhere in the type keeps data
 	Fields []string     // unexported fields, as Type.name
+
+	// keepsData reports whether some field is written that is more than another struct.
+	keepsData bool
 }
 
 // LossOf examines a type and the types in it. Fields with the tag json:"-" and those of package sync are no loss.
 func LossOf(t reflect.Type) Loss {
 	var l Loss
 	l.visit(t, map[reflect.Type]bool{})
+	if l.keepsData {
+		l.Empty = nil
+	}
 	return l
 }
 
@@ -54,6 +60,7 @@ func (l *Loss) visitFields(t reflect.Type, seen, embedded map[reflect.Type]bool)
 			}
 		case f.IsExported():
 			kept = true
+			l.keepsData = l.keepsData || inner.Kind() != reflect.Struct || encodesItself(inner)
 			l.visit(f.Type, seen)
 		default:
 			lost = true

@@ -41,6 +41,15 @@ func TestLossOf(t *testing.T) {
 		{hidden{sum: 1}, "serde.hidden [serde.hidden.sum]"},
 		{map[string][]*hidden{}, "serde.hidden [serde.hidden.sum]"},
 		{struct{ Inner hidden }{}, "serde.hidden [serde.hidden.sum]"},
+		{struct {
+			Count int
+			Cache *hidden
+		}{}, "<nil> [serde.hidden.sum]"},
+		{struct {
+			Cache hidden
+			At    time.Time
+		}{}, "<nil> [serde.hidden.sum]"},
+		{struct{ Seen map[string]hidden }{}, "<nil> [serde.hidden.sum]"},
 	} {
 		loss := LossOf(reflect.TypeOf(c.value))
 		if got := fmt.Sprint(loss.Empty, " ", loss.Fields); got != c.want {
