@@ -28,6 +28,8 @@ func (s *session) awaitLease(ctx context.Context) error {
 		if asked.Before(end) {
 			return nil
 		}
+
+		s.config.Log.Debug("waiting for a heartbeat before writing")
 		s.heartbeat.send()
 		select {
 		case <-renewed:

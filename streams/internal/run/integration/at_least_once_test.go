@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
@@ -104,14 +105,16 @@ func TestChangelogWaitsForAsynchronousCalls(t *testing.T) {
 	called := make(chan struct{}, 1)
 	start := func(c streams.Config, call func(context.Context, string) (string, error)) *instance {
 		t := streams.New("app")
-		alone := streams.LeftJoin(streams.From[string, string](t, "in"), streams.From[string, string](t, "other"),
-			"pairs", streams.Within(time.Second),
+		input := streams.From[string, string](t, "in")
+		input.To("seen")
+		alone := streams.LeftJoin(input, streams.From[string, string](t, "other"), "pairs", streams.Within(time.Second),
 			func(a string, _ *string) string { return a })
 		streams.MapAsync(alone, 2, call).To("out")
 		return f.start(t, c)
 	}
 	pass := func(_ context.Context, v string) (string, error) { return v, nil }
 	f.broker.Topic("other", 4)
+	f.broker.Topic("seen", 1)
 	f.sendAt("in", "a", time.Now().Add(-time.Minute))
 	in := start(streams.Config{}, pass)
 	f.awaitCommitted("in")
@@ -124,7 +127,13 @@ func TestChangelogWaitsForAsynchronousCalls(t *testing.T) {
 		return "", ctx.Err()
 	})
 	<-called
-	time.Sleep(300 * time.Millisecond) // for the writes that must not happen
+
+	// The producer finishes one delivery, with its changelogs, before it begins the next. So when a later
+	// record has been copied, all that the step of "b" has released is written.
+	f.expectValues("seen", "a", "b")
+	f.sendAt("in", "", time.Now())
+	f.expectValues("seen", "a", "b", "")
+
 	in.kill()
 	start(streams.Config{Dir: in.config.Dir}, pass)
 	f.expectValues("out", "a")
@@ -146,12 +155,13 @@ func TestZombieDoesNotOverwriteState(t *testing.T) {
 		entered, resume := make(chan struct{}), make(chan struct{})
 		release := sync.OnceFunc(func() { close(resume) })
 		defer release()
-		start := func(peek func(), options ...kgo.Opt) *instance {
+		start := func(peek func(), log *slog.Logger, options ...kgo.Opt) *instance {
 			t := streams.New("app")
 			streams.From[string, string](t, "in").Peek(func(_, _ string) { peek() }).GroupByKey().Count("counts")
-			return f.start(t, streams.Config{Classic: classic, Kafka: options})
+			return f.start(t, streams.Config{Classic: classic, Log: log, Kafka: options})
 		}
-		zombie := start(sync.OnceFunc(func() { close(entered); <-resume }), kgo.SessionTimeout(2*time.Second))
+		debugLog := slog.New(slog.NewTextHandler(&f.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+		zombie := start(sync.OnceFunc(func() { close(entered); <-resume }), debugLog, kgo.SessionTimeout(2*time.Second))
 		f.send("in", "k=")
 		<-entered
 		zombie.deaf.Store(true)
@@ -159,11 +169,13 @@ func TestZombieDoesNotOverwriteState(t *testing.T) {
 			f.evict(zombie)
 		}
 		f.send("in", "k=", "k=")
-		start(func() {})
+		start(func() {}, nil)
 		f.awaitCommitted("in")
 		time.Sleep(100 * time.Millisecond) // an eviction, unlike a timeout, may take less than a heartbeat interval
 		release()
-		time.Sleep(300 * time.Millisecond) // for the writes that must not happen
+		f.eventually("the zombie to hold its writes back", func() bool {
+			return strings.Contains(f.log.String(), "waiting for a heartbeat before writing") || zombie.Status().Rollbacks > 0
+		})
 		zombie.deaf.Store(false)
 		f.eventually("the rollback", func() bool { return zombie.Status().Rollbacks > 0 })
 		f.send("in", "k=")

@@ -176,6 +176,9 @@ type instance struct {
 	counts streams.View[string, int64]
 	deaf   atomic.Bool // its heartbeats fail
 
+	// groupRequests counts its heartbeats and joins.
+	groupRequests atomic.Int64
+
 	mu    sync.Mutex
 	cut   bool
 	conns []net.Conn
@@ -189,7 +192,11 @@ func (f *fixture) tryStart(t *streams.Topology, c streams.Config) (in *instance,
 		c.CommitEvery = 20 * time.Millisecond
 	}
 	in = &instance{config: c}
-	c.Brokers, c.Workers, c.Log = []string{f.broker.Addr()}, 2, slog.New(slog.NewTextHandler(&f.log, nil))
+	c.Brokers = []string{f.broker.Addr()}
+	c.Workers = 2
+	if c.Log == nil {
+		c.Log = slog.New(slog.NewTextHandler(&f.log, nil))
+	}
 	c.Kafka = append([]kgo.Opt{kgo.Dialer(in.dial), kgo.HeartbeatInterval(50 * time.Millisecond), kgo.RequestRetries(2)}, c.Kafka...)
 	if in.App, err = streams.Start(context.Background(), t, c); err == nil {
 		f.instances[c.Dir] = in // replaces a stopped one, which a long test must not keep
@@ -227,12 +234,21 @@ type instanceConn struct {
 }
 
 func (c instanceConn) Write(request []byte) (int, error) {
-	if c.in.deaf.Load() && slices.Contains([]kmsg.Key{
-		kmsg.StreamsGroupHeartbeat, kmsg.Heartbeat, kmsg.JoinGroup,
-	}, kmsg.Key(binary.BigEndian.Uint16(request[4:]))) {
-		return 0, errors.New("the heartbeat is lost")
+	switch kmsg.Key(binary.BigEndian.Uint16(request[4:])) {
+	case kmsg.StreamsGroupHeartbeat, kmsg.Heartbeat, kmsg.JoinGroup:
+		if c.in.deaf.Load() {
+			return 0, errors.New("the heartbeat is lost")
+		}
+		c.in.groupRequests.Add(1)
 	}
 	return c.Conn.Write(request)
+}
+
+// awaitHeartbeats waits until an instance has had enough of them to report a change and to learn of one.
+func (f *fixture) awaitHeartbeats(in *instance) {
+	f.Helper()
+	enough := in.groupRequests.Load() + 4
+	f.eventually("several heartbeats", func() bool { return in.groupRequests.Load() >= enough })
 }
 
 // evict removes an instance from its streams group, as the end of its session would.

@@ -114,7 +114,8 @@ func TestBusyTaskIsNotHandedOver(t *testing.T) {
 			})
 			return f.start(t, streams.Config{Classic: classic})
 		}
-		f.awaitTasks(start(), "running", 4)
+		first := start()
+		f.awaitTasks(first, "running", 4)
 		hold.Lock()
 		release := sync.OnceFunc(hold.Unlock)
 		defer release()
@@ -122,7 +123,8 @@ func TestBusyTaskIsNotHandedOver(t *testing.T) {
 		f.eventually("both workers", func() bool { return len(entered) == 2 })
 		second := start()
 		f.check(second.Ready(f.Context()))
-		time.Sleep(300 * time.Millisecond) // several heartbeats
+		f.awaitHeartbeats(first)
+		f.awaitHeartbeats(second)
 		if n, _ := second.total("running"); n > 0 {
 			f.Fatalf("%d tasks have two owners", n)
 		}

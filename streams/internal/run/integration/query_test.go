@@ -13,6 +13,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -131,6 +132,45 @@ func TestHTTP(t *testing.T) {
 	if measured != 6 || commits.GetSampleSum() <= 0 {
 		t.Errorf("the latencies of %d records and commits of %v s, want 6 and some time", measured, commits.GetSampleSum())
 	}
+}
+
+// Each key has itself as its value, so a variable that queries or tasks share shows as a mixed pair.
+func TestConcurrentQueriesShareNoVariable(t *testing.T) {
+	f := newFixture(t)
+	topology := streams.New("app")
+	table := streams.TableFrom[string, string](topology, "in", "table")
+	view := streams.Query(f.start(topology, streams.Config{}).App, table)
+	mux := http.NewServeMux()
+	mux.Handle("/{key}", view)
+
+	var pairs []string
+	for i := range 200 {
+		pairs = append(pairs, fmt.Sprint(i, "=", i))
+	}
+	f.send("in", pairs...)
+	all := view.All(t.Context())
+	f.eventually("all entries", func() bool {
+		n := 0
+		for range all {
+			n++
+		}
+		return n == len(pairs)
+	})
+
+	var readers sync.WaitGroup
+	defer readers.Wait()
+	for range 8 {
+		readers.Go(func() {
+			for r, scanErr := range all {
+				value, _, err := view.Get(t.Context(), r.Key)
+				served := strings.Trim(f.get(mux, "/"+r.Key, http.StatusOK), "\"\n")
+				if scanErr != nil || err != nil || r.Value != r.Key || value != r.Key || served != r.Key {
+					t.Errorf("All gives %q (%v), Get %q (%v) and HTTP %q, want %q", r.Value, scanErr, value, err, served, r.Key)
+				}
+			}
+		})
+	}
+	f.send("in", pairs...)
 }
 
 func TestGlobalTable(t *testing.T) {
