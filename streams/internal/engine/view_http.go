@@ -108,7 +108,7 @@ func (v View) serveAll(w http.ResponseWriter, r *http.Request) {
 		} else if err != nil {
 			panic(http.ErrAbortHandler) // The status is sent: only a broken response can tell the client.
 		}
-		_, _ = fmt.Fprintf(w, "%s%s", before, encoded) // Ref failure ends the request's context.
+		_, _ = fmt.Fprintf(w, "%s%s", before, encoded) // A failure ends the request's context.
 		before, end = ",\n", "]"
 	}
 	_, _ = fmt.Fprintln(w, end)

@@ -66,7 +66,7 @@ func (w Windows) Layout() store.Layout {
 	case Hopping:
 		layout := store.Layout{Kind: store.Window, Retention: w.Size + w.Grace}
 		if w.Zone != nil {
-			layout.Slack = w.Size // serde.Ref change of the clocks makes a day longer.
+			layout.Slack = w.Size // A change of the clocks makes a day longer.
 		}
 		return layout
 	case Sliding:

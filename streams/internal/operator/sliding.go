@@ -59,7 +59,7 @@ func (s *slide) add() {
 		if w.start == leftStart {
 			if newest == at {
 				return
-			} // serde.Ref record with the same time has created all windows.
+			} // A record with the same time has created all windows.
 			s.previous = newest
 		}
 	}
