@@ -33,7 +33,7 @@ func (s symptoms) with(p Partition, silent map[int32]bool) symptoms {
 }
 
 // addTo describes the symptoms in their cause, and makes it a problem if clients notice them.
-func (s symptoms) addTo(c *Cause) {
+func (s symptoms) addTo(c *Cause, q *Quorum) {
 	if s.leaderless > 0 {
 		c.Severity = Problem
 		c.Detail = c.Detail.and("{} without a leader cannot be read or written.", Count(s.leaderless, "partition"))
@@ -45,7 +45,9 @@ func (s symptoms) addTo(c *Cause) {
 		c.Severity = Problem
 		c.Detail = c.Detail.and("Writes with acks=all are refused in {} below min.insync.replicas.", Count(s.belowMin, "partition"))
 	}
-	if rest := s.all - s.leaderless - s.unreachable - s.belowMin; rest > 0 {
+	if rest := s.all - s.leaderless - s.unreachable - s.belowMin; rest > 0 && q.Leaderless {
+		c.Detail = c.Detail.and("Without a controller it is unknown whether {} can still be written.", Count(rest, "partition"))
+	} else if rest > 0 {
 		c.Detail = c.Detail.and("{} can still be used, with fewer replicas.", Count(rest, "partition"))
 	}
 	if s.all > 0 {
@@ -57,48 +59,84 @@ func (s symptoms) addTo(c *Cause) {
 	}
 }
 
-// brokerCauses attributes each unhealthy partition to the brokers that it misses.
-func (f *Facts) brokerCauses() (causes []Cause) {
-	failing, silent := map[int32]bool{}, map[int32]bool{}
+// attribute assigns each unhealthy partition to the brokers that it misses. failing has all registered brokers.
+func (f *Facts) attribute(failing map[int32]bool, partial map[int32][]Cause) (missed map[int32]symptoms, unexplained symptoms) {
+	silent := map[int32]bool{}
 	for _, b := range f.Brokers {
-		failing[b.ID] = b.Fenced || b.Silent || slices.ContainsFunc(b.Disks, Disk.unusable)
 		silent[b.ID] = b.Silent
 	}
 	isAtFault := func(id int32) bool {
 		fails, registered := failing[id]
 		return fails || !registered
 	}
-	missed, unexplained := map[int32]symptoms{}, symptoms{}
+
+	missed = map[int32]symptoms{}
 	for _, p := range f.Partitions {
-		if p.Leader < 0 && !slices.ContainsFunc(p.OutOfSync, isAtFault) {
+		// A healthy replica cannot catch up without a leader that serves it, so its broker is not to blame.
+		blamed := keep(p.OutOfSync, isAtFault)
+		switch {
+		case p.Leader < 0 && len(blamed) == 0:
 			unexplained = unexplained.with(p, silent)
+		case p.Leader < 0:
+		case len(blamed) < len(p.OutOfSync) && hasKind(partial[p.Leader], BrokerCutOff, DiskHangs):
+			blamed = append(blamed, p.Leader)
+		default:
+			blamed = p.OutOfSync
 		}
-		for _, id := range p.OutOfSync {
-			// Without a leader a healthy replica cannot catch up, so its broker is not to blame.
-			if p.Leader >= 0 || isAtFault(id) {
-				missed[id] = missed[id].with(p, silent)
-			}
+		for _, id := range blamed {
+			missed[id] = missed[id].with(p, silent)
 		}
 	}
+	return missed, unexplained
+}
+
+func hasKind(causes []Cause, kinds ...Kind) bool {
+	return slices.ContainsFunc(causes, func(c Cause) bool { return slices.Contains(kinds, c.Kind) })
+}
+
+// causesAt returns the causes of one broker, the worst first. Its absence is one unless a partial failure explains it.
+func (f *Facts) causesAt(b Broker, partial []Cause) []Cause {
+	absent := b.Fenced || b.Silent
+	causes := partial
+	if !absent || b.Responds {
+		causes = append(causes, b.diskCauses(f.roomBeside(b.ID))...)
+	}
+	if absent && !hasKind(partial, DiskHangs, BrokerCutOff) {
+		causes = append(causes, b.absence(f.Quorum.lastContact(b.ID)))
+	}
+	Sort(causes)
+	return causes
+}
+
+// brokerCauses returns the causes of brokers and their disks, with the unhealthy partitions as symptoms.
+func (f *Facts) brokerCauses() (causes []Cause) {
+	partial := f.partialFailures()
+	failing := map[int32]bool{}
 	for _, b := range f.Brokers {
-		own := b.diskCauses(f.roomBeside(b.ID))
-		if b.Fenced || b.Silent {
-			own = []Cause{b.absence(f.Quorum.lastContact(b.ID))}
-		}
-		Sort(own)
+		failing[b.ID] = b.Fenced || b.Silent || len(partial[b.ID]) > 0 || slices.ContainsFunc(b.Disks, Disk.unusable)
+	}
+	missed, unexplained := f.attribute(failing, partial)
+
+	for _, b := range f.Brokers {
+		own := f.causesAt(b, partial[b.ID])
+		delete(partial, b.ID)
 		if failing[b.ID] {
-			missed[b.ID].addTo(&own[0])
+			missed[b.ID].addTo(&own[0], &f.Quorum)
 			delete(missed, b.ID)
 		}
 		causes = append(causes, own...)
 	}
+	for _, controller := range slices.Sorted(maps.Keys(partial)) {
+		causes = append(causes, partial[controller]...)
+	}
+
 	for _, id := range slices.Sorted(maps.Keys(missed)) {
 		c := brokerCause(ReplicaBehind, id, "Replicas on broker %d are out of sync", Say("It is catching up after a restart, or its disk or network is too slow."))
 		if _, registered := failing[id]; !registered {
 			c = brokerCause(BrokerDown, id, "Broker %d is not registered", Say("Start it, or move its replicas to other brokers."))
 		}
 		c.Command = Command("cluster status")
-		missed[id].addTo(&c)
+		missed[id].addTo(&c, &f.Quorum)
 		causes = append(causes, c)
 	}
 	if unexplained.all > 0 {
@@ -108,7 +146,7 @@ func (f *Facts) brokerCauses() (causes []Cause) {
 			Detail:  Say("No available replica is known to have every record."),
 			Command: Command("cluster status"),
 		}
-		unexplained.addTo(&c)
+		unexplained.addTo(&c, &f.Quorum)
 		causes = append(causes, c)
 	}
 	return causes
@@ -120,7 +158,7 @@ func brokerLink(id int32) Link {
 
 func brokerCause(kind Kind, id int32, title string, detail Text) Cause {
 	return Cause{
-		Kind: kind, Severity: Warning, Subject: fmt.Sprint(id),
+		Kind: kind, Severity: Warning, Subject: fmt.Sprint(id), Nodes: []int32{id},
 		Title: fmt.Sprintf(title, id), Detail: detail, Affects: []Link{brokerLink(id)},
 	}
 }
@@ -128,6 +166,12 @@ func brokerCause(kind Kind, id int32, title string, detail Text) Cause {
 // absence explains why a broker is fenced or silent.
 func (b *Broker) absence(lastContact time.Time) Cause {
 	at := Name(b.Address)
+	if b.Port == Expired {
+		c := brokerCause(CertificateEnds, b.ID, "The certificate of broker %d has expired",
+			Say("Clients refuse to connect to {}. Replace the key store of that listener; it is read again without a restart.", at))
+		c.Severity = Problem
+		return c
+	}
 	if !b.Fenced {
 		c := brokerCause(BrokerUnreachable, b.ID, "Broker %d does not respond",
 			Say("Clients are still sent to {}. The broker has just stopped or hangs, or its advertised.listeners cannot be reached from here.", at))

@@ -21,12 +21,16 @@ const (
 	NoMajority           Kind = "no_majority"
 	BrokerDown           Kind = "broker_down"
 	BrokerUnreachable    Kind = "broker_unreachable"
+	BrokerCutOff         Kind = "broker_cut_off"
+	DiskHangs            Kind = "disk_hangs"
+	DiskSlow             Kind = "disk_slow"
 	DiskFailed           Kind = "disk_failed"
 	DiskFull             Kind = "disk_full"
 	RecordsDamaged       Kind = "records_damaged"
 	RecordsLost          Kind = "records_lost"
 	CoordinatorFailed    Kind = "coordinator_failed"
 	StoreUnavailable     Kind = "store_unavailable"
+	StoreSlow            Kind = "store_slow"
 	StoreMismatch        Kind = "store_mismatch"
 	UploadBehind         Kind = "upload_behind"
 	NoLeader             Kind = "no_leader"
@@ -43,6 +47,7 @@ const (
 	BackupOld            Kind = "backup_old"
 	FileLimit            Kind = "file_limit"
 	ClocksDiffer         Kind = "clocks_differ"
+	GroupOvertaken       Kind = "group_overtaken"
 	GroupSlow            Kind = "group_slow"
 	GroupRebalancing     Kind = "group_rebalancing"
 	GroupAbandoned       Kind = "group_without_members"
@@ -60,12 +65,14 @@ const (
 
 // Kinds has all kinds that Causes returns, the most urgent first.
 var Kinds = []Kind{
-	NoMajority, BrokerDown, BrokerUnreachable, DiskFailed, DiskFull, RecordsDamaged, RecordsLost, CoordinatorFailed, NoLeader,
-	StoreUnavailable, StoreMismatch, UploadBehind,
+	NoMajority, BrokerDown, BrokerUnreachable, DiskHangs, BrokerCutOff,
+	DiskFailed, DiskFull, RecordsDamaged, RecordsLost, CoordinatorFailed, NoLeader,
+	DiskSlow, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
 	ReplicaBehind, TransactionOpen, GroupStuck, SchemaRefused, ConnectUnavailable, ConnectorFailed,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
 	VoteLost, VoterBehind, DiskNearlyFull, CertificateEnds, BackupOld, FileLimit, ClocksDiffer,
-	GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring, LoginsRefused, ClientsThrottled, ListenerOpen, DiskCordoned,
+	GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring,
+	LoginsRefused, ClientsThrottled, ListenerOpen, DiskCordoned,
 }
 
 // Severity says how urgent a cause is.
@@ -88,7 +95,8 @@ func problemIf(affected bool) Severity {
 type Cause struct {
 	Kind        Kind      `json:"kind"`
 	Severity    Severity  `json:"severity"`
-	Subject     string    `json:"subject"` // distinguishes causes of one kind
+	Subject     string    `json:"subject"`         // distinguishes causes of one kind
+	Nodes       []int32   `json:"nodes,omitempty"` // at which the fault lies, if it lies at any
 	Since       time.Time `json:"since,omitzero"`
 	Title       string    `json:"title"`
 	Detail      Text      `json:"detail"`
@@ -118,7 +126,7 @@ type Link struct {
 func Causes(f *Facts, now time.Time) []Cause {
 	return Merge(
 		f.quorumCauses(now), f.brokerCauses(), f.damageCauses(), f.nodeCauses(now), f.transactionCauses(now), f.groupCauses(),
-		f.connectCauses(), f.applicationCauses(),
+		f.unreadCauses(), f.connectCauses(), f.applicationCauses(),
 	)
 }
 

@@ -167,3 +167,17 @@ func (g *Group) remedyForSlow() Text {
 	}
 	return Say(" It needs faster members or more partitions.")
 }
+
+// unreadCauses has one cause for each group and topic.
+func (f *Facts) unreadCauses() (causes []Cause) {
+	for _, u := range f.Unread {
+		causes = append(causes, Cause{
+			Kind: GroupOvertaken, Severity: Warning, Subject: u.Group + ":" + u.Topic,
+			Title: "Records were deleted before group " + u.Group + " read them",
+			Detail: Say("Retention or an operator has deleted {} of {} beyond its committed offsets. Its consumers continue as "+
+				"auto.offset.reset says, and with latest they skip the remaining records too.", Count(u.Records, "record"), Name(u.Topic)),
+			Command: Command("group show", u.Group), Affects: []Link{groupLink(u.Group)},
+		})
+	}
+	return causes
+}

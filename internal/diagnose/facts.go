@@ -18,6 +18,7 @@ type Facts struct {
 	Quorum       Quorum
 	Transactions []Transaction
 	Groups       []Group
+	Unread       []Unread
 	// Tolerance is how long a transaction may block readers.
 	Tolerance time.Duration
 
@@ -33,11 +34,26 @@ type Broker struct {
 	Address string
 	Fenced  bool
 	Silent  bool // it did not respond
-	Port    Port
-	Disks   []Disk
+	// Responds is set for a fenced broker that has reported all the same, so that Disks and Node are current.
+	Responds bool
+	Port     Port
+	Disks    []Disk
 	// ClockOffset is how far its clock is ahead of the observer's, at least.
 	ClockOffset time.Duration
 	activity.Node
+}
+
+// Reporting tells whether Node is what the broker says now, and not what it said last.
+func (b Broker) Reporting() bool { return !b.Now.IsZero() && !b.Silent && (!b.Fenced || b.Responds) }
+
+// broker returns the zero value for a node that is not a registered broker.
+func (f *Facts) broker(id int32) Broker {
+	for _, b := range f.Brokers {
+		if b.ID == id {
+			return b
+		}
+	}
+	return Broker{}
 }
 
 // Port is the result of connecting to a broker.
@@ -49,6 +65,7 @@ const (
 	Accepts
 	Refuses
 	Unreachable
+	Expired // It presents a certificate that has expired.
 )
 
 // Disk is a log directory.
@@ -127,6 +144,12 @@ type Group struct {
 	AlsoStuck int
 }
 
+// Unread counts the records of a topic that were deleted before a group had committed them.
+type Unread struct {
+	Group, Topic string
+	Records      int64
+}
+
 // ConnectorJob is a task, or the connector itself.
 type ConnectorJob struct {
 	Connector, Name string
@@ -164,6 +187,7 @@ func (f *Facts) Restricted(v Visible) *Facts {
 		Partitions:   keep(f.Partitions, func(p Partition) bool { return v.Topic(p.Topic) }),
 		Transactions: keep(f.Transactions, func(t Transaction) bool { return v.Topic(t.Topic) && (t.ID == "" || v.Transaction(t.ID)) }),
 		Groups:       keep(f.Groups, func(g Group) bool { return v.Group(g.ID) && (g.Topic == "" || v.Topic(g.Topic)) }),
+		Unread:       keep(f.Unread, func(u Unread) bool { return v.Group(u.Group) && v.Topic(u.Topic) }),
 	}
 	for i, t := range r.Transactions {
 		r.Transactions[i].Waiting = keep(t.Waiting, v.Group)

@@ -28,7 +28,7 @@ func FileSeverity(open, limit int64) Severity {
 }
 
 func (f *Facts) nodeCauses(now time.Time) (causes []Cause) {
-	reporting := keep(f.Brokers, func(b Broker) bool { return !b.Fenced && !b.Silent && !b.Now.IsZero() })
+	reporting := keep(f.Brokers, Broker.Reporting)
 	causes = tierCauses(reporting)
 	for _, b := range reporting {
 		causes = append(causes, b.processCauses(now)...)

@@ -52,11 +52,10 @@ func (q *Quorum) lastContact(id int32) (at time.Time) {
 func (f *Facts) quorumCauses(now time.Time) (causes []Cause) {
 	q, page := &f.Quorum, []Link{{Title: "Quorum", Path: []string{"quorum"}}}
 	if q.Leaderless {
-		return []Cause{{Kind: NoMajority, Severity: Problem, Title: "The controllers have no majority", Affects: page,
-			Detail: Say("No controller is active, so no leader can be elected and no topic or setting can change. More than half of the voters must run and reach each other.")}}
+		return []Cause{{Kind: NoMajority, Severity: Problem, Title: "The controllers have no majority", Affects: page, Detail: f.lostMajority()}}
 	}
 	for _, v := range q.Voters {
-		c := Cause{Severity: Warning, Subject: fmt.Sprint(v.ID), Since: v.LastCaughtUp, Affects: page}
+		c := Cause{Severity: Warning, Subject: fmt.Sprint(v.ID), Nodes: []int32{v.ID}, Since: v.LastCaughtUp, Affects: page}
 		absent := slices.ContainsFunc(f.Brokers, func(b Broker) bool { return b.ID == v.ID && (b.Fenced || b.Silent) })
 		switch {
 		case q.LostVote(v, now):
@@ -80,4 +79,15 @@ func (f *Facts) quorumCauses(now time.Time) (causes []Cause) {
 		causes = append(causes, c)
 	}
 	return causes
+}
+
+// lostMajority admits that an observer who reaches a single broker may be on the smaller side of a divided network.
+func (f *Facts) lostMajority() Text {
+	t := Say("No controller is active, so no leader can be elected and no topic or setting can change. More than half of the voters must run and reach each other.")
+	reporting := keep(f.Brokers, Broker.Reporting)
+	mayRun := slices.ContainsFunc(f.Brokers, func(b Broker) bool { return b.Silent && b.Port != Refuses })
+	if len(reporting) == 1 && mayRun {
+		return t.and("Only broker {} could be asked. If the others run, it is cut off from them.", reporting[0].ID)
+	}
+	return t
 }

@@ -21,6 +21,9 @@ func tierCauses(brokers []Broker) (causes []Cause) {
 	if failing := keep(brokers, func(b Broker) bool { return b.Tier.Error != "" }); len(failing) > 0 {
 		causes = append(causes, storeUnavailable(failing))
 	}
+	if slow := keep(brokers, func(b Broker) bool { return b.Tier.Error == "" && b.Tier.Delay > 0 }); len(slow) > 0 {
+		causes = append(causes, storeSlow(slow))
+	}
 	if c, ok := partitionCause(brokers, activity.TierDamaged); ok {
 		c.Kind, c.Severity, c.Subject = RecordsDamaged, Problem, StoreSubject
 		c.Title, c.Command = "Objects in the store are missing or damaged", Command("tier verify")
@@ -47,10 +50,33 @@ func storeUnavailable(failing []Broker) Cause {
 		c.Title = Count(len(failing), "broker") + " cannot use the store"
 	}
 	c.Severity, c.Subject = Problem, ""
+	c.Nodes = idsOf(failing)
 	c.Since, c.Command = first.Tier.Since, Command("tier status")
 	c.Detail = c.Detail.and("Until then nothing is uploaded, local segments are kept, and older records cannot be read.")
 	c.Detail = withDiskForecast(c.Detail, failing)
 	return c
+}
+
+func storeSlow(slow []Broker) Cause {
+	first := slow[0]
+	c := brokerCause(StoreSlow, first.ID, "The store is slow for broker %d",
+		Say("{} takes at least {} to return a small object. Uploads, backups and reads of older records wait for it: "+
+			"check its load and the network.", Name(first.Tier.URL), roundedDelay(first.Tier.Delay)))
+	if len(slow) > 1 {
+		c.Title = "The store is slow for " + Count(len(slow), "broker")
+	}
+	c.Subject = ""
+	c.Nodes = idsOf(slow)
+	c.Command = Command("tier status")
+	c.Detail = withDiskForecast(c.Detail, slow)
+	return c
+}
+
+func idsOf(brokers []Broker) (ids []int32) {
+	for _, b := range brokers {
+		ids = append(ids, b.ID)
+	}
+	return ids
 }
 
 // partitionCause returns the detail of a cause for the problems of some kinds, if there are any. The first link is their first topic.
@@ -58,7 +84,11 @@ func partitionCause(brokers []Broker, kinds ...activity.TierProblemKind) (c Caus
 	var problems []activity.TierProblem
 	var names []string
 	for _, b := range brokers {
-		problems = append(problems, keep(b.Tier.Problems, func(p activity.TierProblem) bool { return slices.Contains(kinds, p.Kind) })...)
+		own := keep(b.Tier.Problems, func(p activity.TierProblem) bool { return slices.Contains(kinds, p.Kind) })
+		if len(own) > 0 {
+			problems = append(problems, own...)
+			c.Nodes = append(c.Nodes, b.ID)
+		}
 	}
 	if len(problems) == 0 {
 		return c, false

@@ -24,6 +24,8 @@ type Node interface {
 	Settings() *config.Settings
 	ClusterID() string
 	Metrics() prometheus.Registerer
+	// HasTopic looks a topic up in the metadata of the node, without a request.
+	HasTopic(name string) bool
 
 	// Dial returns a connection to a broker that needs no TLS and no login. Bootstrap is the first address.
 	Dial(ctx context.Context, addr string, who acl.Client) (net.Conn, error)
@@ -67,6 +69,9 @@ func (e *Env) Dialer(p Identity) DialFunc {
 	}
 	return dialer(e.Node, p)
 }
+
+// LacksTopic tells whether the Node knows no such topic. It is false without a Node.
+func (e *Env) LacksTopic(name string) bool { return e.Node != nil && !e.Node.HasTopic(name) }
 
 var errNoPrincipal = errors.New("the request has no principal")
 

@@ -55,8 +55,44 @@ groups:
         annotations:
           summary: "The leader of {{ $labels.topic }}-{{ $labels.partition }} lacked acknowledged records."
           description: "{{ $labels.instance }} keeps a copy in gregor-truncated; gregor cluster status names the offsets."
+      # The nodes have watched these faults for some seconds already. The label node is the id of the node at fault.
+      - alert: GregorNodeFault
+        expr: |
+          max by (job, kind, node) (
+            gregor_node_cause_active{kind=~"disk_hangs|disk_full|disk_failed|broker_cut_off|store_unavailable"}
+            or gregor_node_cause_active{kind=~"broker_down|certificate_expires", severity="problem"}) > 0
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.node }} has the fault {{ $labels.kind }}."
+          description: "The console and gregor doctor explain it."
+      - alert: GregorNodeDegraded
+        expr: |
+          max by (job, kind, node) (
+            gregor_node_cause_active{kind=~"disk_slow|store_slow|upload_behind"}
+            or gregor_node_cause_active{kind="broker_down", severity="warning"}
+              unless on (job, node) gregor_node_cause_active{kind="disk_hangs"}) > 0
+        for: 10s
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} is degraded by {{ $labels.kind }}."
+          description: "The console and gregor doctor explain it."
+      # A node cannot tell by itself whether the majority is lost, or only its own contact with it.
+      - alert: GregorNodeWithoutController
+        expr: |
+          max by (job, instance) (gregor_cause_active{kind="no_majority"}) > 0
+          and on (job) kafka_controller_kafkacontroller_activecontrollercount > 0
+          unless on (job, instance) gregor_cause_active{kind="disk_hangs"}
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is cut off from the active controller."
+          description: "Check the network between the nodes, and the certificates of the controllers' listener."
       - alert: GregorProblem
-        expr: max by (job, kind) (gregor_cause_active{severity="problem"}) > 0
+        expr: |
+          max by (job, kind) (gregor_cause_active{severity="problem"}) > 0
+          unless on (job, kind) (
+            gregor_cause_active{kind="no_majority"} and on (job) kafka_controller_kafkacontroller_activecontrollercount > 0)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -76,18 +112,50 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have a replica that is out of sync."
           description: "gregor cluster status says which, and why."
-      # The leader of a partition and the coordinator of a group may be different nodes, so the lag is computed here.
+      # The lag is computed here, because kafka_consumergroup_lag of releases before 0.4 lacks the partitions of other nodes.
       - alert: GregorConsumerLag
         expr: |
           sum by (job, consumergroup) (clamp_min(
             max by (job, topic, partition) (kafka_topic_partition_current_offset)
             - on (job, topic, partition) group_right ()
-            max by (job, consumergroup, topic, partition) (kafka_consumergroup_current_offset >= 0), 0)) > 100000
+            max by (job, consumergroup, topic, partition) (kafka_consumergroup_current_offset >= 0), 0)
+            unless on (job, consumergroup, topic) gregor_group_topic_unsubscribed) > 100000
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The group {{ $labels.consumergroup }} is {{ $value }} records behind."
           description: "gregor group show explains the lag of each partition."
+      # A lag of 1 is left out, because it may be a transaction marker. A member may take five minutes between two polls.
+      - alert: GregorGroupStuck
+        expr: |
+          count by (job, consumergroup, topic) (
+            max by (job, consumergroup, topic, partition) (kafka_consumergroup_lag) > 1
+            and max by (job, consumergroup, topic, partition) (kafka_consumergroup_lag offset 5m) > 1
+            and max by (job, consumergroup, topic, partition) (kafka_consumergroup_current_offset)
+              == max by (job, consumergroup, topic, partition) (kafka_consumergroup_current_offset offset 5m))
+          and on (job, consumergroup) kafka_consumergroup_members > 0
+          unless on (job, consumergroup, topic) gregor_group_topic_unsubscribed
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The group {{ $labels.consumergroup }} has members, and does not advance in {{ $value }} partitions of {{ $labels.topic }}."
+          description: "gregor group show names the record or the transaction that it waits at."
+      # The series ends with the group's next commit, so the alert is kept for an hour.
+      - alert: GregorUnreadRecordsDeleted
+        expr: max by (job, consumergroup, topic) (max_over_time(gregor_group_deleted_unread_records[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} records of {{ $labels.topic }} were deleted before the group {{ $labels.consumergroup }} read them."
+          description: "Lengthen the retention, speed up the consumers, or delete the group if it is no longer needed."
+      - alert: GregorMetricsIncomplete
+        expr: |
+          count by (job, instance) (
+            {__name__=~"gregor_metrics_(causes_incomplete|groups_incomplete|groups_left_out)|gregor_group_lag_unknown_partitions"} > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot report all causes or all lag, so other alerts may be missing."
+          description: "Run gregor doctor. If gregor_metrics_groups_left_out is above 0, raise gregor.metrics.partition.limit."
       - alert: GregorSharePartitionsFull
         expr: gregor_share_partitions_full > 0
         for: 5m

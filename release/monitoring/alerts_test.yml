@@ -44,3 +44,97 @@ tests:
         exp_alerts:
           - exp_labels: {job: gregor, kind: broker_down, severity: critical}
             exp_annotations: {summary: Clients are affected by broker_down., description: The console and gregor doctor explain it.}
+
+  - name: a fault names the node at which it lies, whoever reports it
+    interval: 1m
+    input_series:
+      - {series: 'gregor_node_cause_active{job="gregor", instance="a", kind="disk_hangs", severity="problem", node="3"}', values: 1x5}
+      - {series: 'gregor_node_cause_active{job="gregor", instance="c", kind="disk_hangs", severity="problem", node="3"}', values: 1x5}
+      - {series: 'gregor_node_cause_active{job="gregor", instance="b", kind="broker_down", severity="warning", node="3"}', values: 1x5}
+      - {series: 'gregor_node_cause_active{job="gregor", instance="a", kind="disk_slow", severity="warning", node="2"}', values: 1x5}
+      - {series: 'gregor_node_cause_active{job="gregor", instance="a", kind="certificate_expires", severity="warning", node="1"}', values: 1x5}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: GregorNodeFault
+        exp_alerts:
+          - exp_labels: {job: gregor, kind: disk_hangs, node: "3", severity: critical}
+            exp_annotations:
+              summary: Node 3 has the fault disk_hangs.
+              description: The console and gregor doctor explain it.
+      - eval_time: 1m
+        alertname: GregorNodeDegraded
+        exp_alerts:
+          - exp_labels: {job: gregor, kind: disk_slow, node: "2", severity: warning}
+            exp_annotations:
+              summary: Node 2 is degraded by disk_slow.
+              description: The console and gregor doctor explain it.
+
+  - name: a node that is cut off does not speak for the majority
+    interval: 1m
+    input_series:
+      - {series: 'gregor_cause_active{job="gregor", instance="c", kind="no_majority", severity="problem"}', values: 1x5}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="gregor", instance="a"}', values: 1x5}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: GregorProblem}
+      - eval_time: 1m
+        alertname: GregorNodeWithoutController
+        exp_alerts:
+          - exp_labels: {job: gregor, instance: c, severity: critical}
+            exp_annotations:
+              summary: c is cut off from the active controller.
+              description: Check the network between the nodes, and the certificates of the controllers' listener.
+
+  - name: only a group whose members leave records waiting is stuck
+    interval: 1m
+    input_series:
+      - {series: 'kafka_consumergroup_lag{job="gregor", consumergroup="stuck", topic="t", partition="0"}', values: 5x10}
+      - {series: 'kafka_consumergroup_current_offset{job="gregor", consumergroup="stuck", topic="t", partition="0"}', values: 7x10}
+      - {series: 'kafka_consumergroup_members{job="gregor", consumergroup="stuck"}', values: 1x10}
+      - {series: 'kafka_consumergroup_lag{job="gregor", consumergroup="slow", topic="t", partition="0"}', values: 5x10}
+      - {series: 'kafka_consumergroup_current_offset{job="gregor", consumergroup="slow", topic="t", partition="0"}', values: 7+1x10}
+      - {series: 'kafka_consumergroup_members{job="gregor", consumergroup="slow"}', values: 1x10}
+      - {series: 'kafka_consumergroup_lag{job="gregor", consumergroup="marker", topic="t", partition="0"}', values: 1x10}
+      - {series: 'kafka_consumergroup_current_offset{job="gregor", consumergroup="marker", topic="t", partition="0"}', values: 7x10}
+      - {series: 'kafka_consumergroup_members{job="gregor", consumergroup="marker"}', values: 1x10}
+      - {series: 'kafka_consumergroup_lag{job="gregor", consumergroup="burst", topic="t", partition="0"}', values: 0x5 9x4}
+      - {series: 'kafka_consumergroup_current_offset{job="gregor", consumergroup="burst", topic="t", partition="0"}', values: 7x10}
+      - {series: 'kafka_consumergroup_members{job="gregor", consumergroup="burst"}', values: 1x10}
+      - {series: 'kafka_consumergroup_lag{job="gregor", consumergroup="stopped", topic="t", partition="0"}', values: 5x10}
+      - {series: 'kafka_consumergroup_current_offset{job="gregor", consumergroup="stopped", topic="t", partition="0"}', values: 7x10}
+      - {series: 'kafka_consumergroup_members{job="gregor", consumergroup="stopped"}', values: 0x10}
+      - {series: 'kafka_consumergroup_lag{job="gregor", consumergroup="left", topic="t", partition="0"}', values: 5x10}
+      - {series: 'kafka_consumergroup_current_offset{job="gregor", consumergroup="left", topic="t", partition="0"}', values: 7x10}
+      - {series: 'kafka_consumergroup_members{job="gregor", consumergroup="left"}', values: 1x10}
+      - {series: 'gregor_group_topic_unsubscribed{job="gregor", consumergroup="left", topic="t"}', values: 1x10}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: GregorGroupStuck}
+      - eval_time: 9m
+        alertname: GregorGroupStuck
+        exp_alerts:
+          - exp_labels: {job: gregor, consumergroup: stuck, topic: t, severity: warning}
+            exp_annotations:
+              summary: The group stuck has members, and does not advance in 1 partitions of t.
+              description: gregor group show names the record or the transaction that it waits at.
+
+  - name: deleted records are remembered after the next commit, and missing figures are an alert
+    interval: 1m
+    input_series:
+      - {series: 'gregor_group_deleted_unread_records{job="gregor", consumergroup="g", topic="t"}', values: 890 stale}
+      - {series: 'gregor_metrics_groups_incomplete{job="gregor", instance="a"}', values: 1x10}
+      - {series: 'gregor_metrics_causes_incomplete{job="gregor", instance="a"}', values: 1x10}
+      - {series: 'gregor_metrics_causes_incomplete{job="gregor", instance="b"}', values: 0x10}
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: GregorUnreadRecordsDeleted
+        exp_alerts:
+          - exp_labels: {job: gregor, consumergroup: g, topic: t, severity: warning}
+            exp_annotations:
+              summary: 890 records of t were deleted before the group g read them.
+              description: Lengthen the retention, speed up the consumers, or delete the group if it is no longer needed.
+      - eval_time: 6m
+        alertname: GregorMetricsIncomplete
+        exp_alerts:
+          - exp_labels: {job: gregor, instance: a, severity: warning}
+            exp_annotations:
+              summary: a cannot report all causes or all lag, so other alerts may be missing.
+              description: Run gregor doctor. If gregor_metrics_groups_left_out is above 0, raise gregor.metrics.partition.limit.

@@ -3,21 +3,20 @@
 package node
 
 import (
-	"context"
 	"math"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"gregor/internal/broker/api"
 	"gregor/internal/broker/node/metrics"
 	"gregor/internal/diagnose"
 )
 
 // registerMetrics registers the node's metrics. They are counted even if they are not served over HTTP.
 func (n *Node) registerMetrics() {
-	n.registry.MustRegister(n.metrics, metrics.NewCauses(n.causes), metrics.NewLinks(n.replicas.links))
-	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	n.registry.MustRegister(n.metrics, metrics.NewLinks(n.replicas.links))
+	n.registerEssential(metrics.NewCauses(n.causes, n.conditionCauses))
+	n.registerEssential(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	n.metrics.Observe(n.metricSources())
 }
 
@@ -26,6 +25,13 @@ func (n *Node) causes() []diagnose.Cause {
 		return nil
 	}
 	return n.reporter.Causes()
+}
+
+func (n *Node) conditionCauses() []diagnose.Cause {
+	if !n.state.up.Load() {
+		return nil
+	}
+	return n.reporter.ConditionCauses()
 }
 
 // Kafka's numbers of a broker's states (BrokerState.java).
@@ -61,11 +67,11 @@ func (n *Node) metricSources() metrics.Sources {
 			}
 			return dirs
 		},
-		Groups: func(ctx context.Context) []metrics.Group {
+		Groups: func() metrics.Groups {
 			if !up() {
-				return nil
+				return metrics.Groups{}
 			}
-			return groupMetrics(n.coordination.groupAPI.Progress(ctx))
+			return n.reporter.GroupMetrics()
 		},
 		Txns: func() metrics.Txns {
 			t := metrics.Txns{LoadMax: math.NaN(), LoadAvg: math.NaN()}
@@ -91,21 +97,6 @@ func (n *Node) metricSources() metrics.Sources {
 			return n.server.wire.BufferedBytes()
 		},
 	}
-}
-
-func groupMetrics(groups []api.GroupSummary, offsets []api.CommittedOffset) []metrics.Group {
-	out := make([]metrics.Group, len(groups))
-	at := make(map[string]int, len(groups))
-	for i, g := range groups {
-		out[i] = metrics.Group{ID: g.Group, Type: g.Type, State: g.State, Members: g.Members}
-		at[g.Group] = i
-	}
-	for _, o := range offsets {
-		if i, ok := at[o.Group]; ok {
-			out[i].Offsets = append(out[i].Offsets, metrics.GroupOffset{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset})
-		}
-	}
-	return out
 }
 
 // auditBacklog implements metrics.Sources.Audit.

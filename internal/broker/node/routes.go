@@ -11,7 +11,6 @@ import (
 	"gregor/internal/broker/node/authn"
 	"gregor/internal/broker/node/hosted"
 	"gregor/internal/broker/node/join"
-	"gregor/internal/broker/node/report"
 )
 
 // startServer starts to answer the requests of the quorum, and the logins that they need.
@@ -109,16 +108,4 @@ func (n *Node) buildAPI() error {
 	n.server.api = table
 	n.server.handler.Build(table)
 	return nil
-}
-
-// newReporter needs the parts that it reads to be started.
-func (n *Node) newReporter() *report.Reporter {
-	return report.New(report.Config{
-		Release: n.services.Release(), Live: n.live, Image: n.Image, Now: n.cfg.Now, Metrics: n.metrics, Quotas: n.quotas,
-		Dirs: n.dirs, Table: n.replicas.table, Delivery: n.replicas.delivery,
-		Groups: n.coordination.groups, Txns: n.coordination.txns, ShareState: n.coordination.shareShards,
-		Backup:      n.coordination.backups.Health,
-		Connections: n.server.wire.OpenConns, Certificates: n.authenticator.CertificateExpiries, SchemaRefusals: n.services.SchemaRefusals,
-		Tier: n.tier.report, Leaderless: func() bool { return n.quorum.measure().Leader < 0 }, Links: n.replicas.linkHealth,
-	})
 }

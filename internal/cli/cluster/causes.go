@@ -3,15 +3,43 @@
 package cluster
 
 import (
+	"context"
+	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"gregor/internal/client"
+	"gregor/internal/client/admin"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
+	"gregor/internal/service/console/source"
 )
 
 func (d dirView) facts() diagnose.Disk {
 	return diagnose.Disk{Path: d.path, Failed: d.failed, Cordoned: d.cordoned, Total: d.total, Free: d.avail}
+}
+
+// fetchReports asks the brokers for the partial failures that they know of.
+func (v *clusterView) fetchReports(ctx context.Context, cl *kgo.Client) {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+
+	reports := make([]diagnose.Broker, len(v.Brokers))
+	var asking sync.WaitGroup
+	for i, b := range v.Brokers {
+		if v.unresponsive[b.ID] == nil {
+			asking.Go(func() {
+				reports[i] = source.AskBroker(ctx, cl, diagnose.Broker{ID: b.ID, Address: b.Address, Fenced: b.Fenced})
+			})
+		}
+	}
+	asking.Wait()
+
+	v.reports = map[int32]diagnose.Broker{}
+	for i, b := range v.Brokers {
+		v.reports[b.ID] = reports[i]
+	}
 }
 
 // causes returns those of brokers, disks, partitions and the quorum.
@@ -19,6 +47,13 @@ func (v *clusterView) causes(r *StatusReport, now time.Time) []diagnose.Cause {
 	f := &diagnose.Facts{Quorum: v.quorum}
 	for _, b := range v.Brokers {
 		x := diagnose.Broker{ID: b.ID, Address: b.Address, Fenced: b.Fenced, Silent: v.unresponsive[b.ID] != nil}
+		report := v.reports[b.ID]
+		x.Port = admin.PortOf(v.unresponsive[b.ID])
+		if b.Fenced {
+			x.Port = report.Port
+		}
+		x.Responds = report.Responds
+		x.Node = activity.Node{Now: report.Now, NoController: report.NoController, Conditions: report.Conditions}
 		for _, d := range v.dirs[b.ID] {
 			x.Disks = append(x.Disks, d.facts())
 		}

@@ -176,7 +176,18 @@ func checkDamagedRecords(ctx context.Context, cl *kgo.Client, brokers []kmsg.Met
 		v.Brokers = append(v.Brokers, brokerView{ID: b.NodeID})
 	}
 	v.fetchLogDirs(ctx, cl)
-	return damageFindings(damageReport(v.damage))
+
+	var unasked []int32
+	for _, b := range brokers {
+		if len(v.dirs[b.NodeID]) == 0 {
+			unasked = append(unasked, b.NodeID)
+		}
+	}
+	report := damageReport(v.damage)
+	if len(report) == 0 && len(unasked) > 0 {
+		return []Finding{unknownFinding("damaged records", "no report from broker "+command.JoinIDs(unasked))}
+	}
+	return damageFindings(report)
 }
 
 func damageFindings(report []damageStatus) []Finding {

@@ -7,18 +7,16 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/segments"
-	"gregor/internal/client"
 	"gregor/internal/diagnose"
 	"gregor/internal/protocol/internaltopic"
 )
@@ -29,6 +27,15 @@ type Finding struct {
 	State string `json:"state"` // ok, warning, problem
 	Found string `json:"found"`
 	Do    string `json:"do,omitempty"`
+	// Kind and Nodes are those of the cause, if the finding is one.
+	Kind  diagnose.Kind `json:"kind,omitempty"`
+	Nodes []int32       `json:"nodes,omitempty"`
+	// Unknown reports that the check could not be made. The state is then not ok.
+	Unknown bool `json:"unknown,omitempty"`
+}
+
+func unknownFinding(check, reason string) Finding {
+	return Finding{Check: check, State: stateWarning, Found: "unknown: " + reason, Unknown: true}
 }
 
 const (
@@ -44,8 +51,9 @@ func Doctor(e *command.Env) *cobra.Command {
 	cmd := c.AddFlags(&cobra.Command{
 		Use: "doctor", Short: "find what keeps clients and brokers from working", Args: cobra.NoArgs,
 		Long: "Check for common problems: a broker that cannot be reached, or that advertises an address\n" +
-			"that clients cannot reach; a full disk; a wrong clock; a low limit of open files; damaged\n" +
-			"segments; access for everybody. Each finding says what to do. The exit status is 1 if there is a problem.",
+			"that clients cannot reach; a lost majority; a broker that is cut off; a disk that is full, slow\n" +
+			"or hangs; a wrong clock; a low limit of open files; damaged segments; access for everybody.\n" +
+			"Each finding says what to do, and a check that could not be made is a warning that says unknown.\nThe exit status is 1 if there is a problem.",
 		Example: "  gregor doctor\n  gregor doctor -b broker.example.com:9092 --data /var/lib/gregor",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			list := runChecks(cmd.Context(), c, dirs, metrics)
@@ -79,19 +87,19 @@ func runChecks(ctx context.Context, c *command.Connection, dirs []string, metric
 	if err := c.FindBrokers(); err != nil {
 		return []Finding{{Check: "client", State: stateProblem, Found: err.Error(), Do: "check --client-config"}}
 	}
-	reached := false
+	var reached []string
 	for _, addr := range strings.Split(c.Brokers, ",") {
 		f := dialCheck(ctx, "broker "+addr, addr)
 		if f.State != stateOK {
 			f.Do = "check that the server is running and that its `listeners` contain this address. " + listenHint(addr)
 		} else {
-			reached = true
+			reached = append(reached, addr)
 		}
 		list = append(list, f)
 	}
 	var brokers []string // addresses
-	if reached {
-		more, found := diagnoseCluster(ctx, c)
+	if len(reached) > 0 {
+		more, found := diagnoseCluster(ctx, c, reached)
 		list = append(list, more...)
 		brokers = found
 	}
@@ -134,62 +142,15 @@ func dialCheck(ctx context.Context, what, addr string) Finding {
 	return Finding{Check: what, State: stateOK, Found: fmt.Sprintf("answers in %s", time.Since(began).Round(100*time.Microsecond))}
 }
 
-// diagnoseCluster gets the advertised addresses from a broker and connects to them as a client would.
-// It also returns the addresses.
-func diagnoseCluster(parent context.Context, c *command.Connection) (list []Finding, addresses []string) {
-	cl, err := c.Quiet().NewClient()
-	if err != nil {
-		return []Finding{{Check: "client", State: stateProblem, Found: err.Error(), Do: "check --brokers and --client-config"}}, nil
-	}
-	defer cl.Close()
-	ctx, cancel := context.WithTimeout(parent, command.RequestTimeout)
-	defer cancel()
-	raw, err := cl.SeedBrokers()[0].RetriableRequest(ctx, kmsg.NewPtrMetadataRequest())
-	if err != nil {
-		return []Finding{{Check: "Kafka protocol", State: stateProblem, Found: client.ErrorText(err),
-			Do: "the port accepts connections, but does not respond as a Kafka broker: it may be another service, or a listener with TLS or SASL (--client-config)"}}, nil
-	}
-	meta := raw.(*kmsg.MetadataResponse)
-	usable := int32(-1) // a broker that can be reached
-	for _, b := range meta.Brokers {
-		addresses = append(addresses, net.JoinHostPort(b.Host, fmt.Sprint(b.Port)))
-		f := checkAdvertisedAddress(ctx, cl, b, meta.ClusterID)
-		if f.State == stateOK {
-			usable = b.NodeID
-		} else {
-			f.Do = fmt.Sprintf("set advertised.listeners of broker %d to a name and port that clients reach, such as %s", b.NodeID, strings.Split(c.Brokers, ",")[0])
-			if len(meta.Brokers) > 1 {
-				f.Do = fmt.Sprintf("start broker %d if it has stopped; otherwise set its advertised.listeners to a name and port that clients reach", b.NodeID)
-			}
-		}
-		list = append(list, f)
-	}
-	if usable < 0 {
-		return list, addresses
-	}
-	for _, b := range meta.Brokers {
-		list = append(list, checkDisks(ctx, cl, b.NodeID)...)
-		list = append(list, checkCoordinators(ctx, cl, b.NodeID)...)
-	}
-	list = append(list, checkDamagedRecords(ctx, cl, meta.Brokers)...)
-	list = append(list, checkClock(ctx, cl))
-	list = append(list, checkAccess(ctx, c, cl, addresses)...)
-	a := kadm.NewClient(cl)
-	topics, err := a.ListTopicsWithInternal(ctx)
-	if err != nil {
-		return append(list, Finding{Check: "partitions", State: stateProblem, Found: client.ErrorText(err)}), addresses
-	}
-	list = append(list, checkInternalTopics(ctx, a, usable, topics, len(meta.Brokers))...)
-	list = append(list, checkPartitions(topics))
-	return append(list, checkCauses(parent, cl)...), addresses
-}
-
 // checkInternalTopics finds internal topics that cannot be created because their replication factor is
 // higher than the number of brokers. Groups or transactions do not work without them.
 func checkInternalTopics(ctx context.Context, a *kadm.Client, ask int32, topics kadm.TopicDetails, brokers int) []Finding {
+	if topics.Has(internaltopic.Offsets) && topics.Has(internaltopic.Transactions) {
+		return nil
+	}
 	found, err := a.DescribeBrokerConfigs(ctx, ask)
 	if err != nil || len(found) == 0 {
-		return nil
+		return []Finding{unknownFinding("internal topics", fmt.Sprintf("broker %d has not described its settings", ask))}
 	}
 	var list []Finding
 	for _, c := range found[0].Configs {
@@ -217,55 +178,16 @@ func factorFinding(topic, setting, value string, brokers int) (Finding, bool) {
 		Do:    fmt.Sprintf("start more brokers, or set %s to %d", setting, brokers)}, true
 }
 
-// checkAdvertisedAddress connects to a broker's advertised address and checks the cluster id, because
-// another service or another cluster may use that address.
-func checkAdvertisedAddress(ctx context.Context, cl *kgo.Client, b kmsg.MetadataResponseBroker, cluster *string) Finding {
-	what := fmt.Sprintf("advertised address of broker %d", b.NodeID)
-	addr := net.JoinHostPort(b.Host, fmt.Sprint(b.Port))
-	f := dialCheck(ctx, what, addr)
-	if f.State != stateOK {
-		f.Found = fmt.Sprintf("the address is %s, which cannot be reached from here: %s", addr, f.Found)
-		return f
-	}
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{} // none
-	raw, err := cl.Broker(int(b.NodeID)).Request(ctx, req)
-	if err != nil {
-		return Finding{Check: what, State: stateProblem, Found: fmt.Sprintf("the address is %s, where a service other than a Kafka broker responds: %s", addr, client.ErrorText(err))}
-	}
-	if got := raw.(*kmsg.MetadataResponse).ClusterID; got != nil && cluster != nil && *got != *cluster {
-		return Finding{Check: what, State: stateProblem, Found: fmt.Sprintf("the address is %s, where a broker of cluster %s responds, not of %s", addr, *got, *cluster)}
-	}
-	f.Found = addr + " " + f.Found
-	return f
-}
-
-// checkDisks checks the free space of a broker's log directories. A broker that does not respond was
-// reported before.
-func checkDisks(ctx context.Context, cl *kgo.Client, id int32) []Finding {
-	req := kmsg.NewPtrDescribeLogDirsRequest()
-	req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // none: the directories alone
-	raw, err := cl.Broker(int(id)).Request(ctx, req)
-	if err != nil {
-		return nil
-	}
-	var list []Finding
-	for _, d := range raw.(*kmsg.DescribeLogDirsResponse).Dirs {
-		what := fmt.Sprintf("disk of broker %d, %s", id, d.Dir)
-		switch {
-		case d.ErrorCode != 0:
-			list = append(list, Finding{Check: what, State: stateProblem, Found: "the broker took this directory offline", Do: "see the broker's log for the first error of this directory, repair or replace the disk and restart the broker"})
-		case d.TotalBytes > 0:
-			list = append(list, diskFinding(what, uint64(max(d.UsableBytes, 0)), uint64(d.TotalBytes)))
-		}
-	}
-	return list
-}
-
-func checkPartitions(topics kadm.TopicDetails) Finding {
+// checkPartitions trusts the metadata only as far as the brokers respond, because it does not change without a controller.
+func checkPartitions(topics kadm.TopicDetails, responding []int32) Finding {
+	silent := func(id int32) bool { return !slices.Contains(responding, id) }
+	unknown := 0
 	n, leaderless, behind := 0, 0, 0
 	topics.EachPartition(func(p kadm.PartitionDetail) {
 		n++
+		if slices.ContainsFunc(p.ISR, silent) {
+			unknown++
+		}
 		if p.Leader < 0 {
 			leaderless++
 		} else if len(p.ISR) < len(p.Replicas) {
@@ -278,6 +200,8 @@ func checkPartitions(topics kadm.TopicDetails) Finding {
 			Check: "partitions", State: stateProblem, Found: fmt.Sprintf("without a leader: %d of %d", leaderless, n),
 			Do: "start the brokers that have their replicas, and check their logs for failed log directories",
 		}
+	case unknown > 0:
+		return unknownFinding("partitions", fmt.Sprintf("%d of %d have a leader or an in-sync replica that does not respond", unknown, n))
 	case behind > 0:
 		return Finding{
 			Check: "partitions", State: stateWarning,
@@ -289,8 +213,9 @@ func checkPartitions(topics kadm.TopicDetails) Finding {
 }
 
 func diskFinding(what string, free, size uint64) Finding {
-	_, severity := diagnose.Disk{Total: int64(max(size, 1)), Free: int64(free)}.State()
+	kind, severity := diagnose.Disk{Total: int64(max(size, 1)), Free: int64(free)}.State()
 	f := Finding{Check: what, State: stateOK, Found: fmt.Sprintf("%s of %s are free", command.SizeText(int64(free)), command.SizeText(int64(size)))}
+	f.Kind = kind
 	switch severity {
 	case diagnose.Problem:
 		f.State = stateProblem

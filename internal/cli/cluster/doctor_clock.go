@@ -20,7 +20,7 @@ func checkClock(ctx context.Context, cl *kgo.Client) Finding {
 	a := kadm.NewClient(cl)
 	newest, err := a.ListMaxTimestampOffsets(ctx)
 	if err != nil {
-		return Finding{Check: "clock", State: stateWarning, Found: "cannot be compared: " + client.ErrorText(err)}
+		return unknownFinding("clock", client.ErrorText(err))
 	}
 	var latest int64
 	newest.Each(func(o kadm.ListedOffset) { latest = max(latest, o.Timestamp) })

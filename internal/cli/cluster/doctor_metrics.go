@@ -31,7 +31,7 @@ func checkFileLimit(ctx context.Context, addr string, brokers []string) Finding 
 		return f
 	}
 	if len(brokers) > 0 && !metricsListBroker(page, brokers) {
-		f.Found += "; the server at " + addr + " belongs to another cluster (set --metrics to the address of this one's)"
+		f.Found += "; the server at " + addr + " belongs to another cluster, or is no broker in service (name the right one with --metrics)"
 		return f
 	}
 	f = fileLimitFinding(uint64(limit))

@@ -80,7 +80,8 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 			"controllers; and every partition without a leader or with replicas that are not in\n" +
 			"sync, with the reason.\n\n" +
 			"With --check the exit status is 1 unless every partition has a leader and all its\n" +
-			"replicas in sync, no damaged records need a repair, and every broker is up. It is\nalways 1 while the controllers have no majority.",
+			"replicas in sync, no damaged records need a repair, and every broker is up, without a\n" +
+			"disk that hangs or a cut connection. It is always 1 while the controllers have no majority.",
 		Example: "  gregor cluster status\n  gregor cluster status -b broker1:9092 --check",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var r StatusReport
@@ -90,6 +91,7 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 					return err
 				}
 				v.fetchFeatures(ctx, cl)
+				v.fetchReports(ctx, cl)
 				v.findStalledReplicas(ctx, cl)
 				topics := map[string]bool{}
 				for _, p := range v.Partitions {
@@ -101,6 +103,11 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 				r.Problems = append(r.Problems, v.brokerProblems(ctx, cl)...)
 				r.Problems = append(r.Problems, v.coordinatorMessages(ctx, cl)...)
 				r.Causes = v.causes(&r, time.Now())
+				for _, cause := range r.Causes {
+					if cause.IsPartialFailure() || cause.Kind == diagnose.CertificateEnds {
+						r.Problems = append(r.Problems, causeText(cause))
+					}
+				}
 				return nil
 			})
 			if err != nil {
@@ -252,6 +259,9 @@ func (r *StatusReport) noMajority() *diagnose.Cause {
 }
 
 func (r *StatusReport) Healthy() bool {
+	if slices.ContainsFunc(r.Causes, func(c diagnose.Cause) bool { return c.IsPartialFailure() && c.Severity == diagnose.Problem }) {
+		return false
+	}
 	for _, b := range r.Brokers {
 		if b.State != "up" && b.State != "draining" {
 			return false
@@ -282,7 +292,11 @@ func (r *StatusReport) print(c *command.Connection) error {
 	if err := c.PrintTable(nil, header, rows); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.Env.Out, "\n%s\n", r.Partitions.text())
+	summary := r.Partitions.text()
+	if r.noMajority() != nil || slices.ContainsFunc(r.Brokers, func(b brokerStatus) bool { return b.State == "silent" }) {
+		summary = "last known state: " + summary
+	}
+	fmt.Fprintf(c.Env.Out, "\n%s\n", summary)
 	for _, line := range r.Problems {
 		fmt.Fprintln(c.Env.Out, line)
 	}

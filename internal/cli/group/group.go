@@ -43,6 +43,7 @@ func groupList(c *command.Connection) *cobra.Command {
 					Members int    `json:"members"`
 					Lag     int64  `json:"lag"`
 					Type    string `json:"type"`
+					lagNotes
 				}
 				list := []row{}
 				rows := [][]any{}
@@ -51,6 +52,10 @@ func groupList(c *command.Connection) *cobra.Command {
 						fmt.Fprintf(c.Env.Err, "%s is shown incompletely: %s\n", command.EscapeControls(g.ID), client.ErrorText(g.Err))
 					}
 					r := row{Group: g.ID, State: g.State, Kind: g.Protocol, Members: len(g.Members), Lag: g.Lag(), Type: g.Type}
+					r.lagNotes = notesOf(g)
+					for _, note := range r.sentences() {
+						fmt.Fprintf(c.Env.Err, "%s: %s\n", command.EscapeControls(g.ID), note)
+					}
 					list = append(list, r)
 					rows = append(rows, []any{command.EscapeControls(r.Group), r.State, command.EscapeControls(r.Kind), r.Members, r.Lag, r.Type})
 				}

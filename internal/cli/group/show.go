@@ -27,7 +27,8 @@ func groupShow(c *command.Connection) *cobra.Command {
 		Use: "show GROUP", Aliases: []string{"lag"}, Short: "show a group's lag, why it lags, and its last rebalances",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
 		Long: "Show the lag of a group in records and in time, and a verdict for each partition: ok, slow, stuck,\n" +
-			"rebalancing, transaction (an open one holds the group), unassigned, uncommitted (the group has no offset\nthere), or behind (slow or stuck: --watch tells which).",
+			"rebalancing, transaction (an open one holds the group), unassigned, uncommitted (the group has no offset\nthere), " +
+			"overtaken (unread records were deleted), unsubscribed (the members have left the topic),\nunknown, or behind (slow or stuck: --watch tells which).",
 		Example: "  gregor group show billing\n  gregor group show workers --watch 30s",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if tolerance <= 0 || watch < 0 {
@@ -59,6 +60,7 @@ type groupReport struct {
 	Rates      *admin.Rates       `json:"records_per_second,omitempty"`
 	Partitions []partitionReport  `json:"partitions"`
 	Rebalances []rebalance.Report `json:"rebalances"`
+	lagNotes
 
 	idleNote string
 }
@@ -108,6 +110,7 @@ func reportGroup(ctx context.Context, c *command.Connection, id string, toleranc
 	}
 	r.idleNote = o.IdleMembersNote()
 	r.Lag = o.Lag()
+	r.lagNotes = notesOf(o.Group)
 	r.Rebalances = append(r.Rebalances, o.Activity.Rebalances...)
 	for _, p := range o.Partitions {
 		r.Partitions = append(r.Partitions, reportPartition(p, o.Facts[p.TopicPartition], tolerance))
@@ -188,6 +191,9 @@ func (r *groupReport) print(c *command.Connection) error {
 	out := c.Env.Out
 	fmt.Fprintf(out, "\n%s group %s is %s with %s, and lags by %s\n",
 		r.Type, r.Group, r.State, command.Counted(r.Members, "member", "members"), command.Counted(r.Lag, "record", "records"))
+	for _, note := range r.sentences() {
+		fmt.Fprintln(out, note)
+	}
 	if r.Reason != "" {
 		fmt.Fprintf(out, "%s: %s\n", r.Verdict, command.EscapeControls(r.Reason))
 	}

@@ -5,6 +5,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"net"
 	"slices"
@@ -73,4 +74,16 @@ func TryPort(ctx context.Context, addr string, timeout time.Duration) (diagnose.
 		return diagnose.Refuses, err
 	}
 	return diagnose.Unreachable, err
+}
+
+// PortOf returns what the error of a request says of the broker's port; NotTried if it says nothing.
+func PortOf(err error) diagnose.Port {
+	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return diagnose.Refuses
+	case isInvalid && invalid.Reason == x509.Expired && time.Now().After(invalid.Cert.NotAfter): // The reason also means "not yet valid".
+		return diagnose.Expired
+	}
+	return diagnose.NotTried
 }

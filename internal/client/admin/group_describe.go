@@ -34,6 +34,7 @@ type Group struct {
 	Members    []Member
 	Subscribed []string
 	Partitions []PartitionLag // set by GroupsWithLag
+	Left       []string       // set by GroupsWithLag: topics with offsets, to which no member subscribes
 	Err        error          // why it is incomplete
 
 	// These are set for classic groups and consumer groups.

@@ -31,6 +31,31 @@ func (g *Group) Lag() (sum int64) {
 	return sum
 }
 
+// LagIncomplete tells whether Lag may be too small, because the coordinator or a leader has not answered.
+func (g *Group) LagIncomplete() bool {
+	return g.Err != nil || slices.ContainsFunc(g.Partitions, func(p PartitionLag) bool { return p.End < 0 })
+}
+
+// LagOfLeftTopics is the part of Lag that no member is going to read.
+func (g *Group) LagOfLeftTopics() (sum int64) {
+	for _, p := range g.Partitions {
+		if slices.Contains(g.Left, p.Topic) {
+			sum += max(p.Lag, 0)
+		}
+	}
+	return sum
+}
+
+// Deleted counts the offsets that were deleted before the group had committed them, without the topics that it has left.
+func (g *Group) Deleted() (sum int64) {
+	for _, p := range g.Partitions {
+		if !slices.Contains(g.Left, p.Topic) {
+			sum += diagnosis.Deleted(p.Committed, p.Start)
+		}
+	}
+	return sum
+}
+
 // Committed returns the offsets that the group has.
 func (g *Group) Committed() map[client.TopicPartition]int64 {
 	all := map[client.TopicPartition]int64{}
@@ -67,10 +92,9 @@ func GroupsWithLag(ctx context.Context, cl *kgo.Client, ids []string) ([]*Group,
 		for _, m := range g.Members {
 			g.Subscribed = append(g.Subscribed, m.Assigned.Topics()...)
 		}
-		for tp := range positions[g.ID] {
-			g.Subscribed = append(g.Subscribed, tp.Topic)
-		}
-		g.Subscribed = SortedSet(g.Subscribed)
+		withOffsets := client.TopicsOf(client.SortedPartitions(positions[g.ID]))
+		g.Left = g.leftTopics(withOffsets)
+		g.Subscribed = SortedSet(append(g.Subscribed, withOffsets...))
 		topics = append(topics, g.Subscribed...)
 	}
 	topics = SortedSet(topics)
@@ -89,6 +113,14 @@ func GroupsWithLag(ctx context.Context, cl *kgo.Client, ids []string) ([]*Group,
 		g.addLags(positions[g.ID], starts, ends)
 	}
 	return groups, nil
+}
+
+// leftTopics returns those of the topics that the members do not consume. That is known only of a stable group.
+func (g *Group) leftTopics(topics []string) []string {
+	if g.State != "Stable" || len(g.Subscribed) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(SortedSet(topics), func(topic string) bool { return slices.Contains(g.Subscribed, topic) })
 }
 
 // SortedSet returns the names in order, each once.

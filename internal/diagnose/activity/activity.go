@@ -13,6 +13,7 @@ import (
 	"cmp"
 	"time"
 
+	"gregor/internal/diagnose/condition"
 	"gregor/internal/diagnose/linkstatus"
 )
 
@@ -68,6 +69,8 @@ type Group struct {
 	Rebalances      int // within RecentRebalances
 	Commits         []Commit
 	Protocol        string // the protocol type, such as "consumer" or "connect"; "" if there is none or it is not reported
+	// Left has the topics in which the group has offsets, and to which none of its members subscribes. It is empty without members.
+	Left []string
 }
 
 // RecentRebalances is the time in which Group.Rebalances are counted.
@@ -108,6 +111,11 @@ type Node struct {
 	Clients         []Clients            `json:"clients,omitempty"`
 	Requests        []RequestTimes       `json:"requests,omitempty"`
 	History         History              `json:"history,omitempty"`
+
+	// Conditions are the partial failures of this broker, and those of other nodes that it has heard of.
+	Conditions []condition.Condition `json:"conditions,omitempty"`
+	// GroupsIncomplete reports that groups may be missing, because a coordinator is loading or has not answered.
+	GroupsIncomplete bool `json:"groups_incomplete,omitempty"`
 }
 
 // Damage is that of one replica.

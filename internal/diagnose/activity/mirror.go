@@ -111,5 +111,10 @@ func readGroup(r *fields.Reader) *Group {
 	if len(r.B) > 0 { // Brokers of earlier releases end the entry here.
 		g.Protocol = r.Text()
 	}
+	if len(r.B) > 0 { // Brokers of release 0.3 end it here.
+		for range r.Elements(r.Uvarint(), 1) {
+			g.Left = append(g.Left, r.Text())
+		}
+	}
 	return g
 }

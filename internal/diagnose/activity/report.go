@@ -81,7 +81,7 @@ func (r *Report) AddBucket(i int, b Bucket) {
 	r.buckets[i] = Bucket{append(r.buckets[i].entries, b.entries...), r.buckets[i].checksum + b.checksum}
 }
 
-// AddGroup sorts the commits of g, and does not keep it.
+// AddGroup sorts the lists of g, and does not keep it.
 func (r *Report) AddGroup(g *Group) {
 	slices.SortFunc(g.Commits, CompareCommits)
 	b := append(make([]byte, 0, entryOnStack), groupEntry)
@@ -95,7 +95,14 @@ func (r *Report) AddGroup(g *Group) {
 		}
 		b = appendNumbers(fields.AppendBytes(b, c.Topic), int64(c.Partition), c.Offset, c.Advanced)
 	}
-	r.buckets[BucketOf(g.ID)].add(fields.AppendBytes(b, g.Protocol))
+	b = fields.AppendBytes(b, g.Protocol)
+
+	slices.Sort(g.Left)
+	b = binary.AppendUvarint(b, uint64(len(g.Left)))
+	for _, topic := range g.Left {
+		b = fields.AppendBytes(b, topic)
+	}
+	r.buckets[BucketOf(g.ID)].add(b)
 }
 
 // BucketOf returns the bucket of a topic or group.

@@ -21,6 +21,11 @@ type Tier struct {
 	// FullInSeconds estimates when the first disk of the broker will be full; 0: none is filling.
 	FullInSeconds int64         `json:"full_in_seconds,omitempty"`
 	Problems      []TierProblem `json:"problems,omitempty"`
+
+	// Delay is how long the store takes to return a small object. It is set only while the store counts as slow.
+	Delay time.Duration `json:"delay_ns,omitempty"`
+	// Checking reports that the broker cannot tell yet whether the store is slow.
+	Checking bool `json:"checking,omitempty"`
 }
 
 // TierProblemKind says what is wrong with a partition.

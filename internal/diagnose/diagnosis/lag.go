@@ -20,3 +20,20 @@ func Lag(committed, start, end int64) int64 {
 	}
 	return Unknown
 }
+
+// Deleted returns the number of offsets that were deleted before a group had committed them. Both arguments may be Unknown.
+func Deleted(committed, start int64) int64 {
+	if committed < 0 {
+		return 0
+	}
+	return max(start-committed, 0)
+}
+
+// Missed is Deleted for warnings. It leaves out a single offset, because many consumers that have read everything
+// stand before the marker of the last transaction.
+func Missed(committed, start int64) int64 {
+	if deleted := Deleted(committed, start); deleted > 1 {
+		return deleted
+	}
+	return 0
+}

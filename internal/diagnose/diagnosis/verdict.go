@@ -16,18 +16,20 @@ type Verdict string
 
 // The verdicts.
 const (
-	OK          Verdict = "ok"
-	Uncommitted Verdict = "uncommitted" // the group has no offset in the partition, so its position is not known
-	Unavailable Verdict = "unknown"     // the lag is not known
-	Behind      Verdict = "behind"      // slow or stuck
-	Unassigned  Verdict = "unassigned"  // no member consumes the partition
-	Slow        Verdict = "slow"        // the group advances, and records wait too long
-	Rebalancing Verdict = "rebalancing" // a rebalance has interrupted the work
-	Transaction Verdict = "transaction" // an open transaction holds the group
-	Stuck       Verdict = "stuck"       // a member has the partition, and does not advance
+	OK           Verdict = "ok"
+	Unsubscribed Verdict = "unsubscribed" // the members have left the topic, and its offsets remain
+	Uncommitted  Verdict = "uncommitted"  // the group has no offset in the partition, so its position is not known
+	Unavailable  Verdict = "unknown"      // the lag is not known
+	Behind       Verdict = "behind"       // slow or stuck
+	Unassigned   Verdict = "unassigned"   // no member consumes the partition
+	Overtaken    Verdict = "overtaken"    // records were deleted before the group had read them
+	Slow         Verdict = "slow"         // the group advances, and records wait too long
+	Rebalancing  Verdict = "rebalancing"  // a rebalance has interrupted the work
+	Transaction  Verdict = "transaction"  // an open transaction holds the group
+	Stuck        Verdict = "stuck"        // a member has the partition, and does not advance
 )
 
-var bySeverity = []Verdict{OK, Uncommitted, Unavailable, Behind, Unassigned, Slow, Rebalancing, Transaction, Stuck}
+var bySeverity = []Verdict{OK, Unsubscribed, Uncommitted, Unavailable, Behind, Unassigned, Overtaken, Slow, Rebalancing, Transaction, Stuck}
 
 // WorseThan tells whether v, rather than w, is the verdict of a group that has both.
 func (v Verdict) WorseThan(w Verdict) bool {
@@ -55,6 +57,10 @@ type Facts struct {
 	// start offset, and Next and Age are those of the first record that was written after the member had got the
 	// partition, which it reads whatever its auto.offset.reset is.
 	Uncommitted bool
+	// Left is set if the group has members, and none of them subscribes to the topic.
+	Left bool
+	// Missed is the result of the function of that name.
+	Missed int64
 	// CommitsMayFail is set while the cluster may be unable to store offsets.
 	CommitsMayFail bool
 	// Owner has the progress in all partitions of the member that has this one.
@@ -94,6 +100,20 @@ func (p Progress) mayBeWorking(tolerance time.Duration) bool {
 // Judge returns the verdict, and a sentence that explains it unless it is OK. Records may wait for
 // the tolerance, and a group may take as long between two commits.
 func Judge(f Facts, tolerance time.Duration) (Verdict, string) {
+	// A member may commit offsets of a topic that it reads with another consumer.
+	advances := f.Idle != Unknown && f.Idle < tolerance && f.Idle < f.Settled && !f.Uncommitted
+	if f.Left && f.Lag != 0 && !advances {
+		return Unsubscribed, "no member subscribes to this topic any more; its offsets remain until they expire or are deleted"
+	}
+
+	verdict, reason := judgeProgress(f, tolerance)
+	if f.Missed > 0 && Overtaken.WorseThan(verdict) {
+		return Overtaken, fmt.Sprintf("%d records were deleted before the group had committed them", f.Missed)
+	}
+	return verdict, reason
+}
+
+func judgeProgress(f Facts, tolerance time.Duration) (Verdict, string) {
 	within := func(d time.Duration) bool { return d != Unknown && d < tolerance }
 	switch {
 	case f.Uncommitted:

@@ -109,3 +109,22 @@ func TestJudge(t *testing.T) {
 		}
 	}
 }
+
+func TestDeletedRecordsAndLeftTopics(t *testing.T) {
+	const long = time.Hour
+	for name, c := range map[string]struct {
+		facts Facts
+		want  Verdict
+	}{
+		"all records are deleted":    {Facts{Lag: 890, Next: 900, End: 900, Missed: Missed(10, 900)}, Overtaken},
+		"only a marker is deleted":   {Facts{Lag: 1, Next: 900, End: 900, Missed: Missed(899, 900)}, OK},
+		"there is no offset":         {Facts{Next: 900, End: 900, Missed: Missed(Unknown, 900)}, OK},
+		"stuck and overtaken":        {Facts{Lag: 9, Stable: 9, End: 9, Age: long, Idle: long, Settled: long, Assigned: true, Missed: 5}, Stuck},
+		"the topic was left":         {Facts{Lag: 9, End: 9, Age: long, Idle: long, Left: true, Missed: 5}, Unsubscribed},
+		"a member commits there yet": {Facts{Lag: 9, End: 9, Settled: long, Left: true}, OK},
+	} {
+		if got, _ := Judge(c.facts, time.Minute); got != c.want {
+			t.Errorf("%s: verdict = %s, want %s", name, got, c.want)
+		}
+	}
+}

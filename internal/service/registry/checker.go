@@ -39,7 +39,7 @@ func (c *Checker) Check(topic string, checks config.SchemaChecks, v batch.View) 
 
 func (c *Checker) open() {
 	env := c.env()
-	topic := store.Config{Topic: cmp.Or(env.Settings.Text(topicSetting), store.DefaultTopic), Log: env.Log}
+	topic := store.Config{Topic: cmp.Or(env.Settings.Text(topicSetting), store.DefaultTopic), Log: env.Log, LacksTopic: env.LacksTopic}
 	topic.Client, c.err = env.ClientOptions(env.Self())
 	if c.err == nil {
 		c.reader, c.err = store.NewReader(topic)

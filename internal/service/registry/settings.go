@@ -73,6 +73,7 @@ func readSettings(env *service.Env) (settings, error) {
 			Replicas:     min(v.Int("kafkastore.topic.replication.factor"), math.MaxInt16),
 			DefaultLevel: strings.ToUpper(cmp.Or(v.Text("schema.compatibility.level"), v.Text("avro.compatibility.level"))),
 			Log:          env.Log,
+			LacksTopic:   env.LacksTopic,
 		},
 		membership: store.Membership{
 			Group:             v.Text("schema.registry.group.id"),

@@ -163,7 +163,7 @@ func group(a Args) {
 		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, m map[string][]int32) { say(m[a["topic"]], false) }),
 		kgo.OnPartitionsLost(func(_ context.Context, _ *kgo.Client, m map[string][]int32) { say(m[a["topic"]], false) })}
 	if a["strategy"] == "consumer" {
-		opts = append(opts, kgo.ServerSideBalancer(), kgo.MetadataMaxAge(10*time.Second)) // see docs/guide/groups.md
+		opts = append(opts, kgo.ServerSideBalancer(), kgo.MetadataMaxAge(10*time.Second)) // see docs/guide/troubleshooting.md
 	}
 	if id := a["instance"]; id != "" {
 		opts = append(opts, kgo.InstanceID(id))

@@ -24,6 +24,9 @@ func (s *Shard) Report(now time.Time) []activity.Group {
 			g.Rebalances = h.History().Recent(now, activity.RecentRebalances)
 		}
 		for topic, slots := range e.topics {
+			if hasLeft(e.group, topic) {
+				g.Left = append(g.Left, topic)
+			}
 			g.Commits = slices.Grow(g.Commits, len(slots))
 			for partition, sl := range slots {
 				if sl.committed != nil {
@@ -36,4 +39,13 @@ func (s *Shard) Report(now time.Time) []activity.Group {
 		all = append(all, g)
 	}
 	return all
+}
+
+// hasLeft tells whether a group has members, and is known not to consume a topic. g may be nil.
+func hasLeft(g Group, topic string) bool {
+	if g == nil || g.Size() == 0 {
+		return false
+	}
+	consumes := g.ProtocolType() == "consumer" || g.Type() == "streams"
+	return consumes && !g.Subscribes(topic)
 }

@@ -31,6 +31,8 @@ type placer struct {
 	all     int
 	usable  int
 	random  Random
+	// preferred counts the partitions that preferEvenly has given to each broker.
+	preferred map[int32]int
 }
 
 type rack struct {
@@ -46,7 +48,7 @@ type stripe struct {
 }
 
 func newPlacer(img *meta.Image, random Random) *placer {
-	p := &placer{random: random}
+	p := &placer{random: random, preferred: map[int32]int{}}
 	byName := map[string]*rack{}
 	all := true // brokers that are drained are all there are
 	for b := range img.Brokers() {
@@ -145,6 +147,26 @@ func (p *placer) place(factor int) []int32 {
 		r.fenced.advance()
 	}
 	return out
+}
+
+// preferEvenly puts the replica first whose broker is preferred least so far, if some brokers are fenced. Another
+// replica leads until that broker is in sync.
+//
+// Differs from Kafka, which never prefers a fenced broker. The topics of coordinators are created by the first client,
+// often while brokers are still starting, and those would then never coordinate anything.
+func (p *placer) preferEvenly(replicas []int32) {
+	if p.usable+len(p.drained) == p.all {
+		return
+	}
+
+	least := 0
+	for i, id := range replicas {
+		if p.preferred[id] < p.preferred[replicas[least]] && !slices.Contains(p.drained, id) {
+			least = i
+		}
+	}
+	replicas[0], replicas[least] = replicas[least], replicas[0]
+	p.preferred[replicas[0]]++
 }
 
 func (s *stripe) next() (int32, bool) {

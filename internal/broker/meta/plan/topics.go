@@ -207,7 +207,11 @@ func newTopicPartitions(img *meta.Image, t *kmsg.CreateTopicsRequestTopic, env E
 	}
 	parts := make([]*meta.Partition, n)
 	for i := range parts {
-		parts[i] = newPartition(img, p.place(int(factor)))
+		replicas := p.place(int(factor))
+		if internaltopic.Is(t.Topic) {
+			p.preferEvenly(replicas)
+		}
+		parts[i] = newPartition(img, replicas)
 	}
 	return parts, nil
 }

@@ -172,6 +172,12 @@ const (
 	groupLagSum     = "kafka_consumergroup_lag_sum"
 	groupMembers    = "kafka_consumergroup_members"
 	partitionsLeft  = "gregor_metrics_partitions_left_out"
+
+	groupsLeftOut     = "gregor_metrics_groups_left_out"
+	groupsIncomplete  = "gregor_metrics_groups_incomplete"
+	groupLagUnknown   = "gregor_group_lag_unknown_partitions"
+	groupUnsubscribed = "gregor_group_topic_unsubscribed"
+	groupMissed       = "gregor_group_deleted_unread_records"
 )
 
 var (
@@ -324,7 +330,7 @@ var brokerRows = []row{
 	{groupsFinish, gauge, nil, "Groups that wait for the leader's assignment.", "kafka.coordinator.group:type=GroupMetadataManager,name=NumGroupsCompletingRebalance"},
 
 	{brokers, gauge, nil, "Brokers of the cluster that serve.", kafkaExporter},
-	{brokerInfo, gauge, []string{"id", "address"}, "Always 1; the labels tell a broker's address.", kafkaExporter},
+	{brokerInfo, gauge, []string{"id", "address"}, "Always 1; the labels tell this broker's address.", kafkaExporter},
 	{topicPartitions, gauge, []string{"topic"}, "Partitions of a topic.", kafkaExporter},
 	{topicEnd, gauge, byPartition, "High watermark of a partition led here: the offset of the next record consumers will see.", kafkaExporter},
 	{topicOldest, gauge, byPartition, "First offset of a partition led here.", kafkaExporter},
@@ -333,10 +339,15 @@ var brokerRows = []row{
 	{topicReplicas, gauge, byPartition, "Replicas of a partition.", kafkaExporter},
 	{topicISR, gauge, byPartition, "In-sync replicas of a partition.", kafkaExporter},
 	{topicUnderRepl, gauge, byPartition, "1 when a partition has fewer in-sync replicas than replicas.", kafkaExporter},
-	{groupOffset, gauge, byGroup, "Offset that a group committed.", kafkaExporter},
+	{groupOffset, gauge, byGroup, "Offset that a group committed; -1 if it has offsets only in other partitions of the topic.", kafkaExporter},
 	{groupOffsetSum, gauge, []string{"consumergroup", "topic"}, "The same, summed over the topic.", kafkaExporter},
-	{groupLag, gauge, byGroup, "Records between a group's committed offset and the high watermark.", kafkaExporter},
+	{groupLag, gauge, byGroup, "Records between a group's committed offset and the high watermark; -1 without a committed offset.", kafkaExporter},
 	{groupLagSum, gauge, []string{"consumergroup", "topic"}, "The same, summed over the topic.", kafkaExporter},
 	{groupMembers, gauge, []string{"consumergroup"}, "Members of a group.", kafkaExporter},
 	{partitionsLeft, gauge, nil, "Partitions without series of their own, for gregor.metrics.partition.limit.", ""},
+	{groupsLeftOut, gauge, nil, "Groups without series of their own, for gregor.metrics.partition.limit.", ""},
+	{groupsIncomplete, gauge, nil, "1 if groups may be missing, because a coordinator is loading or has not answered.", ""},
+	{groupLagUnknown, gauge, []string{"consumergroup", "topic"}, "Partitions that the lag lacks, because no leader has answered; absent when there are none.", ""},
+	{groupUnsubscribed, gauge, []string{"consumergroup", "topic"}, "1 for a topic in which a group has offsets, and to which none of its members subscribes.", ""},
+	{groupMissed, gauge, []string{"consumergroup", "topic"}, "Records beyond a group's committed offsets that are already deleted; absent when there are none.", ""},
 }

@@ -4,8 +4,8 @@ package metrics
 
 import (
 	"cmp"
-	"context"
 	"maps"
+	"math"
 	"net"
 	"os"
 	"runtime/metrics"
@@ -19,7 +19,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/meta"
-	"gregor/internal/diagnose/diagnosis"
 )
 
 // keyName is the name of an API as Kafka's metrics spell it.
@@ -175,7 +174,6 @@ func (c *collection) hosted() {
 	var lag int64
 	var failing, leads, all, offline, underRepl, underMin, atMin, produce, fetch int
 	limit := c.limit()
-	c.ends = map[partitionKey]int64{}
 	c.s.Hosted(func(h Hosted) bool {
 		all++
 		produce, fetch = produce+h.WaitingProduce, fetch+h.WaitingFetch
@@ -190,9 +188,6 @@ func (c *collection) hosted() {
 		}
 		if h.Leads {
 			leads++
-			if h.HighWatermark >= 0 {
-				c.ends[partitionKey{h.Topic, h.Partition}] = h.HighWatermark
-			}
 			count := func(n *int, yes bool) {
 				if yes {
 					*n++
@@ -259,6 +254,9 @@ func (c *collection) partition(h Hosted) {
 
 // image sends what the cluster's metadata tells. Figures of the whole cluster
 // come from the active controller alone, so that they can be summed.
+//
+// Each series of kafka_exporter comes from one node too: from the broker that it is about, or from the leader of its
+// partition. The unfenced broker with the lowest id sends the rest.
 func (c *collection) image() {
 	active := c.s.ActiveController != nil && c.s.ActiveController()
 	c.flag(activeControllers, active)
@@ -268,19 +266,24 @@ func (c *collection) image() {
 	img := c.s.Image()
 	c.send(lastApplied, float64(img.Version()))
 	var live, fenced int
+	lowest := int32(math.MaxInt32)
 	for b := range img.Brokers() {
 		if b.Fenced {
 			fenced++
 			continue
 		}
 		live++
-		if len(b.Endpoints) > 0 {
+		lowest = min(lowest, b.ID)
+		if b.ID == c.s.Node && len(b.Endpoints) > 0 {
 			e := b.Endpoints[0]
 			c.send(brokerInfo, 1, "id", strconv.Itoa(int(b.ID)), "address", net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
 		}
 	}
-	c.send(brokers, float64(live))
-	offline, unbalanced, moving := c.assignments(img)
+	if lowest == c.s.Node || live == 0 && active {
+		lowest = c.s.Node
+		c.send(brokers, float64(live))
+	}
+	offline, unbalanced, moving := c.assignments(img, lowest == c.s.Node)
 	c.send(reassigning, float64(moving))
 	if active {
 		c.send(activeBrokers, float64(live))
@@ -291,18 +294,12 @@ func (c *collection) image() {
 		c.send(imbalance, float64(unbalanced))
 		c.send(uncleanElections, float64(c.m.UncleanElections.Load()))
 		c.send(controllerApplied, float64(img.Version()))
-		if c.s.Quorum != nil {
-			c.send(controllerEnd, float64(c.s.Quorum().HighWatermark))
-		}
 	}
 }
 
-func (c *collection) assignments(img *meta.Image) (offline, unbalanced, moving int) {
+func (c *collection) assignments(img *meta.Image, sendsLeaderless bool) (offline, unbalanced, moving int) {
 	limit := c.limit()
 	for t := range img.Topics() {
-		if limit > 0 {
-			c.send(topicPartitions, float64(t.Len()), "topic", t.Name)
-		}
 		for i, p := range t.Partitions() {
 			if p.Leader == meta.NoLeader {
 				offline++
@@ -315,9 +312,14 @@ func (c *collection) assignments(img *meta.Image) (offline, unbalanced, moving i
 			if here && len(p.Adding)+len(p.Removing) > 0 {
 				moving++
 			}
-			limit--
-			if limit < 0 {
+			sends := here || p.Leader == meta.NoLeader && sendsLeaderless
+			if !sends || limit <= 0 {
 				continue
+			}
+
+			limit--
+			if i == 0 {
+				c.send(topicPartitions, float64(t.Len()), "topic", t.Name)
 			}
 			labels := []string{"topic", t.Name, "partition", strconv.Itoa(int(i))}
 			c.send(topicLeader, float64(p.Leader), labels...)
@@ -350,6 +352,7 @@ func (c *collection) quorum() {
 	c.send(raftUnknown, float64(q.Unknown))
 	m := q.Measures
 	if q.State == "leader" {
+		c.send(controllerEnd, float64(q.HighWatermark))
 		c.send(raftObservers, float64(q.Observers))
 		c.flag(raftChanging, q.Changing)
 	}
@@ -392,91 +395,6 @@ func ioAccount() string {
 		return ""
 	}
 	return string(account)
-}
-
-// groupsTimeout bounds how long a scrape waits for the coordinators.
-const groupsTimeout = 2 * time.Second
-
-func (c *collection) groups() {
-	if c.s.Groups == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), groupsTimeout)
-	defer cancel()
-	all := c.s.Groups(ctx)
-	byType := map[string]map[string]int{"classic": {}, "consumer": {}, "share": {}, "streams": {}} // and by state
-	totals := map[string]int{}
-	offsets, room := 0, c.limit()
-	for _, g := range all {
-		kind := cmp.Or(g.Type, "classic")
-		if byType[kind] == nil {
-			byType[kind] = map[string]int{}
-		}
-		byType[kind][g.State]++
-		totals[kind]++
-		offsets += len(g.Offsets)
-		if room > 0 {
-			room -= len(g.Offsets)
-			c.group(g)
-		}
-	}
-	c.send(groupCount, float64(len(all)))
-	c.send(offsetCount, float64(offsets))
-	c.send(groupOffsets, float64(offsets))
-	for kind := range byType {
-		c.send(groupsByProtocol, float64(totals[kind]), "protocol", kind)
-	}
-	for _, state := range []string{"Empty", "Stable", "Dead"} {
-		c.send(shareGroupCount, float64(byType["share"][state]), "state", state)
-	}
-	for _, state := range []string{"Empty", "Assigning", "Reconciling", "Stable", "Dead"} {
-		c.send(consumerGroups, float64(byType["consumer"][state]), "state", state)
-	}
-	for _, state := range []string{"Empty", "NotReady", "Assigning", "Reconciling", "Stable", "Dead"} {
-		c.send(streamsGroups, float64(byType["streams"][state]), "state", state)
-	}
-	states := byType["classic"]
-	for _, state := range []string{"PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty"} {
-		c.send(groupsByState, float64(states[state]), "state", state)
-	}
-	c.send(groupsStable, float64(states["Stable"]))
-	c.send(groupsEmpty, float64(states["Empty"]))
-	c.send(groupsDead, float64(states["Dead"]))
-	c.send(groupsPrepare, float64(states["PreparingRebalance"]))
-	c.send(groupsFinish, float64(states["CompletingRebalance"]))
-}
-
-// group sends one group's offsets and lag. Lag is known for partitions led
-// here; with one node these are all.
-func (c *collection) group(g Group) {
-	c.send(groupMembers, float64(g.Members), "consumergroup", g.ID)
-	type sum struct {
-		offset, lag int64
-		lagKnown    bool
-	}
-	sums := map[string]*sum{}
-	for _, o := range g.Offsets {
-		labels := []string{"consumergroup", g.ID, "topic", o.Topic, "partition", strconv.Itoa(int(o.Partition))}
-		s := sums[o.Topic]
-		if s == nil {
-			s = &sum{}
-			sums[o.Topic] = s
-		}
-		s.offset += o.Offset
-		c.send(groupOffset, float64(o.Offset), labels...)
-		if end, ok := c.ends[partitionKey{o.Topic, o.Partition}]; ok && o.Offset >= 0 {
-			lag := diagnosis.Lag(o.Offset, diagnosis.Unknown, end)
-			s.lag += lag
-			s.lagKnown = true
-			c.send(groupLag, float64(lag), labels...)
-		}
-	}
-	for _, topic := range slices.Sorted(maps.Keys(sums)) {
-		c.send(groupOffsetSum, float64(sums[topic].offset), "consumergroup", g.ID, "topic", topic)
-		if sums[topic].lagKnown {
-			c.send(groupLagSum, float64(sums[topic].lag), "consumergroup", g.ID, "topic", topic)
-		}
-	}
 }
 
 // idleMeter tells the share of the process's processors that was idle between

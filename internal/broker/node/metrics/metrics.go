@@ -3,7 +3,6 @@
 package metrics
 
 import (
-	"context"
 	"errors"
 	"maps"
 	"strings"
@@ -32,7 +31,7 @@ type Sources struct {
 	// Cordoned tells of each log directory whether it is cordoned.
 	Cordoned func() map[string]bool
 	// Groups lists the groups coordinated here with their committed offsets.
-	Groups func(ctx context.Context) []Group
+	Groups func() Groups
 	// Txns is what the transaction coordinators here tell.
 	Txns   func() Txns
 	Quotas func() Quotas
@@ -62,22 +61,6 @@ type Hosted struct {
 	Follows                          bool
 	Lag                              int64 // of a follower, in records behind its leader's high watermark
 	FetchFails                       bool  // of a follower: it cannot be fetched at the moment
-}
-
-// Group is a consumer group and what it committed.
-type Group struct {
-	ID      string
-	Type    string // as ListGroups tells it; "": classic
-	State   string // as DescribeGroups tells it
-	Members int
-	Offsets []GroupOffset
-}
-
-// GroupOffset is one committed offset.
-type GroupOffset struct {
-	Topic     string
-	Partition int32
-	Offset    int64
 }
 
 // Quorum is a node's view of the metadata quorum.
@@ -398,6 +381,12 @@ func (m *Metrics) Describe(chan<- *prometheus.Desc) {}
 func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 	now := time.Now()
 	c := &collection{m: m, ch: ch, now: now, s: m.sources.Load(), descs: map[*row][]labelled{}}
+
+	// Groups wait for coordinators and other brokers, so they are collected beside the rest.
+	var groups sync.WaitGroup
+	defer groups.Wait()
+	groups.Go((&collection{m: m, ch: ch, now: now, s: c.s, descs: map[*row][]labelled{}}).groups)
+
 	c.topics()
 	c.requests()
 	c.errors()
@@ -407,7 +396,6 @@ func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 	c.hosted()
 	c.image()
 	c.quorum()
-	c.groups()
 	c.txns()
 	c.disk()
 	idle := m.idle.read()
@@ -426,14 +414,6 @@ type collection struct {
 	s   *Sources
 
 	descs map[*row][]labelled
-
-	// high watermarks of partitions led here, for the groups' lag.
-	ends map[partitionKey]int64
-}
-
-type partitionKey struct {
-	topic     string
-	partition int32
 }
 
 // send sends one series; labels are name, value, name, value.

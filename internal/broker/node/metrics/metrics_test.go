@@ -8,7 +8,6 @@ package metrics
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -24,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/diagnose/activity"
 	"gregor/internal/protocol/wire"
 )
 
@@ -79,8 +79,14 @@ func busy(t *testing.T) (*Metrics, *prometheus.Registry) {
 			})
 		},
 		Cordoned: func() map[string]bool { return map[string]bool{"/d": false, "/f": true} },
-		Groups: func(context.Context) []Group {
-			return []Group{{ID: "g", State: "Stable", Members: 2, Offsets: []GroupOffset{{"t", 0, 100}, {"t", 1, 7}}}}
+		Groups: func() Groups {
+			return Groups{
+				All: []activity.Group{
+					{ID: "g", State: "Stable", Members: 2, Commits: []activity.Commit{{Topic: "t", Offset: 100}, {Topic: "t", Partition: 1, Offset: 7}}},
+					{ID: "h", Type: "consumer", Commits: []activity.Commit{{Topic: "t"}}, Left: []string{"t"}},
+				},
+				Ranges: func([]Partition) map[Partition]Range { return map[Partition]Range{{"t", 0}: {105, 110}} },
+			}
 		},
 		Quotas: func() Quotas {
 			u := []Usage{{User: "ann", ClientID: "c", Rate: 5, Tokens: 6, Throttle: 7}}
@@ -190,7 +196,7 @@ func TestNamesAndValues(t *testing.T) {
 		`kafka_server_group_coordinator_metrics_group_count{protocol="classic"} 1`,
 		`kafka_server_group_coordinator_metrics_classic_group_count{state="Stable"} 1`,
 		`kafka_server_group_coordinator_metrics_classic_group_count{state="Empty"} 0`,
-		"kafka_server_group_coordinator_metrics_offset_count 2",
+		"kafka_server_group_coordinator_metrics_offset_count 3",
 		`kafka_cluster_partition_atminisr{partition="0",topic="t"} 1`,
 		`kafka_server_raftmetrics_current_state{current_state="leader"} 1`,
 		"kafka_server_raftmetrics_current_epoch 4",
@@ -204,7 +210,7 @@ func TestNamesAndValues(t *testing.T) {
 		"kafka_server_raftchannelmetrics_response_total 3",
 		"kafka_server_kafkaserver_linux_disk_read_bytes 5000",
 		"kafka_server_kafkaserver_linux_disk_write_bytes 6000",
-		"kafka_coordinator_group_groupmetadatamanager_numgroups 1",
+		"kafka_coordinator_group_groupmetadatamanager_numgroups 2",
 		"kafka_coordinator_group_groupmetadatamanager_numgroupsstable 1",
 		"kafka_brokers 1",
 		`kafka_broker_info{address="box:9092",id="1"} 1`,
@@ -218,6 +224,10 @@ func TestNamesAndValues(t *testing.T) {
 		`kafka_consumergroup_lag_sum{consumergroup="g",topic="t"} 10`,
 		`kafka_consumergroup_current_offset_sum{consumergroup="g",topic="t"} 107`,
 		`kafka_consumergroup_members{consumergroup="g"} 2`,
+		`gregor_group_lag_unknown_partitions{consumergroup="g",topic="t"} 1`,
+		`gregor_group_deleted_unread_records{consumergroup="g",topic="t"} 5`,
+		`gregor_group_topic_unsubscribed{consumergroup="h",topic="t"} 1`,
+		`kafka_consumergroup_current_offset{consumergroup="h",partition="1",topic="t"} -1`,
 		"gregor_storage_corruptions_total 1",
 		`gregor_storage_disk_full{dir="/d"} 1`,
 		"gregor_metrics_partitions_left_out 0",

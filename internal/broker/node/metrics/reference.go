@@ -19,7 +19,7 @@ func PrintReference(w io.Writer) error {
 <!-- Printed from the catalogue in internal/broker/node/metrics by ` + "`go generate ./internal/broker/node/metrics`" + `. Do not edit. -->
 
 Served at ` + "`/metrics`" + ` of ` + "`gregor.http.listener`" + ` (127.0.0.1:9644 by default). Names and labels are those that jmx_exporter gives Kafka's MBeans with
-Strimzi's rules, and kafka_exporter's for offsets and lag, so dashboards made for these work. A label in brackets is missing on the sum over all topics.
+Strimzi's rules, and kafka_exporter's for offsets and lag, so dashboards made for these work if all nodes are scraped: each series of kafka_exporter comes from one node. A label in brackets is missing on the sum over all topics.
 Quantiles speak of the last five to ten minutes. Figures of the whole cluster come from the active controller only. Partitions have series of their own up to
 ` + "`gregor.metrics.partition.limit`" + `; the others count in the sums. Beside these stand Go's own: go_* and process_*.
 

@@ -4,6 +4,7 @@ package report
 
 import (
 	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/activity"
 )
 
 // Causes returns those that the node can tell without asking another: from its metadata, its disks and
@@ -11,8 +12,8 @@ import (
 func (r *Reporter) Causes() []diagnose.Cause {
 	img, self := r.cfg.Image(), diagnose.Broker{ID: r.cfg.Live.Broker().NodeID, Node: r.describeSelf()}
 	self.SchemaRefusals = r.cfg.SchemaRefusals(nil)
-	self.Tier = r.cfg.Tier(nil)
-	f := &diagnose.Facts{Quorum: diagnose.Quorum{Leaderless: self.NoController}}
+	self.Tier = r.describeStore(nil)
+	f := &diagnose.Facts{}
 	for _, d := range r.cfg.Table.Dirs() {
 		usage, err := d.Usage()
 		self.Disks = append(self.Disks, diagnose.Disk{
@@ -35,7 +36,20 @@ func (r *Reporter) Causes() []diagnose.Cause {
 			}
 		}
 	}
-	for b := range img.Brokers() {
+	return r.causesWith(f, self)
+}
+
+// ConditionCauses returns the part of Causes that needs no lock of a disk or a partition.
+func (r *Reporter) ConditionCauses() []diagnose.Cause {
+	node := activity.Node{Now: r.cfg.Now(), NoController: r.cfg.Leaderless(), Conditions: r.cfg.Conditions()}
+	return r.causesWith(&diagnose.Facts{}, diagnose.Broker{ID: r.cfg.Live.Broker().NodeID, Node: node})
+}
+
+// causesWith adds the brokers and the quorum to the facts.
+func (r *Reporter) causesWith(f *diagnose.Facts, self diagnose.Broker) []diagnose.Cause {
+	f.Quorum.Leaderless = self.NoController
+	self.Responds = true
+	for b := range r.cfg.Image().Brokers() {
 		if b.ID == self.ID {
 			self.Fenced = b.Fenced
 		} else {

@@ -30,9 +30,11 @@ import (
 	"gregor/internal/broker/replica/delivery"
 	"gregor/internal/config"
 	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/condition"
 	"gregor/internal/diagnose/linkstatus"
 	"gregor/internal/protocol/internaltopic"
 	"gregor/internal/protocol/wire"
+	"gregor/internal/protocol/wire/peer"
 	"gregor/internal/security/acl"
 )
 
@@ -65,16 +67,27 @@ type Config struct {
 	Tier func(rights *acl.Rights) *activity.Tier
 	// Leaderless tells whether this node knows no active controller.
 	Leaderless func() bool
+	// CheckStore reads a small object, and updates what Tier returns. It is nil without a store.
+	CheckStore func(context.Context) error
+	// Conditions returns the partial failures of this node and of others, without waiting.
+	Conditions func() []condition.Condition
+	// Peers connects to the other brokers.
+	Peers *peer.Pool
+	// Background runs a function on a goroutine, with a context that ends when the node stops.
+	Background func(func(context.Context))
 }
 
 // Reporter describes a running node. It is safe for concurrent use.
 type Reporter struct {
 	cfg       Config
 	inventory atomic.Pointer[inventory] // nil unless a console is open
+	store     storeProbe
 }
 
 // New returns a Reporter.
-func New(cfg Config) *Reporter { return &Reporter{cfg: cfg} }
+func New(cfg Config) *Reporter {
+	return &Reporter{cfg: cfg, store: storeProbe{check: cfg.CheckStore, background: cfg.Background}}
+}
 
 // maxReported bounds each list in activity.Node.
 const maxReported = 200
@@ -94,12 +107,12 @@ func (r *Reporter) Activity(ctx context.Context, req activity.Request, rights *a
 	}
 	self := r.describeSelf()
 	self.SchemaRefusals = r.cfg.SchemaRefusals(rights)
-	self.Tier = r.cfg.Tier(rights)
+	self.Tier = r.describeStore(rights)
 	self.Clients = r.clients()
 	self.Requests = r.cfg.Metrics.RequestTimes(time.Now())
 	self.History = r.cfg.Metrics.History("").After(req.After)
 	pace := newPacer(req.Background)
-	r.reportGroups(ctx, report, rights, pace) // before the log ends, so that no commit is beyond them
+	self.GroupsIncomplete = !r.reportGroups(ctx, report, rights, pace) // before the log ends, so that no commit is beyond them
 	self.Damage = r.AddTopics(report, rights, req.Background, pace)
 	return report.Page(req, &self)
 }
@@ -118,6 +131,7 @@ func (r *Reporter) describeSelf() activity.Node {
 		self.Links = r.cfg.Links()
 	}
 	self.NoController = r.cfg.Leaderless()
+	self.Conditions = r.cfg.Conditions()
 	self.Backup = r.cfg.Backup()
 	self.OpenFiles, self.FileLimit = metrics.OpenFiles()
 	unloaded := func(topic string, troubles []coord.LoadProblem) {
@@ -149,24 +163,6 @@ func (r *Reporter) clients() (all []activity.Clients) {
 			cmp.Compare(a.Listener, b.Listener))
 	})
 	return all[:min(len(all), maxReported)]
-}
-
-func (r *Reporter) reportGroups(ctx context.Context, report *activity.Report, rights *acl.Rights, pace *Pacer) {
-	for _, p := range r.cfg.Groups.Owned() {
-		pace.step()
-		var groups []activity.Group // of its own for each read, because one that ctx ended may still run
-		if r.cfg.Groups.Read(ctx, p, func(s *group.Shard) { groups = s.Report(time.Now()) }) != nil {
-			continue
-		}
-		for _, g := range groups {
-			if rights.May(acl.Group, acl.Describe, g.ID) {
-				g.Commits = slices.DeleteFunc(g.Commits, func(c activity.Commit) bool {
-					return !rights.May(acl.Topic, acl.Describe, c.Topic)
-				})
-				report.AddGroup(&g)
-			}
-		}
-	}
 }
 
 // belowMinISR takes the lock of a partition only if replicas are missing.

@@ -154,3 +154,6 @@ func (s *Services) Mount(path string, h http.Handler) {
 
 // Image returns the node's metadata.
 func (s *Services) Image() *meta.Image { return s.cfg.Image() }
+
+// HasTopic tells whether the metadata of this node has a topic.
+func (s *Services) HasTopic(name string) bool { return s.cfg.Image().Topic(name) != nil }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/api"
 	"gregor/internal/broker/meta"
 	"gregor/internal/config"
@@ -155,12 +156,34 @@ func (c *Creator) CreateInternal(topic string) {
 			delete(c.pending, topic)
 			c.mu.Unlock()
 		}()
+		c.awaitStartingBrokers()
+
 		ctx, cancel := context.WithTimeout(c.ctx, c.live.Broker().RequestTimeout)
 		defer cancel()
 		// Until the topic exists clients get COORDINATOR_NOT_AVAILABLE and retry. This
 		// response has no message, so the reason is logged.
 		c.logFailure(topic, c.Create(ctx, []string{topic})[topic])
 	})
+}
+
+// awaitStartingBrokers gives fenced brokers a moment, so that those of a new cluster get their share of the coordinators at once.
+func (c *Creator) awaitStartingBrokers() {
+	const patience, interval = 2 * time.Second, 20 * time.Millisecond
+	ctx, cancel := context.WithTimeout(c.ctx, patience)
+	defer cancel()
+
+	for ctx.Err() == nil && hasFencedBroker(c.image.Load()) {
+		_ = wait.Sleep(ctx, interval) // The loop ends with ctx.
+	}
+}
+
+func hasFencedBroker(img *meta.Image) bool {
+	for b := range img.Brokers() {
+		if b.Fenced {
+			return true
+		}
+	}
+	return false
 }
 
 // Background runs f until it returns; Close ends f's ctx and waits for it.

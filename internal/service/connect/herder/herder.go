@@ -34,6 +34,9 @@ type Options struct {
 	Leader        LeaderClient
 	Levels        *loglevel.Levels
 	Log           *slog.Logger
+
+	// LacksTopic tells without a request that a topic does not exist; it may be nil.
+	LacksTopic func(name string) bool
 }
 
 // LeaderClient sends requests to the leader at a URL, signed unless the key is empty.

@@ -67,7 +67,7 @@ func (h *Herder) runDistributed(ctx context.Context) error {
 // awaitFirstConnector holds a lazy worker until it gets a connector, or another worker creates the topics.
 func (h *Herder) awaitFirstConnector(ctx context.Context) {
 	defer h.startup.Store(startup{})
-	for h.Lazy && ctx.Err() == nil && h.findConfigTopic(ctx) != nil {
+	for h.Lazy && ctx.Err() == nil && !h.configTopicExists(ctx) {
 		select {
 		case <-h.activate:
 			return
@@ -75,6 +75,14 @@ func (h *Herder) awaitFirstConnector(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// configTopicExists avoids requests for a missing topic, because the broker counts each as an error.
+func (h *Herder) configTopicExists(ctx context.Context) bool {
+	if h.LacksTopic != nil && h.LacksTopic(h.Settings.String("config.storage.topic")) {
+		return false
+	}
+	return h.findConfigTopic(ctx) == nil
 }
 
 func (h *Herder) findConfigTopic(ctx context.Context) error {

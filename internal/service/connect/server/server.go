@@ -148,7 +148,7 @@ func (w *worker) newHerder(o Options, env *service.Env, settings connect.Config,
 	_, workerID, _ := strings.Cut(w.api.Advertised(), "://")
 	return herder.New(herder.Options{
 		Settings: settings, Standalone: o.Standalone, Lazy: env.Node != nil, WorkerID: workerID, URL: w.api.Advertised() + "/",
-		ClientOptions: clientOptions, Runtime: w.runtime, Levels: levels, Log: env.Log,
+		ClientOptions: clientOptions, Runtime: w.runtime, Levels: levels, Log: env.Log, LacksTopic: env.LacksTopic,
 		Leader: rest.LeaderClient{HTTP: w.api.Client(), Algorithm: settings.String("inter.worker.signature.algorithm")},
 	})
 }

@@ -96,6 +96,9 @@ func (c *Call) Group(id string) (*source.Snapshot, *source.Group, error) {
 		return nil, nil, err
 	}
 	g := s.Group(id)
+	if g == nil && s.GroupsIncomplete {
+		return nil, nil, Fail(http.StatusServiceUnavailable, "The state of group %.300s is unknown, because not every coordinator could be asked.", id)
+	}
 	if g == nil {
 		return nil, nil, NotFound("There is no group %.300s.", id)
 	}

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,6 +30,10 @@ type broker struct {
 	requests     int                  // in this poll
 }
 
+func newBroker(cl *kgo.Client, id int32) *broker {
+	return &broker{conn: cl.Broker(int(id)), mirror: activity.NewMirror(), freeSpace: map[string]freeSpace{}}
+}
+
 func (b *broker) absent() bool { return b.Fenced || b.Silent }
 
 // Request counts the requests to the broker.
@@ -39,26 +42,45 @@ func (b *broker) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, 
 	return b.conn.Request(ctx, req)
 }
 
-func (b *broker) poll(ctx context.Context, background bool) {
+func (b *broker) poll(ctx context.Context, cl *kgo.Client, background bool) {
 	b.requests, b.listed, b.Silent = 0, false, false
+	b.Responds = false
 	if b.Fenced {
-		b.Port, _ = admin.TryPort(ctx, b.Address, time.Second)
+		b.pollFenced(ctx, cl)
 		return
 	}
-	err := b.fetchReport(ctx, background)
+	err := b.fetchReport(ctx, b, background)
 	if err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		// The connection may be from before a restart.
-		err = b.fetchReport(ctx, background)
+		err = b.fetchReport(ctx, b, background)
 	}
 	b.Silent = err != nil
-	if b.Silent {
-		b.Port = diagnose.NotTried
-		if errors.Is(err, syscall.ECONNREFUSED) {
-			b.Port = diagnose.Refuses
-		}
+	b.Port = admin.PortOf(err)
+	if !b.Silent {
+		b.fetchTransactions(ctx)
+	}
+}
+
+// pollFenced asks a fenced broker that still listens, because it may know why it is fenced. That takes another client,
+// since cl knows only the brokers that Metadata lists.
+func (b *broker) pollFenced(ctx context.Context, cl *kgo.Client) {
+	b.Port, _ = admin.TryPort(ctx, b.Address, time.Second)
+	if b.Port != diagnose.Accepts {
 		return
 	}
-	b.fetchTransactions(ctx)
+	direct, err := kgo.NewClient(append(slices.Clip(cl.Opts()), kgo.SeedBrokers(b.Address))...)
+	if err != nil {
+		return
+	}
+	defer direct.Close()
+
+	ctx, cancel := context.WithTimeout(ctx, briefTimeout)
+	defer cancel()
+	err = b.fetchReport(ctx, direct.SeedBrokers()[0], false)
+	b.Responds = err == nil && b.Reports
+	if admin.PortOf(err) == diagnose.Expired {
+		b.Port = diagnose.Expired
+	}
 }
 
 // askActivity returns the broker's directories, and a page of its report if it gives one.
@@ -83,11 +105,11 @@ func askActivity(ctx context.Context, to kmsg.Requestor, ask activity.Request) (
 	return resp.Dirs, page, nil
 }
 
-func (b *broker) fetchReport(ctx context.Context, background bool) error {
+func (b *broker) fetchReport(ctx context.Context, to kmsg.Requestor, background bool) error {
 	for from := 0; ; {
 		sent := time.Now()
 		ask := activity.Request{Checksums: b.mirror.Checksums(), From: from, After: b.History.Last(), Background: background && from == 0}
-		dirs, page, err := askActivity(ctx, b, ask)
+		dirs, page, err := askActivity(ctx, to, ask)
 		if err != nil {
 			return err
 		}
@@ -129,8 +151,13 @@ func (b *broker) setDisks(dirs []logDir, now time.Time) {
 
 // fetchTransactions keeps the last known ones if the broker refuses, as it does while a coordinator loads.
 func (b *broker) fetchTransactions(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	timeout := requestTimeout
+	if b.NoController || b.GroupsIncomplete { // Its coordinators may be waiting for replicas or for a disk.
+		timeout = briefTimeout / 4
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	open := []string{"Ongoing", "PrepareCommit", "PrepareAbort"}
 	list, describe := kmsg.NewPtrListTransactionsRequest(), kmsg.NewPtrDescribeTransactionsRequest()
 	list.StateFilters = open

@@ -24,6 +24,7 @@ import (
 
 const (
 	requestTimeout = 4 * time.Second
+	briefTimeout   = 2 * time.Second  // of requests to a broker that is known to be unwell
 	listTimeout    = 30 * time.Second // of requests whose responses grow with the cluster
 	// requestPause limits brokers without activity reports to ten requests a second, on average.
 	requestPause = 100 * time.Millisecond
@@ -66,6 +67,7 @@ func (c *collector) collect(ctx context.Context) *Snapshot {
 		c.buildTopics(s)
 		c.buildGroups(s)
 		c.buildHistory(s)
+		c.markUnknown(s)
 		c.lags.add(s)
 		c.buildFacts(ctx, s)
 	}
@@ -79,15 +81,11 @@ func (c *collector) collect(ctx context.Context) *Snapshot {
 
 // fetch asks the cluster. It fails only if no broker responds.
 func (c *collector) fetch(ctx context.Context, s *Snapshot) error {
-	contact, err := c.fetchBrokers(ctx, s)
+	contact, err := c.pollBrokers(ctx, s)
 	if err != nil {
 		return err
 	}
-	var polls sync.WaitGroup
-	for _, b := range c.brokers {
-		polls.Go(func() { b.poll(ctx, c.background) })
-	}
-	polls.Wait()
+
 	// Without a controller this request waits, and would delay a report on the same connection.
 	s.Facts.Quorum = c.fetchQuorum(ctx, contact)
 	began := time.Now()
@@ -100,6 +98,7 @@ func (c *collector) fetch(ctx context.Context, s *Snapshot) error {
 		return nil
 	}
 	c.fetchRetentions(ctx, contact)
+	var polls sync.WaitGroup
 	for _, b := range plain {
 		polls.Go(func() { b.pollKafka(ctx, c.layout.topics, c.retentions) })
 	}
@@ -112,11 +111,45 @@ func (c *collector) fetch(ctx context.Context, s *Snapshot) error {
 	return nil
 }
 
+// pollBrokers fetches the brokers and their reports, and returns the one to ask about the cluster.
+func (c *collector) pollBrokers(ctx context.Context, s *Snapshot) (*kgo.Broker, error) {
+	contact, err := c.fetchBrokers(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+
+	var polls sync.WaitGroup
+	for _, b := range c.brokers {
+		polls.Go(func() { b.poll(ctx, c.cl, c.background) })
+	}
+	polls.Wait()
+
+	if b := c.bestInformed(); b != nil {
+		return b.conn, nil
+	}
+	return contact, nil
+}
+
+// bestInformed returns a broker that responds, or nil. It prefers one that knows a controller, and then the newest
+// metadata, because a broker that is cut off describes the cluster as it was.
+func (c *collector) bestInformed() (best *broker) {
+	for _, b := range c.brokers {
+		switch {
+		case b.absent():
+		case best == nil, best.NoController && !b.NoController:
+			best = b
+		case best.NoController == b.NoController && b.MetadataVersion > best.MetadataVersion:
+			best = b
+		}
+	}
+	return best
+}
+
 // fetchBrokers updates the list of brokers, and returns the one that has answered.
 func (c *collector) fetchBrokers(ctx context.Context, s *Snapshot) (contact *kgo.Broker, err error) {
 	var contacts []*kgo.Broker
-	if i := slices.IndexFunc(c.brokers, func(b *broker) bool { return !b.absent() }); i >= 0 {
-		contacts = append(contacts, c.brokers[i].conn)
+	if b := c.bestInformed(); b != nil {
+		contacts = append(contacts, b.conn)
 	}
 	for _, contact = range slices.Concat(contacts, c.cl.SeedBrokers(), c.cl.DiscoveredBrokers()) {
 		var resp *kmsg.DescribeClusterResponse
@@ -140,7 +173,7 @@ func (c *collector) setBrokers(listed []kmsg.DescribeClusterResponseBroker) {
 	for _, l := range listed {
 		b := c.broker(l.NodeID)
 		if b == nil {
-			b = &broker{conn: c.cl.Broker(int(l.NodeID)), mirror: activity.NewMirror(), freeSpace: map[string]freeSpace{}}
+			b = newBroker(c.cl, l.NodeID)
 		}
 		address := net.JoinHostPort(l.Host, fmt.Sprint(l.Port))
 		if b.Address != "" && b.Address != address {

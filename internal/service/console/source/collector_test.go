@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"gregor/internal/diagnose/diagnosis"
 )
 
 // No request is sent, since it would wait for a controller: the collector has no client.
@@ -40,5 +42,27 @@ func TestTransactionStaysWhileItsCoordinatorMoves(t *testing.T) {
 		if got := openTransactions([]*broker{old, next}); len(got) != step.want {
 			t.Errorf("%s: %d open transactions, want %d", step.name, len(got), step.want)
 		}
+	}
+}
+
+func TestBrokerThatIsCutOffIsNotAskedAboutTheCluster(t *testing.T) {
+	c := &collector{brokers: []*broker{{}, {}, {}, {}}}
+	c.brokers[0].NoController, c.brokers[0].MetadataVersion = true, 9
+	c.brokers[2].MetadataVersion = 9
+	c.brokers[3].Silent, c.brokers[3].MetadataVersion = true, 10
+	if got := c.bestInformed(); got != c.brokers[2] {
+		t.Errorf("got %+v, want the one that responds, has a controller and the newest metadata", got.Broker)
+	}
+}
+
+func TestGroupOfSilentCoordinatorDoesNotKeepUp(t *testing.T) {
+	c := newCollector(nil, DefaultTolerance)
+	watch(c, 100, committedAt(5), 5)
+	c.brokers[0].Silent = true
+
+	s := &Snapshot{Topics: c.last.Topics}
+	c.buildGroups(s)
+	if got := s.Groups[0].Verdict; got != diagnosis.Unavailable {
+		t.Errorf("verdict = %q, want %q", got, diagnosis.Unavailable)
 	}
 }

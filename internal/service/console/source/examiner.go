@@ -88,7 +88,7 @@ func (e *examiner) judge(groups []*Group, now time.Time) {
 	var active, empty []*Group
 	results := map[string]examination{}
 	for _, g := range groups {
-		if e.keepsUp(g, now) {
+		if g.outdated || e.keepsUp(g, now) {
 			// A group without lag may be shared with the last snapshot, and so must not be written.
 			continue
 		}
@@ -118,9 +118,10 @@ func (e *examiner) due(g *Group, now time.Time) bool {
 	if !ok {
 		return true
 	}
-	harmless := x.verdict == diagnosis.OK || x.verdict == diagnosis.Uncommitted
+	harmless := x.verdict != "" && !x.verdict.WorseThan(diagnosis.Uncommitted)
 	unchanged := x.of.Lag == g.Lag && x.of.uncommitted == g.uncommitted
-	resting := x.verdict == diagnosis.Unassigned || harmless && x.waiting.IsZero() && unchanged
+	abandoned := x.verdict == diagnosis.Unassigned || x.verdict == diagnosis.Overtaken && g.Members == 0
+	resting := abandoned || harmless && x.waiting.IsZero() && unchanged
 	if resting && !g.hidesLag() {
 		return now.Sub(x.at) >= restingValidity
 	}
@@ -130,7 +131,7 @@ func (e *examiner) due(g *Group, now time.Time) bool {
 // holdsFor is false if the group has changed in a way that contradicts the result.
 func (x examination) holdsFor(g *Group) bool {
 	moved := g.commit(x.topic, x.partition) != x.of.commit(x.topic, x.partition)
-	alike := g.Members == x.of.Members && g.commitsMayFail == x.of.commitsMayFail
+	alike := g.Members == x.of.Members && g.commitsMayFail == x.of.commitsMayFail && slices.Equal(g.reported.Left, x.of.reported.Left)
 	return alike && (!moved || x.verdict == diagnosis.Slow || x.verdict == diagnosis.OK)
 }
 

@@ -4,6 +4,7 @@ package source
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -39,8 +40,19 @@ func (c *collector) buildFacts(ctx context.Context, s *Snapshot) {
 		if kind, _ := g.Group.State(); kind != "" {
 			f.Groups = append(f.Groups, g.Group)
 		}
+		for _, t := range g.Topics {
+			if t.Missed > 0 {
+				f.Unread = append(f.Unread, diagnose.Unread{Group: g.ID, Topic: t.Topic, Records: t.Missed})
+			}
+		}
 	}
 	c.setOnsets(s)
+
+	for _, cause := range slices.Backward(diagnose.Causes(f, s.At)) {
+		if cause.IsPartialFailure() && s.Broker(cause.Nodes[0]) != nil {
+			s.Broker(cause.Nodes[0]).Fault = &cause
+		}
+	}
 }
 
 // setOnsets notes when each cause was first seen.

@@ -3,7 +3,6 @@
 package source
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -31,6 +30,7 @@ type Group struct {
 	committed      int
 	uncommitted    int64
 	commitsMayFail bool
+	outdated       bool // Its coordinator does not respond, so its offsets are the last known ones.
 	sums           mark
 	marks          [2]mark // rates are measured from the first, which the second replaces
 }
@@ -39,8 +39,10 @@ type Group struct {
 type TopicLag struct {
 	Topic       string
 	Lag         int64
-	index       int  // in Snapshot.Topics, as a hint
-	unavailable bool // the end of a partition is not known
+	Missed      int64 // the sum of diagnosis.Missed
+	left        bool  // no member subscribes to the topic
+	index       int   // in Snapshot.Topics, as a hint
+	unavailable bool  // the end of a partition is not known
 }
 
 // VerdictIn returns the verdict of the group in some of its topics, and the timestamp of the record that it
@@ -54,11 +56,15 @@ func (g *Group) VerdictIn(counted func(topic string) bool) (diagnosis.Verdict, t
 				worst = f
 			}
 		}
-	case g.Verdict != diagnosis.Unavailable,
-		slices.ContainsFunc(g.Topics, func(t TopicLag) bool { return t.unavailable && counted(t.Topic) }):
+	case g.Verdict != diagnosis.Unavailable, g.LagIncomplete(counted):
 		worst.verdict = g.Verdict
 	}
 	return worst.verdict, worst.waiting
+}
+
+// LagIncomplete tells whether the lag in some of the group's topics lacks the answer of a leader or of the coordinator.
+func (g *Group) LagIncomplete(counted func(topic string) bool) bool {
+	return g.outdated || slices.ContainsFunc(g.Topics, func(t TopicLag) bool { return t.unavailable && counted(t.Topic) })
 }
 
 // mark is the sums of a group's offsets and of its partitions' ends at one time.
@@ -70,20 +76,33 @@ type mark struct {
 // buildGroups follows the order of the last snapshot, and sorts only if there are new groups.
 func (c *collector) buildGroups(s *Snapshot) {
 	reported := make(map[string]*activity.Group, len(c.last.Groups))
+	outdated := map[*activity.Group]bool{}
 	for _, b := range c.brokers {
-		if !b.Fenced { // otherwise its groups have another coordinator
-			maps.Copy(reported, b.mirror.Groups)
+		for id, g := range b.mirror.Groups {
+			switch {
+			case b.Fenced: // Its groups have another coordinator.
+			case !b.Silent:
+				reported[id] = g
+			case reported[id] == nil:
+				reported[id] = g
+				outdated[g] = true
+			}
 		}
 	}
+
 	s.Groups = make([]*Group, 0, len(reported))
 	sameLayout, commitsMayFail := c.sameLayout(), s.commitsMayFail()
 	add := func(r *activity.Group, old *Group) {
-		if sameLayout && old.unchanged(r, s, c.last) {
+		if sameLayout && old.unchanged(r, s, c.last) && old.outdated == outdated[r] {
 			s.Groups = append(s.Groups, old)
 			return
 		}
 		g, now := measureGroup(r, old, s)
 		g.commitsMayFail = commitsMayFail
+		if outdated[r] {
+			g.outdated = true
+			g.Verdict = diagnosis.Unavailable
+		}
 		g.setCaughtUp(old, c.last.At)
 		g.setRates(now, old, c.last.At, c.tolerance)
 		s.Groups = append(s.Groups, g)
@@ -125,7 +144,7 @@ func (g *Group) addTopic(name string, old *Group, s *Snapshot) *Topic {
 			return nil
 		}
 	}
-	g.Topics = append(g.Topics, TopicLag{Topic: name, index: i})
+	g.Topics = append(g.Topics, TopicLag{Topic: name, index: i, left: slices.Contains(g.reported.Left, name)})
 	return s.Topics[i]
 }
 
@@ -144,18 +163,27 @@ func measureGroup(reported *activity.Group, old *Group, s *Snapshot) (*Group, ma
 		if p == nil || commit.Offset < 0 {
 			continue
 		}
-		if p.End < 0 {
+
+		t := &g.Topics[len(g.Topics)-1]
+		if p.End < 0 || !p.current && topic.Leaderless+topic.Unreachable > 0 {
 			g.Verdict = diagnosis.Unavailable
-			g.Topics[len(g.Topics)-1].unavailable = true
-			continue
+			t.unavailable = true
 		}
-		g.committed++
-		now.committed += commit.Offset
-		now.end += p.End
 		if lag := diagnosis.Lag(commit.Offset, p.Start, p.End); lag > 0 {
 			g.Lag += lag
 			g.idle = max(g.idle, s.At.Sub(time.UnixMilli(commit.Advanced)))
-			g.Topics[len(g.Topics)-1].Lag += lag
+			t.Lag += lag
+		}
+		if p.End < 0 || t.left {
+			continue
+		}
+
+		g.committed++
+		now.committed += commit.Offset
+		now.end += p.End
+		// The brokers are asked at the same time, so a group that deletes what it has committed may seem overtaken once.
+		if old != nil && old.Committed(commit.Topic, commit.Partition) == commit.Offset {
+			t.Missed += diagnosis.Missed(commit.Offset, p.Start)
 		}
 	}
 	g.Partitions = g.committed
@@ -170,14 +198,16 @@ func measureGroup(reported *activity.Group, old *Group, s *Snapshot) (*Group, ma
 func (g *Group) addUncommitted(s *Snapshot) (ends int64) {
 	all := 0
 	for _, t := range g.Topics {
-		all += len(s.Topics[t.index].Partitions)
+		if !t.left {
+			all += len(s.Topics[t.index].Partitions)
+		}
 	}
 	if all == g.committed {
 		return 0
 	}
 	for _, t := range g.Topics {
 		for i, p := range s.Topics[t.index].Partitions {
-			if p.End >= 0 && g.commit(t.Topic, int32(i)).Offset < 0 {
+			if !t.left && p.End >= 0 && g.commit(t.Topic, int32(i)).Offset < 0 {
 				g.Partitions++
 				g.uncommitted += p.End - p.Start
 				ends += p.End

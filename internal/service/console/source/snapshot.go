@@ -34,6 +34,9 @@ type Snapshot struct {
 	History      activity.History
 	Facts        diagnose.Facts
 
+	// These report that a coordinator could not be asked, so that the list may lack entries.
+	GroupsIncomplete, TransactionsIncomplete bool
+
 	derived *derived
 	lags    *lagHistory
 	tried   time.Time
@@ -48,6 +51,8 @@ type Broker struct {
 	Leaders, Replicas int
 	Size              int64
 	Growth            []float64 // of each disk, bytes a second; may be Unknown
+	// Fault is the worst partial failure of the broker; it may be nil.
+	Fault *diagnose.Cause
 
 	topics activity.Topics
 }

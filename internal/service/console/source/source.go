@@ -15,8 +15,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"gregor/internal/base/wait"
 )
 
 const (
@@ -123,8 +121,15 @@ func (s *Source) use() (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
+	// A broker answers in order, so on a shared connection a coordinator that waits would make its broker look silent.
+	forGroups, err := kgo.NewClient(s.options...)
+	if err != nil {
+		cl.Close()
+		return nil, err
+	}
+
 	s.current = emptySnapshot()
-	s.running.Go(func() { s.run(cl) })
+	s.running.Go(func() { s.run(cl, forGroups) })
 	return s.current, nil
 }
 
@@ -138,11 +143,13 @@ func (s *Source) collectNow() {
 	}
 }
 
-func (s *Source) run(cl *kgo.Client) {
+func (s *Source) run(cl, forGroups *kgo.Client) {
 	defer cl.Close()
+	defer forGroups.Close()
 	ctx, cancel := context.WithCancel(s.life)
 	defer cancel()
 	c := newCollector(cl, s.tolerance)
+	c.examiner.cl = forGroups
 	c.local = s.local
 	c.lags = &s.lags
 	s.running.Go(func() { c.examiner.run(ctx) })
@@ -202,29 +209,4 @@ func (s *Source) endIfPaused() bool {
 		s.current, s.paused = nil, false
 	}
 	return s.current == nil
-}
-
-// Once takes one snapshot, with the verdicts of the first groups that are behind. It takes further
-// ones to tell an election from a lost majority.
-func Once(ctx context.Context, cl *kgo.Client) (*Snapshot, error) {
-	const maxExamined = 20
-	c := newCollector(cl, DefaultTolerance)
-	s := c.collect(ctx)
-	for c.quorumFailures > 0 && !s.Facts.Quorum.Leaderless && s.Err == nil {
-		if err := wait.Sleep(ctx, electionTime/8); err != nil {
-			return s, err
-		}
-		s = c.collect(ctx)
-	}
-	if s.Facts.Quorum.Leaderless {
-		return s, s.Err // The groups' coordinators may be gone, and waiting for them would use up the caller's time.
-	}
-	examined := 0
-	for examined < maxExamined && c.examiner.step(ctx) {
-		examined++
-	}
-	if examined > 0 {
-		s = c.collect(ctx)
-	}
-	return s, s.Err
 }

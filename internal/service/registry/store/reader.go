@@ -39,6 +39,8 @@ type Config struct {
 	Replicas     int // of a new topic; 0: three, or as many as there are brokers
 	DefaultLevel string
 	Log          *slog.Logger
+	// LacksTopic tells without a request that a topic does not exist; it may be nil. Only polls rely on it, because it may lag.
+	LacksTopic func(name string) bool
 }
 
 // Reader follows the topic. It sends its own fetch requests, because a consumer
@@ -156,6 +158,9 @@ func (r *Reader) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-time.After(pollInterval):
+			if r.awaitsTopic() {
+				continue
+			}
 		case first := <-r.requests:
 			waiting = append(waiting, first)
 		}
@@ -173,6 +178,11 @@ func (r *Reader) run(ctx context.Context) {
 			result <- err
 		}
 	}
+}
+
+// awaitsTopic tells whether a poll would only find again that there is no topic, which the broker would count as an error.
+func (r *Reader) awaitsTopic() bool {
+	return r.next == 0 && r.State() != nil && r.config.LacksTopic != nil && r.config.LacksTopic(r.config.Topic)
 }
 
 func (r *Reader) catchUp(ctx context.Context) (err error) {

@@ -65,6 +65,12 @@ func brokerRowOf(b *source.Broker) BrokerRow {
 	switch {
 	case b.Fenced && b.Port == diagnose.Refuses:
 		row.Health = view.HealthOf(diagnose.Problem, "Stopped")
+	case b.Port == diagnose.Expired:
+		row.Health = view.HealthOf(diagnose.Problem, "Certificate expired")
+	case b.Fault != nil && b.Fault.Kind == diagnose.BrokerCutOff:
+		row.Health = view.HealthOf(diagnose.Problem, "Cut off")
+	case b.Fault != nil && b.Fault.Kind == diagnose.DiskHangs:
+		row.Health = view.HealthOf(diagnose.Problem, diskStates[diagnose.DiskHangs])
 	case b.Fenced:
 		row.Health = view.HealthOf(diagnose.Problem, "Fenced")
 	case b.Silent:

@@ -35,6 +35,8 @@ type diskRow struct {
 var diskStates = map[diagnose.Kind]string{
 	"":                      "In service",
 	diagnose.DiskFailed:     "Disk failed",
+	diagnose.DiskHangs:      "Disk hangs",
+	diagnose.DiskSlow:       "Disk slow",
 	diagnose.DiskFull:       "Disk full",
 	diagnose.DiskNearlyFull: "Disk nearly full",
 	diagnose.DiskCordoned:   "Cordoned",
@@ -46,12 +48,15 @@ func noTopics(string) bool { return false }
 func diskRows(b *source.Broker, visible func(topic string) bool) (rows []diskRow) {
 	const year = 365 * 24 * time.Hour
 	for i, d := range b.Disks {
-		kind, severity := d.State()
+		kind, severity := b.DiskState(d)
 		row := diskRow{
 			Broker: b.ID, Path: d.Path, Total: d.Total, Free: d.Free, Replicas: d.Replicas, Cordoned: d.Cordoned,
 			Used: source.Unknown, Growth: int64(b.Growth[i]), FullIn: source.Unknown,
 			Largest: slices.DeleteFunc(slices.Clone(d.Largest), func(t diagnose.TopicSize) bool { return !visible(t.Topic) }),
 			Health:  view.HealthOf(severity, diskStates[kind]),
+		}
+		if kind == "" && (b.Silent || b.Fenced && !b.Responds) {
+			row.Health = view.HealthOf(view.Idle, "Unknown")
 		}
 		if d.Total > 0 {
 			row.Used = math.Floor(100*float64(d.Total-d.Free)/float64(d.Total)) / 100

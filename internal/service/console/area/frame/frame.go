@@ -32,6 +32,7 @@ func Area() route.Area {
 type status struct {
 	Counts     map[string]int // by screen; for the overview, the problems
 	Notice     string
+	Incomplete []string  // "groups" and "transactions", if a coordinator could not be asked
 	StaleSince time.Time // zero while the cluster responds
 }
 
@@ -45,9 +46,12 @@ func readStatus(c *route.Call, _ route.None) (status, error) {
 	if err != nil {
 		return status{}, err
 	}
-	st := status{Notice: noticeOf(s), Counts: maps.Clone(shared)}
+	st := status{Notice: noticeOf(s), Incomplete: incompleteLists(s), Counts: maps.Clone(shared)}
 	st.Counts[""] = view.CountOf(route.Causes(c, s), func(c diagnose.Cause) bool { return c.Severity == diagnose.Problem })
 	maps.Copy(st.Counts, route.Counts(c))
+	for _, list := range st.Incomplete {
+		delete(st.Counts, list)
+	}
 	overdue := time.Since(s.At) > 2*s.Interval+route.ReorderAfter
 	if s.Err != nil || overdue {
 		st.StaleSince = s.At
@@ -74,6 +78,16 @@ func countVisible(c *route.Call, s *source.Snapshot, v diagnose.Visible) map[str
 	return counts
 }
 
+func incompleteLists(s *source.Snapshot) (lists []string) {
+	if s.GroupsIncomplete {
+		lists = append(lists, "groups")
+	}
+	if s.TransactionsIncomplete {
+		lists = append(lists, "transactions")
+	}
+	return lists
+}
+
 // noticeOf says which figures are not current.
 func noticeOf(s *source.Snapshot) string {
 	var silent []string
@@ -86,8 +100,10 @@ func noticeOf(s *source.Snapshot) string {
 	}
 	switch {
 	case len(silent) > 0:
-		return fmt.Sprintf("No response from broker %s. The groups and %s there show their last known values.",
+		return fmt.Sprintf("No response from broker %s. The groups, transactions and %s there are unknown, or show their last known values.",
 			diagnose.List(silent), diagnose.Count(led, "partition"))
+	case s.GroupsIncomplete || s.TransactionsIncomplete:
+		return fmt.Sprintf("Not every coordinator could be asked, so some %s may be missing.", strings.Join(incompleteLists(s), " and "))
 	case s.Interval > 5*time.Second:
 		return fmt.Sprintf("To limit the load on the brokers, figures are renewed every %s.", diagnose.Duration(s.Interval))
 	}

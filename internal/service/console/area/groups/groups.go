@@ -71,6 +71,10 @@ func verdictHealth(v diagnosis.Verdict) view.Health {
 		return view.HealthOf(diagnose.Warning, "Behind")
 	case diagnosis.Unassigned:
 		return view.HealthOf(view.Idle, "Not assigned")
+	case diagnosis.Unsubscribed:
+		return view.HealthOf(view.Idle, "Lag in a topic that it has left")
+	case diagnosis.Overtaken:
+		return view.HealthOf(diagnose.Warning, "Unread records were deleted")
 	case diagnosis.Uncommitted:
 		return view.HealthOf(view.Idle, "No committed offset")
 	case diagnosis.Unavailable:
@@ -99,15 +103,23 @@ func RowOf(g *source.Group, now time.Time, counted func(topic string) bool) Grou
 		row.Wait = max(now.Sub(waiting), 0).Round(time.Second)
 	}
 	row.Health = groupHealth(g, verdict, row.Behind, counted)
+	if row.Lag == 0 && g.LagIncomplete(counted) {
+		row.Lag = source.Unknown
+	}
 	return row
 }
 
 func groupHealth(g *source.Group, verdict diagnosis.Verdict, behind bool, counted func(topic string) bool) view.Health {
 	facts := g.Group
 	facts.Verdict = verdict
+	overtaken := slices.ContainsFunc(g.Topics, func(t source.TopicLag) bool { return t.Missed > 0 && counted(t.Topic) })
 	switch kind, severity := facts.State(); {
 	case kind == diagnose.GroupRebalancing:
 		return view.HealthOf(severity, "Rebalances often")
+	case overtaken && diagnosis.Overtaken.WorseThan(verdict):
+		return verdictHealth(diagnosis.Overtaken)
+	case !verdict.WorseThan(diagnosis.Unassigned) && g.LagIncomplete(counted):
+		return verdictHealth(diagnosis.Unavailable)
 	case g.Members == 0 && (verdict == diagnosis.Unassigned || g.Consumed == 0 && !behind):
 		return view.HealthOf(cmp.Or(severity, view.Idle), "No members")
 	case g.OfService():

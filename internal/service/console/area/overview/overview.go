@@ -102,4 +102,7 @@ func (o *overview) setCluster(s *source.Snapshot) {
 	if o.Reports {
 		o.Lost, _ = s.Facts.LostRecords()
 	}
+	if o.Lost == 0 && slices.ContainsFunc(s.Brokers, func(b source.Broker) bool { return !b.Reporting() }) {
+		o.Lost = source.Unknown
+	}
 }

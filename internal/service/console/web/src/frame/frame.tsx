@@ -7,6 +7,7 @@ import {
   openDialog, Overlays, Page, preferences, screens, Select, session, State, Time, useView, type Failure,
 } from "../parts";
 import { Counts } from "../shared/counts";
+import { Incomplete } from "../shared/incomplete";
 import type { Status } from "../types/frame";
 import { FindDialog } from "./find";
 import { KeysDialog, onShortcut } from "./keys";
@@ -99,7 +100,9 @@ function Frame() {
         <main tabIndex={-1} class={stale ? "stale" : ""}>
           {stale && <Notice severity="warning"><span>Last data <Time at={lost ? at : status!.staleSince} />. {reason || `The ${lost ? "console's server" : "cluster"} does not respond.`} Trying again.</span></Notice>}
           {!stale && status?.notice && <Notice>{status.notice}</Notice>}
-          <Counts.Provider value={status?.counts}><Content key={place + preferences.use().utc} /></Counts.Provider>
+          <Counts.Provider value={status?.counts}>
+            <Incomplete.Provider value={status?.incomplete}><Content key={place + preferences.use().utc} /></Incomplete.Provider>
+          </Counts.Provider>
         </main>
       </div>
       <Overlays />

@@ -6,7 +6,8 @@ import { call, changeCount, loadSession, request, session, type Failure, type In
 import { visible } from "../lib/format";
 import type { Plan } from "../types/frame";
 import { Button, Field } from "./controls";
-import { closeDialog, Dialog, toast } from "./overlays";
+import { closeDialog, Dialog } from "./overlays";
+import { toast } from "./toast";
 import { Failed, Loading, Notice } from "./states";
 import { Table } from "./table";
 import { Command, Name, type Children } from "./text";

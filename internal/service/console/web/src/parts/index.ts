@@ -20,3 +20,4 @@ export * from "./overlays";
 export * from "./states";
 export * from "./table";
 export * from "./text";
+export * from "./toast";

@@ -4,24 +4,18 @@ import { Fragment, type ComponentChildren, type VNode } from "preact";
 import { useId, useLayoutEffect, useRef } from "preact/hooks";
 import { Store } from "../lib/store";
 import { Icon, type Children } from "./text";
+import { Toast } from "./toast";
 
 const shownDialog = new Store<VNode | null>(null);
-const shownToast = new Store("");
-let dialogCount = 0, toastTimer = 0;
+let dialogCount = 0;
 
 /** Shows a component that renders a Dialog, in place of the one that is open. */
 export const openDialog = (dialog: VNode) => shownDialog.set(<Fragment key={++dialogCount}>{dialog}</Fragment>);
 export const closeDialog = () => shownDialog.set(null);
 addEventListener("hashchange", closeDialog);
 
-export function toast(text: string) {
-  shownToast.set(text);
-  clearTimeout(toastTimer);
-  toastTimer = setTimeout(() => shownToast.set(""), 6000);
-}
-
 export function Overlays() {
-  return <>{shownDialog.use()}<div class="toast" role="status">{shownToast.use()}</div></>;
+  return <>{shownDialog.use()}<Toast /></>;
 }
 
 interface DialogProps extends Children {

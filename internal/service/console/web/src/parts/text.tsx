@@ -4,7 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { href } from "../lib/address";
 import * as format from "../lib/format";
-import { toast } from "./overlays";
+import { toast } from "./toast";
 
 export interface Children { children?: ComponentChildren }
 

@@ -45,7 +45,7 @@ function DeadLetter({ at, record }: Shown) {
   return (
     <div class="record-part">
       <div class="record-part-head">
-        <h3 class="grow">Dead letter</h3>
+        <h3 class="grow">Dead-letter record</h3>
         {offset != "-1" && <Button onClick={() => go(["topics", topic, "records"], { partition, offset })}>Show original</Button>}
         {isCopy && <Button onClick={() => openDialog(<SendDialog topic={topic} partition={partition} original={{ at, record }} />)}>Send back…</Button>}
       </div>

@@ -7,6 +7,7 @@ import {
 } from "../parts";
 import { Content } from "../records/content";
 import { groupColumns, stateColumn } from "../shared/columns";
+import { IfComplete } from "../shared/incomplete";
 import type { ApplicationDetail } from "../types/applications";
 import { Steps } from "./applications_topology";
 import "./applications.css";
@@ -15,7 +16,7 @@ function Applications() {
   const empty = <Empty title="No applications yet">A Streams application, in Go or Java, appears when its first instance starts.</Empty>;
   return (
     <Page title="Streams">
-      <List route="applications" label="Applications" sort="id" empty={empty} columns={[
+      <List route="applications" label="Applications" sort="id" empty={<IfComplete list="groups">{empty}</IfComplete>} columns={[
         { title: "Application", sort: "id", cell: (a) => <Link to={["streams", a.id]} /> },
         groupColumns.type,
         { title: "Members", sort: "members", numeric: true, width: 96, optional: true, cell: (a) => format.number(a.members) },

@@ -8,6 +8,7 @@ import {
 } from "../parts";
 import { Causes } from "../shared/causes";
 import { groupColumns, stateColumn } from "../shared/columns";
+import { IfComplete } from "../shared/incomplete";
 import { Count } from "../shared/counts";
 import { NoPins, PinButton, usePins } from "../shared/pins";
 import type { DeliveryRow, GroupPartitionRow, GroupSummary } from "../types/groups";
@@ -20,7 +21,7 @@ function Groups() {
     : <Empty title="No groups yet" command="gregor consume orders --group billing">A group appears when its first consumer joins.</Empty>;
   return (
     <Page title="Groups" note={<Count of="groups" />}>
-      <List route="groups" input={{ show, pinned }} label="Groups" sort="id" empty={empty} columns={Object.values(groupColumns)}
+      <List route="groups" input={{ show, pinned }} label="Groups" sort="id" empty={<IfComplete list="groups">{empty}</IfComplete>} columns={Object.values(groupColumns)}
         tools={<Toggles label="Show" value={show} onChange={setShow} options={options} />} />
     </Page>
   );

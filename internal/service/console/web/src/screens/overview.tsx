@@ -3,6 +3,7 @@
 import { addScreen, Button, Command, Empty, format, Link, Loaded, openDialog, Page, Section, Stat, Table, Time, useView } from "../parts";
 import { Causes } from "../shared/causes";
 import { brokerColumns, groupColumns } from "../shared/columns";
+import { IfComplete } from "../shared/incomplete";
 import { TrafficStrip } from "../shared/traffic";
 import type { Overview } from "../types/overview";
 import { CreateTopic } from "./topics_change";
@@ -77,7 +78,7 @@ function Content(o: Overview) {
       )}
       <div class={traffic ? "columns" : ""}>
         <Section title="Groups that fall behind" note={o.groupsBehind > 0 && <Link to={["groups"]} params={{ show: "behind" }}>{format.number(o.groupsBehind)} of {format.number(o.groups)}</Link>}>
-          <Table label="Groups that fall behind" rows={o.behind} columns={[name, lag, wait, { ...state, title: "Why", wrap: true, long: false }]} empty={<Empty title={o.groups ? "No group is known to be behind" : "No groups yet"} />} />
+          <Table label="Groups that fall behind" rows={o.behind} columns={[name, lag, wait, { ...state, title: "Why", wrap: true, long: false }]} empty={<IfComplete list="groups"><Empty title={o.groups ? "No group is known to be behind" : "No groups yet"} /></IfComplete>} />
         </Section>
         {traffic && <Section title="Brokers" note={o.controller >= 0 && `controller: ${o.controller}`}><Table label="Brokers" rows={o.brokers} columns={Object.values(brokerColumns)} /></Section>}
       </div>

@@ -35,7 +35,7 @@ function Parts() {
           <div class="unfinished"><Loading /></div>
           <div class="card"><Empty title="No topics yet" command="gregor topic create orders" /></div>
           <Notice severity="warning">No response from broker 3.</Notice>
-          <Failed error={{ status: 403, message: "User:ann needs the right READ on topic orders.", command: "gregor acl why ann read --topic orders" }} />
+          <Failed error={{ status: 403, message: "User:ann needs the permission READ on topic orders.", command: "gregor acl why ann read --topic orders" }} />
           <Failed error={{ status: 504, message: "The cluster did not respond in time." }} retry={() => toast("Tried again.")} />
         </div>
       </Section>

@@ -81,7 +81,7 @@ function Records({ name, topic }: { name: string; topic: RecordTopic }) {
   return (
     <div class={`stack records ${open ? "open" : ""}`}>
       {topic.doc && <Description text={topic.doc} />}
-      {topic.masked && <Notice>This is a masked preview. The right Read on the topic shows all fields.</Notice>}
+      {topic.masked && <Notice>This is a masked preview. The permission Read on the topic shows all fields.</Notice>}
       <SearchForm source={source} partitions={topic.partitions} onSearch={() => setAttempt(attempt + 1)} />
       <div class="row record-status">
         <div class="row">{!error && (follows ? <FollowStatus search={search} /> : <SearchStatus search={search} />)}</div>

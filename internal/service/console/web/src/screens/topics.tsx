@@ -4,6 +4,7 @@ import {
   addScreen, addTab, Ago, Button, Empty, Failed, format, Link, List, Menu, Name, openDialog, Page, RegisteredTabs, State, Toggles, useParam, useView,
 } from "../parts";
 import { groupColumns, Rate, retention, stateColumn } from "../shared/columns";
+import { IfComplete } from "../shared/incomplete";
 import { Count } from "../shared/counts";
 import { NoPins, PinButton, usePins } from "../shared/pins";
 import { TrafficStrip } from "../shared/traffic";
@@ -85,7 +86,7 @@ function Partitions({ name: topic }: { name: string }) {
 }
 
 function Groups({ name: topic }: { name: string }) {
-  return <List route="topic/groups" input={{ topic }} label="Groups" sort="id" columns={Object.values(groupColumns)} empty={<Empty title="No group has offsets in this topic" />} />;
+  return <List route="topic/groups" input={{ topic }} label="Groups" sort="id" columns={Object.values(groupColumns)} empty={<IfComplete list="groups"><Empty title="No group has offsets in this topic" /></IfComplete>} />;
 }
 
 function TransactionalID({ transactionalID: id, inTransaction }: ProducerRow) {

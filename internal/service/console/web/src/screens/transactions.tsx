@@ -2,6 +2,7 @@
 
 import { addForm, addScreen, Button, ChangeDialog, Empty, format, Link, List, Name, openDialog, Page } from "../parts";
 import { stateColumn } from "../shared/columns";
+import { IfComplete } from "../shared/incomplete";
 import type { TransactionName } from "../types/transactions";
 
 const Abort = (target: TransactionName) => <ChangeDialog route="transaction/abort" input={target} title="Abort the transaction" verb="Abort" danger />;
@@ -12,7 +13,7 @@ function Transactions() {
   const empty = <Empty title="No transaction is open" command="gregor txn list --all">This command also lists the ids whose last transaction has ended.</Empty>;
   return (
     <Page title="Transactions" note="that are open now">
-      <List route="transactions" label="Transactions" sort="-open" filter="Filter by id, client or topic" empty={empty} columns={[
+      <List route="transactions" label="Transactions" sort="-open" filter="Filter by id, client or topic" empty={<IfComplete list="transactions">{empty}</IfComplete>} columns={[
         { title: "Transactional id", sort: "name", cell: (t) => <Name text={t.name} /> },
         { ...stateColumn, width: 152 },
         { title: "Open for", sort: "open", numeric: true, width: 96, optional: true, cell: (t) => <span title={`Timeout: ${format.duration(t.timeout)}`}>{format.duration(t.open)}</span> },

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package metrics
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/diagnosis"
+)
+
+// Groups are those that this node coordinates.
+type Groups struct {
+	All []activity.Group
+	// Incomplete reports that a coordinator is loading or has not answered.
+	Incomplete bool
+	// Ranges returns the offsets of those partitions whose leaders answer. It may be nil if there are no groups.
+	Ranges func([]Partition) map[Partition]Range
+}
+
+// Partition names a partition.
+type Partition struct {
+	Topic string
+	Index int32
+}
+
+// Range has the log start offset, which may be unknown, and the high watermark of a partition.
+type Range struct{ Start, End int64 }
+
+// position has the offsets of a group in all partitions of a topic, with -1 where it has none.
+type position struct {
+	group, topic string
+	offsets      []int64
+	left         bool
+}
+
+func (c *collection) groups() {
+	if c.s.Groups == nil || c.s.Image == nil {
+		return
+	}
+	groups := c.s.Groups()
+	c.flag(groupsIncomplete, groups.Incomplete)
+	c.groupCounts(groups.All)
+
+	// The order makes each scrape leave out the same groups.
+	slices.SortFunc(groups.All, func(a, b activity.Group) int { return cmp.Compare(a.ID, b.ID) })
+	img := c.s.Image()
+	room := c.limit()
+	rest := groups.All
+	var positions []position
+	for ; len(rest) > 0 && room > 0; rest = rest[1:] {
+		c.send(groupMembers, float64(rest[0].Members), "consumergroup", rest[0].ID)
+		for _, p := range positionsOf(rest[0], img) {
+			room -= len(p.offsets)
+			positions = append(positions, p)
+		}
+	}
+	c.send(groupsLeftOut, float64(len(rest)))
+	if len(positions) == 0 {
+		return
+	}
+
+	ranges := groups.Ranges(partitionsOf(positions))
+	for _, p := range positions {
+		c.position(p, ranges)
+	}
+}
+
+// positionsOf returns a position for each topic that exists and in which the group has an offset.
+func positionsOf(g activity.Group, img *meta.Image) map[string]position {
+	byTopic := map[string]position{}
+	for _, commit := range g.Commits {
+		if commit.Offset < 0 || img.Partition(commit.Topic, commit.Partition) == nil {
+			continue
+		}
+		if _, known := byTopic[commit.Topic]; !known {
+			byTopic[commit.Topic] = position{
+				group: g.ID, topic: commit.Topic, left: slices.Contains(g.Left, commit.Topic),
+				offsets: slices.Repeat([]int64{diagnosis.Unknown}, img.Topic(commit.Topic).Len()),
+			}
+		}
+		byTopic[commit.Topic].offsets[commit.Partition] = commit.Offset
+	}
+	return byTopic
+}
+
+// partitionsOf returns each partition of the positions once, in order.
+func partitionsOf(positions []position) (all []Partition) {
+	counts := map[string]int{}
+	for _, p := range positions {
+		counts[p.topic] = len(p.offsets)
+	}
+	for _, topic := range slices.Sorted(maps.Keys(counts)) {
+		for i := range int32(counts[topic]) {
+			all = append(all, Partition{topic, i})
+		}
+	}
+	return all
+}
+
+// position follows kafka_exporter: a partition without an offset has the offset and the lag -1, and one whose leader
+// does not answer has no lag. Neither counts in the sum of the lags.
+func (c *collection) position(p position, ranges map[Partition]Range) {
+	var offsets, lags, missed, unknown int64
+	for i, offset := range p.offsets {
+		labels := []string{"consumergroup", p.group, "topic", p.topic, "partition", strconv.Itoa(i)}
+		c.send(groupOffset, float64(offset), labels...)
+		offsets += offset
+
+		r, known := ranges[Partition{p.topic, int32(i)}]
+		if !known {
+			unknown++
+			continue
+		}
+		lag := diagnosis.Lag(offset, diagnosis.Unknown, r.End)
+		c.send(groupLag, float64(lag), labels...)
+		lags += max(lag, 0)
+		missed += diagnosis.Missed(offset, r.Start)
+	}
+
+	labels := []string{"consumergroup", p.group, "topic", p.topic}
+	c.send(groupOffsetSum, float64(offsets), labels...)
+	if unknown < int64(len(p.offsets)) { // kafka_exporter would call an unknown lag 0.
+		c.send(groupLagSum, float64(lags), labels...)
+	}
+	if unknown > 0 {
+		c.send(groupLagUnknown, float64(unknown), labels...)
+	}
+	if p.left {
+		c.send(groupUnsubscribed, 1, labels...)
+	} else if missed > 0 {
+		c.send(groupMissed, float64(missed), labels...)
+	}
+}
+
+// groupCounts sends the numbers of groups by type and state.
+func (c *collection) groupCounts(all []activity.Group) {
+	byType := map[string]map[string]int{"classic": {}, "consumer": {}, "share": {}, "streams": {}} // and by state
+	totals := map[string]int{}
+	offsets := 0
+	for _, g := range all {
+		kind := cmp.Or(g.Type, "classic")
+		if byType[kind] == nil {
+			byType[kind] = map[string]int{}
+		}
+		byType[kind][g.State]++
+		totals[kind]++
+		offsets += len(g.Commits)
+	}
+
+	c.send(groupCount, float64(len(all)))
+	c.send(offsetCount, float64(offsets))
+	c.send(groupOffsets, float64(offsets))
+	for kind := range byType {
+		c.send(groupsByProtocol, float64(totals[kind]), "protocol", kind)
+	}
+	for _, state := range []string{"Empty", "Stable", "Dead"} {
+		c.send(shareGroupCount, float64(byType["share"][state]), "state", state)
+	}
+	for _, state := range []string{"Empty", "Assigning", "Reconciling", "Stable", "Dead"} {
+		c.send(consumerGroups, float64(byType["consumer"][state]), "state", state)
+	}
+	for _, state := range []string{"Empty", "NotReady", "Assigning", "Reconciling", "Stable", "Dead"} {
+		c.send(streamsGroups, float64(byType["streams"][state]), "state", state)
+	}
+	states := byType["classic"]
+	for _, state := range []string{"PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty"} {
+		c.send(groupsByState, float64(states[state]), "state", state)
+	}
+	c.send(groupsStable, float64(states["Stable"]))
+	c.send(groupsEmpty, float64(states["Empty"]))
+	c.send(groupsDead, float64(states["Dead"]))
+	c.send(groupsPrepare, float64(states["PreparingRebalance"]))
+	c.send(groupsFinish, float64(states["CompletingRebalance"]))
+}

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package report
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/node/metrics"
+	"gregor/internal/broker/replica"
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/protocol/wire/peer"
+)
+
+// leaderTimeout is how long a scrape waits for the offsets of other brokers.
+const leaderTimeout = time.Second
+
+// GroupMetrics implements metrics.Sources.Groups.
+func (r *Reporter) GroupMetrics() metrics.Groups {
+	groups, complete := r.readGroups(context.Background(), &Pacer{})
+	return metrics.Groups{All: groups, Incomplete: !complete, Ranges: r.ranges}
+}
+
+// ranges asks the leaders of partitions, and leaves out those that do not answer.
+func (r *Reporter) ranges(partitions []metrics.Partition) map[metrics.Partition]metrics.Range {
+	img := r.cfg.Image()
+	all := map[metrics.Partition]metrics.Range{}
+	byLeader := map[int32][]metrics.Partition{}
+	for _, p := range partitions {
+		state := img.Partition(p.Topic, p.Index)
+		here := r.cfg.Table.Named(p.Topic, p.Index)
+		switch {
+		case state == nil || state.Leader == meta.NoLeader:
+		case state.Leader != r.cfg.Live.Broker().NodeID:
+			byLeader[state.Leader] = append(byLeader[state.Leader], p)
+		case here != nil && here.Log() != nil:
+			all[p] = metrics.Range{Start: here.LogStart(), End: here.HighWatermark()}
+		}
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), leaderTimeout)
+	defer cancel()
+	var mu sync.Mutex // guards all
+	var asking sync.WaitGroup
+	for leader, led := range byLeader {
+		asking.Go(func() {
+			found := askRanges(ctx, r.cfg.Peers.To(leader), led)
+			mu.Lock()
+			defer mu.Unlock()
+			maps.Copy(all, found)
+		})
+	}
+	asking.Wait()
+	return all
+}
+
+// askRanges uses ListOffsets, which brokers of all releases serve.
+func askRanges(ctx context.Context, leader *peer.Peer, partitions []metrics.Partition) map[metrics.Partition]metrics.Range {
+	ends := listOffsets(ctx, leader, partitions, replica.Latest)
+	starts := listOffsets(ctx, leader, partitions, replica.Earliest)
+
+	ranges := make(map[metrics.Partition]metrics.Range, len(ends))
+	for p, end := range ends {
+		start, known := starts[p]
+		if !known {
+			start = activity.Unknown
+		}
+		ranges[p] = metrics.Range{Start: start, End: end}
+	}
+	return ranges
+}
+
+// listOffsets returns the offsets that the leader has given.
+func listOffsets(ctx context.Context, leader *peer.Peer, partitions []metrics.Partition, timestamp int64) map[metrics.Partition]int64 {
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.Version = 7
+	for i, p := range partitions {
+		if i == 0 || p.Topic != partitions[i-1].Topic {
+			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.Topic})
+		}
+		t := &req.Topics[len(req.Topics)-1]
+		t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{
+			Partition: p.Index, CurrentLeaderEpoch: replica.NoEpoch, Timestamp: timestamp,
+		})
+	}
+
+	resp, err := peer.Ask[*kmsg.ListOffsetsResponse](ctx, leader, req)
+	if err != nil {
+		return nil
+	}
+
+	offsets := map[metrics.Partition]int64{}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode == 0 {
+				offsets[metrics.Partition{Topic: t.Topic, Index: p.Partition}] = p.Offset
+			}
+		}
+	}
+	return offsets
+}

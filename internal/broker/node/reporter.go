@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package node
+
+import (
+	"context"
+
+	"gregor/internal/broker/node/report"
+)
+
+// newReporter needs the parts that it reads to be started.
+func (n *Node) newReporter() *report.Reporter {
+	// Scrapes have their own connections, so that they delay no transaction markers.
+	peers := n.connector.NewPool()
+	background := n.coordination.topics.Background
+	background(func(ctx context.Context) {
+		<-ctx.Done()
+		peers.Close()
+	})
+
+	var checkStore func(context.Context) error
+	if n.tier.service != nil {
+		checkStore = n.tier.service.CheckStore
+	}
+
+	return report.New(report.Config{
+		Release: n.services.Release(), Live: n.live, Image: n.Image, Now: n.cfg.Now, Metrics: n.metrics, Quotas: n.quotas,
+		Dirs: n.dirs, Table: n.replicas.table, Delivery: n.replicas.delivery,
+		Groups: n.coordination.groups, Txns: n.coordination.txns, ShareState: n.coordination.shareShards,
+		Backup:      n.coordination.backups.Health,
+		Connections: n.server.wire.OpenConns, Certificates: n.authenticator.CertificateExpiries, SchemaRefusals: n.services.SchemaRefusals,
+		Tier: n.tier.report, CheckStore: checkStore, Leaderless: n.quorum.leaderless, Links: n.replicas.linkHealth,
+		Conditions: n.Conditions, Peers: peers, Background: background,
+	})
+}
+
+// leaderless tells whether this node knows no active controller. It does not ask the quorum's loop, which may wait for a disk.
+func (qm *quorumMember) leaderless() bool {
+	_, known := qm.raft.Leader()
+	return !known
+}

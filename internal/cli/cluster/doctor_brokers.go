@@ -1,0 +1,252 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/client"
+	"gregor/internal/client/admin"
+	"gregor/internal/diagnose"
+)
+
+// checkTimeout is the time for a check that may well be waiting for a broker that hangs.
+const checkTimeout = command.RequestTimeout / 2
+
+// diagnoseCluster gets the advertised addresses from one of the seeds and connects to them as a client would.
+// It also returns the addresses.
+func diagnoseCluster(ctx context.Context, c *command.Connection, seeds []string) (list []Finding, addresses []string) {
+	options, err := c.Quiet().Options()
+	if err != nil {
+		return []Finding{{Check: "client", State: stateProblem, Found: err.Error(), Do: "check --brokers and --client-config"}}, nil
+	}
+	d := &doctor{options: options}
+	if failures := d.findSeed(ctx, seeds); d.meta == nil {
+		return failures, nil
+	}
+
+	// The causes take longest, so they are found meanwhile.
+	causes := make(chan []Finding, 1)
+	go func() { causes <- d.run(ctx, 3*command.RequestTimeout, checkCauses) }()
+
+	for _, b := range d.meta.Brokers {
+		addresses = append(addresses, addressOf(b))
+	}
+	list, responding := d.checkAddresses(ctx)
+	timeout := command.RequestTimeout
+	if len(responding) < len(addresses) {
+		timeout = checkTimeout
+	}
+	if len(responding) > 0 {
+		list = append(list, d.runAll(ctx, timeout, d.checks(c, addresses, responding))...)
+	}
+	return withCauses(list, <-causes), addresses
+}
+
+// doctor runs checks of a cluster. Its fields do not change after findSeed.
+type doctor struct {
+	options []kgo.Opt
+	seed    string
+	meta    *kmsg.MetadataResponse
+}
+
+type check func(context.Context, *kgo.Client) []Finding
+
+// run gives a check its own connections, because a request that hangs holds up all later ones on the same connection.
+func (d *doctor) run(ctx context.Context, timeout time.Duration, do check) []Finding {
+	cl, err := kgo.NewClient(append(slices.Clip(d.options), kgo.SeedBrokers(d.seed))...)
+	if err != nil {
+		return []Finding{{Check: "client", State: stateProblem, Found: err.Error(), Do: "check --brokers and --client-config"}}
+	}
+	defer cl.Close()
+
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return do(ctx, cl)
+}
+
+// runAll runs checks at the same time, and returns the findings in their order.
+func (d *doctor) runAll(ctx context.Context, timeout time.Duration, checks []check) []Finding {
+	found := make([][]Finding, len(checks))
+	var running sync.WaitGroup
+	for i, do := range checks {
+		running.Go(func() { found[i] = d.run(ctx, timeout, do) })
+	}
+	running.Wait()
+	return slices.Concat(found...)
+}
+
+func askBrokers(ctx context.Context, send client.Send) (*kmsg.MetadataResponse, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{} // none
+	raw, err := send(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	return raw.(*kmsg.MetadataResponse), nil
+}
+
+// findSeed sets the first seed that responds as a broker, and its response. It returns what is wrong with those before.
+func (d *doctor) findSeed(ctx context.Context, seeds []string) (failures []Finding) {
+	timeout := max(checkTimeout, command.RequestTimeout/time.Duration(len(seeds)))
+	for i := 0; i < len(seeds) && d.meta == nil; i++ {
+		d.seed = seeds[i]
+		failures = append(failures, d.run(ctx, timeout, d.askSeed)...)
+	}
+	return failures
+}
+
+func (d *doctor) askSeed(ctx context.Context, cl *kgo.Client) []Finding {
+	meta, err := askBrokers(ctx, cl.SeedBrokers()[0].RetriableRequest)
+	if err == nil {
+		d.meta = meta
+		return nil
+	}
+
+	f := Finding{Check: "Kafka protocol", State: stateProblem, Found: client.ErrorText(err),
+		Do: "the port accepts connections, but does not respond as a Kafka broker: it may be another service, or a listener with TLS or SASL (--client-config)"}
+	if admin.PortOf(err) == diagnose.Expired {
+		f = expiredFinding(f.Check, d.seed)
+	}
+	return []Finding{f}
+}
+
+func expiredFinding(what, addr string) Finding {
+	return Finding{
+		Check: what, State: stateProblem, Kind: diagnose.CertificateEnds, Found: "the certificate at " + addr + " has expired",
+		Do: "replace the key store of that listener; it is read again without a restart",
+	}
+}
+
+func addressOf(b kmsg.MetadataResponseBroker) string {
+	return net.JoinHostPort(b.Host, fmt.Sprint(b.Port))
+}
+
+// checkAddresses returns one finding for each broker, and the brokers that respond.
+func (d *doctor) checkAddresses(ctx context.Context) (list []Finding, responding []int32) {
+	var checks []check
+	for _, b := range d.meta.Brokers {
+		checks = append(checks, func(ctx context.Context, cl *kgo.Client) []Finding { return []Finding{d.checkAddress(ctx, cl, b)} })
+	}
+	list = d.runAll(ctx, checkTimeout, checks)
+
+	for i, b := range d.meta.Brokers {
+		f := &list[i]
+		if f.State == stateOK {
+			responding = append(responding, b.NodeID)
+			continue
+		}
+		advice := fmt.Sprintf("start broker %d if it has stopped; otherwise set its advertised.listeners to a name and port that clients reach", b.NodeID)
+		if len(d.meta.Brokers) == 1 {
+			advice = fmt.Sprintf("set advertised.listeners of broker %d to a name and port that clients reach, such as %s", b.NodeID, d.seed)
+		}
+		f.Do = cmp.Or(f.Do, advice)
+		f.Kind = cmp.Or(f.Kind, diagnose.BrokerUnreachable)
+		f.Nodes = []int32{b.NodeID}
+	}
+	return list, responding
+}
+
+// checkAddress connects to a broker's advertised address and checks the cluster id, because
+// another service or another cluster may use that address.
+func (d *doctor) checkAddress(ctx context.Context, cl *kgo.Client, b kmsg.MetadataResponseBroker) Finding {
+	what := fmt.Sprintf("advertised address of broker %d", b.NodeID)
+	addr := addressOf(b)
+	problem := func(text string) Finding {
+		return Finding{Check: what, State: stateProblem, Found: "the address is " + addr + ", " + text}
+	}
+	f := dialCheck(ctx, what, addr)
+	if f.State != stateOK {
+		return problem("which cannot be reached from here: " + f.Found)
+	}
+
+	switch meta, err := askBrokers(ctx, cl.Broker(int(b.NodeID)).Request); {
+	case admin.PortOf(err) == diagnose.Expired:
+		return expiredFinding(what, addr)
+	case errors.Is(err, context.DeadlineExceeded):
+		return problem("which accepts connections and does not respond: the broker hangs, or another service listens there")
+	case err != nil:
+		return problem("where a service other than a Kafka broker responds: " + client.ErrorText(err))
+	case meta.ClusterID != nil && d.meta.ClusterID != nil && *meta.ClusterID != *d.meta.ClusterID:
+		return problem(fmt.Sprintf("where a broker of cluster %s responds, not of %s", *meta.ClusterID, *d.meta.ClusterID))
+	}
+	f.Found = addr + " " + f.Found
+	return f
+}
+
+// checks returns those that need a broker that responds.
+func (d *doctor) checks(c *command.Connection, addresses []string, responding []int32) (checks []check) {
+	for _, id := range responding {
+		checks = append(checks, func(ctx context.Context, cl *kgo.Client) []Finding {
+			return append(checkDisks(ctx, cl, id), checkCoordinators(ctx, cl, id)...)
+		})
+	}
+	return append(checks,
+		func(ctx context.Context, cl *kgo.Client) []Finding {
+			return checkDamagedRecords(ctx, cl, d.meta.Brokers)
+		},
+		func(ctx context.Context, cl *kgo.Client) []Finding { return []Finding{checkClock(ctx, cl)} },
+		func(ctx context.Context, cl *kgo.Client) []Finding { return checkAccess(ctx, c, cl, addresses) },
+		func(ctx context.Context, cl *kgo.Client) []Finding {
+			return d.checkTopics(ctx, cl, responding)
+		},
+	)
+}
+
+func (d *doctor) checkTopics(ctx context.Context, cl *kgo.Client, responding []int32) []Finding {
+	a := kadm.NewClient(cl)
+	topics, err := a.ListTopicsWithInternal(ctx)
+	if err != nil {
+		return []Finding{{Check: "partitions", State: stateProblem, Found: client.ErrorText(err), Unknown: true}}
+	}
+
+	// Fenced brokers get replicas too, so an outage is no reason to lower a replication factor.
+	v := newClusterView()
+	v.fetchBrokers(ctx, cl, kadm.Metadata{})
+	registered := max(len(v.Brokers), len(d.meta.Brokers))
+	return append(checkInternalTopics(ctx, a, responding[0], topics, registered), checkPartitions(topics, responding))
+}
+
+// checkDisks checks the free space of a broker's log directories.
+func checkDisks(ctx context.Context, cl *kgo.Client, id int32) (list []Finding) {
+	req := kmsg.NewPtrDescribeLogDirsRequest()
+	req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // none: the directories alone
+	resp, err := req.RequestWith(ctx, cl.Broker(int(id)))
+	if err == nil {
+		err = client.CodeError(resp.ErrorCode, nil)
+	}
+	if err != nil {
+		return []Finding{unknownFinding(fmt.Sprintf("disks of broker %d", id), client.ErrorText(err))}
+	}
+
+	for _, d := range resp.Dirs {
+		what := fmt.Sprintf("disk of broker %d, %s", id, d.Dir)
+		f := unknownFinding(what, "the broker does not report its free space")
+		switch {
+		case d.ErrorCode != 0:
+			f = Finding{
+				Check: what, State: stateProblem, Kind: diagnose.DiskFailed, Found: "the broker took this directory offline",
+				Do: "see the broker's log for the first error of this directory, repair or replace the disk and restart the broker",
+			}
+		case d.TotalBytes > 0:
+			f = diskFinding(what, uint64(max(d.UsableBytes, 0)), uint64(d.TotalBytes))
+		}
+		if f.Kind != "" {
+			f.Nodes = []int32{id}
+		}
+		list = append(list, f)
+	}
+	return list
+}

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package group
+
+import (
+	"fmt"
+	"strings"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/client/admin"
+)
+
+// lagNotes say where the lag of a group is not the number of records that it is going to read.
+type lagNotes struct {
+	Incomplete bool     `json:"lag_incomplete,omitempty"`
+	Deleted    int64    `json:"deleted_unread,omitempty"`
+	Left       []string `json:"unsubscribed_topics,omitempty"`
+	LeftLag    int64    `json:"unsubscribed_lag,omitempty"`
+}
+
+func notesOf(g *admin.Group) lagNotes {
+	return lagNotes{Incomplete: g.LagIncomplete(), Deleted: g.Deleted(), Left: g.Left, LeftLag: g.LagOfLeftTopics()}
+}
+
+func (n lagNotes) sentences() (all []string) {
+	if n.Incomplete {
+		all = append(all, "the whole lag is unknown, because the offsets of some partitions are not available")
+	}
+	if n.Deleted > 0 {
+		all = append(all, fmt.Sprintf("the lag includes %s that retention or an operator deleted before the group had read them",
+			command.Counted(n.Deleted, "record", "records")))
+	}
+	if n.LeftLag > 0 {
+		all = append(all, fmt.Sprintf("the lag includes %s of %s, to which no member subscribes any more",
+			command.Counted(n.LeftLag, "record", "records"), strings.Join(n.Left, ", ")))
+	}
+	return all
+}

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package console
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/broker/brokertest"
+	"gregor/internal/client"
+	"gregor/internal/client/admin"
+	"gregor/internal/testing/await"
+)
+
+// awaitSums waits until the gauges, without those of internal topics, add up over the brokers as wanted.
+func awaitSums(t *testing.T, want map[string]float64, brokers ...*brokertest.Broker) {
+	t.Helper()
+	await.Until(t, fmt.Sprint("the sums are ", want), func() (bool, string) {
+		sums := map[string]float64{}
+		for _, b := range brokers {
+			families, err := b.Services().Metrics().(prometheus.Gatherer).Gather()
+			if err != nil {
+				return false, err.Error()
+			}
+			for _, family := range families {
+				for _, m := range family.GetMetric() {
+					if _, wanted := want[family.GetName()]; wanted && !strings.Contains(m.String(), `"__`) {
+						sums[family.GetName()] += m.GetGauge().GetValue()
+					}
+				}
+			}
+		}
+		return maps.Equal(sums, want), fmt.Sprint(sums)
+	})
+}
+
+func TestReportsOfThreeNodesAndOfTheLastOne(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 3, brokertest.Override("min.insync.replicas=2"), brokertest.Override("offsets.topic.num.partitions=6"))
+	c.Topic("t", 6)
+	f := consoleBeside(t, c.Broker(1))
+	f.commit("g", "t", 0)
+	for partition := range int32(6) {
+		f.write(f.client, &kgo.Record{Topic: "t", Partition: partition})
+	}
+	f.check(admin.SetOffsets(t.Context(), f.client, "g", false, map[client.TopicPartition]int64{
+		{Topic: "t", Partition: 1}: 0, {Topic: "t", Partition: 2}: 0, {Topic: "t", Partition: 3}: 0, {Topic: "t", Partition: 4}: 0,
+	}))
+	awaitSums(t, map[string]float64{
+		"kafka_consumergroup_lag": 5 - 1, "kafka_consumergroup_lag_sum": 5, "kafka_topic_partitions": 6,
+		"kafka_topic_partition_replicas": 18, "kafka_topic_partition_current_offset": 6, "kafka_brokers": 3, "kafka_broker_info": 3,
+	}, c.Brokers()...)
+
+	c.Broker(3).Kill()
+	c.Broker(2).Kill()
+	v := f.visit()
+	if page := v.await("overview", `{}`, "no_majority", `"lost":-1`); strings.Contains(page, `"nodes":[1]`) {
+		t.Errorf("the survivor is blamed: %s", page)
+	}
+	v.call("status", `{}`, `"incomplete":["groups"`)
+	v.expect(503, "group", `{"group":"other"}`, "unknown")
+}
+
+func TestDeletedRecordsAndLeftTopicAreNamed(t *testing.T) {
+	t.Parallel()
+	for protocol, options := range map[string][]kgo.Opt{"classic": nil, "consumer": {kgo.ServerSideBalancer()}} {
+		t.Run(protocol, func(t *testing.T) {
+			t.Parallel()
+			f := startFixture(t, brokertest.Override("gregor.console.tolerance.ms=100"))
+			f.broker.Topic("t", 1)
+			f.broker.Topic("next", 1)
+			f.produce("t", "a", "b", "c", "d", "e")
+			f.commit("g", "t", 1)
+			v := f.visit().withChanges()
+			v.await("topic/truncate?apply=t", `{"topic":"t","partition":"0","before":"4"}`)
+			v.await("overview", `{}`, "group_overtaken", "3 records", "Unread records were deleted")
+			awaitSums(t, map[string]float64{"gregor_group_deleted_unread_records": 3}, f.broker)
+			f.wantLagParts(t.Context(), 3, 0)
+
+			f.newClient(append(options, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("next"))...)
+			v.await("groups", `{}`, "Lag in a topic that it has left")
+			if page := v.call("overview", `{}`, `"groupsBehind":0`); strings.Contains(page, "group_overtaken") {
+				t.Errorf("a topic that the group has left is still a cause: %s", page)
+			}
+			awaitSums(t, map[string]float64{"gregor_group_topic_unsubscribed": 1}, f.broker)
+			f.wantLagParts(t.Context(), 0, 4)
+		})
+	}
+}
+
+// wantLagParts checks what the commands say of the group g.
+func (f *fixture) wantLagParts(ctx context.Context, deleted, left int64) {
+	g, err := admin.GroupWithLag(ctx, f.client, "g")
+	f.check(err)
+	if g.Deleted() != deleted || g.LagOfLeftTopics() != left {
+		f.t.Errorf("deleted = %d, lag of left topics = %d, want %d and %d", g.Deleted(), g.LagOfLeftTopics(), deleted, left)
+	}
+}

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package source
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/base/wait"
+	"gregor/internal/diagnose"
+)
+
+// Once returns a snapshot, with the verdicts of the first groups that are behind. It takes further ones to tell an
+// election from a lost majority, and until the brokers have checked their store.
+func Once(ctx context.Context, cl *kgo.Client) (*Snapshot, error) {
+	c := newCollector(cl, DefaultTolerance)
+	s := c.collect(ctx)
+	// The list of brokers may have come from one that is cut off, so it is fetched again.
+	again := slices.ContainsFunc(c.brokers, func(b *broker) bool { return b.NoController })
+	for s.Err == nil && (again || c.undecided(s)) {
+		if err := wait.Sleep(ctx, electionTime/8); err != nil {
+			return s, err
+		}
+		s = c.collect(ctx)
+		again = false
+	}
+
+	// Waiting for coordinators or leaders that are gone would use up the caller's time.
+	silent := slices.ContainsFunc(c.brokers, func(b *broker) bool { return b.Silent })
+	if s.Err == nil && !s.Facts.Quorum.Leaderless && !silent && c.examineSome(ctx) {
+		s = c.collect(ctx)
+	}
+	return s, s.Err
+}
+
+func (c *collector) undecided(s *Snapshot) bool {
+	checking := slices.ContainsFunc(c.brokers, func(b *broker) bool { return !b.absent() && b.Tier != nil && b.Tier.Checking })
+	return !s.Facts.Quorum.Leaderless && (c.quorumFailures > 0 || checking)
+}
+
+// examineSome tells whether there was a group to examine.
+func (c *collector) examineSome(ctx context.Context) bool {
+	const maxExamined, maxTime = 20, 5 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, maxTime)
+	defer cancel()
+
+	examined := 0
+	for examined < maxExamined && ctx.Err() == nil && c.examiner.step(ctx) {
+		examined++
+	}
+	return examined > 0
+}
+
+// AskBroker adds to the id, the address and the fencing of a broker what the broker reports of itself.
+func AskBroker(ctx context.Context, cl *kgo.Client, known diagnose.Broker) diagnose.Broker {
+	b := newBroker(cl, known.ID)
+	b.Broker.Broker = known
+	b.poll(ctx, cl, false)
+	return b.Broker.Broker
+}
