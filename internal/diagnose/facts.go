@@ -46,6 +46,15 @@ type Broker struct {
 // Reporting tells whether Node is what the broker says now, and not what it said last.
 func (b Broker) Reporting() bool { return !b.Now.IsZero() && !b.Silent && (!b.Fenced || b.Responds) }
 
+// BetterInformedThan prefers a broker that knows a controller, and then the one with newer metadata. A broker that
+// is cut off, or whose metadata log hangs, describes the cluster as it was.
+func (b Broker) BetterInformedThan(other Broker) bool {
+	if b.NoController != other.NoController {
+		return other.NoController
+	}
+	return b.MetadataVersion > other.MetadataVersion
+}
+
 // broker returns the zero value for a node that is not a registered broker.
 func (f *Facts) broker(id int32) Broker {
 	for _, b := range f.Brokers {

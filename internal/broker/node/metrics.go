@@ -81,7 +81,12 @@ func (n *Node) metricSources() metrics.Sources {
 			}
 			return t
 		},
-		Quorum: n.quorum.measure,
+		Quorum: func() metrics.Quorum {
+			if n.quorum.diskHangs.Load() { // The quorum's loop would not answer.
+				return metrics.NoQuorum()
+			}
+			return n.quorum.measure()
+		},
 		Sessions: func() (sessions, partitions int, evictions int64) {
 			if !up() {
 				return 0, 0, 0

@@ -42,6 +42,27 @@ func (v *clusterView) fetchReports(ctx context.Context, cl *kgo.Client) {
 	}
 }
 
+// bestInformed returns the address of the unfenced broker with the most recent view, or "" if none reports that it knows a controller.
+func (v *clusterView) bestInformed() string {
+	best := diagnose.Broker{}
+	for _, b := range v.Brokers {
+		if r := v.reports[b.ID]; r.Reporting() && !r.Fenced && r.BetterInformedThan(best) {
+			best = r
+		}
+	}
+	return best.Address
+}
+
+// mayBeOutdated tells whether the view may have come from a broker that responds, and does not follow the controllers.
+func (v *clusterView) mayBeOutdated() bool {
+	for _, r := range v.reports {
+		if r.Reporting() && (r.Fenced || r.NoController || len(r.Conditions) > 0) {
+			return true
+		}
+	}
+	return false
+}
+
 // causes returns those of brokers, disks, partitions and the quorum.
 func (v *clusterView) causes(r *StatusReport, now time.Time) []diagnose.Cause {
 	f := &diagnose.Facts{Quorum: v.quorum}

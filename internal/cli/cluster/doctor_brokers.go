@@ -50,7 +50,7 @@ func diagnoseCluster(ctx context.Context, c *command.Connection, seeds []string)
 		timeout = checkTimeout
 	}
 	if len(responding) > 0 {
-		list = append(list, d.runAll(ctx, timeout, d.checks(c, addresses, responding))...)
+		list = append(list, d.atBestInformed(ctx, responding).runAll(ctx, timeout, d.checks(c, addresses, responding))...)
 	}
 	return withCauses(list, <-causes), addresses
 }
@@ -184,6 +184,21 @@ func (d *doctor) checkAddress(ctx context.Context, cl *kgo.Client, b kmsg.Metada
 	}
 	f.Found = addr + " " + f.Found
 	return f
+}
+
+// atBestInformed returns a doctor whose seed has recent metadata, which the one that the user has named may lack.
+func (d *doctor) atBestInformed(ctx context.Context, responding []int32) *doctor {
+	v := newClusterView()
+	for _, b := range d.meta.Brokers {
+		if slices.Contains(responding, b.NodeID) {
+			v.Brokers = append(v.Brokers, brokerView{ID: b.NodeID, Address: addressOf(b)})
+		}
+	}
+	d.run(ctx, checkTimeout, func(ctx context.Context, cl *kgo.Client) []Finding {
+		v.fetchReports(ctx, cl)
+		return nil
+	})
+	return &doctor{options: d.options, seed: cmp.Or(v.bestInformed(), d.seed), meta: d.meta}
 }
 
 // checks returns those that need a broker that responds.

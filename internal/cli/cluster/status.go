@@ -84,32 +84,12 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 			"disk that hangs or a cut connection. It is always 1 while the controllers have no majority.",
 		Example: "  gregor cluster status\n  gregor cluster status -b broker1:9092 --check",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var r StatusReport
-			err := c.WithClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client, adm *kadm.Client) error {
-				v, err := viewCluster(ctx, cl, adm)
-				if err != nil {
-					return err
-				}
-				v.fetchFeatures(ctx, cl)
-				v.fetchReports(ctx, cl)
-				v.findStalledReplicas(ctx, cl)
-				topics := map[string]bool{}
-				for _, p := range v.Partitions {
-					if len(p.ISR) < len(p.Replicas) {
-						topics[p.Topic] = true
-					}
-				}
-				r = v.report(minInSync(ctx, adm, topics))
-				r.Problems = append(r.Problems, v.brokerProblems(ctx, cl)...)
-				r.Problems = append(r.Problems, v.coordinatorMessages(ctx, cl)...)
-				r.Causes = v.causes(&r, time.Now())
-				for _, cause := range r.Causes {
-					if cause.IsPartialFailure() || cause.Kind == diagnose.CertificateEnds {
-						r.Problems = append(r.Problems, causeText(cause))
-					}
-				}
-				return nil
-			})
+			r, better, err := fetchStatus(cmd.Context(), c, true)
+			if better != "" {
+				other := c.Quiet()
+				other.Brokers = better
+				r, _, err = fetchStatus(cmd.Context(), other, false)
+			}
 			if err != nil {
 				return err
 			}
@@ -126,6 +106,48 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&check, "check", false, "exit with status 1 unless the cluster is healthy")
 	return cmd
+}
+
+// fetchStatus returns the status. With mayRedirect it returns the address of a better broker instead, if the view may be outdated.
+func fetchStatus(ctx context.Context, c *command.Connection, mayRedirect bool) (r StatusReport, better string, err error) {
+	err = c.WithClient(ctx, func(ctx context.Context, cl *kgo.Client, adm *kadm.Client) error {
+		v, err := viewCluster(ctx, cl, adm)
+		if err != nil {
+			return err
+		}
+
+		v.fetchReports(ctx, cl)
+		if mayRedirect && v.mayBeOutdated() {
+			better = v.bestInformed()
+		}
+		if better == "" {
+			r = v.completeStatus(ctx, cl, adm)
+		}
+		return nil
+	})
+	return r, better, err
+}
+
+func (v *clusterView) completeStatus(ctx context.Context, cl *kgo.Client, adm *kadm.Client) StatusReport {
+	v.fetchFeatures(ctx, cl)
+	v.findStalledReplicas(ctx, cl)
+	topics := map[string]bool{}
+	for _, p := range v.Partitions {
+		if len(p.ISR) < len(p.Replicas) {
+			topics[p.Topic] = true
+		}
+	}
+
+	r := v.report(minInSync(ctx, adm, topics))
+	r.Problems = append(r.Problems, v.brokerProblems(ctx, cl)...)
+	r.Problems = append(r.Problems, v.coordinatorMessages(ctx, cl)...)
+	r.Causes = v.causes(&r, time.Now())
+	for _, cause := range r.Causes {
+		if cause.IsPartialFailure() || cause.Kind == diagnose.CertificateEnds {
+			r.Problems = append(r.Problems, causeText(cause))
+		}
+	}
+	return r
 }
 
 func (v *clusterView) report(minimum map[string]int) StatusReport {

@@ -43,7 +43,7 @@ type clusterView struct {
 	damage       map[client.TopicPartition]map[int32]logDamage // by broker
 	unresponsive map[int32]error                               // brokers that do not respond
 	draining     map[int32]bool                                // brokers that are being drained
-	reports      map[int32]diagnose.Broker                     // set by status only
+	reports      map[int32]diagnose.Broker                     // see fetchReports
 	stalled      map[replicaLink]bool                          // see markStalled; set by status only
 }
 

@@ -26,7 +26,7 @@ func TestVerdictIsThatOfTheTopic(t *testing.T) {
 	f.check(f.newClient(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("stuck"), kgo.DisableAutoCommit()).PollFetches(t.Context()).Err())
 	v := f.visit()
 	v.await("topic/groups", `{"topic":"stuck"}`, "Stuck at one record", `"wait":36`)
-	if body := v.call("topic/groups", `{"topic":"unread"}`, "Not assigned"); !lacksAny(body, []string{`"wait":360`}) {
+	if body := v.call("topic/groups", `{"topic":"unread"}`, "Lag in a topic that it has left"); !lacksAny(body, []string{`"wait":360`}) {
 		t.Errorf("the waiting time is that of the other topic: %s", body)
 	}
 }

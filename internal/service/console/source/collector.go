@@ -130,15 +130,10 @@ func (c *collector) pollBrokers(ctx context.Context, s *Snapshot) (*kgo.Broker, 
 	return contact, nil
 }
 
-// bestInformed returns a broker that responds, or nil. It prefers one that knows a controller, and then the newest
-// metadata, because a broker that is cut off describes the cluster as it was.
+// bestInformed returns nil if no broker responds.
 func (c *collector) bestInformed() (best *broker) {
 	for _, b := range c.brokers {
-		switch {
-		case b.absent():
-		case best == nil, best.NoController && !b.NoController:
-			best = b
-		case best.NoController == b.NoController && b.MetadataVersion > best.MetadataVersion:
+		if !b.absent() && (best == nil || b.BetterInformedThan(best.Broker.Broker)) {
 			best = b
 		}
 	}

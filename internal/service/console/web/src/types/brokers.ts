@@ -10,7 +10,7 @@ export interface None { }
 export interface Span { text: string; isName: boolean; }
 export interface Action { title: string; form: string; values: { [key: string]: unknown }; }
 export interface Link { title: string; path: string[]; params: { [key: string]: string }; }
-export interface Cause { kind: string; severity: string; subject: string; since: number; title: string; detail: Span[]; command: string; alternative: string; action: (Action | null); affects: Link[]; sinceBefore: boolean; }
+export interface Cause { kind: string; severity: string; subject: string; nodes: number[]; since: number; title: string; detail: Span[]; command: string; alternative: string; action: (Action | null); affects: Link[]; sinceBefore: boolean; }
 export interface Traffic { end: number; step: number; written: number[]; read: number[]; refused: number[]; latency: number[]; }
 export interface Damage { topic: string; partition: number; damaged: number; lost: number; }
 export interface Clients { principal: string; listener: string; software: string; connections: number; }

@@ -8,7 +8,7 @@ export interface Failure { status: number; message: string; command: string; }
 export interface ViewEvent { view: number; patch: unknown; error: (Failure | null); }
 export interface Query { find: string; sort: string; from: number; count: number; hold: string[]; }
 export interface ViewRequest { route: string; input: unknown; query: Query; }
-export interface Status { counts: { [key: string]: number }; notice: string; staleSince: number; }
+export interface Status { counts: { [key: string]: number }; notice: string; incomplete: string[]; staleSince: number; }
 export interface Match { kind: string; name: string; path: string[]; }
 
 declare global {

@@ -4,7 +4,7 @@
 export interface Span { text: string; isName: boolean; }
 export interface Action { title: string; form: string; values: { [key: string]: unknown }; }
 export interface Link { title: string; path: string[]; params: { [key: string]: string }; }
-export interface Cause { kind: string; severity: string; subject: string; since: number; title: string; detail: Span[]; command: string; alternative: string; action: (Action | null); affects: Link[]; sinceBefore: boolean; }
+export interface Cause { kind: string; severity: string; subject: string; nodes: number[]; since: number; title: string; detail: Span[]; command: string; alternative: string; action: (Action | null); affects: Link[]; sinceBefore: boolean; }
 export interface NextLimit { title: string; value: string; detail: string; }
 export interface BootstrapAddress { servers: string; protocol: string; }
 export interface GroupRow { id: string; type: string; members: number; lag: string; wait: number; state: string; severity: string; urgency: number; }
