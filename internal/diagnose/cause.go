@@ -40,6 +40,7 @@ const (
 	SchemaRefused        Kind = "schema_refused"
 	ConnectUnavailable   Kind = "connect_unavailable"
 	ConnectorFailed      Kind = "connector_failed"
+	Unreplicated         Kind = "internal_topic_unreplicated"
 	VoteLost             Kind = "vote_lost"
 	VoterBehind          Kind = "voter_behind"
 	DiskNearlyFull       Kind = "disk_nearly_full"
@@ -70,7 +71,7 @@ var Kinds = []Kind{
 	DiskSlow, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
 	ReplicaBehind, TransactionOpen, GroupStuck, SchemaRefused, ConnectUnavailable, ConnectorFailed,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
-	VoteLost, VoterBehind, DiskNearlyFull, CertificateEnds, BackupOld, FileLimit, ClocksDiffer,
+	Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, CertificateEnds, BackupOld, FileLimit, ClocksDiffer,
 	GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring,
 	LoginsRefused, ClientsThrottled, ListenerOpen, DiskCordoned,
 }
@@ -126,7 +127,7 @@ type Link struct {
 func Causes(f *Facts, now time.Time) []Cause {
 	return Merge(
 		f.quorumCauses(now), f.brokerCauses(), f.damageCauses(), f.nodeCauses(now), f.transactionCauses(now), f.groupCauses(),
-		f.unreadCauses(), f.connectCauses(), f.applicationCauses(),
+		f.replicationCauses(), f.unreadCauses(), f.connectCauses(), f.applicationCauses(),
 	)
 }
 

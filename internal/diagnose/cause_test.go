@@ -57,6 +57,7 @@ var examples = []struct {
 	{BrokerDown, Problem, "10 partitions without a leader", func(f *Facts, b *Broker) { b.Fenced = true; f.miss(-1, false, 1, 2) }},
 	{BrokerDown, Warning, "7 is not registered", func(f *Facts, _ *Broker) { f.miss(0, false, 7) }},
 	{BrokerUnreachable, Problem, "advertised.listeners", func(_ *Facts, b *Broker) { b.Silent = true }},
+	{Unreplicated, Warning, "__transaction_state", func(f *Facts, _ *Broker) { f.NoteReplicas("__transaction_state", 1) }},
 	{DiskHangs, Problem, "A disk of node 2 hangs", func(f *Facts, _ *Broker) { f.relay(hangs) }},
 	{DiskSlow, Warning, "takes 1.2s", func(f *Facts, _ *Broker) { f.relay(crawls) }},
 	{BrokerCutOff, Problem, "cannot be reached from broker 0, broker 1", func(f *Facts, _ *Broker) { f.relay(cut(0, 2), cut(1, 2)) }},

@@ -19,6 +19,8 @@ type Facts struct {
 	Transactions []Transaction
 	Groups       []Group
 	Unread       []Unread
+	// Unreplicated has the topics of coordinators that have a partition with a single replica.
+	Unreplicated []string
 	// Tolerance is how long a transaction may block readers.
 	Tolerance time.Duration
 
@@ -203,6 +205,7 @@ func (f *Facts) Restricted(v Visible) *Facts {
 	}
 	if v.Cluster {
 		r.Quorum = f.Quorum
+		r.Unreplicated = f.Unreplicated
 	}
 	for _, b := range f.Brokers {
 		if !v.Cluster {

@@ -29,6 +29,8 @@ var neighbours = []struct {
 	{BrokerDown, "", "a broker is drained", func(_ *Facts, b *Broker) { b.Draining = true }},
 	{BrokerDown, ReplicaBehind, "a running broker catches up", func(f *Facts, _ *Broker) { f.miss(0, false, 2) }},
 	{BrokerUnreachable, BrokerDown, "clients are not sent to a fenced broker", func(_ *Facts, b *Broker) { b.Fenced, b.Silent = true, true }},
+	{Unreplicated, "", "one node", func(f *Facts, _ *Broker) { f.NoteReplicas("__consumer_offsets", 1); f.Brokers = f.Brokers[:1] }},
+	{Unreplicated, "", "a user's topic", func(f *Facts, _ *Broker) { f.NoteReplicas("orders", 1); f.NoteReplicas("__consumer_offsets", 2) }},
 	{DiskHangs, BrokerDown, "the broker was stopped since", func(f *Facts, b *Broker) { f.relay(hangs); b.Fenced, b.Port = true, Refuses }},
 	{DiskSlow, "", "only the others still remember it", func(f *Facts, b *Broker) { f.relay(crawls); b.Conditions = nil }},
 	{BrokerCutOff, BrokerDown, "the peer is down", func(f *Facts, b *Broker) { f.relay(cut(0, 2)); b.Fenced = true }},

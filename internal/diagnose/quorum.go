@@ -52,7 +52,9 @@ func (q *Quorum) lastContact(id int32) (at time.Time) {
 func (f *Facts) quorumCauses(now time.Time) (causes []Cause) {
 	q, page := &f.Quorum, []Link{{Title: "Quorum", Path: []string{"quorum"}}}
 	if q.Leaderless {
-		return []Cause{{Kind: NoMajority, Severity: Problem, Title: "The controllers have no majority", Affects: page, Detail: f.lostMajority()}}
+		return []Cause{{
+			Kind: NoMajority, Severity: Problem, Title: "The controllers have no majority", Affects: page, Detail: f.lostMajority(),
+		}}
 	}
 	for _, v := range q.Voters {
 		c := Cause{Severity: Warning, Subject: fmt.Sprint(v.ID), Nodes: []int32{v.ID}, Since: v.LastCaughtUp, Affects: page}

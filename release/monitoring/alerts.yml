@@ -150,7 +150,8 @@ groups:
       - alert: GregorMetricsIncomplete
         expr: |
           count by (job, instance) (
-            {__name__=~"gregor_metrics_(causes_incomplete|groups_incomplete|groups_left_out)|gregor_group_lag_unknown_partitions"} > 0)
+            gregor_metrics_causes_incomplete > 0 or gregor_metrics_groups_incomplete > 0
+            or gregor_metrics_groups_left_out > 0 or gregor_group_lag_unknown_partitions > 0)
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -87,6 +87,9 @@ func (v *clusterView) causes(r *StatusReport, now time.Time) []diagnose.Cause {
 		}
 		f.Brokers = append(f.Brokers, x)
 	}
+	for _, p := range v.Partitions {
+		f.NoteReplicas(p.Topic, len(p.Replicas))
+	}
 	for _, u := range r.Unhealthy {
 		p := diagnose.Partition{Topic: u.Topic, Leader: u.Leader, OutOfSync: u.Replicas, BelowMinISR: u.State == belowMin}
 		if u.Leader >= 0 {

@@ -91,7 +91,8 @@ func TestClusterReport(t *testing.T) {
 		t.Error("a cluster with a lagging voter is healthy")
 	}
 	var out bytes.Buffer
-	if err := r.print(&command.Connection{Env: &command.Env{Out: &out}}); err != nil || !strings.HasPrefix(out.String(), "cluster c\ncontroller 1, of voters 1,2; lagging behind the metadata log: 2\n") ||
+	if err := r.print(&command.Connection{Env: &command.Env{Out: &out}}); err != nil ||
+		!strings.HasPrefix(out.String(), "cluster c\ncontroller 1, of voters 1,2; lagging behind the metadata log: 2\n") ||
 		!strings.Contains(out.String(), "9 partitions, 3 without a leader, 1 below min.insync.replicas, 6 under-replicated, 1 being moved, 1 not led by the first replica\n") {
 		t.Errorf("%v\n%s", err, &out)
 	}

@@ -145,7 +145,8 @@ func (s *damageStatus) messages() (messages []string) {
 		}
 		switch {
 		case len(r.Damaged) > 0 && len(r.WaitsFor) > 0:
-			messages = append(messages, fmt.Sprintf("%s has damaged records on broker %d, which wait for broker %s; offsets %s", name, r.Broker, command.JoinIDs(r.WaitsFor), offsetsText(r.Damaged)))
+			messages = append(messages, fmt.Sprintf("%s has damaged records on broker %d, which wait for broker %s; offsets %s",
+				name, r.Broker, command.JoinIDs(r.WaitsFor), offsetsText(r.Damaged)))
 		case len(r.Damaged) > 0:
 			messages = append(messages, fmt.Sprintf("%s has damaged records on broker %d, and no replica to take them from; offsets %s", name, r.Broker, offsetsText(r.Damaged)))
 		case r.Repaired > 0:

@@ -214,8 +214,8 @@ func checkPartitions(topics kadm.TopicDetails, responding []int32) Finding {
 
 func diskFinding(what string, free, size uint64) Finding {
 	kind, severity := diagnose.Disk{Total: int64(max(size, 1)), Free: int64(free)}.State()
-	f := Finding{Check: what, State: stateOK, Found: fmt.Sprintf("%s of %s are free", command.SizeText(int64(free)), command.SizeText(int64(size)))}
-	f.Kind = kind
+	f := Finding{Check: what, State: stateOK, Kind: kind}
+	f.Found = fmt.Sprintf("%s of %s are free", command.SizeText(int64(free)), command.SizeText(int64(size)))
 	switch severity {
 	case diagnose.Problem:
 		f.State = stateProblem

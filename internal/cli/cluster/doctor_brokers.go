@@ -33,7 +33,8 @@ func diagnoseCluster(ctx context.Context, c *command.Connection, seeds []string)
 		return []Finding{{Check: "client", State: stateProblem, Found: err.Error(), Do: "check --brokers and --client-config"}}, nil
 	}
 	d := &doctor{options: options}
-	if failures := d.findSeed(ctx, seeds); d.meta == nil {
+	failures := d.findSeed(ctx, seeds)
+	if d.meta == nil {
 		return failures, nil
 	}
 

@@ -143,7 +143,7 @@ func (v *clusterView) completeStatus(ctx context.Context, cl *kgo.Client, adm *k
 	r.Problems = append(r.Problems, v.coordinatorMessages(ctx, cl)...)
 	r.Causes = v.causes(&r, time.Now())
 	for _, cause := range r.Causes {
-		if cause.IsPartialFailure() || cause.Kind == diagnose.CertificateEnds {
+		if cause.IsPartialFailure() || cause.Kind == diagnose.CertificateEnds || cause.Kind == diagnose.Unreplicated {
 			r.Problems = append(r.Problems, causeText(cause))
 		}
 	}

@@ -57,7 +57,9 @@ func groupList(c *command.Connection) *cobra.Command {
 						fmt.Fprintf(c.Env.Err, "%s: %s\n", command.EscapeControls(g.ID), note)
 					}
 					list = append(list, r)
-					rows = append(rows, []any{command.EscapeControls(r.Group), r.State, command.EscapeControls(r.Kind), r.Members, r.Lag, r.Type})
+					rows = append(rows, []any{
+						command.EscapeControls(r.Group), r.State, command.EscapeControls(r.Kind), r.Members, r.Lag, r.Type,
+					})
 				}
 				return c.PrintTable(list, []string{"group", "state", "protocol", "members", "lag", "type"}, rows)
 			})

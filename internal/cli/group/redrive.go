@@ -193,7 +193,8 @@ func (r *redrive) newSender(ctx context.Context) (*client.Sender, error) {
 	if err != nil {
 		return nil, err
 	}
-	return client.NewSender(append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RecordDeliveryTimeout(records.DeliveryTimeout)),
+	return client.NewSender(
+		append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RecordDeliveryTimeout(records.DeliveryTimeout)),
 		client.Limits{Batch: slices.Min(sizes), Delivery: records.DeliveryTimeout})
 }
 

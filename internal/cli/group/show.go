@@ -215,7 +215,9 @@ func (r *groupReport) print(c *command.Connection) error {
 		if len(b.Moves) > 0 {
 			moved = b.What()
 		}
-		rows = append(rows, []any{b.Began.Local().Format(time.DateTime), took, command.EscapeControls(b.Why()), command.EscapeControls(moved)})
+		rows = append(rows, []any{
+			b.Began.Local().Format(time.DateTime), took, command.EscapeControls(b.Why()), command.EscapeControls(moved),
+		})
 	}
 	fmt.Fprintln(out)
 	return c.PrintTable(nil, []string{"rebalance", "took", "cause", "moved"}, rows)

@@ -38,7 +38,9 @@ func streamsList(c *command.Connection) *cobra.Command {
 					if a.Err != nil {
 						fmt.Fprintf(c.Env.Err, "%s is shown incompletely: %s\n", command.EscapeControls(a.ID), client.ErrorText(a.Err))
 					}
-					rows = append(rows, []any{command.EscapeControls(a.ID), a.Type, a.State, len(a.Members), a.Lag, knownSize(a.StateBytes)})
+					rows = append(rows, []any{
+						command.EscapeControls(a.ID), a.Type, a.State, len(a.Members), a.Lag, knownSize(a.StateBytes),
+					})
 				}
 				return c.PrintTable(apps, []string{"application", "type", "state", "members", "lag", "changelogs"}, rows)
 			})
@@ -75,7 +77,10 @@ func printApplication(c *command.Connection, a *application) error {
 	}
 	var topics, members [][]any
 	for _, t := range a.Topics {
-		row := []any{cmp.Or(command.EscapeControls(t.Subtopology), "-"), t.Role, command.EscapeControls(t.Name), t.Partitions, t.Lag, knownSize(t.Bytes)}
+		row := []any{
+			cmp.Or(command.EscapeControls(t.Subtopology), "-"), t.Role, command.EscapeControls(t.Name),
+			t.Partitions, t.Lag, knownSize(t.Bytes),
+		}
 		if t.Partitions == 0 {
 			row[3] = "missing"
 		}

@@ -44,7 +44,10 @@ func catchUp(t *testing.T, m *Mirror, r *Report) (pages, size int) {
 func TestMirrorGetsOnlyDifferences(t *testing.T) {
 	const topics = 10_000
 	m, first, second := NewMirror(), new(Report), new(Report)
-	group := &Group{"g\xff", "classic", "Stable", 2, 1, []Commit{{"b", 0, 7, 9}, {"a", 1, 5, 9}, {"a", 0, math.MaxInt64, 9}}, "connect", []string{"a", "b"}}
+	group := &Group{
+		"g\xff", "classic", "Stable", 2, 1, []Commit{{"b", 0, 7, 9}, {"a", 1, 5, 9}, {"a", 0, math.MaxInt64, 9}}, "connect",
+		[]string{"a", "b"},
+	}
 	first.AddGroup(group)
 	for i := range topics {
 		first.AddTopic(sampleTopic(i, 5))

@@ -38,7 +38,9 @@ type causeSearch struct {
 
 // NewCauses makes a collector that calls find when Prometheus scrapes. If find hangs it calls fallback, which must not.
 func NewCauses(find, fallback func() []diagnose.Cause) prometheus.Collector {
-	return &causes{find: find, fallback: fallback, byKind: causeRows[0].desc(), byNode: causeRows[1].desc(), incomplete: causeRows[2].desc()}
+	return &causes{
+		find: find, fallback: fallback, byKind: causeRows[0].desc(), byNode: causeRows[1].desc(), incomplete: causeRows[2].desc(),
+	}
 }
 
 func (c *causes) Describe(ch chan<- *prometheus.Desc) {

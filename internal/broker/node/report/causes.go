@@ -22,6 +22,7 @@ func (r *Reporter) Causes() []diagnose.Cause {
 	}
 	for t := range img.Topics() {
 		for i, state := range t.Partitions() {
+			f.NoteReplicas(t.Name, len(state.Replicas))
 			p := diagnose.Partition{
 				Topic: t.Name, Leader: state.Leader, OutOfSync: diagnose.OutOfSync(state.Replicas, state.ISR, state.Adding),
 			}

@@ -46,7 +46,9 @@ func (r *Reporter) readGroups(ctx context.Context, pace *Pacer) (groups []activi
 
 func (r *Reporter) diskHangs() bool {
 	self := r.cfg.Live.Broker().NodeID
-	return slices.ContainsFunc(r.cfg.Conditions(), func(c condition.Condition) bool { return c.Kind == condition.DiskHangs && c.Node == self })
+	return slices.ContainsFunc(r.cfg.Conditions(), func(c condition.Condition) bool {
+		return c.Kind == condition.DiskHangs && c.Node == self
+	})
 }
 
 // readShards reads one partition after the other, but waits for all those that are slow at the same time.

@@ -15,7 +15,9 @@ import (
 
 func TestCoordinatorsThatWaitHideNoOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for failure, want := range map[error]bool{context.DeadlineExceeded: false, kerr.CoordinatorLoadInProgress: false, kerr.NotCoordinator: true} {
+		for failure, want := range map[error]bool{
+			context.DeadlineExceeded: false, kerr.CoordinatorLoadInProgress: false, kerr.NotCoordinator: true,
+		} {
 			began := time.Now()
 			groups, complete := readShards([]int32{0, 1, 2, 3}, &Pacer{}, func(partition int32) ([]activity.Group, error) {
 				if partition == 3 {

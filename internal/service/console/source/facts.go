@@ -25,6 +25,11 @@ func (c *collector) buildFacts(ctx context.Context, s *Snapshot) {
 		f.Brokers = append(f.Brokers, b.Broker)
 	}
 	for _, t := range s.Topics {
+		if t.Internal {
+			for _, p := range t.Partitions {
+				f.NoteReplicas(t.Name, len(p.Replicas))
+			}
+		}
 		if t.Leaderless+t.BelowMinISR+t.Lagging == 0 {
 			continue
 		}
