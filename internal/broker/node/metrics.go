@@ -82,7 +82,7 @@ func (n *Node) metricSources() metrics.Sources {
 			return t
 		},
 		Quorum: func() metrics.Quorum {
-			if n.quorum.diskHangs.Load() { // The quorum's loop would not answer.
+			if n.health.monitor.State().MetadataHangs { // The quorum's loop would not answer.
 				return metrics.NoQuorum()
 			}
 			return n.quorum.measure()
