@@ -145,7 +145,8 @@ func (s *damageStatus) messages() (messages []string) {
 		}
 		switch {
 		case len(r.Damaged) > 0 && len(r.WaitsFor) > 0:
-			messages = append(messages, fmt.Sprintf("%s has damaged records on broker %d, which wait for broker %s; offsets %s", name, r.Broker, command.JoinIDs(r.WaitsFor), offsetsText(r.Damaged)))
+			messages = append(messages, fmt.Sprintf("%s has damaged records on broker %d, which wait for broker %s; offsets %s",
+				name, r.Broker, command.JoinIDs(r.WaitsFor), offsetsText(r.Damaged)))
 		case len(r.Damaged) > 0:
 			messages = append(messages, fmt.Sprintf("%s has damaged records on broker %d, and no replica to take them from; offsets %s", name, r.Broker, offsetsText(r.Damaged)))
 		case r.Repaired > 0:
@@ -176,7 +177,18 @@ func checkDamagedRecords(ctx context.Context, cl *kgo.Client, brokers []kmsg.Met
 		v.Brokers = append(v.Brokers, brokerView{ID: b.NodeID})
 	}
 	v.fetchLogDirs(ctx, cl)
-	return damageFindings(damageReport(v.damage))
+
+	var unasked []int32
+	for _, b := range brokers {
+		if len(v.dirs[b.NodeID]) == 0 {
+			unasked = append(unasked, b.NodeID)
+		}
+	}
+	report := damageReport(v.damage)
+	if len(report) == 0 && len(unasked) > 0 {
+		return []Finding{unknownFinding("damaged records", "no report from broker "+command.JoinIDs(unasked))}
+	}
+	return damageFindings(report)
 }
 
 func damageFindings(report []damageStatus) []Finding {

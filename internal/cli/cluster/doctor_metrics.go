@@ -31,7 +31,7 @@ func checkFileLimit(ctx context.Context, addr string, brokers []string) Finding 
 		return f
 	}
 	if len(brokers) > 0 && !metricsListBroker(page, brokers) {
-		f.Found += "; the server at " + addr + " belongs to another cluster (set --metrics to the address of this one's)"
+		f.Found += "; the server at " + addr + " belongs to another cluster, or is no broker in service (name the right one with --metrics)"
 		return f
 	}
 	f = fileLimitFinding(uint64(limit))
@@ -92,7 +92,8 @@ func metricValue(page, name string) (float64, bool) {
 }
 
 func fileLimitFinding(limit uint64) Finding {
-	f := Finding{Check: "file limit", State: stateOK, Found: command.Counted(int64(min(limit, math.MaxInt64)), "file", "files") + " may be open"}
+	f := Finding{Check: "file limit", State: stateOK}
+	f.Found = command.Counted(int64(min(limit, math.MaxInt64)), "file", "files") + " may be open"
 	if diagnose.FileSeverity(0, int64(min(limit, math.MaxInt64))) == diagnose.Warning {
 		f.State = stateWarning
 		f.Do = "allow at least 65536: `ulimit -n 65536`, or LimitNOFILE in the systemd unit. Each connection and each open segment needs one"

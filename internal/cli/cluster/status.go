@@ -80,29 +80,16 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 			"controllers; and every partition without a leader or with replicas that are not in\n" +
 			"sync, with the reason.\n\n" +
 			"With --check the exit status is 1 unless every partition has a leader and all its\n" +
-			"replicas in sync, no damaged records need a repair, and every broker is up. It is\nalways 1 while the controllers have no majority.",
+			"replicas in sync, no damaged records need a repair, and every broker is up, without a\n" +
+			"disk that hangs or a cut connection. It is always 1 while the controllers have no majority.",
 		Example: "  gregor cluster status\n  gregor cluster status -b broker1:9092 --check",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var r StatusReport
-			err := c.WithClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client, adm *kadm.Client) error {
-				v, err := viewCluster(ctx, cl, adm)
-				if err != nil {
-					return err
-				}
-				v.fetchFeatures(ctx, cl)
-				v.findStalledReplicas(ctx, cl)
-				topics := map[string]bool{}
-				for _, p := range v.Partitions {
-					if len(p.ISR) < len(p.Replicas) {
-						topics[p.Topic] = true
-					}
-				}
-				r = v.report(minInSync(ctx, adm, topics))
-				r.Problems = append(r.Problems, v.brokerProblems(ctx, cl)...)
-				r.Problems = append(r.Problems, v.coordinatorMessages(ctx, cl)...)
-				r.Causes = v.causes(&r, time.Now())
-				return nil
-			})
+			r, better, err := fetchStatus(cmd.Context(), c, true)
+			if better != "" {
+				other := c.Quiet()
+				other.Brokers = better
+				r, _, err = fetchStatus(cmd.Context(), other, false)
+			}
 			if err != nil {
 				return err
 			}
@@ -119,6 +106,48 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&check, "check", false, "exit with status 1 unless the cluster is healthy")
 	return cmd
+}
+
+// fetchStatus returns the status. With mayRedirect it returns the address of a better broker instead, if the view may be outdated.
+func fetchStatus(ctx context.Context, c *command.Connection, mayRedirect bool) (r StatusReport, better string, err error) {
+	err = c.WithClient(ctx, func(ctx context.Context, cl *kgo.Client, adm *kadm.Client) error {
+		v, err := viewCluster(ctx, cl, adm)
+		if err != nil {
+			return err
+		}
+
+		v.fetchReports(ctx, cl)
+		if mayRedirect && v.mayBeOutdated() {
+			better = v.bestInformed()
+		}
+		if better == "" {
+			r = v.completeStatus(ctx, cl, adm)
+		}
+		return nil
+	})
+	return r, better, err
+}
+
+func (v *clusterView) completeStatus(ctx context.Context, cl *kgo.Client, adm *kadm.Client) StatusReport {
+	v.fetchFeatures(ctx, cl)
+	v.findStalledReplicas(ctx, cl)
+	topics := map[string]bool{}
+	for _, p := range v.Partitions {
+		if len(p.ISR) < len(p.Replicas) {
+			topics[p.Topic] = true
+		}
+	}
+
+	r := v.report(minInSync(ctx, adm, topics))
+	r.Problems = append(r.Problems, v.brokerProblems(ctx, cl)...)
+	r.Problems = append(r.Problems, v.coordinatorMessages(ctx, cl)...)
+	r.Causes = v.causes(&r, time.Now())
+	for _, cause := range r.Causes {
+		if cause.IsPartialFailure() || cause.Kind == diagnose.CertificateEnds || cause.Kind == diagnose.Unreplicated {
+			r.Problems = append(r.Problems, causeText(cause))
+		}
+	}
+	return r
 }
 
 func (v *clusterView) report(minimum map[string]int) StatusReport {
@@ -252,6 +281,9 @@ func (r *StatusReport) noMajority() *diagnose.Cause {
 }
 
 func (r *StatusReport) Healthy() bool {
+	if slices.ContainsFunc(r.Causes, func(c diagnose.Cause) bool { return c.IsPartialFailure() && c.Severity == diagnose.Problem }) {
+		return false
+	}
 	for _, b := range r.Brokers {
 		if b.State != "up" && b.State != "draining" {
 			return false
@@ -282,7 +314,11 @@ func (r *StatusReport) print(c *command.Connection) error {
 	if err := c.PrintTable(nil, header, rows); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.Env.Out, "\n%s\n", r.Partitions.text())
+	summary := r.Partitions.text()
+	if r.noMajority() != nil || slices.ContainsFunc(r.Brokers, func(b brokerStatus) bool { return b.State == "silent" }) {
+		summary = "last known state: " + summary
+	}
+	fmt.Fprintf(c.Env.Out, "\n%s\n", summary)
 	for _, line := range r.Problems {
 		fmt.Fprintln(c.Env.Out, line)
 	}
