@@ -20,6 +20,14 @@ type Plugin struct {
 	// Return a [*SettingError], or several joined by errors.Join, to name the settings at fault.
 	Validate func(Config) error
 
+	// Defaults, if set, returns defaults that take the place of those in Settings, such as the ones of an earlier
+	// [Behaviour]. It gets the properties as they were given, before validation.
+	Defaults func(Config) Config
+
+	// ChainDefaults, if set, returns a connector's defaults for its converters and transforms, such as [KeepNull]. The names
+	// have no prefix. Each applies wherever a plugin has that setting and neither the connector nor the worker sets it.
+	ChainDefaults func(Config) Config
+
 	// Isolated, if set, reports whether tasks with this configuration use a driver that starts its own
 	// goroutines. A panic there would end the process, so such tasks run in a child process by default.
 	Isolated func(Config) bool

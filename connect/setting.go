@@ -63,8 +63,17 @@ func AtLeast(low int64) func(string) error { return Between(low, 1<<63-1) }
 func (p Plugin) Configure(properties map[string]string) (Config, error) {
 	c := make(Config, len(properties)+len(p.Settings))
 	maps.Copy(c, properties)
+
+	var defaults Config
+	if p.Defaults != nil {
+		defaults = p.Defaults(maps.Clone(c))
+	}
+
 	var errs []error
 	for _, s := range p.Settings {
+		if value, ok := defaults[s.Name]; ok {
+			s.Default = value
+		}
 		if !s.Ignored && !strings.HasSuffix(s.Name, ".*") {
 			errs = append(errs, s.apply(c))
 		}

@@ -39,11 +39,12 @@ func blame(setting string, err error) error {
 // no class can still change settings of the worker's converter, which Kafka silently ignores.
 func (rt *Runtime) converterConfig(c connect.Config, name string) (class string, settings connect.Config) {
 	if c.Has(name) {
-		return c.String(name), c.Prefixed(name + ".")
+		return c.String(name), c.Prefixed(name + ".").WithBehaviour(c.Behaviour())
 	}
 	class = rt.worker.String(name)
 	settings = rt.worker.Prefixed(name + ".")
 	maps.Copy(settings, c.Prefixed(name+"."))
+	settings = settings.WithBehaviour(c.Behaviour())
 	switch {
 	case class != "":
 		return class, settings

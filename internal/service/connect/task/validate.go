@@ -51,6 +51,7 @@ func (rt *Runtime) configure(raw connect.Config) (*configured, error) {
 		common := append(CommonSettings(c.isSink()), c.topicCreationSettings()...)
 		c.config, commonErr = connect.Plugin{Settings: common}.Configure(c.config)
 		c.settings = slices.Concat(common, c.plugin.Settings)
+		c.applyChainDefaults()
 		err := errors.Join(secretErr, commonErr, ownErr, c.checkOverrides(), c.checkOwnerPassword())
 		if c.isSink() {
 			return errors.Join(err, c.checkTopics())

@@ -132,7 +132,7 @@ func (b *builder) configure(
 		s.Name, s.Group = prefix+s.Name, group
 		b.settings = append(b.settings, s)
 	}
-	c, err := p.Configure(b.config.Prefixed(prefix))
+	c, err := p.Configure(b.config.Prefixed(prefix).WithBehaviour(b.config.Behaviour()))
 	return p, c, err
 }
 
