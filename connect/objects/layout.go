@@ -36,10 +36,11 @@ type layout struct {
 	zone      *time.Location
 	extractor string // empty if nothing depends on a record's time
 	timeField string
-	former    bool // name directories as earlier releases did
+	former    bool // name directories as release 0.2 did
 }
 
 func newLayout(c connect.Config) (l layout, err error) {
+	l.former = c.Behaviour() == connect.Behaviour02
 	if l.zone, err = remote.Zone(c.String("timezone")); err != nil {
 		return l, connect.InvalidSetting("timezone", "%v", err)
 	}
@@ -170,17 +171,20 @@ func (l layout) appendDir(dst []byte, r *connect.Record, t time.Time) ([]byte, e
 	return dst, nil
 }
 
-// appendFormerDir appends the directory that earlier releases gave a record, if that is not dir.
-func (l layout) appendFormerDir(dst, dir []byte, r *connect.Record, t time.Time) []byte {
-	if !bytes.Contains(dir, []byte(noValue)) && !bytes.ContainsFunc(dir, func(r rune) bool { return r >= utf8.RuneSelf }) {
+// appendOtherDir appends the directory that a record gets with another version of behaviour, if that is not dir.
+// A task must find there what was written before the version changed.
+func (l layout) appendOtherDir(dst, dir []byte, r *connect.Record, t time.Time) []byte {
+	isPlain := !bytes.Contains(dir, []byte(noValue)) && !bytes.ContainsFunc(dir, func(r rune) bool { return r >= utf8.RuneSelf })
+	if isPlain && (!l.former || len(l.fields) == 0) {
 		return dst
 	}
-	l.former = true
-	former, err := l.appendDir(dst, r, t)
-	if err != nil || bytes.Equal(former[len(dst):], dir) { // After an error they wrote the record nowhere.
+
+	l.former = !l.former
+	other, err := l.appendDir(dst, r, t)
+	if err != nil || bytes.Equal(other[len(dst):], dir) { // After an error the record was written nowhere.
 		return dst
 	}
-	return former
+	return other
 }
 
 // roundDown counts in local time, so that a day begins at midnight.

@@ -89,7 +89,7 @@ func HDFS() connect.Plugin {
 		Settings: slices.Concat([]connect.Setting{
 			{Name: "hdfs.url", Importance: "HIGH", Check: store.CheckHDFSURL, Doc: "hdfs://, webhdfs:// or swebhdfs://, then a name service or NameNodes separated by commas."},
 			{Name: "store.url", Check: store.CheckHDFSURL, Doc: "Another name of hdfs.url."},
-			{Name: "topics.dir", Default: "topics", Check: checkNoPlaceholder, Doc: "The directory that gets a subdirectory for each topic."},
+			{Name: "topics.dir", Default: "topics", Doc: "The directory that gets a subdirectory for each topic."},
 			{Name: "hadoop.conf.dir", Doc: "The directory of core-site.xml and hdfs-site.xml, for name services and data transfer protection."},
 			{Name: "hdfs.user", Doc: "The user without Kerberos. The default is HADOOP_USER_NAME, or else the worker's user."},
 			{Name: "hdfs.authentication.kerberos", Type: connect.SettingBoolean, Default: "false", Doc: "Whether to log in with Kerberos."},
@@ -103,7 +103,7 @@ func HDFS() connect.Plugin {
 				"topic.capture.groups.regex", "hive.metastore.uris", "hive.conf.dir", "hive.home", "hive.database", "hive.table.name",
 				"confluent.*")),
 		Validate: func(c connect.Config) error {
-			return errors.Join(validate(c), requiredIf(c, !c.Has("store.url"), "unless store.url is set", "hdfs.url"),
+			return errors.Join(validate(c), checkNoPlaceholder(c), requiredIf(c, !c.Has("store.url"), "unless store.url is set", "hdfs.url"),
 				requiredIf(c, c.Bool("hdfs.authentication.kerberos"), "for Kerberos", "connect.hdfs.principal", "connect.hdfs.keytab"))
 		},
 		Isolated: connect.Always,

@@ -73,7 +73,7 @@ type writer struct {
 type row struct {
 	time      time.Time
 	dir, data []byte
-	formerDir []byte // empty unless earlier releases chose another
+	otherDir  []byte // empty unless it depends on the version of behaviour
 	encoder   format.Encoder
 }
 
@@ -120,19 +120,19 @@ func (w *writer) prepare(row *row, r *connect.Record, now time.Time) (err error)
 	if row.dir, err = w.layout.appendDir(row.dir[:0], r, row.time); err != nil {
 		return err
 	}
-	row.formerDir = w.layout.appendFormerDir(row.formerDir[:0], row.dir, r, row.time)
+	row.otherDir = w.layout.appendOtherDir(row.otherDir[:0], row.dir, r, row.time)
 	row.data, row.encoder, err = w.format.Spool(row.data[:0], r.Topic, r.Value)
 	return err
 }
 
 func (w *writer) add(ctx context.Context, p *partition, r *connect.Record, row *row) error {
-	if len(row.formerDir) > 0 {
-		former, err := p.directory(row.formerDir).objectAt(ctx, w.target, r.Offset)
+	if len(row.otherDir) > 0 {
+		other, err := p.directory(row.otherDir).objectAt(ctx, w.target, r.Offset)
 		if err != nil {
 			return err
 		}
-		if former != nil && former.Last != store.Unknown {
-			return w.skip(p, r, former)
+		if other != nil && other.Last != store.Unknown {
+			return w.skip(p, r, other)
 		}
 	}
 	d := p.directory(row.dir)

@@ -40,8 +40,7 @@ func TestWrongFlagsAreRefused(t *testing.T) {
 	t.Parallel()
 	var steps []step
 	for line, says := range map[string]string{
-		"consume t -F json": "no field", "consume t -F %x": "unknown code %x",
-		"consume t -F %v%": "unknown code %", `consume t -F %v\q`: `code \q`,
+		"consume t -F json":  "no field",
 		"consume t --last 0": "1 or more", "consume t -p -1": "negative", "consume t -p a": "invalid",
 		"consume t --from soon": "expected start", "consume t --until=": "expected start", "consume t --from 5 --until 5": "not after",
 		"consume t --from 1h --until 1d": "not after", "consume t --filter value.a==": "--filter", "consume t --key=": "is empty",

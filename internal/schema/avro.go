@@ -159,12 +159,14 @@ func (c *avroCodec) toJSON(payload []byte, _ []int, style Style, limit int) ([]b
 	return r.out, nil
 }
 
-func (c *avroCodec) fromJSON(text []byte, _ []int) ([]byte, error) {
+func (c *avroCodec) fromJSON(text []byte, _ []int) ([]byte, error) { return c.encode(text, false) }
+
+func (c *avroCodec) encode(text []byte, skipExtra bool) ([]byte, error) {
 	var v any
 	if err := c.compiled.DecodeJSON(text, &v, library.TaggedUnions()); err != nil {
 		return nil, err
 	}
-	if err := checkAvroMembers(c.root, text); err != nil {
+	if err := checkAvroMembers(c.root, text, skipExtra); err != nil {
 		return nil, err
 	}
 	return c.compiled.AppendEncode([]byte{}, v)

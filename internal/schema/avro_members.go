@@ -7,21 +7,26 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/typo"
 	"gregor/internal/schema/avro"
 )
 
 // checkAvroMembers refuses JSON with a member that its record does not have. The library skips such a
-// member, so a misspelled field that has a default would lose its value without an error.
-func checkAvroMembers(t *avro.Type, text []byte) error {
+// member, so a misspelled field that has a default would lose its value without an error. With skipExtra, only a
+// member that may stand for an absent field is refused.
+func checkAvroMembers(t *avro.Type, text []byte, skipExtra bool) error {
 	v, err := scanJSON(nil, text)
 	if err != nil {
 		return err
 	}
-	c := memberCheck{budget{steps: stepsFor(text)}}
+	c := memberCheck{budget{steps: stepsFor(text)}, skipExtra}
 	return c.value(t, v)
 }
 
-type memberCheck struct{ budget }
+type memberCheck struct {
+	budget
+	skipExtra bool
+}
 
 func (c *memberCheck) value(t *avro.Type, v jsonValue) error {
 	switch {
@@ -53,6 +58,7 @@ func holds(t *avro.Type, v jsonValue) bool {
 }
 
 func (c *memberCheck) members(t *avro.Type, v jsonValue) error {
+	var extra []string
 	for rest := v[1:]; len(rest) > 0; {
 		name, value, next := rest.nextProperty()
 		rest = next
@@ -64,13 +70,51 @@ func (c *memberCheck) members(t *avro.Type, v jsonValue) error {
 			continue
 		}
 		if inner == nil {
-			return fmt.Errorf("the record %s has no field %.100q", t.Name, name)
+			extra = append(extra, string(name))
+			continue
 		}
 		if err := c.value(inner, value); err != nil {
 			return inside(string(name), err)
 		}
 	}
+	if extra == nil {
+		return nil
+	}
+	return c.extraMembers(t, v, extra)
+}
+
+func (c *memberCheck) extraMembers(record *avro.Type, v jsonValue, extra []string) error {
+	absent := absentFields(record, v)
+	if !c.skipExtra || len(absent) > 0 && len(absent) == len(record.Fields) { // Nothing of the value would be written.
+		return fmt.Errorf("the record %s has no field %.100q", record.Name, extra[0])
+	}
+
+	for _, name := range extra {
+		if !c.spend(len(absent) * (1 + len(name)/64)) {
+			return errTooComplex
+		}
+		if i := slices.IndexFunc(absent, func(field string) bool { return typo.Of(name, field) }); i >= 0 {
+			return fmt.Errorf("the record %s has no field %.100q; did you mean %q?", record.Name, name, absent[i])
+		}
+	}
 	return nil
+}
+
+func absentFields(record *avro.Type, v jsonValue) (absent []string) {
+	given := map[string]bool{}
+	for rest := v[1:]; len(rest) > 0; {
+		name, _, next := rest.nextProperty()
+		given[string(name)] = true
+		rest = next
+	}
+
+	for i := range record.Fields {
+		f := &record.Fields[i]
+		if !given[f.Name] && !slices.ContainsFunc(f.Aliases, func(alias string) bool { return given[alias] }) {
+			absent = append(absent, f.Name)
+		}
+	}
+	return absent
 }
 
 func fieldType(record *avro.Type, name string) *avro.Type {

@@ -164,6 +164,20 @@ func (s *Schema) FromJSON(text []byte, indexes []int) ([]byte, error) {
 	return s.codec.fromJSON(text, indexes)
 }
 
+// FromWiderJSON is FromJSON for the first message, but leaves out the fields that an Avro record lacks, as Java's decoder
+// does. It still refuses one that seems to be misnamed.
+func (s *Schema) FromWiderJSON(text []byte) ([]byte, error) {
+	c, isAvro := s.codec.(*avroCodec)
+	if !isAvro {
+		return s.FromJSON(text, nil)
+	}
+
+	if _, err := scanJSON(nil, text); err != nil {
+		return nil, err
+	}
+	return c.encode(text, true)
+}
+
 // Imports returns the texts of all direct and indirect references by name.
 func (s *Schema) Imports() map[string]string { return textsByName(s.imports) }
 

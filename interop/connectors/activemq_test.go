@@ -23,8 +23,7 @@ type bridgeJMS struct {
 	ask         func(words ...string) []string
 }
 
-func bridgeTestActiveMQ(b bridge) {
-	openwire, amqp, stomp, artemis := fixture.FreeAddr(b.T), fixture.FreeAddr(b.T), fixture.FreeAddr(b.T), fixture.FreeAddr(b.T)
+func bridgeStartActiveMQ(b bridge, openwire, amqp, stomp, artemis string) (ask func(words ...string) []string) {
 	cmd := exec.Command("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dfile.encoding=UTF-8", "-Dstdout.encoding=UTF-8",
 		"-cp", fixture.Cache("activemq")+":"+fixture.Cache("activemq", "libs", "*"), "Brokers", openwire, amqp, stomp, artemis)
 	cmd.Dir, cmd.Stderr = b.TempDir(), b.Output()
@@ -37,7 +36,7 @@ func bridgeTestActiveMQ(b bridge) {
 		b.Fatal("the brokers did not start: ", answers.Text())
 	}
 	var mu sync.Mutex
-	ask := func(words ...string) []string {
+	return func(words ...string) []string {
 		mu.Lock()
 		defer mu.Unlock()
 		fmt.Fprintln(in, strings.Join(words, " "))
@@ -48,6 +47,11 @@ func bridgeTestActiveMQ(b bridge) {
 		}
 		return strings.Fields(answer)
 	}
+}
+
+func bridgeTestActiveMQ(b bridge) {
+	openwire, amqp, stomp, artemis := fixture.FreeAddr(b.T), fixture.FreeAddr(b.T), fixture.FreeAddr(b.T), fixture.FreeAddr(b.T)
+	ask := bridgeStartActiveMQ(b, openwire, amqp, stomp, artemis)
 	byAMQP, bySTOMP := bridgeJMS{"classic", "amqp://" + amqp, ask}, bridgeJMS{"classic", "stomp://" + stomp, ask}
 	b.together(bridgeTests{
 		"amqp": byAMQP.test, "stomp": bySTOMP.test,

@@ -181,6 +181,7 @@ func diagnoseCluster(parent context.Context, c *command.Connection) (list []Find
 	}
 	list = append(list, checkInternalTopics(ctx, a, usable, topics, len(meta.Brokers))...)
 	list = append(list, checkPartitions(topics))
+	list = append(list, checkUpgrade(parent, c.Env, cl, topics)...)
 	return append(list, checkCauses(parent, cl)...), addresses
 }
 

@@ -5,13 +5,15 @@ package records
 import (
 	"encoding/hex"
 	"fmt"
+	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/cli/command"
 	"gregor/internal/service/recordtext"
 )
 
@@ -29,11 +31,15 @@ type formatPart struct {
 
 var formatEscapes = map[string]string{`\n`: "\n", `\r`: "\r", `\t`: "\t", `\\`: `\`, "%%": "%"}
 
-func parseFormat(format string) (recordFormat, error) {
-	// A word such as json is meant as the name of a format, and would be printed once for each record.
-	if !strings.ContainsAny(format, "%\\\n") {
+// formatNames are meant as the name of a format, and would be printed in the place of each record.
+var formatNames = []string{"json", "jsonl", "ndjson", "hex", "base64", "text", "raw", "csv", "yaml", "avro", "protobuf"}
+
+// parseFormat keeps a % or \ that begins no code as text. It warns if a letter follows, which was probably meant as one.
+func parseFormat(format string, warnings io.Writer) (recordFormat, error) {
+	if slices.Contains(formatNames, strings.ToLower(format)) {
 		return nil, fmt.Errorf(`--format %q has no field such as %%v; for JSON use --json or --jsonl, and for hex --value-format`, format)
 	}
+
 	var parts recordFormat
 	for rest := format; rest != ""; {
 		special := strings.IndexAny(rest, `%\`)
@@ -44,15 +50,19 @@ func parseFormat(format string) (recordFormat, error) {
 			parts = append(parts, formatPart{text: rest[:special]})
 		}
 		code := rest[special:min(special+2, len(rest))]
-		rest = rest[special+len(code):]
 		switch {
 		case formatEscapes[code] != "":
 			parts = append(parts, formatPart{text: formatEscapes[code]})
 		case len(code) == 2 && code[0] == '%' && strings.IndexByte("tpoTdkvsKVSh", code[1]) >= 0:
 			parts = append(parts, formatPart{field: code[1]})
 		default:
-			return nil, fmt.Errorf("--format has the unknown code %s. It knows\n%s", command.EscapeControls(code), formatFields)
+			if last := code[len(code)-1]; last < unicode.MaxASCII && unicode.IsLetter(rune(last)) {
+				fmt.Fprintf(warnings, "warning: --format has the unknown code %s, which is printed as it is\n", code)
+			}
+			code = code[:1]
+			parts = append(parts, formatPart{text: code})
 		}
+		rest = rest[special+len(code):]
 	}
 	return parts, nil
 }

@@ -3,6 +3,8 @@
 package records
 
 import (
+	"io"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +14,17 @@ import (
 	"gregor/internal/service/recordtext"
 )
 
+func TestUnknownCodeCausesAWarning(t *testing.T) {
+	t.Parallel()
+	for format, want := range map[string]bool{"%x": true, `\q`: true, `%v 100%\n`: false} {
+		var warnings strings.Builder
+		_, err := parseFormat(format, &warnings)
+		if err != nil || strings.Contains(warnings.String(), "unknown code "+format) != want || !want && warnings.Len() > 0 {
+			t.Errorf("%s: %q, %v; want a warning: %v", format, warnings.String(), err, want)
+		}
+	}
+}
+
 func TestRecordOutput(t *testing.T) {
 	t.Parallel()
 	r := &kgo.Record{
@@ -20,8 +33,9 @@ func TestRecordOutput(t *testing.T) {
 	}
 	for format, want := range map[string]string{
 		`%t-%p@%o %k %h\n`: "t-1@2  a=b,a=c\n", `%T\t%d 100%%\\`: "1970-01-01T00:00:00.005Z\t5 100%\\", "%K %S %s.": "-1 1 \xff.",
+		`%o 100%\n`: "2 100%\n", `%x\q\%o%`: `%x\q\2%`, "%é": "%é", ".": ".", "": "",
 	} {
-		parsed, err := parseFormat(format)
+		parsed, err := parseFormat(format, io.Discard)
 		if got := string(parsed.appendRecord(nil, r, &recordtext.Decoder{})); err != nil || got != want {
 			t.Errorf("%s: got %q (%v), want %q", format, got, err, want)
 		}

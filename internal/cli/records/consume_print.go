@@ -68,7 +68,7 @@ func (p *printFlags) newPrinter(c *command.Connection) (*printer, error) {
 			return nil, errors.New("JSON has binary data as base64; the format hex applies only to --format")
 		}
 	}
-	format, err := parseFormat(p.format)
+	format, err := parseFormat(p.format, c.Env.Err)
 	if err != nil && !c.JSON { // --json prevails over any format.
 		return nil, err
 	}

@@ -17,8 +17,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/connect"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/service/connect/behaviour"
+	"gregor/internal/service/connect/rest"
 	worker "gregor/internal/service/connect/server"
 	"gregor/internal/service/connect/task"
 )
@@ -113,7 +116,22 @@ func (r *connectorReplay) fetchConfig(ctx context.Context, name string) (propert
 		return nil, fmt.Errorf("%s did not answer with a connector's configuration", req.URL.Redacted())
 	}
 	properties["name"] = name
-	return properties, nil
+	return withBehaviour(ctx, web, strings.TrimSuffix(address, "/"), properties)
+}
+
+// withBehaviour adds the connector's version of behaviour, by which its converters write.
+func withBehaviour(ctx context.Context, web *http.Client, address string, c connect.Config) (connect.Config, error) {
+	statuses, err := rest.FetchStatuses(ctx, web, address)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the connector's version of behaviour: %w", err)
+	}
+
+	for _, s := range statuses {
+		if s.Name == c["name"] && s.Behaviour != "" && s.Behaviour != behaviour.Unknown {
+			return c.With(connect.BehaviourProperty, s.Behaviour), nil
+		}
+	}
+	return c, nil
 }
 
 func (r *connectorReplay) print(result task.ReplayResult) error {

@@ -108,6 +108,11 @@ func TestHarmlessMembersAreAccepted(t *testing.T) {
 	c.want("GET "+instance+"/offsets", t0, 200, `"offset":1`)
 	c.want("POST "+cluster+"/topics", `{"kind":"KafkaTopic","topic_name":"u"}`, 201)
 
+	c.want("POST /topics/t", `{"comment":"a","records":[{"key":"k","value":1,"trace_id":"x"},{"key":"k","value":null,"why":"gone"}]}`, 200)
+	c.want("POST "+cluster+"/topics/t/records", `{"value":{"type":"JSON","data":1,"note":1},"source":"app"}`, 200, `"offset":3`)
+	c.want("POST /consumers/g", `{"name":"j","application":"shop","fetch.max.bytes":1}`, 200)
+	c.want("POST "+cluster+"/topics", `{"topic_name":"v","description":"a"}`, 201)
+
 	const setting = cluster + "/topics/t/configs/retention.ms"
 	changed := strings.ReplaceAll(c.want("GET "+setting, "", 200), "604800000", "86400000")
 	c.want("POST "+cluster+"/topics/t/configs:alter", `{"kind":"KafkaTopicConfigList","data":[`+changed+`]}`, 204)

@@ -16,29 +16,33 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/service/connect/convert"
+	"gregor/internal/service/connect/convert/avrodata"
 	"gregor/internal/service/connect/convert/values"
 )
 
 const avroBlockBytes = 256 << 10
 
-// Avro returns the format of Avro's object container files. The codec is null, deflate, snappy or zstandard.
-// precision is that of decimals that declare none.
-func Avro(codec string, precision int) Format {
-	return &tableFormat{container: avroFile{codec, precision}}
+// AvroOptions configures the Avro format.
+type AvroOptions struct {
+	Codec      string // null, deflate, snappy or zstandard
+	Precision  int    // of decimals that declare none
+	KeepCase   bool   // see ParquetOptions
+	PlainLongs bool   // times that Connect lacks, such as timestamp-micros, lose their logical type
 }
 
-type avroFile struct {
-	codec     string
-	precision int
-}
+// Avro returns the format of Avro's object container files.
+func Avro(o AvroOptions) Format { return &tableFormat{container: avroFile{o}} }
 
+type avroFile struct{ AvroOptions }
+
+func (a avroFile) keepsCase() bool { return a.KeepCase }
 func (avroFile) Extension() string { return ".avro" }
 
 func (a avroFile) prepare(s *connect.Schema) (func(any) error, error) {
 	if _, err := a.describe(s); err != nil {
 		return nil, err
 	}
-	checkDigits := digitsCheck(s, a.precision)
+	checkDigits := digitsCheck(s, a.Precision)
 	var scratch []byte
 	return func(v any) (err error) {
 		scratch, err = convert.AppendAvro(scratch[:0], connect.Data{Schema: s, Value: v})
@@ -54,9 +58,12 @@ func (a avroFile) describe(s *connect.Schema) (string, error) {
 	if !values.Finite(s) {
 		return "", values.ErrNotFinite
 	}
-	declared, err := withPrecision(s, a.precision)
+	declared, err := withPrecision(s, a.Precision)
 	if err != nil {
 		return "", err
+	}
+	if a.PlainLongs {
+		avrodata.RemoveTimeUnits(declared)
 	}
 	return convert.AvroSchema(declared)
 }
@@ -84,7 +91,7 @@ func (a avroFile) write(w io.Writer, s *connect.Schema, _ bool, rows rows) error
 	}
 	marker := rand.Text()[:16]
 	header := binary.AppendVarint([]byte("Obj\x01"), 2)
-	for _, text := range []string{"avro.schema", schema, "avro.codec", a.codec} {
+	for _, text := range []string{"avro.schema", schema, "avro.codec", a.Codec} {
 		header = appendAvroBytes(header, []byte(text))
 	}
 	if _, err := w.Write(append(append(header, 0), marker...)); err != nil {
@@ -111,7 +118,7 @@ func (a avroFile) write(w io.Writer, s *connect.Schema, _ bool, rows rows) error
 }
 
 func (a avroFile) compress(block []byte) []byte {
-	switch a.codec {
+	switch a.Codec {
 	case "snappy":
 		return binary.BigEndian.AppendUint32(snappy.Encode(nil, block), crc32.ChecksumIEEE(block))
 	case "zstandard":

@@ -85,7 +85,7 @@ func TestLines(t *testing.T) {
 
 func TestAvroContainer(t *testing.T) {
 	for _, codec := range []string{"null", "deflate", "snappy", "zstandard"} {
-		r := fields.Reader{B: file(t, Avro(codec, 38), nil, object{"1 a": int64(3)}, object{})}
+		r := fields.Reader{B: file(t, Avro(AvroOptions{Codec: codec, Precision: 38}), nil, object{"1 a": int64(3)}, object{})}
 		text := func() string { return string(r.Take(int(r.Varint()))) }
 		magic, header := string(r.Take(4)), map[string]string{}
 		for range r.Varint() {
@@ -225,7 +225,7 @@ func TestValueThatWouldFailItsFileIsRefusedAtOnce(t *testing.T) {
 		"a recursive schema":  {columns, connect.Data{Value: connect.NewStruct(recursive)}},
 		"an empty struct":     {columns, connect.Data{Value: connect.NewStruct(of(connect.KindStruct))}},
 		"too many fields":     {columns, connect.Data{Value: wide}},
-		"the wrong type":      {Avro("null", 38), connect.Data{Schema: of(connect.KindInt32), Value: "text"}},
+		"the wrong type":      {Avro(AvroOptions{Codec: "null", Precision: 38}), connect.Data{Schema: of(connect.KindInt32), Value: "text"}},
 		"an object for bytes": {&Lines{Append: AppendBytes}, connect.Data{Value: object{}}},
 	} {
 		if _, _, err := c.format.Spool(nil, "t", c.data); err == nil {

@@ -91,16 +91,16 @@ func (s *shape) widen(v any, depth int) (added int) {
 	return added
 }
 
-func (s *shape) rootSchema(fieldName func(string) string) *connect.Schema {
+func (s *shape) rootSchema(file container) *connect.Schema {
 	if len(s.fields) == 0 {
 		s.fields[valueColumn] = new(shape)
 	}
-	s.makeSchema("Record", fieldName).Optional = false
+	s.makeSchema("Record", file).Optional = false
 	return s.schema
 }
 
 // makeSchema gives a field of mixed types the type string.
-func (s *shape) makeSchema(name string, fieldName func(string) string) *connect.Schema {
+func (s *shape) makeSchema(name string, file container) *connect.Schema {
 	schema := &connect.Schema{Kind: connect.KindString}
 	switch s.kinds {
 	case sawBool:
@@ -113,20 +113,22 @@ func (s *shape) makeSchema(name string, fieldName func(string) string) *connect.
 		schema = connect.TimestampSchema()
 	case sawArray:
 		schema.Kind = connect.KindArray
-		schema.Elem = s.elem.makeSchema(name, fieldName)
+		schema.Elem = s.elem.makeSchema(name, file)
 	case sawObject:
 		s.keys = slices.Sorted(maps.Keys(s.fields))
 		for i, key := range s.keys {
-			field := fieldName(key)
+			field := file.fieldName(key)
 			for n := 2; field != key && (s.fields[field] != nil || schema.Index(field) >= 0); n++ {
-				field = fieldName(key) + "_" + strconv.Itoa(i+n)
+				field = file.fieldName(key) + "_" + strconv.Itoa(i+n)
 			}
 			schema.Kind, schema.Name = connect.KindStruct, name
 			schema.Fields = append(schema.Fields, connect.Field{
-				Name: field, Schema: s.fields[key].makeSchema(name+"_"+strconv.Itoa(i), fieldName),
+				Name: field, Schema: s.fields[key].makeSchema(name+"_"+strconv.Itoa(i), file),
 			})
 		}
-		schema.Fields = distinctIgnoringCase(schema.Fields)
+		if !file.keepsCase() {
+			schema.Fields = distinctIgnoringCase(schema.Fields)
+		}
 	}
 	schema.Optional, s.schema = true, schema
 	return schema

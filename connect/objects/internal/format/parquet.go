@@ -17,6 +17,7 @@ type ParquetOptions struct {
 	Codec         string // none, snappy, gzip, brotli, lz4 or zstd
 	RowGroupBytes int
 	TimeType      bool // Connect's Time gets the type TIME, for which Spark refuses the whole file, and is not a plain integer
+	KeepCase      bool // names that differ only in case are not made distinct
 }
 
 // Parquet returns the Parquet format.
@@ -35,10 +36,11 @@ type parquetFile struct {
 }
 
 func (p parquetFile) Extension() string         { return p.infix + ".parquet" }
+func (p parquetFile) keepsCase() bool           { return p.KeepCase }
 func (parquetFile) fieldName(key string) string { return cmp.Or(key, "_") }
 
 func (p parquetFile) prepare(s *connect.Schema) (func(any) error, error) {
-	columns, err := newShredder(s, p.TimeType)
+	columns, err := newShredder(s, p.ParquetOptions)
 	if err != nil || !columns.narrower {
 		return nil, err
 	}
@@ -69,7 +71,7 @@ func (p parquetFile) newWriter(w io.Writer, columns *shredder, hasNaN bool) *par
 }
 
 func (p parquetFile) write(w io.Writer, s *connect.Schema, hasNaN bool, rows rows) error {
-	columns, err := newShredder(s, p.TimeType)
+	columns, err := newShredder(s, p.ParquetOptions)
 	if err != nil {
 		return err
 	}

@@ -15,8 +15,8 @@ import (
 // shredder splits nested values into columns with repetition and definition levels.
 type shredder struct {
 	root     *column
-	wrap     bool              // values are not structs, and go into one column
-	timeType bool              // see ParquetOptions
+	wrap     bool // values are not structs, and go into one column
+	options  ParquetOptions
 	narrower bool              // some values of the schema do not fit the columns
 	leaves   [][]parquet.Value // of the current row
 }

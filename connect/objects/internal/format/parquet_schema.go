@@ -40,11 +40,11 @@ func required(s *connect.Schema) *connect.Schema {
 	return &c
 }
 
-func newShredder(s *connect.Schema, timeType bool) (_ *shredder, err error) {
+func newShredder(s *connect.Schema, o ParquetOptions) (_ *shredder, err error) {
 	if !values.Finite(s) {
 		return nil, errors.New("a recursive schema cannot be written as Parquet")
 	}
-	sh := &shredder{wrap: s.Kind != connect.KindStruct, timeType: timeType}
+	sh := &shredder{wrap: s.Kind != connect.KindStruct, options: o}
 	if sh.wrap {
 		s = &connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{{Name: valueColumn, Schema: s}}}
 	}
@@ -77,18 +77,18 @@ func (sh *shredder) newColumn(s *connect.Schema, repetition, depth int) (_ *colu
 		c.children = append(c.children, child)
 	}
 	c.last = len(sh.leaves)
-	c.node, err = c.newNode(sh.timeType)
+	c.node, err = c.newNode(sh.options)
 	if s.Optional {
 		c.node = parquet.Optional(c.node)
 	}
 	return c, err
 }
 
-func (c *column) newNode(timeType bool) (parquet.Node, error) {
+func (c *column) newNode(o ParquetOptions) (parquet.Node, error) {
 	switch s := c.schema; {
 	case s.Name == connect.DateName && s.Kind == connect.KindInt32:
 		return parquet.Date(), nil
-	case s.Name == connect.TimeName && s.Kind == connect.KindInt32 && timeType:
+	case s.Name == connect.TimeName && s.Kind == connect.KindInt32 && o.TimeType:
 		return parquet.Time(parquet.Millisecond), nil
 	case s.Name == connect.TimestampName && s.Kind == connect.KindInt64:
 		return parquet.Timestamp(parquet.Millisecond), nil
@@ -114,7 +114,11 @@ func (c *column) newNode(timeType bool) (parquet.Node, error) {
 		return parquet.Map(c.children[0].node, c.children[1].node), nil
 	}
 	group := orderedGroup{Group: parquet.Group{}}
-	for i, f := range distinctIgnoringCase(c.schema.Fields) {
+	fields := c.schema.Fields
+	if !o.KeepCase {
+		fields = distinctIgnoringCase(fields)
+	}
+	for i, f := range fields {
 		group.Group[f.Name] = c.children[i].node
 		group.fields = append(group.fields, parquet.Group{f.Name: c.children[i].node}.Fields()...)
 	}

@@ -22,6 +22,7 @@ type container interface {
 	// prepare refuses a schema that the format cannot hold. check, if not nil, refuses values.
 	prepare(s *connect.Schema) (check func(any) error, _ error)
 	fieldName(key string) string
+	keepsCase() bool
 	write(w io.Writer, s *connect.Schema, hasNaN bool, rows rows) error
 }
 
@@ -127,7 +128,7 @@ func (f *tableFormat) spoolSchemaless(dst []byte, topic string, value any) ([]by
 func (t *table) Encode(ctx context.Context, w io.Writer, spool io.Reader) error {
 	schema := t.schema
 	if schema == nil {
-		schema = t.shape.rootSchema(t.container.fieldName)
+		schema = t.shape.rootSchema(t.container)
 	}
 	lines := bufio.NewReaderSize(spool, 64<<10)
 	return t.container.write(w, schema, t.hasNaN, func(f func(any, int) error) error {

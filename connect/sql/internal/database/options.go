@@ -11,17 +11,22 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"gregor/connect"
 )
 
 // readOptions checks the options that mean something here. Those that only tune a Java driver are passed over.
 func (s *Server) readOptions() error {
 	for _, name := range []string{"socketFactory", "authenticationPluginClassName", "credentialType", "localSocket"} {
-		if s.options[strings.ToLower(name)] != "" {
+		if s.options[strings.ToLower(name)] != "" && s.behaviour != connect.Behaviour02 {
 			return fmt.Errorf("has the option %s, which needs a Java driver; give a host and a password, or use a Java worker", name)
 		}
 	}
 	if _, err := s.tlsMode(); err != nil {
 		return err
+	}
+	if s.disablesRequestedTLS() && s.behaviour >= connect.Behaviour04 {
+		return errors.New("has useSSL=true and an option that disables TLS; remove one of them")
 	}
 	if _, err := s.zeroDates(); err != nil {
 		return err
@@ -99,6 +104,9 @@ func (s Server) tlsMode() (string, error) {
 	case "disable", "disabled":
 		return "disable", nil
 	case "allow", "prefer", "preferred":
+		if s.isTrue("usessl") {
+			return "require", nil
+		}
 		return "prefer", nil
 	case "require", "required", "trust":
 		return "require", nil
@@ -114,6 +122,8 @@ func (s Server) tlsMode() (string, error) {
 }
 
 // legacyTLSMode reads the options that are older than sslmode.
+//
+// Differs from Connector/J, which falls back to clear text despite useSSL=true.
 func (s Server) legacyTLSMode() string {
 	_, bare := s.options["ssl"]
 	verifies := s.isTrue("verifyservercertificate")
@@ -127,18 +137,21 @@ func (s Server) legacyTLSMode() string {
 		return "require"
 	case s.isTrue("disablesslhostnameverification"):
 		return "verify-ca"
-	case !s.isMySQLDriver, bare:
+	case !s.isMySQLDriver, bare, s.behaviour == connect.Behaviour02:
 		return "verify-full"
 	case verifies, s.mysqlTrustStore() != "": // Connector/J would not use the trust store, but whoever names one expects it.
 		return "verify-ca"
-	case s.isTrue("requiressl"):
-		return "require"
 	}
-	return "prefer"
+	return "require"
+}
+
+func (s Server) disablesRequestedTLS() bool {
+	mode, _ := s.tlsMode()
+	return mode == "disable" && s.isTrue("usessl")
 }
 
 // hasWeakLegacyTLS reports whether the older options of Connector/J ask for TLS and get less than their names suggest.
-// Earlier releases verified the server's identity for them.
+// Release 0.2 verified the server's identity for them.
 func (s Server) hasWeakLegacyTLS() bool {
 	asks := s.isTrue("usessl") || s.isTrue("requiressl") || s.isTrue("verifyservercertificate")
 	waives := s.isFalse("verifyservercertificate") || s.isTrue("trustservercertificate")

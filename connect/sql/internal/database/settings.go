@@ -50,7 +50,7 @@ func Configure(ctx context.Context, c connect.Config) (Server, error) {
 	for _, own := range []string{"url", "user", "password"} {
 		delete(options, own)
 	}
-	s, err := ParseURL(c.String("connection.url"), options)
+	s, err := ParseURL(c.String("connection.url"), options.WithBehaviour(c.Behaviour()))
 	if err != nil {
 		return s, connect.InvalidSetting("connection.url", "%v", err)
 	}
@@ -83,7 +83,10 @@ func Connect(ctx context.Context, c connect.Config, log *slog.Logger) (Server, C
 	}
 	if s.hasWeakLegacyTLS() {
 		log.Warn("useSSL, requireSSL and verifyServerCertificate do not verify the server's identity, as in Connector/J; " +
-			"set sslMode=VERIFY_IDENTITY in connection.url to require TLS and verify it")
+			"set sslMode=VERIFY_IDENTITY in connection.url to verify it")
+	}
+	if s.disablesRequestedTLS() {
+		log.Warn("the connection is not encrypted, because another option of connection.url overrides useSSL=true")
 	}
 	if unused := s.unusedOptions(); len(unused) > 0 {
 		log.Warn("options of the Java driver have no effect here", "options", strings.Join(unused, ","))

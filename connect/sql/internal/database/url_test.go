@@ -22,7 +22,7 @@ func TestURLs(t *testing.T) {
 		"jdbc:mariadb://a":                                                                  "prefer",
 		"jdbc:mysql://a/d?useSSL=true&verifyServerCertificate=false":                        "require",
 		"jdbc:mysql://a/d?sslMode=VERIFY_CA":                                                "verify-ca",
-		"jdbc:mysql://a/d?useSSL=true":                                                      "prefer",
+		"jdbc:mysql://a/d?useSSL=true":                                                      "require",
 		"jdbc:mysql://a/d?useSSL=true&requireSSL=true":                                      "require",
 		"jdbc:mysql://a/d?useSSL=true&verifyServerCertificate=true":                         "verify-ca",
 		"jdbc:mysql://a/d?useSSL=true&trustCertificateKeyStoreUrl=x":                        "verify-ca",

@@ -2,7 +2,12 @@
 
 package source
 
-import "gregor/connect"
+import (
+	"context"
+
+	"gregor/connect"
+	"gregor/connect/sql/internal/database"
+)
 
 // The setting, and the field of a query's offset, that say whether NOT NULL columns are required fields.
 const (
@@ -13,28 +18,88 @@ const (
 	nullsOptional = "optional"
 )
 
-// chooseNullability keeps what the earlier records of a query have, because the schema is part of a key's bytes. Java's
-// connector has required fields. Earlier releases had optional ones under both names, and did not record that.
-//
-// isGuess is set for an offset that either may have written.
-func chooseNullability(c connect.Config, offset map[string]any) (nullability string, isGuess bool) {
+// history is the part of the runtime that knows the schemas of what a topic has so far. They are nil if it does not.
+type history interface {
+	LastSchemas(ctx context.Context, topic string) (key, value *connect.Schema, err error)
+}
+
+// resumeNullability keeps what the earlier records of a query have, because the schema is part of a key's bytes. Java's
+// connector and 0.3 have required fields. 0.2 had optional ones under both names, and did not record that.
+func (t *table) resumeNullability(ctx context.Context) (err error) {
+	t.nullability = settledNullability(t.task.config, t.offset)
+	if t.nullability != "" {
+		return nil
+	}
+
+	t.nullability, err = t.writtenNullability(ctx)
+	if err != nil || t.nullability != "" {
+		return err
+	}
+
+	b := t.task.config.Behaviour()
+	isGuess := len(t.offset) > 0 && b != connect.Behaviour02
+	t.nullability = nullsDeclared
+	if b == connect.Behaviour02 || isGuess && b == connect.Unversioned {
+		t.nullability = nullsOptional
+	}
+	if isGuess {
+		t.task.warnOnce("the topic does not show whether NOT NULL columns were required fields; if its records have schemas, set "+
+			nullabilitySetting+" to optional after Gregor 0.2, or to declared after Java's connector", "chosen", t.nullability)
+	}
+	return nil
+}
+
+// settledNullability returns "" if only the topic can tell.
+func settledNullability(c connect.Config, offset map[string]any) string {
 	recorded, _ := offset[nullabilityField].(string)
 	switch {
 	case c.Has(nullabilitySetting):
-		return c.String(nullabilitySetting), false
+		return c.String(nullabilitySetting)
 	case recorded == nullsDeclared, recorded == nullsOptional:
-		return recorded, false
+		return recorded
 	case c.String("connector.class") == pluginName, offset["gregor.highest"] != nil:
-		return nullsOptional, false
+		return nullsOptional
+	case c.Behaviour() >= connect.Behaviour04 && len(offset) == 0:
+		return nullsDeclared
 	}
-	return nullsDeclared, len(offset) > 0
+	return ""
 }
 
-func (t *table) resumeNullability() {
-	var isGuess bool
-	t.nullability, isGuess = chooseNullability(t.task.config, t.offset)
-	if isGuess {
-		t.task.warnOnce("NOT NULL columns of the query become required fields, as in Java's connector; if an earlier release of Gregor " +
-			"ran this connector, set " + nullabilitySetting + "=optional to keep its schemas and keys")
+func (t *table) writtenNullability(ctx context.Context) (string, error) {
+	h, ok := t.task.runtime.(history)
+	if !ok {
+		return "", nil
 	}
+
+	key, value, err := h.LastSchemas(ctx, t.topic)
+	if err != nil || key == nil && value == nil {
+		return "", err
+	}
+
+	columns, err := database.DescribeQuery(ctx, t.task.conn, t.queries.from)
+	return nullabilityIn(key, value, columns), err
+}
+
+// nullabilityIn returns "" if the schemas have no trace of a NOT NULL column. One required field decides, since an outer
+// join makes single fields optional.
+func nullabilityIn(key, value *connect.Schema, columns []database.Column) (nullability string) {
+	var traces []*connect.Schema
+	for _, s := range []*connect.Schema{key, value} {
+		for _, column := range columns {
+			if s != nil && column.NotNull && s.Index(column.Name) >= 0 {
+				traces = append(traces, s.Fields[s.Index(column.Name)].Schema)
+			}
+		}
+	}
+	if traces == nil && key != nil && key.Kind != connect.KindStruct { // A transform has made a column the whole key.
+		traces = append(traces, key)
+	}
+
+	for _, s := range traces {
+		if !s.Optional {
+			return nullsDeclared
+		}
+		nullability = nullsOptional
+	}
+	return nullability
 }

@@ -62,7 +62,7 @@ func settings() []connect.Setting {
 		{Name: "query", Doc: "A SELECT to read instead of tables. It may have a WHERE clause, but no LIMIT."},
 		{Name: "query.masked", Type: connect.SettingPassword, Doc: "The same as query, but hidden in logs and errors."},
 		{Name: "query.suffix", Doc: "With mode=bulk, put after each SELECT. The other modes accept only a row limit, which they do not need."},
-		{Name: nullabilitySetting, OneOf: []string{nullsDeclared, nullsOptional}, Doc: "Whether NOT NULL columns of a query are required fields. Default: what the offset has recorded, else declared under the Java class's name, else optional."},
+		{Name: nullabilitySetting, OneOf: []string{nullsDeclared, nullsOptional}, Doc: "Whether NOT NULL columns of a query are required fields. Default: what its earlier records have, else declared under the Java class's name, else optional."},
 		{Name: "poll.interval.ms", Type: long, Default: "5000", Check: connect.AtLeast(1), Doc: "Pause between polls."},
 		{Name: "table.poll.interval.ms", Type: long, Default: "60000", Check: connect.AtLeast(1), Doc: "How often to look for new and dropped tables."},
 		{Name: "batch.max.rows", Type: connect.SettingInt, Default: "1000", Check: connect.AtLeast(1), Doc: "Rows between two stored positions."},

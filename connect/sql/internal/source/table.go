@@ -69,7 +69,9 @@ func (t *table) resume(ctx context.Context, tables int) (err error) {
 		return err
 	}
 	if t.isQuery() {
-		t.resumeNullability()
+		if err := t.resumeNullability(ctx); err != nil {
+			return err
+		}
 	}
 	c, initial := t.task.config, int64(cursor.None)
 	if millis := c.Int64("timestamp.initial"); millis == -1 {

@@ -378,7 +378,7 @@ func TestQueryKeepsTheNullabilityOfItsOffset(t *testing.T) {
 			for _, step := range []struct{ id, lateMillis int }{{4, 0}, {6, 1000}, {7, 0}} {
 				f.setRows(step.id)
 				f.start("connector.class=JdbcSourceConnector query=SELECT~1 topic.prefix=t mode=incrementing incrementing.column.name=id " +
-					fmt.Sprint("gregor.late.commit.ms=", step.lateMillis))
+					fmt.Sprint("gregor.behaviour=0.3 gregor.late.commit.ms=", step.lateMillis))
 				records, err := f.task.Read(f.T.Context())
 				if err != nil {
 					f.Fatal(err)
@@ -390,10 +390,6 @@ func TestQueryKeepsTheNullabilityOfItsOffset(t *testing.T) {
 				}
 			}
 		})
-	}
-	java := connect.Config{"connector.class": "JdbcSourceConnector"}
-	if _, isGuess := chooseNullability(java, object{"incrementing": int64(1)}); !isGuess {
-		t.Error("an offset that Java or an earlier release may have written causes no warning")
 	}
 }
 

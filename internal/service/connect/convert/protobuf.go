@@ -37,15 +37,16 @@ func (o Options) protobufPlugin() connect.Plugin {
 
 func protobufMapping(c connect.Config) mapping {
 	o := protodata.Options{
-		Enhanced:     c.Bool("enhanced.protobuf.schema.support"),
-		Scrub:        c.Bool("scrub.invalid.names"),
-		IntEnums:     c.Bool("int.for.enums"),
-		Optionals:    c.Bool("optional.for.nullables"),
-		Wrappers:     c.Bool("wrapper.for.nullables"),
-		RootWrapper:  c.Bool("wrapper.for.raw.primitives"),
-		IndexedOneof: c.Bool("generate.index.for.unions"),
-		FlatOneof:    c.Bool("flatten.unions"),
-		KeepNull:     c.Bool(keepNullSetting),
+		Enhanced:       c.Bool("enhanced.protobuf.schema.support"),
+		Scrub:          c.Bool("scrub.invalid.names"),
+		IntEnums:       c.Bool("int.for.enums"),
+		Optionals:      c.Bool("optional.for.nullables"),
+		Wrappers:       c.Bool("wrapper.for.nullables"),
+		RootWrapper:    c.Bool("wrapper.for.raw.primitives"),
+		IndexedOneof:   c.Bool("generate.index.for.unions"),
+		FlatOneof:      c.Bool("flatten.unions"),
+		WrapperStructs: c.Behaviour() == connect.Behaviour02,
+		KeepNull:       c.Bool(keepNullSetting),
 	}
 	return mapping{schema.Protobuf, o.Describe, func(r registryclient.Registered, indexes []int) (codec, error) {
 		descriptor, err := r.Message(indexes)

@@ -182,7 +182,12 @@ func (r *registryConverter) newCodec(s registryclient.Registered, indexes []int)
 	if format := cmp.Or(s.Format, schema.Avro); format != r.format {
 		return codec{}, fmt.Errorf("schema %d is of type %s, but the converter is for %s", s.ID, format, r.format)
 	}
-	return r.compile(s, indexes)
+
+	c, err := r.compile(s, indexes)
+	if err != nil {
+		return c, err
+	}
+	return c, checkSumTypes(r.config, c.schema)
 }
 
 func (r *registryConverter) Encode(topic string, headers *[]connect.Header, d connect.Data) ([]byte, error) {

@@ -31,6 +31,7 @@ func registrySettings() []connect.Setting {
 		flag("use.latest.version", false, "Without auto.register.schemas: whether to write with the subject's latest schema."),
 		{Name: "use.schema.id", Type: connect.SettingInt, Default: "-1", Doc: "Without auto.register.schemas: the id of the schema to write with."},
 		strategySetting("key"), strategySetting("value"),
+		flag(sumTypesSetting, false, "Not implemented: with true, a schema that has a union or an enum fails the task."),
 		flag(keepNullSetting, false, "Whether null stays null in an optional field that has a default."),
 	}
 	return slices.Concat(implemented, restrictedRegistrySettings(), ignored(
@@ -74,7 +75,6 @@ func restrictedRegistrySettings() []connect.Setting {
 		only("value.schema.id.serializer", inPrefix, "PrefixSchemaIdSerializer"),
 		only("key.schema.id.deserializer", fromEither, "DualSchemaIdDeserializer", "PrefixSchemaIdDeserializer"),
 		only("value.schema.id.deserializer", fromEither, "DualSchemaIdDeserializer", "PrefixSchemaIdDeserializer"),
-		only("generalized.sum.type.support", "unions and enums keep the names of their own format", "false"),
 		only("rule.executors", noRules),
 		only("rule.actions", noRules),
 		only("validation.rules.execution", noRules, "DISABLED"),

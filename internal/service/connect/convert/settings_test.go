@@ -20,7 +20,8 @@ import (
 type javaProperties struct{ implemented, harmless, refused string }
 
 var ofRegistryClients = javaProperties{
-	implemented: `schema.registry.url basic.auth.user.info schema.registry.basic.auth.user.info bearer.auth.token bearer.auth.logical.cluster
+	implemented: `generalized.sum.type.support
+		schema.registry.url basic.auth.user.info schema.registry.basic.auth.user.info bearer.auth.token bearer.auth.logical.cluster
 		bearer.auth.identity.pool.id request.header.* schema.registry.ssl.* auto.register.schemas normalize.schemas use.latest.version use.schema.id
 		key.subject.name.strategy value.subject.name.strategy ignore.default.for.nullables`,
 	harmless: `latest.compatibility.strict id.compatibility.strict max.schemas.per.subject latest.cache.size latest.cache.ttl.sec
@@ -28,7 +29,7 @@ var ofRegistryClients = javaProperties{
 		schema.reflection propagate.schema.tags rule.service.loader.enable proxy.port bearer.auth.issuer.endpoint.url bearer.auth.client.id
 		bearer.auth.client.secret bearer.auth.scope bearer.auth.scope.claim.name bearer.auth.sub.claim.name
 		bearer.auth.cache.expiry.buffer.seconds bearer.auth.custom.provider.class schemas.cache.config`,
-	refused: `use.latest.with.metadata=major=1 use.schema.guid=a context.name.strategy=my.Strategy generalized.sum.type.support=true
+	refused: `use.latest.with.metadata=major=1 use.schema.guid=a context.name.strategy=my.Strategy
 		key.schema.id.serializer=HeaderSchemaIdSerializer value.schema.id.serializer=HeaderSchemaIdSerializer
 		key.schema.id.deserializer=my.Own value.schema.id.deserializer=my.Own rule.executors=e rule.actions=a
 		rule.executors._default_.param.secret=s validation.rules.execution=AFTER_DOMAIN_RULES basic.auth.credentials.source=SASL_INHERIT
@@ -105,6 +106,9 @@ func TestSettingsThatShapeTheData(t *testing.T) {
 		{oneof, "flatten.unions=true", "\x10\x01\x18\x02", `{"n":0,"a":null,"b":2}`},
 		{oneof, "flatten.unions=false", "\x10\x01\x18\x02", `{"n":0,"o_0":{"a":null,"b":2}}`},
 		{protobufWith("google.protobuf.StringValue"), "wrapper.for.raw.primitives=false", "\x0a\x03\x0a\x01a", `{"f":{"value":"a"}}`},
+		{protobufWith("google.protobuf.StringValue"), "gregor.behaviour=0.2", "\x0a\x03\x0a\x01a", `{"f":{"value":"a"}}`},
+		{protobufWith("google.protobuf.StringValue"), "gregor.behaviour=0.3", "\x0a\x03\x0a\x01a", `{"f":"a"}`},
+		{protobufWith("string"), "generalized.sum.type.support=true", "\x0a\x01a", `{"f":"a"}`},
 	} {
 		topic, r := table.register(schema.Protobuf, c[0])
 		data := append(r.AppendPrefix(nil, r.ID, nil), c[2]...)

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"gregor/connect"
+	"gregor/internal/service/connect/behaviour"
 	"gregor/internal/service/connect/owner"
 	"gregor/internal/service/connect/store"
 )
@@ -27,6 +28,27 @@ const InvalidHint = "\nYou can also find the above list of errors at the endpoin
 //
 // Here and in Put and Patch, by is the user as whom the connector is to act, or nobody if an administrator saves it.
 func (h *Herder) Create(ctx context.Context, name string, config map[string]string, initialState string, by owner.Owner) error {
+	return h.create(ctx, name, config, initialState, origin{by: by, behaviour: connect.LatestBehaviour()})
+}
+
+// CreateFromFile is Create for a file of a standalone worker. An earlier release may have run that file, so the
+// connector gets no version of behaviour.
+func (h *Herder) CreateFromFile(ctx context.Context, config connect.Config, initialState string) error {
+	return h.create(ctx, config.String("name"), config, initialState, origin{})
+}
+
+// origin is what a saved connector gets besides its properties.
+type origin struct {
+	by        owner.Owner
+	stored    connect.Config // nil for a new connector
+	behaviour connect.Behaviour
+}
+
+func (h *Herder) originOf(s store.Snapshot, name string, by owner.Owner) origin {
+	return origin{by, s.Connectors[name].Config, h.Behaviour(s, name)}
+}
+
+func (h *Herder) create(ctx context.Context, name string, config map[string]string, initialState string, o origin) error {
 	targets := map[string]store.Target{
 		"": store.TargetStarted, store.Running: store.TargetStarted, store.Paused: store.TargetPaused,
 		store.Stopped: store.TargetStopped,
@@ -35,7 +57,7 @@ func (h *Herder) Create(ctx context.Context, name string, config map[string]stri
 	if !ok {
 		return Errorf(http.StatusBadRequest, "initial_state must be RUNNING, PAUSED or STOPPED, not %q", initialState)
 	}
-	record, err := h.validRecord(name, config, by, nil)
+	record, err := h.validRecord(name, config, o)
 	if err != nil {
 		return err
 	}
@@ -49,13 +71,18 @@ func (h *Herder) Create(ctx context.Context, name string, config map[string]stri
 
 // Put creates a connector or replaces its configuration.
 func (h *Herder) Put(ctx context.Context, name string, config map[string]string, by owner.Owner) (created bool, err error) {
+	// What is valid depends on the stored connector's version of behaviour.
+	if err := h.AwaitReadable(ctx); err != nil {
+		return false, err
+	}
+
 	// An invalid configuration must not wake a worker that has had no connector yet.
-	if _, err := h.validRecord(name, config, by, h.Snapshot().Connectors[name].Config); err != nil {
+	if _, err := h.validRecord(name, config, h.originOf(h.Snapshot(), name, by)); err != nil {
 		return false, err
 	}
 	err = h.asLeader(ctx, func(u update) error {
-		stored, exists := u.Connectors[name]
-		record, err := h.validRecord(name, config, by, stored.Config)
+		_, exists := u.Connectors[name]
+		record, err := h.validRecord(name, config, h.originOf(u.Snapshot, name, by))
 		if err != nil {
 			return err
 		}
@@ -76,7 +103,7 @@ func (h *Herder) Patch(ctx context.Context, name string, changed map[string]stri
 		for _, key := range removed {
 			delete(config, key)
 		}
-		record, err := h.validRecord(name, config, by, c.Config)
+		record, err := h.validRecord(name, config, h.originOf(u.Snapshot, name, by))
 		if err != nil {
 			return err
 		}
@@ -84,10 +111,11 @@ func (h *Herder) Patch(ctx context.Context, name string, changed map[string]stri
 	})
 }
 
-// validRecord checks a configuration, and returns the record that stores it with its name and its owner.
-func (h *Herder) validRecord(name string, config connect.Config, by owner.Owner, stored map[string]string) (store.Record, error) {
-	named := by.Assign(config.With("name", name), stored)
-	record := store.ConnectorRecord(name, named)
+// validRecord checks a configuration, and returns the record that stores it with its name, owner and version of behaviour.
+func (h *Herder) validRecord(name string, config connect.Config, o origin) (store.Record, error) {
+	named := o.by.Assign(config.With("name", name), o.stored)
+	running := WithBehaviour(named, o.behaviour)
+	record := store.ConnectorRecord(name, named, behaviour.Label(running.Behaviour()))
 	switch {
 	case owner.Has(config):
 		return record, Errorf(http.StatusBadRequest, "%s cannot be set: a connector belongs to the user who saves it", owner.Property)
@@ -99,14 +127,14 @@ func (h *Herder) validRecord(name string, config connect.Config, by owner.Owner,
 	case len(record.Value) > maxConfigBytes:
 		return record, Errorf(http.StatusRequestEntityTooLarge, "The configuration has %d bytes; the limit is %d", len(record.Value), maxConfigBytes)
 	}
-	validation, err := h.Runtime.Validate(named)
+	validation, err := h.Runtime.Validate(running)
 	if err != nil {
 		return record, Errorf(http.StatusBadRequest, "%v", err)
 	}
 	if problems := validation.Errors(); len(problems) > 0 {
 		return record, Errorf(http.StatusBadRequest, "Connector configuration is invalid and contains the following %d error(s):\n%s%s", len(problems), strings.Join(problems, "\n"), InvalidHint)
 	}
-	return record, nil
+	return record, h.checkObeyed(running, o.stored)
 }
 
 // Delete removes a connector. Its offsets stay.
@@ -160,11 +188,12 @@ func (h *Herder) ChangeOffsets(ctx context.Context, name string, change func(con
 			return Errorf(http.StatusBadRequest, "Connectors must be in the STOPPED state before their offsets can be modified. "+
 				"This can be done for the specified connector by issuing a 'PUT' request to the '/connectors/%s/stop' endpoint", name)
 		}
-		if h.Runtime.ExactlyOnce(c.Config) {
+		config := WithBehaviour(c.Config, h.Behaviour(u.Snapshot, name))
+		if h.Runtime.ExactlyOnce(config) {
 			if err := h.fence(ctx, u, name); err != nil {
 				return err
 			}
 		}
-		return change(c.Config)
+		return change(config)
 	})
 }

@@ -29,6 +29,7 @@ type Options struct {
 	Standalone    bool
 	Lazy          bool   // create no topics and join no group before the first connector
 	WorkerID, URL string // host:port and http://host:port/
+	Version       string
 	ClientOptions []kgo.Opt
 	Runtime       *task.Runtime
 	Leader        LeaderClient
@@ -47,6 +48,7 @@ type Herder struct {
 	Options
 	client    *kgo.Client
 	clusterID atomic.Pointer[string]
+	level     atomic.Int32 // behaviour.Evidence.Level
 	configs   *store.Configs
 	statuses  *store.Statuses
 

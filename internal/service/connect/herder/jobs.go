@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"gregor/connect"
+	"gregor/internal/service/connect/behaviour"
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/store"
 	"gregor/internal/service/connect/task"
@@ -18,6 +20,7 @@ type instance struct {
 	handle    *task.Handle // nil for a stopped connector
 	revision  int64        // of its configuration
 	version   string       // of its plugin
+	behaviour string       // as its status has it
 	restarted bool         // it replaces an instance on request
 
 	restart atomic.Bool // a restart was requested
@@ -79,7 +82,7 @@ func (h *Herder) reconcile(s store.Snapshot, assigned []plan.Job) {
 		switch in, paused := next[j], c.Target != store.TargetStarted; {
 		case !s.Has(j):
 		case in == nil:
-			next[j] = h.start(j, c)
+			next[j] = h.start(j, c, h.Behaviour(s, j.Connector))
 			next[j].restarted = old[j] != nil && old[j].restart.Load()
 		case in.handle != nil && in.paused != paused:
 			in.paused = paused
@@ -99,12 +102,17 @@ func revision(j plan.Job, c store.Connector) int64 {
 	return c.Revision
 }
 
-func (h *Herder) start(j plan.Job, c store.Connector) *instance {
+func (h *Herder) start(j plan.Job, c store.Connector, b connect.Behaviour) *instance {
 	in := &instance{revision: revision(j, c), paused: c.Target != store.TargetStarted, version: h.Plugin(c).Version}
+	in.behaviour = behaviour.Label(b)
+	if c.Behaviour == "" && !j.IsTask() {
+		h.Log.Info("the connector was stored without a version of behaviour", "connector", j.Connector, "taken_for", in.behaviour)
+	}
+
 	switch {
 	case j.IsTask():
 		in.handle = h.Runtime.StartTask(task.Spec{
-			Connector: j.Connector, Index: j.Task, ConnectorConfig: c.TasksFrom, Config: c.Tasks[j.Task], Paused: in.paused,
+			Connector: j.Connector, Index: j.Task, ConnectorConfig: WithBehaviour(c.TasksFrom, b), Config: c.Tasks[j.Task], Paused: in.paused,
 			OnStatus:       h.statusListener(&h.counters.tasks),
 			OnTopic:        func(topic string) { h.trackTopic(in, topic) },
 			BeforeProducer: func(ctx context.Context) error { return h.requestFencing(ctx, j.Connector, c.TasksRevision) },
@@ -112,9 +120,9 @@ func (h *Herder) start(j plan.Job, c store.Connector) *instance {
 		})
 	case c.Target != store.TargetStopped:
 		in.handle = h.Runtime.StartConnector(task.ConnectorSpec{
-			Name: j.Connector, Config: c.Config, Paused: in.paused, OnStatus: h.statusListener(&h.counters.connectors),
+			Name: j.Connector, Config: WithBehaviour(c.Config, b), Paused: in.paused, OnStatus: h.statusListener(&h.counters.connectors),
 			OnPlan: func(ctx context.Context, tasks []map[string]string) error {
-				return h.submitTasks(ctx, j.Connector, c.Revision, tasks)
+				return h.submitTasks(ctx, j.Connector, c.Revision, withoutBehaviour(tasks, c.Config))
 			},
 		})
 	}

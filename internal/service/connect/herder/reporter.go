@@ -60,7 +60,7 @@ func (r *reporter) report(ctx context.Context) error {
 func (h *Herder) localStatus(in *instance) store.Status {
 	s := in.status()
 	trace := strings.ToValidUTF8(s.Trace[:min(len(s.Trace), maxTrace)], "?") // It must read back equal.
-	return store.Status{State: s.State, Trace: trace, WorkerID: h.WorkerID, Version: in.version}
+	return store.Status{State: s.State, Trace: trace, WorkerID: h.WorkerID, Version: in.version, Behaviour: in.behaviour}
 }
 
 // reportJobs writes what has changed here, and what a former owner has overwritten.

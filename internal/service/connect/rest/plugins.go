@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gregor/connect"
+	"gregor/internal/service/connect/herder"
 	"gregor/internal/service/connect/owner"
 	"gregor/internal/service/connect/task"
 )
@@ -96,8 +97,9 @@ func (a *API) validate(_ context.Context, r request) (response, error) {
 			return response{}, err
 		}
 	}
-	stored := a.Herder.Snapshot().Connectors[config["name"]].Config
-	v, err := a.Herder.Runtime.Validate(r.grant.owner().Assign(owner.Strip(config), stored))
+	s := a.Herder.Snapshot()
+	owned := r.grant.owner().Assign(owner.Strip(config), s.Connectors[config["name"]].Config)
+	v, err := a.Herder.Runtime.Validate(herder.WithBehaviour(owned, a.Herder.Behaviour(s, config["name"])))
 	if err != nil {
 		return refuse(http.StatusBadRequest, "%v", err)
 	}

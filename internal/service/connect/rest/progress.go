@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/service/connect/behaviour"
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/store"
 	"gregor/internal/service/httpd"
@@ -38,6 +39,7 @@ func (a *API) progress(ctx context.Context, r request) (response, error) {
 	remote := map[string]map[plan.Job]*JobStatus{} // The outer key is the worker.
 	for _, name := range r.grant.covered(s.Names()) {
 		c := a.statusOf(name, s.Connectors[name], store.Restart{})
+		c.Behaviour = behaviour.Label(a.Herder.Behaviour(s, name))
 		for i := range c.Tasks {
 			j, t := plan.Job{Connector: name, Task: i}, &c.Tasks[i]
 			t.Progress = a.localProgress(j, t.State)

@@ -20,6 +20,8 @@ type ConnectorStatus struct {
 	Tasks     []JobStatus `json:"tasks"`
 	Type      string      `json:"type"`
 	Owner     string      `json:"owner,omitempty"` // as whom it acts, if not as its worker
+
+	Behaviour string `json:"behaviour,omitempty"` // only at ProgressPath
 }
 
 // JobStatus is the status of a connector or a task.

@@ -148,7 +148,7 @@ func (w *worker) newHerder(o Options, env *service.Env, settings connect.Config,
 	_, workerID, _ := strings.Cut(w.api.Advertised(), "://")
 	return herder.New(herder.Options{
 		Settings: settings, Standalone: o.Standalone, Lazy: env.Node != nil, WorkerID: workerID, URL: w.api.Advertised() + "/",
-		ClientOptions: clientOptions, Runtime: w.runtime, Levels: levels, Log: env.Log,
+		ClientOptions: clientOptions, Runtime: w.runtime, Levels: levels, Log: env.Log, Version: o.Version,
 		Leader: rest.LeaderClient{HTTP: w.api.Client(), Algorithm: settings.String("inter.worker.signature.algorithm")},
 	})
 }
@@ -159,7 +159,7 @@ func createConnectors(ctx context.Context, h *herder.Herder, files []string) err
 		if err != nil {
 			return err
 		}
-		if err := h.Create(ctx, strings.TrimSpace(c["name"]), c, initialState, owner.Owner{}); err != nil {
+		if err := h.CreateFromFile(ctx, c, initialState); err != nil {
 			return fmt.Errorf("%s: %s", file, strings.TrimSuffix(err.Error(), herder.InvalidHint))
 		}
 	}

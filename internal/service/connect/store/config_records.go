@@ -54,9 +54,13 @@ func (k SessionKey) Record() Record { return newRecord(sessionKeyName, k) }
 // Record returns the record that distributes the request.
 func (r Restart) Record() Record { return newRecord(restartPrefix+r.Connector, r) }
 
-// ConnectorRecord creates or changes a connector.
-func ConnectorRecord(name string, config map[string]string) Record {
-	return newRecord(connectorPrefix+name, map[string]any{"properties": owner.Seal(config)})
+// ConnectorRecord creates or changes a connector. Its version of behaviour, which may be empty, stands beside the properties:
+// tools compare these with what they have sent, and other workers pass over a member that they do not know.
+func ConnectorRecord(name string, config map[string]string, behaviour string) Record {
+	return newRecord(connectorPrefix+name, struct {
+		Properties map[string]string `json:"properties"`
+		Behaviour  string            `json:"behaviour,omitempty"`
+	}{owner.Seal(config), behaviour})
 }
 
 // DeletionRecords delete a connector.

@@ -26,9 +26,10 @@ type Snapshot struct {
 
 // Connector is the stored state of one connector.
 type Connector struct {
-	Config   map[string]string
-	Target   Target
-	Revision int64 // changes when the connector has to start anew
+	Config    map[string]string
+	Behaviour string // empty if an earlier release or Java has stored Config
+	Target    Target
+	Revision  int64 // changes when the connector has to start anew
 
 	Tasks         []map[string]string // none if compaction has left an incomplete set
 	TasksFrom     map[string]string   // Config at the time when Tasks were committed
@@ -95,6 +96,7 @@ func (c *Configs) Apply(records []Record) {
 // configValue has the fields of all values.
 type configValue struct {
 	Properties map[string]string `json:"properties"`
+	Behaviour  string            `json:"behaviour"`
 	Tasks      *int              `json:"tasks"`
 	TaskCount  *int              `json:"task-count"`
 	State      Target            `json:"state"`
@@ -116,7 +118,7 @@ func (c *Configs) apply(s *Snapshot, r Record) error {
 	v.Properties = owner.Unseal(v.Properties)
 	switch prefix, name := splitKey(r.Key); {
 	case prefix == connectorPrefix && (r.Value == nil || v.Properties != nil):
-		c.setConfig(s, name, v.Properties)
+		c.setConfig(s, name, v.Properties, v.Behaviour)
 	case prefix == targetPrefix && r.Value == nil:
 		return c.setTarget(s, name, TargetStarted)
 	case prefix == targetPrefix:
@@ -151,7 +153,7 @@ func splitKey(key string) (prefix, name string) {
 	return "", key
 }
 
-func (c *Configs) setConfig(s *Snapshot, name string, config map[string]string) {
+func (c *Configs) setConfig(s *Snapshot, name string, config map[string]string, behaviour string) {
 	connector := c.all[name]
 	if connector.Config == nil || config == nil {
 		s.JobsOffset = s.Offset
@@ -161,6 +163,7 @@ func (c *Configs) setConfig(s *Snapshot, name string, config map[string]string) 
 		delete(c.proposed, name)
 	}
 	connector.Config = config
+	connector.Behaviour = behaviour
 	connector.Revision = s.Offset
 	connector.Target = cmp.Or(connector.Target, TargetStarted)
 	c.all[name] = connector

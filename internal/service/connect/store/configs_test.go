@@ -80,7 +80,7 @@ func TestOnlyStoppingRestartsAConnector(t *testing.T) {
 
 func TestRecordsAreKafkas(t *testing.T) {
 	for want, r := range map[string]Record{
-		created: ConnectorRecord("a-1", map[string]string{"k": "v"}),
+		created: ConnectorRecord("a-1", map[string]string{"k": "v"}, ""),
 		task0:   TaskRecords("a-1", []map[string]string{{"n": "0"}})[0],
 		commit:  CommitRecord("a-1", 2),
 		fenced:  FencingRecord("a-1", 2),
@@ -106,6 +106,7 @@ status-topic-t:connector-x:connector-y {"topic":{}}`))
 	want := StatusSnapshot{
 		map[plan.Job]Status{{Connector: "a-1", Task: 2}: {State: Running, WorkerID: "h:1", Generation: 7}},
 		map[TopicUse]bool{{"x:connector-y", "t"}: true},
+		map[string]bool{"": true},
 	}
 	if got := s.Load(); !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, want %+v", got, want)

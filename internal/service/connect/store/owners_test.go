@@ -16,7 +16,7 @@ import (
 func TestTasksHaveTheOwnerOfTheirConnector(t *testing.T) {
 	config := map[string]string{"connector.class": "file-sink"}
 	earlier, later := owner.Owner{Principal: "User:ann"}.Assign(config, nil), owner.Owner{Principal: "User:bob"}.Assign(config, nil)
-	records := slices.Concat([]Record{ConnectorRecord("c", later)}, TaskRecords("c", []map[string]string{earlier}))
+	records := slices.Concat([]Record{ConnectorRecord("c", later, "")}, TaskRecords("c", []map[string]string{earlier}))
 	for _, r := range records {
 		if !strings.Contains(string(r.Value), `"connector.class":"owned:file-sink"`) {
 			t.Errorf("a worker that knows no owners would run %s", r.Value)
@@ -47,7 +47,7 @@ func TestStoredConnectorWithAnOwner(t *testing.T) {
 			t.Errorf("%v has the owner %+v, %v; want a file-sink of %+v", config, got, err, want)
 		}
 	}
-	written := ConnectorRecord("c", want.Assign(map[string]string{"connector.class": "file-sink", "name": "c"}, nil))
+	written := ConnectorRecord("c", want.Assign(map[string]string{"connector.class": "file-sink", "name": "c"}, nil), "")
 	if got := written.Key + " " + string(written.Value); got != connector {
 		t.Errorf("the connector is written as %s, want %s", got, connector)
 	}

@@ -37,6 +37,7 @@ type Status struct {
 	WorkerID   string `json:"worker_id"`
 	Generation int32  `json:"generation"`
 	Version    string `json:"version,omitempty"`
+	Behaviour  string `json:"behaviour,omitempty"` // the version of behaviour with which the job runs
 }
 
 // TopicUse says that a connector has read or written a topic (KIP-558).
@@ -46,6 +47,9 @@ type TopicUse struct{ Connector, Topic string }
 type StatusSnapshot struct {
 	Jobs   map[plan.Job]Status
 	Topics map[TopicUse]bool
+
+	// Versions has those of all statuses that were read, also of replaced ones.
+	Versions map[string]bool
 }
 
 // Record returns the record that reports the status for a job.
@@ -79,14 +83,14 @@ type Statuses struct {
 // NewStatuses returns the state of an empty topic.
 func NewStatuses(log *slog.Logger) *Statuses {
 	s := &Statuses{log: log}
-	s.Store(StatusSnapshot{map[plan.Job]Status{}, map[TopicUse]bool{}})
+	s.Store(StatusSnapshot{map[plan.Job]Status{}, map[TopicUse]bool{}, map[string]bool{}})
 	return s
 }
 
 // Apply publishes the snapshot that follows from records. Like Kafka, it skips malformed ones.
 func (s *Statuses) Apply(records []Record) {
 	old := s.Load()
-	next := StatusSnapshot{maps.Clone(old.Jobs), maps.Clone(old.Topics)}
+	next := StatusSnapshot{maps.Clone(old.Jobs), maps.Clone(old.Topics), maps.Clone(old.Versions)}
 	for _, r := range records {
 		if !next.apply(r) {
 			s.log.Warn("skipped a malformed record of the status topic", "key", r.Key, "offset", r.Offset)
@@ -125,5 +129,6 @@ func (s StatusSnapshot) setJob(j plan.Job, value []byte) bool {
 		return false
 	}
 	s.Jobs[j] = status
+	s.Versions[status.Version] = true
 	return true
 }

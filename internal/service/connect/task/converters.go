@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"gregor/connect"
+	"gregor/internal/service/connect/behaviour"
 	"gregor/internal/service/connect/convert"
 )
 
@@ -64,6 +65,7 @@ func (rt *Runtime) newConverter(ctx context.Context, c connect.Config, name stri
 		return made, rt.unknownConverter(class)
 	}
 	made.class = known.Connector
+	settings, _ = behaviour.Adapt(p, settings)
 	if settings, err = p.Configure(settings); err == nil {
 		made.Converter, err = p.Converter(settings, name == "key.converter")
 	}
@@ -75,6 +77,7 @@ func (rt *Runtime) newHeaderConverter(class string, settings connect.Config) (co
 	if p.HeaderConverter == nil {
 		return nil, rt.unknownConverter(class)
 	}
+	settings, _ = behaviour.Adapt(p, settings)
 	settings, err := p.Configure(settings)
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gregor/connect"
+	"gregor/internal/service/connect/behaviour"
 	"gregor/internal/service/connect/secret"
 	"gregor/internal/service/connect/transform"
 )
@@ -23,6 +24,7 @@ type configured struct {
 	raw      connect.Config // as written
 	config   connect.Config // with secrets and defaults
 	secrets  secret.Set
+	without  behaviour.Disregarded // of the connector's own properties
 }
 
 func (c *configured) name() string { return c.raw["name"] }
@@ -47,9 +49,10 @@ func (rt *Runtime) configure(raw connect.Config) (*configured, error) {
 	return c, recovered(func() error {
 		var secretErr, ownErr, commonErr error
 		c.config, c.secrets, secretErr = secret.Resolve(raw, rt.worker, c.plugin.Settings, rt.access)
+		c.config, c.without = behaviour.Adapt(c.plugin, c.config)
 		c.config, ownErr = c.plugin.Configure(c.config)
 		common := append(CommonSettings(c.isSink()), c.topicCreationSettings()...)
-		c.config, commonErr = connect.Plugin{Settings: common}.Configure(c.config)
+		c.config, commonErr = connect.Plugin{Settings: common, Defaults: commonDefaults}.Configure(c.config)
 		c.settings = slices.Concat(common, c.plugin.Settings)
 		c.applyChainDefaults()
 		err := errors.Join(secretErr, commonErr, ownErr, c.checkOverrides(), c.checkOwnerPassword())

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"net/http"
+	"reflect"
 	"strings"
 	"unicode/utf8"
 
@@ -24,8 +25,8 @@ func (c *call) read(v any) error {
 	return c.decodeBody(text, v)
 }
 
-// decodeBody refuses a member that v does not have. Most members are optional, so skipping a misnamed one
-// would write a tombstone, commit other offsets or create another topic than the sender meant.
+// decodeBody skips a member that v does not have, unless it seems to be misnamed. Most members are optional, so skipping
+// that would write a tombstone, commit other offsets or create another topic than the sender meant.
 func (c *call) decodeBody(text []byte, v any) error {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
@@ -38,11 +39,17 @@ func (c *call) decodeBody(text []byte, v any) error {
 	if err := httpd.DecodeJSON(text, v); err != nil || strictErr == nil {
 		return err
 	}
+
+	name := misnamedMember(reflect.TypeOf(v), text)
+	if name == "" {
+		return nil
+	}
+
 	status := http.StatusUnprocessableEntity
 	if strings.HasPrefix(c.r.URL.Path, "/v3/") {
 		status = http.StatusBadRequest
 	}
-	return errorf(status, "The body has the %.200s.", strings.TrimPrefix(strictErr.Error(), "json: "))
+	return errorf(status, "The body has the unknown field %.200q.", name)
 }
 
 // checkList counts the elements of an array before memory is taken for them.

@@ -139,7 +139,11 @@ func (e encoder) encode(data json.RawMessage) ([]byte, error) {
 	case isNull(data):
 		return nil, nil
 	case e.format.hasSchema():
-		return e.schema.Encode(data, nil)
+		payload, err := e.schema.FromWiderJSON(data)
+		if err != nil {
+			return nil, err
+		}
+		return append(e.schema.AppendPrefix(make([]byte, 0, len(payload)+8), e.schema.ID, nil), payload...), nil
 	case e.format == formatJSON:
 		var compact bytes.Buffer
 		err := json.Compact(&compact, data)

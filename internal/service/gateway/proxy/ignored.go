@@ -7,19 +7,6 @@ import "encoding/json"
 // This file has the members of bodies that are accepted without effect. None of them can be a misnamed member that
 // decides which data is read or written.
 
-// tuningProperties are those of Kafka's consumer that change neither the records of an instance nor its offsets.
-var tuningProperties = []string{
-	"allow.auto.create.topics", "auto.commit.interval.ms", "check.crcs", "client.dns.lookup", "client.id", "client.rack",
-	"connections.max.idle.ms", "default.api.timeout.ms", "enable.metrics.push", "fetch.max.bytes", "fetch.max.wait.ms",
-	"group.instance.id", "group.protocol", "group.remote.assignor", "max.partition.fetch.bytes", "max.poll.interval.ms",
-	"max.poll.records", "metadata.max.age.ms", "metadata.recovery.rebootstrap.trigger.ms", "metadata.recovery.strategy",
-	"metric.reporters", "metrics.num.samples", "metrics.recording.level", "metrics.sample.window.ms",
-	"partition.assignment.strategy", "receive.buffer.bytes", "reconnect.backoff.max.ms", "reconnect.backoff.ms",
-	"request.timeout.ms", "retry.backoff.max.ms", "retry.backoff.ms", "send.buffer.bytes", "session.timeout.ms",
-	"socket.connection.setup.timeout.max.ms", "socket.connection.setup.timeout.ms",
-	"key.deserializer", "value.deserializer", // The member format decides.
-}
-
 // consumedOrigin lets a consumed record be produced as it is.
 type consumedOrigin struct {
 	Topic  string

@@ -142,7 +142,7 @@ func (c *call) readOffsets() (offsets, map[partition]*string, error) {
 		Offsets []struct {
 			partitionOffset
 			consumedData
-		}
+		} `body:"essential"`
 	}
 	if err := c.read(&req); err != nil || req.Offsets == nil {
 		return nil, nil, err

@@ -120,13 +120,11 @@ func createInstance(c *call) (any, error) {
 		if name == "enable.auto.commit" {
 			name = "auto.commit.enable"
 		}
-		if slices.Contains(tuningProperties, name) || name == "group.id" && value == c.path("group") {
-			continue
-		}
-		if name != "name" && name != "id" && !instanceProperties.Has(name) {
+		isKnown := name == "name" || name == "id" || instanceProperties.Has(name)
+		if !isKnown && isMisnamedProperty(name) || name == "group.id" && value != nil && value != c.path("group") {
 			return nil, errorf(codeConsumerConfig, "Invalid consumer configuration: %.100q is not known.", name)
 		}
-		if value != nil {
+		if isKnown && value != nil {
 			settings[name] = fmt.Sprint(value)
 		}
 	}

@@ -37,8 +37,9 @@ func (id *schemaID) UnmarshalJSON(text []byte) error {
 
 type recordV2 struct {
 	consumedOrigin
-	Key, Value json.RawMessage
-	Partition  *int32
+	Key       json.RawMessage
+	Value     json.RawMessage `body:"essential"`
+	Partition *int32
 }
 
 type offsetV2 struct {

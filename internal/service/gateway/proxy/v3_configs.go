@@ -88,7 +88,7 @@ func loadConfigs(c *call) (list []resource, err error) {
 type configChange struct {
 	configDetails
 	Name, Operation string
-	Value           any // people write numbers and booleans without quotes
+	Value           any `body:"essential"` // people write numbers and booleans without quotes
 }
 
 func (c configChange) text() *string {

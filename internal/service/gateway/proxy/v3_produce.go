@@ -19,22 +19,23 @@ import (
 const maxBatch = 1000
 
 type recordV3 struct {
-	Partition  *int32 `json:"partition_id"`
-	Headers    []header
-	Key, Value *dataV3
-	Timestamp  time.Time
-	ID         *string // of an entry of records:batch
+	Partition *int32 `json:"partition_id"`
+	Headers   []header
+	Key       *dataV3
+	Value     *dataV3 `body:"essential"`
+	Timestamp time.Time
+	ID        *string // of an entry of records:batch
 }
 
 type header struct {
-	Name  string `json:"name"`
-	Value []byte `json:"value"`
+	Name  string `json:"name" body:"essential"`
+	Value []byte `json:"value" body:"essential"`
 }
 
 type dataV3 struct {
 	schemaChoice
 	Type string
-	Data json.RawMessage
+	Data json.RawMessage `body:"essential"`
 }
 
 // report is the answer to one record.
@@ -102,8 +103,8 @@ func (c *call) prepare(ctx context.Context, text json.RawMessage) (*delivery, er
 	switch err := c.decodeBody(text, &sent); {
 	case err != nil:
 		return nil, err
-	case sent.ID != nil && !strings.HasSuffix(c.r.URL.Path, ":batch"):
-		return nil, errorf(http.StatusBadRequest, "Only an entry of records:batch has an id.")
+	case sent.ID != nil && sent.Key == nil && !strings.HasSuffix(c.r.URL.Path, ":batch"):
+		return nil, errorf(http.StatusBadRequest, "Only an entry of records:batch has an id; a record has a key.")
 	case sent.Key == nil && sent.Value == nil && sent.Headers == nil:
 		return nil, errorf(http.StatusBadRequest, `Expected a record such as {"value":{"type":"JSON","data":…}}.`)
 	case !sent.Timestamp.IsZero() && (sent.Timestamp.Unix() < 0 || sent.Timestamp.Year() > 2261):

@@ -29,6 +29,9 @@ type Options struct {
 	IndexedOneof bool // generate.index.for.unions
 	FlatOneof    bool // flatten.unions
 	KeepNull     bool // ignore.default.for.nullables
+
+	// WrapperStructs keeps RootWrapper from applying to fields, as in release 0.2.
+	WrapperStructs bool
 }
 
 const (
@@ -204,8 +207,8 @@ func (m mapper) elementSchema(f *field) *connect.Schema {
 		return m.enumSchema(f.Enum())
 	case f.Message() != nil:
 		f.message = m.message(f.Message())
-		s := f.message.valueSchema(m.Wrappers || m.RootWrapper)
-		if s.Kind != connect.KindStruct && f.message.isWrapper() {
+		s := f.message.valueSchema(m.Wrappers || m.RootWrapper && !m.WrapperStructs)
+		if s.Kind != connect.KindStruct && f.message.isWrapper() && !m.WrapperStructs {
 			// A field that is written back needs its wrapper, or null would become zero.
 			s.Params = map[string]string{typeParam: f.message.name}
 		}

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cluster
+
+import (
+	"fmt"
+	"regexp"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/broker/brokertest"
+	"gregor/connect"
+	"gregor/internal/cli/command"
+)
+
+func TestDoctorNamesWhatAnUpgradeChanges(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t)
+	b.Topic("connect-configs", 1)
+	b.Topic("connect-status", 1)
+	cl := b.Client()
+	const mysql = `"sql-sink","connection.url":"jdbc:mysql://db/d?useSSL=true&password=canary"`
+	for name, c := range map[string][2]string{
+		"old":      {`"s","value.converter":"AvroConverter","value.converter.proxy.host":"p"`, `"dev"`},
+		"tls":      {mysql, `"0.2.0"`},
+		"lost":     {mysql, `"0.4.0","behaviour":"unknown"`},
+		"upgraded": {mysql, `"0.4.0","behaviour":"0.3"`},
+		"java":     {mysql, `"10.8.0"`},
+	} {
+		config := kgo.KeyStringRecord("connector-"+name, `{"properties":{"connector.class":`+c[0]+`}}`)
+		config.Topic = "connect-configs"
+		status := kgo.KeyStringRecord("status-connector-"+name, `{"state":"RUNNING","version":`+c[1]+`}`)
+		status.Topic = "connect-status"
+		if err := cl.ProduceSync(t.Context(), config, status).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	all, err := kadm.NewClient(cl).ListTopics(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	sink := func() connect.Sink { return nil }
+	plugins := []connect.Plugin{{Name: "s", Sink: sink}, {Name: "sql-sink", Sink: sink}}
+	got := fmt.Sprint(checkUpgrade(t.Context(), &command.Env{Plugins: func() []connect.Plugin { return plugins }}, cl, all))
+
+	for pattern, want := range map[string]bool{
+		`old ok [^}]*behaviour: 0.2; still without effect: value.converter.proxy.host`: true,
+		`tls warning useSSL=true no longer`:                                            true,
+		`lost warning it is unknown`:                                                   true,
+		`lost warning useSSL|upgraded|java|canary|a broker runs`:                       false,
+	} {
+		if regexp.MustCompile(pattern).MatchString(got) != want {
+			t.Errorf("want a match of %s: %v, in %s", pattern, want, got)
+		}
+	}
+}
+
+func TestDoctorNamesTopicsThatAnUpgradeEmpties(t *testing.T) {
+	t.Parallel()
+	got := zeroRetentionFindings(kadm.ResourceConfigs{
+		{Name: "kept", Configs: []kadm.Config{{Key: "retention.bytes", Value: new("-1")}}},
+		{Name: "lost", Configs: []kadm.Config{{Key: "retention.bytes", Value: new("0")}}},
+	})
+	if !regexp.MustCompile(`problem .* empties lost set`).MatchString(fmt.Sprint(got)) {
+		t.Errorf("got %v, want a problem with topic lost alone", got)
+	}
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package server_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestConnectorKeepsItsVersionOfBehaviour(t *testing.T) {
+	const properties = `"connector.class":"numbers","name":"old","topic":"out"`
+	c := newCluster(t)
+	c.broker.Topic("connect-configs", 1, "cleanup.policy=compact")
+	c.broker.Topic("connect-status", 1, "cleanup.policy=compact")
+	for _, r := range [][3]string{
+		{"connect-configs", "connector-old", `{"properties":{` + properties + `}}`},
+		{"connect-status", "status-connector-old", `{"state":"RUNNING","worker_id":"w","generation":0,"version":"dev"}`},
+	} {
+		if err := c.client.ProduceSync(t.Context(), &kgo.Record{Topic: r[0], Key: []byte(r[1]), Value: []byte(r[2])}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	config := c.config()
+	config.Version = "0.4.0"
+
+	// The first worker overwrites the evidence.
+	first := c.launch(config)
+	await(t, func() string { return strings.Join(c.records("connect-status"), "\n") }, `status-connector-old .*"version":"0.4.0"`)
+	first.stop()
+
+	a := c.launch(config)
+	a.await("/gregor/status", `(RUNNING.*){2}"behaviour":"0.2"`)
+	a.want(`PUT /connectors/old/config {`+properties+`}`, `^200`)
+	a.want("GET /connectors/old/config", `^200 {`+properties+`}$`)
+	a.want("GET /connectors/old/tasks", `"connector.class":"numbers","name"`)
+	await(t, func() string { return strings.Join(c.records("connect-configs"), "\n") }, `connector-old .*"behaviour":"0.2"`)
+
+	a.want(`PATCH /connectors/old/config {"value.converter.json.decimal.format":"NUMERIC"}`, `^400 .*no effect.*gregor.behaviour`)
+	a.want(`PATCH /connectors/old/config {"gregor.behaviour":"9"}`, `^400 .*one of`)
+	a.want(`PATCH /connectors/old/config {"gregor.behaviour":"0.3"}`, `^200`)
+	a.want(`PATCH /connectors/old/config {"gregor.behaviour":null}`, `^200`)
+	a.want("GET /gregor/status", `"behaviour":"0.3"`)
+
+	a.want("DELETE /connectors/old", `^204`)
+	a.want(`PUT /connectors/old/config {`+properties+`}`, `^201`)
+	a.want("GET /gregor/status", `"behaviour":"0.4"`)
+}

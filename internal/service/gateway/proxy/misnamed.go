@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package proxy
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"gregor/internal/base/typo"
+)
+
+// This file tells a misnamed member of a body from an additional one. It follows the type as encoding/json does, whose
+// error names only the first unknown member, and not the object that has it.
+//
+// A field with the tag body:"essential" changes the meaning of a request when it is absent, as the value of a record does.
+
+// placementMembers decide where data is kept, so they are not skipped in a place where they have no effect.
+var placementMembers = []string{"partition", "partitionid", "replicationfactor"}
+
+// misnamedMember returns the name of an unknown member that may stand for an absent one, or "".
+func misnamedMember(t reflect.Type, text json.RawMessage) string {
+	switch {
+	case t.Kind() == reflect.Pointer:
+		return misnamedMember(t.Elem(), text)
+	case t.Kind() == reflect.Struct:
+		return misnamedInObject(t, text)
+	case t.Kind() != reflect.Slice || t.Elem().Kind() == reflect.Uint8:
+		return ""
+	}
+
+	var items []json.RawMessage
+	_ = json.Unmarshal(text, &items) // The body has been decoded before.
+	for _, item := range items {
+		if name := misnamedMember(t.Elem(), item); name != "" {
+			return name
+		}
+	}
+	return ""
+}
+
+func misnamedInObject(t reflect.Type, text json.RawMessage) string {
+	var members map[string]json.RawMessage
+	_ = json.Unmarshal(text, &members) // A time is a struct too, and has no members.
+
+	fields := slices.DeleteFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return f.Anonymous || !f.IsExported() })
+	absent := slices.Clone(fields)
+	var unknown []string
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		matches := func(f reflect.StructField) bool { return strings.EqualFold(memberName(f), name) }
+		i := slices.IndexFunc(fields, matches)
+		if i < 0 {
+			unknown = append(unknown, name)
+			continue
+		}
+
+		absent = slices.DeleteFunc(absent, matches)
+		if inner := misnamedMember(fields[i].Type, members[name]); inner != "" {
+			return inner
+		}
+	}
+
+	for _, name := range unknown {
+		if !isNull(members[name]) && mayStandFor(name, absent) {
+			return name
+		}
+	}
+	return ""
+}
+
+// isMisnamedProperty reports whether an unknown property of a consumer instance may stand for one that has an effect.
+func isMisnamedProperty(name string) bool {
+	for _, p := range instanceProperties {
+		if typo.Of(name, p.Name) {
+			return true
+		}
+	}
+	return typo.Of(name, "enable.auto.commit")
+}
+
+func memberName(f reflect.StructField) string {
+	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+	return cmp.Or(name, f.Name)
+}
+
+func mayStandFor(name string, absent []reflect.StructField) bool {
+	folded := typo.Fold(name)
+	return slices.Contains(placementMembers, folded) || slices.ContainsFunc(absent, func(f reflect.StructField) bool {
+		isShortForm := len(folded) > len("name") && strings.Contains(typo.Fold(memberName(f)), folded)
+		return f.Tag.Get("body") == "essential" || isShortForm || typo.Of(name, memberName(f))
+	})
+}
