@@ -155,9 +155,11 @@ func newFormat(c connect.Config, rowGroupBytes int) format.Format {
 	former := c.Behaviour() == connect.Behaviour02
 	switch shortClass(c.String("format.class")) {
 	case "avro":
-		return format.Avro(format.AvroOptions{
-			Codec: c.String("avro.codec"), Precision: c.Int(format.PrecisionSetting), KeepCase: former, PlainLongs: former,
-		})
+		o := format.AvroOptions{Codec: c.String("avro.codec"), Precision: c.Int(format.PrecisionSetting), KeepCase: former, PlainLongs: former}
+		if former && o.Precision == 64 {
+			o.Precision = 0
+		}
+		return format.Avro(o)
 	case "parquet":
 		return format.Parquet(format.ParquetOptions{
 			Codec: c.String("parquet.codec"), RowGroupBytes: rowGroupBytes, TimeType: c.String("gregor.parquet.time") == "time",

@@ -96,7 +96,8 @@ func (u *upgrade) addLocalSources() {
 	}))
 	u.Cleanup(target.Close)
 	u.cases["prometheus"] = upgradeCase{
-		settings: "prometheus-source topic=$N scrape.interval=1s scrape.targets=" + target.URL, varies: upgradeClock, count: 2,
+		settings: "prometheus-source topic=$N scrape.interval=1s scrape.targets=" + target.URL, count: 3,
+		varies: upgradeClock + `|_seconds","type":"gauge","value":[^,]+`,
 	}
 }
 
@@ -214,11 +215,12 @@ func (u *upgrade) addSourcesOf03() {
 		"\x0b\x00\x01\x00\x00\x00\x03web\x0b\x00\x02\x00\x00\x00\x02hi\x00\x00"
 	u.cases["scribe"] = u.listener("scribe-source scribe.port", "tcp", string(binary.BigEndian.AppendUint32(nil, uint32(len(call))))+call)
 
-	u.db.exec(u.bridge, "CREATE TABLE captured (state text DEFAULT 'new', day date, price numeric(6,2), at timestamp)")
+	u.db.exec(u.bridge, "CREATE TABLE captured (state text DEFAULT 'new', day date, price numeric(6,2), at timestamp)",
+		"ALTER TABLE captured REPLICA IDENTITY FULL")
 	u.cases["cdc.public.captured"] = upgradeCase{
 		settings: "postgres-cdc topic.prefix=cdc table.include.list=public.captured database.hostname=127.0.0.1 database.dbname=postgres " +
-			"transforms=row transforms.row.type=ExtractNewRecordState database.user=" + localpostgres.User +
-			" database.port=" + u.postgres.Port + upgradeEnvelope,
+			"publication.autocreate.mode=filtered transforms=row transforms.row.type=ExtractNewRecordState" +
+			" database.user=" + localpostgres.User + " database.port=" + u.postgres.Port + upgradeEnvelope,
 		feed: func() {
 			u.db.exec(u.bridge, "INSERT INTO captured VALUES (NULL, '2020-02-29', 1.5, '2020-02-29 01:02:03')")
 		},

@@ -29,7 +29,7 @@ import (
 )
 
 // TestStoredConnectorsAcrossAnUpgrade gives each connector the same input under a release and under this version, and
-// compares what it writes. The short form leaves out the classes that need another server than PostgreSQL.
+// compares what it writes. The short form has only the newest release, and no server but PostgreSQL.
 func TestStoredConnectorsAcrossAnUpgrade(t *testing.T) {
 	programs, err := localpostgres.Programs()
 	fixture.Check(t, err)
@@ -42,7 +42,7 @@ func TestStoredConnectorsAcrossAnUpgrade(t *testing.T) {
 		servers = startUpgradeServers(t)
 	}
 
-	for _, release := range [][2]string{{"0.2", "4b3a7a47"}, {"0.3", "6f48fae2"}} {
+	for _, release := range fixture.Cases([][2]string{{"0.3", "6f48fae2"}}, [2]string{"0.2", "4b3a7a47"}) {
 		t.Run(release[0], func(t *testing.T) {
 			u := newUpgrade(t, release[0], release[1], postgres)
 			u.addLocalSources()

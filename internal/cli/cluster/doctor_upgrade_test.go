@@ -20,7 +20,12 @@ func TestDoctorNamesWhatAnUpgradeChanges(t *testing.T) {
 	b := brokertest.Start(t)
 	b.Topic("connect-configs", 1)
 	b.Topic("connect-status", 1)
-	cl := b.Client()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+
 	const mysql = `"sql-sink","connection.url":"jdbc:mysql://db/d?useSSL=true&password=canary"`
 	for name, c := range map[string][2]string{
 		"old":      {`"s","value.converter":"AvroConverter","value.converter.proxy.host":"p"`, `"dev"`},

@@ -25,7 +25,7 @@ const avroBlockBytes = 256 << 10
 // AvroOptions configures the Avro format.
 type AvroOptions struct {
 	Codec      string // null, deflate, snappy or zstandard
-	Precision  int    // of decimals that declare none
+	Precision  int    // of decimals that declare none; 0 leaves them to the converter, which says 64 and checks nothing
 	KeepCase   bool   // see ParquetOptions
 	PlainLongs bool   // times that Connect lacks, such as timestamp-micros, lose their logical type
 }

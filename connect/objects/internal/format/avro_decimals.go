@@ -28,13 +28,13 @@ func undeclaredScale(s *connect.Schema) (scale int32, ok bool) {
 	return scale, precision == 0 && scale >= 0
 }
 
-// withPrecision returns a copy of a finite schema in which each decimal has a precision.
+// withPrecision returns a copy of a finite schema in which each decimal has a precision, unless that is 0.
 func withPrecision(s *connect.Schema, precision int) (_ *connect.Schema, err error) {
 	if s == nil {
 		return nil, nil
 	}
 	c := *s
-	if scale, undeclared := undeclaredScale(s); undeclared {
+	if scale, undeclared := undeclaredScale(s); undeclared && precision > 0 {
 		if int(scale) > precision {
 			return nil, fmt.Errorf("a decimal with the scale %d does not fit the precision %d; %s", scale, precision, precisionAdvice)
 		}
@@ -58,7 +58,7 @@ func withPrecision(s *connect.Schema, precision int) (_ *connect.Schema, err err
 // digitsCheck returns a function that refuses a value with a decimal that has more digits than withPrecision declares for it.
 // It is nil if a finite schema has no such decimal.
 func digitsCheck(s *connect.Schema, precision int) func(v any) error {
-	if s == nil {
+	if s == nil || precision == 0 {
 		return nil
 	}
 	check := physicalDigitsCheck(s, precision)
