@@ -12,7 +12,8 @@ import (
 func TestFilesKeepTheSchemasOf02(t *testing.T) {
 	price, _ := connect.ParseDecimal("10.00")
 	micros := &connect.Schema{
-		Kind: connect.KindInt64, Name: "io.debezium.time.MicroTimestamp", Params: map[string]string{"avro.logical.type": "timestamp-micros"},
+		Kind: connect.KindInt64, Name: "io.debezium.time.MicroTimestamp",
+		Params: map[string]string{"avro.logical.type": "timestamp-micros"},
 	}
 	cases := connect.Data{Value: map[string]any{"id": "a", "ID": "b"}}
 

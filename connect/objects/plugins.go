@@ -103,7 +103,8 @@ func HDFS() connect.Plugin {
 				"topic.capture.groups.regex", "hive.metastore.uris", "hive.conf.dir", "hive.home", "hive.database", "hive.table.name",
 				"confluent.*")),
 		Validate: func(c connect.Config) error {
-			return errors.Join(validate(c), checkNoPlaceholder(c), requiredIf(c, !c.Has("store.url"), "unless store.url is set", "hdfs.url"),
+			return errors.Join(validate(c), checkNoPlaceholder(c),
+				requiredIf(c, !c.Has("store.url"), "unless store.url is set", "hdfs.url"),
 				requiredIf(c, c.Bool("hdfs.authentication.kerberos"), "for Kerberos", "connect.hdfs.principal", "connect.hdfs.keytab"))
 		},
 		Isolated: connect.Always,

@@ -155,7 +155,9 @@ func newFormat(c connect.Config, rowGroupBytes int) format.Format {
 	former := c.Behaviour() == connect.Behaviour02
 	switch shortClass(c.String("format.class")) {
 	case "avro":
-		o := format.AvroOptions{Codec: c.String("avro.codec"), Precision: c.Int(format.PrecisionSetting), KeepCase: former, PlainLongs: former}
+		o := format.AvroOptions{
+			Codec: c.String("avro.codec"), Precision: c.Int(format.PrecisionSetting), KeepCase: former, PlainLongs: former,
+		}
 		if former && o.Precision == 64 {
 			o.Precision = 0
 		}

@@ -114,7 +114,8 @@ func (u *upgrade) addLocalSinks() {
 		message M { google.protobuf.StringValue s = 1; oneof o { int32 a = 2; } }`
 	u.cases["file-sink"] = upgradeCase{
 		settings: "file-sink topics=$N value.converter=ProtobufConverter value.converter.flatten.unions=true file=" + u.folder.File("out"),
-		feed:     u.produce("file-sink", u.framed("file-sink", "PROTOBUF", wrapper, "\x00\x0a\x03\x0a\x01a\x10\x01")), output: u.linesOf("out"),
+		feed:     u.produce("file-sink", u.framed("file-sink", "PROTOBUF", wrapper, "\x00\x0a\x03\x0a\x01a\x10\x01")),
+		output:   u.linesOf("out"),
 	}
 
 	endpoint := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

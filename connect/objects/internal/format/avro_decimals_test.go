@@ -39,7 +39,8 @@ func TestAvroDecimalsWithoutAPrecision(t *testing.T) {
 		}
 		file(t, Avro(AvroOptions{Codec: "null", Precision: 64}), s, value)
 	}
-	_, _, err := Avro(AvroOptions{Codec: "null", Precision: 38}).Spool(nil, "t", connect.Data{Schema: connect.DecimalSchema(39), Value: decimal("0")})
+	_, _, err := Avro(AvroOptions{Codec: "null", Precision: 38}).Spool(nil, "t",
+		connect.Data{Schema: connect.DecimalSchema(39), Value: decimal("0")})
 	if !strings.Contains(fmt.Sprint(err), "the scale 39") {
 		t.Errorf("a scale above the precision: error %v, want one that names it", err)
 	}

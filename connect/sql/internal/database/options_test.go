@@ -15,7 +15,8 @@ func TestUseSSLNeverFallsBackToClearText(t *testing.T) {
 		{"0.3", "&requireSSL=false", "require"}, {"0.3", "&sslMode=PREFERRED", "require"},
 		{"0.3", "&sslMode=DISABLED", "disable"}, {"0.4", "&sslMode=DISABLED", "refused"},
 	} {
-		s, err := Configure(t.Context(), connect.Config{"connection.url": "jdbc:mysql://a/d?useSSL=true" + c[1], connect.BehaviourProperty: c[0]})
+		config := connect.Config{"connection.url": "jdbc:mysql://a/d?useSSL=true" + c[1], connect.BehaviourProperty: c[0]}
+		s, err := Configure(t.Context(), config)
 		got, _ := s.tlsMode()
 		if err != nil {
 			got = "refused"

@@ -55,7 +55,10 @@ func differenceOf(p connect.Plugin) difference {
 			defaults:  connect.Config{"gregor.unroutable": "reject"},
 		}
 	case "activemq-source", "activemq-sink":
-		return difference{harmless: []string{"behavior.on.error"}, refused: []string{"character.encoding", "jms.message.format.schemas.enable"}}
+		return difference{
+			harmless: []string{"behavior.on.error"},
+			refused:  []string{"character.encoding", "jms.message.format.schemas.enable"},
+		}
 	case "syslog-source":
 		return difference{
 			harmless:  []string{"syslog.tcp.max.frame.size"},
@@ -163,7 +166,9 @@ func Adapt(p connect.Plugin, given connect.Config) (c connect.Config, without Di
 func removeRefused(p connect.Plugin, c connect.Config, candidates []string) (removed []string) {
 	for slices.ContainsFunc(candidates, c.Has) {
 		_, err := p.Configure(c)
-		i := slices.IndexFunc(candidates, func(name string) bool { return c.Has(name) && blames(err, name) || name == sumTypes && c.Bool(name) })
+		i := slices.IndexFunc(candidates, func(name string) bool {
+			return c.Has(name) && blames(err, name) || name == sumTypes && c.Bool(name)
+		})
 		if i < 0 {
 			break
 		}

@@ -149,8 +149,8 @@ func needs03(c connect.Config) bool {
 	}
 
 	added := []string{
-		"postgres-cdc", "csv-source", "json-source", "schemaless-json-source", "line-delimited-source", "elasticsearch-sink", "scribe-source",
-		"mirror-", "Postgres", "SpoolDir", "ElasticsearchSink", "Mirror",
+		"postgres-cdc", "csv-source", "json-source", "schemaless-json-source", "line-delimited-source", "elasticsearch-sink",
+		"scribe-source", "mirror-", "Postgres", "SpoolDir", "ElasticsearchSink", "Mirror",
 	}
 	class := simpleName(c.String("connector.class"))
 	if slices.ContainsFunc(added, func(prefix string) bool { return strings.HasPrefix(class, prefix) }) {

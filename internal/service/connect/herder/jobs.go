@@ -112,7 +112,8 @@ func (h *Herder) start(j plan.Job, c store.Connector, b connect.Behaviour) *inst
 	switch {
 	case j.IsTask():
 		in.handle = h.Runtime.StartTask(task.Spec{
-			Connector: j.Connector, Index: j.Task, ConnectorConfig: WithBehaviour(c.TasksFrom, b), Config: c.Tasks[j.Task], Paused: in.paused,
+			Connector: j.Connector, Index: j.Task, ConnectorConfig: WithBehaviour(c.TasksFrom, b),
+			Config: c.Tasks[j.Task], Paused: in.paused,
 			OnStatus:       h.statusListener(&h.counters.tasks),
 			OnTopic:        func(topic string) { h.trackTopic(in, topic) },
 			BeforeProducer: func(ctx context.Context) error { return h.requestFencing(ctx, j.Connector, c.TasksRevision) },

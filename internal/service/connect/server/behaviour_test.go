@@ -18,7 +18,8 @@ func TestConnectorKeepsItsVersionOfBehaviour(t *testing.T) {
 		{"connect-configs", "connector-old", `{"properties":{` + properties + `}}`},
 		{"connect-status", "status-connector-old", `{"state":"RUNNING","worker_id":"w","generation":0,"version":"dev"}`},
 	} {
-		if err := c.client.ProduceSync(t.Context(), &kgo.Record{Topic: r[0], Key: []byte(r[1]), Value: []byte(r[2])}).FirstErr(); err != nil {
+		record := &kgo.Record{Topic: r[0], Key: []byte(r[1]), Value: []byte(r[2])}
+		if err := c.client.ProduceSync(t.Context(), record).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 	}
