@@ -101,6 +101,9 @@ type Column struct {
 	AutoIncrement, Primary bool
 	IsArray                bool
 	Element                Type
+	// TypeName is PostgreSQL's name for the type, or for that of the elements. In a column to create it is SQL that
+	// overrides Type there, so it must never be text from a record.
+	TypeName string
 
 	origin string // It identifies the column of a table from which a result of PostgreSQL takes the values.
 }

@@ -156,6 +156,8 @@ func (d *Dialect) AddColumn(t Table, c Column) string {
 func (d *Dialect) definition(c Column, isKey bool) string {
 	sqlType := d.types[c.Type]
 	switch {
+	case d.isPostgres && c.TypeName != "":
+		sqlType = c.TypeName
 	case d.isPostgres && c.Variant == Instant:
 		sqlType = "TIMESTAMPTZ"
 	case d.isPostgres:

@@ -34,7 +34,8 @@ var Postgres = Dialect{
 		WHERE nspname !~ '^(pg_|information_schema$)' AND ($1::text = '' OR nspname LIKE $2) AND has_table_privilege(c.oid, 'SELECT') ORDER BY 1, 2`,
 	columnsQuery: `SELECT attname, attnotnull::int, (pg_get_serial_sequence(attrelid::regclass::text, attname) IS NOT NULL)::int,
 			EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND indisprimary AND attnum = ANY (indkey))::int,
-			CASE WHEN t.typcategory = 'A' THEN COALESCE(NULLIF(e.typbasetype, 0), e.oid) END
+			CASE WHEN t.typcategory = 'A' THEN COALESCE(NULLIF(e.typbasetype, 0), e.oid) END,
+			CASE WHEN t.typcategory = 'A' THEN e.typname ELSE t.typname END
 		FROM pg_attribute JOIN pg_type declared ON declared.oid = atttypid
 			JOIN pg_type t ON t.oid = COALESCE(NULLIF(declared.typbasetype, 0), declared.oid) LEFT JOIN pg_type e ON e.oid = t.typelem
 		WHERE attrelid = to_regclass(concat_ws('.', quote_ident(nullif($1, '')), quote_ident($2))) AND attnum > 0 AND NOT attisdropped`,
@@ -186,8 +187,11 @@ func postgresColumn(f pgconn.FieldDescription) Column {
 	return c
 }
 
-// refinePostgresColumn takes the OID of the elements, if the column is an array.
+// refinePostgresColumn takes the OID of the elements, if the column is an array, and the name of the type.
 func refinePostgresColumn(c *Column, details []string) {
+	if len(details) > 1 {
+		c.TypeName = details[1]
+	}
 	if oid, err := strconv.ParseUint(details[0], 10, 32); err == nil {
 		c.IsArray = true
 		c.Element = postgresTypes[uint32(oid)]

@@ -15,7 +15,7 @@ import (
 )
 
 // The numbers that stand for infinity and -infinity in a timestamp. PostgreSQL's JDBC driver uses them as milliseconds,
-// and Debezium in every unit.
+// and older versions of Debezium in every unit.
 const (
 	InfiniteFuture = 9223372036825200000
 	InfinitePast   = -9223372036832400000
@@ -32,12 +32,13 @@ func Infinity(n int64) string {
 	return ""
 }
 
-// InfiniteDate is [Infinity] for days since 1970. Both numbers are beyond the dates of either database.
+// InfiniteDate is [Infinity] for days since 1970. The second number of each pair is Debezium's.
+// All are beyond the dates of either database.
 func InfiniteDate(days int64) string {
 	switch days {
-	case math.MaxInt32:
+	case math.MaxInt32, 2146033979:
 		return "infinity"
-	case math.MinInt32:
+	case math.MinInt32, -2147472691:
 		return "-infinity"
 	}
 	return ""

@@ -36,6 +36,10 @@ func (e encoder) argument(d connect.Data, column database.Column) (any, error) {
 	if isTemporal(column) {
 		return e.temporal(d, column)
 	}
+	if literal, ok, err := postgresLiteral(d, column.TypeName); ok {
+		return literal, err
+	}
+
 	switch v := d.Value.(type) {
 	case bool:
 		return boolean(v, column), nil
@@ -122,7 +126,7 @@ func (e encoder) array(d connect.Data, column database.Column) (any, error) {
 	case string:
 		return v, nil
 	case []any:
-		element := database.Column{Type: column.Element, Variant: column.Variant, Zone: e.zone}
+		element := database.Column{Type: column.Element, Variant: column.Variant, Zone: e.zone, TypeName: column.TypeName}
 		literal, err := e.appendArray(nil, v, d.Schema, element)
 		return string(literal), err
 	}
@@ -135,10 +139,15 @@ func (e encoder) appendArray(literal []byte, items []any, schema *connect.Schema
 	if schema != nil {
 		schema = schema.Elem
 	}
+	delimiter := byte(',')
+	if element.TypeName == "box" {
+		delimiter = ';'
+	}
+
 	literal = append(literal, '{')
 	for i, item := range items {
 		if i > 0 {
-			literal = append(literal, ',')
+			literal = append(literal, delimiter)
 		}
 		if inner, ok := item.([]any); ok && element.Type != database.JSON {
 			literal, err = e.appendArray(literal, inner, schema, element)

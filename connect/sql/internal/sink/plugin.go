@@ -29,13 +29,16 @@ const (
 	keyValue  = "record_value"
 )
 
-const stringColumnSetting = "string.output.value.column.name"
+const (
+	pluginName          = "sql-sink"
+	stringColumnSetting = "string.output.value.column.name"
+)
 
 // Plugin returns the SQL sink.
 func Plugin() connect.Plugin {
 	const list, boolean = connect.SettingList, connect.SettingBoolean
 	return connect.Plugin{
-		Name:    "sql-sink",
+		Name:    pluginName,
 		Classes: []connect.Class{{Connector: "io.confluent.connect.jdbc.JdbcSinkConnector", Task: "io.confluent.connect.jdbc.sink.JdbcSinkTask"}},
 		Doc:     "Writes records to tables of PostgreSQL, MariaDB or MySQL, at least once or exactly once.",
 		Settings: slices.Concat(database.Settings(), []connect.Setting{
@@ -47,7 +50,7 @@ func Plugin() connect.Plugin {
 			{Name: stringColumnSetting, Doc: "The column for a value that is a string. Without it, such a value is a bad record."},
 			{Name: "timestamp.fields.list", Type: list, Doc: "Fields of the value that are timestamps, as numbers or text, although their schema does not say so."},
 			{Name: "timestamp.precision.mode", Default: "microseconds", OneOf: []string{"microseconds", "nanoseconds"}, Doc: "The unit of the numbers in those fields."},
-			{Name: "replace.null.with.default", Type: boolean, Default: "true", Doc: "Write a field's default instead of null."},
+			{Name: "replace.null.with.default", Type: boolean, Default: "true", Doc: "Write a field's default instead of null. Under the name sql-sink it is false from gregor.behaviour=0.4 on, also in converters and transforms."},
 			{Name: "trim.sensitive.log", Type: boolean, Default: "false", Doc: "Leave out of errors why a record was refused, since that may quote its values."},
 			{Name: "delete.enabled", Type: boolean, Default: "false", Doc: "Delete the row when the value is null. Needs pk.mode=record_key."},
 			{Name: "auto.create", Type: boolean, Default: "false", Doc: "Create missing tables."},
@@ -56,9 +59,11 @@ func Plugin() connect.Plugin {
 			{Name: "quote.sql.identifiers", Default: "always", OneOf: []string{"always", "never"}, Doc: "With never, PostgreSQL's names are in lower case. They are quoted in any case."},
 			{Name: "gregor.offsets.table", Doc: "A table for the offsets, written in the same transaction as the rows: exactly once."},
 		}, remote.Ignored("max.retries", "retry.backoff.ms", "table.types", "date.timezone", "mssql.use.merge.holdlock")),
-		Validate: validate,
-		Isolated: connect.Always,
-		Sink:     func() connect.Sink { return connector{} },
+		Validate:      validate,
+		Defaults:      nullDefaults,
+		ChainDefaults: nullDefaults,
+		Isolated:      connect.Always,
+		Sink:          func() connect.Sink { return connector{} },
 	}
 }
 

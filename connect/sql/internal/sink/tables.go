@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/connect"
 	"gregor/connect/internal/remote"
 	"gregor/connect/sql/internal/database"
 )
@@ -23,6 +24,7 @@ func (t *task) prepareTables(ctx context.Context, changes []change) error {
 			}
 		}
 		t.warnOfPaddedKeys(&changes[i])
+		t.warnOfDefaults(&changes[i])
 	}
 	return nil
 }
@@ -109,7 +111,7 @@ func (t *task) definitions(c *change, missing []field, later []change) (ddl []da
 	var columns []database.Column
 	var keys []string
 	for _, f := range missing {
-		column := columnFor(f)
+		column := columnFor(t.asKnown(f))
 		column.Name = t.mapping.fold(f.name)
 		if err := t.dialect.CheckName(column.Name); err != nil {
 			return nil, err
@@ -126,6 +128,16 @@ func (t *task) definitions(c *change, missing []field, later []change) (ddl []da
 		return []database.Statement{{SQL: t.dialect.CreateTable(c.table, columns, keys)}}, nil
 	}
 	return ddl, nil
+}
+
+// asKnown hides Debezium's logical types from a connector of 0.2, which goes on creating columns for their plain values.
+func (t *task) asKnown(f field) field {
+	isDebeziums := strings.HasPrefix(nameOf(f.Schema), "io.debezium.") && !slices.Contains(t.mapping.timestampFields, f.name)
+	if isDebeziums && t.config.Behaviour() == connect.Behaviour02 {
+		f.Schema = new(*f.Schema)
+		f.Schema.Name = ""
+	}
+	return f
 }
 
 // hasFloat looks ahead, since JSON writes the price 10.00 as 10.

@@ -28,6 +28,7 @@ type task struct {
 	columns         map[database.Table][]database.Column
 	canRollBack     map[database.Table]bool
 	warnedOfPadding bool
+	watchesDefaults bool // It is set if null may be replaced, until the task has warned of that.
 	hasCommitted    bool // It is set if the last COMMIT succeeded.
 }
 
@@ -38,7 +39,7 @@ func (connector) Open(ctx context.Context, c connect.Config, runtime connect.Tas
 	}
 	t := &task{
 		Sink: remote.Sink{Task: runtime}, encoder: encoder{conn.Dialect(), server.Zone, server.Calendar},
-		config: c, mapping: newMapping(c, conn.Dialect()),
+		config: c, mapping: newMapping(c, conn.Dialect()), watchesDefaults: !keepsNull(c),
 		server: server, conn: conn, columns: map[database.Table][]database.Column{}, canRollBack: map[database.Table]bool{},
 	}
 	if names := database.ParseTables(c.String("gregor.offsets.table")); len(names) > 0 {

@@ -3,6 +3,7 @@
 package sink
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"reflect"
@@ -64,6 +65,13 @@ func (e encoder) count(n int64, logical logicalType, column database.Column) (an
 	if infinity := database.Infinity(n); infinity != "" {
 		return e.infinite(infinity)
 	}
+	switch { // Debezium marks infinity like this in microseconds and nanoseconds.
+	case n == math.MaxInt64 && column.Type != database.Time:
+		return e.infinite("infinity")
+	case n == math.MinInt64 && column.Type != database.Time:
+		return e.infinite("-infinity")
+	}
+
 	if logical.unit == 0 {
 		return e.plainCount(n, column)
 	}
@@ -158,6 +166,8 @@ const (
 var (
 	timestampText = compileOnce(`(?i)^` + datePattern + `[T ]` + clockPattern + offsetPattern + namePattern + `$`)
 	clockText     = compileOnce(`(?i)^` + clockPattern + offsetPattern + `$`)
+	// expandedText matches the years outside 1 to 9999 as ISO 8601 has them, in UTC. Neither database reads that form.
+	expandedText = compileOnce(`^([+-]\d{4,9}|0000)(-\d\d-\d\d)(T[\d:.]+)?Z$`)
 	// zonelessText matches other spellings in which nothing can be a zone: none has more after its time than AM, PM or an era.
 	zonelessText = compileOnce(`(?i)^(-?infinity|-\d+:\d+:[\d.]+|(\d{8}|\d{14}|\d+[-/. ]\w+[-/. ]\d+|[a-z]+ \d+,? \d+)?` +
 		`([T ,]*\d+:\d+(:\d+(\.\d+)?)?( ?[AP]M)?)?( BC)?)$`)
@@ -170,6 +180,10 @@ func compileOnce(pattern string) func() *regexp.Regexp {
 // temporalText applies the offset that a text has, because a column without a time zone would drop it.
 func (e encoder) temporalText(text string, column database.Column) (any, error) {
 	text = strings.TrimSpace(text)
+	if t, ok := parseExpandedYear(text); ok {
+		return e.distant(t, column)
+	}
+
 	if column.Type == database.Date { // The day counts as it is written. Debezium puts a Z after it.
 		if len(text) == len("2006-01-02Z") {
 			text = strings.TrimSuffix(text, "Z")
@@ -177,6 +191,9 @@ func (e encoder) temporalText(text string, column database.Column) (any, error) 
 		if _, err := strconv.ParseInt(text, 10, 64); err != nil || len(text) == len("20060102") {
 			return text, nil //nolint:nilerr // a date that is no count of days is left to the database
 		}
+	}
+	if column.Type == database.Time && text == "24:00:00Z" {
+		return "24:00:00", nil
 	}
 	if t, ok := e.parseText(text, column); ok {
 		return e.instant(t, column)
@@ -186,6 +203,31 @@ func (e encoder) temporalText(text string, column database.Column) (any, error) 
 		return text, nil
 	}
 	return nil, fmt.Errorf("%.40q is not in a known form of a time; use RFC 3339, or the transform TimestampConverter", text)
+}
+
+func parseExpandedYear(text string) (time.Time, bool) {
+	if text == "" || text[0] > '0' { // The signs precede the digits, so this spares ordinary years the expression.
+		return time.Time{}, false
+	}
+	match := expandedText().FindStringSubmatch(text)
+	if match == nil {
+		return time.Time{}, false
+	}
+
+	// Go parses years of four digits only. The calendar repeats every 400 years, so an equivalent year stands in.
+	year, _ := strconv.Atoi(match[1]) // The pattern allows only a few digits.
+	substitute := 2400 + year%400
+	t, err := time.Parse(time.RFC3339Nano, strconv.Itoa(substitute)+match[2]+cmp.Or(match[3], "T00:00:00")+"Z")
+	return t.AddDate(year-substitute, 0, 0), err == nil
+}
+
+// distant converts a time that may be one of Debezium's stand-ins for infinity.
+func (e encoder) distant(t time.Time, column database.Column) (any, error) {
+	days := t.Unix() / int64(day/time.Second)
+	if infinity := cmp.Or(database.Infinity(t.UnixMilli()), database.InfiniteDate(days)); infinity != "" {
+		return e.infinite(infinity)
+	}
+	return e.instant(t, column)
 }
 
 func (e encoder) parseText(text string, column database.Column) (time.Time, bool) {

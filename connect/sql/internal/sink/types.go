@@ -89,6 +89,7 @@ func columnFor(f field) database.Column {
 		c.Variant = logical.variant
 		c.Scale = logical.scale
 	}
+	c.TypeName = builtinType(schema.Params[typeParam])
 	return c
 }
 

@@ -41,6 +41,7 @@ type Type struct {
 type Options struct {
 	Decimal, Time, Binary, Hstore, Interval string // These are the values of the properties that end in "mode".
 
+	Exact          bool // It is set if every value must be restorable, even where that differs from Debezium.
 	IncludeUnknown bool
 	Placeholder    []byte
 	MoneyScale     int32 // It is the scale in records.
@@ -94,6 +95,10 @@ const dataPackage = "io.debezium.data."
 
 // New returns the codec of a column, or false if records omit columns of its type.
 func (o Options) New(c Column) (Codec, bool) {
+	if o.Exact {
+		return o.exact(c.Type), true
+	}
+
 	codec, ok := o.forType(c.Type)
 	if !ok {
 		return Codec{}, false
