@@ -61,6 +61,7 @@ func prepare(ctx context.Context, server *localpostgres.Server) error {
 		{"postgres", "CREATE DATABASE shop"},
 		{"postgres", "CREATE DATABASE reports"},
 		{"shop", `CREATE TABLE customers (id int PRIMARY KEY, name text NOT NULL, balance numeric(10, 2));
+			ALTER TABLE customers REPLICA IDENTITY FULL;
 			INSERT INTO customers VALUES (1, 'Ada', 10), (2, 'Grace', 20.5)`},
 	} {
 		if _, err := execute(ctx, server, step[0], step[1]); err != nil {
@@ -75,13 +76,14 @@ func connectors(port string) []connect.Config {
 		{
 			"name": "shop", "connector.class": "postgres-cdc", "topic.prefix": "shop", "table.include.list": "public.customers",
 			"database.hostname": "127.0.0.1", "database.port": port, "database.user": localpostgres.User, "database.dbname": "shop",
+			"publication.autocreate.mode": "filtered", "gregor.exact.copy": "true",
 		},
 		{
 			"name": "reports", "connector.class": "sql-sink", "topics": topic,
 			"connection.url": "jdbc:postgresql://127.0.0.1:" + port + "/reports", "connection.user": localpostgres.User,
 			"table.name.format": "customers", "auto.create": "true", "insert.mode": "upsert", "pk.mode": "record_key",
-			"delete.enabled": "true",
-			"transforms":     "row", "transforms.row.type": "ExtractNewRecordState",
+			"delete.enabled": "true", "auto.evolve": "true",
+			"transforms": "row", "transforms.row.type": "ExtractNewRecordState",
 		},
 	}
 	for _, c := range both { // The schemas carry the columns' types to the copy.

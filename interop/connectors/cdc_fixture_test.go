@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"os"
 	"strings"
 	"testing"
 
@@ -35,6 +36,27 @@ func cdcDebian(t *testing.T) string {
 	programs, err := localpostgres.Programs()
 	fixture.Check(t, err)
 	return programs
+}
+
+// cdcVersions returns the folders of the servers' programs.
+func cdcVersions(t *testing.T) map[string]string {
+	versions := map[string]string{"debian": cdcDebian(t)}
+	if os.Getenv("INTEROP_DEBEZIUM") != "" {
+		versions["newest"] = fixture.Cache("postgres-18", "bin")
+	}
+	return versions
+}
+
+// emptied returns a session for a subtest, with nothing left of the one before.
+func (s cdcServer) emptied(t *testing.T) cdcServer {
+	s = cdcSession(t, s.server, "postgres")
+	s.dropSlots()
+	s.sql("DROP SCHEMA public CASCADE; CREATE SCHEMA public; DROP PUBLICATION IF EXISTS dbz_publication")
+	return s
+}
+
+func (s cdcServer) isVersion(least int) bool {
+	return s.sql(fmt.Sprint("SELECT current_setting('server_version_num')::int / 10000 >= ", least))[0] == "t"
 }
 
 func cdcStart(t *testing.T, programs string, settings ...string) cdcServer {
@@ -230,6 +252,11 @@ func (c *cdcTask) wantFailure(texts ...string) {
 			c.Fatalf("the task fails with %q, want %q in it", err, text)
 		}
 	}
+}
+
+func (c *cdcTask) wantStatus(text string) {
+	c.Helper()
+	await.Until(c.T, "a status with "+text, func() (bool, string) { return strings.Contains(c.WaitingFor(), text), c.WaitingFor() })
 }
 
 func (c *cdcTask) wantWarning(text, subject string) {

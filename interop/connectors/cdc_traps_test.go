@@ -25,19 +25,13 @@ import (
 // TestChangeCapture has a case for each way in which reading PostgreSQL's log can lose or distort changes.
 // It runs alone, because one case measures the heap.
 func TestChangeCapture(t *testing.T) {
-	versions := map[string]string{"debian": cdcDebian(t)}
-	if os.Getenv("INTEROP_DEBEZIUM") != "" {
-		versions["newest"] = fixture.Cache("postgres-18", "bin")
-	}
-	for version, programs := range versions {
+	for version, programs := range cdcVersions(t) {
 		t.Run(version, func(t *testing.T) {
 			server := cdcStart(t, programs)
 			for name, test := range cdcTraps {
 				t.Run(name, func(t *testing.T) {
-					s := cdcSession(t, server.server, "postgres")
-					s.dropSlots()
-					s.sql("DROP SCHEMA public CASCADE; CREATE SCHEMA public; DROP PUBLICATION IF EXISTS dbz_publication",
-						"CREATE TABLE items (id int PRIMARY KEY, n int NOT NULL DEFAULT 0)")
+					s := server.emptied(t)
+					s.sql("CREATE TABLE items (id int PRIMARY KEY, n int NOT NULL DEFAULT 0)")
 					test(s)
 				})
 			}
@@ -54,6 +48,10 @@ var cdcTraps = map[string]func(cdcServer){
 	"young publication": cdcYoungPublication, "table added later": cdcTableAddedLater, "interrupted snapshot": cdcInterruptedSnapshot,
 	"rewritten table": cdcRewrittenTable, "other plugin": cdcOtherPlugin, "slot in use": cdcSlotInUse, "bad rows": cdcBadRows,
 	"snapshot options": cdcSnapshotOptions, "shutdown": cdcShutdown, "swapped tables": cdcSwappedTables,
+	"Debezium's forms": cdcDebeziumForms, "copy anew": cdcCopyAnew, "renamed key": cdcRenamedKey, "shared topic": cdcSharedTopic,
+	"shared publication": cdcSharedPublication, "updates stay possible": cdcUpdatesStayPossible, "paused shutdown": cdcPausedShutdown,
+	"timeouts": cdcTimeouts, "signals": cdcSignals, "early writer": cdcEarlyWriter, "invisible commit": cdcInvisibleCommit,
+	"snapshot under writes": cdcSnapshotUnderWrites,
 }
 
 func cdcIdleDatabase(s cdcServer) {

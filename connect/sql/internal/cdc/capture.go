@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
 	"gregor/connect/sql/internal/cdc/event"
@@ -26,12 +27,18 @@ type capture struct {
 	queue    *queue
 	feedback *feedback
 	acked    <-chan struct{}
+	status   *status
+	inbox    <-chan *kgo.Record // It has the signals from Kafka, and is nil without that channel.
 
 	session   *session // It reads the catalog.
 	facts     facts
 	envelopes *event.Envelopes
 	waited    bool // It is set if another reader had the slot.
 	warned    sync.Map
+	topics    map[string]table
+
+	backlog *offset.Incremental   // It goes into every offset, and is never nil.
+	known   map[string]definition // These are the stored definitions, by SCHEMA.TABLE.
 }
 
 // run returns connect.ErrDone after a snapshot without a stream, and otherwise the cause of its failure.
@@ -39,6 +46,11 @@ func (c *capture) run(stored *offset.Offset) (err error) {
 	if c.snapshot == snapshotOnly && stored != nil && stored.Snapshot == nil {
 		return connect.ErrDone
 	}
+	c.backlog = &offset.Incremental{}
+	if stored != nil && stored.Incremental != nil {
+		c.backlog = stored.Incremental
+	}
+
 	if c.session, err = c.connect(c.ctx, false); err != nil {
 		return err
 	}
@@ -61,7 +73,7 @@ func (c *capture) run(stored *offset.Offset) (err error) {
 	if err != nil {
 		return err
 	}
-	return c.stream(from, 0, c.newCatalog(c.session).complete)
+	return c.stream(from, 0, c.logCatalog())
 }
 
 // wouldStream reports whether a new publication would send changes under a table's name.
@@ -133,9 +145,22 @@ func (c *capture) prepare(stored *offset.Offset) (start, error) {
 	if c.failover && !c.wantsFailover() {
 		c.warn("slot.failover needs a primary server with PostgreSQL 17 or later, so a failover will lose the slot", c.slot)
 	}
+
+	if s.newSlot {
+		if err := c.lockPublication(); err != nil {
+			return s, err
+		}
+	}
 	if err := c.preparePublication(s, c.facts.missingForStreaming()); err != nil {
 		return s, err
 	}
+	if err := c.checkPublished(); err != nil {
+		return s, err
+	}
+	if s.definitions, err = c.firstDefinitions(stored == nil); err != nil {
+		return s, err
+	}
+
 	if s.dropSlot {
 		if err := c.session.exec(c.ctx, "SELECT pg_drop_replication_slot("+quoteText(c.slot)+")"); err != nil {
 			return s, err
@@ -146,7 +171,7 @@ func (c *capture) prepare(stored *offset.Offset) (start, error) {
 			return s, err
 		}
 	}
-	return s, c.warnOfUnpublished()
+	return s, nil
 }
 
 // storeDueSnapshot makes it durable that a snapshot is due, with the first offset of this run. Otherwise a task that
@@ -173,6 +198,10 @@ func (c *capture) begin(s start) (offset.Offset, error) {
 		}
 		defer exported.session.close()
 	}
+	if err := c.unlockPublication(); err != nil {
+		return s.from, err
+	}
+
 	if s.newSlot {
 		s.from.Commit = exported.lsn
 	}
@@ -181,7 +210,7 @@ func (c *capture) begin(s start) (offset.Offset, error) {
 	}
 	c.feedback.confirm(s.from.Commit) // It is the position of the slot or of the stored offset.
 	c.task.Go("monitor", c.monitor)
-	if err := c.Put(nil, &s.from, 0); err != nil { // With an offset, a later start notices a lost slot.
+	if err := c.Put(s.definitions, &s.from, 0); err != nil { // With an offset, a later start notices a lost slot.
 		return s.from, err
 	}
 	if s.from.Snapshot == nil {
@@ -199,7 +228,7 @@ func (c *capture) sendSnapshot(s start, exported export) (offset.Offset, error) 
 	exported.session.close()
 	if !s.newSlot {
 		// Rows that an earlier snapshot has sent may have been changed or deleted since.
-		if err := c.stream(s.from, exported.lsn, rows.watchKeyless(c.newCatalog(c.session).complete)); err != nil {
+		if err := c.stream(s.from, exported.lsn, rows.watchKeyless(c.logCatalog())); err != nil {
 			return s.from, err
 		}
 	}
@@ -212,11 +241,12 @@ func (c *capture) sendSnapshot(s start, exported export) (offset.Offset, error) 
 }
 
 func (c *capture) newCatalog(s *session) *catalog {
-	return &catalog{ctx: c.ctx, session: s, warn: c.warn, builtin: map[uint32]*typeRow{}}
+	return &catalog{ctx: c.ctx, session: s, warn: c.warn, strict: c.Strict, builtin: map[uint32]*typeRow{}}
 }
 
 // Put implements event.Output.
 func (c *capture) Put(records []connect.Record, at *offset.Offset, size int) error {
+	at.Incremental = c.backlog
 	return c.queue.put(c.ctx, records, at, size)
 }
 

@@ -4,6 +4,7 @@ package cdc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -22,6 +23,11 @@ const tablesQuery = `SELECT c.oid::int8, nspname AS schema, relname AS name, rel
 		(SELECT indexrelid::regclass::text FROM pg_index WHERE indrelid = c.oid AND indisreplident) AS identityindex,
 		relreplident = 'f' OR EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indimmediate
 			AND (relreplident = 'd' AND indisprimary OR relreplident = 'i' AND indisreplident)) AS identified,
+		CASE WHEN current_setting('server_version_num')::int >= 180000 THEN (SELECT string_agg(attgenerated::text, '') FROM pg_attribute
+			WHERE attrelid = c.oid AND attgenerated <> '' AND NOT attisdropped AND (relreplident = 'f' OR EXISTS (SELECT FROM pg_index
+				WHERE indrelid = c.oid AND attnum = ANY (indkey[:indnkeyatts - 1])
+					AND (relreplident = 'd' AND indisprimary OR relreplident = 'i' AND indisreplident)))
+				AND NOT coalesce(to_jsonb(t) -> 'attnames' ? attname::text, false)) END AS generated,
 		has_schema_privilege(n.oid, 'USAGE') AS reachable, has_any_column_privilege(c.oid, 'SELECT') AS readable,
 		has_table_privilege(c.oid, 'SELECT') AS lockable, t.pubname IS NOT NULL AS streamed,
 		c.oid IN (SELECT prrelid FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid WHERE p.pubname = $1) AS listed,
@@ -32,19 +38,29 @@ const tablesQuery = `SELECT c.oid::int8, nspname AS schema, relname AS name, rel
 
 // table is a row of tablesQuery.
 type table struct {
-	OID, Root                     uint32 // Root is 0 unless the table is a partition.
-	Schema, Name                  string
-	Partitioned                   bool
-	Identity, IdentityIndex       string
-	Identified                    bool // It is set if a publication leaves the table's updates and deletes possible.
+	OID, Root               uint32 // Root is 0 unless the table is a partition.
+	Schema, Name            string
+	Partitioned             bool
+	Identity, IdentityIndex string
+	Identified              bool // It is set if the table has a replica identity.
+	// Generated has s or v for each stored or virtual column of the replica identity that is not published, from version 18 on.
+	Generated                     string
 	Reachable, Readable, Lockable bool
 	Streamed                      bool // It is set if the server sends changes under this table's name.
 	Listed                        bool // It is set if the publication names the table.
 	Columns                       []string
 	Filter                        string
 
-	captured bool
+	captured, hasSignals bool
 }
+
+func isCaptured(t table) bool { return t.captured }
+
+// isWanted reports whether the connector needs the table in its publication.
+func isWanted(t table) bool { return t.captured || t.hasSignals }
+
+// isSent reports whether the table's changes become records.
+func isSent(t table) bool { return t.captured && t.Streamed }
 
 func (t table) id() string     { return t.Schema + "." + t.Name }
 func (t table) quoted() string { return event.Quote(t.Schema, t.Name) }
@@ -60,16 +76,29 @@ func (t table) only() string {
 func (o *options) listTables(ctx context.Context, s *session) ([]table, error) {
 	tables, err := query[table](ctx, s, tablesQuery, o.publication)
 	for i := 0; i < len(tables) && err == nil; i++ {
+		tables[i].hasSignals = tables[i].id() == o.SignalTable
 		tables[i].captured, err = o.Captures(tables[i].Schema, tables[i].Name)
 	}
 	return tables, err
 }
 
+// pollTables fails with stateLocked where listTables would wait: newer servers open each table of a publication to list it.
+func (o *options) pollTables(ctx context.Context, s *session) ([]table, error) {
+	if err := s.exec(ctx, "BEGIN; "+shortLockWait); err != nil {
+		return nil, err
+	}
+	tables, err := o.listTables(ctx, s)
+	return tables, errors.Join(err, s.exec(ctx, "ROLLBACK"))
+}
+
+// shortLockWait is for the statements that run between the transactions of the stream, which they must not hold up.
+const shortLockWait = "SET LOCAL lock_timeout = '100ms'"
+
 func keep(tables []table, wanted func(table) bool) []table {
 	return slices.DeleteFunc(slices.Clone(tables), func(t table) bool { return !wanted(t) })
 }
 
-const attributesQuery = `SELECT attname AS name, atttypid::int8 AS type, atttypmod AS modifier, attnotnull AS notnull,
+const attributesQuery = `SELECT attname AS name, attnum AS number, atttypid::int8 AS type, atttypmod AS modifier, attnotnull AS notnull,
 		attgenerated <> '' AS generated, CASE WHEN attgenerated = '' THEN pg_get_expr(adbin, adrelid) END AS default
 	FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
 	WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum`
@@ -79,12 +108,15 @@ type attribute struct {
 	Name, Default      string
 	Type               uint32
 	Modifier           int32
+	Number             int // It counts from 1, and dropped columns keep theirs.
 	NotNull, Generated bool
 }
 
 // keyQuery finds the primary key, or else the replica identity, or else the first unique index.
 const keyQuery = `SELECT indisprimary OR indisreplident AS total, ARRAY (SELECT attname FROM unnest(indkey) WITH ORDINALITY k (number, place)
-		JOIN pg_attribute ON attrelid = indrelid AND attnum = number WHERE place <= indnkeyatts ORDER BY place) AS columns
+		JOIN pg_attribute ON attrelid = indrelid AND attnum = number WHERE place <= indnkeyatts ORDER BY place) AS columns,
+		NOT indimmediate AS deferrable,
+		EXISTS (SELECT FROM pg_publication_rel r WHERE prrelid = indrelid AND to_jsonb(r) ->> 'prattrs' IS NOT NULL) AS columnlist
 	FROM pg_index JOIN pg_class c ON c.oid = indexrelid
 	WHERE indrelid = $1 AND indisunique AND indisvalid AND indexprs IS NULL AND indpred IS NULL
 	ORDER BY indisprimary DESC, indisreplident DESC, relname LIMIT 1`
@@ -93,6 +125,9 @@ const keyQuery = `SELECT indisprimary OR indisreplident AS total, ARRAY (SELECT 
 type key struct {
 	Columns []string
 	Total   bool // It is set if the columns are never null, so that they order all rows.
+
+	Deferrable bool
+	ColumnList bool // It is set if a publication may send only some columns of the table.
 }
 
 const typeQuery = `SELECT typname AS name, typtype AS kind, typbasetype::int8 AS base, typtypmod AS modifier,
@@ -113,6 +148,7 @@ type catalog struct {
 	ctx     context.Context
 	session *session
 	warn    event.Warn
+	strict  bool
 	builtin map[uint32]*typeRow
 }
 
@@ -172,7 +208,7 @@ func (c *catalog) typeOf(oid uint32, modifier int32) (t column.Type, _ error) {
 }
 
 func (c *catalog) relation(schema, name string, attributes []attribute, k key) (event.Relation, error) {
-	r := event.Relation{Schema: schema, Name: name, Key: k.Columns}
+	r := event.Relation{Schema: schema, Name: name, Key: k.Columns, KeyIsDeferrable: k.Deferrable}
 	for _, a := range attributes {
 		t, err := c.typeOf(a.Type, a.Modifier)
 		if err != nil {
@@ -206,10 +242,12 @@ func (c *catalog) complete(m *pglogrepl.RelationMessage) (event.Relation, error)
 			c.warn("the log lacks a generated column, so only the records of snapshots have it", strings.Join([]string{m.Namespace, m.RelationName, a.Name}, "."))
 		}
 	}
-	isPrimaryKey := m.ReplicaIdentity == 'd' && identity != nil
-	if isPrimaryKey && !slices.Equal(slices.Sorted(slices.Values(identity)), slices.Sorted(slices.Values(k.Columns))) ||
-		m.ReplicaIdentity == 'i' && k.Columns == nil {
-		k.Columns = identity
+
+	then, isKnown := loggedKey(k, current, logged, m.ReplicaIdentity, identity)
+	if isKnown && then.Columns == nil && (k.Columns != nil || len(current) == 0) {
+		c.warn("changes have no key, because the table has got its key or been dropped since", m.Namespace+"."+m.RelationName)
 	}
-	return c.relation(m.Namespace, m.RelationName, logged, k)
+	r, err := c.relation(m.Namespace, m.RelationName, logged, then)
+	r.KeyIsUnknown = !isKnown || c.strict && m.ReplicaIdentity == 'f' && hasSwappedNames(k, current, logged)
+	return r, err
 }

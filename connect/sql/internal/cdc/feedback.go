@@ -5,6 +5,7 @@ package cdc
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pglogrepl"
@@ -18,6 +19,9 @@ const feedbackTimeout = 30 * time.Second
 // the stream, since it only writes. The position that it reports never goes back.
 type feedback struct {
 	manual bool // It is set if the slot is never to advance.
+
+	received atomic.Uint64 // It is what the server waits to have confirmed, or the highest position if that is unknown.
+	released atomic.Bool   // It is set if the stream was closed for the server's shutdown.
 
 	mu        sync.Mutex
 	stream    *session // It is nil between streams.
@@ -38,6 +42,23 @@ func (f *feedback) confirm(lsn offset.LSN) {
 	if lsn > f.confirmed && !f.manual {
 		f.confirmed = lsn
 		f.write(false)
+	}
+}
+
+// isBehind reports whether a shutdown of the server would wait for the stream.
+func (f *feedback) isBehind() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.stream != nil && offset.LSN(f.received.Load()) > f.confirmed
+}
+
+// release closes the stream, so that the server no longer waits for it.
+func (f *feedback) release() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.stream != nil {
+		f.released.Store(true)
+		_ = f.stream.socket.Close()
 	}
 }
 

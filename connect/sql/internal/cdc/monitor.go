@@ -12,6 +12,8 @@ const (
 	// The status names the size of a slot from one segment of the log on, and the log from a size that can fill a disk.
 	noticeableSlot = 16 << 20
 	alarmingSlot   = 1 << 30
+
+	shutdownPoll = 2 * time.Second
 )
 
 // monitor does what is due at intervals, also while the task is paused. It has a session of its own, because its statements
@@ -29,11 +31,15 @@ func (c *capture) monitor(ctx context.Context) error {
 	if c.heartbeatQuery != "" {
 		heartbeats = time.Tick(c.heartbeat)
 	}
+	probes := time.Tick(min(shutdownPoll, c.statusInterval))
+
 	for checks := time.Tick(c.statusInterval); ; {
 		select {
 		case <-checks:
 			m.try(ctx, "checking the slot", m.reportSlot)
-			m.try(ctx, "updating the publication", m.followTables)
+			m.try(ctx, "checking the publication", m.followTables)
+		case <-probes:
+			m.probe(ctx)
 		case <-heartbeats:
 			m.try(ctx, "heartbeat.action.query", func(ctx context.Context) error { return m.session.exec(ctx, c.heartbeatQuery) })
 		case <-ctx.Done():
@@ -42,10 +48,21 @@ func (c *capture) monitor(ctx context.Context) error {
 	}
 }
 
+// probe finds out whether the server is shutting down, which the stream does not show. The server then refuses all clients
+// and waits until its log is confirmed, and a task cannot do that while it is paused or Kafka is down.
+func (m *monitor) probe(ctx context.Context) {
+	if m.feedback.isBehind() {
+		m.try(ctx, "checking the server", func(ctx context.Context) error { return m.session.Ping(ctx) })
+	}
+}
+
 func (m *monitor) try(ctx context.Context, what string, action func(context.Context) error) {
 	var err error
 	if m.session == nil {
 		m.session, err = m.connect(ctx, false)
+	}
+	if stateOf(err) == stateShuttingDown {
+		m.feedback.release()
 	}
 	if err == nil {
 		err = action(ctx)
@@ -74,7 +91,7 @@ func (m *monitor) reportSlot(ctx context.Context) error {
 	if slot.Retained >= noticeableSlot {
 		reason = fmt.Sprintf("the slot %s to advance; it retains %d MiB of the server's log", m.slot, slot.Retained>>20)
 	}
-	m.task.Waiting(reason)
+	m.status.set(statusSlot, reason)
 	if slot.Retained >= m.alarm {
 		m.task.Log().Warn("the slot retains much of the server's log", "slot", m.slot, "bytes", slot.Retained)
 	}
@@ -85,16 +102,12 @@ func (m *monitor) reportSlot(ctx context.Context) error {
 }
 
 func (m *monitor) followTables(ctx context.Context) error {
-	if m.publish != publishFiltered {
+	tables, err := m.pollTables(ctx, m.session)
+	if stateOf(err) == stateLocked {
 		return nil
 	}
-	state, err := queryOne[publicationState](ctx, m.session, publicationQuery, m.publication)
-	if state == nil {
-		return err
-	}
-	tables, err := m.listTables(ctx, m.session)
 	if err != nil {
 		return err
 	}
-	return m.updatePublication(ctx, m.session, *state, tables, m.warn)
+	return m.updatePublication(ctx, m.session, tables)
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,11 +31,14 @@ type options struct {
 	identities           []identityRule
 	maxTables            int
 	failAboveMax         bool
+	needsAllChanges      bool // It is set if a publication that leaves out captured changes is refused.
 
 	snapshot        string
 	snapshotTables  event.Filter
 	snapshotQueries map[string]string // The keys have the form SCHEMA.TABLE.
 	acceptRepeats   bool
+	readsNewTables  bool
+	chunkRows       int
 
 	dryRun, exactlyOnce bool // They come from the runtime.
 
@@ -66,6 +70,9 @@ func readOptions(c connect.Config, access connect.Access) (*options, error) {
 		failAboveMax:      c.String("guardrail.collections.limit.action") == "fail",
 		snapshot:          strings.Replace(c.String("snapshot.mode"), "never", snapshotNever, 1),
 		acceptRepeats:     c.Bool(acceptRepeats),
+		readsNewTables:    c.Bool(readNewTables) || c.Bool(event.ExactCopyProperty),
+		chunkRows:         max(1, c.Int("incremental.snapshot.chunk.size")),
+		needsAllChanges:   hasOwnDefaults(c) || c.Bool(event.ExactCopyProperty),
 		heartbeat:         c.Millis("heartbeat.interval.ms"),
 		heartbeatQuery:    c.String("heartbeat.action.query"),
 		skipBadRows:       c.String("event.processing.failure.handling.mode") != "fail",
@@ -77,12 +84,40 @@ func readOptions(c connect.Config, access connect.Access) (*options, error) {
 	o.snapshotTables.Patterns, errs[3] = event.ReadPatterns(c, "snapshot.include.collection.list")
 	o.snapshotTables.IsInclusive = len(o.snapshotTables.Patterns) > 0
 	o.snapshotQueries, errs[4] = readSnapshotQueries(c)
+	if hasChannel(c, "source") {
+		o.SignalTable = strings.ReplaceAll(c.String(signalTable), `"`, "")
+	}
+
+	errs = append(errs, checkExactCopy(c))
 	for _, name := range []string{"slot.name", "publication.name", "topic.delimiter"} {
 		if !c.Has(name) {
 			errs = append(errs, connect.InvalidSetting(name, "it must not be empty"))
 		}
 	}
 	return o, errors.Join(errs...)
+}
+
+// checkExactCopy refuses the properties with which a copy would differ from its table in a way that nobody has asked for.
+func checkExactCopy(c connect.Config) error {
+	if !c.Bool(event.ExactCopyProperty) {
+		return nil
+	}
+
+	for _, rule := range [][]string{
+		{"time.precision.mode", "adaptive", "adaptive_time_microseconds", "microseconds"},
+		{"decimal.handling.mode", "precise", "string"},
+		{"binary.handling.mode", "bytes"},
+		{"skipped.operations", "t", "none"},
+	} {
+		if c.Has(rule[0]) && !slices.Contains(rule[1:], c.String(rule[0])) {
+			return connect.InvalidSetting(rule[0], "with %s=true, use %s", event.ExactCopyProperty, strings.Join(rule[1:], " or "))
+		}
+	}
+	if c.Has("snapshot.select.statement.overrides") {
+		return connect.InvalidSetting("snapshot.select.statement.overrides",
+			"with %s=true, use a row filter of the publication, which also applies when a table is read again", event.ExactCopyProperty)
+	}
+	return nil
 }
 
 func readServer(c connect.Config, access connect.Access) (database.Server, error) {

@@ -7,16 +7,21 @@ package cdc
 import (
 	"context"
 	"fmt"
+	"strconv"
+	"strings"
 
 	"gregor/connect"
+	"gregor/connect/sql/internal/cdc/event"
 	"gregor/connect/sql/internal/cdc/offset"
 )
+
+const pluginName = "postgres-cdc"
 
 // Plugin returns the connector.
 func Plugin() connect.Plugin {
 	const class = "io.debezium.connector.postgresql.PostgresConnector"
 	return connect.Plugin{
-		Name:     "postgres-cdc",
+		Name:     pluginName,
 		Classes:  []connect.Class{{Connector: class, Task: class + "Task"}},
 		Doc:      "Captures the inserts, updates and deletes of a PostgreSQL database from its log, with Debezium's records and offsets.",
 		Settings: settings(),
@@ -24,9 +29,34 @@ func Plugin() connect.Plugin {
 			_, err := readOptions(c, connect.Access{})
 			return err
 		},
-		Isolated: connect.Always,
-		Source:   func() connect.Source { return connector{} },
+		Defaults:      defaults,
+		ChainDefaults: chainDefaults,
+		Isolated:      connect.Always,
+		Source:        func() connect.Source { return connector{} },
 	}
+}
+
+// hasOwnDefaults reports whether a connector need not behave as Debezium or an earlier release does.
+func hasOwnDefaults(c connect.Config) bool {
+	return c.Behaviour() >= connect.Behaviour04 && c.String("connector.class") == pluginName
+}
+
+func defaults(c connect.Config) connect.Config {
+	if !hasOwnDefaults(c) {
+		return nil
+	}
+
+	mode := strings.ToLower(c.String("snapshot.mode"))
+	wantsOldRows := mode != snapshotNever && mode != "never"
+	isFiltered := strings.EqualFold(c.String("publication.autocreate.mode"), publishFiltered)
+	return connect.Config{event.EscapeTopicsProperty: "true", readNewTables: strconv.FormatBool(isFiltered && wantsOldRows)}
+}
+
+func chainDefaults(c connect.Config) connect.Config {
+	if !hasOwnDefaults(c) {
+		return nil
+	}
+	return connect.KeepNull()
 }
 
 type connector struct{}
@@ -41,6 +71,12 @@ func (connector) ExactlyOnce(connect.Config) bool { return true }
 func (connector) ValidateOffsets(c connect.Config, positions []connect.Position) error {
 	for _, p := range positions {
 		if p.Offset == nil {
+			continue
+		}
+		if p.Partition[tableMember] != nil {
+			if _, err := parseDefinition(p); err != nil {
+				return err
+			}
 			continue
 		}
 		if server, _ := p.Partition["server"].(string); server != c.String("topic.prefix") || len(p.Partition) != 1 {

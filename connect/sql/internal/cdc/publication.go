@@ -13,18 +13,25 @@ import (
 	"gregor/connect/sql/internal/cdc/event"
 )
 
-const publicationQuery = `SELECT puballtables AS everything, pubinsert AS c, pubupdate AS u, pubdelete AS d, pubviaroot AS viaroot
-	FROM pg_publication WHERE pubname = $1`
+const publicationQuery = `SELECT puballtables AS everything, pubinsert AS c, pubupdate AS u, pubdelete AS d, pubviaroot AS viaroot,
+		pubtruncate AS t, to_jsonb(p) ->> 'pubgencols' = 's' AS generated
+	FROM pg_publication p WHERE pubname = $1`
 
 // publicationState is the row of publicationQuery.
-type publicationState struct{ Everything, C, U, D, ViaRoot bool }
+type publicationState struct{ Everything, C, U, D, T, ViaRoot, Generated bool }
 
 const oldRowsMissing = "a table has been added to the publication, and its topic lacks the rows that it had before; " +
-	"one start with snapshot.mode=always reads them"
+	"the signal execute-snapshot reads them"
 
 // checkTables returns the statements that a snapshot of the captured tables needs, and applies the limit on their number.
 func (c *capture) checkTables(tables []table, isRead func(table) bool) (statements []string, _ error) {
-	captured := keep(tables, func(t table) bool { return t.captured })
+	captured := keep(tables, isCaptured)
+	for _, t := range keep(captured, func(t table) bool { return t.Streamed || isRead(t) }) {
+		if err := c.claimTopic(t); err != nil {
+			return nil, err
+		}
+	}
+
 	if c.maxTables > 0 && len(captured) > c.maxTables {
 		if c.failAboveMax {
 			return nil, connect.InvalidSetting("guardrail.collections.max", "the lists include %d tables; shorten them, or raise the limit", len(captured))
@@ -38,41 +45,6 @@ func (c *capture) checkTables(tables []table, isRead func(table) bool) (statemen
 	return c.facts.missingForReading(read), err
 }
 
-// setIdentities applies replica.identity.autoset.values.
-func (c *capture) setIdentities(tables []table) error {
-	for i, t := range tables {
-		rule, err := c.identityFor(t)
-		if err != nil {
-			return err
-		}
-		if rule == nil {
-			continue
-		}
-		identity, isSet := rule.kind, strings.HasPrefix(strings.ToLower(rule.kind), t.Identity)
-		if rule.index != "" {
-			identity = "USING INDEX " + event.Quote(rule.index)
-			isSet = t.Identity == "i" && strings.HasSuffix("."+strings.ReplaceAll(t.IdentityIndex, `"`, ""), "."+rule.index)
-		}
-		if isSet {
-			continue
-		}
-		if err := administer(c.ctx, c.session, "ALTER TABLE "+t.quoted()+" REPLICA IDENTITY "+identity+";"); err != nil {
-			return err
-		}
-		tables[i].Identified = rule.kind == "FULL" || rule.index != "" || rule.kind == "DEFAULT" && t.Identified
-	}
-	return nil
-}
-
-func (c *capture) identityFor(t table) (*identityRule, error) {
-	for i := 0; t.captured && i < len(c.identities); i++ {
-		if match, err := c.identities[i].tables.Index(t.id()); match >= 0 || err != nil {
-			return &c.identities[i], err
-		}
-	}
-	return nil, nil
-}
-
 // administer runs a statement that the user may lack the privileges for.
 func administer(ctx context.Context, s *session, statement string) error {
 	err := s.exec(ctx, statement)
@@ -83,7 +55,7 @@ func administer(ctx context.Context, s *session, statement string) error {
 }
 
 // creation returns the statement that creates the publication.
-func (o *options) creation(tables []table) (string, error) {
+func (o *options) creation(tables []table, version int) (string, error) {
 	members := tables
 	statement := "CREATE PUBLICATION " + event.Quote(o.publication)
 	switch o.publish {
@@ -92,7 +64,7 @@ func (o *options) creation(tables []table) (string, error) {
 	case publishNothing:
 		members = nil
 	default:
-		members = keep(tables, func(t table) bool { return t.captured })
+		members = keep(tables, isWanted)
 		if len(members) > 0 {
 			statement += " FOR TABLE " + listOf(members)
 		}
@@ -110,13 +82,19 @@ func (o *options) creation(tables []table) (string, error) {
 	if o.viaRoot {
 		parameters = append(parameters, "publish_via_partition_root = true")
 	}
+
+	// Generated columns change the records, so an earlier connector gets them only if the application would break otherwise.
+	state := publicationState{U: !o.Skips(event.OpUpdate), D: !o.Skips(event.OpDelete)}
+	needsGenerated := slices.Contains(o.missingForUpdates(state, members, tables), o.publishGenerated())
+	state.Generated = version >= generatedVersion && (o.Strict || needsGenerated)
+	if state.Generated {
+		parameters = append(parameters, "publish_generated_columns = stored")
+	}
+
 	if parameters != nil {
 		statement += " WITH (" + strings.Join(parameters, ", ") + ")"
 	}
-	if o.Skips(event.OpUpdate) && o.Skips(event.OpDelete) {
-		return statement + ";", nil
-	}
-	return statement + ";", checkIdentified(members, tables)
+	return statement + ";", o.checkUpdatable(state, members, tables)
 }
 
 func listOf(tables []table) string {
@@ -127,54 +105,84 @@ func listOf(tables []table) string {
 	return strings.Join(names, ", ")
 }
 
-// checkIdentified refuses to publish tables whose updates and deletes the server would then refuse.
-//
-// Differs from Debezium, which creates such a publication and so breaks the application.
-func checkIdentified(members, all []table) error {
-	isMember := map[uint32]bool{}
-	for _, t := range members {
-		isMember[t.OID] = true
-	}
-	var statements []string
-	for _, t := range all {
-		if !t.Identified && !t.Partitioned && (isMember[t.OID] || isMember[t.Root]) {
-			statements = append(statements, "ALTER TABLE "+t.quoted()+" REPLICA IDENTITY FULL;")
-		}
-	}
-	if statements == nil {
-		return nil
-	}
-	return connect.Permanent(fmt.Errorf("a publication would make UPDATE and DELETE fail on tables without a primary key. Give them one, "+
-		"or leave them out with table.exclude.list and publication.autocreate.mode=filtered, or run:\n%s", strings.Join(statements, "\n")))
+// otherSlotQuery finds a slot that may be read with the same publication. The server does not know which one a reader asks for.
+const otherSlotQuery = `SELECT slot_name AS name FROM pg_replication_slots
+	WHERE database = current_database() AND plugin = 'pgoutput' AND slot_name <> $1 AND NOT temporary LIMIT 1`
+
+// lockPublication keeps one connector from removing tables while another has added its own, but has no slot yet.
+func (c *capture) lockPublication() error {
+	c.status.set(statusStart, "another connector that prepares the publication "+c.publication)
+	defer c.status.set(statusStart, "")
+	return c.session.exec(c.ctx, "SELECT pg_advisory_lock(hashtext('gregor.publication'), hashtext("+quoteText(c.publication)+"))")
 }
 
-// updatePublication makes a filtered publication name the captured tables. It changes only what differs, which keeps
-// row filters and column lists. One table that cannot be added does not keep the others out.
-func (o *options) updatePublication(ctx context.Context, s *session, state publicationState, tables []table,
-	warn event.Warn) (refusal error) {
-	alter := "ALTER PUBLICATION " + event.Quote(o.publication)
-	if extra := keep(tables, func(t table) bool { return t.Listed && !t.captured }); len(extra) > 0 {
-		// A partition that is sent only through its parent must be named first, or its changes would be lost meanwhile.
-		implied := keep(tables, func(t table) bool { return t.captured && t.Streamed && !t.Listed && t.Root != 0 })
-		if len(implied) > 0 && slices.ContainsFunc(extra, func(t table) bool { return t.Partitioned }) {
-			if err := administer(ctx, s, alter+" ADD TABLE "+listOf(implied)+";"); err != nil {
-				return err
-			}
-		}
-		if err := administer(ctx, s, alter+" DROP TABLE "+listOf(extra)+";"); err != nil {
+func (c *capture) unlockPublication() error {
+	return c.session.exec(c.ctx, "SELECT pg_advisory_unlock_all()")
+}
+
+// dropTables removes from a filtered publication what the connector does not need, unless another reader may.
+//
+// Differs from Debezium, where two connectors with one publication take each other's tables away.
+func (c *capture) dropTables(tables []table) error {
+	extra := keep(tables, func(t table) bool { return t.Listed && !isWanted(t) })
+	if len(extra) == 0 {
+		return nil
+	}
+	alter := "ALTER PUBLICATION " + event.Quote(c.publication)
+	drop := alter + " DROP TABLE " + listOf(extra) + ";"
+
+	if err := c.lockPublication(); err != nil {
+		return err
+	}
+	other, err := queryOne[struct{ Name string }](c.ctx, c.session, otherSlotQuery, c.slot)
+	if err != nil {
+		return err
+	}
+	if other != nil {
+		c.task.Log().Info("the publication keeps tables that the lists leave out, because the reader of another slot may need them",
+			"slot", other.Name, "otherwise", drop)
+		return nil
+	}
+
+	// A partition that is sent only through its parent must be named first, or its changes would be lost meanwhile.
+	implied := keep(tables, func(t table) bool { return isSent(t) && !t.Listed && t.Root != 0 })
+	if len(implied) > 0 && slices.ContainsFunc(extra, func(t table) bool { return t.Partitioned }) {
+		if err := administer(c.ctx, c.session, alter+" ADD TABLE "+listOf(implied)+";"); err != nil {
 			return err
 		}
 	}
-	for _, t := range keep(tables, func(t table) bool { return t.captured && !t.Listed && !t.Streamed }) {
-		if err := checkIdentified([]table{t}, tables); err != nil && (state.U || state.D) {
+	return administer(c.ctx, c.session, drop)
+}
+
+// updatePublication is for a running task. It is safe for concurrent use.
+func (c *capture) updatePublication(ctx context.Context, s *session, tables []table) error {
+	state, err := queryOne[publicationState](ctx, s, publicationQuery, c.publication)
+	if state == nil {
+		return err
+	}
+
+	c.reportHarm(*state, tables)
+	if c.publish != publishFiltered {
+		return nil
+	}
+	return c.addTables(ctx, s, *state, tables)
+}
+
+// addTables makes a filtered publication name the captured tables. It changes only what differs, which keeps row filters and
+// column lists. One table that cannot be added does not keep the others out.
+func (c *capture) addTables(ctx context.Context, s *session, state publicationState, tables []table) (refusal error) {
+	for _, t := range keep(tables, func(t table) bool { return isWanted(t) && !t.Listed && !t.Streamed }) {
+		if err := c.checkUpdatable(state, []table{t}, tables); err != nil {
 			refusal = err
 			continue
 		}
-		if err := administer(ctx, s, alter+" ADD TABLE "+t.only()+";"); err != nil {
+
+		err := administer(ctx, s, "ALTER PUBLICATION "+event.Quote(c.publication)+" ADD TABLE "+t.only()+";")
+		if err != nil && stateOf(err) != stateDuplicate {
 			return err
 		}
-		if t.Root == 0 || !state.ViaRoot {
-			warn(oldRowsMissing, t.id())
+		if t.captured && !c.readsNewTables && (t.Root == 0 || !state.ViaRoot) {
+			c.warn(oldRowsMissing, t.id())
 		}
 	}
 	return refusal
@@ -199,6 +207,12 @@ func (c *capture) preparePublication(s start, missing []string) error {
 	if err := c.setIdentities(tables); err != nil {
 		return err
 	}
+	if c.identities != nil {
+		if tables, err = c.listTables(c.ctx, c.session); err != nil {
+			return err
+		}
+	}
+
 	missing = append(missing, grants...)
 	if state == nil {
 		return c.createPublication(s, tables, missing)
@@ -209,14 +223,17 @@ func (c *capture) preparePublication(s start, missing []string) error {
 	if state.Everything {
 		return connect.InvalidSetting("publication.autocreate.mode", "the publication %s is for all tables; set all_tables", c.publication)
 	}
-	return c.updatePublication(c.ctx, c.session, *state, tables, c.warn)
+	if err := c.dropTables(tables); err != nil {
+		return err
+	}
+	return c.addTables(c.ctx, c.session, *state, tables)
 }
 
 func (c *capture) createPublication(s start, tables []table, missing []string) error {
 	if !s.newSlot {
 		return c.errPublicationTooYoung("does not exist")
 	}
-	statement, err := c.creation(tables)
+	statement, err := c.creation(tables, c.facts.Version)
 	if err != nil {
 		return err
 	}
@@ -236,26 +253,50 @@ func (o *options) errPublicationTooYoung(problem string) error {
 		o.publication, problem, o.slot))
 }
 
-// warnOfUnpublished reports what the lists include and the server will not send.
-func (c *capture) warnOfUnpublished() error {
+// checkPublished reports what the lists include and the server will not send, as when another connector has made the publication.
+func (c *capture) checkPublished() error {
 	state, err := queryOne[publicationState](c.ctx, c.session, publicationQuery, c.publication)
 	if state == nil {
 		return err
 	}
-	if !state.C && !c.Skips(event.OpCreate) || !state.U && !c.Skips(event.OpUpdate) || !state.D && !c.Skips(event.OpDelete) {
-		c.warn("the publication leaves out an operation that skipped.operations does not name", c.publication)
+	tables, err := c.listTables(c.ctx, c.session)
+	if err != nil {
+		return err
 	}
+
+	c.reportHarm(*state, tables)
 	if c.viaRoot && !state.ViaRoot {
 		c.warn("publish.via.partition.root applies only to a new publication; use ALTER PUBLICATION", c.publication)
 	}
-	tables, err := c.listTables(c.ctx, c.session)
-	sent := keep(tables, func(t table) bool { return t.captured && t.Streamed })
+	if !state.C && !c.Skips(event.OpCreate) || !state.U && !c.Skips(event.OpUpdate) || !state.D && !c.Skips(event.OpDelete) ||
+		!state.T && c.ExactCopy {
+		const problem = "the publication leaves out an operation that skipped.operations does not name"
+		if c.needsAllChanges {
+			return connect.InvalidSetting("publication.name", "%s, or that an exact copy needs; alter it, or choose another name", problem)
+		}
+		c.warn(problem, c.publication)
+	}
+
+	if err := c.checkSignalTable(*state, tables); err != nil {
+		return err
+	}
+	return c.checkUnsent(tables)
+}
+
+func (c *capture) checkUnsent(tables []table) error {
+	const remedy = "add it, or for a partitioned table include its partitions or set publish.via.partition.root"
+	sent := keep(tables, isSent)
 	for _, t := range keep(tables, func(t table) bool { return t.captured && !t.Streamed }) {
 		family := cmp.Or(t.Root, t.OID)
-		if !slices.ContainsFunc(sent, func(s table) bool { return s.OID == family || s.Root == family }) {
-			c.warn("the publication sends no changes under the name of a table, so it is not captured; "+
-				"add it, or for a partitioned table include its partitions or set publish.via.partition.root", t.id())
+		hasNoRows := t.Partitioned && !slices.ContainsFunc(tables, func(p table) bool { return p.Root == family })
+		switch {
+		case slices.ContainsFunc(sent, func(s table) bool { return s.OID == family || s.Root == family }):
+		case c.needsAllChanges && c.Tables.IsInclusive && c.publish != publishNothing && !hasNoRows:
+			return connect.InvalidSetting("table.include.list", "the publication %s sends no changes under the name %s; %s. "+
+				"If it is another connector's, choose another publication.name", c.publication, t.id(), remedy)
+		default:
+			c.warn("the publication sends no changes under the name of a table, so it is not captured; "+remedy, t.id())
 		}
 	}
-	return err
+	return nil
 }

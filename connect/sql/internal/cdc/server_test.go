@@ -39,6 +39,13 @@ type server struct {
 	statements  []string
 	rewritten   bool
 	keyless     bool
+
+	live                []pgproto3.BackendMessage // A running stream sends this before its next keepalive.
+	view                view
+	writers, otherSlots []map[string]string
+	definitions         []definition
+	isShuttingDown      bool
+	streams             int // It counts those that are open.
 }
 
 func newServer(t *testing.T) *server {
@@ -48,6 +55,7 @@ func newServer(t *testing.T) *server {
 	}
 	t.Cleanup(func() { listener.Close() })
 	s := &server{
+		view:    view{Next: 1000, Table: itemsOID},
 		address: listener.Addr().String(),
 		facts:   facts{Version: 170000, Slots: 10, Senders: 10, Level: "logical", User: "ada", Replicates: true, LogEnd: 100},
 		tables: []table{{OID: itemsOID, Schema: "public", Name: "items", Identity: "d", Identified: true, Reachable: true,
@@ -86,6 +94,20 @@ func (s *server) serve(conn net.Conn) {
 	if _, err := b.ReceiveStartupMessage(); err != nil {
 		return
 	}
+
+	isStream, isRefused := false, false
+	s.change(func() { isRefused = s.isShuttingDown })
+	if isRefused {
+		b.Send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: stateShuttingDown})
+		b.Flush()
+		return
+	}
+	defer s.change(func() {
+		if isStream {
+			s.streams--
+		}
+	})
+
 	b.Send(&pgproto3.AuthenticationOk{})
 	b.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
 	for sql := ""; b.Flush() == nil; {
@@ -94,19 +116,27 @@ func (s *server) serve(conn net.Conn) {
 			return
 		}
 		s.change(func() {
+			if s.isShuttingDown && !isStream {
+				conn.Close()
+			}
 			switch m := message.(type) {
 			case *pgproto3.Parse:
 				sql = m.Query
 			case *pgproto3.Bind:
 				s.execute(b, sql, m.Parameters)
 			case *pgproto3.Query:
-				if streams := s.execute(b, m.String, nil); !streams {
+				isStream = s.execute(b, m.String, nil)
+				if !isStream {
 					b.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
 				}
 			case *pgproto3.Sync:
 				b.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
 			case *pgproto3.CopyData:
 				s.slot.Confirmed = max(s.slot.Confirmed, offset.LSN(binary.BigEndian.Uint64(m.Data[9:])))
+				for _, message := range s.live {
+					b.Send(message)
+				}
+				s.live = nil
 				if wantsReply := m.Data[len(m.Data)-1] == 1; wantsReply {
 					b.Send(&pgproto3.CopyData{Data: logtest.Keepalive(uint64(s.facts.LogEnd))})
 				}
@@ -130,6 +160,7 @@ func (s *server) execute(b *pgproto3.Backend, sql string, args [][]byte) (stream
 			b.Send(message)
 		}
 		s.log = nil
+		s.streams++
 		return true
 	case strings.HasPrefix(sql, "CREATE_REPLICATION_SLOT"):
 		if !strings.Contains(sql, "TEMPORARY") {
@@ -137,8 +168,9 @@ func (s *server) execute(b *pgproto3.Backend, sql string, args [][]byte) (stream
 		}
 		sendRows(b, []string{"", "", "", ""}, []string{"slot", s.facts.LogEnd.String(), "snapshot", "pgoutput"})
 	case strings.HasPrefix(sql, "CREATE PUBLICATION"):
-		s.publication = &publicationState{Everything: strings.Contains(sql, "ALL TABLES"), C: true, U: true, D: true}
+		s.publication = &publicationState{Everything: strings.Contains(sql, "ALL TABLES"), C: true, U: true, D: true, T: true}
 		s.tables[0].Streamed, s.tables[0].Listed = true, !s.publication.Everything
+	case strings.HasSuffix(sql, "DESC LIMIT 1"): // Without a highest key, chunks have no upper bound.
 	case strings.HasPrefix(sql, `SELECT "id"`):
 		s.sendItems(b, args)
 	case strings.HasPrefix(sql, "SELECT name"):
@@ -177,7 +209,8 @@ func (s *server) sendCatalog(b *pgproto3.Backend, sql string) {
 	for query, answer := range map[string]any{
 		factsQuery: []facts{s.facts}, slotQuery: []*slotState{s.slot}, publicationQuery: []*publicationState{s.publication},
 		tablesQuery: s.tables, rewrittenQuery: rewritten, keyQuery: keys,
-		attributesQuery: []attribute{{Name: "id", Type: int4OID, Modifier: -1, NotNull: true}},
+		viewQuery: []view{s.view}, writersQuery: s.writers, otherSlotQuery: s.otherSlots, definitionsQuery: s.definitions,
+		attributesQuery: []attribute{{Name: "id", Number: 1, Type: int4OID, Modifier: -1, NotNull: true}},
 		typeQuery:       []typeRow{{Name: "int4", Kind: "b"}},
 	} {
 		var documents []json.RawMessage

@@ -27,12 +27,20 @@ const (
 	stateUndefined     = "42704"
 	stateLimitExceeded = "53400"
 	stateWrongState    = "55000"
+	stateBadReference  = "42P10"
+	stateDuplicate     = "42710"
+	stateNoTable       = "42P01"
+	stateLocked        = "55P03"
+	stateShuttingDown  = "57P03"
 )
 
 // outputFormats are what package column expects. With row security off, a query fails instead of hiding rows.
+// A snapshot is a long transaction and the other sessions are mostly idle, so each timeout that the server knows is off.
 const outputFormats = `SET DateStyle = ISO; SET TimeZone = UTC; SET IntervalStyle = postgres; SET bytea_output = hex; SET extra_float_digits = 3;
-	SET standard_conforming_strings = on; SET client_min_messages = warning; SET row_security = off;
-	SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0`
+	SET standard_conforming_strings = on; SET client_min_messages = warning; SET row_security = off; SET statement_timeout = 0;
+	SELECT set_config(name, '0', false)
+		FROM unnest('{transaction_timeout,idle_session_timeout,idle_in_transaction_session_timeout}'::text[]) name
+		WHERE current_setting(name, true) IS NOT NULL`
 
 // session is a connection, for one goroutine. It is closed when the context of its opening ends.
 type session struct {
@@ -72,7 +80,7 @@ func (o *options) connect(ctx context.Context, replication bool) (*session, erro
 	s.socket = dialed.Load()
 	s.socket.timeout.Store(int64(o.server.Timeout))
 	s.detach = context.AfterFunc(ctx, func() { _ = s.socket.Close() })
-	statements := []string{outputFormats}
+	statements := []string{outputFormats, "SET lock_timeout = 0"} // Creating a slot waits for the open transactions.
 	if !replication {
 		statements = append(append([]string{}, o.initialStatements...), outputFormats)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/internal/remote"
+	"gregor/connect/sql/internal/cdc/event"
 	"gregor/internal/service/connect/avroname"
 )
 
@@ -35,7 +36,7 @@ const javaWorker = "run Debezium in a Java worker"
 func settings() []connect.Setting {
 	return slices.Concat(
 		inGroup("Connection", connectionSettings()), inGroup("Slot and publication", slotSettings()),
-		inGroup("Snapshot", snapshotSettings()),
+		inGroup("Snapshot", snapshotSettings()), inGroup("Signals", signalSettings()),
 		inGroup("Tables and columns", selectionSettings()), inGroup("Records", recordSettings()), inGroup("Values", valueSettings()),
 		refusedSettings(), ignoredSettings(),
 		[]connect.Setting{{Name: "database.*", Importance: "LOW", Doc: "An option of the JDBC driver, such as database.connectTimeout."}})
@@ -113,13 +114,13 @@ func slotSettings() []connect.Setting {
 		{Name: "slot.stream.params", Check: matching(`origin=(none|any);?`, "only origin=none and origin=any are supported; remove the others"), Doc: "With origin=none, PostgreSQL 16 leaves out the changes that replication has written."},
 		choice("plugin.name", "pgoutput decoderbufs", "A new slot uses pgoutput in either case."),
 		{Name: "publication.name", Default: "dbz_publication", Check: matching(`[\w$]{1,63}`, "must have 1 to 63 letters, digits or underscores"), Doc: "The publication, which decides the tables that the server sends."},
-		choice("publication.autocreate.mode", "all_tables filtered no_tables disabled", "The tables of a publication that the connector creates. It keeps a filtered one equal to the captured tables."),
+		choice("publication.autocreate.mode", "all_tables filtered no_tables disabled", "The tables of a publication that the connector creates. It adds captured tables to a filtered one, and removes others unless the database has further slots."),
 		flag("publish.via.partition.root", "false", "In a new publication, report the changes of partitions as those of their table."),
 		{Name: "replica.identity.autoset.values", Doc: "Replica identities to set at the start, as in public[.]orders:FULL,public[.]items:INDEX items_code."},
 		choice("offset.mismatch.strategy", "trust_offset trust_slot trust_greater_lsn no_validation", "With trust_offset, a slot that is ahead of the offset is an error. The other values accept its position."),
 		choice("lsn.flush.mode", "connector connector_and_driver manual", "With manual, the connector never advances the slot."),
 		flag("flush.lsn.source", "true", "false is lsn.flush.mode=manual."),
-		number("status.update.interval.ms", "10000", 1, "How often the slot's size and a filtered publication are checked."),
+		number("status.update.interval.ms", "10000", 1, "How often the slot's size, the publication and the tables are checked."),
 	}
 }
 
@@ -130,6 +131,18 @@ func snapshotSettings() []connect.Setting {
 		{Name: "snapshot.select.statement.overrides", Type: connect.SettingList, Doc: "Tables, as SCHEMA.TABLE, that snapshots read with a query of their own."},
 		{Name: "snapshot.select.statement.overrides.*", Doc: "The query for such a table."},
 		flag(acceptRepeats, "false", "With exactly-once delivery, continue a snapshot that would send rows twice, instead of failing."),
+		flag(readNewTables, "false", "Read the rows of a table that is added later, with an incremental snapshot. Under the name postgres-cdc it is true from gregor.behaviour=0.4 on, with a filtered publication and a snapshot."),
+		number("incremental.snapshot.chunk.size", "1024", 0, "The most rows that an incremental snapshot reads at a time."),
+	}
+}
+
+func signalSettings() []connect.Setting {
+	return []connect.Setting{
+		{Name: signalChannels, Type: connect.SettingList, Default: "source", Check: matching(`(?i)(source|kafka)(\s*,\s*(source|kafka))*`, "use source, kafka or both, or "+javaWorker), Doc: "Where signals come from: source is a table, and kafka a topic."},
+		{Name: signalTable, Check: matching(`.+\..+`, "must have the form SCHEMA.TABLE"), Doc: "The table of signals, as SCHEMA.TABLE. Its three columns are the id, the type and the data."},
+		{Name: "signal.kafka.topic", Doc: "The topic of signals. Default: topic.prefix and -signal."},
+		{Name: signalBrokers, Doc: "The brokers of that topic. Default: those that get the records."},
+		{Name: signalConsumer + "*", Importance: "LOW", Doc: "A property of its consumer."},
 	}
 }
 
@@ -158,6 +171,8 @@ func recordSettings() []connect.Setting {
 	return []connect.Setting{
 		{Name: "topic.prefix", Required: true, Check: checkTopic, Doc: "The beginning of the topics' names. The offset is stored under it too."},
 		{Name: "topic.delimiter", Default: ".", Check: checkTopic, Doc: "What separates the prefix, the schema and the table."},
+		flag(event.EscapeTopicsProperty, "false", "Write a character that a topic cannot have as _u and its code, instead of _. Under the name postgres-cdc it is true from gregor.behaviour=0.4 on."),
+		flag(event.ExactCopyProperty, "false", "Send every value without loss, read a table again after its columns have changed, and fail on what a copy cannot follow."),
 		{Name: "skipped.operations", Type: connect.SettingList, Default: "t", Check: matching(`none|[cudt](\s*,\s*[cudt])*`, "must be none, or a list of c, u, d and t"), Doc: "Operations without records: c, u, d, t or none."},
 		flag("tombstones.on.delete", "true", "Send a tombstone after a delete."),
 		flag("skip.messages.without.change", "false", "Skip updates that change no captured column. It needs REPLICA IDENTITY FULL."),
@@ -189,10 +204,7 @@ func valueSettings() []connect.Setting {
 }
 
 func refusedSettings() []connect.Setting {
-	const (
-		noClasses = "Java classes cannot be loaded; remove the property, or " + javaWorker
-		noSignals = "there are no signals and no incremental snapshots; remove the property, or " + javaWorker
-	)
+	const noClasses = "Java classes cannot be loaded; remove the property, or " + javaWorker
 	settings := []connect.Setting{
 		remote.Refused("topic.naming.strategy", "rename topics with a transform, or "+javaWorker, "io.debezium.schema.SchemaTopicNamingStrategy"),
 		remote.Refused("converters", noClasses),
@@ -201,8 +213,6 @@ func refusedSettings() []connect.Setting {
 		remote.Refused("sourceinfo.struct.maker", noClasses, "io.debezium.connector.postgresql.PostgresSourceInfoStructMaker"),
 		remote.Refused("database.connection.factory.class", noClasses),
 		remote.Refused("database.sslfactory", noClasses, "org.postgresql.ssl.LibPQFactory", "org.postgresql.ssl.NonValidatingFactory"),
-		remote.Refused("signal.data.collection", noSignals),
-		remote.Refused("signal.enabled.channels", noSignals, "source"),
 		remote.Refused("notification.enabled.channels", "follow the task's status instead, or "+javaWorker),
 		remote.Refused("openlineage.integration.enabled", "remove the property, or "+javaWorker, "false"),
 		remote.Refused("snapshot.query.mode", "use snapshot.select.statement.overrides", "select_all"),
@@ -224,7 +234,7 @@ func ignoredSettings() []connect.Setting {
 		database.server.name database.tcpKeepAlive errors.max.retries executor.shutdown.timeout.ms include.schema.changes
 		include.schema.comments incremental.snapshot.* internal.* legacy.snapshot.max.threads lsn.flush.timeout.action
 		lsn.flush.timeout.ms max.batch.size max.queue.size max.queue.size.in.bytes memory.management.* notification.* openlineage.*
-		poll.dispatch.interval.ms poll.interval.ms query.fetch.size retriable.restart.connector.wait.ms schema.history.internal.*
+		poll.dispatch.interval.ms poll.interval.ms query.fetch.size read.only retriable.restart.connector.wait.ms schema.history.internal.*
 		schema.refresh.mode signal.* snapshot.delay.ms snapshot.fetch.size snapshot.isolation.mode snapshot.lock.timeout.ms
 		snapshot.locking.mode snapshot.locking.mode.custom.name snapshot.max.threads snapshot.max.threads.multiplier
 		snapshot.mode.configuration.based.* snapshot.mode.custom.name snapshot.query.mode.custom.name

@@ -27,18 +27,22 @@ const implemented = `database.hostname database.port database.user database.pass
 	replica.identity.autoset.values slot.failover slot.stream.params slot.max.retries slot.retry.delay.ms
 	status.update.interval.ms column.mask.hash.SHA-256.with.salt.a column.mask.hash.v2.SHA-256.with.salt.a
 	column.mask.with.3.chars column.truncate.to.3.chars money.fraction.digits offset.mismatch.strategy topic.delimiter
-	topic.heartbeat.name topic.heartbeat.prefix topic.transaction`
+	topic.heartbeat.name topic.heartbeat.prefix topic.transaction signal.data.collection signal.enabled.channels
+	signal.kafka.topic signal.kafka.bootstrap.servers incremental.snapshot.chunk.size`
 
 var harmless = map[string]string{
-	"they depend on a property that is refused": `incremental.snapshot.allow.schema.changes notification.sink.topic.name notification.http.url
+	"they depend on a property that is refused": `notification.sink.topic.name notification.http.url
 		notification.http.timeout.ms notification.http.retries notification.http.allow.private.networks
 		snapshot.mode.custom.name snapshot.mode.configuration.based.snapshot.data
 		snapshot.mode.configuration.based.snapshot.schema snapshot.mode.configuration.based.start.stream
 		snapshot.mode.configuration.based.snapshot.on.schema.error snapshot.mode.configuration.based.snapshot.on.data.error
-		incremental.snapshot.watermarking.strategy snapshot.query.mode.custom.name incremental.snapshot.chunk.size
+		snapshot.query.mode.custom.name
 		openlineage.integration.config.file.path openlineage.integration.job.namespace openlineage.integration.job.description
 		openlineage.integration.job.tags openlineage.integration.job.owners
-		openlineage.integration.dataset.kafka.bootstrap.servers signal.emit.failure.max.retries signal.emit.failure.backoff.ms
+		openlineage.integration.dataset.kafka.bootstrap.servers`,
+	"incremental snapshots write nothing, follow changes of the schema, and take signals at once": `read.only
+		incremental.snapshot.allow.schema.changes incremental.snapshot.watermarking.strategy
+		signal.emit.failure.max.retries signal.emit.failure.backoff.ms
 		internal.signal.synchronous.batch.size internal.signal.processor.semaphore.wait.ms signal.poll.interval.ms`,
 	"the task's memory budget bounds the buffers": `memory.management.schemas.class memory.management.tables.class snapshot.fetch.size query.fetch.size max.queue.size
 		max.batch.size max.queue.size.in.bytes topic.cache.size`,
@@ -56,7 +60,7 @@ var harmless = map[string]string{
 // refused also has values of implemented properties, and names of earlier versions.
 const refused = `topic.naming.strategy=io.debezium.schema.DefaultTopicNamingStrategy converters=isbn post.processors=reselector
 	transaction.metadata.factory=a.Own sourceinfo.struct.maker=a.Own database.connection.factory.class=a.Own
-	database.sslfactory=a.Own signal.data.collection=public.signals signal.enabled.channels=kafka
+	database.sslfactory=a.Own signal.enabled.channels=jmx
 	notification.enabled.channels=sink openlineage.integration.enabled=true snapshot.query.mode=custom
 	xmin.fetch.interval.ms=1000 slot.drop.on.stop=true snapshot.mode=custom snapshot.mode=configuration_based
 	time.precision.mode=structured slot.stream.params=add-tables=a table.whitelist=a column.blacklist=a`
@@ -102,7 +106,7 @@ func TestWrongValuesAreRefused(t *testing.T) {
 	for _, setting := range []string{
 		"database.hostname=a/b?sslmode=disable", "database.hostname=a:x:[", "slot.name=a'b", "slot.name=", "publication.name=a,b",
 		"topic.prefix=a b", "skipped.operations=x", "replica.identity.autoset.values=a:SOME", "replica.identity.autoset.values=(:FULL",
-		"snapshot.select.statement.overrides=public.a", "snapshot.include.collection.list=(",
+		"snapshot.select.statement.overrides=public.a", "snapshot.include.collection.list=(", "signal.data.collection=signals",
 	} {
 		refusalOf(t, setting)
 	}
@@ -116,4 +120,27 @@ func refusalOf(t *testing.T, setting string) string {
 		return ""
 	}
 	return refusal.Message
+}
+
+func TestOnlyNewConnectorsUnderOurNameHaveOurDefaults(t *testing.T) {
+	for settings, want := range map[string]bool{
+		"connector.class=postgres-cdc":                           false,
+		"connector.class=postgres-cdc gregor.behaviour=0.3":      false,
+		"connector.class=PostgresConnector gregor.behaviour=0.4": false,
+		"connector.class=postgres-cdc gregor.behaviour=0.4":      true,
+	} {
+		c, _ := Plugin().Configure(config(strings.Fields(settings + " publication.autocreate.mode=filtered")...))
+		got := []bool{c.Bool("gregor.topic.escape"), c.Bool(readNewTables), Plugin().ChainDefaults(c) != nil}
+		if slices.Contains(got, !want) {
+			t.Errorf("%s: escaping, reading new tables and keeping NULL are %v, want all %t", settings, got, want)
+		}
+	}
+}
+
+func TestAnExactCopyRefusesLossyProperties(t *testing.T) {
+	for _, setting := range []string{"time.precision.mode=connect", "decimal.handling.mode=double", "skipped.operations=d"} {
+		if _, err := Plugin().Configure(config("gregor.exact.copy=true", setting)); err == nil {
+			t.Errorf("%s is accepted, want a refusal", setting)
+		}
+	}
 }

@@ -67,7 +67,7 @@ var errSlotMoved = errors.New("another reader has advanced the slot meanwhile, s
 
 // awaitSlot returns the state of the slot once nobody reads it.
 func (c *capture) awaitSlot() (*slotState, error) {
-	defer c.task.Waiting("")
+	defer c.status.set(statusStart, "")
 	for deadline := time.Now().Add(c.slotWait); ; {
 		slot, err := c.slotState(c.ctx, c.session)
 		if err != nil {
@@ -81,7 +81,7 @@ func (c *capture) awaitSlot() (*slotState, error) {
 			return nil, fmt.Errorf("process %d of the server reads the slot %s; stop the other connector, or give each its own slot.name",
 				slot.Reader, c.slot)
 		}
-		c.task.Waiting(fmt.Sprintf("the slot %s, which process %d of the server reads", c.slot, slot.Reader))
+		c.status.set(statusStart, fmt.Sprintf("the slot %s, which process %d of the server reads", c.slot, slot.Reader))
 		if err := wait.Sleep(c.ctx, slotPoll); err != nil {
 			return nil, err
 		}
@@ -107,8 +107,8 @@ func (c *capture) createSlot(temporary bool) (export, error) {
 	} else if c.wantsFailover() {
 		how.SnapshotAction = "(SNAPSHOT 'export', FAILOVER)"
 	}
-	c.task.Waiting("the transactions that were open when the task began to create a slot")
-	defer c.task.Waiting("")
+	c.status.set(statusStart, "the transactions that were open when the task began to create a slot")
+	defer c.status.set(statusStart, "")
 	created, err := pglogrepl.CreateReplicationSlot(c.ctx, s.PgConn, `"`+name+`"`, "pgoutput", how)
 	if err != nil {
 		s.close()

@@ -92,12 +92,15 @@ func (s *snapshot) begin(name string, isRead func(table) bool) error {
 	if err := unprepared(s.facts.missingForReading(s.tables)); err != nil {
 		return err
 	}
+
+	s.status.set(statusStart, "the locks of the tables of the snapshot")
+	defer s.status.set(statusStart, "")
 	return s.lock()
 }
 
+var errRewritten = errors.New("was rewritten or renamed before the snapshot could lock it, so the task needs another snapshot")
+
 func (s *snapshot) lock() error {
-	s.task.Waiting("the locks of the tables of the snapshot")
-	defer s.task.Waiting("")
 	var oids []string
 	for _, t := range s.tables {
 		statement := "LOCK TABLE " + t.only() + " IN ACCESS SHARE MODE"
@@ -111,7 +114,7 @@ func (s *snapshot) lock() error {
 	}
 	rewritten, err := queryOne[struct{ Name string }](s.ctx, s.session, rewrittenQuery, "{"+strings.Join(oids, ",")+"}")
 	if rewritten != nil {
-		return fmt.Errorf("the table %s was rewritten or renamed before the snapshot could lock it, so the task needs another snapshot", rewritten.Name)
+		return fmt.Errorf("the table %s %w", rewritten.Name, errRewritten)
 	}
 	return err
 }
@@ -145,7 +148,8 @@ func (s *snapshot) read(at offset.Offset) error {
 			scans[i].start.Key = resumed.Key
 		}
 		s.task.Log().Info("the snapshot reads a table", "table", scans[i].id(), "number", i+1, "of", len(scans))
-		if err := scans[i].run(s.ctx, s.session, rows); err != nil {
+		add := func(row event.Row, key []string) error { return rows.Add(scans[i].records, row, scans[i].start, key) }
+		if err := scans[i].run(s.ctx, s.session, "", add); err != nil {
 			return s.explain(scans[i].table, err)
 		}
 	}
@@ -172,6 +176,7 @@ type scan struct {
 	query   string   // It is empty unless the user has given one.
 	order   []string // It is empty if the table can only be read as a whole.
 	start   *offset.Progress
+	end     []string // It is the last key to read, or nil.
 }
 
 func (s *snapshot) plan() (scans []scan, _ error) {
@@ -228,21 +233,23 @@ func (s scan) statement() string {
 	if s.query != "" {
 		return s.query
 	}
-	var columns, order, parameters, conditions []string
+	var columns, order, conditions []string
 	for i, c := range s.records.Columns {
 		if s.records.Uses(i) {
 			columns = append(columns, event.Quote(c.Name))
 		}
 	}
-	for i, name := range s.order {
+	for _, name := range s.order {
 		order = append(order, event.Quote(name))
-		parameters = append(parameters, "$"+strconv.Itoa(i+1))
 	}
 	if s.Filter != "" {
 		conditions = append(conditions, "("+s.Filter+")")
 	}
 	if s.start.Key != nil {
-		conditions = append(conditions, "("+strings.Join(order, ", ")+") > ("+strings.Join(parameters, ", ")+")")
+		conditions = append(conditions, "("+strings.Join(order, ", ")+") > "+parameters(0, len(order)))
+	}
+	if s.end != nil {
+		conditions = append(conditions, "("+strings.Join(order, ", ")+") <= "+parameters(len(s.start.Key), len(order)))
 	}
 	sql := "SELECT " + strings.Join(columns, ", ") + " FROM " + s.only()
 	if conditions != nil {
@@ -254,8 +261,18 @@ func (s scan) statement() string {
 	return sql
 }
 
-func (s scan) run(ctx context.Context, session *session, rows *event.Snapshot) error {
-	result := session.ExecParams(ctx, s.statement(), asBytes(s.start.Key), nil, nil, nil)
+// parameters returns a row of n parameters that follow some others.
+func parameters(others, n int) string {
+	names := make([]string, n)
+	for i := range names {
+		names[i] = "$" + strconv.Itoa(others+i+1)
+	}
+	return "(" + strings.Join(names, ", ") + ")"
+}
+
+// run passes on each row with its values in the columns of the order. The suffix is appended to the statement.
+func (s scan) run(ctx context.Context, session *session, suffix string, add func(row event.Row, key []string) error) error {
+	result := session.ExecParams(ctx, s.statement()+suffix, asBytes(slices.Concat(s.start.Key, s.end)), nil, nil, nil)
 	var places, keyPlaces []int
 	for _, f := range result.FieldDescriptions() {
 		places = append(places, s.records.Index(f.Name))
@@ -287,7 +304,7 @@ func (s scan) run(ctx context.Context, session *session, rows *event.Snapshot) e
 		for _, i := range keyPlaces {
 			key = append(key, row[i].Text)
 		}
-		if err := rows.Add(s.records, row, s.start, key); err != nil {
+		if err := add(row, key); err != nil {
 			return abandon(err)
 		}
 	}

@@ -15,6 +15,8 @@ type start struct {
 	newSlot  bool          // Then from has no position yet.
 	dropSlot bool
 	gap      string // If it is not empty, it says why changes are lost, which the snapshot makes up for.
+
+	definitions []connect.Record // They are stored with the first offset.
 }
 
 // decideStart compares the stored offset and the slot, each of which may be nil.
@@ -22,6 +24,10 @@ func (o *options) decideStart(stored *offset.Offset, slot *slotState, logEnd off
 	s := start{newSlot: slot == nil || slot.isLost(), dropSlot: slot != nil && slot.isLost()}
 	var remedy string
 	s.gap, remedy = o.findGap(stored, slot, logEnd)
+	if s.gap != "" && o.ExactCopy {
+		return s, connect.Permanent(fmt.Errorf("%s, so a copy may lack deletes. To copy the tables anew, stop the connector, "+
+			"reset its offsets, and delete its slot, its topics and the copies", s.gap))
+	}
 	if s.gap != "" && o.snapshot != snapshotWhenNeeded && o.snapshot != snapshotAlways {
 		return s, connect.Permanent(fmt.Errorf("%s, so changes may be lost. To read the tables again, set snapshot.mode=when_needed; "+
 			"rows that were deleted meanwhile then stay in the topics. %s", s.gap, remedy))

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
@@ -34,15 +35,28 @@ func (c *capture) stream(from offset.Offset, limit offset.LSN, definitions event
 	defer cancel()
 	sending.Go(func() { c.feedback.repeat(ctx, c.feedbackInterval()) })
 
-	changes := c.envelopes.NewStream(event.StreamConfig{From: from, Limit: limit, Out: c, Catalog: definitions, Warn: c.warn})
+	snapshots := c.newIncremental()
+	defer snapshots.alarm.Stop()
+	changes := c.envelopes.NewStream(event.StreamConfig{
+		From: from, Limit: limit, Out: c, Catalog: definitions, Warn: c.warn, Observer: snapshots,
+	})
+	snapshots.changes = changes
+
 	s.socket.paced.Store(true)
 	for err == nil {
-		err = c.receive(s, changes)
+		err = c.explainStream(c.receive(s, changes))
+		if err == nil && limit == 0 {
+			err = snapshots.advance()
+		}
+	}
+
+	if c.feedback.released.Load() {
+		return errors.New("the task has closed the stream, because the server was shutting down")
 	}
 	if errors.Is(err, event.ErrLimit) {
 		return nil
 	}
-	return c.explainStream(err)
+	return err
 }
 
 // feedbackInterval is well within the timeouts of both sides.
@@ -123,6 +137,7 @@ func (c *capture) handle(data []byte, changes *event.Stream) error {
 		if err != nil {
 			return err
 		}
+		c.feedback.received.Store(math.MaxUint64)
 		return changes.Handle(m.WALStart, m.WALData)
 	}
 	if len(data) == 0 || data[0] != pglogrepl.PrimaryKeepaliveMessageByteID {
@@ -132,6 +147,7 @@ func (c *capture) handle(data []byte, changes *event.Stream) error {
 	if err != nil {
 		return err
 	}
+	c.feedback.received.Store(uint64(m.ServerWALEnd))
 	if m.ReplyRequested {
 		c.feedback.send(false)
 	}

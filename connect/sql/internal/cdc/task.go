@@ -50,8 +50,21 @@ func (connector) Open(ctx context.Context, c connect.Config, t connect.Task) (co
 	if o.heartbeat > 0 {
 		opened.nextHeartbeat = time.Now()
 	}
+
+	known, err := storedDefinitions(ctx, t, o.Prefix)
+	if err != nil {
+		return nil, err
+	}
+	inbox, err := opened.openSignalTopic(ctx, c, t)
+	if err != nil {
+		return nil, err
+	}
+
 	t.Go("capture", func(ctx context.Context) error {
-		c := &capture{ctx: ctx, options: o, task: t, queue: opened.queue, feedback: opened.feedback, acked: opened.acked}
+		c := &capture{
+			ctx: ctx, options: o, task: t, queue: opened.queue, feedback: opened.feedback, acked: opened.acked,
+			status: &status{task: t}, inbox: inbox, topics: map[string]table{}, known: known,
+		}
 		opened.queue.end(c.run(stored)) // Read returns the error behind the records before it.
 		return nil
 	})
@@ -78,7 +91,7 @@ func (t *task) Read(ctx context.Context) ([]connect.Record, error) {
 		t.nextHeartbeat = now.Add(t.options.heartbeat)
 	}
 	if got.at != nil {
-		if len(records) == 0 {
+		if len(records) == 0 || records[len(records)-1].Position != nil {
 			records = append(records, connect.Record{})
 		}
 		last := &records[len(records)-1]

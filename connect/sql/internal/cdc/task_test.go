@@ -280,6 +280,34 @@ func TestAPartitionStaysPublishedWhenItsParentIsDropped(t *testing.T) {
 	}
 }
 
+func TestATableStaysPublishedForAnotherSlot(t *testing.T) {
+	r := newRunning(t)
+	r.publication = &publicationState{C: true, U: true, D: true}
+	r.tables[0].Streamed = true
+	r.tables = append(r.tables, table{OID: 1, Schema: "public", Name: "theirs", Listed: true})
+	r.otherSlots = []map[string]string{{"name": "second"}}
+	r.ids = []int{1}
+	r.start("publication.autocreate.mode=filtered", "table.include.list=public.items").want("r1")
+	if i := r.ran("DROP TABLE"); i >= 0 {
+		t.Errorf("statement %d drops the other connector's table, want none", i)
+	}
+}
+
+func TestAPausedTaskLetsTheServerShutDown(t *testing.T) {
+	r := newRunning(t).start()
+	wantStreams := func(want int) {
+		await.Until(t, fmt.Sprint(want, " streams"), func() (holds bool, _ string) {
+			r.change(func() { holds = r.streams == want })
+			return holds, ""
+		})
+	}
+
+	wantStreams(1)
+	r.change(func() { r.isShuttingDown, r.facts.LogEnd = true, 200 })
+	wantStreams(0)
+	r.wantFailure("the server was shutting down")
+}
+
 func TestSnapshotOnly(t *testing.T) {
 	r := newRunning(t)
 	r.ids = []int{1}
@@ -299,11 +327,9 @@ func TestWhatIsDueAtIntervals(t *testing.T) {
 	await.Until(t, "the stream", func() (bool, string) { return r.ran("START_REPLICATION") >= 0, "" })
 	r.change(func() {
 		r.slot.Retained = 2 << 30
-		r.tables = append(r.tables, table{OID: 1, Schema: "public", Name: "new", Identified: true},
-			table{OID: 2, Schema: "public", Name: "old", Listed: true})
+		r.tables = append(r.tables, table{OID: 1, Schema: "public", Name: "new", Identified: true})
 	})
-	for _, statement := range []string{`ADD TABLE ONLY "public"."new"`, `DROP TABLE ONLY "public"."old"`, "SELECT beat()",
-		`USING INDEX "by_id"`} {
+	for _, statement := range []string{`ADD TABLE ONLY "public"."new"`, "SELECT beat()", `USING INDEX "by_id"`} {
 		await.Until(t, statement, func() (bool, string) { return r.ran(statement) >= 0, "" })
 	}
 	await.Until(t, "the slot's size", func() (bool, string) {
@@ -335,6 +361,15 @@ func TestFailuresSayWhatToDo(t *testing.T) {
 		{func(s *server) { s.facts.Version = 120000 }, "", "13 or later"},
 		{func(s *server) { s.tables[0].Readable = false }, "", `GRANT SELECT ON "public"."items" TO "ada";`},
 		{func(s *server) { s.tables[0].Identified = false }, "", `ALTER TABLE "public"."items" REPLICA IDENTITY FULL;`},
+		{func(s *server) { s.tables[0].Generated = "sv" }, "", "a virtual column cannot be published"},
+		{func(s *server) { s.tables[0].Generated, s.facts.Version = "s", 180000 }, "publication.autocreate.mode=disabled", "WITH (publish_generated_columns = stored);"},
+		{func(s *server) { s.tables[0].Generated, s.publication = "s", &publicationState{U: true} }, "publication.autocreate.mode=filtered", "SET (publish_generated_columns = stored);"},
+		{func(s *server) { s.tables = append(s.tables, table{OID: 1, Name: "注"}, table{OID: 2, Name: "顧"}) }, "gregor.behaviour=0.4", "share the topic"},
+		{func(s *server) { s.publication = &publicationState{C: true} }, "gregor.exact.copy=true", "leaves out an operation"},
+		{func(*server) {}, "gregor.exact.copy=true", "REPLICA IDENTITY FULL;"},
+		{func(s *server) { s.definitions = []definition{{OID: itemsOID}} }, "gregor.exact.copy=true", "needs a primary key"},
+		{func(*server) {}, "signal.data.collection=public.signals", `CREATE TABLE "public"."signals"`},
+		{fail("EXPLAIN", stateBadReference), "replica.identity.autoset.values=public.items:FULL", "would make UPDATE and DELETE fail"},
 		{func(s *server) { s.rewritten = true }, "", "was rewritten"},
 		{func(s *server) { s.publication = &publicationState{Everything: true} }, "publication.autocreate.mode=filtered", "set all_tables"},
 		{func(*server) {}, "publication.autocreate.mode=disabled", `CREATE PUBLICATION "dbz_publication" FOR TABLE ONLY "public"."items";`},
@@ -384,6 +419,7 @@ func TestDecideStart(t *testing.T) {
 		{"snapshot.mode=always", at(60), slot, "snapshot, from 60"},
 		{"", at(60), nil, "does not exist"},
 		{"", at(60), &slotState{Status: "lost"}, "invalidated"},
+		{"gregor.exact.copy=true", at(60), nil, "a copy may lack deletes"},
 		{"", at(40), slot, "ahead of the offset"},
 		{"", at(200), slot, "beyond the end"},
 		{"offset.mismatch.strategy=trust_slot", at(40), slot, "from 50"},

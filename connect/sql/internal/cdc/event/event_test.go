@@ -42,11 +42,12 @@ func items() Relation {
 
 // recorder is an Output that keeps a line for each record, and the offset of each Put with the number of lines up to it.
 type recorder struct {
-	t        *testing.T
-	lines    []string
-	offsets  []offset.Offset
-	ends     []int
-	warnings []string
+	t         *testing.T
+	lines     []string
+	offsets   []offset.Offset
+	ends      []int
+	warnings  []string
+	conflicts int
 }
 
 func (r *recorder) Put(records []connect.Record, at *offset.Offset, _ int) error {
@@ -61,6 +62,10 @@ func (r *recorder) Reject(letter connect.Record, cause error) error {
 	r.lines = append(r.lines, fmt.Sprint("rejected ", letter.Key.Value, ": ", cause))
 	return nil
 }
+
+func (r *recorder) Begin(uint32) error { return nil }
+func (r *recorder) Signal(Row) error   { return nil }
+func (r *recorder) KeyConflict(string) { r.conflicts++ }
 
 func (r *recorder) warn(message, subject string) {
 	r.warnings = append(r.warnings, subject+": "+message)
@@ -103,6 +108,7 @@ type logged struct {
 
 func (r *recorder) stream(settings string, c StreamConfig, relation Relation, log []logged) error {
 	c.Out, c.Warn = r, r.warn
+	c.Observer = r
 	c.Catalog = func(*pglogrepl.RelationMessage) (Relation, error) { return relation, nil }
 	s := r.options(settings).NewEnvelopes("run", time.Now).NewStream(c)
 	err := s.Handle(0, logtest.Relation(1, "items", logtest.Column{IsIdentity: true}, logtest.Column{}, logtest.Column{}))
@@ -311,7 +317,7 @@ func TestNames(t *testing.T) {
 	got := map[string]string{
 		"beat.db":  r.options("").Heartbeat(time.Now()).Topic,
 		"own.db":   r.options("topic.heartbeat.prefix=own").HeartbeatTopic,
-		"a.b-c___": topicName("a.b-c 😀"),
+		"a.b-c___": new(Options).Topic("", "a.b-c 😀"),
 		"\xac\xed\x00\x05t\x00\x08é\xed\xa0\xbd\xed\xb8\x80": string(serializeAsJava("é😀")),
 	}
 	for _, want := range slices.Sorted(maps.Keys(got)) {

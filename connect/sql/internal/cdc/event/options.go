@@ -29,7 +29,22 @@ type Options struct {
 	Skipped                                          []string // It has the codes of operations.
 	Tombstones, SkipUnchanged, Headers, Transactions bool
 	FailUnrepresentable                              bool
+
+	SignalTable  string // It has the form SCHEMA.TABLE, or is empty.
+	EscapeTopics bool
+	// ExactCopy refuses every change that would leave a copy of the table different from it.
+	ExactCopy bool
+	// Strict refuses or repairs what gives a topic wrong keys or another table's rows. Earlier connectors only warn of that.
+	Strict bool
+	// KeepsNull is set if the connector's properties show that its converter does not replace null with a default.
+	KeepsNull bool
 }
+
+// The properties that Debezium lacks.
+const (
+	ExactCopyProperty    = "gregor.exact.copy"
+	EscapeTopicsProperty = "gregor.topic.escape"
+)
 
 // ReadOptions reads a configuration whose settings are valid by themselves. Its errors name the properties at fault.
 func ReadOptions(c connect.Config) (Options, error) {
@@ -42,7 +57,11 @@ func ReadOptions(c connect.Config) (Options, error) {
 		Skipped:     c.List("skipped.operations"), Tombstones: c.Bool("tombstones.on.delete"),
 		SkipUnchanged: c.Bool("skip.messages.without.change"),
 		Headers:       c.Bool("extended.headers.enabled"), Transactions: c.Bool("provide.transaction.metadata"),
-		FailUnrepresentable: c.String("event.converting.failure.handling.mode") == "fail",
+		FailUnrepresentable: c.String("event.converting.failure.handling.mode") == "fail" || c.Bool(ExactCopyProperty),
+		EscapeTopics:        c.Bool(EscapeTopicsProperty), ExactCopy: c.Bool(ExactCopyProperty),
+		Strict: c.Bool(ExactCopyProperty) || c.Behaviour() >= connect.Behaviour04,
+		KeepsNull: strings.EqualFold(c.String("value.converter.replace.null.with.default"), "false") ||
+			c.Bool("value.converter.ignore.default.for.nullables"),
 	}
 	errs := make([]error, 7)
 	o.Schemas, errs[0] = readFilter(c, "schema")
@@ -52,6 +71,7 @@ func ReadOptions(c connect.Config) (Options, error) {
 	o.KeyColumns, errs[4] = readKeyColumns(c)
 	o.Edits, errs[5] = readEdits(c)
 	o.Values, errs[6] = column.ReadOptions(c)
+	o.Values.Exact = o.ExactCopy
 	return o, errors.Join(errs...)
 }
 

@@ -77,13 +77,9 @@ func (s *Snapshot) release() error {
 		}
 		return s.out.Put(nil, &s.at, 0)
 	}
-	size := 0
-	for _, cell := range s.held.row {
-		size += len(cell.Text) + cellSize
-	}
 	source := s.envelopes.source(&s.context, t.schemaName, t.name, s.held.mark, s.at.LSN)
 	record := s.envelopes.record(t, event{op: opRead, key: im.newKey, after: im.after, source: source})
-	return s.out.Put([]connect.Record{record}, &s.at, size)
+	return s.out.Put([]connect.Record{record}, &s.at, s.held.row.Size())
 }
 
 // cellSize is about the memory of a value besides its text.

@@ -29,6 +29,7 @@ type Stream struct {
 	out       Output
 	catalog   Catalog
 	warn      Warn
+	observer  Observer
 	limit     offset.LSN // It is 0 if there is none.
 
 	resumed offset.Offset
@@ -41,6 +42,7 @@ type Stream struct {
 	context context
 	lsn     offset.LSN // It is that of the last change.
 	count   int64      // It counts the changes at lsn.
+	created createdKeys
 
 	change        change
 	records       []connect.Record
@@ -50,23 +52,25 @@ type Stream struct {
 // streamedTable has no Table if the relation is not captured.
 type streamedTable struct {
 	*Table
-	identity []bool
+	identity   []bool
+	hasSignals bool
 }
 
 // StreamConfig is what a stream needs besides the options.
 type StreamConfig struct {
-	From    offset.Offset
-	Limit   offset.LSN // If it is not 0, the stream ends before the first transaction that commits here or later.
-	Out     Output
-	Catalog Catalog
-	Warn    Warn
+	From     offset.Offset
+	Limit    offset.LSN // If it is not 0, the stream ends before the first transaction that commits here or later.
+	Out      Output
+	Catalog  Catalog
+	Warn     Warn
+	Observer Observer
 }
 
 // NewStream returns a stream for the messages that a server sends from c.From.Commit on.
 func (e *Envelopes) NewStream(c StreamConfig) *Stream {
 	content, _ := e.options.Values.Bytes()
 	s := &Stream{
-		envelopes: e, options: e.options, out: c.Out, catalog: c.Catalog, warn: c.Warn, limit: c.Limit,
+		envelopes: e, options: e.options, out: c.Out, catalog: c.Catalog, warn: c.Warn, limit: c.Limit, observer: c.Observer,
 		resumed: c.From, at: c.From, tables: map[uint32]*streamedTable{}, messageSchema: messageSchema(content),
 	}
 	if c.From.TxID != 0 {
@@ -123,12 +127,18 @@ func (s *Stream) begin(lsn offset.LSN, m *pglogrepl.BeginMessage) error {
 	if s.limit != 0 && m.FinalLSN >= s.limit {
 		return ErrLimit
 	}
+	if err := s.observer.Begin(m.Xid); err != nil {
+		return err
+	}
+
 	s.inside = true
+	s.created = createdKeys{}
 	s.txID = int64(m.Xid)
 	s.lsn, s.count = 0, 0
 	s.context = context{at: instantOf(m.CommitTime), txID: s.txID, previous: s.context.previous}
 	if s.resumed.IsInside() && s.resumed.TxID == s.txID {
 		s.at.Events = s.resumed.Events
+		s.created.incomplete = true
 		return nil
 	}
 	s.at.Events = nil
@@ -169,7 +179,7 @@ func (s *Stream) put(kind string, lsn offset.LSN, size int) error {
 }
 
 func (s *Stream) describe(m *pglogrepl.RelationMessage) error {
-	described := &streamedTable{}
+	described := &streamedTable{hasSignals: m.Namespace+"."+m.RelationName == s.options.SignalTable}
 	s.tables[m.RelationID] = described
 	if captured, err := s.options.Captures(m.Namespace, m.RelationName); !captured {
 		return err
@@ -203,14 +213,32 @@ func (s *Stream) handleChange(lsn offset.LSN, data []byte) error {
 	if t == nil || !s.inside {
 		return errMalformed
 	}
-	if !s.isNew(lsn) || t.Table == nil {
+	if !s.isNew(lsn) {
 		return nil
 	}
+
+	isSignal := t.hasSignals && data[0] == 'I'
+	if isSignal {
+		if err := s.observer.Signal(c.new); err != nil {
+			return err
+		}
+	}
+	switch {
+	case t.Table == nil && isSignal: // The offset that has the signal's effect must also be behind it.
+		return s.put(offset.Insert, lsn, 0)
+	case t.Table == nil:
+		return nil
+	}
+
 	if !c.fits(data[0], len(t.Columns)) {
 		return errMalformed
 	}
 	c.complete(t.identity)
-	kind, err := s.addChange(data[0], t.Table, lsn)
+	if t.KeyIsDeferrable && s.created.conflicts(t.Table, c) {
+		s.observer.KeyConflict(t.id)
+	}
+
+	kind, err := s.addChange(data[0], t, lsn)
 	if err != nil {
 		if err := s.out.Reject(t.letter(slices.Concat(c.new, c.old)), err); err != nil {
 			return err
@@ -220,14 +248,30 @@ func (s *Stream) handleChange(lsn offset.LSN, data []byte) error {
 }
 
 // addChange adds nothing if it fails.
-func (s *Stream) addChange(code byte, t *Table, lsn offset.LSN) (kind string, _ error) {
+func (s *Stream) addChange(code byte, t *streamedTable, lsn offset.LSN) (kind string, _ error) {
 	switch code {
 	case 'I':
-		return offset.Insert, s.addInsert(t, lsn)
+		return offset.Insert, s.addInsert(t.Table, lsn)
 	case 'U':
-		return offset.Update, s.addUpdate(t, lsn)
+		if err := s.checkOldKey(t); err != nil {
+			return offset.Update, err
+		}
+		return offset.Update, s.addUpdate(t.Table, lsn)
 	}
-	return offset.Delete, s.addDelete(t, lsn)
+	return offset.Delete, s.addDelete(t.Table, lsn)
+}
+
+// checkOldKey is for an update, which may have changed the key unnoticed if the replica identity lacks a column of it.
+func (s *Stream) checkOldKey(t *streamedTable) error {
+	switch {
+	case !slices.ContainsFunc(t.keys, func(f field) bool { return !t.identity[f.index] }):
+	case s.options.ExactCopy:
+		return CannotFollow(t.id, "the log lacks the old key of an update, because the table did not have REPLICA IDENTITY FULL")
+	default:
+		s.warn("the replica identity lacks a column of the key, so an update of that column does not delete the old key; "+
+			"REPLICA IDENTITY FULL does", t.id)
+	}
+	return nil
 }
 
 func (s *Stream) addInsert(t *Table, lsn offset.LSN) error {
@@ -310,6 +354,9 @@ func (s *Stream) truncate(lsn offset.LSN, m *pglogrepl.TruncateMessage) error {
 		t := s.tables[id]
 		if t == nil || t.Table == nil || !s.isNew(lsn) {
 			continue
+		}
+		if s.options.ExactCopy && !t.hasSignals {
+			return CannotFollow(t.id, "TRUNCATE has removed its rows, and unlike DELETE does not name them in the log")
 		}
 		anyNew = true
 		if s.options.Skips(OpTruncate) {

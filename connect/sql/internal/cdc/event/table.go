@@ -17,6 +17,11 @@ type Relation struct {
 	Schema, Name string
 	Columns      []column.Column
 	Key          []string // It has the columns of the primary key, or else of a unique index.
+
+	// KeyIsUnknown is set if the table has a key, and it is uncertain which columns of the log are its own.
+	KeyIsUnknown bool
+	// KeyIsDeferrable is set if two rows can have the same key until their transaction ends.
+	KeyIsDeferrable bool
 }
 
 // ID returns SCHEMA.TABLE.
@@ -47,22 +52,26 @@ type Table struct {
 type field struct {
 	index int
 	column.Codec
+	warnsOfNull bool // It is set if the converter may replace null, until there has been a warning.
 }
 
 // NewTable takes over the relation's columns.
 func (o *Options) NewTable(r Relation, warn Warn) (*Table, error) {
 	t := &Table{Relation: r, options: o, warn: warn, id: r.ID(), schemaName: r.Schema, name: r.Name}
-	t.topic = topicName(o.Prefix + o.Delimiter + r.Schema + o.Delimiter + r.Name)
+	t.topic = o.Topic(r.Schema, r.Name)
 	return t, t.build()
 }
 
-func topicName(name string) string {
+// Topic returns the topic of a table.
+func (o *Options) Topic(schema, table string) string {
 	const maxLength = 249
 	var out []byte
-	for _, r := range name {
+	for _, r := range o.Prefix + o.Delimiter + schema + o.Delimiter + table {
 		switch {
-		case 'a' <= r && r <= 'z', 'A' <= r && r <= 'Z', '0' <= r && r <= '9', r == '.', r == '-':
+		case 'a' <= r && r <= 'z', 'A' <= r && r <= 'Z', '0' <= r && r <= '9', r == '.', r == '-', r == '_':
 			out = append(out, byte(r))
+		case o.EscapeTopics:
+			out = fmt.Appendf(out, "_u%04x", r)
 		case r > 0xffff: // Java counts two characters.
 			out = append(out, "__"...)
 		default:
@@ -104,7 +113,7 @@ func (t *Table) keyFields() (fields []field, _ error) {
 			return nil, connect.Permanent(fmt.Errorf("the key column %s.%s has the type %s, which records omit; "+
 				"set include.unknown.datatypes=true or message.key.columns", t.id, t.Columns[i].Name, t.Columns[i].Type.Declared))
 		}
-		fields = append(fields, field{i, codec})
+		fields = append(fields, field{index: i, Codec: codec})
 	}
 	return fields, nil
 }
@@ -124,8 +133,17 @@ func (t *Table) keyColumns() (indexes []int, _ error) {
 	if indexes != nil {
 		return indexes, nil
 	}
+
+	if t.KeyIsUnknown {
+		return nil, connect.Permanent(fmt.Errorf("the key of %s has been renamed or replaced since a change in the log, which does not show "+
+			"the columns that it had then; name the old and the new ones in message.key.columns", t.id))
+	}
 	for _, name := range t.Key {
 		i := t.Index(name)
+		if i < 0 && t.options.Strict {
+			return nil, connect.Permanent(fmt.Errorf("the log lacks the key column %s.%s, which is generated or not published, "+
+				"so records would have no key; choose other columns with message.key.columns", t.id, name))
+		}
 		if i < 0 {
 			t.warn("the publication lacks a column of the table's key, so its records have no key", t.id)
 			return nil, nil
@@ -152,7 +170,7 @@ func (t *Table) valueFields() (fields []field, _ error) {
 		if codec, err = t.options.edited(t.id, c, codec); err != nil {
 			return nil, err
 		}
-		fields = append(fields, field{i, codec})
+		fields = append(fields, field{index: i, Codec: codec, warnsOfNull: codec.Schema.Default != nil && !t.options.KeepsNull})
 	}
 	return fields, nil
 }
@@ -236,9 +254,13 @@ func (t *Table) decode(fields []field, row Row, strict bool) (_ []any, err error
 			values[i], err = f.Decode(cell.Text)
 		case Null:
 			values[i] = f.Null
+			t.warnOfNull(f)
 		case Absent:
 			values[i] = f.Absent
 		case Unchanged:
+			if t.options.ExactCopy {
+				return nil, CannotFollow(t.id, "the log lacks a large value, because the table did not have REPLICA IDENTITY FULL")
+			}
 			values[i] = f.Unchanged
 			t.warn("an update has left a large value unchanged, so its record has unavailable.value.placeholder; "+
 				"REPLICA IDENTITY FULL gives the value", t.id)
@@ -252,6 +274,20 @@ func (t *Table) decode(fields []field, row Row, strict bool) (_ []any, err error
 		}
 	}
 	return values, nil
+}
+
+func (t *Table) warnOfNull(f *field) {
+	if f.warnsOfNull {
+		f.warnsOfNull = false
+		t.warn("NULL is sent as the column's default, unless value.converter.replace.null.with.default is false "+
+			"(with a schema registry: value.converter.ignore.default.for.nullables=true)", t.id+"."+t.Columns[f.index].Name)
+	}
+}
+
+// CannotFollow returns the error for something that has happened to a table and that no record can do to its copy.
+func CannotFollow(table, cause string) error {
+	return connect.Permanent(fmt.Errorf("a copy of %s cannot follow: %s. To copy it anew, take it off the connector's lists until "+
+		"the connector has caught up, delete its topic and its copy, and put it back", table, cause))
 }
 
 // widen changes a column so that it takes a value for which decoding gave an error, or null if that is nil.

@@ -44,6 +44,8 @@ type Offset struct {
 
 	Events   []TableEvents // It is not nil inside a transaction whose records are numbered.
 	Snapshot *Progress     // It is nil unless a snapshot is unfinished.
+
+	Incremental *Incremental // It may be nil.
 }
 
 // TableEvents counts the records of one table in a transaction.
@@ -121,6 +123,7 @@ func (o Offset) Members() map[string]any {
 	for _, e := range o.Events {
 		m[eventsPrefix+e.Table] = e.Count
 	}
+	o.Incremental.addTo(m)
 	if p := o.Snapshot; p != nil {
 		maps.Copy(m, map[string]any{
 			"snapshot": "INITIAL", "snapshot_completed": false, "last_snapshot_record": false, tableMember: int64(p.Table),
@@ -143,6 +146,7 @@ func Parse(members map[string]any) (Offset, error) {
 	o := Offset{
 		Commit: LSN(r.number("lsn_commit")), Type: r.text("messageType"), LSN: LSN(r.number("lsn")),
 		TxID: r.number("txId"), Count: r.number("lsn_events_processed"), Micros: r.number("ts_usec"), Snapshot: r.progress(),
+		Incremental: r.incremental(),
 	}
 	if o.LSN == 0 {
 		o.LSN = LSN(r.number("lsn_proc"))

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cdc
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/connect"
+)
+
+// The members of the source partition and of the offset that store a table's definition.
+const (
+	tableMember      = "gregor.table"
+	definitionMember = "definition"
+)
+
+// definitionsQuery describes the tables with the OIDs $1 in the publication $2. Every ALTER of a column gives its row in
+// pg_attribute another xmin. The types that a column is made of can change its text without that.
+const definitionsQuery = `SELECT c.oid::int8,
+		(SELECT string_agg(r.oid::text, ',' ORDER BY r.oid) FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid
+			WHERE pubname = $2 AND prrelid = c.oid AND NOT c.relispartition) AS membership,
+		(WITH RECURSIVE tree (oid) AS (SELECT c.oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = oid AND c.relkind = 'p')
+			SELECT jsonb_object_agg(oid, concat_ws('.', relfilenode, i.xmin)) FROM tree JOIN pg_class USING (oid)
+				LEFT JOIN pg_inherits i ON inhrelid = oid AND oid <> c.oid) AS files,
+		(SELECT jsonb_object_agg(attname, jsonb_build_object('number', attnum, 'version', a.xmin::text, 'generated', attgenerated::text,
+				'type', CASE WHEN atttypid IN (20, 21, 23) THEN 'integer' WHEN atttypid IN (25, 1043) THEN 'text'
+					ELSE format_type(atttypid, atttypmod) END,
+				'parts', CASE WHEN atttypid >= 16384 THEN (WITH RECURSIVE used (oid) AS (SELECT a.atttypid UNION
+						SELECT unnest(ARRAY[typbasetype, typelem] || ARRAY (SELECT atttypid FROM pg_attribute WHERE attrelid = typrelid AND attnum > 0))
+						FROM used JOIN pg_type USING (oid))
+					SELECT jsonb_object_agg(id, part) FROM (SELECT e.oid, enumlabel::text FROM used JOIN pg_enum e ON enumtypid = used.oid
+						UNION ALL SELECT oid, string_agg(attnum::text, ',' ORDER BY attnum) FROM used JOIN pg_type USING (oid)
+							JOIN pg_attribute ON attrelid = typrelid AND attnum > 0 AND NOT attisdropped GROUP BY oid) p (id, part)) END))
+			FROM pg_attribute a WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) AS columns,
+		(SELECT ARRAY (SELECT attname FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (indkey[:indnkeyatts - 1]) ORDER BY attname)
+			FROM pg_index JOIN pg_class i ON i.oid = indexrelid
+			WHERE indrelid = c.oid AND indisunique AND indisvalid AND indexprs IS NULL AND indpred IS NULL
+			ORDER BY indisprimary DESC, indisreplident DESC, i.relname LIMIT 1) AS key
+	FROM pg_class c WHERE c.oid = ANY ($1::oid[])`
+
+// definition is a row of definitionsQuery. The log does not show what DDL does to rows, so the task stores this and compares.
+type definition struct {
+	OID        uint32                      `json:"oid"`
+	Schema     string                      `json:"schema"`
+	Membership string                      `json:"membership,omitempty"` // It changes when the table joins the publication anew.
+	Files      map[uint32]string           `json:"files,omitempty"`      // The keys are the table and its partitions.
+	Columns    map[string]columnDefinition `json:"columns,omitempty"`    // Dropped ones stay, as they do in a copy.
+	Key        []string                    `json:"key,omitempty"`
+
+	// Revision counts the changes that have needed an incremental snapshot, and Unread is set until the last of those is complete.
+	Revision int  `json:"revision,omitempty"`
+	Unread   bool `json:"unread,omitempty"`
+}
+
+type columnDefinition struct {
+	Type      string            `json:"type"` // Types between which a sink converts without loss, or refuses to, have the same name.
+	Number    int               `json:"number"`
+	Version   string            `json:"version"`
+	Generated string            `json:"generated,omitempty"`
+	Parts     map[uint32]string `json:"parts,omitempty"` // These are the labels of enums and the fields of composite types.
+}
+
+// cause identifies the job that reads the table for this revision.
+func (d definition) cause() string { return fmt.Sprintf("%d.%d", d.OID, d.Revision) }
+
+// follow returns the definition to store in the place of d, which is zero for a new table.
+func (d definition) follow(now definition) definition {
+	isOutdated := d.OID != now.OID || d.Membership != now.Membership || len(now.Files) > len(d.Files)
+	for name, c := range now.Columns {
+		isOutdated = isOutdated || d.Columns[name].Version != c.Version || d.Columns[name].printsDifferently(c)
+	}
+
+	if d.Columns != nil && now.Columns != nil {
+		columns := maps.Clone(d.Columns)
+		maps.Copy(columns, now.Columns)
+		now.Columns = columns
+	}
+	now.Revision, now.Unread = d.Revision, d.Unread
+	if isOutdated {
+		now.Revision++
+		now.Unread = true
+	}
+	return now
+}
+
+// printsDifferently reports whether existing values have got another text. A new label does not give them one.
+func (c columnDefinition) printsDifferently(now columnDefinition) bool {
+	for id, part := range c.Parts {
+		if now.Parts[id] != part {
+			return true
+		}
+	}
+	return false
+}
+
+// obstacle returns why reading the table again would not make its copy equal, or "".
+func (d definition) obstacle(now definition) string {
+	switch {
+	case d.Columns == nil:
+		return ""
+	case d.OID != now.OID:
+		return "another table has taken its name"
+	case d.Membership != now.Membership:
+		return "it has joined the publication anew, so deletes may be missing"
+	case !slices.Equal(d.Key, now.Key):
+		return fmt.Sprintf("its key has changed from %q to %q", d.Key, now.Key)
+	}
+
+	isRewritten := d.Files[d.OID] != now.Files[d.OID]
+	for _, name := range slices.Sorted(maps.Keys(now.Columns)) {
+		old, existed := d.Columns[name]
+		c := now.Columns[name]
+		hasOtherValues := old.Number != c.Number || old.printsDifferently(c) || isRewritten && old.Version != c.Version
+		switch {
+		case existed && old.Type != c.Type:
+			return fmt.Sprintf("the type of the column %s has changed from %s to %s", name, old.Type, c.Type)
+		case slices.Contains(now.Key, name) && hasOtherValues:
+			return "the values of its key column " + name + " may have been rewritten"
+		}
+	}
+
+	// The server does not publish the truncation of a partition through its root, and the catalog shows only a new file.
+	for oid, file := range d.Files {
+		if oid != d.OID && now.Files[oid] != file {
+			return "a partition has been dropped, detached, or given a new file as by TRUNCATE, which the log does not show"
+		}
+	}
+	return ""
+}
+
+func (d definition) encode() string {
+	text, _ := json.Marshal(d) // Its types can always be encoded.
+	return string(text)
+}
+
+func parseDefinition(p connect.Position) (d definition, _ error) {
+	text, _ := p.Offset[definitionMember].(string)
+	if err := json.Unmarshal([]byte(text), &d); err != nil {
+		return d, connect.Permanent(fmt.Errorf("the stored definition of %v is malformed; remove that offset: %w", p.Partition[tableMember], err))
+	}
+	return d, nil
+}
+
+func storedDefinitions(ctx context.Context, t connect.Task, prefix string) (map[string]definition, error) {
+	positions, err := t.Offsets(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	known := map[string]definition{}
+	for _, p := range positions {
+		id, isTable := p.Partition[tableMember].(string)
+		if !isTable || p.Partition["server"] != prefix || p.Offset == nil {
+			continue
+		}
+		if known[id], err = parseDefinition(p); err != nil {
+			return nil, err
+		}
+	}
+	return known, nil
+}
+
+// remember returns the position that stores a definition, or that removes it if it is zero.
+func (c *capture) remember(id string, d definition) connect.Record {
+	p := &connect.Position{Partition: map[string]any{"server": c.Prefix, tableMember: id}}
+	delete(c.known, id)
+	if d.OID != 0 {
+		c.known[id] = d
+		p.Offset = map[string]any{definitionMember: d.encode()}
+	}
+	return connect.Record{Position: p}
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package event
+
+import (
+	"gregor/connect"
+	"gregor/connect/sql/internal/cdc/offset"
+)
+
+// Observer learns what incremental snapshots must know of a stream. Each call precedes the offset behind its cause.
+type Observer interface {
+	// Begin is called while the stream is still before the transaction.
+	Begin(txID uint32) error
+	// Signal takes a new row of the table of signals. It must not keep the slice.
+	Signal(row Row) error
+	// KeyConflict reports that a record may delete the key of a row that exists.
+	KeyConflict(table string)
+}
+
+// Position returns the stream's offset, and whether that lies between transactions.
+func (s *Stream) Position() (at offset.Offset, isBetween bool) {
+	return s.at, !s.inside && !s.at.IsInside()
+}
+
+// Size returns about the memory of a row's values.
+func (r Row) Size() (size int) {
+	for _, cell := range r {
+		size += len(cell.Text) + cellSize
+	}
+	return size
+}
+
+// Chunk returns the records for rows of an incremental snapshot, which are sent at a position of the log.
+// It uses out only for the rows that cannot become records.
+func (e *Envelopes) Chunk(t *Table, rows []Row, lsn offset.LSN, out Output) ([]connect.Record, error) {
+	source := e.source(&context{at: instantOf(e.now())}, t.schemaName, t.name, "incremental", lsn)
+	source.Values[sourceSchema.Index("lsn")] = nil // A later transaction can have changes before the position.
+
+	records := make([]connect.Record, 0, len(rows))
+	for _, row := range rows {
+		im, err := t.imagesOf(nil, row)
+		if err == nil {
+			records = append(records, e.record(t, event{op: opRead, key: im.newKey, after: im.after, source: source}))
+		} else if err := out.Reject(t.letter(row), err); err != nil {
+			return nil, err
+		}
+	}
+	return records, nil
+}

@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cdc
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/connect"
+	"gregor/connect/sql/internal/cdc/event"
+	"gregor/connect/sql/internal/cdc/offset"
+)
+
+const readNewTables = "gregor.snapshot.new.tables"
+
+// firstDefinitions returns the positions to store at the start. A connector without an offset takes its tables as they are.
+// It does so before the snapshot, so that a change in between is noticed.
+func (c *capture) firstDefinitions(isFirstStart bool) (records []connect.Record, _ error) {
+	for id, d := range c.known {
+		captured, err := c.Captures(d.Schema, strings.TrimPrefix(id, d.Schema+"."))
+		if err != nil {
+			return nil, err
+		}
+		if isFirstStart || !c.readsNewTables || !captured || id == c.SignalTable {
+			records = append(records, c.remember(id, definition{}))
+		}
+	}
+	if !isFirstStart || !c.readsNewTables {
+		return records, nil
+	}
+
+	tables, err := c.listTables(c.ctx, c.session)
+	if err != nil {
+		return nil, err
+	}
+	current, err := c.readDefinitions(tables)
+	for id, d := range current {
+		records = append(records, c.remember(id, d))
+	}
+	return records, err
+}
+
+// readDefinitions returns those of the tables that are sent. Only an exact copy needs their columns.
+func (c *capture) readDefinitions(all []table) (map[string]definition, error) {
+	sent := keep(all, func(t table) bool { return isSent(t) && !t.hasSignals })
+	byOID := map[uint32]table{}
+	var oids []string
+	for _, t := range sent {
+		byOID[t.OID] = t
+		oids = append(oids, oidText(t.OID))
+	}
+
+	rows, err := query[definition](c.ctx, c.session, definitionsQuery, "{"+strings.Join(oids, ",")+"}", c.publication)
+	if err != nil {
+		return nil, err
+	}
+
+	current := map[string]definition{}
+	for _, d := range rows {
+		t := byOID[d.OID]
+		if !c.ExactCopy {
+			d = definition{OID: d.OID, Membership: d.Membership}
+		} else if err := c.checkCopyable(t, d); err != nil {
+			return nil, err
+		}
+		d.Schema = t.Schema
+		current[t.id()] = d
+	}
+	return current, c.checkFullIdentity(withPartitions(sent, all))
+}
+
+// checkCopyable refuses a table whose records would lack something.
+func (c *capture) checkCopyable(t table, d definition) error {
+	if d.Key == nil {
+		return connect.Permanent(fmt.Errorf("an exact copy of %s needs a primary key or a unique index; add one, or leave the table out", t.id()))
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(d.Columns)) {
+		generated := d.Columns[name].Generated
+		if generated == "" || c.facts.Version >= generatedVersion && slices.Contains(t.Columns, name) {
+			continue
+		}
+		included, err := c.Columns.Includes(t.id() + "." + name)
+		switch {
+		case err != nil:
+			return err
+		case !included:
+		case generated == "s" && c.facts.Version >= generatedVersion:
+			return unprepared([]string{c.publishGenerated()})
+		default:
+			return connect.Permanent(fmt.Errorf("the log lacks the generated column %s.%s; leave it out with column.exclude.list, "+
+				"and let the copy compute it", t.id(), name))
+		}
+	}
+	return nil
+}
+
+// checkFullIdentity refuses early what would otherwise fail at the first update of a row with a large value, when it is too late.
+func (c *capture) checkFullIdentity(tables []table) error {
+	var statements []string
+	for _, t := range tables {
+		if c.ExactCopy && t.Identity != "f" {
+			statements = append(statements, "ALTER TABLE "+t.quoted()+" REPLICA IDENTITY FULL; -- for "+event.ExactCopyProperty)
+		}
+	}
+	return unprepared(statements)
+}
+
+func (i *incremental) reviewIfDue() error {
+	if !i.readsNewTables || time.Now().Before(i.reviewAt) {
+		return nil
+	}
+	// An idle stream wakes once in each interval, and not exactly on time.
+	defer func() { i.reviewAt = time.Now().Add(i.statusInterval / 2) }()
+
+	tables, err := i.pollTables(i.ctx, i.session)
+	if stateOf(err) == stateLocked {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	current, err := i.readDefinitions(tables)
+	if err != nil {
+		return err
+	}
+	return i.review(current)
+}
+
+// review compares the tables with their stored definitions, and queues the jobs that make up for the differences.
+// A definition stays unread until its job is complete, so it does not matter which of the two is stored first.
+func (i *incremental) review(current map[string]definition) error {
+	records, err := i.forgetTables(current)
+	if err != nil {
+		return err
+	}
+	for _, id := range slices.Sorted(maps.Keys(current)) {
+		old := i.known[id]
+		if cause := old.obstacle(current[id]); cause != "" && i.ExactCopy {
+			return event.CannotFollow(id, cause)
+		}
+
+		d, err := i.schedule(id, old.follow(current[id]))
+		if err != nil {
+			return err
+		}
+		if d.encode() != old.encode() {
+			records = append(records, i.remember(id, d))
+		}
+	}
+
+	if records == nil {
+		return nil
+	}
+	return i.store(records, 0)
+}
+
+// forgetTables returns the positions that remove the tables which are no longer sent.
+func (i *incremental) forgetTables(current map[string]definition) (records []connect.Record, _ error) {
+	for id := range i.known {
+		if _, exists := current[id]; exists {
+			continue
+		}
+		if i.ExactCopy {
+			return nil, event.CannotFollow(id, "it has been dropped, renamed or removed from the publication")
+		}
+
+		i.dropJobs(id)
+		records = append(records, i.remember(id, definition{}))
+	}
+	return records, nil
+}
+
+// schedule makes sure that an unread table has a job, unless the properties of snapshots restrict the table.
+func (i *incremental) schedule(id string, d definition) (definition, error) {
+	isQueued := func(job offset.Job) bool { return job.Table == id && job.Cause == d.cause() }
+	if !d.Unread || i.known[id].Unread && slices.ContainsFunc(i.backlog.Jobs, isQueued) {
+		return d, nil
+	}
+
+	included, err := i.snapshotTables.Includes(id)
+	if err != nil {
+		return d, err
+	}
+	if !i.ExactCopy && (!included || i.snapshotQueries[id] != "") {
+		i.warn(oldRowsMissing, id)
+		d.Unread = false
+		return d, nil
+	}
+
+	i.dropJobs(id)
+	i.setJobs(append(i.backlog.Jobs, offset.Job{Table: id, Cause: d.cause()}))
+	return d, nil
+}
+
+// dropJobs removes those that the task has queued for a table.
+func (i *incremental) dropJobs(id string) {
+	i.setJobs(slices.DeleteFunc(slices.Clone(i.backlog.Jobs), func(job offset.Job) bool { return job.Table == id && job.Cause != "" }))
+	i.restart()
+}

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cdc
+
+import (
+	"fmt"
+
+	"github.com/jackc/pglogrepl"
+
+	"gregor/connect"
+	"gregor/connect/sql/internal/cdc/event"
+)
+
+// claimTopic keeps two tables from sharing a topic, where rows with equal keys would replace each other.
+//
+// Differs from Debezium, which mixes them.
+func (c *capture) claimTopic(t table) error {
+	topic := c.Topic(t.Schema, t.Name)
+	owner, isTaken := c.topics[topic]
+	if !isTaken || owner.OID == t.OID || owner.quoted() == t.quoted() {
+		c.topics[topic] = t
+		return nil
+	}
+
+	remedy := "set " + event.EscapeTopicsProperty + "=true, which renames the topics of all tables with such names"
+	if c.EscapeTopics || owner.id() == t.id() {
+		remedy = "capture one of them with another connector, or choose another topic.delimiter"
+	}
+	err := fmt.Errorf("the tables %s and %s share the topic %s; %s", owner.quoted(), t.quoted(), topic, remedy)
+	if c.Strict {
+		return connect.Permanent(err)
+	}
+	c.warn(err.Error(), topic)
+	return nil
+}
+
+// logCatalog returns the catalog for a stream, which may bring tables that did not exist at the start.
+func (c *capture) logCatalog() event.Catalog {
+	definitions := c.newCatalog(c.session)
+	return func(m *pglogrepl.RelationMessage) (event.Relation, error) {
+		if err := c.claimTopic(table{OID: m.RelationID, Schema: m.Namespace, Name: m.RelationName}); err != nil {
+			return event.Relation{}, err
+		}
+		return definitions.complete(m)
+	}
+}
