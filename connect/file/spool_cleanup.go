@@ -25,6 +25,8 @@ import (
 type fileEnd struct {
 	arrival
 	offset spoolOffset
+	// shortfall says why a file that was read to its end goes to error.path nevertheless. It halts no task.
+	shortfall string
 }
 
 // cleaner takes files out of the input directory. It is immutable, so that Acked can use it beside Read.
@@ -55,7 +57,7 @@ func (c cleaner) clean(ctx context.Context, end fileEnd) error {
 		return err
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case failed:
+	case failed || end.shortfall != "":
 		err = c.move(ctx, end, from, filepath.Join(c.error, end.name))
 	case c.policy == "DELETE":
 		err = os.Remove(from)

@@ -34,6 +34,7 @@ type spoolFile struct {
 	offset  spoolOffset // of the rows that were read
 	sent    int64       // rows that an earlier reading has sent; they are parsed again, for the header and the schema
 	headers []connect.Header
+	tally   *tally
 }
 
 // hashes returns the hash of the first prefix bytes of a file, or "" if it is shorter, and that of its size bytes.
@@ -118,5 +119,7 @@ func spoolHeaders(a arrival, fullPath string) []connect.Header {
 func (f *spoolFile) record(row rows.Row, topic string, offset int64) connect.Record {
 	headers := slices.Clone(f.headers)
 	headers[offsetHeader].Data.Value = offset
-	return connect.Record{Topic: topic, Partition: connect.AnyPartition, Time: row.Time, Key: row.Key, Value: row.Value, Headers: headers}
+	return connect.Record{
+		Topic: topic, Partition: connect.AnyPartition, Time: row.Time, Key: row.Key, Value: row.Value, Headers: headers, Receipt: f.tally,
+	}
 }

@@ -21,7 +21,7 @@ import (
 
 const (
 	spoolBatchBytes = 1 << 20
-	// doubtShownFor is how long the status names a row that may not be data.
+	// doubtShownFor is how long the status names a row that may not be data, or a file that was set aside.
 	doubtShownFor = time.Hour
 )
 
@@ -51,7 +51,8 @@ type spoolTask struct {
 	halting  bool            // one of those has failed, and halt.on.error is set
 	problem  string          // why a file was passed over, since the last listing
 	warned   string
-	hangs    bool // at the last listing
+	// diskHung reports whether the disk did not answer during the last listing.
+	diskHung bool
 	doubt    string
 	doubtEnd time.Time
 
@@ -64,7 +65,8 @@ type spoolTask struct {
 // last one has stopped.
 type endReceipt struct {
 	fileEnd
-	tried    bool // The call that cleans up sets this and result, even after it was abandoned.
+	tally    *tally // Acked turns it into the shortfall, once. It is nil for a failed file.
+	tried    bool   // The call that cleans up sets this and result, even after it was abandoned.
 	result   error
 	reported bool // to Read
 }
@@ -213,7 +215,7 @@ func (t *spoolTask) scan() (forgotten []connect.Record, _ error) {
 		return nil, connect.Retriable(fmt.Errorf("listing input.path: %w", err))
 	}
 	pause := t.inbox.interval
-	if !t.hangs { // Very large directories are listed less often.
+	if !t.diskHung { // Very large directories are listed less often.
 		pause = max(pause, 10*time.Since(began))
 	}
 	t.nextScan = time.Now().Add(pause)
@@ -237,10 +239,10 @@ func (t *spoolTask) filesStay() bool { return t.cleaner.policy == "NONE" }
 
 func (t *spoolTask) countHang() {
 	hangs := t.disk.problem() != nil
-	if hangs && !t.hangs {
+	if hangs && !t.diskHung {
 		t.task.Count("hangs", 1)
 	}
-	t.hangs = hangs
+	t.diskHung = hangs
 }
 
 // reportProblem shows in the status why a file is passed over, and logs that when it changes.
@@ -292,6 +294,8 @@ func (t *spoolTask) open(ctx context.Context, a arrival) (*spoolFile, error) {
 		c.close()
 		return nil, err
 	}
+	f.tally = &tally{resumed: f.sent > 0, skippedBefore: skippedRecords(t.task)}
+
 	var text io.Reader
 	text, f.err = textOf(c, a.info.Size(), t.charset, t.charsetSetting)
 	if f.err == nil {
@@ -370,6 +374,7 @@ func (t *spoolTask) readCurrent(ctx context.Context) (records []connect.Record) 
 				break
 			}
 		}
+		f.tally.countRow(row.Bad)
 		f.offset.rows++
 		f.offset.partial = row.Unterminated
 	}
@@ -395,12 +400,14 @@ func (t *spoolTask) endCurrent(ctx context.Context, cause error) []connect.Recor
 		t.noteProblem(cause)
 		return nil
 	}
-	end := fileEnd{f.arrival, f.offset}
+
+	end := &endReceipt{fileEnd: fileEnd{arrival: f.arrival, offset: f.offset}}
 	end.offset.state = spoolDone
 	if errors.Is(cause, io.EOF) {
+		end.tally = f.tally
 		t.reportDoubt(f)
 	} else {
-		errorFile, err := t.cleaner.errorFile(ctx, t.disk, end)
+		errorFile, err := t.cleaner.errorFile(ctx, t.disk, end.fileEnd)
 		if err != nil {
 			t.noteProblem(err)
 			return nil
@@ -414,7 +421,7 @@ func (t *spoolTask) endCurrent(ctx context.Context, cause error) []connect.Recor
 	}
 	t.offsets[f.name] = end.offset
 	t.awaited[f.name] = true
-	return []connect.Record{{Position: end.offset.position(f.name), Receipt: &endReceipt{fileEnd: end}}}
+	return []connect.Record{{Position: end.offset.position(f.name), Receipt: end}}
 }
 
 // reportDoubt names the rows of a finished file that were sent although they may not be data.
@@ -434,9 +441,17 @@ func (t *spoolTask) Acked(ctx context.Context, records []connect.Record) error {
 	t.mover.interrupt, t.mover.halted = ctx.Done(), false
 	t.mover.refresh()
 	for i := range records {
+		if ofFile, ok := records[i].Receipt.(*tally); ok {
+			ofFile.noteAcked(&records[i])
+		}
 		end, ok := records[i].Receipt.(*endReceipt)
 		if !ok || end.reported {
 			continue
+		}
+
+		if end.tally != nil {
+			end.shortfall = end.tally.shortfall(t.config, skippedRecords(t.task))
+			end.tally = nil
 		}
 		err := t.clean(ctx, end)
 		if isHung(err) {
@@ -446,6 +461,7 @@ func (t *spoolTask) Acked(ctx context.Context, records []connect.Record) error {
 		if err != nil && !changed {
 			return fmt.Errorf("taking %s out of input.path: %w", end.name, err)
 		}
+
 		end.reported = true
 		t.mu.Lock()
 		t.cleaned = append(t.cleaned, cleanedFile{end.fileEnd, changed})
@@ -481,7 +497,7 @@ func (t *spoolTask) forgetCleaned() (records []connect.Record, _ error) {
 			t.halting = t.halting && !t.haltsAt(f.offset)
 			continue
 		}
-		t.task.Count(f.offset.state+"_files", 1)
+		t.reportEnd(f.fileEnd)
 		if t.haltsAt(f.offset) {
 			return records, t.halted(f.name, f.offset)
 		}
@@ -490,6 +506,24 @@ func (t *spoolTask) forgetCleaned() (records []connect.Record, _ error) {
 		}
 	}
 	return records, nil
+}
+
+// reportEnd counts a file that was cleaned up, and names one that was not finished in the log and the status.
+func (t *spoolTask) reportEnd(f fileEnd) {
+	reason := cmp.Or(f.offset.failure, f.shortfall)
+	if reason == "" {
+		t.task.Count("done_files", 1)
+		return
+	}
+
+	place := "error.path"
+	if f.shortfall != "" && t.filesStay() {
+		place = "input.path"
+	}
+	t.task.Count("failed_files", 1)
+	t.task.Log().Warn("a file is kept in "+place, "file", f.name, "reason", reason)
+	t.doubt = fmt.Sprintf("%s is kept in %s: %s", f.name, place, reason)
+	t.doubtEnd = time.Now().Add(doubtShownFor)
 }
 
 func (t *spoolTask) Close() error {

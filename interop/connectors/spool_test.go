@@ -56,3 +56,27 @@ func spoolRound(t *testing.T, h *connecttest.Harness, name, exactlyOnce string) 
 		},
 	}
 }
+
+// Only the real runtime can show that the source tells a transform that fails from one that filters.
+func TestSpoolDirectoryKeepsAFileThatATransformRefuses(t *testing.T) {
+	t.Parallel()
+	h := connecttest.New(t, logsBroker(t, "gregor.durable=false"), file.SpoolSources()...)
+	for transform, wantKept := range map[string]bool{"Flatten$Value": true, "Filter": false} {
+		dir := t.TempDir()
+		fixture.Check(t, os.WriteFile(dir+"/a", []byte("1\n2\n"), 0o644))
+		connector := h.Start(connect.Config{
+			"name": "spool" + filepath.Base(dir), "connector.class": "line-delimited-source", "topic": "lines",
+			"input.path": dir, "error.path": dir + "/failed", "input.file.pattern": "a", "empty.poll.wait.ms": "5",
+			"cleanup.policy": "DELETE", "errors.tolerance": "all", "transforms": "t", "transforms.t.type": transform,
+		})
+		h.Await("the file to leave input.path", func() bool {
+			_, err := os.Stat(dir + "/a")
+			return err != nil
+		})
+		connector.Stop()
+
+		if _, err := os.Stat(dir + "/failed/a"); (err == nil) != wantKept {
+			t.Errorf("%s: the file is in error.path: %t, want %t", transform, err == nil, wantKept)
+		}
+	}
+}

@@ -62,7 +62,7 @@ func (c *workerConnection) withWorker(do func(address string, web *http.Client) 
 	case !ok:
 		return err
 	case refused.Status == http.StatusUnauthorized:
-		return fmt.Errorf("%w. Name the login with --profile or --client-config", err)
+		return fmt.Errorf("%w. Give the credentials with --profile or --client-config", err)
 	}
 	return errors.New(command.WithoutControlCodes(err.Error())) // It may quote a connector's configuration.
 }

@@ -18,12 +18,16 @@ import (
 	"gregor/internal/service/connect/store"
 )
 
+// causeWidth is how many characters of a failure the table shows.
+const causeWidth = 200
+
 func connectStatus(c *workerConnection) *cobra.Command {
 	return &cobra.Command{
 		Use: "status [CONNECTOR...]", Aliases: []string{"list", "ls"}, ValidArgsFunction: c.completeConnectors,
 		Short: "show the state of connectors and tasks, what they wait for and how old their positions are",
 		Long: "Show every connector and task of a worker's group. POSITION AGE is the time since a task last\n" +
-			"committed its offsets. Named connectors are shown with the full text of their failures.\n" +
+			"committed its offsets. Failures that the table cuts off follow it in full; Java's stack frames\n" +
+			"are shown only for named connectors.\n" +
 			"The exit status is 1 if one of those shown has failed.",
 		Example: "  gregor connect status\n  gregor connect status orders --json\n  gregor connect status --url https://worker1:8083 --profile prod",
 		RunE: func(cmd *cobra.Command, names []string) error {
@@ -50,25 +54,53 @@ func printConnectors(c *command.Connection, all []rest.ConnectorStatus, names []
 	if len(all) == 0 {
 		return c.PrintResult(all, "there are no connectors")
 	}
+
 	var rows [][]any
-	var failures []string
+	var details strings.Builder
+	failed := false
 	for _, s := range all {
 		for _, j := range append([]rest.JobStatus{s.Connector}, s.Tasks...) {
 			row := connectorRow(s, j)
 			rows = append(rows, row)
-			if j.State == store.Failed {
-				failures = append(failures, fmt.Sprintf("\n%s, %s:\n%s", row[0], row[1], command.WithoutControlCodes(j.Trace)))
+			failed = failed || j.State == store.Failed
+			if text := fullDetail(j, len(names) > 0); text != "" {
+				fmt.Fprintf(&details, "\n%s, %s:\n%s\n", row[0], row[1], command.WithoutControlCodes(text))
 			}
 		}
 	}
+
 	header := []string{"connector", "part", "state", "worker", "records", "position age", "detail"}
-	if err := c.PrintTable(all, header, rows); err != nil || len(failures) == 0 {
+	if err := c.PrintTable(all, header, rows); err != nil {
 		return err
 	}
-	if len(names) > 0 && !c.JSON {
-		fmt.Fprintln(c.Env.Out, strings.Join(failures, "\n"))
+	if !c.JSON {
+		fmt.Fprint(c.Env.Out, details.String())
 	}
-	return command.ExitStatus(1)
+
+	if failed {
+		return command.ExitStatus(1)
+	}
+	return nil
+}
+
+// fullDetail returns the texts that do not fit into a row. They keep their lines, because they may have statements to run.
+func fullDetail(j rest.JobStatus, named bool) string {
+	lines := strings.Split(strings.TrimSpace(j.Trace), "\n")
+	if !named {
+		lines = slices.DeleteFunc(lines, isStackFrame)
+	}
+	if !named && len(lines) == 1 && len(lines[0]) <= causeWidth {
+		lines = nil
+	}
+
+	if j.Progress != nil && strings.Contains(j.Progress.Waiting, "\n") {
+		lines = append(lines, j.Progress.Waiting)
+	}
+	return strings.TrimSpace(strings.Join(lines, "\n"))
+}
+
+func isStackFrame(line string) bool {
+	return strings.HasPrefix(line, "\tat ") || strings.HasPrefix(line, "\t... ")
 }
 
 func connectorRow(s rest.ConnectorStatus, j rest.JobStatus) []any {
@@ -91,7 +123,7 @@ func jobDetail(j rest.JobStatus) string {
 	var notes []string
 	p := cmp.Or(j.Progress, &rest.Progress{})
 	if cause, _, _ := strings.Cut(j.Trace, "\n"); cause != "" {
-		notes = append(notes, fmt.Sprintf("%.200s", cause))
+		notes = append(notes, fmt.Sprintf("%.*s", causeWidth, cause))
 	}
 	if p.Done {
 		notes = append(notes, "finished")

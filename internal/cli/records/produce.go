@@ -141,6 +141,7 @@ func (p *producer) run(ctx context.Context, topic string) error {
 	}
 	bar := command.ProgressBar(p.Env, size, "sending")
 	p.input.maxBytes = max(maxInputBytes, to.limit)
+	p.input.warnings = p.Env.Err
 	err = p.input.each(ctx, io.TeeReader(in, progressWriter{bar}), to.send)
 	err = to.finish(err)
 	_ = bar.Finish()

@@ -3,7 +3,6 @@
 package records
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -33,6 +32,9 @@ type inputFormat struct {
 	encoder      recordtext.Encoder
 	encodeValues bool // each value is JSON for a schema
 	maxBytes     int  // of one line, or of the whole input
+
+	// warnings gets the first warning about a line, and is nil afterwards.
+	warnings io.Writer
 }
 
 // each calls send for the records of the input until it or ctx ends. A line that a signal has cut off is not sent.
@@ -40,9 +42,10 @@ func (f *inputFormat) each(ctx context.Context, in io.Reader, send func(*kgo.Rec
 	if f.whole {
 		return f.sendWhole(ctx, in, send)
 	}
-	r := kafka.NewInput(ctx, in)
+
+	lines := lineReader{in: kafka.NewInput(ctx, in), maxBytes: f.maxBytes}
 	for number := 1; ; {
-		line, err := f.readLine(r)
+		line, err := lines.next()
 		isLast := errors.Is(err, io.EOF)
 		switch {
 		case isLast && len(line) == 0:
@@ -50,7 +53,8 @@ func (f *inputFormat) each(ctx context.Context, in io.Reader, send func(*kgo.Rec
 		case err != nil && !isLast:
 			return unlessInterrupted(ctx, fmt.Errorf("line %d: %w", number, err))
 		}
-		// As in Kafka's console producer, a line ends in \n or \r\n. A line of JSON may also end in \r.
+
+		// A CR cannot be part of a JSON value, so there it always ends a line.
 		line = bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r"))
 		for more := true; more; number++ {
 			text := line
@@ -58,6 +62,7 @@ func (f *inputFormat) each(ctx context.Context, in io.Reader, send func(*kgo.Rec
 			if f.lines || f.encodeValues {
 				text, line, more = bytes.Cut(line, []byte("\r"))
 			}
+			f.warn(number, text)
 			if err := f.sendLine(text, send); err != nil {
 				return atLine(number, err)
 			}
@@ -76,20 +81,14 @@ func atLine(number int, err error) error {
 	return fmt.Errorf("line %d: %w", number, err)
 }
 
-// readLine is ReadBytes with a limit.
-func (f *inputFormat) readLine(r *bufio.Reader) (line []byte, _ error) {
-	for len(line) <= f.maxBytes {
-		piece, err := r.ReadSlice('\n')
-		line = append(line, piece...)
-		if !errors.Is(err, bufio.ErrBufferFull) {
-			return line, err
-		}
+func (f *inputFormat) warn(number int, line []byte) {
+	if f.warnings == nil {
+		return
 	}
-	return nil, f.tooLong()
-}
-
-func (f *inputFormat) tooLong() error {
-	return fmt.Errorf("it has more than %d bytes, which is the most that is read for one record, and above the topic's max.message.bytes", f.maxBytes)
+	if warning := lineWarning(line); warning != "" {
+		fmt.Fprintf(f.warnings, "warning: line %d %s\n", number, warning)
+		f.warnings = nil
+	}
 }
 
 func (f *inputFormat) sendLine(line []byte, send func(*kgo.Record) error) (err error) {
@@ -127,7 +126,7 @@ func (f *inputFormat) sendWhole(ctx context.Context, in io.Reader, send func(*kg
 	case err != nil:
 		return err
 	case len(content) > f.maxBytes:
-		return fmt.Errorf("the input: %w", f.tooLong())
+		return fmt.Errorf("the input: %w", tooLong(f.maxBytes))
 	case f.encodeValues:
 		if content, err = textfile.Decode(content); err != nil {
 			return err

@@ -15,7 +15,8 @@ import (
 func TestInputIsBounded(t *testing.T) {
 	t.Parallel()
 	f := inputFormat{maxBytes: 100}
-	if _, err := f.readLine(bufio.NewReaderSize(strings.NewReader(strings.Repeat("x", 1000)), 16)); err == nil || errors.Is(err, io.EOF) {
+	lines := lineReader{in: bufio.NewReaderSize(strings.NewReader(strings.Repeat("x", 1000)), 16), maxBytes: 100}
+	if _, err := lines.next(); err == nil || errors.Is(err, io.EOF) {
 		t.Errorf("a line of 1000 bytes gives %v, want a refusal", err)
 	}
 	if err := f.sendWhole(t.Context(), strings.NewReader(strings.Repeat("x", 101)), nil); err == nil {

@@ -106,24 +106,52 @@ type csvReader struct {
 	parser  csvParser
 	columns *columns // nil before the first record
 	rows    int
+
+	// ahead has the records that were parsed but not yet returned, and aheadErr is the error that follows them.
+	ahead    []csvRecord
+	aheadErr error
+}
+
+// begin finds the columns of the file.
+func (r *csvReader) begin() error {
+	first, err := r.record()
+	if err != nil {
+		return err
+	}
+	if r.columns, err = r.columnsOf(first); err != nil {
+		return fmt.Errorf("line %d: %w", first.line, err)
+	}
+
+	// A given schema does not take its columns from a title.
+	if r.schemas.given == nil {
+		first.cells = slices.Clone(first.cells)
+		r.readAhead()
+		if err := r.columns.checkTitles(first.line, r.ahead); err != nil {
+			return err
+		}
+	}
+
+	if !r.hasHeader {
+		r.ahead = slices.Insert(r.ahead, 0, first)
+	}
+	return nil
 }
 
 func (r *csvReader) Next() (Row, error) {
-	record, err := r.record()
+	if r.columns == nil {
+		if err := r.begin(); err != nil {
+			return Row{}, err
+		}
+	}
+
+	record, err := r.nextRecord()
 	if err != nil {
 		return Row{}, err
-	}
-	if r.columns == nil {
-		if r.columns, err = r.columnsOf(record); err != nil {
-			return Row{}, fmt.Errorf("line %d: %w", record.line, err)
-		}
-		if r.hasHeader {
-			return r.Next()
-		}
 	}
 	if err := r.columns.checkUnnamed(record); err != nil {
 		return Row{}, err
 	}
+
 	r.rows++
 	row, err := r.convert(record)
 	if err != nil {
@@ -202,7 +230,7 @@ func (r *csvReader) checkCells(record csvRecord) error {
 		return record.err
 	}
 	count, want := len(record.cells), r.columns.count
-	if count < want || slices.ContainsFunc(record.cells[want:], hasContent) {
+	if !r.columns.fits(record) {
 		advice := "a cell that contains a separator needs quotes"
 		if r.hasHeader && (r.rows == 1 || want == 1) {
 			advice = titleAdvice

@@ -147,3 +147,8 @@ func (c *columns) isHeader(r csvRecord) bool {
 	holds := func(name string, c cell) bool { return name == headerName(c) }
 	return len(c.header) > 1 && slices.EqualFunc(c.header, r.cells[:c.count], holds)
 }
+
+// fits reports whether a record has a cell for each column, and only blank ones beyond them.
+func (c *columns) fits(r csvRecord) bool {
+	return len(r.cells) >= c.count && !slices.ContainsFunc(r.cells[c.count:], hasContent)
+}

@@ -144,3 +144,16 @@ func TestRandomTables(t *testing.T) {
 		check(t, CSV, map[string]example{fmt.Sprint("seed ", seed): {settings, text.String(), want}})
 	}
 }
+
+func TestTitlesFailAFileBeforeItsFirstRow(t *testing.T) {
+	const table = "id,name\n1,a\n2,b\n"
+	check(t, CSV, map[string]example{
+		"one title":       {"", "Report\n\n" + table, []string{"failed: line 1 …csv.skip.lines=2"}},
+		"padded titles":   {"", "Report,\nMarch,\n,\n" + table, []string{"failed: …csv.skip.lines=3"}},
+		"a wide title":    {"", "Report, March 5, 2024\n" + table, []string{"failed: …csv.skip.lines=1"}},
+		"no header":       {"csv.first.row.as.header=false", "Report\n" + table, []string{"failed: …csv.skip.lines=1"}},
+		"a bad first row": {"", "a\n1,2\n3\n", []string{"bad: line 2", `{"a":"3"}`}},
+		"a long footer":   {"", "a,b\n1,2\nTotal\nEnd\n", []string{`{"a":"1","b":"2"}`, "bad: line 3", "bad: line 4"}},
+		"only a footer":   {"", "a,b\nTotal\nEnd\n", []string{"bad: line 2", "bad: line 3"}},
+	})
+}
