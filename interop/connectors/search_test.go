@@ -24,9 +24,12 @@ func TestOpenSearch(t *testing.T) {
 	if os.Getenv("INTEROP_OPENSEARCH") == "" {
 		t.Skip("needs INTEROP_OPENSEARCH=1, which the long form sets")
 	}
+	address := startOpenSearch(t)
+	t.Run("the guide's recipe for PostgreSQL", func(t *testing.T) { searchTableByTheGuide(t, address) })
+
 	// One package runs at a time, or they would fill the server's queue for each other.
 	tests := exec.Command("go", "test", "-vet=off", "-count=1", "-p=1", "gregor/connect/http/...")
-	tests.Env = append(os.Environ(), "GREGOR_TEST_OPENSEARCH="+startOpenSearch(t))
+	tests.Env = append(os.Environ(), "GREGOR_TEST_OPENSEARCH="+address)
 	tests.Stdout, tests.Stderr = t.Output(), t.Output()
 	fixture.Check(t, tests.Run())
 }

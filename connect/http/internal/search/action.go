@@ -3,6 +3,7 @@
 package search
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -77,7 +78,7 @@ func newConverter(c connect.Config) converter {
 		operation = opUpdate
 	}
 	return converter{
-		documents:       documentFormat{compactMaps: c.Bool("compact.map.entries")},
+		documents:       documentFormat{compactMaps: c.Bool("compact.map.entries"), debezium: c.Bool(debeziumSetting)},
 		operation:       operation,
 		onNull:          c.String("behavior.on.null.values"),
 		ignoresKeys:     c.Bool("key.ignore"),
@@ -187,10 +188,32 @@ func (c *converter) writeHead(a *action) error {
 		if err != nil {
 			return err
 		}
-		line = strconv.AppendInt(append(line, `,"version_type":"external","version":`...), version, 10)
+		line = strconv.AppendInt(append(line, `,"version_type":"`+c.versionType()+`","version":`...), version, 10)
 	}
 	line = append(line, "}}\n"...)
 	a.lines = line
+	return nil
+}
+
+// versionType lets an offset replace an equal version, because an update in the server, such as _update_by_query, adds 1 to a
+// document's version. A replay then writes the same document again.
+func (c *converter) versionType() string {
+	if c.versionHeader == "" {
+		return "external_gte"
+	}
+	return "external"
+}
+
+// removeID is for a time series data stream, which derives ids from the dimensions and the timestamp, and refuses others.
+func (c *converter) removeID(a *action) error {
+	_, document, _ := bytes.Cut(a.lines, []byte("\n"))
+	a.id = ""
+	a.offsets = offsetUnused
+	if err := c.writeHead(a); err != nil {
+		return err
+	}
+
+	a.lines = append(a.lines, document...)
 	return nil
 }
 

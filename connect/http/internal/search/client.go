@@ -23,7 +23,8 @@ import (
 )
 
 const (
-	bulkPath = "/_bulk"
+	bulkPath  = "/_bulk"
+	bulkQuery = "filter_path=items.*.status,items.*.error,items.*.failure_store,error"
 	// answerBytes is enough for the mappings of a data stream, and for an error of each item. Errors also quote values,
 	// so the limit of an answer grows with the request.
 	answerBytes = 32 << 20
@@ -50,7 +51,7 @@ func parseURLs(items []string) ([]*url.URL, error) {
 		}
 		// The worker would not recognize these passwords, and so would not hide them.
 		if u.User != nil && !hasScheme || strings.Contains(u.Path+u.Fragment, "@") {
-			return nil, errors.New("seems to contain a login; use connection.username and connection.password")
+			return nil, errors.New("seems to contain credentials; use connection.username and connection.password")
 		}
 		urls = append(urls, u)
 	}
@@ -89,10 +90,22 @@ func newClient(access connect.Access, c connect.Config) (*client, error) {
 		login := c.String("connection.username") + ":" + c.String("connection.password")
 		cl.authorization = "Basic " + base64.StdEncoding.EncodeToString([]byte(login))
 	}
+	if c.Has(apiKeySetting) {
+		cl.authorization = "ApiKey " + encodedAPIKey(c.String(apiKeySetting))
+	}
 	if c.Bool("connection.compression") {
 		cl.compressor = gzip.NewWriter(nil)
 	}
 	return cl, nil
+}
+
+// encodedAPIKey takes both forms in which Kibana shows a key. Base64 has no colon.
+func encodedAPIKey(key string) string {
+	key = strings.TrimSpace(key)
+	if strings.Contains(key, ":") {
+		return base64.StdEncoding.EncodeToString([]byte(key))
+	}
+	return key
 }
 
 func proxyOf(c connect.Config) *url.URL {
@@ -185,7 +198,7 @@ func (c *client) bulk(ctx context.Context, actions []action) ([]result, error) {
 	var answer struct {
 		Items []map[string]result `json:"items"`
 	}
-	r := request{method: http.MethodPost, path: bulkPath, query: "filter_path=items.*.status,items.*.error,error", body: body}
+	r := request{method: http.MethodPost, path: bulkPath, query: bulkQuery, body: body}
 	if err := c.call(ctx, r, &answer); err != nil {
 		return nil, err
 	}
@@ -231,7 +244,7 @@ func refusalOf(answer endpoint.Answer, err error) *refusal {
 	}
 	switch r.Status {
 	case http.StatusUnauthorized:
-		r.message += "; check connection.username and connection.password"
+		r.message += "; check connection.username and connection.password, or " + apiKeySetting
 	case http.StatusProxyAuthRequired:
 		r.message += "; check proxy.username and proxy.password"
 	case http.StatusNotFound, http.StatusMethodNotAllowed:

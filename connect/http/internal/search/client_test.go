@@ -177,10 +177,11 @@ func TestAUserWhoMayNotChangeMappings(t *testing.T) {
 func TestWrongSettings(t *testing.T) {
 	const stream = "data.stream.type=logs data.stream.dataset=app key.ignore=true "
 	for settings, want := range map[string]string{
-		"connection.url=ftp://a":                        "connection.url",
-		"connection.url=,":                              "connection.url",
-		"elastic.security.protocol=SSL":                 "connection.url",
-		"connection.username=ada":                       "connection.password",
+		"connection.url=ftp://a":        "connection.url",
+		"connection.url=,":              "connection.url",
+		"elastic.security.protocol=SSL": "connection.url",
+		"connection.username=ada":       "connection.password",
+		apiKeySetting + "=k connection.username=a connection.password=b": apiKeySetting,
 		"topic.index.map=a":                             "topic.index.map",
 		"topic.index.map=a:B":                           "topic.index.map",
 		"topic.index.map=a:b,a:c":                       "topic.index.map",
@@ -209,6 +210,7 @@ func TestWrongSettings(t *testing.T) {
 func TestPasswordsThatCannotBeHiddenAreRefusedWithoutQuotingThem(t *testing.T) {
 	for _, c := range []connect.Config{
 		{"connection.url": "ada:secret@localhost:9200"},
+		{"connection.url": "localhost:9200", apiKeySetting: "ApiKey secret"},
 		{"connection.url": "http://ada:secret/x@localhost:9200"},
 		{"connection.url": "http://ada:12/secret@localhost:9200"},
 		{"connection.url": "http://localhost:9200", "proxy.host": "ada:secret@localhost"},

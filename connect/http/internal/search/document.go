@@ -23,7 +23,7 @@ var errNoObject = errors.New("the value is not a JSON object; the transform Hois
 
 // documentFormat writes values as JSON on one line. Unlike JsonConverter, it writes dates in milliseconds and decimals
 // as numbers, because the server would take days for milliseconds, and base64 for text.
-type documentFormat struct{ compactMaps bool }
+type documentFormat struct{ compactMaps, debezium bool }
 
 func (f documentFormat) encode(d connect.Data) ([]byte, error) {
 	switch v := d.Value.(type) {
@@ -73,6 +73,14 @@ func (f documentFormat) append(dst []byte, s *connect.Schema, v any, depth int) 
 	if v == nil && s != nil && !s.Optional {
 		v = s.Default
 	}
+	if f.debezium {
+		converted, err := searchable(connect.Data{Schema: s, Value: v})
+		if err != nil {
+			return nil, err
+		}
+		v = converted.Value
+	}
+
 	switch v := v.(type) {
 	case connect.Struct:
 		return f.appendStruct(dst, v, depth+1)

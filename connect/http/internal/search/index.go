@@ -9,18 +9,13 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"slices"
-	"strings"
 	"time"
 
 	"gregor/connect"
 )
 
 const (
-	// topicIDsKey is the member of a mapping's _meta that holds the id of each topic whose offsets the index has.
-	topicIDsKey = "gregor_topic_ids"
-
-	// recheckAfter is how long an index is taken to be as it was, although it may be deleted or rolled over.
+	// recheckAfter is how long the parts of a mapping that verify does not compare are taken to be as they were.
 	recheckAfter = time.Minute
 	maxPrepared  = 10_000
 )
@@ -31,6 +26,7 @@ type need struct {
 	schema  *connect.Schema // nil if the mapping is left to the server
 	topic   string
 	offsets offsetUse
+	keyed   bool // the action may replace or delete an earlier document
 }
 
 // indices creates indices and data streams, and completes their mappings.
@@ -43,99 +39,124 @@ type indices struct {
 	since    time.Time // when the two maps were emptied
 	targets  map[string]*target
 	prepared map[need]bool
+	warned   map[string]bool
+
+	// emptyIndex identifies the index for whose deleted documents the task waits, and emptySince is when it first saw it empty.
+	emptyIndex string
+	emptySince time.Time
 }
 
-// target is the index that takes the writes to a name.
-type target struct {
-	name     string // empty if the server does not say which one it is
-	mapping  *mapping
-	isStream bool
-	readOnly bool // the server has refused a change of the mapping
-}
-
-// prepare must succeed before an action is sent. It sends no request for a need that it has met in the last minute.
-func (x *indices) prepare(ctx context.Context, n need) error {
+// prepareAll must succeed before each bulk request. Afterwards x.targets has the index of every need.
+func (x *indices) prepareAll(ctx context.Context, needs []need) error {
 	if time.Since(x.since) > recheckAfter || len(x.prepared) > maxPrepared {
 		x.since = time.Now()
 		x.targets = map[string]*target{}
 		x.prepared = map[need]bool{}
 	}
-	if x.prepared[n] {
-		return nil
+	if err := x.verify(ctx, needs); err != nil {
+		return err
 	}
-	wanted := (&mapper{documents: x.documents}).mappingOf(n.schema, 0)
-	if known := x.targets[n.index]; known != nil {
-		change, err := x.changeFor(known, n, wanted)
-		if err == nil && change == nil {
-			x.prepared[n] = true
-			return nil
+
+	for _, n := range needs {
+		if x.prepared[n] {
+			continue
+		}
+		if err := x.prepare(ctx, n); err != nil {
+			return err
+		}
+		x.prepared[n] = true
+	}
+	return nil
+}
+
+func (x *indices) forget(name string) {
+	delete(x.targets, name)
+	maps.DeleteFunc(x.prepared, func(n need, _ bool) bool { return n.index == name })
+}
+
+func (x *indices) prepare(ctx context.Context, n need) error {
+	m := mapper{documents: x.documents}
+	wanted := m.mappingOf(n.schema, 0)
+	if !x.isReady(n, wanted) {
+		if err := x.complete(ctx, n, wanted); err != nil {
+			return err
 		}
 	}
-	// The mapping is read again just before a change, because other tasks change it too.
+
+	t := x.targets[n.index]
+	if m.unconverted {
+		x.warn(t, "Debezium's times and decimals are not indexed as dates and numbers; set "+debeziumSetting+"=true and write to a new index")
+	}
+	if n.keyed && t.indices > 1 {
+		x.warn(t, "the alias "+n.index+" has several indices, but records replace and delete documents only in its write index")
+	}
+	return x.checkTypes(t, wanted)
+}
+
+// isReady reports whether what is known of an index shows that it needs no change, or takes none.
+func (x *indices) isReady(n need, wanted *mapping) bool {
+	t := x.targets[n.index]
+	if t == nil {
+		return false
+	}
+
+	ids, lacking, err := x.topicIDs(t, n)
+	if err != nil || lacking != "" && namesTopic(ids, n.topic) {
+		return false
+	}
+	return t.name == "" || t.readOnly || lacking == "" && len(t.mapping.lacking(wanted)) == 0
+}
+
+// complete reads the mapping again just before it changes it, because other tasks change it too.
+func (x *indices) complete(ctx context.Context, n need, wanted *mapping) error {
 	t, err := x.open(ctx, n.index)
 	if err != nil {
 		return err
 	}
-	change, err := x.changeFor(t, n, wanted)
+	if known := x.targets[n.index]; known != nil && !known.isSame(t) {
+		x.forget(n.index)
+	}
+
+	meta, err := x.metaFor(ctx, t, n)
 	if err != nil {
 		return err
 	}
-	if change != nil {
+	change := &mapping{Properties: t.mapping.lacking(wanted), Meta: meta}
+	if t.name != "" && len(change.Properties)+len(change.Meta) > 0 {
 		if err := x.changeMapping(ctx, t, change); err != nil {
 			return err
 		}
 	}
+
 	x.targets[n.index] = t
-	x.prepared[n] = true
 	return nil
 }
 
-// changeFor returns what has to be added to a mapping, or nil.
-func (x *indices) changeFor(t *target, n need, wanted *mapping) (*mapping, error) {
-	meta, err := x.metaFor(t, n)
-	if err != nil {
-		return nil, err
-	}
-	change := &mapping{Properties: t.mapping.lacking(wanted), Meta: meta}
-	if t.name == "" || t.readOnly || len(change.Properties)+len(change.Meta) == 0 {
-		return nil, nil
-	}
-	return change, nil
-}
-
-// metaFor returns the whole _meta if it has to change, because the server replaces it as a whole.
-func (x *indices) metaFor(t *target, n need) (map[string]json.RawMessage, error) {
-	id := x.task.TopicID(n.topic)
-	if n.offsets == offsetUnused || id == "" {
-		return nil, nil
-	}
-	var ids []string // Each is TOPIC:ID, since a server may read the dots in a member's name as a path.
-	if stored := t.mapping.Meta[topicIDsKey]; stored != nil {
-		if err := json.Unmarshal(stored, &ids); err != nil {
-			return nil, connect.Permanent(fmt.Errorf("remove %s from the _meta of index %s, because it is damaged: %w", topicIDsKey, t.name, err))
+// checkTypes fails where the index would refuse every document, so that errors.tolerance does not skip them all.
+func (x *indices) checkTypes(t *target, wanted *mapping) error {
+	for _, m := range t.mapping.misfits("", wanted) {
+		text := fmt.Sprintf("the field %s has the type %s instead of %s", m.path, m.present, m.wanted)
+		if m.refused {
+			return connect.Permanent(fmt.Errorf("in %s, %s; write to a new index, or set %s=false", t.name, text, debeziumSetting))
 		}
+		x.warn(t, text+", so queries on it can be wrong; write to a new index")
 	}
-	entry := n.topic + ":" + id
-	if slices.Contains(ids, entry) {
-		return nil, nil
-	}
-	if slices.ContainsFunc(ids, func(other string) bool { return strings.HasPrefix(other, n.topic+":") }) {
-		return nil, recreatedTopic(n)
-	}
-	encoded, err := json.Marshal(append(ids, entry))
-	meta := map[string]json.RawMessage{}
-	maps.Copy(meta, t.mapping.Meta)
-	meta[topicIDsKey] = encoded
-	return meta, err
+	return nil
 }
 
-func recreatedTopic(n need) error {
-	harm, setting := "its versions would drop new records as outdated", versionsSetting+"=false"
-	if n.offsets == offsetInID {
-		harm, setting = "new records would get the ids of its documents", "use.autogenerated.ids=true"
+// warn logs a message once for each index.
+func (x *indices) warn(t *target, message string) {
+	key := t.name + t.state.UUID + message
+	if x.warned[key] {
+		return
 	}
-	return connect.Permanent(fmt.Errorf("%s was written from an earlier topic %s, which had another id and the same offsets, so %s; "+
-		"delete the index, write to another one, or set %s", n.index, n.topic, harm, setting))
+	if x.warned == nil || len(x.warned) > maxPrepared {
+		x.warned = map[string]bool{}
+	}
+
+	x.warned[key] = true
+	x.task.Count("index_warnings", 1)
+	x.task.Log().Warn(message, "index", t.name)
 }
 
 func (x *indices) changeMapping(ctx context.Context, t *target, change *mapping) error {
@@ -146,7 +167,9 @@ func (x *indices) changeMapping(ctx context.Context, t *target, change *mapping)
 	err = x.client.call(ctx, request{method: http.MethodPut, path: "/" + t.name + "/_mapping", body: body}, nil)
 	refused, _ := errors.AsType[*refusal](err)
 	switch {
-	case refused != nil && refused.Status == http.StatusForbidden:
+	case isRefusal(err, indexNotFound):
+		return connect.Retriable(fmt.Errorf("%s was deleted while its mapping was being changed", t.name))
+	case refused != nil && refused.Status == http.StatusForbidden && refused.Cause.Type != "cluster_block_exception":
 		t.readOnly = true
 		x.task.Log().Warn("the user may not change the mapping, so the server guesses the types of new fields, "+
 			"and a topic that is created again is not noticed", "index", t.name, "error", err)
@@ -160,13 +183,17 @@ func (x *indices) changeMapping(ctx context.Context, t *target, change *mapping)
 	case err != nil:
 		return fmt.Errorf("changing the mapping of %s: %w", t.name, err)
 	}
+
+	if change.Meta != nil {
+		t.mapping.Meta = change.Meta
+	}
 	return nil
 }
 
 // open describes a target, which it creates if it may.
 func (x *indices) open(ctx context.Context, name string) (*target, error) {
 	t, err := x.describe(ctx, name)
-	if isRefusal(err, "index_not_found_exception") {
+	if isRefusal(err, indexNotFound) {
 		if err := x.create(ctx, name); err != nil {
 			return nil, err
 		}
@@ -198,43 +225,4 @@ func (x *indices) create(ctx context.Context, name string) error {
 		return nil
 	}
 	return fmt.Errorf("creating %s%s: %w", name, advice, err)
-}
-
-// description is what the server says about one index.
-type description struct {
-	Aliases map[string]struct {
-		IsWriteIndex bool `json:"is_write_index"`
-	} `json:"aliases"`
-	Mappings   mapping `json:"mappings"`
-	DataStream string  `json:"data_stream"`
-}
-
-func (x *indices) describe(ctx context.Context, name string) (*target, error) {
-	var described map[string]description
-	// The uuid keeps an index without a mapping in the filtered answer.
-	const query = "filter_path=*.aliases,*.mappings,*.data_stream,*.settings.index.uuid,error"
-	if err := x.client.call(ctx, request{method: http.MethodGet, path: "/" + name, query: query}, &described); err != nil {
-		return nil, err
-	}
-	t := &target{name: writeIndex(name, described)}
-	t.mapping = new(described[t.name].Mappings)
-	for _, d := range described {
-		t.isStream = t.isStream || d.DataStream != ""
-	}
-	return t, nil
-}
-
-// writeIndex returns which of the indices behind a name takes its writes, or "".
-func writeIndex(name string, described map[string]description) string {
-	generation := func(index string) string { return index[strings.LastIndexByte(index, '-')+1:] }
-	latest := ""
-	for index, d := range described {
-		switch {
-		case len(described) == 1 || d.Aliases[name].IsWriteIndex:
-			return index
-		case d.DataStream == name && generation(index) > generation(latest):
-			latest = index
-		}
-	}
-	return latest
 }

@@ -114,6 +114,7 @@ func TestATopicThatWasCreatedAgain(t *testing.T) {
 func TestAKeyThatMovesToAnotherPartition(t *testing.T) {
 	for versions, want := range map[string]string{"true": `k={"v":1}`, "false": `k={"v":2}`} {
 		f := newFixture(t, versionsSetting+"="+versions)
+		f.offset = 5
 		records := f.records("k", `{"v":1}`, "k", `{"v":2}`)
 		records[1].Origin.Partition, records[1].Offset = 1, 0
 		f.write(records)
@@ -136,16 +137,6 @@ func TestTasksRaceToCreateAnIndex(t *testing.T) {
 	f.restart("connection.url=" + front.URL)
 	f.write(f.records("k", `{}`))
 	f.expect("k={}")
-}
-
-func TestADeletedIndexGetsItsMappingAgain(t *testing.T) {
-	f := newFixture(t)
-	value := structOf("at", connect.TimestampSchema(), time.UnixMilli(1))
-	f.write(f.records("a", value))
-	f.Must(http.MethodDelete, "/"+f.name, "")
-	f.sink.(*sinkTask).indices.since = time.Now().Add(-2 * recheckAfter)
-	f.write(f.records("b", value))
-	f.expectTypes(f.name, map[string]string{"at": "date"})
 }
 
 func TestNamesOfIndices(t *testing.T) {

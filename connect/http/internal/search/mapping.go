@@ -3,6 +3,7 @@
 package search
 
 import (
+	"cmp"
 	"encoding/json"
 	"strings"
 
@@ -27,12 +28,17 @@ type mapping struct {
 	Enabled   json.RawMessage            `json:"enabled,omitempty"`
 	Templates []json.RawMessage          `json:"dynamic_templates,omitempty"`
 	Meta      map[string]json.RawMessage `json:"_meta,omitempty"`
+
+	// converted marks a field whose values are written in another form than Debezium gives them.
+	converted bool
 }
 
 // mapper derives a mapping from one schema.
 type mapper struct {
 	documents documentFormat
 	fields    int
+	// unconverted reports that the schema has types of Debezium, which the format leaves as they are.
+	unconverted bool
 }
 
 // mappingOf returns nil for what is left to the server.
@@ -41,6 +47,14 @@ func (m *mapper) mappingOf(s *connect.Schema, depth int) *mapping {
 	if s == nil || depth > maxMappingDepth || m.fields > maxMappingFields {
 		return nil
 	}
+
+	if kind := debeziumKindOf(s); kind != notDebezium {
+		if m.documents.debezium {
+			return kind.mapping()
+		}
+		m.unconverted = true
+	}
+
 	switch s.Name {
 	case connect.DateName, connect.TimeName, connect.TimestampName:
 		// In the default order of these formats, 2020 milliseconds would be read as a year.
@@ -122,4 +136,33 @@ func (m *mapping) lacking(wanted *mapping) map[string]*mapping {
 		}
 	}
 	return lacking
+}
+
+// misfit is a field whose type in the index does not suit its values.
+type misfit struct {
+	path, present, wanted string
+	// refused reports that the server would refuse the values. Otherwise it indexes them as whole numbers.
+	refused bool
+}
+
+// misfits compares the fields that both mappings have.
+func (m *mapping) misfits(prefix string, wanted *mapping) (found []misfit) {
+	if wanted == nil {
+		return nil
+	}
+
+	for name, field := range wanted.Properties {
+		present := m.Properties[name]
+		if present == nil {
+			continue
+		}
+
+		whole := present.Type == "long" || present.Type == "integer"
+		refused := field.converted && (len(present.Properties) > 0 || whole && field.Type != "double")
+		if refused || whole && (field.Type == "date" || field.Type == "double") {
+			found = append(found, misfit{path: prefix + name, present: cmp.Or(present.Type, "object"), wanted: field.Type, refused: refused})
+		}
+		found = append(found, present.misfits(prefix+name+".", field)...)
+	}
+	return found
 }

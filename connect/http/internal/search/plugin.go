@@ -3,7 +3,7 @@
 // Package search is the sink for Elasticsearch and OpenSearch.
 //
 // A record becomes an action (action.go) with a document (document.go). The task (task.go) prepares the action's index
-// (index.go, mapping.go), sends bulk requests (client.go), and judges each item of the answer (verdict.go).
+// (index.go, lookup.go, mapping.go), sends bulk requests (client.go), and judges each item of the answer (verdict.go).
 package search
 
 import (
@@ -16,9 +16,12 @@ import (
 )
 
 const (
+	pluginName  = "elasticsearch-sink"
 	javaPackage = "io.confluent.connect.elasticsearch."
 	tlsPrefix   = "elastic.https."
 
+	apiKeySetting   = "gregor.api.key"
+	debeziumSetting = "gregor.debezium.types"
 	versionsSetting = "gregor.external.versions"
 	usageSetting    = "external.resource.usage"
 	resourceSetting = "topic.to.external.resource.mapping"
@@ -27,13 +30,34 @@ const (
 // Plugin returns the plugin elasticsearch-sink.
 func Plugin() connect.Plugin {
 	return connect.Plugin{
-		Name:     "elasticsearch-sink",
-		Classes:  []connect.Class{{Connector: javaPackage + "ElasticsearchSinkConnector", Task: javaPackage + "ElasticsearchSinkTask"}},
-		Doc:      "Indexes records as documents in Elasticsearch or OpenSearch.",
-		Settings: slices.Concat(connectionSettings(), documentSettings(), indexSettings(), remote.TLSSettings(tlsPrefix), otherSettings()),
-		Validate: validate,
-		Sink:     func() connect.Sink { return sink{} },
+		Name:          pluginName,
+		Classes:       []connect.Class{{Connector: javaPackage + "ElasticsearchSinkConnector", Task: javaPackage + "ElasticsearchSinkTask"}},
+		Doc:           "Indexes records as documents in Elasticsearch or OpenSearch.",
+		Settings:      slices.Concat(connectionSettings(), documentSettings(), indexSettings(), remote.TLSSettings(tlsPrefix), otherSettings()),
+		Validate:      validate,
+		Defaults:      defaults,
+		ChainDefaults: chainDefaults,
+		Sink:          func() connect.Sink { return sink{} },
 	}
+}
+
+// hasOwnDefaults is false under Confluent's class, whose connector may have written to the same index before.
+func hasOwnDefaults(c connect.Config) bool {
+	return c.Behaviour() >= connect.Behaviour04 && c.String("connector.class") == pluginName
+}
+
+func defaults(c connect.Config) connect.Config {
+	if !hasOwnDefaults(c) {
+		return nil
+	}
+	return connect.Config{debeziumSetting: "true"}
+}
+
+func chainDefaults(c connect.Config) connect.Config {
+	if !hasOwnDefaults(c) {
+		return nil
+	}
+	return connect.KeepNull()
 }
 
 func connectionSettings() []connect.Setting {
@@ -41,6 +65,7 @@ func connectionSettings() []connect.Setting {
 		{Name: "connection.url", Type: connect.SettingList, Required: true, Doc: "URLs of nodes of one cluster. The next one is used after a failure. If one begins with https://, all use TLS."},
 		{Name: "connection.username", Doc: "The user, for basic authentication."},
 		{Name: "connection.password", Type: connect.SettingPassword, Doc: "The user's password."},
+		{Name: apiKeySetting, Type: connect.SettingPassword, Doc: "An API key of Elasticsearch, encoded or as id:key, instead of a user and a password."},
 		{Name: "elastic.security.protocol", Default: "PLAINTEXT", OneOf: []string{"PLAINTEXT", "SSL"}, Importance: "LOW", Doc: "SSL refuses URLs without TLS. The TLS settings apply to https:// in either case."},
 		{Name: "connection.compression", Type: connect.SettingBoolean, Default: "false", Doc: "Compress requests with gzip."},
 		{Name: "connection.timeout.ms", Type: connect.SettingInt, Default: "10000", Check: connect.AtLeast(1), Doc: "Time to connect."},
@@ -68,6 +93,7 @@ func documentSettings() []connect.Setting {
 		{Name: "external.version.header", Group: group, Doc: "A header whose number is the version, instead of the offset."},
 		{Name: "schema.ignore", Group: group, Type: connect.SettingBoolean, Default: "false", Doc: "Leave the mapping to the server, instead of deriving it from the records' schemas."},
 		{Name: "topic.schema.ignore", Group: group, Type: connect.SettingList, Doc: "Topics for which schema.ignore is true."},
+		{Name: debeziumSetting, Group: group, Type: connect.SettingBoolean, Default: "false", Doc: "Write Debezium's dates and times as ISO 8601, and its decimals of variable scale as numbers. The default is true under the name elasticsearch-sink from gregor.behaviour=0.4 on."},
 		{Name: "compact.map.entries", Group: group, Type: connect.SettingBoolean, Default: "true", Doc: "Write a schema's maps with string keys as objects, instead of as lists of key and value."},
 		{Name: "behavior.on.null.values", Group: group, Default: "FAIL", OneOf: []string{"IGNORE", "DELETE", "FAIL"}, Doc: "What a tombstone does: nothing, delete its document, or count as a bad record."},
 		{Name: "behavior.on.malformed.documents", Group: group, Default: "FAIL", OneOf: []string{"IGNORE", "WARN", "FAIL"}, Doc: "Whether a document that the server cannot index is skipped, skipped and logged, or a bad record."},
@@ -129,7 +155,9 @@ func validate(c connect.Config) error {
 		{c.String("elastic.security.protocol") == "SSL" && urls[0].Scheme != "https", "connection.url", "must begin with https:// when elastic.security.protocol is SSL"},
 		{c.Has("connection.username") && !c.Has("connection.password"), "connection.password", "is required with connection.username"},
 		{c.Has("connection.password") && !c.Has("connection.username"), "connection.username", "is required with connection.password"},
-		{strings.Contains(c.String("proxy.host"), "@"), "proxy.host", "seems to contain a login; use proxy.username and proxy.password"},
+		{c.Has(apiKeySetting) && c.Has("connection.username"), apiKeySetting, "cannot be combined with connection.username"},
+		{strings.ContainsAny(strings.TrimSpace(c.String(apiKeySetting)), " \t\r\n\""), apiKeySetting, "must be the key alone, on one line, without quotes and the word ApiKey"},
+		{strings.Contains(c.String("proxy.host"), "@"), "proxy.host", "seems to contain credentials; use proxy.username and proxy.password"},
 		{c.Has("proxy.username") && !c.Has("proxy.host"), "proxy.host", "is required with proxy.username"},
 		{usesExistingTargets(c) && !c.Has(resourceSetting), resourceSetting, "is required unless " + usageSetting + " is DISABLED"},
 		{!usesExistingTargets(c) && c.Has(resourceSetting), usageSetting, "must say what kind of targets " + resourceSetting + " names"},

@@ -9,6 +9,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"time"
 
 	"gregor/connect"
@@ -38,10 +39,11 @@ type sinkTask struct {
 	converter converter
 	indices   indices
 
-	maxActions int   // of the next request; halved after a failure, and doubled after a success
-	maxBytes   int64 // of a request; lowered for good when the server refuses a size
-	retries    int   // since a record was last finished
-	warned     bool  // about a conflict of versions
+	maxActions           int   // of the next request; halved after a failure, and doubled after a success
+	maxBytes             int64 // of a request; lowered for good when the server refuses a size
+	retries              int   // since a record was last finished
+	warned               bool  // about a conflict of versions
+	warnedOfFailureStore bool
 }
 
 func (sink) Open(ctx context.Context, c connect.Config, t connect.Task) (_ connect.SinkTask, err error) {
@@ -132,12 +134,10 @@ func (s *sinkTask) fitting(actions []action) int {
 
 // sendRequest finishes all actions, or none if they need smaller requests.
 func (s *sinkTask) sendRequest(ctx context.Context, actions []action) (done int, _ error) {
-	for _, a := range actions {
-		n := need{index: a.index, schema: s.converter.mappedSchema(a.record), topic: a.record.Origin.Topic, offsets: a.offsets}
-		if err := s.indices.prepare(ctx, n); err != nil {
-			return 0, err
-		}
+	if err := s.prepare(ctx, actions); err != nil {
+		return 0, err
 	}
+
 	s.Task.Count("bulk_requests", 1)
 	results, err := s.client.bulk(ctx, actions)
 	if err != nil {
@@ -145,6 +145,31 @@ func (s *sinkTask) sendRequest(ctx context.Context, actions []action) (done int,
 	}
 	s.maxActions = min(2*s.maxActions, s.config.Int("batch.size"))
 	return len(actions), s.handleResults(actions, results)
+}
+
+// prepare fits the indices to the actions, and the actions to the indices.
+func (s *sinkTask) prepare(ctx context.Context, actions []action) error {
+	needs := make([]need, len(actions))
+	for i, a := range actions {
+		needs[i] = need{
+			index: a.index, schema: s.converter.mappedSchema(a.record), topic: a.record.Origin.Topic,
+			offsets: a.offsets, keyed: s.converter.usesKey(a.record),
+		}
+	}
+	if err := s.indices.prepareAll(ctx, slices.Compact(needs)); err != nil {
+		return err
+	}
+
+	for i := range actions {
+		a := &actions[i]
+		if a.operation != opCreate || !s.indices.targets[a.index].timeSeries {
+			continue
+		}
+		if err := s.converter.removeID(a); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // handleFailure deals with a request that has failed as a whole.
@@ -173,17 +198,25 @@ func (s *sinkTask) handleResults(actions []action, results []result) error {
 	type document struct{ index, id string }
 	var pending error
 	held := map[document]bool{}
+	now := time.Now()
 	for i, a := range actions {
 		if a.id != "" && held[document{a.index, a.id}] {
 			continue // It is sent again behind the action that has failed.
 		}
-		switch judge(a.operation, results[i]) {
+		switch judge(a.operation, results[i], now) {
 		case delivered:
 			s.finish(a.record)
 		case superseded:
 			s.noteConflict(a)
 			s.finish(a.record)
+		case diverted:
+			if err := s.noteDiverted(a); err != nil {
+				return err
+			}
 		case temporary:
+			if results[i].Cause.showsOtherIndex() {
+				s.indices.forget(a.index)
+			}
 			held[document{a.index, a.id}] = true
 			if pending == nil {
 				pending = connect.Retriable(itemError(a, results[i]))
@@ -208,12 +241,34 @@ func (s *sinkTask) finish(r *connect.Record) {
 	s.retries = 0
 }
 
+// noteDiverted deals with a document in the failure store. It does not fail a connector of an earlier behaviour, which went on.
+func (s *sinkTask) noteDiverted(a action) error {
+	s.Task.Count("failure_store_documents", 1)
+	cause := malformedError{fmt.Errorf("the document was not indexed, but put into the failure store; search %s::failures for the cause", a.index)}
+	if s.skips(cause) || s.config.Behaviour() >= connect.Behaviour04 {
+		return s.drop(a.record, cause)
+	}
+
+	if !s.warnedOfFailureStore {
+		s.warnedOfFailureStore = true
+		s.Task.Log().Warn("skipping a record; further ones are counted in failure_store_documents", "error", cause)
+	}
+	s.finish(a.record)
+	return nil
+}
+
 func (s *sinkTask) noteConflict(a action) {
 	s.Task.Count("version_conflicts", 1)
+	if a.id == "" && !s.warned {
+		s.warned = true
+		s.Task.Log().Warn("records are dropped because the time series has documents with their dimensions and timestamps. That is right "+
+			"after a restart or a retry; otherwise add a dimension to the index template", "index", a.index, "offset", a.record.Offset)
+	}
 	if a.offsets == offsetAsVersion && !s.warned {
 		s.warned = true
-		s.Task.Log().Warn("records are dropped because their documents have the same or a higher offset as their version. That is right "+
-			"after a restart or a retry; if keys have moved to other partitions or come from several topics, set "+versionsSetting+"=false",
+		s.Task.Log().Warn("records are dropped because their documents have a higher version than their offset. That is right "+
+			"after a restart or a retry; if keys have moved to other partitions, come from several topics, or others update the documents, "+
+			"set "+versionsSetting+"=false",
 			"index", a.index, "topic", a.record.Origin.Topic, "partition", a.record.Origin.Partition, "offset", a.record.Offset)
 	}
 }

@@ -142,7 +142,7 @@ func TestAReplayChangesNothing(t *testing.T) {
 	f.restart()
 	f.write(records[:4])
 	f.expect(`a={"v":3}`, `7={"v":2}`)
-	f.expectCount("version_conflicts", 4)
+	f.expectCount("version_conflicts", 2)
 }
 
 func TestIDsWithoutKeys(t *testing.T) {
@@ -339,7 +339,7 @@ func TestADataStreamGetsNoInventedTimestamp(t *testing.T) {
 }
 
 func TestJudge(t *testing.T) {
-	conflict := result{http.StatusConflict, cause{Type: "version_conflict_engine_exception"}}
+	conflict := result{Status: http.StatusConflict, Cause: cause{Type: "version_conflict_engine_exception"}}
 	for name, c := range map[string]struct {
 		operation string
 		result    result
@@ -347,13 +347,13 @@ func TestJudge(t *testing.T) {
 	}{
 		"an upsert meets another writer": {opUpdate, conflict, temporary},
 		"a repeated create":              {opCreate, conflict, superseded},
-		"no primary shard":               {opIndex, result{503, cause{Type: "unavailable_shards_exception"}}, temporary},
-		"a deletion without an index":    {opDelete, result{404, cause{Type: "index_not_found_exception"}}, delivered},
-		"a document without an index":    {opIndex, result{404, cause{Type: "index_not_found_exception"}}, fatal},
-		"a conflict in Elasticsearch 8":  {opIndex, result{400, cause{Type: "document_parsing_exception"}}, malformed},
-		"an unknown error":               {opIndex, result{400, cause{Type: "new_exception"}}, fatal},
+		"no primary shard":               {opIndex, result{Status: 503, Cause: cause{Type: "unavailable_shards_exception"}}, temporary},
+		"a deletion without an index":    {opDelete, result{Status: 404, Cause: cause{Type: "index_not_found_exception"}}, delivered},
+		"a document without an index":    {opIndex, result{Status: 404, Cause: cause{Type: "index_not_found_exception"}}, temporary},
+		"a conflict in Elasticsearch 8":  {opIndex, result{Status: 400, Cause: cause{Type: "document_parsing_exception"}}, malformed},
+		"an unknown error":               {opIndex, result{Status: 400, Cause: cause{Type: "new_exception"}}, fatal},
 	} {
-		if got := judge(c.operation, c.result); got != c.want {
+		if got := judge(c.operation, c.result, time.Time{}); got != c.want {
 			t.Errorf("%s: verdict %d, want %d", name, got, c.want)
 		}
 	}

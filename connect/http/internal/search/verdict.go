@@ -7,14 +7,33 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"gregor/connect/http/internal/endpoint"
 )
+
+const indexNotFound = "index_not_found_exception"
+
+// A time series data stream accepts timestamps this close to the present, unless the server is behind in extending its range.
+const presentWindow = 30 * time.Minute
+
+// documentFaults are parts of the reasons for an illegal_argument_exception that one document causes.
+var documentFaults = []string{
+	// These arise when the server maps new fields.
+	"Limit of total fields", "Limit of mapping depth", "Limit of nested fields", "is too long. The limit is", "is longer than the limit of",
+	"cannot be changed from type", "can't merge", "conflicts with existing mapper",
+	// These come from Lucene.
+	"immense term", "DocValuesField", "startOffset must be non-negative",
+	// These concern the dimensions and the timestamp of a time series.
+	"Error extracting routing", "Error extracting data stream timestamp", "outside of ranges of currently writable indices",
+}
 
 // result is the server's answer to one action, or to a request that it has refused.
 type result struct {
 	Status int   `json:"status"`
 	Cause  cause `json:"error"`
+	// FailureStore is "used" if Elasticsearch reports success for a document that it could not index.
+	FailureStore string `json:"failure_store"`
 }
 
 type cause struct {
@@ -37,19 +56,24 @@ type verdict uint8
 const (
 	delivered  verdict = iota
 	superseded         // the index has this version of the document, or a later one
+	diverted           // to the failure store
 	temporary
 	malformed
 	fatal // the fault lies with the index, so other records would meet it too
 )
 
-func judge(operation string, r result) verdict {
+func judge(operation string, r result, now time.Time) verdict {
 	isConflict := r.Status == http.StatusConflict && r.Cause.Type == "version_conflict_engine_exception"
 	switch {
+	case r.Status/100 == 2 && r.FailureStore == "used":
+		return diverted
 	case r.Status/100 == 2, r.Status == http.StatusNotFound && operation == opDelete:
 		return delivered
 	case isConflict && operation != opUpdate:
 		return superseded
 	case isConflict, endpoint.IsTemporary(r.Status): // An update conflicts with another writer, and has not been applied.
+		return temporary
+	case r.Cause.showsOtherIndex(), r.Cause.refusesPresent(now):
 		return temporary
 	case r.Status == http.StatusBadRequest && r.Cause.blamesDocument():
 		return malformed
@@ -63,9 +87,23 @@ func (c cause) blamesDocument() bool {
 	switch c.Type {
 	case "mapper_parsing_exception", "document_parsing_exception", "strict_dynamic_mapping_exception", "mapper_exception":
 		return true
-	case "illegal_argument_exception":
-		reasons := []string{"Limit of total fields", "Limit of mapping depth", "immense term", "cannot be changed from type", "can't merge"}
-		return slices.ContainsFunc(reasons, func(reason string) bool { return strings.Contains(c.Reason, reason) })
+	case "illegal_argument_exception", "timestamp_error":
+		return slices.ContainsFunc(documentFaults, func(reason string) bool { return strings.Contains(c.Reason, reason) })
 	}
 	return false
+}
+
+// showsOtherIndex reports that the index was deleted, or has become a time series, since it was looked up.
+func (c cause) showsOtherIndex() bool {
+	// Only the start of a reason counts, because the rest may quote a document.
+	refusesID := strings.HasPrefix(c.Reason, "_id must be unset") || c.CausedBy != nil && c.CausedBy.showsOtherIndex()
+	return c.Type == indexNotFound || refusesID
+}
+
+// refusesPresent reports that a time series has no index for a current timestamp, as after an outage. All records would meet that.
+func (c cause) refusesPresent(now time.Time) bool {
+	rest, found := strings.CutPrefix(c.Reason, "the document timestamp [")
+	text, _, _ := strings.Cut(rest, "]")
+	at, err := time.Parse(time.RFC3339, text)
+	return found && err == nil && now.Sub(at).Abs() < presentWindow
 }

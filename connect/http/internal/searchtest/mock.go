@@ -20,7 +20,7 @@ type mock struct {
 	mu        sync.Mutex
 	indices   map[string]*index
 	templates []template
-	generated int // ids
+	generated int // ids of documents and indices
 }
 
 type index struct {
@@ -38,6 +38,12 @@ type alias struct {
 }
 
 type settings struct {
+	// Index is the form in which the server describes the settings.
+	Index struct {
+		UUID      string `json:"uuid"`
+		GCDeletes string `json:"gc_deletes,omitempty"`
+	} `json:"index"`
+
 	Shards     int    `json:"number_of_shards,omitempty"`
 	WriteBlock bool   `json:"index.blocks.write,omitempty"`
 	DiskBlock  bool   `json:"index.blocks.read_only_allow_delete,omitempty"`
@@ -142,6 +148,8 @@ func (m *mock) route(method, name, rest string, body []byte) (answer any, _ *out
 		return found, nil
 	case rest == "_search":
 		return search(found), nil
+	case rest == "_count":
+		return map[string]int{"count": len(search(found)["hits"]["hits"])}, nil
 	case rest == "_rollover":
 		return acknowledged, m.addGeneration(name)
 	}
@@ -166,6 +174,12 @@ func (m *mock) change(request, name string, x *index, body []byte) *outcome {
 		x.closed = true
 	case "DELETE ":
 		delete(m.indices, name)
+	case "POST _delete_by_query":
+		clear(x.documents)
+	case "POST _update_by_query":
+		for _, d := range x.documents {
+			d.version++
+		}
 	case "POST _refresh":
 	default:
 		return illegal("the mock does not know " + request)
@@ -173,12 +187,14 @@ func (m *mock) change(request, name string, x *index, body []byte) *outcome {
 	return nil
 }
 
-// resolve returns the indices behind the name of an index, an alias or a data stream.
-func (m *mock) resolve(name string) map[string]*index {
+// resolve returns the indices behind a list of indices, aliases and data streams.
+func (m *mock) resolve(list string) map[string]*index {
 	found := map[string]*index{}
-	for own, x := range m.indices {
-		if _, aliased := x.Aliases[name]; aliased || own == name || x.Stream == name {
-			found[own] = x
+	for name := range strings.SplitSeq(list, ",") {
+		for own, x := range m.indices {
+			if _, aliased := x.Aliases[name]; aliased || own == name || x.Stream == name {
+				found[own] = x
+			}
 		}
 	}
 	return found
@@ -207,12 +223,21 @@ func (m *mock) createIndex(name string, body []byte) *outcome {
 	case t.Stream != nil:
 		return illegal("cannot create index with name [" + name + "], because it matches with template that creates data streams only")
 	}
-	x := &index{documents: map[string]*document{}}
+	x := m.newIndex("")
 	if refusal := x.Mappings.put(t.Template.Mappings); refusal != nil {
 		return refusal
 	}
 	m.indices[name] = x
-	return decode(body, x)
+	refusal := decode(body, x)
+	x.Settings.Index.GCDeletes = x.Settings.GCDeletes
+	return refusal
+}
+
+func (m *mock) newIndex(stream string) *index {
+	m.generated++
+	x := &index{Stream: stream, documents: map[string]*document{}}
+	x.Settings.Index.UUID = fmt.Sprint("uuid", m.generated)
+	return x
 }
 
 func (m *mock) createStream(name string) *outcome {
@@ -226,7 +251,7 @@ func (m *mock) createStream(name string) *outcome {
 }
 
 func (m *mock) addGeneration(stream string) *outcome {
-	x := &index{Stream: stream, documents: map[string]*document{}}
+	x := m.newIndex(stream)
 	m.indices[fmt.Sprintf(".ds-%s-%06d", stream, len(m.resolve(stream))+1)] = x
 	return x.Mappings.put([]byte(`{"properties":{"@timestamp":{"type":"date"}}}`))
 }

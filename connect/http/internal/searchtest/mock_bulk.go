@@ -23,10 +23,11 @@ type document struct {
 }
 
 type item struct {
-	Index   string  `json:"_index"`
-	ID      *string `json:"_id"`
-	Type    *string `json:"_type"`
-	Version *int64  `json:"version"`
+	Index       string  `json:"_index"`
+	ID          *string `json:"_id"`
+	Type        *string `json:"_type"`
+	Version     *int64  `json:"version"`
+	VersionType string  `json:"version_type"`
 
 	operation string
 	source    []byte
@@ -177,7 +178,7 @@ func (x *index) write(it item) *outcome {
 		}
 	}
 	switch {
-	case it.operation == "create" && present, it.Version != nil && old != nil && *it.Version <= old.version:
+	case it.operation == "create" && present, it.Version != nil && old != nil && !it.supersedes(old.version):
 		return refuse(http.StatusConflict, "version_conflict_engine_exception", "version conflict")
 	case it.Version != nil:
 		d.version = *it.Version
@@ -195,6 +196,10 @@ func (x *index) write(it item) *outcome {
 		return &outcome{Status: http.StatusNotFound}
 	}
 	return &outcome{Status: http.StatusCreated}
+}
+
+func (it item) supersedes(version int64) bool {
+	return *it.Version > version || *it.Version == version && it.VersionType == "external_gte"
 }
 
 // merge keeps the order of the old members, and adds the new ones behind them.

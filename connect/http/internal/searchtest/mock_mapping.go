@@ -7,12 +7,16 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/http"
+	"regexp"
 	"strconv"
 
 	"gregor/internal/base/jsontext"
 )
 
 const maxFields = 1000
+
+// mixedDates matches an array for which the server guesses two formats of dates.
+var mixedDates = regexp.MustCompile(`^\["\d{4}-\d\d-\d\d","\d{4}/\d\d/\d\d"`)
 
 // field is the mapping of an index, an object or a value.
 type field struct {
@@ -113,6 +117,8 @@ func (f *field) acceptMember(name string, value []byte) *outcome {
 		return refuse(http.StatusBadRequest, "strict_dynamic_mapping_exception", "dynamic introduction of ["+name+"] is not allowed")
 	case string(value) == "null":
 		return nil
+	case f.Properties[name] == nil && mixedDates.Match(value):
+		return illegal("Mapper for [" + name + "] conflicts with existing mapper: Cannot update parameter [format]")
 	case value[0] == '[':
 		for _, element := range jsontext.Items(value) {
 			if refusal := f.acceptMember(name, element); refusal != nil {
