@@ -157,11 +157,11 @@ func TestSpoolSendsNothingAfterAFailedRead(t *testing.T) {
 
 func TestSpoolChangedSettingsLoseNoRow(t *testing.T) {
 	s := newSpool(t, "csv-source")
-	s.append("in/a", "Report\nMay\nid,v\n1,a\n")
+	s.append("in/a", "Report\nMay\nNorth\nid,v\n1,a\n") // The table is too short to expose its titles.
 	s.expectError(s.drain(), "csv.skip.lines")
-	s.expectStored(`{"Report":"May"}`)
+	s.expectStored(`{"Report":"May"}`, `{"Report":"North"}`)
 	s.must(os.Rename(s.path("failed/a"), s.path("in/a")))
-	s.must(s.restart("csv.skip.lines=2"))
+	s.must(s.restart("csv.skip.lines=3"))
 	s.expect(`{"id":"1","v":"a"}`)
 }
 

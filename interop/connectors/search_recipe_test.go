@@ -42,7 +42,7 @@ func searchTableByTheGuide(t *testing.T, address string) {
 		(2, 'infinity', 'infinity', 'infinity', '24:00', 1.5, 1.5, 1.5, 'old'), (3, '-infinity', NULL, NULL, NULL, 0, 0, 0, 'gone')`)
 
 	recipe := searchRecipe(t)
-	source := db.config("name=shop", "connector.class=postgres-cdc", "gregor.behaviour=0.4")
+	source := db.config("name=shop", "connector.class=postgres-cdc")
 	for name, value := range recipe {
 		if strings.Contains(name, ".converter") {
 			source[name] = value

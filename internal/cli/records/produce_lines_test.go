@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/schema/registryclient"
 )
 
 func TestLineEnds(t *testing.T) {
@@ -28,6 +30,7 @@ func TestLineEnds(t *testing.T) {
 		var warnings strings.Builder
 		var got []string
 		f := inputFormat{maxBytes: 100, warnings: &warnings}
+		f.encoder.Schema = func(bool) (*registryclient.Value, error) { return nil, nil }
 		err := f.each(t.Context(), strings.NewReader(c.input), func(r *kgo.Record) error {
 			got = append(got, string(r.Value))
 			return nil
