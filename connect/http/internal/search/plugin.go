@@ -30,14 +30,16 @@ const (
 // Plugin returns the plugin elasticsearch-sink.
 func Plugin() connect.Plugin {
 	return connect.Plugin{
-		Name:          pluginName,
-		Classes:       []connect.Class{{Connector: javaPackage + "ElasticsearchSinkConnector", Task: javaPackage + "ElasticsearchSinkTask"}},
-		Doc:           "Indexes records as documents in Elasticsearch or OpenSearch.",
-		Settings:      slices.Concat(connectionSettings(), documentSettings(), indexSettings(), remote.TLSSettings(tlsPrefix), otherSettings()),
-		Validate:      validate,
+		Name:     pluginName,
+		Classes:  []connect.Class{{Connector: javaPackage + "ElasticsearchSinkConnector", Task: javaPackage + "ElasticsearchSinkTask"}},
+		Doc:      "Indexes records as documents in Elasticsearch or OpenSearch.",
+		Settings: slices.Concat(connectionSettings(), documentSettings(), indexSettings(), remote.TLSSettings(tlsPrefix), otherSettings()),
+		Validate: validate,
+
 		Defaults:      defaults,
 		ChainDefaults: chainDefaults,
-		Sink:          func() connect.Sink { return sink{} },
+
+		Sink: func() connect.Sink { return sink{} },
 	}
 }
 
