@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"gregor/connect"
+	"gregor/internal/service/connect/behaviour"
 	"gregor/internal/service/connect/convert"
 )
 
@@ -39,11 +40,12 @@ func blame(setting string, err error) error {
 // no class can still change settings of the worker's converter, which Kafka silently ignores.
 func (rt *Runtime) converterConfig(c connect.Config, name string) (class string, settings connect.Config) {
 	if c.Has(name) {
-		return c.String(name), c.Prefixed(name + ".")
+		return c.String(name), c.Prefixed(name + ".").WithBehaviour(c.Behaviour())
 	}
 	class = rt.worker.String(name)
 	settings = rt.worker.Prefixed(name + ".")
 	maps.Copy(settings, c.Prefixed(name+"."))
+	settings = settings.WithBehaviour(c.Behaviour())
 	switch {
 	case class != "":
 		return class, settings
@@ -63,6 +65,7 @@ func (rt *Runtime) newConverter(ctx context.Context, c connect.Config, name stri
 		return made, rt.unknownConverter(class)
 	}
 	made.class = known.Connector
+	settings, _ = behaviour.Adapt(p, settings)
 	if settings, err = p.Configure(settings); err == nil {
 		made.Converter, err = p.Converter(settings, name == "key.converter")
 	}
@@ -74,6 +77,7 @@ func (rt *Runtime) newHeaderConverter(class string, settings connect.Config) (co
 	if p.HeaderConverter == nil {
 		return nil, rt.unknownConverter(class)
 	}
+	settings, _ = behaviour.Adapt(p, settings)
 	settings, err := p.Configure(settings)
 	if err != nil {
 		return nil, err
