@@ -236,8 +236,8 @@ func TestFloodOfHalfFrames(t *testing.T) {
 	body := bytes.Repeat([]byte("x"), 300_000)
 	got := make(chan []byte, 1)
 	go func() {
-		// It may be refused while too many wait already, and comes again then,
-		// as clients do.
+		// The sweeps below run ahead of the clock, and may take it for stalled. It then
+		// comes again, as clients do.
 		for t.Context().Err() == nil {
 			c, err := net.Dial("tcp", addr)
 			if err != nil {

@@ -34,7 +34,7 @@ type buffer struct {
 
 // pool has the buffers of all connections, within a budget of bytes.
 //
-// Concurrency: the used budget is an atomic counter. mu guards the waiters and the large buffers.
+// Concurrency: the used budget is an atomic counter. mu guards released and the large buffers.
 // Small buffers are in sync.Pools. Unused large buffers are released slowly (trim), so that an idle
 // broker releases its memory and a busy one does not allocate new pages, which costs up to 2 s of
 // CPU per GB on a virtual machine.
@@ -42,6 +42,13 @@ type pool struct {
 	limit int64
 	used  atomic.Int64
 	huge  atomic.Bool
+	// extraResponse is set while a response is written outside the budget.
+	extraResponse atomic.Bool
+
+	// waiting counts the connections in all queues for this pool, and the next two fields the responses among them.
+	waiting              atomic.Int32
+	waitingResponses     atomic.Int32
+	waitingResponseBytes atomic.Int64
 
 	small [4]sync.Pool
 
@@ -51,12 +58,8 @@ type pool struct {
 	// used.
 	leastFree [len(classes)]int
 	retained  int64
-	waiters   []*waiter
-	waiting   atomic.Int32
-	holders   atomic.Int32 // the waiters that hold a connection buffer
+	released  chan struct{} // see nextRelease
 }
-
-type waiter struct{ ready chan struct{} }
 
 func newPool(limit int64) *pool { return &pool{limit: limit} }
 
@@ -75,20 +78,35 @@ func (p *pool) isHuge(n int) bool {
 	return class < 0 || int64(classes[class]) > p.limit/2
 }
 
+// crowded tells whether connections wait for memory, or soon may.
+func (p *pool) crowded() bool { return p.waiting.Load() > 0 || p.used.Load() > p.limit/2 }
+
+// tryGetSpare is tryGet for a buffer that only saves system calls, and must not delay others.
+func (p *pool) tryGetSpare(n int) *buffer {
+	if p.crowded() {
+		return nil
+	}
+	return p.tryGet(n)
+}
+
+// tryGetHuge returns the one buffer outside the budget, with n bytes, or nil if it is in use.
+func (p *pool) tryGetHuge(n int) *buffer {
+	if !p.huge.CompareAndSwap(false, true) {
+		return nil
+	}
+	return &buffer{b: allocHuge(n), class: -1}
+}
+
 // tryGet returns a buffer of at least n bytes, or nil if the budget is used up.
 func (p *pool) tryGet(n int) *buffer {
 	class := classFor(n)
 	if p.isHuge(n) {
-		if !p.huge.CompareAndSwap(false, true) {
-			return nil
-		}
-		return &buffer{b: allocHuge(n), class: -1}
+		return p.tryGetHuge(n)
 	}
 	size := int64(classes[class])
 	limit := p.limit
 	if size > connBuffer {
-		// The rest is for connections that wait for a large buffer (an eighth, see maxHolders), and
-		// for small requests.
+		// The rest is for small requests and for responses.
 		limit = limit / 8 * 5
 	}
 	for {
@@ -197,47 +215,13 @@ func (p *pool) reserve(n int64) bool {
 	}
 }
 
+// outsideBudget stands for the reservation of the response that has set pool.extraResponse.
+const outsideBudget = 0
+
 func (p *pool) unreserve(n int64) {
+	if n == outsideBudget {
+		p.extraResponse.Store(false)
+	}
 	p.used.Add(-n)
 	p.wake()
-}
-
-// maxHolders returns how many connections may wait for memory while they hold a buffer.
-func (p *pool) maxHolders() int32 { return int32(max(1, p.limit/8/connBuffer)) }
-
-// wait returns a waiter whose ready is closed when memory was released. The caller then tries
-// again. If it stops waiting before, it calls leave.
-func (p *pool) wait() *waiter {
-	w := &waiter{ready: make(chan struct{})}
-	p.mu.Lock()
-	p.waiters = append(p.waiters, w)
-	p.waiting.Add(1)
-	p.mu.Unlock()
-	return w
-}
-
-func (p *pool) leave(w *waiter) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for i, x := range p.waiters {
-		if x == w {
-			p.waiters = append(p.waiters[:i], p.waiters[i+1:]...)
-			p.waiting.Add(-1)
-			return
-		}
-	}
-}
-
-// wake makes all waiters try again.
-func (p *pool) wake() {
-	if p.waiting.Load() == 0 {
-		return
-	}
-	p.mu.Lock()
-	for _, w := range p.waiters {
-		close(w.ready)
-	}
-	p.waiting.Add(-int32(len(p.waiters)))
-	p.waiters = p.waiters[:0]
-	p.mu.Unlock()
 }

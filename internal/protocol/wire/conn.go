@@ -47,6 +47,8 @@ type Conn struct {
 	firstBytes [16]byte
 	tryRead    func(fd uintptr) bool // nil: reads block
 	pool       *pool                 // of input
+	queues     *memoryQueues
+	readAhead  int // the most that is read of a frame whose size is unknown, or larger than input
 	maxFrame   int
 	readCount  int
 	readErr    error
@@ -69,6 +71,8 @@ type Conn struct {
 	phaseSince    atomic.Int64 // start of the phase, or its last progress
 	frameDeadline atomic.Int64 // when the frame must be complete
 	writeProgress atomic.Int64 // last progress of the current write, 0 if there is none
+	acknowledged  atomic.Int64 // bytes that the client had received when the sweeper last saw progress
+	largeOutputs  atomic.Int32 // large responses and buffers of the budget that the current write holds
 }
 
 // Phases of the reader goroutine, for the sweeper.
@@ -200,11 +204,32 @@ func (c *Conn) abort() {
 // stopReading makes the reader stop after the current request.
 func (c *Conn) stopReading() { _ = c.nc.SetReadDeadline(time.Unix(1, 0)) }
 
-// overdue returns the timeout for which the connection must be closed, or "". short tells that
-// requests wait for memory, guestsShort that those of clients that have not authenticated do.
-func (c *Conn) overdue(now int64, short, guestsShort bool) EventKind {
+// noteReaderProgress counts what the client has received as progress of the current write. A write returns only when
+// much of the socket's buffer is free, which takes many seconds on a slow line.
+func (c *Conn) noteReaderProgress() {
+	since := c.writeProgress.Load()
+	if since == 0 {
+		return
+	}
+
+	n := acknowledgedBytes(c.raw)
+	if n-c.acknowledged.Load() >= int64(c.s.cfg.FrameRate) {
+		c.acknowledged.Store(n)
+		c.writeProgress.CompareAndSwap(since, c.s.nanos(time.Now()))
+	}
+}
+
+// pressure tells who waits for memory.
+type pressure struct {
+	requests bool // Clients that have authenticated wait.
+	severe   bool // They wait for memory that any unwritten response may hold, not only a large one.
+	guests   bool // Clients that have not authenticated wait.
+}
+
+// overdue returns the timeout for which the connection must be closed, or "".
+func (c *Conn) overdue(now int64, p pressure) EventKind {
 	stallLimit := int64(c.s.cfg.WriteStall)
-	if short {
+	if p.severe || p.requests && c.largeOutputs.Load() > 0 {
 		stallLimit = min(stallLimit, int64(stallUnderPressure))
 	}
 	if w := c.writeProgress.Load(); w != 0 && now-w > stallLimit {
@@ -216,7 +241,7 @@ func (c *Conn) overdue(now int64, short, guestsShort bool) EventKind {
 			return IdleClosed
 		}
 	case phaseFrame:
-		if now > c.frameDeadline.Load() || short && now-c.phaseSince.Load() > int64(stallUnderPressure) {
+		if now > c.frameDeadline.Load() || p.requests && now-c.phaseSince.Load() > int64(stallUnderPressure) {
 			return SlowSender
 		}
 	case phaseLogin:
@@ -224,7 +249,7 @@ func (c *Conn) overdue(now int64, short, guestsShort bool) EventKind {
 			return SlowLogin
 		}
 	case phaseLoginFrame:
-		if now > c.frameDeadline.Load() || guestsShort && now-c.phaseSince.Load() > int64(stallUnderPressure) {
+		if now > c.frameDeadline.Load() || p.guests && now-c.phaseSince.Load() > int64(stallUnderPressure) {
 			return SlowLogin
 		}
 	}

@@ -74,7 +74,7 @@ func (c *Conn) awaitUnmuted() bool {
 			return false
 		}
 		c.now = time.Now()
-		if c.input != nil && (c.pool.waiting.Load() > 0 || c.s.short()) {
+		if c.input != nil && (c.pool.waiting.Load() > 0 || c.s.pressure().requests) {
 			return true // serves what it has received, to release the memory
 		}
 	}

@@ -90,12 +90,13 @@ func (o *output) addResponse(it *queuedResponse) error {
 		return o.fail(fmt.Errorf("a response of %d bytes is too large for a frame", size))
 	}
 	if len(r.Body) >= largeReply {
-		// Half the budget at most, so that the reservation can succeed.
-		charge := min(int64(len(r.Body)), o.c.s.pool.limit/2)
-		if err := o.reserve(charge); err != nil {
-			return err
+		charge, err := o.c.reserveResponse(int64(len(r.Body)))
+		if err != nil {
+			return o.fail(err)
 		}
 		defer o.c.s.pool.unreserve(charge)
+		o.c.largeOutputs.Add(1)
+		defer o.c.largeOutputs.Add(-1)
 	}
 	h := binary.BigEndian.AppendUint32(o.header[:0], uint32(size))
 	h = binary.BigEndian.AppendUint32(h, uint32(it.correlation))
@@ -124,26 +125,6 @@ func (o *output) addResponse(it *queuedResponse) error {
 	o.sent = append(o.sent, sentResponse{it.timing, it.ready})
 	return nil
 }
-
-// reserve reserves n bytes of the memory budget for a large response, and waits until they are
-// available.
-func (o *output) reserve(n int64) error {
-	p := o.c.s.pool
-	if p.reserve(n) {
-		return nil
-	}
-	if p.waiting.Load() < maxReplyWaiters {
-		if err := o.c.awaitMemory(p, func() bool { return p.reserve(n) }, false); err == nil {
-			return nil
-		}
-	}
-	o.c.fail(Overload, errNoMemory)
-	return errNoMemory
-}
-
-// maxReplyWaiters bounds the requests that wait for memory while a large response needs some;
-// beyond it the connection is closed.
-const maxReplyWaiters = 16
 
 // ensureBuffer allocates buf if there is none.
 func (o *output) ensureBuffer() {

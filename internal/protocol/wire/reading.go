@@ -11,7 +11,13 @@ import (
 	"gregor/internal/protocol/nonblocking"
 )
 
-var errNoMemory = errors.New("not enough memory for the request")
+const (
+	// crowdedReadAhead is how much of a large frame is read before it has its buffer, while memory is short. A
+	// connection keeps these bytes outside the budget while it waits.
+	crowdedReadAhead = 4 << 10
+	// firstLargeBuffer is the most that a frame gets for its first 64 KiB.
+	firstLargeBuffer = 1088 << 10
+)
 
 // nextFrame returns the next frame without its length field. The frame is valid until the next
 // call. Before it waits for the client, it writes all buffered responses.
@@ -99,8 +105,7 @@ func (c *Conn) fill() error {
 			c.clientActed()
 			return err
 		}
-		c.phase.Store(phaseServe)
-		if err := c.awaitMemory(c.pool, c.ensureSpace, c.frameSize > connBuffer); err != nil {
+		if err := c.awaitSpace(); err != nil {
 			return err
 		}
 	}
@@ -143,7 +148,7 @@ func (c *Conn) readPlain() error {
 			return err
 		}
 		for !c.ensureSpace() {
-			if err := c.awaitMemory(c.pool, c.ensureSpace, c.frameSize > connBuffer); err != nil {
+			if err := c.awaitSpace(); err != nil {
 				return err
 			}
 		}
@@ -165,52 +170,72 @@ func (c *Conn) readPlain() error {
 // readLimit returns the end of the space to read into. A buffer for one large frame gets no bytes
 // of the next one.
 func (c *Conn) readLimit() int {
-	if c.mute.frameByFrame {
-		return min(len(c.input.b), c.start+max(c.frameSize, 4))
+	n := max(c.frameSize, c.readAhead)
+	switch {
+	case c.frameSize > connBuffer && len(c.input.b) <= connBuffer:
+		n = c.readAhead
+	case c.mute.frameByFrame:
+		n = max(c.frameSize, 4)
 	}
-	if len(c.input.b) > connBuffer && c.frameSize > 0 {
-		return min(len(c.input.b), c.start+c.frameSize)
+	return min(len(c.input.b), c.start+n)
+}
+
+func (c *Conn) inputSize() int {
+	if c.input == nil {
+		return 0
 	}
 	return len(c.input.b)
 }
 
-// ensureSpace makes space for the next read. It returns false if the memory budget is used up.
-//
-// The buffer for a large frame grows in steps, each when the previous one is full: 64 KiB, 1088
-// KiB, 16 MiB, the size of the frame. So a client cannot allocate memory by a large length field
-// alone.
+// ensureSpace makes space for the next read. It returns false if the connection has to wait for memory.
 func (c *Conn) ensureSpace() bool {
-	have := c.end - c.start
-	if c.frameSize <= connBuffer {
-		need := max(c.frameSize, 4)
-		if c.input != nil && len(c.input.b) >= connBuffer {
-			if len(c.input.b)-c.start < need || c.end == len(c.input.b) {
-				copy(c.input.b, c.input.b[c.start:c.end])
-				c.start, c.end = 0, have
-			}
-			return true
-		}
-		return c.moveToSize(connBuffer)
-	}
-	if c.input == nil || len(c.input.b) < connBuffer {
-		return c.moveToSize(connBuffer)
-	}
-	if c.end < len(c.input.b) {
+	n := c.prepareRead()
+	if n == 0 {
 		return true
 	}
-	for _, step := range [...]int{connBuffer, 1088 << 10, hugeFrame} {
-		if size := min(step, c.frameSize); size > have {
-			if c.pool.isHuge(size) {
-				break // only one exists, so it gets the size of the whole frame
-			}
-			return c.moveToSize(size)
-		}
+	if c.pool.waiting.Load() > 0 && !c.queueFor(n).empty() {
+		return false
 	}
-	return c.moveToSize(c.frameSize)
+	return c.moveTo(c.pool.tryGet(n))
 }
 
-// moveToSize moves the received bytes to a buffer of at least n bytes.
-func (c *Conn) moveToSize(n int) bool { return c.moveTo(c.pool.tryGet(n)) }
+// prepareRead returns the size of the buffer that the next read needs, or 0 if it has made space in the present one.
+//
+// The buffer for a large frame grows in steps, each when the previous one is full: 64 KiB, 1088 KiB, the size of the
+// frame. So a client cannot allocate memory by a large length field alone. While memory is short the steps are 4 KiB
+// and the size of the frame, so that connections hold little while they wait.
+func (c *Conn) prepareRead() int {
+	size := c.inputSize()
+	if size > connBuffer {
+		if c.end < size {
+			return 0
+		}
+		return c.frameSize
+	}
+
+	crowded := c.pool.crowded()
+	c.readAhead = connBuffer
+	if crowded {
+		c.readAhead = crowdedReadAhead
+	}
+
+	have := c.end - c.start
+	if c.frameSize > connBuffer && have >= c.readAhead {
+		if crowded || c.pool.isHuge(firstLargeBuffer) {
+			return c.frameSize
+		}
+		return min(c.frameSize, firstLargeBuffer)
+	}
+	if size < connBuffer {
+		return connBuffer
+	}
+
+	if c.start > 0 && size-c.start < max(c.frameSize, 4) {
+		copy(c.input.b, c.input.b[c.start:c.end])
+		c.start, c.end = 0, have
+	}
+	return 0
+}
 
 // moveTo moves the received bytes to b; it returns false if b is nil.
 func (c *Conn) moveTo(b *buffer) bool {
@@ -270,35 +295,3 @@ func (c *Conn) aboutToWait() {
 	c.frameDeadline.Store(c.frameStart + int64(c.s.cfg.FrameGrace+took))
 	c.phase.Store(phaseFrame)
 }
-
-// awaitMemory waits for memory of p until try succeeds. holding tells that the connection holds a
-// buffer meanwhile.
-func (c *Conn) awaitMemory(p *pool, try func() bool, holding bool) error {
-	if holding {
-		defer p.holders.Add(-1)
-		if p.holders.Add(1) > p.maxHolders() {
-			return errNoMemory
-		}
-	}
-	t := time.NewTimer(maxMemoryWait)
-	defer t.Stop()
-	for {
-		w := p.wait()
-		if try() {
-			p.leave(w)
-			return nil
-		}
-		select {
-		case <-w.ready:
-		case <-t.C:
-			p.leave(w)
-			return errNoMemory
-		case <-c.ctx.Done():
-			p.leave(w)
-			return c.ctx.Err()
-		}
-	}
-}
-
-// maxMemoryWait is how long a request may wait for memory.
-const maxMemoryWait = 10 * time.Second

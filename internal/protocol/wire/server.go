@@ -35,7 +35,7 @@ type Config struct {
 	// MaxRequestBytes is socket.request.max.bytes (100 MiB).
 	MaxRequestBytes int
 	// BufferBytes is the memory budget of all connections for requests and large responses (48
-	// MiB). One frame above 16 MiB at a time is not included.
+	// MiB). One frame and one response at a time may be outside it.
 	BufferBytes int64
 	// MaxConnections, MaxPerIP and PerIP are the initial limits; see Limits. Zero means no limit.
 	MaxConnections int
@@ -145,6 +145,7 @@ type Server struct {
 	refused   map[net.Conn]*time.Timer // connections that are closed when the timer fires
 	// perListener counts connections by the name of their listener.
 	perListener map[string]int
+	queues      map[string]*memoryQueues
 	slotFreed   chan struct{} // closed and replaced when a connection has closed or a limit has changed
 	wg          sync.WaitGroup
 }
@@ -176,7 +177,7 @@ func NewServer(cfg Config) *Server {
 	dur(&cfg.WriteStall, 30*time.Second)
 	s := &Server{
 		cfg: cfg, pool: newPool(cfg.BufferBytes), guests: newPool(guestBytes), started: time.Now(), done: make(chan struct{}),
-		listeners: map[net.Listener]struct{}{}, conns: map[*Conn]struct{}{},
+		listeners: map[net.Listener]struct{}{}, conns: map[*Conn]struct{}{}, queues: map[string]*memoryQueues{},
 		perIP: map[string]int{}, perListener: map[string]int{}, slotFreed: make(chan struct{}),
 	}
 	s.limits.Store(&Limits{MaxConnections: cfg.MaxConnections, MaxPerIP: cfg.MaxPerIP, PerIP: cfg.PerIP})
@@ -317,6 +318,7 @@ func (s *Server) admit(c *Conn, limit int) {
 		c.stopParked()
 		return
 	}
+	c.queues = s.queuesLocked(listener)
 	s.perIP[ip]++
 	s.perListener[listener]++
 	s.conns[c] = struct{}{}
@@ -430,22 +432,27 @@ func (s *Server) sweep() {
 	}
 }
 
-// short tells whether requests wait for memory.
-func (s *Server) short() bool {
-	return s.pool.waiting.Load() > 0 || s.cfg.Short != nil && s.cfg.Short()
+func (s *Server) pressure() pressure {
+	elsewhere := s.cfg.Short != nil && s.cfg.Short()
+	waiting := s.pool.waiting.Load() > 0
+	return pressure{
+		requests: elsewhere || waiting,
+		severe:   elsewhere || waiting && s.pool.used.Load() > s.pool.limit-2*connBuffer,
+		guests:   s.guests.waiting.Load() > 0,
+	}
 }
 
 func (s *Server) sweepOnce(now time.Time) {
 	at := s.nanos(now)
-	short := s.short()
-	guestsShort := s.guests.waiting.Load() > 0
+	p := s.pressure()
 	s.pool.trim()
 	s.guests.trim()
 	s.mu.Lock()
 	var overdue, parked []*Conn
 	for c := range s.conns {
+		c.noteReaderProgress()
 		switch {
-		case c.overdue(at, short, guestsShort) != "":
+		case c.overdue(at, p) != "":
 			overdue = append(overdue, c)
 		case c.phase.Load() == phaseParked && at-c.phaseSince.Load() > int64(parkedCheck):
 			parked = append(parked, c)
@@ -458,7 +465,7 @@ func (s *Server) sweepOnce(now time.Time) {
 		}
 	}
 	for _, c := range overdue {
-		if kind := c.overdue(at, short, guestsShort); kind != "" {
+		if kind := c.overdue(at, p); kind != "" {
 			c.fail(kind, nil)
 		}
 	}

@@ -79,7 +79,7 @@ func (s *tlsSocket) Read(b []byte) (int, error) {
 // fillFD reads as much as fits in a buffer. If there is nothing to read, it returns false, to be
 // called again when the socket is readable.
 func (s *tlsSocket) fillFD(fd uintptr) bool {
-	s.in = s.c.s.pool.tryGet(connBuffer)
+	s.in = s.c.s.pool.tryGetSpare(connBuffer)
 	if s.in == nil {
 		return true
 	}
@@ -126,7 +126,10 @@ func (s *tlsSocket) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.out == nil && s.hold {
-		s.out = s.c.s.pool.tryGet(writeChunk)
+		s.out = s.c.s.pool.tryGetSpare(writeChunk)
+		if s.out != nil {
+			s.c.largeOutputs.Add(1)
+		}
 	}
 	if s.out == nil {
 		return s.Conn.Write(b)
@@ -161,6 +164,7 @@ func (s *tlsSocket) flush() error {
 	}
 	err := s.sendLocked()
 	s.c.s.pool.put(s.out)
+	s.c.largeOutputs.Add(-1)
 	s.out = nil
 	return err
 }

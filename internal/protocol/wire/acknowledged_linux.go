@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package wire
+
+import (
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// acknowledgedBytes returns how many bytes the client's side of a TCP connection has received, or 0 if that is unknown.
+func acknowledgedBytes(raw syscall.RawConn) (n int64) {
+	if raw == nil {
+		return 0
+	}
+
+	_ = raw.Control(func(fd uintptr) {
+		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+			n = int64(info.Bytes_acked)
+		}
+	})
+	return n
+}
