@@ -90,7 +90,7 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 			}
 		}
 	}
-	if !cfg.Reserve && !l.dir.hasSpace(cfg.SegmentBytes, total) {
+	if !cfg.Reserve && !l.dir.hasSpace(cfg.SegmentBytes, total) && !l.mayUseReserve(vs) {
 		return r, false, fmt.Errorf("append to %s: %w", l.name, ErrNoSpace)
 	}
 	if err := l.rollIfNeededLocked(cfg, vs, total); err != nil {
@@ -204,7 +204,7 @@ func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64) error {
 		if !full {
 			return l.ioError(err)
 		}
-		if !cfg.Reserve || !l.dir.releaseReserve() {
+		if !l.takeFromReserve(l.mayUseReserve(vs)) {
 			l.dir.setNoSpace(true)
 			return fmt.Errorf("append to %s: %w", l.name, ErrNoSpace)
 		}
@@ -240,6 +240,9 @@ func (l *Log) aheadLocked(cfg *LogConfig, appended int64) segment.Ahead {
 		l.smallAppends = 0
 	}
 	if cfg.Durable && l.smallCommits < smallCommitsInARow || !cfg.Durable && l.smallAppends < smallAppendsInARow {
+		return segment.Ahead{}
+	}
+	if l.dir.Full() { // Zeroes would use up the reserve.
 		return segment.Ahead{}
 	}
 	return segment.Ahead{Bytes: l.dir.cfg.ZeroAhead, Limit: cfg.SegmentBytes}

@@ -41,6 +41,7 @@ type DirConfig struct {
 	RetentionInterval  time.Duration // log.retention.check.interval.ms, 5 min; negative: never
 	ScrubRate          int64         // bytes a second of cold data read again; 0: none; see SetScrubRate
 	ReserveBytes       int64         // kept free for logs with LogConfig.Reserve; 0: none
+	SharedReserveBytes int64         // also kept free, for coordinators and retention; see reserved_space.go
 	JournalBytes       int64         // the largest size of the journal; 0: none
 	// CallersCommit lets Commit run on its caller's goroutine. If the disk hangs, the caller does too, so it
 	// is not for nodes whose callers also write to other disks.

@@ -12,7 +12,7 @@ import (
 
 // A disk that is too full for one append may have space for a smaller one. So that a
 // directory does not alternate between full and not full with each append, it refuses all
-// records once its disk was full (except those of logs with LogConfig.Reserve), until there
+// records once its disk was full (except those that may use the reserve), until there
 // is space for many.
 
 // diskSpace is what a directory keeps while its disk is full.
@@ -21,6 +21,8 @@ type diskSpace struct {
 	spaceNeeds
 	since time.Time // when the free space was first read; zero: the disk is not full
 	tried time.Time // when the disk last refused an allocation although it had the space
+
+	shared sharedReserve
 }
 
 // spaceNeeds is the input of spaceNeeded, in bytes.
@@ -67,14 +69,6 @@ func (d *Dir) checkSpace(segment, n int64, now time.Time) bool {
 	if !d.noSpace.Load() {
 		return true
 	}
-	if d.cfg.ReserveBytes > 0 && !d.reserved.Load() {
-		// The reserve was released for the metadata log. It is restored before other logs
-		// may use the space.
-		d.keepReserve()
-		if !d.reserved.Load() {
-			return false
-		}
-	}
 	u, err := vfs.Writable(d.fs, d.path)
 	if err != nil {
 		return false
@@ -85,11 +79,18 @@ func (d *Dir) checkSpace(segment, n int64, now time.Time) bool {
 	r.held = d.logBytes.Load()
 	r.segment, r.append = max(r.segment, segment), max(r.append, n)
 	want := spaceNeeded(r.spaceNeeds, now.Sub(r.since))
+	want += r.shared.owed.Load()
 	if u.Free < want || now.Sub(r.tried) < allocationRetry {
 		return false
 	}
 	if !d.canAllocate(want) {
 		r.tried = now
+		return false
+	}
+
+	// The reserve is restored before other logs may use the space.
+	d.keepReserve()
+	if !d.reserveRestored() {
 		return false
 	}
 	r.spaceNeeds, r.since, r.tried = spaceNeeds{}, time.Time{}, time.Time{}

@@ -82,7 +82,7 @@ func (d *Dir) Open(n Name, id [16]byte, c LogConfig) (*Log, error) {
 			err = l.ensureOpen()
 		}
 	case c.Create:
-		err = l.create()
+		err = l.withReserve(l.ofCoordinator(), l.create) // The first group may come when the disk is full.
 	default:
 		err = ErrNotFound
 	}

@@ -115,7 +115,10 @@ func (l *Log) startAfterExpired(now time.Time, follows bool, uploaded int64) (in
 		return 0, l.rollForUploadLocked(cfg, now)
 	}
 	if n == len(segs) { // the active segment too: the log continues in a new one
-		if err := l.rollLocked(l.end.Load()); err != nil {
+		err := l.rollWithReserveLocked(l.end.Load(), true)
+		if errors.Is(err, ErrNoSpace) && n > 1 {
+			n-- // Deleting the others frees the inode that the roll needs.
+		} else if err != nil {
 			return 0, err
 		}
 		segs = *l.segs.Load()

@@ -3,13 +3,13 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"time"
 
 	"gregor/internal/base/span"
-	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/protocol/batch"
 )
@@ -22,23 +22,38 @@ func (l *Log) rollIfNeededLocked(cfg *LogConfig, vs []batch.View, total int64) e
 	roll := size > cfg.SegmentBytes-total ||
 		l.active.IndexFull(cfg.IndexBytes) ||
 		last-l.active.Base() > math.MaxInt32
-	if !roll && size > 0 && cfg.SegmentAge > 0 {
-		newest := int64(-1)
-		for _, v := range vs {
-			newest = max(newest, v.MaxTimestamp())
-		}
-		var waited time.Duration
-		if first := l.active.FirstTimestamp(); first >= 0 {
-			waited = span.Millis(newest - first)
-		} else {
-			waited = time.Since(l.active.Created())
-		}
-		roll = waited > cfg.SegmentAge-l.jitter
+	if roll {
+		return l.rollWithReserveLocked(vs[0].BaseOffset(), l.mayUseReserve(vs))
 	}
-	if !roll {
+	// A full disk takes only what may use the reserve, and that does not need a new file because of its age.
+	if size == 0 || cfg.SegmentAge <= 0 || l.dir.Full() || l.activeAgeLocked(vs) <= cfg.SegmentAge-l.jitter {
 		return nil
 	}
-	return l.rollLocked(vs[0].BaseOffset())
+
+	err := l.rollLocked(vs[0].BaseOffset())
+	if errors.Is(err, ErrNoSpace) && (cfg.Reserve || l.mayUseReserve(vs)) {
+		return nil
+	}
+	return err
+}
+
+// activeAgeLocked returns the time from the beginning of the active segment to the newest of vs.
+func (l *Log) activeAgeLocked(vs []batch.View) time.Duration {
+	first := l.active.FirstTimestamp()
+	if first < 0 {
+		return time.Since(l.active.Created())
+	}
+
+	newest := int64(-1)
+	for _, v := range vs {
+		newest = max(newest, v.MaxTimestamp())
+	}
+	return span.Millis(newest - first)
+}
+
+// rollWithReserveLocked is rollLocked with the help of the reserve; see takeFromReserve for entitled.
+func (l *Log) rollWithReserveLocked(base int64, entitled bool) error {
+	return l.withReserve(entitled, func() error { return l.rollLocked(base) })
 }
 
 // rollLocked makes a new active segment at base. The old one's indexes and the
@@ -61,18 +76,9 @@ func (l *Log) rollLocked(base int64) error {
 	}
 	s, err := segment.Create(l.dir.segmentConfig(l, cfg), l.path, base, "")
 	if err != nil {
-		if vfs.IsNoSpace(err) {
-			if !cfg.Reserve || !l.dir.releaseReserve() {
-				l.dir.setNoSpace(true)
-				return fmt.Errorf("roll %s: %w", l.name, ErrNoSpace)
-			}
-			s, err = segment.Create(l.dir.segmentConfig(l, cfg), l.path, base, "")
-		}
-		if err != nil {
-			return l.ioError(err)
-		}
+		return l.ioError(err)
 	}
-	if cfg.Preallocate {
+	if cfg.Preallocate && !l.dir.Full() {
 		if h, err := s.File(); err == nil {
 			_ = h.Preallocate(0, cfg.SegmentBytes)
 			h.Release()
@@ -112,5 +118,5 @@ func (l *Log) Roll() error {
 	if err := l.usable(); err != nil {
 		return err
 	}
-	return l.rollLocked(l.end.Load())
+	return l.rollWithReserveLocked(l.end.Load(), false)
 }

@@ -17,7 +17,7 @@ import (
 // offset of the next segment, snapshot the producer snapshot at that offset (nil: none).
 type sealJob struct {
 	log      *Log
-	seg      *segment.Segment
+	seg      *segment.Segment // nil once it is deleted; the snapshot is still needed
 	base     int64
 	snapshot []byte
 	// truncations is the log's count of truncations when the segment was rolled: after
@@ -50,6 +50,7 @@ func (d *Dir) sealAll() {
 		if err := d.seal(j); err != nil {
 			if vfs.IsNoSpace(err) {
 				d.setNoSpace(true)
+				d.releaseDeletedSegments()
 				return
 			}
 			d.fail(fmt.Errorf("seal a segment of %s: %w", j.log.name, err))
@@ -58,8 +59,43 @@ func (d *Dir) sealAll() {
 		d.maintenance.mu.Lock()
 		d.maintenance.seals = d.maintenance.seals[1:]
 		d.maintenance.mu.Unlock()
+		if j.seg != nil {
+			j.seg.Release()
+		}
+	}
+}
+
+// releaseDeletedSegments lets go of queued segments that retention has deleted. Their files would otherwise stay until
+// their indexes are written, for which the disk has no space because of them. The caller holds d.sealing.
+func (d *Dir) releaseDeletedSegments() {
+	d.maintenance.mu.Lock()
+	jobs := slices.Clone(d.maintenance.seals)
+	d.maintenance.mu.Unlock()
+
+	for i, j := range jobs {
+		if j.seg == nil || !j.log.forgetDeleted(j) {
+			continue
+		}
+		d.maintenance.mu.Lock()
+		d.maintenance.seals[i].seg = nil
+		d.maintenance.mu.Unlock()
 		j.seg.Release()
 	}
+}
+
+// forgetDeleted tells whether the job's segment is deleted. If so, it no longer waits for a flush.
+func (l *Log) forgetDeleted(j sealJob) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if j.base > l.start.Load() || slices.Contains(*l.segs.Load(), j.seg) {
+		return false
+	}
+
+	if i := slices.Index(l.dirty, j.seg); i >= 0 {
+		l.dirty = slices.Delete(l.dirty, i, i+1)
+		j.seg.Release()
+	}
+	return true
 }
 
 // unsealed tells whether rolled segments are still queued, because the disk is full.
@@ -73,7 +109,10 @@ func (d *Dir) unsealed() bool {
 // above it.
 func (d *Dir) seal(j sealJob) error {
 	l := j.log
-	err := j.seg.Seal()
+	var err error
+	if j.seg != nil {
+		err = j.seg.Seal()
+	}
 	if err == nil && j.snapshot != nil && !l.truncatedSince(j.truncations) {
 		err = l.writeSnapshot(j.base, j.snapshot, true)
 		if l.truncatedSince(j.truncations) {

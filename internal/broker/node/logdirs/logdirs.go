@@ -24,6 +24,9 @@ import (
 // topics can still be deleted when the disk is full.
 const metadataReserve = 8 << 20
 
+// coordinatorReserve is the disk space that each log directory reserves, so that groups can still read when it is full.
+const coordinatorReserve = 16 << 20
+
 // Config is what a Set needs of its node.
 type Config struct {
 	FS       vfs.FS
@@ -116,6 +119,19 @@ func (s *Set) Open(cluster string, events storage.Events, host func(*storage.Dir
 	return nil
 }
 
+// sharedReserve is 0 for simulated disks: the reserve would take memory, and tests fill them to make all writes fail.
+func (s *Set) sharedReserve(path string) int64 {
+	switch s.cfg.FS.(type) {
+	case *vfs.Mem, *vfs.Faulty:
+		return 0
+	}
+
+	if b := s.cfg.Settings.Broker(); !b.IsBroker || !slices.Contains(b.LogDirs, path) {
+		return 0
+	}
+	return coordinatorReserve
+}
+
 func (s *Set) open(path, cluster string, events storage.Events) (*storage.Dir, error) {
 	b := s.cfg.Settings.Broker()
 	reserve := int64(0)
@@ -130,7 +146,7 @@ func (s *Set) open(path, cluster string, events storage.Events) (*storage.Dir, e
 		FS: s.cfg.FS, Path: path, Events: events,
 		ClusterID: cluster, NodeID: b.NodeID, DirectoryID: s.cfg.NewID(),
 		CheckpointInterval: b.Log.FlushCheckpoint, RetentionInterval: b.Log.RetentionCheck,
-		ScrubRate: b.ScrubBytesPerSecond, ReserveBytes: reserve, ZeroAhead: zeroAhead,
+		ScrubRate: b.ScrubBytesPerSecond, ReserveBytes: reserve, SharedReserveBytes: s.sharedReserve(path), ZeroAhead: zeroAhead,
 		JournalBytes: b.JournalBytes, CallersCommit: len(b.LogDirs) == 1, Now: s.cfg.Now,
 	})
 	if errors.Is(err, vfs.ErrLocked) {
