@@ -32,7 +32,7 @@ type Config struct {
 	// Overrides has key=value pairs that override file and environment.
 	Overrides []string
 	// Log gets the broker's log records of every level; gregor.log.level selects them. nil discards
-	// them.
+	// them. It is called on the goroutines that serve clients, so it must not wait for a pipe or a network.
 	Log slog.Handler
 	// StopTimeout bounds how long Run waits at the end for requests in flight;
 	// 0 means 30 s.

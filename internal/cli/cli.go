@@ -55,6 +55,7 @@ func OSEnv() *Env {
 // Main runs the command line args, of which the first is the program's name,
 // and returns the exit status.
 func Main(ctx context.Context, args []string, e *Env) int {
+	defer e.FlushOutput()
 	if tool, ok := kafka.Find(filepath.Base(args[0])); ok {
 		return tool.Exec(ctx, server.ToolEnv(e), args[1:])
 	}

@@ -77,7 +77,7 @@ func runWorker(ctx context.Context, e *command.Env, w kafka.ConnectWorker) error
 		}
 		overrides[strings.TrimSpace(name)] = value
 	}
-	env, err := worker.Standalone(w.File, overrides, slog.New(logHandler(e.Err)))
+	env, err := worker.Standalone(w.File, overrides, slog.New(logHandler(e)))
 	if err != nil {
 		return err
 	}

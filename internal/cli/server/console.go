@@ -96,5 +96,5 @@ func consoleCluster(c *command.Connection, overrides []string) (*service.Env, er
 		settings[prefix+strings.TrimPrefix(strings.TrimSpace(name), prefix)] = value
 	}
 	properties["bootstrap.servers"] = c.Brokers
-	return service.Standalone("console", settings, properties, slog.New(logHandler(c.Env.Err)))
+	return service.Standalone("console", settings, properties, slog.New(logHandler(c.Env)))
 }

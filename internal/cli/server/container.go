@@ -76,6 +76,7 @@ func Container(e *command.Env) *cobra.Command {
 }
 
 func runContainer(ctx context.Context, e *command.Env, dirs containerDirs, environ []string) error {
+	e.QueueOutput()
 	s, err := container.Read(environ, os.ReadFile)
 	if err != nil {
 		return withUser(err)

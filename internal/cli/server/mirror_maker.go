@@ -23,7 +23,7 @@ func runMirrorMaker(ctx context.Context, e *command.Env, path string, clusters [
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	process := worker.Dedicated{
-		Listener: file.Listener, ChildCommand: workerOptions(e).ChildCommand, Version: e.Version, Log: slog.New(logHandler(e.Err)),
+		Listener: file.Listener, ChildCommand: workerOptions(e).ChildCommand, Version: e.Version, Log: slog.New(logHandler(e)),
 	}
 	for _, warning := range file.Warnings {
 		process.Log.Warn("configuration", "warning", warning)

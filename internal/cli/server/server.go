@@ -8,10 +8,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -19,7 +17,6 @@ import (
 
 	"github.com/lmittmann/tint"
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"gregor/broker"
 	"gregor/internal/broker/access/setup"
@@ -43,7 +40,7 @@ type nodeFlags struct {
 // ToolEnv returns the environment of Kafka's tools, some of which start a node or a worker.
 func ToolEnv(e *command.Env) *kafka.Env {
 	return &kafka.Env{
-		In: e.In, Out: e.Out, Err: e.Err, Prompt: e.Prompt, Self: e.Self,
+		In: e.In, Out: e.Out, Err: currentErr{e}, Prompt: e.Prompt, Self: e.Self,
 		Serve: func(ctx context.Context, file string, overrides []string) error {
 			return serve(ctx, e, nodeFlags{file: file, overrides: overrides})
 		},
@@ -53,6 +50,11 @@ func ToolEnv(e *command.Env) *kafka.Env {
 		},
 	}
 }
+
+// currentErr writes to what is Err at the time, so that the error of a server joins the queue of its log.
+type currentErr struct{ env *command.Env }
+
+func (w currentErr) Write(b []byte) (int, error) { return w.env.Err.Write(b) }
 
 // Node returns `gregor server`.
 func Node(e *command.Env) *cobra.Command {
@@ -116,7 +118,7 @@ func serve(ctx context.Context, e *command.Env, s nodeFlags) error {
 
 // serveChecked is serve with the times at which the certificate of a secured node is checked.
 func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-chan time.Time) error {
-	log := logHandler(e.Err)
+	log := logHandler(e)
 	for _, name := range config.LiteralSecrets(s.overrides) {
 		slog.New(log).Warn("a secret on the command line shows in the process list; use a file, the environment or a config provider", "setting", name)
 	}
@@ -131,7 +133,6 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	if err != nil {
 		return err
 	}
-	signal.Ignore(syscall.SIGPIPE) // The server must survive the end of a program that reads its log.
 	serving, served := context.WithCancel(ctx)
 	defer served()
 	// The limit must follow the heap until the stop is over, which allocates for all producers and logs.
@@ -206,10 +207,11 @@ func startupText(version string, b *broker.Broker, services []string, took time.
 	return w.String()
 }
 
-// logHandler writes readable lines on a terminal, JSON elsewhere.
-func logHandler(w io.Writer) slog.Handler {
-	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		return tint.NewTextHandler(w, &tint.Options{Level: slog.LevelDebug - 4, TimeFormat: time.TimeOnly})
+// logHandler writes readable lines on a terminal, JSON elsewhere. From now on nothing waits for the output of e.
+func logHandler(e *command.Env) slog.Handler {
+	e.QueueOutput()
+	if e.ErrIsTerminal() {
+		return tint.NewTextHandler(e.Err, &tint.Options{Level: slog.LevelDebug - 4, TimeFormat: time.TimeOnly})
 	}
-	return slog.NewJSONHandler(w, &slog.HandlerOptions{Level: slog.LevelDebug - 4})
+	return slog.NewJSONHandler(e.Err, &slog.HandlerOptions{Level: slog.LevelDebug - 4})
 }

@@ -31,5 +31,5 @@ func loadServiceSettings(file string, overrides []string) (service.Settings, err
 
 // serviceLogger returns the logger of a service that runs without a broker.
 func serviceLogger(e *command.Env) *slog.Logger {
-	return loggers.New(logHandler(e.Err), slog.LevelInfo).Logger(loggers.Root)
+	return loggers.New(logHandler(e), slog.LevelInfo).Logger(loggers.Root)
 }
