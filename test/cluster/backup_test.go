@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -105,7 +106,7 @@ func (c *cluster) killAll() {
 }
 
 func (c *cluster) command(line string) *exec.Cmd {
-	return exec.Command(gregor, append(strings.Fields(line), "-b", strings.Join(c.addrs(), ","))...)
+	return exec.Command(gregor, slices.Concat(strings.Fields(line), []string{"-b", strings.Join(c.addrs(), ",")}, c.loginFlags)...)
 }
 
 // run runs a command that must succeed, and returns its standard output.

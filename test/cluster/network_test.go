@@ -40,16 +40,27 @@ func newTestNetwork(t testing.TB, nodes int) *testNetwork {
 	l.ip("addr", "add", l.base+".254/24", "dev", l.name)
 	l.ip("link", "set", l.name, "up")
 	for i := 1; i <= nodes; i++ {
-		ns, out, in := l.namespace(i), l.port(i), "eth0"
-		l.ip("netns", "add", ns)
-		l.ip("link", "add", out, "type", "veth", "peer", "name", in, "netns", ns)
-		l.ip("link", "set", out, "master", l.name)
-		l.ip("link", "set", out, "up")
-		l.ip("-n", ns, "link", "set", "lo", "up")
-		l.ip("-n", ns, "addr", "add", l.addr(i)+"/24", "dev", in)
-		l.ip("-n", ns, "link", "set", in, "up")
+		l.addHost(i)
 	}
 	return l
+}
+
+// addHost adds a namespace with the address base.i.
+func (l *testNetwork) addHost(i int) {
+	l.t.Helper()
+	ns, out, in := l.namespace(i), l.port(i), "eth0"
+	l.ip("netns", "add", ns)
+	l.ip("link", "add", out, "type", "veth", "peer", "name", in, "netns", ns)
+	l.ip("link", "set", out, "master", l.name)
+	l.ip("link", "set", out, "up")
+	l.ip("-n", ns, "link", "set", "lo", "up")
+	l.ip("-n", ns, "addr", "add", l.addr(i)+"/24", "dev", in)
+	l.ip("-n", ns, "link", "set", in, "up")
+}
+
+func (l *testNetwork) removeHost(i int) {
+	_ = exec.Command("ip", "netns", "del", l.namespace(i)).Run() // takes its interfaces along
+	_ = exec.Command("ip", "link", "del", l.port(i)).Run()
 }
 
 func (l *testNetwork) namespace(i int) string { return fmt.Sprintf("%sn%d", l.name, i) }
@@ -116,8 +127,7 @@ func (l *testNetwork) plug(i int)   { l.t.Helper(); l.ip("link", "set", l.port(i
 // remove removes everything, also after a failure of newTestNetwork.
 func (l *testNetwork) remove() {
 	for i := 1; i <= l.nodes; i++ {
-		_ = exec.Command("ip", "netns", "del", l.namespace(i)).Run() // takes its interfaces along
-		_ = exec.Command("ip", "link", "del", l.port(i)).Run()
+		l.removeHost(i)
 	}
 	_ = exec.Command("ip", "link", "del", l.name).Run()
 	if _, err := net.InterfaceByName(l.name); err == nil {

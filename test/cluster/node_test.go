@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -47,6 +48,10 @@ type cluster struct {
 	lab      *testNetwork
 	nodes    []*node  // nodes[i] has id i+1
 	settings []string // further ones of all nodes
+
+	// These let clients and commands log in to a secured cluster.
+	login      []kgo.Opt
+	loginFlags []string
 }
 
 // node is one gregor server.
@@ -58,6 +63,9 @@ type node struct {
 	process *process.Process // nil while the test has stopped the node
 
 	mounted bool // data is a file system of its own
+
+	settings []string // further ones of this node
+	output   *os.File // takes the place of the log file, if it is set
 }
 
 // newCluster prepares n nodes, each a broker and controller. They end with the test.
@@ -108,20 +116,25 @@ func (n *node) start() {
 		voters = append(voters, fmt.Sprintf("%d@%s:9093", i, lab.addr(i)))
 	}
 	args := []string{"netns", "exec", lab.namespace(n.id), gregor, "server"}
-	for _, o := range append([]string{
+	for _, o := range slices.Concat([]string{
 		fmt.Sprintf("node.id=%d", n.id), "process.roles=broker,controller", "log.dirs=" + n.data, "gregor.http.listener=none",
 		fmt.Sprintf("listeners=PLAINTEXT://%s:9092,CONTROLLER://%s:9093", lab.addr(n.id), lab.addr(n.id)),
 		"controller.listener.names=CONTROLLER", "controller.quorum.voters=" + strings.Join(voters, ","),
 		"offsets.topic.replication.factor=3", "offsets.topic.num.partitions=5", "group.initial.rebalance.delay.ms=0",
 		"gregor.log.level=debug",
-	}, n.c.settings...) {
+	}, n.c.settings, n.settings) {
 		args = append(args, "-o", o)
 	}
 	cmd := exec.Command("ip", args...) // ip executes the server in its place, so there is one process
 	// If this test is killed, so are the nodes.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	var err error
-	n.process, err = process.StartWithLog(cmd, filepath.Join(n.dir, "log"))
+	if n.output != nil {
+		cmd.Stdout, cmd.Stderr = n.output, n.output
+		n.process, err = process.Start(cmd)
+	} else {
+		n.process, err = process.StartWithLog(cmd, filepath.Join(n.dir, "log"))
+	}
 	if err != nil {
 		n.c.t.Fatal(err)
 	}
@@ -204,7 +217,7 @@ func (c *cluster) options() []kgo.Opt {
 
 // client returns a client with these options and additional ones.
 func (c *cluster) client(opts ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(append(c.options(), opts...)...)
+	client, err := kgo.NewClient(slices.Concat(c.options(), c.login, opts)...)
 	if err != nil {
 		panic(err) // an option of this test is invalid
 	}

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build cluster && linux
+
+package cluster
+
+import (
+	"net/http"
+	"time"
+)
+
+// fault is a row of TestProduction. Node 1 serves the console. Node 3 has its metadata log on another disk than its
+// records; the others have one disk.
+type fault struct {
+	name string
+	// begin returns when the fault is in effect.
+	begin func(p *production) (end func())
+	// A report is right if it has one of these kinds of causes, and no other nodes than these.
+	kinds []string
+	nodes []int
+	// The rule asks that clients are served or the fault is named. These are for faults where the guide promises one.
+	mustServe, mustName bool
+	// short is set for the faults of go test -short.
+	short bool
+}
+
+var allNodes = []int{1, 2, 3}
+
+var faults = []fault{
+	{name: "DataDiskHangs", begin: onDisk(3, (*disk).hang), kinds: []string{"disk_hangs"}, nodes: []int{3}, mustServe: true, short: true},
+	{name: "OnlyDiskHangs", begin: onDisk(2, (*disk).hang), kinds: []string{"disk_hangs"}, nodes: []int{2}, mustServe: true},
+	{name: "FileSystemFreezes", begin: onDisk(3, (*disk).freeze), kinds: []string{"disk_hangs"}, nodes: []int{3}, mustServe: true},
+	{name: "DataDiskCrawls", begin: onDisk(3, (*disk).crawl), kinds: []string{"disk_slow", "disk_hangs"}, nodes: []int{3}, mustServe: true},
+	{name: "OnlyDiskCrawls", begin: onDisk(2, (*disk).crawl), kinds: []string{"disk_slow", "disk_hangs"}, nodes: []int{2}},
+	{name: "DiskFills", begin: onDisk(2, (*disk).fill), kinds: []string{"disk_full"}, nodes: []int{2}, mustServe: true, mustName: true},
+	{name: "InodesRunOut", begin: onDisk(2, (*disk).useUpInodes), kinds: []string{"disk_full"}, nodes: []int{2}},
+
+	{name: "LeaderCutFromFollowers", begin: cutReplication(3), kinds: []string{"broker_cut_off"}, nodes: []int{3}, mustServe: true},
+	{name: "NodeHearsNoNode", begin: cutLinks(link{1, 3}, link{2, 3}), kinds: []string{"broker_cut_off", "broker_down"}, nodes: []int{3}},
+	{name: "LinkCutOneWay", begin: cutLinks(link{2, 3}), kinds: []string{"broker_cut_off", "broker_down"}, nodes: []int{2, 3}},
+	{name: "PairCut", begin: cutLinks(link{2, 3}, link{3, 2}), kinds: []string{"broker_cut_off", "broker_down"}, nodes: []int{2, 3}},
+
+	{name: "StoreIsSlow", begin: onStore(storeFault{delay: 3 * time.Second}), kinds: []string{"store_slow"}, nodes: allNodes, mustName: true},
+	{name: "StoreRefuses", begin: onStore(storeFault{status: http.StatusForbidden}), kinds: []string{"store_unavailable"}, nodes: allNodes, mustName: true, short: true},
+
+	{name: "CertificateExpires", begin: expireCertificate(3), kinds: []string{"certificate_expires"}, nodes: []int{3}, mustName: true},
+	{name: "LogsAreNotRead", begin: blockLogs, mustServe: true},
+}
+
+func onDisk(node int, begin func(*disk) (end func())) func(*production) func() {
+	return func(p *production) func() { return begin(p.disks[node-1]) }
+}
+
+// link is one direction between two nodes.
+type link struct{ from, to int }
+
+func cutLinks(links ...link) func(*production) func() {
+	return func(p *production) func() {
+		for _, l := range links {
+			p.lab.dropFrom(l.to, p.lab.addr(l.from))
+		}
+		return p.lab.removeFaults
+	}
+}
+
+// cutReplication keeps other brokers from a node, which clients and controllers still reach.
+func cutReplication(node int) func(*production) func() {
+	return func(p *production) func() {
+		p.lab.runIn(node, "iptables", "-w", "-A", "INPUT", "!", "-i", "lo", "-p", "tcp", "--dport", brokersPort, "-j", "DROP")
+		return p.lab.removeFaults
+	}
+}
+
+func onStore(f storeFault) func(*production) func() {
+	return func(p *production) func() {
+		p.store.setFault(f)
+		return func() { p.store.setFault(storeFault{}) }
+	}
+}
+
+// expireCertificate has to wait, because a node takes only a valid certificate, and needs up to 10 s to notice it.
+func expireCertificate(node int) func(*production) func() {
+	return func(p *production) func() {
+		const life = 15 * time.Second
+		p.issueCertificate(p.nodes[node-1], life)
+		time.Sleep(life)
+		return func() { p.issueCertificate(p.nodes[node-1], certificateLife) }
+	}
+}
+
+func blockLogs(p *production) (end func()) {
+	for _, l := range p.logs {
+		l.block()
+	}
+	return func() {
+		for _, l := range p.logs {
+			l.blocked.Store(false)
+		}
+	}
+}
