@@ -41,7 +41,7 @@ func prepareProcess() error {
 
 func TestFullTmpfs(t *testing.T) {
 	t.Parallel()
-	p := newProcess(t, "log.segment.bytes=4194304")
+	p := newProcess(t, "log.segment.bytes=4194304", "group.initial.rebalance.delay.ms=0")
 	p.env = []string{smallDisk + "=" + p.dir}
 	p.prepare = func(c *exec.Cmd) { c.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNS} }
 	if !mayMount(p) {
@@ -84,6 +84,15 @@ func TestFullTmpfs(t *testing.T) {
 	if got := readPartition(ctx, t, p.addr, "keep", 0); len(got) != kept {
 		t.Fatalf("%d records on a full disk, want %d", len(got), kept)
 	}
+
+	member := client(t, p.addr, kgo.ConsumerGroup("first"), kgo.ConsumeTopics("keep"), kgo.DisableAutoCommit())
+	if err := member.PollFetches(ctx).Err(); err != nil {
+		t.Fatalf("a group reads from a full disk: %v", err)
+	}
+	if err := member.CommitUncommittedOffsets(ctx); err != nil {
+		t.Fatalf("a group commits on a full disk: %v", err)
+	}
+
 	retrying := client(t, p.addr, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DefaultProduceTopic("keep"))
 	done := make(chan error, 1)
 	go func() { done <- retrying.ProduceSync(ctx, &kgo.Record{Value: make([]byte, 500_000)}).FirstErr() }()
