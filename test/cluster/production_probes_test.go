@@ -68,7 +68,8 @@ func startProbes(p *production) *probes {
 	s.start("a reader of tiered records", slowProbeLimit, 2*time.Second, s.archivist())
 	s.start("the registry", slowProbeLimit, 2*time.Second,
 		s.service(registryPort, http.MethodPut, "/config/app", `{"compatibility":"FULL"}`))
-	s.start("the gateway", slowProbeLimit, 2*time.Second, s.service(gatewayPort, http.MethodGet, "/topics/"+ordersTopic+"/partitions/0/offsets", ""))
+	s.start("the gateway", slowProbeLimit, 2*time.Second,
+		s.service(gatewayPort, http.MethodGet, "/topics/"+ordersTopic+"/partitions/0/offsets", ""))
 	s.start("Connect", slowProbeLimit, 2*time.Second, s.service(connectPort, http.MethodGet, "/connectors?expand=status", ""))
 	return s
 }

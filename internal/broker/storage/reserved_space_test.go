@@ -143,7 +143,8 @@ func TestRetentionFreesAFullDisk(t *testing.T) {
 			var left int64
 			files, _ := r.List("/data/t-0")
 			for _, f := range files {
-				if b, _ := vfs.ReadFile(r, "/data/t-0/"+f.Name()); strings.Contains(f.Name(), ".log") {
+				if strings.Contains(f.Name(), ".log") {
+					b, _ := vfs.ReadFile(r, "/data/t-0/"+f.Name())
 					left += int64(len(b)) / 1000
 				}
 			}
