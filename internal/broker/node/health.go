@@ -84,12 +84,12 @@ func (h *healthHost) gatherer() prometheus.Gatherer {
 
 // act implements health.Config.Act.
 func (h *healthHost) act(s *health.State) {
-	h.quorum.diskHangs.Store(s.MetadataHangs)
 	if s.Stalled || h.served.diverges.Load() {
 		h.served.runAhead(h.quorum.raft.Committed())
 	}
 
-	withdrawn := s.Fence || s.MetadataHangs && h.served.Image().BrokerCount() > 1
+	// An election takes a slow disk many syncs, and meanwhile the new controller moves this broker's partitions.
+	withdrawn := s.Fence || s.MetadataGivesWay && h.quorum.raft.MissedElection()
 	h.served.setWithdrawn(withdrawn)
 	switch {
 	case !withdrawn:
