@@ -121,7 +121,7 @@ func (n *node) start() {
 		fmt.Sprintf("listeners=PLAINTEXT://%s:9092,CONTROLLER://%s:9093", lab.addr(n.id), lab.addr(n.id)),
 		"controller.listener.names=CONTROLLER", "controller.quorum.voters=" + strings.Join(voters, ","),
 		"offsets.topic.replication.factor=3", "offsets.topic.num.partitions=5", "group.initial.rebalance.delay.ms=0",
-		"gregor.log.level=debug",
+		"transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2", "gregor.log.level=debug",
 	}, n.c.settings, n.settings) {
 		args = append(args, "-o", o)
 	}
