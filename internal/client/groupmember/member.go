@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/wait"
@@ -84,6 +85,10 @@ func New(client kmsg.Requestor, c Config, h Handler) *Member {
 	c.RebalanceTimeout = cmp.Or(c.RebalanceTimeout, time.Minute)
 	c.HeartbeatInterval = cmp.Or(c.HeartbeatInterval, 3*time.Second)
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler)).With("group", c.Group)
+
+	if cl, ok := client.(*kgo.Client); ok {
+		client = &coordinatorRoute{group: c.Group, client: cl, broker: func(id int32) kmsg.Requestor { return cl.Broker(int(id)) }}
+	}
 	return &Member{config: c, client: client, handler: h, rejoin: make(chan string, 1), outdated: make(chan *Generation, 1)}
 }
 
