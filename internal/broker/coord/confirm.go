@@ -32,6 +32,9 @@ type Node interface {
 	// StillLeads tells whether this node certainly leads the partition: no other leader can
 	// have been elected without its knowledge.
 	StillLeads(partition int32) bool
+	// Deposed tells whether clients are sent to another node for the partition, while a disk that hangs delays Resign.
+	// It is called on any goroutine and must not block.
+	Deposed(partition int32) bool
 	// OtherInSync tells whether another replica of the partition is in sync.
 	OtherInSync(partition int32) bool
 	// Damaged is called when a partition was loaded although some of its records are lost.

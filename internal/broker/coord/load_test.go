@@ -19,10 +19,12 @@ import (
 // standing is a Node in the test's hand.
 type standing struct {
 	unsure, spare atomic.Bool
+	deposed       atomic.Bool
 	damaged       atomic.Int32
 }
 
 func (s *standing) StillLeads(int32) bool  { return !s.unsure.Load() }
+func (s *standing) Deposed(int32) bool     { return s.deposed.Load() }
 func (s *standing) OtherInSync(int32) bool { return s.spare.Load() }
 func (s *standing) Damaged(int32)          { s.damaged.Add(1) }
 
@@ -256,6 +258,26 @@ func TestForeignRecords(t *testing.T) {
 		f.elect()
 		if w, _ := f.sum(t); w != 11 || len(f.bad) != 1 || len(f.LoadProblems()) != 0 {
 			t.Errorf("sum %d, events %v, problems %v", w, f.bad, f.LoadProblems())
+		}
+	})
+}
+
+func TestDeposedCoordinatorRefusesWhileItsLoopHangs(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, f *fixture) {
+		s := &standing{}
+		f.SetNode(s)
+		f.elect()
+		disk := make(chan struct{})
+		defer close(disk)
+		go f.Read(t.Context(), 7, func(*sums) { <-disk })
+		synctest.Wait()
+
+		s.deposed.Store(true)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := f.Read(ctx, 7, func(*sums) {}); err != kerr.CoordinatorNotAvailable {
+			t.Errorf("a call got %v, want COORDINATOR_NOT_AVAILABLE", err)
 		}
 	})
 }

@@ -209,6 +209,10 @@ func (r *Runtime[S]) active(partition int32) (*loop[S], error) {
 		return nil, kerr.CoordinatorNotAvailable
 	case l == nil:
 		return nil, kerr.NotCoordinator
+	case r.cfg.Node != nil && r.cfg.Node.Deposed(partition):
+		// The loop may hang in an append, and clients come back here until they get an error. It is not
+		// NOT_COORDINATOR, on which internal callers give up, because the shard may go on in the same epoch.
+		return nil, kerr.CoordinatorNotAvailable
 	}
 	switch phase(l.phase.Load()) {
 	case loading:

@@ -114,7 +114,7 @@ func (co *coordination) startCoordinators() {
 		PartitionsReadTag: api.TagPartitionsRead, Logger: co.logs.Logger(logCoord),
 	})
 	co.coordinators = coordinators.New(coordinators.Config{
-		NodeID: co.live.Broker().NodeID, Image: co.image.Load, Log: co.coordinatorLog, InService: co.inService,
+		NodeID: co.live.Broker().NodeID, Image: co.image.Load, Served: co.served.Load, Log: co.coordinatorLog, InService: co.inService,
 		Background: func(f func(context.Context)) { co.topics.Background(f) }, Logger: co.logs.Logger(logCoord),
 	},
 		coordinators.Kind{Topic: config.OffsetsTopic, Runtime: co.groups, Restore: inDoubt.Offsets},

@@ -50,6 +50,8 @@ type Config struct {
 	Log func(topic *meta.Topic, partition, epoch int32) coord.Log
 	// InService tells whether this broker cannot have been fenced yet.
 	InService func() bool
+	// Served is the image that clients see. It differs from Image while a disk hangs. It may be nil.
+	Served func() *meta.Image
 	// Background runs f on a goroutine until it returns; its context ends with
 	// the node.
 	Background func(f func(ctx context.Context))
@@ -137,6 +139,19 @@ var _ coord.Node = leadership{}
 func (l leadership) StillLeads(partition int32) bool {
 	p := l.cfg.Image().Partition(l.kind.Topic, partition)
 	return p == nil || len(p.Replicas) < 2 || l.cfg.InService()
+}
+
+func (l leadership) Deposed(partition int32) bool {
+	if l.cfg.Served == nil {
+		return false
+	}
+	served, applied := l.cfg.Served(), l.cfg.Image()
+	if served == applied || served.Version() < applied.Version() {
+		return false
+	}
+
+	self, p := served.Broker(l.cfg.NodeID), served.Partition(l.kind.Topic, partition)
+	return self == nil || self.Fenced || p == nil || p.Leader != l.cfg.NodeID
 }
 
 func (l leadership) OtherInSync(partition int32) bool {
