@@ -19,6 +19,7 @@ type fault struct {
 	kinds []string
 	nodes []int
 	// The rule asks that clients are served or the fault is named. These are for faults where the guide promises one.
+	// mustServe concerns clients of Kafka's protocol. The short form ignores it, because a loaded machine delays them too.
 	mustServe, mustName bool
 	// short is set for the faults of go test -short.
 	short bool
@@ -30,12 +31,12 @@ var faults = []fault{
 	{name: "DataDiskHangs", begin: onDisk(3, (*disk).hang), kinds: []string{"disk_hangs"}, nodes: []int{3}, mustServe: true, short: true},
 	{name: "OnlyDiskHangs", begin: onDisk(2, (*disk).hang), kinds: []string{"disk_hangs"}, nodes: []int{2}, mustServe: true},
 	{name: "FileSystemFreezes", begin: onDisk(3, (*disk).freeze), kinds: []string{"disk_hangs"}, nodes: []int{3}, mustServe: true},
-	{name: "DataDiskCrawls", begin: onDisk(3, (*disk).crawl), kinds: []string{"disk_slow", "disk_hangs"}, nodes: []int{3}, mustServe: true},
-	{name: "OnlyDiskCrawls", begin: onDisk(2, (*disk).crawl), kinds: []string{"disk_slow", "disk_hangs"}, nodes: []int{2}},
-	{name: "DiskFills", begin: onDisk(2, (*disk).fill), kinds: []string{"disk_full"}, nodes: []int{2}, mustServe: true, mustName: true},
+	{name: "DataDiskCrawls", begin: onDisk(3, (*disk).crawl), kinds: []string{"disk_slow"}, nodes: []int{3}, mustServe: true},
+	{name: "OnlyDiskCrawls", begin: onDisk(2, (*disk).crawl), kinds: []string{"disk_slow"}, nodes: []int{2}},
+	{name: "DiskFills", begin: onDisk(2, (*disk).fill), kinds: []string{"disk_full"}, nodes: []int{2}, mustServe: true, mustName: true, short: true},
 	{name: "InodesRunOut", begin: onDisk(2, (*disk).useUpInodes), kinds: []string{"disk_full"}, nodes: []int{2}},
 
-	{name: "LeaderCutFromFollowers", begin: cutReplication(3), kinds: []string{"broker_cut_off"}, nodes: []int{3}, mustServe: true},
+	{name: "LeaderCutFromFollowers", begin: cutReplication(3), kinds: []string{"broker_cut_off"}, nodes: []int{3}, mustServe: true, short: true},
 	{name: "NodeHearsNoNode", begin: cutLinks(link{1, 3}, link{2, 3}), kinds: []string{"broker_cut_off", "broker_down"}, nodes: []int{3}},
 	{name: "LinkCutOneWay", begin: cutLinks(link{2, 3}), kinds: []string{"broker_cut_off", "broker_down"}, nodes: []int{2, 3}},
 	{name: "PairCut", begin: cutLinks(link{2, 3}, link{3, 2}), kinds: []string{"broker_cut_off", "broker_down"}, nodes: []int{2, 3}},

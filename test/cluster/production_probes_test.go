@@ -31,9 +31,9 @@ const slowProbeLimit = 4 * time.Second
 
 // probes are the applications of a production cluster. They are light, so that they notice a fault and cause none.
 type probes struct {
-	p      *production
-	all    []*probe
-	serial atomic.Int64 // makes values and names unique
+	p                 *production
+	clients, services []*probe
+	serial            atomic.Int64 // makes values and names unique
 
 	mu           sync.Mutex
 	acknowledged map[recordPosition]string
@@ -59,30 +59,34 @@ type probe struct {
 func startProbes(p *production) *probes {
 	s := &probes{p: p, acknowledged: map[recordPosition]string{}}
 	producer := s.lastingClient()
-	s.start("a running producer", time.Second, 200*time.Millisecond, func(ctx context.Context) error {
-		return s.produce(ctx, producer, ordersTopic)
-	})
-	s.start("a running group", slowProbeLimit, 500*time.Millisecond, s.groupMember())
-	s.start("a new producer with a transaction", slowProbeLimit, 2*time.Second, s.transact)
-	s.start("a new group", slowProbeLimit, 2*time.Second, s.joinAndRead)
-	s.start("a reader of tiered records", slowProbeLimit, 2*time.Second, s.archivist())
-	s.start("the registry", slowProbeLimit, 2*time.Second,
-		s.service(registryPort, http.MethodPut, "/config/app", `{"compatibility":"FULL"}`))
-	s.start("the gateway", slowProbeLimit, 2*time.Second,
-		s.service(gatewayPort, http.MethodGet, "/topics/"+ordersTopic+"/partitions/0/offsets", ""))
-	s.start("Connect", slowProbeLimit, 2*time.Second, s.service(connectPort, http.MethodGet, "/connectors?expand=status", ""))
+	order := func(ctx context.Context) error { return s.produce(ctx, producer, ordersTopic) }
+	const pause = 2 * time.Second
+	s.clients = []*probe{
+		s.start("a running producer", time.Second, 200*time.Millisecond, order),
+		s.start("a running group", slowProbeLimit, 500*time.Millisecond, s.groupMember()),
+		s.start("a new producer with a transaction", slowProbeLimit, pause, s.transact),
+		s.start("a new group", slowProbeLimit, pause, s.joinAndRead),
+		s.start("a reader of tiered records", slowProbeLimit, pause, s.archivist()),
+	}
+
+	const offsets = "/topics/" + ordersTopic + "/partitions/0/offsets"
+	s.services = []*probe{
+		s.start("the registry", slowProbeLimit, pause, s.service(registryPort, http.MethodPut, "/config/app", `{"compatibility":"FULL"}`)),
+		s.start("the gateway", slowProbeLimit, pause, s.service(gatewayPort, http.MethodGet, offsets, "")),
+		s.start("Connect", slowProbeLimit, pause, s.service(connectPort, http.MethodGet, "/connectors/copy/status", "")),
+	}
 	return s
 }
 
-func (s *probes) start(name string, limit, pause time.Duration, attempt func(context.Context) error) {
+func (s *probes) start(name string, limit, pause time.Duration, attempt func(context.Context) error) *probe {
 	b := &probe{name: name, limit: limit, failure: errors.New("it has only just begun")}
-	s.all = append(s.all, b)
 	repeat(s.p.t, pause, func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, slowProbeLimit)
 		defer cancel()
 		b.begin()
 		b.end(attempt(ctx))
 	})
+	return b
 }
 
 func (b *probe) begin() {
@@ -120,8 +124,8 @@ func (b *probe) servedSince() (time.Time, error) {
 }
 
 // servedAfter returns how long after began the last failure ended, or an error unless steadyTime has passed since.
-func (s *probes) servedAfter(began time.Time) (after time.Duration, err error) {
-	for _, b := range s.all {
+func servedAfter(all []*probe, began time.Time) (after time.Duration, err error) {
+	for _, b := range all {
 		since, failure := b.servedSince()
 		after = max(after, since.Sub(began))
 		err = errors.Join(err, failure)

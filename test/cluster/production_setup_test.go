@@ -81,6 +81,7 @@ func startProduction(t *testing.T) *production {
 	p.run("topic create -p 3 " + ordersTopic + " " + paymentsTopic)
 	p.run("topic create -p 3 -c remote.storage.enable=true -c local.retention.ms=1000 -c segment.ms=2000 " + archiveTopic)
 
+	p.startConnector()
 	p.probes = startProbes(p)
 	p.witnesses = startWitnesses(p)
 	p.awaitHealth("at the start")
@@ -185,6 +186,21 @@ func (p *production) addUser(name string) {
 	}
 }
 
+// startConnector makes the workers form their group, which they do only once there is work.
+func (p *production) startConnector() {
+	config := fmt.Sprintf(`{"connector.class":"FileStreamSink","topics":%q,"file":%q,"value.converter":%q}`,
+		ordersTopic, p.path("orders.txt"), "org.apache.kafka.connect.storage.StringConverter")
+	err := await.Success(recoveryTime, func() error {
+		ctx, cancel := context.WithTimeout(p.t.Context(), reactionTime)
+		defer cancel()
+		_, err := p.call(ctx, http.MethodPut, p.nodes[0].url(connectPort)+"/connectors/copy/config", config)
+		return err
+	})
+	if err != nil {
+		p.t.Fatalf("create a connector: %v", err)
+	}
+}
+
 // call sends JSON as the user admin, and returns the body of a successful response.
 func (p *production) call(ctx context.Context, method, url, body string) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
@@ -228,10 +244,14 @@ func repeat(t testing.TB, pause time.Duration, step func(context.Context)) (stop
 	return stop
 }
 
-// checkFeaturesWereUsed keeps the set-up from passing with a store that nothing uses.
+// checkFeaturesWereUsed keeps the set-up from passing with features that do nothing.
 func (p *production) checkFeaturesWereUsed() {
 	if p.store.rangeReads.Load() == 0 {
 		p.t.Error("no probe has read records from the store")
+	}
+
+	if copied, err := os.ReadFile(p.path("orders.txt")); len(copied) == 0 {
+		p.t.Errorf("the connector has copied nothing: %v", err)
 	}
 
 	var point struct{ Number int }

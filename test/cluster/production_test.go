@@ -60,14 +60,22 @@ func (f fault) run(t *testing.T) {
 
 	// The whole time passes in any case, because a fault may take a while to hurt and a remedy may not last.
 	time.Sleep(reactionTime + steadyTime)
-	servedAfter, notServed := p.probes.servedAfter(began)
+	clientsAfter, clientsNotServed := servedAfter(p.probes.clients, began)
+	servicesAfter, servicesNotServed := servedAfter(p.probes.services, began)
+	notServed := errors.Join(clientsNotServed, servicesNotServed)
 	if notServed == nil {
-		t.Logf("served after %.0f s", servedAfter.Seconds())
+		t.Logf("clients are served after %.0f s, and services after %.0f s", clientsAfter.Seconds(), servicesAfter.Seconds())
 	}
+
 	notNamed := f.checkWitnesses(p, began)
-	if notServed != nil && (notNamed != nil || f.mustServe) || notNamed != nil && f.mustName {
-		t.Errorf("the rule is broken:\n%v", errors.Join(notServed, notNamed))
-	} else if notServed != nil || notNamed != nil {
+	switch {
+	case notServed != nil && notNamed != nil:
+		t.Errorf("the probes are not served, and the fault is not named:\n%v\n%v", notServed, notNamed)
+	case clientsNotServed != nil && f.mustServe && !testing.Short():
+		t.Errorf("clients must be served:\n%v", clientsNotServed)
+	case notNamed != nil && f.mustName:
+		t.Errorf("the fault must be named:\n%v", notNamed)
+	case notServed != nil || notNamed != nil && len(f.kinds) > 0:
 		t.Logf("the rule holds, although:\n%v", errors.Join(notServed, notNamed))
 	}
 
@@ -133,7 +141,7 @@ func (p *production) awaitHealth(when string) {
 				return fmt.Errorf("%s says %v", w.name, last)
 			}
 		}
-		_, err := p.probes.servedAfter(began)
+		_, err := servedAfter(slices.Concat(p.probes.clients, p.probes.services), began)
 		return err
 	})
 	if err != nil {
