@@ -17,20 +17,21 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/tasktest"
+	"gregor/internal/testing/assert"
 )
 
 // Package interop checks the values of all types, with other projects' readers.
 
 func firstFile(t *testing.T, dir string) []byte {
 	data, err := os.ReadFile(filepath.Join(dir, filesIn(dir)[0]))
-	must(t, err)
+	assert.NoError(t, err)
 	return data
 }
 
 func openParquet(t *testing.T, dir string) *parquet.File {
 	data := firstFile(t, dir)
 	f, err := parquet.OpenFile(bytes.NewReader(data), int64(len(data)))
-	must(t, err)
+	assert.NoError(t, err)
 	return f
 }
 
@@ -44,7 +45,7 @@ func TestInferredTypes(t *testing.T) {
 			texts = append(texts, `{"f":`+value+"}")
 		}
 		dir := t.TempDir()
-		must(t, writeAll(openDirectory(t, dir, "format.class=parquet"), records(t, texts...)))
+		assert.NoError(t, writeAll(openDirectory(t, dir, "format.class=parquet"), records(t, texts...)))
 		if f := openParquet(t, dir); !strings.Contains(f.Schema().String(), "optional "+want+" f") || f.NumRows() != int64(len(texts)) {
 			t.Errorf("%s: %d rows of %v", values, f.NumRows(), f.Schema())
 		}
@@ -79,7 +80,7 @@ func TestNewSchemaBeginsAFile(t *testing.T) {
 	for i := range list {
 		list[i].Value.Schema = &connect.Schema{Kind: connect.KindOf(list[i].Value.Value)}
 	}
-	must(t, writeAll(openDirectory(t, dir, "format.class=avro"), list))
+	assert.NoError(t, writeAll(openDirectory(t, dir, "format.class=avro"), list))
 	if got := fmt.Sprint(filesIn(dir)); got != "[t/partition=3/t+3+0+1.avro t/partition=3/t+3+2+2.avro]" {
 		t.Error(got)
 	}
@@ -88,7 +89,7 @@ func TestNewSchemaBeginsAFile(t *testing.T) {
 func TestRowGroupsFitTheBudget(t *testing.T) {
 	dir, task := t.TempDir(), tasktest.New(t)
 	task.Memory = 100_000
-	must(t, writeAll(openWriter(t, task, Directory(), config(dir, "format.class=parquet")),
+	assert.NoError(t, writeAll(openWriter(t, task, Directory(), config(dir, "format.class=parquet")),
 		records(t, slices.Repeat([]string{`"` + strings.Repeat("x", 1000) + `"`}, 100)...)))
 	if f := openParquet(t, dir); len(f.RowGroups()) != 4 || f.NumRows() != 100 {
 		t.Errorf("%d rows in %d groups", f.NumRows(), len(f.RowGroups()))
@@ -97,7 +98,7 @@ func TestRowGroupsFitTheBudget(t *testing.T) {
 
 func TestBytes(t *testing.T) {
 	dir := t.TempDir()
-	must(t, writeAll(openDirectory(t, dir, `format.class=ByteArray format.bytearray.separator=\u001e behavior.on.null.values=ignore`), records(t, `"a"`, "null", `"b"`)))
+	assert.NoError(t, writeAll(openDirectory(t, dir, `format.class=ByteArray format.bytearray.separator=\u001e behavior.on.null.values=ignore`), records(t, `"a"`, "null", `"b"`)))
 	if got := string(firstFile(t, dir)); got != "a\x1eb\x1e" {
 		t.Errorf("%q", got)
 	}

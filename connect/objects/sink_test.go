@@ -22,6 +22,7 @@ import (
 	"gregor/connect/objects/internal/store"
 	"gregor/connect/tasktest"
 	"gregor/internal/service/connect/convert"
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/seeds"
 )
 
@@ -29,13 +30,6 @@ var (
 	origin = connect.TopicPartition{Topic: "t", Partition: 3}
 	noon   = time.Date(2020, 12, 31, 12, 40, 0, 0, time.UTC)
 )
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func config(dir, settings string) connect.Config {
 	c := connect.Config{"topics.dir": dir, "filename.offset.zero.pad.width": "0", "timestamp.extractor": "Record"}
@@ -48,10 +42,10 @@ func config(dir, settings string) connect.Config {
 
 func openWriter(t testing.TB, task *tasktest.Task, p connect.Plugin, c connect.Config) *writer {
 	w, err := task.OpenSink(p, c)
-	must(t, err)
+	assert.NoError(t, err)
 	t.Cleanup(func() { w.Close() })
 	_, err = w.Assigned(t.Context(), map[connect.TopicPartition]int64{origin: -1})
-	must(t, err)
+	assert.NoError(t, err)
 	return w.(*writer)
 }
 
@@ -63,7 +57,7 @@ func openDirectory(t testing.TB, dir, settings string) *writer {
 func records(t testing.TB, texts ...string) (list []connect.Record) {
 	for i, text := range texts {
 		v, err := convert.ParseJSON([]byte(text))
-		must(t, err)
+		assert.NoError(t, err)
 		list = append(list, connect.Record{
 			Topic: "t", Origin: origin, Offset: int64(i), Time: noon.Add(time.Duration(i) * time.Minute),
 			Value: connect.Data{Value: v},
@@ -107,7 +101,7 @@ func TestNames(t *testing.T) {
 		"partitioner.class=Hourly timezone=+05:30 locale=de": "t/year=2020/month=12/day=31/hour=18/t+3+0+2.json",
 	} {
 		dir := t.TempDir()
-		must(t, writeAll(openDirectory(t, dir, settings), records(t, value, value, value)))
+		assert.NoError(t, writeAll(openDirectory(t, dir, settings), records(t, value, value, value)))
 		if got := strings.Join(filesIn(dir), " "); got != want {
 			t.Errorf("%s: %s", settings, got)
 		}
@@ -118,8 +112,8 @@ func TestDirectoriesThatSparkReads(t *testing.T) {
 	const byCity = "partitioner.class=Field partition.field.name=c"
 	list := records(t, `{"c":"L’Aquila"}`, `{"c":"दिल्ली"}`, `{"c":""}`, `{}`)
 	dir := t.TempDir()
-	must(t, writeAll(openDirectory(t, dir, byCity), list))
-	must(t, writeAll(openDirectory(t, dir, byCity+" gregor.behaviour=0.2"), list)) // It finds them under their other names.
+	assert.NoError(t, writeAll(openDirectory(t, dir, byCity), list))
+	assert.NoError(t, writeAll(openDirectory(t, dir, byCity+" gregor.behaviour=0.2"), list)) // It finds them under their other names.
 	want := []string{"t/c=L’Aquila/t+3+0+0.json", "t/c=" + noValue + "/t+3+2+3.json", "t/c=दिल्ली/t+3+1+1.json"}
 	if got := filesIn(dir); !slices.Equal(got, want) {
 		t.Errorf("files %q, want %q", got, want)
@@ -128,8 +122,8 @@ func TestDirectoriesThatSparkReads(t *testing.T) {
 	// An earlier release wrote the records, and did not commit their offsets.
 	dir = t.TempDir()
 	earlier := openDirectory(t, dir, byCity+" gregor.behaviour=0.2")
-	must(t, writeAll(earlier, list))
-	must(t, writeAll(openDirectory(t, dir, byCity), list))
+	assert.NoError(t, writeAll(earlier, list))
+	assert.NoError(t, writeAll(openDirectory(t, dir, byCity), list))
 	want = []string{"t/c=/t+3+2+2.json", "t/c=L%E2%80%99Aquila/t+3+0+0.json", "t/c=null/t+3+3+3.json", "t/c=द%E0%A4%BFल%E0%A5%8Dल%E0%A5%80/t+3+1+1.json"}
 	if got := filesIn(dir); !slices.Equal(got, want) {
 		t.Errorf("files after an upgrade %q, want only the earlier %q", got, want)
@@ -144,7 +138,7 @@ func TestSettingsThatDecideTheData(t *testing.T) {
 	if err := w.Write(t.Context(), list); !errors.As(err, new(*connect.RecordError)) {
 		t.Errorf("a tombstone gives %v, want a bad record", err)
 	}
-	must(t, writeAll(w, nil))
+	assert.NoError(t, writeAll(w, nil))
 	if got, want := string(firstFile(t, dir)), `"A+g="`+"\n"; got != want {
 		t.Errorf("the file has %q, want %q", got, want)
 	}
@@ -154,7 +148,7 @@ func TestScheduledRotation(t *testing.T) {
 	dir, now := t.TempDir(), noon
 	w := openDirectory(t, dir, "rotate.schedule.interval.ms=3600000")
 	w.now = func() time.Time { return now }
-	must(t, w.Write(t.Context(), records(t, "1")))
+	assert.NoError(t, w.Write(t.Context(), records(t, "1")))
 	for files, wait := range []time.Duration{19 * time.Minute, time.Minute} {
 		now = now.Add(wait)
 		if _, err := w.Flush(t.Context(), false); err != nil || len(filesIn(dir)) != files {
@@ -182,7 +176,7 @@ func TestBadRecordsAffectNoOthers(t *testing.T) {
 			!strings.Contains(bad.Error(), c[2]) {
 			t.Fatalf("%s: %v", c[2], bad)
 		}
-		must(t, writeAll(w, list[2:]))
+		assert.NoError(t, writeAll(w, list[2:]))
 		if files := filesIn(dir); len(files) != 1 || !strings.Contains(files[0], "t+3+0+2.") {
 			t.Errorf("%s: %v", c[2], files)
 		}
@@ -205,8 +199,8 @@ func TestBadSettings(t *testing.T) {
 func TestReplacedTaskCannotWrite(t *testing.T) {
 	dir, list := t.TempDir(), records(t, "1", "2")
 	replaced, current := openDirectory(t, dir, ""), openDirectory(t, dir, "")
-	must(t, writeAll(current, list))
-	must(t, os.Remove(filepath.Join(dir, filesIn(dir)[0])))
+	assert.NoError(t, writeAll(current, list))
+	assert.NoError(t, os.Remove(filepath.Join(dir, filesIn(dir)[0])))
 	if err := writeAll(replaced, list[:1]); err == nil || len(filesIn(dir)) > 0 {
 		t.Error(err, filesIn(dir))
 	}
@@ -214,14 +208,14 @@ func TestReplacedTaskCannotWrite(t *testing.T) {
 
 func TestRewindFillsGapsAndNoticesANewTopic(t *testing.T) {
 	dir, list := t.TempDir(), records(t, "0", "1", "2", "3", "4", "5")
-	must(t, writeAll(openDirectory(t, dir, "flush.size=2"), list))
+	assert.NoError(t, writeAll(openDirectory(t, dir, "flush.size=2"), list))
 	files := filesIn(dir)
-	must(t, os.Remove(filepath.Join(dir, files[1])))
-	must(t, writeAll(openDirectory(t, dir, ""), list))
+	assert.NoError(t, os.Remove(filepath.Join(dir, files[1])))
+	assert.NoError(t, writeAll(openDirectory(t, dir, ""), list))
 	if !slices.Equal(filesIn(dir), files) {
 		t.Error(filesIn(dir))
 	}
-	must(t, os.Chtimes(filepath.Join(dir, files[0]), noon, noon.Add(-time.Hour)))
+	assert.NoError(t, os.Chtimes(filepath.Join(dir, files[0]), noon, noon.Add(-time.Hour)))
 	if err := writeAll(openDirectory(t, dir, ""), list); err == nil || !strings.Contains(err.Error(), "created anew") {
 		t.Error(err)
 	}
@@ -231,7 +225,7 @@ func TestRecreatedTopicHasFilesOfItsOwn(t *testing.T) {
 	dir, task := t.TempDir(), tasktest.New(t)
 	for i, id := range []string{"a", "b", "b", "a"} {
 		task.TopicIDs = map[string]string{"t": id}
-		must(t, writeAll(openWriter(t, task, Directory(), config(dir, "")), records(t, "0", "1", "2", "3")[:i+1]))
+		assert.NoError(t, writeAll(openWriter(t, task, Directory(), config(dir, "")), records(t, "0", "1", "2", "3")[:i+1]))
 	}
 	if got := strings.Join(filesIn(dir+"/t/partition=3"), " "); got != "t+3+0+0.json t+3+1+3.json t@b+3+0+1.json t@b+3+2+2.json" {
 		t.Error(got)
@@ -242,12 +236,12 @@ func TestRecreatedTopicKeepsItsNamesWhenTheOldMarkExpires(t *testing.T) {
 	for _, written := range []int{0, 2} {
 		dir, task, list := t.TempDir(), tasktest.New(t), records(t, "0", "1", "2")
 		task.TopicIDs = map[string]string{"t": "a"}
-		must(t, writeAll(openWriter(t, task, Directory(), config(dir, "")), list))
+		assert.NoError(t, writeAll(openWriter(t, task, Directory(), config(dir, "")), list))
 		task.TopicIDs["t"] = "b"
-		must(t, writeAll(openWriter(t, task, Directory(), config(dir, "")), list[:written]))
-		must(t, os.Remove(filepath.Join(dir, "t/partition=3/t+3+0+2.json")))
-		must(t, os.Remove(filepath.Join(dir, "_topic_ids/t/a")))
-		must(t, writeAll(openWriter(t, task, Directory(), config(dir, "flush.size=2")), list))
+		assert.NoError(t, writeAll(openWriter(t, task, Directory(), config(dir, "")), list[:written]))
+		assert.NoError(t, os.Remove(filepath.Join(dir, "t/partition=3/t+3+0+2.json")))
+		assert.NoError(t, os.Remove(filepath.Join(dir, "_topic_ids/t/a")))
+		assert.NoError(t, writeAll(openWriter(t, task, Directory(), config(dir, "flush.size=2")), list))
 		if got := strings.Join(filesIn(dir+"/t/partition=3"), " "); got != "t@b+3+0+1.json t@b+3+2+2.json" {
 			t.Errorf("after %d records: %s", written, got)
 		}
@@ -355,7 +349,7 @@ func BenchmarkWrite(b *testing.B) {
 		b.Run(format, func(b *testing.B) {
 			b.SetBytes(int64(len(list) * len(value)))
 			for b.Loop() {
-				must(b, writeAll(openDirectory(b, b.TempDir(), "format.class="+format), list))
+				assert.NoError(b, writeAll(openDirectory(b, b.TempDir(), "format.class="+format), list))
 			}
 		})
 	}

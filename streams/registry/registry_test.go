@@ -16,6 +16,7 @@ import (
 	"gregor/internal/schema"
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/service/registry/registrytest"
+	"gregor/internal/testing/assert"
 	"gregor/streams"
 	"gregor/streams/registry"
 	"gregor/streams/streamstest"
@@ -32,16 +33,9 @@ type orderV2 struct {
 
 const orderV2Schema = `{"type":"record","name":"Order","fields":[{"name":"id","type":"long"},{"name":"note","type":"string","default":"none"}]}`
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 func connect(t *testing.T, c registry.Config) (*registry.Registry, *registryclient.Client) {
 	c.URLs = []string{registrytest.Start(t)}
-	return must(registry.New(c)), must(registryclient.New(registryclient.Config{URLs: c.URLs}))
+	return assert.Must(registry.New(c)), assert.Must(registryclient.New(registryclient.Config{URLs: c.URLs}))
 }
 
 func TestTopologyReadsOlderAvroVersions(t *testing.T) {
@@ -50,20 +44,20 @@ func TestTopologyReadsOlderAvroVersions(t *testing.T) {
 	streams.Use(topology, registry.Avro[orderV2](r, orderV2Schema))
 	streams.From[string, orderV2](topology, "in").To("out")
 	d := streamstest.New(t, topology)
-	streamstest.Topic[[]byte, []byte](d, "in").Send([]byte("k"), must(registry.Avro[Order](r, "").At("in", false).Append(nil, Order{7})))
+	streamstest.Topic[[]byte, []byte](d, "in").Send([]byte("k"), assert.Must(registry.Avro[Order](r, "").At("in", false).Append(nil, Order{7})))
 	if got := streamstest.Latest[string, orderV2](d, "out")["k"]; got != (orderV2{7, "none"}) {
 		t.Errorf("got %+v", got)
 	}
-	must(judge.Version(t.Context(), "out-value", 1))
+	assert.Must(judge.Version(t.Context(), "out-value", 1))
 }
 
 func TestIDIsReadInTheContextOfItsSubject(t *testing.T) {
 	r, judge := connect(t, registry.Config{})
 	for context, kind := range map[string]string{"": "string", ":.shop:": "long"} {
 		part := `{"type":"record","name":"P","fields":[{"name":"n","type":"` + kind + `"}]}`
-		must(judge.Register(t.Context(), context+"part", schema.Source{Text: part}, false))
+		assert.Must(judge.Register(t.Context(), context+"part", schema.Source{Text: part}, false))
 		source := schema.Source{Text: `"P"`, References: []schema.Reference{{Name: "P", Subject: "part", Version: 1}}}
-		must(judge.Register(t.Context(), context+kind+"-value", source, false))
+		assert.Must(judge.Register(t.Context(), context+kind+"-value", source, false))
 	}
 	serde := registry.Avro[map[string]any](r, `{"type":"record","name":"P","fields":[{"name":"n","type":["long","string"]}]}`)
 	for topic, want := range map[string]any{"string": "", "long": int64(0)} {
@@ -77,10 +71,10 @@ func TestIDIsReadInTheContextOfItsSubject(t *testing.T) {
 func roundTrip[T any](t *testing.T, judge *registryclient.Client, serde streams.TopicSerde[T], v T, subject, want string) {
 	t.Helper()
 	bound := serde.At("t", false)
-	data := must(bound.Append(nil, must(bound.Decode(must(bound.Append(nil, v))))))
-	value := must(judge.Split(t.Context(), data, nil))
-	if got := must(value.JSON(schema.Plain)); !strings.Contains(string(got), want) ||
-		value.ID != must(judge.Version(t.Context(), subject, 1)).ID {
+	data := assert.Must(bound.Append(nil, assert.Must(bound.Decode(assert.Must(bound.Append(nil, v))))))
+	value := assert.Must(judge.Split(t.Context(), data, nil))
+	if got := assert.Must(value.JSON(schema.Plain)); !strings.Contains(string(got), want) ||
+		value.ID != assert.Must(judge.Version(t.Context(), subject, 1)).ID {
 		t.Errorf("%s: %s with id %d", subject, got, value.ID)
 	}
 	for _, size := range []int{0, 5, len(data) - 1} {
@@ -99,7 +93,7 @@ func TestFormatsAndReferences(t *testing.T) {
 	roundTrip(t, judge, registry.Avro[[]Order](r, `{"type":"array","items":"Order"}`,
 		registry.Reference{Name: "Order", Subject: "t-Order", Version: 1}), []Order{{1}}, "t-", `[{"id":1}]`)
 
-	must(judge.Register(t.Context(), "id", schema.Source{Format: schema.JSON, Text: `{"minimum":1}`}, false))
+	assert.Must(judge.Register(t.Context(), "id", schema.Source{Format: schema.JSON, Text: `{"minimum":1}`}, false))
 	serde := registry.JSON[Order](r, `{"title":"J","properties":{"id":{"$ref":"id.json"}}}`, registry.Reference{Name: "id.json", Subject: "id", Version: 1})
 	roundTrip(t, judge, serde, Order{1}, "t-J", `{"id":1}`)
 	if _, err := serde.At("t", false).Append(nil, Order{0}); err == nil {
@@ -114,7 +108,7 @@ func TestSubjectStrategies(t *testing.T) {
 		subject  string
 	}{{registry.TopicName, true, "t-key"}, {registry.TopicName, false, "t-value"}, {registry.RecordName, true, "Order"}, {registry.RecordName, false, "Order"}} {
 		r, judge := connect(t, registry.Config{Subject: c.strategy})
-		must(registry.Avro[Order](r, "").At("t", c.key).Append(nil, Order{1}))
+		assert.Must(registry.Avro[Order](r, "").At("t", c.key).Append(nil, Order{1}))
 		if _, err := judge.Version(t.Context(), c.subject, 1); err != nil {
 			t.Errorf("%s: %v", c.subject, err)
 		}
@@ -132,8 +126,8 @@ func TestLookupOnly(t *testing.T) {
 	if _, err := serde.Append(nil, "a"); err == nil || errors.Is(err, registry.ErrUnavailable) {
 		t.Errorf("before the schema is registered: %v", err)
 	}
-	must(judge.Register(t.Context(), "t-key", schema.Source{Text: `"string"`}, false))
-	must(serde.Append(nil, "a"))
+	assert.Must(judge.Register(t.Context(), "t-key", schema.Source{Text: `"string"`}, false))
+	assert.Must(serde.Append(nil, "a"))
 }
 
 func TestUnavailableRegistry(t *testing.T) {
@@ -141,7 +135,7 @@ func TestUnavailableRegistry(t *testing.T) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}))
 	defer server.Close()
-	r := must(registry.New(registry.Config{URLs: []string{server.URL}, Timeout: 50 * time.Millisecond}))
+	r := assert.Must(registry.New(registry.Config{URLs: []string{server.URL}, Timeout: 50 * time.Millisecond}))
 	if _, err := registry.Avro[Order](r, "").Decode([]byte{0, 0, 0, 0, 1, 2}); !errors.Is(err, registry.ErrUnavailable) {
 		t.Error(err)
 	}

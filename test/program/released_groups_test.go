@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"gregor/internal/testing/assert"
 )
 
 // consumerGroups are named after their types, and have the options of their members.
@@ -64,10 +66,10 @@ func (n *releasedNode) fillGroups(t *testing.T) {
 	for i := range 6 { // They form one batch, so that one poll gets them all.
 		cl.Produce(ctx, &kgo.Record{Topic: "jobs", Value: fmt.Append(nil, i)}, nil)
 	}
-	must(t, cl.Flush(ctx))
+	assert.NoError(t, cl.Flush(ctx))
 	for group := range consumerGroups {
 		member := joinReleased(t, n.addr, group)
-		must(t, member.CommitRecords(ctx, pollUpTo(t, member, 5)[3]))
+		assert.NoError(t, member.CommitRecords(ctx, pollUpTo(t, member, 5)[3]))
 		member.Close()
 	}
 	fromStart := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
@@ -75,8 +77,8 @@ func (n *releasedNode) fillGroups(t *testing.T) {
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
 	}}}
 	resp, err := fromStart.RequestWith(ctx, cl.SeedBrokers()[0])
-	must(t, err)
-	must(t, kerr.ErrorForCode(resp.Resources[0].ErrorCode))
+	assert.NoError(t, err)
+	assert.NoError(t, kerr.ErrorForCode(resp.Resources[0].ErrorCode))
 	member := joinReleasedShare(t, n.addr)
 	for _, r := range pollUpTo(t, member, 5) {
 		status := kgo.AckAccept
@@ -85,7 +87,7 @@ func (n *releasedNode) fillGroups(t *testing.T) {
 		}
 		r.Ack(status)
 	}
-	must(t, member.FlushAcks(ctx))
+	assert.NoError(t, member.FlushAcks(ctx))
 	member.Close()
 }
 
@@ -106,7 +108,7 @@ func (n *releasedNode) checkGroups(t *testing.T) {
 	for _, r := range records {
 		r.Ack(kgo.AckRelease)
 	}
-	must(t, member.FlushAcks(within(t, time.Minute)))
+	assert.NoError(t, member.FlushAcks(within(t, time.Minute)))
 	member.Close()
 }
 
@@ -138,15 +140,15 @@ var alice = scram.Auth{User: "alice", Pass: "secret"}
 func (n *releasedNode) fillToken(t *testing.T) {
 	adm := kadm.NewClient(client(t, n.saslAddr, kgo.SASL(alice.AsSha256Mechanism())))
 	token, err := adm.CreateDelegationToken(within(t, time.Minute), kadm.CreateDelegationToken{MaxLifetime: -time.Millisecond})
-	must(t, err)
+	assert.NoError(t, err)
 	login := token.TokenID + " " + base64.StdEncoding.EncodeToString(token.HMAC)
-	must(t, os.WriteFile(filepath.Join(n.work, "token"), []byte(login), 0o600))
+	assert.NoError(t, os.WriteFile(filepath.Join(n.work, "token"), []byte(login), 0o600))
 }
 
 // checkLogins logs in with alice's password and with her token. Her ACL allows only the topic orders.
 func (n *releasedNode) checkLogins(t *testing.T) {
 	login, err := os.ReadFile(filepath.Join(n.work, "token"))
-	must(t, err)
+	assert.NoError(t, err)
 	id, hmac, _ := strings.Cut(string(login), " ")
 	for name, auth := range map[string]scram.Auth{"password": alice, "token": {User: id, Pass: hmac, IsToken: true}} {
 		adm := kadm.NewClient(client(t, n.saslAddr, kgo.SASL(auth.AsSha256Mechanism())))

@@ -15,6 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/testing/assert"
 )
 
 // TestReleasedRemoteData opens what format version 5 has added: a store with tiered records and a backup point, and a
@@ -60,7 +62,7 @@ func newLinkedSites(t *testing.T) *linkedSites {
 	s.source = newProcess(t, common...)
 	s.source.dir = filepath.Join(s.root, "source")
 	sources := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(sources, "old.properties"), []byte("bootstrap.servers="+s.source.addr), 0o600))
+	assert.NoError(t, os.WriteFile(filepath.Join(sources, "old.properties"), []byte("bootstrap.servers="+s.source.addr), 0o600))
 	s.target = newProcess(t, slices.Concat(common, []string{
 		"gregor.link.sources.dir=" + sources, "gregor.tier.url=" + filepath.Join(s.root, "store"),
 		"gregor.backup.enable=true", "gregor.backup.interval.ms=0", "remote.log.storage.system.enable=true",
@@ -97,7 +99,7 @@ func (s *linkedSites) fill() {
 	s.write(s.target, "deleted", 0, 10)
 	s.command(s.target, "backup now")
 	_, err := admin.DeleteTopic(within(s.t, time.Minute), "deleted")
-	must(s.t, err)
+	assert.NoError(s.t, err)
 }
 
 func (s *linkedSites) check() {
@@ -122,7 +124,7 @@ func (s *linkedSites) command(node *process, line string) {
 	c := exec.CommandContext(within(s.t, 2*time.Minute), cmp.Or(s.target.program, os.Args[0]), args...)
 	c.Env = append(os.Environ(), asGregor+"=1")
 	_, err := c.StdinPipe() // The command ends when its input does.
-	must(s.t, err)
+	assert.NoError(s.t, err)
 	if output, err := c.CombinedOutput(); err != nil {
 		s.t.Fatalf("gregor %s: %v\n%s\n%s", line, err, output, node.log)
 	}

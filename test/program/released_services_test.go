@@ -18,6 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/freeport"
 	"gregor/streams"
 )
@@ -38,7 +39,7 @@ func newReleasedNode(t *testing.T) *releasedNode {
 	var addrs [3]string
 	for i := range addrs {
 		addr, err := freeport.Addr()
-		must(t, err)
+		assert.NoError(t, err)
 		addrs[i] = addr
 	}
 	n := &releasedNode{saslAddr: addrs[0], connectURL: "http://" + addrs[1], registryURL: "http://" + addrs[2], work: t.TempDir()}
@@ -60,13 +61,6 @@ func newReleasedNode(t *testing.T) *releasedNode {
 	return n
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func awaitReleased(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	ctx := within(t, time.Minute)
@@ -81,8 +75,8 @@ func awaitReleased(t *testing.T, what string, holds func() bool) {
 func createReleasedTopics(t *testing.T, addr string, topics ...string) {
 	t.Helper()
 	created, err := kadm.NewClient(client(t, addr)).CreateTopics(within(t, time.Minute), 1, 1, nil, topics...)
-	must(t, err)
-	must(t, created.Error())
+	assert.NoError(t, err)
+	assert.NoError(t, created.Error())
 }
 
 // awaitResponse repeats a request until its response is a success that contains want.
@@ -98,7 +92,7 @@ func awaitResponse(t *testing.T, method, url, body, want string) {
 	ctx := within(t, time.Minute)
 	awaitReleased(t, fmt.Sprintf("%s %s returned %s", method, url, want), func() bool {
 		req, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
-		must(t, err)
+		assert.NoError(t, err)
 		req.Header.Set("Content-Type", "application/json")
 		resp, err := http.DefaultClient.Do(req)
 		if err != nil {
@@ -129,10 +123,10 @@ func (n *releasedNode) register(t *testing.T, version int) {
 func (n *releasedNode) appendLine(t *testing.T, lines int) {
 	t.Helper()
 	f, err := os.OpenFile(filepath.Join(n.work, "lines.txt"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
-	must(t, err)
+	assert.NoError(t, err)
 	_, err = fmt.Fprintln(f, releasedLine)
-	must(t, err)
-	must(t, f.Close())
+	assert.NoError(t, err)
+	assert.NoError(t, f.Close())
 	position := fmt.Sprintf(`"position":%d`, lines*(len(releasedLine)+1))
 	awaitResponse(t, "GET", n.connectURL+"/connectors/lines/offsets", "", position)
 }
@@ -143,7 +137,7 @@ const counterEnv = "RELEASED_COUNTER"
 func runCounter(t *testing.T, addr string) {
 	ctx, stop := signal.NotifyContext(t.Context(), syscall.SIGTERM)
 	defer stop()
-	must(t, streams.Run(ctx, wordCount(), wordCountConfig(addr, "state")))
+	assert.NoError(t, streams.Run(ctx, wordCount(), wordCountConfig(addr, "state")))
 }
 
 // fill writes the data. At last it ends the Streams application, which has a process of its own, with a signal.
@@ -162,12 +156,12 @@ func (n *releasedNode) fill(t *testing.T, end syscall.Signal) {
 	counter := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestReleasedData$")
 	counter.Dir = n.work
 	counter.Env = append(os.Environ(), counterEnv+"="+n.addr)
-	must(t, counter.Start())
+	assert.NoError(t, counter.Start())
 	awaitCount(within(t, time.Minute), t, n.addr, "be", 2)
-	must(t, counter.Process.Signal(end))
+	assert.NoError(t, counter.Process.Signal(end))
 	err := counter.Wait()
 	if end == syscall.SIGTERM {
-		must(t, err)
+		assert.NoError(t, err)
 	}
 }
 
@@ -195,10 +189,10 @@ func (n *releasedNode) checkStreams(t *testing.T, lines int, fromChangelogs bool
 	ctx := within(t, time.Minute)
 	dir := filepath.Join(n.work, "state")
 	if fromChangelogs {
-		must(t, os.RemoveAll(dir))
+		assert.NoError(t, os.RemoveAll(dir))
 	}
 	app, err := streams.Start(ctx, wordCount(), wordCountConfig(n.addr, dir))
-	must(t, err)
+	assert.NoError(t, err)
 	awaitCount(ctx, t, n.addr, "be", 2*lines)
 	var restored int64
 	awaitReleased(t, "the tasks have reported their work", func() bool {
@@ -214,5 +208,5 @@ func (n *releasedNode) checkStreams(t *testing.T, lines int, fromChangelogs bool
 	if strings.HasSuffix(t.Name(), "-stopped") && (restored > 0) != fromChangelogs {
 		t.Errorf("%d records were restored; want some only without local state (removed: %t)", restored, fromChangelogs)
 	}
-	must(t, app.Close(ctx))
+	assert.NoError(t, app.Close(ctx))
 }

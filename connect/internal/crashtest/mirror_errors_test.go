@@ -15,6 +15,7 @@ import (
 	"gregor/connect"
 	"gregor/internal/client/topics"
 	"gregor/internal/service/connect/owner"
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/freeport"
 )
 
@@ -22,7 +23,7 @@ const acceptChange = "gregor.accept.changed.topics=t"
 
 func mirrorExplainsWrongClusters(t *testing.T, f *flow) {
 	nowhere, err := freeport.Addr()
-	must(t, err)
+	assert.NoError(t, err)
 	for _, c := range []struct {
 		settings string
 		want     []string
@@ -57,7 +58,7 @@ func mirrorStopsAtARecreatedTopic(t *testing.T, f *flow) {
 	stop := f.run(f.config("mirror-source", "refresh.topics.enabled=false"))
 	f.awaitCopy("a b")
 	_, err := f.source.admin.DeleteTopic(t.Context(), "t")
-	must(t, err)
+	assert.NoError(t, err)
 	f.awaitLog("not copied for now", "cannot find partition t-0")
 	f.source.Topic("t", 1) // This fails if MirrorMaker's requests have created it.
 	f.source.write("t", "c d e")
@@ -76,7 +77,7 @@ func mirrorStopsAtARecreatedTopic(t *testing.T, f *flow) {
 func (f *flow) setPosition(c connect.Config, offset map[string]any) {
 	f.t.Helper()
 	position := connect.Position{Partition: map[string]any{"cluster": "A", "topic": "t", "partition": 0}, Offset: offset}
-	must(f.t, f.runtime().AlterOffsets(f.t.Context(), c["name"], c, []connect.Position{position}))
+	assert.NoError(f.t, f.runtime().AlterOffsets(f.t.Context(), c["name"], c, []connect.Position{position}))
 }
 
 func mirrorStopsAtAShorterLog(_ *testing.T, f *flow) {
@@ -106,7 +107,7 @@ func mirrorReportsExpiredRecords(t *testing.T, f *flow) {
 	c := f.config("mirror-source")
 	f.setPosition(c, map[string]any{"offset": 0})
 	_, err := f.source.admin.DeleteRecords(t.Context(), kadm.Offsets{"t": {0: {Topic: "t", At: 3}}})
-	must(t, err)
+	assert.NoError(t, err)
 	f.run(c)
 	f.awaitCopy("d")
 	f.awaitLog("deleted offsets before they were copied", "first=1 last=2")
@@ -119,7 +120,7 @@ func newSecuredSite(t *testing.T) *site {
 	s.admin = kadm.NewClient(s.client)
 	credential := kadm.UpsertSCRAM{User: "mm", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: "right-password"}
 	_, err := s.admin.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{credential})
-	must(t, err)
+	assert.NoError(t, err)
 	return s
 }
 
@@ -137,7 +138,7 @@ func (s *site) login(c connect.Config, prefix, password string) connect.Config {
 func (s *site) allow(resource *kadm.ACLBuilder, operation kadm.ACLOperation) {
 	s.t.Helper()
 	_, err := s.admin.CreateACLs(s.t.Context(), resource.Allow("User:mm").Operations(operation).ResourcePatternType(kadm.ACLPatternLiteral))
-	must(s.t, err)
+	assert.NoError(s.t, err)
 }
 
 func (s *site) grant(topic string, operation kadm.ACLOperation) {
@@ -207,12 +208,12 @@ func mirrorWithASecuredTarget(t *testing.T, f *flow) {
 	f.awaitEqual("the copy", "[a b] <nil>", copied)
 
 	_, err := f.source.admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "segment.ms", Value: new("7200000")}}, "t")
-	must(t, err)
+	assert.NoError(t, err)
 	f.awaitLog("change the settings of topic A.t in cluster B", "grant the user AlterConfigs")
 	f.target.grant("A.t", kadm.OpAlterConfigs)
 	f.awaitEqual("segment.ms", "7200000", func() any { return topics.Setting(t.Context(), f.target.client, "A.t", "segment.ms") })
 	_, err = f.source.admin.UpdatePartitions(t.Context(), 2, "t")
-	must(t, err)
+	assert.NoError(t, err)
 	f.awaitLog("give topic A.t 2 partitions in cluster B", "grant the user Alter on")
 	f.target.grant("A.t", kadm.OpAlter)
 	f.source.write("t", "c")

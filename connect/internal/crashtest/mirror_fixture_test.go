@@ -18,6 +18,7 @@ import (
 	"gregor/connect/connecttest"
 	"gregor/connect/mirror"
 	"gregor/internal/service/connect/task"
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/process"
 )
@@ -42,16 +43,9 @@ func newSite(t *testing.T, options ...brokertest.Option) *site {
 func (s *site) connect(options ...kgo.Opt) *kgo.Client {
 	cl, err := kgo.NewClient(append(options, kgo.SeedBrokers(s.Addr()), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerLinger(0), kgo.MetadataMinAge(10*time.Millisecond))...)
-	must(s.t, err)
+	assert.NoError(s.t, err)
 	s.t.Cleanup(cl.Close)
 	return cl
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // write sends each word to partition 0. A client of its own does not mind a topic that was created again.
@@ -63,7 +57,7 @@ func (s *site) write(topic, words string) {
 func writeTo(t *testing.T, cl *kgo.Client, topic, words string) {
 	t.Helper()
 	for word := range strings.FieldsSeq(words) {
-		must(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: []byte(word)}).FirstErr())
+		assert.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: []byte(word)}).FirstErr())
 	}
 }
 
@@ -71,7 +65,7 @@ func (s *site) commit(group, topic string, offset int64) {
 	s.t.Helper()
 	var offsets kadm.Offsets
 	offsets.Add(kadm.Offset{Topic: topic, At: offset, LeaderEpoch: -1, Metadata: "note"})
-	must(s.t, await.Success(await.Limit, func() error { return s.admin.CommitAllOffsets(s.t.Context(), group, offsets) }))
+	assert.NoError(s.t, await.Success(await.Limit, func() error { return s.admin.CommitAllOffsets(s.t.Context(), group, offsets) }))
 }
 
 // flow is a worker in the cluster B, and the cluster A that its connectors copy from.
@@ -108,7 +102,7 @@ func (f *flow) config(class string, pairs ...string) connect.Config {
 
 func (f *flow) runtime() *task.Runtime {
 	rt, err := task.NewRuntime(f.options)
-	must(f.t, err)
+	assert.NoError(f.t, err)
 	f.t.Cleanup(rt.Close)
 	return rt
 }
@@ -121,7 +115,7 @@ func (f *flow) run(c connect.Config) (stop func()) {
 func (f *flow) runOn(rt *task.Runtime, c connect.Config) (stop func()) {
 	f.t.Helper()
 	local, err := rt.StartLocal(c, func(string, task.Status) {})
-	must(f.t, err)
+	assert.NoError(f.t, err)
 	f.t.Cleanup(local.Stop)
 	return local.Stop
 }

@@ -15,6 +15,7 @@ import (
 
 	"gregor/connect/connecttest"
 	"gregor/internal/client/topics"
+	"gregor/internal/testing/assert"
 )
 
 func TestMirror(t *testing.T) {
@@ -61,13 +62,13 @@ func mirrorCopiesRecordsAsTheyAre(t *testing.T, f *flow) {
 	for _, r := range records {
 		r.Topic, r.Partition, r.Timestamp = "u", 1, at
 	}
-	must(t, f.source.client.ProduceSync(t.Context(), records...).FirstErr())
+	assert.NoError(t, f.source.client.ProduceSync(t.Context(), records...).FirstErr())
 
 	transactional := f.source.connect(kgo.TransactionalID("x"))
 	for _, end := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
-		must(t, transactional.BeginTransaction())
-		must(t, transactional.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: fmt.Append(nil, "committed:", end)}).FirstErr())
-		must(t, transactional.EndTransaction(t.Context(), end))
+		assert.NoError(t, transactional.BeginTransaction())
+		assert.NoError(t, transactional.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: fmt.Append(nil, "committed:", end)}).FirstErr())
+		assert.NoError(t, transactional.EndTransaction(t.Context(), end))
 	}
 	f.run(f.config("mirror-source", "tasks.max=2"))
 	f.awaitEqual("the copy", describe(records), func() any { return describe(f.Records("A.u")) })
@@ -90,14 +91,14 @@ func mirrorFollowsTopicsAndSettings(t *testing.T, f *flow) {
 
 	changes := []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: "retention.ms"}, {Name: "segment.ms", Value: new("7200000")}}
 	_, err := f.source.admin.AlterTopicConfigs(t.Context(), changes, "u")
-	must(t, err)
+	assert.NoError(t, err)
 	f.awaitEqual("the settings", "[604800000 7200000 true CreateTime]", settings)
 
 	f.source.Topic("v", 1)
 	f.source.write("v", "new")
 	_, err = f.source.admin.UpdatePartitions(t.Context(), 2, "u")
-	must(t, err)
-	must(t, f.source.connect().ProduceSync(t.Context(), &kgo.Record{Topic: "u", Partition: 1, Value: []byte("added")}).FirstErr())
+	assert.NoError(t, err)
+	assert.NoError(t, f.source.connect().ProduceSync(t.Context(), &kgo.Record{Topic: "u", Partition: 1, Value: []byte("added")}).FirstErr())
 	f.awaitEqual("the copies", "[new] [added] []", func() any { return fmt.Sprint(f.Values("A.v"), f.Values("A.u"), f.Values("A.t")) })
 }
 
@@ -109,7 +110,7 @@ func mirrorTranslatesGroups(t *testing.T, f *flow) {
 	f.source.commit("busy", "t", 6)
 	f.source.commit("a,b", "t", 6)
 	member := f.target.connect(kgo.ConsumerGroup("busy"), kgo.ConsumeTopics("A.t"), kgo.DisableAutoCommit())
-	must(t, member.PollFetches(t.Context()).Err())
+	assert.NoError(t, member.PollFetches(t.Context()).Err())
 
 	f.run(f.config("mirror-source", "offset.lag.max=0 offset-syncs.topic.location=target"))
 	f.awaitSyncs(6) // With only some of them there would be further checkpoints.
@@ -136,7 +137,7 @@ func mirrorForgetsTheSyncsOfADeletedCopy(t *testing.T, f *flow) {
 	f.awaitSyncs(1)
 	stop()
 	_, err := f.target.admin.DeleteTopic(t.Context(), "A.t")
-	must(t, err)
+	assert.NoError(t, err)
 
 	f.run(c)
 	f.awaitLog("created a topic", "topic=A.t")

@@ -5,6 +5,8 @@ package vfs
 import (
 	"fmt"
 	"testing"
+
+	"gregor/internal/testing/assert"
 )
 
 // Simulations of power cuts clone a small log directory for each seed.
@@ -19,9 +21,9 @@ func BenchmarkCrashClone(b *testing.B) {
 		dir := fmt.Sprintf("t-%d", p)
 		check(m.MkdirAll(dir))
 		for _, ext := range []string{"log", "index", "timeindex", "snapshot"} {
-			f := must(m.Create(dir + "/0." + ext))
+			f := assert.Must(m.Create(dir + "/0." + ext))
 			for i := range 20 {
-				must(f.WriteAt(make([]byte, 200), int64(i*200)))
+				assert.Must(f.WriteAt(make([]byte, 200), int64(i*200)))
 				if i == 10 {
 					check(f.Datasync())
 					check(m.SyncDir(dir))
@@ -37,11 +39,11 @@ func BenchmarkCrashClone(b *testing.B) {
 
 func BenchmarkMemAppend(b *testing.B) {
 	m := NewMem()
-	f := must(m.Create("f"))
+	f := assert.Must(m.Create("f"))
 	p := make([]byte, 200)
 	b.ReportAllocs()
 	for i := range b.N {
-		must(f.WriteAt(p, int64(i%4096)*200))
+		assert.Must(f.WriteAt(p, int64(i%4096)*200))
 		if i%16 == 0 {
 			_ = f.Datasync()
 		}

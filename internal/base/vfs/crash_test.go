@@ -13,6 +13,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/seeds"
 )
 
@@ -25,14 +26,14 @@ func TestSimSyncedSurvives(t *testing.T) {
 		for range 60 {
 			step(m, ".", rng)
 		}
-		check(t, m.SyncFS("."))
+		assert.NoError(t, m.SyncFS("."))
 		want := tree(m, ".")
 		for c := range uint64(10) {
 			clone := m.CrashClone(seeded(c))
 			if got := tree(clone, "."); got != want {
 				t.Fatalf("seed %d: synced\n%s\nafter the crash\n%s", seed, want, got)
 			}
-			if u := must(clone.Usage(".")); u.Total-u.Free != treeSize(clone, ".") {
+			if u := assert.Must(clone.Usage(".")); u.Total-u.Free != treeSize(clone, ".") {
 				t.Fatalf("seed %d: usage %+v", seed, u)
 			}
 		}
@@ -71,12 +72,12 @@ func TestSimBytesComeFromWrites(t *testing.T) {
 	t.Parallel()
 	for seed := range seeds.All(t, 200, 2) {
 		m, rng := NewMem(), rand.New(rand.NewPCG(seed, 0))
-		f := must(m.Create("f"))
-		check(t, m.SyncDir("."))
+		f := assert.Must(m.Create("f"))
+		assert.NoError(t, m.SyncDir("."))
 		var last []map[byte]bool
 		write := func(mark byte) {
 			off, data := rng.IntN(3000), bytes.Repeat([]byte{mark}, 1+rng.IntN(2000))
-			must(f.WriteAt(data, int64(off)))
+			assert.Must(f.WriteAt(data, int64(off)))
 			for len(last) < off+len(data) {
 				last = append(last, map[byte]bool{0: true})
 			}
@@ -86,15 +87,15 @@ func TestSimBytesComeFromWrites(t *testing.T) {
 		}
 		write(1)
 		write(2)
-		check(t, f.Datasync())
-		synced := must(ReadFile(m, "f"))
+		assert.NoError(t, f.Datasync())
+		synced := assert.Must(ReadFile(m, "f"))
 		for i := range last {
 			last[i] = map[byte]bool{synced[i]: true}
 		}
 		for mark := range byte(4) {
 			write(mark + 3)
 		}
-		got := must(ReadFile(m.CrashClone(seeded(seed)), "f"))
+		got := assert.Must(ReadFile(m.CrashClone(seeded(seed)), "f"))
 		if len(got) < len(synced) || len(got) > len(last) {
 			t.Fatalf("seed %d: %d bytes, synced %d, written %d", seed, len(got), len(synced), len(last))
 		}
@@ -112,14 +113,14 @@ func TestSectorsAreAtomic(t *testing.T) {
 	t.Parallel()
 	const size, from = 4*SectorSize + 100, 300 // the file ends within a sector
 	m := NewMem()
-	f := must(m.Create("f"))
-	must(f.WriteAt(bytes.Repeat([]byte{1}, size), 0))
-	check(t, f.Sync())
-	check(t, m.SyncDir("."))
-	must(f.WriteAt(bytes.Repeat([]byte{2}, size), from))
+	f := assert.Must(m.Create("f"))
+	assert.Must(f.WriteAt(bytes.Repeat([]byte{1}, size), 0))
+	assert.NoError(t, f.Sync())
+	assert.NoError(t, m.SyncDir("."))
+	assert.Must(f.WriteAt(bytes.Repeat([]byte{2}, size), from))
 	torn, mixed := false, false
 	for seed := range uint64(2000) {
-		b := must(ReadFile(m.CrashClone(seeded(seed)), "f"))
+		b := assert.Must(ReadFile(m.CrashClone(seeded(seed)), "f"))
 		var written int
 		for at := from; at < size; {
 			end := min(size, at+SectorSize-at%SectorSize)
@@ -142,16 +143,16 @@ func TestSectorsAreAtomic(t *testing.T) {
 func TestOutcomes(t *testing.T) {
 	t.Parallel()
 	m := NewMem()
-	f := must(m.Create("f"))
-	check(t, m.SyncDir("."))
-	must(f.WriteAt(bytes.Repeat([]byte{1}, 1024), 0))
-	must(f.WriteAt(bytes.Repeat([]byte{2}, 1024), 1024))
-	must(m.Create("g"))
-	must(m.Create("h"))
+	f := assert.Must(m.Create("f"))
+	assert.NoError(t, m.SyncDir("."))
+	assert.Must(f.WriteAt(bytes.Repeat([]byte{1}, 1024), 0))
+	assert.Must(f.WriteAt(bytes.Repeat([]byte{2}, 1024), 1024))
+	assert.Must(m.Create("g"))
+	assert.Must(m.Create("h"))
 	seen := map[string]int{}
 	for seed := range uint64(2000) {
 		c := m.CrashClone(seeded(seed))
-		b := must(ReadFile(c, "f"))
+		b := assert.Must(ReadFile(c, "f"))
 		one, two := bytes.Count(b, []byte{1}), bytes.Count(b, []byte{2})
 		seen[fmt.Sprintf("first %s, second %s", amount(one), amount(two))]++
 		_, g := c.Stat("g")
@@ -189,7 +190,7 @@ func TestWriteFileAtomicSurvives(t *testing.T) {
 	old, new_ := bytes.Repeat([]byte("old"), 700), bytes.Repeat([]byte("new!"), 900)
 	for call := int64(1); ; call++ {
 		m := NewMem()
-		check(t, WriteFileAtomic(m, "f", old))
+		assert.NoError(t, WriteFileAtomic(m, "f", old))
 		faulty := NewFaulty(m)
 		var clones []*Mem
 		faulty.Add(Rule{From: call, Times: 1, Before: func(Call) {
@@ -197,7 +198,7 @@ func TestWriteFileAtomicSurvives(t *testing.T) {
 				clones = append(clones, m.CrashClone(seeded(seed)))
 			}
 		}})
-		check(t, WriteFileAtomic(faulty, "f", new_))
+		assert.NoError(t, WriteFileAtomic(faulty, "f", new_))
 		done := faulty.Calls() < call
 		if done {
 			for seed := range uint64(500) {
@@ -205,11 +206,11 @@ func TestWriteFileAtomicSurvives(t *testing.T) {
 			}
 		}
 		for _, c := range clones {
-			got := must(ReadFile(c, "f"))
+			got := assert.Must(ReadFile(c, "f"))
 			if !bytes.Equal(got, new_) && (done || !bytes.Equal(got, old)) {
 				t.Fatalf("crash before call %d: %d bytes %.10q", call, len(got), got)
 			}
-			check(t, WriteFileAtomic(c, "f", old)) // with an old f.tmp
+			assert.NoError(t, WriteFileAtomic(c, "f", old)) // with an old f.tmp
 		}
 		if done {
 			return
@@ -222,17 +223,17 @@ func TestSimOneNameEach(t *testing.T) {
 	t.Parallel()
 	for seed := range seeds.All(t, 1000, 1) {
 		m := NewMem()
-		check(t, m.MkdirAll("d"))
-		check(t, m.SyncDir("."))
-		f := must(m.Create("a"))
-		must(f.WriteAt([]byte("x"), 0))
-		check(t, f.Sync())
-		check(t, m.Rename("a", "b"))
-		check(t, m.Rename("b", "d/c"))
+		assert.NoError(t, m.MkdirAll("d"))
+		assert.NoError(t, m.SyncDir("."))
+		f := assert.Must(m.Create("a"))
+		assert.Must(f.WriteAt([]byte("x"), 0))
+		assert.NoError(t, f.Sync())
+		assert.NoError(t, m.Rename("a", "b"))
+		assert.NoError(t, m.Rename("b", "d/c"))
 		if seed%2 == 0 {
-			check(t, m.SyncDir("d"))
+			assert.NoError(t, m.SyncDir("d"))
 		}
-		check(t, m.Rename("d/c", "e"))
+		assert.NoError(t, m.Rename("d/c", "e"))
 		c := m.CrashClone(seeded(seed))
 		n := 0
 		for _, name := range []string{"a", "b", "d/c", "e"} {
@@ -249,22 +250,22 @@ func TestSimOneNameEach(t *testing.T) {
 func TestKill(t *testing.T) {
 	t.Parallel()
 	m := NewMem()
-	f := must(m.Create("f"))
-	must(f.WriteAt([]byte("unsynced"), 0))
-	l := must(m.Lock("l"))
+	f := assert.Must(m.Create("f"))
+	assert.Must(f.WriteAt([]byte("unsynced"), 0))
+	l := assert.Must(m.Lock("l"))
 	m.Kill()
 	if _, err := f.WriteAt([]byte("late"), 0); !errors.Is(err, fs.ErrClosed) {
 		t.Fatalf("a killed process wrote: %v", err)
 	}
-	l2 := must(m.Lock("l"))
+	l2 := assert.Must(m.Lock("l"))
 	if l.Close() == nil {
 		t.Fatal("a killed process gave back the lock of another")
 	}
 	if _, err := m.Lock("l"); !errors.Is(err, ErrLocked) {
 		t.Fatal(err)
 	}
-	check(t, l2.Close())
-	if got := must(ReadFile(m, "f")); string(got) != "unsynced" {
+	assert.NoError(t, l2.Close())
+	if got := assert.Must(ReadFile(m, "f")); string(got) != "unsynced" {
 		t.Fatalf("%q", got)
 	}
 	if b, err := ReadFile(m.CrashClone(func(int64) int64 { return 0 }), "f"); err == nil {

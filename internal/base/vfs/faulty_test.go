@@ -11,18 +11,20 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"gregor/internal/testing/assert"
 )
 
 func TestRules(t *testing.T) {
 	t.Parallel()
 	f := NewFaulty(NewMem())
-	a, b := must(f.Create("a.log")), must(f.Create("b.index"))
+	a, b := assert.Must(f.Create("a.log")), assert.Must(f.Create("b.index"))
 	lift := f.Add(Rule{Ops: OpWrite, Path: "*.log", From: 2, Times: 2, Err: syscall.EIO})
 	got := ""
 	for range 5 {
 		_, err := a.WriteAt([]byte("x"), 0)
 		got += fmt.Sprint(errors.Is(err, syscall.EIO), " ")
-		must(b.WriteAt([]byte("x"), 0))
+		assert.Must(b.WriteAt([]byte("x"), 0))
 	}
 	if got != "false true true false false " {
 		t.Fatal(got)
@@ -37,7 +39,7 @@ func TestRules(t *testing.T) {
 	if a.Sync() == nil || a.Datasync() == nil {
 		t.Fatal("a sync passed after one of the same open file had failed")
 	}
-	check(t, must(f.Open("a.log")).Sync())
+	assert.NoError(t, assert.Must(f.Open("a.log")).Sync())
 
 	f.Add(Rule{Ops: OpRename, Path: "x.swap", Err: syscall.EIO})
 	if f.Rename("a.log", "x.swap") == nil {
@@ -48,7 +50,7 @@ func TestRules(t *testing.T) {
 	var order []string
 	f.Add(Rule{Ops: OpRead, Before: func(c Call) { order = append(order, fmt.Sprint(c.Op, c.Path, c.Off, c.N)) }})
 	f.Trace(func(c Call) { order = append(order, "traced "+c.Op.String()) })
-	must(a.ReadAt(make([]byte, 1), 0))
+	assert.Must(a.ReadAt(make([]byte, 1), 0))
 	if s := strings.Join(order, ","); s != "traced read,reada.log0 1" {
 		t.Fatal(s)
 	}
@@ -57,12 +59,12 @@ func TestRules(t *testing.T) {
 func TestPartialWrite(t *testing.T) {
 	t.Parallel()
 	f := NewFaulty(NewMem())
-	a := must(f.Create("a"))
+	a := assert.Must(f.Create("a"))
 	f.Add(Rule{Ops: OpWrite, Err: syscall.EIO, Partial: true})
 	if n, err := a.WriteAt([]byte("12345678"), 0); n != 4 || !errors.Is(err, syscall.EIO) {
 		t.Fatal(n, err)
 	}
-	if got := must(ReadFile(f, "a")); string(got) != "1234" {
+	if got := assert.Must(ReadFile(f, "a")); string(got) != "1234" {
 		t.Fatalf("%q", got)
 	}
 }
@@ -72,7 +74,7 @@ func TestFailEveryCall(t *testing.T) {
 	t.Parallel()
 	run := func(f *Faulty) error { return WriteFileAtomic(f, "f", []byte("data")) }
 	clean := NewFaulty(NewMem())
-	check(t, run(clean))
+	assert.NoError(t, run(clean))
 	n := clean.Calls()
 	if n < 6 {
 		t.Fatalf("%d calls", n)
@@ -107,30 +109,30 @@ func TestOneIn(t *testing.T) {
 func TestLimit(t *testing.T) {
 	t.Parallel()
 	f := NewFaulty(NewMem())
-	a := must(f.Create("a"))
-	must(a.WriteAt(make([]byte, 100), 0))
+	a := assert.Must(f.Create("a"))
+	assert.Must(a.WriteAt(make([]byte, 100), 0))
 	f.Limit(50)
-	must(a.WriteAt(bytes.Repeat([]byte{1}, 100), 0)) // overwriting takes no space
+	assert.Must(a.WriteAt(bytes.Repeat([]byte{1}, 100), 0)) // overwriting takes no space
 	n, err := a.WriteAt(make([]byte, 60), 100)
 	if n != 50 || !IsNoSpace(err) {
 		t.Fatal(n, err)
 	}
-	if u := must(f.Usage(".")); u.Free != 0 {
+	if u := assert.Must(f.Usage(".")); u.Free != 0 {
 		t.Fatal(u)
 	}
 	if err := a.Preallocate(0, 1); !IsNoSpace(err) {
 		t.Fatal(err)
 	}
-	check(t, a.Truncate(120))
-	must(a.WriteAt(make([]byte, 30), 120))
-	b := must(f.Create("b"))
+	assert.NoError(t, a.Truncate(120))
+	assert.Must(a.WriteAt(make([]byte, 30), 120))
+	b := assert.Must(f.Create("b"))
 	if _, err := b.WriteAt([]byte("x"), 0); !IsNoSpace(err) {
 		t.Fatal(err)
 	}
-	check(t, f.Rename("b", "a")) // frees the space of the old a
-	must(b.WriteAt(make([]byte, 150), 0))
-	check(t, f.Remove("a"))
-	if u := must(f.Usage(".")); u.Free != 150 {
+	assert.NoError(t, f.Rename("b", "a")) // frees the space of the old a
+	assert.Must(b.WriteAt(make([]byte, 150), 0))
+	assert.NoError(t, f.Remove("a"))
+	if u := assert.Must(f.Usage(".")); u.Free != 150 {
 		t.Fatal(u)
 	}
 }

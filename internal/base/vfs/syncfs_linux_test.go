@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"gregor/internal/testing/assert"
 )
 
 // TestSyncsWhole: which file systems are synced with syncfs.
@@ -74,10 +76,10 @@ func TestLockDecides(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	var st unix.Statfs_t
-	check(t, unix.Statfs(dir, &st))
+	assert.NoError(t, unix.Statfs(dir, &st))
 	f := &osFS{}
-	l := must(f.Lock(filepath.Join(dir, ".lock")))
-	defer func() { check(t, l.Close()) }()
+	l := assert.Must(f.Lock(filepath.Join(dir, ".lock")))
+	defer func() { assert.NoError(t, l.Close()) }()
 	err := f.SyncFS(dir)
 	switch uint32(st.Type) {
 	case unix.EXT4_SUPER_MAGIC:

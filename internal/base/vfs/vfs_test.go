@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"testing"
 
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/seeds"
 )
 
@@ -26,35 +27,21 @@ func each(t *testing.T, f func(t *testing.T, fsys FS, root string)) {
 	t.Run("faulty", func(t *testing.T) { t.Parallel(); f(t, NewFaulty(NewMem()), "/") })
 }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestFiles(t *testing.T) {
 	t.Parallel()
 	each(t, func(t *testing.T, fsys FS, root string) {
 		name := filepath.Join(root, "a")
-		f := must(fsys.Create(name))
+		f := assert.Must(fsys.Create(name))
 		if _, err := fsys.Create(name); !errors.Is(err, fs.ErrExist) {
 			t.Fatalf("create twice: %v", err)
 		}
-		must(f.WriteAt([]byte("world"), 6))
-		must(f.WriteAt([]byte("hello"), 0))
-		check(t, f.Preallocate(0, 1<<16))
-		check(t, f.Datasync())
-		check(t, f.Sync())
+		assert.Must(f.WriteAt([]byte("world"), 6))
+		assert.Must(f.WriteAt([]byte("hello"), 0))
+		assert.NoError(t, f.Preallocate(0, 1<<16))
+		assert.NoError(t, f.Datasync())
+		assert.NoError(t, f.Sync())
 		f.DropCache(0, 11)
-		if n := must(f.Size()); n != 11 {
+		if n := assert.Must(f.Size()); n != 11 {
 			t.Fatalf("size %d", n)
 		}
 		b := make([]byte, 20)
@@ -64,26 +51,26 @@ func TestFiles(t *testing.T) {
 		if n, err := f.ReadAt(b[:5], 6); n != 5 || err != nil {
 			t.Fatal(n, err)
 		}
-		check(t, f.Truncate(3))
-		check(t, f.Truncate(5))
-		if got := must(ReadFile(fsys, name)); string(got) != "hel\x00\x00" {
+		assert.NoError(t, f.Truncate(3))
+		assert.NoError(t, f.Truncate(5))
+		if got := assert.Must(ReadFile(fsys, name)); string(got) != "hel\x00\x00" {
 			t.Fatalf("%q", got)
 		}
-		check(t, fsys.Rename(name, filepath.Join(root, "b")))
-		must(f.WriteAt([]byte("H"), 0)) // still the same file
-		r := must(fsys.Open(filepath.Join(root, "b")))
+		assert.NoError(t, fsys.Rename(name, filepath.Join(root, "b")))
+		assert.Must(f.WriteAt([]byte("H"), 0)) // still the same file
+		r := assert.Must(fsys.Open(filepath.Join(root, "b")))
 		if _, err := r.WriteAt([]byte("x"), 0); err == nil {
 			t.Fatal("written through a file opened for reading")
 		}
-		check(t, fsys.Remove(filepath.Join(root, "b")))
+		assert.NoError(t, fsys.Remove(filepath.Join(root, "b")))
 		if _, err := r.ReadAt(b[:1], 0); err != nil || b[0] != 'H' {
 			t.Fatalf("removed while open: %q %v", b[:1], err)
 		}
-		check(t, r.Close())
+		assert.NoError(t, r.Close())
 		if _, err := r.ReadAt(b[:1], 0); !errors.Is(err, fs.ErrClosed) {
 			t.Fatal(err)
 		}
-		check(t, f.Close())
+		assert.NoError(t, f.Close())
 		for what, err := range map[string]error{
 			"remove": fsys.Remove(name), "open": second(fsys.Open(name)), "stat": second(fsys.Stat(name)),
 			"rename": fsys.Rename(name, name+"2"), "list": second(fsys.List(name)), "syncdir": fsys.SyncDir(name),
@@ -93,7 +80,7 @@ func TestFiles(t *testing.T) {
 				t.Errorf("%s of what is not there: %v", what, err)
 			}
 		}
-		check(t, fsys.RemoveAll(name))
+		assert.NoError(t, fsys.RemoveAll(name))
 	})
 }
 
@@ -103,15 +90,15 @@ func TestDirectories(t *testing.T) {
 	t.Parallel()
 	each(t, func(t *testing.T, fsys FS, root string) {
 		dir := filepath.Join(root, "d", "e")
-		check(t, fsys.MkdirAll(dir))
-		check(t, fsys.MkdirAll(dir))
-		check(t, WriteFileAtomic(fsys, filepath.Join(dir, "two"), []byte("22")))
-		check(t, WriteFileAtomic(fsys, filepath.Join(dir, "one"), []byte("1")))
-		check(t, WriteFileAtomic(fsys, filepath.Join(dir, "one"), []byte("111")))
-		check(t, fsys.MkdirAll(filepath.Join(dir, "sub")))
+		assert.NoError(t, fsys.MkdirAll(dir))
+		assert.NoError(t, fsys.MkdirAll(dir))
+		assert.NoError(t, WriteFileAtomic(fsys, filepath.Join(dir, "two"), []byte("22")))
+		assert.NoError(t, WriteFileAtomic(fsys, filepath.Join(dir, "one"), []byte("1")))
+		assert.NoError(t, WriteFileAtomic(fsys, filepath.Join(dir, "one"), []byte("111")))
+		assert.NoError(t, fsys.MkdirAll(filepath.Join(dir, "sub")))
 		got := ""
-		for _, e := range must(fsys.List(dir)) {
-			info := must(e.Info())
+		for _, e := range assert.Must(fsys.List(dir)) {
+			info := assert.Must(e.Info())
 			got += e.Name()
 			if e.IsDir() {
 				got += "/ "
@@ -125,19 +112,19 @@ func TestDirectories(t *testing.T) {
 		if err := fsys.Remove(dir); err == nil {
 			t.Fatal("removed a directory that is not empty")
 		}
-		check(t, fsys.Rename(dir, filepath.Join(root, "moved")))
-		if got := must(ReadFile(fsys, filepath.Join(root, "moved", "two"))); string(got) != "22" {
+		assert.NoError(t, fsys.Rename(dir, filepath.Join(root, "moved")))
+		if got := assert.Must(ReadFile(fsys, filepath.Join(root, "moved", "two"))); string(got) != "22" {
 			t.Fatalf("%q", got)
 		}
-		check(t, fsys.SyncDir(root))
+		assert.NoError(t, fsys.SyncDir(root))
 		if err := fsys.SyncFS(root); err != nil && !errors.Is(err, ErrUnsupported) {
 			t.Fatal(err)
 		}
-		check(t, fsys.RemoveAll(filepath.Join(root, "moved")))
-		if left := must(fsys.List(root)); len(left) != 1 {
+		assert.NoError(t, fsys.RemoveAll(filepath.Join(root, "moved")))
+		if left := assert.Must(fsys.List(root)); len(left) != 1 {
 			t.Fatal(left)
 		}
-		u := must(fsys.Usage(root))
+		u := assert.Must(fsys.Usage(root))
 		if u.Total <= 0 || u.Free <= 0 || u.Free > u.Total {
 			t.Fatalf("%+v", u)
 		}
@@ -148,12 +135,12 @@ func TestLock(t *testing.T) {
 	t.Parallel()
 	each(t, func(t *testing.T, fsys FS, root string) {
 		name := filepath.Join(root, ".lock")
-		l := must(fsys.Lock(name))
+		l := assert.Must(fsys.Lock(name))
 		if _, err := fsys.Lock(name); !errors.Is(err, ErrLocked) {
 			t.Fatal(err)
 		}
-		check(t, l.Close())
-		check(t, must(fsys.Lock(name)).Close())
+		assert.NoError(t, l.Close())
+		assert.NoError(t, assert.Must(fsys.Lock(name)).Close())
 	})
 }
 
@@ -162,13 +149,13 @@ func tree(fsys FS, root string) string {
 	var b bytes.Buffer
 	var walk func(dir, shown string)
 	walk = func(dir, shown string) {
-		for _, e := range must(fsys.List(dir)) {
+		for _, e := range assert.Must(fsys.List(dir)) {
 			name, show := filepath.Join(dir, e.Name()), shown+"/"+e.Name()
 			if e.IsDir() {
 				fmt.Fprintf(&b, "%s/\n", show)
 				walk(name, show)
 			} else {
-				fmt.Fprintf(&b, "%s %x\n", show, must(ReadFile(fsys, name)))
+				fmt.Fprintf(&b, "%s %x\n", show, assert.Must(ReadFile(fsys, name)))
 			}
 		}
 	}
@@ -254,7 +241,7 @@ func TestSimMemSeesWhatTheSystemSees(t *testing.T) {
 			t.Fatalf("seed %d: mem\n%s\nsystem\n%s", seed, x, y)
 		}
 		sum := treeSize(mem, ".")
-		if u := must(mem.Usage(".")); u.Total-u.Free != sum {
+		if u := assert.Must(mem.Usage(".")); u.Total-u.Free != sum {
 			t.Fatalf("seed %d: %d bytes used, usage says %d", seed, sum, u.Total-u.Free)
 		}
 	}
@@ -274,7 +261,7 @@ func TestIsNoSpace(t *testing.T) {
 	}
 	// A failed sync loses its writes: it cannot be repeated.
 	f := NewFaulty(NewMem())
-	h := must(f.Create("a"))
+	h := assert.Must(f.Create("a"))
 	f.Add(Rule{Ops: OpSync | OpSyncFS | OpSyncDir, Err: syscall.ENOSPC})
 	for _, err := range []error{h.Sync(), h.Datasync(), f.SyncFS("."), f.SyncDir(".")} {
 		if !errors.Is(err, syscall.ENOSPC) || IsNoSpace(err) {
@@ -294,10 +281,10 @@ func TestFailedSync(t *testing.T) {
 	for _, whole := range []bool{true, false} {
 		mem := NewMem()
 		f := NewFaulty(mem)
-		h := must(f.Create("a"))
-		must(h.WriteAt([]byte("one"), 0))
-		check(t, f.SyncFS("."))
-		must(h.WriteAt([]byte("two"), 3))
+		h := assert.Must(f.Create("a"))
+		assert.Must(h.WriteAt([]byte("one"), 0))
+		assert.NoError(t, f.SyncFS("."))
+		assert.Must(h.WriteAt([]byte("two"), 3))
 		lift := f.Add(Rule{Ops: OpSync | OpSyncFS, Err: syscall.EIO, Times: 1})
 		sync := h.Datasync
 		if whole {
@@ -310,23 +297,23 @@ func TestFailedSync(t *testing.T) {
 		if sync() == nil && !whole {
 			t.Error("a sync passed after one of the same open file had failed")
 		}
-		h = must(f.OpenRW("a"))
-		must(h.WriteAt([]byte("x"), 6))
-		check(t, h.Sync())
-		if got := string(must(ReadFile(f, "a"))); got != "onetwox" {
+		h = assert.Must(f.OpenRW("a"))
+		assert.Must(h.WriteAt([]byte("x"), 6))
+		assert.NoError(t, h.Sync())
+		if got := string(assert.Must(ReadFile(f, "a"))); got != "onetwox" {
 			t.Errorf("in memory: %q", got)
 		}
 		const want = "one\x00\x00\x00x"
 		for seed := range uint64(20) {
-			if got := string(must(ReadFile(mem.CrashClone(seeded(seed)), "a"))); got != want {
+			if got := string(assert.Must(ReadFile(mem.CrashClone(seeded(seed)), "a"))); got != want {
 				t.Fatalf("after a power cut: %q", got)
 			}
 		}
 		h.DropCache(0, 0)
-		if got := string(must(ReadFile(f, "a"))); got != want {
+		if got := string(assert.Must(ReadFile(f, "a"))); got != want {
 			t.Errorf("dropped from memory: %q", got)
 		}
-		if u := must(mem.Usage(".")); u.Total-u.Free != int64(len(want)) {
+		if u := assert.Must(mem.Usage(".")); u.Total-u.Free != int64(len(want)) {
 			t.Errorf("usage %+v", u)
 		}
 	}

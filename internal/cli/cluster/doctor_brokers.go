@@ -218,6 +218,13 @@ func (d *doctor) checks(c *command.Connection, addresses []string, responding []
 		func(ctx context.Context, cl *kgo.Client) []Finding {
 			return d.checkTopics(ctx, cl, responding)
 		},
+		func(ctx context.Context, cl *kgo.Client) []Finding {
+			topics, err := kadm.NewClient(cl).ListTopicsWithInternal(ctx)
+			if err != nil {
+				return []Finding{upgradeUnknown("the topics", err)}
+			}
+			return checkUpgrade(ctx, c.Env, cl, topics)
+		},
 	)
 }
 

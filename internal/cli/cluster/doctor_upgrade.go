@@ -56,7 +56,7 @@ func checkUpgrade(parent context.Context, e *command.Env, cl *kgo.Client, all ka
 
 func upgradeUnknown(what string, err error) Finding {
 	return Finding{
-		Check: "upgrade", State: stateWarning, Do: readUpgradeGuide,
+		Check: "upgrade", State: stateWarning, Do: readUpgradeGuide, Unknown: true,
 		Found: fmt.Sprintf("its effect is unknown, because %s cannot be read: %s", what, client.ErrorText(err)),
 	}
 }

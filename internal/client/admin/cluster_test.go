@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/diagnose"
+	"gregor/internal/testing/assert"
 )
 
 func TestQuorum(t *testing.T) {
@@ -17,8 +18,8 @@ func TestQuorum(t *testing.T) {
 	p, err := AskQuorum(f.ctx, f.cl)
 	f.check(err)
 	facts := QuorumFacts(p)
-	equal(t, "leader", facts.Leader, 1)
-	equal(t, "voters", len(facts.Voters), 1)
+	assert.Equal(t, "leader", facts.Leader, 1)
+	assert.Equal(t, "voters", len(facts.Voters), 1)
 
 	f.Fail(kmsg.DescribeQuorum, kerr.NotLeaderForPartition, 1)
 	_, err = AskQuorum(f.ctx, f.cl.Broker(1))
@@ -26,5 +27,5 @@ func TestQuorum(t *testing.T) {
 
 	port, err := TryPort(f.ctx, f.Addr(), time.Minute)
 	f.check(err)
-	equal(t, "the port of a running broker", port, diagnose.Accepts)
+	assert.Equal(t, "the port of a running broker", port, diagnose.Accepts)
 }

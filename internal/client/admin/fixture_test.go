@@ -5,7 +5,6 @@ package admin
 import (
 	"context"
 	"errors"
-	"reflect"
 	"testing"
 	"time"
 
@@ -60,13 +59,6 @@ func (f *fixture) produce(cl *kgo.Client, partition int32, records int) {
 
 func orders(partition int32) client.TopicPartition {
 	return client.TopicPartition{Topic: "orders", Partition: partition}
-}
-
-func equal[T any](t *testing.T, what string, got, want T) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("%s = %+v, want %+v", what, got, want)
-	}
 }
 
 func isError(t *testing.T, what string, got, want error) {

@@ -18,6 +18,7 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/diagnose/diagnosis"
 	"gregor/internal/diagnose/rebalance"
+	"gregor/internal/testing/assert"
 )
 
 func (f *fixture) produceAt(cl *kgo.Client, partition int32, at time.Time) {
@@ -76,7 +77,7 @@ func TestVerdictBesideAnotherPartition(t *testing.T) {
 				offsets[orders(0)] = c.offset
 			}
 			got, _ := diagnosis.Judge(f.observeMember(offsets).Facts[orders(0)], 10*time.Minute)
-			equal(t, "verdict", got, c.want)
+			assert.Equal(t, "verdict", got, c.want)
 		})
 	}
 }
@@ -94,11 +95,11 @@ func TestAbortedRecordsDoNotWait(t *testing.T) {
 	f.produceAt(mover, 1, long)
 	atStart := map[client.TopicPartition]int64{orders(0): 0}
 	got, _ := diagnosis.Judge(f.observeMember(atStart).Facts[orders(0)], time.Minute)
-	equal(t, "verdict before an aborted record", got, diagnosis.OK)
+	assert.Equal(t, "verdict before an aborted record", got, diagnosis.OK)
 
 	f.produceAt(mover, 0, long)
 	got, _ = diagnosis.Judge(f.observeMember(atStart).Facts[orders(0)], time.Minute)
-	equal(t, "verdict when an open transaction follows it", got, diagnosis.Transaction)
+	assert.Equal(t, "verdict when an open transaction follows it", got, diagnosis.Transaction)
 }
 
 func TestIdleMembers(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/brokertest"
 	"gregor/internal/base/wait"
 	"gregor/internal/client"
+	"gregor/internal/testing/assert"
 )
 
 // join starts a member that reads "orders", and returns when its group is stable with both partitions assigned.
@@ -38,14 +39,14 @@ func (f *fixture) join(group string, opts ...kgo.Opt) *Group {
 func TestDescribeGroupsOfEachType(t *testing.T) {
 	f := start(t, brokertest.Override("group.initial.rebalance.delay.ms=0"))
 	classic := f.join("classic", kgo.ConsumerGroup("classic"), kgo.Balancers(kgo.RoundRobinBalancer()), kgo.InstanceID("host-1"))
-	equal(t, "the classic group", []string{classic.Type, classic.Protocol, classic.Assignor}, []string{"classic", "consumer", "roundrobin"})
-	equal(t, "its subscription", classic.Subscribed, []string{"orders"})
-	equal(t, "its coordinator", classic.Coordinator.NodeID, 1)
-	equal(t, "its member's instance id", classic.Members[0].InstanceID, kmsg.StringPtr("host-1"))
+	assert.Equal(t, "the classic group", []string{classic.Type, classic.Protocol, classic.Assignor}, []string{"classic", "consumer", "roundrobin"})
+	assert.Equal(t, "its subscription", classic.Subscribed, []string{"orders"})
+	assert.Equal(t, "its coordinator", classic.Coordinator.NodeID, 1)
+	assert.Equal(t, "its member's instance id", classic.Members[0].InstanceID, kmsg.StringPtr("host-1"))
 	share := f.join("share", kgo.ShareGroup("share"))
-	equal(t, "type of the share group", share.Type, ShareGroup)
-	equal(t, "the share group is refused as one", share.CheckShare() != nil, false)
-	equal(t, "the classic group is refused as a share group", classic.CheckShare() != nil, true)
+	assert.Equal(t, "type of the share group", share.Type, ShareGroup)
+	assert.Equal(t, "the share group is refused as one", share.CheckShare() != nil, false)
+	assert.Equal(t, "the classic group is refused as a share group", classic.CheckShare() != nil, true)
 
 	heartbeat := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	heartbeat.Group = "consumer"
@@ -69,12 +70,12 @@ func TestDescribeGroupsOfEachType(t *testing.T) {
 		}
 		return lines
 	}
-	equal(t, "groups of any type", summary(DescribeGroups(f.ctx, f.cl, ids)),
+	assert.Equal(t, "groups of any type", summary(DescribeGroups(f.ctx, f.cl, ids)),
 		[]string{"classic: classic, 1 member", "consumer: consumer, 1 member", "share: share, 1 member"})
-	equal(t, "consumer groups", summary(DescribeConsumerGroups(f.ctx, f.cl, ids)),
+	assert.Equal(t, "consumer groups", summary(DescribeConsumerGroups(f.ctx, f.cl, ids)),
 		[]string{"classic: classic, 1 member", "consumer: consumer, 1 member", "none is missing", "share is missing"})
 	f.Fail(kmsg.ConsumerGroupDescribe, kerr.UnsupportedVersion, 1)
-	equal(t, "consumer groups without ConsumerGroupDescribe", summary(DescribeConsumerGroups(f.ctx, f.cl, []string{"classic", "none"})),
+	assert.Equal(t, "consumer groups without ConsumerGroupDescribe", summary(DescribeConsumerGroups(f.ctx, f.cl, []string{"classic", "none"})),
 		[]string{"classic: classic, 1 member", "none is missing"})
 
 	listed, err := ListGroups(f.ctx, f.cl, nil, []string{"Share"})
@@ -84,7 +85,7 @@ func TestDescribeGroupsOfEachType(t *testing.T) {
 	}
 	withLag, err := GroupWithLag(f.ctx, f.cl, "share")
 	f.check(err)
-	equal(t, "partitions of the share group", len(withLag.Partitions), 2)
+	assert.Equal(t, "partitions of the share group", len(withLag.Partitions), 2)
 
 	f.Fail(kmsg.ListGroups, kerr.UnknownServerError, 1)
 	_, err = ListGroups(f.ctx, f.cl, nil, nil)
@@ -97,21 +98,21 @@ func TestLagAndObservation(t *testing.T) {
 	f.produce(f.cl, 1, 2)
 	f.check(client.AwaitCoordinators(f.ctx, f.cl, client.GroupCoordinator, "billing"))
 	_, err := ObserveGroup(f.ctx, f.cl, "billing")
-	equal(t, "error for a group that does not exist", fmt.Sprint(err), "there is no group billing")
+	assert.Equal(t, "error for a group that does not exist", fmt.Sprint(err), "there is no group billing")
 
 	f.check(SetOffsets(f.ctx, f.cl, "billing", false, map[client.TopicPartition]int64{orders(0): 1}))
 	first, err := ObserveGroup(f.ctx, f.cl, "billing")
 	f.check(err)
-	equal(t, "lag, with a partition that has no offset", first.Lag(), 4)
-	equal(t, "committed offsets", first.Committed(), map[client.TopicPartition]int64{orders(0): 1})
-	equal(t, "next offset of orders-0", first.Facts[orders(0)].Next, 1)
+	assert.Equal(t, "lag, with a partition that has no offset", first.Lag(), 4)
+	assert.Equal(t, "committed offsets", first.Committed(), map[client.TopicPartition]int64{orders(0): 1})
+	assert.Equal(t, "next offset of orders-0", first.Facts[orders(0)].Next, 1)
 
 	f.produce(f.cl, 1, 4)
 	f.check(SetOffsets(f.ctx, f.cl, "billing", false, map[client.TopicPartition]int64{orders(0): 5, orders(1): 6}))
 	second, err := ObserveGroup(f.ctx, f.cl, "billing")
 	f.check(err)
 	second.at = first.at.Add(2 * time.Second)
-	equal(t, "rates over two seconds", *second.Compare(first, time.Minute), Rates{Consumed: 2, Produced: 2})
+	assert.Equal(t, "rates over two seconds", *second.Compare(first, time.Minute), Rates{Consumed: 2, Produced: 2})
 }
 
 func TestLagAt(t *testing.T) {
@@ -129,7 +130,7 @@ func TestLagAt(t *testing.T) {
 		{"share group in an empty partition", ShareGroup, groupPosition{-1, -1}, 10, 10, 0},
 	} {
 		g := &Group{Type: c.groupType}
-		equal(t, c.name+": lag", g.lagAt(c.position, c.start, c.end), c.want)
+		assert.Equal(t, c.name+": lag", g.lagAt(c.position, c.start, c.end), c.want)
 	}
 }
 
@@ -140,7 +141,7 @@ func TestSortMembers(t *testing.T) {
 	for _, m := range g.Members {
 		order += m.ID
 	}
-	equal(t, "order of members", order, "dcab")
+	assert.Equal(t, "order of members", order, "dcab")
 }
 
 func TestStreamsMembersOwnTheSourcesOfTheirTasks(t *testing.T) {
@@ -155,6 +156,6 @@ func TestStreamsMembersOwnTheSourcesOfTheirTasks(t *testing.T) {
 			},
 		},
 	})
-	equal(t, "subscription", g.Subscribed, []string{"orders", "app-repartition"})
-	equal(t, "assignment", g.Members[0].Assigned, kadm.TopicsSet{"app-repartition": {2: {}}})
+	assert.Equal(t, "subscription", g.Subscribed, []string{"orders", "app-repartition"})
+	assert.Equal(t, "assignment", g.Members[0].Assigned, kadm.TopicsSet{"app-repartition": {2: {}}})
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/testing/assert"
 )
 
 func TestQuotas(t *testing.T) {
@@ -37,14 +39,14 @@ func TestQuotas(t *testing.T) {
 			got = append(got, q.Values[0].Value)
 		}
 		slices.Sort(got)
-		equal(t, "rates of "+c.name, got, c.want)
+		assert.Equal(t, "rates of "+c.name, got, c.want)
 	}
 
 	f.check(AlterQuotas(f.ctx, f.cl, []EntityPart{ann}, []QuotaValue{{"request_percentage", 50}}, []string{"producer_byte_rate"}))
 	quotas, err := DescribeQuotas(f.ctx, f.cl, []EntityPart{ann})
 	f.check(err)
-	equal(t, "quotas after a change", quotas, []Quota{{[]EntityPart{ann}, []QuotaValue{{"request_percentage", 50}}}})
-	equal(t, "their keys", QuotaKeys(quotas), []string{"request_percentage"})
+	assert.Equal(t, "quotas after a change", quotas, []Quota{{[]EntityPart{ann}, []QuotaValue{{"request_percentage", 50}}}})
+	assert.Equal(t, "their keys", QuotaKeys(quotas), []string{"request_percentage"})
 
 	err = AlterQuotas(f.ctx, f.cl, []EntityPart{ann}, []QuotaValue{{"no_such_rate", 1}}, nil)
 	isError(t, "setting an unknown quota", err, kerr.InvalidRequest)

@@ -15,6 +15,7 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
 )
 
 const hangingProducer = 4711
@@ -60,7 +61,7 @@ func TestBlockingTxns(t *testing.T) {
 		return lines
 	}
 	want := []string{"0 at 2, 1 behind: producer 4711, hanging", "1 at 0, 3 behind: billing, Ongoing"}
-	equal(t, "blocking transactions", blocking(), want)
+	assert.Equal(t, "blocking transactions", blocking(), want)
 	hanging := list[0]
 
 	f.Fail(kmsg.WriteTxnMarkers, kerr.InvalidProducerEpoch, 1)
@@ -68,11 +69,11 @@ func TestBlockingTxns(t *testing.T) {
 		t.Error("an abort that the broker has not confirmed succeeds, want an error")
 	}
 	f.check(hanging.AbortHanging(f.ctx, f.adm))
-	equal(t, "blocking transactions after the abort", blocking(), want[1:])
+	assert.Equal(t, "blocking transactions after the abort", blocking(), want[1:])
 
 	left, err := withoutEnded(f.ctx, f.adm, []BlockingTxn{hanging})
 	f.check(err)
-	equal(t, "transactions left of one that has ended meanwhile", len(left), 0)
+	assert.Equal(t, "transactions left of one that has ended meanwhile", len(left), 0)
 }
 
 func TestProducersAndTheirTransactions(t *testing.T) {
@@ -89,19 +90,19 @@ func TestProducersAndTheirTransactions(t *testing.T) {
 			txn, _ := coordinated.Of(p)
 			got[p.CurrentTxnStartOffset] = txn.TxnID
 		}
-		equal(t, "ids by start offset, from "+name, got, map[int64]string{-1: "", 0: "billing", 2: ""})
+		assert.Equal(t, "ids by start offset, from "+name, got, map[int64]string{-1: "", 0: "billing", 2: ""})
 	}
 
 	txn, err := DescribeTransaction(f.ctx, f.adm, "billing")
 	f.check(err)
 	_, known := Coordinated{txn.ProducerID: txn}.Of(Producer{Topic: "orders", Partition: 0, ProducerID: txn.ProducerID})
-	equal(t, "the coordinator knows a partition that was not added", known, false)
+	assert.Equal(t, "the coordinator knows a partition that was not added", known, false)
 	_, err = DescribeCoordinated(f.ctx, f.adm, map[int64]string{1: "unknown"})
 	isError(t, "an id that its coordinator does not describe", err, kerr.TransactionalIDNotFound)
 
 	for state, want := range map[string]int{"Ongoing": 1, "CompleteCommit": 0} {
 		all, err := Transactions(f.ctx, f.adm, []string{state})
 		f.check(err)
-		equal(t, "transactions in state "+state, len(all), want)
+		assert.Equal(t, "transactions in state "+state, len(all), want)
 	}
 }

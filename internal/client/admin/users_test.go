@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
+	"gregor/internal/testing/assert"
 )
 
 func TestUsers(t *testing.T) {
@@ -28,20 +29,20 @@ func TestUsers(t *testing.T) {
 	f.check(NewUser("bob", sha256, sha512).SetPassword(f.ctx, f.cl, "first"))
 	f.check(sha512.SetPassword(f.ctx, f.cl, "ann", "first", 8192))
 	all := []string{"ann SCRAM-SHA-512 8192", "bob SCRAM-SHA-256 4096", "bob SCRAM-SHA-512 4096"}
-	equal(t, "users", listed(), all)
+	assert.Equal(t, "users", listed(), all)
 
 	ann, _, err := FindUser(f.ctx, f.cl, "ann")
 	f.check(err)
 	f.check(ann.SetPassword(f.ctx, f.cl, "second"))
-	equal(t, "users after a new password", listed(), all)
+	assert.Equal(t, "users after a new password", listed(), all)
 
 	bob, _, err := FindUser(f.ctx, f.cl, "bob")
 	f.check(err)
 	f.check(bob.Delete(f.ctx, f.cl))
-	equal(t, "users without bob", listed(), all[:1])
+	assert.Equal(t, "users without bob", listed(), all[:1])
 	_, found, err := FindUser(f.ctx, f.cl, "bob")
 	f.check(err)
-	equal(t, "bob is found", found, false)
+	assert.Equal(t, "bob is found", found, false)
 	isError(t, "deleting bob again", bob.Delete(f.ctx, f.cl), kerr.ResourceNotFound)
 
 	f.Fail(kmsg.DescribeUserSCRAMCredentials, kerr.ClusterAuthorizationFailed, 1)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/client"
+	"gregor/internal/testing/assert"
 )
 
 // properties names a broker to which the tests of this file never connect.
@@ -40,7 +41,7 @@ func TestProducerProperties(t *testing.T) {
 		"transactional.id=t transaction.timeout.ms=5000": {kgo.TransactionTimeout, "5s"},
 	} {
 		opts, err := properties(settings).ProducerOptions(io.Discard, 0)
-		check(t, err)
+		assert.NoError(t, err)
 		if got := fmt.Sprint(newClient(t, opts...).OptValue(c.option)); got != c.want {
 			t.Errorf("%s: %s, want %s", settings, got, c.want)
 		}
@@ -89,9 +90,9 @@ func TestRefusedProperties(t *testing.T) {
 
 func TestArgumentsOverrideTheFileWhichOverridesDefaults(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "client.properties")
-	check(t, os.WriteFile(path, []byte("client.id=file\nmetadata.max.age.ms=1000\n"), 0o600))
+	assert.NoError(t, os.WriteFile(path, []byte("client.id=file\nmetadata.max.age.ms=1000\n"), 0o600))
 	opts, err := client.FileOptions(path, properties("client.id=default"), map[string]string{"metadata.max.age.ms": "2000"}, io.Discard)
-	check(t, err)
+	assert.NoError(t, err)
 	cl := newClient(t, opts...)
 	if got, want := fmt.Sprint(cl.OptValue(kgo.ClientID), " ", cl.OptValue(kgo.MetadataMaxAge)), "file 2s"; got != want {
 		t.Errorf("client.id and metadata.max.age.ms = %s, want %s", got, want)

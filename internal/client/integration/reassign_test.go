@@ -19,6 +19,7 @@ import (
 	"gregor/internal/base/wait"
 	"gregor/internal/client"
 	"gregor/internal/client/reassign"
+	"gregor/internal/testing/assert"
 )
 
 func connectWithDeadline(t *testing.T, addrs ...string) (context.Context, *kgo.Client) {
@@ -26,7 +27,7 @@ func connectWithDeadline(t *testing.T, addrs ...string) (context.Context, *kgo.C
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addrs...))
-	check(t, err)
+	assert.NoError(t, err)
 	t.Cleanup(cl.Close)
 	return ctx, cl
 }
@@ -41,8 +42,8 @@ func TestExecute(t *testing.T) {
 		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1}}, {Partition: 1, Replicas: []int32{1}}},
 	}}
 	created, err := create.RequestWith(ctx, cl)
-	check(t, err)
-	check(t, kerr.ErrorForCode(created.Topics[0].ErrorCode))
+	assert.NoError(t, err)
+	assert.NoError(t, kerr.ErrorForCode(created.Topics[0].ErrorCode))
 	cluster.Await()
 
 	moves := []balance.Move{
@@ -50,7 +51,7 @@ func TestExecute(t *testing.T) {
 		{Topic: "orders", Index: 1, From: []int32{1}, To: []int32{3}},
 	}
 	var progress []int
-	check(t, reassign.Execute(ctx, cl, moves, 1, 1<<20, func(done int) { progress = append(progress, done) }))
+	assert.NoError(t, reassign.Execute(ctx, cl, moves, 1, 1<<20, func(done int) { progress = append(progress, done) }))
 	if want := []int{1, 2}; !slices.Equal(progress, want) {
 		t.Errorf("progress = %v, want %v", progress, want)
 	}
@@ -83,13 +84,13 @@ func TestDirectories(t *testing.T) {
 	ctx, cl := connectWithDeadline(t, b.Addr())
 	first, second, missing := reassign.Replica{ordersPartition(0), 1}, reassign.Replica{ordersPartition(1), 1}, reassign.Replica{ordersPartition(7), 1}
 	states, err := reassign.DirStates(ctx, cl, []reassign.Replica{first, missing})
-	check(t, err)
+	assert.NoError(t, err)
 	if len(states) != 1 || states[first].Current == "" || states[first].Future != "" {
 		t.Fatalf("states = %v, want only the current directory of %s", states, first)
 	}
 
 	done, refused, err := reassign.AlterDirs(ctx, cl, map[reassign.Replica]string{first: states[first].Current, second: "/no/such/directory"})
-	check(t, err)
+	assert.NoError(t, err)
 	if !slices.Equal(done, []reassign.Replica{first}) || !slices.Equal(refused, []reassign.Replica{second}) {
 		t.Errorf("accepted %v and refused %v, want %s and %s", done, refused, first, second)
 	}

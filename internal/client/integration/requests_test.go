@@ -20,19 +20,13 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/client"
+	"gregor/internal/testing/assert"
 )
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func newClient(t *testing.T, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	cl, err := kgo.NewClient(opts...)
-	check(t, err)
+	assert.NoError(t, err)
 	t.Cleanup(cl.Close)
 	return cl
 }
@@ -42,12 +36,12 @@ func ordersTopic(t *testing.T) (*brokertest.Broker, *kgo.Client) {
 	b := brokertest.Start(t, brokertest.Override("group.initial.rebalance.delay.ms=0"))
 	b.Topic("orders", 1)
 	cl := newClient(t, kgo.SeedBrokers(b.Addr()), kgo.DefaultProduceTopic("orders"), kgo.TransactionalID("till"))
-	check(t, cl.BeginTransaction())
+	assert.NoError(t, cl.BeginTransaction())
 	for i, value := range []string{"a", "b", "c"} {
 		r := &kgo.Record{Value: []byte(value), Timestamp: time.Now().Add(time.Duration(i-3) * time.Hour)}
-		check(t, cl.ProduceSync(t.Context(), r).FirstErr())
+		assert.NoError(t, cl.ProduceSync(t.Context(), r).FirstErr())
 	}
-	check(t, cl.EndTransaction(t.Context(), kgo.TryCommit))
+	assert.NoError(t, cl.EndTransaction(t.Context(), kgo.TryCommit))
 	return b, cl
 }
 
@@ -58,12 +52,12 @@ func TestGroupCommitsBehindTheMarker(t *testing.T) {
 	for reset, want := range map[string]string{"earliest": "abc", "by_duration:PT90M": "c"} {
 		p := client.Properties{"bootstrap.servers": b.Addr(), "group.id": reset, "auto.offset.reset": reset, "auto.commit.interval.ms": "0"}
 		opts, positions, err := p.ConsumerOptions(io.Discard)
-		check(t, err)
+		assert.NoError(t, err)
 		cl := newClient(t, append(opts, kgo.ConsumeTopics("orders"))...)
 		got := ""
 		for at, _ := positions.Held(); at["orders"][0] < 4; at, _ = positions.Held() {
 			fetches := cl.PollFetches(ctx)
-			check(t, fetches.Err())
+			assert.NoError(t, fetches.Err())
 			fetches.EachRecord(func(r *kgo.Record) {
 				if positions.Read(r) {
 					got += string(r.Value)
@@ -89,8 +83,8 @@ func TestStartOffsets(t *testing.T) {
 	b := brokertest.Start(t)
 	b.Topic("orders", 1)
 	cl := newClient(t, kgo.SeedBrokers(b.Addr()), kgo.DefaultProduceTopic("orders"), kgo.TransactionalID("till"))
-	check(t, cl.BeginTransaction())
-	check(t, cl.ProduceSync(t.Context(), kgo.StringRecord("a"), kgo.StringRecord("b")).FirstErr())
+	assert.NoError(t, cl.BeginTransaction())
+	assert.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("a"), kgo.StringRecord("b")).FirstErr())
 	for name, c := range map[string]struct {
 		start client.Start
 		want  int64
@@ -104,8 +98,8 @@ func TestStartOffsets(t *testing.T) {
 		}
 	}
 
-	check(t, client.AwaitCoordinators(t.Context(), cl, client.TransactionCoordinator, "till"))
-	check(t, client.FenceProducer(t.Context(), newClient(t, kgo.SeedBrokers(b.Addr())), "till"))
+	assert.NoError(t, client.AwaitCoordinators(t.Context(), cl, client.TransactionCoordinator, "till"))
+	assert.NoError(t, client.FenceProducer(t.Context(), newClient(t, kgo.SeedBrokers(b.Addr())), "till"))
 	if err := cl.EndTransaction(t.Context(), kgo.TryCommit); err == nil {
 		t.Error("a fenced producer has committed")
 	}
@@ -117,11 +111,11 @@ func TestSenderKeepsLargeRecordsInOrder(t *testing.T) {
 	b.Topic("t", 1)
 	p := client.Properties{"bootstrap.servers": b.Addr(), "batch.size": "1000", "max.request.size": "50000", "linger.ms": "20"}
 	opts, err := p.ProducerOptions(io.Discard, 0)
-	check(t, err)
+	assert.NoError(t, err)
 	sender, err := client.NewSender(opts, p.SenderLimits())
-	check(t, err)
+	assert.NoError(t, err)
 	defer sender.Close()
-	check(t, client.AwaitBroker(ctx, sender, time.Minute))
+	assert.NoError(t, client.AwaitBroker(ctx, sender, time.Minute))
 	sizes := []int{1, 20_000, 2, 60_000, 3}
 	results := make(chan string, len(sizes))
 	for _, size := range sizes {
@@ -133,7 +127,7 @@ func TestSenderKeepsLargeRecordsInOrder(t *testing.T) {
 			}
 		})
 	}
-	check(t, sender.Flush(ctx))
+	assert.NoError(t, sender.Flush(ctx))
 	var got []string
 	for range sizes {
 		got = append(got, <-results)
@@ -148,23 +142,23 @@ func TestShareConsumerBeginsAtTheAlteredOffset(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	b, admin := ordersTopic(t)
-	check(t, client.AlterShareOffsets(ctx, admin, "share", map[client.TopicPartition]int64{{Topic: "orders"}: 2}))
+	assert.NoError(t, client.AlterShareOffsets(ctx, admin, "share", map[client.TopicPartition]int64{{Topic: "orders"}: 2}))
 	p := client.Properties{
 		"bootstrap.servers": b.Addr(), "group.id": "share", "max.poll.records": "5", "share.acquire.mode": "record_limit",
 	}
 	consumer, err := p.ShareConsumer(io.Discard, "orders", client.NoPrefetch())
-	check(t, err)
+	assert.NoError(t, err)
 	defer consumer.Close()
 	var records []*kgo.Record
 	for len(records) == 0 {
 		records, err = consumer.Poll(ctx, time.Second, 0)
-		check(t, err)
+		assert.NoError(t, err)
 	}
 	if len(records) != 1 || string(records[0].Value) != "c" {
 		t.Errorf("%d records from offset %d, want only c at 2", len(records), records[0].Offset)
 	}
 	records[0].Ack(kgo.AckAccept)
-	check(t, consumer.Flush(ctx))
+	assert.NoError(t, consumer.Flush(ctx))
 }
 
 func TestACLsAndPasswords(t *testing.T) {
@@ -177,7 +171,7 @@ func TestACLsAndPasswords(t *testing.T) {
 	}
 	write := read
 	write.Operation = kmsg.ACLOperationWrite
-	check(t, client.CreateACLs(ctx, admin, []client.ACL{write, read}))
+	assert.NoError(t, client.CreateACLs(ctx, admin, []client.ACL{write, read}))
 	got, err := client.DescribeACLs(ctx, admin, client.ACLFilter{Principal: &read.Principal})
 	slices.SortFunc(got, client.CompareACLs)
 	if want := []client.ACL{read, write}; !slices.Equal(got, want) {
@@ -188,7 +182,7 @@ func TestACLsAndPasswords(t *testing.T) {
 	}
 
 	mechanism, _ := client.ScramMechanism("SCRAM-SHA-256")
-	check(t, mechanism.SetPassword(ctx, admin, "ann", "secret", client.MinScramIterations))
+	assert.NoError(t, mechanism.SetPassword(ctx, admin, "ann", "secret", client.MinScramIterations))
 	if err := mechanism.SetPassword(ctx, admin, "ann", "secret", 1); !errors.Is(err, kerr.UnacceptableCredential) {
 		t.Errorf("one iteration: error %v, want %v", err, kerr.UnacceptableCredential)
 	}

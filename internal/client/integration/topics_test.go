@@ -14,21 +14,22 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/client/topics"
+	"gregor/internal/testing/assert"
 )
 
 func connect(t *testing.T, b *brokertest.Broker, more ...kgo.Opt) *kgo.Client {
 	cl, err := kgo.NewClient(append(more, kgo.SeedBrokers(b.Addr()), kgo.RecordPartitioner(topics.Partitioner{}))...)
-	check(t, err)
+	assert.NoError(t, err)
 	t.Cleanup(cl.Close)
 	return cl
 }
 
 func TestEnsureKeepsAnExistingTopic(t *testing.T) {
 	ctx, cl := t.Context(), connect(t, brokertest.Start(t))
-	check(t, topics.Ensure(ctx, cl, topics.Spec{
+	assert.NoError(t, topics.Ensure(ctx, cl, topics.Spec{
 		Name: "t", Partitions: 2, Replicas: -1, Settings: map[string]string{"retention.ms": "7000"},
 	}))
-	check(t, topics.Ensure(ctx, cl, topics.Spec{Name: "t", Partitions: 5, Replicas: -1}))
+	assert.NoError(t, topics.Ensure(ctx, cl, topics.Spec{Name: "t", Partitions: 5, Replicas: -1}))
 	if described, err := topics.Describe(ctx, cl, "t", false); len(described.Partitions) != 2 {
 		t.Errorf("%d partitions (%v), want 2", len(described.Partitions), err)
 	}
@@ -47,14 +48,14 @@ func TestScanEndsBehindAbortedRecords(t *testing.T) {
 	b.Topic("t", 2)
 	cl, transactional := connect(t, b), connect(t, b, kgo.TransactionalID("id"))
 	write := func(cl *kgo.Client, partition int32, value string) {
-		check(t, topics.Produce(ctx, cl, []*kgo.Record{{Topic: "t", Partition: partition, Value: []byte(value)}}))
+		assert.NoError(t, topics.Produce(ctx, cl, []*kgo.Record{{Topic: "t", Partition: partition, Value: []byte(value)}}))
 	}
 	next := map[int32]int64{}
 	type scanner = func(context.Context, *kgo.Client, string, map[int32]int64, func([]*kgo.Record) error) error
 	expect := func(name string, scan scanner, want ...string) {
 		t.Helper()
 		var got []string
-		check(t, scan(ctx, cl, "t", next, func(records []*kgo.Record) error {
+		assert.NoError(t, scan(ctx, cl, "t", next, func(records []*kgo.Record) error {
 			for _, r := range records {
 				got = append(got, string(r.Value))
 			}
@@ -66,14 +67,14 @@ func TestScanEndsBehindAbortedRecords(t *testing.T) {
 	}
 	write(cl, 1, "b")
 	write(cl, 0, "a")
-	check(t, transactional.BeginTransaction())
+	assert.NoError(t, transactional.BeginTransaction())
 	write(transactional, 0, "aborted")
 	write(cl, 0, "c")
 	b.Fail(kmsg.Fetch, kerr.NotLeaderForPartition, 2)
 	expect("the records before the open transaction", topics.ScanStable, "a", "b")
 
 	write(transactional, 1, "aborted")
-	check(t, transactional.EndTransaction(ctx, kgo.TryAbort))
+	assert.NoError(t, transactional.EndTransaction(ctx, kgo.TryAbort))
 	expect("the rest", topics.Scan, "c")
 
 	next[0] = 99

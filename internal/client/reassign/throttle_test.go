@@ -11,17 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
+	"gregor/internal/testing/assert"
 )
 
 func orders(partition int32) client.TopicPartition {
 	return client.TopicPartition{Topic: "orders", Partition: partition}
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // recorder accepts all changes of settings, and notes them.
@@ -71,7 +65,7 @@ func TestThrottles(t *testing.T) {
 		},
 	} {
 		var r recorder
-		check(t, c.change(r.send))
+		assert.NoError(t, c.change(r.send))
 		if !slices.Equal(r.changes, c.want) {
 			t.Errorf("%s: changes %q, want %q", c.name, r.changes, c.want)
 		}

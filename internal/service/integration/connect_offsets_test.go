@@ -16,6 +16,7 @@ import (
 	"gregor/connect"
 	"gregor/internal/client/topics"
 	"gregor/internal/service/connect/offsets"
+	"gregor/internal/testing/assert"
 )
 
 // loggingStore has fixed entries, and logs writes.
@@ -40,7 +41,7 @@ func entry(file, value string) offsets.Entry {
 func expectPositions(t *testing.T, store offsets.Store, want string) *offsets.View {
 	t.Helper()
 	v, err := offsets.Load(t.Context(), store, "logs")
-	check(t, err)
+	assert.NoError(t, err)
 	positions, err := v.Positions()
 	if got := fmt.Sprint(positions); got != want || err != nil {
 		t.Errorf("positions = %s, %v; want %s", got, err, want)
@@ -85,7 +86,7 @@ func TestFailedCommitChangesNothing(t *testing.T) {
 	store := loggingStore{entries: []offsets.Entry{entry("a", `{"at":1}`)}, log: new([]string), err: errors.New("down")}
 	v := expectPositions(t, store, "[{map[file:a] map[at:1]}]")
 	changes, partition := offsets.Changes{}, map[string]any{"file": "a"}
-	check(t, v.Stage(changes, connect.Position{Partition: partition, Offset: map[string]any{"at": 2}}))
+	assert.NoError(t, v.Stage(changes, connect.Position{Partition: partition, Offset: map[string]any{"at": 2}}))
 	commitErr := v.Commit(t.Context(), changes)
 	if offset, err := v.Offset(partition); commitErr == nil || err != nil || offset["at"] != int64(1) {
 		t.Errorf("offset = %v, %v after the error %v; want 1 after an error", offset, err, commitErr)
@@ -95,20 +96,20 @@ func TestFailedCommitChangesNothing(t *testing.T) {
 func TestTopicStore(t *testing.T) {
 	b := brokertest.Start(t)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.RecordPartitioner(topics.Partitioner{}))
-	check(t, err)
+	assert.NoError(t, err)
 	defer cl.Close()
 	spec := topics.Spec{Name: "offsets", Partitions: 3, Replicas: 1, Settings: map[string]string{"cleanup.policy": "compact"}}
 	store := offsets.NewTopic(spec, cl, cl, cl)
 	expectPositions(t, store, "[]")
 	other := offsets.Entry{Key: []byte(`["other",{}]`), Value: []byte("{}")}
-	check(t, store.Write(t.Context(), []offsets.Entry{entry("a", `{"at":1}`), entry("b", `{"at":2}`), entry("a", `{"at":3}`), other}))
+	assert.NoError(t, store.Write(t.Context(), []offsets.Entry{entry("a", `{"at":1}`), entry("b", `{"at":2}`), entry("a", `{"at":3}`), other}))
 	v := expectPositions(t, store, "[{map[file:a] map[at:3]} {map[file:b] map[at:2]}]")
 
 	changes := offsets.Changes{}
 	for _, p := range slices.DeleteFunc(v.Deletions(), func(p connect.Position) bool { return p.Partition["file"] == "b" }) {
-		check(t, v.Stage(changes, p))
+		assert.NoError(t, v.Stage(changes, p))
 	}
-	check(t, v.Commit(t.Context(), changes))
+	assert.NoError(t, v.Commit(t.Context(), changes))
 	expectPositions(t, store, "[{map[file:b] map[at:2]}]")
 
 	b.Topic("expiring", 1, "cleanup.policy=delete")

@@ -16,6 +16,7 @@ import (
 	"gregor/internal/service"
 	"gregor/internal/service/gateway"
 	"gregor/internal/service/registry/registrytest"
+	"gregor/internal/testing/assert"
 )
 
 const view = "POST /events/view"
@@ -45,7 +46,7 @@ func TestEvents(t *testing.T) {
 	c.want(view, utf16("[ {\"n\": [1,\r\n 2]}, {} ]"), 204)
 	c.with("Content-Encoding: gzip").want(view, gzipped("\uFEFF"+`{"\u005fcollector":{"id":"mine","ip":"forged"}}`+"\r\n\r\n"+`{"_collector":{"id":"b"},"n":3}`), 204)
 	_, err := gif.Decode(strings.NewReader(c.want("GET /events/view.gif?a=1&a=2&b=%22", "", 200)))
-	check(t, err)
+	assert.NoError(t, err)
 
 	c.with("Sec-GPC: 1").want(view, `{}`, 204)
 	c.with("Origin: https://shop.example.test").want(view, `{}`, 403)
@@ -97,7 +98,7 @@ func TestSlowSendersUseUpOnlyTheirShare(t *testing.T) {
 			t.Fatal("slow senders are not limited")
 		}
 		conn, err := net.Dial("tcp", strings.TrimPrefix(c.url, "http://"))
-		check(t, err)
+		assert.NoError(t, err)
 		defer conn.Close()
 		fmt.Fprint(conn, view+" HTTP/1.1\r\nHost: a\r\nContent-Length: 60000\r\n\r\n{")
 	}
@@ -111,7 +112,7 @@ func TestNoAcknowledgementWithoutStorage(t *testing.T) {
 	env, err := service.Standalone("gateway", map[string]string{
 		"listeners": "none", "gregor.events.listener": "127.0.0.1:0", "gregor.events.topics": "view", "gregor.events.producer.delivery.timeout.ms": "500",
 	}, map[string]string{"bootstrap.servers": b.Addr()}, nil)
-	check(t, err)
+	assert.NoError(t, err)
 	c := start(t, env, gateway.Start)
 	c.await("GET /events/view.gif?before", "", "GIF")
 	b.CutPower()
@@ -160,7 +161,7 @@ func TestBadSettingsAreNamed(t *testing.T) {
 		settings := map[string]string{"listeners": "127.0.0.1:0", "gregor.events.listener": "127.0.0.1:0", "gregor.events.topics": "a"}
 		settings[name] = value
 		env, err := service.Standalone("gateway", settings, map[string]string{"bootstrap.servers": "unused.invalid:1"}, nil)
-		check(t, err)
+		assert.NoError(t, err)
 		if _, err := gateway.Start(t.Context(), env); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", setting, err, want)
 		}

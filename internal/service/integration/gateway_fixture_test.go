@@ -20,6 +20,7 @@ import (
 	"gregor/internal/service"
 	"gregor/internal/service/gateway/events"
 	"gregor/internal/service/gateway/proxy"
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 )
 
@@ -50,11 +51,11 @@ type caller struct {
 func start(t *testing.T, env *service.Env, service service.Start) caller {
 	t.Helper()
 	r, err := service(t.Context(), env)
-	check(t, err)
+	assert.NoError(t, err)
 	c := caller{t: t, url: r.URLs[0], client: &http.Client{Transport: &http.Transport{}, Timeout: testTimeout}}
 	t.Cleanup(func() {
 		c.client.CloseIdleConnections()
-		check(t, r.Stop(context.Background()))
+		assert.NoError(t, r.Stop(context.Background()))
 	})
 	return c
 }
@@ -73,13 +74,6 @@ func startCollector(t *testing.T, b *brokertest.Broker) caller {
 	return start(t, beside(t, b, "events"), events.Start)
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func (c caller) with(headers ...string) caller {
 	c.headers = append(headers, c.headers...)
 	return c
@@ -94,14 +88,14 @@ func (c caller) open(request string, body io.Reader) *http.Response {
 	c.t.Helper()
 	method, path, _ := strings.Cut(request, " ")
 	r, err := http.NewRequestWithContext(c.t.Context(), method, c.url+path, body)
-	check(c.t, err)
+	assert.NoError(c.t, err)
 	for _, h := range c.headers {
 		name, value, _ := strings.Cut(h, ": ")
 		r.Header.Add(name, value)
 	}
 	r.Header.Set("Content-Type", cmp.Or(r.Header.Get("Content-Type"), "application/json"))
 	resp, err := c.client.Do(r)
-	check(c.t, err)
+	assert.NoError(c.t, err)
 	return resp
 }
 
@@ -110,7 +104,7 @@ func (c caller) do(request, body string) (int, string) {
 	resp := c.open(request, strings.NewReader(body))
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
-	check(c.t, err)
+	assert.NoError(c.t, err)
 	return resp.StatusCode, string(text)
 }
 
@@ -151,15 +145,15 @@ func stored(t *testing.T, b *brokertest.Broker, topic string) (records []string)
 	t.Helper()
 	start := map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().At(0)}}
 	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.ConsumePartitions(start))
-	check(t, err)
+	assert.NoError(t, err)
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	ends, err := kadm.NewClient(cl).ListEndOffsets(ctx, topic)
-	check(t, err)
+	assert.NoError(t, err)
 	for int64(len(records)) < ends[topic][0].Offset {
 		fetches := cl.PollFetches(ctx)
-		check(t, fetches.Err())
+		assert.NoError(t, fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) { records = append(records, string(r.Key)+"="+string(r.Value)) })
 	}
 	return records

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker/brokertest"
+	"gregor/internal/testing/assert"
 )
 
 func TestConsumerGroupsOfBothProtocols(t *testing.T) {
@@ -25,19 +26,19 @@ func TestConsumerGroupsOfBothProtocols(t *testing.T) {
 			kgo.SeedBrokers(b.Addr()), kgo.ClientID("reader"), kgo.ConsumerGroup(group), kgo.ConsumeTopics("t"),
 			kgo.DisableAutoCommit(), kgo.Balancers(kgo.RangeBalancer()),
 		)...)
-		check(t, err)
+		assert.NoError(t, err)
 		t.Cleanup(cl.Close)
 		ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 		defer cancel()
 		fetches := cl.PollRecords(ctx, 1)
-		check(t, fetches.Err())
-		check(t, cl.CommitRecords(ctx, fetches.Records()...))
+		assert.NoError(t, fetches.Err())
+		assert.NoError(t, cl.CommitRecords(ctx, fetches.Records()...))
 		return cl
 	}
 	members := map[string]*kgo.Client{"classic": join("classic"), "modern": join("modern", kgo.ServerSideBalancer())}
 	var offsets kadm.Offsets
 	offsets.AddOffset("t", 0, 3, -1)
-	check(t, kadm.NewClient(members["classic"]).CommitAllOffsets(t.Context(), "simple", offsets))
+	assert.NoError(t, kadm.NewClient(members["classic"]).CommitAllOffsets(t.Context(), "simple", offsets))
 
 	const groups = "GET " + cluster + "/consumer-groups"
 	c.want(groups, "", 200,

@@ -20,6 +20,7 @@ import (
 	"gregor/broker/brokertest"
 	"gregor/internal/service/gateway/proxy"
 	"gregor/internal/service/registry/registrytest"
+	"gregor/internal/testing/assert"
 )
 
 func text(s string) string { return fmt.Sprintf(`{"value":{"type":"STRING","data":%q}}`, s) }
@@ -161,7 +162,7 @@ func TestStreamsKeepOrderAndEndWithTheServer(t *testing.T) {
 	b.Topic("t", 1)
 	c := startProxy(t, b)
 	running, err := proxy.Start(t.Context(), beside(t, b, "gateway"))
-	check(t, err)
+	assert.NoError(t, err)
 	c.url = running.URLs[0]
 	b.Fail(kmsg.Produce, kerr.NotEnoughReplicas, 1)
 
@@ -190,7 +191,7 @@ func TestStreamsKeepOrderAndEndWithTheServer(t *testing.T) {
 	if !strings.HasPrefix(seen, `id: 2999data: {"topic":"t","key":null,"value":"2999\n"`) {
 		t.Errorf("events: %.300s", seen)
 	}
-	check(t, running.Stop(t.Context()))
+	assert.NoError(t, running.Stop(t.Context()))
 	if !reports.Scan() || !strings.Contains(reports.Text(), "error_code") {
 		t.Errorf("after the stop: %q, %v", reports.Text(), reports.Err())
 	}
@@ -264,7 +265,7 @@ func TestRebalancesLoseNoRecord(t *testing.T) {
 	seen := map[int]bool{}
 	read := func(name string) {
 		var records []struct{ Value int }
-		check(t, json.Unmarshal([]byte(c.await("GET /consumers/g/instances/"+name+"/records?max_bytes=30", "", "value")), &records))
+		assert.NoError(t, json.Unmarshal([]byte(c.await("GET /consumers/g/instances/"+name+"/records?max_bytes=30", "", "value")), &records))
 		for _, r := range records {
 			seen[r.Value] = true
 		}

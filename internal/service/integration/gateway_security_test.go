@@ -24,6 +24,7 @@ import (
 	"gregor/internal/security/sasl/oauth/oauthtest"
 	"gregor/internal/service"
 	"gregor/internal/service/gateway"
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/freeport"
 )
 
@@ -43,12 +44,12 @@ func TestSecureServer(t *testing.T) {
 	setPassword := func(user, password string) {
 		credential := kadm.UpsertSCRAM{User: user, Mechanism: kadm.ScramSha512, Iterations: 4096, Password: password}
 		_, err := users.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{credential})
-		check(t, err)
+		assert.NoError(t, err)
 	}
 	setPassword("ann", "first")
 	setPassword("bob", "b")
 	_, err := users.CreateACLs(t.Context(), kadm.NewACLs().Allow("User:bob").Clusters().Operations(kadm.OpAlter))
-	check(t, err)
+	assert.NoError(t, err)
 	c, collector := startProxy(t, b), startCollector(t, b)
 	ann, bob := c.as("ann", "first"), c.as("bob", "b")
 	c.want("GET /topics", "", 401, "40101")
@@ -92,7 +93,7 @@ func startNodes(t *testing.T, settings []string) (nodes []*node.Node) {
 	for i := range addrs {
 		var err error
 		addrs[i], err = freeport.Addr()
-		check(t, err)
+		assert.NoError(t, err)
 	}
 	started := make(chan error, 3)
 	for i := range 3 {
@@ -102,13 +103,13 @@ func startNodes(t *testing.T, settings []string) (nodes []*node.Node) {
 			fmt.Sprintf("controller.quorum.voters=1@%s,2@%s,3@%s", addrs[0], addrs[1], addrs[2]), "log.dirs=/data", "gregor.http.listener=none",
 			"offsets.topic.num.partitions=1",
 		}, settings...)})
-		check(t, err)
+		assert.NoError(t, err)
 		n := node.New(node.Config{Settings: s, FS: vfs.NewMem()})
 		nodes = append(nodes, n)
 		go func() { started <- n.Start(t.Context()) }()
 	}
 	for range nodes {
-		check(t, <-started)
+		assert.NoError(t, <-started)
 	}
 	for _, n := range nodes {
 		t.Cleanup(n.Kill)
@@ -124,10 +125,10 @@ func TestThreeNodes(t *testing.T) {
 	nodes := startNodes(t, append(saslSettings(issuer), "gateway.listeners=https://127.0.0.1:0", "gateway.ssl.client.auth=requested",
 		"gateway.ssl.keystore.location="+keys, "gateway.ssl.truststore.location="+trust, "gateway.ssl.principal.mapping.rules=RULE:^.*CN=([a-z]+).*$/$1/"))
 	pem, err := os.ReadFile(trust)
-	check(t, err)
+	assert.NoError(t, err)
 	cert, key := authority.Issue(t, "ann")
 	pair, err := tls.X509KeyPair([]byte(cert), []byte(key))
-	check(t, err)
+	assert.NoError(t, err)
 	var ann []caller
 	for _, b := range nodes {
 		c, config := startProxy(t, b), &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{pair}}
@@ -179,7 +180,7 @@ func TestApartPassesCredentialsOn(t *testing.T) {
 		"bootstrap.servers": b.Addr(), "security.protocol": "SASL_PLAINTEXT",
 		"sasl.mechanism": "PLAIN", "sasl.jaas.config": plainLogin + ";",
 	}, nil)
-	check(t, err)
+	assert.NoError(t, err)
 	c := start(t, env, gateway.Start)
 	c.want("GET /topics", "", 401)
 	c.as("ann", "wrong").want("GET /topics", "", 401)
@@ -193,7 +194,7 @@ func TestApartPassesCredentialsOn(t *testing.T) {
 
 	for _, with := range []service.Credentials{{User: "ann", Password: "a"}, {User: "ann", TLS: &tls.ConnectionState{}}} {
 		p, err := env.Login(t.Context(), with)
-		check(t, err)
+		assert.NoError(t, err)
 		writes, err1 := env.May(t.Context(), p, acl.Topic, acl.Write, "t")
 		reads, err2 := env.May(t.Context(), p, acl.Group, acl.Read, "g")
 		alters, err3 := env.May(t.Context(), p, acl.Cluster, acl.Alter, acl.ClusterName)

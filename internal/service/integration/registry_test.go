@@ -23,14 +23,8 @@ import (
 	"gregor/internal/service"
 	"gregor/internal/service/registry"
 	"gregor/internal/service/registry/store"
+	"gregor/internal/testing/assert"
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 func envOf(b *brokertest.Broker) *service.Env {
 	return service.NewSet(b.Services(), nil).Env("registry")
@@ -42,7 +36,7 @@ func startRegistry(t *testing.T, env *service.Env, settings ...string) (address 
 	for pair := range slices.Chunk(settings, 2) {
 		env.Settings[pair[0]] = pair[1]
 	}
-	running := must(registry.Start(t.Context(), env))
+	running := assert.Must(registry.Start(t.Context(), env))
 	stop = sync.OnceFunc(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond) // do not wait for unused connections
 		defer cancel()
@@ -53,7 +47,7 @@ func startRegistry(t *testing.T, env *service.Env, settings ...string) (address 
 }
 
 func connectRegistry(address string) *registryclient.Client {
-	return must(registryclient.New(registryclient.Config{URLs: []string{address}}))
+	return assert.Must(registryclient.New(registryclient.Config{URLs: []string{address}}))
 }
 
 func fixed(size int) schema.Source {
@@ -65,20 +59,20 @@ func TestForwardingAndTakeover(t *testing.T) {
 	b, ctx := brokertest.Start(t), t.Context()
 	standalone := func() *service.Env {
 		settings := service.Settings{"kafkastore.bootstrap.servers": "PLAINTEXT://" + b.Addr()}
-		return must(service.Standalone("registry", nil, registry.ClientProperties(settings), nil))
+		return assert.Must(service.Standalone("registry", nil, registry.ClientProperties(settings), nil))
 	}
 	follower, _ := startRegistry(t, standalone(), "leader.eligibility", "false")
 	for id := 1; id <= 3; id++ {
 		_, stop := startRegistry(t, standalone())
-		if got := must(connectRegistry(follower).Register(ctx, fmt.Sprint("s", id), fixed(id), false)); got.ID != id {
+		if got := assert.Must(connectRegistry(follower).Register(ctx, fmt.Sprint("s", id), fixed(id), false)); got.ID != id {
 			t.Errorf("id %d, want %d", got.ID, id)
 		}
-		if got := must(connectRegistry(follower).ByID(ctx, id)); got.Text != fixed(id).Text {
+		if got := assert.Must(connectRegistry(follower).ByID(ctx, id)); got.Text != fixed(id).Text {
 			t.Errorf("schema %d is %s", id, got.Text)
 		}
 		stop()
 	}
-	must(connectRegistry(follower).Register(ctx, "s1", fixed(1), false)) // needs no writer
+	assert.Must(connectRegistry(follower).Register(ctx, "s1", fixed(1), false)) // needs no writer
 }
 
 // A second producer acts as a writer that has not yet noticed that it was replaced.
@@ -86,13 +80,13 @@ func TestWritersFenceEachOther(t *testing.T) {
 	t.Parallel()
 	b, ctx := brokertest.Start(t), t.Context()
 	address, _ := startRegistry(t, envOf(b))
-	must(connectRegistry(address).Register(ctx, "a", fixed(1), false))
-	other := must(kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.TransactionalID("schema-registry"),
+	assert.Must(connectRegistry(address).Register(ctx, "a", fixed(1), false))
+	other := assert.Must(kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.TransactionalID("schema-registry"),
 		kgo.DefaultProduceTopic(store.DefaultTopic)))
 	defer other.Close()
 	record := kgo.KeyStringRecord(`{"keytype":"SCHEMA","subject":"zombie","version":1,"magic":1}`, `{"id":2,"schema":"\"int\""}`)
-	must(0, cmp.Or(other.BeginTransaction(), other.ProduceSync(ctx, record).FirstErr()))
-	if got := must(connectRegistry(address).Register(ctx, "b", fixed(2), false)); got.ID != 2 {
+	assert.Must(0, cmp.Or(other.BeginTransaction(), other.ProduceSync(ctx, record).FirstErr()))
+	if got := assert.Must(connectRegistry(address).Register(ctx, "b", fixed(2), false)); got.ID != 2 {
 		t.Errorf("id %d, want 2", got.ID)
 	}
 	commit := other.EndTransaction(ctx, kgo.TryCommit)
@@ -115,16 +109,16 @@ func TestDeletedTopicStopsChangesButNotReads(t *testing.T) {
 	t.Parallel()
 	b, ctx := brokertest.Start(t), t.Context()
 	address, _ := startRegistry(t, envOf(b))
-	must(connectRegistry(address).Register(ctx, "a", fixed(1), false))
-	admin := must(kadm.NewOptClient(kgo.SeedBrokers(b.Addr())))
+	assert.Must(connectRegistry(address).Register(ctx, "a", fixed(1), false))
+	admin := assert.Must(kadm.NewOptClient(kgo.SeedBrokers(b.Addr())))
 	defer admin.Close()
-	must(admin.DeleteTopic(ctx, store.DefaultTopic))
+	assert.Must(admin.DeleteTopic(ctx, store.DefaultTopic))
 	for range 2 {
 		if _, err := connectRegistry(address).Register(ctx, "b", fixed(2), false); !strings.Contains(fmt.Sprint(err), "was deleted") {
 			t.Error(err)
 		}
 	}
-	must(connectRegistry(address).ByID(ctx, 1))
+	assert.Must(connectRegistry(address).ByID(ctx, 1))
 	if _, err := connectRegistry(address).ByID(ctx, 2); !registryclient.IsRetriable(err) {
 		t.Errorf("an unknown id: %v", err)
 	}
@@ -135,9 +129,9 @@ func TestLoginsAndACLsAreThoseOfTheCluster(t *testing.T) {
 	b, ctx := brokertest.Start(t, brokertest.Secure()), t.Context()
 	admin := kadm.NewClient(b.User("admin"))
 	ann := kadm.UpsertSCRAM{User: "ann", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: "secret"}
-	must(admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{ann}))
+	assert.Must(admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{ann}))
 	write := kadm.NewACLs().Allow("User:ann").Topics("orders").Operations(kadm.OpWrite).ResourcePatternType(kadm.ACLPatternLiteral)
-	must(admin.CreateACLs(ctx, write))
+	assert.Must(admin.CreateACLs(ctx, write))
 	startRegistry(t, envOf(b))
 	follower, _ := startRegistry(t, envOf(b), "leader.eligibility", "false")
 	for _, c := range [][3]string{
@@ -157,7 +151,7 @@ func TestBrokerChecksFollowTheTopicsSettings(t *testing.T) {
 	t.Parallel()
 	b, ctx := brokertest.Start(t), t.Context()
 	b.Topic("t", 1, "confluent.value.schema.validation=true")
-	producer := must(kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.DefaultProduceTopic("t")))
+	producer := assert.Must(kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.DefaultProduceTopic("t")))
 	defer producer.Close()
 	expect := func(value string, want error) {
 		t.Helper()
@@ -166,7 +160,7 @@ func TestBrokerChecksFollowTheTopicsSettings(t *testing.T) {
 		}
 	}
 	set := func(check string) {
-		must(kadm.NewClient(producer).AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "gregor.value.schema.check", Value: &check}}, "t"))
+		assert.Must(kadm.NewClient(producer).AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "gregor.value.schema.check", Value: &check}}, "t"))
 	}
 	const prefix = "\x00\x00\x00\x00\x01"
 	expect(prefix+"ab", kerr.InvalidRecord) // no checker
@@ -175,7 +169,7 @@ func TestBrokerChecksFollowTheTopicsSettings(t *testing.T) {
 	b.Services().SetSchemaChecker(checker)
 	expect(prefix+"ab", kerr.InvalidRecord) // no schemas topic
 	address, stop := startRegistry(t, envOf(b))
-	must(connectRegistry(address).Register(ctx, "t-value", fixed(2), false))
+	assert.Must(connectRegistry(address).Register(ctx, "t-value", fixed(2), false))
 	stop()
 	expect(prefix+"abc", nil)
 	set("payload")

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/testing/assert"
 	"gregor/streams/internal/plan"
 	"gregor/streams/internal/task"
 )
@@ -34,10 +35,10 @@ func TestConnectionsLeaveDescriptorsForState(t *testing.T) {
 	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
 	child.Env = append(os.Environ(), listenerChild+"=1")
 	in, err := child.StdinPipe()
-	must(t, err)
+	assert.NoError(t, err)
 	out, err := child.StdoutPipe()
-	must(t, err)
-	must(t, child.Start())
+	assert.NoError(t, err)
+	assert.NoError(t, child.Start())
 	t.Cleanup(func() { _ = child.Wait() }) // The end of the context has killed it.
 	lines := bufio.NewScanner(out)
 	lines.Scan()
@@ -50,7 +51,7 @@ func TestConnectionsLeaveDescriptorsForState(t *testing.T) {
 	if served == 0 || served >= descriptorLimit*3/4 {
 		t.Errorf("%d connections are served, want some, and less than three quarters of %d", served, descriptorLimit)
 	}
-	must(t, in.Close())
+	assert.NoError(t, in.Close())
 	lines.Scan()
 	if lines.Text() != "PASS" {
 		t.Errorf("the child says %q, want it to open files beside the connections", lines.Text())
@@ -60,9 +61,9 @@ func TestConnectionsLeaveDescriptorsForState(t *testing.T) {
 // connectAndAsk reports whether a new connection gets an answer, and leaves it open.
 func connectAndAsk(t *testing.T, addr string) bool {
 	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", addr)
-	must(t, err)
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	must(t, conn.SetDeadline(time.Now().Add(time.Minute)))
+	assert.NoError(t, conn.SetDeadline(time.Now().Add(time.Minute)))
 	_, _ = fmt.Fprint(conn, "GET /topology HTTP/1.1\r\nHost: test\r\n\r\n") // A closed connection shows when it is read.
 	status, err := bufio.NewReader(conn).ReadString('\n')
 	if os.IsTimeout(err) {
@@ -72,24 +73,17 @@ func connectAndAsk(t *testing.T, addr string) bool {
 }
 
 func serveWithFewDescriptors(t *testing.T) {
-	must(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: descriptorLimit, Max: descriptorLimit}))
+	assert.NoError(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: descriptorLimit, Max: descriptorLimit}))
 	in := &Instance{
 		config:  Config{Listen: "127.0.0.1:0", Log: slog.New(slog.DiscardHandler)},
 		program: &task.Program{Plan: &plan.Plan{App: "app"}},
 	}
-	must(t, in.listen(t.Context()))
+	assert.NoError(t, in.listen(t.Context()))
 	fmt.Println(in.config.Advertise)
 	bufio.NewScanner(os.Stdin).Scan()
 	for range descriptorLimit / 8 {
 		file, err := os.Open(os.DevNull)
-		must(t, err)
+		assert.NoError(t, err)
 		t.Cleanup(func() { _ = file.Close() })
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

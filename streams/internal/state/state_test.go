@@ -14,20 +14,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"gregor/internal/testing/assert"
 	"gregor/streams/internal/plan"
 )
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func openIn(t *testing.T, files vfs.FS) *DB {
 	t.Helper()
 	d, err := open("state", slog.New(slog.DiscardHandler), files)
-	check(t, err)
+	assert.NoError(t, err)
 	return d
 }
 
@@ -35,20 +29,20 @@ func openIn(t *testing.T, files vfs.FS) *DB {
 func write(t *testing.T, d *DB, partition int32) *Part {
 	t.Helper()
 	p, err := d.Part(&plan.Store{Name: "s"}, partition)
-	check(t, err)
+	assert.NoError(t, err)
 	b := d.Batch()
 	p.Offsets = map[int32]int64{0: p.Offsets[0] + 1}
 	b.Add(p).Set([]byte("k"), make([]byte, p.Offsets[0]))
-	check(t, b.Commit())
+	assert.NoError(t, b.Commit())
 	return p
 }
 
 func expect(t *testing.T, d *DB, partition int32, records int) {
 	t.Helper()
 	p, err := d.Part(&plan.Store{Name: "s"}, partition)
-	check(t, err)
+	assert.NoError(t, err)
 	value, err := p.Reader.Get([]byte("k"))
-	check(t, err)
+	assert.NoError(t, err)
 	if len(value) != records || p.Offsets[0] != int64(records) {
 		t.Errorf("partition %d has %d records and offset %d, want %d", partition, len(value), p.Offsets[0], records)
 	}
@@ -58,11 +52,11 @@ func TestCrashKeepsEntriesAndPositionTogether(t *testing.T) {
 	files := vfs.NewCrashableMem()
 	d := openIn(t, files)
 	write(t, d, 0)
-	check(t, d.Flush())
+	assert.NoError(t, d.Flush())
 	write(t, d, 0)
 	after := openIn(t, files.CrashClone(vfs.CrashCloneCfg{}))
 	expect(t, after, 0, 1)
-	check(t, errors.Join(d.Close(), after.Close()))
+	assert.NoError(t, errors.Join(d.Close(), after.Close()))
 }
 
 func TestSweepDeletesOnlyUnusedParts(t *testing.T) {
@@ -72,11 +66,11 @@ func TestSweepDeletesOnlyUnusedParts(t *testing.T) {
 	since := time.Now()
 	time.Sleep(time.Millisecond)
 	write(t, d, 2).Close()
-	check(t, d.Sweep(since))
+	assert.NoError(t, d.Sweep(since))
 	expect(t, d, 1, 0)
 	expect(t, d, 10, 1)
 	expect(t, d, 2, 1)
-	check(t, d.Close())
+	assert.NoError(t, d.Close())
 }
 
 func TestFullDisk(t *testing.T) {
@@ -89,7 +83,7 @@ func TestFullDisk(t *testing.T) {
 		return nil
 	})))
 	write(t, d, 0)
-	check(t, d.Flush())
+	assert.NoError(t, d.Flush())
 	full.Store(true)
 	write(t, d, 0)
 	for _, err := range []error{d.Flush(), d.Close()} {
@@ -99,5 +93,5 @@ func TestFullDisk(t *testing.T) {
 	}
 	d = openIn(t, files.CrashClone(vfs.CrashCloneCfg{}))
 	expect(t, d, 0, 1)
-	check(t, d.Close())
+	assert.NoError(t, d.Close())
 }

@@ -20,16 +20,10 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/protocol/fields"
+	"gregor/internal/testing/assert"
 )
 
 type object = map[string]any
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // file returns the file of some values of one schema, which may be nil.
 func file(t *testing.T, f Format, schema *connect.Schema, values ...any) []byte {
@@ -39,13 +33,13 @@ func file(t *testing.T, f Format, schema *connect.Schema, values ...any) []byte 
 	for _, v := range values {
 		var err error
 		spool, encoder, err = f.Spool(spool, "t", connect.Data{Schema: schema, Value: v})
-		check(t, err)
+		assert.NoError(t, err)
 	}
 	if encoder == nil {
 		return spool
 	}
 	var out bytes.Buffer
-	check(t, encoder.Encode(t.Context(), &out, bytes.NewReader(spool)))
+	assert.NoError(t, encoder.Encode(t.Context(), &out, bytes.NewReader(spool)))
 	return out.Bytes()
 }
 
@@ -64,9 +58,9 @@ func decompress(t *testing.T, codec string, data []byte) []byte {
 		data, err = snappy.Decode(nil, data[:len(data)-4]) // Avro appends a checksum.
 		reader = bytes.NewReader(data)
 	}
-	check(t, err)
+	assert.NoError(t, err)
 	data, err = io.ReadAll(reader)
-	check(t, err)
+	assert.NoError(t, err)
 	return data
 }
 
@@ -112,7 +106,7 @@ func TestAvroContainer(t *testing.T) {
 // parquetRows returns the values of all rows, each as value/repetition level/definition level.
 func parquetRows(t *testing.T, data []byte) (schema, values string) {
 	f, err := parquet.OpenFile(bytes.NewReader(data), int64(len(data)))
-	check(t, err)
+	assert.NoError(t, err)
 	rows := make([]parquet.Row, f.NumRows())
 	reader := parquet.NewReader(f)
 	if n, err := reader.ReadRows(rows); n != len(rows) {
@@ -180,7 +174,7 @@ func TestParquetColumns(t *testing.T) {
 func bounds(t *testing.T, schema *connect.Schema, values ...any) (stated [][]byte) {
 	data := file(t, Parquet(ParquetOptions{RowGroupBytes: 1 << 20}), schema, values...)
 	f, err := parquet.OpenFile(bytes.NewReader(data), int64(len(data)))
-	check(t, err)
+	assert.NoError(t, err)
 	statistics := f.Metadata().RowGroups[0].Columns[0].MetaData.Statistics
 	stated = [][]byte{statistics.MinValue, statistics.MaxValue}
 	for _, index := range f.ColumnIndexes() {

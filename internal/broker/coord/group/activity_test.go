@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/testing/assert"
 )
 
 // lastRebalance describes the last rebalance of group g.
@@ -34,23 +36,23 @@ func TestClassicRebalancesAreExplained(t *testing.T) {
 	r := newRig(t)
 	ids := r.stable("g", 2) // with assignments that cannot be decoded
 	a, b := ids[0], ids[1]
-	want(t, "start", r.lastRebalance(), a+" joined, "+b+" joined; classic 7s []")
+	assert.Equal(t, "start", r.lastRebalance(), a+" joined, "+b+" joined; classic 7s []")
 
 	r.join("g", a)
 	r.pass(time.Second)
 	r.join("g", b)
-	want(t, "before the sync", r.lastRebalance(), a+" subscription; running")
+	assert.Equal(t, "before the sync", r.lastRebalance(), a+" subscription; running")
 	r.sync("g", a, 2, map[string]string{a: orders(0, 1), b: orders(2)})
 	r.sync("g", b, 2, nil)
-	want(t, "after it", r.lastRebalance(), a+" subscription; classic 1s [orders-0, orders-1, orders-2]")
+	assert.Equal(t, "after it", r.lastRebalance(), a+" subscription; classic 1s [orders-0, orders-1, orders-2]")
 
 	r.leave("g", kmsg.LeaveGroupRequestMember{MemberID: b})
 	r.join("g", a)
 	r.sync("g", a, 3, map[string]string{a: orders(0, 1, 2)})
-	want(t, "one left", r.lastRebalance(), b+" left; classic 0s [orders-2]")
+	assert.Equal(t, "one left", r.lastRebalance(), b+" left; classic 0s [orders-2]")
 
 	r.pass(time.Minute)
-	want(t, "the other is silent", r.lastRebalance(), a+" expired; classic 0s []")
+	assert.Equal(t, "the other is silent", r.lastRebalance(), a+" expired; classic 0s []")
 }
 
 func TestConsumerRebalancesAreExplained(t *testing.T) {
@@ -59,17 +61,17 @@ func TestConsumerRebalancesAreExplained(t *testing.T) {
 	r.setTopics("orders 2")
 	one, two := r.beater("g", "one", "orders"), r.beater("g", "two", "orders")
 	one.beat()
-	want(t, "start", r.lastRebalance(), "one joined; consumer 0s [orders-0, orders-1]")
+	assert.Equal(t, "start", r.lastRebalance(), "one joined; consumer 0s [orders-0, orders-1]")
 	r.pass(time.Second)
 	two.beat()
 	r.pass(2 * time.Second)
 	one.beat()
 	one.beat()
-	want(t, "revoked", r.lastRebalance(), "two joined; running")
+	assert.Equal(t, "revoked", r.lastRebalance(), "two joined; running")
 	two.beat()
-	want(t, "assigned", r.lastRebalance(), "two joined; consumer 2s [orders-1]")
+	assert.Equal(t, "assigned", r.lastRebalance(), "two joined; consumer 2s [orders-1]")
 	r.pass(time.Minute)
-	want(t, "silence", r.lastRebalance(), "one expired, two expired; consumer 0s []")
+	assert.Equal(t, "silence", r.lastRebalance(), "one expired, two expired; consumer 0s []")
 }
 
 func TestRepeatedCommitIsNoProgress(t *testing.T) {
@@ -83,6 +85,6 @@ func TestRepeatedCommitIsNoProgress(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.pass(time.Minute)
-		want(t, "idle", r.s.Activity(r.now, "g").Idle("orders", 0), step.idle)
+		assert.Equal(t, "idle", r.s.Activity(r.now, "g").Idle("orders", 0), step.idle)
 	}
 }

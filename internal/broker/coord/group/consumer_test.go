@@ -17,6 +17,7 @@ import (
 	"gregor/internal/broker/coord/group/consumer"
 	"gregor/internal/broker/coord/group/record"
 	"gregor/internal/broker/meta"
+	"gregor/internal/testing/assert"
 )
 
 // topicID is the id of the test's topic with that name.
@@ -160,13 +161,6 @@ func (r *rig) settle(members ...*beater) {
 	}
 }
 
-func want[T comparable](t *testing.T, what string, got, want T) {
-	t.Helper()
-	if got != want {
-		t.Errorf("%s: %v, want %v", what, got, want)
-	}
-}
-
 func TestConsumerGroupRebalances(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -176,42 +170,42 @@ func TestConsumerGroupRebalances(t *testing.T) {
 	if one.err != nil {
 		t.Fatal(one.err)
 	}
-	want(t, "first epoch", a.MemberEpoch, 2)
-	want(t, "interval", a.HeartbeatIntervalMillis, 5000)
-	want(t, "one has", one.has(), "orders-0 orders-1 orders-2 orders-3")
-	want(t, "state", r.state("g"), "Stable")
+	assert.Equal(t, "first epoch", a.MemberEpoch, 2)
+	assert.Equal(t, "interval", a.HeartbeatIntervalMillis, 5000)
+	assert.Equal(t, "one has", one.has(), "orders-0 orders-1 orders-2 orders-3")
+	assert.Equal(t, "state", r.state("g"), "Stable")
 	if a := one.beat(); a.Assignment != nil {
 		t.Errorf("a heartbeat without a change has the assignment %v", a.Assignment)
 	}
 	r.pass(time.Second)
 	a = two.beat()
-	want(t, "epoch of two", a.MemberEpoch, 3)
-	want(t, "two has", two.has(), "")
-	want(t, "state", r.state("g"), "Reconciling")
+	assert.Equal(t, "epoch of two", a.MemberEpoch, 3)
+	assert.Equal(t, "two has", two.has(), "")
+	assert.Equal(t, "state", r.state("g"), "Reconciling")
 	a = one.beat()
-	want(t, "one must give back first", a.MemberEpoch, 2)
-	want(t, "one keeps", len(one.owned), 2)
+	assert.Equal(t, "one must give back first", a.MemberEpoch, 2)
+	assert.Equal(t, "one keeps", len(one.owned), 2)
 	two.beat()
-	want(t, "two still has", two.has(), "")
-	want(t, "one is done", one.beat().MemberEpoch, 3)
+	assert.Equal(t, "two still has", two.has(), "")
+	assert.Equal(t, "one is done", one.beat().MemberEpoch, 3)
 	two.beat()
-	want(t, "two has", len(two.owned), 2)
-	want(t, "state", r.state("g"), "Stable")
+	assert.Equal(t, "two has", len(two.owned), 2)
+	assert.Equal(t, "state", r.state("g"), "Stable")
 	two.epoch = -1
 	two.beat()
 	r.settle(one)
-	want(t, "one has", one.has(), "orders-0 orders-1 orders-2 orders-3")
+	assert.Equal(t, "one has", one.has(), "orders-0 orders-1 orders-2 orders-3")
 	r.setTopics("orders 5")
 	r.settle(one)
-	want(t, "with a new partition", len(one.owned), 5)
+	assert.Equal(t, "with a new partition", len(one.owned), 5)
 	r.pass(time.Minute)
-	want(t, "after the session", r.state("g"), "Empty")
+	assert.Equal(t, "after the session", r.state("g"), "Empty")
 	one.beat()
 	if !errors.Is(one.err, kerr.UnknownMemberID) {
 		t.Errorf("late heartbeat: %v", one.err)
 	}
 	one.beat()
-	want(t, "joined again", len(one.owned), 5)
+	assert.Equal(t, "joined again", len(one.owned), 5)
 }
 
 func TestConsumerGroupByPattern(t *testing.T) {
@@ -221,13 +215,13 @@ func TestConsumerGroupByPattern(t *testing.T) {
 	one := r.beater("g", "one")
 	one.pattern = kmsg.StringPtr("orders.*")
 	one.beat()
-	want(t, "before the resolution", one.has(), "")
+	assert.Equal(t, "before the resolution", one.has(), "")
 	r.settle(one)
-	want(t, "resolved", one.has(), "orders-0 orders.eu-0")
+	assert.Equal(t, "resolved", one.has(), "orders-0 orders.eu-0")
 	r.setTopics("orders 1", "orders.eu 1", "orders.us 1", "payments 1")
 	r.pass(11 * time.Second)
 	r.settle(one)
-	want(t, "with a new topic", one.has(), "orders-0 orders.eu-0 orders.us-0")
+	assert.Equal(t, "with a new topic", one.has(), "orders-0 orders.eu-0 orders.us-0")
 	one.beat(func(q *kmsg.ConsumerGroupHeartbeatRequest) { q.SubscribedTopicRegex = kmsg.StringPtr("(") })
 	if !errors.Is(one.err, kerr.InvalidRegularExpression) {
 		t.Errorf("invalid pattern: %v", one.err)
@@ -236,7 +230,7 @@ func TestConsumerGroupByPattern(t *testing.T) {
 		q.SubscribedTopicRegex, q.SubscribedTopicNames = new(string), []string{"payments"}
 	})
 	r.settle(one)
-	want(t, "by name", one.has(), "payments-0")
+	assert.Equal(t, "by name", one.has(), "payments-0")
 }
 
 func TestStaticConsumerGroupMember(t *testing.T) {
@@ -258,8 +252,8 @@ func TestStaticConsumerGroupMember(t *testing.T) {
 	one.beat()
 	epoch := r.s.group("g").Generation()
 	again.beat()
-	want(t, "the successor has", again.has(), had)
-	want(t, "epoch", r.s.group("g").Generation(), epoch)
+	assert.Equal(t, "the successor has", again.has(), had)
+	assert.Equal(t, "epoch", r.s.group("g").Generation(), epoch)
 	one.epoch = 3
 	one.beat()
 	if !errors.Is(one.err, kerr.FencedInstanceID) {
@@ -290,8 +284,8 @@ func TestConsumerGroupWithLostRecords(t *testing.T) {
 	r.s = fresh
 	r.carry(0, r.s.Loaded(r.now))
 	r.settle(one, two)
-	want(t, "owned partitions", len(one.owned)+len(two.owned), 4)
-	want(t, "state", r.state("g"), "Stable")
+	assert.Equal(t, "owned partitions", len(one.owned)+len(two.owned), 4)
+	assert.Equal(t, "state", r.state("g"), "Stable")
 }
 
 // A member commits with the epoch at which it got the partition, or a later one (KIP-1251).
@@ -362,7 +356,7 @@ func TestConsumerGroupOffsets(t *testing.T) {
 	two.beat()
 	x = r.call(func(coord.Ticket) coord.Result { return r.s.DeleteGroups([]string{"g"}) })
 	r.wantCode(r.answers[x].([]kmsg.DeleteGroupsResponseGroup)[0].ErrorCode, nil)
-	want(t, "after the deletion", len(r.s.groups), 0)
+	assert.Equal(t, "after the deletion", len(r.s.groups), 0)
 }
 
 // Without group.consumer.migration.policy no group with members changes its protocol.

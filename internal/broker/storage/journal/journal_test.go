@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/testing/assert"
 )
 
 const (
@@ -25,20 +26,13 @@ const (
 
 var testID = [16]byte{7}
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func create(t *testing.T, fsys vfs.FS, path string) *Journal {
 	t.Helper()
 	j, err := Create(fsys, path, testID)
-	must(t, err)
-	t.Cleanup(func() { must(t, j.Close()) })
-	must(t, j.Grow(fileBytes))
-	must(t, j.Grow(fileBytes))
+	assert.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, j.Close()) })
+	assert.NoError(t, j.Grow(fileBytes))
+	assert.NoError(t, j.Grow(fileBytes))
 	return j
 }
 
@@ -56,7 +50,7 @@ func write(t *testing.T, j *Journal, contents ...string) (next uint64) {
 	for _, c := range contents {
 		var err error
 		next, err = j.Write(commitOf(c))
-		must(t, err)
+		assert.NoError(t, err)
 	}
 	return next
 }
@@ -71,7 +65,7 @@ func wantReplay(t *testing.T, fsys vfs.FS, path, want, wantDamage string) {
 		got = append(got, string(e.Bytes[:1]))
 		return nil
 	})
-	must(t, err)
+	assert.NoError(t, err)
 	slices.Sort(got)
 	if entries, damage := strings.Join(got, ""), strings.Join(found.Damage, "; "); entries != want || damage != wantDamage {
 		t.Fatalf("replayed %q with damage %q, want %q with %q", entries, damage, want, wantDamage)
@@ -81,12 +75,12 @@ func wantReplay(t *testing.T, fsys vfs.FS, path, want, wantDamage string) {
 func flip(t *testing.T, fsys vfs.FS, name string, at int64) {
 	t.Helper()
 	f, err := fsys.OpenRW(filepath.Join(testPath, name))
-	must(t, err)
+	assert.NoError(t, err)
 	var b [1]byte
 	_, err = f.ReadAt(b[:], at)
-	must(t, err)
+	assert.NoError(t, err)
 	_, err = f.WriteAt([]byte{b[0] ^ 1}, at)
-	must(t, errors.Join(err, f.Close()))
+	assert.NoError(t, errors.Join(err, f.Close()))
 }
 
 func TestOnlyLiveCommitsAreReplayed(t *testing.T) {
@@ -100,7 +94,7 @@ func TestOnlyLiveCommitsAreReplayed(t *testing.T) {
 				t.Fatalf("a ninth commit in eight blocks: %v, want ErrFull", err)
 			}
 			wantReplay(t, fsys, path, "abcdefgh", "")
-			must(t, j.Retire(first))
+			assert.NoError(t, j.Retire(first))
 			write(t, j, "i")
 			wantReplay(t, fsys, path, "fghi", "")
 			create(t, fsys, path)
@@ -141,7 +135,7 @@ func TestMissingFilesAndUnreadableBlocksAreReported(t *testing.T) {
 	disk := vfs.NewFaulty(mem)
 	disk.Add(vfs.Rule{Ops: vfs.OpRead, Path: "commits.0", Times: 2, Err: syscall.EIO}) // the window, and its first block
 	wantReplay(t, disk, testPath, "bcde", "1 of 5 commits are damaged")
-	must(t, mem.Remove(testPath+"/commits.1"))
+	assert.NoError(t, mem.Remove(testPath+"/commits.1"))
 	wantReplay(t, mem, testPath, "abcd", "the file commits.1 is missing")
 }
 
@@ -149,7 +143,7 @@ func TestDamageToOneHeadRevivesNothing(t *testing.T) {
 	for copyIndex := range int64(headCopies) {
 		mem := vfs.NewMem()
 		j := create(t, mem, testPath)
-		must(t, j.Retire(write(t, j, "a")))
+		assert.NoError(t, j.Retire(write(t, j, "a")))
 		flip(t, mem, headName, copyIndex*vfs.BlockSize+30)
 		wantReplay(t, mem, testPath, "", "")
 	}
@@ -183,7 +177,7 @@ func TestRetiredCommitsAreErased(t *testing.T) {
 	j := create(t, mem, testPath)
 	holds := func(content string) bool {
 		b, err := vfs.ReadFile(mem, testPath+"/commits.0")
-		must(t, err)
+		assert.NoError(t, err)
 		return bytes.Contains(b, []byte(content))
 	}
 	next := write(t, j, "first", "second")
@@ -192,10 +186,10 @@ func TestRetiredCommitsAreErased(t *testing.T) {
 	if err != nil || !left || !holds("first") {
 		t.Fatalf("a live commit was erased: %v", err)
 	}
-	must(t, j.Retire(next))
+	assert.NoError(t, j.Retire(next))
 	next = write(t, j, "third")
 	j.EndFile()
-	must(t, j.Retire(next))
+	assert.NoError(t, j.Retire(next))
 	j.files[0].restBegan = time.Now().Add(-time.Hour)
 	left, err = j.Erase(time.Now().Add(-time.Minute))
 	if err != nil || !left || holds("second") || !holds("third") {
@@ -216,7 +210,7 @@ func TestGrowingOnAFullDiskCanBeRepeated(t *testing.T) {
 	}
 	write(t, j, "a")
 	disk.Limit(-1)
-	must(t, j.Grow(fileBytes))
+	assert.NoError(t, j.Grow(fileBytes))
 	if files, size := j.Size(); files != 3 || size != 3*fileBytes || len(j.Paths()) != 4 {
 		t.Fatalf("%d files with %d bytes, want 3 with %d", files, size, 3*fileBytes)
 	}
@@ -256,11 +250,11 @@ func TestFormat(t *testing.T) {
 			"03" + "742d30" + "0000000000000005" + "00000009" + "00000001" + "61"
 	)
 	mem := vfs.NewMem()
-	must(t, mem.MkdirAll(testPath))
+	assert.NoError(t, mem.MkdirAll(testPath))
 	for name, content := range map[string]string{headName: headBytes, "commits.0": commitBytes} {
 		b, err := hex.DecodeString(content)
-		must(t, err)
-		must(t, vfs.WriteFileAtomic(mem, filepath.Join(testPath, name), b))
+		assert.NoError(t, err)
+		assert.NoError(t, vfs.WriteFileAtomic(mem, filepath.Join(testPath, name), b))
 	}
 	wantReplay(t, mem, testPath, "a", "")
 }

@@ -23,14 +23,8 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/security/sasl"
+	"gregor/internal/testing/assert"
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 func writeFile(t testing.TB, dir, name, content string) string {
 	t.Helper()
@@ -45,7 +39,7 @@ var testKeys = sync.OnceValue(func() *keytab.Keytab {
 	keys := keytab.New()
 	for _, service := range []string{"kafka/host", "mail/host"} {
 		for _, id := range []int32{etypeID.AES256_CTS_HMAC_SHA1_96, etypeID.RC4_HMAC} {
-			must(0, keys.AddEntry(service, "HOME", "password", time.Unix(1, 0), 1, id))
+			assert.Must(0, keys.AddEntry(service, "HOME", "password", time.Unix(1, 0), 1, id))
 		}
 	}
 	return keys
@@ -54,7 +48,7 @@ var testKeys = sync.OnceValue(func() *keytab.Keytab {
 func testSettings(t testing.TB) config.Kerberos {
 	dir := t.TempDir()
 	return config.Kerberos{
-		ConfigFile: writeFile(t, dir, "krb5.conf", ""), Keytab: writeFile(t, dir, "keytab", string(must(testKeys().Marshal()))),
+		ConfigFile: writeFile(t, dir, "krb5.conf", ""), Keytab: writeFile(t, dir, "keytab", string(assert.Must(testKeys().Marshal()))),
 		Principal: "kafka/host@HOME", Rules: []string{"DEFAULT"},
 	}
 }
@@ -75,9 +69,9 @@ func newRequest(changes ...func(*attempt)) (*session, []byte) {
 	client, service, now := parseName(a.client, "HOME"), parseName(a.service, "HOME"), time.Now().UTC()
 	ticket, key, err := messages.NewTicket(client.PrincipalName, client.realm, service.PrincipalName, service.realm,
 		types.NewKrbFlags(), testKeys(), a.encryption, 1, now, now.Add(a.start), now.Add(a.end), now.Add(a.end))
-	s := must(newSession(credential{client: client, key: must(key, err)}))
+	s := assert.Must(newSession(credential{client: client, key: assert.Must(key, err)}))
 	a.tamper(s, &ticket)
-	return s, must(s.request(ticket))
+	return s, assert.Must(s.request(ticket))
 }
 
 // untilChoice runs a login, and returns the client's last message without sending it.
@@ -104,7 +98,7 @@ func wantRefusal(t *testing.T, s sasl.Server, message []byte, want string) {
 
 func TestLoginAndReplay(t *testing.T) {
 	t.Parallel()
-	a := must(NewAcceptor(testSettings(t), &ReplayCache{}))
+	a := assert.Must(NewAcceptor(testSettings(t), &ReplayCache{}))
 	client, request := newRequest()
 	first := a.Begin()
 	choice := untilChoice(t, first, client, request)
@@ -124,14 +118,14 @@ func TestLoginAndReplay(t *testing.T) {
 	own := untilChoice(t, second, client, request)
 	wantRefusal(t, second, choice, "checksum")
 	wantRefusal(t, second, own, "after the last")
-	if checkLayer(must(wrapLayer(client.key, sentByAcceptor, 1)), client.key, false) == nil {
+	if checkLayer(assert.Must(wrapLayer(client.key, sentByAcceptor, 1)), client.key, false) == nil {
 		t.Error("the server's offer is accepted as the client's choice")
 	}
 }
 
 func TestRefusedRequests(t *testing.T) {
 	t.Parallel()
-	a := must(NewAcceptor(testSettings(t), &ReplayCache{}))
+	a := assert.Must(NewAcceptor(testSettings(t), &ReplayCache{}))
 	for want, change := range map[string]func(*attempt){
 		"expired at":             func(a *attempt) { a.start, a.end = -time.Hour, -6*time.Minute },
 		"not valid yet":          func(a *attempt) { a.start = time.Hour },
@@ -172,7 +166,7 @@ func TestClientChecksBroker(t *testing.T) {
 		"another key":     {sessionKey: other.sessionKey, authenticator: client.authenticator},
 		"another request": {sessionKey: client.sessionKey, authenticator: other.authenticator},
 	} {
-		if _, _, err := client.Challenge(must(reply(a, 1))); !strings.Contains(fmt.Sprint(err), want) {
+		if _, _, err := client.Challenge(assert.Must(reply(a, 1))); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
 	}
@@ -202,7 +196,7 @@ func TestFullReplayCache(t *testing.T) {
 
 func TestBadKeytabs(t *testing.T) {
 	t.Parallel()
-	s, whole := testSettings(t), string(must(testKeys().Marshal()))
+	s, whole := testSettings(t), string(assert.Must(testKeys().Marshal()))
 	for content, want := range map[string]string{
 		"": "not a keytab", "text": "not a keytab", whole[:len(whole)-9]: "is damaged",
 		strings.ReplaceAll(whole, "kafka", "other"): "no AES key for kafka/host@HOME",
@@ -239,11 +233,11 @@ func TestReadsConfig(t *testing.T) {
 }
 
 func FuzzMessages(f *testing.F) {
-	a := must(NewAcceptor(testSettings(f), &ReplayCache{}))
+	a := assert.Must(NewAcceptor(testSettings(f), &ReplayCache{}))
 	client, request := newRequest()
 	f.Add(request)
-	f.Add(must(reply(&accepted{sessionKey: client.sessionKey, authenticator: client.authenticator}, 1)))
-	f.Add(must(wrapLayer(client.key, 0, 0)))
+	f.Add(assert.Must(reply(&accepted{sessionKey: client.sessionKey, authenticator: client.authenticator}, 1)))
+	f.Add(assert.Must(wrapLayer(client.key, 0, 0)))
 	other, _ := newRequest()
 	f.Fuzz(func(t *testing.T, message []byte) {
 		if got, err := a.accept(message, time.Now()); err == nil && got.user != "alice" {
@@ -256,7 +250,7 @@ func FuzzMessages(f *testing.F) {
 }
 
 func FuzzKeytab(f *testing.F) {
-	f.Add(must(testKeys().Marshal()))
+	f.Add(assert.Must(testKeys().Marshal()))
 	dir := f.TempDir()
 	f.Fuzz(func(t *testing.T, content []byte) {
 		keys, err := readKeytab(writeFile(t, dir, "keytab", string(content)), parseName("kafka/host", "HOME"))

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/jcmturner/gokrb5/v8/messages"
+
+	"gregor/internal/testing/assert"
 )
 
 // ticketCache has a ticket of alice that expires at second 1000, and claims a number of addresses.
@@ -16,7 +18,7 @@ func ticketCache(addresses uint32) []byte {
 	data := func(s string) string { return number(uint32(len(s))) + s }
 	alice := number(1) + number(1) + data("HOME") + data("alice")
 	service := number(2) + number(2) + data("HOME") + data("krbtgt") + data("HOME")
-	ticket := must((&messages.Ticket{Realm: "HOME", SName: grantingService("HOME")}).Marshal())
+	ticket := assert.Must((&messages.Ticket{Realm: "HOME", SName: grantingService("HOME")}).Marshal())
 	return []byte("\x05\x04\x00\x00" + alice + alice + service + "\x00\x12" + data("key") + number(1) + number(1) + number(1000) +
 		string(make([]byte, 9)) + number(addresses) + number(0) + data(string(ticket)) + data(""))
 }

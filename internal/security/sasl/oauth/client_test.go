@@ -20,6 +20,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/security/certs"
 	"gregor/internal/security/certs/certstest"
+	"gregor/internal/testing/assert"
 )
 
 func clientSettings(url string) config.OAuth {
@@ -49,14 +50,14 @@ func TestRequestsToken(t *testing.T) {
 		Type:  "CERTIFICATE",
 		Bytes: provider.Certificate().Raw,
 	})))
-	c := must(NewClient(t.Context(), s, map[string]string{"pool": "7"}))
+	c := assert.Must(NewClient(t.Context(), s, map[string]string{"pool": "7"}))
 	for range 2 {
 		if _, message, err := c.Authenticate(t.Context(), ""); string(message) != "n,,\x01auth=Bearer abc\x01pool=7\x01\x01" || requests.Load() != 3 {
 			t.Errorf("%q after %d requests: %v", message, requests.Load(), err)
 		}
 	}
 	s.TLS.TrustStore.Certificates, s.Request.Backoff.Max = config.NewSecret(certstest.New(t, "other").PEM), 0
-	_, _, err := must(NewClient(t.Context(), s, nil)).Authenticate(t.Context(), "")
+	_, _, err := assert.Must(NewClient(t.Context(), s, nil)).Authenticate(t.Context(), "")
 	wantError(t, "an untrusted provider", err, "authority")
 }
 
@@ -79,7 +80,7 @@ func TestBadResponses(t *testing.T) {
 			w.WriteHeader(c.status)
 			_, _ = io.WriteString(w, c.body)
 		}))
-		_, _, err := must(NewClient(t.Context(), clientSettings(provider.URL), nil)).Authenticate(t.Context(), "")
+		_, _, err := assert.Must(NewClient(t.Context(), clientSettings(provider.URL), nil)).Authenticate(t.Context(), "")
 		provider.Close()
 		wantError(t, c.status, err, c.want)
 		if requests.Load() != 1 || strings.Contains(fmt.Sprint(err), "tweety") {
@@ -95,10 +96,10 @@ func TestAssertions(t *testing.T) {
 		KeyFile: writeFile(t, key), Algorithm: "ES256", Issuer: "me", Audience: "setting", Lifetime: time.Minute, Backdate: time.Second,
 		TemplateFile: writeFile(t, `{"header":{"kid":"k","alg":"none"},"payload":{"aud":"template","exp":1}}`),
 	}}
-	form := must(tokenForm(&r))
-	keys := keySet{{JSONWebKey: jose.JSONWebKey{KeyID: "k", Key: must(certs.SigningKey(r.Assertion.KeyFile, config.Secret{})).Public()}}}
+	form := assert.Must(tokenForm(&r))
+	keys := keySet{{JSONWebKey: jose.JSONWebKey{KeyID: "k", Key: assert.Must(certs.SigningKey(r.Assertion.KeyFile, config.Secret{})).Public()}}}
 	var c claims
-	err := json.Unmarshal(must(keys.verify(form.Get("assertion"))), &c)
+	err := json.Unmarshal(assert.Must(keys.verify(form.Get("assertion"))), &c)
 	if err != nil || c["iss"] != "me" || c["aud"] != "template" || c["sub"] != nil || c.date("exp").Sub(c.date("nbf")) != 61*time.Second ||
 		!strings.HasSuffix(form.Get("grant_type"), "jwt-bearer") {
 		t.Error(c, form, err)
@@ -107,7 +108,7 @@ func TestAssertions(t *testing.T) {
 	_, err = tokenForm(&r)
 	wantError(t, "a key of another type", err, "RS256")
 	r.BearerGrant, r.Assertion.File = false, writeFile(t, "\xef\xbb\xbfa.b.c\r\n")
-	if form := must(tokenForm(&r)); form.Get("client_assertion") != "a.b.c" || form.Get("grant_type") != "client_credentials" {
+	if form := assert.Must(tokenForm(&r)); form.Get("client_assertion") != "a.b.c" || form.Get("grant_type") != "client_credentials" {
 		t.Error(form)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/security/sasl/oauth/oauthtest"
+	"gregor/internal/testing/assert"
 )
 
 func TestTokenWithoutItsGroupsIsRefused(t *testing.T) {
@@ -50,7 +51,7 @@ func TestKeysWithOddMembers(t *testing.T) {
 		var set struct{ Keys []claims }
 		wantError(t, name, json.Unmarshal(issuer.KeySet(), &set), "")
 		c.change(set.Keys[0])
-		keys := must(parseKeys(must(json.Marshal(set))))
+		keys := assert.Must(parseKeys(assert.Must(json.Marshal(set))))
 		_, err := keys.verify(issuer.Token(nil))
 		wantError(t, name, err, c.want)
 		if err := keys.checkUsable(); (err == nil) != (c.want == "") {

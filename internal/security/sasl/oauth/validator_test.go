@@ -28,14 +28,8 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/security/sasl/oauth/oauthtest"
+	"gregor/internal/testing/assert"
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 // wantError checks that err contains a text; "" means no error.
 func wantError(t *testing.T, what any, err error, want string) {
@@ -108,10 +102,10 @@ func TestClaimNames(t *testing.T) {
 
 func TestSignatures(t *testing.T) {
 	t.Parallel()
-	strong, weak := must(rsa.GenerateKey(rand.Reader, 2048)), must(rsa.GenerateKey(rand.Reader, 1024))
-	curve, foreign := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)), must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-	shared := must(x509.MarshalPKIXPublicKey(strong.Public()))
-	keys := must(parseKeys(must(json.Marshal(claims{"keys": []any{
+	strong, weak := assert.Must(rsa.GenerateKey(rand.Reader, 2048)), assert.Must(rsa.GenerateKey(rand.Reader, 1024))
+	curve, foreign := assert.Must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)), assert.Must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	shared := assert.Must(x509.MarshalPKIXPublicKey(strong.Public()))
+	keys := assert.Must(parseKeys(assert.Must(json.Marshal(claims{"keys": []any{
 		claims{"kty": "unknown"},
 		jose.JSONWebKey{KeyID: "rsa", Key: strong.Public()}, jose.JSONWebKey{KeyID: "pinned", Key: strong.Public(), Algorithm: "RS256"},
 		jose.JSONWebKey{KeyID: "weak", Key: weak.Public()}, jose.JSONWebKey{KeyID: "ec", Key: curve.Public()},
@@ -119,7 +113,7 @@ func TestSignatures(t *testing.T) {
 	}}))))
 	token := func(alg jose.SignatureAlgorithm, key any, id string) string {
 		options := (&jose.SignerOptions{EmbedJWK: key == any(foreign)}).WithHeader("kid", id)
-		return must(must(must(jose.NewSigner(jose.SigningKey{Algorithm: alg, Key: key}, options)).Sign([]byte("{}"))).CompactSerialize())
+		return assert.Must(assert.Must(assert.Must(jose.NewSigner(jose.SigningKey{Algorithm: alg, Key: key}, options)).Sign([]byte("{}"))).CompactSerialize())
 	}
 	good := token(jose.RS256, strong, "pinned")
 	for name, c := range map[string]struct{ token, want string }{
@@ -152,7 +146,7 @@ func TestKeyFiles(t *testing.T) {
 		"": "not a JSON Web Key Set", "{}": "not a JSON Web Key Set", `{"keys":[]}`: "no signing key",
 		set + strings.Repeat(" ", maxDocument): "more than", `{"keys":[{}` + strings.Repeat(",{}", maxKeys) + "]}": "more than 100 keys",
 	} {
-		v := must(NewValidator(config.OAuth{Validation: validation("file:" + writeFile(t, content))}))
+		v := assert.Must(NewValidator(config.OAuth{Validation: validation("file:" + writeFile(t, content))}))
 		err := v.Load(t.Context())
 		if err == nil {
 			_, _, err = v.Validate(t.Context(), issuer.Token(nil))
@@ -171,7 +165,7 @@ func TestKeyRefresh(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var down atomic.Bool
 		var fetches, failures atomic.Int32
-		v := must(NewValidator(config.OAuth{Validation: validation(issuer.URL)}))
+		v := assert.Must(NewValidator(config.OAuth{Validation: validation(issuer.URL)}))
 		v.source.client.Transport = roundTripper(func() (*http.Response, error) {
 			fetches.Add(1)
 			if down.Load() {
@@ -223,7 +217,7 @@ func FuzzToken(f *testing.F) {
 	issuer.Rotate()
 	f.Add(issuer.KeySet(), issuer.Token(nil))
 	issuer.Rotate()
-	unused := must(parseKeys(issuer.KeySet()))
+	unused := assert.Must(parseKeys(issuer.KeySet()))
 	f.Fuzz(func(t *testing.T, document []byte, token string) {
 		if _, err := unused.verify(token); err == nil {
 			t.Fatal("a key that has signed nothing verifies the token")

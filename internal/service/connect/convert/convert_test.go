@@ -11,15 +11,9 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/service/connect/datatest"
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/seeds"
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 func converter(class, registry string, settings ...string) connect.Converter {
 	c := map[string]string{}
@@ -27,7 +21,7 @@ func converter(class, registry string, settings ...string) connect.Converter {
 		name, value, _ := strings.Cut(pair, "=")
 		c[name] = value
 	}
-	return must(New(class, c, Options{RegistryURL: registry}))
+	return assert.Must(New(class, c, Options{RegistryURL: registry}))
 }
 
 // outcome is the data as JSON, or the error.
@@ -35,7 +29,7 @@ func outcome(d connect.Data, err error) string {
 	if err != nil {
 		return "error: " + err.Error()
 	}
-	return string(must(AppendJSON(nil, d)))
+	return string(assert.Must(AppendJSON(nil, d)))
 }
 
 // expect takes "error: TEXT" for any error that contains TEXT.
@@ -97,10 +91,10 @@ func TestJSONKeepsGeneratedData(t *testing.T) {
 			if err := d.Schema.Validate(d.Value); err != nil {
 				t.Fatal(err)
 			}
-			written[datatest.Print(d)] = must(c.Encode("t", nil, d))
+			written[datatest.Print(d)] = assert.Must(c.Encode("t", nil, d))
 		}
 		for want, b := range written {
-			expect(t, seed, datatest.Print(must(c.Decode("t", nil, b))), want)
+			expect(t, seed, datatest.Print(assert.Must(c.Decode("t", nil, b))), want)
 		}
 	}
 }
@@ -112,15 +106,15 @@ func TestHeadersKeepTheirText(t *testing.T) {
 		"true": "boolean", "2024-02-29": "int32", "[1,300]": "array", `{"a":"b"}`: "map",
 		"007": "string", "10:30": "string", "12e3": "string", `[1,"a"]`: "string", "null": "string", "": "string",
 	} {
-		d := must(c.Decode("t", nil, []byte(text)))
-		expect(t, text, d.Schema.Kind.String()+" "+string(must(c.Encode("t", nil, d))), kind+" "+text)
+		d := assert.Must(c.Decode("t", nil, []byte(text)))
+		expect(t, text, d.Schema.Kind.String()+" "+string(assert.Must(c.Encode("t", nil, d))), kind+" "+text)
 	}
 }
 
 func TestEmptyIsNotATombstone(t *testing.T) {
 	for _, c := range []connect.Converter{stringConverter{}, byteArray{}, simpleHeader{}} {
 		for _, b := range [][]byte{nil, {}} {
-			if got := must(c.Encode("t", nil, must(c.Decode("t", nil, b)))); (got == nil) != (b == nil) {
+			if got := assert.Must(c.Encode("t", nil, assert.Must(c.Decode("t", nil, b)))); (got == nil) != (b == nil) {
 				t.Errorf("%T turns %#v into %#v", c, b, got)
 			}
 		}
@@ -144,7 +138,7 @@ func TestWrongSettings(t *testing.T) {
 func FuzzJSON(f *testing.F) {
 	g, c := datatest.New(1), converter(JSONClass, "")
 	for range 20 {
-		f.Add(must(c.Encode("t", nil, g.Data())))
+		f.Add(assert.Must(c.Encode("t", nil, g.Data())))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if d, err := c.Decode("t", nil, b); err == nil {
@@ -152,10 +146,10 @@ func FuzzJSON(f *testing.F) {
 				t.Errorf("wrote %s", out)
 			}
 		}
-		if v, err := ParseJSON(b); err == nil && !json.Valid(must(AppendJSON(nil, connect.Data{Value: v}))) {
+		if v, err := ParseJSON(b); err == nil && !json.Valid(assert.Must(AppendJSON(nil, connect.Data{Value: v}))) {
 			t.Error("wrote invalid JSON")
 		}
 		b = bytes.ToValidUTF8(b, nil)
-		expect(t, "header", HeaderText(must(simpleHeader{}.Decode("t", nil, b))), string(b))
+		expect(t, "header", HeaderText(assert.Must(simpleHeader{}.Decode("t", nil, b))), string(b))
 	})
 }

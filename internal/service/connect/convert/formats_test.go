@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"gregor/connect"
+	"gregor/internal/testing/assert"
 )
 
 // The bytes are those of Kafka's serializers: big-endian numbers, and text in the character set.
@@ -28,7 +29,7 @@ func TestNumbersAndText(t *testing.T) {
 		d, err := converter.Decode("t", nil, []byte(c.data))
 		expect(t, c, outcome(d, err), c.want)
 		if err == nil {
-			expect(t, c, string(must(converter.Encode("t", nil, d))), c.data)
+			expect(t, c, string(assert.Must(converter.Encode("t", nil, d))), c.data)
 		}
 	}
 }
@@ -47,8 +48,8 @@ func TestValuesThatCannotBeWritten(t *testing.T) {
 func TestAppendAvro(t *testing.T) {
 	d := oneField("my-db.t", "a b")
 	const want = `{"type":"record","name":"t","namespace":"my_db","fields":[{"name":"a_b","type":"boolean"}],"connect.name":"my-db.t"}`
-	expect(t, "the schema", must(AvroSchema(d.Schema)), want)
-	expect(t, "a record", string(must(AppendAvro([]byte("before"), d))), "before\x01")
+	expect(t, "the schema", assert.Must(AvroSchema(d.Schema)), want)
+	expect(t, "a record", string(assert.Must(AppendAvro([]byte("before"), d))), "before\x01")
 
 	d.Value = "no struct"
 	kept, err := AppendAvro([]byte("before"), d)

@@ -17,6 +17,7 @@ import (
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/service/connect/convert/values"
 	"gregor/internal/service/connect/datatest"
+	"gregor/internal/testing/assert"
 )
 
 // fieldOf describes the only field of a struct as "NAME VALUE", with the last part of its schema's name.
@@ -48,7 +49,7 @@ func newTypeTable(t *testing.T) *typeTable {
 func (t *typeTable) register(format schema.Format, text string) (string, registryclient.Registered) {
 	t.topics++
 	topic := fmt.Sprint("t", t.topics)
-	return topic, must(t.registry.Register(t.Context(), topic+"-value", schema.Source{Format: format, Text: text}, false))
+	return topic, assert.Must(t.registry.Register(t.Context(), topic+"-value", schema.Source{Format: format, Text: text}, false))
 }
 
 func (t *typeTable) latest(format schema.Format) connect.Converter {
@@ -67,7 +68,7 @@ func (t *typeTable) bothWays(format schema.Format, topic string, r registryclien
 	var derived string
 	writers := map[string]connect.Converter{topic: t.latest(format), topic + "-copy": converter(registryClasses[format], t.url)}
 	for target, c := range writers {
-		written := must(t.registry.Split(t.Context(), must(c.Encode(target, nil, d)), nil))
+		written := assert.Must(t.registry.Split(t.Context(), assert.Must(c.Encode(target, nil, d)), nil))
 		expect(t.T, "bytes for "+r.Text, fmt.Sprintf("%x", written.Payload), fmt.Sprintf("%x", payload))
 		if target != topic {
 			derived = written.Text
@@ -75,7 +76,7 @@ func (t *typeTable) bothWays(format schema.Format, topic string, r registryclien
 	}
 	for _, class := range []string{"Json", "Avro", "JsonSchema"} {
 		c := converter(class, t.url)
-		back := must(c.Decode(topic+class, nil, must(c.Encode(topic+class, nil, d))))
+		back := assert.Must(c.Decode(topic+class, nil, assert.Must(c.Encode(topic+class, nil, d))))
 		_, name := values.SplitName(back.Schema.Fields[0].Schema.Name)
 		_, wantName := values.SplitName(d.Schema.Fields[0].Schema.Name)
 		expect(t.T, class+" for "+r.Text, name+outcome(back, nil), wantName+outcome(d, nil))
@@ -135,7 +136,7 @@ func TestAvroLogicalTypes(t *testing.T) {
 		topic, r := table.register(schema.Avro, avroWith(c.typ))
 		derived := table.bothWays(schema.Avro, topic, r, []byte(c.payload), c.want)
 		if typ := r.Avro().Fields[0].Type; typ.Name == "long" {
-			again := must(schema.Parse(schema.Source{Text: derived}, nil))
+			again := assert.Must(schema.Parse(schema.Source{Text: derived}, nil))
 			expect(t, "the type derived from "+c.typ, again.Avro().Fields[0].Type.Logical, typ.Logical)
 		}
 	}
@@ -179,7 +180,7 @@ func TestProtobufWrappersAndWellKnownTypes(t *testing.T) {
 		{"confluent.type.Decimal", `{"value":"gAAAAAAAAAAA","precision":22}`, "Decimal decimal(-2361183241434822606848)"},
 	} {
 		topic, r := table.register(schema.Protobuf, protobufWith(c[0]))
-		table.bothWays(schema.Protobuf, topic, r, must(r.FromJSON([]byte(`{"f":`+c[1]+`}`), nil)), c[2])
+		table.bothWays(schema.Protobuf, topic, r, assert.Must(r.FromJSON([]byte(`{"f":`+c[1]+`}`), nil)), c[2])
 	}
 }
 
@@ -210,7 +211,7 @@ func TestJSONLogicalTypes(t *testing.T) {
 		expect(t, c, fieldOf(d, err), c[3])
 		if err == nil {
 			var envelope struct{ Payload json.RawMessage }
-			err = json.Unmarshal(must(plain.Encode("t", nil, d)), &envelope)
+			err = json.Unmarshal(assert.Must(plain.Encode("t", nil, d)), &envelope)
 			expect(t, err, string(envelope.Payload), payload)
 		}
 	}

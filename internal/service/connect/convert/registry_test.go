@@ -20,6 +20,7 @@ import (
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/service/connect/datatest"
 	"gregor/internal/service/registry/registrytest"
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/seeds"
 )
@@ -28,7 +29,7 @@ var registryClasses = map[schema.Format]string{schema.Avro: "Avro", schema.Proto
 
 func startRegistry(t testing.TB) (string, *registryclient.Client) {
 	url := registrytest.Start(t)
-	return url, must(registryclient.New(registryclient.Config{URLs: []string{url}}))
+	return url, assert.Must(registryclient.New(registryclient.Config{URLs: []string{url}}))
 }
 
 // What a converter writes is valid for the registry's own decoders, and is read back the same.
@@ -47,11 +48,11 @@ func TestRegistryConvertersKeepGeneratedData(t *testing.T) {
 			} else if err != nil {
 				t.Fatalf("%s: %v", topic, err)
 			}
-			v := must(registry.Split(t.Context(), b, nil))
+			v := assert.Must(registry.Split(t.Context(), b, nil))
 			if err := errors.Join(v.Defect(), v.Validate(v.Payload, v.Indexes)); err != nil {
 				t.Fatalf("%s: %v\n%s", topic, err, v.Text)
 			}
-			back := must(c.Decode(topic, nil, b))
+			back := assert.Must(c.Decode(topic, nil, b))
 			got, want := datatest.PrintValue(back.Value), datatest.PrintValue(d.Value)
 			if format == schema.Protobuf {
 				emptyIsNull := strings.NewReplacer("array()", "null", "map()", "null")
@@ -109,9 +110,9 @@ func TestForeignSchemas(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(c.format, i), func(t *testing.T) {
 			topic, class, want := fmt.Sprint("t", i), registryClasses[c.format], cmp.Or(c.want, c.input)
-			registered := must(registry.Register(t.Context(), topic+"-value", schema.Source{Format: c.format, Text: c.text}, false))
+			registered := assert.Must(registry.Register(t.Context(), topic+"-value", schema.Source{Format: c.format, Text: c.text}, false))
 			latest := converter(class, url, "auto.register.schemas=false", "use.latest.version=true")
-			d := must(latest.Decode(topic, nil, must(registered.Encode([]byte(c.input), nil))))
+			d := assert.Must(latest.Decode(topic, nil, assert.Must(registered.Encode([]byte(c.input), nil))))
 			expect(t, "read", fmt.Sprint(outcome(d, nil), d.Schema == nil), fmt.Sprint(want, c.schemaless))
 			expect(t, "same schema", roundTrip(latest, topic, d), want)
 			if c.schemaless && c.format == schema.Protobuf {
@@ -138,17 +139,17 @@ func TestReferencesAndGivenSchemas(t *testing.T) {
 		schema.JSON:     {`{"properties":{"n":{"type":"integer","default":0}},"additionalProperties":false}`, `{"properties":{"p":{"$ref":"x.Part"}}}`},
 	} {
 		class := registryClasses[format]
-		must(registry.Register(t.Context(), class, schema.Source{Format: format, Text: texts[0]}, false))
+		assert.Must(registry.Register(t.Context(), class, schema.Source{Format: format, Text: texts[0]}, false))
 		part := schema.Reference{Name: "x.Part", Subject: class, Version: 1}
 		source := schema.Source{Format: format, Text: texts[1], References: []schema.Reference{part}}
-		all := must(registry.Register(t.Context(), class+"-all", source, false))
+		all := assert.Must(registry.Register(t.Context(), class+"-all", source, false))
 		c := converter(class, url, "auto.register.schemas=false", fmt.Sprint("use.schema.id=", all.ID))
 		for input, want := range map[string]string{
 			`{"p":{}}`:          `{"p":{"n":0}}`,
 			`{"p":{"n":"1"}}`:   "error: int",
 			`{"p":{"extra":1}}`: "error: extra",
 		} {
-			expect(t, class+input, roundTrip(c, "t", connect.Data{Value: must(ParseJSON([]byte(input)))}), want)
+			expect(t, class+input, roundTrip(c, "t", connect.Data{Value: assert.Must(ParseJSON([]byte(input)))}), want)
 		}
 	}
 }
@@ -157,9 +158,9 @@ func TestIDIsReadInTheContextOfItsSubject(t *testing.T) {
 	url, registry := startRegistry(t)
 	for context, field := range map[string]string{"": "refunded", ":.shop:": "ordered"} {
 		part := `{"type":"record","name":"P","fields":[{"name":"` + field + `","type":"int"}]}`
-		must(registry.Register(t.Context(), context+"part", schema.Source{Text: part}, false))
+		assert.Must(registry.Register(t.Context(), context+"part", schema.Source{Text: part}, false))
 		source := schema.Source{Text: `["P"]`, References: []schema.Reference{{Name: "P", Subject: "part", Version: 1}}}
-		must(registry.Register(t.Context(), context+field+"-value", source, false))
+		assert.Must(registry.Register(t.Context(), context+field+"-value", source, false))
 	}
 	c := converter("Avro", url)
 	for topic, want := range map[string]string{"refunded": `{"refunded":1}`, "ordered": `{"ordered":1}`, "copy": `{"refunded":1}`} {
@@ -187,7 +188,7 @@ func TestSubjectsAndNames(t *testing.T) {
 	} {
 		expect(t, c, roundTrip(converter(c[0], url, c[1]), c[0], oneField(c[2], c[3])), c[4])
 	}
-	b := must(must(New("Avro", nil, Options{IsKey: true, RegistryURL: url})).Encode("k", nil, connect.Data{Value: "key"}))
+	b := assert.Must(assert.Must(New("Avro", nil, Options{IsKey: true, RegistryURL: url})).Encode("k", nil, connect.Data{Value: "key"}))
 	expect(t, "wrong converter", outcome(converter("Protobuf", url).Decode("k", nil, b)), "error: is of type AVRO")
 	var subjects []string
 	err := registry.Do(t.Context(), http.MethodGet, "/subjects", nil, &subjects)
@@ -202,7 +203,7 @@ func TestAvroLimits(t *testing.T) {
 		{`"string"`, "\xfe\xff\xff\xff\x7f", "ends too early"},
 		{`"int"`, "\x02\x02", "left after"},
 	} {
-		r := must(registry.Register(t.Context(), fmt.Sprint(i), schema.Source{Text: c[0]}, false))
+		r := assert.Must(registry.Register(t.Context(), fmt.Sprint(i), schema.Source{Text: c[0]}, false))
 		expect(t, c[0], outcome(converter("Avro", url).Decode("t", nil, append(r.AppendPrefix(nil, r.ID, nil), c[1]...))), "error: "+c[2])
 	}
 }
@@ -243,15 +244,15 @@ func BenchmarkConverters(b *testing.B) {
 	for _, name := range []string{"Json,schemas.enable=false", "Json", "Avro", "Protobuf", "JsonSchema"} {
 		class, setting, _ := strings.Cut(name, ",")
 		c := converter(class, url, setting)
-		encoded := must(c.Encode(class, nil, d))
+		encoded := assert.Must(c.Encode(class, nil, d))
 		b.Run(name+"/encode", func(b *testing.B) {
 			for b.Loop() {
-				must(c.Encode(class, nil, d))
+				assert.Must(c.Encode(class, nil, d))
 			}
 		})
 		b.Run(name+"/decode", func(b *testing.B) {
 			for b.Loop() {
-				must(c.Decode(class, nil, encoded))
+				assert.Must(c.Decode(class, nil, encoded))
 			}
 		})
 	}
@@ -260,6 +261,6 @@ func BenchmarkConverters(b *testing.B) {
 func TestRegistryIsDialedThroughAccess(t *testing.T) {
 	dial := func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("the worker's dialer") }
 	ctx := connect.WithAccess(t.Context(), connect.Access{Dial: dial})
-	c := must(New("Avro", map[string]string{"schema.registry.url": registrytest.Start(t)}, Options{Context: ctx}))
+	c := assert.Must(New("Avro", map[string]string{"schema.registry.url": registrytest.Start(t)}, Options{Context: ctx}))
 	expect(t, "dial", roundTrip(c, "t", oneField("R", "a")), "error: the worker's dialer")
 }

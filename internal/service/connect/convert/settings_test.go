@@ -14,6 +14,7 @@ import (
 	"gregor/internal/schema"
 	"gregor/internal/service/connect/catalog"
 	"gregor/internal/service/registry/registrytest"
+	"gregor/internal/testing/assert"
 )
 
 // javaProperties lists the properties of a Java class. One that is refused has a value that is.
@@ -117,8 +118,8 @@ func TestSettingsThatShapeTheData(t *testing.T) {
 
 	c := converter("Avro", table.url, "allow.optional.map.keys=true")
 	s := &connect.Schema{Kind: connect.KindMap, Key: optionalString, Elem: optionalString}
-	b := must(c.Encode("m", nil, connect.Data{Schema: s, Value: map[string]any{"k": "v"}}))
-	expect(t, "optional keys", must(table.registry.Split(t.Context(), b, nil)).Avro().Name, "map")
+	b := assert.Must(c.Encode("m", nil, connect.Data{Schema: s, Value: map[string]any{"k": "v"}}))
+	expect(t, "optional keys", assert.Must(table.registry.Split(t.Context(), b, nil)).Avro().Name, "map")
 	expect(t, "the key null", roundTrip(c, "m", connect.Data{Schema: s, Value: connect.Map{{Value: "v"}}}), "error: the key null")
 }
 

@@ -11,36 +11,30 @@ import (
 	"testing"
 
 	"gregor/connect"
+	"gregor/internal/testing/assert"
 )
 
 // javaFile returns what Kafka 4.4's OffsetStorageWriter and FileOffsetBackingStore wrote for three made-up
 // positions of connector c, one of them deleted.
 func javaFile(t testing.TB) []byte {
 	data, err := os.ReadFile("testdata/java.offsets")
-	check(t, err)
+	assert.NoError(t, err)
 	return data
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func fileWith(t *testing.T, content string) *File {
 	f := &File{Path: filepath.Join(t.TempDir(), "offsets")}
-	check(t, os.WriteFile(f.Path, []byte(content), 0o600))
+	assert.NoError(t, os.WriteFile(f.Path, []byte(content), 0o600))
 	t.Cleanup(f.Close)
 	return f
 }
 
 func commit(t *testing.T, f *File, partition map[string]any) {
 	view, err := Load(t.Context(), f, "c")
-	check(t, err)
+	assert.NoError(t, err)
 	changes := Changes{}
-	check(t, view.Stage(changes, connect.Position{Partition: partition, Offset: map[string]any{"position": 20}}))
-	check(t, view.Commit(t.Context(), changes))
+	assert.NoError(t, view.Stage(changes, connect.Position{Partition: partition, Offset: map[string]any{"position": 20}}))
+	assert.NoError(t, view.Commit(t.Context(), changes))
 }
 
 func TestTakeOverJavasFile(t *testing.T) {
@@ -50,7 +44,7 @@ func TestTakeOverJavasFile(t *testing.T) {
 		t.Error("a second worker could use the file")
 	}
 	view, err := Load(t.Context(), &File{Path: f.Path, ReadOnly: true}, "c")
-	check(t, err)
+	assert.NoError(t, err)
 	const want = "[{map[filename:é<.log] map[position:20]} {map[db:d protocol:1 server:s table:t] map[id:9007199254740993]}] <nil>"
 	if got := fmt.Sprint(view.Positions()); got != want {
 		t.Error(got)

@@ -20,14 +20,8 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/service"
+	"gregor/internal/testing/assert"
 )
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // The addresses are only texts in a request; nothing connects to them.
 func TestSenderOf(t *testing.T) {
@@ -96,9 +90,9 @@ func startCollector(t *testing.T, b *brokertest.Broker, settings service.Setting
 		all[Prefix+name] = value
 	}
 	env, err := service.Standalone("events", all, map[string]string{"bootstrap.servers": b.Addr()}, nil)
-	check(t, err)
+	assert.NoError(t, err)
 	c, err := newCollector(env)
-	check(t, err)
+	assert.NoError(t, err)
 	t.Cleanup(c.writer.Close)
 	return c.routes()
 }
@@ -168,13 +162,13 @@ func TestRequests(t *testing.T) {
 
 	// The last request stores a record, so one that was stored wrongly comes before the end.
 	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.ConsumeTopics("t"))
-	check(t, err)
+	assert.NoError(t, err)
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for _, prefix := range want {
 		fetches := cl.PollRecords(ctx, 1)
-		check(t, fetches.Err())
+		assert.NoError(t, fetches.Err())
 		r := fetches.Records()[0]
 		if got := string(r.Key) + "=" + string(r.Value); !strings.HasPrefix(got, prefix) {
 			t.Errorf("record %d is %s, want %s", r.Offset, got, prefix)

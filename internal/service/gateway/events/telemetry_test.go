@@ -17,6 +17,7 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/service"
+	"gregor/internal/testing/assert"
 )
 
 // nest wraps content in fields with the numbers, the innermost first.
@@ -42,7 +43,7 @@ func TestStatusesOfPushedData(t *testing.T) {
 	b := brokertest.Start(t)
 	b.Topic("t", 1)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()))
-	check(t, err)
+	assert.NoError(t, err)
 	defer cl.Close()
 	h := startCollector(t, b, service.Settings{"buffer.bytes": "1000000", "producer.max.request.size": "20000"})
 	const asJSON, asProtobuf = "Content-Type: application/json", "Content-Type: application/x-protobuf"
@@ -67,7 +68,7 @@ func TestStatusesOfPushedData(t *testing.T) {
 	} {
 		w := send(h, "POST "+c.path, c.headers, c.body)
 		ends, err := kadm.NewClient(cl).ListEndOffsets(t.Context(), "t")
-		check(t, err)
+		assert.NoError(t, err)
 		stored := ends["t"][0].Offset - total
 		total += stored
 		if w.Code != c.status || !strings.Contains(w.Body.String(), c.response) || stored != c.stored {

@@ -20,14 +20,8 @@ import (
 	"gregor/internal/client/groupmember"
 	"gregor/internal/schema"
 	"gregor/internal/service/registry/subjects"
+	"gregor/internal/testing/assert"
 )
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func configOf(b *brokertest.Broker) Config {
 	return Config{Client: []kgo.Opt{kgo.SeedBrokers(b.Addr())}, Topic: DefaultTopic, Log: slog.New(slog.DiscardHandler)}
@@ -39,12 +33,12 @@ func open(t *testing.T, b *brokertest.Broker, url string, eligible bool) *Store 
 	s, err := Open(configOf(b), Membership{
 		Group: "g", URL: url, Eligible: eligible, SessionTimeout: time.Minute, HeartbeatInterval: 50 * time.Millisecond,
 	})
-	check(t, err)
+	assert.NoError(t, err)
 	t.Cleanup(s.Close)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for s.election.term.Load() == nil {
-		check(t, wait.Sleep(ctx, 10*time.Millisecond))
+		assert.NoError(t, wait.Sleep(ctx, 10*time.Millisecond))
 	}
 	return s
 }
@@ -62,7 +56,7 @@ func expectSubjects(t *testing.T, what string, r *Reader, want ...string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	check(t, r.Sync(ctx))
+	assert.NoError(t, r.Sync(ctx))
 	var got []string
 	for v := range r.State().All {
 		got = append(got, v.Name.Subject)
@@ -76,7 +70,7 @@ func TestOnlyTheElectedInstanceWrites(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t)
 	writer := open(t, b, "http://writer.invalid:1", true)
-	check(t, writer.Write(t.Context(), register("a")))
+	assert.NoError(t, writer.Write(t.Context(), register("a")))
 	if !writer.IsWriter() || !writer.State().Exists(subjects.Name{Subject: "a"}) {
 		t.Error("the only instance is not the writer, or does not see its own write")
 	}
@@ -106,7 +100,7 @@ func TestTopicsThatWouldLoseSchemasAreRefused(t *testing.T) {
 		b := brokertest.Start(t)
 		b.Topic(DefaultTopic, c.partitions, c.setting)
 		r, err := NewReader(configOf(b))
-		check(t, err)
+		assert.NoError(t, err)
 		t.Cleanup(r.Close)
 		err = errors.Join(r.request(t.Context()), ensureTopic(t.Context(), kadm.NewClient(r.client), r.config))
 		if !strings.Contains(fmt.Sprint(err), c.want) {
@@ -119,50 +113,50 @@ func TestReaderFollowsTheTopic(t *testing.T) {
 	t.Parallel()
 	b, ctx := brokertest.Start(t), t.Context()
 	r, err := NewReader(configOf(b))
-	check(t, err)
+	assert.NoError(t, err)
 	defer r.Close()
 	expectSubjects(t, "without a topic", r)
 
 	// Each transaction has a client of its own, which knows nothing of an earlier topic.
 	begin := func(subject string) *kgo.Client {
 		cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.DefaultProduceTopic(DefaultTopic), kgo.TransactionalID(subject))
-		check(t, err)
+		assert.NoError(t, err)
 		t.Cleanup(cl.Close)
 		records, err := register(subject)(subjects.NewState(""))
-		check(t, err)
-		check(t, cl.BeginTransaction())
+		assert.NoError(t, err)
+		assert.NoError(t, cl.BeginTransaction())
 		invalid := kgo.KeyStringRecord("no JSON", "")
-		check(t, cl.ProduceSync(ctx, invalid, kgo.KeySliceRecord(records[0].Key, records[0].Value)).FirstErr())
+		assert.NoError(t, cl.ProduceSync(ctx, invalid, kgo.KeySliceRecord(records[0].Key, records[0].Value)).FirstErr())
 		return cl
 	}
 	b.Topic(DefaultTopic, 1)
 	aborted := begin("aborted")
 	expectSubjects(t, "during a transaction", r)
-	check(t, aborted.EndTransaction(ctx, kgo.TryAbort))
-	check(t, begin("a").EndTransaction(ctx, kgo.TryCommit))
-	check(t, r.await(ctx, 5)) // Each transaction takes three offsets.
+	assert.NoError(t, aborted.EndTransaction(ctx, kgo.TryAbort))
+	assert.NoError(t, begin("a").EndTransaction(ctx, kgo.TryCommit))
+	assert.NoError(t, r.await(ctx, 5)) // Each transaction takes three offsets.
 	expectSubjects(t, "after an abort and a commit", r, "a")
 
 	_, err = kadm.NewClient(aborted).DeleteTopic(ctx, DefaultTopic)
-	check(t, err)
+	assert.NoError(t, err)
 	if err := r.Sync(ctx); !errors.Is(err, errDeleted) || !r.State().Exists(subjects.Name{Subject: "a"}) {
 		t.Errorf("after the deletion: error %v, want %v and the last state", err, errDeleted)
 	}
 
 	b.Topic(DefaultTopic, 1)
-	check(t, begin("b").EndTransaction(ctx, kgo.TryCommit))
-	check(t, r.await(ctx, 2))
+	assert.NoError(t, begin("b").EndTransaction(ctx, kgo.TryCommit))
+	assert.NoError(t, r.await(ctx, 2))
 	expectSubjects(t, "in a new topic", r, "b")
 
 	var firstTransaction kadm.Offsets
 	firstTransaction.AddOffset(DefaultTopic, 0, 3, -1)
 	deleted, err := kadm.NewClient(r.client).DeleteRecords(ctx, firstTransaction)
-	check(t, errors.Join(err, deleted.Error()))
-	check(t, begin("c").EndTransaction(ctx, kgo.TryCommit))
+	assert.NoError(t, errors.Join(err, deleted.Error()))
+	assert.NoError(t, begin("c").EndTransaction(ctx, kgo.TryCommit))
 	late, err := NewReader(configOf(b))
-	check(t, err)
+	assert.NoError(t, err)
 	defer late.Close()
-	check(t, late.await(ctx, 5))
+	assert.NoError(t, late.await(ctx, 5))
 	expectSubjects(t, "in a topic that does not start at 0", late, "c")
 }
 
@@ -183,8 +177,8 @@ func TestElection(t *testing.T) {
 	} {
 		e, generation := &election{log: slog.New(slog.DiscardHandler)}, groupmember.Generation{MemberID: "b"}
 		assignments, err := e.Assign(t.Context(), generation, c.peers)
-		check(t, err)
-		check(t, e.Assigned(t.Context(), generation, assignments["b"]))
+		assert.NoError(t, err)
+		assert.NoError(t, e.Assigned(t.Context(), generation, assignments["b"]))
 		if got := *e.term.Load(); got != c.want {
 			t.Errorf("%s: got %+v, want %+v", c.name, got, c.want)
 		}

@@ -3,8 +3,6 @@
 package avrodata
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +10,7 @@ import (
 	"gregor/internal/schema"
 	"gregor/internal/schema/avro"
 	"gregor/internal/service/connect/datatest"
+	"gregor/internal/testing/assert"
 )
 
 func newCodec(t *testing.T, o Options, text string) *Codec {
@@ -21,15 +20,6 @@ func newCodec(t *testing.T, o Options, text string) *Codec {
 		t.Fatalf("%s: %v", text, err)
 	}
 	return o.New(root, 0)
-}
-
-// expect takes "error: TEXT" for any error that contains TEXT.
-func expect(t *testing.T, name, got string, err error, want string) {
-	t.Helper()
-	part, wantsError := strings.CutPrefix(want, "error: ")
-	if (err != nil) != wantsError || wantsError && !strings.Contains(fmt.Sprint(err), part) || !wantsError && got != want {
-		t.Errorf("%s: got %q, %v; want %q", name, got, err, want)
-	}
 }
 
 func record(fields string) string { return `{"type":"record","name":"R","fields":[` + fields + `]}` }
@@ -61,9 +51,9 @@ func TestEncodings(t *testing.T) {
 	} {
 		codec := newCodec(t, Options{}, c.schema)
 		d, err := codec.Decode([]byte(c.data))
-		expect(t, c.name, datatest.PrintValue(d.Value), err, c.value)
+		assert.Result(t, c.name, datatest.PrintValue(d.Value), err, c.value)
 		written, err := codec.Append(nil, d.Value)
-		expect(t, c.name, string(written), err, c.data)
+		assert.Result(t, c.name, string(written), err, c.data)
 	}
 }
 
@@ -77,7 +67,7 @@ func TestDataThatIsOnlyRead(t *testing.T) {
 		{"billions of nulls", `{"type":"array","items":"null"}`, "\xfe\xff\xff\xff\x7f\x00", "error: too many values"},
 	} {
 		d, err := newCodec(t, Options{}, c.schema).Decode([]byte(c.data))
-		expect(t, c.name, datatest.PrintValue(d.Value), err, c.want)
+		assert.Result(t, c.name, datatest.PrintValue(d.Value), err, c.want)
 	}
 }
 
@@ -104,16 +94,16 @@ func TestValuesWithoutASchemaAreWritten(t *testing.T) {
 		{"invalid UTF-8", `"string"`, "\xff", "\x06\ufffd"},
 	} {
 		written, err := newCodec(t, Options{}, c.schema).Append(nil, c.value)
-		expect(t, c.name, string(written), err, c.want)
+		assert.Result(t, c.name, string(written), err, c.want)
 	}
 }
 
 func TestPayloadOfBytesHasNoLength(t *testing.T) {
 	codec := newCodec(t, Options{}, `"bytes"`)
 	written, err := codec.AppendPayload([]byte("prefix:"), []byte("foo"))
-	expect(t, "written", string(written), err, "prefix:foo")
+	assert.Result(t, "written", string(written), err, "prefix:foo")
 	d, err := codec.DecodePayload([]byte("foo"))
-	expect(t, "read", datatest.PrintValue(d.Value), err, "bytes(Zm9v)")
+	assert.Result(t, "read", datatest.PrintValue(d.Value), err, "bytes(Zm9v)")
 }
 
 func TestDescribe(t *testing.T) {
@@ -153,7 +143,7 @@ func TestDescribe(t *testing.T) {
 		{"an incomplete schema", &connect.Schema{Kind: connect.KindArray}, "error: incomplete"},
 	} {
 		text, _, err := o.Describe(c.schema)
-		expect(t, c.name, text, err, c.want)
+		assert.Result(t, c.name, text, err, c.want)
 	}
 }
 
@@ -165,7 +155,7 @@ func TestValidDefaultsOfASchemaWithAnInvalidOne(t *testing.T) {
 		t.Fatalf("error %v, want only a defect", err)
 	}
 	written, err := Options{}.New(parsed.Avro(), 1).Append(nil, map[string]any{"a": int64(1)})
-	expect(t, "the default of b", string(written), err, "\x02\x06")
+	assert.Result(t, "the default of b", string(written), err, "\x02\x06")
 }
 
 // The registry's validator, which shares only the primitives, judges what is written.
@@ -190,6 +180,6 @@ func TestGeneratedDataIsKept(t *testing.T) {
 			t.Fatalf("%s: %v", text, err)
 		}
 		back, err := codec.Decode(written)
-		expect(t, text, datatest.Print(back), err, datatest.Print(d))
+		assert.Result(t, text, datatest.Print(back), err, datatest.Print(d))
 	}
 }

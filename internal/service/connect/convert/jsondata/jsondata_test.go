@@ -4,13 +4,13 @@ package jsondata
 
 import (
 	"cmp"
-	"fmt"
 	"strconv"
 	"strings"
 	"testing"
 
 	"gregor/connect"
 	"gregor/internal/service/connect/datatest"
+	"gregor/internal/testing/assert"
 )
 
 func mustParseSchema(t *testing.T, text string) *connect.Schema {
@@ -20,15 +20,6 @@ func mustParseSchema(t *testing.T, text string) *connect.Schema {
 		t.Fatalf("%s: %v", text, err)
 	}
 	return s
-}
-
-// expect takes "error: TEXT" for any error that contains TEXT.
-func expect(t *testing.T, name, got string, err error, want string) {
-	t.Helper()
-	part, wantsError := strings.CutPrefix(want, "error: ")
-	if (err != nil) != wantsError || wantsError && !strings.Contains(fmt.Sprint(err), part) || !wantsError && got != want {
-		t.Errorf("%s: got %s, %v; want %s", name, got, err, want)
-	}
 }
 
 const (
@@ -81,12 +72,12 @@ func TestValuesAreReadAndWritten(t *testing.T) {
 		s := mustParseSchema(t, c.schema)
 		v, err := c.format.Decode(c.text, s)
 		if err != nil {
-			expect(t, c.name, "", err, c.value)
+			assert.Result(t, c.name, "", err, c.value)
 			continue
 		}
-		expect(t, c.name, datatest.PrintValue(v), nil, c.value)
+		assert.Result(t, c.name, datatest.PrintValue(v), nil, c.value)
 		written, err := c.format.Append(nil, s, v)
-		expect(t, c.name, string(written), err, cmp.Or(c.written, c.text))
+		assert.Result(t, c.name, string(written), err, cmp.Or(c.written, c.text))
 	}
 }
 
@@ -98,7 +89,7 @@ func TestText(t *testing.T) {
 		"\x00\x00\x00\x00\x01{}": "error: AvroConverter",
 	} {
 		got, err := Text([]byte(data))
-		expect(t, strconv.Quote(data), got, err, want)
+		assert.Result(t, strconv.Quote(data), got, err, want)
 	}
 }
 
@@ -111,7 +102,7 @@ func TestEnvelopeIsWrittenAsByKafka(t *testing.T) {
 		t.Fatal(err)
 	}
 	written, err := e.Append(nil, d)
-	expect(t, "the envelope", string(written), err, text)
+	assert.Result(t, "the envelope", string(written), err, text)
 }
 
 func TestInvalidEnvelopes(t *testing.T) {
@@ -125,7 +116,7 @@ func TestInvalidEnvelopes(t *testing.T) {
 		`{"schema":{"type":"struct","fields":[{"type":"int8"}]},"payload":{}}`: "field 1 of a struct needs a name",
 	} {
 		_, err := new(Envelope).Decode(text)
-		expect(t, text, "", err, "error: "+want)
+		assert.Result(t, text, "", err, "error: "+want)
 	}
 }
 
@@ -140,7 +131,7 @@ func TestEnvelopesKeepGeneratedData(t *testing.T) {
 		}
 		for range 2 {
 			back, err := e.Decode(string(written))
-			expect(t, string(written), datatest.Print(back), err, datatest.Print(d))
+			assert.Result(t, string(written), datatest.Print(back), err, datatest.Print(d))
 		}
 	}
 }
@@ -162,6 +153,6 @@ func TestGuess(t *testing.T) {
 		"2024-02-30":               "string(2024-02-30)",
 		"[]":                       "string([])",
 	} {
-		expect(t, text, datatest.PrintValue(Guess(text).Value), nil, want)
+		assert.Result(t, text, datatest.PrintValue(Guess(text).Value), nil, want)
 	}
 }

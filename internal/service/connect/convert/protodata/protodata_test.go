@@ -3,13 +3,13 @@
 package protodata
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
 	"gregor/connect"
 	"gregor/internal/schema"
 	"gregor/internal/service/connect/datatest"
+	"gregor/internal/testing/assert"
 )
 
 // newCodec returns the codec of the first message of a file.
@@ -20,15 +20,6 @@ func newCodec(t *testing.T, o Options, text string) *Codec {
 		t.Fatalf("%s: %v", text, err)
 	}
 	return o.New(parsed.File().Messages().Get(0), 0)
-}
-
-// expect takes "error: TEXT" for any error that contains TEXT.
-func expect(t *testing.T, name, got string, err error, want string) {
-	t.Helper()
-	part, wantsError := strings.CutPrefix(want, "error: ")
-	if (err != nil) != wantsError || wantsError && !strings.Contains(fmt.Sprint(err), part) || !wantsError && got != want {
-		t.Errorf("%s: got %q, %v; want %q", name, got, err, want)
-	}
 }
 
 func proto3(fields string) string {
@@ -60,9 +51,9 @@ func TestEncodings(t *testing.T) {
 	} {
 		codec := newCodec(t, Options{}, c.schema)
 		d, err := codec.Decode([]byte(c.data))
-		expect(t, c.name, datatest.PrintValue(d.Value), err, "struct("+c.value+")")
+		assert.Result(t, c.name, datatest.PrintValue(d.Value), err, "struct("+c.value+")")
 		written, err := codec.Append(nil, d.Value)
-		expect(t, c.name, string(written), err, c.data)
+		assert.Result(t, c.name, string(written), err, c.data)
 	}
 }
 
@@ -80,7 +71,7 @@ func TestDataThatIsOnlyRead(t *testing.T) {
 		{"a missing required field", "message M { required int32 a = 1; }", "", "error: field a: it is required"},
 	} {
 		d, err := newCodec(t, Options{}, c.schema).Decode([]byte(c.data))
-		expect(t, c.name, datatest.PrintValue(d.Value), err, c.want)
+		assert.Result(t, c.name, datatest.PrintValue(d.Value), err, c.want)
 	}
 }
 
@@ -91,7 +82,7 @@ func TestDeclaredDefaults(t *testing.T) {
 	for _, f := range codec.root.schema.Fields {
 		defaults = append(defaults, f.Schema.Default)
 	}
-	expect(t, "defaults", datatest.PrintValue(defaults), nil, "array(int32(-1),int64(2),int32(5),string(x))")
+	assert.Result(t, "defaults", datatest.PrintValue(defaults), nil, "array(int32(-1),int64(2),int32(5),string(x))")
 }
 
 func TestValuesWithoutASchemaAreWritten(t *testing.T) {
@@ -115,7 +106,7 @@ func TestValuesWithoutASchemaAreWritten(t *testing.T) {
 		{"a scalar for a message", "int32 a = 1;", "x", "error: does not fit Protobuf's M"},
 	} {
 		written, err := newCodec(t, Options{}, proto3(c.fields)).Append(nil, c.value)
-		expect(t, c.name, string(written), err, c.want)
+		assert.Result(t, c.name, string(written), err, c.want)
 	}
 }
 
@@ -147,7 +138,7 @@ func TestDescribe(t *testing.T) {
 	} {
 		file, _, err := c.options.Describe(c.schema)
 		declarations := strings.TrimPrefix(strings.Join(strings.Fields(file), " "), `syntax = "proto3"; `)
-		expect(t, c.name, declarations, err, c.want)
+		assert.Result(t, c.name, declarations, err, c.want)
 	}
 }
 
@@ -160,17 +151,17 @@ func TestGeneratedDataIsKept(t *testing.T) {
 		v := g.Value(s)
 		text, _, err := o.Describe(s)
 		if err != nil {
-			expect(t, datatest.PrintSchema(s), "", err, "error: no arrays of arrays or maps")
+			assert.Result(t, datatest.PrintSchema(s), "", err, "error: no arrays of arrays or maps")
 			continue
 		}
 		codec := newCodec(t, o, text)
 		written, err := codec.Append(nil, v)
 		if err != nil {
-			expect(t, text, "", err, "error: an array cannot hold null")
+			assert.Result(t, text, "", err, "error: an array cannot hold null")
 			continue
 		}
 		back, err := codec.Decode(written)
-		expect(t, text, emptyIsNull.Replace(datatest.PrintValue(back.Value)), err, emptyIsNull.Replace(datatest.PrintValue(v)))
+		assert.Result(t, text, emptyIsNull.Replace(datatest.PrintValue(back.Value)), err, emptyIsNull.Replace(datatest.PrintValue(v)))
 		kept++
 	}
 	if kept < 80 {
