@@ -46,6 +46,7 @@ type methods interface {
 	HTTPAddr() string
 	Mount(path string, h http.Handler)
 	Image() *meta.Image
+	HasTopic(name string) bool
 
 	Sign(purpose string, data []byte) string
 	Verify(ctx context.Context, purpose, token string) ([]byte, error)
