@@ -45,7 +45,9 @@ func connectPlugins(c *workerConnection) *cobra.Command {
 			}
 			var rows [][]any
 			for _, p := range plugins {
-				rows = append(rows, []any{command.EscapeControls(p.Class), command.EscapeControls(p.Type), command.EscapeControls(p.Version)})
+				rows = append(rows, []any{
+					command.EscapeControls(p.Class), command.EscapeControls(p.Type), command.EscapeControls(p.Version),
+				})
 			}
 			return c.PrintTable(plugins, []string{"class", "type", "version"}, rows)
 		},
@@ -76,7 +78,9 @@ func (c *workerConnection) printPluginSettings(ctx context.Context, class string
 			byDefault = "(required)"
 		}
 		description := strings.Join(strings.Fields(s.Documentation), " ")
-		rows = append(rows, []any{command.EscapeControls(s.Name), command.EscapeControls(byDefault), command.WithoutControlCodes(description)})
+		rows = append(rows, []any{
+			command.EscapeControls(s.Name), command.EscapeControls(byDefault), command.WithoutControlCodes(description),
+		})
 	}
 	return c.PrintTable(settings, []string{"name", "default", "description"}, rows)
 }
