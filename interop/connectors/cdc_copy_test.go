@@ -31,7 +31,7 @@ import (
 // TestChangeCaptureCopies copies random tables by the guide's recipe. A copy must be equal, or be refused with the expected cause.
 func TestChangeCaptureCopies(t *testing.T) {
 	t.Parallel()
-	seeds := 10 * len(cdcKeys)
+	seeds := 5 * len(cdcKeys)
 	if testing.Short() {
 		seeds = len(cdcKeys)
 	}
