@@ -84,6 +84,12 @@ func cdcCopyRandomTable(s cdcServer, seed int) {
 	}
 	c.wantEqual()
 
+	// A change of the schema has the table read again, which would hide a fault of the stream.
+	for range 8 {
+		run(table.change())
+	}
+	c.wantEqual()
+
 	for range 3 {
 		isStopped := table.IntN(2) == 0
 		if isStopped {
