@@ -31,7 +31,7 @@ import (
 // TestChangeCaptureCopies copies random tables by the guide's recipe. A copy must be equal, or be refused with the expected cause.
 func TestChangeCaptureCopies(t *testing.T) {
 	t.Parallel()
-	seeds := 10 * len(cdcKeys)
+	seeds := 5 * len(cdcKeys)
 	if testing.Short() {
 		seeds = len(cdcKeys)
 	}
@@ -81,6 +81,12 @@ func cdcCopyRandomTable(s cdcServer, seed int) {
 	if key.refusal != "" && !(strings.Contains(key.refusal, "generated") && s.isVersion(18)) {
 		c.wantRefusal(key.refusal)
 		return
+	}
+	c.wantEqual()
+
+	// A change of the schema has the table read again, which would hide a fault of the stream.
+	for range 8 {
+		run(table.change())
 	}
 	c.wantEqual()
 
