@@ -65,7 +65,7 @@ metadata:
 spec:
   replicas: 3
   serviceName: gregor
-  # The first start needs two nodes at once. Updates are one by one all the same.
+  # The first start needs all nodes at once. Updates are one by one all the same.
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   selector:
