@@ -84,7 +84,9 @@ func (s *probes) start(name string, limit, pause time.Duration, attempt func(con
 		ctx, cancel := context.WithTimeout(ctx, slowProbeLimit)
 		defer cancel()
 		b.begin()
-		b.end(attempt(ctx))
+		if err := b.end(attempt(ctx)); err != nil && s.p.t.Context().Err() == nil {
+			s.p.t.Logf("%s fails %v", name, err)
+		}
 	})
 	return b
 }
@@ -95,7 +97,8 @@ func (b *probe) begin() {
 	b.running = time.Now()
 }
 
-func (b *probe) end(err error) {
+// end returns the failure of the attempt if it follows a success.
+func (b *probe) end(err error) (first error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if took := time.Since(b.running); err == nil && took > b.limit {
@@ -104,11 +107,15 @@ func (b *probe) end(err error) {
 
 	if err != nil {
 		b.failure = fmt.Errorf("at %s: %w", time.Now().Format(time.TimeOnly), err)
+		if !b.goodSince.IsZero() {
+			first = b.failure
+		}
 		b.goodSince = time.Time{}
 	} else if b.goodSince.IsZero() {
 		b.goodSince = b.running
 	}
 	b.running = time.Time{}
+	return first
 }
 
 func (b *probe) servedSince() (time.Time, error) {
