@@ -26,7 +26,8 @@ func (b *bench) rates() {
 			l, f := b.rate(fmt.Sprintf("link-%d-%d", partitions, round), partitions)
 			link, follower = append(link, l), append(follower, f)
 		}
-		b.printRow(fmt.Sprintf("Rate of catching up, partitions: %d", partitions), "MB/s", stats.Median(link), "a new follower", stats.Median(follower))
+		b.printRow(fmt.Sprintf("Rate of catching up, partitions: %d", partitions), "MB/s",
+			stats.Median(link), "a new follower", stats.Median(follower))
 	}
 }
 
@@ -187,7 +188,8 @@ func (b *bench) cpu() {
 		mirrorMaker = append(mirrorMaker, perGB("mm2", "java.mm2", b.target.pid, java))
 		link = append(link, perGB("link", "link", b.target.pid))
 	}
-	b.printRow("CPU for each GB in the target", "s", stats.Median(link[1:]), "the target and Java's MirrorMaker 2", stats.Median(mirrorMaker[1:]))
+	b.printRow("CPU for each GB in the target", "s", stats.Median(link[1:]),
+		"the target and Java's MirrorMaker 2", stats.Median(mirrorMaker[1:]))
 }
 
 func (b *bench) manyPartitions() {

@@ -162,7 +162,8 @@ func commandGroups(e *Env) []commandGroup {
 		{"records", "Send and read records", []*cobra.Command{newTopic(e), records.Produce(e), records.Consume(e), schemas.Command(e)}},
 		{"applications", "Look after applications", []*cobra.Command{group.Command(e), group.Streams(e), txn.Command(e), worker}},
 		{"operate", "Operate a cluster", []*cobra.Command{
-			cluster.Command(e), newConfig(e), newTier(e), newBackup(e), newRestore(e), link.Command(e), cluster.Doctor(e), segments.Command(e), records.Perf(e),
+			cluster.Command(e), newConfig(e), newTier(e), newBackup(e), newRestore(e),
+			link.Command(e), cluster.Doctor(e), segments.Command(e), records.Perf(e),
 		}},
 		{"secure", "Control access", []*cobra.Command{newUser(e), newACL(e), newRole(e), newQuota(e)}},
 		{"setup", "Set up the command line", []*cobra.Command{newLogin(e), newProfile(e), newInstall(e), newVersion(e)}},

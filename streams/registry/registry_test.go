@@ -44,7 +44,8 @@ func TestTopologyReadsOlderAvroVersions(t *testing.T) {
 	streams.Use(topology, registry.Avro[orderV2](r, orderV2Schema))
 	streams.From[string, orderV2](topology, "in").To("out")
 	d := streamstest.New(t, topology)
-	streamstest.Topic[[]byte, []byte](d, "in").Send([]byte("k"), assert.Must(registry.Avro[Order](r, "").At("in", false).Append(nil, Order{7})))
+	streamstest.Topic[[]byte, []byte](d, "in").Send([]byte("k"),
+		assert.Must(registry.Avro[Order](r, "").At("in", false).Append(nil, Order{7})))
 	if got := streamstest.Latest[string, orderV2](d, "out")["k"]; got != (orderV2{7, "none"}) {
 		t.Errorf("got %+v", got)
 	}

@@ -39,7 +39,8 @@ func (f *fixture) join(group string, opts ...kgo.Opt) *Group {
 func TestDescribeGroupsOfEachType(t *testing.T) {
 	f := start(t, brokertest.Override("group.initial.rebalance.delay.ms=0"))
 	classic := f.join("classic", kgo.ConsumerGroup("classic"), kgo.Balancers(kgo.RoundRobinBalancer()), kgo.InstanceID("host-1"))
-	assert.Equal(t, "the classic group", []string{classic.Type, classic.Protocol, classic.Assignor}, []string{"classic", "consumer", "roundrobin"})
+	assert.Equal(t, "the classic group", []string{classic.Type, classic.Protocol, classic.Assignor},
+		[]string{"classic", "consumer", "roundrobin"})
 	assert.Equal(t, "its subscription", classic.Subscribed, []string{"orders"})
 	assert.Equal(t, "its coordinator", classic.Coordinator.NodeID, 1)
 	assert.Equal(t, "its member's instance id", classic.Members[0].InstanceID, kmsg.StringPtr("host-1"))

@@ -82,14 +82,17 @@ func TestDirectories(t *testing.T) {
 	b := brokertest.Start(t)
 	b.Topic("orders", 2)
 	ctx, cl := connectWithDeadline(t, b.Addr())
-	first, second, missing := reassign.Replica{ordersPartition(0), 1}, reassign.Replica{ordersPartition(1), 1}, reassign.Replica{ordersPartition(7), 1}
+	first := reassign.Replica{TopicPartition: ordersPartition(0), Broker: 1}
+	second := reassign.Replica{TopicPartition: ordersPartition(1), Broker: 1}
+	missing := reassign.Replica{TopicPartition: ordersPartition(7), Broker: 1}
 	states, err := reassign.DirStates(ctx, cl, []reassign.Replica{first, missing})
 	assert.NoError(t, err)
 	if len(states) != 1 || states[first].Current == "" || states[first].Future != "" {
 		t.Fatalf("states = %v, want only the current directory of %s", states, first)
 	}
 
-	done, refused, err := reassign.AlterDirs(ctx, cl, map[reassign.Replica]string{first: states[first].Current, second: "/no/such/directory"})
+	done, refused, err := reassign.AlterDirs(ctx, cl,
+		map[reassign.Replica]string{first: states[first].Current, second: "/no/such/directory"})
 	assert.NoError(t, err)
 	if !slices.Equal(done, []reassign.Replica{first}) || !slices.Equal(refused, []reassign.Replica{second}) {
 		t.Errorf("accepted %v and refused %v, want %s and %s", done, refused, first, second)

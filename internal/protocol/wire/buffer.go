@@ -17,10 +17,6 @@ var classes = [...]int{
 
 const (
 	connBuffer = 64 << 10
-	// hugeFrame is the size above which a buffer is neither pooled nor part of the budget. Only one
-	// such buffer exists at a time. The same holds for a buffer of more than half the budget. It is
-	// allocated outside the Go heap, which would otherwise grow for it.
-	hugeFrame = 16 << 20
 )
 
 // unpooled is the class of a buffer that does not belong to the pool.

@@ -58,7 +58,7 @@ func TestOwnStoreHidesTheWorkers(t *testing.T) {
 
 func TestOrderOfLayeredWrites(t *testing.T) {
 	down := errors.New("down")
-	update, deletion := offsets.Entry{[]byte("a"), []byte("1")}, offsets.Entry{Key: []byte("b")}
+	update, deletion := offsets.Entry{Key: []byte("a"), Value: []byte("1")}, offsets.Entry{Key: []byte("b")}
 	for name, c := range map[string]struct {
 		entries             []offsets.Entry
 		ownErr, workerErr   error
@@ -102,7 +102,8 @@ func TestTopicStore(t *testing.T) {
 	store := offsets.NewTopic(spec, cl, cl, cl)
 	expectPositions(t, store, "[]")
 	other := offsets.Entry{Key: []byte(`["other",{}]`), Value: []byte("{}")}
-	assert.NoError(t, store.Write(t.Context(), []offsets.Entry{entry("a", `{"at":1}`), entry("b", `{"at":2}`), entry("a", `{"at":3}`), other}))
+	assert.NoError(t, store.Write(t.Context(),
+		[]offsets.Entry{entry("a", `{"at":1}`), entry("b", `{"at":2}`), entry("a", `{"at":3}`), other}))
 	v := expectPositions(t, store, "[{map[file:a] map[at:3]} {map[file:b] map[at:2]}]")
 
 	changes := offsets.Changes{}

@@ -265,7 +265,8 @@ func TestRebalancesLoseNoRecord(t *testing.T) {
 	seen := map[int]bool{}
 	read := func(name string) {
 		var records []struct{ Value int }
-		assert.NoError(t, json.Unmarshal([]byte(c.await("GET /consumers/g/instances/"+name+"/records?max_bytes=30", "", "value")), &records))
+		assert.NoError(t, json.Unmarshal([]byte(c.await("GET /consumers/g/instances/"+name+"/records?max_bytes=30", "", "value")),
+			&records))
 		for _, r := range records {
 			seen[r.Value] = true
 		}

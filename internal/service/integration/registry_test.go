@@ -100,7 +100,8 @@ func TestTopicMustBeCompacted(t *testing.T) {
 	b := brokertest.Start(t)
 	b.Topic(store.DefaultTopic, 1)
 	address, _ := startRegistry(t, envOf(b))
-	if _, err := connectRegistry(address).Register(t.Context(), "a", fixed(1), false); !strings.Contains(fmt.Sprint(err), "must be compact") {
+	if _, err := connectRegistry(address).Register(t.Context(), "a", fixed(1),
+		false); !strings.Contains(fmt.Sprint(err), "must be compact") {
 		t.Error(err)
 	}
 }
@@ -160,7 +161,8 @@ func TestBrokerChecksFollowTheTopicsSettings(t *testing.T) {
 		}
 	}
 	set := func(check string) {
-		assert.Must(kadm.NewClient(producer).AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "gregor.value.schema.check", Value: &check}}, "t"))
+		assert.Must(kadm.NewClient(producer).AlterTopicConfigs(ctx,
+			[]kadm.AlterConfig{{Name: "gregor.value.schema.check", Value: &check}}, "t"))
 	}
 	const prefix = "\x00\x00\x00\x00\x01"
 	expect(prefix+"ab", kerr.InvalidRecord) // no checker

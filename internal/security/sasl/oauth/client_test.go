@@ -97,7 +97,8 @@ func TestAssertions(t *testing.T) {
 		TemplateFile: writeFile(t, `{"header":{"kid":"k","alg":"none"},"payload":{"aud":"template","exp":1}}`),
 	}}
 	form := assert.Must(tokenForm(&r))
-	keys := keySet{{JSONWebKey: jose.JSONWebKey{KeyID: "k", Key: assert.Must(certs.SigningKey(r.Assertion.KeyFile, config.Secret{})).Public()}}}
+	keys := keySet{{JSONWebKey: jose.JSONWebKey{KeyID: "k",
+		Key: assert.Must(certs.SigningKey(r.Assertion.KeyFile, config.Secret{})).Public()}}}
 	var c claims
 	err := json.Unmarshal(assert.Must(keys.verify(form.Get("assertion"))), &c)
 	if err != nil || c["iss"] != "me" || c["aud"] != "template" || c["sub"] != nil || c.date("exp").Sub(c.date("nbf")) != 61*time.Second ||

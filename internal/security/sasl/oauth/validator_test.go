@@ -103,7 +103,8 @@ func TestClaimNames(t *testing.T) {
 func TestSignatures(t *testing.T) {
 	t.Parallel()
 	strong, weak := assert.Must(rsa.GenerateKey(rand.Reader, 2048)), assert.Must(rsa.GenerateKey(rand.Reader, 1024))
-	curve, foreign := assert.Must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)), assert.Must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	curve, foreign := assert.Must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)),
+		assert.Must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	shared := assert.Must(x509.MarshalPKIXPublicKey(strong.Public()))
 	keys := assert.Must(parseKeys(assert.Must(json.Marshal(claims{"keys": []any{
 		claims{"kty": "unknown"},
@@ -113,7 +114,8 @@ func TestSignatures(t *testing.T) {
 	}}))))
 	token := func(alg jose.SignatureAlgorithm, key any, id string) string {
 		options := (&jose.SignerOptions{EmbedJWK: key == any(foreign)}).WithHeader("kid", id)
-		return assert.Must(assert.Must(assert.Must(jose.NewSigner(jose.SigningKey{Algorithm: alg, Key: key}, options)).Sign([]byte("{}"))).CompactSerialize())
+		return assert.Must(assert.Must(assert.Must(jose.NewSigner(jose.SigningKey{Algorithm: alg, Key: key},
+			options)).Sign([]byte("{}"))).CompactSerialize())
 	}
 	good := token(jose.RS256, strong, "pinned")
 	for name, c := range map[string]struct{ token, want string }{
