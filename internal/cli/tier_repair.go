@@ -106,7 +106,8 @@ func tierAdopt(c *command.Connection) *cobra.Command {
 		Use: "adopt [TOPIC]", Short: "take what the store has, after the metadata was repaired or copied back",
 		Long: "Make the newest manifest in the store the current one, in each partition of a topic whose metadata is\n" +
 			"older than the store. First make sure that no other cluster with the same id uses the store.\n" +
-			"With --store, make the brokers' store that of the cluster instead. That is refused if the former one has objects.",
+			"With --store, make the brokers' store that of the cluster instead. That is refused if the former one has objects,\n" +
+			"unless --lost gives them up.",
 		Example: "  gregor tier adopt clicks --dry-run\n  gregor tier adopt clicks\n  gregor tier adopt --store",
 		Args:    cobra.MaximumNArgs(1), ValidArgsFunction: c.CompleteTopics,
 		PreRunE: func(_ *cobra.Command, args []string) error {
@@ -128,6 +129,7 @@ func tierAdopt(c *command.Connection) *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&store, "store", false, "take the store of gregor.tier.url in place of one that has no objects")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would be adopted")
+	addLostStoreFlag(c, cmd, &store, &dryRun)
 	return cmd
 }
 

@@ -4,6 +4,9 @@ package config
 
 import (
 	"cmp"
+	"errors"
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -14,9 +17,28 @@ type Backup struct {
 	// The topics of services, which a point reads in a certain order.
 	ConnectTopics []string
 	SchemasTopic  string
+
+	// Store gets a copy of each point with all that it needs, and RestoreStore is only read. Their URLs may be "".
+	Store, RestoreStore ObjectStore
+	// VerifyInterval is the pause between two readings of all objects of the points.
+	VerifyInterval       time.Duration
+	VerifyBytesPerSecond int64 // 0: they are not read
 }
 
-var backupRows = []Property{
+// The settings of the further stores have these prefixes.
+const (
+	backupStorePrefix  = "gregor.backup."
+	restoreStorePrefix = "gregor.restore."
+)
+
+var backupRows = slices.Concat(
+	pointRows,
+	storeRows(backupStorePrefix, "Second store, which gets a copy of each backup point with all its records. "+
+		"Empty: backups are only in the store of `gregor.tier.url`."),
+	storeRows(restoreStorePrefix, "Further store in which `gregor restore` looks for the points of other clusters. It is only read."),
+)
+
+var pointRows = []Property{
 	{
 		Name: "gregor.backup.connect.topics", Type: List, Default: "connect-configs,connect-offsets,connect-status", Importance: Low,
 		Mode: ClusterWide,
@@ -36,11 +58,44 @@ var backupRows = []Property{
 		Name: "gregor.backup.schemas.topic", Type: String, Default: "_schemas", Importance: Low, Mode: ClusterWide,
 		Doc: "Topic of the schema registry, unless the registry in this broker names another. A backup point reads it after all other topics.",
 	},
+	{
+		Name: "gregor.backup.verify.bytes.per.second", Type: Long, Default: "8388608", Importance: Low, Mode: ClusterWide,
+		Valid: atLeast(0),
+		Doc:   "How fast one broker of the cluster reads the objects of backup points to find damage. With 0 only their existence and sizes are checked.",
+	},
+	{
+		Name: "gregor.backup.verify.interval.ms", Type: Long, Default: "86400000", Importance: Low, Mode: ClusterWide,
+		Valid: atLeast(1),
+		Doc:   "Pause between two readings of all objects of the backup points.",
+	},
 }
 
-func (s *Settings) backup() Backup {
+// backup sets b.Backup. It needs b.Tier.
+func (s *Settings) backup(b *Broker) error {
+	b.Backup = s.points()
+	b.Backup.Store = s.writtenStore(backupStorePrefix)
+	if err := b.Backup.Store.complete(); err != nil {
+		return err
+	}
+	b.Backup.RestoreStore = s.writtenStore(restoreStorePrefix)
+	if err := b.Backup.RestoreStore.complete(); err != nil {
+		return err
+	}
+
+	own, first := b.Backup.Store, b.Tier.Store
+	if own.URL != "" && (first.URL == "" || own.URL == first.URL && own.Directory != "") {
+		return errors.New("gregor.backup.url is for a second store beside that of gregor.tier.url; with one store, set only gregor.tier.url")
+	}
+	return nil
+}
+
+// AllTopicDefaults returns the values of a topic without settings of its own, by topic property.
+func (b *Broker) AllTopicDefaults() map[string]string { return maps.Clone(b.topicDefaults) }
+
+func (s *Settings) points() Backup {
 	b := Backup{
 		Interval: s.ms("gregor.backup.interval.ms"), Retention: s.ms("gregor.backup.retention.ms"),
+		VerifyInterval: s.ms("gregor.backup.verify.interval.ms"), VerifyBytesPerSecond: s.long("gregor.backup.verify.bytes.per.second"),
 		SchemasTopic: cmp.Or(s.Service("registry")["kafkastore.topic"], s.text("gregor.backup.schemas.topic")),
 	}
 	b.ConnectTopics = append(b.ConnectTopics, s.list("gregor.backup.connect.topics")...)

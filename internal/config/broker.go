@@ -317,7 +317,7 @@ func (s *Settings) view() (*Broker, error) {
 	s.quorum(b)
 	s.replica(b)
 	problem(s.tier(b))
-	b.Backup = s.backup()
+	problem(s.backup(b))
 	b.Balance = Balance{
 		Enabled: s.flag("gregor.balance.enable"), Every: s.ms("gregor.balance.interval.ms"), Batch: s.int("gregor.balance.batch"),
 		Slack: s.int("gregor.balance.slack.percent"), BytesPerSecond: s.long("gregor.balance.bytes.per.second"),

@@ -10,12 +10,38 @@ import (
 // backupGrace is how long a point may take, and how long a cluster that has started may be without a recent one.
 const backupGrace = time.Minute
 
-// backupCauses has a cause if two points in a row are missing. Each broker is judged by its own clock.
 func backupCauses(brokers []Broker) []Cause {
+	return append(damagedBackupCauses(brokers), oldBackupCauses(brokers)...)
+}
+
+// damagedBackupCauses has a cause if points are damaged, or if it is unknown whether they are.
+func damagedBackupCauses(brokers []Broker) (causes []Cause) {
+	c := Cause{
+		Kind: BackupDamaged, Severity: Warning, Command: Command("backup list"), Affects: []Link{{Title: "Backups", Path: []string{"backups"}}},
+	}
+	for _, b := range brokers {
+		switch {
+		case b.Backup == nil:
+		case b.Backup.Damaged > 0:
+			c.Title = Count(b.Backup.Damaged, "backup point") + " cannot be restored whole"
+			c.Detail = Say("Objects are missing or damaged. Put them back from a copy of the store, or delete the points. The newest: {}",
+				b.Backup.Damage)
+			return []Cause{c}
+		case b.Backup.Unverified != "":
+			c.Title = "The backup points cannot be verified"
+			c.Detail = Say("It is unknown whether they can be restored: {}", b.Backup.Unverified)
+			causes = []Cause{c}
+		}
+	}
+	return causes
+}
+
+// oldBackupCauses has a cause if two points in a row are missing. Each broker is judged by its own clock.
+func oldBackupCauses(brokers []Broker) []Cause {
 	var late *Broker
 	failure := ""
 	for i, b := range brokers {
-		if b.Backup == nil {
+		if b.Backup == nil || b.Backup.Interval == 0 {
 			continue
 		}
 		failure = cmp.Or(failure, b.Backup.Failure)

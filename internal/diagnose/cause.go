@@ -45,6 +45,7 @@ const (
 	VoterBehind          Kind = "voter_behind"
 	DiskNearlyFull       Kind = "disk_nearly_full"
 	CertificateEnds      Kind = "certificate_expires"
+	BackupDamaged        Kind = "backup_damaged"
 	BackupOld            Kind = "backup_old"
 	FileLimit            Kind = "file_limit"
 	ClocksDiffer         Kind = "clocks_differ"
@@ -71,7 +72,7 @@ var Kinds = []Kind{
 	DiskSlow, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
 	ReplicaBehind, TransactionOpen, GroupStuck, SchemaRefused, ConnectUnavailable, ConnectorFailed,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
-	Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, CertificateEnds, BackupOld, FileLimit, ClocksDiffer,
+	Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, CertificateEnds, BackupDamaged, BackupOld, FileLimit, ClocksDiffer,
 	GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring,
 	LoginsRefused, ClientsThrottled, ListenerOpen, DiskCordoned,
 }

@@ -130,6 +130,12 @@ var examples = []struct {
 	{CertificateEnds, Warning, "in 9 days", func(_ *Facts, b *Broker) {
 		b.Certificates = map[string]time.Time{"A": now.Add(99 * day), "B": now.Add(9 * day)}
 	}},
+	{BackupDamaged, Warning, "orders-0 lacks an object", func(_ *Facts, b *Broker) {
+		b.Backup = &activity.Backup{Damaged: 2, Damage: "orders-0 lacks an object"}
+	}},
+	{BackupDamaged, Warning, "the store denies access", func(_ *Facts, b *Broker) {
+		b.Backup = &activity.Backup{Unverified: "the store denies access"}
+	}},
 	{BackupOld, Warning, "no complete backup point", func(_ *Facts, b *Broker) {
 		b.Backup = &activity.Backup{Interval: time.Hour, Started: now.Add(-3 * time.Hour)}
 	}},

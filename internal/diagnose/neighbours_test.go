@@ -93,6 +93,9 @@ var neighbours = []struct {
 		}
 	}},
 	{CertificateEnds, "", "31 days are left", func(_ *Facts, b *Broker) { b.Certificates = map[string]time.Time{"A": now.Add(31 * day)} }},
+	{BackupDamaged, "", "points are taken on request, and none is damaged", func(_ *Facts, b *Broker) {
+		b.Backup = &activity.Backup{}
+	}},
 	{BackupOld, "", "one point is missing", func(_ *Facts, b *Broker) {
 		b.Backup = &activity.Backup{Interval: time.Hour, Started: now.Add(-day), Newest: now.Add(-2 * time.Hour)}
 	}},

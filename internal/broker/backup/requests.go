@@ -16,11 +16,8 @@ import (
 	"gregor/internal/broker/backup/plan"
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
-	"gregor/internal/protocol/apierror"
 	"gregor/internal/protocol/backupapi"
 )
-
-var errObjectsStay = errors.New("the points are removed, but their objects stay until the store works again")
 
 // Serve answers the request of a command or the console, whose rights the caller has checked. s is nil on a broker
 // without a store. The error is that of the response, for the audit log.
@@ -55,39 +52,20 @@ func (s *Service) serve(ctx context.Context, req *backupapi.Request, resp *backu
 	case backupapi.Verify:
 		var point *plan.Point
 		if point, err = s.choose(ctx, cluster, req.Point); err == nil {
-			resp.Verified, err = s.verify(ctx, point, req.From, req.Read)
+			resp.Verified, err = s.verify(ctx, s.pointStore(), point, req)
 		}
 	case backupapi.Take:
 		resp.Status, err = s.requestPoint()
 	case backupapi.Delete:
-		err = s.deletePoints(ctx, cluster, req.Points)
+		err = s.deletePoints(ctx, cluster, req)
+	case backupapi.ReplaceStore, backupapi.PreviewReplacement:
+		resp.Replaced, err = s.replaceLostStore(ctx, req.Op == backupapi.PreviewReplacement)
 	case backupapi.Preview, backupapi.Restore:
 		resp.Plan, err = s.startRestore(ctx, cluster, req)
 	case backupapi.Cancel:
 		err = s.cfg.Change(ctx, metaplan.BackupChange{End: &metaplan.RestoreEnd{ID: req.ID, Cancel: true}})
 	}
 	return err
-}
-
-// Status describes this cluster, with its points after a number. It sends no request.
-func (s *Service) Status(after int64) *backupapi.Status {
-	// The driver notes the end of a point after the metadata have it, so this order never misses both.
-	driver := s.driverStatus()
-	img, b := s.cfg.Image(), s.cfg.Broker()
-	status := &backupapi.Status{
-		Cluster: img.ClusterID(), Enabled: b.Tier.Backup, IntervalMs: b.Backup.Interval.Milliseconds(),
-		RetentionMs: b.Backup.Retention.Milliseconds(), Points: []backupapi.Point{}, Begun: img.LastPoint(),
-		Requested: driver.requested, Taking: driver.taking, Failures: driver.failures, Failure: driver.failure,
-	}
-	for p := range img.Points() {
-		if p.Number > after && p.State.Finished() {
-			status.Points = append(status.Points, plan.Header{Cluster: img.ClusterID(), Summary: p}.Describe())
-		}
-	}
-	if r := img.Restore(); r.State != meta.NoRestore {
-		status.Restore = describeRestore(r, driver.restore)
-	}
-	return status
 }
 
 func describeRestore(r meta.Restore, driven backupapi.RestoreStatus) *backupapi.RestoreStatus {
@@ -110,20 +88,20 @@ func (s *Service) list(ctx context.Context, cluster string, after int64) (*backu
 	if cluster == s.cfg.Image().ClusterID() {
 		return s.Status(after), nil
 	}
-	numbers, err := s.numbers(ctx, cluster)
+	numbers, err := pointNumbers(ctx, s.pointStore(), cluster)
 	if err != nil {
 		return nil, err
 	}
 	if len(numbers) == 0 {
 		return nil, s.noPoints(ctx, cluster)
 	}
-	points, err := s.describeStored(ctx, cluster, numbers)
+	points, err := describeStored(ctx, s.pointStore(), cluster, numbers)
 	return &backupapi.Status{Cluster: cluster, Points: points}, err
 }
 
 // noPoints explains that a cluster has no points, with the clusters that have some.
 func (s *Service) noPoints(ctx context.Context, cluster string) error {
-	others, err := s.clusters(ctx)
+	others, err := clustersIn(ctx, s.pointStore())
 	if err != nil {
 		return err
 	}
@@ -131,7 +109,7 @@ func (s *Service) noPoints(ctx context.Context, cluster string) error {
 		return sameIDError(cluster)
 	}
 	others = slices.DeleteFunc(others, func(id string) bool { return id == cluster })
-	store := s.cfg.Tier.Store().URL("")
+	store := s.pointStore().URL("")
 	if len(others) == 0 {
 		return fmt.Errorf("%s has no points of cluster %s or of another one. Check gregor.tier.url and gregor.backup.enable", store, cluster)
 	}
@@ -164,7 +142,7 @@ func (s *Service) choose(ctx context.Context, cluster string, number int64) (*pl
 // candidates returns the numbers of a cluster's finished points, oldest first.
 func (s *Service) candidates(ctx context.Context, cluster string) (numbers []int64, err error) {
 	if cluster != s.cfg.Image().ClusterID() {
-		return s.numbers(ctx, cluster)
+		return pointNumbers(ctx, s.pointStore(), cluster)
 	}
 	for _, p := range s.Status(0).Points {
 		numbers = append(numbers, p.Number)
@@ -173,43 +151,11 @@ func (s *Service) candidates(ctx context.Context, cluster string) (numbers []int
 }
 
 func (s *Service) loadOrAdvise(ctx context.Context, cluster string, number int64) (*plan.Point, error) {
-	point, err := s.load(ctx, cluster, number)
+	point, err := loadPoint(ctx, s.pointStore(), cluster, number)
 	if errors.Is(err, errUnusable) {
 		return nil, fmt.Errorf("%w. Choose another point with --point (see gregor backup list)", err)
 	}
 	return point, err
-}
-
-func (s *Service) requestPoint() (*backupapi.Status, error) {
-	if !s.cfg.Broker().Tier.Backup {
-		return nil, errors.New("backups are off. Set gregor.backup.enable=true on all brokers")
-	}
-	if !s.drives(s.cfg.Image()) {
-		return nil, apierror.New(kerr.NotController, "Another broker takes the points.")
-	}
-	before := s.Status(s.cfg.Image().LastPoint())
-	s.note(func(d *driverStatus) { d.requested = true })
-	signal(s.pointWanted)
-	return before, nil
-}
-
-func (s *Service) deletePoints(ctx context.Context, cluster string, numbers []int64) error {
-	img := s.cfg.Image()
-	if cluster != img.ClusterID() {
-		return errors.New("a cluster deletes only its own points")
-	}
-	for _, number := range numbers {
-		if number < 1 || number > img.LastPoint() {
-			return fmt.Errorf("there is no point %d (see gregor backup list)", number)
-		}
-	}
-	if err := s.cfg.Change(ctx, metaplan.BackupChange{Remove: &metaplan.PointRemoval{Numbers: numbers}}); err != nil {
-		return err
-	}
-	if err := s.sweep(ctx); err != nil {
-		return fmt.Errorf("%w: %w", errObjectsStay, err)
-	}
-	return nil
 }
 
 func (s *Service) startRestore(ctx context.Context, cluster string, req *backupapi.Request) (*backupapi.Plan, error) {
@@ -248,7 +194,7 @@ func (s *Service) startRestore(ctx context.Context, cluster string, req *backupa
 
 // whichCluster asks for the id of the cluster to restore, which the operator may have lost with it.
 func (s *Service) whichCluster(ctx context.Context) error {
-	ids, err := s.clusters(ctx)
+	ids, err := clustersIn(ctx, s.pointStore())
 	if err != nil {
 		return err
 	}
@@ -258,7 +204,7 @@ func (s *Service) whichCluster(ctx context.Context) error {
 	}
 	ids = slices.DeleteFunc(ids, func(id string) bool { return id == img.ClusterID() })
 	if len(ids) == 0 {
-		return fmt.Errorf("%s has no points of another cluster. Check gregor.tier.url", s.cfg.Tier.Store().URL(""))
+		return fmt.Errorf("%s has no points of another cluster. Check gregor.tier.url", s.pointStore().URL(""))
 	}
 	return fmt.Errorf("--all needs --cluster. The store has points of: %s", strings.Join(ids, ", "))
 }

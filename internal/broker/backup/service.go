@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/objstore"
 	"gregor/internal/broker/backup/plan"
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/coord/group"
@@ -40,6 +41,9 @@ type Config struct {
 	Log    *slog.Logger
 	// AuditTopic is that of this broker, or "".
 	AuditTopic string
+
+	// OwnStore and RestoreStore are those of gregor.backup.url and gregor.restore.url, with time-outs, or nil.
+	OwnStore, RestoreStore objstore.Store
 
 	Tier   *tier.Service
 	Table  *replica.Table

@@ -29,19 +29,12 @@ const (
 // errUnusable is wrapped by the errors for a point that the store does not have whole.
 var errUnusable = errors.New("the point cannot be used")
 
-func (s *Service) save(ctx context.Context, p *plan.Point) error {
-	if err := s.cfg.Tier.CheckStore(ctx); err != nil {
-		return err
-	}
-	return s.cfg.Tier.Store().Put(ctx, plan.PointKey(p.Cluster, p.Summary.Number), bytes.NewReader(p.Encode()))
-}
-
-// load reads a point.
-func (s *Service) load(ctx context.Context, cluster string, number int64) (*plan.Point, error) {
+// loadPoint reads a point.
+func loadPoint(ctx context.Context, store objstore.Store, cluster string, number int64) (*plan.Point, error) {
 	key := plan.PointKey(cluster, number)
-	object, err := objstore.ReadAll(ctx, s.cfg.Tier.Store(), key, maxPointSize)
+	object, err := objstore.ReadAll(ctx, store, key, maxPointSize)
 	if errors.Is(err, objstore.ErrNotFound) {
-		return nil, fmt.Errorf("%w: %s is missing", errUnusable, s.cfg.Tier.Store().URL(key))
+		return nil, fmt.Errorf("%w: %s is missing", errUnusable, store.URL(key))
 	}
 	if err != nil {
 		return nil, err
@@ -51,15 +44,15 @@ func (s *Service) load(ctx context.Context, cluster string, number int64) (*plan
 		err = fmt.Errorf("it is point %d of cluster %s", p.Summary.Number, p.Cluster)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w", errUnusable, s.cfg.Tier.Store().URL(key), err)
+		return nil, fmt.Errorf("%w: %s: %w", errUnusable, store.URL(key), err)
 	}
 	return p, nil
 }
 
-// header reads the beginning of a point.
-func (s *Service) header(ctx context.Context, cluster string, number int64) (plan.Header, error) {
+// loadHeader reads the beginning of a point.
+func loadHeader(ctx context.Context, store objstore.Store, cluster string, number int64) (plan.Header, error) {
 	key := plan.PointKey(cluster, number)
-	content, err := s.cfg.Tier.Store().Get(ctx, key, 0, plan.HeaderSize)
+	content, err := store.Get(ctx, key, 0, plan.HeaderSize)
 	var first []byte
 	if err == nil {
 		defer content.Close()
@@ -70,14 +63,14 @@ func (s *Service) header(ctx context.Context, cluster string, number int64) (pla
 	}
 	header, err := plan.DecodeHeader(first)
 	if err != nil {
-		return plan.Header{}, fmt.Errorf("%w: %s: %w", errUnusable, s.cfg.Tier.Store().URL(key), err)
+		return plan.Header{}, fmt.Errorf("%w: %s: %w", errUnusable, store.URL(key), err)
 	}
 	return header, nil
 }
 
-// numbers lists the points of a cluster in the store, oldest first.
-func (s *Service) numbers(ctx context.Context, cluster string) (numbers []int64, err error) {
-	for o, err := range objstore.All(ctx, s.cfg.Tier.Store(), plan.PointsPrefix(cluster), "") {
+// pointNumbers lists the points of a cluster in the store, oldest first.
+func pointNumbers(ctx context.Context, store objstore.Store, cluster string) (numbers []int64, err error) {
+	for o, err := range objstore.All(ctx, store, plan.PointsPrefix(cluster), "") {
 		if err != nil {
 			return nil, err
 		}
@@ -88,9 +81,9 @@ func (s *Service) numbers(ctx context.Context, cluster string) (numbers []int64,
 	return numbers, nil
 }
 
-// clusters lists the clusters that have points in the store.
-func (s *Service) clusters(ctx context.Context) (ids []string, err error) {
-	for o, err := range objstore.All(ctx, s.cfg.Tier.Store(), "", "") {
+// clustersIn lists the clusters that have points in the store.
+func clustersIn(ctx context.Context, store objstore.Store) (ids []string, err error) {
+	for o, err := range objstore.All(ctx, store, "", "") {
 		if err != nil {
 			return nil, err
 		}
@@ -98,7 +91,7 @@ func (s *Service) clusters(ctx context.Context) (ids []string, err error) {
 		if !isDir || plan.CheckCluster(id) != nil {
 			continue
 		}
-		points, err := s.cfg.Tier.Store().List(ctx, plan.PointsPrefix(id), "", 1)
+		points, err := store.List(ctx, plan.PointsPrefix(id), "", 1)
 		if err != nil {
 			return nil, err
 		}
@@ -110,10 +103,10 @@ func (s *Service) clusters(ctx context.Context) (ids []string, err error) {
 }
 
 // describeStored describes points by their headers. One that is damaged does not hide the others.
-func (s *Service) describeStored(ctx context.Context, cluster string, numbers []int64) ([]backupapi.Point, error) {
+func describeStored(ctx context.Context, store objstore.Store, cluster string, numbers []int64) ([]backupapi.Point, error) {
 	points := make([]backupapi.Point, len(numbers))
 	err := inParallel(len(numbers), func(i int) error {
-		header, err := s.header(ctx, cluster, numbers[i])
+		header, err := loadHeader(ctx, store, cluster, numbers[i])
 		points[i] = header.Describe()
 		if errors.Is(err, errUnusable) {
 			points[i] = backupapi.Point{Cluster: cluster, Number: numbers[i], State: backupapi.Unreadable, Problem: err.Error()}
@@ -145,13 +138,13 @@ func (s *Service) sweep(ctx context.Context) error {
 	if err := s.cfg.Tier.CheckStore(ctx); err != nil {
 		return err
 	}
-	cluster := s.cfg.Image().ClusterID()
-	stored, err := s.numbers(ctx, cluster)
+	store, cluster := s.pointStore(), s.cfg.Image().ClusterID()
+	stored, err := pointNumbers(ctx, store, cluster)
 	if err != nil {
 		return err
 	}
 	leftOver, unknown := plan.Reconcile(s.cfg.Image(), stored)
-	err = inParallel(len(leftOver), func(i int) error { return s.cfg.Tier.Store().Delete(ctx, plan.PointKey(cluster, leftOver[i])) })
+	err = inParallel(len(leftOver), func(i int) error { return store.Delete(ctx, plan.PointKey(cluster, leftOver[i])) })
 	if err != nil || len(unknown) == 0 {
 		return err
 	}
@@ -161,7 +154,7 @@ func (s *Service) sweep(ctx context.Context) error {
 	}
 	var adopted []meta.Point
 	for _, number := range unknown {
-		header, err := s.header(ctx, cluster, number)
+		header, err := loadHeader(ctx, store, cluster, number)
 		if errors.Is(err, errUnusable) {
 			// The number must not be used again, and the point expires like any other.
 			header.Summary = meta.Point{State: meta.PointPartial, Time: s.cfg.Now().UnixMilli(), Problem: "its object is damaged"}
@@ -179,4 +172,24 @@ func (s *Service) sweep(ctx context.Context) error {
 func sameIDError(cluster string) error {
 	return fmt.Errorf("the store has points of another cluster with the same id. Start this cluster with empty directories and "+
 		"a new id, and run: gregor restore --all --cluster=%s. If you do not want them here, use another gregor.tier.url", cluster)
+}
+
+// save writes the object of a point.
+func (s *Service) save(ctx context.Context, p *plan.Point) error {
+	if err := s.cfg.Tier.CheckStore(ctx); err != nil {
+		return err
+	}
+
+	object := p.Encode()
+	for _, store := range s.stores() {
+		if err := store.Put(ctx, plan.PointKey(p.Cluster, p.Summary.Number), bytes.NewReader(object)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// load reads a point from the cluster's own stores.
+func (s *Service) load(ctx context.Context, cluster string, number int64) (*plan.Point, error) {
+	return loadPoint(ctx, s.pointStore(), cluster, number)
 }

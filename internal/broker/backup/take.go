@@ -5,6 +5,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	metaplan "gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/tier"
 	tierplan "gregor/internal/broker/tier/plan"
+	"gregor/internal/config"
 	"gregor/internal/protocol/backupapi"
 	"gregor/internal/protocol/wire/peer"
 )
@@ -211,7 +213,23 @@ func (a *attempt) run(ctx context.Context) (point *plan.Point, err error) {
 	case a.givenUp():
 		return nil, nil
 	}
-	return a.cut.Point(a.number, state.Time, img, func(k plan.Key) plan.Partition { return a.stored(ctx, k) }), nil
+	point = a.cut.Point(a.number, state.Time, img, func(k plan.Key) plan.Partition { return a.stored(ctx, k) })
+	a.describeCluster(point, img)
+	return point, nil
+}
+
+// describeCluster adds what a restore needs in order to tell how its result differs from this cluster.
+func (s *Service) describeCluster(p *plan.Point, img *meta.Image) {
+	defaults := s.cfg.Broker().AllTopicDefaults()
+	for _, key := range slices.Sorted(maps.Keys(defaults)) {
+		p.Defaults = append(p.Defaults, meta.Setting{Key: key, Value: defaults[key]})
+	}
+
+	for t := range img.Topics() {
+		if _, included := s.scope(img, t); !included && !config.IsInternal(t.Name) {
+			p.Excluded = append(p.Excluded, t.Name)
+		}
+	}
 }
 
 func (a *attempt) stillDrives() bool {

@@ -102,7 +102,7 @@ func (r *driverRig) change(_ context.Context, c metaplan.BackupChange) error {
 
 func (r *driverRig) expectStored(t *testing.T, want ...int64) {
 	t.Helper()
-	if got, err := r.numbers(t.Context(), "c"); err != nil || !slices.Equal(got, want) {
+	if got, err := pointNumbers(t.Context(), r.store, "c"); err != nil || !slices.Equal(got, want) {
 		t.Errorf("the store has the points %v (%v), want %v", got, err, want)
 	}
 }

@@ -31,7 +31,8 @@ type pointPartition struct {
 
 // verify checks the objects of a point from a cursor on. A missing or damaged object is among the problems of the
 // result; an error means that the store has failed.
-func (s *Service) verify(ctx context.Context, p *plan.Point, from backupapi.Cursor, read bool) (*backupapi.Verified, error) {
+func (s *Service) verify(ctx context.Context, store objstore.Store, p *plan.Point, req *backupapi.Request) (*backupapi.Verified, error) {
+	from, read := req.From, req.Read
 	var partitions []pointPartition
 	for _, t := range p.Topics {
 		for i, part := range t.Partitions {
@@ -50,7 +51,7 @@ func (s *Service) verify(ctx context.Context, p *plan.Point, from backupapi.Curs
 		round = round[:min(len(round), parallelRequests)]
 		found := make([]verification, len(round))
 		err := inParallel(len(round), func(i int) error {
-			found[i] = verification{store: s.cfg.Tier.Store(), pointPartition: round[i], read: read, deadline: deadline}
+			found[i] = verification{store: store, pointPartition: round[i], read: read, deadline: deadline}
 			if i == 0 {
 				found[i].next = all.Next.Offset
 			} else if read {

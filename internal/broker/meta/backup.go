@@ -37,11 +37,17 @@ type Point struct {
 	Number int64
 	State  PointState
 	Time   int64 // ms since 1970
-	// The rest is known when the point is finished. Problem tells why it is partial.
+	// The rest is known when the point is finished. Problem tells why it is partial, or how a complete one is damaged.
 	Topics, Partitions int32
 	Bytes              int64
 	Problem            string
 }
+
+// Damaged tells whether the point is consistent, but needs an object that is known to be missing or damaged.
+func (p Point) Damaged() bool { return p.State == PointComplete && p.Problem != "" }
+
+// Intact tells whether the point is consistent, and has no known damage.
+func (p Point) Intact() bool { return p.State == PointComplete && p.Problem == "" }
 
 // PointRecord is the whole state of a backup point.
 type PointRecord struct{ Point }
@@ -151,6 +157,20 @@ func (i *Image) Points() iter.Seq[Point] { return values(tree.All(i.backups.poin
 func (i *Image) PointKeeps(stamp int64) bool {
 	_, _, ok := tree.Floor(i.backups.points, stamp)
 	return ok
+}
+
+// LastingPoints returns the numbers of the points that never expire, or 0: the newest intact one, and the newest consistent one,
+// which has later records if it is another.
+func (i *Image) LastingPoints() (intact, consistent int64) {
+	for p := range i.Points() {
+		if p.Intact() {
+			intact = p.Number
+		}
+		if p.State == PointComplete {
+			consistent = p.Number
+		}
+	}
+	return intact, consistent
 }
 
 // PointUnfinished tells whether a backup point is being taken.

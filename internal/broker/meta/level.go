@@ -27,6 +27,9 @@ const GenerationLevel = 3
 // those of tiered storage, of backup points and of mirrors.
 const RemoteLevel = 4
 
+// RecoveryLevel is the lowest level of GregorVersion with the records of restores from other stores and of damaged points.
+const RecoveryLevel = 5
+
 // requiredLevels is the lowest level of GregorVersion at which a kind of record may be
 // written. An entry never changes, so that a program that supports the level in force can
 // read every record of the log. 0 marks a number without a kind.

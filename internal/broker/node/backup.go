@@ -8,26 +8,39 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/objstore"
 	"gregor/internal/broker/api"
 	"gregor/internal/broker/backup"
 	"gregor/internal/broker/coord/group/sharegroup"
 	"gregor/internal/broker/coord/share"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/node/metrics"
+	"gregor/internal/config"
 	"gregor/internal/protocol/backupapi"
 	"gregor/internal/protocol/wire"
 )
 
 // makeBackups makes the service for backups if the broker has a store. It needs the coordinators, and precedes the first image.
-func (n *Node) makeBackups() {
+func (n *Node) makeBackups() error {
 	if n.tier.service == nil {
-		return
+		return nil
 	}
+
+	settings := n.live.Broker().Backup
+	own, err := n.openOptionalStore(settings.Store, n.cfg.BackupStore)
+	if err != nil {
+		return err
+	}
+	source, err := n.openOptionalStore(settings.RestoreStore, nil)
+	if err != nil {
+		return err
+	}
+
 	co := n.coordination
 	co.backups = backup.New(backup.Config{
 		Broker: n.live.Broker, Image: n.Image, Now: n.cfg.Now, Log: n.logs.Logger(logStorage), AuditTopic: n.cfg.Settings.Audit().Topic,
 		Tier: n.tier.service, Table: n.replicas.table, Txns: co.txns, Groups: co.groups, ShareState: co.shareState.Do,
-		NewPeers: n.connector.NewPool,
+		NewPeers: n.connector.NewPool, OwnStore: own, RestoreStore: source,
 		// These reach what is made later.
 		ChangeShareState: func(ctx context.Context, change *sharegroup.StateChange) ([]share.Outcome, error) {
 			return co.shareGroupAPI.ChangeState(ctx, change)
@@ -43,6 +56,20 @@ func (n *Node) makeBackups() {
 		}
 		return co.backups.Status(0), co.backups.HeldFor()
 	}))
+	return nil
+}
+
+// openOptionalStore returns nil for settings without a URL. A simulation passes the store that replaces the named one.
+func (n *Node) openOptionalStore(c config.ObjectStore, store objstore.Store) (_ objstore.Store, err error) {
+	if c.URL == "" {
+		return nil, nil
+	}
+	if store == nil {
+		if store, err = n.openStore(c); err != nil {
+			return nil, err
+		}
+	}
+	return objstore.WithTimeout(store, c.Timeout), nil
 }
 
 func (co *coordination) startBackups() {

@@ -121,6 +121,9 @@ func TestDynamicSettingsTakeEffect(t *testing.T) {
 		"gregor.backup.retention.ms":   {"1234", live(func(b *config.Broker) any { return b.Backup })},
 		"gregor.backup.schemas.topic":  {"schemas", live(func(b *config.Broker) any { return b.Backup })},
 
+		"gregor.backup.verify.bytes.per.second": {"1234", live(func(b *config.Broker) any { return b.Backup })},
+		"gregor.backup.verify.interval.ms":      {"1234", live(func(b *config.Broker) any { return b.Backup })},
+
 		"log.local.retention.bytes": {"1234", remote}, "log.local.retention.ms": {"1234", remote},
 		"log.remote.copy.lag.bytes": {"1234", remote}, "log.remote.copy.lag.ms": {"1234", remote},
 

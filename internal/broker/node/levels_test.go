@@ -173,7 +173,7 @@ func TestRollToTheNextVersion(t *testing.T) {
 	v.create(v.nodes[0], "plain", 3, 3)
 	v.create(v.nodes[0], "txns", 3, 3)
 	newest := map[string]int16{
-		txnVersion: 2, meta.MetadataVersion: kafka44, meta.GregorVersion: meta.RemoteLevel,
+		txnVersion: 2, meta.MetadataVersion: kafka44, meta.GregorVersion: meta.RecoveryLevel,
 		groupVersion: 1, shareVersion: 2, streamsVersion: 1,
 	}
 	at := func(txn, metadata, gregor int16) func(*Node) bool {
@@ -231,7 +231,7 @@ func TestRollToTheNextVersion(t *testing.T) {
 	if err := v.level(v.nodes[1], newest); err != nil {
 		t.Error(err)
 	}
-	v.await("the newer levels", at(2, kafka44, meta.RemoteLevel))
+	v.await("the newer levels", at(2, kafka44, meta.RecoveryLevel))
 	if err := v.addUser(v.nodes[0]); err != nil {
 		t.Error(err)
 	}

@@ -123,7 +123,9 @@ func (n *Node) phases() []phase {
 func (n *Node) startControl(ctx context.Context) error {
 	// The coordinators and the controller must exist before the quorum publishes its first image.
 	n.coordination.start(n.replicas.table)
-	n.makeBackups()
+	if err := n.makeBackups(); err != nil {
+		return err
+	}
 	n.control.prepare()
 	if err := n.quorum.open(ctx, n.control.controller, n.publisher.publish); err != nil {
 		return err

@@ -50,6 +50,8 @@ type Config struct {
 	FS vfs.FS
 	// Store replaces the store that gregor.tier.url names. It is for simulations and may be nil.
 	Store objstore.Store
+	// BackupStore does the same for gregor.backup.url.
+	BackupStore objstore.Store
 	// Log gets the log lines of all levels; nil drops them.
 	Log slog.Handler
 	// Listen and Dial are the network; nil is TCP. Simulations replace them.

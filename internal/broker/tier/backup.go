@@ -43,7 +43,7 @@ func (s *Service) UploadUpTo(ctx context.Context, topic meta.UUID, index, epoch 
 		}
 		uploaded, err := s.uploadDue(ctx, l, v)
 		if err == nil && !uploaded {
-			err = s.uploadPieces(ctx, l, v, missing)
+			err = s.uploadPieces(ctx, l, v, plan.MergePieces(v.policy, v.pointer, v.manifest, v.local, missing))
 		}
 		// Retention may have deleted what was to be uploaded, which the next view shows.
 		if _, outside := errors.AsType[storage.ErrOffsetOutOfRange](err); err != nil && !outside && !errors.Is(err, plan.ErrGap) {

@@ -120,7 +120,8 @@ func withAdvice(err error) error {
 		return err
 	case errors.Is(err, errWrongStore):
 		advice = "Check gregor.tier.url; a directory must be mounted, and shared by all brokers. " +
-			"If the cluster has no objects yet and this store is the right one, run: gregor tier adopt --store"
+			"If the cluster has no objects yet and this store is the right one, run: gregor tier adopt --store. " +
+			"If the former store is lost, add --lost"
 	case errors.Is(err, objstore.ErrNoBucket):
 		advice = "Create the bucket, or correct gregor.tier.url"
 	case errors.Is(err, objstore.ErrDenied):

@@ -269,7 +269,8 @@ func (s *Service) commitManifest(ctx context.Context, l *ledPartition, change pl
 		c := change
 		c.LeaderEpoch, c.Nonce = l.epoch, newNonce()
 		c.Point, c.Deleted = v.image.LastPoint(), l.deleted
-		c.DropPieces = plan.PiecesWrong(v.policy, v.manifest, v.local)
+		c.DropPieces = c.DropPieces || plan.PiecesWrong(v.policy, v.manifest, v.local)
+		c.Points = v.image
 		if c.Epochs == nil {
 			c.Epochs = v.local.Epochs
 		}

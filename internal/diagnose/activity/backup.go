@@ -2,13 +2,24 @@
 
 package activity
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
-// Backup is what a broker that expects backup points knows of them.
+// Unscheduled is an interval after which no point is ever late, also in the eyes of earlier releases.
+const Unscheduled time.Duration = math.MaxInt64
+
+// Backup is what a broker knows of the backup points.
 type Backup struct {
-	Interval time.Duration `json:"interval"`
+	Interval time.Duration `json:"interval"`          // Unscheduled if no points are expected
 	Started  time.Time     `json:"started"`           // the broker
 	Newest   time.Time     `json:"newest,omitzero"`   // of the complete points
 	Partial  bool          `json:"partial,omitempty"` // a newer one is partial
 	Failure  string        `json:"failure,omitempty"` // why this broker could not take the last one
+	// Damaged counts the damaged points, and Damage is the problem of the newest of them.
+	Damaged int    `json:"damaged,omitempty"`
+	Damage  string `json:"damage,omitempty"`
+	// Unverified is why this broker's checks of the points fail.
+	Unverified string `json:"unverified,omitempty"`
 }

@@ -25,14 +25,18 @@ const (
 	Preview Op = "PreviewRestore"
 	Restore Op = "Restore"
 	Cancel  Op = "CancelRestore"
+	// ReplaceStore gives up a lost store, and takes the empty one that the broker has.
+	ReplaceStore Op = "ReplaceLostStore"
+	// PreviewReplacement only tells what ReplaceStore would do.
+	PreviewReplacement Op = "PreviewStoreReplacement"
 )
 
 // Reads tells whether the operation needs only Describe on the cluster. The others need Alter.
-func (op Op) Reads() bool { return op == List || op == Verify }
+func (op Op) Reads() bool { return op == List || op == Verify || op == PreviewReplacement }
 
 // Known tells whether this version has the operation.
 func (op Op) Known() bool {
-	return slices.Contains([]Op{List, Verify, Take, Delete, Preview, Restore, Cancel}, op)
+	return slices.Contains([]Op{List, Verify, Take, Delete, Preview, Restore, Cancel, ReplaceStore, PreviewReplacement}, op)
 }
 
 // Request is a request to a broker.
@@ -46,6 +50,8 @@ type Request struct {
 	After int64 `json:"after,omitempty"`
 	// Points are those to delete.
 	Points []int64 `json:"points,omitempty"`
+	// KeepComplete has the deletion refused if it would leave no complete point.
+	KeepComplete bool `json:"keep_complete,omitempty"`
 	// Read has every batch verified, and From is where an earlier response has ended.
 	Read bool   `json:"read,omitempty"`
 	From Cursor `json:"from,omitzero"`
@@ -80,6 +86,15 @@ type Response struct {
 	Status   *Status   `json:"status,omitempty"`
 	Plan     *Plan     `json:"plan,omitempty"`
 	Verified *Verified `json:"verified,omitempty"`
+	Replaced *Replaced `json:"replaced,omitempty"`
+}
+
+// Replaced is the result of ReplaceStore. The kept points are those in the store of gregor.backup.url.
+type Replaced struct {
+	Store      string `json:"store"`
+	Adopted    bool   `json:"adopted"`
+	LostPoints int    `json:"points_lost"`
+	KeptPoints int    `json:"points_kept"`
 }
 
 // Status has the points of a cluster, and what goes on.
@@ -98,6 +113,22 @@ type Status struct {
 	Restore  *RestoreStatus `json:"restore,omitempty"` // the latest
 	// Begun is the number of the newest point that has begun.
 	Begun int64 `json:"begun"`
+	// Upkeep is known to the driver only.
+	Upkeep Upkeep `json:"upkeep,omitzero"`
+}
+
+// Upkeep is what the driver's checks in the background have found since it began to drive.
+type Upkeep struct {
+	// Checked is when all objects were last looked for, and Read when all were last read.
+	Checked time.Time `json:"checked,omitzero"`
+	Read    time.Time `json:"read,omitzero"`
+	// StoredBytes is the size of the objects of all points at Checked. HeldBytes of these are kept for the points alone.
+	StoredBytes int64 `json:"stored_bytes"`
+	HeldBytes   int64 `json:"held_bytes"`
+	// Repaired counts the objects that were written again.
+	Repaired int64 `json:"repaired"`
+	// Failure is why the last check has not come to its end.
+	Failure string `json:"failure,omitempty"`
 }
 
 // The states of a Point.
@@ -105,6 +136,8 @@ const (
 	Complete   = "complete"
 	Partial    = "partial"
 	Unreadable = "unreadable"
+	// Damaged is a consistent point that needs an object that is missing or damaged.
+	Damaged = "damaged"
 )
 
 // Point describes a finished backup point.

@@ -41,8 +41,36 @@ func (p *Point) Encode() []byte {
 		b = p.Topics[i].appendTo(b)
 	}
 	b = AppendGroups(b, p.Groups)
-	b = fields.AppendBytes(b, AppendRecords(nil, p.Access))
+	b = fields.AppendBytes(b, AppendRecords(AppendRecords(nil, p.Access), p.topicRecords()))
 	return appendChecksum(b)
+}
+
+// excludingSetting leaves a topic out of backups.
+const excludingSetting = "gregor.backup"
+
+// topicRecords returns the defaults and the excluded topics as settings of topics, which release 0.3 skips.
+func (p *Point) topicRecords() (records []meta.Record) {
+	for _, s := range p.Defaults {
+		records = append(records, meta.ConfigRecord{Resource: meta.Resource{Type: meta.TopicResource}, Key: s.Key, Value: &s.Value})
+	}
+	for _, name := range p.Excluded {
+		topic := meta.Resource{Type: meta.TopicResource, Name: name}
+		records = append(records, meta.ConfigRecord{Resource: topic, Key: excludingSetting, Value: new("false")})
+	}
+	return records
+}
+
+// addRecord adds an access rule, or one of topicRecords.
+func (p *Point) addRecord(r meta.Record) {
+	setting, ok := r.(meta.ConfigRecord)
+	switch {
+	case !ok || setting.Type != meta.TopicResource || setting.Value == nil:
+		p.Access = append(p.Access, r)
+	case setting.Name == "":
+		p.Defaults = append(p.Defaults, meta.Setting{Key: setting.Key, Value: *setting.Value})
+	case setting.Key == excludingSetting:
+		p.Excluded = append(p.Excluded, setting.Name)
+	}
 }
 
 func (t *Topic) appendTo(b []byte) []byte {
@@ -151,8 +179,12 @@ func Decode(b []byte) (*Point, error) {
 	if !r.Whole() {
 		return nil, fmt.Errorf("%w: its content cannot be read", ErrDamaged)
 	}
-	if p.Access, err = meta.DecodeRecords(frames); err != nil {
+	records, err := meta.DecodeRecords(frames)
+	if err != nil {
 		return nil, fmt.Errorf("its access rules cannot be read: %w", err)
+	}
+	for _, record := range records {
+		p.addRecord(record)
 	}
 	return p, nil
 }

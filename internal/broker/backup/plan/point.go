@@ -26,6 +26,10 @@ type Point struct {
 	Groups         []Group
 	// Access has the records of ACLs, SCRAM credentials, quotas, and the settings of groups and client metrics.
 	Access []meta.Record
+	// Defaults are the driver's values for topics without settings of their own, and Excluded names the topics with
+	// gregor.backup=false. Points of release 0.3 have neither.
+	Defaults meta.Settings
+	Excluded []string
 }
 
 // Header is what a list of points shows.
@@ -87,6 +91,8 @@ func (h Header) Describe() backupapi.Point {
 	state := backupapi.Complete
 	if s.State != meta.PointComplete {
 		state = backupapi.Partial
+	} else if s.Damaged() {
+		state = backupapi.Damaged
 	}
 	return backupapi.Point{
 		Cluster: h.Cluster, Number: s.Number, State: state, Time: time.UnixMilli(s.Time).UTC(),

@@ -39,13 +39,13 @@ func Due(img *meta.Image, now time.Time, interval time.Duration) bool {
 	return interval > 0 && !within(meta.PointComplete, interval) && !within(meta.PointPartial, interval/4)
 }
 
-// Expired returns the finished points that are older than retention. The newest complete one never expires, and
+// Expired returns the finished points that are older than retention. The lasting ones never expire, and
 // neither does one that is being restored.
 func Expired(img *meta.Image, now time.Time, retention time.Duration) (numbers []int64) {
-	newest, _ := Newest(img, meta.PointComplete)
+	intact, consistent := img.LastingPoints()
 	for p := range img.Points() {
 		old := now.Sub(time.UnixMilli(p.Time)) > retention
-		if old && p.State.Finished() && p.Number != newest.Number && !img.RestoresPoint(p.Number) {
+		if old && p.State.Finished() && p.Number != intact && p.Number != consistent && !img.RestoresPoint(p.Number) {
 			numbers = append(numbers, p.Number)
 		}
 	}

@@ -35,6 +35,9 @@ type BackupChange struct {
 	Start  *RestoreStart
 	Seal   *RestoreSeal
 	End    *RestoreEnd
+	// Damage has the problems of complete points, by their numbers. "" means that one is intact again.
+	Damage    map[int64]string
+	LostStore *LostStore
 }
 
 // PointRemoval removes points. ExpiredAt is the broker's time if they have expired, and 0 otherwise.
@@ -43,6 +46,8 @@ type PointRemoval struct {
 	ExpiredAt int64
 	// Unfinished: the broker gives the points up. One that another broker has finished meanwhile stays.
 	Unfinished bool
+	// KeepIntact: the operator counts on an intact point that stays.
+	KeepIntact bool
 }
 
 // RestoreStart creates the topics of a restore.
@@ -93,6 +98,10 @@ func ChangeBackup(img *meta.Image, c *BackupChange, now time.Time, env Env) ([]m
 		return beginPoint(img, *c.Begin)
 	case c.Advance != nil:
 		return advancePoint(img, *c.Advance)
+	case c.Damage != nil:
+		return markPoints(img, c.Damage), nil
+	case c.LostStore != nil:
+		return replaceLostStore(img, c.LostStore)
 	case c.Remove != nil:
 		return removePoints(img, c.Remove, now)
 	case c.Start != nil:
@@ -138,18 +147,16 @@ func removePoints(img *meta.Image, r *PointRemoval, now time.Time) (records []me
 		return nil, fail(kerr.InvalidTimestamp, "The clocks of the broker and the controller differ by %v.", difference.Round(time.Second))
 	}
 	// The broker's image may be behind, so what protects a point is checked here too.
-	var newestComplete int64
-	for p := range img.Points() {
-		if p.State == meta.PointComplete {
-			newestComplete = p.Number
-		}
+	if r.KeepIntact && !leavesIntactPoint(img, r.Numbers) {
+		return nil, fail(kerr.PolicyViolation, "No complete point would be left, because the others have expired, were deleted or were found damaged meanwhile. Nothing was deleted.")
 	}
+	intact, consistent := img.LastingPoints()
 	for _, number := range r.Numbers {
 		if img.RestoresPoint(number) {
 			return nil, fail(kerr.PolicyViolation, "Point %d is being restored. Wait for that, or run gregor restore --cancel.", number)
 		}
 		p, ok := img.Point(number)
-		stays := r.Unfinished && p.State.Finished() || r.ExpiredAt != 0 && number == newestComplete
+		stays := r.Unfinished && p.State.Finished() || r.ExpiredAt != 0 && (number == intact || number == consistent)
 		if ok && !stays {
 			records = append(records, meta.RemovePointRecord{Number: number})
 		}

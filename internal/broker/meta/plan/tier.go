@@ -84,7 +84,7 @@ func changeStore(img *meta.Image, c *TierCommit) ([]meta.Record, error) {
 func CheckStoreUnused(img *meta.Image) error {
 	for id, p := range img.Pointers() {
 		if !p.Manifest.IsZero() {
-			return fail(kerr.PolicyViolation, "Topic %s has objects in the cluster's store. Copy the cluster's whole directory to the new store instead.",
+			return fail(kerr.PolicyViolation, "Topic %s has objects in the cluster's store. Copy the cluster's whole directory to the new store instead. If the former store is lost, add --lost.",
 				img.TopicByID(id.Topic).Name)
 		}
 	}

@@ -55,7 +55,8 @@ type Manifest struct {
 	// uploaded end. The first may begin below it.
 	Entries, Pieces []Entry
 	Removed         []Removed
-	// Forgotten is the Point at which an unreadable manifest was given up; 0: never. Older points may need objects that are not listed.
+	// Forgotten is the newest backup point that may need objects that are not listed, or 0. It rises when an unreadable manifest
+	// is given up, and with forgetKept.
 	Forgotten int64
 }
 

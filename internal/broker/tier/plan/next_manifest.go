@@ -24,6 +24,8 @@ type Change struct {
 	DropPieces bool
 	// Deleted are removed objects that are known to be gone.
 	Deleted map[meta.ObjectName]bool
+	// Points, unless it is nil, lets the manifest forget the removed objects that wait for backup points.
+	Points Points
 }
 
 // ErrGap means that uploaded objects do not continue those of the manifest any more.
@@ -47,7 +49,7 @@ func (m *Manifest) Next(p meta.Pointer, c Change) (*Manifest, meta.Pointer, erro
 	if end < p.End {
 		return nil, p, ErrGap
 	}
-	pieces := continuing(m.Pieces, end)
+	pieces := notMerged(continuing(m.Pieces, end), c.Pieces)
 	if c.DropPieces {
 		pieces = nil
 	}
@@ -56,6 +58,7 @@ func (m *Manifest) Next(p meta.Pointer, c Change) (*Manifest, meta.Pointer, erro
 	}
 	next.Epochs = joinEpochs(m.Epochs, c.Epochs, p.Start, keptEnd, covered)
 	next.Removed = m.removedFor(next, c)
+	next.forgetKept(c.Points)
 	pointer := next.pointer(p, p.Start, end)
 	if len(next.Entries) > len(kept) {
 		pointer.EndsInGap = c.EndsInGap

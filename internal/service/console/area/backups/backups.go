@@ -4,6 +4,7 @@
 package backups
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"slices"
@@ -61,13 +62,15 @@ func readBackups(c *route.Call, _ route.None) (backupsPage, error) {
 	return pageOf(resp.Status), nil
 }
 
+var stateTitles = map[string]string{backupapi.Damaged: "Damaged", backupapi.Unreadable: "Unreadable"}
+
 func pageOf(s *backupapi.Status) backupsPage {
 	page := backupsPage{
 		Enabled: s.Enabled, Cluster: s.Cluster, Interval: float64(s.IntervalMs), Retention: float64(s.RetentionMs),
 		Kept: len(s.Points), Failure: s.Failure,
 	}
 	for _, p := range slices.Backward(s.Points) {
-		health := view.HealthOf(diagnose.Warning, "Partial")
+		health := view.HealthOf(diagnose.Warning, cmp.Or(stateTitles[p.State], "Partial"))
 		if p.State == backupapi.Complete {
 			health = view.HealthOf("", "Complete")
 			if page.Newest.IsZero() {
