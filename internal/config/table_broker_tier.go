@@ -10,7 +10,7 @@ var tierRows = []Property{
 	},
 	{
 		Name: "gregor.tier.aws.access.key.id", Type: String, Default: "", Importance: Medium,
-		Doc: "Access key for S3. Empty: it comes from the environment or from `~/.aws/credentials`.",
+		Doc: "Access key for S3, or HMAC key for Google Cloud Storage. Empty: that for S3 comes from the environment or from `~/.aws/credentials`.",
 	},
 	{
 		Name: "gregor.tier.aws.role", Type: Boolean, Default: "false", Importance: Medium,
@@ -25,6 +25,26 @@ var tierRows = []Property{
 		Doc: "Token of temporary credentials.",
 	},
 	{
+		Name: "gregor.tier.azure.account.key", Type: Password, Null: true, Importance: Medium,
+		Doc: "Key of the Azure storage account.",
+	},
+	{
+		Name: "gregor.tier.azure.account.name", Type: String, Default: "", Importance: Medium,
+		Doc: "Name of the Azure storage account.",
+	},
+	{
+		Name: "gregor.tier.azure.connection.string", Type: Password, Null: true, Importance: Low,
+		Doc: "Connection string of the Azure storage account, in place of its name, address and credentials.",
+	},
+	{
+		Name: "gregor.tier.azure.identity", Type: Boolean, Default: "false", Importance: Medium,
+		Doc: "Use the service principal or workload identity that the environment names, or else the managed identity, for Azure.",
+	},
+	{
+		Name: "gregor.tier.azure.sas.token", Type: Password, Null: true, Importance: Low,
+		Doc: "Shared access signature for the Azure container.",
+	},
+	{
 		Name: "gregor.tier.cache.bytes", Type: Long, Default: "-1", Importance: Medium, Mode: ClusterWide,
 		Valid: atLeast(-1),
 		Doc:   "Disk space for records that were read from the store, in the first log directory. -1: 5 % of its volume. The cache has at least 32 MiB.",
@@ -36,7 +56,7 @@ var tierRows = []Property{
 	{
 		Name: "gregor.tier.s3.part.size", Type: Int, Default: "8388608", Importance: Low,
 		Valid: between(5<<20, 1<<30),
-		Doc:   "Larger objects are uploaded in parts of this size. Each running upload has one part in memory.",
+		Doc:   "Larger objects are uploaded in parts of this size, also to Azure and Google. Each running upload has one part in memory.",
 	},
 	{
 		Name: "gregor.tier.s3.path.style.access.enabled", Type: Boolean, Null: true, Importance: Low,
@@ -48,7 +68,7 @@ var tierRows = []Property{
 	},
 	{
 		Name: "gregor.tier.s3.proxy.url", Type: String, Default: "", Importance: Low,
-		Doc: "HTTP proxy for S3.",
+		Doc: "HTTP proxy for the store, also for Azure and Google.",
 	},
 	{
 		Name: "gregor.tier.s3.proxy.user", Type: String, Default: "", Importance: Low,
@@ -82,10 +102,10 @@ var tierRows = []Property{
 	},
 	{
 		Name: "gregor.tier.store.url", Type: String, Default: "", Importance: Medium,
-		Doc: "Address of an S3 store other than Amazon's, as `https://host:port`.",
+		Doc: "Address of the store's server, as `https://host:port`. Empty: that of Amazon, Azure or Google.",
 	},
 	{
 		Name: "gregor.tier.url", Type: String, Default: "", Importance: Medium,
-		Doc: "Store for tiered topics and backups: `s3://bucket/prefix`, or a directory that all brokers share.",
+		Doc: "Store for tiered topics and backups: `s3://bucket/prefix`, `azure://container/prefix`, `gs://bucket/prefix`, or a directory that all brokers share.",
 	},
 }

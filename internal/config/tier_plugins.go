@@ -5,6 +5,7 @@ package config
 import (
 	"cmp"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -16,6 +17,8 @@ const (
 	aivenPlugin = "io.aiven.kafka.tieredstorage.RemoteStorageManager"
 
 	aivenS3         = "io.aiven.kafka.tieredstorage.storage.s3.S3Storage"
+	aivenAzure      = "io.aiven.kafka.tieredstorage.storage.azure.AzureBlobStorage"
+	aivenGoogle     = "io.aiven.kafka.tieredstorage.storage.gcs.GcsStorage"
 	aivenFileSystem = "io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage"
 )
 
@@ -26,7 +29,11 @@ func (s *Settings) ofTierPlugin(name string) bool {
 }
 
 func isPluginSecret(name string) bool {
-	return strings.HasSuffix(name, ".storage.aws.secret.access.key") || strings.HasSuffix(name, ".storage.aws.session.token")
+	secrets := []string{
+		"aws.secret.access.key", "aws.session.token", "azure.account.key", "azure.sas.token", "azure.connection.string",
+		"gcs.credentials.json",
+	}
+	return slices.ContainsFunc(secrets, func(secret string) bool { return strings.HasSuffix(name, ".storage."+secret) })
 }
 
 // pluginSetting returns the full name of a plugin's setting, and its value.
@@ -78,21 +85,55 @@ func (s *Settings) translateAiven(t *Tier) error {
 	switch backend {
 	case aivenS3:
 		return s.translateAivenS3(&t.Store)
+	case aivenAzure:
+		return s.translateAivenAzure(&t.Store)
+	case aivenGoogle:
+		t.Store.Endpoint = cmp.Or(t.Store.Endpoint, s.pluginText("storage.gcs.endpoint.url"))
+		return s.translateAivenBucket(&t.Store, ServiceGoogle, "storage.gcs.bucket.name")
 	case aivenFileSystem:
 		if root := s.pluginText("storage.root"); root != "" {
 			t.Store.URL = cmp.Or(t.Store.URL, filepath.Join(root, s.pluginText("key.prefix")))
 		}
 		return nil
 	}
-	return &ValueError{name, backend, "must be " + aivenS3 + " or " + aivenFileSystem + "; other stores are reached by their S3 interface"}
+	known := strings.Join([]string{aivenS3, aivenAzure, aivenGoogle, aivenFileSystem}, ", ")
+	return &ValueError{name, backend, "must be one of " + known + "; other stores are reached by their S3 interface"}
+}
+
+func (s *Settings) translateAivenBucket(store *ObjectStore, service StoreService, setting string) error {
+	name, bucket := s.pluginSetting(setting)
+	if bucket == "" && store.URL == "" {
+		return &ValueError{name, bucket, "must be the name of a bucket or container"}
+	}
+
+	store.URL = cmp.Or(store.URL, string(service)+"://"+bucket+"/"+s.pluginText("key.prefix"))
+	return nil
+}
+
+func (s *Settings) translateAivenAzure(store *ObjectStore) error {
+	account := &store.Azure
+	if account.ConnectionString.Empty() {
+		account.Name = cmp.Or(account.Name, s.pluginText("storage.azure.account.name"))
+		store.Endpoint = cmp.Or(store.Endpoint, s.pluginText("storage.azure.endpoint.url"))
+	}
+
+	if account.credentials() == 0 {
+		account.ConnectionString = NewSecret(s.pluginText("storage.azure.connection.string"))
+		account.Key = NewSecret(s.pluginText("storage.azure.account.key"))
+		if account.Key.Empty() {
+			account.SASToken = NewSecret(s.pluginText("storage.azure.sas.token"))
+		}
+		account.Identity = account.credentials() == 0
+	}
+
+	return s.translateAivenBucket(store, ServiceAzure, "storage.azure.container.name")
 }
 
 func (s *Settings) translateAivenS3(store *ObjectStore) error {
-	name, bucket := s.pluginSetting("storage.s3.bucket.name")
-	if bucket == "" && store.URL == "" {
-		return &ValueError{name, bucket, "must be the name of a bucket"}
+	if err := s.translateAivenBucket(store, ServiceS3, "storage.s3.bucket.name"); err != nil {
+		return err
 	}
-	store.URL = cmp.Or(store.URL, "s3://"+bucket+"/"+s.pluginText("key.prefix"))
+
 	store.Region = cmp.Or(store.Region, s.pluginText("storage.s3.region"))
 	store.Endpoint = cmp.Or(store.Endpoint, s.pluginText("storage.s3.endpoint.url"))
 	if style := s.pluginText("storage.s3.path.style.access.enabled"); store.PathStyle == nil && style != "" {
@@ -109,7 +150,9 @@ func (s *Settings) translateAivenS3(store *ObjectStore) error {
 	}
 	name, provider := s.pluginSetting("storage.aws.credentials.provider.class")
 	switch provider[strings.LastIndexByte(provider, '.')+1:] {
-	case "", "DefaultCredentialsProvider", "EnvironmentVariableCredentialsProvider", "ProfileCredentialsProvider":
+	case "", "DefaultCredentialsProvider":
+		store.RoleAsLastResort = true
+	case "EnvironmentVariableCredentialsProvider", "ProfileCredentialsProvider":
 	case "InstanceProfileCredentialsProvider", "ContainerCredentialsProvider", "WebIdentityTokenFileCredentialsProvider":
 		store.Role = true
 	default:

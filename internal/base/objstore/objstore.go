@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package objstore is the interface of stores for immutable objects, with a store in a directory and one in memory.
-// Package s3 has that for S3.
+// Package cloudstore opens those of services.
 package objstore
 
 import (
@@ -48,6 +48,12 @@ var (
 	ErrDenied   = errors.New("the store denies access")
 	ErrClock    = errors.New("the store's clock differs too much from this machine's")
 	ErrFull     = errors.New("the store is full")
+	// ErrArchived is no damage: the object exists, and can be read again once its owner has brought it back.
+	ErrArchived      = errors.New("the object is archived")
+	ErrEncryptionKey = errors.New("the store cannot use the encryption key")
+	ErrLocked        = errors.New("the store protects the object from changes")
+	ErrUnsupported   = errors.New("the store does not support the request")
+	ErrCredentials   = errors.New("no credentials for the store could be obtained")
 	// ErrBusy asks for fewer requests at a time.
 	ErrBusy = errors.New("the store is overloaded or too slow")
 )

@@ -7,11 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"sync/atomic"
 	"time"
 )
 
-// copyFactor is how many times as long a copy may take, whose progress cannot be seen.
+// copyFactor is how many times as long a copy may take, whose progress may not be visible.
 const copyFactor = 20
 
 type timed struct {
@@ -26,9 +27,12 @@ func WithTimeout(s Store, limit time.Duration) Store { return timed{s, limit} }
 // watchdog ends the context of one request.
 type watchdog struct {
 	limit   time.Duration
-	timer   *time.Timer
 	cancel  context.CancelFunc
 	expired atomic.Bool
+
+	// mu keeps extend, which any goroutine may call, from undoing a pause.
+	mu    sync.Mutex
+	timer *time.Timer
 }
 
 func watch(ctx context.Context, limit time.Duration) (context.Context, *watchdog) {
@@ -38,7 +42,38 @@ func watch(ctx context.Context, limit time.Duration) (context.Context, *watchdog
 		w.expired.Store(true)
 		w.cancel()
 	})
-	return ctx, w
+	return context.WithValue(ctx, watchdogKey{}, w), w
+}
+
+type watchdogKey struct{}
+
+// Progress tells WithTimeout that the request with this context has advanced. A store calls it while it sends content that it
+// has buffered, and between the pages of a listing.
+func Progress(ctx context.Context) {
+	if w, ok := ctx.Value(watchdogKey{}).(*watchdog); ok {
+		w.extend()
+	}
+}
+
+func (w *watchdog) resume() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.timer.Reset(w.limit)
+}
+
+func (w *watchdog) pause() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.timer.Stop()
+}
+
+// extend begins the limit anew, unless the watchdog is paused.
+func (w *watchdog) extend() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.timer.Stop() {
+		w.timer.Reset(w.limit)
+	}
 }
 
 func (w *watchdog) explain(err error) error {
@@ -49,7 +84,7 @@ func (w *watchdog) explain(err error) error {
 }
 
 func (w *watchdog) end(err error) error {
-	w.timer.Stop()
+	w.pause()
 	w.cancel()
 	return w.explain(err)
 }
@@ -66,15 +101,15 @@ type watchedContent struct {
 }
 
 func (c *watchedContent) Read(b []byte) (int, error) {
-	c.dog.timer.Stop()
-	defer c.dog.timer.Reset(c.dog.limit)
+	c.dog.pause()
+	defer c.dog.resume()
 	return c.content.Read(b)
 }
 
 // WriteTo keeps the content's own buffers, if it has any.
 func (c *watchedContent) WriteTo(w io.Writer) (int64, error) {
-	c.dog.timer.Stop()
-	defer c.dog.timer.Reset(c.dog.limit)
+	c.dog.pause()
+	defer c.dog.resume()
 	return io.Copy(watchedWriter{w, c.dog}, c.content)
 }
 
@@ -84,8 +119,8 @@ type watchedWriter struct {
 }
 
 func (w watchedWriter) Write(b []byte) (int, error) {
-	w.dog.timer.Reset(w.dog.limit)
-	defer w.dog.timer.Stop()
+	w.dog.resume()
+	defer w.dog.pause()
 	return w.to.Write(b)
 }
 
@@ -95,7 +130,7 @@ func (t timed) Get(ctx context.Context, key string, offset, n int64) (io.ReadClo
 	if err != nil {
 		return nil, w.end(err)
 	}
-	w.timer.Stop()
+	w.pause()
 	return &watchedBody{body, w}, nil
 }
 
@@ -106,8 +141,8 @@ type watchedBody struct {
 }
 
 func (b *watchedBody) Read(p []byte) (int, error) {
-	b.dog.timer.Reset(b.dog.limit)
-	defer b.dog.timer.Stop()
+	b.dog.resume()
+	defer b.dog.pause()
 	n, err := b.body.Read(p)
 	return n, b.dog.explain(err)
 }

@@ -33,7 +33,7 @@ func (n *Node) openTier(context.Context) error {
 	if !b.IsBroker || b.Tier.Store.URL == "" {
 		return nil
 	}
-	store, err := n.openStore(b)
+	store, err := n.openTierStore(b)
 	if err != nil {
 		return err
 	}
@@ -51,26 +51,33 @@ func (n *Node) openTier(context.Context) error {
 	return nil
 }
 
-func (n *Node) openStore(b *config.Broker) (objstore.Store, error) {
-	c := b.Tier.Store
-	switch {
-	case n.cfg.Store != nil:
+func (n *Node) openTierStore(b *config.Broker) (objstore.Store, error) {
+	if n.cfg.Store != nil {
 		return n.cfg.Store, nil
+	}
+	return n.openStore(b.Tier.Store)
+}
+
+// openStore opens any store that settings name. It sends no request, and the store's requests have no time-out.
+func (n *Node) openStore(c config.ObjectStore) (objstore.Store, error) {
+	switch {
 	case c.Directory != "":
-		return objstore.Directory(n.cfg.FS, c.Directory), checkStoreDirectory(c.Directory, b.LogDirs)
+		return objstore.Directory(n.cfg.FS, c.Directory), checkStoreDirectory(c, n.live.Broker().LogDirs)
 	case n.services.S3() == nil:
-		return nil, errors.New("gregor.tier.url: a broker in another program has no S3 client; use a directory, or gregor server")
+		return nil, fmt.Errorf("%s: a broker in another program has no S3 client and none for Azure; use a directory, or gregor server",
+			c.Setting("url"))
 	}
 	return n.services.S3()(c)
 }
 
 // checkStoreDirectory refuses a store in a log directory, which would be lost together with it.
-func checkStoreDirectory(store string, logDirs []string) error {
+func checkStoreDirectory(store config.ObjectStore, logDirs []string) error {
 	for _, dir := range logDirs {
 		absDir, dirErr := filepath.Abs(dir)
-		absStore, storeErr := filepath.Abs(store)
+		absStore, storeErr := filepath.Abs(store.Directory)
 		if inside, err := filepath.Rel(absDir, absStore); dirErr == nil && storeErr == nil && err == nil && filepath.IsLocal(inside) {
-			return fmt.Errorf("gregor.tier.url: %s is within the log directory %s; choose a directory outside of it", store, dir)
+			return fmt.Errorf("%s: %s is within the log directory %s; choose a directory outside of it",
+				store.Setting("url"), store.Directory, dir)
 		}
 	}
 	return nil
