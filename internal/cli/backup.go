@@ -5,6 +5,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -45,7 +46,7 @@ func printPoints(c *command.Connection, s *backupapi.Status, own bool) error {
 	var rows [][]any
 	for _, p := range s.Points {
 		taken := p.Time.Local().Format(time.DateTime)
-		if p.State == backupapi.Unreadable {
+		if p.Time.IsZero() {
 			taken = "-"
 		}
 		rows = append(rows, []any{p.Number, taken, p.State, p.Topics, p.Partitions, command.SizeText(p.Bytes), command.EscapeControls(p.Problem)})
@@ -60,14 +61,33 @@ func printPoints(c *command.Connection, s *backupapi.Status, own bool) error {
 	default:
 		fmt.Fprintf(c.Env.Err, "These are the points of cluster %s.\n", s.Cluster)
 	}
+	if own && !c.JSON && len(s.Points) > 0 {
+		fmt.Fprintln(c.Env.Err, upkeepText(s.Upkeep))
+	}
 	return err
+}
+
+func upkeepText(u backupapi.Upkeep) string {
+	if u.Failure != "" {
+		return "They cannot be verified: " + command.EscapeControls(u.Failure)
+	}
+
+	text := "The broker that takes them has not read their objects yet."
+	if !u.Read.IsZero() {
+		text = "Their objects were last read at " + u.Read.Local().Format(time.DateTime) + "."
+	}
+	if !u.Checked.IsZero() {
+		text += fmt.Sprintf(" At %s they needed %s, of which %s were kept only for them.",
+			u.Checked.Local().Format(time.DateTime), command.SizeText(u.StoredBytes), command.SizeText(u.HeldBytes))
+	}
+	return text
 }
 
 func backupNow(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "now", Short: "take a backup point and wait for it", Args: cobra.NoArgs,
 		Long: "Take a backup point. It has everything that was acknowledged with acks=all before this command.\n" +
-			"The exit status is 1 if the point is partial.",
+			"The exit status is 1 if the point is partial or damaged.",
 		Example: "  gregor backup now",
 		RunE: withBackups(c, func(ctx context.Context, s *backupSession, _ []string) error {
 			p, err := s.takePoint(ctx)
@@ -77,7 +97,7 @@ func backupNow(c *command.Connection) *cobra.Command {
 			if err := c.PrintResult(p, "took point %d: %s", p.Number, contentOf(p)); err != nil || p.State == backupapi.Complete {
 				return err
 			}
-			return fmt.Errorf("the point is partial: %s. gregor doctor finds the cause", command.EscapeControls(p.Problem))
+			return fmt.Errorf("the point is %s: %s. gregor doctor finds the cause", p.State, command.EscapeControls(p.Problem))
 		}),
 	}
 }
@@ -95,10 +115,11 @@ func (s *backupSession) takePoint(ctx context.Context) (backupapi.Point, error) 
 
 func backupVerify(c *command.Connection) *cobra.Command {
 	req := backupapi.Request{Op: backupapi.Verify}
+	var quick bool
 	cmd := &cobra.Command{
-		Use: "verify [POINT]", Short: "check that the objects of a backup point are in the store", Args: cobra.MaximumNArgs(1),
-		Long:    "Check the objects of a point, by default the newest complete one. The exit status is 1 if one is\nmissing or damaged.",
-		Example: "  gregor backup verify\n  gregor backup verify 41 --read",
+		Use: "verify [POINT]", Short: "read a backup point and check its checksums", Args: cobra.MaximumNArgs(1),
+		Long:    "Read the objects of a point, by default the newest complete one. The exit status is 1 if one is\nmissing or damaged.",
+		Example: "  gregor backup verify\n  gregor backup verify 41 --quick",
 		RunE: withBackups(c, func(ctx context.Context, s *backupSession, args []string) error {
 			numbers, err := pointNumbers(args)
 			if err != nil {
@@ -107,15 +128,17 @@ func backupVerify(c *command.Connection) *cobra.Command {
 			if len(numbers) > 0 {
 				req.Point = numbers[0]
 			}
+			req.Read = req.Read && !quick
 			all, err := s.verify(ctx, req)
 			if err != nil {
 				return err
 			}
-			return printVerified(c, all)
+			return printVerified(c, all, req.Read)
 		}),
 	}
 	cmd.Flags().StringVar(&req.Cluster, "cluster", "", clusterFlagHelp)
-	cmd.Flags().BoolVar(&req.Read, "read", false, "read every batch and check its checksum")
+	cmd.Flags().BoolVar(&req.Read, "read", true, "read every batch and check its checksum")
+	cmd.Flags().BoolVar(&quick, "quick", false, "only check that the objects exist, which misses damaged records")
 	return cmd
 }
 
@@ -150,8 +173,14 @@ func (s *backupSession) verify(ctx context.Context, req backupapi.Request) (*bac
 	}
 }
 
-func printVerified(c *command.Connection, v *backupapi.Verified) error {
+func printVerified(c *command.Connection, v *backupapi.Verified, read bool) error {
 	text := fmt.Sprintf("point %d is intact: %s, %s", v.Point.Number, diagnose.Count(v.Objects, "object"), command.SizeText(v.Bytes))
+	if !read {
+		text = fmt.Sprintf("point %d has its %s, whose records were not read", v.Point.Number, diagnose.Count(v.Objects, "object"))
+	}
+	if !read && len(v.Problems) == 0 && v.Point.State == backupapi.Damaged {
+		v.Problems = []string{v.Point.Problem}
+	}
 	if len(v.Problems) == 0 {
 		return c.PrintResult(v, "%s", text)
 	}
@@ -162,8 +191,8 @@ func printVerified(c *command.Connection, v *backupapi.Verified) error {
 	if err := c.PrintResult(v, "%s", text); err != nil {
 		return err
 	}
-	return fmt.Errorf("point %d has %s. Put the objects back from a copy of the store. If the cluster still has the records, "+
-		"set gregor.backup=false on their topic and then remove the setting, which uploads them anew",
+	return fmt.Errorf("point %d has %s. The cluster that took it repairs those whose records it still has, and gregor backup list "+
+		"shows the result. Put the others back from a copy of the store",
 		v.Point.Number, command.Counted(len(v.Problems), "missing or damaged object", "missing or damaged objects"))
 }
 
@@ -172,7 +201,7 @@ func backupDelete(c *command.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete [POINT...]", Aliases: []string{"rm"}, Short: "delete backup points",
 		Long: "Delete points of this cluster. The records that only they need are deleted from the store\n" +
-			"afterwards, once all older points are gone too.",
+			"in the background.",
 		Example: "  gregor backup delete 40 41\n  gregor backup delete --all --dry-run",
 		RunE: withBackups(c, func(ctx context.Context, s *backupSession, args []string) error {
 			numbers, err := pointNumbers(args)
@@ -199,7 +228,10 @@ func backupDelete(c *command.Connection) *cobra.Command {
 					return err
 				}
 			}
-			if _, err := s.ask(ctx, backupapi.Request{Op: backupapi.Delete, Points: numbers}); err != nil {
+			// The point that was to stay may expire before the request arrives.
+			hasComplete := slices.ContainsFunc(resp.Status.Points, func(p backupapi.Point) bool { return p.State == backupapi.Complete })
+			req := backupapi.Request{Op: backupapi.Delete, Points: numbers, KeepComplete: hasComplete && !leavesNone && !yes}
+			if _, err := s.ask(ctx, req); err != nil {
 				return err
 			}
 			return c.PrintResult(result, "deleted %s", diagnose.Count(len(numbers), "point"))
@@ -218,18 +250,15 @@ func pointsToDelete(points []backupapi.Point, named []int64) (numbers []int64, l
 		missing[n] = true
 	}
 	numbers = []int64{}
-	var complete, left int
+	left := 0
 	for _, p := range points {
 		deleted := len(named) == 0 || missing[p.Number]
 		delete(missing, p.Number)
 		if deleted {
 			numbers = append(numbers, p.Number)
 		}
-		if p.State == backupapi.Complete {
-			complete++
-			if !deleted {
-				left++
-			}
+		if p.State == backupapi.Complete && !deleted {
+			left++
 		}
 	}
 	for _, n := range named {
@@ -237,5 +266,9 @@ func pointsToDelete(points []backupapi.Point, named []int64) (numbers []int64, l
 			return nil, false, fmt.Errorf("there is no point %d (see gregor backup list)", n)
 		}
 	}
-	return numbers, complete > 0 && left == 0, nil
+	// Without a complete point, the damaged ones are the best that the operator has.
+	isBest := func(p backupapi.Point) bool {
+		return p.State != backupapi.Partial && slices.Contains(numbers, p.Number)
+	}
+	return numbers, left == 0 && slices.ContainsFunc(points, isBest), nil
 }

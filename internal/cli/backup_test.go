@@ -192,8 +192,13 @@ func TestRestoreWithDamagedObjects(t *testing.T) {
 	undo := damage(point, 20)
 	r.expect("restore --topic orders --as copy", "1: gregor: .*points/0+1: it is damaged.* Choose another point")
 	undo()
+	r.expect("topic delete orders", "0") // Otherwise the object would be repaired from the log.
 	undo = damage(data, 70)
-	r.expect("backup verify --read", "1: orders-0: .*"+name+".* has 1 missing or damaged object")
+	r.expect("backup verify --quick", "0: point 1 has its 1 object, whose records were not read")
+	r.expect("backup verify", "1: orders-0: .*"+name+".* has 1 missing or damaged object")
+	r.expect("backup verify --quick", "1: orders-0: .*"+name)
+	r.expect("backup list", "0: .* damaged 1 1 ")
+	r.await("doctor", ".*1 backup point cannot be restored whole")
 	r.must(os.Remove(data))
 	r.expect("backup verify", "1: orders-0: .*"+name+".* has 1 missing or damaged object")
 	r.expect("restore --topic orders --as copy --groups", "1: .*gregor: the restore cannot go on: copy-0: .*"+name+".* --cancel")
@@ -235,6 +240,13 @@ func TestBackupWithoutItsStore(t *testing.T) {
 		left := objects(t, store, "/points/")
 		return len(left) == 1 && strings.HasSuffix(left[0], "02"), strings.Join(left, " ")
 	})
+
+	r.must(os.Rename(store, store+".lost"))
+	r.expect("tier adopt orders --lost", "2: gregor: --lost needs --store")
+	r.expect("tier adopt --store", "1: .*add --lost")
+	r.expect("tier adopt --store --lost --dry-run", "0: the cluster's store would be .* 1 backup point given up")
+	r.expect("tier adopt --store --lost", "0: the cluster's store is .* 1 backup point given up")
+	r.expect("backup now", "0: took point 3")
 }
 
 func TestBackupRightsAndAudit(t *testing.T) {

@@ -108,6 +108,10 @@ func (s *Service) answer(ctx context.Context, call *plan.Call) []plan.Result {
 		return s.uploads.poll(ctx, call, func(ctx context.Context, t plan.Task, _ func(int64)) plan.Result {
 			return s.atLeader(ctx, call, t, s.upload)
 		})
+	case plan.Supply, plan.CopyAnew, plan.Prune:
+		return s.uploads.poll(ctx, call, func(ctx context.Context, t plan.Task, _ func(int64)) plan.Result {
+			return s.atLeader(ctx, call, t, s.tendObjects)
+		})
 	case plan.Drop:
 		return inTurn(call, func(t plan.Task) plan.Result {
 			s.deletions.resume(t.Key, call.ID)

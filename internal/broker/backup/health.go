@@ -3,6 +3,7 @@
 package backup
 
 import (
+	"cmp"
 	"time"
 
 	"gregor/internal/broker/backup/plan"
@@ -10,17 +11,35 @@ import (
 	"gregor/internal/diagnose/activity"
 )
 
-// Health returns what the cause backup_old depends on; nil if this broker expects no points. s may be nil.
+// Health returns what the causes backup_old and backup_damaged depend on; nil if there are no points to care for. s may be nil.
 func (s *Service) Health() *activity.Backup {
-	if s == nil || !s.cfg.Broker().Tier.Backup || s.cfg.Broker().Backup.Interval == 0 {
+	if s == nil {
 		return nil
 	}
-	img := s.cfg.Image()
-	health := &activity.Backup{Interval: s.cfg.Broker().Backup.Interval, Started: s.began, Failure: s.driverStatus().failure}
-	complete, found := plan.Newest(img, meta.PointComplete)
-	if found {
-		health.Newest = time.UnixMilli(complete.Time)
+	img, b := s.cfg.Image(), s.cfg.Broker()
+	scheduled := b.Tier.Backup && b.Backup.Interval > 0
+	if !scheduled && !img.PointKeeps(img.LastPoint()) {
+		return nil
 	}
+
+	driver := s.driverStatus()
+	health := &activity.Backup{
+		Interval: activity.Unscheduled, Started: s.began, Failure: driver.failure, Unverified: cmp.Or(driver.upkeep.Failure, driver.readFailure),
+	}
+	if scheduled {
+		health.Interval = b.Backup.Interval
+	}
+	for p := range img.Points() {
+		if p.Intact() {
+			health.Newest = time.UnixMilli(p.Time)
+		}
+		if p.Damaged() {
+			health.Damaged++
+			health.Damage = p.Problem
+		}
+	}
+
+	complete, _ := plan.Newest(img, meta.PointComplete)
 	partial, _ := plan.Newest(img, meta.PointPartial)
 	health.Partial = partial.Number > complete.Number
 	return health

@@ -3,6 +3,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,13 +29,21 @@ func (s *Service) Status(after int64) *backupapi.Status {
 	status := &backupapi.Status{
 		Cluster: img.ClusterID(), Enabled: b.Tier.Backup, IntervalMs: b.Backup.Interval.Milliseconds(),
 		RetentionMs: b.Backup.Retention.Milliseconds(), Points: []backupapi.Point{}, Begun: img.LastPoint(),
-		Requested: driver.requested, Taking: driver.taking, Failures: driver.failures, Failure: driver.failure,
+		Requested: driver.requested, Taking: driver.taking, Failures: driver.failures, Failure: driver.failure, Upkeep: driver.upkeep,
 	}
+	status.Upkeep.Failure = cmp.Or(driver.upkeep.Failure, driver.readFailure)
+
 	for p := range img.Points() {
 		if p.Number > after && p.State.Finished() {
 			status.Points = append(status.Points, plan.Header{Cluster: img.ClusterID(), Summary: p}.Describe())
 		}
 	}
+	if s.cfg.OwnStore == nil && s.cfg.Tier != nil && s.cfg.Tier.HasWrongStore() {
+		for i := range status.Points {
+			status.Points[i].State, status.Points[i].Problem = backupapi.Unreadable, "its store is lost, or not the one that this broker has"
+		}
+	}
+
 	if r := img.Restore(); r.State != meta.NoRestore {
 		status.Restore = describeRestore(r, driver.restore)
 	}
@@ -69,10 +78,11 @@ func (s *Service) deletePoints(ctx context.Context, cluster string, req *backupa
 	if err := s.cfg.Change(ctx, metaplan.BackupChange{Remove: removal}); err != nil {
 		return err
 	}
-	if err := s.sweep(ctx); err != nil {
+	err := s.sweep(ctx)
+	if err != nil && !errors.Is(err, errObjectsStay) {
 		return fmt.Errorf("%w: %w", errObjectsStay, err)
 	}
-	return nil
+	return err
 }
 
 // replaceLostStore lets uploads and points begin anew in the store that this broker has.

@@ -56,6 +56,8 @@ func readEnd(_ context.Context, _ *plan.Call, t plan.Task, p *replica.Partition)
 }
 
 func (s *Service) upload(ctx context.Context, call *plan.Call, t plan.Task, p *replica.Partition) (plan.Result, error) {
+	s.suspect(ctx, s.cfg.Tier.TakeDamaged()...)
+
 	part := t.Partition
 	pointer, manifest, err := s.cfg.Tier.UploadUpTo(ctx, t.Topic, t.Index, t.Epoch, part.End)
 	start := min(max(p.LogStart(), pointer.Start, part.Start), part.End)

@@ -6,8 +6,8 @@
 // partitions, itself included, and the others answer them. All that must outlive the driver is in the metadata
 // or the store, so any broker can take its place at any time. docs/architecture/backup.md has the reasons.
 //
-// Concurrency: two goroutines run on each broker, for points and for restores, and do nothing unless it is the
-// driver. Uploads and imports run as jobs. Close ends them all. Every mutex here is a leaf.
+// Concurrency: four goroutines run on each broker, for points, for restores and for two kinds of surveys, and do nothing
+// unless it is the driver. Uploads and imports run as jobs. Close ends them all. Every mutex here is a leaf.
 package backup
 
 import (
@@ -74,6 +74,10 @@ type Service struct {
 	uploads   *jobs
 	imports   *jobs
 
+	suspects   suspects
+	writing    objectLocks
+	recheckDue atomic.Bool
+
 	pointWanted   chan struct{} // capacity 1
 	restoreBegins chan struct{} // capacity 1
 
@@ -89,6 +93,9 @@ type driverStatus struct {
 	failure   string
 	held      time.Duration // by the last attempt
 	restore   backupapi.RestoreStatus
+
+	upkeep      backupapi.Upkeep
+	readFailure string // like upkeep.Failure, of the surveys that read
 }
 
 // The numbers of partitions that a broker uploads and imports at once. An import needs about 10 MiB.
@@ -105,6 +112,10 @@ func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, began: cfg.Now(), pointWanted: make(chan struct{}, 1), restoreBegins: make(chan struct{}, 1)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.applied.Store(meta.Empty())
+	s.suspects.noted = map[string]bool{}
+	s.suspects.reported = map[string]time.Time{}
+	s.suspects.store = s.backupStore
+	s.writing.held = map[meta.ObjectName]chan struct{}{}
 	s.uploads = newJobs(s.ctx, parallelUploads)
 	s.imports = newJobs(s.ctx, parallelImports)
 	return s
@@ -117,6 +128,8 @@ func (s *Service) Start() {
 		defer points.peers.Close()
 		s.repeat(s.pointWanted, points.tend)
 	})
+	s.wg.Go(func() { s.repeat(nil, (&surveyor{Service: s}).listWhenDue) })
+	s.wg.Go(func() { s.repeat(nil, (&surveyor{Service: s}).readWhenDue) })
 	restores := s.cfg.NewPeers()
 	s.wg.Go(func() {
 		defer restores.Close()

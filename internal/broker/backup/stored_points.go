@@ -133,9 +133,10 @@ func inParallel(n int, do func(i int) error) error {
 	return nil
 }
 
-// sweep deletes the objects of removed points, and adds points to the metadata that these have lost.
+// sweep deletes the objects of removed points, and adds points to the metadata that these have lost. If only the
+// deletion fails, the error wraps errObjectsStay.
 func (s *Service) sweep(ctx context.Context) error {
-	if err := s.cfg.Tier.CheckStore(ctx); err != nil {
+	if err := s.checkStores(ctx); err != nil {
 		return err
 	}
 	store, cluster := s.pointStore(), s.cfg.Image().ClusterID()
@@ -144,10 +145,23 @@ func (s *Service) sweep(ctx context.Context) error {
 		return err
 	}
 	leftOver, unknown := plan.Reconcile(s.cfg.Image(), stored)
-	err = inParallel(len(leftOver), func(i int) error { return store.Delete(ctx, plan.PointKey(cluster, leftOver[i])) })
-	if err != nil || len(unknown) == 0 {
+	if err := s.adoptPoints(ctx, unknown); err != nil {
 		return err
 	}
+
+	err = inParallel(len(leftOver), func(i int) error { return store.Delete(ctx, plan.PointKey(cluster, leftOver[i])) })
+	if err != nil {
+		return fmt.Errorf("%w: %w", errObjectsStay, err)
+	}
+	return nil
+}
+
+func (s *Service) adoptPoints(ctx context.Context, unknown []int64) error {
+	if len(unknown) == 0 {
+		return nil
+	}
+
+	store, cluster := s.pointStore(), s.cfg.Image().ClusterID()
 	if s.cfg.Image().LastPoint() == 0 {
 		// If these points were added, a new and empty one would hide them and let them expire.
 		return sameIDError(cluster)
@@ -176,7 +190,7 @@ func sameIDError(cluster string) error {
 
 // save writes the object of a point.
 func (s *Service) save(ctx context.Context, p *plan.Point) error {
-	if err := s.cfg.Tier.CheckStore(ctx); err != nil {
+	if err := s.checkStores(ctx); err != nil {
 		return err
 	}
 

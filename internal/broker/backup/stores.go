@@ -66,10 +66,11 @@ func (p storePair) Get(ctx context.Context, key string, offset, n int64) (io.Rea
 	}
 
 	body, secondErr := p.uploads.Get(ctx, key, offset, n)
-	if secondErr != nil {
+	if secondErr != nil && !errors.Is(err, objstore.ErrNotFound) || errors.Is(secondErr, objstore.ErrNotFound) ||
+		errors.Is(secondErr, objstore.ErrNoBucket) {
 		return nil, err
 	}
-	return body, nil
+	return body, secondErr // An object counts as missing only if both stores say so.
 }
 
 func (p storePair) List(ctx context.Context, dir, after string, limit int) ([]objstore.Object, error) {

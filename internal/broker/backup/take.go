@@ -11,6 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/backup/plan"
 	"gregor/internal/broker/meta"
@@ -48,6 +50,7 @@ type pointKeeper struct {
 	failures int       // in a row
 	retryAt  time.Time // after a failure
 	sweepAt  time.Time
+	checked  checkedPoint
 }
 
 // tend does what is due.
@@ -55,12 +58,19 @@ func (k *pointKeeper) tend(ctx context.Context) {
 	img, b := k.cfg.Image(), k.cfg.Broker()
 	if !k.drives(img) {
 		k.sweepAt = time.Time{}
-		k.note(func(d *driverStatus) { d.requested, d.failure = false, "" })
+		k.checked = checkedPoint{}
+		k.note(func(d *driverStatus) {
+			d.requested, d.failure = false, ""
+			d.upkeep, d.readFailure = backupapi.Upkeep{Repaired: d.upkeep.Repaired}, ""
+		})
 		return
 	}
 	requested := k.driverStatus().requested
 	if !requested && time.Now().Before(k.retryAt) {
 		return
+	}
+	if requested {
+		k.checked = checkedPoint{} // An operator who asks for a point is about to rely on it.
 	}
 	var err error
 	if requested || b.Tier.Backup && plan.Due(img, k.cfg.Now(), b.Backup.Interval) {
@@ -88,10 +98,15 @@ func (k *pointKeeper) expireAndReport(ctx context.Context) error {
 
 func (k *pointKeeper) takeAndReport(ctx context.Context) error {
 	k.note(func(d *driverStatus) { d.requested, d.taking = false, &backupapi.Progress{} })
+	suspected := k.suspects.keys()
 	point, err := k.take(ctx)
+	if !slices.Equal(suspected, k.suspects.keys()) {
+		k.requestRecheck() // The point may need an object that became a suspect after its check.
+	}
 	k.note(func(d *driverStatus) {
 		d.taking, d.failure = nil, ""
-		if err != nil {
+		// A command that finds neither a point nor a failure asks again.
+		if err != nil && (!isFailover(err) || k.failures >= attempts) {
 			d.failures++
 			d.failure = errorText(err)
 		}
@@ -100,6 +115,8 @@ func (k *pointKeeper) takeAndReport(ctx context.Context) error {
 	case ctx.Err() != nil:
 	case err != nil:
 		k.cfg.Log.Warn("no backup point could be taken", "error", err)
+	case point.Damaged():
+		k.cfg.Log.Error("a new backup point is damaged", "point", point.Number, "problem", point.Problem)
 	case point.State == meta.PointPartial:
 		k.cfg.Log.Warn("a backup point is partial", "point", point.Number, "problem", point.Problem)
 	default:
@@ -108,12 +125,18 @@ func (k *pointKeeper) takeAndReport(ctx context.Context) error {
 	return err
 }
 
+// isFailover tells whether a change of the controller or of the driver explains an error.
+func isFailover(err error) bool {
+	causes := []error{errNotDriver, errNoLeader, kerr.NotController, kerr.RequestTimedOut, kerr.StaleBrokerEpoch, kerr.InvalidUpdateVersion}
+	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
+}
+
 // take takes a point. After an error, expire or the next point removes what has begun.
 func (k *pointKeeper) take(ctx context.Context) (meta.Point, error) {
 	if err := metaplan.CheckLevel(k.cfg.Image(), meta.RemoteLevel); err != nil {
 		return meta.Point{}, err
 	}
-	if err := k.sweep(ctx); err != nil {
+	if err := k.sweep(ctx); err != nil && !errors.Is(err, errObjectsStay) {
 		return meta.Point{}, err
 	}
 	begun := meta.Point{Number: k.cfg.Image().LastPoint() + 1, Time: k.cfg.Now().UnixMilli()}
@@ -138,11 +161,20 @@ func (k *pointKeeper) giveUp(ctx context.Context, number int64) error {
 }
 
 func (k *pointKeeper) cutUntilWhole(ctx context.Context, number int64) (*plan.Point, error) {
+	// A new manifest may bring damaged data to light. Any further upload of whole logs would not help either.
+	copiesLeft := 2
 	for n := 1; ; n++ {
 		a := &attempt{pointKeeper: k, number: number, tolerant: n == attempts, cut: plan.NewCut(rand.Int64(), k.cfg.Image(), k.scope)}
 		point, err := a.run(ctx)
-		if point != nil || err != nil {
-			return point, err
+		if err != nil {
+			return nil, err
+		}
+		if point != nil {
+			cutAgain, err := k.secureObjects(ctx, point, !a.tolerant && copiesLeft > 0)
+			if err != nil || !cutAgain {
+				return point, err
+			}
+			copiesLeft--
 		}
 		k.cfg.Log.Debug("a backup point is tried again", "point", number, "problem", a.cut.Problem())
 		if err := wait.Sleep(ctx, attemptBackoff.Delay(n)); err != nil {

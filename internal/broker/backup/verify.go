@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/base/objstore"
 	"gregor/internal/broker/backup/plan"
+	metaplan "gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/tier"
 	tierplan "gregor/internal/broker/tier/plan"
 	"gregor/internal/protocol/backupapi"
@@ -32,7 +33,48 @@ type pointPartition struct {
 // verify checks the objects of a point from a cursor on. A missing or damaged object is among the problems of the
 // result; an error means that the store has failed.
 func (s *Service) verify(ctx context.Context, store objstore.Store, p *plan.Point, req *backupapi.Request) (*backupapi.Verified, error) {
-	from, read := req.From, req.Read
+	if p.Cluster != s.cfg.Image().ClusterID() {
+		all, _, err := verifyPart(ctx, store, p, req.From, req.Read)
+		return all, err
+	}
+
+	// The backup store must have the cluster's own points without the help of the other store.
+	all, damaged, err := verifyPart(ctx, s.backupStore(), p, req.From, req.Read)
+	if err != nil {
+		return nil, err
+	}
+	if s.cfg.OwnStore != nil && req.From == (backupapi.Cursor{}) {
+		if _, err := loadPoint(ctx, s.cfg.OwnStore, p.Cluster, p.Summary.Number); err != nil {
+			all.Problems = append(all.Problems, err.Error())
+		}
+	}
+	s.noteVerified(ctx, all, damaged)
+	return all, nil
+}
+
+// noteVerified passes the findings in one of the cluster's own points on to the surveys and to later points.
+func (s *Service) noteVerified(ctx context.Context, v *backupapi.Verified, damaged []string) {
+	for _, key := range damaged {
+		s.suspects.add(ctx, key)
+	}
+
+	known, _ := s.cfg.Image().Point(v.Point.Number)
+	if len(v.Problems) == 0 && !known.Damaged() {
+		return
+	}
+	if len(v.Problems) > 0 && known.Intact() {
+		// The operator needs the findings even without a controller, and the recheck marks the point too.
+		ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+		defer cancel()
+		_ = s.cfg.Change(ctx, metaplan.BackupChange{Damage: map[int64]string{known.Number: plan.Shorten(v.Problems[0])}})
+	}
+	s.requestRecheck()
+}
+
+// verifyPart also returns the keys of the objects with problems.
+func verifyPart(
+	ctx context.Context, store objstore.Store, p *plan.Point, from backupapi.Cursor, read bool,
+) (_ *backupapi.Verified, damaged []string, _ error) {
 	var partitions []pointPartition
 	for _, t := range p.Topics {
 		for i, part := range t.Partitions {
@@ -41,7 +83,7 @@ func (s *Service) verify(ctx context.Context, store objstore.Store, p *plan.Poin
 		}
 	}
 	if from.Partition < 0 || from.Partition > len(partitions) {
-		return nil, fmt.Errorf("point %d has %d partitions", p.Summary.Number, len(partitions))
+		return nil, nil, fmt.Errorf("point %d has %d partitions", p.Summary.Number, len(partitions))
 	}
 	all := &backupapi.Verified{Point: p.Describe(), Next: from, Problems: []string{}}
 	deadline := time.Now().Add(verifyTime)
@@ -60,15 +102,16 @@ func (s *Service) verify(ctx context.Context, store objstore.Store, p *plan.Poin
 			return found[i].run(ctx)
 		})
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		for i := range found {
+			damaged = append(damaged, found[i].damaged...)
 			if !found[i].addTo(all) {
 				break
 			}
 		}
 	}
-	return all, nil
+	return all, damaged, nil
 }
 
 // verification is that of one partition, as far as it gets before its deadline.
@@ -82,17 +125,19 @@ type verification struct {
 	finished       bool
 	objects, bytes int64
 	problems       []error
+	damaged        []string // the keys of the objects with problems
 }
 
 func (v *verification) run(ctx context.Context) error {
 	m, err := manifestOf(ctx, v.store, v.dir, v.Partition)
 	if err != nil {
 		v.finished = true
-		return v.keepDamage(err)
+		return v.keepDamage(v.dir.Manifest(v.Pointer.Manifest), err)
 	}
 	objects, _ := objectsOf(v.Partition, m)
 	if err := checkCovered(v.Partition, objects); err != nil && v.next == 0 {
 		v.problems = append(v.problems, fmt.Errorf("%s: %w", v.store.URL(v.dir.Manifest(v.Pointer.Manifest)), err))
+		v.damaged = append(v.damaged, v.dir.Manifest(v.Pointer.Manifest))
 	}
 	for _, o := range objects {
 		if o.Next <= v.next {
@@ -101,7 +146,7 @@ func (v *verification) run(ctx context.Context) error {
 		if v.objects > 0 && time.Now().After(v.deadline) {
 			return nil
 		}
-		err := v.keepDamage(v.check(ctx, o))
+		err := v.keepDamage(v.dir.Data(o.Name), v.check(ctx, o))
 		if errors.Is(err, errPaused) {
 			return nil
 		}
@@ -135,11 +180,12 @@ func (v *verification) check(ctx context.Context, o tierplan.Entry) error {
 }
 
 // keepDamage notes an error that is about an object, and returns any other.
-func (v *verification) keepDamage(err error) error {
+func (v *verification) keepDamage(key string, err error) error {
 	if !tier.IsDamage(err) {
 		return err
 	}
 	v.problems = append(v.problems, err)
+	v.damaged = append(v.damaged, key)
 	return nil
 }
 

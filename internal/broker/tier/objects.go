@@ -45,7 +45,7 @@ func inObject(store objstore.Store, key string, err error) error {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		err = fmt.Errorf("%w: it is too short", plan.ErrDamaged)
 	}
-	return fmt.Errorf("read %s: %w", store.URL(key), err)
+	return &objectError{key, fmt.Errorf("read %s: %w", store.URL(key), err)}
 }
 
 // readFooter reads a footer from the rest of an object.

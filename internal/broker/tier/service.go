@@ -67,6 +67,7 @@ type Service struct {
 	uploadRate, downloadRate              *pace
 
 	health    health
+	found     foundDamage
 	commits   commitQueue
 	reader    *reader
 	counts    counts

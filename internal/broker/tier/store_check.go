@@ -150,6 +150,7 @@ func (s *Service) confirmDamage(ctx context.Context, u replica.Uploaded, damage 
 	if now, _ := s.cfg.Image().Pointer(u.Topic, u.Index); now != u.Pointer {
 		return errPointerChanged
 	}
+	s.found.add(damage)
 	return damage
 }
 

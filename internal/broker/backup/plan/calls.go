@@ -2,7 +2,10 @@
 
 package plan
 
-import "gregor/internal/broker/meta"
+import (
+	"gregor/internal/broker/meta"
+	tierplan "gregor/internal/broker/tier/plan"
+)
 
 // Step is what the driver asks of the leaders of some partitions.
 type Step string
@@ -24,6 +27,16 @@ const (
 	Upload Step = "upload"
 	// Drop gives an attempt up.
 	Drop Step = "drop"
+)
+
+// The steps that look after the objects of points.
+const (
+	// Supply puts a sound copy of an object into the backup store.
+	Supply Step = "supply"
+	// CopyAnew has a log uploaded again, because one of its objects cannot be supplied.
+	CopyAnew Step = "copy-anew"
+	// Prune deletes files that no point needs.
+	Prune Step = "prune"
 )
 
 // The steps of a restore.
@@ -58,6 +71,10 @@ type Call struct {
 type Task struct {
 	Key
 	Epoch int32 `json:"epoch"`
+	// Object is for Supply and CopyAnew, Point is the unfinished one for CopyAnew, and Unneeded is for Prune.
+	Object   tierplan.Object   `json:"object,omitzero"`
+	Point    int64             `json:"point,omitempty"`
+	Unneeded tierplan.Unneeded `json:"unneeded,omitzero"`
 	// Partition is what the point has so far for Upload, and what it has for Import.
 	Partition Partition `json:"partition,omitzero"`
 	// Source is the id of the topic in the point, for Import.

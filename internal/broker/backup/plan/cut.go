@@ -208,9 +208,9 @@ func (c *Cut) Problem() string {
 	case 0:
 		return ""
 	case 1:
-		return shorten(c.problems[0])
+		return Shorten(c.problems[0])
 	}
-	return fmt.Sprintf("%s (and %d more)", shorten(c.problems[0]), len(c.problems)-1)
+	return fmt.Sprintf("%s (and %d more)", Shorten(c.problems[0]), len(c.problems)-1)
 }
 
 // Stored returns what the store has of a partition whose leader has not uploaded it. It is empty if there is nothing.

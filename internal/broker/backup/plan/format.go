@@ -249,8 +249,8 @@ func (r *reader) groups() (groups []Group) {
 	return groups
 }
 
-// shorten makes a problem fit into the header.
-func shorten(problem string) string {
+// Shorten makes a problem fit into the header.
+func Shorten(problem string) string {
 	if len(problem) <= maxProblem {
 		return problem
 	}

@@ -122,3 +122,8 @@ func CheckCluster(id string) error {
 	}
 	return nil
 }
+
+// DamageOf describes the damage of a partition as the problem of a point.
+func DamageOf(topic string, index int32, damage error) string {
+	return Shorten(fmt.Sprintf("%s-%d: %v", topic, index, damage))
+}

@@ -67,3 +67,18 @@ func Reconcile(img *meta.Image, stored []int64) (leftOver, unknown []int64) {
 	}
 	return leftOver, unknown
 }
+
+// SurveyPause returns the pause after a survey that has sent some requests. round is the interval of tiered storage. With its
+// default of 30 seconds, the pause is between five minutes and a day, and aims at about three requests a second.
+func SurveyPause(round time.Duration, requests int) time.Duration {
+	rounds := max(10, float64(requests)/100)
+	return time.Duration(min(rounds*float64(round), float64(24*time.Hour)))
+}
+
+// ReadPause returns the pause before all objects are read. A driver that does not know of a successful reading waits an hour at most.
+func ReadPause(interval time.Duration, afterSuccess bool) time.Duration {
+	if afterSuccess {
+		return interval
+	}
+	return min(interval, time.Hour)
+}

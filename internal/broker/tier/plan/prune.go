@@ -46,7 +46,7 @@ type Unneeded struct {
 // Prunable returns the keys of those unneeded files that neither the partition nor a later point can ever need. m is the committed
 // manifest of a leader that uploads nothing meanwhile, and pending are the objects whose commit may still come.
 func Prunable(u Unneeded, dir Dir, m *Manifest, leaderEpoch int32, pending []meta.ObjectName) (manifests, data []string) {
-	if m.Point > u.Point {
+	if max(m.Point, m.Forgotten) > u.Point {
 		return nil, nil // A later point may have a manifest from before m.
 	}
 

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package backup
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"gregor/internal/base/objstore"
+	"gregor/internal/broker/backup/plan"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/tier"
+	tierplan "gregor/internal/broker/tier/plan"
+)
+
+// filesPerPrune bounds a call, during which the partition's uploads wait.
+const filesPerPrune = 500
+
+// usage is the size of the objects of points in the backup store, and of those among them that their partitions no longer have.
+type usage struct{ stored, held int64 }
+
+// prune deletes the partition's files that nothing needs. All points up to a number must have been checked.
+func (x *inspection) prune(ctx context.Context, upTo int64) (used usage, _ error) {
+	live, err := x.liveObjects(ctx, x.cfg.Image())
+	if err != nil {
+		return used, err
+	}
+
+	for i, store := range x.stores() {
+		manifests, err := x.listFiles(ctx, store, x.dir.ManifestDir())
+		if err != nil {
+			return used, err
+		}
+		data := x.sizes
+		if i == 0 {
+			used = x.measure(live, manifests, data)
+		} else if data, err = x.listFiles(ctx, store, x.dir.DataDir()); err != nil {
+			return used, err
+		}
+
+		u := tierplan.Unneeded{Point: upTo, Manifests: x.unneeded(manifests, live), Data: x.unneeded(data, live)}
+		if x.neededUnknown || len(u.Manifests)+len(u.Data) == 0 {
+			continue
+		}
+		_, deleted := x.cfg.Image().DeletedTopic(x.key.Topic)
+		if isCopy := i == 0 && x.cfg.OwnStore != nil; isCopy || deleted {
+			err = x.pruneHere(ctx, store, u)
+		} else {
+			err = x.pruneAtLeader(ctx, u)
+		}
+		if err != nil {
+			return used, err
+		}
+	}
+	return used, nil
+}
+
+// liveObjects returns the partition's current manifest and what it lists; nothing for a deleted topic.
+func (x *inspection) liveObjects(ctx context.Context, img *meta.Image) (map[meta.ObjectName]bool, error) {
+	x.requests++
+	pointer, _ := img.Pointer(x.key.Topic, x.key.Index)
+	m, err := tier.LoadManifest(ctx, x.cfg.Tier.Store(), x.dir, pointer.Manifest)
+	if err != nil {
+		return nil, err
+	}
+
+	live := map[meta.ObjectName]bool{}
+	for _, name := range m.Names() {
+		live[name] = true
+	}
+	return live, nil
+}
+
+func (x *inspection) measure(live map[meta.ObjectName]bool, listings ...map[string]int64) (used usage) {
+	for _, sizes := range listings {
+		for file, size := range sizes {
+			name, _, _ := tierplan.ParseName(file)
+			if !x.needed[name] {
+				continue
+			}
+			used.stored += size
+			if !live[name] {
+				used.held += size
+			}
+		}
+	}
+	return used
+}
+
+// unneeded leaves out files that are not ours.
+func (x *inspection) unneeded(listed map[string]int64, live map[meta.ObjectName]bool) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(listed)), func(file string) bool {
+		name, _, ok := tierplan.ParseName(file)
+		return !ok || x.needed[name] || live[name]
+	})
+}
+
+// pruneAtLeader has manifests deleted before data, so that none is left without its objects.
+func (x *inspection) pruneAtLeader(ctx context.Context, u tierplan.Unneeded) error {
+	var parts []tierplan.Unneeded
+	for files := range slices.Chunk(u.Manifests, filesPerPrune) {
+		parts = append(parts, tierplan.Unneeded{Point: u.Point, Manifests: files})
+	}
+	for files := range slices.Chunk(u.Data, filesPerPrune) {
+		parts = append(parts, tierplan.Unneeded{Point: u.Point, Data: files})
+	}
+
+	for _, part := range parts {
+		if err := x.ask(ctx, plan.Prune, plan.Task{Key: x.key, Unneeded: part}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// pruneHere is for files of which none waits for a commit: copies, and those of a deleted topic. A point that begins after they
+// were listed can need only those that are live then.
+func (x *inspection) pruneHere(ctx context.Context, store objstore.Store, u tierplan.Unneeded) error {
+	img, err := x.cfg.Tier.CurrentImage(ctx)
+	if err != nil || img.LastPoint() != u.Point {
+		return err
+	}
+	live, err := x.liveObjects(ctx, img)
+	if err != nil {
+		return err
+	}
+
+	remove := func(dir string, files []string) error {
+		return inParallel(len(files), func(i int) error {
+			if name, _, _ := tierplan.ParseName(files[i]); live[name] {
+				return nil
+			}
+			return store.Delete(ctx, dir+files[i])
+		})
+	}
+	if err := remove(x.dir.ManifestDir(), u.Manifests); err != nil {
+		return err
+	}
+	return remove(x.dir.DataDir(), u.Data)
+}

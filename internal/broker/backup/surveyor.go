@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package backup
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"gregor/internal/base/wait"
+	"gregor/internal/broker/backup/plan"
+)
+
+// surveyor runs the surveys of one goroutine while this broker is the driver.
+type surveyor struct {
+	*Service
+	last     time.Time // when the last whole survey ended, or this broker began to drive
+	requests int       // of that survey
+	failures int       // in a row
+	// informed: a whole survey has succeeded, so all damage that a listing shows is among the suspects.
+	informed bool
+}
+
+// requestRecheck has the marks of the points brought up to date with the suspects, at the next tick.
+func (s *Service) requestRecheck() { s.recheckDue.Store(true) }
+
+// ready tells whether there is anything to survey. A store of uploads that cannot be used is reported by package tier.
+func (v *surveyor) ready() bool {
+	img := v.cfg.Image()
+	if !v.drives(img) || v.last.IsZero() {
+		*v = surveyor{Service: v.Service, last: time.Now()}
+	}
+	return v.drives(img) && img.LastPoint() > 0 && v.cfg.Tier.Usable()
+}
+
+// listWhenDue runs the surveys that mark points.
+func (v *surveyor) listWhenDue(ctx context.Context) {
+	v.suspect(ctx, v.cfg.Tier.TakeDamaged()...)
+	if !v.ready() {
+		return
+	}
+	due := time.Since(v.last) >= plan.SurveyPause(v.cfg.Broker().Tier.Interval, v.requests)
+	if recheck := v.recheckDue.Swap(false); !due && !recheck {
+		return
+	}
+	if !due && v.informed && v.newSurvey(recheckSuspects).run(ctx) == nil {
+		return
+	}
+
+	whole := v.newSurvey(listAll)
+	err := whole.run(ctx)
+	v.requests = whole.requests
+	failure := v.finish(ctx, err)
+	v.note(func(d *driverStatus) {
+		d.upkeep.Failure = failure
+		if err == nil {
+			d.upkeep.Checked = v.cfg.Now().UTC()
+			d.upkeep.StoredBytes, d.upkeep.HeldBytes = whole.used.stored, whole.used.held
+		}
+	})
+}
+
+// readWhenDue runs the surveys that read all objects.
+func (v *surveyor) readWhenDue(ctx context.Context) {
+	settings := v.cfg.Broker().Backup
+	if settings.VerifyBytesPerSecond == 0 {
+		v.note(func(d *driverStatus) { d.readFailure = "" })
+		return
+	}
+	if !v.ready() || time.Since(v.last) < plan.ReadPause(settings.VerifyInterval, v.informed && v.failures == 0) {
+		return
+	}
+
+	reading := v.newSurvey(readAll)
+	reading.pace = (&readPace{rate: func() int64 { return v.cfg.Broker().Backup.VerifyBytesPerSecond }}).wait
+	err := reading.run(ctx)
+	failure := v.finish(ctx, err)
+	v.note(func(d *driverStatus) {
+		d.readFailure = failure
+		if err == nil {
+			d.upkeep.Read = v.cfg.Now().UTC()
+		}
+	})
+}
+
+// finish returns the failure to report. A single one is only logged, because any store fails a request now and then.
+func (v *surveyor) finish(ctx context.Context, err error) string {
+	v.last = time.Now()
+	if err == nil {
+		v.failures, v.informed = 0, true
+		return ""
+	}
+	if ctx.Err() != nil || errors.Is(err, errNotDriver) || errors.Is(err, errReadingOff) {
+		return ""
+	}
+
+	v.cfg.Log.Warn("the backup points could not be verified", "error", err)
+	v.failures++
+	if v.failures == 1 {
+		v.requests = 0 // The second attempt comes soon.
+		return ""
+	}
+	return errorText(err)
+}
+
+var errReadingOff = errors.New("gregor.backup.verify.bytes.per.second is 0 now")
+
+// readPace bounds the bytes a second of one goroutine.
+type readPace struct {
+	rate func() int64
+	owed int64 // bytes that were read and not waited for
+}
+
+// wait sleeps in steps, so that a changed rate takes effect.
+func (p *readPace) wait(ctx context.Context, bytes int) error {
+	const stepsPerSecond = 10
+	p.owed += int64(bytes)
+	for {
+		rate := p.rate()
+		if rate == 0 {
+			return errReadingOff
+		}
+		step := max(rate/stepsPerSecond, 1)
+		if p.owed < step {
+			return nil
+		}
+
+		p.owed -= step
+		if err := wait.Sleep(ctx, time.Second/time.Duration(min(rate, stepsPerSecond))); err != nil {
+			return err
+		}
+	}
+}
