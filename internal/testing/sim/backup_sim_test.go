@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -59,7 +60,7 @@ func runBackups(t *testing.T, cfg Config) {
 			return []string{err.Error()}
 		}
 		var points []takenPoint
-		if err = c.shortenSegments(); err == nil {
+		if err = c.shortenSegments(true); err == nil {
 			points, err = c.takePointsUnderFaults(w.Committed, 20*time.Second)
 		}
 		c.destroy()
@@ -98,10 +99,10 @@ func (c *Cluster) failStore() (end func()) {
 }
 
 // shortenSegments gives the points segments, pieces, and a tiered topic whose segments are copied within the store.
-func (c *Cluster) shortenSegments() error {
+func (c *Cluster) shortenSegments(withTiering bool) error {
 	client := c.Client()
 	defer client.Close()
-	for topic, tiered := range map[string]string{"mid": "true", "out": "false"} {
+	for topic, tiered := range map[string]string{"mid": strconv.FormatBool(withTiering), "out": "false"} {
 		settings := []kadm.AlterConfig{{Name: "segment.ms", Value: new("2000")}, {Name: "remote.storage.enable", Value: &tiered}}
 		altered, err := kadm.NewClient(client).AlterTopicConfigs(context.Background(), settings, topic)
 		if err != nil || altered[0].Err != nil {
@@ -156,6 +157,7 @@ func (c *Cluster) restoreCopy(t *testing.T, p takenPoint, check func(restored *C
 	cfg := c.cfg
 	cfg.Seed, cfg.Plain = c.random.Uint64(), 0
 	cfg.NewStore = func() *objstore.Memory { return c.store }
+	cfg.NewBackupStore = func() *objstore.Memory { return c.backupStore }
 	restored, err := Start(cfg)
 	if err == nil {
 		err = restored.restoreUnderPowerCuts(p.Point)

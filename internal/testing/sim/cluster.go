@@ -40,6 +40,8 @@ type Config struct {
 	Around func(node int32, h wire.Handler) wire.Handler
 	// NewStore, if not nil, returns the object store that all nodes share.
 	NewStore func() *objstore.Memory
+	// NewBackupStore does the same for gregor.backup.url.
+	NewBackupStore func() *objstore.Memory
 	// Beside, if not nil, is another cluster, whose network this one shares.
 	Beside *Cluster
 	// LinkSources, if not nil, returns how a node reaches the sources of links from its host.
@@ -57,6 +59,8 @@ type Cluster struct {
 	began    time.Time
 	checks   *checks
 	store    *objstore.Memory // nil without Config.NewStore
+
+	backupStore *objstore.Memory // nil without Config.NewBackupStore
 
 	duplicates *duplicates
 	diskLost   bool // see lostDisk
@@ -85,6 +89,9 @@ func Start(cfg Config) (*Cluster, error) {
 	c.duplicates = &duplicates{rng: rand.New(rand.NewPCG(cfg.Seed, 2)).Int64N}
 	if cfg.NewStore != nil {
 		c.store = cfg.NewStore()
+	}
+	if cfg.NewBackupStore != nil {
+		c.backupStore = cfg.NewBackupStore()
 	}
 	for i := range cfg.Nodes + cfg.Plain {
 		m := newMachine(c, int32(i+1))

@@ -108,7 +108,10 @@ func (m *machine) run(ctx context.Context, l *process, disk vfs.FS) error {
 	if err != nil {
 		return err
 	}
-	var store objstore.Store
+	var store, backupStore objstore.Store
+	if m.c.backupStore != nil {
+		backupStore = m.c.backupStore
+	}
 	if m.c.store != nil {
 		store = m.c.store
 	}
@@ -116,7 +119,7 @@ func (m *machine) run(ctx context.Context, l *process, disk vfs.FS) error {
 		Settings: settings, FS: disk, Log: slog.NewTextHandler(m.log, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: noTime}),
 		Listen: func(ctx context.Context, addr string) (net.Listener, error) { return m.host.Listen(ctx, addr) },
 		Dial:   func(ctx context.Context, addr string) (net.Conn, error) { return m.host.Dial(ctx, addr) },
-		Around: m.around, Now: m.clock.Now, Store: store,
+		Around: m.around, Now: m.clock.Now, Store: store, BackupStore: backupStore,
 		Published: func(img *meta.Image) {
 			select {
 			case <-l.kill: // the node was killed, and its disk may have been replaced
