@@ -57,7 +57,7 @@ func (s *Service) dirOf(k plan.Key) tierplan.Dir {
 	return tierplan.Dir{Cluster: s.cfg.Image().ClusterID(), Topic: k.Topic, Partition: k.Index}
 }
 
-// objectLocks keeps a point and a survey from writing the same object at once, which fails in a directory.
+// objectLocks keeps a point and a scrub from writing the same object at once, which fails in a directory.
 type objectLocks struct {
 	mu   sync.Mutex
 	held map[meta.ObjectName]chan struct{} // closed on release

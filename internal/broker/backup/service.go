@@ -6,7 +6,7 @@
 // partitions, itself included, and the others answer them. All that must outlive the driver is in the metadata
 // or the store, so any broker can take its place at any time. docs/architecture/backup.md has the reasons.
 //
-// Concurrency: four goroutines run on each broker, for points, for restores and for two kinds of surveys, and do nothing
+// Concurrency: four goroutines run on each broker, for points, for restores and for two kinds of scrubs, and do nothing
 // unless it is the driver. Uploads and imports run as jobs. Close ends them all. Every mutex here is a leaf.
 package backup
 
@@ -95,7 +95,7 @@ type driverStatus struct {
 	restore   backupapi.RestoreStatus
 
 	upkeep      backupapi.Upkeep
-	readFailure string // like upkeep.Failure, of the surveys that read
+	readFailure string // like upkeep.Failure, of the scrubs that read
 }
 
 // The numbers of partitions that a broker uploads and imports at once. An import needs about 10 MiB.
@@ -128,8 +128,8 @@ func (s *Service) Start() {
 		defer points.peers.Close()
 		s.repeat(s.pointWanted, points.tend)
 	})
-	s.wg.Go(func() { s.repeat(nil, (&surveyor{Service: s}).listWhenDue) })
-	s.wg.Go(func() { s.repeat(nil, (&surveyor{Service: s}).readWhenDue) })
+	s.wg.Go(func() { s.repeat(nil, (&scrubber{Service: s}).listWhenDue) })
+	s.wg.Go(func() { s.repeat(nil, (&scrubber{Service: s}).readWhenDue) })
 	restores := s.cfg.NewPeers()
 	s.wg.Go(func() {
 		defer restores.Close()

@@ -29,8 +29,8 @@ type storeRig struct {
 	restores int64
 }
 
-// oftenSurveyed has a survey run every second. Without it none is due during a test.
-const oftenSurveyed = "remote.log.manager.task.interval.ms=50"
+// oftenScrubbed has a scrub run every second. Without it none is due during a test.
+const oftenScrubbed = "remote.log.manager.task.interval.ms=50"
 
 func newStoreRig(t *testing.T, settings ...string) *storeRig {
 	t.Helper()

@@ -61,7 +61,7 @@ func (k *pointKeeper) secureObjects(ctx context.Context, p *plan.Point, mayCopyA
 	return cutAgain, nil
 }
 
-// uncheckedUses leaves out the partitions that are as in the last point, so that idle ones cost no requests. Surveys look after them.
+// uncheckedUses leaves out the partitions that are as in the last point, so that idle ones cost no requests. Scrubs look after them.
 func (k *pointKeeper) uncheckedUses(ctx context.Context, p *plan.Point) ([]partitionUse, error) {
 	if err := k.suspects.load(ctx, p.Cluster); err != nil {
 		return nil, err
@@ -110,7 +110,7 @@ func (k *pointKeeper) findFaults(ctx context.Context, uses []partitionUse) ([]*f
 	return faults, nil
 }
 
-// withRetries keeps one failed request among thousands from costing a point or a survey.
+// withRetries keeps one failed request among thousands from costing a point or a scrub.
 func withRetries(ctx context.Context, do func() error) error {
 	const tries = 3
 	failed := 0

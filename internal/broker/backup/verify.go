@@ -52,7 +52,7 @@ func (s *Service) verify(ctx context.Context, store objstore.Store, p *plan.Poin
 	return all, nil
 }
 
-// noteVerified passes the findings in one of the cluster's own points on to the surveys and to later points.
+// noteVerified passes the findings in one of the cluster's own points on to the scrubs and to later points.
 func (s *Service) noteVerified(ctx context.Context, v *backupapi.Verified, damaged []string) {
 	for _, key := range damaged {
 		s.suspects.add(ctx, key)

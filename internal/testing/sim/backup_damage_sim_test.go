@@ -25,7 +25,7 @@ import (
 	"gregor/internal/protocol/backupapi"
 )
 
-func withSurveys() Config {
+func withScrubs() Config {
 	cfg := withBackups(Config{Nodes: 3, Replicas: 3})
 	cfg.Overrides = append(cfg.Overrides, "gregor.backup.verify.interval.ms=3000", "remote.log.manager.task.interval.ms=300")
 	return cfg
@@ -33,14 +33,14 @@ func withSurveys() Config {
 
 func TestSimBackupLosesItsOnlyStore(t *testing.T) {
 	t.Parallel()
-	eachSeed(t, withSurveys(), 1, 4*cost, runDamagedBackups)
+	eachSeed(t, withScrubs(), 1, 4*cost, runDamagedBackups)
 }
 
 // TestSimBackupLosesEachOfTwoStores damages only the backup store while the cluster runs, so all points must heal. The other store
 // is lost with the cluster.
 func TestSimBackupLosesEachOfTwoStores(t *testing.T) {
 	t.Parallel()
-	cfg := withSurveys()
+	cfg := withScrubs()
 	cfg.NewBackupStore = objstore.NewMemory
 	cfg.Overrides = append(cfg.Overrides, "gregor.backup.url=/backups")
 	eachSeed(t, cfg, 1, 4*cost, runDamagedBackups)

@@ -68,9 +68,9 @@ func Reconcile(img *meta.Image, stored []int64) (leftOver, unknown []int64) {
 	return leftOver, unknown
 }
 
-// SurveyPause returns the pause after a survey that has sent some requests. round is the interval of tiered storage. With its
+// ScrubPause returns the pause after a scrub that has sent some requests. round is the interval of tiered storage. With its
 // default of 30 seconds, the pause is between five minutes and a day, and aims at about three requests a second.
-func SurveyPause(round time.Duration, requests int) time.Duration {
+func ScrubPause(round time.Duration, requests int) time.Duration {
 	rounds := max(10, float64(requests)/100)
 	return time.Duration(min(rounds*float64(round), float64(24*time.Hour)))
 }

@@ -45,7 +45,7 @@ type pointBatch struct {
 	lacksPoint bool // one could not be read
 }
 
-func (v *survey) loadBatch(ctx context.Context, keys []plan.Key) (b *pointBatch, err error) {
+func (v *scrub) loadBatch(ctx context.Context, keys []plan.Key) (b *pointBatch, err error) {
 	img := v.cfg.Image()
 	b = &pointBatch{upTo: img.LastPoint(), uses: map[plan.Key][]partitionUse{}}
 	if img.PointUnfinished() {
@@ -66,7 +66,7 @@ func (v *survey) loadBatch(ctx context.Context, keys []plan.Key) (b *pointBatch,
 }
 
 // eachPoint visits the finished points, and notes those whose own objects are damaged.
-func (v *survey) eachPoint(ctx context.Context, img *meta.Image, visit func(*plan.Point)) (lacksPoint bool, _ error) {
+func (v *scrub) eachPoint(ctx context.Context, img *meta.Image, visit func(*plan.Point)) (lacksPoint bool, _ error) {
 	for summary := range img.Points() {
 		if !summary.State.Finished() {
 			continue
@@ -90,7 +90,7 @@ func (v *survey) eachPoint(ctx context.Context, img *meta.Image, visit func(*pla
 }
 
 // securePoint reads a point. If only the store of the uploads has it, it becomes one of those to copy.
-func (v *survey) securePoint(ctx context.Context, number int64) (*plan.Point, error) {
+func (v *scrub) securePoint(ctx context.Context, number int64) (*plan.Point, error) {
 	cluster := v.cfg.Image().ClusterID()
 	p, err := loadPoint(ctx, v.backupStore(), cluster, number)
 	if !errors.Is(err, errUnusable) || v.cfg.OwnStore == nil {
@@ -101,8 +101,8 @@ func (v *survey) securePoint(ctx context.Context, number int64) (*plan.Point, er
 	return loadPoint(ctx, v.cfg.Tier.Store(), cluster, number)
 }
 
-// partitions returns those that the survey inspects.
-func (v *survey) partitions(ctx context.Context) ([]plan.Key, error) {
+// partitions returns those that the scrub inspects.
+func (v *scrub) partitions(ctx context.Context) ([]plan.Key, error) {
 	img := v.cfg.Image()
 	keys := map[plan.Key]bool{}
 	_, err := v.eachPoint(ctx, img, func(p *plan.Point) {
@@ -130,7 +130,7 @@ func (v *survey) partitions(ctx context.Context) ([]plan.Key, error) {
 }
 
 // forgetSuspectsOutside forgets those of partitions of which nothing is left.
-func (v *survey) forgetSuspectsOutside(ctx context.Context, keys map[plan.Key]bool) {
+func (v *scrub) forgetSuspectsOutside(ctx context.Context, keys map[plan.Key]bool) {
 	outside := maps.Clone(v.suspected)
 	for k := range keys {
 		delete(outside, v.dirOf(k).String())
@@ -143,7 +143,7 @@ func (v *survey) forgetSuspectsOutside(ctx context.Context, keys map[plan.Key]bo
 }
 
 // addStored adds the partitions that may have objects although no point has them.
-func (v *survey) addStored(ctx context.Context, img *meta.Image, keys map[plan.Key]bool) error {
+func (v *scrub) addStored(ctx context.Context, img *meta.Image, keys map[plan.Key]bool) error {
 	for id, p := range img.Pointers() {
 		if p.Manifest.Number > 0 {
 			keys[plan.Key(id)] = true
@@ -173,7 +173,7 @@ func (v *survey) addStored(ctx context.Context, img *meta.Image, keys map[plan.K
 	return nil
 }
 
-func (v *survey) addListed(ctx context.Context, store objstore.Store, topic meta.UUID, keys map[plan.Key]bool) error {
+func (v *scrub) addListed(ctx context.Context, store objstore.Store, topic meta.UUID, keys map[plan.Key]bool) error {
 	v.update(func() { v.requests += listCost })
 	for dir, err := range objstore.All(ctx, store, tierplan.TopicDir(v.cfg.Image().ClusterID(), topic), "") {
 		if err != nil {

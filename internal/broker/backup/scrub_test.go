@@ -84,7 +84,7 @@ func TestDamageBeyondRepairMarksPointsAndOutlivesTheDriver(t *testing.T) {
 
 func TestDamageThatAConsumerFindsReachesThePoints(t *testing.T) {
 	t.Parallel()
-	r := newStoreRig(t, oftenSurveyed)
+	r := newStoreRig(t, oftenScrubbed)
 	r.tieredTopic("clicks")
 	r.take(backupapi.Complete)
 	assert.NoError(t, flipBit(filesIn(r.store, dataFiles)[0]))
@@ -100,7 +100,7 @@ func TestDamageThatAConsumerFindsReachesThePoints(t *testing.T) {
 
 func TestPointWithoutItsOwnObjectIsMarked(t *testing.T) {
 	t.Parallel()
-	r := newStoreRig(t, oftenSurveyed)
+	r := newStoreRig(t, oftenScrubbed)
 	r.take(backupapi.Complete)
 	r.take(backupapi.Complete)
 	assert.NoError(t, os.Remove(filesIn(r.store, pointFiles)[1]))
@@ -111,7 +111,7 @@ func TestPointWithoutItsOwnObjectIsMarked(t *testing.T) {
 
 func TestPointKeepsOnlyWhatItNeeds(t *testing.T) {
 	t.Parallel()
-	r := newStoreRig(t, oftenSurveyed)
+	r := newStoreRig(t, oftenScrubbed)
 	r.produce("orders", 0, 3)
 	r.take(backupapi.Complete)
 
@@ -141,7 +141,7 @@ func TestPointKeepsOnlyWhatItNeeds(t *testing.T) {
 
 func TestBackupsGoOnAfterTheStoreIsLost(t *testing.T) {
 	t.Parallel()
-	r := newStoreRig(t, oftenSurveyed)
+	r := newStoreRig(t, oftenScrubbed)
 	r.produce("orders", 0, 3)
 	r.tieredTopic("clicks")
 	r.take(backupapi.Complete)
@@ -165,7 +165,7 @@ func TestBackupsGoOnAfterTheStoreIsLost(t *testing.T) {
 func TestEitherOfTwoStoresMayBeLost(t *testing.T) {
 	t.Parallel()
 	own := t.TempDir()
-	r := newStoreRig(t, oftenSurveyed, "gregor.backup.url="+own)
+	r := newStoreRig(t, oftenScrubbed, "gregor.backup.url="+own)
 	r.produce("orders", 0, 3)
 	r.take(backupapi.Complete)
 	r.deleteBelow("orders", 3)

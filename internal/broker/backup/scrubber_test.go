@@ -27,7 +27,7 @@ func TestReadingKeepsToItsRate(t *testing.T) {
 	})
 }
 
-func TestSurveyThatFailsTwiceIsReported(t *testing.T) {
+func TestScrubThatFailsTwiceIsReported(t *testing.T) {
 	t.Parallel()
 	r := newDriverRig(t, true)
 	assert.NoError(t, r.checkStores(t.Context()))
@@ -38,7 +38,7 @@ func TestSurveyThatFailsTwiceIsReported(t *testing.T) {
 		return f
 	})
 
-	v := &surveyor{Service: r.Service}
+	v := &scrubber{Service: r.Service}
 	for _, want := range []bool{false, true} {
 		v.listWhenDue(t.Context())
 		assert.Equal(t, "whether the points are unverified", r.Health().Unverified != "", want)

@@ -19,28 +19,28 @@ import (
 )
 
 const (
-	// batchUses bounds the product of points and partitions that a survey has in memory, to about 50 MB.
+	// batchUses bounds the product of points and partitions that a scrub has in memory, to about 50 MB.
 	batchUses = 1 << 18
-	// batchLife is after how long a survey reads the points again, because newer ones keep it from pruning.
+	// batchLife is after how long a scrub reads the points again, because newer ones keep it from pruning.
 	batchLife = 10 * time.Minute
 )
 
-// surveyKind is how much a survey does.
-type surveyKind int
+// scrubKind is how much a scrub does.
+type scrubKind int
 
 const (
 	// listAll looks for the objects of all points, marks the points, and prunes.
-	listAll surveyKind = iota
+	listAll scrubKind = iota
 	// recheckSuspects inspects the partitions that have suspects, and marks the points.
 	recheckSuspects
 	// readAll reads the objects of all points slowly. It leaves the marks to the recheck that a new suspect causes.
 	readAll
 )
 
-// survey is one pass of the driver over the finished points. All kinds repair what they can.
-type survey struct {
+// scrub is one pass of the driver over the finished points. All kinds repair what they can.
+type scrub struct {
 	*Service
-	kind surveyKind
+	kind scrubKind
 	pace func(context.Context, int) error // for readAll
 	// suspected is suspects.byPartition at the beginning.
 	suspected map[string][]string
@@ -59,12 +59,12 @@ type survey struct {
 	requests int
 }
 
-func (s *Service) newSurvey(kind surveyKind) *survey {
-	return &survey{Service: s, kind: kind, recorded: map[int64]string{}, uncopied: map[int64]bool{}, damage: map[int64]string{}}
+func (s *Service) newScrub(kind scrubKind) *scrub {
+	return &scrub{Service: s, kind: kind, recorded: map[int64]string{}, uncopied: map[int64]bool{}, damage: map[int64]string{}}
 }
 
 // run returns an error unless all points were checked.
-func (v *survey) run(ctx context.Context) error {
+func (v *scrub) run(ctx context.Context) error {
 	// The sweep adds points that the metadata have lost, whose objects would be pruned otherwise.
 	err := v.sweep(ctx)
 	v.pointsStay = errors.Is(err, errObjectsStay)
@@ -103,7 +103,7 @@ func (v *survey) run(ctx context.Context) error {
 }
 
 // inspectBatch inspects the first of some partitions, and returns how many.
-func (v *survey) inspectBatch(ctx context.Context, keys []plan.Key) (int, error) {
+func (v *scrub) inspectBatch(ctx context.Context, keys []plan.Key) (int, error) {
 	if !v.drives(v.cfg.Image()) {
 		return 0, errNotDriver
 	}
@@ -128,18 +128,18 @@ func (v *survey) inspectBatch(ctx context.Context, keys []plan.Key) (int, error)
 	return done, ctx.Err()
 }
 
-func (v *survey) update(change func()) {
+func (v *scrub) update(change func()) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	change()
 }
 
 // noteDamage keeps the least of a point's problems, so that its mark does not change with the order of the inspections.
-func (v *survey) noteDamage(point int64, problem string) {
+func (v *scrub) noteDamage(point int64, problem string) {
 	v.update(func() { v.damage[point] = min(cmp.Or(v.damage[point], problem), problem) })
 }
 
-func (v *survey) inspectPartition(ctx context.Context, c *leaderCaller, b *pointBatch, k plan.Key) error {
+func (v *scrub) inspectPartition(ctx context.Context, c *leaderCaller, b *pointBatch, k plan.Key) error {
 	x, err := c.inspect(ctx, k)
 	if err != nil {
 		return err
@@ -184,7 +184,7 @@ func (v *survey) inspectPartition(ctx context.Context, c *leaderCaller, b *point
 }
 
 // mark records which points are damaged: in the metadata, and in their objects for the day when the cluster is gone.
-func (v *survey) mark(ctx context.Context) error {
+func (v *scrub) mark(ctx context.Context) error {
 	if err := v.checkStores(ctx); err != nil { // A directory that was unmounted meanwhile lacks everything.
 		return err
 	}
@@ -213,21 +213,21 @@ func (v *survey) mark(ctx context.Context) error {
 	return nil
 }
 
-func (v *survey) changedMarks(img *meta.Image) map[int64]string {
-	// While a recheck is due, the survey may have passed an object before it became a suspect.
+func (v *scrub) changedMarks(img *meta.Image) map[int64]string {
+	// While a recheck is due, the scrub may have passed an object before it became a suspect.
 	conclusive := v.failure == nil && !v.recheckDue.Load()
 	changes := map[int64]string{}
 	for p := range img.Points() {
 		problem := v.damage[p.Number]
-		_, surveyed := v.recorded[p.Number]
-		if p.State == meta.PointComplete && problem != p.Problem && (problem != "" || surveyed && conclusive) {
+		_, scrubbed := v.recorded[p.Number]
+		if p.State == meta.PointComplete && problem != p.Problem && (problem != "" || scrubbed && conclusive) {
 			changes[p.Number] = problem
 		}
 	}
 	return changes
 }
 
-func (v *survey) recordProblem(ctx context.Context, p meta.Point) error {
+func (v *scrub) recordProblem(ctx context.Context, p meta.Point) error {
 	point, err := v.securePoint(ctx, p.Number)
 	if err != nil {
 		return err

@@ -11,43 +11,43 @@ import (
 	"gregor/internal/broker/backup/plan"
 )
 
-// surveyor runs the surveys of one goroutine while this broker is the driver.
-type surveyor struct {
+// scrubber runs the scrubs of one goroutine while this broker is the driver.
+type scrubber struct {
 	*Service
-	last     time.Time // when the last whole survey ended, or this broker began to drive
-	requests int       // of that survey
+	last     time.Time // when the last whole scrub ended, or this broker began to drive
+	requests int       // of that scrub
 	failures int       // in a row
-	// informed: a whole survey has succeeded, so all damage that a listing shows is among the suspects.
+	// informed: a whole scrub has succeeded, so all damage that a listing shows is among the suspects.
 	informed bool
 }
 
 // requestRecheck has the marks of the points brought up to date with the suspects, at the next tick.
 func (s *Service) requestRecheck() { s.recheckDue.Store(true) }
 
-// ready tells whether there is anything to survey. A store of uploads that cannot be used is reported by package tier.
-func (v *surveyor) ready() bool {
+// ready tells whether there is anything to scrub. A store of uploads that cannot be used is reported by package tier.
+func (v *scrubber) ready() bool {
 	img := v.cfg.Image()
 	if !v.drives(img) || v.last.IsZero() {
-		*v = surveyor{Service: v.Service, last: time.Now()}
+		*v = scrubber{Service: v.Service, last: time.Now()}
 	}
 	return v.drives(img) && img.LastPoint() > 0 && v.cfg.Tier.Usable()
 }
 
-// listWhenDue runs the surveys that mark points.
-func (v *surveyor) listWhenDue(ctx context.Context) {
+// listWhenDue runs the scrubs that mark points.
+func (v *scrubber) listWhenDue(ctx context.Context) {
 	v.suspect(ctx, v.cfg.Tier.TakeDamaged()...)
 	if !v.ready() {
 		return
 	}
-	due := time.Since(v.last) >= plan.SurveyPause(v.cfg.Broker().Tier.Interval, v.requests)
+	due := time.Since(v.last) >= plan.ScrubPause(v.cfg.Broker().Tier.Interval, v.requests)
 	if recheck := v.recheckDue.Swap(false); !due && !recheck {
 		return
 	}
-	if !due && v.informed && v.newSurvey(recheckSuspects).run(ctx) == nil {
+	if !due && v.informed && v.newScrub(recheckSuspects).run(ctx) == nil {
 		return
 	}
 
-	whole := v.newSurvey(listAll)
+	whole := v.newScrub(listAll)
 	err := whole.run(ctx)
 	v.requests = whole.requests
 	failure := v.finish(ctx, err)
@@ -60,8 +60,8 @@ func (v *surveyor) listWhenDue(ctx context.Context) {
 	})
 }
 
-// readWhenDue runs the surveys that read all objects.
-func (v *surveyor) readWhenDue(ctx context.Context) {
+// readWhenDue runs the scrubs that read all objects.
+func (v *scrubber) readWhenDue(ctx context.Context) {
 	settings := v.cfg.Broker().Backup
 	if settings.VerifyBytesPerSecond == 0 {
 		v.note(func(d *driverStatus) { d.readFailure = "" })
@@ -71,7 +71,7 @@ func (v *surveyor) readWhenDue(ctx context.Context) {
 		return
 	}
 
-	reading := v.newSurvey(readAll)
+	reading := v.newScrub(readAll)
 	reading.pace = (&readPace{rate: func() int64 { return v.cfg.Broker().Backup.VerifyBytesPerSecond }}).wait
 	err := reading.run(ctx)
 	failure := v.finish(ctx, err)
@@ -84,7 +84,7 @@ func (v *surveyor) readWhenDue(ctx context.Context) {
 }
 
 // finish returns the failure to report. A single one is only logged, because any store fails a request now and then.
-func (v *surveyor) finish(ctx context.Context, err error) string {
+func (v *scrubber) finish(ctx context.Context, err error) string {
 	v.last = time.Now()
 	if err == nil {
 		v.failures, v.informed = 0, true
