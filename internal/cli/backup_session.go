@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,6 +21,11 @@ import (
 
 // progressInterval is the least time between two lines of progress.
 const progressInterval = 2 * time.Second
+
+// longCommands may run for hours, so they wait up to outagePatience for a cluster that has answered once.
+var longCommands = []string{"restore", "now", "verify"}
+
+const outagePatience = 15 * time.Minute
 
 // backupSession is what gregor backup and gregor restore share.
 type backupSession struct {
@@ -38,7 +44,13 @@ func withBackups(c *command.Connection, run func(context.Context, *backupSession
 			return err
 		}
 		defer cl.Close()
-		return run(cmd.Context(), &backupSession{Connection: c, client: backups.New(cl), lastPrinted: time.Now()}, args)
+
+		s := &backupSession{Connection: c, client: backups.New(cl), lastPrinted: time.Now()}
+		if slices.Contains(longCommands, cmd.Name()) {
+			s.client.Patience = outagePatience
+			s.client.Waiting = func(err error) { s.progress("waiting: %s", command.EscapeControls(err.Error())) }
+		}
+		return run(cmd.Context(), s, args)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,7 +38,8 @@ func newRestore(e *Env) *cobra.Command {
 			"Clients cannot use the topics until all is in place, and must be restarted then.\n\n" +
 			"The brokers do the work, so a restore goes on if this command or a broker is stopped.",
 		Example: "  gregor restore --topic orders --as orders-restored\n  gregor restore --topic orders --point 41 --groups\n" +
-			"  gregor restore --all --cluster 5L6g3nShT-eMCtK--X86sw --dry-run\n  gregor restore --wait",
+			"  gregor restore --all --cluster 5L6g3nShT-eMCtK--X86sw --dry-run\n  gregor restore --wait\n" +
+			"  gregor restore --topic clicks --cluster 5L6g3nShT-eMCtK--X86sw --without-point",
 		PreRunE: func(cmd *cobra.Command, _ []string) error { return f.check(cmd) },
 		RunE:    withBackups(c, f.run),
 	})
@@ -50,10 +52,13 @@ func newRestore(e *Env) *cobra.Command {
 	flags.BoolVar(&s.Connect, "connect", false, "with --all, also restore Connect's topics, so that its connectors start")
 	flags.StringVar(&f.req.Cluster, "cluster", "", clusterFlagHelp)
 	flags.Int64Var(&f.req.Point, "point", 0, "number of the point (see gregor backup list)")
+	flags.StringVar(&f.req.Store, "store", "", "read the store of gregor.NAME.url: restore, backup or tier; by default the first with the cluster")
+	flags.BoolVar(&s.SkipDamaged, "skip-damaged", false, "restore all that is sound, and name the missing offsets; the exit status is then 1")
+	flags.BoolVar(&s.WithoutPoint, "without-point", false, "recover all that topics have uploaded; --topic may be a topic's id")
 	flags.IntVarP(&s.Replicas, "replicas", "r", 0, "replicas of each partition; by default as in the point, but at most one for each broker")
 	flags.StringArrayVarP(&f.configs, "config", "c", nil, "name=value to set on the restored topics; may be repeated")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "only show what would be restored")
-	flags.BoolVarP(&f.yes, "yes", "y", false, "do not ask about a partial point, or about records that retention would delete")
+	flags.BoolVarP(&f.yes, "yes", "y", false, "do not ask about a partial or damaged point, or about records that retention would delete")
 	flags.BoolVar(&f.wait, "wait", false, "follow the restore that is running")
 	flags.BoolVar(&f.cancel, "cancel", false, "end the restore that is running, and delete its topics")
 	_ = cmd.RegisterFlagCompletionFunc("config", command.CompleteAssignments(config.Topics)) // fails only for an unknown flag
@@ -61,15 +66,17 @@ func newRestore(e *Env) *cobra.Command {
 }
 
 func (f *restoreFlags) check(cmd *cobra.Command) error {
-	starting := []string{"topic", "as", "groups", "all", "except", "connect", "cluster", "point", "replicas", "config", "dry-run"}
+	starting := []string{
+		"topic", "as", "groups", "all", "except", "connect", "cluster", "point", "replicas", "config", "dry-run", "store", "without-point",
+	}
 	err := command.CheckExclusions(cmd, [][]string{
-		{"all", "topic", "as", "groups"}, {"topic", "except", "connect"},
-		append([]string{"wait", "cancel"}, starting...), append([]string{"cancel"}, starting...),
+		{"all", "topic", "as", "groups"}, {"topic", "except", "connect"}, {"without-point", "point", "groups"},
+		append([]string{"wait", "cancel"}, starting...), append([]string{"cancel", "skip-damaged"}, starting...),
 	})
 	if err != nil {
 		return err
 	}
-	if err := command.CheckNotEmpty(cmd, "topic", "as", "cluster"); err != nil {
+	if err := command.CheckNotEmpty(cmd, "topic", "as", "cluster", "store"); err != nil {
 		return err
 	}
 	s := &f.req.Selection
@@ -103,28 +110,38 @@ func (f *restoreFlags) run(ctx context.Context, s *backupSession, _ []string) er
 		return err
 	}
 	plan := resp.Plan
+	if plan.Store == "" && (req.Store != "" || req.Selection.SkipDamaged || req.Selection.WithoutPoint) {
+		return errors.New("the broker is of an earlier release, which lacks --store, --skip-damaged and --without-point")
+	}
 	if f.dryRun {
 		return printRestorePlan(s.Connection, plan)
 	}
+
+	printRestoreNotes(s.Connection, plan)
 	if warning, instead := restoreWarning(plan); warning != "" && !f.yes {
 		if err := s.confirm(warning, instead); err != nil {
 			return err
 		}
 	}
+
 	req.Op, req.Point = backupapi.Restore, plan.Point.Number
+	req.Store = plan.Store
 	req.ID = rand.Int64()
 	if _, err := s.ask(ctx, req); err != nil {
 		return err
 	}
-	printRestoreNotes(s.Connection, plan)
-	if err := s.follow(ctx, req.ID); err != nil {
+	if plan.Missing, err = s.follow(ctx, req.ID); err != nil {
 		return err
 	}
-	return s.PrintResult(plan, "restored %s", planText(plan))
+
+	if err := s.PrintResult(plan, "restored %s%s", planText(plan), missingText(plan.Missing)); err != nil {
+		return err
+	}
+	return incomplete(plan.Missing)
 }
 
 func (f *restoreFlags) runOnLatest(ctx context.Context, s *backupSession) error {
-	r, err := s.latestRestore(ctx)
+	r, err := s.latestRestore(ctx, 0)
 	switch {
 	case err != nil:
 		return err
@@ -135,11 +152,59 @@ func (f *restoreFlags) runOnLatest(ctx context.Context, s *backupSession) error 
 			return err
 		}
 		return s.PrintResult(map[string]any{"point": r.Point, "state": backupapi.Cancelled}, "cancelled the restore, and deleted its topics")
+	case f.req.Selection.SkipDamaged && r.State == backupapi.Running:
+		if _, err := s.ask(ctx, backupapi.Request{Op: backupapi.SkipDamaged, ID: r.ID}); err != nil {
+			return err
+		}
 	}
-	if err := s.follow(ctx, r.ID); err != nil {
+
+	missing, err := s.follow(ctx, r.ID)
+	if err != nil {
 		return err
 	}
-	return s.PrintResult(map[string]any{"point": r.Point, "state": backupapi.Done}, "restored point %d of cluster %s", r.Point, r.Cluster)
+	result := struct {
+		Point   int64               `json:"point"`
+		State   string              `json:"state"`
+		Missing []backupapi.Missing `json:"missing,omitempty"`
+	}{r.Point, backupapi.Done, missing}
+	what := fmt.Sprintf("point %d", r.Point)
+	if r.Point == 0 {
+		what = "the objects"
+	}
+	if err := s.PrintResult(result, "restored %s of cluster %s%s", what, r.Cluster, missingText(missing)); err != nil {
+		return err
+	}
+	return incomplete(missing)
+}
+
+var missingCauses = map[string]string{
+	backupapi.MissingDamaged:     "are missing: their object is lost or damaged",
+	backupapi.MissingTransaction: "are missing: the outcome of their transaction is lost",
+	backupapi.MissingUnverified:  "are unverified: they were found without their manifest",
+}
+
+// missingText continues the line of a restore's result.
+func missingText(missing []backupapi.Missing) string {
+	if len(missing) == 0 {
+		return ""
+	}
+
+	lines := []string{", but:"}
+	for _, m := range missing {
+		lines = append(lines, fmt.Sprintf("%s-%d: offsets %d to %d %s", m.Topic, m.Partition, m.First, m.Last, missingCauses[m.Cause]))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// incomplete returns the error for a restore with gaps, so that no script takes it for a whole one.
+func incomplete(missing []backupapi.Missing) error {
+	switch {
+	case len(missing) == 0:
+		return nil
+	case !slices.ContainsFunc(missing, func(m backupapi.Missing) bool { return m.Cause != backupapi.MissingUnverified }):
+		return errors.New("the topics are open, but may differ from the point if they were compacted or had an unclean election")
+	}
+	return errors.New("the topics are open, but incomplete. Transactions may lack records, and keys of compacted topics may have older values")
 }
 
 func planText(p *backupapi.Plan) string {
@@ -154,6 +219,9 @@ func planText(p *backupapi.Plan) string {
 		if x.n > 0 {
 			parts = append(parts, diagnose.Count(x.n, x.noun))
 		}
+	}
+	if p.Point.Number == 0 {
+		return fmt.Sprintf("%s from the objects of cluster %s", strings.Join(parts, ", "), p.Point.Cluster)
 	}
 	return fmt.Sprintf("%s from point %d of %s", strings.Join(parts, ", "), p.Point.Number, p.Point.Time.Local().Format(time.DateTime))
 }
@@ -180,6 +248,9 @@ func printRestoreNotes(c *command.Connection, p *backupapi.Plan) {
 	if note := reducedReplicas(p); note != "" {
 		fmt.Fprintln(c.Env.Err, note)
 	}
+	for _, note := range p.Notes {
+		fmt.Fprintln(c.Env.Err, command.EscapeControls(note))
+	}
 	for _, user := range p.KeptUsers {
 		fmt.Fprintf(c.Env.Err, "User %s keeps the password that it has in this cluster.\n", command.EscapeControls(user))
 	}
@@ -205,7 +276,14 @@ func reducedReplicas(p *backupapi.Plan) string {
 func restoreWarning(p *backupapi.Plan) (warning, instead string) {
 	var sentences, expiring []string
 	instead = "Use --yes to restore it anyway"
-	if p.Point.State != backupapi.Complete {
+	switch {
+	case p.Point.Number == 0:
+		sentences = append(sentences, "Without a point, records that were not uploaded are missing, transactions at the ends may be "+
+			"cut or aborted, and deleted records may come back. Groups and ACLs are not restored.")
+	case p.Point.State == backupapi.Damaged:
+		sentences = append(sentences, fmt.Sprintf("Point %d is damaged, so it may need --skip-damaged (%s).",
+			p.Point.Number, command.EscapeControls(p.Point.Problem)))
+	case p.Point.State != backupapi.Complete:
 		sentences = append(sentences, fmt.Sprintf("Point %d is partial, so records or parts of transactions may be missing (%s).",
 			p.Point.Number, command.EscapeControls(p.Point.Problem)))
 	}
@@ -221,8 +299,9 @@ func restoreWarning(p *backupapi.Plan) (warning, instead string) {
 	return strings.Join(sentences, " "), instead
 }
 
-func (s *backupSession) latestRestore(ctx context.Context) (*backupapi.RestoreStatus, error) {
-	resp, err := s.ask(ctx, backupapi.Request{Op: backupapi.List, After: math.MaxInt64})
+// latestRestore includes the missing offsets if the restore has the id, and is done.
+func (s *backupSession) latestRestore(ctx context.Context, id int64) (*backupapi.RestoreStatus, error) {
+	resp, err := s.ask(ctx, backupapi.Request{Op: backupapi.List, After: math.MaxInt64, ID: id})
 	if err != nil {
 		return nil, err
 	}
@@ -233,32 +312,43 @@ func (s *backupSession) latestRestore(ctx context.Context) (*backupapi.RestoreSt
 // they have noticed by then if an object was put back.
 const stuckFor = 2500 * time.Millisecond
 
-// follow waits until a restore is done.
-func (s *backupSession) follow(ctx context.Context, id int64) error {
-	lastMoving := time.Now()
+// staleFor is how long the command allows for a broker whose metadata lack the restore, as after its restart.
+const staleFor = 30 * time.Second
+
+// follow waits until a restore is done, and returns what it lacks.
+func (s *backupSession) follow(ctx context.Context, id int64) ([]backupapi.Missing, error) {
+	// Only the pauses between answers count towards these, so that an outage does not use them up.
+	var stuck, stale time.Duration
 	for polls := 1; ; polls++ {
-		r, err := s.latestRestore(ctx)
+		pause := backups.PollBackoff.Delay(polls)
+		r, err := s.latestRestore(ctx, id)
 		switch {
 		case errors.Is(err, kerr.ClusterAuthorizationFailed):
-			return fmt.Errorf("%w. The last step of a restore puts its ACLs in force, so it is probably done. "+
-				"Check that with gregor restore --wait as a user who has the right", err)
+			return nil, fmt.Errorf("%w. The last step of a restore puts its ACLs in force, so it is probably done. "+
+				"Check that with gregor restore --wait as a user who has the permission", err)
 		case err != nil:
-			return fmt.Errorf("%w. The restore goes on; follow it with gregor restore --wait", err)
+			return nil, fmt.Errorf("%w. The restore goes on; follow it with gregor restore --wait", err)
 		case r == nil || r.ID != id:
-			return errors.New("the restore has ended and another one has begun; gregor topic list shows whether it was cancelled")
+			stale += pause
 		case r.State == backupapi.Done:
-			return nil
+			return r.Missing, nil
 		case r.State == backupapi.Cancelled:
-			return errors.New("the restore was cancelled")
+			return nil, errors.New("the restore was cancelled")
 		case !r.Stuck:
-			lastMoving = time.Now()
+			stuck, stale = 0, 0
 			s.progress("%s", restoreProgress(r))
-		case time.Since(lastMoving) > stuckFor:
-			return fmt.Errorf("the restore cannot go on: %s. Put the object back and run gregor restore --wait, "+
-				"or run gregor restore --cancel and choose another point", command.WithoutControlCodes(r.Obstacle))
+		case stuck > stuckFor:
+			return nil, fmt.Errorf("the restore cannot go on: %s. Repair that and run gregor restore --wait, add --skip-damaged to go on "+
+				"without damaged records, or run gregor restore --cancel", command.WithoutControlCodes(r.Obstacle))
+		default:
+			stuck += pause
 		}
-		if wait.Sleep(ctx, backups.PollBackoff.Delay(polls)) != nil {
-			return errors.New("the restore goes on; follow it with gregor restore --wait, or end it with gregor restore --cancel")
+
+		if stale > staleFor {
+			return nil, errors.New("the restore has ended and another one has begun; gregor topic list shows whether it was cancelled")
+		}
+		if wait.Sleep(ctx, pause) != nil {
+			return nil, errors.New("the restore goes on; follow it with gregor restore --wait, or end it with gregor restore --cancel")
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 const (
 	// importBytes is how much an import appends at once.
 	importBytes = 2 << 20
-	// entriesPerCommit bounds the copies within the store that a crash wastes.
+	// entriesPerCommit bounds the copies of objects that a crash wastes.
 	entriesPerCommit = 16
 )
 
@@ -28,6 +28,7 @@ type partitionImport struct {
 	tier    *tier.Service
 	to      *replica.Partition
 	epoch   int32
+	store   source
 	from    tierplan.Dir
 	want    plan.Partition
 	reached func(offset int64)
@@ -42,28 +43,40 @@ func (s *Service) importer(reached func(int64)) task {
 		if err := plan.CheckCluster(call.Cluster); err != nil {
 			return plan.Result{}, err
 		}
+		restore := s.cfg.Image().Restore()
+		if restore.ID != call.ID {
+			return plan.Result{}, errors.New("its leader knows another restore")
+		}
+		from, err := s.sourceOf(restore)
+		if err != nil {
+			return plan.Result{Stuck: true}, err
+		}
+
 		x := &partitionImport{
 			tier: s.cfg.Tier, to: p, epoch: t.Epoch, want: t.Partition, reached: reached,
-			from: tierplan.Dir{Cluster: call.Cluster, Topic: t.Source, Partition: t.Index},
+			store: from, from: tierplan.Dir{Cluster: call.Cluster, Topic: t.Source, Partition: t.Index},
 		}
-		err := x.run(ctx)
-		return plan.Result{Partition: plan.Partition{End: p.LogEnd()}, Stuck: tier.IsDamage(err)}, err
+		if restore.SkipDamaged {
+			err = s.salvage(ctx, restore, t.Key, x)
+		} else {
+			err = x.run(ctx)
+		}
+		stuck := tier.IsDamage(err) || errors.Is(err, errUnusable) || errors.Is(err, errTooLate)
+		return plan.Result{Partition: plan.Partition{End: p.LogEnd()}, Stuck: stuck}, err
 	}
 }
 
 func (x *partitionImport) run(ctx context.Context) error {
-	m, err := manifestOf(ctx, x.tier.Store(), x.from, x.want)
+	m, err := manifestOf(ctx, x.store, x.from, x.want)
 	if err != nil {
 		return err
 	}
 	objects, entries := objectsOf(x.want, m)
 	if err := checkCovered(x.want, objects); err != nil {
-		return fmt.Errorf("%s: %w", x.tier.Store().URL(x.from.Manifest(x.want.Pointer.Manifest)), err)
+		return fmt.Errorf("%s: %w", x.store.URL(x.from.Manifest(x.want.Pointer.Manifest)), err)
 	}
-	if x.to.Remote().Tiered {
-		if err := x.copyEntries(ctx, m, objects[:entries]); err != nil {
-			return err
-		}
+	if err := x.copyEntries(ctx, m, objects[:entries]); err != nil {
+		return err
 	}
 	x.next = x.to.LogEnd()
 	for _, o := range objects {
@@ -89,14 +102,20 @@ func checkCovered(p plan.Partition, objects []tierplan.Entry) error {
 	return nil
 }
 
-// copyEntries copies the segments of a tiered topic within the store. Only those below the last stable offset qualify:
+// copyEntries copies the segments of a tiered topic from store to store. Only those below the last stable offset qualify:
 // the others have transactions that were open at the point, and that the import has to abort.
 func (x *partitionImport) copyEntries(ctx context.Context, m *tierplan.Manifest, entries []tierplan.Entry) error {
+	// A copy must continue the uploaded end, which records that were appended may have passed.
+	if pointer := x.to.Tiered(); !x.to.Remote().Tiered || pointer != nil && x.to.LogEnd() > max(pointer.End, x.want.Start) {
+		return nil
+	}
+
+	source := tier.Source{Store: x.store, SameStore: x.store.isTier, Dir: x.from, Manifest: m, Start: x.want.Start}
 	entries = slices.DeleteFunc(slices.Clone(entries), func(e tierplan.Entry) bool {
 		return e.Next > x.want.Stable || e.Next <= x.to.LogEnd()
 	})
 	for some := range slices.Chunk(entries, entriesPerCommit) {
-		if err := x.tier.CopyEntries(ctx, x.to.ID(), x.to.Index(), x.epoch, x.from, m, x.want.Start, some); err != nil {
+		if err := x.tier.CopyEntries(ctx, x.to.ID(), x.to.Index(), x.epoch, source, some); err != nil {
 			return err
 		}
 		x.reached(x.to.LogEnd())
@@ -111,8 +130,8 @@ func (x *partitionImport) importObject(ctx context.Context, o tierplan.Entry) er
 	if o.Next <= from || from >= x.want.End {
 		return nil
 	}
-	url := x.tier.Store().URL(x.from.Data(o.Name))
-	err := tier.ReadObject(ctx, x.tier.Store(), x.from, o, from, func(v batch.View) error {
+	url := x.store.URL(x.from.Data(o.Name))
+	err := tier.ReadObject(ctx, x.store, x.from, o, from, func(v batch.View) error {
 		if v.BaseOffset() >= x.want.End {
 			return errEndReached
 		}

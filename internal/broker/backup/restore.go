@@ -46,7 +46,7 @@ func (s *Service) driveRestore(ctx context.Context, peers *peer.Pool) {
 			s.cfg.Log.Error("a restore cannot go on", "cluster", restore.Cluster, "point", restore.Point, "error", status.Obstacle)
 		}
 		s.note(func(d *driverStatus) { d.restore = status })
-		if status != last {
+		if status.Progress != last.Progress || status.Obstacle != last.Obstacle {
 			last, idle = status, 0
 		}
 		if wait.Sleep(ctx, roundBackoff.Delay(idle)) != nil {
@@ -56,11 +56,23 @@ func (s *Service) driveRestore(ctx context.Context, peers *peer.Pool) {
 }
 
 func (s *Service) beginDriving(ctx context.Context, restore meta.Restore) (*plan.Restoring, error) {
-	point, err := s.load(ctx, restore.Cluster, restore.Point)
+	point, err := s.pointOf(ctx, restore)
 	if err != nil {
 		return nil, err
 	}
 	return plan.NewRestoring(restore, point), nil
+}
+
+func (s *Service) pointOf(ctx context.Context, restore meta.Restore) (*plan.Point, error) {
+	if restore.WithoutPoint {
+		return plan.Decode(s.cfg.Image().Recovered())
+	}
+
+	from, err := s.sourceOf(restore)
+	if err != nil {
+		return nil, err
+	}
+	return loadPoint(ctx, from, restore.Cluster, restore.Point)
 }
 
 func (s *Service) round(ctx context.Context, peers *peer.Pool, restore meta.Restore, restoring *plan.Restoring) error {
@@ -76,6 +88,10 @@ func (s *Service) round(ctx context.Context, peers *peer.Pool, restore meta.Rest
 			return err
 		}
 		s.cfg.Log.Info("restore done", "cluster", restore.Cluster, "point", restore.Point)
+		for _, m := range plan.Missing(s.cfg.Image()) {
+			s.cfg.Log.Warn("a restored partition is incomplete",
+				"topic", m.Topic, "partition", m.Partition, "first", m.First, "last", m.Last, "cause", m.Cause)
+		}
 		if b := s.cfg.Broker(); b.Tier.Backup && b.Backup.Interval > 0 {
 			// No point has the restored topics yet.
 			s.note(func(d *driverStatus) { d.requested = true })

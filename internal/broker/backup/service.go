@@ -73,6 +73,7 @@ type Service struct {
 	deletions deletions
 	uploads   *jobs
 	imports   *jobs
+	surveys   surveys
 
 	pointWanted   chan struct{} // capacity 1
 	restoreBegins chan struct{} // capacity 1
@@ -112,15 +113,21 @@ func New(cfg Config) *Service {
 
 // Start begins to take points and to drive restores whenever this broker is the driver.
 func (s *Service) Start() {
-	points := &pointKeeper{Service: s, peers: s.cfg.NewPeers()}
-	s.wg.Go(func() {
-		defer points.peers.Close()
-		s.repeat(s.pointWanted, points.tend)
-	})
 	restores := s.cfg.NewPeers()
 	s.wg.Go(func() {
 		defer restores.Close()
 		s.repeat(s.restoreBegins, func(ctx context.Context) { s.driveRestore(ctx, restores) })
+	})
+	if s.cfg.Tier == nil { // The broker has only a store to restore from.
+		return
+	}
+
+	catalog := &catalogWriter{Service: s}
+	s.wg.Go(func() { s.repeat(nil, catalog.update) })
+	points := &pointKeeper{Service: s, peers: s.cfg.NewPeers()}
+	s.wg.Go(func() {
+		defer points.peers.Close()
+		s.repeat(s.pointWanted, points.tend)
 	})
 }
 

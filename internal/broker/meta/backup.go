@@ -74,6 +74,13 @@ type Restore struct {
 	Began   int64 // ms since 1970
 	Groups  bool  // the offsets of groups are restored
 	Access  bool  // so are ACLs, users, quotas and the settings of groups
+
+	// Store names the store that is read, unless that is the cluster's store for backups.
+	Store string
+	// SkipDamaged may be set while the restore runs.
+	SkipDamaged bool
+	// WithoutPoint means that Point is 0, and that Image.Recovered stands for it.
+	WithoutPoint bool
 }
 
 // RestoreRecord is the whole state of the latest restore. One that does not run has no topics.
@@ -100,13 +107,22 @@ func (r RemovePointRecord) appendBody(b []byte) []byte { return binary.AppendVar
 const (
 	restoreGroups = 1
 	restoreAccess = 2
+
+	restoreSkipDamaged  = 4
+	restoreWithoutPoint = 8
+	restoreStore        = 16
 )
 
 func (r RestoreRecord) appendBody(b []byte) []byte {
 	b = append(binary.AppendVarint(b, r.ID), byte(r.State))
 	b = binary.AppendVarint(fields.AppendBytes(b, r.Cluster), r.Point)
 	b = binary.AppendVarint(b, r.Began)
-	return append(b, flag(r.Groups, restoreGroups)|flag(r.Access, restoreAccess))
+	flags := flag(r.Groups, restoreGroups) | flag(r.Access, restoreAccess) |
+		flag(r.SkipDamaged, restoreSkipDamaged) | flag(r.WithoutPoint, restoreWithoutPoint)
+	if r.Store == "" {
+		return append(b, flags)
+	}
+	return fields.AppendBytes(append(b, flags|restoreStore), r.Store)
 }
 
 func (r RestoredTopicRecord) appendBody(b []byte) []byte {
@@ -124,9 +140,14 @@ func (r *reader) backupRecord(k kind) Record {
 		return RemovePointRecord{r.Varint()}
 	case kindRestore:
 		s := Restore{ID: r.Varint(), State: RestoreState(r.flags(3)), Cluster: r.Text(), Point: r.Varint(), Began: r.Varint()}
-		flags := r.flags(restoreGroups | restoreAccess)
+		flags := r.flags(restoreGroups | restoreAccess | restoreSkipDamaged | restoreWithoutPoint | restoreStore)
 		s.Groups = flags&restoreGroups != 0
 		s.Access = flags&restoreAccess != 0
+		s.SkipDamaged = flags&restoreSkipDamaged != 0
+		s.WithoutPoint = flags&restoreWithoutPoint != 0
+		if flags&restoreStore != 0 {
+			s.Store = r.Text()
+		}
 		return RestoreRecord{s}
 	}
 	return RestoredTopicRecord{r.UUID(), r.UUID()}
@@ -137,11 +158,12 @@ type backups struct {
 	points    tree.Map[int64, Point]
 	lastPoint int64
 	restore   Restore
+	salvage   salvage
 	restoring tree.Map[UUID, UUID] // the id in the point, by the topic's id here
 }
 
 func noBackups() backups {
-	return backups{points: tree.New[int64, Point](cmp.Compare[int64]), restoring: tree.New[UUID, UUID](compareUUID)}
+	return backups{points: tree.New[int64, Point](cmp.Compare[int64]), restoring: tree.New[UUID, UUID](compareUUID), salvage: noSalvage()}
 }
 
 // LastPoint is the number of the newest backup point that has begun, even if it is removed; 0: none has.
@@ -209,6 +231,7 @@ func (e *edit) applyBackup(r Record) error {
 		b.points = tree.Delete(b.points, e.owner, r.Number)
 		b.lastPoint = max(b.lastPoint, r.Number)
 	case RestoreRecord:
+		b.salvage = b.salvage.after(b.restore, r.Restore)
 		b.restore = r.Restore
 		if r.State != RestoreRunning {
 			for t := range e.img.RestoringTopics() {
@@ -255,7 +278,7 @@ func (i *Image) eachBackupRecord(yield func(Record) bool) bool {
 			return false
 		}
 	}
-	return true
+	return i.backups.salvage.eachRecord(yield)
 }
 
 // RestoresPoint tells whether one of the cluster's own points is being restored.

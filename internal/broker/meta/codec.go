@@ -124,6 +124,8 @@ func (r *reader) body(k kind) Record {
 		return EndTransactionRecord{}
 	case kindStore, kindPointer, kindDeletedTopic, kindRemoveDeletedTopic:
 		return r.tierRecord(k)
+	case kindRestoreGap, kindRecovered:
+		return r.salvageRecord(k)
 	case kindPoint, kindRemovePoint, kindRestore, kindRestoredTopic:
 		return r.backupRecord(k)
 	case kindACL:

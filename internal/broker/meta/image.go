@@ -315,6 +315,8 @@ func (e *edit) apply(r Record) error {
 		i.nextPID = r.Next
 	case StoreRecord, PointerRecord, DeletedTopicRecord, RemoveDeletedTopicRecord:
 		return e.applyTier(r)
+	case RestoreGapRecord, RecoveredRecord:
+		e.applySalvage(r)
 	case PointRecord, RemovePointRecord, RestoreRecord, RestoredTopicRecord:
 		return e.applyBackup(r)
 	case ACLRecord:

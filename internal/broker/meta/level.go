@@ -66,6 +66,9 @@ var requiredLevels = [...]int16{
 	kindToken:         SecurityLevel,
 	kindRemoveToken:   SecurityLevel,
 
+	kindRestoreGap: RecoveryLevel,
+	kindRecovered:  RecoveryLevel,
+
 	kindLink:              RemoteLevel,
 	kindRemoveLink:        RemoteLevel,
 	kindImport:            RemoteLevel,
@@ -78,6 +81,9 @@ var requiredLevels = [...]int16{
 func RequiredLevel(r Record) int16 {
 	if b, ok := r.(BrokerRecord); ok && b.Generation != 0 {
 		return GenerationLevel
+	}
+	if restore, ok := r.(RestoreRecord); ok && restore.Salvages() {
+		return RecoveryLevel
 	}
 	return requiredLevels[r.kind()]
 }

@@ -22,7 +22,7 @@ import (
 
 // makeBackups makes the service for backups if the broker has a store. It needs the coordinators, and precedes the first image.
 func (n *Node) makeBackups() error {
-	if n.tier.service == nil {
+	if b := n.live.Broker(); n.tier.service == nil && (!b.IsBroker || b.Backup.RestoreStore.URL == "") {
 		return nil
 	}
 

@@ -40,12 +40,17 @@ func (r *Refusal) Is(target error) bool {
 type Client struct {
 	kafka  *kgo.Client
 	driver int32 // -1: not known
+
+	// Patience is how long a request is repeated while the cluster cannot serve it. It is Timeout at first.
+	Patience time.Duration
+	// Waiting, if set, gets the reason for each repetition.
+	Waiting func(error)
 }
 
 // New returns a Client over a client of the cluster.
-func New(cl *kgo.Client) *Client { return &Client{kafka: cl, driver: -1} }
+func New(cl *kgo.Client) *Client { return &Client{kafka: cl, driver: -1, Patience: Timeout} }
 
-// Timeout bounds a request with its repetitions. It is longer than a broker waits for its store, so that the broker's
+// Timeout bounds one attempt at a request. It is longer than a broker waits for its store, so that the broker's
 // explanation arrives.
 const Timeout = 30 * time.Second
 
@@ -94,29 +99,43 @@ func (c *Client) awaitPoint(ctx context.Context, asked *backupapi.Response, prog
 // Ask sends a request. Once it has reached the cluster, it tries again while brokers or the controller change, which
 // all requests allow.
 func (c *Client) Ask(ctx context.Context, req backupapi.Request) (resp *backupapi.Response, err error) {
-	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	ctx, cancel := context.WithTimeout(ctx, c.Patience)
 	defer cancel()
 	if c.driver < 0 {
 		if err := c.findDriver(ctx); err != nil {
 			return nil, err
 		}
 	}
-	again := false
-	err = wait.Retry(ctx, backoff, func(error) bool { return again }, func() error {
+
+	for failures := 1; ; failures++ {
 		resp, err = c.send(ctx, req)
-		again = resp == nil && !errors.Is(err, ErrUnsupported) || resp != nil && resp.Retry
-		if resp == nil {
-			_ = c.findDriver(ctx) // The error of the request says more.
-		} else if resp.Driver >= 0 {
+		if resp != nil && resp.Driver >= 0 {
 			c.driver = resp.Driver
 		}
-		return err
-	})
-	return resp, err
+		if !retriable(resp, err) || wait.Sleep(ctx, backoff.Delay(failures)) != nil {
+			return resp, err
+		}
+
+		if c.Waiting != nil {
+			c.Waiting(err)
+		}
+		if resp == nil {
+			_ = c.findDriver(ctx) // The error of the request says more.
+		}
+	}
+}
+
+func retriable(resp *backupapi.Response, err error) bool {
+	if resp != nil {
+		return err != nil && resp.Retry
+	}
+	return !errors.Is(err, ErrUnsupported) && !errors.Is(err, kerr.SaslAuthenticationFailed)
 }
 
 // findDriver takes the broker with the lowest id. If that is wrong, its response names the right one.
 func (c *Client) findDriver(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
 	cluster, err := kadm.NewClient(c.kafka).BrokerMetadata(ctx)
 	if err != nil {
 		return err
@@ -157,6 +176,8 @@ func (c *Client) send(ctx context.Context, req backupapi.Request) (*backupapi.Re
 
 // exchange sends a request without partitions, on which no broker acts, and returns the tags of the response.
 func (c *Client) exchange(ctx context.Context, op backupapi.Op, content []byte) (*kmsg.Tags, error) {
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
 	broker := c.kafka.Broker(int(c.driver))
 	if op.Reads() {
 		req := kmsg.NewPtrDescribeLogDirsRequest()

@@ -25,6 +25,8 @@ const (
 	Preview Op = "PreviewRestore"
 	Restore Op = "Restore"
 	Cancel  Op = "CancelRestore"
+	// SkipDamaged lets the running restore go on as with Selection.SkipDamaged.
+	SkipDamaged Op = "SkipDamagedInRestore"
 	// ReplaceStore gives up a lost store, and takes the empty one that the broker has.
 	ReplaceStore Op = "ReplaceLostStore"
 	// PreviewReplacement only tells what ReplaceStore would do.
@@ -36,7 +38,7 @@ func (op Op) Reads() bool { return op == List || op == Verify || op == PreviewRe
 
 // Known tells whether this version has the operation.
 func (op Op) Known() bool {
-	return slices.Contains([]Op{List, Verify, Take, Delete, Preview, Restore, Cancel, ReplaceStore, PreviewReplacement}, op)
+	return slices.Contains([]Op{List, Verify, Take, Delete, Preview, Restore, Cancel, SkipDamaged, ReplaceStore, PreviewReplacement}, op)
 }
 
 // Request is a request to a broker.
@@ -44,6 +46,8 @@ type Request struct {
 	Op Op `json:"op"`
 	// Cluster is the cluster whose points are meant; "": this one.
 	Cluster string `json:"cluster,omitempty"`
+	// Store is the one to read, such as RestoreStore; "": the first that has the cluster.
+	Store string `json:"store,omitempty"`
 	// Point is a point's number; 0: the newest complete one.
 	Point int64 `json:"point,omitempty"`
 	// After leaves the points up to this number out of a list.
@@ -72,6 +76,10 @@ type Selection struct {
 	Replicas int `json:"replicas,omitempty"`
 	// Configs replace settings of all restored topics.
 	Configs map[string]string `json:"configs,omitempty"`
+	// SkipDamaged restores what is sound, instead of waiting for a repair.
+	SkipDamaged bool `json:"skip_damaged,omitempty"`
+	// WithoutPoint recovers all that the topics have uploaded. Topic may then be a topic's id.
+	WithoutPoint bool `json:"without_point,omitempty"`
 }
 
 // Response is the answer to a Request. It has Error, or the field for the operation.
@@ -179,6 +187,8 @@ type RestoreStatus struct {
 	// Obstacle is what the restore waits for. With Stuck it will not go on without the operator.
 	Obstacle string `json:"obstacle,omitempty"`
 	Stuck    bool   `json:"stuck,omitempty"`
+	// Missing is sent once the restore is done, to a request with its ID.
+	Missing []Missing `json:"missing,omitempty"`
 }
 
 // Plan is what a restore does.
@@ -192,6 +202,12 @@ type Plan struct {
 	Quotas  int            `json:"quotas"`
 	// KeptUsers exist in this cluster, and keep the passwords that they have here.
 	KeptUsers []string `json:"kept_users,omitempty"`
+	// Store is the one that is read.
+	Store string `json:"store,omitempty"`
+	// Notes are sentences about what the restore chooses and leaves out.
+	Notes []string `json:"notes,omitempty"`
+	// Missing is added by the command when the restore is done.
+	Missing []Missing `json:"missing,omitempty"`
 }
 
 // PlannedTopic is a topic that a restore creates.

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"gregor/internal/broker/meta"
@@ -23,6 +22,8 @@ type Target struct {
 	Now   time.Time
 	// Retention returns how long a topic with these settings keeps records here, in ms; negative: for ever.
 	Retention func(topic string, settings map[string]string) int64
+	// Defaults are the settings of a topic here that has none of its own.
+	Defaults map[string]string
 	// AuditTopic is the topic of this cluster's audit log, or "".
 	AuditTopic string
 }
@@ -49,20 +50,26 @@ func Restore(p *Point, s backupapi.Selection, target Target) (*backupapi.Plan, [
 			taken = append(taken, topic.Name)
 		}
 		topics = append(topics, topic)
-		planned := describeTopic(t, topic, target)
-		if s.Replicas == 0 && topic.Replicas < t.Replicas {
-			planned.ReducedFrom = t.Replicas
-		}
-		plan.Topics = append(plan.Topics, planned)
 		restored[t.ID] = true
 	}
 	if len(taken) > 0 {
 		return nil, nil, namesTaken(taken, s.All)
 	}
-	for _, g := range p.Groups {
-		if (s.All || s.Groups) && slices.ContainsFunc(g.Offsets, func(o Offset) bool { return restored[o.Topic] }) {
-			plan.Groups++
+
+	plan.Notes = keepDefaults(p, topics, target)
+	for i, t := range chosen {
+		planned := describeTopic(t, topics[i], target)
+		if s.Replicas == 0 && planned.Replicas < t.Replicas {
+			planned.ReducedFrom = t.Replicas
 		}
+		plan.Topics = append(plan.Topics, planned)
+	}
+
+	groups := groupsIn(p, restored)
+	if s.All || s.Groups {
+		plan.Groups = len(groups)
+	} else if len(groups) > 0 {
+		plan.Notes = append(plan.Notes, fmt.Sprintf("Without --groups, the offsets of these groups are left out: %s.", listed(groups)))
 	}
 	if s.All {
 		countAccess(plan, p.Access, target.Image)
@@ -70,16 +77,25 @@ func Restore(p *Point, s backupapi.Selection, target Target) (*backupapi.Plan, [
 	return plan, topics, nil
 }
 
+// ErrNoTopic is wrapped by the error for a topic that a point lacks.
+var ErrNoTopic = errors.New("has no topic")
+
+// excluded is why a point lacks a topic that its cluster had.
+const excluded = "it was not backed up (gregor.backup=false)"
+
 // choose returns the selected topics, and notes in plan those that it skips.
 func choose(p *Point, s backupapi.Selection, target Target, plan *backupapi.Plan) (chosen []*Topic, err error) {
 	if s.All == (s.Topic != "") || s.All && s.As != "" {
 		return nil, errors.New("a restore is of one topic or of all")
 	}
 	find := func(name string) int { return slices.IndexFunc(p.Topics, func(t Topic) bool { return t.Name == name }) }
+	if slices.Contains(p.Excluded, s.Topic) {
+		return nil, fmt.Errorf("point %d %w %q, because %s", p.Summary.Number, ErrNoTopic, s.Topic, excluded)
+	}
 	for _, name := range append(slices.Clip(s.Except), s.Topic) {
-		if name != "" && find(name) < 0 {
-			return nil, fmt.Errorf("point %d has no topic %.250q. If the topic was deleted before that point, choose an older one "+
-				"with --point (see gregor backup list)", p.Summary.Number, name)
+		if name != "" && find(name) < 0 && !slices.Contains(p.Excluded, name) {
+			return nil, fmt.Errorf("point %d %w %.250q. If the topic was deleted before that point, choose an older one "+
+				"with --point (see gregor backup list)", p.Summary.Number, ErrNoTopic, name)
 		}
 	}
 	if !s.All {
@@ -103,6 +119,9 @@ func choose(p *Point, s backupapi.Selection, target Target, plan *backupapi.Plan
 			continue
 		}
 		plan.Skipped = append(plan.Skipped, backupapi.SkippedTopic{Name: t.Name, Reason: reason})
+	}
+	for _, name := range p.Excluded {
+		plan.Skipped = append(plan.Skipped, backupapi.SkippedTopic{Name: name, Reason: excluded})
 	}
 	return chosen, nil
 }
@@ -145,12 +164,7 @@ func namesTaken(names []string, all bool) error {
 	if !all {
 		return fmt.Errorf("topic %s exists. Restore it under another name with --as, or delete it first", names[0])
 	}
-	const shown = 10
-	list := strings.Join(names[:min(len(names), shown)], ", ")
-	if len(names) > shown {
-		list += fmt.Sprintf(" and %d more", len(names)-shown)
-	}
-	return fmt.Errorf("these topics exist: %s. Stop their clients and delete them, or leave them out with --except", list)
+	return fmt.Errorf("these topics exist: %s. Stop their clients and delete them, or leave them out with --except", listed(names))
 }
 
 func countAccess(plan *backupapi.Plan, access []meta.Record, img *meta.Image) {

@@ -187,6 +187,9 @@ func (r *Restoring) Record(t Task, result Result) {
 		delete(r.failures, t.Key)
 	case result.Err != "":
 		r.failures[t.Key] = result
+	case r.restore.SkipDamaged && r.failures[t.Key].Stuck:
+		// The leader examines the partition, which copies nothing for a while.
+		delete(r.failures, t.Key)
 	}
 }
 

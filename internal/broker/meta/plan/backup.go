@@ -33,6 +33,7 @@ type BackupChange struct {
 	Adopt  []meta.Point
 	Remove *PointRemoval
 	Start  *RestoreStart
+	Skip   *RestoreSkip
 	Seal   *RestoreSeal
 	End    *RestoreEnd
 	// Damage has the problems of complete points, by their numbers. "" means that one is intact again.
@@ -58,6 +59,8 @@ type RestoreStart struct {
 	NextProducerID int64
 	HasACLs        bool
 	ValidateOnly   bool
+	// Recovered is the encoded point of a restore that has none in the store.
+	Recovered []byte
 }
 
 // RestoredTopic is a topic to create. Source and LeaderEpoch are its id and its highest leader epoch in the point.
@@ -106,6 +109,8 @@ func ChangeBackup(img *meta.Image, c *BackupChange, now time.Time, env Env) ([]m
 		return removePoints(img, c.Remove, now)
 	case c.Start != nil:
 		return startRestore(img, c.Start, env)
+	case c.Skip != nil:
+		return skipInRestore(img, c.Skip)
 	case c.Seal != nil:
 		return sealRestore(img, c.Seal, now)
 	case c.End != nil:
@@ -172,7 +177,8 @@ func startRestore(img *meta.Image, s *RestoreStart, env Env) ([]meta.Record, err
 	if last.State == meta.RestoreRunning {
 		return nil, fail(kerr.PolicyViolation, "Another restore is running. Follow it with gregor restore --wait, or end it with --cancel.")
 	}
-	if p, ok := img.Point(s.Restore.Point); s.Restore.Cluster == img.ClusterID() && (!ok || !p.State.Finished()) {
+	ownPoint := s.Restore.Cluster == img.ClusterID() && s.Restore.Store == "" && !s.Restore.WithoutPoint
+	if p, ok := img.Point(s.Restore.Point); ownPoint && (!ok || !p.State.Finished()) {
 		return nil, fail(kerr.PolicyViolation, "Point %d has expired or was deleted.", s.Restore.Point)
 	}
 	if s.Restore.Access && !env.Authorizer && s.HasACLs {
@@ -181,6 +187,7 @@ func startRestore(img *meta.Image, s *RestoreStart, env Env) ([]meta.Record, err
 	restore := s.Restore
 	restore.State = meta.RestoreRunning
 	records := []meta.Record{meta.RestoreRecord{Restore: restore}}
+	records = append(records, recoveredRecords(s.Recovered)...)
 	for _, t := range s.Topics {
 		made, err := restoredTopic(img, t, env)
 		if err != nil {
