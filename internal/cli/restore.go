@@ -23,6 +23,8 @@ import (
 	"gregor/internal/protocol/backupapi"
 )
 
+const storeFlagHelp = "read the store of gregor.NAME.url: restore, backup or tier; by default the first with the cluster"
+
 type restoreFlags struct {
 	req                       backupapi.Request
 	configs                   []string
@@ -52,7 +54,7 @@ func newRestore(e *Env) *cobra.Command {
 	flags.BoolVar(&s.Connect, "connect", false, "with --all, also restore Connect's topics, so that its connectors start")
 	flags.StringVar(&f.req.Cluster, "cluster", "", clusterFlagHelp)
 	flags.Int64Var(&f.req.Point, "point", 0, "number of the point (see gregor backup list)")
-	flags.StringVar(&f.req.Store, "store", "", "read the store of gregor.NAME.url: restore, backup or tier; by default the first with the cluster")
+	flags.StringVar(&f.req.Store, "store", "", storeFlagHelp)
 	flags.BoolVar(&s.SkipDamaged, "skip-damaged", false, "restore all that is sound, and name the missing offsets; the exit status is then 1")
 	flags.BoolVar(&s.WithoutPoint, "without-point", false, "recover all that topics have uploaded; --topic may be a topic's id")
 	flags.IntVarP(&s.Replicas, "replicas", "r", 0, "replicas of each partition; by default as in the point, but at most one for each broker")

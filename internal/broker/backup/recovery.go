@@ -39,27 +39,39 @@ func (s *Service) recoverPoint(
 		return nil, nil, err
 	}
 
-	for i := range point.Topics {
-		t := &point.Topics[i]
-		if slices.Contains(selection.Except, t.Name) {
-			continue
+	notes, err = fillPoint(ctx, store, point, selection)
+	if errors.Is(err, context.DeadlineExceeded) && selection.All {
+		return nil, nil, fmt.Errorf("%w. If the store works, it has too many partitions for one request; use --topic", err)
+	}
+	return point, append(r.Notes(point, selection), notes...), err
+}
+
+// fillPoint reads the partitions of the topics that are not excepted.
+func fillPoint(ctx context.Context, store objstore.Store, point *plan.Point, selection backupapi.Selection) ([]string, error) {
+	var topics []*plan.Topic
+	for i, t := range point.Topics {
+		if !slices.Contains(selection.Except, t.Name) {
+			topics = append(topics, &point.Topics[i])
 		}
-		if err := addPartitions(ctx, store, cluster, t); err != nil {
-			return nil, nil, err
-		}
+	}
+	if err := inParallel(len(topics), func(i int) error { return addPartitions(ctx, store, point.Cluster, topics[i]) }); err != nil {
+		return nil, err
+	}
+
+	for _, t := range topics {
 		point.Summary.Topics++
 		point.Summary.Partitions += int32(len(t.Partitions))
-		if point.Summary.Partitions > maxRecoveredPartitions {
-			return nil, nil, errTooManyPartitions
-		}
-
-		more, err := recoverTopic(ctx, store, cluster, t, selection.SkipDamaged)
-		if err != nil {
-			return nil, nil, err
-		}
-		notes = append(notes, more...)
 	}
-	return point, append(r.Notes(point, selection), notes...), nil
+	if point.Summary.Partitions > maxRecoveredPartitions {
+		return nil, errTooManyPartitions
+	}
+
+	notes := make([][]string, len(topics))
+	err := inParallel(len(topics), func(i int) (err error) {
+		notes[i], err = recoverTopic(ctx, store, point.Cluster, topics[i], selection.SkipDamaged)
+		return err
+	})
+	return slices.Concat(notes...), err
 }
 
 // storedTopics returns the ids of a cluster's topics that have objects.
