@@ -6,7 +6,7 @@
 // partitions, itself included, and the others answer them. All that must outlive the driver is in the metadata
 // or the store, so any broker can take its place at any time. docs/architecture/backup.md has the reasons.
 //
-// Concurrency: four goroutines run on each broker, for points, for restores and for two kinds of scrubs, and do nothing
+// Concurrency: five goroutines run on each broker, for points, restores, the catalog and two kinds of scrubs, and do nothing
 // unless it is the driver. Uploads and imports run as jobs. Close ends them all. Every mutex here is a leaf.
 package backup
 
@@ -73,6 +73,7 @@ type Service struct {
 	deletions deletions
 	uploads   *jobs
 	imports   *jobs
+	surveys   surveys
 
 	suspects   suspects
 	writing    objectLocks
@@ -123,17 +124,23 @@ func New(cfg Config) *Service {
 
 // Start begins to take points and to drive restores whenever this broker is the driver.
 func (s *Service) Start() {
-	points := &pointKeeper{Service: s, peers: s.cfg.NewPeers()}
-	s.wg.Go(func() {
-		defer points.peers.Close()
-		s.repeat(s.pointWanted, points.tend)
-	})
-	s.wg.Go(func() { s.repeat(nil, (&scrubber{Service: s}).listWhenDue) })
-	s.wg.Go(func() { s.repeat(nil, (&scrubber{Service: s}).readWhenDue) })
 	restores := s.cfg.NewPeers()
 	s.wg.Go(func() {
 		defer restores.Close()
 		s.repeat(s.restoreBegins, func(ctx context.Context) { s.driveRestore(ctx, restores) })
+	})
+	if s.cfg.Tier == nil { // The broker has only a store to restore from.
+		return
+	}
+
+	s.wg.Go(func() { s.repeat(nil, (&scrubber{Service: s}).listWhenDue) })
+	s.wg.Go(func() { s.repeat(nil, (&scrubber{Service: s}).readWhenDue) })
+	catalog := &catalogWriter{Service: s}
+	s.wg.Go(func() { s.repeat(nil, catalog.update) })
+	points := &pointKeeper{Service: s, peers: s.cfg.NewPeers()}
+	s.wg.Go(func() {
+		defer points.peers.Close()
+		s.repeat(s.pointWanted, points.tend)
 	})
 }
 

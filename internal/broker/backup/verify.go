@@ -33,7 +33,7 @@ type pointPartition struct {
 // verify checks the objects of a point from a cursor on. A missing or damaged object is among the problems of the
 // result; an error means that the store has failed.
 func (s *Service) verify(ctx context.Context, store objstore.Store, p *plan.Point, req *backupapi.Request) (*backupapi.Verified, error) {
-	if p.Cluster != s.cfg.Image().ClusterID() {
+	if p.Cluster != s.cfg.Image().ClusterID() || s.cfg.Tier == nil || store != s.pointStore() {
 		all, _, err := verifyPart(ctx, store, p, req.From, req.Read)
 		return all, err
 	}
