@@ -41,7 +41,8 @@ func TestSimBackupThreeNodes(t *testing.T) {
 // takenPoint is a complete point, and the number of commits that were acknowledged before it was asked for.
 type takenPoint struct {
 	backupapi.Point
-	committed int64
+	committed   int64
+	skipDamaged bool // its restore does
 }
 
 func withBackups(cfg Config) Config {
@@ -160,7 +161,7 @@ func (c *Cluster) restoreCopy(t *testing.T, p takenPoint, check func(restored *C
 	cfg.NewBackupStore = func() *objstore.Memory { return c.backupStore }
 	restored, err := Start(cfg)
 	if err == nil {
-		err = restored.restoreUnderPowerCuts(p.Point)
+		err = restored.restoreUnderPowerCuts(p)
 	}
 	defer restored.Close() // Start returns the cluster with an error too.
 	if err != nil {
@@ -180,12 +181,13 @@ func (c *Cluster) restoreCopy(t *testing.T, p takenPoint, check func(restored *C
 	return wrong
 }
 
-func (c *Cluster) restoreUnderPowerCuts(p backupapi.Point) error {
+func (c *Cluster) restoreUnderPowerCuts(p takenPoint) error {
 	client := c.Client()
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	req := backupapi.Request{Op: backupapi.Restore, ID: 1, Cluster: p.Cluster, Point: p.Number, Selection: backupapi.Selection{All: true}}
+	req.Selection.SkipDamaged = p.skipDamaged
 	if _, err := backups.New(client).Ask(ctx, req); err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
