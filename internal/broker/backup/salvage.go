@@ -19,7 +19,7 @@ import (
 	"gregor/internal/protocol/batch"
 )
 
-// A restore that skips damage reads a partition twice. The survey finds the gaps, the controller records them, and only then
+// A restore that skips damage reads a partition twice. The scan finds the gaps, the controller records them, and only then
 // does the import leave out exactly the recorded ones. So no crash or change of leader can lose the report of a gap.
 
 var (
@@ -28,9 +28,9 @@ var (
 		"and start again with --skip-damaged")
 )
 
-// survey is the examination of one partition. It outlives a failed job, so that a store that fails now and then does not
+// scan is the examination of one partition. It outlives a failed job, so that a store that fails now and then does not
 // make it begin anew each time.
-type survey struct {
+type scan struct {
 	store objstore.Store
 	dir   tierplan.Dir
 	want  plan.Partition
@@ -40,15 +40,15 @@ type survey struct {
 	objects  []tierplan.Entry
 	entries  int
 
-	found plan.Survey
+	found plan.Scan
 	// next is the offset up to which the objects are examined.
 	next int64
 	// soundBelow is where the first damaged object begins.
 	soundBelow int64
 }
 
-func newSurvey(ctx context.Context, store objstore.Store, dir tierplan.Dir, want plan.Partition) (*survey, error) {
-	v := &survey{store: store, dir: dir, want: want, next: want.Start, soundBelow: math.MaxInt64}
+func newScan(ctx context.Context, store objstore.Store, dir tierplan.Dir, want plan.Partition) (*scan, error) {
+	v := &scan{store: store, dir: dir, want: want, next: want.Start, soundBelow: math.MaxInt64}
 	m, err := manifestOf(ctx, store, dir, want)
 	if tier.IsDamage(err) {
 		v.objects, err = tier.FindObjects(ctx, store, dir, want.Pointer.Manifest.Epoch)
@@ -64,7 +64,7 @@ func newSurvey(ctx context.Context, store objstore.Store, dir tierplan.Dir, want
 }
 
 // walk passes the batches and the losses from *next up to the point's end on, and advances *next.
-func (v *survey) walk(ctx context.Context, next *int64, sound func(batch.View) error, lost func(tierplan.Loss) error) error {
+func (v *scan) walk(ctx context.Context, next *int64, sound func(batch.View) error, lost func(tierplan.Loss) error) error {
 	var object tierplan.Entry
 	reader := tier.Salvage{Store: v.store, Dir: v.dir}
 	reader.Batch = func(b batch.View) error {
@@ -103,8 +103,8 @@ func (v *survey) walk(ctx context.Context, next *int64, sound func(batch.View) e
 	return loseUpTo(v.want.End)
 }
 
-// gaps completes the survey. Recorded damage counts as lost even if its object is back, because the import leaves it out.
-func (v *survey) gaps(ctx context.Context, topic string, recorded []meta.Gap, log *slog.Logger) ([]meta.Gap, error) {
+// gaps completes the scan. Recorded damage counts as lost even if its object is back, because the import leaves it out.
+func (v *scan) gaps(ctx context.Context, topic string, recorded []meta.Gap, log *slog.Logger) ([]meta.Gap, error) {
 	damaged := plan.SkippedBy(recorded, meta.GapDamaged)
 	sound := func(b batch.View) error {
 		if damaged.Has(b.LastOffset(), b.NextOffset()) {
@@ -134,7 +134,7 @@ func (v *survey) gaps(ctx context.Context, topic string, recorded []meta.Gap, lo
 }
 
 // read passes on the batches from an offset on that are not skipped. Any other loss is errNewDamage.
-func (v *survey) read(ctx context.Context, from int64, skipped plan.Skipped, add func(batch.View) error) error {
+func (v *scan) read(ctx context.Context, from int64, skipped plan.Skipped, add func(batch.View) error) error {
 	sound := func(b batch.View) error {
 		if skipped.Has(b.LastOffset(), b.NextOffset()) {
 			return nil
@@ -151,7 +151,7 @@ func (v *survey) read(ctx context.Context, from int64, skipped plan.Skipped, add
 }
 
 // soundEntries returns the segments before the first damage or gap, which can be copied as they are.
-func (v *survey) soundEntries(skipped plan.Skipped) []tierplan.Entry {
+func (v *scan) soundEntries(skipped plan.Skipped) []tierplan.Entry {
 	bound := v.soundBelow
 	if len(skipped) > 0 {
 		bound = min(bound, skipped[0].First)
@@ -160,14 +160,14 @@ func (v *survey) soundEntries(skipped plan.Skipped) []tierplan.Entry {
 	return entries[:len(entries)-len(tierplan.Above(entries, bound))]
 }
 
-// surveys keeps the surveys of one restore between the jobs of their partitions. A job takes its survey out while it runs.
-type surveys struct {
+// scans keeps the scans of one restore between the jobs of their partitions. A job takes its scan out while it runs.
+type scans struct {
 	mu      sync.Mutex
 	restore int64
-	byKey   map[plan.Key]*survey
+	byKey   map[plan.Key]*scan
 }
 
-func (vs *surveys) take(k plan.Key) *survey {
+func (vs *scans) take(k plan.Key) *scan {
 	vs.mu.Lock()
 	defer vs.mu.Unlock()
 	v := vs.byKey[k]
@@ -175,20 +175,20 @@ func (vs *surveys) take(k plan.Key) *survey {
 	return v
 }
 
-func (vs *surveys) keep(restore int64, k plan.Key, v *survey) {
+func (vs *scans) keep(restore int64, k plan.Key, v *scan) {
 	vs.mu.Lock()
 	defer vs.mu.Unlock()
 	if vs.byKey == nil || vs.restore != restore {
-		vs.restore, vs.byKey = restore, map[plan.Key]*survey{}
+		vs.restore, vs.byKey = restore, map[plan.Key]*scan{}
 	}
 	vs.byKey[k] = v
 }
 
 // salvage imports all that is sound of a partition.
 func (s *Service) salvage(ctx context.Context, restore meta.Restore, k plan.Key, x *partitionImport) (err error) {
-	v := s.surveys.take(k)
+	v := s.scans.take(k)
 	if v == nil {
-		if v, err = newSurvey(ctx, x.store, x.from, x.want); err != nil {
+		if v, err = newScan(ctx, x.store, x.from, x.want); err != nil {
 			return err
 		}
 	}
@@ -198,12 +198,12 @@ func (s *Service) salvage(ctx context.Context, restore meta.Restore, k plan.Key,
 		return errNewDamage
 	}
 	if err != nil && !errors.Is(err, errNewDamage) && !errors.Is(err, errUnusable) {
-		s.surveys.keep(restore.ID, k, v)
+		s.scans.keep(restore.ID, k, v)
 	}
 	return err
 }
 
-func (s *Service) salvageWith(ctx context.Context, restore meta.Restore, v *survey, x *partitionImport) error {
+func (s *Service) salvageWith(ctx context.Context, restore meta.Restore, v *scan, x *partitionImport) error {
 	skipped, err := s.recordGaps(ctx, restore, v, x.to.Topic(), x.to.LogEnd())
 	if err != nil {
 		return err
@@ -220,8 +220,8 @@ func (s *Service) salvageWith(ctx context.Context, restore meta.Restore, v *surv
 	return x.finish(ctx)
 }
 
-// recordGaps has the controller record the result of a survey, and returns all that the import has to leave out.
-func (s *Service) recordGaps(ctx context.Context, restore meta.Restore, v *survey, topic string, logEnd int64) (plan.Skipped, error) {
+// recordGaps has the controller record the result of a scan, and returns all that the import has to leave out.
+func (s *Service) recordGaps(ctx context.Context, restore meta.Restore, v *scan, topic string, logEnd int64) (plan.Skipped, error) {
 	recorded := s.cfg.Image().RestoreGapsOf(topic, v.dir.Partition)
 	skipped := plan.SkippedBy(recorded, meta.GapDamaged, meta.GapTransaction)
 	gaps, err := v.gaps(ctx, topic, recorded, s.cfg.Log)

@@ -103,14 +103,14 @@ func withWrongByte(at int) func([]byte) []byte {
 
 func withoutObject([]byte) []byte { return nil }
 
-func (l *storedLog) survey(t *testing.T) *survey {
-	return assert.Must(newSurvey(t.Context(), l.store, l.dir, plan.PartitionOfManifest(l.manifest)))
+func (l *storedLog) scan(t *testing.T) *scan {
+	return assert.Must(newScan(t.Context(), l.store, l.dir, plan.PartitionOfManifest(l.manifest)))
 }
 
 // salvage returns what an import would get, after it has checked that each batch is either unchanged or named as missing.
 func (l *storedLog) salvage(t *testing.T, what string) (got []batch.View, skipped plan.Skipped) {
 	t.Helper()
-	v := l.survey(t)
+	v := l.scan(t)
 	gaps, err := v.gaps(t.Context(), "t", nil, slog.New(slog.DiscardHandler))
 	assert.NoError(t, err)
 	skipped = plan.SkippedBy(gaps, meta.GapDamaged, meta.GapTransaction)
@@ -187,7 +187,7 @@ func TestObjectsAreFoundWithoutTheirManifest(t *testing.T) {
 	l.change(3, withoutObject)
 
 	l.salvage(t, "no manifest")
-	gaps := assert.Must(l.survey(t).gaps(t.Context(), "", nil, slog.New(slog.DiscardHandler)))
+	gaps := assert.Must(l.scan(t).gaps(t.Context(), "", nil, slog.New(slog.DiscardHandler)))
 	assert.Equal(t, "gaps", gaps, []meta.Gap{{First: 5, Next: 10}, {First: 15, Next: 20}, {Next: 20, Cause: meta.GapUnverified}})
 
 	if _, err := recoverPartition(t.Context(), l.store, l.dir, false); !errors.Is(err, tierplan.ErrDamaged) {
@@ -200,7 +200,7 @@ func TestFailureOfTheStoreIsNoLoss(t *testing.T) {
 	t.Parallel()
 	for _, failure := range []error{objstore.ErrBusy, objstore.ErrDenied, objstore.ErrArchived} {
 		l := newStoredLog(t, numberedBatches(20))
-		v, requests := l.survey(t), 0
+		v, requests := l.scan(t), 0
 		l.store.SetFaults(func(objstore.Operation, string) (f objstore.Fault) {
 			requests++
 			if requests%4 == 0 {
@@ -225,17 +225,17 @@ func TestGapsThatMustNotBeSkipped(t *testing.T) {
 	t.Parallel()
 	l := newStoredLog(t, numberedBatches(15))
 	l.change(1, withoutObject)
-	if err := l.survey(t).read(t.Context(), 0, nil, func(batch.View) error { return nil }); !errors.Is(err, errNewDamage) {
-		t.Errorf("a loss that is not recorded gives %v, want another survey", err)
+	if err := l.scan(t).read(t.Context(), 0, nil, func(batch.View) error { return nil }); !errors.Is(err, errNewDamage) {
+		t.Errorf("a loss that is not recorded gives %v, want another scan", err)
 	}
 
 	r, restore := newDriverRig(t, true), meta.Restore{Cluster: "old", Point: 1}
-	if _, err := r.recordGaps(t.Context(), restore, l.survey(t), "t", 0); !errors.Is(err, errUnusable) {
+	if _, err := r.recordGaps(t.Context(), restore, l.scan(t), "t", 0); !errors.Is(err, errUnusable) {
 		t.Errorf("a store without the point gives %v, want a refusal", err)
 	}
 
 	put(t, l.store, plan.PointKey("old", 1), []byte("point"))
-	if _, err := r.recordGaps(t.Context(), restore, l.survey(t), "t", 7); !errors.Is(err, errTooLate) {
+	if _, err := r.recordGaps(t.Context(), restore, l.scan(t), "t", 7); !errors.Is(err, errTooLate) {
 		t.Errorf("a gap below the log end gives %v, want a refusal", err)
 	}
 }

@@ -14,11 +14,11 @@ import (
 	"gregor/internal/protocol/batch"
 )
 
-// Survey finds what a restore has to leave out of a damaged partition. Call Batch and Lose in the order of offsets, then Gaps.
+// Scan finds what a restore has to leave out of a damaged partition. Call Batch and Lose in the order of offsets, then Gaps.
 //
 // A lost range may have had the marker of a transaction, whose records the producer's next marker would then decide. So
 // the records of a transaction that is open at a loss are kept only if that next marker commits, and no abort was lost.
-type Survey struct {
+type Scan struct {
 	open map[int64]*openTxn // by producer id
 	gaps []meta.Gap
 }
@@ -32,7 +32,7 @@ type openTxn struct {
 }
 
 // Batch notes a sound batch.
-func (s *Survey) Batch(v batch.View) {
+func (s *Scan) Batch(v batch.View) {
 	switch {
 	case v.IsBarrier():
 		s.endAll()
@@ -53,7 +53,7 @@ func (s *Survey) Batch(v batch.View) {
 }
 
 // Lose notes offsets that cannot be read.
-func (s *Survey) Lose(loss tierplan.Loss) {
+func (s *Scan) Lose(loss tierplan.Loss) {
 	if loss.First >= loss.Next {
 		return
 	}
@@ -68,7 +68,7 @@ func (s *Survey) Lose(loss tierplan.Loss) {
 	}
 }
 
-func (s *Survey) end(producer int64, commits bool) {
+func (s *Scan) end(producer int64, commits bool) {
 	txn := s.open[producer]
 	delete(s.open, producer)
 	if txn == nil || commits && !txn.mayBeAborted {
@@ -79,14 +79,14 @@ func (s *Survey) end(producer int64, commits bool) {
 	}
 }
 
-func (s *Survey) endAll() {
+func (s *Scan) endAll() {
 	for producer := range s.open {
 		s.end(producer, false)
 	}
 }
 
-// Gaps ends the survey of a partition whose log starts at an offset, and returns its result in order.
-func (s *Survey) Gaps(topic string, partition int32, start int64) (gaps []meta.Gap) {
+// Gaps ends the scan of a partition whose log starts at an offset, and returns its result in order.
+func (s *Scan) Gaps(topic string, partition int32, start int64) (gaps []meta.Gap) {
 	s.endAll()
 	slices.SortFunc(s.gaps, func(a, b meta.Gap) int { return cmp.Compare(a.First, b.First) })
 
