@@ -23,7 +23,9 @@ func newBackup(e *Env) *cobra.Command {
 	return cmd
 }
 
-const clusterFlagHelp = "id of the cluster that took the points, if it is another one with the same store"
+const clusterFlagHelp = "id of the cluster that took the points, if it is another one"
+
+const pointStoreFlagHelp = "the brokers' store to look in: restore, backup or tier (default: the first that has the cluster)"
 
 func backupList(c *command.Connection) *cobra.Command {
 	req := backupapi.Request{Op: backupapi.List}
@@ -39,6 +41,7 @@ func backupList(c *command.Connection) *cobra.Command {
 		}),
 	}
 	cmd.Flags().StringVar(&req.Cluster, "cluster", "", clusterFlagHelp)
+	cmd.Flags().StringVar(&req.Store, "store", "", pointStoreFlagHelp)
 	return cmd
 }
 
@@ -137,6 +140,7 @@ func backupVerify(c *command.Connection) *cobra.Command {
 		}),
 	}
 	cmd.Flags().StringVar(&req.Cluster, "cluster", "", clusterFlagHelp)
+	cmd.Flags().StringVar(&req.Store, "store", "", pointStoreFlagHelp)
 	cmd.Flags().BoolVar(&req.Read, "read", true, "read every batch and check its checksum")
 	cmd.Flags().BoolVar(&quick, "quick", false, "only check that the objects exist, which misses damaged records")
 	return cmd

@@ -15,6 +15,7 @@ import (
 
 	"gregor/internal/broker/backup/plan"
 	"gregor/internal/broker/replica"
+	"gregor/internal/broker/tier"
 	"gregor/internal/protocol/apierror"
 	"gregor/internal/protocol/wire/peer"
 )
@@ -160,6 +161,9 @@ func (s *Service) atLeader(ctx context.Context, call *plan.Call, t plan.Task, do
 		return plan.Result{Err: "its leader has changed"}
 	}
 	result, err := do(ctx, call, t, p)
+	if key, damaged := tier.DamagedKey(err); damaged && call.Step == plan.Import && s.cfg.Tier != nil {
+		s.suspect(ctx, key)
+	}
 	if err != nil {
 		result.Err = errorText(err)
 		result.Again = errors.Is(err, kerr.CoordinatorLoadInProgress) || errors.Is(err, kerr.OffsetNotAvailable)

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"sync"
 
 	"gregor/internal/base/objstore"
@@ -79,27 +78,6 @@ func pointNumbers(ctx context.Context, store objstore.Store, cluster string) (nu
 		}
 	}
 	return numbers, nil
-}
-
-// clustersIn lists the clusters that have points in the store.
-func clustersIn(ctx context.Context, store objstore.Store) (ids []string, err error) {
-	for o, err := range objstore.All(ctx, store, "", "") {
-		if err != nil {
-			return nil, err
-		}
-		id, isDir := strings.CutSuffix(o.Name, "/")
-		if !isDir || plan.CheckCluster(id) != nil {
-			continue
-		}
-		points, err := store.List(ctx, plan.PointsPrefix(id), "", 1)
-		if err != nil {
-			return nil, err
-		}
-		if len(points) > 0 {
-			ids = append(ids, id)
-		}
-	}
-	return ids, nil
 }
 
 // describeStored describes points by their headers. One that is damaged does not hide the others.
@@ -201,9 +179,4 @@ func (s *Service) save(ctx context.Context, p *plan.Point) error {
 		}
 	}
 	return nil
-}
-
-// load reads a point from the cluster's own stores.
-func (s *Service) load(ctx context.Context, cluster string, number int64) (*plan.Point, error) {
-	return loadPoint(ctx, s.pointStore(), cluster, number)
 }
