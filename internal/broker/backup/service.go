@@ -73,7 +73,7 @@ type Service struct {
 	deletions deletions
 	uploads   *jobs
 	imports   *jobs
-	surveys   surveys
+	scans     scans
 
 	suspects   suspects
 	writing    objectLocks
@@ -142,6 +142,8 @@ func (s *Service) Start() {
 		defer points.peers.Close()
 		s.repeat(s.pointWanted, points.tend)
 	})
+	s.wg.Go(func() { s.repeat(nil, (&surveyor{Service: s}).listWhenDue) })
+	s.wg.Go(func() { s.repeat(nil, (&surveyor{Service: s}).readWhenDue) })
 }
 
 // repeat calls do at each tick and after each signal, until Close.

@@ -43,7 +43,7 @@ func TestRestoreKeepsTheClustersDefaults(t *testing.T) {
 	assert.Equal(t, "skipped", plan.Skipped, []backupapi.SkippedTopic{{Name: "scratch", Reason: excluded}})
 }
 
-func TestSurveyOfTransactions(t *testing.T) {
+func TestScanOfTransactions(t *testing.T) {
 	t.Parallel()
 	// Each letter is an offset: a record, a commit, an abort, a barrier, or a loss with (x) or without (?) a footer.
 	for log, want := range map[string]string{
@@ -63,7 +63,7 @@ func TestSurveyOfTransactions(t *testing.T) {
 			'c': batch.EndTxnMarker(batch.Commit, 1, 1, 0, 0), 'a': batch.EndTxnMarker(batch.Abort, 1, 1, 0, 0),
 		}
 
-		var s Survey
+		var s Scan
 		for i, letter := range log {
 			if v := batches[letter]; v != nil {
 				v.SetBaseOffset(int64(i))
