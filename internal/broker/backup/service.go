@@ -142,8 +142,6 @@ func (s *Service) Start() {
 		defer points.peers.Close()
 		s.repeat(s.pointWanted, points.tend)
 	})
-	s.wg.Go(func() { s.repeat(nil, (&surveyor{Service: s}).listWhenDue) })
-	s.wg.Go(func() { s.repeat(nil, (&surveyor{Service: s}).readWhenDue) })
 }
 
 // repeat calls do at each tick and after each signal, until Close.
