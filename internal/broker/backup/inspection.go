@@ -168,7 +168,7 @@ func (x *inspection) replace(ctx context.Context, o tierplan.Object, damage erro
 	// With a backup store of its own, each object is missing there at first.
 	firstCopy := x.cfg.OwnStore != nil && errors.Is(damage, objstore.ErrNotFound)
 
-	supplyErr := x.ask(ctx, plan.Supply, plan.Task{Key: x.key, Object: o})
+	supplyErr := x.ask(ctx, plan.Supply, plan.Task{Key: x.key, Object: o, OwnStore: x.cfg.OwnStore != nil})
 	if supplyErr != nil && !tier.IsDamage(supplyErr) {
 		supplyErr = x.supply(ctx, x.key, o, func() error { return tierplan.ErrNotRebuilt })
 	}

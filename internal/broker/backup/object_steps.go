@@ -22,6 +22,9 @@ func (s *Service) tendObjects(ctx context.Context, call *plan.Call, t plan.Task,
 	id := meta.PartitionID(t.Key)
 	switch call.Step {
 	case plan.Supply:
+		if t.OwnStore != (s.cfg.OwnStore != nil) { // The driver copies by itself while the setting is rolled out.
+			return plan.Result{}, errors.New("gregor.backup.url is not set on all brokers")
+		}
 		err = s.supply(ctx, t.Key, t.Object, func() error { return s.cfg.Tier.Rebuild(ctx, id, t.Epoch, t.Object) })
 	case plan.CopyAnew:
 		err = s.cfg.Tier.CopyAnew(ctx, id, t.Epoch, t.Point, t.Object)

@@ -140,3 +140,11 @@ func TestDeletionWhoseObjectsStayIsAuditedAsDone(t *testing.T) {
 		t.Errorf("the audit log gets %v, and the operator %q; want no error, and that the objects stay", err, resp.Error)
 	}
 }
+
+func TestLeaderWithoutTheBackupStoreLeavesTheCopyToTheDriver(t *testing.T) {
+	t.Parallel()
+	result, err := newDriverRig(t, true).tendObjects(t.Context(), &plan.Call{Step: plan.Supply}, plan.Task{OwnStore: true}, nil)
+	if err == nil || result.Stuck {
+		t.Errorf("the result is %+v (%v), want an error that does not count as damage", result, err)
+	}
+}

@@ -75,6 +75,8 @@ type Task struct {
 	Object   tierplan.Object   `json:"object,omitzero"`
 	Point    int64             `json:"point,omitempty"`
 	Unneeded tierplan.Unneeded `json:"unneeded,omitzero"`
+	// OwnStore tells for Supply that the driver has gregor.backup.url.
+	OwnStore bool `json:"own_store,omitempty"`
 	// Partition is what the point has so far for Upload, and what it has for Import.
 	Partition Partition `json:"partition,omitzero"`
 	// Source is the id of the topic in the point, for Import.
