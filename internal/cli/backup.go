@@ -52,7 +52,9 @@ func printPoints(c *command.Connection, s *backupapi.Status, own bool) error {
 		if p.Time.IsZero() {
 			taken = "-"
 		}
-		rows = append(rows, []any{p.Number, taken, p.State, p.Topics, p.Partitions, command.SizeText(p.Bytes), command.EscapeControls(p.Problem)})
+		rows = append(rows, []any{
+			p.Number, taken, p.State, p.Topics, p.Partitions, command.SizeText(p.Bytes), command.EscapeControls(p.Problem),
+		})
 	}
 	err := c.PrintTable(s, []string{"point", "taken", "state", "topics", "partitions", "size", "problem"}, rows)
 	switch {
@@ -106,7 +108,8 @@ func backupNow(c *command.Connection) *cobra.Command {
 }
 
 func contentOf(p backupapi.Point) string {
-	return fmt.Sprintf("%s, %s, %s", diagnose.Count(p.Topics, "topic"), diagnose.Count(p.Partitions, "partition"), command.SizeText(p.Bytes))
+	return fmt.Sprintf("%s, %s, %s",
+		diagnose.Count(p.Topics, "topic"), diagnose.Count(p.Partitions, "partition"), command.SizeText(p.Bytes))
 }
 
 func (s *backupSession) takePoint(ctx context.Context) (backupapi.Point, error) {

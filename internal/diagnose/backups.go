@@ -17,15 +17,15 @@ func backupCauses(brokers []Broker) []Cause {
 // damagedBackupCauses has a cause if points are damaged, or if it is unknown whether they are.
 func damagedBackupCauses(brokers []Broker) (causes []Cause) {
 	c := Cause{
-		Kind: BackupDamaged, Severity: Warning, Command: Command("backup list"), Affects: []Link{{Title: "Backups", Path: []string{"backups"}}},
+		Kind: BackupDamaged, Severity: Warning, Command: Command("backup list"),
+		Affects: []Link{{Title: "Backups", Path: []string{"backups"}}},
 	}
 	for _, b := range brokers {
 		switch {
 		case b.Backup == nil:
 		case b.Backup.Damaged > 0:
 			c.Title = Count(b.Backup.Damaged, "backup point") + " cannot be restored whole"
-			c.Detail = Say("Objects are missing or damaged. Put them back from a copy of the store, or delete the points. The newest: {}",
-				b.Backup.Damage)
+			c.Detail = Say("Objects are missing or damaged. Put them back from a copy of the store, or delete the points.")
 			return []Cause{c}
 		case b.Backup.Unverified != "":
 			c.Title = "The backup points cannot be verified"

@@ -130,8 +130,8 @@ var examples = []struct {
 	{CertificateEnds, Warning, "in 9 days", func(_ *Facts, b *Broker) {
 		b.Certificates = map[string]time.Time{"A": now.Add(99 * day), "B": now.Add(9 * day)}
 	}},
-	{BackupDamaged, Warning, "orders-0 lacks an object", func(_ *Facts, b *Broker) {
-		b.Backup = &activity.Backup{Damaged: 2, Damage: "orders-0 lacks an object"}
+	{BackupDamaged, Warning, "2 backup points cannot be restored", func(_ *Facts, b *Broker) {
+		b.Backup = &activity.Backup{Damaged: 2}
 	}},
 	{BackupDamaged, Warning, "the store denies access", func(_ *Facts, b *Broker) {
 		b.Backup = &activity.Backup{Unverified: "the store denies access"}

@@ -24,7 +24,8 @@ func (s *Service) Health() *activity.Backup {
 
 	driver := s.driverStatus()
 	health := &activity.Backup{
-		Interval: activity.Unscheduled, Started: s.began, Failure: driver.failure, Unverified: cmp.Or(driver.upkeep.Failure, driver.readFailure),
+		Interval: activity.Unscheduled, Started: s.began, Failure: driver.failure,
+		Unverified: cmp.Or(driver.upkeep.Failure, driver.readFailure),
 	}
 	if scheduled {
 		health.Interval = b.Backup.Interval
@@ -35,7 +36,6 @@ func (s *Service) Health() *activity.Backup {
 		}
 		if p.Damaged() {
 			health.Damaged++
-			health.Damage = p.Problem
 		}
 	}
 

@@ -153,7 +153,9 @@ func TestBackupsGoOnAfterTheStoreIsLost(t *testing.T) {
 	loseStore(t, r.store)
 	r.awaitStates("unreadable")
 	r.expectRefusal(replace, "The tiered topic clicks has records in the lost store")
-	off := []kadm.AlterConfig{{Name: "remote.storage.enable", Value: new("false")}, {Name: "remote.log.delete.on.disable", Value: new("true")}}
+	off := []kadm.AlterConfig{
+		{Name: "remote.storage.enable", Value: new("false")}, {Name: "remote.log.delete.on.disable", Value: new("true")},
+	}
 	assert.NoError(t, assert.Must(kadm.NewClient(r.kafka).AlterTopicConfigs(t.Context(), off, "clicks"))[0].Err)
 	assert.Equal(t, "points to lose", r.ask(backupapi.Request{Op: backupapi.PreviewReplacement}).Replaced.LostPoints, 1)
 	assert.Equal(t, "lost points", r.ask(replace).Replaced.LostPoints, 1)
@@ -196,4 +198,18 @@ func TestOneStoreUnderTwoNamesIsRefused(t *testing.T) {
 	if _, err := backups.New(r.kafka).Take(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "name the same store") {
 		t.Errorf("a point gives %v, want a refusal of the stores", err)
 	}
+}
+
+func TestCopyBeginsAnewBesideAnUncommittedManifest(t *testing.T) {
+	t.Parallel()
+	r := newStoreRig(t)
+	r.produce("orders", 0, 3)
+	r.take(backupapi.Complete)
+
+	r.Stop()
+	manifest := filesIn(r.store, manifestFiles)[0]
+	successor := strings.Replace(filepath.Base(manifest), "1-", "2-", 1)
+	assert.NoError(t, os.Rename(manifest, filepath.Join(filepath.Dir(manifest), successor)))
+	r.Restart()
+	r.expectRestored("", r.take(backupapi.Complete), 0, 3)
 }

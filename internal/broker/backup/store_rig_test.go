@@ -44,7 +44,8 @@ func newStoreRig(t *testing.T, settings ...string) *storeRig {
 	}
 
 	r.Broker = brokertest.Start(t, opts...)
-	r.kafka = assert.Must(kgo.NewClient(kgo.SeedBrokers(r.Addr()), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression())))
+	r.kafka = assert.Must(kgo.NewClient(kgo.SeedBrokers(r.Addr()), kgo.ProducerLinger(0),
+		kgo.ProducerBatchCompression(kgo.NoCompression())))
 	t.Cleanup(r.kafka.Close)
 	r.Topic("orders", 1)
 	return r
@@ -113,7 +114,8 @@ func (r *storeRig) awaitStates(want string) {
 func (r *storeRig) expectRestored(cluster string, point int64, first, next int) {
 	r.t.Helper()
 	r.restores++
-	selection := backupapi.Selection{Topic: "orders", As: fmt.Sprint("copy", r.restores), Configs: map[string]string{"gregor.backup": "false"}}
+	selection := backupapi.Selection{Topic: "orders", As: fmt.Sprint("copy", r.restores)}
+	selection.Configs = map[string]string{"gregor.backup": "false"}
 	r.ask(backupapi.Request{Op: backupapi.Restore, ID: r.restores, Cluster: cluster, Point: point, Selection: selection})
 	await.Until(r.t, "the end of the restore", func() (bool, string) {
 		restore := r.status().Restore

@@ -20,7 +20,8 @@ import (
 
 // An object is only ever written again with the bytes that it had. So a repair needs no commit, and serves all manifests that name it.
 
-// Rebuild writes a missing or damaged object again from what the partition's leader has. If that is not enough, the error is one of IsDamage.
+// Rebuild writes a missing or damaged object again from what the partition's leader has. If that is not enough,
+// the error is one of IsDamage.
 func (s *Service) Rebuild(ctx context.Context, id meta.PartitionID, epoch int32, o plan.Object) error {
 	l, err := s.leadingIn(id, epoch)
 	if err != nil {
@@ -49,7 +50,8 @@ func (s *Service) Rebuild(ctx context.Context, id meta.PartitionID, epoch int32,
 
 func (s *Service) writeFromLog(ctx context.Context, w io.Writer, log *storage.Log, e plan.Entry) error {
 	content := &objectContent{
-		ctx: ctx, rate: s.uploadRate, log: log, offsets: plan.Range{First: e.First, Next: e.Next}, from: e.First, now: s.cfg.Now, name: e.Name,
+		ctx: ctx, rate: s.uploadRate, log: log, offsets: plan.Range{First: e.First, Next: e.Next},
+		from: e.First, now: s.cfg.Now, name: e.Name,
 	}
 	defer content.release()
 

@@ -17,9 +17,8 @@ type Backup struct {
 	Newest   time.Time     `json:"newest,omitzero"`   // of the complete points
 	Partial  bool          `json:"partial,omitempty"` // a newer one is partial
 	Failure  string        `json:"failure,omitempty"` // why this broker could not take the last one
-	// Damaged counts the damaged points, and Damage is the problem of the newest of them.
-	Damaged int    `json:"damaged,omitempty"`
-	Damage  string `json:"damage,omitempty"`
+	// Damaged counts the damaged points.
+	Damaged int `json:"damaged,omitempty"`
 	// Unverified is why this broker's checks of the points fail.
 	Unverified string `json:"unverified,omitempty"`
 }
