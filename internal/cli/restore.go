@@ -60,7 +60,7 @@ func newRestore(e *Env) *cobra.Command {
 	flags.IntVarP(&s.Replicas, "replicas", "r", 0, "replicas of each partition; by default as in the point, but at most one for each broker")
 	flags.StringArrayVarP(&f.configs, "config", "c", nil, "name=value to set on the restored topics; may be repeated")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "only show what would be restored")
-	flags.BoolVarP(&f.yes, "yes", "y", false, "do not ask about a partial or damaged point, or about records that retention would delete")
+	flags.BoolVarP(&f.yes, "yes", "y", false, "do not ask about a partial point, or about records that retention would delete")
 	flags.BoolVar(&f.wait, "wait", false, "follow the restore that is running")
 	flags.BoolVar(&f.cancel, "cancel", false, "end the restore that is running, and delete its topics")
 	_ = cmd.RegisterFlagCompletionFunc("config", command.CompleteAssignments(config.Topics)) // fails only for an unknown flag
@@ -250,6 +250,11 @@ func printRestoreNotes(c *command.Connection, p *backupapi.Plan) {
 	if note := reducedReplicas(p); note != "" {
 		fmt.Fprintln(c.Env.Err, note)
 	}
+	if p.Point.State == backupapi.Damaged {
+		// This is no question, because the damage may be in another topic, and the restore stops if it meets any.
+		fmt.Fprintf(c.Env.Err, "Point %d is damaged, so it may need --skip-damaged (%s).\n",
+			p.Point.Number, command.EscapeControls(p.Point.Problem))
+	}
 	for _, note := range p.Notes {
 		fmt.Fprintln(c.Env.Err, command.EscapeControls(note))
 	}
@@ -282,10 +287,7 @@ func restoreWarning(p *backupapi.Plan) (warning, instead string) {
 	case p.Point.Number == 0:
 		sentences = append(sentences, "Without a point, records that were not uploaded are missing, transactions at the ends may be "+
 			"cut or aborted, and deleted records may come back. Groups and ACLs are not restored.")
-	case p.Point.State == backupapi.Damaged:
-		sentences = append(sentences, fmt.Sprintf("Point %d is damaged, so it may need --skip-damaged (%s).",
-			p.Point.Number, command.EscapeControls(p.Point.Problem)))
-	case p.Point.State != backupapi.Complete:
+	case p.Point.State != backupapi.Complete && p.Point.State != backupapi.Damaged:
 		sentences = append(sentences, fmt.Sprintf("Point %d is partial, so records or parts of transactions may be missing (%s).",
 			p.Point.Number, command.EscapeControls(p.Point.Problem)))
 	}
