@@ -99,7 +99,7 @@ func TestRestoreOfATopic(t *testing.T) {
 		{"restore --topic orders --as a/b", "1: gregor: Topic a/b cannot be created"},
 		{"restore --topic orders --as copy -r 2", "1: gregor: Topic copy cannot be created: Unable to replicate"},
 		{"restore --topic orders --as copy -c nope=1", "1: gregor: Topic copy cannot be created: .*nope"},
-		{"restore --topic orders --as copy -c retention.ms=3600000", "1: gregor: Retention would delete restored records of copy at once"},
+		{"restore --topic orders --as copy -c retention.ms=3600000", "1: .*gregor: Retention would delete restored records of copy at once"},
 		{"restore --topic orders --as copy --groups --dry-run", `0: .* orders copy 2 1 3 \d+ B would restore topic copy, 1 group from point 1`},
 		{"restore --topic orders --as copy --groups", "0: restored topic copy, 1 group from point 1"},
 		{"restore --wait", "0: restored point 1"},
@@ -192,11 +192,16 @@ func TestRestoreWithDamagedObjects(t *testing.T) {
 	undo := damage(point, 20)
 	r.expect("restore --topic orders --as copy", "1: gregor: .*points/0+1: it is damaged.* Choose another point")
 	undo()
+	r.expect("topic delete orders", "0") // Otherwise the object would be repaired from the log.
 	undo = damage(data, 70)
-	r.expect("backup verify --read", "1: orders-0: .*"+name+".* has 1 missing or damaged object")
+	r.expect("backup verify --quick", "0: point 1 has its 1 object, whose records were not read")
+	r.expect("backup verify", "1: orders-0: .*"+name+".* has 1 missing or damaged object")
+	r.expect("backup verify --quick", "1: orders-0: .*"+name)
+	r.expect("backup list", "0: .* damaged 1 1 ")
+	r.await("doctor", ".*1 backup point cannot be restored whole")
 	r.must(os.Remove(data))
 	r.expect("backup verify", "1: orders-0: .*"+name+".* has 1 missing or damaged object")
-	r.expect("restore --topic orders --as copy --groups", "1: .*gregor: the restore cannot go on: copy-0: .*"+name+".* --cancel")
+	r.expect("restore --topic orders --as copy --groups --yes", "1: .*gregor: the restore cannot go on: copy-0: .*"+name+".* --cancel")
 
 	// Meanwhile the topic is closed to clients, and the point is protected.
 	once := r.client(kgo.RequestRetries(0))
@@ -204,7 +209,7 @@ func TestRestoreWithDamagedObjects(t *testing.T) {
 		t.Errorf("the end of a topic that is being restored is %v, want OFFSET_NOT_AVAILABLE", ends)
 	}
 	r.expect("backup delete 1 --yes", "1: gregor: Point 1 is being restored")
-	r.expect("restore --topic orders --as second", "1: gregor: Another restore is running")
+	r.expect("restore --topic orders --as second --yes", "1: gregor: Another restore is running")
 	r.Kill()
 	undo()
 	r.Restart()
@@ -235,6 +240,13 @@ func TestBackupWithoutItsStore(t *testing.T) {
 		left := objects(t, store, "/points/")
 		return len(left) == 1 && strings.HasSuffix(left[0], "02"), strings.Join(left, " ")
 	})
+
+	r.must(os.Rename(store, store+".lost"))
+	r.expect("tier adopt orders --lost", "2: gregor: --lost needs --store")
+	r.expect("tier adopt --store", "1: .*add --lost")
+	r.expect("tier adopt --store --lost --dry-run", "0: the cluster's store would be .* 1 backup point given up")
+	r.expect("tier adopt --store --lost", "0: the cluster's store is .* 1 backup point given up")
+	r.expect("backup now", "0: took point 3")
 }
 
 func TestBackupRightsAndAudit(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 
 	"gregor/internal/broker/backup/plan"
 	"gregor/internal/broker/replica"
+	"gregor/internal/broker/tier"
 	"gregor/internal/protocol/apierror"
 	"gregor/internal/protocol/wire/peer"
 )
@@ -78,7 +79,7 @@ func (s *Service) ServeCall(ctx context.Context, body []byte) ([]byte, error) {
 	if err := json.Unmarshal(body, call); err != nil {
 		return nil, err
 	}
-	if s == nil {
+	if s == nil || s.cfg.Tier == nil && call.Step != plan.Import && call.Step != plan.Offsets {
 		return json.Marshal(inTurn(call, func(plan.Task) plan.Result { return plan.Result{Err: "its leader has no gregor.tier.url"} }))
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
@@ -107,6 +108,10 @@ func (s *Service) answer(ctx context.Context, call *plan.Call) []plan.Result {
 	case plan.Upload:
 		return s.uploads.poll(ctx, call, func(ctx context.Context, t plan.Task, _ func(int64)) plan.Result {
 			return s.atLeader(ctx, call, t, s.upload)
+		})
+	case plan.Supply, plan.CopyAnew, plan.Prune:
+		return s.uploads.poll(ctx, call, func(ctx context.Context, t plan.Task, _ func(int64)) plan.Result {
+			return s.atLeader(ctx, call, t, s.tendObjects)
 		})
 	case plan.Drop:
 		return inTurn(call, func(t plan.Task) plan.Result {
@@ -156,6 +161,9 @@ func (s *Service) atLeader(ctx context.Context, call *plan.Call, t plan.Task, do
 		return plan.Result{Err: "its leader has changed"}
 	}
 	result, err := do(ctx, call, t, p)
+	if key, damaged := tier.DamagedKey(err); damaged && call.Step == plan.Import && s.cfg.Tier != nil {
+		s.suspect(ctx, key)
+	}
 	if err != nil {
 		result.Err = errorText(err)
 		result.Again = errors.Is(err, kerr.CoordinatorLoadInProgress) || errors.Is(err, kerr.OffsetNotAvailable)

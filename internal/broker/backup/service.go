@@ -6,8 +6,8 @@
 // partitions, itself included, and the others answer them. All that must outlive the driver is in the metadata
 // or the store, so any broker can take its place at any time. docs/architecture/backup.md has the reasons.
 //
-// Concurrency: two goroutines run on each broker, for points and for restores, and do nothing unless it is the
-// driver. Uploads and imports run as jobs. Close ends them all. Every mutex here is a leaf.
+// Concurrency: five goroutines run on each broker, for points, restores, the catalog and two kinds of scrubs, and do nothing
+// unless it is the driver. Uploads and imports run as jobs. Close ends them all. Every mutex here is a leaf.
 package backup
 
 import (
@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/objstore"
 	"gregor/internal/broker/backup/plan"
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/coord/group"
@@ -40,6 +41,9 @@ type Config struct {
 	Log    *slog.Logger
 	// AuditTopic is that of this broker, or "".
 	AuditTopic string
+
+	// OwnStore and RestoreStore are those of gregor.backup.url and gregor.restore.url, with time-outs, or nil.
+	OwnStore, RestoreStore objstore.Store
 
 	Tier   *tier.Service
 	Table  *replica.Table
@@ -69,6 +73,11 @@ type Service struct {
 	deletions deletions
 	uploads   *jobs
 	imports   *jobs
+	scans     scans
+
+	suspects   suspects
+	writing    objectLocks
+	recheckDue atomic.Bool
 
 	pointWanted   chan struct{} // capacity 1
 	restoreBegins chan struct{} // capacity 1
@@ -85,6 +94,9 @@ type driverStatus struct {
 	failure   string
 	held      time.Duration // by the last attempt
 	restore   backupapi.RestoreStatus
+
+	upkeep      backupapi.Upkeep
+	readFailure string // like upkeep.Failure, of the scrubs that read
 }
 
 // The numbers of partitions that a broker uploads and imports at once. An import needs about 10 MiB.
@@ -101,6 +113,10 @@ func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, began: cfg.Now(), pointWanted: make(chan struct{}, 1), restoreBegins: make(chan struct{}, 1)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.applied.Store(meta.Empty())
+	s.suspects.noted = map[string]bool{}
+	s.suspects.reported = map[string]time.Time{}
+	s.suspects.store = s.backupStore
+	s.writing.held = map[meta.ObjectName]chan struct{}{}
 	s.uploads = newJobs(s.ctx, parallelUploads)
 	s.imports = newJobs(s.ctx, parallelImports)
 	return s
@@ -108,15 +124,23 @@ func New(cfg Config) *Service {
 
 // Start begins to take points and to drive restores whenever this broker is the driver.
 func (s *Service) Start() {
-	points := &pointKeeper{Service: s, peers: s.cfg.NewPeers()}
-	s.wg.Go(func() {
-		defer points.peers.Close()
-		s.repeat(s.pointWanted, points.tend)
-	})
 	restores := s.cfg.NewPeers()
 	s.wg.Go(func() {
 		defer restores.Close()
 		s.repeat(s.restoreBegins, func(ctx context.Context) { s.driveRestore(ctx, restores) })
+	})
+	if s.cfg.Tier == nil { // The broker has only a store to restore from.
+		return
+	}
+
+	s.wg.Go(func() { s.repeat(nil, (&scrubber{Service: s}).listWhenDue) })
+	s.wg.Go(func() { s.repeat(nil, (&scrubber{Service: s}).readWhenDue) })
+	catalog := &catalogWriter{Service: s}
+	s.wg.Go(func() { s.repeat(nil, catalog.update) })
+	points := &pointKeeper{Service: s, peers: s.cfg.NewPeers()}
+	s.wg.Go(func() {
+		defer points.peers.Close()
+		s.repeat(s.pointWanted, points.tend)
 	})
 }
 

@@ -102,7 +102,7 @@ func (r *driverRig) change(_ context.Context, c metaplan.BackupChange) error {
 
 func (r *driverRig) expectStored(t *testing.T, want ...int64) {
 	t.Helper()
-	if got, err := r.numbers(t.Context(), "c"); err != nil || !slices.Equal(got, want) {
+	if got, err := pointNumbers(t.Context(), r.store, "c"); err != nil || !slices.Equal(got, want) {
 		t.Errorf("the store has the points %v (%v), want %v", got, err, want)
 	}
 }
@@ -138,5 +138,13 @@ func TestDeletionWhoseObjectsStayIsAuditedAsDone(t *testing.T) {
 	resp, err := r.Serve(t.Context(), &backupapi.Request{Op: backupapi.Delete, Points: []int64{1}})
 	if err != nil || !strings.Contains(resp.Error, "objects stay") {
 		t.Errorf("the audit log gets %v, and the operator %q; want no error, and that the objects stay", err, resp.Error)
+	}
+}
+
+func TestLeaderWithoutTheBackupStoreLeavesTheCopyToTheDriver(t *testing.T) {
+	t.Parallel()
+	result, err := newDriverRig(t, true).tendObjects(t.Context(), &plan.Call{Step: plan.Supply}, plan.Task{OwnStore: true}, nil)
+	if err == nil || result.Stuck {
+		t.Errorf("the result is %+v (%v), want an error that does not count as damage", result, err)
 	}
 }

@@ -25,14 +25,20 @@ const (
 	Preview Op = "PreviewRestore"
 	Restore Op = "Restore"
 	Cancel  Op = "CancelRestore"
+	// SkipDamaged lets the running restore go on as with Selection.SkipDamaged.
+	SkipDamaged Op = "SkipDamagedInRestore"
+	// ReplaceStore gives up a lost store, and takes the empty one that the broker has.
+	ReplaceStore Op = "ReplaceLostStore"
+	// PreviewReplacement only tells what ReplaceStore would do.
+	PreviewReplacement Op = "PreviewStoreReplacement"
 )
 
 // Reads tells whether the operation needs only Describe on the cluster. The others need Alter.
-func (op Op) Reads() bool { return op == List || op == Verify }
+func (op Op) Reads() bool { return op == List || op == Verify || op == PreviewReplacement }
 
 // Known tells whether this version has the operation.
 func (op Op) Known() bool {
-	return slices.Contains([]Op{List, Verify, Take, Delete, Preview, Restore, Cancel}, op)
+	return slices.Contains([]Op{List, Verify, Take, Delete, Preview, Restore, Cancel, SkipDamaged, ReplaceStore, PreviewReplacement}, op)
 }
 
 // Request is a request to a broker.
@@ -40,12 +46,16 @@ type Request struct {
 	Op Op `json:"op"`
 	// Cluster is the cluster whose points are meant; "": this one.
 	Cluster string `json:"cluster,omitempty"`
+	// Store is the one to read, such as RestoreStore; "": the first that has the cluster.
+	Store string `json:"store,omitempty"`
 	// Point is a point's number; 0: the newest complete one.
 	Point int64 `json:"point,omitempty"`
 	// After leaves the points up to this number out of a list.
 	After int64 `json:"after,omitempty"`
 	// Points are those to delete.
 	Points []int64 `json:"points,omitempty"`
+	// KeepComplete has the deletion refused if it would leave no complete point.
+	KeepComplete bool `json:"keep_complete,omitempty"`
 	// Read has every batch verified, and From is where an earlier response has ended.
 	Read bool   `json:"read,omitempty"`
 	From Cursor `json:"from,omitzero"`
@@ -66,6 +76,10 @@ type Selection struct {
 	Replicas int `json:"replicas,omitempty"`
 	// Configs replace settings of all restored topics.
 	Configs map[string]string `json:"configs,omitempty"`
+	// SkipDamaged restores what is sound, instead of waiting for a repair.
+	SkipDamaged bool `json:"skip_damaged,omitempty"`
+	// WithoutPoint recovers all that the topics have uploaded. Topic may then be a topic's id.
+	WithoutPoint bool `json:"without_point,omitempty"`
 }
 
 // Response is the answer to a Request. It has Error, or the field for the operation.
@@ -80,6 +94,15 @@ type Response struct {
 	Status   *Status   `json:"status,omitempty"`
 	Plan     *Plan     `json:"plan,omitempty"`
 	Verified *Verified `json:"verified,omitempty"`
+	Replaced *Replaced `json:"replaced,omitempty"`
+}
+
+// Replaced is the result of ReplaceStore. The kept points are those in the store of gregor.backup.url.
+type Replaced struct {
+	Store      string `json:"store"`
+	Adopted    bool   `json:"adopted"`
+	LostPoints int    `json:"points_lost"`
+	KeptPoints int    `json:"points_kept"`
 }
 
 // Status has the points of a cluster, and what goes on.
@@ -98,6 +121,22 @@ type Status struct {
 	Restore  *RestoreStatus `json:"restore,omitempty"` // the latest
 	// Begun is the number of the newest point that has begun.
 	Begun int64 `json:"begun"`
+	// Upkeep is known to the driver only.
+	Upkeep Upkeep `json:"upkeep,omitzero"`
+}
+
+// Upkeep is what the driver's checks in the background have found since it began to drive.
+type Upkeep struct {
+	// Checked is when all objects were last looked for, and Read when all were last read.
+	Checked time.Time `json:"checked,omitzero"`
+	Read    time.Time `json:"read,omitzero"`
+	// StoredBytes is the size of the objects of all points at Checked. HeldBytes of these are kept for the points alone.
+	StoredBytes int64 `json:"stored_bytes"`
+	HeldBytes   int64 `json:"held_bytes"`
+	// Repaired counts the objects that were written again.
+	Repaired int64 `json:"repaired"`
+	// Failure is why the last check has not come to its end.
+	Failure string `json:"failure,omitempty"`
 }
 
 // The states of a Point.
@@ -105,6 +144,8 @@ const (
 	Complete   = "complete"
 	Partial    = "partial"
 	Unreadable = "unreadable"
+	// Damaged is a consistent point that needs an object that is missing or damaged.
+	Damaged = "damaged"
 )
 
 // Point describes a finished backup point.
@@ -146,6 +187,8 @@ type RestoreStatus struct {
 	// Obstacle is what the restore waits for. With Stuck it will not go on without the operator.
 	Obstacle string `json:"obstacle,omitempty"`
 	Stuck    bool   `json:"stuck,omitempty"`
+	// Missing is sent once the restore is done, to a request with its ID.
+	Missing []Missing `json:"missing,omitempty"`
 }
 
 // Plan is what a restore does.
@@ -159,6 +202,12 @@ type Plan struct {
 	Quotas  int            `json:"quotas"`
 	// KeptUsers exist in this cluster, and keep the passwords that they have here.
 	KeptUsers []string `json:"kept_users,omitempty"`
+	// Store is the one that is read.
+	Store string `json:"store,omitempty"`
+	// Notes are sentences about what the restore chooses and leaves out.
+	Notes []string `json:"notes,omitempty"`
+	// Missing is added by the command when the restore is done.
+	Missing []Missing `json:"missing,omitempty"`
 }
 
 // PlannedTopic is a topic that a restore creates.

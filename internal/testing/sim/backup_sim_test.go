@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -40,7 +41,8 @@ func TestSimBackupThreeNodes(t *testing.T) {
 // takenPoint is a complete point, and the number of commits that were acknowledged before it was asked for.
 type takenPoint struct {
 	backupapi.Point
-	committed int64
+	committed   int64
+	skipDamaged bool // its restore does
 }
 
 func withBackups(cfg Config) Config {
@@ -59,7 +61,7 @@ func runBackups(t *testing.T, cfg Config) {
 			return []string{err.Error()}
 		}
 		var points []takenPoint
-		if err = c.shortenSegments(); err == nil {
+		if err = c.shortenSegments(true); err == nil {
 			points, err = c.takePointsUnderFaults(w.Committed, 20*time.Second)
 		}
 		c.destroy()
@@ -98,10 +100,10 @@ func (c *Cluster) failStore() (end func()) {
 }
 
 // shortenSegments gives the points segments, pieces, and a tiered topic whose segments are copied within the store.
-func (c *Cluster) shortenSegments() error {
+func (c *Cluster) shortenSegments(withTiering bool) error {
 	client := c.Client()
 	defer client.Close()
-	for topic, tiered := range map[string]string{"mid": "true", "out": "false"} {
+	for topic, tiered := range map[string]string{"mid": strconv.FormatBool(withTiering), "out": "false"} {
 		settings := []kadm.AlterConfig{{Name: "segment.ms", Value: new("2000")}, {Name: "remote.storage.enable", Value: &tiered}}
 		altered, err := kadm.NewClient(client).AlterTopicConfigs(context.Background(), settings, topic)
 		if err != nil || altered[0].Err != nil {
@@ -156,9 +158,10 @@ func (c *Cluster) restoreCopy(t *testing.T, p takenPoint, check func(restored *C
 	cfg := c.cfg
 	cfg.Seed, cfg.Plain = c.random.Uint64(), 0
 	cfg.NewStore = func() *objstore.Memory { return c.store }
+	cfg.NewBackupStore = func() *objstore.Memory { return c.backupStore }
 	restored, err := Start(cfg)
 	if err == nil {
-		err = restored.restoreUnderPowerCuts(p.Point)
+		err = restored.restoreUnderPowerCuts(p)
 	}
 	defer restored.Close() // Start returns the cluster with an error too.
 	if err != nil {
@@ -178,12 +181,13 @@ func (c *Cluster) restoreCopy(t *testing.T, p takenPoint, check func(restored *C
 	return wrong
 }
 
-func (c *Cluster) restoreUnderPowerCuts(p backupapi.Point) error {
+func (c *Cluster) restoreUnderPowerCuts(p takenPoint) error {
 	client := c.Client()
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	req := backupapi.Request{Op: backupapi.Restore, ID: 1, Cluster: p.Cluster, Point: p.Number, Selection: backupapi.Selection{All: true}}
+	req.Selection.SkipDamaged = p.skipDamaged
 	if _, err := backups.New(client).Ask(ctx, req); err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}

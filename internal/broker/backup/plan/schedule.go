@@ -39,13 +39,13 @@ func Due(img *meta.Image, now time.Time, interval time.Duration) bool {
 	return interval > 0 && !within(meta.PointComplete, interval) && !within(meta.PointPartial, interval/4)
 }
 
-// Expired returns the finished points that are older than retention. The newest complete one never expires, and
+// Expired returns the finished points that are older than retention. The lasting ones never expire, and
 // neither does one that is being restored.
 func Expired(img *meta.Image, now time.Time, retention time.Duration) (numbers []int64) {
-	newest, _ := Newest(img, meta.PointComplete)
+	intact, consistent := img.LastingPoints()
 	for p := range img.Points() {
 		old := now.Sub(time.UnixMilli(p.Time)) > retention
-		if old && p.State.Finished() && p.Number != newest.Number && !img.RestoresPoint(p.Number) {
+		if old && p.State.Finished() && p.Number != intact && p.Number != consistent && !img.RestoresPoint(p.Number) {
 			numbers = append(numbers, p.Number)
 		}
 	}
@@ -66,4 +66,19 @@ func Reconcile(img *meta.Image, stored []int64) (leftOver, unknown []int64) {
 		}
 	}
 	return leftOver, unknown
+}
+
+// ScrubPause returns the pause after a scrub that has sent some requests. round is the interval of tiered storage. With its
+// default of 30 seconds, the pause is between five minutes and a day, and aims at about three requests a second.
+func ScrubPause(round time.Duration, requests int) time.Duration {
+	rounds := max(10, float64(requests)/100)
+	return time.Duration(min(rounds*float64(round), float64(24*time.Hour)))
+}
+
+// ReadPause returns the pause before all objects are read. A driver that does not know of a successful reading waits an hour at most.
+func ReadPause(interval time.Duration, afterSuccess bool) time.Duration {
+	if afterSuccess {
+		return interval
+	}
+	return min(interval, time.Hour)
 }

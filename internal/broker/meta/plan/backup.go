@@ -33,8 +33,12 @@ type BackupChange struct {
 	Adopt  []meta.Point
 	Remove *PointRemoval
 	Start  *RestoreStart
+	Skip   *RestoreSkip
 	Seal   *RestoreSeal
 	End    *RestoreEnd
+	// Damage has the problems of complete points, by their numbers. "" means that one is intact again.
+	Damage    map[int64]string
+	LostStore *LostStore
 }
 
 // PointRemoval removes points. ExpiredAt is the broker's time if they have expired, and 0 otherwise.
@@ -43,6 +47,8 @@ type PointRemoval struct {
 	ExpiredAt int64
 	// Unfinished: the broker gives the points up. One that another broker has finished meanwhile stays.
 	Unfinished bool
+	// KeepIntact: the operator counts on an intact point that stays.
+	KeepIntact bool
 }
 
 // RestoreStart creates the topics of a restore.
@@ -53,6 +59,8 @@ type RestoreStart struct {
 	NextProducerID int64
 	HasACLs        bool
 	ValidateOnly   bool
+	// Recovered is the encoded point of a restore that has none in the store.
+	Recovered []byte
 }
 
 // RestoredTopic is a topic to create. Source and LeaderEpoch are its id and its highest leader epoch in the point.
@@ -93,10 +101,16 @@ func ChangeBackup(img *meta.Image, c *BackupChange, now time.Time, env Env) ([]m
 		return beginPoint(img, *c.Begin)
 	case c.Advance != nil:
 		return advancePoint(img, *c.Advance)
+	case c.Damage != nil:
+		return markPoints(img, c.Damage), nil
+	case c.LostStore != nil:
+		return replaceLostStore(img, c.LostStore)
 	case c.Remove != nil:
 		return removePoints(img, c.Remove, now)
 	case c.Start != nil:
 		return startRestore(img, c.Start, env)
+	case c.Skip != nil:
+		return skipInRestore(img, c.Skip)
 	case c.Seal != nil:
 		return sealRestore(img, c.Seal, now)
 	case c.End != nil:
@@ -138,18 +152,16 @@ func removePoints(img *meta.Image, r *PointRemoval, now time.Time) (records []me
 		return nil, fail(kerr.InvalidTimestamp, "The clocks of the broker and the controller differ by %v.", difference.Round(time.Second))
 	}
 	// The broker's image may be behind, so what protects a point is checked here too.
-	var newestComplete int64
-	for p := range img.Points() {
-		if p.State == meta.PointComplete {
-			newestComplete = p.Number
-		}
+	if r.KeepIntact && !leavesIntactPoint(img, r.Numbers) {
+		return nil, fail(kerr.PolicyViolation, "No complete point would be left, because the others have expired, were deleted or were found damaged meanwhile. Nothing was deleted.")
 	}
+	intact, consistent := img.LastingPoints()
 	for _, number := range r.Numbers {
 		if img.RestoresPoint(number) {
 			return nil, fail(kerr.PolicyViolation, "Point %d is being restored. Wait for that, or run gregor restore --cancel.", number)
 		}
 		p, ok := img.Point(number)
-		stays := r.Unfinished && p.State.Finished() || r.ExpiredAt != 0 && number == newestComplete
+		stays := r.Unfinished && p.State.Finished() || r.ExpiredAt != 0 && (number == intact || number == consistent)
 		if ok && !stays {
 			records = append(records, meta.RemovePointRecord{Number: number})
 		}
@@ -165,7 +177,8 @@ func startRestore(img *meta.Image, s *RestoreStart, env Env) ([]meta.Record, err
 	if last.State == meta.RestoreRunning {
 		return nil, fail(kerr.PolicyViolation, "Another restore is running. Follow it with gregor restore --wait, or end it with --cancel.")
 	}
-	if p, ok := img.Point(s.Restore.Point); s.Restore.Cluster == img.ClusterID() && (!ok || !p.State.Finished()) {
+	ownPoint := s.Restore.Cluster == img.ClusterID() && s.Restore.Store == "" && !s.Restore.WithoutPoint
+	if p, ok := img.Point(s.Restore.Point); ownPoint && (!ok || !p.State.Finished()) {
 		return nil, fail(kerr.PolicyViolation, "Point %d has expired or was deleted.", s.Restore.Point)
 	}
 	if s.Restore.Access && !env.Authorizer && s.HasACLs {
@@ -174,6 +187,7 @@ func startRestore(img *meta.Image, s *RestoreStart, env Env) ([]meta.Record, err
 	restore := s.Restore
 	restore.State = meta.RestoreRunning
 	records := []meta.Record{meta.RestoreRecord{Restore: restore}}
+	records = append(records, recoveredRecords(s.Recovered)...)
 	for _, t := range s.Topics {
 		made, err := restoredTopic(img, t, env)
 		if err != nil {
