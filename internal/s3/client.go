@@ -10,8 +10,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"io"
-	"iter"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -20,6 +18,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
+
+	"gregor/internal/cloudstore/storehttp"
 )
 
 // Options configure a Client.
@@ -64,19 +64,6 @@ func New(o Options) (*Client, error) {
 		return nil, err
 	}
 	return &Client{Core: core, Bucket: o.Bucket, acl: o.CannedACL, encryption: o.Encryption}, nil
-}
-
-// RoleCredentials returns those of the service account, container or instance. It reaches their metadata service by dial.
-func RoleCredentials(dial func(ctx context.Context, network, address string) (net.Conn, error)) *credentials.Credentials {
-	transport := &http.Transport{DialContext: dial, DisableKeepAlives: true}
-	return credentials.New(&credentials.IAM{Client: &http.Client{Transport: transport, Timeout: time.Minute}})
-}
-
-// InheritedCredentials returns those of the environment or of ~/.aws/credentials, if there are any.
-func InheritedCredentials() (*credentials.Credentials, bool) {
-	chain := credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}})
-	found, err := chain.GetWithContext(nil)
-	return chain, err == nil && found.AccessKeyID != ""
 }
 
 // ErrCustomerKey is returned by Encryption.
@@ -126,8 +113,8 @@ func (c *Client) PutWhole(ctx context.Context, key string, content *io.SectionRe
 	return err
 }
 
-// Parts yields the parts of an object. Each is used only until the next is asked for.
-type Parts = iter.Seq2[*io.SectionReader, error]
+// Parts yields the parts of an object.
+type Parts = storehttp.Parts
 
 // PutParts writes an object with a request for each part. S3 evaluates conditions at the completion, whose options are end.
 func (c *Client) PutParts(ctx context.Context, key string, parts Parts, begin, end minio.PutObjectOptions) error {

@@ -3,170 +3,74 @@
 package s3
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"net/url"
-	"os"
+	"net/http/httptrace"
 	"slices"
 	"strings"
-	"sync"
-	"time"
+	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"gregor/internal/base/objstore"
-	"gregor/internal/base/textfile"
+	"gregor/internal/cloudstore/storehttp"
 	"gregor/internal/config"
 )
 
 // store is an objstore.Store below a prefix of a bucket.
 type store struct {
-	client    *Client
-	prefix    string
-	partBytes int
-	buffers   sync.Pool // of *bytes.Buffer
+	client   *Client
+	service  config.StoreService
+	prefix   string
+	splitter storehttp.Splitter
 }
 
-// Open returns the store that a broker's settings name. It sends no request.
+// Open returns the store that settings name, in S3 or in Google Cloud Storage. It sends no request.
 func Open(c config.ObjectStore) (objstore.Store, error) {
-	transport, err := newTransport(c)
+	transport, err := storehttp.NewTransport(c)
 	if err != nil {
 		return nil, err
 	}
-	o := Options{
+	return openWith(c, transport)
+}
+
+func openWith(c config.ObjectStore, transport *http.Transport) (objstore.Store, error) {
+	encryption, err := Encryption(c.Encryption, c.KMSKey, c.CustomerKey.Reveal())
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", c.Setting("s3.sse.customer.key"), err)
+	}
+	credentials, err := brokerCredentials(c, transport)
+	if err != nil {
+		return nil, err
+	}
+
+	client, err := New(Options{
 		Endpoint: c.Endpoint, Region: c.Region, PathStyle: c.PathStyle, Bucket: c.Bucket, CannedACL: c.CannedACL,
-		Retries: 2, Transport: transport,
-	}
-	if o.Encryption, err = Encryption(c.Encryption, c.KMSKey, c.CustomerKey.Reveal()); err != nil {
-		return nil, fmt.Errorf("gregor.tier.s3.sse.customer.key: %w", err)
-	}
-	if o.Credentials, err = brokerCredentials(c); err != nil {
-		return nil, err
-	}
-	client, err := New(o)
+		Retries: 2, Transport: keepDetails{storehttp.WithProgress(transport)}, Credentials: credentials, Encryption: encryption,
+	})
 	if err != nil {
-		return nil, fmt.Errorf("gregor.tier.store.url: %w", err)
+		return nil, fmt.Errorf("%s: %w", c.Setting("store.url"), err)
 	}
-	return &store{client: client, prefix: c.Prefix, partBytes: c.PartBytes}, nil
+	return &store{client: client, service: c.Service, prefix: c.Prefix, splitter: storehttp.Splitter{PartBytes: c.PartBytes}}, nil
 }
 
-// brokerCredentials asks a metadata service only if a setting says so.
-func brokerCredentials(c config.ObjectStore) (*credentials.Credentials, error) {
-	if c.AccessKey != "" {
-		return credentials.NewStaticV4(c.AccessKey, c.SecretKey.Reveal(), c.SessionToken.Reveal()), nil
-	}
-	if c.Role {
-		return RoleCredentials(new(net.Dialer).DialContext), nil
-	}
-	if inherited, ok := InheritedCredentials(); ok {
-		return inherited, nil
-	}
-	return nil, errors.New("no credentials for S3 in gregor.tier.aws.access.key.id, in AWS_ACCESS_KEY_ID or in ~/.aws/credentials; " +
-		"for the role of an instance, a container or a service account, set gregor.tier.aws.role=true")
-}
-
-func newTransport(c config.ObjectStore) (*http.Transport, error) {
-	t := &http.Transport{MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute, DisableCompression: true}
-	if proxy, err := url.Parse(c.Proxy); err == nil && proxy.Host != "" {
-		if c.ProxyUser != "" {
-			proxy.User = url.UserPassword(c.ProxyUser, c.ProxyPassword.Reveal())
-		}
-		t.Proxy = http.ProxyURL(proxy)
-	}
-	if c.Truststore == "" {
-		return t, nil
-	}
-	content, err := os.ReadFile(c.Truststore)
-	if err == nil {
-		content, err = textfile.Decode(content)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("gregor.tier.ssl.truststore.location: %w", err)
-	}
-	t.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS12}
-	if !t.TLSClientConfig.RootCAs.AppendCertsFromPEM(content) {
-		return nil, fmt.Errorf("gregor.tier.ssl.truststore.location: %s has no certificate in PEM format", c.Truststore)
-	}
-	return t, nil
-}
-
-func (s *store) URL(key string) string { return "s3://" + s.client.Bucket + "/" + s.prefix + key }
-
-// causes has the errors of package objstore, by the codes of S3 and MinIO.
-var causes = map[string]error{
-	"NoSuchKey": objstore.ErrNotFound, "NoSuchBucket": objstore.ErrNoBucket, "RequestTimeTooSkewed": objstore.ErrClock,
-	"ExpiredToken": objstore.ErrDenied, "InvalidToken": objstore.ErrDenied,
-	"QuotaExceeded": objstore.ErrFull, "XMinioStorageFull": objstore.ErrFull, "XMinioAdminBucketQuotaExceeded": objstore.ErrFull,
-}
-
-func (s *store) explain(action, key string, err error) error {
-	if err == nil {
-		return nil
-	}
-	response := minio.ToErrorResponse(err)
-	cause := causes[response.Code]
-	switch status := response.StatusCode; {
-	case cause != nil:
-	case status == http.StatusInsufficientStorage:
-		cause = objstore.ErrFull
-	case status == http.StatusForbidden, status == http.StatusUnauthorized:
-		cause = objstore.ErrDenied
-	case status == http.StatusTooManyRequests, status >= http.StatusInternalServerError:
-		cause = objstore.ErrBusy
-	default:
-		return fmt.Errorf("%s %s: %w", action, s.URL(key), err)
-	}
-	return fmt.Errorf("%s %s: %w (%s)", action, s.URL(key), cause, cmp.Or(response.Code, err.Error()))
+func (s *store) URL(key string) string {
+	return string(s.service) + "://" + s.client.Bucket + "/" + s.prefix + key
 }
 
 func (s *store) Put(ctx context.Context, key string, content io.Reader) error {
-	buffer, ok := s.buffers.Get().(*bytes.Buffer)
-	if !ok {
-		buffer = new(bytes.Buffer)
-	}
-	err := s.put(ctx, s.prefix+key, content, buffer)
-	if err == nil { // After an error the transport may still read the buffer.
-		s.buffers.Put(buffer)
-	}
+	options := s.client.PutOptions()
+	err := s.splitter.Upload(content,
+		func(whole *io.SectionReader) error { return s.client.PutWhole(ctx, s.prefix+key, whole, options) },
+		func(parts Parts) error {
+			return s.client.PutParts(ctx, s.prefix+key, parts, options, minio.PutObjectOptions{})
+		},
+	)
 	return s.explain("write", key, err)
-}
-
-func (s *store) put(ctx context.Context, key string, content io.Reader, buffer *bytes.Buffer) error {
-	part, err := s.readPart(content, buffer)
-	if err != nil {
-		return err
-	}
-	if part.Size() < int64(s.partBytes) {
-		return s.client.PutWhole(ctx, key, part, s.client.PutOptions())
-	}
-	parts := func(yield func(*io.SectionReader, error) bool) {
-		for (err != nil || part.Size() > 0) && yield(part, err) {
-			part, err = s.readPart(content, buffer)
-		}
-	}
-	return s.client.PutParts(ctx, key, parts, s.client.PutOptions(), minio.PutObjectOptions{})
-}
-
-// readPart fills buffer with the next part. Small objects, such as manifests, get by with a small buffer.
-func (s *store) readPart(content io.Reader, buffer *bytes.Buffer) (*io.SectionReader, error) {
-	const small = 1 << 20
-	buffer.Reset()
-	n, err := buffer.ReadFrom(io.LimitReader(content, small))
-	if err == nil && n == small {
-		buffer.Grow(s.partBytes - small + bytes.MinRead)
-		_, err = buffer.ReadFrom(io.LimitReader(content, int64(s.partBytes-small)))
-	}
-	return io.NewSectionReader(bytes.NewReader(buffer.Bytes()), 0, int64(buffer.Len())), err
 }
 
 func (s *store) Get(ctx context.Context, key string, offset, n int64) (io.ReadCloser, error) {
@@ -176,30 +80,17 @@ func (s *store) Get(ctx context.Context, key string, offset, n int64) (io.ReadCl
 	} else if offset > 0 {
 		options.Set("Range", fmt.Sprintf("bytes=%d-", offset))
 	}
-	body, _, _, err := s.client.GetObject(ctx, s.client.Bucket, s.prefix+key, options)
+
+	body, info, _, err := s.client.GetObject(ctx, s.client.Bucket, s.prefix+key, options)
 	if minio.ToErrorResponse(err).StatusCode == http.StatusRequestedRangeNotSatisfiable {
 		return http.NoBody, nil
 	}
 	if err != nil {
 		return nil, s.explain("read", key, err)
 	}
-	if n == 0 {
-		return http.NoBody, body.Close()
-	}
-	return responseBody{body}, nil
-}
 
-// responseBody keeps a connection that breaks from looking like an object that is too short.
-type responseBody struct{ io.ReadCloser }
-
-var errBrokenResponse = errors.New("the connection to the store ended within a response")
-
-func (b responseBody) Read(p []byte) (int, error) {
-	n, err := b.ReadCloser.Read(p)
-	if errors.Is(err, io.ErrUnexpectedEOF) {
-		err = errBrokenResponse
-	}
-	return n, err
+	body, err = storehttp.Content(body, info.Size, n)
+	return body, s.explain("read", key, err)
 }
 
 // Copy needs one request, because objects are at most as large as a segment, and S3 copies up to 5 GB.
@@ -222,25 +113,39 @@ func (s *store) List(ctx context.Context, dir, after string, limit int) ([]objst
 	if after != "" {
 		options.StartAfter = prefix + after
 	}
-	// A response has its objects before its directories, so only whole responses are in order.
-	const perResponse = 1000
+
+	// A response has its objects before its directories, so only whole responses are in order. The library hides where they end,
+	// and a store may send fewer entries than a full one has.
+	const fullResponse = 1000
+	var newResponse atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: func() { newResponse.Store(true) }})
+	options.MaxKeys = fullResponse
+
 	var entries []objstore.Object
 	seen := 0
 	for info := range s.client.ListObjectsIter(ctx, s.client.Bucket, options) {
 		if info.Err != nil {
 			return nil, s.explain("list", dir, info.Err)
 		}
+		if newResponse.Swap(false) {
+			if len(entries) >= limit {
+				break
+			}
+			seen = 0
+		}
+
 		if name := strings.TrimPrefix(info.Key, prefix); name > after {
 			entries = append(entries, objstore.Object{Name: name, Size: info.Size})
 		}
 		seen++
-		if seen%perResponse == 0 && len(entries) >= limit {
+		if seen == fullResponse && len(entries) >= limit {
 			break
 		}
 	}
 	if err := ctx.Err(); err != nil {
 		return nil, s.explain("list", dir, err)
 	}
+
 	slices.SortFunc(entries, func(a, b objstore.Object) int { return strings.Compare(a.Name, b.Name) })
 	return entries[:min(limit, len(entries))], nil
 }

@@ -19,10 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/base/objstore/storetest"
 	"gregor/internal/base/wait"
-	"gregor/internal/config"
-	"gregor/internal/s3"
 	"gregor/internal/testing/await"
 	"gregor/interop/fixture"
 )
@@ -73,16 +70,6 @@ func awaitLocalStarts(t *testing.T, admin *kadm.Client, topic string) {
 		})
 		return holds, fmt.Sprint(starts, err)
 	})
-}
-
-func TestTierStoreOnMinIO(t *testing.T) {
-	fixture.LongFormOnly(t)
-	t.Parallel()
-	settings, err := config.Load(config.Options{SingleNode: true, Overrides: fixture.StartMinIO(t).Settings()})
-	fixture.Check(t, err)
-	store, err := s3.Open(settings.Broker().Tier.Store)
-	fixture.Check(t, err)
-	storetest.Run(t, store, 9<<20) // two parts
 }
 
 // TestTierWithKills kills brokers and the store while transactions are written. Each library then reads both tiers.

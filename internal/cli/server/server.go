@@ -22,8 +22,8 @@ import (
 	"gregor/internal/broker/access/setup"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
+	"gregor/internal/cloudstore"
 	"gregor/internal/config"
-	"gregor/internal/s3"
 	"gregor/internal/service"
 	"gregor/internal/service/linksource"
 )
@@ -144,7 +144,7 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	b.Services().SetSchemaChecker(schemas)
 	b.Services().SetLinkSources(linksource.Open)
 	b.Services().SetRelease(e.Version)
-	b.Services().SetS3(s3.Open)
+	b.Services().SetS3(cloudstore.Open)
 	began := time.Now()
 	notice := time.AfterFunc(command.NoticeDelay, func() {
 		slog.New(log).Info("the start is waiting for the recovery of the logs, or for a majority of the controllers")

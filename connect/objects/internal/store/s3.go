@@ -81,7 +81,7 @@ func (s *s3Store) connect(c connect.Config, access connect.Access) error {
 	if c.Has("s3.path.style.access.enabled") {
 		options.PathStyle = new(c.Bool("s3.path.style.access.enabled"))
 	}
-	if options.Credentials, err = s3Credentials(c, access); err != nil {
+	if options.Credentials, err = s3Credentials(c, access, s.transport); err != nil {
 		return err
 	}
 	s.client, err = s3.New(options)
@@ -89,7 +89,7 @@ func (s *s3Store) connect(c connect.Config, access connect.Access) error {
 }
 
 // s3Credentials asks a metadata service only if the configuration says so, and then within the worker's access rules.
-func s3Credentials(c connect.Config, access connect.Access) (*credentials.Credentials, error) {
+func s3Credentials(c connect.Config, access connect.Access, transport *http.Transport) (*credentials.Credentials, error) {
 	if c.Has("aws.access.key.id") {
 		return credentials.NewStaticV4(c.String("aws.access.key.id"), c.String("aws.secret.access.key"), c.String("aws.session.token")), nil
 	}
@@ -97,7 +97,7 @@ func s3Credentials(c connect.Config, access connect.Access) (*credentials.Creden
 		return nil, connect.InvalidSetting("aws.access.key.id", "it is required, because %v", err)
 	}
 	if c.Bool("gregor.aws.role") {
-		return s3.RoleCredentials(access.DialContext), nil
+		return s3.RoleCredentials(transport), nil
 	}
 	chain, found := s3.InheritedCredentials()
 	if !found {

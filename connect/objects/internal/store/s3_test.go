@@ -275,11 +275,11 @@ func TestConnectorWithAnOwnerHasOnlyItsOwnAWSCredentials(t *testing.T) {
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "server-secret")
 	confined := connect.Access{Confined: true}
 	for name, c := range map[string]connect.Config{"the environment": {}, "the role": {"gregor.aws.role": "true"}} {
-		_, err := s3Credentials(c, confined)
+		_, err := s3Credentials(c, confined, nil)
 		wantError(t, name, err, "AWS credentials is not allowed")
 	}
-	_, err := s3Credentials(connect.Config{"aws.access.key.id": "own-id", "aws.secret.access.key": "own-secret"}, confined)
+	_, err := s3Credentials(connect.Config{"aws.access.key.id": "own-id", "aws.secret.access.key": "own-secret"}, confined, nil)
 	must(t, "its own key", err)
-	_, err = s3Credentials(connect.Config{}, connect.Access{})
+	_, err = s3Credentials(connect.Config{}, connect.Access{}, nil)
 	must(t, "the environment, without an owner", err)
 }

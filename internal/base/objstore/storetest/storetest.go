@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/iotest"
 
@@ -22,6 +24,9 @@ func Run(t *testing.T, s objstore.Store, large int) {
 	c.reads(large)
 	c.lists()
 	c.failedContent(large)
+	c.overwrites(large)
+	c.names()
+	c.pages()
 }
 
 type check struct {
@@ -100,5 +105,72 @@ func (c check) failedContent(large int) {
 	}
 	for o, err := range objstore.All(c.Context(), c.store, "f/", "") {
 		c.Errorf("content that failed has left %v, or the listing fails: %v", o, err)
+	}
+}
+
+// overwrites checks what the repair of a damaged object needs. A write that fails leaves the old content.
+func (c check) overwrites(large int) {
+	for _, content := range []string{"first", strings.Repeat("x", large), "", "last"} {
+		c.must(c.store.Put(c.Context(), "o/x", strings.NewReader(content)))
+		broken := io.MultiReader(strings.NewReader(content+"more"), iotest.ErrReader(io.ErrUnexpectedEOF))
+		if err := c.store.Put(c.Context(), "o/x", broken); err == nil {
+			c.Error("content that ends unexpectedly is accepted")
+		}
+
+		if got := c.get("o/x", 0, -1); string(got) != content {
+			c.Errorf("got %.20q (%d), want %.20q (%d)", got, len(got), content, len(content))
+		}
+		listed, err := c.store.List(c.Context(), "o/", "", 9)
+		c.must(err)
+		if want := []objstore.Object{{Name: "x", Size: int64(len(content))}}; !slices.Equal(listed, want) {
+			c.Errorf("the listing is %v, want %v", listed, want)
+		}
+	}
+}
+
+// names checks that characters with a meaning in URLs or XML have none in a key.
+func (c check) names() {
+	const dir, name = "n/a b+c/", "d%2F&e#=ü"
+	c.must(c.store.Put(c.Context(), dir+name, strings.NewReader("12")))
+	c.must(c.store.Copy(c.Context(), dir+name, dir+name+"2"))
+
+	listed, err := c.store.List(c.Context(), dir, name, 9)
+	c.must(err)
+	if want := []objstore.Object{{Name: name + "2", Size: 2}}; !slices.Equal(listed, want) {
+		c.Errorf("the listing is %v, want %v", listed, want)
+	}
+}
+
+// pages writes objects and directories concurrently, and lists them a few at a time.
+func (c check) pages() {
+	var want, got []string
+	var writers sync.WaitGroup
+	for i := range 20 {
+		name := fmt.Sprintf("%02d", i)
+		key := "p/" + name
+		if i%3 == 0 {
+			name += "/"
+			key += "/x"
+		}
+		want = append(want, name)
+		writers.Go(func() {
+			if err := c.store.Put(c.Context(), key, strings.NewReader(key)); err != nil {
+				c.Error(err)
+			}
+		})
+	}
+	writers.Wait()
+
+	after := ""
+	for range 6 {
+		page, err := c.store.List(c.Context(), "p/", after, 4)
+		c.must(err)
+		for _, o := range page {
+			got = append(got, o.Name)
+			after = o.Name
+		}
+	}
+	if !slices.Equal(got, want) {
+		c.Errorf("the pages have %v, want %v", got, want)
 	}
 }
