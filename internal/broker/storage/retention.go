@@ -67,7 +67,8 @@ func (l *Log) mayExpire(now time.Time) bool {
 		return false
 	}
 	old := cfg.Retention >= 0 && now.UnixMilli()-s.MaxTimestamp > cfg.Retention.Milliseconds()
-	return old || cfg.RetentionBytes >= 0 && k.size()-s.Size >= cfg.RetentionBytes
+	agesByFile := cfg.Tiered && cfg.Retention >= 0 && s.MaxTimestamp > now.UnixMilli()
+	return old || agesByFile || cfg.RetentionBytes >= 0 && k.size()-s.Size >= cfg.RetentionBytes
 }
 
 func (l *Log) catalogued() *cataloguedLog {
@@ -224,7 +225,7 @@ func (l *Log) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now time.Ti
 		if next > limit || size == 0 && i == len(segs)-1 {
 			break
 		}
-		tooOld := cfg.Delete && cfg.Retention >= 0 && l.olderThan(s, cfg.Retention, now)
+		tooOld := cfg.Delete && l.pastRetention(cfg, s, now)
 		tooMuch := cfg.Delete && cfg.RetentionBytes >= 0 && total-size >= cfg.RetentionBytes
 		if !tooOld && !tooMuch && (next > start || i == len(segs)-1) {
 			break

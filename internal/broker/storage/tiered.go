@@ -2,7 +2,11 @@
 
 package storage
 
-import "time"
+import (
+	"time"
+
+	"gregor/internal/broker/storage/segment"
+)
 
 // A tiered log (LogConfig.Tiered) has only the newest part of its partition. Its Start is the local start: what lies below
 // is in a store that this package does not know. Its retention is the local one, and deletes only what is uploaded.
@@ -22,10 +26,30 @@ func (l *Log) rollForUploadLocked(cfg *LogConfig, now time.Time) error {
 		return nil
 	}
 	size, _ := l.active.Tail()
-	if size > 0 && (cfg.RetentionBytes == 0 || cfg.Retention >= 0 && l.olderThan(l.active, cfg.Retention, now)) {
+	if size > 0 && (cfg.RetentionBytes == 0 || l.pastRetention(cfg, l.active, now)) {
 		return l.rollLocked(l.end.Load())
 	}
 	return nil
+}
+
+// pastRetention tells whether a segment is older than the log's retention. In a tiered log, one with a timestamp in the future
+// is as old as its file, as in Kafka (KAFKA-20609). Its records stay in the store, whose retention goes by their timestamps.
+func (l *Log) pastRetention(cfg *LogConfig, s *segment.Segment, now time.Time) bool {
+	if cfg.Retention < 0 {
+		return false
+	}
+	if cfg.Tiered && l.newestTimestamp(s) > now.UnixMilli() {
+		return now.Sub(s.Modified()) > cfg.Retention
+	}
+	return l.olderThan(s, cfg.Retention, now)
+}
+
+func (l *Log) newestTimestamp(s *segment.Segment) int64 {
+	newest := s.MaxTime().Timestamp
+	for _, m := range l.times.misstated(l.liveRange(s)) {
+		newest = max(newest, m.MaxTimestamp)
+	}
+	return newest
 }
 
 // IsOlder tells whether all segments with offsets in [from, upTo) are older than age, after their timestamps were verified.
