@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/cli/command"
@@ -36,6 +35,10 @@ const tierTimeout = 10 * time.Minute
 type tierSession struct {
 	*command.Connection
 	client *kgo.Client
+	// quick has the usual time-outs, and connections on which no long request is waiting.
+	quick *kgo.Client
+	// patience is for how long a request that fails for a passing reason is repeated.
+	patience time.Duration
 }
 
 func withTier(c *command.Connection, run func(context.Context, tierSession, []string) error) func(*cobra.Command, []string) error {
@@ -45,7 +48,15 @@ func withTier(c *command.Connection, run func(context.Context, tierSession, []st
 			return err
 		}
 		defer cl.Close()
-		return c.ExplainError(run(cmd.Context(), tierSession{c, cl}, args))
+
+		quick, err := kgo.NewClient(append(cl.Opts(), kgo.RequestTimeoutOverhead(command.RequestTimeout))...)
+		if err != nil {
+			return err
+		}
+		defer quick.Close()
+
+		s := tierSession{Connection: c, client: cl, quick: quick, patience: defaultTierWait}
+		return c.ExplainError(run(cmd.Context(), s, args))
 	}
 }
 
@@ -64,6 +75,9 @@ type tierReport struct {
 	// Leaderless counts the partitions of which nothing is known, not even whether they are tiered.
 	Leaderless int      `json:"leaderless"`
 	Deleting   []string `json:"deleting"`
+
+	// unreported counts those of Leaderless for which the metadata names a leader.
+	unreported int
 }
 
 type tierBroker struct {
@@ -74,55 +88,14 @@ type tierBroker struct {
 type tierPartition struct {
 	activity.TierPartition
 	Leader int32 `json:"leader"`
-}
 
-// report asks all brokers about one topic, or about all if topic is empty.
-func (s tierSession) report(ctx context.Context, topic string) (*tierReport, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.Deadline())
-	defer cancel()
-	defer s.Env.NoticeIfSlow("waiting for the cluster at %s", s.Brokers)()
-	var topics []string
-	if topic != "" {
-		topics = []string{topic}
-	}
-	m, err := kadm.NewClient(s.client).Metadata(ctx, topics...)
-	if err != nil {
-		return nil, err
-	}
-	if err := m.Topics[topic].Err; err != nil {
-		return nil, err
-	}
-	r := &tierReport{Partitions: []tierPartition{}, Deleting: []string{}}
-	m.Topics.EachPartition(func(p kadm.PartitionDetail) {
-		if p.Leader < 0 {
-			r.Leaderless++
-		}
-	})
-	hasStore := false
-	for _, id := range m.Brokers.NodeIDs() {
-		resp, err := s.ask(ctx, id, activity.TierRequest{Operation: activity.TierStatus, Topic: topic})
-		if err != nil {
-			return nil, fmt.Errorf("broker %d: %w", id, err)
-		}
-		hasStore = hasStore || resp.Tier != nil
-		r.add(id, resp)
-	}
-	if !hasStore {
-		return nil, errors.New("the brokers have no store. Tiered storage needs remote.log.storage.system.enable=true and gregor.tier.url")
-	}
-	slices.SortFunc(r.Partitions, func(a, b tierPartition) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
-	if topic != "" && len(r.Partitions)+r.Leaderless == 0 {
-		return nil, fmt.Errorf("topic %s is not tiered. Turn that on with: gregor config set %[1]s remote.storage.enable=true", topic)
-	}
-	return r, nil
+	replicas []int32
 }
 
 func (r *tierReport) add(broker int32, resp activity.TierResponse) {
 	r.Brokers = append(r.Brokers, tierBroker{broker, *cmp.Or(resp.Tier, &activity.Tier{Error: "it has no store. Set gregor.tier.url"})})
 	for _, p := range resp.Partitions {
-		r.Partitions = append(r.Partitions, tierPartition{p, broker})
+		r.Partitions = append(r.Partitions, tierPartition{TierPartition: p, Leader: broker})
 	}
 	r.Deleting = slices.Compact(slices.Sorted(slices.Values(append(r.Deleting, resp.Deleting...))))
 	if r.Deleting == nil {
@@ -189,7 +162,7 @@ func tierStatus(c *command.Connection) *cobra.Command {
 			if !c.JSON {
 				r.printStore(c.Env.Err)
 			}
-			return s.failWith(r.problems())
+			return s.failWith(append(r.problems(), s.gaps(ctx, r)...))
 		}),
 	}
 }

@@ -4,10 +4,13 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/cli/command"
 	"gregor/internal/diagnose"
@@ -26,12 +29,18 @@ type tierVerified struct {
 
 func tierVerify(c *command.Connection) *cobra.Command {
 	var read bool
+	var patience time.Duration
 	cmd := &cobra.Command{
 		Use: "verify [TOPIC]", Short: "check that the store has all objects",
 		Long: "Have the leaders check that the objects of one topic, or of all, are in the store and have their size.\n" +
-			"The exit status is 1 if one is missing or damaged.",
+			"The exit status is 1 if one is missing or damaged, or cannot be read. The check continues after a change of leader.",
 		Example: "  gregor tier verify\n  gregor tier verify clicks --read", Args: cobra.MaximumNArgs(1), ValidArgsFunction: c.CompleteTopics,
 		RunE: withTier(c, func(ctx context.Context, s tierSession, args []string) error {
+			if patience < 0 {
+				return command.Usagef("--wait cannot be negative")
+			}
+			s.patience = patience
+
 			all, err := s.verify(ctx, firstOrEmpty(args), read)
 			if err != nil {
 				return err
@@ -48,6 +57,7 @@ func tierVerify(c *command.Connection) *cobra.Command {
 		}),
 	}
 	cmd.Flags().BoolVar(&read, "read", false, "read every batch and check its checksum")
+	cmd.Flags().DurationVar(&patience, "wait", defaultTierWait, "how long to wait for a leader or a store that goes away during the check")
 	return cmd
 }
 
@@ -59,37 +69,77 @@ func (s tierSession) verify(ctx context.Context, topic string, read bool) (*tier
 	if err != nil {
 		return nil, err
 	}
-	var total int64
-	for _, p := range r.Partitions {
-		total += p.Objects
+	if !slices.ContainsFunc(r.Brokers, func(b tierBroker) bool { return b.Error == "" }) {
+		s.patience = 0 // No work is lost yet, and a monitor wants its answer.
 	}
-	all := &tierVerified{Partitions: len(r.Partitions), Problems: []string{}, Strays: []string{}}
+
+	all := &tierVerified{Problems: []string{}, Strays: []string{}}
 	if r.Leaderless > 0 {
 		all.Problems = append(all.Problems, r.leaderless())
 	}
-	printed := time.Now()
-	for _, p := range r.Partitions {
-		req := activity.TierRequest{Operation: activity.TierVerify, Topic: p.Topic, Partition: p.Partition, Read: read}
-		for more := true; more; {
-			resp, err := s.ask(ctx, p.Leader, req)
-			if err != nil {
-				return nil, fmt.Errorf("%s-%d cannot be checked: %w", p.Topic, p.Partition, err)
-			}
-			all.add(p, resp.Verified)
-			req.From, more = resp.Verified.Next, resp.Verified.More
-			if time.Since(printed) >= verifyProgress {
-				printed = time.Now()
-				total = max(total, all.Objects)
-				fmt.Fprintf(s.Env.Err, "checked %s of %s\n", diagnose.Number(all.Objects), diagnose.Count(total, "object"))
-			}
+
+	asker, progress := s.asker(), s.verifyProgress(r, all)
+	for i, p := range r.Partitions {
+		err := all.check(ctx, asker, s.leaderOf(p), p, read, progress)
+		switch {
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case errors.Is(err, kerr.UnknownTopicOrPartition):
+			fmt.Fprintf(s.Env.Err, "%s-%d was deleted during the check\n", p.Topic, p.Partition)
+		case errors.Is(err, errTierNoLeader):
+			all.Problems = append(all.Problems, fmt.Sprintf("%s-%d cannot be checked: %v", p.Topic, p.Partition, err))
+		case err != nil:
+			// The others would most likely fail alike, and what was found so far must not be lost.
+			all.Problems = append(all.Problems, fmt.Sprintf("%s-%d cannot be checked: %v. The check ends with %s left",
+				p.Topic, p.Partition, err, command.Counted(len(r.Partitions)-i, "partition", "partitions")))
+			return all, nil
 		}
 	}
 	if topic != "" {
 		return all, nil
 	}
-	resp, err := s.ask(ctx, r.Brokers[0].ID, activity.TierRequest{Operation: activity.TierStrays})
+
+	resp, err := asker.ask(ctx, r.Brokers[0].ID, s.anyBroker, activity.TierRequest{Operation: activity.TierStrays})
+	if err != nil {
+		all.Problems = append(all.Problems, fmt.Sprintf("the store cannot be searched for unknown topics: %v", err))
+	}
 	all.Strays = append(all.Strays, resp.Strays...)
-	return all, err
+	return all, nil
+}
+
+// verifyProgress returns a function that prints now and then how far a check has come.
+func (s tierSession) verifyProgress(r *tierReport, all *tierVerified) func() {
+	var total int64
+	for _, p := range r.Partitions {
+		total += p.Objects
+	}
+
+	printed := time.Now()
+	return func() {
+		if time.Since(printed) >= verifyProgress {
+			printed = time.Now()
+			fmt.Fprintf(s.Env.Err, "checked %s of %s\n", diagnose.Number(all.Objects), diagnose.Count(max(total, all.Objects), "object"))
+		}
+	}
+}
+
+// check adds the objects of a partition. A new leader continues at the offset at which the former one has stopped.
+func (v *tierVerified) check(ctx context.Context, asker *tierAsker, leader tierTarget, p tierPartition, read bool, progress func()) error {
+	req := activity.TierRequest{Operation: activity.TierVerify, Topic: p.Topic, Partition: p.Partition, Read: read}
+	for more := true; more; {
+		resp, err := asker.ask(ctx, p.Leader, leader, req)
+		if err != nil {
+			return err
+		}
+
+		v.add(p, resp.Verified)
+		p.Leader = asker.answeredBy
+		req.From, more = resp.Verified.Next, resp.Verified.More
+		progress()
+	}
+
+	v.Partitions++
+	return nil
 }
 
 func (v *tierVerified) add(p tierPartition, part activity.TierVerified) {
@@ -153,9 +203,15 @@ func (s tierSession) adopt(ctx context.Context, r *tierReport, dryRun bool) erro
 	adopted := []tierAdoption{}
 	var rows [][]any
 	var problems []string
+	asker := s.asker()
+	uncertain := false
 	for _, p := range r.Partitions {
 		req := activity.TierRequest{Operation: activity.TierAdopt, Topic: p.Topic, Partition: p.Partition, DryRun: dryRun}
-		resp, err := s.ask(ctx, p.Leader, req)
+		resp, err := asker.ask(ctx, p.Leader, s.leaderOf(p), req)
+		if err == nil && resp.Adopted == nil && asker.repeated && !dryRun {
+			uncertain = true
+			fmt.Fprintf(s.Env.Err, "%s-%d matches the store now. An attempt whose answer was lost may have adopted a manifest.\n", p.Topic, p.Partition)
+		}
 		if err != nil {
 			problems = append(problems, fmt.Sprintf("%s-%d: %v", p.Topic, p.Partition, err))
 		}
@@ -175,7 +231,7 @@ func (s tierSession) adopt(ctx context.Context, r *tierReport, dryRun bool) erro
 		return err
 	}
 	switch {
-	case s.JSON:
+	case s.JSON, uncertain:
 	case len(adopted)+len(problems) == 0:
 		fmt.Fprintln(s.Env.Err, "The metadata matches the store, so there is nothing to adopt.")
 	case dryRun:

@@ -68,6 +68,7 @@ var examples = []struct {
 	{DiskNearlyFull, Warning, "20 GB of 500 GB", func(_ *Facts, b *Broker) { b.Disks[0].Free = 20e9 }},
 	{DiskCordoned, Warning, "no new replicas", func(_ *Facts, b *Broker) { b.Disks[0].Cordoned = true }},
 	{RecordsDamaged, Problem, "orders-0", func(_ *Facts, b *Broker) { b.Damage = []activity.Damage{{Topic: "orders", Damaged: 1}} }},
+	{StoreUnavailable, Problem, "orders-0: it is archived", withTierProblem(activity.TierUnreadable, "it is archived")},
 	{RecordsDamaged, Problem, "orders-0: s3://b/x is damaged", withTierProblem(activity.TierDamaged, "s3://b/x is damaged")},
 	{StoreMismatch, Problem, "gregor tier adopt orders --dry-run", withTierProblem(activity.TierMismatch, "it has manifest 1")},
 	{UploadBehind, Warning, "Also affected: orders-1", withTierProblem(activity.TierBehind, "the store is full")},

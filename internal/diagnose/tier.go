@@ -20,6 +20,10 @@ func tierCauses(brokers []Broker) (causes []Cause) {
 	brokers = keep(brokers, func(b Broker) bool { return b.Tier != nil })
 	if failing := keep(brokers, func(b Broker) bool { return b.Tier.Error != "" }); len(failing) > 0 {
 		causes = append(causes, storeUnavailable(failing))
+	} else if c, ok := partitionCause(brokers, activity.TierUnreadable); ok {
+		c.Kind, c.Severity = StoreUnavailable, Problem
+		c.Title, c.Command = "The store does not return some objects", Command("tier verify")
+		causes = append(causes, c)
 	}
 	if slow := keep(brokers, func(b Broker) bool { return b.Tier.Error == "" && b.Tier.Delay > 0 }); len(slow) > 0 {
 		causes = append(causes, storeSlow(slow))

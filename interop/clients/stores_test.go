@@ -74,7 +74,7 @@ func TestTierAndBackupOnAzurite(t *testing.T) {
 
 	moveDataTo(blob.AccessTierHot)
 	expect("", "consume t -n 3", records)
-	expect("", "backup now", "complete")
+	expect("", "backup now", "took point")
 	expect("", "restore --topic t --as copy", "copy")
 	expect("", "consume copy -n 3", records)
 }

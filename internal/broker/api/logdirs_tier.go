@@ -45,7 +45,7 @@ func (l *LogDirs) addTier(ctx context.Context, c *Call, asked, answer *kmsg.Tags
 	}
 	if err != nil {
 		_, message := apierror.Answer(err)
-		resp = activity.TierResponse{Error: *cmp.Or(message, new(err.Error()))}
+		resp = activity.TierResponse{Error: *cmp.Or(message, new(err.Error())), Temporary: resp.Temporary}
 	}
 	content, err = json.Marshal(resp)
 	answer.Set(activity.TierTag, content)

@@ -56,7 +56,7 @@ func (p *Partition) fetchState(epoch int32) (fetchState, error) {
 	p.toldFlushed = p.follower.Flushed()
 	return fetchState{
 		end:            log.End(),
-		lastEpoch:      log.LatestEpoch(),
+		lastEpoch:      p.lastFetchedEpochLocked(log, epoch),
 		start:          p.startOf(log),
 		flushed:        p.toldFlushed,
 		lastTruncation: p.lastTruncation,

@@ -88,6 +88,7 @@ type Partition struct {
 	// state that came meanwhile, to be applied then.
 	fetcher        *fetcher
 	lastTruncation int64
+	committedEnd   *EpochEnd // see continueAtCommitted
 	toldFlushed    int64
 	noticeQueued   bool
 	truncating     chan struct{} // made with roleMu read-held, closed with it write-held

@@ -46,9 +46,13 @@ var errPointerBehind = errors.New("replica: the pointer does not show that the r
 
 // restartAbove empties the log, and continues where the leader says.
 func (p *Partition) restartAbove(epoch int32, r *Restart) error {
-	if pointer := p.Tiered(); pointer == nil || pointer.End < r.Offset {
+	switch pointer := p.Tiered(); {
+	case pointer != nil && pointer.Start == pointer.End && pointer.End < r.Offset:
+		return p.continueAtCommitted(epoch, r.Offset)
+	case pointer == nil || pointer.End < r.Offset:
 		return errPointerBehind
 	}
+
 	if err := p.keepTruncated(epoch, r.Offset); err != nil {
 		return err
 	}
@@ -56,4 +60,33 @@ func (p *Partition) restartAbove(epoch int32, r *Restart) error {
 		f.Restarted(r.Offset)
 		return func() error { return log.RestartAt(r.Offset, r.Producers) }, nil
 	})
+}
+
+// continueAtCommitted keeps a log whose records below the leader's local start are not uploaded, so that it may be their only
+// copy. The leader is too short to compare them, which is not needed if they are committed. Those above are from an earlier
+// epoch than any of the leader's, and are truncated.
+func (p *Partition) continueAtCommitted(epoch int32, leaderStart int64) error {
+	log := p.log.Load()
+	if log == nil || p.hw.Load() < leaderStart {
+		return errPointerBehind
+	}
+	if log.End() > leaderStart {
+		if err := p.diverged(epoch, EpochEnd{Epoch: log.LatestEpoch(), End: leaderStart}); err != nil {
+			return err
+		}
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.committedEnd = &EpochEnd{Epoch: epoch, End: leaderStart}
+	return nil
+}
+
+// lastFetchedEpochLocked returns the epoch by which the leader of an epoch is to compare the logs. After continueAtCommitted
+// there is none, until the log has one of that leader's records.
+func (p *Partition) lastFetchedEpochLocked(log *storage.Log, epoch int32) int32 {
+	if p.committedEnd != nil && *p.committedEnd == (EpochEnd{Epoch: epoch, End: log.End()}) {
+		return NoEpoch
+	}
+	return log.LatestEpoch()
 }

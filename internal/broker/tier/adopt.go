@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -18,6 +17,8 @@ import (
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/protocol/batch"
 )
+
+var errNothingToAdopt = errors.New("the store has no later manifest to adopt")
 
 // adopt makes the newest manifest in the store the current one, if the metadata is older than the store. It returns nil if it is not.
 func (s *Service) adopt(ctx context.Context, l *ledPartition, dryRun bool) (*activity.TierAdopted, error) {
@@ -39,8 +40,7 @@ func (s *Service) adopt(ctx context.Context, l *ledPartition, dryRun bool) (*act
 		return nil, err
 	}
 	if m == nil {
-		return nil, fmt.Errorf("the store has no later manifest to adopt; to go on without the missing records, delete those below offset %d",
-			v.local.Start)
+		return nil, adviseOnGap(l, v, errNothingToAdopt)
 	}
 	next := plan.Adopted(v.pointer, m)
 	replaces := next.Differs(v.local.Start, v.local.End, v.local.EpochAt)

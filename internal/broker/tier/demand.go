@@ -142,6 +142,9 @@ type damage struct {
 	offset   int64           // that could not be read
 }
 
+// deletionCaveat follows the advice to get past a damaged object, which costs more than that object.
+const deletionCaveat = "That also deletes the records below that are sound, in the store or on a broker, so copy these first"
+
 // noteDamage remembers or forgets that the object with an offset is damaged. m is nil if the manifest could not be read.
 func (r *reader) noteDamage(u replica.Uploaded, offset int64, m *plan.Manifest, err error) {
 	key, found := damageKey{PartitionID: u.PartitionID}, damage{since: r.s.cfg.Now(), offset: offset}
@@ -162,7 +165,7 @@ func (r *reader) noteDamage(u replica.Uploaded, offset int64, m *plan.Manifest, 
 		delete(r.damage, key)
 	}
 	if IsDamage(err) && !isKnown {
-		found.message = fmt.Sprintf("%v. Put the object back from a copy of the store, or %s", err, advice)
+		found.message = fmt.Sprintf("%v. Put the object back from a copy of the store, or %s. %s", err, advice, deletionCaveat)
 		r.damage[key] = found
 		r.s.cfg.Log.Error("an object in the store is missing or damaged", "error", found.message)
 	}

@@ -74,7 +74,7 @@ func (r *reader) manifest(ctx context.Context, u replica.Uploaded) (*plan.Manife
 		return nil, errNotCached
 	}
 	x, _ := r.manifestLoads.start(r.s, u.Pointer.Manifest, func() (m *plan.Manifest, err error) {
-		err = r.request(u.PartitionID, func() error {
+		err = r.request(storedObject{PartitionID: u.PartitionID, name: u.Pointer.Manifest}, func() error {
 			m, err = LoadManifest(r.s.ctx, r.s.store, r.s.dir(u.PartitionID), u.Pointer.Manifest)
 			return err
 		})
@@ -87,18 +87,19 @@ func (r *reader) manifest(ctx context.Context, u replica.Uploaded) (*plan.Manife
 }
 
 // request counts and limits one download.
-func (r *reader) request(id meta.PartitionID, download func() error) error {
-	counts := r.s.counts.ofID(r.s.cfg.Image(), id.Topic)
+func (r *reader) request(o storedObject, download func() error) error {
+	counts := r.s.counts.ofID(r.s.cfg.Image(), o.Topic)
 	counts.FetchRequests.Add(1)
 	err := r.s.reads.do(r.s.ctx, download)
-	if err == nil || errors.Is(err, errCacheFile) {
+	if errors.Is(err, errCacheFile) {
 		return err
 	}
-	counts.FetchErrors.Add(1)
-	if IsDamage(err) || errors.Is(err, plan.ErrNewerFormat) {
-		return err
+
+	r.s.noteRead(o, err)
+	if err != nil {
+		counts.FetchErrors.Add(1)
 	}
-	return withAdvice(err)
+	return explainRead(err)
 }
 
 func (l lookup) footer(e plan.Entry) (*plan.Footer, error) {
@@ -109,7 +110,7 @@ func (l lookup) footer(e plan.Entry) (*plan.Footer, error) {
 		return nil, errNotCached
 	}
 	x, _ := l.footerLoads.start(l.s, e.Name, func() (f *plan.Footer, err error) {
-		err = l.request(l.PartitionID, func() error {
+		err = l.request(dataObject(l.PartitionID, e), func() error {
 			f, err = loadFooter(l.s.ctx, l.s.store, l.s.dir(l.PartitionID), e)
 			return err
 		})
@@ -169,7 +170,7 @@ func (l lookup) download(e plan.Entry, index int) (x *chunk, err error) {
 		return nil, err
 	}
 	key := l.s.dir(l.PartitionID).Data(e.Name)
-	err = l.request(l.PartitionID, func() error {
+	err = l.request(dataObject(l.PartitionID, e), func() error {
 		body, err := l.s.store.Get(l.ctx, key, position, wanted)
 		if err != nil {
 			return err

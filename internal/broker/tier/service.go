@@ -66,6 +66,8 @@ type Service struct {
 	uploads, deletions, reads, readsAhead *gate
 	uploadRate, downloadRate              *pace
 
+	unreadable unreadable
+
 	health    health
 	commits   commitQueue
 	reader    *reader
@@ -108,6 +110,7 @@ func New(cfg Config) *Service {
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.reader = newReader(s)
+	s.unreadable.failed = map[meta.PartitionID][]failedRead{}
 	return s
 }
 

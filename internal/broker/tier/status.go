@@ -37,6 +37,8 @@ func (s *Service) Report(visible func(topic string) bool) *activity.Tier {
 		_, message := apierror.Answer(err)
 		t.Error, t.Since = *cmp.Or(message, new(err.Error())), since
 		t.WrongStore = errors.Is(err, errWrongStore)
+	} else {
+		t.Problems = append(t.Problems, s.unreadable.problems(img)...)
 	}
 	for _, l := range s.allLed() {
 		if l.leads() {
@@ -85,7 +87,15 @@ func (r *partitionReport) problems(l *ledPartition, storeWorks bool, now time.Ti
 }
 
 // Serve answers a request of gregor tier. The caller has checked the client's rights, of which visible tells those on topics.
-func (s *Service) Serve(
+func (s *Service) Serve(ctx context.Context, req activity.TierRequest, visible func(topic string) bool) (activity.TierResponse, error) {
+	resp, err := s.serve(ctx, req, visible)
+	resp.Temporary = isTemporary(err)
+	return resp, err
+}
+
+var errUnknownOperation = errors.New("this broker does not know the operation")
+
+func (s *Service) serve(
 	ctx context.Context, req activity.TierRequest, visible func(topic string) bool,
 ) (resp activity.TierResponse, err error) {
 	img := s.cfg.Image()
@@ -99,7 +109,7 @@ func (s *Service) Serve(
 		return resp, s.adoptStore(ctx, req.DryRun)
 	case activity.TierVerify, activity.TierAdopt:
 	default:
-		return resp, fmt.Errorf("this broker does not know the operation %.40q", req.Operation)
+		return resp, fmt.Errorf("%w %.40q", errUnknownOperation, req.Operation)
 	}
 	if !visible(req.Topic) {
 		return resp, kerr.TopicAuthorizationFailed
@@ -132,17 +142,27 @@ func (s *Service) status(img *meta.Image, topic string, visible func(string) boo
 	}
 	for _, p := range s.cfg.Table().All() {
 		remote, log := p.Remote(), p.Log()
-		if _, leads := p.LeaderEpoch(); !leads || log == nil || !remote.Tiered && !remote.Backup || !wanted(p.Topic()) {
+		if !remote.Tiered && !remote.Backup || !wanted(p.Topic()) {
 			continue
 		}
+		resp.Topics = append(resp.Topics, p.Topic())
+		if _, leads := p.LeaderEpoch(); !leads || log == nil {
+			continue
+		}
+
+		// The local start comes before the pointer, so that a local deletion in between does not look like a gap.
+		localStart := log.Start()
 		pointer, _ := img.Pointer(p.ID(), p.Index())
+		pointer = *cmp.Or(p.Tiered(), &pointer)
 		start := p.LogStart()
 		resp.Partitions = append(resp.Partitions, activity.TierPartition{
 			Topic: p.Topic(), Partition: p.Index(), Tiered: remote.Tiered,
-			Start: start, LocalStart: max(log.Start(), start), UploadedEnd: max(pointer.End, start), End: p.HighWatermark(),
+			Start: start, LocalStart: max(localStart, start), UploadedEnd: max(pointer.End, start), End: p.HighWatermark(),
 			LocalBytes: log.Size(), RemoteBytes: pointer.Bytes, Objects: pointer.Objects, LagBytes: lag[p],
 		})
 	}
+	resp.Topics = slices.Compact(slices.Sorted(slices.Values(resp.Topics)))
+
 	for t := range img.DeletedTopics() {
 		if wanted(t.Name) {
 			resp.Deleting = append(resp.Deleting, t.Name)

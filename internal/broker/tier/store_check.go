@@ -121,18 +121,8 @@ func withAdvice(err error) error {
 	case errors.Is(err, errWrongStore):
 		advice = "Check gregor.tier.url; a directory must be mounted, and shared by all brokers. " +
 			"If the cluster has no objects yet and this store is the right one, run: gregor tier adopt --store"
-	case errors.Is(err, objstore.ErrNoBucket):
-		advice = "Create the bucket, or correct gregor.tier.url"
-	case errors.Is(err, objstore.ErrDenied):
-		advice = "Check the access key and its rights to read, write, list and delete, or the permissions of the directory"
-	case errors.Is(err, objstore.ErrClock):
-		advice = "Synchronise the clocks of the broker and of the store"
-	case errors.Is(err, objstore.ErrFull):
-		advice = "Free space in the store, or raise its quota"
-	case errors.Is(err, objstore.ErrBusy):
-		advice = "The request is repeated; if this lasts, check the store's load and the network"
 	default:
-		advice = "Check that the store runs, and that the broker reaches it"
+		advice = adviceFor(err)
 	}
 	return fmt.Errorf("%w. %s", err, advice)
 }

@@ -32,6 +32,7 @@ func (s *Service) runStore() {
 		}
 		s.startWorkers()
 		s.startEmptying()
+		s.startRechecks()
 	}
 }
 
@@ -150,7 +151,7 @@ func (s *Service) settledView(ctx context.Context, l *ledPartition) (v *view, er
 			return errPointerChanged
 		}
 		if err := plan.CheckGap(v.pointer, v.local.Start); err != nil {
-			return adviseOnMismatch(l, err, v.local.Start)
+			return adviseOnGap(l, v, adviseOnMismatch(l, err))
 		}
 		if v.manifest == nil {
 			return s.loadOwnManifest(ctx, l, v)
@@ -176,11 +177,11 @@ func (s *Service) loadOwnManifest(ctx context.Context, l *ledPartition, v *view)
 			return listErr
 		}
 		if len(later) > 0 {
-			return adviseOnMismatch(l, fmt.Errorf("%w: %s, and the store has a later one", plan.ErrMismatch, err.Error()), 0)
+			return adviseOnMismatch(l, fmt.Errorf("%w: %s, and the store has a later one", plan.ErrMismatch, err.Error()))
 		}
 		if v.pointer.Mode == meta.ModeTiered && v.pointer.Start < v.pointer.End {
-			return fmt.Errorf("%w. Put it back from a copy of the store, or give up the uploaded records by deleting those below offset %d",
-				err, v.pointer.End)
+			return fmt.Errorf("%w. Put it back from a copy of the store, or give up the uploaded records by deleting those below offset %d. %s",
+				err, v.pointer.End, deletionCaveat)
 		}
 		if v.pointer.Start < v.pointer.End { // The copy begins anew.
 			return cmp.Or(s.commitPointer(ctx, l, v, plan.Emptied(v.pointer, v.local.Start)), errPointerChanged)
@@ -195,12 +196,17 @@ func (s *Service) loadOwnManifest(ctx context.Context, l *ledPartition, v *view)
 	return nil
 }
 
-func adviseOnMismatch(l *ledPartition, err error, localStart int64) error {
-	err = fmt.Errorf("%w. See what the store has with: gregor tier adopt %s --dry-run", err, l.partition.Topic())
-	if localStart > 0 {
-		return fmt.Errorf("%w. If it lacks them too, delete the records below offset %d", err, localStart)
+func adviseOnMismatch(l *ledPartition, err error) error {
+	return fmt.Errorf("%w. See what the store has with: gregor tier adopt %s --dry-run", err, l.partition.Topic())
+}
+
+// adviseOnGap advises a deletion only if there is no other replica, whose log might start earlier than the leader's.
+func adviseOnGap(l *ledPartition, v *view, err error) error {
+	t := v.image.TopicByID(l.id.Topic)
+	if t != nil && t.Partition(l.id.Index) != nil && len(t.Partition(l.id.Index).Replicas) == 1 {
+		return fmt.Errorf("%w. If the store lacks the records too, delete those below offset %d", err, v.local.Start)
 	}
-	return err
+	return fmt.Errorf("%w. Another replica may still have the records; find it with: gregor tier status %s", err, l.partition.Topic())
 }
 
 // comparisonLife is for how long a comparison of the metadata with the store counts.
@@ -232,7 +238,7 @@ func (s *Service) compare(ctx context.Context, l *ledPartition, v *view) error {
 		if err := s.cfg.Controller.CatchUp(ctx); err != nil { // A deposed leader sees the manifests of its successor.
 			return err
 		}
-		return adviseOnMismatch(l, mismatch, 0)
+		return adviseOnMismatch(l, mismatch)
 	}
 	l.compared = time.Now()
 	return nil

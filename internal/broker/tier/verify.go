@@ -3,7 +3,6 @@
 package tier
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -39,8 +38,10 @@ func (s *Service) verifySome(ctx context.Context, l *ledPartition, req activity.
 	}
 	u := replica.Uploaded{PartitionID: l.id, Pointer: v.pointer}
 	m, err := LoadManifest(ctx, s.store, l.dir, v.pointer.Manifest) // A cache would hide damage.
+	s.noteVerified(storedObject{PartitionID: l.id, name: v.pointer.Manifest}, err)
 	if err != nil {
-		return result, s.noteFault(ctx, u, nil, v.pointer.Start, err, &result)
+		err = s.noteFault(ctx, u, nil, v.pointer.Start, err, &result)
+		return result, err
 	}
 	if req.From == 0 {
 		later, err := s.laterManifests(ctx, l, v.pointer)
@@ -50,8 +51,10 @@ func (s *Service) verifySome(ctx context.Context, l *ledPartition, req activity.
 		if now, _ := s.cfg.Image().Pointer(l.id.Topic, l.id.Index); now.Manifest != v.pointer.Manifest {
 			return result, errPointerChanged
 		}
-		if err := cmp.Or(plan.CheckGap(v.pointer, v.local.Start), plan.CheckLater(v.pointer, later)); err != nil {
-			result.Faults = append(result.Faults, adviseOnMismatch(l, err, 0).Error())
+		if err := plan.CheckGap(v.pointer, v.local.Start); err != nil {
+			result.Faults = append(result.Faults, adviseOnGap(l, v, adviseOnMismatch(l, err)).Error())
+		} else if err := plan.CheckLater(v.pointer, later); err != nil {
+			result.Faults = append(result.Faults, adviseOnMismatch(l, err).Error())
 		}
 	}
 	entries, pieces := m.Covering(v.pointer, math.MaxInt64)
@@ -71,6 +74,7 @@ func (s *Service) verifySome(ctx context.Context, l *ledPartition, req activity.
 		return nil
 	})
 	for i, err := range errs {
+		s.noteVerified(dataObject(l.id, objects[i]), err)
 		if err := s.noteFault(ctx, u, m, max(objects[i].First, v.pointer.Start), err, &result); err != nil {
 			return result, err
 		}
@@ -90,10 +94,21 @@ func (s *Service) verifyObject(ctx context.Context, dir plan.Dir, e plan.Entry, 
 	})
 }
 
-// noteFault adds damage to a result, and returns any other error.
+// noteVerified leaves out errors that may be the request's own, such as its cancellation.
+func (s *Service) noteVerified(o storedObject, err error) {
+	if err == nil || isRefusal(err) {
+		s.noteRead(o, err)
+	}
+}
+
+// noteFault adds damage and refusals to a result, and returns any other error.
 func (s *Service) noteFault(
 	ctx context.Context, u replica.Uploaded, m *plan.Manifest, offset int64, err error, result *activity.TierVerified,
 ) error {
+	if isRefusal(err) {
+		result.Faults = append(result.Faults, fmt.Sprintf("from offset %d on: %v", offset, withAdvice(err)))
+		return nil
+	}
 	if err != nil && !IsDamage(err) {
 		return withAdvice(err)
 	}

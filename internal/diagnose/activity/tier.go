@@ -37,6 +37,9 @@ const (
 	TierRetention TierProblemKind = "retention" // the controller refuses to raise the start
 	TierMismatch  TierProblemKind = "mismatch"  // the metadata is older than the store
 	TierDamaged   TierProblemKind = "damaged"   // an object is missing or damaged
+
+	// TierUnreadable means that the store works, but does not return an object that it may well have.
+	TierUnreadable TierProblemKind = "unreadable"
 )
 
 // TierProblem is that of one partition.
@@ -87,6 +90,11 @@ type TierResponse struct {
 	Strays     []string        `json:"strays,omitempty"`
 	Verified   TierVerified    `json:"verified,omitzero"`
 	Adopted    *TierAdopted    `json:"adopted,omitempty"` // nil: there is nothing to adopt
+
+	// Topics are the tiered or backed-up topics of which the broker has a replica. They show that no leader has reported a partition.
+	Topics []string `json:"topics,omitempty"`
+	// Temporary tells that the cause of Error may go away by itself.
+	Temporary bool `json:"temporary,omitempty"`
 }
 
 // TierPartition is a partition that is tiered or backed up, as its leader sees it.

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/objstore"
+	"gregor/internal/client/admin"
 	"gregor/internal/diagnose/activity"
 )
 
@@ -329,4 +330,41 @@ func TestSimTierIsTurnedOff(t *testing.T) {
 		r.awaitTiering(2)
 		r.expectFrom(80)
 	})
+}
+
+func TestSimTierFailsOverBeforeItsFirstUpload(t *testing.T) {
+	// A new leader whose log is empty does not know the epoch of the former leader's last records.
+	for name, followerStart := range map[string]int64{"a later start": 80, "an empty log": 100} {
+		t.Run(name, func(t *testing.T) {
+			withTieredTopic(t, Config{Nodes: 3, Replicas: 2}, func(r *tierRig) { failOverBeforeFirstUpload(r, followerStart) })
+		})
+	}
+}
+
+func failOverBeforeFirstUpload(r *tierRig, followerStart int64) {
+	r.alter(map[string]string{"local.retention.bytes": "-2"})
+	r.produce(r.client, 100)
+	time.Sleep(5 * time.Second)
+	r.must(r.log(2).IncrementStart(followerStart))
+	r.alter(map[string]string{"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"})
+	r.await("the objects are deleted", func() bool { return len(r.objects("/d/")) == 0 })
+
+	r.failRequests(objstore.ErrBusy, objstore.OpPut)
+	r.alter(tieredTopic)
+	time.Sleep(5 * time.Second)
+	r.machines[0].crash()
+	r.store.SetFaults(nil)
+	r.connect()
+	r.produce(r.client, 5)
+	r.await("the new leader points to the other replica", func() bool {
+		resp, err := admin.AskTier(r.ctx(), r.client.Broker(2), activity.TierRequest{Operation: activity.TierStatus})
+		return err == nil && strings.Contains(fmt.Sprint(resp.Tier.Problems), "Another replica may still have")
+	})
+
+	r.restart(1)
+	r.must(r.AwaitWhole(time.Minute))
+	_, err := r.admin.ElectLeaders(r.ctx(), kadm.ElectPreferredReplica, kadm.TopicsSet{"t": {0: {}}})
+	r.must(err)
+	r.awaitTiering(1)
+	r.expectFrom(0)
 }
