@@ -184,7 +184,8 @@ func (r *tierReport) topicTable() (header []string, rows [][]any) {
 			use = "tiered"
 		}
 		rows = append(rows, []any{
-			p.Topic, use, partitions, command.SizeText(sum.LocalBytes), command.SizeText(sum.RemoteBytes), sum.Objects, command.SizeText(sum.LagBytes),
+			p.Topic, use, partitions,
+			command.SizeText(sum.LocalBytes), command.SizeText(sum.RemoteBytes), sum.Objects, command.SizeText(sum.LagBytes),
 		})
 		sum, partitions = activity.TierPartition{}, 0
 	}

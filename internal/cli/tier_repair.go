@@ -189,7 +189,8 @@ func (s tierSession) adoptStore(ctx context.Context, b tierBroker, dryRun bool) 
 	if dryRun {
 		verb = "would be"
 	}
-	return s.PrintResult(map[string]any{"store": b.URL, "adopted": !dryRun}, "the cluster's store %s %s", verb, command.EscapeControls(b.URL))
+	return s.PrintResult(map[string]any{"store": b.URL, "adopted": !dryRun},
+		"the cluster's store %s %s", verb, command.EscapeControls(b.URL))
 }
 
 // tierAdoption is an element of the output of gregor tier adopt --json.

@@ -29,7 +29,7 @@ func (s tierSession) report(ctx context.Context, topic string) (*tierReport, err
 	}
 
 	for attempt := 1; ; attempt++ {
-		m, err := s.metadata(ctx, topics)
+		m, err := tierMetadata(ctx, s.client, topics) // That also gives this client the brokers' addresses.
 		if err != nil {
 			return nil, err
 		}

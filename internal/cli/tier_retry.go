@@ -135,9 +135,39 @@ func (s tierSession) asker() *tierAsker {
 	return &tierAsker{send: s.ask, notices: s.Env.Err, patience: s.patience}
 }
 
-// metadata describes the brokers and some topics, or all topics if the list is nil. It uses no cache.
-func (s tierSession) metadata(ctx context.Context, topics []kmsg.MetadataRequestTopic) (*kmsg.MetadataResponse, error) {
-	m, err := (&kmsg.MetadataRequest{Topics: topics}).RequestWith(ctx, s.quick)
+// hedged repeats a request every second, a few times, without giving up the earlier ones. It returns the first success, or the
+// error of the first request. A client asks its brokers in turn, so one that hangs then delays the answer only a little.
+func hedged[T any](ctx context.Context, request func(context.Context) (T, error)) (T, error) {
+	const requests = 4
+	type result struct {
+		value T
+		err   error
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	results := make(chan result, requests)
+	for i := range requests {
+		go func() {
+			if i > 0 && wait.Sleep(ctx, time.Duration(i)*time.Second) != nil {
+				return
+			}
+			value, err := request(ctx)
+			if err == nil || i == 0 {
+				results <- result{value, err}
+			}
+		}()
+	}
+
+	first := <-results
+	return first.value, first.err
+}
+
+// tierMetadata describes the brokers and some topics, or all topics if the list is nil. It uses no cache.
+func tierMetadata(ctx context.Context, cl *kgo.Client, topics []kmsg.MetadataRequestTopic) (*kmsg.MetadataResponse, error) {
+	m, err := hedged(ctx, func(ctx context.Context) (*kmsg.MetadataResponse, error) {
+		return (&kmsg.MetadataRequest{Topics: slices.Clone(topics)}).RequestWith(ctx, cl)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +184,7 @@ func (s tierSession) leaderOf(p tierPartition) tierTarget {
 	return func(ctx context.Context, _ int32) (int32, error) {
 		ctx, cancel := context.WithTimeout(ctx, tierMetadataTimeout)
 		defer cancel()
-		m, err := s.metadata(ctx, []kmsg.MetadataRequestTopic{{Topic: &p.Topic}})
+		m, err := tierMetadata(ctx, s.quick, []kmsg.MetadataRequestTopic{{Topic: &p.Topic}})
 		if err != nil {
 			return 0, err
 		}
@@ -172,7 +202,7 @@ func (s tierSession) leaderOf(p tierPartition) tierTarget {
 func (s tierSession) anyBroker(ctx context.Context, last int32) (int32, error) {
 	ctx, cancel := context.WithTimeout(ctx, tierMetadataTimeout)
 	defer cancel()
-	m, err := s.metadata(ctx, []kmsg.MetadataRequestTopic{})
+	m, err := tierMetadata(ctx, s.quick, []kmsg.MetadataRequestTopic{})
 	if err != nil {
 		return 0, err
 	}

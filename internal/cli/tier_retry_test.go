@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -75,8 +76,9 @@ func TestTierVerifyContinuesWhereItWas(t *testing.T) {
 
 func TestTierReportNoticesLeadersThatMovedMeanwhile(t *testing.T) {
 	m := &kmsg.MetadataResponse{}
+	led := []kmsg.MetadataResponseTopicPartition{{Leader: 1}}
 	for _, name := range []string{"twice", "never", "plain"} {
-		m.Topics = append(m.Topics, kmsg.MetadataResponseTopic{Topic: &name, Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: 1}}})
+		m.Topics = append(m.Topics, kmsg.MetadataResponseTopic{Topic: &name, Partitions: led})
 	}
 	r := &tierReport{}
 	for broker := range int32(2) {
@@ -100,4 +102,18 @@ func TestTierGapAdvice(t *testing.T) {
 			t.Errorf("%v: got %q, want %q", starts, got, want)
 		}
 	}
+}
+
+func TestTierMetadataDoesNotWaitForBrokersThatHang(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var asked atomic.Int64
+		got, err := hedged(t.Context(), func(ctx context.Context) (string, error) {
+			if asked.Add(1) == 3 {
+				return "third", nil
+			}
+			<-ctx.Done()
+			return "", ctx.Err()
+		})
+		assert.Result(t, "answer", got, err, "third")
+	})
 }

@@ -14,6 +14,7 @@ import (
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/replica"
+	"gregor/internal/broker/storage"
 	"gregor/internal/broker/tier/plan"
 )
 
@@ -76,6 +77,8 @@ func (s *Service) sendQueued() {
 
 // commitAll proposes pointers that were decided on at a time, and returns the outcome of each.
 func (s *Service) commitAll(decided time.Time, changes []metaplan.PointerChange) (outcomes []error) {
+	s.saveHighWatermarks(changes)
+
 	const attempts = 3
 	for part := range slices.Chunk(changes, commitsPerRequest) {
 		request := metaplan.TierCommit{Clock: decided.UnixMilli(), Store: s.cfg.Image().StoreID(), Pointers: part}
@@ -89,6 +92,27 @@ func (s *Service) commitAll(decided time.Time, changes []metaplan.PointerChange)
 		outcomes = append(outcomes, results...)
 	}
 	return outcomes
+}
+
+// saveHighWatermarks makes those of the partitions durable whose tiering begins. Until the first upload, the leader may have the
+// only copy of their oldest records. After a crash it may rejoin the ISR with them only if it knows that they are committed.
+func (s *Service) saveHighWatermarks(changes []metaplan.PointerChange) {
+	var logs []*storage.Log
+	for _, c := range changes {
+		p := s.cfg.Table().ByID(c.Topic, c.Index)
+		if p == nil || p.Tiered() != nil || c.Pointer.Mode != meta.ModeTiered {
+			continue
+		}
+		if log := p.Log(); log != nil && log.Start() < log.End() {
+			_ = log.NoteHighWatermark() // The directory reports its failures itself.
+			logs = append(logs, log)
+		}
+	}
+
+	// The first sync in a directory leaves nothing to write for the others.
+	for _, log := range logs {
+		_ = log.FlushStart()
+	}
 }
 
 // conflictAttempts is how often a change is decided anew after another one has overtaken it.

@@ -73,7 +73,9 @@ func TestCommandsLearnWhetherToAskAgain(t *testing.T) {
 			assert.Equal(t, fmt.Sprint(cause, ": temporary"), resp.Temporary, want)
 		}
 
-		for req, want := range map[activity.TierRequest]bool{{Operation: "new"}: false, {Operation: activity.TierVerify, Partition: 1}: true} {
+		for req, want := range map[activity.TierRequest]bool{
+			{Operation: "new"}: false, {Operation: activity.TierVerify, Partition: 1}: true,
+		} {
 			resp, err := b.ask(req)
 			assert.Equal(t, fmt.Sprint(err, ": temporary"), resp.Temporary, want)
 		}

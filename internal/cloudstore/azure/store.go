@@ -78,7 +78,8 @@ func putBlocks(ctx context.Context, target *blockblob.Client, parts storehttp.Pa
 		}
 
 		id := base64.StdEncoding.EncodeToString(fmt.Appendf(nil, "%.24s%06d", upload, len(ids)))
-		_, err = target.StageBlock(ctx, id, streaming.NopCloser(part), &blockblob.StageBlockOptions{TransactionalValidation: checksum(part)})
+		options := &blockblob.StageBlockOptions{TransactionalValidation: checksum(part)}
+		_, err = target.StageBlock(ctx, id, streaming.NopCloser(part), options)
 		if err != nil {
 			return err
 		}
