@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"sync"
 	"sync/atomic"
 )
 
@@ -18,20 +19,50 @@ import (
 const (
 	lowest = 10_000
 	number = 20_000
-	// each is how many a process goes through before it could meet those of
-	// another that was started next to it.
-	each = 500
+	// each is the number of ports in a block, which belongs to one process.
+	each = 100
 )
 
-var given atomic.Int64
+var (
+	given  atomic.Int64
+	blocks reservations
+)
+
+// reservations are the blocks of a process. It holds each by a UDP socket at the block's first port, until it ends.
+// Otherwise a test program beside it could take the port of a node that is down.
+type reservations struct {
+	mu   sync.Mutex
+	held map[int64]net.PacketConn
+}
+
+// reserve reports whether the block of a port belongs to r, and takes it if it is free.
+func (r *reservations) reserve(port int64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	first := port - port%each
+	if r.held[first] != nil {
+		return true
+	}
+	socket, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", first))
+	if err != nil {
+		return false
+	}
+
+	if r.held == nil {
+		r.held = map[int64]net.PacketConn{}
+	}
+	r.held[first] = socket
+	return true
+}
 
 // Addr returns a loopback address that nobody listens at, and that no other call
-// in this process returns.
+// in this or another running process returns.
 func Addr() (string, error) {
 	for range number {
 		port := lowest + (int64(os.Getpid())*each+given.Add(1))%number
 		addr := fmt.Sprintf("127.0.0.1:%d", port)
-		if canListen(addr) && !acceptsConnections(addr) {
+		if port%each != 0 && blocks.reserve(port) && canListen(addr) && !acceptsConnections(addr) {
 			return addr, nil
 		}
 	}

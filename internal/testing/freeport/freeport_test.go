@@ -4,6 +4,7 @@ package freeport
 
 import (
 	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"sync"
@@ -39,5 +40,17 @@ func startChildren(t *testing.T) {
 			t.Error(err)
 			return
 		}
+	}
+}
+
+func TestAnotherProcessCannotTakeAGivenPort(t *testing.T) {
+	addr, err := Addr()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var other reservations
+	if other.reserve(int64(netip.MustParseAddrPort(addr).Port())) {
+		t.Errorf("the block of %s is reserved twice", addr)
 	}
 }
