@@ -36,6 +36,11 @@ func causesOfLink(h linkstatus.Health) (causes []Cause) {
 		add(Cause{
 			Kind: LinkStopped, Severity: Problem, Title: "Mirror " + t.Topic + " has stopped", Detail: Say("{}{}", t.Detail, more(t)),
 		})
+	} else if t := h.Missing; t.Count > 0 {
+		add(Cause{
+			Kind: LinkStopped, Severity: Problem, Title: "Link " + h.Name + " does not copy " + t.Topic,
+			Detail: Say("{}{} A topic that is not needed here can be left out with gregor link alter --exclude.", t.Detail, more(t)),
+		})
 	}
 	if t := h.Written; t.Count > 0 {
 		add(Cause{
@@ -49,6 +54,11 @@ func causesOfLink(h linkstatus.Health) (causes []Cause) {
 			Kind: LinkBehind, Severity: Warning, Title: "Mirror " + t.Topic + " is behind its source",
 			Detail: Say("{}{}", t.Detail, more(t)),
 		})
+	} else if h.GroupsBehind {
+		add(Cause{
+			Kind: LinkBehind, Severity: Warning, Title: "Link " + h.Name + " does not copy the offsets of all groups",
+			Detail: Say("After a failover, these groups would repeat or skip records."),
+		})
 	}
 	return causes
 }
@@ -56,7 +66,7 @@ func causesOfLink(h linkstatus.Health) (causes []Cause) {
 // restrictedLinks returns a copy without the troubles whose topics are not visible.
 func restrictedLinks(links []linkstatus.Health, visible func(topic string) bool) (restricted []linkstatus.Health) {
 	for _, h := range links {
-		for _, t := range []*linkstatus.Trouble{&h.Stopped, &h.Behind, &h.Written} {
+		for _, t := range []*linkstatus.Trouble{&h.Stopped, &h.Behind, &h.Written, &h.Missing} {
 			if t.Count > 0 && !visible(t.Topic) {
 				*t = linkstatus.Trouble{}
 			}

@@ -95,6 +95,12 @@ func linkDetail(req *linkstatus.Request) string {
 	if req.Reverse {
 		detail += ", reverse"
 	}
+	if req.Stopped {
+		detail += ", stopped"
+	}
+	if req.Redeliver {
+		detail += ", redeliver"
+	}
 	return detail
 }
 

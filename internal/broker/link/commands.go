@@ -8,6 +8,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -59,6 +60,10 @@ func (s *Service) Do(req *linkstatus.Request) (resp linkstatus.Response, err err
 	case linkstatus.Mirrors:
 	case linkstatus.Create:
 		err = s.create(ctx, img, req)
+	case linkstatus.Alter:
+		err = s.alter(ctx, img, req)
+	case linkstatus.Promote:
+		err = s.promote(ctx, req)
 	default:
 		err = s.command(ctx, req)
 	}
@@ -85,6 +90,38 @@ func (s *Service) command(ctx context.Context, req *linkstatus.Request) error {
 	return s.cfg.Controller.CommandLink(ctx, metaplan.LinkCommand{
 		Action: action, Link: meta.Link{Name: req.Link}, Topics: req.Topics, Timeout: req.TimeoutMillis,
 	})
+}
+
+// promote begins a promotion, and passes its waiver to the broker that runs the rounds.
+func (s *Service) promote(ctx context.Context, req *linkstatus.Request) error {
+	err := s.command(ctx, req)
+	if err != nil || req.Waiver == (linkstatus.Waiver{}) {
+		return err
+	}
+
+	img, waive := s.cfg.Image(), &peerRequest{}
+	for _, x := range img.Mirrors(req.Link) {
+		if len(req.Topics) == 0 || slices.Contains(req.Topics, img.TopicByID(x.Topic).Name) {
+			promotion := metaplan.Promotion{Topic: x.Topic, Since: x.Since}
+			waive.Waivers = append(waive.Waivers, promotionWaiver{Promotion: promotion, Waiver: req.Waiver, Link: req.Link})
+		}
+	}
+	_, err = s.ask(ctx, runnerBroker(img), peerTimeout, waive)
+	if err != nil {
+		return apierror.New(kerr.BrokerNotAvailable, "The promotion has begun, but with all checks (%v). Repeat the command.", err)
+	}
+	return nil
+}
+
+func (s *Service) alter(ctx context.Context, img *meta.Image, req *linkstatus.Request) error {
+	link := *img.Link(req.Link)
+	addsSchemas := req.Schemas && !link.Schemas
+	link.Topics, link.Groups = req.Topics, req.Groups
+	link.Schemas = req.Schemas
+	if err := checkSelection(img, &link, addsSchemas); err != nil {
+		return err
+	}
+	return s.cfg.Controller.CommandLink(ctx, metaplan.LinkCommand{Action: metaplan.AlterLink, Link: link})
 }
 
 var errNoClient = apierror.New(kerr.InvalidRequest, "A broker that is embedded in a program cannot reach the source of a link. Use gregor server.")
@@ -118,12 +155,19 @@ func checkNewLink(img *meta.Image, link *meta.Link) error {
 	if err := metaplan.CheckLevel(img, meta.RemoteLevel); err != nil {
 		return err
 	}
-	switch {
-	case img.Link(link.Name) != nil:
+	if img.Link(link.Name) != nil {
 		return apierror.New(kerr.DuplicateResource, "Link %s exists already.", link.Name)
+	}
+	return checkSelection(img, link, link.Schemas)
+}
+
+func checkSelection(img *meta.Image, link *meta.Link, addsSchemas bool) error {
+	mirror := img.ImportOf(plan.SchemasTopic)
+	ownSchemas := img.Topic(plan.SchemasTopic) != nil && (mirror == nil || mirror.Link != link.Name)
+	switch {
 	case len(link.Topics)+len(link.Groups) > maxPatterns:
 		return apierror.New(kerr.InvalidRequest, "A link can have at most %d patterns.", maxPatterns)
-	case link.Schemas && !link.Reverse && img.Topic(plan.SchemasTopic) != nil:
+	case addsSchemas && !link.Reverse && ownSchemas:
 		return apierror.New(kerr.PolicyViolation, "This cluster has a topic %s, whose schema ids would differ from the source's. Delete it if it has nothing that you need, or leave out --schemas.",
 			plan.SchemasTopic)
 	}
@@ -161,22 +205,78 @@ func (s *Service) status(ctx context.Context, img *meta.Image, name string) ([]l
 	return a.Links, nil
 }
 
-func (s *Service) ownStatus(ctx context.Context, name string) (all []linkstatus.Link) {
+// ownStatus looks at all links even if one is named, because a group may read topics of several.
+func (s *Service) ownStatus(ctx context.Context, name string) []linkstatus.Link {
 	img := s.cfg.Image()
-	for m := range img.Links() {
-		if name != "" && m.Name != name {
-			continue
+	links := slices.Collect(img.Links())
+	shown := func(link string) bool { return name == "" || link == name }
+	found, groups := make([]*plan.Findings, len(links)), map[string]bool{}
+	for i, m := range links {
+		found[i] = s.findings(m.Name)
+		for _, g := range found[i].Groups {
+			groups[g.ID] = groups[g.ID] || shown(m.Name) && plan.Movable(g)
 		}
-		found := &plan.Findings{OffsetsWait: "The broker with the lowest id, which runs the rounds, has not answered."}
-		if s.cfg.Open == nil {
-			found.Unreachable = errNoClient.Message
-		}
-		if r := (*s.links.Load())[m.Name].currentRunner(); r != nil {
-			found = r.latest.Load()
-		}
-		all = append(all, plan.Status(img, m, found, s.mirrorProgress(ctx, img, m.Name), s.now()))
 	}
-	return all
+
+	all := make([]linkstatus.Link, len(links))
+	var asking sync.WaitGroup
+	for i, m := range links {
+		asking.Go(func() {
+			var progress plan.Progresses
+			var leaders sync.WaitGroup
+			if shown(m.Name) {
+				leaders.Go(func() { progress = s.mirrorProgress(ctx, img, m.Name) })
+			}
+			present, err := s.presentGroups(ctx, m, found[i], groups)
+			leaders.Wait()
+
+			all[i] = plan.Status(img, m, found[i], progress, s.now())
+			plan.Confirm(&all[i], found[i], present, err)
+		})
+	}
+	asking.Wait()
+
+	plan.JoinGroups(all, found)
+	return slices.DeleteFunc(all, func(l linkstatus.Link) bool { return !shown(l.Name) })
+}
+
+func (s *Service) findings(link string) *plan.Findings {
+	if r := (*s.links.Load())[link].currentRunner(); r != nil {
+		return r.latest.Load()
+	}
+	found := &plan.Findings{
+		AuditTopic: s.cfg.AuditTopic, OffsetsWait: "The broker with the lowest id, which runs the rounds, has not answered.",
+	}
+	if s.cfg.Open == nil {
+		found.Unreachable = errNoClient.Message
+	}
+	return found
+}
+
+// presentGroups reads the wanted groups in the source, unless the link lets none of them move anyway.
+func (s *Service) presentGroups(ctx context.Context, m *meta.Link, f *plan.Findings, wanted map[string]bool) ([]plan.SourceGroup, error) {
+	l := (*s.links.Load())[m.Name]
+	concerned := slices.ContainsFunc(f.Groups, func(g linkstatus.Group) bool { return wanted[g.ID] })
+	if l == nil || m.Paused || f.Unreachable != "" || !concerned {
+		return nil, nil
+	}
+
+	// The client may outlast its context while it connects, and the status before a failover must not wait for a lost source.
+	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
+	defer cancel()
+	var groups []plan.SourceGroup
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		groups, err = l.source.Groups(ctx, func(id string) bool { return wanted[id] })
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return groups, err
+	case <-ctx.Done():
+		return nil, errors.New("the source does not answer in time")
+	}
 }
 
 // currentRunner returns nil if this broker does not run the link's rounds. l may be nil.

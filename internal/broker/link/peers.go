@@ -29,9 +29,12 @@ const (
 	peerTimeout     = 10 * time.Second
 )
 
-// peerRequest has the fields of one of three requests. It and its answer are JSON.
+// peerRequest has the fields of one of four requests. It and its answer are JSON.
 type peerRequest struct {
 	Progress []meta.UUID `json:",omitempty"`
+	Probes   []int64     `json:",omitempty"` // the times at which to sample the topics of Progress
+
+	Waivers []promotionWaiver `json:",omitempty"`
 
 	Groups        []plan.GroupCopy `json:",omitempty"`
 	ReplaceBefore int64            `json:",omitempty"`
@@ -65,7 +68,13 @@ func (s *Service) ServePeer(ctx context.Context, request []byte) ([]byte, error)
 }
 
 func (s *Service) answer(ctx context.Context, req *peerRequest) (a peerAnswer) {
-	a.Progress = s.ledProgress(req.Progress)
+	for _, w := range req.Waivers {
+		if r := (*s.links.Load())[w.Link].currentRunner(); r != nil {
+			r.waivers.add(w)
+		}
+	}
+
+	a.Progress = s.ledProgress(req.Progress, req.Probes)
 	a.Outcomes = make([]plan.Outcome, len(req.Groups))
 	// The commits of many groups share the flushes of their coordinators.
 	const atOnce = 64
@@ -101,7 +110,7 @@ func (s *Service) ask(ctx context.Context, broker int32, timeout time.Duration, 
 	return a, json.Unmarshal(body, &a)
 }
 
-func (s *Service) ledProgress(topics []meta.UUID) (led []ledPartition) {
+func (s *Service) ledProgress(topics []meta.UUID, probes []int64) (led []ledPartition) {
 	img, links := s.cfg.Image(), *s.links.Load()
 	for place, id := range topics {
 		t := img.TopicByID(id)
@@ -130,6 +139,12 @@ func (s *Service) ledProgress(topics []meta.UUID) (led []ledPartition) {
 					c.report(img, &progress)
 				}
 			}
+			if progress.Stable < progress.Committed {
+				progress.Open = openTransactions(log, progress.Committed)
+			}
+			if len(probes) > 0 {
+				progress.Timestamps, progress.Known = sampleTimestamps(log, probes)
+			}
 			led = append(led, ledPartition{Topic: place, Index: index, Epoch: epoch, Progress: progress})
 		}
 	}
@@ -138,6 +153,11 @@ func (s *Service) ledProgress(topics []meta.UUID) (led []ledPartition) {
 
 // progress asks the leaders of the topics. The partitions of those that do not answer stay unknown.
 func (s *Service) progress(ctx context.Context, img *meta.Image, topics []meta.UUID) plan.Progresses {
+	return s.askLeaders(ctx, img, progressTimeout, &peerRequest{Progress: topics})
+}
+
+func (s *Service) askLeaders(ctx context.Context, img *meta.Image, timeout time.Duration, req *peerRequest) plan.Progresses {
+	topics := req.Progress
 	all, leaders := plan.Progresses{}, map[int32]bool{}
 	for _, id := range topics {
 		t := img.TopicByID(id)
@@ -151,7 +171,7 @@ func (s *Service) progress(ctx context.Context, img *meta.Image, topics []meta.U
 	answers := make([]peerAnswer, len(brokers))
 	var asking sync.WaitGroup
 	for i, broker := range brokers {
-		asking.Go(func() { answers[i], _ = s.ask(ctx, broker, progressTimeout, &peerRequest{Progress: topics}) })
+		asking.Go(func() { answers[i], _ = s.ask(ctx, broker, timeout, req) })
 	}
 	asking.Wait()
 	for _, a := range answers {

@@ -3,10 +3,12 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -36,6 +38,7 @@ type runner struct {
 	asked   requests // as last noticed; it belongs to the Service's loop
 	latest  atomic.Pointer[plan.Findings]
 	summary atomic.Pointer[linkstatus.Link] // of the last round; nil before the first
+	waivers waivers
 
 	found    plan.Findings
 	absences plan.Absences
@@ -46,6 +49,13 @@ type runner struct {
 	shareStart map[string][]plan.GroupOffset // as last applied
 	skipped    []linkstatus.Skipped          // of groups
 	hurry      bool                          // the next round has something to finish
+
+	topicWatches map[meta.UUID]*plan.TopicWatch
+	groupWatches map[string]*plan.GroupWatch
+	// shareStarts outlasts promotions, unlike shareStart.
+	shareStarts plan.ShareStarts
+	// transactionsOpen reports that a mirror had an open transaction in the last round.
+	transactionsOpen bool
 
 	releaseAsked bool
 	oldRelease   bool   // the source is a Gregor without read-only topics, and is treated like Kafka
@@ -62,7 +72,8 @@ type requests struct {
 func newRunner(s *Service, link *meta.Link, source Source, stop context.CancelFunc) *runner {
 	r := &runner{
 		s: s, name: link.Name, source: source, wake: make(chan struct{}, 1), stop: stop,
-		absences: plan.Absences{}, shareStart: map[string][]plan.GroupOffset{},
+		absences: plan.Absences{}, shareStart: map[string][]plan.GroupOffset{}, shareStarts: plan.ShareStarts{},
+		found: plan.Findings{AuditTopic: s.cfg.AuditTopic},
 	}
 	r.publish()
 	return r
@@ -127,6 +138,7 @@ func (r *runner) copy(ctx context.Context, img *meta.Image, link *meta.Link) {
 	var groupsErr error
 	if next != nil {
 		r.pending = nil
+		next.EndsBefore, next.ShareStarts = r.lastEnds, r.shareStarts
 		groupsErr = r.readGroups(ctx, selector, next)
 	}
 	cluster, err := r.describe(ctx, img, link)
@@ -155,6 +167,7 @@ func (r *runner) noteContact(ctx context.Context, err error) {
 			log.Info("a link reaches its source again", "link", r.name)
 		}
 		r.found.LastContact, r.found.Unreachable = r.s.now(), ""
+		r.found.WaitingSince = cmp.Or(r.found.WaitingSince, r.found.LastContact)
 	case ctx.Err() == nil:
 		if r.found.Unreachable == "" {
 			log.Warn("a link cannot reach its source", "link", r.name, "error", err)
@@ -227,13 +240,14 @@ func (r *runner) copyTopics(ctx context.Context, link *meta.Link, selector *plan
 		return err
 	}
 	f := &r.found
-	f.Skipped = slices.Concat(topics.Skipped, r.skipped)
+	f.Skipped = topics.Skipped
 	f.Problems, f.Unknown, f.TakesWrites = map[string]string{}, map[string][]string{}, map[string]bool{}
 	partitions := 0
 	for _, name := range topics.New {
 		if partitions >= maxNewPartitions {
 			r.hurry = true
-			break
+			f.Skipped = append(f.Skipped, linkstatus.Skipped{Name: name, Reason: "A later round creates it.", Pending: true})
+			continue
 		}
 		if err := settings[name].Err; err != nil {
 			f.Skipped = append(f.Skipped, linkstatus.Skipped{Name: name, Reason: err.Error()})
@@ -254,6 +268,9 @@ func (r *runner) copyTopics(ctx context.Context, link *meta.Link, selector *plan
 	r.checkRelease(ctx, img)
 	f.Skipped = append(f.Skipped, r.existingTopics(ctx, img, link, topics.Existing, cluster, &round)...)
 	r.submitTopics(ctx, link, round, present)
+
+	plan.MarkMissing(img, selector, f.Skipped, r.sourceLinksOnce(ctx))
+	f.Skipped = append(f.Skipped, r.skipped...)
 	return nil
 }
 
@@ -301,9 +318,18 @@ func (r *runner) settingsOf(name string, source plan.SourceSettings, own meta.Se
 
 func (r *runner) submitTopics(ctx context.Context, link *meta.Link, round metaplan.LinkRound, present []string) {
 	refused, err := r.change(ctx, link, round)
-	for _, name := range present {
-		if err != nil {
-			r.found.Problems[name] = "The controller does not record changes: " + err.Error()
+	if err != nil {
+		problem := "The controller does not record changes: " + err.Error()
+		for _, name := range present {
+			r.found.Problems[name] = problem
+		}
+		for _, m := range round.New {
+			r.found.Skipped = append(r.found.Skipped, linkstatus.Skipped{Name: m.Name, Reason: problem, Pending: true})
+		}
+		for _, m := range round.InPlace {
+			if t := r.s.cfg.Image().TopicByID(m.Topic); t != nil {
+				r.found.Skipped = append(r.found.Skipped, linkstatus.Skipped{Name: t.Name, Reason: problem, Pending: true})
+			}
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(refused)) {
@@ -337,10 +363,8 @@ func (r *runner) existingTopics(
 	for _, name := range names {
 		t := img.Topic(name)
 		switch m := plan.CopyOf(img, t, theirs); {
-		case m == nil || img.Importing(name):
+		case m == nil || img.Importing(name) || !m.State.Writable():
 			skipped = append(skipped, linkstatus.Skipped{Name: name, Reason: reason})
-		case !m.State.Writable():
-			skipped = append(skipped, linkstatus.Skipped{Name: name, Reason: "The source still has it as a mirror. Promote it there first."})
 		default:
 			promoted[t.ID] = m
 		}
@@ -375,4 +399,12 @@ func (r *runner) sourceLinks(ctx context.Context) ([]linkstatus.Link, error) {
 		return nil, nil
 	}
 	return links, err
+}
+
+// sourceLinksOnce asks the source at most once. If it does not tell, its topics count as its own, and are reported.
+func (r *runner) sourceLinksOnce(ctx context.Context) plan.SourceLinks {
+	return sync.OnceValue(func() []linkstatus.Link {
+		links, _ := r.sourceLinks(ctx)
+		return links
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -22,7 +23,22 @@ func (r *runner) readGroups(ctx context.Context, selector *plan.Selector, s *pla
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
 	s.Groups, err = r.source.Groups(ctx, selector.Group)
-	return err
+	if err != nil {
+		return err
+	}
+
+	watches := map[string]*plan.GroupWatch{}
+	for i, g := range s.Groups {
+		watches[g.ID] = cmp.Or(r.groupWatches[g.ID], &plan.GroupWatch{})
+		watches[g.ID].Observe(&s.Groups[i], s.Taken, r.s.now())
+	}
+	r.groupWatches = watches
+	maps.DeleteFunc(r.shareStarts, func(id string, _ map[plan.TopicPartition]int64) bool { return watches[id] == nil })
+
+	if r.transactionsOpen {
+		s.Ongoing = r.source.OngoingProducers(ctx)
+	}
+	return nil
 }
 
 var errNoLeader = errors.New("it has no leader")
@@ -61,21 +77,21 @@ func (r *runner) readEnds(ctx context.Context, cluster *plan.Cluster, s *plan.Sn
 		})
 	}
 	all.Wait()
-	r.findWrites(ctx, img, mirrors, s)
+
+	r.watchTopics(ctx, img, s)
+	theirs := r.sourceLinksOnce(ctx)
+	r.findWrites(img, mirrors, s, theirs)
+	r.found.Superseded = plan.Superseded(img, r.name, cluster, s, theirs)
 }
 
-func (r *runner) findWrites(ctx context.Context, img *meta.Image, mirrors []*meta.Import, s *plan.Snapshot) {
-	// The source of a reverse link grows by what it copies from here. If it does not tell, its growth is reported.
-	theirs := sync.OnceValue(func() []linkstatus.Link {
-		links, _ := r.sourceLinks(ctx)
-		return links
-	})
+// findWrites leaves out what the source has copied from here by a reverse link.
+func (r *runner) findWrites(img *meta.Image, mirrors []*meta.Import, s *plan.Snapshot, theirs plan.SourceLinks) {
 	written := map[string][]linkstatus.Range{}
 	for _, x := range mirrors {
 		ranges, t := s.Written(img, x), img.TopicByID(x.Topic)
 		switch {
 		case len(ranges) == 0:
-		case plan.CopyOf(img, t, theirs()) != nil:
+		case plan.CopiedBack(img, t, theirs()) != nil:
 			s.Reversed[x.Topic] = true
 		default:
 			written[t.Name] = ranges
@@ -99,13 +115,29 @@ func (r *runner) finishSnapshot(ctx context.Context, link *meta.Link) {
 	}
 	r.found.Obstacles = nil
 	if r.found.OffsetsWait == "" {
-		failure := r.applyGroups(ctx, img, link, progress, &round)
-		round.Promote = r.promotions(img, s, progress, failure)
+		copies := s.Offsets(img, r.name, progress)
+		failure := r.applyGroups(ctx, img, link, copies, &round)
+		round.Promote = r.promotions(ctx, img, progress, copies, failure)
 		round.Synced = s.Sync
 		r.pending, r.lastEnds = nil, s.Ends
 		r.publish() // Who sees that the sync is done must see its findings.
 	}
+
+	r.transactionsOpen = progress.TransactionsOpen()
+	if r.pending != nil && r.transactionsOpen {
+		r.reconsider(ctx, img, s, progress)
+	}
 	_, _ = r.change(ctx, link, round) // It has logged the error.
+}
+
+// reconsider drops the pending snapshot if the source now calls the transactions ongoing for which it waits. They may have
+// begun while it was taken, and the next snapshot will not wait for them.
+func (r *runner) reconsider(ctx context.Context, img *meta.Image, s *plan.Snapshot, progress plan.Progresses) {
+	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
+	defer cancel()
+	if s.ReachedWith(r.source.OngoingProducers(ctx), img, r.name, progress) {
+		r.pending, r.hurry = nil, true
+	}
 }
 
 // awaitSnapshot sets found.OffsetsWait, and returns the state on which that is based.
@@ -127,9 +159,8 @@ func (r *runner) awaitSnapshot(ctx context.Context, s *plan.Snapshot) (*meta.Ima
 
 // applyGroups copies the offsets and the settings of the groups. It returns the first obstacle to promotions, or "".
 func (r *runner) applyGroups(
-	ctx context.Context, img *meta.Image, link *meta.Link, progress plan.Progresses, round *metaplan.LinkRound,
+	ctx context.Context, img *meta.Image, link *meta.Link, copies []plan.GroupCopy, round *metaplan.LinkRound,
 ) (failure string) {
-	copies := r.pending.Offsets(img, r.name, progress)
 	sent := slices.Clone(copies)
 	for i, c := range sent {
 		// Each change of a share group's start offsets begins a new epoch of the group.
@@ -144,18 +175,22 @@ func (r *runner) applyGroups(
 	outcomes := r.s.applyOffsets(ctx, sent, replaceBefore)
 	groups, shareStart := []linkstatus.Group{}, map[string][]plan.GroupOffset{}
 	var copied []string
+	r.found.Copies = map[string]plan.GroupCopy{}
 	for i, o := range outcomes {
 		c := &copies[i]
-		groups = append(groups, plan.GroupStatus(r.name, c, o))
+		groups = append(groups, r.groupWatches[c.ID].Qualify(r.name, plan.GroupStatus(r.name, c, o)))
+		r.found.Copies[c.ID] = *c
 		failure = cmp.Or(failure, r.pending.GroupObstacle(c, o))
 		if o.Err == "" && !o.InUse && len(c.Offsets) > 0 {
 			copied = append(copied, c.ID)
 			if c.Share {
 				shareStart[c.ID] = c.Offsets
+				r.shareStarts.Note(c)
 			}
 		}
 	}
 	r.found.Groups, r.found.OffsetsCopied = groups, r.pending.Taken
+	r.found.WaitingSince = 0
 	r.shareStart = shareStart
 	r.copyGroupSettings(ctx, img, copied, round)
 	return failure
@@ -185,26 +220,4 @@ func (r *runner) copyGroupSettings(ctx context.Context, img *meta.Image, groups 
 			round.Settings = append(round.Settings, metaplan.LinkSettings{Group: id, Values: changes})
 		}
 	}
-}
-
-// promotions returns the mirrors that a snapshot has shown to be complete, and notes the obstacles of the others.
-func (r *runner) promotions(img *meta.Image, s *plan.Snapshot, progress plan.Progresses, failure string) (ready []metaplan.Promotion) {
-	obstacles := map[string]string{}
-	for _, x := range img.Mirrors(r.name) {
-		if x.Phase != meta.ImportDraining {
-			continue
-		}
-		t := img.TopicByID(x.Topic)
-		var writable string
-		if r.found.TakesWrites[t.Name] {
-			writable = "The source still takes writes. Run there: gregor config set " + t.Name + " " + config.TopicReadOnly + "=true" +
-				r.releaseDoubt
-		}
-		obstacles[t.Name] = cmp.Or(writable, r.found.Problems[t.Name], s.Obstacle(t, x, r.lastEnds[x.Topic], progress[x.Topic]), failure)
-		if obstacles[t.Name] == "" {
-			ready = append(ready, metaplan.Promotion{Topic: x.Topic, Since: x.Since})
-		}
-	}
-	r.found.Obstacles = obstacles
-	return ready
 }

@@ -20,6 +20,10 @@ type Source interface {
 	GroupSettings(ctx context.Context, groups []string) (map[string]plan.SourceSettings, error)
 	// Groups returns the wanted groups by id.
 	Groups(ctx context.Context, wanted func(id string) bool) ([]plan.SourceGroup, error)
+	// OngoingProducers returns the ids of producers whose transactions have not begun to end, as far as the source tells.
+	OngoingProducers(ctx context.Context) map[int64]bool
+	// TopicACLs returns the ACLs on topics, or none if the source does not tell them.
+	TopicACLs(ctx context.Context) []linkstatus.ACL
 
 	// Starts, Ends and EpochEnds ask a leader, and answer in the order of the positions. Ends are high watermarks.
 	// EpochEnds takes the Offset of each position as the leader epoch whose end is wanted.

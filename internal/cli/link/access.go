@@ -24,7 +24,8 @@ func linkCopyAccess(c *command.Connection) *cobra.Command {
 		Use: "copy-access NAME", Short: "show the ACLs, roles, quotas and users that only the source has, and add them", Args: cobra.ExactArgs(1),
 		Long: "Show what the source has and this cluster lacks. With --apply, add the ACLs (roles are ACLs) and\n" +
 			"quotas in your name. Nothing is removed, and a quota that differs stays.\n\n" +
-			"ACLs on the cluster are never added, and passwords cannot be read: set those yourself.",
+			"ACLs on the cluster are never added, and passwords cannot be read: set those yourself.\n" +
+			"ACLs that keep moved clients out of the source are listed, and not added either.",
 		Example: "  gregor link copy-access old\n  gregor link copy-access old --apply",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withLink(cmd, c, args[0], func(ctx context.Context, l *linkClient) error { return l.copyAccess(ctx, apply) })
@@ -39,13 +40,14 @@ type accessDifference struct {
 	ACLs        []linkstatus.ACL   `json:"acls"`
 	Quotas      []linkstatus.Quota `json:"quotas"`
 	ClusterACLs []linkstatus.ACL   `json:"cluster_acls"`     // never added
+	Fences      []linkstatus.ACL   `json:"fences"`           // never added
 	OtherQuotas []linkstatus.Quota `json:"different_quotas"` // have another value here
 	Users       []string           `json:"users"`
 	Unread      []string           `json:"unread"`
 	Applied     bool               `json:"applied"`
 }
 
-func compareAccess(source, own *linkstatus.Access) *accessDifference {
+func compareAccess(source, own *linkstatus.Access, links []linkstatus.Link) *accessDifference {
 	d := &accessDifference{}
 	for _, what := range source.Unread {
 		d.Unread = append(d.Unread, "the source's "+what)
@@ -62,6 +64,8 @@ func compareAccess(source, own *linkstatus.Access) *accessDifference {
 		case have[a]:
 		case kmsg.ACLResourceType(a.Type) == kmsg.ACLResourceTypeCluster:
 			d.ClusterACLs = append(d.ClusterACLs, a)
+		case isAdvisedFence(a, source.ACLs), shutsOutMovedClients(a, own.ACLs, links):
+			d.Fences = append(d.Fences, a)
 		default:
 			d.ACLs = append(d.ACLs, a)
 		}
@@ -115,7 +119,12 @@ func (l *linkClient) copyAccess(ctx context.Context, apply bool) error {
 	if err != nil {
 		return err
 	}
-	d := compareAccess(resp.Access, own)
+	all, err := admin.AskLinks(ctx, l.client, linkstatus.Request{Action: linkstatus.Status})
+	if err != nil {
+		return err
+	}
+
+	d := compareAccess(resp.Access, own, all.Links)
 	if apply {
 		if err := l.addAccess(ctx, d); err != nil {
 			return err
@@ -175,6 +184,8 @@ func (d *accessDifference) lines() (lines []string) {
 	}
 	section(title, append(aclLines(d.ACLs), quotaLines(d.Quotas)...))
 	section("ACLs on the source's cluster, which are never copied; add those that you want with gregor acl:", aclLines(d.ClusterACLs))
+	section("ACLs that keep moved clients out of the source, which are not copied; add those that you want with gregor acl:",
+		aclLines(d.Fences))
 	section("Quotas that have another value here, which stays:", quotaLines(d.OtherQuotas))
 	section("Users without a password here; create them with gregor user:", d.Users)
 	section("Not compared:", d.Unread)

@@ -26,7 +26,7 @@ func Command(e *command.Env) *cobra.Command {
 		linkCreate(c), linkStatus(c), linkSync(c),
 		linkChange(c, linkstatus.Pause, "pause NAME [TOPIC...]", "stop copying, for a whole link or for some mirrors", "paused"),
 		linkChange(c, linkstatus.Resume, "resume NAME [TOPIC...]", "continue copying, and give up a promotion that waits", "resumed"),
-		linkPromote(c), linkFailover(c), linkCopyAccess(c),
+		linkAlter(c), linkPromote(c), linkFailover(c), linkCopyAccess(c),
 		linkChange(c, linkstatus.Delete, "delete NAME", "delete a link that has no mirrors left; promoted topics stay", "deleted"),
 	)
 	return cmd
@@ -103,6 +103,7 @@ const firstRoundWait = 20 * time.Second
 
 func linkCreate(c *command.Connection) *cobra.Command {
 	r := linkstatus.Request{Action: linkstatus.Create}
+	var excluded exclusions
 	cmd := &cobra.Command{
 		Use: "create NAME", Short: "begin to copy from the cluster that NAME.properties describes", Args: cobra.ExactArgs(1),
 		Long: "Begin to copy topics with their offsets, settings and groups from a running Kafka or Gregor.\n" +
@@ -113,7 +114,7 @@ func linkCreate(c *command.Connection) *cobra.Command {
 			"  gregor link create standby --reverse",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withLink(cmd, c, args[0], func(ctx context.Context, l *linkClient) error {
-				if _, err := l.ask(ctx, r); err != nil {
+				if _, err := l.ask(ctx, excluded.addTo(r)); err != nil {
 					return err
 				}
 				status, err := l.await(ctx, time.Now().Add(firstRoundWait), func(s *linkstatus.Link) bool {
@@ -129,6 +130,7 @@ func linkCreate(c *command.Connection) *cobra.Command {
 	}
 	cmd.Flags().StringArrayVar(&r.Topics, "topics", []string{".*"}, "a pattern for the topics to copy; may be repeated")
 	cmd.Flags().StringArrayVar(&r.Groups, "groups", []string{".*"}, "a pattern for the groups to copy; may be repeated")
+	excluded.addFlags(cmd)
 	cmd.Flags().BoolVar(&r.Schemas, "schemas", false, "also copy the schema registry's topic, so that schema ids stay")
 	cmd.Flags().BoolVar(&r.Reverse, "reverse", false, "make topics of this cluster mirrors in place, if their copies in the source were promoted")
 	return cmd

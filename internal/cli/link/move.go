@@ -22,23 +22,27 @@ import (
 
 func linkSync(c *command.Connection) *cobra.Command {
 	var timeout time.Duration
+	var stopped bool
 	cmd := &cobra.Command{
 		Use: "sync NAME [GROUP...]", Short: "wait until the present records and offsets of the source are copied", Args: cobra.MinimumNArgs(1),
 		Long: "Wait for a round of the link that begins now, and for first copies. Run it between stopping a\n" +
-			"group in the source and starting it here. With groups, it fails unless each of them can move.",
+			"group in the source and starting it here. With groups, it fails unless each of them can move.\n" +
+			"Without groups, it fails if the link covers a topic that it does not copy.",
 		Example: "  gregor link sync old\n  gregor link sync old billing && start-billing",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withLink(cmd, c, args[0], func(ctx context.Context, l *linkClient) error {
-				return l.sync(ctx, args[1:], time.Now().Add(timeout))
+				return l.sync(ctx, args[1:], stopped, time.Now().Add(timeout))
 			})
 		},
 	}
 	cmd.Flags().DurationVar(&timeout, "timeout", time.Minute, "how long to wait")
+	cmd.Flags().BoolVar(&stopped, "stopped", false, "the groups have stopped: do not watch for commits without members")
 	return cmd
 }
 
-func (l *linkClient) sync(ctx context.Context, groups []string, until time.Time) error {
+func (l *linkClient) sync(ctx context.Context, groups []string, stopped bool, until time.Time) error {
 	defer l.Env.NoticeIfSlow("waiting for link %s to catch up", l.name)()
+	var behind string
 	for {
 		asked, err := l.askOne(ctx, linkstatus.Request{Action: linkstatus.Sync})
 		if err != nil {
@@ -46,15 +50,15 @@ func (l *linkClient) sync(ctx context.Context, groups []string, until time.Time)
 		}
 		status, err := l.await(ctx, until, func(s *linkstatus.Link) bool { return s.SyncsDone >= asked.SyncsAsked })
 		if errors.Is(err, errLinkTimeout) {
-			reason := cmp.Or(status.Unreachable, status.OffsetsWait, "its round has not ended")
+			reason := cmp.Or(status.Unreachable, status.OffsetsWait, behind, "its round has not ended")
 			return fmt.Errorf("link %s has not caught up: %s", l.name, command.EscapeControls(reason))
 		}
 		if err != nil {
 			return err
 		}
-		behind := stillBehind(status, groups)
+		behind = stillBehind(status, groups, stopped)
 		if behind == "" {
-			return l.printSynced(status, groups)
+			return l.printSynced(status, groups, stopped)
 		}
 		if time.Now().After(until) {
 			return fmt.Errorf("link %s has not caught up: %s", l.name, command.EscapeControls(behind))
@@ -66,41 +70,54 @@ func (l *linkClient) sync(ctx context.Context, groups []string, until time.Time)
 }
 
 // stillBehind returns what another round may bring for the named groups, or for the whole link.
-func stillBehind(status *linkstatus.Link, groups []string) string {
+func stillBehind(status *linkstatus.Link, groups []string, stopped bool) string {
 	if status.OffsetsCopied.IsZero() {
 		return "another broker has taken over its rounds"
 	}
 	for _, g := range status.Groups {
-		if g.State == linkstatus.GroupBehind && (len(groups) == 0 || slices.Contains(groups, g.ID)) {
+		behind := g.State == linkstatus.GroupBehind && g.Doubt == ""
+		undecided := g.Outdated || g.Doubt == linkstatus.NotSilent && !stopped
+		if behind && len(groups) == 0 || (behind || undecided) && slices.Contains(groups, g.ID) {
 			return "group " + g.ID + ": " + g.Advice
 		}
 	}
+	if len(groups) > 0 {
+		return ""
+	}
+
 	for _, m := range status.Mirrors {
-		if m.State == linkstatus.FirstCopy && len(groups) == 0 {
+		if m.State == linkstatus.FirstCopy || m.State == linkstatus.Copying && m.Problem != "" {
 			return m.Topic + ": " + m.Advice
+		}
+	}
+	for _, s := range status.Skipped {
+		if s.Pending {
+			return s.Name + ": " + s.Reason
 		}
 	}
 	return ""
 }
 
-func (l *linkClient) printSynced(status *linkstatus.Link, groups []string) error {
+func (l *linkClient) printSynced(status *linkstatus.Link, groups []string, stopped bool) error {
 	for _, id := range groups {
 		i := slices.IndexFunc(status.Groups, func(g linkstatus.Group) bool { return g.ID == id })
 		if i < 0 {
-			return fmt.Errorf("link %s has no offsets of group %s. It must match %s, have committed in a topic of the link, and be visible to the link's user",
+			return fmt.Errorf("link %s has no offsets of group %s. It must match %s and no exclusion, have committed in a topic of the link, and be visible to the link's user",
 				l.name, id, strings.Join(status.GroupPatterns, " or "))
 		}
-		if g := status.Groups[i]; !g.Safe {
+		// The round began after this command, so its offsets need no confirmation.
+		switch g := status.Groups[i]; {
+		case g.Doubt == linkstatus.UnknownInterval && !stopped:
+			fmt.Fprintf(l.Env.Err, "Make sure that you have stopped %s. %s\n", id, command.EscapeControls(g.Advice))
+		case !g.Safe && g.Doubt == "":
 			return fmt.Errorf("group %s cannot move now. %s", id, command.EscapeControls(g.Advice))
 		}
 	}
 	if len(groups) > 0 {
 		return l.PrintResult(status, "the offsets of %s are copied; start it here", strings.Join(groups, ", "))
 	}
-	for _, m := range status.Mirrors {
-		if m.State == linkstatus.Stopped || m.State == linkstatus.Paused {
-			return fmt.Errorf("mirror %s of link %s has not caught up. %s", m.Topic, l.name, command.EscapeControls(m.Advice))
-		}
+	if err := gapsError("link "+l.name+" has not caught up", append(topicGaps(status), groupGaps(status)...)); err != nil {
+		return err
 	}
 	return l.PrintResult(status, "link %s has caught up: %s, %s", l.name,
 		command.Counted(len(status.Mirrors), "topic", "topics"), command.Counted(len(status.Groups), "group", "groups"))
@@ -109,7 +126,11 @@ func (l *linkClient) printSynced(status *linkstatus.Link, groups []string) error
 // chosenMirrors returns the named mirrors, or all.
 func chosenMirrors(status *linkstatus.Link, names []string) ([]linkstatus.Mirror, error) {
 	if len(names) == 0 && len(status.Mirrors) == 0 {
-		return nil, fmt.Errorf("link %s has no mirrors", status.Name)
+		headline := "link " + status.Name + " has no mirrors"
+		if gaps := topicGaps(status); len(gaps) > 0 {
+			return nil, gapsError(headline, gaps)
+		}
+		return nil, errors.New(headline)
 	}
 	if len(names) == 0 {
 		return status.Mirrors, nil
@@ -134,25 +155,33 @@ func topicsOf(mirrors []linkstatus.Mirror) (names []string) {
 
 func linkPromote(c *command.Connection) *cobra.Command {
 	var timeout time.Duration
+	var waiver linkstatus.Waiver
 	cmd := &cobra.Command{
 		Use: "promote NAME [TOPIC...]", Short: "make mirrors writable once they have every record of the source", Args: cobra.MinimumNArgs(1),
 		Long: "Stop the producers in the source first. The command waits until the mirrors have every record,\n" +
 			"no transaction is open and the groups' offsets are copied. At its time-out a topic stays a mirror.\n" +
 			"Producers that are started here meanwhile try again until the topic takes writes.\n\n" +
-			"If the source is Gregor, its topics need gregor.read.only=true. Without topics, all are promoted.",
+			"If the source is Gregor, its topics need gregor.read.only=true. Another source needs an ACL that\n" +
+			"denies all writes, or a silence of three times the topic's recent pauses, and at least ten seconds.\n\n" +
+			"Without topics, all are promoted, and the command fails if the link covers one that it does not copy.",
 		Example: "  gregor link promote old orders payments",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return withLink(cmd, c, args[0], func(ctx context.Context, l *linkClient) error { return l.promote(ctx, args[1:], timeout) })
+			return withLink(cmd, c, args[0], func(ctx context.Context, l *linkClient) error {
+				return l.promote(ctx, args[1:], timeout, waiver)
+			})
 		},
 	}
 	cmd.Flags().DurationVar(&timeout, "timeout", time.Minute, "how long to wait for the last records")
+	cmd.Flags().BoolVar(&waiver.Stopped, "stopped", false, "the producers have stopped: do not wait for a silence in the source")
+	cmd.Flags().BoolVar(&waiver.Redeliver, "redeliver", false, "accept that share groups get finished records again")
 	return cmd
 }
 
 // barrierTimeout is how long a command waits for mirrors that no longer copy to take writes.
 const barrierTimeout = time.Minute
 
-func (l *linkClient) promote(ctx context.Context, names []string, timeout time.Duration) error {
+func (l *linkClient) promote(ctx context.Context, names []string, timeout time.Duration, waiver linkstatus.Waiver) error {
+	whole := len(names) == 0
 	before, err := l.status(ctx)
 	if err != nil {
 		return err
@@ -162,13 +191,14 @@ func (l *linkClient) promote(ctx context.Context, names []string, timeout time.D
 		return err
 	}
 	names = topicsOf(mirrors)
-	asked, err := l.askOne(ctx, linkstatus.Request{Action: linkstatus.Promote, Topics: names, TimeoutMillis: timeout.Milliseconds()})
+	asked, err := l.askOne(ctx, linkstatus.Request{
+		Action: linkstatus.Promote, Topics: names, TimeoutMillis: timeout.Milliseconds(), Waiver: waiver,
+	})
 	if err != nil {
 		return err
 	}
 	if !before.SourceIsGregor && !before.LastContact.IsZero() {
-		fmt.Fprintf(l.Env.Err, "The source cannot make a topic read-only. If it has access control, this keeps forgotten producers out:\n"+
-			"  kafka-acls --bootstrap-server SOURCE --add --deny-principal 'User:*' --operation Write --topic %s\n", strings.Join(names, " --topic "))
+		l.adviseFence(ctx, names)
 	}
 	obstacles, told := map[string]string{}, time.Now()
 	status, err := l.await(ctx, time.Now().Add(timeout+barrierTimeout), func(s *linkstatus.Link) (done bool) {
@@ -190,7 +220,15 @@ func (l *linkClient) promote(ctx context.Context, names []string, timeout time.D
 	if status == nil {
 		return err
 	}
-	return l.printEnded(status, names, obstacles, "promoted")
+	if err := l.printEnded(status, names, obstacles, "promoted"); err != nil {
+		return err
+	}
+
+	gaps := l.ownFences(ctx, names)
+	if whole {
+		gaps = slices.Concat(gaps, topicGaps(status), groupGaps(status), lateMirrors(status))
+	}
+	return gapsError("the promotion is done, but incomplete", gaps)
 }
 
 // printEnded fails for the first of the topics that takes no writes.
@@ -225,7 +263,8 @@ func linkFailover(c *command.Connection) *cobra.Command {
 		Use: "failover NAME [TOPIC...]", Short: "make mirrors writable at once, because the source is lost", Args: cobra.MinimumNArgs(1),
 		Long: "End the copying without asking the source. Records that were not copied are missing, open\n" +
 			"transactions are aborted, and groups read again from the offsets that were last copied.\n" +
-			"It cannot be undone. Without topics, all mirrors of the link become writable.",
+			"It cannot be undone. Without topics, all mirrors of the link become writable, and the command\n" +
+			"then fails if the link covers something that it has not copied.",
 		Example: "  gregor link failover primary\n  gregor link failover primary orders --yes",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withLink(cmd, c, args[0], func(ctx context.Context, l *linkClient) error { return l.failover(ctx, args[1:], yes) })
@@ -247,6 +286,14 @@ func (l *linkClient) failover(ctx context.Context, names []string, confirmed boo
 	for _, m := range mirrors {
 		fmt.Fprintf(l.Env.Err, "%s: %s\n", m.Topic, possibleLoss(&m))
 	}
+	whole := len(names) == 0
+	var gaps []string
+	if whole {
+		gaps = append(topicGaps(before), groupGaps(before)...)
+	}
+	for _, line := range slices.Concat(gaps, failoverWarnings(before)) {
+		fmt.Fprintln(l.Env.Err, command.EscapeControls(line))
+	}
 	if before.Unreachable == "" && !before.LastContact.IsZero() && !before.Paused {
 		fmt.Fprintln(l.Env.Err, "The source answered the last round. While it runs, gregor link promote loses nothing.")
 	}
@@ -265,7 +312,29 @@ func (l *linkClient) failover(ctx context.Context, names []string, confirmed boo
 	if status == nil {
 		return err
 	}
-	return l.printEnded(status, names, nil, "failed over to")
+	if err := l.printEnded(status, names, nil, "failed over to"); err != nil {
+		return err
+	}
+
+	if whole {
+		gaps = append(gaps, lateMirrors(status)...)
+	}
+	return gapsError("the failover is done, but incomplete", append(gaps, l.ownFences(ctx, names)...))
+}
+
+func failoverWarnings(l *linkstatus.Link) (lines []string) {
+	if l.LastContact.IsZero() {
+		lines = append(lines, "The broker that runs the link has not reached the source. Whether that had further topics or groups is unknown.")
+	}
+	if l.Paused {
+		lines = append(lines, "The link is paused. Whatever the source has taken since is missing.")
+	}
+	for _, g := range l.Groups {
+		if g.State == linkstatus.GroupMoved && g.Missing != "" {
+			lines = append(lines, "Group "+g.ID+": "+g.Missing)
+		}
+	}
+	return lines
 }
 
 func possibleLoss(m *linkstatus.Mirror) string {

@@ -71,6 +71,9 @@ func printLines(c *command.Connection, lines []string) {
 
 func linkHeadline(l *linkstatus.Link) []string {
 	lines := []string{fmt.Sprintf("Link %s copies from cluster %s.", l.Name, l.SourceCluster)}
+	if len(l.ExcludedTopics)+len(l.ExcludedGroups) > 0 {
+		lines = append(lines, selectionText(l))
+	}
 	age := func(t time.Time) string { return diagnose.Duration(max(time.Since(t), 0)) }
 	switch {
 	case l.Paused:
@@ -132,6 +135,9 @@ func verdictText(safe bool, advice string) string {
 
 func linkNotes(l *linkstatus.Link) (notes []string) {
 	for _, m := range l.Mirrors {
+		if m.Evidence != "" {
+			notes = append(notes, m.Topic+": "+m.Evidence)
+		}
 		if len(m.Missed) > 0 {
 			notes = append(notes, m.Topic+": the source deleted records before they were copied, within "+linkstatus.RangesText(m.Missed)+".")
 		}

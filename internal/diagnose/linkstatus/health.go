@@ -2,7 +2,10 @@
 
 package linkstatus
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Health is the part of a link's state on which causes depend. Of each kind of trouble it has the first case.
 type Health struct {
@@ -12,6 +15,9 @@ type Health struct {
 	Stopped     Trouble   `json:"stopped,omitzero"`
 	Behind      Trouble   `json:"behind,omitzero"`
 	Written     Trouble   `json:"written,omitzero"`
+	Missing     Trouble   `json:"missing,omitzero"`
+	// GroupsBehind reports that the offsets of some or all groups are not being copied.
+	GroupsBehind bool `json:"groups_behind,omitempty"`
 }
 
 // Trouble counts the mirrors with one kind of trouble.
@@ -36,6 +42,16 @@ func (l *Link) Health() Health {
 	h := Health{Name: l.Name, LastContact: l.LastContact}
 	if !l.Paused {
 		h.Unreachable = l.Unreachable
+	}
+	if !l.Paused && l.Unreachable == "" {
+		failing := func(g Group) bool { return g.Missing != "" && g.State != GroupMoved }
+		h.GroupsBehind = l.OffsetsStalled || slices.ContainsFunc(l.Groups, failing)
+	}
+
+	for _, s := range l.Skipped {
+		if s.Missing && !s.Pending && !l.Paused {
+			h.Missing.add(s.Name, s.Reason)
+		}
 	}
 	for _, m := range l.Mirrors {
 		switch {

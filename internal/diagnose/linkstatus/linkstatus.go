@@ -26,6 +26,7 @@ const (
 	Mirrors    Action = "mirrors" // Status without what only the rounds and the leaders know
 	ReadAccess Action = "access"  // the source's ACLs, quotas and users
 	Create     Action = "create"
+	Alter      Action = "alter" // replaces the patterns, and Schemas
 	Delete     Action = "delete"
 	Sync       Action = "sync"
 	Pause      Action = "pause"
@@ -38,13 +39,22 @@ const (
 type Request struct {
 	Action Action   `json:"action"`
 	Link   string   `json:"link,omitempty"`
-	Topics []string `json:"topics,omitempty"` // patterns for Create, else names of mirrors; none: all
-	Groups []string `json:"groups,omitempty"` // patterns for Create
+	Topics []string `json:"topics,omitempty"` // patterns for Create and Alter, else names of mirrors; none: all
+	Groups []string `json:"groups,omitempty"` // patterns for Create and Alter
 
 	Schemas       bool  `json:"schemas,omitempty"`
 	Reverse       bool  `json:"reverse,omitempty"`
 	TimeoutMillis int64 `json:"timeout_ms,omitempty"` // of Promote
 	Ends          bool  `json:"ends,omitempty"`       // fill in Mirror.Ends
+	Waiver
+}
+
+// Waiver has the checks of a promotion that the operator does without.
+type Waiver struct {
+	// Stopped asserts that the producers have stopped, so no silence is awaited.
+	Stopped bool `json:"stopped,omitempty"`
+	// Redeliver accepts that share groups get finished records again.
+	Redeliver bool `json:"redeliver,omitempty"`
 }
 
 // Response answers a Request. After a change it has the link as Mirrors would return it.
@@ -67,11 +77,16 @@ type Link struct {
 	SyncsAsked    int64    `json:"syncs_asked"`
 	SyncsDone     int64    `json:"syncs_done"`
 
+	ExcludedTopics []string `json:"excluded_topics,omitempty"`
+	ExcludedGroups []string `json:"excluded_groups,omitempty"`
+
 	SourceIsGregor bool      `json:"source_is_gregor"`
 	LastContact    time.Time `json:"last_contact,omitzero"` // the last round that reached the source
 	Unreachable    string    `json:"unreachable,omitempty"` // why the last round did not
 	OffsetsCopied  time.Time `json:"offsets_copied,omitzero"`
 	OffsetsWait    string    `json:"offsets_wait,omitempty"` // why newer offsets are not applied yet
+	// OffsetsStalled reports that rounds have reached the source for BehindAfter without applying offsets.
+	OffsetsStalled bool `json:"offsets_stalled,omitempty"`
 
 	Mirrors []Mirror  `json:"mirrors"`
 	Groups  []Group   `json:"groups"`
@@ -115,6 +130,10 @@ type Mirror struct {
 	LagSeconds float64 `json:"lag_seconds"`
 	Problem    string  `json:"problem,omitempty"`  // why it has stopped or cannot copy, with the next step
 	Obstacle   string  `json:"obstacle,omitempty"` // what its promotion waits for
+	// InFirstCopy reports an incomplete first copy, also in another state such as Paused.
+	InFirstCopy bool `json:"in_first_copy,omitempty"`
+	// Evidence says why the promotion took the source's producers for stopped. Only the broker that promoted knows it.
+	Evidence string `json:"evidence,omitempty"`
 	// Safe tells whether producers can move now, which Advice explains.
 	Safe   bool   `json:"safe_to_move"`
 	Advice string `json:"advice,omitempty"`
@@ -165,7 +184,7 @@ type GroupState string
 // The states of a group.
 const (
 	GroupCopied     GroupState = "copied"
-	GroupRunning    GroupState = "running_in_source" // copied, but it has members in the source
+	GroupRunning    GroupState = "running_in_source" // copied, but it has members or commits in the source
 	GroupBehind     GroupState = "behind"            // some offsets are not copied yet
 	GroupIncomplete GroupState = "incomplete"        // some offsets cannot be copied until the operator acts
 	GroupMoved      GroupState = "moved"             // it works in this cluster, and is left alone
@@ -178,7 +197,23 @@ type Group struct {
 	State  GroupState `json:"state"`
 	Safe   bool       `json:"safe_to_move"`
 	Advice string     `json:"advice"`
+	// Doubt is set if the offsets are copied, and nothing else keeps the group from moving.
+	Doubt Doubt `json:"doubt,omitempty"`
+	// Outdated reports that the next round, of this link or another, may give another verdict.
+	Outdated bool `json:"outdated,omitempty"`
+	// Missing says why the last round has left out offsets in topics that are still being copied.
+	Missing string `json:"missing,omitempty"`
 }
+
+// Doubt is a reason for which a group without members may still be working in the source.
+type Doubt string
+
+// The doubts.
+const (
+	NotSilent       Doubt = "not_silent"       // its offsets have not stood still for long enough
+	UnknownInterval Doubt = "unknown_interval" // they have stood still, but it may commit rarely
+	Unconfirmed     Doubt = "unconfirmed"      // the source has not told them again for this status
+)
 
 // Skipped is something of the source that the link does not copy although it matches.
 type Skipped struct {
@@ -186,6 +221,8 @@ type Skipped struct {
 	Reason      string  `json:"reason"`
 	Pending     bool    `json:"pending,omitempty"`      // a later round decides
 	NeverCopied []Range `json:"never_copied,omitempty"` // of a topic that a reverse link cannot use in place
+	// Missing marks a topic that the link should copy, unlike one that is left out on purpose.
+	Missing bool `json:"missing,omitempty"`
 }
 
 // Mirror returns the named mirror, or nil.

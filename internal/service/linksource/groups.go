@@ -40,7 +40,7 @@ func (s *source) Groups(ctx context.Context, wanted func(id string) bool) ([]pla
 		}
 		g := &plan.SourceGroup{
 			ID: l.Group, Share: strings.EqualFold(l.GroupType, "share"), Members: l.GroupState != "Empty" && l.GroupState != "Dead",
-			Err: fetch.ErrIncomplete,
+			Standalone: l.ProtocolType == "", Err: fetch.ErrIncomplete,
 		}
 		groups[g.ID] = g
 		if g.Share {
@@ -132,6 +132,7 @@ func (s *source) readStartOffsets(ctx context.Context, c *connection, ids []stri
 }
 
 func addStartOffsets(g *plan.SourceGroup, answer *kmsg.DescribeShareGroupOffsetsResponseGroup) {
+	g.Lags = map[plan.TopicPartition]int64{}
 	g.Err = refusal(answer.ErrorCode, "Describe")
 	for _, t := range answer.Topics {
 		for _, p := range t.Partitions {
@@ -140,6 +141,9 @@ func addStartOffsets(g *plan.SourceGroup, answer *kmsg.DescribeShareGroupOffsets
 				g.Err = refusal(p.ErrorCode, "Describe")
 			case p.StartOffset >= 0 && p.Partition >= 0:
 				g.Offsets = append(g.Offsets, plan.GroupOffset{Topic: t.Topic, Partition: p.Partition, Offset: p.StartOffset})
+				if p.Lag >= 0 {
+					g.Lags[plan.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Lag
+				}
 			}
 		}
 	}

@@ -22,10 +22,25 @@ type Progress struct {
 	CaughtUp    int64  `json:",omitempty"`
 	Reached     bool   `json:",omitempty"` // this leader has reached an end of the source
 	Problem     string `json:",omitempty"`
+
+	// Open has the first offsets of the open transactions, by producer id.
+	Open map[int64]int64 `json:",omitempty"`
+	// Timestamps is set only on request.
+	Timestamps *Timestamps `json:",omitempty"`
 }
 
 // Progresses are by topic and partition.
 type Progresses map[meta.UUID][]Progress
+
+// TransactionsOpen tells whether a partition has an open transaction.
+func (all Progresses) TransactionsOpen() bool {
+	for _, partitions := range all {
+		if slices.ContainsFunc(partitions, func(p Progress) bool { return len(p.Open) > 0 }) {
+			return true
+		}
+	}
+	return false
+}
 
 func at(progress []Progress, i int) Progress {
 	if i < len(progress) {
@@ -49,6 +64,14 @@ type Snapshot struct {
 	Groups   []SourceGroup
 	Ends     map[meta.UUID][]Offset // of the mirrors whose topics exist in the source
 	Reversed map[meta.UUID]bool     // promoted topics of which the source now has a mirror
+
+	// Ongoing has the producers whose transactions had not begun to end after Groups were read, and before Ends were.
+	// No offset of Groups depends on such a transaction, and the markers of their earlier ones are below Ends.
+	Ongoing map[int64]bool
+	// EndsBefore are the Ends of an earlier snapshot, so they were read before Groups.
+	EndsBefore map[meta.UUID][]Offset
+	// ShareStarts are the start offsets that share groups were last given.
+	ShareStarts ShareStarts
 }
 
 // NewSnapshot begins a snapshot. Its caller reads the groups, and then the ends.
@@ -84,6 +107,14 @@ func (s *Snapshot) Waits(img *meta.Image, link string, progress Progresses) (rea
 	return reason, false
 }
 
+// ReachedWith tells whether the snapshot would not wait if these producers had been ongoing.
+func (s *Snapshot) ReachedWith(ongoing map[int64]bool, img *meta.Image, link string, progress Progresses) bool {
+	assumed := *s
+	assumed.Ongoing = ongoing
+	reason, _ := assumed.Waits(img, link, progress)
+	return reason == ""
+}
+
 // unreached returns why a mirror is not stable up to the snapshot's ends, or "".
 func (s *Snapshot) unreached(t *meta.Topic, progress []Progress) (reason string, hopeless bool) {
 	ends, ok := s.Ends[t.ID]
@@ -106,11 +137,27 @@ func (s *Snapshot) unreached(t *meta.Topic, progress []Progress) (reason string,
 			reason = fmt.Sprintf("%s-%d is not compared with the source's present leader yet.", t.Name, i)
 		case p.Committed < end.Offset:
 			reason = fmt.Sprintf("%s-%d is at offset %d, and the source was at %d.", t.Name, i, p.Committed, end.Offset)
-		case p.Stable < end.Offset:
-			reason = fmt.Sprintf("A transaction of the source is open at offset %d of %s-%d.", p.Stable, t.Name, i)
+		case p.Stable < end.Offset && !s.onlyOngoing(&p, end.Offset):
+			reason = openTransaction(t, i, &p) + " The source does not tell whether groups depend on it. End it, or pause that mirror."
 		}
 	}
 	return reason, false
+}
+
+func openTransaction(t *meta.Topic, partition int, p *Progress) string {
+	return fmt.Sprintf("A transaction of the source is open at offset %d of %s-%d.", p.Stable, t.Name, partition)
+}
+
+// onlyOngoing tells whether all transactions that are open before an offset are known to be ongoing.
+func (s *Snapshot) onlyOngoing(p *Progress, before int64) bool {
+	explained := false
+	for producer, first := range p.Open {
+		if first < before && !s.Ongoing[producer] {
+			return false
+		}
+		explained = explained || first <= p.Stable
+	}
+	return explained
 }
 
 // GroupCopy is the offsets of a group that may be applied, and what is known of the others.
@@ -124,13 +171,20 @@ type GroupCopy struct {
 	Behind  string   `json:"-"` // why offsets are missing that will come
 	Lacks   string   `json:"-"` // why offsets are missing that will not
 	Mirrors []string `json:"-"` // the topics of Offsets that are not promoted
+
+	// Source is the group as it was read.
+	Source SourceGroup `json:"-"`
+	// Links are the other links that copy topics of the group from the same source.
+	Links []string `json:"-"`
+	// Repeats says, by topic, why a share group would get finished records again.
+	Repeats map[string]string `json:"-"`
 }
 
 // Offsets returns what may be applied once Waits has returned "". It leaves out groups that read nothing of the link.
 func (s *Snapshot) Offsets(img *meta.Image, link string, progress Progresses) (copies []GroupCopy) {
 	limits := map[string]*offsetLimit{}
 	for _, g := range s.Groups {
-		c := GroupCopy{ID: g.ID, Share: g.Share, Members: g.Members, Unread: g.Err != nil}
+		c := GroupCopy{ID: g.ID, Share: g.Share, Members: g.Members, Unread: g.Err != nil, Source: g}
 		concerned := g.Err != nil || g.Unstable
 		for _, o := range g.Offsets {
 			if limits[o.Topic] == nil {
@@ -138,6 +192,9 @@ func (s *Snapshot) Offsets(img *meta.Image, link string, progress Progresses) (c
 			}
 			limit := limits[o.Topic]
 			concerned = concerned || limit.mirror != nil
+			if g.Share && limit.mirror != nil {
+				o.Offset = s.shareStart(&c, o, limit.mirror)
+			}
 			c.add(o, limit)
 		}
 		switch {
@@ -158,10 +215,14 @@ type offsetLimit struct {
 	mirror        *meta.Import
 	ends          []int64
 	behind, lacks string
+	otherLink     string
 }
 
 func (s *Snapshot) limitOf(img *meta.Image, link, topic string, progress Progresses) *offsetLimit {
 	x := img.ImportOf(topic)
+	if other := siblingLink(img, link, topic); other != "" {
+		return &offsetLimit{otherLink: other}
+	}
 	if x == nil || x.Link != link {
 		return &offsetLimit{lacks: "It also reads " + topic + ", which the link does not copy."}
 	}
@@ -196,6 +257,10 @@ func (s *Snapshot) limitOf(img *meta.Image, link, topic string, progress Progres
 
 func (c *GroupCopy) add(o GroupOffset, limit *offsetLimit) {
 	switch {
+	case limit.otherLink != "":
+		if !slices.Contains(c.Links, limit.otherLink) {
+			c.Links = append(c.Links, limit.otherLink)
+		}
 	case limit.lacks != "":
 		c.Lacks = limit.lacks
 	case limit.behind != "":
@@ -230,6 +295,9 @@ func (s *Snapshot) Obstacle(t *meta.Topic, x *meta.Import, before []Offset, prog
 		p := progress[i]
 		if before[i].Offset != end.Offset || p.End != end.Offset || p.SourceEnd != end.Offset || p.SourceEpoch != end.Epoch {
 			return fmt.Sprintf("Partition %d is still being written in the source, near offset %d. Stop its producers.", i, end.Offset)
+		}
+		if p.Stable < end.Offset {
+			return openTransaction(t, i, &p)
 		}
 	}
 	return ""

@@ -69,6 +69,17 @@ type SourceGroup struct {
 	Unstable bool // offsets are missing, because they are in an open transaction
 	Offsets  []GroupOffset
 	Err      error
+
+	// Standalone reports that the group has never had members, so its consumers assign their partitions themselves.
+	Standalone bool
+	// Lags count the unfinished records of a share group, where the source tells them.
+	Lags map[TopicPartition]int64
+}
+
+// TopicPartition names a partition.
+type TopicPartition struct {
+	Topic     string
+	Partition int32
 }
 
 // GroupOffset is a group's offset in a partition.

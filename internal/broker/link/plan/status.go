@@ -5,6 +5,8 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,6 +30,15 @@ type Findings struct {
 	Groups        []linkstatus.Group
 	Obstacles     map[string]string
 	Written       map[string][]linkstatus.Range
+
+	AuditTopic string
+	// WaitingSince is the first contact with the source after offsets were last applied, or 0.
+	WaitingSince int64
+	// Copies has what the verdicts of Groups are based on, by id.
+	Copies map[string]GroupCopy
+	// Evidence says, by topic, why a promotion took the producers for stopped.
+	Evidence   map[string]string
+	Superseded []linkstatus.Skipped
 }
 
 // Outcome is what a coordinator has done with the offsets of a group.
@@ -38,7 +49,7 @@ type Outcome struct {
 
 // GroupStatus says whether a group can move, after its coordinator has been given c.
 func GroupStatus(link string, c *GroupCopy, o Outcome) linkstatus.Group {
-	g := linkstatus.Group{ID: c.ID, Share: c.Share}
+	g := linkstatus.Group{ID: c.ID, Share: c.Share, Missing: missingOffsets(c, o)}
 	switch {
 	case o.InUse:
 		g.State, g.Advice = linkstatus.GroupMoved, "It has members or offsets of its own here, so the link leaves it alone."
@@ -52,9 +63,10 @@ func GroupStatus(link string, c *GroupCopy, o Outcome) linkstatus.Group {
 	case c.Share && len(c.Mirrors) > 0:
 		g.State = linkstatus.GroupCopied
 		g.Advice = "A share group gets no records from a mirror. Stop it, promote " + diagnose.List(c.Mirrors) + ", and start it here."
+	case len(c.Repeats) > 0:
+		g.State, g.Advice = linkstatus.GroupIncomplete, c.Repeats[slices.Min(slices.Collect(maps.Keys(c.Repeats)))]
 	case c.Members:
-		g.State = linkstatus.GroupRunning
-		g.Advice = "Stop it in the source, run gregor link sync " + link + ", and start it here. Killed members count until their sessions end."
+		g.State, g.Advice = linkstatus.GroupRunning, runningAdvice(link)
 	default:
 		g.State, g.Safe = linkstatus.GroupCopied, true
 		g.Advice = "It has no members in the source, and its offsets are copied. Start it here."
@@ -62,18 +74,40 @@ func GroupStatus(link string, c *GroupCopy, o Outcome) linkstatus.Group {
 	return g
 }
 
+func runningAdvice(link string) string {
+	return "Stop it in the source, run gregor link sync " + link +
+		" with its name, and start it here. Killed members count until their sessions end."
+}
+
+func missingOffsets(c *GroupCopy, o Outcome) string {
+	switch {
+	case c.Unread:
+		return c.Behind
+	case len(c.Mirrors) == 0:
+		return ""
+	case o.InUse:
+		return "It has members or offsets of its own here, and continues from those."
+	case o.Err != "":
+		return "Its offsets cannot be stored here: " + o.Err
+	}
+	return ""
+}
+
 // Describe returns a link as the metadata has it.
 func Describe(img *meta.Image, link *meta.Link, withEnds bool) linkstatus.Link {
 	l := linkstatus.Link{
-		Name: link.Name, SourceCluster: link.Cluster, TopicPatterns: link.Topics, GroupPatterns: link.Groups,
+		Name: link.Name, SourceCluster: link.Cluster,
 		Schemas: link.Schemas, Reverse: link.Reverse, Paused: link.Paused, SyncsAsked: link.SyncsAsked, SyncsDone: link.SyncsDone,
 		Mirrors: []linkstatus.Mirror{}, Groups: []linkstatus.Group{}, Skipped: []linkstatus.Skipped{},
 	}
+	l.TopicPatterns, l.ExcludedTopics = linkstatus.SplitPatterns(link.Topics)
+	l.GroupPatterns, l.ExcludedGroups = linkstatus.SplitPatterns(link.Groups)
+
 	for _, x := range img.Mirrors(link.Name) {
 		t := img.TopicByID(x.Topic)
 		m := linkstatus.Mirror{
 			Topic: t.Name, SourceID: meta.FormatUUID(x.Source), State: stateOf(link, x), Since: timeOf(x.Since), Partitions: t.Len(),
-			Lag: -1, LagSeconds: -1,
+			Lag: -1, LagSeconds: -1, InFirstCopy: x.Copies() && !x.Copied,
 		}
 		if m.State == linkstatus.Stopped {
 			m.Problem = x.Stopped
@@ -128,11 +162,13 @@ func Status(img *meta.Image, link *meta.Link, f *Findings, progress Progresses, 
 	l.SourceIsGregor, l.Unreachable = f.IsGregor, f.Unreachable
 	l.LastContact, l.OffsetsCopied = timeOf(f.LastContact), timeOf(f.OffsetsCopied)
 	l.OffsetsWait = f.OffsetsWait
-	l.Skipped = append(l.Skipped, f.Skipped...)
+	l.OffsetsStalled = f.WaitingSince != 0 && f.LastContact-f.WaitingSince >= linkstatus.BehindAfter.Milliseconds()
+	l.Skipped = append(l.Skipped, skippedNow(img, link, f)...)
+
 	for _, g := range f.Groups {
 		if g.State != linkstatus.GroupMoved && (link.Paused || f.Unreachable != "") {
-			g.State, g.Safe = linkstatus.GroupBehind, false
-			g.Advice = "Its offsets are " + ago(now-f.OffsetsCopied) + " old. Started here, it reads again what it has read since."
+			advice := "Its offsets are " + ago(now-f.OffsetsCopied) + " old. Started here, it reads again what it has read since."
+			withhold(&g, linkstatus.GroupBehind, advice)
 		}
 		l.Groups = append(l.Groups, g)
 	}
@@ -148,7 +184,16 @@ func Status(img *meta.Image, link *meta.Link, f *Findings, progress Progresses, 
 		if m.State == linkstatus.Promoting {
 			m.Obstacle = cmp.Or(f.Unreachable, m.Problem, f.Obstacles[m.Topic], f.OffsetsWait, "Its last round has not run yet.")
 		}
+		if m.State == linkstatus.Promoted {
+			m.Evidence = f.Evidence[m.Topic]
+		}
 		m.Safe, m.Advice = advise(&l, m)
+	}
+
+	for _, s := range f.Superseded {
+		if m := l.Mirror(s.Name); m != nil {
+			m.Safe, m.Advice = false, s.Reason
+		}
 	}
 	return l
 }

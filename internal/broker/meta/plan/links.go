@@ -15,7 +15,7 @@ import (
 // LinkAction is what an operator asks of a link.
 type LinkAction uint8
 
-// The actions. Those from PauseLink on apply to the named mirrors, or to the whole link.
+// The actions. Those from PauseLink to FailOverLink apply to the named mirrors, or to the whole link.
 const (
 	CreateLink LinkAction = iota + 1
 	DeleteLink
@@ -24,12 +24,13 @@ const (
 	ResumeLink // It also gives up a promotion that waits.
 	PromoteLink
 	FailOverLink
+	AlterLink
 )
 
 // LinkCommand is an operator's request.
 type LinkCommand struct {
 	Action  LinkAction
-	Link    meta.Link // Only CreateLink reads more than the name.
+	Link    meta.Link // Only CreateLink and AlterLink read more than the name.
 	Topics  []string
 	Timeout int64 // of PromoteLink, in ms
 }
@@ -61,6 +62,11 @@ func CommandLink(img *meta.Image, c *LinkCommand, now int64, env Env) ([]meta.Re
 	switch c.Action {
 	case DeleteLink:
 		return deleteLink(img, old.Name)
+	case AlterLink:
+		link.Topics, link.Groups = c.Link.Topics, c.Link.Groups
+		link.Schemas = c.Link.Schemas
+		link.SyncsAsked++ // A round with the new patterns begins at once.
+		d.add(meta.LinkRecord{Link: link})
 	case SyncLink:
 		link.SyncsAsked++
 		d.add(meta.LinkRecord{Link: link})
