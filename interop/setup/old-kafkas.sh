@@ -1,4 +1,3 @@
-# shellcheck shell=bash disable=SC2154
 # SPDX-License-Identifier: Apache-2.0
 # Releases of Kafka with ZooKeeper, from which the long form moves in. fixture.StartOldKafka runs them.
 
