@@ -54,7 +54,7 @@ func (c *copier) own(img *meta.Image) plan.Own {
 	p := c.partition
 	own := plan.Own{
 		Start: p.LogStart(), Committed: p.HighWatermark(), End: p.LogEnd(), LeaderEpoch: c.epoch,
-		Stored: img.ImportedPartition(p.ID(), p.Index()),
+		Stored: img.ImportedPartition(p.ID(), p.Index()), ByName: plan.IsNameID(c.source), Log: c,
 	}
 	if x := img.Import(p.ID()); x != nil {
 		own.Copied = x.Copied
@@ -121,8 +121,22 @@ func (c *copier) lastBatch(own *plan.Own) (batch.View, error) {
 	if own.End <= max(own.Start, log.Start()) {
 		return nil, nil
 	}
+	return c.readBatch(own.End-1, false)
+}
+
+// LastBatch implements plan.LastBatcher.
+func (c *copier) LastBatch() (batch.View, error) {
+	v, err := c.readBatch(c.partition.LogEnd()-1, true)
+	if err == nil && v == nil {
+		return nil, errors.New("the mirror's last batch is gone")
+	}
+	return v, err
+}
+
+// readBatch returns the batch at an offset, or only its header; nil if there is none.
+func (c *copier) readBatch(offset int64, whole bool) (batch.View, error) {
 	read, err := c.partition.Read(replica.ReadRequest{
-		From: own.End - 1, MinOne: true, Isolation: replica.ReadAll, CurrentLeaderEpoch: c.epoch, LastFetchedEpoch: replica.NoEpoch,
+		From: offset, MinOne: true, Isolation: replica.ReadAll, CurrentLeaderEpoch: c.epoch, LastFetchedEpoch: replica.NoEpoch,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read the mirror's last batch: %w", err)
@@ -135,6 +149,9 @@ func (c *copier) lastBatch(own *plan.Own) (batch.View, error) {
 	}
 	var reader replica.BatchReader
 	reader.Reset(read.Slice)
-	header, err := reader.Next()
-	return slices.Clone(header), err
+	v, err := reader.Next()
+	if err == nil && whole {
+		v, err = reader.Whole()
+	}
+	return slices.Clone(v), err
 }

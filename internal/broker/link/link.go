@@ -191,11 +191,11 @@ func (s *Service) startLink(m *meta.Link) *link {
 }
 
 func (s *Service) open(link string) Source {
-	dir := s.cfg.Settings().SourcesDir
-	if dir == "" {
-		return s.cfg.Open("")
+	var file string
+	if dir := s.cfg.Settings().SourcesDir; dir != "" {
+		file = filepath.Join(dir, link+".properties")
 	}
-	return s.cfg.Open(filepath.Join(dir, link+".properties"))
+	return stableIDs{s.cfg.Open(file), link, s.cfg.Image}
 }
 
 func (s *Service) reconcileRunner(img *meta.Image, m *meta.Link, l *link) {

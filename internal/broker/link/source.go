@@ -26,6 +26,10 @@ type Source interface {
 	Starts(ctx context.Context, broker int32, partitions []plan.Position) []plan.Offset
 	Ends(ctx context.Context, broker int32, partitions []plan.Position) []plan.Offset
 	EpochEnds(ctx context.Context, broker int32, partitions []plan.Position) []plan.Offset
+	// Sizes is like Ends, and has the bytes on the leader's disk in place of an offset.
+	Sizes(ctx context.Context, broker int32, partitions []plan.Position) []plan.Offset
+	// Sample fetches once without waiting, and answers in the order of the samples.
+	Sample(ctx context.Context, broker int32, samples []plan.Sample, maxBytes int32) []plan.Fetched
 	Session(broker int32) Session
 
 	// Links returns the source's own links with the ends of promoted topics, or ErrNoLinks.

@@ -206,6 +206,7 @@ func (w *worker) fetch(ctx context.Context) {
 			}
 		})
 	}
+	bytes += w.confirm(ctx, img, steps)
 	w.carryOut(ctx, steps)
 	if complete {
 		w.heard.Store(asked)

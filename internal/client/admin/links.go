@@ -78,8 +78,17 @@ func linkResponse(resp *kmsg.DescribeLogDirsResponse) (*linkstatus.Response, err
 
 // ReadAccess returns the ACLs, quotas and SCRAM users of a cluster. What it refuses to tell is named in Unread.
 func ReadAccess(ctx context.Context, cl *kgo.Client) (*linkstatus.Access, error) {
+	versions, err := ReadVersions(ctx, cl)
+	if err != nil {
+		return nil, err
+	}
+
 	access := &linkstatus.Access{}
-	unread := func(what string, err error) error {
+	unread := func(what string, key kmsg.Key, err error) error {
+		if err != nil && !versions.Has(key, 0) {
+			access.Unread = append(access.Unread, what+": This release has no request for them.")
+			return nil
+		}
 		if _, refused := errors.AsType[*kerr.Error](err); refused {
 			access.Unread = append(access.Unread, what+": "+client.ErrorText(err))
 			return nil
@@ -87,7 +96,7 @@ func ReadAccess(ctx context.Context, cl *kgo.Client) (*linkstatus.Access, error)
 		return err
 	}
 	acls, err := client.DescribeACLs(ctx, cl, client.ACLFilter{})
-	if err := unread("ACLs", err); err != nil {
+	if err := unread("ACLs", kmsg.DescribeACLs, err); err != nil {
 		return nil, err
 	}
 	for _, a := range acls {
@@ -97,7 +106,7 @@ func ReadAccess(ctx context.Context, cl *kgo.Client) (*linkstatus.Access, error)
 		})
 	}
 	quotas, err := DescribeQuotas(ctx, cl, nil)
-	if err := unread("quotas", err); err != nil {
+	if err := unread("quotas", kmsg.DescribeClientQuotas, err); err != nil {
 		return nil, err
 	}
 	for _, q := range quotas {
@@ -111,7 +120,7 @@ func ReadAccess(ctx context.Context, cl *kgo.Client) (*linkstatus.Access, error)
 		access.Quotas = append(access.Quotas, quota)
 	}
 	users, err := ListUsers(ctx, cl)
-	if err := unread("users", err); err != nil {
+	if err := unread("users", kmsg.DescribeUserSCRAMCredentials, err); err != nil {
 		return nil, err
 	}
 	for _, u := range users {

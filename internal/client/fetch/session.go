@@ -21,6 +21,7 @@ type Session struct {
 	changed   []*wanted
 	forgotten []Partition
 	ids       map[string][16]byte // by name, for leaders that answer with names
+	byName    bool                // one of the partitions has asked for it
 }
 
 // Partition is a partition of a Session.
@@ -31,6 +32,7 @@ type Partition struct {
 	LeaderEpoch int32
 	Offset      int64
 	MaxBytes    int32
+	ByName      bool // the leader does not know TopicID, which then only tells the topics apart
 }
 
 type sessionKey struct {
@@ -46,11 +48,15 @@ type wanted struct {
 // Batches is what the leader has sent for one partition.
 type Batches struct {
 	TopicID [16]byte
+	ByName  bool // the leader has not checked TopicID
 	*kmsg.FetchResponseTopicPartition
 }
 
 // Want adds a partition, or changes it.
 func (s *Session) Want(p Partition) {
+	if p.ByName && !s.byName {
+		s.byName, s.epoch = true, 0 // A session cannot change from ids to names.
+	}
 	key := sessionKey{p.TopicID, p.Index}
 	w := s.wanted[key]
 	if w == nil {
@@ -98,10 +104,7 @@ func (s *Session) Fetch(
 	req := s.request()
 	req.MaxBytes, req.MinBytes = maxBytes, 1
 	req.MaxWaitMillis = int32(maxWait.Milliseconds())
-	resp, err := req.RequestWith(ctx, via)
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
+	resp, err := s.send(ctx, via, req)
 	if err != nil {
 		s.Reset()
 		return nil, false, err
@@ -110,7 +113,49 @@ func (s *Session) Fetch(
 	if s.id == 0 {
 		s.epoch = 0
 	}
-	var all []Batches
+	return s.batches(resp), resp.ThrottleMillis == 0, nil
+}
+
+// Once fetches partitions from their leader without a session, and without waiting for records.
+func Once(ctx context.Context, via kmsg.Requestor, partitions []Partition, maxBytes int32) ([]Batches, error) {
+	var s Session
+	for _, p := range partitions {
+		s.Want(p)
+	}
+	req := s.request()
+	req.SessionEpoch, req.MaxBytes = -1, maxBytes
+
+	// A leader that throttles answers without partitions, and the client waits as told before its next request.
+	for {
+		resp, err := s.send(ctx, via, req)
+		if err != nil {
+			return nil, err
+		}
+		if len(resp.Topics) > 0 || resp.ThrottleMillis == 0 {
+			return s.batches(resp), nil
+		}
+	}
+}
+
+// namingRequest is a fetch in a version that has the names of topics.
+type namingRequest struct{ *kmsg.FetchRequest }
+
+func (namingRequest) MaxVersion() int16 { return 12 }
+
+func (s *Session) send(ctx context.Context, via kmsg.Requestor, req *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
+	var sent kmsg.Request = req
+	if s.byName {
+		sent = namingRequest{req}
+	}
+	answer, err := via.Request(ctx, sent)
+	if err != nil {
+		return nil, err
+	}
+	resp := answer.(*kmsg.FetchResponse)
+	return resp, kerr.ErrorForCode(resp.ErrorCode)
+}
+
+func (s *Session) batches(resp *kmsg.FetchResponse) (all []Batches) {
 	for _, t := range resp.Topics {
 		if t.Topic != "" {
 			t.TopicID = s.ids[t.Topic]
@@ -118,11 +163,11 @@ func (s *Session) Fetch(
 		for i := range t.Partitions {
 			if w := s.wanted[sessionKey{t.TopicID, t.Partitions[i].Partition}]; w != nil {
 				w.served = len(t.Partitions[i].RecordBatches) > 0
-				all = append(all, Batches{t.TopicID, &t.Partitions[i]})
+				all = append(all, Batches{t.TopicID, t.Topic != "", &t.Partitions[i]})
 			}
 		}
 	}
-	return all, resp.ThrottleMillis == 0, nil
+	return all
 }
 
 func (s *Session) request() *kmsg.FetchRequest {

@@ -25,7 +25,15 @@ func (s *source) Starts(ctx context.Context, broker int32, partitions []plan.Pos
 }
 
 func (s *source) Ends(ctx context.Context, broker int32, partitions []plan.Position) []plan.Offset {
-	return s.listOffsets(ctx, broker, partitions, latest)
+	ends := s.listOffsets(ctx, broker, partitions, latest)
+	for i, p := range partitions {
+		// A log of an old format has no epochs. The leader has checked the one in the request.
+		ends[i].Epoch = max(ends[i].Epoch, p.LeaderEpoch)
+		if plan.IsNameID(p.TopicID) {
+			ends[i].Epoch = p.LeaderEpoch
+		}
+	}
+	return ends
 }
 
 type partitionName struct {
@@ -41,7 +49,7 @@ func (s *source) listOffsets(ctx context.Context, broker int32, partitions []pla
 			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.Topic})
 		}
 		asked := kmsg.NewListOffsetsRequestTopicPartition()
-		asked.Partition, asked.CurrentLeaderEpoch = p.Partition, p.LeaderEpoch
+		asked.Partition, asked.CurrentLeaderEpoch = p.Partition, wireEpoch(p)
 		asked.Timestamp = timestamp
 		t := &req.Topics[len(req.Topics)-1]
 		t.Partitions = append(t.Partitions, asked)
@@ -127,10 +135,20 @@ type session struct {
 
 func (s *source) Session(broker int32) link.Session { return &session{source: s, broker: broker} }
 
-func (s *session) Want(p plan.Position, maxBytes int32) {
-	s.fetch.Want(fetch.Partition{
-		Topic: p.Topic, TopicID: p.TopicID, Index: p.Partition, LeaderEpoch: p.LeaderEpoch, Offset: p.Offset, MaxBytes: maxBytes,
-	})
+func (s *session) Want(p plan.Position, maxBytes int32) { s.fetch.Want(partitionOf(p, maxBytes)) }
+
+func partitionOf(p plan.Position, maxBytes int32) fetch.Partition {
+	return fetch.Partition{
+		Topic: p.Topic, TopicID: p.TopicID, ByName: plan.IsNameID(p.TopicID), Index: p.Partition, LeaderEpoch: wireEpoch(p),
+		Offset: p.Offset, MaxBytes: maxBytes,
+	}
+}
+
+func fetchedOf(b fetch.Batches) plan.Fetched {
+	return plan.Fetched{
+		TopicID: b.TopicID, ByName: b.ByName, Partition: b.Partition, Err: refusal(b.ErrorCode, "Read"),
+		Start: b.LogStartOffset, HighWatermark: b.HighWatermark, Records: b.RecordBatches,
+	}
 }
 
 func (s *session) Drop(p plan.Position) { s.fetch.Drop(p.TopicID, p.Partition) }
@@ -157,10 +175,7 @@ func (s *session) Fetch(ctx context.Context, maxBytes int32) (fetched []plan.Fet
 	s.used = c
 	fetched = make([]plan.Fetched, len(batches))
 	for i, b := range batches {
-		fetched[i] = plan.Fetched{
-			TopicID: b.TopicID, Partition: b.Partition, Err: refusal(b.ErrorCode, "Read"),
-			Start: b.LogStartOffset, HighWatermark: b.HighWatermark, Records: b.RecordBatches,
-		}
+		fetched[i] = fetchedOf(b)
 	}
 	return fetched, complete, nil
 }

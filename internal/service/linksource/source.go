@@ -13,12 +13,14 @@ import (
 	"io/fs"
 	"maps"
 	"net"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/link"
 	"gregor/internal/client"
@@ -29,7 +31,12 @@ import (
 // Open returns the source that a file of Java's client properties describes. The file is read again while the link
 // runs, so that a new password or address needs no restart.
 func Open(file string) link.Source {
-	return &source{file: file, options: func(p client.Properties) ([]kgo.Opt, error) { return p.Options(io.Discard) }, read: readFile}
+	// No proxy is used, because the metadata services answer only their own machine.
+	return openFile(file, &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 5 * time.Second})
+}
+
+func openFile(file string, web *http.Client) *source {
+	return &source{file: file, options: func(p client.Properties) ([]kgo.Opt, error) { return clientOptions(p, web) }, read: readFile}
 }
 
 // OpenWith returns a source that is reached with the given options. It is for simulations.
@@ -179,6 +186,14 @@ func (s *source) Links(ctx context.Context) ([]linkstatus.Link, error) {
 	if err != nil {
 		return nil, err
 	}
+	versions, err := admin.ReadVersions(ctx, c)
+	if err != nil {
+		return nil, s.explain(err)
+	}
+	if !versions.Has(kmsg.DescribeLogDirs, logDirsWithTags) {
+		return nil, link.ErrNoLinks
+	}
+
 	resp, err := admin.AskLinks(ctx, c.Client, linkstatus.Request{Action: linkstatus.Mirrors, Ends: true})
 	switch {
 	case errors.Is(err, admin.ErrNoLinks):

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/link/plan"
+	"gregor/internal/client/admin"
 	"gregor/internal/client/fetch"
 )
 
@@ -29,6 +30,10 @@ func (s *source) Describe(ctx context.Context, topics []string) (*plan.Cluster, 
 		c.failed.Store(true)
 		return nil, s.explain(err)
 	}
+	if resp.Version < metadataWithoutCreation {
+		return nil, errTooOld
+	}
+
 	cluster := &plan.Cluster{Topics: map[string]*plan.SourceTopic{}}
 	if resp.ClusterID != nil {
 		cluster.ID = *resp.ClusterID
@@ -55,6 +60,9 @@ func sourceTopic(t *kmsg.MetadataResponseTopic) *plan.SourceTopic {
 			topic.Replicas = int16(len(p.Replicas))
 		}
 	}
+	if t.TopicID == [16]byte{} {
+		topic.IdentifyByName(*t.Topic)
+	}
 	return topic
 }
 
@@ -63,7 +71,24 @@ func (s *source) TopicSettings(ctx context.Context, topics []string) (map[string
 }
 
 func (s *source) GroupSettings(ctx context.Context, groups []string) (map[string]plan.SourceSettings, error) {
-	return s.settings(ctx, kmsg.ConfigResourceTypeGroupConfig, groups)
+	c, err := s.connect()
+	if err != nil || len(groups) == 0 {
+		return nil, err
+	}
+	versions, err := admin.ReadVersions(ctx, c)
+	if err != nil {
+		return nil, s.explain(err)
+	}
+	if versions.Has(kmsg.Metadata, metadataOfKafka4) {
+		return s.settings(ctx, kmsg.ConfigResourceTypeGroupConfig, groups)
+	}
+
+	// An earlier release would log an error for the request.
+	none := map[string]plan.SourceSettings{}
+	for _, id := range groups {
+		none[id] = plan.SourceSettings{}
+	}
+	return none, nil
 }
 
 // resourcesAtOnce bounds the size of one answer with settings.
@@ -86,13 +111,13 @@ func (s *source) settings(ctx context.Context, kind kmsg.ConfigResourceType, nam
 			return nil, s.explain(err)
 		}
 		for _, r := range resp.Resources {
-			all[r.ResourceName] = sourceSettings(&r)
+			all[r.ResourceName] = sourceSettings(&r, resp.Version)
 		}
 	}
 	return all, nil
 }
 
-func sourceSettings(r *kmsg.DescribeConfigsResponseResource) plan.SourceSettings {
+func sourceSettings(r *kmsg.DescribeConfigsResponseResource, version int16) plan.SourceSettings {
 	settings := plan.SourceSettings{Values: map[string]plan.SourceValue{}, Err: refusal(r.ErrorCode, "DescribeConfigs")}
 	if r.ResourceType != kmsg.ConfigResourceTypeTopic && errors.Is(settings.Err, kerr.InvalidRequest) {
 		settings.Err = nil // Groups have settings only from Kafka 4.0 on.
@@ -100,8 +125,12 @@ func sourceSettings(r *kmsg.DescribeConfigsResponseResource) plan.SourceSettings
 	for _, c := range r.Configs {
 		if c.Value != nil {
 			own := c.Source == kmsg.ConfigSourceDynamicTopicConfig || c.Source == kmsg.ConfigSourceGroupConfig
+			own = own || version == 0 && !c.IsDefault
 			settings.Values[c.Name] = plan.SourceValue{Text: *c.Value, Own: own}
 		}
+	}
+	if r.ResourceType == kmsg.ConfigResourceTypeTopic && settings.Err == nil {
+		translateTimestampLimits(settings.Values)
 	}
 	return settings
 }

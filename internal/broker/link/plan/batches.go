@@ -3,26 +3,23 @@
 package plan
 
 import (
-	"encoding/binary"
 	"errors"
-	"hash/crc32"
 	"slices"
 
 	"gregor/internal/protocol/batch"
+	"gregor/internal/protocol/legacy"
 )
 
 // split returns the whole batches of an answer whose checksums are right, and what follows from the first other one.
 func split(records []byte, offset int64) (batches []batch.View, failure Step) {
 	for len(records) > 0 {
-		v, rest, err := batch.Next(records)
+		v, rest, err := nextBatch(records)
 		if errors.Is(err, batch.ErrIncomplete) {
 			break // Kafka cuts its answers at a size.
 		}
-		if err == nil {
-			err = v.CheckCRC()
-		}
-		if err != nil && isOldMessage(records) {
-			return batches, stop("The records at offset %d of the source have a format from before Kafka 0.11, which cannot be copied.", offset)
+		if errors.Is(err, batch.ErrTooLarge) {
+			return batches, problem("The source's message at offset %d has a format from before Kafka 0.11, and more than %d MiB without compression, so it cannot be converted.",
+				offset, batch.DefaultMaxInflated>>20)
 		}
 		if err != nil || v.LastOffsetDelta() < 0 {
 			return batches, damaged(offset)
@@ -37,14 +34,16 @@ func damaged(offset int64) Step {
 	return problem("The source's batch at offset %d is damaged. It is fetched again; repair the source, or elect another leader there.", offset)
 }
 
-// isOldMessage tells whether b begins with a message of format 0 or 1. Its checksum tells it from a damaged batch.
-func isOldMessage(b []byte) bool {
-	const magicAt = 16
-	if len(b) <= magicAt || b[magicAt] > 1 {
-		return false
+// nextBatch checks the first batch, or converts the first message of an old format.
+func nextBatch(records []byte) (v batch.View, rest []byte, err error) {
+	if legacy.Begins(records) {
+		return legacy.Next(records)
 	}
-	end := batch.LogOverhead + int64(binary.BigEndian.Uint32(b[batch.LogOverhead-4:]))
-	return end > magicAt && end <= int64(len(b)) && crc32.ChecksumIEEE(b[magicAt:end]) == binary.BigEndian.Uint32(b[batch.LogOverhead:])
+	v, rest, err = batch.Next(records)
+	if err != nil {
+		return nil, nil, err
+	}
+	return v, rest, v.CheckCRC()
 }
 
 // lacksRecords tells whether compaction has removed records of a batch.

@@ -20,6 +20,13 @@ type Own struct {
 	Copied                bool // the mirror's first copy is complete
 	Compacted             bool
 	DeleteRetention       int64
+	ByName                bool // the source's topic has no id; see NameID
+	Log                   LastBatcher
+}
+
+// LastBatcher reads the whole last batch of a log that has one. It is asked only where the header does not suffice.
+type LastBatcher interface {
+	LastBatch() (batch.View, error)
 }
 
 // Cursor decides how one partition is copied during one leader epoch of this cluster. The order of calls is:
@@ -36,6 +43,7 @@ type Cursor struct {
 	probe       batch.View // the header of a batch after a gap, whose position the next fetch confirms
 	stalls      int        // answers in a row of which no batch could be taken
 	outOfRange  *Position  // the last fetch was refused there
+	agreedAt    int64      // when the source last answered with a log that contains the mirror's
 	clock       lagClock
 }
 
@@ -46,6 +54,7 @@ type Step struct {
 	Note    *meta.ImportedPartition
 	SkipTo  int64 // 0: no skip
 	Batches []batch.View
+	Confirm bool // the step counts only if Confirm agrees
 }
 
 const stopAdvice = " The mirror keeps its records. Fail over to it, or delete it and the link copies it anew."
@@ -55,6 +64,14 @@ func stop(format string, args ...any) Step {
 }
 
 func problem(format string, args ...any) Step { return Step{Problem: fmt.Sprintf(format, args...)} }
+
+// hint adds a likely cause to the reason for a stop.
+func (own *Own) hint() string {
+	if own.ByName {
+		return " The topic may have been deleted and created again."
+	}
+	return ""
+}
 
 // Accepts returns why a leader of the source cannot be copied from, or "". One with an older epoch may be deposed, and
 // then lacks records without anything being lost.
@@ -96,13 +113,13 @@ func required(own *Own, last batch.View) (epoch int32, end int64) {
 // Begin compares the log with that of a leader of the source, which starts at start, and has answered for EpochToCheck.
 func (c *Cursor) Begin(own *Own, last batch.View, leader Leader, start int64, epochEnd Offset) Step {
 	refused := c.outOfRange
-	*c = Cursor{leaderEpoch: leader.Epoch, clock: c.clock}
+	*c = Cursor{leaderEpoch: leader.Epoch, agreedAt: c.agreedAt, clock: c.clock}
 	c.clock.interrupt()
 	if start > own.End {
 		c.skipTo = start
 	}
 	if refused != nil && refused.LeaderEpoch == leader.Epoch && refused.Offset >= start {
-		return stop("The source's log ends before offset %d, so it has lost records that were copied.", refused.Offset)
+		return stop("The source's log ends before offset %d, so it has lost records that were copied.%s", refused.Offset, own.hint())
 	}
 	epoch, end := required(own, last)
 	switch {
@@ -140,15 +157,21 @@ func (c *Cursor) Take(own *Own, f *Fetched, asked, now int64) Step {
 		}
 		return problem("The source refuses offset %d: %v", c.Offset(own), f.Err)
 	}
+	if own.ByName && own.Start == own.End && f.Start >= 0 && f.Start < own.Start {
+		// An empty mirror has no batch to compare.
+		return stop("The source's log starts at offset %d, and had started at %d before.%s", f.Start, own.Start, own.hint())
+	}
+
 	batches, failure := split(f.Records, c.Offset(own))
+	compared := c.last != nil
 	if c.last != nil {
 		var step Step
-		batches, step = c.compareLast(own, f, batches)
+		batches, step = c.compareLast(own, f, batches, now)
 		if c.last != nil {
 			return firstOf(step, failure)
 		}
 	}
-	c.agrees = true
+	c.agrees, c.agreedAt = true, now
 	c.clock.saw(f.HighWatermark, asked)
 	step := c.choose(own, f, batches)
 	if len(step.Batches) == 0 && step.Problem == "" && c.probe == nil {
@@ -162,6 +185,7 @@ func (c *Cursor) Take(own *Own, f *Fetched, asked, now int64) Step {
 	if step.SkipTo == 0 && len(step.Batches) == 0 {
 		return step
 	}
+	step.Confirm = f.ByName && !compared && f.Start < own.End
 	return c.note(own, step)
 }
 
@@ -173,7 +197,7 @@ func firstOf(a, b Step) Step {
 }
 
 // compareLast returns the batches after the log's last one. It clears c.last if the source has the same.
-func (c *Cursor) compareLast(own *Own, f *Fetched, batches []batch.View) ([]batch.View, Step) {
+func (c *Cursor) compareLast(own *Own, f *Fetched, batches []batch.View, now int64) ([]batch.View, Step) {
 	switch {
 	case len(batches) == 0 && f.HighWatermark < own.End:
 		return nil, problem("The source's high watermark %d is below the mirror's end %d.", f.HighWatermark, own.End)
@@ -183,11 +207,20 @@ func (c *Cursor) compareLast(own *Own, f *Fetched, batches []batch.View) ([]batc
 		// A stop cannot be undone, and a damaged base offset in one answer looks the same.
 		return nil, problem("The source no longer has offset %d, although the topic is not compacted. If it once was, the mirror cannot continue.%s",
 			own.End-1, stopAdvice)
+	case batches[0].BaseOffset() >= own.End && own.ByName && now-max(c.agreedAt, c.CaughtUp(own)) > recentAgreement:
+		return nil, stop("The source has compacted offset %d while it was not being copied. It has no topic ids, so nothing shows that the topic is still the same.",
+			own.End-1)
 	case batches[0].BaseOffset() >= own.End:
 		c.last = nil
 		return batches, Step{}
-	case !sameBatch(c.last, batches[0]):
-		return nil, stop("The source has other records at offset %d than those that were copied.", own.End-1)
+	}
+
+	same, err := own.endsWith(c.last, batches[0])
+	if err != nil {
+		return nil, problem("The logs cannot be compared: %v", err)
+	}
+	if !same {
+		return nil, stop("The source has other records at offset %d than those that were copied.%s", own.End-1, own.hint())
 	}
 	c.last = nil
 	return batches[1:], Step{}

@@ -18,7 +18,7 @@ func (c *Cursor) note(own *Own, step Step) Step {
 	state := own.Stored
 	changed := c.leaderEpoch > state.SourceLeaderEpoch || state.CaughtUp == 0
 	if step.SkipTo > 0 {
-		if own.Copied || len(state.Epochs) > 0 {
+		if own.Copied || len(state.Epochs) > 0 || own.End > 0 {
 			if state.MissedTo == 0 || own.End < state.MissedFrom {
 				state.MissedFrom = own.End
 			}
@@ -27,6 +27,12 @@ func (c *Cursor) note(own *Own, step Step) Step {
 		state.Epochs, changed = nil, true
 	}
 	for _, v := range step.Batches {
+		if own.ByName || v.LeaderEpoch() < 0 {
+			// The source cannot be asked for the ends of its epochs. Kafka forgets them when it writes an old format.
+			changed = changed || len(state.Epochs) > 0
+			state.Epochs = nil
+			continue
+		}
 		if contradicts(state.Epochs, v) {
 			return stop("The source has a record of leader epoch %d at offset %d, where it had another epoch before.", v.LeaderEpoch(), v.BaseOffset())
 		}
@@ -51,7 +57,7 @@ func (c *Cursor) note(own *Own, step Step) Step {
 // copied that log, and be elected later.
 func contradicts(epochs []meta.SourceEpoch, v batch.View) bool {
 	epoch := v.LeaderEpoch()
-	return epoch >= 0 && slices.ContainsFunc(epochs, func(e meta.SourceEpoch) bool {
+	return slices.ContainsFunc(epochs, func(e meta.SourceEpoch) bool {
 		return epoch < e.Epoch && v.NextOffset() > e.First || epoch > e.Epoch && v.BaseOffset() <= e.First
 	})
 }
@@ -60,7 +66,7 @@ func contradicts(epochs []meta.SourceEpoch, v batch.View) bool {
 // compact differently, so a batch may come before those that another leader has seen.
 func withEpoch(epochs []meta.SourceEpoch, v batch.View, leaderEpoch int32) []meta.SourceEpoch {
 	i, found := slices.BinarySearchFunc(epochs, v.LeaderEpoch(), func(e meta.SourceEpoch, epoch int32) int { return int(e.Epoch - epoch) })
-	if v.LeaderEpoch() < 0 || found && epochs[i].First <= v.BaseOffset() {
+	if found && epochs[i].First <= v.BaseOffset() {
 		return nil
 	}
 	epochs = slices.Clone(epochs)

@@ -47,6 +47,13 @@ type Fetched struct {
 	Err                  error
 	Start, HighWatermark int64
 	Records              []byte
+	ByName               bool // the source has not checked the topic's id, as Kafka does from 3.1 on
+}
+
+// Sample asks for the first bytes at a position.
+type Sample struct {
+	Position
+	MaxBytes int32
 }
 
 // SourceSettings are the settings of a topic or a group of the source.

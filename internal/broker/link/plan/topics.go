@@ -73,6 +73,8 @@ func (s *Selector) Topic(name string) (copied bool, reason string) {
 		return false, "It is the schema registry's topic, which only a link with --schemas copies."
 	case connectTopic.MatchString(name):
 		return false, "It looks like a topic of Connect's workers, which would start the same connectors here. It is copied only if --topics names it exactly."
+	case s.isProvidersOwn(name):
+		return false, ofProvider
 	case name == s.auditTopic:
 		return false, "It is the audit log. It is copied only if --topics names it exactly."
 	}
