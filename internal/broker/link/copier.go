@@ -118,7 +118,8 @@ func (c *copier) lastBatch(own *plan.Own) (batch.View, error) {
 	if log == nil {
 		return nil, errOffline
 	}
-	if own.End <= max(own.Start, log.Start()) {
+	// Only a source without topic ids is worth a download from tiered storage: nothing else identifies its topic.
+	if own.End <= own.Start || own.End <= log.Start() && !own.ByName {
 		return nil, nil
 	}
 	return c.readBatch(own.End-1, false)
@@ -143,6 +144,9 @@ func (c *copier) readBatch(offset int64, whole bool) (batch.View, error) {
 	}
 	if read.Slice.Release != nil {
 		defer read.Slice.Release()
+	}
+	if read.Pending != nil {
+		return nil, errors.New("the mirror's last batch is being read from tiered storage")
 	}
 	if read.Slice.N == 0 {
 		return nil, nil

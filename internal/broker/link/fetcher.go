@@ -156,6 +156,7 @@ func (f *fetcher) locate(ctx context.Context) time.Duration {
 func describe(ctx context.Context, source Source, id string, topics []string) (*plan.Cluster, error) {
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
+	id = plan.SourceID(id)
 	cluster, err := source.Describe(ctx, topics)
 	if err == nil && cluster.ID != id {
 		return nil, fmt.Errorf("the source's address now leads to cluster %s, and the link was made for %s. Correct bootstrap.servers, or make a new link",

@@ -47,6 +47,7 @@ type Config struct {
 	NodeID       int32
 	Image        func() *meta.Image
 	Settings     func() config.Link
+	TopicDefault func(key string) (value string, ok bool)
 	AuditTopic   string
 	Table        *replica.Table
 	Controller   Controller

@@ -3,12 +3,7 @@
 package linksource
 
 import (
-	"context"
 	"errors"
-	"slices"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/link/plan"
 )
@@ -16,6 +11,7 @@ import (
 // The first versions of requests that have what a link uses. This file makes up for what earlier releases of Kafka lack.
 const (
 	metadataWithoutCreation = 4  // Kafka 0.11
+	metadataWithIDs         = 10 // Kafka 2.8
 	metadataOfKafka4        = 13 // Groups have settings from this release on.
 	logDirsWithTags         = 2  // Kafka 2.6
 )
@@ -47,36 +43,6 @@ func translateTimestampLimits(values map[string]plan.SourceValue) {
 	for _, key := range []string{"message.timestamp.before.max.ms", "message.timestamp.after.max.ms"} {
 		if value, ok := values[key]; !ok || found && value.Text == noLimit {
 			values[key] = old
-		}
-	}
-}
-
-// addGroupStates completes the list of a source that lists no states. A group whose state stays unknown counts as one
-// with members.
-func addGroupStates(ctx context.Context, c kmsg.Requestor, listed []kmsg.ListGroupsResponseGroup, wanted func(id string) bool) {
-	var ids []string
-	for _, g := range listed {
-		if g.GroupState == "" && wanted(g.Group) {
-			ids = append(ids, g.Group)
-		}
-	}
-
-	states := map[string]string{}
-	for some := range slices.Chunk(ids, groupsAtOnce) {
-		// With an error the answer still has the groups of the other coordinators.
-		resp, _ := (&kmsg.DescribeGroupsRequest{Groups: some}).RequestWith(ctx, c)
-		if resp == nil {
-			continue
-		}
-		for _, g := range resp.Groups {
-			if kerr.ErrorForCode(g.ErrorCode) == nil {
-				states[g.Group] = g.State
-			}
-		}
-	}
-	for i := range listed {
-		if state, ok := states[listed[i].Group]; ok {
-			listed[i].GroupState = state
 		}
 	}
 }

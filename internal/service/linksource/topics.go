@@ -34,13 +34,14 @@ func (s *source) Describe(ctx context.Context, topics []string) (*plan.Cluster, 
 		return nil, errTooOld
 	}
 
-	cluster := &plan.Cluster{Topics: map[string]*plan.SourceTopic{}}
+	cluster := &plan.Cluster{Topics: map[string]*plan.SourceTopic{}, LacksIDs: resp.Version < metadataWithIDs}
 	if resp.ClusterID != nil {
 		cluster.ID = *resp.ClusterID
 	}
 	for _, t := range resp.Topics {
 		if t.Topic != nil && !t.IsInternal && t.ErrorCode != kerr.UnknownTopicOrPartition.Code {
 			cluster.Topics[*t.Topic] = sourceTopic(&t)
+			cluster.LacksIDs = cluster.LacksIDs || t.ErrorCode == 0 && t.TopicID == [16]byte{}
 		}
 	}
 	return cluster, nil

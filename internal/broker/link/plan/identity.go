@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"slices"
+	"strings"
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/protocol/batch"
@@ -47,6 +48,21 @@ func (c *Cluster) KeepNameIDs(img *meta.Image, link *meta.Link) {
 		}
 	}
 }
+
+// lacksIDsMark follows the cluster's id in the record of a link whose source has no topic ids. A broker of Gregor 0.3,
+// which would confuse the topics, takes the source for another cluster, and waits for its upgrade.
+const lacksIDsMark = " (without topic ids, which needs Gregor 0.4)"
+
+// RecordedID returns what a new link records of its source.
+func (c *Cluster) RecordedID() string {
+	if c.LacksIDs {
+		return c.ID + lacksIDsMark
+	}
+	return c.ID
+}
+
+// SourceID returns the cluster's id in a result of RecordedID.
+func SourceID(recorded string) string { return strings.TrimSuffix(recorded, lacksIDsMark) }
 
 // Verdict says whether a source still has a mirror's last batch.
 type Verdict uint8

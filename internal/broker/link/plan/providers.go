@@ -25,8 +25,8 @@ func (s *Selector) isProvidersOwn(name string) bool {
 	if !providerTopic.MatchString(name) {
 		return false
 	}
-	for i, pattern := range s.link.Topics {
-		if strings.HasPrefix(strings.TrimLeft(pattern, "^("), name[:1]) && s.topics[i].MatchString(name) {
+	for i, pattern := range s.topics.texts {
+		if strings.HasPrefix(strings.TrimLeft(pattern, "^("), name[:1]) && s.topics.included[i].MatchString(name) {
 			return false
 		}
 	}

@@ -9,8 +9,9 @@ import "gregor/internal/broker/meta"
 
 // Cluster is what the source says of itself.
 type Cluster struct {
-	ID     string
-	Topics map[string]*SourceTopic // without those that do not exist
+	ID       string
+	Topics   map[string]*SourceTopic // without those that do not exist
+	LacksIDs bool                    // its release has no topic ids, or one of its topics has none
 }
 
 // SourceTopic is a topic of the source.
@@ -76,6 +77,15 @@ type SourceGroup struct {
 	Unstable bool // offsets are missing, because they are in an open transaction
 	Offsets  []GroupOffset
 	Err      error
+
+	Standalone bool                     // it has never had members, so its consumers assign their partitions themselves
+	Lags       map[TopicPartition]int64 // of a share group: the unfinished records, where the source tells them
+}
+
+// TopicPartition names a partition of the source.
+type TopicPartition struct {
+	Topic     string
+	Partition int32
 }
 
 // GroupOffset is a group's offset in a partition.

@@ -22,7 +22,7 @@ const SchemasTopic = "_schemas"
 // Selector tells which topics and groups a link copies.
 type Selector struct {
 	link           *meta.Link
-	topics, groups []*regexp.Regexp
+	topics, groups patternSet
 	auditTopic     string
 }
 
@@ -31,12 +31,29 @@ var connectTopic = regexp.MustCompile(`^(.*[-_.])?connect[-_.](.*[-_.])?(configs
 
 // NewSelector fails for a pattern that is no regular expression. auditTopic may be "".
 func NewSelector(link *meta.Link, auditTopic string) (*Selector, error) {
-	topics, err := compile(link.Topics)
+	topics, err := newPatternSet(link.Topics)
 	if err != nil {
 		return nil, err
 	}
-	groups, err := compile(link.Groups)
+	groups, err := newPatternSet(link.Groups)
 	return &Selector{link: link, topics: topics, groups: groups, auditTopic: auditTopic}, err
+}
+
+// patternSet is the patterns of a link for one kind of names.
+type patternSet struct {
+	texts              []string // of included
+	included, excluded []*regexp.Regexp
+}
+
+func newPatternSet(patterns []string) (set patternSet, err error) {
+	included, excluded := linkstatus.SplitPatterns(patterns)
+	set.texts = included
+	set.included, err = compile(included)
+	if err != nil {
+		return set, err
+	}
+	set.excluded, err = compile(excluded)
+	return set, err
 }
 
 func compile(patterns []string) (all []*regexp.Regexp, err error) {
@@ -58,16 +75,18 @@ func matches(all []*regexp.Regexp, name string) bool {
 }
 
 // Group tells whether a group is copied.
-func (s *Selector) Group(id string) bool { return matches(s.groups, id) }
+func (s *Selector) Group(id string) bool {
+	return matches(s.groups.included, id) && !matches(s.groups.excluded, id)
+}
 
 // Topic tells whether a topic is copied. If it matches and is not, reason says why.
 func (s *Selector) Topic(name string) (copied bool, reason string) {
 	switch {
-	case internaltopic.Is(name):
+	case internaltopic.Is(name), matches(s.topics.excluded, name):
 		return false, ""
-	case name == SchemasTopic && s.link.Schemas, slices.Contains(s.link.Topics, name):
+	case name == SchemasTopic && s.link.Schemas, slices.Contains(s.topics.texts, name):
 		return true, ""
-	case !matches(s.topics, name):
+	case !matches(s.topics.included, name):
 		return false, ""
 	case name == SchemasTopic:
 		return false, "It is the schema registry's topic, which only a link with --schemas copies."
