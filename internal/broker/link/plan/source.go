@@ -9,8 +9,9 @@ import "gregor/internal/broker/meta"
 
 // Cluster is what the source says of itself.
 type Cluster struct {
-	ID     string
-	Topics map[string]*SourceTopic // without those that do not exist
+	ID       string
+	Topics   map[string]*SourceTopic // without those that do not exist
+	LacksIDs bool                    // its release has no topic ids, or one of its topics has none
 }
 
 // SourceTopic is a topic of the source.
@@ -47,6 +48,13 @@ type Fetched struct {
 	Err                  error
 	Start, HighWatermark int64
 	Records              []byte
+	ByName               bool // the source has not checked the topic's id, as Kafka does from 3.1 on
+}
+
+// Sample asks for the first bytes at a position.
+type Sample struct {
+	Position
+	MaxBytes int32
 }
 
 // SourceSettings are the settings of a topic or a group of the source.
@@ -70,13 +78,11 @@ type SourceGroup struct {
 	Offsets  []GroupOffset
 	Err      error
 
-	// Standalone reports that the group has never had members, so its consumers assign their partitions themselves.
-	Standalone bool
-	// Lags count the unfinished records of a share group, where the source tells them.
-	Lags map[TopicPartition]int64
+	Standalone bool                     // it has never had members, so its consumers assign their partitions themselves
+	Lags       map[TopicPartition]int64 // of a share group: the unfinished records, where the source tells them
 }
 
-// TopicPartition names a partition.
+// TopicPartition names a partition of the source.
 type TopicPartition struct {
 	Topic     string
 	Partition int32

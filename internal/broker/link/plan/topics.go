@@ -22,7 +22,7 @@ const SchemasTopic = "_schemas"
 // Selector tells which topics and groups a link copies.
 type Selector struct {
 	link           *meta.Link
-	topics, groups patterns
+	topics, groups patternSet
 	auditTopic     string
 }
 
@@ -31,29 +31,33 @@ var connectTopic = regexp.MustCompile(`^(.*[-_.])?connect[-_.](.*[-_.])?(configs
 
 // NewSelector fails for a pattern that is no regular expression. auditTopic may be "".
 func NewSelector(link *meta.Link, auditTopic string) (*Selector, error) {
-	topics, err := compilePatterns(link.Topics)
+	topics, err := newPatternSet(link.Topics)
 	if err != nil {
 		return nil, err
 	}
-	groups, err := compilePatterns(link.Groups)
+	groups, err := newPatternSet(link.Groups)
 	return &Selector{link: link, topics: topics, groups: groups, auditTopic: auditTopic}, err
 }
 
-// patterns select the names that are included and not excluded.
-type patterns struct{ included, excluded []*regexp.Regexp }
-
-func compilePatterns(texts []string) (p patterns, err error) {
-	included, excluded := linkstatus.SplitPatterns(texts)
-	p.included, err = compile(included)
-	if err != nil {
-		return p, err
-	}
-	p.excluded, err = compile(excluded)
-	return p, err
+// patternSet is the patterns of a link for one kind of names.
+type patternSet struct {
+	texts              []string // of included
+	included, excluded []*regexp.Regexp
 }
 
-func compile(texts []string) (all []*regexp.Regexp, err error) {
-	for _, p := range texts {
+func newPatternSet(patterns []string) (set patternSet, err error) {
+	included, excluded := linkstatus.SplitPatterns(patterns)
+	set.texts = included
+	set.included, err = compile(included)
+	if err != nil {
+		return set, err
+	}
+	set.excluded, err = compile(excluded)
+	return set, err
+}
+
+func compile(patterns []string) (all []*regexp.Regexp, err error) {
+	for _, p := range patterns {
 		re, err := regexp.Compile(p)
 		if err == nil {
 			re, err = regexp.Compile("^(?s:" + p + ")$")
@@ -80,7 +84,7 @@ func (s *Selector) Topic(name string) (copied bool, reason string) {
 	switch {
 	case internaltopic.Is(name), matches(s.topics.excluded, name):
 		return false, ""
-	case name == SchemasTopic && s.link.Schemas, slices.Contains(s.link.Topics, name):
+	case name == SchemasTopic && s.link.Schemas, slices.Contains(s.topics.texts, name):
 		return true, ""
 	case !matches(s.topics.included, name):
 		return false, ""
@@ -88,6 +92,8 @@ func (s *Selector) Topic(name string) (copied bool, reason string) {
 		return false, "It is the schema registry's topic, which only a link with --schemas copies."
 	case connectTopic.MatchString(name):
 		return false, "It looks like a topic of Connect's workers, which would start the same connectors here. It is copied only if --topics names it exactly."
+	case s.isProvidersOwn(name):
+		return false, ofProvider
 	case name == s.auditTopic:
 		return false, "It is the audit log. It is copied only if --topics names it exactly."
 	}
