@@ -138,7 +138,7 @@ func TestLinkPermissionsAndAudit(t *testing.T) {
 	}
 	for _, action := range []linkstatus.Action{
 		linkstatus.Status, linkstatus.ReadAccess, linkstatus.Create, linkstatus.Delete, linkstatus.Sync,
-		linkstatus.Pause, linkstatus.Resume, linkstatus.Promote, linkstatus.Failover,
+		linkstatus.Pause, linkstatus.Resume, linkstatus.Promote, linkstatus.Failover, linkstatus.Check, linkstatus.Alter,
 	} {
 		if err := ask(nobody, action); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 			t.Errorf("%s without permissions gives %v, want a denial", action, err)

@@ -47,7 +47,7 @@ func (s *Service) Do(req *linkstatus.Request) (resp linkstatus.Response, err err
 	switch {
 	case !all && !linkName.MatchString(req.Link):
 		return resp, apierror.New(kerr.InvalidRequest, "The name of a link has up to 64 letters, digits, '.', '_' and '-', and begins with a letter or a digit.")
-	case !all && req.Action != linkstatus.Create && img.Link(req.Link) == nil:
+	case !all && req.Action != linkstatus.Create && req.Action != linkstatus.Check && img.Link(req.Link) == nil:
 		return resp, apierror.New(kerr.ResourceNotFound, "There is no link %s. gregor link status lists the links.", req.Link)
 	}
 	switch req.Action {
@@ -56,6 +56,9 @@ func (s *Service) Do(req *linkstatus.Request) (resp linkstatus.Response, err err
 		return resp, err
 	case linkstatus.ReadAccess:
 		resp.Access, err = s.readAccess(ctx, img.Link(req.Link))
+		return resp, err
+	case linkstatus.Check:
+		resp.Preview, err = s.check(ctx, img, req)
 		return resp, err
 	case linkstatus.Mirrors:
 	case linkstatus.Create:
@@ -143,11 +146,7 @@ func (s *Service) create(ctx context.Context, img *meta.Image, req *linkstatus.R
 	if err != nil {
 		return apierror.New(kerr.InvalidConfig, "%v", err)
 	}
-	withoutID := func(t *plan.SourceTopic) bool { return t.Err == nil && t.ID == meta.UUID{} }
-	if cluster.ID == "" || slices.ContainsFunc(slices.Collect(maps.Values(cluster.Topics)), withoutID) {
-		return apierror.New(kerr.InvalidConfig, "The source has no topic ids, which came with Kafka 2.8. Upgrade it, or copy with MirrorMaker 2.")
-	}
-	link.Cluster = cluster.ID
+	link.Cluster = cluster.RecordedID()
 	return s.cfg.Controller.CommandLink(ctx, metaplan.LinkCommand{Action: metaplan.CreateLink, Link: link})
 }
 
@@ -231,7 +230,7 @@ func (s *Service) ownStatus(ctx context.Context, name string) []linkstatus.Link 
 			leaders.Wait()
 
 			all[i] = plan.Status(img, m, found[i], progress, s.now())
-			plan.Confirm(&all[i], found[i], present, err)
+			plan.ConfirmGroups(&all[i], found[i], present, err)
 		})
 	}
 	asking.Wait()

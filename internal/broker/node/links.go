@@ -28,6 +28,7 @@ func (n *Node) startLinks() {
 		NodeID: n.live.Broker().NodeID, Image: n.Image, Settings: func() config.Link { return n.live.Broker().Link },
 		AuditTopic: n.cfg.Settings.Audit().Topic, Table: n.replicas.table, Controller: n.control.client,
 		Coordinators: copiedGroups{n.coordination}, Open: n.services.LinkSources(), Now: n.cfg.Now, Log: n.logs.Logger(logReplica),
+		TopicDefault: func(key string) (string, bool) { return n.live.Broker().TopicDefault(key) },
 		Ask: func(ctx context.Context, broker int32, request []byte) ([]byte, error) {
 			a, err := pool.To(broker).Do(ctx, peer.Request{Key: link.PeerKey, Flexible: true, Body: request})
 			if err != nil {

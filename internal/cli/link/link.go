@@ -23,7 +23,7 @@ func Command(e *command.Env) *cobra.Command {
 	c := &command.Connection{Env: e}
 	cmd := c.AddFlags(command.Parent("link", "copy topics and groups from another cluster with their offsets; move in, or fail over"))
 	cmd.AddCommand(
-		linkCreate(c), linkStatus(c), linkSync(c),
+		linkCheck(c), linkCreate(c), linkStatus(c), linkSync(c),
 		linkChange(c, linkstatus.Pause, "pause NAME [TOPIC...]", "stop copying, for a whole link or for some mirrors", "paused"),
 		linkChange(c, linkstatus.Resume, "resume NAME [TOPIC...]", "continue copying, and give up a promotion that waits", "resumed"),
 		linkAlter(c), linkPromote(c), linkFailover(c), linkCopyAccess(c),
@@ -128,12 +128,16 @@ func linkCreate(c *command.Connection) *cobra.Command {
 			})
 		},
 	}
+	addSelectionFlags(cmd, &r, &excluded)
+	cmd.Flags().BoolVar(&r.Reverse, "reverse", false, "make topics of this cluster mirrors in place, if their copies in the source were promoted")
+	return cmd
+}
+
+func addSelectionFlags(cmd *cobra.Command, r *linkstatus.Request, excluded *exclusions) {
 	cmd.Flags().StringArrayVar(&r.Topics, "topics", []string{".*"}, "a pattern for the topics to copy; may be repeated")
 	cmd.Flags().StringArrayVar(&r.Groups, "groups", []string{".*"}, "a pattern for the groups to copy; may be repeated")
 	excluded.addFlags(cmd)
 	cmd.Flags().BoolVar(&r.Schemas, "schemas", false, "also copy the schema registry's topic, so that schema ids stay")
-	cmd.Flags().BoolVar(&r.Reverse, "reverse", false, "make topics of this cluster mirrors in place, if their copies in the source were promoted")
-	return cmd
 }
 
 func linkChange(c *command.Connection, action linkstatus.Action, use, short, done string) *cobra.Command {

@@ -59,10 +59,11 @@ type Waiver struct {
 
 // Response answers a Request. After a change it has the link as Mirrors would return it.
 type Response struct {
-	Code    int16   `json:"code,omitempty"` // one of Kafka's errors
-	Message string  `json:"message,omitempty"`
-	Links   []Link  `json:"links,omitempty"`
-	Access  *Access `json:"access,omitempty"`
+	Code    int16    `json:"code,omitempty"` // one of Kafka's errors
+	Message string   `json:"message,omitempty"`
+	Links   []Link   `json:"links,omitempty"`
+	Access  *Access  `json:"access,omitempty"`
+	Preview *Preview `json:"preview,omitempty"`
 }
 
 // Link is the state of a link.

@@ -33,21 +33,28 @@ func (s *source) Groups(ctx context.Context, wanted func(id string) bool) ([]pla
 		return nil, s.explain(err)
 	}
 	groups := map[string]*plan.SourceGroup{}
-	var committing, sharing []string
+	var committing, sharing, stateless []string
 	for _, l := range listed.Groups {
 		if !wanted(l.Group) || groups[l.Group] != nil {
 			continue
 		}
 		g := &plan.SourceGroup{
-			ID: l.Group, Share: strings.EqualFold(l.GroupType, "share"), Members: l.GroupState != "Empty" && l.GroupState != "Dead",
+			ID: l.Group, Share: strings.EqualFold(l.GroupType, "share"), Members: hasMembers(l.GroupState),
 			Standalone: l.ProtocolType == "", Err: fetch.ErrIncomplete,
 		}
 		groups[g.ID] = g
+		if l.GroupState == "" {
+			stateless = append(stateless, g.ID)
+		}
 		if g.Share {
 			sharing = append(sharing, g.ID)
 		} else {
 			committing = append(committing, g.ID)
 		}
+	}
+
+	for some := range slices.Chunk(stateless, groupsAtOnce) {
+		readStates(ctx, c, some, groups)
 	}
 	for some := range slices.Chunk(committing, groupsAtOnce) {
 		s.readOffsets(ctx, c, some, groups)
@@ -63,6 +70,25 @@ func (s *source) Groups(ctx context.Context, wanted func(id string) bool) ([]pla
 		all = append(all, *groups[id])
 	}
 	return all, nil
+}
+
+// hasMembers is also true for a state that is not known.
+func hasMembers(state string) bool { return state != "Empty" && state != "Dead" }
+
+// readStates is for Kafka before 2.6, which lists groups without their states.
+func readStates(ctx context.Context, c *connection, ids []string, groups map[string]*plan.SourceGroup) {
+	req := kmsg.NewPtrDescribeGroupsRequest()
+	req.Groups = ids
+	for _, shard := range c.RequestSharded(ctx, req) {
+		if shard.Err != nil {
+			continue
+		}
+		for _, answer := range shard.Resp.(*kmsg.DescribeGroupsResponse).Groups {
+			if g := groups[answer.Group]; g != nil && answer.ErrorCode == 0 {
+				g.Members = hasMembers(answer.State)
+			}
+		}
+	}
 }
 
 // readOffsets asks for stable offsets: an older one would make a program repeat the output of its last transaction.

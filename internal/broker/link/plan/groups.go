@@ -18,7 +18,7 @@ func siblingLink(img *meta.Image, link, topic string) string {
 		return ""
 	}
 	own, other := img.Link(link), img.Link(x.Link)
-	if own == nil || other == nil || own.Cluster != other.Cluster {
+	if own == nil || other == nil || SourceID(own.Cluster) != SourceID(other.Cluster) || SourceID(own.Cluster) == "" {
 		return ""
 	}
 	return other.Name
@@ -32,9 +32,9 @@ func withhold(g *linkstatus.Group, state linkstatus.GroupState, advice string) {
 	g.Safe, g.Doubt = false, ""
 }
 
-// Confirm compares the groups of a status with the source's present ones, because the last round that applied offsets
+// ConfirmGroups compares the groups of a status with the source's present ones, because the last round that applied offsets
 // may be long ago. err is that of reading them.
-func Confirm(l *linkstatus.Link, f *Findings, present []SourceGroup, err error) {
+func ConfirmGroups(l *linkstatus.Link, f *Findings, present []SourceGroup, err error) {
 	byID := map[string]SourceGroup{}
 	for _, g := range present {
 		byID[g.ID] = g

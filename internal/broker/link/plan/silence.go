@@ -44,6 +44,8 @@ type activity struct {
 	// The present value was first read by since, and was still there at until.
 	since, until int64
 	changes      int
+	// measured counts the pauses whose end the link saw within minSilence. Others may have been much longer than it knows.
+	measured int
 	// pauses are the relevant ones, each later and shorter than the one before.
 	pauses []pause
 }
@@ -56,6 +58,9 @@ func (a *activity) observe(changed bool, began, ended int64) {
 	}
 
 	if a.changes > 0 {
+		if ended-a.until <= minSilence {
+			a.measured++
+		}
 		latest := pause{end: ended, length: a.silence()}
 		a.pauses = slices.DeleteFunc(a.pauses, func(p pause) bool { return p.length <= latest.length || !p.relevant(ended) })
 		if latest.relevant(ended) {
@@ -215,13 +220,14 @@ func (w *GroupWatch) Qualify(link string, g linkstatus.Group) linkstatus.Group {
 		return g
 	}
 
-	// Members that come and go between two rounds leave single changes, which are no rhythm yet.
-	intervalKnown := w.changes > 2 || w.standalone && w.changes > 1
+	// Members that come and go between two rounds, or the parts of one checkpoint, leave single changes, which are no rhythm yet.
+	intervalKnown := w.measured >= 3
 	required := int64(minSilence)
-	if intervalKnown {
-		required = max(required, pauseFactor*w.longestPause())
-	} else if w.standalone {
+	if w.standalone && !intervalKnown {
 		required = standaloneSilence
+	}
+	if w.standalone || intervalKnown {
+		required = max(required, pauseFactor*w.longestPause())
 	}
 
 	silence := ago(w.silence())
@@ -233,9 +239,9 @@ func (w *GroupWatch) Qualify(link string, g linkstatus.Group) linkstatus.Group {
 	case w.silence() < required:
 		g.State, g.Doubt = linkstatus.GroupBehind, linkstatus.NotSilent
 		g.Advice = fmt.Sprintf("It may be committing without members. The link has watched it for %s of %s.", silence, ago(required))
-	case w.standalone && !intervalKnown && w.silence() < maxCommitInterval:
+	case !intervalKnown && (w.standalone || w.changes > 0) && w.silence() < maxCommitInterval:
 		g.Doubt = linkstatus.UnknownInterval
-		g.Advice = "Whether it has stopped is unknown: it works without members, and may commit less often than every " + silence + "."
+		g.Advice = "Whether it has stopped is unknown: it may commit without members, and less often than every " + silence + "."
 	default:
 		g.Advice = "It has no members in the source, has not committed for " + silence + ", and its offsets are copied. Start it here."
 	}

@@ -96,7 +96,7 @@ func missingOffsets(c *GroupCopy, o Outcome) string {
 // Describe returns a link as the metadata has it.
 func Describe(img *meta.Image, link *meta.Link, withEnds bool) linkstatus.Link {
 	l := linkstatus.Link{
-		Name: link.Name, SourceCluster: link.Cluster,
+		Name: link.Name, SourceCluster: SourceID(link.Cluster),
 		Schemas: link.Schemas, Reverse: link.Reverse, Paused: link.Paused, SyncsAsked: link.SyncsAsked, SyncsDone: link.SyncsDone,
 		Mirrors: []linkstatus.Mirror{}, Groups: []linkstatus.Group{}, Skipped: []linkstatus.Skipped{},
 	}
