@@ -24,12 +24,14 @@ import (
 	"gregor/internal/testing/freeport"
 )
 
-// newTarget returns a rig for a node that can reach this one as the source of the link "old", and a function that restarts it.
+// newTarget returns a rig for a node that can reach this one by the links "old" and "other", and a function that restarts it.
 // The nodes of brokertest have no client for sources.
 func (r *groupRig) newTarget(settings ...string) (target *groupRig, restart func()) {
 	r.t.Helper()
 	sources := r.t.TempDir()
-	r.must(os.WriteFile(filepath.Join(sources, "old.properties"), []byte("bootstrap.servers="+r.addr+"\n"), 0o600))
+	for _, file := range []string{"old.properties", "other.properties"} {
+		r.must(os.WriteFile(filepath.Join(sources, file), []byte("bootstrap.servers="+r.addr+"\n"), 0o600))
+	}
 	addr, err := freeport.Addr()
 	r.must(err)
 	settings = append(settings, "gregor.link.sources.dir="+sources, "log.dirs="+r.t.TempDir(), "listeners=PLAINTEXT://"+addr,
@@ -157,4 +159,43 @@ func TestLinkPermissionsAndAudit(t *testing.T) {
 		}
 		return false, string(text)
 	})
+}
+
+func TestLinkNamesWhatItDoesNotCopy(t *testing.T) {
+	t.Parallel()
+	source := newGroupRig(t)
+	for _, topic := range []string{"orders", "payments", "tmp"} {
+		source.Topic(topic, 1)
+	}
+	target, _ := source.newTarget()
+	target.expect("topic create payments -p 1", "0: ")
+	target.expect("link create old --exclude t.*", "0: .*except t")
+	target.expect("link sync old", "1: .*Topic payments is not copied")
+	target.await("doctor", ".*Link old does not copy payments")
+
+	target.expect("link alter old", "1: .*name a change")
+	target.expect("link alter old --exclude *", "1: .*no regular expression")
+	target.expect("link alter old --remove-exclude tmp", "1: .*not among")
+	target.expect("link alter old --exclude payments", "0: .*except payments or t")
+	target.expect("link sync old", "0: .*caught up: 1 topic")
+	target.expect("link alter old --remove-exclude t.* --remove-exclude payments", "0: ")
+	target.expect("link sync old", "1: .*Topic payments is not copied")
+	target.expect("link failover old --yes", "1: failed over to orders, tmp.*done, but incomplete: Topic payments")
+}
+
+func TestLinkSyncsAGroupOfTwoLinks(t *testing.T) {
+	t.Parallel()
+	source := newGroupRig(t)
+	target, _ := source.newTarget()
+	for _, name := range []string{"old", "other"} {
+		source.Topic(name, 1)
+		source.produce(source.client(), name, "a", "b")
+		source.expect("group seek billing --to start --execute -t "+name, "0: ")
+		target.expect("link create "+name+" --topics "+name, "0: ")
+	}
+	target.expect("link sync other billing --stopped", "0: ")
+
+	source.expect("group seek billing --to end --execute", "0: ")
+	target.expect("link sync old billing --stopped", "0: ")
+	target.expect("kafka-consumer-groups --describe --group billing", "0: .*billing old 0 2 .*billing other 0 2 ")
 }

@@ -201,8 +201,7 @@ func TestLinkRefusesWrongSettings(t *testing.T) {
 	grantLink(t, l.source.Addr, kadm.OpDescribeConfigs)
 	l.await("orders", "lacks the right Read")
 	grantLink(t, l.source.Addr, kadm.OpRead)
-	l.link("sync", "old").Good(t)
-	l.await("", "A topic of this name exists here")
+	wantRefusal(t, l.link("sync", "old"), "Topic taken is not copied. A topic of this name exists here")
 	l.wantRecords("orders", 3)
 	l.wantRecords("taken", 3)
 
@@ -300,7 +299,7 @@ func TestLinkCopiesSchemasShareGroupsAndSettings(t *testing.T) {
 	l.writeSource(l.secureAddr, "secret")
 	l.link("create", "old", "--topics", "jobs", "--schemas").Good(t)
 
-	l.await("", "A transaction of the source is open at offset 3 of jobs-0")
+	l.link("sync", "old").Good(t)
 	wantRefusal(t, runGregor(t, l.target.Addr, "txn", "end", "--at", "jobs/0"), "belongs to the source of link old")
 	fixture.Check(t, source.EndTransaction(t.Context(), kgo.TryAbort))
 	l.link("sync", "old").Good(t)

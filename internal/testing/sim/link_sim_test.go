@@ -43,7 +43,7 @@ func TestSimLink(t *testing.T) {
 	for seed := range seeds.All(t, 2, 2*cost) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := startSites(t, seed)
+				s := startSites(t, seed, linksource.OpenWith)
 				defer s.close()
 				s.run(seed%2 == 1)
 			})
@@ -81,7 +81,7 @@ type place struct {
 	offset    int64
 }
 
-func startSites(t *testing.T, seed uint64) *sites {
+func startSites(t *testing.T, seed uint64, open func([]kgo.Opt) link.Source) *sites {
 	s := &sites{t: t, random: rand.New(rand.NewPCG(seed, 7)), a: &site{name: "a"}, b: &site{name: "b"}, acked: map[string]place{}}
 	for _, pair := range [][2]*site{{s.a, s.b}, {s.b, s.a}} {
 		own, other := pair[0], pair[1]
@@ -89,7 +89,7 @@ func startSites(t *testing.T, seed uint64) *sites {
 			Seed: seed, Nodes: 3, Replicas: 3, Beside: other.Cluster,
 			Overrides: []string{"default.replication.factor=3", "min.insync.replicas=2"},
 			LinkSources: func(host *vnet.Host) link.Opener {
-				return func(string) link.Source { return linksource.OpenWith(other.optionsFrom(host)) }
+				return func(string) link.Source { return open(other.optionsFrom(host)) }
 			},
 		})
 		own.Cluster = c

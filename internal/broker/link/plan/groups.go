@@ -44,7 +44,9 @@ func ConfirmGroups(l *linkstatus.Link, f *Findings, present []SourceGroup, err e
 		g := &l.Groups[i]
 		now, copied := byID[g.ID], f.Copies[g.ID].Source
 		switch err := cmp.Or(err, now.Err); {
-		case !Movable(*g), err != nil && !g.Safe:
+		case !Movable(*g):
+		case err != nil && !g.Safe:
+			g.Outdated = true
 		case err != nil:
 			g.Safe, g.Doubt = false, linkstatus.Unconfirmed
 			g.Advice = "Whether it has committed since the last round is unknown: " + err.Error()
@@ -89,7 +91,7 @@ func joinGroup(g *linkstatus.Group, link string, other linkstatus.Group) {
 	case other.Safe:
 	case other.State == "":
 		withhold(g, linkstatus.GroupBehind, prefix+"That link has not copied its offsets; its --groups must match.")
-	case other.Doubt == "" || other.Doubt == linkstatus.Unconfirmed:
+	case other.Doubt == "" || other.Doubt == linkstatus.Unconfirmed || other.Outdated:
 		withhold(g, other.State, prefix+other.Advice)
 		g.Outdated = true
 	case g.Doubt != linkstatus.NotSilent:

@@ -99,7 +99,7 @@ func TestWhenOffsetsAreApplied(t *testing.T) {
 		"a share group after promotion": {func(s *site) {
 			s.snapshot.Groups[0].Share = true
 			s.end(in, true)
-		}, "copied []"},
+		}, "incomplete []"},
 		"it reads another topic too": {func(s *site) {
 			s.snapshot.Groups[0].Offsets = append(s.snapshot.Groups[0].Offsets, GroupOffset{Topic: "local"})
 		}, "incomplete [7]"},
