@@ -28,14 +28,14 @@ func oneRecord(t *testing.T, offset int64, epoch int32) batch.View {
 	return slices.Clone(v)
 }
 
-func TestOldFormatStopsAndDamageIsRetried(t *testing.T) {
+func TestOldFormatIsConvertedAndDamageIsRetried(t *testing.T) {
 	t.Parallel()
 	old := make([]byte, 34) // a message of format 1 without key and value
 	binary.BigEndian.PutUint32(old[8:], uint32(len(old)-12))
 	old[16] = 1
 	binary.BigEndian.PutUint32(old[12:], crc32.ChecksumIEEE(old[16:]))
-	if step := new(Cursor).Take(&Own{}, &Fetched{HighWatermark: 1, Records: old}, 1, 1); !strings.Contains(step.Stop, "offset 0") {
-		t.Errorf("an old message: %+v, want a stop with its offset", step)
+	if step := new(Cursor).Take(&Own{}, &Fetched{HighWatermark: 1, Records: old}, 1, 1); len(step.Batches) != 1 {
+		t.Errorf("an old message: %+v, want one batch", step)
 	}
 	flipped := oneRecord(t, 0, 0)
 	flipped[16] = 0

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package plan
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
+)
+
+type endingIn batch.View
+
+func (v endingIn) LastBatch() (batch.View, error) { return batch.View(v), nil }
+
+// converted returns a batch without a leader epoch that has a record for each letter.
+func converted(codec batch.Codec, base int64, letters string) batch.View {
+	b := batch.NewBuilder(codec)
+	b.SetBaseOffset(base)
+	for _, letter := range []byte(letters) {
+		b.Append(-1, nil, []byte{letter})
+	}
+	return assert.Must(b.Bytes())
+}
+
+func TestNameIDsNeverChange(t *testing.T) {
+	t.Parallel()
+	assert.Equal(t, "the id of abc", fmt.Sprintf("%x", [16]byte(NameID("abc"))), "006e616d6564ba7816bf8f01cfea4141")
+	recorded := (&Cluster{ID: "c", LacksIDs: true}).RecordedID()
+	if recorded == "c" || SourceID(recorded) != "c" {
+		t.Errorf("recorded as %q, want an id that only this release takes for c", recorded)
+	}
+}
+
+func TestUpgradedSourceKeepsItsNameIDs(t *testing.T) {
+	t.Parallel()
+	s := newSite()
+	s.imports[in].Source = NameID("in")
+	s.link.Deleted = []meta.UUID{NameID("gone")}
+	c := &Cluster{Topics: map[string]*SourceTopic{"in": {ID: in, Leaders: []Leader{{1, 5}}}, "out": {ID: out}, "gone": {ID: meta.UUID{9}}}}
+	c.KeepNameIDs(s.image(t), &s.link)
+	assert.Equal(t, "the topics", c.Topics, map[string]*SourceTopic{
+		"in": {ID: NameID("in"), Leaders: []Leader{{1, 0}}}, "out": {ID: out}, "gone": {ID: NameID("gone")},
+	})
+}
+
+func TestConfirm(t *testing.T) {
+	t.Parallel()
+	last := converted(batch.Gzip, 7, "abc")
+	for name, c := range map[string]struct {
+		records   []byte
+		err       error
+		compacted bool
+		want      Verdict
+	}{
+		"the same":             {records: last, want: Confirmed},
+		"compressed otherwise": {records: converted(batch.LZ4, 7, "abc"), want: Confirmed},
+		"partly compacted":     {records: converted(batch.Gzip, 8, "bc"), compacted: true, want: Confirmed},
+		"compacted":            {records: converted(batch.Gzip, 10, "d"), compacted: true, want: Confirmed},
+		"missing":              {records: converted(batch.Gzip, 10, "d"), want: Doubted},
+		"other records":        {records: converted(batch.Gzip, 7, "axc"), want: Doubted},
+		"refused":              {err: kerr.OffsetOutOfRange, want: Doubted},
+		"cut off":              {records: last[:30], want: Unanswered},
+	} {
+		own := &Own{End: 10, Compacted: c.compacted, Log: endingIn(last)}
+		got := Confirm(own, last[:batch.HeaderSize], &Fetched{HighWatermark: 20, Records: c.records, Err: c.err})
+		assert.Equal(t, name, got, c.want)
+	}
+}
+
+func TestWhatCannotBeComparedStopsAMirrorByName(t *testing.T) {
+	t.Parallel()
+	next := &Fetched{HighWatermark: 11, Records: oneRecord(t, 10, 0)}
+	if step := new(Cursor).Take(&Own{Start: 10, End: 10, ByName: true}, next, 1, 1); !strings.Contains(step.Stop, "created again") {
+		t.Errorf("an empty mirror whose source starts at 0 again: %+v, want a stop", step)
+	}
+
+	own := &Own{End: 10, ByName: true, Compacted: true, DeleteRetention: 1 << 40, Stored: meta.ImportedPartition{CaughtUp: 1}}
+	for now, stops := range map[int64]bool{recentAgreement: false, 2 * recentAgreement: true} {
+		var c Cursor
+		c.Begin(own, oneRecord(t, 9, 0), Leader{}, 0, Offset{})
+		assert.Equal(t, fmt.Sprint("a stop for a compacted last batch at ", now), c.Take(own, next, now, now).Stop != "", stops)
+	}
+}
+
+func TestLogWithoutEpochs(t *testing.T) {
+	t.Parallel()
+	own := &Own{End: 5, Stored: meta.ImportedPartition{CaughtUp: 1, Epochs: []meta.SourceEpoch{{Epoch: 1}}}}
+	own.Stored = *new(Cursor).Take(own, &Fetched{HighWatermark: 6, Records: converted(batch.None, 5, "a")}, 1, 1).Note
+	assert.Equal(t, "the epoch to check after an old format", EpochToCheck(own, oneRecord(t, 5, 0)), -1)
+
+	var c Cursor
+	c.Begin(own, nil, Leader{}, 8, Offset{})
+	note := c.Take(own, &Fetched{Start: 8, HighWatermark: 8}, 1, 1).Note
+	assert.Equal(t, "the offsets missed in a first copy", [2]int64{note.MissedFrom, note.MissedTo}, [2]int64{5, 8})
+}
