@@ -34,7 +34,8 @@ func (r *groupRig) newTarget(settings ...string) (target *groupRig, restart func
 	}
 	addr, err := freeport.Addr()
 	r.must(err)
-	settings = append(settings, "gregor.link.sources.dir="+sources, "log.dirs="+r.t.TempDir(), "listeners=PLAINTEXT://"+addr,
+	settings = append([]string{"gregor.link.sources.dir=" + sources}, settings...)
+	settings = append(settings, "log.dirs="+r.t.TempDir(), "listeners=PLAINTEXT://"+addr,
 		"gregor.http.listener=none", "gregor.durable=false")
 	var b *broker.Broker
 	start := func() {
@@ -198,4 +199,33 @@ func TestLinkSyncsAGroupOfTwoLinks(t *testing.T) {
 	source.expect("group seek billing --to end --execute", "0: ")
 	target.expect("link sync old billing --stopped", "0: ")
 	target.expect("kafka-consumer-groups --describe --group billing", "0: .*billing old 0 2 .*billing other 0 2 ")
+}
+
+func TestLinkLeavesNothingBehindOnTheWayBack(t *testing.T) {
+	t.Parallel()
+	// The primary's source is known only once the standby runs.
+	sources := t.TempDir()
+	primary, _ := newGroupRig(t).newTarget("gregor.link.sources.dir=" + sources)
+	standby, _ := primary.newTarget()
+	primary.must(os.WriteFile(filepath.Join(sources, "back.properties"), []byte("bootstrap.servers="+standby.addr), 0o600))
+	for _, topic := range []string{"orders", "_schemas"} {
+		primary.expect("topic create -p 1 "+topic, "0: ")
+	}
+	standby.expect("link create old --schemas", "0: ")
+	standby.expect("link sync old", "0: ")
+	standby.expect("link failover old --yes", "0: ")
+	standby.expect("topic create -p 1 later", "0: ")
+
+	primary.expect("link create back --reverse", "0: ")
+	primary.expect("link sync back", "1: .*Topic _schemas is not copied")
+	primary.expect("link alter back --schemas", "0: ")
+	primary.expect("link sync back", "0: .*3 topics")
+	standby.expect("link sync old", "0: ")
+	for _, topic := range []string{"orders", "_schemas", "later"} {
+		standby.expect("config set "+topic+" gregor.read.only=true", "0: ")
+	}
+	primary.expect("link promote back", "0: .*orders: The source's topic is read-only")
+
+	standby.expect("link sync old", "1: .*Topic later is not copied.*Topic orders is not copied. It has moved back")
+	standby.expect("link failover old --yes", "1: .*incomplete.*moved back")
 }

@@ -54,7 +54,7 @@ type runner struct {
 	groupWatches map[string]*plan.GroupWatch
 	// shareStarts outlasts promotions, unlike shareStart.
 	shareStarts plan.ShareStarts
-	// transactionsOpen reports that a mirror had an open transaction in the last round.
+	// transactionsOpen reports that a transaction has outlasted the last round. Only then is the source asked for their states.
 	transactionsOpen bool
 
 	releaseAsked bool

@@ -123,7 +123,7 @@ func (r *runner) finishSnapshot(ctx context.Context, link *meta.Link) {
 		r.publish() // Who sees that the sync is done must see its findings.
 	}
 
-	r.transactionsOpen = progress.TransactionsOpen()
+	r.transactionsOpen = progress.TransactionsOpen() && !s.ReachedWith(nil, img, r.name, progress)
 	if r.pending != nil && r.transactionsOpen {
 		r.reconsider(ctx, img, s, progress)
 	}

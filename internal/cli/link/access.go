@@ -199,7 +199,8 @@ func aclLines(acls []linkstatus.ACL) (lines []string) {
 	for _, entry := range acls {
 		a := clientACL(entry)
 		lines = append(lines, fmt.Sprintf("%s %s to %s %s %s (%s) from host %s", command.ACLWord(a.Permission.String()), a.Principal,
-			command.ACLWord(client.ACLOperationName(a.Operation)), command.ACLWord(a.Type.String()), a.Name, command.ACLWord(a.Pattern.String()), a.Host))
+			command.ACLWord(client.ACLOperationName(a.Operation)), command.ACLWord(a.Type.String()), a.Name,
+			command.ACLWord(a.Pattern.String()), a.Host))
 	}
 	slices.Sort(lines)
 	return lines

@@ -122,5 +122,6 @@ func selectionText(l *linkstatus.Link) string {
 		}
 		return strings.Join(included, " or ") + " except " + strings.Join(excluded, " or ")
 	}
-	return "It covers topics (" + text(l.TopicPatterns, l.ExcludedTopics) + ") and groups (" + text(l.GroupPatterns, l.ExcludedGroups) + ")."
+	return "It covers topics (" + text(l.TopicPatterns, l.ExcludedTopics) + ") and groups (" +
+		text(l.GroupPatterns, l.ExcludedGroups) + ")."
 }

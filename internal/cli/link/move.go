@@ -326,6 +326,9 @@ func failoverWarnings(l *linkstatus.Link) (lines []string) {
 	if l.LastContact.IsZero() {
 		lines = append(lines, "The broker that runs the link has not reached the source. Whether that had further topics or groups is unknown.")
 	}
+	if l.OffsetsCopied.IsZero() {
+		lines = append(lines, "Whether and when the offsets of groups were copied is unknown.")
+	}
 	if l.Paused {
 		lines = append(lines, "The link is paused. Whatever the source has taken since is missing.")
 	}

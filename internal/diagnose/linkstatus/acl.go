@@ -31,6 +31,7 @@ func (a ACL) ForEverybody() bool { return a.Principal == "User:*" && a.Host == "
 // Fenced tells whether an entry denies everybody to write to the topic. Super users pass such a fence.
 func Fenced(acls []ACL, topic string) bool {
 	return slices.ContainsFunc(acls, func(a ACL) bool {
-		return a.ForEverybody() && a.Decides(kmsg.ACLPermissionTypeDeny, kmsg.ACLOperationWrite) && a.Covers(kmsg.ACLResourceTypeTopic, topic)
+		return a.ForEverybody() && a.Decides(kmsg.ACLPermissionTypeDeny, kmsg.ACLOperationWrite) &&
+			a.Covers(kmsg.ACLResourceTypeTopic, topic)
 	})
 }

@@ -5,6 +5,7 @@ package plan
 import (
 	"encoding/binary"
 	"hash/crc32"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -100,7 +101,7 @@ func TestCatchUpIsKnownAndRecorded(t *testing.T) {
 	c.Settle(109, 999_000)
 	var p Progress
 	c.Report(own, &p)
-	if want := (Progress{SourceEnd: 109, SourceEpoch: -1, CaughtUp: 150_000, Reached: true}); p != want {
+	if want := (Progress{SourceEnd: 109, SourceEpoch: -1, CaughtUp: 150_000, Reached: true}); !reflect.DeepEqual(p, want) {
 		t.Errorf("after an interruption: %+v, want %+v", p, want)
 	}
 }

@@ -43,13 +43,17 @@ func ConfirmGroups(l *linkstatus.Link, f *Findings, present []SourceGroup, err e
 	for i := range l.Groups {
 		g := &l.Groups[i]
 		now, copied := byID[g.ID], f.Copies[g.ID].Source
-		switch err := cmp.Or(err, now.Err); {
+		if err != nil {
+			now.Err = err
+		}
+
+		switch {
 		case !Movable(*g):
-		case err != nil && !g.Safe:
+		case now.Err != nil && !g.Safe:
 			g.Outdated = true
-		case err != nil:
+		case now.Err != nil:
 			g.Safe, g.Doubt = false, linkstatus.Unconfirmed
-			g.Advice = "Whether it has committed since the last round is unknown: " + err.Error()
+			g.Advice = "Whether it has committed since the last round is unknown: " + now.Err.Error()
 		case now.Members:
 			withhold(g, linkstatus.GroupRunning, runningAdvice(l.Name))
 		case now.Unstable || !slices.Equal(now.Offsets, copied.Offsets) || !maps.Equal(now.Lags, copied.Lags):

@@ -63,7 +63,8 @@ func TestAGroupOfTwoLinksNeedsBoth(t *testing.T) {
 		"safe": {{ID: "g", Safe: true}}, "unlisted": nil, "behind": {{ID: "g", State: linkstatus.GroupBehind}},
 		"in doubt": {{ID: "g", State: linkstatus.GroupRunning, Doubt: linkstatus.NotSilent}},
 	} {
-		links := []linkstatus.Link{{Name: "old", Groups: []linkstatus.Group{GroupStatus("old", &c, Outcome{})}}, {Name: "other", Groups: other}}
+		own := []linkstatus.Group{GroupStatus("old", &c, Outcome{})}
+		links := []linkstatus.Link{{Name: "old", Groups: own}, {Name: "other", Groups: other}}
 		JoinGroups(links, []*Findings{{Copies: map[string]GroupCopy{"g": c}}, {}})
 		assert.Equal(t, name, links[0].Groups[0].Safe, name == "safe")
 	}

@@ -35,7 +35,7 @@ type Progresses map[meta.UUID][]Progress
 // TransactionsOpen tells whether a partition has an open transaction.
 func (all Progresses) TransactionsOpen() bool {
 	for _, partitions := range all {
-		if slices.ContainsFunc(partitions, func(p Progress) bool { return len(p.Open) > 0 }) {
+		if slices.ContainsFunc(partitions, func(p Progress) bool { return p.Stable < p.Committed }) {
 			return true
 		}
 	}
