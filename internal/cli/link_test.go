@@ -24,15 +24,18 @@ import (
 	"gregor/internal/testing/freeport"
 )
 
-// newTarget returns a rig for a node that can reach this one as the source of the link "old", and a function that restarts it.
+// newTarget returns a rig for a node that can reach this one by the links "old" and "other", and a function that restarts it.
 // The nodes of brokertest have no client for sources.
 func (r *groupRig) newTarget(settings ...string) (target *groupRig, restart func()) {
 	r.t.Helper()
 	sources := r.t.TempDir()
-	r.must(os.WriteFile(filepath.Join(sources, "old.properties"), []byte("bootstrap.servers="+r.addr+"\n"), 0o600))
+	for _, file := range []string{"old.properties", "other.properties"} {
+		r.must(os.WriteFile(filepath.Join(sources, file), []byte("bootstrap.servers="+r.addr+"\n"), 0o600))
+	}
 	addr, err := freeport.Addr()
 	r.must(err)
-	settings = append(settings, "gregor.link.sources.dir="+sources, "log.dirs="+r.t.TempDir(), "listeners=PLAINTEXT://"+addr,
+	settings = append([]string{"gregor.link.sources.dir=" + sources}, settings...)
+	settings = append(settings, "log.dirs="+r.t.TempDir(), "listeners=PLAINTEXT://"+addr,
 		"gregor.http.listener=none", "gregor.durable=false")
 	var b *broker.Broker
 	start := func() {
@@ -138,7 +141,7 @@ func TestLinkPermissionsAndAudit(t *testing.T) {
 	}
 	for _, action := range []linkstatus.Action{
 		linkstatus.Status, linkstatus.ReadAccess, linkstatus.Create, linkstatus.Delete, linkstatus.Sync,
-		linkstatus.Pause, linkstatus.Resume, linkstatus.Promote, linkstatus.Failover,
+		linkstatus.Pause, linkstatus.Resume, linkstatus.Promote, linkstatus.Failover, linkstatus.Check, linkstatus.Alter,
 	} {
 		if err := ask(nobody, action); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 			t.Errorf("%s without permissions gives %v, want a denial", action, err)
@@ -157,4 +160,72 @@ func TestLinkPermissionsAndAudit(t *testing.T) {
 		}
 		return false, string(text)
 	})
+}
+
+func TestLinkNamesWhatItDoesNotCopy(t *testing.T) {
+	t.Parallel()
+	source := newGroupRig(t)
+	for _, topic := range []string{"orders", "payments", "tmp"} {
+		source.Topic(topic, 1)
+	}
+	target, _ := source.newTarget()
+	target.expect("topic create payments -p 1", "0: ")
+	target.expect("link create old --exclude t.*", "0: .*except t")
+	target.expect("link sync old", "1: .*Topic payments is not copied")
+	target.await("doctor", ".*Link old does not copy payments")
+
+	target.expect("link alter old", "1: .*name a change")
+	target.expect("link alter old --exclude *", "1: .*no regular expression")
+	target.expect("link alter old --remove-exclude tmp", "1: .*not among")
+	target.expect("link alter old --exclude payments", "0: .*except payments or t")
+	target.expect("link sync old", "0: .*caught up: 1 topic")
+	target.expect("link alter old --remove-exclude t.* --remove-exclude payments", "0: ")
+	target.expect("link sync old", "1: .*Topic payments is not copied")
+	target.expect("link failover old --yes", "1: failed over to orders, tmp.*done, but incomplete: Topic payments")
+}
+
+func TestLinkSyncsAGroupOfTwoLinks(t *testing.T) {
+	t.Parallel()
+	source := newGroupRig(t)
+	target, _ := source.newTarget()
+	for _, name := range []string{"old", "other"} {
+		source.Topic(name, 1)
+		source.produce(source.client(), name, "a", "b")
+		source.expect("group seek billing --to start --execute -t "+name, "0: ")
+		target.expect("link create "+name+" --topics "+name, "0: ")
+	}
+	target.expect("link sync other billing --stopped", "0: ")
+
+	source.expect("group seek billing --to end --execute", "0: ")
+	target.expect("link sync old billing --stopped", "0: ")
+	target.expect("kafka-consumer-groups --describe --group billing", "0: .*billing old 0 2 .*billing other 0 2 ")
+}
+
+func TestLinkLeavesNothingBehindOnTheWayBack(t *testing.T) {
+	t.Parallel()
+	// The primary's source is known only once the standby runs.
+	sources := t.TempDir()
+	primary, _ := newGroupRig(t).newTarget("gregor.link.sources.dir=" + sources)
+	standby, _ := primary.newTarget()
+	primary.must(os.WriteFile(filepath.Join(sources, "back.properties"), []byte("bootstrap.servers="+standby.addr), 0o600))
+	for _, topic := range []string{"orders", "_schemas"} {
+		primary.expect("topic create -p 1 "+topic, "0: ")
+	}
+	standby.expect("link create old --schemas", "0: ")
+	standby.expect("link sync old", "0: ")
+	standby.expect("link failover old --yes", "0: ")
+	standby.expect("topic create -p 1 later", "0: ")
+
+	primary.expect("link create back --reverse", "0: ")
+	primary.expect("link sync back", "1: .*Topic _schemas is not copied")
+	primary.expect("link alter back --schemas", "0: ")
+	primary.expect("link sync back", "0: .*3 topics")
+	standby.expect("link sync old", "0: ")
+	for _, topic := range []string{"orders", "_schemas", "later"} {
+		standby.expect("config set "+topic+" gregor.read.only=true", "0: ")
+	}
+	primary.expect("link promote back", "0: .*orders: The source's topic is read-only")
+
+	standby.expect("link sync old", "1: .*Topic later is not copied.*Topic orders is not copied. It has moved back")
+	standby.expect("link failover old --yes", "1: .*incomplete.*moved back")
 }

@@ -47,6 +47,7 @@ type Config struct {
 	NodeID       int32
 	Image        func() *meta.Image
 	Settings     func() config.Link
+	TopicDefault func(key string) (value string, ok bool)
 	AuditTopic   string
 	Table        *replica.Table
 	Controller   Controller
@@ -191,11 +192,11 @@ func (s *Service) startLink(m *meta.Link) *link {
 }
 
 func (s *Service) open(link string) Source {
-	dir := s.cfg.Settings().SourcesDir
-	if dir == "" {
-		return s.cfg.Open("")
+	var file string
+	if dir := s.cfg.Settings().SourcesDir; dir != "" {
+		file = filepath.Join(dir, link+".properties")
 	}
-	return s.cfg.Open(filepath.Join(dir, link+".properties"))
+	return stableIDs{s.cfg.Open(file), link, s.cfg.Image}
 }
 
 func (s *Service) reconcileRunner(img *meta.Image, m *meta.Link, l *link) {

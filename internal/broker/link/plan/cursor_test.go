@@ -5,6 +5,7 @@ package plan
 import (
 	"encoding/binary"
 	"hash/crc32"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -28,14 +29,14 @@ func oneRecord(t *testing.T, offset int64, epoch int32) batch.View {
 	return slices.Clone(v)
 }
 
-func TestOldFormatStopsAndDamageIsRetried(t *testing.T) {
+func TestOldFormatIsConvertedAndDamageIsRetried(t *testing.T) {
 	t.Parallel()
 	old := make([]byte, 34) // a message of format 1 without key and value
 	binary.BigEndian.PutUint32(old[8:], uint32(len(old)-12))
 	old[16] = 1
 	binary.BigEndian.PutUint32(old[12:], crc32.ChecksumIEEE(old[16:]))
-	if step := new(Cursor).Take(&Own{}, &Fetched{HighWatermark: 1, Records: old}, 1, 1); !strings.Contains(step.Stop, "offset 0") {
-		t.Errorf("an old message: %+v, want a stop with its offset", step)
+	if step := new(Cursor).Take(&Own{}, &Fetched{HighWatermark: 1, Records: old}, 1, 1); len(step.Batches) != 1 {
+		t.Errorf("an old message: %+v, want one batch", step)
 	}
 	flipped := oneRecord(t, 0, 0)
 	flipped[16] = 0
@@ -100,7 +101,7 @@ func TestCatchUpIsKnownAndRecorded(t *testing.T) {
 	c.Settle(109, 999_000)
 	var p Progress
 	c.Report(own, &p)
-	if want := (Progress{SourceEnd: 109, SourceEpoch: -1, CaughtUp: 150_000, Reached: true}); p != want {
+	if want := (Progress{SourceEnd: 109, SourceEpoch: -1, CaughtUp: 150_000, Reached: true}); !reflect.DeepEqual(p, want) {
 		t.Errorf("after an interruption: %+v, want %+v", p, want)
 	}
 }
