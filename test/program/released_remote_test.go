@@ -4,6 +4,7 @@ package program_test
 
 import (
 	"cmp"
+	"encoding/base64"
 	"fmt"
 	"os"
 	"os/exec"
@@ -18,6 +19,9 @@ import (
 
 	"gregor/internal/testing/assert"
 )
+
+// ofVersion5 are the programs that wrote their data before format version 6 added restores with gaps.
+var ofVersion5 = []string{"bc622309", "6f48fae2"}
 
 // TestReleasedRemoteData opens what format version 5 has added: a store with tiered records and a backup point, and a
 // link with a mirror and a promoted topic. To add a release:
@@ -45,6 +49,9 @@ func TestReleasedRemoteData(t *testing.T) {
 			unpack(t, archive, s.root)
 			s.start()
 			s.check()
+			if commit, _, _ := strings.Cut(filepath.Base(archive), "-"); !slices.Contains(ofVersion5, commit) {
+				s.checkSalvaged()
+			}
 		})
 	}
 }
@@ -81,7 +88,7 @@ func (s *linkedSites) fill() {
 	createReleasedTopics(s.t, s.source.addr, "mirrored", "promoted")
 	s.write(s.source, "mirrored", 0, 10)
 	s.write(s.source, "promoted", 0, 10)
-	s.command(s.target, "link create old")
+	s.command(s.target, "link create old --exclude excluded")
 	s.command(s.target, "link sync old")
 	s.command(s.source, "config set promoted gregor.read.only=true")
 	s.command(s.target, "link promote old promoted")
@@ -95,11 +102,36 @@ func (s *linkedSites) fill() {
 		return err == nil && start.Offset == 10
 	})
 
+	s.salvage()
+
 	s.command(s.target, "topic create deleted -p 1")
 	s.write(s.target, "deleted", 0, 10)
 	s.command(s.target, "backup now")
 	_, err := admin.DeleteTopic(within(s.t, time.Minute), "deleted")
 	assert.NoError(s.t, err)
+}
+
+// salvage recovers the tiered topic under another name, without a point and while its first batch is damaged.
+func (s *linkedSites) salvage() {
+	const inFirstRecord = 65
+	topics, err := kadm.NewClient(client(s.t, s.target.addr)).ListTopics(within(s.t, time.Minute), "tiered")
+	assert.NoError(s.t, err)
+	id := topics["tiered"].ID
+	objects := assert.Must(filepath.Glob(filepath.Join(s.root, "store", "*", base64.RawURLEncoding.EncodeToString(id[:]), "0", "d", "*")))
+	flip(s.t, objects[0], inFirstRecord, 0)
+	defer flip(s.t, objects[0], inFirstRecord, 0)
+
+	output, err := s.run(s.target, "restore --without-point --skip-damaged --yes --topic tiered --as salvaged")
+	if err == nil {
+		s.t.Fatalf("the restore reports no gap:\n%s", output)
+	}
+	s.t.Logf("%s", output)
+	s.checkSalvaged()
+}
+
+func (s *linkedSites) checkSalvaged() {
+	got := offsetsOf(readReleased(s.t, s.target.addr, "salvaged", 0))
+	assert.Equal(s.t, "the salvaged offsets", got, []int64{1, 2, 3, 4, 5, 6, 7, 8, 9})
 }
 
 func (s *linkedSites) check() {
@@ -120,14 +152,18 @@ func (s *linkedSites) check() {
 // command runs a command of the target's program against a node.
 func (s *linkedSites) command(node *process, line string) {
 	s.t.Helper()
+	if output, err := s.run(node, line); err != nil {
+		s.t.Fatalf("gregor %s: %v\n%s\n%s", line, err, output, node.log)
+	}
+}
+
+func (s *linkedSites) run(node *process, line string) ([]byte, error) {
 	args := append(strings.Fields(line), "--brokers", node.addr)
 	c := exec.CommandContext(within(s.t, 2*time.Minute), cmp.Or(s.target.program, os.Args[0]), args...)
 	c.Env = append(os.Environ(), asGregor+"=1")
 	_, err := c.StdinPipe() // The command ends when its input does.
 	assert.NoError(s.t, err)
-	if output, err := c.CombinedOutput(); err != nil {
-		s.t.Fatalf("gregor %s: %v\n%s\n%s", line, err, output, node.log)
-	}
+	return c.CombinedOutput()
 }
 
 // write appends the numbers of a range as records.
