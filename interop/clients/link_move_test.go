@@ -87,6 +87,7 @@ func TestMoveFromKafka(t *testing.T) {
 			written = append(written, topic)
 		}
 	}
+	m.denyWrites(written...)
 	link(append([]string{"promote", "old", "--timeout", "2m"}, written...)...)
 	m.awaitNoMembers("app")
 	link("sync", "old", "app")
@@ -94,6 +95,7 @@ func TestMoveFromKafka(t *testing.T) {
 	m.produce(old, nil)
 
 	// New producers start while the promotion runs, and a node of the target is killed.
+	m.denyWrites("*")
 	promotion := fixture.Launch(t, "promote", []string{fixture.Cache("gregor"), "link", "promote", "old", "--brokers", fresh})
 	awaitStatus(t, fresh, "old", "orders", "promot")
 	m.gregor.Kill()
@@ -145,6 +147,19 @@ func (m *move) prepareSource() {
 	_, err := admin.CreateTopic(m.Context(), 1, 3, compacted, "state")
 	fixture.Check(m.T, err)
 	grantLink(m.T, m.kafka.Seeds, kadm.OpRead, kadm.OpDescribeConfigs)
+}
+
+// denyWrites adds the ACL that shows a promotion that the producers have stopped, and lets the link see it.
+func (m *move) denyWrites(topics ...string) {
+	for _, acls := range []*kadm.ACLBuilder{
+		kadm.NewACLs().Allow("User:link").Clusters().Operations(kadm.OpDescribe),
+		kadm.NewACLs().Deny("User:*").DenyHosts("*").Topics(topics...).Operations(kadm.OpWrite),
+	} {
+		admin := kadm.NewClient(fixture.Connect(m.T, m.kafka.Seeds))
+		created, err := admin.CreateACLs(m.Context(), acls.ResourcePatternType(kadm.ACLPatternLiteral))
+		fixture.Check(m.T, err)
+		fixture.Check(m.T, created[0].Err)
+	}
 }
 
 // takeLowProducerIDs makes each broker of the target hold a block of the ids that the source gives out too.

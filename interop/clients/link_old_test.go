@@ -96,6 +96,7 @@ func (m *oldMove) run() {
 	for topic := range oldTopics {
 		promote = append(promote, topic)
 	}
+	m.addACLs(kadm.NewACLs().Deny("User:*").DenyHosts("*").Topics(promote[2:]...).Operations(kadm.OpWrite))
 	m.link(promote...).Good(m.T)
 	for topic := range oldTopics {
 		if want, got := m.readKafka(topic), m.readGregor(topic); got != want || got == "" {
@@ -245,7 +246,7 @@ func (m *oldMove) fillSource() {
 	fixture.Check(m.T, altered[0].Err)
 }
 
-func (m *oldMove) allow(acls *kadm.ACLBuilder) {
+func (m *oldMove) addACLs(acls *kadm.ACLBuilder) {
 	for _, created := range assert.Must(m.source.CreateACLs(m.Context(), acls.ResourcePatternType(kadm.ACLPatternLiteral))) {
 		fixture.Check(m.T, created.Err)
 	}
@@ -253,13 +254,16 @@ func (m *oldMove) allow(acls *kadm.ACLBuilder) {
 
 // check grants the rights that the guide names in two steps.
 func (m *oldMove) check() {
-	m.allow(kadm.NewACLs().Allow("User:app").Topics("*").Groups("*").Operations(kadm.OpAll))
-	m.allow(kadm.NewACLs().Allow("User:link").Topics("*").Groups("*").Clusters().Operations(kadm.OpDescribe, kadm.OpDescribeConfigs))
+	m.addACLs(kadm.NewACLs().Allow("User:app").Topics("*").Groups("*").Operations(kadm.OpAll))
+	m.addACLs(kadm.NewACLs().Allow("User:link").Topics("*").Groups("*").Clusters().Operations(kadm.OpDescribe, kadm.OpDescribeConfigs))
 	if result := m.link("check", "old"); result.Status == 0 || !strings.Contains(result.Out, "lacks the right Read") {
 		m.Errorf("the check has status %d, want a failure that names the right Read", result.Status)
 	}
 
-	m.allow(kadm.NewACLs().Allow("User:link").Topics("*").Operations(kadm.OpRead))
+	m.addACLs(kadm.NewACLs().Allow("User:link").Topics("*").Operations(kadm.OpRead))
+	if m.release == "0.11" {
+		m.addACLs(kadm.NewACLs().Allow("User:link").Groups("*").Operations(kadm.OpRead))
+	}
 	m.link("check", "old").Good(m.T)
 	var p linkstatus.Preview
 	fixture.Check(m.T, json.Unmarshal([]byte(m.link("check", "old", "--json").Good(m.T).Out), &p))

@@ -174,6 +174,8 @@ func (s *source) explain(err error) error {
 // refusal returns the error for a code of the source, which names the missing right if that is the reason.
 func refusal(code int16, right string) error {
 	switch err := kerr.ErrorForCode(code); {
+	case errors.Is(err, kerr.GroupAuthorizationFailed) && right == "Describe":
+		return &client.Error{Err: err, Text: "The link's user lacks the right Describe on it in the source, or Read in Kafka 0.11. Add that ACL there."}
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed):
 		return &client.Error{Err: err, Text: "The link's user lacks the right " + right + " on it in the source. Add that ACL there."}
 	default:

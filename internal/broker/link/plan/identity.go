@@ -64,6 +64,20 @@ func (c *Cluster) RecordedID() string {
 // SourceID returns the cluster's id in a result of RecordedID.
 func SourceID(recorded string) string { return strings.TrimSuffix(recorded, lacksIDsMark) }
 
+// mayBeAnotherTopic tells whether the source's topic of a promoted mirror, which has these ends, may have been created
+// again. Its records are no longer compared, so without an id only unchanged ends speak for it.
+func mayBeAnotherTopic(img *meta.Image, x *meta.Import, ends []Offset) bool {
+	if !IsNameID(x.Source) {
+		return false
+	}
+	for i, end := range ends {
+		if end.Err != nil || end.Offset != img.ImportedPartition(x.Topic, int32(i)).End {
+			return true
+		}
+	}
+	return false
+}
+
 // Verdict says whether a source still has a mirror's last batch.
 type Verdict uint8
 

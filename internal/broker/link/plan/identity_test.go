@@ -99,3 +99,15 @@ func TestLogWithoutEpochs(t *testing.T) {
 	note := c.Take(own, &Fetched{Start: 8, HighWatermark: 8}, 1, 1).Note
 	assert.Equal(t, "the offsets missed in a first copy", [2]int64{note.MissedFrom, note.MissedTo}, [2]int64{5, 8})
 }
+
+func TestOffsetsOfAPromotedTopicWithoutAnIDNeedItsEnd(t *testing.T) {
+	t.Parallel()
+	for end, want := range map[int64]int{2: 0, 5: 1, 10: 0} {
+		s := newSite()
+		s.end(in, true)
+		s.imports[in].Source = NameID("in")
+		s.snapshot.Ends[in] = []Offset{{Offset: end}}
+		got := s.snapshot.Offsets(s.image(t), "old", s.progress)[0].Offsets
+		assert.Equal(t, fmt.Sprint("the offsets copied after a promotion at 5, if the source ends at ", end), len(got), want)
+	}
+}
