@@ -245,6 +245,9 @@ func (s *Snapshot) limitOf(img *meta.Image, link, topic string, progress Progres
 		limit.lacks = "Its offsets in " + topic + " are no longer copied, because the source's topic is gone or is a mirror itself."
 	case x.Phase == meta.ImportEnding:
 		limit.behind = topic + " is being promoted."
+	case mayBeAnotherTopic(img, x, ends):
+		limit.behind = "The source's " + topic + " has no id, and is not known to end where it was promoted, so it may be another topic. " +
+			"If that stays so, set the group's offsets here yourself."
 	default:
 		for index := range t.Partitions() {
 			if p := img.ImportedPartition(x.Topic, index); p.Ended {
