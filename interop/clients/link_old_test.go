@@ -32,13 +32,14 @@ import (
 // oldMove is the state of one case of TestMoveFromOldKafkas.
 type oldMove struct {
 	*testing.T
-	release string
-	kafka   *fixture.OldKafka
-	source  *kadm.Client
-	gregor  *fixture.Cluster
-	dir     string         // has the link's file, and a file of client properties for each user of Gregor
-	trust   string         // the file of the authority of Gregor's certificate
-	written map[string]int // the committed records, by topic
+	release  string
+	protocol string // with which the source runs until it is upgraded during the move; "": that of its release
+	kafka    *fixture.OldKafka
+	source   *kadm.Client
+	gregor   *fixture.Cluster
+	dir      string         // has the link's file, and a file of client properties for each user of Gregor
+	trust    string         // the file of the authority of Gregor's certificate
+	written  map[string]int // the committed records, by topic
 }
 
 // oldTopics have their settings. Kafka 3.8 ignores the format.
@@ -58,9 +59,10 @@ var oldTopics = map[string]map[string]*string{
 // three nodes that have TLS, SASL and ACLs on all listeners.
 func TestMoveFromOldKafkas(t *testing.T) {
 	t.Parallel()
-	for _, release := range fixture.OldKafkas {
-		t.Run(release, func(t *testing.T) {
-			m := &oldMove{T: t, release: release, dir: t.TempDir(), written: map[string]int{}}
+	for _, name := range append(slices.Clone(fixture.OldKafkas), "2.8-from-2.7") {
+		t.Run(name, func(t *testing.T) {
+			release, protocol, _ := strings.Cut(name, "-from-")
+			m := &oldMove{T: t, release: release, protocol: protocol, dir: t.TempDir(), written: map[string]int{}}
 			m.startSource()
 			m.fillSource()
 			m.startTarget()
@@ -75,6 +77,16 @@ func (m *oldMove) run() {
 	m.link("create", "old").Good(m.T)
 	m.link("copy-access", "old", "--apply").Good(m.T)
 	m.link("sync", "old").Good(m.T)
+
+	if m.protocol != "" {
+		assert.Equal(m, "the id before the upgrade", assert.Must(m.source.ListTopics(m.Context()))["orders"].ID, kadm.TopicID{})
+		m.kafka.Restart(m.T, "inter.broker.protocol.version="+m.release)
+		await.Until(m, "the topics have ids", func() (bool, string) {
+			topics, err := m.source.ListTopics(m.Context())
+			return topics["orders"].ID != kadm.TopicID{}, fmt.Sprint(err)
+		})
+		logged = len(m.kafka.Errors())
+	}
 
 	// New leaders compare their logs with the source's, and then copy on.
 	m.gregor.Nodes[1].Stop()
@@ -108,7 +120,7 @@ func (m *oldMove) run() {
 	if settings := m.command("kafka-configs", "--describe", "--topic", "orders"); !strings.Contains(settings, "segment.ms=86400000") {
 		m.Errorf("orders lacks its segment.ms: %s", settings)
 	}
-	m.link("failover", "old", "again").Good(m.T)
+	m.link("failover", "old", "again", "--yes").Good(m.T)
 	m.link("delete", "old").Good(m.T)
 }
 
@@ -117,8 +129,13 @@ func (m *oldMove) startSource() {
 	if m.release == "0.11" {
 		authorizer = "kafka.security.auth.SimpleAclAuthorizer"
 	}
-	m.kafka = fixture.StartOldKafka(m.T, m.release,
-		"authorizer.class.name="+authorizer, "super.users=User:ANONYMOUS", "log.cleaner.backoff.ms=500", "auto.create.topics.enable=false")
+	settings := []string{
+		"authorizer.class.name=" + authorizer, "super.users=User:ANONYMOUS", "log.cleaner.backoff.ms=500", "auto.create.topics.enable=false",
+	}
+	if m.protocol != "" {
+		settings = append(settings, "inter.broker.protocol.version="+m.protocol)
+	}
+	m.kafka = fixture.StartOldKafka(m.T, m.release, settings...)
 	m.source = kadm.NewClient(m.inKafka())
 	writeSource(m.T, m.dir, "old", m.kafka.SASLAddr, "secret", "security.protocol=SASL_PLAINTEXT")
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"gregor/internal/config"
 	"gregor/internal/diagnose/linkstatus"
@@ -47,6 +48,10 @@ func (s *Survey) Preview(selector *Selector, topicDefault func(key string) (stri
 	p.addGroups()
 
 	p.note("Topics and groups that the link's user may not describe are invisible, here and to the link. Compare the lists with yours.")
+	if len(p.sizeLimited) > 0 {
+		p.note("Uncompressed records from before Kafka 0.11 grow when they are converted. If these topics have any, raise their " +
+			"retention.bytes in the source, or they keep fewer records after their promotion: " + strings.Join(p.sizeLimited, ", ") + ".")
+	}
 	if s.Cluster.LacksIDs {
 		p.note("The source has no topic ids, so the link compares records to notice a topic that is created again.")
 		p.note("Offsets that consumers keep in ZooKeeper are not copied.")
@@ -64,6 +69,7 @@ type previewer struct {
 	selector     *Selector
 	topicDefault func(key string) (string, bool)
 	differences  map[setting][]string // the topics that have a value in the source, and would not have it here
+	sizeLimited  []string             // the topics with retention.bytes whose source can write old formats
 	out          linkstatus.Preview
 }
 
@@ -103,6 +109,11 @@ func (p *previewer) addTopic(name string) {
 		t.Offsets += partition.End.Offset - partition.Start.Offset
 	}
 	p.out.Topics = append(p.out.Topics, t)
+
+	_, oldFormats := settings.Values["message.format.version"]
+	if limit, ok := settings.Values["retention.bytes"]; ok && oldFormats && !strings.HasPrefix(limit.Text, "-") {
+		p.sizeLimited = append(p.sizeLimited, name)
+	}
 
 	copied, _ := CopySettings(config.Topics, settings, nil)
 	for key, value := range settings.Values {

@@ -4,6 +4,7 @@ package plan
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"gregor/internal/broker/meta"
@@ -38,7 +39,8 @@ func TestPreview(t *testing.T) {
 		Settings: map[string]SourceSettings{
 			"unset": {Err: denied}, "tiered": {Values: map[string]SourceValue{"confluent.tier.enable": {Text: "true"}}},
 			"a": {Values: map[string]SourceValue{
-				"retention.ms": {Text: "5"}, "segment.ms": {Text: "1"}, "min.insync.replicas": {"2", true}, "old": {"x", true}, "older": {Text: "x"},
+				"retention.ms": {Text: "5"}, "segment.ms": {Text: "1"}, "min.insync.replicas": {"2", true}, "old": {"x", true},
+				"message.format.version": {Text: "2.8"}, "retention.bytes": {Text: "9"},
 			}},
 		},
 		Groups: []SourceGroup{
@@ -58,6 +60,7 @@ func TestPreview(t *testing.T) {
 		{Name: "a", Partitions: 2, Offsets: 10, Bytes: 200}, {Name: "b", Partitions: 2, Offsets: 5, Bytes: -1},
 		{Name: "tiered", Partitions: 1, Offsets: 5, Bytes: -1},
 	})
+	assert.Equal(t, "a warning of retention.bytes", strings.Contains(strings.Join(p.Notes, ""), "promotion: a."), true)
 	assert.Equal(t, "groups", p.Groups, []string{"g1"})
 	assert.Equal(t, "problems", subjects(p.Problems), []string{"topic secret", "topic unset", "topic local", "pattern typo", "group g2"})
 	assert.Equal(t, "left out", subjects(p.LeftOut), []string{"topic _schemas", "topic tmp", "offsets of group g1", "group g3", "group x"})
