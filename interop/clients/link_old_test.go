@@ -130,7 +130,8 @@ func (m *oldMove) startSource() {
 		authorizer = "kafka.security.auth.SimpleAclAuthorizer"
 	}
 	settings := []string{
-		"authorizer.class.name=" + authorizer, "super.users=User:ANONYMOUS", "log.cleaner.backoff.ms=500", "auto.create.topics.enable=false",
+		"authorizer.class.name=" + authorizer, "super.users=User:ANONYMOUS", "log.cleaner.backoff.ms=500",
+		"auto.create.topics.enable=false",
 	}
 	if m.protocol != "" {
 		settings = append(settings, "inter.broker.protocol.version="+m.protocol)
@@ -224,7 +225,8 @@ func (m *oldMove) next(topic string) *kgo.Record {
 
 // produce writes a batch in each codec of the old formats.
 func (m *oldMove) produce(topic string) {
-	for _, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression()} {
+	codecs := []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression()}
+	for _, codec := range codecs {
 		var records []*kgo.Record
 		for range 10 {
 			records = append(records, m.next(topic))

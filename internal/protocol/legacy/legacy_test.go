@@ -20,7 +20,8 @@ import (
 func encode(magic, attributes int8, offset int64, key, value []byte) []byte {
 	b := (&kmsg.MessageV0{Offset: offset, Attributes: attributes, Key: key, Value: value}).AppendTo(nil)
 	if magic == 1 {
-		b = (&kmsg.MessageV1{Offset: offset, Magic: 1, Attributes: attributes, Timestamp: 100 + offset, Key: key, Value: value}).AppendTo(nil)
+		m := kmsg.MessageV1{Offset: offset, Magic: 1, Attributes: attributes, Timestamp: 100 + offset, Key: key, Value: value}
+		b = m.AppendTo(nil)
 	}
 	return seal(b)
 }

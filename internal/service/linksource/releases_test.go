@@ -37,7 +37,8 @@ func TestTimestampLimitsOfEachRelease(t *testing.T) {
 		r := &kmsg.DescribeConfigsResponseResource{ResourceType: kmsg.ConfigResourceTypeTopic}
 		for pair := range strings.FieldsSeq(strings.ReplaceAll(given, "max", noLimit)) {
 			key, value, _ := strings.Cut(pair, "=")
-			r.Configs = append(r.Configs, kmsg.DescribeConfigsResponseResourceConfig{Name: "message.timestamp." + key + ".max.ms", Value: &value})
+			name := "message.timestamp." + key + ".max.ms"
+			r.Configs = append(r.Configs, kmsg.DescribeConfigsResponseResourceConfig{Name: name, Value: &value})
 		}
 		values := sourceSettings(r, 1).Values
 		got := values["message.timestamp.before.max.ms"].Text + " " + values["message.timestamp.after.max.ms"].Text
