@@ -32,13 +32,14 @@ import (
 // oldMove is the state of one case of TestMoveFromOldKafkas.
 type oldMove struct {
 	*testing.T
-	release string
-	kafka   *fixture.OldKafka
-	source  *kadm.Client
-	gregor  *fixture.Cluster
-	dir     string         // has the link's file, and a file of client properties for each user of Gregor
-	trust   string         // the file of the authority of Gregor's certificate
-	written map[string]int // the committed records, by topic
+	release  string
+	protocol string // with which the source runs until it is upgraded during the move; "": that of its release
+	kafka    *fixture.OldKafka
+	source   *kadm.Client
+	gregor   *fixture.Cluster
+	dir      string         // has the link's file, and a file of client properties for each user of Gregor
+	trust    string         // the file of the authority of Gregor's certificate
+	written  map[string]int // the committed records, by topic
 }
 
 // oldTopics have their settings. Kafka 3.8 ignores the format.
@@ -58,9 +59,10 @@ var oldTopics = map[string]map[string]*string{
 // three nodes that have TLS, SASL and ACLs on all listeners.
 func TestMoveFromOldKafkas(t *testing.T) {
 	t.Parallel()
-	for _, release := range fixture.OldKafkas {
-		t.Run(release, func(t *testing.T) {
-			m := &oldMove{T: t, release: release, dir: t.TempDir(), written: map[string]int{}}
+	for _, name := range append(slices.Clone(fixture.OldKafkas), "2.8-from-2.7") {
+		t.Run(name, func(t *testing.T) {
+			release, protocol, _ := strings.Cut(name, "-from-")
+			m := &oldMove{T: t, release: release, protocol: protocol, dir: t.TempDir(), written: map[string]int{}}
 			m.startSource()
 			m.fillSource()
 			m.startTarget()
@@ -75,6 +77,16 @@ func (m *oldMove) run() {
 	m.link("create", "old").Good(m.T)
 	m.link("copy-access", "old", "--apply").Good(m.T)
 	m.link("sync", "old").Good(m.T)
+
+	if m.protocol != "" {
+		assert.Equal(m, "the id before the upgrade", assert.Must(m.source.ListTopics(m.Context()))["orders"].ID, kadm.TopicID{})
+		m.kafka.Restart(m.T, "inter.broker.protocol.version="+m.release)
+		await.Until(m, "the topics have ids", func() (bool, string) {
+			topics, err := m.source.ListTopics(m.Context())
+			return topics["orders"].ID != kadm.TopicID{}, fmt.Sprint(err)
+		})
+		logged = len(m.kafka.Errors())
+	}
 
 	// New leaders compare their logs with the source's, and then copy on.
 	m.gregor.Nodes[1].Stop()
@@ -96,6 +108,7 @@ func (m *oldMove) run() {
 	for topic := range oldTopics {
 		promote = append(promote, topic)
 	}
+	m.addACLs(kadm.NewACLs().Deny("User:*").DenyHosts("*").Topics(promote[2:]...).Operations(kadm.OpWrite))
 	m.link(promote...).Good(m.T)
 	for topic := range oldTopics {
 		if want, got := m.readKafka(topic), m.readGregor(topic); got != want || got == "" {
@@ -107,7 +120,7 @@ func (m *oldMove) run() {
 	if settings := m.command("kafka-configs", "--describe", "--topic", "orders"); !strings.Contains(settings, "segment.ms=86400000") {
 		m.Errorf("orders lacks its segment.ms: %s", settings)
 	}
-	m.link("failover", "old", "again").Good(m.T)
+	m.link("failover", "old", "again", "--yes").Good(m.T)
 	m.link("delete", "old").Good(m.T)
 }
 
@@ -116,8 +129,14 @@ func (m *oldMove) startSource() {
 	if m.release == "0.11" {
 		authorizer = "kafka.security.auth.SimpleAclAuthorizer"
 	}
-	m.kafka = fixture.StartOldKafka(m.T, m.release,
-		"authorizer.class.name="+authorizer, "super.users=User:ANONYMOUS", "log.cleaner.backoff.ms=500", "auto.create.topics.enable=false")
+	settings := []string{
+		"authorizer.class.name=" + authorizer, "super.users=User:ANONYMOUS", "log.cleaner.backoff.ms=500",
+		"auto.create.topics.enable=false",
+	}
+	if m.protocol != "" {
+		settings = append(settings, "inter.broker.protocol.version="+m.protocol)
+	}
+	m.kafka = fixture.StartOldKafka(m.T, m.release, settings...)
 	m.source = kadm.NewClient(m.inKafka())
 	writeSource(m.T, m.dir, "old", m.kafka.SASLAddr, "secret", "security.protocol=SASL_PLAINTEXT")
 }
@@ -206,7 +225,8 @@ func (m *oldMove) next(topic string) *kgo.Record {
 
 // produce writes a batch in each codec of the old formats.
 func (m *oldMove) produce(topic string) {
-	for _, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression()} {
+	codecs := []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression()}
+	for _, codec := range codecs {
 		var records []*kgo.Record
 		for range 10 {
 			records = append(records, m.next(topic))
@@ -245,7 +265,7 @@ func (m *oldMove) fillSource() {
 	fixture.Check(m.T, altered[0].Err)
 }
 
-func (m *oldMove) allow(acls *kadm.ACLBuilder) {
+func (m *oldMove) addACLs(acls *kadm.ACLBuilder) {
 	for _, created := range assert.Must(m.source.CreateACLs(m.Context(), acls.ResourcePatternType(kadm.ACLPatternLiteral))) {
 		fixture.Check(m.T, created.Err)
 	}
@@ -253,13 +273,16 @@ func (m *oldMove) allow(acls *kadm.ACLBuilder) {
 
 // check grants the rights that the guide names in two steps.
 func (m *oldMove) check() {
-	m.allow(kadm.NewACLs().Allow("User:app").Topics("*").Groups("*").Operations(kadm.OpAll))
-	m.allow(kadm.NewACLs().Allow("User:link").Topics("*").Groups("*").Clusters().Operations(kadm.OpDescribe, kadm.OpDescribeConfigs))
+	m.addACLs(kadm.NewACLs().Allow("User:app").Topics("*").Groups("*").Operations(kadm.OpAll))
+	m.addACLs(kadm.NewACLs().Allow("User:link").Topics("*").Groups("*").Clusters().Operations(kadm.OpDescribe, kadm.OpDescribeConfigs))
 	if result := m.link("check", "old"); result.Status == 0 || !strings.Contains(result.Out, "lacks the right Read") {
 		m.Errorf("the check has status %d, want a failure that names the right Read", result.Status)
 	}
 
-	m.allow(kadm.NewACLs().Allow("User:link").Topics("*").Operations(kadm.OpRead))
+	m.addACLs(kadm.NewACLs().Allow("User:link").Topics("*").Operations(kadm.OpRead))
+	if m.release == "0.11" {
+		m.addACLs(kadm.NewACLs().Allow("User:link").Groups("*").Operations(kadm.OpRead))
+	}
 	m.link("check", "old").Good(m.T)
 	var p linkstatus.Preview
 	fixture.Check(m.T, json.Unmarshal([]byte(m.link("check", "old", "--json").Good(m.T).Out), &p))
