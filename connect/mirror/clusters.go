@@ -7,6 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -60,6 +62,9 @@ func clientSpec(c connect.Config, s side, role string) kafkaclient.Spec {
 	add(string(s)+".cluster.", isConnectionProperty)
 	add(role+".", isClients)
 	add(string(s)+"."+role+".", isClients)
+	if brokers, ok := spec.Properties["bootstrap.servers"]; ok {
+		spec.Properties["bootstrap.servers"] = withoutListenerNames(brokers)
+	}
 	if role == consumerRole {
 		spec.Properties["allow.auto.create.topics"] = "false" // Asking for a deleted topic must not bring it back.
 	}
@@ -126,6 +131,31 @@ func (k *cluster) id(ctx context.Context) (string, error) {
 func (k *cluster) listTopics(ctx context.Context) (kadm.TopicDetails, error) {
 	details, err := k.admin.ListTopics(ctx)
 	return details, k.explain(err, "list the topics", "Describe on them")
+}
+
+// lookUp returns the named topics. One that the user may not describe has an error of its own, where kadm fails them all.
+func (k *cluster) lookUp(ctx context.Context, names []string) (kadm.TopicDetails, error) {
+	details, err := k.admin.ListTopics(ctx, names...)
+	if !kafkaclient.IsDenial(err) {
+		return details, err
+	}
+	if len(names) == 1 {
+		return kadm.TopicDetails{names[0]: {Topic: names[0], Err: err}}, nil
+	}
+
+	details = kadm.TopicDetails{}
+	for half := range slices.Chunk(names, (len(names)+1)/2) {
+		found, err := k.lookUp(ctx, half)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(details, found)
+	}
+	return details, nil
+}
+
+func namesWithoutError(details kadm.TopicDetails) []string {
+	return slices.DeleteFunc(details.Names(), func(name string) bool { return details[name].Err != nil })
 }
 
 // checkGetsRecords fails if the runtime writes to another cluster than the target.

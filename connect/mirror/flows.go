@@ -19,7 +19,7 @@ type File struct {
 	Flows []Flow
 	// Listener has the settings of the server for other MirrorMaker processes. It is nil if that is disabled.
 	Listener map[string]string
-	// Warnings name the properties that have no effect.
+	// Warnings name the properties that have no effect, or another one than they say.
 	Warnings []string
 }
 
@@ -43,6 +43,7 @@ var (
 	}
 	connectorPrefixes = []string{
 		"tasks.max", "errors.", "transforms", "predicates", "config.action.reload", "gregor.task.", "gregor.restart", "gregor.isolation",
+		connect.BehaviourProperty,
 	}
 	processPrefixes = []string{"listeners", "rest.advertised.", "gregor.hosts", "gregor.login"}
 )
@@ -53,10 +54,14 @@ func hasAnyPrefix(name string, prefixes ...string) bool {
 
 // ParseFile returns the flows into the clusters with the aliases targets, or into all clusters if there are none.
 func ParseFile(properties map[string]string, targets []string) (File, error) {
-	raw, resolved := connect.Config(properties), connect.Config(maps.Clone(properties))
-	if err := config.ResolveProviders(resolved); err != nil {
+	raw := connect.Config(maps.Clone(properties))
+	dropUnusedProviders(raw)
+	resolved, warnings, err := resolve(raw)
+	if err != nil {
 		return File{}, err
 	}
+	warnings = append(warnings, rewriteForms(raw, resolved)...)
+
 	aliases := slices.Compact(slices.Sorted(slices.Values(resolved.List("clusters"))))
 	if len(aliases) < 2 {
 		return File{}, errors.New("clusters must list the aliases of at least two clusters, as in clusters=old,new")
@@ -70,17 +75,44 @@ func ParseFile(properties map[string]string, targets []string) (File, error) {
 	if err := routes.checkCircles(); err != nil {
 		return File{}, err
 	}
-	file := File{Warnings: unusedProperties(raw, aliases)}
+
+	file := File{Warnings: append(warnings, unusedProperties(raw, aliases)...)}
 	for _, r := range routes {
 		if !r.isEnabled && !r.emitsHeartbeats || len(targets) > 0 && !slices.Contains(targets, r.target) {
 			continue
 		}
 		if err := r.checkBrokers(resolved); err != nil {
-			return File{}, err
+			if r.isEnabled {
+				return File{}, err
+			}
+			file.Warnings = append(file.Warnings, fmt.Sprintf("%s writes no heartbeats, because %v", r, err))
+			continue
+		}
+		if r.lacksCheckpoints {
+			file.Warnings = append(file.Warnings, r.String()+" does not copy the offsets of groups, because sync.group.offsets.enabled "+
+				"needs emit.checkpoints.enabled=true and emit.offset-syncs.enabled=true")
 		}
 		file.Flows = append(file.Flows, r.flow(raw, routes))
 	}
 	return file.complete(resolved)
+}
+
+// resolve replaces references to config providers. A site may lack the secrets of the flows that run elsewhere, so
+// a failure is left to the worker or the connector that has the reference.
+func resolve(raw connect.Config) (resolved connect.Config, warnings []string, _ error) {
+	resolved = maps.Clone(raw)
+	err := config.ResolveProviders(resolved)
+	if err == nil {
+		return resolved, nil, nil
+	}
+
+	for name, value := range resolved {
+		isOfProcess := name == "clusters" || strings.HasSuffix(name, "enabled") || hasAnyPrefix(name, processPrefixes...)
+		if isOfProcess && strings.Contains(value, "${") {
+			return nil, nil, err
+		}
+	}
+	return resolved, []string{err.Error()}, nil
 }
 
 func (f File) complete(resolved connect.Config) (File, error) {
@@ -208,7 +240,7 @@ func unusedProperties(file connect.Config, aliases []string) (warnings []string)
 
 func (r route) checkBrokers(file connect.Config) error {
 	needed := []string{r.target}
-	if r.isEnabled {
+	if r.isEnabled && !r.hasSourceBrokers {
 		needed = append(needed, r.source)
 	}
 	for _, alias := range needed {
@@ -224,10 +256,7 @@ func (r route) flow(file connect.Config, all routes) Flow {
 	f.Plugins = plugins(func(topic string) error { return all.checkTopic(r, topic) })
 	for _, plugin := range f.Plugins {
 		c := r.connectorProperties(file, plugin, f.Plugins)
-		// The configuration is stored in the target, which need not learn the credentials of a source that is not used.
-		maps.DeleteFunc(c, func(name, _ string) bool {
-			return !r.isEnabled && strings.HasPrefix(name, "source.") && name != sourceAlias
-		})
+		r.trim(c, plugin)
 		f.Connectors = append(f.Connectors, c)
 	}
 	return f

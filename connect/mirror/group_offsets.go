@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/connect/mirror/internal/offsets"
+	"gregor/internal/service/connect/kafkaclient"
 )
 
 // commitGroups moves groups forward in the target. Its coordinators refuse that while a group has members.
@@ -31,7 +32,7 @@ func (t *checkpointTask) commitGroups(ctx context.Context, all []translated) err
 	}
 	groups := slices.Sorted(maps.Keys(byGroup))
 	current, unread := t.target.committedOffsets(ctx, groups)
-	errs := []error{unread}
+	errs := []error{unread, logs.denial}
 	for _, group := range groups {
 		if committed, ok := current[group]; ok {
 			errs = append(errs, t.commitGroup(ctx, group, advances(byGroup[group], committed, logs)))
@@ -41,9 +42,26 @@ func (t *checkpointTask) commitGroups(ctx context.Context, all []translated) err
 }
 
 // bounds are the first and the next offsets of partitions.
-type bounds struct{ starts, ends kadm.ListedOffsets }
+type bounds struct {
+	starts, ends kadm.ListedOffsets
+	denial       error // This is why a topic is missing, unless it does not exist.
+}
 
 func (k *cluster) listBounds(ctx context.Context, topics []string) (b bounds, err error) {
+	details, err := k.lookUp(ctx, topics)
+	if err != nil {
+		return b, err
+	}
+	for _, detail := range details.Sorted() {
+		if kafkaclient.IsDenial(detail.Err) {
+			b.denial = k.explain(detail.Err, "find the offsets of topic "+detail.Topic, "Describe on the topic")
+		}
+	}
+
+	topics = namesWithoutError(details)
+	if len(topics) == 0 {
+		return b, nil
+	}
 	if b.starts, err = k.admin.ListStartOffsets(ctx, topics...); err != nil {
 		return b, err
 	}

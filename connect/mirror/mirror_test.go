@@ -125,7 +125,7 @@ func TestTheFirstPositionInAnEmptyLog(t *testing.T) {
 }
 
 func TestGroupsOnlyAdvanceWithinTheCopy(t *testing.T) {
-	logs := bounds{kadm.ListedOffsets{"t": {0: {Offset: 10}}}, kadm.ListedOffsets{"t": {0: {Offset: 50}}}}
+	logs := bounds{starts: kadm.ListedOffsets{"t": {0: {Offset: 10}}}, ends: kadm.ListedOffsets{"t": {0: {Offset: 50}}}}
 	const none = -1
 	for name, c := range map[string]struct{ translated, committed, want int64 }{
 		"new group":       {20, none, 20},

@@ -22,19 +22,21 @@ func plugins(checkTopic func(topic string) error) []connect.Plugin {
 	return []connect.Plugin{{
 		Name: "mirror-source", Classes: javaClasses("MirrorSource"),
 		Doc:      "Copies topics and their settings from another cluster (MirrorMaker 2).",
-		Settings: slices.Concat(sourceSettings(), topicChoiceSettings(), sourceClusterSettings(), commonSettings()),
+		Settings: slices.Concat(sourceSettings(), topicChoiceSettings(), sourceClusterSettings(), commonSettings(), copyConverters()),
+		Defaults: blacklistDefaults,
 		Validate: validateFlow,
 		Source:   func() connect.Source { return &sourceConnector{checkTopic: checkTopic} },
 	}, {
 		Name: "mirror-checkpoint", Classes: javaClasses("MirrorCheckpoint"),
 		Doc:      "Translates the offsets of another cluster's groups to the topics that mirror-source has copied (MirrorMaker 2).",
-		Settings: slices.Concat(checkpointSettings(), topicChoiceSettings(), sourceClusterSettings(), commonSettings()),
+		Settings: slices.Concat(checkpointSettings(), topicChoiceSettings(), sourceClusterSettings(), commonSettings(), fixedConverters()),
+		Defaults: blacklistDefaults,
 		Validate: validateCheckpoints,
 		Source:   func() connect.Source { return &checkpointConnector{} },
 	}, {
 		Name: "mirror-heartbeat", Classes: javaClasses("MirrorHeartbeat"),
 		Doc:      "Writes a record to the topic heartbeats at intervals, by whose copies a flow can be monitored (MirrorMaker 2).",
-		Settings: slices.Concat(heartbeatSettings(), commonSettings()),
+		Settings: slices.Concat(heartbeatSettings(), commonSettings(), fixedConverters()),
 		Validate: validateAliases,
 		Source:   func() connect.Source { return heartbeatConnector{} },
 	}}

@@ -21,6 +21,9 @@ type route struct {
 	choice      naming.Topics
 	expressions []string // These are the items of topics.
 	transforms  bool     // They may rename topics.
+
+	hasSourceBrokers bool
+	lacksCheckpoints bool // The offsets of groups are to be committed, but nothing translates them.
 }
 
 // routes has all pairs of a file, also those that run in other processes.
@@ -50,6 +53,9 @@ func newRoute(file connect.Config, p pair, builtIn []connect.Plugin) route {
 	r.choice = topicsOf(merged)
 	r.expressions = merged.List("topics")
 	r.transforms = merged.Has("transforms")
+	r.hasSourceBrokers = clientSpec(merged, sourceSide, consumerRole).Properties["bootstrap.servers"] != "" &&
+		clientSpec(merged, sourceSide, adminRole).Properties["bootstrap.servers"] != ""
+	r.lacksCheckpoints = lacksCheckpoints(merged)
 	return r
 }
 

@@ -28,7 +28,6 @@ const (
 
 func commonSettings() []connect.Setting {
 	const ownAdmin = "remove it, and give MirrorMaker the permissions to create topics"
-	const bytesOnly = "any other converter would change the records; remove it"
 	return slices.Concat([]connect.Setting{
 		{Name: sourceAlias, Importance: "HIGH", Doc: "Required. The name of the source cluster, which begins the names of the copied topics."},
 		{Name: targetAlias, Default: "target", Importance: "HIGH", Doc: "The name of the target cluster."},
@@ -47,13 +46,50 @@ func commonSettings() []connect.Setting {
 		{Name: "replication.policy.separator", Default: ".", Doc: "What stands between the alias and the topic's name."},
 		flag("replication.policy.internal.topic.separator.enabled", true, "Use the separator in the names of the topics for checkpoints and offset syncs too."),
 		builtInClass("forwarding.admin.class", "Topics and groups are managed through Kafka's protocol.", ownAdmin, "org.apache.kafka.clients.admin.ForwardingAdmin"),
-		// Differs from Kafka, where the worker's converters apply and by default turn the bytes into Base64.
-		builtInClass("key.converter", "Keys are copied as bytes, whatever the worker's converter.", bytesOnly, byteArrayConverter),
-		builtInClass("value.converter", "Values are copied as bytes.", bytesOnly, byteArrayConverter),
-		builtInClass("header.converter", "Headers are copied as bytes.", bytesOnly, byteArrayConverter),
 	},
 		remote.Ignored("metric.reporters", "metric.names.formats", "config.providers", "config.providers.*"),
 		remote.Ignored("security.protocol", "sasl.*", "ssl.*"))
+}
+
+func converterNames() []string {
+	return []string{"key.converter", "value.converter", "header.converter"}
+}
+
+// Differs from Kafka, where the worker's converters apply and by default turn the bytes into Base64.
+func copyConverters() (all []connect.Setting) {
+	const doc = "The default copies the bytes, whatever the worker's converter. Any other changes the records, and gives a warning."
+	for _, name := range converterNames() {
+		all = append(all, connect.Setting{Name: name, Type: connect.SettingClass, Default: byteArrayConverter, Importance: "LOW", Doc: doc})
+	}
+	return all
+}
+
+// fixedConverters are those of checkpoints and heartbeats.
+func fixedConverters() (all []connect.Setting) {
+	const remedy = "any other converter would make the records unreadable; remove it"
+	for _, name := range converterNames() {
+		all = append(all, builtInClass(name, "The records have a format of their own.", remedy, byteArrayConverter))
+	}
+	return all
+}
+
+func blacklist(subject string) connect.Setting {
+	doc := "The former name of " + subject + ".exclude. It applies if that is not set."
+	return connect.Setting{Name: subject + ".blacklist", Type: connect.SettingList, Importance: "LOW", Doc: doc}
+}
+
+// blacklistDefaults is connect.Plugin.Defaults. Earlier releases accepted only an empty list, and ignored it.
+//
+// Differs from Kafka, which ignores these names since 4.0, and so copies what a file means to leave out.
+func blacklistDefaults(c connect.Config) connect.Config {
+	defaults := connect.Config{}
+	for _, subject := range []string{"topics", "groups", "config.properties"} {
+		list, isGiven := c[subject+".blacklist"]
+		if isGiven && (strings.TrimSpace(list) != "" || c.Behaviour() >= connect.Behaviour04) {
+			defaults[subject+".exclude"] = list
+		}
+	}
+	return defaults
 }
 
 func sourceClusterSettings() []connect.Setting {
@@ -71,7 +107,7 @@ func topicChoiceSettings() []connect.Setting {
 	return []connect.Setting{
 		patterns("topics", ".*", "Regular expressions for the topics to copy."),
 		patterns("topics.exclude", `mm2.*\.internal,.*\.replica,__.*`, "Regular expressions for the topics to leave out."),
-		remote.Refused("topics.blacklist", "use topics.exclude"),
+		blacklist("topics"),
 		builtInClass("topic.filter.class", "Topics are chosen by topics and topics.exclude.", "use topics and topics.exclude", javaPackage+"DefaultTopicFilter"),
 		flag("emit.offset-syncs.enabled", true, "Record at which offsets of the target the records arrive. Checkpoints need this."),
 		{Name: "offset-syncs.topic.location", Default: "source", OneOf: []string{"source", "target"}, Doc: "The cluster that holds the topic of offset syncs."},
@@ -88,7 +124,7 @@ func sourceSettings() []connect.Setting {
 		periodic("sync.topic.configs", true, "600", "Copy changes of the topics' settings."),
 		[]connect.Setting{
 			patterns("config.properties.exclude", excluded, "Regular expressions for the topic settings to leave out."),
-			remote.Refused("config.properties.blacklist", "use config.properties.exclude"),
+			blacklist("config.properties"),
 			builtInClass("config.property.filter.class", "Settings are chosen by config.properties.exclude.", "use config.properties.exclude",
 				javaPackage+"DefaultConfigPropertyFilter"),
 			{Name: "use.defaults.from", Default: "target", OneOf: []string{"source", "target"}, Doc: "The cluster whose defaults apply to the settings that a topic does not have."},
@@ -96,7 +132,7 @@ func sourceSettings() []connect.Setting {
 			flag("heartbeats.replication.enabled", true, "Copy topics of heartbeats even if topics does not match them."),
 			{Name: "offset.lag.max", Type: connect.SettingLong, Default: "100", Check: connect.AtLeast(0), Doc: "The most records between two offset syncs."},
 			replicas("offset-syncs.topic.replication.factor", "3", "the topic of offset syncs"),
-			patterns(changedTopics, "", "Regular expressions for topics that are copied on, instead of failing the task, after the source has lost their records or created them again."),
+			patterns(changedTopics, "", "Regular expressions for topics that are copied on, instead of stopping, after the source has lost their records or created them again."),
 		},
 		remote.Ignored("sync.topic.acls.interval.seconds", "use.incremental.alter.configs", "add.source.alias.to.metrics"))
 }
@@ -106,7 +142,7 @@ func checkpointSettings() []connect.Setting {
 		[]connect.Setting{
 			patterns("groups", ".*", "Regular expressions for the groups whose offsets are translated."),
 			patterns("groups.exclude", "console-consumer-.*,connect-.*,__.*", "Regular expressions for the groups to leave out."),
-			remote.Refused("groups.blacklist", "use groups.exclude"),
+			blacklist("groups"),
 			builtInClass("group.filter.class", "Groups are chosen by groups and groups.exclude.", "use groups and groups.exclude", javaPackage+"DefaultGroupFilter"),
 			replicas("checkpoints.topic.replication.factor", "3", "the topic of checkpoints"),
 		},
@@ -196,8 +232,13 @@ func validateFlow(c connect.Config) error {
 	return nil
 }
 
+func lacksCheckpoints(c connect.Config) bool {
+	_, syncs := interval(c, "sync.group.offsets")
+	return syncs && c.Bool("enabled") && !emitsCheckpoints(c)
+}
+
 func validateCheckpoints(c connect.Config) error {
-	if _, syncs := interval(c, "sync.group.offsets"); syncs && c.Bool("enabled") && !emitsCheckpoints(c) {
+	if lacksCheckpoints(c) {
 		return connect.InvalidSetting("sync.group.offsets.enabled", "it needs emit.checkpoints.enabled=true and emit.offset-syncs.enabled=true")
 	}
 	return validateFlow(c)

@@ -33,6 +33,8 @@ type sourceConnector struct {
 
 	planned            map[string]int // These are the partition counts of the source's topics. It is nil before the first plan.
 	refreshes, configs schedule
+	// omission is why the last plan lacks some partitions. Watch fails with it, after the tasks for the others have started.
+	omission error
 }
 
 func (*sourceConnector) Clients(c connect.Config) []kafkaclient.Spec {
@@ -67,16 +69,23 @@ func (s *sourceConnector) Plan(ctx context.Context, c connect.Config, maxTasks i
 	if err := ensureSyncsTopic(ctx, c); err != nil {
 		return nil, err
 	}
-	if err := m.createMissing(ctx); err != nil {
-		return nil, err
+
+	partitions := partitionNames(m.partitionCounts())
+	s.omission = m.createMissing(ctx)
+	if s.omission != nil {
+		partitions = partitionNames(m.copyableCounts())
+		if len(partitions) == 0 {
+			return nil, s.omission
+		}
 	}
+
 	if s.planned == nil {
 		s.refreshes, s.configs = scheduleOf(c, "refresh.topics"), scheduleOf(c, "sync.topic.configs")
 		m.warnOfOmissions(kafkaclient.LogFrom(ctx))
 	}
 	s.planned = m.partitionCounts()
 	s.refreshes.done()
-	return divide(c, assignedPartitions, partitionNames(s.planned), maxTasks), nil
+	return divide(c, assignedPartitions, partitions, maxTasks), nil
 }
 
 func (s *sourceConnector) check(ctx context.Context, m *mirroredTopics) error {
@@ -96,6 +105,10 @@ func (s *sourceConnector) check(ctx context.Context, m *mirroredTopics) error {
 }
 
 func (s *sourceConnector) Watch(ctx context.Context, c connect.Config) error {
+	if s.omission != nil {
+		return s.reportOmission(ctx, c)
+	}
+
 	for {
 		if err := awaitDue(ctx, &s.refreshes, &s.configs); err != nil {
 			return err
@@ -105,6 +118,16 @@ func (s *sourceConnector) Watch(ctx context.Context, c connect.Config) error {
 			return err
 		}
 	}
+}
+
+// reportOmission first copies the settings of the other topics, since each restart of the connector may end here.
+func (s *sourceConnector) reportOmission(ctx context.Context, c connect.Config) error {
+	s.refreshes.enabled = false
+	if _, err := s.watchOnce(ctx, c); err != nil && ctx.Err() == nil {
+		kafkaclient.LogFrom(ctx).Warn("the settings of some topics are not copied for now", "error", err)
+	}
+	s.planned = nil // The next plan sets the schedules again.
+	return fmt.Errorf("%w. The other topics are being copied", s.omission)
 }
 
 func (s *sourceConnector) watchOnce(ctx context.Context, c connect.Config) (outdated bool, _ error) {
@@ -134,6 +157,11 @@ func (m *mirroredTopics) warnOfOmissions(log *slog.Logger) {
 	if m.config.Bool("sync.topic.acls.enabled") {
 		// Differs from Kafka, where the source's administrators can thus grant permissions in the target.
 		log.Warn("ACLs are not copied; create them in the target, and set sync.topic.acls.enabled=false")
+	}
+	for _, name := range converterNames() {
+		if !strings.HasSuffix(m.config.String(name), "ByteArrayConverter") {
+			log.Warn("the copies differ from the source's records; remove this setting to copy their bytes", "setting", name)
+		}
 	}
 	for _, expression := range m.config.List("topics") {
 		if !m.selectsAny(expression) {

@@ -19,6 +19,7 @@ import (
 	"gregor/connect"
 	"gregor/connect/mirror/internal/offsets"
 	"gregor/internal/base/span"
+	"gregor/internal/service/connect/kafkaclient"
 )
 
 // This file checks a task's positions against the source's logs: at its start, after an error, and while no records
@@ -60,22 +61,20 @@ type survey struct {
 	topics                kadm.TopicDetails
 	starts, ends, initial kadm.ListedOffsets
 	epochs                kadm.OffsetsForLeaderEpochs
-	copies                kadm.TopicDetails // It is nil if the target was not asked.
-	failure               error             // This is why partitions are missing.
+	copies                kadm.TopicDetails       // It is nil if the target was not asked.
+	failure               error                   // This is why partitions are missing.
+	copyConfigs           map[string]topicConfigs // It has the copies of the cursors that are not placed, if limits are checked.
+	epochsDenied          bool                    // Before Kafka 2.3 only brokers may ask for leader epochs.
 }
 
 func (t *sourceTask) survey(ctx context.Context) (s *survey, err error) {
 	ctx, end := beginRound(ctx, t.config)
 	defer end()
 	var names, copies []string
-	epochs := kadm.OffsetForLeaderEpochRequest{}
 	for _, c := range t.cursors {
 		names = append(names, c.Topic)
 		if !c.placed && !t.runtime.IsDryRun() {
 			copies = append(copies, c.remoteTopic)
-		}
-		if c.position.Epoch != offsets.NoEpoch {
-			epochs.Add(c.Topic, c.Partition, c.position.Epoch)
 		}
 	}
 	names, copies = distinct(names), distinct(copies)
@@ -83,14 +82,24 @@ func (t *sourceTask) survey(ctx context.Context) (s *survey, err error) {
 	s = &survey{}
 	s.reset, _ = parseReset(consumerSpec(t.config).Properties[autoOffsetReset]) // Validation has checked it.
 	admin := t.source.admin
-	if s.topics, err = admin.ListTopics(ctx, names...); err != nil {
+	if s.topics, err = t.source.lookUp(ctx, names); err != nil {
 		return nil, t.source.explain(err, "find the topics to copy", "Describe and Read on them")
 	}
 	if len(copies) > 0 {
-		if s.copies, err = t.target.admin.ListTopics(ctx, copies...); err != nil {
+		if s.copies, err = t.target.lookUp(ctx, copies); err != nil {
 			return nil, t.target.explain(err, "find the copies of the topics", "Write on them")
 		}
+		if checksLimits(t.config) {
+			s.copyConfigs = t.target.describeConfigs(ctx, copies)
+		}
 	}
+
+	s.failure = kerr.UnknownTopicOrPartition
+	names = namesWithoutError(s.topics)
+	if len(names) == 0 {
+		return s, nil
+	}
+
 	var startErr, endErr, initialErr, epochErr error
 	s.starts, startErr = admin.ListStartOffsets(ctx, names...)
 	s.ends, endErr = admin.ListEndOffsets(ctx, names...)
@@ -102,12 +111,28 @@ func (t *sourceTask) survey(ctx context.Context) (s *survey, err error) {
 	default:
 		s.initial = s.starts
 	}
+
+	epochs := kadm.OffsetForLeaderEpochRequest{}
+	for _, c := range t.cursors {
+		if c.position.Epoch != offsets.NoEpoch && s.hasEpochs(c) {
+			epochs.Add(c.Topic, c.Partition, c.position.Epoch)
+		}
+	}
 	if len(epochs) > 0 {
 		s.epochs, epochErr = admin.OffsetForLeaderEpoch(ctx, epochs)
+		s.epochsDenied = errors.Is(epochErr, kerr.ClusterAuthorizationFailed)
 	}
 	// Style exception: a broker that is down must not keep the partitions of the others from being copied.
-	s.failure = cmp.Or(startErr, endErr, initialErr, epochErr, error(kerr.UnknownTopicOrPartition))
+	s.failure = cmp.Or(startErr, endErr, initialErr, epochErr, s.failure)
 	return s, nil
+}
+
+// hasEpochs is false before Kafka 2.1. Records have leader epochs since 0.11, but those brokers do not name them in answers.
+func (s *survey) hasEpochs(c *cursor) bool {
+	partition, exists := s.topics[c.Topic].Partitions[c.Partition]
+	isDenied := s.epochsDenied || errors.Is(s.epochs[c.Topic][c.Partition].Err, kerr.ClusterAuthorizationFailed)
+	hasID := s.topics[c.Topic].ID != kadm.TopicID{}
+	return exists && (hasID || partition.LeaderEpoch >= 0 && !isDenied)
 }
 
 func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
@@ -133,7 +158,9 @@ func (s *survey) log(c *cursor) (l offsets.Log, initial int64, err error) {
 		found[i] = listed.Offset
 	}
 	l = offsets.Log{TopicID: topicID(topic.ID), Start: found[0], End: found[1]}
-	if c.position.Epoch != offsets.NoEpoch {
+	l.WithoutEpochs = !s.hasEpochs(c)
+	l.HasOtherRecord = c.hasOtherRecord
+	if c.position.Epoch != offsets.NoEpoch && !l.WithoutEpochs {
 		epoch, ok := s.epochs[c.Topic][c.Partition]
 		if !ok || epoch.Err != nil {
 			return l, 0, cmp.Or(epoch.Err, s.failure)
@@ -162,26 +189,37 @@ func (t *sourceTask) checkCursors(ctx context.Context) error {
 		log, initial, err := s.log(c)
 		if err != nil {
 			problems = append(problems, t.source.explain(err, "find partition "+c.String(), "Describe and Read on the topic"))
+			if c.lacksTopicID() {
+				t.stop(c)
+			}
 			continue
 		}
-		if !c.placed && !s.hasCopy(c) {
-			problems = append(problems, fmt.Errorf("cluster %s lacks partition %d of topic %s; the connector creates it, so see its status",
-				t.target.alias, c.Partition, c.remoteTopic))
+		if err := t.checkReady(s, c, log); err != nil {
+			problems = append(problems, err)
+			t.stop(c)
 			continue
 		}
+
 		before := c.position
 		err = t.place(c, log, initial, s.reset)
 		if c.mustStore(before, s.reset) {
 			t.records = append(t.records, connect.Record{Position: c.storedPosition()})
 		}
-		failures = append(failures, err)
+		if err != nil {
+			failures = append(failures, err)
+			t.stop(c)
+			continue
+		}
 		moved = moved || !c.placed || c.position != before
 		c.placed, c.isNew = true, false
+		c.hasEpochs, c.logStart = !log.WithoutEpochs, log.Start
 	}
-	if err := firstOf(failures); err != nil {
-		return connect.Permanent(err)
+	if len(failures) > 0 && (len(failures) == len(t.cursors) || !isolatesPartitions(t.config)) {
+		return connect.Permanent(firstOf(failures))
 	}
-	t.reportProblem(firstOf(problems))
+
+	problems = slices.Concat(failures, problems)
+	t.reportProblems(problems)
 	t.nextCheck = time.Now().Add(t.checkInterval())
 	if len(problems) > 0 {
 		// The partitions that can be read get most of the time, even if each check waits for a broker.
@@ -193,6 +231,31 @@ func (t *sourceTask) checkCursors(ctx context.Context) error {
 	return t.openConsumer()
 }
 
+// checkReady returns why a cursor must wait. It gives one that is not placed the current limits of its copy.
+func (t *sourceTask) checkReady(s *survey, c *cursor, log offsets.Log) error {
+	if c.placed {
+		return c.obstacle(log, time.Now())
+	}
+
+	if err := s.copies[c.remoteTopic].Err; kafkaclient.IsDenial(err) {
+		return t.target.explain(err, "find the copies of the topics", "Write on "+c.remoteTopic)
+	}
+	if !s.hasCopy(c) {
+		return fmt.Errorf("cluster %s lacks partition %d of topic %s; the connector creates it, so see its status",
+			t.target.alias, c.Partition, c.remoteTopic)
+	}
+
+	// A user who may not read the settings copies all the same, within the producer's limit.
+	configs, asked := s.copyConfigs[c.remoteTopic]
+	if kerr.IsRetriable(configs.err) {
+		return configs.err
+	}
+	if asked && (configs.err == nil || c.limits == nil) {
+		c.limits = newLimits(configs.settings, t.requestBytes, t.compresses)
+	}
+	return c.obstacle(log, time.Now())
+}
+
 // mustStore reports whether the position that place has left is to be stored. A new cursor at the log's start would
 // be placed there again, but one that starts later would skip further records after a restart, even from offset 0.
 func (c *cursor) mustStore(before offsets.Position, r reset) bool {
@@ -200,18 +263,6 @@ func (c *cursor) mustStore(before offsets.Position, r reset) bool {
 		return r.policy == "latest" || r.policy == "by_duration"
 	}
 	return c.position != before
-}
-
-func (t *sourceTask) reportProblem(err error) {
-	problem := ""
-	if err != nil {
-		problem = err.Error()
-	}
-	if problem != "" && t.problem == "" {
-		t.task.Log().Warn("some partitions are not copied for now", "error", problem)
-	}
-	t.problem = problem
-	t.task.Waiting(problem)
 }
 
 // place checks a cursor against its log, and moves it if it has no position or that is no longer in the log.
@@ -231,7 +282,7 @@ func (t *sourceTask) place(c *cursor, log offsets.Log, initial int64, r reset) e
 		t.task.Log().Warn("the source has deleted offsets before they were copied; continuing after them",
 			"partition", c.String(), "first", position.Next, "last", log.Start-1)
 		t.task.Count("expired_offsets", log.Start-position.Next)
-		c.position.Next, c.position.Epoch = log.Start, offsets.NoEpoch
+		c.position = offsets.Position{Next: log.Start, TopicID: log.TopicID, Epoch: offsets.NoEpoch}
 	}
 	return nil
 }
@@ -250,6 +301,7 @@ func (t *sourceTask) acceptChange(c *cursor, log offsets.Log, change *offsets.Ch
 		"partition", c.String(), "change", change.Reason, "offset", change.Resume)
 	c.position = offsets.Position{Next: change.Resume, TopicID: log.TopicID, Epoch: offsets.NoEpoch}
 	c.unsynced = -1
+	c.hasOtherRecord, c.shortSince = false, time.Time{}
 	return nil
 }
 
@@ -266,9 +318,19 @@ func (t *sourceTask) openConsumer() (err error) {
 		if from[c.Topic] == nil {
 			from[c.Topic] = map[int32]kgo.Offset{}
 		}
-		from[c.Topic][c.Partition] = kgo.NewOffset().At(c.position.Next).WithEpoch(c.position.Epoch)
+		c.rereads = c.position.Checksum != 0 && c.position.Next > c.logStart
+		offset := kgo.NewOffset().At(c.firstToFetch())
+		if c.hasEpochs {
+			offset = offset.WithEpoch(c.position.Epoch)
+		}
+		from[c.Topic][c.Partition] = offset
 	}
-	t.consumer, err = t.runtime.NewClient(consumerSpec(t.config),
-		kgo.ConsumePartitions(from), kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.KeepControlRecords())
+
+	options := []kgo.Opt{kgo.ConsumePartitions(from), kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.KeepControlRecords()}
+	if slices.ContainsFunc(t.cursors, (*cursor).lacksTopicID) {
+		// Such an error may be the only sign that a topic was deleted, or that another replica leads.
+		options = append(options, kgo.KeepRetryableFetchErrors())
+	}
+	t.consumer, err = t.runtime.NewClient(consumerSpec(t.config), options...)
 	return err
 }

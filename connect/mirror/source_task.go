@@ -62,7 +62,30 @@ type cursor struct {
 	isNew    bool  // Nothing has given it a position yet.
 	placed   bool  // The position has been checked against the log, and the consumer reads from it.
 	unsynced int64 // These are the records since the last offset sync, or -1 before the first.
+
+	// These are set when the cursor is placed.
+	hasEpochs bool // The source answers questions about leader epochs.
+	logStart  int64
+	limits    *limits // It is nil if the runtime decides about all records.
+
+	rereads        bool      // The consumer begins with the last copied record, to compare its checksum.
+	hasOtherRecord bool      // That comparison has failed.
+	shortSince     time.Time // It is set from when the log was seen to end before the position until that comparison.
+
+	refused *kgo.Record // This is the next record, while the copy does not take it.
+	readErr error       // This is why the partition is not read until retryAt.
+	retryAt time.Time
 }
+
+// firstToFetch returns the lowest offset that the consumer may return.
+func (c *cursor) firstToFetch() int64 {
+	if c.rereads {
+		return c.position.Next - 1
+	}
+	return c.position.Next
+}
+
+func (c *cursor) lacksTopicID() bool { return c.placed && c.position.TopicID == "" }
 
 func (c *cursor) storedPosition() *connect.Position {
 	return &connect.Position{Partition: c.key, Offset: c.position.Encode()}
@@ -70,8 +93,8 @@ func (c *cursor) storedPosition() *connect.Position {
 
 // sourceTask copies some partitions. The goroutine of Read owns all but syncs, which Acked uses too.
 //
-// The cursors are the truth, and the consumer only saves requests: it never moves a position by itself. After any error
-// it is closed, all positions are checked against the logs again, and a new one starts from them.
+// The cursors are the truth, and the consumer only saves requests: it never moves a position by itself. After an error
+// one cursor or all are stopped, their positions are checked against the logs again, and a new consumer starts from them.
 type sourceTask struct {
 	config  connect.Config
 	task    connect.Task
@@ -81,12 +104,18 @@ type sourceTask struct {
 	syncs   *syncWriter // It is nil if no offset syncs are written.
 	maxLag  int64
 
+	// These describe the runtime's producer.
+	requestBytes int
+	compresses   bool
+
 	cursors   []*cursor
 	byName    map[client.TopicPartition]*cursor
 	consumer  *kgo.Client // It is nil until the cursors have been checked.
 	nextCheck time.Time
 	problem   string // This is why some cursors are not placed.
 	records   []connect.Record
+
+	lastPoll, nextReminder time.Time
 }
 
 func (*sourceConnector) Open(ctx context.Context, c connect.Config, task connect.Task) (_ connect.SourceTask, err error) {
@@ -94,6 +123,7 @@ func (*sourceConnector) Open(ctx context.Context, c connect.Config, task connect
 	if t.runtime, err = kafkaclient.RuntimeFrom(ctx); err != nil {
 		return nil, err
 	}
+	t.requestBytes, t.compresses = t.runtime.RecordLimit()
 	for _, name := range c.List(assignedPartitions) {
 		if err := t.addCursor(ctx, name); err != nil {
 			return nil, err
@@ -141,6 +171,9 @@ func (t *sourceTask) Read(ctx context.Context) ([]connect.Record, error) {
 	if err := t.syncs.failure(); err != nil {
 		return nil, err
 	}
+	if time.Since(t.lastPoll) > idleCheck && slices.ContainsFunc(t.cursors, (*cursor).lacksTopicID) {
+		t.closeConsumer() // It would not notice a topic that was created again during a pause or an outage.
+	}
 	if t.consumer == nil || !time.Now().Before(t.nextCheck) {
 		if err := t.checkCursors(ctx); err != nil {
 			return t.records, err
@@ -149,12 +182,15 @@ func (t *sourceTask) Read(ctx context.Context) ([]connect.Record, error) {
 	wait, cancel := context.WithTimeout(ctx, max(t.config.Millis("consumer.poll.timeout.ms"), shortestInterval))
 	defer cancel()
 	fetches := t.consumer.PollRecords(wait, recordsPerRead)
+	t.lastPoll = time.Now()
 	if err := t.checkFetches(fetches); err != nil {
 		t.closeConsumer()
 		return t.records, connect.Retriable(err)
 	}
 	fetches.EachPartition(t.take)
-	if fetches.NumRecords() > 0 && t.problem == "" {
+
+	hasStopped := t.problem != "" || t.nextCheck.IsZero()
+	if fetches.NumRecords() > 0 && !hasStopped {
 		t.nextCheck = time.Now().Add(t.checkInterval())
 	}
 	return t.records, ctx.Err()
@@ -176,35 +212,61 @@ func (t *sourceTask) checkFetches(fetches kgo.Fetches) error {
 
 func (t *sourceTask) checkFetched(topic kgo.FetchTopic, p kgo.FetchPartition) error {
 	tp := client.TopicPartition{Topic: topic.Topic, Partition: p.Partition}
+	c := t.byName[tp] // It is nil for an error of the whole consumer.
 	switch {
-	case errors.Is(p.Err, context.DeadlineExceeded) || errors.Is(p.Err, context.Canceled):
+	case errors.Is(p.Err, context.DeadlineExceeded) || errors.Is(p.Err, context.Canceled), c != nil && !c.placed:
 		return nil
-	case errors.As(p.Err, new(*kerr.Error)):
-		return t.source.explain(p.Err, "read partition "+tp.String(), "Read on the topic, or add it to topics.exclude")
+	case p.Err != nil && c != nil && outlastsCheck(p.Err):
+		c.readErr = t.explainRead(tp, p.Err)
+		c.retryAt = time.Now().Add(max(t.checkInterval(), problemCheck))
+		t.reportProblems([]error{c.readErr})
+		t.stop(c)
+		return nil
 	case p.Err != nil:
-		return fmt.Errorf("cannot read partition %s in cluster %s: %w", tp, t.source.alias, p.Err)
-	case len(p.Records) == 0:
+		return t.explainRead(tp, p.Err)
+	case c == nil || len(p.Records) == 0:
 		return nil
 	}
-	position := t.byName[tp].position
+
 	id := topicID(topic.TopicID)
-	if p.Records[0].Offset < position.Next || id != "" && position.TopicID != "" && id != position.TopicID {
+	if p.Records[0].Offset < c.firstToFetch() || id != "" && c.position.TopicID != "" && id != c.position.TopicID {
 		return fmt.Errorf("partition %s in cluster %s has changed while it was read", tp, t.source.alias)
 	}
 	return nil
 }
 
+func (t *sourceTask) explainRead(tp client.TopicPartition, err error) error {
+	if errors.As(err, new(*kerr.Error)) {
+		return t.source.explain(err, "read partition "+tp.String(), "Read on the topic, or add it to topics.exclude")
+	}
+	return fmt.Errorf("cannot read partition %s in cluster %s: %w", tp, t.source.alias, err)
+}
+
 // take adds the records of one partition to the result of Read.
 func (t *sourceTask) take(p kgo.FetchTopicPartition) {
-	if len(p.Records) == 0 {
+	c := t.byName[client.TopicPartition{Topic: p.Topic, Partition: p.Partition}]
+	if len(p.Records) == 0 || !c.placed {
 		return
 	}
-	c := t.byName[client.TopicPartition{Topic: p.Topic, Partition: p.Partition}]
+
+	records, stops := c.admit(p.Records, t.lastPoll)
+	if stops {
+		t.stop(c)
+	}
+	if len(records) == 0 {
+		return
+	}
+
 	// Transaction markers move the position too, or their expiry would look like a loss.
-	end := p.Records[len(p.Records)-1]
+	end := records[len(records)-1]
 	c.position.Next = end.Offset + 1
 	c.position.Epoch = max(end.LeaderEpoch, offsets.NoEpoch)
-	data := slices.DeleteFunc(p.Records, func(r *kgo.Record) bool { return r.Attrs.IsControl() })
+	c.position.Checksum = 0
+	if c.position.TopicID == "" {
+		c.position.Checksum = checksumOf(end)
+	}
+
+	data := slices.DeleteFunc(records, func(r *kgo.Record) bool { return r.Attrs.IsControl() })
 	if len(data) == 0 {
 		t.records = append(t.records, connect.Record{})
 	}

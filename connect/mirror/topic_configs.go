@@ -3,10 +3,12 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -21,25 +23,52 @@ const excludeAdvice = "add the setting to config.properties.exclude"
 
 type topicConfig = kmsg.DescribeConfigsResponseResourceConfig
 
-// describeConfigs returns the settings of topics, by topic.
-func (k *cluster) describeConfigs(ctx context.Context, topics []string) (map[string][]topicConfig, error) {
+// topicConfigs are the settings of one topic, or the reason why they are not known.
+type topicConfigs struct {
+	settings []topicConfig
+	err      error
+}
+
+// describeConfigs returns an entry for each of the topics.
+func (k *cluster) describeConfigs(ctx context.Context, topics []string) map[string]topicConfigs {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	for _, topic := range topics {
 		resource := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}
 		req.Resources = append(req.Resources, resource)
 	}
 	resp, err := req.RequestWith(ctx, k.client)
-	if err != nil {
-		return nil, k.explain(err, "read the settings of topics", "DescribeConfigs on them")
-	}
-	configs := map[string][]topicConfig{}
-	for _, r := range resp.Resources {
-		if err := client.CodeError(r.ErrorCode, r.ErrorMessage); err != nil {
-			return nil, k.explain(err, "read the settings of topic "+r.ResourceName, "DescribeConfigs on the topic")
+	answers := map[string]topicConfigs{}
+	if err == nil {
+		for _, r := range resp.Resources {
+			answers[r.ResourceName] = topicConfigs{r.Configs, client.CodeError(r.ErrorCode, r.ErrorMessage)}
 		}
-		configs[r.ResourceName] = r.Configs
 	}
-	return configs, nil
+
+	for _, topic := range topics {
+		answer, ok := answers[topic]
+		if !ok {
+			answer.err = cmp.Or(err, error(kerr.UnknownTopicOrPartition))
+		}
+		answer.err = k.explain(answer.err, "read the settings of topic "+topic, "DescribeConfigs on the topic")
+		answers[topic] = answer
+	}
+	return answers
+}
+
+// valueOf returns "" for a setting that a topic's brokers do not have.
+func valueOf(settings []topicConfig, name string) string {
+	for _, s := range settings {
+		if s.Name == name && s.Value != nil {
+			return *s.Value
+		}
+	}
+	return ""
+}
+
+// isDefault also understands brokers before Kafka 1.1, which only say whether the topic itself has a setting.
+// Connectors of earlier releases have copied the defaults of those, and removing them could shorten a copy's retention.
+func isDefault(c connect.Config, s topicConfig) bool {
+	return s.Source == kmsg.ConfigSourceDefaultConfig || s.IsDefault && c.Behaviour() >= connect.Behaviour04
 }
 
 // wantedSettings returns what the copy of a topic should have, with nil for the target's default. Settings that it
@@ -57,13 +86,42 @@ func wantedSettings(c connect.Config, source []topicConfig) (map[string]*string,
 		isLocal := s.Source == kmsg.ConfigSourceStaticBrokerConfig || strings.HasPrefix(s.Name, "gregor.")
 		switch {
 		case isExcluded || isLocal || s.ReadOnly || s.IsSensitive:
-		case s.Source == kmsg.ConfigSourceDefaultConfig && c.String("use.defaults.from") == "target":
+		case isDefault(c, s) && c.String("use.defaults.from") == "target":
 			wanted[s.Name] = nil
 		default:
 			wanted[s.Name] = s.Value
 		}
 	}
-	return wanted, nil
+	if c.Behaviour() < connect.Behaviour04 {
+		return wanted, nil
+	}
+
+	// Differs from Kafka, where a copy refuses timestamps that its source took: records have aged when they are copied,
+	// and brokers before 4.0 take any time in the future by default.
+	delete(wanted, maxBefore)
+	isExcluded, err := excluded.Match(maxAfter)
+	after := limitOf(cmp.Or(valueOf(source, maxAfter), valueOf(source, maxDifference)))
+	if !isExcluded && after > defaultMaxAfter.Milliseconds() {
+		wanted[maxAfter] = new(strconv.FormatInt(after, 10))
+	}
+	return wanted, err
+}
+
+// unknownSetting returns the setting of a request that the brokers do not have, or "" if they refuse anything else.
+// Only the message tells that from a refused value, without which a copy might keep its records for a shorter time.
+func unknownSetting(asked kmsg.CreateTopicsRequestTopic, result kmsg.CreateTopicsResponseTopic) string {
+	if result.ErrorCode != kerr.InvalidConfig.Code || result.ErrorMessage == nil {
+		return ""
+	}
+
+	_, rest, _ := strings.Cut(*result.ErrorMessage, "Unknown topic config name: ")
+	name, _, _ := strings.Cut(rest, " ")
+	for _, s := range asked.Configs {
+		if s.Name == strings.TrimRight(name, ".,;:") {
+			return s.Name
+		}
+	}
+	return ""
 }
 
 // alterations returns the changes that give a topic the wanted settings, as far as its cluster knows them.
@@ -92,23 +150,29 @@ func (m *mirroredTopics) syncConfigs(ctx context.Context) error {
 	for _, topic := range topics {
 		copies = append(copies, m.policy.Remote(topic))
 	}
-	source, err := m.source.describeConfigs(ctx, topics)
-	if err != nil {
-		return err
-	}
-	target, err := m.target.describeConfigs(ctx, copies)
-	if err != nil {
-		return err
-	}
+	source := m.source.describeConfigs(ctx, topics)
+	target := m.target.describeConfigs(ctx, copies)
+
 	var errs []error
 	for i, topic := range topics {
-		wanted, err := wantedSettings(m.config, source[topic])
-		if err != nil {
-			return err
-		}
-		errs = append(errs, m.target.alterConfigs(ctx, copies[i], alterations(wanted, target[copies[i]])))
+		errs = append(errs, m.syncCopy(ctx, copies[i], source[topic], target[copies[i]]))
 	}
 	return firstOf(errs)
+}
+
+func (m *mirroredTopics) syncCopy(ctx context.Context, name string, source, target topicConfigs) error {
+	if source.err != nil {
+		return source.err
+	}
+	if target.err != nil {
+		return target.err
+	}
+
+	wanted, err := wantedSettings(m.config, source.settings)
+	if err != nil {
+		return err
+	}
+	return m.target.alterConfigs(ctx, name, alterations(wanted, target.settings))
 }
 
 func (k *cluster) alterConfigs(ctx context.Context, topic string, changes []kadm.AlterConfig) error {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -28,12 +29,13 @@ type mirroredTopics struct {
 	source, target *cluster
 	selected       kadm.TopicDetails // These are the source's topics that the flow copies.
 	existing       kadm.TopicDetails // These are all topics of the target.
+	completed      map[string]bool   // These are the copies that createMissing has created or extended.
 }
 
 // findTopics opens clients that are closed when ctx ends.
 func findTopics(ctx context.Context, c connect.Config) (m *mirroredTopics, err error) {
 	choice := topicsOf(c)
-	m = &mirroredTopics{config: c, policy: choice.Policy, selected: kadm.TopicDetails{}}
+	m = &mirroredTopics{config: c, policy: choice.Policy, selected: kadm.TopicDetails{}, completed: map[string]bool{}}
 	if m.source, m.target, err = openBoth(ctx, c); err != nil {
 		return nil, err
 	}
@@ -67,6 +69,17 @@ func (m *mirroredTopics) partitionCounts() map[string]int {
 	return counts
 }
 
+// copyableCounts is partitionCounts without the partitions that createMissing could not create.
+func (m *mirroredTopics) copyableCounts() map[string]int {
+	counts := m.partitionCounts()
+	for _, topic := range m.incomplete() {
+		if !m.completed[m.policy.Remote(topic)] {
+			counts[topic] = len(m.copyOf(topic).Partitions)
+		}
+	}
+	return counts
+}
+
 func (m *mirroredTopics) selectsAny(expression string) bool {
 	pattern, _ := naming.Compile([]string{expression}) // An item that is valid only beside the others matches nothing.
 	return slices.ContainsFunc(m.selected.Names(), func(topic string) bool {
@@ -82,7 +95,7 @@ func (m *mirroredTopics) incomplete() []string {
 	})
 }
 
-// createMissing creates topics and adds partitions.
+// createMissing creates topics and adds partitions. It goes on after a topic that fails.
 func (m *mirroredTopics) createMissing(ctx context.Context) error {
 	if isDryRun(ctx) {
 		return nil
@@ -119,42 +132,85 @@ func (m *mirroredTopics) fitRequest(topics []string) int {
 	return len(topics)
 }
 
+// creations has the requests for copies, by their names.
+type creations map[string]kmsg.CreateTopicsRequestTopic
+
 func (m *mirroredTopics) create(ctx context.Context, topics []string) error {
-	configs, err := m.source.describeConfigs(ctx, topics)
-	if err != nil {
-		return err
-	}
-	req := kmsg.NewPtrCreateTopicsRequest()
+	var errs []error
+	pending := creations{}
+	configs := m.source.describeConfigs(ctx, topics)
 	for _, topic := range topics {
-		settings, err := wantedSettings(m.config, configs[topic])
+		request, err := m.creationOf(topic, configs[topic])
 		if err != nil {
-			return err
+			errs = append(errs, err)
+			continue
 		}
-		created := kmsg.NewCreateTopicsRequestTopic()
-		created.Topic = m.policy.Remote(topic)
-		created.NumPartitions = int32(len(m.selected[topic].Partitions))
-		created.ReplicationFactor = int16(m.config.Int("replication.factor"))
-		for name, value := range settings {
-			if value != nil {
-				created.Configs = append(created.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: value})
-			}
+		pending[request.Topic] = request
+	}
+
+	// This ends, since a request is only repeated with one setting less.
+	for len(pending) > 0 {
+		again, refusals := m.tryCreating(ctx, pending)
+		errs = append(errs, refusals...)
+		pending = again
+	}
+	return firstOf(errs)
+}
+
+func (m *mirroredTopics) creationOf(topic string, source topicConfigs) (kmsg.CreateTopicsRequestTopic, error) {
+	request := kmsg.NewCreateTopicsRequestTopic()
+	if source.err != nil {
+		return request, source.err
+	}
+	settings, err := wantedSettings(m.config, source.settings)
+	if err != nil {
+		return request, err
+	}
+
+	request.Topic = m.policy.Remote(topic)
+	request.NumPartitions = int32(len(m.selected[topic].Partitions))
+	request.ReplicationFactor = int16(m.config.Int("replication.factor"))
+	for name, value := range settings {
+		if value != nil {
+			request.Configs = append(request.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: value})
 		}
-		req.Topics = append(req.Topics, created)
+	}
+	return request, nil
+}
+
+// tryCreating returns the requests to repeat.
+//
+// Differs from Kafka, which does not create a topic with a setting of another release or vendor.
+func (m *mirroredTopics) tryCreating(ctx context.Context, pending creations) (again creations, refusals []error) {
+	req := kmsg.NewPtrCreateTopicsRequest()
+	for _, name := range slices.Sorted(maps.Keys(pending)) {
+		req.Topics = append(req.Topics, pending[name])
 	}
 	resp, err := req.RequestWith(ctx, m.target.client)
 	if err != nil {
-		return m.target.explain(err, "create topics", "Create on them")
+		return nil, []error{m.target.explain(err, "create topics", "Create on them")}
 	}
-	var errs []error
+
+	again = creations{}
+	log := kafkaclient.LogFrom(ctx)
 	for _, result := range resp.Topics {
-		err := client.CodeError(result.ErrorCode, result.ErrorMessage)
-		if err == nil {
-			kafkaclient.LogFrom(ctx).Info("created a topic", "topic", result.Topic, "cluster", m.target.alias)
-		} else if !errors.Is(err, kerr.TopicAlreadyExists) {
-			errs = append(errs, m.target.explainCreation(err, result.Topic, "replication.factor"))
+		request := pending[result.Topic]
+		unknown := unknownSetting(request, result)
+		switch err := client.CodeError(result.ErrorCode, result.ErrorMessage); {
+		case err == nil:
+			log.Info("created a topic", "topic", result.Topic, "cluster", m.target.alias)
+			m.completed[result.Topic] = true
+		case errors.Is(err, kerr.TopicAlreadyExists):
+			m.completed[result.Topic] = true
+		case unknown != "":
+			log.Warn("leaving out a setting that the target does not have", "topic", result.Topic, "setting", unknown)
+			request.Configs = slices.DeleteFunc(request.Configs, func(s kmsg.CreateTopicsRequestTopicConfig) bool { return s.Name == unknown })
+			again[result.Topic] = request
+		default:
+			refusals = append(refusals, m.target.explainCreation(err, result.Topic, "replication.factor"))
 		}
 	}
-	return firstOf(errs)
+	return again, refusals
 }
 
 func (m *mirroredTopics) addPartitions(ctx context.Context, topic string) error {
@@ -164,5 +220,6 @@ func (m *mirroredTopics) addPartitions(ctx context.Context, topic string) error 
 	if result := results[name]; err == nil && !errors.Is(result.Err, kerr.InvalidPartitions) {
 		err = client.WithMessage(result.Err, &result.ErrMessage)
 	}
+	m.completed[name] = err == nil
 	return m.target.explain(err, fmt.Sprintf("give topic %s %d partitions", name, count), "Alter on the topic")
 }

@@ -5,8 +5,10 @@
 package offsets
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"math"
 )
 
@@ -19,10 +21,20 @@ type Position struct {
 	TopicID string // It is empty if unknown.
 	Epoch   int32  // This is the leader epoch of the record before Next.
 
+	// Checksum is that of the record before Next, or 0 if unknown. It identifies the log where brokers have no topic ids.
+	Checksum uint32
+
 	// Cut says that the log was once seen to end before Next, and CutResume where it could continue then.
 	// Without this a log that has grown again would look intact.
 	Cut       bool
 	CutResume int64
+}
+
+// Checksum returns the value of Position.Checksum for a record. It is stored, so it must not change.
+func Checksum(millis int64, key, value []byte) uint32 {
+	sum := crc32.ChecksumIEEE(binary.BigEndian.AppendUint64(nil, uint64(millis)))
+	sum = crc32.Update(sum, crc32.IEEETable, key)
+	return max(crc32.Update(sum, crc32.IEEETable, value), 1)
 }
 
 // Decode reads a stored offset, which is nil if there is none.
@@ -40,6 +52,9 @@ func Decode(stored map[string]any) (Position, error) {
 	if epoch, ok := stored["leader_epoch"].(int64); ok && epoch >= 0 && epoch <= math.MaxInt32 {
 		p.Epoch = int32(epoch)
 	}
+	if sum, ok := stored["checksum"].(int64); ok && sum > 0 && sum <= math.MaxUint32 {
+		p.Checksum = uint32(sum)
+	}
 	p.CutResume, p.Cut = stored["cut_resume"].(int64)
 	return p, nil
 }
@@ -52,6 +67,9 @@ func (p Position) Encode() map[string]any {
 	}
 	if p.Epoch != NoEpoch {
 		stored["leader_epoch"] = int64(p.Epoch)
+	}
+	if p.Checksum != 0 {
+		stored["checksum"] = int64(p.Checksum)
 	}
 	if p.Cut {
 		stored["cut_resume"] = p.CutResume
@@ -68,6 +86,11 @@ type Log struct {
 	// and where it ends. They are not used if the position has no epoch.
 	Epoch    int32
 	EpochEnd int64
+	// WithoutEpochs says that the source does not answer that question, which is no sign of a loss.
+	WithoutEpochs bool
+
+	// HasOtherRecord says that the record before the position was read again, and is not the one that was copied.
+	HasOtherRecord bool
 }
 
 // Change is a reason why a position means something else than it did.
@@ -93,8 +116,10 @@ func (p Position) Check(l Log) (Position, *Change) {
 	case p.Next > l.End:
 		p.Cut, p.CutResume = true, resume
 		return p, &Change{fmt.Sprintf("ends at offset %d, but was copied up to %d, so it has lost records or was created again", l.End, p.Next), resume}
-	case p.Epoch != NoEpoch && p.Next > l.Start && (l.Epoch != p.Epoch || l.EpochEnd < p.Next):
+	case !l.WithoutEpochs && p.Epoch != NoEpoch && p.Next > l.Start && (l.Epoch != p.Epoch || l.EpochEnd < p.Next):
 		return p, &Change{fmt.Sprintf("no longer has the copied record at offset %d with the leader epoch %d, so it has lost records", p.Next-1, p.Epoch), resume}
+	case l.HasOtherRecord:
+		return p, &Change{fmt.Sprintf("no longer has the copied record at offset %d, so it has lost records or was created again", p.Next-1), l.Start}
 	}
 	p.TopicID = l.TopicID
 	return p, nil
@@ -103,7 +128,7 @@ func (p Position) Check(l Log) (Position, *Change) {
 // divergence returns the offset from which a changed log may differ from the copy. Only a leader epoch proves that
 // the records before some offset are the same.
 func (p Position) divergence(l Log) int64 {
-	if p.Epoch == NoEpoch || l.Epoch != p.Epoch || l.EpochEnd >= p.Next {
+	if l.WithoutEpochs || p.Epoch == NoEpoch || l.Epoch != p.Epoch || l.EpochEnd >= p.Next {
 		return l.Start
 	}
 	return max(l.Start, min(l.EpochEnd, l.End))

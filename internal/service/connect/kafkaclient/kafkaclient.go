@@ -52,6 +52,8 @@ type Runtime interface {
 	IsDryRun() bool
 	// IsExactlyOnce reports whether the records are written in transactions, by the connector's setting or the worker's.
 	IsExactlyOnce() bool
+	// RecordLimit returns max.request.size of the producer of the connector's records, and whether that compresses them.
+	RecordLimit() (bytes int, compressed bool)
 	// Log names the connector and hides its secrets.
 	Log() *slog.Logger
 }

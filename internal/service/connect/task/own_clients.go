@@ -32,6 +32,10 @@ func (o ownClients) IsDryRun() bool { return o.rt.options.Preview != nil }
 
 func (o ownClients) IsExactlyOnce() bool { return o.exactlyOnce() }
 
+func (o ownClients) RecordLimit() (bytes int, compressed bool) {
+	return o.clientConfig(roleProducer, "").recordLimit()
+}
+
 func (o ownClients) Log() *slog.Logger {
 	return o.secrets.Logger(o.rt.options.Log).With("connector", o.name())
 }

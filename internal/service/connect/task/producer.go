@@ -55,15 +55,18 @@ const shortMaxAge = 5 * time.Second
 const minBatchBytes = 512
 
 func (a *attempt) newProducer(cc clientConfig, more ...kgo.Opt) (p *producer, err error) {
-	p = &producer{
-		maxBytes:   int(min(cc.properties.ProducerNumber("max.request.size"), 512<<20)),
-		compressed: cmp.Or(cc.properties["compression.type"], "none") != "none",
-	}
+	p = &producer{}
+	p.maxBytes, p.compressed = cc.recordLimit()
 	if p.Client, err = cc.open(a.ctx, append(more, kgo.ProducerBatchMaxBytesFn(p.batchBytes))...); err != nil {
 		return nil, err
 	}
 	p.admin, err = a.clientLike(roleAdmin, cc, "connector-adminclient-"+a.ID()).open(a.ctx)
 	return p, err
+}
+
+func (cc clientConfig) recordLimit() (bytes int, compressed bool) {
+	bytes = int(min(cc.properties.ProducerNumber("max.request.size"), 512<<20))
+	return bytes, cmp.Or(cc.properties["compression.type"], "none") != "none"
 }
 
 // clientLike returns the configuration of a client that only sends requests to the cluster of main.
@@ -118,6 +121,19 @@ func (p *producer) refresh(ctx context.Context, t target) *target {
 	}
 	p.targets.Store(t.name, &t)
 	return &t
+}
+
+// refreshLimit reads a topic's max.message.bytes again. It returns t if that fails.
+func (p *producer) refreshLimit(ctx context.Context, t *target) *target {
+	ctx, cancel := context.WithTimeout(ctx, shortMaxAge)
+	defer cancel()
+	current, err := p.describe(ctx, t.name)
+	if err != nil || current.partitions < t.partitions {
+		return t
+	}
+
+	p.targets.Store(current.name, current)
+	return current
 }
 
 func (p *producer) describePartitions(ctx context.Context, t *target) error {

@@ -280,6 +280,13 @@ func (r *reader) admit(out *kgo.Record) error {
 		}
 		r.handle.useTopic(r.target.name)
 	}
+	if fits(out, r.target.maxBytes) {
+		return nil
+	}
+
+	if !r.tolerant() { // The task must not fail at a limit that has been raised since its start.
+		r.target = r.sender.producer.refreshLimit(r.ctx, r.target)
+	}
 	if !fits(out, r.target.maxBytes) {
 		return r.target.tooLarge(client.BatchSize(out))
 	}
