@@ -65,6 +65,10 @@ func clientSpec(c connect.Config, s side, role string) kafkaclient.Spec {
 	if brokers, ok := spec.Properties["bootstrap.servers"]; ok {
 		spec.Properties["bootstrap.servers"] = withoutListenerNames(brokers)
 	}
+	if c.Has(jaasEntries) && lacksLogin(spec.Properties) {
+		spec.Properties["sasl.jaas.config"] = clientEntry(c[jaasEntries])
+		spec.Settings["sasl.jaas.config"] = jaasEntries
+	}
 	if role == consumerRole {
 		spec.Properties["allow.auto.create.topics"] = "false" // Asking for a deleted topic must not bring it back.
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 
@@ -93,6 +94,10 @@ func ParseFile(properties map[string]string, targets []string) (File, error) {
 				"needs emit.checkpoints.enabled=true and emit.offset-syncs.enabled=true")
 		}
 		file.Flows = append(file.Flows, r.flow(raw, routes))
+	}
+
+	if err := file.useJAASFile(resolved, os.Getenv("KAFKA_OPTS")); err != nil {
+		return File{}, err
 	}
 	return file.complete(resolved)
 }

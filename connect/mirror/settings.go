@@ -41,6 +41,7 @@ func commonSettings() []connect.Setting {
 		{Name: "consumer.poll.timeout.ms", Type: connect.SettingLong, Default: "1000", Check: connect.AtLeast(0), Doc: "How long a read waits for records."},
 		{Name: "consumer.*", Doc: "Properties of the consumers of both clusters."},
 		{Name: "producer.*", Doc: "Properties of the producer of offset syncs."},
+		{Name: jaasEntries, Type: connect.SettingPassword, Importance: "LOW", Doc: "The text of a JAAS file. Clients with SASL and without sasl.jaas.config use its entry KafkaClient."},
 		builtInClass("replication.policy.class", "The default policy puts the source's alias before a topic's name, and the identity policy keeps the name.",
 			"set replication.policy.separator, or rename with the transform RegexRouter", javaPackage+"DefaultReplicationPolicy", javaPackage+identityPolicy),
 		{Name: "replication.policy.separator", Default: ".", Doc: "What stands between the alias and the topic's name."},

@@ -319,6 +319,10 @@ func (t *sourceTask) openConsumer() (err error) {
 			from[c.Topic] = map[int32]kgo.Offset{}
 		}
 		c.rereads = c.position.Checksum != 0 && c.position.Next > c.logStart
+		if !c.rereads {
+			c.shortSince = time.Time{}
+		}
+
 		offset := kgo.NewOffset().At(c.firstToFetch())
 		if c.hasEpochs {
 			offset = offset.WithEpoch(c.position.Epoch)

@@ -183,7 +183,7 @@ func (t *sourceTask) Read(ctx context.Context) ([]connect.Record, error) {
 	defer cancel()
 	fetches := t.consumer.PollRecords(wait, recordsPerRead)
 	t.lastPoll = time.Now()
-	if err := t.checkFetches(fetches); err != nil {
+	if err := t.checkFetches(ctx, fetches); err != nil {
 		t.closeConsumer()
 		return t.records, connect.Retriable(err)
 	}
@@ -196,11 +196,14 @@ func (t *sourceTask) Read(ctx context.Context) ([]connect.Record, error) {
 	return t.records, ctx.Err()
 }
 
-// checkFetches fails unless all records continue their cursors.
-func (t *sourceTask) checkFetches(fetches kgo.Fetches) error {
+// checkFetches fails unless all records continue their cursors. It stops a partition whose error is its own.
+func (t *sourceTask) checkFetches(ctx context.Context, fetches kgo.Fetches) error {
 	for _, fetch := range fetches {
 		for _, topic := range fetch.Topics {
 			for _, p := range topic.Partitions {
+				if err := t.restoreTimestamps(ctx, p.Records); err != nil {
+					return t.explainRead(client.TopicPartition{Topic: topic.Topic, Partition: p.Partition}, err)
+				}
 				if err := t.checkFetched(topic, p); err != nil {
 					return err
 				}

@@ -43,6 +43,12 @@ func newMirrorFlow(t *testing.T, from, to site) *mirrorFlow {
 func (f *mirrorFlow) copyName() string { return f.from.name + "." + f.topic }
 
 func (f *mirrorFlow) start(m maker, more string) *fixture.Program {
+	program := m.start(f.t, f.settings(more), f.to)
+	f.makers = append(f.makers, program)
+	return program
+}
+
+func (f *mirrorFlow) settings(more string) string {
 	settings := `clusters=FROM,TO
 		FROM.bootstrap.servers=` + f.from.addr + `
 		TO.bootstrap.servers=` + f.to.addr + `
@@ -64,9 +70,7 @@ func (f *mirrorFlow) start(m maker, more string) *fixture.Program {
 	for _, work := range []string{"refresh.topics", "refresh.groups", "emit.checkpoints", "sync.group.offsets"} {
 		settings += work + ".interval.seconds=1\n"
 	}
-	program := m.start(f.t, strings.NewReplacer("FROM", f.from.name, "TO", f.to.name).Replace(settings), f.to)
-	f.makers = append(f.makers, program)
-	return program
+	return strings.NewReplacer("FROM", f.from.name, "TO", f.to.name).Replace(settings)
 }
 
 func (f *mirrorFlow) await(what string, condition func() (bool, string)) {

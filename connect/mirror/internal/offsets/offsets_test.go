@@ -25,6 +25,9 @@ func TestCheck(t *testing.T) {
 		"shorter":           {position: ours, log: Log{TopicID: "a", End: 45, Epoch: 3, EpochEnd: 40}, reason: "ends at offset 45", resume: 40},
 		"Java's, shorter":   {position: javas, log: Log{TopicID: "a", Start: 2, End: 45}, reason: "ends at offset 45", resume: 2},
 		"cut, grown again":  {position: ours, log: Log{TopicID: "a", End: 90, Epoch: 3, EpochEnd: 40}, reason: "no longer has", resume: 40},
+		"Kafka 0.11":        {position: Position{Next: 50}, log: Log{End: 50, Epoch: NoEpoch, WithoutEpochs: true}},
+		"0.11, shorter":     {position: Position{Next: 50}, log: Log{Start: 2, End: 45, WithoutEpochs: true}, reason: "ends at offset 45", resume: 2},
+		"another record":    {position: javas, log: Log{Start: 2, End: 90, HasOtherRecord: true}, reason: "record at offset 49", resume: 2},
 		"epoch is missing":  {position: ours, log: Log{TopicID: "a", End: 90, Epoch: 2, EpochEnd: 70}, reason: "no longer has", resume: 0},
 	} {
 		next, change := c.position.Check(c.log)
@@ -49,7 +52,7 @@ func TestALogThatWasShorterStaysSuspect(t *testing.T) {
 }
 
 func TestDecode(t *testing.T) {
-	full := Position{Next: 8, TopicID: "a", Epoch: 2}
+	full := Position{Next: 8, TopicID: "a", Epoch: 2, Checksum: 1 << 31}
 	for want, stored := range map[Position]map[string]any{
 		{Epoch: NoEpoch}:          nil,
 		{Next: 8, Epoch: NoEpoch}: {"offset": int64(7)},
@@ -138,5 +141,11 @@ func TestOldSyncsAreThinned(t *testing.T) {
 		if got, ok := s.Translate(group); !ok || group-got.Offset > step+lag/precision {
 			t.Errorf("a group with the lag %d repeats %d records (%v), want at most %d", lag, group-got.Offset, ok, step+lag/precision)
 		}
+	}
+}
+
+func TestChecksumsStayAsTheyAreStored(t *testing.T) {
+	if got, want := Checksum(7, []byte("k"), []byte("v")), uint32(3651803286); got != want {
+		t.Errorf("the checksum is %d, want %d", got, want)
 	}
 }

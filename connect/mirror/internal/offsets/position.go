@@ -24,8 +24,8 @@ type Position struct {
 	// Checksum is that of the record before Next, or 0 if unknown. It identifies the log where brokers have no topic ids.
 	Checksum uint32
 
-	// Cut says that the log was once seen to end before Next, and CutResume where it could continue then.
-	// Without this a log that has grown again would look intact.
+	// Cut says that the log was once seen to end before Next or to have another record there, and CutResume where it
+	// could continue then. Without this a log that has grown again or was compacted would look intact.
 	Cut       bool
 	CutResume int64
 }
@@ -111,7 +111,7 @@ func (p Position) Check(l Log) (Position, *Change) {
 	resume := p.divergence(l)
 	switch {
 	case p.Cut:
-		reason := fmt.Sprintf("was shorter than the %d offsets that had been copied", p.Next)
+		reason := fmt.Sprintf("was shorter than the %d offsets that had been copied, or had other records there", p.Next)
 		return p, &Change{reason, max(l.Start, min(p.CutResume, l.End))}
 	case p.Next > l.End:
 		p.Cut, p.CutResume = true, resume
@@ -119,6 +119,7 @@ func (p Position) Check(l Log) (Position, *Change) {
 	case !l.WithoutEpochs && p.Epoch != NoEpoch && p.Next > l.Start && (l.Epoch != p.Epoch || l.EpochEnd < p.Next):
 		return p, &Change{fmt.Sprintf("no longer has the copied record at offset %d with the leader epoch %d, so it has lost records", p.Next-1, p.Epoch), resume}
 	case l.HasOtherRecord:
+		p.Cut, p.CutResume = true, l.Start
 		return p, &Change{fmt.Sprintf("no longer has the copied record at offset %d, so it has lost records or was created again", p.Next-1), l.Start}
 	}
 	p.TopicID = l.TopicID
