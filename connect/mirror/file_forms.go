@@ -31,6 +31,16 @@ func isIdentityPlugin(class string) bool {
 		class == "com.amazonaws.kafka.samples.CustomMM2ReplicationPolicy"
 }
 
+func isObsoleteTLS(version string) bool {
+	return version == "TLSv1" || version == "TLSv1.1" || strings.HasPrefix(version, "SSLv")
+}
+
+// mixesTLSVersions reports whether a list has obsolete versions and others, as Kafka's default had before 2.5.
+func mixesTLSVersions(versions []string) bool {
+	isCurrent := func(version string) bool { return !isObsoleteTLS(version) }
+	return slices.ContainsFunc(versions, isObsoleteTLS) && slices.ContainsFunc(versions, isCurrent)
+}
+
 // equivalent returns the value to use for a property, and the reason if that is not the file's.
 func equivalent(file connect.Config, name string) (value, reason string) {
 	const maxInFlight = 5
@@ -52,6 +62,8 @@ func equivalent(file connect.Config, name string) (value, reason string) {
 		return "sessioned", "eager rebalancing is not supported, so stop all of Java's processes first"
 	case is("connect.protocol") && isAnyOf("compatible") && file.Bool(internalREST):
 		return "sessioned", "the listener serves only signed requests"
+	case is("ssl.enabled.protocols") && mixesTLSVersions(file.List(name)):
+		return strings.Join(slices.DeleteFunc(file.List(name), isObsoleteTLS), ","), "versions before TLS 1.2 are not supported"
 	case is("rest.extension.classes") && value != "":
 		return "", "MirrorMaker does not serve Connect's REST API"
 	case is("max.in.flight.requests.per.connection") && file.Int(name) > maxInFlight:
