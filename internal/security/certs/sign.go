@@ -4,7 +4,6 @@ package certs
 
 import (
 	"crypto"
-	"errors"
 	"io"
 	"runtime"
 )
@@ -17,7 +16,18 @@ var signing = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
 // limitedKey is a private key whose operations need a place in signing.
 type limitedKey struct{ crypto.Signer }
 
-func limited(key crypto.Signer) crypto.PrivateKey { return limitedKey{key} }
+// limitedDecrypter is a type of its own, because crypto/tls fails a TLS 1.2 handshake if any but an RSA key has Decrypt.
+type limitedDecrypter struct {
+	limitedKey
+	decrypter crypto.Decrypter
+}
+
+func limited(key crypto.Signer) crypto.PrivateKey {
+	if d, ok := key.(crypto.Decrypter); ok {
+		return limitedDecrypter{limitedKey{key}, d}
+	}
+	return limitedKey{key}
+}
 
 func (k limitedKey) Sign(rand io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
 	signing <- struct{}{}
@@ -26,12 +36,8 @@ func (k limitedKey) Sign(rand io.Reader, digest []byte, opts crypto.SignerOpts) 
 }
 
 // Decrypt is used by cipher suites with an RSA key exchange.
-func (k limitedKey) Decrypt(rand io.Reader, msg []byte, opts crypto.DecrypterOpts) ([]byte, error) {
-	d, ok := k.Signer.(crypto.Decrypter)
-	if !ok {
-		return nil, errors.New("the key cannot decrypt")
-	}
+func (k limitedDecrypter) Decrypt(rand io.Reader, msg []byte, opts crypto.DecrypterOpts) ([]byte, error) {
 	signing <- struct{}{}
 	defer func() { <-signing }()
-	return d.Decrypt(rand, msg, opts)
+	return k.decrypter.Decrypt(rand, msg, opts)
 }
