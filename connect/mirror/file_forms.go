@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"gregor/connect"
+	"gregor/internal/config"
 )
 
 // This file rewrites the properties with which Java's MirrorMaker runs, but which a worker or a connector would refuse.
@@ -31,14 +32,16 @@ func isIdentityPlugin(class string) bool {
 		class == "com.amazonaws.kafka.samples.CustomMM2ReplicationPolicy"
 }
 
-func isObsoleteTLS(version string) bool {
-	return version == "TLSv1" || version == "TLSv1.1" || strings.HasPrefix(version, "SSLv")
-}
-
-// mixesTLSVersions reports whether a list has obsolete versions and others, as Kafka's default had before 2.5.
-func mixesTLSVersions(versions []string) bool {
-	isCurrent := func(version string) bool { return !isObsoleteTLS(version) }
-	return slices.ContainsFunc(versions, isObsoleteTLS) && slices.ContainsFunc(versions, isCurrent)
+// supportedItems narrows a list of a TLS setting. One without a supported item stays, since an empty list allows all.
+func supportedItems(setting string, items []string) (value, reason string) {
+	supported := slices.DeleteFunc(slices.Clone(items), func(item string) bool {
+		_, err := config.ParseTLS(connect.Config{setting: item}.String)
+		return err != nil
+	})
+	if len(supported) == 0 || len(supported) == len(items) {
+		return strings.Join(items, ","), ""
+	}
+	return strings.Join(supported, ","), "the other items are not supported"
 }
 
 // equivalent returns the value to use for a property, and the reason if that is not the file's.
@@ -62,8 +65,12 @@ func equivalent(file connect.Config, name string) (value, reason string) {
 		return "sessioned", "eager rebalancing is not supported, so stop all of Java's processes first"
 	case is("connect.protocol") && isAnyOf("compatible") && file.Bool(internalREST):
 		return "sessioned", "the listener serves only signed requests"
-	case is("ssl.enabled.protocols") && mixesTLSVersions(file.List(name)):
-		return strings.Join(slices.DeleteFunc(file.List(name), isObsoleteTLS), ","), "versions before TLS 1.2 are not supported"
+	case is("ssl.enabled.protocols"):
+		return supportedItems("ssl.enabled.protocols", file.List(name))
+	case is("ssl.cipher.suites"):
+		return supportedItems("ssl.cipher.suites", file.List(name))
+	case is("ssl.protocol") && isAnyOf("ssl"):
+		return "TLS", "both mean the same in Java"
 	case is("rest.extension.classes") && value != "":
 		return "", "MirrorMaker does not serve Connect's REST API"
 	case is("max.in.flight.requests.per.connection") && file.Int(name) > maxInFlight:

@@ -45,10 +45,29 @@ func TestAJAASFileIsReadOnlyIfNeeded(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "jaas.conf")
 	t.Setenv("KAFKA_OPTS", "-Xmx1g -Djava.security.auth.login.config="+path)
 	const secured = threeClusters + " A->B.enabled=true A.security.protocol=SASL_SSL"
-	parse(t, secured, "A.sasl.jaas.config=own")
+	if got := parse(t, secured, "A.sasl.jaas.config=own").Warnings; len(got) > 0 {
+		t.Errorf("with a login of its own the warnings are %q, want none", got)
+	}
 
 	assert.NoError(t, os.WriteFile(path, []byte("KafkaServer { m; };"), 0o600))
-	if _, err := ParseFile(properties(secured), nil); !strings.Contains(fmt.Sprint(err), "no entry KafkaClient") {
-		t.Errorf("the error is %v, want one that names the missing entry", err)
+	if got := parse(t, secured).Warnings; !strings.Contains(fmt.Sprint(got), "no entry KafkaClient") {
+		t.Errorf("the warnings are %q, want one that names the missing entry", got)
+	}
+}
+
+func TestEquivalentValues(t *testing.T) {
+	const suite = "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"
+	for _, c := range []struct{ name, value, want string }{
+		{"A.ssl.enabled.protocols", "TLSv1.2, TLSv1.1, TLSv1", "TLSv1.2"},
+		{"A.ssl.enabled.protocols", "TLSv1", "TLSv1"},
+		{"ssl.cipher.suites", "TLS_DHE_RSA_WITH_AES_128_GCM_SHA256," + suite, suite},
+		{"ssl.protocol", "SSL", "TLS"},
+		{"A.ssl.key.password", "1#2", "1#2"},
+		{"A->B.enabled", "yes", "yes"},
+		{"A.bootstrap.servers", "SASL_SSL://[::1]:1,b:2", "[::1]:1,b:2"},
+	} {
+		if got, _ := equivalent(map[string]string{c.name: c.value}, c.name); got != c.want {
+			t.Errorf("%s=%s is read as %q, want %q", c.name, c.value, got, c.want)
+		}
 	}
 }

@@ -97,7 +97,8 @@ func ParseFile(properties map[string]string, targets []string) (File, error) {
 	}
 
 	if err := file.useJAASFile(resolved, os.Getenv("KAFKA_OPTS")); err != nil {
-		return File{}, err
+		// Each kind of client may have a login of its own. One that has none is refused when the flows are validated.
+		file.Warnings = append(file.Warnings, err.Error())
 	}
 	return file.complete(resolved)
 }

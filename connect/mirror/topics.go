@@ -204,7 +204,9 @@ func (m *mirroredTopics) tryCreating(ctx context.Context, pending creations) (ag
 			m.completed[result.Topic] = true
 		case unknown != "":
 			log.Warn("leaving out a setting that the target does not have", "topic", result.Topic, "setting", unknown)
-			request.Configs = slices.DeleteFunc(request.Configs, func(s kmsg.CreateTopicsRequestTopicConfig) bool { return s.Name == unknown })
+			request.Configs = slices.DeleteFunc(request.Configs, func(s kmsg.CreateTopicsRequestTopicConfig) bool {
+				return s.Name == unknown
+			})
 			again[result.Topic] = request
 		default:
 			refusals = append(refusals, m.target.explainCreation(err, result.Topic, "replication.factor"))

@@ -73,7 +73,7 @@ func mirrorCopiesRecordsAsTheyAre(t *testing.T, f *flow) {
 	transactional := f.source.connect(kgo.TransactionalID("x"))
 	for _, end := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
 		assert.NoError(t, transactional.BeginTransaction())
-		assert.NoError(t, transactional.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: fmt.Append(nil, "committed:", end)}).FirstErr())
+		writeTo(t, transactional, "t", fmt.Sprint("committed:", end))
 		assert.NoError(t, transactional.EndTransaction(t.Context(), end))
 	}
 	f.run(f.config("mirror-source", "tasks.max=2"))
