@@ -129,7 +129,8 @@ func mirrorKeepsAnyTimestamp(t *testing.T, f *flow) {
 		b.Add(millis, nil, nil, nil)
 		partition.Batches = append(partition.Batches, b)
 	}
-	sender := produce.NewSender(f.source.connect(), produce.Options{NotIdempotent: true, MaxRequestBytes: 1 << 20})
+	cl := f.source.connect(kgo.MaxVersions(produce.LimitVersions(false)))
+	sender := produce.NewSender(cl, produce.Options{NotIdempotent: true, MaxRequestBytes: 1 << 20})
 	f.awaitEqual("the result of writing", "<nil> <nil>", func() any {
 		_, err := sender.Send(t.Context(), []*produce.Target{partition})
 		return fmt.Sprint(err, " ", partition.Err())
