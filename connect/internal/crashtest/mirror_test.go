@@ -21,24 +21,30 @@ import (
 func TestMirror(t *testing.T) {
 	var running sync.WaitGroup // They mostly wait, so -parallel need not limit them.
 	for name, test := range map[string]func(*testing.T, *flow){
-		"copies records as they are":                mirrorCopiesRecordsAsTheyAre,
-		"follows topics and settings":               mirrorFollowsTopicsAndSettings,
-		"translates groups":                         mirrorTranslatesGroups,
-		"from the workers cluster to another":       mirrorFromTheWorkersClusterToAnother,
-		"from the latest offset":                    mirrorFromTheLatestOffset,
-		"dry run changes nothing":                   mirrorDryRunChangesNothing,
-		"explains wrong clusters":                   mirrorExplainsWrongClusters,
-		"waits for an unreachable source":           mirrorWaitsForAnUnreachableSource,
-		"stops at a recreated topic":                mirrorStopsAtARecreatedTopic,
-		"stops at a shorter log":                    mirrorStopsAtAShorterLog,
-		"stops at a log that was cut and has grown": mirrorStopsAtALogThatWasCutAndHasGrown,
-		"reports expired records":                   mirrorReportsExpiredRecords,
-		"with a secured source":                     mirrorWithASecuredSource,
-		"with a secured target":                     mirrorWithASecuredTarget,
-		"forgets the syncs of a deleted copy":       mirrorForgetsTheSyncsOfADeletedCopy,
-		"clients obey the workers rules":            mirrorClientsObeyTheWorkersRules,
-		"survives kills":                            mirrorSurvivesKills("requested"),
-		"survives kills exactly once":               mirrorSurvivesKills("required"),
+		"copies records as they are":                   mirrorCopiesRecordsAsTheyAre,
+		"follows topics and settings":                  mirrorFollowsTopicsAndSettings,
+		"translates groups":                            mirrorTranslatesGroups,
+		"from the workers cluster to another":          mirrorFromTheWorkersClusterToAnother,
+		"from the latest offset":                       mirrorFromTheLatestOffset,
+		"dry run changes nothing":                      mirrorDryRunChangesNothing,
+		"explains wrong clusters":                      mirrorExplainsWrongClusters,
+		"waits for an unreachable source":              mirrorWaitsForAnUnreachableSource,
+		"stops at a recreated topic":                   mirrorStopsAtARecreatedTopic,
+		"stops at a shorter log":                       mirrorStopsAtAShorterLog,
+		"stops at a log that was cut and has grown":    mirrorStopsAtALogThatWasCutAndHasGrown,
+		"reports expired records":                      mirrorReportsExpiredRecords,
+		"with a secured source":                        mirrorWithASecuredSource,
+		"with a secured target":                        mirrorWithASecuredTarget,
+		"forgets the syncs of a deleted copy":          mirrorForgetsTheSyncsOfADeletedCopy,
+		"clients obey the workers rules":               mirrorClientsObeyTheWorkersRules,
+		"goes on beside a topic that it cannot create": mirrorGoesOnBesideAnUncreatedTopic,
+		"goes on beside an unreadable topic":           mirrorGoesOnBesideAnUnreadableTopic,
+		"goes on beside a changed topic":               mirrorGoesOnBesideAChangedTopic,
+		"goes on beside refused records":               mirrorGoesOnBesideRefusedRecords("requested"),
+		"goes on beside refused records exactly once":  mirrorGoesOnBesideRefusedRecords("required"),
+		"keeps any timestamp":                          mirrorKeepsAnyTimestamp,
+		"survives kills":                               mirrorSurvivesKills("requested"),
+		"survives kills exactly once":                  mirrorSurvivesKills("required"),
 	} {
 		running.Go(func() { t.Run(name, func(t *testing.T) { test(t, newFlow(t)) }) })
 	}
@@ -67,8 +73,7 @@ func mirrorCopiesRecordsAsTheyAre(t *testing.T, f *flow) {
 	transactional := f.source.connect(kgo.TransactionalID("x"))
 	for _, end := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
 		assert.NoError(t, transactional.BeginTransaction())
-		assert.NoError(t, transactional.ProduceSync(t.Context(),
-			&kgo.Record{Topic: "t", Value: fmt.Append(nil, "committed:", end)}).FirstErr())
+		writeTo(t, transactional, "t", fmt.Sprint("committed:", end))
 		assert.NoError(t, transactional.EndTransaction(t.Context(), end))
 	}
 	f.run(f.config("mirror-source", "tasks.max=2"))
