@@ -201,7 +201,7 @@ func TestRestoreWithDamagedObjects(t *testing.T) {
 	r.await("doctor", ".*1 backup point cannot be restored whole")
 	r.must(os.Remove(data))
 	r.expect("backup verify", "1: orders-0: .*"+name+".* has 1 missing or damaged object")
-	r.expect("restore --topic orders --as copy --groups --yes", "1: .*gregor: the restore cannot go on: copy-0: .*"+name+".* --cancel")
+	r.expect("restore --topic orders --as copy --groups", "1: .*gregor: the restore cannot go on: copy-0: .*"+name+".* --cancel")
 
 	// Meanwhile the topic is closed to clients, and the point is protected.
 	once := r.client(kgo.RequestRetries(0))
@@ -209,7 +209,7 @@ func TestRestoreWithDamagedObjects(t *testing.T) {
 		t.Errorf("the end of a topic that is being restored is %v, want OFFSET_NOT_AVAILABLE", ends)
 	}
 	r.expect("backup delete 1 --yes", "1: gregor: Point 1 is being restored")
-	r.expect("restore --topic orders --as second --yes", "1: gregor: Another restore is running")
+	r.expect("restore --topic orders --as second", "1: gregor: Another restore is running")
 	r.Kill()
 	undo()
 	r.Restart()
