@@ -39,7 +39,7 @@ func parseBrokerURLs(text string) ([]brokerURL, error) {
 			return nil, errors.New("must be SCHEME://HOST:PORT with amqp, amqps, stomp, stomp+ssl, tcp or ssl, or failover:(URL,URL)")
 		}
 		if u.User != nil {
-			return nil, errors.New("must have no login; use activemq.username and activemq.password")
+			return nil, errors.New("must have no credentials; use activemq.username and activemq.password")
 		}
 		b := schemes[u.Scheme]
 		b.host = u.Hostname()

@@ -76,7 +76,7 @@ func rabbitSettings() []connect.Setting {
 		{Name: "rabbitmq.password", Group: group, Type: connect.SettingPassword, Default: "guest", Doc: "The user's password."},
 		{Name: "rabbitmq.virtual.host", Group: group, Default: "/", Check: checkName, Doc: "The virtual host."},
 		{Name: "rabbitmq.security.protocol", Group: group, Default: "PLAINTEXT", OneOf: []string{"PLAINTEXT", "SSL"}, Doc: "Whether to use TLS."},
-		{Name: "rabbitmq.connection.timeout.ms", Group: group, Type: connect.SettingInt, Default: "60000", Check: connect.AtLeast(0), Doc: "Time to connect and log in; 0 for no limit."},
+		{Name: "rabbitmq.connection.timeout.ms", Group: group, Type: connect.SettingInt, Default: "60000", Check: connect.AtLeast(0), Doc: "Time to connect and authenticate; 0 for no limit."},
 		{Name: "rabbitmq.requested.heartbeat.seconds", Group: group, Type: connect.SettingInt, Default: "60", Check: connect.Between(0, math.MaxUint16), Doc: "The heartbeat timeout to ask for."},
 		remote.Refused("rabbitmq.https.ssl.engine.factory.class", "Java classes cannot be loaded"),
 	}, remote.Ignored(

@@ -92,7 +92,7 @@ func HDFS() connect.Plugin {
 			{Name: "topics.dir", Default: "topics", Doc: "The directory that gets a subdirectory for each topic."},
 			{Name: "hadoop.conf.dir", Doc: "The directory of core-site.xml and hdfs-site.xml, for name services and data transfer protection."},
 			{Name: "hdfs.user", Doc: "The user without Kerberos. The default is HADOOP_USER_NAME, or else the worker's user."},
-			{Name: "hdfs.authentication.kerberos", Type: connect.SettingBoolean, Default: "false", Doc: "Whether to log in with Kerberos."},
+			{Name: "hdfs.authentication.kerberos", Type: connect.SettingBoolean, Default: "false", Doc: "Whether to authenticate with Kerberos."},
 			{Name: "connect.hdfs.principal", Doc: "The connector's principal. _HOST stands for this machine's name."},
 			{Name: "connect.hdfs.keytab", Doc: "The keytab of that principal."},
 			{Name: "hdfs.namenode.principal", Doc: "The NameNode's principal. The default comes from hadoop.conf.dir, or is nn/_HOST."},

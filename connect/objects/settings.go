@@ -26,7 +26,7 @@ func fileSettings(defaultFormat string) []connect.Setting {
 		{Name: "gregor.file.max.ms", Type: connect.SettingLong, Check: connect.AtLeast(1), Doc: "A file is complete when it has been open this long. The default is 10 minutes, or a longer rotation interval."},
 		{Name: "gregor.open.files", Type: connect.SettingInt, Default: "64", Check: connect.AtLeast(1), Doc: "The most directories in which a partition has an open file."},
 		{Name: "behavior.on.null.values", Default: "fail", OneOf: []string{"fail", "ignore"}, Doc: "Whether a tombstone is a bad record or is skipped. Files of keys, which write needs, are not supported."},
-		{Name: "report.null.values.to.dlq", Type: connect.SettingBoolean, Default: "false", Importance: "LOW", Doc: "With errors.tolerance=all, a tombstone that is skipped becomes a dead letter."},
+		{Name: "report.null.values.to.dlq", Type: connect.SettingBoolean, Default: "false", Importance: "LOW", Doc: "With errors.tolerance=all, a tombstone that is skipped becomes a dead-letter record."},
 		remote.DecimalFormat("json.decimal.format"),
 		{Name: "gregor.parquet.time", Default: "millis", OneOf: []string{"millis", "time"}, Doc: "A time of day in Parquet: an integer of milliseconds since midnight, or the type TIME, which Spark cannot read."},
 		{Name: "file.compression.type", Default: "none", OneOf: []string{"none", "gzip", "zstd"}, Doc: "The compression of JSON, text and byte files."},

@@ -112,7 +112,7 @@ func TestRedriveSkipsWhatItCannotSend(t *testing.T) {
 	r.expect("group seek workers --share -t jobs --to end --execute", "0:")
 	r.expect("group redrive workers --from dlq.jobs --to small --execute", "1: .* stopped at offset 0")
 	r.expect("group redrive workers --from dlq.jobs --to other --execute",
-		`1: .* other 0 1 .* no longer has offset 0 .* do not name .* consume "jobs-9" .* consume "other-0" gregor: 4 dead letters cannot`)
+		`1: .* other 0 1 .* no longer has offset 0 .* do not name .* consume "jobs-9" .* consume "other-0" gregor: 4 dead-letter records cannot`)
 	r.expect("consume other", "0: kept$")
 }
 

@@ -24,7 +24,7 @@ func TestProfiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, stop := runServer(t, "its rights", "--secure", "-o", "log.dirs="+filepath.Join(dir, "data"), "-o", "gregor.http.listener=none",
+	_, stop := runServer(t, "its ACLs", "--secure", "-o", "log.dirs="+filepath.Join(dir, "data"), "-o", "gregor.http.listener=none",
 		"-o", "listeners=SASL_SSL://"+addr+",NODES://127.0.0.1:0", "-o", "connection.failed.authentication.delay.ms=0")
 	defer stop()
 	open := brokertest.Start(t)

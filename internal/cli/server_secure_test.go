@@ -55,7 +55,7 @@ func TestServerSecure(t *testing.T) {
 	args := []string{"-o", "log.dirs=" + dir, "-o", "gregor.http.listener=none", "-o", "listeners=SASL_SSL://localhost:0,NODES://localhost:0"}
 	secret := ""
 	for _, flags := range [][]string{{"--secure"}, nil, {"--secure"}} {
-		lines, stop := runServer(t, "its rights", append(flags, args...)...)
+		lines, stop := runServer(t, "its ACLs", append(flags, args...)...)
 		if secret == "" {
 			raw, err := os.ReadFile(filepath.Join(dir, "security", "admin.properties"))
 			if err != nil {

@@ -18,7 +18,7 @@ import (
 
 func newUser(e *Env) *cobra.Command {
 	c := &command.Connection{Env: e}
-	cmd := c.AddFlags(command.Parent("user", "list, add and delete users, who log in by SCRAM, and set their passwords"))
+	cmd := c.AddFlags(command.Parent("user", "list, add and delete users, who authenticate by SCRAM, and set their passwords"))
 	cmd.AddCommand(userList(c), userAdd(c), userPassword(c), userDelete(c))
 	return cmd
 }
@@ -40,7 +40,7 @@ func existingUser(ctx context.Context, cl *kgo.Client, name string) (admin.User,
 
 func userList(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "list users with the mechanisms by which they log in", Args: cobra.NoArgs,
+		Use: "list", Aliases: []string{"ls"}, Short: "list users with the mechanisms by which they authenticate", Args: cobra.NoArgs,
 		Example: "  gregor user list",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {

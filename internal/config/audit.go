@@ -19,7 +19,7 @@ func (s *Settings) Audit() Audit {
 var auditRows = []Property{
 	{
 		Name: "gregor.audit.file", Type: String, Default: "", Importance: Medium,
-		Doc: "File to which this node appends administrative requests, denials and failed logins, as lines of JSON. Empty: none.",
+		Doc: "File to which this node appends administrative requests, denials and failed authentications, as lines of JSON. Empty: none.",
 	},
 	{
 		Name: "gregor.audit.topic", Type: String, Default: "", Importance: Medium,

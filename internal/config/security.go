@@ -178,7 +178,7 @@ func (s *Settings) checkMechanisms(b *Broker, protocols map[string]string) error
 			return nil
 		}
 		if !slices.Contains(kafkaMechanisms, mechanism) {
-			return &ValueError{property, mechanism, fmt.Sprintf("nodes log in at listener %s with it, and it %s", listener, unknown)}
+			return &ValueError{property, mechanism, fmt.Sprintf("nodes authenticate at listener %s with it, and it %s", listener, unknown)}
 		}
 		enabled := b.Security.SASL[listener].Mechanisms
 		listens := slices.ContainsFunc(b.Listeners, func(l Listener) bool { return l.Name == listener })
@@ -186,10 +186,10 @@ func (s *Settings) checkMechanisms(b *Broker, protocols map[string]string) error
 			return &ValueError{property, mechanism, fmt.Sprintf("must be included in sasl.enabled.mechanisms of listener %s, which is %s", listener, strings.Join(enabled, ","))}
 		}
 		if err := b.Security.SASL[listener].checkClient(mechanism); err != nil {
-			return fmt.Errorf("nodes log in at listener %s with %s (%s), so %w", listener, mechanism, property, err)
+			return fmt.Errorf("nodes authenticate at listener %s with %s (%s), so %w", listener, mechanism, property, err)
 		}
 		if l := b.Security.SASL[listener].Logins[mechanism]; usesPassword(mechanism) && (l.Username() == "" || l.Password() == "") {
-			return fmt.Errorf("nodes log in at listener %s with %s (%s), so %s must have the username and password of this node", listener, mechanism, property, LoginProperty(listener, mechanism))
+			return fmt.Errorf("nodes authenticate at listener %s with %s (%s), so %s must have the username and password of this node", listener, mechanism, property, LoginProperty(listener, mechanism))
 		}
 		return nil
 	}
@@ -262,7 +262,7 @@ func (b *Broker) CheckControllerLogin() error {
 	if _, login := b.Security.SASL[listener]; !login || mechanism != ScramSHA256 && mechanism != ScramSHA512 {
 		return nil
 	}
-	return &ValueError{property, mechanism, "several controllers cannot log in at each other with it: its passwords are in the metadata log, which they can only read once they have elected a leader; use another mechanism, or the protocol SSL, for listener " + listener}
+	return &ValueError{property, mechanism, "several controllers cannot authenticate at each other with it: its passwords are in the metadata log, which they can only read once they have elected a leader; use another mechanism, or the protocol SSL, for listener " + listener}
 }
 
 // splitPrincipals splits super.users, which has semicolons because names may contain commas.

@@ -80,7 +80,7 @@ func TestRefusesLoginsThatCannotWork(t *testing.T) {
 		nodes + "sasl.mechanism.inter.broker.protocol=PLAIN":         "must be included in sasl.enabled.mechanisms of listener NODES",
 		nodes + "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256": "listener.name.nodes.scram-sha-256.sasl.jaas.config must have the username and password of this node",
 		nodes + "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256\nlistener.name.nodes.scram-sha-256.sasl.jaas.config=" + scramLogin +
-			"\nnode.id=1\ncontroller.quorum.voters=1@a:9093,2@b:9093": "several controllers cannot log in at each other with it",
+			"\nnode.id=1\ncontroller.quorum.voters=1@a:9093,2@b:9093": "several controllers cannot authenticate at each other with it",
 		nodes + "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256\nlistener.name.nodes.scram-sha-256.sasl.jaas.config=" + scramLogin +
 			"\ncontroller.quorum.bootstrap.servers=a:9093\nsuper.users=User:n2\nauthorizer.class.name=" + StandardAuthorizer: "node 1 is User:n1 at the controllers' listener NODES (listener.name.nodes.scram-sha-256.sasl.jaas.config), which must be a super user",
 	} {

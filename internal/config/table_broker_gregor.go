@@ -55,7 +55,7 @@ var gregorRows = []Property{
 	},
 	{
 		Name: "gregor.http.user", Type: String, Default: "metrics", Importance: Low,
-		Doc: "User with which monitoring logs in at `gregor.http.listener` by HTTP Basic, if `gregor.http.password` is set. It is no user of the cluster.",
+		Doc: "User with which monitoring authenticates at `gregor.http.listener` by HTTP Basic, if `gregor.http.password` is set. It is no user of the cluster.",
 	},
 	{
 		Name: "gregor.log.level", Type: String, Default: "info", Importance: Low,

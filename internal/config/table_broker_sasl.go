@@ -90,19 +90,19 @@ var saslRows = []Property{
 	},
 	{
 		Name: "sasl.login.retry.backoff.max.ms", Type: Long, Default: "10000", Importance: Low,
-		Doc: "Longest pause between logins with an OAuth provider.",
+		Doc: "Longest pause between requests to an OAuth provider.",
 	},
 	{
 		Name: "sasl.login.retry.backoff.ms", Type: Long, Default: "100", Importance: Low,
-		Doc: "First pause between logins with an OAuth provider.",
+		Doc: "First pause between requests to an OAuth provider.",
 	},
 	{
 		Name: "sasl.mechanism.controller.protocol", Type: String, Default: "GSSAPI", Importance: High,
-		Doc: "SASL mechanism by which nodes log in at controllers. Several controllers cannot use SCRAM, whose passwords are stored in the log that the controllers write.",
+		Doc: "SASL mechanism by which nodes authenticate at controllers. Several controllers cannot use SCRAM, whose passwords are stored in the log that the controllers write.",
 	},
 	{
 		Name: "sasl.mechanism.inter.broker.protocol", Type: String, Default: "GSSAPI", Importance: Medium, Mode: PerBroker,
-		Doc: "SASL mechanism by which brokers log in at each other.",
+		Doc: "SASL mechanism by which brokers authenticate at each other.",
 	},
 	{
 		Name: "sasl.oauthbearer.allow.unverified.audience", Type: Boolean, Default: "false", Importance: Medium,
@@ -229,6 +229,6 @@ var saslRows = []Property{
 	},
 	{
 		Name: "sasl.server.max.receive.size", Type: Int, Default: "524288", Importance: Medium,
-		Doc: "Largest request accepted from a client that has not logged in.",
+		Doc: "Largest request accepted from a client that has not authenticated.",
 	},
 }

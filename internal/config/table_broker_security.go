@@ -16,7 +16,7 @@ var securityRows = []Property{
 	{
 		Name: "connection.failed.authentication.delay.ms", Type: Int, Default: "100", Importance: Low,
 		Valid: atLeast(0),
-		Doc:   "Pause before a failed login is answered and its connection closed.",
+		Doc:   "Pause before a failed authentication is answered and its connection closed.",
 	},
 	{
 		Name: "connections.max.reauth.ms", Type: Long, Default: "0", Importance: Medium,

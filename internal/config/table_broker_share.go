@@ -6,11 +6,11 @@ package config
 var shareRows = []Property{
 	{
 		Name: "errors.deadletterqueue.auto.create.topics.enable", Type: Boolean, Default: "false", Importance: Medium, Mode: ClusterWide,
-		Doc: "Create the dead-letter queue topic of a share group when it does not exist.",
+		Doc: "Create the dead-letter topic of a share group when it does not exist.",
 	},
 	{
 		Name: "errors.deadletterqueue.topic.name.prefix", Type: String, Default: "dlq.", Importance: Medium, Mode: ClusterWide,
-		Doc: "What the names of dead-letter queue topics must begin with. Empty: any name.",
+		Doc: "What the names of dead-letter topics must begin with. Empty: any name.",
 	},
 	{
 		Name: "group.share.assignment.interval.ms", Type: Int, Default: "1000", Importance: Medium, Mode: ClusterWide,
@@ -36,7 +36,7 @@ var shareRows = []Property{
 		Name: "group.share.dlq.manager.class.name", Type: String,
 		Default: "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager", Importance: Medium, Standing: NotBuilt,
 		Internal: true,
-		Doc:      "A Java class that writes to dead-letter queue topics.",
+		Doc:      "A Java class that writes to dead-letter topics.",
 	},
 	{
 		Name: "group.share.heartbeat.interval.ms", Type: Int, Default: "5000", Importance: Medium,

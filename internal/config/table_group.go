@@ -30,7 +30,7 @@ var groupTable = []Property{
 	},
 	{
 		Name: "errors.deadletterqueue.copy.record.enable", Type: Boolean, Default: "false", Importance: Medium, Mode: ClusterWide,
-		Doc: "Whether the dead-letter queue gets the records themselves, or only headers that say where they are.",
+		Doc: "Whether the dead-letter topic gets the records themselves, or only headers that say where they are.",
 	},
 	{
 		Name: "errors.deadletterqueue.topic.name", Type: String, Default: "", Importance: Medium, Mode: ClusterWide,

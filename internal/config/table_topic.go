@@ -44,7 +44,7 @@ var topicRows = []Property{
 	},
 	{
 		Name: "errors.deadletterqueue.group.enable", Type: Boolean, Default: "false", Importance: Medium, Mode: ClusterWide,
-		Doc: "Permit share groups to use the topic as their dead-letter queue.",
+		Doc: "Permit share groups to use the topic as their dead-letter topic.",
 	},
 	{
 		Name: "file.delete.delay.ms", Type: Long, Default: "60000", Importance: Medium, Mode: ClusterWide,

@@ -157,7 +157,7 @@ var examples = []struct {
 	{LinkSourceWritten, Problem, "offsets 3 to 4 of partition 0", withMirror(false, "", linkstatus.Mirror{
 		State: linkstatus.Promoted, Written: []linkstatus.Range{{From: 3, To: 5}},
 	})},
-	{LinkUnreachable, Warning, "refuses the login", withMirror(false, "refuses the login", linkstatus.Mirror{})},
+	{LinkUnreachable, Warning, "refuses the credentials", withMirror(false, "refuses the credentials", linkstatus.Mirror{})},
 	{LinkBehind, Warning, "orders is behind", withMirror(false, "", linkstatus.Mirror{State: linkstatus.Copying, LagSeconds: 61})},
 	{ConnectUnavailable, Problem, "HTTP 500", func(f *Facts, _ *Broker) { f.ConnectError = "HTTP 500" }},
 	{ConnectorFailed, Problem, "copy has failed Task 1: no space gregor connect status copy", func(f *Facts, _ *Broker) {

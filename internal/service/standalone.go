@@ -29,7 +29,7 @@ import (
 )
 
 // ErrNoCredentials is the error of ClientOptions for a client certificate, which cannot be passed on.
-var ErrNoCredentials = errors.New("a standalone service cannot act for a client certificate: log in with a password or a token")
+var ErrNoCredentials = errors.New("a standalone service cannot act for a client certificate: authenticate with a password or a token")
 
 // Standalone returns the environment of a service in a process of its own, for any Kafka cluster. properties are
 // those of the service's own clients. It does not connect. log may be nil.

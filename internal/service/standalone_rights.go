@@ -64,7 +64,7 @@ func authorizedOperations(ctx context.Context, cl *kgo.Client, t acl.ResourceTyp
 		}
 		return resp.Groups[0].AuthorizedOperations, nil
 	}
-	return 0, fmt.Errorf("brokers do not report the rights on a resource of type %v", kmsg.ACLResourceType(t))
+	return 0, fmt.Errorf("brokers do not report the permissions on a resource of type %v", kmsg.ACLResourceType(t))
 }
 
 // ErrNoRights is wrapped by the errors of [Env.Rights] that will not pass by themselves.
@@ -81,7 +81,7 @@ func (e *Env) Rights(ctx context.Context, p Identity) (*acl.Rights, error) {
 		return nil, fmt.Errorf("%w: it has no brokers", ErrNoRights)
 	}
 	if p.credentials != nil && p.credentials.Token != "" {
-		return nil, fmt.Errorf("%w which groups a token has; log in with a password", ErrNoRights)
+		return nil, fmt.Errorf("%w which groups a token has; authenticate with a password", ErrNoRights)
 	}
 	rules, err := c.currentRules(ctx)
 	switch {

@@ -275,7 +275,7 @@ func (m *oldMove) addACLs(acls *kadm.ACLBuilder) {
 func (m *oldMove) check() {
 	m.addACLs(kadm.NewACLs().Allow("User:app").Topics("*").Groups("*").Operations(kadm.OpAll))
 	m.addACLs(kadm.NewACLs().Allow("User:link").Topics("*").Groups("*").Clusters().Operations(kadm.OpDescribe, kadm.OpDescribeConfigs))
-	if result := m.link("check", "old"); result.Status == 0 || !strings.Contains(result.Out, "lacks the right Read") {
+	if result := m.link("check", "old"); result.Status == 0 || !strings.Contains(result.Out, "lacks the permission Read") {
 		m.Errorf("the check has status %d, want a failure that names the right Read", result.Status)
 	}
 

@@ -131,7 +131,7 @@ func TestConsoleLogin(t *testing.T) {
 	p.audit("login")
 	p.fill("Password", "first")
 	p.click("Log in")
-	p.see("User:ann needs the right DESCRIBE on the cluster", "gregor acl why ann describe --cluster")
+	p.see("User:ann needs the permission DESCRIBE on the cluster", "gregor acl why ann describe --cluster")
 	p.screenshot(os.Getenv("CONSOLE_SHOTS"), "denied-light")
 	p.until(`document.cookie == "" && performance.getEntriesByType("navigation")[0].nextHopProtocol == "h2"`)
 	setPassword("second")

@@ -27,10 +27,10 @@ func TestSpring(t *testing.T) {
 	}
 	j.awaitCommits("spring", j.fed+1)
 	j.awaitOutput(each(copied, exactlyOnce))
-	j.await("the dead letter", func() error {
+	j.await("the dead-letter record", func() error {
 		letters, err := fixture.Committed(t, "in-dlt")
 		if err == nil && (len(letters) != 1 || string(letters[0].Value) != "poison") {
-			return fmt.Errorf("%d dead letters, want only the record that is no number", len(letters))
+			return fmt.Errorf("%d dead-letter records, want only the record that is no number", len(letters))
 		}
 		return err
 	})

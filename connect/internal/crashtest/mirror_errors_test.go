@@ -155,7 +155,7 @@ func mirrorWithASecuredSource(t *testing.T, f *flow) {
 		return f.source.login(f.config("mirror-source"), "source.cluster.", password)
 	}
 	stop := f.run(login("wrong-password"))
-	f.awaitLog("cluster A refuses the login", "sasl.jaas.config")
+	f.awaitLog("cluster A refuses the credentials", "sasl.jaas.config")
 	stop()
 
 	const syncs = "mm2-offset-syncs.B.internal"

@@ -62,7 +62,7 @@ func (l *Links) authorized(c *Call, req *linkstatus.Request) (resp linkstatus.Re
 	if c.rights.Quiet().May(acl.Cluster, acl.Alter, acl.ClusterName) {
 		resp, err = l.Do(req)
 	} else {
-		err = apierror.New(kerr.ClusterAuthorizationFailed, "This needs the right Alter on the cluster.")
+		err = apierror.New(kerr.ClusterAuthorizationFailed, "This needs the permission Alter on the cluster.")
 	}
 	switch {
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):

@@ -81,7 +81,7 @@ func (l *saslLogin) step(message []byte, version int16) (answer []byte, done boo
 	if l.again && user != l.user {
 		return nil, false, &sasl.Refusal{
 			Told:  fmt.Sprintf("Cannot change principals during re-authentication from User.%s: User.%s", l.user, user),
-			Cause: fmt.Sprintf("user %.100q logs in again as %.100q", l.user, user),
+			Cause: fmt.Sprintf("user %.100q re-authenticates as %.100q", l.user, user),
 		}
 	}
 	l.attributes = sasl.AttributesOf(l.server)

@@ -16,7 +16,7 @@ func (s *SASL) principal(conn *wire.Conn, l *saslLogin, builtin string) (string,
 	}
 	principal, err := s.Principal(conn, l.mechanism, builtin)
 	if before := conn.Identity().Principal; err == nil && l.again && principal != before {
-		return "", &sasl.Refusal{Cause: fmt.Sprintf("principal %.100q logs in again as %.100q", before, principal)}
+		return "", &sasl.Refusal{Cause: fmt.Sprintf("principal %.100q re-authenticates as %.100q", before, principal)}
 	}
 	return principal, err
 }

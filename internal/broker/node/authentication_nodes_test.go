@@ -147,7 +147,7 @@ func testNodesLogIn(t *testing.T, protocol string) {
 	for i, n := range v.nodes {
 		if again, expired := sumOf(t, n, "successful_reauthentication_total"), sumOf(t, n,
 			"expired_connections_killed_count"); expired >= again/2 { // on a busy machine some are late
-			t.Errorf("node %d: %v later logins, %v connections whose session ended", i+1, again, expired)
+			t.Errorf("node %d: %v re-authentications, %v connections whose session ended", i+1, again, expired)
 		}
 	}
 }
@@ -220,7 +220,7 @@ func TestRefusedNodeSaysWhy(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		for _, want := range []string{"node 3 logs in", `"node-3" with PLAIN`, "listener.name.plaintext.plain.sasl.jaas.config", "Invalid username or password"} {
+		for _, want := range []string{"node 3 authenticates", `"node-3" with PLAIN`, "listener.name.plaintext.plain.sasl.jaas.config", "Invalid username or password"} {
 			if !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: %v; want %s", name, err, want)
 			}

@@ -415,7 +415,7 @@ func TestSessionsEnd(t *testing.T) {
 	began := time.Now()
 	again := enter()
 	if !again.served() || again.handshake(1, "PLAIN") != 0 {
-		t.Fatal("the client cannot log in again")
+		t.Fatal("the client cannot re-authenticate")
 	}
 	if code, text, session := again.authenticate(alice); code != 0 || session != long || !again.served() {
 		t.Fatalf("%d %s %d", code, text, session)
@@ -443,7 +443,7 @@ func TestSessionsEnd(t *testing.T) {
 	time.Sleep((short + 10) * time.Millisecond)
 	late.handshake(1, "PLAIN")
 	if code, _, _ := late.authenticate(alice); code != 0 {
-		t.Error("a client cannot log in again after its session")
+		t.Error("a client cannot re-authenticate after its session")
 	}
 	if strings.Contains(log.String(), "tweety") {
 		t.Error("a password is in the log")

@@ -90,7 +90,7 @@ func (n *Node) checkSettings() error {
 		n.log.Warn("access control does not restrict the clients of a listener: they are User:ANONYMOUS, who is in super.users", "listener", name)
 	}
 	for _, name := range authz.ExposedListeners(n.live.Broker()) {
-		n.log.Warn("everybody who reaches a listener may read and change everything: it needs no login, and there is no access control", "listener", name)
+		n.log.Warn("everybody who reaches a listener may read and change everything: it needs no authentication, and there is no access control", "listener", name)
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func (n *Node) phases() []phase {
 	return []phase{
 		{"open the audit log", n.audit.Start},
 		{"read certificates", n.authenticator.OpenCertificates},
-		{"read the keys for logins", n.authenticator.OpenMechanisms},
+		{"read the keys for authentication", n.authenticator.OpenMechanisms},
 		{"open the store", n.openTier},
 		{"listen", n.server.bind},
 		{"serve metrics", n.startAdmin},

@@ -28,8 +28,8 @@ func checkAccess(ctx context.Context, c *command.Connection, cl *kgo.Client, add
 	if err != nil || resp.ErrorCode != 0 || !mayAlter(resp.ClusterAuthorizedOperations) {
 		return nil
 	}
-	return []Finding{{Check: "access", State: stateWarning, Found: "everybody who reaches the brokers may read and change everything, without a login",
-		Do: "turn on logins and access control (docs/guide/security.md), unless you trust everybody on the network"}}
+	return []Finding{{Check: "access", State: stateWarning, Found: "everybody who reaches the brokers may read and change everything, without authentication",
+		Do: "turn on authentication and access control (docs/guide/security.md), unless you trust everybody on the network"}}
 }
 
 // checkServiceAccess finds the unprotected listeners of services in the metrics at addr. brokers is as for checkFileLimit.
@@ -45,8 +45,8 @@ func exposedServices(metricsPage string) (list []Finding) {
 	series := regexp.MustCompile(`gregor_http_listener_exposed\{lacks="(\w+)",listener="([^"]*)",service="(\w+)"`)
 	for _, labels := range series.FindAllStringSubmatch(metricsPage, -1) {
 		lacks, listener, service := labels[1], labels[2], labels[3]
-		f := Finding{Check: service, State: stateWarning, Found: fmt.Sprintf("everybody who reaches %s may use it, without a login", listener),
-			Do: "set its listeners to 127.0.0.1, or turn on logins (docs/guide/services.md)"}
+		f := Finding{Check: service, State: stateWarning, Found: fmt.Sprintf("everybody who reaches %s may use it, without authentication", listener),
+			Do: "set its listeners to 127.0.0.1, or turn on authentication (docs/guide/services.md)"}
 		if lacks == "tls" {
 			f.Found = fmt.Sprintf("passwords and tokens reach %s unencrypted", listener)
 			f.Do = "use https in its listeners (docs/guide/services.md)"

@@ -52,11 +52,11 @@ type redrive struct {
 func groupRedrive(c *command.Connection) *cobra.Command {
 	r := &redrive{Connection: c, sent: map[client.TopicPartition]int{}}
 	cmd := &cobra.Command{
-		Use: "redrive GROUP", Short: "send the dead letters of a share group back",
+		Use: "redrive GROUP", Short: "send the dead-letter records of a share group back",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteGroups,
 		Long: "Append the records that a share group has given up to their partitions again. All groups of these topics\n" +
 			"receive them. Without --execute they are counted and not sent.\n\n" +
-			"The dead letters stay in their topic. The offsets of the group GROUP" + redriveSuffix + " say which were sent.",
+			"The dead-letter records stay in their topic. The offsets of the group GROUP" + redriveSuffix + " say which were sent.",
 		Example: "  gregor group redrive workers\n  gregor group redrive workers -n 10 --execute",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if r.limit < 0 {
@@ -326,7 +326,7 @@ func (r *redrive) print() error {
 	}
 	err := r.PrintTable(result, []string{"from", "to", "partition", "records"}, rows)
 	if err == nil && r.skipped > 0 {
-		return fmt.Errorf("%s cannot be sent back", command.Counted(r.skipped, "dead letter", "dead letters"))
+		return fmt.Errorf("%s cannot be sent back", command.Counted(r.skipped, "dead-letter record", "dead-letter records"))
 	}
 	return err
 }

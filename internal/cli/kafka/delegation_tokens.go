@@ -25,7 +25,7 @@ type tokensTool struct {
 func runDelegationTokens(ctx context.Context, e *Env, args []string) error {
 	o := java.NewOptions("Creates, renews, expires and describes delegation tokens.")
 	server := o.Text("bootstrap-server", "", "REQUIRED: host:port of a broker, or several with commas between.")
-	config := o.Text("command-config", "", "REQUIRED: file of client properties with a login or a certificate.")
+	config := o.Text("command-config", "", "REQUIRED: file of client properties with SASL credentials or a certificate.")
 	create := o.Flag("create", "Create a token.")
 	renew := o.Flag("renew", "Extend the time for which a token is valid.")
 	expire := o.Flag("expire", "Set the time at which a token expires, or remove it.")

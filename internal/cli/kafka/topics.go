@@ -35,7 +35,7 @@ func newTopicsTool(e *Env) *topicsTool {
 	o := java.NewOptions("Creates, lists, describes, alters and deletes topics.")
 	t := &topicsTool{o: o, env: e}
 	t.server = o.Text("bootstrap-server", "server to connect to", "REQUIRED: host:port of a broker, or several with commas between.")
-	t.config = o.Text("command-config", "command config property file", "File of client properties, for brokers that ask for a login or TLS.")
+	t.config = o.Text("command-config", "command config property file", "File of client properties, for brokers that require authentication or TLS.")
 	t.list = o.Flag("list", "List the topics.")
 	t.create = o.Flag("create", "Create a topic.")
 	t.remove = o.Flag("delete", "Delete topics.")

@@ -109,7 +109,7 @@ func linkCreate(c *command.Connection) *cobra.Command {
 		Long: "Begin to copy topics with their offsets, settings and groups from a running Kafka or Gregor.\n" +
 			"The copies are read-only until they are promoted.\n\n" +
 			"Every broker needs the file NAME.properties in gregor.link.sources.dir, with bootstrap.servers\n" +
-			"and the login for the source, as a Java client has them. Patterns are regular expressions for\nwhole names.",
+			"and the credentials for the source, as a Java client has them. Patterns are regular expressions for\nwhole names.",
 		Example: "  gregor link create old\n  gregor link create old --topics 'orders.*' --topics payments --groups 'billing-.*' --schemas\n" +
 			"  gregor link create standby --reverse",
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -35,8 +35,8 @@ type connectorReplay struct {
 func newConnectReplay(e *command.Env) *cobra.Command {
 	r := &connectorReplay{taskFlags: taskFlags{Connection: command.Connection{Env: e}}}
 	cmd := &cobra.Command{
-		Use: "replay CONNECTOR|FILE", Short: "send the dead letters of a connector again, each once", Args: cobra.ExactArgs(1),
-		Long: "Send dead letters again after their cause is fixed. Without --execute they are only counted.\n\n" +
+		Use: "replay CONNECTOR|FILE", Short: "send the dead-letter records of a connector again, each once", Args: cobra.ExactArgs(1),
+		Long: "Send dead-letter records again after their cause is fixed. Without --execute they are only counted.\n\n" +
 			"A sink's are appended to the partitions they came from. Gregor's other sinks skip these copies;\n" +
 			"all other consumers get them. A source's pass through its transforms and converters to their topics.\n" +
 			"The connector is a worker's, by name, or that of a file as for gregor connect run.",
@@ -48,7 +48,7 @@ func newConnectReplay(e *command.Env) *cobra.Command {
 	f.StringVar(&r.address, "url", "", "a worker's REST API; without it $KAFKA_CONNECT_URL or "+worker.DefaultURL)
 	f.BoolVar(&r.Execute, "execute", false, "send the records")
 	f.BoolVar(&r.Compacted, "compacted", false, "also to compacted topics, where they replace newer records of their keys")
-	f.Int64Var(&r.From, "from", 0, "give up on the dead letters below this offset of the queue")
+	f.Int64Var(&r.From, "from", 0, "give up on the dead-letter records below this offset of their topic")
 	return cmd
 }
 
@@ -150,7 +150,7 @@ func (r *connectorReplay) print(result task.ReplayResult) error {
 		task.ReplayResult
 	}{r.Execute, result}
 	if len(rows) == 0 {
-		return r.PrintResult(document, "there are no new dead letters")
+		return r.PrintResult(document, "there are no new dead-letter records")
 	}
 	if !r.Execute {
 		fmt.Fprintln(r.Env.Err, "nothing is sent without --execute")

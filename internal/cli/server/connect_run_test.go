@@ -59,10 +59,10 @@ func TestConnectRunAndReplay(t *testing.T) {
 		{"", "run --dry -n 2", `"value":"\"x\""`, false},
 		{cast + tolerant, "run", "records=2", false},
 		{cast + tolerant, "run", "records=0", false},
-		{"", "replay", "no dead letter queue", true},
+		{"", "replay", "no dead-letter topic", true},
 		{tolerant, "replay", "without --execute", false},
 		{tolerant, "replay --execute --json", `"t": 1`, false},
-		{tolerant, "replay --execute", "no new dead letters", false},
+		{tolerant, "replay --execute", "no new dead-letter records", false},
 	} {
 		if err := os.WriteFile(file, []byte("connector.class=once\n"+step.settings), 0o600); err != nil {
 			t.Fatal(err)

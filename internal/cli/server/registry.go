@@ -25,7 +25,7 @@ func Registry(e *command.Env) *cobra.Command {
 	var file string
 	var overrides []string
 	cmd := c.AddBrokerFlags(&cobra.Command{
-		Use: "registry", Short: "run a schema registry apart from the brokers", Args: cobra.NoArgs,
+		Use: "registry", Short: "run a standalone schema registry", Args: cobra.NoArgs,
 		Long: "Runs a schema registry for any Kafka cluster, by default at http://127.0.0.1:8081.\n" +
 			"To run it in a broker's process, use gregor server --with registry.",
 		RunE: func(cmd *cobra.Command, _ []string) error {

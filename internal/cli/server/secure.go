@@ -68,13 +68,13 @@ func printSecured(w io.Writer, n *setup.Node, b *broker.Broker) {
 	if named, err := client.FileProperty(n.AdminFile, "bootstrap.servers"); err != nil || named != addr {
 		own += " --brokers " + addr // the listeners were changed since
 	}
-	fmt.Fprintf(w, "\nClients must log in.\n")
+	fmt.Fprintf(w, "\nClients must authenticate.\n")
 	for _, line := range [][2]string{
 		{"administrator", "admin, with the password in " + n.AdminFile},
 		{"your tools", "gregor topic list" + own},
 		{"Kafka's tools", "kafka-topics --bootstrap-server " + addr + " --command-config " + file + " --list"},
 		{"another user", "gregor user add billing" + own},
-		{"its rights", "gregor acl add billing write --topic 'orders*'" + own},
+		{"its ACLs", "gregor acl add billing write --topic 'orders*'" + own},
 	} {
 		fmt.Fprintf(w, "  %-14s %s\n", line[0], line[1])
 	}

@@ -74,7 +74,7 @@ func TestCertificateOfRunningServer(t *testing.T) {
 	}
 	checks := make(chan time.Time)
 	flags := nodeFlags{overrides: []string{"log.dirs=" + dir, "gregor.http.listener=none", listeners}}
-	_, addr, _ := strings.Cut(startNode(t, flags, checks, "its rights"), "--brokers ")
+	_, addr, _ := strings.Cut(startNode(t, flags, checks, "its ACLs"), "--brokers ")
 	opts, err := client.FileOptions(n.AdminFile, map[string]string{}, map[string]string{"bootstrap.servers": addr}, io.Discard)
 	if err != nil {
 		t.Fatal(err)

@@ -67,7 +67,7 @@ func Node(e *command.Env) *cobra.Command {
 			"port 9092 of 127.0.0.1 and ::1, and keeps its data in ./gregor-data, which it formats.\n\n" +
 			"Settings have Kafka's names. Later ones win: defaults, --config, environment\n" +
 			"(GREGOR_LOG_DIRS is log.dirs), --override. `gregor config explain` shows the result.\n\n" +
-			"With --secure, a new node serves only clients that log in: it makes certificates, an\n" +
+			"With --secure, a new node serves only authenticated clients: it makes certificates, an\n" +
 			"administrator and its settings in the directory security beside the data. Later starts\n" +
 			"find them there, with or without the flag.\n\n" +
 			"With --with, services run beside the broker: registry (127.0.0.1:8081), gateway (8082) and\n" +
@@ -94,7 +94,7 @@ func Node(e *command.Env) *cobra.Command {
 	}
 	c.Flags().StringVarP(&s.file, "config", "c", "", "server.properties to read")
 	c.Flags().StringArrayVarP(&s.overrides, "override", "o", nil, "name=value that wins over file and environment; may be repeated")
-	c.Flags().BoolVar(&s.secure, "secure", false, "begin a cluster with TLS, logins and access control")
+	c.Flags().BoolVar(&s.secure, "secure", false, "begin a cluster with TLS, authentication and access control")
 	c.Flags().StringSliceVar(&with, "with", nil, "services to run beside the broker: connect, registry, gateway, or all")
 	c.Flags().IntVar(&s.port, "port", 9092, "port of the listener for clients, in place of the one in the settings; 0 for a free one")
 	c.Flags().StringVar(&s.dataDir, "data-dir", "", "directory for the data, in place of log.dirs")

@@ -55,7 +55,7 @@ func AskLinks(ctx context.Context, cl *kgo.Client, r linkstatus.Request) (*links
 
 func linkResponse(resp *kmsg.DescribeLogDirsResponse) (*linkstatus.Response, error) {
 	if resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code {
-		return nil, client.CodeError(resp.ErrorCode, new("This needs the right Describe on the cluster, and Alter for a change."))
+		return nil, client.CodeError(resp.ErrorCode, new("This needs the permission Describe on the cluster, and Alter for a change."))
 	}
 	if err := client.CodeError(resp.ErrorCode, nil); err != nil {
 		return nil, err

@@ -42,8 +42,8 @@ func TestRefusedChangeIsAudited(t *testing.T) {
 	t.Parallel()
 	f := startSecured(t, brokertest.Override("gregor.audit.topic=audit"))
 	carol := f.logIn("carol").withChanges()
-	carol.expect(http.StatusForbidden, "topic/create", `{"topic":"planned"}`, "needs the right CREATE")
-	carol.expect(http.StatusForbidden, "topic/create?apply", `{"topic":"attempted"}`, "needs the right CREATE")
+	carol.expect(http.StatusForbidden, "topic/create", `{"topic":"planned"}`, "needs the permission CREATE")
+	carol.expect(http.StatusForbidden, "topic/create?apply", `{"topic":"attempted"}`, "needs the permission CREATE")
 	rows := f.logIn("admin").await("audit", `{"outcome":"denied"}`, "topic/create", "attempted", "User:carol")
 	if strings.Contains(rows, "planned") {
 		t.Errorf("a plan was audited: %s", rows)

@@ -75,7 +75,7 @@ func TestUnavailableConnectIsACause(t *testing.T) {
 		}
 	}
 	for status, want := range map[int]string{
-		200: `"problems":0`, 403: `"problems":0`, 401: "refuses the console's login", 500: "HTTP 500", 0: "no response in time",
+		200: `"problems":0`, 403: `"problems":0`, 401: "refuses the console's credentials", 500: "HTTP 500", 0: "no response in time",
 	} {
 		worker := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if status == 0 {

@@ -43,7 +43,7 @@ func TestPlansNameTheMissingRight(t *testing.T) {
 		{"group/delete", `{"group":"g"}`, "DELETE on group g", "delete --group g", kmsg.ACLOperationDelete, group, "g", true},
 		{"topic/delete", `{"topic":"t"}`, "DELETE on topic t", "delete --topic t", kmsg.ACLOperationDelete, cluster, acl.ClusterName, true},
 	} {
-		v.expect(http.StatusForbidden, c.route, c.input, "User:ann needs the right "+c.right, "gregor acl why ann "+c.why)
+		v.expect(http.StatusForbidden, c.route, c.input, "User:ann needs the permission "+c.right, "gregor acl why ann "+c.why)
 		f.grant("ann", c.op, c.on, c.name)
 		if c.applies {
 			v.call(c.route+"?apply=t", c.input)
@@ -57,5 +57,5 @@ func TestRefusalOfTheBrokerNamesTheRight(t *testing.T) {
 	f := startFixture(t)
 	f.broker.Fail(kmsg.CreateTopics, kerr.TopicAuthorizationFailed, 1)
 	v := f.visit().withChanges()
-	v.expect(http.StatusForbidden, "topic/create?apply", `{"topic":"t"}`, "needs the right CREATE on topic t", "create --topic t")
+	v.expect(http.StatusForbidden, "topic/create?apply", `{"topic":"t"}`, "needs the permission CREATE on topic t", "create --topic t")
 }

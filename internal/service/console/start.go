@@ -64,10 +64,10 @@ func (c *Console) checkExposure(address string, forced bool) error {
 		return nil
 	}
 	if forced {
-		c.env.Log.Warn("other machines reach the console, and it lacks TLS, logins or access control", "address", address)
+		c.env.Log.Warn("other machines reach the console, and it lacks TLS, authentication or access control", "address", address)
 		return nil
 	}
-	return fmt.Errorf("other machines reach %s, which needs TLS (gregor.console.listeners=https://HOST:PORT), logins and an authorizer. "+
+	return fmt.Errorf("other machines reach %s, which needs TLS (gregor.console.listeners=https://HOST:PORT), authentication and an authorizer. "+
 		"To serve it regardless, set gregor.console.enable=true", address)
 }
 

@@ -48,7 +48,7 @@ func (s *Server) identify(r *http.Request) (service.Identity, *Error) {
 	case given && s.values.Choice("gregor.login") != "none":
 		return s.logIn(r, c)
 	case s.loginRequired():
-		return service.Identity{}, Errorf(http.StatusUnauthorized, "Log in with a user of the cluster (Basic), a token (Bearer) or a client certificate")
+		return service.Identity{}, Errorf(http.StatusUnauthorized, "Authenticate with a user of the cluster (Basic), a token (Bearer) or a client certificate")
 	}
 	return service.Anonymous(host), nil
 }
@@ -82,7 +82,7 @@ func (s *Server) logIn(r *http.Request, c service.Credentials) (service.Identity
 	key := [2]string{c.Host, strings.Clone(c.User[:min(len(c.User), 100)])}
 	// Tokens cannot be guessed, and one expired token must not lock out all others behind a load balancer.
 	if c.Password != "" && s.failures.Exhausted(key, time.Now()) {
-		return service.Identity{}, Errorf(http.StatusTooManyRequests, "Too many failed logins; try again later")
+		return service.Identity{}, Errorf(http.StatusTooManyRequests, "Too many failed authentications; try again later")
 	}
 	p, err := s.env.Login(r.Context(), c)
 	switch {
@@ -91,8 +91,8 @@ func (s *Server) logIn(r *http.Request, c service.Credentials) (service.Identity
 		_ = wait.Sleep(r.Context(), failureDelay) // A client that has gone need not be delayed.
 		return p, Errorf(http.StatusUnauthorized, "Login failed: %v", err)
 	case err != nil:
-		s.env.Log.Warn("a login cannot be checked", "error", err)
-		return p, Errorf(http.StatusServiceUnavailable, "The login cannot be checked: the cluster does not answer")
+		s.env.Log.Warn("credentials cannot be checked", "error", err)
+		return p, Errorf(http.StatusServiceUnavailable, "The credentials cannot be checked: the cluster does not answer")
 	}
 	return p, nil
 }

@@ -18,7 +18,7 @@ import (
 
 // reportExposure tells the log and, through a metric, gregor doctor of an unprotected listener that other machines reach.
 func (s *Server) reportExposure(listener url.URL, bound net.IP) {
-	lacks, warning := "login", "other machines reach a listener that needs no login"
+	lacks, warning := "login", "other machines reach a listener that needs no authentication"
 	switch {
 	case bound.IsLoopback() || s.options.Unguarded || s.loginRequired() && listener.Scheme == "https":
 		return
@@ -28,7 +28,7 @@ func (s *Server) reportExposure(listener url.URL, bound net.IP) {
 	s.env.Log.Warn(warning, "listener", listener.String())
 	// Registering fails only if the gauge is there already.
 	_ = s.env.Metrics.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "gregor_http_listener_exposed", Help: "1 for a listener that other machines reach, and that lacks a login or TLS.",
+		Name: "gregor_http_listener_exposed", Help: "1 for a listener that other machines reach, and that lacks authentication or TLS.",
 		ConstLabels: prometheus.Labels{"service": s.env.Name, "listener": listener.String(), "lacks": lacks},
 	}, func() float64 { return 1 }))
 }

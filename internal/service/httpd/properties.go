@@ -19,7 +19,7 @@ var Properties = service.Properties{
 	{Name: "access.control.allow.methods", Type: config.String, Default: "GET,POST,HEAD", Doc: "The methods that these pages may use."},
 	{Name: "access.control.allow.headers", Type: config.String, Default: "Accept,Authorization,Content-Type,X-Requested-With", Doc: "The headers that these pages may send."},
 	{Name: "gregor.hosts", Type: config.List, Doc: "Further host names of this server; * allows all."},
-	{Name: "gregor.login", Type: config.String, Default: "auto", Valid: config.OneOf("auto", "required", "none"), Doc: "Whether clients log in; auto follows the cluster."},
+	{Name: "gregor.login", Type: config.String, Default: "auto", Valid: config.OneOf("auto", "required", "none"), Doc: "Whether clients authenticate; auto follows the cluster."},
 	{Name: "ssl.*", Doc: "The key store, the trust store and client certificates, as for a Kafka listener."},
 	{Name: "listeners.https.*", Doc: "The settings ssl.* with this prefix replace all those without it."},
 	{Name: "enable", Type: config.String, Doc: "Whether a broker starts the service in its process."},

@@ -143,7 +143,7 @@ func TestLoginToMSK(t *testing.T) {
 	for _, c := range []struct{ secretInEnvironment, line, want string }{
 		{"", module + ";", "machine t+1"},
 		{"secret", "", "environment"},
-		{"wrong", module + ";", "error: refuses the login"},
+		{"wrong", module + ";", "error: refuses the credentials"},
 		{"secret", module + ` awsProfileName="msk";`, "profile"},
 		{"secret", module + ` awsProfileName="typo";`, "error: the AWS profile typo"},
 		{"", module + ` awsRoleArn="arn:reader" awsStsRegion="eu-west-1"`, "reader t2"},

@@ -53,7 +53,7 @@ func (s *source) fetchOnce(ctx context.Context, broker int32, samples []plan.Sam
 	return batches, s.explain(err)
 }
 
-var errNoSizes = errors.New("the source does not tell them. That needs Kafka 1.0 or later, and the right Describe on its cluster")
+var errNoSizes = errors.New("the source does not tell them. That needs Kafka 1.0 or later, and the permission Describe on its cluster")
 
 func (s *source) Sizes(ctx context.Context, broker int32, partitions []plan.Position) []plan.Offset {
 	req := kmsg.NewPtrDescribeLogDirsRequest()

@@ -54,7 +54,7 @@ func readFile(file string) (client.Properties, error) {
 	}
 	p, err := client.Load(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s does not exist. Every broker needs this file, with bootstrap.servers and the login for the source", file)
+		return nil, fmt.Errorf("%s does not exist. Every broker needs this file, with bootstrap.servers and the credentials for the source", file)
 	}
 	return p, err
 }
@@ -159,7 +159,7 @@ func (s *source) explain(err error) error {
 		return nil
 	case errors.Is(err, kerr.SaslAuthenticationFailed), errors.Is(err, kerr.UnsupportedSaslMechanism),
 		errors.Is(err, kerr.IllegalSaslState):
-		return fmt.Errorf("the source refuses the login (%w). Check sasl.mechanism and sasl.jaas.config in %s", err, s.file)
+		return fmt.Errorf("the source refuses the credentials (%w). Check sasl.mechanism and sasl.jaas.config in %s", err, s.file)
 	case untrusted:
 		return fmt.Errorf("the source's certificate is not trusted (%w). Check ssl.truststore.location in %s", err, s.file)
 	case closed, errors.Is(err, io.EOF):
@@ -175,9 +175,9 @@ func (s *source) explain(err error) error {
 func refusal(code int16, right string) error {
 	switch err := kerr.ErrorForCode(code); {
 	case errors.Is(err, kerr.GroupAuthorizationFailed) && right == "Describe":
-		return &client.Error{Err: err, Text: "The link's user lacks the right Describe on it in the source, or Read in Kafka 0.11. Add that ACL there."}
+		return &client.Error{Err: err, Text: "The link's user lacks the permission Describe on it in the source, or Read in Kafka 0.11. Add that ACL there."}
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed):
-		return &client.Error{Err: err, Text: "The link's user lacks the right " + right + " on it in the source. Add that ACL there."}
+		return &client.Error{Err: err, Text: "The link's user lacks the permission " + right + " on it in the source. Add that ACL there."}
 	default:
 		return err
 	}
@@ -201,7 +201,7 @@ func (s *source) Links(ctx context.Context) ([]linkstatus.Link, error) {
 	case errors.Is(err, admin.ErrNoLinks):
 		return nil, link.ErrNoLinks
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
-		return nil, &client.Error{Err: err, Text: "The link's user lacks the right Describe on the source's cluster. Add that ACL there."}
+		return nil, &client.Error{Err: err, Text: "The link's user lacks the permission Describe on the source's cluster. Add that ACL there."}
 	case err != nil:
 		return nil, s.explain(err)
 	}

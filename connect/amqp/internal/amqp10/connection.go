@@ -34,7 +34,7 @@ func (c *connection) open(ctx context.Context, socket net.Conn, s link.Server, c
 	if c.conn, err = amqp.NewConn(ctx, socket, options); err != nil {
 		// Style exception: the library has no type for a failed login.
 		if strings.Contains(err.Error(), "auth") {
-			return connect.Permanent(fmt.Errorf("login as %q: %w", s.User, err))
+			return connect.Permanent(fmt.Errorf("authentication as %q: %w", s.User, err))
 		}
 		return fmt.Errorf("AMQP 1.0 handshake: %w (OpenWire is not supported: for ActiveMQ Classic use amqp://HOST:5672 or stomp://HOST:61613)", err)
 	}

@@ -127,7 +127,7 @@ func logIn(options *hdfs.ClientOptions, c connect.Config, access connect.Access)
 		return err
 	}
 	if options.KerberosClient, err = gssapi.KeytabLogin(login); err != nil {
-		return fmt.Errorf("log in to Kerberos as %s: %w", login.Principal, err)
+		return fmt.Errorf("authenticate to Kerberos as %s: %w", login.Principal, err)
 	}
 	service, _, _ := strings.Cut(c.String("hdfs.namenode.principal"), "@")
 	options.KerberosServicePrincipleName = cmp.Or(service, options.KerberosServicePrincipleName, "nn/_HOST")

@@ -117,7 +117,7 @@ func (w *webHDFS) send(ctx context.Context, method, address string, content *io.
 	case r.RemoteException.Exception == "FileNotFoundException":
 		return r, fmt.Errorf("%s: %w", what, fs.ErrNotExist)
 	case r.status == http.StatusUnauthorized:
-		return r, connect.Permanent(fmt.Errorf("%s: the login was refused; check hdfs.authentication.kerberos and hdfs.user", what))
+		return r, connect.Permanent(fmt.Errorf("%s: the credentials were refused; check hdfs.authentication.kerberos and hdfs.user", what))
 	case r.status >= http.StatusBadRequest:
 		return r, fmt.Errorf("%s: %s %s", what, resp.Status, message)
 	case r.status == http.StatusOK && err != nil:

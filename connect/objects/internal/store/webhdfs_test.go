@@ -193,7 +193,7 @@ func TestWebHDFSRefusals(t *testing.T) {
 		body   string
 		want   string
 	}{
-		{"op=LISTSTATUS", http.StatusUnauthorized, "", "the login was refused"},
+		{"op=LISTSTATUS", http.StatusUnauthorized, "", "the credentials were refused"},
 		{"op=LISTSTATUS", http.StatusOK, "<html>", "the response is not WebHDFS"},
 		{"op=LISTSTATUS", http.StatusOK, "{}", "has no listing"},
 		{"op=CREATE", http.StatusForbidden, `{"RemoteException":{"message":"Permission denied\n\tat a"}}`, "403 Forbidden Permission denied"},

@@ -34,7 +34,7 @@ func ReportExposure(b *config.Broker, addr string, metrics prometheus.Registerer
 	}
 	// The services register the same metric for their listeners. Registering fails only if the gauge is there already.
 	_ = metrics.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "gregor_http_listener_exposed", Help: "1 for a listener that other machines reach, and that lacks a login or TLS.",
+		Name: "gregor_http_listener_exposed", Help: "1 for a listener that other machines reach, and that lacks authentication or TLS.",
 		ConstLabels: prometheus.Labels{"service": "metrics", "listener": listener, "lacks": lacks},
 	}, func() float64 { return 1 }))
 }

@@ -26,6 +26,6 @@ func (cfg Config) behindLogin(next http.Handler) http.Handler {
 			cfg.LoginFailed(r.RemoteAddr)
 		}
 		w.Header().Set("WWW-Authenticate", `Basic realm="Gregor metrics", charset="UTF-8"`)
-		say(w, http.StatusUnauthorized, "Log in with gregor.http.user and gregor.http.password.\n")
+		say(w, http.StatusUnauthorized, "Authenticate with gregor.http.user and gregor.http.password.\n")
 	})
 }

@@ -44,7 +44,7 @@ func TestMetricsBehindTLSAndALogin(t *testing.T) {
 		}
 	}
 	if failures.Load() != 2 {
-		t.Errorf("%d failed logins were reported, want 2", failures.Load())
+		t.Errorf("%d failed authentications were reported, want 2", failures.Load())
 	}
 }
 

@@ -60,7 +60,7 @@ type LoginError struct {
 }
 
 func (e *LoginError) Error() string {
-	return fmt.Sprintf("node %d logs in at %s as %q with %s (%s), and is refused: %v", e.Node, e.Addr, e.User, e.Mechanism, e.Property, e.Why)
+	return fmt.Sprintf("node %d authenticates at %s as %q with %s (%s), and is refused: %v", e.Node, e.Addr, e.User, e.Mechanism, e.Property, e.Why)
 }
 
 func (e *LoginError) Unwrap() error { return e.Why }
@@ -140,7 +140,7 @@ func (s *nodeSession) handshake(ask func(peer.Request) (peer.Answer, error), mec
 	}
 	if s.again && resp.ErrorCode == kerr.IllegalSaslState.Code {
 		// The last session was too short to be renewed, as at the end of a token. A new connection works.
-		return nil, fmt.Errorf("log in again: %w", kerr.IllegalSaslState)
+		return nil, fmt.Errorf("re-authenticate: %w", kerr.IllegalSaslState)
 	}
 	s.again = true
 	return resp, nil

@@ -21,7 +21,7 @@ func CheckNodeRights(b *config.Broker) error {
 	if !b.Security.Authorizer || alone || b.Protocol(listener) != "PLAINTEXT" || slices.Contains(b.Security.SuperUsers, wire.Anonymous) {
 		return nil
 	}
-	return fmt.Errorf("super.users: nodes are %s at the controllers' listener %s, because they do not log in there, so it must be a super user; better use a listener with SSL or SASL", wire.Anonymous, listener)
+	return fmt.Errorf("super.users: nodes are %s at the controllers' listener %s, because they do not authenticate there, so it must be a super user; better use a listener with SSL or SASL", wire.Anonymous, listener)
 }
 
 // OpenListeners returns the listeners whose clients may do everything in spite of access control,

@@ -27,8 +27,8 @@ var loginRows = func() []row {
 	const mbean = "kafka.server:type=socket-server-metrics"
 	var rows []row
 	for _, r := range []struct{ name, what string }{
-		{loginOK, "First logins of connections that succeeded"}, {loginFailed, "First logins of connections that failed"},
-		{loginAgainOK, "Later logins of connections that succeeded"}, {loginAgainFailed, "Later logins of connections that failed"},
+		{loginOK, "First authentications of connections that succeeded"}, {loginFailed, "First authentications of connections that failed"},
+		{loginAgainOK, "Re-authentications of connections that succeeded"}, {loginAgainFailed, "Re-authentications of connections that failed"},
 	} {
 		rows = append(rows,
 			row{name: r.name + "total", kind: counter, labels: labels, help: r.what + ".", bean: mbean},
@@ -36,10 +36,10 @@ var loginRows = func() []row {
 		)
 	}
 	return append(rows, []row{
-		{loginNoRenewal, counter, labels, "First logins of clients that cannot log in again on the same connection.", mbean},
-		{loginExpired, counter, labels, "Connections closed because their client did not log in again in time.", mbean},
-		{loginAgainMax, gauge, labels, "Milliseconds of the longest later login of the last 30 s.", mbean},
-		{loginAgainAvg, gauge, labels, "Mean milliseconds of the later logins of the last 30 s.", mbean},
+		{loginNoRenewal, counter, labels, "First authentications of clients that cannot re-authenticate on the same connection.", mbean},
+		{loginExpired, counter, labels, "Connections closed because their client did not re-authenticate in time.", mbean},
+		{loginAgainMax, gauge, labels, "Milliseconds of the longest re-authentication of the last 30 s.", mbean},
+		{loginAgainAvg, gauge, labels, "Mean milliseconds of the re-authentications of the last 30 s.", mbean},
 	}...)
 }()
 

@@ -34,9 +34,9 @@ const shareGroupBean = "kafka.server:type=ShareGroupMetrics,name="
 
 var sharePartitionRows = []row{
 	shareAcks:              {"kafka_server_sharegroupmetrics_recordacknowledgements_total", counter, []string{"acktype"}, "Records that share consumers have acknowledged.", shareGroupBean + "RecordAcknowledgementsPerSec"},
-	shareLetters:           {"gregor_share_dead_letters_total", counter, nil, "Dead letters written.", ""},
-	shareLetterWrites:      {"gregor_share_dead_letter_writes_total", counter, nil, "Attempts to write a batch of dead letters.", ""},
-	shareLetterFailures:    {"gregor_share_dead_letter_failures_total", counter, nil, "Failed attempts to write dead letters; the log has the reason.", ""},
+	shareLetters:           {"gregor_share_dead_letters_total", counter, nil, "Dead-letter records written.", ""},
+	shareLetterWrites:      {"gregor_share_dead_letter_writes_total", counter, nil, "Attempts to write a batch of dead-letter records.", ""},
+	shareLetterFailures:    {"gregor_share_dead_letter_failures_total", counter, nil, "Failed attempts to write dead-letter records; the log has the reason.", ""},
 	shareSessions:          {"kafka_server_sharesessioncache_sharesessionscount", gauge, nil, "Share sessions.", "kafka.server:type=ShareSessionCache,name=ShareSessionsCount"},
 	shareSessionPartitions: {"kafka_server_sharesessioncache_sharepartitionscount", gauge, nil, "Partitions of all share sessions.", "kafka.server:type=ShareSessionCache,name=SharePartitionsCount"},
 	shareWaitingFetches:    {"gregor_share_waiting_fetches", gauge, nil, "Fetches of share groups that wait for records.", ""},
@@ -45,8 +45,8 @@ var sharePartitionRows = []row{
 	shareDiscarded:         {"gregor_share_discarded_records_total", counter, nil, "Records that share groups without a dead-letter topic have given up.", ""},
 	shareLoads:             {"gregor_share_partition_loads_total", counter, nil, "Share partitions loaded from the share coordinator.", ""},
 	shareLoadTime:          {"gregor_share_partition_load_seconds_total", counter, nil, "Time that loading share partitions took.", ""},
-	shareFull:              {"gregor_share_partitions_full", gauge, nil, "Share partitions that begin no further records, because too many wait for their time or their dead letter.", ""},
-	shareRecords:           {"gregor_share_partition_records", gauge, []string{"group", "topic", "partition", "state"}, "Unfinished records of a share partition: acquired, waiting (for their time or a consumer), or archiving (for their dead letter).", ""},
+	shareFull:              {"gregor_share_partitions_full", gauge, nil, "Share partitions that begin no further records, because too many wait for their time or their dead-letter record.", ""},
+	shareRecords:           {"gregor_share_partition_records", gauge, []string{"group", "topic", "partition", "state"}, "Unfinished records of a share partition: acquired, waiting (for their time or a consumer), or archiving (for their dead-letter record).", ""},
 	shareRuns:              {"kafka_server_sharepartitionmetrics_inflightbatchcount", gauge, []string{"group", "topic", "partition"}, "Ranges of offsets whose state a share partition keeps.", "kafka.server:type=SharePartitionMetrics,name=InFlightBatchCount"},
 }
 

@@ -49,7 +49,7 @@ func (w *Writer) Write(
 		return 0, fmt.Errorf("topic %s: %w", g.DeadLetterTopic, err)
 	}
 	if topic.Name == source.Topic() {
-		return 0, fmt.Errorf("topic %s: the group reads it, and would get its dead letters again without end", topic.Name)
+		return 0, fmt.Errorf("topic %s: the group reads it, and would get its dead-letter records again without end", topic.Name)
 	}
 	c := composer{group: group, source: source, copies: g.CopyRecords, now: w.Now().UnixMilli(), maxBytes: w.MaxBatch(topic.Name)}
 	c.read = func(r replica.ReadRequest) (replica.Read, error) { return source.ReadWaiting(ctx, r) }

@@ -40,7 +40,7 @@ func (p *partition) writeLetters() {
 		warning := err.Error()
 		if warning != logged && p.ended() == nil {
 			logged = warning
-			p.warn("dead letters cannot be written; their records wait", err)
+			p.warn("dead-letter records cannot be written; their records wait", err)
 		}
 		failures++
 		p.backOff(failures)

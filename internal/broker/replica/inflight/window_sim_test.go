@@ -183,7 +183,7 @@ func (s *simulation) writeLetters(confirm bool) {
 	last := s.w.start + s.Int64N(40)
 	for _, l := range letters {
 		for o := l.First; o <= min(l.Last, last); o++ {
-			s.require(!s.log[o].accepted, o, "a dead letter for an accepted record")
+			s.require(!s.log[o].accepted, o, "a dead-letter record for an accepted record")
 			s.log[o].lettered = true
 			s.seen["letter "+l.Cause.String()]++
 		}

@@ -78,7 +78,7 @@ func restrictedRegistrySettings() []connect.Setting {
 		only("rule.executors", noRules),
 		only("rule.actions", noRules),
 		only("validation.rules.execution", noRules, "DISABLED"),
-		only("basic.auth.credentials.source", "the brokers' login is not passed on; set basic.auth.user.info", "URL", "USER_INFO"),
+		only("basic.auth.credentials.source", "the brokers' credentials are not passed on; set basic.auth.user.info", "URL", "USER_INFO"),
 		only("bearer.auth.credentials.source", "tokens are not fetched; set bearer.auth.token", "STATIC_TOKEN"),
 		only("proxy.host", "the registry is called without a proxy"),
 	}

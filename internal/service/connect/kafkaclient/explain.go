@@ -32,7 +32,7 @@ func (r Request) Explain(err error) error {
 	failure := fmt.Errorf("cannot %s in cluster %s: %w", r.Action, r.Cluster, err)
 	switch {
 	case IsLoginRefusal(err):
-		return connect.Permanent(fmt.Errorf("cluster %s refuses the login: %w; check its sasl.jaas.config and sasl.mechanism", r.Cluster, err))
+		return connect.Permanent(fmt.Errorf("cluster %s refuses the credentials: %w; check its sasl.jaas.config and sasl.mechanism", r.Cluster, err))
 	case IsDenial(err):
 		return fmt.Errorf("%w; grant the user %s", failure, r.Permission)
 	case errors.As(err, new(*kerr.Error)) || isAny(err, connect.ErrNotAllowed, context.Canceled):

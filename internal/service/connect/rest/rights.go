@@ -32,18 +32,18 @@ type grant struct {
 func (a *API) grantOf(ctx context.Context, operation acl.Operation) (g grant, err error) {
 	g = grant{who: service.IdentityOf(ctx), operation: operation}
 	if g.onCluster, err = a.Env.May(ctx, g.who, acl.Cluster, operation, acl.ClusterName); err != nil {
-		return grant{}, httpd.Errorf(http.StatusServiceUnavailable, "The rights cannot be checked: %v", err)
+		return grant{}, httpd.Errorf(http.StatusServiceUnavailable, "The permissions cannot be checked: %v", err)
 	}
 	if g.onCluster || g.who.Principal == "" {
 		return g, nil
 	}
 	if a.Env.Node == nil && !a.Env.LoginRequired() {
-		g.notByName = errors.New("a standalone worker can act as a user only if it logs in at the brokers with SASL")
+		g.notByName = errors.New("a standalone worker can act as a user only if it authenticates at the brokers with SASL")
 		return g, nil
 	}
 	g.rights, err = a.Env.Rights(ctx, g.who)
 	if err != nil && !errors.Is(err, service.ErrNoRights) {
-		return grant{}, httpd.Errorf(http.StatusServiceUnavailable, "The rights cannot be checked: %v", err)
+		return grant{}, httpd.Errorf(http.StatusServiceUnavailable, "The permissions cannot be checked: %v", err)
 	}
 	g.byName, g.notByName = err == nil, err
 	return g, nil
@@ -67,7 +67,7 @@ func (g grant) require(connector string) error {
 func (g grant) refusal() error {
 	err := httpd.Errorf(http.StatusForbidden, "%s needs %v on CLUSTER %s", g.who.Principal, kmsg.ACLOperation(g.operation), acl.ClusterName)
 	if g.notByName != nil {
-		err.Message += ". Rights to single connectors do not count here: " + g.notByName.Error()
+		err.Message += ". Permissions on single connectors do not count here: " + g.notByName.Error()
 	}
 	return err
 }

@@ -36,7 +36,7 @@ func replaceExtensions(env *service.Env) error {
 				env.SettingName("rest.extension.classes"), class, env.SettingName("gregor.login"))
 		}
 		env.Settings["gregor.login"] = "required"
-		env.Log.Warn("configuration", "warning", "BasicAuthSecurityRestExtension: clients log in with users of the cluster, not those of a JAAS file")
+		env.Log.Warn("configuration", "warning", "BasicAuthSecurityRestExtension: clients authenticate with users of the cluster, not those of a JAAS file")
 	}
 	return nil
 }

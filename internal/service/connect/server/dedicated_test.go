@@ -91,7 +91,7 @@ func TestDedicatedProcessExplainsWhyItCannotStart(t *testing.T) {
 	for want, d := range map[string]server.Dedicated{
 		"a b->c: Invalid value 0 for configuration tasks.max": c.dedicated(0, &log),
 		"a b->c: cluster c: Invalid url":                      c.dedicated(1, &log, "bootstrap.servers=host"),
-		"a b->c: cluster c refuses the login": c.dedicated(1, &log, "bootstrap.servers="+secured.Addr(), "security.protocol=SASL_SSL",
+		"a b->c: cluster c refuses the credentials": c.dedicated(1, &log, "bootstrap.servers="+secured.Addr(), "security.protocol=SASL_SSL",
 			"ssl.truststore.type=PEM", "ssl.truststore.certificates="+trust, "sasl.mechanism=SCRAM-SHA-512",
 			`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password="wrong";`),
 	} {

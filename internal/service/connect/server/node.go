@@ -69,7 +69,7 @@ func actAs(env *service.Env, o owner.Owner, connector string) task.Delegate {
 
 func checkRight(rights *acl.Rights, o owner.Owner, connector string) error {
 	if !rights.May(acl.User, acl.Alter, acl.ConnectorPrefix+connector) && !rights.May(acl.Cluster, acl.Alter, acl.ClusterName) {
-		return fmt.Errorf("the connector's owner %s has lost the right to it; another user must save it", o.Principal)
+		return fmt.Errorf("the connector's owner %s has lost the permission for it; another user must save it", o.Principal)
 	}
 	return nil
 }

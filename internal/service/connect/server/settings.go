@@ -114,7 +114,7 @@ func restSettings() []connect.Setting {
 		{Name: "access.control.allow.origin", Doc: "Origins whose web pages may call the API."},
 		{Name: "access.control.allow.methods", Default: "GET,POST,HEAD", Doc: "The methods that they may use."},
 		{Name: "gregor.hosts", Type: connect.SettingList, Doc: "Further names under which clients reach the worker over HTTP, such as a load balancer's."},
-		{Name: "gregor.login", Default: "auto", OneOf: []string{"auto", "required", "none"}, Doc: "With `auto`, clients log in if those of the brokers do."},
+		{Name: "gregor.login", Default: "auto", OneOf: []string{"auto", "required", "none"}, Doc: "With `auto`, clients authenticate if those of the brokers do."},
 		{Name: "rest.extension.classes", Type: connect.SettingList, Doc: "Java classes cannot be loaded. Kafka's `BasicAuthSecurityRestExtension` sets `gregor.login=required`."},
 	}
 }

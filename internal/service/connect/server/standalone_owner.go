@@ -25,7 +25,7 @@ func logInAs(env *service.Env, o owner.Owner, connector string) task.Delegate {
 		}
 		rights, err := env.Rights(ctx, service.Identity{Principal: o.Principal, Host: o.Host, Groups: o.Groups})
 		if errors.Is(err, service.ErrNoRights) {
-			return fmt.Errorf("the right of the connector's owner %s cannot be checked: %w", o.Principal, err)
+			return fmt.Errorf("the permission of the connector's owner %s cannot be checked: %w", o.Principal, err)
 		}
 		if err == nil {
 			return checkRight(rights, o, connector)

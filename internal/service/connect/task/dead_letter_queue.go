@@ -34,7 +34,7 @@ func (a *attempt) openDeadLetters() error {
 	if !a.config.Has(deadLetterTopic) || !a.tolerant() {
 		return nil
 	}
-	defer a.waits.begin(waitKafka, "Kafka to describe the dead letter queue")()
+	defer a.waits.begin(waitKafka, "Kafka to describe the dead-letter topic")()
 	cc := a.clientConfig(roleProducer, "connector-dlq-producer-"+a.ID())
 	cc.properties.Merge(map[string]string{"acks": "all", "max.request.size": maxDeadLetterBytes, "compression.type": "none"})
 	p, err := a.newProducer(cc)
@@ -49,7 +49,7 @@ func (a *attempt) openDeadLetters() error {
 	}
 	t, err := p.target(a.stopping, &kgo.Record{Topic: a.config.String(deadLetterTopic)})
 	if err != nil {
-		return fmt.Errorf("dead letter queue: %w", err)
+		return fmt.Errorf("dead-letter topic: %w", err)
 	}
 	a.deadLetters = &deadLetters{attempt: a, producer: p, maxBytes: t.maxBytes}
 	return nil
@@ -58,7 +58,7 @@ func (a *attempt) openDeadLetters() error {
 // send calls written when Kafka has the dead letter.
 func (d *deadLetters) send(r *kgo.Record, written func()) error {
 	if size := client.BatchSize(r); size > d.maxBytes {
-		d.attempt.log.Warn("a dead letter exceeds its topic's max.message.bytes; only its error is kept", "bytes", size, "limit", d.maxBytes)
+		d.attempt.log.Warn("a dead-letter record exceeds its topic's max.message.bytes; only its error is kept", "bytes", size, "limit", d.maxBytes)
 		r.Key, r.Value = nil, nil
 		r.Headers = slices.DeleteFunc(r.Headers, func(h kgo.RecordHeader) bool { return !isContextHeader(h) })
 		addHeader(r, headerOmitted, size)
@@ -93,7 +93,7 @@ func (d *deadLetters) flush() error {
 	defer d.mu.Unlock()
 	d.pending.Wait()
 	if err := d.failure.Load(); err != nil {
-		return fmt.Errorf("dead letter queue: %w", *err)
+		return fmt.Errorf("dead-letter topic: %w", *err)
 	}
 	return nil
 }

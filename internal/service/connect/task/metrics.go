@@ -82,8 +82,8 @@ func (m taskMetrics) errorHandling() {
 	m.emit(prefix+"total_records_skipped", "Bad records that were skipped.", m.of(recordsSkipped))
 	m.emit(prefix+"total_retries", "Retried operations.", m.of(retries))
 	m.emit(prefix+"total_errors_logged", "Bad records that were logged.", m.of(errorsLogged))
-	m.emit(prefix+"deadletterqueue_produce_requests", "Dead letters sent.", m.of(deadLetterRequests))
-	m.emit(prefix+"deadletterqueue_produce_failures", "Dead letters that Kafka refused.", m.of(deadLetterFailures))
+	m.emit(prefix+"deadletterqueue_produce_requests", "Dead-letter records sent.", m.of(deadLetterRequests))
+	m.emit(prefix+"deadletterqueue_produce_failures", "Dead-letter records that Kafka refused.", m.of(deadLetterFailures))
 	m.emit(prefix+"last_error_timestamp", "Time of the last bad record, in milliseconds.", m.of(lastErrorMillis))
 }
 

@@ -26,7 +26,7 @@ func (c *configured) checkOwnerPassword() error {
 	user, password := c.rt.options.OwnerUser, c.raw[owner.PasswordProperty]
 	switch {
 	case password != "" && !owner.Has(c.raw):
-		return connect.InvalidSetting(owner.PasswordProperty, "an administrator's connector has no owner; it can log in by sasl.jaas.config "+
+		return connect.InvalidSetting(owner.PasswordProperty, "an administrator's connector has no owner; it can authenticate by sasl.jaas.config "+
 			"after consumer.override., producer.override. and admin.override.")
 	case password == owner.HiddenPassword:
 		return connect.InvalidSetting(owner.PasswordProperty, "it is never shown; give it again, or change other properties with PATCH")

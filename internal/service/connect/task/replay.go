@@ -42,7 +42,7 @@ func (rt *Runtime) Replay(ctx context.Context, properties map[string]string, o R
 		return ReplayResult{}, err
 	}
 	if !c.config.Has(deadLetterTopic) {
-		return ReplayResult{}, fmt.Errorf("connector %s has no dead letter queue (%s)", c.name(), deadLetterTopic)
+		return ReplayResult{}, fmt.Errorf("connector %s has no dead-letter topic (%s)", c.name(), deadLetterTopic)
 	}
 	r := &replay{configured: c, ReplayOptions: o, queue: c.config.String(deadLetterTopic), subscribed: c.subscription(),
 		limits: map[string]int{}, batches: make(chan []connect.Record), result: ReplayResult{Sent: map[string]int{}}}

@@ -24,7 +24,7 @@ func (r *replay) route(ctx context.Context, l *kgo.Record) (*kgo.Record, error) 
 	}
 	log := r.secrets.Logger(r.rt.options.Log).With("partition", l.Partition, "offset", l.Offset)
 	if reason := r.obstacle(ctx, l); reason != "" {
-		log.Warn("skipping a dead letter", "reason", reason)
+		log.Warn("skipping a dead-letter record", "reason", reason)
 		r.result.Skipped++
 		return nil, nil
 	}
@@ -41,7 +41,7 @@ func (r *replay) route(ctx context.Context, l *kgo.Record) (*kgo.Record, error) 
 	}
 	switch {
 	case problem != nil:
-		log.Warn("a dead letter is still bad", "error", problem)
+		log.Warn("a dead-letter record is still bad", "error", problem)
 		r.result.Requeued++
 		out = l
 	case out == nil:

@@ -38,7 +38,7 @@ func TestOldRecordBecomesADeadLetterAndIsReplayed(t *testing.T) {
 	old := time.Now().Add(-time.Hour).Truncate(time.Second)
 	f.check(producer.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte("x"), Timestamp: old}).FirstErr())
 	h := f.start(sink, numeric, tolerant)
-	f.Await("the dead letter", func() bool { return len(f.Records("dead")) == 1 })
+	f.Await("the dead-letter record", func() bool { return len(f.Records("dead")) == 1 })
 	h.Stop()
 	f.equal(f.replay(task.ReplayOptions{Execute: true}, sink, tolerant), "{map[t:1] 0 0}")
 	f.Await("the replayed record", func() bool { return len(f.Records("t")) == 2 })

@@ -143,7 +143,7 @@ func TestOnlyTheRecordsOwnErrorSkipsIt(t *testing.T) {
 		h := f.start(sink, tolerant, "name="+name, "errors.retry.timeout=0 gregor.restart=never",
 			"value.converter=AvroConverter value.converter.schema.registry.url="+url)
 		skipped := func() bool { return slices.Contains(f.deadLetterHeaders("connector.name"), name) }
-		f.Await("a failure or a dead letter", func() bool { return h.Status().State == task.Failed || skipped() })
+		f.Await("a failure or a dead-letter record", func() bool { return h.Status().State == task.Failed || skipped() })
 		if got := skipped(); got != c.skipped {
 			t.Errorf("after error %d the record is skipped: %t, want %t", c.code, got, c.skipped)
 		}

@@ -150,7 +150,7 @@ func (rt *Runtime) confine(connector string, d Delegate) {
 func (rt *Runtime) delegate(raw connect.Config) Delegate {
 	o, err := owner.Of(raw)
 	if err == nil && rt.options.ActAs == nil {
-		err = fmt.Errorf("the connector acts as %s, which only a worker inside gregor server can do, or one that logs in with SASL", o.Principal)
+		err = fmt.Errorf("the connector acts as %s, which only a worker inside gregor server can do, or one that authenticates with SASL", o.Principal)
 	}
 	if err == nil {
 		return rt.options.ActAs(o, raw["name"])
@@ -202,7 +202,7 @@ func decidesIdentity(name string) bool {
 	return isSecurityProperty(name) || name == "bootstrap.servers"
 }
 
-var errOwnedLogin = errors.New("a connector with an owner uses its own cluster as that user; only an administrator's may name brokers or a login")
+var errOwnedLogin = errors.New("a connector with an owner uses its own cluster as that user; only an administrator's may name brokers or credentials")
 
 // ownerCheckInterval is how long a connector may run after its owner has lost the right to it.
 const ownerCheckInterval = 2 * time.Second

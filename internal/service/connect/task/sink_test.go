@@ -121,7 +121,7 @@ func TestOffsetWaitsForTheDeadLetter(t *testing.T) {
 	f.broker.Topic("dead", 1, "cleanup.policy=compact") // refuses records without a key
 	f.Produce("t", "x", "1")
 	f.start(sink, tolerant, numeric, "gregor.restart=never")
-	f.awaitText(&f.traces, "FAILED dead letter queue")
+	f.awaitText(&f.traces, "FAILED dead-letter topic")
 	f.equal(f.offsets(sink), "[]")
 }
 

@@ -111,7 +111,7 @@ func (a *attempt) warnAboutSettings() {
 		a.log.Warn("unknown property of the worker", "property", name)
 	}
 	if a.config.Has(deadLetterTopic) && !a.tolerant() {
-		a.log.Warn("the dead letter queue is used only with errors.tolerance=all")
+		a.log.Warn("the dead-letter topic is used only with errors.tolerance=all")
 	}
 	if a.rt.options.legacy {
 		a.log.Warn("the connector may read the server's secrets, because " + legacyConnectors + " lists it")

@@ -72,7 +72,7 @@ func (c *configured) checkTopics() error {
 	case listed && c.config.Has("topics.regex"):
 		message = "topics and topics.regex are mutually exclusive options, but both are set."
 	case c.config.Has(deadLetterTopic) && c.subscription()(c.config.String(deadLetterTopic)):
-		return connect.InvalidSetting(deadLetterTopic, "the connector would read its own dead letters")
+		return connect.InvalidSetting(deadLetterTopic, "the connector would read its own dead-letter records")
 	case listed || c.config.Has("topics.regex"):
 		return nil
 	}

@@ -71,7 +71,7 @@ func TestOnlyARefusedApplyIsAudited(t *testing.T) {
 	b.expect(200, "login", `{"user":"ann","password":"ann"}`, "")
 	b.expect(200, "session/changes", `{"allow":true}`, "")
 	b.expect(403, "delete", `{"topic":"planned"}`, "gregor acl why ann delete --topic planned")
-	b.expect(403, "delete?apply", `{"topic":"tried"}`, "User:ann needs the right DELETE on topic tried.")
+	b.expect(403, "delete?apply", `{"topic":"tried"}`, "User:ann needs the permission DELETE on topic tried.")
 	if want := []string{"User:ann delete tried"}; !slices.Equal(node.denials, want) {
 		t.Errorf("the denials are %q, want %q", node.denials, want)
 	}

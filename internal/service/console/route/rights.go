@@ -84,7 +84,7 @@ func refusal(c *Call, r right) *Failure {
 	}
 	return &Failure{
 		Status:  http.StatusForbidden,
-		Message: fmt.Sprintf("%s needs the right %s on %s.", who, client.ACLOperationName(kmsg.ACLOperation(r.op)), what),
+		Message: fmt.Sprintf("%s needs the permission %s on %s.", who, client.ACLOperationName(kmsg.ACLOperation(r.op)), what),
 		Command: diagnose.Command("acl why {} {} --"+resource, args...),
 	}
 }

@@ -138,10 +138,10 @@ func TestExplain(t *testing.T) {
 		message string
 	}{
 		{fmt.Errorf("wrapped: %w", Invalid("Wrong.")), 400, "Wrong."},
-		{ServiceError(httpd.Errorf(401, "who?")), 502, "refuses the console's login"},
+		{ServiceError(httpd.Errorf(401, "who?")), 502, "refuses the console's credentials"},
 		{context.DeadlineExceeded, 504, "in time"},
 		{&net.OpError{Op: "dial", Err: net.ErrClosed}, 502, "The connection failed"},
-		{kerr.GroupAuthorizationFailed, 403, "The console's user needs the right READ on group g."},
+		{kerr.GroupAuthorizationFailed, 403, "The console's user needs the permission READ on group g."},
 		{kerr.TopicAuthorizationFailed, 403, "It needs some right."},
 		{kerr.GroupIDNotFound, 404, ""},
 		{WithMessage(kerr.InvalidConfig, "too long"), 400, "too long"},

@@ -19,7 +19,7 @@ const ServicePeriod = 3 * time.Second
 // ServiceError keeps a service's 401 from ending the caller's session.
 func ServiceError(err error) error {
 	if e, ok := errors.AsType[*httpd.Error](err); ok && e.Status == http.StatusUnauthorized {
-		return Fail(http.StatusBadGateway, "The service refuses the console's login. Put USER:PASSWORD@ in its URL.")
+		return Fail(http.StatusBadGateway, "The service refuses the console's credentials. Put USER:PASSWORD@ in its URL.")
 	}
 	return err
 }

@@ -26,7 +26,7 @@ const (
 func (r *rig) letters(n int) map[string]map[string]string {
 	r.Helper()
 	cl, found := r.client(kgo.ConsumeTopics(letterTopic)), map[string]map[string]string{}
-	r.until("the dead letters are there", func() bool {
+	r.until("the dead-letter records are there", func() bool {
 		for _, record := range cl.PollFetches(r.ctx).Records() {
 			l := map[string]string{"content": fmt.Sprintf("%s+%d", record.Key, len(record.Value))}
 			for _, h := range record.Headers {

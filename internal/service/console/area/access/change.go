@@ -163,7 +163,7 @@ func removeACL(c *route.Call, in struct{ Key string }) (*route.Plan, error) {
 	e := entries[i]
 	p := &route.Plan{Summary: fmt.Sprintf("Removes the entry: %s.", e), Command: removeACLCommand(e, entries), Done: "Removed the ACL."}
 	if e.Principal == c.Identity.Principal {
-		p.Warning = "This changes your own rights."
+		p.Warning = "This changes your own permissions."
 	}
 	p.Apply = func() error {
 		_, err := client.DeleteACLs(c.Ctx, c.Client(), []client.ACLFilter{{

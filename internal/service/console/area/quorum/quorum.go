@@ -75,7 +75,7 @@ func readQuorum(c *route.Call, _ route.None) (quorumPage, error) {
 	}
 	q := s.Facts.Quorum
 	if len(q.Voters) == 0 && !q.Leaderless {
-		return quorumPage{}, route.Fail(http.StatusNotImplemented, "The cluster does not describe its quorum. That needs KRaft, an active controller, and the right Describe on the cluster.")
+		return quorumPage{}, route.Fail(http.StatusNotImplemented, "The cluster does not describe its quorum. That needs KRaft, an active controller, and the permission Describe on the cluster.")
 	}
 	page := quorumPage{Leaderless: q.Leaderless, Leader: q.Leader, Epoch: q.Epoch, HighWatermark: view.Int64(q.HighWatermark)}
 	for _, r := range q.Voters {
