@@ -113,15 +113,20 @@ func (s *linkedSites) fill() {
 
 // salvage recovers the tiered topic under another name, without a point and while its first batch is damaged.
 func (s *linkedSites) salvage() {
+	awaitReleased(s.t, "the store had a catalog", func() bool {
+		catalogs := assert.Must(filepath.Glob(filepath.Join(s.root, "store", "*", "catalog", "*")))
+		return len(catalogs) > 0 && !strings.HasSuffix(catalogs[0], ".partial")
+	})
+
 	const inFirstRecord = 65
-	topics, err := kadm.NewClient(client(s.t, s.target.addr)).ListTopics(within(s.t, time.Minute), "tiered")
+	metadata, err := kadm.NewClient(client(s.t, s.target.addr)).Metadata(within(s.t, time.Minute), "tiered")
 	assert.NoError(s.t, err)
-	id := topics["tiered"].ID
+	id := metadata.Topics["tiered"].ID
 	objects := assert.Must(filepath.Glob(filepath.Join(s.root, "store", "*", base64.RawURLEncoding.EncodeToString(id[:]), "0", "d", "*")))
 	flip(s.t, objects[0], inFirstRecord, 0)
 	defer flip(s.t, objects[0], inFirstRecord, 0)
 
-	output, err := s.run(s.target, "restore --without-point --skip-damaged --yes --topic tiered --as salvaged")
+	output, err := s.run(s.target, "restore --without-point --skip-damaged --yes --topic tiered --as salvaged --cluster="+metadata.Cluster)
 	if err == nil {
 		s.t.Fatalf("the restore reports no gap:\n%s", output)
 	}
