@@ -124,6 +124,7 @@ func mirrorKeepsAnyTimestamp(t *testing.T, f *flow) {
 	want := []int64{1_700_000_000_000, 1_700_000_000_000_123, 1_700_000_000_000_123_456, math.MaxInt64, 0, -1, -5}
 	f.source.Topic("u", 1, anyFuture)
 	partition := produce.NewTarget("u", 0)
+	partition.Acknowledged = func(int64, int) {}
 	for _, millis := range want {
 		b := produce.NewBatch()
 		b.Add(millis, nil, nil, nil)
