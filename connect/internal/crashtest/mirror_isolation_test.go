@@ -141,12 +141,11 @@ func mirrorKeepsAnyTimestamp(t *testing.T, f *flow) {
 	f.awaitCount("A.u", len(want))
 
 	reader := fetch.Reader{Client: f.target.client, Topic: "A.u"}
-	resp, err := reader.Fetch(t.Context(), fetch.Request{MaxBytes: 1 << 20})
-	assert.NoError(t, err)
 	var got []int64
-	for rest := resp.RecordBatches; len(rest) > 0; {
-		var v batch.View
-		v, rest, err = batch.Next(rest)
+	for len(got) < len(want) {
+		resp, err := reader.Fetch(t.Context(), fetch.Request{Offset: int64(len(got)), MaxBytes: 1 << 20})
+		assert.NoError(t, err)
+		v, _, err := batch.Next(resp.RecordBatches)
 		assert.NoError(t, err)
 		assert.NoError(t, v.Each(nil, func(r batch.Record) error {
 			got = append(got, v.Timestamp(r))
