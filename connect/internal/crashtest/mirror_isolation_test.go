@@ -124,6 +124,7 @@ func mirrorKeepsAnyTimestamp(t *testing.T, f *flow) {
 	want := []int64{1_700_000_000_000, 1_700_000_000_000_123, 1_700_000_000_000_123_456, math.MaxInt64, 0, -1, -5}
 	f.source.Topic("u", 1, anyFuture)
 	partition := produce.NewTarget("u", 0)
+	partition.Acknowledged = func(int64, int) {}
 	for _, millis := range want {
 		b := produce.NewBatch()
 		b.Add(millis, nil, nil, nil)
@@ -140,12 +141,11 @@ func mirrorKeepsAnyTimestamp(t *testing.T, f *flow) {
 	f.awaitCount("A.u", len(want))
 
 	reader := fetch.Reader{Client: f.target.client, Topic: "A.u"}
-	resp, err := reader.Fetch(t.Context(), fetch.Request{MaxBytes: 1 << 20})
-	assert.NoError(t, err)
 	var got []int64
-	for rest := resp.RecordBatches; len(rest) > 0; {
-		var v batch.View
-		v, rest, err = batch.Next(rest)
+	for len(got) < len(want) {
+		resp, err := reader.Fetch(t.Context(), fetch.Request{Offset: int64(len(got)), MaxBytes: 1 << 20})
+		assert.NoError(t, err)
+		v, _, err := batch.Next(resp.RecordBatches)
 		assert.NoError(t, err)
 		assert.NoError(t, v.Each(nil, func(r batch.Record) error {
 			got = append(got, v.Timestamp(r))
