@@ -135,6 +135,10 @@ func TestMonitoringNamesExistingMetrics(t *testing.T) {
 			t.Errorf("%s names no metric", file)
 		}
 		for _, name := range names {
+			suffix, ofTask := strings.CutPrefix(name, "gregor_connect_task_")
+			if ofTask && strings.Contains(read(t, "docs/guide/connect/delivery.md"), "\n| `"+suffix) {
+				continue // The metrics of Connect's tasks are listed in the guide.
+			}
 			if !strings.Contains(reference, "\n| "+name+" |") {
 				t.Errorf("%s names the metric %s, which is not in the reference", file, name)
 			}

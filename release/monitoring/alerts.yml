@@ -182,3 +182,9 @@ groups:
         annotations:
           summary: "The audit log of {{ $labels.instance }} has dropped records."
           description: "The node's log says whether a destination fails."
+      - alert: GregorMirrorMakerStopped
+        expr: increase(gregor_connect_task_events_total{event="failed_partition_checks"}[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The connector {{ $labels.connector }} does not copy all of its partitions."
+          description: "gregor connect status has the reason."

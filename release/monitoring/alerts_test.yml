@@ -138,3 +138,17 @@ tests:
             exp_annotations:
               summary: a cannot report all causes or all lag, so other alerts may be missing.
               description: Run gregor doctor. If gregor_metrics_groups_left_out is above 0, raise gregor.metrics.partition.limit.
+  - name: a MirrorMaker task that runs without one of its partitions
+    interval: 1m
+    input_series:
+      - {series: 'gregor_connect_task_events_total{connector="a", event="failed_partition_checks"}', values: 0+1x10}
+      - {series: 'gregor_connect_task_events_total{connector="b", event="failed_partition_checks"}', values: 3x10}
+      - {series: 'gregor_connect_task_events_total{connector="b", event="copied_bytes"}', values: 0+1x10}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: GregorMirrorMakerStopped
+        exp_alerts:
+          - exp_labels: {connector: a, event: failed_partition_checks, severity: warning}
+            exp_annotations:
+              summary: The connector a does not copy all of its partitions.
+              description: gregor connect status has the reason.
