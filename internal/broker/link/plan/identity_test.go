@@ -30,7 +30,7 @@ func converted(codec batch.Codec, base int64, letters string) batch.View {
 
 func TestNameIDsNeverChange(t *testing.T) {
 	t.Parallel()
-	assert.Equal(t, "the id of abc", fmt.Sprintf("%x", [16]byte(NameID("abc"))), "006e616d6564ba7816bf8f01cfea4141")
+	assert.Equal(t, "the id of abc", fmt.Sprintf("%x", NameID("abc")), "006e616d6564ba7816bf8f01cfea4141")
 	recorded := (&Cluster{ID: "c", LacksIDs: true}).RecordedID()
 	if recorded == "c" || SourceID(recorded) != "c" {
 		t.Errorf("recorded as %q, want an id that only this release takes for c", recorded)
