@@ -14,6 +14,10 @@ targets: ## print the targets
 build: ## bin/gregor, a static binary
 	$(go) build -ldflags=-s -o bin/gregor ./cmd/gregor
 
+.PHONY: run
+run: build ## a broker on localhost:9092
+	bin/gregor server
+
 .PHONY: console
 console: ## internal/service/console/web/dist, the console's page; needs no Node
 	$(go) run -C internal/service/console/web/build .

@@ -7,6 +7,7 @@ package clients
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -19,8 +20,12 @@ import (
 
 const journalFolder = "gregor-journal"
 
+// withoutJournal are the releases from before format version 4.
+var withoutJournal = []string{"c48a1ad", "4b3a7a47"}
+
 // TestEarlierReleasesRefuseACrashedDirectory: segments may lack records until the journal is replayed, so a program
 // that does not know the journal must not open them. After a clean stop it serves every record.
+// Later releases replay the journal themselves.
 func TestEarlierReleasesRefuseACrashedDirectory(t *testing.T) {
 	t.Parallel()
 	commits := releases(t)
@@ -35,17 +40,20 @@ func TestEarlierReleasesRefuseACrashedDirectory(t *testing.T) {
 			s.Program = current
 			topic, records := crashWithJournal(t, s)
 
-			args := []string{"server"}
-			for _, setting := range s.Settings {
-				args = append(args, "--override", setting)
-			}
-			refusal := fixture.Tool(t, "", old, args...)
-			if refusal.Status == 0 || !strings.Contains(refusal.Errs, "meta.properties") {
-				t.Fatalf("status %d, want a refusal that names meta.properties:\n%s", refusal.Status, refusal.Errs)
+			if slices.Contains(withoutJournal, commit) {
+				args := []string{"server"}
+				for _, setting := range s.Settings {
+					args = append(args, "--override", setting)
+				}
+				refusal := fixture.Tool(t, "", old, args...)
+				if refusal.Status == 0 || !strings.Contains(refusal.Errs, "meta.properties") {
+					t.Fatalf("status %d, want a refusal that names meta.properties:\n%s", refusal.Status, refusal.Errs)
+				}
+
+				startFully(t, s)
+				s.Stop()
 			}
 
-			startFully(t, s)
-			s.Stop()
 			s.Program = old
 			startFully(t, s)
 			fixture.SetBootstrap(t, s.Addr)

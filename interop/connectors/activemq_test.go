@@ -57,7 +57,7 @@ func bridgeTestActiveMQ(b bridge) {
 		"amqp": byAMQP.test, "stomp": bySTOMP.test,
 		"artemis": bridgeJMS{"artemis", "failover:(stomp://" + openwire + ",tcp://" + artemis + ")?randomize=false", ask}.test,
 		"failures": func(b bridge) {
-			b.wantFailure(byAMQP.source(b.name).With("activemq.password", "wrong"), "login")
+			b.wantFailure(byAMQP.source(b.name).With("activemq.password", "wrong"), "authentication")
 			b.wantFailure(bySTOMP.source(b.name).With("activemq.password", "wrong"), "password")
 			b.wantFailure(byAMQP.source(b.name).With("activemq.url", "tcp://"+openwire), "OpenWire is not supported")
 		},

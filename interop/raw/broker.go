@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/testing/await"
 )
 
 // Broker is one of the two brokers, and what it has told so far.
@@ -286,4 +288,19 @@ func (b *Broker) begin() error {
 		}
 	}
 	return nil
+}
+
+// awaitCreated learns the topics of a request. Kafka's controller answers before its broker knows them.
+func (b *Broker) awaitCreated(create *kmsg.CreateTopicsRequest) error {
+	return await.Success(time.Minute, func() error {
+		if err := b.learnTopics(); err != nil {
+			return err
+		}
+		for _, t := range create.Topics {
+			if b.topicID(t.Topic) == [16]byte{} {
+				return fmt.Errorf("%s does not list the topic %s", b.Name, t.Topic)
+			}
+		}
+		return nil
+	})
 }

@@ -108,7 +108,7 @@ func (r *Run) batches() error {
 		if err := b.until(create); err != nil {
 			return err
 		}
-		if err := b.learnTopics(); err != nil {
+		if err := b.awaitCreated(create); err != nil {
 			return err
 		}
 	}
