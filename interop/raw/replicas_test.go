@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/interop/fixture"
@@ -91,8 +92,11 @@ func (c *clusters) compareWithStoppedBroker() {
 	c.compareReads(1, 2)
 	for _, topic := range replicatedTopics {
 		c.at(1, produce(topic, -1, 5000))
-		c.at(1, deleteRecords(topic, 8, 5000))
+		if topic != strict {
+			c.at(1, deleteRecords(topic, 8, 5000))
+		}
 	}
+	c.deleteWithoutElectableReplica()
 	c.at(1, produce(strict, 1, 5000))
 	c.compareReads(1, 2)
 	c.at(1, elect(preferredElection))
@@ -102,6 +106,20 @@ func (c *clusters) compareWithStoppedBroker() {
 	c.at(1, listReassignments)
 	c.at(1, reassign(pair))
 	c.at(1, listReassignments)
+}
+
+// Differs from Kafka: the stopped replica could be elected with the deleted records, so Gregor does not report success.
+func (c *clusters) deleteWithoutElectableReplica() {
+	for s, want := range map[*Server]int16{c.kafka[0]: 0, c.gregor[0]: kerr.RequestTimedOut.Code} {
+		a := s.ask(frameOf(deleteRecords(strict, 8, 5000)(s.Broker)))
+		resp, ok := a.resp.(*kmsg.DeleteRecordsResponse)
+		if !ok {
+			c.t.Fatalf("%s: DeleteRecords: %s", s.Name, a.outcome())
+		}
+		if got := resp.Topics[0].Partitions[0].ErrorCode; got != want {
+			c.t.Errorf("%s: DeleteRecords of %s has the error code %d, want %d", c.phase, s.Name, got, want)
+		}
+	}
 }
 
 func (c *clusters) compareAfterElection() {

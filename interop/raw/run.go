@@ -279,7 +279,7 @@ func (r *Run) prepare() error {
 				return err
 			}
 		}
-		if err := b.learnTopics(); err != nil {
+		if err := b.awaitCreated(create); err != nil {
 			return err
 		}
 		if err := errors.Join(b.begin(), b.startShareCoordinator()); err != nil {
