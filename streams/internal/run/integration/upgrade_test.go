@@ -87,8 +87,12 @@ func TestCopiedStateDirectoryGetsANewIdentity(t *testing.T) {
 			f.check(os.WriteFile(filepath.Join(c.Dir, "app", name), id, 0o600))
 		}
 		copied := f.countWords(c)
-		f.sendWords()
-		f.awaitLog("its state directory is a copy")
+
+		// Instances that rejoin at the same moment do not see each other, and notice only when a later write is fenced.
+		f.eventually("a new identity", func() bool {
+			f.sendWords()
+			return strings.Contains(f.log.String(), "its state directory is a copy")
+		})
 		f.awaitTasks(copied, "running", 4)
 		f.sendWords()
 		f.expectCounts(true)
