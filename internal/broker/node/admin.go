@@ -25,6 +25,7 @@ func (n *Node) startAdmin(context.Context) (err error) {
 	cfg := admin.Config{
 		Addr: h.Addr, Fallback: !h.Asked, Pprof: h.Pprof, Gatherer: n.health.gatherer(),
 		User: h.User, Password: h.Password, LoginFailed: n.metricsLoginFailed,
+		InSync: n.inSync, MayStop: n.mayStop, NodeID: n.live.Broker().NodeID,
 		Live: n.state.err, Ready: n.ready, Listen: n.listenForAdmin, Log: n.log,
 		Failed: func(err error) { n.log.Error("metrics are no longer served", "error", err) },
 	}
@@ -78,7 +79,7 @@ func (n *Node) HTTPAddr() string {
 
 var errStarting = errors.New("the node is starting or stopping")
 
-// ready returns an error while clients are not served.
+// ready returns an error while clients are not served, or while a node that is only a controller knows no leader.
 func (n *Node) ready() error {
 	if err := n.state.err(); err != nil {
 		return err
@@ -88,6 +89,12 @@ func (n *Node) ready() error {
 	}
 	if c := n.health.monitor.State().Blocked; c != nil {
 		return errors.New(c.String())
+	}
+	if !n.live.Broker().IsBroker {
+		if _, _, ok := n.quorum.leader(); !ok {
+			return errors.New("the controllers have no leader")
+		}
+		return nil
 	}
 	if b := n.health.served.Image().Broker(n.live.Broker().NodeID); b == nil || b.Fenced {
 		return errors.New("the broker is fenced")

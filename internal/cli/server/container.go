@@ -4,28 +4,22 @@ package server
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/wait"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/container"
 	"gregor/internal/cli/kafka"
-	"gregor/internal/client"
 	"gregor/internal/config"
 )
 
@@ -61,17 +55,7 @@ func Container(e *command.Env) *cobra.Command {
 	run.Flags().StringVar(&dirs.defaults, "default-configs-dir", "/etc/kafka/docker", "directory of the server.properties for a broker that nothing configures")
 	run.Flags().StringVar(&dirs.mounted, "mounted-configs-dir", "/mnt/shared/config", "directory in which the user may mount a server.properties")
 
-	var inSync bool
-	health := &cobra.Command{
-		Use: "health", Short: "end with status 1 unless the broker of this container serves clients", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			ctx, cancel := context.WithTimeout(cmd.Context(), command.RequestTimeout)
-			defer cancel()
-			return dirs.healthy(ctx, inSync)
-		},
-	}
-	health.Flags().BoolVar(&inSync, "in-sync", false, "also require that every replica of this broker is in sync")
-	c.AddCommand(run, health)
+	c.AddCommand(run, containerPod(run), containerHealth(&dirs), containerMayStop(e, &dirs), containerZone())
 	return c
 }
 
@@ -154,63 +138,4 @@ func tellRunning(ctx context.Context, e *command.Env, dirs containerDirs) {
 			return
 		}
 	}
-}
-
-// healthy asks this container's broker whether it takes part in the cluster.
-func (d containerDirs) healthy(ctx context.Context, inSync bool) error {
-	s, err := config.Load(config.Options{File: filepath.Join(d.final, propertiesFile), Environ: os.Environ()})
-	if err != nil {
-		return err
-	}
-	b := s.Broker()
-	at := slices.IndexFunc(b.Listeners, func(l config.Listener) bool { return !l.Controller && l.Protocol == "PLAINTEXT" })
-	if at < 0 { // a controller, or a broker that wants credentials
-		conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", localAddress(b.Listeners[0]))
-		if err != nil {
-			return err
-		}
-		return conn.Close()
-	}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(localAddress(b.Listeners[at])), kgo.ClientID("gregor-health"))
-	if err != nil {
-		return err
-	}
-	defer cl.Close()
-	req := kmsg.NewPtrMetadataRequest()
-	if !inSync {
-		req.Topics = []kmsg.MetadataRequestTopic{} // none; nil means all
-	}
-	resp, err := cl.SeedBrokers()[0].Request(ctx, req)
-	if err != nil {
-		return err
-	}
-	return takesPart(resp.(*kmsg.MetadataResponse), b.NodeID)
-}
-
-// localAddress is where a process on this machine reaches a listener.
-func localAddress(l config.Listener) string {
-	if ip := net.ParseIP(l.Host); l.Host == "" || ip != nil && ip.IsUnspecified() {
-		l.Host = "localhost"
-	}
-	return l.Addr()
-}
-
-// takesPart is an error unless the broker is unfenced and in sync with the
-// leaders of the partitions that the response lists.
-func takesPart(m *kmsg.MetadataResponse, id int32) error {
-	if !slices.ContainsFunc(m.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == id }) {
-		return fmt.Errorf("broker %d does not serve clients yet", id)
-	}
-	var behind []string
-	for _, t := range m.Topics {
-		for _, p := range t.Partitions {
-			if slices.Contains(p.Replicas, id) && !slices.Contains(p.ISR, id) {
-				behind = append(behind, client.TopicPartition{Topic: *cmp.Or(t.Topic, new("")), Partition: p.Partition}.String())
-			}
-		}
-	}
-	if len(behind) > 0 {
-		return fmt.Errorf("broker %d is not in sync for %d partitions, %s among them", id, len(behind), behind[0])
-	}
-	return nil
 }

@@ -32,7 +32,7 @@ type Endpoint struct {
 // inputs are what a state depends on.
 type inputs struct {
 	settings config.TLS
-	files    [2]stamp // key store, trust store
+	files    [3]stamp // one or two of the key store, then the trust store
 }
 
 // stamp tells whether a file has changed.
@@ -63,7 +63,7 @@ func New(settings config.TLS) (*Endpoint, error) {
 
 func inputsOf(settings config.TLS) inputs {
 	in := inputs{settings: settings}
-	for i, file := range []string{settings.KeyStore.File, settings.TrustStore.File} {
+	for i, file := range append(keyStoreFiles(settings.KeyStore.File), settings.TrustStore.File) {
 		if info, err := os.Stat(file); file != "" && err == nil {
 			in.files[i] = stamp{info.Size(), info.ModTime()}
 		}
@@ -79,7 +79,7 @@ func (in *inputs) equal(other *inputs) bool {
 func load(in inputs) (*state, error) {
 	s := &state{inputs: in}
 	if in.settings.KeyStore.Given() {
-		c, err := open(in.settings.KeyStore)
+		c, err := openKeyStore(in.settings.KeyStore)
 		if err == nil {
 			s.certificates, err = c.certificates()
 		}

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"gregor/internal/base/textfile"
 	"gregor/internal/config"
@@ -60,14 +61,7 @@ func open(s config.Store) (contents, error) {
 		}
 		return c, nil
 	}
-	info, err := os.Stat(s.File)
-	if err != nil {
-		return contents{}, err
-	}
-	if info.Size() > maxStoreBytes {
-		return contents{}, fmt.Errorf("%s is too large for a store", s.File)
-	}
-	b, err := os.ReadFile(s.File)
+	b, err := readStore(s.File)
 	if err != nil {
 		return contents{}, err
 	}
@@ -76,6 +70,46 @@ func open(s config.Store) (contents, error) {
 		return c, fmt.Errorf("%s: %w", s.File, err)
 	}
 	return c, nil
+}
+
+func readStore(file string) ([]byte, error) {
+	info, err := os.Stat(file)
+	if err != nil {
+		return nil, err
+	}
+	if info.Size() > maxStoreBytes {
+		return nil, fmt.Errorf("%s is too large for a store", file)
+	}
+	return os.ReadFile(file)
+}
+
+// keyStoreFiles returns the files of a key store.
+//
+// Differs from Kafka: it may be a directory with the two files of a Kubernetes Secret, so that they can be renewed.
+func keyStoreFiles(location string) []string {
+	if info, err := os.Stat(location); err == nil && info.IsDir() {
+		return []string{filepath.Join(location, "tls.key"), filepath.Join(location, "tls.crt")}
+	}
+	return []string{location}
+}
+
+// openKeyStore reads all files of a key store.
+func openKeyStore(s config.Store) (contents, error) {
+	var all contents
+	for _, file := range keyStoreFiles(s.File) {
+		s.File = file
+		c, err := open(s)
+		if err != nil {
+			return contents{}, err
+		}
+
+		all.keys = append(all.keys, c.keys...)
+		all.certs = append(all.certs, c.certs...)
+		if c.keyErr != nil {
+			all.keyErr = c.keyErr
+		}
+	}
+	return all, nil
 }
 
 // parse reads a store in any form. keyPassword is that of the private keys, "" if it is the same.

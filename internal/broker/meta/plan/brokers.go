@@ -4,6 +4,7 @@ package plan
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -385,6 +386,10 @@ func UnregisterBroker(img *meta.Image, id int32, env Env) ([]meta.Record, error)
 	}
 	s := &partitionChange{img: img, env: &env, out: map[int32]bool{id: true}}
 	records = append(records, s.decideAll([]int32{id}, func(p *meta.Partition) bool { return p.Leader == id || p.InSync(id) })...)
+	if Draining(img, id) { // A later broker with this id is a new one.
+		broker := meta.Resource{Type: meta.BrokerResource, Name: strconv.Itoa(int(id))}
+		records = append(records, meta.ConfigRecord{Resource: broker, Key: setDrain})
+	}
 	return append(records, meta.RemoveBrokerRecord{ID: id}), nil
 }
 

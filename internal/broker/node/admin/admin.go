@@ -4,11 +4,13 @@
 // checks, and Go's profiles if they are enabled. It reads the node's state through the
 // functions in its Config, and changes nothing.
 //
-//	/metrics        Prometheus text, OpenMetrics on request
-//	/health/live    200 while the process works, 503 with the reason when it does not
-//	/health/ready   200 once clients are served, 503 with the reason before
-//	/debug/pprof/   Go's profiles, only with gregor.http.pprof.enable
-//	/               what there is
+//	/metrics          Prometheus text, OpenMetrics on request
+//	/health/live      200 while the process works, 503 with the reason when it does not
+//	/health/ready     200 once clients are served, 503 with the reason before
+//	/health/in-sync   200 if the node also has all its records and metadata
+//	/health/may-stop  200 if the cluster can spare the node
+//	/debug/pprof/     Go's profiles, only with gregor.http.pprof.enable
+//	/                 what there is
 //
 // Metrics and profiles need a login if there is a password.
 //
@@ -52,6 +54,10 @@ type Config struct {
 	LoginFailed func(remote string)
 	// Live and Ready are the health checks; an error is the reason of a failure.
 	Live, Ready func() error
+	// InSync and MayStop are the health checks that ask the active controller.
+	InSync, MayStop func(context.Context) error
+	// NodeID is sent as NodeHeader.
+	NodeID int32
 	// Listen makes the listener; nil is TCP.
 	Listen func(addr string) (net.Listener, error)
 	// Failed is called if the server fails. May be nil.
@@ -163,9 +169,11 @@ func (s *Server) routes(cfg Config) *http.ServeMux {
 		Timeout:             scrapeTimeout,
 		EnableOpenMetrics:   true,
 	}).ServeHTTP)
-	mux.Handle("GET /health/live", health(cfg.Live))
-	mux.Handle("GET /health/ready", health(cfg.Ready))
-	links := "/metrics\n/health/live\n/health/ready\n"
+	mux.Handle("GET /health/live", cfg.health(local(cfg.Live)))
+	mux.Handle("GET /health/ready", cfg.health(local(cfg.Ready)))
+	mux.Handle("GET /health/in-sync", cfg.health(oneAtATime(cfg.InSync)))
+	mux.Handle("GET /health/may-stop", cfg.health(oneAtATime(cfg.MayStop)))
+	links := "/metrics\n/health/live\n/health/ready\n/health/in-sync\n/health/may-stop\n"
 	if cfg.Pprof {
 		links += "/debug/pprof/\n"
 		protect("GET /debug/pprof/", pprof.Index)
@@ -200,16 +208,6 @@ func maskedCommandLine(args []string) string {
 		previous = arg
 	}
 	return strings.Join(masked, "\x00")
-}
-
-func health(check func() error) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if err := check(); err != nil {
-			say(w, http.StatusServiceUnavailable, err.Error()+"\n")
-			return
-		}
-		say(w, http.StatusOK, "ok\n")
-	})
 }
 
 func say(w http.ResponseWriter, status int, words string) {

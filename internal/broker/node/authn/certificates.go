@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -122,12 +123,18 @@ func (c *certificates) all() map[string]*tlsEndpoint {
 	return out
 }
 
-// check refuses changed settings whose certificates could not be used.
+// check refuses changed settings whose certificates could not be used. Files that were refused do not
+// stand in the way of other settings.
 func (c *certificates) check(next *config.Broker) error {
 	endpoints := c.all()
 	for _, name := range secureListeners(next) {
+		e, ok := endpoints[name]
+		if ok && reflect.DeepEqual(next.TLS(name), c.live.Broker().TLS(name)) {
+			continue
+		}
+
 		var err error
-		if e, ok := endpoints[name]; ok {
+		if ok {
 			err = e.Check(next.TLS(name))
 		} else {
 			_, err = certs.New(next.TLS(name))
@@ -160,11 +167,14 @@ func (c *certificates) watch() {
 func (c *certificates) reload() bool {
 	b, endpoints := c.live.Broker(), c.all()
 	for name, e := range endpoints {
+		before := e.Server().Certificates
 		changed, err := e.Reload(b.TLS(name))
 		if err != nil {
 			c.log.Error("changed certificates are not used; the previous ones stay in use", "listener", name, "error", err)
 		}
-		if changed {
+		if changed && slices.EqualFunc(before, e.Server().Certificates, sameLeaf) {
+			c.log.Info("the stores were read again; the node's own certificate is unchanged", "listener", name, "expires", e.Expires())
+		} else if changed {
 			e.warned = time.Time{}
 			c.log.Info("new certificates are in use; open connections keep the old ones", "listener", name, "expires", e.Expires())
 		}
@@ -176,6 +186,8 @@ func (c *certificates) reload() bool {
 	}
 	return len(endpoints) > 0
 }
+
+func sameLeaf(a, b tls.Certificate) bool { return a.Leaf.Equal(b.Leaf) }
 
 func (c *certificates) close() {
 	c.once.Do(func() { close(c.done) })

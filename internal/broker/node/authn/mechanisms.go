@@ -143,17 +143,25 @@ func (m *mechanisms) open(ctx context.Context) error {
 
 // check refuses changed settings whose files could not be used.
 func (m *mechanisms) check(next *config.Broker) error {
-	for _, listener := range offering(next, sasl.GSSAPI) {
+	for _, listener := range m.changed(next, sasl.GSSAPI) {
 		if _, err := gssapi.NewAcceptor(next.Security.SASL[listener].Kerberos, &m.replays); err != nil {
 			return fmt.Errorf("listener %s: %w", listener, err)
 		}
 	}
-	for _, listener := range offering(next, sasl.OAuthBearer) {
+	for _, listener := range m.changed(next, sasl.OAuthBearer) {
 		if _, err := oauth.NewValidator(next.Security.SASL[listener].OAuth); err != nil {
 			return fmt.Errorf("listener %s: %w", listener, err)
 		}
 	}
 	return nil
+}
+
+// changed returns the listeners that offer a mechanism and get other settings. A file that has become unreadable
+// must not stand in the way of unrelated changes.
+func (m *mechanisms) changed(next *config.Broker, mechanism string) []string {
+	return slices.DeleteFunc(offering(next, mechanism), func(listener string) bool {
+		return reflect.DeepEqual(next.Security.SASL[listener], m.live.Broker().Security.SASL[listener])
+	})
 }
 
 func (m *mechanisms) close() {
