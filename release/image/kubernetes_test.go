@@ -6,78 +6,122 @@ package main
 
 import (
 	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
-	"regexp"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	v1 "github.com/google/go-containerregistry/pkg/v1"
+	admissionv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer/json"
 	"k8s.io/apimachinery/pkg/util/yaml"
 )
 
-// manifests are the objects of release/kubernetes.
+const (
+	helmVariable     = "CHART_HELM" // the path of helm; without it the tests of the chart are skipped
+	chartDir         = "../helm/gregor"
+	manifestFile     = "../kubernetes/gregor.yaml"
+	releasedManifest = "testdata/manifest-6f48fae2.yaml"
+)
+
+func exampleValues(name string) string { return "--values=../helm/examples/" + name + ".yaml" }
+
+// manifests are rendered objects.
 type manifests struct {
-	config   *corev1.ConfigMap
 	services map[string]*corev1.Service
-	budget   *policyv1.PodDisruptionBudget
-	set      *appsv1.StatefulSet
+	budget   *policyv1.PodDisruptionBudget // of the brokers
+	set      *appsv1.StatefulSet           // of the brokers
 }
 
 // decode refuses fields that Kubernetes does not know, as its server does.
-func decode(t *testing.T) manifests {
+func decode(t *testing.T, text string) manifests {
 	t.Helper()
 	scheme := runtime.NewScheme()
-	if err := errors.Join(corev1.AddToScheme(scheme), appsv1.AddToScheme(scheme), policyv1.AddToScheme(scheme)); err != nil {
-		t.Fatal(err)
-	}
+	groups := runtime.NewSchemeBuilder(corev1.AddToScheme, appsv1.AddToScheme, policyv1.AddToScheme, batchv1.AddToScheme,
+		networkingv1.AddToScheme, rbacv1.AddToScheme, admissionv1.AddToScheme)
+	noError(t, groups.AddToScheme(scheme))
 	strict := json.NewSerializerWithOptions(json.DefaultMetaFactory, scheme, scheme, json.SerializerOptions{Yaml: true, Strict: true})
-	file, err := os.ReadFile("../kubernetes/gregor.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+
 	m := manifests{services: map[string]*corev1.Service{}}
-	for documents := yaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(file))); ; {
+	text = text[strings.Index(text, "apiVersion:"):]
+	for documents := yaml.NewYAMLReader(bufio.NewReader(strings.NewReader(text))); ; {
 		document, err := documents.Read()
 		if errors.Is(err, io.EOF) {
 			return m
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		object, _, err := strict.Decode(document, nil, nil)
-		if err != nil {
+		noError(t, err)
+
+		object, kind, err := strict.Decode(document, nil, nil)
+		custom := runtime.IsNotRegisteredError(err) && (kind.Kind == "Certificate" || kind.Kind == "PodMonitor")
+		if err != nil && !custom {
 			t.Fatalf("%v in\n%s", err, document)
 		}
-		switch o := object.(type) {
-		case *corev1.ConfigMap:
-			m.config = o
-		case *corev1.Service:
-			m.services[o.Name] = o
-		case *policyv1.PodDisruptionBudget:
+		m.add(object)
+	}
+}
+
+func (m *manifests) add(object runtime.Object) {
+	switch o := object.(type) {
+	case *corev1.Service:
+		m.services[o.Name] = o
+	case *policyv1.PodDisruptionBudget:
+		if o.Name == "gregor" {
 			m.budget = o
-		case *appsv1.StatefulSet:
+		}
+	case *appsv1.StatefulSet:
+		if o.Name == "gregor" {
 			m.set = o
-		default:
-			t.Fatalf("the test does not know %T", o)
 		}
 	}
 }
 
+func fileText(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	noError(t, err)
+	return string(text)
+}
+
+func decodeManifest(t *testing.T, path string) manifests { return decode(t, fileText(t, path)) }
+
+func failsWith(t *testing.T, err error, want string) {
+	t.Helper()
+	if !strings.Contains(errorText(err), want) {
+		t.Errorf("got the error %v, want one with %q", err, want)
+	}
+}
+
+// offlineHelm runs a command of Helm that needs no cluster.
+func offlineHelm(t *testing.T, args ...string) (string, error) {
+	t.Helper()
+	if os.Getenv(helmVariable) == "" {
+		t.Skip(helmVariable + " is not set; .ci/suites/chart sets it")
+	}
+	return (&controlPlane{dir: t.TempDir()}).run("", "helm", args...)
+}
+
+func renderChart(t *testing.T, args ...string) string {
+	t.Helper()
+	out, err := offlineHelm(t, append([]string{"template", "gregor", chartDir}, args...)...)
+	noError(t, err)
+	return out
+}
+
 func TestManifestsFitTogether(t *testing.T) {
-	m := decode(t)
+	m := decodeManifest(t, manifestFile)
 	pods := labels.Set(m.set.Spec.Template.Labels)
 	if s, ok := m.services[m.set.Spec.ServiceName]; !ok || s.Spec.ClusterIP != corev1.ClusterIPNone || !s.Spec.PublishNotReadyAddresses {
 		t.Errorf("%s is no service that names nodes which are not ready", m.set.Spec.ServiceName)
@@ -91,162 +135,106 @@ func TestManifestsFitTogether(t *testing.T) {
 		!labels.SelectorFromSet(m.budget.Spec.Selector.MatchLabels).Matches(pods) {
 		t.Error("the stateful set or the budget selects other pods")
 	}
-	if voters := strings.Count(m.config.Data["server.properties"], "@"); voters != int(*m.set.Spec.Replicas) {
-		t.Errorf("%d voters, %d replicas", voters, *m.set.Spec.Replicas)
+}
+
+func TestManifestKeepsTheReleasedVolumes(t *testing.T) {
+	was, is := decodeManifest(t, releasedManifest).set.Spec, decodeManifest(t, manifestFile).set.Spec
+	was.Template, was.UpdateStrategy = is.Template, is.UpdateStrategy
+	if !reflect.DeepEqual(was, is) {
+		t.Errorf("the StatefulSet has changed in fields that cannot be updated:\n%v\nwant\n%v", is, was)
 	}
 }
 
-// kubernetes runs pods of the manifests as Kubernetes would.
-type kubernetes struct {
-	manifests
-	image   v1.Image
-	network *network
-	volumes string // directory of the claims and the mounted ConfigMap
-	client  *container
-	pods    []*container
+func TestRenderedManifestIsCurrent(t *testing.T) {
+	version, err := exec.Command("../version").Output()
+	noError(t, err)
+	chart, err := offlineHelm(t, "show", "chart", chartDir)
+	noError(t, err)
+	noError(t, containsAll(chart, "\nversion: "+string(version), "appVersion: "+string(version)))
+
+	t.Setenv("PATH", filepath.Dir(os.Getenv(helmVariable))+":"+os.Getenv("PATH"))
+	rendered, err := exec.Command("../helm/manifest").Output()
+	noError(t, err)
+	if string(rendered) != fileText(t, manifestFile) {
+		t.Error("the manifest is outdated: run release/helm/manifest >release/kubernetes/gregor.yaml")
+	}
 }
 
-var reference = regexp.MustCompile(`\$\(\w+\)`)
-
-// pod makes the pod with an ordinal, with a new address, and starts it.
-func (k *kubernetes) pod(t *testing.T, ordinal int) {
-	t.Helper()
-	name := fmt.Sprintf("%s-%d", k.set.Name, ordinal)
-	spec := k.set.Spec.Template.Spec
-	fields := map[string]string{
-		"metadata.name": name, "metadata.namespace": "default", "metadata.labels['apps.kubernetes.io/pod-index']": fmt.Sprint(ordinal),
+func containsAll(text string, parts ...string) error {
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			return fmt.Errorf("%q is missing in:\n%s", part, lastLines(text))
+		}
 	}
-	values := map[string]string{}
-	var environ []string
-	for _, e := range spec.Containers[0].Env {
-		value := reference.ReplaceAllStringFunc(e.Value, func(r string) string { return values[r[2:len(r)-1]] })
-		if e.ValueFrom != nil {
-			value = fields[e.ValueFrom.FieldRef.FieldPath]
-		}
-		values[e.Name] = value
-		environ = append(environ, e.Name+"="+value)
-	}
-	var mounts []mount
-	for _, v := range spec.Containers[0].VolumeMounts {
-		source := filepath.Join(k.volumes, v.Name)
-		claimed := v.Name == k.set.Spec.VolumeClaimTemplates[0].Name
-		if claimed {
-			source += "-" + name
-		}
-		if err := os.MkdirAll(source, 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := errors.Join(os.Chown(source, 0, int(*spec.SecurityContext.FSGroup)), os.Chmod(source, 0o775|os.ModeSetgid)); err != nil {
-			t.Fatal(err)
-		}
-		mounts = append(mounts, mount{Source: source, Target: v.MountPath, ReadOnly: !claimed})
-	}
-	c := create(t, k.network, k.image, name, environ, mounts...)
-	c.process.User = fmt.Sprintf("%d:%d", *spec.SecurityContext.RunAsUser, *spec.SecurityContext.RunAsGroup)
-	c.check = spec.Containers[0].StartupProbe.Exec.Command
-	domain := name + "." + k.set.Spec.ServiceName
-	c.aliases = []string{domain, domain + ".default.svc", "gregor-bootstrap"}
-	k.pods[ordinal] = c
-	introduce(t, append(k.pods, k.client)...)
-	c.start(t)
+	return nil
 }
 
-// ready waits for the startup probe, then for the readiness probe.
-func (k *kubernetes) ready(t *testing.T, c *container) {
-	t.Helper()
-	c.healthy(t)
-	spec := k.set.Spec.Template.Spec.Containers[0]
-	get := spec.ReadinessProbe.HTTPGet
-	for _, p := range spec.Ports {
-		if p.Name != get.Port.StrVal {
-			continue
-		}
-		url := fmt.Sprintf("http://%s:%d%s", c.address, p.ContainerPort, get.Path)
-		for range 100 {
-			if resp, err := http.Get(url); err == nil && errors.Join(resp.Body.Close()) == nil && resp.StatusCode == http.StatusOK {
-				return
+func TestRenderedExamples(t *testing.T) {
+	examples, err := os.ReadDir("../helm/examples")
+	noError(t, err)
+	for _, example := range examples {
+		t.Run(example.Name(), func(t *testing.T) {
+			values := exampleValues(strings.TrimSuffix(example.Name(), ".yaml"))
+			if out, err := offlineHelm(t, "lint", "--strict", chartDir, values); err != nil {
+				t.Error(err, out)
 			}
-			time.Sleep(100 * time.Millisecond)
-		}
-		t.Fatalf("%s is not ready", url)
-	}
-	t.Fatalf("no port %s for the readiness probe", get.Port.StrVal)
-}
 
-// Producers that want all replicas go on while the nodes are replaced one by one.
-func TestKubernetes(t *testing.T) {
-	image, m := load(t), decode(t)
-	k := &kubernetes{
-		manifests: m, image: image, network: newNetwork(t), volumes: t.TempDir(), pods: make([]*container, *m.set.Spec.Replicas),
-	}
-	config := filepath.Join(k.volumes, "config")
-	if err := os.Mkdir(config, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	for name, text := range m.config.Data {
-		if err := os.WriteFile(filepath.Join(config, name), []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	k.client = create(t, k.network, image, "client", []string{"KAFKA_BROKERS=gregor-bootstrap:9092"})
-	for i := range k.pods { // at first those that are not there yet have no names
-		k.pods[i] = &container{process: process{Root: t.TempDir()}}
-		if err := os.Mkdir(k.pods[i].path("etc"), 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for i := range k.pods {
-		k.pod(t, i)
-	}
-	for _, c := range k.pods {
-		k.ready(t, c)
-	}
-	k.client.must(t, "", "gregor", "topic", "create", "orders", "-p", "6")
-
-	stop, sent := make(chan struct{}), make(chan int)
-	go func() {
-		n := 0
-		for {
-			select {
-			case <-stop:
-				sent <- n
-				return
-			default:
+			text := renderChart(t, values)
+			if text != renderChart(t, values) {
+				t.Error("two renderings differ")
 			}
-			if _, err := k.client.run(fmt.Sprintln("order", n), "gregor", "produce", "orders"); err != nil {
-				t.Errorf("order %d: %v", n, err)
-			}
-			n++
-		}
-	}()
-	for i := len(k.pods) - 1; i >= 0; i-- { // the order of a rolling update
-		k.pods[i].stop(t)
-		k.pod(t, i)
-		k.ready(t, k.pods[i])
-	}
-	close(stop)
-	want := <-sent
-	t.Logf("%d records were produced meanwhile, one by one", want)
-	k.count(t, want)
 
-	for _, c := range k.pods { // all at once, as when a cluster is switched off
-		c.stop(t)
-	}
-	for i := range k.pods {
-		k.pod(t, i)
-	}
-	for _, c := range k.pods {
-		k.ready(t, c)
-	}
-	k.count(t, want)
-	for _, c := range k.pods {
-		c.stop(t)
+			scaled := renderChart(t, values, "--set=replicas=9,updates.skipCheck=true")
+			if !reflect.DeepEqual(decode(t, text).set.Spec.Template, decode(t, scaled).set.Spec.Template) {
+				t.Error("scaling would restart the pods")
+			}
+		})
 	}
 }
 
-func (k *kubernetes) count(t *testing.T, want int) {
-	t.Helper()
-	if got := strings.Count(k.client.must(t, "", "gregor", "consume", "orders"), "order "); got != want {
-		t.Errorf("%d records are there of %d", got, want)
+func TestRenderedSettingsStayText(t *testing.T) {
+	m := decode(t, renderChart(t, exampleValues("large"), `--set-json=config={"a_b-c.d": "x: \"y\"\n$(POD_NAME) \\ {{ z }}"}`))
+	for _, want := range []corev1.EnvVar{
+		{Name: "GREGOR_A__B___C_D", Value: "x: \"y\"\n$$(POD_NAME) \\ {{ z }}"},
+		{Name: "GREGOR_CONNECT_ENABLE", Value: "true"},
+	} {
+		if env := m.set.Spec.Template.Spec.Containers[0].Env; !slices.Contains(env, want) {
+			t.Errorf("%v is not in %v", want, env)
+		}
+	}
+	noError(t, containsAll(renderChart(t, exampleValues("large")), `value: "604800000"`, `hostname":"kafka-5.example.com"`))
+}
+
+func TestRenderedExtras(t *testing.T) {
+	text := renderChart(t, exampleValues("large"), "--values=testdata/chart-extras.yaml")
+	decode(t, text)
+	for _, extra := range strings.FieldsFunc(fileText(t, "testdata/chart-extras.yaml"), func(r rune) bool { return r < 'a' || r > 'z' }) {
+		if strings.HasPrefix(extra, "my") {
+			noError(t, containsAll(text, extra))
+		}
+	}
+}
+
+func TestRenderedRefusals(t *testing.T) {
+	for _, c := range []struct{ example, values, want string }{
+		{"secure", `{"replica": 5}`, "'replica' not allowed"},
+		{"secure", `{"tls": {"nodes": {"secret": "x"}}}`, "'secret' not allowed"},
+		{"secure", `{"voters": 2}`, "/voters"},
+		{"secure", `{"replicas": 2}`, "less than voters"},
+		{"large", `{"replicas": 2}`, "less than replicationFactor"},
+		{"secure", `{"clusterId": ""}`, "clusterId is required"},
+		{"secure", `{"image": {"repository": ""}}`, "image.repository is required"},
+		{"secure", `{"metrics": {"passwordSecret": ""}}`, "metrics.passwordSecret is required"},
+		{"secure", `{"plaintext": true}`, "no effect with plaintext"},
+		{"secure", `{"config": {"log.dirs": "/tmp"}}`, "config cannot have log.dirs"},
+		{"secure", `{"config": {"log.retention.ms": 9223372036854775807}}`, "maximum"},
+		{"plaintext", `{"plaintext": false}`, "needs secretName or issuerRef"},
+		{"plaintext", `{"outside": {"address": "k{id}.example.com:9094"}}`, "needs TLS and a login"},
+		{"large", `{"outside": {"address": "example.com:9094"}}`, "must differ between brokers"},
+		{"large", `{"outside": {"services": {"type": "NodePort"}}}`, "needs a port such as"},
+		{"large", `{"tls": {"nodes": {"secretName": "x"}}}`, "both secretName and issuerRef"},
+	} {
+		_, err := offlineHelm(t, "template", "gregor", chartDir, exampleValues(c.example), "--set-json="+c.values)
+		failsWith(t, err, c.want)
 	}
 }

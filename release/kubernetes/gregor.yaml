@@ -1,16 +1,34 @@
-# A cluster of three nodes, each broker and controller. Clients in the same
-# namespace connect to gregor-bootstrap:9092. Kubernetes 1.28 or later.
+# Three nodes without TLS or a login, for Kubernetes 1.28 or later. Clients connect to gregor-bootstrap:9092.
+# Set the image, the size of the disks and CLUSTER_ID, which is in two places; see docs/guide/kubernetes.md.
+# release/helm/manifest renders this file from the chart.
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: gregor
+  labels: {app.kubernetes.io/name: gregor}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: gregor}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: gregor
+  labels: {app.kubernetes.io/name: gregor}
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: gregor
   labels: {app.kubernetes.io/name: gregor}
 data:
-  # The nodes' common settings; what differs is in the environment below.
-  # After a change: kubectl rollout restart statefulset/gregor
+  # The nodes' common settings. The command and the variables of the pods override them.
   server.properties: |
     process.roles=broker,controller
     controller.quorum.voters=0@gregor-0.gregor:9093,1@gregor-1.gregor:9093,2@gregor-2.gregor:9093
+    controller.quorum.auto.join.enable=true
     controller.listener.names=CONTROLLER
     log.dirs=/var/lib/kafka/data/log
     default.replication.factor=3
@@ -18,7 +36,23 @@ data:
     offsets.topic.replication.factor=3
     transaction.state.log.replication.factor=3
     transaction.state.log.min.isr=2
+    share.coordinator.state.topic.replication.factor=3
+    share.coordinator.state.topic.min.isr=2
+    gregor.balance.enable=true
     gregor.http.listener=:9644
+  # The chart's Job compares the next update with this.
+  release.json: |
+    {"replicas":3,"fixed":{"clusterId":"4L6g3nShT-eMCtK--X86sw","controllers.separate":"false","plaintext":"true","voters":"3"}}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: gregor-bootstrap
+  labels: {app.kubernetes.io/name: gregor}
+spec:
+  selector: {app.kubernetes.io/name: gregor}
+  ports:
+    - {name: kafka, port: 9092, targetPort: kafka}
 ---
 # Gives each node its name. Nodes find each other before they are ready.
 apiVersion: v1
@@ -35,48 +69,31 @@ spec:
     - {name: controller, port: 9093}
     - {name: metrics, port: 9644}
 ---
-apiVersion: v1
-kind: Service
-metadata:
-  name: gregor-bootstrap
-  labels: {app.kubernetes.io/name: gregor}
-spec:
-  selector: {app.kubernetes.io/name: gregor}
-  ports:
-    - {name: kafka, port: 9092, targetPort: kafka}
----
-# Nodes are drained one at a time: two of three controllers must be up, and two
-# replicas of every partition.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: gregor
-  labels: {app.kubernetes.io/name: gregor}
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: gregor}
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: gregor
   labels: {app.kubernetes.io/name: gregor}
+  annotations: # for the chart's admission policy
+    gregor/replicas: "3"
+    gregor/skip-check: "false"
 spec:
   replicas: 3
   serviceName: gregor
-  # The first start needs all nodes at once. Updates are one by one all the same.
+  # The first start needs all voters at once. Updates are one by one all the same.
   podManagementPolicy: Parallel
-  updateStrategy: {type: RollingUpdate}
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
   selector:
     matchLabels: {app.kubernetes.io/name: gregor}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: gregor}
+      labels:
+        app.kubernetes.io/name: gregor
+      annotations:
+        gregor/properties: ee7ea554f821a73f
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false # its variables would be taken for settings
-      terminationGracePeriodSeconds: 120
+      enableServiceLinks: false # Their variables would be taken for settings.
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -84,6 +101,9 @@ spec:
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      serviceAccountName: gregor
+      # The delay of preStop, and two minutes for a clean stop.
+      terminationGracePeriodSeconds: 720
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -92,21 +112,32 @@ spec:
             matchLabels: {app.kubernetes.io/name: gregor}
       containers:
         - name: gregor
-          image: gregor:latest
+          image: "gregor:latest"
           imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          command:
+            - gregor
+            - container
+            - pod
+            - --id=$(POD_INDEX)
+            - --voters=3
+            - --listeners=PLAINTEXT://:9092,CONTROLLER://:9093
+            - --advertised=PLAINTEXT://$(POD_NAME).gregor.$(POD_NAMESPACE).svc:9092,CONTROLLER://$(POD_NAME).gregor.$(POD_NAMESPACE).svc:9093
           env:
-            - name: CLUSTER_ID # make your own: docker run --rm gregor gregor kafka-storage random-uuid
-              value: 4L6g3nShT-eMCtK--X86sw
+            - name: CLUSTER_ID
+              value: "4L6g3nShT-eMCtK--X86sw"
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
-            - name: KAFKA_NODE_ID
+            - name: POD_INDEX
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
-            - name: KAFKA_LISTENERS
-              value: PLAINTEXT://:9092,CONTROLLER://:9093
-            - name: KAFKA_ADVERTISED_LISTENERS
-              value: PLAINTEXT://$(POD_NAME).gregor.$(POD_NAMESPACE).svc:9092
+            - name: GREGOR_GREGOR_BALANCE_ENABLE
+              value: "false"
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: controller, containerPort: 9093}
@@ -119,26 +150,35 @@ spec:
             timeoutSeconds: 10
             failureThreshold: 17280
           readinessProbe:
-            httpGet: {path: /health/ready, port: metrics}
+            httpGet: {path: /health/ready, port: metrics, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 5
           livenessProbe:
-            httpGet: {path: /health/live, port: metrics}
+            httpGet: {path: /health/live, port: metrics, scheme: HTTP}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30
+          # Kubernetes replaces a pod even while another is down. This can only delay that.
+          lifecycle:
+            preStop:
+              exec: {command: [gregor, container, may-stop, --wait=600s]}
           resources:
-            requests: {cpu: 500m, memory: 512Mi}
-            limits: {memory: 2Gi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            capabilities: {drop: [ALL]}
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 500m
+              memory: 512Mi
           volumeMounts:
             - {name: data, mountPath: /var/lib/kafka/data}
             - {name: config, mountPath: /mnt/shared/config}
+            - {name: final-config, mountPath: /opt/kafka/config}
+            - {name: tmp, mountPath: /tmp}
       volumes:
         - name: config
           configMap: {name: gregor}
+        - {name: final-config, emptyDir: {}}
+        - {name: tmp, emptyDir: {}}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

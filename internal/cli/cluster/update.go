@@ -3,9 +3,11 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -32,6 +34,7 @@ type update struct {
 	installed string
 	skipCheck bool
 	rate      int64
+	adopted   bool // Moves that were under way have got this run's rate.
 }
 
 func newPrepareUpdate(c *command.Connection) *cobra.Command {
@@ -174,6 +177,8 @@ func (u *update) take(ctx context.Context, cl *kgo.Client, v *clusterView, step 
 		return u.markDrained(ctx, kadm.NewClient(cl), step.mark)
 	case len(step.moves) > 0:
 		return u.move(ctx, cl, step.moves)
+	case step.wait && !u.adopted:
+		return u.adoptMoves(ctx, cl, v)
 	case step.done && len(surplus) > 0:
 		fmt.Fprintf(u.c.Env.Out, "brokers %s are empty\n", command.JoinIDs(surplus))
 		return removeThrottles(ctx, cl, v)
@@ -201,6 +206,14 @@ func (u *update) move(ctx context.Context, cl *kgo.Client, moves []balance.Move)
 	return reassign.Execute(ctx, cl, moves, batch, u.rate, func(done int) {
 		fmt.Fprintf(u.c.Env.Out, "%d of %d partitions moved\n", done, len(moves))
 	})
+}
+
+// adoptMoves replaces the throttle of an earlier run, which may be why that has timed out.
+func (u *update) adoptMoves(ctx context.Context, cl *kgo.Client, v *clusterView) error {
+	fmt.Fprintf(u.c.Env.Out, "waiting for %d partitions that are being moved\n", len(v.Moving))
+	err := reassign.SetThrottle(ctx, cl.Request, reassign.ProposedMoves(v.Moving, nil, nil), cmp.Or(u.rate, math.MaxInt64))
+	u.adopted = err == nil
+	return err
 }
 
 // removeThrottles removes what an interrupted run has left, unless other moves need it.

@@ -10,11 +10,12 @@ import (
 	"gregor/internal/balance"
 )
 
-// drainStep is what to do next to empty the surplus brokers. At most one field is set; none means to wait for moves.
+// drainStep is what to do next to empty the surplus brokers. One field is set.
 type drainStep struct {
 	refusal error
 	mark    []int32 // brokers that could still get new replicas
 	moves   []balance.Move
+	wait    bool // for moves that are under way
 	done    bool
 }
 
@@ -30,7 +31,7 @@ func (v *clusterView) nextDrainStep(size int32) drainStep {
 	var moves []balance.Move
 	occupied := slices.ContainsFunc(surplus, v.hasReplicas)
 	if occupied && len(v.Moving) > 0 {
-		return drainStep{}
+		return drainStep{wait: true}
 	}
 	if occupied {
 		plan := balance.Compute(v.balanceInput(surplus, nil), balance.Options{RepairOnly: true})

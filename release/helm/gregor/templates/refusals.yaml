@@ -1,0 +1,59 @@
+{{- /* What the schema cannot check, or could not explain. This file renders nothing. */}}
+{{- $v := .Values }}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" .Release.Name) }}
+  {{- fail "the release's name must begin with a letter and have at most 40 letters, digits and dashes" }}
+{{- end }}
+{{- if not $v.image.repository }}
+  {{- fail "image.repository is required: push the image to a registry that the cluster reads" }}
+{{- end }}
+{{- if not $v.clusterId }}
+  {{- fail "clusterId is required: gregor kafka-storage random-uuid makes one" }}
+{{- end }}
+{{- if and (not $v.controllers.separate) (lt (int $v.replicas) (int $v.voters)) }}
+  {{- fail "replicas cannot be less than voters" }}
+{{- end }}
+{{- if lt (int $v.replicas) (int $v.replicationFactor) }}
+  {{- fail "replicas cannot be less than replicationFactor" }}
+{{- end }}
+
+{{- range $name, $tls := $v.tls }}
+  {{- $given := or $tls.secretName $tls.issuerRef }}
+  {{- if and $tls.secretName $tls.issuerRef }}
+    {{- fail (printf "tls.%s has both secretName and issuerRef" $name) }}
+  {{- else if and $v.plaintext $given }}
+    {{- fail (printf "tls.%s has no effect with plaintext" $name) }}
+  {{- else if not (or $v.plaintext $given (eq $name "outside")) }}
+    {{- fail (printf "tls.%s needs secretName or issuerRef; plaintext=true installs a cluster that is open to all" $name) }}
+  {{- end }}
+{{- end }}
+{{- if and $v.tls.nodes.issuerRef (not (regexMatch "^CN=[^,]+$" $v.tls.nodes.subject)) }}
+  {{- fail "with an issuer, tls.nodes.subject must be only a common name" }}
+{{- end }}
+{{- if not (or $v.plaintext $v.metrics.passwordSecret) }}
+  {{- fail "metrics.passwordSecret is required, because metrics name all topics and groups" }}
+{{- end }}
+
+{{- with $v.outside.address }}
+  {{- if $v.plaintext }}
+    {{- fail "outside.address needs TLS and a login, so it cannot be used with plaintext" }}
+  {{- else if not (contains "id}" .) }}
+    {{- fail "outside.address must differ between brokers, by {id} or a port such as {30000+id}" }}
+  {{- else if and $v.outside.services.enabled (not $v.outside.bootstrapAddress) }}
+    {{- fail "outside.bootstrapAddress is required for the Services" }}
+  {{- else if and $v.outside.services.enabled (eq $v.outside.services.type "NodePort") (not (contains "+id}" .)) }}
+    {{- fail "with NodePort, outside.address needs a port such as {30000+id}" }}
+  {{- end }}
+{{- end }}
+
+{{- $owned := list "node.id" "broker.id" "broker.rack" "process.roles" "log.dir" "log.dirs" "metadata.log.dir"
+  "listeners" "advertised.listeners" "listener.security.protocol.map" "inter.broker.listener.name" "controller.listener.names"
+  "controller.quorum.voters" "controller.quorum.bootstrap.servers" "authorizer.class.name" "super.users"
+  "sasl.enabled.mechanisms" "gregor.http.listener" "gregor.http.user" "gregor.http.password" }}
+{{- range $owned }}
+  {{- if hasKey $v.config . }}
+    {{- fail (printf "config cannot have %s, which the chart sets from its other values" .) }}
+  {{- end }}
+{{- end }}
+{{- if hasKey $v.podLabels "app.kubernetes.io/name" }}
+  {{- fail "podLabels cannot have app.kubernetes.io/name, by which the chart selects its pods" }}
+{{- end }}
