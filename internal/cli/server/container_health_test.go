@@ -35,7 +35,7 @@ func TestHealthOfASecuredNode(t *testing.T) {
 		{"another node has the port", checkInSync, 2, node.Addr(), "unknown"},
 		{"no HTTP listener", checkInSync, 1, "", "unknown"},
 	} {
-		b := &config.Broker{NodeID: c.id, IsBroker: true, HTTP: config.HTTP{Addr: c.addr}, Listeners: []config.Listener{{Protocol: "SSL"}}}
+		b := &config.Broker{NodeID: c.id, IsBroker: true, HTTP: config.HTTP{Addr: c.addr}}
 		if got := fmt.Sprint(c.check(t.Context(), b)); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
 		}
