@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
+	"gregor/internal/client/bootstrap"
 	"gregor/internal/client/topics"
 	"gregor/internal/service/connect/convert"
 	"gregor/internal/service/connect/task"
@@ -41,7 +42,7 @@ type Harness struct {
 // New returns a harness for the broker at address.
 func New(t testing.TB, address string, plugins ...connect.Plugin) *Harness {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(address, ",")...), kgo.ProducerLinger(0),
+	cl, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap.Canonical(address), ",")...), kgo.ProducerLinger(0),
 		kgo.MetadataMinAge(10*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)

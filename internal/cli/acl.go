@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 )
@@ -49,36 +50,24 @@ func (r *aclResources) list() (out []client.ACLResource) {
 		names []string
 	}{{kmsg.ACLResourceTypeTopic, r.topics}, {kmsg.ACLResourceTypeGroup, r.groups}, {kmsg.ACLResourceTypeTransactionalId, r.txns}} {
 		for _, name := range kind.names {
-			x := client.ACLResource{Type: kind.t, Name: name, Pattern: kmsg.ACLResourcePatternTypeLiteral}
-			if prefix, ok := strings.CutSuffix(name, "*"); ok && prefix != "" {
-				x.Name, x.Pattern = prefix, kmsg.ACLResourcePatternTypePrefixed
-			}
-			out = append(out, x)
+			out = append(out, aclname.Resource(kind.t, name))
 		}
 	}
-	out = append(out, connectorResources(r.connectors)...)
+	for _, name := range r.connectors {
+		out = append(out, aclname.Connector(name))
+	}
 	if r.cluster {
-		out = append(out, client.ACLResource{
-			Type: kmsg.ACLResourceTypeCluster, Name: "kafka-cluster", Pattern: kmsg.ACLResourcePatternTypeLiteral,
-		})
+		out = append(out, aclname.Cluster())
 	}
 	return out
-}
-
-// principalOf turns a user's name into a principal. A principal stays as it is.
-func principalOf(name string) string {
-	if strings.Contains(name, ":") {
-		return name
-	}
-	return "User:" + name
 }
 
 // aclOperations reads operations; all: none means all of them.
 func aclOperations(words []string, all bool) (out []kmsg.ACLOperation, err error) {
 	for _, w := range words {
-		o, err := client.ParseACLOperation(strings.ReplaceAll(w, "-", "_"))
+		o, err := aclname.Operation(w)
 		if err != nil {
-			return nil, command.Usagef("%w: expected read, write, create, delete, alter, describe, describe-configs, alter-configs, cluster-action, idempotent-write, two-phase-commit or all", err)
+			return nil, command.Usage(err)
 		}
 		out = append(out, o)
 	}
@@ -142,7 +131,7 @@ func aclList(c *command.Connection) *cobra.Command {
 				var all []client.ACL
 				for _, f := range filters {
 					if len(args) > 0 {
-						f.Principal = new(principalOf(args[0]))
+						f.Principal = new(aclname.Principal(args[0]))
 					}
 					found, err := client.DescribeACLs(ctx, cl, f)
 					if err != nil {
@@ -181,12 +170,12 @@ func aclAdd(c *command.Connection) *cobra.Command {
 			var acls []client.ACL
 			for _, r := range resources.list() {
 				for _, o := range operations {
-					if err := checkACLOperation(r, o); err != nil {
+					if err := aclname.CheckOperation(r, o); err != nil {
 						return command.Usage(err)
 					}
 					for _, host := range hosts {
 						acls = append(acls, client.ACL{
-							ACLResource: r, Principal: principalOf(args[0]), Host: host, Operation: o, Permission: permission,
+							ACLResource: r, Principal: aclname.Principal(args[0]), Host: host, Operation: o, Permission: permission,
 						})
 					}
 				}
@@ -224,7 +213,7 @@ func aclRemove(c *command.Connection) *cobra.Command {
 			for _, r := range resources.list() {
 				for _, o := range operations {
 					filters = append(filters, client.ACLFilter{
-						Type: r.Type, Name: &r.Name, Pattern: r.Pattern, Principal: new(principalOf(args[0])), Operation: o,
+						Type: r.Type, Name: &r.Name, Pattern: r.Pattern, Principal: new(aclname.Principal(args[0])), Operation: o,
 					})
 				}
 			}

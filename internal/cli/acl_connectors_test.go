@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/cli/aclname"
 )
 
 func TestConnectorsAsResources(t *testing.T) {
@@ -16,7 +18,7 @@ func TestConnectorsAsResources(t *testing.T) {
 		if got := fmt.Sprint(r.Type, " ", r.Pattern, " ", r.Name); got != want {
 			t.Errorf("--connector %s is %s, want %s", flags.connectors[i], got, want)
 		}
-		if checkACLOperation(r, kmsg.ACLOperationAlter) != nil || checkACLOperation(r, kmsg.ACLOperationRead) == nil {
+		if aclname.CheckOperation(r, kmsg.ACLOperationAlter) != nil || aclname.CheckOperation(r, kmsg.ACLOperationRead) == nil {
 			t.Errorf("--connector %s: want alter to be accepted, and read to be refused", flags.connectors[i])
 		}
 	}

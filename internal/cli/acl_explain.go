@@ -15,15 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/security/acl"
 )
-
-func aclEntry(a client.ACL) acl.Entry {
-	return acl.Entry{Resource: acl.ResourceType(a.Type), Pattern: acl.PatternType(a.Pattern), Name: a.Name,
-		Principal: a.Principal, Host: a.Host, Operation: acl.Operation(a.Operation), Permission: acl.Permission(a.Permission)}
-}
 
 func operationWord(op acl.Operation) string {
 	return command.ACLWord(client.ACLOperationName(kmsg.ACLOperation(op)))
@@ -51,7 +47,7 @@ func withRules(ctx context.Context, c *command.Connection, f func(*acl.Rules, []
 		}
 		var entries []acl.Entry
 		for _, a := range all {
-			entries = append(entries, aclEntry(a))
+			entries = append(entries, aclname.Entry(a))
 		}
 		return f(acl.NewRules(slices.Values(entries), acl.Options{SuperUsers: policy.SuperUsers, AllowIfNoACL: policy.AllowIfNoACL}), all)
 	})
@@ -77,7 +73,7 @@ func (a *aclClient) withRights(ctx context.Context, c *command.Connection, user 
 		if a.host == "" && slices.ContainsFunc(all, func(e client.ACL) bool { return e.Host != "*" }) {
 			fmt.Fprintln(c.Env.Err, "note: entries for particular hosts count only with --host")
 		}
-		return f(rules.Of(principalOf(user), a.host, a.groups...), all)
+		return f(rules.Of(aclname.Principal(user), a.host, a.groups...), all)
 	})
 }
 
@@ -95,7 +91,7 @@ func (r *aclResources) question(operation string) ([]client.ACLResource, acl.Ope
 		if x.Pattern != kmsg.ACLResourcePatternTypeLiteral || x.Name == "*" || x.Name == "" {
 			return nil, 0, command.Usagef("expected the name of one %s, without *", acl.ResourceType(x.Type))
 		}
-		if err := checkACLOperation(x, ops[0]); err != nil {
+		if err := aclname.CheckOperation(x, ops[0]); err != nil {
 			return nil, 0, command.Usage(err)
 		}
 	}
@@ -140,7 +136,7 @@ func aclWhy(c *command.Connection) *cobra.Command {
 				for _, r := range list {
 					why := rights.Why(acl.ResourceType(r.Type), op, r.Name)
 					d := aclDecision{Resource: command.ACLWord(r.Type.String()), Name: r.Name, Allowed: why.Allowed, Reason: why.String()}
-					if name, ok := connectorOf(r); ok {
+					if name, ok := aclname.ConnectorOf(r); ok {
 						d.Resource, d.Name = "connector", name
 					}
 					lines = append(lines, fmt.Sprintf("%s %s: %s", d.Resource, d.Name, d.Reason))
@@ -240,7 +236,7 @@ func aclRights(c *command.Connection) *cobra.Command {
 				for _, e := range rights.Entries() {
 					applies[e] = true
 				}
-				return printACLs(c, slices.DeleteFunc(all, func(a client.ACL) bool { return !applies[aclEntry(a)] }))
+				return printACLs(c, slices.DeleteFunc(all, func(a client.ACL) bool { return !applies[aclname.Entry(a)] }))
 			})
 		},
 	}

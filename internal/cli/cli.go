@@ -22,6 +22,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"gregor/internal/cli/apply"
 	"gregor/internal/cli/cluster"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/connectors"
@@ -162,7 +163,7 @@ func commandGroups(e *Env) []commandGroup {
 		{"records", "Send and read records", []*cobra.Command{newTopic(e), records.Produce(e), records.Consume(e), schemas.Command(e)}},
 		{"applications", "Look after applications", []*cobra.Command{group.Command(e), group.Streams(e), txn.Command(e), worker}},
 		{"operate", "Operate a cluster", []*cobra.Command{
-			cluster.Command(e), newConfig(e), newTier(e), newBackup(e), newRestore(e),
+			cluster.Command(e), newConfig(e), apply.Command(e), apply.Export(e), newTier(e), newBackup(e), newRestore(e),
 			link.Command(e), cluster.Doctor(e), segments.Command(e), records.Perf(e),
 		}},
 		{"secure", "Control access", []*cobra.Command{newUser(e), newACL(e), newRole(e), newQuota(e)}},

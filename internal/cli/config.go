@@ -95,14 +95,14 @@ func configSet(c *command.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "set TOPIC|group:GROUP|broker:ID|brokers NAME=VALUE...", Short: "set configurations of a topic, a group or a broker",
 		Args: cobra.MinimumNArgs(1), ValidArgsFunction: completeConfigChange(c),
-		Example: "  gregor config set orders retention.ms=86400000\n  gregor config set orders --unset retention.ms\n" +
+		Example: "  gregor config set orders retention.ms=7d retention.bytes=10GiB\n  gregor config set orders --unset retention.ms\n" +
 			"  gregor config set group:workers share.auto.offset.reset=earliest",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			target, err := parseConfigTarget(args[0])
 			if err != nil {
 				return err
 			}
-			set, err := command.ParsePairs(args[1:])
+			set, err := command.ParseSettings(target.table(), args[1:])
 			if err != nil {
 				return err
 			}

@@ -20,8 +20,8 @@ import (
 	"gregor/internal/base/textfile"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/bootstrap"
 	"gregor/internal/config"
-	"gregor/internal/config/jaas"
 )
 
 // loginCommand holds the flags of gregor login.
@@ -44,8 +44,9 @@ func newLogin(e *Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return l.run(cmd.Context(), args[0]) },
 	}
 	f := cmd.Flags()
-	f.StringVarP(&l.Brokers, "brokers", "b", "", "brokers to connect to, host:port with commas between; without it those of --client-config, or "+command.DefaultBroker)
+	f.StringVarP(&l.Brokers, "brokers", "b", "", "brokers to connect to, host or host:port with commas between; without it those of --client-config, or "+command.DefaultBroker)
 	f.StringVar(&l.File, "client-config", "", "file of Kafka client properties to copy into the profile")
+	l.AddPropertyFlag(f)
 	f.StringVarP(&l.user, "user", "u", "", "log in with this name and a password")
 	f.StringVar(&l.mechanism, "mechanism", "", "of --user: SCRAM-SHA-512 (default), SCRAM-SHA-256 or PLAIN")
 	f.StringVar(&l.authority, "ca", "", "PEM file of the authority of the brokers' certificates; without it, the system's count")
@@ -63,11 +64,11 @@ func (l *loginCommand) run(ctx context.Context, name string) error {
 	case l.mechanism != "" && l.user == "":
 		return command.Usagef("--mechanism needs --user")
 	}
-	p, err := client.Load(l.File)
+	p, err := l.Properties()
 	if err != nil {
 		return err
 	}
-	l.Brokers = cmp.Or(l.Brokers, p["bootstrap.servers"], command.DefaultBroker)
+	l.Brokers = bootstrap.Canonical(cmp.Or(l.Brokers, p["bootstrap.servers"], command.DefaultBroker))
 	p["bootstrap.servers"], p["security.protocol"] = l.Brokers, l.protocol(p["security.protocol"])
 	for _, step := range []func(client.Properties) error{absolutePaths, l.addAuthority, l.addUser} {
 		if err := step(p); err != nil {
@@ -139,10 +140,7 @@ func (l *loginCommand) addUser(p client.Properties) (err error) {
 		return nil
 	}
 	mechanism := strings.ToUpper(strings.TrimSpace(cmp.Or(l.mechanism, p["sasl.mechanism"], config.ScramSHA512)))
-	module := jaas.ScramModule
-	if mechanism == config.Plain {
-		module = jaas.PlainModule
-	} else if _, ok := client.ScramMechanism(mechanism); !ok {
+	if _, ok := client.ScramMechanism(mechanism); !ok && mechanism != config.Plain {
 		return command.Usagef("--user needs the mechanism SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN, not %s", mechanism)
 	}
 	var password string
@@ -157,9 +155,7 @@ func (l *loginCommand) addUser(p client.Properties) (err error) {
 	if !utf8.ValidString(l.user + password) {
 		return errors.New("the name and the password must be UTF-8")
 	}
-	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, "${", `$\{`).Replace
-	p["sasl.mechanism"] = mechanism
-	p["sasl.jaas.config"] = module + ` required username="` + quote(l.user) + `" password="` + quote(password) + `";`
+	command.SetLogin(p, mechanism, l.user, password)
 	return nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/cli/command"
+	"gregor/internal/cli/units"
 	"gregor/internal/client/admin"
 )
 
@@ -150,7 +151,7 @@ func quotaSet(c *command.Connection) *cobra.Command {
   controller_mutation_rate                 partitions created or deleted a second
 and IP addresses have
   connection_creation_rate                 new connections a second, on each broker`,
-		Example: "  gregor quota set --user alice producer_byte_rate=1048576\n  gregor quota set --client-defaults consumer_byte_rate=2097152",
+		Example: "  gregor quota set --user alice producer_byte_rate=1MiB\n  gregor quota set --client-defaults consumer_byte_rate=2097152",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			set, err := command.ParsePairs(args)
 			if err != nil {
@@ -158,9 +159,9 @@ and IP addresses have
 			}
 			var values []admin.QuotaValue
 			for _, key := range slices.Sorted(maps.Keys(set)) {
-				value, err := strconv.ParseFloat(*set[key], 64)
+				value, err := units.Quota(key, *set[key])
 				if err != nil {
-					return command.Usagef("%s=%s: expected a number", key, *set[key])
+					return command.Usage(err)
 				}
 				values = append(values, admin.QuotaValue{Key: key, Value: value})
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/security/acl"
@@ -44,13 +45,6 @@ func onRole(cmd *cobra.Command, use, short, example string) *cobra.Command {
 		return run(cmd, append([]string{acl.RolePrefix + name}, args[1:]...))
 	}
 	return cmd
-}
-
-// roleBinding is the entry that gives a role, as Role:name, to a principal.
-func roleBinding(role, principal string) client.ACL {
-	return client.ACL{
-		ACLResource: client.ACLResource{Type: kmsg.ACLResourceTypeUser, Name: role, Pattern: kmsg.ACLResourcePatternTypeLiteral},
-		Principal:   principal, Host: "*", Operation: kmsg.ACLOperationAll, Permission: kmsg.ACLPermissionTypeAllow}
 }
 
 // roleFilters select the grants and the bindings of a role.
@@ -103,7 +97,7 @@ func roleList(c *command.Connection) *cobra.Command {
 				for _, a := range all {
 					if strings.HasPrefix(a.Principal, acl.RolePrefix) {
 						row(a.Principal).Grants++
-					} else if e := aclEntry(a); e.IsBinding() && e.Permission == acl.Allow {
+					} else if e := aclname.Entry(a); e.IsBinding() && e.Permission == acl.Allow {
 						row(a.Name).AssignedTo = append(row(a.Name).AssignedTo, a.Principal)
 					}
 				}
@@ -141,7 +135,7 @@ func roleAssign(c *command.Connection) *cobra.Command {
 			if user == "" || strings.HasPrefix(user, acl.RolePrefix) {
 				return command.Usagef("%q: expected a user or Group:NAME", user)
 			}
-			bindings = append(bindings, roleBinding(args[0], principalOf(user)))
+			bindings = append(bindings, aclname.Binding(args[0], aclname.Principal(user)))
 		}
 		return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 			if _, err := roleEntries(ctx, cl, args[0]); err != nil {
@@ -159,7 +153,7 @@ func roleUnassign(c *command.Connection) *cobra.Command {
 	return &cobra.Command{Args: cobra.MinimumNArgs(2), RunE: func(cmd *cobra.Command, args []string) error {
 		var filters []client.ACLFilter
 		for _, user := range args[1:] {
-			f := roleBinding(args[0], principalOf(user)).Filter()
+			f := aclname.Binding(args[0], aclname.Principal(user)).Filter()
 			f.Host = nil
 			filters = append(filters, f)
 		}

@@ -30,6 +30,7 @@ var flagSynonyms = map[string]map[string]string{
 	"":        {"bootstrap-server": "brokers", "bootstrap-servers": "brokers", "broker-list": "brokers", "command-config": "client-config"},
 	"consume": {"offset": "from", "to": "until", "partitions": "partition", "max-messages": "number", "num": "number", "tail": "last"},
 	"create":  {"replication-factor": "replicas"},
+	"trim":    {"offset": "before", "to": "before", "partitions": "partition"},
 	"dev":     {"data-dir": "dir"},
 	"doctor":  {"data-dir": "data"},
 }

@@ -18,8 +18,8 @@ import (
 
 func newTopic(e *Env) *cobra.Command {
 	c := &command.Connection{Env: e}
-	cmd := c.AddFlags(command.Parent("topic", "list, show, create, extend and delete topics"))
-	cmd.AddCommand(topicList(c), topicShow(c), topicCreate(c), topicGrow(c), topicDelete(c))
+	cmd := c.AddFlags(command.Parent("topic", "list, show, create, extend, trim and delete topics"))
+	cmd.AddCommand(topicList(c), topicShow(c), topicCreate(c), topicGrow(c), topicTrim(c), topicDelete(c))
 	for _, likeRpk := range []*cobra.Command{records.Produce(e), records.Consume(e)} {
 		likeRpk.Hidden = true
 		cmd.AddCommand(likeRpk)
@@ -174,11 +174,13 @@ func topicCreate(c *command.Connection) *cobra.Command {
 	var partitions int32
 	var replicas int16
 	var configs []string
+	var ifNotExists bool
 	cmd := &cobra.Command{
 		Use: "create TOPIC...", Short: "create topics", Args: cobra.MinimumNArgs(1),
-		Example: "  gregor topic create orders -p 12\n  gregor topic create users -p 3 -c cleanup.policy=compact",
+		Example: "  gregor topic create orders -p 12\n  gregor topic create users -p 3 -c cleanup.policy=compact\n" +
+			"  gregor topic create clicks --if-not-exists -c retention.ms=7d -c retention.bytes=10GiB",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			conf, err := command.ParsePairs(configs)
+			conf, err := command.ParseSettings(config.Topics, configs)
 			if err != nil {
 				return err
 			}
@@ -189,6 +191,11 @@ func topicCreate(c *command.Connection) *cobra.Command {
 				}
 				var failed []error
 				for _, r := range resps.Sorted() {
+					if ifNotExists && errors.Is(r.Err, kerr.TopicAlreadyExists) {
+						result := map[string]any{"topic": r.Topic, "existed": true}
+						failed = append(failed, c.PrintResult(result, "%s exists already, and is left as it is", r.Topic))
+						continue
+					}
 					if r.Err != nil {
 						failed = append(failed, command.TopicError(r.Topic, r.Err, r.ErrMessage))
 						continue
@@ -208,6 +215,7 @@ func topicCreate(c *command.Connection) *cobra.Command {
 	cmd.Flags().Int32VarP(&partitions, "partitions", "p", -1, "partitions of each; -1 for the broker's num.partitions")
 	cmd.Flags().Int16VarP(&replicas, "replicas", "r", -1, "replicas of each partition; -1 for the broker's default")
 	cmd.Flags().StringArrayVarP(&configs, "config", "c", nil, "name=value of the topic; may be repeated")
+	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed if a topic exists, whatever its partitions and settings are")
 	_ = cmd.RegisterFlagCompletionFunc("config", command.CompleteAssignments(config.Topics))
 	return cmd
 }

@@ -3,10 +3,11 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/client/bootstrap"
 	"gregor/internal/config"
 )
 
@@ -31,19 +33,13 @@ func (p Properties) Options(warnings io.Writer) ([]kgo.Opt, error) {
 		return nil, err
 	}
 	p.checkNames(warnings)
-	var seeds []string
-	for _, s := range strings.Split(p["bootstrap.servers"], ",") {
-		s = strings.TrimSpace(s)
-		if s != "" {
-			if _, _, err := net.SplitHostPort(s); err != nil {
-				return nil, fmt.Errorf("Invalid url in bootstrap.servers: %s", s)
-			}
-			seeds = append(seeds, s)
-		}
+
+	seeds, err := bootstrap.Seeds(p["bootstrap.servers"])
+	if err != nil {
+		return nil, err
 	}
-	if len(seeds) == 0 {
-		return nil, fmt.Errorf("No resolvable bootstrap urls given in bootstrap.servers")
-	}
+	p.CheckListenerNames(p["bootstrap.servers"], warnings)
+
 	apiTimeout, age := time.Minute, 5*time.Minute
 	if p["group.id"] != "" {
 		age = memberMetadataAge
@@ -77,6 +73,19 @@ func (p Properties) Options(warnings io.Writer) ([]kgo.Opt, error) {
 		return nil, err
 	}
 	return append(opts, security...), nil
+}
+
+// CheckListenerNames warns about an address such as SSL://host:9093 that promises more than security.protocol gives.
+func (p Properties) CheckListenerNames(brokers string, warnings io.Writer) {
+	protocol := strings.ToUpper(cmp.Or(p["security.protocol"], "PLAINTEXT"))
+	addresses, _ := bootstrap.Parse(brokers) // Options reports an invalid list.
+	for _, a := range addresses {
+		name := strings.ToUpper(a.Listener)
+		if slices.Contains([]string{"SSL", "SASL_SSL", "SASL_PLAINTEXT"}, name) && !strings.Contains(protocol, name) {
+			fmt.Fprintf(warnings, "%s:// before an address has no effect. security.protocol decides, and is %s.\n", a.Listener, protocol)
+			return
+		}
+	}
 }
 
 // Admin connects for a tool that asks and changes metadata.

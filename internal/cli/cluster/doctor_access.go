@@ -13,12 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/cli/command"
-	"gregor/internal/client"
 )
 
 // checkAccess finds a cluster that other machines reach, and that clients without a login may change.
 func checkAccess(ctx context.Context, c *command.Connection, cl *kgo.Client, addresses []string) []Finding {
-	protocol, err := client.FileProperty(c.File, "security.protocol")
+	p, err := c.Properties()
+	protocol := p["security.protocol"]
 	if err != nil || protocol != "" && protocol != "PLAINTEXT" || !slices.ContainsFunc(addresses, isRemote) {
 		return nil
 	}

@@ -4,6 +4,9 @@ package command
 
 import (
 	"strings"
+
+	"gregor/internal/cli/units"
+	"gregor/internal/config"
 )
 
 // ParsePairs parses arguments of the form name=value.
@@ -17,4 +20,20 @@ func ParsePairs(words []string) (map[string]*string, error) {
 		m[k] = &v
 	}
 	return m, nil
+}
+
+// ParseSettings is ParsePairs for the settings of a table, whose times and sizes may have units.
+func ParseSettings(table *config.Table, words []string) (map[string]*string, error) {
+	settings, err := ParsePairs(words)
+	if err != nil {
+		return nil, err
+	}
+
+	for name, value := range settings {
+		*value, err = units.Setting(table, name, *value)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return settings, nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/client"
+	"gregor/internal/client/bootstrap"
 )
 
 // Connection holds what all commands for a cluster share: the flags, how to connect, and the output
@@ -25,9 +26,18 @@ import (
 type Connection struct {
 	Env     *Env
 	Brokers string // --brokers; findBrokers sets it if the flag is missing
+	found   string // what FindBrokers last set Brokers to
 	File    string
 	JSON    bool
 	printed bool // a result was printed, so the command must not be retried
+
+	// loaded is the content of loadedFile, which is read once because it may be a pipe.
+	loaded     client.Properties
+	loadedFile string
+
+	// Overrides are the properties of -X. PassesOn is set by a command that hands all of them to a client of its own.
+	Overrides client.Properties
+	PassesOn  bool
 
 	Profile     string // --profile
 	UsedProfile string // the profile that file belongs to
@@ -45,22 +55,37 @@ const DefaultBroker = "localhost:9092"
 // AddBrokerFlags adds the flags for the brokers' addresses.
 func (c *Connection) AddBrokerFlags(cmd *cobra.Command) *cobra.Command {
 	f := cmd.PersistentFlags()
-	f.StringVarP(&c.Brokers, "brokers", "b", "", "brokers to connect to, host:port with commas between; without it bootstrap.servers of --client-config or of the profile, $KAFKA_BROKERS or "+DefaultBroker)
+	f.StringVarP(&c.Brokers, "brokers", "b", "", "brokers to connect to, host or host:port with commas between; without it bootstrap.servers of --client-config or of the profile, $KAFKA_BROKERS or "+DefaultBroker)
 	f.StringVar(&c.File, "client-config", "", "file of Kafka client properties (bootstrap.servers, security.protocol, sasl.*, ssl.*)")
 	f.StringVar(&c.Profile, "profile", "", "profile that gregor login has saved; without connection flags $KAFKA_PROFILE or the one in use")
+	c.AddPropertyFlag(f)
 	_ = cmd.RegisterFlagCompletionFunc("profile", c.CompleteProfiles) // fails only for an unknown flag
 	return cmd
 }
 
 // FindBrokers sets the brokers' addresses from the flag, else from the file, the environment or the
-// default, in this order.
+// default, in this order. Valid addresses then have the form host:port, with commas between.
 func (c *Connection) FindBrokers() error {
-	if err := c.FindProfile(); err != nil || c.Brokers != "" {
+	if c.found != "" && c.found == c.Brokers {
+		return nil
+	}
+	if err := c.FindProfile(); err != nil {
 		return err
 	}
-	named, err := client.FileProperty(c.File, "bootstrap.servers")
-	c.Brokers = cmp.Or(named, os.Getenv("KAFKA_BROKERS"), DefaultBroker)
-	return err
+
+	p, err := c.Properties()
+	if err != nil {
+		return err
+	}
+
+	given := cmp.Or(c.Brokers, p["bootstrap.servers"], os.Getenv("KAFKA_BROKERS"), DefaultBroker)
+	c.Brokers = bootstrap.Canonical(given)
+	c.found = c.Brokers
+	if !c.PassesOn {
+		p.CheckListenerNames(given, c.Env.Err)
+		c.reportUnusedProperties()
+	}
+	return nil
 }
 
 // RequestTimeout is how long a broker may take to respond.
@@ -80,14 +105,20 @@ func (c *Connection) Options() ([]kgo.Opt, error) {
 	if err := c.FindBrokers(); err != nil {
 		return nil, err
 	}
-	return client.FileOptions(c.File, map[string]string{"client.id": "gregor-cli", "default.api.timeout.ms": "10000"},
-		map[string]string{"bootstrap.servers": c.Brokers}, c.Env.Err)
+
+	p, err := c.Properties()
+	if err != nil {
+		return nil, err
+	}
+
+	p["bootstrap.servers"] = c.Brokers
+	return client.Properties{"client.id": "gregor-cli", "default.api.timeout.ms": "10000"}.Merge(p).Options(c.Env.Err)
 }
 
-// Deadline is how long a command may take: default.api.timeout.ms of the properties file, if set.
+// Deadline is how long a command may take: default.api.timeout.ms of the client properties, if set.
 func (c *Connection) Deadline() time.Duration {
-	named, _ := client.FileProperty(c.File, "default.api.timeout.ms") // NewClient has reported the error already.
-	if ms, err := strconv.ParseInt(named, 10, 32); err == nil {
+	p, _ := c.Properties() // NewClient has reported the error already.
+	if ms, err := strconv.ParseInt(p["default.api.timeout.ms"], 10, 32); err == nil {
 		return time.Duration(ms) * time.Millisecond
 	}
 	return 3 * RequestTimeout
@@ -149,7 +180,7 @@ func (c *Connection) FindProfile() (err error) {
 		return nil
 	case name != "" && c.File != "":
 		return Usagef("--profile and --client-config cannot be used together")
-	case name == "" && c.File == "" && c.Brokers == "":
+	case name == "" && c.File == "" && c.Brokers == "" && c.Overrides["bootstrap.servers"] == "":
 		name, err = c.Env.DefaultProfile()
 	}
 	if name == "" || err != nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gregor/internal/client"
+	"gregor/internal/client/bootstrap"
 	"gregor/internal/config"
 	"gregor/internal/config/jaas"
 	"gregor/internal/security/certs"
@@ -60,7 +61,7 @@ func (c *Connection) serviceProperties(u *url.URL) (client.Properties, error) {
 	if err := c.FindProfile(); err != nil {
 		return nil, err
 	}
-	p, err := client.Load(c.File)
+	p, err := c.Properties()
 	if err != nil {
 		return nil, err
 	}
@@ -73,9 +74,9 @@ func (c *Connection) serviceProperties(u *url.URL) (client.Properties, error) {
 // IsBrokerHost reports whether u is on the host of one of the brokers, and is reached without an unencrypted network.
 func IsBrokerHost(u *url.URL, brokers string) bool {
 	local := func(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
-	return slices.ContainsFunc(config.SplitList(brokers), func(broker string) bool {
-		host, _, _ := net.SplitHostPort(broker)
-		return local(host) && local(u.Hostname()) || u.Scheme == "https" && strings.EqualFold(host, u.Hostname())
+	addresses, _ := bootstrap.Parse(brokers) // An invalid list has no hosts.
+	return slices.ContainsFunc(addresses, func(a bootstrap.Address) bool {
+		return local(a.Host) && local(u.Hostname()) || u.Scheme == "https" && strings.EqualFold(a.Host, u.Hostname())
 	})
 }
 

@@ -18,7 +18,7 @@ import (
 func Command(e *command.Env) *cobra.Command {
 	c := &command.Connection{Env: e}
 	cmd := c.AddFlags(command.Parent("group", "list groups of all types, explain their lag, set their offsets, resend dead-letter records"))
-	cmd.AddCommand(groupList(c), groupShow(c), groupSeek(c), groupRedrive(c), groupDelete(c))
+	cmd.AddCommand(groupList(c), groupShow(c), groupSeek(c), groupRedrive(c), groupDeleteOffsets(c), groupDelete(c))
 	return cmd
 }
 

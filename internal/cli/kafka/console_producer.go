@@ -15,6 +15,7 @@ import (
 
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/bootstrap"
 )
 
 const lineReaderClass = "org.apache.kafka.tools.LineMessageReader"
@@ -217,19 +218,13 @@ func sizeText(b []byte) string {
 	return strconv.Itoa(len(b)) + " bytes"
 }
 
-// checkServers wants host:port words with commas between.
+// checkServers refuses invalid addresses in the words of Kafka's tool.
 func checkServers(s string) error {
 	if strings.TrimSpace(s) == "" {
 		return errors.New("Error while validating the bootstrap address\n")
 	}
-	for _, w := range strings.Split(s, ",") {
-		i := strings.LastIndex(w, ":")
-		if i < 0 {
-			return errors.New("Please provide valid host:port like host1:9091,host2:9092\n")
-		}
-		if n, err := strconv.ParseUint(w[i+1:], 10, 16); err != nil || n == 0 {
-			return errors.New("Please provide valid host:port like host1:9091,host2:9092\n")
-		}
+	if _, err := bootstrap.Parse(s); err != nil {
+		return errors.New("Please provide valid host:port like host1:9091,host2:9092\n")
 	}
 	return nil
 }

@@ -40,6 +40,10 @@ func Consume(e *command.Env) *cobra.Command {
 			"  gregor consume orders --committed --jsonl | gregor produce orders-copy --jsonl\n" +
 			"  gregor consume jobs --share --group workers --follow",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := c.takeProperties(cmd); err != nil {
+				return err
+			}
+
 			c.names = args
 			flags.decode = flags.decode || c.URL != ""
 			if err := c.configure(cmd, flags, time.Now()); err != nil {
@@ -65,6 +69,17 @@ func Consume(e *command.Env) *cobra.Command {
 	command.CompleteFlag(cmd, "from", command.PositionWords...)
 	command.CompleteFlag(cmd, "until", command.PositionWords...)
 	return cmd
+}
+
+// takeProperties turns the properties of -X that decide which records are read into their flags.
+func (c *consumer) takeProperties(cmd *cobra.Command) error {
+	if err := c.PropertyAsFlag(cmd, "group.id", "group", nil); err != nil {
+		return err
+	}
+	if err := c.PropertyAsFlag(cmd, "auto.offset.reset", "from", nil); err != nil {
+		return err
+	}
+	return c.PropertyAsFlag(cmd, "isolation.level", "committed", map[string]string{"read_committed": "true", "read_uncommitted": "false"})
 }
 
 // configure checks the whole command line, before anything connects.

@@ -3,10 +3,12 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
+	"os"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -15,12 +17,14 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/cli/server"
+	"gregor/internal/cli/units"
 	"gregor/internal/client"
+	"gregor/internal/config"
 )
 
 // Perf returns commands that run Kafka's performance tools with fewer arguments.
 func Perf(e *command.Env) *cobra.Command {
-	c := &command.Connection{Env: e}
+	c := &command.Connection{Env: e, PassesOn: true}
 	cmd := c.AddBrokerFlags(command.Parent("perf", "measure producing, consuming and latency"))
 	cmd.AddCommand(perfProduce(c), perfConsume(c), perfLatency(c))
 	return cmd
@@ -37,14 +41,42 @@ func measure(ctx context.Context, c *command.Connection, tool string, args ...st
 		return err
 	}
 	args = append(args, "--bootstrap-server", c.Brokers)
-	if c.File != "" {
-		args = append(args, "--command-config", c.File)
+	file := c.File
+	if len(c.Overrides) > 0 {
+		file, err = saveProperties(c)
+		if err != nil {
+			return err
+		}
+		defer os.Remove(file)
 	}
+	if file != "" {
+		args = append(args, "--command-config", file)
+	}
+
 	t, _ := kafka.Find(tool)
 	if status := t.ExecWhole(ctx, server.ToolEnv(c.Env), args); status != 0 {
 		return command.ExitStatus(status)
 	}
 	return nil
+}
+
+// saveProperties writes the client properties to a file that only this user can read. Not all tools take them as arguments.
+func saveProperties(c *command.Connection) (path string, _ error) {
+	p, err := c.Properties()
+	if err != nil {
+		return "", err
+	}
+
+	f, err := os.CreateTemp("", "gregor-perf-*.properties")
+	if err != nil {
+		return "", err
+	}
+
+	_, err = f.Write(config.FormatProperties(p))
+	if err := cmp.Or(err, f.Close()); err != nil {
+		return "", errors.Join(err, os.Remove(f.Name()))
+	}
+	return f.Name(), nil
 }
 
 // explainSize replaces the failure of a tool if its values of size bytes are too large for the topic, because the
@@ -62,11 +94,16 @@ func explainSize(ctx context.Context, c *command.Connection, topic string, size 
 }
 
 func perfProduce(c *command.Connection) *cobra.Command {
-	var records, size, rate int64
+	var records, rate int64
+	var sizeText string
 	cmd := &cobra.Command{
 		Use: "produce TOPIC", Short: "measure the throughput of producing", Example: "  gregor perf produce bench -n 1000000 --size 1024",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteTopics,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			size, ok := units.Size(sizeText)
+			if !ok {
+				return command.Usagef("--size %s: expected %s", sizeText, units.SizeForms)
+			}
 			if records < 1 || size < 1 || rate < 1 && rate != -1 {
 				return command.Usagef("--records, --size and --rate must be 1 or more; --rate -1 is no limit")
 			}
@@ -77,7 +114,7 @@ func perfProduce(c *command.Connection) *cobra.Command {
 		},
 	}
 	cmd.Flags().Int64VarP(&records, "records", "n", 1_000_000, "how many records")
-	cmd.Flags().Int64Var(&size, "size", 1024, "bytes of each record")
+	cmd.Flags().StringVar(&sizeText, "size", "1024", "bytes of each record, such as 100 or 10KiB")
 	cmd.Flags().Int64Var(&rate, "rate", -1, "records per second; -1 for no limit")
 	return cmd
 }

@@ -79,6 +79,10 @@ func Produce(e *command.Env) *cobra.Command {
 
 // configure checks the whole command line, before anything connects.
 func (p *producer) configure(cmd *cobra.Command) error {
+	if err := p.PropertyAsFlag(cmd, "compression.type", "compression", nil); err != nil {
+		return err
+	}
+
 	err := command.CheckExclusions(cmd, [][]string{
 		{"jsonl", "whole", "key", "key-separator", "tombstone"}, {"whole", "key-separator"}, {"repartition", "partition"},
 	})

@@ -14,13 +14,12 @@ import (
 	"net/url"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/internal/cli/command"
-	"gregor/internal/client"
+	"gregor/internal/client/bootstrap"
 	"gregor/internal/config"
 	"gregor/internal/config/jaas"
 	"gregor/internal/schema/registryclient"
@@ -40,6 +39,7 @@ func (c *RegistryConnection) addRegistryFlags(cmd *cobra.Command) {
 	f.StringVarP(&c.URL, "registry", "r", "", "URLs of the registry; without it schema.registry.url of --client-config or of the profile, $SCHEMA_REGISTRY_URL or "+defaultRegistry)
 	f.StringVar(&c.File, "client-config", "", "file of client properties (schema.registry.url, basic.auth.user.info, bearer.auth.token, schema.registry.ssl.*)")
 	f.StringVar(&c.Profile, "profile", "", "profile that gregor login has saved; without --client-config $KAFKA_PROFILE or the one in use")
+	c.AddPropertyFlag(f)
 	f.BoolVar(&c.JSON, "json", false, "print JSON, for programs")
 }
 
@@ -112,13 +112,11 @@ func (c *RegistryConnection) ClusterRegistry(ctx context.Context) (*registryclie
 
 // registryBeside returns the default address of the registry of the first of some brokers.
 func registryBeside(brokers string) string {
-	first, _, _ := strings.Cut(brokers, ",")
-	first = strings.TrimSpace(first[strings.LastIndex(first, "/")+1:]) // It may begin with the name of a listener.
-	host, _, err := net.SplitHostPort(first)
-	if err != nil {
-		host = first
+	host := "localhost"
+	if addresses, err := bootstrap.Parse(brokers); err == nil {
+		host = addresses[0].Host
 	}
-	return "http://" + net.JoinHostPort(cmp.Or(host, "localhost"), "8081")
+	return "http://" + net.JoinHostPort(host, "8081")
 }
 
 func (c *RegistryConnection) CheckRegistryCluster(ctx context.Context, r *registryclient.Client, address string) error {
@@ -160,7 +158,7 @@ func (c *RegistryConnection) registryClient(fallback string) (r *registryclient.
 	if err := c.FindProfile(); err != nil {
 		return nil, false, err
 	}
-	p, err := client.Load(c.File)
+	p, err := c.Properties()
 	if err == nil {
 		err = config.ResolveProviders(p)
 	}
@@ -178,8 +176,9 @@ func (c *RegistryConnection) registryClient(fallback string) (r *registryclient.
 	})
 	if !foreign {
 		shareLoginWithRegistry(service.Settings(p))
-	} else if !named && addresses != p["schema.registry.url"] {
+	} else if !named && (addresses != p["schema.registry.url"] || c.Overrides["schema.registry.url"] != "") {
 		clear(p) // the profile in use is for another registry
+		p.Merge(c.Overrides)
 	}
 	r, err = registryclient.FromProperties(p.Merge(map[string]string{"schema.registry.url": addresses}), registryclient.Config{})
 	return r, isFallback, err

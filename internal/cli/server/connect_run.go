@@ -4,6 +4,7 @@ package server
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -58,17 +59,21 @@ func (f *taskFlags) runtimeOptions(defaults client.Properties) (task.Options, er
 		}
 		worker[strings.TrimSpace(name)] = value
 	}
+
+	f.PassesOn = true
 	if worker["bootstrap.servers"] == "" || f.Brokers+f.File+f.Profile != "" {
 		if err := f.FindBrokers(); err != nil {
 			return task.Options{}, err
 		}
-		login, err := client.Load(f.File)
-		if err != nil {
-			return task.Options{}, err
-		}
-		worker.Merge(login)
-		worker["bootstrap.servers"] = f.Brokers
 	}
+
+	login, err := f.Properties()
+	if err != nil {
+		return task.Options{}, err
+	}
+
+	worker.Merge(login)
+	worker["bootstrap.servers"] = cmp.Or(f.Brokers, worker["bootstrap.servers"])
 	worker = defaults.Merge(worker)
 	return task.Options{
 		Plugins: plugins(f.Env), Worker: worker, Standalone: true, ChildCommand: workerOptions(f.Env).ChildCommand, Version: f.Env.Version,

@@ -15,7 +15,6 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka/dump"
-	"gregor/internal/client"
 	"gregor/internal/service"
 	"gregor/internal/service/console"
 )
@@ -57,7 +56,7 @@ func Console(e *command.Env) *cobra.Command {
 // consoleClusters returns the cluster that other commands would use, and without flags those of the other
 // profiles too.
 func consoleClusters(c *command.Connection, overrides []string) ([]*service.Env, error) {
-	onlyOne := c.Brokers+c.File+c.Profile != ""
+	onlyOne := c.HasFlags()
 	first, err := consoleCluster(c, overrides)
 	clusters := []*service.Env{first}
 	if err != nil || onlyOne {
@@ -82,7 +81,7 @@ func consoleCluster(c *command.Connection, overrides []string) (*service.Env, er
 	if err := c.FindBrokers(); err != nil {
 		return nil, err
 	}
-	properties, err := client.Load(c.File)
+	properties, err := c.Properties()
 	if err != nil {
 		return nil, err
 	}

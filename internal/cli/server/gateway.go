@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/internal/cli/command"
-	"gregor/internal/client"
 	"gregor/internal/service"
 	"gregor/internal/service/gateway"
 )
@@ -50,19 +49,16 @@ func Gateway(e *command.Env) *cobra.Command {
 
 // gatewayEnv takes the clients' properties out of the settings, and lays them over those of the flags.
 func gatewayEnv(conn *command.Connection, settings service.Settings) (*service.Env, error) {
-	var seeds []string
-	for _, seed := range settings.List("bootstrap.servers") {
-		seeds = append(seeds, seed[strings.LastIndex(seed, "/")+1:]) // Confluent's samples have PLAINTEXT://
-	}
-	conn.Brokers = cmp.Or(conn.Brokers, strings.Join(seeds, ","), settings.Text("client.bootstrap.servers"))
+	conn.PassesOn = true
+	conn.Brokers = cmp.Or(conn.Brokers, conn.Overrides["bootstrap.servers"],
+		settings.Text("bootstrap.servers"), settings.Text("client.bootstrap.servers"))
 	if err := conn.FindBrokers(); err != nil {
 		return nil, err
 	}
-	properties, err := client.Load(conn.File)
+	properties, err := conn.PropertiesOver(settings.Below("client."))
 	if err != nil {
 		return nil, err
 	}
-	properties.Merge(settings.Below("client."))
 	properties["bootstrap.servers"] = conn.Brokers
 	maps.DeleteFunc(settings, func(name, _ string) bool {
 		return name == "bootstrap.servers" || strings.HasPrefix(name, "client.") || strings.HasPrefix(name, "config.providers")

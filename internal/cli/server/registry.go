@@ -9,7 +9,6 @@ import (
 
 	"gregor/broker"
 	"gregor/internal/cli/command"
-	"gregor/internal/client"
 	"gregor/internal/service"
 	"gregor/internal/service/registry"
 )
@@ -47,14 +46,15 @@ func registryEnv(c *command.Connection, file string, overrides []string) (*servi
 		return nil, err
 	}
 	own := registry.ClientProperties(settings)
-	c.Brokers = cmp.Or(c.Brokers, own["bootstrap.servers"])
+	c.PassesOn = true
+	c.Brokers = cmp.Or(c.Brokers, c.Overrides["bootstrap.servers"], own["bootstrap.servers"])
 	if err := c.FindBrokers(); err != nil {
 		return nil, err
 	}
-	properties, err := client.Load(c.File)
+	properties, err := c.PropertiesOver(own)
 	if err != nil {
 		return nil, err
 	}
-	own["bootstrap.servers"] = c.Brokers
-	return service.Standalone("registry", settings, properties.Merge(own), serviceLogger(c.Env))
+	properties["bootstrap.servers"] = c.Brokers
+	return service.Standalone("registry", settings, properties, serviceLogger(c.Env))
 }

@@ -65,7 +65,7 @@ func TestRefusedProperties(t *testing.T) {
 		open           func(client.Properties) error
 		settings, want string
 	}{
-		{producer, "bootstrap.servers=host", "Invalid url"},
+		{producer, "bootstrap.servers=host:port", "Invalid url"},
 		{producer, "acks=2", "configuration acks"},
 		{producer, "acks=1 enable.idempotence=true", "Must set acks to all"},
 		{producer, "compression.type=zip", "compression.type"},

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/client/bootstrap"
 	"gregor/internal/config"
 	"gregor/internal/service"
 	"gregor/internal/service/httpd"
@@ -93,16 +94,16 @@ func readSettings(env *service.Env) (settings, error) {
 func ClientProperties(s service.Settings) map[string]string {
 	client := s.Below(clientPrefix)
 	maps.DeleteFunc(client, func(name, _ string) bool { return !clientProperties.Has(name) })
-	servers := client.List("bootstrap.servers")
-	for i, server := range servers {
-		// Confluent's registry allows the protocol before each address.
-		if protocol, address, ok := strings.Cut(server, "://"); ok {
-			servers[i] = address
-			client["security.protocol"] = cmp.Or(client["security.protocol"], protocol)
-		}
+
+	// Confluent's registry takes the protocol from the addresses. The client reports invalid ones.
+	addresses, err := bootstrap.Parse(client["bootstrap.servers"])
+	if err == nil {
+		client["bootstrap.servers"] = bootstrap.Canonical(client["bootstrap.servers"])
 	}
-	if len(servers) > 0 {
-		client["bootstrap.servers"] = strings.Join(servers, ",")
+	for _, a := range addresses {
+		if slices.Contains([]string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}, strings.ToUpper(a.Listener)) {
+			client["security.protocol"] = cmp.Or(client["security.protocol"], a.Listener)
+		}
 	}
 	return client
 }

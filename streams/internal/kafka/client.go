@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"gregor/internal/client/bootstrap"
 	"gregor/internal/client/produce"
 )
 
@@ -50,6 +51,11 @@ type Client struct {
 func (c Cluster) Client() (*Client, error) { return c.client(nil, nil) }
 
 func (c Cluster) client(defaults, required []kgo.Opt) (*Client, error) {
+	seeds, err := bootstrap.Seeds(c.Brokers...)
+	if err != nil {
+		return nil, fmt.Errorf("invalid Config.Brokers or Config.Kafka: %w", err)
+	}
+
 	// The versions are limited to those that name topics and a single group.
 	versions := produce.LimitVersions(c.TransactionsV2)
 	versions.SetMaxKeyVersion(kmsg.OffsetCommit.Int16(), 9)
@@ -61,7 +67,7 @@ func (c Cluster) client(defaults, required []kgo.Opt) (*Client, error) {
 	defer creating.Unlock()
 	cl, err := kgo.NewClient(slices.Concat(
 		[]kgo.Opt{
-			kgo.SeedBrokers(c.Brokers...), kgo.ClientID(c.App), kgo.DisableClientMetrics(),
+			kgo.SeedBrokers(seeds...), kgo.ClientID(c.App), kgo.DisableClientMetrics(),
 			kgo.MetadataMinAge(250 * time.Millisecond), kgo.RetryBackoffFn(backoff), kgo.RetryTimeout(2 * time.Second),
 		},
 		defaults, c.Options, required, []kgo.Opt{kgo.MaxVersions(versions)})...)

@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package manifest
+
+import (
+	"errors"
+	"io"
+	"math"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"gregor/internal/cli/aclname"
+	"gregor/internal/cli/units"
+	"gregor/internal/client"
+	"gregor/internal/config"
+	"gregor/internal/security/acl"
+)
+
+// Sections are the keys at the top of a file.
+var Sections = []string{"topics", "users", "roles", "quotas"}
+
+// Read reads a file, whose documents count as one. What is wrong with its lines is an error of the type Problems.
+func Read(in io.Reader) (File, error) {
+	text, err := readText(in)
+	if err != nil {
+		return File{}, err
+	}
+
+	roots, err := parse(text)
+	if err != nil {
+		return File{}, err
+	}
+	if len(roots) == 0 {
+		return File{}, errors.New("the file is empty; expected topics, users, roles or quotas")
+	}
+
+	var file File
+	r := &reader{declared: map[string]int{}}
+	for _, root := range roots {
+		sections := r.fields(field{root.Line, "the file", resolve(root)}, Sections...)
+		file.Topics = append(file.Topics, readList(r, sections["topics"], r.topic)...)
+		file.Principals = append(file.Principals, readList(r, sections["roles"], r.role)...)
+		file.Principals = append(file.Principals, readList(r, sections["users"], r.user)...)
+		file.Quotas = append(file.Quotas, readList(r, sections["quotas"], r.quota)...)
+	}
+	return file, r.problems.Err()
+}
+
+func readList[T any](r *reader, f field, read func(field) T) (list []T) {
+	if !isNull(f.node) && f.node.Kind != yaml.SequenceNode {
+		r.problems.Addf(f.line, `%s: expected a list, whose entries begin with "- "`, f.key)
+		return nil
+	}
+
+	for _, item := range items(f) {
+		if len(r.problems) > shownProblems {
+			break
+		}
+		list = append(list, read(item))
+	}
+	return list
+}
+
+func (r *reader) declare(f field, fields map[string]field, what string) Entry {
+	if first, again := r.declared[what]; again {
+		r.problems.Addf(f.line, "%s is already declared in line %d", what, first)
+	}
+
+	r.declared[what] = f.line
+	return Entry{Line: f.line, Absent: r.flag(fields["absent"])}
+}
+
+func (r *reader) requiredName(f field, fields map[string]field) string {
+	if !fields["name"].given() {
+		r.problems.Addf(f.line, "this entry of %s has no name", f.key)
+	}
+	return r.name(fields["name"])
+}
+
+func (r *reader) topic(f field) Topic {
+	fields := r.fields(f, "name", "partitions", "replicas", "config", "absent")
+	name := r.requiredName(f, fields)
+	if name == "" {
+		return Topic{}
+	}
+	if err := client.CheckTopicName(name); err != nil {
+		r.problems.Addf(fields["name"].line, "%w", err)
+	}
+	if config.IsInternal(name) {
+		r.problems.Addf(fields["name"].line, "%s is an internal topic, which the brokers manage", name)
+	}
+
+	t := Topic{
+		Entry: r.declare(f, fields, "topic "+name), Name: name,
+		Partitions: r.count(fields["partitions"], math.MaxInt32), PartitionsLine: fields["partitions"].line,
+		Replicas: r.count(fields["replicas"], math.MaxInt16), ReplicasLine: fields["replicas"].line,
+	}
+	for _, setting := range r.pairs(fields["config"]) {
+		t.Config = append(t.Config, Setting{setting.line, setting.key, r.settingValue(setting)})
+	}
+	return t
+}
+
+func (r *reader) settingValue(f field) string {
+	parts := []field{f}
+	if f.node.Kind == yaml.SequenceNode {
+		parts = items(f)
+	}
+
+	var words []string
+	for _, part := range parts {
+		word, ok := r.text(part)
+		if !ok {
+			return ""
+		}
+		words = append(words, word)
+	}
+
+	value, err := units.Setting(config.Topics, f.key, strings.Join(words, ","))
+	if err != nil {
+		r.problems.Addf(f.line, "%w", err)
+	}
+	return Canonical(f.key, value)
+}
+
+// Canonical gives all spellings of the value of a topic's setting one form.
+func Canonical(name, value string) string {
+	if p := config.Topics.Lookup(name); p != nil {
+		return p.Canonical(value)
+	}
+	return strings.TrimSpace(value)
+}
+
+func (r *reader) role(f field) Principal {
+	fields := r.fields(f, "name", "acls", "absent")
+	name := r.requiredName(f, fields)
+	if name == "" {
+		return Principal{}
+	}
+
+	role := r.rolePrincipal(fields["name"].line, name)
+	return Principal{Entry: r.declare(f, fields, role), Name: role, ACLs: r.rules(fields["acls"], role)}
+}
+
+func (r *reader) rolePrincipal(line int, name string) string {
+	if name == acl.RolePrefix || strings.Contains(name, "*") {
+		r.problems.Addf(line, "role %q: expected a name without *", name)
+	}
+	return acl.RolePrefix + strings.TrimPrefix(name, acl.RolePrefix)
+}
+
+func (r *reader) user(f field) Principal {
+	fields := r.fields(f, "name", "passwordFile", "mechanisms", "roles", "acls", "absent")
+	name := r.requiredName(f, fields)
+	if name == "" {
+		return Principal{}
+	}
+
+	name = aclname.Principal(name)
+	user := Principal{
+		Entry: r.declare(f, fields, name), Name: name, ACLs: r.rules(fields["acls"], name),
+		PasswordFile: r.name(fields["passwordFile"]), PasswordLine: fields["passwordFile"].line,
+	}
+	canLogIn := strings.HasPrefix(name, UserPrefix) && name != UserPrefix && name != UserPrefix+"*"
+	switch {
+	case strings.HasPrefix(name, acl.RolePrefix):
+		r.problems.Addf(f.line, "%s belongs under roles", name)
+	case user.PasswordFile != "" && !canLogIn:
+		r.problems.Addf(user.PasswordLine, "%s cannot have a password, because it is not a single user", name)
+	}
+
+	for _, item := range items(fields["mechanisms"]) {
+		mechanism, ok := client.ScramMechanism(strings.ToUpper(r.name(item)))
+		if !ok {
+			r.problems.Addf(item.line, "mechanisms: expected SCRAM-SHA-256 or SCRAM-SHA-512")
+		}
+		user.Mechanisms = append(user.Mechanisms, mechanism)
+	}
+	for _, item := range items(fields["roles"]) {
+		role := r.rolePrincipal(item.line, r.name(item))
+		user.ACLs = append(user.ACLs, ACL{item.line, aclname.Binding(role, name)})
+	}
+	return user
+}
+
+func (r *reader) quota(f field) Quota {
+	fields := r.fields(f, "user", "client", "ip", "limits", "absent")
+	entity := Entity{r.name(fields["user"]), r.name(fields["client"]), r.name(fields["ip"])}
+	if (entity.IP == "") == (entity.User+entity.Client == "") {
+		r.problems.Addf(f.line, "a quota is for a user, a client, both of them, or an ip")
+		return Quota{}
+	}
+
+	names := []string{"producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate"}
+	if entity.IP != "" {
+		names = []string{"connection_creation_rate"}
+	}
+
+	q := Quota{Entry: r.declare(f, fields, "the quota of "+entity.Canonical().String()), Entity: entity, Limits: map[string]float64{}}
+	for _, limit := range r.pairs(fields["limits"]) {
+		if !slices.Contains(names, limit.key) {
+			r.problems.Addf(limit.line, "there is no limit %.100q for %s; %s", limit.key, entity, suggestKey(limit.key, names))
+		}
+		q.Limits[limit.key] = r.limit(limit)
+	}
+	if len(q.Limits) == 0 && !q.Absent {
+		r.problems.Addf(f.line, "the quota of %s has no limits; absent: true removes it", entity)
+	}
+	return q
+}
+
+func (r *reader) limit(f field) float64 {
+	text, ok := r.text(f)
+	if !ok {
+		return 0
+	}
+
+	value, err := units.Quota(f.key, text)
+	if err != nil {
+		r.problems.Addf(f.line, "%w", err)
+	} else if value <= 0 {
+		r.problems.Addf(f.line, "%s must be greater than 0", f.key)
+	}
+	return value
+}
+
+// Canonical gives all spellings of an IP address one form.
+func (e Entity) Canonical() Entity {
+	if ip, err := netip.ParseAddr(e.IP); err == nil {
+		e.IP = ip.Unmap().String()
+	}
+	return e
+}

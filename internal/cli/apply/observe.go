@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package apply
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/cli/apply/manifest"
+	"gregor/internal/cli/apply/plan"
+	"gregor/internal/client"
+	"gregor/internal/client/admin"
+)
+
+// scope says what to read. What a file does not need is not read, because it takes other rights.
+type scope struct {
+	topics                         []manifest.Topic
+	allTopics, acls, users, quotas bool
+}
+
+func scopeOf(file manifest.File) scope {
+	s := scope{topics: file.Topics, acls: len(file.Principals) > 0, quotas: len(file.Quotas) > 0}
+	for _, p := range file.Principals {
+		s.users = s.users || p.Absent || p.PasswordFile != "" || len(p.Mechanisms) > 0
+	}
+	return s
+}
+
+func (c *cluster) observe(ctx context.Context, s scope) (state plan.State, _ error) {
+	for _, part := range []struct {
+		needed  bool
+		purpose string
+		read    func(context.Context, *plan.State) error
+	}{
+		{true, "list the brokers", c.readID},
+		{len(s.topics) > 0, "read the brokers' defaults", c.readDefaults},
+		{s.acls, "list the ACLs", c.readACLs},
+		{s.users, "list the users", c.readUsers},
+		{s.quotas, "list the quotas", c.readQuotas},
+	} {
+		if !part.needed {
+			continue
+		}
+		if err := c.call(ctx, part.purpose, func(ctx context.Context) error { return part.read(ctx, &state) }); err != nil {
+			return state, err
+		}
+	}
+
+	topics, err := c.readTopics(ctx, s)
+	state.Topics = topics
+	return state, err
+}
+
+// describeCluster returns the metadata without topics.
+func describeCluster(ctx context.Context, to kmsg.Requestor) (*kmsg.MetadataResponse, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{}
+	resp, err := req.RequestWith(ctx, to)
+	if err == nil && (len(resp.Brokers) == 0 || resp.ClusterID == nil) {
+		return nil, kerr.BrokerNotAvailable
+	}
+	return resp, err
+}
+
+func (c *cluster) readID(ctx context.Context, _ *plan.State) error {
+	resp, err := describeCluster(ctx, c.client)
+	if err != nil {
+		return err
+	}
+
+	c.id = *resp.ClusterID
+	return nil
+}
+
+func (c *cluster) readACLs(ctx context.Context, state *plan.State) (err error) {
+	state.ACLs, err = client.DescribeACLs(ctx, c.client, client.ACLFilter{})
+	if errors.Is(err, kerr.SecurityDisabled) {
+		state.NoAuthorizer = true
+		return nil
+	}
+	return err
+}
+
+func (c *cluster) readUsers(ctx context.Context, state *plan.State) error {
+	users, err := admin.DescribeUsers(ctx, c.client)
+	state.Users = map[string]admin.User{}
+	for _, u := range users {
+		state.Users[manifest.UserPrefix+u.Name] = u
+	}
+	return err
+}
+
+func (c *cluster) readQuotas(ctx context.Context, state *plan.State) error {
+	quotas, err := admin.DescribeQuotas(ctx, c.client, nil)
+	if err != nil {
+		return err
+	}
+
+	for _, q := range quotas {
+		limits := map[string]float64{}
+		for _, v := range q.Values {
+			limits[v.Key] = v.Value
+		}
+		if len(limits) > 0 {
+			state.Quotas = append(state.Quotas, manifest.Quota{Entity: entityOf(q.Entity), Limits: limits})
+		}
+	}
+	return nil
+}
+
+func entityOf(parts []admin.EntityPart) manifest.Entity {
+	names := map[string]string{}
+	for _, part := range parts {
+		names[part.Type] = manifest.Default
+		if part.Name != nil {
+			names[part.Type] = *part.Name
+		}
+	}
+	return manifest.Entity{User: names[admin.QuotaUser], Client: names[admin.QuotaClient], IP: names[admin.QuotaIP]}
+}

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package plan
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/cli/aclname"
+	"gregor/internal/cli/apply/manifest"
+	"gregor/internal/client"
+)
+
+func isBinding(a client.ACL) bool { return aclname.Entry(a).IsBinding() }
+
+func (p *planner) principals(declared []manifest.Principal) {
+	entries := map[string][]client.ACL{}  // by principal
+	bindings := map[string][]client.ACL{} // by role
+	remains := map[string]bool{}          // whether a principal exists afterwards
+	for _, a := range slices.SortedFunc(slices.Values(p.state.ACLs), client.CompareACLs) {
+		entries[a.Principal] = append(entries[a.Principal], a)
+		remains[a.Principal] = true
+		if isBinding(a) {
+			bindings[a.Name] = append(bindings[a.Name], a)
+			remains[a.Name] = true
+		}
+	}
+	for _, want := range declared {
+		remains[want.Name] = !want.Absent
+	}
+
+	for _, want := range declared {
+		have := entries[want.Name]
+		if want.Absent {
+			want.ACLs = nil
+			have = slices.Concat(have, bindings[want.Name])
+		}
+		p.checkRoles(want, remains)
+
+		kind, name := manifest.Label(want.Name)
+		details := p.credentials(want)
+		details = append(details, p.acls(want, have)...)
+		_, hasPassword := p.state.Users[want.Name]
+		p.record(want.Entry, hasPassword || len(have) > 0, Change{Kind: kind, Name: name, Details: details})
+	}
+
+	slices.SortFunc(p.AddACLs, denialsFirst)
+	slices.SortFunc(p.RemoveACLs, func(a, b client.ACL) int { return denialsFirst(b, a) })
+	p.RemoveACLs = slices.Compact(p.RemoveACLs)
+}
+
+// denialsFirst puts the assignments of roles between denials and permissions, because a role may have both.
+func denialsFirst(a, b client.ACL) int {
+	rank := func(a client.ACL) int {
+		switch {
+		case a.Permission == kmsg.ACLPermissionTypeDeny:
+			return 0
+		case isBinding(a):
+			return 1
+		}
+		return 2
+	}
+	return cmp.Or(rank(a)-rank(b), client.CompareACLs(a, b))
+}
+
+func (p *planner) checkRoles(want manifest.Principal, remains map[string]bool) {
+	for _, a := range want.ACLs {
+		if isBinding(a.ACL) && !remains[a.Name] {
+			_, role := manifest.Label(a.Name)
+			p.problems.Addf(a.Line, "there is no role %s, or the file deletes it; declare it under roles", role)
+		}
+	}
+}
+
+func (p *planner) acls(want manifest.Principal, have []client.ACL) (details []string) {
+	wanted := map[client.ACL]bool{}
+	for _, a := range have {
+		wanted[a] = false
+	}
+
+	for _, a := range want.ACLs {
+		if _, known := wanted[a.ACL]; !known {
+			p.checkACL(a)
+			p.AddACLs = append(p.AddACLs, a.ACL)
+			details = append(details, "+ "+manifest.Describe(a.ACL))
+		}
+		wanted[a.ACL] = true
+	}
+
+	for _, a := range have {
+		if wanted[a] {
+			continue
+		}
+
+		p.RemoveACLs = append(p.RemoveACLs, a)
+		if a.Principal == want.Name {
+			details = append(details, "- "+manifest.Describe(a))
+		} else {
+			details = append(details, "- its assignment to "+a.Principal)
+		}
+	}
+	return details
+}
+
+// checkACL refuses new entries that can have no effect. Brokers store most of them, so existing ones may stay.
+func (p *planner) checkACL(a manifest.ACL) {
+	if p.state.NoAuthorizer {
+		p.problems.Addf(a.Line, "access control is off, so there can be no ACLs or roles; the brokers need authorizer.class.name")
+	}
+	if err := aclname.CheckOperation(a.ACLResource, a.Operation); err != nil {
+		p.problems.Addf(a.Line, "%s: %w", manifest.Describe(a.ACL), err)
+	}
+
+	_, notAddress := netip.ParseAddr(a.Host)
+	_, notRange := netip.ParsePrefix(a.Host)
+	if a.Host != "*" && notAddress != nil && notRange != nil {
+		p.problems.Addf(a.Line, "hosts: %q is not an IP address or a range such as 10.0.0.0/8", a.Host)
+	}
+}

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package plan
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gregor/internal/cli/apply/manifest"
+	"gregor/internal/cli/units"
+	"gregor/internal/config"
+)
+
+// Settings changes the settings of a topic.
+type Settings struct {
+	Topic  manifest.Topic
+	Set    []manifest.Setting
+	Remove []string
+}
+
+// isThrottle tells the settings that a move of replicas sets for its duration. A file need not list them.
+func isThrottle(name string) bool { return strings.HasSuffix(name, ".replication.throttled.replicas") }
+
+func (p *planner) topics(topics []manifest.Topic) {
+	created := map[string]string{}
+	for _, want := range topics {
+		have, exists := p.state.Topics[want.Name]
+		change := Change{Kind: "topic", Name: want.Name}
+		switch {
+		case want.Absent && exists:
+			p.Delete = append(p.Delete, want)
+			change.Details = []string{"- all its records"}
+			change.LosesData = true
+		case want.Absent:
+		case exists:
+			p.resize(want, have, &change)
+			p.configure(want, have, &change)
+		default:
+			p.checkCollision(want, created)
+			p.create(want, &change)
+		}
+		p.record(want.Entry, exists, change)
+	}
+}
+
+// checkCollision finds what brokers would refuse only after they have created the first of two topics.
+func (p *planner) checkCollision(t manifest.Topic, created map[string]string) {
+	folded := strings.ReplaceAll(t.Name, ".", "_")
+	if other, ok := created[folded]; ok {
+		p.problems.Addf(t.Line, "topic %s collides with %s, because brokers do not tell '.' from '_'", t.Name, other)
+	}
+	created[folded] = t.Name
+}
+
+func (p *planner) create(t manifest.Topic, change *Change) {
+	p.Create = append(p.Create, t)
+	change.Details = []string{"+ partitions: " + countOr(t.Partitions, "default") + ", replicas: " + countOr(t.Replicas, "default")}
+	for _, s := range t.Config {
+		p.checkSetting(s)
+		change.Details = append(change.Details, "+ "+settingText(s.Name, s.Value))
+	}
+}
+
+func countOr(n int, ifZero string) string {
+	if n == 0 {
+		return ifZero
+	}
+	return strconv.Itoa(n)
+}
+
+func settingText(name, value string) string { return name + ": " + units.Format(name, value) }
+
+// checkSetting leaves unknown names to the brokers, which may be of another make or version.
+func (p *planner) checkSetting(s manifest.Setting) {
+	property := config.Topics.Lookup(s.Name)
+	if property == nil {
+		return
+	}
+	if _, err := property.Parse(s.Value); err != nil {
+		p.problems.Addf(s.Line, "%w", err)
+	}
+}
+
+func (p *planner) resize(want manifest.Topic, have Topic, change *Change) {
+	if want.Replicas != 0 && want.Replicas != have.Replicas {
+		p.problems.Addf(want.ReplicasLine, "the replication factor of topic %s is %s, not %d, and apply does not move replicas; "+
+			"change it with gregor kafka-reassign-partitions --execute", want.Name, countOr(have.Replicas, "mixed"), want.Replicas)
+	}
+
+	switch {
+	case want.Partitions > have.Partitions:
+		p.Grow = append(p.Grow, want)
+		detail := fmt.Sprintf("~ partitions: %d -> %d (keys may go to other partitions than before)", have.Partitions, want.Partitions)
+		change.Details = append(change.Details, detail)
+	case want.Partitions != 0 && want.Partitions < have.Partitions:
+		p.problems.Addf(want.PartitionsLine, "topic %[1]s has %[2]d partitions, and cannot get fewer; write partitions: %[2]d, "+
+			"or first delete it and its records with gregor topic delete %[1]s", want.Name, have.Partitions)
+	}
+}
+
+func (p *planner) configure(want manifest.Topic, have Topic, change *Change) {
+	step := Settings{Topic: want}
+	losses := p.losses(want, have)
+	leftOut := maps.Clone(have.Own)
+	for _, s := range want.Config {
+		delete(leftOut, s.Name)
+		old, isSet := have.Own[s.Name]
+		if isSet && old == s.Value {
+			continue
+		}
+
+		p.checkSetting(s)
+		step.Set = append(step.Set, s)
+		detail := "+ " + settingText(s.Name, s.Value)
+		if isSet || losses[s.Name] {
+			detail = "~ " + settingText(s.Name, have.effective(s.Name)) + " -> " + units.Format(s.Name, s.Value)
+		}
+		if losses[s.Name] {
+			change.LosesData = true
+			detail += " (deletes records that are kept now)"
+		}
+		change.Details = append(change.Details, detail)
+	}
+
+	for _, name := range slices.DeleteFunc(slices.Sorted(maps.Keys(leftOut)), isThrottle) {
+		if losses[name] {
+			p.problems.Addf(want.Line, "topic %s has %s, which the file leaves out, and the default may delete records; "+
+				"add the value that you want to its config", want.Name, settingText(name, leftOut[name]))
+		}
+		step.Remove = append(step.Remove, name)
+		change.Details = append(change.Details, "- "+settingText(name, leftOut[name]))
+	}
+
+	if len(step.Set)+len(step.Remove) > 0 {
+		p.Configure = append(p.Configure, step)
+	}
+}

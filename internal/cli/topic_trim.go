@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/client"
+	"gregor/internal/client/admin"
+)
+
+// trim deletes the oldest records of a topic.
+type trim struct {
+	*command.Connection
+	topic, before string
+	position      client.Start
+	partitions    []int32
+	execute       bool
+	// cuts are found once, so that a repeated attempt does not delete what was written since the first.
+	cuts []cut
+}
+
+// cut moves the start of a partition.
+type cut struct {
+	Partition int32 `json:"partition"`
+	Old       int64 `json:"old_start"`
+	New       int64 `json:"new_start"`
+}
+
+func topicTrim(c *command.Connection) *cobra.Command {
+	t := &trim{Connection: c}
+	cmd := &cobra.Command{
+		Use: "trim TOPIC --before POSITION", Aliases: []string{"trim-prefix"}, Short: "delete the records before an offset or a time",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.CompleteTopics,
+		Long: "Delete a topic's records before an offset or a time, or all of them with --before end. Without\n" +
+			"--execute the changes are shown and not made.",
+		Example: "  gregor topic trim orders --before 7d --execute\n  gregor topic trim orders --before 1200 --partition 0",
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			t.topic = args[0]
+			t.position, err = command.ParseStart("--before", t.before, time.Now())
+			if err != nil {
+				return command.Usage(err)
+			}
+			return c.WithAdmin(cmd.Context(), t.run)
+		},
+	}
+
+	cmd.Flags().StringVar(&t.before, "before", "", command.PositionForms)
+	cmd.Flags().Int32SliceVarP(&t.partitions, "partition", "p", nil, "partitions to trim, with commas between; without it all")
+	cmd.Flags().BoolVar(&t.execute, "execute", false, "delete the records")
+	command.CompleteFlag(cmd, "before", command.PositionWords...)
+	_ = cmd.MarkFlagRequired("before")
+	return cmd
+}
+
+func (t *trim) run(ctx context.Context, a *kadm.Client) (err error) {
+	if t.cuts == nil {
+		t.cuts, err = t.findCuts(ctx, a)
+	}
+	if err != nil {
+		return err
+	}
+
+	if !t.execute {
+		fmt.Fprintln(t.Env.Err, "nothing is changed without --execute")
+	} else if err := t.deleteRecords(ctx, a); err != nil {
+		return err
+	}
+
+	var rows [][]any
+	for _, c := range t.cuts {
+		rows = append(rows, []any{c.Partition, c.Old, c.New, c.New - c.Old})
+	}
+	result := map[string]any{"topic": t.topic, "executed": t.execute, "partitions": t.cuts}
+	return t.PrintTable(result, []string{"partition", "old start", "new start", "offsets"}, rows)
+}
+
+func (t *trim) findCuts(ctx context.Context, a *kadm.Client) (cuts []cut, _ error) {
+	starts, err := admin.FindOffsets(ctx, a, client.AtStart(), []string{t.topic})
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range t.partitions {
+		if p < 0 || int(p) >= len(starts) {
+			return nil, fmt.Errorf("%s has no partition %d (see gregor topic show)", t.topic, p)
+		}
+	}
+
+	targets, err := admin.FindOffsets(ctx, a, t.position, []string{t.topic})
+	if err != nil {
+		return nil, err
+	}
+
+	for _, tp := range client.SortedPartitions(starts) {
+		if t.partitions != nil && !slices.Contains(t.partitions, tp.Partition) {
+			continue
+		}
+		// A mistyped offset, or a time in milliseconds, must not empty the partition.
+		if offset, err := strconv.ParseInt(t.before, 10, 64); err == nil && offset > targets[tp] {
+			return nil, fmt.Errorf("partition %d ends at offset %d; choose partitions with --partition, or all records with --before end",
+				tp.Partition, targets[tp])
+		}
+		cuts = append(cuts, cut{tp.Partition, starts[tp], max(starts[tp], targets[tp])})
+	}
+	return cuts, nil
+}
+
+func (t *trim) deleteRecords(ctx context.Context, a *kadm.Client) error {
+	offsets := kadm.Offsets{}
+	for _, c := range t.cuts {
+		offsets.AddOffset(t.topic, c.Partition, c.New, -1)
+	}
+
+	results, err := a.DeleteRecords(ctx, offsets)
+	if err != nil {
+		return err
+	}
+
+	for _, r := range results.Sorted() {
+		if errors.Is(r.Err, kerr.PolicyViolation) {
+			return fmt.Errorf("the brokers do not allow trimming %s; its cleanup.policy must include delete", t.topic)
+		}
+		if r.Err != nil {
+			return fmt.Errorf("partition %d: %w Other partitions may have been trimmed", r.Partition, client.WithMessage(r.Err, nil))
+		}
+	}
+	return nil
+}

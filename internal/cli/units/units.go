@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package units reads durations and sizes such as 7d and 10GiB, for settings that brokers take as plain numbers.
+package units
+
+import (
+	"fmt"
+	"math"
+	"math/big"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"gregor/internal/config"
+)
+
+const (
+	second = 1000
+	minute = 60 * second
+	hour   = 60 * minute
+	day    = 24 * hour
+)
+
+// The tables lack the units that people read in two ways: months, years, M and G.
+var (
+	millisIn = map[string]int64{
+		"ms": 1, "s": second, "sec": second, "second": second, "seconds": second,
+		"m": minute, "min": minute, "minute": minute, "minutes": minute, "h": hour, "hour": hour, "hours": hour,
+		"d": day, "day": day, "days": day, "w": 7 * day, "week": 7 * day, "weeks": 7 * day,
+	}
+	bytesIn = map[string]int64{
+		"b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "tb": 1e12, "pb": 1e15,
+		"kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "tib": 1 << 40, "pib": 1 << 50,
+		"ki": 1 << 10, "mi": 1 << 20, "gi": 1 << 30, "ti": 1 << 40, "pi": 1 << 50,
+	}
+)
+
+var (
+	term = regexp.MustCompile(`^(\d{1,20}(?:\.\d{1,20})?) ?([A-Za-z]+) ?`)
+	// Helm writes 604800000 as 6.048e+08. The form 1.000 is not taken, because it is a thousand in many countries.
+	floatForm = regexp.MustCompile(`^-?\d{1,20}(\.0|(\.\d{1,20})?[eE]\+?\d{1,2})$`)
+	grouped   = regexp.MustCompile(`^\d{1,3}(_\d{3})+$`)
+)
+
+// Whole reads a whole number without a unit.
+func Whole(text string) (int64, bool) {
+	if floatForm.MatchString(text) {
+		n, _ := new(big.Rat).SetString(text) // The expression admits only numbers.
+		return exact(n)
+	}
+	if grouped.MatchString(text) {
+		text = strings.ReplaceAll(text, "_", "")
+	}
+
+	n, err := strconv.ParseInt(text, 10, 64)
+	return n, err == nil
+}
+
+func exact(n *big.Rat) (int64, bool) { return n.Num().Int64(), n.IsInt() && n.Num().IsInt64() }
+
+// sum adds up terms such as 1d12h.
+func sum(text string, factors map[string]int64) (*big.Rat, bool) {
+	total := new(big.Rat)
+	for {
+		match := term.FindStringSubmatch(text)
+		if match == nil || match[2] == "M" || factors[strings.ToLower(match[2])] == 0 {
+			return nil, false
+		}
+
+		n, _ := new(big.Rat).SetString(match[1]) // The expression admits only numbers.
+		total.Add(total, n.Mul(n, big.NewRat(factors[strings.ToLower(match[2])], 1)))
+		text = text[len(match[0]):]
+		if text == "" {
+			return total, true
+		}
+	}
+}
+
+// Size reads a number of bytes, with or without a unit. It drops a fraction of a byte.
+func Size(text string) (int64, bool) {
+	total, ok := sum(text, bytesIn)
+	if !ok {
+		return Whole(text)
+	}
+
+	n := new(big.Int).Quo(total.Num(), total.Denom())
+	return n.Int64(), n.IsInt64()
+}
+
+// duration reads a time as a multiple of unit, which is also what a plain number counts.
+func duration(text, unit string) (int64, bool) {
+	total, ok := sum(text, millisIn)
+	if !ok {
+		return Whole(text)
+	}
+	return exact(total.Quo(total, big.NewRat(millisIn[unit], 1)))
+}
+
+// SizeForms completes a message that begins with "expected".
+const SizeForms = "a number of bytes, or a size such as 512KiB, 100MB or 10GiB"
+
+// Setting returns a value as brokers take it. It changes only the values of whole numbers in the table.
+func Setting(table *config.Table, name, value string) (string, error) {
+	p := table.Lookup(name)
+	if p == nil || p.Type != config.Int && p.Type != config.Long || strings.Contains(value, "${") {
+		return value, nil
+	}
+
+	text := strings.TrimSpace(value)
+	n, ok := Whole(text)
+	expected := "a whole number"
+	switch unit := name[strings.LastIndexByte(name, '.')+1:]; {
+	case isSize(name):
+		n, ok = Size(text)
+		expected = SizeForms
+	case millisIn[unit] > 0 && unit != "second" && unit != "min":
+		n, ok = duration(text, unit)
+		expected = "a whole number of " + unit + ", or a time such as 30s, 15m, 12h or 7d"
+	}
+
+	if !ok {
+		return "", fmt.Errorf("%s: expected %s, not %.100q", name, expected, value)
+	}
+	return strconv.FormatInt(n, 10), nil
+}
+
+func isSize(name string) bool {
+	return strings.Contains(name, "bytes") || strings.HasSuffix(name, "buffer.size") || strings.HasSuffix(name, "throttled.rate")
+}
+
+// Quota reads the value of a quota. Rates of bytes may have a unit.
+func Quota(name, value string) (float64, error) {
+	if n, err := strconv.ParseFloat(value, 64); err == nil && !math.IsNaN(n) && !math.IsInf(n, 0) {
+		return n, nil
+	}
+	if !strings.HasSuffix(name, "_byte_rate") {
+		return 0, fmt.Errorf("%s=%.100s: expected a number", name, value)
+	}
+
+	n, ok := Size(strings.TrimSuffix(value, "/s"))
+	if !ok {
+		return 0, fmt.Errorf("%s=%.100s: expected %s", name, value, SizeForms)
+	}
+	return float64(n), nil
+}
+
+// Format writes the value of a topic's setting with the largest unit that keeps it exact. Setting reverses it.
+func Format(name, value string) string {
+	n, err := strconv.ParseInt(value, 10, 64)
+	if err != nil || n <= 0 || config.Topics.Lookup(name) == nil {
+		return value
+	}
+
+	units, factors := []string{"d", "h", "m", "s"}, millisIn
+	if isSize(name) {
+		units, factors = []string{"TiB", "GiB", "MiB", "KiB"}, bytesIn
+	} else if !strings.HasSuffix(name, ".ms") {
+		return value
+	}
+
+	for _, unit := range units {
+		if factor := factors[strings.ToLower(unit)]; n%factor == 0 {
+			return strconv.FormatInt(n/factor, 10) + unit
+		}
+	}
+	return value
+}
