@@ -24,7 +24,7 @@ func TestChartUpdates(t *testing.T) {
 	c.step(t, "installed", func(t *testing.T) {
 		c.awaitBrokers(t, 3)
 		_, err := c.client.run("", "gregor", "topic", "create", "other", clientConfig)
-		failsWith(t, err, "authoriz")
+		failsWith(t, err, "Authorization failed")
 		c.refusesUpgrade(t, "voters is fixed", "--set=voters=1")
 	})
 	c.step(t, "update", func(t *testing.T) {

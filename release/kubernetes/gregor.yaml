@@ -26,7 +26,6 @@ metadata:
 data:
   # The nodes' common settings. The command and the variables of the pods override them.
   server.properties: |
-    process.roles=broker,controller
     controller.quorum.voters=0@gregor-0.gregor:9093,1@gregor-1.gregor:9093,2@gregor-2.gregor:9093
     controller.quorum.auto.join.enable=true
     controller.listener.names=CONTROLLER
@@ -38,8 +37,9 @@ data:
     transaction.state.log.min.isr=2
     share.coordinator.state.topic.replication.factor=3
     share.coordinator.state.topic.min.isr=2
-    gregor.balance.enable=true
     gregor.http.listener=:9644
+    # A pod of the manifest before 0.4.0 needs this line, if it restarts before it is replaced.
+    process.roles=broker,controller
   # The chart's Job compares the next update with this.
   release.json: |
     {"replicas":3,"fixed":{"clusterId":"4L6g3nShT-eMCtK--X86sw","controllers.separate":"false","plaintext":"true","voters":"3"}}
@@ -90,7 +90,7 @@ spec:
       labels:
         app.kubernetes.io/name: gregor
       annotations:
-        gregor/properties: ee7ea554f821a73f
+        gregor/properties: 37cf298a3792b7eb
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false # Their variables would be taken for settings.

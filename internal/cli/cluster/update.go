@@ -157,11 +157,8 @@ func (u *update) drain(ctx context.Context) error {
 			step = v.nextDrainStep(u.next.Replicas)
 			return u.take(ctx, cl, v, step)
 		})
-		if err != nil {
+		if err != nil || step.done {
 			return err
-		}
-		if step.refusal != nil || step.done {
-			return step.refusal
 		}
 
 		if err := wait.Sleep(ctx, time.Second); err != nil {
@@ -173,6 +170,8 @@ func (u *update) drain(ctx context.Context) error {
 func (u *update) take(ctx context.Context, cl *kgo.Client, v *clusterView, step drainStep) error {
 	surplus := v.surplus(u.next.Replicas)
 	switch {
+	case step.refusal != nil:
+		return step.refusal // It is tried again: a move that has just ended makes a partition seem to have more replicas.
 	case len(step.mark) > 0:
 		return u.markDrained(ctx, kadm.NewClient(cl), step.mark)
 	case len(step.moves) > 0:

@@ -1,6 +1,5 @@
 {{/* The settings that follow from the fixed values. */}}
 {{- define "gregor.properties" -}}
-process.roles=broker,controller
 controller.quorum.voters={{ include "gregor.voters" . }}
 controller.quorum.auto.join.enable=true
 controller.listener.names=CONTROLLER
@@ -12,9 +11,10 @@ transaction.state.log.replication.factor=3
 transaction.state.log.min.isr=2
 share.coordinator.state.topic.replication.factor=3
 share.coordinator.state.topic.min.isr=2
-gregor.balance.enable=true
 {{- if .Values.plaintext }}
 gregor.http.listener=:9644
+# A pod of the manifest before 0.4.0 needs this line, if it restarts before it is replaced.
+process.roles=broker,controller
 {{- else }}
 gregor.http.listener=https://:9644
 listener.security.protocol.map=CLIENTS:SASL_SSL,OUTSIDE:SASL_SSL,NODES:SSL,CONTROLLER:SSL
@@ -39,7 +39,7 @@ They belong to the pod's revision. In the ConfigMap, a bad one would reach every
 */}}
 {{- define "gregor.settings" -}}
 {{- $v := .root.Values }}
-{{- $s := dict }}
+{{- $s := dict "gregor.balance.enable" true }}
 
 {{- if ne (int $v.replicationFactor) 3 }}
   {{- range list "default" "offsets.topic" "transaction.state.log" "share.coordinator.state.topic" }}

@@ -161,9 +161,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: POD_INDEX
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
-            {{- with include "gregor.settings" (dict "root" $ "broker" $broker "host" $host) }}
-            {{- trim . | nindent 12 }}
-            {{- end }}
+            {{- include "gregor.settings" (dict "root" $ "broker" $broker "host" $host) | trim | nindent 12 }}
             {{- with $v.metrics.passwordSecret }}
             - name: GREGOR_HTTP_PASSWORD
               valueFrom: {secretKeyRef: {name: {{ quote . }}, key: password}}
