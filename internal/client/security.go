@@ -35,6 +35,7 @@ func (p Properties) SecurityOptions(d Dialers) (opts []kgo.Opt, err error) {
 		if d.Brokers, err = p.tlsDialer(d.Brokers); err != nil {
 			return nil, err
 		}
+		d.Brokers = retryClosedHandshakes(d.Brokers)
 	default:
 		return nil, fmt.Errorf("Invalid value %s for configuration security.protocol: String must be one of (case insensitive): SASL_SSL, PLAINTEXT, SSL, SASL_PLAINTEXT", protocol)
 	}
