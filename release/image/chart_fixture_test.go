@@ -24,6 +24,8 @@ const releasedVariable = "CHART_RELEASED_GREGOR"
 
 const (
 	clientConfig    = "--client-config=/tmp/client.properties"
+	adminConfig     = "--client-config=/mnt/shared/config/admin.properties"
+	insideBootstrap = "gregor-bootstrap.kafka.svc:9092"
 	metricsPassword = "for-the-metrics-only"
 )
 
@@ -55,7 +57,7 @@ func newChartCluster(t *testing.T) *chartCluster {
 	c := &chartCluster{controlPlane: startControlPlane(t), client: create(t, n, image, "client", nil)}
 	images := map[string]*container{"latest": create(t, n, image, "latest", nil), "released": create(t, n, image, "released", nil)}
 	noError(t, os.WriteFile(images["released"].path("usr/bin/gregor"), []byte(fileText(t, os.Getenv(releasedVariable))), 0o755))
-	noError(t, replaceFile(c.client.path("tmp/client.properties"), "bootstrap.servers=gregor-bootstrap:9092\n"))
+	noError(t, replaceFile(c.client.path("tmp/client.properties"), "bootstrap.servers=gregor-bootstrap.kafka.svc:9092\n"))
 	c.kubelet = startKubelet(t, c.controlPlane, n, images, c.client)
 	return c
 }
@@ -64,7 +66,7 @@ func newChartCluster(t *testing.T) *chartCluster {
 func installSecured(t *testing.T, flags ...string) *chartCluster {
 	t.Helper()
 	c := newChartCluster(t)
-	c.admin = []string{"--client-config=/mnt/shared/config/admin.properties"}
+	c.admin = []string{adminConfig}
 	c.authorities = map[string][2]*keyPair{}
 	for _, kind := range []string{"nodes", "clients"} {
 		ca := certify(t, nil, kind)
@@ -89,14 +91,14 @@ func (c *chartCluster) issue(t *testing.T, kind string, ca *keyPair, trusted str
 	t.Helper()
 	hosts := map[string][]string{
 		"nodes":   {"*.gregor.kafka.svc", "*.gregor-controller.kafka.svc"},
-		"clients": {"*.gregor.kafka.svc", "gregor-bootstrap", outsideHost},
+		"clients": {"*.gregor.kafka.svc", "gregor-bootstrap.kafka.svc", outsideHost},
 	}
 	pair := certify(t, ca, "gregor-"+kind, append(hosts[kind], more...)...)
 	c.putSecret(t, "gregor-"+kind, volumeFiles{"tls.crt": pair.cert, "tls.key": pair.key, "ca.crt": trusted})
 	return pair
 }
 
-const securedClient = `bootstrap.servers=gregor-bootstrap:9092
+const securedClient = `bootstrap.servers=gregor-bootstrap.kafka.svc:9092
 security.protocol=SASL_SSL
 ssl.truststore.location=/tmp/ca.crt
 sasl.mechanism=SCRAM-SHA-512
@@ -268,11 +270,11 @@ func (c *chartCluster) startProducer(t *testing.T) (stop func()) {
 
 	// Every second producer comes from outside, where that is possible.
 	bootstrap := outsideHost + ":30100"
-	if c.admin == nil || c.producers%2 == 1 {
-		bootstrap = "gregor-bootstrap:9092"
+	if len(c.seen.Load().readyEndpoints("gregor-outside")) == 0 || c.producers%2 == 1 {
+		bootstrap = insideBootstrap
 	}
 	patient := fileText(t, c.client.path("tmp/client.properties")) + "enable.idempotence=true\nretries=1000000\ndelivery.timeout.ms=300000\n"
-	noError(t, replaceFile(c.client.path("tmp/producer.properties"), strings.Replace(patient, "gregor-bootstrap:9092", bootstrap, 1)))
+	noError(t, replaceFile(c.client.path("tmp/producer.properties"), strings.Replace(patient, insideBootstrap, bootstrap, 1)))
 	cmd := c.client.command("gregor", "kafka-verifiable-producer", "--topic=orders", "--acks=-1", "--throughput=20", "--repeating-keys=100",
 		fmt.Sprint("--value-prefix=", c.producers), "--bootstrap-server="+bootstrap, "--command-config=/tmp/producer.properties")
 	cmd.Stdout, cmd.Stderr = log, c.client.log

@@ -19,6 +19,11 @@ func setConfig(name, value string) string {
 	return "--set=config." + strings.ReplaceAll(name, ".", `\.`) + "=" + value
 }
 
+func TestChartByTheGuide(t *testing.T) {
+	c := installByTheGuide(t)
+	c.step(t, "OAuth", c.switchToOAuth)
+}
+
 func TestChartUpdates(t *testing.T) {
 	c := installSecured(t)
 	c.step(t, "installed", func(t *testing.T) {
@@ -85,9 +90,8 @@ func TestChartSecrets(t *testing.T) {
 func (c *chartCluster) useServices(t *testing.T) {
 	c.pod("gregor-0").main.Load().must(t, c.password, append([]string{"gregor", "user", "add", "admin"}, c.admin...)...)
 	admin := "admin:" + c.password + "@"
-	client := http.Client{Timeout: time.Minute, Transport: &http.Transport{
-		DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: c.authorities["clients"][0].pool(), ServerName: "metrics.gregor.kafka.svc"},
-	}}
+	trust := &tls.Config{RootCAs: c.authorities["clients"][0].pool(), ServerName: "metrics.gregor.kafka.svc"}
+	client := http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: trust}}
 
 	// Writes reach every pod, so that some must be forwarded.
 	for _, pod := range []string{"gregor-0", "gregor-1", "gregor-2"} {
