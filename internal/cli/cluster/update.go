@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -131,6 +132,11 @@ func (u *update) awaitHealth(ctx context.Context) error {
 		if err := u.unregisterStopped(ctx, cl, v); err != nil {
 			return err
 		}
+		if slices.ContainsFunc(v.surplus(u.next.Replicas), func(id int32) bool { return v.draining[id] }) {
+			if err := u.adoptMoves(ctx, cl, v); err != nil {
+				return err
+			}
+		}
 
 		v.fetchReports(ctx, cl)
 		last = new(v.completeStatus(ctx, cl, kadm.NewClient(cl)))
@@ -176,7 +182,7 @@ func (u *update) take(ctx context.Context, cl *kgo.Client, v *clusterView, step 
 		return u.markDrained(ctx, kadm.NewClient(cl), step.mark)
 	case len(step.moves) > 0:
 		return u.move(ctx, cl, step.moves)
-	case step.wait && !u.adopted:
+	case step.wait:
 		return u.adoptMoves(ctx, cl, v)
 	case step.done && len(surplus) > 0:
 		fmt.Fprintf(u.c.Env.Out, "brokers %s are empty\n", command.JoinIDs(surplus))
@@ -207,8 +213,12 @@ func (u *update) move(ctx context.Context, cl *kgo.Client, moves []balance.Move)
 	})
 }
 
-// adoptMoves replaces the throttle of an earlier run, which may be why that has timed out.
+// adoptMoves replaces the throttle of an earlier run, which may be why that has timed out, or why a replica lags.
 func (u *update) adoptMoves(ctx context.Context, cl *kgo.Client, v *clusterView) error {
+	if u.adopted || len(v.Moving) == 0 {
+		return nil
+	}
+
 	fmt.Fprintf(u.c.Env.Out, "waiting for %d partitions that are being moved\n", len(v.Moving))
 	err := reassign.SetThrottle(ctx, cl.Request, reassign.ProposedMoves(v.Moving, nil, nil), cmp.Or(u.rate, math.MaxInt64))
 	u.adopted = err == nil
