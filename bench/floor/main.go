@@ -28,6 +28,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/protocol/nonblocking"
 )
 
 var (
@@ -36,6 +38,7 @@ var (
 	followers = flag.String("followers", "", "HOST:PORT,... of floors that copy every partition from here")
 	leader    = flag.String("leader", "", "HOST:PORT of the floor that this one copies from")
 	certFile  = flag.String("tls", "", "PEM file with a certificate and its key: use crypto/tls as it is")
+	discard   = flag.Bool("discard", false, "store nothing; only producers are served")
 	replica   = flag.Int("replica", 0, "which of the leader's followers this one is")
 )
 
@@ -126,7 +129,7 @@ func (f *floor) serve(tcp *net.TCPConn, conf *tls.Config) {
 	defer tcp.Close()
 	raw, err := tcp.SyscallConn()
 	check(err)
-	var nc net.Conn = tcp
+	nc := nonblocking.Conn(tcp)
 	c := &conn{f: f, nc: nc, raw: raw, buf: make([]byte, 64<<10)}
 	if conf != nil {
 		nc = tls.Server(tcp, conf)
@@ -270,10 +273,12 @@ func (p *partition) append(batch []byte) int64 {
 	verify(batch)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	binary.BigEndian.PutUint64(batch, uint64(p.next))
-	_, err := p.file.WriteAt(batch, p.size)
-	check(err)
-	p.starts = append(p.starts, batchStart{p.next, p.size})
+	if !*discard {
+		binary.BigEndian.PutUint64(batch, uint64(p.next))
+		_, err := p.file.WriteAt(batch, p.size)
+		check(err)
+		p.starts = append(p.starts, batchStart{p.next, p.size})
+	}
 	base := p.next
 	p.size += int64(len(batch))
 	p.next += records(batch)
@@ -531,7 +536,7 @@ func (f *floor) create(q *kmsg.CreateTopicsRequest, s *kmsg.CreateTopicsResponse
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, want := range q.Topics {
-		t := &topic{durable: true}
+		t := &topic{durable: !*discard}
 		for _, c := range want.Configs {
 			if c.Name == "gregor.durable" {
 				t.durable = *c.Value != "false"

@@ -25,7 +25,7 @@ type cluster struct {
 }
 
 type node struct {
-	addr      string
+	addr, tls string
 	quorum    string // This is the controller's listener, or ZooKeeper's at the first bookie.
 	http      string
 	data, log string
@@ -46,10 +46,13 @@ func (s *session) newCluster(ctx context.Context, of side, parent string) (*clus
 		return nil, err
 	}
 	c := &cluster{system: of.system, dir: dir}
+	if err := c.writeTLSFiles(); err != nil {
+		return nil, err
+	}
 	for i := range s.nodes {
 		n := &node{data: filepath.Join(dir, strconv.Itoa(i+1))}
 		n.log = n.data + ".log"
-		for _, addr := range []*string{&n.addr, &n.quorum, &n.http} {
+		for _, addr := range []*string{&n.addr, &n.tls, &n.quorum, &n.http} {
 			*addr, err = freeport.Addr()
 			if err != nil {
 				return nil, err
@@ -58,6 +61,10 @@ func (s *session) newCluster(ctx context.Context, of side, parent string) (*clus
 		c.nodes = append(c.nodes, n)
 	}
 	for i, n := range c.nodes {
+		if of.system == floor {
+			n.command = []string{of.binary, "-discard", "-listen", n.addr, "-dir", n.data}
+			continue
+		}
 		if of.system == bookKeeper {
 			program := []string{"-cp", s.java.bookKeeperClassPath(), "Bookie", strconv.Itoa(i + 1), n.data, n.addr, c.nodes[0].quorum}
 			java := []string{"java", "-XX:MaxDirectMemorySize=512m"}
@@ -88,11 +95,18 @@ func (c *cluster) properties(index int, of side, pprof bool) []string {
 	}
 	n := c.nodes[index]
 	replicas, inSync := strconv.Itoa(len(c.nodes)), strconv.Itoa(min(len(c.nodes), 2))
+	listeners := "PLAINTEXT://" + n.addr + ",CONTROLLER://" + n.quorum
+	if !of.withoutTLS {
+		listeners += ",SSL://" + n.tls
+	}
 	properties := []string{
 		"process.roles=broker,controller",
 		"node.id=" + strconv.Itoa(index+1),
 		"controller.quorum.voters=" + strings.Join(voters, ","),
-		"listeners=PLAINTEXT://" + n.addr + ",CONTROLLER://" + n.quorum,
+		"listeners=" + listeners,
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL",
+		"ssl.keystore.type=PEM",
+		"ssl.keystore.location=" + c.keyStore(),
 		"controller.listener.names=CONTROLLER",
 		"log.dirs=" + n.data,
 		"min.insync.replicas=" + inSync,

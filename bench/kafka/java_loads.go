@@ -20,6 +20,7 @@ type producers struct {
 	instances     int // Zero is one.
 	documents     bool
 	transactional bool
+	tls           bool
 	args          []string
 	properties    []string
 }
@@ -65,9 +66,10 @@ func (p producers) program(t *trial, records, instance int) []string {
 		rate = p.rate
 	}
 	words := []string{
-		"org.apache.kafka.tools.ProducerPerformance", "--bootstrap-server", t.cluster.bootstrap(), "--topic", t.topic.name,
+		"org.apache.kafka.tools.ProducerPerformance", "--topic", t.topic.name,
 		"--num-records", strconv.Itoa(records), "--throughput", strconv.Itoa(rate),
 	}
+	words = append(words, t.cluster.connectionFlags(p.tls)...)
 	if p.documents {
 		words = append(words, "--payload-file", t.documentsFile())
 	} else {
@@ -106,56 +108,6 @@ func documents(count, size int) []string {
 		texts[i] = text + strings.Repeat("x", size-len(text)-2) + `"}`
 	}
 	return texts
-}
-
-func consumerProgram(t *trial, group string, records int) []string {
-	return []string{
-		"org.apache.kafka.tools.ConsumerPerformance", "--bootstrap-server", t.cluster.bootstrap(), "--topic", t.topic.name,
-		"--group", group, "--num-records", strconv.Itoa(records), "--timeout", "60000",
-	}
-}
-
-// consumeTail uses one group for all rounds, so each continues at the offsets that the one before has committed.
-func consumeTail(ctx context.Context, t *trial, d time.Duration) (outcome, error) {
-	p := producers{size: 1000}
-	records := t.count(d, p.leastRecords())
-	output, err := t.session.clients.tools.run(ctx, consumerProgram(t, t.topic.name, records), p.program(t, records, 0))
-	if err != nil {
-		return outcome{}, err
-	}
-	load, err := parseProducers(output, 1, records)
-	if err != nil {
-		return outcome{}, err
-	}
-	times, err := parseConsumer(output, records)
-	if err != nil {
-		return outcome{}, err
-	}
-	load.RecordSize, load.Seconds = p.size, times.joining+times.fetching
-	return outcome{Load: load, appended: records}, nil
-}
-
-// consumeFromStart fills the topic in its first call, which is part of the warm-up, with the same amount on all sides.
-func consumeFromStart(ctx context.Context, t *trial, _ time.Duration) (outcome, error) {
-	var out outcome
-	if t.records == 0 {
-		bytes := min(400e6*t.length.Seconds(), topicLimit) / float64(t.session.nodes)
-		requests := max(1, int(bytes)/(fullBatches.recordsPerBatch*encodedRecordSize*t.row.partitions))
-		filled, err := fullBatches.send(ctx, t.topic, func(sent int) bool { return sent < requests })
-		if err != nil {
-			return outcome{}, err
-		}
-		out.appended = filled.Records
-	}
-	out.Records, out.RecordSize = t.records+out.appended, encodedRecordSize
-	group := fmt.Sprintf("%s-%d", t.topic.name, time.Now().UnixNano())
-	output, err := t.session.clients.tools.run(ctx, consumerProgram(t, group, out.Records))
-	if err != nil {
-		return outcome{}, err
-	}
-	times, err := parseConsumer(output, out.Records)
-	out.Seconds = times.fetching
-	return out, err
 }
 
 const smallRecordSize = 100

@@ -49,6 +49,8 @@ func versionOf(s side, java javaPaths) (string, error) {
 	switch {
 	case s.flush:
 		return "`" + s.name + "` is the same Kafka with `flush.messages=1` on the topic", nil
+	case s.system == floor:
+		return "`floor` verifies the checksums of batches and stores nothing", nil
 	case s.system == kafka:
 		return jarVersion("Apache Kafka", java.kafka, "kafka-clients-")
 	case s.system == bookKeeper:

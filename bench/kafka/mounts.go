@@ -112,10 +112,14 @@ func (m *mount) limit() error {
 	number := strings.TrimSpace(string(text))
 
 	// Version 1 charges write-back to the kernel's threads, which are in the root group, so a group of our own would miss it.
-	const version1 = "/sys/fs/cgroup/blkio/blkio.throttle.write_bps_device"
-	if _, err := os.Stat(version1); err == nil {
-		m.undo = append(m.undo, func() error { return os.WriteFile(version1, []byte(number+" 0"), 0) })
-		return os.WriteFile(version1, fmt.Appendf(nil, "%s %d", number, diskBytesPerSecond), 0)
+	const version1 = "/sys/fs/cgroup/blkio/blkio.throttle."
+	if _, err := os.Stat(version1 + "write_bps_device"); err == nil {
+		set := func(rate int) error {
+			line := fmt.Appendf(nil, "%s %d", number, rate)
+			return errors.Join(os.WriteFile(version1+"read_bps_device", line, 0), os.WriteFile(version1+"write_bps_device", line, 0))
+		}
+		m.undo = append(m.undo, func() error { return set(0) })
+		return set(diskBytesPerSecond)
 	}
 	if _, err := os.Stat("/sys/fs/cgroup/cgroup.controllers"); err != nil {
 		return errors.New("no cgroup controls block devices")
@@ -125,7 +129,7 @@ func (m *mount) limit() error {
 		return err
 	}
 	m.undo = append(m.undo, func() error { return os.Remove(m.cgroup) })
-	return os.WriteFile(filepath.Join(m.cgroup, "io.max"), fmt.Appendf(nil, "%s wbps=%d", number, diskBytesPerSecond), 0)
+	return os.WriteFile(filepath.Join(m.cgroup, "io.max"), fmt.Appendf(nil, "%s rbps=%[2]d wbps=%[2]d", number, diskBytesPerSecond), 0)
 }
 
 // admit subjects processes to the mount's limit.

@@ -40,7 +40,7 @@ func parseOptions(args []string, getenv func(string) string, usage io.Writer) (o
 	f.SetOutput(usage)
 	rowNames := f.String("rows", "all", "`names` of rows, or all; NAME@3 runs on three nodes only")
 	nodes := f.String("nodes", "1,3", "`sizes` of the clusters: 1, 3 or both")
-	sideNames := f.String("sides", "gregor,kafka,kafka-flush,bookkeeper,bookkeeper-eager", "`names` of the sides")
+	sideNames := f.String("sides", "gregor,kafka,kafka-flush,floor,bookkeeper,bookkeeper-eager", "`names` of the sides")
 	f.Func("side", "a further Gregor, as `'NAME [BINARY] [PROPERTY=VALUE...]'`; may be repeated", func(words string) error {
 		further = append(further, words)
 		return nil
@@ -74,7 +74,7 @@ func parseOptions(args []string, getenv func(string) string, usage io.Writer) (o
 	if err != nil {
 		return o, err
 	}
-	o.sides, err = chooseSides(*sideNames, further, getenv("GREGOR"))
+	o.sides, err = chooseSides(*sideNames, further, getenv("GREGOR"), getenv("FLOOR"))
 	return o, err
 }
 
@@ -121,8 +121,8 @@ func choosePlans(names, sizes string) ([]plan, error) {
 var sideName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,30}$`)
 
 // chooseSides puts the sides of Gregor first.
-func chooseSides(names string, further []string, binary string) ([]side, error) {
-	known := knownSides(binary)
+func chooseSides(names string, further []string, binary, floorBinary string) ([]side, error) {
+	known := knownSides(binary, floorBinary)
 	var sides []side
 	for _, name := range strings.FieldsFunc(names, func(r rune) bool { return r == ',' }) {
 		if !slices.ContainsFunc(known, func(s side) bool { return s.name == name }) {

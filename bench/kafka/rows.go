@@ -16,7 +16,9 @@ type row struct {
 	kind                     report.Kind
 	partitions               int
 	setting                  setting
-	readsOnly                bool // Its topic stays in the page cache, and flush.messages makes no difference.
+	readsOnly                bool // flush.messages makes no difference.
+	keepsTopic               bool // Its topic is not replaced or dropped from the page cache, because later rounds read it.
+	hasFloor                 bool // It needs only the requests that the floor serves.
 	load                     load
 }
 
@@ -50,32 +52,32 @@ func rowNamed(name string) row {
 // rows has those with many partitions late, so that the memory that they leave behind is not in the others' figures.
 var rows = []row{
 	{
-		name: "defaults", title: "1 KB records", kind: report.Throughput, partitions: 12,
+		name: "defaults", title: "1 KB records", kind: report.Throughput, partitions: 12, hasFloor: true,
 		description: "`kafka-producer-perf-test` sends records of 1,000 bytes to 12 partitions at full speed, with its defaults: `acks=all`, idempotence, batches of 16 KB and `linger.ms=5`.",
 		load:        producers{size: 1000}.run,
 	},
 	{
-		name: "small", title: "100 B records", kind: report.Throughput, partitions: 12,
+		name: "small", title: "100 B records", kind: report.Throughput, partitions: 12, hasFloor: true,
 		description: "Like *1 KB records*, but records have 100 bytes.",
 		load:        producers{size: 100}.run,
 	},
 	{
-		name: "large-batches", title: "large batches", kind: report.Throughput, partitions: 12,
+		name: "large-batches", title: "large batches", kind: report.Throughput, partitions: 12, hasFloor: true,
 		description: "Like *1 KB records*, but the producer has `batch.size=262144` and `linger.ms=10`.",
 		load:        producers{size: 1000, properties: []string{"batch.size=262144", "linger.ms=10"}}.run,
 	},
 	{
-		name: "steady", title: "5,000 records/s", kind: report.Throughput, partitions: 12,
+		name: "steady", title: "5,000 records/s", kind: report.Throughput, partitions: 12, hasFloor: true,
 		description: "Like *1 KB records*, but the producer sends 5,000 records a second.",
 		load:        producers{size: 1000, rate: 5000}.run,
 	},
 	{
-		name: "keyed", title: "keyed records", kind: report.Throughput, partitions: 12,
+		name: "keyed", title: "keyed records", kind: report.Throughput, partitions: 12, hasFloor: true,
 		description: "Like *1 KB records*, but each record has one of 100,000 random keys, which decides its partition.",
 		load:        producers{size: 1000, args: []string{"--key-distribution", "random", "--record-key-range", "100000"}}.run,
 	},
 	{
-		name: "lz4", title: "lz4 compression", kind: report.Throughput, partitions: 12,
+		name: "lz4", title: "lz4 compression", kind: report.Throughput, partitions: 12, hasFloor: true,
 		description: "Like *1 KB records*, but records are JSON documents, and the producer has `compression.type=lz4`.",
 		load:        producers{size: 1000, documents: true, properties: []string{"compression.type=lz4"}}.run,
 	},
@@ -87,11 +89,26 @@ var rows = []row{
 	{
 		name: "tail", title: "consumer at the tail", kind: report.Throughput, partitions: 12,
 		description: "Like *1 KB records*, while `kafka-consumer-perf-test` reads them as the only member of a group. Latency is the producer's. MB/s are the consumer's.",
-		load:        consumeTail,
+		load:        tailConsumers{groups: 1}.run,
 	},
 	{
-		name: "from-start", title: "consumer from the start", kind: report.Throughput, partitions: 12, readsOnly: true,
-		description: "`kafka-consumer-perf-test` joins a new group and reads a topic that is in the page cache. Nothing is produced. MB/s leave out the time for joining.",
+		name: "tail-3", title: "three groups at the tail", kind: report.Throughput, partitions: 12,
+		description: "Like *consumer at the tail*, but three groups read all records. MB/s are those of the slowest.",
+		load:        tailConsumers{groups: 3}.run,
+	},
+	{
+		name: "tls", title: "TLS", kind: report.Throughput, partitions: 12,
+		description: "Like *consumer at the tail*, but both clients use TLS. Replication does not.",
+		load:        tailConsumers{groups: 1, tls: true}.run,
+	},
+	{
+		name: "behind", title: "consumer 30 s behind", kind: report.Throughput, partitions: 12, keepsTopic: true,
+		description: "Like *1 KB records*, while a consumer reads as many records that are at least 30 s old and were never read. They are in the page cache if the broker has put them there. MB/s are those of the slower client.",
+		load:        consumeBehind,
+	},
+	{
+		name: "from-start", title: "consumer from the start", kind: report.Throughput, partitions: 12, readsOnly: true, keepsTopic: true,
+		description: "`kafka-consumer-perf-test` joins a new group and reads a topic that it has read before, which is in the page cache. Nothing is produced. MB/s leave out the time for joining.",
 		load:        consumeFromStart,
 	},
 	{
@@ -110,29 +127,34 @@ var rows = []row{
 		load:        besideWriter(pacedLatency),
 	},
 	{
-		name: "highest-1", title: "highest throughput, 1 partition", kind: report.Throughput, partitions: 1,
+		name: "highest-1", title: "highest throughput, 1 partition", kind: report.Throughput, partitions: 1, hasFloor: true,
 		description: "A client that needs little CPU time repeats an encoded request with a batch of 16 KB, with `acks=all`, without idempotence, and with five requests in flight.",
 		load:        fullBatches.run,
 	},
 	{
-		name: "highest", title: "highest throughput, 12 partitions", kind: report.Throughput, partitions: 12,
+		name: "highest", title: "highest throughput, 12 partitions", kind: report.Throughput, partitions: 12, hasFloor: true,
 		description: "A client that needs little CPU time repeats encoded requests with batches of 16 KB and `acks=all`, without idempotence. It has a connection for each partition, each with five requests in flight.",
 		load:        fullBatches.run,
 	},
 	{
-		name: "producers-50", title: "50 producers", kind: report.Throughput, partitions: 12,
+		name: "producers-50", title: "50 producers", kind: report.Throughput, partitions: 12, hasFloor: true,
 		description: "Like *1 KB records*, but 50 producers run at once, and MB/s include their start. Each percentile is that of the instance where it is highest.",
 		load:        producers{size: 1000, instances: 50}.run,
 	},
 	{
-		name: "partitions-100", title: "100 partitions", kind: report.Throughput, partitions: 100,
+		name: "partitions-100", title: "100 partitions", kind: report.Throughput, partitions: 100, hasFloor: true,
 		description: "Like *1 KB records*, but the topic has 100 partitions.",
 		load:        producers{size: 1000}.run,
 	},
 	{
-		name: "partitions-1000", title: "1,000 partitions", kind: report.Throughput, partitions: 1000,
+		name: "partitions-1000", title: "1,000 partitions", kind: report.Throughput, partitions: 1000, hasFloor: true,
 		description: "Like *1 KB records*, but the topic has 1,000 partitions.",
 		load:        producers{size: 1000}.run,
+	},
+	{
+		name: "stalled", title: "1,000 partitions, 100 stalled consumers", kind: report.Throughput, partitions: 1000,
+		description: "Like *1,000 partitions*, while 100 connections fetch the new records one after another and never read the response.",
+		load:        besideStalledConsumers(producers{size: 1000}.run),
 	},
 	{
 		name: "overlay", title: "1,000 partitions on overlayfs", kind: report.Throughput, partitions: 1000, setting: onOverlay,
@@ -141,8 +163,14 @@ var rows = []row{
 	},
 	{
 		name: "limited-disk", title: "disk limited to 125 MB/s", kind: report.Throughput, partitions: 12, setting: onLimitedDisk,
-		description: "The workload for the highest throughput to 12 partitions runs on a loop device with ext4, whose writes a cgroup limits to 125 MB/s.",
+		description: "The workload for the highest throughput to 12 partitions runs on a loop device with ext4, whose reads and writes a cgroup limits to 125 MB/s each.",
 		load:        withinDiskLimit(fullBatches.run),
+	},
+	{
+		name: "limited-behind", title: "consumer 30 s behind, limited disk", kind: report.Throughput, partitions: 12,
+		setting: onLimitedDisk, keepsTopic: true,
+		description: "Like *consumer 30 s behind*, on the *disk limited to 125 MB/s*.",
+		load:        consumeBehind,
 	},
 	{
 		name: "start", title: "new node", kind: report.Start, setting: newNode,

@@ -50,7 +50,7 @@ func runPlan(ctx context.Context, o options, p plan, dir string, clients clients
 // runRow returns an error only if the session cannot go on. The failure of a side's load is part of the result.
 func (s *session) runRow(ctx context.Context, r row) (report.Row, error) {
 	result := report.Row{Name: r.name, Title: r.title, Description: r.description, Kind: r.kind, Nodes: s.nodes}
-	sides := sidesOf(r, s.sides)
+	sides := sidesOf(r, s.nodes, s.sides)
 	if len(sides) == 0 {
 		result.Skipped = "none of its sides was chosen"
 		return result, nil
@@ -180,12 +180,12 @@ func warmUpFor(r row, side side, nodes int, warm time.Duration) ([]string, time.
 		return []string{"appends-8", "appends-64"}, warm / 2
 	case r.setting == besideBookKeeper:
 		return []string{"appends-8"}, warm / 6
-	case r.setting != usual:
+	case r.setting != usual || side.system == floor:
 		return nil, 0
 	case side.system == kafka:
-		return []string{"highest", "round-trip", "tail"}, warm
+		return []string{"highest", "round-trip", "tls", "tail"}, warm
 	default:
-		return []string{"tail"}, warm / 6
+		return []string{"tls", "tail"}, warm / 6
 	}
 }
 

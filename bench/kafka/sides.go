@@ -13,6 +13,7 @@ type system int
 const (
 	gregor system = iota
 	kafka
+	floor
 	bookKeeper
 )
 
@@ -24,16 +25,18 @@ type side struct {
 	binary     string
 	properties []string
 	flush      bool   // Its topics have flush.messages=1.
+	withoutTLS bool   // It has no listener for TLS, which would lengthen its start.
 	plain      string // For a side on overlayfs, this names the same side without it.
 }
 
-func knownSides(binary string) []side {
+func knownSides(binary, floorBinary string) []side {
 	// A bookie writes each entry a second time, into its entry log. The interval brings that work into the bookie's own round.
 	const flushInterval = "flushInterval=1000"
 	return []side{
 		{name: "gregor", cluster: "gregor", system: gregor, binary: binary},
 		{name: "kafka", cluster: "kafka", system: kafka},
 		{name: "kafka-flush", cluster: "kafka", system: kafka, flush: true},
+		{name: "floor", cluster: "floor", system: floor, binary: floorBinary},
 		{name: "bookkeeper", cluster: "bookkeeper", system: bookKeeper, properties: []string{flushInterval}},
 		{
 			name: "bookkeeper-eager", cluster: "bookkeeper-eager", system: bookKeeper,
@@ -43,10 +46,10 @@ func knownSides(binary string) []side {
 }
 
 // sidesOf returns those of the chosen sides that take part in a row.
-func sidesOf(r row, chosen []side) []side {
+func sidesOf(r row, nodes int, chosen []side) []side {
 	var sides []side
 	for _, s := range chosen {
-		if !takesPart(s, r) {
+		if !takesPart(s, r, nodes) {
 			continue
 		}
 		switch r.setting {
@@ -55,6 +58,8 @@ func sidesOf(r row, chosen []side) []side {
 			s.plain = s.name
 			s.name += "-overlayfs"
 			s.cluster += ".overlay"
+		case newNode:
+			s.withoutTLS = true
 		case onLimitedDisk:
 			s.cluster += ".limited"
 		}
@@ -63,10 +68,12 @@ func sidesOf(r row, chosen []side) []side {
 	return sides
 }
 
-func takesPart(s side, r row) bool {
+func takesPart(s side, r row, nodes int) bool {
 	switch {
 	case s.system == gregor:
 		return true
+	case s.system == floor:
+		return r.hasFloor && nodes == 1
 	case r.setting == besideBookKeeper:
 		return s.system == bookKeeper || s.flush
 	case s.system == bookKeeper || r.setting == onOverlay || r.setting == onLimitedDisk:

@@ -65,16 +65,25 @@ type consumerTimes struct {
 	joining, fetching float64
 }
 
-func parseConsumer(output string, want int) (consumerTimes, error) {
-	lines, err := resultLines(consumerTotal, output, 1)
+func (c consumerTimes) total() float64 { return c.joining + c.fetching }
+
+// parseConsumers returns the times of the slowest instance. Each must have read between least and most records.
+func parseConsumers(output string, instances, least, most int) (consumerTimes, error) {
+	lines, err := resultLines(consumerTotal, output, instances)
 	if err != nil {
 		return consumerTimes{}, err
 	}
-	line := lines[0]
-	if int(line[0]) != want {
-		return consumerTimes{}, fmt.Errorf("the consumer has read %.0f records, not %d", line[0], want)
+
+	var slowest consumerTimes
+	for _, line := range lines {
+		if read := int(line[0]); read < least || read > most {
+			return consumerTimes{}, fmt.Errorf("a consumer has read %d records, not %d", read, least)
+		}
+		if times := (consumerTimes{joining: line[1] / 1e3, fetching: line[2] / 1e3}); times.total() > slowest.total() {
+			slowest = times
+		}
 	}
-	return consumerTimes{joining: line[1] / 1e3, fetching: line[2] / 1e3}, nil
+	return slowest, nil
 }
 
 // parseRoundTrips needs no count from the tool, which fails as soon as a record does not arrive.

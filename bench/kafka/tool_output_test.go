@@ -30,7 +30,7 @@ func TestParseProducers(t *testing.T) {
 }
 
 func TestParseConsumer(t *testing.T) {
-	got, err := parseConsumer(header+fast+consumed, 1000)
+	got, err := parseConsumers(header+fast+consumed, 1, 1000, 1000)
 	if want := (consumerTimes{joining: 0.25, fetching: 1.75}); err != nil || got != want {
 		t.Errorf("times = %v, %v, want %v", got, err, want)
 	}
@@ -58,9 +58,10 @@ func TestFailedToolGivesNoFigure(t *testing.T) {
 	_, errs["a producer has lost a record"] = parseProducers(fast, 1, 1001)
 	_, errs["a producer has printed only its progress"] = parseProducers(progress, 1, 400)
 	_, errs["one of two producers has no result"] = parseProducers(fast, 2, 1000)
-	_, errs["the consumer has timed out"] = parseConsumer(header+consumed, 1001)
-	_, errs["the consumer has read an earlier round's records"] = parseConsumer(header+consumed, 999)
-	_, errs["the consumer has no result"] = parseConsumer(header, 1000)
+	_, errs["the consumer has timed out"] = parseConsumers(header+consumed, 1, 1001, 1001)
+	_, errs["the consumer has read an earlier round's records"] = parseConsumers(header+consumed, 1, 999, 999)
+	_, errs["one of two consumers has no result"] = parseConsumers(header+consumed, 2, 1000, 1000)
+	_, errs["the consumer has no result"] = parseConsumers(header, 1, 1000, 1000)
 	_, errs["the latency tool has no result"] = parseRoundTrips("0\t12.5\n", 10)
 	for name, err := range errs {
 		if err == nil {

@@ -102,26 +102,41 @@ func (t topic) size(ctx context.Context) (int, error) {
 	}
 	total := 0
 	for addr, partitions := range leaders {
-		asked := kmsg.ListOffsetsRequestTopic{Topic: t.name}
-		for _, p := range partitions {
-			latest := kmsg.ListOffsetsRequestTopicPartition{Partition: p, CurrentLeaderEpoch: -1, Timestamp: -1}
-			asked.Partitions = append(asked.Partitions, latest)
-		}
-		request := kmsg.ListOffsetsRequest{Version: 5, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{asked}}
-		var response kmsg.ListOffsetsResponse
-		if err := raw.Ask(ctx, addr, &request, &response); err != nil {
+		ends, err := t.ends(ctx, addr, partitions)
+		if err != nil {
 			return 0, err
 		}
-		for _, answered := range response.Topics {
-			for _, p := range answered.Partitions {
-				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-					return 0, fmt.Errorf("end of partition %d of %s: %w", p.Partition, t.name, err)
-				}
-				total += int(p.Offset)
-			}
+		for _, end := range ends {
+			total += int(end)
 		}
 	}
 	return total, nil
+}
+
+// ends asks a leader for the end offsets of its partitions.
+func (t topic) ends(ctx context.Context, addr string, partitions []int32) (map[int32]int64, error) {
+	asked := kmsg.ListOffsetsRequestTopic{Topic: t.name}
+	for _, p := range partitions {
+		latest := kmsg.ListOffsetsRequestTopicPartition{Partition: p, CurrentLeaderEpoch: -1, Timestamp: -1}
+		asked.Partitions = append(asked.Partitions, latest)
+	}
+
+	request := kmsg.ListOffsetsRequest{Version: 5, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{asked}}
+	var response kmsg.ListOffsetsResponse
+	if err := raw.Ask(ctx, addr, &request, &response); err != nil {
+		return nil, err
+	}
+
+	ends := map[int32]int64{}
+	for _, answered := range response.Topics {
+		for _, p := range answered.Partitions {
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				return nil, fmt.Errorf("end of partition %d of %s: %w", p.Partition, t.name, err)
+			}
+			ends[p.Partition] = p.Offset
+		}
+	}
+	return ends, nil
 }
 
 func (t topic) requestDeletion(ctx context.Context) error {

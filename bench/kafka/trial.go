@@ -34,6 +34,8 @@ type trial struct {
 	bytes     float64 // The topic has so many on all nodes together.
 	perSecond float64 // The last load had this rate.
 	counted   bool    // The load's length depends on that rate.
+
+	notBefore time.Time // No round begins earlier.
 }
 
 func (s *session) newTrial(r row, side side) *trial {
@@ -116,12 +118,18 @@ func (t *trial) unmeasured(ctx context.Context, d time.Duration) (report.Load, e
 // flush leaves no dirty pages, and makes room in the page cache.
 func (t *trial) flush() {
 	syscall.Sync()
-	if t.topic.name != "" && !t.row.readsOnly {
+	if t.topic.name != "" && !t.row.keepsTopic {
 		t.topic.evict()
 	}
 }
 
 func (t *trial) round(ctx context.Context) error {
+	select {
+	case <-time.After(time.Until(t.notBefore)):
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+
 	measure := t.measureLoad
 	if t.row.setting == newNode {
 		measure = t.measureStart
@@ -166,7 +174,7 @@ func (t *trial) ensureTopic(ctx context.Context) error {
 	if t.side.system == bookKeeper {
 		return nil
 	}
-	if t.bytes > topicLimit && !t.row.readsOnly {
+	if t.bytes > topicLimit && !t.row.keepsTopic {
 		if err := deleteTopics(ctx, t); err != nil {
 			return err
 		}

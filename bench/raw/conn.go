@@ -46,11 +46,17 @@ func Ask(ctx context.Context, addr string, request kmsg.Request, response kmsg.R
 		return err
 	}
 	defer c.Close()
-	if _, err := c.conn.Write(formatter.AppendRequest(nil, request, 1)); err != nil {
+	if err := c.Send(request); err != nil {
 		return err
 	}
 	response.SetVersion(request.GetVersion())
 	return c.read(response)
+}
+
+// Send sends a request, and does not read its response.
+func (c *Conn) Send(request kmsg.Request) error {
+	_, err := c.conn.Write(formatter.AppendRequest(nil, request, 1))
+	return err
 }
 
 func (c *Conn) read(response kmsg.Response) error {
