@@ -32,7 +32,7 @@ func besideStalledConsumers(inner load) load {
 	}
 }
 
-// fetchOfNewRecords has the Java consumer's limits, but waits for more bytes than a socket's buffers take.
+// fetchOfNewRecords has the Java consumer's limits.
 func fetchOfNewRecords(ctx context.Context, of topic) (*kmsg.FetchRequest, error) {
 	leaders, err := of.leaders(ctx)
 	if err != nil {
@@ -51,12 +51,13 @@ func fetchOfNewRecords(ctx context.Context, of topic) (*kmsg.FetchRequest, error
 		})
 	}
 	return &kmsg.FetchRequest{
-		Version: 4, ReplicaID: -1, MaxWaitMillis: 5000, MinBytes: 8 << 20, MaxBytes: 50 << 20, Topics: []kmsg.FetchRequestTopic{asked},
+		Version: 4, ReplicaID: -1, MaxWaitMillis: 500, MinBytes: 1, MaxBytes: 50 << 20, Topics: []kmsg.FetchRequestTopic{asked},
 	}, nil
 }
 
 // stall spreads the requests over a time, so that their responses have different records. The end of ctx closes the connections.
 func stall(ctx context.Context, addr string, request *kmsg.FetchRequest, over time.Duration) error {
+	time.Sleep(over / 2) // A response must have more bytes than the socket's buffers take.
 	for range stalledConsumers {
 		time.Sleep(over / stalledConsumers)
 
