@@ -4,6 +4,7 @@ package api
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -129,6 +130,7 @@ type fetchState struct {
 	body            []byte
 	recordPositions []recordPosition
 	replyParts      []wire.Part
+	releases        []func() // These release the records after dropPartitions.
 }
 
 // recordPosition is the offset in body at which a partition's records are inserted.
@@ -157,13 +159,18 @@ func (s *fetchState) Release() {
 	if len(s.names) > 256 {
 		clear(s.names)
 	}
-	if cap(s.partitions) <= 4096 && cap(s.body) <= maxPooledBody {
+	if cap(s.partitions) <= 4096 && cap(s.recordPositions) <= 4096 && cap(s.body) <= maxPooledBody {
 		s.f.pool.Put(s)
 	}
 }
 
 // releaseRecords releases the records that were read.
 func (s *fetchState) releaseRecords() {
+	for _, release := range s.releases {
+		release()
+	}
+	s.releases = nil
+
 	for i := range s.partitions {
 		if r := &s.partitions[i].result.Slice; r.Release != nil {
 			r.Release()
@@ -211,6 +218,7 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 	} else {
 		s.rack = ""
 	}
+	s.partitions = slices.Grow(s.partitions, q.partitions)
 	_, _ = parseFetch(c.Version, body, s) // checked above
 	s.request.rack = nil
 	s.startQuota(c)

@@ -4,6 +4,7 @@ package api
 
 import (
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -214,6 +215,7 @@ func (s *fetchState) assembleReply(flexible bool) wire.Reply {
 		return reply
 	}
 	reply.Body = s.body[:s.recordPositions[0].offset]
+	s.replyParts = slices.Grow(s.replyParts, 2*len(s.recordPositions))
 	for i, cut := range s.recordPositions {
 		s.replyParts = append(s.replyParts, recordsPart(&s.partitions[cut.partition].result.Slice))
 		end := len(s.body)
@@ -225,5 +227,25 @@ func (s *fetchState) assembleReply(flexible bool) wire.Reply {
 		}
 	}
 	reply.Parts = s.replyParts
+	if len(s.partitions) >= manyPartitions && s.recordBytes >= slowReplyBytes {
+		s.dropPartitions()
+	}
 	return reply
+}
+
+// A response that exceeds the socket's buffers stays in memory until its client reads it. With many partitions, most
+// of that memory is their table, which costs little to allocate again compared with sending so many bytes.
+const (
+	manyPartitions = 256
+	slowReplyBytes = 2 << 20
+)
+
+// dropPartitions keeps only what releases the records of an assembled reply.
+func (s *fetchState) dropPartitions() {
+	for i := range s.partitions {
+		if release := s.partitions[i].result.Slice.Release; release != nil {
+			s.releases = append(s.releases, release)
+		}
+	}
+	s.partitions = nil
 }

@@ -419,3 +419,25 @@ func TestParseFetchAgainstKmsg(t *testing.T) {
 		}
 	}
 }
+
+func TestLargeReplyOfManyPartitionsReleasesItsRecords(t *testing.T) {
+	t.Parallel()
+	var parts fakePartitions
+	logs := parts.add("orders", 1, manyPartitions)
+	for _, l := range logs {
+		appendTo(t, l, testBatch(1, slowReplyBytes/manyPartitions))
+	}
+	_, dial := serve(t, NewFetch(FetchConfig{Partitions: &parts}).Routes())
+	c := dial()
+
+	req := fetchFrom(12, "orders", 1, make([]int64, manyPartitions)...)
+	req.MaxBytes = 2 * slowReplyBytes
+	got := c.ask(req).(*kmsg.FetchResponse).Topics[0].Partitions
+	c.ask(fetchFrom(12, "other", 2, 0)) // The first reply is released before this one is served.
+
+	for i, l := range logs {
+		if !bytes.Equal(got[i].RecordBatches, l.bytes) || l.open != 0 {
+			t.Fatalf("partition %d: %d of %d bytes were sent, and %d slices are open", i, len(got[i].RecordBatches), len(l.bytes), l.open)
+		}
+	}
+}
