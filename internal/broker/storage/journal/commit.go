@@ -41,13 +41,19 @@ type Entry struct {
 // Buffer collects the entries of one commit. Its memory grows as needed. The zero value is empty.
 type Buffer struct {
 	blocks  []byte
-	entries int // their size
+	entries int      // their size
+	sum     Checksum // of the entries
 }
 
 func wholeBlocks(n int) int { return (n + vfs.BlockSize - 1) / vfs.BlockSize * vfs.BlockSize }
 
 // Add copies an entry, unless the commit would then take more than limit bytes, a multiple of vfs.BlockSize.
 func (b *Buffer) Add(e Entry, limit int) bool {
+	return b.AddSummed(e, Checksum(0).Add(e.Bytes), limit)
+}
+
+// AddSummed is Add for a caller that knows the checksum of the entry's bytes. A wrong one can make the whole commit invalid.
+func (b *Buffer) AddSummed(e Entry, sum Checksum, limit int) bool {
 	from := commitHeaderSize + b.entries
 	upTo := from + entryHeaderSize + len(e.Log) + len(e.Bytes)
 	if upTo > limit || len(e.Log) > math.MaxUint8 {
@@ -64,6 +70,7 @@ func (b *Buffer) Add(e Entry, limit int) bool {
 	out = binary.BigEndian.AppendUint64(out, uint64(e.Segment))
 	out = binary.BigEndian.AppendUint32(out, e.Position)
 	out = binary.BigEndian.AppendUint32(out, uint32(len(e.Bytes)))
+	b.sum = b.sum.Add(out[from:]).AddSummed(e.Bytes, sum)
 	out = append(out, e.Bytes...)
 	b.entries = len(out) - commitHeaderSize
 	return true
@@ -73,7 +80,7 @@ func (b *Buffer) Add(e Entry, limit int) bool {
 func (b *Buffer) Size() int { return wholeBlocks(commitHeaderSize + b.entries) }
 
 // Reset removes the entries, and keeps the memory.
-func (b *Buffer) Reset() { b.entries = 0 }
+func (b *Buffer) Reset() { *b = Buffer{blocks: b.blocks} }
 
 // seal returns the blocks of a commit that has at least one entry.
 func (b *Buffer) seal(salt, sequence uint64) []byte {
@@ -83,7 +90,8 @@ func (b *Buffer) seal(salt, sequence uint64) []byte {
 	binary.BigEndian.PutUint64(blocks, salt)
 	binary.BigEndian.PutUint32(blocks[12:], uint32(b.entries))
 	binary.BigEndian.PutUint64(blocks[16:], sequence)
-	binary.BigEndian.PutUint32(blocks[8:], crc32.Checksum(blocks[12:end], castagnoli))
+	sum := Checksum(0).Add(blocks[12:commitHeaderSize]).AddSummed(blocks[commitHeaderSize:end], b.sum)
+	binary.BigEndian.PutUint32(blocks[8:], uint32(sum))
 	return blocks
 }
 
