@@ -106,6 +106,9 @@ func (p *Produce) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, 
 		return wire.Reply{None: true, Close: true, Why: "Produce: too many partitions"}, nil
 	}
 	c.watch.pause()
+	if need > uncountedClaim {
+		c.startDeferred() // Earlier requests of the connection may hold the memory that this one waits for.
+	}
 	held, err := p.cfg.Memory.acquire(ctx, need)
 	c.watch.resume()
 	if err != nil {
@@ -139,7 +142,7 @@ func (p *Produce) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, 
 // the request.
 func (s *produceState) appendAll(ctx context.Context, c *Call, q *produceRequest) bool {
 	o := replica.AppendOptions{ExpectedEpoch: replica.NoEpoch, NoZstd: q.version < 7}
-	o.CallerCommits = q.acks == -1 && c.Conn != nil && c.Conn.Alone()
+	o.CallerCommits = q.acks == -1 && c.Conn != nil
 	var refusal error
 	badAcks := q.acks < -1 || q.acks > 1
 	switch {

@@ -58,6 +58,7 @@ func (s *produceState) verifyTransactions(ctx context.Context, c *Call, q *produ
 	// The coordinator may have waited for the end of the previous transaction, whose marker
 	// makes the guard invalid. Then it is asked again, and answers at once.
 	for try := 0; len(asked) > 0 && try < maxVerifications; try++ {
+		c.startDeferred()
 		ps := make([]txn.Partition, len(asked))
 		for i, b := range asked {
 			ps[i] = b.at

@@ -8,21 +8,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/broker/replica"
 	"gregor/internal/protocol/wire"
 )
 
 // awaitCommits waits for the batches of an acks=all request to be committed. It returns nil if
 // the outcome of all is known already.
 func (s *produceState) awaitCommits(c *Call, q *produceRequest) *produceWait {
-	c.watch.pause()
-	for i := range s.results {
-		s.results[i].result.Commit()
-	}
-	c.watch.resume()
 	w := &produceWait{state: s, listener: c.Listener(), done: make(chan struct{})}
 	w.pendingCommits.Store(1) // for this function, until all partitions are registered
 	for i := range s.results {
 		if r := &s.results[i]; r.partition != nil {
+			w.commit = w.commit.Join(r.result.Uncommitted)
 			w.pendingCommits.Add(1)
 			if !r.partition.AwaitCommitted(r.result.LastOffset+1, r.result.LeaderEpoch, w) {
 				w.pendingCommits.Add(-1)
@@ -30,6 +27,7 @@ func (s *produceState) awaitCommits(c *Call, q *produceRequest) *produceWait {
 		}
 	}
 	if w.pendingCommits.Load() == 1 {
+		w.commit.Request()
 		w.readOutcomes()
 		return nil
 	}
@@ -45,6 +43,7 @@ func (s *produceState) awaitCommits(c *Call, q *produceRequest) *produceWait {
 // timer ends the wait. It is not pooled, because a late Wake would reach another request.
 type produceWait struct {
 	state          *produceState
+	commit         replica.Commit
 	listener       string
 	pendingCommits atomic.Int32
 	finished       atomic.Bool
@@ -67,7 +66,25 @@ func (w *produceWait) finish() {
 func (w *produceWait) Done() <-chan struct{} { return w.done }
 func (w *produceWait) ReadOn() bool          { return true }
 
-// Reply returns the response. The connection's writer goroutine calls it.
+func (w *produceWait) Local() bool { return w.commit.Local() }
+
+// Start begins the commit. It must not use the state, which may have been released.
+func (w *produceWait) Start() {
+	if w.finished.Load() {
+		w.commit.Request() // The responses must not wait for a commit of other connections' records.
+		return
+	}
+	w.commit.Run()
+}
+
+// startDeferred begins the commit of the connection's earlier requests, before this one waits.
+func (c *Call) startDeferred() {
+	if c.Conn != nil {
+		c.Conn.StartDeferred()
+	}
+}
+
+// Reply returns the response.
 func (w *produceWait) Reply() wire.Reply {
 	w.timer.Stop()
 	w.readOutcomes()

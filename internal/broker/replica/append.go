@@ -141,8 +141,7 @@ func (p *Partition) append(v batch.View, acks int16, o AppendOptions) (Result, e
 	if o.Origin == FromCoordinator {
 		a.Origin = storage.Coordinator
 	}
-	// With other replicas the caller must stay able to tell its client of a new leader, should the disk hang.
-	a.CallerCommits = o.CallerCommits && !r.hasPeers
+	a.CallerCommits = o.CallerCommits && log.Dir().CallersCommit()
 	n := len(v)
 	stamp := v.MaxTimestamp()
 	stamped := v.Attributes().LogAppendTime()
@@ -163,7 +162,7 @@ func (p *Partition) append(v batch.View, acks int16, o AppendOptions) (Result, e
 		LogStart: p.startOf(log), LeaderEpoch: r.epoch, Duplicate: done.Duplicate,
 	}
 	if a.CallerCommits {
-		res.uncommitted = log.Dir()
+		res.Uncommitted = Commit{dir: log.Dir(), hasPeers: r.hasPeers}
 	}
 	switch {
 	case done.Duplicate:

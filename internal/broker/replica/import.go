@@ -244,7 +244,7 @@ func (p *Partition) importing(epoch int32, copies bool, write func(*storage.Log)
 	}
 	return Result{
 		BaseOffset: first, LastOffset: log.End() - 1, LogAppendTime: batch.NoTimestamp, LogStart: log.Start(),
-		LeaderEpoch: epoch, uncommitted: log.Dir(),
+		LeaderEpoch: epoch, Uncommitted: Commit{dir: log.Dir()},
 	}, nil
 }
 

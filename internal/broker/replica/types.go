@@ -72,7 +72,7 @@ type AppendOptions struct {
 	Unguarded bool
 	// TxnVersion is the transaction version of a marker.
 	TxnVersion int16
-	// CallerCommits promises a call of Result.Commit after the last append of the request.
+	// CallerCommits promises to start Result.Uncommitted before the caller waits for anything.
 	CallerCommits bool
 }
 
@@ -85,15 +85,12 @@ type Result struct {
 	LeaderEpoch   int32
 	Duplicate     bool
 
-	uncommitted *storage.Dir
+	// Uncommitted is what the caller must start after an append with CallerCommits.
+	Uncommitted Commit
 }
 
-// Commit starts the commit of an append with CallerCommits, and may carry it out. The caller holds no lock.
-func (r Result) Commit() {
-	if r.uncommitted != nil {
-		r.uncommitted.Commit()
-	}
-}
+// Commit runs the commit of this append alone.
+func (r Result) Commit() { r.Uncommitted.Run() }
 
 // ReadRequest asks for records.
 type ReadRequest struct {

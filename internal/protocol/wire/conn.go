@@ -56,8 +56,9 @@ type Conn struct {
 	clientID   string
 	now        time.Time // a recent time, to save calls of time.Now
 
-	out  output
-	mute mute
+	out      output
+	mute     mute
+	deferred deferred
 
 	mu          sync.Mutex
 	queue       []queuedResponse

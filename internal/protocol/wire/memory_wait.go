@@ -69,6 +69,7 @@ func (c *Conn) queueFor(n int) memoryQueue {
 // awaitSpace waits for the buffer that ensureSpace could not get.
 func (c *Conn) awaitSpace() error {
 	c.phase.Store(phaseServe)
+	c.StartDeferred()
 	n := c.prepareRead()
 	if n == 0 {
 		return nil

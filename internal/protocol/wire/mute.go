@@ -38,6 +38,7 @@ const memoryCheck = time.Second
 // awaitUnmuted waits on the reader goroutine while the connection is muted. It returns false if the
 // connection ends or the server closes.
 func (c *Conn) awaitUnmuted() bool {
+	c.StartDeferred()
 	if !c.writing.Load() && !c.out.empty() && c.out.flush() != nil {
 		return false
 	}

@@ -71,9 +71,6 @@ func (c *Conn) hasNextFrame() bool {
 	return size >= 0 && c.end-c.start-4 >= size
 }
 
-// Alone tells a handler that no other request of the connection is buffered or waits for its response.
-func (c *Conn) Alone() bool { return !c.hasNextFrame() && !c.writing.Load() }
-
 // releaseConsumed makes the buffer's space available again if all frames in it were served, and
 // releases a buffer that was for one large frame.
 func (c *Conn) releaseConsumed() {
@@ -88,6 +85,9 @@ func (c *Conn) releaseConsumed() {
 
 // fill reads at least one byte.
 func (c *Conn) fill() error {
+	if c.raw == nil {
+		c.StartDeferred() // Every read may wait.
+	}
 	for {
 		var err error
 		if c.tryRead != nil {
@@ -98,6 +98,11 @@ func (c *Conn) fill() error {
 			}
 		} else {
 			err = c.readPlain()
+		}
+		if errors.Is(err, wouldWaitError{}) {
+			c.phase.Store(phaseServe)
+			c.StartDeferred()
+			continue
 		}
 		if !errors.Is(err, errNoMemory) {
 			c.now = time.Now()
@@ -125,6 +130,9 @@ func (c *Conn) readFD(fd uintptr) bool {
 		return true
 	case err == nil:
 		c.readErr = io.EOF
+		return true
+	case wouldBlock(err) && !c.deferred.empty():
+		c.readErr = wouldWaitError{}
 		return true
 	case wouldBlock(err):
 		c.shrinkBuffer()

@@ -29,6 +29,7 @@ func (c *Conn) serve(frame []byte) bool {
 	ctx := c.ctx
 	if !kind.Quick {
 		// Buffered responses must not wait for this request.
+		c.StartDeferred()
 		if !c.writing.Load() && !c.out.empty() && c.out.flush() != nil {
 			return false
 		}
@@ -59,6 +60,13 @@ func (c *Conn) serve(frame []byte) bool {
 			Local: c.now.Sub(received), In: len(frame) + 4}}
 	c.releaseConsumed()
 
+	if work, ok := pending.(Deferred); ok {
+		c.deferWork(&it, work)
+		c.awaitQueue()
+		return !c.failed.Load()
+	}
+
+	c.StartDeferred()
 	if pending == nil {
 		if c.writing.Load() && c.enqueue(it, false) {
 			c.awaitQueue()
@@ -106,10 +114,8 @@ func (c *Conn) park() {
 
 // await waits for a Pending. It returns false if the connection ends or the server closes.
 func (c *Conn) await(p Pending) bool {
-	select {
-	case <-p.Done():
+	if isDone(p) {
 		return true
-	default:
 	}
 	select {
 	case <-p.Done():
@@ -181,6 +187,9 @@ func (c *Conn) awaitQueue() {
 // awaitWriter waits until at most limit responses and maxQueuedBytes are queued. With limit 0 it
 // waits until the writer goroutine has ended.
 func (c *Conn) awaitWriter(limit int) {
+	if limit == 0 {
+		c.StartDeferred()
+	}
 	for c.writing.Load() {
 		c.mu.Lock()
 		if n := len(c.queue) - c.head; !c.writing.Load() || limit > 0 && n <= limit && c.queuedBytes <= maxQueuedBytes {
@@ -189,6 +198,7 @@ func (c *Conn) awaitWriter(limit int) {
 		}
 		c.waiting = true
 		c.mu.Unlock()
+		c.StartDeferred()
 		<-c.queueShrunk
 	}
 }

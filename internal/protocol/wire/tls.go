@@ -54,7 +54,7 @@ func (s *tlsSocket) Read(b []byte) (int, error) {
 	}
 	if s.start == s.end {
 		// Small requests come in one record, which needs no copy.
-		if s.c.raw == nil || s.c.frameSize-(s.c.end-s.c.start) <= 2*recordSize {
+		if s.c.raw == nil || s.c.deferred.empty() && s.c.frameSize-(s.c.end-s.c.start) <= 2*recordSize {
 			return s.Conn.Read(b)
 		}
 		s.readErr = nil
@@ -63,6 +63,9 @@ func (s *tlsSocket) Read(b []byte) (int, error) {
 		}
 		if s.readErr != nil {
 			return 0, s.readErr
+		}
+		if s.in == nil && !s.c.deferred.empty() {
+			return 0, wouldWaitError{}
 		}
 		if s.in == nil { // no memory
 			return s.Conn.Read(b)
@@ -76,7 +79,7 @@ func (s *tlsSocket) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// fillFD reads as much as fits in a buffer. If there is nothing to read, it returns false, to be
+// fillFD reads as much as fits in a buffer. If there is nothing to read and no work is deferred, it returns false, to be
 // called again when the socket is readable.
 func (s *tlsSocket) fillFD(fd uintptr) bool {
 	s.in = s.c.s.pool.tryGetSpare(connBuffer)
@@ -93,7 +96,7 @@ func (s *tlsSocket) fillFD(fd uintptr) bool {
 		err = io.EOF
 	}
 	if wouldBlock(err) {
-		return false
+		return !s.c.deferred.empty()
 	}
 	s.readErr = err
 	return true
