@@ -37,9 +37,9 @@ func (l *Log) AppendAll(vs []batch.View, a Append) (Appended, error) {
 	l.mu.Unlock()
 	switch {
 	case mark && a.CallerCommits:
-		l.dir.enqueue(l)
+		l.dir.committer.enqueue(l)
 	case mark:
-		l.dir.markDirty(l)
+		l.dir.committer.markDirty(l)
 	}
 	return r, err
 }
@@ -90,7 +90,7 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 			}
 		}
 	}
-	if !cfg.Reserve && !l.dir.hasSpace(cfg.SegmentBytes, total) && !l.mayUseReserve(vs) {
+	if !cfg.Reserve && !l.dir.space.suffices(cfg.SegmentBytes, total) && !l.mayUseReserve(vs) {
 		return r, false, fmt.Errorf("append to %s: %w", l.name, ErrNoSpace)
 	}
 	if err := l.rollIfNeededLocked(cfg, vs, total); err != nil {
@@ -134,7 +134,7 @@ func (l *Log) flushDueLocked(cfg *LogConfig, messages int64) bool {
 	if cfg.Durable {
 		return true
 	}
-	l.dir.nonDurableAppends.Add(1)
+	l.dir.committer.nonDurableAppends.Add(1)
 	if l.unflushed == 0 {
 		l.unflushedFrom = time.Now()
 	}
@@ -209,7 +209,7 @@ func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64) error {
 			return l.ioError(err)
 		}
 		if !l.takeFromReserve(l.mayUseReserve(vs)) {
-			l.dir.setNoSpace(true)
+			l.dir.space.setFull(true)
 			return fmt.Errorf("append to %s: %w", l.name, ErrNoSpace)
 		}
 		err = l.active.Append(h, b, vs, ahead)

@@ -33,9 +33,9 @@ const (
 )
 
 type checkedTimes struct {
-	// working is a lock, as a channel of capacity 1, for a step of a check and for the file. It is taken after
+	// working is a lock for a step of a check and for the file. It is taken after
 	// Log.changingSegments and before Log.mu, and guards loaded and savedEnd.
-	working  chan struct{}
+	working  ioLock
 	loaded   bool
 	savedEnd int64
 
@@ -79,7 +79,7 @@ func (l *Log) TimesRight(first, next int64) bool {
 // lockTimes takes the lock working, and reads the file at the first call.
 func (l *Log) lockTimes() (unlock func()) {
 	c := &l.times
-	c.working <- struct{}{}
+	c.working.lock()
 	if !c.loaded {
 		b, err := vfs.ReadFile(l.dir.fs, filepath.Join(l.dirPath(), checkedTimesName))
 		c.mu.Lock()
@@ -90,7 +90,7 @@ func (l *Log) lockTimes() (unlock func()) {
 		}
 		c.loaded = true
 	}
-	return func() { <-c.working }
+	return c.working.unlock
 }
 
 // saveTimes writes the file if enough was checked since the last time.

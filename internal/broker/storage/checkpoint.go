@@ -85,9 +85,9 @@ func parseOffsets(b []byte) (map[Name]int64, error) {
 }
 
 // readOffsets reads a checkpoint. A damaged one is reported, and counts as empty.
-func (d *Dir) readOffsets(name string) (map[Name]int64, error) {
-	path := filepath.Join(d.path, name)
-	b, err := vfs.ReadFile(d.fs, path)
+func (o *offsetCheckpoints) readOffsets(name string) (map[Name]int64, error) {
+	path := filepath.Join(o.dir.path, name)
+	b, err := vfs.ReadFile(o.dir.fs, path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return map[Name]int64{}, nil
 	}
@@ -96,7 +96,7 @@ func (d *Dir) readOffsets(name string) (map[Name]int64, error) {
 	}
 	m, err := parseOffsets(b)
 	if err != nil {
-		d.cfg.Events.rebuilt(path, err.Error())
+		o.dir.cfg.Events.rebuilt(path, err.Error())
 		return map[Name]int64{}, nil
 	}
 	return m, nil

@@ -96,9 +96,9 @@ func (d *Dir) closeClean(logs []*Log) error {
 	if unknown > 0 && !d.clean {
 		// They were not recovered after the last unclean stop, so the next start must do that:
 		// no marker is written.
-		return d.writeCheckpoints()
+		return d.checkpoints.write()
 	}
-	if err := d.writeCheckpoints(); err != nil {
+	if err := d.checkpoints.write(); err != nil {
 		return err
 	}
 	names := make([]Name, 0, len(all))
@@ -294,11 +294,7 @@ func (d *Dir) stop() []*Log {
 	}
 	close(d.quit)
 	d.running.Wait()
-	d.committing <- struct{}{} // It is never released, so no caller of Commit begins another one.
-	// Unblock those who wait for a flush.
-	d.commitMu.Lock()
-	close(d.nextDone)
-	d.commitMu.Unlock()
+	d.committer.stop()
 	return logs
 }
 

@@ -5,6 +5,8 @@ package storage
 import (
 	"cmp"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/broker/storage/segment"
@@ -24,18 +26,65 @@ import (
 // A sync that fails takes the directory offline. It is not repeated, and the next start does
 // not trust the page cache (boot_id.go).
 
-// markDirty puts the log into the committer's queue.
-func (d *Dir) markDirty(l *Log) {
-	d.enqueue(l)
-	d.wakeCommitter()
+// committer makes the appends of a directory durable.
+type committer struct {
+	dir  *Dir
+	wake chan struct{} // It has the capacity 1.
+
+	// mu is a leaf. It guards queue, nextDone and Log.queued.
+	mu       sync.Mutex
+	queue    []*Log
+	nextDone chan struct{}
+
+	// committing is held during a commit, and guards jobs, spareQueue and choice.
+	committing ioLock
+	jobs       []commitJob
+	spareQueue []*Log
+	choice     journalChoice
+
+	// quickCommits counts the quick commits in a row.
+	quickCommits atomic.Int32
+	// pointsSyncPlanned is set while the timer for the durable points runs.
+	pointsSyncPlanned atomic.Bool
+	// nonDurableAppends counts the appends to logs that are not durable, since the last syncfs.
+	nonDurableAppends atomic.Int64
+
+	// flushing and syncingPoints are when the commit and the sync of durable points under way began, and
+	// committed is when the last commit ended. They are relative to Dir.opened, and 0 if there is none.
+	flushing, syncingPoints, committed atomic.Int64
+	// commitEnded gets a value when a commit ends. It has the capacity 1.
+	commitEnded chan struct{}
 }
 
-func (d *Dir) enqueue(l *Log) {
-	d.commitMu.Lock()
-	defer d.commitMu.Unlock()
+func (c *committer) init(d *Dir) {
+	c.dir = d
+	c.wake = make(chan struct{}, 1)
+	c.nextDone = make(chan struct{})
+	c.committing = newIOLock()
+	c.commitEnded = make(chan struct{}, 1)
+}
+
+// stop follows the end of run. It keeps callers of Commit from beginning another commit, and wakes those who wait for one.
+func (c *committer) stop() {
+	c.committing.lock()
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	close(c.nextDone)
+}
+
+// markDirty puts the log into the committer's queue.
+func (c *committer) markDirty(l *Log) {
+	c.enqueue(l)
+	c.wakeUp()
+}
+
+func (c *committer) enqueue(l *Log) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if !l.queued {
 		l.queued = true
-		d.queue = append(d.queue, l)
+		c.queue = append(c.queue, l)
 	}
 }
 
@@ -48,68 +97,68 @@ const (
 // Commit starts the commit of appends with Append.CallerCommits. If no commit is under way and the last ones were
 // quick writes to the journal, it runs on the caller's goroutine, which saves waking a thread and being woken by
 // it. So the caller must hold no lock that Events.Flushed takes.
-func (d *Dir) Commit() {
-	d.commitMu.Lock()
-	queued := len(d.queue) > 0
-	d.commitMu.Unlock()
+func (d *Dir) Commit() { d.committer.commitForCaller() }
+
+func (c *committer) commitForCaller() {
+	c.mu.Lock()
+	queued := len(c.queue) > 0
+	c.mu.Unlock()
 	if !queued {
 		return
 	}
-	if !d.cfg.CallersCommit || d.quickCommits.Load() < quickCommitsInARow {
-		d.wakeCommitter()
+	if !c.dir.cfg.CallersCommit || c.quickCommits.Load() < quickCommitsInARow {
+		c.wakeUp()
 		return
 	}
-	select {
-	case d.committing <- struct{}{}:
-	default:
-		d.wakeCommitter()
+	if !c.committing.tryLock() {
+		c.wakeUp()
 		return
 	}
-	d.commitQueue()
-	<-d.committing
-	if !d.pointsSyncPlanned.Load() {
-		d.wakeCommitter()
+	c.commitQueue()
+	c.committing.unlock()
+	if !c.pointsSyncPlanned.Load() {
+		c.wakeUp()
 	}
 }
 
-func (d *Dir) wakeCommitter() {
+func (c *committer) wakeUp() {
 	select {
-	case d.wakeCommit <- struct{}{}:
+	case c.wake <- struct{}{}:
 	default:
 	}
 }
 
 // commitDone returns a channel that is closed when a commit that begins after
 // now has ended.
-func (d *Dir) commitDone() <-chan struct{} {
-	d.commitMu.Lock()
-	defer d.commitMu.Unlock()
-	return d.nextDone
+func (c *committer) commitDone() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.nextDone
 }
 
-// committer is the goroutine that commits; Close or Abandon ends it by closing quit.
-func (d *Dir) committer() {
-	defer d.running.Done()
+// run is the goroutine that commits; Close or Abandon ends it by closing quit.
+func (c *committer) run() {
+	defer c.dir.running.Done()
 	failureNoted := false
 	var pointsDue <-chan time.Time
 	for {
-		if pointsDue == nil && d.durablePoints.unsynced() {
+		if pointsDue == nil && c.dir.durablePoints.unsynced() {
 			pointsDue = time.After(durablePointsSyncEvery)
-			d.pointsSyncPlanned.Store(true)
+			c.pointsSyncPlanned.Store(true)
 		}
 		select {
-		case <-d.quit:
+		case <-c.dir.quit:
 			return
 		case <-pointsDue:
 			pointsDue = nil
-			d.pointsSyncPlanned.Store(false)
-			d.syncPoints()
-		case <-d.wakeCommit:
-			d.committing <- struct{}{}
-			d.commitQueue()
-			<-d.committing
-			if d.Err() != nil && !failureNoted {
-				d.noteFailure()
+			c.pointsSyncPlanned.Store(false)
+			c.syncPoints()
+		case <-c.wake:
+			c.committing.lock()
+			c.commitQueue()
+			c.committing.unlock()
+			if c.dir.Err() != nil && !failureNoted {
+				c.dir.noteFailure()
 				failureNoted = true
 			}
 		}
@@ -117,54 +166,54 @@ func (d *Dir) committer() {
 }
 
 // syncPoints syncs the durable points. Commits wait meanwhile, so CommitSince counts this time too.
-func (d *Dir) syncPoints() {
-	d.syncingPoints.Store(int64(max(1, time.Since(d.opened))))
-	defer d.syncingPoints.Store(0)
-	if err := d.durablePoints.sync(); err != nil {
-		d.durablePointsFailed(err)
+func (c *committer) syncPoints() {
+	c.syncingPoints.Store(int64(max(1, time.Since(c.dir.opened))))
+	defer c.syncingPoints.Store(0)
+	if err := c.dir.durablePoints.sync(); err != nil {
+		c.dir.durablePointsFailed(err)
 	}
 }
 
 // commitQueue makes the content of the queued logs durable. The caller holds committing.
-func (d *Dir) commitQueue() {
-	d.commitMu.Lock()
-	logs := d.queue
-	d.queue, d.spareQueue = d.spareQueue[:0], logs
-	done := d.nextDone
-	d.nextDone = make(chan struct{})
+func (c *committer) commitQueue() {
+	c.mu.Lock()
+	logs := c.queue
+	c.queue, c.spareQueue = c.spareQueue[:0], logs
+	done := c.nextDone
+	c.nextDone = make(chan struct{})
 	for _, l := range logs {
 		l.queued = false
 	}
-	d.commitMu.Unlock()
+	c.mu.Unlock()
 	defer close(done)
-	if d.Err() != nil {
+	if c.dir.Err() != nil {
 		return
 	}
-	d.jobs = d.jobs[:0]
+	c.jobs = c.jobs[:0]
 	for _, l := range logs {
 		if j, ok := l.newCommitJob(); ok {
-			d.jobs = append(d.jobs, j)
+			c.jobs = append(c.jobs, j)
 		}
 	}
 	defer func() {
-		for i := range d.jobs {
-			d.jobs[i].release()
-			d.jobs[i] = commitJob{}
+		for i := range c.jobs {
+			c.jobs[i].release()
+			c.jobs[i] = commitJob{}
 		}
 		clear(logs)
 	}()
-	if err := d.commit(d.jobs, d.journal.take()); err != nil {
-		d.fail(err)
+	if err := c.commit(c.jobs, c.dir.journal.take()); err != nil {
+		c.dir.fail(err)
 	}
 }
 
 // commit makes the jobs durable: first those that the journal covers, then the others.
-func (d *Dir) commit(jobs []commitJob, taken *entries) error {
+func (c *committer) commit(jobs []commitJob, taken *entries) error {
 	began := time.Now()
-	d.flushing.Store(int64(max(1, began.Sub(d.opened))))
-	defer d.noteCommitEnded(len(jobs) > 0)
+	c.flushing.Store(int64(max(1, began.Sub(c.dir.opened))))
+	defer c.noteCommitEnded(len(jobs) > 0)
 	journalled := journalledFirst(jobs)
-	result, err := d.writeJournal(taken, journalled > 0)
+	result, err := c.writeJournal(taken, journalled > 0)
 	if err != nil || len(jobs) == 0 {
 		return err
 	}
@@ -172,39 +221,39 @@ func (d *Dir) commit(jobs []commitJob, taken *entries) error {
 		journalled = 0
 	}
 	direct := jobs[journalled:]
-	d.noteSpeed(len(direct) == 0 && time.Since(began) < quickCommit)
-	d.publish(jobs[:journalled], result != journalWritten, false)
+	c.noteSpeed(len(direct) == 0 && time.Since(began) < quickCommit)
+	c.publish(jobs[:journalled], result != journalWritten, false)
 	if len(direct) > 0 {
-		if err := d.syncJobs(direct); err != nil {
+		if err := c.syncJobs(direct); err != nil {
 			return err
 		}
-		d.publish(direct, true, len(direct) <= fewLogs)
+		c.publish(direct, true, len(direct) <= fewLogs)
 	}
 	if slices.ContainsFunc(direct, func(j commitJob) bool { return j.mayJournal }) {
-		d.journal.noteRefused()
+		c.dir.journal.noteRefused()
 	}
-	d.chooseWay(jobs, began)
-	d.cfg.Events.committed(began)
+	c.chooseWay(jobs, began)
+	c.dir.cfg.Events.committed(began)
 	return nil
 }
 
 // chooseWay pauses the journal while direct commits are faster.
-func (d *Dir) chooseWay(jobs []commitJob, began time.Time) {
+func (c *committer) chooseWay(jobs []commitJob, began time.Time) {
 	var bytes int64
 	for i := range jobs {
 		bytes += jobs[i].bytes
 	}
 	now := time.Now()
-	if d.choice.note(now, now.Sub(began), bytes) {
-		d.journal.setPaused(d.choice.paused())
+	if c.choice.note(now, now.Sub(began), bytes) {
+		c.dir.journal.setPaused(c.choice.paused())
 	}
 }
 
-func (d *Dir) noteSpeed(quick bool) {
+func (c *committer) noteSpeed(quick bool) {
 	if quick {
-		d.quickCommits.Store(min(d.quickCommits.Load()+1, quickCommitsInARow))
+		c.quickCommits.Store(min(c.quickCommits.Load()+1, quickCommitsInARow))
 	} else {
-		d.quickCommits.Store(0)
+		c.quickCommits.Store(0)
 	}
 }
 
@@ -219,32 +268,32 @@ func journalledFirst(jobs []commitJob) (n int) {
 	return n
 }
 
-func (d *Dir) noteCommitEnded(hadJobs bool) {
-	d.flushing.Store(0)
+func (c *committer) noteCommitEnded(hadJobs bool) {
+	c.flushing.Store(0)
 	if !hadJobs {
 		return
 	}
-	d.committed.Store(int64(max(1, time.Since(d.opened))))
+	c.committed.Store(int64(max(1, time.Since(c.dir.opened))))
 	select {
-	case d.commitEnded <- struct{}{}:
+	case c.commitEnded <- struct{}{}:
 	default:
 	}
 }
 
 // publish raises the flushed ends and durable points of jobs that are durable now.
-func (d *Dir) publish(jobs []commitJob, writePoints, fewDirect bool) {
+func (c *committer) publish(jobs []commitJob, writePoints, fewDirect bool) {
 	for i := range jobs {
 		j := &jobs[i]
 		j.rose = j.log.noteFlushed(j, fewDirect)
 	}
 	if writePoints && len(jobs) > 0 {
-		if err := d.durablePoints.write(); err != nil {
-			d.durablePointsFailed(err)
+		if err := c.dir.durablePoints.write(); err != nil {
+			c.dir.durablePointsFailed(err)
 		}
 	}
 	for i := range jobs {
 		if j := &jobs[i]; j.rose {
-			d.cfg.Events.flushed(j.log, j.end)
+			c.dir.cfg.Events.flushed(j.log, j.end)
 		}
 	}
 }
@@ -329,18 +378,8 @@ func (l *Log) noteFlushed(j *commitJob, fewDirect bool) bool {
 
 // CommitSince returns when the commit under way began, or else the sync that delays the next one; the zero time if there is none.
 func (d *Dir) CommitSince() time.Time {
-	if ns := cmp.Or(d.flushing.Load(), d.syncingPoints.Load()); ns != 0 {
+	if ns := cmp.Or(d.committer.flushing.Load(), d.committer.syncingPoints.Load()); ns != 0 {
 		return d.opened.Add(time.Duration(ns))
 	}
 	return time.Time{}
-}
-
-// setNoSpace notes whether the disk is full.
-func (d *Dir) setNoSpace(full bool) {
-	if d.noSpace.Load() == full {
-		return
-	}
-	if d.noSpace.CompareAndSwap(!full, full) {
-		d.cfg.Events.noSpace(d.path, full)
-	}
 }

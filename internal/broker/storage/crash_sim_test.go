@@ -181,8 +181,8 @@ func (s *crashSim) step() {
 		}
 		// A power cut may undo a truncation that was not synced. The model does not cover that, so
 		// the truncation is synced here.
-		done := s.d.commitDone()
-		s.d.markDirty(l)
+		done := s.d.committer.commitDone()
+		s.d.committer.markDirty(l)
 		<-done
 		s.forget(m, at)
 		s.note("truncate %s to %d", m.name, at)
@@ -194,7 +194,7 @@ func (s *crashSim) step() {
 			s.note("start %s %d", m.name, l.Start())
 		}
 	case k < 96:
-		if err := s.d.writeCheckpoints(); err != nil {
+		if err := s.d.checkpoints.write(); err != nil {
 			s.failf("checkpoint: %v", err)
 		}
 		s.note("checkpoint")

@@ -51,8 +51,8 @@ type DirConfig struct {
 	ZeroAhead int64 // zeroes kept ahead of a log that is synced often, 256 KiB; negative: none
 }
 
-// Dir is one log directory. Concurrency: mu guards the table of logs, commitMu
-// the committer's queue; both are leaves. Five goroutines run from OpenDir to
+// Dir is one log directory. Concurrency: mu guards the table of logs, and is a leaf.
+// Five goroutines run from OpenDir to
 // Close: the committer; the journal's checkpointer; maintenance, which seals segments, applies retention, writes checkpoints,
 // scrubs and removes files; the watcher, which checks for missing files and free space; and the prober, which times the disk.
 type Dir struct {
@@ -65,62 +65,39 @@ type Dir struct {
 	files         *segment.Files
 	durablePoints *durablePoints
 	journal       dirJournal
-	// writingMeta is a lock, as a channel of capacity 1, for meta.properties and journalMarked.
-	writingMeta   chan struct{}
+	committer     committer
+	checkpoints   offsetCheckpoints
+	space         diskSpace
+
+	// writingMeta guards meta.properties and journalMarked.
+	writingMeta   ioLock
 	journalMarked bool
-	// syncingWhole is the same for syncfs and wholeSyncErr: only one of two concurrent calls would get an error.
-	syncingWhole chan struct{}
+	// syncingWhole guards syncfs and wholeSyncErr: only one of two concurrent calls would get an error.
+	syncingWhole ioLock
 	wholeSyncErr error
+	// One goroutine at a time writes epoch checkpoints, seals segments, or reads what the page cache lacks.
+	writingEpochs, sealing, coldReading ioLock
 
-	clean             bool
-	sameBoot          bool // the system was not restarted since the last start
-	previousEpoch     int64
-	brokerEpoch       atomic.Int64
-	failed            atomic.Pointer[error]
-	offline           chan struct{} // closed when failed is set
-	noSpace           atomic.Bool
-	reserved          atomic.Bool  // the reserve file holds its blocks
-	diskSpace         diskSpace    // while noSpace
-	logBytes          atomic.Int64 // size of all logs, as the watcher last added it up
-	opened            time.Time    // other times are stored relative to it, because the wall clock may be set
-	appends           appendTracker
-	flushing          atomic.Int64 // when the commit under way began, 0: there is none
-	syncingPoints     atomic.Int64 // likewise, the committer's sync of the durable points
-	scrubRate         atomic.Int64
-	nonDurableAppends atomic.Int64  // appends to logs that are not durable, since the last syncfs
-	committed         atomic.Int64  // when the last commit ended, 0: none did
-	commitEnded       chan struct{} // a commit has ended; capacity 1
-	coldReading       chan struct{} // a lock for reading data that is not in the page cache; capacity 1
+	clean         bool
+	sameBoot      bool // the system was not restarted since the last start
+	previousEpoch int64
+	brokerEpoch   atomic.Int64
+	failed        atomic.Pointer[error]
+	offline       chan struct{} // closed when failed is set
+	opened        time.Time     // other times are stored relative to it, because the wall clock may be set
+	appends       appendTracker
+	scrubRate     atomic.Int64
 
-	mu       sync.Mutex
-	logs     map[Name]*Log
-	onDisk   map[Name]*cataloguedLog // found at start and not opened yet
-	recovery map[Name]int64          // the recovery points on disk
-	hws      map[Name]int64          // what the checkpoints said at the start
-	starts   map[Name]int64
-	futures  map[Name]*future // logs that are being moved to this directory
-	sorted   sortedLogs       // nil after a change of logs or futures
-	closing  bool
-	// checkpointing is a lock, as a channel of capacity 1, for writing the checkpoints.
-	checkpointing chan struct{}
-	writingEpochs chan struct{} // the same for epoch checkpoints
-	sealing       chan struct{} // and for the queue of segments to seal
+	mu      sync.Mutex
+	logs    map[Name]*Log
+	onDisk  map[Name]*cataloguedLog // found at start and not opened yet
+	futures map[Name]*future        // logs that are being moved to this directory
+	sorted  sortedLogs              // nil after a change of logs or futures
+	closing bool
 
-	commitMu   sync.Mutex
-	queue      []*Log
-	spareQueue []*Log
-	nextDone   chan struct{}
-
-	wakeCommit chan struct{} // capacity 1: there is work
-	quit       chan struct{} // closed by Close and Abandon
-	running    sync.WaitGroup
-	stopped    atomic.Bool
-	jobs       []commitJob
-	// committing is a lock, as a channel of capacity 1, for a commit and for jobs, spareQueue and choice.
-	committing        chan struct{}
-	choice            journalChoice
-	quickCommits      atomic.Int32 // in a row
-	pointsSyncPlanned atomic.Bool  // the committer's timer runs
+	quit    chan struct{} // closed by Close and Abandon
+	running sync.WaitGroup
+	stopped atomic.Bool
 
 	busy        busyLogs
 	maintenance maintenance
@@ -134,14 +111,14 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	cfg = cfg.withDefaults()
 	d := &Dir{cfg: cfg, opened: time.Now(), path: cfg.Path,
 		logs: map[Name]*Log{}, onDisk: map[Name]*cataloguedLog{}, futures: map[Name]*future{}, previousEpoch: -1,
-		nextDone: make(chan struct{}), wakeCommit: make(chan struct{}, 1), quit: make(chan struct{}),
-		commitEnded: make(chan struct{}, 1), coldReading: make(chan struct{}, 1),
-		checkpointing: make(chan struct{}, 1), writingEpochs: make(chan struct{}, 1), sealing: make(chan struct{}, 1),
-		committing:  make(chan struct{}, 1),
-		writingMeta: make(chan struct{}, 1), syncingWhole: make(chan struct{}, 1), offline: make(chan struct{}),
+		writingMeta: newIOLock(), syncingWhole: newIOLock(), writingEpochs: newIOLock(), sealing: newIOLock(), coldReading: newIOLock(),
+		quit: make(chan struct{}), offline: make(chan struct{}),
 		maintenance: maintenance{wake: make(chan struct{}, 1)}, watcher: watcher{suspects: make(chan *Log, 16)}}
 	d.watchdog.wake = make(chan struct{}, 1)
 	d.journal.init()
+	d.committer.init(d)
+	d.checkpoints = offsetCheckpoints{dir: d, writing: newIOLock()}
+	d.space.dir = d
 	d.waitInShortages()
 	d.files = segment.NewFiles(d.fs, cfg.MaxOpenFiles)
 	d.brokerEpoch.Store(cfg.BrokerEpoch)
@@ -162,7 +139,7 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 		return nil, fmt.Errorf("log directory %s: %w", d.path, err)
 	}
 	d.running.Add(5)
-	go d.committer()
+	go d.committer.run()
 	go d.checkpointer()
 	go d.maintain()
 	go d.watch()
@@ -222,7 +199,7 @@ func (d *Dir) open(parents []string) error {
 		}
 		return err
 	}
-	if err := d.readCheckpoints(); err != nil {
+	if err := d.checkpoints.read(); err != nil {
 		return err
 	}
 	var cat map[Name]*cataloguedLog
@@ -250,7 +227,7 @@ func (d *Dir) open(parents []string) error {
 			d.onDisk[n] = cat[n]
 		}
 	}
-	d.keepReserve()
+	d.space.keepReserve()
 	return nil
 }
 

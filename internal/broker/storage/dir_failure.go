@@ -16,7 +16,7 @@ func (d *Dir) fail(err error) {
 	e := fmt.Errorf("%w: %w", ErrDirFailed, err)
 	if d.failed.CompareAndSwap(nil, &e) {
 		close(d.offline)
-		d.wakeCommitter() // to note it
+		d.committer.wakeUp() // to note it
 		d.cfg.Events.dirFailed(d.path, err)
 	}
 }
@@ -33,7 +33,7 @@ func (d *Dir) Err() error {
 // full disk is no reason to go offline.
 func (d *Dir) durablePointsFailed(err error) {
 	if vfs.IsNoSpace(err) {
-		d.setNoSpace(true)
+		d.space.setFull(true)
 		return
 	}
 	d.fail(err)

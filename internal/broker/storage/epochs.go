@@ -472,8 +472,8 @@ func (l *Log) checkEpochs(entries []epoch.Entry) (bad, err error) {
 
 // writeEpochs writes the leader epoch checkpoint if it has changed and, if sync is true, syncs it.
 func (l *Log) writeEpochs(sync bool) error {
-	l.dir.writingEpochs <- struct{}{}
-	defer func() { <-l.dir.writingEpochs }()
+	l.dir.writingEpochs.lock()
+	defer l.dir.writingEpochs.unlock()
 	l.mu.Lock()
 	dirty, loose := l.epochsDirty, l.epochsUnsynced
 	entries := l.epochs.Entries()

@@ -5,6 +5,7 @@ package storage
 import (
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/vfs"
@@ -15,8 +16,15 @@ import (
 // records once its disk was full (except those that may use the reserve), until there
 // is space for many.
 
-// diskSpace is what a directory keeps while its disk is full.
+// diskSpace knows whether a directory's disk is full, and keeps its reserve (reserved_space.go).
 type diskSpace struct {
+	dir  *Dir
+	full atomic.Bool
+	// reserved is set while the reserve file holds its blocks.
+	reserved atomic.Bool
+	// logBytes is the size of all logs, as the watcher last added it up.
+	logBytes atomic.Int64
+
 	mu sync.Mutex // held while the free space is read; taken after Log.mu
 	spaceNeeds
 	since time.Time // when the free space was first read; zero: the disk is not full
@@ -53,61 +61,70 @@ func spaceNeeded(n spaceNeeds, full time.Duration) int64 {
 
 // Full tells whether the directory refuses records, because its disk was full and does not
 // have enough free space yet.
-func (d *Dir) Full() bool { return d.noSpace.Load() }
+func (d *Dir) Full() bool { return d.space.full.Load() }
 
-// hasSpace tells whether n bytes may be appended to a log with that segment.bytes.
-func (d *Dir) hasSpace(segment, n int64) bool {
-	return !d.noSpace.Load() || d.checkSpace(segment, n, time.Now())
+// suffices tells whether n bytes may be appended to a log with that segment.bytes.
+func (s *diskSpace) suffices(segment, n int64) bool {
+	return !s.full.Load() || s.check(segment, n, time.Now())
 }
 
-// checkSpace checks whether a full disk has enough free space again. n is 0 if it is not
+// check checks whether a full disk has enough free space again. n is 0 if it is not
 // called for an append.
-func (d *Dir) checkSpace(segment, n int64, now time.Time) bool {
-	r := &d.diskSpace
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !d.noSpace.Load() {
+func (s *diskSpace) check(segment, n int64, now time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.full.Load() {
 		return true
 	}
-	u, err := vfs.Writable(d.fs, d.path)
+	u, err := vfs.Writable(s.dir.fs, s.dir.path)
 	if err != nil {
 		return false
 	}
-	if r.since.IsZero() {
-		r.since, r.atFirst = now, u.Free
+	if s.since.IsZero() {
+		s.since, s.atFirst = now, u.Free
 	}
-	r.held = d.logBytes.Load()
-	r.segment, r.append = max(r.segment, segment), max(r.append, n)
-	want := spaceNeeded(r.spaceNeeds, now.Sub(r.since))
-	want += r.shared.owed.Load()
-	if u.Free < want || now.Sub(r.tried) < allocationRetry {
+	s.held = s.logBytes.Load()
+	s.segment, s.append = max(s.segment, segment), max(s.append, n)
+	want := spaceNeeded(s.spaceNeeds, now.Sub(s.since))
+	want += s.shared.owed.Load()
+	if u.Free < want || now.Sub(s.tried) < allocationRetry {
 		return false
 	}
-	if !d.canAllocate(want) {
-		r.tried = now
+	if !s.canAllocate(want) {
+		s.tried = now
 		return false
 	}
 
 	// The reserve is restored before other logs may use the space.
-	d.keepReserve()
-	if !d.reserveRestored() {
+	s.keepReserve()
+	if !s.reserveRestored() {
 		return false
 	}
-	r.spaceNeeds, r.since, r.tried = spaceNeeds{}, time.Time{}, time.Time{}
-	d.setNoSpace(false)
+	s.spaceNeeds, s.since, s.tried = spaceNeeds{}, time.Time{}, time.Time{}
+	s.setFull(false)
 	return true
 }
 
 // canAllocate tries to allocate that many bytes: a quota or the inodes may be used up, which
 // Usage does not show.
-func (d *Dir) canAllocate(n int64) bool {
-	path := filepath.Join(d.path, spaceProbeName)
-	_ = d.fs.Remove(path) // left by a process that was killed here
-	f, err := d.fs.Create(path)
+func (s *diskSpace) canAllocate(n int64) bool {
+	path := filepath.Join(s.dir.path, spaceProbeName)
+	_ = s.dir.fs.Remove(path) // left by a process that was killed here
+	f, err := s.dir.fs.Create(path)
 	if err == nil {
 		err = f.Preallocate(0, n)
 		_ = f.Close()
-		_ = d.fs.Remove(path) // a file that is left is removed at the next check or start
+		_ = s.dir.fs.Remove(path) // a file that is left is removed at the next check or start
 	}
 	return !vfs.IsNoSpace(err) // the next append reports other errors
+}
+
+// setFull notes whether the disk is full.
+func (s *diskSpace) setFull(full bool) {
+	if s.full.Load() == full {
+		return
+	}
+	if s.full.CompareAndSwap(!full, full) {
+		s.dir.cfg.Events.noSpace(s.dir.path, full)
+	}
 }

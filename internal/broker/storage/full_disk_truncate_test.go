@@ -35,7 +35,7 @@ func TestTruncateOnFullDisk(t *testing.T) {
 				t.Fatal(err)
 			}
 			d.sealAll()
-			if err := d.writeCheckpoints(); err != nil {
+			if err := d.checkpoints.write(); err != nil {
 				t.Fatal(err)
 			}
 			rule.Err = syscall.ENOSPC

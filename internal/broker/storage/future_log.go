@@ -247,10 +247,10 @@ func (l *Log) renameToFinal() error {
 	if err := d.awaitNameUnused(l.name); err != nil {
 		return l.ioError(err)
 	}
-	d.sealing <- struct{}{} // nothing else may write into the directory
-	defer func() { <-d.sealing }()
-	d.writingEpochs <- struct{}{}
-	defer func() { <-d.writingEpochs }()
+	d.sealing.lock() // nothing else may write into the directory
+	defer d.sealing.unlock()
+	d.writingEpochs.lock()
+	defer d.writingEpochs.unlock()
 	d.mu.Lock()
 	_, asleep := d.onDisk[l.name]
 	taken := asleep || d.logs[l.name] != nil || d.futures[l.name] == nil

@@ -114,7 +114,7 @@ func TestDiskFull(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !d.reserved.Load() {
+	if !d.space.reserved.Load() {
 		t.Fatal("no reserve")
 	}
 	c := LogConfig{Create: true, Durable: true, SegmentBytes: 3000, IndexInterval: 100}

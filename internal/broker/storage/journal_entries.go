@@ -182,8 +182,8 @@ const (
 )
 
 // writeJournal writes the entries of a commit, if a job needs them and the journal has space.
-func (d *Dir) writeJournal(e *entries, needed bool) (journalResult, error) {
-	k := &d.journal
+func (c *committer) writeJournal(e *entries, needed bool) (journalResult, error) {
+	k := &c.dir.journal
 	defer k.finish(e)
 	if len(e.files) == 0 {
 		return journalNeedless, nil
@@ -267,7 +267,7 @@ func (d *Dir) awaitRetired(t ticket) error {
 			return failure
 		}
 		k.wakeUp()
-		d.wakeCommitter()
+		d.committer.wakeUp()
 		select {
 		case <-ended:
 		case <-d.offline:

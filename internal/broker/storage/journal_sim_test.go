@@ -187,7 +187,7 @@ func (s *journalSim) openLog(i int) error {
 		return err
 	}
 	s.logs[i] = l
-	s.d.markDirty(l)
+	s.d.committer.markDirty(l)
 	synctest.Wait()
 	return s.d.Err()
 }

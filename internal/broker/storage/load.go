@@ -163,7 +163,7 @@ func (l *Log) loadClean() error {
 	if err != nil {
 		return err
 	}
-	start := l.dir.starts[l.name]
+	start := l.dir.checkpoints.starts[l.name]
 	if len(f.bases) == 0 {
 		return l.startEmpty(start)
 	}
@@ -191,7 +191,7 @@ func (l *Log) loadClean() error {
 	}
 	l.removeStraySnapshots(f, end)
 	l.sealedUpTo = active.Base()
-	l.setHWAtOpen(l.dir.hws[l.name])
+	l.setHWAtOpen(l.dir.checkpoints.hws[l.name])
 	return nil
 }
 

@@ -52,10 +52,10 @@ type Log struct {
 	unknownEpoch, recompact *notedRange
 	times                   checkedTimes
 
-	opening chan struct{} // a lock for opening the files; capacity 1
-	// changingSegments is a lock, as a channel of capacity 1, for removing or replacing
+	opening ioLock // a lock for opening the files
+	// changingSegments is a lock for removing or replacing
 	// segments. It is taken before mu, and held during syncs.
-	changingSegments chan struct{}
+	changingSegments ioLock
 
 	mu             sync.Mutex
 	path           string
@@ -105,17 +105,17 @@ type Log struct {
 	reportedMu sync.Mutex // a leaf
 	reported   map[damagedPlace]bool
 
-	queued bool // in the committer's queue; guarded by dir.commitMu
+	queued bool // in the committer's queue; guarded by dir.committer.mu
 }
 
 func (d *Dir) newLog(n Name, id [16]byte, c LogConfig) *Log {
-	l := &Log{dir: d, name: n, id: id, slot: -1, opening: make(chan struct{}, 1), changingSegments: make(chan struct{}, 1),
+	l := &Log{dir: d, name: n, id: id, slot: -1, opening: newIOLock(), changingSegments: newIOLock(),
 		path: filepath.Join(d.path, n.String()), epochs: &epoch.Cache{}, producers: producer.NewTable()}
 	l.dirName = n.String()
 	l.unstable.Store(-1)
 	l.unknownEpoch = newNotedRange(l, unknownEpochName)
 	l.recompact = newNotedRange(l, recompactName)
-	l.times.working = make(chan struct{}, 1)
+	l.times.working = newIOLock()
 	c = c.withDefaults()
 	l.cfg.Store(&c)
 	l.segs.Store(&[]*segment.Segment{})
@@ -223,8 +223,8 @@ func (l *Log) ensureOpen() error {
 	if err := l.usable(); err != nil {
 		return err
 	}
-	l.opening <- struct{}{}
-	defer func() { <-l.opening }()
+	l.opening.lock()
+	defer l.opening.unlock()
 	if l.filesOpen.Load() {
 		return nil
 	}
@@ -243,7 +243,7 @@ func (l *Log) ioError(err error) error {
 	case err == nil:
 		return nil
 	case vfs.IsNoSpace(err):
-		l.dir.setNoSpace(true)
+		l.dir.space.setFull(true)
 		return fmt.Errorf("%s: %w (%w)", l.name, ErrNoSpace, err)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		// The file was truncated by another process, or the log was truncated meanwhile.
@@ -331,12 +331,12 @@ func (l *Log) Flush(wait bool) error {
 		return nil
 	}
 	if !wait {
-		l.dir.markDirty(l)
+		l.dir.committer.markDirty(l)
 		return nil
 	}
 	for target := l.end.Load(); l.flushed.Load() < min(target, l.end.Load()); {
-		done := l.dir.commitDone()
-		l.dir.markDirty(l)
+		done := l.dir.committer.commitDone()
+		l.dir.committer.markDirty(l)
 		<-done
 		if err := l.usable(); err != nil {
 			return err

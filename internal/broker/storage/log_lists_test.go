@@ -81,10 +81,10 @@ func TestCheckpointsFollowTheListOfLogs(t *testing.T) {
 		for _, p := range partitions {
 			want += fmt.Sprintf("t %d 0\n", p)
 		}
-		err := d.writeCheckpoints()
+		err := d.checkpoints.write()
 		got, _ := vfs.ReadFile(mem, "/data/"+recoveryPointName)
-		if err != nil || string(got) != want || len(d.recovery) != len(partitions) {
-			t.Errorf("%q, %d in memory (%v), want %q", got, len(d.recovery), err, want)
+		if err != nil || string(got) != want || len(d.checkpoints.recovery) != len(partitions) {
+			t.Errorf("%q, %d in memory (%v), want %q", got, len(d.checkpoints.recovery), err, want)
 		}
 	}
 	openManyLogs(t, d, 2)

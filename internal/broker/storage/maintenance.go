@@ -19,10 +19,8 @@ type maintenance struct {
 	seals    []sealJob
 	removals []removal
 	wake     chan struct{} // capacity 1
-	// written has hashes of the checkpoint files, which are not written again without a change.
-	written map[string]uint64
-	scrub   scrubPosition
-	clock   retentionClock
+	scrub    scrubPosition
+	clock    retentionClock
 }
 
 // removal is a directory, file or segment to be deleted after file.delete.delay.ms.
@@ -109,7 +107,7 @@ func (d *Dir) maintain() {
 			d.sealAll()
 		case <-check.C:
 			if d.Err() == nil {
-				if err := d.writeCheckpoints(); err != nil {
+				if err := d.checkpoints.write(); err != nil {
 					d.durablePointsFailed(err)
 				}
 			}
@@ -194,12 +192,12 @@ func (l *Log) replaceFile(name string, b []byte, sync bool) error {
 func (d *Dir) closeIdle(now time.Time) {
 	for _, l := range d.busy.all() {
 		if l.closeIfIdle(now) {
-			d.markDirty(l)
+			d.committer.markDirty(l)
 		}
 	}
 	d.files.CloseIdle(now.Add(-d.cfg.IdleClose))
-	if !d.reserved.Load() {
-		d.keepReserve()
+	if !d.space.reserved.Load() {
+		d.space.keepReserve()
 	}
 }
 

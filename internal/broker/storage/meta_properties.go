@@ -147,8 +147,8 @@ func (d *Dir) openMeta() error {
 // JoinCluster writes the cluster's id into a directory that has none, durably. It is called before
 // the id is used anywhere else.
 func (d *Dir) JoinCluster(id string) error {
-	d.writingMeta <- struct{}{}
-	defer func() { <-d.writingMeta }()
+	d.writingMeta.lock()
+	defer d.writingMeta.unlock()
 	if d.meta.clusterID == id {
 		return nil
 	}
@@ -167,8 +167,8 @@ func (d *Dir) JoinCluster(id string) error {
 
 // markJournal notes in meta.properties, durably, whether the directory has a journal.
 func (d *Dir) markJournal(marked bool) error {
-	d.writingMeta <- struct{}{}
-	defer func() { <-d.writingMeta }()
+	d.writingMeta.lock()
+	defer d.writingMeta.unlock()
 	if d.journalMarked == marked {
 		return nil
 	}

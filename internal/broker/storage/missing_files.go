@@ -90,7 +90,7 @@ func (d *Dir) checkFiles(now time.Time) {
 		d.checkFile(logs[w.next], logs[w.next].someFile(false))
 	}
 	w.unmeasured += logsMeasuredPerCheck
-	if w.unmeasured < len(logs) && !d.noSpace.Load() {
+	if w.unmeasured < len(logs) && !d.space.full.Load() {
 		return
 	}
 	var segment, held int64
@@ -98,9 +98,9 @@ func (d *Dir) checkFiles(now time.Time) {
 		segment, held = max(segment, l.cfg.Load().SegmentBytes), held+l.size.Load()
 	}
 	w.unmeasured = 0
-	d.logBytes.Store(held)
-	if d.noSpace.Load() {
-		d.checkSpace(segment, 0, now)
+	d.space.logBytes.Store(held)
+	if d.space.full.Load() {
+		d.space.check(segment, 0, now)
 	}
 }
 

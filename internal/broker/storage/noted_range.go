@@ -47,14 +47,14 @@ func decodeSpan(b []byte) offsetSpan {
 type notedRange struct {
 	log  *Log
 	name string
-	// changing is a lock, as a channel of capacity 1, for changes of the file. No other lock is taken while it is held.
-	changing chan struct{}
+	// changing is a lock for changes of the file. No other lock is taken while it is held.
+	changing ioLock
 	// value is nil until the file has been read.
 	value atomic.Pointer[offsetSpan]
 }
 
 func newNotedRange(l *Log, name string) *notedRange {
-	return &notedRange{log: l, name: name, changing: make(chan struct{}, 1)}
+	return &notedRange{log: l, name: name, changing: newIOLock()}
 }
 
 func (n *notedRange) path() string { return filepath.Join(n.log.dirPath(), n.name) }
@@ -75,8 +75,8 @@ func (n *notedRange) get() offsetSpan {
 
 // extend makes the range cover s too. If that cannot be stored, it still holds until the log is closed.
 func (n *notedRange) extend(s offsetSpan) error {
-	n.changing <- struct{}{}
-	defer func() { <-n.changing }()
+	n.changing.lock()
+	defer n.changing.unlock()
 
 	if old := n.get(); !old.isEmpty() {
 		s = offsetSpan{min(s.first, old.first), max(s.next, old.next)}
@@ -87,8 +87,8 @@ func (n *notedRange) extend(s offsetSpan) error {
 
 // forget empties the range if it is still s.
 func (n *notedRange) forget(s offsetSpan) {
-	n.changing <- struct{}{}
-	defer func() { <-n.changing }()
+	n.changing.lock()
+	defer n.changing.unlock()
 
 	if s.isEmpty() || n.get() != s {
 		return

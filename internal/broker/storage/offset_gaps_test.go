@@ -97,7 +97,7 @@ func TestMissingEndIsReportedAgain(t *testing.T) {
 				continue
 			case "a kill, with all checkpoints":
 				d.sealAll()
-				if err := d.writeCheckpoints(); err != nil {
+				if err := d.checkpoints.write(); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -126,7 +126,7 @@ func TestFlippedTimeIndexDeletesNothing(t *testing.T) {
 	}
 	l.SetHighWatermark(6)
 	d.sealAll()
-	if err := d.writeCheckpoints(); err != nil {
+	if err := d.checkpoints.write(); err != nil {
 		t.Fatal(err)
 	}
 	d.Abandon()

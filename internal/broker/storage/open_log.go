@@ -145,7 +145,7 @@ func (l *Log) create() error {
 	if err := l.dir.durablePoints.syncDrops(); err != nil {
 		return err
 	}
-	if err := l.dir.forgetOffsets(l.name); err != nil {
+	if err := l.dir.checkpoints.forget(l.name); err != nil {
 		return err
 	}
 	if err := l.dir.fs.MkdirAll(l.path); err != nil {

@@ -30,7 +30,7 @@ const (
 // paceRead loads the data that a read from offset on needs into the page cache, and returns how
 // much may be read then. It waits for a few commits at most.
 func (d *Dir) paceRead(s *segment.Segment, h *segment.Handle, from int64, most int64, active bool) int64 {
-	if last := d.committed.Load(); d.flushing.Load() == 0 && (last == 0 || time.Since(d.opened)-time.Duration(last) > busyAfterCommit) {
+	if last := d.committer.committed.Load(); d.committer.flushing.Load() == 0 && (last == 0 || time.Since(d.opened)-time.Duration(last) > busyAfterCommit) {
 		h.ReadAhead(true)
 		return most
 	}
@@ -46,13 +46,13 @@ func (d *Dir) paceRead(s *segment.Segment, h *segment.Handle, from int64, most i
 	if h.Absent(pos, n) == 0 {
 		return most
 	}
-	d.coldReading <- struct{}{}
-	defer func() { <-d.coldReading }()
+	d.coldReading.lock()
+	defer d.coldReading.unlock()
 	h.ReadAhead(false)
 	for at := pos; at < pos+n; at += pacedPieceBytes {
 		piece := min(pacedPieceBytes, pos+n-at)
 		if h.Absent(at, piece) > 0 {
-			d.awaitCommitEnd()
+			d.committer.awaitCommitEnd()
 			h.Load(at, piece)
 		}
 	}
@@ -60,19 +60,19 @@ func (d *Dir) paceRead(s *segment.Segment, h *segment.Handle, from int64, most i
 }
 
 // awaitCommitEnd waits until the commit under way has ended, at most pacedWaitMax.
-func (d *Dir) awaitCommitEnd() {
+func (c *committer) awaitCommitEnd() {
 	select {
-	case <-d.commitEnded:
+	case <-c.commitEnded:
 	default:
 	}
-	if d.flushing.Load() == 0 {
+	if c.flushing.Load() == 0 {
 		return
 	}
 	t := time.NewTimer(pacedWaitMax)
 	defer t.Stop()
 	select {
-	case <-d.commitEnded:
+	case <-c.commitEnded:
 	case <-t.C:
-	case <-d.quit:
+	case <-c.dir.quit:
 	}
 }

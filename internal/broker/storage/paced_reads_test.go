@@ -89,7 +89,7 @@ func TestColdReadsBetweenCommits(t *testing.T) {
 				t.Errorf("%s is loaded", path)
 			}
 			loads++
-			if d.flushing.Load() != 0 {
+			if d.committer.flushing.Load() != 0 {
 				within++
 			}
 		}
@@ -128,7 +128,7 @@ func TestColdReadsBetweenCommits(t *testing.T) {
 				}
 			}
 		})
-		for i := 0; d.flushing.Load() == 0; i++ { // until a commit is under way
+		for i := 0; d.committer.flushing.Load() == 0; i++ { // until a commit is under way
 			if i == 1000 {
 				t.Fatal("no commit is slow")
 			}
@@ -201,7 +201,7 @@ func BenchmarkColdReader(b *testing.B) {
 						default:
 						}
 						if mode == "unpaced" {
-							d.committed.Store(0)
+							d.committer.committed.Store(0)
 						}
 						s, err := old.Read(at, end, 1<<20, true)
 						if err != nil {

@@ -17,7 +17,7 @@ func TestRetentionOvertakesARead(t *testing.T) {
 		l.openOn(vfs.NewMem())
 		l.fill()
 		// A read that has checked its offset waits while the log is being opened.
-		l.opening <- struct{}{}
+		l.opening.lock()
 		l.filesOpen.Store(false)
 		go func() {
 			got, err := l.Read(0, l.End(), 1000, true)
@@ -28,7 +28,7 @@ func TestRetentionOvertakesARead(t *testing.T) {
 		synctest.Wait()
 		l.filesOpen.Store(true)
 		l.deleteUploaded()
-		<-l.opening
+		l.opening.unlock()
 		synctest.Wait()
 	})
 }

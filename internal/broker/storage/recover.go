@@ -23,8 +23,8 @@ func (l *Log) recover() error {
 	}
 	l.isNew.Store(true) // its directory may be in the page cache only
 	pt, known := l.dir.durablePoints.lookup(l.key())
-	start, recoveryPoint := l.dir.starts[l.name], l.dir.recoveryOnDisk(l.name)
-	hw := l.dir.hws[l.name]
+	start, recoveryPoint := l.dir.checkpoints.starts[l.name], l.dir.checkpoints.recoveryOnDisk(l.name)
+	hw := l.dir.checkpoints.hws[l.name]
 	if known {
 		if start > pt.start {
 			l.dir.cfg.Events.rebuilt(filepath.Join(l.dir.path, startOffsetName),
@@ -89,7 +89,7 @@ func (l *Log) noteRecovery(r Recovery) {
 	l.recovery = r
 	l.mu.Unlock()
 	l.dir.cfg.Events.recovered(l, r)
-	l.dir.markDirty(l)
+	l.dir.committer.markDirty(l)
 }
 
 // logRecovery is the recovery of one log.
@@ -379,10 +379,4 @@ func (r *logRecovery) finish(start int64) error {
 	r.r.End = r.end
 	r.r.LostTail = !l.dir.sameBoot || r.r.CutBytes > 0 || len(r.r.Damage) > 0
 	return nil
-}
-
-func (d *Dir) recoveryOnDisk(n Name) int64 {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.recovery[n]
 }

@@ -13,6 +13,19 @@ import (
 	"gregor/internal/base/vfs"
 )
 
+// offsetCheckpoints are Kafka's three files with an offset for each log of a directory.
+type offsetCheckpoints struct {
+	dir *Dir
+	// recovery has the recovery points on disk. Dir.mu guards it.
+	recovery map[Name]int64
+	// hws and starts are what the files said at the start.
+	hws, starts map[Name]int64
+
+	// writing guards the files, and their hashes in written. A file is not written again without a change.
+	writing ioLock
+	written map[string]uint64
+}
+
 // recoveryPoint returns the log's recovery point: a segment needs no check after a crash if the next
 // one begins at or below it. Within the active segment it is lower than the flushed end: if the log
 // is rolled at that offset, it becomes the base offset of a segment before the one that ends there
@@ -31,50 +44,50 @@ func (l *Log) recoveryPoint() int64 {
 }
 
 // lowerRecoveryPoint writes the checkpoints if the recovery point on disk is above off.
-func (d *Dir) lowerRecoveryPoint(l *Log, off int64) error {
-	d.mu.Lock()
-	low := d.recovery[l.name] <= off
-	d.mu.Unlock()
+func (o *offsetCheckpoints) lowerRecoveryPoint(l *Log, off int64) error {
+	o.dir.mu.Lock()
+	low := o.recovery[l.name] <= off
+	o.dir.mu.Unlock()
 	if low {
 		return nil
 	}
-	return d.writeCheckpoints()
+	return o.write()
 }
 
-// readCheckpoints reads Kafka's three offset checkpoints. A crash between their writes can leave a deleted log in only
-// some of them. It gets the recovery point 0 then, so that forgetOffsets finds it.
-func (d *Dir) readCheckpoints() error {
+// read reads Kafka's three offset checkpoints. A crash between their writes can leave a deleted log in only
+// some of them. It gets the recovery point 0 then, so that forget finds it.
+func (o *offsetCheckpoints) read() error {
 	for _, c := range []struct {
 		name string
 		into *map[Name]int64
-	}{{recoveryPointName, &d.recovery}, {highWatermarkName, &d.hws}, {startOffsetName, &d.starts}} {
-		offsets, err := d.readOffsets(c.name)
+	}{{recoveryPointName, &o.recovery}, {highWatermarkName, &o.hws}, {startOffsetName, &o.starts}} {
+		offsets, err := o.readOffsets(c.name)
 		if err != nil {
 			return err
 		}
 		*c.into = offsets
 		for n := range offsets {
-			if _, listed := d.recovery[n]; !listed {
-				d.recovery[n] = 0
+			if _, listed := o.recovery[n]; !listed {
+				o.recovery[n] = 0
 			}
 		}
 	}
 	return nil
 }
 
-// forgetOffsets writes the checkpoints if they still contain a deleted log and a new log of the same
+// forget writes the checkpoints if they still contain a deleted log and a new log of the same
 // name is about to be created. The checkpoints do not distinguish the two, so after a kill the new
 // log would seem to have lost the records of the old one.
-func (d *Dir) forgetOffsets(n Name) error {
-	d.checkpointing <- struct{}{} // the checkpoints that are being written may contain it too
-	d.mu.Lock()
-	_, named := d.recovery[n]
-	d.mu.Unlock()
-	<-d.checkpointing
+func (o *offsetCheckpoints) forget(n Name) error {
+	o.writing.lock() // the checkpoints that are being written may contain it too
+	o.dir.mu.Lock()
+	_, named := o.recovery[n]
+	o.dir.mu.Unlock()
+	o.writing.unlock()
 	if !named {
 		return nil
 	}
-	return d.writeCheckpoints()
+	return o.write()
 }
 
 // noOffset marks a log that a checkpoint does not list.
@@ -86,15 +99,15 @@ type checkpointed struct {
 	recovery, hw, start int64
 }
 
-// writeCheckpoints writes Kafka's three offset checkpoints.
-func (d *Dir) writeCheckpoints() error {
-	d.checkpointing <- struct{}{}
-	defer func() { <-d.checkpointing }()
-	all, err := d.checkpointedOffsets()
+// write writes Kafka's three offset checkpoints.
+func (o *offsetCheckpoints) write() error {
+	o.writing.lock()
+	defer o.writing.unlock()
+	all, err := o.collect()
 	if err != nil {
 		return err
 	}
-	settled := d.raiseRecoveryPoints(all)
+	settled := o.raiseRecoveryPoints(all)
 	var content []byte
 	for _, c := range []struct {
 		name   string
@@ -111,7 +124,7 @@ func (d *Dir) writeCheckpoints() error {
 				}
 			}
 		})
-		if err := d.writeIfChanged(c.name, content); err != nil {
+		if err := o.writeIfChanged(c.name, content); err != nil {
 			return err
 		}
 	}
@@ -122,18 +135,18 @@ func (d *Dir) writeCheckpoints() error {
 				recovery[c.name] = c.recovery
 			}
 		}
-		d.mu.Lock()
-		d.recovery = recovery
-		d.mu.Unlock()
+		o.dir.mu.Lock()
+		o.recovery = recovery
+		o.dir.mu.Unlock()
 	}
 	return nil
 }
 
-// checkpointedOffsets returns those of all logs by name, and writes the epoch checkpoints that are due.
-func (d *Dir) checkpointedOffsets() ([]checkpointed, error) {
-	d.mu.Lock()
-	unopened, sorted := d.unopenedOffsetsLocked(), d.openLogsLocked()
-	d.mu.Unlock()
+// collect returns those of all logs by name, and writes the epoch checkpoints that are due.
+func (o *offsetCheckpoints) collect() ([]checkpointed, error) {
+	o.dir.mu.Lock()
+	unopened, sorted := o.unopenedLocked(), o.dir.openLogsLocked()
+	o.dir.mu.Unlock()
 	logs := sorted()
 	all := make([]checkpointed, 0, len(logs)+len(unopened))
 	for _, l := range logs {
@@ -155,8 +168,8 @@ func (d *Dir) checkpointedOffsets() ([]checkpointed, error) {
 	return slices.CompactFunc(all, func(a, b checkpointed) bool { return a.name == b.name }), nil
 }
 
-// unopenedOffsetsLocked returns those of the logs that are not open, from the catalogue or as they were.
-func (d *Dir) unopenedOffsetsLocked() (all []checkpointed) {
+// unopenedLocked returns those of the logs that are not open, from the catalogue or as they were.
+func (o *offsetCheckpoints) unopenedLocked() (all []checkpointed) {
 	asBefore := func(n Name) checkpointed {
 		in := func(offsets map[Name]int64) int64 {
 			if offset, ok := offsets[n]; ok {
@@ -164,9 +177,9 @@ func (d *Dir) unopenedOffsetsLocked() (all []checkpointed) {
 			}
 			return noOffset
 		}
-		return checkpointed{name: n, recovery: in(d.recovery), hw: in(d.hws), start: in(d.starts)}
+		return checkpointed{name: n, recovery: in(o.recovery), hw: in(o.hws), start: in(o.starts)}
 	}
-	for n, k := range d.onDisk {
+	for n, k := range o.dir.onDisk {
 		switch {
 		case k == nil:
 			all = append(all, asBefore(n))
@@ -176,7 +189,7 @@ func (d *Dir) unopenedOffsetsLocked() (all []checkpointed) {
 			all = append(all, checkpointed{name: n, recovery: k.end, hw: k.hw, start: noOffset})
 		}
 	}
-	for n, f := range d.futures {
+	for n, f := range o.dir.futures {
 		if f.log == nil {
 			all = append(all, asBefore(n))
 		}
@@ -186,38 +199,38 @@ func (d *Dir) unopenedOffsetsLocked() (all []checkpointed) {
 
 // raiseRecoveryPoints makes the higher value count until the new file is written. It returns true if that
 // was all: no point is lower than before, and no log is gone.
-func (d *Dir) raiseRecoveryPoints(all []checkpointed) (complete bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (o *offsetCheckpoints) raiseRecoveryPoints(all []checkpointed) (complete bool) {
+	o.dir.mu.Lock()
+	defer o.dir.mu.Unlock()
 	equal := 0
 	for _, c := range all {
 		if c.recovery == noOffset {
 			continue
 		}
-		before, listed := d.recovery[c.name]
+		before, listed := o.recovery[c.name]
 		if !listed || before < c.recovery {
-			d.recovery[c.name] = c.recovery
+			o.recovery[c.name] = c.recovery
 		}
 		if before <= c.recovery {
 			equal++
 		}
 	}
-	return equal == len(d.recovery)
+	return equal == len(o.recovery)
 }
 
-func (d *Dir) writeIfChanged(name string, content []byte) error {
-	k, hash := &d.maintenance, xxhash.Sum64(content)
-	if written, ok := k.written[name]; ok && written == hash {
+func (o *offsetCheckpoints) writeIfChanged(name string, content []byte) error {
+	hash := xxhash.Sum64(content)
+	if written, ok := o.written[name]; ok && written == hash {
 		return nil
 	}
-	delete(k.written, name) // a write that fails may have replaced the file
-	if err := vfs.WriteFileAtomic(d.fs, filepath.Join(d.path, name), content); err != nil {
+	delete(o.written, name) // a write that fails may have replaced the file
+	if err := vfs.WriteFileAtomic(o.dir.fs, filepath.Join(o.dir.path, name), content); err != nil {
 		return err
 	}
-	if k.written == nil {
-		k.written = map[string]uint64{}
+	if o.written == nil {
+		o.written = map[string]uint64{}
 	}
-	k.written[name] = hash
+	o.written[name] = hash
 	return nil
 }
 
@@ -231,4 +244,10 @@ func (l *Log) firstBase() int64 {
 		return l.catalogueEntry.segs[0].Base
 	}
 	return 0
+}
+
+func (o *offsetCheckpoints) recoveryOnDisk(n Name) int64 {
+	o.dir.mu.Lock()
+	defer o.dir.mu.Unlock()
+	return o.recovery[n]
 }

@@ -23,7 +23,7 @@ func TestRecreatedLogIsEmpty(t *testing.T) {
 		if err := l.IncrementStart(50); err != nil {
 			t.Fatal(err)
 		}
-		if err := d.writeCheckpoints(); err != nil {
+		if err := d.checkpoints.write(); err != nil {
 			t.Fatal(err)
 		}
 		if err := d.Delete(l.Name()); err != nil {

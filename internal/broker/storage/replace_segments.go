@@ -183,8 +183,8 @@ func (l *Log) Replace(old []int64, with *Cleaned) error {
 			return l.ioError(err)
 		}
 	}
-	l.changingSegments <- struct{}{}
-	defer func() { <-l.changingSegments }()
+	l.changingSegments.lock()
+	defer l.changingSegments.unlock()
 	if err := l.usable(); err != nil {
 		if with != nil {
 			_ = with.Discard()
@@ -222,7 +222,7 @@ func (l *Log) Replace(old []int64, with *Cleaned) error {
 		with.done = true
 		with.h.Release()
 	}
-	l.dir.markDirty(l)
+	l.dir.committer.markDirty(l)
 	return nil
 }
 
@@ -335,7 +335,7 @@ func (l *Log) undoSwap(gone []*segment.Segment, with *Cleaned) {
 	l.mu.Lock()
 	l.dirtyDir = true
 	l.mu.Unlock()
-	d.markDirty(l)
+	d.committer.markDirty(l)
 }
 
 // finish writes and syncs the files of a cleaned segment.

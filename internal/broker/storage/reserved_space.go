@@ -36,7 +36,7 @@ type sharedReserve struct {
 
 // mayUseReserve tells whether the batches may be appended to a full disk, at the cost of the shared reserve.
 func (l *Log) mayUseReserve(vs []batch.View) bool {
-	if l.dir.diskSpace.shared.held.Load() == 0 {
+	if l.dir.space.shared.held.Load() == 0 {
 		return false
 	}
 	hasRecords := slices.ContainsFunc(vs, func(v batch.View) bool { return !v.Attributes().Control() })
@@ -49,9 +49,9 @@ func (l *Log) ofCoordinator() bool { return internaltopic.Is(l.name.Topic) }
 // that the call may use the shared reserve.
 func (l *Log) takeFromReserve(entitled bool) bool {
 	if l.cfg.Load().Reserve {
-		return l.dir.releaseSharedStep() || l.dir.releaseReserve()
+		return l.dir.space.releaseSharedStep() || l.dir.space.releaseReserve()
 	}
-	return entitled && l.dir.releaseSharedStep()
+	return entitled && l.dir.space.releaseSharedStep()
 }
 
 // withReserve repeats a call that creates files, for as long as it finds the disk full and the reserve frees space.
@@ -65,25 +65,25 @@ func (l *Log) withReserve(entitled bool, create func() error) error {
 			continue
 		}
 		if repeated { // Blocks did not help, so inodes are missing. Appends still need the reserve.
-			l.dir.keepReserve()
+			l.dir.space.keepReserve()
 		}
 		return err
 	}
 }
 
 // keepReserve makes the reserve file hold its blocks, as far as the disk has them.
-func (d *Dir) keepReserve() {
-	if d.cfg.ReserveBytes+d.cfg.SharedReserveBytes <= 0 {
+func (s *diskSpace) keepReserve() {
+	if s.dir.cfg.ReserveBytes+s.dir.cfg.SharedReserveBytes <= 0 {
 		return
 	}
-	shared := &d.diskSpace.shared
+	shared := &s.shared
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 
-	path := filepath.Join(d.path, reserveName)
-	f, err := d.fs.OpenRW(path)
+	path := filepath.Join(s.dir.path, reserveName)
+	f, err := s.dir.fs.OpenRW(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		f, err = d.fs.Create(path)
+		f, err = s.dir.fs.Create(path)
 	}
 	if err != nil {
 		return // the disk is full; tried again later
@@ -94,18 +94,18 @@ func (d *Dir) keepReserve() {
 	if err != nil {
 		return
 	}
-	u, err := vfs.Writable(d.fs, d.path)
+	u, err := vfs.Writable(s.dir.fs, s.dir.path)
 	if err != nil {
 		return
 	}
-	want := reserveSize(&d.cfg, size, u.Free, shared.owed.Load())
+	want := reserveSize(&s.dir.cfg, size, u.Free, shared.owed.Load())
 	if want > size && f.Preallocate(size, want-size) == nil && f.Truncate(want) == nil {
 		size = want
 		shared.owed.Store(0)
 	}
 
-	d.reserved.Store(size >= d.cfg.ReserveBytes)
-	shared.held.Store(max(size-d.cfg.ReserveBytes, 0))
+	s.reserved.Store(size >= s.dir.cfg.ReserveBytes)
+	shared.held.Store(max(size-s.dir.cfg.ReserveBytes, 0))
 }
 
 // reserveSize returns the size that the reserve file is to have. The shared part gets back what it is owed, and beyond
@@ -120,20 +120,20 @@ func reserveSize(c *DirConfig, size, free, owed int64) int64 {
 }
 
 // reserveRestored tells whether the reserve has got back all that it has freed.
-func (d *Dir) reserveRestored() bool {
-	return (d.cfg.ReserveBytes <= 0 || d.reserved.Load()) && d.diskSpace.shared.owed.Load() == 0
+func (s *diskSpace) reserveRestored() bool {
+	return (s.dir.cfg.ReserveBytes <= 0 || s.reserved.Load()) && s.shared.owed.Load() == 0
 }
 
 // releaseSharedStep frees some blocks of the shared reserve, and returns false if there were none.
-func (d *Dir) releaseSharedStep() bool {
-	d.setNoSpace(true)
-	shared := &d.diskSpace.shared
+func (s *diskSpace) releaseSharedStep() bool {
+	s.setFull(true)
+	shared := &s.shared
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 
 	held := shared.held.Load()
 	step := min(held, reserveStep)
-	if step == 0 || !d.shrinkReserve(d.cfg.ReserveBytes+held-step) {
+	if step == 0 || !s.shrinkReserve(s.dir.cfg.ReserveBytes+held-step) {
 		return false
 	}
 	shared.held.Add(-step)
@@ -142,17 +142,17 @@ func (d *Dir) releaseSharedStep() bool {
 }
 
 // releaseReserve frees all blocks of the reserve, and returns false if there were none.
-func (d *Dir) releaseReserve() bool {
-	shared := &d.diskSpace.shared
+func (s *diskSpace) releaseReserve() bool {
+	shared := &s.shared
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 
 	shared.held.Store(0)
-	return d.reserved.Swap(false) && d.shrinkReserve(0)
+	return s.reserved.Swap(false) && s.shrinkReserve(0)
 }
 
-func (d *Dir) shrinkReserve(size int64) bool {
-	f, err := d.fs.OpenRW(filepath.Join(d.path, reserveName))
+func (s *diskSpace) shrinkReserve(size int64) bool {
+	f, err := s.dir.fs.OpenRW(filepath.Join(s.dir.path, reserveName))
 	if err != nil {
 		return false
 	}

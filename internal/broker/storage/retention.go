@@ -88,8 +88,8 @@ func (l *Log) Retain(now time.Time) (int, error) {
 	if cfg := l.cfg.Load(); cfg.Delete && cfg.Retention >= 0 {
 		l.checkTimesOfOld(0, cfg.Retention, now)
 	}
-	l.changingSegments <- struct{}{}
-	defer func() { <-l.changingSegments }()
+	l.changingSegments.lock()
+	defer l.changingSegments.unlock()
 	uploaded, err := l.prepareLocalRetention(now, uploaded)
 	if err != nil {
 		return 0, err

@@ -37,7 +37,7 @@ func TestPowerCutAfterRetentionLeavesNoGap(t *testing.T) {
 				}
 				synctest.Wait()
 				if c.checkpointed {
-					if err := l.dir.writeCheckpoints(); err != nil {
+					if err := l.dir.checkpoints.write(); err != nil {
 						t.Fatal(err)
 					}
 				}

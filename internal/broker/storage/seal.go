@@ -37,8 +37,8 @@ func (d *Dir) sealLater(j sealJob) {
 
 // sealAll seals the queued segments in order. On a full disk the rest stays queued.
 func (d *Dir) sealAll() {
-	d.sealing <- struct{}{}
-	defer func() { <-d.sealing }()
+	d.sealing.lock()
+	defer d.sealing.unlock()
 	for d.Err() == nil {
 		d.maintenance.mu.Lock()
 		if len(d.maintenance.seals) == 0 {
@@ -49,7 +49,7 @@ func (d *Dir) sealAll() {
 		d.maintenance.mu.Unlock()
 		if err := d.seal(j); err != nil {
 			if vfs.IsNoSpace(err) {
-				d.setNoSpace(true)
+				d.space.setFull(true)
 				d.releaseDeletedSegments()
 				return
 			}

@@ -25,7 +25,7 @@ import (
 const nonDurableAppendsMax = 256
 
 // syncJobs syncs the files of jobs, together where that is possible.
-func (d *Dir) syncJobs(jobs []commitJob) error {
+func (c *committer) syncJobs(jobs []commitJob) error {
 	files, dirs := 0, 0
 	for i := range jobs {
 		files += len(jobs[i].segs)
@@ -36,7 +36,7 @@ func (d *Dir) syncJobs(jobs []commitJob) error {
 	// New names are rare, so a few of them are synced one by one: the first sync commits the
 	// file system's journal for all, without waiting for the data of other programs.
 	acts := files + 2*dirs
-	single := acts <= 1 || acts <= 4 && (dirs > 0 || d.nonDurableAppends.Load() > nonDurableAppendsMax)
+	single := acts <= 1 || acts <= 4 && (dirs > 0 || c.nonDurableAppends.Load() > nonDurableAppendsMax)
 	for i := range jobs {
 		if jobs[i].epochs {
 			// Before the first batches of the new epoch are synced. If this fails (the disk is
@@ -47,7 +47,7 @@ func (d *Dir) syncJobs(jobs []commitJob) error {
 		}
 	}
 	if !single {
-		err := d.syncWhole(jobs)
+		err := c.syncWhole(jobs)
 		if !errors.Is(err, vfs.ErrUnsupported) {
 			return err
 		}
@@ -59,19 +59,19 @@ func (d *Dir) syncJobs(jobs []commitJob) error {
 			}
 		}
 	}
-	d.prepareSingleSyncs(files)
+	c.dir.prepareSingleSyncs(files)
 	if len(jobs) > 1 {
 		for i := range jobs {
 			jobs[i].writeBack()
 		}
 	}
-	if err := inParallel(len(jobs), func(i int) error { return d.syncEach(&jobs[i]) }); err != nil {
+	if err := inParallel(len(jobs), func(i int) error { return c.syncEach(&jobs[i]) }); err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(jobs, func(j commitJob) bool { return j.dirs }) {
 		return nil
 	}
-	return d.syncDir(d.path)
+	return c.dir.syncDir(c.dir.path)
 }
 
 // prepareSingleSyncs has many files written together. For a few it is not worth writing the data of other programs too.
@@ -82,11 +82,11 @@ func (d *Dir) prepareSingleSyncs(files int) {
 }
 
 // syncWhole syncs the whole file system.
-func (d *Dir) syncWhole(jobs []commitJob) error {
-	if err := d.syncFileSystem(); err != nil {
+func (c *committer) syncWhole(jobs []commitJob) error {
+	if err := c.dir.syncFileSystem(); err != nil {
 		return err
 	}
-	d.durablePoints.synced()
+	c.dir.durablePoints.synced()
 	// A failed write-back is reported once to each process that had the file system open, and
 	// to one later process if none had. So a failure for data of an earlier process may have
 	// been reported to another program already. A sync of each file still reports it.
@@ -94,7 +94,7 @@ func (d *Dir) syncWhole(jobs []commitJob) error {
 	if err := inParallel(len(found), func(i int) error { return found[i].syncSegments() }); err != nil {
 		return err
 	}
-	d.nonDurableAppends.Store(0)
+	c.nonDurableAppends.Store(0)
 	for i := range jobs {
 		jobs[i].epochsSynced()
 	}
@@ -103,8 +103,8 @@ func (d *Dir) syncWhole(jobs []commitJob) error {
 
 // syncFileSystem calls syncfs, which may be unsupported. After a failure it fails for ever.
 func (d *Dir) syncFileSystem() error {
-	d.syncingWhole <- struct{}{}
-	defer func() { <-d.syncingWhole }()
+	d.syncingWhole.lock()
+	defer d.syncingWhole.unlock()
 	if d.wholeSyncErr != nil {
 		return d.wholeSyncErr
 	}
@@ -117,11 +117,11 @@ func (d *Dir) syncFileSystem() error {
 }
 
 // syncEach syncs the files of one job, but not the name of its directory.
-func (d *Dir) syncEach(j *commitJob) error {
+func (c *committer) syncEach(j *commitJob) error {
 	path := j.log.dirPath()
 	var id vfs.File // of a new log
 	if j.dirs && j.log.isNew.Load() {
-		f, err := d.fs.OpenRW(filepath.Join(path, partitionMetaName))
+		f, err := c.dir.fs.OpenRW(filepath.Join(path, partitionMetaName))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -139,7 +139,7 @@ func (d *Dir) syncEach(j *commitJob) error {
 			return fmt.Errorf("sync %s: %w", id.Name(), err)
 		}
 	}
-	return d.syncDir(path)
+	return c.dir.syncDir(path)
 }
 
 func (j *commitJob) syncSegments() error {

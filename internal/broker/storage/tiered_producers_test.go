@@ -106,7 +106,7 @@ func TestRetriesOfUploadedBatches(t *testing.T) {
 			l.kill()
 		},
 		"power cut that brings the segment back": func(l *tieredLog) {
-			l.succeed(l.dir.writeCheckpoints())
+			l.succeed(l.dir.checkpoints.write())
 			l.deleteUploaded()
 			l.cutPower()
 		},

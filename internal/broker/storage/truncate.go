@@ -28,13 +28,13 @@ func (l *Log) TruncateTo(off int64) error {
 	if off <= l.start.Load() {
 		return l.TruncateFully(off)
 	}
-	l.changingSegments <- struct{}{}
+	l.changingSegments.lock()
 	off, err := l.truncationOffset(off)
 	if start := l.start.Load(); err == nil && off < start {
-		<-l.changingSegments
+		l.changingSegments.unlock()
 		return l.TruncateFully(start)
 	}
-	defer func() { <-l.changingSegments }()
+	defer l.changingSegments.unlock()
 	defer l.lockTimes()()
 	if err == nil {
 		err = l.forgetTimes(off)
@@ -82,7 +82,7 @@ func (l *Log) truncationEnded(err error) {
 	l.truncating = false
 	l.dirtyDir = l.dirtyDir || err != nil
 	l.mu.Unlock()
-	l.dir.markDirty(l)
+	l.dir.committer.markDirty(l)
 }
 
 // truncationOffset returns the end of the log after a truncation at off: the base offset of the
@@ -187,7 +187,7 @@ func (l *Log) lowerDurablePoint(off, start int64) error {
 	if err := l.dir.durablePoints.set(l.key(), pt, true); err != nil {
 		return err
 	}
-	return l.dir.lowerRecoveryPoint(l, off)
+	return l.dir.checkpoints.lowerRecoveryPoint(l, off)
 }
 
 // reloadProducersLocked rebuilds the producer table as of offset end, after a truncation.
@@ -232,8 +232,8 @@ func (l *Log) truncateFully(start int64, snapshot []byte) error {
 	if err := l.ensureOpen(); err != nil {
 		return err
 	}
-	l.changingSegments <- struct{}{}
-	defer func() { <-l.changingSegments }()
+	l.changingSegments.lock()
+	defer l.changingSegments.unlock()
 	defer l.lockTimes()()
 	if err := l.forgetTimes(0); err != nil {
 		return l.ioError(err)

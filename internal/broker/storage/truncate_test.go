@@ -28,7 +28,7 @@ func TestTruncateLowersHighWatermark(t *testing.T) {
 	}
 	grow(1, 100)
 	l.SetHighWatermark(100)
-	if err := d.writeCheckpoints(); err != nil {
+	if err := d.checkpoints.write(); err != nil {
 		t.Fatal(err)
 	}
 	if err := l.TruncateTo(50); err != nil {
@@ -117,14 +117,14 @@ func TestTruncateAtAnOffsetGap(t *testing.T) {
 func TestTruncateBeforeSealing(t *testing.T) {
 	t.Parallel()
 	d, l := openOne(t, vfs.NewMem(), LogConfig{Durable: true, SegmentBytes: 600})
-	d.sealing <- struct{}{}
+	d.sealing.lock()
 	for range 12 {
 		appendAt(t, l, simNow, 1)
 	}
 	if err := l.TruncateTo(11); err != nil {
 		t.Fatal(err)
 	}
-	<-d.sealing
+	d.sealing.unlock()
 	d.sealAll()
 	infos, err := l.Segments()
 	if err != nil || len(infos) < 3 {
