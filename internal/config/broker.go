@@ -74,6 +74,7 @@ type Broker struct {
 	SlowDisk time.Duration
 
 	ZeroAheadBytes int64 // 0: none
+	TailBytes      int64 // 0: none
 	JournalBytes   int64 // 0: none
 
 	ProducerIDExpiration   time.Duration
@@ -326,6 +327,7 @@ func (s *Settings) view() (*Broker, error) {
 	b.ValidateAll = s.text("gregor.validate.records") == "all"
 	b.SlowDisk = s.ms("gregor.disk.slow.ms")
 	b.ScrubBytesPerSecond = s.long("gregor.scrub.bytes.per.second")
+	b.TailBytes = s.long("gregor.tail.bytes")
 	b.JournalBytes = s.long("gregor.journal.bytes")
 	b.ZeroAheadBytes = s.long("gregor.zero.ahead.bytes")
 	b.ProducerIDExpiration = s.ms("producer.id.expiration.ms")

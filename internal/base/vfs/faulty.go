@@ -58,6 +58,7 @@ type Call struct {
 	Path   string
 	Path2  string // Rename's new name
 	Off, N int64  // of Read, Write, Preallocate; N of Truncate is the size
+	Direct bool   // It is a write of a DirectFile.
 }
 
 // Rule makes calls fail or wait. The zero Rule applies to all calls, and does nothing.
@@ -66,6 +67,8 @@ type Rule struct {
 	// Path is a pattern for filepath.Match. It is matched with the last element of the
 	// name, or with the whole name if the pattern has a separator.
 	Path string
+	// Direct restricts the rule to the writes of a DirectFile.
+	Direct bool
 	// From is the number of the first matching call that the rule applies to, counted
 	// from 1; Times is to how many it applies, 0: to all.
 	From, Times int64
@@ -92,6 +95,8 @@ type Faulty struct {
 	trace func(Call)
 	calls int64
 	space int64 // that is left; below zero: no limit
+	// reserved has the results of Reserved.
+	reserved map[string]int64
 }
 
 type activeRule struct {
@@ -100,7 +105,7 @@ type activeRule struct {
 }
 
 // NewFaulty returns a Faulty without rules and limit.
-func NewFaulty(below FS) *Faulty { return &Faulty{fs: below, space: -1} }
+func NewFaulty(below FS) *Faulty { return &Faulty{fs: below, space: -1, reserved: map[string]int64{}} }
 
 // Add adds a rule and returns a function that removes it. If several rules with errors
 // apply to a call, it returns the error of the first one.
@@ -201,7 +206,7 @@ func (f *Faulty) enter(c Call) (partial bool, err error) {
 }
 
 func (r *Rule) matches(c Call) bool {
-	if r.Ops != 0 && r.Ops&c.Op == 0 {
+	if r.Ops != 0 && r.Ops&c.Op == 0 || r.Direct && !c.Direct {
 		return false
 	}
 	return r.Path == "" || r.matchesName(c.Path) || c.Path2 != "" && r.matchesName(c.Path2)
@@ -404,7 +409,7 @@ func (h *faultyFile) WriteAt(p []byte, off int64) (int, error) {
 		p = p[:len(p)/2]
 	}
 	if h.f.limited() {
-		size, serr := h.File.Size()
+		size, serr := h.allocated()
 		if serr != nil {
 			return 0, serr
 		}
@@ -431,13 +436,14 @@ func (h *faultyFile) Truncate(size int64) error {
 	before := size
 	if h.f.limited() {
 		var err error
-		if before, err = h.File.Size(); err != nil {
+		if before, err = h.allocated(); err != nil {
 			return err
 		}
 	}
 	if err := h.File.Truncate(size); err != nil {
 		return err
 	}
+	h.f.setReserved(h.Name(), 0)
 	h.f.release(max(0, before-size))
 	return nil
 }

@@ -28,7 +28,7 @@ func isSync(err error) bool {
 		return false
 	}
 	switch path.Op {
-	case "sync", "fdatasync", "syncfs", "syncdir": // operations of os.File, osFile and Faulty
+	case "sync", "fdatasync", "syncfs", "syncdir", opWriteBack: // operations of os.File, osFile and Faulty
 		return true
 	}
 	return false

@@ -16,9 +16,16 @@ func datasync(fd uintptr) error {
 }
 
 func preallocate(fd uintptr, off, n int64) error {
+	if err := reserve(fd, off, n); !errors.Is(err, ErrUnsupported) {
+		return err
+	}
+	return nil
+}
+
+func reserve(fd uintptr, off, n int64) error {
 	err := retry(func() error { return unix.Fallocate(int(fd), unix.FALLOC_FL_KEEP_SIZE, off, n) })
 	if errors.Is(err, unix.EOPNOTSUPP) || errors.Is(err, unix.ENOSYS) {
-		return nil
+		return ErrUnsupported
 	}
 	return err
 }

@@ -102,6 +102,9 @@ type File interface {
 	WriteBack()
 	// SysFd returns the file descriptor, for sendfile; ok is false for files in memory.
 	SysFd() (fd uintptr, ok bool)
+	// OpenDirect opens the same file for writes that bypass the page cache. It returns ErrUnsupported
+	// for all file systems except ext4 and XFS on Linux.
+	OpenDirect() (DirectFile, error)
 }
 
 // Usage is the state of a file system, in bytes. Free is what an

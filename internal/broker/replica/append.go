@@ -143,6 +143,7 @@ func (p *Partition) append(v batch.View, acks int16, o AppendOptions) (Result, e
 	}
 	// With other replicas the caller must stay able to tell its client of a new leader, should the disk hang.
 	a.CallerCommits = o.CallerCommits && !r.hasPeers
+	a.AwaitsCommit = acks == -1
 	n := len(v)
 	stamp := v.MaxTimestamp()
 	stamped := v.Attributes().LogAppendTime()

@@ -250,7 +250,8 @@ func (p *Partition) appendFetched(log *storage.Log, epoch int32, part *FetchedPa
 }
 
 func (p *Partition) appendChecked(log *storage.Log, vs []batch.View, timesRight bool) error {
-	if _, err := log.AppendAll(vs, storage.Append{Origin: storage.Replication, CallerCommits: true, TimesRight: timesRight}); err != nil {
+	a := storage.Append{Origin: storage.Replication, CallerCommits: true, AwaitsCommit: true, TimesRight: timesRight}
+	if _, err := log.AppendAll(vs, a); err != nil {
 		p.failed(err)
 		return translate(err)
 	}

@@ -48,7 +48,7 @@ func (p *Partition) isGone() bool {
 // this replica was in sync. On a durable topic nothing is acknowledged before every
 // in-sync replica has it on its disk, so a power cut removes only unacknowledged records.
 // Then it is enough that the log exists, ends at or above its durable point, and is not
-// damaged there.
+// damaged there, and that the journal was intact if it had the only copy.
 //
 // lostTail is stricter: other replicas may have fetched an unacknowledged tail, so its
 // leader epoch must not be used again.
@@ -72,7 +72,7 @@ func (p *Partition) mayLack() bool {
 	// Damage that valid batches follow is repaired in place, also by a leader. Damage at
 	// the end of the log hides what the producers wrote last.
 	r := log.Recovery()
-	return slices.ContainsFunc(r.Damage, func(c *storage.CorruptError) bool { return c.Next < 0 || c.Next >= r.End })
+	return r.LostCommits || slices.ContainsFunc(r.Damage, func(c *storage.CorruptError) bool { return c.Next < 0 || c.Next >= r.End })
 }
 
 // Homes yields every hosted partition and the id of the directory that its log

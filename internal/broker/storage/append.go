@@ -66,6 +66,11 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 	if total > cfg.SegmentBytes {
 		return r, false, fmt.Errorf("%w: %d bytes, a segment has %d", ErrRecordListTooLarge, total, cfg.SegmentBytes)
 	}
+	if !a.AwaitsCommit || !cfg.Durable { // This comes first, because the original of a duplicate may be in the tail.
+		if err := l.endTailLocked(); err != nil {
+			return r, false, err
+		}
+	}
 	r.LogStart = l.start.Load()
 	producers := false
 	for _, v := range vs {
@@ -96,7 +101,7 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 	if err := l.rollIfNeededLocked(cfg, vs, total); err != nil {
 		return r, false, err
 	}
-	if err := l.writeLocked(cfg, vs, total); err != nil {
+	if err := l.writeLocked(cfg, vs, total, a.AwaitsCommit); err != nil {
 		return r, false, err
 	}
 	if a.Origin == Replication && vs[0].LeaderEpoch() < l.epochs.Latest() && l.epochs.TruncateEnd(l.end.Load()) {
@@ -185,7 +190,7 @@ func stamp(vs []batch.View, end int64, a Append) (first, last int64, err error) 
 
 // writeLocked writes the batches at the end of the active segment. A full disk
 // undoes the write and leaves the directory online.
-func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64) error {
+func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64, awaitsCommit bool) error {
 	h, err := l.handleLocked()
 	if err != nil {
 		return l.ioError(err)
@@ -196,6 +201,9 @@ func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64) error {
 	b, pooled := contiguous(vs, total)
 	l.dir.appends.begin()
 	defer l.dir.appends.end()
+	if err := l.chooseTailLocked(cfg, h, total, awaitsCommit); err != nil {
+		return err
+	}
 	ahead := l.aheadLocked(cfg, total)
 	position, _ := l.active.Tail()
 	err = l.active.Append(h, b, vs, ahead)

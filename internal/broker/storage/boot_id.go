@@ -22,59 +22,131 @@ import (
 // After a failed sync the page cache marks data as written that is not on the disk, and the
 // next sync would succeed without writing it. So a directory that fails notes that in the file,
 // and the next start reads everything from the disk.
+//
+// A kill does lose the tails. So the id is followed by a line for each log that has had one since. Earlier releases
+// take the whole file for an id, and assume a power cut.
 const (
 	bootName   = "gregor-boot"
 	failedMark = "failed "
+	// journalDamagedLine keeps that finding for the next start, until NoteBoot. No log has this name.
+	journalDamagedLine = "journal damaged"
 )
 
-// isSameBoot tells whether the page cache still holds everything that was written since the
-// last call of NoteBoot.
-func (d *Dir) isSameBoot() bool {
-	id, noted := d.fs.CacheID(d.path), d.readNote()
+// bootNote is the file gregor-boot.
+type bootNote struct {
+	dir *Dir
+	// found has the lines after the id at the start. complete is set if none can be missing, because the id is the present one.
+	found    map[string]bool
+	complete bool
+
+	// writing guards the file and what follows. It is taken after Log.mu.
+	writing ioLock
+	// tails has the logs that were added since NoteBoot. It is nil before that, and after a failure.
+	tails map[string]bool
+	size  int64
+}
+
+// load tells whether the page cache still holds everything that was written since the last call of NoteBoot.
+func (b *bootNote) load() (sameBoot bool) {
+	d := b.dir
+	id, noted := d.fs.CacheID(d.path), b.read()
+	b.found = map[string]bool{}
 	if of, failed := strings.CutPrefix(noted, failedMark); failed {
-		if of == id { // also when both are unknown
+		// Names follow if the process was killed while it wrote the mark.
+		if strings.HasPrefix(of, id) { // also when the id is unknown
 			d.dropCaches()
 		}
-		_ = d.fs.Remove(filepath.Join(d.path, bootName)) // the next start assumes a loss too
+		_ = d.fs.Remove(b.path()) // the next start assumes a loss too
 		return false
 	}
-	return id != "" && noted == id
+
+	lines := strings.Split(noted, "\n")
+	for _, line := range lines[1:] {
+		b.found[line] = true
+	}
+	b.size = int64(len(noted))
+	b.complete = id != "" && lines[0] == id
+	return b.complete
 }
 
-// NoteBoot notes that the losses by power cuts before the present boot have been handled: the
+// hadTail tells whether the last process is known to have kept the end of a log in memory.
+func (b *bootNote) hadTail(log string) bool { return b.found[log] }
+
+// lostCommits tells whether a damaged journal may have had the only copy of records of a log.
+func (b *bootNote) lostCommits(log string) bool {
+	return b.found[journalDamagedLine] && (b.hadTail(log) || !b.complete)
+}
+
+// noteJournalDamaged is called during the start, before the journal is replaced. A full disk must not prevent that start.
+func (b *bootNote) noteJournalDamaged() {
+	b.found[journalDamagedLine] = true
+	if b.addLine(journalDamagedLine) == nil {
+		_ = errors.Join(b.dir.syncFile(b.path()), b.dir.syncDir(b.dir.path))
+	}
+}
+
+// NoteBoot notes that the losses by power cuts and kills before this start have been handled: the
 // next start after a kill does not assume them again.
 func (d *Dir) NoteBoot() {
+	b := &d.boot
 	id := d.fs.CacheID(d.path)
-	if d.sameBoot || id == "" || d.Err() != nil {
+	b.writing.lock()
+	defer b.writing.unlock()
+	if b.tails != nil || id == "" || d.Err() != nil {
 		return
 	}
-	d.writeNote(id)
-	if d.Err() != nil {
-		d.noteFailure() // its note may have been overwritten just now
+
+	upToDate := b.complete && len(b.found) == 0
+	if upToDate || b.writeFrom(0, id) == nil {
+		b.tails = map[string]bool{}
 	}
 }
 
-// noteFailure makes the next start read everything from the disk instead of the page cache.
-func (d *Dir) noteFailure() { d.writeNote(failedMark + d.fs.CacheID(d.path)) }
+// addTail returns whether the file names a log, which may then have a tail.
+func (b *bootNote) addTail(log string) bool {
+	b.writing.lock()
+	defer b.writing.unlock()
+	if b.tails != nil && !b.tails[log] {
+		b.tails[log] = b.addLine(log) == nil
+	}
+	return b.tails[log]
+}
 
-// writeNote ignores errors: if even this write to the page cache fails, the file system must be
-// mounted again, and then has another id.
-func (d *Dir) writeNote(note string) {
-	path := filepath.Join(d.path, bootName)
-	f, err := d.fs.OpenRW(path)
+// noteFailure makes the next start read everything from the disk instead of the page cache. If even this write to
+// the page cache fails, the file system must be mounted again, and then has another id.
+func (b *bootNote) noteFailure() {
+	b.writing.lock()
+	defer b.writing.unlock()
+	b.tails = nil
+	_ = b.writeFrom(0, failedMark+b.dir.fs.CacheID(b.dir.path))
+}
+
+func (b *bootNote) addLine(line string) error { return b.writeFrom(b.size, "\n"+line) }
+
+// writeFrom replaces the content from a position on.
+func (b *bootNote) writeFrom(at int64, text string) error {
+	f, err := b.dir.fs.OpenRW(b.path())
 	if err != nil {
-		if f, err = d.fs.Create(path); err != nil {
-			return
-		}
+		f, err = b.dir.fs.Create(b.path())
 	}
-	_, _ = f.WriteAt([]byte(note), 0)
-	_ = f.Truncate(int64(len(note)))
-	_ = f.Close()
+	if err != nil {
+		return err
+	}
+
+	size := at + int64(len(text))
+	_, err = f.WriteAt([]byte(text), at)
+	if err := errors.Join(err, f.Truncate(size), f.Close()); err != nil {
+		return err
+	}
+	b.size = size
+	return nil
 }
 
-func (d *Dir) readNote() string {
-	b, _ := vfs.ReadFile(d.fs, filepath.Join(d.path, bootName)) // "" when it does not read
-	return string(b)
+func (b *bootNote) path() string { return filepath.Join(b.dir.path, bootName) }
+
+func (b *bootNote) read() string {
+	content, _ := vfs.ReadFile(b.dir.fs, b.path()) // "" when it does not read
+	return string(content)
 }
 
 // dropCaches removes all files of the directory from the page cache, so that they are read from

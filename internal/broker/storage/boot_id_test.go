@@ -54,7 +54,7 @@ func TestASyncThatFailsDuringAStartIsNoted(t *testing.T) {
 		if err := s.start(); !errors.Is(err, syscall.EIO) {
 			s.failf("the start returned %v, want the error of the sync", err)
 		}
-		if note := s.d.readNote(); !strings.HasPrefix(note, failedMark) {
+		if note := s.d.boot.read(); !strings.HasPrefix(note, failedMark) {
 			t.Errorf("the note is %q, so the next start trusts the page cache", note)
 		}
 	})

@@ -32,7 +32,7 @@ func (d *Dir) Close() error {
 		err = d.closeClean(logs)
 	}
 	if err != nil && !vfs.IsNoSpace(err) && !errors.Is(err, ErrNoSpace) {
-		d.noteFailure() // a sync may have failed
+		d.boot.noteFailure() // a sync may have failed
 	}
 	d.releaseAll(logs)
 	err = cmp.Or(err, d.durablePoints.f.Close())
@@ -41,6 +41,11 @@ func (d *Dir) Close() error {
 }
 
 func (d *Dir) closeClean(logs []*Log) error {
+	for _, l := range logs {
+		if err := l.endTail(); err != nil {
+			return err
+		}
+	}
 	d.sealAll()
 	if err := d.Err(); err != nil {
 		return err
@@ -304,6 +309,7 @@ func (d *Dir) releaseAll(logs []*Log) {
 		l.dropHandleLocked()
 		l.mu.Unlock()
 	}
+	d.tails.dropAll()
 	d.journal.close()
 	d.files.CloseAll()
 }

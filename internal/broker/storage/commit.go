@@ -122,10 +122,7 @@ func (c *committer) commitForCaller() {
 }
 
 func (c *committer) wakeUp() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
+	signal(c.wake)
 }
 
 // commitDone returns a channel that is closed when a commit that begins after
@@ -158,7 +155,7 @@ func (c *committer) run() {
 			c.commitQueue()
 			c.committing.unlock()
 			if c.dir.Err() != nil && !failureNoted {
-				c.dir.noteFailure()
+				c.dir.boot.noteFailure()
 				failureNoted = true
 			}
 		}
@@ -213,6 +210,12 @@ func (c *committer) commit(jobs []commitJob, taken *entries) error {
 	c.flushing.Store(int64(max(1, began.Sub(c.dir.opened))))
 	defer c.noteCommitEnded(len(jobs) > 0)
 	journalled := journalledFirst(jobs)
+	if journalled > 0 {
+		// The others may have bytes without an entry, and later entries among those taken. A replay would leave a hole.
+		if err := writeTails(jobs[journalled:], tailOfJob); err != nil {
+			return err
+		}
+	}
 	result, err := c.writeJournal(taken, journalled > 0)
 	if err != nil || len(jobs) == 0 {
 		return err
@@ -274,10 +277,7 @@ func (c *committer) noteCommitEnded(hadJobs bool) {
 		return
 	}
 	c.committed.Store(int64(max(1, time.Since(c.dir.opened))))
-	select {
-	case c.commitEnded <- struct{}{}:
-	default:
-	}
+	signal(c.commitEnded)
 }
 
 // publish raises the flushed ends and durable points of jobs that are durable now.
@@ -306,6 +306,7 @@ type commitJob struct {
 	truncations uint64
 	bytes       int64
 	segs        []*segment.Segment
+	tail        *segment.Tail
 	dirs        bool
 	// found: recovery found the data, in the page cache or on disk, and no commit has synced
 	// it since.
@@ -317,6 +318,8 @@ type commitJob struct {
 	journalled, mayJournal bool
 	rose                   bool
 }
+
+func tailOfJob(j commitJob) *segment.Tail { return j.tail }
 
 // epochsSynced notes that a syncfs has synced the checkpoint that the job wrote before.
 func (j *commitJob) epochsSynced() {
@@ -344,7 +347,7 @@ func (l *Log) newCommitJob() (commitJob, bool) {
 	}
 	j := commitJob{log: l, end: l.end.Load(), start: l.start.Load(), truncations: l.truncations,
 		bytes: l.uncommitted, segs: l.dirty, dirs: l.dirtyDir, epochs: l.epochsDueLocked(l.end.Load()),
-		found: l.flushed.Load() < l.recovery.End}
+		found: l.flushed.Load() < l.recovery.End, tail: l.tail.current}
 	j.mayJournal = l.mayJournalLocked(l.cfg.Load())
 	if !l.direct && !j.dirs && !j.epochs && !j.found && !l.removed {
 		j.journalled = l.journalPointLocked(j.end)

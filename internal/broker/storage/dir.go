@@ -43,6 +43,8 @@ type DirConfig struct {
 	ReserveBytes       int64         // kept free for logs with LogConfig.Reserve; 0: none
 	SharedReserveBytes int64         // also kept free, for coordinators and retention; see reserved_space.go
 	JournalBytes       int64         // the largest size of the journal; 0: none
+	// Tails has the memory in which busy logs keep their ends, from NoteBoot on. With nil they keep none.
+	Tails *TailPool
 	// CallersCommit lets Commit run on its caller's goroutine. If the disk hangs, the caller does too, so it
 	// is not for nodes whose callers also write to other disks.
 	CallersCommit bool
@@ -52,8 +54,8 @@ type DirConfig struct {
 }
 
 // Dir is one log directory. Concurrency: mu guards the table of logs, and is a leaf.
-// Five goroutines run from OpenDir to
-// Close: the committer; the journal's checkpointer; maintenance, which seals segments, applies retention, writes checkpoints,
+// Six goroutines run from OpenDir to Close: the committer; the journal's checkpointer; the writer of tails;
+// maintenance, which seals segments, applies retention, writes checkpoints,
 // scrubs and removes files; the watcher, which checks for missing files and free space; and the prober, which times the disk.
 type Dir struct {
 	cfg  DirConfig
@@ -68,6 +70,8 @@ type Dir struct {
 	committer     committer
 	checkpoints   offsetCheckpoints
 	space         diskSpace
+	tails         tailWriter
+	boot          bootNote
 
 	// writingMeta guards meta.properties and journalMarked.
 	writingMeta   ioLock
@@ -119,6 +123,8 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	d.committer.init(d)
 	d.checkpoints = offsetCheckpoints{dir: d, writing: newIOLock()}
 	d.space.dir = d
+	d.tails.init(d)
+	d.boot = bootNote{dir: d, writing: newIOLock()}
 	d.waitInShortages()
 	d.files = segment.NewFiles(d.fs, cfg.MaxOpenFiles)
 	d.brokerEpoch.Store(cfg.BrokerEpoch)
@@ -138,7 +144,8 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 		_ = d.lock.Close()
 		return nil, fmt.Errorf("log directory %s: %w", d.path, err)
 	}
-	d.running.Add(5)
+	d.running.Add(6)
+	go d.tails.run()
 	go d.committer.run()
 	go d.checkpointer()
 	go d.maintain()
@@ -176,7 +183,7 @@ func (d *Dir) open(parents []string) error {
 	if err := d.watcher.remember(d); err != nil {
 		return err
 	}
-	d.sameBoot = d.isSameBoot()
+	d.sameBoot = d.boot.load()
 	marker, err := d.removeCleanMarker()
 	if err != nil {
 		return err
@@ -195,7 +202,7 @@ func (d *Dir) open(parents []string) error {
 	}
 	if err := d.replayJournal(); err != nil {
 		if vfs.IsSystem(err) && !vfs.IsNoSpace(err) {
-			d.noteFailure() // a sync may have failed
+			d.boot.noteFailure() // a sync may have failed
 		}
 		return err
 	}

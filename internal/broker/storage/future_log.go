@@ -151,6 +151,9 @@ func (d *Dir) renameLog(l *Log, from, to string) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if err := l.endTailLocked(); err != nil {
+		return err
+	}
 	l.dropHandleLocked()
 	if err := d.fs.Rename(from, to); err != nil {
 		return l.ioError(err)

@@ -177,6 +177,10 @@ func (d *Dir) checkpoint() error {
 // syncJournalled makes durable what live entries describe. A failed sync takes the directory offline at once,
 // so that no later checkpoint passes these entries.
 func (d *Dir) syncJournalled(handles []*segment.Handle) error {
+	if err := writeTails(handles, (*segment.Handle).Tail); err != nil {
+		return err
+	}
+
 	err := vfs.ErrUnsupported
 	if len(handles) > filesSyncedSingly {
 		err = d.syncFileSystem()

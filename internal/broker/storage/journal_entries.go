@@ -47,7 +47,7 @@ type entries struct {
 	files  []entryFile // none: the entries have no records
 }
 
-// entryFile is a retained segment, and how many of its bytes the entries have.
+// entryFile is a retained segment, and how many of the entries' bytes went to its page cache.
 type entryFile struct {
 	handle *segment.Handle
 	bytes  int64
@@ -104,10 +104,7 @@ func (k *dirJournal) init() {
 }
 
 func (k *dirJournal) wakeUp() {
-	select {
-	case k.wake <- struct{}{}:
-	default:
-	}
+	signal(k.wake)
 }
 
 func (k *dirJournal) readyLocked() bool { return k.size > 0 && !k.paused && !k.writeFailed }
@@ -157,7 +154,9 @@ func (l *Log) addEntryLocked(h *segment.Handle, e journal.Entry) bool {
 		l.lastEntryFile = len(next.files)
 		next.files = append(next.files, entryFile{handle: h.Retain()})
 	}
-	next.files[l.lastEntryFile].bytes += int64(len(e.Bytes))
+	if h.Tail() == nil {
+		next.files[l.lastEntryFile].bytes += int64(len(e.Bytes))
+	}
 	return true
 }
 
@@ -206,7 +205,8 @@ func (c *committer) writeJournal(e *entries, needed bool) (journalResult, error)
 		l.direct = l.direct || len(l.dirty) > 0 // It was appended to after its job was made.
 		l.mu.Unlock()
 	}
-	return journalDropped, nil
+	// The next commit may have later entries of these files.
+	return journalDropped, writeTails(e.files, func(f entryFile) *segment.Tail { return f.handle.Tail() })
 }
 
 // noteWrite passes a commit to the next checkpoint. One that failed may be on the disk too.

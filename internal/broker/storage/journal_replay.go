@@ -79,6 +79,9 @@ func (d *Dir) replayJournal() error {
 		return fmt.Errorf("replay %s: %w; if the disk cannot be repaired, move the journal away to start without its records",
 			d.journalPath(), err)
 	}
+	if len(found.Damage) > 0 {
+		d.boot.noteJournalDamaged()
+	}
 	for _, damage := range found.Damage {
 		d.cfg.Events.journalDamaged(d.journalPath(), damage)
 	}
@@ -109,6 +112,7 @@ func (d *Dir) discardUnmarkedJournal() error {
 // setJournalAside reports a journal that cannot be used, and keeps its files under another name.
 func (d *Dir) setJournalAside(reason string) error {
 	d.sameBoot = false // Records may be missing without a trace, as after a power cut.
+	d.boot.noteJournalDamaged()
 	aside, err := d.unusedName(d.journalPath() + ".damaged")
 	if err != nil {
 		return err

@@ -26,7 +26,7 @@ func (f *heldFiles) add(h *segment.Handle, bytes int64) {
 	if !held {
 		h.Retain()
 	}
-	if before == 0 {
+	if before == 0 && bytes > 0 {
 		f.queue = append(f.queue, h)
 	}
 	if f.unwritten == nil {

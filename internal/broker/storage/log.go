@@ -62,7 +62,8 @@ type Log struct {
 	catalogueEntry *cataloguedLog // what the catalogue says, until the log is opened
 	active         *segment.Segment
 	handle         *segment.Handle // of the active segment, while it is busy
-	idleSince      time.Time       // since when the log end has been idleAt, as maintenance has seen it
+	tail           logTail
+	idleSince      time.Time // since when the log end has been idleAt, as maintenance has seen it
 	idleAt         int64
 	producers      *producer.Table
 	jitter         time.Duration

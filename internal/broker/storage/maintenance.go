@@ -31,10 +31,7 @@ type removal struct {
 }
 
 func (k *maintenance) wakeUp() {
-	select {
-	case k.wake <- struct{}{}:
-	default:
-	}
+	signal(k.wake)
 }
 
 func (k *maintenance) removeLater(path string, at time.Time) {

@@ -16,8 +16,8 @@ import (
 //	commits  ──█████──────███████──────████──
 //	pieces   ───────▒──────────────▒───────▒─
 //
-// Without commits the system reads ahead as usual. Near the end of a log everything is assumed to
-// be in the page cache, and nothing is checked (docs/architecture/storage.md).
+// Without commits the system reads ahead as usual. Near the end of a log what was written through the page
+// cache is assumed to be there, and nothing is checked (docs/architecture/storage.md).
 const (
 	pacedPieceBytes = 256 << 10
 	pacedReadMax    = 1 << 20               // of one read
@@ -39,11 +39,11 @@ func (d *Dir) paceRead(s *segment.Segment, h *segment.Handle, from int64, most i
 	}
 	pos, ok := s.Near(from)
 	size, _ := s.Tail()
-	if !ok || active && size-pos <= cachedEndBytes {
+	if !ok || active && size-pos <= cachedEndBytes && pos >= s.UncachedBelow() {
 		return most
 	}
-	n := min(max(most, pacedPieceBytes), pacedReadMax, size-pos)
-	if h.Absent(pos, n) == 0 {
+	n := min(max(most, pacedPieceBytes), pacedReadMax, size-pos, h.InMemoryFrom()-pos)
+	if n < pacedReadMin && h.Tail() != nil || h.Absent(pos, n) == 0 {
 		return most
 	}
 	d.coldReading.lock()

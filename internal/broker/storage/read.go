@@ -104,13 +104,19 @@ func (l *Log) readSegment(s *segment.Segment, from, upTo int64, maxBytes int, mi
 		return Slice{}, err
 	}
 	most := l.dir.paceRead(s, h, from, int64(maxBytes), last)
-	r, err := s.Find(h, from, upTo, most, minOne, trust)
+	r, err := s.Read(h, from, upTo, most, minOne, trust)
 	if err != nil || r.N == 0 {
 		h.Release()
 		return Slice{}, err
 	}
-	return Slice{File: h.File, Off: r.Pos, N: int(r.N), Path: s.Path(segment.LogSuffix), First: r.First, Next: r.Next,
-		Release: func() { h.Release(); s.Release() }}, nil
+	l.tail.noteRead(s, r, last)
+
+	file, view := h.File, r.View
+	if view != nil {
+		file = view
+	}
+	return Slice{File: file, Off: r.Pos, N: int(r.N), Path: s.Path(segment.LogSuffix), First: r.First, Next: r.Next,
+		Release: func() { view.Release(); h.Release(); s.Release() }}, nil
 }
 
 func (l *Log) readError(err error) error {

@@ -75,6 +75,9 @@ func (l *Log) recover() error {
 			return err
 		}
 	}
+	if err := l.cancelReservations(rec.segs[first:]); err != nil {
+		return err
+	}
 	if err := rec.finish(max(start, f.bases[0])); err != nil {
 		return err
 	}
@@ -85,6 +88,9 @@ func (l *Log) recover() error {
 }
 
 func (l *Log) noteRecovery(r Recovery) {
+	r.LostTail = r.LostTail || l.dir.boot.hadTail(l.dirName)
+	r.LostCommits = l.dir.boot.lostCommits(l.dirName)
+
 	l.mu.Lock()
 	l.recovery = r
 	l.mu.Unlock()
@@ -203,7 +209,8 @@ var errBatchesFollow = errors.New("storage: whole batches follow damage")
 // such bytes are damage and not an incomplete write. next is the offset of the first batch that
 // follows.
 func (r *logRecovery) batchesFollow(s *segment.Segment, got segment.Recovered, later []int64) (next int64, ok bool, err error) {
-	if !r.l.dir.sameBoot {
+	// The file of a tail often ends within a batch, whose records may look like batches themselves.
+	if !r.l.dir.sameBoot || r.l.dir.boot.hadTail(r.l.dirName) && r.l.cfg.Load().Durable {
 		return 0, false, nil
 	}
 	if got.Followed {

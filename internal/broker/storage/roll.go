@@ -65,6 +65,9 @@ func (l *Log) rollLocked(base int64) error {
 	if size == 0 && old.Base() == base {
 		return nil
 	}
+	if err := l.endTailLocked(); err != nil {
+		return err
+	}
 	cfg := l.cfg.Load()
 	if all := *l.segs.Load(); l.isNew.Load() && len(all) == 1 && l.flushed.Load() <= all[0].Base() {
 		// If a power cut removed the first file's name and not the second's, nothing would show

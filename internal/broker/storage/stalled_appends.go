@@ -41,6 +41,14 @@ func (w *appendTracker) stalledSince(now time.Time) time.Time {
 }
 
 // AppendSince returns the time since which no append to the directory has returned although
-// some are under way, to the accuracy of the calls; the zero time if there is none. Only one
-// goroutine may call it.
-func (d *Dir) AppendSince(now time.Time) time.Time { return d.appends.stalledSince(now) }
+// some are under way, to the accuracy of the calls, or since which the write of a tail has not; the zero time if
+// there is none. Only one goroutine may call it.
+func (d *Dir) AppendSince(now time.Time) time.Time {
+	oldest := d.appends.stalledSince(now)
+	for _, t := range d.tails.all() {
+		if since := t.WritingSince(); !since.IsZero() && (oldest.IsZero() || since.Before(oldest)) {
+			oldest = since
+		}
+	}
+	return oldest
+}

@@ -108,6 +108,9 @@ type Append struct {
 	Guard   uint64
 	// CallerCommits leaves it to the caller to start the commit, by Dir.Commit.
 	CallerCommits bool
+	// AwaitsCommit says that a durable log's records are not acknowledged before they are flushed. Until then a kill
+	// may lose them. Without it they are in the file when the append returns, and so is everything before them.
+	AwaitsCommit bool
 	// TimesRight is set if the log from which the batches are replicated vouches for them; see Log.TimesRight.
 	TimesRight bool
 }
@@ -201,6 +204,8 @@ type Recovery struct {
 	// before this replica leads again. Below the durable point nothing is lost except for
 	// Damage.
 	LostTail bool
+	// LostCommits: the journal was damaged while it may have had the only copy of flushed records and of their durable point.
+	LostCommits bool
 	// Damage is the damage below the durable point.
 	Damage []*CorruptError
 }

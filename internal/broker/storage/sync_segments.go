@@ -26,6 +26,10 @@ const nonDurableAppendsMax = 256
 
 // syncJobs syncs the files of jobs, together where that is possible.
 func (c *committer) syncJobs(jobs []commitJob) error {
+	if err := writeTails(jobs, tailOfJob); err != nil {
+		return err
+	}
+
 	files, dirs := 0, 0
 	for i := range jobs {
 		files += len(jobs[i].segs)

@@ -159,6 +159,9 @@ func (l *Log) beginTruncation() error {
 	l.truncating, l.direct = true, true
 	last := l.lastEntry
 	l.mu.Unlock()
+	if err := l.endTail(); err != nil {
+		return err
+	}
 	return l.dir.awaitRetired(last)
 }
 

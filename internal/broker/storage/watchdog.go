@@ -60,10 +60,7 @@ func (d *Dir) Delays(now time.Time) Delays {
 
 // Probe has a small write synced in the background, so that Delays also knows an idle disk.
 func (d *Dir) Probe() {
-	select {
-	case d.watchdog.wake <- struct{}{}:
-	default:
-	}
+	signal(d.watchdog.wake)
 }
 
 // SetStalled sets the result of Stalled.

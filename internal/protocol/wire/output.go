@@ -35,6 +35,7 @@ type output struct {
 	tls      *tlsSocket // nil: no TLS
 	header   [9]byte    // of the current response
 	vectors  [2][]byte
+	gathered [][]byte // for putMemory
 	file     fileSend
 }
 
@@ -160,6 +161,10 @@ func (o *output) appendBytes(b []byte) error {
 
 // putFile sends a range of a file, with sendfile if the range is large enough.
 func (o *output) putFile(p *Part) error {
+	if file, ok := p.File.(endsInMemory); ok && o.tls == nil && p.N > outBuffer/2 {
+		return o.putMemory(file, p.Off, p.Off+int64(p.N))
+	}
+
 	fd, ok := uintptr(0), false
 	if o.sendfile && p.N >= sendfileMin {
 		fd, ok = p.File.SysFd()

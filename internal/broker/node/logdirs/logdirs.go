@@ -47,10 +47,16 @@ type Set struct {
 	all      []*storage.Dir
 	hosting  int // how many of all host partitions; they come first
 	metadata *storage.Dir
+	tails    *storage.TailPool
 }
 
 // New makes a Set that has opened nothing yet.
-func New(cfg Config) *Set { return &Set{cfg: cfg} }
+func New(cfg Config) *Set {
+	return &Set{cfg: cfg, tails: storage.NewTailPool(cfg.Settings.Broker().TailBytes, storage.TailPieceBytes)}
+}
+
+// Tails is the memory in which the busy logs of all directories keep their ends.
+func (s *Set) Tails() *storage.TailPool { return s.tails }
 
 // Paths are the directories of this node: log.dirs of a broker, and
 // metadata.log.dir.
@@ -147,7 +153,7 @@ func (s *Set) open(path, cluster string, events storage.Events) (*storage.Dir, e
 		ClusterID: cluster, NodeID: b.NodeID, DirectoryID: s.cfg.NewID(),
 		CheckpointInterval: b.Log.FlushCheckpoint, RetentionInterval: b.Log.RetentionCheck,
 		ScrubRate: b.ScrubBytesPerSecond, ReserveBytes: reserve, SharedReserveBytes: s.sharedReserve(path), ZeroAhead: zeroAhead,
-		JournalBytes: b.JournalBytes, CallersCommit: len(b.LogDirs) == 1, Now: s.cfg.Now,
+		JournalBytes: b.JournalBytes, Tails: s.tails, CallersCommit: len(b.LogDirs) == 1, Now: s.cfg.Now,
 	})
 	if errors.Is(err, vfs.ErrLocked) {
 		return nil, fmt.Errorf("%s is in use by another process: %w", path, err)

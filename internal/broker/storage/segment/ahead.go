@@ -69,7 +69,7 @@ func (s *Segment) Trim() error {
 	s.wmu.Lock()
 	defer s.wmu.Unlock()
 	size, _ := s.Tail()
-	if s.zeroed <= size {
+	if s.zeroed <= size && !s.preallocated {
 		return nil
 	}
 	h, err := s.File()

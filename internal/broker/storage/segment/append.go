@@ -15,14 +15,12 @@ import (
 // the end, which Undo removes. h is the open log file.
 //
 // The file is kept ahead.Bytes longer than its content, at most; see ahead.go.
-func (s *Segment) Append(h vfs.File, b []byte, vs []batch.View, ahead Ahead) error {
+func (s *Segment) Append(h *Handle, b []byte, vs []batch.View, ahead Ahead) error {
 	s.wmu.Lock()
 	defer s.wmu.Unlock()
 	pos, _ := s.Tail()
-	if err := s.zeroAhead(h, pos, pos+int64(len(b)), ahead); err != nil {
-		return err
-	}
-	if _, err := h.WriteAt(b, pos); err != nil {
+	inMemory, err := s.write(h, b, pos, ahead)
+	if err != nil {
 		return err
 	}
 	offsets, times := s.offsets.Load(), s.times.Load()
@@ -48,9 +46,33 @@ func (s *Segment) Append(h vfs.File, b []byte, vs []batch.View, ahead Ahead) err
 	s.mu.Lock()
 	s.size, s.next, s.maxTime = at, next, latest
 	s.markLocked(s.next, at)
-	s.checked.add(span{pos, at}, now)
+	if inMemory {
+		s.uncachedBelow = at
+	} else {
+		s.checked.add(span{pos, at}, now)
+	}
 	s.mu.Unlock()
 	return nil
+}
+
+// write gives b to the tail. If there is none, or it has no room and therefore ends, b goes to the page cache.
+func (s *Segment) write(h *Handle, b []byte, pos int64, ahead Ahead) (inMemory bool, err error) {
+	if t := h.tail.Load(); t != nil && t.append(b) {
+		return true, nil
+	}
+
+	if err := s.zeroAhead(h, pos, pos+int64(len(b)), ahead); err != nil {
+		return false, err
+	}
+	_, err = h.WriteAt(b, pos)
+	return false, err
+}
+
+// UncachedBelow returns the position below which appends may have bypassed the page cache.
+func (s *Segment) UncachedBelow() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.uncachedBelow
 }
 
 // Undo removes what a failed Append may have left past the end.

@@ -22,6 +22,8 @@ const (
 // check verifies the batches of want, the first of which begins at or above offset first. bad is what
 // is wrong at position at, or empty.
 func (s *Segment) check(h vfs.File, want span, first int64, trust Trust) (at int64, bad string, err error) {
+	// Bytes in a tail's memory say nothing about the file, where a stale page may hide them. So they never enter checked.
+	memory := inMemoryFrom(h)
 	for want.from < want.upTo {
 		began := time.Now()
 		s.mu.Lock()
@@ -30,14 +32,14 @@ func (s *Segment) check(h vfs.File, want span, first int64, trust Trust) (at int
 			part = s.checked.firstUnchecked(want, began)
 		}
 		s.mu.Unlock()
-		if part.from >= part.upTo {
+		if part.from >= part.upTo || trust == TrustRecent && part.from >= memory {
 			break
 		}
 		if at, bad, err := s.verify(h, part, first, nil); err != nil || bad != "" {
 			return at, bad, err
 		}
 		s.mu.Lock()
-		if now := time.Now(); s.cuts == cuts && now.Sub(began) < checkGeneration {
+		if now := time.Now(); s.cuts == cuts && part.upTo <= memory && now.Sub(began) < checkGeneration {
 			s.checked.add(part, now)
 		}
 		s.mu.Unlock()

@@ -49,6 +49,8 @@ type Handle struct {
 	elem  *list.Element
 	// noAhead: the system was told not to read ahead.
 	noAhead atomic.Bool
+	// tail has the end of the file, if it is not nil; see tail_handle.go.
+	tail atomic.Pointer[Tail]
 }
 
 // ReadAhead says whether the system is to read ahead, as it does at first.

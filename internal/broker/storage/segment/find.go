@@ -17,6 +17,8 @@ type Range struct {
 	// First is the base offset of the first batch, Next what follows the last:
 	// the next read goes on there.
 	First, Next int64
+	// View is set by Read if the range ends in memory. It must then be read in place of the file, and released.
+	View *View
 }
 
 const indexWrong = "an index entry names no batch"
@@ -26,9 +28,45 @@ const indexWrong = "an index entry names no batch"
 // one, all checked. N is 0 when there are none in this segment. The error is a
 // *Damage when from falls into a hole.
 func (s *Segment) Find(h vfs.File, from, upTo, maxBytes int64, minOne bool, trust Trust) (Range, error) {
+	return s.findChecked(h, from, upTo, maxBytes, minOne, func(found span, first int64) (int64, string, error) {
+		return s.check(h, found, first, trust)
+	})
+}
+
+// Read is Find for a caller that reads the bytes later. They are held before they are checked, so that none of them
+// moves from memory to the file in between.
+func (s *Segment) Read(h *Handle, from, upTo, maxBytes int64, minOne bool, trust Trust) (Range, error) {
+	var view *View
+	r, err := s.findChecked(h, from, upTo, maxBytes, minOne, func(found span, first int64) (int64, string, error) {
+		view.Release()
+		view = nil
+		held, err := h.hold(found, true)
+		if err != nil {
+			return found.from, "", err
+		}
+		if held.pieces == nil {
+			return s.check(h, found, first, trust)
+		}
+
+		view = new(held)
+		return s.check(view, found, first, trust)
+	})
+	if err != nil || r.N == 0 {
+		view.Release()
+		return r, err
+	}
+
+	r.View = view
+	return r, nil
+}
+
+// rangeCheck is Segment.check for the batches that a search has found.
+type rangeCheck func(found span, first int64) (at int64, bad string, err error)
+
+func (s *Segment) findChecked(h vfs.File, from, upTo, maxBytes int64, minOne bool, check rangeCheck) (Range, error) {
 	var r Range
 	err := s.repairing(from, func() (pos int64, bad string, err error) {
-		r, bad, err = s.find(h, from, upTo, maxBytes, minOne, trust)
+		r, bad, err = s.find(h, from, upTo, maxBytes, minOne, check)
 		return r.Pos, bad, err
 	})
 	return r, err
@@ -79,7 +117,7 @@ func (s *Segment) repairing(offset int64, op func() (pos int64, bad string, err 
 	}
 }
 
-func (s *Segment) find(h vfs.File, from, upTo, maxBytes int64, minOne bool, trust Trust) (r Range, bad string, err error) {
+func (s *Segment) find(h vfs.File, from, upTo, maxBytes int64, minOne bool, check rangeCheck) (r Range, bad string, err error) {
 	s.mu.Lock()
 	size, next, cuts := s.size, s.next, s.cuts
 	s.mu.Unlock()
@@ -114,7 +152,7 @@ func (s *Segment) find(h vfs.File, from, upTo, maxBytes int64, minOne bool, trus
 			return Range{Pos: stop}, bad, err
 		}
 	}
-	if at, bad, err := s.check(h, span{pos, stop}, base, trust); err != nil || bad != "" {
+	if at, bad, err := check(span{pos, stop}, base); err != nil || bad != "" {
 		return Range{Pos: at}, bad, err
 	}
 	r.N, r.Next = stop-pos, stopOffset

@@ -200,6 +200,9 @@ func (s *Segment) rebuildLocked(path, reason string) error {
 		return err
 	}
 	defer h.Release()
+	if err := h.endTail(); err != nil { // What follows vouches for the file.
+		return err
+	}
 	size, next := s.Tail()
 	inMemory := s.offsets.Load() != nil
 	known := s.Damages()

@@ -8,8 +8,8 @@
 //
 // Invariants:
 //   - Size and next offset only grow, except by Truncate.
-//   - Find returns only bytes that were appended or checked within CheckLifetime. Everything else is
-//     read and checked first.
+//   - Find returns only bytes that were appended or checked within CheckLifetime, or are in the memory of
+//     a Tail. Everything else is read and checked first.
 //   - Damaged bytes stay in the file, as a Damage: a hole that is reported to readers and skipped by
 //     walks.
 //
@@ -99,6 +99,8 @@ type Segment struct {
 	txns    []index.AbortedTxn // nil with txnsIn: none
 	txnsIn  bool               // txns holds the index; else it is in the file
 	removed bool
+	// uncachedBelow is the end of the last append to a tail.
+	uncachedBelow int64
 
 	// logPath is the log file's path under logPathDir and logPathSuffix.
 	logPath, logPathDir, logPathSuffix string

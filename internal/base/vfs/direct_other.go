@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build !linux
+
+package vfs
+
+func (*osFile) OpenDirect() (DirectFile, error) { return nil, ErrUnsupported }
+
+// MapMemory returns memory for a DirectFile. Only simulated disks have one on this system.
+func MapMemory(size int) (memory []byte, unmap func(), err error) {
+	return Blocks(size), func() {}, nil
+}
