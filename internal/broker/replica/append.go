@@ -142,6 +142,8 @@ func (p *Partition) append(v batch.View, acks int16, o AppendOptions) (Result, e
 		a.Origin = storage.Coordinator
 	}
 	a.CallerCommits = o.CallerCommits && log.Dir().CallersCommit()
+	a.AwaitsCommit = acks == -1
+	a.Verified = o.Origin == FromClient
 	n := len(v)
 	stamp := v.MaxTimestamp()
 	stamped := v.Attributes().LogAppendTime()

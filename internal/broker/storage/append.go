@@ -37,9 +37,9 @@ func (l *Log) AppendAll(vs []batch.View, a Append) (Appended, error) {
 	l.mu.Unlock()
 	switch {
 	case mark && a.CallerCommits:
-		l.dir.enqueue(l)
+		l.dir.committer.enqueue(l)
 	case mark:
-		l.dir.markDirty(l)
+		l.dir.committer.markDirty(l)
 	}
 	return r, err
 }
@@ -66,6 +66,11 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 	if total > cfg.SegmentBytes {
 		return r, false, fmt.Errorf("%w: %d bytes, a segment has %d", ErrRecordListTooLarge, total, cfg.SegmentBytes)
 	}
+	if !a.AwaitsCommit || !cfg.Durable { // This comes first, because the original of a duplicate may be in the tail.
+		if err := l.endTailLocked(); err != nil {
+			return r, false, err
+		}
+	}
 	r.LogStart = l.start.Load()
 	producers := false
 	for _, v := range vs {
@@ -90,13 +95,13 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 			}
 		}
 	}
-	if !cfg.Reserve && !l.dir.hasSpace(cfg.SegmentBytes, total) && !l.mayUseReserve(vs) {
+	if !cfg.Reserve && !l.dir.space.suffices(cfg.SegmentBytes, total) && !l.mayUseReserve(vs) {
 		return r, false, fmt.Errorf("append to %s: %w", l.name, ErrNoSpace)
 	}
 	if err := l.rollIfNeededLocked(cfg, vs, total); err != nil {
 		return r, false, err
 	}
-	if err := l.writeLocked(cfg, vs, total); err != nil {
+	if err := l.writeLocked(cfg, vs, total, a); err != nil {
 		return r, false, err
 	}
 	if a.Origin == Replication && vs[0].LeaderEpoch() < l.epochs.Latest() && l.epochs.TruncateEnd(l.end.Load()) {
@@ -134,7 +139,7 @@ func (l *Log) flushDueLocked(cfg *LogConfig, messages int64) bool {
 	if cfg.Durable {
 		return true
 	}
-	l.dir.nonDurableAppends.Add(1)
+	l.dir.committer.nonDurableAppends.Add(1)
 	if l.unflushed == 0 {
 		l.unflushedFrom = time.Now()
 	}
@@ -185,7 +190,7 @@ func stamp(vs []batch.View, end int64, a Append) (first, last int64, err error) 
 
 // writeLocked writes the batches at the end of the active segment. A full disk
 // undoes the write and leaves the directory online.
-func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64) error {
+func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64, a Append) error {
 	h, err := l.handleLocked()
 	if err != nil {
 		return l.ioError(err)
@@ -196,6 +201,9 @@ func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64) error {
 	b, pooled := contiguous(vs, total)
 	l.dir.appends.begin()
 	defer l.dir.appends.end()
+	if err := l.chooseTailLocked(cfg, h, total, a.AwaitsCommit); err != nil {
+		return err
+	}
 	ahead := l.aheadLocked(cfg, total)
 	position, _ := l.active.Tail()
 	err = l.active.Append(h, b, vs, ahead)
@@ -209,14 +217,14 @@ func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64) error {
 			return l.ioError(err)
 		}
 		if !l.takeFromReserve(l.mayUseReserve(vs)) {
-			l.dir.setNoSpace(true)
+			l.dir.space.setFull(true)
 			return fmt.Errorf("append to %s: %w", l.name, ErrNoSpace)
 		}
 		err = l.active.Append(h, b, vs, ahead)
 	}
 	l.dirtyLocked(l.active)
 	l.uncommitted += total
-	l.journalLocked(cfg, h, position, b)
+	l.journalLocked(cfg, h, position, b, a.Verified)
 	if pooled != nil {
 		copyBuffers.Put(pooled)
 	}

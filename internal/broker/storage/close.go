@@ -32,7 +32,7 @@ func (d *Dir) Close() error {
 		err = d.closeClean(logs)
 	}
 	if err != nil && !vfs.IsNoSpace(err) && !errors.Is(err, ErrNoSpace) {
-		d.noteFailure() // a sync may have failed
+		d.boot.noteFailure() // a sync may have failed
 	}
 	d.releaseAll(logs)
 	err = cmp.Or(err, d.durablePoints.f.Close())
@@ -41,6 +41,11 @@ func (d *Dir) Close() error {
 }
 
 func (d *Dir) closeClean(logs []*Log) error {
+	for _, l := range logs {
+		if err := l.endTail(); err != nil {
+			return err
+		}
+	}
 	d.sealAll()
 	if err := d.Err(); err != nil {
 		return err
@@ -96,9 +101,9 @@ func (d *Dir) closeClean(logs []*Log) error {
 	if unknown > 0 && !d.clean {
 		// They were not recovered after the last unclean stop, so the next start must do that:
 		// no marker is written.
-		return d.writeCheckpoints()
+		return d.checkpoints.write()
 	}
-	if err := d.writeCheckpoints(); err != nil {
+	if err := d.checkpoints.write(); err != nil {
 		return err
 	}
 	names := make([]Name, 0, len(all))
@@ -294,11 +299,7 @@ func (d *Dir) stop() []*Log {
 	}
 	close(d.quit)
 	d.running.Wait()
-	d.committing <- struct{}{} // It is never released, so no caller of Commit begins another one.
-	// Unblock those who wait for a flush.
-	d.commitMu.Lock()
-	close(d.nextDone)
-	d.commitMu.Unlock()
+	d.committer.stop()
 	return logs
 }
 
@@ -308,6 +309,7 @@ func (d *Dir) releaseAll(logs []*Log) {
 		l.dropHandleLocked()
 		l.mu.Unlock()
 	}
+	d.tails.dropAll()
 	d.journal.close()
 	d.files.CloseAll()
 }

@@ -43,6 +43,8 @@ type DirConfig struct {
 	ReserveBytes       int64         // kept free for logs with LogConfig.Reserve; 0: none
 	SharedReserveBytes int64         // also kept free, for coordinators and retention; see reserved_space.go
 	JournalBytes       int64         // the largest size of the journal; 0: none
+	// Tails has the memory in which busy logs keep their ends, from NoteBoot on. With nil they keep none.
+	Tails *TailPool
 	// CallersCommit lets Commit run on its caller's goroutine. If the disk hangs, the caller does too, so it
 	// is not for nodes whose callers also write to other disks.
 	CallersCommit bool
@@ -51,9 +53,9 @@ type DirConfig struct {
 	ZeroAhead int64 // zeroes kept ahead of a log that is synced often, 256 KiB; negative: none
 }
 
-// Dir is one log directory. Concurrency: mu guards the table of logs, commitMu
-// the committer's queue; both are leaves. Five goroutines run from OpenDir to
-// Close: the committer; the journal's checkpointer; maintenance, which seals segments, applies retention, writes checkpoints,
+// Dir is one log directory. Concurrency: mu guards the table of logs, and is a leaf.
+// Six goroutines run from OpenDir to Close: the committer; the journal's checkpointer; the writer of tails;
+// maintenance, which seals segments, applies retention, writes checkpoints,
 // scrubs and removes files; the watcher, which checks for missing files and free space; and the prober, which times the disk.
 type Dir struct {
 	cfg  DirConfig
@@ -65,62 +67,41 @@ type Dir struct {
 	files         *segment.Files
 	durablePoints *durablePoints
 	journal       dirJournal
-	// writingMeta is a lock, as a channel of capacity 1, for meta.properties and journalMarked.
-	writingMeta   chan struct{}
+	committer     committer
+	checkpoints   offsetCheckpoints
+	space         diskSpace
+	tails         tailWriter
+	boot          bootNote
+
+	// writingMeta guards meta.properties and journalMarked.
+	writingMeta   ioLock
 	journalMarked bool
-	// syncingWhole is the same for syncfs and wholeSyncErr: only one of two concurrent calls would get an error.
-	syncingWhole chan struct{}
+	// syncingWhole guards syncfs and wholeSyncErr: only one of two concurrent calls would get an error.
+	syncingWhole ioLock
 	wholeSyncErr error
+	// One goroutine at a time writes epoch checkpoints, seals segments, or reads what the page cache lacks.
+	writingEpochs, sealing, coldReading ioLock
 
-	clean             bool
-	sameBoot          bool // the system was not restarted since the last start
-	previousEpoch     int64
-	brokerEpoch       atomic.Int64
-	failed            atomic.Pointer[error]
-	offline           chan struct{} // closed when failed is set
-	noSpace           atomic.Bool
-	reserved          atomic.Bool  // the reserve file holds its blocks
-	diskSpace         diskSpace    // while noSpace
-	logBytes          atomic.Int64 // size of all logs, as the watcher last added it up
-	opened            time.Time    // other times are stored relative to it, because the wall clock may be set
-	appends           appendTracker
-	flushing          atomic.Int64 // when the commit under way began, 0: there is none
-	syncingPoints     atomic.Int64 // likewise, the committer's sync of the durable points
-	scrubRate         atomic.Int64
-	nonDurableAppends atomic.Int64  // appends to logs that are not durable, since the last syncfs
-	committed         atomic.Int64  // when the last commit ended, 0: none did
-	commitEnded       chan struct{} // a commit has ended; capacity 1
-	coldReading       chan struct{} // a lock for reading data that is not in the page cache; capacity 1
+	clean         bool
+	sameBoot      bool // the system was not restarted since the last start
+	previousEpoch int64
+	brokerEpoch   atomic.Int64
+	failed        atomic.Pointer[error]
+	offline       chan struct{} // closed when failed is set
+	opened        time.Time     // other times are stored relative to it, because the wall clock may be set
+	appends       appendTracker
+	scrubRate     atomic.Int64
 
-	mu       sync.Mutex
-	logs     map[Name]*Log
-	onDisk   map[Name]*cataloguedLog // found at start and not opened yet
-	recovery map[Name]int64          // the recovery points on disk
-	hws      map[Name]int64          // what the checkpoints said at the start
-	starts   map[Name]int64
-	futures  map[Name]*future // logs that are being moved to this directory
-	sorted   sortedLogs       // nil after a change of logs or futures
-	closing  bool
-	// checkpointing is a lock, as a channel of capacity 1, for writing the checkpoints.
-	checkpointing chan struct{}
-	writingEpochs chan struct{} // the same for epoch checkpoints
-	sealing       chan struct{} // and for the queue of segments to seal
+	mu      sync.Mutex
+	logs    map[Name]*Log
+	onDisk  map[Name]*cataloguedLog // found at start and not opened yet
+	futures map[Name]*future        // logs that are being moved to this directory
+	sorted  sortedLogs              // nil after a change of logs or futures
+	closing bool
 
-	commitMu   sync.Mutex
-	queue      []*Log
-	spareQueue []*Log
-	nextDone   chan struct{}
-
-	wakeCommit chan struct{} // capacity 1: there is work
-	quit       chan struct{} // closed by Close and Abandon
-	running    sync.WaitGroup
-	stopped    atomic.Bool
-	jobs       []commitJob
-	// committing is a lock, as a channel of capacity 1, for a commit and for jobs, spareQueue and choice.
-	committing        chan struct{}
-	choice            journalChoice
-	quickCommits      atomic.Int32 // in a row
-	pointsSyncPlanned atomic.Bool  // the committer's timer runs
+	quit    chan struct{} // closed by Close and Abandon
+	running sync.WaitGroup
+	stopped atomic.Bool
 
 	busy        busyLogs
 	maintenance maintenance
@@ -134,14 +115,16 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	cfg = cfg.withDefaults()
 	d := &Dir{cfg: cfg, opened: time.Now(), path: cfg.Path,
 		logs: map[Name]*Log{}, onDisk: map[Name]*cataloguedLog{}, futures: map[Name]*future{}, previousEpoch: -1,
-		nextDone: make(chan struct{}), wakeCommit: make(chan struct{}, 1), quit: make(chan struct{}),
-		commitEnded: make(chan struct{}, 1), coldReading: make(chan struct{}, 1),
-		checkpointing: make(chan struct{}, 1), writingEpochs: make(chan struct{}, 1), sealing: make(chan struct{}, 1),
-		committing:  make(chan struct{}, 1),
-		writingMeta: make(chan struct{}, 1), syncingWhole: make(chan struct{}, 1), offline: make(chan struct{}),
+		writingMeta: newIOLock(), syncingWhole: newIOLock(), writingEpochs: newIOLock(), sealing: newIOLock(), coldReading: newIOLock(),
+		quit: make(chan struct{}), offline: make(chan struct{}),
 		maintenance: maintenance{wake: make(chan struct{}, 1)}, watcher: watcher{suspects: make(chan *Log, 16)}}
 	d.watchdog.wake = make(chan struct{}, 1)
 	d.journal.init()
+	d.committer.init(d)
+	d.checkpoints = offsetCheckpoints{dir: d, writing: newIOLock()}
+	d.space.dir = d
+	d.tails.init(d)
+	d.boot = bootNote{dir: d, writing: newIOLock()}
 	d.waitInShortages()
 	d.files = segment.NewFiles(d.fs, cfg.MaxOpenFiles)
 	d.brokerEpoch.Store(cfg.BrokerEpoch)
@@ -161,8 +144,9 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 		_ = d.lock.Close()
 		return nil, fmt.Errorf("log directory %s: %w", d.path, err)
 	}
-	d.running.Add(5)
-	go d.committer()
+	d.running.Add(6)
+	go d.tails.run()
+	go d.committer.run()
 	go d.checkpointer()
 	go d.maintain()
 	go d.watch()
@@ -199,7 +183,7 @@ func (d *Dir) open(parents []string) error {
 	if err := d.watcher.remember(d); err != nil {
 		return err
 	}
-	d.sameBoot = d.isSameBoot()
+	d.sameBoot = d.boot.load()
 	marker, err := d.removeCleanMarker()
 	if err != nil {
 		return err
@@ -218,11 +202,11 @@ func (d *Dir) open(parents []string) error {
 	}
 	if err := d.replayJournal(); err != nil {
 		if vfs.IsSystem(err) && !vfs.IsNoSpace(err) {
-			d.noteFailure() // a sync may have failed
+			d.boot.noteFailure() // a sync may have failed
 		}
 		return err
 	}
-	if err := d.readCheckpoints(); err != nil {
+	if err := d.checkpoints.read(); err != nil {
 		return err
 	}
 	var cat map[Name]*cataloguedLog
@@ -250,7 +234,7 @@ func (d *Dir) open(parents []string) error {
 			d.onDisk[n] = cat[n]
 		}
 	}
-	d.keepReserve()
+	d.space.keepReserve()
 	return nil
 }
 

@@ -2,7 +2,6 @@
 
 package wire
 
-
 // Deferred is a Pending with ReadOn whose work begins only when the connection has served the requests that have
 // arrived. So these share one commit.
 //
@@ -18,16 +17,9 @@ type Deferred interface {
 
 // These bounds keep a client that never pauses from delaying its own responses.
 const (
-	maxDeferred = 64
+	maxDeferred      = 64
 	maxDeferredBytes = 1 << 20
 )
-
-	n, err := strconv.Atoi(os.Getenv("DEFER"))
-	if err != nil {
-		n = 1024
-	}
-	return n << 10
-}()
 
 // deferred is the work that a connection has not started. The reader goroutine owns it.
 type deferred struct {

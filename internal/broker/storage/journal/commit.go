@@ -48,12 +48,8 @@ type Buffer struct {
 func wholeBlocks(n int) int { return (n + vfs.BlockSize - 1) / vfs.BlockSize * vfs.BlockSize }
 
 // Add copies an entry, unless the commit would then take more than limit bytes, a multiple of vfs.BlockSize.
-func (b *Buffer) Add(e Entry, limit int) bool {
-	return b.AddSummed(e, Checksum(0).Add(e.Bytes), limit)
-}
-
-// AddSummed is Add for a caller that knows the checksum of the entry's bytes. A wrong one can make the whole commit invalid.
-func (b *Buffer) AddSummed(e Entry, sum Checksum, limit int) bool {
+// sum is the checksum of the entry's bytes. A wrong one can make the whole commit invalid.
+func (b *Buffer) Add(e Entry, sum Checksum, limit int) bool {
 	from := commitHeaderSize + b.entries
 	upTo := from + entryHeaderSize + len(e.Log) + len(e.Bytes)
 	if upTo > limit || len(e.Log) > math.MaxUint8 {

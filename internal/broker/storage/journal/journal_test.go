@@ -39,7 +39,7 @@ func create(t *testing.T, fsys vfs.FS, path string) *Journal {
 func commitOf(contents ...string) *Buffer {
 	var b Buffer
 	for _, c := range contents {
-		b.Add(Entry{Log: "t-0", Segment: 5, Position: 9, Bytes: []byte(c)}, fileBytes)
+		b.Add(Entry{Log: "t-0", Segment: 5, Position: 9, Bytes: []byte(c)}, Checksum(0).Add([]byte(c)), fileBytes)
 	}
 	return &b
 }
@@ -221,7 +221,7 @@ func TestBufferKeepsItsLimit(t *testing.T) {
 	var b Buffer
 	e := Entry{Log: "t-0", Bytes: make([]byte, 50<<10)}
 	for i, want := range []bool{true, true, false} {
-		if got := b.Add(e, 128<<10); got != want {
+		if got := b.Add(e, 0, 128<<10); got != want {
 			t.Fatalf("entry %d of 50 KiB within 128 KiB: %v, want %v", i, got, want)
 		}
 	}
