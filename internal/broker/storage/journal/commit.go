@@ -7,6 +7,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"math"
+	"runtime"
 
 	"gregor/internal/base/vfs"
 )
@@ -40,7 +41,9 @@ type Entry struct {
 
 // Buffer collects the entries of one commit. Its memory grows as needed. The zero value is empty.
 type Buffer struct {
-	blocks  []byte
+	blocks []byte
+	// mapping is not nil if blocks are mapped. They are unmapped when it is unreachable.
+	mapping *[]byte
 	entries int      // their size
 	sum     Checksum // of the entries
 }
@@ -56,9 +59,7 @@ func (b *Buffer) Add(e Entry, sum Checksum, limit int) bool {
 		return false
 	}
 	if upTo > len(b.blocks) {
-		larger := vfs.Blocks(min(limit, max(firstBufferSize, 2*len(b.blocks), wholeBlocks(upTo))))
-		copy(larger, b.blocks)
-		b.blocks = larger
+		b.grow(upTo, limit)
 	}
 	out := b.blocks[:from]
 	out = append(out, byte(len(e.Log)))
@@ -72,11 +73,36 @@ func (b *Buffer) Add(e Entry, sum Checksum, limit int) bool {
 	return true
 }
 
+// grow makes room for size bytes. Large commits get huge pages, which a direct write passes to the disk in few parts.
+// A mapping takes memory only where it has been used.
+func (b *Buffer) grow(size, limit int) {
+	old := *b
+	b.blocks, b.mapping = allocate(size, limit)
+	copy(b.blocks, old.blocks)
+	runtime.KeepAlive(old.mapping)
+}
+
+func allocate(size, limit int) (blocks []byte, mapping *[]byte) {
+	if size <= firstBufferSize {
+		return vfs.Blocks(min(limit, firstBufferSize)), nil
+	}
+
+	mapped, unmap, err := vfs.MapMemory(limit)
+	if err != nil {
+		return vfs.Blocks(limit), nil
+	}
+	runtime.AddCleanup(&mapped, func(unmap func()) { unmap() }, unmap)
+	return mapped, &mapped
+}
+
 // Size is the space that the commit takes in the journal.
 func (b *Buffer) Size() int { return wholeBlocks(commitHeaderSize + b.entries) }
 
 // Reset removes the entries, and keeps the memory.
-func (b *Buffer) Reset() { *b = Buffer{blocks: b.blocks} }
+func (b *Buffer) Reset() {
+	b.entries = 0
+	b.sum = 0
+}
 
 // seal returns the blocks of a commit that has at least one entry.
 func (b *Buffer) seal(salt, sequence uint64) []byte {

@@ -19,6 +19,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"time"
 
@@ -79,6 +80,7 @@ func randomSalt() uint64 {
 // After an error other than ErrFull the commit may be on the disk or not. Nothing may be written then
 // until the head has passed it, because a missing number below a valid one counts as damage.
 func (j *Journal) Write(b *Buffer) (next uint64, err error) {
+	defer runtime.KeepAlive(b.mapping)
 	f, at, sequence := j.reserve(int64(b.Size()))
 	if f == nil {
 		return sequence, ErrFull
