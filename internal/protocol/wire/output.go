@@ -35,8 +35,12 @@ type output struct {
 	tls      *tlsSocket // nil: no TLS
 	header   [9]byte    // of the current response
 	vectors  [2][]byte
-	gathered [][]byte // for putMemory
-	file     fileSend
+
+	// gathered has parts of the current response that are written together, without a copy. While there are any, buffered
+	// is 0, and the first may be in buf.
+	gathered      [][]byte
+	gatheredBytes int
+	file          fileSend
 }
 
 // sentResponse is a response whose write has not ended yet, for the metrics.
@@ -122,6 +126,9 @@ func (o *output) addResponse(it *queuedResponse) error {
 			return err
 		}
 	}
+	if err := o.writeGathered(); err != nil {
+		return err
+	}
 	it.timing.Out = size + 4
 	o.sent = append(o.sent, sentResponse{it.timing, it.ready})
 	return nil
@@ -144,6 +151,14 @@ func (o *output) appendBytes(b []byte) error {
 	if len(b) == 0 {
 		return nil
 	}
+	if len(o.gathered) > 0 && len(b) <= outBuffer {
+		o.gathered = append(o.gathered, b)
+		return o.noteGathered(len(b))
+	}
+	if err := o.writeGathered(); err != nil {
+		return err
+	}
+
 	o.ensureBuffer()
 	if len(b) <= len(o.buf.b)-o.buffered {
 		o.buffered += copy(o.buf.b[o.buffered:], b)
@@ -161,8 +176,12 @@ func (o *output) appendBytes(b []byte) error {
 
 // putFile sends a range of a file, with sendfile if the range is large enough.
 func (o *output) putFile(p *Part) error {
-	if file, ok := p.File.(endsInMemory); ok && o.tls == nil && p.N > outBuffer/2 {
+	if file, ok := p.File.(endsInMemory); ok && o.tls == nil && (p.N > outBuffer/2 || len(o.gathered) > 0) {
 		return o.putMemory(file, p.Off, p.Off+int64(p.N))
+	}
+
+	if err := o.writeGathered(); err != nil {
+		return err
 	}
 
 	fd, ok := uintptr(0), false

@@ -35,20 +35,42 @@ func (o *output) putMemory(file endsInMemory, from, upTo int64) error {
 		from += inFile
 	}
 
-	defer o.end()
+	if o.buffered > 0 {
+		o.gathered = append(o.gathered, o.buf.b[:o.buffered])
+		o.buffered = 0
+	}
 	for ; from < upTo; from += writeChunk {
-		o.gathered = o.gathered[:0]
-		if o.buffered > 0 {
-			o.gathered = append(o.gathered, o.buf.b[:o.buffered])
-			o.buffered = 0
+		n := min(upTo-from, writeChunk)
+		o.gathered = file.AppendMemory(o.gathered, from, from+n)
+		if err := o.noteGathered(int(n)); err != nil {
+			return err
 		}
-		o.gathered = file.AppendMemory(o.gathered, from, min(from+writeChunk, upTo))
+	}
+	return nil
+}
 
-		o.begin()
-		parts := net.Buffers(o.gathered)
-		if _, err := parts.WriteTo(o.c.stream); err != nil {
-			return o.fail(err)
-		}
+// noteGathered writes when there is a chunk. So the records of many partitions share a system call, and wake the client once.
+func (o *output) noteGathered(n int) error {
+	o.gatheredBytes += n
+	if o.gatheredBytes < writeChunk {
+		return nil
+	}
+	return o.writeGathered()
+}
+
+func (o *output) writeGathered() error {
+	if len(o.gathered) == 0 {
+		return nil
+	}
+
+	parts := net.Buffers(o.gathered)
+	o.gathered = o.gathered[:0]
+	o.gatheredBytes = 0
+
+	o.begin()
+	defer o.end()
+	if _, err := parts.WriteTo(o.c.stream); err != nil {
+		return o.fail(err)
 	}
 	return nil
 }
