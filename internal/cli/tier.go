@@ -75,6 +75,8 @@ type tierReport struct {
 	// Leaderless counts the partitions of which nothing is known, not even whether they are tiered.
 	Leaderless int      `json:"leaderless"`
 	Deleting   []string `json:"deleting"`
+	// Points is nil for a single topic, and for a cluster without backup points.
+	Points *tierPoints `json:"points,omitempty"`
 
 	// unreported counts those of Leaderless for which the metadata names a leader.
 	unreported int
@@ -155,6 +157,8 @@ func tierStatus(c *command.Connection) *cobra.Command {
 			header, rows := r.topicTable()
 			if len(args) > 0 {
 				header, rows = r.partitionTable()
+			} else {
+				r.Points = s.points(ctx)
 			}
 			if err := c.PrintTable(r, header, rows); err != nil {
 				return err
@@ -210,6 +214,9 @@ func (r *tierReport) printStore(w io.Writer) {
 		}
 	}
 	fmt.Fprintf(w, "The store is %s\n", command.EscapeControls(strings.Join(urls, " and ")))
+	if r.Points != nil {
+		fmt.Fprintln(w, r.Points)
+	}
 	if len(r.Deleting) > 0 {
 		fmt.Fprintf(w, "It still has objects of deleted topics: %s\n", diagnose.List(r.Deleting))
 	}

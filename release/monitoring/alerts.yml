@@ -55,6 +55,12 @@ groups:
         annotations:
           summary: "The leader of {{ $labels.topic }}-{{ $labels.partition }} lacked acknowledged records."
           description: "{{ $labels.instance }} keeps a copy in gregor-truncated; gregor cluster status names the offsets."
+      - alert: GregorObjectsUnreadable
+        expr: max by (job, topic) (gregor_tier_unreadable_partitions) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The store does not return some objects of {{ $labels.topic }}, so their consumers wait."
+          description: "gregor tier status has the store's reason, and gregor tier verify lists the objects."
       # The nodes have watched these faults for some seconds already. The label node is the id of the node at fault.
       - alert: GregorNodeFault
         expr: |

@@ -152,3 +152,18 @@ tests:
             exp_annotations:
               summary: The connector a does not copy all of its partitions.
               description: gregor connect status has the reason.
+
+  - name: unreadable objects are one alert for each topic
+    interval: 1m
+    input_series:
+      - {series: 'gregor_tier_unreadable_partitions{job="gregor", instance="a", topic="clicks"}', values: 1 1 stale}
+      - {series: 'gregor_tier_unreadable_partitions{job="gregor", instance="b", topic="clicks"}', values: 2 2 stale}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: GregorObjectsUnreadable
+        exp_alerts:
+          - exp_labels: {job: gregor, topic: clicks, severity: critical}
+            exp_annotations:
+              summary: The store does not return some objects of clicks, so their consumers wait.
+              description: gregor tier status has the store's reason, and gregor tier verify lists the objects.
+      - {eval_time: 3m, alertname: GregorObjectsUnreadable}

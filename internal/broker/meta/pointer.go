@@ -18,6 +18,16 @@ type ObjectName struct {
 // IsZero tells whether it names no object. Its Number may still say how many manifests there have been.
 func (n ObjectName) IsZero() bool { return n.Nonce == 0 }
 
+// timesCheckedMark is the upper half of the nonce of a manifest whose entries all have checked timestamps. Release 0.3 can read
+// such a name, and leaves the mark out of the manifests that it writes itself.
+const timesCheckedMark = 0x74696d65
+
+// WithTimesChecked returns the name for a manifest whose entries all have checked timestamps.
+func (n ObjectName) WithTimesChecked() ObjectName {
+	n.Nonce = timesCheckedMark<<32 | uint64(uint32(n.Nonce))
+	return n
+}
+
 // PointerMode says what the objects of a partition are for. The numbers are stored.
 type PointerMode uint8
 
@@ -58,6 +68,11 @@ func (p *Pointer) Differs(start, end int64, epochAt func(offset int64) int32) bo
 		return true
 	}
 	return p.Start < p.End && start < p.End && epochAt(p.End-1) != p.LastEpoch
+}
+
+// TimesChecked tells whether no uploaded record can be newer than MaxTimestamp.
+func (p *Pointer) TimesChecked() bool {
+	return p.Start >= p.End || p.Manifest.Nonce>>32 == timesCheckedMark
 }
 
 // LocalLimit is the offset up to which a replica may delete local segments that are still in retention.

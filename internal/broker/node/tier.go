@@ -47,6 +47,7 @@ func (n *Node) openTier(context.Context) error {
 		},
 	})
 	n.replicas.remote = n.tier.service
+	n.replicas.cleaner.UsePermits(n.tier.service.CleaningPermit)
 	n.registry.MustRegister(metrics.NewTier(n.tier.service.Metrics))
 	return nil
 }

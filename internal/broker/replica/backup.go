@@ -9,3 +9,9 @@ func (p *Partition) UploadedEnd() int64 {
 	}
 	return 0
 }
+
+// HasUploads tells whether the partition's pointer covers any offsets.
+func (p *Partition) HasUploads() bool {
+	pointer := p.pointer.Load()
+	return pointer != nil && pointer.Start < pointer.End
+}

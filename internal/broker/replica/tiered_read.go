@@ -121,7 +121,7 @@ func (p *Partition) search(ctx context.Context, log *storage.Log, timestamp int6
 		return at, found, err
 	}
 	older := pointer.MaxTimestamp < timestamp || timestamp == MaxTimestamp && found && pointer.MaxTimestamp < at.Timestamp
-	if older && pointer.MaxTimestamp >= 0 { // Batches without a timestamp in their headers may have any.
+	if older && pointer.TimesChecked() {
 		return at, found, nil
 	}
 	if p.table.config.Remote == nil {

@@ -33,6 +33,8 @@ func (s *Service) UploadUpTo(ctx context.Context, topic meta.UUID, index, epoch 
 		switch {
 		case !v.policy.Backup || end > v.local.End:
 			return meta.Pointer{}, nil, fmt.Errorf("%s is not backed up by this broker, or ends below offset %d", v.log.Name(), end)
+		case l.permitted.Load() > end: // A deposed controller has not known of the point, which is then cut again.
+			return meta.Pointer{}, nil, fmt.Errorf("%s may have been compacted beyond offset %d", v.log.Name(), end)
 		case len(missing) == 0 && !plan.PiecesWrong(v.policy, v.manifest, v.local):
 			return v.pointer, v.manifest, nil
 		}

@@ -39,6 +39,7 @@ type testBroker struct {
 
 	committing chan struct{} // a lock that synctest can wait for
 	image      atomic.Pointer[meta.Image]
+	pauses     atomic.Int64 // of the cleaner
 
 	logMu  sync.Mutex
 	logged strings.Builder
@@ -49,9 +50,7 @@ var testTopicID = meta.UUID{7}
 // withBroker runs a story on a broker that has uploaded the offsets 0 to 29 as three objects, and has none of them locally.
 func withBroker(t *testing.T, story func(*testing.T, *testBroker)) {
 	t.Parallel()
-	settings := assert.Must(config.Load(config.Options{SingleNode: true, Overrides: []string{
-		"remote.log.storage.system.enable=true", "gregor.tier.url=/store", "remote.log.manager.task.interval.ms=1000", "log.retention.ms=-1",
-	}}))
+	settings := testSettings()
 	synctest.Test(t, func(t *testing.T) {
 		b := startTestBroker(t, settings)
 		for range 3 {
@@ -63,6 +62,12 @@ func withBroker(t *testing.T, story func(*testing.T, *testBroker)) {
 	})
 }
 
+func testSettings(overrides ...string) *config.Settings {
+	return assert.Must(config.Load(config.Options{SingleNode: true, Overrides: append([]string{
+		"remote.log.storage.system.enable=true", "gregor.tier.url=/store", "remote.log.manager.task.interval.ms=1000", "log.retention.ms=-1",
+	}, overrides...)}))
+}
+
 func startTestBroker(t *testing.T, settings *config.Settings) *testBroker {
 	b := &testBroker{t: t, memory: objstore.NewMemory(), committing: make(chan struct{}, 1)}
 	b.image.Store(meta.Empty())
@@ -70,6 +75,11 @@ func startTestBroker(t *testing.T, settings *config.Settings) *testBroker {
 	b.Service = New(Config{
 		Store: b.memory, Settings: settings.Broker, Image: b.image.Load, Table: func() *replica.Table { return b.table },
 		Controller: b, FS: disk, Now: time.Now, Log: slog.New(slog.NewTextHandler(b, nil)),
+		Cleaned: func(*storage.Log) int64 { return -1 },
+		PauseCleaner: func(*storage.Log) func() {
+			b.pauses.Add(1)
+			return func() {}
+		},
 	})
 
 	noSchemas := func(string, config.SchemaChecks) func(batch.View) error { return nil }

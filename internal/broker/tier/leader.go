@@ -32,6 +32,9 @@ type ledPartition struct {
 	manifest atomic.Pointer[plan.Manifest] // the last that was loaded or committed
 	queued   bool                          // in Service.queue or with a worker; guarded by Service.mu
 
+	// permitted is the highest offset up to which stalled uploads have let the log be compacted in this epoch.
+	permitted atomic.Int64
+
 	// turn is a lock, as a channel of capacity 1, for the fields below it and for writing manifests.
 	turn     chan struct{}
 	uploaded plan.Change // entries that wait for their commit
@@ -39,6 +42,9 @@ type ledPartition struct {
 	compared time.Time // when the store last showed no lost commits
 	swept    time.Time // when abandoned objects were last looked for
 	unswept  bool      // a manifest was committed since
+
+	// uncheckable has the objects whose timestamps could not be read, and when. It belongs to the holder of Service.checkingTimes.
+	uncheckable map[meta.ObjectName]time.Time
 
 	mu     sync.Mutex // a leaf
 	report partitionReport
@@ -185,7 +191,7 @@ func policyOf(img *meta.Image, p *replica.Partition) plan.Policy {
 	return plan.Policy{
 		Tiered: c.Remote.Tiered, Backup: c.Remote.Backup, Compacted: c.Log.Compact, CopyDisabled: c.Remote.CopyDisabled,
 		Restoring: img.Restoring(p.ID()), RetentionMs: c.RetentionMs, RetentionBytes: c.RetentionBytes,
-		CopyLagMs: c.Remote.CopyLagMs, CopyLagBytes: c.Remote.CopyLagBytes,
+		CopyLagMs: c.Remote.CopyLagMs, CopyLagBytes: c.Remote.CopyLagBytes, AheadMs: c.Rules.AfterMax,
 	}
 }
 

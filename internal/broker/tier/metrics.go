@@ -62,6 +62,8 @@ func (c *counts) forgetDeleted(img *meta.Image) {
 type Metrics struct {
 	Topics map[string]*TopicMetrics
 	Usable bool
+	// Unreadable counts, by topic, the partitions with an object that a working store does not return.
+	Unreadable map[string]int
 	// QueuedReads wait for their turn at the store. Waits are downloads that readers have waited for, and WaitTime their sum.
 	QueuedReads int
 	Waits       int64
@@ -90,6 +92,12 @@ func (s *Service) Metrics() Metrics {
 	}
 	s.counts.mu.Unlock()
 	img := s.cfg.Image()
+	if m.Usable {
+		m.Unreadable = map[string]int{}
+		for _, p := range s.unreadable.problems(img) {
+			m.Unreadable[p.Topic]++
+		}
+	}
 	for _, l := range s.allLed() {
 		p, _ := img.Pointer(l.id.Topic, l.id.Index)
 		name, r := l.partition.Topic(), l.reported()

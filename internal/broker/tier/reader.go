@@ -23,6 +23,8 @@ type reader struct {
 	cache     *cache
 	manifests lru[meta.PartitionID, *plan.Manifest]
 	footers   lru[meta.ObjectName, *plan.Footer]
+	// chunkTimes has the largest timestamps of chunks whose footers cannot be trusted.
+	chunkTimes lru[chunkKey, int64]
 
 	manifestLoads loads[meta.ObjectName, *plan.Manifest]
 	footerLoads   loads[meta.ObjectName, *plan.Footer]
@@ -34,10 +36,11 @@ type reader struct {
 	damage  map[damageKey]damage
 }
 
-// Bounds of the memory for manifests and footers.
+// Bounds of the memory for manifests, footers and the timestamps of chunks.
 const (
 	manifestCacheBytes = 32 << 20
 	footerCacheBytes   = 16 << 20
+	timesCacheBytes    = 8 << 20
 )
 
 func newReader(s *Service) *reader {
@@ -46,6 +49,8 @@ func newReader(s *Service) *reader {
 	r.manifests.weight = func(m *plan.Manifest) int64 { return int64(300 + 90*(len(m.Entries)+len(m.Pieces)+len(m.Removed))) }
 	r.footers.limit = func() int64 { return footerCacheBytes }
 	r.footers.weight = func(f *plan.Footer) int64 { return int64(200 + 48*len(f.Chunks) + 32*len(f.Aborted)) }
+	r.chunkTimes.limit = func() int64 { return timesCacheBytes }
+	r.chunkTimes.weight = func(int64) int64 { return 150 }
 	return r
 }
 

@@ -39,6 +39,7 @@ func (s *Service) runRounds() {
 		if s.cfg.Image().Level() >= meta.RemoteLevel {
 			s.round()
 			poke(s.wakeStore)
+			s.watchStalls()
 		}
 		_ = wait.Sleep(s.ctx, max(min(roundPause, s.settings().Interval/2), time.Since(began))) // The loop ends above.
 	}

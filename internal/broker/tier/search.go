@@ -5,8 +5,8 @@ package tier
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
-	"time"
 
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/storage"
@@ -52,12 +52,12 @@ func (l lookup) search(timestamp, upTo int64) (at storage.TimestampOffset, found
 	return at, found, err
 }
 
-// largestTimestamp reads records only of an object that begins below the log start, or has no timestamp.
+// largestTimestamp reads records only of an object that begins below the log start, or whose timestamps are unchecked.
 func (l lookup) largestTimestamp(entries []plan.Entry) (int64, error) {
 	largest := batch.NoTimestamp
 	for _, e := range slices.Backward(entries) {
 		whole := e.First > l.Pointer.Start || e.First == 0 && l.Pointer.Start == 0
-		if whole && e.MaxTimestamp >= 0 {
+		if whole && e.Times != plan.TimesUnchecked {
 			largest = max(largest, e.MaxTimestamp)
 			continue
 		}
@@ -74,20 +74,57 @@ func (l lookup) largestTimestamp(entries []plan.Entry) (int64, error) {
 	return largest, nil
 }
 
-// newestPossible bounds the timestamps of an object or one of its chunks. Releases up to 0.3 noted none if a client had left
-// them out of the headers. By default no record is accepted that is more than an hour ahead of the clock.
-func newestPossible(e plan.Entry, noted int64) int64 {
-	if noted >= 0 {
-		return noted
+// aheadMs returns by how much the topic lets a timestamp be ahead of the clock.
+func (l lookup) aheadMs() int64 {
+	if p := l.s.cfg.Table().ByID(l.Topic, l.Index); p != nil {
+		return p.Config().Rules.AfterMax
 	}
-	return e.Uploaded + time.Hour.Milliseconds()
+	return math.MaxInt64
+}
+
+// newestInChunk returns the largest timestamp of a chunk's records. One that had to be read is remembered, so that a search
+// which has timed out gets further at its next attempt.
+func (l lookup) newestInChunk(e plan.Entry, index int, row plan.Chunk) (int64, error) {
+	if e.Times == plan.TimesRight {
+		return row.MaxTimestamp, nil
+	}
+	key := chunkKey{e.Name, index}
+	if newest, ok := l.chunkTimes.get(key); ok {
+		return newest, nil
+	}
+
+	x, err := l.chunk(e, index)
+	if err != nil {
+		return 0, err
+	}
+	whole, err := l.cache.whole(x, false)
+	if err != nil {
+		return 0, err
+	}
+	defer whole.Release()
+
+	var check plan.TimeCheck
+	var batches replica.BatchReader
+	for batches.Reset(whole); batches.More(); {
+		if _, err := batches.Next(); err != nil {
+			return 0, err
+		}
+		v, err := batches.Whole()
+		if err != nil {
+			return 0, err
+		}
+		check.Add(v, false)
+	}
+
+	l.chunkTimes.put(key, check.Newest())
+	return check.Newest(), nil
 }
 
 // findRecord finds the first record of an object that fits. It skips chunks and batches whose timestamps are all below least.
 func (l lookup) findRecord(
 	e plan.Entry, least func() int64, fits func(storage.TimestampOffset) bool,
 ) (at storage.TimestampOffset, found bool, err error) {
-	if newestPossible(e, e.MaxTimestamp) < least() {
+	if e.NewestPossible(l.aheadMs()) < least() {
 		return at, false, nil
 	}
 	rows := []plan.Chunk{{Next: e.Next, MaxTimestamp: e.MaxTimestamp}}
@@ -99,9 +136,17 @@ func (l lookup) findRecord(
 		rows = footer.Chunks
 	}
 	for index, row := range rows {
-		if newestPossible(e, row.MaxTimestamp) < least() || row.Next <= l.Pointer.Start {
+		if row.Next <= l.Pointer.Start {
 			continue
 		}
+		newest, err := l.newestInChunk(e, index, row)
+		if err != nil {
+			return at, false, err
+		}
+		if newest < least() {
+			continue
+		}
+
 		x, err := l.chunk(e, index)
 		if err != nil {
 			return at, false, err

@@ -82,7 +82,8 @@ type Service struct {
 	led     map[*replica.Partition]*ledPartition
 	queue   []*ledPartition // due, and not taken by a worker yet
 	workers int
-	fullIn  map[string]time.Duration // by log directory
+	fullIn  map[string]time.Duration    // by log directory
+	stalls  map[*storage.Log]plan.Stall // Only the loop of rounds replaces it.
 
 	// These belong to the loop of rounds.
 	clock retentionClock
@@ -90,6 +91,8 @@ type Service struct {
 	// emptying is held by the goroutine that deletes the objects of deleted topics, which owns emptiedAt.
 	emptying  atomic.Bool
 	emptiedAt map[meta.UUID]time.Time
+	// checkingTimes is held by the goroutine that checks the timestamps of old objects.
+	checkingTimes atomic.Bool
 }
 
 var _ replica.Remote = (*Service)(nil)

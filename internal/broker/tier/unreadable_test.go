@@ -28,10 +28,12 @@ func TestUnreadableObjectsAreReportedAsLongAsTheirCause(t *testing.T) {
 				time.Sleep(2 * demandLife)
 				b.expectReport("unreadable", key, "its words", advice)
 				assert.Equal(t, "lines in the log", b.timesLogged("its words"), 1)
+				assert.Equal(t, "metric", b.Metrics().Unreadable["t"], 1)
 
 				b.memory.SetFaults(nil)
 				b.settle()
 				b.expectReport()
+				assert.Equal(t, "metric afterwards", len(b.Metrics().Unreadable), 0)
 				assert.NoError(t, b.consume(0))
 			})
 		})

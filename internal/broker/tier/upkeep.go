@@ -33,6 +33,7 @@ func (s *Service) runStore() {
 		s.startWorkers()
 		s.startEmptying()
 		s.startRechecks()
+		s.startTimeChecks()
 	}
 }
 

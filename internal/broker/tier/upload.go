@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -31,6 +32,9 @@ func (s *Service) uploadDue(ctx context.Context, l *ledPartition, v *view) (uplo
 		return false, err
 	}
 	if upload.Whole {
+		if err := s.probeAfterFailure(ctx, l); err != nil {
+			return false, err
+		}
 		defer s.cfg.PauseCleaner(v.log)()
 	}
 	entries, err := s.uploadRanges(ctx, l, v.log, upload.Ranges)
@@ -41,6 +45,18 @@ func (s *Service) uploadDue(ctx context.Context, l *ledPartition, v *view) (uplo
 	last := entries[len(entries)-1].Next - 1
 	l.uploaded = plan.Change{Entries: entries, Replace: upload.Whole, Epochs: v.local.Epochs, EndsInGap: !v.log.HasBatchAt(last)}
 	return true, cmp.Or(s.commitUploaded(ctx, l), err)
+}
+
+// probeAfterFailure writes a small object if the partition's last upkeep has failed. Each attempt at a whole copy cancels the
+// cleaning of its log, which would never end beside a store that answers and refuses writes.
+func (s *Service) probeAfterFailure(ctx context.Context, l *ledPartition) error {
+	if l.reported().upkeep.err == nil {
+		return nil
+	}
+
+	name := meta.ObjectName{Epoch: l.epoch, Nonce: newNonce()}
+	defer s.discard(ctx, l, plan.Entry{Name: name})
+	return withAdvice(s.store.Put(ctx, l.dir.Data(name), strings.NewReader("probe")))
 }
 
 // commitUploaded commits the entries that wait for it. After most errors they wait on, so that they are not uploaded twice.
@@ -107,6 +123,7 @@ type objectContent struct {
 
 	from   int64
 	footer plan.Footer
+	times  plan.TimeCheck
 	buffer *[]byte
 	rest   []byte // what was read and not passed on yet
 	err    error
@@ -216,10 +233,7 @@ func (o *objectContent) check(b []byte, slice storage.Slice) error {
 			return fmt.Errorf("the batch at offset %d in %s is damaged: %w", next, slice.Path, err)
 		}
 		o.footer.Add(v)
-		if !timesRight && v.MayMisstateTime() {
-			newest, _ := v.CheckRecords() // Of unreadable records only the header is known.
-			o.footer.AddTimestamp(newest)
-		}
+		o.times.Add(v, timesRight)
 		next, b = v.NextOffset(), rest
 	}
 	if next > slice.Next || next > o.offsets.Next {
@@ -253,7 +267,7 @@ func (o *objectContent) finish() ([]byte, error) {
 		return nil, logError(err)
 	}
 	o.footer.Aborted = aborted
-	var b []byte
-	b, o.entry = o.footer.Finish(o.name, o.offsets, o.now().UnixMilli())
+	b, entry := o.footer.Finish(o.name, o.offsets, o.now().UnixMilli())
+	o.entry = entry.Checked(o.times)
 	return b, io.EOF
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/objstore"
 	"gregor/internal/base/wait"
 )
 
@@ -29,6 +30,48 @@ const tableTopic = "__table"
 
 func TestSimCompactedBackup(t *testing.T) {
 	t.Parallel()
+	runCompactedBackup(t, func(*testing.T, *Cluster) {})
+}
+
+func TestSimCompactedBackupOutlastsTheStore(t *testing.T) {
+	t.Parallel()
+	runCompactedBackup(t, func(t *testing.T, c *Cluster) {
+		time.Sleep(2500 * time.Millisecond) // The copy then has a key that is deleted during the outage.
+		onlyWrites := c.cfg.Seed%4 >= 2
+		c.store.SetFaults(func(op objstore.Operation, _ string) (fault objstore.Fault) {
+			if !onlyWrites || op == objstore.OpPut {
+				fault.Err = objstore.ErrDenied
+			}
+			return fault
+		})
+		time.Sleep(40 * time.Second)
+
+		if got := c.countTable(t, 20*writesOfKey); got != 10 {
+			t.Errorf("without a store the first 20 keys have %d records, want one for each of the 10 that are not deleted", got)
+		}
+	})
+}
+
+// countTable returns the number of records below an offset.
+func (c *Cluster) countTable(t *testing.T, below int64) (records int) {
+	client := c.Client(kgo.ConsumeTopics(tableTopic))
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+
+	for ctx.Err() == nil {
+		for r := range client.PollFetches(ctx).RecordsAll() {
+			if r.Offset >= below {
+				return records
+			}
+			records++
+		}
+	}
+	return -1
+}
+
+// runCompactedBackup calls prelude while the table is written, before the first point.
+func runCompactedBackup(t *testing.T, prelude func(*testing.T, *Cluster)) {
 	cleaner := []string{"log.cleaner.backoff.ms=200", "log.cleaner.dedupe.buffer.size=2097152"}
 	cfg := withBackups(Config{Nodes: 3, Replicas: 3, Overrides: cleaner})
 	eachSeed(t, cfg, 1, 4*cost, func(t *testing.T, c *Cluster) []string {
@@ -49,6 +92,7 @@ func TestSimCompactedBackup(t *testing.T) {
 				acknowledged.Add(1)
 			}
 		})
+		prelude(t, c)
 		points, err := c.takePointsUnderFaults(acknowledged.Load, 15*time.Second)
 		cancel()
 		writing.Wait()

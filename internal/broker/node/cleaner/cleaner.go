@@ -38,10 +38,14 @@ type Config struct {
 type Cleaner struct {
 	cfg     Config
 	threads atomic.Pointer[threads]
+	permit  atomic.Pointer[func(*storage.Log) int64] // It is nil on a node without a store.
 }
 
 // New makes a Cleaner that does not clean yet.
 func New(cfg Config) *Cleaner { return &Cleaner{cfg: cfg} }
+
+// UsePermits sets the function that tells how far a log that is backed up may be cleaned above its uploaded end.
+func (c *Cleaner) UsePermits(permit func(*storage.Log) int64) { c.permit.Store(&permit) }
 
 // threads clean the logs. Start makes them once.
 type threads struct {
@@ -196,19 +200,29 @@ func (c *Cleaner) compactedLogs(table *replica.Table) []clean.Log {
 	var out []clean.Log
 	for _, p := range table.All() {
 		if l := p.Log(); l != nil && l.Config().Compact {
-			log := clean.KeepingTombstones(clean.WrapLog(l), p.TombstoneBound(c.Cleaned(l)))
-			out = append(out, boundedByBackup(c.cfg.Image(), p, log))
+			out = append(out, c.bounded(p, l))
 		}
 	}
 	return out
 }
 
-// boundedByBackup stops the cleaning of a partition that is backed up at its uploaded end.
-func boundedByBackup(img *meta.Image, p *replica.Partition, l clean.Log) clean.Log {
-	if !p.Remote().Backup || uploadsImpossible(img, p.ID()) {
-		return l
+// bounded keeps what other replicas and backups still need of a log.
+func (c *Cleaner) bounded(p *replica.Partition, l *storage.Log) clean.Log {
+	tombstones := p.TombstoneBound(c.Cleaned(l))
+	if !p.Remote().Backup || uploadsImpossible(c.cfg.Image(), p.ID()) {
+		return clean.KeepingTombstones(clean.WrapLog(l), tombstones)
 	}
-	return clean.Bounded(l, p.UploadedEnd())
+
+	// A copy needs all tombstones above its end. One that is committed after this look is dropped if it ends below the checkpoint,
+	// and no tombstone above that is removed.
+	bound := p.UploadedEnd()
+	if p.HasUploads() {
+		tombstones = min(tombstones, bound)
+	}
+	if permit := c.permit.Load(); permit != nil {
+		bound = max(bound, (*permit)(l))
+	}
+	return clean.Bounded(clean.KeepingTombstones(clean.WrapLog(l), tombstones), bound)
 }
 
 // uploadsImpossible tells that the cluster's level is too low for uploads. The first copy after the upgrade is whole, so

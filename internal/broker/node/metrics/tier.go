@@ -55,6 +55,7 @@ const (
 	tierWaitTime
 	tierCache
 	tierFullIn
+	tierUnreadable
 )
 
 var tierNodeRows = []row{
@@ -64,6 +65,8 @@ var tierNodeRows = []row{
 	tierWaitTime: {"kafka_log_remote_remotelogmanager_remotelogreaderfetchrateandtimems_sum", counter, nil, "Milliseconds in all.", ""},
 	tierCache:    {"gregor_tier_cache_bytes", gauge, nil, "Size of the cache of downloaded records.", ""},
 	tierFullIn:   {"gregor_tier_disk_full_seconds", gauge, []string{"dir"}, "In how much time a log directory will be full if it fills as in the last minutes; absent if it does not fill.", ""},
+
+	tierUnreadable: {"gregor_tier_unreadable_partitions", gauge, []string{"topic"}, "Partitions with an object that the store does not return, such as an archived one; absent if there is none.", ""},
 }
 
 // tierRows returns the rows for the reference.
@@ -113,6 +116,9 @@ func (read tierCollector) Collect(ch chan<- prometheus.Metric) {
 	send(tierWaits, float64(m.Waits))
 	send(tierWaitTime, float64(m.WaitTime.Milliseconds()))
 	send(tierCache, float64(m.CacheBytes))
+	for topic, partitions := range m.Unreadable {
+		send(tierUnreadable, float64(partitions), topic)
+	}
 	for dir, left := range m.FullIn {
 		send(tierFullIn, left.Seconds(), dir)
 	}

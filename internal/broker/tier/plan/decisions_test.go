@@ -65,6 +65,7 @@ func TestCompactedLogsAreCopiedWhole(t *testing.T) {
 func TestRetentionCountsRecordsOnce(t *testing.T) {
 	// The store has the offsets 5 to 19 in 200 bytes. The second object has no timestamps, and the log has it too.
 	m, p := exampleManifest(), meta.Pointer{Mode: meta.ModeTiered, Start: 5, End: 20, Bytes: 200, MaxTimestamp: 50}
+	m.Entries[0].Times, m.Entries[1].Times = TimesRight, TimesRight
 	for _, c := range []struct {
 		ms, bytes, now, start int64
 		byAge                 bool

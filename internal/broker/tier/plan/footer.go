@@ -44,12 +44,6 @@ func (f *Footer) Add(v batch.View) {
 	c.Checksum = Checksum(c.Checksum, v)
 }
 
-// AddTimestamp notes a record of the last batch that may be newer than the batch's header says.
-func (f *Footer) AddTimestamp(timestamp int64) {
-	c := &f.Chunks[len(f.Chunks)-1]
-	c.MaxTimestamp = max(c.MaxTimestamp, timestamp)
-}
-
 func (f *Footer) dataBytes() int64 {
 	if len(f.Chunks) == 0 {
 		return 0

@@ -17,6 +17,8 @@ type Policy struct {
 	// These concern tiered topics; -1 is no limit.
 	RetentionMs, RetentionBytes int64
 	CopyLagMs, CopyLagBytes     int64
+	// AheadMs is message.timestamp.after.max.ms.
+	AheadMs int64
 }
 
 // Uploads tells whether the topic has objects.
@@ -28,8 +30,8 @@ type Local struct {
 	HighWatermark, Stable int64
 	Segments              []Segment
 	Epochs                []epoch.Entry
-	// CleanedBeyondCopy: the log was compacted above the uploaded end, while backups were off on this broker. Tombstones
-	// for keys in the copy may be gone.
+	// CleanedBeyondCopy: the log was compacted above the uploaded end, while backups were off on this broker or uploads had
+	// stalled. Tombstones for keys in the copy may be gone.
 	CleanedBeyondCopy bool
 }
 

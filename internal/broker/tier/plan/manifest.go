@@ -25,6 +25,7 @@ type Entry struct {
 	Chunks          int
 	Checksum        uint32 // of the footer
 	MaxTimestamp    int64
+	Times           Times
 	Uploaded        int64 // ms since 1970
 }
 
@@ -71,7 +72,7 @@ func (m *Manifest) Encode() []byte {
 		b = appendCount(b, len(entries))
 		for _, e := range entries {
 			b = meta.AppendObjectName(b, e.Name)
-			b = appendVarints(b, e.First, e.Next-e.First, e.DataBytes, e.Size-e.DataBytes, int64(e.Chunks), e.MaxTimestamp, e.Uploaded)
+			b = appendVarints(b, e.First, e.Next-e.First, e.DataBytes, e.Size-e.DataBytes, int64(e.Chunks), e.MaxTimestamp, encodeUpload(e))
 			b = binary.BigEndian.AppendUint32(b, e.Checksum)
 		}
 	}
@@ -119,7 +120,7 @@ func readEntries(r *fields.Reader) (entries []Entry) {
 		e.Size = e.DataBytes + footer
 		e.Chunks = int(r.Varint())
 		e.MaxTimestamp = r.Varint()
-		e.Uploaded = r.Varint()
+		e.Uploaded, e.Times = decodeUpload(r.Varint())
 		e.Checksum = r.Uint32()
 		if e.Next <= e.First || e.DataBytes < 0 || footer <= 0 || footer > maxFooterBytes || i > 0 && entries[i-1].Next != e.First {
 			r.Fail()

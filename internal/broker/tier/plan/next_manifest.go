@@ -22,6 +22,8 @@ type Change struct {
 	// Replace: Entries are a new copy of the whole log.
 	Replace    bool
 	DropPieces bool
+	// Checks correct the timestamps of entries.
+	Checks map[meta.ObjectName]TimeCheck
 	// Deleted are removed objects that are known to be gone.
 	Deleted map[meta.ObjectName]bool
 	// Points, unless it is nil, lets the manifest forget the removed objects that wait for backup points.
@@ -49,6 +51,12 @@ func (m *Manifest) Next(p meta.Pointer, c Change) (*Manifest, meta.Pointer, erro
 	if end < p.End {
 		return nil, p, ErrGap
 	}
+
+	next.Entries = withChecks(next.Entries, c.Checks)
+	if len(next.Entries) > 0 && AllChecked(next.Entries) {
+		next.Name = next.Name.WithTimesChecked()
+	}
+
 	pieces := notMerged(continuing(m.Pieces, end), c.Pieces)
 	if c.DropPieces {
 		pieces = nil

@@ -66,7 +66,7 @@ func Expire(policy Policy, p meta.Pointer, m *Manifest, local *Local, now int64)
 	if !policy.Tiered || policy.Restoring || p.Mode != meta.ModeTiered || local.Start > p.End {
 		return start, false
 	}
-	units := append(uploadedUnits(p, m), local.above(p.End)...)
+	units := append(uploadedUnits(policy, p, m), local.above(p.End)...)
 	total := totalBytes(units)
 	for _, u := range units {
 		tooMuch := policy.RetentionBytes >= 0 && total-u.Bytes >= policy.RetentionBytes
@@ -82,15 +82,19 @@ func Expire(policy Policy, p meta.Pointer, m *Manifest, local *Local, now int64)
 }
 
 // uploadedUnits returns the parts in which the uploaded records expire.
-func uploadedUnits(p meta.Pointer, m *Manifest) (units []Segment) {
+func uploadedUnits(policy Policy, p meta.Pointer, m *Manifest) (units []Segment) {
 	if m == nil && p.Start < p.End {
-		return []Segment{{Range: Range{p.Start, p.End}, Bytes: p.Bytes, Time: p.MaxTimestamp}}
+		whole := Segment{Range: Range{p.Start, p.End}, Bytes: p.Bytes, Time: batch.NoTimestamp}
+		if p.TimesChecked() {
+			whole.Time = p.MaxTimestamp
+		}
+		return []Segment{whole}
 	}
 	if m == nil {
 		return nil
 	}
 	for _, e := range m.Live(p) {
-		unit := Segment{Range: Range{e.First, e.Next}, Bytes: e.DataBytes, Time: e.MaxTimestamp}
+		unit := Segment{Range: Range{e.First, e.Next}, Bytes: e.DataBytes, Time: e.NewestPossible(policy.AheadMs)}
 		if unit.Time < 0 {
 			unit.Time = e.Uploaded
 		}
