@@ -361,6 +361,9 @@ func restoreProgress(r *backupapi.RestoreStatus) string {
 	p := r.Progress
 	line := fmt.Sprintf("restored %s of %s offsets; %s of %s are complete",
 		diagnose.Number(p.Copied), diagnose.Number(p.Offsets), diagnose.Number(p.Done), diagnose.Count(p.Partitions, "partition"))
+	if p.Partitions == 0 { // A new driver has not read the point yet.
+		line = "the progress of the restore is not known yet"
+	}
 	if r.Obstacle != "" {
 		line += "; waiting: " + command.EscapeControls(r.Obstacle)
 	}

@@ -58,7 +58,7 @@ func Restore(p *Point, s backupapi.Selection, target Target) (*backupapi.Plan, [
 
 	plan.Notes = keepDefaults(p, topics, target)
 	for i, t := range chosen {
-		planned := describeTopic(t, topics[i], target)
+		planned := describeTopic(t, topics[i], target, p.Summary.Time)
 		if s.Replicas == 0 && planned.Replicas < t.Replicas {
 			planned.ReducedFrom = t.Replicas
 		}
@@ -147,13 +147,18 @@ func newTopic(t *Topic, s backupapi.Selection, img *meta.Image) metaplan.Restore
 	return topic
 }
 
-func describeTopic(t *Topic, as metaplan.RestoredTopic, target Target) backupapi.PlannedTopic {
+func describeTopic(t *Topic, as metaplan.RestoredTopic, target Target, pointTime int64) backupapi.PlannedTopic {
 	d := backupapi.PlannedTopic{Name: t.Name, As: as.Name, Partitions: len(t.Partitions), Replicas: as.Replicas}
 	retention := target.Retention(as.Name, as.Settings)
 	for _, p := range t.Partitions {
 		d.Offsets += p.End - p.Start
 		d.Bytes += p.Bytes
-		if retention >= 0 && p.Oldest >= 0 && p.End > p.Start && target.Now.UnixMilli()-p.Oldest > retention {
+
+		oldest := p.Oldest
+		if oldest < 0 && p.Bytes > 0 {
+			oldest = pointTime // Release 0.3 noted no time if the batch headers had none, but retention goes by the records.
+		}
+		if retention >= 0 && oldest >= 0 && p.End > p.Start && target.Now.UnixMilli()-oldest > retention {
 			d.Expires = true
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/broker/meta"
+	metaplan "gregor/internal/broker/meta/plan"
 	tierplan "gregor/internal/broker/tier/plan"
 	"gregor/internal/protocol/backupapi"
 	"gregor/internal/protocol/batch"
@@ -111,5 +112,15 @@ func TestRecoveryNamesTopics(t *testing.T) {
 	others.Add(catalog)
 	if notes := others.Notes(); others.Complete() || len(notes) != 2 || !strings.Contains(notes[0], "--without-point") {
 		t.Errorf("a restore of the older point says %q, want the tiered and the unknown topic", notes)
+	}
+}
+
+func TestRecordsOfUnknownAgeAreAsOldAsTheirPoint(t *testing.T) {
+	t.Parallel()
+	topic := &Topic{Partitions: []Partition{{End: 1, Bytes: 70, Oldest: -1}}}
+	target := Target{Now: noon, Retention: func(string, map[string]string) int64 { return 1000 }}
+	for age, want := range map[int64]bool{1000: false, 1001: true} {
+		got := describeTopic(topic, metaplan.RestoredTopic{}, target, noon.UnixMilli()-age)
+		assert.Equal(t, fmt.Sprint("expires at the age ", age), got.Expires, want)
 	}
 }
