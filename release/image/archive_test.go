@@ -44,7 +44,7 @@ func TestArchives(t *testing.T) {
 		if !strings.Contains(path, f.Architecture) {
 			t.Errorf("%s is for %s", path, f.Architecture)
 		}
-		for _, name := range []string{"bin/busybox", "usr/bin/gregor"} {
+		for _, name := range []string{"bin/busybox", "bin/bash", "bin/nc", "lib/libc.so.6", "usr/bin/gregor"} {
 			if got, want := machineOf(t, extract(t, image, name)), machines[f.Architecture]; got != want {
 				t.Errorf("%s: %s is for %s, want %s", path, name, got, want)
 			}

@@ -8,7 +8,8 @@ import (
 	"embed"
 	"io"
 	"os"
-	"path/filepath"
+	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -62,58 +63,89 @@ var texts embed.FS
 // appuser runs the broker, with the number that it has in apache/kafka.
 const appuser = 1000
 
-// system are the files that do not change with gregor: a shell, and the
-// directories of apache/kafka.
+// writableDirs are those that the user of one of Kafka's images may write. A new volume takes the owner of its directory.
+var writableDirs = []string{
+	"home/appuser/", "opt/kafka/", "opt/kafka/bin/", "opt/kafka/config/", "opt/kafka/logs/", "mnt/shared/config/", "usr/logs/",
+	"etc/kafka/", "etc/kafka/docker/", "etc/kafka/secrets/", "var/lib/kafka/", "var/lib/kafka/data/", "var/log/kafka/",
+	"etc/confluent/docker/", "bitnami/", "bitnami/kafka/", "bitnami/kafka/config/", "bitnami/kafka/data/",
+	"opt/bitnami/kafka/", "opt/bitnami/kafka/config/", "opt/bitnami/kafka/config/certs/", "opt/bitnami/kafka/logs/",
+}
+
+// ownFiles says where the files of the directory files belong.
+var ownFiles = map[string]file{
+	"group":             {name: "etc/group", mode: 0o644},
+	"passwd":            {name: "etc/passwd", mode: 0o644},
+	"nsswitch.conf":     {name: "etc/nsswitch.conf", mode: 0o644},
+	"server.properties": {name: "etc/kafka/docker/server.properties", mode: 0o644},
+	"run":               {name: "etc/kafka/docker/run", mode: 0o755},
+	"entrypoint":        {name: "opt/bitnami/scripts/kafka/entrypoint.sh", mode: 0o755},
+	"cub":               {name: "usr/bin/cub", mode: 0o755},
+	// Start scripts for cp-kafka edit these.
+	"confluent-run": {name: "etc/confluent/docker/run", mode: 0o775, uid: appuser},
+	"configure":     {name: "etc/confluent/docker/configure", mode: 0o775, uid: appuser},
+	"ensure":        {name: "etc/confluent/docker/ensure", mode: 0o775, uid: appuser},
+	"launch":        {name: "etc/confluent/docker/launch", mode: 0o775, uid: appuser},
+}
+
+var aliases = map[string]string{
+	"bin/sh":       "/bin/bash", // An engine runs health checks with it, and those for cp-kafka use /dev/tcp.
+	"usr/bin/sh":   "/bin/bash",
+	"usr/bin/bash": "/bin/bash",
+	"usr/bin/nc":   "/bin/nc",
+	"usr/bin/dub":  "/usr/bin/cub",
+	"usr/bin/ub":   "/usr/bin/cub",
+
+	"etc/kafka/kafka.properties":         "/opt/kafka/config/server.properties",
+	"opt/bitnami/kafka/bin":              "/opt/kafka/bin",
+	"opt/bitnami/scripts/kafka/run.sh":   "/etc/kafka/docker/run",
+	"opt/bitnami/scripts/kafka/setup.sh": "/etc/confluent/docker/configure",
+	"__cacert_entrypoint.sh":             "/opt/bitnami/scripts/kafka/entrypoint.sh",
+	"entrypoint.sh":                      "/opt/bitnami/scripts/kafka/entrypoint.sh",
+	"run.sh":                             "/etc/kafka/docker/run",
+}
+
+// system are the files that do not change with gregor: a shell, and the directories and scripts of Kafka's images.
 func system(s source) ([]file, error) {
-	var files []file
-	root := func(mode int64, names ...string) {
-		for _, name := range names {
-			files = append(files, file{name: name, mode: mode})
-		}
+	files, err := debianFiles(s.packages)
+	if err != nil {
+		return nil, err
 	}
-	root(0o755, "bin/", "etc/", "etc/kafka/", "home/", "mnt/", "mnt/shared/", "opt/", "root/", "sbin/", "usr/", "usr/bin/", "usr/sbin/",
-		"usr/share/", "usr/share/doc/", "usr/share/doc/busybox-static/", "usr/share/doc/gregor/", "var/", "var/lib/", "var/lib/kafka/")
-	root(0o1777, "tmp/", "var/tmp/")
+
+	license, err := os.ReadFile(s.license)
+	if err != nil {
+		return nil, err
+	}
+	files = append(files, file{name: "usr/share/doc/gregor/copyright", mode: 0o644, content: license},
+		file{name: "root/", mode: 0o755}, file{name: "tmp/", mode: 0o1777}, file{name: "var/tmp/", mode: 0o1777})
+
 	// Group 0 may write as well: some clusters run containers as any user of it.
-	for _, name := range []string{"home/appuser/", "opt/kafka/", "opt/kafka/bin/",
-		"opt/kafka/config/", "opt/kafka/logs/", "etc/kafka/docker/",
-		"etc/kafka/secrets/", "mnt/shared/config/", "usr/logs/", "var/lib/kafka/data/"} {
+	for _, name := range writableDirs {
 		files = append(files, file{name: name, mode: 0o775, uid: appuser})
 	}
-	add := func(name string, mode int64, content []byte, err error) error {
-		files = append(files, file{name: name, mode: mode, content: content})
-		return err
-	}
-	for _, f := range []struct {
-		name, from string
-		mode       int64
-	}{
-		{"bin/busybox", filepath.Join(s.busybox, "bin/busybox"), 0o755},
-		{"usr/share/doc/busybox-static/copyright", filepath.Join(s.busybox, "usr/share/doc/busybox-static/copyright"), 0o644},
-		{"usr/share/doc/gregor/copyright", s.license, 0o644},
-	} {
-		content, err := os.ReadFile(f.from)
-		if err := add(f.name, f.mode, content, err); err != nil {
+	for from, f := range ownFiles {
+		if f.content, err = texts.ReadFile("files/" + from); err != nil {
 			return nil, err
 		}
+		files = append(files, f)
 	}
-	for _, f := range []struct {
-		name, from string
-		mode       int64
-	}{
-		{"bin/bash", "bash", 0o755},
-		{"etc/group", "group", 0o644},
-		{"etc/kafka/docker/run", "run", 0o755},
-		{"etc/kafka/docker/server.properties", "server.properties", 0o644},
-		{"etc/passwd", "passwd", 0o644},
-	} {
-		content, err := texts.ReadFile("files/" + f.from)
-		if err := add(f.name, f.mode, content, err); err != nil {
-			return nil, err
-		}
+	for name, target := range aliases {
+		files = append(files, file{name: name, link: target})
 	}
+
 	links, err := links(s)
-	return append(files, links...), err
+	return asTree(append(files, links...)), err
+}
+
+// asTree adds the missing directories and sorts by name. Of two files with one name, the first stays.
+func asTree(files []file) []file {
+	for _, f := range files {
+		for dir := path.Dir(f.name); dir != "."; dir = path.Dir(dir) {
+			files = append(files, file{name: dir + "/", mode: 0o755})
+		}
+	}
+
+	slices.SortStableFunc(files, func(a, b file) int { return strings.Compare(a.name, b.name) })
+	return slices.CompactFunc(files, func(a, b file) bool { return a.name == b.name })
 }
 
 // links are the commands of BusyBox, and Kafka's tools by their names.
@@ -123,9 +155,9 @@ func links(s source) ([]file, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, path := range strings.Fields(string(list)) {
-		if path != "bin/busybox" && strings.Contains(path, "/") { // linuxrc is for boot disks
-			files = append(files, file{name: path, link: "/bin/busybox"})
+	for _, applet := range strings.Fields(string(list)) {
+		if applet != "bin/busybox" && strings.Contains(applet, "/") { // linuxrc is for boot disks
+			files = append(files, file{name: applet, link: "/bin/busybox"})
 		}
 	}
 	tools, err := os.ReadDir(s.tools)
@@ -133,7 +165,11 @@ func links(s source) ([]file, error) {
 		return nil, err
 	}
 	for _, t := range tools {
-		files = append(files, file{name: "opt/kafka/bin/" + t.Name(), link: "/usr/bin/gregor"})
+		for _, dir := range []string{"opt/kafka/bin/", "usr/bin/", "bin/"} {
+			if dir+t.Name() != "usr/bin/gregor" {
+				files = append(files, file{name: dir + t.Name(), link: "/usr/bin/gregor"})
+			}
+		}
 	}
 	return files, nil
 }

@@ -4,8 +4,8 @@
 // It needs no container engine; the same inputs give the same bytes.
 //
 // The image has the paths, the user, the ports and the volumes of apache/kafka,
-// so that compose files and scripts written for that image work. release/images
-// calls it.
+// and the paths of cp-kafka and of Bitnami's image, so that compose files and
+// scripts written for them work. release/images calls it.
 package main
 
 import (
@@ -29,8 +29,7 @@ type source struct {
 	created                 int64  // seconds since 1970
 	gregor                  string // the program
 	tools                   string // directory whose names are those of Kafka's tools
-	busybox                 string // directory with the files of Debian's package busybox-static
-	busyboxVersion          string
+	packages                string // directory with one for each of Debian's packages, as dpkg-deb -R unpacks it
 	applets                 string // file with the paths of BusyBox's commands, one a line
 	license                 string // file
 	notices                 string // file with the licences of what the program contains
@@ -44,8 +43,7 @@ func main() {
 	flag.Int64Var(&s.created, "created", 0, "time of the image, in seconds since 1970")
 	flag.StringVar(&s.gregor, "gregor", "", "program for that processor")
 	flag.StringVar(&s.tools, "tools", "", "directory whose names are those of Kafka's tools")
-	flag.StringVar(&s.busybox, "busybox", "", "directory with the files of Debian's package busybox-static")
-	flag.StringVar(&s.busyboxVersion, "busybox-version", "", "version of that package")
+	flag.StringVar(&s.packages, "packages", "", "directory with the unpacked packages of Debian")
 	flag.StringVar(&s.applets, "applets", "", "file with what busybox --list-full prints")
 	flag.StringVar(&s.license, "license", "LICENSE", "gregor's licence")
 	flag.StringVar(&s.notices, "notices", "", "file with what release/notices prints")
@@ -116,7 +114,7 @@ func build(s source) (v1.Image, error) {
 	f = f.DeepCopy()
 	created := v1.Time{Time: time.Unix(s.created, 0).UTC()}
 	f.Architecture, f.OS, f.Created = s.arch, "linux", created
-	f.History = []v1.History{{Created: created, CreatedBy: "BusyBox and directories"}, {Created: created, CreatedBy: "gregor " + s.version}}
+	f.History = []v1.History{{Created: created, CreatedBy: "shell and directories"}, {Created: created, CreatedBy: "gregor " + s.version}}
 	f.Config = config(s)
 	return mutate.ConfigFile(image, f)
 }
@@ -137,8 +135,7 @@ func config(s source) v1.Config {
 			"org.opencontainers.image.description": "Apache Kafka as one binary",
 			"org.opencontainers.image.version":     s.version,
 			"org.opencontainers.image.revision":    s.revision,
-			"org.opencontainers.image.licenses":    "Apache-2.0 AND GPL-2.0-only",
-			"gregor.busybox-static":                s.busyboxVersion,
+			"org.opencontainers.image.licenses":    "Apache-2.0 AND GPL-2.0-only AND GPL-3.0-or-later AND LGPL-2.1-or-later AND MPL-2.0 AND BSD-3-Clause AND MIT",
 		},
 	}
 }

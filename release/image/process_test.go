@@ -107,7 +107,7 @@ func enter() error {
 func bind(root string, mounts []mount) error {
 	for _, m := range mounts {
 		target := filepath.Join(root, m.Target)
-		if err := os.MkdirAll(target, 0o755); err != nil {
+		if err := makeMountPoint(m.Source, target); err != nil {
 			return err
 		}
 		if err := unix.Mount(m.Source, target, "", unix.MS_BIND, ""); err != nil {
@@ -120,6 +120,21 @@ func bind(root string, mounts []mount) error {
 		}
 	}
 	return nil
+}
+
+func makeMountPoint(source, target string) error {
+	if info, err := os.Stat(source); err != nil || info.IsDir() {
+		return os.MkdirAll(target, 0o755)
+	}
+
+	if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(target, os.O_CREATE|unix.O_NOFOLLOW, 0o644)
+	if err != nil {
+		return err
+	}
+	return f.Close()
 }
 
 type identity struct {

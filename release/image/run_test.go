@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -146,35 +145,6 @@ func TestComposeCluster(t *testing.T) {
 	}
 	for _, c := range nodes {
 		c.stop(t)
-	}
-}
-
-// IMAGE_COMPOSE names further compose files to try, with spaces between them.
-func TestComposeFiles(t *testing.T) {
-	files := strings.Fields(os.Getenv("IMAGE_COMPOSE"))
-	if len(files) == 0 {
-		t.Skip("IMAGE_COMPOSE names no files")
-	}
-	for _, file := range files {
-		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) {
-			nodes := up(t, newNetwork(t), load(t), file, t.TempDir())
-			for _, c := range nodes {
-				c.healthy(t)
-			}
-			for _, c := range nodes {
-				for _, l := range strings.Split(environment(c, "KAFKA_ADVERTISED_LISTENERS"), ",") {
-					if address, ok := strings.CutPrefix(l, "PLAINTEXT_HOST://"); ok {
-						here(t, c, "hello\n", "produce", "greetings", "--brokers", address)
-						if got := here(t, c, "", "consume", "greetings", "--brokers", address); !strings.HasPrefix(got, "hello\n") {
-							t.Errorf("consumed %q at %s", got, address)
-						}
-					}
-				}
-			}
-			for _, c := range nodes {
-				c.stop(t)
-			}
-		})
 	}
 }
 

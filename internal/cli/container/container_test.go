@@ -3,191 +3,192 @@
 package container
 
 import (
+	"fmt"
 	"io/fs"
 	"slices"
 	"strings"
 	"testing"
+
+	"gregor/internal/config"
+	"gregor/internal/config/jaas"
+	"gregor/internal/testing/assert"
 )
 
-func noFile(string) ([]byte, error) { return nil, fs.ErrNotExist }
+type files map[string]string
 
-// read fails the test where the environment is refused.
-func read(t *testing.T, environ ...string) Settings {
-	t.Helper()
-	s, err := Read(environ, noFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
-}
-
-func TestVariablesBecomeProperties(t *testing.T) {
-	// The names of KafkaDockerWrapperTest and of the usage guide of apache/kafka.
-	s := read(t,
-		"KAFKA_TOOLS_LOG4J_LOGLEVEL=TRACE",
-		"KAFKA_VALID_PROPERTY=Value",
-		"SOME_VARIABLE=Some Value",
-		"KAFKA_VALID___PROPERTY__ALL_CASES=All Cases Value",
-		"KAFKA_KAFKA_VALID_PROPERTY=Value",
-		"KAFKA_ABC___DEF=dash", "KAFKA_ABC__DEF=underscore", "KAFKA_ABC_DEF=dot",
-		"KAFKA_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM=",
-		"KAFKA_MESSAGE=a=b",
-		// As Kafka's wrapper writes them.
-		"KAFKA_A____B=4", "KAFKA_A_____B=5", "KAFKA_A______B=6", "KAFKA__X=u", "KAFKA_X_=v", "KAFKA_=", "KAFKA_log.retention.ms=5",
-		"KAFKA_WITH SPACE=s", "KAFKA_ESCAPED=a\\tb\\\\", "KAFKA_TWO_LINES=one\ntwo=2",
-		"KAFKA_OPEN=C:\\", // but this one
-	)
-	want := []string{
-		".x=u", "=", "a--b=6", "a-.b=4", "a-_b=5",
-		"abc-def=dash", "abc.def=dot", "abc_def=underscore", "escaped=a\\tb\\\\",
-		"kafka.valid.property=Value", "log.retention.ms=5", "message=a=b",
-		"open=C:\\\\", "ssl.endpoint.identification.algorithm=", "two.lines=one\ntwo=2", "valid-property_all.cases=All Cases Value", "valid.property=Value",
-		"with space=s", "x.=v",
-	}
-	if !slices.Equal(s.Lines, want) {
-		t.Errorf("lines are\n%q, want\n%q", s.Lines, want)
-	}
-	if !slices.Equal(s.Ignored, []string{"KAFKA_TOOLS_LOG4J_LOGLEVEL"}) {
-		t.Errorf("ignored are %q", s.Ignored)
-	}
-}
-
-func TestJVMVariablesAreIgnored(t *testing.T) {
-	s := read(t, "KAFKA_HEAP_OPTS=-Xmx1g", "KAFKA_OPTS=-Dx=y", "KAFKA_JMX_PORT=9101", "KAFKA_JMX_HOSTNAME=localhost",
-		"KAFKA_VERSION=4.4.0", "KAFKA_GC_LOG_OPTS=")
-	if len(s.Lines) != 0 || !slices.Equal(s.Ignored, []string{"KAFKA_HEAP_OPTS", "KAFKA_JMX_HOSTNAME", "KAFKA_JMX_PORT", "KAFKA_OPTS"}) {
-		t.Errorf("lines %q, ignored %q", s.Lines, s.Ignored)
-	}
-}
-
-func TestLastVariableWins(t *testing.T) { // arguments stand behind the environment
-	if s := read(t, "KAFKA_NODE_ID=1", "KAFKA_NODE_ID=2"); !slices.Equal(s.Lines, []string{"node.id=2"}) {
-		t.Errorf("lines are %q", s.Lines)
-	}
-}
-
-func TestClusterID(t *testing.T) {
-	for value, want := range map[string]string{"": DefaultClusterID, "4L6g3nShT-eMCtK--X86sw": "4L6g3nShT-eMCtK--X86sw"} {
-		if s := read(t, "CLUSTER_ID="+value); s.ClusterID != want {
-			t.Errorf("CLUSTER_ID=%s gives %s", value, s.ClusterID)
-		}
-	}
-	for _, value := range []string{" ", "id ", "id\n", `a\b`, "ü"} {
-		if _, err := Read([]string{"CLUSTER_ID=" + value}, noFile); err == nil {
-			t.Errorf("CLUSTER_ID=%q is taken", value)
-		}
-	}
-}
-
-func TestListenersFollowAdvertisedOnes(t *testing.T) {
-	const advertised = "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT_HOST://localhost:9092,PLAINTEXT://broker:19092"
-	for _, c := range []struct {
-		environ []string
-		want    string // "" for none
-	}{
-		{[]string{advertised}, "PLAINTEXT_HOST://0.0.0.0:9092,PLAINTEXT://0.0.0.0:19092"},
-		{[]string{advertised, "KAFKA_LISTENERS="}, "PLAINTEXT_HOST://0.0.0.0:9092,PLAINTEXT://0.0.0.0:19092"},
-		{[]string{advertised, "KAFKA_LISTENERS=PLAINTEXT://:1"}, "PLAINTEXT://:1"},
-		{[]string{"KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://[fd00::1]:9092,HOST://x:1"}, "PLAINTEXT://[::]:9092,HOST://0.0.0.0:1"},
-		{[]string{"KAFKA_NODE_ID=1"}, ""},
-	} {
-		got := ""
-		for _, line := range read(t, c.environ...).Lines {
-			if value, ok := strings.CutPrefix(line, "listeners="); ok {
-				got = value
+func (f files) input(environ ...string) Input {
+	return Input{
+		Environ: environ, Hostname: "one", MountedFile: "mounted", DefaultsFile: "defaults",
+		Writable: func(dir string) bool { return f[dir] != "root" },
+		ReadFile: func(path string) ([]byte, error) {
+			if content, ok := f[path]; ok {
+				return []byte(content), nil
 			}
-		}
-		if got != c.want {
-			t.Errorf("%q gives listeners=%s, want %s", c.environ, got, c.want)
-		}
+			return nil, &fs.PathError{Op: "open", Path: path, Err: fs.ErrNotExist}
+		},
 	}
 }
 
-func TestControllerAdvertisesNothing(t *testing.T) {
-	last := read(t, "KAFKA_PROCESS_ROLES=controller", "KAFKA_ADVERTISED_LISTENERS=")
-	if !slices.Equal(last.Lines, []string{"process.roles=controller"}) {
-		t.Errorf("lines are %q", last.Lines)
-	}
-	_, err := Read([]string{"KAFKA_PROCESS_ROLES=controller", "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://x:9092"}, noFile)
-	if err == nil || !strings.Contains(err.Error(), "KAFKA_ADVERTISED_LISTENERS") {
-		t.Errorf("a controller that advertises: %v", err)
+func values(s Settings) map[string]string {
+	return config.Last(assert.Must(config.ParseProperties(s.File)))
+}
+
+// form is a container. Its variables have spaces between them, and _ at their start stands for KAFKA_.
+type form struct {
+	name, environ string
+	files         files
+	want          string // "error: TEXT", or name=value with spaces between; an empty value asks for none.
+}
+
+func (f form) read() (Settings, error) {
+	return Read(f.files.input(strings.Fields(strings.ReplaceAll(" "+f.environ, " _", " KAFKA_"))...))
+}
+
+func check(t *testing.T, forms []form) {
+	t.Helper()
+	for _, f := range forms {
+		s, err := f.read()
+		all := values(s)
+		all["ID"], all["FORMAT"] = s.ClusterID, strings.Join(s.FormatFlags, ",")
+
+		var got []string
+		for pair := range strings.FieldsSeq(f.want) {
+			name, _, _ := strings.Cut(pair, "=")
+			got = append(got, name+"="+all[name])
+		}
+		assert.Result(t, f.name, strings.Join(got, " "), err, f.want)
 	}
 }
 
-func TestKeyStoresComeFromSecrets(t *testing.T) {
-	files := map[string]string{
-		"/etc/kafka/secrets/kafka01.keystore.jks":   "binary",
-		"/etc/kafka/secrets/kafka.truststore.jks":   "binary",
-		"/etc/kafka/secrets/kafka_ssl_key_creds":    "one\n",
-		"/etc/kafka/secrets/kafka_keystore_creds":   "two\n",
-		"/etc/kafka/secrets/kafka_truststore_creds": "three",
-	}
-	readFile := func(path string) ([]byte, error) {
-		if content, ok := files[path]; ok {
-			return []byte(content), nil
-		}
-		return nil, &fs.PathError{Op: "open", Path: path, Err: fs.ErrNotExist}
-	}
-	environ := []string{
-		"KAFKA_ADVERTISED_LISTENERS=SSL://localhost:9093,SSL-INTERNAL://broker:19093",
-		"KAFKA_SSL_KEYSTORE_FILENAME=kafka01.keystore.jks",
-		"KAFKA_SSL_KEYSTORE_CREDENTIALS=kafka_keystore_creds",
-		"KAFKA_SSL_KEY_CREDENTIALS=kafka_ssl_key_creds",
-		"KAFKA_SSL_TRUSTSTORE_FILENAME=kafka.truststore.jks",
-		"KAFKA_SSL_TRUSTSTORE_CREDENTIALS=kafka_truststore_creds",
-		"KAFKA_SSL_CLIENT_AUTH=required",
-	}
-	s, err := Read(environ, readFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{
-		"ssl.keystore.location=/etc/kafka/secrets/kafka01.keystore.jks", "ssl.key.password=one", "ssl.keystore.password=two",
-		"ssl.truststore.location=/etc/kafka/secrets/kafka.truststore.jks", "ssl.truststore.password=three",
-	} {
-		if !slices.Contains(s.Lines, want) {
-			t.Errorf("%s is missing in %q", want, s.Lines)
-		}
-	}
-	delete(files, "/etc/kafka/secrets/kafka_truststore_creds")
-	if _, err := Read(environ, readFile); err == nil || !strings.Contains(err.Error(), "KAFKA_SSL_TRUSTSTORE_CREDENTIALS") {
-		t.Errorf("with a file missing: %v", err)
-	}
-	if _, err := Read(environ[:1], readFile); err == nil || !strings.Contains(err.Error(), "KAFKA_SSL_KEYSTORE_FILENAME") {
-		t.Errorf("with a variable missing: %v", err)
+func TestVariables(t *testing.T) {
+	defaults := files{"defaults": "node.id=1\nnum.partitions=1\nlog.dirs=/d"}
+	check(t, []form{
+		{"names", "_A_B=1 _A__B=2 _A___B=3 _A____B=4 _A_____B=5 _KAFKA_A=6 __X=7 _log.x=a=b A=8", nil, "a.b=1 a_b=2 a-b=3 a-.b=4 a-_b=5 kafka.a=6 .x=7 log.x=a=b a="},
+		{"escapes", `_A=C:\ _B=\u0041\\`, nil, `a=C:\ b=A\`},
+		{"the last wins", "_NODE_ID=1 _NODE_ID=2", nil, "node.id=2"},
+		{"JVM", "_HEAP_OPTS=-Xmx1g _JMX_PORT=1 _VERSION=4", nil, "heap.opts= jmx.port= version="},
+		{"derived listeners", "_NODE_ID=1 _LISTENERS= _ADVERTISED_LISTENERS=A://[fd00::1]:1,B://x:2", nil, "listeners=A://[::]:1,B://0.0.0.0:2"},
+		{"own listeners", "_LISTENERS=A://:1 _ADVERTISED_LISTENERS=A://x:2", nil, "listeners=A://:1"},
+		{"controller", "_PROCESS_ROLES=controller _ADVERTISED_LISTENERS=A://x:2", nil, "error: KAFKA_ADVERTISED_LISTENERS"},
+		{"nothing", "", defaults, "node.id=1 log.dirs=/d FORMAT="},
+		{"log level alone", "_LOG4J_ROOT_LOGLEVEL=trace", defaults, "node.id=1 gregor.log.level=debug"},
+		{"own log level", "_LOG4J_ROOT_LOGLEVEL=WARN _GREGOR_LOG_LEVEL=debug", nil, "gregor.log.level=debug"},
+		{"unknown log level", "_LOG4J_ROOT_LOGLEVEL=LOUD", nil, "gregor.log.level="},
+		{"properties alone", "_NUM_PARTITIONS=3 _LOG_DIR=/e", defaults, "node.id=1 num.partitions=3 log.dirs="},
+		{"an id removes the defaults", "_NODE_ID=2", defaults, "num.partitions= listeners= offsets.topic.replication.factor="},
+		{"an address alone", "_ADVERTISED_LISTENERS=PLAINTEXT://x:2", defaults, "node.id=1 FORMAT=--standalone"},
+		{"file and variable", "_B=3", files{"mounted": "b=2\r\na=1\\"}, "a=1 b=3"},
+		{"file in UTF-16", "_B=3", files{"mounted": "\xff\xfea\x00=\x001\x00"}, "a=1 b=3"},
+		{"file in Latin-1", "_B=ü", files{"mounted": "a=\xfc"}, "a=ü b=ü"},
+		{"old TLS", "_SSL_ENABLED_PROTOCOLS=TLSv1.2,TLSv1 _EARLY_START_LISTENERS=A", nil, "ssl.enabled.protocols=TLSv1.2 early.start.listeners="},
+	})
+
+	s := assert.Must(form{environ: "_OPTS=-Dx=y _HEAP_OPTS=-Xmx1g _VERSION=4 _GC_LOG_OPTS="}.read())
+	assert.Equal(t, "notes", s.Notes, []string{"ignored, because there is no JVM: KAFKA_HEAP_OPTS, KAFKA_OPTS"})
+}
+
+func TestKeyStores(t *testing.T) {
+	const ssl = "_ADVERTISED_LISTENERS=SSL://x:1 "
+	const keys = ssl + "_SSL_KEYSTORE_FILENAME=k _SSL_KEY_CREDENTIALS=a _SSL_KEYSTORE_CREDENTIALS=b "
+	const mutual = keys + "_SSL_CLIENT_AUTH=required _SSL_TRUSTSTORE_FILENAME=k _SSL_TRUSTSTORE_CREDENTIALS="
+	const certs = "/bitnami/kafka/config/certs/kafka."
+	secrets := files{SecretsDir + "/k": "", SecretsDir + "/a": "fig\n", SecretsDir + "/b": "\ufeffplum\r\n"}
+	check(t, []form{
+		{"key store", keys, secrets, "ssl.keystore.location=/etc/kafka/secrets/k ssl.key.password=fig ssl.keystore.password=plum"},
+		{"trust store", mutual + "a", secrets, "ssl.truststore.location=/etc/kafka/secrets/k ssl.truststore.password=fig"},
+		{"missing file", mutual + "c", secrets, "error: KAFKA_SSL_TRUSTSTORE_CREDENTIALS"},
+		{"missing variable", ssl, nil, "error: KAFKA_SSL_KEYSTORE_FILENAME"},
+		{"location", ssl + "_SSL_KEYSTORE_LOCATION=/k", nil, "ssl.keystore.location=/k"},
+		{"Bitnami's JKS", ssl + "_CERTIFICATE_PASSWORD_FILE=p", files{"p": "fig\n", certs + "keystore.jks": "", certs + "truststore.jks": ""},
+			"ssl.keystore.location=" + certs + "keystore.jks ssl.truststore.password=fig ssl.client.auth=required certificate.password="},
+		{"Bitnami's PEM", ssl + "_TLS_TYPE=PEM _TLS_TRUSTSTORE_FILE=/t _TLS_SSL_CLIENT_AUTH=none", files{certs + "keystore.pem": "C", certs + "keystore.key": "K"},
+			"ssl.keystore.key=K ssl.keystore.certificate.chain=C ssl.truststore.location=/t listener.name.ssl.ssl.client.auth=none"},
+		{"Bitnami's without trust", ssl + "_TLS_TYPE=JKS", files{certs + "keystore.jks": ""}, "error: kafka.truststore.jks"},
+	})
+}
+
+func TestStorage(t *testing.T) {
+	const mounts = "/proc/self/mounts"
+	check(t, []form{
+		{"cp-kafka's volume", "_NODE_ID=1", nil, "log.dirs=/var/lib/kafka/data ID=" + DefaultClusterID},
+		{"Bitnami's volume", "_NODE_ID=1", files{mounts: "a / b\na /bitnami b\n"}, "log.dirs=/bitnami/kafka/data"},
+		{"Bitnami's volume alone", "", files{mounts: "a /bitnami b\n", "defaults": "log.dirs=/d"}, "log.dirs=/bitnami/kafka/data"},
+		{"apache/kafka's volume", "_NODE_ID=1", files{mounts: "a /tmp/kafka-logs b\n"}, "log.dirs=/tmp/kafka-logs"},
+		{"data of an earlier release", "_NODE_ID=1", files{apacheData + metaFile: "cluster.id=c"}, "log.dirs=/tmp/kafka-logs ID=c"},
+		{"the given id wins", "CLUSTER_ID=d", files{apacheData + metaFile: "cluster.id=c"}, "ID=d"},
+		{"empty volume of root", "_NODE_ID=1", files{confluentData: "root"}, "log.dirs=/tmp/kafka-logs"},
+		{"used volume of root", "_NODE_ID=1", files{confluentData: "root", confluentData + metaFile: ""}, "log.dirs=/var/lib/kafka/data"},
+	})
+
+	for _, id := range []string{" ", "id ", "id\n", `a\b`, "ü"} {
+		_, err := Read(files{}.input("CLUSTER_ID=" + id))
+		assert.Result(t, id, "", err, "error: is no id of a cluster")
 	}
 }
 
-func TestLogLevel(t *testing.T) {
-	for value, want := range map[string]string{"WARN": "warn", "trace": "debug", "OFF": "error", "": "", "LOUD": ""} {
-		var lines []string
-		if want != "" {
-			lines = []string{"gregor.log.level=" + want}
-		}
-		if s := read(t, "KAFKA_LOG4J_ROOT_LOGLEVEL="+value); !slices.Equal(s.Lines, lines) {
-			t.Errorf("%s gives %q", value, s.Lines)
-		}
-	}
-	last := read(t, "KAFKA_LOG4J_ROOT_LOGLEVEL=WARN", "KAFKA_GREGOR_LOG_LEVEL=debug")
-	if !slices.Equal(last.Lines, []string{"gregor.log.level=debug"}) {
-		t.Errorf("gregor's own setting does not win: %q", last.Lines)
-	}
+func TestBitnami(t *testing.T) {
+	const dynamic = "_CFG_NODE_ID=1 _CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS="
+	check(t, []form{
+		{"both prefixes", "_CFG_A=1 _A=2 _BROKER_ID=4 _KRAFT_CLUSTER_ID=c", nil, "a=1 node.id=4 ID=c offsets.topic.replication.factor=1"},
+		{"left over", "_PROCESS_ROLES=broker _LISTENERS=A://:1 _CFG_A=1 _KRAFT_CLUSTER_ID=c", nil, "a= ID=" + DefaultClusterID},
+		{"port of the host", "_CFG_ADVERTISED_LISTENERS=PLAINTEXT://x:1", nil, "listeners=PLAINTEXT://:9092"},
+		{"underscore", "_CFG_LISTENER_NAME_SASL_SSL_A=1", nil, "listener.name.sasl_ssl.a=1"},
+		{"mounted file", "", files{"/bitnami/kafka/config/server.properties": "node.id=5"}, "node.id=5"},
+		{"voters alone", "_CFG_CONTROLLER_QUORUM_VOTERS=1@a:9093,2@b:9093", nil, "node.id= listeners=PLAINTEXT://:9092,CONTROLLER://:9093 FORMAT="},
+		{"own bootstrap server", dynamic + "one:9093", nil, "FORMAT=--standalone"},
+		{"another bootstrap server", dynamic + "two:9093", nil, "error: first voters"},
+		{"several bootstrap servers", dynamic + "one:9093,two:9093", nil, "error: first voters"},
+		{"initial controllers", dynamic + "two:9093 _INITIAL_CONTROLLERS=v", nil, "FORMAT=--initial-controllers,v"},
+		{"no default password", "_CFG_LISTENERS=SASL_PLAINTEXT://:1", nil, "error: KAFKA_CLIENT_PASSWORDS"},
+		{"too few passwords", "_CLIENT_USERS=a,b _CLIENT_PASSWORDS=c", nil, "error: has 2 items"},
+	})
 }
 
-func TestServerProperties(t *testing.T) {
-	for _, c := range []struct{ name, mounted, line, want string }{
-		{"file and variable", "mounted.config=mounted value", "env.config=env value", "mounted.config=mounted value\nenv.config=env value"},
-		{"variable", "", "env.config=env value", "\nenv.config=env value"},
-		{"file", "mounted.config=mounted value", "", "mounted.config=mounted value"},
-		{"nothing", "", "", "default.config=default value"},
-		{"empty file", " \n \n ", "", "default.config=default value"},
-	} {
-		var lines []string
-		if c.line != "" {
-			lines = []string{c.line}
-		}
-		if got := string(ServerProperties([]byte(c.mounted), []byte("default.config=default value"), lines)); got != c.want {
-			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
-		}
+func TestZooKeeper(t *testing.T) {
+	const zk = "_ZOOKEEPER_CONNECT=a:1,b:2/shop "
+	check(t, []form{
+		{"one broker", zk + "_BROKER_ID=-1", nil, "zookeeper.connect= node.id=1 process.roles=broker,controller FORMAT=--standalone"},
+		{"in a file", "", files{"mounted": "zookeeper.connect=a\nbroker.id=0"}, "zookeeper.connect= node.id=0"},
+		{"host name", zk + "_ADVERTISED_HOST_NAME=x", nil, "advertised.listeners=PLAINTEXT://x:9092"},
+		{"authorizer", zk + "_AUTHORIZER_CLASS_NAME=" + zooKeeperAuthorizers[0], nil, "authorizer.class.name=" + config.StandardAuthorizer},
+		{"left over", zk + "_PROCESS_ROLES=broker", nil, "zookeeper.connect= process.roles=broker FORMAT="},
+		{"replicas", zk + "_DEFAULT_REPLICATION_FACTOR=2", nil, "error: KAFKA_CONTROLLER_QUORUM_VOTERS"},
+	})
+
+	s := assert.Must(form{environ: zk + "_BROKER_ID=3"}.read())
+	assert.Equal(t, "ensemble", s.ZooKeeper, &ZooKeeper{[]string{"a:1", "b:2"}, "/shop", 3})
+}
+
+// plainUsers lists who may log in at each of the listeners A, B and C.
+func plainUsers(s Settings, candidates ...string) string {
+	var users [][]string
+	for _, listener := range []string{"A", "B", "C"} {
+		login := assert.Must(jaas.Parse(values(s)[config.LoginProperty(listener, config.Plain)]))
+		users = append(users, slices.DeleteFunc(slices.Clone(candidates), func(name string) bool { return login.Text("user_"+name) == "" }))
 	}
+	return fmt.Sprint(users)
+}
+
+const threeListeners = "KAFKA_LISTENERS=A://:1,B://:2,C://:3 KAFKA_SASL_ENABLED_MECHANISMS=PLAIN " +
+	"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=A:SASL_PLAINTEXT,B:SASL_PLAINTEXT,C:SASL_PLAINTEXT "
+
+func TestOrderOfLogins(t *testing.T) {
+	module := func(user string) string { return jaas.PlainModule + " required user_" + user + "=x;" }
+	mounted := files{"/j": "KafkaServer {" + module("all") + "}; b.KafkaServer {" + module("own") + "};"}
+	environ := append(strings.Fields(threeListeners),
+		"KAFKA_OPTS=-Djava.security.auth.login.config=/j", "KAFKA_LISTENER_NAME_C_PLAIN_SASL_JAAS_CONFIG="+module("set"))
+
+	s := assert.Must(Read(mounted.input(environ...)))
+	assert.Equal(t, "users", plainUsers(s, "all", "own", "set"), "[[all] [own] [set]]")
+}
+
+func TestBitnamiUsersStayOnTheirListeners(t *testing.T) {
+	const environ = threeListeners + "_CLIENT_USERS=shop _CLIENT_PASSWORDS=p _INTER_BROKER_LISTENER_NAME=B _INTER_BROKER_PASSWORD=q " +
+		"_CONTROLLER_LISTENER_NAMES=C _CONTROLLER_USER=voter"
+	_, err := form{environ: environ}.read()
+	assert.Result(t, "without a password", "", err, "error: KAFKA_CONTROLLER_PASSWORD")
+
+	s := assert.Must(form{environ: environ + " _CONTROLLER_PASSWORD=r"}.read())
+	assert.Equal(t, "PLAIN", plainUsers(s, "shop", "user", "voter"), "[[shop] [shop user] [voter]]")
+	assert.Equal(t, "SCRAM", s.Users, []ScramUser{{config.ScramSHA256, "shop", "p"}, {config.ScramSHA512, "shop", "p"}})
 }

@@ -3,6 +3,8 @@
 package kafka
 
 import (
+	"os"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -15,6 +17,9 @@ import (
 func loadProperties(path string) (client.Properties, error) {
 	p, err := client.Load(path)
 	if err != nil {
+		return nil, java.Failf("%s", err)
+	}
+	if err := loginFromJAASFile(p, os.Getenv("KAFKA_OPTS")); err != nil {
 		return nil, java.Failf("%s", err)
 	}
 	return p, nil

@@ -5,6 +5,7 @@ package server
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,13 +22,17 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/container"
 	"gregor/internal/cli/kafka"
+	"gregor/internal/client"
 	"gregor/internal/config"
 )
 
 // containerDirs are the directories in which apache/kafka looks for a
 // server.properties: what it starts with when nothing is configured, what the
 // user mounts, and what the broker reads in the end.
-type containerDirs struct{ defaults, mounted, final string }
+type containerDirs struct {
+	defaults, mounted, final string
+	configured               bool // The final file is already written, and a script may have changed it since.
+}
 
 const propertiesFile = "server.properties"
 
@@ -40,7 +46,7 @@ func Container(e *command.Env) *cobra.Command {
 		Use:   "run [NAME=value]...",
 		Short: "run a broker that KAFKA_* variables and a mounted server.properties configure",
 		Long: "Write a server.properties from the one in --mounted-configs-dir and from the environment,\n" +
-			"where KAFKA_LOG_DIRS is log.dirs; format the log directories for the cluster CLUSTER_ID;\n" +
+			"where KAFKA_LOG_DIRS or KAFKA_CFG_LOG_DIRS is log.dirs; format the log directories for CLUSTER_ID;\n" +
 			"and run the broker. Arguments stand for further variables.",
 		Example: "  KAFKA_NODE_ID=1 KAFKA_PROCESS_ROLES=broker,controller ... gregor container run",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -55,30 +61,46 @@ func Container(e *command.Env) *cobra.Command {
 	run.Flags().StringVar(&dirs.defaults, "default-configs-dir", "/etc/kafka/docker", "directory of the server.properties for a broker that nothing configures")
 	run.Flags().StringVar(&dirs.mounted, "mounted-configs-dir", "/mnt/shared/config", "directory in which the user may mount a server.properties")
 
-	c.AddCommand(run, containerPod(run), containerHealth(&dirs), containerMayStop(e, &dirs), containerZone())
+	configure := &cobra.Command{
+		Use: "configure", Short: "only write the server.properties that run would start with", Args: cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			_, err := dirs.configure(os.Environ())
+			return withUser(err)
+		},
+	}
+	configure.Flags().AddFlagSet(run.Flags())
+	run.Flags().BoolVar(&dirs.configured, "configured", false, "keep the server.properties that configure has written")
+
+	c.AddCommand(run, configure, containerPod(run), containerHealth(&dirs), containerMayStop(e, &dirs), containerZone())
 	return c
 }
 
 func runContainer(ctx context.Context, e *command.Env, dirs containerDirs, environ []string) error {
 	e.QueueOutput()
-	s, err := container.Read(environ, os.ReadFile)
+	s, err := dirs.configure(environ)
 	if err != nil {
 		return withUser(err)
 	}
-	file, err := dirs.write(s.Lines)
-	if err != nil {
-		return withUser(err)
+	for _, note := range s.Notes {
+		fmt.Fprintln(e.Err, note)
 	}
-	if len(s.Ignored) > 0 {
-		fmt.Fprintf(e.Err, "ignored, because there is no JVM: %s\n", strings.Join(s.Ignored, ", "))
-	}
+
+	file := filepath.Join(dirs.final, propertiesFile)
 	// What cannot run must leave no directories behind that are formatted for it.
 	if _, err := config.Load(config.Options{File: file, Environ: os.Environ()}); err != nil {
 		return err
 	}
-	if err := formatStorage(ctx, e, file, s.ClusterID); err != nil {
+	if s.ZooKeeper != nil {
+		release, err := claimZooKeeper(ctx, e, *s.ZooKeeper)
+		if err != nil {
+			return err
+		}
+		defer release()
+	}
+	if err := formatStorage(ctx, e, file, s); err != nil {
 		return withUser(err)
 	}
+
 	waiting, stop := context.WithCancel(ctx)
 	told := make(chan struct{})
 	go func() {
@@ -93,6 +115,10 @@ func runContainer(ctx context.Context, e *command.Env, dirs containerDirs, envir
 
 // withUser says who has no permission: volumes often belong to somebody else.
 func withUser(err error) error {
+	if err == nil {
+		return nil
+	}
+
 	// Style exception: kafka-storage reports its failure only as text.
 	if errors.Is(err, fs.ErrPermission) || strings.Contains(err.Error(), fs.ErrPermission.Error()) {
 		return fmt.Errorf("%w for user %d of group %d, who runs this container", err, os.Getuid(), os.Getgid())
@@ -100,33 +126,64 @@ func withUser(err error) error {
 	return err
 }
 
-// write puts together the server.properties that the broker reads.
-func (d containerDirs) write(lines []string) (path string, err error) {
-	read := func(dir string) []byte {
-		data, readErr := os.ReadFile(filepath.Join(dir, propertiesFile))
-		if readErr != nil && !errors.Is(readErr, fs.ErrNotExist) {
-			err = readErr
-		}
-		return data
-	}
-	text := container.ServerProperties(read(d.mounted), read(d.defaults), lines)
+// configure writes the server.properties that the broker reads.
+func (d containerDirs) configure(environ []string) (container.Settings, error) {
+	hostname, err := os.Hostname()
 	if err != nil {
-		return "", err
+		return container.Settings{}, err
 	}
-	path = filepath.Join(d.final, propertiesFile)
-	return path, os.WriteFile(path, text, 0o644)
+
+	s, err := container.Read(container.Input{
+		Environ: environ, Hostname: hostname, ReadFile: os.ReadFile, Writable: isWritable,
+		MountedFile: filepath.Join(d.mounted, propertiesFile), DefaultsFile: filepath.Join(d.defaults, propertiesFile),
+	})
+	if err != nil || d.configured {
+		return s, err
+	}
+	return s, os.WriteFile(filepath.Join(d.final, propertiesFile), s.File, 0o640)
+}
+
+// isWritable is false only for a directory that is missing or forbidden: a full disk is no reason to choose another.
+func isWritable(dir string) bool {
+	f, err := os.CreateTemp(dir, ".probe")
+	if err != nil {
+		return !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, syscall.EROFS)
+	}
+
+	_ = f.Close()
+	_ = os.Remove(f.Name())
+	return true
 }
 
 // formatStorage gives new log directories the cluster's id.
-func formatStorage(ctx context.Context, e *command.Env, file, cluster string) error {
+func formatStorage(ctx context.Context, e *command.Env, file string, s container.Settings) error {
 	tool, _ := kafka.Find("kafka-storage")
 	var said bytes.Buffer
 	k := ToolEnv(e)
 	k.Out, k.Err = io.Discard, &said
-	if tool.Exec(ctx, k, []string{"format", "--ignore-formatted", "--cluster-id=" + cluster, "--config", file}) != 0 {
-		return fmt.Errorf("format the log directories with CLUSTER_ID=%s: %s", cluster, strings.TrimSpace(said.String()))
+
+	args := append([]string{"format", "--ignore-formatted", "--cluster-id=" + s.ClusterID, "--config", file}, s.FormatFlags...)
+	for _, user := range s.Users {
+		flag, err := scramFlag(user)
+		if err != nil {
+			return err
+		}
+		args = append(args, "--add-scram", flag)
+	}
+
+	if tool.Exec(ctx, k, args) != 0 {
+		return fmt.Errorf("format the log directories with CLUSTER_ID=%s: %s", s.ClusterID, strings.TrimSpace(said.String()))
 	}
 	return nil
+}
+
+// scramFlag passes the password salted, because --add-scram has no way to escape a comma or a quote.
+func scramFlag(user container.ScramUser) (string, error) {
+	mechanism, _ := client.ScramMechanism(user.Mechanism)
+	salt := client.NewSalt()
+	key, err := mechanism.SaltedPassword(user.Password, salt, client.MinScramIterations)
+	encode := base64.StdEncoding.EncodeToString
+	return fmt.Sprintf(`%s=[name="%s",salt=%s,saltedpassword=%s]`, user.Mechanism, user.Name, encode(salt), encode(key)), err
 }
 
 // tellRunning prints a line when the broker serves clients. Testcontainers and

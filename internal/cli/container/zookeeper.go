@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package container
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gregor/internal/config"
+)
+
+// ZooKeeper is the ensemble through which a broker would have found the others of its cluster.
+type ZooKeeper struct {
+	Servers  []string
+	Root     string // The path of the cluster, or "".
+	BrokerID int
+}
+
+// SeveralBrokers is the refusal of a file for ZooKeeper with more than one broker: each would be a cluster of its own.
+func SeveralBrokers(evidence string) error {
+	return fmt.Errorf(`this seems to be one of several brokers for ZooKeeper: %s.
+  Gregor's nodes find each other without ZooKeeper. On each broker (with KAFKA_CFG_ for Bitnami's variables):
+    remove KAFKA_ZOOKEEPER_CONNECT, and give each broker its own KAFKA_BROKER_ID
+    set KAFKA_PROCESS_ROLES=broker,controller and KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER
+    set KAFKA_CONTROLLER_QUORUM_VOTERS to all ids and hosts, such as 1@kafka-1:9099,2@kafka-2:9099,3@kafka-3:9099
+    set KAFKA_LISTENERS to the broker's listeners and CONTROLLER://:9099
+    add CONTROLLER:PLAINTEXT to KAFKA_LISTENER_SECURITY_PROTOCOL_MAP, if that is set`, evidence)
+}
+
+var zooKeeperAuthorizers = []string{"kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"}
+
+// replaceZooKeeper makes a broker for ZooKeeper its own controller.
+func (n *node) replaceZooKeeper() error {
+	if slices.Contains(zooKeeperAuthorizers, n.get("authorizer.class.name")) {
+		n.values["authorizer.class.name"] = config.StandardAuthorizer
+	}
+
+	connect := n.get("zookeeper.connect")
+	maps.DeleteFunc(n.values, func(name, _ string) bool { return strings.HasPrefix(name, "zookeeper.") })
+	if connect == "" {
+		return nil
+	}
+	if n.hasAny("process.roles") {
+		n.notef("ignored, because process.roles is set: zookeeper.connect")
+		return nil
+	}
+
+	for _, name := range append([]string{"default.replication.factor", "min.insync.replicas"}, internalReplication...) {
+		count, _ := strconv.Atoi(n.get(name)) // The broker reports what is no number.
+		if count > 1 {
+			return SeveralBrokers(fmt.Sprintf("%s is %d", name, count))
+		}
+	}
+
+	if n.get("broker.id") == "-1" {
+		delete(n.values, "broker.id")
+	}
+	if host := n.get("advertised.host.name"); host != "" {
+		n.setDefault("advertised.listeners", "PLAINTEXT://"+net.JoinHostPort(host, cmp.Or(n.get("advertised.port"), "9092")))
+		delete(n.values, "advertised.host.name")
+		delete(n.values, "advertised.port")
+	}
+
+	servers, root, _ := strings.Cut(connect, "/")
+	id, _ := strconv.Atoi(cmp.Or(n.get("broker.id"), n.get("node.id")))
+	n.ZooKeeper = &ZooKeeper{Servers: config.SplitList(servers), Root: strings.TrimRight("/"+root, "/"), BrokerID: id}
+	n.notef("zookeeper.connect is set: this node is a cluster of its own, without the topics, users and ACLs in ZooKeeper")
+	return nil
+}
