@@ -9,6 +9,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/journal"
 	"gregor/internal/broker/storage/segment"
+	"gregor/internal/protocol/batch"
 )
 
 // An append to a durable log is written to its segment, and copied to the entries of the next commit. That
@@ -47,7 +48,7 @@ type entries struct {
 	files  []entryFile // none: the entries have no records
 }
 
-// entryFile is a retained segment, and how many of its bytes the entries have.
+// entryFile is a retained segment, and how many of the entries' bytes went to its page cache.
 type entryFile struct {
 	handle *segment.Handle
 	bytes  int64
@@ -104,10 +105,7 @@ func (k *dirJournal) init() {
 }
 
 func (k *dirJournal) wakeUp() {
-	select {
-	case k.wake <- struct{}{}:
-	default:
-	}
+	signal(k.wake)
 }
 
 func (k *dirJournal) readyLocked() bool { return k.size > 0 && !k.paused && !k.writeFailed }
@@ -120,13 +118,26 @@ func (l *Log) mayJournalLocked(cfg *LogConfig) bool {
 
 // journalLocked makes an entry of bytes that were written to the active segment just now, or marks the log for
 // a direct commit.
-func (l *Log) journalLocked(cfg *LogConfig, h *segment.Handle, position int64, b []byte) {
+func (l *Log) journalLocked(cfg *LogConfig, h *segment.Handle, position int64, b []byte, verified bool) {
 	direct := l.direct || l.dirtyDir || l.syncingNames || l.truncating || l.uncommitted > largeCommitBytes
 	if direct || !l.mayJournalLocked(cfg) || !h.MayIdle() {
 		l.direct = true
 		return
 	}
-	l.direct = !l.addEntryLocked(h, journal.Entry{Log: l.dirName, Segment: l.active.Base(), Position: uint32(position), Bytes: b})
+
+	entry := journal.Entry{Log: l.dirName, Segment: l.active.Base(), Position: uint32(position), Bytes: b}
+	l.direct = !l.addEntryLocked(h, entry, checksumOfBatches(b, verified))
+}
+
+// checksumOfBatches uses the checksums in the headers if they were verified.
+func checksumOfBatches(b []byte, verified bool) (sum journal.Checksum) {
+	const uncovered = 21 // A batch's checksum leaves out so many bytes at its beginning.
+	for verified && len(b) > 0 {
+		v := batch.View(b)
+		sum = sum.Add(v[:uncovered]).AddSummed(v[uncovered:v.Size()], journal.Checksum(v.CRC()))
+		b = b[v.Size():]
+	}
+	return sum.Add(b)
 }
 
 // journalPointLocked adds the durable point that the log will have after the next commit. Its slot need not be
@@ -134,16 +145,16 @@ func (l *Log) journalLocked(cfg *LogConfig, h *segment.Handle, position int64, b
 func (l *Log) journalPointLocked(durable int64) bool {
 	var slot [slotSize]byte
 	putSlot(slot[:], l.key(), l.durablePointLocked(durable))
-	return l.addEntryLocked(nil, journal.Entry{Log: l.dirName, Segment: pointSegment, Bytes: slot[:]})
+	return l.addEntryLocked(nil, journal.Entry{Log: l.dirName, Segment: pointSegment, Bytes: slot[:]}, journal.Checksum(0).Add(slot[:]))
 }
 
 // addEntryLocked returns whether the next commit has the entry. h is the file that it describes, if any.
-func (l *Log) addEntryLocked(h *segment.Handle, e journal.Entry) bool {
+func (l *Log) addEntryLocked(h *segment.Handle, e journal.Entry, sum journal.Checksum) bool {
 	k := &l.dir.journal
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	next := k.filling
-	if !k.readyLocked() || !next.buffer.Add(e, int(min(commitBytesMax, largestJournalFile(l.dir.cfg.JournalBytes)))) {
+	if !k.readyLocked() || !next.buffer.Add(e, sum, int(min(commitBytesMax, largestJournalFile(l.dir.cfg.JournalBytes)))) {
 		return false
 	}
 	if l.lastEntry != next.ticket {
@@ -157,7 +168,9 @@ func (l *Log) addEntryLocked(h *segment.Handle, e journal.Entry) bool {
 		l.lastEntryFile = len(next.files)
 		next.files = append(next.files, entryFile{handle: h.Retain()})
 	}
-	next.files[l.lastEntryFile].bytes += int64(len(e.Bytes))
+	if h.Tail() == nil {
+		next.files[l.lastEntryFile].bytes += int64(len(e.Bytes))
+	}
 	return true
 }
 
@@ -182,8 +195,8 @@ const (
 )
 
 // writeJournal writes the entries of a commit, if a job needs them and the journal has space.
-func (d *Dir) writeJournal(e *entries, needed bool) (journalResult, error) {
-	k := &d.journal
+func (c *committer) writeJournal(e *entries, needed bool) (journalResult, error) {
+	k := &c.dir.journal
 	defer k.finish(e)
 	if len(e.files) == 0 {
 		return journalNeedless, nil
@@ -206,7 +219,8 @@ func (d *Dir) writeJournal(e *entries, needed bool) (journalResult, error) {
 		l.direct = l.direct || len(l.dirty) > 0 // It was appended to after its job was made.
 		l.mu.Unlock()
 	}
-	return journalDropped, nil
+	// The next commit may have later entries of these files.
+	return journalDropped, writeTails(e.files, func(f entryFile) *segment.Tail { return f.handle.Tail() })
 }
 
 // noteWrite passes a commit to the next checkpoint. One that failed may be on the disk too.
@@ -267,7 +281,7 @@ func (d *Dir) awaitRetired(t ticket) error {
 			return failure
 		}
 		k.wakeUp()
-		d.wakeCommitter()
+		d.committer.wakeUp()
 		select {
 		case <-ended:
 		case <-d.offline:

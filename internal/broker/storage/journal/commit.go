@@ -7,6 +7,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"math"
+	"runtime"
 
 	"gregor/internal/base/vfs"
 )
@@ -40,23 +41,25 @@ type Entry struct {
 
 // Buffer collects the entries of one commit. Its memory grows as needed. The zero value is empty.
 type Buffer struct {
-	blocks  []byte
-	entries int // their size
+	blocks []byte
+	// mapping is not nil if blocks are mapped. They are unmapped when it is unreachable.
+	mapping *[]byte
+	entries int      // their size
+	sum     Checksum // of the entries
 }
 
 func wholeBlocks(n int) int { return (n + vfs.BlockSize - 1) / vfs.BlockSize * vfs.BlockSize }
 
 // Add copies an entry, unless the commit would then take more than limit bytes, a multiple of vfs.BlockSize.
-func (b *Buffer) Add(e Entry, limit int) bool {
+// sum is the checksum of the entry's bytes. A wrong one can make the whole commit invalid.
+func (b *Buffer) Add(e Entry, sum Checksum, limit int) bool {
 	from := commitHeaderSize + b.entries
 	upTo := from + entryHeaderSize + len(e.Log) + len(e.Bytes)
 	if upTo > limit || len(e.Log) > math.MaxUint8 {
 		return false
 	}
 	if upTo > len(b.blocks) {
-		larger := vfs.Blocks(min(limit, max(firstBufferSize, 2*len(b.blocks), wholeBlocks(upTo))))
-		copy(larger, b.blocks)
-		b.blocks = larger
+		b.grow(upTo, limit)
 	}
 	out := b.blocks[:from]
 	out = append(out, byte(len(e.Log)))
@@ -64,16 +67,42 @@ func (b *Buffer) Add(e Entry, limit int) bool {
 	out = binary.BigEndian.AppendUint64(out, uint64(e.Segment))
 	out = binary.BigEndian.AppendUint32(out, e.Position)
 	out = binary.BigEndian.AppendUint32(out, uint32(len(e.Bytes)))
+	b.sum = b.sum.Add(out[from:]).AddSummed(e.Bytes, sum)
 	out = append(out, e.Bytes...)
 	b.entries = len(out) - commitHeaderSize
 	return true
+}
+
+// grow makes room for size bytes. Large commits get huge pages, which a direct write passes to the disk in few parts.
+// A mapping takes memory only where it has been used.
+func (b *Buffer) grow(size, limit int) {
+	old := *b
+	b.blocks, b.mapping = allocate(size, limit)
+	copy(b.blocks, old.blocks)
+	runtime.KeepAlive(old.mapping)
+}
+
+func allocate(size, limit int) (blocks []byte, mapping *[]byte) {
+	if size <= firstBufferSize {
+		return vfs.Blocks(min(limit, firstBufferSize)), nil
+	}
+
+	mapped, unmap, err := vfs.MapMemory(limit)
+	if err != nil {
+		return vfs.Blocks(limit), nil
+	}
+	runtime.AddCleanup(&mapped, func(unmap func()) { unmap() }, unmap)
+	return mapped, &mapped
 }
 
 // Size is the space that the commit takes in the journal.
 func (b *Buffer) Size() int { return wholeBlocks(commitHeaderSize + b.entries) }
 
 // Reset removes the entries, and keeps the memory.
-func (b *Buffer) Reset() { b.entries = 0 }
+func (b *Buffer) Reset() {
+	b.entries = 0
+	b.sum = 0
+}
 
 // seal returns the blocks of a commit that has at least one entry.
 func (b *Buffer) seal(salt, sequence uint64) []byte {
@@ -83,7 +112,8 @@ func (b *Buffer) seal(salt, sequence uint64) []byte {
 	binary.BigEndian.PutUint64(blocks, salt)
 	binary.BigEndian.PutUint32(blocks[12:], uint32(b.entries))
 	binary.BigEndian.PutUint64(blocks[16:], sequence)
-	binary.BigEndian.PutUint32(blocks[8:], crc32.Checksum(blocks[12:end], castagnoli))
+	sum := Checksum(0).Add(blocks[12:commitHeaderSize]).AddSummed(blocks[commitHeaderSize:end], b.sum)
+	binary.BigEndian.PutUint32(blocks[8:], uint32(sum))
 	return blocks
 }
 

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import "time"
+
+// A commit runs on its caller's goroutine only after several quick ones in a row.
+const (
+	quickCommit        = 2 * time.Millisecond
+	quickCommitsInARow = 3
+)
+
+// CallersCommit returns the setting of that name.
+func (d *Dir) CallersCommit() bool { return d.cfg.CallersCommit }
+
+// Commit starts the commit of appends with Append.CallerCommits. If no commit is under way and the last ones were
+// quick writes to the journal, it runs on the caller's goroutine, which saves waking a thread and being woken by
+// it. So the caller must hold no lock that Events.Flushed takes.
+func (d *Dir) Commit() {
+	c := &d.committer
+	if !c.hasQueue() {
+		return
+	}
+	if !d.cfg.CallersCommit || c.quickCommits.Load() < quickCommitsInARow || !c.committing.tryLock() {
+		c.wakeUp()
+		return
+	}
+
+	c.commitQueue()
+	c.committing.unlock()
+	if !c.pointsSyncPlanned.Load() {
+		c.wakeUp()
+	}
+}
+
+// RequestCommit is like Commit, but never runs the commit on its caller's goroutine.
+func (d *Dir) RequestCommit() {
+	if d.committer.hasQueue() {
+		d.committer.wakeUp()
+	}
+}
+
+func (c *committer) hasQueue() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.queue) > 0
+}
+
+func (c *committer) noteSpeed(quick bool) {
+	if quick {
+		c.quickCommits.Store(min(c.quickCommits.Load()+1, quickCommitsInARow))
+	} else {
+		c.quickCommits.Store(0)
+	}
+}
