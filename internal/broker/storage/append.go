@@ -66,7 +66,7 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 	if total > cfg.SegmentBytes {
 		return r, false, fmt.Errorf("%w: %d bytes, a segment has %d", ErrRecordListTooLarge, total, cfg.SegmentBytes)
 	}
-	if !a.AwaitsCommit || !cfg.Durable { // This comes first, because the original of a duplicate may be in the tail.
+	if !a.AwaitsCommit { // This comes first, because the original of a duplicate may be in the tail.
 		if err := l.endTailLocked(); err != nil {
 			return r, false, err
 		}

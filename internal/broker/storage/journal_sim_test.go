@@ -56,6 +56,8 @@ type journalSim struct {
 	history  strings.Builder
 	syncEach bool
 	size     int64 // of the journal
+	// tails is nil unless this is part of a tailSim.
+	tails *TailPool
 
 	mem    *vfs.Mem
 	disk   *vfs.Faulty
@@ -85,8 +87,12 @@ func (s *journalSim) failf(format string, args ...any) {
 
 func journalSimName(i int) Name { return Name{"t", int32(i)} }
 
-func journalSimConfig(durable bool) LogConfig {
-	return LogConfig{Create: true, Durable: durable, Compact: true, SegmentBytes: 3000, FileDeleteDelay: 5 * time.Second, Retention: -1}
+func (s *journalSim) config(durable bool) LogConfig {
+	c := LogConfig{Create: true, Durable: durable, Compact: true, SegmentBytes: 3000, FileDeleteDelay: 5 * time.Second, Retention: -1}
+	if s.tails != nil {
+		c.SegmentBytes = 20_000
+	}
+	return c
 }
 
 func (s *journalSim) events() Events {
@@ -151,7 +157,7 @@ func (s *journalSim) planEnd() {
 
 // start opens the directory and its logs, and makes what recovery has found durable.
 func (s *journalSim) start() error {
-	d, err := OpenDir(DirConfig{FS: s.disk, Path: "/data", NodeID: 1, ClusterID: "c", JournalBytes: s.size,
+	d, err := OpenDir(DirConfig{FS: s.disk, Path: "/data", NodeID: 1, ClusterID: "c", JournalBytes: s.size, Tails: s.tails,
 		CallersCommit: s.seed%2 == 0, Events: s.events()})
 	if err != nil {
 		return err
@@ -179,7 +185,7 @@ func (s *journalSim) start() error {
 }
 
 func (s *journalSim) openLog(i int) error {
-	l, err := s.d.Open(journalSimName(i), testID, journalSimConfig(true))
+	l, err := s.d.Open(journalSimName(i), testID, s.config(true))
 	if err != nil {
 		return err
 	}
@@ -248,7 +254,9 @@ func (s *journalSim) verify() error {
 	return nil
 }
 
-func (s *journalSim) append(i int) error {
+func (s *journalSim) append(i int) error { return s.appendAs(i, true) }
+
+func (s *journalSim) appendAs(i int, awaitsCommit bool) error {
 	s.records++
 	b := batch.NewBuilder(batch.None)
 	b.Append(1, nil, fmt.Appendf(nil, "%0200d", s.records))
@@ -262,7 +270,7 @@ func (s *journalSim) append(i int) error {
 	v.SetLeaderEpoch(s.epoch)
 	m.batches = append(slices.Clip(m.batches), modelBatch{m.end, s.epoch, bytes.Clone(v)})
 	m.end++
-	_, err = s.logs[i].Append(v, Append{LeaderEpoch: s.epoch, CallerCommits: s.records%2 == 0})
+	_, err = s.logs[i].Append(v, Append{LeaderEpoch: s.epoch, CallerCommits: s.records%2 == 0, AwaitsCommit: awaitsCommit})
 	s.d.Commit()
 	return err
 }
@@ -334,7 +342,7 @@ func (s *journalSim) recreate(i int, byMove bool) error {
 	if byMove {
 		open = s.d.OpenFuture
 	}
-	l, err := open(journalSimName(i), testID, journalSimConfig(true))
+	l, err := open(journalSimName(i), testID, s.config(true))
 	if err != nil {
 		return err
 	}
@@ -381,8 +389,8 @@ func (s *journalSim) operation(i int) (name string, do func() error) {
 		return "new epoch", func() error { s.epoch++; return nil }
 	case k < 191:
 		return "append while not durable", func() error {
-			s.logs[i].Configure(journalSimConfig(false))
-			defer s.logs[i].Configure(journalSimConfig(true))
+			s.logs[i].Configure(s.config(false))
+			defer s.logs[i].Configure(s.config(true))
 			return s.append(i)
 		}
 	case k < 194:

@@ -29,6 +29,7 @@ type journalled struct {
 	disk   *vfs.Faulty
 	d      *Dir
 	l      *Log
+	tails  *TailPool
 	damage []string
 }
 
@@ -52,7 +53,7 @@ func (j *journalled) must(err error) {
 }
 
 func (j *journalled) open() error {
-	d, err := OpenDir(DirConfig{FS: j.disk, Path: "/data", NodeID: 1, JournalBytes: 1 << 20, ZeroAhead: -1, Events: Events{
+	d, err := OpenDir(DirConfig{FS: j.disk, Path: "/data", NodeID: 1, JournalBytes: 1 << 20, ZeroAhead: -1, Tails: j.tails, Events: Events{
 		JournalDamaged: func(_, reason string) { j.damage = append(j.damage, reason) },
 		Corrupt:        func(Name, *CorruptError) { j.damage = append(j.damage, "records") },
 	}})

@@ -194,6 +194,9 @@ func (l *Log) Configure(c LogConfig) {
 	if c.Durable && !old.Durable {
 		_ = l.Flush(false)
 	}
+	if old.Durable && !c.Durable {
+		_ = l.endTail() // Its records are about to be acknowledged without a commit. A failure takes the directory offline.
+	}
 	if c.SegmentJitter != old.SegmentJitter {
 		l.mu.Lock()
 		l.drawJitterLocked()

@@ -22,6 +22,7 @@ import (
 type disk struct {
 	kind    string
 	journal int64 // DirConfig.JournalBytes
+	tails   *TailPool
 	tmp     string
 	image   *os.File
 	device  string
@@ -221,11 +222,14 @@ func (d *disk) openDir(t *testing.T) *Dir {
 	t.Helper()
 	commands.Lock()
 	defer commands.Unlock()
-	dir, err := OpenDir(DirConfig{FS: vfs.OS(), Path: d.data(), NodeID: 1, ClusterID: "c", JournalBytes: d.journal})
+	dir, err := OpenDir(DirConfig{FS: vfs.OS(), Path: d.data(), NodeID: 1, ClusterID: "c", JournalBytes: d.journal, Tails: d.tails})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(dir.Abandon)
+	if d.tails != nil {
+		dir.NoteBoot()
+	}
 	return dir
 }
 

@@ -1,0 +1,283 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/testing/seeds"
+)
+
+// Goal: with tails, no promised record is lost, none is revived or served wrong, a log that has lost any says so, and
+// neither a kill nor a power cut leaves damage.
+// Method: the simulation of the journal, with pieces of two batches, a pool that runs empty, and further operations.
+// A run also ends by a kill at a random call of the file system, or by a failed or short write of a piece.
+
+type tailSim struct {
+	*journalSim
+	boots  int
+	killed atomic.Bool
+	// visible is how far a follower may have read each log in its present epoch.
+	visible [journalSimLogs]int64
+	// written is how far each log was acknowledged with acks=1, which holds as long as the page cache does.
+	written [journalSimLogs]int64
+	held    []heldSlice
+}
+
+type heldSlice struct {
+	Slice
+	want []byte
+}
+
+// killProcess lets no further call reach the disk. Syncs fail by their handles, because a rule would lose their data.
+func killProcess(disk *vfs.Faulty, mem *vfs.Mem) {
+	disk.Add(vfs.Rule{Ops: vfs.AnyOp &^ (vfs.OpSync | vfs.OpSyncFS), Err: errKilled})
+	disk.Add(vfs.Rule{Ops: vfs.OpSyncFS, Err: vfs.ErrUnsupported})
+	mem.Kill()
+}
+
+func (s *tailSim) planEnd() {
+	s.journalSim.planEnd()
+	s.killed.Store(false)
+
+	switch call := 1 + s.rng.Int64N([]int64{40, 300, 600}[s.rng.IntN(3)]); s.rng.IntN(4) {
+	case 0:
+		s.note("direct write %d will fail", 1+call/30)
+		s.disk.Add(vfs.Rule{Direct: true, From: 1 + call/30, Times: 1, Err: syscall.EIO, Partial: call%2 == 0})
+	case 1, 2:
+		s.note("the process will be killed at call %d", call)
+		s.disk.Add(vfs.Rule{Ops: vfs.AnyChange, From: call, Times: 1, Before: func(vfs.Call) {
+			s.killed.Store(true)
+			killProcess(s.disk, s.mem)
+		}})
+	}
+
+	// Pieces are late. A sleep would never end while another goroutine waits for a mutex.
+	turns := s.rng.IntN(200)
+	s.disk.Add(vfs.Rule{Direct: true, Before: func(vfs.Call) {
+		for range turns {
+			runtime.Gosched()
+		}
+	}})
+}
+
+func (s *tailSim) burst(i int) error {
+	if s.logs[i].tail.current == nil {
+		time.Sleep(tailPeriod)
+	}
+
+	for range 4 + s.rng.IntN(16) {
+		if err := s.append(i); err != nil {
+			return err
+		}
+		if s.rng.IntN(4) == 0 {
+			runtime.Gosched()
+		}
+	}
+	return nil
+}
+
+func (s *tailSim) appendWithAcks1(i int) error {
+	if err := s.appendAs(i, false); err != nil {
+		return err
+	}
+	s.written[i] = s.models[i].end
+	return nil
+}
+
+// read compares the last batches with the model, and holds them if they are in memory.
+func (s *tailSim) read(i int) error {
+	m := s.models[i]
+	from := max(m.start, m.end-1-s.rng.Int64N(20))
+	slice, err := s.logs[i].Read(from, m.end, 1<<20, true)
+	if err != nil || slice.N == 0 {
+		return err
+	}
+
+	held := heldSlice{Slice: slice}
+	for _, b := range m.batches {
+		if b.offset >= from && b.offset < slice.Next {
+			held.want = append(held.want, b.bytes...)
+		}
+	}
+	if !isInMemory(slice) {
+		return s.compareAndRelease(held)
+	}
+	s.held = append(s.held, held)
+	return nil
+}
+
+func (s *tailSim) compareAndRelease(held heldSlice) error {
+	defer held.Release()
+	got := make([]byte, held.N)
+	if _, err := held.File.ReadAt(got, held.Off); err != nil {
+		return err
+	}
+	if !bytes.Equal(got, held.want) {
+		s.failf("the slice of [%d, %d) has other bytes than the model", held.First, held.Next)
+	}
+	return nil
+}
+
+func (s *tailSim) releaseSlices() {
+	for _, held := range s.held {
+		if err := s.compareAndRelease(held); err != nil {
+			s.failf("a slice in memory is not readable: %v", err)
+		}
+	}
+	s.held = nil
+}
+
+// fillDisk appends until the log refuses. What it has accepted must find space.
+func (s *tailSim) fillDisk(i int) error {
+	synctest.Wait()
+	s.disk.Limit(0)
+	defer time.Sleep(3 * watchEvery)
+	defer s.disk.Limit(-1)
+
+	for {
+		before := s.models[i]
+		err := s.append(i)
+		if errors.Is(err, ErrNoSpace) {
+			s.models[i] = before
+			return s.flush(i)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (s *tailSim) operation(i int) (name string, do func() error) {
+	switch k := s.rng.IntN(100); {
+	case k < 20:
+		return "burst", func() error { return s.burst(i) }
+	case k < 23:
+		return "append with acks=1", func() error { return s.appendWithAcks1(i) }
+	case k < 35:
+		return "read", func() error { return s.read(i) }
+	case k < 37:
+		return "release slices", func() error { s.releaseSlices(); return nil }
+	case k < 40:
+		return "pause or resume the journal", func() error { s.d.journal.setPaused(k == 37); return nil }
+	case k < 43:
+		return "checkpoint", func() error { return s.checkpoint(i) }
+	case k < 44:
+		return "full disk", func() error { return s.fillDisk(i) }
+	}
+	return s.journalSim.operation(i)
+}
+
+func (s *tailSim) checkpoint(i int) error {
+	if err := s.flush(i); err != nil {
+		return err
+	}
+	return retireEntries(s.logs[i])
+}
+
+func (s *tailSim) verifyLosses() {
+	for i, l := range s.logs {
+		if l.End() < s.written[i] {
+			s.failf("log %d ends at %d after a kill, acknowledged with acks=1 was %d", i, l.End(), s.written[i])
+		}
+		wasCreated := l.Recovery().ScannedBytes == 0 && l.End() == 0
+		if l.End() < s.visible[i] && !l.Recovery().LostTail && !wasCreated {
+			s.failf("log %d would use the offsets [%d, %d) again in their epoch", i, l.End(), s.visible[i])
+		}
+		s.visible[i] = l.End()
+	}
+}
+
+func (s *tailSim) run() error {
+	if err := s.start(); err != nil {
+		return err
+	}
+	if err := s.verify(); err != nil {
+		return err
+	}
+	s.verifyLosses()
+	s.d.NoteBoot()
+
+	for !s.isCut() {
+		if err := s.step(s.rng.IntN(journalSimLogs)); err != nil {
+			return errors.Join(err, s.d.Err())
+		}
+	}
+	return nil
+}
+
+func (s *tailSim) step(i int) error {
+	name, do := s.operation(i)
+	s.note("%s, log %d at %d", name, i, s.models[i].end)
+	s.others[i] = []modelLog{s.models[i]}
+	if name == "recreate" {
+		s.written[i], s.visible[i] = 0, 0
+	}
+
+	err := do()
+	s.written[i] = min(s.written[i], s.models[i].end)
+	s.visible[i] = min(s.visible[i], s.models[i].end)
+	if err == nil && !s.isCut() {
+		s.others[i] = nil
+		s.visible[i] = s.models[i].end
+	}
+	return err
+}
+
+// end ends the process, and the boot too if the power was cut.
+func (s *tailSim) end(err error) {
+	s.note("ended: %v", err)
+	if err != nil && !errors.Is(err, errKilled) && !errors.Is(err, syscall.EIO) && !s.killed.Load() {
+		s.failf("%v", err)
+	}
+	if s.d != nil {
+		s.d.Abandon()
+	}
+	s.releaseSlices()
+	if usage := s.tails.Usage(); usage.Tails != 0 || usage.Bytes != 0 {
+		s.failf("the pool of a closed directory has %+v", usage)
+	}
+
+	if s.afterCut != nil || s.d != nil && errors.Is(s.d.Err(), syscall.EIO) || errors.Is(err, syscall.EIO) {
+		clear(s.written[:])
+	}
+	if s.afterCut != nil {
+		s.mem, s.afterCut = s.afterCut, nil
+		s.boots++
+	}
+}
+
+func TestSimTails(t *testing.T) {
+	t.Parallel()
+	var direct, runs int64
+	for seed := range seeds.All(t, 60, 2) {
+		synctest.Test(t, func(t *testing.T) {
+			s := &tailSim{journalSim: &journalSim{t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 3)), mem: vfs.NewMem()}}
+			s.syncEach = s.rng.IntN(2) == 0
+			s.size = []int64{32 << 10, 128 << 10, 512 << 10}[s.rng.IntN(3)]
+			s.tails = NewTailPool([]int64{8, 16, 64}[s.rng.IntN(3)]*vfs.SectorSize, vfs.SectorSize)
+			for range 8 {
+				s.mem.SetCacheID(fmt.Sprintf("boot %d", s.boots))
+				s.planEnd()
+				s.end(s.run())
+			}
+			direct += s.tails.Usage().DirectBytes
+			runs++
+		})
+	}
+
+	if !seeds.One() && direct < runs*5000 {
+		t.Errorf("only %d bytes were written directly in %d runs", direct, runs)
+	}
+	t.Logf("%d bytes were written directly in %d runs", direct, runs)
+}
