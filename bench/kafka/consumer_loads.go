@@ -86,25 +86,50 @@ const (
 	maxPollRecords = 500
 )
 
-// consumeBehind writes the backlog for all rounds in its first call, which is the warm-up. So the records of all
-// sides grow old at the same time. For that, a round has a fixed number of records.
-func consumeBehind(ctx context.Context, t *trial, d time.Duration) (out outcome, err error) {
+// laggingConsumer reads old records while a producer writes as many new ones.
+type laggingConsumer struct {
+	// returns means that nobody was reading when the old records were written. Otherwise the consumer was behind then, too.
+	returns bool
+}
+
+// run writes the backlog for all rounds in its first call, which is the warm-up. So the records of all sides grow old at
+// the same time. For that, a round has a fixed number of records.
+func (c laggingConsumer) run(ctx context.Context, t *trial, d time.Duration) (outcome, error) {
 	perSecond := 120_000.0
 	if t.session.nodes > 1 || t.row.setting == onLimitedDisk {
 		perSecond /= 2
 	}
+	records := recordsIn(d, perSecond)
+	if t.records > 0 {
+		return produceAndConsume(ctx, t, records)
+	}
 
-	if t.records == 0 {
-		backlog := recordsIn(time.Duration(t.session.rounds+1)*t.length, perSecond)
-		out.appended, err = t.fill(ctx, float64(backlog*encodedRecordSize))
+	backlog := recordsIn(time.Duration(t.session.rounds+1)*t.length, perSecond)
+	filled, err := t.fill(ctx, float64(backlog*encodedRecordSize))
+	if err != nil {
+		return outcome{}, err
+	}
+
+	// The consumer is faster than the producer. In short steps it stays behind while the backlog is replaced.
+	steps := 1
+	if !c.returns {
+		steps = (backlog+recordsIn(t.length, perSecond))/records + 1
+	}
+	var out outcome
+	for range steps {
+		out, err = produceAndConsume(ctx, t, records)
 		if err != nil {
 			return outcome{}, err
 		}
-		t.notBefore = time.Now().Add(consumerLag)
 	}
 
+	out.appended = filled + steps*records
+	t.notBefore = time.Now().Add(consumerLag)
+	return out, nil
+}
+
+func produceAndConsume(ctx context.Context, t *trial, records int) (out outcome, err error) {
 	p := producers{size: encodedRecordSize}
-	records := recordsIn(d, perSecond)
 	output, err := t.session.clients.tools.run(ctx, consumerProgram(t, t.topic.name, records, false), p.program(t, records, 0))
 	if err != nil {
 		return outcome{}, err
@@ -121,6 +146,6 @@ func consumeBehind(ctx context.Context, t *trial, d time.Duration) (out outcome,
 
 	out.RecordSize = p.size
 	out.Seconds = max(out.Seconds, times.total())
-	out.appended += records
+	out.appended = records
 	return out, nil
 }

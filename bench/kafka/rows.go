@@ -103,8 +103,13 @@ var rows = []row{
 	},
 	{
 		name: "behind", title: "consumer 30 s behind", kind: report.Throughput, partitions: 12, keepsTopic: true,
-		description: "Like *1 KB records*, while a consumer reads as many records that are at least 30 s old and were never read. They are in the page cache if the broker has put them there. MB/s are those of the slower client.",
-		load:        consumeBehind,
+		description: "Like *1 KB records*, while a consumer reads as many records that are at least 30 s old and were never read. It was behind when they were written, too. MB/s are those of the slower client.",
+		load:        laggingConsumer{}.run,
+	},
+	{
+		name: "returns", title: "consumer returns after 30 s", kind: report.Throughput, partitions: 12, keepsTopic: true,
+		description: "Like *consumer 30 s behind*, but nobody was reading when the old records were written.",
+		load:        laggingConsumer{returns: true}.run,
 	},
 	{
 		name: "from-start", title: "consumer from the start", kind: report.Throughput, partitions: 12, readsOnly: true, keepsTopic: true,
@@ -170,7 +175,7 @@ var rows = []row{
 		name: "limited-behind", title: "consumer 30 s behind, limited disk", kind: report.Throughput, partitions: 12,
 		setting: onLimitedDisk, keepsTopic: true,
 		description: "Like *consumer 30 s behind*, on the *disk limited to 125 MB/s*.",
-		load:        consumeBehind,
+		load:        laggingConsumer{}.run,
 	},
 	{
 		name: "start", title: "new node", kind: report.Start, setting: newNode,

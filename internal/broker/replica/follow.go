@@ -250,7 +250,7 @@ func (p *Partition) appendFetched(log *storage.Log, epoch int32, part *FetchedPa
 }
 
 func (p *Partition) appendChecked(log *storage.Log, vs []batch.View, timesRight bool) error {
-	a := storage.Append{Origin: storage.Replication, CallerCommits: true, AwaitsCommit: true, TimesRight: timesRight}
+	a := storage.Append{Origin: storage.Replication, CallerCommits: true, Verified: true, AwaitsCommit: true, TimesRight: timesRight}
 	if _, err := log.AppendAll(vs, a); err != nil {
 		p.failed(err)
 		return translate(err)

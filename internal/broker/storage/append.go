@@ -101,7 +101,7 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 	if err := l.rollIfNeededLocked(cfg, vs, total); err != nil {
 		return r, false, err
 	}
-	if err := l.writeLocked(cfg, vs, total, a.AwaitsCommit); err != nil {
+	if err := l.writeLocked(cfg, vs, total, a); err != nil {
 		return r, false, err
 	}
 	if a.Origin == Replication && vs[0].LeaderEpoch() < l.epochs.Latest() && l.epochs.TruncateEnd(l.end.Load()) {
@@ -190,7 +190,7 @@ func stamp(vs []batch.View, end int64, a Append) (first, last int64, err error) 
 
 // writeLocked writes the batches at the end of the active segment. A full disk
 // undoes the write and leaves the directory online.
-func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64, awaitsCommit bool) error {
+func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64, a Append) error {
 	h, err := l.handleLocked()
 	if err != nil {
 		return l.ioError(err)
@@ -201,7 +201,7 @@ func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64, awaitsCo
 	b, pooled := contiguous(vs, total)
 	l.dir.appends.begin()
 	defer l.dir.appends.end()
-	if err := l.chooseTailLocked(cfg, h, total, awaitsCommit); err != nil {
+	if err := l.chooseTailLocked(cfg, h, total, a.AwaitsCommit); err != nil {
 		return err
 	}
 	ahead := l.aheadLocked(cfg, total)
@@ -224,7 +224,7 @@ func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64, awaitsCo
 	}
 	l.dirtyLocked(l.active)
 	l.uncommitted += total
-	l.journalLocked(cfg, h, position, b)
+	l.journalLocked(cfg, h, position, b, a.Verified)
 	if pooled != nil {
 		copyBuffers.Put(pooled)
 	}

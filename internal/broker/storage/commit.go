@@ -88,39 +88,6 @@ func (c *committer) enqueue(l *Log) {
 	}
 }
 
-// A commit runs on its caller's goroutine only after several quick ones in a row.
-const (
-	quickCommit        = 2 * time.Millisecond
-	quickCommitsInARow = 3
-)
-
-// Commit starts the commit of appends with Append.CallerCommits. If no commit is under way and the last ones were
-// quick writes to the journal, it runs on the caller's goroutine, which saves waking a thread and being woken by
-// it. So the caller must hold no lock that Events.Flushed takes.
-func (d *Dir) Commit() { d.committer.commitForCaller() }
-
-func (c *committer) commitForCaller() {
-	c.mu.Lock()
-	queued := len(c.queue) > 0
-	c.mu.Unlock()
-	if !queued {
-		return
-	}
-	if !c.dir.cfg.CallersCommit || c.quickCommits.Load() < quickCommitsInARow {
-		c.wakeUp()
-		return
-	}
-	if !c.committing.tryLock() {
-		c.wakeUp()
-		return
-	}
-	c.commitQueue()
-	c.committing.unlock()
-	if !c.pointsSyncPlanned.Load() {
-		c.wakeUp()
-	}
-}
-
 func (c *committer) wakeUp() {
 	signal(c.wake)
 }
@@ -249,14 +216,6 @@ func (c *committer) chooseWay(jobs []commitJob, began time.Time) {
 	now := time.Now()
 	if c.choice.note(now, now.Sub(began), bytes) {
 		c.dir.journal.setPaused(c.choice.paused())
-	}
-}
-
-func (c *committer) noteSpeed(quick bool) {
-	if quick {
-		c.quickCommits.Store(min(c.quickCommits.Load()+1, quickCommitsInARow))
-	} else {
-		c.quickCommits.Store(0)
 	}
 }
 

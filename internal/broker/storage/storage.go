@@ -108,6 +108,8 @@ type Append struct {
 	Guard   uint64
 	// CallerCommits leaves it to the caller to start the commit, by Dir.Commit.
 	CallerCommits bool
+	// Verified promises that the checksums of the batches are right, so that the journal need not read them again.
+	Verified bool
 	// AwaitsCommit says that a durable log's records are not acknowledged before they are flushed. Until then a kill
 	// may lose them. Without it they are in the file when the append returns, and so is everything before them.
 	AwaitsCommit bool
