@@ -14,7 +14,7 @@ import (
 
 // registerMetrics registers the node's metrics. They are counted even if they are not served over HTTP.
 func (n *Node) registerMetrics() {
-	n.registry.MustRegister(n.metrics, metrics.NewLinks(n.replicas.links))
+	n.registry.MustRegister(n.metrics, metrics.NewLinks(n.replicas.links), metrics.NewTails(n.dirs.Tails()))
 	n.registerEssential(metrics.NewCauses(n.causes, n.conditionCauses))
 	n.registerEssential(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	n.metrics.Observe(n.metricSources())

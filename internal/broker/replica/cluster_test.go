@@ -32,6 +32,8 @@ type cluster struct {
 	configs map[string]*TopicConfig
 	// journalBytes is 0 unless a test sets it, because a replay would undo the damage that others cause.
 	journalBytes int64
+	// tails is shared by all members whose disks have a cache id.
+	tails *storage.TailPool
 
 	mu      sync.Mutex
 	members map[int32]*member
@@ -203,6 +205,7 @@ func (c *cluster) startMember(id int32, fs vfs.FS, paused bool) *member {
 		Events:            m.table.Events(),
 		NodeID:            id,
 		JournalBytes:      c.journalBytes,
+		Tails:             c.tails,
 		CallersCommit:     id == 2,
 		RetentionInterval: -1,
 	})
@@ -225,6 +228,7 @@ func (c *cluster) startMember(id int32, fs vfs.FS, paused bool) *member {
 	c.commit(func(img *meta.Image) []meta.Record {
 		return []meta.Record{meta.BrokerRecord{Broker: meta.Broker{ID: id, Epoch: m.epoch}}}
 	})
+	d.NoteBoot()
 	m.table.Registered(m.epoch)
 	return m
 }

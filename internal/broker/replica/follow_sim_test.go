@@ -84,15 +84,28 @@ func newFollowSim(t *testing.T, seed uint64) *followSim {
 	s.durable = s.rng.IntN(4) > 0
 	s.c.event = s.note
 	s.c.journalBytes = int64(seed%2) * 128 << 10
+	if seed%4 == 1 {
+		s.c.tails = storage.NewTailPool(32*vfs.SectorSize, vfs.SectorSize)
+	}
 	for id := int32(1); id <= 3; id++ {
 		s.disks[id] = newHeldSyncs()
-		s.c.start(id, s.disks[id])
+		s.start(id)
 	}
 	s.c.topic(1, "t", 1, func(x *TopicConfig) {
 		x.Log.Durable, x.MinISR = s.durable, 1+s.rng.IntN(2)
 		x.Log.SegmentBytes, x.Log.FileDeleteDelay = 4000, -1
+		if s.c.tails != nil {
+			x.Log.SegmentBytes *= 5
+		}
 	})
 	return s
+}
+
+func (s *followSim) start(id int32) {
+	if mem := s.disks[id].mem; s.c.tails != nil && mem.CacheID("") == "" {
+		mem.SetCacheID(fmt.Sprint("boot ", s.rng.Uint64()))
+	}
+	s.c.start(id, s.disks[id])
 }
 
 // tell prints what led to a failure.
@@ -162,6 +175,9 @@ func (s *followSim) produce() {
 	}
 	p := m.table.Named("t", 0)
 	n := 1 + s.rng.IntN(4)
+	if s.c.tails != nil {
+		n *= 25 // This makes the log busy.
+	}
 	b := records(s.t, s.next, n)
 	r, err := p.Append(b, -1, AppendOptions{ExpectedEpoch: NoEpoch})
 	if err != nil {
@@ -244,7 +260,8 @@ func (s *followSim) elect() {
 }
 
 // crash ends a node: by a power cut on durable topics, else by a kill, which
-// leaves the page cache. The controller takes it out of the in-sync set if
+// leaves the page cache. With tails it is either.
+// The controller takes it out of the in-sync set if
 // others are in it, and has one of them lead.
 func (s *followSim) crash() {
 	id := int32(1 + s.rng.IntN(3))
@@ -256,7 +273,7 @@ func (s *followSim) crash() {
 	m.isolate()
 	s.pending = slices.DeleteFunc(s.pending, func(a pendingAppend) bool { return a.p.table == m.table })
 	after := s.disks[id].mem
-	if s.durable {
+	if s.durable && (s.c.tails == nil || s.rng.IntN(2) == 0) {
 		after = after.CrashClone(s.rng.Int64N)
 	}
 	s.let(id)
@@ -337,7 +354,7 @@ func (s *followSim) back() {
 	for id := int32(1); id <= 3; id++ {
 		if s.c.member(id) == nil {
 			s.note("%d is back", id)
-			s.c.start(id, s.disks[id])
+			s.start(id)
 			s.c.commit(func(img *meta.Image) []meta.Record {
 				p := *img.TopicByID(meta.UUID{1}).Partition(0)
 				if p.Leader >= 0 || !p.InSync(id) {

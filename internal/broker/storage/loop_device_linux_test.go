@@ -257,7 +257,11 @@ func (d *disk) mount() error {
 		d.mounted = append(d.mounted, at)
 		return nil
 	}
-	if err := mount("fs", d.device); err != nil || d.kind != "overlay" {
+	arguments := []string{d.device}
+	if d.kind == "xfs" { // The mount namespace of another process may still have the disk of which this is a copy.
+		arguments = append(arguments, "-o", "nouuid")
+	}
+	if err := mount("fs", arguments...); err != nil || d.kind != "overlay" {
 		return err
 	}
 	for _, dir := range []string{"upper", "work", "lower"} {
