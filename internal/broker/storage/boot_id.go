@@ -6,11 +6,12 @@ import (
 	"errors"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 
 	"gregor/internal/base/vfs"
 )
 
-// When a process is killed, nothing that it wrote is lost, because it is in the page cache. A
+// When a process is killed, nothing that it wrote to a file is lost, because it is in the page cache. A
 // power cut may remove every tail that was not synced, without a trace, and so may an unmount
 // after an error. To distinguish the two, vfs.FS.CacheID is stored in the file gregor-boot: the
 // id changes with a boot or a mount. If the system has no such id, or the file is missing, a
@@ -38,6 +39,8 @@ type bootNote struct {
 	// found has the lines after the id at the start. complete is set if none can be missing, because the id is the present one.
 	found    map[string]bool
 	complete bool
+	// handled is set by NoteBoot.
+	handled atomic.Bool
 
 	// writing guards the file and what follows. It is taken after Log.mu.
 	writing ioLock
@@ -92,15 +95,22 @@ func (d *Dir) NoteBoot() {
 	id := d.fs.CacheID(d.path)
 	b.writing.lock()
 	defer b.writing.unlock()
-	if b.tails != nil || id == "" || d.Err() != nil {
+	if d.Err() != nil || b.handled.Swap(true) {
 		return
 	}
 
-	upToDate := b.complete && len(b.found) == 0
-	if upToDate || b.writeFrom(0, id) == nil {
+	if len(b.found) > 0 || id != "" && !b.complete {
+		if err := b.writeFrom(0, id); err != nil {
+			return
+		}
+	}
+	if id != "" {
 		b.tails = map[string]bool{}
 	}
 }
+
+// hasUnhandledLosses tells whether the next start must find the lines that this one has found.
+func (b *bootNote) hasUnhandledLosses() bool { return len(b.found) > 0 && !b.handled.Load() }
 
 // addTail returns whether the file names a log, which may then have a tail.
 func (b *bootNote) addTail(log string) bool {

@@ -98,9 +98,9 @@ func (d *Dir) closeClean(logs []*Log) error {
 		}
 	}
 	d.mu.Unlock()
-	if unknown > 0 && !d.clean {
-		// They were not recovered after the last unclean stop, so the next start must do that:
-		// no marker is written.
+	if !d.clean && (unknown > 0 || d.boot.hasUnhandledLosses()) {
+		// They were not recovered after the last unclean stop, or their losses were not reported, so the
+		// next start must do that: no marker is written.
 		return d.checkpoints.write()
 	}
 	if err := d.checkpoints.write(); err != nil {

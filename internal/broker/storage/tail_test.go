@@ -529,3 +529,33 @@ func TestWhatBypassedThePageCacheIsReadBetweenCommits(t *testing.T) {
 		assert.Equal(t, "loads for a read from the file", loads, 1)
 	})
 }
+
+func TestACleanStopBeforeNoteBootKeepsTheLosses(t *testing.T) {
+	inTailed(t, func(t *testing.T, j *tailed) {
+		j.restart()
+		j.must(j.d.Close())
+		j.must(j.open())
+		assert.Equal(t, "LostTail", j.l.Recovery().LostTail, true)
+
+		j.d.NoteBoot()
+		j.produceLong(j.l)
+		for range 2 {
+			j.must(j.d.Close())
+			j.must(j.open())
+			assert.Equal(t, "the stop was clean", j.d.Clean(), true)
+		}
+	})
+}
+
+func TestADamagedJournalIsForgottenWithoutABootID(t *testing.T) {
+	inTailed(t, func(t *testing.T, j *tailed) {
+		j.cutPower()
+		j.must(j.mem.RemoveAll("/data/" + JournalName))
+		j.must(j.open())
+		assert.Equal(t, "LostCommits", j.l.Recovery().LostCommits, true)
+
+		j.d.NoteBoot()
+		j.restart()
+		assert.Equal(t, "LostCommits after NoteBoot", j.l.Recovery().LostCommits, false)
+	})
+}

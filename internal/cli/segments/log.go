@@ -236,6 +236,8 @@ func verifySegment(path string, next int64, progress io.Writer) ([]Damage, error
 	}
 	var bad []Damage
 	order := batchOrder{path: path, base: segmentBase(path), limit: next}
+	// The file of a busy log ends within a batch, and the batches that are added meanwhile do not make that damage.
+	atFirst := io.NewSectionReader(f, 0, st.Size())
 	r := io.TeeReader(f, progress)
 	head := make([]byte, batch.HeaderSize)
 	for at, end := int64(0), int64(0); at < st.Size(); {
@@ -243,7 +245,7 @@ func verifySegment(path string, next int64, progress io.Writer) ([]Damage, error
 			break
 		}
 		if st.Size()-at < batch.HeaderSize {
-			if !newest || hasValidBatchAfter(f, at) {
+			if !newest || hasValidBatchAfter(atFirst, at) {
 				bad = append(bad, Damage{
 					File: path, Position: at, Offset: -1,
 					Reason: fmt.Sprintf("%s left, which is too short for a batch", command.Counted(st.Size()-at, "byte is", "bytes are")),
@@ -257,7 +259,7 @@ func verifySegment(path string, next int64, progress io.Writer) ([]Damage, error
 		offset := int64(binary.BigEndian.Uint64(head))
 		size := int64(binary.BigEndian.Uint32(head[8:])) + batch.LogOverhead
 		if size < batch.HeaderSize || size > st.Size()-at {
-			if !newest || hasValidBatchAfter(f, at) {
+			if !newest || hasValidBatchAfter(atFirst, at) {
 				bad = append(bad, Damage{
 					File: path, Position: at, Offset: offset,
 					Reason: fmt.Sprintf("the batch length is %d, but only %d bytes are left in the file", size, st.Size()-at),
