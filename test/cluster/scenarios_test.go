@@ -18,6 +18,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -27,6 +28,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/broker/storage/segment"
+	"gregor/internal/testing/await"
 	"gregor/internal/testing/sim/load"
 )
 
@@ -59,6 +61,8 @@ type scenario struct {
 	// smallDisk gives each node a disk of 64 MiB.
 	smallDisk bool
 	settings  []string
+	// padding is load.Config.Padding.
+	padding int
 }
 
 // scenarioRun is one run of a scenario.
@@ -73,6 +77,22 @@ type scenarioRun struct {
 func (o *scenarioRun) progress() {
 	o.Helper()
 	awaitMore(o.T, 200, time.Minute, o.load.Acknowledged)
+}
+
+// awaitTails waits until each node has kept the end of a log in memory.
+func (o *scenarioRun) awaitTails() {
+	o.Helper()
+	for _, n := range o.nodes {
+		await.Until(o.T, "gregor-boot names a log", func() (bool, string) {
+			content, _ := os.ReadFile(filepath.Join(n.data, "gregor-boot"))
+			id, logs, _ := strings.Cut(string(content), "\n")
+			if strings.Contains(id, " mount ") {
+				o.Skip("tails need ext4 or XFS")
+			}
+			return logs != "", id
+		})
+	}
+	o.progress()
 }
 
 // awaitMore waits until done has increased by n.
@@ -202,6 +222,15 @@ var scenarios = []scenario{
 		}
 		o.restart(o.nodes...)
 		o.progress()
+	}},
+	{name: "KillWithTails", nodes: 3, padding: 6000, do: func(o *scenarioRun) {
+		for _, ns := range [][]*node{o.randomNodes(1), o.nodes} {
+			o.awaitTails()
+			for _, n := range ns {
+				n.kill()
+			}
+			o.restart(ns...)
+		}
 	}},
 	{name: "Stopped", nodes: 3, do: func(o *scenarioRun) {
 		n := o.randomNodes(1)[0]
@@ -400,7 +429,7 @@ func (o *scenario) run(t *testing.T) {
 	c.start()
 	l, err := load.Start(load.Config{
 		Client: c.client, Seed: seed, Topic: topic, Partitions: partitions, Replicas: 3, MinISR: 2,
-		Producers: 3, Members: 2, Pause: 2 * time.Millisecond,
+		Producers: 3, Members: 2, Pause: 2 * time.Millisecond, Padding: o.padding,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -162,6 +162,7 @@ func TestAReplicaWithoutItsJournalReportsALoss(t *testing.T) {
 
 	s.c.member(3).stop(false)
 	remove(t, s.disks[3], "/d3/"+storage.JournalName)
+	remove(t, s.disks[3], "/d3/gregor-durable-points") // They may or may not show the loss, because they lag behind.
 	losses := s.c.start(3, s.disks[3]).table.Losses()
 	if !slices.Contains(losses, Loss{Place: Place{Topic: meta.UUID{1}}}) {
 		t.Errorf("losses = %v, want one of the durable topic", losses)

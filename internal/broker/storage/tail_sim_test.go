@@ -46,6 +46,12 @@ func killProcess(disk *vfs.Faulty, mem *vfs.Mem) {
 	mem.Kill()
 }
 
+func (s *tailSim) kill() error {
+	s.killed.Store(true)
+	killProcess(s.disk, s.mem)
+	return errKilled
+}
+
 func (s *tailSim) planEnd() {
 	s.journalSim.planEnd()
 	s.killed.Store(false)
@@ -56,10 +62,7 @@ func (s *tailSim) planEnd() {
 		s.disk.Add(vfs.Rule{Direct: true, From: 1 + call/30, Times: 1, Err: syscall.EIO, Partial: call%2 == 0})
 	case 1, 2:
 		s.note("the process will be killed at call %d", call)
-		s.disk.Add(vfs.Rule{Ops: vfs.AnyChange, From: call, Times: 1, Before: func(vfs.Call) {
-			s.killed.Store(true)
-			killProcess(s.disk, s.mem)
-		}})
+		s.disk.Add(vfs.Rule{Ops: vfs.AnyChange, From: call, Times: 1, Before: func(vfs.Call) { _ = s.kill() }})
 	}
 
 	// Pieces are late. A sleep would never end while another goroutine waits for a mutex.
@@ -76,7 +79,7 @@ func (s *tailSim) burst(i int) error {
 		time.Sleep(tailPeriod)
 	}
 
-	for range 4 + s.rng.IntN(16) {
+	for range 8 + s.rng.IntN(24) {
 		if err := s.append(i); err != nil {
 			return err
 		}
@@ -92,6 +95,9 @@ func (s *tailSim) appendWithAcks1(i int) error {
 		return err
 	}
 	s.written[i] = s.models[i].end
+	if s.rng.IntN(3) == 0 {
+		return s.kill()
+	}
 	return nil
 }
 
@@ -207,9 +213,13 @@ func (s *tailSim) run() error {
 	}
 	s.verifyLosses()
 	s.d.NoteBoot()
+	if err := s.burst(0); err != nil {
+		return errors.Join(err, s.d.Err())
+	}
 
 	for !s.isCut() {
-		if err := s.step(s.rng.IntN(journalSimLogs)); err != nil {
+		// The first log gets most operations, so that they meet its tail.
+		if err := s.step(max(0, s.rng.IntN(journalSimLogs+2)-2)); err != nil {
 			return errors.Join(err, s.d.Err())
 		}
 	}

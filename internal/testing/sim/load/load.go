@@ -10,6 +10,7 @@ package load
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -42,6 +43,8 @@ type Config struct {
 	Members    int // of the group of consumers
 	// Pause is the mean time between two records of a producer.
 	Pause time.Duration
+	// Padding is the size of a key that each record gets, to make the logs busy.
+	Padding int
 }
 
 // maxErrors is how many errors are kept: the first ones matter.
@@ -103,6 +106,14 @@ func (w *Load) fail(format string, args ...any) {
 	}
 }
 
+// padding returns about n bytes that do not compress.
+func padding(random *rand.Rand, n int) (b []byte) {
+	for len(b) < n {
+		b = binary.LittleEndian.AppendUint64(b, random.Uint64())
+	}
+	return b
+}
+
 // produce runs an idempotent producer with acks=all.
 func (w *Load) produce(ctx context.Context, id int) {
 	random := rand.New(rand.NewPCG(w.c.Seed, uint64(1000+id)))
@@ -119,7 +130,8 @@ func (w *Load) produce(ctx context.Context, id int) {
 		value := fmt.Sprintf("%d/%d", id, n)
 		answer := w.history.Send(id, p, value, true)
 		w.sent.Add(1)
-		client.Produce(w.waiting, &kgo.Record{Topic: p.Topic, Partition: p.Index, Value: []byte(value)}, func(r *kgo.Record, err error) {
+		record := &kgo.Record{Topic: p.Topic, Partition: p.Index, Key: padding(random, w.c.Padding), Value: []byte(value)}
+		client.Produce(w.waiting, record, func(r *kgo.Record, err error) {
 			if err != nil {
 				w.fail("producer %d: %s: %v", id, value, err)
 				answer(history.Unknown, -1)
