@@ -23,7 +23,7 @@ import (
 //
 // Concurrency: mu is held while offsets are assigned and batches written, and while the
 // list of segments changes. While it is held only locks of this package are taken
-// (docs/architecture/locks.md), and nothing is synced. Readers load the segment list and
+// (docs/architecture/locks.md), and nothing is synced; the end of a tail waits for its write. Readers load the segment list and
 // the offsets atomically. A log found after a clean stop is not opened at once: its
 // offsets are known from the catalogue, and its files are opened by the first append or
 // read (ensureOpen).

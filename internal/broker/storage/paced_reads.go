@@ -30,7 +30,7 @@ const (
 // paceRead loads the data that a read from offset on needs into the page cache, and returns how
 // much may be read then. It waits for a few commits at most.
 func (d *Dir) paceRead(s *segment.Segment, h *segment.Handle, from int64, most int64, active bool) int64 {
-	if last := d.committer.committed.Load(); d.committer.flushing.Load() == 0 && (last == 0 || time.Since(d.opened)-time.Duration(last) > busyAfterCommit) {
+	if d.committer.isIdle() {
 		h.ReadAhead(true)
 		return most
 	}
@@ -57,6 +57,12 @@ func (d *Dir) paceRead(s *segment.Segment, h *segment.Handle, from int64, most i
 		}
 	}
 	return min(most, pacedReadMax)
+}
+
+// isIdle tells whether no commit is under way, and none has ended lately.
+func (c *committer) isIdle() bool {
+	last := c.committed.Load()
+	return c.flushing.Load() == 0 && (last == 0 || time.Since(c.dir.opened)-time.Duration(last) > busyAfterCommit)
 }
 
 // awaitCommitEnd waits until the commit under way has ended, at most pacedWaitMax.
