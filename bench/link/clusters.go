@@ -206,10 +206,12 @@ func (b *bench) link(action linkstatus.Action) *linkstatus.Link {
 // mirror creates an empty topic, and waits until the link has its mirror.
 func (b *bench) mirror(topic string, partitions int) {
 	b.create(topic, partitions)
-	b.link(linkstatus.Sync)
 	b.until(func() bool {
-		time.Sleep(200 * time.Millisecond)
-		m := b.link(linkstatus.Status).Mirror(topic)
+		status := b.link(linkstatus.Status)
+		if status.SyncsDone >= status.SyncsAsked {
+			b.link(linkstatus.Sync) // Only a round ends a first copy, and those that nobody asks for are five seconds apart.
+		}
+		m := status.Mirror(topic)
 		return m != nil && m.State == linkstatus.Copying && m.Partitions == partitions && m.Lag == 0
 	})
 }
