@@ -15,14 +15,14 @@ import (
 type unconfirmed struct {
 	step     *decided
 	own      plan.Own
-	last     batch.View
+	known    batch.View // the header of the batch that the source must still have
 	maxBytes int
 }
 
 // maxEmptyAnswers is the number of answers that may confirm nothing, as under a quota, before the batches are dropped.
 const maxEmptyAnswers = 3
 
-// confirm fetches the mirrors' last batches again, and replaces a step by a problem unless the source still has that
+// confirm fetches the mirrors' last batches or witnesses again, and replaces a step by a problem unless the source still has that
 // batch. It returns the bytes that it has fetched.
 func (w *worker) confirm(ctx context.Context, img *meta.Image, steps []decided) (bytes int) {
 	var open []unconfirmed
@@ -32,11 +32,16 @@ func (w *worker) confirm(ctx context.Context, img *meta.Image, steps []decided) 
 			continue
 		}
 		own := d.own(img)
+		if d.Witness != nil {
+			open = append(open, unconfirmed{step: d, own: own, known: d.Witness, maxBytes: d.Witness.Size()})
+			continue
+		}
+
 		last, err := d.lastBatch(&own)
 		if err != nil {
 			d.Step = plan.Step{Problem: err.Error()}
 		} else if last != nil && !last.IsFiller() {
-			open = append(open, unconfirmed{step: d, own: own, last: last, maxBytes: last.Size()})
+			open = append(open, unconfirmed{step: d, own: own, known: last, maxBytes: last.Size()})
 		}
 	}
 
@@ -58,7 +63,7 @@ func (w *worker) confirm(ctx context.Context, img *meta.Image, steps []decided) 
 func (w *worker) confirmSome(ctx context.Context, open []unconfirmed) (left []unconfirmed, bytes int) {
 	samples := make([]plan.Sample, len(open))
 	for i, u := range open {
-		samples[i] = plan.Sample{Position: u.step.position(u.own.End - 1), MaxBytes: int32(u.maxBytes)}
+		samples[i] = plan.Sample{Position: u.step.position(u.known.LastOffset()), MaxBytes: int32(u.maxBytes)}
 	}
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
@@ -66,7 +71,7 @@ func (w *worker) confirmSome(ctx context.Context, open []unconfirmed) (left []un
 	for i, f := range w.f.source.Sample(ctx, w.broker, samples, fetchBytes) {
 		u := open[i]
 		bytes += len(f.Records)
-		switch plan.Confirm(&u.own, u.last, &f) {
+		switch plan.Confirm(&u.own, u.known, &f) {
 		case plan.Doubted:
 			u.drop()
 		case plan.Unanswered:
@@ -78,7 +83,7 @@ func (w *worker) confirmSome(ctx context.Context, open []unconfirmed) (left []un
 }
 
 func (u *unconfirmed) drop() {
-	u.step.Step = plan.Step{Problem: fmt.Sprintf("The source has not confirmed offset %d, so the logs are compared again.", u.own.End-1)}
+	u.step.Step = plan.Step{Problem: fmt.Sprintf("The source has not confirmed offset %d, so the logs are compared again.", u.known.LastOffset())}
 }
 
 // stableIDs is the source of a link whose topics keep their ids when the source is upgraded to a release that has some.

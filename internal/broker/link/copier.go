@@ -125,14 +125,8 @@ func (c *copier) lastBatch(own *plan.Own) (batch.View, error) {
 	return c.readBatch(own.End-1, false)
 }
 
-// LastBatch implements plan.LastBatcher.
-func (c *copier) LastBatch() (batch.View, error) {
-	v, err := c.readBatch(c.partition.LogEnd()-1, true)
-	if err == nil && v == nil {
-		return nil, errors.New("the mirror's last batch is gone")
-	}
-	return v, err
-}
+// BatchAt implements plan.BatchReader.
+func (c *copier) BatchAt(offset int64) (batch.View, error) { return c.readBatch(offset, true) }
 
 // readBatch returns the batch at an offset, or only its header; nil if there is none.
 func (c *copier) readBatch(offset int64, whole bool) (batch.View, error) {
@@ -140,13 +134,13 @@ func (c *copier) readBatch(offset int64, whole bool) (batch.View, error) {
 		From: offset, MinOne: true, Isolation: replica.ReadAll, CurrentLeaderEpoch: c.epoch, LastFetchedEpoch: replica.NoEpoch,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read the mirror's last batch: %w", err)
+		return nil, fmt.Errorf("read a batch of the mirror: %w", err)
 	}
 	if read.Slice.Release != nil {
 		defer read.Slice.Release()
 	}
 	if read.Pending != nil {
-		return nil, errors.New("the mirror's last batch is being read from tiered storage")
+		return nil, errors.New("a batch of the mirror is being read from tiered storage")
 	}
 	if read.Slice.N == 0 {
 		return nil, nil

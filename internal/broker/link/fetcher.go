@@ -66,7 +66,7 @@ func (f *fetcher) reconcile(img *meta.Image, link *meta.Link) {
 			}
 			c := old[p]
 			if c == nil || c.epoch != state.LeaderEpoch {
-				c = &copier{partition: p, epoch: state.LeaderEpoch, source: x.Source}
+				c = &copier{partition: p, epoch: state.LeaderEpoch, source: plan.SourceTopicID(img, x)}
 				f.idle[c] = true
 			}
 			c.halted.Store(link.Paused || x.Paused || x.Stopped != "")

@@ -51,7 +51,7 @@ func (r *runner) readEnds(ctx context.Context, cluster *plan.Cluster, s *plan.Sn
 	for _, x := range mirrors {
 		name := img.TopicByID(x.Topic).Name
 		t := cluster.Topics[name]
-		if t == nil || t.Err != nil || t.ID != x.Source {
+		if t == nil || t.Err != nil || t.ID != plan.SourceTopicID(img, x) {
 			continue
 		}
 		ends := make([]plan.Offset, len(t.Leaders))

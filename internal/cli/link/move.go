@@ -294,8 +294,9 @@ func (l *linkClient) failover(ctx context.Context, names []string, confirmed boo
 	for _, line := range slices.Concat(gaps, failoverWarnings(before)) {
 		fmt.Fprintln(l.Env.Err, command.EscapeControls(line))
 	}
-	if before.Unreachable == "" && !before.LastContact.IsZero() && !before.Paused {
-		fmt.Fprintln(l.Env.Err, "The source answered the last round. While it runs, gregor link promote loses nothing.")
+	if names := promotable(before, mirrors); len(names) > 0 {
+		fmt.Fprintf(l.Env.Err, "The source answered the last round. While it runs, gregor link promote loses nothing of %s.\n",
+			strings.Join(names, ", "))
 	}
 	if !confirmed {
 		if err := l.confirmFailover(); err != nil {
@@ -322,6 +323,20 @@ func (l *linkClient) failover(ctx context.Context, names []string, confirmed boo
 	return gapsError("the failover is done, but incomplete", append(gaps, l.ownFences(ctx, names)...))
 }
 
+// promotable returns those of the mirrors that can still get the source's last records.
+func promotable(l *linkstatus.Link, mirrors []linkstatus.Mirror) (names []string) {
+	if l.Unreachable != "" || l.LastContact.IsZero() || l.Paused {
+		return nil
+	}
+	for _, m := range mirrors {
+		copies := m.State == linkstatus.FirstCopy || m.State == linkstatus.Copying || m.State == linkstatus.Promoting
+		if copies && m.Problem == "" && len(m.Missed) == 0 {
+			names = append(names, m.Topic)
+		}
+	}
+	return names
+}
+
 func failoverWarnings(l *linkstatus.Link) (lines []string) {
 	if l.LastContact.IsZero() {
 		lines = append(lines, "The broker that runs the link has not reached the source. Whether that had further topics or groups is unknown.")
@@ -344,6 +359,10 @@ func possibleLoss(m *linkstatus.Mirror) string {
 	if m.State.Writable() || m.State == linkstatus.Ending {
 		return "its copy has ended already"
 	}
+	if m.State == linkstatus.Stopped || m.State == linkstatus.Paused {
+		return "it is " + string(m.State) + "; it is unknown how many records the source has taken since"
+	}
+
 	text := "its lag is not known"
 	if m.Lag >= 0 {
 		text = "it was " + command.Counted(m.Lag, "record", "records") + " behind when the source last answered"

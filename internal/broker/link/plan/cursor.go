@@ -21,12 +21,13 @@ type Own struct {
 	Compacted             bool
 	DeleteRetention       int64
 	ByName                bool // the source's topic has no id; see NameID
-	Log                   LastBatcher
+	Log                   BatchReader
 }
 
-// LastBatcher reads the whole last batch of a log that has one. It is asked only where the header does not suffice.
-type LastBatcher interface {
-	LastBatch() (batch.View, error)
+// BatchReader reads a mirror's log. It is asked only where a header does not suffice.
+type BatchReader interface {
+	// BatchAt returns the whole batch at an offset or the next one, or nil if there is none.
+	BatchAt(offset int64) (batch.View, error)
 }
 
 // Cursor decides how one partition is copied during one leader epoch of this cluster. The order of calls is:
@@ -36,14 +37,16 @@ type LastBatcher interface {
 //
 // It keeps no position: that is the end of the log, so a step that is only partly carried out does no harm.
 type Cursor struct {
-	leaderEpoch int32      // of the source's leader
-	last        batch.View // the header of the log's last batch, until the source has shown the same one
-	agrees      bool       // the source's log contains the mirror's
-	skipTo      int64      // the source's start, if that is above the log's end
-	probe       batch.View // the header of a batch after a gap, whose position the next fetch confirms
-	stalls      int        // answers in a row of which no batch could be taken
-	outOfRange  *Position  // the last fetch was refused there
-	agreedAt    int64      // when the source last answered with a log that contains the mirror's
+	leaderEpoch int32          // of the source's leader
+	last        batch.View     // the header of the log's last batch, until the source has shown the same one
+	agrees      bool           // the source's log contains the mirror's
+	skipTo      int64          // the source's start, if that is above the log's end
+	probe       batch.View     // the header of a batch after a gap, whose position the next fetch confirms
+	stalls      int            // answers in a row of which no batch could be taken
+	outOfRange  *Position      // the last fetch was refused there
+	start       int64          // of the source's log, as last seen
+	audited     int64          // the records below it have passed the audit
+	search      *witnessSearch // nil unless the last batch could not be compared
 	clock       lagClock
 }
 
@@ -54,7 +57,8 @@ type Step struct {
 	Note    *meta.ImportedPartition
 	SkipTo  int64 // 0: no skip
 	Batches []batch.View
-	Confirm bool // the step counts only if Confirm agrees
+	Confirm bool       // the step counts only if Confirm agrees
+	Witness batch.View // the header of the batch to confirm; nil: the log's last
 }
 
 const stopAdvice = " The mirror keeps its records. Fail over to it, or delete it and the link copies it anew."
@@ -79,7 +83,7 @@ func (c *Cursor) Accepts(own *Own, leader Leader) string {
 	switch {
 	case leader.Broker < 0:
 		return "The source has no leader for it."
-	case leader.Epoch < own.Stored.SourceLeaderEpoch:
+	case leader.Epoch < own.Stored.SourceLeaderEpoch && !own.ByName: // Gregor 0.3 stored epochs for those too.
 		return fmt.Sprintf("The source's leader has epoch %d, but records were copied from epoch %d. If the source was restored from an old copy, fail over to the mirror or delete it.",
 			leader.Epoch, own.Stored.SourceLeaderEpoch)
 	}
@@ -95,7 +99,7 @@ func EpochToCheck(own *Own, last batch.View) int32 {
 
 // required returns a leader epoch that the source must have, and the offset that it must reach.
 func required(own *Own, last batch.View) (epoch int32, end int64) {
-	if last == nil || len(own.Stored.Epochs) == 0 {
+	if last == nil || own.ByName || len(own.Stored.Epochs) == 0 {
 		return -1, 0
 	}
 	end = last.NextOffset()
@@ -113,7 +117,7 @@ func required(own *Own, last batch.View) (epoch int32, end int64) {
 // Begin compares the log with that of a leader of the source, which starts at start, and has answered for EpochToCheck.
 func (c *Cursor) Begin(own *Own, last batch.View, leader Leader, start int64, epochEnd Offset) Step {
 	refused := c.outOfRange
-	*c = Cursor{leaderEpoch: leader.Epoch, agreedAt: c.agreedAt, clock: c.clock}
+	*c = Cursor{leaderEpoch: leader.Epoch, start: start, audited: c.audited, clock: c.clock}
 	c.clock.interrupt()
 	if start > own.End {
 		c.skipTo = start
@@ -135,12 +139,20 @@ func (c *Cursor) Begin(own *Own, last batch.View, leader Leader, start int64, ep
 	if last != nil && !last.IsFiller() && own.End > start {
 		c.last = last
 	}
+	if last != nil && last.IsFiller() && last.BaseOffset() > max(start, own.Start) && own.ByName && own.Compacted {
+		c.last = last
+		c.beginSearch(own)
+	}
 	return Step{}
 }
 
 // Offset returns where the next fetch begins.
 func (c *Cursor) Offset(own *Own) int64 {
 	switch {
+	case c.needsAudit(own):
+		return c.auditOffset(own)
+	case c.last != nil && c.search != nil:
+		return c.search.next
 	case c.last != nil:
 		return own.End - 1
 	case c.probe != nil:
@@ -163,15 +175,20 @@ func (c *Cursor) Take(own *Own, f *Fetched, asked, now int64) Step {
 	}
 
 	batches, failure := split(f.Records, c.Offset(own))
+	if c.needsAudit(own) {
+		return firstOf(c.audit(own, batches), failure)
+	}
+
+	c.start = max(c.start, f.Start)
 	compared := c.last != nil
 	if c.last != nil {
 		var step Step
-		batches, step = c.compareLast(own, f, batches, now)
+		batches, step = c.compareLast(own, f, batches)
 		if c.last != nil {
 			return firstOf(step, failure)
 		}
 	}
-	c.agrees, c.agreedAt = true, now
+	c.agrees = true
 	c.clock.saw(f.HighWatermark, asked)
 	step := c.choose(own, f, batches)
 	if len(step.Batches) == 0 && step.Problem == "" && c.probe == nil {
@@ -186,6 +203,9 @@ func (c *Cursor) Take(own *Own, f *Fetched, asked, now int64) Step {
 		return step
 	}
 	step.Confirm = f.ByName && !compared && f.Start < own.End
+	if c.search != nil && c.search.end == own.End {
+		step.Witness = c.search.found
+	}
 	return c.note(own, step)
 }
 
@@ -197,30 +217,35 @@ func firstOf(a, b Step) Step {
 }
 
 // compareLast returns the batches after the log's last one. It clears c.last if the source has the same.
-func (c *Cursor) compareLast(own *Own, f *Fetched, batches []batch.View, now int64) ([]batch.View, Step) {
+func (c *Cursor) compareLast(own *Own, f *Fetched, batches []batch.View) ([]batch.View, Step) {
 	switch {
 	case len(batches) == 0 && f.HighWatermark < own.End:
 		return nil, problem("The source's high watermark %d is below the mirror's end %d.", f.HighWatermark, own.End)
 	case len(batches) == 0:
 		return nil, Step{}
+	case c.search != nil:
+		return nil, c.seekWitness(own, batches)
 	case batches[0].BaseOffset() >= own.End && !own.Compacted:
 		// A stop cannot be undone, and a damaged base offset in one answer looks the same.
 		return nil, problem("The source no longer has offset %d, although the topic is not compacted. If it once was, the mirror cannot continue.%s",
 			own.End-1, stopAdvice)
-	case batches[0].BaseOffset() >= own.End && own.ByName && now-max(c.agreedAt, c.CaughtUp(own)) > recentAgreement:
-		return nil, stop("The source has compacted offset %d while it was not being copied. It has no topic ids, so nothing shows that the topic is still the same.",
-			own.End-1)
+	case batches[0].BaseOffset() >= own.End && own.ByName:
+		c.beginSearch(own)
+		return nil, Step{}
 	case batches[0].BaseOffset() >= own.End:
 		c.last = nil
 		return batches, Step{}
 	}
 
-	same, err := own.endsWith(c.last, batches[0])
-	if err != nil {
+	found, err := own.compare(c.last, batches[0])
+	switch {
+	case err != nil:
 		return nil, problem("The logs cannot be compared: %v", err)
-	}
-	if !same {
-		return nil, stop("The source has other records at offset %d than those that were copied.%s", own.End-1, own.hint())
+	case found == incomparable && own.ByName:
+		c.beginSearch(own)
+		return nil, Step{}
+	case found != alike:
+		return nil, otherRecords(own, own.End-1)
 	}
 	c.last = nil
 	return batches[1:], Step{}

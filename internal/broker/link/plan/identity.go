@@ -3,14 +3,11 @@
 package plan
 
 import (
-	"bytes"
 	"crypto/sha256"
-	"errors"
 	"slices"
 	"strings"
 
 	"gregor/internal/broker/meta"
-	"gregor/internal/protocol/batch"
 )
 
 // nameIDPrefix tells the ids of NameID from random ones. They are stored in the metadata, so it never changes.
@@ -28,6 +25,14 @@ func NameID(topic string) (id meta.UUID) {
 // IsNameID tells whether an id comes from NameID.
 func IsNameID(id meta.UUID) bool { return string(id[:len(nameIDPrefix)]) == nameIDPrefix }
 
+// SourceTopicID returns the id of a mirror's topic in its source. For a topic without one, Gregor 0.3 stored zeros.
+func SourceTopicID(img *meta.Image, x *meta.Import) meta.UUID {
+	if x.Source == (meta.UUID{}) {
+		return NameID(img.TopicByID(x.Topic).Name)
+	}
+	return x.Source
+}
+
 // IdentifyByName gives a topic the id and the leader epochs of a source without ids.
 func (t *SourceTopic) IdentifyByName(name string) {
 	t.ID = NameID(name)
@@ -42,7 +47,7 @@ func (c *Cluster) KeepNameIDs(img *meta.Image, link *meta.Link) {
 	anyDeleted := slices.ContainsFunc(link.Deleted, IsNameID)
 	for name, t := range c.Topics {
 		x := img.ImportOf(name)
-		mirrored := x != nil && x.Link == link.Name && IsNameID(x.Source)
+		mirrored := x != nil && x.Link == link.Name && IsNameID(SourceTopicID(img, x))
 		if mirrored || anyDeleted && slices.Contains(link.Deleted, NameID(name)) {
 			t.IdentifyByName(name)
 		}
@@ -67,7 +72,7 @@ func SourceID(recorded string) string { return strings.TrimSuffix(recorded, lack
 // mayBeAnotherTopic tells whether the source's topic of a promoted mirror, which has these ends, may have been created
 // again. Its records are no longer compared, so without an id only unchanged ends speak for it.
 func mayBeAnotherTopic(img *meta.Image, x *meta.Import, ends []Offset) bool {
-	if !IsNameID(x.Source) {
+	if !IsNameID(SourceTopicID(img, x)) {
 		return false
 	}
 	for i, end := range ends {
@@ -76,81 +81,4 @@ func mayBeAnotherTopic(img *meta.Image, x *meta.Import, ends []Offset) bool {
 		}
 	}
 	return false
-}
-
-// Verdict says whether a source still has a mirror's last batch.
-type Verdict uint8
-
-// The verdicts.
-const (
-	Unanswered Verdict = iota // the answer had no room for the batch
-	Confirmed
-	Doubted // the cursor must begin again, and then decides whether the mirror stops
-)
-
-// Confirm judges the answer to a fetch of the mirror's last offset. That fetch follows one by name which has brought new
-// batches: if the topic is still the same afterwards, they are its own. last is the header of the log's last batch.
-func Confirm(own *Own, last batch.View, f *Fetched) Verdict {
-	batches, failure := split(f.Records, own.End-1)
-	switch {
-	case f.Err != nil || f.HighWatermark < own.End || len(batches) == 0 && failure.Problem != "":
-		return Doubted
-	case len(batches) == 0:
-		return Unanswered
-	case batches[0].BaseOffset() >= own.End && own.Compacted:
-		return Confirmed // The cursor has seen the source agree within recentAgreement.
-	}
-	if same, _ := own.endsWith(last, batches[0]); same {
-		return Confirmed
-	}
-	return Doubted
-}
-
-// recentAgreement is a time, in ms, that is taken to be too short for a topic to be deleted, created, filled beyond the
-// mirror's end and compacted.
-const recentAgreement = 30_000
-
-// endsWith tells whether a batch of the source is the log's last, whose header is given. A converted batch is compared
-// by its records, because compaction moves its base offset, and another release may compress it differently.
-func (own *Own) endsWith(last, theirs batch.View) (bool, error) {
-	converted := theirs.LeaderEpoch() < 0 && !theirs.HasProducerID() && !last.HasProducerID()
-	if same := sameBatch(last, theirs); same || !converted || last.LastOffset() != theirs.LastOffset() {
-		return same, nil
-	}
-	ours, err := own.Log.LastBatch()
-	if err != nil {
-		return false, err
-	}
-	return sameRecords(ours, theirs), nil
-}
-
-var errDiffers = errors.New("the records differ")
-
-// sameRecords tells whether two batches have offsets in common, and the same records there.
-func sameRecords(a, b batch.View) bool {
-	timestamp := func(v batch.View, r batch.Record) int64 {
-		if v.Attributes().LogAppendTime() {
-			return v.MaxTimestamp()
-		}
-		return v.BaseTimestamp() + r.TimestampDelta
-	}
-	records := map[int64]batch.Record{}
-	err := a.Each(nil, func(r batch.Record) error {
-		records[a.BaseOffset()+int64(r.OffsetDelta)] = r // Without a buffer to reuse, its memory stays valid.
-		return nil
-	})
-	if err != nil {
-		return false
-	}
-
-	common := false
-	err = b.Each(nil, func(r batch.Record) error {
-		other, found := records[b.BaseOffset()+int64(r.OffsetDelta)]
-		if found && !(bytes.Equal(r.Key, other.Key) && bytes.Equal(r.Value, other.Value) && timestamp(b, r) == timestamp(a, other)) {
-			return errDiffers
-		}
-		common = common || found
-		return nil
-	})
-	return common && err == nil
 }

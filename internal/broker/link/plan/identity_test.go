@@ -10,13 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/broker/meta"
+	metaplan "gregor/internal/broker/meta/plan"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/assert"
 )
-
-type endingIn batch.View
-
-func (v endingIn) LastBatch() (batch.View, error) { return batch.View(v), nil }
 
 // converted returns a batch without a leader epoch that has a record for each letter.
 func converted(codec batch.Codec, base int64, letters string) batch.View {
@@ -61,13 +58,13 @@ func TestConfirm(t *testing.T) {
 		"the same":             {records: last, want: Confirmed},
 		"compressed otherwise": {records: converted(batch.LZ4, 7, "abc"), want: Confirmed},
 		"partly compacted":     {records: converted(batch.Gzip, 8, "bc"), compacted: true, want: Confirmed},
-		"compacted":            {records: converted(batch.Gzip, 10, "d"), compacted: true, want: Confirmed},
+		"compacted":            {records: converted(batch.Gzip, 10, "d"), compacted: true, want: Doubted},
 		"missing":              {records: converted(batch.Gzip, 10, "d"), want: Doubted},
 		"other records":        {records: converted(batch.Gzip, 7, "axc"), want: Doubted},
 		"refused":              {err: kerr.OffsetOutOfRange, want: Doubted},
 		"cut off":              {records: last[:30], want: Unanswered},
 	} {
-		own := &Own{End: 10, Compacted: c.compacted, Log: endingIn(last)}
+		own := &Own{End: 10, ByName: true, Compacted: c.compacted, Log: batchList{last}}
 		got := Confirm(own, last[:batch.HeaderSize], &Fetched{HighWatermark: 20, Records: c.records, Err: c.err})
 		assert.Equal(t, name, got, c.want)
 	}
@@ -78,13 +75,6 @@ func TestWhatCannotBeComparedStopsAMirrorByName(t *testing.T) {
 	next := &Fetched{HighWatermark: 11, Records: oneRecord(t, 10, 0)}
 	if step := new(Cursor).Take(&Own{Start: 10, End: 10, ByName: true}, next, 1, 1); !strings.Contains(step.Stop, "created again") {
 		t.Errorf("an empty mirror whose source starts at 0 again: %+v, want a stop", step)
-	}
-
-	own := &Own{End: 10, ByName: true, Compacted: true, DeleteRetention: 1 << 40, Stored: meta.ImportedPartition{CaughtUp: 1}}
-	for now, stops := range map[int64]bool{recentAgreement: false, 2 * recentAgreement: true} {
-		var c Cursor
-		c.Begin(own, oneRecord(t, 9, 0), Leader{}, 0, Offset{})
-		assert.Equal(t, fmt.Sprint("a stop for a compacted last batch at ", now), c.Take(own, next, now, now).Stop != "", stops)
 	}
 }
 
@@ -110,4 +100,29 @@ func TestOffsetsOfAPromotedTopicWithoutAnIDNeedItsEnd(t *testing.T) {
 		got := s.snapshot.Offsets(s.image(t), "old", s.progress)[0].Offsets
 		assert.Equal(t, fmt.Sprint("the offsets copied after a promotion at 5, if the source ends at ", end), len(got), want)
 	}
+}
+
+// Gregor 0.3 stored the zero id of such a topic, and the source's leader epochs.
+func TestMirrorOfRelease03WithoutAnIDGoesOn(t *testing.T) {
+	t.Parallel()
+	for name, id := range map[string]meta.UUID{"the same source": NameID("in"), "an upgraded source": {9}} {
+		s := newSite()
+		s.imports[in].Source = meta.UUID{}
+		source := &Cluster{Topics: map[string]*SourceTopic{"in": {ID: id}, "out": {ID: out}}}
+		source.KeepNameIDs(s.image(t), &s.link)
+		assert.Equal(t, name, Absences{}.Follow(s.image(t), "old", source, &metaplan.LinkRound{}), []string{"in", "out"})
+	}
+
+	own := &Own{End: 5, ByName: true, Stored: meta.ImportedPartition{SourceLeaderEpoch: 3, Epochs: []meta.SourceEpoch{{Epoch: 3}}}}
+	assert.Equal(t, "the objection to the leader", new(Cursor).Accepts(own, Leader{}), "")
+	assert.Equal(t, "the epoch to check", EpochToCheck(own, oneRecord(t, 4, 0)), -1)
+}
+
+func TestDeletedMirrorOfRelease03DoesNotComeBack(t *testing.T) {
+	t.Parallel()
+	s := newSite()
+	s.link.Deleted = []meta.UUID{{}}
+	source := &Cluster{Topics: map[string]*SourceTopic{"gone": {ID: NameID("gone")}, "new": {ID: meta.UUID{9}}}}
+	got := SortTopics(s.image(t), assert.Must(NewSelector(&s.link, "")), source)
+	assert.Equal(t, "the new topics", got.New, []string{"new"})
 }

@@ -190,8 +190,13 @@ func (w *TopicWatch) Verdict() (stopped bool, reason string) {
 	case w.fenced != 0:
 		return false, "It was written in the source although an ACL denies that. Stop the producers that are super users."
 	}
+
+	needed := ago(required)
+	if w.History == nil {
+		needed = "at least " + needed + " (its timestamps are not read yet)"
+	}
 	return false, fmt.Sprintf("A producer may still write to it in the source: it has been silent for %s, and its history calls for %s. "+
-		"Stop its producers. Then wait, deny writes there with an ACL, or add --stopped.", ago(silence), ago(required))
+		"Stop its producers. Then wait, deny writes there with an ACL, or add --stopped.", ago(silence), needed)
 }
 
 // GroupWatch follows the commits of a group of the source while it has no members.

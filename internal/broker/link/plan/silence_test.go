@@ -133,3 +133,10 @@ func TestGroupsWithoutMembers(t *testing.T) {
 		assert.Equal(t, rounds, fmt.Sprintf("%t %s", g.Safe, g.Doubt), want)
 	}
 }
+
+func TestAnUnreadHistoryPromisesNoTime(t *testing.T) {
+	t.Parallel()
+	if _, reason := new(TopicWatch).Verdict(); !strings.Contains(reason, "not read yet") {
+		t.Errorf("the obstacle is %q, want the history named as unread", reason)
+	}
+}

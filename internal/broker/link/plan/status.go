@@ -216,7 +216,7 @@ func addLag(m *linkstatus.Mirror, progress []Progress, now int64) (problem strin
 		if lag >= 0 {
 			lag += max(p.SourceEnd-p.Committed, 0)
 		}
-		if !p.Known || p.SourceEnd < 0 {
+		if !p.Known || p.SourceEnd < 0 || m.State == linkstatus.Stopped {
 			lag = -1
 		}
 		oldest = min(oldest, p.CaughtUp)

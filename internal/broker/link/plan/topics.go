@@ -126,6 +126,8 @@ func SortTopics(img *meta.Image, s *Selector, source *Cluster) (t Topics) {
 			t.Skipped = append(t.Skipped, linkstatus.Skipped{Name: name, Reason: wasDeleted})
 		case img.Topic(name) != nil:
 			t.Existing = append(t.Existing, name)
+		case deleted[meta.UUID{}] && IsNameID(source.Topics[name].ID):
+			t.Skipped = append(t.Skipped, linkstatus.Skipped{Name: name, Reason: mayBeDeleted})
 		default:
 			t.New = append(t.New, name)
 		}
@@ -134,6 +136,9 @@ func SortTopics(img *meta.Image, s *Selector, source *Cluster) (t Topics) {
 }
 
 const wasDeleted = "It was deleted here after its promotion or failover. Only a new link copies the source's again."
+
+const mayBeDeleted = "A topic that Gregor 0.3 had mirrored was deleted here after its promotion or failover. " +
+	"It had no id, so it is unknown whether it was this one. A new link copies it."
 
 // NameExists is the reason for which a topic of Topics.Existing is skipped.
 const NameExists = "A topic of this name exists here, and is left alone. If you delete it, the link copies the source's."
@@ -154,7 +159,7 @@ func (a Absences) Follow(img *meta.Image, link string, source *Cluster, round *m
 		t := source.Topics[own.Name]
 		switch {
 		case !x.Copies() || x.Stopped != "" || x.Paused || t != nil && t.Err != nil:
-		case t == nil || t.ID != x.Source:
+		case t == nil || t.ID != SourceTopicID(img, x):
 			a[x.Topic] = before[x.Topic] + 1
 			if a[x.Topic] >= goneRounds {
 				round.Stops = append(round.Stops, metaplan.MirrorStop{Topic: x.Topic, Reason: Gone(t) + stopAdvice})
