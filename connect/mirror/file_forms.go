@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"gregor/connect"
+	"gregor/internal/client"
 	"gregor/internal/config"
 )
 
@@ -26,29 +27,34 @@ var (
 // withoutListenerNames turns PLAINTEXT://host:9092 into host:9092. Java's clients ignore that prefix.
 func withoutListenerNames(brokers string) string { return listenerName.ReplaceAllString(brokers, "") }
 
-// isIdentityPlugin reports whether a class is one of the published policies that kept names before Kafka 3.0 had its own.
-func isIdentityPlugin(class string) bool {
-	return class == "io.strimzi.kafka.connect.mirror.IdentityReplicationPolicy" ||
-		class == "com.amazonaws.kafka.samples.CustomMM2ReplicationPolicy"
-}
-
-// supportedItems narrows a list of a TLS setting. One without a supported item stays, since an empty list allows all.
+// supportedItems narrows a list of a TLS setting. An empty result stands for the defaults.
 func supportedItems(setting string, items []string) (value, reason string) {
 	supported := slices.DeleteFunc(slices.Clone(items), func(item string) bool {
 		_, err := config.ParseTLS(connect.Config{setting: item}.String)
 		return err != nil
 	})
-	if len(supported) == 0 || len(supported) == len(items) {
+	old := slices.DeleteFunc(slices.Clone(items), func(item string) bool { return client.OldTLS(item) == 0 })
+	switch {
+	case len(supported) == len(items):
 		return strings.Join(items, ","), ""
+	case len(supported) > 0:
+		return strings.Join(supported, ","), "the other items are not supported"
+	case len(old) > 0:
+		return strings.Join(old, ","), "TLS before 1.2 is insecure, so a later version is used if the broker has one"
 	}
-	return strings.Join(supported, ","), "the other items are not supported"
+	return "", "none of its items is supported, so the defaults apply"
+}
+
+// isSetting reports whether a property is one of some settings, with any prefix.
+func isSetting(name string, settings ...string) bool {
+	return slices.ContainsFunc(settings, func(setting string) bool { return name == setting || strings.HasSuffix(name, "."+setting) })
 }
 
 // equivalent returns the value to use for a property, and the reason if that is not the file's.
 func equivalent(file connect.Config, name string) (value, reason string) {
 	const maxInFlight = 5
 	value = file.String(name)
-	is := func(setting string) bool { return name == setting || strings.HasSuffix(name, "."+setting) }
+	is := func(setting string) bool { return isSetting(name, setting) }
 	isAnyOf := func(words ...string) bool { return slices.Contains(words, strings.ToLower(value)) }
 	switch {
 	case scalarName.MatchString(name) && commentedScalar.MatchString(value):
@@ -59,8 +65,6 @@ func equivalent(file connect.Config, name string) (value, reason string) {
 		return withoutListenerNames(value), "security.protocol decides how to connect"
 	case is("replication.policy.separator") && isAnyOf(`""`, "''"):
 		return "", "the name of a topic cannot have quotes"
-	case is("replication.policy.class") && isIdentityPlugin(value):
-		return javaPackage + identityPolicy, "it keeps the names of topics too"
 	case is("connect.protocol") && isAnyOf("eager"):
 		return "sessioned", "eager rebalancing is not supported, so stop all of Java's processes first"
 	case is("connect.protocol") && isAnyOf("compatible") && file.Bool(internalREST):
@@ -71,12 +75,12 @@ func equivalent(file connect.Config, name string) (value, reason string) {
 		return supportedItems("ssl.cipher.suites", file.List(name))
 	case is("ssl.protocol") && isAnyOf("ssl"):
 		return "TLS", "both mean the same in Java"
-	case is("rest.extension.classes") && value != "":
-		return "", "MirrorMaker does not serve Connect's REST API"
+	case is("ssl.protocol"):
+		return supportedItems("ssl.protocol", file.List(name))
 	case is("max.in.flight.requests.per.connection") && file.Int(name) > maxInFlight:
 		return strconv.Itoa(maxInFlight), "an idempotent producer allows no more"
 	}
-	return value, ""
+	return equivalentClass(name, value)
 }
 
 // rewriteForms changes a file both as it is written and with its references resolved, and returns a warning for each change.
@@ -87,19 +91,20 @@ func rewriteForms(raw, resolved connect.Config) (warnings []string) {
 			raw[name], resolved[name] = value, value
 			warnings = append(warnings, fmt.Sprintf("the property %s is read as %q; %s", name, value, reason))
 		}
+		warnings = append(warnings, unloadedClasses(name, resolved.List(name))...)
 	}
 	return warnings
 }
 
 // dropUnusedProviders removes the config providers that no property refers to, whose classes therefore need not exist.
 func dropUnusedProviders(file connect.Config) {
-	if !file.Has("config.providers") {
-		return
-	}
-
 	values := strings.Join(slices.Collect(maps.Values(file)), "\n")
-	used := slices.DeleteFunc(file.List("config.providers"), func(name string) bool { return !strings.Contains(values, "${"+name+":") })
-	file["config.providers"] = strings.Join(used, ",")
+	isUnused := func(provider string) bool { return !strings.Contains(values, "${"+provider+":") }
+	for name := range file {
+		if isSetting(name, "config.providers") {
+			file[name] = strings.Join(slices.DeleteFunc(file.List(name), isUnused), ",")
+		}
+	}
 }
 
 // trim removes from a connector's properties what it does not use in this route, and might refuse.

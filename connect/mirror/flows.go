@@ -72,14 +72,11 @@ func ParseFile(properties map[string]string, targets []string) (File, error) {
 			return File{}, fmt.Errorf("--clusters names %s, but the file has clusters=%s", target, strings.Join(aliases, ","))
 		}
 	}
-	routes := routesOf(resolved, aliases)
-	if err := routes.checkCircles(); err != nil {
-		return File{}, err
-	}
+	routes := routesOf(resolved, aliases, targets)
 
-	file := File{Warnings: append(warnings, unusedProperties(raw, aliases)...)}
+	file := File{Warnings: slices.Concat(warnings, unusedProperties(raw, aliases), routes.circleWarnings())}
 	for _, r := range routes {
-		if !r.isEnabled && !r.emitsHeartbeats || len(targets) > 0 && !slices.Contains(targets, r.target) {
+		if !r.isEnabled && !r.emitsHeartbeats || !r.runsHere {
 			continue
 		}
 		if err := r.checkBrokers(resolved); err != nil {
@@ -88,6 +85,9 @@ func ParseFile(properties map[string]string, targets []string) (File, error) {
 			}
 			file.Warnings = append(file.Warnings, fmt.Sprintf("%s writes no heartbeats, because %v", r, err))
 			continue
+		}
+		if r.isEnabled && !r.hasSourceBrokers {
+			file.Warnings = append(file.Warnings, fmt.Sprintf("%s has no brokers to copy from; set %s.bootstrap.servers", r, r.source))
 		}
 		if r.lacksCheckpoints {
 			file.Warnings = append(file.Warnings, r.String()+" does not copy the offsets of groups, because sync.group.offsets.enabled "+
@@ -244,22 +244,17 @@ func unusedProperties(file connect.Config, aliases []string) (warnings []string)
 	return warnings
 }
 
+// checkBrokers is about the worker. Without the source's brokers only the connectors that need them fail.
 func (r route) checkBrokers(file connect.Config) error {
-	needed := []string{r.target}
-	if r.isEnabled && !r.hasSourceBrokers {
-		needed = append(needed, r.source)
-	}
-	for _, alias := range needed {
-		if cmp.Or(file.String(alias+".bootstrap.servers"), file.String("bootstrap.servers")) == "" {
-			return fmt.Errorf("cluster %q has no brokers; set %s.bootstrap.servers", alias, alias)
-		}
+	if cmp.Or(file.String(r.target+".bootstrap.servers"), file.String("bootstrap.servers")) == "" {
+		return fmt.Errorf("cluster %q has no brokers; set %s.bootstrap.servers", r.target, r.target)
 	}
 	return nil
 }
 
 func (r route) flow(file connect.Config, all routes) Flow {
 	f := Flow{Source: r.source, Target: r.target, Enabled: r.isEnabled, Worker: r.workerProperties(file)}
-	f.Plugins = plugins(func(topic string) error { return all.checkTopic(r, topic) })
+	f.Plugins = plugins(func(topic string, sourceHas func(string) bool) error { return all.checkTopic(r, topic, sourceHas) })
 	for _, plugin := range f.Plugins {
 		c := r.connectorProperties(file, plugin, f.Plugins)
 		r.trim(c, plugin)

@@ -89,10 +89,17 @@ func TestPropertiesReachTheirWorkerAndConnectors(t *testing.T) {
 }
 
 func TestWarningsOfAFile(t *testing.T) {
+	const both = sameNames + " A->B.enabled=true B->A.enabled=true "
 	for line, want := range map[string]string{
-		"A->B.enabled=true topic=a":       "did you mean topics?",
-		"A->B.enabled=true A->D.topics=a": "A->D.topics has no effect",
-		"A->B.enable=true":                "only heartbeats are written",
+		both: "in a circle (A->B->A)",
+		both + "A->B.topics=orders.* B->A.topics=bills,orders-eu":                                 "named orders-eu is not copied",
+		sameNames + " A->B.enabled=true B->C.enabled=true C->A.enabled=true topics=t":             "(A->B->C->A)",
+		"A->B.enabled=true B->A.enabled=true source.cluster.alias= replication.policy.separator=": "in a circle",
+		"A->B.enabled=true A.bootstrap.servers= " + noHeartbeats:                                  "set A.bootstrap.servers",
+		"A->B.enabled=true B.producer.interceptor.classes=a.B":                                    "a.B of B.producer.interceptor.classes is not loaded",
+		"A->B.enabled=true topic=a":                                                               "did you mean topics?",
+		"A->B.enabled=true A->D.topics=a":                                                         "A->D.topics has no effect",
+		"A->B.enable=true":                                                                        "only heartbeats are written",
 	} {
 		if got := parse(t, threeClusters, line).Warnings; len(got) != 1 || !strings.Contains(got[0], want) {
 			t.Errorf("%s: the warnings are %q, want %q", line, got, want)
@@ -101,17 +108,12 @@ func TestWarningsOfAFile(t *testing.T) {
 }
 
 func TestBadFiles(t *testing.T) {
-	const both = sameNames + " A->B.enabled=true B->A.enabled=true "
 	for _, c := range []struct{ file, targets, want string }{
 		{"clusters=A", "", "at least two clusters"},
 		{"A->B.enabled=true", "D", "--clusters names D"},
 		{noHeartbeats, "", "SOURCE->TARGET.enabled=true"},
-		{"A->B.enabled=true A.bootstrap.servers=", "B", "set A.bootstrap.servers"},
+		{"A->B.enabled=true B.bootstrap.servers=", "B", "set B.bootstrap.servers"},
 		{"A->B.enabled=true dedicated.mode.enable.internal.rest=yes", "", "either true or false"},
-		{both, "", "in a circle (A->B->A)"},
-		{both + "A->B.topics=orders.* B->A.topics=bills,orders-eu", "A", "named orders-eu would be copied in a circle (B->A->B)"},
-		{sameNames + " A->B.enabled=true B->C.enabled=true C->A.enabled=true topics=t", "", "(A->B->C->A)"},
-		{"A->B.enabled=true B->A.enabled=true source.cluster.alias= replication.policy.separator=", "", "in a circle"},
 	} {
 		if _, err := ParseFile(properties(threeClusters, c.file), strings.Fields(c.targets)); !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s: the error is %v, want %q", c.file, err, c.want)
@@ -124,8 +126,21 @@ func TestACircleIsFoundWhenItsTopicExists(t *testing.T) {
 	file := parse(t, threeClusters, noHeartbeats, sameNames, "A->B.enabled=true B->A.enabled=true A->B.topics=orders.* B->A.topics=.*-eu")
 	check := file.Flows[0].Plugins[0].Source().(*sourceConnector).checkTopic
 	for topic, refused := range map[string]bool{"orders-eu": true, "orders-us": false, "heartbeats": false} {
-		if err := check(topic); (err != nil) != refused {
+		if err := check(topic, nil); (err != nil) != refused {
 			t.Errorf("%s: the error is %v, want a refusal: %v", topic, err, refused)
+		}
+	}
+}
+
+func TestAFlowOfAnotherProcessClosesACircleOnceItHasRun(t *testing.T) {
+	file, err := ParseFile(properties(threeClusters, noHeartbeats, sameNames, "A->B.enabled=true B->A.enabled=true"), []string{"B"})
+	if err != nil || len(file.Warnings) > 0 {
+		t.Fatal(err, file.Warnings)
+	}
+	check := file.Flows[0].Plugins[0].Source().(*sourceConnector).checkTopic
+	for inSource, refused := range map[string]bool{"mm2-configs.B.internal": true, "mm2-configs.C.internal": false} {
+		if err := check("t", func(topic string) bool { return topic == inSource }); (err != nil) != refused {
+			t.Errorf("with %s the error is %v, want a refusal: %v", inSource, err, refused)
 		}
 	}
 }

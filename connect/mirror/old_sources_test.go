@@ -114,3 +114,18 @@ func TestTheLastCopiedRecordIdentifiesALog(t *testing.T) {
 		}
 	}
 }
+
+func TestALogWithoutTheLastCopiedRecordIsUnknown(t *testing.T) {
+	at := &cursor{rereads: true, needsProof: true, position: offsets.Position{Next: 5, Checksum: 1, Epoch: offsets.NoEpoch}}
+	records, stops := at.admit([]*kgo.Record{{Offset: 7}}, time.Time{})
+	if len(records) > 0 || !stops {
+		t.Errorf("%d records are copied and the stop is %v, want none and a stop", len(records), stops)
+	}
+
+	starts := kadm.ListedOffsets{"": {0: {}}}
+	s := survey{starts: starts, initial: starts, ends: kadm.ListedOffsets{"": {0: {Offset: 9}}}}
+	log, _, err := s.log(at)
+	if _, change := at.position.Check(log); err != nil || !strings.Contains(fmt.Sprint(change), "unknown whether") || change.Resume != 0 {
+		t.Errorf("the change is %v, %v, want an unknown one that resumes at 0", change, err)
+	}
+}

@@ -18,7 +18,7 @@ const javaPackage = "org.apache.kafka.connect.mirror."
 func Plugins() []connect.Plugin { return plugins(nil) }
 
 // plugins passes checkTopic, which may be nil, to the source connector.
-func plugins(checkTopic func(topic string) error) []connect.Plugin {
+func plugins(checkTopic topicCheck) []connect.Plugin {
 	return []connect.Plugin{{
 		Name: "mirror-source", Classes: javaClasses("MirrorSource"),
 		Doc:      "Copies topics and their settings from another cluster (MirrorMaker 2).",

@@ -17,6 +17,8 @@ import (
 type route struct {
 	pair
 	isEnabled, emitsHeartbeats bool
+	runsHere                   bool   // --clusters does not leave it to another process.
+	configTopic                string // Its worker creates this topic in the target before it copies anything.
 
 	choice      naming.Topics
 	expressions []string // These are the items of topics.
@@ -29,12 +31,14 @@ type route struct {
 // routes has all pairs of a file, also those that run in other processes.
 type routes []route
 
-func routesOf(file connect.Config, aliases []string) (all routes) {
+func routesOf(file connect.Config, aliases, targets []string) (all routes) {
 	builtIn := Plugins()
 	for _, source := range aliases {
 		for _, target := range aliases {
 			if source != target {
-				all = append(all, newRoute(file, pair{source, target}, builtIn))
+				r := newRoute(file, pair{source, target}, builtIn)
+				r.runsHere = len(targets) == 0 || slices.Contains(targets, target)
+				all = append(all, r)
 			}
 		}
 	}
@@ -42,7 +46,7 @@ func routesOf(file connect.Config, aliases []string) (all routes) {
 }
 
 func newRoute(file connect.Config, p pair, builtIn []connect.Plugin) route {
-	r := route{pair: p}
+	r := route{pair: p, configTopic: p.workerProperties(file).String("config.storage.topic")}
 	merged := connect.Config{}
 	for _, plugin := range builtIn {
 		c, _ := plugin.Configure(p.connectorProperties(file, plugin, builtIn)) // The worker validates it.
@@ -65,17 +69,19 @@ func (r route) keeps(topic string) bool {
 	return r.isEnabled && copies && r.choice.Remote(topic) == topic && !r.transforms
 }
 
-// checkTopic fails if the records that a route copies would come back to their topic.
+// checkTopic fails if the records that a route copies would come back to their topic. A flow into its source that
+// runs elsewhere counts once the source has its worker's topic, so the last flow of a circle to start sees the one before it.
 //
 // Differs from Kafka, which copies them in a circle until a disk is full.
-func (all routes) checkTopic(first route, topic string) error {
+func (all routes) checkTopic(first route, topic string, sourceHas func(topic string) bool) error {
 	if !first.keeps(topic) {
 		return nil
 	}
 	ways := map[string]string{first.target: first.String()}
 	for reached := []string{first.target}; len(reached) > 0; reached = reached[1:] {
 		for _, r := range all {
-			if r.source != reached[0] || ways[r.target] != "" || !r.keeps(topic) {
+			neverRan := r.target == first.source && !r.runsHere && !sourceHas(r.configTopic)
+			if r.source != reached[0] || neverRan || ways[r.target] != "" || !r.keeps(topic) {
 				continue
 			}
 			ways[r.target] = ways[r.source] + "->" + r.target
@@ -83,15 +89,15 @@ func (all routes) checkTopic(first route, topic string) error {
 		}
 	}
 	if way := ways[first.source]; way != "" {
-		return connect.Permanent(fmt.Errorf("a topic named %s would be copied in a circle (%s), because it keeps its name; "+
-			"let topics and topics.exclude select it in one direction only, or use the default replication.policy.class", topic, way))
+		return fmt.Errorf("a topic named %s is not copied, because it keeps its name and would go in a circle (%s); "+
+			"let topics and topics.exclude select it in one direction only, or use the default replication.policy.class", topic, way)
 	}
 	return nil
 }
 
-// checkCircles tries a name for each expression. Whether two expressions have other names in common is found
+// circleWarnings tries a name for each expression. Whether two expressions have other names in common is found
 // when such a topic exists, before it is copied.
-func (all routes) checkCircles() error {
+func (all routes) circleWarnings() []string {
 	example := strings.NewReplacer(".*", "x", ".+", "x", `\.`, ".", "^", "", "$", "")
 	for _, r := range all {
 		var names []string
@@ -99,8 +105,8 @@ func (all routes) checkCircles() error {
 			names = append(names, strings.Split(example.Replace(expression), "|")...)
 		}
 		for _, name := range slices.DeleteFunc(names, func(name string) bool { return client.CheckTopicName(name) != nil }) {
-			if err := all.checkTopic(r, name); err != nil {
-				return err
+			if err := all.checkTopic(r, name, func(string) bool { return false }); err != nil && r.runsHere {
+				return []string{err.Error()}
 			}
 		}
 	}

@@ -26,10 +26,13 @@ const (
 	taskIndex          = "task.index"
 )
 
+// topicCheck returns why a selected topic must be left out, or nil.
+type topicCheck func(topic string, sourceHas func(topic string) bool) error
+
 // sourceConnector creates the copies of topics, keeps their settings current, and divides the partitions among tasks.
 // The runtime calls Plan and then Watch, in turns and from one goroutine.
 type sourceConnector struct {
-	checkTopic func(topic string) error // It may be nil.
+	checkTopic topicCheck // It may be nil.
 
 	planned            map[string]int // These are the partition counts of the source's topics. It is nil before the first plan.
 	refreshes, configs schedule
@@ -63,6 +66,7 @@ func (s *sourceConnector) Plan(ctx context.Context, c connect.Config, maxTasks i
 	if err != nil {
 		return nil, err
 	}
+	circles := m.leaveOut(s.checkTopic)
 	if err := s.check(ctx, m); err != nil {
 		return nil, err
 	}
@@ -74,10 +78,11 @@ func (s *sourceConnector) Plan(ctx context.Context, c connect.Config, maxTasks i
 	s.omission = m.createMissing(ctx)
 	if s.omission != nil {
 		partitions = partitionNames(m.copyableCounts())
-		if len(partitions) == 0 {
+		if len(partitions) == 0 && circles == nil { // Only a new plan takes a circle from the tasks.
 			return nil, s.omission
 		}
 	}
+	s.omission = errors.Join(circles, s.omission)
 
 	if s.planned == nil {
 		s.refreshes, s.configs = scheduleOf(c, "refresh.topics"), scheduleOf(c, "sync.topic.configs")
@@ -93,12 +98,6 @@ func (s *sourceConnector) check(ctx context.Context, m *mirroredTopics) error {
 		// A transform may send the records to another topic.
 		if id := m.selected[topic].ID; id != (kadm.TopicID{}) && id == m.copyOf(topic).ID && !m.config.Has("transforms") {
 			return connect.InvalidSetting(sourceBrokers, "topic %s would be copied onto itself, because the source and the target are one cluster", topic)
-		}
-		if s.checkTopic == nil {
-			continue
-		}
-		if err := s.checkTopic(topic); err != nil {
-			return err
 		}
 	}
 	return m.target.checkGetsRecords(ctx, m.config)
@@ -137,9 +136,10 @@ func (s *sourceConnector) watchOnce(ctx context.Context, c connect.Config) (outd
 	if err != nil {
 		return false, s.refreshes.retry(err)
 	}
+	circles := m.leaveOut(s.checkTopic)
 	if s.refreshes.isDue() {
-		if !maps.Equal(m.partitionCounts(), s.planned) || len(m.incomplete()) > 0 && !isDryRun(ctx) {
-			return true, nil
+		if circles != nil || !maps.Equal(m.partitionCounts(), s.planned) || len(m.incomplete()) > 0 && !isDryRun(ctx) {
+			return true, nil //nolint:nilerr // The next plan reports a circle.
 		}
 		s.refreshes.done()
 	}

@@ -160,6 +160,7 @@ func (s *survey) log(c *cursor) (l offsets.Log, initial int64, err error) {
 	l = offsets.Log{TopicID: topicID(topic.ID), Start: found[0], End: found[1]}
 	l.WithoutEpochs = !s.hasEpochs(c)
 	l.HasOtherRecord = c.hasOtherRecord
+	l.LacksRecord = c.lacksRecord
 	if c.position.Epoch != offsets.NoEpoch && !l.WithoutEpochs {
 		epoch, ok := s.epochs[c.Topic][c.Partition]
 		if !ok || epoch.Err != nil {
@@ -301,6 +302,7 @@ func (t *sourceTask) acceptChange(c *cursor, log offsets.Log, change *offsets.Ch
 		"partition", c.String(), "change", change.Reason, "offset", change.Resume)
 	c.position = offsets.Position{Next: change.Resume, TopicID: log.TopicID, Epoch: offsets.NoEpoch}
 	c.unsynced = -1
+	c.lacksRecord = false
 	c.hasOtherRecord, c.shortSince = false, time.Time{}
 	return nil
 }

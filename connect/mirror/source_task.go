@@ -70,6 +70,8 @@ type cursor struct {
 
 	rereads        bool      // The consumer begins with the last copied record, to compare its checksum.
 	hasOtherRecord bool      // That comparison has failed.
+	lacksRecord    bool      // That comparison was impossible.
+	needsProof     bool      // The cursor stops then.
 	shortSince     time.Time // It is set from when the log was seen to end before the position until that comparison.
 
 	refused *kgo.Record // This is the next record, while the copy does not take it.
@@ -150,7 +152,7 @@ func (t *sourceTask) addCursor(ctx context.Context, name string) error {
 	}
 	policy := policyOf(t.config)
 	c := &cursor{
-		TopicPartition: tp, remoteTopic: policy.Remote(tp.Topic), unsynced: -1,
+		TopicPartition: tp, remoteTopic: policy.Remote(tp.Topic), unsynced: -1, needsProof: isolatesPartitions(t.config),
 		key: map[string]any{"cluster": policy.Source, "topic": tp.Topic, "partition": tp.Partition},
 	}
 	stored, err := t.task.Offset(ctx, c.key)
@@ -210,7 +212,7 @@ func (t *sourceTask) checkFetches(ctx context.Context, fetches kgo.Fetches) erro
 			}
 		}
 	}
-	return nil
+	return t.confirm(ctx, fetches)
 }
 
 func (t *sourceTask) checkFetched(topic kgo.FetchTopic, p kgo.FetchPartition) error {
@@ -255,6 +257,11 @@ func (t *sourceTask) take(p kgo.FetchTopicPartition) {
 	records, stops := c.admit(p.Records, t.lastPoll)
 	if stops {
 		t.stop(c)
+	}
+	if c.lacksRecord && !c.needsProof {
+		c.lacksRecord = false
+		t.task.Log().Warn("the source has compacted the last copied record, so it is unknown whether the topic was created again; "+
+			"gregor.behaviour=0.4 stops such a partition", "partition", c.String())
 	}
 	if len(records) == 0 {
 		return

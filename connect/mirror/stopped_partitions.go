@@ -64,10 +64,11 @@ func (c *cursor) admit(records []*kgo.Record, now time.Time) (_ []*kgo.Record, s
 		} else {
 			// Compaction may have removed the record, but a log that was too short needs it as proof.
 			c.hasOtherRecord = !c.shortSince.IsZero()
+			c.lacksRecord = true
 		}
 		c.rereads, c.shortSince = false, time.Time{}
 	}
-	if c.hasOtherRecord {
+	if c.hasOtherRecord || c.lacksRecord && c.needsProof {
 		return nil, true
 	}
 	if c.limits == nil {

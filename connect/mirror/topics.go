@@ -27,6 +27,7 @@ type mirroredTopics struct {
 	config         connect.Config
 	policy         naming.Policy
 	source, target *cluster
+	offered        kadm.TopicDetails // These are all topics of the source.
 	selected       kadm.TopicDetails // These are the source's topics that the flow copies.
 	existing       kadm.TopicDetails // These are all topics of the target.
 	completed      map[string]bool   // These are the copies that createMissing has created or extended.
@@ -39,11 +40,11 @@ func findTopics(ctx context.Context, c connect.Config) (m *mirroredTopics, err e
 	if m.source, m.target, err = openBoth(ctx, c); err != nil {
 		return nil, err
 	}
-	all, err := m.source.listTopics(ctx)
+	m.offered, err = m.source.listTopics(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for topic, detail := range all {
+	for topic, detail := range m.offered {
 		copies, err := choice.Copies(topic)
 		if err != nil {
 			return nil, err
@@ -54,6 +55,21 @@ func findTopics(ctx context.Context, c connect.Config) (m *mirroredTopics, err e
 	}
 	m.existing, err = m.target.listTopics(ctx)
 	return m, err
+}
+
+// leaveOut removes the topics that fail a check, which may be nil, from the selection, and returns why.
+func (m *mirroredTopics) leaveOut(check topicCheck) error {
+	if check == nil {
+		return nil
+	}
+	var reasons []error
+	for _, topic := range m.selected.Names() {
+		if err := check(topic, m.offered.Has); err != nil {
+			delete(m.selected, topic)
+			reasons = append(reasons, err)
+		}
+	}
+	return firstOf(reasons)
 }
 
 // copyOf returns the zero value if the target lacks the copy of a topic.

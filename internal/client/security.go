@@ -7,7 +7,9 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,6 +27,10 @@ type DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error
 
 // Dialers replace the system's dialer, below TLS. Each may be nil.
 type Dialers struct{ Brokers, TokenEndpoint DialFunc }
+
+// Logins returns the options for a login that this package lacks, and takes SASL out of p's security.protocol, so that
+// the two sets of options fit together. For any other login it returns none.
+type Logins func(p Properties) ([]kgo.Opt, error)
 
 // SecurityOptions returns the part of Options that security.protocol decides.
 func (p Properties) SecurityOptions(d Dialers) (opts []kgo.Opt, err error) {
@@ -60,7 +66,7 @@ func (p Properties) tlsDialer(dial DialFunc) (DialFunc, error) {
 	if dial == nil {
 		dial = (&net.Dialer{Timeout: 10 * time.Second}).DialContext
 	}
-	settings, err := config.ClientTLS(p.lookup)
+	settings, err := p.tlsSettings()
 	if err != nil {
 		return nil, err
 	}
@@ -84,6 +90,35 @@ func (p Properties) tlsDialer(dial DialFunc) (DialFunc, error) {
 		}
 		return c, nil
 	}, nil
+}
+
+// OldTLS returns the version for the name of a protocol before TLS 1.2 that clients can speak, and otherwise 0.
+func OldTLS(name string) uint16 {
+	return map[string]uint16{"TLSv1": tls.VersionTLS10, "TLSv1.1": tls.VersionTLS11}[name]
+}
+
+// tlsSettings accepts a version before 1.2 only if the properties allow no later one.
+//
+// Differs from Kafka: the later versions are offered too, so an old one is used only with a broker that has no other.
+func (p Properties) tlsSettings() (config.TLS, error) {
+	p = maps.Clone(p)
+	var old []uint16
+	for _, property := range []string{"ssl.enabled.protocols", "ssl.protocol"} {
+		var versions []uint16
+		for _, name := range config.SplitList(p[property]) {
+			versions = append(versions, OldTLS(name))
+		}
+		if !slices.Contains(versions, 0) {
+			old = append(old, versions...)
+			delete(p, property)
+		}
+	}
+
+	settings, err := config.ClientTLS(p.lookup)
+	if len(old) > 0 && p["ssl.enabled.protocols"] == "" {
+		settings.MinVersion = slices.Min(old)
+	}
+	return settings, err
 }
 
 func (p Properties) lookup(name string) (string, bool) {

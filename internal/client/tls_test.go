@@ -3,9 +3,13 @@
 package client
 
 import (
+	"crypto/tls"
 	"io"
 	"strings"
 	"testing"
+
+	"gregor/internal/security/certs/certstest"
+	"gregor/internal/testing/assert"
 )
 
 // Stores of all forms are read before the first connection, so that a mistake is told at once.
@@ -33,6 +37,44 @@ func TestStoresOfClients(t *testing.T) {
 		if (err == nil) != (c.want == "") ||
 			err != nil && (!strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "canary")) {
 			t.Errorf("%v: %v, want %q", c.properties, err, c.want)
+		}
+	}
+}
+
+func TestOldTLSOnlyWhereNothingElseIsAllowed(t *testing.T) {
+	t.Parallel()
+	trust, keys := certstest.New(t, "ca").Files(t, t.TempDir(), "broker")
+	certificates := []tls.Certificate{assert.Must(tls.LoadX509KeyPair(keys, keys))}
+	for _, c := range []struct {
+		enabled, protocol string
+		newest, want      uint16 // of the broker and of the connection; 0: it fails
+	}{
+		{"TLSv1,TLSv1.1", "", tls.VersionTLS10, tls.VersionTLS10},
+		{"", "TLSv1.1", tls.VersionTLS11, tls.VersionTLS11},
+		{"TLSv1", "TLSv1", tls.VersionTLS13, tls.VersionTLS13},
+		{"TLSv1.1", "", tls.VersionTLS10, 0},
+		{"TLSv1.2", "TLSv1.1", tls.VersionTLS11, 0},
+		{"", "", tls.VersionTLS11, 0},
+	} {
+		broker := &tls.Config{Certificates: certificates, MinVersion: tls.VersionTLS10, MaxVersion: c.newest}
+		listener := assert.Must(tls.Listen("tcp", "127.0.0.1:0", broker))
+		go func() {
+			if conn, err := listener.Accept(); err == nil {
+				io.Copy(io.Discard, conn)
+				conn.Close()
+			}
+		}()
+
+		p := Properties{"ssl.truststore.location": trust, "ssl.enabled.protocols": c.enabled, "ssl.protocol": c.protocol}
+		var got uint16
+		conn, err := assert.Must(p.tlsDialer(nil))(t.Context(), "tcp", listener.Addr().String())
+		if err == nil {
+			got = conn.(*tls.Conn).ConnectionState().Version
+			conn.Close()
+		}
+		listener.Close()
+		if got != c.want {
+			t.Errorf("%+v: version %d, %v", c, got, err)
 		}
 	}
 }

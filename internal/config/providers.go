@@ -36,6 +36,11 @@ func (s *Settings) resolveProviders() error {
 			problems = append(problems, fmt.Errorf("config.providers names %q, but %s is not set", name, key))
 			continue
 		}
+		if class.value == FetchedProvider {
+			providers[name] = s.fetchedProvider(name)
+			continue
+		}
+
 		allowed := ""
 		for _, param := range []string{"allowed.paths", "allowlist.pattern"} {
 			if v, _, ok := s.raw("config.providers." + name + ".param." + param); ok {
@@ -115,6 +120,36 @@ func expand(value string, providers map[string]provider) (string, error) {
 		return v
 	})
 	return out, failed
+}
+
+// FetchedProvider is the class that a program gives to a provider whose values it has fetched itself. They are in the
+// properties that FetchedValue names.
+const FetchedProvider = "gregor.Fetched"
+
+// Reference is ${Provider:Path:Key}.
+type Reference struct{ Provider, Path, Key string }
+
+// References returns those of a value.
+func References(value string) (all []Reference) {
+	for _, m := range reference.FindAllStringSubmatch(value, -1) {
+		all = append(all, Reference{m[1], m[3], m[4]})
+	}
+	return all
+}
+
+// FetchedValue returns the name of the property from which a FetchedProvider resolves the reference.
+func (r Reference) FetchedValue() string {
+	return "config.providers." + r.Provider + ".param." + r.Path + ":" + r.Key + ".secret"
+}
+
+func (s *Settings) fetchedProvider(name string) provider {
+	return func(path, key string) (string, error) {
+		e, _, ok := s.raw(Reference{name, path, key}.FetchedValue())
+		if !ok {
+			return "", errors.New("it was not read when this process started")
+		}
+		return e.value, nil
+	}
 }
 
 func builtinProvider(class, allowed string) (provider, error) {

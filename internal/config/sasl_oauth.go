@@ -132,6 +132,15 @@ func (s *Settings) oauth(login jaas.Login) (OAuth, error) {
 	}, err
 }
 
+// OAuthAt returns the default settings of a client of a token endpoint. They have no credentials.
+func OAuthAt(endpoint string) (OAuth, error) {
+	if err := checkProviderURL("the token endpoint", endpoint); err != nil {
+		return OAuth{}, err
+	}
+	onlyURL := func(name string) (string, bool) { return endpoint, name == oauthPrefix+"token.endpoint.url" }
+	return saslScope(onlyURL).oauth(jaas.Login{})
+}
+
 // check requires an issuer and an audience, as BrokerJwtValidator.java does.
 //
 // Differs from Kafka: without keys it accepts unsigned tokens, with which anybody can be any user.

@@ -12,12 +12,18 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/broker/brokertest"
 	"gregor/connect"
 	"gregor/connect/mirror"
+	"gregor/internal/client/javalogin"
 	"gregor/internal/config"
+	"gregor/internal/config/jaas"
+	"gregor/internal/security/sasl/oauth/oauthtest"
 	"gregor/internal/service/connect/server"
 	"gregor/internal/testing/assert"
 )
@@ -50,6 +56,7 @@ func (f *flow) runFile(properties connect.Config) {
 	file, err := mirror.ParseFile(properties, nil)
 	assert.NoError(f.t, err)
 	process := server.Dedicated{Log: slog.New(slog.NewTextHandler(&f.log, nil))}
+	process.Logins = javalogin.New(nil) // No file here names a login of AWS.
 	process.Log.Warn("configuration", "warnings", file.Warnings)
 	for _, each := range file.Flows {
 		process.Flows = append(process.Flows, server.Flow{
@@ -88,6 +95,10 @@ func TestMirrorFiles(t *testing.T) {
 		"tuned clients":          {lines: "B.producer.max.in.flight.requests.per.connection = 10 | A.producer.acks = 1 | A.consumer.group.id = g | A.consumer.client.dns.lookup = default"},
 		"blank stores":           {lines: "B.ssl.keystore.location = | A.ssl.truststore.location = | A.sasl.kerberos.service.name = kafka | A.topics.whitelist = t"},
 		"old workers":            {lines: "B.connect.protocol = eager | B.rest.port = 8083 | B.rest.extension.classes = com.example.Own | metric.reporters = com.example.Own"},
+		"a circle":               {lines: "replication.policy.class = a.IdentityReplicationPolicy | B->A.enabled = true | B->A.topics = u", copyName: "t", leftOut: "u", warning: "The other topics are being copied"},
+		"an invalid flow":        {lines: "B->A.enabled = true | B->A.topic.filter.class = com.example.Own", warning: "a connector is invalid"},
+		"an invalid connector":   {lines: "groups = *", warning: "connector=MirrorCheckpointConnector"},
+		"harmless classes":       {lines: "forwarding.admin.class = a.B | B.connector.client.config.override.policy = a.C | A.consumer.interceptor.classes = a.D | B.producer.partitioner.class = a.E | B.config.providers = own", warning: "a.D of A.consumer"},
 		"removed settings":       {lines: "use.incremental.alter.configs = never | add.source.alias.to.metrics = true | auto.include.jmx.reporter = false"},
 		"another site's secret":  {lines: envProvider + "config.providers = env, vault | B->A.source.cluster.sasl.jaas.config = ${env:MIRROR_UNSET}", warning: "MIRROR_UNSET"},
 	} {
@@ -116,7 +127,7 @@ func TestMirrorFiles(t *testing.T) {
 func TestMirrorFileWithoutANeededSecret(t *testing.T) {
 	f := newFlow(t)
 	f.runFile(f.file(envProvider + "A->B.source.cluster.ssl.key.password = ${env:MIRROR_UNSET}"))
-	f.awaitLog("the process has ended", "MIRROR_UNSET")
+	f.awaitLog("a connector is invalid", "MIRROR_UNSET")
 }
 
 func TestMirrorFileWithAJAASFile(t *testing.T) {
@@ -140,5 +151,46 @@ func TestMirrorFileWithAJAASFile(t *testing.T) {
 	stored := fmt.Sprint(f.Values("mm2-configs.A.internal"))
 	if !strings.Contains(stored, "jaas.conf") || strings.Contains(stored+f.log.String(), "right-password") {
 		t.Errorf("want the file's name and no password in the stored connectors and the log:\n%s\n%s", stored, &f.log)
+	}
+}
+
+// Workers, producers and the connectors' own clients all use the login, whose token is not stored.
+func TestMirrorFileWithAForeignLoginAndProvider(t *testing.T) {
+	issuer := oauthtest.New(t)
+	f := newFlow(t)
+	file := f.file(`security.protocol = SASL_SSL | sasl.mechanism = OAUTHBEARER | config.providers = p
+		sasl.login.callback.handler.class = io.strimzi.kafka.oauth.client.JaasClientOauthLoginCallbackHandler`)
+	start := func(alias string) *site {
+		options := []brokertest.Option{brokertest.Secure()}
+		for _, setting := range append(issuer.Settings(), "sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER") {
+			options = append(options, brokertest.Override(setting))
+		}
+		s := newSite(t, options...)
+		s.login(file, alias+".", "")
+		delete(file, alias+".sasl.mechanism")
+		delete(file, alias+".sasl.jaas.config")
+		return s
+	}
+	f.source, f.target = start("A"), start("B")
+	f.source.Topic("t", 1)
+	writeTo(t, f.source.User("admin"), "t", "a")
+
+	token := issuer.Token(map[string]any{"sub": "admin"})
+	file["sasl.jaas.config"] = jaas.OAuthModule + ` required oauth.access.token="${p:own/mm:token}";`
+	file["config.providers.p.class"] = config.FetchedProvider
+	file[config.References(file["sasl.jaas.config"])[0].FetchedValue()] = token
+	f.runFile(file)
+
+	reader := f.target.User("admin", kgo.ConsumeTopics("A.t", "mm2-configs.A.internal"), kgo.MetadataMinAge(50*time.Millisecond))
+	var read string
+	f.awaitEqual("whether the copy and the connectors are there", "true", func() any {
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		reader.ForceMetadataRefresh()
+		reader.PollFetches(ctx).EachRecord(func(r *kgo.Record) { read += r.Topic + "=" + string(r.Value) })
+		return strings.Contains(read, "A.t=a") && strings.Contains(read, "${p:own/mm:token}")
+	})
+	if strings.Contains(read+f.log.String(), token) {
+		t.Errorf("want no token in the stored connectors and the log:\n%s\n%s", read, &f.log)
 	}
 }

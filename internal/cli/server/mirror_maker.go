@@ -10,6 +10,8 @@ import (
 	"gregor/connect/mirror"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/javalogin"
+	"gregor/internal/client/javaprovider"
 	worker "gregor/internal/service/connect/server"
 )
 
@@ -18,12 +20,19 @@ func runMirrorMaker(ctx context.Context, e *command.Env, path string, clusters [
 	if err != nil {
 		return err
 	}
+	aws := javalogin.Direct()
+	properties, err = javaprovider.Stores{AWS: aws, Account: javaprovider.PodAccount}.Fetch(ctx, properties)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+
 	file, err := mirror.ParseFile(properties, clusters)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	process := worker.Dedicated{
 		Listener: file.Listener, ChildCommand: workerOptions(e).ChildCommand, Version: e.Version, Log: slog.New(logHandler(e)),
+		Logins: javalogin.New(aws),
 	}
 	for _, warning := range file.Warnings {
 		process.Log.Warn("configuration", "warning", warning)

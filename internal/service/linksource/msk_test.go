@@ -139,10 +139,14 @@ func TestLoginToMSK(t *testing.T) {
 		}
 	}()
 
-	const module = "sasl.jaas.config = " + iamModule + " required"
+	const module = "sasl.jaas.config = software.amazon.msk.auth.iam.IAMLoginModule required"
+	const byOAuth = `sasl.mechanism = OAUTHBEARER
+		sasl.login.callback.handler.class = software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler
+		sasl.jaas.config = org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required`
 	for _, c := range []struct{ secretInEnvironment, line, want string }{
 		{"", module + ";", "machine t+1"},
 		{"secret", "", "environment"},
+		{"secret", byOAuth + ` awsProfileName="msk";`, "profile"},
 		{"wrong", module + ";", "error: refuses the credentials"},
 		{"secret", module + ` awsProfileName="msk";`, "profile"},
 		{"secret", module + ` awsProfileName="typo";`, "error: the AWS profile typo"},

@@ -25,18 +25,26 @@ import (
 	"gregor/internal/broker/link"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
+	"gregor/internal/client/javalogin"
 	"gregor/internal/diagnose/linkstatus"
 )
 
 // Open returns the source that a file of Java's client properties describes. The file is read again while the link
 // runs, so that a new password or address needs no restart.
 func Open(file string) link.Source {
-	// No proxy is used, because the metadata services answer only their own machine.
-	return openFile(file, &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 5 * time.Second})
+	return openFile(file, javalogin.Direct())
 }
 
 func openFile(file string, web *http.Client) *source {
-	return &source{file: file, options: func(p client.Properties) ([]kgo.Opt, error) { return clientOptions(p, web) }, read: readFile}
+	options := func(p client.Properties) ([]kgo.Opt, error) {
+		login, err := javalogin.New(web)(p)
+		if err != nil {
+			return nil, err
+		}
+		options, err := p.Options(io.Discard)
+		return append(options, login...), err
+	}
+	return &source{file: file, options: options, read: readFile}
 }
 
 // OpenWith returns a source that is reached with the given options. It is for simulations.

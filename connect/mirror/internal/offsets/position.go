@@ -91,6 +91,8 @@ type Log struct {
 
 	// HasOtherRecord says that the record before the position was read again, and is not the one that was copied.
 	HasOtherRecord bool
+	// LacksRecord says that the log has no record there, so that nothing identifies it.
+	LacksRecord bool
 }
 
 // Change is a reason why a position means something else than it did.
@@ -121,6 +123,9 @@ func (p Position) Check(l Log) (Position, *Change) {
 	case l.HasOtherRecord:
 		p.Cut, p.CutResume = true, l.Start
 		return p, &Change{fmt.Sprintf("no longer has the copied record at offset %d, so it has lost records or was created again", p.Next-1), l.Start}
+	case l.LacksRecord:
+		const reason = "has compacted the last copied record, at offset %d, and has no topic id, so it is unknown whether its topic was created again"
+		return p, &Change{fmt.Sprintf(reason, p.Next-1), l.Start}
 	}
 	p.TopicID = l.TopicID
 	return p, nil

@@ -19,7 +19,7 @@ import (
 // dates override both (AssertionUtils.java).
 func newAssertion(a *config.Assertion, now time.Time) (string, error) {
 	if a.File != "" {
-		return readToken(a.File)
+		return ReadToken(a.File)
 	}
 	var template struct {
 		Header  map[jose.HeaderKey]any

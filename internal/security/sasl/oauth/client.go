@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"time"
 
 	saslclient "github.com/twmb/franz-go/pkg/sasl"
@@ -21,6 +22,7 @@ import (
 type Client struct {
 	source     endpoint
 	extensions map[string]string
+	form       func() (url.Values, error)
 	token      renewal.Cache[string]
 }
 
@@ -31,16 +33,24 @@ func NewClient(ctx context.Context, s config.OAuth, extensions map[string]string
 		return nil, err
 	}
 	c := &Client{source: source, extensions: extensions}
+	c.form = func() (url.Values, error) { return tokenForm(&s.Request) }
 	c.token.Schedule = s.Request.Renewal
 	c.token.Fetch = func() (token string, expires time.Time, err error) {
 		err = retry(ctx, s.Request.Backoff, func() (err error) {
-			token, expires, err = requestToken(ctx, source, &s.Request)
+			form, err := c.form()
+			if err != nil {
+				return err
+			}
+			token, expires, err = requestToken(ctx, source, &s.Request, form)
 			return err
 		})
 		return token, expires, err
 	}
 	return c, nil
 }
+
+// UseForm makes a new client ask for tokens with other parameters than Kafka's.
+func (c *Client) UseForm(form func() (url.Values, error)) { c.form = form }
 
 // DialWith makes a new client connect to the provider with dial. It then uses no proxy, so dial sees the provider's address.
 func (c *Client) DialWith(dial func(ctx context.Context, network, addr string) (net.Conn, error)) {
@@ -65,7 +75,7 @@ func (c *Client) Authenticate(ctx context.Context, addr string) (saslclient.Sess
 
 func (c *Client) currentToken(ctx context.Context) (string, error) {
 	if c.source.file != "" {
-		return readToken(c.source.file)
+		return ReadToken(c.source.file)
 	}
 	return c.token.Get(ctx)
 }

@@ -18,17 +18,13 @@ import (
 )
 
 // requestToken asks a token endpoint once.
-func requestToken(ctx context.Context, e endpoint, r *config.TokenRequest) (token string, expires time.Time, err error) {
-	form, err := tokenForm(r)
-	if err != nil {
-		return "", expires, err
-	}
+func requestToken(ctx context.Context, e endpoint, r *config.TokenRequest, form url.Values) (token string, expires time.Time, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, e.url, strings.NewReader(form.Encode()))
 	if err != nil {
 		return "", expires, err
 	}
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	if !r.Assertion.Given() {
+	if !r.Assertion.Given() && !r.ClientSecret.Empty() {
 		id, secret := r.ClientID, r.ClientSecret.Reveal()
 		if r.EncodeHeader {
 			id, secret = url.QueryEscape(id), url.QueryEscape(secret)
@@ -93,8 +89,8 @@ func parseTokenResponse(body []byte, now time.Time) (token string, expires time.
 	return token, expires, nil
 }
 
-// readToken reads a file that holds one token.
-func readToken(file string) (string, error) {
+// ReadToken reads a file that holds one token.
+func ReadToken(file string) (string, error) {
 	text, err := readFile(file)
 	if err != nil {
 		return "", err

@@ -21,7 +21,9 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/base/wait"
+	"gregor/internal/client"
 	"gregor/internal/client/topics"
+	"gregor/internal/config"
 	"gregor/internal/service"
 	"gregor/internal/service/connect/herder"
 	"gregor/internal/service/connect/kafkaclient"
@@ -34,6 +36,7 @@ type Dedicated struct {
 	Flows []Flow
 	// Listener has the settings of the server for requests between processes and for /metrics. Nil: there is none.
 	Listener     map[string]string
+	Logins       client.Logins // It may be nil.
 	ChildCommand []string
 	Version      string
 	Log          *slog.Logger
@@ -60,9 +63,11 @@ type flowWorker struct {
 	levels        *loglevel.Levels
 	runtime       *task.Runtime
 	herder        *herder.Herder
+	invalid       map[string]error // This has the connectors that were taken out of Connectors, by name.
 }
 
-// Run works until ctx ends or a worker cannot continue. It starts nothing unless all configurations are valid.
+// Run works until ctx ends or a worker cannot continue. It starts nothing unless the workers' settings are valid.
+// As in Kafka, a connector with an invalid setting fails alone.
 func (d Dedicated) Run(ctx context.Context) error {
 	var workers []*flowWorker
 	for _, f := range d.Flows {
@@ -109,35 +114,46 @@ func runAll(ctx context.Context, workers []*flowWorker) error {
 
 func (d Dedicated) newFlowWorker(f Flow) (w *flowWorker, err error) {
 	w = &flowWorker{Flow: f, levels: loglevel.New()}
-	if w.env, err = Standalone("", f.Worker, w.levels.Logger(d.Log.Handler()).With("flow", f.name())); err != nil {
+	err = w.prepareClients(d.Logins, w.levels.Logger(d.Log.Handler()).With("flow", f.name()))
+	if err != nil {
 		return nil, fmt.Errorf("cluster %s: %w", f.Target, err)
 	}
 	if w.settings, err = configure(w.env); err != nil {
 		return nil, err
 	}
-	if w.clientOptions, err = w.env.ClientOptions(w.env.Self()); err != nil {
-		return nil, err
-	}
 	w.runtime, err = task.NewRuntime(task.Options{
 		Plugins: f.Plugins, Worker: maps.Clone(w.env.Settings), ChildCommand: d.ChildCommand, Version: d.Version, Log: w.env.Log,
+		Logins: d.Logins,
 	})
 	if err != nil {
 		return nil, err
 	}
-	return w, w.validate()
+	w.dropInvalid()
+	return w, nil
 }
 
-func (w *flowWorker) validate() error {
-	for _, c := range w.Connectors {
-		validation, err := w.runtime.Validate(c)
+func (w *flowWorker) prepareClients(logins client.Logins, log *slog.Logger) (err error) {
+	settings := client.Properties{"bootstrap.servers": defaultBrokers}.Merge(w.Worker)
+	if err := config.ResolveProviders(settings); err != nil {
+		return err
+	}
+
+	own := maps.Clone(settings)
+	var login []kgo.Opt
+	if logins != nil {
+		login, err = logins(own)
 		if err != nil {
 			return err
 		}
-		if problems := validation.Errors(); len(problems) > 0 {
-			return errors.New(strings.Join(problems, "\n"))
-		}
 	}
-	return nil
+
+	w.env, err = service.Standalone("connect", settings, own, log)
+	if err != nil {
+		return err
+	}
+	options, err := w.env.ClientOptions(w.env.Self())
+	w.clientOptions = slices.Concat(options, login)
+	return err
 }
 
 func (w *flowWorker) newHerder(p *peers) (err error) {
@@ -156,7 +172,7 @@ func (w *flowWorker) newHerder(p *peers) (err error) {
 		return err
 	}
 	metrics := prometheus.WrapRegistererWith(prometheus.Labels{"flow": w.name()}, p.metrics)
-	return errors.Join(metrics.Register(w.herder), metrics.Register(w.runtime))
+	return errors.Join(metrics.Register(w.herder), metrics.Register(w.runtime), metrics.Register(w.invalidGauge()))
 }
 
 func (w *flowWorker) run(ctx context.Context) error {
@@ -164,6 +180,7 @@ func (w *flowWorker) run(ctx context.Context) error {
 	var keeping sync.WaitGroup
 	defer keeping.Wait()
 	defer stop()
+	keeping.Go(func() { w.remindOfInvalid(ctx) })
 	refusal := w.awaitCluster(ctx)
 	if refusal != nil {
 		stop() // The herder must run all the same, since that closes its client.

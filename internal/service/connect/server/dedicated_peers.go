@@ -79,7 +79,7 @@ func (p *peers) serve(workers []*flowWorker, version string) {
 	}
 	for _, w := range workers {
 		api := &rest.API{Herder: w.herder, Env: w.env, Server: p.server, Version: version}
-		p.flows[w.path()] = api.Handler(true, false)
+		p.flows[w.path()] = w.unhealthyIfInvalid(api.Handler(true, false))
 	}
 	p.server.Serve(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		handler, inner := p.route(r)

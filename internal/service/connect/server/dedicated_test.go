@@ -89,8 +89,7 @@ func TestDedicatedProcessExplainsWhyItCannotStart(t *testing.T) {
 	secured := brokertest.Start(t, brokertest.Secure())
 	trust := secured.Services().Settings().Broker().TLS("SASL_SSL").TrustStore.Certificates.Reveal()
 	for want, d := range map[string]server.Dedicated{
-		"a b->c: Invalid value 0 for configuration tasks.max": c.dedicated(0, &log),
-		"a b->c: cluster c: Invalid url":                      c.dedicated(1, &log, "bootstrap.servers=host"),
+		"a b->c: cluster c: Invalid value TLS": c.dedicated(1, &log, "security.protocol=TLS"),
 		"a b->c: cluster c refuses the credentials": c.dedicated(1, &log, "bootstrap.servers="+secured.Addr(), "security.protocol=SASL_SSL",
 			"ssl.truststore.type=PEM", "ssl.truststore.certificates="+trust, "sasl.mechanism=SCRAM-SHA-512",
 			`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password="wrong";`),
@@ -99,4 +98,21 @@ func TestDedicatedProcessExplainsWhyItCannotStart(t *testing.T) {
 			t.Errorf("the error is %v, want %q", err, want)
 		}
 	}
+}
+
+func TestDedicatedFlowRunsWithoutItsInvalidConnector(t *testing.T) {
+	c := newCluster(t)
+	c.limit.Store(1)
+	var log process.Output
+	d := c.dedicated(1, &log)
+	d.Listener = map[string]string{"listeners": c.freeURL()}
+	invalid := map[string]string{"name": "bad", "connector.class": "numbers", "topic": "out", "tasks.max": "0"}
+	d.Flows[0].Connectors = []map[string]string{invalid, d.Flows[0].Connectors[0]}
+
+	c.runDedicated(d)
+	c.awaitOutput(1)
+	await(t, log.String, `ERROR.*connector=bad.*Invalid value 0 for configuration tasks.max`)
+	a := api{t: t, url: d.Listener["listeners"]}
+	a.await("/a%20b/c/health", `^500`)
+	a.await("/metrics", `gregor_mirror_invalid_connectors\{flow="a b->c"\} 1`)
 }

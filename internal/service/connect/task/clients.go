@@ -107,6 +107,14 @@ func (cc clientConfig) options() (opts []kgo.Opt, err error) {
 			return nil, connect.Permanent(err)
 		}
 	}
+	var login []kgo.Opt
+	if logins := cc.rt.options.Logins; logins != nil {
+		login, err = logins(p)
+		if err != nil {
+			return nil, connect.Permanent(err)
+		}
+	}
+
 	protocol := p["security.protocol"]
 	delete(p, "security.protocol") // It is applied below, with the dialers.
 	switch cc.role {
@@ -130,7 +138,7 @@ func (cc clientConfig) options() (opts []kgo.Opt, err error) {
 	if err != nil {
 		return nil, connect.Permanent(err)
 	}
-	return append(append(opts, security...), kgo.DisableClientMetrics()), nil
+	return append(slices.Concat(opts, security, login), kgo.DisableClientMetrics()), nil
 }
 
 // dialers applies the worker's rule on link-local addresses to the servers that a connector names.

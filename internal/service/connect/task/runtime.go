@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/connect"
+	"gregor/internal/client"
 	"gregor/internal/service/connect/convert"
 	"gregor/internal/service/connect/offsets"
 )
@@ -33,6 +34,8 @@ type Options struct {
 
 	// Dial, if set, returns logged-in plaintext connections to the worker's cluster.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error) `json:"-"`
+	// Logins, if set, adds to the logins of clients. It is only for connectors that come from a file of the operator.
+	Logins client.Logins `json:"-"`
 	// ChildCommand runs [ServeChild]. Without it all tasks run in this process.
 	ChildCommand []string `json:"-"`
 

@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package linksource
+package javalogin
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"regexp"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/aws"
 
 	"gregor/internal/client"
@@ -24,31 +23,19 @@ import (
 const (
 	iamMechanism = "AWS_MSK_IAM"
 	iamModule    = "software.amazon.msk.auth.iam.IAMLoginModule"
+	iamHandler   = "software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler"
 )
 
-// clientOptions adds the IAM login to what every client understands. Only links have it: it lends the machine's role, so
-// it must come from a file of the operator. Requests for keys are sent with web.
-func clientOptions(p client.Properties, web *http.Client) ([]kgo.Opt, error) {
-	is := func(name, value string) bool { return strings.EqualFold(strings.TrimSpace(p[name]), value) }
-	switch {
-	case is("sasl.login.callback.handler.class", "software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler") &&
-		is("sasl.mechanism", "OAUTHBEARER"):
-		return nil, errors.New("for MSK's IAM login, set sasl.mechanism=" + iamMechanism + " and the login module " + iamModule)
-	case !is("sasl.mechanism", iamMechanism):
-		return p.Options(io.Discard)
-	case !is("security.protocol", "SASL_SSL"):
+// iam logs in by AWS_MSK_IAM, with the options of a login module.
+func iam(p client.Properties, module string, web *http.Client) (sasl.Mechanism, error) {
+	if !is(p, "security.protocol", "SASL_SSL") {
 		return nil, errors.New(iamMechanism + " needs security.protocol=SASL_SSL, because whoever reads the login can repeat it")
 	}
-
-	p["security.protocol"] = "SSL"
-	options, err := p.Options(io.Discard)
-	if err != nil {
-		return nil, err
-	}
-	login, err := iamLogin(p["sasl.jaas.config"], web)
+	login, err := iamLogin(strings.TrimSpace(p[jaasConfig]), module, web)
 	if err != nil {
 		return nil, fmt.Errorf("sasl.jaas.config: %w", err)
 	}
+
 	mechanism := aws.ManagedStreamingIAM(func(ctx context.Context) (aws.Auth, error) {
 		keys, err := login.Retrieve(ctx)
 		if err != nil {
@@ -56,20 +43,20 @@ func clientOptions(p client.Properties, web *http.Client) ([]kgo.Opt, error) {
 		}
 		return aws.Auth{AccessKey: keys.ID, SecretKey: keys.Secret, SessionToken: keys.SessionToken, UserAgent: "gregor"}, nil
 	})
-	return append(options, kgo.SASL(mechanism)), nil
+	return mechanism, nil
 }
 
-// keysError wraps nothing, so that a metadata service that is away is not taken for a source that is.
+// keysError wraps nothing, so that a metadata service that is away is not taken for a broker that is.
 type keysError struct{ text string }
 
 func (e *keysError) Error() string { return e.text }
 
 var regionName = regexp.MustCompile(`^[a-z0-9-]*$`)
 
-func iamLogin(text string, web *http.Client) (*s3.Login, error) {
-	_, rest, found := strings.Cut(cmp.Or(text, iamModule+" required"), iamModule)
+func iamLogin(text, module string, web *http.Client) (*s3.Login, error) {
+	_, rest, found := strings.Cut(cmp.Or(text, module+" required"), module)
 	if !found {
-		return nil, errors.New(iamMechanism + " uses the login module " + iamModule)
+		return nil, errors.New(iamMechanism + " uses the login module " + module)
 	}
 	// The parser knows only Kafka's own modules, whose options have the same syntax.
 	options, err := jaas.Parse(jaas.PlainModule + strings.TrimSuffix(rest, ";") + ";")
