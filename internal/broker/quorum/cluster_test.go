@@ -84,6 +84,9 @@ func newTrio(t *testing.T) *trio {
 			if op == "flush" && m.hang.Load() {
 				<-m.free
 			}
+			if op == "flush" {
+				time.Sleep(time.Duration(m.syncTime.Load()))
+			}
 			return nil
 		}
 		tr.members = append(tr.members, m)

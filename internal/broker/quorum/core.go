@@ -199,7 +199,8 @@ func (c *core) persist(rd raft.Ready) error {
 			if !raft.IsEmptySnap(rd.Snapshot) {
 				commit = 0 // it is that of the snapshot, and the log before that may hold uncommitted entries
 			}
-			if err := c.st.state.save(hs.GetTerm(), hs.GetVote(), max(commit, h.commit)); err != nil {
+			save := func() error { return c.st.state.save(hs.GetTerm(), hs.GetVote(), max(commit, h.commit)) }
+			if err := c.st.sync(false, save); err != nil {
 				return err
 			}
 		}

@@ -14,7 +14,7 @@ import (
 // Encoding or applying a change of tens of thousands of partitions can occupy the loop for longer than an
 // election timeout if processors are scarce. The next leader would decide on the same change and lose its
 // leadership in the same way. So a timer sends heartbeats, or the responses to them, while the loop computes.
-// It does not while the loop waits for the disk: then the others are to elect another leader.
+// While the loop waits for the disk, it does so only as long as slow_disks.go allows.
 //
 // Raft does not check for a majority meanwhile, but leases rely on that check (controllerapi). So a leader
 // that computes counts as stalled from the time when it last heard from a majority.
@@ -27,6 +27,7 @@ type keepAlive struct {
 	timer     *time.Timer
 	last      time.Time // of the last tick or message of the timer
 	computing bool
+	until     time.Time // when the timer gives up; zero: never
 	status    raft.BasicStatus
 	voters    []uint64
 	responses map[uint64]time.Time // the last of each voter that arrived while the loop computed
@@ -69,10 +70,13 @@ func (k *keepAlive) ticked() {
 }
 
 // compute runs work that does not use the disk, on the loop.
-func (n *Node) compute(work func()) {
+func (n *Node) compute(work func()) { n.keepAliveDuring(work, time.Time{}) }
+
+func (n *Node) keepAliveDuring(work func(), until time.Time) {
 	k := &n.keepAlive
 	k.mu.Lock()
 	k.computing = true
+	k.until = until
 	k.status = n.core.rn.BasicStatus()
 	k.voters = n.core.conf.GetVoters()
 	due := n.heartbeatInterval() - time.Since(k.last)
@@ -99,7 +103,7 @@ func (n *Node) sendKeepAlives() {
 	k := &n.keepAlive
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if !k.computing {
+	if !k.computing || !k.until.IsZero() && time.Now().After(k.until) {
 		return
 	}
 	n.disk.progressed(k.confirmedAt(time.Now()))

@@ -27,7 +27,7 @@ func (n *Node) loop() {
 		case <-tick.C:
 			n.metrics.add(&n.metrics.idle, time.Since(idle).Seconds())
 			n.keepAlive.ticked()
-			err = n.run(n.core.tick)
+			err = n.run(n.tick)
 		case f := <-n.calls:
 			n.metrics.add(&n.metrics.idle, time.Since(idle).Seconds())
 			if err = n.run(f); err == nil {

@@ -60,6 +60,7 @@ type Node struct {
 	publication     publication
 	disk            diskMonitor
 	keepAlive       keepAlive
+	syncTimes       syncTimes
 	lastSnapshotAt  time.Time // loop-owned
 	writingSnapshot bool      // loop-owned
 }
@@ -104,6 +105,7 @@ func Open(cfg Config) (*Node, error) {
 		return nil, errors.Join(fmt.Errorf("start raft: %w", err), st.state.close())
 	}
 	st.computing = n.compute
+	st.syncing = n.sync
 	n.status.Store(&Status{ID: n.core.id})
 	m := n.core.membership()
 	n.members.Store(&m)

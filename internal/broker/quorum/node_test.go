@@ -21,6 +21,9 @@ import (
 
 // rig is a node with its controller on a disk in memory.
 type rig struct {
+	// syncTime is the duration of each sync.
+	syncTime atomic.Int64
+
 	fs        *vfs.Mem
 	log       *fakeLog
 	node      *Node
@@ -55,7 +58,9 @@ func (r *rig) open() error {
 		BootstrapRecords: func() []meta.Record { return []meta.Record{meta.ClusterRecord{ID: "c", Created: 1}} },
 	})
 	cfg := r.cfg
-	cfg.FS, cfg.Log, cfg.Controller = r.fs, r.log, slowController{r.ctl, &r.applyTime}
+	disk := vfs.NewFaulty(r.fs)
+	disk.Add(vfs.Rule{Ops: vfs.OpSync, Before: func(vfs.Call) { time.Sleep(time.Duration(r.syncTime.Load())) }})
+	cfg.FS, cfg.Log, cfg.Controller = disk, r.log, slowController{r.ctl, &r.applyTime}
 	cfg.Publish = func(img *meta.Image, _ *meta.Delta) {
 		r.events.Add(1)
 		if r.seen != nil {

@@ -72,8 +72,10 @@ type raftStorage struct {
 	retry func(error) bool // tells whether to repeat a failed append; may block
 	// computing runs the work of compute; see keepAlive. It may be nil.
 	computing func(work func())
-	builder   batch.Builder
-	scratch   []byte
+	// syncing runs the work of sync; see slow_disks.go. It may be nil.
+	syncing func(termIsDurable bool, work func())
+	builder batch.Builder
+	scratch []byte
 }
 
 type entryPosition struct {
@@ -314,6 +316,21 @@ func (s *raftStorage) append(entries []*pb.Entry) error {
 	if err != nil {
 		return err
 	}
+	if err := s.sync(true, func() error { return s.write(views) }); err != nil {
+		return err
+	}
+	s.positions = append(s.positions, slots...)
+	for _, e := range entries {
+		s.addRecent(e)
+	}
+	if cap(s.scratch) > readBytes {
+		s.scratch = nil
+	}
+	return nil
+}
+
+// write appends batches durably.
+func (s *raftStorage) write(views []batch.View) error {
 	for {
 		_, err := s.log.AppendAll(views, storage.Append{LeaderEpoch: views[len(views)-1].LeaderEpoch(), Origin: storage.Replication})
 		if err == nil {
@@ -326,14 +343,16 @@ func (s *raftStorage) append(entries []*pb.Entry) error {
 	if err := s.log.Flush(true); err != nil {
 		return fmt.Errorf("flush metadata log: %w", err)
 	}
-	s.positions = append(s.positions, slots...)
-	for _, e := range entries {
-		s.addRecent(e)
-	}
-	if cap(s.scratch) > readBytes {
-		s.scratch = nil
-	}
 	return nil
+}
+
+// sync runs work that waits for the disk.
+func (s *raftStorage) sync(termIsDurable bool, work func() error) (err error) {
+	if s.syncing == nil {
+		return work()
+	}
+	s.syncing(termIsDurable, func() { err = work() })
+	return err
 }
 
 // compute runs work that may take long and does not use the disk.

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package quorum
+
+import (
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3"
+)
+
+// If the syncs of most voters take longer than an election timeout, each leader would be deposed during its first write,
+// and each candidate would give up before the votes are durable. So a voter measures time by its own recent syncs: it
+// sends keep-alives during a sync that is not much longer than they were, and waits that long for votes.
+//
+// A disk that was quick gets no patience, so a leader whose disk alone slows down or hangs is replaced at once.
+
+const (
+	patienceFactor = 3
+	// longestSlowSync separates a slow disk from one that has hung and resumed.
+	longestSlowSync = 5 * time.Second
+)
+
+// syncTimes are the durations of the last syncs. They belong to the loop.
+type syncTimes struct {
+	recent [8]time.Duration
+	count  int
+	ended  time.Time // of the last one
+}
+
+func (s *syncTimes) add(began, ended time.Time) {
+	s.ended = ended
+	if took := ended.Sub(began); took <= longestSlowSync {
+		s.recent[s.count%len(s.recent)] = took
+		s.count++
+	}
+}
+
+// patience is how long the next sync may take.
+func (s *syncTimes) patience() time.Duration { return patienceFactor * slices.Max(s.recent[:]) }
+
+// sync runs work that waits for the disk, on the loop. Nothing may be sent in a term before that is durable.
+func (n *Node) sync(termIsDurable bool, work func()) {
+	began := time.Now()
+	if patience := n.syncTimes.patience(); termIsDurable && patience > n.heartbeatInterval() {
+		n.keepAliveDuring(work, began.Add(patience))
+	} else {
+		work()
+	}
+	n.syncTimes.add(began, time.Now())
+}
+
+// tick advances Raft's clock, unless the voters may still be writing their votes for this node.
+func (n *Node) tick() {
+	if time.Since(n.syncTimes.ended) < n.syncTimes.patience() && n.core.rn.BasicStatus().RaftState == raft.StateCandidate {
+		return
+	}
+	n.core.tick()
+}

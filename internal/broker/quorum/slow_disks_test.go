@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package quorum
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/testing/assert"
+)
+
+// slowTrio returns voters whose syncs take longer than their election timeout, and their leader.
+func slowTrio(t *testing.T, syncTime time.Duration) (*trio, *member) {
+	tr := newTrio(t)
+	t.Cleanup(func() {
+		tr.close()
+		time.Sleep(time.Second) // Messages are on their way.
+	})
+	first, _ := tr.leader()
+	for _, m := range tr.members {
+		m.syncTime.Store(int64(syncTime))
+	}
+	_ = first.set(t.Context(), "first") // Nobody can tell this sync from one that hangs.
+	time.Sleep(20 * syncTime)
+
+	leader, _ := tr.leader()
+	return tr, leader
+}
+
+func TestEquallySlowVotersKeepTheirLeader(t *testing.T) {
+	t.Parallel()
+	for _, syncTime := range []time.Duration{600 * time.Millisecond, 1200 * time.Millisecond, 3 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			_, leader := slowTrio(t, syncTime)
+			before := leader.node.Status()
+			for i := range 20 {
+				assert.NoError(t, leader.set(t.Context(), fmt.Sprint(i)))
+			}
+			if now := leader.node.Status(); now != before {
+				t.Errorf("syncs of %v: %+v became %+v", syncTime, before, now)
+			}
+		})
+	}
+}
+
+func TestSlowLeaderIsReplacedWhenItsDiskHangs(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		tr, old := slowTrio(t, 1200*time.Millisecond)
+		old.hang.Store(true)
+		defer close(old.free)
+		if old.set(t.Context(), "hangs") == nil || old.node.Status().Leading {
+			t.Error("it leads with a disk that hangs")
+		}
+
+		time.Sleep(15 * time.Second)
+		next, _ := tr.leader(old)
+		assert.NoError(t, next.set(t.Context(), "after"))
+	})
+}
+
+// Leases rely on it.
+func TestSlowLeaderWithoutMajorityStopsLeading(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		tr, leader := slowTrio(t, 3*time.Second)
+		go func() { _ = leader.set(t.Context(), "slow") }() // Its outcome is unknown.
+		time.Sleep(300 * time.Millisecond)
+
+		tr.cut(leader, true)
+		time.Sleep(3*leader.node.cfg.Tick*time.Duration(leader.node.cfg.ElectionTicks) + time.Millisecond)
+		if leader.node.Status().Leading {
+			t.Error("it leads without a majority")
+		}
+	})
+}
