@@ -418,43 +418,6 @@ func deleteError(id string, err error) kmsg.DeleteGroupsResponseGroup {
 
 // --- For metrics
 
-// CommittedOffset is a group's committed offset of one partition.
-type CommittedOffset struct {
-	Group, Topic string
-	Partition    int32
-	Offset       int64
-}
-
-// GroupSummary is what metrics show of a group.
-type GroupSummary struct {
-	Group, Type, State, ProtocolType string
-	Members                          int
-}
-
-// Progress returns the groups that this broker coordinates, with their committed offsets. It
-// omits the groups of partitions that cannot be read at the moment.
-func (g *Groups) Progress(ctx context.Context) (groups []GroupSummary, offsets []CommittedOffset) {
-	for _, p := range g.Shards.Owned() {
-		// Each read has its own result, because one that ctx ended may still run.
-		var gs []GroupSummary
-		var os []CommittedOffset
-		err := g.Shards.Read(ctx, p, func(s *group.Shard) {
-			s.EachGroup(func(id string, cg group.Group) {
-				gs = append(gs, GroupSummary{
-					Group: id, Type: cg.Type(), State: cg.StateName(), ProtocolType: cg.ProtocolType(), Members: cg.Size(),
-				})
-				s.FetchAll(group.Committed, id, func(topic string, partition int32, o *group.Offset) {
-					os = append(os, CommittedOffset{Group: id, Topic: topic, Partition: partition, Offset: o.Offset})
-				})
-			})
-		})
-		if err == nil {
-			groups, offsets = append(groups, gs...), append(offsets, os...)
-		}
-	}
-	return groups, offsets
-}
-
 // Stats returns the sum of the counters of all partitions since they were loaded.
 func (g *Groups) Stats(ctx context.Context) (total group.Stats) {
 	for _, p := range g.Shards.Owned() {

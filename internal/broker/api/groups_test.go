@@ -421,13 +421,14 @@ func TestHangUpWhileJoining(t *testing.T) {
 		if err := <-done; !errors.Is(err, context.Canceled) {
 			t.Errorf("error %v", err)
 		}
-		groups, _ := f.groups.Progress(t.Context())
-		if len(groups) != 1 || groups[0].Members != 1 || groups[0].State != "PreparingRebalance" {
+		describe := &kmsg.DescribeGroupsRequest{Groups: []string{"g"}}
+		groups := askGroups[*kmsg.DescribeGroupsResponse](f, 5, describe).Groups
+		if len(groups) != 1 || len(groups[0].Members) != 1 || groups[0].State != "PreparingRebalance" {
 			t.Errorf("groups %+v", groups)
 		}
 		time.Sleep(2 * time.Minute)
-		groups, _ = f.groups.Progress(t.Context())
-		if groups[0].Members != 0 {
+		groups = askGroups[*kmsg.DescribeGroupsResponse](f, 5, describe).Groups
+		if len(groups[0].Members) != 0 {
 			t.Errorf("groups %+v", groups)
 		}
 	})

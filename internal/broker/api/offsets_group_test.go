@@ -209,10 +209,6 @@ func TestFetchOfManyGroups(t *testing.T) {
 			len(r.Groups[2].Topics) != 0 {
 			t.Errorf("fetched %+v", r.Groups)
 		}
-		groups, offsets := f.groups.Progress(t.Context())
-		if len(groups) != 2 || len(offsets) != 2 || offsets[1] != (CommittedOffset{"b", "payments", 0, 2}) {
-			t.Errorf("progress %+v %+v", groups, offsets)
-		}
 		if s := f.groups.Stats(t.Context()); s.OffsetCommits != 2 {
 			t.Errorf("stats %+v", s)
 		}
