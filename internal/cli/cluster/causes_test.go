@@ -41,3 +41,22 @@ func TestStatusWithPartialFailures(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckFailsWithAnUnusableDisk(t *testing.T) {
+	t.Parallel()
+	for dir, healthy := range map[dirView]bool{
+		{path: "/half-full", total: 100, avail: 50}: true,
+		{path: "/full", total: 100}:                 false,
+		{path: "/failed", failed: true}:             false,
+	} {
+		v := newClusterView()
+		v.Brokers = []brokerView{{ID: 1}}
+		v.dirs = map[int32][]dirView{1: {dir}}
+
+		r := v.report(nil)
+		r.Causes = v.causes(&r, time.Now())
+		if got := r.Healthy(); got != healthy {
+			t.Errorf("%s: healthy = %v, want %v", dir.path, got, healthy)
+		}
+	}
+}

@@ -81,7 +81,8 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 			"sync, with the reason.\n\n" +
 			"With --check the exit status is 1 unless every partition has a leader and all its\n" +
 			"replicas in sync, no damaged records need a repair, and every broker is up, without a\n" +
-			"disk that hangs or a cut connection. It is always 1 while the controllers have no majority.",
+			"cut connection or a disk that hangs, is full or has failed. It is always 1 while\n" +
+			"the controllers have no majority.",
 		Example: "  gregor cluster status\n  gregor cluster status -b broker1:9092 --check",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			r, better, err := fetchStatus(cmd.Context(), c, true)
@@ -280,8 +281,13 @@ func (r *StatusReport) noMajority() *diagnose.Cause {
 	return nil
 }
 
+// failsCheck tells whether a cause makes a cluster unhealthy even while all brokers are up and all replicas in sync.
+func failsCheck(c diagnose.Cause) bool {
+	return c.Severity == diagnose.Problem && (c.IsPartialFailure() || c.Kind == diagnose.DiskFull || c.Kind == diagnose.DiskFailed)
+}
+
 func (r *StatusReport) Healthy() bool {
-	if slices.ContainsFunc(r.Causes, func(c diagnose.Cause) bool { return c.IsPartialFailure() && c.Severity == diagnose.Problem }) {
+	if slices.ContainsFunc(r.Causes, failsCheck) {
 		return false
 	}
 	for _, b := range r.Brokers {
