@@ -11,6 +11,8 @@ import (
 
 	"gregor/internal/broker/node/admin"
 	"gregor/internal/broker/node/health"
+	"gregor/internal/broker/replica"
+	"gregor/internal/broker/storage"
 	"gregor/internal/diagnose/condition"
 )
 
@@ -28,6 +30,8 @@ type healthHost struct {
 	served  *servedImage
 	quorum  *quorumMember
 	server  *server
+	// table returns the partitions, which exist before the monitor starts.
+	table func() *replica.Table
 	// admin serves metrics and health checks. The start sets it, unless they are turned off.
 	admin *admin.Server
 	// essential has the metrics that never wait for a disk.
@@ -35,11 +39,14 @@ type healthHost struct {
 
 	// disconnectedAt belongs to the monitor's goroutine. It is zero unless the broker has withdrawn.
 	disconnectedAt time.Time
+	// hanging belongs to that goroutine too, and is State.Hanging of the last tick.
+	hanging []*storage.Dir
 }
 
 func (n *Node) makeMonitor() {
 	h := n.health
 	h.quorum = n.quorum
+	h.table = func() *replica.Table { return n.replicas.table }
 	h.monitor = health.New(health.Config{
 		Node: n.live.Broker().NodeID, Session: n.live.Broker().Quorum.BrokerSession, Limits: h.limits, Image: h.served.Image,
 		Behind: h.behind, Source: n.connector.Source, Act: h.act, Log: n.log,
@@ -75,7 +82,7 @@ func (h *healthHost) limits() health.Limits {
 }
 
 func (h *healthHost) behind() bool {
-	return h.quorum.raft.Committed().Version() > h.image.Load().Version()
+	return h.quorum.raft.Committed().Version() > h.image.Load().Version() || h.table().HeldUp()
 }
 
 func (h *healthHost) gatherer() prometheus.Gatherer {
@@ -87,6 +94,12 @@ func (h *healthHost) act(s *health.State) {
 	if s.Stalled || h.served.diverges.Load() {
 		h.served.runAhead(h.quorum.raft.Committed())
 	}
+
+	h.table().SetHanging(s.Hanging)
+	if slices.ContainsFunc(s.Hanging, func(d *storage.Dir) bool { return !slices.Contains(h.hanging, d) }) {
+		h.disconnectClients()
+	}
+	h.hanging = s.Hanging
 
 	// An election takes a slow disk many syncs, and meanwhile the new controller moves this broker's partitions.
 	withdrawn := s.Fence || s.MetadataGivesWay && h.quorum.raft.MissedElection()

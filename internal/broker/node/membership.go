@@ -9,6 +9,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/node/network"
+	"gregor/internal/broker/replica"
 	"gregor/internal/broker/replica/partition"
 )
 
@@ -62,17 +63,21 @@ func (h *replicaHost) misplacedReplicas(img *meta.Image) []plan.DirAssignment {
 	id := h.live.Broker().NodeID
 	var out []plan.DirAssignment
 	var t *meta.Topic
-	for p, dir := range h.table.Homes { // by topic
+	compare := func(p replica.Place, dir meta.UUID) bool {
 		if t == nil || t.ID != p.Topic {
 			t = img.TopicByID(p.Topic)
 		}
 		if t == nil {
-			continue
+			return true
 		}
 		if m := t.Partition(p.Partition); m != nil && m.HasReplica(id) && m.Dir(id) != dir {
 			out = append(out, plan.DirAssignment{Dir: dir, Topic: p.Topic, Partition: p.Partition})
 		}
+		return true
 	}
+	h.table.Unopened(compare) // These come first, because one may get its log meanwhile.
+	h.table.Homes(compare)
+
 	slices.SortStableFunc(out, func(a, b plan.DirAssignment) int { return slices.Compare(a.Dir[:], b.Dir[:]) })
 	return out
 }

@@ -90,11 +90,9 @@ func (pub *publisher) compareMinISR(img *meta.Image) {
 // by that pointer.
 func (pub *publisher) apply(img *meta.Image, d *meta.Delta) {
 	pub.subscribeTelemetry(img, d)
-	deleted := pub.replicas.cleaner.BeginDelete(pub.replicas.table, d)
 	if err := pub.replicas.table.Apply(d); err != nil {
 		pub.log.Error("not all of the metadata could be carried out", "error", err)
 	}
-	deleted()
 	pub.served.setApplied(img, pub.image)
 	pub.metrics.MetadataChanged(d, pub.leadsQuorum())
 	pub.coordination.apply(img, d)

@@ -81,12 +81,21 @@ func (h *replicaHost) openDirs(context.Context) error {
 		Stray: func(dir string, name storage.Name) {
 			h.log.Warn("a log on disk belongs to no topic; it is kept and not used", "dir", dir, "log", name.String())
 		},
+		Deleting: h.cleaner.Deleting, AppliedLate: h.appliedLate,
 		Moves: h.moveEvents(), Throttle: h.pauseWhileFull(throttle.New(h.live.Broker, h.image.Load)), Now: h.now,
 		Remote: h.remote, SkipUploaded: func() bool { return h.live.Broker().Tier.FollowersSkipUploaded },
 	})
 	err = h.dirs.Open(h.entry.Cluster, h.table.Events(), h.table.AddDir)
 	h.entry.SetDirs(h.dirs.All(), h.dirs.Metadata())
 	return err
+}
+
+// appliedLate implements replica.Config.AppliedLate.
+func (h *replicaHost) appliedLate(err error) {
+	if err != nil {
+		h.log.Error("not all of the metadata could be carried out", "error", err)
+	}
+	h.links.Changed()
 }
 
 // topicConfig implements replica.Config.Topic.

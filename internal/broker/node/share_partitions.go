@@ -26,7 +26,7 @@ func (h *replicaHost) startSharePartitions(client *controllerapi.Client, store *
 	h.deadLetterPeers = h.connector.NewPool()
 	h.delivery = delivery.New(delivery.Config{
 		Find: func(id delivery.PartitionID) (*replica.Partition, error) {
-			if p := h.table.ByID(id.Topic, id.Index); p != nil {
+			if p := h.table.ByID(id.Topic, id.Index); p != nil && !p.Unavailable() {
 				return p, nil
 			}
 			return nil, here.Absent(h.image.Load().TopicByID(id.Topic), id.Index, kerr.UnknownTopicID)

@@ -17,7 +17,7 @@ type knownBroker struct {
 }
 
 // learnBrokers notes which brokers are in service, and updates the partitions led here.
-func (t *Table) learnBrokers(d *meta.Delta, now time.Time) {
+func (t *Table) learnBrokers(r *round, d *meta.Delta) {
 	if len(d.Brokers) == 0 {
 		return
 	}
@@ -40,12 +40,15 @@ func (t *Table) learnBrokers(d *meta.Delta, now time.Time) {
 	}
 	t.brokers.Store(&known)
 	for _, p := range t.All() {
-		p.mu.Lock()
-		if p.leader != nil {
-			p.updateBrokerEpochs(now)
-			p.publishRole()
-		}
-		p.mu.Unlock()
+		r.add(p, func() error {
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			if p.leader != nil {
+				p.updateBrokerEpochs(time.Now())
+				p.publishRole()
+			}
+			return nil
+		})
 	}
 }
 

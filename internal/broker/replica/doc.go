@@ -36,8 +36,8 @@
 //
 // Order of locks: Partition.roleMu, Table.mu, Partition.mu, the log's own. Storage
 // calls in by Events.Flushed on its committer, which takes mu for a moment and
-// never waits. Four kinds of goroutines are made here: those that open logs
-// for Apply, which waits for them, those that handle a failed directory or
+// never waits. Four kinds of goroutines are made here: those that work
+// for Apply (disk_queues.go), those that handle a failed directory or
 // damage, those that move logs between directories (move.go), and two
 // for each fetcher; Close waits for all of them.
 package replica

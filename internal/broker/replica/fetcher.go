@@ -256,6 +256,27 @@ func (f *fetcher) drop(x *followed) {
 	}
 }
 
+// handOver gives a partition that has moved to a fetcher of its new directory, and tells whether it did. It is called
+// between two fetches, because only one fetcher may write to a log.
+func (f *fetcher) handOver(x *followed) bool {
+	p := x.p
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.fetcher != f || p.role.Load().epoch != x.epoch {
+		return false
+	}
+	next := f.set.forPartition(f.leader, p)
+	if next == nil || next == f {
+		return false
+	}
+
+	f.drop(x)
+	f.remove(p)
+	p.fetcher = next
+	next.add(p, x.epoch)
+	return true
+}
+
 // resumeDelayed adds the partitions whose delay has ended to the next request, and returns
 // the time at which the next one ends.
 func (f *fetcher) resumeDelayed(now time.Time) (next time.Time) {
@@ -308,6 +329,9 @@ func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 	for _, x := range f.nextRequest {
 		x.queued = false
 		if x.gone || !x.until.IsZero() {
+			continue
+		}
+		if x.p.changedDir.Swap(false) && f.handOver(x) {
 			continue
 		}
 		if err := x.p.restartIfLost(x.epoch); err != nil && !errors.Is(err, errNotFollowing) {

@@ -4,6 +4,7 @@ package replica
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 )
@@ -166,18 +167,29 @@ func newFetchers(c FetchConfig) *fetchers {
 	return &fetchers{cfg: c.withDefaults(), ctx: ctx, cancel: cancel, lanes: map[laneID]*fetcher{}, epoch: -1}
 }
 
+// maxDirsWithOwnLanes keeps the fetchers within the number of sessions that a leader allows one replica.
+const maxDirsWithOwnLanes = 24
+
+// laneOf gives neighbouring partitions of a topic different lanes.
+//
+// Differs from Kafka: each directory has its own lanes, and at least one, so that a disk that hangs stops no other.
+func laneOf(p *Partition, lanes int) int {
+	h := uint32(p.index)
+	for _, b := range p.id {
+		h = h*31 + uint32(b)
+	}
+
+	dirs := min(len(p.table.dirs), maxDirsWithOwnLanes)
+	perDir := max(1, lanes/dirs)
+	return slices.Index(p.table.dirs, p.dir())%dirs*perDir + int(h%uint32(perDir))
+}
+
 // forPartition returns the fetcher for a partition; nil if this node never follows.
 func (s *fetchers) forPartition(leader int32, p *Partition) *fetcher {
 	if s.cfg.Source == nil {
 		return nil
 	}
-	// Kafka spreads partitions over its fetchers in the same way: neighbouring partitions
-	// of a topic have different fetchers.
-	h := uint32(p.index)
-	for _, b := range p.id {
-		h = h*31 + uint32(b)
-	}
-	id := laneID{leader, int(h % uint32(max(1, s.cfg.Lanes())))}
+	id := laneID{leader, laneOf(p, s.cfg.Lanes())}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {

@@ -15,11 +15,13 @@ import (
 // MarkImpaired tells the partitions that are led here which followers give way because of their disks. Call it about
 // once a second while there are conditions, and once after the last has ended.
 func (t *Table) MarkImpaired(conditions []condition.Condition, now time.Time) {
+	r := t.newRound()
 	for _, p := range t.All() {
 		if p.role.Load().leads {
-			p.markImpaired(conditions, now)
+			r.addPeriodic(p, func() { p.markImpaired(conditions, now) })
 		}
 	}
+	r.wait()
 }
 
 func (p *Partition) markImpaired(conditions []condition.Condition, now time.Time) {

@@ -79,6 +79,9 @@ func (l *layout) choose(n storage.Name, id, want meta.UUID) *storage.Dir {
 
 // better tells whether a is preferable to b for a new log.
 func (l *layout) better(a, b *storage.Dir) bool {
+	if a.Stalled() != b.Stalled() {
+		return b.Stalled()
+	}
 	if l.table.config.Cordoned != nil {
 		if ca, cb := l.table.config.Cordoned(a), l.table.config.Cordoned(b); ca != cb {
 			return cb

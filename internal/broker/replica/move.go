@@ -354,6 +354,10 @@ func (m *movers) swap(v *move, buf *[]byte) error {
 		p.applyEffects(p.leader.Wrote(p.end, v.future.Flushed(), p.now()))
 	case p.follower != nil:
 		p.flushedFollower()
+		if p.fetcher != nil {
+			p.changedDir.Store(true)
+			p.fetcher.refetch(p)
+		}
 	}
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/storage"
@@ -27,18 +26,21 @@ type opening struct {
 	dir    *storage.Dir // nil: none is online
 	config *TopicConfig
 
-	log *storage.Log
-	err error
+	// Until ended is set, the result belongs to the queue of dir.
+	ended atomic.Bool
+	log   *storage.Log
+	err   error
 }
 
-// openers is how many logs are opened at a time: after an unclean stop each is
+// openers is how many logs of a directory are opened at a time: after an unclean stop each is
 // read and checked, and making one waits for the disk.
 var openers = max(2, runtime.GOMAXPROCS(0))
 
 // openAll opens the logs of the partitions that d assigns to this node for the first time.
-func (t *Table) openAll(d *meta.Delta) map[place]*opening {
+func (t *Table) openAll(r *round, d *meta.Delta) map[place]*opening {
 	jobs := map[place]*opening{}
-	var queue []*opening
+	byDir := map[*storage.Dir][]*opening{}
+	deleting := t.pendingDeletions()
 	var where *layout
 	for c := range d.TopicChanges() {
 		if c.New == nil {
@@ -56,11 +58,26 @@ func (t *Table) openAll(d *meta.Delta) map[place]*opening {
 				where = t.layout()
 			}
 			o := &opening{place: place{c.New.ID, i}, name: storage.Name{Topic: c.Name, Partition: i}, config: config}
-			o.dir = where.choose(o.name, c.New.ID, pc.New.Dir(t.config.NodeID))
+			o.dir = deleting[o.name] // Logs are deleted by name, so the new one must be made afterwards.
+			if o.dir == nil {
+				o.dir = where.choose(o.name, c.New.ID, pc.New.Dir(t.config.NodeID))
+			}
 			jobs[o.place] = o
-			queue = append(queue, o)
+			byDir[o.dir] = append(byDir[o.dir], o)
 		}
 	}
+
+	for dir, queue := range byDir {
+		r.addForDir(dir, func() error {
+			openEach(queue)
+			return nil
+		})
+	}
+	r.wait()
+	return jobs
+}
+
+func openEach(queue []*opening) {
 	var next atomic.Int64
 	work := func() {
 		for {
@@ -69,6 +86,7 @@ func (t *Table) openAll(d *meta.Delta) map[place]*opening {
 				return
 			}
 			queue[i].open()
+			queue[i].ended.Store(true)
 		}
 	}
 	var helpers sync.WaitGroup
@@ -77,7 +95,6 @@ func (t *Table) openAll(d *meta.Delta) map[place]*opening {
 	}
 	work()
 	helpers.Wait()
-	return jobs
 }
 
 func (o *opening) open() {
@@ -105,44 +122,48 @@ func (o *opening) open() {
 	o.log = log
 }
 
-// late is a partition whose log could not be made, because the disk was full.
+// late is a partition whose log could not be made, because the disk was full or stalled.
 type late struct {
 	opening *opening
 	meta    *meta.Partition // as it is now
 	gone    bool
 }
 
-// openLate creates the logs for which the disk had no space.
-func (t *Table) openLate(now time.Time) {
-	t.applying.Lock()
-	defer t.applying.Unlock()
-	for p, l := range t.late {
-		o := l.opening
+// openLate gives a partition the log that it still lacks, if any. It is a step of the partition.
+func (t *Table) openLate(p *Partition) error {
+	l := p.late
+	if l == nil {
+		return nil
+	}
+	o := l.opening
+	if errors.Is(o.err, storage.ErrNoSpace) {
 		o.config, o.err = p.config.Load(), nil
 		o.open()
-		if errors.Is(o.err, storage.ErrNoSpace) {
-			continue
-		}
-		delete(t.late, p)
-		if o.err != nil {
-			continue // the directory has failed, which its event reported
-		}
-		t.mu.Lock()
-		t.byLog[o.log] = p
-		t.mu.Unlock()
-		if o.log.Damaged() {
-			p.markDamaged()
-		}
-		p.mu.Lock()
-		p.attach(o.log, l.meta, l.gone)
-		p.offline = false
-		p.mu.Unlock()
-		o.log.Watch(p.version)
-		if err := p.applyState(l.meta, t.config.NodeID, now); err != nil {
-			p.failed(err)
-		}
-		t.askForEpoch(p, l.meta)
 	}
+	if !errors.Is(o.err, storage.ErrNoSpace) {
+		p.late = nil
+	}
+	if o.err != nil {
+		return o.err
+	}
+
+	t.mu.Lock()
+	t.byLog[o.log] = p
+	t.mu.Unlock()
+	if o.log.Damaged() {
+		p.markDamaged()
+	}
+	p.mu.Lock()
+	p.attach(o.log, l.meta, l.gone)
+	p.offline = false
+	p.mu.Unlock()
+	o.log.Watch(p.version)
+
+	err := t.applyState(p, l.meta)
+	if err != nil {
+		p.failed(err)
+	}
+	return err
 }
 
 // attach gives the partition its log, before the partition can be found by others.

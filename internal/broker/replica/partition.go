@@ -62,6 +62,18 @@ type Partition struct {
 
 	compaction compactionState
 
+	// firstDir was chosen for the log when the partition came here. It may be nil, and never changes.
+	firstDir *storage.Dir
+	// changedDir is set from the end of a follower's move until its fetcher has seen that.
+	changedDir atomic.Bool
+	// committedEpoch is the newest leader epoch that Apply has seen.
+	committedEpoch atomic.Int32
+	// steps counts the partition's steps in queue; see diskQueues.
+	steps int
+	queue *diskQueue
+	// late is set while the log is still to be made. It belongs to the steps.
+	late *late
+
 	mu          sync.Mutex
 	leader      *partition.Leader   // nil: not the leader
 	follower    *partition.Follower // nil: not a follower
@@ -365,10 +377,10 @@ func (p *Partition) publishRole() {
 	}
 }
 
-// configure applies the topic's new configuration.
-func (p *Partition) configure(c *TopicConfig, now time.Time) {
+// configure passes the topic's configuration on to the log and the role.
+func (p *Partition) configure(now time.Time) {
 	defer p.version.Raise() // the minimum of in-sync replicas may change
-	p.config.Store(c)
+	c := p.config.Load()
 	if log := p.log.Load(); log != nil {
 		log.Configure(c.Log)
 	}

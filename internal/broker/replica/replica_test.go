@@ -592,7 +592,7 @@ func TestTopicMadeOnAFullDisk(t *testing.T) {
 	if s := p.Status(); s.Offline || !s.Leads {
 		t.Errorf("%+v", s)
 	}
-	if w.table.Named("gone", 0) != nil || len(w.table.late) != 0 {
+	if w.table.Named("gone", 0) != nil || w.table.Dirs()[0].HasLog(storage.Name{Topic: "gone"}) {
 		t.Error("the deleted topic is still waited for")
 	}
 	w.stop()

@@ -56,6 +56,10 @@ type Config struct {
 	// Stray is called for a log on disk that the metadata does not know. The log is kept:
 	// the loss of a metadata log must not cause the loss of the data.
 	Stray func(dir string, n storage.Name)
+	// Deleting is called before the log of a deleted topic is closed, and its result when the log is gone. It may be nil.
+	Deleting func(*storage.Log) (deleted func())
+	// AppliedLate is called when a directory has carried out what Apply did not wait for, with the errors. It may be nil.
+	AppliedLate func(error)
 	// Moves between directories.
 	Moves MoveEvents
 	// Throttle slows the copying of replicas down.
@@ -98,12 +102,13 @@ type Table struct {
 	byLog  map[*storage.Log]*Partition
 	all    atomic.Pointer[[]*Partition] // the result of All; nil after a change
 
-	// applying is held by Apply, and while Tick makes the logs for which the disk had no
-	// space; taken before mu. It guards the fields below it.
+	queues diskQueues
+
+	// applying is held by Apply, and taken before mu. It guards the fields below it.
 	applying  sync.Mutex
-	late      map[*Partition]*late
-	compared  bool         // previous was looked up
-	previous  *meta.Broker // the registration of the process before this one; nil: there is none
+	dropped   map[storage.Name]*Partition // whose logs may not be deleted yet
+	compared  bool                        // previous was looked up
+	previous  *meta.Broker                // the registration of the process before this one; nil: there is none
 	outdated  map[*storage.Dir]bool
 	leftovers []Leftover // until Strays returns them
 
@@ -134,8 +139,9 @@ func NewTable(c Config) *Table {
 	t := &Table{
 		config: c, fetchers: newFetchers(c.Fetch), found: map[storage.Name]bool{}, unclean: map[*storage.Dir]bool{},
 		topics: map[string]*topic{}, ids: map[meta.UUID]*topic{}, byLog: map[*storage.Log]*Partition{},
-		late: map[*Partition]*late{}, histories: map[*storage.Dir]dirHistory{}, outdated: map[*storage.Dir]bool{},
+		dropped: map[storage.Name]*Partition{}, histories: map[*storage.Dir]dirHistory{}, outdated: map[*storage.Dir]bool{},
 	}
+	t.queues.byDir = map[*storage.Dir]*diskQueue{}
 	t.movers, t.repairs = newMovers(t), newRepairs(t)
 	t.brokers.Store(&map[int32]knownBroker{})
 	return t
@@ -265,14 +271,29 @@ func (t *Table) ofLog(l *storage.Log) *Partition {
 // partitions and begins or ends leading them. A partition whose log cannot be
 // opened is hosted offline; if only disk space was missing, Tick tries again. The error
 // joins everything that failed; the rest of the change was carried out.
+//
+// It does not wait for a stalled disk, whose partitions follow when that answers; see diskQueues.
 func (t *Table) Apply(d *meta.Delta) error {
 	t.applying.Lock()
 	defer t.applying.Unlock()
-	now := time.Now()
-	var errs []error
-	t.learnBrokers(d, now)
 	t.findOutdatedDirs(d.New)
-	// Deletions come first: a topic that is created again needs the directory's name.
+
+	r := t.newRound()
+	t.learnBrokers(r, d)
+	t.dropRemoved(r, d)
+	t.applyPointers(r, d)
+	r.wait() // A topic that is created again needs the names of the deleted logs.
+
+	err := t.applyStates(r, d, t.openAll(r, d))
+	r.wait()
+
+	t.configure(r, d)
+	r.wait()
+	return errors.Join(err, r.err())
+}
+
+// dropRemoved drops the partitions that d deletes or moves away.
+func (t *Table) dropRemoved(r *round, d *meta.Delta) {
 	for c := range d.TopicChanges() {
 		gone := c.New == nil || c.Recreated()
 		for i, pc := range c.Partitions() {
@@ -280,18 +301,15 @@ func (t *Table) Apply(d *meta.Delta) error {
 				continue
 			}
 			if gone || pc.New == nil || !pc.New.HasReplica(t.config.NodeID) {
-				refusal := kerr.NotLeaderForPartition
-				if gone {
-					refusal = kerr.UnknownTopicOrPartition
-				}
-				if err := t.drop(c.Old, i, refusal); err != nil {
-					errs = append(errs, err)
-				}
+				t.drop(r, c.Old, i, gone)
 			}
 		}
 	}
-	errs = append(errs, t.applyPointers(d, now)...)
-	opened := t.openAll(d)
+}
+
+// applyStates hosts the new partitions of d, and gives all their states. It returns the errors of opened.
+func (t *Table) applyStates(r *round, d *meta.Delta, opened map[place]*opening) error {
+	var errs []error
 	for c := range d.TopicChanges() {
 		if c.New == nil {
 			continue
@@ -302,28 +320,29 @@ func (t *Table) Apply(d *meta.Delta) error {
 			}
 			p := t.ByID(c.New.ID, i)
 			if p == nil {
-				o := opened[place{c.New.ID, i}]
-				p = t.host(d.New, c.New, i, pc.New, o)
-				if o.err != nil {
-					errs = append(errs, o.err)
-				}
-			}
-			if l := t.late[p]; l != nil {
-				l.meta = pc.New
-			}
-			if err := p.applyState(pc.New, t.config.NodeID, now); err != nil {
+				var err error
+				p, err = t.host(r, d.New, pc.New, opened[place{c.New.ID, i}])
 				errs = append(errs, err)
 			}
-			t.askForEpoch(p, pc.New)
+			p.committedEpoch.Store(pc.New.LeaderEpoch)
+			r.add(p, func() error { return t.applyState(p, pc.New) })
 		}
 	}
-	t.configure(d, now)
 	return errors.Join(errs...)
+}
+
+func (t *Table) applyState(p *Partition, m *meta.Partition) error {
+	if p.late != nil {
+		p.late.meta = m
+	}
+	err := p.applyState(m, t.config.NodeID, time.Now())
+	t.askForEpoch(p, m)
+	return err
 }
 
 // configure passes on changed settings: a topic's to that topic, the broker's
 // to all.
-func (t *Table) configure(d *meta.Delta, now time.Time) {
+func (t *Table) configure(steps *round, d *meta.Delta) {
 	names := map[string]bool{}
 	for _, r := range d.Configs {
 		switch r.Type {
@@ -349,52 +368,69 @@ func (t *Table) configure(d *meta.Delta, now time.Time) {
 		}
 		config := t.config.Topic(d.New, n)
 		for _, p := range x.partitions {
-			if p != nil {
-				p.configure(config, now)
+			if p == nil {
+				continue
 			}
+			p.config.Store(config)
+			steps.add(p, func() error {
+				p.configure(time.Now())
+				return nil
+			})
 		}
 	}
 }
 
-// host adds a partition to the table; without a log it is offline.
-func (t *Table) host(img *meta.Image, mt *meta.Topic, i int32, m *meta.Partition, o *opening) *Partition {
-	p := &Partition{table: t, topic: mt.Name, id: mt.ID, index: i, lostTail: -1}
+// host adds a partition to the table. Without a log it is offline, and the error may say why.
+func (t *Table) host(r *round, img *meta.Image, m *meta.Partition, o *opening) (*Partition, error) {
+	p := &Partition{table: t, topic: o.name.Topic, id: o.place.topic, index: o.place.index, lostTail: -1, firstDir: o.dir}
 	p.config.Store(o.config)
 	p.loadPointer(img)
-	p.role.Store(&role{epoch: -1, refusal: kerr.NotLeaderForPartition})
-	gone := t.wasMissing(o)
-	if log := o.log; log == nil {
+	p.role.Store(&role{epoch: -1, refusal: kerr.KafkaStorageError})
+
+	if !o.ended.Load() {
 		p.offline = true
-		p.role.Store(&role{epoch: -1, refusal: kerr.KafkaStorageError})
-		if errors.Is(o.err, storage.ErrNoSpace) {
-			t.late[p] = &late{o, m, gone}
-		}
-	} else {
-		p.attach(log, m, gone)
+		p.late = &late{opening: o, meta: m}
+		t.insert(p)
+		r.add(p, func() error { return t.openLate(p) })
+		return p, nil
 	}
+	if err := o.err; err != nil {
+		p.offline = true
+		if errors.Is(err, storage.ErrNoSpace) {
+			p.late = &late{o, m, t.wasMissing(o)}
+		}
+		t.insert(p)
+		return p, err
+	}
+
+	p.role.Store(&role{epoch: -1, refusal: kerr.NotLeaderForPartition})
+	p.attach(o.log, m, t.wasMissing(o))
+	t.insert(p)
+	if o.log.Damaged() {
+		p.markDamaged()
+	}
+	return p, nil
+}
+
+// insert lets requests and events find a partition.
+func (t *Table) insert(p *Partition) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	defer func() { // events find the partition from here on
-		if o.log != nil && o.log.Damaged() {
-			p.markDamaged()
-		}
-	}()
-	x := t.ids[mt.ID]
+	x := t.ids[p.id]
 	if x == nil {
-		x = &topic{name: mt.Name, id: mt.ID}
-		t.topics[mt.Name], t.ids[mt.ID] = x, x
+		x = &topic{name: p.topic, id: p.id}
+		t.topics[p.topic], t.ids[p.id] = x, x
 	}
-	for int(i) >= len(x.partitions) {
+	for int(p.index) >= len(x.partitions) {
 		x.partitions = append(x.partitions, nil)
 	}
-	x.partitions[i], p.version = p, &x.version
+	x.partitions[p.index], p.version = p, &x.version
 	t.all.Store(nil)
 	x.hosted++
-	if o.log != nil {
-		t.byLog[o.log] = p
-		o.log.Watch(p.version)
+	if log := p.log.Load(); log != nil {
+		t.byLog[log] = p
+		log.Watch(p.version)
 	}
-	return p
 }
 
 // wasMissing tells whether a log that was created just now may have existed before the start.
@@ -407,13 +443,13 @@ func (t *Table) wasMissing(o *opening) bool {
 }
 
 // drop stops hosting a partition and deletes its log.
-func (t *Table) drop(mt *meta.Topic, i int32, refusal *kerr.Error) error {
+func (t *Table) drop(r *round, mt *meta.Topic, i int32, topicDeleted bool) {
 	t.mu.Lock()
 	x := t.ids[mt.ID]
 	p := x.at(i)
 	if p == nil {
 		t.mu.Unlock()
-		return nil
+		return
 	}
 	x.partitions[i] = nil
 	t.all.Store(nil)
@@ -423,7 +459,22 @@ func (t *Table) drop(mt *meta.Topic, i int32, refusal *kerr.Error) error {
 		delete(t.ids, mt.ID)
 	}
 	t.mu.Unlock()
-	delete(t.late, p)
+
+	t.dropped[storage.Name{Topic: p.topic, Partition: p.index}] = p
+	r.add(p, func() error { return t.deleteLog(p, topicDeleted) })
+}
+
+// deleteLog closes a partition that was dropped, and deletes its log.
+func (t *Table) deleteLog(p *Partition, topicDeleted bool) error {
+	p.late = nil
+	refusal := kerr.NotLeaderForPartition
+	if topicDeleted {
+		refusal = kerr.UnknownTopicOrPartition
+	}
+	if log := p.log.Load(); topicDeleted && log != nil && t.config.Deleting != nil {
+		deleted := t.config.Deleting(log)
+		defer deleted()
+	}
 
 	t.movers.cancelFor(p)
 	p.close(refusal)
@@ -456,31 +507,47 @@ func (t *Table) askForEpoch(p *Partition, m *meta.Partition) {
 // not in sync to their leaders again, repeats requests for leader epochs, and creates
 // logs for which the disk had no space. Call it every half of Config.MaxLag.
 func (t *Table) Tick(now time.Time) {
-	t.openLate(now)
+	r := t.newRound()
 	for _, p := range t.All() {
-		p.mu.Lock()
-		if p.leader != nil {
-			p.applyEffects(p.leader.Tick(now))
-			p.publishRole()
-		}
-		p.reportAgain()
-		ask := p.waitsForEpoch && !p.closed && !p.offline
-		p.mu.Unlock()
-		if ask {
-			t.config.Controller.RaiseEpoch(p.id, p.index, p.role.Load().epoch)
-		}
+		r.addPeriodic(p, func() { t.tick(p, now) })
+	}
+	r.wait()
+}
+
+func (t *Table) tick(p *Partition, now time.Time) {
+	_ = t.openLate(p) // A directory that is full or has failed is reported by its events.
+
+	p.mu.Lock()
+	if p.leader != nil {
+		p.applyEffects(p.leader.Tick(now))
+		p.publishRole()
+	}
+	p.reportAgain()
+	ask := p.waitsForEpoch && !p.closed && !p.offline
+	p.mu.Unlock()
+	if ask {
+		t.config.Controller.RaiseEpoch(p.id, p.index, p.role.Load().epoch)
 	}
 }
 
-// Refused notes that the controller did not accept a proposed in-sync set.
+// Refused notes that the controller did not accept a proposed in-sync set. That follows the states which the partition
+// has yet to apply, because a leader must count a proposed member until it knows the result.
 func (t *Table) Refused(id [16]byte, index int32, c *partition.ISRChange) {
-	if p := t.ByID(id, index); p != nil {
+	p := t.ByID(id, index)
+	if p == nil {
+		return
+	}
+
+	r := t.newRound()
+	r.add(p, func() error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if p.leader != nil {
 			p.applyEffects(p.leader.Refused(c, time.Now()))
 		}
-	}
+		return nil
+	})
+	r.wait()
 }
 
 func (t *Table) dirFailed(dir string) {
@@ -494,6 +561,7 @@ func (t *Table) dirFailed(dir string) {
 // Close stops hosting all partitions: appends and reads are refused, and all waiting
 // requests are woken. The caller closes the directories afterwards.
 func (t *Table) Close() {
+	t.queues.awaitEmpty()
 	t.movers.close()
 	t.fetchers.close()
 	for _, p := range t.All() {

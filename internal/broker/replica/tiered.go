@@ -99,7 +99,7 @@ func (p *Partition) loadPointer(img *meta.Image) {
 }
 
 // applyPointers passes changed pointers to the hosted partitions, before these learn of a new leader.
-func (t *Table) applyPointers(d *meta.Delta, now time.Time) (errs []error) {
+func (t *Table) applyPointers(r *round, d *meta.Delta) {
 	for _, id := range meta.ChangedPointers(d.Old, d.New) {
 		p, topic := t.ByID(id.Topic, id.Index), d.New.TopicByID(id.Topic)
 		if p == nil || topic == nil {
@@ -108,14 +108,17 @@ func (t *Table) applyPointers(d *meta.Delta, now time.Time) (errs []error) {
 		start := p.LogStart()
 		p.loadPointer(d.New)
 		p.version.Raise()
-		if p.LogStart() != start {
-			p.startChanged()
-		}
-		if log := p.log.Load(); log != nil && p.role.Load().leads && p.overruled(log) {
-			errs = append(errs, p.beginRoleAnew(topic.Partition(id.Index), now))
-		}
+		moved, state := p.LogStart() != start, topic.Partition(id.Index)
+		r.add(p, func() error {
+			if moved {
+				p.startChanged()
+			}
+			if log := p.log.Load(); log != nil && p.role.Load().leads && p.overruled(log) {
+				return p.beginRoleAnew(state, time.Now())
+			}
+			return nil
+		})
 	}
-	return errs
 }
 
 // startChanged tells the other replicas of a new log start offset.

@@ -64,6 +64,8 @@ type State struct {
 	Vitals plan.Vitals
 	// Stalled reports that a disk has not answered for a short while.
 	Stalled bool
+	// Hanging are the data directories that hang while another directory or another broker can serve clients.
+	Hanging []*storage.Dir
 	// Blocked is the condition of a disk whose hang stops the whole node, or nil.
 	Blocked *condition.Condition
 	// Fence reports that the broker is blocked, and that others can do its work.
@@ -203,21 +205,21 @@ func (m *Monitor) readReplies() (shared sample, ofPeers []condition.Condition) {
 
 func (m *Monitor) checkDisks(shared sample) *State {
 	s := &State{}
-	appendsHang, dataDiskAnswers := false, false
+	dataDiskAnswers := false
 	for i, dir := range m.dirs {
 		d := &m.disks[i]
 		if dir.Err() != nil { // It is reported as offline.
 			dir.SetStalled(false)
 			continue
 		}
-		delays := m.measure(dir, d, shared)
+		m.measure(dir, d, shared)
 
 		s.Stalled = s.Stalled || d.stalled()
 		s.Vitals.StayFenced = s.Vitals.StayFenced || d.uncompared && !shared.noVitals
 		s.Vitals.DiskDelay = max(s.Vitals.DiskDelay, d.peak())
-		if dir.Data {
-			appendsHang = appendsHang || delays.Append >= stalledAfter
-			dataDiskAnswers = dataDiskAnswers || !d.hangs
+		dataDiskAnswers = dataDiskAnswers || dir.Data && !d.hangs
+		if dir.Data && d.hangs {
+			s.Hanging = append(s.Hanging, dir.Dir)
 		}
 		if dir.Metadata {
 			s.MetadataHangs, s.MetadataGivesWay = d.hangs, d.givesWay
@@ -229,9 +231,9 @@ func (m *Monitor) checkDisks(shared sample) *State {
 		}
 	}
 
-	// The other disks are of no use once the fetchers or the metadata wait for the one that hangs. Without vitals the
+	// The other disks are of no use once their fetchers or their metadata wait for the one that hangs. Without vitals the
 	// controller cannot move the replicas of a single disk.
-	wholeNode := !dataDiskAnswers || s.MetadataHangs || appendsHang || m.behind >= stalledAfter || shared.noVitals
+	wholeNode := !dataDiskAnswers || s.MetadataHangs || m.behind >= stalledAfter || shared.noVitals
 	for i, c := range s.Own {
 		if c.Kind == condition.DiskHangs && (wholeNode || m.State().Blocked != nil) {
 			s.Blocked = &s.Own[i]
@@ -239,11 +241,14 @@ func (m *Monitor) checkDisks(shared sample) *State {
 			s.Fence = s.Fence || c.GivesWay
 		}
 	}
+	if !dataDiskAnswers && !s.Fence {
+		s.Hanging = nil
+	}
 	return s
 }
 
 // measure gives a disk its sample, and starts a probe if one is due.
-func (m *Monitor) measure(dir Dir, d *disk, s sample) storage.Delays {
+func (m *Monitor) measure(dir Dir, d *disk, s sample) {
 	s.Delays = dir.Delays(time.Now())
 	limits := m.cfg.Limits()
 	d.observe(s, limits)
@@ -256,7 +261,6 @@ func (m *Monitor) measure(dir Dir, d *disk, s sample) storage.Delays {
 	if suspect || due {
 		dir.Probe()
 	}
-	return s.Delays
 }
 
 // lasted adds a tick to the time for which something has held without a break.

@@ -35,8 +35,14 @@ func (l CoordinatorLog) Append(batch []byte, o coord.AppendOptions) (int64, erro
 	return r.LastOffset + 1, nil
 }
 
-// Bounds implements coord.Log.
-func (l CoordinatorLog) Bounds() (int64, int64) { return l.Partition.LogStart(), l.Partition.LogEnd() }
+// Bounds implements coord.Log. While a stalled disk delays the epoch, the log may still grow or be truncated. The bounds
+// are then ones that cannot be read, so that the coordinator tries again instead of loading a part.
+func (l CoordinatorLog) Bounds() (int64, int64) {
+	if epoch, _ := l.Partition.LeaderEpoch(); epoch < l.Epoch {
+		return -1, 0
+	}
+	return l.Partition.LogStart(), l.Partition.LogEnd()
+}
 
 // Committed implements coord.Log.
 func (l CoordinatorLog) Committed() int64 { return l.Partition.HighWatermark() }

@@ -28,7 +28,7 @@ var (
 )
 
 func (h Partitions) serves(p *replica.Partition) bool {
-	return p != nil && (h.Outdated == nil || !h.Outdated(p))
+	return p != nil && !p.Unavailable() && (h.Outdated == nil || !h.Outdated(p))
 }
 
 // Get implements api.Partitions.
