@@ -460,7 +460,7 @@ type FlushedEnd struct {
 // if the report arrived before the fetch that it belongs to, or the leadership has changed.
 func (t *Table) FollowerFlushed(replica int32, brokerEpoch int64, n FlushedEnd) bool {
 	p := t.ByID(n.Topic, n.Index)
-	if p == nil {
+	if p == nil || p.Unavailable() {
 		return false
 	}
 	p.mu.Lock()

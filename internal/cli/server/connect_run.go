@@ -130,6 +130,10 @@ func newConnectRun(e *command.Env) *cobra.Command {
 }
 
 func (r *connectorRun) run(ctx context.Context, path string) error {
+	if !r.dry { // A dry run prints records, which must not be dropped.
+		r.Env.QueueOutput()
+	}
+
 	properties, err := readConnector(path)
 	if err != nil {
 		return err

@@ -157,40 +157,6 @@ func (c *Cleaner) EndMove(l, to *storage.Log) {
 	t.cleaner.Resume(from, name)
 }
 
-// BeginDelete pauses the cleaning of the logs that d deletes from table. The
-// function that it returns is to be called once they are deleted.
-func (c *Cleaner) BeginDelete(table *replica.Table, d *meta.Delta) (deleted func()) {
-	t := c.threads.Load()
-	if t == nil {
-		return func() {}
-	}
-	type location struct {
-		dir  string
-		name storage.Name
-	}
-	var logs []location
-	for tc := range d.TopicChanges() {
-		if tc.Old == nil || tc.New != nil && !tc.Recreated() {
-			continue
-		}
-		for i := range tc.Old.Partitions() {
-			if p := table.ByID(tc.Old.ID, i); p != nil && p.Log() != nil {
-				l := location{p.Log().Dir().Path(), p.Log().Name()}
-				t.cleaner.Pause(l.dir, l.name)
-				logs = append(logs, l)
-			}
-		}
-	}
-	return func() {
-		for _, l := range logs {
-			if err := t.cleaner.Deleted(l.dir, l.name); err != nil {
-				c.cfg.Logger.Warn("the cleaner's checkpoint keeps a deleted log", "log", l.name.String(), "error", err)
-			}
-			t.cleaner.Resume(l.dir, l.name)
-		}
-	}
-}
-
 // compactedLogs are the logs in table whose topic is compacted. It also tells each partition how far its log is cleaned.
 func (c *Cleaner) compactedLogs(table *replica.Table) []clean.Log {
 	var out []clean.Log
