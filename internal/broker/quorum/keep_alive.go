@@ -45,6 +45,19 @@ func (k *keepAlive) received(m *pb.Message) {
 	}
 }
 
+// superfluous tells whether to drop a heartbeat or its response, because many wait for a busy loop. They would fill its
+// queue, which blocks the connections, so that received would see no more responses.
+func (n *Node) superfluous(m *pb.Message) bool {
+	if len(n.calls) < maxCalls/8 || m.GetType() != pb.MsgHeartbeat && m.GetType() != pb.MsgHeartbeatResp {
+		return false
+	}
+
+	k := &n.keepAlive
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.computing && m.GetTerm() == k.status.GetTerm()
+}
+
 // confirmedAt returns when a leader last had responses of a majority; now for other nodes.
 func (k *keepAlive) confirmedAt(now time.Time) time.Time {
 	if k.status.Lead != k.status.ID {

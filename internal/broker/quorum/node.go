@@ -243,6 +243,9 @@ func (n *Node) Step(m *pb.Message) error {
 	}
 	n.keepAlive.received(m)
 	n.noteLeader(m)
+	if n.superfluous(m) {
+		return nil
+	}
 	return n.do(func() {
 		n.core.step(m)
 		n.core.recordActivity(m, time.Now())

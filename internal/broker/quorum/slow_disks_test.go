@@ -76,3 +76,18 @@ func TestSlowLeaderWithoutMajorityStopsLeading(t *testing.T) {
 		}
 	})
 }
+
+// A full queue would block the connections, and with them the responses that show a majority.
+func TestHeartbeatsDoNotFillTheQueueOfASlowLeader(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		_, leader := slowTrio(t, 4500*time.Millisecond)
+		for i := range 120 {
+			go func() { _ = leader.set(t.Context(), fmt.Sprint(i)) }()
+			time.Sleep(500 * time.Millisecond)
+			if len(leader.node.calls) == maxCalls {
+				t.Fatalf("the queue is full after %d changes", i)
+			}
+		}
+	})
+}
