@@ -3,7 +3,6 @@
 package tier
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -42,13 +41,14 @@ type chunkKey struct {
 }
 
 // cache keeps downloaded chunks as files, from which they are sent. A file is never changed, and is evicted by unlinking,
-// because a socket may still refer to its pages. While the disk is nearly full the chunks are in memory.
+// because a socket may still refer to its pages. While the disk is nearly full or stalled the chunks are in memory.
 type cache struct {
 	s      *Service
 	chunks lru[chunkKey, *chunk]
 
 	dir       atomic.Pointer[string] // nil: there is no usable disk
-	volume    atomic.Int64           // bytes
+	disk      watchedDisk
+	volume    atomic.Int64 // bytes
 	diskFull  atomic.Bool
 	failedAt  atomic.Pointer[time.Time]
 	files     atomic.Int64 // numbers them
@@ -69,6 +69,7 @@ func (c *cache) open() {
 	for _, d := range c.s.cfg.Table().Dirs() {
 		dir := filepath.Join(d.Path(), CacheDirName)
 		if d.Err() == nil && c.s.cfg.FS.RemoveAll(dir) == nil {
+			c.disk.dir.CompareAndSwap(nil, d)
 			c.dir.CompareAndSwap(nil, &dir)
 		}
 	}
@@ -77,7 +78,7 @@ func (c *cache) open() {
 
 func (c *cache) onDisk() bool {
 	failed := c.failedAt.Load()
-	return c.dir.Load() != nil && !c.diskFull.Load() && (failed == nil || time.Since(*failed) > diskRetry)
+	return c.dir.Load() != nil && !c.diskFull.Load() && !c.disk.stalled() && (failed == nil || time.Since(*failed) > diskRetry)
 }
 
 func (c *cache) capacity() int64 {
@@ -96,7 +97,15 @@ func (c *cache) checkDisk() {
 	if dir == nil {
 		return
 	}
-	usage, err := c.s.cfg.FS.Usage(filepath.Dir(*dir))
+	var usage vfs.Usage
+	err := c.disk.call(func() (err error) {
+		usage, err = c.s.cfg.FS.Usage(filepath.Dir(*dir))
+		return err
+	}, nil)
+	if errors.Is(err, errDiskStalled) {
+		return
+	}
+
 	c.volume.Store(usage.Total)
 	full := err != nil || usage.Free < min(usage.Total/cacheShare, maxFreeBytes)
 	if wasFull := c.diskFull.Swap(full); full && !wasFull {
@@ -108,6 +117,7 @@ func (c *cache) checkDisk() {
 
 // tidy is called every second.
 func (c *cache) tidy() {
+	c.disk.runPostponed()
 	if c.chunks.size() == 0 {
 		return
 	}
@@ -128,7 +138,7 @@ func (c *cache) empty() {
 func (c *cache) dropped(x *chunk) {
 	c.ahead.Add(-x.reserved.Swap(0))
 	if x.path != "" {
-		_ = c.s.cfg.FS.Remove(x.path) // as above
+		c.disk.cleanUp(func() error { return c.s.cfg.FS.Remove(x.path) })
 	}
 }
 
@@ -161,29 +171,53 @@ func (c *cache) receive(body io.Reader, size int64) (x *chunk, sum uint32, err e
 		x.marks = marker.marks
 		return x, plan.Checksum(0, x.bytes), nil
 	}
-	file, err := c.create(x)
-	if err != nil {
-		return nil, 0, c.failed(err)
-	}
-	buffer := downloadBuffers.Get().(*[]byte)
-	defer downloadBuffers.Put(buffer)
-	for at := int64(0); at < size && err == nil; {
-		b := (*buffer)[:min(int64(len(*buffer)), size-at)]
-		if _, err = io.ReadFull(body, b); err != nil {
-			break
-		}
-		sum = plan.Checksum(sum, b)
-		marker.scan(b)
-		_, err = file.WriteAt(b, at)
-		err = c.failed(err)
-		at += int64(len(b))
-	}
-	if err := cmp.Or(err, c.failed(file.Close())); err != nil {
-		c.dropped(x)
+	if sum, err = c.receiveFile(x, body, size, &marker); err != nil {
 		return nil, 0, err
 	}
 	x.marks = marker.marks
 	return x, sum, nil
+}
+
+// receiveFile is receive for a chunk on the disk. After an error its file is removed.
+func (c *cache) receiveFile(x *chunk, body io.Reader, size int64, marker *marker) (sum uint32, err error) {
+	var file vfs.File
+	discard := func() error {
+		if file == nil {
+			return nil
+		}
+		return errors.Join(file.Close(), c.s.cfg.FS.Remove(x.path))
+	}
+	err = c.disk.call(func() error {
+		created, err := c.create(x)
+		if err == nil {
+			file = created
+		}
+		return err
+	}, discard)
+	if err != nil {
+		return 0, c.failed(err)
+	}
+
+	buffer := downloadBuffers.Get().(*[]byte) // It is not reused after an error, because a write may still have it.
+	for at := int64(0); at < size; at += int64(len(*buffer)) {
+		b := (*buffer)[:min(int64(len(*buffer)), size-at)]
+		if _, err := io.ReadFull(body, b); err != nil {
+			c.disk.cleanUp(discard)
+			return 0, err
+		}
+		sum = plan.Checksum(sum, b)
+		marker.scan(b)
+
+		err := c.disk.call(func() error {
+			_, err := file.WriteAt(b, at)
+			return err
+		}, discard)
+		if err != nil {
+			return 0, c.failed(err)
+		}
+	}
+	downloadBuffers.Put(buffer)
+	return sum, c.failed(c.disk.call(file.Close, func() error { return c.s.cfg.FS.Remove(x.path) }))
 }
 
 func (c *cache) create(x *chunk) (vfs.File, error) {
@@ -218,6 +252,11 @@ func (c *cache) whole(x *chunk, recheck bool) (storage.Slice, error) {
 	if x.path == "" {
 		return slice, nil
 	}
+	if c.disk.stalled() {
+		c.chunks.removeIf(func(other *chunk) bool { return other.path != "" })
+		return storage.Slice{}, errEvicted
+	}
+
 	file, err := c.s.cfg.FS.Open(x.path)
 	if err == nil {
 		slice.File, slice.Release = file, func() { _ = file.Close() }
