@@ -63,11 +63,10 @@ func (s *Service) round() {
 		if err != nil {
 			continue
 		}
-		v, err := s.view(l)
+		v, err := s.viewForRound(l)
 		if err != nil {
-			continue // It is led elsewhere now, or its directory has reported its failure.
+			continue // It is led elsewhere now, or its disk is stalled or has reported its failure.
 		}
-		_ = p.FollowTieredStart() // as above
 		change, differs := l.nextPointer(v, now)
 		if differs {
 			changes, changed = append(changes, change), append(changed, l)
