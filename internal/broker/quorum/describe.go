@@ -35,6 +35,10 @@ type Description struct {
 
 // Describe returns the present Description from the loop.
 func (n *Node) Describe(ctx context.Context) (Description, error) {
+	if d := n.beforeSync.Load(); d != nil && !n.disk.isStalled() {
+		return *d, nil
+	}
+
 	got := make(chan Description, 1)
 	if err := n.do(func() { got <- n.describe() }); err != nil {
 		return Description{}, err

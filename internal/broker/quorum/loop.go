@@ -75,8 +75,12 @@ func (n *Node) runPending() error {
 }
 
 func (n *Node) process() error {
+	if n.syncTimes.patience() > n.heartbeatInterval() {
+		n.beforeSync.Store(new(n.describe()))
+	}
 	n.disk.begin()
 	err := n.core.processReady()
+	n.beforeSync.Store(nil)
 	stalled, took := n.disk.finish()
 	if err != nil {
 		return err

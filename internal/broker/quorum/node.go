@@ -50,17 +50,19 @@ type Node struct {
 	heardLeader    atomic.Pointer[heardLeader]
 	// leaderless is when the leader became unknown, as the time since createdAt; 0: it is
 	// known. It is no wall time, because the wall clock may be set.
-	createdAt       time.Time
-	leaderless      atomic.Int64
-	metrics         metricWindows
-	countedIndex    uint64 // the log's last index and end at the last countNewRecords; loop-owned
-	countedEnd      int64
-	observers       observerTable
-	afterStep       []func() // loop-owned: to be called after the present step
-	publication     publication
-	disk            diskMonitor
-	keepAlive       keepAlive
-	syncTimes       syncTimes
+	createdAt    time.Time
+	leaderless   atomic.Int64
+	metrics      metricWindows
+	countedIndex uint64 // the log's last index and end at the last countNewRecords; loop-owned
+	countedEnd   int64
+	observers    observerTable
+	afterStep    []func() // loop-owned: to be called after the present step
+	publication  publication
+	disk         diskMonitor
+	keepAlive    keepAlive
+	syncTimes    syncTimes
+	// beforeSync is set while the loop waits for a slow disk, so that Describe need not.
+	beforeSync      atomic.Pointer[Description]
 	lastSnapshotAt  time.Time // loop-owned
 	writingSnapshot bool      // loop-owned
 }

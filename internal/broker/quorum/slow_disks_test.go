@@ -3,6 +3,7 @@
 package quorum
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -89,5 +90,19 @@ func TestHeartbeatsDoNotFillTheQueueOfASlowLeader(t *testing.T) {
 				t.Fatalf("the queue is full after %d changes", i)
 			}
 		}
+	})
+}
+
+func TestDescribeDoesNotWaitForASlowSync(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		_, leader := slowTrio(t, 3*time.Second)
+		go func() { _ = leader.set(t.Context(), "slow") }()
+		synctest.Wait()
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := leader.node.Describe(ctx)
+		assert.NoError(t, err)
 	})
 }
