@@ -5,14 +5,22 @@
 package cluster
 
 import (
+	"context"
+	"maps"
 	"net/http"
+	"path/filepath"
+	"strings"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // fault is a row of TestProduction. Node 1 serves the console. Node 3 has its metadata log on another disk than its
 // records; the others have one disk.
 type fault struct {
 	name string
+	// setUp changes the cluster before it starts.
+	setUp []func(*production)
 	// begin returns when the fault is in effect.
 	begin func(p *production) (end func())
 	// A report is right if it has one of these kinds of causes, and no other nodes than these.
@@ -33,6 +41,8 @@ var faults = []fault{
 	{name: "FileSystemFreezes", begin: onDisk(3, (*disk).freeze), kinds: []string{"disk_hangs"}, nodes: []int{3}, mustServe: true},
 	{name: "DataDiskCrawls", begin: onDisk(3, (*disk).crawl), kinds: []string{"disk_slow"}, nodes: []int{3}, mustServe: true},
 	{name: "OnlyDiskCrawls", begin: onDisk(2, (*disk).crawl), kinds: []string{"disk_slow"}, nodes: []int{2}},
+	{name: "OneOfTwoDisksFreezes", setUp: []func(*production){addSecondDisk}, begin: freezeOneOfTwo, kinds: []string{"disk_hangs"}, nodes: []int{3}, mustServe: true, mustName: true},
+	{name: "AllDisksCrawl", setUp: []func(*production){shareDiskWithMetadata}, begin: crawlEverywhere, kinds: []string{"disk_slow"}, nodes: allNodes, mustName: true},
 	{name: "DiskFills", begin: onDisk(2, (*disk).fill), kinds: []string{"disk_full"}, nodes: []int{2}, mustServe: true, mustName: true, short: true},
 	{name: "InodesRunOut", begin: onDisk(2, (*disk).useUpInodes), kinds: []string{"disk_full"}, nodes: []int{2}},
 
@@ -51,6 +61,86 @@ var faults = []fault{
 
 func onDisk(node int, begin func(*disk) (end func())) func(*production) func() {
 	return func(p *production) func() { return begin(p.disks[node-1]) }
+}
+
+func addSecondDisk(p *production) {
+	n := p.nodes[2]
+	n.settings = append(n.settings, "log.dirs="+n.data+","+filepath.Join(n.dir, "memory", "second"))
+}
+
+// freezeOneOfTwo checks before the end that node 3 is still in service, and applies changes.
+func freezeOneOfTwo(p *production) (end func()) {
+	thaw := p.disks[2].freeze()
+	return func() {
+		defer thaw()
+		if _, err := p.call(p.t.Context(), http.MethodGet, p.nodes[2].url(metricsPort)+"/health/ready", ""); err != nil {
+			p.t.Errorf("node 3 must go on with its other disk: %v", err)
+		}
+
+		p.addUser("late")
+		p.run("acl add late all --topic late")
+		p.run("topic create -p 3 -r 1 late")
+		p.produceAs("late", "late", 3)
+		p.run("backup now")
+	}
+}
+
+// produceAs writes a record to each partition.
+func (p *production) produceAs(user, topic string, partitions int32) {
+	client, err := kgo.NewClient(append(p.loginAs(user),
+		kgo.SeedBrokers(p.lab.addr(3)+":9092"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite())...)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	defer client.Close()
+
+	ctx, cancel := context.WithTimeout(p.t.Context(), reactionTime)
+	defer cancel()
+	for i := range partitions {
+		if err := client.ProduceSync(ctx, &kgo.Record{Topic: topic, Partition: i}).FirstErr(); err != nil {
+			p.t.Errorf("%s writes to %s-%d: %v", user, topic, i, err)
+		}
+	}
+}
+
+func shareDiskWithMetadata(p *production) {
+	n := p.nodes[2]
+	n.settings = append(n.settings, "metadata.log.dir="+n.data)
+}
+
+// crawlEverywhere checks before the end that one controller stays active, and that no replica has given way.
+func crawlEverywhere(p *production) (end func()) {
+	var ends []func()
+	for _, d := range p.disks {
+		ends = append(ends, d.crawl())
+	}
+	return func() {
+		before := p.activeControllers()
+		time.Sleep(reactionTime)
+		if after := p.activeControllers(); len(after) != 1 || !maps.Equal(before, after) {
+			p.t.Errorf("the active controllers and their epochs were %v and are %v, want the same one", before, after)
+		}
+		p.awaitBrokers(len(p.nodes))
+		for _, end := range ends {
+			end()
+		}
+	}
+}
+
+// activeControllers returns the epoch of each node that calls itself the active controller.
+func (p *production) activeControllers() map[int]string {
+	epochs := map[int]string{}
+	for _, n := range p.nodes {
+		metrics, err := p.call(p.t.Context(), http.MethodGet, n.url(metricsPort)+"/metrics", "")
+		if err != nil {
+			p.t.Fatal(err)
+		}
+		_, rest, found := strings.Cut(string(metrics), "\nkafka_server_raftmetrics_current_epoch ")
+		if found && strings.Contains(string(metrics), "_activecontrollercount 1\n") {
+			epochs[n.id], _, _ = strings.Cut(rest, "\n")
+		}
+	}
+	return epochs
 }
 
 // link is one direction between two nodes.

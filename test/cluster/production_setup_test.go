@@ -58,8 +58,8 @@ type production struct {
 	witnesses []*witness
 }
 
-// startProduction returns a cluster that is healthy.
-func startProduction(t *testing.T) *production {
+// startProduction returns a cluster that is healthy. changes are made before its nodes start.
+func startProduction(t *testing.T, changes ...func(*production)) *production {
 	p := &production{cluster: newCluster(t, 3), dir: t.TempDir(), authority: certstest.New(t, "authority")}
 	p.store = startObjectStore(t, p.lab.testAddr())
 	p.prepareClients()
@@ -69,6 +69,9 @@ func startProduction(t *testing.T) *production {
 		p.logs = append(p.logs, newLogPipe(n))
 		p.issueCertificate(n, certificateLife)
 		n.settings = p.nodeSettings(n)
+	}
+	for _, change := range changes {
+		change(p)
 	}
 
 	for _, n := range p.nodes {
@@ -201,7 +204,7 @@ func (p *production) startConnector() {
 	}
 }
 
-// call sends JSON as the user admin, and returns the body of a successful response.
+// call sends JSON as the user admin or that of the metrics, and returns the body of a successful response.
 func (p *production) call(ctx context.Context, method, url, body string) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
@@ -209,6 +212,9 @@ func (p *production) call(ctx context.Context, method, url, body string) ([]byte
 	}
 	request.Header.Set("Content-Type", "application/json")
 	request.SetBasicAuth("admin", password)
+	if request.URL.Port() == metricsPort {
+		request.SetBasicAuth("metrics", password)
+	}
 
 	response, err := p.web.Do(request)
 	if err != nil {

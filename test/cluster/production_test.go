@@ -54,7 +54,7 @@ func TestProduction(t *testing.T) {
 
 func (f fault) run(t *testing.T) {
 	t.Parallel()
-	p := startProduction(t)
+	p := startProduction(t, f.setUp...)
 	end := f.begin(p)
 	began := time.Now()
 
