@@ -50,16 +50,19 @@ type Node struct {
 	heardLeader    atomic.Pointer[heardLeader]
 	// leaderless is when the leader became unknown, as the time since createdAt; 0: it is
 	// known. It is no wall time, because the wall clock may be set.
-	createdAt       time.Time
-	leaderless      atomic.Int64
-	metrics         metricWindows
-	countedIndex    uint64 // the log's last index and end at the last countNewRecords; loop-owned
-	countedEnd      int64
-	observers       observerTable
-	afterStep       []func() // loop-owned: to be called after the present step
-	publication     publication
-	disk            diskMonitor
-	keepAlive       keepAlive
+	createdAt    time.Time
+	leaderless   atomic.Int64
+	metrics      metricWindows
+	countedIndex uint64 // the log's last index and end at the last countNewRecords; loop-owned
+	countedEnd   int64
+	observers    observerTable
+	afterStep    []func() // loop-owned: to be called after the present step
+	publication  publication
+	disk         diskMonitor
+	keepAlive    keepAlive
+	syncTimes    syncTimes
+	// beforeSync is set while the loop waits for a slow disk, so that Describe need not.
+	beforeSync      atomic.Pointer[Description]
 	lastSnapshotAt  time.Time // loop-owned
 	writingSnapshot bool      // loop-owned
 }
@@ -104,6 +107,7 @@ func Open(cfg Config) (*Node, error) {
 		return nil, errors.Join(fmt.Errorf("start raft: %w", err), st.state.close())
 	}
 	st.computing = n.compute
+	st.syncing = n.sync
 	n.status.Store(&Status{ID: n.core.id})
 	m := n.core.membership()
 	n.members.Store(&m)
@@ -241,6 +245,9 @@ func (n *Node) Step(m *pb.Message) error {
 	}
 	n.keepAlive.received(m)
 	n.noteLeader(m)
+	if n.superfluous(m) {
+		return nil
+	}
 	return n.do(func() {
 		n.core.step(m)
 		n.core.recordActivity(m, time.Now())
