@@ -22,7 +22,7 @@ import (
 
 // Config says how an instance runs. Only Brokers is required.
 type Config struct {
-	// Brokers are bootstrap servers, as host:port.
+	// Brokers are bootstrap servers, as host, host:port or NAME://host:port.
 	Brokers []string
 	// Dir holds local state, in a subdirectory named after the application. Each
 	// instance needs its own. The default is gregor-streams in [os.UserCacheDir].

@@ -121,13 +121,13 @@ func TestApplyPasswordsAndRights(t *testing.T) {
 	ops := loggedIn(t, sasl, "ops", "second")
 	ops.expect(file, "apply -f -", 0, "Nothing to change.")
 
-	ops.expect("topics: [{name: a2}, {name: a1, absent: true}]", "apply -f -", 1, "may not delete it Nothing was changed")
+	ops.expect("topics: [{name: a2}, {name: a1, absent: true}]", "apply -f -", 1, "changed: standard input, line 1: topic a1: this user may")
 	ops.expect("topics: [{name: hidden, absent: true}]", "apply -f - --check", 1, "line 1: topic hidden:")
 	ops.expect("", "export", 1, "--only topics")
 	ops.expect("", "export --only topics", 0, "name: a1")
 
 	root.expect("users: [{name: ops, acls: [{cluster: true, allow: describe}]}]", "apply -f -", 0, "Applied")
-	ops.expect(file, "apply -f -", 1, "needs the right to alter the cluster Nothing was changed")
+	ops.expect(file, "apply -f -", 1, "nothing was changed: cannot change users, ACLs and roles")
 	root.expect("users: [{name: ops, absent: true}]", "apply -f -", 0, "- password")
 	root.expect("", "user list --json", 0, "[]")
 }
@@ -143,6 +143,19 @@ func TestApplyCompletesAnInterruptedRun(t *testing.T) {
 	b.Drop(kmsg.CreateACLs, 2)
 	root.expect(declarations, "apply -f -", 0, "Applied 2 changes")
 	root.expect(declarations, "apply -f - --check", 0, "Nothing to change")
+}
+
+func TestApplyExampleOfGuide(t *testing.T) {
+	t.Parallel()
+	_, root, _ := startWithLogins(t)
+	_, example, _ := strings.Cut(string(assert.Must(os.ReadFile("../../docs/guide/apply.md"))), "```yaml")
+	example, _, _ = strings.Cut(strings.Replace(example, "replicas: 3", "replicas: 1", 1), "```")
+
+	dir := t.TempDir()
+	assert.NoError(t, os.WriteFile(filepath.Join(dir, "alice.txt"), []byte("secret"), 0o600))
+	assert.NoError(t, os.WriteFile(filepath.Join(dir, "cluster.yaml"), []byte(example), 0o600))
+	root.flags = append(root.flags, "-f", filepath.Join(dir, "cluster.yaml"))
+	root.expect("", "apply", 0, "Applied 4 changes.")
 }
 
 // BenchmarkApply shows how the time grows with the topics. It includes the work of a broker with its files in memory.

@@ -53,7 +53,7 @@ func Command(e *command.Env) *cobra.Command {
 			if len(a.paths) != 1 {
 				return command.Usagef("expected -f once; a file may have several documents with --- between")
 			}
-			return a.run(cmd.Context())
+			return a.exitError(cmd.Context(), a.run(cmd.Context()))
 		},
 	})
 
@@ -90,7 +90,7 @@ func (a *applier) run(ctx context.Context) error {
 		return a.printOutcome(p, false)
 	}
 	if err := a.execute(ctx, p); err != nil {
-		return fmt.Errorf("%s\nThe plan may be applied in part. Run the command again to complete it", a.explain(err))
+		return fmt.Errorf("the plan may be applied in part, and another run completes it:\n%s", a.explain(err))
 	}
 	return a.printOutcome(p, true)
 }
@@ -163,7 +163,7 @@ func (a *applier) makePlan(ctx context.Context) (plan.Plan, error) {
 }
 
 func (a *applier) refusal(err error) error {
-	return fmt.Errorf("%s\nNothing was changed", a.explain(err))
+	return fmt.Errorf("nothing was changed:\n%s", a.explain(err))
 }
 
 func (a *applier) explain(err error) string {

@@ -16,6 +16,7 @@ import (
 
 	"gregor/internal/base/wait"
 	"gregor/internal/cli/command"
+	"gregor/internal/cli/kafka"
 	"gregor/internal/client"
 )
 
@@ -74,6 +75,17 @@ func (c *cluster) explain(err error) error {
 		return fmt.Errorf("%w: the cluster has not answered in time (default.api.timeout.ms)", err)
 	}
 	return err
+}
+
+// exitError gives a run that a signal has cut short the exit status of that signal.
+func (c *cluster) exitError(ctx context.Context, err error) error {
+	status := kafka.SignalStatus(ctx)
+	if err == nil || status == 0 {
+		return err
+	}
+
+	fmt.Fprintln(c.Env.Err, "gregor:", err)
+	return command.ExitStatus(status)
 }
 
 // batchRecords keeps a request well below the 10,000 metadata records that a controller writes for one.

@@ -35,7 +35,7 @@ func Export(e *command.Env) *cobra.Command {
 			if len(sections) == 0 || slices.ContainsFunc(sections, isUnknown) {
 				return command.Usagef("--only: expected topics, users, roles or quotas; ACLs belong to users and roles")
 			}
-			return c.export(cmd.Context(), sections)
+			return c.exitError(cmd.Context(), c.export(cmd.Context(), sections))
 		},
 	})
 

@@ -56,7 +56,7 @@ func (a *applier) loginOptions() ([]kgo.Opt, error) {
 		return nil, err
 	}
 
-	p := own
+	p := own.Merge(map[string]string{"bootstrap.servers": a.Brokers})
 	if a.loginFile != "" {
 		p, err = client.Load(a.loginFile)
 	}
@@ -70,7 +70,6 @@ func (a *applier) loginOptions() ([]kgo.Opt, error) {
 		return nil, nil
 	}
 
-	own["bootstrap.servers"] = a.Brokers
 	p["bootstrap.servers"] = cmp.Or(a.loginBrokers, p["bootstrap.servers"], a.Brokers)
 	p["security.protocol"] = transport
 	p["client.id"] = "gregor-apply"

@@ -72,7 +72,7 @@ func TestRefusals(t *testing.T) {
 		{"kafka-topics --bootstrap-server", "", 1, "Option bootstrap-server requires an argument"},
 		{"kafka-console-consumer --bootstrap-server b:1 --topic t --offset 3", "", 1, "The partition is required when offset is specified."},
 		{"kafka-console-consumer --bootstrap-server b:1 --topic t --include u", "", 1, "Exactly one of"},
-		{"kafka-console-producer --bootstrap-server b --topic t", "", 1, "Please provide valid host:port"},
+		{"kafka-console-producer --bootstrap-server b:port --topic t", "", 1, "Please provide valid host:port"},
 		{"kafka-reassign-partitions", "", 1, "--reassignment-json-file"},
 		{"kafka-reassign-partitions --list", "", 1, "Please specify either --bootstrap-server or --bootstrap-controller"},
 		{"kafka-reassign-partitions --bootstrap-server b:1 --verify --list", "", 1, "Command must include exactly one action"},

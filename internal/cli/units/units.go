@@ -60,6 +60,10 @@ func exact(n *big.Rat) (int64, bool) { return n.Num().Int64(), n.IsInt() && n.Nu
 
 // sum adds up terms such as 1d12h.
 func sum(text string, factors map[string]int64) (*big.Rat, bool) {
+	if len(text) > 100 {
+		return nil, false
+	}
+
 	total := new(big.Rat)
 	for {
 		match := term.FindStringSubmatch(text)

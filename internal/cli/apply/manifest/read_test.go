@@ -70,6 +70,8 @@ func TestRefusals(t *testing.T) {
 		{topic + strings.Repeat("  - name: b\n", 300) + "   replicas: 1\n" + topic, "line 303: this is not valid YAML"},
 		{topic + "  - name: \"b\n" + strings.Repeat("  - name: c\n", 300), "line 3: this is not valid YAML"},
 		{topic + "  - *other\n" + topic, "line 3: this is not valid YAML: unknown anchor"},
+		{"```yaml\n" + topic, "Markdown"},
+		{"topics:\n- name:\u00a0a\n  replicas: 1\n", "no-break space"},
 		{topic + "# caf\xe9", "line 3: this is not UTF-8"},
 		{topic + "  - name: !env b", "line 3: the tag !env"},
 		{"users: [{name: a, password: b}]", "did you mean passwordFile?"},

@@ -45,7 +45,11 @@ func readText(r io.Reader) (string, error) {
 	text := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\n\ufeff", "\n").Replace(string(data))
 
 	// The parser needs 200 bytes for each value, so their number is estimated before it runs.
-	if strings.Count(text, ",")+strings.Count(text, "\n")+strings.Count(text, "[")+strings.Count(text, "- ") > maxValues {
+	estimate := 0
+	for _, separator := range []string{"\n", ",", "[", "{", "- ", "? "} {
+		estimate += strings.Count(text, separator)
+	}
+	if estimate > maxValues {
 		return "", fmt.Errorf("the file has more than %d lines and values; split it", maxValues)
 	}
 
@@ -112,15 +116,20 @@ func syntaxProblem(consumed string, failure error) Problems {
 	if named, err := strconv.Atoi(parts[1]); err == nil && line == first {
 		line = min(named, line)
 	}
-	return Problems{{line, fmt.Errorf("this is not valid YAML: %s%s", parts[2], syntaxHint(lines[line-1]))}}
+	return Problems{{line, fmt.Errorf("this is not valid YAML: %s%s", parts[2], syntaxHint(lines[:line]))}}
 }
 
-func syntaxHint(line string) string {
+func syntaxHint(lines []string) string {
+	line := lines[len(lines)-1]
 	switch {
 	case strings.Contains(line, "\t"):
 		return "; indent with spaces, not tabs"
 	case strings.Contains(line, "\u00a0"):
 		return "; the line has a no-break space"
+	case len(lines) > 1 && strings.Contains(lines[len(lines)-2], "\u00a0"):
+		return "; the line before has a no-break space"
+	case strings.HasPrefix(line, "```"):
+		return "; remove the lines with ```, which belong to Markdown"
 	case strings.Contains(line, " *"), strings.Contains(line, "[*"):
 		return `; a name that begins with * needs quotes, as in "*"`
 	}

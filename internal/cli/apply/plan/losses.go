@@ -17,7 +17,9 @@ const (
 )
 
 // RetentionSettings decide which records a topic keeps.
-var RetentionSettings = []string{cleanupPolicy, remoteStorage, "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms"}
+var RetentionSettings = []string{
+	cleanupPolicy, remoteStorage, "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms",
+}
 
 func (t Topic) effective(name string) string {
 	if value, ok := t.Own[name]; ok {
