@@ -137,7 +137,7 @@ func Quota(name, value string) (float64, error) {
 	if n, err := strconv.ParseFloat(value, 64); err == nil && !math.IsNaN(n) && !math.IsInf(n, 0) {
 		return n, nil
 	}
-	if !strings.HasSuffix(name, "_byte_rate") {
+	if !strings.HasSuffix(name, "_byte_rate") || !strings.ContainsAny(value, "0123456789") {
 		return 0, fmt.Errorf("%s=%.100s: expected a number", name, value)
 	}
 
