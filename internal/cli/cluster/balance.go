@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,7 +15,6 @@ import (
 
 	"gregor/internal/balance"
 	"gregor/internal/cli/command"
-	"gregor/internal/cli/units"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/reassign"
 )
@@ -80,8 +80,18 @@ func newClusterBalance(c *command.Connection) *cobra.Command {
 
 // parseSize parses sizes such as 10MB, 10MiB and 10485760.
 func parseSize(s string) (int64, error) {
-	if n, ok := units.Size(strings.TrimSpace(s)); ok && n >= 0 && n <= 1<<62 {
-		return n, nil
+	units := []struct {
+		name string
+		of   int64
+	}{{"KiB", 1 << 10}, {"MiB", 1 << 20}, {"GiB", 1 << 30}, {"KB", 1e3}, {"MB", 1e6}, {"GB", 1e9}, {"B", 1}, {"", 1}}
+	for _, u := range units {
+		if word, ok := strings.CutSuffix(s, u.name); ok {
+			n, err := strconv.ParseInt(strings.TrimSpace(word), 10, 64)
+			if err != nil || n < 0 || n > 1<<62/u.of {
+				break
+			}
+			return n * u.of, nil
+		}
 	}
 	return 0, fmt.Errorf("%q is no size such as 50MiB", s)
 }

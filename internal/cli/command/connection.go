@@ -81,7 +81,7 @@ func (c *Connection) FindBrokers() error {
 	given := cmp.Or(c.Brokers, p["bootstrap.servers"], os.Getenv("KAFKA_BROKERS"), DefaultBroker)
 	c.Brokers = bootstrap.Canonical(given)
 	c.found = c.Brokers
-	if !c.PassesOn {
+	if c.Env != nil && !c.PassesOn {
 		p.CheckListenerNames(given, c.Env.Err)
 		c.reportUnusedProperties()
 	}
