@@ -3,7 +3,7 @@
 //go:build cluster && linux
 
 // Goal: a measurement, without limits to pass: how long clients are without service when a broker
-// fails, by the kind of failure. The table belongs in docs/performance.md.
+// fails, by the kind of failure.
 // Method: three real processes with Gregor's defaults. Each trial kills or disconnects a broker
 // that leads a partition; from then on a client sends a request every 20 ms until a record is
 // acknowledged with acks=all (or a topic is created). There are TRIALS (3; 30 in make failover) of
