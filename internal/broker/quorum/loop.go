@@ -27,7 +27,7 @@ func (n *Node) loop() {
 		case <-tick.C:
 			n.metrics.add(&n.metrics.idle, time.Since(idle).Seconds())
 			n.keepAlive.ticked()
-			err = n.run(n.core.tick)
+			err = n.run(n.tick)
 		case f := <-n.calls:
 			n.metrics.add(&n.metrics.idle, time.Since(idle).Seconds())
 			if err = n.run(f); err == nil {
@@ -75,8 +75,12 @@ func (n *Node) runPending() error {
 }
 
 func (n *Node) process() error {
+	if n.syncTimes.patience() > n.heartbeatInterval() {
+		n.beforeSync.Store(new(n.describe()))
+	}
 	n.disk.begin()
 	err := n.core.processReady()
+	n.beforeSync.Store(nil)
 	stalled, took := n.disk.finish()
 	if err != nil {
 		return err

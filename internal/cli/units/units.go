@@ -60,6 +60,10 @@ func exact(n *big.Rat) (int64, bool) { return n.Num().Int64(), n.IsInt() && n.Nu
 
 // sum adds up terms such as 1d12h.
 func sum(text string, factors map[string]int64) (*big.Rat, bool) {
+	if len(text) > 100 {
+		return nil, false
+	}
+
 	total := new(big.Rat)
 	for {
 		match := term.FindStringSubmatch(text)
@@ -133,7 +137,7 @@ func Quota(name, value string) (float64, error) {
 	if n, err := strconv.ParseFloat(value, 64); err == nil && !math.IsNaN(n) && !math.IsInf(n, 0) {
 		return n, nil
 	}
-	if !strings.HasSuffix(name, "_byte_rate") {
+	if !strings.HasSuffix(name, "_byte_rate") || !strings.ContainsAny(value, "0123456789") {
 		return 0, fmt.Errorf("%s=%.100s: expected a number", name, value)
 	}
 
