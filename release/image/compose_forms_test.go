@@ -7,6 +7,7 @@ package main
 import (
 	"context"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -138,7 +139,11 @@ func TestComposeFiles(t *testing.T) {
 		words := strings.Fields(line)
 		t.Run(filepath.Base(words[0]), func(t *testing.T) {
 			t.Log(words[0])
-			awaitServices(t, up(t, newNetwork(t), load(t), words[0], t.TempDir()))
+			nodes := awaitServices(t, up(t, newNetwork(t), load(t), words[0], t.TempDir()))
+			if environment(nodes[0], "KAFKA_AUTO_CREATE_TOPICS_ENABLE") == "false" {
+				here(t, nodes[0], "", "topic", "create", words[2], "--if-not-exists", "--brokers", words[1])
+			}
+
 			client := kcat{broker: words[1], properties: strings.Join(words[3:], " ")}
 			client.write(t, words[2])
 			client.read(t, words[2])
@@ -174,6 +179,36 @@ func TestUsualHealthChecks(t *testing.T) {
 		_, err := c.run("", "/bin/sh", "-c", check)
 		if (err == nil) != want {
 			t.Errorf("%s: %v, want it to pass: %t", check, err, want)
+		}
+	}
+}
+
+// A service that prepares the cluster often starts before the broker.
+func TestToolsWaitForTheBroker(t *testing.T) {
+	c := create(t, newNetwork(t), load(t), "broker", nil)
+	introduce(t, c)
+
+	var waiting []*exec.Cmd
+	for _, tool := range []string{
+		"kafka-topics --create --topic orders", "kafka-broker-api-versions", "kafka-cluster cluster-id",
+		"kafka-configs --alter --user shop --add-config producer_byte_rate=1000", "echo x | kafka-console-producer --topic refunds",
+	} {
+		cmd := c.command("sh", "-c", tool+" --bootstrap-server broker:9092")
+		cmd.Stdout, cmd.Stderr = c.log, c.log
+		noError(t, cmd.Start())
+		waiting = append(waiting, cmd)
+	}
+	eventually(t, "the tools find no broker", func() error {
+		if strings.Count(c.said(), "Cannot connect") < len(waiting) {
+			return errors.New(c.said())
+		}
+		return nil
+	})
+
+	c.start(t)
+	for _, cmd := range waiting {
+		if err := cmd.Wait(); err != nil {
+			t.Errorf("%s: %v", cmd, err)
 		}
 	}
 }

@@ -122,7 +122,7 @@ func build(s source) (v1.Image, error) {
 func config(s source) v1.Config {
 	return v1.Config{
 		User:         "1000", // appuser; as a number, Kubernetes can tell that it is not root
-		Env:          []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/kafka/bin"},
+		Env:          []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/kafka/bin", "TOOLS_WAIT_FOR_BROKER=true"},
 		Cmd:          []string{"/etc/kafka/docker/run"},
 		ExposedPorts: map[string]struct{}{"9092/tcp": {}},
 		Volumes:      map[string]struct{}{"/etc/kafka/secrets": {}, "/var/lib/kafka/data": {}, "/mnt/shared/config": {}},

@@ -152,6 +152,9 @@ func TestZooKeeper(t *testing.T) {
 		{"host name", zk + "_ADVERTISED_HOST_NAME=x", nil, "advertised.listeners=PLAINTEXT://x:9092"},
 		{"authorizer", zk + "_AUTHORIZER_CLASS_NAME=" + zooKeeperAuthorizers[0], nil, "authorizer.class.name=" + config.StandardAuthorizer},
 		{"left over", zk + "_PROCESS_ROLES=broker", nil, "zookeeper.connect= process.roles=broker FORMAT="},
+		{"own id", zk, nil, "ID=" + zooKeeperClusterID},
+		{"Kafka's volume", zk, files{confluentData + metaFile: "version=0"}, "error: written by Apache Kafka"},
+		{"rewritten", "_CONTROLLER_QUORUM_VOTERS=1@a:1,2@b:1", files{confluentData + metaFile: "cluster.id=" + zooKeeperClusterID}, "error: empty volume"},
 		{"replicas", zk + "_DEFAULT_REPLICATION_FACTOR=2", nil, "error: KAFKA_CONTROLLER_QUORUM_VOTERS"},
 	})
 

@@ -23,21 +23,39 @@ func (n *node) chooseStorage() error {
 		n.values["log.dirs"] = n.dataDir()
 	}
 
-	n.ClusterID = n.env["CLUSTER_ID"]
-	if dirs := slices.Concat(n.list("log.dirs"), n.list("log.dir")); n.ClusterID == "" && len(dirs) > 0 {
-		// Start scripts format the directory themselves, with an id of their own.
-		_, stored, err := n.readProperties(dirs[0] + metaFile)
-		if err != nil {
-			return err
-		}
-		n.ClusterID = stored["cluster.id"]
+	// Start scripts format the directory themselves, with an id of their own.
+	stored, err := n.storedClusterID()
+	if err != nil {
+		return err
 	}
 
-	n.ClusterID = cmp.Or(n.ClusterID, DefaultClusterID)
+	byDefault := DefaultClusterID
+	if n.ZooKeeper != nil {
+		byDefault = zooKeeperClusterID
+	}
+	n.ClusterID = cmp.Or(n.env["CLUSTER_ID"], stored, byDefault)
 	if !clusterID.MatchString(n.ClusterID) {
 		return fmt.Errorf("CLUSTER_ID=%q is no id of a cluster; gregor kafka-storage random-uuid makes one", n.ClusterID)
 	}
 	return nil
+}
+
+// storedClusterID returns "" for a new directory, and refuses one that this node must not use.
+func (n *node) storedClusterID() (string, error) {
+	dirs := slices.Concat(n.list("log.dirs"), n.list("log.dir"))
+	if len(dirs) == 0 {
+		return "", nil
+	}
+
+	// Formatting reports a file that cannot be read.
+	_, stored, _ := n.readProperties(dirs[0] + metaFile)
+	switch {
+	case stored["version"] == "0":
+		return "", fmt.Errorf("%s was written by Apache Kafka with ZooKeeper, which Gregor does not read: use an empty volume", dirs[0])
+	case stored["cluster.id"] == zooKeeperClusterID && len(n.list(voters)) > 1:
+		return "", fmt.Errorf("%s holds a cluster of one node, which cannot become one of several new voters: use an empty volume", dirs[0])
+	}
+	return stored["cluster.id"], nil
 }
 
 // dataDir goes by the volumes, because the variables do not tell reliably which image a file was written for.

@@ -21,6 +21,10 @@ type ZooKeeper struct {
 	BrokerID int
 }
 
+// zooKeeperClusterID marks the volume of a node that has started alone. The user may then rewrite the file for several
+// voters, beside which this node would go on as its own quorum.
+const zooKeeperClusterID = "Z3JlZ29yLW9uZS1ub2RlIQ"
+
 // SeveralBrokers is the refusal of a file for ZooKeeper with more than one broker: each would be a cluster of its own.
 func SeveralBrokers(evidence string) error {
 	return fmt.Errorf(`this seems to be one of several brokers for ZooKeeper: %s.
@@ -29,7 +33,8 @@ func SeveralBrokers(evidence string) error {
     set KAFKA_PROCESS_ROLES=broker,controller and KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER
     set KAFKA_CONTROLLER_QUORUM_VOTERS to all ids and hosts, such as 1@kafka-1:9099,2@kafka-2:9099,3@kafka-3:9099
     set KAFKA_LISTENERS to the broker's listeners and CONTROLLER://:9099
-    add CONTROLLER:PLAINTEXT to KAFKA_LISTENER_SECURITY_PROTOCOL_MAP, if that is set`, evidence)
+    add CONTROLLER:PLAINTEXT to KAFKA_LISTENER_SECURITY_PROTOCOL_MAP, if that is set
+  Then start with empty volumes`, evidence)
 }
 
 var zooKeeperAuthorizers = []string{"kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"}

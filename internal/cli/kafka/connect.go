@@ -45,5 +45,8 @@ func connectWith(e *Env, p client.Properties) (*kadm.Client, *kgo.Client, error)
 	if err != nil {
 		return nil, nil, java.Failf("%s", err)
 	}
+	if os.Getenv(waitVariable) == "true" {
+		awaitBroker(cl)
+	}
 	return adm, cl, nil
 }
