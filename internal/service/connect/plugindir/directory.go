@@ -27,8 +27,8 @@ const (
 	// ClientConfigFile holds the login of Kafka's worker, if the installation has created one.
 	ClientConfigFile = "client.properties"
 
-	// Variable is the environment variable that replaces the default directory.
-	Variable = "GREGOR_JAVA_DIR"
+	// Variable is the environment variable that replaces the default directory. A node reads it as gregor.connect.java.dir.
+	Variable = "GREGOR_CONNECT_JAVA_DIR"
 
 	// SystemDir is the default on machines that have it. The Debian package creates it, so that the administrator who
 	// installs a plug-in and the service that runs it agree without a setting.

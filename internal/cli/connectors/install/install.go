@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package install fills the directory of Java plug-ins that package plugindir reads.
+//
+// A plug-in is fetched, checked and loaded in a staging folder, and only then renamed to its place. So one that is
+// refused leaves the installed ones as they were.
+package install
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/service/connect/plugindir"
+)
+
+// Installer installs into one directory. All fields must be set.
+type Installer struct {
+	Dir        string // is absolute
+	Repository Repository
+	Lists      fs.FS // is [Embedded], except in tests
+	Scan       Scanner
+	Log        io.Writer                                     // gets a line for each step
+	Progress   func(label string, size int64) io.WriteCloser // gets the bytes of one download
+}
+
+// Request names one plug-in. Only Source is required.
+type Request struct {
+	Source    string   // is a short name, Maven coordinates, an archive, a jar or a directory
+	SHA256    string   // is the sum of the archive or jar
+	Name      string   // replaces the name that the source gives
+	Libraries []string // are more sources for the same folder
+	KafkaHome string   // has the worker's jars in libs
+}
+
+// Result describes a successful installation.
+type Result struct {
+	Plugin, Worker plugindir.Plugin
+	Changed        bool     // is false if the same files were installed already
+	Warnings       []string // may quote the plug-in
+}
+
+// Install adds a plug-in, or replaces the one of the same name.
+func (in *Installer) Install(ctx context.Context, request Request) (Result, error) {
+	sources, err := request.sources()
+	if err != nil {
+		return Result{}, err
+	}
+	if strings.ContainsAny(in.Dir, ","+string(os.PathListSeparator)) {
+		return Result{}, fmt.Errorf("the path %s has a comma or a %q, at which Java would split it. Choose another --dir", in.Dir, os.PathListSeparator)
+	}
+
+	release, err := lock(in.Dir)
+	if err != nil {
+		return Result{}, err
+	}
+	defer release()
+
+	result, err := in.prepare(ctx, request, sources)
+	switch {
+	case ctx.Err() != nil:
+		return Result{}, errors.New("interrupted before the plug-in was installed. Run the command again, which keeps the complete downloads")
+	case vfs.IsNoSpace(err):
+		return Result{}, fmt.Errorf("%w. Free some space, or choose another --dir", err)
+	case err != nil:
+		return Result{}, err
+	}
+	return in.commit(result)
+}
+
+func (r Request) sources() (sources []source, err error) {
+	for _, argument := range append([]string{r.Source}, r.Libraries...) {
+		parsed, err := parseSource(argument)
+		if err != nil {
+			return nil, err
+		}
+		sources = append(sources, parsed)
+	}
+
+	switch {
+	case r.SHA256 == "":
+	case !isSum(r.SHA256, sha256.Size):
+		return nil, errors.New("--sha256 needs 64 hexadecimal digits")
+	case sources[0].kind == fromShortName || sources[0].kind == fromDir:
+		return nil, errors.New("--sha256 is for one archive or jar. A directory has no sum, and those of a short name are built in")
+	}
+	sources[0].sum = strings.ToLower(r.SHA256)
+	return sources, nil
+}
+
+// prepare does everything that may refuse the plug-in.
+func (in *Installer) prepare(ctx context.Context, request Request, sources []source) (r Result, err error) {
+	if err := os.MkdirAll(filepath.Join(in.Dir, downloadsFolder), 0o755); err != nil {
+		return r, err
+	}
+	if r.Plugin, err = in.stagePlugin(ctx, sources); err != nil {
+		return r, err
+	}
+	r.Plugin.Name = cmp.Or(request.Name, r.Plugin.Name)
+	if !isName(r.Plugin.Name) {
+		return r, fmt.Errorf("%.200q is no name for a plug-in. Give --name one of letters, digits and .-_", r.Plugin.Name)
+	}
+
+	if r.Worker, err = in.stageWorker(ctx, request.KafkaHome); err != nil {
+		return r, err
+	}
+	if err := in.load(ctx, &r, sources[0]); err != nil {
+		return r, naming(sources[0].label, err)
+	}
+	if err := in.checkBesideOthers(&r); err != nil {
+		return r, err
+	}
+
+	if r.Worker.Sum == "" {
+		if err := seal(&r.Worker); err != nil {
+			return r, err
+		}
+	}
+	err = seal(&r.Plugin)
+	return r, err
+}
+
+// load finds the classes of the staged plug-in.
+func (in *Installer) load(ctx context.Context, r *Result, from source) error {
+	fmt.Fprintf(in.Log, "Loading the classes of %s\n", r.Plugin.Name)
+	found, err := in.Scan(ctx, r.Worker.Path, r.Plugin.Path)
+	if err != nil {
+		return err
+	}
+	if from.kind == fromShortName && from.name == "avro" {
+		// Apicurio's converters come with its library. They cannot run without more jars, and one would take our alias.
+		found = slices.DeleteFunc(found, func(class Scanned) bool { return class.Name != plugindir.AvroConverter })
+	}
+	loaded, failed, err := judge(found, from.required)
+	if err != nil {
+		return err
+	}
+
+	if from.kind != fromShortName {
+		for _, class := range failed {
+			r.Warnings = append(r.Warnings, class.failure())
+		}
+	}
+	for _, class := range loaded {
+		r.Plugin.Classes = append(r.Plugin.Classes, class.Class)
+	}
+	main := max(0, slices.IndexFunc(loaded, Scanned.IsConnector))
+	r.Plugin.Version = cmp.Or(r.Plugin.Version, loaded[main].Version, "unknown")
+	return declareServices(r.Plugin.Path, loaded)
+}
+
+// checkBesideOthers refuses a second copy of a connector, since the worker would choose one without a word.
+func (in *Installer) checkBesideOthers(r *Result) error {
+	names, err := Names(in.Dir)
+	if err != nil {
+		return err
+	}
+
+	for _, name := range names {
+		other, err := plugindir.ReadPlugin(filepath.Join(in.Dir, plugindir.PluginsFolder, name))
+		if name == r.Plugin.Name {
+			if err == nil && other.Source != r.Plugin.Source {
+				r.Warnings = append(r.Warnings, "this replaces what was installed from "+other.Source)
+			}
+			continue
+		}
+		if err != nil {
+			r.Warnings = append(r.Warnings, fmt.Sprintf("%v. Install it again, or run gregor connect uninstall %s", err, name))
+		}
+
+		for _, class := range other.Classes {
+			if class.IsConnector() && slices.ContainsFunc(r.Plugin.Classes, func(c plugindir.Class) bool { return c.Name == class.Name }) {
+				return fmt.Errorf("the plug-in %s has %s already. Add --name %s to replace it", name, class.Name, name)
+			}
+		}
+	}
+	return nil
+}
+
+// commit publishes the worker first, because a plug-in without one is a damaged directory.
+func (in *Installer) commit(r Result) (Result, error) {
+	workerChanged, err := publish(&r.Worker, filepath.Join(in.Dir, plugindir.WorkerFolder))
+	if err != nil {
+		return Result{}, err
+	}
+	pluginChanged, err := publish(&r.Plugin, filepath.Join(in.Dir, plugindir.PluginsFolder, r.Plugin.Name))
+	if err != nil {
+		return Result{}, err
+	}
+
+	r.Changed = workerChanged || pluginChanged
+	return r, os.RemoveAll(filepath.Join(in.Dir, downloadsFolder))
+}

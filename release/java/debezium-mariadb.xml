@@ -1,0 +1,17 @@
+<!-- SPDX-License-Identifier: Apache-2.0 -->
+<!-- Kafka's jars are left out, since the worker has them. -->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>gregor</groupId>
+  <artifactId>debezium-mariadb</artifactId>
+  <version>3.7.1.Final</version>
+  <licenses><license><name>Apache-2.0; MariaDB's driver is under LGPL-2.1</name></license></licenses>
+  <dependencies>
+    <dependency>
+      <groupId>io.debezium</groupId><artifactId>debezium-connector-mariadb</artifactId><version>${project.version}</version>
+      <exclusions>
+        <exclusion><groupId>org.apache.kafka</groupId><artifactId>*</artifactId></exclusion>
+      </exclusions>
+    </dependency>
+  </dependencies>
+</project>
