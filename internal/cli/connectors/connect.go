@@ -21,12 +21,12 @@ import (
 	"gregor/internal/service/httpd"
 )
 
-// Commands returns the subcommands of connect that are clients of a worker's REST API.
+// Commands returns the subcommands of connect. All but install are clients of a worker's REST API.
 func Commands(e *command.Env) []*cobra.Command {
 	c := &workerConnection{Connection: command.Connection{Env: e}}
 	commands := []*cobra.Command{
 		connectStatus(c), connectShow(c), connectCreate(c), connectApply(c), connectSet(c),
-		connectPause(c), connectResume(c), connectStop(c), connectRestart(c), connectDelete(c), connectPlugins(c),
+		connectPause(c), connectResume(c), connectStop(c), connectRestart(c), connectDelete(c), connectPlugins(c), connectUninstall(c),
 	}
 	for _, cmd := range commands {
 		f := cmd.Flags()
@@ -36,7 +36,7 @@ func Commands(e *command.Env) []*cobra.Command {
 		f.BoolVar(&c.JSON, "json", false, "print JSON, for programs")
 		_ = cmd.RegisterFlagCompletionFunc("profile", c.CompleteProfiles)
 	}
-	return commands
+	return append(commands, connectInstall(e))
 }
 
 // workerConnection holds what those commands share.

@@ -30,15 +30,24 @@ type pluginSetting struct {
 }
 
 func connectPlugins(c *workerConnection) *cobra.Command {
-	var all bool
+	var all, installed, available bool
+	var dir string
 	cmd := &cobra.Command{
 		Use: "plugins [CLASS]", Short: "list a worker's plug-ins, or the settings of one",
 		Args: namesConnectors(cobra.MaximumNArgs(1)), ValidArgsFunction: c.completePlugins,
-		Example: "  gregor connect plugins\n  gregor connect plugins FileStreamSource",
+		Example: "  gregor connect plugins\n  gregor connect plugins FileStreamSource\n  gregor connect plugins --available",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 1 {
+			switch {
+			case len(args) == 1 && (installed || available || dir != ""):
+				return command.Usagef("the settings of a class come from a worker, so --installed, --available and --dir do not apply")
+			case len(args) == 1:
 				return c.printPluginSettings(cmd.Context(), args[0])
+			case available:
+				return c.printAvailable()
+			case installed || dir != "":
+				return c.printInstalled(dir)
 			}
+
 			plugins, err := c.plugins(cmd.Context(), all)
 			if err != nil {
 				return err
@@ -53,6 +62,10 @@ func connectPlugins(c *workerConnection) *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVarP(&all, "all", "a", false, "include converters, transformations and predicates")
+	cmd.Flags().BoolVar(&installed, "installed", false, "list the Java plug-ins on this machine, and check their files")
+	cmd.Flags().BoolVar(&available, "available", false, "list the short names that gregor connect install knows")
+	addDirFlag(cmd, &dir)
+	cmd.MarkFlagsMutuallyExclusive("installed", "available")
 	return cmd
 }
 
