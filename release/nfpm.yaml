@@ -15,6 +15,7 @@ contents:
   - {src: "${TREE}", dst: /, type: tree, expand: true}
   - {src: release/gregor.service, dst: /usr/lib/systemd/system/gregor.service}
   - {src: release/server.properties, dst: /etc/gregor/server.properties, type: config|noreplace}
+  - {dst: /opt/gregor/java, type: dir, file_info: {mode: 0755}} # for gregor connect install
 scripts:
   postinstall: release/postinstall
   preremove: release/preremove

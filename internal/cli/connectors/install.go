@@ -132,7 +132,9 @@ func (in *installation) installAll(ctx context.Context, dir string, sources []st
 
 	installer := install.Installer{
 		Dir: dir, Repository: repository, Lists: install.Embedded(), Scan: install.ScanWith(java), Log: in.Env.Err,
-		Progress: func(label string, size int64) io.WriteCloser { return forgivingBar{command.ProgressBar(in.Env, size, label)} },
+		Progress: func(label string, size int64) io.WriteCloser {
+			return forgivingBar{command.ProgressBar(in.Env, size, label)}
+		},
 	}
 	for _, source := range sources {
 		request := in.request

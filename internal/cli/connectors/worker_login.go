@@ -200,5 +200,10 @@ func (l workerLogin) acls() (acls []client.ACL) {
 
 	// Debezium reads the default replication factor for its history.
 	allow(kmsg.ACLResourceTypeCluster, []string{"kafka-cluster"}, kmsg.ACLOperationDescribeConfigs)
-	return acls
+
+	// The prefix of the sinks' groups would include the group of Gregor's own workers.
+	return append(acls, client.ACL{
+		ACLResource: client.ACLResource{Type: kmsg.ACLResourceTypeGroup, Name: l.group, Pattern: kmsg.ACLResourcePatternTypeLiteral},
+		Principal:   "User:" + l.user, Host: "*", Operation: kmsg.ACLOperationAll, Permission: kmsg.ACLPermissionTypeDeny,
+	})
 }

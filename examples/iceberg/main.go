@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Command iceberg writes the changes of a MariaDB table to an Iceberg table, with two Java connectors.
+package main
+
+import (
+	"cmp"
+	"context"
+	"embed"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	_ "github.com/go-sql-driver/mysql"
+
+	"gregor/connect/worker"
+	"gregor/examples/internal/demo"
+	"gregor/internal/cli"
+	"gregor/internal/testing/localmysql"
+)
+
+//go:embed *.properties
+var connectorFiles embed.FS
+
+var (
+	warehouseFlag = flag.String("warehouse", "", "new directory in which the Iceberg table stays; default: a temporary one")
+	pluginsFlag   = flag.String("plugins", "", "directory for the Java plug-ins; default: one in the user's cache")
+)
+
+const customers = `CREATE TABLE customers (id int PRIMARY KEY, name varchar(40) NOT NULL, points int);
+	INSERT INTO customers VALUES (1, 'Ada', 10), (2, 'Grace', 20)`
+
+const firstRows = 2
+
+var steps = []string{
+	"INSERT INTO customers VALUES (3, 'Edsger', 5)",
+	"UPDATE customers SET points = points + 100 WHERE id = 1",
+	"DELETE FROM customers WHERE id = 2",
+}
+
+func main() { demo.Main(run) }
+
+func run(ctx context.Context, e *demo.Env) (err error) {
+	warehouse, err := filepath.Abs(cmp.Or(*warehouseFlag, filepath.Join(e.Dir, "warehouse")))
+	if err != nil {
+		return err
+	}
+	lake := &table{dir: filepath.Join(warehouse, "shop", "customers")}
+	if _, err := os.Stat(lake.dir); err == nil {
+		return fmt.Errorf("%s exists already; name another -warehouse", lake.dir)
+	}
+
+	database, err := localmysql.StartMariaDB()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, database.Stop()) }()
+	if _, err := database.DB.ExecContext(ctx, customers); err != nil {
+		return err
+	}
+
+	w, err := startWorker(ctx, e)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, w.Stop()) }()
+	if err := createConnectors(ctx, e, w.URL(), database, warehouse); err != nil {
+		return err
+	}
+
+	err = change(ctx, e, database, lake)
+	return errors.Join(err, gregor(ctx, e, "connect", "status", "--url", w.URL())) // After a failure it shows the cause.
+}
+
+// startWorker installs the plug-ins, and does what gregor server --with connect does.
+func startWorker(ctx context.Context, e *demo.Env) (*worker.Worker, error) {
+	cache, _ := os.UserCacheDir() // Without one, the plug-ins are temporary.
+	dir := cmp.Or(*pluginsFlag, filepath.Join(cmp.Or(cache, e.Dir), "gregor-example-iceberg"))
+	if err := gregor(ctx, e, "connect", "install", "debezium-mariadb", "iceberg", "--dir", dir); err != nil {
+		return nil, err
+	}
+
+	return worker.Start(ctx, worker.Config{Properties: map[string]string{
+		"bootstrap.servers": strings.Join(e.Brokers, ","), "listeners": "http://127.0.0.1:0", "gregor.connect.java.dir": dir,
+		// A worker that shares a cluster with others needs a group and topics of its own.
+		"group.id": "iceberg-example", "config.storage.topic": "iceberg-example-configs",
+		"offset.storage.topic": "iceberg-example-offsets", "status.storage.topic": "iceberg-example-status",
+		// These shorten the wait for the first result.
+		"gregor.connect.java.worker.offset.flush.interval.ms": "500", "gregor.connect.java.options": "-XX:TieredStopAtLevel=1",
+	}})
+}
+
+func createConnectors(ctx context.Context, e *demo.Env, url string, database *localmysql.Server, warehouse string) error {
+	if err := os.CopyFS(e.Dir, connectorFiles); err != nil {
+		return err
+	}
+
+	err := gregor(ctx, e, "connect", "create", filepath.Join(e.Dir, "shop.properties"), "--url", url,
+		"database.port="+database.Port, "database.user="+localmysql.User, "database.password="+database.Password)
+	if err != nil {
+		return err
+	}
+	return gregor(ctx, e, "connect", "create", filepath.Join(e.Dir, "lake.properties"), "--url", url, "iceberg.catalog.warehouse="+warehouse)
+}
+
+func change(ctx context.Context, e *demo.Env, database *localmysql.Server, lake *table) error {
+	fmt.Fprintln(e.Out, "\nThe snapshot copies the rows that exist")
+	if err := lake.show(ctx, e.Out, firstRows); err != nil {
+		return err
+	}
+
+	for i, statement := range steps {
+		fmt.Fprintln(e.Out, statement)
+		if _, err := database.DB.ExecContext(ctx, statement); err != nil {
+			return err
+		}
+		if err := lake.show(ctx, e.Out, firstRows+i+1); err != nil {
+			return err
+		}
+	}
+	fmt.Fprintln(e.Out, "Every change has arrived in the Iceberg table", lake.dir)
+	return nil
+}
+
+// gregor prints a command and runs it.
+func gregor(ctx context.Context, e *demo.Env, args ...string) error {
+	args = append([]string{"gregor"}, args...)
+	fmt.Fprintln(e.Out, "\n$", strings.Join(args, " "))
+
+	env := cli.OSEnv()
+	env.Out = e.Out
+	env.Profiles = "" // The user's login is not meant for this worker.
+	if status := cli.Main(ctx, args, env); status != 0 {
+		return fmt.Errorf("the command ended with status %d", status)
+	}
+	return nil
+}
