@@ -63,23 +63,23 @@ func (m *machine) list(name string, jars ...string) {
 // write puts a file into the repository, where it also serves as a local one.
 func (m *machine) write(name, content string) string {
 	path := filepath.Join(m.Repository.dir, name)
-	assert.NoError(m, os.MkdirAll(filepath.Dir(path), 0o755))
-	assert.NoError(m, os.WriteFile(path, []byte(content), 0o644))
+	assert.NoError(m.T, os.MkdirAll(filepath.Dir(path), 0o755))
+	assert.NoError(m.T, os.WriteFile(path, []byte(content), 0o644))
 	return path
 }
 
 func (m *machine) read() plugindir.Directory {
 	m.Helper()
 	directory, err := plugindir.Read(m.Dir)
-	assert.NoError(m, err)
-	assert.NoError(m, directory.Verify())
+	assert.NoError(m.T, err)
+	assert.NoError(m.T, directory.Verify())
 	return directory
 }
 
 func (m *machine) install(request Request) Result {
 	m.Helper()
 	result, err := m.Install(m.Context(), request)
-	assert.NoError(m, err)
+	assert.NoError(m.T, err)
 	m.read()
 	return result
 }
@@ -89,9 +89,9 @@ func (m *machine) refuses(request Request, want string) {
 	m.Helper()
 	before := m.read().Sum()
 	_, err := m.Install(m.Context(), request)
-	assert.Result(m, request.Source, "", err, "error: "+want)
-	assert.Equal(m, "the directory after a refusal", m.read().Sum(), before)
-	assert.Equal(m, "staged files", firstMatch(os.DirFS(m.Dir), stagingFolder), "")
+	assert.Result(m.T, request.Source, "", err, "error: "+want)
+	assert.Equal(m.T, "the directory after a refusal", m.read().Sum(), before)
+	assert.Equal(m.T, "staged files", firstMatch(os.DirFS(m.Dir), stagingFolder), "")
 }
 
 func files(p plugindir.Plugin) string { return strings.Join(slices.Sorted(maps.Keys(p.Files)), " ") }
