@@ -17,13 +17,14 @@ import (
 
 // Set has the services in the process of a broker.
 //
-// One goroutine calls Start for each service and then Stop. Only handlers is shared: the services read it
+// One goroutine calls Start for each service and then Stop. Only the maps are shared: the services read them
 // in Sibling, also while later ones start. Each service that can fail has a goroutine that ends with Stop.
 type Set struct {
 	node     Node
 	log      *slog.Logger
 	running  []*Running
 	handlers sync.Map // name to http.Handler
+	urls     sync.Map // name to the first URL
 	failed   chan error
 	stopping context.Context
 	stop     context.CancelFunc
@@ -58,10 +59,23 @@ func (s *Set) Start(ctx context.Context, name string, start Start) (*Running, er
 	if r.Handler != nil {
 		s.handlers.Store(name, r.Handler)
 	}
+	if len(r.URLs) > 0 {
+		s.urls.Store(name, r.URLs[0])
+	}
 	if r.Failed != nil {
 		go s.watch(name, r.Failed)
 	}
 	return r, nil
+}
+
+// SiblingURL returns where another service of this process listens, or "" if it does not run.
+func (e *Env) SiblingURL(name string) string {
+	if e.set == nil {
+		return ""
+	}
+	stored, _ := e.set.urls.Load(name)
+	url, _ := stored.(string)
+	return url
 }
 
 func (s *Set) watch(name string, failed <-chan error) {

@@ -223,7 +223,7 @@ func (d *doctor) checks(c *command.Connection, addresses []string, responding []
 			if err != nil {
 				return []Finding{upgradeUnknown("the topics", err)}
 			}
-			return checkUpgrade(ctx, c.Env, cl, topics)
+			return append(checkJavaWorkers(ctx, cl, topics), checkUpgrade(ctx, c.Env, cl, topics)...)
 		},
 	)
 }

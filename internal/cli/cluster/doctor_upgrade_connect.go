@@ -41,6 +41,10 @@ func checkConnectUpgrade(ctx context.Context, e *command.Env, cl *kgo.Client, al
 	var list []Finding
 	pairs := connectTopics(all)
 	for _, pair := range pairs {
+		if strings.HasSuffix(pair.configs, javaConfigsSuffix) {
+			continue
+		}
+
 		evidence, err := readEvidence(ctx, cl, pair)
 		if err != nil {
 			list = append(list, upgradeUnknown("topic "+pair.configs+" or "+pair.statuses, err))
@@ -105,7 +109,7 @@ func readEvidence(ctx context.Context, cl *kgo.Client, names workerTopics) (beha
 
 	configs := store.NewConfigs(quiet, func(store.Restart) {}, func(_, _ string) {})
 	if err := read(names.configs, configs.Apply); err != nil || len(configs.Load().Connectors) == 0 {
-		return behaviour.Evidence{}, err
+		return behaviour.Evidence{Configs: configs.Load()}, err
 	}
 
 	statuses := store.NewStatuses(quiet)

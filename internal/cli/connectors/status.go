@@ -15,7 +15,6 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/service/connect/rest"
-	"gregor/internal/service/connect/store"
 )
 
 // causeWidth is how many characters of a failure the table shows.
@@ -28,7 +27,7 @@ func connectStatus(c *workerConnection) *cobra.Command {
 		Long: "Show every connector and task of a worker's group. POSITION AGE is the time since a task last\n" +
 			"committed its offsets. Failures that the table cuts off follow it in full; Java's stack frames\n" +
 			"are shown only for named connectors.\n" +
-			"The exit status is 1 if one of those shown has failed.",
+			"The exit status is 1 if one of those shown has failed, or its Java worker has.",
 		Example: "  gregor connect status\n  gregor connect status orders --json\n  gregor connect status --url https://worker1:8083 --profile prod",
 		RunE: func(cmd *cobra.Command, names []string) error {
 			var all []rest.ConnectorStatus
@@ -62,7 +61,7 @@ func printConnectors(c *command.Connection, all []rest.ConnectorStatus, names []
 		for _, j := range append([]rest.JobStatus{s.Connector}, s.Tasks...) {
 			row := connectorRow(s, j)
 			rows = append(rows, row)
-			failed = failed || j.State == store.Failed
+			failed = failed || j.HasFailed()
 			if text := fullDetail(j, len(names) > 0); text != "" {
 				fmt.Fprintf(&details, "\n%s, %s:\n%s\n", row[0], row[1], command.WithoutControlCodes(text))
 			}
@@ -105,6 +104,9 @@ func isStackFrame(line string) bool {
 
 func connectorRow(s rest.ConnectorStatus, j rest.JobStatus) []any {
 	part, records, age := s.Type, "", ""
+	if s.Runtime != "" {
+		part += " (" + s.Runtime + ")"
+	}
 	if j.ID != nil {
 		part = "task " + strconv.Itoa(*j.ID)
 	}

@@ -127,6 +127,9 @@ func withBehaviour(ctx context.Context, web *http.Client, address string, c conn
 	}
 
 	for _, s := range statuses {
+		if s.Name == c["name"] && s.Runtime != "" {
+			return nil, fmt.Errorf("%s is a Java connector, and only the dead letters of built-in ones can be replayed", s.Name)
+		}
 		if s.Name == c["name"] && s.Behaviour != "" && s.Behaviour != behaviour.Unknown {
 			return c.With(connect.BehaviourProperty, s.Behaviour), nil
 		}

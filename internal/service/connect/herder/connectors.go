@@ -65,6 +65,9 @@ func (h *Herder) create(ctx context.Context, name string, config map[string]stri
 		if _, exists := u.Connectors[name]; exists {
 			return Errorf(http.StatusConflict, "Connector %s already exists", name)
 		}
+		if err := u.checkUnclaimed(name); err != nil {
+			return err
+		}
 		return u.write(store.TargetRecord(name, target), record)
 	})
 }
@@ -88,6 +91,9 @@ func (h *Herder) Put(ctx context.Context, name string, config map[string]string,
 		}
 		if exists {
 			return u.write(record)
+		}
+		if err := u.checkUnclaimed(name); err != nil {
+			return err
 		}
 		created = true
 		return u.write(store.TargetRecord(name, store.TargetStarted), record)
@@ -116,16 +122,8 @@ func (h *Herder) validRecord(name string, config connect.Config, o origin) (stor
 	named := o.by.Assign(config.With("name", name), o.stored)
 	running := WithBehaviour(named, o.behaviour)
 	record := store.ConnectorRecord(name, named, behaviour.Label(running.Behaviour()))
-	switch {
-	case owner.Has(config):
-		return record, Errorf(http.StatusBadRequest, "%s cannot be set: a connector belongs to the user who saves it", owner.Property)
-	case config.Has("name") && config.String("name") != name:
-		return record, Errorf(http.StatusBadRequest, "Connector name configuration (%s) doesn't match connector name in the URL (%s)", config["name"], name)
-	case len(name) > maxNameBytes || name == "." || name == ".." || !utf8.ValidString(name) ||
-		strings.ContainsFunc(name, unicode.IsControl):
-		return record, Errorf(http.StatusBadRequest, `A connector name has at most %d bytes of UTF-8 without control characters, and is not "." or ".."`, maxNameBytes)
-	case len(record.Value) > maxConfigBytes:
-		return record, Errorf(http.StatusRequestEntityTooLarge, "The configuration has %d bytes; the limit is %d", len(record.Value), maxConfigBytes)
+	if err := CheckStorable(name, config, record); err != nil {
+		return record, err
 	}
 	validation, err := h.Runtime.Validate(running)
 	if err != nil {
@@ -135,6 +133,22 @@ func (h *Herder) validRecord(name string, config connect.Config, o origin) (stor
 		return record, Errorf(http.StatusBadRequest, "Connector configuration is invalid and contains the following %d error(s):\n%s%s", len(problems), strings.Join(problems, "\n"), InvalidHint)
 	}
 	return record, h.checkObeyed(running, o.stored)
+}
+
+// CheckStorable applies the limits of all connectors to a configuration as it was sent, and to its record.
+func CheckStorable(name string, config connect.Config, record store.Record) error {
+	switch {
+	case owner.Has(config):
+		return Errorf(http.StatusBadRequest, "%s cannot be set: a connector belongs to the user who saves it", owner.Property)
+	case config.Has("name") && config.String("name") != name:
+		return Errorf(http.StatusBadRequest, "Connector name configuration (%s) doesn't match connector name in the URL (%s)", config["name"], name)
+	case len(name) > maxNameBytes || name == "." || name == ".." || !utf8.ValidString(name) ||
+		strings.ContainsFunc(name, unicode.IsControl):
+		return Errorf(http.StatusBadRequest, `A connector name has at most %d bytes of UTF-8 without control characters, and is not "." or ".."`, maxNameBytes)
+	case len(record.Value) > maxConfigBytes:
+		return Errorf(http.StatusRequestEntityTooLarge, "The configuration has %d bytes; the limit is %d", len(record.Value), maxConfigBytes)
+	}
+	return nil
 }
 
 // Delete removes a connector. Its offsets stay.

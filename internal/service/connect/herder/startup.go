@@ -118,7 +118,7 @@ func (h *Herder) load(ctx context.Context) error {
 func (h *Herder) prepareTopics(ctx context.Context) error {
 	// The config topic is last, because it wakes the lazy workers.
 	for _, prefix := range []string{"offset.storage.", "status.storage.", "config.storage."} {
-		if err := h.prepareTopic(ctx, prefix); err != nil {
+		if err := h.prepareTopic(ctx, prefix, h.topicSpec(prefix)); err != nil {
 			return fmt.Errorf("%stopic: %w", prefix, err)
 		}
 	}
@@ -139,8 +139,8 @@ func (h *Herder) topicSpec(prefix string) topics.Spec {
 	return spec
 }
 
-func (h *Herder) prepareTopic(ctx context.Context, prefix string) error {
-	spec, create := h.topicSpec(prefix), h.Settings.Bool("internal.topics.automatic.creation.enable")
+func (h *Herder) prepareTopic(ctx context.Context, prefix string, spec topics.Spec) error {
+	create := h.Settings.Bool("internal.topics.automatic.creation.enable")
 	found, err := topics.Describe(ctx, h.client, spec.Name, false)
 	switch missing := errors.Is(err, kerr.UnknownTopicOrPartition); {
 	case missing && create:

@@ -21,6 +21,7 @@ import (
 	"gregor/internal/security/acl"
 	"gregor/internal/service"
 	"gregor/internal/service/connect/herder"
+	"gregor/internal/service/connect/java"
 	"gregor/internal/service/httpd"
 )
 
@@ -29,6 +30,7 @@ const requestTimeout = 90 * time.Second
 // API is the REST API of one worker.
 type API struct {
 	Herder  *herder.Herder
+	Java    *java.Runtime // nil in standalone mode
 	Env     *service.Env
 	Server  *httpd.Server
 	Version string // Gregor's
@@ -152,7 +154,7 @@ func (a *API) handle(r request, handler handlerFunc) (resp response, err error) 
 	if r.body, err = io.ReadAll(r.Body); err != nil {
 		return response{}, httpd.BodyError(err)
 	}
-	resp, err = handler(ctx, r)
+	resp, err = a.dispatch(ctx, r, handler)
 	if other, ok := errors.AsType[*herder.WrongWorkerError](err); ok {
 		return a.forward(ctx, r, other.URL)
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/service/connect/java"
 	"gregor/internal/service/connect/store"
 	"gregor/internal/service/httpd"
 )
@@ -96,14 +97,20 @@ func (a *API) listConnectors(ctx context.Context, r request) (response, error) {
 		return response{}, err
 	}
 	s, expand := a.Herder.Snapshot(), r.URL.Query()["expand"]
-	names := r.grant.covered(s.Names())
+	names, inJava := a.listed(ctx, r, s)
 	if expand == nil {
 		return ok(names)
 	}
 	all := map[string]map[string]any{}
 	for _, name := range names {
-		c := s.Connectors[name]
 		all[name] = map[string]any{}
+		c, isBuiltIn := s.Connectors[name]
+		if !isBuiltIn {
+			if err := a.expandJava(ctx, inJava[name], expand, all[name]); err != nil {
+				return response{}, err
+			}
+			continue
+		}
 		if slices.Contains(expand, "status") {
 			all[name]["status"] = a.statusOf(name, c, store.Restart{})
 		}
@@ -135,8 +142,11 @@ func (a *API) createConnector(ctx context.Context, r request) (response, error) 
 	if err := r.grant.require(name); err != nil {
 		return response{}, err
 	}
-	err = a.Herder.Create(ctx, name, config, body.InitialState, r.grant.owner())
-	return a.stored(ctx, name, true), err
+	change := java.Change{Name: name, Config: config, MustBeNew: true, InitialState: body.InitialState}
+	return a.saveByClass(ctx, r, change, func() (response, error) {
+		err := a.Herder.Create(ctx, name, config, body.InitialState, r.grant.owner())
+		return a.stored(ctx, name, true), err
+	})
 }
 
 func (a *API) putConfig(ctx context.Context, r request) (response, error) {
@@ -145,17 +155,22 @@ func (a *API) putConfig(ctx context.Context, r request) (response, error) {
 		return response{}, err
 	}
 	r.noteSettings(r.name(), config)
-	created, err := a.Herder.Put(ctx, r.name(), config, r.grant.owner())
-	return a.stored(ctx, r.name(), created), err
+	return a.saveByClass(ctx, r, java.Change{Name: r.name(), Config: config}, func() (response, error) {
+		created, err := a.Herder.Put(ctx, r.name(), config, r.grant.owner())
+		return a.stored(ctx, r.name(), created), err
+	})
 }
 
 func (a *API) patchConfig(ctx context.Context, r request) (response, error) {
 	changed, removed, err := r.config()
-	if err == nil {
-		r.noteSettings(r.name(), changed, removed...)
-		err = a.Herder.Patch(ctx, r.name(), changed, removed, r.grant.owner())
+	if err != nil {
+		return response{}, err
 	}
-	return a.stored(ctx, r.name(), false), err
+	r.noteSettings(r.name(), changed, removed...)
+	return a.saveByClass(ctx, r, java.Change{Name: r.name(), Config: changed}, func() (response, error) {
+		err := a.Herder.Patch(ctx, r.name(), changed, removed, r.grant.owner())
+		return a.stored(ctx, r.name(), false), err
+	})
 }
 
 // stored is the response to a new configuration.

@@ -98,5 +98,8 @@ func (a *API) forward(ctx context.Context, r request, worker string) (response, 
 	}
 	// The client must be able to read its own write from this worker.
 	a.Herder.Refresh(ctx)
+	if a.Java != nil {
+		a.Java.Refresh(ctx)
+	}
 	return resp, nil
 }

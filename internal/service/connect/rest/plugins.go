@@ -11,6 +11,7 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/service/connect/herder"
+	"gregor/internal/service/connect/java"
 	"gregor/internal/service/connect/owner"
 	"gregor/internal/service/connect/task"
 )
@@ -64,7 +65,7 @@ func define(s connect.Setting, groupSizes map[string]int) definition {
 
 func (a *API) listPlugins(_ context.Context, r request) (response, error) {
 	plugins, all := []map[string]string{}, !r.flag("connectorsOnly", true)
-	for _, p := range a.Herder.Runtime.Plugins() {
+	for _, p := range a.plugins() {
 		if all || p.Type == "source" || p.Type == "sink" {
 			plugins = append(plugins, map[string]string{"class": p.Class, "type": p.Type, "version": p.Version})
 		}
@@ -72,7 +73,30 @@ func (a *API) listPlugins(_ context.Context, r request) (response, error) {
 	return ok(plugins)
 }
 
-func (a *API) pluginSettings(_ context.Context, r request) (response, error) {
+// plugins returns the built-in ones, and then those of Java.
+func (a *API) plugins() []task.PluginInfo {
+	all := a.Herder.Runtime.Plugins()
+	if a.Java == nil {
+		return all
+	}
+	for _, c := range a.Java.Classes() {
+		all = append(all, task.PluginInfo{Class: c.Class, Type: c.Type, Version: c.Version})
+	}
+	return all
+}
+
+func (a *API) pluginSettings(ctx context.Context, r request) (response, error) {
+	forJava, err := a.isForJava(ctx, connect.Config{
+		"connector.class": r.PathValue("plugin"), java.RuntimeProperty: r.URL.Query().Get("runtime"),
+	})
+	if err != nil {
+		return response{}, err
+	}
+	if forJava {
+		definitions, err := a.Java.Definitions(ctx, r.PathValue("plugin"))
+		return response{status: http.StatusOK, body: definitions}, err
+	}
+
 	p, found := a.Herder.Runtime.Find(r.PathValue("plugin"))
 	if !found {
 		return refuse(http.StatusNotFound, "Unknown plugin %s.", r.PathValue("plugin"))
@@ -84,13 +108,22 @@ func (a *API) pluginSettings(_ context.Context, r request) (response, error) {
 	return ok(definitions)
 }
 
-func (a *API) validate(_ context.Context, r request) (response, error) {
+func (a *API) validate(ctx context.Context, r request) (response, error) {
 	config, _, err := r.config()
 	if err != nil {
 		return response{}, err
 	}
 	inPath := r.PathValue("plugin")
 	config["connector.class"] = cmp.Or(config["connector.class"], inPath)
+
+	forJava, err := a.isForJava(ctx, config)
+	if err != nil {
+		return response{}, err
+	}
+	if forJava {
+		return a.validateJava(ctx, r, config)
+	}
+
 	// The name decides which files the config providers of an owner's connector may read.
 	if name := config["name"]; name != "" {
 		if err := r.grant.require(name); err != nil {

@@ -37,13 +37,18 @@ func (a *API) progress(ctx context.Context, r request) (response, error) {
 	}
 	s, all := a.Herder.Snapshot(), []ConnectorStatus{}
 	remote := map[string]map[plan.Job]*JobStatus{} // The outer key is the worker.
-	for _, name := range r.grant.covered(s.Names()) {
-		c := a.statusOf(name, s.Connectors[name], store.Restart{})
-		c.Behaviour = behaviour.Label(a.Herder.Behaviour(s, name))
+	names, inJava := a.listed(ctx, r, s)
+	for _, name := range names {
+		var c ConnectorStatus
+		if s.Has(plan.ConnectorJob(name)) {
+			c = a.builtInProgress(s, name)
+		} else {
+			c = a.javaProgress(inJava[name])
+		}
 		for i := range c.Tasks {
 			j, t := plan.Job{Connector: name, Task: i}, &c.Tasks[i]
-			t.Progress = a.localProgress(j, t.State)
-			if t.WorkerID != "" && t.WorkerID != a.Herder.WorkerID {
+			workerKnowsMore := c.Runtime == "" || t.State == store.Failed
+			if workerKnowsMore && t.WorkerID != "" && t.WorkerID != a.Herder.WorkerID {
 				if remote[t.WorkerID] == nil {
 					remote[t.WorkerID] = map[plan.Job]*JobStatus{}
 				}
@@ -60,6 +65,15 @@ func (a *API) progress(ctx context.Context, r request) (response, error) {
 		asking.Wait()
 	}
 	return ok(all)
+}
+
+func (a *API) builtInProgress(s store.Snapshot, name string) ConnectorStatus {
+	c := a.statusOf(name, s.Connectors[name], store.Restart{})
+	c.Behaviour = behaviour.Label(a.Herder.Behaviour(s, name))
+	for i, t := range c.Tasks {
+		c.Tasks[i].Progress = a.localProgress(plan.Job{Connector: name, Task: i}, t.State)
+	}
+	return c
 }
 
 func (a *API) localProgress(j plan.Job, state string) *Progress {
@@ -90,6 +104,9 @@ func (a *API) addRemoteProgress(ctx context.Context, worker string, tasks map[pl
 		for i, t := range c.Tasks {
 			if local := tasks[plan.Job{Connector: c.Name, Task: i}]; local != nil {
 				local.Progress = t.Progress
+				if c.Runtime != "" && t.State == local.State {
+					local.Trace = t.Trace // It has the errors from that worker's log.
+				}
 			}
 		}
 	}

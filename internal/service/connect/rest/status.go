@@ -22,6 +22,7 @@ type ConnectorStatus struct {
 	Owner     string      `json:"owner,omitempty"` // as whom it acts, if not as its worker
 
 	Behaviour string `json:"behaviour,omitempty"` // only at ProgressPath
+	Runtime   string `json:"runtime,omitempty"`   // only there: "java", or empty for a built-in connector
 }
 
 // JobStatus is the status of a connector or a task.
@@ -32,7 +33,13 @@ type JobStatus struct {
 	Trace    string    `json:"trace,omitempty"`
 	Version  string    `json:"version,omitempty"`
 	Progress *Progress `json:"progress,omitempty"` // only at ProgressPath
+
+	// WorkerFailed says that the job is unassigned because a Java worker has failed. It is set only at ProgressPath.
+	WorkerFailed bool `json:"worker_failed,omitempty"`
 }
+
+// HasFailed reports whether the job or its Java worker has failed. Trace then has the cause.
+func (s JobStatus) HasFailed() bool { return s.State == store.Failed || s.WorkerFailed }
 
 // statusOf shows the jobs that restart covers as RESTARTING.
 func (a *API) statusOf(name string, c store.Connector, restart store.Restart) ConnectorStatus {
@@ -50,7 +57,10 @@ func (a *API) statusOf(name string, c store.Connector, restart store.Restart) Co
 }
 
 func (a *API) jobStatus(j plan.Job, restart store.Restart) JobStatus {
-	stored := a.Herder.Status(j)
+	return shownStatus(j, a.Herder.Status(j), restart)
+}
+
+func shownStatus(j plan.Job, stored store.Status, restart store.Restart) JobStatus {
 	s := JobStatus{State: stored.State, WorkerID: stored.WorkerID, Trace: stored.Trace, Version: stored.Version}
 	if j.IsTask() {
 		s.ID = &j.Task
@@ -98,8 +108,12 @@ func (a *API) stop(ctx context.Context, r request) (response, error) {
 	return response{status: http.StatusNoContent}, a.Herder.SetTarget(ctx, r.name(), store.TargetStopped)
 }
 
+func (r request) restart() store.Restart {
+	return store.Restart{Connector: r.name(), IncludeTasks: r.flag("includeTasks", false), OnlyFailed: r.flag("onlyFailed", false)}
+}
+
 func (a *API) restartConnector(ctx context.Context, r request) (response, error) {
-	restart := store.Restart{Connector: r.name(), IncludeTasks: r.flag("includeTasks", false), OnlyFailed: r.flag("onlyFailed", false)}
+	restart := r.restart()
 	if !restart.IncludeTasks && !restart.OnlyFailed {
 		return response{status: http.StatusNoContent}, a.Herder.RestartJob(ctx, plan.ConnectorJob(r.name()))
 	}

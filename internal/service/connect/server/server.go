@@ -19,6 +19,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/service"
 	"gregor/internal/service/connect/herder"
+	"gregor/internal/service/connect/java"
 	"gregor/internal/service/connect/loglevel"
 	"gregor/internal/service/connect/owner"
 	"gregor/internal/service/connect/rest"
@@ -95,7 +96,7 @@ func (o Options) Start(ctx context.Context, given *service.Env) (_ *service.Runn
 		createConnectors(ctx, h, o.ConnectorFiles)); err != nil {
 		return nil, err
 	}
-	urls := w.serve(&env, &rest.API{Herder: h, Env: &env, Server: w.api, Version: o.Version})
+	urls := w.serve(&env, &rest.API{Herder: h, Java: w.startJava(&env, h), Env: &env, Server: w.api, Version: o.Version})
 	return &service.Running{URLs: urls, Handler: w.api.Handler(), Stop: w.stop, Failed: failed}, nil
 }
 
@@ -131,7 +132,7 @@ func (w *worker) newHerder(o Options, env *service.Env, settings connect.Config,
 	}
 	tasks := task.Options{
 		Plugins: o.Plugins, Worker: maps.Clone(env.Settings), Standalone: o.Standalone, ChildCommand: o.ChildCommand,
-		Version: o.Version, Log: env.Log,
+		Version: o.Version, Log: env.Log, Forbidden: java.PrivatePaths(settings),
 	}
 	if env.Node != nil {
 		tasks.Worker["bootstrap.servers"] = env.Node.Bootstrap()

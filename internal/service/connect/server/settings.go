@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"gregor/connect"
+	"gregor/internal/service/connect/java"
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/rest"
 	"gregor/internal/service/connect/task"
@@ -23,7 +24,8 @@ const defaultBrokers = "localhost:9092"
 // workerSettings returns all settings of a worker (WorkerConfig, DistributedConfig and RestServerConfig.java).
 func workerSettings() []connect.Setting {
 	all := slices.Concat(inGroup("Cluster", clusterSettings()), inGroup("Internal topics", topicSettings()),
-		inGroup("REST API", restSettings()), inGroup("Requests between workers", signatureSettings()))
+		inGroup("REST API", restSettings()), inGroup("Requests between workers", signatureSettings()),
+		inGroup("Java plug-ins", java.Settings()))
 	for _, s := range inGroup("Tasks", slices.Concat(task.WorkerSettings(), task.OwnerSettings(), prefixedSettings())) {
 		if !slices.ContainsFunc(all, func(own connect.Setting) bool { return own.Name == s.Name }) {
 			all = append(all, s)

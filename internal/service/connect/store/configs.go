@@ -22,6 +22,7 @@ type Snapshot struct {
 	JobsOffset int64 // Offset after the last record that calls for a rebalance
 	Connectors map[string]Connector
 	SessionKey SessionKey
+	Java       Java
 }
 
 // Connector is the stored state of one connector.
@@ -109,6 +110,10 @@ type configValue struct {
 var errUnknownRecord = errors.New("the key is unknown, or the value lacks a field")
 
 func (c *Configs) apply(s *Snapshot, r Record) error {
+	if strings.HasPrefix(r.Key, javaPrefix) {
+		return s.Java.apply(r)
+	}
+
 	var v configValue
 	if r.Value != nil {
 		if err := json.Unmarshal(r.Value, &v); err != nil {

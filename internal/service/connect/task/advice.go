@@ -8,9 +8,10 @@ import (
 	"strings"
 
 	"gregor/internal/config"
+	"gregor/internal/service/connect/plugindir"
 )
 
-const javaWorkerAdvice = "any Java plugin runs in Kafka's own Connect worker against the same brokers (docs/guide/connect/java.md)"
+const javaWorkerAdvice = "any Java plugin can be added to a distributed worker with gregor connect install ARCHIVE (docs/guide/connect/java.md)"
 
 const noAlternative = "None of them does its job, but " + javaWorkerAdvice + "."
 
@@ -51,6 +52,9 @@ func alternatives() []alternative {
 
 // adviceFor says what to use in place of a connector class that is not among the available connectors.
 func adviceFor(class string, available []string) string {
+	if short, known := plugindir.ShortNameOf(class); known {
+		return "It is a Java connector, which needs a distributed worker. Add it on each worker with: gregor connect install " + short
+	}
 	if near := config.Nearest(class, available); near != "" && !strings.Contains(class, ".") {
 		return "Did you mean " + near + "?"
 	}

@@ -89,5 +89,5 @@ func (rt *Runtime) unknownConverter(class string) error {
 	if _, _, ok := rt.plugin(class); ok {
 		return fmt.Errorf("class %s is another kind of plugin", class)
 	}
-	return fmt.Errorf("class %s could not be found; the settings reference lists the converters, and %s", class, javaWorkerAdvice)
+	return fmt.Errorf("class %s could not be found; the settings reference lists the converters, and a Java converter needs a Java connector", class)
 }

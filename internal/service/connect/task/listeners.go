@@ -61,3 +61,6 @@ func chooseListener(p client.Properties, listeners []Listener) (Listener, bool) 
 	offering := slices.IndexFunc(candidates, func(l Listener) bool { return slices.Contains(l.Mechanisms, mechanism) })
 	return candidates[max(offering, 0)], true // If none offers the mechanism, the broker's refusal says so.
 }
+
+// Reach completes the properties of a client in another process, so that it connects to this node.
+func (n NodeState) Reach(p client.Properties) error { return atListener(p, n.Listeners) }

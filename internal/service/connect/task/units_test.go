@@ -80,7 +80,8 @@ func TestAdviceForMissingClasses(t *testing.T) {
 		"elasticsearch-sink csv-source json-source line-delimited-source")
 	for class, want := range map[string]string{
 		"PostgresCdcSourceV2":                                                  "nearest is postgres-cdc",
-		"io.debezium.connector.mysql.MySqlConnector":                           "nearest is sql-source, which polls",
+		"io.debezium.connector.mysql.MySqlConnector":                           "gregor connect install debezium-mysql",
+		"com.example.MySqlSourceConnector":                                     "nearest is sql-source, which polls",
 		"io.debezium.connector.jdbc.JdbcSinkConnector":                         "nearest is sql-sink",
 		"io.aiven.kafka.connect.s3.AivenKafkaConnectS3SinkConnector":           "nearest is s3-sink",
 		"io.confluent.connect.http.HttpSinkConnector":                          "nearest is http-sink",
@@ -95,7 +96,7 @@ func TestAdviceForMissingClasses(t *testing.T) {
 		"spooldir.SpoolDirAvroSourceConnector":                                 "None of them",
 		"com.example.TailFileSourceConnector":                                  "nearest is file-source",
 		"io.confluent.connect.s3.source.S3SourceConnector":                     "None of them does its job, but any Java plugin",
-		"com.mongodb.kafka.connect.MongoSinkConnector":                         "Kafka's own Connect worker",
+		"com.mongodb.kafka.connect.MongoSinkConnector":                         "gregor connect install mongodb",
 		"com.github.themeetgroup.kafka.connect.rabbitmq.RabbitMQSinkConnector": "None of them", // This worker lacks rabbitmq-sink.
 		"htp-sink": "Did you mean http-sink?",
 	} {

@@ -151,7 +151,7 @@ func typeSetting(plugins []connect.Plugin) connect.Setting {
 		if _, ok := catalog.Find(plugins, class+"$Value"); ok {
 			return errors.New("the class must end in $Key or $Value; a shell drops that unless it is in single quotes")
 		}
-		return fmt.Errorf("class %s could not be found", class)
+		return fmt.Errorf("class %s could not be found; a Java transform or predicate needs a Java connector", class)
 	}
 	return s
 }

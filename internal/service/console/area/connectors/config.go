@@ -10,6 +10,7 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/client/admin"
+	"gregor/internal/service/connect/java"
 	"gregor/internal/service/connect/secret"
 	"gregor/internal/service/console/route"
 )
@@ -27,8 +28,13 @@ func pluginPath(settings map[string]string) string {
 
 // withoutPasswords returns the settings of a connector as the page gets them.
 func (w worker) withoutPasswords(c *route.Call, settings map[string]string) (map[string]string, error) {
+	path := pluginPath(settings)
+	if connect.Config(settings).Has(java.RuntimeProperty) {
+		path += "?runtime=" + java.RuntimeName // A built-in connector of that class has other passwords.
+	}
+
 	var definitions []struct{ Name, Type string }
-	if err := w.ask(c, http.MethodGet, pluginPath(settings), nil, &definitions); err != nil {
+	if err := w.ask(c, http.MethodGet, path, nil, &definitions); err != nil {
 		return nil, err
 	}
 	var known []connect.Setting

@@ -93,6 +93,9 @@ func connectorJobOf(name string, s rest.JobStatus) connectorJob {
 		Records: source.Unknown, Restarts: source.Unknown, PositionAge: source.Unknown,
 		Health: jobHealth(cmp.Or(s.State, "UNASSIGNED")),
 	}
+	if s.WorkerFailed {
+		j.Health = view.HealthOf(diagnose.Problem, "Java worker failed")
+	}
 	if p := s.Progress; p != nil {
 		j.Waiting = p.Waiting
 		j.Records = view.Int64(p.Records)
@@ -130,10 +133,10 @@ func connectorRowOf(s rest.ConnectorStatus) connectorRow {
 			row.Records = max(row.Records, 0) + j.Records
 			row.Restarts = max(row.Restarts, 0) + j.Restarts
 		}
-		switch task.State {
-		case "RUNNING":
+		switch {
+		case task.State == "RUNNING":
 			row.Running++
-		case "FAILED":
+		case task.HasFailed():
 			failed++
 		}
 	}

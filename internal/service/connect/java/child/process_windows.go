@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package child
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"syscall"
+	"unsafe"
+
+	"golang.org/x/sys/windows"
+)
+
+func attributes() *syscall.SysProcAttr {
+	return &syscall.SysProcAttr{CreationFlags: windows.CREATE_NEW_PROCESS_GROUP}
+}
+
+// tie puts p into a job, which Windows ends with this process, or at release.
+func tie(p *os.Process) (release func(), _ error) {
+	job, err := windows.CreateJobObject(nil, nil)
+	if err != nil {
+		return nil, fmt.Errorf("creating a job for Java: %w", err)
+	}
+	release = func() { _ = windows.CloseHandle(job) }
+
+	if err := assign(job, p); err != nil {
+		release()
+		return nil, fmt.Errorf("putting Java into a job: %w", err)
+	}
+	return release, nil
+}
+
+func assign(job windows.Handle, p *os.Process) error {
+	var limits windows.JOBOBJECT_EXTENDED_LIMIT_INFORMATION
+	limits.BasicLimitInformation.LimitFlags = windows.JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE
+	_, err := windows.SetInformationJobObject(job, windows.JobObjectExtendedLimitInformation,
+		uintptr(unsafe.Pointer(&limits)), uint32(unsafe.Sizeof(limits)))
+	if err != nil {
+		return err
+	}
+
+	process, err := windows.OpenProcess(windows.PROCESS_SET_QUOTA|windows.PROCESS_TERMINATE, false, uint32(p.Pid))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = windows.CloseHandle(process) }()
+	return windows.AssignProcessToJobObject(job, process)
+}
+
+// terminate kills, because Java takes the only signal that can be sent to it alone as a request for a thread dump.
+func terminate(p *os.Process) error { return p.Kill() }
+
+// isPrivate relies on the access list of the user's temporary directory.
+func isPrivate(fs.FileInfo) bool { return true }
