@@ -105,14 +105,14 @@ func installCommand(class string) string {
 func (r *Runtime) translateConverters(c connect.Config, installed classes) error {
 	for _, name := range converters {
 		class := c.String(name)
-		if class == "" || installed.has(class) || hasAnyPrefix(class, "org.apache.kafka.", "${") {
+		if class == "" || hasAnyPrefix(class, "org.apache.kafka.", "${") {
 			continue
 		}
 
 		if builtIn, found := r.herder.Runtime.Find(class); found {
 			class = builtIn.Class
 		}
-		if class == "io.confluent.connect.avro.AvroConverter" && !installed.has(class) {
+		if class == "avro" || class == "io.confluent.connect.avro.AvroConverter" && !installed.has(class) {
 			class = plugindir.AvroConverter
 		}
 		if !installed.has(class) && !strings.HasPrefix(class, "org.apache.kafka.") {
