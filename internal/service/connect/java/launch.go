@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"gregor/connect"
+	"gregor/internal/config"
 	"gregor/internal/service/connect/java/child"
 	"gregor/internal/service/connect/plugindir"
 	"gregor/internal/service/connect/store"
@@ -122,7 +123,7 @@ func (r *Runtime) prepare(l launch, dir, port string) ([]string, error) {
 
 	err = child.WriteFiles(dir, map[string][]byte{
 		"keystore": keys, "truststore": trust,
-		"worker.properties": child.EncodeProperties(p), "log4j2.properties": child.EncodeProperties(child.LogSettings()),
+		"worker.properties": config.FormatProperties(p), "log4j2.properties": config.FormatProperties(child.LogSettings()),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("cannot write the Java worker's files: %w. Name another directory in gregor.connect.spool.dir", err)

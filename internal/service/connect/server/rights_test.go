@@ -40,7 +40,7 @@ func (s *securedServer) check(err error) {
 	}
 }
 
-func startSecured(t *testing.T) *securedServer {
+func startSecured(t *testing.T, settings ...string) *securedServer {
 	t.Parallel()
 	s := &securedServer{t: t, dir: t.TempDir()}
 	s.check(os.Mkdir(s.path("team"), 0o700))
@@ -56,6 +56,10 @@ func startSecured(t *testing.T) *securedServer {
 		"listeners": "http://127.0.0.1:0", "offset.storage.partitions": "1", "status.storage.partitions": "1",
 		"heartbeat.interval.ms": "100", "value.converter": "StringConverter", "gregor.connect.owned.paths": "pay-*=" + s.path("team"),
 		"config.providers": "dir", "config.providers.dir.class": "DirectoryConfigProvider",
+	}
+	for _, setting := range settings {
+		name, value, _ := strings.Cut(setting, "=")
+		env.Settings[name] = value
 	}
 	running, err := server.Options{Plugins: file.Plugins()}.Start(t.Context(), env)
 	s.check(err)

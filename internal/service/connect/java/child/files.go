@@ -4,12 +4,8 @@ package child
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
-	"unicode/utf16"
 )
 
 // WriteFiles replaces dir with one that has the files, for this user alone. The parent of dir may lie in a directory
@@ -39,30 +35,4 @@ func WriteFiles(dir string, files map[string][]byte) error {
 		}
 	}
 	return nil
-}
-
-// EncodeProperties returns a file in ASCII from which Java reads exactly these properties.
-func EncodeProperties(properties map[string]string) []byte {
-	var file []byte
-	for _, name := range slices.Sorted(maps.Keys(properties)) {
-		file = appendEscaped(file, name)
-		file = append(file, '=')
-		file = appendEscaped(file, properties[name])
-		file = append(file, '\n')
-	}
-	return file
-}
-
-func appendEscaped(file []byte, text string) []byte {
-	for _, unit := range utf16.Encode([]rune(text)) {
-		switch {
-		case unit < ' ' || unit > '~':
-			file = fmt.Appendf(file, `\u%04x`, unit)
-		case strings.ContainsRune(`\ =:#!`, rune(unit)):
-			file = append(file, '\\', byte(unit))
-		default:
-			file = append(file, byte(unit))
-		}
-	}
-	return file
 }
