@@ -52,7 +52,9 @@ func startDatabase(t *testing.T, kind string) *localmysql.Server {
 	t.Helper()
 	start := localmysql.StartMariaDB
 	if kind == "mysql" {
-		start = func() (*localmysql.Server, error) { return localmysql.StartMySQL(fixture.Cache("mysql", "bin", "mysqld")) }
+		start = func() (*localmysql.Server, error) {
+			return localmysql.StartMySQL(fixture.Cache("mysql", "bin", "mysqld"))
+		}
 	}
 
 	server, err := start()

@@ -99,7 +99,8 @@ func (l workerLogin) jaasPrefix() string {
 	return `org.apache.kafka.common.security.scram.ScramLoginModule required username="` + l.user + `" password="`
 }
 
-// properties has a new password. It takes the address and the trust from the administrator's, but no key and no login.
+// properties has a new password. It takes the trust from the administrator's, but no key and no login.
+// Each worker adds the brokers' address itself.
 func (l workerLogin) properties(c *command.Connection) (client.Properties, error) {
 	own, err := client.Load(c.File)
 	if err != nil {
@@ -111,8 +112,8 @@ func (l workerLogin) properties(c *command.Connection) (client.Properties, error
 	}
 
 	properties := client.Properties{
-		"bootstrap.servers": c.Brokers, "security.protocol": protocol,
-		"sasl.mechanism": "SCRAM-SHA-512", "sasl.jaas.config": l.jaasPrefix() + rand.Text() + `";`,
+		"security.protocol": protocol, "sasl.mechanism": "SCRAM-SHA-512",
+		"sasl.jaas.config": l.jaasPrefix() + rand.Text() + `";`,
 	}
 	if mechanism, ok := client.ScramMechanism(own["sasl.mechanism"]); ok {
 		properties["sasl.mechanism"] = mechanism.Name
