@@ -65,9 +65,9 @@ func TestPluginsThatMisbehave(t *testing.T) {
 	expect("connect create lines connector.class=FileStreamSource topic=lines file="+files.File("lines"), `created`)
 	expect("consume lines --last 1", `built-in`)
 
-	expect("connect stop hog", `stopped`)
+	expect("connect stop hog", `stopping hog`)
 	expect("connect status hog", `STOPPED`)
 	expect("connect set hog --unset fault", `changed`)
-	expect("connect resume hog", `resumed`)
+	expect("connect resume hog", `resuming hog`)
 	expect("consume hog --last 1", `0 xxx`)
 }

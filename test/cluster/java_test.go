@@ -287,7 +287,8 @@ func (c *javaCluster) wantMatch(what, got, pattern string) {
 // checkWitnesses looks at both connectors through the command line, the console and the audit log.
 func (c *javaCluster) checkWitnesses() {
 	for _, n := range c.nodes {
-		out, _ := exec.Command(gregor, append([]string{"connect", "status", "--url", n.url(connectPort)}, c.loginFlags...)...).CombinedOutput()
+		args := append([]string{"connect", "status", "--url", n.url(connectPort)}, c.loginFlags...)
+		out, _ := exec.Command(gregor, args...).CombinedOutput()
 		c.wantMatch("status", string(out), `(?s)copy +sink +RUNNING.*shop +source \(java\) +RUNNING`)
 	}
 

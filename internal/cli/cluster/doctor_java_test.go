@@ -23,7 +23,7 @@ func TestJavaFindings(t *testing.T) {
 		`of b warning .*gregor connect install`:     {State: store.JavaAbsent},
 		`of b warning unknown: .*before Gregor 0.4`: {},
 	} {
-		reports := map[string]store.JavaReport{"a": {State: store.JavaReady, Plugins: plugins}, "b": report, "gone": {State: store.JavaFailed}}
+		reports := map[string]store.JavaReport{"a": {State: store.JavaReady, Plugins: plugins}, "b": report, "gone": {}}
 		got := fmt.Sprint(javaFindings(store.Snapshot{Java: store.Java{Reports: reports}}, []string{"a", "b"}))
 		if !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("%s\ndoes not match %s", got, want)

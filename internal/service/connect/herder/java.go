@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/client/topics"
 	"gregor/internal/service/connect/store"
 )
 
@@ -67,6 +68,11 @@ func (h *Herder) PrepareTopicLike(ctx context.Context, prefix, name string) erro
 	spec := h.topicSpec(prefix)
 	spec.Name = name
 	return h.prepareTopic(ctx, prefix, spec)
+}
+
+// EnsureTopic creates a topic with one partition and the brokers' defaults, unless it exists.
+func (h *Herder) EnsureTopic(ctx context.Context, name string) error {
+	return topics.Ensure(ctx, h.client, topics.Spec{Name: name, Partitions: 1, Replicas: -1})
 }
 
 // Members returns the ids of the workers in this worker's group.

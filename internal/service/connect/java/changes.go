@@ -60,12 +60,27 @@ func (r *Runtime) Save(ctx context.Context, c Change) (created bool, _ error) {
 		if err := r.checkUnchanged(ctx, c); err != nil {
 			return err
 		}
+		if err := r.createControlTopic(ctx, complete); err != nil {
+			return unsentError{err}
+		}
 		response, err := r.Call(ctx, request)
 		created = response.Status == http.StatusCreated
 		return err
 	})
 	r.Refresh(ctx)
 	return created, r.secretsOf(sent, claim.Passwords).HideError(err)
+}
+
+// createControlTopic does what Iceberg's sink leaves to auto.create.topics.enable. Without the topic it never commits.
+func (r *Runtime) createControlTopic(ctx context.Context, complete connect.Config) error {
+	name := cmp.Or(complete.String("iceberg.control.topic"), "control-iceberg")
+	if complete[icebergBrokers] != referenceTo("bootstrap.servers") || strings.Contains(name, "${") {
+		return nil
+	}
+	if err := r.herder.EnsureTopic(ctx, name); err != nil {
+		return herder.Errorf(http.StatusServiceUnavailable, "Cannot find or create the iceberg.control.topic: %v", err)
+	}
+	return nil
 }
 
 func (r *Runtime) checkUnchanged(ctx context.Context, c Change) error {
@@ -111,6 +126,7 @@ func (r *Runtime) complete(ctx context.Context, sent connect.Config) (_ connect.
 		return nil, claim, herder.Errorf(http.StatusBadRequest, "Failed to find any class that implements Connector and which name matches "+
 			"%.200s among the Java plug-ins. Run %s", config.String("connector.class"), installCommand(config.String("connector.class")))
 	}
+	config["connector.class"] = class.Class // Debezium loads the class by this property, and knows no alias.
 	defaults{config: config, values: r.workers().clientValues(), group: r.group()}.addFor(class.Class)
 	noteSent(config, sent)
 
@@ -129,8 +145,10 @@ func (r *Runtime) nameConverters(config connect.Config, installed classes) error
 		if name == "header.converter" || r.settings.Has(name) || r.settings.Has(workerPrefix+name) {
 			return errors.New("a Java connector with " + name + ".* must name its " + name + " too")
 		}
-		config[name] = jsonConverter
-		defaults{config: config}.add(name+".schemas.enable", cmp.Or(r.settings.String(name+".schemas.enable"), "false"))
+		for setting, value := range r.settings.Prefixed(name + ".") {
+			defaults{config: config}.add(name+"."+setting, value)
+		}
+		addDefaultConverter(config, name)
 	}
 	return r.translateConverters(config, installed)
 }

@@ -24,8 +24,9 @@ const (
 	// sentProperty has what the user sent for each property that Gregor has added (null) or replaced, as JSON.
 	sentProperty = "gregor.java.sent"
 
-	registryURL   = "schema.registry.url"
-	registryLogin = "basic.auth.user.info"
+	icebergBrokers = "iceberg.kafka.bootstrap.servers"
+	registryURL    = "schema.registry.url"
+	registryLogin  = "basic.auth.user.info"
 )
 
 func variableOf(property string) string {
@@ -69,7 +70,7 @@ func (d defaults) addFor(class string) {
 		d.addHistory()
 	case class == "org.apache.iceberg.connect.IcebergSinkConnector":
 		d.add("iceberg.coordinator.transactional.prefix", d.group+"-")
-		d.addClients("iceberg.kafka.bootstrap.servers", "iceberg.kafka.")
+		d.addClients(icebergBrokers, "iceberg.kafka.")
 	}
 	d.addRegistry()
 }

@@ -31,7 +31,7 @@ func TestWorkerProperties(t *testing.T) {
 		"group.id": "g-java", "offset.storage.topic": "g-java-offsets", "offset.flush.interval.ms": "2", "producer.linger.ms": "7",
 		"producer.ssl.keystore.location": "", "ssl.keystore.location": "", "admin.sasl.jaas.config": testLogin["sasl.jaas.config"],
 		"config.providers.f.class": providersPackage + "FileConfigProvider", "config.providers.f.param.allowed.paths": "/s",
-		"value.converter.schemas.enable": "false",
+		"value.converter.schemas.enable": "false", "value.converter.replace.null.with.default": "false",
 	} {
 		assert.Equal(t, name, got[name], want)
 	}
@@ -42,7 +42,8 @@ func TestOnlyAllowedVariablesArePassed(t *testing.T) {
 		envSetting: "LISTED", "config.providers": "env,all", "config.providers.all.class": envProvider,
 		"config.providers.env.class": envProvider, "config.providers.env.param.allowlist.pattern": "DB_.*",
 	}
-	got := environmentOf(settings, []string{"TZ=UTC", "LISTED=1", "DB_PIN=2", "MY_DB_PIN=3", "JAVA_TOOL_OPTIONS=4"}, connect.Config{"a.b": "5"})
+	own := []string{"TZ=UTC", "LISTED=1", "DB_PIN=2", "MY_DB_PIN=3", "JAVA_TOOL_OPTIONS=4"}
+	got := environmentOf(settings, own, connect.Config{"a.b": "5"})
 	assert.Equal(t, "environment", got, []string{"TZ=UTC", "LISTED=1", "DB_PIN=2", "GREGOR_CLIENT_A_B=5"})
 
 	assert.NoError(t, checkVariables(settings, connect.Config{"url": "${env:DB_PIN}@${all:LISTED}"}))

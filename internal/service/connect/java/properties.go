@@ -57,7 +57,8 @@ func workerProperties(settings, login connect.Config) (connect.Config, error) {
 	for prefix, suffix := range topicSuffixes {
 		p[prefix+"topic"] = p["group.id"] + suffix
 	}
-	addDefaultConverters(p)
+	addDefaultConverter(p, "key.converter")
+	addDefaultConverter(p, "value.converter")
 	addOwnProvider(p)
 	return p, nil
 }
@@ -73,20 +74,20 @@ func isInherited(name string) bool {
 }
 
 func isFixed(name string) bool {
-	return hasAnyPrefix(name, "group.id", "plugin.path", "listeners", "admin.listeners", "rest.") || strings.HasSuffix(name, ".storage.topic")
+	isTopic := strings.HasSuffix(name, ".storage.topic")
+	return isTopic || hasAnyPrefix(name, "group.id", "plugin.path", "listeners", "admin.listeners", "rest.")
 }
 
-// addDefaultConverters gives both kinds of connectors the same format, so that one can feed the other.
-func addDefaultConverters(p connect.Config) {
-	for _, name := range []string{"key.converter", "value.converter"} {
-		if p.Has(name) {
-			continue
-		}
-		p[name] = jsonConverter
-		if !p.Has(name + ".schemas.enable") {
-			p[name+".schemas.enable"] = "false"
-		}
+// addDefaultConverter gives both kinds of connectors the same format, so that one can feed the other.
+//
+// Differs from Kafka, whose converter writes the default of a column in place of its NULL.
+func addDefaultConverter(c connect.Config, name string) {
+	if c.Has(name) {
+		return
 	}
+	c[name] = jsonConverter
+	defaults{config: c}.add(name+".schemas.enable", "false")
+	defaults{config: c}.add(name+".replace.null.with.default", "false")
 }
 
 func addOwnProvider(p connect.Config) {

@@ -72,8 +72,8 @@ func (w *watch) run(parent context.Context) error {
 func (w *watch) checkHealth(ctx context.Context, planErr error) error {
 	err := w.probe(ctx)
 	w.next.Warning = ""
-	if warning := cmp.Or(planErr, w.damage, w.unloaded); warning != nil {
-		w.next.Warning = warning.Error()
+	if warning := errors.Join(planErr, w.damage, w.unloaded); warning != nil {
+		w.next.Warning = strings.ReplaceAll(warning.Error(), "\n", "; ")
 	}
 
 	switch {

@@ -123,7 +123,7 @@ func (a *API) isForJava(ctx context.Context, config connect.Config) (bool, error
 
 	switch runtime := config.String(java.RuntimeProperty); {
 	case runtime != "" && runtime != java.RuntimeName:
-		return false, httpd.Errorf(http.StatusBadRequest, "%s must be %s or unset, not %.100q", java.RuntimeProperty, java.RuntimeName, runtime)
+		return false, httpd.Errorf(http.StatusBadRequest, "%s must be java or unset, not %.100q", java.RuntimeProperty, runtime)
 	case runtime != "" && a.Java == nil:
 		return false, httpd.Errorf(http.StatusBadRequest, "A worker in standalone mode runs no Java connectors; start it without connector files")
 	case runtime != "":

@@ -208,5 +208,6 @@ func (n javaNode) uninstall(class string) {
 }
 
 func (n javaNode) settings(more ...string) []string {
-	return append([]string{"gregor.connect.java.dir=" + n.dir, "gregor.connect.java.home=" + n.dir, "gregor.connect.spool.dir=" + n.dir}, more...)
+	own := []string{"gregor.connect.java.dir=" + n.dir, "gregor.connect.java.home=" + n.dir, "gregor.connect.spool.dir=" + n.dir}
+	return append(own, more...)
 }

@@ -91,7 +91,7 @@ func TestJavaConnectorFromInstallationToDeletion(t *testing.T) {
 		{`PATCH /connectors/j/config {"gregor.isolation":"process"}`, `^400 .*has no effect on a Java connector`},
 		{`PATCH /connectors/j/config {"value.converter":"AvroConverter"}`, `^400 .*gregor connect install avro`},
 		{`PATCH /connectors/j/config {"value.converter.schemas.enable":true}`, `^200`},
-		{"GET /connectors/j/tasks", `"value.converter":"[\w.]+JsonConverter","value.converter.schemas.enable":"true"`},
+		{"GET /connectors/j/tasks", `"value.converter":"[\w.]+JsonConverter",.*"value.converter.schemas.enable":"true"`},
 		{`PATCH /connectors/n/config {"transforms":"t","transforms.t.type":"a.B"}`, `^400 .*needs a Java connector`},
 		{"PATCH /connectors/none/config " + javaConfig(), `^404`},
 		{"PUT /connectors/a%2Fb/config " + javaConfig(), `^400 .*needs a name without`},
@@ -120,9 +120,20 @@ func TestJavaConnectorFromInstallationToDeletion(t *testing.T) {
 func TestJavaIsChosenOverABuiltInClassOnlyOnRequest(t *testing.T) {
 	a := newCluster(t).start(newJavaNode(t, "example.NumbersConnector").settings()...)
 	a.want("PUT /connectors/a/config "+javaConfig("connector.class", "Numbers", "gregor.runtime", "java"), `^201`)
+	a.want("GET /connectors/a/config", `"connector.class":"Numbers"`)
+	a.want("GET /connectors/a/tasks", `"connector.class":"example.NumbersConnector"`)
 	a.want("PUT /connectors/b/config "+numbersConfig(1), `^201`)
 	a.want("GET /gregor/status", `"name":"a".*"runtime":"java".*"name":"b".*"behaviour"`)
 	a.want(`PATCH /connectors/a/config {"gregor.runtime":null}`, `^400 .*a is a Java connector`)
+}
+
+func TestJavaSinkOfIcebergGetsItsControlTopic(t *testing.T) {
+	c := newCluster(t)
+	a := c.start(newJavaNode(t, "org.apache.iceberg.connect.IcebergSinkConnector").settings()...)
+	for _, name := range []string{"first", "second"} {
+		a.want("PUT /connectors/"+name+"/config "+javaConfig("connector.class", "IcebergSink"), `^201`)
+	}
+	assert.Equal(t, "the topic exists", assert.Must(c.admin().ListTopics(t.Context())).Has("control-iceberg"), true)
 }
 
 func TestJavaAndBuiltInConnectorsRaceForANameAtTwoWorkers(t *testing.T) {
