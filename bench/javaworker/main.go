@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/bench/internal/stats"
 	"gregor/bench/proc"
 	"gregor/internal/service/connect/jvm"
 	"gregor/internal/testing/await"
@@ -181,7 +182,7 @@ func printComparison(unit, first, second string, samples [2][]float64) {
 	fmt.Println(unit)
 	for side, name := range []string{first, second} {
 		s := samples[side]
-		fmt.Printf("  %-10s median %7.1f, from %7.1f to %7.1f\n", name, proc.Median(s), slices.Min(s), slices.Max(s))
+		fmt.Printf("  %-10s median %7.1f, from %7.1f to %7.1f\n", name, stats.Median(s), slices.Min(s), slices.Max(s))
 	}
-	fmt.Printf("  ratio of the medians %.2f\n", proc.Median(samples[0])/proc.Median(samples[1]))
+	fmt.Printf("  ratio of the medians %.2f\n", stats.Median(samples[0])/stats.Median(samples[1]))
 }
