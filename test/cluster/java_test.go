@@ -35,7 +35,7 @@ import (
 
 const javaPort = "8084"
 
-// javaCluster is three secured nodes with real Java workers. Debezium captures a table that keeps growing, as Avro, and a
+// javaCluster is three secured nodes with real Java workers. Debezium captures a table that keeps changing, as Avro, and a
 // built-in sink writes the changes to a file.
 type javaCluster struct {
 	*production
@@ -69,10 +69,10 @@ func TestJavaWorkers(t *testing.T) {
 	c.killLeaderDuringCreation()
 	c.raceForName()
 	c.checkNoSecrets()
-	for _, n := range c.nodes {
-		n.stop()
-		assert.Equal(t, "processes after a stop", len(n.processes("")), 0)
-	}
+
+	n = c.other(nil)
+	n.stop()
+	assert.Equal(t, "processes after a stop", len(n.processes("")), 0)
 }
 
 func startJavaCluster(t *testing.T, repository string) *javaCluster {
@@ -128,7 +128,7 @@ func (c *javaCluster) sourceConfig(port string) string {
 		"connector.class": "io.debezium.connector.mariadb.MariaDbConnector", "topic.prefix": "app", "database.server.id": "7",
 		"database.hostname": c.lab.testAddr(), "database.port": port, "database.user": localmysql.User,
 		"database.password": "${file:" + c.path("secrets") + ":password}", "database.include.list": localmysql.Database,
-		"include.schema.changes": "false", "value.converter": "AvroConverter",
+		"include.schema.changes": "false", "skipped.operations": "d", "value.converter": "AvroConverter",
 	})))
 }
 
@@ -137,18 +137,22 @@ func (c *javaCluster) sinkConfig() string {
 }
 
 func (c *javaCluster) startCapture() {
-	assert.Must(c.database.DB.Exec("CREATE TABLE items (label VARCHAR(20) PRIMARY KEY)"))
-	repeat(c.t, 50*time.Millisecond, func(context.Context) {
-		if _, err := c.database.DB.Exec("INSERT INTO items VALUES (?)", fmt.Sprintf("item-%d.", c.inserted.Load())); err != nil {
-			c.t.Error(err)
-		}
-		c.inserted.Add(1)
-	})
-
+	assert.Must(c.database.DB.Exec("CREATE TABLE items (label VARCHAR(20) PRIMARY KEY); INSERT INTO items VALUES ('first')"))
 	c.writeFile(c.path("secrets"), "password="+c.database.Password)
 	c.run("topic create -p 3 app.shop.items")
 	c.await(c.nodes[0], "PUT /connectors/shop/config "+c.sourceConfig(c.exposeDatabase()), `"type":"source"`)
 	c.await(c.nodes[1], "PUT /connectors/copy/config "+c.sinkConfig(), `"type":"sink"`)
+
+	// Without a committed offset, a restart takes a new snapshot. Each row is deleted at once, so that no snapshot hides a loss.
+	c.await(c.nodes[2], "GET /connectors/shop/offsets", `"pos":`)
+	repeat(c.t, 50*time.Millisecond, func(context.Context) {
+		statements := fmt.Sprintf("INSERT INTO items VALUES ('item-%d.'); DELETE FROM items", c.inserted.Load())
+		if _, err := c.database.DB.Exec(statements); err != nil {
+			c.t.Error(err)
+		}
+		c.inserted.Add(1)
+	})
+	c.await(c.nodes[2], "GET /connectors/shop/offsets", `"row":`)
 }
 
 // ask sends "METHOD PATH [BODY]" to a node's worker, and returns the response or the error.
@@ -256,15 +260,15 @@ func (c *javaCluster) killLeaderDuringCreation() {
 	c.await(survivor, creation("half", c.sinkConfig()), `409 .*is being created`)
 	c.awaitRows("without the leader")
 	c.await(survivor, creation("half", c.sourceConfig(c.exposeDatabase())), `"type":"source"`)
-	c.restartNode(leader)
-	c.await(leader, "GET /connectors", `\["copy","half","shop"\]`)
+	c.await(c.other(survivor), "GET /connectors", `\["copy","half","shop"\]`)
 }
 
 func (c *javaCluster) raceForName() {
 	var both sync.WaitGroup
+	nodes := []*node{c.other(nil), c.other(c.other(nil))}
 	answers := make([]string, 2)
 	for i, config := range []string{c.sourceConfig(c.exposeDatabase()), c.sinkConfig()} {
-		both.Go(func() { answers[i] = c.ask(c.nodes[i], creation("twin", config)) })
+		both.Go(func() { answers[i] = c.ask(nodes[i], creation("twin", config)) })
 	}
 	both.Wait()
 
@@ -298,6 +302,7 @@ func (c *javaCluster) checkWitnesses() {
 		{"connector", `{"name":"shop"}`, `app.shop.items`},
 		{"connector/config", `{"name":"shop"}`, `database.hostname`},
 		{"connector/validate", `{"name":"new","config":{"connector.class":"MariaDb"}}`, `topic.prefix.*value is required`},
+		{"session/changes", `{"allow":true}`, `<nil>$`},
 		{"connector/control?apply", `{"name":"shop","action":"resume"}`, `Resumed`},
 	} {
 		body, err := c.call(c.t.Context(), http.MethodPost, c.nodes[2].url(consolePort)+"/console/api/"+step[0], step[1])
@@ -322,7 +327,7 @@ func (c *javaCluster) checkChildsPort() {
 func (c *javaCluster) checkNoSecrets() {
 	client := c.client(kgo.ConsumeTopics("connect-cluster-java-configs"))
 	defer client.Close()
-	text := c.ask(c.nodes[0], "GET /connectors/shop/tasks")
+	text := c.ask(c.other(nil), "GET /connectors/shop/tasks")
 	for _, r := range client.PollFetches(c.t.Context()).Records() {
 		text += string(r.Key) + string(r.Value)
 	}

@@ -172,6 +172,9 @@ func (s *supervisor) run(ctx context.Context, l launch) error {
 func explainEnd(exit, lastWords string) error {
 	advice := "It is started again; the worker's log has its output"
 	switch {
+	case exit == "signal: killed":
+		lastWords = "" // They have nothing to do with it.
+		advice = "It is started again. If nobody has killed it, give its machine or container more memory"
 	case strings.Contains(lastWords, "OutOfMemoryError"):
 		advice = "Give it more memory, as with " + optionsSetting + "=-Xmx2g, or stop the connector that needs it"
 	case strings.Contains(lastWords, "AuthenticationException"), strings.Contains(lastWords, "CertPath"):
