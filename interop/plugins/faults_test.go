@@ -42,11 +42,7 @@ func TestPluginsThatMisbehave(t *testing.T) {
 		} else {
 			line += " -b " + server.Addr
 		}
-		await.Until(t, line, func() (bool, string) {
-			time.Sleep(300 * time.Millisecond) // Java needs the processor.
-			output, _ := attempt(t, strings.Fields(line)...)
-			return regexp.MustCompile(pattern).MatchString(output), output
-		})
+		awaitOutput(t, line, pattern)
 	}
 
 	expect("connect create a connector.class=Fragile count=1", `could not load.*MissingDriver.*Install a version of the plug-in numbers`)
@@ -70,4 +66,27 @@ func TestPluginsThatMisbehave(t *testing.T) {
 	expect("connect set hog --unset fault", `changed`)
 	expect("connect resume hog", `resuming hog`)
 	expect("consume hog --last 1", `0 xxx`)
+}
+
+func TestDoctorNamesARefusedLogin(t *testing.T) {
+	t.Parallel()
+	server, metrics, files := fixture.NewServer(t), fixture.FreeAddr(t), fixture.NewFolder(t)
+	files.Write("login", "sasl.mechanism=SCRAM-SHA-512\n"+
+		`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="nobody" password="wrong";`)
+	server.Start("listeners=PLAINTEXT://"+server.Addr+",SASL_PLAINTEXT://"+fixture.FreeAddr(t), "sasl.enabled.mechanisms=SCRAM-SHA-512",
+		"connect.enable=true", "connect.listeners=http://"+fixture.FreeAddr(t), "gregor.http.listener="+metrics,
+		"gregor.connect.java.dir="+installed(t, "avro"), "gregor.connect.java.client.config="+files.File("login"),
+		"gregor.connect.java.options=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
+
+	awaitOutput(t, "doctor -b "+server.Addr+" --metrics "+metrics, `problem +Java worker of .*Authentication.*Check its login`)
+}
+
+// awaitOutput repeats a command until its output matches.
+func awaitOutput(t *testing.T, line, pattern string) {
+	t.Helper()
+	await.Until(t, line, func() (bool, string) {
+		time.Sleep(300 * time.Millisecond) // Java needs the processor.
+		output, _ := attempt(t, strings.Fields(line)...)
+		return regexp.MustCompile(pattern).MatchString(output), output
+	})
 }

@@ -173,6 +173,9 @@ func (r *Runtime) Delete(ctx context.Context, name string) error {
 	}
 	defer r.names.unlock(name)
 
+	if err := r.workers().checkReleases(); err != nil && !r.herder.Leads() {
+		return err
+	}
 	if err := r.write(ctx); err != nil { // Only the leader goes on.
 		return err
 	}

@@ -7,9 +7,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/connect"
 	"gregor/internal/client"
+	"gregor/internal/service/connect/herder"
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/store"
 	"gregor/internal/service/connect/task"
@@ -96,4 +98,10 @@ func TestAJobRunsOnlyWhileItsChildDoes(t *testing.T) {
 func TestAWorkerOfAnEarlierReleasePreventsSaving(t *testing.T) {
 	all := workers{{"new", store.JavaReport{State: store.JavaReady}}, {id: "old"}}
 	assert.Result(t, "check", "", all.checkCanRun(nil), "error: The worker old does not tell")
+}
+
+func TestDeletionIsNotForwardedToAnEarlierRelease(t *testing.T) {
+	r := New(Options{Herder: assert.Must(herder.New(herder.Options{WorkerID: "new"}))})
+	r.members.Store(members{ids: []string{"new", "old"}, at: time.Now()})
+	assert.Result(t, "deletion", "", r.Delete(t.Context(), "c"), "error: The worker old does not tell")
 }

@@ -113,13 +113,23 @@ const (
 // errStarting marks the obstacles that a child's start removes.
 var errStarting = errors.New("try again later")
 
-// checkCanRun returns why a connector with these classes cannot be saved now.
-func (all workers) checkCanRun(needs []string) error {
+// checkReleases finds a worker that knows nothing of Java connectors. As the leader, it would deny that they exist.
+func (all workers) checkReleases() error {
 	for _, w := range all {
 		if w.State == "" {
 			return herder.Errorf(http.StatusConflict, "The worker %s does not tell which Java plug-ins it has. "+
-				"All workers of the group need Gregor 0.4 or later before a Java connector is saved", w.id)
+				"All workers of the group need Gregor 0.4 or later before a Java connector is saved or deleted", w.id)
 		}
+	}
+	return nil
+}
+
+// checkCanRun returns why a connector with these classes cannot be saved now.
+func (all workers) checkCanRun(needs []string) error {
+	if err := all.checkReleases(); err != nil {
+		return err
+	}
+	for _, w := range all {
 		for _, class := range needs {
 			if len(w.Plugins) > 0 && !classesOf(w.Plugins).has(class) {
 				return w.lacks(class)
