@@ -250,7 +250,8 @@ func (p *Partition) appendFetched(log *storage.Log, epoch int32, part *FetchedPa
 }
 
 func (p *Partition) appendChecked(log *storage.Log, vs []batch.View, timesRight bool) error {
-	if _, err := log.AppendAll(vs, storage.Append{Origin: storage.Replication, CallerCommits: true, TimesRight: timesRight}); err != nil {
+	a := storage.Append{Origin: storage.Replication, CallerCommits: true, Verified: true, AwaitsCommit: true, TimesRight: timesRight}
+	if _, err := log.AppendAll(vs, a); err != nil {
 		p.failed(err)
 		return translate(err)
 	}
@@ -460,7 +461,7 @@ type FlushedEnd struct {
 // if the report arrived before the fetch that it belongs to, or the leadership has changed.
 func (t *Table) FollowerFlushed(replica int32, brokerEpoch int64, n FlushedEnd) bool {
 	p := t.ByID(n.Topic, n.Index)
-	if p == nil {
+	if p == nil || p.Unavailable() {
 		return false
 	}
 	p.mu.Lock()

@@ -16,8 +16,8 @@ import (
 //	commits  ──█████──────███████──────████──
 //	pieces   ───────▒──────────────▒───────▒─
 //
-// Without commits the system reads ahead as usual. Near the end of a log everything is assumed to
-// be in the page cache, and nothing is checked (docs/architecture/storage.md).
+// Without commits the system reads ahead as usual. Near the end of a log what was written through the page
+// cache is assumed to be there, and nothing is checked (docs/architecture/storage.md).
 const (
 	pacedPieceBytes = 256 << 10
 	pacedReadMax    = 1 << 20               // of one read
@@ -30,7 +30,7 @@ const (
 // paceRead loads the data that a read from offset on needs into the page cache, and returns how
 // much may be read then. It waits for a few commits at most.
 func (d *Dir) paceRead(s *segment.Segment, h *segment.Handle, from int64, most int64, active bool) int64 {
-	if last := d.committed.Load(); d.flushing.Load() == 0 && (last == 0 || time.Since(d.opened)-time.Duration(last) > busyAfterCommit) {
+	if last := d.committer.committed.Load(); d.committer.flushing.Load() == 0 && (last == 0 || time.Since(d.opened)-time.Duration(last) > busyAfterCommit) {
 		h.ReadAhead(true)
 		return most
 	}
@@ -39,20 +39,20 @@ func (d *Dir) paceRead(s *segment.Segment, h *segment.Handle, from int64, most i
 	}
 	pos, ok := s.Near(from)
 	size, _ := s.Tail()
-	if !ok || active && size-pos <= cachedEndBytes {
+	if !ok || active && size-pos <= cachedEndBytes && pos >= s.UncachedBelow() {
 		return most
 	}
-	n := min(max(most, pacedPieceBytes), pacedReadMax, size-pos)
-	if h.Absent(pos, n) == 0 {
+	n := min(max(most, pacedPieceBytes), pacedReadMax, size-pos, h.InMemoryFrom()-pos)
+	if n < pacedReadMin && h.Tail() != nil || h.Absent(pos, n) == 0 {
 		return most
 	}
-	d.coldReading <- struct{}{}
-	defer func() { <-d.coldReading }()
+	d.coldReading.lock()
+	defer d.coldReading.unlock()
 	h.ReadAhead(false)
 	for at := pos; at < pos+n; at += pacedPieceBytes {
 		piece := min(pacedPieceBytes, pos+n-at)
 		if h.Absent(at, piece) > 0 {
-			d.awaitCommitEnd()
+			d.committer.awaitCommitEnd()
 			h.Load(at, piece)
 		}
 	}
@@ -60,19 +60,19 @@ func (d *Dir) paceRead(s *segment.Segment, h *segment.Handle, from int64, most i
 }
 
 // awaitCommitEnd waits until the commit under way has ended, at most pacedWaitMax.
-func (d *Dir) awaitCommitEnd() {
+func (c *committer) awaitCommitEnd() {
 	select {
-	case <-d.commitEnded:
+	case <-c.commitEnded:
 	default:
 	}
-	if d.flushing.Load() == 0 {
+	if c.flushing.Load() == 0 {
 		return
 	}
 	t := time.NewTimer(pacedWaitMax)
 	defer t.Stop()
 	select {
-	case <-d.commitEnded:
+	case <-c.commitEnded:
 	case <-t.C:
-	case <-d.quit:
+	case <-c.dir.quit:
 	}
 }

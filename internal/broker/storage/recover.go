@@ -23,8 +23,8 @@ func (l *Log) recover() error {
 	}
 	l.isNew.Store(true) // its directory may be in the page cache only
 	pt, known := l.dir.durablePoints.lookup(l.key())
-	start, recoveryPoint := l.dir.starts[l.name], l.dir.recoveryOnDisk(l.name)
-	hw := l.dir.hws[l.name]
+	start, recoveryPoint := l.dir.checkpoints.starts[l.name], l.dir.checkpoints.recoveryOnDisk(l.name)
+	hw := l.dir.checkpoints.hws[l.name]
 	if known {
 		if start > pt.start {
 			l.dir.cfg.Events.rebuilt(filepath.Join(l.dir.path, startOffsetName),
@@ -75,6 +75,9 @@ func (l *Log) recover() error {
 			return err
 		}
 	}
+	if err := l.cancelReservations(rec.segs[first:]); err != nil {
+		return err
+	}
 	if err := rec.finish(max(start, f.bases[0])); err != nil {
 		return err
 	}
@@ -85,11 +88,14 @@ func (l *Log) recover() error {
 }
 
 func (l *Log) noteRecovery(r Recovery) {
+	r.LostTail = r.LostTail || l.dir.boot.hadTail(l.dirName)
+	r.LostCommits = l.dir.boot.lostCommits(l.dirName)
+
 	l.mu.Lock()
 	l.recovery = r
 	l.mu.Unlock()
 	l.dir.cfg.Events.recovered(l, r)
-	l.dir.markDirty(l)
+	l.dir.committer.markDirty(l)
 }
 
 // logRecovery is the recovery of one log.
@@ -203,7 +209,8 @@ var errBatchesFollow = errors.New("storage: whole batches follow damage")
 // such bytes are damage and not an incomplete write. next is the offset of the first batch that
 // follows.
 func (r *logRecovery) batchesFollow(s *segment.Segment, got segment.Recovered, later []int64) (next int64, ok bool, err error) {
-	if !r.l.dir.sameBoot {
+	// The file of a tail often ends within a batch, whose records may look like batches themselves.
+	if !r.l.dir.sameBoot || r.l.dir.boot.hadTail(r.l.dirName) && r.l.cfg.Load().Durable {
 		return 0, false, nil
 	}
 	if got.Followed {
@@ -379,10 +386,4 @@ func (r *logRecovery) finish(start int64) error {
 	r.r.End = r.end
 	r.r.LostTail = !l.dir.sameBoot || r.r.CutBytes > 0 || len(r.r.Damage) > 0
 	return nil
-}
-
-func (d *Dir) recoveryOnDisk(n Name) int64 {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.recovery[n]
 }

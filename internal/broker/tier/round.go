@@ -39,6 +39,7 @@ func (s *Service) runRounds() {
 		if s.cfg.Image().Level() >= meta.RemoteLevel {
 			s.round()
 			poke(s.wakeStore)
+			s.watchStalls()
 		}
 		_ = wait.Sleep(s.ctx, max(min(roundPause, s.settings().Interval/2), time.Since(began))) // The loop ends above.
 	}
@@ -63,11 +64,10 @@ func (s *Service) round() {
 		if err != nil {
 			continue
 		}
-		v, err := s.view(l)
+		v, err := s.viewForRound(l)
 		if err != nil {
-			continue // It is led elsewhere now, or its directory has reported its failure.
+			continue // It is led elsewhere now, or its disk is stalled or has reported its failure.
 		}
-		_ = p.FollowTieredStart() // as above
 		change, differs := l.nextPointer(v, now)
 		if differs {
 			changes, changed = append(changes, change), append(changed, l)
