@@ -10,6 +10,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,6 +20,8 @@ import (
 	"gregor/connect/worker"
 	"gregor/examples/internal/demo"
 	"gregor/internal/cli"
+	"gregor/internal/service"
+	"gregor/internal/service/registry"
 	"gregor/internal/testing/localmysql"
 )
 
@@ -30,13 +33,13 @@ var (
 	pluginsFlag   = flag.String("plugins", "", "directory for the Java plug-ins; default: one in the user's cache")
 )
 
-const customers = `CREATE TABLE customers (id int PRIMARY KEY, name varchar(40) NOT NULL, points int);
+const customers = `CREATE TABLE customers (id int PRIMARY KEY, name varchar(40) NOT NULL, points int DEFAULT 1);
 	INSERT INTO customers VALUES (1, 'Ada', 10), (2, 'Grace', 20)`
 
 const firstRows = 2
 
 var steps = []string{
-	"INSERT INTO customers VALUES (3, 'Edsger', 5)",
+	"INSERT INTO customers VALUES (3, 'Edsger', NULL)",
 	"UPDATE customers SET points = points + 100 WHERE id = 1",
 	"DELETE FROM customers WHERE id = 2",
 }
@@ -62,12 +65,18 @@ func run(ctx context.Context, e *demo.Env) (err error) {
 		return err
 	}
 
+	schemas, err := startRegistry(ctx, e)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, schemas.Stop(context.Background())) }()
+
 	w, err := startWorker(ctx, e)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, w.Stop()) }()
-	if err := createConnectors(ctx, e, w.URL(), database, warehouse); err != nil {
+	if err := createConnectors(ctx, e, w.URL(), schemas.URLs[0], database, warehouse); err != nil {
 		return err
 	}
 
@@ -75,11 +84,21 @@ func run(ctx context.Context, e *demo.Env) (err error) {
 	return errors.Join(err, gregor(ctx, e, "connect", "status", "--url", w.URL())) // After a failure it shows the cause.
 }
 
+// startRegistry does what gregor server --with registry does.
+func startRegistry(ctx context.Context, e *demo.Env) (*service.Running, error) {
+	env, err := service.Standalone("registry", map[string]string{"listeners": "http://127.0.0.1:0"},
+		map[string]string{"bootstrap.servers": strings.Join(e.Brokers, ",")}, slog.Default())
+	if err != nil {
+		return nil, err
+	}
+	return registry.Start(ctx, env)
+}
+
 // startWorker installs the plug-ins, and does what gregor server --with connect does.
 func startWorker(ctx context.Context, e *demo.Env) (*worker.Worker, error) {
 	cache, _ := os.UserCacheDir() // Without one, the plug-ins are temporary.
 	dir := cmp.Or(*pluginsFlag, filepath.Join(cmp.Or(cache, e.Dir), "gregor-example-iceberg"))
-	if err := gregor(ctx, e, "connect", "install", "debezium-mariadb", "iceberg", "--dir", dir); err != nil {
+	if err := gregor(ctx, e, "connect", "install", "debezium-mariadb", "iceberg", "avro", "--dir", dir); err != nil {
 		return nil, err
 	}
 
@@ -93,17 +112,19 @@ func startWorker(ctx context.Context, e *demo.Env) (*worker.Worker, error) {
 	}})
 }
 
-func createConnectors(ctx context.Context, e *demo.Env, url string, database *localmysql.Server, warehouse string) error {
+func createConnectors(ctx context.Context, e *demo.Env, url, registryURL string, database *localmysql.Server, warehouse string) error {
 	if err := os.CopyFS(e.Dir, connectorFiles); err != nil {
 		return err
 	}
 
-	err := gregor(ctx, e, "connect", "create", filepath.Join(e.Dir, "shop.properties"), "--url", url,
+	atRegistry := "value.converter.schema.registry.url=" + registryURL
+	err := gregor(ctx, e, "connect", "create", filepath.Join(e.Dir, "shop.properties"), "--url", url, atRegistry,
 		"database.port="+database.Port, "database.user="+localmysql.User, "database.password="+database.Password)
 	if err != nil {
 		return err
 	}
-	return gregor(ctx, e, "connect", "create", filepath.Join(e.Dir, "lake.properties"), "--url", url, "iceberg.catalog.warehouse="+warehouse)
+	return gregor(ctx, e, "connect", "create", filepath.Join(e.Dir, "lake.properties"), "--url", url, atRegistry,
+		"iceberg.catalog.warehouse="+warehouse)
 }
 
 func change(ctx context.Context, e *demo.Env, database *localmysql.Server, lake *table) error {

@@ -28,7 +28,7 @@ type table struct {
 type row struct {
 	ID     int32  `parquet:"id"`
 	Name   string `parquet:"name"`
-	Points int32  `parquet:"points,optional"`
+	Points *int32 `parquet:"points,optional"`
 	Change struct {
 		Operation string `parquet:"op"`
 		Offset    int64  `parquet:"offset,optional"`
@@ -50,7 +50,11 @@ func (t *table) show(ctx context.Context, out io.Writer, count int) error {
 		return err
 	}
 	for _, r := range rows[t.shown:] {
-		fmt.Fprintf(out, "  iceberg: %s %d %s %d\n", r.Change.Operation, r.ID, r.Name, r.Points)
+		points := "NULL"
+		if r.Points != nil {
+			points = fmt.Sprint(*r.Points)
+		}
+		fmt.Fprintln(out, "  iceberg:", r.Change.Operation, r.ID, r.Name, points)
 	}
 	t.shown = len(rows)
 	return nil

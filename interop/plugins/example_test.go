@@ -26,5 +26,5 @@ func TestExampleIceberg(t *testing.T) {
 	}
 
 	rows := python(t, "read_table.py", filepath.Join(warehouse, "shop", "customers"), "_cdc.offset", "_cdc.op", "id", "name", "points")
-	assert.Equal(t, "what PyIceberg reads", rows, "0 I 1 Ada 10\n1 I 2 Grace 20\n2 I 3 Edsger 5\n3 U 1 Ada 110\n4 D 2 Grace 20")
+	assert.Equal(t, "what PyIceberg reads", rows, "0 I 1 Ada 10\n1 I 2 Grace 20\n2 I 3 Edsger None\n3 U 1 Ada 110\n4 D 2 Grace 20")
 }

@@ -48,7 +48,7 @@ func startNode(t *testing.T, dir string) node {
 		server.Settings[0] = strings.Replace(server.Settings[0], "PLAINTEXT", "CLIENTS://"+clients+",NODES", 1)
 		server.Launch(
 			"listener.security.protocol.map=CLIENTS:SASL_SSL,NODES:SSL,CONTROLLER:SSL", "inter.broker.listener.name=NODES",
-			"ssl.client.auth=required", "sasl.enabled.mechanisms=SCRAM-SHA-512", "auto.create.topics.enable=true",
+			"ssl.client.auth=required", "sasl.enabled.mechanisms=SCRAM-SHA-512", "auto.create.topics.enable=false",
 			"ssl.keystore.type=PEM", "ssl.keystore.certificate.chain="+certificate, "ssl.keystore.key="+key,
 			"ssl.truststore.type=PEM", "ssl.truststore.certificates="+authority.Certificate,
 			"authorizer.class.name="+config.StandardAuthorizer, "super.users=User:admin;User:CN=node",

@@ -6,7 +6,6 @@ package plugins
 
 import (
 	"fmt"
-	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -35,7 +34,9 @@ func TestShortNames(t *testing.T) {
 
 	// The directory is moved, as it is to a machine without a network.
 	dir := filepath.Join(t.TempDir(), "other place")
-	fixture.Check(t, os.Rename(installed(t, slices.Collect(maps.Keys(tests))...), dir))
+	fixture.Check(t, os.Rename(installed(t, "avro", "debezium-mariadb", "debezium-mysql", "mongodb"), dir))
+	driver := assert.Must(filepath.Glob(filepath.Join(dir, "plugins", "debezium-mariadb", "mariadb-java-client-*.jar")))
+	gregor(t, "connect", "install", "iceberg", "--dir", dir, "--add", driver[0])
 	n := startNode(t, dir)
 
 	for _, short := range plugindir.ShortNames() {
@@ -52,9 +53,11 @@ func testDebezium(t *testing.T, n node, kind, class string) {
 	execute(t, database, `CREATE TABLE people (id int PRIMARY KEY, name varchar(40), balance decimal(10, 2), born date, level int DEFAULT 7);
 		INSERT INTO people VALUES (1, 'Zoë 🐞', -10.25, '1815-12-10', NULL), (2, 'Grace', 20.5, NULL, 3)`)
 
+	gregor(t, "topic", "create", "db-"+kind+".shop.people", "--client-config", n.admin)
 	n.create(t, kind, "connector.class="+class, "topic.prefix=db-"+kind, "table.include.list=shop.people", inAvro,
 		"database.hostname=127.0.0.1 database.server.id=5400 database.port="+database.Port, "schema.name.adjustment.mode=avro",
-		"database.user="+localmysql.User, "database.password="+database.Password)
+		"database.user="+localmysql.User, "database.password="+database.Password,
+		"topic.creation.default.partitions=1 topic.creation.default.replication.factor=-1")
 	n.create(t, kind+"-copy", "connector.class=sql-sink topics=db-"+kind+".shop.people", inAvro,
 		"connection.url=jdbc:"+kind+"://127.0.0.1:"+database.Port+"/shop",
 		"connection.user="+localmysql.User, "connection.password="+database.Password,
@@ -102,7 +105,7 @@ func testMongoDB(t *testing.T, n node) {
 	n.awaitText(t, copied, "1 Ada", "3 Edsger")
 }
 
-// testIceberg has a built-in source write Avro, which the Java sink reads.
+// testIceberg has a built-in source write Avro, which the Java sink writes to S3. The example has a table on the disk.
 func testIceberg(t *testing.T, n node) {
 	var lines []string
 	for i := range 500 {
@@ -111,19 +114,29 @@ func testIceberg(t *testing.T, n node) {
 	file := filepath.Join(t.TempDir(), "lines.txt")
 	fixture.Check(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644))
 
-	warehouse := t.TempDir()
+	catalog, store := startDatabase(t, "mariadb"), fixture.StartMinIO(t)
+	s3 := []string{
+		"s3.endpoint=http://" + store.Addr, "s3.path-style-access=true", "client.region=us-east-1", "s3.region=us-east-1",
+		"s3.access-key-id=" + fixture.MinIOUser, "s3.secret-access-key=" + fixture.MinIOPassword,
+	}
+	ofCatalog := slices.Concat(s3, []string{
+		"type=jdbc", "uri=jdbc:mariadb://127.0.0.1:" + catalog.Port + "/shop", "jdbc.user=" + localmysql.User,
+		"jdbc.password=" + catalog.Password, "io-impl=org.apache.iceberg.aws.s3.S3FileIO", "warehouse=s3://" + fixture.MinIOBucket,
+	})
+
 	gregor(t, "topic", "create", "db.lines", "--partitions", "2", "--client-config", n.admin)
 	n.create(t, "lines", "connector.class=FileStreamSource topic=db.lines file="+file, inAvro,
 		"transforms=row transforms.row.type=org.apache.kafka.connect.transforms.HoistField$Value transforms.row.field=line")
 	n.create(t, "lake", "connector.class=IcebergSinkConnector topics=db.lines", inAvro,
-		"iceberg.catalog.type=hadoop iceberg.catalog.warehouse="+warehouse, "iceberg.tables=shop.lines iceberg.tables.auto-create-enabled=true",
+		"iceberg.catalog."+strings.Join(ofCatalog, " iceberg.catalog."), "iceberg.tables=shop.lines iceberg.tables.auto-create-enabled=true",
 		"iceberg.control.commit.interval-ms=1000 iceberg.control.commit.timeout-ms=3000")
 
-	table := filepath.Join(warehouse, "shop", "lines")
 	n.awaitText(t, func() string {
-		if _, err := os.Stat(filepath.Join(table, "metadata", "v2.metadata.json")); err != nil {
-			return err.Error() // PyIceberg takes seconds to start.
+		var location string
+		const committed = "SELECT metadata_location FROM iceberg_tables WHERE previous_metadata_location IS NOT NULL"
+		if err := catalog.DB.QueryRow(committed).Scan(&location); err != nil {
+			return err.Error()
 		}
-		return python(t, "read_table.py", table, "line")
+		return python(t, "read_table.py", append([]string{location, "line"}, s3...)...)
 	}, lines...)
 }

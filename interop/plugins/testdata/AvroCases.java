@@ -46,18 +46,24 @@ public class AvroCases {
         both("time", Timestamp.SCHEMA, new Date(3), "06");
         both("list", SchemaBuilder.array(Schema.INT8_SCHEMA).build(), List.of((byte) 1), "020200");
         both("map", SchemaBuilder.map(Schema.STRING_SCHEMA, Schema.BOOLEAN_SCHEMA).build(), Map.of("a", true), "0202610100");
-        both("null-with-default", ROW, new Struct(ROW), "02");
 
         AvroConverter converter = converter();
         Object schemaless = Map.of("a", List.of(1L, "b"));
         equal("no schema", converter.toConnectData("any", converter.fromConnectData("any", null, schemaless)).value(), schemaless);
         equal("a tombstone", converter.toConnectData("text", converter.fromConnectData("text", ROW, null)).value(), null);
+
+        // Many sinks call get, which returns the field's default for a null.
+        byte[] withNull = converter.fromConnectData("row", ROW, new Struct(ROW));
+        equal("null as written", datum(withNull), "02");
+        equal("null as a sink sees it", ((Struct) converter.toConnectData("row", withNull).value()).get("n"), null);
         equal("the default", datum(converter("ignore.default.for.nullables", "false").fromConnectData("row", ROW, new Struct(ROW))), "000e");
 
-        Schema dashed = SchemaBuilder.struct().name("a-b.Row").field("c-d", Schema.INT32_SCHEMA).build();
+        Schema dashed = SchemaBuilder.struct().name("a.Row").field("c-d", Schema.INT32_SCHEMA).build();
         Struct value = new Struct(dashed).put("c-d", 1);
         fails("scrub.invalid.names", () -> converter.fromConnectData("dashed", dashed, value));
         equal("scrubbed names", datum(converter("scrub.invalid.names", "true").fromConnectData("dashed", dashed, value)), "02");
+        Schema namespace = SchemaBuilder.struct().name("a-b.Row").build();
+        fails("schema.name.adjustment.mode", () -> converter.fromConnectData("namespace", namespace, new Struct(namespace)));
     }
 
     static void refusals() {

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.UUID;
 import org.apache.avro.AvroRuntimeException;
 import org.apache.avro.Schema;
+import org.apache.avro.SchemaParseException;
 import org.apache.avro.generic.GenericDatumReader;
 import org.apache.avro.generic.GenericDatumWriter;
 import org.apache.avro.io.BinaryDecoder;
@@ -104,6 +105,8 @@ public final class AvroConverter implements Converter, Versioned {
                 new GenericDatumWriter<>(schema).write(datum, EncoderFactory.get().directBinaryEncoder(out, null));
             }
             return out.toByteArray();
+        } catch (SchemaParseException e) {
+            throw new DataException("Cannot write a " + part + " of " + topic + " as Avro: " + e.getMessage() + Settings.NAMES_ADVICE, e);
         } catch (IOException | AvroRuntimeException e) {
             throw new DataException("Cannot write a " + part + " of " + topic + " as Avro: " + e, e);
         }

@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -64,7 +65,7 @@ final class Registry {
     }
 
     /** Returns the schema at a path such as /schemas/ids/1. */
-    Schema schema(String path) {
+    Schema schema(String path) throws IOException {
         return parse(path, new Schema.Parser().setValidateDefaults(false), new HashSet<>());
     }
 
@@ -72,7 +73,7 @@ final class Registry {
         return URLEncoder.encode(text, UTF_8).replace("+", "%20");
     }
 
-    private Schema parse(String path, Schema.Parser parser, Set<String> parsed) {
+    private Schema parse(String path, Schema.Parser parser, Set<String> parsed) throws IOException {
         JsonNode answer = call(path, null);
         String type = answer.path("schemaType").asText("AVRO");
         if (!type.equals("AVRO")) {
@@ -85,7 +86,40 @@ final class Registry {
                 parse(target + "?deleted=true", parser, parsed);
             }
         }
-        return parser.parse(answer.path("schema").asText());
+
+        JsonNode schema = JSON.readTree(answer.path("schema").asText());
+        if (settings.getBoolean(Settings.KEEP_NULL)) {
+            dropDefaultsOfOptionals(schema);
+        }
+        return parser.parse(schema.toString());
+    }
+
+    /**
+     * Many sinks and transforms, Iceberg's among them, would write a field's default in the place of a null.
+     * Decoding needs no defaults, since a record is read with the schema that it was written with.
+     */
+    private static void dropDefaultsOfOptionals(JsonNode node) {
+        if (node instanceof ObjectNode object) {
+            if (isOptional(object.path("type"))) {
+                object.remove("default");
+            }
+            for (String child : List.of("type", "fields", "items", "values")) {
+                dropDefaultsOfOptionals(object.path(child));
+            }
+            return;
+        }
+
+        boolean isOptional = isOptional(node);
+        for (JsonNode member : node) {
+            if (isOptional && member instanceof ObjectNode type) {
+                type.remove("connect.default");
+            }
+            dropDefaultsOfOptionals(member);
+        }
+    }
+
+    private static boolean isOptional(JsonNode type) {
+        return type.isArray() && type.valueStream().anyMatch(member -> member.asText().equals("null"));
     }
 
     private JsonNode call(String path, JsonNode body) {
@@ -132,6 +166,9 @@ final class Registry {
         String refusal = String.format("The schema registry answered %s with status %d: %.2000s", url, status, text.strip());
         if (status >= 500 || status == 408 || status == 429) {
             throw new IOException(refusal);
+        }
+        if (status == 422 && text.contains("invalid name")) {
+            throw new DataException(refusal + Settings.NAMES_ADVICE);
         }
         throw new DataException(status == 401 ? refusal + ". Check the converter's " + Settings.USER_INFO : refusal);
     }

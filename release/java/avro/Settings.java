@@ -23,6 +23,9 @@ final class Settings extends AbstractConfig {
     static final String STRATEGY = ".subject.name.strategy";
     static final String CLIENT_PREFIX = "schema.registry.";
 
+    static final String NAMES_ADVICE = ". Avro's names have only letters, digits and _. For Debezium, set schema.name.adjustment.mode"
+            + " and field.name.adjustment.mode to avro. Otherwise set the converter's " + SCRUB + ", or rename with a transform";
+
     /** Kafka's worker adds the first two. The others are common in configurations, and change no data. */
     private static final Set<String> IGNORED = Set.of(
             "converter.type", "plugin.version", "schemas.enable", "schemas.cache.config", "max.schemas.per.subject");
@@ -50,8 +53,8 @@ final class Settings extends AbstractConfig {
                         "Only STATIC_TOKEN is supported.");
         flag(definition, REGISTER, true, "Whether new schemas are registered. If not, they must be in the registry.");
         flag(definition, NORMALIZE, false, "Whether the registry normalizes schemas before it compares them.");
-        flag(definition, KEEP_NULL, true, "Whether null stays null in an optional field that has a default.");
-        flag(definition, SCRUB, false, "Whether characters that Avro does not allow in names are replaced.");
+        flag(definition, KEEP_NULL, true, "Whether null stays null in an optional field that has a default. Sinks then get no such defaults.");
+        flag(definition, SCRUB, false, "Whether characters that Avro does not allow are replaced in names, though not in namespaces.");
         flag(definition, "enhanced.avro.schema.support", false, "Whether enums are written as enums, and unions have full names.");
         flag(definition, "connect.meta.data", true, "Whether schemas carry Connect's names, versions and parameters.");
         for (String part : new String[] {"key", "value"}) {

@@ -25,7 +25,9 @@ func TestRead(t *testing.T) {
 	t.Setenv(Variable, newDirectory(t, "one"))
 	d := assert.Must(Read(Default()))
 	assert.NoError(t, d.Verify())
-	for name, want := range map[string]string{"org.acme.QueueConnector": "acme", "QueueConnector": "acme", "Queue": "acme", "org.Queue": ""} {
+	for name, want := range map[string]string{
+		"org.acme.QueueConnector": "acme", "QueueConnector": "acme", "Queue": "acme", "org.Queue": "",
+	} {
 		plugin, _, _ := d.Find(name)
 		assert.Equal(t, "the plug-in of "+name, plugin.Name, want)
 	}
