@@ -25,7 +25,7 @@ const repositoryVariable = "MAVEN_REPOSITORY"
 
 const installHelp = `Install Java plug-ins on this machine, together with Kafka's worker, which runs them on Java 17 or later.
 Their connectors are then created like built-in ones. In a cluster, install them on every worker.
-A plug-in's code runs with all rights of your user, already during the installation.
+A plug-in's code runs with all permissions of your user, already during the installation.
 
 PLUGIN is one of these:
   a short name       %s
