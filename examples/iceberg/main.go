@@ -11,16 +11,20 @@ import (
 	"flag"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	_ "github.com/go-sql-driver/mysql"
 
 	"gregor/connect/worker"
 	"gregor/examples/internal/demo"
+	"gregor/internal/base/wait"
 	"gregor/internal/cli"
 	"gregor/internal/service"
+	"gregor/internal/service/connect/rest"
 	"gregor/internal/service/registry"
 	"gregor/internal/testing/localmysql"
 )
@@ -117,6 +121,8 @@ func createConnectors(ctx context.Context, e *demo.Env, url, registryURL string,
 		return err
 	}
 
+	awaitJava(ctx, url)
+
 	atRegistry := "value.converter.schema.registry.url=" + registryURL
 	err := gregor(ctx, e, "connect", "create", filepath.Join(e.Dir, "shop.properties"), "--url", url, atRegistry,
 		"database.port="+database.Port, "database.user="+localmysql.User, "database.password="+database.Password)
@@ -125,6 +131,19 @@ func createConnectors(ctx context.Context, e *demo.Env, url, registryURL string,
 	}
 	return gregor(ctx, e, "connect", "create", filepath.Join(e.Dir, "lake.properties"), "--url", url, atRegistry,
 		"iceberg.catalog.warehouse="+warehouse)
+}
+
+// awaitJava gives a busy machine more time than gregor connect create does. If Java never starts, that command says why.
+func awaitJava(ctx context.Context, url string) {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
+	defer cancel()
+
+	call := rest.Call{Method: http.MethodGet, URL: url + "/connector-plugins/MariaDbConnector/config"}
+	for call.Do(ctx, http.DefaultClient, nil) != nil {
+		if wait.Sleep(ctx, time.Second) != nil {
+			return
+		}
+	}
 }
 
 func change(ctx context.Context, e *demo.Env, database *localmysql.Server, lake *table) error {

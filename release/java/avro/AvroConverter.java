@@ -175,7 +175,7 @@ public final class AvroConverter implements Converter, Versioned {
 
             SchemaAndValue data = mapping.toConnectData(reader.getSchema(), decode(reader, bytes, start));
             return data == null ? SchemaAndValue.NULL : data;
-        } catch (IOException | AvroRuntimeException | IndexOutOfBoundsException | UnsupportedOperationException e) {
+        } catch (IOException | AvroRuntimeException | IndexOutOfBoundsException | UnsupportedOperationException | StackOverflowError e) {
             throw new DataException("Cannot read a " + part + " of " + topic + " with the schema " + schemaPath + ": " + e, e);
         }
     }

@@ -100,7 +100,8 @@ final class Registry {
      */
     private static void dropDefaultsOfOptionals(JsonNode node) {
         if (node instanceof ObjectNode object) {
-            if (isOptional(object.path("type"))) {
+            // A default of null does no harm, and AvroData needs it to recognize data without a schema.
+            if (isOptional(object.path("type")) && object.hasNonNull("default")) {
                 object.remove("default");
             }
             for (String child : List.of("type", "fields", "items", "values")) {
