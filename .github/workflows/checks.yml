@@ -33,6 +33,7 @@ jobs:
       matrix:
         suite:
           - arm
+          - chart
           - clients
           - cluster
           - connect
@@ -43,6 +44,7 @@ jobs:
           - images
           - lint
           - manual
+          - plugins
           - race
           - raw
           - release

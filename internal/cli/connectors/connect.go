@@ -33,6 +33,7 @@ func Commands(e *command.Env) []*cobra.Command {
 		f.StringVar(&c.address, "url", "", "a worker's REST API; without it $KAFKA_CONNECT_URL or "+server.DefaultURL)
 		f.StringVar(&c.File, "client-config", "", "file of Kafka client properties with the user, password and certificates")
 		f.StringVar(&c.Profile, "profile", "", "profile that gregor login has saved; without it $KAFKA_PROFILE or the one in use")
+		c.AddPropertyFlag(f)
 		f.BoolVar(&c.JSON, "json", false, "print JSON, for programs")
 		_ = cmd.RegisterFlagCompletionFunc("profile", c.CompleteProfiles)
 	}

@@ -102,7 +102,7 @@ func (l workerLogin) jaasPrefix() string {
 // properties has a new password. It takes the trust from the administrator's, but no key and no login.
 // Each worker adds the brokers' address itself.
 func (l workerLogin) properties(c *command.Connection) (client.Properties, error) {
-	own, err := client.Load(c.File)
+	own, err := c.Properties()
 	if err != nil {
 		return nil, err
 	}

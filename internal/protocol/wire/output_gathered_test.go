@@ -32,7 +32,9 @@ func TestPartsOfAllKindsAndSizesKeepTheirOrder(t *testing.T) {
 		random := rand.New(rand.NewPCG(1, uint64(r.Correlation)))
 		for at := 0; at < len(content); {
 			n := min(1+random.IntN(1<<random.IntN(20)), len(content)-at)
-			kinds := []Part{{Bytes: content[at : at+n]}, {File: file, Off: int64(at), N: n}, {File: memoryOnly{file, content}, Off: int64(at), N: n}}
+			kinds := []Part{
+				{Bytes: content[at : at+n]}, {File: file, Off: int64(at), N: n}, {File: memoryOnly{file, content}, Off: int64(at), N: n},
+			}
 			reply.Parts = append(reply.Parts, kinds[random.IntN(len(kinds))])
 			at += n
 		}
