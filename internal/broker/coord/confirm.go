@@ -3,6 +3,8 @@
 package coord
 
 import (
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -48,6 +50,14 @@ func (r *Runtime[S]) SetNode(n Node) { r.cfg.Node = n }
 // confirmWithin bounds the wait for the commit of the no-op record, and is the pause before
 // timers write another.
 const confirmWithin = time.Second
+
+// errUnproven sends clients on, although this node may still lead, with disks that are merely slow.
+var errUnproven = fmt.Errorf("the coordinator could not prove its leadership in time: %w", kerr.NotCoordinator)
+
+// Moved tells whether an error of Read or Write means that the shard has certainly ended on this node.
+func Moved(err error) bool {
+	return errors.Is(err, kerr.NotCoordinator) && !errors.Is(err, errUnproven)
+}
 
 func (l *loop[S]) certainlyLeads() bool {
 	return l.cfg.Node == nil || l.cfg.Node.StillLeads(l.partition)
@@ -111,7 +121,7 @@ func (l *loop[S]) proveLeadership(then func(err error)) {
 		end: end, deadline: now.Add(min(confirmWithin, l.cfg.WriteTimeout)),
 		onCommitted: func(_ time.Time, _ bool, err error) Result {
 			if err != nil {
-				err = kerr.NotCoordinator
+				err = errUnproven
 			}
 			then(err)
 			return Result{}

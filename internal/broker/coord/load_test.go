@@ -151,6 +151,21 @@ func TestLossesThatAnotherReplicaHas(t *testing.T) {
 	}
 }
 
+// No other node may have the shard, so a list without it would be incomplete.
+func TestReadAllFailsForAnUnprovenShard(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, f *fixture) {
+		s := &standing{}
+		f.SetNode(s)
+		f.elect()
+		f.log.hold = true
+		s.unsure.Store(true)
+		if err := f.ReadAll(t.Context(), func(int32, *sums) {}); !errors.Is(err, kerr.CoordinatorNotAvailable) {
+			t.Errorf("got %v, want COORDINATOR_NOT_AVAILABLE", err)
+		}
+	})
+}
+
 // A node that cannot be sure to lead still answers when a record that came after
 // the call is committed, and sends clients on when it is not.
 func TestUnsureProvesItsLead(t *testing.T) {

@@ -166,11 +166,15 @@ func (r *Runtime[S]) Read(ctx context.Context, partition int32, op func(s S)) er
 
 // ReadAll runs op on all shards, one after another, in the order of their partitions. It skips
 // a partition that this node no longer leads, and one whose load fails, which LoadProblems reports.
-// If one is still loading it returns an error, because the result would be incomplete.
+// If one is still loading or cannot prove its leadership, it returns an error, because
+// the result would be incomplete.
 func (r *Runtime[S]) ReadAll(ctx context.Context, op func(partition int32, s S)) error {
 	for _, p := range r.Owned() {
 		err := r.Read(ctx, p, func(s S) { op(p, s) })
-		if err != nil && !errors.Is(err, kerr.NotCoordinator) && !r.failing(p) {
+		if errors.Is(err, errUnproven) {
+			return kerr.CoordinatorNotAvailable
+		}
+		if err != nil && !Moved(err) && !r.failing(p) {
 			return err
 		}
 	}

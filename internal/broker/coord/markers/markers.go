@@ -61,7 +61,8 @@ type Config struct {
 	Send func(ctx context.Context, node int32, req *kmsg.WriteTxnMarkersRequest) (*kmsg.WriteTxnMarkersResponse, error)
 
 	// Done notifies the coordinator of a partition of __transaction_state that all markers of
-	// an order are written. It is retried after all errors but NOT_COORDINATOR.
+	// an order are written. It is retried until Forget, even after NOT_COORDINATOR: a coordinator
+	// that cannot prove its leadership in time returns that too, and may stay the coordinator.
 	Done func(ctx context.Context, partition int32, o txn.Order) error
 
 	// Refused reports a marker that a partition refuses, because it has a later epoch of the
@@ -412,7 +413,7 @@ func (l *Loop) finishLocked(j *job) {
 		for failures := 1; ; failures++ {
 			err := l.cfg.Done(l.ctx, j.partition, j.order)
 			l.mu.Lock()
-			if err == nil || errors.Is(err, kerr.NotCoordinator) || j.off || l.closed {
+			if err == nil || j.off || l.closed {
 				delete(l.jobs, j)
 				l.mu.Unlock()
 				return

@@ -220,7 +220,7 @@ func TestForget(t *testing.T) {
 		l.Wake()
 		synctest.Wait()
 		w.want(t, "done", &w.done, "2 of 5", "other of 6")
-		// Whom nobody coordinates any more is let go.
+		// Done is retried until the coordinator has moved.
 		w.mu.Lock()
 		w.deaf, w.doneErr = 1000, kerr.NotCoordinator
 		w.mu.Unlock()
@@ -238,6 +238,18 @@ func TestForget(t *testing.T) {
 		if l.Len() != 0 {
 			t.Errorf("%d orders left", l.Len())
 		}
+	})
+}
+
+// On slow disks a coordinator fails to prove its leadership, and yet no successor orders the markers again.
+func TestDoneIsRetriedWhileTheCoordinatorStays(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world, l *Loop) {
+		p := at("a", 0)
+		w.leaders[p] = 1
+		w.deaf, w.doneErr = 3, kerr.NotCoordinator
+		l.Order(5, 1, txn.Order{ID: "slow", Partitions: []txn.Partition{p}})
+		time.Sleep(time.Minute)
+		w.want(t, "done", &w.done, "slow of 5")
 	})
 }
 

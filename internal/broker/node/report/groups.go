@@ -4,12 +4,10 @@ package report
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
+	"gregor/internal/broker/coord"
 	"gregor/internal/broker/coord/group"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/diagnose/condition"
@@ -78,7 +76,7 @@ func readShards(partitions []int32, pace *Pacer, read func(int32) ([]activity.Gr
 		r := &results[i]
 		<-r.done
 		all = append(all, r.groups...)
-		if r.err != nil && !errors.Is(r.err, kerr.NotCoordinator) {
+		if r.err != nil && !coord.Moved(r.err) {
 			complete = false
 		}
 	}
