@@ -305,7 +305,7 @@ func (s *raftStorage) append(entries []*pb.Entry) error {
 	invariant.Holds(first > s.compacted.index && first <= s.lastIndex()+1, "entry %d after %d", first, s.lastIndex())
 	invariant.Holds(entries[len(entries)-1].GetTerm() <= s.state.hard.term, "entries of term %d before it is durable", entries[len(entries)-1].GetTerm())
 	if first <= s.lastIndex() {
-		if err := s.truncateFrom(first); err != nil {
+		if err := s.sync(true, func() error { return s.truncateFrom(first) }); err != nil {
 			return err
 		}
 	}

@@ -17,23 +17,27 @@ import (
 
 const (
 	patienceFactor = 3
-	// longestSlowSync separates a slow disk from one that has hung and resumed.
+	// longestSlowSync is the most that a sync counts for, which bounds the time for which a disk that hangs can lead.
 	longestSlowSync = 5 * time.Second
+	// A longer sync counts only after one of at least crawlingSync. Otherwise the disk has hung and resumed.
+	crawlingSync = time.Second
 )
 
 // syncTimes are the durations of the last syncs. They belong to the loop.
 type syncTimes struct {
 	recent [8]time.Duration
 	count  int
-	ended  time.Time // of the last one
+	ended  time.Time     // of the last one
+	took   time.Duration // the last one, even if it does not count
 }
 
 func (s *syncTimes) add(began, ended time.Time) {
-	s.ended = ended
-	if took := ended.Sub(began); took <= longestSlowSync {
-		s.recent[s.count%len(s.recent)] = took
+	took := ended.Sub(began)
+	if took <= longestSlowSync || s.took >= crawlingSync {
+		s.recent[s.count%len(s.recent)] = min(took, longestSlowSync)
 		s.count++
 	}
+	s.ended, s.took = ended, took
 }
 
 // patience is how long the next sync may take.

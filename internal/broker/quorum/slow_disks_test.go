@@ -32,7 +32,7 @@ func slowTrio(t *testing.T, syncTime time.Duration) (*trio, *member) {
 
 func TestEquallySlowVotersKeepTheirLeader(t *testing.T) {
 	t.Parallel()
-	for _, syncTime := range []time.Duration{600 * time.Millisecond, 1200 * time.Millisecond, 3 * time.Second} {
+	for _, syncTime := range []time.Duration{600 * time.Millisecond, 1200 * time.Millisecond, 3 * time.Second, 10 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			_, leader := slowTrio(t, syncTime)
 			before := leader.node.Status()
@@ -60,6 +60,21 @@ func TestSlowLeaderIsReplacedWhenItsDiskHangs(t *testing.T) {
 		next, _ := tr.leader(old)
 		assert.NoError(t, next.set(t.Context(), "after"))
 	})
+}
+
+func TestOneHangEarnsNoPatience(t *testing.T) {
+	t.Parallel()
+	var s syncTimes
+	for _, step := range []struct{ took, want time.Duration }{
+		{time.Millisecond, 3 * time.Millisecond}, {time.Minute, 3 * time.Millisecond},
+		{time.Millisecond, 3 * time.Millisecond}, {time.Minute, 3 * time.Millisecond},
+		{time.Minute, 15 * time.Second},
+	} {
+		s.add(s.ended, s.ended.Add(step.took))
+		if got := s.patience(); got != step.want {
+			t.Errorf("the patience after a sync of %v is %v, want %v", step.took, got, step.want)
+		}
+	}
 }
 
 // Leases rely on it.

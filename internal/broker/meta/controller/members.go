@@ -165,8 +165,8 @@ func (m *Members) tick(now time.Time) {
 	if !m.leading {
 		return
 	}
-	if gap := now.Sub(m.tickedAt); gap > stall {
-		// This process was suspended, so heartbeats may have arrived unread.
+	if gap := now.Sub(m.tickedAt); gap > stall || m.logIsStalled() {
+		// Heartbeats may have arrived unread while this process was suspended, and are refused while the log is stalled.
 		m.sessions.extend(gap)
 	}
 	m.tickedAt = now
@@ -182,6 +182,15 @@ func (m *Members) tick(now time.Time) {
 	if every := m.cfg.Rebalance(); every > 0 && now.Sub(m.rebalancedAt) >= every {
 		m.rebalancedAt = now
 		m.electPreferred()
+	}
+}
+
+func (m *Members) logIsStalled() bool {
+	select {
+	case <-m.c.stalled():
+		return true
+	default:
+		return false
 	}
 }
 
