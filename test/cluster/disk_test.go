@@ -103,7 +103,7 @@ func (d *disk) freeze() (end func()) {
 	return func() { d.control(d.upper, thawRequest) }
 }
 
-// crawl lets the device work for a moment every 1.2 s.
+// crawl lets the device work for a moment every 1.2 s. A sync may need several of these moments.
 func (d *disk) crawl() (end func()) {
 	return repeat(d.t, 2*time.Millisecond, func(context.Context) {
 		resume := d.hang()

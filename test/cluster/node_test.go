@@ -66,6 +66,8 @@ type node struct {
 
 	settings []string // further ones of this node
 	output   *os.File // takes the place of the log file, if it is set
+
+	syncs *syncDelay // may be set together with output
 }
 
 // newCluster prepares n nodes, each a broker and controller. They end with the test.
@@ -131,7 +133,11 @@ func (n *node) start() {
 	var err error
 	if n.output != nil {
 		cmd.Stdout, cmd.Stderr = n.output, n.output
-		n.process, err = process.Start(cmd)
+		start := process.Start
+		if n.syncs != nil {
+			start = n.syncs.start
+		}
+		n.process, err = start(cmd)
 	} else {
 		n.process, err = process.StartWithLog(cmd, filepath.Join(n.dir, "log"))
 	}

@@ -8,6 +8,7 @@ import (
 	"context"
 	"maps"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -42,7 +43,7 @@ var faults = []fault{
 	{name: "DataDiskCrawls", begin: onDisk(3, (*disk).crawl), kinds: []string{"disk_slow"}, nodes: []int{3}, mustServe: true},
 	{name: "OnlyDiskCrawls", begin: onDisk(2, (*disk).crawl), kinds: []string{"disk_slow"}, nodes: []int{2}},
 	{name: "OneOfTwoDisksFreezes", setUp: []func(*production){addSecondDisk}, begin: freezeOneOfTwo, kinds: []string{"disk_hangs"}, nodes: []int{3}, mustServe: true, mustName: true},
-	{name: "AllDisksCrawl", setUp: []func(*production){shareDiskWithMetadata}, begin: crawlEverywhere, kinds: []string{"disk_slow"}, nodes: allNodes, mustName: true},
+	{name: "AllDisksCrawl", setUp: []func(*production){shareDiskWithMetadata, watchSyncs}, begin: crawlEverywhere, kinds: []string{"disk_slow"}, nodes: allNodes, mustName: true},
 	{name: "DiskFills", begin: onDisk(2, (*disk).fill), kinds: []string{"disk_full"}, nodes: []int{2}, mustServe: true, mustName: true, short: true},
 	{name: "InodesRunOut", begin: onDisk(2, (*disk).useUpInodes), kinds: []string{"disk_full"}, nodes: []int{2}},
 
@@ -108,11 +109,17 @@ func shareDiskWithMetadata(p *production) {
 	n.settings = append(n.settings, "metadata.log.dir="+n.data)
 }
 
-// crawlEverywhere checks before the end that one controller stays active, and that no replica has given way.
+func watchSyncs(p *production) {
+	for _, n := range p.nodes {
+		n.syncs = &syncDelay{}
+	}
+}
+
+// crawlEverywhere makes each sync take 1.2 s. It checks before the end that one controller stays active, and that no
+// replica has given way.
 func crawlEverywhere(p *production) (end func()) {
-	var ends []func()
-	for _, d := range p.disks {
-		ends = append(ends, d.crawl())
+	for _, n := range p.nodes {
+		n.syncs.delay.Store(int64(1200 * time.Millisecond))
 	}
 	return func() {
 		before := p.activeControllers()
@@ -121,8 +128,13 @@ func crawlEverywhere(p *production) (end func()) {
 			p.t.Errorf("the active controllers and their epochs were %v and are %v, want the same one", before, after)
 		}
 		p.awaitBrokers(len(p.nodes))
-		for _, end := range ends {
-			end()
+
+		for _, n := range p.nodes {
+			n.syncs.delay.Store(0)
+			p.t.Logf("%d syncs of node %d were delayed", n.syncs.delayed.Load(), n.id)
+			if log, err := os.ReadFile(filepath.Join(n.dir, "log")); err != nil || strings.Contains(string(log), `"gives_way":true`) {
+				p.t.Errorf("node %d has given way, or its log cannot be read (%v)", n.id, err)
+			}
 		}
 	}
 }

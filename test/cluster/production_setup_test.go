@@ -77,6 +77,7 @@ func startProduction(t *testing.T, changes ...func(*production)) *production {
 	for _, n := range p.nodes {
 		n.start()
 	}
+	t.Cleanup(p.saveEvidence) // It runs before the nodes are stopped.
 	p.addUser("admin")
 	p.addUser("app")
 	p.awaitBrokers(len(p.nodes))
@@ -101,7 +102,7 @@ func (p *production) sharedSettings() []string {
 		"ssl.keystore.type=PEM", "ssl.truststore.type=PEM", "ssl.truststore.location=" + p.path("ca.pem"),
 		"sasl.enabled.mechanisms=SCRAM-SHA-512", "super.users=User:admin;User:CN=node",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-		"gregor.http.password=" + password,
+		"gregor.http.password=" + password, "gregor.http.pprof.enable=true",
 
 		"registry.enable=true", "gateway.enable=true", "connect.enable=true",
 

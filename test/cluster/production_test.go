@@ -5,6 +5,7 @@
 package cluster
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -82,6 +83,20 @@ func (f fault) run(t *testing.T) {
 	end()
 	p.awaitHealth("after the fault")
 	p.probes.checkAcknowledged()
+	p.checkTransactionsComplete()
+}
+
+// checkTransactionsComplete finds decided transactions that hang. The probes would not, because each takes a new id.
+func (p *production) checkTransactionsComplete() {
+	err := await.Success(reactionTime, func() error {
+		if list := p.run("txn list"); bytes.Contains(list, []byte("Prepare")) {
+			return fmt.Errorf("transactions are not completed:\n%s", list)
+		}
+		return nil
+	})
+	if err != nil {
+		p.t.Error(err)
+	}
 }
 
 // checkWitnesses returns an error unless all have named the fault in time, and still do. Blaming a healthy node fails
