@@ -122,7 +122,7 @@ func (f fault) checkWitnesses(p *production, began time.Time) error {
 		after := statements[first].answered.Sub(began)
 		p.t.Logf("%s names it after %.0f s", w.name, after.Seconds())
 		if after > reactionTime {
-			silent = append(silent, fmt.Errorf("%s is too late", w.name))
+			silent = append(silent, fmt.Errorf("%s is too late: %v", w.name, statements[:first+1]))
 		}
 	}
 	return errors.Join(silent...)

@@ -36,7 +36,7 @@ type Description struct {
 // Describe returns the present Description from the loop.
 func (n *Node) Describe(ctx context.Context) (Description, error) {
 	if d := n.beforeSync.Load(); d != nil && !n.disk.isStalled() {
-		return *d, nil
+		return n.keepAlive.withContacts(*d), nil
 	}
 
 	got := make(chan Description, 1)

@@ -45,6 +45,19 @@ func (k *keepAlive) received(m *pb.Message) {
 	}
 }
 
+// withContacts adds the responses that a busy loop has not seen, without which the voters would seem out of contact.
+func (k *keepAlive) withContacts(d Description) Description {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	d.Voters = slices.Clone(d.Voters)
+	for i, v := range d.Voters {
+		if at := k.responses[v.ID]; d.Leading && at.After(v.LastFetch) {
+			d.Voters[i].LastFetch = at
+		}
+	}
+	return d
+}
+
 // superfluous tells whether to drop a heartbeat or its response, because many wait for a busy loop. They would fill its
 // queue, which blocks the connections, so that received would see no more responses.
 func (n *Node) superfluous(m *pb.Message) bool {

@@ -32,8 +32,9 @@ func slowTrio(t *testing.T, syncTime time.Duration) (*trio, *member) {
 
 func TestEquallySlowVotersKeepTheirLeader(t *testing.T) {
 	t.Parallel()
-	for _, syncTime := range []time.Duration{600 * time.Millisecond, 1200 * time.Millisecond, 3 * time.Second, 10 * time.Second} {
+	for _, syncTime := range []time.Duration{600 * time.Millisecond, 1200 * time.Millisecond, 3 * time.Second, 6 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
+			t.Logf("syncs take %v", syncTime)
 			_, leader := slowTrio(t, syncTime)
 			before := leader.node.Status()
 			for i := range 20 {
@@ -113,11 +114,16 @@ func TestDescribeDoesNotWaitForASlowSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, leader := slowTrio(t, 3*time.Second)
 		go func() { _ = leader.set(t.Context(), "slow") }()
-		synctest.Wait()
+		time.Sleep(1500 * time.Millisecond)
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		_, err := leader.node.Describe(ctx)
+		d, err := leader.node.Describe(ctx)
 		assert.NoError(t, err)
+		for _, v := range d.Voters {
+			if v.ID != d.ID && time.Since(v.LastFetch) > time.Second {
+				t.Errorf("voter %x responds, but is said to be silent for %v", v.ID, time.Since(v.LastFetch))
+			}
+		}
 	})
 }

@@ -99,7 +99,12 @@ func (c *collector) fetchBlocking(ctx context.Context, s *Snapshot) (all []diagn
 	if len(stalled) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+
+	timeout := requestTimeout
+	if s.TransactionsIncomplete || c.quorumFailures > 0 { // The coordinators may be waiting for replicas or for a disk.
+		timeout = briefTimeout / 2
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	blocking, err := admin.BlockingTxns(ctx, kadm.NewClient(c.cl), stalled)
 	if err != nil {

@@ -28,9 +28,13 @@ func Once(ctx context.Context, cl *kgo.Client) (*Snapshot, error) {
 		again = false
 	}
 
-	// Waiting for coordinators or leaders that are gone would use up the caller's time.
+	// Waiting for coordinators or leaders that are gone or impaired would use up the caller's time.
 	silent := slices.ContainsFunc(c.brokers, func(b *broker) bool { return b.Silent })
-	if s.Err == nil && !s.Facts.Quorum.Leaderless && !silent && c.examineSome(ctx) {
+	impaired := slices.ContainsFunc(c.brokers, func(b *broker) bool {
+		shown := s.Broker(b.ID)
+		return b.GroupsIncomplete || shown != nil && shown.Fault != nil
+	})
+	if s.Err == nil && !s.Facts.Quorum.Leaderless && !silent && !impaired && c.examineSome(ctx) {
 		s = c.collect(ctx)
 	}
 	return s, s.Err
