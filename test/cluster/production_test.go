@@ -5,6 +5,7 @@
 package cluster
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -82,6 +83,20 @@ func (f fault) run(t *testing.T) {
 	end()
 	p.awaitHealth("after the fault")
 	p.probes.checkAcknowledged()
+	p.checkTransactionsComplete()
+}
+
+// checkTransactionsComplete finds decided transactions that hang. The probes would not, because each takes a new id.
+func (p *production) checkTransactionsComplete() {
+	err := await.Success(reactionTime, func() error {
+		if list := p.run("txn list"); bytes.Contains(list, []byte("Prepare")) {
+			return fmt.Errorf("transactions are not completed:\n%s", list)
+		}
+		return nil
+	})
+	if err != nil {
+		p.t.Error(err)
+	}
 }
 
 // checkWitnesses returns an error unless all have named the fault in time, and still do. Blaming a healthy node fails
@@ -107,7 +122,7 @@ func (f fault) checkWitnesses(p *production, began time.Time) error {
 		after := statements[first].answered.Sub(began)
 		p.t.Logf("%s names it after %.0f s", w.name, after.Seconds())
 		if after > reactionTime {
-			silent = append(silent, fmt.Errorf("%s is too late", w.name))
+			silent = append(silent, fmt.Errorf("%s is too late: %v", w.name, statements[:first+1]))
 		}
 	}
 	return errors.Join(silent...)
