@@ -68,7 +68,11 @@ func checkConnectUpgrade(ctx context.Context, e *command.Env, cl *kgo.Client, al
 	return list
 }
 
+// countConnectGroups gives up soon, so that a coordinator that is unavailable does not delay the report of its cause.
 func countConnectGroups(ctx context.Context, cl *kgo.Client) (n int, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+
 	groups, err := kadm.NewClient(cl).ListGroups(ctx)
 	for _, g := range groups {
 		if g.ProtocolType == "connect" && g.State != "Empty" {
