@@ -33,6 +33,16 @@ type action struct {
 	id        string // empty if the server chooses it
 	offsets   offsetUse
 	lines     []byte
+	overrides bool // it has the document's version instead of its offset
+}
+
+// withVersion returns a copy of an action that has a version, which is the last member of its first line.
+func (a action) withVersion(version int64) action {
+	head, document, _ := bytes.Cut(a.lines, []byte("\n"))
+	head = head[:bytes.LastIndexByte(head, ':')+1]
+	a.lines = fmt.Appendf(nil, "%s%d}}\n%s", head, version, document)
+	a.overrides = true
+	return a
 }
 
 // offsetUse says what an action makes of its record's offset.

@@ -112,15 +112,16 @@ func TestATopicThatWasCreatedAgain(t *testing.T) {
 }
 
 func TestAKeyThatMovesToAnotherPartition(t *testing.T) {
-	for versions, want := range map[string]string{"true": `k={"v":1}`, "false": `k={"v":2}`} {
+	for _, versions := range []string{"true", "false"} {
 		f := newFixture(t, versionsSetting+"="+versions)
 		f.offset = 5
 		records := f.records("k", `{"v":1}`, "k", `{"v":2}`)
 		records[1].Origin.Partition, records[1].Offset = 1, 0
 		f.write(records)
-		f.expect(want)
+		f.flushAfter(quietTime, everything)
+		f.expect(`k={"v":2}`)
 		if warned := f.sink.(*sinkTask).warned; warned != (versions == "true") {
-			t.Errorf("with versions=%s the warning is %t, want it only for a dropped record", versions, warned)
+			t.Errorf("with versions=%s the warning is %t, want it only for a late record", versions, warned)
 		}
 	}
 }

@@ -27,10 +27,11 @@ var errSlowServer = errors.New("the server is slow; continuing with the remainin
 
 type sink struct{ remote.AlikeTasks }
 
-// sinkTask has one request in flight, and no buffer.
+// sinkTask has one request in flight, and keeps only the records whose versions conflict.
 //
-// A record is finished when its document is in the index, or when it was skipped. A record is never finished before an
-// earlier one for the same document, so repeating the unfinished ones in their order leaves the last record's document.
+// A record is finished when its document is in the index, when it was skipped, or when conflicts has taken it over.
+// A record is never finished before an earlier one for the same document,
+// so repeating the unfinished ones in their order leaves the last record's document.
 type sinkTask struct {
 	remote.Sink
 	config    connect.Config
@@ -38,6 +39,8 @@ type sinkTask struct {
 	naming    naming
 	converter converter
 	indices   indices
+	conflicts conflicts
+	now       func() time.Time
 
 	maxActions           int   // of the next request; halved after a failure, and doubled after a success
 	maxBytes             int64 // of a request; lowered for good when the server refuses a size
@@ -48,6 +51,8 @@ type sinkTask struct {
 
 func (sink) Open(ctx context.Context, c connect.Config, t connect.Task) (_ connect.SinkTask, err error) {
 	s := &sinkTask{Sink: remote.Sink{Task: t}, config: c, converter: newConverter(c), maxActions: c.Int("batch.size")}
+	s.conflicts = newConflicts()
+	s.now = time.Now
 	s.maxBytes = c.Int64("bulk.size.bytes")
 	if s.maxBytes < 0 {
 		s.maxBytes = math.MaxInt64
@@ -73,9 +78,19 @@ func (s *sinkTask) Close() error {
 }
 
 func (s *sinkTask) Write(ctx context.Context, records []connect.Record) error {
-	return s.WriteBatches(records, s.config.Int("batch.size"), func(batch []connect.Record) error {
+	if s.conflicts.bytes > s.conflictBytes() {
+		if err := s.writeDueConflicts(ctx); err != nil {
+			return s.limitRetries(err)
+		}
+	}
+
+	err := s.WriteBatches(records, s.config.Int("batch.size"), func(batch []connect.Record) error {
 		return s.limitRetries(s.writeBatch(ctx, batch))
 	})
+	if err == nil {
+		s.conflicts.advance(records, s.now())
+	}
+	return err
 }
 
 // writeBatch marks each record that it finishes, because a request can succeed in part.
@@ -205,10 +220,11 @@ func (s *sinkTask) handleResults(actions []action, results []result) error {
 		}
 		switch judge(a.operation, results[i], now) {
 		case delivered:
-			s.finish(a.record)
+			s.noteDelivered(a)
 		case superseded:
-			s.noteConflict(a)
-			s.finish(a.record)
+			if err := s.handleConflict(a, results[i]); err != nil {
+				return err
+			}
 		case diverted:
 			if err := s.noteDiverted(a); err != nil {
 				return err
@@ -255,22 +271,6 @@ func (s *sinkTask) noteDiverted(a action) error {
 	}
 	s.finish(a.record)
 	return nil
-}
-
-func (s *sinkTask) noteConflict(a action) {
-	s.Task.Count("version_conflicts", 1)
-	if a.id == "" && !s.warned {
-		s.warned = true
-		s.Task.Log().Warn("records are dropped because the time series has documents with their dimensions and timestamps. That is right "+
-			"after a restart or a retry; otherwise add a dimension to the index template", "index", a.index, "offset", a.record.Offset)
-	}
-	if a.offsets == offsetAsVersion && !s.warned {
-		s.warned = true
-		s.Task.Log().Warn("records are dropped because their documents have a higher version than their offset. That is right "+
-			"after a restart or a retry; if keys have moved to other partitions, come from several topics, or others update the documents, "+
-			"set "+versionsSetting+"=false",
-			"index", a.index, "topic", a.record.Origin.Topic, "partition", a.record.Origin.Partition, "offset", a.record.Offset)
-	}
 }
 
 // skips reports whether the settings let the task go on after a record that cannot be written.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -106,4 +107,17 @@ func (c cause) refusesPresent(now time.Time) bool {
 	text, _, _ := strings.Cut(rest, "]")
 	at, err := time.Parse(time.RFC3339, text)
 	return found && err == nil && now.Sub(at).Abs() < presentWindow
+}
+
+// currentVersion reads the document's version from a conflict. The last mention counts, because the reason begins with the id.
+func (c cause) currentVersion() (int64, bool) {
+	const before = "current version ["
+	i := strings.LastIndex(c.Reason, before)
+	if i < 0 {
+		return 0, false
+	}
+
+	text, _, _ := strings.Cut(c.Reason[i+len(before):], "]")
+	version, err := strconv.ParseInt(text, 10, 64)
+	return version, err == nil
 }

@@ -179,7 +179,8 @@ func (x *index) write(it item) *outcome {
 	}
 	switch {
 	case it.operation == "create" && present, it.Version != nil && old != nil && !it.supersedes(old.version):
-		return refuse(http.StatusConflict, "version_conflict_engine_exception", "version conflict")
+		return refuse(http.StatusConflict, "version_conflict_engine_exception",
+			"["+*it.ID+"]: version conflict, current version ["+strconv.FormatInt(old.version, 10)+"] is higher than the one provided")
 	case it.Version != nil:
 		d.version = *it.Version
 	case old != nil:
