@@ -76,6 +76,7 @@ type csvOptions struct {
 	skipLines                   int
 	hasHeader, caseSensitive    bool
 	nullIfQuoted, nullIfNoQuote bool
+	refusesWideTitles           bool // An earlier release may be reading files that only seem to have one.
 }
 
 // CSV returns the format in which each row of a table is a struct.
@@ -93,6 +94,7 @@ func CSV(c connect.Config) (Format, error) {
 		schemas: s, skipLines: c.Int("csv.skip.lines"),
 		hasHeader: c.Bool("csv.first.row.as.header"), caseSensitive: c.Bool("csv.case.sensitive.field.names"),
 		nullIfQuoted: nulls == "BOTH" || nulls == "EMPTY_QUOTES", nullIfNoQuote: nulls == "BOTH" || nulls == "EMPTY_SEPARATORS",
+		refusesWideTitles: c.Behaviour() >= connect.Behaviour04,
 	}
 	l := newLimits(c, "csv.file.charset")
 	return func(text io.Reader) Reader {
@@ -127,6 +129,9 @@ func (r *csvReader) begin() error {
 		first.cells = slices.Clone(first.cells)
 		r.readAhead()
 		if err := r.columns.checkTitles(first.line, r.ahead); err != nil {
+			return err
+		}
+		if err := r.checkLaterHeader(first); err != nil {
 			return err
 		}
 	}

@@ -23,7 +23,8 @@ var (
 
 // doubts watches the rows that become records.
 type doubts struct {
-	unitsLine int // 0 if the first row has no units
+	headerLine int // 0 unless an early row looks like the real header
+	unitsLine  int // 0 if the first row has no units
 
 	// These describe the last row.
 	label string // its first cell with text
@@ -51,6 +52,9 @@ func holdsUnits(cells []cell) bool {
 
 func (d *doubts) Doubt() string {
 	var found []string
+	if d.headerLine > 0 {
+		found = append(found, fmt.Sprintf("line %d looks like a header below a title (csv.skip.lines)", d.headerLine))
+	}
 	if d.unitsLine > 0 {
 		found = append(found, fmt.Sprintf("line %d looks like a row of units", d.unitsLine))
 	}

@@ -157,3 +157,16 @@ func TestTitlesFailAFileBeforeItsFirstRow(t *testing.T) {
 		"only a footer":   {"", "a,b\nTotal\nEnd\n", []string{"bad: line 2", "bad: line 3"}},
 	})
 }
+
+func TestTitlesAsWideAsTheirTable(t *testing.T) {
+	const latest = "gregor.behaviour=0.4"
+	check(t, CSV, map[string]example{
+		"above a gap":   {latest, "Sales, March\n,\nid,name\n1,a\n", []string{"failed: …csv.skip.lines=2"}},
+		"labels":        {latest, "Account:,12\nOwner:,Ann\nid,name\n1,a\n", []string{"failed: …csv.skip.lines=2"}},
+		"above text":    {latest, "# Staff, North\n\nname,city\nAnn,Rome\n", []string{"failed: …csv.skip.lines=2"}},
+		"a short table": {latest, "Report\nMay\nNorth\nid,v\n1,a\n", []string{"failed: …csv.skip.lines=3"}},
+		"only one sign": {latest, "a,b\nx,y\nz,1\n", []string{`{"a":"x","b":"y"}`, `{"a":"z","b":"1"}`}},
+		"no number":     {latest, "a,b\n\nx,NA\nz,1\n", []string{`{"a":"x","b":"NA"}`, `{"a":"z","b":"1"}`}},
+		"under 0.3":     {"", "a,b\n\nx,y\nz,1\n", []string{`{"a":"x","b":"y"}`, `{"a":"z","b":"1"}`}},
+	})
+}

@@ -5,11 +5,14 @@ package rows
 import (
 	"fmt"
 	"slices"
+	"strings"
+	"unicode"
 )
 
 // These bound the start of a file in which titles are recognised.
 const (
 	sampleRecords = 100
+	titleRecords  = 10
 	sampleBytes   = 64 << 10
 )
 
@@ -62,4 +65,67 @@ func (c *columns) checkTitles(firstLine int, sample []csvRecord) error {
 		}
 	}
 	return nil
+}
+
+// checkLaterHeader deals with titles that the widths of the rows do not expose. One sign of them is a doubt, and two refuse the file.
+func (r *csvReader) checkLaterHeader(first csvRecord) error {
+	if !r.hasHeader {
+		return nil
+	}
+
+	isLabel := strings.HasPrefix(first.text, "# ") || strings.Contains(first.cells[0].text+" ", ": ")
+	previous := first
+	for i := range min(titleRecords, len(r.ahead)-1) {
+		candidate, rows := r.ahead[i], r.ahead[i+1:]
+		isSetOff := hasGap(previous, candidate) && !hasGap(candidate, rows[0])
+		isWider := len(candidate.cells) > r.columns.count && len(candidate.cells) == len(rows[0].cells)
+		previous = candidate
+		if !holdsNames(candidate) {
+			continue
+		}
+
+		heads := headsNumbers(candidate, rows)
+		if r.refusesWideTitles && (heads && (isSetOff || isLabel || isWider) || isSetOff && isLabel) {
+			return fmt.Errorf("line %d looks like a title, and line %d like the header; set csv.skip.lines=%d, "+
+				"or name the columns in value.schema", first.line, candidate.line, candidate.line-1)
+		}
+		if r.headerLine == 0 && (heads || isSetOff && i == 0) {
+			r.headerLine = candidate.line
+		}
+	}
+	return nil
+}
+
+// hasGap reports whether blank lines separate two successive records.
+func hasGap(a, b csvRecord) bool {
+	last := a.line
+	for _, c := range a.cells {
+		last += strings.Count(c.text, "\n")
+	}
+	return b.line > last+1
+}
+
+// holdsNames reports whether a record has several cells, which all differ and begin with a letter.
+func holdsNames(r csvRecord) bool {
+	names := headerNames(r)
+	isValue := func(name string) bool {
+		return strings.IndexFunc(name, unicode.IsLetter) != 0 ||
+			slices.Contains([]string{"na", "n/a", "nan", "null", "none", "unknown"}, strings.ToLower(name))
+	}
+	slices.Sort(names)
+	return len(names) > 1 && !slices.ContainsFunc(names, isValue) && len(slices.Compact(names)) == len(names)
+}
+
+// headsNumbers reports whether a column has only numbers or dates below a record.
+func headsNumbers(r csvRecord, rows []csvRecord) bool {
+	for column := range r.cells {
+		isText := func(row csvRecord) bool {
+			return column >= len(row.cells) || !strings.ContainsFunc(row.cells[column].text, unicode.IsDigit) ||
+				strings.ContainsFunc(row.cells[column].text, unicode.IsLetter)
+		}
+		if !slices.ContainsFunc(rows, isText) {
+			return true
+		}
+	}
+	return false
 }
