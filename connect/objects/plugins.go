@@ -48,7 +48,7 @@ func S3() connect.Plugin {
 			{Name: "s3.compression.type", OneOf: []string{"none", "gzip", "zstd"}, Doc: "Another name of file.compression.type."},
 			{Name: "s3.compression.level", Type: connect.SettingInt, Check: connect.Between(-1, 9), Doc: "The level of gzip."},
 			{Name: "s3.path.style.access.enabled", Type: connect.SettingBoolean, Doc: "Whether the bucket is in the path, not in the host name. The default depends on the store."},
-			{Name: "s3.proxy.url", Check: store.CheckEndpoint, Doc: "An HTTP proxy. Behind it, the store must have a certificate that the system trusts."},
+			{Name: "s3.proxy.url", Check: store.CheckEndpoint, Doc: "An HTTP proxy. The ssl.* settings apply to the store behind it too."},
 			{Name: "s3.acl.canned", Doc: "The canned ACL of new objects."},
 			{Name: "s3.ssea.name", OneOf: []string{"AES256", "aws:kms"}, Doc: "The kind of server-side encryption."},
 			{Name: "s3.sse.kms.key.id", Doc: "The KMS key for server-side encryption."},

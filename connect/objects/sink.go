@@ -33,6 +33,7 @@ func (openTarget sink) Open(ctx context.Context, c connect.Config, task connect.
 	if w.layout, err = newLayout(c); err != nil {
 		return nil, err
 	}
+	w.precedent = newPrecedent(c, task.Budget()/4)
 	w.rotation = newRotation(c, w.layout)
 	if !w.layout.repeatable() {
 		w.filesPerPartition = 1 // Then a file has every record of its range.
@@ -59,6 +60,7 @@ type writer struct {
 	target            store.Store
 	format            format.Format
 	layout            layout
+	precedent         *precedent // nil if the version of behaviour is known
 	rotation          rotation
 	skipNull          bool
 	filesPerPartition int
@@ -98,16 +100,34 @@ func (w *writer) Write(ctx context.Context, records []connect.Record) error {
 			return fmt.Errorf("the offsets of %s-%d went back from %d to %d", p.Topic, p.Partition, p.next, r.Offset)
 		}
 		if r.Value.Value != nil || !w.skipNull {
-			if err := w.prepare(&row, r, now); err != nil {
-				return &connect.RecordError{Index: i, Err: err}
-			}
-			if err := w.add(ctx, p, r, &row); err != nil {
+			if err := w.write(ctx, i, r, &row, now); err != nil {
 				return err
 			}
 		}
 		p.next = r.Offset + 1
 	}
 	return nil
+}
+
+// write adds the record at an index of a Write to its file.
+func (w *writer) write(ctx context.Context, index int, r *connect.Record, row *row, now time.Time) error {
+	row.encoder = nil
+	fault := w.prepare(row, r, now)
+	changed, err := w.followColumns(ctx, r, row)
+	if err != nil {
+		return err
+	}
+	if changed {
+		fault = w.prepare(row, r, now)
+	}
+	if fault != nil {
+		return &connect.RecordError{Index: index, Err: fault}
+	}
+
+	if err := w.followDirectory(ctx, row); err != nil {
+		return err
+	}
+	return w.add(ctx, w.partitions[r.Origin], r, row)
 }
 
 func (w *writer) prepare(row *row, r *connect.Record, now time.Time) (err error) {
@@ -121,7 +141,7 @@ func (w *writer) prepare(row *row, r *connect.Record, now time.Time) (err error)
 		return err
 	}
 	row.otherDir = w.layout.appendOtherDir(row.otherDir[:0], row.dir, r, row.time)
-	row.data, row.encoder, err = w.format.Spool(row.data[:0], r.Topic, r.Value)
+	row.data, row.encoder, err = w.formatOf(r.Topic).Spool(row.data[:0], r.Topic, r.Value)
 	return err
 }
 

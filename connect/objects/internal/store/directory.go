@@ -50,6 +50,21 @@ func (localFiles) list(ctx context.Context, dir, prefix string, visit func(fileI
 	return ctx.Err()
 }
 
+func (l localFiles) read(_ context.Context, name string, to io.Writer) error {
+	if err := l.access.CheckPath(name); err != nil {
+		return err
+	}
+
+	f, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+
+	_, err = io.Copy(to, f)
+	return err
+}
+
 func (l localFiles) mkdirAll(_ context.Context, dir string) error {
 	if err := l.access.CheckWrite(dir); err != nil {
 		return err

@@ -21,6 +21,7 @@ import (
 type fileSystem interface {
 	// list visits the entries whose names begin with prefix, in any order, and maybe more than once.
 	list(ctx context.Context, dir, prefix string, visit func(fileInfo)) error
+	read(ctx context.Context, name string, to io.Writer) error
 	mkdirAll(ctx context.Context, dir string) error
 	removeAll(ctx context.Context, dir string) error
 	// create fails if the directory does not exist.
@@ -90,6 +91,10 @@ func (s *renamingStore) search(ctx context.Context, p connect.TopicPartition, di
 }
 
 func (s *renamingStore) LastOffset(_ context.Context, o Object) (int64, error) { return o.Last, nil }
+
+func (s *renamingStore) Get(ctx context.Context, o Object, to io.Writer) error {
+	return s.read(ctx, path.Join(s.root, o.Dir, s.naming.name(o)), to)
+}
 
 func (s *renamingStore) Put(ctx context.Context, o Object, content *io.SectionReader) error {
 	staged, dir := path.Join(s.staging[o.TopicPartition], "object.tmp"), path.Join(s.root, o.Dir)

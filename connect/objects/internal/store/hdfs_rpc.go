@@ -113,6 +113,23 @@ func (r rpcFiles) call(ctx context.Context, request func() error) (err error) {
 	return err
 }
 
+func (r rpcFiles) read(ctx context.Context, name string, to io.Writer) error {
+	var f *hdfs.FileReader
+	err := r.call(ctx, func() (err error) {
+		f, err = r.client.Open(name)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+
+	return r.call(ctx, func() error { // A repeated call goes on where the last one ended.
+		_, err := io.Copy(to, f)
+		return err
+	})
+}
+
 // list must begin at the directory's first name, because the client offers nothing else. It ends behind the prefix.
 func (r rpcFiles) list(ctx context.Context, dir, prefix string, visit func(fileInfo)) error {
 	return r.call(ctx, func() error {

@@ -3,7 +3,9 @@
 package store
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -73,6 +75,9 @@ func (s *s3Store) connect(c connect.Config, access connect.Access) error {
 			proxy.User = url.UserPassword(c.String("s3.proxy.user"), c.String("s3.proxy.password"))
 		}
 		s.transport.Proxy = http.ProxyURL(proxy)
+		if s.transport.TLSClientConfig, err = tunnelTLS(c, access); err != nil {
+			return err
+		}
 	}
 	options := s3.Options{
 		Endpoint: c.String("store.url"), Region: c.String("s3.region"), Bucket: s.bucket, CannedACL: c.String("s3.acl.canned"),
@@ -86,6 +91,28 @@ func (s *s3Store) connect(c connect.Config, access connect.Access) error {
 	}
 	s.client, err = s3.New(options)
 	return err
+}
+
+// tunnelTLS is for connections through a proxy, which the transport secures by itself, with one configuration for all hosts.
+func tunnelTLS(c connect.Config, access connect.Access) (*tls.Config, error) {
+	endpoint, err := url.Parse(c.String("store.url"))
+	if err != nil {
+		return nil, err
+	}
+	config, err := remote.TLS(access, c, "", "")
+	if err != nil {
+		return nil, err
+	}
+
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		host := cmp.Or(state.ServerName, endpoint.Hostname()) // An IP address is not sent as a server's name.
+		ofHost, err := remote.TLS(access, c, "", host)
+		if err != nil {
+			return err
+		}
+		return ofHost.VerifyConnection(state)
+	}
+	return config, nil
 }
 
 // s3Credentials asks a metadata service only if the configuration says so, and then within the worker's access rules.
@@ -174,6 +201,17 @@ func (s *s3Store) LastOffset(ctx context.Context, o Object) (int64, error) {
 		return last, nil
 	}
 	return Unknown, s.explain("read the metadata of", s.key(o), err)
+}
+
+func (s *s3Store) Get(ctx context.Context, o Object, to io.Writer) error {
+	content, _, _, err := s.client.GetObject(ctx, s.bucket, s.key(o), minio.GetObjectOptions{ServerSideEncryption: s.client.CustomerKey()})
+	if err != nil {
+		return s.explain("read", s.key(o), err)
+	}
+	defer content.Close()
+
+	_, err = io.Copy(to, content)
+	return s.explain("read", s.key(o), err)
 }
 
 func (s *s3Store) Put(ctx context.Context, o Object, content *io.SectionReader) error {

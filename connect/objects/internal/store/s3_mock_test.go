@@ -75,7 +75,7 @@ func s3Operation(r *http.Request) string {
 	if query.Has("uploadId") {
 		return map[string]string{http.MethodPost: "CompleteMultipartUpload", http.MethodDelete: "AbortMultipartUpload"}[r.Method]
 	}
-	return map[string]string{http.MethodPut: "PutObject", http.MethodHead: "HeadObject"}[r.Method]
+	return map[string]string{http.MethodPut: "PutObject", http.MethodHead: "HeadObject", http.MethodGet: "GetObject"}[r.Method]
 }
 
 func s3Error(w http.ResponseWriter, status int, code string) {
@@ -125,6 +125,9 @@ func (m *mockS3) perform(w http.ResponseWriter, r *http.Request, key, body strin
 		w.Header().Set("ETag", etagOf(body))
 	case "PutObjectTagging":
 		m.tags = body
+	case "GetObject":
+		w.Header().Set("Last-Modified", mockModified.Format(http.TimeFormat))
+		fmt.Fprint(w, m.objects[key].content)
 	case "HeadObject":
 		o, ok := m.objects[key]
 		if !ok {

@@ -68,6 +68,7 @@ func TestS3ListsAllPages(t *testing.T) {
 		}
 	})
 	listed := wantListing(t, s, "0..-1 5..-1 10..-1 15..-1")
+	wantContent(t, s, listed[0], onePart)
 	for i, want := range []int64{4, 9, 14, Unknown} {
 		if got, err := s.LastOffset(t.Context(), listed[i]); err != nil || got != want {
 			t.Errorf("last offset of the object at %d = %d (%v), want %d", listed[i].First, got, err, want)

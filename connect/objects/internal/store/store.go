@@ -23,6 +23,8 @@ type Store interface {
 	List(ctx context.Context, p connect.TopicPartition, dir string, offset int64) (Listing, error)
 	// LastOffset returns Last of an object for which List gave Unknown. It stays Unknown if another program wrote it.
 	LastOffset(ctx context.Context, o Object) (int64, error)
+	// Get copies the content of an object that List gave.
+	Get(ctx context.Context, o Object, to io.Writer) error
 	// Put creates an object atomically and durably. It has done so after ErrNotTagged too.
 	Put(ctx context.Context, o Object, content *io.SectionReader) error
 	// Mark creates or renews an empty entry, durably. Marks returns the names of those in a directory.

@@ -73,6 +73,14 @@ func wantListing(t *testing.T, s Store, want string) []Object {
 	return objects
 }
 
+func wantContent(t *testing.T, s Store, o Object, want string) {
+	t.Helper()
+	var got strings.Builder
+	if err := s.Get(t.Context(), o, &got); err != nil || got.String() != want {
+		t.Errorf("read %q (%v), want %q", got.String(), err, want)
+	}
+}
+
 func wantMarks(t *testing.T, s Store, dir string, want ...string) {
 	t.Helper()
 	got, err := s.Marks(t.Context(), dir)
@@ -98,6 +106,7 @@ func checkRenamingStore(t *testing.T, earlier, later Store) {
 	wantError(t, "put of the earlier owner", earlier.Put(ctx, object(5, 6), contentOf("late")), "another task has taken over")
 	must(t, "put of the later owner", later.Put(ctx, object(5, 9), contentOf("second")))
 	listed := wantListing(t, later, "0..4 5..9")
+	wantContent(t, later, listed[1], "second")
 	if last, err := later.LastOffset(ctx, listed[1]); err != nil || last != 9 {
 		t.Errorf("last offset = %d (%v), want 9", last, err)
 	}

@@ -68,13 +68,24 @@ func (r webResponse) isFromInactiveNameNode() bool {
 }
 
 // call tries the NameNodes until the active one answers.
-func (w *webHDFS) call(ctx context.Context, method, name, query string) (r webResponse, err error) {
+func (w *webHDFS) call(ctx context.Context, method, name, query string) (webResponse, error) {
+	return w.callWith(ctx, method, name, query, transfer{})
+}
+
+// transfer is the content of a file that a request sends or receives.
+type transfer struct {
+	from *io.SectionReader
+	to   io.Writer
+}
+
+func (w *webHDFS) callWith(ctx context.Context, method, name, query string, content transfer) (r webResponse, err error) {
 	if w.options.KerberosClient == nil {
 		query += "&user.name=" + url.QueryEscape(w.options.User)
 	}
 	for range w.options.Addresses {
-		r, err = w.send(ctx, method, w.scheme+"://"+w.options.Addresses[w.active]+"/webhdfs/v1"+escapePath(name)+"?"+query, nil)
-		if r.status != 0 && !errors.Is(err, os.ErrDeadlineExceeded) && !r.isFromInactiveNameNode() {
+		r, err = w.send(ctx, method, w.scheme+"://"+w.options.Addresses[w.active]+"/webhdfs/v1"+escapePath(name)+"?"+query, content)
+		hasReceived := content.to != nil && r.status == http.StatusOK
+		if hasReceived || r.status != 0 && !errors.Is(err, os.ErrDeadlineExceeded) && !r.isFromInactiveNameNode() {
 			break
 		}
 		w.active = (w.active + 1) % len(w.options.Addresses)
@@ -86,15 +97,15 @@ func escapePath(name string) string {
 	return strings.NewReplacer("%2F", "/", "+", "%20").Replace(url.QueryEscape(name))
 }
 
-func (w *webHDFS) send(ctx context.Context, method, address string, content *io.SectionReader) (r webResponse, _ error) {
+func (w *webHDFS) send(ctx context.Context, method, address string, content transfer) (r webResponse, _ error) {
 	req, err := http.NewRequestWithContext(ctx, method, address, nil)
 	if err != nil {
 		return r, err
 	}
 	req.Header.Set("X-XSRF-HEADER", "gregor") // dfs.webhdfs.rest-csrf.enabled requires it.
-	if content != nil {
-		req.Body = io.NopCloser(content)
-		req.ContentLength = content.Size()
+	if content.from != nil {
+		req.Body = io.NopCloser(content.from)
+		req.ContentLength = content.from.Size()
 		req.Header.Set("Content-Type", "application/octet-stream")
 	}
 	query := req.URL.Query()
@@ -111,6 +122,11 @@ func (w *webHDFS) send(ctx context.Context, method, address string, content *io.
 	defer resp.Body.Close()
 	r.status = resp.StatusCode
 	r.location = resp.Header.Get("Location")
+	if content.to != nil && r.status == http.StatusOK {
+		_, err = io.Copy(content.to, resp.Body)
+		return r, err
+	}
+
 	err = json.NewDecoder(io.LimitReader(resp.Body, 512<<20)).Decode(&r)
 	message, _, _ := strings.Cut(r.RemoteException.Message, "\n")
 	switch {
@@ -124,6 +140,23 @@ func (w *webHDFS) send(ctx context.Context, method, address string, content *io.
 		return r, fmt.Errorf("%s: the response is not WebHDFS: %w", what, err)
 	}
 	return r, nil
+}
+
+// read follows a NameNode to a DataNode. HttpFS sends the content itself.
+func (w *webHDFS) read(ctx context.Context, name string, to io.Writer) error {
+	r, err := w.callWith(ctx, http.MethodGet, name, "op=OPEN", transfer{to: to})
+	if err != nil || r.status == http.StatusOK {
+		return err
+	}
+	if w.scheme == "https" && !strings.HasPrefix(r.location, "https://") {
+		return errors.New("the response to OPEN names no DataNode with TLS")
+	}
+
+	r, err = w.send(ctx, http.MethodGet, r.location, transfer{to: to})
+	if err == nil && r.status != http.StatusOK {
+		return fmt.Errorf("the response to OPEN has status %d", r.status)
+	}
+	return err
 }
 
 func (w *webHDFS) list(ctx context.Context, dir, prefix string, visit func(fileInfo)) error {
@@ -206,7 +239,7 @@ func (w *webHDFS) create(ctx context.Context, name string, content *io.SectionRe
 	if r.status != http.StatusTemporaryRedirect || !strings.HasPrefix(r.location, w.scheme) {
 		return fmt.Errorf("create %s: expected a redirect to a DataNode by %s, got status %d", name, w.scheme, r.status)
 	}
-	if r, err = w.send(ctx, http.MethodPut, r.location, content); err == nil && r.status != http.StatusCreated {
+	if r, err = w.send(ctx, http.MethodPut, r.location, transfer{from: content}); err == nil && r.status != http.StatusCreated {
 		return fmt.Errorf("create %s: the DataNode answered with status %d", name, r.status)
 	}
 	return err

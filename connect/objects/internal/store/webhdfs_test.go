@@ -62,6 +62,12 @@ func (m *mockHDFS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			delete(m.entries, name)
 		}
 		fmt.Fprintf(w, `{"boolean":%t}`, possible)
+	case "GET OPEN":
+		if !query.Has("namenoderpcaddress") {
+			http.Redirect(w, r, "http://"+r.Host+r.URL.RequestURI()+"&namenoderpcaddress=mock", http.StatusTemporaryRedirect)
+			return
+		}
+		fmt.Fprint(w, m.entries[name])
 	case "PUT CREATE":
 		m.create(w, r, name)
 	default:

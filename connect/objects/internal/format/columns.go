@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package format
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/parquet-go/parquet-go"
+
+	"gregor/internal/base/jsontext"
+)
+
+const maxAvroHeaderBytes = 4 << 20
+
+// Columns returns the name and type of each column in an Avro or Parquet file of this package, as texts that are only fit to compare.
+func Columns(file *io.SectionReader) ([]string, error) {
+	head, err := io.ReadAll(io.NewSectionReader(file, 0, maxAvroHeaderBytes))
+	if err != nil {
+		return nil, err
+	}
+	if rest, ok := bytes.CutPrefix(head, appendAvroBytes([]byte("Obj\x01\x04"), []byte("avro.schema"))); ok {
+		return avroColumns(rest)
+	}
+
+	f, err := parquet.OpenFile(file, file.Size(), parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true))
+	if err != nil {
+		return nil, err
+	}
+
+	var columns []string
+	for _, path := range f.Schema().Columns() {
+		leaf, _ := f.Schema().Lookup(path...)
+		columns = append(columns, fmt.Sprint(strings.Join(path, "."), " ", leaf.Node.Type()))
+	}
+	return columns, nil
+}
+
+// avroColumns is given a header from its schema's length on.
+func avroColumns(header []byte) (columns []string, _ error) {
+	size, n := binary.Varint(header)
+	if n <= 0 || size <= 0 || size > int64(len(header)-n) || !jsontext.Valid(header[n:][:size]) {
+		return nil, errors.New("the Avro file has no readable schema")
+	}
+
+	schema := header[n:][:size]
+	if schema[0] != '{' {
+		return []string{string(schema)}, nil
+	}
+	for name, value := range jsontext.Items(schema) {
+		if string(name) == `"fields"` && value[0] == '[' {
+			for _, field := range jsontext.Items(value) {
+				columns = append(columns, string(field))
+			}
+			return columns, nil
+		}
+	}
+	return []string{string(schema)}, nil
+}
