@@ -32,6 +32,7 @@ func (n *Node) registerBroker(ctx context.Context) error {
 		return err
 	}
 	n.publisher.catchUp()
+	n.services.NoteRegistrations(n.image.Load(), n.live.Broker().NodeID)
 	for _, d := range n.replicas.table.OutdatedDirs() {
 		n.log.Error("a log directory is an older copy of what this broker had: its replicas do not lead until they have caught up, "+
 			"and a partition without another complete replica has no leader until an unclean election", "dir", d.Path())

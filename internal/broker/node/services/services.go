@@ -82,6 +82,7 @@ type Services struct {
 	key []byte // signs tokens
 	schemaChecks
 	linkSources
+	earlierRelease
 	release string // "": the broker is embedded in another program
 	openS3  OpenS3
 	urls    sync.Map // of the services, by name

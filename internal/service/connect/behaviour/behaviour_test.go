@@ -74,7 +74,7 @@ func TestEvidenceDecides(t *testing.T) {
 	for name, c := range map[string]struct {
 		config, neighbour, stored, carried string
 		versions                           []string
-		level                              int16
+		level, supported                   int16
 		custom                             bool
 		want                               string
 	}{
@@ -82,6 +82,8 @@ func TestEvidenceDecides(t *testing.T) {
 		"0.2 from source":    {versions: []string{"dev"}, level: 4, want: "0.2"},
 		"archive of 0.2":     {versions: []string{"0.2.0"}, level: 2, want: "0.2"},
 		"0.3":                {versions: []string{"0.2.0"}, level: 4, want: "0.3"},
+		"0.3, not finalized": {versions: []string{"0.2.0"}, level: 2, supported: 4, want: "0.3"},
+		"0.4 has registered": {versions: []string{"0.2.0"}, level: 2, supported: 5, want: "0.2"},
 		"0.3 after 0.2":      {versions: []string{"dev", "0.2.0"}, level: 2, want: "0.3"},
 		"beside a new class": {versions: []string{"0.2.0"}, level: 2, neighbour: "connector.class=csv-source", want: "0.3"},
 		"brokers of Kafka":   {versions: []string{"0.2.0"}, want: Unknown},
@@ -98,7 +100,7 @@ func TestEvidenceDecides(t *testing.T) {
 			s := store.Status{State: store.Running, Version: version, Behaviour: c.carried}
 			statuses.Apply([]store.Record{s.Record(plan.ConnectorJob("c"))})
 		}
-		e := Evidence{Statuses: statuses.Load(), Level: c.level, CustomProgram: c.custom}
+		e := Evidence{Statuses: statuses.Load(), Level: c.level, Supported: c.supported, CustomProgram: c.custom}
 		e.Configs.Connectors = map[string]store.Connector{
 			"c": {Config: properties(c.config), Behaviour: c.stored}, "d": {Config: properties(c.neighbour)},
 		}

@@ -33,12 +33,16 @@ const (
 // LevelOf02 is the highest gregor.version that 0.2 supports.
 const LevelOf02 = 2
 
+// levelOf03 is the highest gregor.version that 0.3 supports.
+const levelOf03 = 4
+
 // Evidence is what a Connect cluster shows of the releases that have run it.
 type Evidence struct {
 	Configs  store.Snapshot
 	Statuses store.StatusSnapshot
 
 	Level         int16 // It is the finalized gregor.version, or 0 if that says nothing about the workers.
+	Supported     int16 // It is the highest one that all servers with these workers supported before the upgrade, or 0.
 	CustomProgram bool  // The workers are a program of the user's, whose versions are not those of releases.
 
 	// Disregarded returns what a configuration runs without.
@@ -134,7 +138,7 @@ func (e Evidence) ofCluster() connect.Behaviour {
 	}
 
 	switch {
-	case e.Level > LevelOf02, e.Statuses.Versions[builtFromSource]:
+	case e.Level > LevelOf02, e.Supported == levelOf03, e.Statuses.Versions[builtFromSource]:
 		return connect.Behaviour03
 	case e.Level > 0:
 		return connect.Behaviour02

@@ -28,6 +28,9 @@ func (h *Herder) Behaviour(s store.Snapshot, name string) connect.Behaviour {
 		Configs: s, Statuses: h.statuses.Load(), Level: int16(h.level.Load()),
 		CustomProgram: !behaviour.IsRelease(h.Version), Disregarded: h.Runtime.Disregarded,
 	}
+	if h.EarlierLevel != nil {
+		e.Supported = h.EarlierLevel()
+	}
 	return e.Of(name)
 }
 

@@ -3,9 +3,11 @@
 package task
 
 import (
+	"path/filepath"
 	"testing"
 
 	"gregor/connect"
+	"gregor/internal/testing/assert"
 )
 
 func TestDefaultsOfConvertersAndTransforms(t *testing.T) {
@@ -36,6 +38,37 @@ func TestDefaultsOfConvertersAndTransforms(t *testing.T) {
 	} {
 		if got := c.config[name]; got != want {
 			t.Errorf("%s=%s, want %q", name, got, want)
+		}
+	}
+}
+
+func TestAFileThatOnly02AcceptsNeedsOffsets(t *testing.T) {
+	rt, err := NewRuntime(Options{
+		Standalone: true, Worker: connect.Config{"offset.storage.file.filename": filepath.Join(t.TempDir(), "offsets")},
+		Plugins: []connect.Plugin{{
+			Name: "syslog-source", Source: func() connect.Source { return nil },
+			Settings: []connect.Setting{{Name: "topic.prefix", OneOf: []string{"accepted"}}},
+		}},
+	})
+	assert.NoError(t, err)
+	defer rt.Close()
+
+	plain := connect.Config{"name": "old", "connector.class": "syslog-source"}
+	position := connect.Position{Partition: map[string]any{"p": "a"}, Offset: map[string]any{"o": "b"}}
+	assert.NoError(t, rt.AlterOffsets(t.Context(), "old", plain, []connect.Position{position}))
+
+	refused := plain.With("topic.prefix", "refused")
+	for _, c := range []struct {
+		file connect.Config
+		want connect.Behaviour
+	}{
+		{plain, connect.Unversioned},
+		{refused, connect.Behaviour02},
+		{refused.With("name", "new"), connect.Unversioned},
+		{refused.WithBehaviour(connect.Behaviour04), connect.Behaviour04},
+	} {
+		if got, err := rt.BehaviourOfFile(t.Context(), c.file); got != c.want || err != nil {
+			t.Errorf("%v: %q (%v), want %q", c.file, got, err, c.want)
 		}
 	}
 }

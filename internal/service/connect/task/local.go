@@ -26,6 +26,14 @@ type Local struct {
 
 // StartLocal validates a connector and starts it. onStatus is called concurrently for the connector and its tasks.
 func (rt *Runtime) StartLocal(properties map[string]string, onStatus func(id string, s Status)) (*Local, error) {
+	b, err := rt.BehaviourOfFile(context.Background(), properties)
+	if err != nil {
+		return nil, err
+	}
+	if b != connect.Unversioned {
+		properties = connect.Config(properties).WithBehaviour(b)
+	}
+
 	v, err := rt.Validate(properties)
 	if err != nil {
 		return nil, err
