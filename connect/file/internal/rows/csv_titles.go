@@ -73,6 +73,10 @@ func (r *csvReader) checkLaterHeader(first csvRecord) error {
 		return nil
 	}
 
+	if r.columns.count == 1 {
+		r.headerLine = lineAfterGap(first, r.ahead)
+	}
+
 	isLabel := strings.HasPrefix(first.text, "# ") || strings.Contains(first.cells[0].text+" ", ": ")
 	previous := first
 	for i := range min(titleRecords, len(r.ahead)-1) {
@@ -94,6 +98,18 @@ func (r *csvReader) checkLaterHeader(first csvRecord) error {
 		}
 	}
 	return nil
+}
+
+// lineAfterGap returns the line that follows an empty row below the first record, or 0. Spreadsheets save that row of a single
+// column as two quotes.
+func lineAfterGap(first csvRecord, rows []csvRecord) int {
+	if len(rows) > 0 && !slices.ContainsFunc(rows[0].cells, hasText) {
+		rows = rows[1:]
+	}
+	if len(rows) > 1 && hasGap(first, rows[0]) && !hasGap(rows[0], rows[1]) {
+		return rows[0].line
+	}
+	return 0
 }
 
 // hasGap reports whether blank lines separate two successive records.
