@@ -57,7 +57,7 @@ func ServeChild(plugins []connect.Plugin) error {
 	orphaned, ended := make(chan struct{}), make(chan error, 1)
 	go func() {
 		defer close(orphaned)
-		c.obey(messages)
+		c.obey(messages, leaveFrozenWorker)
 	}()
 	go func() { ended <- c.handle.runAttempt(runLimited) }()
 	for tick := time.Tick(reportInterval); ; {
@@ -124,12 +124,19 @@ func runLimited(a *attempt) error {
 	return runTask(a)
 }
 
-func (c *child) obey(messages *json.Decoder) {
+// obey calls frozen when the worker's heartbeats cease. A worker of an earlier release sends none, so the first one starts the watch.
+func (c *child) obey(messages *json.Decoder, frozen func()) {
+	silence := time.AfterFunc(workerSilence, frozen)
+	silence.Stop()
+	defer silence.Stop()
+
 	for {
 		var m toChild
 		switch err := messages.Decode(&m); {
 		case err != nil:
 			return
+		case m.Alive:
+			silence.Reset(workerSilence)
 		case m.Paused != nil:
 			c.handle.SetPaused(*m.Paused)
 		case m.Stop:

@@ -73,6 +73,7 @@ func runChild(a *attempt) error {
 
 func (a *attempt) steerChild(child *pipe, start childStart) {
 	child.send(start)
+	a.goroutines.Go(func() { sendHeartbeats(a.ctx, child) })
 	for a.stopping.Err() == nil {
 		paused, unchanged := a.handle.pauseState()
 		child.send(toChild{Paused: &paused})

@@ -31,6 +31,7 @@ type childStart struct {
 
 type toChild struct {
 	Paused *bool       `json:",omitempty"`
+	Alive  bool        `json:",omitempty"`
 	Stop   bool        `json:",omitempty"`
 	Reply  *childReply `json:",omitempty"`
 }
