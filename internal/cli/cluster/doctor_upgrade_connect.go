@@ -133,7 +133,8 @@ func connectorUpgrade(e behaviour.Evidence, name string, plugins []connect.Plugi
 	subjects := append(behaviour.Ambiguities(plugin, config), e.Disregarded(stored.WithBehaviour(connect.Behaviour02)).Reshaping...)
 	if len(subjects) > 0 && (b == connect.Unversioned || contradicts) {
 		warn("it is unknown whether 0.2 or 0.3 has run it, which differ in "+strings.Join(subjects, "; "),
-			"add "+connect.BehaviourProperty+"=0.2 or 0.3 to the connector; both releases accept the property")
+			"a worker in the server goes by the brokers' release, if the connector has run; otherwise add "+connect.BehaviourProperty+
+				"=0.2 or 0.3 to the connector; both releases accept the property")
 	}
 	if e.IsUpgraded(name) {
 		return list

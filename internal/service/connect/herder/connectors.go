@@ -32,9 +32,13 @@ func (h *Herder) Create(ctx context.Context, name string, config map[string]stri
 }
 
 // CreateFromFile is Create for a file of a standalone worker. An earlier release may have run that file, so the
-// connector gets no version of behaviour.
+// connector gets a version of behaviour only from evidence.
 func (h *Herder) CreateFromFile(ctx context.Context, config connect.Config, initialState string) error {
-	return h.create(ctx, config.String("name"), config, initialState, origin{})
+	b, err := h.Runtime.BehaviourOfFile(ctx, config)
+	if err != nil {
+		return err
+	}
+	return h.create(ctx, config.String("name"), config, initialState, origin{behaviour: b})
 }
 
 // origin is what a saved connector gets besides its properties.

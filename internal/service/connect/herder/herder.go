@@ -38,6 +38,8 @@ type Options struct {
 
 	// LacksTopic tells without a request that a topic does not exist; it may be nil.
 	LacksTopic func(name string) bool
+	// EarlierLevel returns behaviour.Evidence.Supported. It is nil outside the server.
+	EarlierLevel func() int16
 }
 
 // LeaderClient sends requests to the leader at a URL, signed unless the key is empty.

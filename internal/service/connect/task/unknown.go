@@ -103,6 +103,7 @@ func (a *attempt) warnAboutSettings() {
 			a.log.Warn("property refers to a provider that the worker's config.providers does not list", "property", name)
 		}
 	}
+	a.warnOfAmbiguity()
 	for _, name := range a.disregarded().Names() {
 		a.log.Warn("property has no effect, as in release 0.2; with "+connect.BehaviourProperty+"="+connect.LatestBehaviour().String()+
 			" it is obeyed or refused", "property", name)
