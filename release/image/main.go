@@ -31,6 +31,7 @@ type source struct {
 	tools                   string // directory whose names are those of Kafka's tools
 	packages                string // directory with one for each of Debian's packages, as dpkg-deb -R unpacks it
 	applets                 string // file with the paths of BusyBox's commands, one a line
+	busyboxVersion          string
 	license                 string // file
 	notices                 string // file with the licences of what the program contains
 }
@@ -45,6 +46,7 @@ func main() {
 	flag.StringVar(&s.tools, "tools", "", "directory whose names are those of Kafka's tools")
 	flag.StringVar(&s.packages, "packages", "", "directory with the unpacked packages of Debian")
 	flag.StringVar(&s.applets, "applets", "", "file with what busybox --list-full prints")
+	flag.StringVar(&s.busyboxVersion, "busybox-version", "", "version of Debian's package of BusyBox")
 	flag.StringVar(&s.license, "license", "LICENSE", "gregor's licence")
 	flag.StringVar(&s.notices, "notices", "", "file with what release/notices prints")
 	out := flag.String("out", "", "archive to write")
@@ -136,6 +138,9 @@ func config(s source) v1.Config {
 			"org.opencontainers.image.version":     s.version,
 			"org.opencontainers.image.revision":    s.revision,
 			"org.opencontainers.image.licenses":    "Apache-2.0 AND GPL-2.0-only AND GPL-3.0-or-later AND LGPL-2.1-or-later AND MPL-2.0 AND BSD-3-Clause AND MIT",
+
+			// Programs may read this label of earlier releases, although BusyBox is no longer linked statically.
+			"gregor.busybox-static": s.busyboxVersion,
 		},
 	}
 }
