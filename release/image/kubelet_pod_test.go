@@ -67,7 +67,7 @@ func (p *kubePod) deletion() (grace time.Duration, deleted bool) {
 	return 0, true
 }
 
-// live runs the pod's containers until they are complete, the pod is deleted, or the test ends.
+// live runs the pod's containers, and returns when the pod is deleted or the test ends.
 func (p *kubePod) live(ctx context.Context) {
 	defer p.log.Close()
 	defer p.network.Close()
@@ -75,7 +75,6 @@ func (p *kubePod) live(ctx context.Context) {
 
 	pending := slices.Concat(p.Spec.InitContainers, p.Spec.Containers)
 	for delay := podTick; pause(ctx, delay); {
-		volumes, err := p.syncVolumes()
 		switch _, deleted := p.deletion(); {
 		case p.kubelet.isOff(p.Spec.NodeName):
 			continue
@@ -83,7 +82,12 @@ func (p *kubePod) live(ctx context.Context) {
 			options := fmt.Sprintf("{gracePeriodSeconds: 0, preconditions: {uid: %q}}", p.UID)
 			p.note(p.kubelet.api.call(http.MethodDelete, inNamespace+"pods/"+p.Name, options, nil))
 			return
-		case err != nil:
+		case len(pending) == 0:
+			continue
+		}
+
+		volumes, err := p.syncVolumes()
+		if err != nil {
 			p.note(err)
 			continue
 		}
@@ -98,10 +102,10 @@ func (p *kubePod) live(ctx context.Context) {
 			delay = min(2*delay, 4*time.Second)
 		case err == nil:
 			p.report(corev1.PodSucceeded, false)
-			return
+			pending = nil
 		default:
 			p.report(corev1.PodFailed, false)
-			return
+			pending = nil
 		}
 	}
 }
