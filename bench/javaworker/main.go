@@ -139,6 +139,7 @@ func measureRound(admin *kadm.Client, worker, name string, length time.Duration)
 	first, began := size(), time.Now()
 	time.Sleep(length)
 	rate := float64(size()-first) / time.Since(began).Seconds()
+	log.Printf("%s: %.0f records/s", name, rate)
 
 	// The producer's backlog must not reach into the next round.
 	manage(worker, "delete", name)
