@@ -90,7 +90,9 @@ func TestAnUnknownVersionFollowsTheColumnsOfItsTable(t *testing.T) {
 	zoned := &connect.Schema{Kind: connect.KindString, Name: "io.debezium.time.ZonedTimestamp", Optional: true}
 	days := &connect.Schema{Kind: connect.KindInt32, Name: "io.debezium.time.Date", Optional: true}
 	for existing, want := range map[string]string{"plain": " d INT", "at": " d DATE"} {
-		schema := &connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{{Name: existing, Schema: zoned}, {Name: "d", Schema: days}}}
+		schema := &connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{
+			{Name: existing, Schema: zoned}, {Name: "d", Schema: days},
+		}}
 		f := open(t, "auto.evolve=true", existing)
 		err := f.task.Write(t.Context(), records(nil, connect.NewStruct(schema)))
 		if got := fmt.Sprint(f.log); !strings.Contains(got, want) {
