@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/testing/assert"
 )
 
 // A process can be killed after a sync has failed and before it has noted that.
@@ -57,5 +58,32 @@ func TestASyncThatFailsDuringAStartIsNoted(t *testing.T) {
 		if note := s.d.boot.read(); !strings.HasPrefix(note, failedMark) {
 			t.Errorf("the note is %q, so the next start trusts the page cache", note)
 		}
+	})
+}
+
+func TestRecoveredRecordsBecomeDurableAfterAnUnnotedFailure(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := &journalSim{t: t, mem: vfs.NewMem()}
+		s.disk = vfs.NewFaulty(s.mem)
+		s.mem.SetCacheID("boot")
+		assert.NoError(t, errors.Join(s.start(), s.append(0), s.flush(0)))
+		s.d.NoteBoot()
+
+		s.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: "*.log", Times: 1, Err: syscall.EIO})
+		lift := s.disk.Add(vfs.Rule{Ops: vfs.AnyChange, Path: bootName, Err: errKilled})
+		if err := errors.Join(s.append(0), s.flush(0)); !errors.Is(err, syscall.EIO) {
+			s.failf("the commit returned %v, want the error of the sync", err)
+		}
+		s.d.Abandon()
+		lift()
+
+		assert.NoError(t, errors.Join(s.start(), s.flush(0)))
+		s.d.Abandon()
+
+		s.disk = vfs.NewFaulty(s.mem.CrashClone(func(int64) int64 { return 0 }))
+		assert.NoError(t, s.start())
+		defer s.d.Abandon()
+		assert.NoError(t, s.verify())
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"path/filepath"
 
@@ -140,7 +141,11 @@ func (r *logRecovery) scan(bases []int64) error {
 		if i+1 < len(bases) {
 			until = bases[i+1]
 		}
-		got, err := s.Recover(r.durable, until, func(_ int64, v batch.View) error {
+		unsyncedFrom := int64(math.MaxInt64)
+		got, err := s.Recover(r.durable, until, func(position int64, v batch.View) error {
+			if v.NextOffset() > r.flushed {
+				unsyncedFrom = min(unsyncedFrom, position)
+			}
 			r.epochs.add(v)
 			if !v.HasProducerID() {
 				return nil
@@ -148,6 +153,9 @@ func (r *logRecovery) scan(bases []int64) error {
 			return replay(r.table, v, func(a AbortedTxn) { aborted = append(aborted, a) })
 		})
 		if err != nil {
+			return err
+		}
+		if err := r.writeAgain(s, unsyncedFrom, got.Good); err != nil {
 			return err
 		}
 		s.SetAborted(aborted)
@@ -198,6 +206,26 @@ func (r *logRecovery) scan(bases []int64) error {
 		}
 	}
 	return nil
+}
+
+// writeAgain makes the next sync include bytes that a killed process has left in the page cache. If it was killed
+// between a failed sync and the note of it, their pages count as written although the disk lacks them.
+func (r *logRecovery) writeAgain(s *segment.Segment, from, upTo int64) error {
+	if from >= upTo || !r.l.dir.sameBoot || !r.l.cfg.Load().Durable {
+		return nil
+	}
+
+	h, err := s.File()
+	if err != nil {
+		return err
+	}
+	defer h.Release()
+
+	_, err = io.Copy(io.NewOffsetWriter(h, from), io.NewSectionReader(h, from, upTo-from))
+	if vfs.IsNoSpace(err) {
+		return nil // A full copy-on-write file system must not prevent the start.
+	}
+	return err
 }
 
 // errBatchesFollow: the scan has found that more was certainly written than was known, and must
