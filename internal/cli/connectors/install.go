@@ -65,7 +65,7 @@ func connectInstall(e *command.Env) *cobra.Command {
 
 	addDirFlag(cmd, &in.dir)
 	f := cmd.Flags()
-	f.StringVar(&in.repository, "repository", "", "URL or directory of a Maven repository; without it $"+repositoryVariable+" or Maven Central")
+	f.StringVar(&in.repository, "repository", "", "URL or directory of a Maven repository; without it $"+repositoryVariable+" or the one that mvn names")
 	f.StringVar(&in.javaHome, "java-home", "", "Java with which the classes are checked; without it $JAVA_HOME or the one on the PATH")
 	f.StringVar(&in.request.SHA256, "sha256", "", "checksum that the archive or jar must have")
 	f.StringVar(&in.request.Name, "name", "", "name of the installed plug-in; one of that name is replaced")
@@ -121,21 +121,24 @@ func (in *installation) installAll(ctx context.Context, dir string, sources []st
 	if len(sources) == 0 {
 		return nil
 	}
-	repository, err := install.ParseRepository(cmp.Or(in.repository, os.Getenv(repositoryVariable), install.MavenCentral))
-	if err != nil {
-		return err
-	}
 	java, err := jvm.Find(ctx, in.javaHome)
 	if err != nil {
 		return err
 	}
 
 	installer := install.Installer{
-		Dir: dir, Repository: repository, Lists: install.Embedded(), Scan: install.ScanWith(java), Log: in.Env.Err,
+		Dir: dir, Lists: install.Embedded(), Scan: install.ScanWith(java), Log: in.Env.Err,
 		Progress: func(label string, size int64) io.WriteCloser {
 			return forgivingBar{command.ProgressBar(in.Env, size, label)}
 		},
 	}
+	if address := cmp.Or(in.repository, os.Getenv(repositoryVariable)); address != "" {
+		installer.Repository, err = install.ParseRepository(address)
+		if err != nil {
+			return err
+		}
+	}
+
 	for _, source := range sources {
 		request := in.request
 		request.Source = source

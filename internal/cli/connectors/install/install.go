@@ -25,9 +25,9 @@ import (
 
 // Installer installs into one directory. All fields must be set.
 type Installer struct {
-	Dir        string // is absolute
-	Repository Repository
-	Lists      fs.FS // is [Embedded], except in tests
+	Dir        string     // is absolute
+	Repository Repository // The zero value stands for that of the user's Maven.
+	Lists      fs.FS      // is [Embedded], except in tests
 	Scan       Scanner
 	Log        io.Writer                                     // gets a line for each step
 	Progress   func(label string, size int64) io.WriteCloser // gets the bytes of one download

@@ -16,9 +16,6 @@ import (
 	"time"
 )
 
-// MavenCentral is the default repository.
-const MavenCentral = ""
-
 // Repository is a Maven repository on a web server or in a directory.
 type Repository struct {
 	url *url.URL // is nil for a directory

@@ -72,6 +72,9 @@ func naming(label string, err error) error {
 
 func (in *Installer) fetchCoordinates(ctx context.Context, from source, to *folder) (err error) {
 	name := path.Base(from.path)
+	if err := in.ensureRepository(ctx); err != nil {
+		return err
+	}
 	fmt.Fprintf(in.Log, "Fetching %s from %s\n", name, in.Repository)
 	if from.sum == "" {
 		if from.sum, err = in.Repository.publishedSum(ctx, from.path); err != nil {
@@ -95,6 +98,9 @@ func (in *Installer) fetchList(ctx context.Context, name string, to *folder) err
 	title := name
 	if name == plugindir.WorkerFolder {
 		title = "Kafka's worker"
+	}
+	if err := in.ensureRepository(ctx); err != nil {
+		return err
 	}
 	fmt.Fprintf(in.Log, "Fetching %s %s (%d jars, %d MiB) from %s\n", title, list.Version, len(list.jars), list.Size()>>20, in.Repository)
 
