@@ -36,7 +36,7 @@ func skipWithoutTails(t *testing.T) {
 }
 
 func hasMetric(addr, line string) bool {
-	response := assert.Must(http.Get("http://" + addr + "/metrics"))
+	response := assert.Must(http.Get("http://" + addr + "/metrics")) //nolint:bodyclose // The next line does it.
 	defer response.Body.Close()
 	return strings.Contains(string(assert.Must(io.ReadAll(response.Body))), "\n"+line+"\n")
 }

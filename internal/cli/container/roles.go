@@ -84,7 +84,7 @@ func (n *node) beginQuorum() error {
 		n.FormatFlags = []string{"--standalone"}
 	default:
 		return errors.New("this controller does not know the first voters of its cluster: " +
-			"set KAFKA_CONTROLLER_QUORUM_VOTERS=id@host:port,... or KAFKA_INITIAL_CONTROLLERS=id@host:port:directory,...")
+			"set KAFKA_CONTROLLER_QUORUM_VOTERS=id@host:port,... or KAFKA_INITIAL_CONTROLLERS=id@host:port:directory,... for it")
 	}
 	return nil
 }

@@ -80,7 +80,7 @@ func TestAStalledDownloadEndsAndHidesTheLogin(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	var log strings.Builder
-	m.Installer.Log = &log
+	m.Log = &log
 	m.serve(attempts, func(w http.ResponseWriter, r *http.Request) {
 		cutOff(w, r)
 		<-r.Context().Done()

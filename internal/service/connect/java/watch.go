@@ -90,7 +90,7 @@ func (w *watch) checkHealth(ctx context.Context, planErr error) error {
 	case time.Since(w.began) > 2*silenceLimit:
 		w.set(store.JavaFailed, fmt.Sprintf("it does not finish starting (%v). See the worker's log, and check %s", err, loginSetting))
 	}
-	return nil
+	return nil //nolint:nilerr // The report has a failed probe, and the caller sees the end of ctx.
 }
 
 func (w *watch) probe(ctx context.Context) error {
