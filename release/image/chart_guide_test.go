@@ -23,7 +23,8 @@ func installByTheGuide(t *testing.T) *chartCluster {
 	script, _, _ = strings.Cut(script, "```")
 	cmd := exec.Command("bash", "-ec", script)
 	cmd.Dir = t.TempDir()
-	cmd.Env = append(c.command("kubectl").Env, "PATH="+os.Getenv(controlPlaneVariable)+":"+os.Getenv("PATH"))
+	cmd.Env = c.command("kubectl").Env
+	cmd.Env = append(cmd.Env, "PATH="+os.Getenv(controlPlaneVariable)+":"+os.Getenv("PATH"))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

@@ -56,7 +56,7 @@ func decode(t *testing.T, text string) manifests {
 	strict := json.NewSerializerWithOptions(json.DefaultMetaFactory, scheme, scheme, json.SerializerOptions{Yaml: true, Strict: true})
 
 	m := manifests{services: map[string]*corev1.Service{}}
-	text = text[strings.Index(text, "apiVersion:"):]
+	text = text[max(0, strings.Index(text, "apiVersion:")):]
 	for documents := yaml.NewYAMLReader(bufio.NewReader(strings.NewReader(text))); ; {
 		document, err := documents.Read()
 		if errors.Is(err, io.EOF) {
