@@ -4,7 +4,6 @@ package sink
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -82,21 +81,6 @@ func TestBehaviourDecidesOnNullAndColumns(t *testing.T) {
 		log := fmt.Sprintf("[CREATE TABLE IF NOT EXISTS t (d %s) START TRANSACTION INSERT INTO t (d) VALUES ($1) [%s] COMMIT]", want[0], want[1])
 		if got := fmt.Sprint(f.log); got != log {
 			t.Errorf("%s: %s (%v), want %s", settings, got, err, log)
-		}
-	}
-}
-
-func TestAnUnknownVersionFollowsTheColumnsOfItsTable(t *testing.T) {
-	zoned := &connect.Schema{Kind: connect.KindString, Name: "io.debezium.time.ZonedTimestamp", Optional: true}
-	days := &connect.Schema{Kind: connect.KindInt32, Name: "io.debezium.time.Date", Optional: true}
-	for existing, want := range map[string]string{"plain": " d INT", "at": " d DATE"} {
-		schema := &connect.Schema{Kind: connect.KindStruct, Fields: []connect.Field{
-			{Name: existing, Schema: zoned}, {Name: "d", Schema: days},
-		}}
-		f := open(t, "auto.evolve=true", existing)
-		err := f.task.Write(t.Context(), records(nil, connect.NewStruct(schema)))
-		if got := fmt.Sprint(f.log); !strings.Contains(got, want) {
-			t.Errorf("beside the column %s: %s (%v), want%s", existing, got, err, want)
 		}
 	}
 }

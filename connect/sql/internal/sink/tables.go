@@ -110,9 +110,8 @@ func missingFields(c *change, columns []database.Column) (missing []field) {
 func (t *task) definitions(c *change, missing []field, later []change) (ddl []database.Statement, _ error) {
 	var columns []database.Column
 	var keys []string
-	isFormer := t.follows02(c)
 	for _, f := range missing {
-		column := columnFor(t.asKnown(f, isFormer))
+		column := columnFor(t.asKnown(f))
 		column.Name = t.mapping.fold(f.name)
 		if err := t.dialect.CheckName(column.Name); err != nil {
 			return nil, err
@@ -131,37 +130,10 @@ func (t *task) definitions(c *change, missing []field, later []change) (ddl []da
 	return ddl, nil
 }
 
-// follows02 reports whether new columns get the types of 0.2. Without a version of behaviour they do if the table has
-// Debezium's times, and all of them as plain values.
-func (t *task) follows02(c *change) bool {
-	if b := t.config.Behaviour(); b != connect.Unversioned {
-		return b == connect.Behaviour02
-	}
-
-	found := false
-	columns := t.columns[c.table]
-	for _, f := range slices.Concat(c.keys, c.values) {
-		i := database.Find(columns, f.name)
-		if i < 0 || f.Schema == nil {
-			continue
-		}
-
-		plain := columnFor(t.asKnown(f, true)).Type
-		if plain == columnFor(f).Type {
-			continue
-		}
-		if columns[i].Type != plain {
-			return false
-		}
-		found = true
-	}
-	return found
-}
-
 // asKnown hides Debezium's logical types from a connector of 0.2, which goes on creating columns for their plain values.
-func (t *task) asKnown(f field, isFormer bool) field {
+func (t *task) asKnown(f field) field {
 	isDebeziums := strings.HasPrefix(nameOf(f.Schema), "io.debezium.") && !slices.Contains(t.mapping.timestampFields, f.name)
-	if isDebeziums && isFormer {
+	if isDebeziums && t.config.Behaviour() == connect.Behaviour02 {
 		f.Schema = new(*f.Schema)
 		f.Schema.Name = ""
 	}
