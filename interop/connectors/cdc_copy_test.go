@@ -154,8 +154,8 @@ func cdcCopyAnew(s cdcServer) {
 		c.wantRefusal(cause)
 
 		c.start(append(c.settings, "table.include.list=public.none")...)
+		s.sql("TRUNCATE copy") // It also extends the log, so that the position of the previous task does not count as caught up.
 		c.catchUp()
-		s.sql("TRUNCATE copy")
 	}
 	c.start(c.settings...)
 	c.wantEqual()
