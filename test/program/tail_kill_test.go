@@ -3,6 +3,7 @@
 package program_test
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"path/filepath"
@@ -25,9 +26,10 @@ func skipWithoutTails(t *testing.T) {
 	f := assert.Must(vfs.OS().Create(filepath.Join(dir, "probe")))
 	defer f.Close()
 	direct, err := f.OpenDirect()
-	if err != nil {
+	if errors.Is(err, vfs.ErrUnsupported) {
 		t.Skip(err)
 	}
+	assert.NoError(t, err)
 	assert.NoError(t, direct.Close())
 
 	if vfs.OS().CacheID(dir) == "" || assert.Must(vfs.OS().Usage(dir)).Free < 1<<30 {
