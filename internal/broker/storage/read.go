@@ -20,7 +20,7 @@ func segmentFor(segs []*segment.Segment, offset int64) int {
 // Read returns whole batches from the one that holds offset from (or the next
 // one, when from was compacted away) up to but not including offset upTo, at
 // most maxBytes of them; with minOne at least one batch however large. At the
-// end (from == upTo or above) the Slice is empty and the error nil.
+// end (from == upTo or above), and if the first batch is too large, the Slice is empty and the error nil.
 // The bytes were appended or checked within segment.CheckLifetime.
 // Errors: ErrOffsetOutOfRange, *CorruptError, ErrDirFailed, ErrClosed.
 func (l *Log) Read(from, upTo int64, maxBytes int, minOne bool) (Slice, error) {
@@ -65,7 +65,7 @@ func (l *Log) read(from, upTo int64, maxBytes int, minOne bool, trust segment.Tr
 				gone = true
 				break
 			}
-			sl, err := l.readSegment(s, from, upTo, maxBytes, minOne, i == len(segs)-1, trust)
+			sl, pastEnd, err := l.readSegment(s, from, upTo, maxBytes, minOne, i == len(segs)-1, trust)
 			if err != nil || sl.N == 0 {
 				s.Release()
 			}
@@ -76,7 +76,7 @@ func (l *Log) read(from, upTo int64, maxBytes int, minOne bool, trust segment.Tr
 			if err != nil {
 				return Slice{}, l.readError(err)
 			}
-			if sl.N > 0 {
+			if !pastEnd { // Also without bytes: a smaller batch of a later segment would make the reader skip records.
 				return sl, nil
 			}
 		}
@@ -98,16 +98,19 @@ func (l *Log) hasSegment(s *segment.Segment) bool {
 	return false
 }
 
-func (l *Log) readSegment(s *segment.Segment, from, upTo int64, maxBytes int, minOne, last bool, trust segment.Trust) (Slice, error) {
+// readSegment also tells whether the segment has no batch at or above from.
+func (l *Log) readSegment(
+	s *segment.Segment, from, upTo int64, maxBytes int, minOne, last bool, trust segment.Trust,
+) (_ Slice, pastEnd bool, _ error) {
 	h, err := s.File()
 	if err != nil {
-		return Slice{}, err
+		return Slice{}, false, err
 	}
 	most := l.dir.paceRead(s, h, from, int64(maxBytes), last)
 	r, err := s.Read(h, from, upTo, most, minOne, trust)
 	if err != nil || r.N == 0 {
 		h.Release()
-		return Slice{}, err
+		return Slice{First: from, Next: from}, r.PastEnd, err
 	}
 	l.tail.noteRead(s, r, last)
 
@@ -116,7 +119,7 @@ func (l *Log) readSegment(s *segment.Segment, from, upTo int64, maxBytes int, mi
 		file = view
 	}
 	return Slice{File: file, Off: r.Pos, N: int(r.N), Path: s.Path(segment.LogSuffix), First: r.First, Next: r.Next,
-		Release: func() { view.Release(); h.Release(); s.Release() }}, nil
+		Release: func() { view.Release(); h.Release(); s.Release() }}, false, nil
 }
 
 func (l *Log) readError(err error) error {

@@ -17,6 +17,8 @@ type Range struct {
 	// First is the base offset of the first batch, Next what follows the last:
 	// the next read goes on there.
 	First, Next int64
+	// PastEnd tells an empty range at the end of the segment from one whose first batch exceeds the bounds.
+	PastEnd bool
 	// View is set by Read if the range ends in memory. It must then be read in place of the file, and released.
 	View *View
 }
@@ -25,8 +27,8 @@ const indexWrong = "an index entry names no batch"
 
 // Find returns the batches from the one that holds offset from (or the first
 // above it) up to offset upTo, at most maxBytes of them, with minOne at least
-// one, all checked. N is 0 when there are none in this segment. The error is a
-// *Damage when from falls into a hole.
+// one, all checked. N is 0 when there are none in this segment, or the first is too large.
+// The error is a *Damage when from falls into a hole.
 func (s *Segment) Find(h vfs.File, from, upTo, maxBytes int64, minOne bool, trust Trust) (Range, error) {
 	return s.findChecked(h, from, upTo, maxBytes, minOne, func(found span, first int64) (int64, string, error) {
 		return s.check(h, found, first, trust)
@@ -122,13 +124,13 @@ func (s *Segment) find(h vfs.File, from, upTo, maxBytes int64, minOne bool, chec
 	size, next, cuts := s.size, s.next, s.cuts
 	s.mu.Unlock()
 	if from >= next {
-		return Range{Pos: size, First: next, Next: next}, "", nil
+		return Range{Pos: size, First: next, Next: next, PastEnd: true}, "", nil
 	}
 	pos, base, bad, err := s.locate(h, from, size, next)
 	if err != nil || bad != "" {
 		return Range{Pos: pos}, bad, err
 	}
-	r = Range{Pos: pos, First: base, Next: base}
+	r = Range{Pos: pos, First: base, Next: base, PastEnd: pos >= size}
 	hole, inside := s.holeAt(from, pos)
 	if inside {
 		return r, "", hole
