@@ -47,8 +47,12 @@ type logTail struct {
 func (l *Log) chooseTailLocked(cfg *LogConfig, h *segment.Handle, n int64, awaitsCommit bool) error {
 	t, pool := &l.tail, l.dir.cfg.Tails
 	allowed := awaitsCommit && l.dir.tails.enabled.Load() && l.mayJournalLocked(cfg) && !l.truncating
-	if !allowed || l.dir.Full() || !h.MayIdle() || t.current != nil && t.current.Ended() {
+	if !allowed || l.dir.Full() || !h.MayIdle() {
 		t.choice.interrupted = true
+		return l.endTailLocked()
+	}
+	if t.current != nil && t.current.Ended() {
+		t.choice.noteEnded()
 		return l.endTailLocked()
 	}
 

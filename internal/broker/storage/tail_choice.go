@@ -21,8 +21,9 @@ type tailChoice struct {
 	// began is the beginning of the period, bytes what the log has got since, and nodeBytes the node's count at that time.
 	began            time.Time
 	bytes, nodeBytes int64
-	// interrupted is set by whatever ends a tail, and begins a pause with the next append.
+	// interrupted is set by an append that cannot have a tail, and begins a pause with the next one that could.
 	interrupted bool
+	lastAppend  time.Time
 	pausedUntil time.Time
 
 	// reach estimates how many of the log's last bytes the pool can keep.
@@ -48,6 +49,7 @@ func (c *tailChoice) note(now time.Time, load tailLoad) (begin bool) {
 		c.beginPeriod(now, load)
 	}
 	c.bytes += load.appended
+	c.lastAppend = now
 	if c.interrupted {
 		c.interrupted = false
 		c.pausedUntil = now.Add(tailPeriod)
@@ -57,6 +59,12 @@ func (c *tailChoice) note(now time.Time, load tailLoad) (begin bool) {
 	c.missed = min(max(c.missed+missWeight*load.missed-load.appended, 0), limit)
 	c.readersLag = c.missed == limit || c.readersLag && c.missed > 0
 	return c.bytes >= busyPieces*load.piece && !c.readersLag && !now.Before(c.pausedUntil)
+}
+
+// noteEnded takes into account that the tail has ended since the last append. The pause counts from that append, so
+// a log that was idle gets a tail for the whole of its next burst.
+func (c *tailChoice) noteEnded() {
+	c.pausedUntil = c.lastAppend.Add(tailPeriod)
 }
 
 func (c *tailChoice) beginPeriod(now time.Time, load tailLoad) {

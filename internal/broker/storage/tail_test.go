@@ -138,6 +138,16 @@ func TestOnlyBusyJournalledLogsGetATail(t *testing.T) {
 	})
 }
 
+func TestABurstAfterAnIdleTimeGetsATailAtOnce(t *testing.T) {
+	inTailed(t, func(_ *testing.T, j *tailed) {
+		time.Sleep(3 * tailPeriod)
+		j.wantTails(0)
+
+		j.produce(j.l, 12)
+		j.wantTails(1)
+	})
+}
+
 // Each event waits for a late piece, and leaves neither memory nor reserved space.
 func TestWhatEndsATail(t *testing.T) {
 	t.Parallel()
