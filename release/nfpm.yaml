@@ -10,6 +10,7 @@ description: |
   Broker, controller and Kafka's command-line tools by their own names.
 license: Apache-2.0
 recommends: [systemd]
+suggests: [default-jre-headless, maven] # for Java connectors
 conflicts: [confluent-kafka, confluent-server] # they have kafka-topics and the like in /usr/bin too
 contents:
   - {src: "${TREE}", dst: /, type: tree, expand: true}

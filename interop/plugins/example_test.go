@@ -19,7 +19,7 @@ func TestExampleIceberg(t *testing.T) {
 	t.Parallel()
 	warehouse := t.TempDir()
 	cmd := exec.CommandContext(t.Context(), fixture.Cache("examples", "iceberg"), "-warehouse", warehouse, "-plugins", t.TempDir())
-	cmd.Env = append(os.Environ(), "MAVEN_REPOSITORY="+repository())
+	cmd.Env = append(os.Environ(), "MAVEN_REPOSITORY=") // The real Maven gets the jars, as for a new user.
 	output, err := cmd.CombinedOutput()
 	if err != nil || !strings.Contains(string(output), "iceberg: U 1 Ada 110") {
 		t.Fatalf("%v, want the update in the output:\n%s", err, output)

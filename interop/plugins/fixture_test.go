@@ -18,7 +18,7 @@ import (
 	"gregor/interop/fixture"
 )
 
-// repository has the jars that interop/install has fetched with Maven. No test downloads anything.
+// repository has the jars that interop/install has fetched with Maven.
 func repository() string { return fixture.Cache("plugins-repository") }
 
 // attempt runs gregor, and returns both of its outputs.

@@ -23,6 +23,9 @@ import (
 // repositoryVariable keeps a repository's password out of the command line.
 const repositoryVariable = "MAVEN_REPOSITORY"
 
+// defaultRepository can be set by release/compile, so that the users of a build need no Maven.
+var defaultRepository string
+
 const installHelp = `Install Java plug-ins on this machine, together with Kafka's worker, which runs them on Java 17 or later.
 Their connectors are then created like built-in ones. In a cluster, install them on every worker.
 A plug-in's code runs with all permissions of your user, already during the installation.
@@ -65,7 +68,7 @@ func connectInstall(e *command.Env) *cobra.Command {
 
 	addDirFlag(cmd, &in.dir)
 	f := cmd.Flags()
-	f.StringVar(&in.repository, "repository", "", "URL or directory of a Maven repository; without it $"+repositoryVariable+" or the one that mvn names")
+	f.StringVar(&in.repository, "repository", "", "URL or directory of a Maven repository; without it $"+repositoryVariable+", or else mvn downloads the files")
 	f.StringVar(&in.javaHome, "java-home", "", "Java with which the classes are checked; without it $JAVA_HOME or the one on the PATH")
 	f.StringVar(&in.request.SHA256, "sha256", "", "checksum that the archive or jar must have")
 	f.StringVar(&in.request.Name, "name", "", "name of the installed plug-in; one of that name is replaced")
@@ -132,7 +135,7 @@ func (in *installation) installAll(ctx context.Context, dir string, sources []st
 			return forgivingBar{command.ProgressBar(in.Env, size, label)}
 		},
 	}
-	if address := cmp.Or(in.repository, os.Getenv(repositoryVariable)); address != "" {
+	if address := cmp.Or(in.repository, os.Getenv(repositoryVariable), defaultRepository); address != "" {
 		installer.Repository, err = install.ParseRepository(address)
 		if err != nil {
 			return err

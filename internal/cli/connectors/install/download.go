@@ -25,7 +25,7 @@ const attempts = 3
 // artifact is a file of a repository.
 type artifact struct {
 	path string
-	sum  string // is a SHA-256 sum, or the SHA-1 sum of a repository that has no other, in hexadecimal
+	sum  string // is a SHA-256 sum, or the SHA-1 sum of a repository that has no other, in hexadecimal; empty if unknown
 	size int64  // is 0 if it is unknown
 }
 
@@ -59,14 +59,43 @@ func isSum(text string, size int) bool {
 	return err == nil && len(decoded) == size
 }
 
+// downloadAll returns the paths of checked copies, in the order of the artifacts.
+func (in *Installer) downloadAll(ctx context.Context, title string, artifacts []artifact) ([]string, error) {
+	if len(artifacts) == 0 {
+		return nil, nil
+	}
+	if in.Repository == (Repository{}) {
+		fmt.Fprintf(in.Log, "Fetching %s with Maven\n", title)
+		return in.downloadWithMaven(ctx, artifacts)
+	}
+
+	fmt.Fprintf(in.Log, "Fetching %s from %s\n", title, in.Repository)
+	var files []string
+	for i, a := range artifacts {
+		file, err := in.download(ctx, a, fmt.Sprintf("%d/%d %s", i+1, len(artifacts), path.Base(a.path)))
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, file)
+	}
+	return files, nil
+}
+
 // download returns the path of a checked copy. Copies outlast a failed installation, so that the next one goes on from there.
-func (in *Installer) download(ctx context.Context, a artifact, label string) (string, error) {
-	file := filepath.Join(in.Dir, downloadsFolder, a.sum)
+func (in *Installer) download(ctx context.Context, a artifact, label string) (file string, err error) {
+	if a.sum == "" {
+		a.sum, err = in.Repository.publishedSum(ctx, a.path)
+		if err != nil {
+			return "", err
+		}
+	}
+
+	file = filepath.Join(in.Dir, downloadsFolder, a.sum)
 	if a.check(file) == nil {
 		return file, nil
 	}
 
-	err := in.Repository.retry(ctx, func() error { return in.transfer(ctx, a, file, label) })
+	err = in.Repository.retry(ctx, func() error { return in.transfer(ctx, a, file, label) })
 	if err != nil {
 		_ = os.Remove(file) // A part that stays is checked before it is used.
 		return "", in.Repository.explain(a.path, err)

@@ -26,7 +26,7 @@ import (
 // Installer installs into one directory. All fields must be set.
 type Installer struct {
 	Dir        string     // is absolute
-	Repository Repository // The zero value stands for that of the user's Maven.
+	Repository Repository // With the zero value, the user's Maven downloads the files.
 	Lists      fs.FS      // is [Embedded], except in tests
 	Scan       Scanner
 	Log        io.Writer                                     // gets a line for each step

@@ -70,23 +70,13 @@ func naming(label string, err error) error {
 	return fmt.Errorf("%s: %w", label, err)
 }
 
-func (in *Installer) fetchCoordinates(ctx context.Context, from source, to *folder) (err error) {
+func (in *Installer) fetchCoordinates(ctx context.Context, from source, to *folder) error {
 	name := path.Base(from.path)
-	if err := in.ensureRepository(ctx); err != nil {
-		return err
-	}
-	fmt.Fprintf(in.Log, "Fetching %s from %s\n", name, in.Repository)
-	if from.sum == "" {
-		if from.sum, err = in.Repository.publishedSum(ctx, from.path); err != nil {
-			return err
-		}
-	}
-
-	file, err := in.download(ctx, artifact{path: from.path, sum: from.sum}, name)
+	files, err := in.downloadAll(ctx, name, []artifact{{path: from.path, sum: from.sum}})
 	if err != nil {
 		return err
 	}
-	return naming(name, to.unpack(ctx, file, name))
+	return naming(name, to.unpack(ctx, files[0], name))
 }
 
 func (in *Installer) fetchList(ctx context.Context, name string, to *folder) error {
@@ -95,24 +85,22 @@ func (in *Installer) fetchList(ctx context.Context, name string, to *folder) err
 		return err
 	}
 
+	missing, err := copyInstalled(ctx, list, filepath.Join(in.Dir, plugindir.PluginsFolder, name), to)
+	if err != nil {
+		return err
+	}
+
 	title := name
 	if name == plugindir.WorkerFolder {
 		title = "Kafka's worker"
 	}
-	if err := in.ensureRepository(ctx); err != nil {
+	title += fmt.Sprintf(" %s (%d jars, %d MiB)", list.Version, len(missing.jars), missing.Size()>>20)
+	files, err := in.downloadAll(ctx, title, missing.jars)
+	if err != nil {
 		return err
 	}
-	fmt.Fprintf(in.Log, "Fetching %s %s (%d jars, %d MiB) from %s\n", title, list.Version, len(list.jars), list.Size()>>20, in.Repository)
-
-	for i, jar := range list.jars {
-		base := path.Base(jar.path)
-		file := filepath.Join(in.Dir, plugindir.PluginsFolder, name, base)
-		if jar.check(file) != nil {
-			if file, err = in.download(ctx, jar, fmt.Sprintf("%d/%d %s", i+1, len(list.jars), base)); err != nil {
-				return err
-			}
-		}
-		if err := to.copyFile(ctx, file, base); err != nil {
+	for i, jar := range missing.jars {
+		if err := to.copyFile(ctx, files[i], path.Base(jar.path)); err != nil {
 			return err
 		}
 	}
@@ -121,6 +109,22 @@ func (in *Installer) fetchList(ctx context.Context, name string, to *folder) err
 		return nil
 	}
 	return packClasses(in.Lists, name, filepath.Join(to.path, "gregor-"+name+".jar"))
+}
+
+// copyInstalled copies the jars of a list that are intact in dir, and returns the others.
+func copyInstalled(ctx context.Context, list List, dir string, to *folder) (missing List, err error) {
+	for _, jar := range list.jars {
+		base := path.Base(jar.path)
+		file := filepath.Join(dir, base)
+		if jar.check(file) != nil {
+			missing.jars = append(missing.jars, jar)
+			continue
+		}
+		if err := to.copyFile(ctx, file, base); err != nil {
+			return List{}, err
+		}
+	}
+	return missing, nil
 }
 
 // stageWorker returns the installed worker if it can stay, and otherwise a staged one.
