@@ -312,7 +312,7 @@ func (l *Log) newCommitJob() (commitJob, bool) {
 		j.journalled = l.journalPointLocked(j.end)
 	}
 	// A large commit is usually followed by another, whose first bytes need not be copied.
-	l.direct, l.syncingNames = j.bytes > largeCommitBytes, j.dirs
+	l.direct, l.syncingNames = l.commitIsLargeLocked(), j.dirs
 	l.uncommitted = 0
 	l.dirty, l.dirtyDir = nil, false
 	l.unflushed = 0

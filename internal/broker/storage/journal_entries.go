@@ -28,6 +28,8 @@ const (
 	// largeCommitBytes is the size from which a log's part of a commit is not written twice, because
 	// the journal would then take much of the disk's bandwidth to save one sync.
 	largeCommitBytes = 192 << 10
+	// largeTailCommitBytes is the same for a log with a tail, whose direct commit waits for the disk once more.
+	largeTailCommitBytes = 2 << 20
 	// commitBytesMax bounds the memory of each of the two buffers.
 	commitBytesMax = 8 << 20
 	// commitsBeforeJournal is the number of direct commits after which a directory gets a journal, so that
@@ -116,10 +118,17 @@ func (l *Log) mayJournalLocked(cfg *LogConfig) bool {
 	return cfg.Durable && !cfg.Reserve && !l.future && l.dir.cfg.JournalBytes > 0
 }
 
+func (l *Log) commitIsLargeLocked() bool {
+	if l.tail.current != nil {
+		return l.uncommitted > largeTailCommitBytes
+	}
+	return l.uncommitted > largeCommitBytes
+}
+
 // journalLocked makes an entry of bytes that were written to the active segment just now, or marks the log for
 // a direct commit.
 func (l *Log) journalLocked(cfg *LogConfig, h *segment.Handle, position int64, b []byte, verified bool) {
-	direct := l.direct || l.dirtyDir || l.syncingNames || l.truncating || l.uncommitted > largeCommitBytes
+	direct := l.direct || l.dirtyDir || l.syncingNames || l.truncating || l.commitIsLargeLocked()
 	if direct || !l.mayJournalLocked(cfg) || !h.MayIdle() {
 		l.direct = true
 		return

@@ -137,7 +137,7 @@ func BenchmarkRead(b *testing.B) {
 
 // BenchmarkReadOld is BenchmarkRead for bytes whose check has expired, in the page cache.
 func BenchmarkReadOld(b *testing.B) {
-	for _, size := range []int{200, 16 << 10} {
+	for _, size := range []int{200, 16 << 10, 140 << 10} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
 			l := benchLog(b, LogConfig{})
 			v := sized(size)

@@ -198,7 +198,9 @@ func (w *window) at(pos int64, n int) ([]byte, error) {
 	if pos >= w.pos && pos+int64(n) <= w.pos+int64(w.n) {
 		return w.buf[pos-w.pos : w.n], nil
 	}
-	want := min(int64(len(w.buf)), w.limit-pos)
+
+	// Only whole multiples of n are read: batches often have equal sizes, and one that is cut off is read again.
+	want := min(int64(min(len(w.buf)/n*n+batch.HeaderSize, len(w.buf))), w.limit-pos)
 	w.pos, w.n = pos, 0
 	got, err := w.r.ReadAt(w.buf[:want], pos)
 	w.n = got
