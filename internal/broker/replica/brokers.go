@@ -14,6 +14,8 @@ import (
 type knownBroker struct {
 	epoch int64 // partition.NoBroker: unregistered, fenced or stopping
 	rack  string
+	// skipsBatches is set for releases up to 0.3; see gap_check.go.
+	skipsBatches bool
 }
 
 // learnBrokers notes which brokers are in service, and updates the partitions led here.
@@ -27,6 +29,7 @@ func (t *Table) learnBrokers(r *round, d *meta.Delta) {
 		now := knownBroker{epoch: partition.NoBroker}
 		if b := d.New.Broker(id); b != nil {
 			now.rack = b.Rack
+			now.skipsBatches = skipsBatches(b)
 			if b.Active() {
 				now.epoch = b.Epoch
 			}

@@ -81,6 +81,7 @@ type followed struct {
 	compared  bool // the leader found no divergence of the logs
 	diverges  bool // or it did not compare them, in the last answer
 	recheck   bool // the leader is asked to check all that it sends; see fetched_batches.go
+	gap       gapCheck
 }
 
 func newFetcher(s *fetchers, leader int32, src Source) *fetcher {
@@ -187,6 +188,7 @@ func (f *fetcher) runCommands() {
 			}
 			x.epoch, x.failures, x.compared = c.epoch, 0, false
 			x.recheck = true // a new leader epoch begins
+			x.gap = gapCheck{}
 			f.addToRequest(x)
 		case x == nil || x.p != c.p:
 		case c.refetch:
@@ -350,7 +352,7 @@ func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 		x.inSession, x.diverges = true, false
 		q.Partitions = append(q.Partitions, FetchPartition{
 			PartitionID: x.id, LeaderEpoch: x.epoch, From: at.end, LastEpoch: at.lastEpoch,
-			Start: at.start, MaxBytes: int32(cfg.MaxBytes), Flushed: at.flushed, Cut: at.lastTruncation, Recheck: x.recheck,
+			Start: at.start, MaxBytes: x.gap.fetchBytes(cfg.MaxBytes), Flushed: at.flushed, Cut: at.lastTruncation, Recheck: x.recheck,
 			Cleaned: min(x.p.compaction.ownCleaned(), at.hw),
 		})
 	}
@@ -521,6 +523,9 @@ func (f *fetcher) appendFetched(x *followed, part *FetchedPartition) error {
 
 	trusted := *part
 	trusted.Records = x.trusted(part.Records)
+	if leader := (*x.p.table.brokers.Load())[f.leader]; !x.gap.admits(part.Records, end, leader.skipsBatches) {
+		trusted.Records = nil
+	}
 	if len(trusted.Records) > 0 {
 		// A move to another directory may end meanwhile.
 		f.noteAppended(x.p.log.Load())

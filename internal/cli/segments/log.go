@@ -67,7 +67,7 @@ func Command(e *command.Env) *cobra.Command {
 			return command.ExitStatus(1)
 		},
 	}
-	cmd.AddCommand(show, verify)
+	cmd.AddCommand(show, verify, gapsCommand(c))
 	return cmd
 }
 
@@ -125,11 +125,9 @@ type Damage struct {
 	Reason   string `json:"reason"`
 }
 
-// VerifyDir checks every segment beneath dir.
-func VerifyDir(e *command.Env, dir string) ([]Damage, error) {
-	var files []string
-	var total int64
-	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+// segmentsUnder returns the segments beneath dir in the order of their offsets, and the sum of their sizes.
+func segmentsUnder(e *command.Env, dir string) (files []string, total int64, err error) {
+	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			if errors.Is(err, fs.ErrNotExist) && path != dir {
 				return nil // deleted meanwhile
@@ -149,22 +147,36 @@ func VerifyDir(e *command.Env, dir string) ([]Damage, error) {
 		return nil
 	})
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	dump.WarnOfJournals(e.Err, files)
 	if len(files) == 0 {
-		return nil, fmt.Errorf("there are no segments under %s: specify a data directory (log.dirs)", dir)
+		return nil, 0, fmt.Errorf("there are no segments under %s: specify a data directory (log.dirs)", dir)
 	}
 	slices.Sort(files)
+	return files, total, nil
+}
+
+// nextBase returns the base offset of the segment that follows files[i] in its replica, or -1.
+func nextBase(files []string, i int) int64 {
+	if i+1 == len(files) || filepath.Dir(files[i+1]) != filepath.Dir(files[i]) {
+		return -1
+	}
+	return segmentBase(files[i+1])
+}
+
+// VerifyDir checks every segment beneath dir.
+func VerifyDir(e *command.Env, dir string) ([]Damage, error) {
+	files, total, err := segmentsUnder(e, dir)
+	if err != nil {
+		return nil, err
+	}
+
 	bar := command.ProgressBar(e, total, "checking "+dir)
 	defer func() { _ = bar.Finish() }()
 	var bad []Damage
 	for i, f := range files {
-		next := int64(-1)
-		if i+1 < len(files) && filepath.Dir(files[i+1]) == filepath.Dir(f) {
-			next = segmentBase(files[i+1])
-		}
-		d, err := verifySegment(f, next, bar)
+		d, err := verifySegment(f, nextBase(files, i), bar)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return bad, err
 		}
