@@ -28,6 +28,7 @@ const (
 	DiskFull             Kind = "disk_full"
 	RecordsDamaged       Kind = "records_damaged"
 	RecordsLost          Kind = "records_lost"
+	RecordsMissing       Kind = "records_missing"
 	CoordinatorFailed    Kind = "coordinator_failed"
 	StoreUnavailable     Kind = "store_unavailable"
 	StoreSlow            Kind = "store_slow"
@@ -68,7 +69,7 @@ const (
 // Kinds has all kinds that Causes returns, the most urgent first.
 var Kinds = []Kind{
 	NoMajority, BrokerDown, BrokerUnreachable, DiskHangs, BrokerCutOff,
-	DiskFailed, DiskFull, RecordsDamaged, RecordsLost, CoordinatorFailed, NoLeader,
+	DiskFailed, DiskFull, RecordsDamaged, RecordsLost, RecordsMissing, CoordinatorFailed, NoLeader,
 	DiskSlow, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
 	ReplicaBehind, TransactionOpen, GroupStuck, SchemaRefused, ConnectUnavailable, ConnectorFailed,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,

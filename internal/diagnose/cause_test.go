@@ -76,6 +76,7 @@ var examples = []struct {
 		b.Tier = &activity.Tier{Error: "the store denies access", FullInSeconds: 3 * 3600}
 		f.Brokers[0].Tier = &activity.Tier{Error: "the store denies access"}
 	}},
+	{RecordsMissing, Warning, "orders-0", func(_ *Facts, b *Broker) { b.Damage = []activity.Damage{{Topic: "orders", Gaps: 1}} }},
 	{RecordsLost, Warning, "5 records of orders-0", func(f *Facts, b *Broker) {
 		b.Damage = []activity.Damage{{Topic: "orders", Lost: 5}}
 		f.Brokers[0].Damage = b.Damage

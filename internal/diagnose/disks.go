@@ -162,5 +162,25 @@ func (f *Facts) damageCauses() (causes []Cause) {
 		causes = append(causes, Cause{Kind: RecordsLost, Severity: Warning, Title: "Records are lost", Command: Command("cluster status"),
 			Detail: Say("Damage on every replica has destroyed {} of {}. Write them again if their source still has them.", Count(records, "record"), Name(List(partitions)))})
 	}
+	return append(causes, f.gapCauses()...)
+}
+
+func (f *Facts) gapCauses() (causes []Cause) {
+	for _, b := range f.Brokers {
+		var lacking []string
+		for _, d := range b.Damage {
+			if d.Gaps > 0 {
+				lacking = append(lacking, fmt.Sprintf("%s-%d", d.Topic, d.Partition))
+			}
+		}
+		if len(lacking) == 0 {
+			continue
+		}
+
+		c := brokerCause(RecordsMissing, b.ID, "Replicas on broker %d lack offsets",
+			Say("Records of {} are missing there, unless the topic was compacted in the past. Replace these replicas.", Name(List(lacking))))
+		c.Severity, c.Command = Warning, Command("doctor")
+		causes = append(causes, c)
+	}
 	return causes
 }

@@ -48,6 +48,7 @@ var neighbours = []struct {
 	{StoreMismatch, RecordsDamaged, "an object is missing", withTierProblem(activity.TierDamaged, "it does not exist")},
 	{UploadBehind, "", "segments wait for the next round", func(_ *Facts, b *Broker) { b.Tier = &activity.Tier{LagBytes: 1e9} }},
 	{RecordsDamaged, "", "all was repaired", func(_ *Facts, b *Broker) { b.Damage = []activity.Damage{{Topic: "t"}} }},
+	{RecordsMissing, RecordsLost, "no replica has them", func(_ *Facts, b *Broker) { b.Damage = []activity.Damage{{Topic: "t", Lost: 1}} }},
 	{RecordsLost, RecordsDamaged, "a repair is possible", func(_ *Facts, b *Broker) { b.Damage = []activity.Damage{{Topic: "t", Damaged: 1}} }},
 	{CoordinatorFailed, BrokerDown, "the last report of a stopped broker", func(_ *Facts, b *Broker) { b.Fenced, b.Unloaded = true, []string{"t-1"} }},
 	{NoLeader, BrokerDown, "the only replica's broker is not listed", func(f *Facts, _ *Broker) { f.miss(-1, false, 7) }},

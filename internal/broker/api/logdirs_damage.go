@@ -22,12 +22,13 @@ type logDamage struct {
 	WaitsFor []int32    `json:"waits_for,omitempty"`
 	Repaired int        `json:"repaired,omitempty"`
 	Lost     [][2]int64 `json:"lost,omitempty"`
+	Gaps     [][2]int64 `json:"gaps,omitempty"`
 	// Truncated are committed records that the leader lacked, and that are kept aside.
 	Truncated [][2]int64 `json:"truncated,omitempty"`
 }
 
 func addDamage(rp *kmsg.DescribeLogDirsResponseDirTopicPartition, d replica.Damage, truncated []storage.TruncatedRecords) {
-	if len(d.Open)+d.Repaired+len(d.Lost)+len(truncated) == 0 {
+	if len(d.Open)+d.Repaired+len(d.Lost)+len(d.Gaps)+len(truncated) == 0 {
 		return
 	}
 	ranges := func(rs []storage.LostRecords) (out [][2]int64) {
@@ -36,7 +37,7 @@ func addDamage(rp *kmsg.DescribeLogDirsResponseDirTopicPartition, d replica.Dama
 		}
 		return out
 	}
-	tag := logDamage{Damaged: ranges(d.Open), WaitsFor: d.Brokers, Repaired: d.Repaired, Lost: ranges(d.Lost)}
+	tag := logDamage{Damaged: ranges(d.Open), WaitsFor: d.Brokers, Repaired: d.Repaired, Lost: ranges(d.Lost), Gaps: ranges(d.Gaps)}
 	for _, r := range truncated {
 		tag.Truncated = append(tag.Truncated, [2]int64{r.First, r.Next})
 	}

@@ -91,6 +91,8 @@ type Damage struct {
 	Repaired int
 	// Lost are the records that no replica has any more.
 	Lost []storage.LostRecords
+	// Gaps are offsets that the log lacks although it is not compacted.
+	Gaps []storage.LostRecords
 }
 
 // Damage returns the state of the damage in the log.
@@ -106,6 +108,7 @@ func (p *Partition) Damage() Damage {
 		return Damage{}
 	}
 	now := *d
+	now.Gaps = log.Gaps()
 	now.Lost = slices.DeleteFunc(slices.Clone(d.Lost), func(r storage.LostRecords) bool { return r.Next <= log.Start() })
 	return now
 }

@@ -105,6 +105,7 @@ type Log struct {
 
 	reportedMu sync.Mutex // a leaf
 	reported   map[damagedPlace]bool
+	gaps       atomic.Pointer[[]LostRecords]
 
 	queued bool // in the committer's queue; guarded by dir.committer.mu
 }

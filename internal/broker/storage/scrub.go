@@ -32,6 +32,7 @@ type scrubPosition struct {
 	pos   int64  // in it, -1: done
 	end   logEnd // of the log, when its turn came
 	rest  int    // calls of scrubSome until the next round
+	gaps  gapSearch
 }
 
 // logEnd is the base offset and the size of a log's last segment.
@@ -85,6 +86,7 @@ func (d *Dir) nextToScrub() (*Log, *segment.Segment) {
 			last := segs[len(segs)-1]
 			at.end.base = last.Base()
 			at.end.size, _ = last.Tail()
+			at.gaps = gapSearch{log: l, next: segs[0].Base()}
 		}
 		for _, s := range segs {
 			same := s.Base() == at.base
@@ -97,6 +99,7 @@ func (d *Dir) nextToScrub() (*Log, *segment.Segment) {
 			}
 			return l, s
 		}
+		at.gaps.end()
 	}
 	at.round, at.rest = nil, max(len(at.round)/logsPerRest, leastRest)
 	return nil, nil
@@ -123,7 +126,7 @@ func (d *Dir) scrubSegment(l *Log, s *segment.Segment, budget int64) (n int64, d
 		// This spares a later search the work. The check below finds the same errors.
 		_ = l.checkTimes(s, l.liveRange(s), budget)
 	}
-	pos, err := s.Scrub(from, budget)
+	pos, err := s.Scrub(from, budget, d.maintenance.scrub.gaps.visit)
 	if err != nil {
 		_ = l.ioError(err)
 		return segmentOpenCost, true

@@ -80,6 +80,7 @@ func (v *clusterView) causes(r *StatusReport, now time.Time) []diagnose.Cause {
 		}
 		for _, p := range client.SortedPartitions(v.damage) {
 			d := activity.Damage{Topic: p.Topic, Partition: p.Partition, Damaged: len(v.damage[p][b.ID].Damaged)}
+			d.Gaps = len(v.damage[p][b.ID].Gaps)
 			for _, lost := range v.damage[p][b.ID].Lost {
 				d.Lost += lost[1] - lost[0]
 			}

@@ -29,6 +29,7 @@ type logDamage struct {
 	Repaired  int        `json:"repaired"`
 	Lost      [][2]int64 `json:"lost"`
 	Truncated [][2]int64 `json:"truncated"`
+	Gaps      [][2]int64 `json:"gaps"`
 }
 
 // parseDamageTag reads the tag; ok is false when there is none.
@@ -72,6 +73,8 @@ type replicaDamage struct {
 	Repaired int           `json:"repaired"`  // ranges, since the broker's start
 	// Truncated are acknowledged records that the leader lacked, and that this replica keeps aside.
 	Truncated []offsetRange `json:"truncated,omitempty"`
+	// Gaps are offsets that this replica lacks although its topic is not compacted.
+	Gaps []offsetRange `json:"gaps,omitempty"`
 }
 
 type offsetRange struct {
@@ -107,10 +110,10 @@ func damageReport(told map[client.TopicPartition]map[int32]logDamage) []damageSt
 			for _, r := range inclusive(d.Lost) {
 				lost[r] = true
 			}
-			if len(d.Damaged)+d.Repaired+len(d.Truncated) > 0 {
+			if len(d.Damaged)+d.Repaired+len(d.Truncated)+len(d.Gaps) > 0 {
 				s.Replicas = append(s.Replicas, replicaDamage{
 					Broker: id, Damaged: inclusive(d.Damaged), WaitsFor: append([]int32{}, d.WaitsFor...),
-					Repaired: d.Repaired, Truncated: inclusive(d.Truncated),
+					Repaired: d.Repaired, Truncated: inclusive(d.Truncated), Gaps: inclusive(d.Gaps),
 				})
 			}
 		}
@@ -142,6 +145,10 @@ func (s *damageStatus) messages() (messages []string) {
 	for _, r := range s.Replicas {
 		if len(r.Truncated) > 0 {
 			messages = append(messages, fmt.Sprintf("%s has lost acknowledged records, which its leader lacked; broker %d keeps them in %s/gregor-truncated; offsets %s", name, r.Broker, name, offsetsText(r.Truncated)))
+		}
+		if len(r.Gaps) > 0 {
+			messages = append(messages, fmt.Sprintf("%s lacks records on broker %d, unless it was compacted in the past; offsets %s",
+				name, r.Broker, offsetsText(r.Gaps)))
 		}
 		switch {
 		case len(r.Damaged) > 0 && len(r.WaitsFor) > 0:
@@ -208,6 +215,8 @@ func damageFindings(report []damageStatus) []Finding {
 		case s.needsRepair():
 			f.State = stateProblem
 			f.Do = "start the brokers that may have the records; if there are none, restore them from a backup"
+		case slices.ContainsFunc(s.Replicas, func(r replicaDamage) bool { return len(r.Gaps) > 0 }):
+			f.Do = "run gregor log gaps on each of its brokers, reassign the partition to those without gaps, and then back"
 		case len(s.Lost) > 0:
 			f.Do = "write the lost records again if their source still has them; the damaged bytes are kept beside the partition's segments in files that end in .cut"
 		}

@@ -48,6 +48,7 @@ func TestDamageReport(t *testing.T) {
 	at("lost", 1, `{"lost":[[5,8]]}`)
 	at("lost", 2, `{"lost":[[5,8],[9,10]],"repaired":1}`)
 	at("x", 2, `{"truncated":[[100,1000]]}`)
+	at("y", 3, `{"gaps":[[6,10]]}`)
 	r := v.report(nil)
 	var got []string
 	for _, s := range r.Damage {
@@ -60,6 +61,7 @@ func TestDamageReport(t *testing.T) {
 		"none-0 has damaged records on broker 2, and no replica to take them from; offsets 3",
 		"waits-0 has damaged records on broker 1, which wait for broker 2,3; offsets 3, 10-19",
 		"x-0 has lost acknowledged records, which its leader lacked; broker 2 keeps them in x-0/gregor-truncated; offsets 100-999",
+		"y-0 lacks records on broker 3, unless it was compacted in the past; offsets 6-9",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("%q", got)
@@ -73,7 +75,7 @@ func TestDamageReport(t *testing.T) {
 		states[f.Check] = f.State
 	}
 	for check, state := range map[string]string{
-		"records of lost-0": stateWarning, "records of mended-0": stateWarning,
+		"records of lost-0": stateWarning, "records of mended-0": stateWarning, "records of y-0": stateWarning,
 		"records of none-0": stateProblem, "records of waits-0": stateProblem, "records of x-0": stateProblem,
 	} {
 		if states[check] != state {

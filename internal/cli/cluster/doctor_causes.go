@@ -18,7 +18,7 @@ import (
 
 // checkedInDetail are the causes for which doctor has checks of its own that do not name the kind.
 var checkedInDetail = []diagnose.Kind{
-	diagnose.RecordsDamaged, diagnose.RecordsLost,
+	diagnose.RecordsDamaged, diagnose.RecordsLost, diagnose.RecordsMissing,
 	diagnose.CoordinatorFailed, diagnose.NoLeader, diagnose.ReplicaBehind, diagnose.FileLimit, diagnose.ListenerOpen,
 }
 

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -64,6 +65,10 @@ func findGaps(e *command.Env, dir string) (all []replicaGaps, _ error) {
 
 	for i, file := range files {
 		replica := filepath.Dir(file)
+		if strings.HasSuffix(replica, "-delete") {
+			continue
+		}
+
 		err := visitGaps(file, nextBase(files, i), func(first, next int64) {
 			if len(all) == 0 || all[len(all)-1].Dir != replica {
 				all = append(all, replicaGaps{Dir: replica, First: first})

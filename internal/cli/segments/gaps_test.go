@@ -32,6 +32,7 @@ func TestGapsAreFoundWithinAndBetweenSegments(t *testing.T) {
 
 	write("lacking-0", 0, twoAt(0), twoAt(5))
 	write("lacking-0", 10, twoAt(11))
+	write("whole-0.1f-delete", 0, twoAt(4))
 	write("whole-0", 100, twoAt(100), make([]byte, 200))
 	write("whole-0", 102, twoAt(102), twoAt(104)[:batch.HeaderSize+1])
 	want := []replicaGaps{{Dir: filepath.Join(dir, "lacking-0"), Gaps: 3, Offsets: 7, First: 2}}

@@ -122,8 +122,9 @@ type Node struct {
 type Damage struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	Damaged   int    `json:"damaged"` // ranges that wait for a repair
-	Lost      int64  `json:"lost"`    // records
+	Damaged   int    `json:"damaged"`        // ranges that wait for a repair
+	Lost      int64  `json:"lost"`           // records
+	Gaps      int    `json:"gaps,omitempty"` // ranges that are missing without compaction
 }
 
 // Clients are connections that are alike.

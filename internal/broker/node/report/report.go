@@ -185,10 +185,10 @@ func reportedRetention(topic *replica.TopicConfig) int64 {
 
 func appendDamage(all []activity.Damage, p *replica.Partition) []activity.Damage {
 	d := p.Damage()
-	if len(d.Open)+len(d.Lost) == 0 || len(all) == maxReported {
+	if len(d.Open)+len(d.Lost)+len(d.Gaps) == 0 || len(all) == maxReported {
 		return all
 	}
-	x := activity.Damage{Topic: p.Topic(), Partition: p.Index(), Damaged: len(d.Open)}
+	x := activity.Damage{Topic: p.Topic(), Partition: p.Index(), Damaged: len(d.Open), Gaps: len(d.Gaps)}
 	for _, r := range d.Lost {
 		x.Lost += r.Next - r.First
 	}

@@ -48,10 +48,13 @@ func (s *Segment) check(h vfs.File, want span, first int64, trust Trust) (at int
 	return want.upTo, "", nil
 }
 
+// batchFunc gets at least the header of a batch, and the position after it.
+type batchFunc func(v batch.View, end int64) bool
+
 // verify reads the batches of part, and returns the position after the last good one. The checksum does
 // not cover base offset and leader epoch, so these are compared with the neighbours, the end of the
 // segment and the log's epochs. If enough is not nil, it can end the reading after any batch.
-func (s *Segment) verify(h vfs.File, part span, first int64, enough func(end int64) bool) (at int64, bad string, err error) {
+func (s *Segment) verify(h vfs.File, part span, first int64, enough batchFunc) (at int64, bad string, err error) {
 	size, next := s.Tail()
 	last := first
 	at, bad, err = Walk(h, part.from, part.upTo, first, true, func(pos int64, v batch.View) error {
@@ -62,7 +65,7 @@ func (s *Segment) verify(h vfs.File, part span, first int64, enough func(end int
 		if err := s.checkHeader(v); err != nil {
 			return err
 		}
-		if enough != nil && enough(pos+int64(v.Size())) {
+		if enough != nil && enough(v, pos+int64(v.Size())) {
 			return errStop
 		}
 		return nil

@@ -11,7 +11,8 @@ import (
 // Scrub reads and checks batches from the first one at or after position pos on, until budget bytes were
 // read, and returns the position at which it stopped. After damage the whole segment is read, which notes
 // it. Data that no reader or writer has used is removed from the page cache again.
-func (s *Segment) Scrub(pos, budget int64) (int64, error) {
+// visit gets the offsets [first, next) of each valid batch.
+func (s *Segment) Scrub(pos, budget int64, visit func(first, next int64)) (int64, error) {
 	h, err := s.File()
 	if err != nil {
 		return pos, err
@@ -27,7 +28,10 @@ func (s *Segment) Scrub(pos, budget int64) (int64, error) {
 	if part.from >= part.upTo {
 		return part.from, nil
 	}
-	end, bad, err := s.verify(h, part, s.base, func(end int64) bool { return end-part.from >= budget })
+	end, bad, err := s.verify(h, part, s.base, func(v batch.View, end int64) bool {
+		visit(v.BaseOffset(), v.NextOffset())
+		return end-part.from >= budget
+	})
 	switch {
 	case err != nil:
 		return pos, err

@@ -439,7 +439,7 @@ func TestDoubt(t *testing.T) {
 			}
 			h.Release()
 		case "scrub":
-			if _, err := s.Scrub(0, math.MaxInt64); err != nil {
+			if _, err := s.Scrub(0, math.MaxInt64, func(_, _ int64) {}); err != nil {
 				t.Fatal(err)
 			}
 		}

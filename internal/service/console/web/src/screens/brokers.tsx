@@ -97,6 +97,7 @@ const Damage = ({ damage }: BrokerPage) => (
     { title: "Partition", cell: (d) => <><Link to={["topics", d.topic]} /> <span class="aside">{d.partition}</span></> },
     { title: "Ranges to repair", numeric: true, width: 140, cell: (d) => format.number(d.damaged) },
     { title: "Lost records", numeric: true, width: 120, cell: (d) => format.number(d.lost) },
+    { title: "Gaps", numeric: true, width: 80, cell: (d) => format.number(d.gaps ?? 0) },
   ]} />
 );
 

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/testing/assert"
+)
+
+func TestTheScrubberFindsMissingOffsets(t *testing.T) {
+	t.Parallel()
+	for compact, want := range map[bool][]LostRecords{false: {{6, 10}, {12, 20}}, true: nil} {
+		synctest.Test(t, func(t *testing.T) {
+			mem := vfs.NewMem()
+			d, l := openOne(t, mem, LogConfig{Compact: compact})
+			defer d.Abandon()
+			add := func(bases ...int64) {
+				for _, base := range bases {
+					v := testBatch(2, simNow, 10)
+					v.SetBaseOffset(base)
+					assert.Must(l.Append(v, Append{Origin: Replication}))
+				}
+			}
+
+			add(0)
+			second := l.Size()
+			add(2, 4, 10)
+			assert.NoError(t, l.Roll())
+			add(20, 22)
+			flip(t, mem, "/data/t-0/00000000000000000000.log", second+70) // Damage is no gap.
+			d.SetScrubRate(1)
+			time.Sleep(time.Minute)
+			assert.Equal(t, "gaps", l.Gaps(), want)
+
+			assert.NoError(t, l.TruncateTo(2))
+			add(2, 4, 6)
+			time.Sleep(time.Minute)
+			assert.Equal(t, "gaps after a truncation", l.Gaps(), nil)
+		})
+	}
+}
