@@ -33,5 +33,6 @@ func TestOnlyTheCertificatesOfATrustStoreAreCopied(t *testing.T) {
 
 	properties := client.Properties{"ssl.truststore.location": store, "ssl.truststore.password": "secret"}
 	assert.NoError(t, includeTruststore(properties))
-	assert.Equal(t, "properties", properties, client.Properties{"ssl.truststore.type": "PEM", "ssl.truststore.certificates": block("CERTIFICATE")})
+	want := client.Properties{"ssl.truststore.type": "PEM", "ssl.truststore.certificates": block("CERTIFICATE")}
+	assert.Equal(t, "properties", properties, want)
 }

@@ -48,7 +48,10 @@ func itemAt(file string) mavenItem {
 	versionDir := path.Dir(file)
 	nameDir := path.Dir(versionDir)
 	item := mavenItem{
-		Group: strings.ReplaceAll(path.Dir(nameDir), "/", "."), Name: path.Base(nameDir), Version: path.Base(versionDir), File: path.Base(file),
+		Group:   strings.ReplaceAll(path.Dir(nameDir), "/", "."),
+		Name:    path.Base(nameDir),
+		Version: path.Base(versionDir),
+		File:    path.Base(file),
 	}
 
 	ending := strings.TrimPrefix(item.File, item.Name+"-"+item.Version)

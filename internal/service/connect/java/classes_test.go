@@ -12,10 +12,13 @@ import (
 
 func TestANodeNeedsEveryInstalledClassThatAConnectorUses(t *testing.T) {
 	const mysql = "io.debezium.connector.mysql.MySqlConnector"
-	installed := classes{{Class: mysql, Type: "source"}, {Class: "a.Mask", Type: "transformation"}, {Class: "a.Unused", Type: "transformation"}}
+	installed := classes{
+		{Class: mysql, Type: "source"}, {Class: "a.Mask", Type: "transformation"}, {Class: "a.Unused", Type: "transformation"},
+	}
 	needs := installed.neededBy(connect.Config{
 		"connector.class": "MySqlConnector", "value.converter": "org.apache.kafka.connect.json.JsonConverter",
-		"transforms": "first,second", "transforms.first.type": "a.Mask", "transforms.second.type": "a.Mask", "transforms.off.type": "a.Unused",
+		"transforms": "first,second", "transforms.first.type": "a.Mask", "transforms.second.type": "a.Mask",
+		"transforms.off.type": "a.Unused",
 	})
 	assert.Equal(t, "the needed classes", needs, []string{"a.Mask", mysql})
 
