@@ -10,6 +10,8 @@ import "time"
 // that of the period before. The speed of a disk varies, so one comparison can confirm a choice but never make it.
 const (
 	choicePeriod = 300 * time.Millisecond
+	// journalPeriod is longer, because the journal has the whole disk until the first segments are written.
+	journalPeriod = 450 * time.Millisecond
 	// burstPeriod is enough to notice a burst while direct commits are known to be faster.
 	burstPeriod        = 50 * time.Millisecond
 	saturatedShare     = 0.7      // of the time, spent in commits
@@ -101,6 +103,8 @@ func (c *journalChoice) periodLength(now time.Time) time.Duration {
 		return 0
 	case c.way == wayJournal && now.Before(c.directUntil):
 		return burstPeriod
+	case c.way == wayJournal:
+		return journalPeriod
 	}
 	return choicePeriod
 }

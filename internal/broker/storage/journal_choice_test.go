@@ -48,3 +48,27 @@ func TestOneUnusualComparisonDoesNotDecideTheWayOfCommits(t *testing.T) {
 		}
 	}
 }
+
+// The rates are those of a disk that is limited to 125 MB/s.
+func TestTheFastStartOfTheJournalDoesNotDecideTheChoice(t *testing.T) {
+	const commit, commits = 10 * time.Millisecond, 6000
+	var choice journalChoice
+	now, direct, journalledInARow := time.Now(), 0.0, 0
+	for range commits {
+		rate := int64(62)
+		journalledInARow++
+		switch {
+		case choice.paused():
+			rate, direct, journalledInARow = 80, direct+1, 0
+		case journalledInARow <= 15: // No segment is written yet.
+			rate = 125
+		}
+
+		now = now.Add(commit)
+		choice.note(now, commit, rate*commit.Microseconds())
+	}
+
+	if share := direct / commits; share < 0.9 {
+		t.Errorf("%.2f of the commits are direct, want at least 0.9", share)
+	}
+}
