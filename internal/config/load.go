@@ -141,12 +141,23 @@ func environment(environ []string) map[string]entry {
 			continue
 		}
 		name := environmentName.Replace(strings.ToLower(rest))
-		if Brokers.Lookup(name) == nil && (Brokers.Lookup("gregor."+name) != nil || !ofService(name) && ofService("gregor."+name)) {
+		if lacksFirstWord(name) {
 			name = "gregor." + name
 		}
 		layer[name] = entry{value: value, where: variable}
 	}
 	return layer
+}
+
+// lacksFirstWord tells whether a name stands for one of Gregor's own properties.
+func lacksFirstWord(name string) bool {
+	switch {
+	case Brokers.Lookup(name) != nil:
+		return false
+	case Brokers.Lookup("gregor."+name) != nil, strings.HasPrefix(name, "connect.java."):
+		return true
+	}
+	return !ofService(name) && ofService("gregor."+name)
 }
 
 var environmentName = strings.NewReplacer("___", "-", "__", "_", "_", ".")

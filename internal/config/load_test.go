@@ -182,6 +182,7 @@ func TestEnvironmentNames(t *testing.T) {
 		"GREGOR_A___B":                           "a-b",
 		"GREGOR_HTTP_LISTENER":                   "gregor.http.listener",
 		"GREGOR_GREGOR_HTTP_LISTENER":            "gregor.http.listener",
+		"GREGOR_CONNECT_JAVA_DIR":                "gregor.connect.java.dir",
 		"GREGOR_LISTENER_NAME_X_MAX_CONNECTIONS": "listener.name.x.max.connections",
 	} {
 		if _, ok := environment([]string{variable + "=1"})[want]; !ok {
