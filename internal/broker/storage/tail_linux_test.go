@@ -66,6 +66,11 @@ func (x *tailedDisk) fillTail() {
 	enough := x.tails.Usage().DirectBytes + 2<<20
 	for x.tails.Usage().DirectBytes < enough || x.stat().Size() >= x.l.Size() {
 		assert.NoError(x.t, x.produce())
+
+		// After a tail has ended, the next begins a second later. At full speed such pauses would fill the disk.
+		if x.l.Size() > 4<<20 {
+			time.Sleep(10 * time.Millisecond)
+		}
 	}
 }
 
