@@ -11,7 +11,7 @@ import "time"
 const (
 	choicePeriod = 300 * time.Millisecond
 	// journalPeriod is longer, because the journal has the whole disk until the first segments are written.
-	journalPeriod = 450 * time.Millisecond
+	journalPeriod = 400 * time.Millisecond
 	// burstPeriod is enough to notice a burst while direct commits are known to be faster.
 	burstPeriod        = 50 * time.Millisecond
 	saturatedShare     = 0.7      // of the time, spent in commits

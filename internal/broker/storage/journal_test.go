@@ -412,9 +412,8 @@ func TestBurstsOnASlowDiskAreCommittedDirectly(t *testing.T) {
 			choice.note(now, took, rate*commit.Microseconds())
 		}
 	}
-	// The comparisons with the journal take about a tenth of the commits.
-	if share := direct / (bursts * commits); share < 0.85 {
-		t.Errorf("%.2f of the commits are direct, want at least 0.85", share)
+	if share := direct / (bursts * commits); share < 0.9 {
+		t.Errorf("%.2f of the commits are direct, want at least 0.9", share)
 	}
 }
 
