@@ -50,8 +50,8 @@ func New(o Options) (*Client, error) {
 		return nil, err
 	}
 	options := &minio.Options{
-		Secure: endpoint.Scheme == "https", Transport: o.Transport, MaxRetries: 1 + o.Retries, Creds: o.Credentials,
-		Region: cmp.Or(o.Region, os.Getenv("AWS_REGION")),
+		Secure: endpoint.Scheme == "https", Transport: storehttp.SeparateAttempts(o.Transport), MaxRetries: 1 + o.Retries,
+		Creds: o.Credentials, Region: cmp.Or(o.Region, os.Getenv("AWS_REGION")),
 	}
 	if o.PathStyle != nil {
 		options.BucketLookup = minio.BucketLookupDNS

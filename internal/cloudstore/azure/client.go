@@ -31,7 +31,7 @@ func (s sender) Do(req *http.Request) (*http.Response, error) { return s.RoundTr
 // newClient returns no error of a parser, which might quote a secret.
 func newClient(c config.ObjectStore, transport *http.Transport) (*container.Client, error) {
 	options := &container.ClientOptions{}
-	options.Transport = sender{storehttp.WithProgress(transport)}
+	options.Transport = sender{storehttp.SeparateAttempts(storehttp.WithProgress(transport))}
 	options.Retry = retries
 	address := strings.TrimSuffix(c.Endpoint, "/") + "/" + c.Bucket
 
