@@ -123,7 +123,8 @@ func (c *Cluster) Restart() {
 }
 
 // Topic creates a topic with as many replicas as there are brokers, three at
-// most, of which all but one must be in sync.
+// most, of which all but one must be in sync. It returns when every broker that
+// is up knows the topic.
 func (c *Cluster) Topic(name string, partitions int32, configs ...string) {
 	c.t.Helper()
 	factor := min(len(c.brokers), 3)
@@ -131,7 +132,13 @@ func (c *Cluster) Topic(name string, partitions int32, configs ...string) {
 	if err := createTopic(c.Addrs(), nil, name, partitions, int16(factor), configs); err != nil {
 		c.t.Fatalf("create topic %s: %v", name, err)
 	}
-	c.Await()
+
+	c.until("topic "+name, func(m kadm.Metadata) string {
+		if !m.Topics.Has(name) {
+			return "the topic is unknown"
+		}
+		return c.lacks(m)
+	})
 }
 
 // awaitFor bounds the waits of Leader and Await.

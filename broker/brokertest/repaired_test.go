@@ -53,7 +53,6 @@ func TestDamagedCoordinatorIsRepaired(t *testing.T) {
 	defer cancel()
 	c := StartCluster(t, 3, Override("offsets.topic.num.partitions=1"))
 	c.Topic("t", 1)
-	c.Await() // the coordinator's broker knows the topic
 	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...))
 	if err != nil {
 		t.Fatal(err)
