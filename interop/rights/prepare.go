@@ -6,11 +6,12 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Prepare makes what the requests are about: a topic x-orders with a record, a group x-billing with an
-// offset in it, a transactional id x-pay, and a delegation token of the user x-carol.
+// Prepare makes what the requests are about: a topic x-orders with a record, groups x-billing and x-other with
+// offsets in it, a transactional id x-pay, and a delegation token of the user x-carol.
 // opts say how to connect as a user who may do so.
 func Prepare(ctx context.Context, opts ...kgo.Opt) error {
 	with := func(more ...kgo.Opt) (*kgo.Client, error) { return kgo.NewClient(append(more, opts...)...) }
@@ -40,6 +41,11 @@ func Prepare(ctx context.Context, opts ...kgo.Opt) error {
 	got := consumer.PollFetches(ctx)
 	if got.NumRecords() != 1 {
 		return fmt.Errorf("%d records: %w", got.NumRecords(), got.Err())
+	}
+
+	// A group is listed once its first record is committed. A commit of offsets waits for that, but a first JoinGroup does not.
+	if err := kadm.NewClient(producer).CommitAllOffsets(ctx, "x-other", kadm.OffsetsFromFetches(got)); err != nil {
+		return err
 	}
 	return consumer.CommitRecords(ctx, got.Records()...)
 }
