@@ -50,6 +50,7 @@ func TestPluginsThatMisbehave(t *testing.T) {
 
 	expect("connect create b;ü?x connector.class=Numbers count=1 fault=login pin=s3cret", `created`)
 	expect("connect status", `(?s)FAILED.*No luck with \[hidden\].*The server refuses the pin \[hidden\]`)
+	expect("doctor --metrics "+metrics, `warning +connector b;ü\?x +task 0 has failed`)
 	expect("connect replay b;ü?x -b "+server.Addr, `is a Java connector`)
 	expect("connect delete b;ü?x", `deleted`)
 

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cluster
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"gregor/internal/service/connect/plan"
+	"gregor/internal/service/connect/store"
+	"gregor/internal/testing/assert"
+)
+
+func TestFailedConnectors(t *testing.T) {
+	twoTasks := store.Connector{Tasks: make([]map[string]string, 2)}
+	configs := store.Snapshot{Connectors: map[string]store.Connector{"itself": twoTasks, "task": twoTasks, "shrunk": twoTasks}}
+	failed := store.Status{State: store.Failed, WorkerID: "w:8083", Trace: "the password hunter2 is wrong"}
+	statuses := store.StatusSnapshot{Jobs: map[plan.Job]store.Status{
+		plan.ConnectorJob("itself"):    failed,
+		{Connector: "itself", Task: 0}: failed,
+		{Connector: "task", Task: 0}:   {State: store.Running},
+		{Connector: "task", Task: 1}:   failed,
+		{Connector: "shrunk", Task: 2}: failed,
+		plan.ConnectorJob("deleted"):   failed,
+	}}
+
+	var got strings.Builder
+	for _, f := range failedConnectors(configs, statuses) {
+		fmt.Fprintf(&got, "%s: %s: %s\n", f.State, f.Check, f.Found)
+	}
+
+	want := "warning: connector itself: has failed on w:8083\nwarning: connector task: task 1 has failed on w:8083\n"
+	assert.Equal(t, "findings", got.String(), want)
+}
