@@ -53,7 +53,8 @@ func client(a Args, opts ...kgo.Opt) *kgo.Client {
 // create makes a topic, for the suite itself: half of the libraries do not ask
 // for automatic creation.
 func create(a Args) {
-	ad := kadm.NewClient(client(a))
+	// A node that is being restarted closes a new connection, which the library would take for a missing login.
+	ad := kadm.NewClient(client(a, kgo.AlwaysRetryEOF()))
 	for late := time.Now().Add(a.Timeout()); ; {
 		// The library does not try again when a controller went in the middle.
 		_, err := ad.CreateTopic(context.Background(), int32(a.Num("partitions", 1)), -1, nil, a["topic"])
