@@ -22,16 +22,7 @@ func checkConnectors(ctx context.Context, cl *kgo.Client) (list []Finding) {
 		return unknownFinding("connectors", what+" cannot be read: "+client.ErrorText(err))
 	}
 
-	all, err := kadm.NewClient(cl).ListTopics(ctx)
-	if err != nil {
-		return []Finding{unknown("the topics", err)}
-	}
-	pairs := connectTopics(all)
-	if len(pairs) == 0 {
-		return nil
-	}
-
-	// Without a group of workers, topics with such names may belong to any program.
+	// Without a group of workers, topics that are named like those of Connect may belong to any program.
 	clusters, err := countConnectGroups(ctx, cl)
 	if err != nil {
 		return []Finding{unknown("the groups of Connect", err)}
@@ -40,6 +31,12 @@ func checkConnectors(ctx context.Context, cl *kgo.Client) (list []Finding) {
 		return nil
 	}
 
+	all, err := kadm.NewClient(cl).ListTopics(ctx)
+	if err != nil {
+		return []Finding{unknown("the topics", err)}
+	}
+
+	pairs := connectTopics(all)
 	for _, pair := range pairs {
 		evidence, err := readEvidence(ctx, cl, pair)
 		if err != nil {
@@ -48,7 +45,17 @@ func checkConnectors(ctx context.Context, cl *kgo.Client) (list []Finding) {
 		}
 		list = append(list, failedConnectors(evidence.Configs, evidence.Statuses)...)
 	}
-	return list
+	return append(list, uncheckedConnectClusters(clusters, len(pairs))...)
+}
+
+// uncheckedConnectClusters reports the groups of workers whose topics have other names or are hidden from the user.
+func uncheckedConnectClusters(clusters, checked int) []Finding {
+	if clusters <= checked {
+		return nil
+	}
+
+	reason := fmt.Sprintf("%d of %d Connect clusters have no visible topics named like X-configs and X-status", clusters-checked, clusters)
+	return []Finding{unknownFinding("connectors", reason)}
 }
 
 // failedConnectors reports the first failure of each connector. These are warnings, because scripts take doctor's exit status

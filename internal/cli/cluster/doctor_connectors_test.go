@@ -33,3 +33,12 @@ func TestFailedConnectors(t *testing.T) {
 	want := "warning: connector itself: has failed on w:8083\nwarning: connector task: task 1 has failed on w:8083\n"
 	assert.Equal(t, "findings", got.String(), want)
 }
+
+func TestConnectClusterWithoutKnownTopicsIsUnknown(t *testing.T) {
+	assert.Equal(t, "findings if all were checked", len(uncheckedConnectClusters(2, 2)), 0)
+
+	got := uncheckedConnectClusters(3, 2)
+	if len(got) != 1 || !got[0].Unknown || !strings.Contains(got[0].Found, "1 of 3") {
+		t.Errorf("got %+v, want 1 of 3 as unknown", got)
+	}
+}
