@@ -103,7 +103,7 @@ func verdicts(bs []*broker, all map[string][]map[string]result) {
 			continue
 		}
 		verdict := "met"
-		if got := stats.Median(a); t.more && got < t.want || !t.more && got > t.want {
+		if got := stats.Median(a); (t.more && got < t.want) || (!t.more && got > t.want) {
 			verdict = "missed"
 		}
 		want := fmt.Sprint(t.want)

@@ -74,7 +74,7 @@ func isRotationOf(resolved, file string) bool {
 		return false
 	}
 	suffix, ok := strings.CutPrefix(resolved, file)
-	if !ok || len(suffix) < 2 || suffix[0] != '.' && suffix[0] != '-' || suffix[1] < '0' || suffix[1] > '9' {
+	if !ok || len(suffix) < 2 || (suffix[0] != '.' && suffix[0] != '-') || suffix[1] < '0' || suffix[1] > '9' {
 		return false
 	}
 	info, err := os.Stat(file)

@@ -75,7 +75,7 @@ func TestSharedCredentialsAndSecrets(t *testing.T) {
 		"the same key of another file": {shared.CheckSecret("own", "node"), true},
 		"the secrets as a target":      {shared.CheckWrite("secrets"), false},
 	} {
-		if c.allowed && c.err != nil || !c.allowed && !errors.Is(c.err, ErrNotAllowed) {
+		if (c.allowed && c.err != nil) || (!c.allowed && !errors.Is(c.err, ErrNotAllowed)) {
 			t.Errorf("%s: %v, want allowed %v", use, c.err, c.allowed)
 		}
 	}

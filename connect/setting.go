@@ -86,7 +86,7 @@ func (p Plugin) Configure(properties map[string]string) (Config, error) {
 
 func (s Setting) apply(c Config) error {
 	_, given := c[s.Name]
-	if s.Default != "" && (!given || !c.Has(s.Name) && !s.allowsBlank()) {
+	if s.Default != "" && (!given || (!c.Has(s.Name) && !s.allowsBlank())) {
 		c[s.Name] = s.Default
 	}
 	value := c.String(s.Name)

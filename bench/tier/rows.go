@@ -91,7 +91,7 @@ func latencies(t *trial) {
 		for arrived := false; !arrived; {
 			fetches := consumer.PollFetches(t.ctx)
 			t.must(fetches.Err())
-			fetches.EachRecord(func(r *kgo.Record) { arrived = arrived || r.Topic == "hot" && r.Offset == next })
+			fetches.EachRecord(func(r *kgo.Record) { arrived = arrived || (r.Topic == "hot" && r.Offset == next) })
 		}
 		next++
 	}

@@ -183,7 +183,7 @@ func (c *Cluster) lacks(m kadm.Metadata) string {
 				inSync[id] = true
 			}
 			for _, id := range p.Replicas {
-				if c.Broker(id).node != nil && !inSync[id] || p.Leader < 1 {
+				if (c.Broker(id).node != nil && !inSync[id]) || p.Leader < 1 {
 					return fmt.Sprintf("%s-%d: leader %d, replicas %v, in sync %v", p.Topic, p.Partition, p.Leader, p.Replicas, p.ISR)
 				}
 			}

@@ -77,7 +77,7 @@ func TestDeposedCoordinatorDoesNotAnswer(t *testing.T) {
 	}
 	commit(others, 2)
 	old.Resume()
-	if at, err := fetch(); err == nil && at != 2 || err != nil && !errors.Is(err, kerr.NotCoordinator) {
+	if at, err := fetch(); (err == nil && at != 2) || (err != nil && !errors.Is(err, kerr.NotCoordinator)) {
 		t.Errorf("the old coordinator answers with offset %d, %v", at, err)
 	}
 }

@@ -45,7 +45,8 @@ func (teams) BuildPrincipal(c broker.Connection) (string, error) {
 func (teams) Authorize(a broker.Action) bool {
 	panicAt(a.Resource)
 	team, ok := strings.CutPrefix(a.Principal, "Team:")
-	return a.AllowedByACLs || ok && a.ResourceType == broker.ResourceTopic && (a.Resource == "" || strings.HasPrefix(a.Resource, team+"."))
+	return a.AllowedByACLs || (ok && a.ResourceType == broker.ResourceTopic && (a.Resource == "" ||
+		strings.HasPrefix(a.Resource, team+".")))
 }
 
 func (teams) ValidateTopic(t broker.NewTopic) error {

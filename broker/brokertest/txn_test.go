@@ -395,7 +395,7 @@ func TestSimAtomicity(t *testing.T) {
 			})
 		}
 		for round := range rounds {
-			if n := seen[round]; n != 0 && n != perTxn || acked[round] && n == 0 {
+			if n := seen[round]; (n != 0 && n != perTxn) || (acked[round] && n == 0) {
 				t.Errorf("transaction %d: %d of %d records, acknowledged %v", round, n, perTxn, acked[round])
 			}
 		}

@@ -145,7 +145,7 @@ func (e jmsEncoder) encode(r *connect.Record) (link.Message, error) {
 		m.Body, err = convert.AppendJSON(nil, r.Value)
 	}
 	_, binary := r.Value.Value.([]byte)
-	m.Text = e.format == "string" || e.format == "json" || e.format == "auto" && !binary
+	m.Text = e.format == "string" || e.format == "json" || (e.format == "auto" && !binary)
 	if m.Text && !utf8.Valid(m.Body) {
 		return m, errors.New("the value is not UTF-8; send it with jms.message.format=bytes")
 	}

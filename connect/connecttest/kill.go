@@ -88,7 +88,7 @@ func (k *killer) intercept(method string, after bool) (kill bool) {
 	if after {
 		point = "after_" + strings.ToLower(method)
 	}
-	if point == "after_assigned" || point == "after_write" || point == "after_read" || point == "before_read" && k.lastActive.IsZero() {
+	if point == "after_assigned" || point == "after_write" || point == "after_read" || (point == "before_read" && k.lastActive.IsZero()) {
 		k.lastActive = time.Now()
 	}
 	k.calls[point]++

@@ -31,7 +31,7 @@ type checkpoint struct {
 }
 
 func (c *checkpoint) matchesHead(h head) bool {
-	return c.HeadSize == 0 || h.start == c.HeadStart && len(h.text) >= int(c.HeadSize) && xxhash.Sum64(h.text[:c.HeadSize]) == c.Head
+	return c.HeadSize == 0 || (h.start == c.HeadStart && len(h.text) >= int(c.HeadSize) && xxhash.Sum64(h.text[:c.HeadSize]) == c.Head)
 }
 
 func (c *checkpoint) tailSize() int    { return int(min(c.Position, tailBytes)) }

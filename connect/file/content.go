@@ -75,7 +75,9 @@ func (c *content) ReadAt(buf []byte, offset int64) (int, error) {
 }
 
 // isFailure reports whether a read has failed. Other errors only mean that a compressed file is incomplete or damaged.
-func (c *content) isFailure(err error) bool { return err != nil && c.compression == "" || isHung(err) }
+func (c *content) isFailure(err error) bool {
+	return (err != nil && c.compression == "") || isHung(err)
+}
 
 // read returns the part of buf that it filled from offset. The end of the file is no error.
 func (c *content) read(buf []byte, offset int64) ([]byte, error) {
@@ -163,7 +165,7 @@ func (c *content) readHead() (head, error) {
 	for buf := make([]byte, headBytes); ; {
 		text, err := c.read(buf, start)
 		zeros := len(text) - len(bytes.TrimLeft(text, "\x00"))
-		if zeros == 0 || start == 0 && zeros < 4 { // UTF-16 may begin with a zero
+		if zeros == 0 || (start == 0 && zeros < 4) { // UTF-16 may begin with a zero
 			return head{start, text}, err
 		}
 		start += int64(zeros)

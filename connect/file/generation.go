@@ -126,7 +126,7 @@ func (g *generation) observe(now time.Time) (bool, error) {
 	}
 	g.seen = info
 	unfinished := g.DoneSize == 0 && g.HeadSize > 0 // This holds even if it was truncated to nothing.
-	return unfinished || info.Size() != g.DoneSize || changed && !g.rotated && g.content.compression == "", nil
+	return unfinished || info.Size() != g.DoneSize || (changed && !g.rotated && g.content.compression == ""), nil
 }
 
 func sameVersion(a, b os.FileInfo) bool {

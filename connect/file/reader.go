@@ -67,7 +67,7 @@ func (r *reader) readChunk(g *generation, name string, idle time.Duration) (atEn
 	s.raw = r.text(data[len(tail):])
 	atEnd = len(data) < size
 	if settled := compressed || g.tailStart()+int64(len(data)) == g.seen.Size(); atEnd && settled && readErr == nil {
-		s.endsLine = compressed || g.rotated && idle >= r.rotatedTimeout
+		s.endsLine = compressed || (g.rotated && idle >= r.rotatedTimeout)
 		s.endsRecord = s.endsLine || idle >= r.multilineTimeout
 	}
 	if bytes.HasSuffix(tail, []byte(s.charset.cr)) {

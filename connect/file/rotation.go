@@ -61,7 +61,7 @@ func (m matching) run() error {
 	}
 	hasLive := len(m.candidates) > 0 && m.candidates[0].live
 	for _, g := range m.generations {
-		g.Current = !g.rotated || g.Current && !hasLive
+		g.Current = !g.rotated || (g.Current && !hasLive)
 	}
 	age := func(g *generation) int64 {
 		if !g.rotated {
@@ -186,7 +186,7 @@ func (m matching) attach(g *generation, c *candidate, h head) {
 
 func (m matching) reportMissing(g *generation) {
 	g.missing = m.now
-	if g.DoneSize == 0 || g.Current && len(g.head.text) == 0 {
+	if g.DoneSize == 0 || (g.Current && len(g.head.text) == 0) {
 		m.reader.task.Count("missing_files", 1)
 		m.reader.task.Log().Warn("an earlier file of this name is gone and may have had unread lines; if it was moved, set rotated.dir",
 			"file", m.name, "position", g.Position)
@@ -201,7 +201,7 @@ func (m matching) adoptUnknown() error {
 				return err
 			}
 		}
-		if c.claimed || c.stray || !c.live && (len(c.head.text) == 0 || c.info.ModTime().UnixNano() <= m.since || m.isCopy(c)) {
+		if c.claimed || c.stray || (!c.live && (len(c.head.text) == 0 || c.info.ModTime().UnixNano() <= m.since || m.isCopy(c))) {
 			continue
 		}
 		h, err := c.content.readHead()

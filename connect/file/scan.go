@@ -74,7 +74,7 @@ func (t *tailer) waitingFor(dirs *directories) string {
 }
 
 func (t *tailer) selects(path string) bool {
-	return path == t.file || matchesAny(t.patterns, path) && !matchesAny(t.excluded, path) && !matchesAny(t.excluded, filepath.Base(path))
+	return path == t.file || (matchesAny(t.patterns, path) && !matchesAny(t.excluded, path) && !matchesAny(t.excluded, filepath.Base(path)))
 }
 
 func (t *tailer) discover(dirs *directories) {
@@ -144,9 +144,9 @@ func (t *tailer) isRotated(path string) bool {
 	dir := filepath.Dir(path)
 	return slices.ContainsFunc(originalNames(filepath.Base(path)), func(base string) bool {
 		original := filepath.Join(dir, base)
-		return t.known[original] || t.disk.blocks(original) || t.rotatedDir != "" && slices.ContainsFunc(t.logs, func(l *log) bool {
+		return t.known[original] || t.disk.blocks(original) || (t.rotatedDir != "" && slices.ContainsFunc(t.logs, func(l *log) bool {
 			return filepath.Base(l.name) == base && slices.Contains(t.rotationDirs(l.name), dir)
-		})
+		}))
 	})
 }
 
@@ -172,7 +172,7 @@ func (t *tailer) checkPath(path string) error {
 // scanLog opens the files of a log if their listing has changed, and matches them to its generations.
 func (t *tailer) scanLog(l *log, dirs *directories, now time.Time) (unreadable error) {
 	entries, err := t.list(l, dirs)
-	if err != nil || !l.stale && slices.EqualFunc(entries, l.listed, entry.equal) {
+	if err != nil || (!l.stale && slices.EqualFunc(entries, l.listed, entry.equal)) {
 		return err
 	}
 	l.stale = true
@@ -194,10 +194,10 @@ func (t *tailer) scanLog(l *log, dirs *directories, now time.Time) (unreadable e
 				return err
 			}
 		}
-		if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(c.info, e.info) {
+		if errors.Is(err, fs.ErrNotExist) || (err == nil && !os.SameFile(c.info, e.info)) {
 			return nil // A rotation is under way.
 		}
-		if err != nil && e.live || isHung(err) {
+		if (err != nil && e.live) || isHung(err) {
 			return err
 		}
 		unreadable = cmp.Or(unreadable, err)
@@ -264,7 +264,7 @@ func (t *tailer) list(l *log, dirs *directories) ([]entry, error) {
 func (t *tailer) appendStrays(entries []entry, l *log, dir string, dirs *directories) []entry {
 	for _, g := range l.generations {
 		hasInode := func(e entry) bool { return inodeOf(e.info) == g.Inode }
-		if !g.missing.IsZero() || slices.ContainsFunc(entries, hasInode) || g.content != nil && !slices.ContainsFunc(l.listed, hasInode) {
+		if !g.missing.IsZero() || slices.ContainsFunc(entries, hasInode) || (g.content != nil && !slices.ContainsFunc(l.listed, hasInode)) {
 			continue
 		}
 		if e, ok := dirs.byInode(dir)[g.Inode]; ok && !t.known[e.path] {

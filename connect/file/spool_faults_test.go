@@ -44,7 +44,7 @@ func isRetriable(err error) bool { return errors.As(err, new(*connect.RetriableE
 
 func (s *spool) expectWaiting(part string) {
 	s.t.Helper()
-	if got := s.rt.WaitingFor(); !strings.Contains(got, part) || part == "" && got != "" {
+	if got := s.rt.WaitingFor(); !strings.Contains(got, part) || (part == "" && got != "") {
 		s.t.Errorf("the status says %q, want %q", got, part)
 	}
 }
@@ -101,7 +101,7 @@ func TestSpoolHangLosesAndRepeatsNoRow(t *testing.T) {
 				s.commit(records)
 				unacknowledged = append(unacknowledged, records...)
 				ackErr := s.task.Acked(t.Context(), unacknowledged)
-				if err != nil && !isRetriable(err) || ackErr != nil && !isRetriable(ackErr) {
+				if (err != nil && !isRetriable(err)) || (ackErr != nil && !isRetriable(ackErr)) {
 					t.Fatalf("hang at call %d: Read: %v, Acked: %v, want at most retriable errors", n, err, ackErr)
 				}
 				if ackErr == nil {

@@ -158,7 +158,7 @@ func (b *inbox) add(name string, siblings []os.DirEntry, listed map[string]arriv
 		b.problem = fmt.Errorf("matching %s with input.file.pattern: %w", name, err)
 	}
 	hasFlags := b.flagExtension != ""
-	if !matches || !b.owns(name) || hasFlags && strings.HasSuffix(base, b.flagExtension) {
+	if !matches || !b.owns(name) || (hasFlags && strings.HasSuffix(base, b.flagExtension)) {
 		return
 	}
 	if !utf8.ValidString(name) { // Offsets are JSON, so the file would not find its own after a restart.

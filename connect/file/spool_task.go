@@ -173,7 +173,7 @@ func (t *spoolTask) Read(ctx context.Context) ([]connect.Record, error) {
 		if len(records) > 0 || err != nil {
 			return records, err
 		}
-		if t.current != nil || len(t.queue) > 0 && !t.halting {
+		if t.current != nil || (len(t.queue) > 0 && !t.halting) {
 			continue
 		}
 		pause := time.Until(t.nextScan)

@@ -129,7 +129,7 @@ func readSingleByte(in *bufio.Reader, table *charmap.Charmap) (rune, error) {
 
 func readUTF16(in *bufio.Reader, order binary.ByteOrder) (rune, error) {
 	units, err := in.Peek(4)
-	if len(units) == 0 || err != nil && !errors.Is(err, io.EOF) {
+	if len(units) == 0 || (err != nil && !errors.Is(err, io.EOF)) {
 		return 0, err
 	}
 	r, length := rune(invalidRune), min(2, len(units))

@@ -56,7 +56,7 @@ func requestSettings() []connect.Setting {
 }
 
 func checkURL(text string) error {
-	if u, err := url.Parse(text); err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" {
+	if u, err := url.Parse(text); err != nil || u.Hostname() == "" || (u.Scheme != "http" && u.Scheme != "https") {
 		return errors.New("must be a URL that begins with http:// or https://")
 	}
 	return nil

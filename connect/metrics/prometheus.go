@@ -66,7 +66,7 @@ func parseTargets(c connect.Config) (targets []*url.URL, _ error) {
 			text = "http://" + text
 		}
 		u, err := url.Parse(text)
-		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 			return nil, connect.InvalidSetting("scrape.targets", "target %d is neither an http or https URL nor HOST:PORT", i+1)
 		}
 		u.Path = cmp.Or(u.Path, "/metrics")

@@ -62,7 +62,7 @@ func parseStatsD(line, signed string, labels map[string]any, now time.Time) (poi
 // isChange reports whether a gauge's value is added to the last one. DogStatsD has no such values, so there a minus is just a sign.
 func isChange(value, signed string, options []string) bool {
 	switch {
-	case signed == "value" || value[0] != '+' && value[0] != '-':
+	case signed == "value" || (value[0] != '+' && value[0] != '-'):
 		return false
 	case signed == "change" || value[0] == '+':
 		return true

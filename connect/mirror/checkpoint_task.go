@@ -189,7 +189,7 @@ func (t *checkpointTask) checkpoints(all []translated) (records []connect.Record
 	now := time.Now()
 	for _, x := range all {
 		last, hasLast := t.written[x.groupPartition]
-		if !x.isKnown || hasLast && !x.Replaces(x.upstream.At, last.Upstream, last.Downstream) {
+		if !x.isKnown || (hasLast && !x.Replaces(x.upstream.At, last.Upstream, last.Downstream)) {
 			continue
 		}
 		c := format.Checkpoint{

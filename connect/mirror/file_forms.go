@@ -120,6 +120,6 @@ func (r route) trim(c connect.Config, plugin connect.Plugin) {
 			return true
 		}
 		// The configuration is stored in the target, which need not learn the credentials of a source that is not used.
-		return isIdle || !r.isEnabled && strings.HasPrefix(name, "source.")
+		return isIdle || (!r.isEnabled && strings.HasPrefix(name, "source."))
 	})
 }

@@ -76,7 +76,7 @@ func ParseFile(properties map[string]string, targets []string) (File, error) {
 
 	file := File{Warnings: slices.Concat(warnings, unusedProperties(raw, aliases), routes.circleWarnings())}
 	for _, r := range routes {
-		if !r.isEnabled && !r.emitsHeartbeats || !r.runsHere {
+		if (!r.isEnabled && !r.emitsHeartbeats) || !r.runsHere {
 			continue
 		}
 		if err := r.checkBrokers(resolved); err != nil {
@@ -202,7 +202,7 @@ func (p pair) connectorProperties(file connect.Config, plugin connect.Plugin, al
 	maps.Copy(c, file.Prefixed(p.String()+"."))
 	maps.DeleteFunc(c, func(name, _ string) bool {
 		s, isKnown := settingOf(plugin, name)
-		return s.Ignored || !isKnown && isSettingOfAny(all, name)
+		return s.Ignored || (!isKnown && isSettingOfAny(all, name))
 	})
 	c["connector.class"] = plugin.Classes[0].Connector
 	c["name"] = strings.TrimPrefix(c["connector.class"], javaPackage)

@@ -46,7 +46,7 @@ func syncsOf(acknowledged []connect.Record, onlyLast bool) (syncs []format.Sync)
 		}
 	}
 	for _, r := range acknowledged {
-		if s, ok := written(r); ok && (s.isDue && !onlyLast || s == last[s.partition]) {
+		if s, ok := written(r); ok && ((s.isDue && !onlyLast) || s == last[s.partition]) {
 			syncs = append(syncs, format.Sync{Topic: s.partition.Topic, Partition: r.Partition, Upstream: s.upstream, Downstream: r.Offset})
 		}
 	}

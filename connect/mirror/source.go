@@ -138,7 +138,7 @@ func (s *sourceConnector) watchOnce(ctx context.Context, c connect.Config) (outd
 	}
 	circles := m.leaveOut(s.checkTopic)
 	if s.refreshes.isDue() {
-		if circles != nil || !maps.Equal(m.partitionCounts(), s.planned) || len(m.incomplete()) > 0 && !isDryRun(ctx) {
+		if circles != nil || !maps.Equal(m.partitionCounts(), s.planned) || (len(m.incomplete()) > 0 && !isDryRun(ctx)) {
 			return true, nil //nolint:nilerr // The next plan reports a circle.
 		}
 		s.refreshes.done()

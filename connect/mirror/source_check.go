@@ -132,7 +132,7 @@ func (s *survey) hasEpochs(c *cursor) bool {
 	partition, exists := s.topics[c.Topic].Partitions[c.Partition]
 	isDenied := s.epochsDenied || errors.Is(s.epochs[c.Topic][c.Partition].Err, kerr.ClusterAuthorizationFailed)
 	hasID := s.topics[c.Topic].ID != kadm.TopicID{}
-	return exists && (hasID || partition.LeaderEpoch >= 0 && !isDenied)
+	return exists && (hasID || (partition.LeaderEpoch >= 0 && !isDenied))
 }
 
 func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }

@@ -234,7 +234,7 @@ func (t *sourceTask) checkFetched(topic kgo.FetchTopic, p kgo.FetchPartition) er
 	}
 
 	id := topicID(topic.TopicID)
-	if p.Records[0].Offset < c.firstToFetch() || id != "" && c.position.TopicID != "" && id != c.position.TopicID {
+	if p.Records[0].Offset < c.firstToFetch() || (id != "" && c.position.TopicID != "" && id != c.position.TopicID) {
 		return fmt.Errorf("partition %s in cluster %s has changed while it was read", tp, t.source.alias)
 	}
 	return nil

@@ -68,7 +68,7 @@ func (c *cursor) admit(records []*kgo.Record, now time.Time) (_ []*kgo.Record, s
 		}
 		c.rereads, c.shortSince = false, time.Time{}
 	}
-	if c.hasOtherRecord || c.lacksRecord && c.needsProof {
+	if c.hasOtherRecord || (c.lacksRecord && c.needsProof) {
 		return nil, true
 	}
 	if c.limits == nil {

@@ -21,7 +21,7 @@ import (
 
 // mayHaveWrapped relies on an overflow leaving a fraction of a millisecond. The largest and smallest numbers give -1 and 0.
 func mayHaveWrapped(t time.Time) bool {
-	return t.Nanosecond()%int(time.Millisecond) != 0 || t.Unix() <= 0 && !t.IsZero()
+	return t.Nanosecond()%int(time.Millisecond) != 0 || (t.Unix() <= 0 && !t.IsZero())
 }
 
 // restoreTimestamps corrects the records of one partition. It sends no request unless one may be wrong.

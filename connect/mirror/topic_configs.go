@@ -68,7 +68,7 @@ func valueOf(settings []topicConfig, name string) string {
 // isDefault also understands brokers before Kafka 1.1, which only say whether the topic itself has a setting.
 // Connectors of earlier releases have copied the defaults of those, and removing them could shorten a copy's retention.
 func isDefault(c connect.Config, s topicConfig) bool {
-	return s.Source == kmsg.ConfigSourceDefaultConfig || s.IsDefault && c.Behaviour() >= connect.Behaviour04
+	return s.Source == kmsg.ConfigSourceDefaultConfig || (s.IsDefault && c.Behaviour() >= connect.Behaviour04)
 }
 
 // wantedSettings returns what the copy of a topic should have, with nil for the target's default. Settings that it

@@ -206,7 +206,7 @@ func (l layout) roundDown(t time.Time) time.Time {
 func (l layout) appendEscaped(dst []byte, text string) []byte {
 	for len(text) > 0 {
 		r, size := utf8.DecodeRuneInString(text)
-		if r == '-' || r == '_' || r == '.' || unicode.IsLetter(r) || unicode.IsDigit(r) || size > 1 && !l.former {
+		if r == '-' || r == '_' || r == '.' || unicode.IsLetter(r) || unicode.IsDigit(r) || (size > 1 && !l.former) {
 			dst = append(dst, text[:size]...)
 		} else {
 			for i := range size {

@@ -431,7 +431,7 @@ func FuzzRequest(f *testing.F) {
 	f.Fuzz(func(t *testing.T, frame []byte) {
 		s := newServer(t, 2000, nil)
 		req, err := s.readRequest(bufio.NewReader(bytes.NewReader(frame)), "10.0.0.1")
-		if records := s.read(); (len(records) > 0) != (req.call != nil) || err != nil && req.call != nil {
+		if records := s.read(); (len(records) > 0) != (req.call != nil) || (err != nil && req.call != nil) {
 			t.Errorf("%d records of the call %v with the error %v, want records only of a call without an error", len(records), req.call, err)
 		}
 		s.wantNothingReserved()

@@ -32,7 +32,7 @@ func canonicalLink(link string) (string, error) {
 		return "", errors.New("it has no link")
 	}
 	u, err := url.Parse(link)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 		return "", fmt.Errorf("%q is not a web address", link)
 	}
 	u.Host = strings.ToLower(u.Host)

@@ -72,7 +72,7 @@ func run(ctx context.Context, e *demo.Env) (err error) {
 func awaitStreams(ctx context.Context, pages streams.View[string, int64], want totals) (totals, error) {
 	for began := time.Now(); ; {
 		got, err := readPages(ctx, pages) // This fails while the program starts.
-		if err == nil && maps.Equal(got, want) || time.Since(began) > time.Minute {
+		if (err == nil && maps.Equal(got, want)) || time.Since(began) > time.Minute {
 			return got, err
 		}
 		if err := wait.Sleep(ctx, 200*time.Millisecond); err != nil {

@@ -263,5 +263,5 @@ func (s *state) exchangePartitions(from, to int, least int64) bool {
 
 // keepsTopics tells whether exchanging p for q leaves their topics no less even.
 func keepsTopics(p, q *partition, from, to int) bool {
-	return p.topic == q.topic || keepsTopic(p, from, to) && keepsTopic(q, to, from)
+	return p.topic == q.topic || (keepsTopic(p, from, to) && keepsTopic(q, to, from))
 }

@@ -37,7 +37,7 @@ func withRules(ctx context.Context, c *command.Connection, f func(*acl.Rules, []
 		var policy acl.Policy
 		known := false
 		tags.Each(func(tag uint32, value []byte) {
-			known = known || tag == acl.PolicyTag && json.Unmarshal(value, &policy) == nil
+			known = known || (tag == acl.PolicyTag && json.Unmarshal(value, &policy) == nil)
 		})
 		if !known {
 			fmt.Fprintln(c.Env.Err, "note: super.users and allow.everyone.if.no.acl.found are left out; only Gregor tells them, to users who may alter the cluster")

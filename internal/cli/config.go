@@ -56,7 +56,7 @@ func configShow(c *command.Connection) *cobra.Command {
 						return errors.New(cmp.Or(r.ErrMessage, client.ErrorText(r.Err)))
 					}
 					for _, x := range r.Configs {
-						if all || !strings.HasPrefix(x.Source.String(), "DEFAULT") && !strings.HasPrefix(x.Source.String(), "STATIC") {
+						if all || (!strings.HasPrefix(x.Source.String(), "DEFAULT") && !strings.HasPrefix(x.Source.String(), "STATIC")) {
 							unused := ""
 							source := strings.ToLower(strings.ReplaceAll(x.Source.String(), "_", " "))
 							if target.kind == brokerSettings {
@@ -192,7 +192,7 @@ func explain(c *command.Connection, s *config.Settings, names []string, all bool
 	rows := [][]any{}
 	for _, x := range s.Explain() {
 		known = append(known, x.Name)
-		if len(names) > 0 && !wanted[x.Name] || len(names) == 0 && !all && x.Value == x.Default {
+		if (len(names) > 0 && !wanted[x.Name]) || (len(names) == 0 && !all && x.Value == x.Default) {
 			continue
 		}
 		delete(wanted, x.Name)

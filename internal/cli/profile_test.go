@@ -67,7 +67,7 @@ func TestProfiles(t *testing.T) {
 	file := filepath.Join(dir, "profiles", "admin.properties")
 	run("profile path admin", "", 0, file)
 	run("kafka-topics --list --bootstrap-server "+addr+" --command-config "+file, "", 0, "orders")
-	if info, err := os.Stat(file); err != nil || runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
+	if info, err := os.Stat(file); err != nil || (runtime.GOOS != "windows" && info.Mode().Perm() != 0o600) {
 		t.Errorf("%v, %v", info, err)
 	}
 

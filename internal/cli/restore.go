@@ -147,7 +147,7 @@ func (f *restoreFlags) runOnLatest(ctx context.Context, s *backupSession) error 
 	switch {
 	case err != nil:
 		return err
-	case r == nil || f.cancel && r.State != backupapi.Running:
+	case r == nil || (f.cancel && r.State != backupapi.Running):
 		return errors.New("no restore is running")
 	case f.cancel:
 		if _, err := s.ask(ctx, backupapi.Request{Op: backupapi.Cancel, ID: r.ID}); err != nil {

@@ -118,7 +118,7 @@ func (a *tierAsker) sendWatched(
 	go func() {
 		for wait.Sleep(ctx, tierWatchInterval) == nil {
 			now, err := target(ctx, broker)
-			if err == nil && now != broker || errors.Is(err, errTierNoLeader) {
+			if (err == nil && now != broker) || errors.Is(err, errTierNoLeader) {
 				cancel(errTierMoved)
 			}
 		}

@@ -46,7 +46,7 @@ func (p Properties) ProducerOptions(warnings io.Writer, largest int) ([]kgo.Opt,
 	switch idem := strings.ToLower(p["enable.idempotence"]); {
 	case txn != "":
 		add(kgo.TransactionalID(txn), kgo.TransactionTimeout(time.Minute)) // Java's default
-	case idem == "false" || idem == "" && a != kgo.AllISRAcks():
+	case idem == "false" || (idem == "" && a != kgo.AllISRAcks()):
 		idempotent = false
 		add(kgo.DisableIdempotentWrite())
 	case a != kgo.AllISRAcks():

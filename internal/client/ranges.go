@@ -66,7 +66,7 @@ func (p Properties) apply(list []setting) error {
 		switch {
 		case err != nil && s.max == anyLng:
 			return fmt.Errorf("Invalid value %s for configuration %s: Not a number of type LONG", text, s.name)
-		case err != nil || v > s.max || v < math.MinInt32 && s.max == anyInt:
+		case err != nil || v > s.max || (v < math.MinInt32 && s.max == anyInt):
 			return fmt.Errorf("Invalid value %s for configuration %s: Not a number of type INT", text, s.name)
 		case v < s.min:
 			return fmt.Errorf("Invalid value %d for configuration %s: Value must be at least %d", v, s.name, s.min)

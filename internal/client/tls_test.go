@@ -35,7 +35,7 @@ func TestStoresOfClients(t *testing.T) {
 		}
 		_, err := p.Options(io.Discard)
 		if (err == nil) != (c.want == "") ||
-			err != nil && (!strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "canary")) {
+			(err != nil && (!strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "canary"))) {
 			t.Errorf("%v: %v, want %q", c.properties, err, c.want)
 		}
 	}

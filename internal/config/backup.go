@@ -83,7 +83,7 @@ func (s *Settings) backup(b *Broker) error {
 	}
 
 	own, first := b.Backup.Store, b.Tier.Store
-	if own.URL != "" && (first.URL == "" || own.URL == first.URL && own.Directory != "") {
+	if own.URL != "" && (first.URL == "" || (own.URL == first.URL && own.Directory != "")) {
 		return errors.New("gregor.backup.url is for a second store beside that of gregor.tier.url; with one store, set only gregor.tier.url")
 	}
 	return nil

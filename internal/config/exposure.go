@@ -14,7 +14,7 @@ func isPassword(name string) bool {
 		name = base
 	}
 	p := Brokers.Lookup(name)
-	return p != nil && p.Sensitive() || isServiceSecret(name) || isPluginSecret(name)
+	return (p != nil && p.Sensitive()) || isServiceSecret(name) || isPluginSecret(name)
 }
 
 // LiteralSecrets returns the names of those key=value pairs that have a secret itself, and no reference to

@@ -120,7 +120,7 @@ func ValidateClientMetrics(values map[string]string) error {
 			continue
 		}
 		_, err := p.parse(v)
-		request = request || err == nil && p.Name == "interval.ms" && p.check(v) != nil
+		request = request || (err == nil && p.Name == "interval.ms" && p.check(v) != nil)
 	}
 	if _, err := ParseMatch(values["match"]); err != nil {
 		problems = append(problems, err)

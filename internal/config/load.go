@@ -87,7 +87,7 @@ func (o Options) settings(file []Assignment) (*Settings, error) {
 			s.hostname = "localhost"
 		}
 	}
-	if o.SingleNode || o.File == "" && len(o.Preset) == 0 {
+	if o.SingleNode || (o.File == "" && len(o.Preset) == 0) {
 		s.layers[FromShipped] = singleNode()
 	}
 	s.layers[FromFile] = map[string]entry{}

@@ -28,7 +28,7 @@ func appendEscaped(out []byte, s, special string) []byte {
 			out = append(out, `\n`...)
 		case c < ' ' || c > '~':
 			out = fmt.Appendf(out, `\u%04x`, c)
-		case strings.ContainsRune(special, rune(c)) || c == ' ' && i == 0:
+		case strings.ContainsRune(special, rune(c)) || (c == ' ' && i == 0):
 			out = append(out, '\\', byte(c))
 		default:
 			out = append(out, byte(c))

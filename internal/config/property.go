@@ -139,7 +139,7 @@ func (p *Property) Parse(raw string) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.Valid.ok != nil && !p.Valid.ok(v) || p.Valid.distinct && repeats(raw) {
+	if (p.Valid.ok != nil && !p.Valid.ok(v)) || (p.Valid.distinct && repeats(raw)) {
 		return nil, p.wrong(raw, p.Valid.reason())
 	}
 	return v, nil
@@ -325,7 +325,7 @@ func betweenOr(lo, hi, other float64) Valid {
 	return Valid{
 		Text: "[" + plain(lo) + ",...," + plain(hi) + "] or " + plain(other),
 		Why:  "Value must be between " + plain(lo) + " and " + plain(hi) + " or equal to " + plain(other),
-		ok:   func(v any) bool { n := asFloat(v); return n == other || n >= lo && n <= hi },
+		ok:   func(v any) bool { n := asFloat(v); return n == other || (n >= lo && n <= hi) },
 	}
 }
 
@@ -400,7 +400,7 @@ func replicaPairs() Valid {
 		Why:  "must be the literal '*' or a list of replicas in the following format: [partitionId]:[brokerId],[partitionId]:[brokerId],...",
 		ok: func(v any) bool {
 			l := v.([]string)
-			if len(l) == 0 || len(l) == 1 && (l[0] == "*" || l[0] == "none") {
+			if len(l) == 0 || (len(l) == 1 && (l[0] == "*" || l[0] == "none")) {
 				return true
 			}
 			return !slices.ContainsFunc(l, func(s string) bool {

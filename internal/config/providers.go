@@ -168,7 +168,7 @@ func builtinProvider(class, allowed string) (provider, error) {
 				return "", fmt.Errorf("an environment variable has no path, but %q was given", path)
 			}
 			v, ok := os.LookupEnv(key)
-			if !ok || pattern != nil && !pattern.MatchString(key) {
+			if !ok || (pattern != nil && !pattern.MatchString(key)) {
 				return "", fmt.Errorf("the environment has no variable %s that may be read", key)
 			}
 			return v, nil

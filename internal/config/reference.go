@@ -105,7 +105,7 @@ func inWords(p *Property) string {
 		return ""
 	}
 	for _, s := range scale {
-		if n >= 2*s.n && n%s.n == 0 || n == s.n {
+		if (n >= 2*s.n && n%s.n == 0) || n == s.n {
 			unit := s.unit
 			if n == s.n {
 				unit = strings.TrimSuffix(unit, "s")

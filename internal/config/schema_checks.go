@@ -42,7 +42,8 @@ func schemaCheckRows(part string) []Property {
 
 func readSchemaCheck(part string, text func(string) string, flag func(string) bool) SchemaCheck {
 	check := text("gregor." + part + ".schema.check")
-	if check == "none" || check == "" && !flag("confluent."+part+".schema.validation") && !flag("redpanda."+part+".schema.id.validation") {
+	if check == "none" ||
+		(check == "" && !flag("confluent."+part+".schema.validation") && !flag("redpanda."+part+".schema.id.validation")) {
 		return SchemaCheck{}
 	}
 	strategy := cmp.Or(text("confluent."+part+".subject.name.strategy"), text("redpanda."+part+".subject.name.strategy"))

@@ -14,7 +14,7 @@ var secretWords = []string{"password", "passphrase", "secret", "jaas.config", "k
 // length if it has none. previous is the argument before it.
 func SecretStart(previous, arg string) int {
 	isFlagValue := strings.HasPrefix(previous, "-") && !strings.Contains(previous, "=") && !strings.HasPrefix(arg, "-")
-	if previous == "--hmac" || isFlagValue && namesSecret(previous) {
+	if previous == "--hmac" || (isFlagValue && namesSecret(previous)) {
 		return 0
 	}
 	end := 0

@@ -214,7 +214,7 @@ func (s *Settings) checkMechanisms(b *Broker, protocols map[string]string) error
 func (s *Settings) checkNodeRights(b *Broker) error {
 	listener := b.ControllerListener()
 	at, login := b.Security.SASL[listener]
-	if !login || !b.Security.Authorizer || len(b.QuorumVoters) < 2 && len(b.QuorumBootstrap) == 0 {
+	if !login || !b.Security.Authorizer || (len(b.QuorumVoters) < 2 && len(b.QuorumBootstrap) == 0) {
 		return nil
 	}
 	mechanism, _ := b.NodeMechanism(listener)
@@ -259,7 +259,7 @@ func (b *Broker) NodeMechanism(listener string) (mechanism, property string) {
 func (b *Broker) CheckControllerLogin() error {
 	listener := b.ControllerListener()
 	mechanism, property := b.NodeMechanism(listener)
-	if _, login := b.Security.SASL[listener]; !login || mechanism != ScramSHA256 && mechanism != ScramSHA512 {
+	if _, login := b.Security.SASL[listener]; !login || (mechanism != ScramSHA256 && mechanism != ScramSHA512) {
 		return nil
 	}
 	return &ValueError{property, mechanism, "several controllers cannot authenticate at each other with it: its passwords are in the metadata log, which they can only read once they have elected a leader; use another mechanism, or the protocol SSL, for listener " + listener}

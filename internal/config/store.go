@@ -266,7 +266,7 @@ func checkHTTPAddress(name, address string, withPath bool) error {
 		return nil
 	case strings.Contains(address, "@"), withPath && strings.Contains(address, "?"):
 		return &ValueError{name, hidden, form}
-	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || len(u.Path) > 1 && !withPath:
+	case err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || (len(u.Path) > 1 && !withPath):
 		return &ValueError{name, address, form}
 	}
 	return nil

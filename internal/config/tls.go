@@ -177,7 +177,7 @@ func (s *Settings) secureListeners(b *Broker, protocols map[string]string) error
 	var problems []error
 	for name, protocol := range protocols {
 		own := slices.ContainsFunc(b.Listeners, func(l Listener) bool { return l.Name == name })
-		if !UsesTLS(protocol) || !own && !slices.Contains(b.ControllerListenerNames, name) {
+		if !UsesTLS(protocol) || (!own && !slices.Contains(b.ControllerListenerNames, name)) {
 			continue
 		}
 		t, err := s.listenerTLS(name, protocol)

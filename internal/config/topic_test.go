@@ -51,7 +51,7 @@ func TestTopicValidation(t *testing.T) {
 		{"max.message.bytes", "0", ""},
 	} {
 		err := b.ValidateTopic(map[string]string{c.name: c.value})
-		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
+		if (c.want == "" && err != nil) || (c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want))) {
 			t.Errorf("%s=%s: %v, want %q", c.name, c.value, err, c.want)
 		}
 	}
@@ -140,7 +140,7 @@ func TestDynamicBrokerValidation(t *testing.T) {
 		{false, "gregor.durable", "false", ""},
 	} {
 		err := s.ValidateBroker(map[string]string{c.name: c.value}, c.own)
-		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
+		if (c.want == "" && err != nil) || (c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want))) {
 			t.Errorf("%s=%s (own %v): %v, want %q", c.name, c.value, c.own, err, c.want)
 		}
 	}

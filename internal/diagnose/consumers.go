@@ -136,7 +136,7 @@ func (f *Facts) groupCauses() (causes []Cause) {
 
 func (g *Group) describeStuck(c *Cause) {
 	c.Since = g.Advanced
-	if g.Uncommitted || !g.Advanced.IsZero() && g.Waiting.After(g.Advanced) {
+	if g.Uncommitted || (!g.Advanced.IsZero() && g.Waiting.After(g.Advanced)) {
 		c.Since = g.Waiting
 	}
 	if g.Uncommitted {

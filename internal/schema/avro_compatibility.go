@@ -35,7 +35,7 @@ func promotes(from, to avro.Kind) bool {
 	if avro.Int <= from && from <= avro.Double {
 		return from <= to && to <= avro.Double
 	}
-	return from == avro.String && to == avro.Bytes || from == avro.Bytes && to == avro.String
+	return (from == avro.String && to == avro.Bytes) || (from == avro.Bytes && to == avro.String)
 }
 
 func namesMatch(reader, writer *avro.Type) bool {

@@ -85,7 +85,7 @@ func (c *memberCheck) members(t *avro.Type, v jsonValue) error {
 
 func (c *memberCheck) extraMembers(record *avro.Type, v jsonValue, extra []string) error {
 	absent := absentFields(record, v)
-	if !c.skipExtra || len(absent) > 0 && len(absent) == len(record.Fields) { // Nothing of the value would be written.
+	if !c.skipExtra || (len(absent) > 0 && len(absent) == len(record.Fields)) { // Nothing of the value would be written.
 		return fmt.Errorf("the record %s has no field %.100q", record.Name, extra[0])
 	}
 

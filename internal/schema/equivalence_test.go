@@ -56,7 +56,8 @@ func TestJavasNotationMatches(t *testing.T) {
 			t.Errorf("%s does not find %s", c.printed, c.file)
 		}
 		stored, err := printed.StoredText()
-		if err != nil || strings.Contains(stored, "map_entry") || strings.Contains(stored, "_meta") && !strings.Contains(stored, metaFile) {
+		if err != nil || strings.Contains(stored, "map_entry") ||
+			(strings.Contains(stored, "_meta") && !strings.Contains(stored, metaFile)) {
 			t.Errorf("%s is stored as %s, %v; want a text that protoc compiles", c.printed, stored, err)
 		}
 	}

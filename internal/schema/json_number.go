@@ -29,7 +29,7 @@ func numberKind(text []byte, integral bool) (jsonKind, error) {
 		}
 	}
 	switch {
-	case len(text) > maxDecimalDigits || exponent != nil && len(bytes.TrimLeft(exponent, "+-0")) > 3:
+	case len(text) > maxDecimalDigits || (exponent != nil && len(bytes.TrimLeft(exponent, "+-0")) > 3):
 		return 0, fmt.Errorf("a number has more than %d digits", maxDecimalDigits)
 	case integral:
 		return kindInteger, nil
@@ -97,12 +97,12 @@ type bound struct {
 
 func (b bound) allows(d decimal) bool {
 	order := b.direction * d.compare(b.limit)
-	return order > 0 || order == 0 && !b.exclusive
+	return order > 0 || (order == 0 && !b.exclusive)
 }
 
 // includes reports whether b allows all that a bound of the same direction allows.
 func (b bound) includes(other bound) bool {
-	return b.direction == 0 || b == other || other.direction != 0 && b.allows(other.limit)
+	return b.direction == 0 || b == other || (other.direction != 0 && b.allows(other.limit))
 }
 
 func (b bound) tighter(other bound) bound {

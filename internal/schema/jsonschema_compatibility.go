@@ -119,7 +119,7 @@ func (c jsonComparison) values(reader *jsonNode, w conjunction, enum map[string]
 	defer func() { c.budget = validator.budget }()
 	for text := range sorted(enum) {
 		v, err := scanJSON(nil, []byte(text))
-		if err != nil || validator.check(writer, v, nil) == nil && validator.check(reader, v, nil) != nil {
+		if err != nil || (validator.check(writer, v, nil) == nil && validator.check(reader, v, nil) != nil) {
 			return problemf("ENUM_ARRAY_NARROWED", "the reader does not accept the writer's value %.100s", text)
 		}
 	}
@@ -206,10 +206,10 @@ func (c jsonComparison) union(branches []*jsonNode, w conjunction) (closest prob
 func compareNumbers(reader *jsonNode, w conjunction) (found problems) {
 	var minimum, maximum bound
 	step := reader.multipleOf
-	multiple := step.sign == 0 || w.kinds&kindFraction == 0 && decimal{1, "1", 0}.isMultipleOf(step)
+	multiple := step.sign == 0 || (w.kinds&kindFraction == 0 && decimal{1, "1", 0}.isMultipleOf(step))
 	for _, n := range w.nodes {
 		minimum, maximum = minimum.tighter(n.minimum), maximum.tighter(n.maximum)
-		multiple = multiple || n.multipleOf.sign != 0 && n.multipleOf.isMultipleOf(step)
+		multiple = multiple || (n.multipleOf.sign != 0 && n.multipleOf.isMultipleOf(step))
 	}
 	if !reader.minimum.includes(minimum) {
 		found.addf("MINIMUM_INCREASED", "only the reader requires numbers %v", reader.minimum)

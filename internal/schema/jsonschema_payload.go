@@ -79,7 +79,7 @@ func (c *jsonValidator) check(n *jsonNode, v jsonValue, outer evaluated) error {
 	}
 	c.scope = c.scope[:len(c.scope)-1]
 	for i := range outer {
-		outer[i] = outer[i] || seen[i] && err == nil
+		outer[i] = outer[i] || (seen[i] && err == nil)
 	}
 	return err
 }

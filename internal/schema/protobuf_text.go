@@ -227,7 +227,7 @@ func (p *protobufPrinter) methods(service protoreflect.ServiceDescriptor) {
 
 func (p *protobufPrinter) field(f protoreflect.FieldDescriptor) {
 	label := ""
-	if f.IsList() || f.HasOptionalKeyword() || f.Syntax() == protoreflect.Proto2 && !f.IsMap() && f.ContainingOneof() == nil {
+	if f.IsList() || f.HasOptionalKeyword() || (f.Syntax() == protoreflect.Proto2 && !f.IsMap() && f.ContainingOneof() == nil) {
 		label = f.Cardinality().String() + " "
 	}
 	options := p.optionList(f)

@@ -102,7 +102,7 @@ func (o *ownCluster) ClientOptions(p Identity) ([]kgo.Opt, error) {
 func (o *ownCluster) LoginRequired() bool {
 	b := o.node.Settings().Broker()
 	return slices.ContainsFunc(o.node.ClientListeners(), func(l config.Listener) bool {
-		return strings.HasPrefix(l.Protocol, "SASL_") || l.Protocol == "SSL" && b.TLS(l.Name).ClientAuth == config.ClientAuthRequired
+		return strings.HasPrefix(l.Protocol, "SASL_") || (l.Protocol == "SSL" && b.TLS(l.Name).ClientAuth == config.ClientAuthRequired)
 	})
 }
 

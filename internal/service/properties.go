@@ -31,7 +31,7 @@ func (t Properties) Prefixed(prefix string) Properties {
 func (t Properties) Has(name string) bool {
 	return slices.ContainsFunc(t, func(p config.Property) bool {
 		prefix, isFamily := strings.CutSuffix(p.Name, "*")
-		return p.Name == name || isFamily && strings.HasPrefix(name, prefix)
+		return p.Name == name || (isFamily && strings.HasPrefix(name, prefix))
 	})
 }
 

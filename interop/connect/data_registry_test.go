@@ -79,7 +79,7 @@ func TestConnectConvertersWithPython(t *testing.T) {
 }
 
 func (c dataCopy) verify(t *testing.T, copied dataCopied) {
-	if copied.Error != "" || c.seen != "" && copied.Seen != c.seen {
+	if copied.Error != "" || (c.seen != "" && copied.Seen != c.seen) {
 		t.Errorf("%s: Python read %s%s", c.Topic, copied.Seen, copied.Error)
 		return
 	}

@@ -143,7 +143,7 @@ func (c *dataCase) documentedDifference(java string) bool {
 	switch {
 	case is("Cast"):
 		ours, _, _ := strings.Cut(strings.TrimPrefix(c.ours, c.Topic+" | null of -"), " of ")
-		return s != nil && s.Kind < connect.KindArray && s.Name != "" && (strings.Contains(java, ours) || refused && s.Default != nil)
+		return s != nil && s.Kind < connect.KindArray && s.Name != "" && (strings.Contains(java, ours) || (refused && s.Default != nil))
 	case is("SetSchemaMetadata"):
 		return refused && s != nil && s.Kind != connect.KindStruct
 	case is("StringConverter"):

@@ -119,7 +119,7 @@ func debeziumProperties(d debezium) {
 		for _, definition := range definitions {
 			known := slices.ContainsFunc(p.Settings, func(s connect.Setting) bool {
 				prefix, wildcard := strings.CutSuffix(s.Name, "*")
-				return s.Name == definition.Name || wildcard && s.Name != "database.*" && strings.HasPrefix(definition.Name, prefix)
+				return s.Name == definition.Name || (wildcard && s.Name != "database.*" && strings.HasPrefix(definition.Name, prefix))
 			})
 			if known {
 				common++

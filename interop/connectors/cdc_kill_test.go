@@ -112,7 +112,7 @@ func (k cdcKills) round(s cdcServer, h *connecttest.Harness, name string, writes
 			if k.exactlyOnce {
 				cdcWantNoRepeats(s.T, changes())
 			}
-			if got := len(changes()); k.backlog && (got < want || k.exactlyOnce && got > want) {
+			if got := len(changes()); k.backlog && (got < want || (k.exactlyOnce && got > want)) {
 				s.Errorf("%s: %d events, want %d", name, got, want)
 			}
 		},

@@ -162,7 +162,7 @@ func cdcCompare(d debezium, topic string, ours, theirs []*kgo.Record, seen map[s
 		maps.Copy(both, want)
 		for _, path := range slices.Sorted(maps.Keys(both)) {
 			masked := got[path] != "" && want[path] != "" &&
-				(cdcVolatile.MatchString(path) || isTimeless && cdcVolatileSource.MatchString(path))
+				(cdcVolatile.MatchString(path) || (isTimeless && cdcVolatileSource.MatchString(path)))
 			place := path
 			if ours[i].Value == nil && strings.HasPrefix(path, "value.") && want["value.payload"] == "null" {
 				place = "null." + path

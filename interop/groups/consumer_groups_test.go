@@ -300,7 +300,7 @@ func request(ctx context.Context, cl *kgo.Client, req kmsg.Request) (kmsg.Respon
 				return resp, nil
 			}
 		}
-		if resp != nil && err == nil || ctx.Err() != nil {
+		if (resp != nil && err == nil) || ctx.Err() != nil {
 			return resp, err
 		}
 		time.Sleep(100 * time.Millisecond)

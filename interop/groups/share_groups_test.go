@@ -150,7 +150,7 @@ func (q *workQueue) startFranz(seeds string) {
 				l := fixture.Line{Step: "delivered", P: int(r.Partition), O: int(r.Offset), Count: int(r.DeliveryCount())}
 				q.note("franz-go", l)
 				switch job := string(r.Value); {
-				case job == "release" || job == "retry" && l.Count == 1:
+				case job == "release" || (job == "retry" && l.Count == 1):
 					r.Ack(kgo.AckRelease)
 					continue
 				case job == "reject":
@@ -186,7 +186,7 @@ func (q *workQueue) drain() {
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		for at, job := range q.jobs {
-			if counts := q.counts[at]; len(counts) == 0 || (job == "retry" || job == "release") && slices.Max(counts) < 2 {
+			if counts := q.counts[at]; len(counts) == 0 || ((job == "retry" || job == "release") && slices.Max(counts) < 2) {
 				return false, fmt.Sprintf("%+v, to %s, has the delivery counts %v", at, job, counts)
 			}
 		}
@@ -237,7 +237,7 @@ func (q *workQueue) judge(kills int) {
 		switch confirmed := q.confirmed[at]; {
 		case last > deliveryLimit || again > changes:
 			q.t.Fatalf("%+v has the delivery counts %v after %d changes of its leader", at, counts, changes)
-		case changes == 0 && (len(confirmed) > 1 || len(confirmed) == 1 && last > confirmed[0]):
+		case changes == 0 && (len(confirmed) > 1 || (len(confirmed) == 1 && last > confirmed[0])):
 			q.t.Fatalf("%+v has the delivery counts %v, and was finished with %v", at, counts, confirmed)
 		case last == deliveryLimit:
 			atLimit++

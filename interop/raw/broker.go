@@ -188,7 +188,7 @@ func decode(f frame, in []byte) answer {
 	resp := req.ResponseKind()
 	resp.SetVersion(f.version)
 	versions := f.key == int16(kmsg.ApiVersions)
-	if versions && (f.version < 0 || f.version > resp.MaxVersion() || len(in) > 6 && in[5] == 35) {
+	if versions && (f.version < 0 || f.version > resp.MaxVersion() || (len(in) > 6 && in[5] == 35)) {
 		resp.SetVersion(0) // UNSUPPORTED_VERSION is told in version 0
 	}
 	in = in[4:]

@@ -25,7 +25,7 @@ type Entry struct {
 func mustDiffer(d Difference) bool {
 	switch d.API {
 	case kmsg.DescribeLogDirs:
-		return strings.HasSuffix(d.Path, "UsableBytes") || strings.HasSuffix(d.Path, "Size") && strings.Contains(d.full, `Topics["__`)
+		return strings.HasSuffix(d.Path, "UsableBytes") || (strings.HasSuffix(d.Path, "Size") && strings.Contains(d.full, `Topics["__`))
 	case kmsg.DescribeQuorum:
 		return strings.HasSuffix(d.Path, "Offset") || strings.HasSuffix(d.Path, "HighWatermark") || strings.HasSuffix(d.Path, "LeaderEpoch")
 	case kmsg.Metadata, kmsg.DescribeCluster:
@@ -43,7 +43,7 @@ func mustDiffer(d Difference) bool {
 func entryOf(d Difference) int {
 	for i, e := range differences {
 		path, open := strings.CutSuffix(e.Path, "*")
-		if d.API != e.API || d.Path != path && (!open || !strings.HasPrefix(d.Path, path)) {
+		if d.API != e.API || (d.Path != path && (!open || !strings.HasPrefix(d.Path, path))) {
 			continue
 		}
 		if match(e.Element, d.full) && match(e.Kafka, d.Kafka) && match(e.Gregor, d.Gregor) && match(e.Request, d.Request) {

@@ -120,7 +120,7 @@ func Composed(seed uint64) Scenario {
 			l = linkNamed("toTable") // Otherwise the operators of tables would be rare.
 		}
 		isForeign := strings.HasSuffix(l.name, "Foreign")
-		if l.fromTable != isTable || l.name == "suppress" && slices.Contains(names, l.name) || isForeign && multiplied {
+		if l.fromTable != isTable || (l.name == "suppress" && slices.Contains(names, l.name)) || (isForeign && multiplied) {
 			continue
 		}
 		names = append(names, l.name)

@@ -320,7 +320,7 @@ func TestFiles(t *testing.T) {
 				part = file
 			}
 			if l != "" && (!strings.Contains(part, "files-compacted-") ||
-				!strings.HasPrefix(l, "Found timestamp") && !strings.HasSuffix(l, "log timestamp: -1")) {
+				(!strings.HasPrefix(l, "Found timestamp") && !strings.HasSuffix(l, "log timestamp: -1"))) {
 				t.Errorf("Kafka's dump tool: %s", l)
 			}
 		}

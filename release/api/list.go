@@ -161,7 +161,7 @@ func (l *lister) implementation(name string, t *types.Interface) {
 func (l *lister) method(name, kind string, m *types.Selection) {
 	w := writer{lister: l}
 	w.text(m.Type())
-	if !m.Obj().Exported() || len(l.visiting) > 0 && len(w.hidden) > 0 {
+	if !m.Obj().Exported() || (len(l.visiting) > 0 && len(w.hidden) > 0) {
 		return
 	}
 	l.feature(name+"."+m.Obj().Name(), kind, m.Type())

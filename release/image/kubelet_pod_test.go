@@ -244,7 +244,7 @@ func (p *kubePod) probe(ctx context.Context, spec corev1.Container) {
 		if p.passes(ctx, spec, spec.ReadinessProbe) {
 			unready = 0
 		}
-		if unready == 0 && !p.ready.Load() || unready == spec.ReadinessProbe.FailureThreshold {
+		if (unready == 0 && !p.ready.Load()) || unready == spec.ReadinessProbe.FailureThreshold {
 			p.report(corev1.PodRunning, unready == 0)
 		}
 

@@ -76,7 +76,7 @@ func (f fault) run(t *testing.T) {
 		t.Errorf("clients must be served:\n%v", clientsNotServed)
 	case notNamed != nil && f.mustName:
 		t.Errorf("the fault must be named:\n%v", notNamed)
-	case notServed != nil || notNamed != nil && len(f.kinds) > 0:
+	case notServed != nil || (notNamed != nil && len(f.kinds) > 0):
 		t.Logf("the rule holds, although:\n%v", errors.Join(notServed, notNamed))
 	}
 

@@ -91,7 +91,7 @@ func missing(at string, was, is any) []string {
 		return lost
 	case []any:
 		now, ok := is.([]any)
-		if !ok || len(now) == 0 && len(was) > 0 {
+		if !ok || (len(now) == 0 && len(was) > 0) {
 			return []string{fmt.Sprintf("%s is %v, was a list of %d", at, is, len(was))}
 		}
 		if len(was) == 0 {

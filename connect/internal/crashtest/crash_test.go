@@ -41,7 +41,7 @@ func allLetters(t *testing.T, c connect.Config, once bool, arrived func() []stri
 		Config: c,
 		Done:   func() bool { return len(distinct(arrived())) >= len(letters) },
 		Check: func() {
-			if got := arrived(); !slices.Equal(distinct(got), letters) || once && !slices.Equal(got, letters) {
+			if got := arrived(); !slices.Equal(distinct(got), letters) || (once && !slices.Equal(got, letters)) {
 				t.Errorf("arrived: %q", got)
 			}
 		},

@@ -54,7 +54,7 @@ func (s set) and(other set) set { return s.not().or(other.not()).not() }
 func (s set) String() string {
 	char := func(c rune) string {
 		switch {
-		case c < 0x80 && (unicode.IsLetter(c) || unicode.IsDigit(c)) || c > 0xFFFF:
+		case (c < 0x80 && (unicode.IsLetter(c) || unicode.IsDigit(c))) || c > 0xFFFF:
 			return string(c)
 		default:
 			return fmt.Sprintf(`\u%04x`, c)
@@ -265,7 +265,7 @@ func (p *parser) classEscape() (set, error) {
 		return p.digits(4, 16)
 	case '0':
 		from := p.at
-		for n := 0; p.peek() >= '0' && p.peek() <= '7' && (n < 2 || n == 2 && p.in[from] <= '3'); n++ {
+		for n := 0; p.peek() >= '0' && p.peek() <= '7' && (n < 2 || (n == 2 && p.in[from] <= '3')); n++ {
 			p.at++
 		}
 		return p.number(string(p.in[from:p.at]), 8)

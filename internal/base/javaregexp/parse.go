@@ -281,7 +281,7 @@ func (p *parser) inlineFlags() (whole bool, err error) {
 // name reads up to the > after a group's name.
 func (p *parser) name() (string, error) {
 	from := p.at
-	for c := p.peek(); c < 0x80 && (unicode.IsLetter(c) || unicode.IsDigit(c) && p.at > from); c = p.peek() {
+	for c := p.peek(); c < 0x80 && (unicode.IsLetter(c) || (unicode.IsDigit(c) && p.at > from)); c = p.peek() {
 		p.at++
 	}
 	name := string(p.in[from:p.at])

@@ -63,7 +63,7 @@ func compile(pattern, letters, meanings string) (*Pattern, error) {
 		default:
 			n = len(rest) - len(strings.TrimLeft(rest, rest[:1]))
 			i := strings.IndexByte(letters, c)
-			if i < 0 || c == 'X' && n > 3 {
+			if i < 0 || (c == 'X' && n > 3) {
 				return nil, fmt.Errorf("%s has no meaning in the date pattern %q; put literal text in single quotes", rest[:n], pattern)
 			}
 			p.parts = append(p.parts, part{letter: meanings[i], count: n})

@@ -31,7 +31,7 @@ func (p part) allows(number string) bool {
 	case p.letter == 'S':
 		return len(number) == p.count
 	case p.letter == 'y' || p.letter == 'Y':
-		return len(number) == 4 || len(number) == 2 && p.count <= 2
+		return len(number) == 4 || (len(number) == 2 && p.count <= 2)
 	}
 	return true
 }

@@ -20,7 +20,7 @@ func Diff[K, V any](a, b Map[K, V], same func(x, y V) bool) (keys []K) {
 			left.descend()
 		case y.subtreeSize() > 0:
 			right.descend()
-		case y.node == nil || x.node != nil && a.cmp(x.node.key, y.node.key) < 0:
+		case y.node == nil || (x.node != nil && a.cmp(x.node.key, y.node.key) < 0):
 			keys = append(keys, left.pop().key)
 		case x.node == nil || a.cmp(x.node.key, y.node.key) > 0:
 			keys = append(keys, right.pop().key)

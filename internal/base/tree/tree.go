@@ -109,7 +109,7 @@ func From[K, V any](t Map[K, V], k K) iter.Seq2[K, V] {
 }
 
 func walk[K, V any](n *node[K, V], yield func(K, V) bool) bool {
-	return n == nil || walk(n.left, yield) && yield(n.key, n.val) && walk(n.right, yield)
+	return n == nil || (walk(n.left, yield) && yield(n.key, n.val) && walk(n.right, yield))
 }
 
 func walkFrom[K, V any](t Map[K, V], n *node[K, V], k K, yield func(K, V) bool) bool {

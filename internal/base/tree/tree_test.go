@@ -60,7 +60,7 @@ func TestTreeAgainstMap(t *testing.T) {
 					floor = max(floor, k)
 				}
 			}
-			if k, value, ok := Floor(v.tree, from); ok != (floor >= 0) || ok && (k != floor || value != v.model[k]) {
+			if k, value, ok := Floor(v.tree, from); ok != (floor >= 0) || (ok && (k != floor || value != v.model[k])) {
 				t.Fatalf("seed %d version %d: the floor of %d is %d, %t; want %d", seed, i, from, k, ok, floor)
 			}
 		}

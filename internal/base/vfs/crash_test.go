@@ -131,8 +131,8 @@ func TestSectorsAreAtomic(t *testing.T) {
 			written += n
 			at = end
 		}
-		mixed = mixed || written > 0 && written < size-from
-		torn = torn || len(b) > size && len(b)%SectorSize != 0 && len(b) != size+from
+		mixed = mixed || (written > 0 && written < size-from)
+		torn = torn || (len(b) > size && len(b)%SectorSize != 0 && len(b) != size+from)
 	}
 	if !torn || !mixed {
 		t.Errorf("an append was torn within a sector: %v; an overwrite between sectors: %v", torn, mixed)
@@ -241,7 +241,7 @@ func TestSimOneNameEach(t *testing.T) {
 				n++
 			}
 		}
-		if n > 1 || n == 0 && seed%2 == 0 {
+		if n > 1 || (n == 0 && seed%2 == 0) {
 			t.Fatalf("seed %d: %d names", seed, n)
 		}
 	}

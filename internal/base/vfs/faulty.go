@@ -187,7 +187,7 @@ func (f *Faulty) enter(c Call) (partial bool, err error) {
 			continue
 		}
 		r.seen++
-		if r.seen < r.From || r.Times > 0 && r.applied >= r.Times || r.OneIn > 1 && (f.rng == nil || f.rng(r.OneIn) != 0) {
+		if r.seen < r.From || (r.Times > 0 && r.applied >= r.Times) || (r.OneIn > 1 && (f.rng == nil || f.rng(r.OneIn) != 0)) {
 			continue
 		}
 		r.applied++
@@ -206,10 +206,10 @@ func (f *Faulty) enter(c Call) (partial bool, err error) {
 }
 
 func (r *Rule) matches(c Call) bool {
-	if r.Ops != 0 && r.Ops&c.Op == 0 || r.Direct && !c.Direct {
+	if (r.Ops != 0 && r.Ops&c.Op == 0) || (r.Direct && !c.Direct) {
 		return false
 	}
-	return r.Path == "" || r.matchesName(c.Path) || c.Path2 != "" && r.matchesName(c.Path2)
+	return r.Path == "" || r.matchesName(c.Path) || (c.Path2 != "" && r.matchesName(c.Path2))
 }
 
 func (r *Rule) matchesName(name string) bool {

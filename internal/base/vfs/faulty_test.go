@@ -82,7 +82,7 @@ func TestFailEveryCall(t *testing.T) {
 	for i := int64(1); i <= n+1; i++ {
 		f := NewFaulty(NewMem())
 		f.FailCall(i, AnyOp, syscall.EIO, true)
-		if err := run(f); (err == nil) != (i > n) || err != nil && !errors.Is(err, syscall.EIO) {
+		if err := run(f); (err == nil) != (i > n) || (err != nil && !errors.Is(err, syscall.EIO)) {
 			t.Fatalf("call %d of %d: %v", i, n, err)
 		}
 	}

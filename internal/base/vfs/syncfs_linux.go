@@ -38,7 +38,7 @@ type mounted struct {
 // syncsWhole returns whether syncfs followed by fdatasync makes everything below the
 // directory durable, or returns an error.
 func (m mounted) syncsWhole() bool {
-	if m.major < 5 || m.major == 5 && m.minor < 8 || m.hasMountsBelow {
+	if m.major < 5 || (m.major == 5 && m.minor < 8) || m.hasMountsBelow {
 		return false
 	}
 	switch m.magic {

@@ -251,7 +251,7 @@ func TestSimMemSeesWhatTheSystemSees(t *testing.T) {
 // error of an invalid rename of a directory, in SyncDir of a regular file, and in SyncFS.
 func systemsVary(x, y string) bool {
 	op, _, _ := strings.Cut(x, " ")
-	return op == "syncdir" || op == "syncfs" || op == "rename" && x != "rename ok" && y != "rename ok"
+	return op == "syncdir" || op == "syncfs" || (op == "rename" && x != "rename ok" && y != "rename ok")
 }
 
 func TestIsNoSpace(t *testing.T) {

@@ -70,7 +70,7 @@ func TestClusterOperations(t *testing.T) {
 		key := kmsg.Key(i)
 		op, whole := authorizer.ClusterOperation(key)
 		inTable := len(row.Rights) == 1 && row.Rights[0].Resource == kmsg.ACLResourceTypeCluster && elsewhere[key] == ""
-		if whole != inTable || whole && op != acl.Operation(row.Rights[0].Operation) {
+		if whole != inTable || (whole && op != acl.Operation(row.Rights[0].Operation)) {
 			t.Errorf("%s: authorizer asks for %s on the cluster (%t), the table has %s", key.Name(), op, whole, namesOf(row.Rights))
 		}
 	}

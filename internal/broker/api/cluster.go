@@ -103,7 +103,7 @@ func (f *Cluster) describe(_ context.Context, c *Call, req *kmsg.DescribeCluster
 		if ok && !b.Fenced {
 			resp.ControllerID = controllerFor(resp.ControllerID, b.ID, f.NodeID)
 		}
-		if !ok || b.Fenced && !req.IncludeFencedBrokers {
+		if !ok || (b.Fenced && !req.IncludeFencedBrokers) {
 			continue
 		}
 		resp.Brokers = append(resp.Brokers, kmsg.DescribeClusterResponseBroker{

@@ -146,7 +146,7 @@ func (l *fakeLog) Read(r replica.ReadRequest) (replica.Read, error) {
 		out.Aborted = l.aborted
 	}
 	from := 0
-	for from < len(l.starts) && (from+1 < len(l.starts) && l.starts[from+1] <= r.From || from+1 == len(l.starts) && l.end <= r.From) {
+	for from < len(l.starts) && ((from+1 < len(l.starts) && l.starts[from+1] <= r.From) || (from+1 == len(l.starts) && l.end <= r.From)) {
 		from++
 	}
 	if from == len(l.starts) || r.From >= end {

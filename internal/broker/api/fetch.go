@@ -260,7 +260,7 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 
 // hasEnough tells whether a consumer's request need not wait.
 func (s *fetchState) hasEnough() bool {
-	return s.respondNow || s.recordBytes >= s.minBytes() && (s.recordBytes > 0 || !s.downloading)
+	return s.respondNow || (s.recordBytes >= s.minBytes() && (s.recordBytes > 0 || !s.downloading))
 }
 
 func (s *fetchState) minBytes() int { return min(int(s.request.minBytes), s.maxBytes()) }
@@ -340,7 +340,7 @@ func (s *fetchState) read(c *Call) {
 			r.MinOne = false
 		}
 		// No append wakes a request that has the end of a downloaded chunk.
-		if p.result.Diverging != nil || p.result.Nearer != nil || p.result.Cold && p.result.Slice.N > 0 {
+		if p.result.Diverging != nil || p.result.Nearer != nil || (p.result.Cold && p.result.Slice.N > 0) {
 			s.respondNow = true
 		}
 		s.downloading = s.downloading || p.result.Pending != nil

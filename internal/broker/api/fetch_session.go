@@ -219,11 +219,11 @@ func (c *Sessions) fitsLocked(now time.Time, more int) bool {
 func (c *Sessions) evictLocked(now time.Time, privileged bool, size int) bool {
 	var oldest, least *fetchSession
 	for _, s := range c.byID {
-		if oldest == nil || s.lastUsed.Before(oldest.lastUsed) || s.lastUsed.Equal(oldest.lastUsed) && s.id < oldest.id {
+		if oldest == nil || s.lastUsed.Before(oldest.lastUsed) || (s.lastUsed.Equal(oldest.lastUsed) && s.id < oldest.id) {
 			oldest = s
 		}
 		old := s.lastUsed.Sub(s.created) > sessionEviction
-		if old || privileged && !s.privileged {
+		if old || (privileged && !s.privileged) {
 			if least == nil || s.lessValuable(least.privileged, least.size, least.id) {
 				least = s
 			}

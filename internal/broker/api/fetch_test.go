@@ -64,8 +64,8 @@ func TestFetchVersions(t *testing.T) {
 			t.Fatalf("v%d: %+v", version, ps)
 		}
 		got := fmt.Sprint(len(ps[0].AbortedTransactions), ps[2].AbortedTransactions == nil)
-		if req.IsolationLevel == 1 && got != "1 false" ||
-			req.IsolationLevel == 0 && got != "0 true" {
+		if (req.IsolationLevel == 1 && got != "1 false") ||
+			(req.IsolationLevel == 0 && got != "0 true") {
 			t.Fatalf("v%d: aborted %s", version, got)
 		}
 		if version >= 16 && (ps[1].CurrentLeader.LeaderID != 7 || len(resp.Brokers) != 1 || resp.Brokers[0].Port != 9092) {
@@ -312,7 +312,7 @@ func TestSessionEviction(t *testing.T) {
 	if second == nil || c.byID[large.id] != nil {
 		t.Fatal("an old session gives way to a larger one")
 	}
-	if c.create(later.Add(2*sessionEviction), false, false, parts(1)) == nil || c.byID[follower.id] != nil && c.byID[second.id] != nil {
+	if c.create(later.Add(2*sessionEviction), false, false, parts(1)) == nil || (c.byID[follower.id] != nil && c.byID[second.id] != nil) {
 		t.Fatal("an unused session gives way to anything")
 	}
 	if got := c.Stats(); got.Sessions != 2 || got.Evictions != 3 {
@@ -409,8 +409,8 @@ func TestParseFetchAgainstKmsg(t *testing.T) {
 			}
 			if q.replica != replica || q.maxWait != back.MaxWaitMillis || q.minBytes != back.MinBytes || q.maxBytes != back.MaxBytes ||
 				q.isolation != back.IsolationLevel ||
-				version >= 7 && (q.sessionID != back.SessionID || q.sessionEpoch != back.SessionEpoch) ||
-				version >= 11 && string(q.rack) != back.Rack || q.partitions != len(want) {
+				(version >= 7 && (q.sessionID != back.SessionID || q.sessionEpoch != back.SessionEpoch)) ||
+				(version >= 11 && string(q.rack) != back.Rack) || q.partitions != len(want) {
 				t.Fatalf("v%d: %+v, want %+v", version, q, back)
 			}
 			if _, err := parseFetch(version, body[:r.Intn(len(body))], nil); err == nil {

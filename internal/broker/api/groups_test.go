@@ -282,7 +282,7 @@ func TestGroupLifeInAllVersions(t *testing.T) {
 			li := kmsg.NewPtrListGroupsRequest()
 			listed := askGroups[*kmsg.ListGroupsResponse](f, min(v, 5), li).Groups
 			if len(listed) != 1 || listed[0].Group != "g" || listed[0].ProtocolType != "consumer" ||
-				v >= 4 && listed[0].GroupState != "Empty" || v >= 5 && listed[0].GroupType != "classic" {
+				(v >= 4 && listed[0].GroupState != "Empty") || (v >= 5 && listed[0].GroupType != "classic") {
 				t.Errorf("version %d: listed %+v", v, listed)
 			}
 			gone = askGroups[*kmsg.DeleteGroupsResponse](f, min(v, 2), del).Groups

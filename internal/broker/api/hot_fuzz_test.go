@@ -135,7 +135,7 @@ func FuzzFetch(f *testing.F) {
 		for _, topic := range req.ForgottenTopics {
 			n += len(topic.Partitions)
 		}
-		if n != q.partitions || req.MaxBytes != q.maxBytes || v >= 7 && req.SessionEpoch != q.sessionEpoch {
+		if n != q.partitions || req.MaxBytes != q.maxBytes || (v >= 7 && req.SessionEpoch != q.sessionEpoch) {
 			t.Fatalf("%+v, kmsg has %d partitions of %+v", q, n, req)
 		}
 		var parts fakePartitions

@@ -95,7 +95,7 @@ func (m *Memory) acquire(ctx context.Context, n int64) (int64, error) {
 }
 
 func (m *Memory) takeLocked(n int64) bool {
-	if m.used+n > m.limit || n > largeClaim && m.large+n > m.limit/4*3 {
+	if m.used+n > m.limit || (n > largeClaim && m.large+n > m.limit/4*3) {
 		return false
 	}
 	m.used += n

@@ -77,7 +77,7 @@ func (m *Metadata) metadata(ctx context.Context, c *Call, req *kmsg.MetadataRequ
 		}
 		req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.MetadataRequestTopic) bool { return t.TopicID == [16]byte{} })
 	}
-	all := req.Topics == nil || c.Version == 0 && len(req.Topics) == 0
+	all := req.Topics == nil || (c.Version == 0 && len(req.Topics) == 0)
 	refused := m.refuseTopics(c, req)
 	var missing map[string]error
 	if req.AllowAutoTopicCreation || c.Version < 4 {
@@ -329,7 +329,7 @@ func (v *metadataView) leader(p *meta.Partition) (int16, int32) {
 func (v *metadataView) offline(p *meta.Partition) []int32 {
 	var ids []int32
 	for i, id := range p.Replicas {
-		if !v.broker(id).live || i < len(p.Dirs) && p.Dirs[i] == meta.DirLost {
+		if !v.broker(id).live || (i < len(p.Dirs) && p.Dirs[i] == meta.DirLost) {
 			ids = append(ids, id)
 		}
 	}
@@ -342,7 +342,7 @@ func (m *Metadata) describe(_ context.Context, c *Call, req *kmsg.DescribeTopicP
 	img := m.Images.Image()
 	v := &metadataView{img: img, call: c, operations: true, version: 13}
 	names, all := m.topicsToDescribe(img, req)
-	if cur := req.Cursor; cur != nil && (cur.Partition < 0 || !all && !slices.Contains(names, cur.Topic)) {
+	if cur := req.Cursor; cur != nil && (cur.Partition < 0 || (!all && !slices.Contains(names, cur.Topic))) {
 		return invalidDescription(req), nil
 	}
 	var refused []kmsg.DescribeTopicPartitionsResponseTopic

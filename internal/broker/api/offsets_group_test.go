@@ -128,7 +128,7 @@ func TestOffsetsInAllVersions(t *testing.T) {
 						t.Errorf("commit %d, fetch %d: %+v, want epoch %d", cv, fv, p, epoch)
 					}
 					q, there := got["orders"][2]
-					if there == all || !all && (q.Offset != -1 || q.ErrorCode != 0 || *q.Metadata != "") {
+					if there == all || (!all && (q.Offset != -1 || q.ErrorCode != 0 || *q.Metadata != "")) {
 						t.Errorf("commit %d, fetch %d: what was never committed is %+v", cv, fv, q)
 					}
 				}

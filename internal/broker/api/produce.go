@@ -245,7 +245,7 @@ func (s *produceState) appendPartition(
 	m := s.p.cfg.Metrics
 	if err != nil {
 		s.fail(c, r, err)
-		if invalidRecords(r.code) && isOneBatch(records) || r.code == kerr.NotEnoughReplicas.Code { // as in Kafka
+		if (invalidRecords(r.code) && isOneBatch(records)) || r.code == kerr.NotEnoughReplicas.Code { // as in Kafka
 			r.result.LogStart = part.LogStart()
 		}
 		if m != nil {

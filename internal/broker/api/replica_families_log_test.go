@@ -374,7 +374,8 @@ func TestLogDirsOfRealLogs(t *testing.T) {
 		for _, topic := range d.Topics {
 			for _, p := range topic.Partitions {
 				seen++
-				if p.IsFuture != (d.Dir == here) || p.OffsetLag < 0 || p.OffsetLag > 7 || !p.IsFuture && (p.OffsetLag != 0 || p.Size == 0) {
+				if p.IsFuture != (d.Dir == here) || p.OffsetLag < 0 || p.OffsetLag > 7 || (!p.IsFuture && (p.OffsetLag != 0 ||
+					p.Size == 0)) {
 					t.Errorf("in %s: %+v", d.Dir, p)
 				}
 			}

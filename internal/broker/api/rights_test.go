@@ -64,7 +64,7 @@ func TestRequestsOfNodes(t *testing.T) {
 			t.Fatal(err)
 		}
 		reply, _ := a.Serve(t.Context(), &wire.Request{Key: int16(FirstPrivate)})
-		if reply.Close != (super == "User:admin") || reply.Close && !strings.Contains(reply.Why, "super.users") {
+		if reply.Close != (super == "User:admin") || (reply.Close && !strings.Contains(reply.Why, "super.users")) {
 			t.Errorf("with the super user %s: %+v", super, reply)
 		}
 	}

@@ -51,7 +51,7 @@ func (l *saslLogin) begin(mechanism string, enabled []string, now time.Time) sas
 		return saslInterrupts
 	}
 	if l.user != "" {
-		if !l.expires || l.renewed && now.Sub(l.began) < minReauthInterval {
+		if !l.expires || (l.renewed && now.Sub(l.began) < minReauthInterval) {
 			return saslIllegal
 		}
 		l.again, l.renewed = true, true

@@ -176,7 +176,7 @@ func (s *shareCall) acknowledge(session *delivery.Session) {
 	s.lock = session.LockDuration()
 	for _, id := range q.partitions {
 		acks := q.acks[id]
-		if s.results[id] != nil || q.fetch && len(acks) == 0 {
+		if s.results[id] != nil || (q.fetch && len(acks) == 0) {
 			continue
 		}
 		r := s.results.of(id)

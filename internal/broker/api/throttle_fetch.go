@@ -23,7 +23,7 @@ type fetchQuota struct {
 // startQuota prepares the quotas of a request.
 func (s *fetchState) startQuota(c *Call) {
 	q := s.f.cfg.Quotas
-	if q == nil || !q.Fetch.Enabled() && !q.Request.Enabled() || s.request.replica >= 0 {
+	if q == nil || (!q.Fetch.Enabled() && !q.Request.Enabled()) || s.request.replica >= 0 {
 		return
 	}
 	s.quota = fetchQuota{client: c.quotaClient(), conn: c.Conn, watch: c.watch, enabled: true}

@@ -58,7 +58,7 @@ func TestGuardsAreAskedFor(t *testing.T) {
 		id := "tx"
 		req.TransactionID, req.Topics[0].Partitions[0].Records = &id, v
 		dial().ask(req)
-		if log.appended != 1 || log.guard == guard && verified != guard {
+		if log.appended != 1 || (log.guard == guard && verified != guard) {
 			t.Errorf("with %d guards lost the append has guard %d, which counts; asked for was %d", losses, log.guard, verified)
 		}
 	}

@@ -63,7 +63,7 @@ func (x *Txns) describe(ctx context.Context, _ *Call, req *kmsg.DescribeTransact
 
 // partitionsWithoutMarker returns the partitions of t that have no marker yet.
 func (x *Txns) partitionsWithoutMarker(t *txn.Txn) []txn.Partition {
-	if x.Pending == nil || t.State != txn.PrepareCommit && t.State != txn.PrepareAbort {
+	if x.Pending == nil || (t.State != txn.PrepareCommit && t.State != txn.PrepareAbort) {
 		return t.Partitions
 	}
 	left, ok := x.Pending(t.ID)

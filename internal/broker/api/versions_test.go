@@ -108,7 +108,7 @@ func TestSoftwareNames(t *testing.T) {
 	} {
 		for _, req := range []*kmsg.ApiVersionsRequest{askVersions(3, name, "1"), askVersions(3, "x", name)} {
 			resp := c.ask(req).(*kmsg.ApiVersionsResponse)
-			if (resp.ErrorCode == 0) != ok || !ok && resp.ErrorCode != kerr.InvalidRequest.Code {
+			if (resp.ErrorCode == 0) != ok || (!ok && resp.ErrorCode != kerr.InvalidRequest.Code) {
 				t.Errorf("%q: code %d", name, resp.ErrorCode)
 			}
 		}

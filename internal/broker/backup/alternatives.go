@@ -57,7 +57,7 @@ func withNotes(err error, notes []string) error {
 }
 
 func (x search) selects(name string) bool {
-	return name == x.selection.Topic || x.selection.All && !slices.Contains(x.selection.Except, name)
+	return name == x.selection.Topic || (x.selection.All && !slices.Contains(x.selection.Except, name))
 }
 
 func (x search) newerPoint(ctx context.Context) ([]string, error) {
@@ -161,7 +161,7 @@ func (x search) elsewhere(ctx context.Context) (notes []string, _ error) {
 		if err != nil {
 			return notes, err
 		}
-		if newest == nil || other.id == x.point.Cluster && newest.Summary.Number <= x.point.Summary.Number {
+		if newest == nil || (other.id == x.point.Cluster && newest.Summary.Number <= x.point.Summary.Number) {
 			continue
 		}
 

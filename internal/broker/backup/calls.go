@@ -79,7 +79,7 @@ func (s *Service) ServeCall(ctx context.Context, body []byte) ([]byte, error) {
 	if err := json.Unmarshal(body, call); err != nil {
 		return nil, err
 	}
-	if s == nil || s.cfg.Tier == nil && call.Step != plan.Import && call.Step != plan.Offsets {
+	if s == nil || (s.cfg.Tier == nil && call.Step != plan.Import && call.Step != plan.Offsets) {
 		return json.Marshal(inTurn(call, func(plan.Task) plan.Result { return plan.Result{Err: "its leader has no gregor.tier.url"} }))
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)

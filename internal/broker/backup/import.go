@@ -106,7 +106,7 @@ func checkCovered(p plan.Partition, objects []tierplan.Entry) error {
 // the others have transactions that were open at the point, and that the import has to abort.
 func (x *partitionImport) copyEntries(ctx context.Context, m *tierplan.Manifest, entries []tierplan.Entry) error {
 	// A copy must continue the uploaded end, which records that were appended may have passed.
-	if pointer := x.to.Tiered(); !x.to.Remote().Tiered || pointer != nil && x.to.LogEnd() > max(pointer.End, x.want.Start) {
+	if pointer := x.to.Tiered(); !x.to.Remote().Tiered || (pointer != nil && x.to.LogEnd() > max(pointer.End, x.want.Start)) {
 		return nil
 	}
 

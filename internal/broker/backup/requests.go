@@ -20,7 +20,7 @@ func (s *Service) Serve(ctx context.Context, req *backupapi.Request) (backupapi.
 	if s == nil && req.Op == backupapi.List && req.Cluster == "" {
 		return backupapi.Response{Driver: -1, Status: &backupapi.Status{Points: []backupapi.Point{}}}, nil
 	}
-	if s == nil || s.cfg.Tier == nil && !servedByRestoreStore(req.Op) {
+	if s == nil || (s.cfg.Tier == nil && !servedByRestoreStore(req.Op)) {
 		err := errors.New("the broker has no store. Set gregor.tier.url on all brokers, or gregor.restore.url only to restore")
 		return backupapi.Response{Driver: -1, Error: err.Error()}, err
 	}

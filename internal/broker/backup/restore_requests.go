@@ -38,7 +38,7 @@ var (
 func (s *Service) passes(req *backupapi.Request, err error) bool {
 	is := func(target error) bool { return errors.Is(err, target) }
 	underWay := req.Op == backupapi.Verify && req.From != backupapi.Cursor{}
-	return s.ctx.Err() != nil || slices.ContainsFunc(clusterChanges, is) || underWay && !slices.ContainsFunc(lastingErrors, is)
+	return s.ctx.Err() != nil || slices.ContainsFunc(clusterChanges, is) || (underWay && !slices.ContainsFunc(lastingErrors, is))
 }
 
 func (s *Service) list(ctx context.Context, cluster string, req *backupapi.Request) (*backupapi.Status, error) {
@@ -46,7 +46,7 @@ func (s *Service) list(ctx context.Context, cluster string, req *backupapi.Reque
 	if err != nil {
 		return nil, err
 	}
-	if req.Cluster == "" && req.Store == "" || s.isOwn(from, cluster) {
+	if (req.Cluster == "" && req.Store == "") || s.isOwn(from, cluster) {
 		return s.statusWithMissing(req)
 	}
 

@@ -220,7 +220,7 @@ func (v *scrub) changedMarks(img *meta.Image) map[int64]string {
 	for p := range img.Points() {
 		problem := v.damage[p.Number]
 		_, scrubbed := v.recorded[p.Number]
-		if p.State == meta.PointComplete && problem != p.Problem && (problem != "" || scrubbed && conclusive) {
+		if p.State == meta.PointComplete && problem != p.Problem && (problem != "" || (scrubbed && conclusive)) {
 			changes[p.Number] = problem
 		}
 	}

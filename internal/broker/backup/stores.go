@@ -66,7 +66,7 @@ func (p storePair) Get(ctx context.Context, key string, offset, n int64) (io.Rea
 	}
 
 	body, secondErr := p.uploads.Get(ctx, key, offset, n)
-	if secondErr != nil && !errors.Is(err, objstore.ErrNotFound) || errors.Is(secondErr, objstore.ErrNotFound) ||
+	if (secondErr != nil && !errors.Is(err, objstore.ErrNotFound)) || errors.Is(secondErr, objstore.ErrNotFound) ||
 		errors.Is(secondErr, objstore.ErrNoBucket) {
 		return nil, err
 	}

@@ -73,7 +73,7 @@ func (k *pointKeeper) tend(ctx context.Context) {
 		k.checked = checkedPoint{} // An operator who asks for a point is about to rely on it.
 	}
 	var err error
-	if requested || b.Tier.Backup && plan.Due(img, k.cfg.Now(), b.Backup.Interval) {
+	if requested || (b.Tier.Backup && plan.Due(img, k.cfg.Now(), b.Backup.Interval)) {
 		err = k.takeAndReport(ctx)
 	}
 	// Points expire after a failure too, or a full store would never get space again.

@@ -275,7 +275,7 @@ func (d *Service) register(img *meta.Image, req *kmsg.BrokerRegistrationRequest)
 		return nil, nil, err
 	}
 	// Only where there is no other broker that has to apply the registration first.
-	others := img.BrokerCount() > 1 || img.BrokerCount() == 1 && img.Broker(r.ID) == nil
+	others := img.BrokerCount() > 1 || (img.BrokerCount() == 1 && img.Broker(r.ID) == nil)
 	r.Ready = r.Ready && !others
 	rs, epoch, err := plan.RegisterBroker(img, r.Registration, d.env)
 	if err != nil {

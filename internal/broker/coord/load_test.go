@@ -98,7 +98,7 @@ func TestLossesArePassedOver(t *testing.T) {
 						told = append(told, e.From, e.Next)
 					}
 				}
-				if !slices.Equal(told, c.lost) && c.lost != nil || len(f.bad) != len(told)/2 {
+				if (!slices.Equal(told, c.lost) && c.lost != nil) || len(f.bad) != len(told)/2 {
 					t.Errorf("problems %v, events %v", told, f.bad)
 				}
 				if _, err := f.add(5); err != nil || int(node.damaged.Load()) != min(1, len(c.lost)) {

@@ -198,7 +198,7 @@ func (s *Service) status(ctx context.Context, img *meta.Image, name string) ([]l
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return nil, kerr.BrokerNotAvailable
 	}
-	if err != nil || name != "" && len(a.Links) == 0 {
+	if err != nil || (name != "" && len(a.Links) == 0) {
 		return s.ownStatus(ctx, name), nil //nolint:nilerr // This is the fallback.
 	}
 	return a.Links, nil
@@ -213,7 +213,7 @@ func (s *Service) ownStatus(ctx context.Context, name string) []linkstatus.Link 
 	for i, m := range links {
 		found[i] = s.findings(m.Name)
 		for _, g := range found[i].Groups {
-			groups[g.ID] = groups[g.ID] || shown(m.Name) && plan.Movable(g)
+			groups[g.ID] = groups[g.ID] || (shown(m.Name) && plan.Movable(g))
 		}
 	}
 

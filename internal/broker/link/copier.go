@@ -119,7 +119,7 @@ func (c *copier) lastBatch(own *plan.Own) (batch.View, error) {
 		return nil, errOffline
 	}
 	// Only a source without topic ids is worth a download from tiered storage: nothing else identifies its topic.
-	if own.End <= own.Start || own.End <= log.Start() && !own.ByName {
+	if own.End <= own.Start || (own.End <= log.Start() && !own.ByName) {
 		return nil, nil
 	}
 	return c.readBatch(own.End-1, false)

@@ -117,7 +117,7 @@ func (r *runner) round(ctx context.Context) time.Duration {
 	r.summary.Store(&status)
 	promoting := slices.ContainsFunc(status.Mirrors, func(m linkstatus.Mirror) bool { return m.State == linkstatus.Promoting })
 	switch {
-	case link.Paused || !r.hurry && !promoting && link.SyncsDone >= link.SyncsAsked:
+	case link.Paused || (!r.hurry && !promoting && link.SyncsDone >= link.SyncsAsked):
 		return roundPause
 	case r.found.Unreachable != "":
 		return time.Second
@@ -280,7 +280,7 @@ func (r *runner) checkRelease(ctx context.Context, img *meta.Image) {
 	waits := slices.ContainsFunc(img.Mirrors(r.name), func(x *meta.Import) bool {
 		return x.Phase == meta.ImportDraining && r.found.TakesWrites[img.TopicByID(x.Topic).Name]
 	})
-	if r.found.IsGregor && !r.releaseAsked || waits {
+	if (r.found.IsGregor && !r.releaseAsked) || waits {
 		asking, cancel := context.WithTimeout(ctx, sourceTimeout)
 		defer cancel()
 		_, err := r.source.Links(asking)
@@ -343,7 +343,7 @@ func (r *runner) submitTopics(ctx context.Context, link *meta.Link, round metapl
 		r.s.cfg.Log.Error("a mirror stops", "link", r.name, "topic_id", meta.FormatUUID(stop.Topic), "reason", stop.Reason)
 	}
 	// The next round finds whether the new mirrors are complete.
-	r.hurry = r.hurry || err == nil && len(round.New)+len(round.InPlace) > len(refused)
+	r.hurry = r.hurry || (err == nil && len(round.New)+len(round.InPlace) > len(refused))
 }
 
 // existingTopics returns why topics that exist here are not mirrored. For a reverse link it adds the steps by which those

@@ -52,7 +52,7 @@ func (m *Membership) sendHeartbeats(ctx context.Context) {
 		if err == nil {
 			m.updateEndpoints(ctx)
 		}
-		if err == nil && (reply.Fenced && !request.Fence || request.ShutDown) {
+		if err == nil && ((reply.Fenced && !request.Fence) || request.ShutDown) {
 			wait = min(wait, retryPause)
 		}
 		t := time.NewTimer(wait)

@@ -185,7 +185,7 @@ func TestLeaveEndsWithoutControllers(t *testing.T) {
 				c.mu.Unlock()
 				began := time.Now()
 				m.ControlledShutdown(t.Context())
-				if took := time.Since(began); gone && took > 0 || !gone && took != ShutdownTimeout {
+				if took := time.Since(began); (gone && took > 0) || (!gone && took != ShutdownTimeout) {
 					t.Errorf("it waited %v", took)
 				}
 			})

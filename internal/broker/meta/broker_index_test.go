@@ -85,7 +85,7 @@ func (w *hostWorld) change(img *Image) (rs []Record) {
 func (w *hostWorld) partition(topic UUID, k int32) Record {
 	var replicas []int32
 	for b := range w.brokers {
-		if w.rng.IntN(2) == 0 || b == w.brokers-1 && replicas == nil {
+		if w.rng.IntN(2) == 0 || (b == w.brokers-1 && replicas == nil) {
 			replicas = append(replicas, b)
 		}
 	}
@@ -152,7 +152,7 @@ func (w *hostWorld) check(t *testing.T, img *Image) {
 				t.Fatalf("broker %d: leaf %v of %d marks", b, key, len(l.chunks))
 			}
 			for _, m := range l.chunks {
-				if compareChunkKey(m.chunkKey, key) < 0 || !first && compareChunkKey(below, m.chunkKey) >= 0 || m.bits == 0 {
+				if compareChunkKey(m.chunkKey, key) < 0 || (!first && compareChunkKey(below, m.chunkKey) >= 0) || m.bits == 0 {
 					t.Fatalf("broker %d: %v after %v in leaf %v", b, m.chunkKey, below, key)
 				}
 				below, first = m.chunkKey, false

@@ -93,7 +93,7 @@ func (c TopicChange) Partitions() iter.Seq2[int32, PartitionChange] {
 			}
 			for i := int32(k * chunkSize); i < int32((k+1)*chunkSize); i++ {
 				p, q := old.Partition(i), after.Partition(i)
-				if p == q || p != nil && q != nil && p.Equal(q) {
+				if p == q || (p != nil && q != nil && p.Equal(q)) {
 					continue
 				}
 				if !yield(i, PartitionChange{p, q}) {
@@ -143,14 +143,14 @@ func (t *Topic) equal(u *Topic) bool {
 
 // Equal compares two registrations.
 func (b *Broker) Equal(c *Broker) bool {
-	return b == c || b.ID == c.ID && b.Epoch == c.Epoch && b.Incarnation == c.Incarnation && b.Rack == c.Rack &&
+	return b == c || (b.ID == c.ID && b.Epoch == c.Epoch && b.Incarnation == c.Incarnation && b.Rack == c.Rack &&
 		b.Fenced == c.Fenced && b.Stopping == c.Stopping && b.Generation == c.Generation && slices.Equal(b.Endpoints, c.Endpoints) &&
-		slices.Equal(b.Dirs, c.Dirs) && slices.Equal(b.Cordoned, c.Cordoned) && slices.Equal(b.Features, c.Features)
+		slices.Equal(b.Dirs, c.Dirs) && slices.Equal(b.Cordoned, c.Cordoned) && slices.Equal(b.Features, c.Features))
 }
 
 func (c *Controller) equal(d *Controller) bool {
-	return c == d || c.ID == d.ID && c.Directory == d.Directory && c.Incarnation == d.Incarnation &&
-		slices.Equal(c.Endpoints, d.Endpoints) && slices.Equal(c.Features, d.Features)
+	return c == d || (c.ID == d.ID && c.Directory == d.Directory && c.Incarnation == d.Incarnation &&
+		slices.Equal(c.Endpoints, d.Endpoints) && slices.Equal(c.Features, d.Features))
 }
 
 func (d *Delta) topic(name string) {

@@ -167,7 +167,7 @@ func changedNames(d *Delta) []string {
 	}
 	for _, b := range d.Brokers {
 		o, n := d.Old.Broker(b), d.New.Broker(b)
-		if (o == nil) != (n == nil) || o != nil && !o.Equal(n) {
+		if (o == nil) != (n == nil) || (o != nil && !o.Equal(n)) {
 			s = append(s, fmt.Sprint("broker ", b))
 		}
 	}

@@ -86,10 +86,10 @@ func (p *Partition) Dir(broker int32) UUID {
 
 // Equal compares two states of a partition.
 func (p *Partition) Equal(q *Partition) bool {
-	return p == q || p.Leader == q.Leader && p.LeaderEpoch == q.LeaderEpoch && p.PartitionEpoch == q.PartitionEpoch &&
+	return p == q || (p.Leader == q.Leader && p.LeaderEpoch == q.LeaderEpoch && p.PartitionEpoch == q.PartitionEpoch &&
 		p.Recovering == q.Recovering && slices.Equal(p.Replicas, q.Replicas) && slices.Equal(p.Dirs, q.Dirs) &&
 		slices.Equal(p.ISR, q.ISR) && slices.Equal(p.ELR, q.ELR) && slices.Equal(p.LastELR, q.LastELR) &&
-		slices.Equal(p.Adding, q.Adding) && slices.Equal(p.Removing, q.Removing)
+		slices.Equal(p.Adding, q.Adding) && slices.Equal(p.Removing, q.Removing))
 }
 
 // Topic is one topic with its partitions, numbered from 0 without gaps. The

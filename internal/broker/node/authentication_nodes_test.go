@@ -216,7 +216,7 @@ func TestRefusedNodeSaysWhy(t *testing.T) {
 		err := n.Start(ctx)
 		cancel()
 		var refused *authn.LoginError
-		if err == nil || !errors.As(err, &refused) && !strings.Contains(err.Error(), "refuse") {
+		if err == nil || (!errors.As(err, &refused) && !strings.Contains(err.Error(), "refuse")) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}

@@ -173,7 +173,7 @@ func (cp *controlPlane) registerController(ctx context.Context) error {
 	if cp.live.Broker().IsBroker && (c != nil || img.Broker(own.ID) == nil) {
 		return nil
 	}
-	if img.ClusterID() == "" || c != nil && c.Incarnation == own.Incarnation && c.Directory == own.Directory {
+	if img.ClusterID() == "" || (c != nil && c.Incarnation == own.Incarnation && c.Directory == own.Directory) {
 		return nil
 	}
 	return cp.client.RegisterController(ctx, *own)

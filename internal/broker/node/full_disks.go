@@ -33,7 +33,7 @@ func (h *replicaHost) replicasToRemove() (replicas []plan.PartitionAtEpoch, agai
 	topic, minISR := "", 0 // partitions are sorted by topic
 	for _, p := range h.table.All() {
 		log, at := p.Log(), img.Partition(p.Topic(), p.Index())
-		if log == nil || at == nil || !log.Dir().Full() && log.Dir().Err() == nil {
+		if log == nil || at == nil || (!log.Dir().Full() && log.Dir().Err() == nil) {
 			continue
 		}
 		if topic != p.Topic() {

@@ -95,7 +95,7 @@ func TestDisksThatTakeNoRecords(t *testing.T) {
 	inSync := func(want int) func(*Node) bool {
 		return func(n *Node) bool {
 			for _, p := range n.Image().Topic("t").Partitions() {
-				if len(p.ISR) != want || p.Leader == meta.NoLeader || want < 3 && slices.Contains(p.ISR, 1) {
+				if len(p.ISR) != want || p.Leader == meta.NoLeader || (want < 3 && slices.Contains(p.ISR, 1)) {
 					return false
 				}
 			}

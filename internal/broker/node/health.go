@@ -102,7 +102,7 @@ func (h *healthHost) act(s *health.State) {
 	h.hanging = s.Hanging
 
 	// An election takes a slow disk many syncs, and meanwhile the new controller moves this broker's partitions.
-	withdrawn := s.Fence || s.MetadataGivesWay && h.quorum.raft.MissedElection()
+	withdrawn := s.Fence || (s.MetadataGivesWay && h.quorum.raft.MissedElection())
 	h.served.setWithdrawn(withdrawn)
 	switch {
 	case !withdrawn:

@@ -107,7 +107,7 @@ func (pub *publisher) apply(img *meta.Image, d *meta.Delta) {
 func (pub *publisher) applySettings(img *meta.Image, d *meta.Delta) {
 	own := strconv.Itoa(int(pub.live.Broker().NodeID))
 	for _, r := range d.Configs {
-		if r.Type != meta.BrokerResource || r.Name != "" && r.Name != own {
+		if r.Type != meta.BrokerResource || (r.Name != "" && r.Name != own) {
 			continue
 		}
 		for _, err := range pub.live.Apply(img.Settings(meta.BrokerResource, "").Map(), img.Settings(meta.BrokerResource, own).Map()) {

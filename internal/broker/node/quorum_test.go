@@ -260,7 +260,7 @@ func TestObserver(t *testing.T) {
 	lead = v.leader()
 	found := false
 	for _, o := range lead.quorum.raft.Observers() {
-		found = found || o.ID == 4 && !o.Controller && !o.LastCaughtUp.IsZero()
+		found = found || (o.ID == 4 && !o.Controller && !o.LastCaughtUp.IsZero())
 	}
 	if !found {
 		t.Errorf("the leader knows of %+v", lead.quorum.raft.Observers())

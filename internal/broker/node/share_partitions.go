@@ -34,7 +34,7 @@ func (h *replicaHost) startSharePartitions(client *controllerapi.Client, store *
 		StillLeads: func(log *replica.Partition) bool {
 			// Without another replica there can be no other leader.
 			p := h.image.Load().Partition(log.Topic(), log.Index())
-			return p != nil && len(p.Replicas) < 2 || h.inService()
+			return (p != nil && len(p.Replicas) < 2) || h.inService()
 		},
 		DeadLetters: &deadletter.Writer{
 			Settings: h.live.Broker, Image: h.image.Load, Controller: client.Do, Table: h.table, Peers: h.deadLetterPeers, Now: h.now,

@@ -181,7 +181,7 @@ func (c *core) transferLeadership(since time.Time) bool {
 // countActive counts this voter and those with a message since, but for one of them.
 func (c *core) countActive(without uint64, since time.Time) (n int) {
 	for id := range c.voters {
-		if h := c.activity[id]; id != without && (id == c.id || h != nil && h.last.After(since)) {
+		if h := c.activity[id]; id != without && (id == c.id || (h != nil && h.last.After(since))) {
 			n++
 		}
 	}

@@ -253,7 +253,7 @@ func (c *core) resign() {
 	c.leading = false
 	// A node that has not led since its start announces once it knows the leader: until
 	// then it may still become the leader itself.
-	if c.announced || !c.followingAnnounced && c.leader != raft.None && c.leader != c.id {
+	if c.announced || (!c.followingAnnounced && c.leader != raft.None && c.leader != c.id) {
 		c.announced, c.followingAnnounced = false, true
 		c.callbacks.following()
 	}
@@ -269,7 +269,7 @@ func (c *core) resign() {
 // then the last entry is the empty one of its own term.
 func (c *core) announceLeadership() {
 	st := c.rn.BasicStatus()
-	if st.RaftState != raft.StateLeader || c.leading && c.term == st.GetTerm() {
+	if st.RaftState != raft.StateLeader || (c.leading && c.term == st.GetTerm()) {
 		return
 	}
 	if c.leading {

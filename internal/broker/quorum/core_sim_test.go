@@ -46,7 +46,7 @@ func TestSimPowerCuts(t *testing.T) {
 			t.Logf("%+v", total)
 			if !seeds.One() &&
 				(total.acked == 0 || total.restarts == 0 || total.snapshots == 0 ||
-					voters > 1 && (total.installed == 0 || total.dropped == 0)) {
+					(voters > 1 && (total.installed == 0 || total.dropped == 0))) {
 				t.Errorf("the simulation does not reach what it should: %+v", total)
 			}
 		})
@@ -193,7 +193,7 @@ func (n *simNode) open() {
 	if err != nil {
 		n.s.fatalf("node %d does not open: %v", n.i, err)
 	}
-	if h := st.state.hard; h.term < n.hard.term || h.term == n.hard.term && n.hard.vote != 0 && h.vote != n.hard.vote {
+	if h := st.state.hard; h.term < n.hard.term || (h.term == n.hard.term && n.hard.vote != 0 && h.vote != n.hard.vote) {
 		n.s.fatalf("node %d forgot term %d vote %x for %d and %x", n.i, n.hard.term, n.hard.vote, h.term, h.vote)
 	}
 	n.c, err = newCore(st, coreConfig{1 << 20, 1}, callbacks{

@@ -107,7 +107,7 @@ func TestSimGone(t *testing.T) {
 			took := time.Since(began)
 			// The first asks within two ticks, the second two later; an
 			// election is some messages of a millisecond.
-			if limit := 5 * tick; all && took > limit || took > 3*time.Second {
+			if limit := 5 * tick; (all && took > limit) || took > 3*time.Second {
 				t.Errorf("seed %d: a leader after %v, all told: %v", seed, took, all)
 			}
 			if err := fresh.set(t.Context(), "two"); err != nil {

@@ -23,7 +23,7 @@ func (n *Node) noteLeader(m *pb.Message) {
 // MissedElection tells whether there is a leader that the loop does not know yet, because it waits for the disk.
 func (n *Node) MissedElection() bool {
 	heard, status := n.heardLeader.Load(), n.status.Load()
-	if heard == nil || heard.term < status.Term || heard.term == status.Term && status.Leader != raft.None {
+	if heard == nil || heard.term < status.Term || (heard.term == status.Term && status.Leader != raft.None) {
 		return false
 	}
 

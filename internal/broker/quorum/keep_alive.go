@@ -61,7 +61,7 @@ func (k *keepAlive) withContacts(d Description) Description {
 // superfluous tells whether to drop a heartbeat or its response, because many wait for a busy loop. They would fill its
 // queue, which blocks the connections, so that received would see no more responses.
 func (n *Node) superfluous(m *pb.Message) bool {
-	if len(n.calls) < maxCalls/8 || m.GetType() != pb.MsgHeartbeat && m.GetType() != pb.MsgHeartbeatResp {
+	if len(n.calls) < maxCalls/8 || (m.GetType() != pb.MsgHeartbeat && m.GetType() != pb.MsgHeartbeatResp) {
 		return false
 	}
 
@@ -129,7 +129,7 @@ func (n *Node) sendKeepAlives() {
 	k := &n.keepAlive
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if !k.computing || !k.until.IsZero() && time.Now().After(k.until) {
+	if !k.computing || (!k.until.IsZero() && time.Now().After(k.until)) {
 		return
 	}
 	n.disk.progressed(k.confirmedAt(time.Now()))

@@ -24,7 +24,7 @@ func TestSlowChangeCausesNoElection(t *testing.T) {
 			tr.everywhere("before")
 			before := leader.node.Status()
 			for _, m := range tr.members {
-				if m == leader && slow.leader || m != leader && slow.followers {
+				if (m == leader && slow.leader) || (m != leader && slow.followers) {
 					m.applyTime.Store(int64(5 * time.Second))
 				}
 			}

@@ -323,7 +323,7 @@ func (s *linkSim) heal() {
 	for range 200 {
 		for _, m := range s.members {
 			ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
-			made = made || m.node.Status().Leading && m.set(ctx, "end") == nil
+			made = made || (m.node.Status().Leading && m.set(ctx, "end") == nil)
 			cancel()
 		}
 		if made {

@@ -126,7 +126,7 @@ func TestDamagedLog(t *testing.T) {
 						t.Fatalf("it opens with %v", err)
 					}
 					s, err := ReadSalvage(d.fs, metadataDir)
-					if err != nil || len(s.Damage) == 0 && c.name == damages[0].name {
+					if err != nil || (len(s.Damage) == 0 && c.name == damages[0].name) {
 						t.Fatalf("%+v, %v", s, err)
 					}
 					name := storage.Name{Topic: "__cluster_metadata"}

@@ -228,7 +228,7 @@ func (n *Node) Leader() (Voter, bool) {
 		}
 		return Voter{}, false
 	}
-	if s.Leader == raft.None || s.Leader == s.ID && n.disk.isStalled() {
+	if s.Leader == raft.None || (s.Leader == s.ID && n.disk.isStalled()) {
 		return Voter{}, false
 	}
 	return m.Voter(s.Leader)

@@ -429,7 +429,7 @@ func (s *raftStorage) install(p *pb.Snapshot) (*meta.Image, error) {
 // addSnapshot adds a snapshot that was written, deletes the oldest beyond keepSnapshots, and
 // deletes the log before the oldest that is left.
 func (s *raftStorage) addSnapshot(m snapshotMeta) error {
-	if m.index <= s.lastSnapshot().index && len(s.snaps) > 0 || m.index > s.lastIndex() {
+	if (m.index <= s.lastSnapshot().index && len(s.snaps) > 0) || m.index > s.lastIndex() {
 		return nil // a leader's snapshot was installed meanwhile
 	}
 	s.snaps = append(s.snaps, m)

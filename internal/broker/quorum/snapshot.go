@@ -130,7 +130,7 @@ func decodeSnapshot(path string, b []byte) (m snapshotMeta, img *meta.Image, err
 		if err == nil {
 			err = v.CheckCRC()
 		}
-		if err == nil && (v.BaseOffset() != next || load != nil && uint64(v.LeaderEpoch()) != m.term) {
+		if err == nil && (v.BaseOffset() != next || (load != nil && uint64(v.LeaderEpoch()) != m.term)) {
 			err = fmt.Errorf("base offset %d, leader epoch %d out of line", v.BaseOffset(), v.LeaderEpoch()) // the checksum leaves them out
 		}
 		if err != nil {

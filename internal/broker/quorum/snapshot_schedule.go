@@ -14,7 +14,7 @@ func (n *Node) maybeSnapshot() error {
 	if spoiled != nil && age < time.Second {
 		return nil // so that a disk that refuses the write is not tried all the time
 	}
-	if n.writingSnapshot || spoiled == nil && c.bytes < n.cfg.SnapshotBytes && (c.bytes == 0 || age < n.cfg.SnapshotAge) {
+	if n.writingSnapshot || (spoiled == nil && c.bytes < n.cfg.SnapshotBytes && (c.bytes == 0 || age < n.cfg.SnapshotAge)) {
 		return nil
 	}
 	m, img := c.snapshotAt(), c.image

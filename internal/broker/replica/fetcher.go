@@ -367,7 +367,7 @@ func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 	fctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	f.mu.Lock()
-	if len(f.commands) > 0 || f.epoch == 0 && !f.sessionless {
+	if len(f.commands) > 0 || (f.epoch == 0 && !f.sessionless) {
 		q.MaxWait = 0 // there are further partitions to name, or a session to be created
 	}
 	f.cancel = cancel
@@ -450,7 +450,7 @@ func (f *fetcher) apply(x *followed, part *FetchedPartition, now time.Time) {
 	p := x.p
 	err := kerr.ErrorForCode(part.Code)
 	// A leader whose log is damaged at that offset has compared the logs.
-	x.diverges = part.Diverging != nil || err != nil && !errors.Is(err, kerr.CorruptMessage)
+	x.diverges = part.Diverging != nil || (err != nil && !errors.Is(err, kerr.CorruptMessage))
 	switch {
 	case errors.Is(err, kerr.OffsetOutOfRange) && part.Start >= 0 && part.End >= part.Start:
 		end := p.LogEnd()

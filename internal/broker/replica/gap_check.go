@@ -46,7 +46,7 @@ func (g *gapCheck) admits(records []byte, end int64, leaderSkips bool) bool {
 	base, probed := first.BaseOffset(), g.probing
 	g.probing = false
 	switch {
-	case !leaderSkips || base <= end || g.from == end && g.upTo == base:
+	case !leaderSkips || base <= end || (g.from == end && g.upTo == base):
 		return true
 	case probed:
 		g.from, g.upTo = end, base

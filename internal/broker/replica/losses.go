@@ -41,7 +41,7 @@ func (p *Partition) isGone() bool {
 	s := p.membership.Load()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return s != nil && len(s.replicas) > 1 && (p.emptyLog.Load() || p.outdated || p.logWasMissing && p.hadDurablePoint)
+	return s != nil && len(s.replicas) > 1 && (p.emptyLog.Load() || p.outdated || (p.logWasMissing && p.hadDurablePoint))
 }
 
 // mayLack tells whether the log may lack a record that was acknowledged while

@@ -307,7 +307,7 @@ func (m *movers) retryIfTransient(v *move, err error) (more bool, _ error) {
 	if damaged && v.damagedSince.IsZero() {
 		v.damagedSince = time.Now()
 	}
-	if errors.Is(err, storage.ErrNoSpace) || damaged && time.Since(v.damagedSince) < moveRepairTimeout {
+	if errors.Is(err, storage.ErrNoSpace) || (damaged && time.Since(v.damagedSince) < moveRepairTimeout) {
 		return true, wait.Sleep(v.ctx, moveRetry)
 	}
 	return false, err

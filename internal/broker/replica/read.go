@@ -105,7 +105,7 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 			return res, nil
 		}
 	}
-	if r.From >= res.Bound || r.MaxBytes <= 0 && !r.MinOne {
+	if r.From >= res.Bound || (r.MaxBytes <= 0 && !r.MinOne) {
 		return res, nil
 	}
 	if r.Copies {
@@ -142,7 +142,7 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 // mayBeReplaced tells whether the partition may have a leader that this broker does not know of.
 func (p *Partition) mayBeReplaced() bool {
 	inService := p.table.config.InService
-	return p.role.Load().hasPeers && (p.Unavailable() || inService != nil && !inService())
+	return p.role.Load().hasPeers && (p.Unavailable() || (inService != nil && !inService()))
 }
 
 func readLog(log *storage.Log, r ReadRequest, upTo int64) (storage.Slice, error) {

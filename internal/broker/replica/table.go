@@ -439,7 +439,7 @@ func (t *Table) wasMissing(o *opening) bool {
 	if o.dir == nil || t.caughtUp.Load() || t.found[o.name] {
 		return false
 	}
-	return t.unclean[o.dir] || o.log != nil && o.log.HasDurablePoint()
+	return t.unclean[o.dir] || (o.log != nil && o.log.HasDurablePoint())
 }
 
 // drop stops hosting a partition and deletes its log.

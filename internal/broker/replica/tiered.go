@@ -211,7 +211,7 @@ func (p *Partition) continueAtUploadedEnd(m *meta.Partition, log *storage.Log) {
 func (p *Partition) keepOverruled(log *storage.Log, pointer *meta.Pointer) error {
 	committed := min(max(p.hw.Load(), log.HighWatermark()), log.End())
 	last := min(committed, pointer.End) - 1
-	if last < log.Start() || committed < pointer.End && pointer.LastEpoch != meta.ForeignEpoch {
+	if last < log.Start() || (committed < pointer.End && pointer.LastEpoch != meta.ForeignEpoch) {
 		return nil // The log is only behind.
 	}
 	_, first := log.EpochEnd(log.EpochAt(last) - 1)

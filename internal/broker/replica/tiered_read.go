@@ -28,7 +28,7 @@ func (p *Partition) readTiered(log *storage.Log, pointer *meta.Pointer, r *ReadR
 	case r.Copies: // A replica that repairs its log asks the store itself.
 		res.LogStart = localStart
 		return false, &Error{kerr.OffsetOutOfRange, storage.ErrOffsetOutOfRange{Offset: r.From, Start: localStart, End: res.LogEnd}}
-	case r.From >= res.Bound || r.MaxBytes <= 0 && !r.MinOne:
+	case r.From >= res.Bound || (r.MaxBytes <= 0 && !r.MinOne):
 		return false, nil
 	case p.table.config.Remote == nil:
 		return false, ErrNoRemote
@@ -120,7 +120,7 @@ func (p *Partition) search(ctx context.Context, log *storage.Log, timestamp int6
 	if err != nil || pointer == nil || localStart <= pointer.Start {
 		return at, found, err
 	}
-	older := pointer.MaxTimestamp < timestamp || timestamp == MaxTimestamp && found && pointer.MaxTimestamp < at.Timestamp
+	older := pointer.MaxTimestamp < timestamp || (timestamp == MaxTimestamp && found && pointer.MaxTimestamp < at.Timestamp)
 	if older && pointer.TimesChecked() {
 		return at, found, nil
 	}

@@ -251,7 +251,7 @@ func (l *Log) aheadLocked(cfg *LogConfig, appended int64) segment.Ahead {
 	} else {
 		l.smallAppends = 0
 	}
-	if cfg.Durable && l.smallCommits < smallCommitsInARow || !cfg.Durable && l.smallAppends < smallAppendsInARow {
+	if (cfg.Durable && l.smallCommits < smallCommitsInARow) || (!cfg.Durable && l.smallAppends < smallAppendsInARow) {
 		return segment.Ahead{}
 	}
 	if l.dir.Full() { // Zeroes would use up the reserve.

@@ -99,7 +99,7 @@ func (d *Dir) NoteBoot() {
 		return
 	}
 
-	if len(b.found) > 0 || id != "" && !b.complete {
+	if len(b.found) > 0 || (id != "" && !b.complete) {
 		if err := b.writeFrom(0, id); err != nil {
 			return
 		}

@@ -65,7 +65,7 @@ func (r *restartable) wantSearches(times []int64) {
 	for _, ts := range append(slices.Clone(times), slices.Max(times)+1) {
 		want := int64(slices.IndexFunc(live, func(x int64) bool { return x >= ts }))
 		got, found, err := r.OffsetForTimestamp(ts)
-		if err != nil || found != (want >= 0) || found && got.Offset != r.Start()+want {
+		if err != nil || found != (want >= 0) || (found && got.Offset != r.Start()+want) {
 			r.t.Fatalf("search for %d = %+v, %v (%v), want index %d from offset %d", ts, got, found, err, want, r.Start())
 		}
 	}

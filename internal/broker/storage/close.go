@@ -219,7 +219,7 @@ func (l *Log) removeLeftovers(end int64) error {
 	}
 	for _, e := range entries {
 		base, suffix, ok := parseFileName(e.Name())
-		if ok && (strings.HasSuffix(suffix, segment.DeletedSuffix) || suffix == segment.SnapshotSuffix && !keep[base]) {
+		if ok && (strings.HasSuffix(suffix, segment.DeletedSuffix) || (suffix == segment.SnapshotSuffix && !keep[base])) {
 			_ = l.dir.fs.Remove(filepath.Join(l.path, e.Name())) // tried again at the next stop
 		}
 	}

@@ -301,7 +301,7 @@ func (j *commitJob) release() {
 func (l *Log) newCommitJob() (commitJob, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.truncating || len(l.dirty) == 0 && !l.dirtyDir {
+	if l.truncating || (len(l.dirty) == 0 && !l.dirtyDir) {
 		return commitJob{}, false
 	}
 	j := commitJob{log: l, end: l.end.Load(), start: l.start.Load(), truncations: l.truncations,

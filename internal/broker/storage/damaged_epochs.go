@@ -42,7 +42,7 @@ func (l *Log) settleDamagedEpochs(files *epochVotes) error {
 				after = math.MaxInt32
 			}
 			known := slices.Contains(recorded, epoch.Entry{Epoch: after, Start: hole.Next}) ||
-				atEnd && point.back > 0 && point.newest == before
+				(atEnd && point.back > 0 && point.newest == before)
 			if from >= hole.Next || before == after || known {
 				continue
 			}

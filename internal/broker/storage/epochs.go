@@ -218,7 +218,7 @@ func (r *epochVotes) markOutvoted(durable int64) (outvoted bool) {
 	last := -1
 	for i, x := range runs {
 		from[i] = -1
-		if want := at.At(x.start); x.epoch < -1 || r.proven && x.start < durable && want >= 0 && want != x.epoch {
+		if want := at.At(x.start); x.epoch < -1 || (r.proven && x.start < durable && want >= 0 && want != x.epoch) {
 			continue
 		}
 		best[i] = x.number
@@ -268,7 +268,7 @@ func (r *epochVotes) withDamaged(entries []epoch.Entry, end int64) []epoch.Entry
 		if i < len(entries) {
 			next = entries[i].Start
 		}
-		if found || x.Start >= end || run < len(r.runs) && r.runs[run].start != next || i > 0 && entries[i-1].Epoch >= x.Epoch {
+		if found || x.Start >= end || (run < len(r.runs) && r.runs[run].start != next) || (i > 0 && entries[i-1].Epoch >= x.Epoch) {
 			continue
 		}
 		switch {

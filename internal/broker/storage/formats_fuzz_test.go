@@ -100,7 +100,7 @@ func TestLogDirNames(t *testing.T) {
 	for s, want := range map[string]bool{"a-0": true, "a-b-12": true, "a": false, "a-": false, "-0": false, "a-01": false,
 		"a-0.c0ffee-delete": false, "a-0-future": false, "a--1": true, "a-4294967296": false, "__cluster_metadata-0": true} {
 		n, ok := parseLogDir(s)
-		if ok != want || ok && n.String() != s {
+		if ok != want || (ok && n.String() != s) {
 			t.Errorf("%s: %v %v", s, n, ok)
 		}
 	}

@@ -354,7 +354,7 @@ func checkFlipped(t *testing.T, mem *vfs.Mem, what string, inLog bool, want [][]
 			t.Fatalf("%s: time of %d found %+v %v", what, 2*i+1, at, ok)
 		}
 	}
-	if !inLog && bad > 0 || bad > 1 {
+	if (!inLog && bad > 0) || bad > 1 {
 		t.Fatalf("%s: %d batches are damaged", what, bad)
 	}
 	if (bad > 0) != (len(told) > 0) {

@@ -76,7 +76,7 @@ func (d *Dir) maintainJournal(lastCheckpoint *time.Time, byTime bool) (idle bool
 	k.mu.Lock()
 	files, used := k.files, k.refused >= commitsBeforeJournal
 	halfFull, grow := k.size > 0 && k.live.bytes >= k.size/2, k.tooSmall
-	awaited := k.retired < k.awaited && k.awaited <= k.live.upTo || k.writeFailed
+	awaited := (k.retired < k.awaited && k.awaited <= k.live.upTo) || k.writeFailed
 	k.tooSmall = false
 	k.mu.Unlock()
 	if !used {
@@ -92,7 +92,7 @@ func (d *Dir) maintainJournal(lastCheckpoint *time.Time, byTime bool) (idle bool
 		files.EndFile()
 	}
 	if byTime || halfFull || awaited || grow {
-		grow = grow || halfFull && time.Since(*lastCheckpoint) < growBelow
+		grow = grow || (halfFull && time.Since(*lastCheckpoint) < growBelow)
 		*lastCheckpoint = time.Now()
 		if err := d.checkpoint(); err != nil {
 			return false, err

@@ -103,7 +103,7 @@ func (d *Dir) discardUnmarkedJournal() error {
 	if err != nil && !errors.Is(err, journal.ErrNoHead) {
 		return err
 	}
-	if found.Commits > 0 || err != nil && hasFiles {
+	if found.Commits > 0 || (err != nil && hasFiles) {
 		return d.setJournalAside(metaPropertiesName + " does not say that there is one")
 	}
 	return journal.Remove(d.fs, d.journalPath())
@@ -136,7 +136,7 @@ func (d *Dir) freeSpaceForReplay() {
 	entries, _ := d.fs.List(d.path)
 	for _, e := range entries {
 		path := filepath.Join(d.path, e.Name())
-		if e.Name() == reserveName || e.IsDir() && strings.HasSuffix(e.Name(), deleteSuffix) {
+		if e.Name() == reserveName || (e.IsDir() && strings.HasSuffix(e.Name(), deleteSuffix)) {
 			_ = d.fs.RemoveAll(path)
 		}
 		if _, isLog := parseLogDir(e.Name()); !isLog {

@@ -390,7 +390,7 @@ func (l *Log) rebuildAborted(s *segment.Segment, segs []*segment.Segment) ([]Abo
 func (l *Log) removeStraySnapshots(f logFiles, end int64) {
 	for i, o := range f.snapshots {
 		_, isBase := slices.BinarySearch(f.bases, o)
-		if isBase || i == len(f.snapshots)-1 && o <= end {
+		if isBase || (i == len(f.snapshots)-1 && o <= end) {
 			continue
 		}
 		_ = l.dir.fs.Remove(filepath.Join(l.path, segment.FileName(o, segment.SnapshotSuffix)))

@@ -39,11 +39,11 @@ func (d *Dir) paceRead(s *segment.Segment, h *segment.Handle, from int64, most i
 	}
 	pos, ok := s.Near(from)
 	size, _ := s.Tail()
-	if !ok || active && size-pos <= cachedEndBytes && pos >= s.UncachedBelow() {
+	if !ok || (active && size-pos <= cachedEndBytes && pos >= s.UncachedBelow()) {
 		return most
 	}
 	n := min(max(most, pacedPieceBytes), pacedReadMax, size-pos, h.InMemoryFrom()-pos)
-	if n < pacedReadMin && h.Tail() != nil || h.Absent(pos, n) == 0 {
+	if (n < pacedReadMin && h.Tail() != nil) || h.Absent(pos, n) == 0 {
 		return most
 	}
 	d.coldReading.lock()

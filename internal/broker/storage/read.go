@@ -42,7 +42,7 @@ func (l *Log) read(from, upTo int64, maxBytes int, minOne bool, trust segment.Tr
 		return Slice{}, ErrOffsetOutOfRange{from, start, end}
 	}
 	upTo = min(upTo, end)
-	if from >= upTo || maxBytes <= 0 && !minOne {
+	if from >= upTo || (maxBytes <= 0 && !minOne) {
 		return Slice{First: from, Next: from}, nil
 	}
 	if err := l.ensureOpen(); err != nil {

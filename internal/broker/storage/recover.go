@@ -238,7 +238,7 @@ var errBatchesFollow = errors.New("storage: whole batches follow damage")
 // follows.
 func (r *logRecovery) batchesFollow(s *segment.Segment, got segment.Recovered, later []int64) (next int64, ok bool, err error) {
 	// The file of a tail often ends within a batch, whose records may look like batches themselves.
-	if !r.l.dir.sameBoot || r.l.dir.boot.hadTail(r.l.dirName) && r.l.cfg.Load().Durable {
+	if !r.l.dir.sameBoot || (r.l.dir.boot.hadTail(r.l.dirName) && r.l.cfg.Load().Durable) {
 		return 0, false, nil
 	}
 	if got.Followed {

@@ -112,7 +112,7 @@ func (s *diskSpace) keepReserve() {
 // that takes only an eighth of the free space, so that a small disk stays usable.
 func reserveSize(c *DirConfig, size, free, owed int64) int64 {
 	least := max(size, c.ReserveBytes) + owed
-	if size < c.ReserveBytes && free < 2*c.ReserveBytes || free < least-size {
+	if (size < c.ReserveBytes && free < 2*c.ReserveBytes) || free < least-size {
 		return size
 	}
 	left := free - (least - size)

@@ -68,7 +68,7 @@ func (l *Log) mayExpire(now time.Time) bool {
 	}
 	old := cfg.Retention >= 0 && now.UnixMilli()-s.MaxTimestamp > cfg.Retention.Milliseconds()
 	agesByFile := cfg.Tiered && cfg.Retention >= 0 && s.MaxTimestamp > now.UnixMilli()
-	return old || agesByFile || cfg.RetentionBytes >= 0 && k.size()-s.Size >= cfg.RetentionBytes
+	return old || agesByFile || (cfg.RetentionBytes >= 0 && k.size()-s.Size >= cfg.RetentionBytes)
 }
 
 func (l *Log) catalogued() *cataloguedLog {
@@ -197,7 +197,7 @@ func (l *Log) finishDeletion(f logFiles, start int64) (logFiles, error) {
 // follows tells whether the log takes its start offset from another log.
 func (l *Log) follows() bool {
 	ask := l.dir.cfg.Events.Follows
-	return l.dir.isFuture(l) || ask != nil && ask(l)
+	return l.dir.isFuture(l) || (ask != nil && ask(l))
 }
 
 // deletableEnd returns the offset below which retention may delete. A follower deletes only what
@@ -222,7 +222,7 @@ func (l *Log) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now time.Ti
 		if i+1 < len(segs) {
 			next = segs[i+1].Base()
 		}
-		if next > limit || size == 0 && i == len(segs)-1 {
+		if next > limit || (size == 0 && i == len(segs)-1) {
 			break
 		}
 		tooOld := cfg.Delete && l.pastRetention(cfg, s, now)

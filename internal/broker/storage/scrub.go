@@ -90,7 +90,7 @@ func (d *Dir) nextToScrub() (*Log, *segment.Segment) {
 		}
 		for _, s := range segs {
 			same := s.Base() == at.base
-			done := s.Base() < at.base || same && at.pos < 0
+			done := s.Base() < at.base || (same && at.pos < 0)
 			if size, _ := s.Tail(); done || size == 0 || s.Base() > at.end.base || !s.Acquire() {
 				continue
 			}

@@ -131,7 +131,7 @@ func TestScrubSegmentCompactedMeanwhile(t *testing.T) {
 			break
 		}
 	}
-	if d.maintenance.scrub.pos < stopped+30_000 && d.maintenance.scrub.pos >= 0 || reads.Load() > 2<<20 {
+	if (d.maintenance.scrub.pos < stopped+30_000 && d.maintenance.scrub.pos >= 0) || reads.Load() > 2<<20 {
 		t.Errorf("stopped at %d, now at %d of %d, %d bytes read", stopped, d.maintenance.scrub.pos, n, reads.Load())
 	}
 	if err := d.Close(); err != nil {

@@ -40,7 +40,7 @@ func (c *committer) syncJobs(jobs []commitJob) error {
 	// New names are rare, so a few of them are synced one by one: the first sync commits the
 	// file system's journal for all, without waiting for the data of other programs.
 	acts := files + 2*dirs
-	single := acts <= 1 || acts <= 4 && (dirs > 0 || c.nonDurableAppends.Load() > nonDurableAppendsMax)
+	single := acts <= 1 || (acts <= 4 && (dirs > 0 || c.nonDurableAppends.Load() > nonDurableAppendsMax))
 	for i := range jobs {
 		if jobs[i].epochs {
 			// Before the first batches of the new epoch are synced. If this fails (the disk is

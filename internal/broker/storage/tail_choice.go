@@ -57,7 +57,7 @@ func (c *tailChoice) note(now time.Time, load tailLoad) (begin bool) {
 
 	limit := missedReaches * c.reach
 	c.missed = min(max(c.missed+missWeight*load.missed-load.appended, 0), limit)
-	c.readersLag = c.missed == limit || c.readersLag && c.missed > 0
+	c.readersLag = c.missed == limit || (c.readersLag && c.missed > 0)
 	return c.bytes >= busyPieces*load.piece && !c.readersLag && !now.Before(c.pausedUntil)
 }
 

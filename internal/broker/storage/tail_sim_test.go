@@ -258,7 +258,7 @@ func (s *tailSim) end(err error) {
 		s.failf("the pool of a closed directory has %+v", usage)
 	}
 
-	if s.afterCut != nil || s.d != nil && errors.Is(s.d.Err(), syscall.EIO) || errors.Is(err, syscall.EIO) {
+	if s.afterCut != nil || (s.d != nil && errors.Is(s.d.Err(), syscall.EIO)) || errors.Is(err, syscall.EIO) {
 		clear(s.written[:])
 	}
 	if s.afterCut != nil {

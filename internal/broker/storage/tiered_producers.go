@@ -77,7 +77,7 @@ func (l *Log) RestartAt(start int64, snapshot []byte) error {
 // usesSnapshot tells whether the producer snapshot at an offset is of use to a log that begins at start. In a tiered log that at the
 // start is too, because the producers' records still exist.
 func (l *Log) usesSnapshot(offset, start int64) bool {
-	return offset > start || offset == start && l.cfg.Load().Tiered
+	return offset > start || (offset == start && l.cfg.Load().Tiered)
 }
 
 // producersAtStart returns the producer table with which a scan of the whole log begins.

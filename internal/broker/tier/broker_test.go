@@ -213,7 +213,7 @@ func (b *testBroker) expectReport(texts ...string) {
 	b.t.Helper()
 	report := assert.Must(b.ask(activity.TierRequest{Operation: activity.TierStatus})).Tier
 	got := fmt.Sprint(report.Error, report.Problems)
-	if len(texts) == 0 && got != "[]" || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(got, text) }) {
+	if (len(texts) == 0 && got != "[]") || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(got, text) }) {
 		b.t.Errorf("the status is %s, want %q", got, texts)
 	}
 }

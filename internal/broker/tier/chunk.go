@@ -135,7 +135,7 @@ func (x *chunk) cut(whole storage.Slice, from, upTo int64, maxBytes int, minOne 
 		if end.position-first.position < 4*markBytes || x.Next > upTo {
 			end, err = x.walk(whole, laterOf(end, first), func(v batch.View, after int64) bool {
 				isFirst := v.BaseOffset() == first.offset
-				return v.NextOffset() > upTo || after > limit && !(isFirst && minOne)
+				return v.NextOffset() > upTo || (after > limit && !(isFirst && minOne))
 			})
 		}
 	}

@@ -68,7 +68,7 @@ func (r *reader) demand(u replica.Uploaded, offset int64) (replica.Pending, erro
 	if start {
 		r.s.spawn(func() { r.satisfy(u, key, d) })
 	}
-	if IsDamage(err) || err != nil && failingFor >= settings.Store.Timeout {
+	if IsDamage(err) || (err != nil && failingFor >= settings.Store.Timeout) {
 		return nil, err
 	}
 	return d, nil
@@ -185,7 +185,7 @@ func (r *reader) damaged(img *meta.Image) (problems []activity.TierProblem) {
 	defer r.mu.Unlock()
 	for key, d := range r.damage {
 		p, ok := img.Pointer(key.Topic, key.Index)
-		if !ok || p.Start == p.End || key.next > 0 && key.next <= p.Start || key.next == 0 && d.manifest != p.Manifest {
+		if !ok || p.Start == p.End || (key.next > 0 && key.next <= p.Start) || (key.next == 0 && d.manifest != p.Manifest) {
 			delete(r.damage, key)
 			continue
 		}

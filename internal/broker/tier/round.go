@@ -129,7 +129,7 @@ func (l *ledPartition) measure(v *view, now time.Time) (due bool) {
 		}
 		due = uploads || !r.hasSettled || r.settled != v.pointer || r.settledPoint != oldestPoint(v.image)
 	})
-	return due || plan.CheckGap(v.pointer, v.local.Start) != nil || v.manifest != nil && plan.PiecesWrong(v.policy, v.manifest, v.local)
+	return due || plan.CheckGap(v.pointer, v.local.Start) != nil || (v.manifest != nil && plan.PiecesWrong(v.policy, v.manifest, v.local))
 }
 
 // oldestPoint returns the number of the oldest backup point that is kept, or 0.

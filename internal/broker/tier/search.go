@@ -56,7 +56,7 @@ func (l lookup) search(timestamp, upTo int64) (at storage.TimestampOffset, found
 func (l lookup) largestTimestamp(entries []plan.Entry) (int64, error) {
 	largest := batch.NoTimestamp
 	for _, e := range slices.Backward(entries) {
-		whole := e.First > l.Pointer.Start || e.First == 0 && l.Pointer.Start == 0
+		whole := e.First > l.Pointer.Start || (e.First == 0 && l.Pointer.Start == 0)
 		if whole && e.Times != plan.TimesUnchecked {
 			largest = max(largest, e.MaxTimestamp)
 			continue
@@ -172,7 +172,7 @@ func (l lookup) findInChunk(
 		if err != nil {
 			return at, false, err
 		}
-		if header.MaxTimestamp() < least() && !header.MayMisstateTime() || header.NextOffset() <= l.Pointer.Start {
+		if (header.MaxTimestamp() < least() && !header.MayMisstateTime()) || header.NextOffset() <= l.Pointer.Start {
 			continue
 		}
 		v, err := batches.Whole()

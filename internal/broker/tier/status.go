@@ -142,7 +142,7 @@ func (s *Service) status(img *meta.Image, topic string, visible func(string) boo
 	}
 	for _, p := range s.cfg.Table().All() {
 		remote, log := p.Remote(), p.Log()
-		if !remote.Tiered && !remote.Backup || !wanted(p.Topic()) {
+		if (!remote.Tiered && !remote.Backup) || !wanted(p.Topic()) {
 			continue
 		}
 		resp.Topics = append(resp.Topics, p.Topic())

@@ -116,7 +116,7 @@ func (s *Service) claimStore(ctx context.Context, old meta.UUID) error {
 func withAdvice(err error) error {
 	var advice string
 	switch {
-	case err == nil || apierror.Kind(err) != nil && !errors.Is(err, context.DeadlineExceeded):
+	case err == nil || (apierror.Kind(err) != nil && !errors.Is(err, context.DeadlineExceeded)):
 		return err
 	case errors.Is(err, errWrongStore):
 		advice = "Check gregor.tier.url; a directory must be mounted, and shared by all brokers. " +

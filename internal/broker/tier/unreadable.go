@@ -49,7 +49,7 @@ func (o storedObject) key(dir plan.Dir) string {
 
 func (o storedObject) neededIn(img *meta.Image) bool {
 	p, ok := img.Pointer(o.Topic, o.Index)
-	return ok && (o.next > p.Start || o.next == 0 && o.name == p.Manifest)
+	return ok && (o.next > p.Start || (o.next == 0 && o.name == p.Manifest))
 }
 
 // failedRead describes the reads of an object that have failed in a row.

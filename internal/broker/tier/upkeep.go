@@ -178,7 +178,7 @@ func (s *Service) loadOwnManifest(ctx context.Context, l *ledPartition, v *view)
 			return listErr
 		}
 		// A manifest of the next version may never have been committed, and a mere copy can begin anew without an operator.
-		if len(later) > 0 && v.pointer.Mode == meta.ModeTiered || plan.CheckLater(v.pointer, later) != nil {
+		if (len(later) > 0 && v.pointer.Mode == meta.ModeTiered) || plan.CheckLater(v.pointer, later) != nil {
 			return adviseOnMismatch(l, fmt.Errorf("%w: %s, and the store has a later one", plan.ErrMismatch, err.Error()))
 		}
 		if v.pointer.Mode == meta.ModeTiered && v.pointer.Start < v.pointer.End {

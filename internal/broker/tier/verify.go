@@ -60,7 +60,7 @@ func (s *Service) verifySome(ctx context.Context, l *ledPartition, req activity.
 	entries, pieces := m.Covering(v.pointer, math.MaxInt64)
 	objects := plan.Above(slices.Concat(entries, pieces), req.From)
 	for _, e := range objects {
-		result.More = result.Objects == verifyObjects || req.Read && result.Bytes >= verifyBytes
+		result.More = result.Objects == verifyObjects || (req.Read && result.Bytes >= verifyBytes)
 		if result.More {
 			break
 		}

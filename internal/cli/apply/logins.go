@@ -39,7 +39,7 @@ func (a *applier) tryLogins(ctx context.Context, users map[string]admin.User) (m
 		if err != nil {
 			return nil, err
 		}
-		someUnknown = someUnknown || exists && len(logins[principal]) == 0
+		someUnknown = someUnknown || (exists && len(logins[principal]) == 0)
 	}
 
 	if someUnknown {

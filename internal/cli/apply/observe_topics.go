@@ -120,7 +120,7 @@ func (c *cluster) readSettings(ctx context.Context, names []string, topics map[s
 
 	for _, r := range described {
 		t, exists := topics[r.Name]
-		if !exists || errors.Is(r.Err, kerr.UnknownTopicOrPartition) && c.isDeleted(ctx, r.Name) {
+		if !exists || (errors.Is(r.Err, kerr.UnknownTopicOrPartition) && c.isDeleted(ctx, r.Name)) {
 			delete(topics, r.Name)
 			continue
 		}

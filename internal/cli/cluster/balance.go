@@ -102,7 +102,7 @@ func (v *clusterView) balanceInput(drain, undrain []int32) balance.Cluster {
 	for _, b := range v.Brokers {
 		c.Brokers = append(c.Brokers, balance.Broker{
 			ID: b.ID, Rack: b.Rack, Down: b.Fenced || v.unresponsive[b.ID] != nil,
-			Leaving: slices.Contains(drain, b.ID) || v.draining[b.ID] && !slices.Contains(undrain, b.ID),
+			Leaving: slices.Contains(drain, b.ID) || (v.draining[b.ID] && !slices.Contains(undrain, b.ID)),
 		})
 	}
 	for _, p := range v.Partitions {

@@ -19,7 +19,7 @@ import (
 func checkAccess(ctx context.Context, c *command.Connection, cl *kgo.Client, addresses []string) []Finding {
 	p, err := c.Properties()
 	protocol := p["security.protocol"]
-	if err != nil || protocol != "" && protocol != "PLAINTEXT" || !slices.ContainsFunc(addresses, isRemote) {
+	if err != nil || (protocol != "" && protocol != "PLAINTEXT") || !slices.ContainsFunc(addresses, isRemote) {
 		return nil
 	}
 	req := kmsg.NewPtrDescribeClusterRequest()

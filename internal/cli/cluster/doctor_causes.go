@@ -40,7 +40,7 @@ func checkCauses(ctx context.Context, cl *kgo.Client) (list []Finding) {
 		inStore := c.Kind == diagnose.RecordsDamaged && c.Subject == diagnose.StoreSubject
 		if (inStore || !slices.Contains(checkedInDetail, c.Kind)) && len(list) < maxListed {
 			f := Finding{Check: string(c.Kind), State: stateWarning, Found: causeText(c), Do: c.Command, Kind: c.Kind, Nodes: c.Nodes}
-			if inStore || c.Severity == diagnose.Problem && slices.Contains(clusterProblems, c.Kind) {
+			if inStore || (c.Severity == diagnose.Problem && slices.Contains(clusterProblems, c.Kind)) {
 				f.State = stateProblem
 			}
 			list = append(list, f)

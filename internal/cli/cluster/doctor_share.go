@@ -12,7 +12,7 @@ import (
 func checkSharePartitions(ctx context.Context, addr string, brokers []string) []Finding {
 	page, _ := httpGet(ctx, addr, "/metrics") // checkFileLimit reports a failure
 	full, _ := metricValue(page, "gregor_share_partitions_full")
-	if full == 0 || len(brokers) > 0 && !metricsListBroker(page, brokers) {
+	if full == 0 || (len(brokers) > 0 && !metricsListBroker(page, brokers)) {
 		return nil
 	}
 	return []Finding{{

@@ -43,7 +43,7 @@ func TestFilesOfTheServer(t *testing.T) {
 			}
 		}()
 		f := checkFileLimit(t.Context(), l.Addr().String(), c.brokers)
-		if c.state != "" && f.State != c.state || !strings.Contains(f.Found, c.found) {
+		if (c.state != "" && f.State != c.state) || !strings.Contains(f.Found, c.found) {
 			t.Errorf("%q: %+v", c.page, f)
 		}
 		_ = l.Close()

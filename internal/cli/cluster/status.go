@@ -99,7 +99,7 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 			} else {
 				err = r.print(c)
 			}
-			if err == nil && (r.noMajority() != nil || check && !r.Healthy()) {
+			if err == nil && (r.noMajority() != nil || (check && !r.Healthy())) {
 				return command.ExitStatus(1)
 			}
 			return err

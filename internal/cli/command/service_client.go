@@ -23,7 +23,7 @@ func (c *Connection) ServiceClient(address string) (string, *http.Client, error)
 		address = "http://" + address
 	}
 	u, err := url.Parse(strings.TrimRight(address, "/"))
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 		return "", nil, Usagef("--url: expected http://HOST:PORT or https://HOST:PORT")
 	}
 	p, err := c.serviceProperties(u)
@@ -57,7 +57,7 @@ func (c *Connection) ServiceClient(address string) (string, *http.Client, error)
 // serviceProperties uses a profile that no flag names only for the hosts of its brokers, and never over an
 // unencrypted network.
 func (c *Connection) serviceProperties(u *url.URL) (client.Properties, error) {
-	named := c.Profile != "" || c.File != "" && c.UsedProfile == ""
+	named := c.Profile != "" || (c.File != "" && c.UsedProfile == "")
 	if err := c.FindProfile(); err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func IsBrokerHost(u *url.URL, brokers string) bool {
 	local := func(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
 	addresses, _ := bootstrap.Parse(brokers) // An invalid list has no hosts.
 	return slices.ContainsFunc(addresses, func(a bootstrap.Address) bool {
-		return local(a.Host) && local(u.Hostname()) || u.Scheme == "https" && strings.EqualFold(a.Host, u.Hostname())
+		return (local(a.Host) && local(u.Hostname())) || (u.Scheme == "https" && strings.EqualFold(a.Host, u.Hostname()))
 	})
 }
 

@@ -78,7 +78,7 @@ func namesNoFile(arg string) bool {
 		return false
 	}
 	info, err := os.Stat(arg)
-	return errors.Is(err, fs.ErrNotExist) || err == nil && info.IsDir()
+	return errors.Is(err, fs.ErrNotExist) || (err == nil && info.IsDir())
 }
 
 func connectCreate(c *workerConnection) *cobra.Command {

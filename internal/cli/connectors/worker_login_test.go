@@ -19,8 +19,8 @@ func TestTheLoginReachesOnlyItsOwnTopics(t *testing.T) {
 	for topic, want := range map[string]bool{"shop.people": true, "one": true, "g-java-offsets": true, "one2": false, "g-configs": false} {
 		reached := false
 		for _, acl := range acls {
-			matches := acl.Name == topic || acl.Pattern == kmsg.ACLResourcePatternTypePrefixed && strings.HasPrefix(topic, acl.Name)
-			reached = reached || acl.Type == kmsg.ACLResourceTypeTopic && matches
+			matches := acl.Name == topic || (acl.Pattern == kmsg.ACLResourcePatternTypePrefixed && strings.HasPrefix(topic, acl.Name))
+			reached = reached || (acl.Type == kmsg.ACLResourceTypeTopic && matches)
 		}
 		assert.Equal(t, "an ACL covers "+topic, reached, want)
 	}

@@ -92,7 +92,7 @@ func (n *node) addScramUser(mechanism string, a account) {
 
 func (n *node) bitnamiLogin(listener, mechanism string, accepted []account) error {
 	name := config.LoginProperty(listener, mechanism)
-	if n.hasAny(name) || mechanism != config.Plain && !isScram(mechanism) {
+	if n.hasAny(name) || (mechanism != config.Plain && !isScram(mechanism)) {
 		return nil
 	}
 

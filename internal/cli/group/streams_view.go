@@ -92,7 +92,7 @@ func listApplications(ctx context.Context, cl *kgo.Client) ([]*application, erro
 	groups, err := admin.GroupsWithLag(ctx, cl, c.groups)
 	apps := []*application{}
 	for _, g := range groups {
-		if g.Type == admin.StreamsGroup || g.Type == admin.ClassicGroup && len(c.namedAfter(g.ID)) > 0 {
+		if g.Type == admin.StreamsGroup || (g.Type == admin.ClassicGroup && len(c.namedAfter(g.ID)) > 0) {
 			apps = append(apps, c.describe(ctx, cl, g))
 		}
 	}

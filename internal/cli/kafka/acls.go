@@ -140,7 +140,7 @@ func (t *aclsTool) check() error {
 		return o.Usage("With --producer you must specify a --topic")
 	case t.idempotent.Given && !t.producer.Given:
 		return o.Usage("The --idempotent option is only available if --producer is set")
-	case t.consumer.Given && (!t.topic.Given || !t.group.Given || !t.producer.Given && (t.cluster.Given || t.txn.Given)):
+	case t.consumer.Given && (!t.topic.Given || !t.group.Given || (!t.producer.Given && (t.cluster.Given || t.txn.Given))):
 		return o.Usage("With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option should be specified.")
 	}
 	return nil

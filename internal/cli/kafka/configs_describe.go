@@ -144,7 +144,7 @@ func (t *configsTool) names(ctx context.Context, x entity) ([]string, error) {
 		return out, nil
 	}
 	switch {
-	case x.hasName && (t.all.Given || x.name == "" && x.kind == "brokers" || t.direct != nil):
+	case x.hasName && (t.all.Given || (x.name == "" && x.kind == "brokers") || t.direct != nil):
 		return []string{x.name}, nil
 	case x.hasName:
 		if x.kind == "topics" {

@@ -48,7 +48,7 @@ func (t *configsTool) toAdd() (map[string]string, error) {
 	if t.add.Given {
 		for _, kv := range splitConfigs(t.add.Value()) {
 			m := equalsSpace.FindStringSubmatch(kv)
-			if m == nil || strings.Count(strings.TrimPrefix(kv, m[1]), "=") > 1 && !strings.Contains(kv, "[") {
+			if m == nil || (strings.Count(strings.TrimPrefix(kv, m[1]), "=") > 1 && !strings.Contains(kv, "[")) {
 				return nil, java.Failf("requirement failed: Invalid entity config: all configs to be added must be in the format \"key=val\" or  \"key=[val1,val2]\" to group values which contain commas.")
 			}
 			out[strings.TrimSpace(m[1])] = strings.TrimSpace(brackets.ReplaceAllString(m[2], ""))

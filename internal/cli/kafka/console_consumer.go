@@ -178,7 +178,7 @@ func (c *consoleConsumer) run(ctx context.Context) error {
 func (c *consoleConsumer) print(fetches kgo.Fetches) (err error) {
 	fetches.EachPartition(func(f kgo.FetchTopicPartition) {
 		for _, rec := range f.Records {
-			if err != nil || c.count == c.limit && !rec.Attrs.IsControl() {
+			if err != nil || (c.count == c.limit && !rec.Attrs.IsControl()) {
 				return
 			}
 			if !c.positions.Read(rec) {

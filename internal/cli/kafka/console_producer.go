@@ -177,7 +177,7 @@ func (c *consoleProducer) run(ctx context.Context) error {
 			c.env.printf(">")
 		}
 		rec, err := c.lines.next(in)
-		if errors.Is(err, io.EOF) || ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+		if errors.Is(err, io.EOF) || (ctx.Err() != nil && errors.Is(err, ctx.Err())) {
 			break
 		}
 		if err != nil {

@@ -149,7 +149,7 @@ func (t *groupsTool) parse(args []string) (late, err error) {
 			return nil, java.Failf("Option(s) %s are unavailable given other options on the command line", s)
 		}
 	}
-	if t.state.Given && !t.describe.Given && !t.list.Given || t.kind.Given && !t.list.Given {
+	if (t.state.Given && !t.describe.Given && !t.list.Given) || (t.kind.Given && !t.list.Given) {
 		return nil, java.Failf("Option(s) are unavailable given other options on the command line")
 	}
 	if err := t.check(); err != nil {

@@ -58,7 +58,7 @@ func TestReplicaVerification(t *testing.T) {
 		var out strings.Builder
 		v := &verifier{env: &Env{Out: &out}, replicas: map[client.TopicPartition]int{tp: 2}, at: map[client.TopicPartition]int64{tp: 0}}
 		err := v.compare(tp, x.got)
-		if (err != nil) != x.bad || v.at[tp] != x.at || !strings.Contains(out.String(), x.says) || x.says == "" && out.Len() > 0 {
+		if (err != nil) != x.bad || v.at[tp] != x.at || !strings.Contains(out.String(), x.says) || (x.says == "" && out.Len() > 0) {
 			t.Errorf("%s: at %d, %q, %v", x.name, v.at[tp], out.String(), err)
 		}
 	}

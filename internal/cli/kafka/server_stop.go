@@ -94,7 +94,7 @@ func runServerStop(_ context.Context, e *Env, args []string) error {
 				e.println("Can not find the configuration file in the current directory. Please make sure the kafka stop process and the start process are called in the same directory.")
 				return &java.Exit{Status: 1}
 			}
-			if node != "" && conf["node.id"] != node || node == "" && conf["process.roles"] != role {
+			if (node != "" && conf["node.id"] != node) || (node == "" && conf["process.roles"] != role) {
 				continue
 			}
 		}

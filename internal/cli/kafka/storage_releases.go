@@ -56,7 +56,7 @@ func findRelease(s string) (release, error) {
 	found, stable := -1, true
 	for i, r := range releases {
 		names = append(names, r.name)
-		if exact && r.name == s || !exact && stable && strings.Contains(major, ".") && strings.HasPrefix(r.name, major+"-") {
+		if (exact && r.name == s) || (!exact && stable && strings.Contains(major, ".") && strings.HasPrefix(r.name, major+"-")) {
 			found = i
 		}
 		stable = stable && r.name != latestRelease

@@ -84,7 +84,7 @@ func TestStorageFormatAddScram(t *testing.T) {
 		t.Errorf("%v, %v", users, err)
 	}
 	if info, err := os.Stat(filepath.Join(data, "__cluster_metadata-0", quorum.UsersFile)); err != nil ||
-		runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
+		(runtime.GOOS != "windows" && info.Mode().Perm() != 0o600) {
 		t.Errorf("%v, %v", info, err)
 	}
 }

@@ -89,7 +89,7 @@ func (n nodeConf) asVoter(dir [16]byte) (quorum.Voter, error) {
 		if err != nil {
 			return v, fmt.Errorf("The controller listener %s cannot be read: %w", l, err)
 		}
-		if ip := net.ParseIP(e.Host); e.Host == "" || ip != nil && ip.IsUnspecified() {
+		if ip := net.ParseIP(e.Host); e.Host == "" || (ip != nil && ip.IsUnspecified()) {
 			if e.Host, err = os.Hostname(); err != nil {
 				e.Host = "localhost"
 			}

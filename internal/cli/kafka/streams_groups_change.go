@@ -159,7 +159,7 @@ func (t *streamsGroupsTool) resetOne(ctx context.Context, id string) (map[client
 		return nil, err
 	}
 	offsets, err := t.planReset(ctx, id)
-	if err != nil || t.fromFile.Given && len(offsets) == 0 {
+	if err != nil || (t.fromFile.Given && len(offsets) == 0) {
 		return nil, err
 	}
 	committed, err := t.committed(ctx, id)

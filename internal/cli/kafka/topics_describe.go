@@ -227,10 +227,10 @@ func (t *topicsTool) print(v topicView, conf []kadm.Config, live []int32) {
 	for _, p := range v.partitions {
 		led := p.leader >= 0
 		show := !only ||
-			t.underReplicated.Given && p.factor() > len(p.isr) ||
-			t.unavailable.Given && (!led || !slices.Contains(live, p.leader)) ||
-			t.underMin.Given && (!led || len(p.isr) < minISR) ||
-			t.atMin.Given && len(p.isr) == minISR
+			(t.underReplicated.Given && p.factor() > len(p.isr)) ||
+			(t.unavailable.Given && (!led || !slices.Contains(live, p.leader))) ||
+			(t.underMin.Given && (!led || len(p.isr) < minISR)) ||
+			(t.atMin.Given && len(p.isr) == minISR)
 		if !show {
 			continue
 		}

@@ -34,7 +34,7 @@ func linkCheck(c *command.Connection) *cobra.Command {
 
 func (l *linkClient) check(ctx context.Context, r linkstatus.Request) error {
 	resp, err := l.ask(ctx, r)
-	if errors.Is(err, kerr.ResourceNotFound) || err == nil && resp.Preview == nil {
+	if errors.Is(err, kerr.ResourceNotFound) || (err == nil && resp.Preview == nil) {
 		return errors.New("the broker runs an earlier release, which cannot check a link")
 	}
 	if err != nil {

@@ -119,7 +119,7 @@ func linkCreate(c *command.Connection) *cobra.Command {
 				}
 				status, err := l.await(ctx, time.Now().Add(firstRoundWait), func(s *linkstatus.Link) bool {
 					pending := slices.ContainsFunc(s.Skipped, func(t linkstatus.Skipped) bool { return t.Pending })
-					return s.Unreachable != "" || !s.LastContact.IsZero() && !pending
+					return s.Unreachable != "" || (!s.LastContact.IsZero() && !pending)
 				})
 				if status == nil {
 					return fmt.Errorf("link %s is created, but its status cannot be read: %w", l.name, err)

@@ -76,8 +76,8 @@ func stillBehind(status *linkstatus.Link, groups []string, stopped bool) string 
 	}
 	for _, g := range status.Groups {
 		behind := g.State == linkstatus.GroupBehind && g.Doubt == ""
-		undecided := g.Outdated || g.Doubt == linkstatus.NotSilent && !stopped
-		if behind && len(groups) == 0 || (behind || undecided) && slices.Contains(groups, g.ID) {
+		undecided := g.Outdated || (g.Doubt == linkstatus.NotSilent && !stopped)
+		if (behind && len(groups) == 0) || ((behind || undecided) && slices.Contains(groups, g.ID)) {
 			return "group " + g.ID + ": " + g.Advice
 		}
 	}
@@ -86,7 +86,7 @@ func stillBehind(status *linkstatus.Link, groups []string, stopped bool) string 
 	}
 
 	for _, m := range status.Mirrors {
-		if m.State == linkstatus.FirstCopy || m.State == linkstatus.Copying && m.Problem != "" {
+		if m.State == linkstatus.FirstCopy || (m.State == linkstatus.Copying && m.Problem != "") {
 			return m.Topic + ": " + m.Advice
 		}
 	}
@@ -206,7 +206,7 @@ func (l *linkClient) promote(ctx context.Context, names []string, timeout time.D
 		for _, name := range names {
 			m, begun := s.Mirror(name), asked.Mirror(name)
 			// A broker may still show the state before the promotion.
-			if m == nil || m.State != linkstatus.Promoting && m.State != linkstatus.Ending && !m.Since.Before(begun.Since) {
+			if m == nil || (m.State != linkstatus.Promoting && m.State != linkstatus.Ending && !m.Since.Before(begun.Since)) {
 				continue
 			}
 			done, obstacles[name] = false, cmp.Or(m.Obstacle, obstacles[name])

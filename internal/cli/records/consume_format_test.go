@@ -19,7 +19,7 @@ func TestUnknownCodeCausesAWarning(t *testing.T) {
 	for format, want := range map[string]bool{"%x": true, `\q`: true, `%v 100%\n`: false} {
 		var warnings strings.Builder
 		_, err := parseFormat(format, &warnings)
-		if err != nil || strings.Contains(warnings.String(), "unknown code "+format) != want || !want && warnings.Len() > 0 {
+		if err != nil || strings.Contains(warnings.String(), "unknown code "+format) != want || (!want && warnings.Len() > 0) {
 			t.Errorf("%s: %q, %v; want a warning: %v", format, warnings.String(), err, want)
 		}
 	}

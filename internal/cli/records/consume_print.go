@@ -89,7 +89,7 @@ func (p *printer) useRegistry(ctx context.Context, registry *registryclient.Clie
 	p.decoder.Split = func(subject string, data, header []byte) (registryclient.Value, error) {
 		v, err := registry.SplitIn(ctx, subject, data, header)
 		_, refused := errors.AsType[*registryclient.Error](err)
-		if refused && !registryclient.IsNotFound(err) || errors.Is(err, registryclient.ErrUnreachable) {
+		if (refused && !registryclient.IsNotFound(err)) || errors.Is(err, registryclient.ErrUnreachable) {
 			p.registryErr = schemas.ExplainRegistryError(err)
 		}
 		return v, err

@@ -151,7 +151,7 @@ func (c *consumer) shareGroupFinished(ctx context.Context, silent time.Duration)
 		if _, known := c.ends[p.Topic][p.Partition]; !known && p.End >= 0 {
 			set(c.ends, p.Topic, p.Partition, p.End)
 		}
-		if p.Lag < 0 || p.Lag > 0 && p.Committed < c.ends[p.Topic][p.Partition] {
+		if p.Lag < 0 || (p.Lag > 0 && p.Committed < c.ends[p.Topic][p.Partition]) {
 			left += p.Lag
 			served = served && p.Lag > 0 && len(p.Owners) > 0
 		}

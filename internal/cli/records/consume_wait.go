@@ -63,7 +63,7 @@ func (c *consumer) explainShareStart(ctx context.Context) {
 
 // explainShareWait is explainWait for a share group.
 func (c *consumer) explainShareWait(silent time.Duration) {
-	if silent < command.NoticeDelay || c.waited != "" || c.follow && (!c.Env.Terminal || c.n > 0) {
+	if silent < command.NoticeDelay || c.waited != "" || (c.follow && (!c.Env.Terminal || c.n > 0)) {
 		return
 	}
 	c.waited = fmt.Sprintf("waiting for records from share group %s (see gregor group show %[1]s)", c.group)

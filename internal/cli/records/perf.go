@@ -104,7 +104,7 @@ func perfProduce(c *command.Connection) *cobra.Command {
 			if !ok {
 				return command.Usagef("--size %s: expected %s", sizeText, units.SizeForms)
 			}
-			if records < 1 || size < 1 || rate < 1 && rate != -1 {
+			if records < 1 || size < 1 || (rate < 1 && rate != -1) {
 				return command.Usagef("--records, --size and --rate must be 1 or more; --rate -1 is no limit")
 			}
 			err := measure(cmd.Context(), c, "kafka-producer-perf-test", "--topic", args[0],

@@ -93,7 +93,7 @@ func (f *inputFormat) warn(number int, line []byte) {
 
 func (f *inputFormat) sendLine(line []byte, send func(*kgo.Record) error) (err error) {
 	// An empty line is a record with an empty value, but it is not JSON.
-	if needsJSON := f.lines || f.encodeValues && !f.tombstones; needsJSON && len(bytes.TrimSpace(line)) == 0 {
+	if needsJSON := f.lines || (f.encodeValues && !f.tombstones); needsJSON && len(bytes.TrimSpace(line)) == 0 {
 		return nil
 	}
 	var r *kgo.Record

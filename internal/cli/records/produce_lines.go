@@ -28,7 +28,7 @@ func (r *lineReader) next() ([]byte, error) {
 
 	r.end = '\n'
 	line, err := r.read()
-	lacksLF := errors.Is(err, io.EOF) || err != nil && len(line) > r.maxBytes
+	lacksLF := errors.Is(err, io.EOF) || (err != nil && len(line) > r.maxBytes)
 	if !lacksLF || !bytes.ContainsRune(line, '\r') {
 		return line, err
 	}
@@ -72,5 +72,5 @@ func looksLikeUTF16(line []byte) bool {
 	}
 
 	even, odd := min(line[0], line[2]), min(line[1], line[3])
-	return even >= ' ' && line[1]|line[3] == 0 || odd >= ' ' && line[0]|line[2] == 0
+	return (even >= ' ' && line[1]|line[3] == 0) || (odd >= ' ' && line[0]|line[2] == 0)
 }

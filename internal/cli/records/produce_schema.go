@@ -35,7 +35,7 @@ func (s *schemaFlags) add(cmd *cobra.Command, subjects cobra.CompletionFunc) {
 }
 
 func (s *schemaFlags) configure(namesRegistry bool) error {
-	s.encode = s.encode || namesRegistry && s.key == "" && s.value == ""
+	s.encode = s.encode || (namesRegistry && s.key == "" && s.value == "")
 	if s.message != "" && !s.encode && s.value == "" {
 		return errors.New("--message needs --encode or --value-schema")
 	}

@@ -119,7 +119,7 @@ func guessSchemaFormat(file string, text []byte) schema.Format {
 	switch extension := strings.ToLower(filepath.Ext(file)); {
 	case extension == ".avsc" || extension == ".avro" || bytes.IndexAny(text, `["`) == 0:
 		return schema.Avro
-	case extension == ".proto" || extension != ".json" && !bytes.HasPrefix(text, []byte("{")):
+	case extension == ".proto" || (extension != ".json" && !bytes.HasPrefix(text, []byte("{"))):
 		return schema.Protobuf
 	case json.Unmarshal(text, &object) == nil && isAvroType(object):
 		return schema.Avro

@@ -44,7 +44,7 @@ func Connect(e *command.Env) *cobra.Command {
 		"  gregor connect worker.properties source.json sink.properties"
 	helpOrUnknown := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if len(args) == 0 && c.Flags().NFlag() == 0 || len(args) > 0 && !namesFile(args[0]) {
+		if (len(args) == 0 && c.Flags().NFlag() == 0) || (len(args) > 0 && !namesFile(args[0])) {
 			return helpOrUnknown(c, args)
 		}
 		if len(args) > 0 {

@@ -122,7 +122,7 @@ func newConnectRun(e *command.Env) *cobra.Command {
 			"It commits and acknowledges nothing, and does not open a sink.",
 		Example: "  gregor connect run logs.json --dry -n 5\n  gregor connect run logs.json --brokers kafka1:9092",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if r.limit < 0 || r.limit > 0 && !r.dry {
+			if r.limit < 0 || (r.limit > 0 && !r.dry) {
 				return command.Usagef("--number needs --dry, and must not be negative")
 			}
 			return r.run(cmd.Context(), args[0])

@@ -89,7 +89,7 @@ func DevCluster(e *command.Env) *cobra.Command {
 				return err
 			}
 			d.sets = append(enabled, d.sets...)
-			if d.port < 1 || d.port+devHTTPStep+d.nodes-1 > maxPort || len(d.services()) > 0 && d.servicePort(0, "registry") < 1 {
+			if d.port < 1 || d.port+devHTTPStep+d.nodes-1 > maxPort || (len(d.services()) > 0 && d.servicePort(0, "registry") < 1) {
 				return command.Usagef("--port %d leaves no room for the ports of %s", d.port, diagnose.Count(d.nodes, "node"))
 			}
 			return d.run(cmd.Context())

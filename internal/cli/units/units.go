@@ -106,7 +106,7 @@ const SizeForms = "a number of bytes, or a size such as 512KiB, 100MB or 10GiB"
 // Setting returns a value as brokers take it. It changes only the values of whole numbers in the table.
 func Setting(table *config.Table, name, value string) (string, error) {
 	p := table.Lookup(name)
-	if p == nil || p.Type != config.Int && p.Type != config.Long || strings.Contains(value, "${") {
+	if p == nil || (p.Type != config.Int && p.Type != config.Long) || strings.Contains(value, "${") {
 		return value, nil
 	}
 

@@ -114,7 +114,7 @@ func (s *Sender) locate(ctx context.Context, targets []*Target) error {
 	var due []*Target
 	topics := map[string]kmsg.MetadataResponseTopic{}
 	for _, t := range targets {
-		if t.leader == noLeader || s.noAcks && time.Since(t.locatedAt) >= unconfirmedLeaderAge {
+		if t.leader == noLeader || (s.noAcks && time.Since(t.locatedAt) >= unconfirmedLeaderAge) {
 			due = append(due, t)
 			// This stays in place if the response lacks the topic, which does not mean that it was deleted.
 			topics[t.Topic] = kmsg.MetadataResponseTopic{ErrorCode: kerr.LeaderNotAvailable.Code}

@@ -30,7 +30,7 @@ func NamedAsInternal(topic, id string) bool {
 // HasInternalSuffix reports whether a topic's name ends like that of an internal topic.
 func HasInternalSuffix(topic string) bool {
 	return strings.HasSuffix(topic, "-changelog") || strings.HasSuffix(topic, "-repartition") ||
-		strings.HasSuffix(topic, "-topic") && joinSuffix().MatchString(topic)
+		(strings.HasSuffix(topic, "-topic") && joinSuffix().MatchString(topic))
 }
 
 // Describe describes one streams group. The result has a topology, also with an error.

@@ -81,7 +81,7 @@ func awaitObserver(ctx context.Context, cl kmsg.Requestor, id int32) (candidate,
 		if observer := findReplica(quorum.Observers, id); observer != nil {
 			voter := findReplica(quorum.CurrentVoters, id)
 			before, seen := lastFetch[observer.ReplicaDirectoryID]
-			if voter == nil || seen && observer.LastFetchTimestamp > before {
+			if voter == nil || (seen && observer.LastFetchTimestamp > before) {
 				return candidate{observer: observer, voter: voter, listeners: listenersOf(nodes, id)}, nil
 			}
 			lastFetch[observer.ReplicaDirectoryID] = observer.LastFetchTimestamp

@@ -35,10 +35,10 @@ func (t *tokens) peek(ahead int) rune {
 	return -1
 }
 
-func isDigit(c rune) bool { return c >= '0' && c <= '9' || c == '.' || c == '-' }
+func isDigit(c rune) bool { return (c >= '0' && c <= '9') || c == '.' || c == '-' }
 
 func isLetter(c rune) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_' || c == '$' || c == '-' || c >= 160
+	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || c == '$' || c == '-' || c >= 160
 }
 
 func (t *tokens) next() token {

@@ -39,7 +39,7 @@ func TestKerberosRules(t *testing.T) {
 		{"default", "ann@HOME", "", "invalid"},
 	} {
 		got, err := mapKerberos(c.rules, c.principal)
-		if got != c.want || (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
+		if got != c.want || (err == nil) != (c.refusal == "") || (err != nil && !strings.Contains(err.Error(), c.refusal)) {
 			t.Errorf("%+v: %q, %v", c, got, err)
 		}
 	}

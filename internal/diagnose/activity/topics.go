@@ -96,7 +96,7 @@ func (ts Topics) ChangedSince(old Topics) iter.Seq[string] {
 			for n, w := 0, 0; now != was && (n < now.len() || w < was.len()); {
 				var changed []byte
 				switch {
-				case w == was.len() || n < now.len() && bytes.Compare(nameOf(now.at(n)), nameOf(was.at(w))) < 0:
+				case w == was.len() || (n < now.len() && bytes.Compare(nameOf(now.at(n)), nameOf(was.at(w))) < 0):
 					changed = now.at(n)
 					n++
 				case n == now.len() || !bytes.Equal(nameOf(now.at(n)), nameOf(was.at(w))):

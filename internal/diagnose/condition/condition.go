@@ -55,5 +55,5 @@ func (c Condition) String() string {
 
 // HoldsUp tells whether a replica in Dir is to stay out of the in-sync set. Only durable topics wait for slow syncs.
 func (c Condition) HoldsUp(durable bool) bool {
-	return c.GivesWay && (c.Kind == DiskHangs || c.Kind == DiskSlow && durable)
+	return c.GivesWay && (c.Kind == DiskHangs || (c.Kind == DiskSlow && durable))
 }

@@ -94,7 +94,7 @@ func (p Progress) working(tolerance time.Duration) bool {
 
 // mayBeWorking tells whether too little is known to rule out working.
 func (p Progress) mayBeWorking(tolerance time.Duration) bool {
-	return p.HasLag && p.Idle < tolerance && (p.Age == Unknown || p.Idle == Unknown && p.Age >= tolerance)
+	return p.HasLag && p.Idle < tolerance && (p.Age == Unknown || (p.Idle == Unknown && p.Age >= tolerance))
 }
 
 // Judge returns the verdict, and a sentence that explains it unless it is OK. Records may wait for

@@ -59,7 +59,7 @@ func (l *Link) Health() Health {
 			h.Stopped.add(m.Topic, m.Problem)
 		case len(m.Written) > 0:
 			h.Written.add(m.Topic, RangesText(m.Written))
-		case m.State != FirstCopy && m.State != Copying && m.State != Promoting || h.Unreachable != "":
+		case (m.State != FirstCopy && m.State != Copying && m.State != Promoting) || h.Unreachable != "":
 		case m.Problem != "":
 			h.Behind.add(m.Topic, m.Problem)
 		case m.State != FirstCopy && m.LagSeconds >= BehindAfter.Seconds():

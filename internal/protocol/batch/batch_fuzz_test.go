@@ -45,7 +45,7 @@ func FuzzBatch(f *testing.F) {
 			}
 			n, most := int32(0), NoTimestamp
 			err = out.Each(nil, func(r Record) error {
-				if r.OffsetDelta != n || compacted && r.Key == nil {
+				if r.OffsetDelta != n || (compacted && r.Key == nil) {
 					t.Fatalf("record %d: %+v", n, r)
 				}
 				n++

@@ -134,7 +134,7 @@ func TestCRCCoversContentOnly(t *testing.T) {
 	for i := range v {
 		w := View(bytes.Clone(v))
 		w[i] ^= 4
-		covered := i >= 21 || i >= 17 && i < 21
+		covered := i >= 21 || (i >= 17 && i < 21)
 		if err := w.CheckCRC(); (err != nil) != covered {
 			t.Fatalf("byte %d changed: %v", i, err)
 		}

@@ -37,7 +37,7 @@ func TestReadKafkaBatches(t *testing.T) {
 		err = v.Each(nil, func(r Record) error {
 			zeros := n%2 == 1
 			if string(r.Key) != fmt.Sprint("key-", n) || v.Timestamp(r) != 1_000_000+int64(n) || r.OffsetDelta != n ||
-				len(r.Value) < 5 || len(r.Value) > 64 || zeros && !bytes.Equal(r.Value, make([]byte, len(r.Value))) {
+				len(r.Value) < 5 || len(r.Value) > 64 || (zeros && !bytes.Equal(r.Value, make([]byte, len(r.Value)))) {
 				return fmt.Errorf("record %d: %+v", n, r)
 			}
 			n++

@@ -144,7 +144,7 @@ func (s *stream) number(most int) int64 {
 		s.rest--
 		u |= uint64(c&0x7f) << (7 * i)
 		if c < 0x80 {
-			if most == 5 && u > 1<<32-1 || i == 9 && c > 1 {
+			if (most == 5 && u > 1<<32-1) || (i == 9 && c > 1) {
 				break
 			}
 			return int64(u>>1) ^ -int64(u&1)

@@ -96,7 +96,7 @@ func TestValidateRefuses(t *testing.T) {
 			}
 			continue
 		}
-		if err == nil || !strings.Contains(err.Error(), c.want) || !errors.Is(err, ErrInvalid) && !errors.Is(err, ErrCorrupt) {
+		if err == nil || !strings.Contains(err.Error(), c.want) || (!errors.Is(err, ErrInvalid) && !errors.Is(err, ErrCorrupt)) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}
@@ -158,7 +158,7 @@ func TestValidateTimestamps(t *testing.T) {
 			t.Errorf("case %d: %+v, header %d", i, info, out.MaxTimestamp())
 		}
 		err = out.Each(nil, func(r Record) error {
-			if at := out.Timestamp(r); typed && at != now || !typed && at != c.ts[r.OffsetDelta] {
+			if at := out.Timestamp(r); (typed && at != now) || (!typed && at != c.ts[r.OffsetDelta]) {
 				t.Errorf("case %d: record %d at %d", i, r.OffsetDelta, at)
 			}
 			return nil
@@ -344,8 +344,8 @@ func TestValidateBoundsDecompressedRecords(t *testing.T) {
 			rules := anyTime
 			rules.MaxRecord = int32(size)
 			_, _, err = Validate(v, rules)
-			if codec != None && (!errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), "record 1 has")) ||
-				codec == None && err != nil {
+			if (codec != None && (!errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), "record 1 has"))) ||
+				(codec == None && err != nil) {
 				t.Errorf("%v, %d bytes: %v", codec, size, err)
 			}
 			rules.MaxRecord += 100
@@ -445,7 +445,8 @@ func walkAgrees(t *testing.T, body []byte, count int32) bool {
 	t.Helper()
 	w, err := walk(body, count, 0, &anyTime)
 	if err == nil || len(body)%8 == 0 || body[len(body)-1]%8 == 0 { // its buffer makes walkStream slow
-		if ws, serr := walkStream(bytes.NewReader(body), count, 0, &anyTime); fmt.Sprint(serr) != fmt.Sprint(err) || err == nil && ws != w {
+		if ws, serr := walkStream(bytes.NewReader(body), count, 0, &anyTime); fmt.Sprint(serr) != fmt.Sprint(err) ||
+			(err == nil && ws != w) {
 			t.Fatalf("walk %+v %v, walkStream %+v %v: %x", w, err, ws, serr, body)
 		}
 	}

@@ -230,7 +230,7 @@ type pressure struct {
 // overdue returns the timeout for which the connection must be closed, or "".
 func (c *Conn) overdue(now int64, p pressure) EventKind {
 	stallLimit := int64(c.s.cfg.WriteStall)
-	if p.severe || p.requests && c.largeOutputs.Load() > 0 {
+	if p.severe || (p.requests && c.largeOutputs.Load() > 0) {
 		stallLimit = min(stallLimit, int64(stallUnderPressure))
 	}
 	if w := c.writeProgress.Load(); w != 0 && now-w > stallLimit {
@@ -242,7 +242,7 @@ func (c *Conn) overdue(now int64, p pressure) EventKind {
 			return IdleClosed
 		}
 	case phaseFrame:
-		if now > c.frameDeadline.Load() || p.requests && now-c.phaseSince.Load() > int64(stallUnderPressure) {
+		if now > c.frameDeadline.Load() || (p.requests && now-c.phaseSince.Load() > int64(stallUnderPressure)) {
 			return SlowSender
 		}
 	case phaseLogin:
@@ -250,7 +250,7 @@ func (c *Conn) overdue(now int64, p pressure) EventKind {
 			return SlowLogin
 		}
 	case phaseLoginFrame:
-		if now > c.frameDeadline.Load() || p.guests && now-c.phaseSince.Load() > int64(stallUnderPressure) {
+		if now > c.frameDeadline.Load() || (p.guests && now-c.phaseSince.Load() > int64(stallUnderPressure)) {
 			return SlowLogin
 		}
 	}

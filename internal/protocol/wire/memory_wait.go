@@ -94,7 +94,7 @@ func (c *Conn) awaitSpace() error {
 		if c.moveTo(c.pool.tryGet(n)) {
 			return true
 		}
-		mayTakeHuge := q == c.queues.growing || q == c.queues.large && c.queues.growing.empty() && c.queues.huge.empty()
+		mayTakeHuge := q == c.queues.growing || (q == c.queues.large && c.queues.growing.empty() && c.queues.huge.empty())
 		return mayTakeHuge && c.moveTo(c.pool.tryGetHuge(n))
 	})
 	if c.frameStart != 0 {

@@ -192,7 +192,7 @@ func (c *Conn) awaitWriter(limit int) {
 	}
 	for c.writing.Load() {
 		c.mu.Lock()
-		if n := len(c.queue) - c.head; !c.writing.Load() || limit > 0 && n <= limit && c.queuedBytes <= maxQueuedBytes {
+		if n := len(c.queue) - c.head; !c.writing.Load() || (limit > 0 && n <= limit && c.queuedBytes <= maxQueuedBytes) {
 			c.mu.Unlock()
 			return
 		}

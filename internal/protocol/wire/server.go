@@ -437,7 +437,7 @@ func (s *Server) pressure() pressure {
 	waiting := s.pool.waiting.Load() > 0
 	return pressure{
 		requests: elsewhere || waiting,
-		severe:   elsewhere || waiting && s.pool.used.Load() > s.pool.limit-2*connBuffer,
+		severe:   elsewhere || (waiting && s.pool.used.Load() > s.pool.limit-2*connBuffer),
 		guests:   s.guests.waiting.Load() > 0,
 	}
 }
@@ -460,7 +460,7 @@ func (s *Server) sweepOnce(now time.Time) {
 	}
 	s.mu.Unlock()
 	for _, c := range parked {
-		if peerGone(c.raw) || c.out.tls != nil && hungUp(c.raw) {
+		if peerGone(c.raw) || (c.out.tls != nil && hungUp(c.raw)) {
 			c.abort()
 		}
 	}

@@ -54,7 +54,7 @@ func New(c Config) (*Client, error) {
 		return nil, errors.New("schema.registry.url is not set")
 	}
 	for _, address := range c.URLs {
-		if u, err := url.Parse(address); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		if u, err := url.Parse(address); err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 			return nil, errors.New("the URL of a schema registry must look like http://HOST:PORT or https://HOST:PORT")
 		}
 	}

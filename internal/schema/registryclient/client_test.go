@@ -108,7 +108,7 @@ func TestLifetimesInTheCache(t *testing.T) {
 				for _, pause := range []time.Duration{0, 0, 2 * time.Second, 9 * time.Second} {
 					time.Sleep(pause)
 					got, err := c.get(registry)
-					if unknown := strings.Contains(c.name, "unknown"); IsNotFound(err) != unknown || !unknown && got.ID != 1 {
+					if unknown := strings.Contains(c.name, "unknown"); IsNotFound(err) != unknown || (!unknown && got.ID != 1) {
 						t.Errorf("id %d, error %v; want id 1 unless it is unknown", got.ID, err)
 					}
 					requests = append(requests, s.requests)

@@ -241,7 +241,7 @@ func (r *Rights) someTopic() bool {
 	allowed, denied := map[pattern]bool{}, map[pattern]bool{}
 	for _, t := range r.tables {
 		for _, e := range t.entries {
-			if e.Resource != Topic || e.Operation != Write && e.Operation != All {
+			if e.Resource != Topic || (e.Operation != Write && e.Operation != All) {
 				continue
 			}
 			if e.Permission == Deny {

@@ -78,7 +78,7 @@ func (r *Rights) holder(t ResourceType, name string, only Operation) Holder {
 	h := Holder{Principal: r.who.Principal, Host: r.who.Host}
 	allowed := r.Operations(t, name)
 	for op := Read; op <= TwoPhaseCommit; op++ {
-		if allowed&(1<<op) == 0 || only != All && op != only {
+		if allowed&(1<<op) == 0 || (only != All && op != only) {
 			continue
 		}
 		h.Operations = append(h.Operations, op)

@@ -32,7 +32,7 @@ func TestSignaturesOfAuthorities(t *testing.T) {
 		_, atServer, _ := handshake(t, e.Server(), trusting)
 		_, _, atClient := handshake(t, e.Server(), e.Client("localhost"))
 		for side, err := range map[string]error{"server": atServer, "client": atClient} {
-			if (err == nil) != (c.want == "") || err != nil && !strings.Contains(Cause(err), c.want) {
+			if (err == nil) != (c.want == "") || (err != nil && !strings.Contains(Cause(err), c.want)) {
 				t.Errorf("%s at the %s: %v, want %q", c.leaf, side, err, c.want)
 			}
 		}

@@ -183,7 +183,7 @@ func (e *Endpoint) Reload(settings config.TLS) (changed bool, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	in, old := inputsOf(settings), e.current.Load()
-	if in.equal(&old.inputs) || e.refused != nil && in.equal(e.refused) {
+	if in.equal(&old.inputs) || (e.refused != nil && in.equal(e.refused)) {
 		return false, nil
 	}
 	next, err := replacement(old, in)

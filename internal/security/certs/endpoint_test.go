@@ -167,7 +167,7 @@ func TestReload(t *testing.T) {
 		checked := e.Check(s)
 		changed, err := e.Reload(s)
 		if changed != want || (err == nil) != (wantErr == "") ||
-			err != nil && !strings.Contains(err.Error(), wantErr) || (checked == nil) != (err == nil) {
+			(err != nil && !strings.Contains(err.Error(), wantErr)) || (checked == nil) != (err == nil) {
 			t.Fatalf("changed %v, error %v, checked %v; want %v %q", changed, err, checked, want, wantErr)
 		}
 		if (e.Server() != before) != want {

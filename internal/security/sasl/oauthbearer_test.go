@@ -17,7 +17,7 @@ func bearerLogin(t *testing.T, message string) bool {
 		return "a,b", Attributes{}, nil
 	})
 	_, done, err := s.Step([]byte(message))
-	if done != (err == nil) || done != (s.User() == "a,b") || done && !strings.Contains(message, "tweety") {
+	if done != (err == nil) || done != (s.User() == "a,b") || (done && !strings.Contains(message, "tweety")) {
 		t.Errorf("%q: %v, %q, %v", message, done, s.User(), err)
 	}
 	if _, _, err := s.Step([]byte(bearerMessage)); err == nil {

@@ -444,7 +444,7 @@ func FuzzScram(f *testing.F) {
 	f.Fuzz(func(t *testing.T, first, final string) {
 		s := New(ScramSHA256, known)
 		answer, done, err := s.Step([]byte(first))
-		if done || err == nil && !strings.HasPrefix(string(answer), "r=") {
+		if done || (err == nil && !strings.HasPrefix(string(answer), "r=")) {
 			t.Fatalf("%q: %q, %v", first, answer, err)
 		}
 		nonce, _, _ := strings.Cut(string(answer), ",")

@@ -60,7 +60,7 @@ func (c *Console) mount(forced bool) *service.Running {
 // unless the operator insists.
 func (c *Console) checkExposure(address string, forced bool) error {
 	secured := route.LoginRequired(c.env) && c.env.Node.Settings().Broker().Security.Authorizer
-	if route.IsLoopback(address) || route.IsPrivate(address) && secured {
+	if route.IsLoopback(address) || (route.IsPrivate(address) && secured) {
 		return nil
 	}
 	if forced {

@@ -27,7 +27,7 @@ func (s *Server) loginRequired() bool {
 	// rights than a client with one.
 	asksCertificate := s.env.Node == nil && s.stores.settings.ClientAuth != config.NoClientAuth
 	login := s.values.Choice("gregor.login")
-	return login == "required" || login == "auto" && (asksCertificate || s.env.LoginRequired())
+	return login == "required" || (login == "auto" && (asksCertificate || s.env.LoginRequired()))
 }
 
 // identify returns who has sent a request.

@@ -20,7 +20,7 @@ import (
 func (s *Server) reportExposure(listener url.URL, bound net.IP) {
 	lacks, warning := "login", "other machines reach a listener that needs no authentication"
 	switch {
-	case bound.IsLoopback() || s.options.Unguarded || s.loginRequired() && listener.Scheme == "https":
+	case bound.IsLoopback() || s.options.Unguarded || (s.loginRequired() && listener.Scheme == "https"):
 		return
 	case s.loginRequired():
 		lacks, warning = "tls", "passwords and tokens reach a listener unencrypted; use https"

@@ -121,7 +121,7 @@ func (s *Server) bind(address string) error {
 		address = "http://" + address
 	}
 	u, err := url.Parse(address)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" || len(u.Path) > 1 {
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Port() == "" || len(u.Path) > 1 {
 		return fmt.Errorf("%q is not http://HOST:PORT or https://HOST:PORT", address)
 	}
 	if u.Scheme == "https" && !s.stores.hasCertificate() {

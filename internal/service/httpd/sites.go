@@ -65,7 +65,7 @@ func ParseOrigins(settings service.Settings, name string) (Origins, error) {
 func (o Origins) Allows(origin string) bool {
 	return slices.ContainsFunc(o, func(allowed string) bool {
 		before, after, wildcard := strings.Cut(allowed, "*")
-		return allowed == origin || wildcard && strings.HasPrefix(origin, before) && strings.HasSuffix(origin, after)
+		return allowed == origin || (wildcard && strings.HasPrefix(origin, before) && strings.HasSuffix(origin, after))
 	})
 }
 

@@ -41,7 +41,7 @@ func translateTimestampLimits(values map[string]plan.SourceValue) {
 	delete(values, both)
 
 	for _, key := range []string{"message.timestamp.before.max.ms", "message.timestamp.after.max.ms"} {
-		if value, ok := values[key]; !ok || found && value.Text == noLimit {
+		if value, ok := values[key]; !ok || (found && value.Text == noLimit) {
 			values[key] = old
 		}
 	}

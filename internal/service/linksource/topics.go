@@ -41,7 +41,7 @@ func (s *source) Describe(ctx context.Context, topics []string) (*plan.Cluster, 
 	for _, t := range resp.Topics {
 		if t.Topic != nil && !t.IsInternal && t.ErrorCode != kerr.UnknownTopicOrPartition.Code {
 			cluster.Topics[*t.Topic] = sourceTopic(&t)
-			cluster.LacksIDs = cluster.LacksIDs || t.ErrorCode == 0 && t.TopicID == [16]byte{}
+			cluster.LacksIDs = cluster.LacksIDs || (t.ErrorCode == 0 && t.TopicID == [16]byte{})
 		}
 	}
 	return cluster, nil
@@ -126,7 +126,7 @@ func sourceSettings(r *kmsg.DescribeConfigsResponseResource, version int16) plan
 	for _, c := range r.Configs {
 		if c.Value != nil {
 			own := c.Source == kmsg.ConfigSourceDynamicTopicConfig || c.Source == kmsg.ConfigSourceGroupConfig
-			own = own || version == 0 && !c.IsDefault
+			own = own || (version == 0 && !c.IsDefault)
 			settings.Values[c.Name] = plan.SourceValue{Text: *c.Value, Own: own}
 		}
 	}

@@ -80,7 +80,7 @@ func (t *transcoder) cborString(major, info, n uint64) []byte {
 
 func (t *transcoder) cborTagged(tag uint64) {
 	const positive, negative = 2, 3
-	if shortBytes := len(t.in) > 0 && 0x40 <= t.in[0] && t.in[0] <= 0x58; !shortBytes || tag != positive && tag != negative {
+	if shortBytes := len(t.in) > 0 && 0x40 <= t.in[0] && t.in[0] <= 0x58; !shortBytes || (tag != positive && tag != negative) {
 		t.nested(t.cbor)
 		return
 	}

@@ -173,7 +173,7 @@ func (d *Decoder) convert(r *kgo.Record, isKey bool) Data {
 			return converted(Internal, raw, text, nil)
 		}
 	}
-	if header := LastHeader(r, schema.HeaderName(isKey)); d.Split != nil && (header != nil || len(raw) > 4 && raw[0] <= 1) {
+	if header := LastHeader(r, schema.HeaderName(isKey)); d.Split != nil && (header != nil || (len(raw) > 4 && raw[0] <= 1)) {
 		return d.decodeWithSchema(r.Topic, raw, header, isKey)
 	}
 	return Data{Bytes: raw}

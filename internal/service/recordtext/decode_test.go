@@ -47,7 +47,7 @@ var formatCases = []struct {
 func TestFormats(t *testing.T) {
 	for _, c := range formatCases {
 		d := (&Decoder{ValueFormat: c.format}).Value(&kgo.Record{Value: []byte(c.raw)})
-		if (d.Problem != nil) != (c.want == "") || c.want != "" && d.String() != c.want {
+		if (d.Problem != nil) != (c.want == "") || (c.want != "" && d.String() != c.want) {
 			t.Errorf("%s %q: got %s, %v; want %s", c.format, c.raw, d, d.Problem, c.want)
 		}
 	}

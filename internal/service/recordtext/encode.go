@@ -75,8 +75,8 @@ func (e *Encoder) keptHeaders(d Draft) (kept []kgo.RecordHeader) {
 	}
 	slices.Sort(d.DropHeaders)
 	for i, h := range e.Original.Headers {
-		stale := h.Key == schema.HeaderName(true) && d.Key.Format != Original ||
-			h.Key == schema.HeaderName(false) && d.Value.Format != Original
+		stale := (h.Key == schema.HeaderName(true) && d.Key.Format != Original) ||
+			(h.Key == schema.HeaderName(false) && d.Value.Format != Original)
 		if _, dropped := slices.BinarySearch(d.DropHeaders, i); !dropped && !stale {
 			kept = append(kept, h)
 		}

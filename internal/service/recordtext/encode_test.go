@@ -89,7 +89,7 @@ func TestAddress(t *testing.T) {
 		{"after 2261", kgo.Record{Timestamp: time.Date(2262, 2, 1, 0, 0, 0, 0, time.UTC)}, refused},
 	} {
 		err := Address([]*kgo.Record{&c.record}, "t", 1000)
-		if (err != nil) != (c.want == refused) || err == nil && (c.record.Partition != c.want || c.record.Topic != "t") {
+		if (err != nil) != (c.want == refused) || (err == nil && (c.record.Partition != c.want || c.record.Topic != "t")) {
 			t.Errorf("%s: got partition %d and the error %v, want %d", c.name, c.record.Partition, err, c.want)
 		}
 	}

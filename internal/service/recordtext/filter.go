@@ -93,7 +93,7 @@ func (f *Filter) part(r *kgo.Record, isKey bool) Data {
 func (f *Filter) hasKey(r *kgo.Record) bool {
 	d := f.part(r, true)
 	// This test spares most records the cost of detect.
-	if len(d.Bytes) == 0 || d.Bytes[0] != '"' && !bytes.Equal(d.Bytes, f.binaryKey) && !bytes.Contains(d.Bytes, f.key) {
+	if len(d.Bytes) == 0 || (d.Bytes[0] != '"' && !bytes.Equal(d.Bytes, f.binaryKey) && !bytes.Contains(d.Bytes, f.key)) {
 		return false
 	}
 	switch shown := d.detect(); {

@@ -229,7 +229,7 @@ func parseLine(text []byte) (l line, err error) {
 }
 
 func (p Pair) isAmbiguous() bool {
-	return p.KeyBase64 != nil && literal(p.Key, nil) != nil || p.ValueBase64 != nil && literal(p.Value, nil) != nil
+	return (p.KeyBase64 != nil && literal(p.Key, nil) != nil) || (p.ValueBase64 != nil && literal(p.Value, nil) != nil)
 }
 
 func fieldName(quoted []byte) string { return strings.ToLower(string(jsontext.Unquote(quoted))) }

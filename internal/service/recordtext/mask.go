@@ -68,7 +68,7 @@ func (m *Mask) appendMasked(out []byte, path string, text []byte, depth int) []b
 	if !isContainer(text) {
 		path += "." // So address.* also hides an address that is one string.
 	}
-	if depth > maxDepth || len(path) > maxMaskedPath || m.hides(path) || text[0] == '"' && hasFields(jsontext.Unquote(text)) {
+	if depth > maxDepth || len(path) > maxMaskedPath || m.hides(path) || (text[0] == '"' && hasFields(jsontext.Unquote(text))) {
 		return append(out, `"`+hidden+`"`...)
 	}
 	if !isContainer(text) {

@@ -233,7 +233,7 @@ const maxMoves = 400
 
 func (m *moves) note(before *meta.Image, t *meta.Topic, i int32, p *meta.Partition) {
 	if before != nil {
-		if old := before.Partition(t.Name, i); old == p || old != nil && old.PartitionEpoch == p.PartitionEpoch {
+		if old := before.Partition(t.Name, i); old == p || (old != nil && old.PartitionEpoch == p.PartitionEpoch) {
 			return
 		}
 	}

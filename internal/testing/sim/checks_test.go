@@ -24,7 +24,7 @@ var key = partitionKey{meta.UUID{1}, 0, "t"}
 // expect fails the test unless err contains want, or is nil if want is "".
 func expect(t *testing.T, err error, want string) {
 	t.Helper()
-	if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+	if (want == "" && err != nil) || (want != "" && (err == nil || !strings.Contains(err.Error(), want))) {
 		t.Errorf("%v, want %q", err, want)
 	}
 }

@@ -181,7 +181,7 @@ func (r *impairedRun) expect(t *testing.T, when string, named condition.Kind, le
 	found := slices.ContainsFunc(conditions, func(c condition.Condition) bool {
 		return c.Kind == named && (c.Node == victim || c.Peer == victim)
 	})
-	if named == "" && len(conditions) > 0 || named != "" && !found {
+	if (named == "" && len(conditions) > 0) || (named != "" && !found) {
 		t.Errorf("%s the conditions are %v, want %q of node %d", when, conditions, named, victim)
 	}
 

@@ -436,7 +436,7 @@ func (s *sites) read(at *site, isolation int8) (all [linkPartitions]*kmsg.FetchR
 			}
 			all[p] = &resp.Topics[0].Partitions[0]
 			// A transaction that stays open fails here.
-			if all[p].ErrorCode != 0 || all[p].HighWatermark != end.Offset || isolation == 1 && all[p].LastStableOffset != end.Offset {
+			if all[p].ErrorCode != 0 || all[p].HighWatermark != end.Offset || (isolation == 1 && all[p].LastStableOffset != end.Offset) {
 				return fmt.Errorf("partition %d: error %d, stable up to %d of %d", p, all[p].ErrorCode, all[p].LastStableOffset, end.Offset)
 			}
 			return nil

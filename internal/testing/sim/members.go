@@ -226,7 +226,7 @@ func (c *Cluster) restoreVote(m *machine) (done bool, err error) {
 	// A controller may have been an observer with another directory id, which the leader
 	// reports for a while. The one that fetched last counts.
 	fresh := observer != nil && (voter == nil ||
-		observer.ReplicaDirectoryID != voter.ReplicaDirectoryID && observer.LastFetchTimestamp > voter.LastFetchTimestamp-10_000)
+		(observer.ReplicaDirectoryID != voter.ReplicaDirectoryID && observer.LastFetchTimestamp > voter.LastFetchTimestamp-10_000))
 	switch {
 	case m.id == c.lostDiskID && !fresh && voter != nil && voter.ReplicaDirectoryID == c.lostDirectory:
 		return false, fmt.Errorf("the voter %d is still the one with the lost disk, of the voters %d", m.id, len(voters))

@@ -151,7 +151,7 @@ func (l unsyncedDisk) Create(name string) (vfs.File, error) { return unsynced(l.
 func (l unsyncedDisk) OpenRW(name string) (vfs.File, error) { return unsynced(l.FS.OpenRW(name)) }
 
 func unsynced(f vfs.File, err error) (vfs.File, error) {
-	if err != nil || !strings.Contains(f.Name(), "/t-") && !strings.Contains(f.Name(), "/commits.") {
+	if err != nil || (!strings.Contains(f.Name(), "/t-") && !strings.Contains(f.Name(), "/commits.")) {
 		return f, err
 	}
 	return unsyncedFile{f}, nil

@@ -179,7 +179,7 @@ func (r *tierRig) awaitStorageError(offset int64) {
 	r.t.Helper()
 	r.await("the fetch fails", func() bool {
 		got := r.fetch(1, offset)
-		if len(got.RecordBatches) > 0 || got.ErrorCode != 0 && got.ErrorCode != kerr.KafkaStorageError.Code {
+		if len(got.RecordBatches) > 0 || (got.ErrorCode != 0 && got.ErrorCode != kerr.KafkaStorageError.Code) {
 			r.must(fmt.Errorf("got %d bytes and the error %d, want KAFKA_STORAGE_ERROR", len(got.RecordBatches), got.ErrorCode))
 		}
 		return got.ErrorCode != 0

@@ -91,6 +91,10 @@ func (c *checker) checkFile(file *ast.File) {
 			c.checkInit(n.Init, n.Cond)
 		case *ast.SwitchStmt:
 			c.checkInit(n.Init, n.Tag, n.Body)
+		case *ast.BinaryExpr:
+			if n.Op == token.LOR && (isConjunction(n.X) || isConjunction(n.Y)) {
+				c.report(c.line(n), "put parentheses around && in a condition that also has ||")
+			}
 		}
 		// Tests compare messages, and their tables are easier to read without field names.
 		if !strings.HasSuffix(c.name, "_test.go") {
@@ -245,6 +249,11 @@ func isErrorVariable(e ast.Expr) bool {
 func isCall(e ast.Expr) bool {
 	_, ok := e.(*ast.CallExpr)
 	return ok
+}
+
+func isConjunction(e ast.Expr) bool {
+	binary, ok := e.(*ast.BinaryExpr)
+	return ok && binary.Op == token.LAND
 }
 
 func isKeyed(e ast.Expr) bool {

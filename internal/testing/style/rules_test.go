@@ -28,6 +28,8 @@ func TestRules(t *testing.T) {
 		{"a long message", `f("` + long + `")`, ""},
 		{"long code around a message", "f(" + long + `, "` + long + `")`, "columns"},
 		{"a long row of a table", "_ = []row{\n{" + long + "},\n}", ""},
+		{"&& beside ||", "_ = a || b && c", "parentheses"},
+		{"&& in parentheses", "_ = a || (b && c)", ""},
 		{"an init function", "}\nfunc init() {", "init function"},
 	} {
 		text := "package p\ntype row struct{}\ntype list []int\nfunc f() {\n" + c.body + "\n}\n"

@@ -96,7 +96,7 @@ func partitions(a Args) []kafka.Partition {
 		if err == nil {
 			return ps
 		}
-		if !errors.Is(err, kafka.UnknownTopicOrPartition) && !errors.Is(err, kafka.LeaderNotAvailable) || time.Now().After(late) {
+		if (!errors.Is(err, kafka.UnknownTopicOrPartition) && !errors.Is(err, kafka.LeaderNotAvailable)) || time.Now().After(late) {
 			Must(err)
 		}
 	}

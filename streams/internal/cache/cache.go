@@ -174,7 +174,7 @@ func (c *Cache) Get(key []byte, asOf int64, into serde.Ref) (at int64, ok bool) 
 
 // Value copies the entry's value. That of an absent entry is the zero value.
 func (c *Cache) Value(e *Entry, into serde.Ref) {
-	if !e.Present || e.decoded && c.coder.Flat {
+	if !e.Present || (e.decoded && c.coder.Flat) {
 		c.coder.Copy(into, e.value)
 		return
 	}

@@ -95,7 +95,7 @@ func (c *Cache) write(e *Entry, merged bool) {
 
 // admit applies the error policy if the changelog would refuse an entry, and reports whether to write it.
 func (c *Cache) admit(e *Entry, size int, at int64) bool {
-	if c.State.Accepts(size, at) || !e.Present && c.kind() != store.Versioned {
+	if c.State.Accepts(size, at) || (!e.Present && c.kind() != store.Versioned) {
 		return true
 	}
 	return c.task.Try(c.node, func() { c.State.Admit(e.key, size, at) })

@@ -75,7 +75,7 @@ func (p *Part) folding(a *operator.Aggregation) groupFlow {
 	// In Java only these windows aggregate tombstones.
 	takesNull := a.Windows.Kind == operator.Hopping || a.Windows.Kind == operator.Sessions
 	return func(key []byte, v Ref, m meta) bool {
-		if m.hasValue() || takesNull && (p.ignoreValues || p.value.Pointer) {
+		if m.hasValue() || (takesNull && (p.ignoreValues || p.value.Pointer)) {
 			value = v
 			return a.Add(key, m.Stamp)
 		}

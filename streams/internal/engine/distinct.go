@@ -46,7 +46,7 @@ func (s *Stream) Distinct(c *Call, name string, within time.Duration) *Stream {
 			*streamTime = max(*streamTime, m.Time)
 			at, known := entries.Get(key, cache.Latest, &first)
 			// An entry from the future was also written before a crash.
-			replayed := at > *streamTime || origin.Offset >= 0 && bytes.Equal(first, encoded)
+			replayed := at > *streamTime || (origin.Offset >= 0 && bytes.Equal(first, encoded))
 			if known && (!replayed || passed[string(key)]) {
 				t.Drop(out.node, task.Duplicate)
 				return

@@ -45,7 +45,7 @@ func JoinTable(c *Call, s *Stream, table *Table, j Joiner) *Stream {
 		get := table.reader(t)
 		join := j.records(t)
 		return func(k, v Ref, m meta) {
-			if !m.hasValue() || !m.hasKey() && !j.keepLeft {
+			if !m.hasValue() || (!m.hasKey() && !j.keepLeft) {
 				t.Drop(out.node, m.nullReason())
 				return
 			}

@@ -47,7 +47,7 @@ func (j Joiner) records(t *task.Task) func(k, v, partner Ref, found bool) Ref {
 func (j Joiner) entries(t *task.Task) func(k, a Ref, hasA bool, b Ref, hasB bool) (Ref, bool) {
 	result := j.result.Variable(t)
 	return func(k, a Ref, hasA bool, b Ref, hasB bool) (Ref, bool) {
-		if hasA && (hasB || j.keepLeft) || hasB && j.keepRight {
+		if (hasA && (hasB || j.keepLeft)) || (hasB && j.keepRight) {
 			j.join(k, optional(a, hasA), optional(b, hasB), result)
 			return result, !j.result.IsNil(result)
 		}

@@ -34,7 +34,7 @@ func (c *Call) takeOption(name string, want reflect.Type) (found Option, ok bool
 		}
 
 		switch v := reflect.ValueOf(o.Value); {
-		case !v.IsValid() || v.Kind() == reflect.Func && v.IsNil():
+		case !v.IsValid() || (v.Kind() == reflect.Func && v.IsNil()):
 			c.failf("the argument of %s is nil", name)
 		case !v.Type().AssignableTo(want):
 			c.failf("the option %s needs a %v here, not a %T", name, want, o.Value)

@@ -168,7 +168,7 @@ func (p *Processor) Emit(at time.Time, headers []task.Header, null Null, fill fu
 
 // Every calls f at an interval, between records, until stop is called. Intervals that were missed are skipped.
 func (p *Processor) Every(interval time.Duration, clock task.Clock, f func(now time.Time) error) (stop func()) {
-	if interval < time.Millisecond || f == nil || clock != task.StreamTime && clock != task.WallClock {
+	if interval < time.Millisecond || f == nil || (clock != task.StreamTime && clock != task.WallClock) {
 		p.misuse("Every needs an interval of at least 1ms, StreamTime or WallClock, and a function")
 	}
 	return p.task.Every(p.node, clock, interval.Milliseconds(), func(now int64) {

@@ -87,7 +87,7 @@ func (t *Topology) keepNullKeys(n *plan.Node) {
 	}
 	t.nullKeys[n] = true
 	for _, earlier := range t.nodes {
-		if slices.Contains(n.Parents, earlier) || n.Source != nil && earlier.Sink == n.Source {
+		if slices.Contains(n.Parents, earlier) || (n.Source != nil && earlier.Sink == n.Source) {
 			t.keepNullKeys(earlier)
 		}
 	}

@@ -103,7 +103,7 @@ func source(c *Call, topic *plan.Topic, s serdes, eventTime EventTime) *Stream {
 			if decodeValues {
 				v = values.Value(r.Value)
 			}
-			if r.Value == nil || decodeValues && values.IsNil(v) {
+			if r.Value == nil || (decodeValues && values.IsNil(v)) {
 				m.null |= NullValue
 			}
 			if eventTime != nil && m.hasValue() {

@@ -296,7 +296,7 @@ func (p *Producer) Dispatch(ctx context.Context, more bool) {
 		p.awaitSender(ctx)
 	}
 	full := p.stages[resultStage].bytes+p.stages[stepStage].bytes > maxQueuedBytes
-	if full || p.inFlight == nil && (!more || time.Since(p.sentAt) > linger) {
+	if full || (p.inFlight == nil && (!more || time.Since(p.sentAt) > linger)) {
 		p.sendQueued(ctx, p.stages[:commitStage])
 	}
 }

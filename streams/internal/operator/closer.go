@@ -82,7 +82,7 @@ func (c *Closer) add(key []byte)    { c.open.ReplaceOrInsert(c.item(key)) }
 func (c *Closer) remove(key []byte) { c.open.Delete(c.item(key)) }
 
 func (c *Closer) close(closeTime int64, cause cache.Stamp) {
-	if closeTime <= *c.closeTime || c.windows.Kind != Sessions && c.windows.Zone == nil && closeTime < c.windows.Size {
+	if closeTime <= *c.closeTime || (c.windows.Kind != Sessions && c.windows.Zone == nil && closeTime < c.windows.Size) {
 		return
 	}
 	*c.closeTime = closeTime

@@ -25,7 +25,8 @@ func TestDaysBeginWhenTheClocksFirstShowTheirDate(t *testing.T) {
 			day.MoveTo(at.UnixMilli(), zone)
 			date := dateOf(at)
 			begins := date.After(latest)
-			if begins && (day.Start != at.UnixMilli() || !latest.IsZero() && previous.End != day.Start) || !begins && day != previous {
+			if (begins && (day.Start != at.UnixMilli() || (!latest.IsZero() && previous.End != day.Start))) ||
+				(!begins && day != previous) {
 				t.Fatalf("%s: %v is in %+v after %+v; a new day should begin: %v", name, at, day, previous, begins)
 			}
 			if begins {

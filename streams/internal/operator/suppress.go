@@ -109,7 +109,7 @@ func (s *Suppressor) Add(key, newValue, oldValue []byte, since int64, stamp cach
 	*s.streamTime = max(*s.streamTime, stamp.Time)
 	s.hold(string(key), b)
 	s.dirty[string(key)] = true
-	for next, ok := s.queue.Min(); ok && (next.time <= *s.streamTime-s.Wait || s.EmitEarly && s.isFull()); next, ok = s.queue.Min() {
+	for next, ok := s.queue.Min(); ok && (next.time <= *s.streamTime-s.Wait || (s.EmitEarly && s.isFull())); next, ok = s.queue.Min() {
 		key, b := []byte(next.key), s.held[next.key]
 		s.emitting = b
 		s.task.Resume(s.Node, resumed(key, b), func() { s.Emit(key, b) })
@@ -125,7 +125,7 @@ func (s *Suppressor) Add(key, newValue, oldValue []byte, since int64, stamp cach
 }
 
 func (s *Suppressor) isFull() bool {
-	return s.MaxRecords > 0 && len(s.held) > s.MaxRecords || s.MaxBytes > 0 && s.size > s.MaxBytes
+	return (s.MaxRecords > 0 && len(s.held) > s.MaxRecords) || (s.MaxBytes > 0 && s.size > s.MaxBytes)
 }
 
 func (s *Suppressor) flush() {

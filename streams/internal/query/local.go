@@ -115,7 +115,7 @@ func (o *Offer) Scan(from, to []byte, yield func(key, value []byte) bool) error 
 func (l *Local) Read(q Request, yield func(store.Entry) bool) error {
 	found, _ := l.offers.Load(place{q.Store, q.Partition})
 	o, ok := found.(*Offer)
-	if !ok || o.standby && (o.caughtUp.Load() == 0 || time.Since(time.UnixMilli(o.caughtUp.Load())) >= q.Stale) {
+	if !ok || (o.standby && (o.caughtUp.Load() == 0 || time.Since(time.UnixMilli(o.caughtUp.Load())) >= q.Stale)) {
 		return ErrUnavailable
 	}
 	if q.Range != nil {

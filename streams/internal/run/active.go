@@ -207,7 +207,7 @@ func (in *Instance) policy() task.Policy {
 // countRefused counts a result that could not be written, for the task of its input.
 func (w *worker) countRefused(o task.Origin, verdict task.Verdict, reason string) {
 	for _, r := range w.replicas {
-		if r.task == nil || r.id.Partition != o.Partition || o.Topic != "" && r.task.Input(o.Topic) == nil {
+		if r.task == nil || r.id.Partition != o.Partition || (o.Topic != "" && r.task.Input(o.Topic) == nil) {
 			continue
 		}
 		if verdict == task.DeadLetter {

@@ -39,7 +39,7 @@ func Default[T any]() Serde[T] {
 		t = t.Elem()
 	}
 	b := builtin[t.Kind()]
-	if b == nil || t.Kind() == reflect.Slice && t.Elem() != reflect.TypeFor[byte]() {
+	if b == nil || (t.Kind() == reflect.Slice && t.Elem() != reflect.TypeFor[byte]()) {
 		return JSON[T]{}
 	}
 	if s, ok := b.serde().(Serde[T]); ok {

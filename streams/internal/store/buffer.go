@@ -60,7 +60,7 @@ func (b *Buffer) Scan(from, to []byte, yield func(key, value []byte) bool) error
 	remaining := true
 	wanted := true
 	yieldWrites := func(below []byte, bounded bool) {
-		if !remaining || bounded && next >= string(below) {
+		if !remaining || (bounded && next >= string(below)) {
 			return
 		}
 		remaining = false

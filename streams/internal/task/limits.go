@@ -39,7 +39,7 @@ func (s *State) readLimits() {
 
 // The producer replaces a negative time with that of the clock.
 func (s *State) acceptsTime(at int64) bool {
-	return at < 0 || at-s.task.now <= s.limits.Ahead && s.task.now-at <= s.limits.Behind
+	return at < 0 || (at-s.task.now <= s.limits.Ahead && s.task.now-at <= s.limits.Behind)
 }
 
 // Accepts reports whether the changelog takes an entry with a RecordSize and a time.

@@ -31,7 +31,7 @@ func TestNumberOfAProperty(t *testing.T) {
 	for text, valid := range map[string]bool{"7": true, "": false, "-7": false, "high": false} {
 		var m Message
 		m.Set(Priority, text)
-		if n, ok := m.Number(Priority); ok != valid || ok && n != 7 {
+		if n, ok := m.Number(Priority); ok != valid || (ok && n != 7) {
 			t.Errorf("%q = %d, %v; want valid = %v", text, n, ok, valid)
 		}
 	}

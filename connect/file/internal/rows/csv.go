@@ -59,7 +59,7 @@ func newDialect(c connect.Config) (dialect, error) {
 	switch {
 	case !c.Has("csv.separator.char") || !c.Has("csv.quote.char"):
 		return d, connect.InvalidSetting("csv.separator.char", "neither it nor csv.quote.char may be blank; a tab is 9, and 0 is no character")
-	case c.Bool("csv.rfc.4180.parser.enabled") || d.separator == "" || d.escape != "" && d.escape == d.quote:
+	case c.Bool("csv.rfc.4180.parser.enabled") || d.separator == "" || (d.escape != "" && d.escape == d.quote):
 		d.escape = ""
 	case !c.Has("csv.escape.char") && d.separator != `\` && d.quote != `\`:
 		d.escape, d.unsureOfEscape = `\`, true
@@ -251,7 +251,7 @@ func (r *csvReader) checkCells(record csvRecord) error {
 }
 
 func (r *csvReader) valueOf(s *connect.Schema, c cell) (any, error) {
-	if c.text == "" && (c.quoted && r.nullIfQuoted || !c.quoted && r.nullIfNoQuote) {
+	if c.text == "" && ((c.quoted && r.nullIfQuoted) || (!c.quoted && r.nullIfNoQuote)) {
 		return null(s)
 	}
 	return r.schemas.parser.fromText(s, c.text)

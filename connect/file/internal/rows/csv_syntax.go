@@ -190,7 +190,7 @@ func (p *csvParser) until(stop string) (string, error) {
 func (p *csvParser) escaped() string {
 	_, length := utf8.DecodeRuneInString(p.rest)
 	next := p.rest[:length]
-	if next == p.escape || next == p.quote || next == p.separator && !p.unsureOfEscape {
+	if next == p.escape || next == p.quote || (next == p.separator && !p.unsureOfEscape) {
 		return next
 	}
 	return ""

@@ -89,11 +89,11 @@ func (r *csvReader) checkLaterHeader(first csvRecord) error {
 		}
 
 		heads := headsNumbers(candidate, rows)
-		if r.refusesWideTitles && (heads && (isSetOff || isLabel || isWider) || isSetOff && isLabel) {
+		if r.refusesWideTitles && ((heads && (isSetOff || isLabel || isWider)) || (isSetOff && isLabel)) {
 			return fmt.Errorf("line %d looks like a title, and line %d like the header; set csv.skip.lines=%d, "+
 				"or name the columns in value.schema", first.line, candidate.line, candidate.line-1)
 		}
-		if r.headerLine == 0 && (heads || isSetOff && i == 0) {
+		if r.headerLine == 0 && (heads || (isSetOff && i == 0)) {
 			r.headerLine = candidate.line
 		}
 	}

@@ -51,7 +51,7 @@ func isLineBreak(c byte) bool { return c == '\n' || c == '\r' }
 
 // pass counts lines for a byte that is consumed.
 func (s *jsonStream) pass(c byte) {
-	if c == '\r' || c == '\n' && s.previous != '\r' {
+	if c == '\r' || (c == '\n' && s.previous != '\r') {
 		s.line++
 	}
 	s.previous = c
@@ -194,7 +194,7 @@ func (f *framer) token(c byte) {
 
 func (f *framer) endsBefore(c byte) bool {
 	if f.depth == 0 {
-		return isLineBreak(c) || f.inArray && !f.inString && (c == ',' || c == ']')
+		return isLineBreak(c) || (f.inArray && !f.inString && (c == ',' || c == ']'))
 	}
 	// An object at the start of a line follows one that was cut off, unless it can continue that one.
 	mayContinue := !f.expectsLine && (f.lastToken == '[' || f.lastToken == ',' || f.lastToken == ':')

@@ -196,7 +196,7 @@ func (p parser) parseTime(text string, isTimeOfDay bool) (time.Time, bool) {
 
 // fromJSON is given one valid value without white space around it. A string field takes the text of any value.
 func (p parser) fromJSON(s *connect.Schema, value []byte) (any, error) {
-	isNumber := value[0] == '-' || value[0] >= '0' && value[0] <= '9'
+	isNumber := value[0] == '-' || (value[0] >= '0' && value[0] <= '9')
 	switch {
 	case string(value) == "null":
 		return null(s)

@@ -46,11 +46,11 @@ func parseURLs(items []string) ([]*url.URL, error) {
 			item = "http://" + item
 		}
 		u, err := url.Parse(item)
-		if err != nil || u.Hostname() == "" || u.RawQuery != "" || u.Scheme != "http" && u.Scheme != "https" {
+		if err != nil || u.Hostname() == "" || u.RawQuery != "" || (u.Scheme != "http" && u.Scheme != "https") {
 			return nil, errors.New("must list URLs such as http://localhost:9200")
 		}
 		// The worker would not recognize these passwords, and so would not hide them.
-		if u.User != nil && !hasScheme || strings.Contains(u.Path+u.Fragment, "@") {
+		if (u.User != nil && !hasScheme) || strings.Contains(u.Path+u.Fragment, "@") {
 			return nil, errors.New("seems to contain credentials; use connection.username and connection.password")
 		}
 		urls = append(urls, u)

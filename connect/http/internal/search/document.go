@@ -63,7 +63,7 @@ func elemOf(s *connect.Schema) *connect.Schema {
 
 // asObject reports whether a map of the schema is written as an object, and not as a list of entries.
 func (f documentFormat) asObject(s *connect.Schema) bool {
-	return s == nil || s.Key == nil || f.compactMaps && s.Key.Kind == connect.KindString
+	return s == nil || s.Key == nil || (f.compactMaps && s.Key.Kind == connect.KindString)
 }
 
 func (f documentFormat) append(dst []byte, s *connect.Schema, v any, depth int) ([]byte, error) {

@@ -101,10 +101,10 @@ func (x *indices) isReady(n need, wanted *mapping) bool {
 	}
 
 	ids, lacking, err := x.topicIDs(t, n)
-	if err != nil || lacking != "" && namesTopic(ids, n.topic) {
+	if err != nil || (lacking != "" && namesTopic(ids, n.topic)) {
 		return false
 	}
-	return t.name == "" || t.readOnly || lacking == "" && len(t.mapping.lacking(wanted)) == 0
+	return t.name == "" || t.readOnly || (lacking == "" && len(t.mapping.lacking(wanted)) == 0)
 }
 
 // complete reads the mapping again just before it changes it, because other tasks change it too.

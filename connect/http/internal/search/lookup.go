@@ -109,7 +109,7 @@ func (x *indices) verify(ctx context.Context, needs []need) error {
 
 // needsVerifying spares the server the many indices of a data stream whose mapping the sink does not complete.
 func (t *target) needsVerifying(n need) bool {
-	return !t.isStream || n.schema != nil && t.name != "" && t.mapping.takesNewFields()
+	return !t.isStream || (n.schema != nil && t.name != "" && t.mapping.takesNewFields())
 }
 
 // listLength returns how many names one request takes.

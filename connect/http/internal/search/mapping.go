@@ -158,8 +158,8 @@ func (m *mapping) misfits(prefix string, wanted *mapping) (found []misfit) {
 		}
 
 		whole := present.Type == "long" || present.Type == "integer"
-		refused := field.converted && (len(present.Properties) > 0 || whole && field.Type != "double")
-		if refused || whole && (field.Type == "date" || field.Type == "double") {
+		refused := field.converted && (len(present.Properties) > 0 || (whole && field.Type != "double"))
+		if refused || (whole && (field.Type == "date" || field.Type == "double")) {
 			found = append(found, misfit{
 				path: prefix + name, present: cmp.Or(present.Type, "object"), wanted: field.Type, refused: refused,
 			})

@@ -276,8 +276,8 @@ func (s *sinkTask) noteDiverted(a action) error {
 // skips reports whether the settings let the task go on after a record that cannot be written.
 func (s *sinkTask) skips(cause error) bool {
 	return s.toleratesErrors() || errors.Is(cause, errNoAction) ||
-		errors.As(cause, new(malformedError)) && s.config.String("behavior.on.malformed.documents") != "FAIL" ||
-		errors.As(cause, new(invalidError)) && s.config.Bool("drop.invalid.message")
+		(errors.As(cause, new(malformedError)) && s.config.String("behavior.on.malformed.documents") != "FAIL") ||
+		(errors.As(cause, new(invalidError)) && s.config.Bool("drop.invalid.message"))
 }
 
 func (s *sinkTask) toleratesErrors() bool { return s.config.String("errors.tolerance") == "all" }

@@ -97,7 +97,7 @@ func (c cause) blamesDocument() bool {
 // showsOtherIndex reports that the index was deleted, or has become a time series, since it was looked up.
 func (c cause) showsOtherIndex() bool {
 	// Only the start of a reason counts, because the rest may quote a document.
-	refusesID := strings.HasPrefix(c.Reason, "_id must be unset") || c.CausedBy != nil && c.CausedBy.showsOtherIndex()
+	refusesID := strings.HasPrefix(c.Reason, "_id must be unset") || (c.CausedBy != nil && c.CausedBy.showsOtherIndex())
 	return c.Type == indexNotFound || refusesID
 }
 

@@ -200,7 +200,7 @@ func (x *index) write(it item) *outcome {
 }
 
 func (it item) supersedes(version int64) bool {
-	return *it.Version > version || *it.Version == version && it.VersionType == "external_gte"
+	return *it.Version > version || (*it.Version == version && it.VersionType == "external_gte")
 }
 
 // merge keeps the order of the old members, and adds the new ones behind them.

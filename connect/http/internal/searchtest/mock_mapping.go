@@ -133,7 +133,7 @@ func (f *field) acceptMember(name string, value []byte) *outcome {
 	}
 	_, err := strconv.ParseFloat(string(jsontext.Unquote(value)), 64)
 	needsNumber := inner.Type == "long" || inner.Type == "double" || inner.Type == "float"
-	if value[0] == '{' || inner.Type == "" || needsNumber && err != nil {
+	if value[0] == '{' || inner.Type == "" || (needsNumber && err != nil) {
 		return unparsable("failed to parse field [" + name + "] of type [" + inner.Type + "]")
 	}
 	return nil

@@ -51,7 +51,7 @@ func (p Policy) IsHeartbeats(topic string) bool {
 func (p Policy) Excludes(topic string) bool {
 	aliases, _ := p.origins(topic)
 	for _, alias := range aliases {
-		if alias == p.Target || alias == p.Source && !p.Identity {
+		if alias == p.Target || (alias == p.Source && !p.Identity) {
 			return true
 		}
 	}

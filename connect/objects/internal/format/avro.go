@@ -69,11 +69,11 @@ func (a avroFile) describe(s *connect.Schema) (string, error) {
 }
 
 func (avroFile) fieldName(key string) string {
-	if key == "" || '0' <= key[0] && key[0] <= '9' {
+	if key == "" || ('0' <= key[0] && key[0] <= '9') {
 		key = "_" + key
 	}
 	return strings.Map(func(r rune) rune {
-		if 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' {
+		if ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z') || ('0' <= r && r <= '9') {
 			return r
 		}
 		return '_'

@@ -37,7 +37,7 @@ type s3Store struct {
 
 // CheckEndpoint is a connect.Setting.Check.
 func CheckEndpoint(address string) error {
-	if u, err := url.Parse(address); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || len(u.Path) > 1 {
+	if u, err := url.Parse(address); err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || len(u.Path) > 1 {
 		return errors.New("must be http://HOST[:PORT] or https://HOST[:PORT], without a path")
 	}
 	return nil

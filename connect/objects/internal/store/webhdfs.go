@@ -85,7 +85,7 @@ func (w *webHDFS) callWith(ctx context.Context, method, name, query string, cont
 	for range w.options.Addresses {
 		r, err = w.send(ctx, method, w.scheme+"://"+w.options.Addresses[w.active]+"/webhdfs/v1"+escapePath(name)+"?"+query, content)
 		hasReceived := content.to != nil && r.status == http.StatusOK
-		if hasReceived || r.status != 0 && !errors.Is(err, os.ErrDeadlineExceeded) && !r.isFromInactiveNameNode() {
+		if hasReceived || (r.status != 0 && !errors.Is(err, os.ErrDeadlineExceeded) && !r.isFromInactiveNameNode()) {
 			break
 		}
 		w.active = (w.active + 1) % len(w.options.Addresses)

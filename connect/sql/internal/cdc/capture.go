@@ -78,7 +78,7 @@ func (c *capture) run(stored *offset.Offset) (err error) {
 
 // wouldStream reports whether a new publication would send changes under a table's name.
 func (o *options) wouldStream(t table) bool {
-	return o.viaRoot && t.Root == 0 || !o.viaRoot && !t.Partitioned
+	return (o.viaRoot && t.Root == 0) || (!o.viaRoot && !t.Partitioned)
 }
 
 // preview is a dry run, which must leave the server as it is. So it shows the snapshot and no changes.
@@ -86,7 +86,7 @@ func (c *capture) preview(stored *offset.Offset) error {
 	if stored != nil && stored.Snapshot == nil && c.snapshot == snapshotAlways {
 		stored = nil
 	}
-	if stored != nil && stored.Snapshot == nil || c.snapshot == snapshotNever {
+	if (stored != nil && stored.Snapshot == nil) || c.snapshot == snapshotNever {
 		return connect.Permanent(errors.New("a dry run shows only the snapshot, because reading changes needs a slot and a publication " +
 			"on the server, and no snapshot is due; to see the rows, set snapshot.mode=always for the dry run"))
 	}

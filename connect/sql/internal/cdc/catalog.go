@@ -248,6 +248,6 @@ func (c *catalog) complete(m *pglogrepl.RelationMessage) (event.Relation, error)
 		c.warn("changes have no key, because the table has got its key or been dropped since", m.Namespace+"."+m.RelationName)
 	}
 	r, err := c.relation(m.Namespace, m.RelationName, logged, then)
-	r.KeyIsUnknown = !isKnown || c.strict && m.ReplicaIdentity == 'f' && hasSwappedNames(k, current, logged)
+	r.KeyIsUnknown = !isKnown || (c.strict && m.ReplicaIdentity == 'f' && hasSwappedNames(k, current, logged))
 	return r, err
 }

@@ -114,7 +114,7 @@ func (d definition) obstacle(now definition) string {
 	for _, name := range slices.Sorted(maps.Keys(now.Columns)) {
 		old, existed := d.Columns[name]
 		c := now.Columns[name]
-		hasOtherValues := old.Number != c.Number || old.printsDifferently(c) || isRewritten && old.Version != c.Version
+		hasOtherValues := old.Number != c.Number || old.printsDifferently(c) || (isRewritten && old.Version != c.Version)
 		switch {
 		case existed && old.Type != c.Type:
 			return fmt.Sprintf("the type of the column %s has changed from %s to %s", name, old.Type, c.Type)

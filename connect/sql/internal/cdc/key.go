@@ -31,7 +31,7 @@ func loggedKey(k key, current, logged []attribute, kind byte, identity []string)
 	isComplete := len(names) == len(k.Columns)
 	isIdentity := slices.Equal(slices.Sorted(slices.Values(identity)), slices.Sorted(slices.Values(names)))
 	switch {
-	case kind == 'd' && identity != nil && !isIdentity, kind == 'i' && (names == nil || !isComplete && !isAmbiguous):
+	case kind == 'd' && identity != nil && !isIdentity, kind == 'i' && (names == nil || (!isComplete && !isAmbiguous)):
 		return key{Columns: identity}, true
 	case !isComplete && (kind != 'd' || identity == nil):
 		return key{}, !isAmbiguous && names == nil
@@ -67,7 +67,7 @@ func loggedPlaces(current []attribute, index int, logged []attribute, hasColumnL
 
 	for place := first; place <= last; place++ {
 		isOnlyPlace := first == wanted.Number-1
-		if isOnlyPlace || logged[place].Type == wanted.Type && indexOfAttribute(current, logged[place].Name) < 0 {
+		if isOnlyPlace || (logged[place].Type == wanted.Type && indexOfAttribute(current, logged[place].Name) < 0) {
 			places = append(places, place)
 		}
 	}

@@ -199,7 +199,7 @@ func (c *capture) preparePublication(s start, missing []string) error {
 		return err
 	}
 	grants, err := c.checkTables(tables, func(t table) bool {
-		return s.from.Snapshot != nil && (t.Streamed || state == nil && c.publish != publishNothing)
+		return s.from.Snapshot != nil && (t.Streamed || (state == nil && c.publish != publishNothing))
 	})
 	if err != nil {
 		return err
@@ -237,7 +237,7 @@ func (c *capture) createPublication(s start, tables []table, missing []string) e
 	if err != nil {
 		return err
 	}
-	if c.publish == publishByHand || len(missing) > 0 && !c.facts.Superuser {
+	if c.publish == publishByHand || (len(missing) > 0 && !c.facts.Superuser) {
 		missing = append(missing, statement)
 	}
 	if err := unprepared(missing); err != nil {
@@ -268,8 +268,8 @@ func (c *capture) checkPublished() error {
 	if c.viaRoot && !state.ViaRoot {
 		c.warn("publish.via.partition.root applies only to a new publication; use ALTER PUBLICATION", c.publication)
 	}
-	if !state.C && !c.Skips(event.OpCreate) || !state.U && !c.Skips(event.OpUpdate) || !state.D && !c.Skips(event.OpDelete) ||
-		!state.T && c.ExactCopy {
+	if (!state.C && !c.Skips(event.OpCreate)) || (!state.U && !c.Skips(event.OpUpdate)) || (!state.D && !c.Skips(event.OpDelete)) ||
+		(!state.T && c.ExactCopy) {
 		const problem = "the publication leaves out an operation that skipped.operations does not name"
 		if c.needsAllChanges {
 			return connect.InvalidSetting("publication.name", "%s, or that an exact copy needs; alter it, or choose another name", problem)

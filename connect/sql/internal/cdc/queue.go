@@ -53,7 +53,7 @@ func signal(c chan struct{}) {
 // put waits for room after it has added the records.
 func (q *queue) put(ctx context.Context, records []connect.Record, at *offset.Offset, size int) error {
 	q.mu.Lock()
-	wake := !q.moved || len(q.records) == 0 && len(records) > 0
+	wake := !q.moved || (len(q.records) == 0 && len(records) > 0)
 	q.records = append(q.records, records...)
 	if len(records) > 0 {
 		q.bytes += size + len(records)*recordOverhead

@@ -80,7 +80,7 @@ func (c *capture) checkCopyable(t table, d definition) error {
 
 	for _, name := range slices.Sorted(maps.Keys(d.Columns)) {
 		generated := d.Columns[name].Generated
-		if generated == "" || c.facts.Version >= generatedVersion && slices.Contains(t.Columns, name) {
+		if generated == "" || (c.facts.Version >= generatedVersion && slices.Contains(t.Columns, name)) {
 			continue
 		}
 		included, err := c.Columns.Includes(t.id() + "." + name)
@@ -177,7 +177,7 @@ func (i *incremental) forgetTables(current map[string]definition) (records []con
 // schedule makes sure that an unread table has a job, unless the properties of snapshots restrict the table.
 func (i *incremental) schedule(id string, d definition) (definition, error) {
 	isQueued := func(job offset.Job) bool { return job.Table == id && job.Cause == d.cause() }
-	if !d.Unread || i.known[id].Unread && slices.ContainsFunc(i.backlog.Jobs, isQueued) {
+	if !d.Unread || (i.known[id].Unread && slices.ContainsFunc(i.backlog.Jobs, isQueued)) {
 		return d, nil
 	}
 

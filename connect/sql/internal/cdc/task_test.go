@@ -437,7 +437,7 @@ func TestDecideStart(t *testing.T) {
 			}
 		}
 		got += fmt.Sprint("from ", uint64(s.from.Commit))
-		if err == nil && got != c.want || err != nil && !strings.Contains(err.Error(), c.want) {
+		if (err == nil && got != c.want) || (err != nil && !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s, offset %+v, slot %+v: %s, %v; want %s", c.setting, c.stored, c.slot, got, err, c.want)
 		}
 	}

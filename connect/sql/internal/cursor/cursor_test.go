@@ -65,7 +65,7 @@ func (s *simulation) query() []Row {
 	return slices.DeleteFunc(slices.Clone(s.committed), func(r Row) bool {
 		if c, ok := s.cursor.(*IDs); ok {
 			return r.ID <= c.Complete() ||
-				r.ID <= c.Highest && !slices.ContainsFunc(c.Gaps, func(g Gap) bool { return g.First <= r.ID && r.ID <= g.Last })
+				(r.ID <= c.Highest && !slices.ContainsFunc(c.Gaps, func(g Gap) bool { return g.First <= r.ID && r.ID <= g.Last }))
 		}
 		return r.Time <= s.cursor.(*Timestamps).Start().Time
 	})
@@ -178,7 +178,7 @@ func TestEveryCommittedRowIsSent(t *testing.T) {
 		s.crashes, s.next = false, s.next+10
 		s.poll(func() {})
 		for _, r := range s.committed {
-			if n := s.sent[r]; n == 0 || n > 1 && exactlyOnce {
+			if n := s.sent[r]; n == 0 || (n > 1 && exactlyOnce) {
 				t.Fatalf("seed %d: %v was sent %d times", seed, r, n)
 			}
 		}
@@ -254,7 +254,7 @@ func TestRestoreNoticesChangedRows(t *testing.T) {
 			}
 			return nil
 		})
-		if !errors.Is(err, c.want) || err == nil && !maps.Equal(ids.Offset(), offset) {
+		if !errors.Is(err, c.want) || (err == nil && !maps.Equal(ids.Offset(), offset)) {
 			t.Errorf("%s: error %v and offset %v, want %v", name, err, ids.Offset(), c.want)
 		}
 	}

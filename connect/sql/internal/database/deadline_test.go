@@ -46,7 +46,7 @@ func TestEveryCallEndsWhenTheDatabaseIsSilent(t *testing.T) {
 				"Exec": conn.Exec(t.Context(), Statement{}), "Query": conn.Query(t.Context(), Statement{}, slowReader),
 				"Writers": writersErr,
 			} {
-				if got := classOf(err); got != want || err != nil && !errors.Is(err, errSilent) {
+				if got := classOf(err); got != want || (err != nil && !errors.Is(err, errSilent)) {
 					t.Errorf("%s with answers after %v: error %v is %s, want %s", call, delay, err, got, want)
 				}
 			}

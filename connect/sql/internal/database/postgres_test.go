@@ -117,7 +117,7 @@ func TestPostgresWriters(t *testing.T) {
 			return fake.Rows([]string{"prepared", "730"}, []string{last, "3/17"})
 		})
 		open, prepared, err := conn.Writers(t.Context())
-		if !errors.Is(err, want) || !slices.Equal(prepared, []string{"730"}) || err == nil && !slices.Equal(open, []string{"3/17"}) {
+		if !errors.Is(err, want) || !slices.Equal(prepared, []string{"730"}) || (err == nil && !slices.Equal(open, []string{"3/17"})) {
 			t.Errorf("%s: open %v, prepared %v and error %v, want the error %v", last, open, prepared, err, want)
 		}
 	}

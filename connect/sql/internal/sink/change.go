@@ -92,7 +92,7 @@ func (m *mapping) change(r *connect.Record) (c change, err error) {
 		}
 	}
 	c.values = slices.DeleteFunc(values, func(f field) bool {
-		return indexOf(c.keys, f.name) >= 0 || len(m.whitelist) > 0 && !slices.Contains(m.whitelist, f.name)
+		return indexOf(c.keys, f.name) >= 0 || (len(m.whitelist) > 0 && !slices.Contains(m.whitelist, f.name))
 	})
 	if n := len(c.keys) + len(c.values); n == 0 || n > maxFields {
 		return c, fmt.Errorf("the record has %d fields to write; it must have 1 to %d", n, maxFields)
@@ -118,7 +118,7 @@ func (m *mapping) primaryKey(r *connect.Record, available []field) ([]field, err
 			return []field{{m.keyFields[0], r.Key}}, nil
 		}
 	}
-	if len(available) == 0 || len(available) > maxFields && len(m.keyFields) == 0 {
+	if len(available) == 0 || (len(available) > maxFields && len(m.keyFields) == 0) {
 		return nil, fmt.Errorf("pk.mode=%s needs 1 to %d fields, or a plain key and one column in pk.fields", m.keyMode, maxFields)
 	}
 	if len(m.keyFields) == 0 {

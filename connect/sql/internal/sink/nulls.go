@@ -17,7 +17,7 @@ func nullDefaults(c connect.Config) connect.Config {
 // keepsNull reports whether the connector's own properties show that neither it nor its converter replaces null.
 func keepsNull(c connect.Config) bool {
 	converter := c.Prefixed("value.converter.")
-	converterKeeps := converter.Has(replaceNull) && !converter.Bool(replaceNull) || converter.Bool("ignore.default.for.nullables")
+	converterKeeps := (converter.Has(replaceNull) && !converter.Bool(replaceNull)) || converter.Bool("ignore.default.for.nullables")
 	return converterKeeps && !c.Bool(replaceNull)
 }
 

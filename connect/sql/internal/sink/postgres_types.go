@@ -48,7 +48,7 @@ func postgresLiteral(d connect.Data, typeName string) (literal string, ok bool, 
 	}
 
 	s, isStruct := d.Value.(connect.Struct)
-	if !isStruct || !strings.HasPrefix(s.Schema.Name, geometryPrefix) && s.Schema.Name != sparseVectorName {
+	if !isStruct || (!strings.HasPrefix(s.Schema.Name, geometryPrefix) && s.Schema.Name != sparseVectorName) {
 		return "", false, nil
 	}
 	switch typeName {

@@ -54,7 +54,7 @@ func (b *statementBuilder) add(c *change, columns []database.Column) error {
 }
 
 func (b *statementBuilder) canJoin(op string, s database.Shape, key string) bool {
-	return op == b.op && (op == opInsert || op == opUpsert && !b.keys[key]) &&
+	return op == b.op && (op == opInsert || (op == opUpsert && !b.keys[key])) &&
 		s.Table == b.shape.Table && slices.Equal(s.Values, b.shape.Values) && slices.Equal(s.Keys, b.shape.Keys)
 }
 

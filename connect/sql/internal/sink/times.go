@@ -91,7 +91,7 @@ func (e encoder) plainCount(n int64, column database.Column) (any, error) {
 	const firstDay, lastDay = -719164, 2932896 // These are 1 January of the year 1 in either calendar, and the end of 9999.
 	millis := day.Milliseconds()
 	switch {
-	case column.Type == database.Date && (firstDay <= n && n <= lastDay || database.InfiniteDate(n) != ""):
+	case column.Type == database.Date && ((firstDay <= n && n <= lastDay) || database.InfiniteDate(n) != ""):
 		return e.days(n, column)
 	case column.Type == database.Date:
 		return nil, fmt.Errorf("%d, as days since 1970, is not in the years 1 to 9999", n)
@@ -199,7 +199,7 @@ func (e encoder) temporalText(text string, column database.Column) (any, error) 
 		return e.instant(t, column)
 	}
 	isInstant := column.Variant == database.Instant
-	if isInstant && e.dialect.IsPostgres() || !isInstant && zonelessText().MatchString(text) {
+	if (isInstant && e.dialect.IsPostgres()) || (!isInstant && zonelessText().MatchString(text)) {
 		return text, nil
 	}
 	return nil, fmt.Errorf("%.40q is not in a known form of a time; use RFC 3339, or the transform TimestampConverter", text)

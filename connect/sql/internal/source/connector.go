@@ -129,7 +129,7 @@ func newTableFilter(c connect.Config) (f tableFilter, err error) {
 
 func (f tableFilter) excludes(t database.Table) bool {
 	selects := func(p *javaregexp.Pattern) bool { return matches(p, t) }
-	return len(f.include) > 0 && !slices.ContainsFunc(f.include, selects) || slices.ContainsFunc(f.exclude, selects)
+	return (len(f.include) > 0 && !slices.ContainsFunc(f.include, selects)) || slices.ContainsFunc(f.exclude, selects)
 }
 
 // matches tries the table's name with and without its schema.

@@ -73,7 +73,7 @@ func conditionOf(sql string) func(id int) bool {
 		}
 	}
 	return func(id int) bool {
-		return above == nil && ranges == nil || inRange[id] || above != nil && id > number(above[1])
+		return (above == nil && ranges == nil) || inRange[id] || (above != nil && id > number(above[1]))
 	}
 }
 

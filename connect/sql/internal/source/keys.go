@@ -67,7 +67,7 @@ func findKeyColumns(c connect.Config, names keyNames, columns []database.Column,
 		}
 	}
 	notNull := func(i int) bool { return columns[i].NotNull }
-	if requireNotNull && (k.id >= 0 && !notNull(k.id) || len(k.times) > 0 && !slices.ContainsFunc(k.times, notNull)) {
+	if requireNotNull && ((k.id >= 0 && !notNull(k.id)) || (len(k.times) > 0 && !slices.ContainsFunc(k.times, notNull))) {
 		return k, errors.New("its id or timestamp may be NULL, and such rows are never read; make the column NOT NULL or set validate.non.null=false")
 	}
 	return k, nil
@@ -80,7 +80,9 @@ func findID(columns []database.Column, name string) (int, error) {
 		}
 		return 0, errors.New("it has no auto-increment column; set incrementing.column.name")
 	}
-	isWhole := func(c database.Column) bool { return c.Type.IsInteger() || c.Type == database.Decimal && c.Scale == 0 }
+	isWhole := func(c database.Column) bool {
+		return c.Type.IsInteger() || (c.Type == database.Decimal && c.Scale == 0)
+	}
 	if i := findQualified(columns, name); i >= 0 && isWhole(columns[i]) {
 		return i, nil
 	}

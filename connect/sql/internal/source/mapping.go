@@ -32,7 +32,7 @@ func parseColumnMapping(c connect.Config, property string) ([]columnRule, error)
 		for name := range strings.SplitSeq(strings.Trim(item[colon+1:], " []"), "|") {
 			columns = append(columns, strings.TrimSpace(name))
 		}
-		if colon <= 0 || slices.Contains(columns, "") || property == idMapping && len(columns) > 1 {
+		if colon <= 0 || slices.Contains(columns, "") || (property == idMapping && len(columns) > 1) {
 			return nil, connect.InvalidSetting(property, "%q must be REGEX:COLUMN, or for timestamps REGEX:[COLUMN|COLUMN]", item)
 		}
 		tables, err := javaregexp.Compile(strings.TrimSpace(item[:colon]))

@@ -39,7 +39,7 @@ func (t *table) resumeNullability(ctx context.Context) (err error) {
 	b := t.task.config.Behaviour()
 	isGuess := len(t.offset) > 0 && b != connect.Behaviour02
 	t.nullability = nullsDeclared
-	if b == connect.Behaviour02 || isGuess && b == connect.Unversioned {
+	if b == connect.Behaviour02 || (isGuess && b == connect.Unversioned) {
 		t.nullability = nullsOptional
 	}
 	if isGuess {
@@ -72,7 +72,7 @@ func (t *table) writtenNullability(ctx context.Context) (string, error) {
 	}
 
 	key, value, err := h.LastSchemas(ctx, t.topic)
-	if err != nil || key == nil && value == nil {
+	if err != nil || (key == nil && value == nil) {
 		return "", err
 	}
 

@@ -81,7 +81,7 @@ func (b *batch) add(ctx context.Context, key cursor.Row, row [][]byte) error {
 	// A position between two rows with the same id would skip the second after a restart.
 	atBoundary := b.cursor == nil || key != b.last
 	b.last = key
-	if atBoundary && len(b.records) >= b.maxRows || b.bytes >= b.maxBytes {
+	if (atBoundary && len(b.records) >= b.maxRows) || b.bytes >= b.maxBytes {
 		if err := b.flush(ctx, atBoundary); err != nil {
 			return err
 		}

@@ -134,7 +134,7 @@ func (t *table) describe(ctx context.Context) (err error) {
 	} else if columns, err = database.Describe(ctx, t.task.conn, t.name); err == nil && len(columns) == 0 {
 		err = errors.New("it does not exist")
 	}
-	if err != nil || t.decoder != nil && slices.Equal(columns, t.columns) {
+	if err != nil || (t.decoder != nil && slices.Equal(columns, t.columns)) {
 		return err
 	}
 	c := t.task.config

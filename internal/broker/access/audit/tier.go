@@ -16,7 +16,7 @@ func OfTier(req activity.TierRequest, resp activity.TierResponse, err error) []A
 		Request: "AdoptStore", Operation: acl.Alter.String(), ResourceType: cluster, Resource: acl.ClusterName,
 		Outcome: result{code: apierror.Code(err)}.outcome(),
 	}
-	if !req.Operation.Changes() || req.DryRun && a.Outcome != Denied {
+	if !req.Operation.Changes() || (req.DryRun && a.Outcome != Denied) {
 		return nil
 	}
 	if req.Operation == activity.TierAdopt {

@@ -144,7 +144,7 @@ func (c check) deleteTopics(q *kmsg.DeleteTopicsRequest) (kmsg.Response, func(km
 	// Repeated names and ids, and topics that do not exist, are refused by the controller.
 	byName := func(name *string) bool {
 		known := c.May(acl.Topic, acl.Describe, *name)
-		if times[*name] > 1 || known && (c.img.Topic(*name) == nil || c.May(acl.Topic, acl.Delete, *name)) {
+		if times[*name] > 1 || (known && (c.img.Topic(*name) == nil || c.May(acl.Topic, acl.Delete, *name))) {
 			return false
 		}
 		return refuse(name, [16]byte{})

@@ -266,7 +266,7 @@ func (w *world) checkTransactions(partitions map[Key]Partition, offsets map[stri
 				copied = partitions[k].End
 			}
 			marker, ended := t.markers[k]
-			if got := t.committed && (record < copied || ended && marker < partitions[k].End); got != want {
+			if got := t.committed && (record < copied || (ended && marker < partitions[k].End)); got != want {
 				return fmt.Errorf("transaction %d of %s is committed in out-%d: %t, and with its offset: %t", t.number, t.id, k.Index, got, want)
 			}
 		}

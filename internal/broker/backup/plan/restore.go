@@ -85,7 +85,7 @@ const excluded = "it was not backed up (gregor.backup=false)"
 
 // choose returns the selected topics, and notes in plan those that it skips.
 func choose(p *Point, s backupapi.Selection, target Target, plan *backupapi.Plan) (chosen []*Topic, err error) {
-	if s.All == (s.Topic != "") || s.All && s.As != "" {
+	if s.All == (s.Topic != "") || (s.All && s.As != "") {
 		return nil, errors.New("a restore is of one topic or of all")
 	}
 	find := func(name string) int { return slices.IndexFunc(p.Topics, func(t Topic) bool { return t.Name == name }) }

@@ -80,7 +80,7 @@ func (r *Restoring) Next(img *meta.Image) Round {
 		}
 		x := img.Import(t.ID)
 		copies = copies || x.Copies()
-		ends = ends || x != nil && x.Phase == meta.ImportEnding
+		ends = ends || (x != nil && x.Phase == meta.ImportEnding)
 	}
 	switch {
 	case copies:
@@ -217,7 +217,7 @@ func (r *Restoring) Obstacle() (text string, stuck bool) {
 		if r.state(k).Leader == meta.NoLeader {
 			failure = Result{Err: "it has no leader"}
 		}
-		if failure.Err != "" && (found.Err == "" || failure.Stuck && !found.Stuck) {
+		if failure.Err != "" && (found.Err == "" || (failure.Stuck && !found.Stuck)) {
 			found = Result{Err: fmt.Sprintf("%s-%d: %s", r.img.TopicByID(k.Topic).Name, k.Index, failure.Err), Stuck: failure.Stuck}
 		}
 	}

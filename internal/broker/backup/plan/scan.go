@@ -71,7 +71,7 @@ func (s *Scan) Lose(loss tierplan.Loss) {
 func (s *Scan) end(producer int64, commits bool) {
 	txn := s.open[producer]
 	delete(s.open, producer)
-	if txn == nil || commits && !txn.mayBeAborted {
+	if txn == nil || (commits && !txn.mayBeAborted) {
 		return
 	}
 	for _, b := range txn.batches[:txn.beforeLoss] {
@@ -127,7 +127,7 @@ func SkippedBy(gaps []meta.Gap, causes ...meta.GapCause) (skipped Skipped) {
 // Has tells whether all of the offsets [first, next) are left out.
 func (s Skipped) Has(first, next int64) bool {
 	i := sort.Search(len(s), func(i int) bool { return s[i].Next >= next })
-	return first >= next || i < len(s) && s[i].First <= first
+	return first >= next || (i < len(s) && s[i].First <= first)
 }
 
 var causeNames = map[meta.GapCause]string{

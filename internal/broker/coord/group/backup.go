@@ -60,6 +60,6 @@ func (s *Shard) awaitsRestore(req *kmsg.OffsetFetchRequestGroup) bool {
 	}
 	return slices.ContainsFunc(req.Topics, func(asked kmsg.OffsetFetchRequestGroupTopic) bool {
 		t := s.image.Topic(asked.Topic)
-		return s.image.Restoring(asked.TopicID) || t != nil && s.image.Restoring(t.ID)
+		return s.image.Restoring(asked.TopicID) || (t != nil && s.image.Restoring(t.ID))
 	})
 }

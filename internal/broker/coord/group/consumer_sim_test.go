@@ -221,7 +221,7 @@ func (s *consumerSim) replayCompacted() *Shard {
 	fresh := New(&s.cfg)
 	fresh.MetadataLoaded(s.s.Metadata())
 	for i, r := range s.log {
-		if i < clean && last[string(r.Key)] != i || i < dropped && r.Value == nil {
+		if (i < clean && last[string(r.Key)] != i) || (i < dropped && r.Value == nil) {
 			continue
 		}
 		if err := s.feed(fresh, i); err != nil {

@@ -272,7 +272,7 @@ func TestConsumerGroupWithLostRecords(t *testing.T) {
 	fresh.MetadataLoaded(r.s.Metadata())
 	for i, rec := range r.log {
 		c, err := record.Decode(rec.Key, rec.Value)
-		if err == nil && c.Type == record.TypeTargetOfMember && c.Name == "two" || i == len(r.log)-1 {
+		if (err == nil && c.Type == record.TypeTargetOfMember && c.Name == "two") || i == len(r.log)-1 {
 			fresh.Lost(int64(i), int64(i+1))
 			continue
 		}
@@ -326,7 +326,7 @@ func TestConsumerGroupOffsets(t *testing.T) {
 		err := r.commitOffset("g", c.member, c.epoch, "orders", c.partition, 1, byID, func(q *kmsg.OffsetCommitRequest) {
 			q.Version = c.version
 		})
-		if !errors.Is(err, c.want) || c.want == nil && err != nil {
+		if !errors.Is(err, c.want) || (c.want == nil && err != nil) {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}

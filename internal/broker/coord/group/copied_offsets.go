@@ -37,7 +37,7 @@ func (s *Shard) CommitCopies(now time.Time, group string, offsets []CopiedOffset
 	r := coord.Result{Reply: true, Divisible: true}
 	for _, c := range offsets {
 		old := s.Fetch(Written, group, c.Topic, c.TopicID, c.Partition)
-		if s.Unstable(group, c.Topic, c.Partition) || old != nil && !old.Copied && old.CommittedAt >= replaceBefore {
+		if s.Unstable(group, c.Topic, c.Partition) || (old != nil && !old.Copied && old.CommittedAt >= replaceBefore) {
 			return coord.Result{Reply: false}
 		}
 		fresh := old != nil && old.Copied && now.UnixMilli()-old.CommittedAt < s.cfg.OffsetRetention.Milliseconds()/2

@@ -117,7 +117,7 @@ func (s *Shard) Fetch(v View, group, topic string, id [16]byte, partition int32)
 		return nil
 	}
 	o := v.of(sl)
-	if o == nil || o.TopicID != id && o.TopicID != [16]byte{} && id != [16]byte{} {
+	if o == nil || (o.TopicID != id && o.TopicID != [16]byte{} && id != [16]byte{}) {
 		return nil
 	}
 	return o

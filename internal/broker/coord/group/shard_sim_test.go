@@ -257,7 +257,7 @@ func (s *sim) check(where string) {
 		if (live == nil) != (replayed == nil) {
 			s.t.Fatalf("%s: group %s: live is %v, replayed %v", where, id, live != nil, replayed != nil)
 		}
-		if live == nil || live.State() != classic.Stable && live.State() != classic.Empty {
+		if live == nil || (live.State() != classic.Stable && live.State() != classic.Empty) {
 			continue // not durable before it is stable again
 		}
 		if live.State() == classic.Empty && s.failed > 0 {

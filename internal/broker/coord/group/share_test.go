@@ -196,7 +196,7 @@ func (r *shareRig) reload(compacted int) {
 	}
 	s := New(&r.cfg)
 	for i, rec := range r.log {
-		if i >= compacted || last[string(rec.Key)] == i && (rec.Value != nil || compacted%2 == 0) {
+		if i >= compacted || (last[string(rec.Key)] == i && (rec.Value != nil || compacted%2 == 0)) {
 			r.is(r.feed(s, i), nil)
 		}
 	}

@@ -92,7 +92,7 @@ func (s *Shard) ReplayInTxn(offset int64, p coord.Producer, r coord.Record) erro
 	if err != nil {
 		return err
 	}
-	if kind != keyOffset && kind != keyOffsetOld || r.Value == nil {
+	if (kind != keyOffset && kind != keyOffsetOld) || r.Value == nil {
 		return s.Replay(offset, r) // no coordinator writes such records in a transaction
 	}
 	k := kmsg.NewOffsetCommitKey()

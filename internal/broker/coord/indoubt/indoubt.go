@@ -189,7 +189,7 @@ func (r *Resolver) found(ctx context.Context, t *txn.Txn, at []producerAt) (txn.
 // One marker is sufficient. err is the error of a partition that may have one.
 func (r *Resolver) ended(ctx context.Context, at []producerAt, epoch int16) (committed bool, err error) {
 	for _, p := range at {
-		if p.start >= 0 || p.epoch != epoch+1 && p.epoch != txn.Fencing {
+		if p.start >= 0 || (p.epoch != epoch+1 && p.epoch != txn.Fencing) {
 			continue
 		}
 		switch committed, e := r.lastMarker(ctx, p); {

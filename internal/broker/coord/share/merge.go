@@ -16,7 +16,7 @@ func merge(a, b []Batch, start int64) []Batch {
 	out := make([]Batch, 0, len(a)+len(b))
 	for at := start; ; {
 		a, b = from(a, at), from(b, at)
-		if len(a) == 0 || len(b) > 0 && precedes(b[0], a[0], at) {
+		if len(a) == 0 || (len(b) > 0 && precedes(b[0], a[0], at)) {
 			a, b = b, a
 		}
 		if len(a) == 0 {

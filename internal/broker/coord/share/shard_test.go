@@ -152,7 +152,7 @@ func TestWritesAgainstModelAndReplay(t *testing.T) {
 				b := Batch{first, first + random.Int64N(6), int8(2 * random.IntN(3)), int16(random.IntN(3))}
 				change.Batches = append(change.Batches, b)
 				for o := b.First; o <= b.Last; o++ {
-					if old := model[k][o]; b.Count > old.Count || b.Count == old.Count && b.State >= old.State {
+					if old := model[k][o]; b.Count > old.Count || (b.Count == old.Count && b.State >= old.State) {
 						model[k][o] = Batch{o, o, b.State, b.Count}
 					}
 				}

@@ -85,7 +85,7 @@ func (c *Cursor) choose(own *Own, f *Fetched, batches []batch.View) (step Step) 
 		}
 	}
 	n, afterGap, overlaps := ascending(batches, next, f.HighWatermark)
-	if afterGap && (overlaps || batches[n-1].NextOffset() != f.HighWatermark && (n > 1 || probe == nil)) {
+	if afterGap && (overlaps || (batches[n-1].NextOffset() != f.HighWatermark && (n > 1 || probe == nil))) {
 		n--
 		if !overlaps && n == 0 {
 			c.probe = slices.Clone(batches[0][:batch.HeaderSize])

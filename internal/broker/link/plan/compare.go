@@ -38,7 +38,7 @@ const (
 func Confirm(own *Own, known batch.View, f *Fetched) Verdict {
 	batches, failure := split(f.Records, known.LastOffset())
 	switch {
-	case f.Err != nil || f.HighWatermark < own.End || len(batches) == 0 && failure.Problem != "":
+	case f.Err != nil || f.HighWatermark < own.End || (len(batches) == 0 && failure.Problem != ""):
 		return Doubted
 	case len(batches) == 0:
 		return Unanswered

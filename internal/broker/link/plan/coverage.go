@@ -52,7 +52,7 @@ func Superseded(img *meta.Image, link string, source *Cluster, s *Snapshot, thei
 	for _, x := range img.Mirrors(link) {
 		own := img.TopicByID(x.Topic)
 		t := source.Topics[own.Name]
-		if x.Phase != meta.ImportEnded || t == nil || t.Err != nil || t.ID == SourceTopicID(img, x) && !s.Reversed[x.Topic] {
+		if x.Phase != meta.ImportEnded || t == nil || t.Err != nil || (t.ID == SourceTopicID(img, x) && !s.Reversed[x.Topic]) {
 			continue
 		}
 

@@ -275,7 +275,7 @@ func (w *world) carryOut(step Step, faults bool) {
 	if step.Note != nil {
 		w.stored = *step.Note
 	}
-	if faults && w.random.IntN(20) == 0 || step.SkipTo > 0 && w.committed < w.log.end {
+	if (faults && w.random.IntN(20) == 0) || (step.SkipTo > 0 && w.committed < w.log.end) {
 		w.fetchesFrom = nil // The append fails.
 		return
 	}

@@ -58,7 +58,7 @@ func (c *Cursor) note(own *Own, step Step) Step {
 func contradicts(epochs []meta.SourceEpoch, v batch.View) bool {
 	epoch := v.LeaderEpoch()
 	return slices.ContainsFunc(epochs, func(e meta.SourceEpoch) bool {
-		return epoch < e.Epoch && v.NextOffset() > e.First || epoch > e.Epoch && v.BaseOffset() <= e.First
+		return (epoch < e.Epoch && v.NextOffset() > e.First) || (epoch > e.Epoch && v.BaseOffset() <= e.First)
 	})
 }
 

@@ -48,7 +48,7 @@ func (c *Cluster) KeepNameIDs(img *meta.Image, link *meta.Link) {
 	for name, t := range c.Topics {
 		x := img.ImportOf(name)
 		mirrored := x != nil && x.Link == link.Name && IsNameID(SourceTopicID(img, x))
-		if mirrored || anyDeleted && slices.Contains(link.Deleted, NameID(name)) {
+		if mirrored || (anyDeleted && slices.Contains(link.Deleted, NameID(name))) {
 			t.IdentifyByName(name)
 		}
 	}

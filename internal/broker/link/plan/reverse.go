@@ -39,7 +39,7 @@ func CompareWithPromotion(t *meta.Topic, promoted *linkstatus.Mirror, progress [
 		if p.End > copied.Offset {
 			skipped.NeverCopied = append(skipped.NeverCopied, linkstatus.Range{Partition: int32(i), From: copied.Offset, To: p.End})
 		}
-		differs = differs || p.End != copied.Offset || copied.Epoch >= 0 && p.End > p.Start && p.LastEpoch != copied.Epoch
+		differs = differs || p.End != copied.Offset || (copied.Epoch >= 0 && p.End > p.Start && p.LastEpoch != copied.Epoch)
 	}
 	if !differs {
 		return nil

@@ -142,7 +142,7 @@ func TestWhenAMirrorIsPromoted(t *testing.T) {
 		c.change(s, &before[0])
 		img := s.image(t)
 		got := s.snapshot.Obstacle(img.TopicByID(out), img.Import(out), before, s.progress[out])
-		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if !strings.Contains(got, c.want) || (c.want == "" && got != "") {
 			t.Errorf("%s: obstacle %q, want %q", name, got, c.want)
 		}
 	}
@@ -230,7 +230,7 @@ func TestWhenATopicBecomesAMirrorInPlace(t *testing.T) {
 		"differs from its": {Known: true, ReadOnly: true, Committed: 5, End: 5, LastEpoch: 3},
 	} {
 		skipped := CompareWithPromotion(topic, CopyOf(img, topic, theirs), []Progress{p})
-		if skipped == nil != (want == "") || skipped != nil && !strings.Contains(skipped.Reason, want) {
+		if skipped == nil != (want == "") || (skipped != nil && !strings.Contains(skipped.Reason, want)) {
 			t.Errorf("%+v: %+v, want %q", p, skipped, want)
 		}
 	}
@@ -283,7 +283,7 @@ func TestShareGroupsHoldBackAPromotion(t *testing.T) {
 		s := newSite()
 		s.snapshot.Groups[0] = c.group
 		got := s.snapshot.GroupObstacle(&s.snapshot.Offsets(s.image(t), "old", s.progress)[0], c.outcome)
-		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if !strings.Contains(got, c.want) || (c.want == "" && got != "") {
 			t.Errorf("%s: obstacle %q, want %q", name, got, c.want)
 		}
 	}

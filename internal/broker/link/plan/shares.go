@@ -43,7 +43,7 @@ func (s *Snapshot) shareStart(c *GroupCopy, o GroupOffset, mirror *meta.Import) 
 	given, wasGiven := s.ShareStarts[c.ID][partition]
 	var repeats string
 	switch {
-	case !endKnown || !lagKnown && start < end:
+	case !endKnown || (!lagKnown && start < end):
 		repeats = fmt.Sprintf("The source does not tell which records from offset %d of %s-%d on it has finished.", start, o.Topic, o.Partition)
 	case end-start > lag:
 		repeats = fmt.Sprintf("It has finished up to %s after its start offset %d of %s-%d.",

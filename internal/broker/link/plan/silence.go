@@ -221,7 +221,7 @@ func (w *GroupWatch) Observe(g *SourceGroup, began, ended int64) {
 
 // Qualify withdraws the verdict "safe" from a group that may be committing without members.
 func (w *GroupWatch) Qualify(link string, g linkstatus.Group) linkstatus.Group {
-	if !g.Safe || w.hadMembers && w.changes == 0 {
+	if !g.Safe || (w.hadMembers && w.changes == 0) {
 		return g
 	}
 

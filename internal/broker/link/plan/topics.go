@@ -158,7 +158,7 @@ func (a Absences) Follow(img *meta.Image, link string, source *Cluster, round *m
 		own := img.TopicByID(x.Topic)
 		t := source.Topics[own.Name]
 		switch {
-		case !x.Copies() || x.Stopped != "" || x.Paused || t != nil && t.Err != nil:
+		case !x.Copies() || x.Stopped != "" || x.Paused || (t != nil && t.Err != nil):
 		case t == nil || t.ID != SourceTopicID(img, x):
 			a[x.Topic] = before[x.Topic] + 1
 			if a[x.Topic] >= goneRounds {
@@ -210,7 +210,7 @@ func CopySettings(table *config.Table, source SourceSettings, own meta.Settings)
 	}
 	for _, key := range slices.Sorted(maps.Keys(source.Values)) {
 		value := source.Values[key]
-		if isLocalKey(key) || !value.Own && !slices.Contains(effectiveKeys, key) {
+		if isLocalKey(key) || (!value.Own && !slices.Contains(effectiveKeys, key)) {
 			continue
 		}
 		if !accepts(table, key, value.Text) {

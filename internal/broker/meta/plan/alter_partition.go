@@ -137,7 +137,7 @@ func (s *partitionChange) checkProposal(p *meta.Partition, broker int32, a *ISRP
 	}
 	for _, m := range a.ISR {
 		b := s.img.Broker(m.Broker)
-		if b == nil || !b.Active() || m.Epoch != -1 && m.Epoch != b.Epoch || !dirOnline(b, p.Dir(m.Broker)) {
+		if b == nil || !b.Active() || (m.Epoch != -1 && m.Epoch != b.Epoch) || !dirOnline(b, p.Dir(m.Broker)) {
 			return kerr.IneligibleReplica
 		}
 		if isReassigning(p) && !p.InSync(m.Broker) && !s.recentlyHeard(m.Broker) {

@@ -96,7 +96,8 @@ func needed(urgent []balance.Move, shares []balance.Share, brokers []balance.Bro
 			continue
 		}
 		// One more or less than an even share is as even as it gets.
-		if s.Replicas*n*100 > sum*(100+slack) && (s.Replicas-1)*n > sum || s.Replicas*n*100 < sum*(100-slack) && (s.Replicas+1)*n < sum {
+		if (s.Replicas*n*100 > sum*(100+slack) && (s.Replicas-1)*n > sum) ||
+			(s.Replicas*n*100 < sum*(100-slack) && (s.Replicas+1)*n < sum) {
 			return true
 		}
 	}

@@ -147,7 +147,7 @@ func TestSpreadWaits(t *testing.T) {
 	moves, why := BalanceMoves(with(t, img, meta.PartitionRecord{Topic: id, Index: 5, Partition: gone}), 100, 1000)
 	found := false
 	for _, m := range moves {
-		found = found || m.Index == 5 && m.Copies() > 0
+		found = found || (m.Index == 5 && m.Copies() > 0)
 	}
 	if !found {
 		t.Errorf("unregistered: %q %+v", why, moves)

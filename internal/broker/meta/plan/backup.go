@@ -141,7 +141,7 @@ func beginPoint(img *meta.Image, p meta.Point) (records []meta.Record, err error
 // advancePoint always writes a record: its commit proves to the broker that its metadata are current.
 func advancePoint(img *meta.Image, p meta.Point) ([]meta.Record, error) {
 	old, ok := img.Point(p.Number)
-	if !ok || old.State.Finished() && old != p {
+	if !ok || (old.State.Finished() && old != p) {
 		return nil, fail(kerr.InvalidUpdateVersion, "Point %d was deleted, or another broker has begun a newer one.", p.Number)
 	}
 	return []meta.Record{meta.PointRecord{Point: p}}, nil
@@ -161,7 +161,7 @@ func removePoints(img *meta.Image, r *PointRemoval, now time.Time) (records []me
 			return nil, fail(kerr.PolicyViolation, "Point %d is being restored. Wait for that, or run gregor restore --cancel.", number)
 		}
 		p, ok := img.Point(number)
-		stays := r.Unfinished && p.State.Finished() || r.ExpiredAt != 0 && (number == intact || number == consistent)
+		stays := (r.Unfinished && p.State.Finished()) || (r.ExpiredAt != 0 && (number == intact || number == consistent))
 		if ok && !stays {
 			records = append(records, meta.RemovePointRecord{Number: number})
 		}

@@ -155,7 +155,7 @@ func (r *Registration) lost(img *meta.Image, old *meta.Broker) func(meta.UUID, i
 		if l := losses[place{topic, index}]; l != LostNothing {
 			return l
 		}
-		if outdated || !clean && !r.Checked {
+		if outdated || (!clean && !r.Checked) {
 			return LostTail
 		}
 		return LostNothing
@@ -255,7 +255,7 @@ func Heartbeat(img *meta.Image, b HeartbeatRequest, shutdownApplied bool, env En
 		reply.ShutDown = true
 	case b.ShutDown && !now.Stopping && leadsAny(img, b.Broker):
 		next.Stopping = true
-	case b.ShutDown && (!now.Stopping || shutdownApplied && !leadsAny(img, b.Broker)):
+	case b.ShutDown && (!now.Stopping || (shutdownApplied && !leadsAny(img, b.Broker))):
 		next.Fenced, next.Stopping = true, false
 		reply.ShutDown = true
 	}

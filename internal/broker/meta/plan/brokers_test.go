@@ -33,7 +33,7 @@ func TestBrokerLife(t *testing.T) {
 		t.Fatal(err)
 	}
 	img = with(t, img, records...)
-	if b := img.Broker(3); !b.Fenced || b.Epoch != epoch || epoch <= 11 && epoch < img.Version() {
+	if b := img.Broker(3); !b.Fenced || b.Epoch != epoch || (epoch <= 11 && epoch < img.Version()) {
 		t.Fatalf("%+v epoch %d", b, epoch)
 	}
 	if _, again, err := RegisterBroker(img, r, env()); err != nil || again != epoch {

@@ -80,13 +80,13 @@ func (s *partitionChange) mayLead(p *meta.Partition, id int32) bool {
 }
 
 func (s *partitionChange) recentlyHeard(id int32) bool {
-	return s.in != nil && s.in.ID == id || s.env == nil || s.env.RecentlyHeard == nil || s.env.RecentlyHeard(id)
+	return (s.in != nil && s.in.ID == id) || s.env == nil || s.env.RecentlyHeard == nil || s.env.RecentlyHeard(id)
 }
 
 // mayBeSoleMember tells whether r may become the only member of the ISR, of which the present
 // members are in members (R4).
 func (s *partitionChange) mayBeSoleMember(t *meta.Topic, p *meta.Partition, r int32, members []int32) bool {
-	if len(members) <= 1 || s.env == nil || s.env.AwaitHeartbeat == nil || s.in != nil && s.in.ID == r || s.minISR(t, p) > 1 {
+	if len(members) <= 1 || s.env == nil || s.env.AwaitHeartbeat == nil || (s.in != nil && s.in.ID == r) || s.minISR(t, p) > 1 {
 		return true // with a minimum above one the others stay in the ELR
 	}
 	if s.brokersLeave {
@@ -221,7 +221,7 @@ func (s *partitionChange) decide(
 func (s *partitionChange) lead(t *meta.Topic, old *meta.Partition, members, rest []int32) (isr []int32, leader int32) {
 	alone := len(rest) == 1 && !s.mayBeSoleMember(t, old, rest[0], members)
 	if old.Leader != meta.NoLeader && slices.Contains(rest, old.Leader) {
-		if s.recentlyHeard(old.Leader) && !alone || len(rest) == len(members) {
+		if (s.recentlyHeard(old.Leader) && !alone) || len(rest) == len(members) {
 			return rest, old.Leader
 		}
 		return members, old.Leader

@@ -167,7 +167,7 @@ func (d *roundDraft) copySettings(s LinkSettings) {
 	}
 	t := d.img.TopicByID(s.Topic)
 	// A reverse link makes ordinary topics read-only before it compares them.
-	if t != nil && (d.mirror(t.ID) != nil || d.link.Reverse && !d.img.Import(t.ID).Active()) {
+	if t != nil && (d.mirror(t.ID) != nil || (d.link.Reverse && !d.img.Import(t.ID).Active())) {
 		d.refuse(t.Name, d.alterSettings(meta.Resource{Type: meta.TopicResource, Name: t.Name}, s.Values, d.env))
 	}
 }

@@ -54,7 +54,7 @@ func CommandLink(img *meta.Image, c *LinkCommand, now int64, env Env) ([]meta.Re
 	if err != nil {
 		return nil, err
 	}
-	if old.Paused && (c.Action == SyncLink || c.Action == PromoteLink || c.Action == ResumeLink && len(c.Topics) > 0) {
+	if old.Paused && (c.Action == SyncLink || c.Action == PromoteLink || (c.Action == ResumeLink && len(c.Topics) > 0)) {
 		return nil, fail(kerr.InvalidRequest, "Link %s is paused. Continue it with: gregor link resume %[1]s", old.Name)
 	}
 	d := &draft{img: img}

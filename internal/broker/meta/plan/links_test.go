@@ -38,7 +38,7 @@ func (l *linked) command(c LinkCommand, want *kerr.Error) {
 		c.Link.Name = "old"
 	}
 	records, err := CommandLink(l.img, &c, l.now, l.env)
-	if want == nil && err != nil || want != nil && !errors.Is(err, want) {
+	if (want == nil && err != nil) || (want != nil && !errors.Is(err, want)) {
 		l.t.Fatalf("%+v: %v, want %v", c, err, want)
 	}
 	l.img = with(l.t, l.img, records...)

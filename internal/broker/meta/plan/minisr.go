@@ -38,7 +38,7 @@ func trimELRs(img *meta.Image, settings []meta.Record, env Env) []meta.Record {
 	var names []string
 	for _, r := range settings {
 		if c, ok := r.(meta.ConfigRecord); ok && c.Key == setMinISR {
-			every = every || c.Type == meta.BrokerResource && c.Name == ""
+			every = every || (c.Type == meta.BrokerResource && c.Name == "")
 			if c.Type == meta.TopicResource {
 				names = append(names, c.Name)
 			}

@@ -133,7 +133,7 @@ func assigned(name string, replicas ...[]int32) kmsg.CreateTopicsRequestTopic {
 func check(t *testing.T, what string, code int16, want *kerr.Error) {
 	t.Helper()
 	got := kerr.ErrorForCode(code)
-	if want == nil && got != nil || want != nil && !errors.Is(got, want) {
+	if (want == nil && got != nil) || (want != nil && !errors.Is(got, want)) {
 		t.Errorf("%s: %v, want %v", what, got, want)
 	}
 }

@@ -201,7 +201,7 @@ func cancelled(img *meta.Image, t *meta.Topic, index int32, p *meta.Partition, e
 	next.ELR = difference(p.ELR, p.Adding)
 	next.LastELR = difference(p.LastELR, p.Adding)
 	nobody := len(p.ISR) == 0 && len(p.ELR)+len(p.LastELR) > 0 && len(next.ELR)+len(next.LastELR) == 0
-	if len(p.ISR) > 0 && len(next.ISR) == 0 || nobody { // only added replicas have all records
+	if (len(p.ISR) > 0 && len(next.ISR) == 0) || nobody { // only added replicas have all records
 		if !dirty {
 			return *p, fail(kerr.InvalidReplicaAssignment, "Unable to revert partition assignment for %s:%d because it would require an unclean leader election.", topic, index)
 		}

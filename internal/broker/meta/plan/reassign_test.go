@@ -239,7 +239,7 @@ func TestReassignmentSteps(t *testing.T) {
 			default:
 				isr := []int32{}
 				for _, b := range before.Replicas {
-					if b == before.Leader || img.Broker(b).Active() && r.IntN(3) > 0 {
+					if b == before.Leader || (img.Broker(b).Active() && r.IntN(3) > 0) {
 						isr = append(isr, b)
 					}
 				}

@@ -144,7 +144,7 @@ func TestDeleteACLs(t *testing.T) {
 		}
 		for _, r := range resp.Results {
 			unknown := c.filters[0].ResourcePatternType == 9
-			if unknown != (r.ErrorCode == kerr.InvalidRequest.Code) || !unknown && len(r.MatchingACLs) != len(records) {
+			if unknown != (r.ErrorCode == kerr.InvalidRequest.Code) || (!unknown && len(r.MatchingACLs) != len(records)) {
 				t.Errorf("%+v", r)
 			}
 		}
@@ -293,8 +293,8 @@ func TestAlterClientQuotas(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := resp.Entries[0]
-		if len(records) != c.n || c.want == "" && r.ErrorCode != 0 ||
-			c.want != "" && (r.ErrorCode != kerr.InvalidRequest.Code || !strings.Contains(*r.ErrorMessage, c.want)) {
+		if len(records) != c.n || (c.want == "" && r.ErrorCode != 0) ||
+			(c.want != "" && (r.ErrorCode != kerr.InvalidRequest.Code || !strings.Contains(*r.ErrorMessage, c.want))) {
 			t.Errorf("%v %v: %d %v, %v", c.entity, c.ops, r.ErrorCode, r.ErrorMessage, records)
 		}
 		req.ValidateOnly = true

@@ -199,7 +199,7 @@ func alter(img *meta.Image, r meta.Resource, old meta.Settings, changes map[stri
 		} else {
 			all[k] = *v
 		}
-		same := v == nil && !had || v != nil && had && *v == before
+		same := (v == nil && !had) || (v != nil && had && *v == before)
 		if !same || r.Type == meta.BrokerResource {
 			records = append(records, meta.ConfigRecord{Resource: r, Key: k, Value: v})
 		}
@@ -261,7 +261,7 @@ func exists(img *meta.Image, r meta.Resource) error {
 		if r.Name == "" {
 			return nil
 		}
-		if id, err := strconv.ParseInt(r.Name, 10, 32); err != nil || img.Broker(int32(id)) == nil && img.Controller(int32(id)) == nil {
+		if id, err := strconv.ParseInt(r.Name, 10, 32); err != nil || (img.Broker(int32(id)) == nil && img.Controller(int32(id)) == nil) {
 			return fail(kerr.BrokerIDNotRegistered, "No node with id %s found.", r.Name)
 		}
 	}

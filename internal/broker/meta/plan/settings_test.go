@@ -82,7 +82,7 @@ func TestIncrementalAlterConfigs(t *testing.T) {
 		records, resp := IncrementalAlterConfigs(img, req, env())
 		check(t, c.what, resp.Resources[0].ErrorCode, c.want)
 		next := with(t, img, records...)
-		if got := fmt.Sprint(next.Settings(meta.ResourceType(c.typ), c.name)); len(records) != c.n || c.want == nil && got != c.left {
+		if got := fmt.Sprint(next.Settings(meta.ResourceType(c.typ), c.name)); len(records) != c.n || (c.want == nil && got != c.left) {
 			t.Errorf("%s: %d records, %s", c.what, len(records), got)
 		}
 	}

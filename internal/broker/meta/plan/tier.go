@@ -160,7 +160,7 @@ func isTiered(s meta.Settings) bool {
 func endTiering(img *meta.Image, records []meta.Record) (pointers []meta.Record) {
 	for _, r := range records {
 		c, ok := r.(meta.ConfigRecord)
-		if !ok || c.Type != meta.TopicResource || c.Key != config.RemoteStorageEnable || c.Value != nil && config.IsTiered(*c.Value) {
+		if !ok || c.Type != meta.TopicResource || c.Key != config.RemoteStorageEnable || (c.Value != nil && config.IsTiered(*c.Value)) {
 			continue
 		}
 		topic := img.Topic(c.Name)

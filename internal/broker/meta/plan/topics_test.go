@@ -196,7 +196,7 @@ func TestCreatePartitions(t *testing.T) {
 		records, resp := CreatePartitions(img, req, env())
 		check(t, c.what, resp.Topics[0].ErrorCode, c.want)
 		next := with(t, img, records...)
-		if c.want == nil && next.Topic("old").Len() != int(c.count) || c.want != nil && len(records) > 0 {
+		if (c.want == nil && next.Topic("old").Len() != int(c.count)) || (c.want != nil && len(records) > 0) {
 			t.Errorf("%s: %d records", c.what, len(records))
 		}
 		req.ValidateOnly = true

@@ -90,7 +90,7 @@ func (s Schema) Validate(r meta.Resource, all, old map[string]string) error {
 	// Kafka answers INVALID_REQUEST for brokers (KAFKA-13609).
 	kind := kerr.InvalidConfig
 	var invalid *config.InvalidError
-	if r.Type == meta.BrokerResource || errors.As(err, &invalid) && invalid.Request {
+	if r.Type == meta.BrokerResource || (errors.As(err, &invalid) && invalid.Request) {
 		kind = kerr.InvalidRequest
 	}
 	return &plan.Failure{Kind: kind, Message: err.Error()}

@@ -66,7 +66,7 @@ func TestPlanOverTheTable(t *testing.T) {
 		req.Resources = append(req.Resources, r)
 		records, resp := plan.IncrementalAlterConfigs(img, req, plan.Env{Schema: s})
 		got := resp.Resources[0]
-		if err := kerr.ErrorForCode(got.ErrorCode); c.want == nil && err != nil || c.want != nil && !errors.Is(err, c.want) {
+		if err := kerr.ErrorForCode(got.ErrorCode); (c.want == nil && err != nil) || (c.want != nil && !errors.Is(err, c.want)) {
 			t.Errorf("%s %s=%s: %v (%v), want %v", c.name, c.key, *c.value, err, got.ErrorMessage, c.want)
 			continue
 		}

@@ -42,6 +42,6 @@ func ReportExposure(b *config.Broker, addr string, metrics prometheus.Registerer
 // isRestricted tells whether the node has access control, or a listener at which clients log in.
 func isRestricted(b *config.Broker) bool {
 	return b.Security.Authorizer || slices.ContainsFunc(b.Listeners, func(l config.Listener) bool {
-		return strings.HasPrefix(l.Protocol, "SASL_") || l.Protocol == "SSL" && b.TLS(l.Name).ClientAuth == config.ClientAuthRequired
+		return strings.HasPrefix(l.Protocol, "SASL_") || (l.Protocol == "SSL" && b.TLS(l.Name).ClientAuth == config.ClientAuthRequired)
 	})
 }

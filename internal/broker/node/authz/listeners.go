@@ -48,8 +48,8 @@ func ExposedListeners(b *config.Broker) (names []string) {
 	}
 	for _, l := range b.Listeners {
 		ip := net.ParseIP(l.Host)
-		local := l.Host == "localhost" || ip != nil && ip.IsLoopback()
-		login := strings.HasPrefix(l.Protocol, "SASL_") || l.Protocol == "SSL" && b.TLS(l.Name).ClientAuth == config.ClientAuthRequired
+		local := l.Host == "localhost" || (ip != nil && ip.IsLoopback())
+		login := strings.HasPrefix(l.Protocol, "SASL_") || (l.Protocol == "SSL" && b.TLS(l.Name).ClientAuth == config.ClientAuthRequired)
 		if !local && !login {
 			names = append(names, l.Name)
 		}

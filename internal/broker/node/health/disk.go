@@ -84,7 +84,7 @@ func (d *disk) observe(s sample, limits Limits) {
 		d.delay = d.peak()
 	}
 	d.verySlow = score(d.verySlow, slow && delay/plan.SlowFactor >= limits.Slow)
-	d.slow = d.verySlow == slowAfter || d.slow && d.verySlow > 0
+	d.slow = d.verySlow == slowAfter || (d.slow && d.verySlow > 0)
 
 	worse := slow
 	if s.peers != nil {

@@ -215,9 +215,9 @@ func (m *Monitor) checkDisks(shared sample) *State {
 		m.measure(dir, d, shared)
 
 		s.Stalled = s.Stalled || d.stalled()
-		s.Vitals.StayFenced = s.Vitals.StayFenced || d.uncompared && !shared.noVitals
+		s.Vitals.StayFenced = s.Vitals.StayFenced || (d.uncompared && !shared.noVitals)
 		s.Vitals.DiskDelay = max(s.Vitals.DiskDelay, d.peak())
-		dataDiskAnswers = dataDiskAnswers || dir.Data && !d.hangs
+		dataDiskAnswers = dataDiskAnswers || (dir.Data && !d.hangs)
 		if dir.Data && d.hangs {
 			s.Hanging = append(s.Hanging, dir.Dir)
 		}
@@ -255,7 +255,7 @@ func (m *Monitor) measure(dir Dir, d *disk, s sample) {
 	dir.SetStalled(d.stalled())
 
 	delay := max(s.Probe, s.Pending)
-	suspect := delay >= suspectDelay || limits.Slow > 0 && delay >= limits.Slow || m.behind > tick
+	suspect := delay >= suspectDelay || (limits.Slow > 0 && delay >= limits.Slow) || m.behind > tick
 	// The only broker has nobody to give way to, so its idle disk may sleep.
 	due := d.samples%int(idleProbeInterval/tick) == 0 && m.cfg.Image().BrokerCount() > 1
 	if suspect || due {

@@ -47,7 +47,7 @@ func (e *Entry) addTopics(s *quorum.Salvage) error {
 				return err
 			}
 			h := homes[l.Topic]
-			if l == MetadataLog || id == (meta.UUID{}) || h != nil && h.id != id {
+			if l == MetadataLog || id == (meta.UUID{}) || (h != nil && h.id != id) {
 				continue
 			}
 			if h == nil {
@@ -63,7 +63,7 @@ func (e *Entry) addTopics(s *quorum.Salvage) error {
 		var records []meta.Record
 		known := s.Image.Topic(name)
 		switch {
-		case known != nil && known.ID != h.id || known == nil && s.Image.TopicByID(h.id) != nil:
+		case (known != nil && known.ID != h.id) || (known == nil && s.Image.TopicByID(h.id) != nil):
 			continue // a log of a deleted topic
 		case known == nil:
 			records = append(append(records, meta.TopicRecord{Name: name, ID: h.id}), e.restoredSettings(name)...)

@@ -161,7 +161,7 @@ func (s *Set) open(path, cluster string, events storage.Events) (*storage.Dir, e
 	if err != nil {
 		return nil, err
 	}
-	if d.NodeID() != b.NodeID || d.ClusterID() != cluster && d.ClusterID() != "" {
+	if d.NodeID() != b.NodeID || (d.ClusterID() != cluster && d.ClusterID() != "") {
 		err := fmt.Errorf("%s belongs to node %d of cluster %s, but node.id is %d and the other directories are of cluster %s",
 			path, d.NodeID(), d.ClusterID(), b.NodeID, cluster)
 		return nil, errors.Join(err, d.Close())
@@ -232,7 +232,7 @@ func (s *Set) CleanShutdownEpoch() int64 {
 	epoch := int64(-1)
 	for i, d := range s.Hosting() {
 		e := d.PreviousBrokerEpoch()
-		if !d.Clean() || i > 0 && e != epoch {
+		if !d.Clean() || (i > 0 && e != epoch) {
 			return -1
 		}
 		epoch = e

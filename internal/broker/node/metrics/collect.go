@@ -279,7 +279,7 @@ func (c *collection) image() {
 			c.send(brokerInfo, 1, "id", strconv.Itoa(int(b.ID)), "address", net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
 		}
 	}
-	if lowest == c.s.Node || live == 0 && active {
+	if lowest == c.s.Node || (live == 0 && active) {
 		lowest = c.s.Node
 		c.send(brokers, float64(live))
 	}
@@ -312,7 +312,7 @@ func (c *collection) assignments(img *meta.Image, sendsLeaderless bool) (offline
 			if here && len(p.Adding)+len(p.Removing) > 0 {
 				moving++
 			}
-			sends := here || p.Leader == meta.NoLeader && sendsLeaderless
+			sends := here || (p.Leader == meta.NoLeader && sendsLeaderless)
 			if !sends || limit <= 0 {
 				continue
 			}

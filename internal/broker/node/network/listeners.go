@@ -267,7 +267,7 @@ func Limits(b *config.Broker) wire.Limits {
 		clients := slices.ContainsFunc(b.Listeners, func(y config.Listener) bool {
 			return !y.Controller && y.Name != b.InterBrokerListener
 		})
-		l.Exempt[x.Name] = x.Controller || clients && x.Name == b.InterBrokerListener
+		l.Exempt[x.Name] = x.Controller || (clients && x.Name == b.InterBrokerListener)
 	}
 	return l
 }

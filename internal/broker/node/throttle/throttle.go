@@ -68,7 +68,7 @@ func (c *copyThrottle) send(p *replica.Partition, to int32, n int) time.Duration
 	}
 	img := c.image()
 	at := img.Partition(p.Topic(), p.Index())
-	if at == nil || n == 0 && at.InSync(to) || !throttled(img, setLeaderThrottled, p, b.NodeID) {
+	if at == nil || (n == 0 && at.InSync(to)) || !throttled(img, setLeaderThrottled, p, b.NodeID) {
 		return 0
 	}
 	return c.sends.spend(n, b.Replica.LeaderRate, time.Now())

@@ -99,7 +99,7 @@ func TestSimFounding(t *testing.T) {
 			case o.Voters != nil:
 				votes := false
 				for _, v := range o.Voters {
-					votes = votes || v.ID == p.id && v.Directory == p.dir
+					votes = votes || (v.ID == p.id && v.Directory == p.dir)
 				}
 				if p.id == o.Voters[0].ID && !heardOfFounding {
 					// It founds, so all others are empty: whoever voted before

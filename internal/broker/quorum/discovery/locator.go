@@ -116,7 +116,7 @@ func (l *Locator) run(ctx context.Context) {
 		case <-tick.C:
 		}
 		// The first search is always made, because that is when voters have most likely moved.
-		if !l.cfg.Membership().Self || l.cfg.HasLeader() && (l.cfg.Static || round%searchWithLeaderEvery != 1) {
+		if !l.cfg.Membership().Self || (l.cfg.HasLeader() && (l.cfg.Static || round%searchWithLeaderEvery != 1)) {
 			continue
 		}
 		missing := l.search(ctx)

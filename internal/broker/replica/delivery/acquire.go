@@ -136,7 +136,7 @@ func (f *fetch) readable(p *partition, wanted int) int {
 	}
 	read, err := f.read(p, first, wanted)
 	release(read.Slice)
-	if err != nil || read.Slice.N > 0 && read.Slice.Next < read.Bound {
+	if err != nil || (read.Slice.N > 0 && read.Slice.Next < read.Bound) {
 		return wanted
 	}
 	f.await(p, read)

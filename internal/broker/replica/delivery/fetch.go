@@ -169,7 +169,7 @@ func (f *fetch) join(x *slot) error {
 	if err == nil && (x.partition == nil || errors.Is(x.partition.ended(), errReload)) {
 		x.partition, err = f.session.service.join(f.session.key.group, x.id)
 	}
-	if err != nil || f.bytes > 0 && x.partition.ended() == nil {
+	if err != nil || (f.bytes > 0 && x.partition.ended() == nil) {
 		return err
 	}
 	x.partition.watch(f.wake)

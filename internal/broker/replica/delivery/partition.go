@@ -110,10 +110,10 @@ func (p *partition) change(g config.GroupDelivery, f func(w *inflight.Window, no
 	w.Trim(p.log.LogStart())
 	f(w, now)
 	p.service.counts.add(w.TakeEvents())
-	if due || before.Locked >= g.MaxLocks && w.Stats().Locked < g.MaxLocks {
+	if due || (before.Locked >= g.MaxLocks && w.Stats().Locked < g.MaxLocks) {
 		p.wakeLocked()
 	}
-	if next := w.Deadline(); w.Dirty() || !next.IsZero() && next.Before(p.alarm) {
+	if next := w.Deadline(); w.Dirty() || (!next.IsZero() && next.Before(p.alarm)) {
 		p.work.Wake(0)
 	}
 }

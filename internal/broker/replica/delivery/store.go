@@ -80,7 +80,7 @@ func (p *partition) plan(failing bool) time.Duration {
 	p.failing = failing
 	w := p.window
 	// A window with records is kept without sessions too, for its delays and dead letters.
-	if p.sessions == 0 && (w == nil || w.Stats().Runs == 0 && !w.Dirty()) {
+	if p.sessions == 0 && (w == nil || (w.Stats().Runs == 0 && !w.Dirty())) {
 		p.end(errReload)
 	}
 	if w == nil {

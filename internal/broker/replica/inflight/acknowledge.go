@@ -43,7 +43,7 @@ func Validate(acks []Ack, renewal bool) error {
 			return apierror.New(kerr.InvalidRequest, "Offsets %d to %d have %d acknowledge types.", a.First, a.Last, n)
 		}
 		for _, t := range a.Types {
-			if t > Renew || t == Renew && !renewal {
+			if t > Renew || (t == Renew && !renewal) {
 				return apierror.New(kerr.InvalidRequest, "Acknowledge type %d is not valid in this request.", int8(t))
 			}
 		}

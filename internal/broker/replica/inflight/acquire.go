@@ -152,7 +152,7 @@ func (a *acquisition) deliver(first, last int64, count int16) bool {
 	if c.Strict {
 		n = min(n, a.wanted)
 	}
-	if n <= 0 || suspect && len(c.Deliveries) > 0 {
+	if n <= 0 || (suspect && len(c.Deliveries) > 0) {
 		return false
 	}
 	r := a.take(first, first+n-1)

@@ -150,7 +150,7 @@ func (s *simulation) store(w Write) {
 	for _, x := range w.Ranges {
 		s.require(x.State != Acquired, x.First, "a lock is stored")
 		for o := x.First; o <= x.Last; o++ {
-			if old := &s.log[o].stored; x.Count > old.Count || x.Count == old.Count && x.State > old.State {
+			if old := &s.log[o].stored; x.Count > old.Count || (x.Count == old.Count && x.State > old.State) {
 				*old = Stored{o, o, x.State, x.Count}
 			}
 		}
@@ -172,7 +172,7 @@ func (s *simulation) write(fail bool) {
 		s.w.Written(w.Number)
 		for i := range s.log {
 			r := &s.log[i]
-			r.confirmed = r.confirmed || r.finished && s.w.IsStored(r.write)
+			r.confirmed = r.confirmed || (r.finished && s.w.IsStored(r.write))
 		}
 	}
 }
@@ -266,7 +266,7 @@ func (s *simulation) finish() {
 	for o := s.logStart; o < int64(len(s.log)); o++ {
 		r := s.log[o]
 		givenUp := r.finished || r.lastCount == s.w.Rules.DeliveryLimit || r.span.ExpiresAt != 0
-		s.require(r.span.Skip || r.accepted || givenUp && r.lettered == s.w.Rules.DeadLetters, o, "lost")
+		s.require(r.span.Skip || r.accepted || (givenUp && r.lettered == s.w.Rules.DeadLetters), o, "lost")
 	}
 }
 

@@ -63,7 +63,7 @@ type Incarnation struct {
 }
 
 func (a Incarnation) before(b Incarnation) bool {
-	return a.BrokerEpoch < b.BrokerEpoch || a.BrokerEpoch == b.BrokerEpoch && a.Truncation < b.Truncation
+	return a.BrokerEpoch < b.BrokerEpoch || (a.BrokerEpoch == b.BrokerEpoch && a.Truncation < b.Truncation)
 }
 
 // Position is how far a replica has come, as it reported itself.
@@ -481,7 +481,7 @@ func (l *Leader) advance(now time.Time) Effects {
 	for i := range l.peers {
 		p := &l.peers[i]
 		mayJoin := !p.impaired && p.eligible() && p.mustReach == Unknown
-		if pos := l.position(p); pos < to && (l.member(p.id) || mayJoin && l.caughtUp(p, now)) {
+		if pos := l.position(p); pos < to && (l.member(p.id) || (mayJoin && l.caughtUp(p, now))) {
 			to = pos
 		}
 	}
@@ -514,7 +514,7 @@ func (l *Leader) position(p *peer) int64 {
 // member tells whether r is in the maximal in-sync set: the committed one and the
 // proposed one together.
 func (l *Leader) member(r Replica) bool {
-	return slices.Contains(l.state.ISR, r) || l.proposed != nil && slices.Contains(l.proposed.ISR, r)
+	return slices.Contains(l.state.ISR, r) || (l.proposed != nil && slices.Contains(l.proposed.ISR, r))
 }
 
 func (l *Leader) maximalSize() int {
@@ -541,7 +541,7 @@ func (l *Leader) inSync(p *peer) bool {
 }
 
 func (l *Leader) caughtUp(p *peer, now time.Time) bool {
-	return l.position(p) >= l.end || !p.caughtUp.IsZero() && now.Sub(p.caughtUp) <= l.config.MaxLag
+	return l.position(p) >= l.end || (!p.caughtUp.IsZero() && now.Sub(p.caughtUp) <= l.config.MaxLag)
 }
 
 func later(a, b time.Time) time.Time {

@@ -23,7 +23,7 @@ func TestCleaningStopsAtTheBound(t *testing.T) {
 		for _, c := range []struct{ bound, records int64 }{{0, 28}, {20, 21}, {28, 7}} {
 			bound = c.bound
 			w.Step(t.Context())
-			if got := b.cleaner.Checkpoint(l.Dir().Path(), l.Name()); got > bound || bound == 28 && got != 28 {
+			if got := b.cleaner.Checkpoint(l.Dir().Path(), l.Name()); got > bound || (bound == 28 && got != 28) {
 				t.Errorf("with the bound %d the checkpoint is %d; want at most the bound, and 28 in the end", bound, got)
 			}
 			var records int64

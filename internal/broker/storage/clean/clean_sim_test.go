@@ -177,7 +177,7 @@ func batches(t testing.TB, l *storage.Log) []batch.View {
 func (m *model) last() map[string]written {
 	last := map[string]written{}
 	for o := m.log.Start(); o < m.log.End(); o++ {
-		if r, ok := m.records[o]; ok && (r.txn == nil || !r.txn.aborted && r.txn.marker >= 0) {
+		if r, ok := m.records[o]; ok && (r.txn == nil || (!r.txn.aborted && r.txn.marker >= 0)) {
 			last[r.key] = r
 		}
 	}
@@ -258,7 +258,7 @@ func (m *model) check(cleaned, touched int64, tombstonesStay bool) {
 			}
 			listed := false
 			for _, a := range aborted {
-				listed = listed || a.LastOffset == k.txn.marker && a.FirstOffset <= k.offset
+				listed = listed || (a.LastOffset == k.txn.marker && a.FirstOffset <= k.offset)
 			}
 			if !listed {
 				m.t.Fatalf("record %d: its aborted transaction is not in the index: %+v", k.offset, aborted)

@@ -73,7 +73,7 @@ func (f *filter) apply(v batch.View) (out batch.View, aborted *storage.AbortedTx
 	default:
 		// A tombstone above the last offset in the map has not been cleaned yet: its time begins
 		// with the next cleaning.
-		stamp := !hasHorizon && (emptyTxn || tombstones && v.LastOffset() <= f.keys.latest)
+		stamp := !hasHorizon && (emptyTxn || (tombstones && v.LastOffset() <= f.keys.latest))
 		if len(f.keep) == int(v.Count()) && !stamp {
 			out = v
 			break

@@ -82,7 +82,7 @@ func (m *keyMap) put(key []byte, offset int64) bool {
 		if m.full() {
 			return false
 		}
-		if len(m.slots) < m.maxSlots && float64(m.used+1) > growthLoad*float64(len(m.slots)) || m.used+1 >= len(m.slots) {
+		if (len(m.slots) < m.maxSlots && float64(m.used+1) > growthLoad*float64(len(m.slots))) || m.used+1 >= len(m.slots) {
 			m.grow()
 			s = find(m.slots, hash)
 		}

@@ -61,7 +61,7 @@ func assess(s logState) DirtyRange {
 	for _, seg := range s.segments {
 		young := s.config.MinCompactionLag > 0 && seg.Next > d.From &&
 			seg.MaxTimestamp > s.now.Add(-s.config.MinCompactionLag).UnixMilli()
-		if seg.Active || young || seg.HasDamage && seg.Next > d.From {
+		if seg.Active || young || (seg.HasDamage && seg.Next > d.From) {
 			bound = min(bound, seg.Base)
 			break
 		}

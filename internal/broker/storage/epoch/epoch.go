@@ -138,7 +138,7 @@ func startingAt(entries []Entry, start int64) ([]Entry, bool) {
 	for n < len(entries) && entries[n].Start <= start {
 		n++
 	}
-	if n == 0 || n == 1 && entries[0].Start == start {
+	if n == 0 || (n == 1 && entries[0].Start == start) {
 		return entries, false
 	}
 	entries = slices.Clone(entries[n-1:])

@@ -78,7 +78,7 @@ func FuzzParse(f *testing.F) {
 			return
 		}
 		again, err := Parse(Encode(entries))
-		if err != nil || len(entries) != len(again) || len(entries) > 0 && !reflect.DeepEqual(entries, again) {
+		if err != nil || len(entries) != len(again) || (len(entries) > 0 && !reflect.DeepEqual(entries, again)) {
 			t.Fatalf("%v, again %v (%v)", entries, again, err)
 		}
 	})

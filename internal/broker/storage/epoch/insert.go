@@ -40,7 +40,7 @@ func (c *Cache) Lower(epoch int32, first, next int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	i := len(Between(c.entries, -1, first)) - 1
-	if i < 0 || c.entries[i].Epoch <= epoch || i > 0 && c.entries[i-1].Epoch > epoch {
+	if i < 0 || c.entries[i].Epoch <= epoch || (i > 0 && c.entries[i-1].Epoch > epoch) {
 		return false
 	}
 

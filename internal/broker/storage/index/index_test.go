@@ -49,7 +49,7 @@ func TestOffsetLookup(t *testing.T) {
 				continue
 			}
 			e, ok := x.Lookup(target)
-			if ok != ok1 || ok && e != byOffset {
+			if ok != ok1 || (ok && e != byOffset) {
 				t.Fatalf("lookup %d: %v %v, want %v %v", target, e, ok, byOffset, ok1)
 			}
 			r := bytes.NewReader(b)
@@ -59,7 +59,7 @@ func TestOffsetLookup(t *testing.T) {
 			}
 			e, ok = x.Before(at)
 			f, fok, err = BeforeFile(r, int64(len(b)), 1000, at)
-			if ok != ok2 || ok && e != byPos || err != nil || fok != ok || f != e {
+			if ok != ok2 || (ok && e != byPos) || err != nil || fok != ok || f != e {
 				t.Fatalf("before %d: %v %v, %v %v %v, want %v %v", at, e, ok, f, fok, err, byPos, ok2)
 			}
 		}

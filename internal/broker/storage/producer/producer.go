@@ -278,7 +278,7 @@ func (u *Update) entry(pid int64) *pending {
 
 func (u *Update) checkSequence(pid int64, e *entry, epoch int16, first int32) error {
 	lowest, fromZero := u.lowestSequence(pid)
-	if fromZero && first != 0 && e.n == 0 || first > lowest && len(u.started) == 0 {
+	if (fromZero && first != 0 && e.n == 0) || (first > lowest && len(u.started) == 0) {
 		return ErrOutOfOrderSequence
 	}
 	if e.epoch == batch.NoEpoch {
@@ -304,7 +304,7 @@ func (u *Update) endTxn(v batch.View, e *entry, m Marker) error {
 		if u.txnVer >= 2 {
 			// The coordinator raises the epoch before it writes a marker. A marker with the same
 			// epoch is a repeated one, which has no effect once the transaction has ended.
-			old = epoch < e.epoch || epoch == e.epoch && e.txnFirst >= 0
+			old = epoch < e.epoch || (epoch == e.epoch && e.txnFirst >= 0)
 		}
 		if old {
 			return ErrInvalidProducerEpoch

@@ -251,7 +251,7 @@ func TestSnapshot(t *testing.T) {
 			v := data(t, i, 0, 2*k, 2, 0, true)
 			_, dup1 := one.Duplicate(v)
 			m, dup5 := full.Duplicate(v)
-			if dup1 != (k == 6) || dup5 != (k >= 2) || dup5 && m.First() != 100*i+2*int64(k) {
+			if dup1 != (k == 6) || dup5 != (k >= 2) || (dup5 && m.First() != 100*i+2*int64(k)) {
 				t.Fatalf("producer %d batch %d: %v %v %+v", i, k, dup1, dup5, m)
 			}
 		}

@@ -46,7 +46,7 @@ func (t *Table) StartVerification(pid int64, epoch int16, first int32, fromZero 
 			t.guards = map[int64]*guard{}
 		}
 		t.guards[pid] = g
-	case epoch > g.epoch || epoch == g.epoch && first < g.lowest:
+	case epoch > g.epoch || (epoch == g.epoch && first < g.lowest):
 		g.lowest, g.epoch = first, epoch
 	}
 	g.since = now

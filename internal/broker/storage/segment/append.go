@@ -90,8 +90,8 @@ func (s *Segment) Undo(h vfs.File) error {
 // IndexFull says that another append might not fit the indexes.
 func (s *Segment) IndexFull(maxBytes int) bool {
 	offsets, times := s.offsets.Load(), s.times.Load()
-	return offsets != nil && offsets.Len() >= maxBytes/index.OffsetEntrySize ||
-		times != nil && times.Len() >= maxBytes/index.TimeEntrySize-1
+	return (offsets != nil && offsets.Len() >= maxBytes/index.OffsetEntrySize) ||
+		(times != nil && times.Len() >= maxBytes/index.TimeEntrySize-1)
 }
 
 // FirstTimestamp is the largest timestamp of the first batch, by which the

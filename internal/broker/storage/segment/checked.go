@@ -32,7 +32,7 @@ func (s *Segment) check(h vfs.File, want span, first int64, trust Trust) (at int
 			part = s.checked.firstUnchecked(want, began)
 		}
 		s.mu.Unlock()
-		if part.from >= part.upTo || trust == TrustRecent && part.from >= memory {
+		if part.from >= part.upTo || (trust == TrustRecent && part.from >= memory) {
 			break
 		}
 		if at, bad, err := s.verify(h, part, first, nil); err != nil || bad != "" {
@@ -73,7 +73,7 @@ func (s *Segment) verify(h vfs.File, part span, first int64, enough batchFunc) (
 	if bad, err = asReason(bad, err); err != nil || bad != "" {
 		return at, bad, err
 	}
-	if hole, _ := s.holeAt(-1, at); at >= size || hole != nil && hole.Pos == at {
+	if hole, _ := s.holeAt(-1, at); at >= size || (hole != nil && hole.Pos == at) {
 		return at, "", nil
 	}
 	// If the last batch has moved up, only the next one shows it.

@@ -241,7 +241,7 @@ func (s *Segment) lastBoundary(h vfs.File, pos, base, stop, limit int64, minOne 
 		if p > pos && p <= limit {
 			at, offset = p, v.BaseOffset()
 		}
-		if end := p + int64(v.Size()); end <= limit || minOne && p == pos {
+		if end := p + int64(v.Size()); end <= limit || (minOne && p == pos) {
 			at, offset = end, v.NextOffset()
 			return nil
 		}

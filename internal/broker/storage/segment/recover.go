@@ -74,7 +74,7 @@ func (s *Segment) recoverLocked(h vfs.File, size, maxNext, durable, kept int64, 
 		end, reason, err := Walk(h, pos, size, r.Next, true, func(p int64, v batch.View) error {
 			gap := v.BaseOffset() > r.Next
 			if v.LastOffset()-s.base > math.MaxInt32 || v.NextOffset() > maxNext ||
-				gap && s.cfg.Dense && p+int64(v.Size()) >= content && v.NextOffset() > knownEnd {
+				(gap && s.cfg.Dense && p+int64(v.Size()) >= content && v.NextOffset() > knownEnd) {
 				return errOffsetTooFar
 			}
 			if visit == nil {

@@ -56,7 +56,7 @@ func TestCompactedLogsAreCopiedWhole(t *testing.T) {
 		"the copy has outgrown":  {outgrown, false, true},
 		"a point is being taken": {outgrown, true, false},
 	} {
-		if got := Uploads(policy, c.pointer, threeSegments(), 0, c.unfinished); got.Whole != c.whole || c.whole && len(got.Ranges) != 3 {
+		if got := Uploads(policy, c.pointer, threeSegments(), 0, c.unfinished); got.Whole != c.whole || (c.whole && len(got.Ranges) != 3) {
 			t.Errorf("%s: got %+v, want a whole copy: %t", name, got, c.whole)
 		}
 	}

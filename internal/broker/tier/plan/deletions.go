@@ -34,7 +34,7 @@ func Deletable(m *Manifest, points Points, deleted map[meta.ObjectName]bool) (ob
 // Abandoned returns the keys of those listed objects that were never committed and never can be: a data object of an earlier
 // leader epoch than the committed manifest m, or a manifest whose version is taken. Files that we do not know are left alone.
 func Abandoned(m *Manifest, points Points, dir Dir, data, manifests []string) (keys []string) {
-	if m.Point > points.LastPoint() || m.Forgotten > 0 && points.PointKeeps(m.Forgotten) {
+	if m.Point > points.LastPoint() || (m.Forgotten > 0 && points.PointKeeps(m.Forgotten)) {
 		return nil
 	}
 	named := map[meta.ObjectName]bool{m.Name: true}

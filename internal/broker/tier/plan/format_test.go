@@ -101,7 +101,7 @@ func TestNames(t *testing.T) {
 		t.Errorf("got %s, want a key that ends with %s", got, file)
 	}
 	for name, want := range map[string][2]bool{file: {true, true}, file + ".partial": {false, true}, "12-3-ff": {}, "README": {}} {
-		if got, whole, ok := ParseName(name); [2]bool{whole, ok} != want || ok && got != n {
+		if got, whole, ok := ParseName(name); [2]bool{whole, ok} != want || (ok && got != n) {
 			t.Errorf("%s: got %v, whole %t, known %t; want %v", name, got, whole, ok, want)
 		}
 	}

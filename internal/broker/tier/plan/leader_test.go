@@ -289,7 +289,7 @@ func (l *simLeader) deleteRemoved() {
 
 func (l *simLeader) remove(objects []Removed) {
 	for _, r := range objects {
-		if l.oneIn(3) && !l.pause() || l.broker.private != nil {
+		if (l.oneIn(3) && !l.pause()) || l.broker.private != nil {
 			return
 		}
 		delete(l.store, r.Key(simDir))

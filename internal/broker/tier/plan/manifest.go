@@ -122,7 +122,7 @@ func readEntries(r *fields.Reader) (entries []Entry) {
 		e.MaxTimestamp = r.Varint()
 		e.Uploaded, e.Times = decodeUpload(r.Varint())
 		e.Checksum = r.Uint32()
-		if e.Next <= e.First || e.DataBytes < 0 || footer <= 0 || footer > maxFooterBytes || i > 0 && entries[i-1].Next != e.First {
+		if e.Next <= e.First || e.DataBytes < 0 || footer <= 0 || footer > maxFooterBytes || (i > 0 && entries[i-1].Next != e.First) {
 			r.Fail()
 		}
 		entries = append(entries, e)

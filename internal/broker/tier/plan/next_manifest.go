@@ -86,7 +86,7 @@ func endOf(entries []Entry, otherwise int64) int64 {
 func extend(entries []Entry, end int64, offered []Entry) ([]Entry, int64, error) {
 	entries = slices.Clip(entries)
 	for _, e := range Above(offered, end) {
-		if e.First > end || e.First < end && len(entries) > 0 {
+		if e.First > end || (e.First < end && len(entries) > 0) {
 			return nil, 0, ErrGap
 		}
 		entries = append(entries, e)

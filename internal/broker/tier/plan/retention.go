@@ -10,7 +10,7 @@ import (
 // Follow returns the pointer that agrees with the topic's settings and, unless it is tiered, with the leader's log. The result
 // differs from p only if it must be committed. A partition without a pointer has the zero one.
 func Follow(policy Policy, p meta.Pointer, local *Local) meta.Pointer {
-	if policy.Tiered && p.Mode == meta.ModeTiered || p.Sequence == 0 && !policy.Uploads() {
+	if (policy.Tiered && p.Mode == meta.ModeTiered) || (p.Sequence == 0 && !policy.Uploads()) {
 		return p
 	}
 	next := p
@@ -71,7 +71,7 @@ func Expire(policy Policy, p meta.Pointer, m *Manifest, local *Local, now int64)
 	for _, u := range units {
 		tooMuch := policy.RetentionBytes >= 0 && total-u.Bytes >= policy.RetentionBytes
 		tooOld := policy.RetentionMs >= 0 && u.Time >= 0 && now-u.Time > policy.RetentionMs
-		if u.Next > local.HighWatermark || !tooMuch && !tooOld {
+		if u.Next > local.HighWatermark || (!tooMuch && !tooOld) {
 			break
 		}
 		start = u.Next

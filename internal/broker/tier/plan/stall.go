@@ -39,7 +39,7 @@ type Stall struct {
 // Observe returns the stall after another look at its replica. It begins anew after an upload, and a new leader gets time for one.
 func (s Stall) Observe(b Backlog, now time.Time) Stall {
 	changed := b.Pointer.End != s.Pointer.End || b.LeaderEpoch != s.LeaderEpoch
-	if s.since.IsZero() || b.HasCopy() && changed {
+	if s.since.IsZero() || (b.HasCopy() && changed) {
 		return Stall{Backlog: b, since: now}
 	}
 	if b.Truncations != s.Truncations {

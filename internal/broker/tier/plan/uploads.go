@@ -24,7 +24,7 @@ const smallCopy = 1 << 20
 
 // Uploads returns what is to be uploaded next. pointUnfinished tells that a backup point is being taken.
 func Uploads(policy Policy, p meta.Pointer, local *Local, now int64, pointUnfinished bool) Upload {
-	if !policy.Uploads() || policy.Restoring || policy.Tiered && policy.CopyDisabled || local.Start > p.End {
+	if !policy.Uploads() || policy.Restoring || (policy.Tiered && policy.CopyDisabled) || local.Start > p.End {
 		return Upload{}
 	}
 	if policy.Compacted {
@@ -57,7 +57,7 @@ func (p Policy) due(age, newerBytes int64) bool {
 	if !p.Tiered || p.CopyLagMs == 0 || p.CopyLagBytes == 0 {
 		return true
 	}
-	return p.CopyLagMs > 0 && (age < 0 || age >= p.CopyLagMs) || p.CopyLagBytes > 0 && newerBytes >= p.CopyLagBytes
+	return (p.CopyLagMs > 0 && (age < 0 || age >= p.CopyLagMs)) || (p.CopyLagBytes > 0 && newerBytes >= p.CopyLagBytes)
 }
 
 // PiecesWrong tells whether the pieces of a manifest are to be dropped: they are not needed, or the log has other records.
@@ -66,7 +66,7 @@ func PiecesWrong(policy Policy, m *Manifest, local *Local) bool {
 		return false
 	}
 	last := endOf(m.Pieces, 0) - 1
-	return !policy.Backup || last >= local.End || last >= local.Start && local.EpochAt(last) != EpochAt(m.Epochs, last)
+	return !policy.Backup || last >= local.End || (last >= local.Start && local.EpochAt(last) != EpochAt(m.Epochs, last))
 }
 
 // Pieces returns what entries and pieces lack below end.

@@ -69,7 +69,7 @@ func missingMechanisms(want manifest.Principal, have admin.User) (missing []clie
 	for _, m := range client.Mechanisms {
 		declared := slices.ContainsFunc(want.Mechanisms, func(other client.Mechanism) bool { return other.Code == m.Code })
 		stored := slices.ContainsFunc(have.Credentials, func(c admin.Credential) bool { return c.Mechanism.Code == m.Code })
-		if declared && !stored || needsDefault && m.Name == "SCRAM-SHA-512" {
+		if (declared && !stored) || (needsDefault && m.Name == "SCRAM-SHA-512") {
 			missing = append(missing, m)
 		}
 	}

@@ -94,7 +94,7 @@ func judge(found []Scanned, required []plugindir.Class) (loaded, failed []Scanne
 	hasConnector := slices.ContainsFunc(loaded, Scanned.IsConnector)
 	for _, class := range failed {
 		isRequired := slices.ContainsFunc(required, func(c plugindir.Class) bool { return c.Name == class.Name })
-		if isRequired || len(loaded) == 0 || class.IsConnector() && !hasConnector {
+		if isRequired || len(loaded) == 0 || (class.IsConnector() && !hasConnector) {
 			return nil, nil, errors.New(class.failure())
 		}
 	}

@@ -62,7 +62,7 @@ func tasksFields(all *record.TasksByRole, suffix string, epochs bool) (o java.Ob
 	for i, role := range []string{"active", "standby", "warmup"} {
 		o = append(o, java.Member{role + "Tasks" + suffix, each(all[i], func(t record.Tasks) java.Object {
 			one := java.Object{{"subtopologyId", t.Subtopology}, {"partitions", t.Partitions}}
-			if epochs && t.AssignmentEpochs == nil || len(t.AssignmentEpochs) > 0 {
+			if (epochs && t.AssignmentEpochs == nil) || len(t.AssignmentEpochs) > 0 {
 				one = append(one, java.Member{"assignmentEpochs", t.AssignmentEpochs})
 			}
 			return one

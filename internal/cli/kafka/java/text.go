@@ -58,7 +58,7 @@ func Float(f float64, bits int) string {
 		return "Infinity"
 	case math.IsInf(f, -1):
 		return "-Infinity"
-	case abs == 0 || abs >= 1e-3 && abs < 1e7:
+	case abs == 0 || (abs >= 1e-3 && abs < 1e7):
 		s := strconv.FormatFloat(f, 'f', -1, bits)
 		if !strings.Contains(s, ".") {
 			s += ".0"

@@ -39,7 +39,7 @@ func serviceTicket(s *config.Kerberos, host string) (c credential, err error) {
 	if s.UseTicketCache {
 		c, err = cachedTGT(s)
 	}
-	if !s.UseTicketCache || err != nil && s.Keytab != "" {
+	if !s.UseTicketCache || (err != nil && s.Keytab != "") {
 		c, err = requestTGT(s, conf)
 	}
 	if err != nil {

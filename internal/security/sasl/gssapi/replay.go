@@ -40,7 +40,7 @@ func (c *ReplayCache) add(client string, authenticator []byte, expires, now time
 	if _, seen := c.seen[e.digest]; seen || !expires.After(c.dropped[client]) {
 		return false
 	}
-	for len(c.queue) >= maxReplayEntries || len(c.queue) > 0 && now.After(c.queue[0].expires) {
+	for len(c.queue) >= maxReplayEntries || (len(c.queue) > 0 && now.After(c.queue[0].expires)) {
 		old := c.queue[0]
 		c.queue = c.queue[1:]
 		delete(c.seen, old.digest)

@@ -34,7 +34,7 @@ import (
 // wantError checks that err contains a text; "" means no error.
 func wantError(t *testing.T, what any, err error, want string) {
 	t.Helper()
-	if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+	if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 		t.Errorf("%.100v: %v, want %q", what, err, want)
 	}
 }

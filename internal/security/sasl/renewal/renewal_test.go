@@ -40,7 +40,8 @@ func TestCache(t *testing.T) {
 			t.Helper()
 			time.Sleep(d)
 			began := time.Now()
-			if got, err := c.Get(t.Context()); got != want || (err != nil) != (want == 0) || want != 0 && time.Since(began) > maxFetchWait {
+			if got, err := c.Get(t.Context()); got != want || (err != nil) != (want == 0) ||
+				(want != 0 && time.Since(began) > maxFetchWait) {
 				t.Fatalf("%d, %v after %v; want %d", got, err, time.Since(began), want)
 			}
 		}

@@ -41,10 +41,10 @@ func (m Mode) adjust(name string, allowDots bool) string {
 	}
 	var out strings.Builder
 	for i, c := range utf16.Encode([]rune(name)) {
-		isLetter := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+		isLetter := ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z')
 		isDigit := '0' <= c && c <= '9'
 		switch {
-		case isLetter, i > 0 && (isDigit || c == '.' && allowDots):
+		case isLetter, i > 0 && (isDigit || (c == '.' && allowDots)):
 			out.WriteRune(rune(c))
 		case m == Unicode && c <= 0xff:
 			fmt.Fprintf(&out, "_u00%x", c)

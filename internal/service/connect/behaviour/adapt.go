@@ -167,7 +167,7 @@ func removeRefused(p connect.Plugin, c connect.Config, candidates []string) (rem
 	for slices.ContainsFunc(candidates, c.Has) {
 		_, err := p.Configure(c)
 		i := slices.IndexFunc(candidates, func(name string) bool {
-			return c.Has(name) && blames(err, name) || name == sumTypes && c.Bool(name)
+			return (c.Has(name) && blames(err, name)) || (name == sumTypes && c.Bool(name))
 		})
 		if i < 0 {
 			break

@@ -109,7 +109,7 @@ func TestEvidenceDecides(t *testing.T) {
 			return without
 		}
 
-		if got := Label(e.Of("c")); got != c.want || e.IsUpgraded("c") && c.carried+c.stored == "" {
+		if got := Label(e.Of("c")); got != c.want || (e.IsUpgraded("c") && c.carried+c.stored == "") {
 			t.Errorf("%s: %s, upgraded: %v; want %s", name, got, e.IsUpgraded("c"), c.want)
 		}
 	}

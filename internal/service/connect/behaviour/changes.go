@@ -16,7 +16,7 @@ import (
 func Changes(p connect.Plugin, c connect.Config) (changes []string) {
 	url := strings.ToLower(c.String("connection.url"))
 	onlyPrefers := strings.Contains(url, "usessl=true") && strings.Contains(url, "sslmode=prefer")
-	if onlyPrefers || c.Behaviour() != connect.Behaviour02 && asksForTLSWithoutMode(c) {
+	if onlyPrefers || (c.Behaviour() != connect.Behaviour02 && asksForTLSWithoutMode(c)) {
 		changes = append(changes, "useSSL=true no longer connects to a server without TLS")
 	}
 	if c.Behaviour() >= connect.Behaviour03 {

@@ -123,7 +123,7 @@ func (e Evidence) versionsOf(name string) (versions []string) {
 
 // isJava allows for workers of Kafka that report no version.
 func (e Evidence) isJava(version string) bool {
-	return version == "" || !e.CustomProgram && version != builtFromSource && !IsRelease(version)
+	return version == "" || (!e.CustomProgram && version != builtFromSource && !IsRelease(version))
 }
 
 // IsRelease reports whether a worker's version has the form of Gregor's own.

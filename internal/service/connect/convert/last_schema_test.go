@@ -41,7 +41,7 @@ func TestGeneralizedSumTypesFailOnlyWhereTheyMatter(t *testing.T) {
 	} {
 		topic, r := table.register(schema.Avro, text)
 		_, err := converter("Avro", table.url, sumTypesSetting+"=true").Decode(topic, nil, append(r.AppendPrefix(nil, r.ID, nil), 2, 0))
-		if errors.As(err, new(*connect.SettingError)) != want || !want && err != nil {
+		if errors.As(err, new(*connect.SettingError)) != want || (!want && err != nil) {
 			t.Errorf("%s: %v, want a refusal: %v", text, err, want)
 		}
 	}

@@ -51,7 +51,7 @@ func TestEval(t *testing.T) {
 		if err == nil {
 			got, err = e.Eval(record)
 		}
-		if err == nil && fmt.Sprint(got) != c[1] || err != nil && !strings.HasPrefix(err.Error(), c[1]) {
+		if (err == nil && fmt.Sprint(got) != c[1]) || (err != nil && !strings.HasPrefix(err.Error(), c[1])) {
 			t.Errorf("%.80s: got %v, %v; want %s", c[0], got, err, c[1])
 		}
 	}
@@ -90,7 +90,7 @@ func FuzzCompile(f *testing.F) {
 		f.Add(c[0])
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		if e, err := CompileFilter(text); err == nil && (e.Schema(nil, nil).Kind == 0 || e.Match(record) && text == "false") {
+		if e, err := CompileFilter(text); err == nil && (e.Schema(nil, nil).Kind == 0 || (e.Match(record) && text == "false")) {
 			t.Error("the expression has no type, or a constant matched")
 		}
 	})

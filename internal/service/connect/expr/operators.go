@@ -43,7 +43,7 @@ func combine(op string, left, right term) term {
 	left, right = inCommonUnit(op, left, right)
 	return term{schema: resultOf(op, left, right), unit: unitOf(op, left, right), eval: func(r *Record) (any, error) {
 		a, err := left.eval(r)
-		if err != nil || op == "??" && a != nil {
+		if err != nil || (op == "??" && a != nil) {
 			return a, err
 		}
 		b, err := right.eval(r)
@@ -168,7 +168,7 @@ func equal(a, b any) bool {
 			return !found || !equal(e.Value, other)
 		})
 	}
-	return a == nil && b == nil || onText(func(x, y string) bool { return x == y }, a, b)
+	return (a == nil && b == nil) || onText(func(x, y string) bool { return x == y }, a, b)
 }
 
 // compare orders two strings or two numbers. Beside a number, a string counts

@@ -32,7 +32,7 @@ func meantAsExpression(text string) bool {
 		spaced := l.start > 0 && text[l.start-1] == ' '
 		switch token := l.advance(); {
 		case slices.Contains(variables, token):
-			if l.token == "." || l.token == "[" || l.token == "=" || l.token != "in" && slices.Contains(operators[comparisons], l.token) {
+			if l.token == "." || l.token == "[" || l.token == "=" || (l.token != "in" && slices.Contains(operators[comparisons], l.token)) {
 				return true
 			}
 		case spaced && slices.Contains([]string{"==", "!=", "<", "<=", ">", ">=", "&&", "||"}, token):

@@ -39,7 +39,7 @@ func (p Path) unit(r *Record) time.Duration {
 
 // unitOf returns the rule for the result of an operator: a time plus or minus a number is a time.
 func unitOf(op string, left, right term) unitRule {
-	if op != "+" && op != "-" && op != "??" || left.unit == nil && right.unit == nil {
+	if (op != "+" && op != "-" && op != "??") || (left.unit == nil && right.unit == nil) {
 		return nil
 	}
 	return func(r *Record) time.Duration {
@@ -54,7 +54,7 @@ func unitOf(op string, left, right term) unitRule {
 // inCommonUnit returns the operands of a comparison or a subtraction as terms that give milliseconds if
 // both are times, in different units.
 func inCommonUnit(op string, left, right term) (term, term) {
-	if left.unit == nil || right.unit == nil || op != "-" && !slices.Contains(operators[comparisons], op) {
+	if left.unit == nil || right.unit == nil || (op != "-" && !slices.Contains(operators[comparisons], op)) {
 		return left, right
 	}
 	beside := func(t, other term) term {

@@ -82,7 +82,7 @@ func resultOf(op string, left, right term) typeRule {
 	}
 	return func(key, value *connect.Schema) *connect.Schema {
 		s := widen(left.schema(key, value), right.schema(key, value))
-		if op == "/" || op != "+" && s.Kind == connect.KindString {
+		if op == "/" || (op != "+" && s.Kind == connect.KindString) {
 			s.Kind = connect.KindFloat64
 		}
 		return s

@@ -33,7 +33,7 @@ func (in *instance) status() task.Status {
 		return task.Status{State: store.Stopped}
 	}
 	s := in.handle.Status()
-	if in.restart.Load() || in.restarted && s.State == store.Unassigned {
+	if in.restart.Load() || (in.restarted && s.State == store.Unassigned) {
 		s.State, s.Trace = store.Restarting, ""
 	}
 	return s

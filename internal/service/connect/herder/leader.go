@@ -38,7 +38,7 @@ func (h *Herder) awaitLeader(ctx context.Context, settled bool) (membership, err
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	m, err := h.membership.Await(ctx, func(m membership) bool {
-		return m.excluded != nil || m.stable && (!settled || !m.revoking && m.configOffset >= jobsOffset)
+		return m.excluded != nil || (m.stable && (!settled || (!m.revoking && m.configOffset >= jobsOffset)))
 	})
 	switch problem := m.problem(); {
 	case !m.stable && problem != nil:

@@ -53,7 +53,7 @@ func (h *Herder) Status(j plan.Job) store.Status {
 		return h.localStatus(in)
 	}
 	s, ok := h.statuses.Load().Jobs[j]
-	if !ok || s.WorkerID == h.WorkerID && h.membership.Load().excluded == nil {
+	if !ok || (s.WorkerID == h.WorkerID && h.membership.Load().excluded == nil) {
 		return unassigned(s, s.Generation)
 	}
 	return s

@@ -73,7 +73,7 @@ func (r *reporter) reportJobs(ctx context.Context) error {
 	for j, in := range r.h.running.Load() {
 		status, found := r.h.localStatus(in), stored[j]
 		current[j], found.Generation = status, 0
-		if s.Has(j) && (status != r.reported[j] || status != found && stored[j].Generation <= generation) {
+		if s.Has(j) && (status != r.reported[j] || (status != found && stored[j].Generation <= generation)) {
 			status.Generation = generation
 			records = append(records, status.Record(j))
 		}

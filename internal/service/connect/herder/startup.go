@@ -104,7 +104,7 @@ func (h *Herder) load(ctx context.Context) error {
 		}
 		last := h.startup.Load().err
 		h.startup.Store(startup{ready: err == nil, err: err})
-		if err == nil || errors.Is(err, errUnusableTopic) && !h.Lazy {
+		if err == nil || (errors.Is(err, errUnusableTopic) && !h.Lazy) {
 			return err
 		}
 		if ctx.Err() == nil && !sameMessage(last, err) {

@@ -18,7 +18,7 @@ var errSuperseded = errors.New("the task has a newer configuration or belongs to
 // submitTasks passes the task configurations of a connector that runs here to the leader, if they are new.
 func (h *Herder) submitTasks(ctx context.Context, name string, revision int64, tasks []map[string]string) error {
 	needless := func(c store.Connector) bool {
-		return c.Revision != revision || maps.Equal(c.TasksFrom, c.Config) && slices.EqualFunc(c.Tasks, tasks, maps.Equal)
+		return c.Revision != revision || (maps.Equal(c.TasksFrom, c.Config) && slices.EqualFunc(c.Tasks, tasks, maps.Equal))
 	}
 	return h.callLeader(ctx, func() error {
 		if err := h.configLog.ReadToEnd(ctx); err != nil || needless(h.configs.Load().Connectors[name]) {
@@ -75,7 +75,7 @@ func (h *Herder) fence(ctx context.Context, u update, name string) error {
 		return nil
 	}
 	// A single task fences its single predecessor by itself.
-	if c.Producers > 1 || c.Producers == 1 && len(c.Tasks) != 1 {
+	if c.Producers > 1 || (c.Producers == 1 && len(c.Tasks) != 1) {
 		ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 		defer cancel()
 		if err := h.Runtime.Fence(ctx, name, c.Config, c.Producers); err != nil {
@@ -91,7 +91,7 @@ func (h *Herder) checkCurrent(ctx context.Context, j plan.Job, revision int64) e
 		return err
 	}
 	if h.configs.Load().Connectors[j.Connector].TasksRevision != revision ||
-		!h.Standalone && !slices.Contains(h.membership.Load().jobs, j) {
+		(!h.Standalone && !slices.Contains(h.membership.Load().jobs, j)) {
 		return errSuperseded
 	}
 	return nil

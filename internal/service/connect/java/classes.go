@@ -112,7 +112,7 @@ func (r *Runtime) translateConverters(c connect.Config, installed classes) error
 		if builtIn, found := r.herder.Runtime.Find(class); found {
 			class = builtIn.Class
 		}
-		if class == "avro" || class == "io.confluent.connect.avro.AvroConverter" && !installed.has(class) {
+		if class == "avro" || (class == "io.confluent.connect.avro.AvroConverter" && !installed.has(class)) {
 			class = plugindir.AvroConverter
 		}
 		if !installed.has(class) && !strings.HasPrefix(class, "org.apache.kafka.") {

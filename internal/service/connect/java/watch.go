@@ -49,7 +49,7 @@ func (w *watch) run(parent context.Context) error {
 
 	for ticks := 1; wait.Sleep(ctx, w.tick) == nil; ticks++ {
 		planned, planErr := w.planLaunch()
-		if _, unfit := errors.AsType[unfitError](planErr); unfit || planErr == nil && !planned.equal(w.launch) {
+		if _, unfit := errors.AsType[unfitError](planErr); unfit || (planErr == nil && !planned.equal(w.launch)) {
 			w.log.Info("stopping the Java worker, because its plug-ins or settings have changed")
 			return nil
 		}

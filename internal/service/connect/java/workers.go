@@ -61,7 +61,7 @@ func (w worker) trouble() string {
 }
 
 func (w worker) hasFailed() bool {
-	return w.State == store.JavaFailed || w.State == store.JavaStarting && w.Crash != ""
+	return w.State == store.JavaFailed || (w.State == store.JavaStarting && w.Crash != "")
 }
 
 // workers begins with this one.

@@ -43,7 +43,7 @@ func (c Class) IsConnector() bool { return c.Type == "source" || c.Type == "sink
 // Matches tells whether name is the full name of the class, or one of the aliases that Kafka's worker gives it.
 func (c Class) Matches(name string) bool {
 	simple := c.Name[strings.LastIndexAny(c.Name, ".$")+1:]
-	return name == c.Name || name == simple || c.IsConnector() && name+"Connector" == simple
+	return name == c.Name || name == simple || (c.IsConnector() && name+"Connector" == simple)
 }
 
 // ReadPlugin reads the manifest of one folder.

@@ -61,7 +61,7 @@ type methods map[string]handlerFunc
 func (a *API) Handler(connectors, admin bool) http.Handler {
 	mux := http.NewServeMux()
 	for path, handlers := range a.routes() {
-		if isAdmin := strings.HasPrefix(path, "/admin/"); isAdmin && admin || !isAdmin && connectors {
+		if isAdmin := strings.HasPrefix(path, "/admin/"); (isAdmin && admin) || (!isAdmin && connectors) {
 			serve := func(w http.ResponseWriter, r *http.Request) { a.serve(w, r, handlers) }
 			mux.HandleFunc(path+"/{$}", serve)
 			if path != "" {
@@ -107,7 +107,7 @@ func (a *API) routes() map[string]methods {
 
 // IsPublic reports whether a request needs no login: health probes, and signed requests of other workers.
 func IsPublic(r *http.Request) bool {
-	return strings.TrimSuffix(r.URL.Path, "/") == "/health" || isInternal(r) && r.Header.Get(signatureHeader) != ""
+	return strings.TrimSuffix(r.URL.Path, "/") == "/health" || (isInternal(r) && r.Header.Get(signatureHeader) != "")
 }
 
 func (a *API) serve(w http.ResponseWriter, r *http.Request, handlers methods) {

@@ -102,7 +102,7 @@ func (a *API) passToJava(ctx context.Context, r request) (response, error) {
 	query.Del("forward")
 
 	var body json.RawMessage
-	if method == http.MethodPatch || method == http.MethodPut && r.PathValue("logger") != "" {
+	if method == http.MethodPatch || (method == http.MethodPut && r.PathValue("logger") != "") {
 		if err := r.decode(&body); err != nil {
 			return response{}, err
 		}

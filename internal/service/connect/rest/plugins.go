@@ -146,7 +146,7 @@ func (a *API) validate(ctx context.Context, r request) (response, error) {
 func (a *API) samePlugin(class, other string) bool {
 	p, _ := a.Herder.Runtime.Find(class)
 	q, _ := a.Herder.Runtime.Find(strings.TrimSpace(other))
-	return p.Class == q.Class || p.Doc != "" && p.Doc == q.Doc && p.Type == q.Type
+	return p.Class == q.Class || (p.Doc != "" && p.Doc == q.Doc && p.Type == q.Type)
 }
 
 func validationBody(v task.Validation) map[string]any {

@@ -50,7 +50,7 @@ func (a *API) grantOf(ctx context.Context, operation acl.Operation) (g grant, er
 }
 
 func (g grant) covers(connector string) bool {
-	return g.onCluster || g.byName && g.rights.May(acl.User, g.operation, acl.ConnectorPrefix+connector)
+	return g.onCluster || (g.byName && g.rights.May(acl.User, g.operation, acl.ConnectorPrefix+connector))
 }
 
 // require refuses a request about a connector that the grant does not cover.

@@ -44,7 +44,7 @@ func sign(algorithm string, key store.SessionKey, body []byte) string {
 func isInternal(r *http.Request) bool {
 	parts := strings.Split(strings.TrimSuffix(r.URL.EscapedPath(), "/"), "/")
 	return len(parts) == 4 && parts[1] == "connectors" &&
-		(r.Method == http.MethodPost && parts[3] == "tasks" || r.Method == http.MethodPut && parts[3] == "fence")
+		((r.Method == http.MethodPost && parts[3] == "tasks") || (r.Method == http.MethodPut && parts[3] == "fence"))
 }
 
 func (a *API) verify(r request) error {

@@ -83,7 +83,7 @@ func (m masks) add(prefix, name, value string) {
 	}
 	m[prefix+value] = prefix + hidden
 	key := words[len(words)-1]
-	if !keyName().MatchString(name) && len(key) < keyLength || reference().MatchString(key) {
+	if (!keyName().MatchString(name) && len(key) < keyLength) || reference().MatchString(key) {
 		return
 	}
 	quoted := strconv.Quote(key)

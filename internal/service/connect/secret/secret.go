@@ -108,7 +108,7 @@ func lookup(ref string, worker connect.Config, access connect.Access) (string, e
 func IsPassword(name string, settings []connect.Setting) bool {
 	return secretName().MatchString(name) || slices.ContainsFunc(settings, func(s connect.Setting) bool {
 		prefix, wildcard := strings.CutSuffix(s.Name, "*")
-		return s.Type == connect.SettingPassword && (s.Name == name || wildcard && strings.HasPrefix(name, prefix))
+		return s.Type == connect.SettingPassword && (s.Name == name || (wildcard && strings.HasPrefix(name, prefix)))
 	})
 }
 

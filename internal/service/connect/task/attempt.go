@@ -139,7 +139,7 @@ func (a *attempt) retry(ctx context.Context, timeout time.Duration, f func() err
 	for failures := 1; ; failures++ {
 		err := f()
 		retriable, ok := errors.AsType[*connect.RetriableError](err)
-		if !ok || isPermanent(err) || timeout >= 0 && time.Since(began) >= timeout {
+		if !ok || isPermanent(err) || (timeout >= 0 && time.Since(began) >= timeout) {
 			return err
 		}
 		if failures == 1 {

@@ -155,7 +155,7 @@ func (b *batch) completeReads() []read {
 // fits reports whether a record batch of r alone has at most limit bytes. The exact size is seldom needed.
 func fits(r *kgo.Record, limit int) bool {
 	const maxOverhead = 100
-	return r.Headers == nil && len(r.Key)+len(r.Value)+maxOverhead <= limit || client.BatchSize(r) <= limit
+	return (r.Headers == nil && len(r.Key)+len(r.Value)+maxOverhead <= limit) || client.BatchSize(r) <= limit
 }
 
 // batchFor returns the last record batch, or a new one if r would take that beyond limit bytes.

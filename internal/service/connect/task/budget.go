@@ -41,7 +41,7 @@ func (b *budget) release(account *atomic.Int64, n int64) {
 // awaitRoom waits until less than window is in flight and the budget has room. It returns false if ctx ends.
 func (b *budget) awaitRoom(ctx context.Context, window int64) bool {
 	for ctx.Err() == nil {
-		if n := b.inFlight.Load(); n == 0 || n < window && b.used() < b.limit {
+		if n := b.inFlight.Load(); n == 0 || (n < window && b.used() < b.limit) {
 			return true
 		}
 		select {

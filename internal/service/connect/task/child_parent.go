@@ -33,7 +33,7 @@ func (a *attempt) isolated() bool {
 		}
 		return false
 	}
-	return mode == "process" || mode == "auto" && a.plugin.Isolated != nil && a.plugin.Isolated(a.config)
+	return mode == "process" || (mode == "auto" && a.plugin.Isolated != nil && a.plugin.Isolated(a.config))
 }
 
 // runChild runs the attempt in a child process, which is killed when the attempt is cancelled.

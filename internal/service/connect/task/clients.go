@@ -59,7 +59,7 @@ func (c *configured) clientConfig(role, id string) clientConfig {
 	p := cc.properties
 	p["client.id"], p["bootstrap.servers"] = id, brokers
 	for name, value := range worker {
-		if name == "client.rack" || isSecurityProperty(name) && c.rt.options.Dial == nil && name != "ssl.client.auth" {
+		if name == "client.rack" || (isSecurityProperty(name) && c.rt.options.Dial == nil && name != "ssl.client.auth") {
 			p[name] = value
 		}
 	}

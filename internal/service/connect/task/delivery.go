@@ -130,7 +130,7 @@ func isTransient(err error) bool {
 	if !ok {
 		return true
 	}
-	return coded.Retriable && coded.Code != kerr.CorruptMessage.Code || coded.Code == kerr.ConcurrentTransactions.Code
+	return (coded.Retriable && coded.Code != kerr.CorruptMessage.Code) || coded.Code == kerr.ConcurrentTransactions.Code
 }
 
 // outage follows the consecutive failures of one request.

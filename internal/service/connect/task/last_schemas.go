@@ -23,7 +23,7 @@ const lastRecordSearch = 100
 // registered for it. Each is nil if it is not known. A source asks for them to continue what another program has written.
 func (a *attempt) LastSchemas(ctx context.Context, topic string) (key, value *connect.Schema, err error) {
 	ch, err := a.rt.newChain(ctx, a.config, false)
-	if err != nil || !convert.KeepsOptional(ch.key.Converter) && !convert.KeepsOptional(ch.value.Converter) {
+	if err != nil || (!convert.KeepsOptional(ch.key.Converter) && !convert.KeepsOptional(ch.value.Converter)) {
 		return nil, nil, err
 	}
 

@@ -50,7 +50,7 @@ func (rt *Runtime) withOffsets(
 ) error {
 	return rt.withConnector(ctx, name, properties, func(ctx context.Context, c *configured) error {
 		load := loadSourceOffsets
-		if c.isSink() || !isConnector(c.plugin) && (c.config.Has("topics") || c.config.Has("topics.regex")) {
+		if c.isSink() || (!isConnector(c.plugin) && (c.config.Has("topics") || c.config.Has("topics.regex"))) {
 			load = loadSinkOffsets
 		}
 		loaded, err := load(ctx, c)

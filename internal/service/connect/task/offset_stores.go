@@ -57,7 +57,7 @@ func (c *configured) offsetStore(ctx context.Context) (offsets.Store, error) {
 	cc := c.clientConfig(roleProducer, id)
 	isWorkers := !c.rt.options.Standalone && c.offsetsTopic() == c.rt.worker.String("offset.storage.topic") &&
 		strings.TrimSpace(cc.properties["bootstrap.servers"]) == c.rt.worker.String("bootstrap.servers")
-	if isWorkers || !c.config.Has("offsets.storage.topic") && !c.exactlyOnce() {
+	if isWorkers || (!c.config.Has("offsets.storage.topic") && !c.exactlyOnce()) {
 		return shared, nil
 	}
 	cc.properties["acks"] = "all"

@@ -28,7 +28,7 @@ func (h *Handle) beginProbation(failure error, length time.Duration) {
 
 // shown returns a status as others see it. The caller holds reportMu.
 func (h *Handle) shown(s Status) Status {
-	if s.State == Restarting || s.State == Running && h.recovering() {
+	if s.State == Restarting || (s.State == Running && h.recovering()) {
 		return Status{State: Restarting, Trace: h.lastFailure}
 	}
 	return s

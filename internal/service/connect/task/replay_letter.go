@@ -19,7 +19,7 @@ import (
 
 // route returns the record to write for a dead letter: the original, the letter itself if it is still bad, or nil.
 func (r *replay) route(ctx context.Context, l *kgo.Record) (*kgo.Record, error) {
-	if owner := lastHeader(l, contextPrefix+"connector.name"); owner != "" && owner != r.name() || l.Offset < r.From {
+	if owner := lastHeader(l, contextPrefix+"connector.name"); (owner != "" && owner != r.name()) || l.Offset < r.From {
 		return nil, nil
 	}
 	log := r.secrets.Logger(r.rt.options.Log).With("partition", l.Partition, "offset", l.Offset)

@@ -91,7 +91,7 @@ func pathsOf(worker connect.Config, connector string) (dirs []string) {
 	for _, item := range worker.List(ownedPaths) {
 		connectors, dir := splitOwnedPath(item)
 		prefix, isPrefix := strings.CutSuffix(connectors, "*")
-		if connectors == connector || isPrefix && strings.HasPrefix(connector, prefix) {
+		if connectors == connector || (isPrefix && strings.HasPrefix(connector, prefix)) {
 			dirs = append(dirs, dir)
 		}
 	}
@@ -170,7 +170,7 @@ func (rt *Runtime) workerWithoutCredentials() connect.Config {
 		if strings.Contains(name, ".converter.") {
 			value = loginInURL().ReplaceAllString(value, "://")
 		}
-		if !rt.isCredential(name) || rt.options.OwnerUser != "" && isAboutBrokers(name) {
+		if !rt.isCredential(name) || (rt.options.OwnerUser != "" && isAboutBrokers(name)) {
 			kept[name] = value
 		}
 	}
@@ -194,7 +194,7 @@ func (rt *Runtime) isCredential(name string) bool {
 		return strings.Contains(rest, ".auth.") || strings.Contains(rest, ".ssl.") || slices.ContainsFunc(rt.plugins, isPassword)
 	}
 	isOfClient := first == roleProducer || first == roleConsumer || first == roleAdmin
-	return isOfClient && decidesIdentity(rest) || isSecurityProperty(name) || secret.IsPassword(name, nil)
+	return (isOfClient && decidesIdentity(rest)) || isSecurityProperty(name) || secret.IsPassword(name, nil)
 }
 
 // decidesIdentity tells whether a property of a client would let it connect as somebody else than its connector's owner.

@@ -186,7 +186,7 @@ func (s *sender) afterBatch(boundary connect.Boundary) error {
 		return s.commit()
 	case full && s.boundary == boundaryConnector:
 		return connect.InvalidSetting(taskMemory, "the records of one transaction need more")
-	case full || s.stopping.Err() != nil || !s.committed || s.boundary == "" && s.acknowledger != nil && !s.samples():
+	case full || s.stopping.Err() != nil || !s.committed || (s.boundary == "" && s.acknowledger != nil && !s.samples()):
 		return s.flush()
 	}
 	return nil

@@ -124,7 +124,7 @@ func limitSettings() []connect.Setting {
 }
 
 func checkConnectorName(name string) error {
-	if strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r >= 0x7f && r <= 0x9f }) {
+	if strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || (r >= 0x7f && r <= 0x9f) }) {
 		return errors.New("must not contain control characters")
 	}
 	return nil

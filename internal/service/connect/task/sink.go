@@ -110,7 +110,7 @@ func (a *attempt) fetchError(fetches kgo.Fetches) error {
 	for _, e := range fetches.Errors() {
 		switch {
 		case errors.Is(e.Err, context.Canceled) || errors.Is(e.Err, context.DeadlineExceeded):
-		case client.IsTransient(e.Err) || kerr.IsRetriable(e.Err) && !errors.Is(e.Err, kerr.UnknownTopicID):
+		case client.IsTransient(e.Err) || (kerr.IsRetriable(e.Err) && !errors.Is(e.Err, kerr.UnknownTopicID)):
 			a.log.Warn("consuming is interrupted", "topic", e.Topic, "error", e.Err)
 		default:
 			return fmt.Errorf("consume %s: %w", cmp.Or(e.Topic, "as a group"), e.Err)

@@ -78,7 +78,7 @@ func (c *configured) unknownProperties(settings []connect.Setting) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.raw)), func(name string) bool {
 		_, known := findSetting(settings, name)
 		role, property, _ := strings.Cut(name, ".override.")
-		return known || slices.Contains([]string{roleProducer, roleConsumer, roleAdmin}, role) && client.IsProperty(property)
+		return known || (slices.Contains([]string{roleProducer, roleConsumer, roleAdmin}, role) && client.IsProperty(property))
 	})
 }
 

@@ -68,7 +68,7 @@ func castWhole(kind connect.Kind) edit {
 	var schemas cache.Map[*connect.Schema, *connect.Schema]
 	retype := func(s *connect.Schema) (_ *connect.Schema, err error) {
 		out := derive(s, kind)
-		if strings.HasPrefix(s.Name, "org.apache.kafka.connect.data.") || values.Unit(s) != 0 && kind != s.Kind {
+		if strings.HasPrefix(s.Name, "org.apache.kafka.connect.data.") || (values.Unit(s) != 0 && kind != s.Kind) {
 			out = &connect.Schema{Kind: kind}
 		}
 		out.Optional = s.Optional

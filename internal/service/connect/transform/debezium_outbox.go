@@ -140,7 +140,7 @@ func (o *outbox) message(r *connect.Record, row connect.Struct) (out connect.Rec
 	out.Key, out.Value = columns[1], columns[2]
 	out.Headers = append(slices.Clip(r.Headers), connect.Header{Key: "id", Data: columns[0]})
 	text, isText := out.Value.Value.(string)
-	isEmpty := out.Value.Value == nil || isText && strings.TrimSpace(text) == ""
+	isEmpty := out.Value.Value == nil || (isText && strings.TrimSpace(text) == "")
 	if isText && o.expander != nil {
 		out.Value = o.expander.expand(o.payload, text, out.Value)
 	}

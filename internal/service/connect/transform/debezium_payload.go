@@ -113,7 +113,7 @@ func (e *jsonExpander) inferArray(name string, items []any) (_ *connect.Schema, 
 // mergeInferred returns a schema that takes the values of both, and may change a. Bytes stand for null.
 func mergeInferred(a, b *connect.Schema) (_ *connect.Schema, ok bool) {
 	switch {
-	case a == nil || b != nil && a.Kind == connect.KindBytes:
+	case a == nil || (b != nil && a.Kind == connect.KindBytes):
 		return b, true
 	case b == nil || b.Kind == connect.KindBytes:
 		return a, true

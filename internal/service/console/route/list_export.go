@@ -22,7 +22,7 @@ func exportList(c *Call, in struct {
 	Format string
 }, w io.Writer) error {
 	r := c.server.routes[in.Route]
-	if r.Kind != KindList || in.Format != "csv" && in.Format != "xlsx" || len(in.Query.Find) > maxFindLength {
+	if r.Kind != KindList || (in.Format != "csv" && in.Format != "xlsx") || len(in.Query.Find) > maxFindLength {
 		return Invalid("Name a list, a short filter, and the format csv or xlsx.")
 	}
 	data, _, err := r.evaluate(c, in.Input)

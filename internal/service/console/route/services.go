@@ -35,5 +35,5 @@ func IsLoopback(address string) bool {
 
 // IsPrivate tells whether other machines cannot read what is sent to a URL.
 func IsPrivate(address string) bool {
-	return strings.HasPrefix(address, "https://") || strings.HasPrefix(address, "http://") && IsLoopback(address)
+	return strings.HasPrefix(address, "https://") || (strings.HasPrefix(address, "http://") && IsLoopback(address))
 }

@@ -60,7 +60,7 @@ type finding struct {
 
 func (f finding) worseThan(other finding) bool {
 	older := !f.waiting.IsZero() && (other.waiting.IsZero() || f.waiting.Before(other.waiting))
-	return f.verdict.WorseThan(other.verdict) || f.verdict == other.verdict && older
+	return f.verdict.WorseThan(other.verdict) || (f.verdict == other.verdict && older)
 }
 
 func newExaminer(cl *kgo.Client, tolerance time.Duration) *examiner {
@@ -69,7 +69,7 @@ func newExaminer(cl *kgo.Client, tolerance time.Duration) *examiner {
 
 // hidesLag tells whether the lag of a group cannot be seen from its commits.
 func (g *Group) hidesLag() bool {
-	return g.Type == admin.ShareGroup || g.Members > 0 && len(g.reported.Commits) == 0 && !g.OfService()
+	return g.Type == admin.ShareGroup || (g.Members > 0 && len(g.reported.Commits) == 0 && !g.OfService())
 }
 
 // keepsUp tells whether the figures of a group prove that no record has waited for too long.
@@ -120,8 +120,8 @@ func (e *examiner) due(g *Group, now time.Time) bool {
 	}
 	harmless := x.verdict != "" && !x.verdict.WorseThan(diagnosis.Uncommitted)
 	unchanged := x.of.Lag == g.Lag && x.of.uncommitted == g.uncommitted
-	abandoned := x.verdict == diagnosis.Unassigned || x.verdict == diagnosis.Overtaken && g.Members == 0
-	resting := abandoned || harmless && x.waiting.IsZero() && unchanged
+	abandoned := x.verdict == diagnosis.Unassigned || (x.verdict == diagnosis.Overtaken && g.Members == 0)
+	resting := abandoned || (harmless && x.waiting.IsZero() && unchanged)
 	if resting && !g.hidesLag() {
 		return now.Sub(x.at) >= restingValidity
 	}

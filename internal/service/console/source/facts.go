@@ -69,7 +69,7 @@ func (c *collector) setOnsets(s *Snapshot) {
 		since, known := c.last.since[key]
 		if !known {
 			// The cause of a group is found some time after the collector starts, however old it is. So is a lost majority.
-			late := strings.HasPrefix(string(cause.Kind), "group_") || cause.Kind == diagnose.NoMajority && len(f.Quorum.Voters) == 0
+			late := strings.HasPrefix(string(cause.Kind), "group_") || (cause.Kind == diagnose.NoMajority && len(f.Quorum.Voters) == 0)
 			since = onset{s.At, late || c.last.At.IsZero() || c.last.Err != nil}
 		}
 		s.since[key] = since
@@ -117,7 +117,7 @@ func (c *collector) fetchBlocking(ctx context.Context, s *Snapshot) (all []diagn
 		}
 		for _, g := range s.Groups {
 			examined := g.Verdict == diagnosis.Transaction && g.Topic == t.Topic && g.Partition == t.Partition
-			if examined || g.Members > 0 && g.Lag > 0 && g.commit(t.Topic, t.Partition).Offset == t.Offset {
+			if examined || (g.Members > 0 && g.Lag > 0 && g.commit(t.Topic, t.Partition).Offset == t.Offset) {
 				t.Waiting = append(t.Waiting, g.ID)
 			}
 		}

@@ -165,7 +165,7 @@ func measureGroup(reported *activity.Group, old *Group, s *Snapshot) (*Group, ma
 		}
 
 		t := &g.Topics[len(g.Topics)-1]
-		if p.End < 0 || !p.current && topic.Leaderless+topic.Unreachable > 0 {
+		if p.End < 0 || (!p.current && topic.Leaderless+topic.Unreachable > 0) {
 			g.Verdict = diagnosis.Unavailable
 			t.unavailable = true
 		}
@@ -233,7 +233,7 @@ func (g *Group) setCaughtUp(old *Group, previous time.Time) {
 func (s *Snapshot) commitsMayFail() bool {
 	t := s.Topic(internaltopic.Offsets)
 	silent := slices.ContainsFunc(s.Brokers, func(b Broker) bool { return b.Silent })
-	return t != nil && t.Leaderless+t.BelowMinISR > 0 || silent && s.Facts.Quorum.Leaderless
+	return (t != nil && t.Leaderless+t.BelowMinISR > 0) || (silent && s.Facts.Quorum.Leaderless)
 }
 
 // OfService tells whether the group coordinates the workers of Connect or the nodes of a schema registry. Such a

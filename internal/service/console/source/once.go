@@ -32,7 +32,7 @@ func Once(ctx context.Context, cl *kgo.Client) (*Snapshot, error) {
 	silent := slices.ContainsFunc(c.brokers, func(b *broker) bool { return b.Silent })
 	impaired := slices.ContainsFunc(c.brokers, func(b *broker) bool {
 		shown := s.Broker(b.ID)
-		return b.GroupsIncomplete || shown != nil && shown.Fault != nil
+		return b.GroupsIncomplete || (shown != nil && shown.Fault != nil)
 	})
 	if s.Err == nil && !s.Facts.Quorum.Leaderless && !silent && !impaired && c.examineSome(ctx) {
 		s = c.collect(ctx)

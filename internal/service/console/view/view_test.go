@@ -119,7 +119,7 @@ func TestWindowIsPartOfTheSortedList(t *testing.T) {
 		w := s.Select(rows, Query{Sort: "-size", From: random.IntN(50), Count: random.IntN(30)})
 		got := w.Rows.([]row)
 		slices.SortStableFunc(rows, func(a, b row) int { return b.Size - a.Size })
-		if want := rows[w.From:][:len(got)]; !slices.Equal(got, want) || len(got) == 0 && len(rows) > 0 {
+		if want := rows[w.From:][:len(got)]; !slices.Equal(got, want) || (len(got) == 0 && len(rows) > 0) {
 			t.Fatalf("got %v, want %v", got, want)
 		}
 	}

@@ -18,7 +18,7 @@ func (c *call) checkReadable(records []*kgo.Record) error {
 	}
 	rights := node.Rights(c.identity.Client())
 	for i, r := range records {
-		if i > 0 && r.Topic == records[i-1].Topic || rights.May(acl.Topic, acl.Read, r.Topic) {
+		if (i > 0 && r.Topic == records[i-1].Topic) || rights.May(acl.Topic, acl.Read, r.Topic) {
 			continue
 		}
 		node.AuditDenial(c.identity.Client(), c.env.Name, "Fetch", acl.Topic, acl.Read, r.Topic)

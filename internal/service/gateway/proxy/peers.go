@@ -39,7 +39,7 @@ type peers struct {
 
 func newPeers(env *service.Env, server *httpd.Server) (*peers, error) {
 	for _, peer := range env.Settings.List(peersSetting) {
-		if u, err := url.Parse(peer); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		if u, err := url.Parse(peer); err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 			return nil, fmt.Errorf("%s: %q is not http://HOST:PORT or https://HOST:PORT", peersSetting, peer)
 		}
 	}

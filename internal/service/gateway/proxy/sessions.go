@@ -46,7 +46,7 @@ type sessions struct {
 }
 
 func (all *sessions) acquire(p service.Identity) (*session, error) {
-	if all.env.Node == nil || !all.env.Node.Settings().Broker().Security.Authorizer && p.Principal == service.Anonymous("").Principal {
+	if all.env.Node == nil || (!all.env.Node.Settings().Broker().Security.Authorizer && p.Principal == service.Anonymous("").Principal) {
 		// The address makes no difference here, so all clients can share their batches.
 		p.Host = all.env.Self().Host
 	}

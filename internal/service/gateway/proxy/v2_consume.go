@@ -31,7 +31,7 @@ func subscribe(c *call, i *instance) (any, error) {
 	switch err := c.read(&req); {
 	case err != nil:
 		return nil, err
-	case len(req.Topics) == 0 && req.Pattern == "" || slices.Contains(req.Topics, ""):
+	case (len(req.Topics) == 0 && req.Pattern == "") || slices.Contains(req.Topics, ""):
 		return nil, errorf(http.StatusUnprocessableEntity, "Expected topics or topic_pattern.")
 	case len(req.Topics) > 0 && req.Pattern != "", i.client != nil && (!i.subscribed() || (i.pattern == "") != (req.Pattern == "")):
 		return nil, errSubscribed

@@ -121,7 +121,7 @@ func createInstance(c *call) (any, error) {
 			name = "auto.commit.enable"
 		}
 		isKnown := name == "name" || name == "id" || instanceProperties.Has(name)
-		if !isKnown && isMisnamedProperty(name) || name == "group.id" && value != nil && value != c.path("group") {
+		if (!isKnown && isMisnamedProperty(name)) || (name == "group.id" && value != nil && value != c.path("group")) {
 			return nil, errorf(codeConsumerConfig, "Invalid consumer configuration: %.100q is not known.", name)
 		}
 		if isKnown && value != nil {

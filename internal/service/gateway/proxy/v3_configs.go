@@ -118,7 +118,7 @@ func setConfig(c *call) (any, error) {
 	if err := c.read(&sent); err != nil {
 		return nil, err
 	}
-	if sent.Value == nil || sent.Name != "" && sent.Name != c.path("name") || !strings.EqualFold(cmp.Or(sent.Operation, "SET"), "SET") {
+	if sent.Value == nil || (sent.Name != "" && sent.Name != c.path("name")) || !strings.EqualFold(cmp.Or(sent.Operation, "SET"), "SET") {
 		return nil, errorf(http.StatusBadRequest, `Expected {"value":…}.`)
 	}
 	return nil, c.changeConfigs(false, configChange{Name: c.path("name"), Value: sent.Value})

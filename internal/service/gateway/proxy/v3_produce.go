@@ -139,7 +139,7 @@ func (c *call) encodeV3(ctx context.Context, d *dataV3, isKey bool) ([]byte, *da
 	switch {
 	case d.Type != "" && err != nil:
 		return nil, nil, err
-	case d.Type == "" && (d.Data == nil || c.registry == nil && !isNull(d.Data) && d.schemaChoice == schemaChoice{}):
+	case d.Type == "" && (d.Data == nil || (c.registry == nil && !isNull(d.Data) && d.schemaChoice == schemaChoice{})):
 		return nil, nil, errorf(http.StatusBadRequest, `A key or value is written as {"type":"JSON","data":…}.`)
 	case f != "" && !f.hasSchema() && d.schemaChoice != schemaChoice{}:
 		return nil, nil, errorf(http.StatusBadRequest, "The type %s has no schema and no subject.", f)

@@ -96,7 +96,7 @@ func readRecordsV3(body io.Reader, maxBytes int, q *recordQueue) error {
 		limited.N = int64(maxBytes)
 		var text json.RawMessage
 		switch err := d.Decode(&text); {
-		case err != nil && limited.N == 0 || len(text) > maxBytes:
+		case (err != nil && limited.N == 0) || len(text) > maxBytes:
 			return errorf(http.StatusRequestEntityTooLarge, "A record is larger than %d bytes.", maxBytes)
 		case err != nil && !errors.Is(err, io.EOF):
 			return httpd.BodyError(err)

@@ -83,7 +83,7 @@ func (c *call) findRoute() (route, error) {
 		if c.params == nil {
 			continue
 		}
-		if r.method == c.request.Method || r.method == http.MethodGet && c.request.Method == http.MethodHead {
+		if r.method == c.request.Method || (r.method == http.MethodGet && c.request.Method == http.MethodHead) {
 			return r, nil
 		}
 		status = http.StatusMethodNotAllowed

@@ -167,9 +167,9 @@ func (c *call) withPrefix(text string, deleted, latestOnly bool) ([]*subjects.Ve
 	prefix := subjects.ParseName(text, c.context)
 	var found []*subjects.Version
 	for v := range c.state.All {
-		inContext := v.Name.Context == prefix.Context || everywhere && c.context == ""
+		inContext := v.Name.Context == prefix.Context || (everywhere && c.context == "")
 		switch last := len(found) - 1; {
-		case !inContext || !strings.HasPrefix(v.Name.Subject, prefix.Subject) || v.Deleted && !deleted:
+		case !inContext || !strings.HasPrefix(v.Name.Subject, prefix.Subject) || (v.Deleted && !deleted):
 		case latestOnly && last >= 0 && found[last].Name == v.Name:
 			found[last] = v
 		default:

@@ -48,7 +48,7 @@ func (c *call) versionNumber() (int, error) {
 	switch number, err := strconv.ParseInt(text, 10, 32); {
 	case strings.EqualFold(text, "latest") || number == subjects.Latest:
 		return subjects.Latest, nil
-	case text == "" || err == nil && number > 0:
+	case text == "" || (err == nil && number > 0):
 		return int(number), nil
 	}
 	return 0, subjects.InvalidVersion.Errorf(`The version %.100q is not valid: use a number from 1 to 2^31-1, or "latest"`, text)

@@ -14,7 +14,7 @@ import (
 // number is 0, why it could not be registered.
 func (s *State) Test(name Name, r Request, number int) ([]string, error) {
 	versions := s.versions(name, false)
-	if number > 0 || number == Latest && len(versions) > 0 {
+	if number > 0 || (number == Latest && len(versions) > 0) {
 		v, err := s.Version(name, number, false)
 		// An unknown subject has this error too, as in Karapace.
 		if err != nil {
@@ -41,7 +41,7 @@ func (s *State) incompatibilities(c *candidate, versions []*Version) (messages [
 	direction, transitive := strings.CutSuffix(config.Text(levelField), "_TRANSITIVE")
 	group, lenient := config.Text("compatibilityGroup"), config.Text(policyField) == "LENIENT"
 	for _, v := range slices.Backward(versions) {
-		if direction == "NONE" || group != "" && v.Property(group) != c.Property(group) {
+		if direction == "NONE" || (group != "" && v.Property(group) != c.Property(group)) {
 			continue
 		}
 		old, err := s.Parse(v)

@@ -118,7 +118,7 @@ func (s *State) Register(name Name, r Request) (*Version, []Record, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	differs := func(v *Version) bool { return r.ID > 0 && r.ID != v.ID || r.Version > 0 && r.Version != v.Number }
+	differs := func(v *Version) bool { return (r.ID > 0 && r.ID != v.ID) || (r.Version > 0 && r.Version != v.Number) }
 	if v := s.find(c, slices.DeleteFunc(slices.Clone(live), differs)); v != nil {
 		return v, nil, nil
 	}

@@ -56,7 +56,7 @@ func (c *conn) wait(at, deadline time.Time) {
 		c.waiter = make(chan struct{})
 	}
 	w := c.waiter
-	if at.IsZero() || !deadline.IsZero() && deadline.Before(at) {
+	if at.IsZero() || (!deadline.IsZero() && deadline.Before(at)) {
 		at = deadline
 	}
 	c.n.mu.Unlock()

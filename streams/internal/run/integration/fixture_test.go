@@ -341,7 +341,7 @@ func (f *fixture) expectCounts(exact bool) {
 		}
 		return string(r.Value) != end
 	})
-	if !maps.EqualFunc(got, f.words, func(n, want int64) bool { return n == want || n > want && !exact }) {
+	if !maps.EqualFunc(got, f.words, func(n, want int64) bool { return n == want || (n > want && !exact) }) {
 		f.Fatalf("got %v, want %v", got, f.words)
 	}
 }

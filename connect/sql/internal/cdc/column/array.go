@@ -30,7 +30,7 @@ func (o Options) array(t Type) (Codec, bool) {
 	strict := o
 	strict.IncludeUnknown = false
 	_, known := strict.forType(of)
-	if t.NullElements || known && of.Labels == nil && !slices.Contains(requiredElements, of.Name) {
+	if t.NullElements || (known && of.Labels == nil && !slices.Contains(requiredElements, of.Name)) {
 		element.Schema.Optional = true
 	}
 	delimiter := byte(',')

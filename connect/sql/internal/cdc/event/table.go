@@ -203,7 +203,7 @@ func (t *Table) KeyIndexes() (indexes []int) {
 // Reveals is Uses for a column that is neither masked nor truncated.
 func (t *Table) Reveals(index int) bool {
 	f := fieldAt(t.values, index)
-	return fieldAt(t.keys, index) != nil || f != nil && f.Schema.Params["masked"] == "" && f.Schema.Params["truncateLength"] == ""
+	return fieldAt(t.keys, index) != nil || (f != nil && f.Schema.Params["masked"] == "" && f.Schema.Params["truncateLength"] == "")
 }
 
 func fieldAt(fields []field, index int) *field {
@@ -269,7 +269,7 @@ func (t *Table) decode(fields []field, row Row, strict bool) (_ []any, err error
 			t.warn("a value is sent as null, because "+err.Error(), t.id+"."+t.Columns[f.index].Name)
 			values[i], err = nil, nil
 		}
-		if err != nil || values[i] == nil && !f.Schema.Optional {
+		if err != nil || (values[i] == nil && !f.Schema.Optional) {
 			return nil, t.widen(&t.Columns[f.index], err)
 		}
 	}

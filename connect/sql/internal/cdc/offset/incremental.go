@@ -36,7 +36,7 @@ type LastSignal struct {
 }
 
 func (i *Incremental) addTo(members map[string]any) {
-	if i == nil || len(i.Jobs) == 0 && !i.Paused && len(i.Signals) == 0 {
+	if i == nil || (len(i.Jobs) == 0 && !i.Paused && len(i.Signals) == 0) {
 		return
 	}
 	text, _ := json.Marshal(i) // Its types can always be encoded.

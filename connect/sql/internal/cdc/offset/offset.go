@@ -94,7 +94,7 @@ func (o Offset) CoversChange(txID int64, lsn LSN, n int64) bool {
 	if !o.coversAnythingOf(txID) {
 		return false
 	}
-	return lsn < o.LSN || lsn == o.LSN && o.Type != Message && n <= o.Count
+	return lsn < o.LSN || (lsn == o.LSN && o.Type != Message && n <= o.Count)
 }
 
 // CoversMessage is CoversChange for a logical message. Its LSN is where it ends, so it precedes a change at that LSN.

@@ -286,7 +286,7 @@ func (g *Group) accepts(id string) bool {
 	m := g.byID[id]
 	switch g.state {
 	case PreparingRebalance:
-		return m != nil && m.join != 0 || g.joined() < g.cfg.MaxSize
+		return (m != nil && m.join != 0) || g.joined() < g.cfg.MaxSize
 	case CompletingRebalance, Stable:
 		return m != nil || len(g.members) < g.cfg.MaxSize
 	}

@@ -39,7 +39,7 @@ func (g *Group) CheckCommit(now time.Time, req *kmsg.OffsetCommitRequest) error 
 // takes effect with the transaction. It does not renew the session.
 func (g *Group) CheckTxnCommit(req *kmsg.TxnOffsetCommitRequest) error {
 	id, instance, generation := req.MemberID, req.InstanceID, req.Generation
-	if generation < 0 && (g.state == Empty || id == "" && instance == nil) {
+	if generation < 0 && (g.state == Empty || (id == "" && instance == nil)) {
 		return nil
 	}
 	if err := g.check(id, instance); err != nil {

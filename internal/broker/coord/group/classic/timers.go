@@ -128,7 +128,7 @@ func (g *Group) expire(r *coord.Result, now time.Time, id, why string) {
 
 // expireSync removes the members that have joined but sent no SyncGroup.
 func (g *Group) expireSync(r *coord.Result, now time.Time) {
-	if len(g.pendingSync) == 0 || g.state != CompletingRebalance && g.state != Stable {
+	if len(g.pendingSync) == 0 || (g.state != CompletingRebalance && g.state != Stable) {
 		return
 	}
 	var late []string

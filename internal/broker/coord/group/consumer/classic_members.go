@@ -197,7 +197,7 @@ func (g *Group) ClassicHeartbeat(now time.Time, req *kmsg.HeartbeatRequest) erro
 	}
 	c := g.live.clock(m.ID)
 	c.session = g.live.after(now, m.Classic.session())
-	if m.Epoch < g.targetEpoch || m.State == Unrevoked || m.State == Unreleased && !g.waits(m) {
+	if m.Epoch < g.targetEpoch || m.State == Unrevoked || (m.State == Unreleased && !g.waits(m)) {
 		g.awaitJoin(now, m, c)
 		return kerr.RebalanceInProgress
 	}

@@ -116,7 +116,7 @@ func (s *step) admit(id string, instance *string, mayCreate, classic bool) (*Mem
 	g := s.g
 	old := g.staticMember(instance)
 	switch {
-	case instance == nil || mayCreate && old == nil:
+	case instance == nil || (mayCreate && old == nil):
 		m := g.members[id]
 		if m == nil {
 			if !mayCreate {

@@ -92,7 +92,7 @@ func (c *ClassicMember) equal(o *ClassicMember) bool {
 
 func (c *ClassicMember) session() time.Duration { return time.Duration(c.Session) * time.Millisecond }
 
-func same(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b }
+func same(a, b *string) bool { return a == b || (a != nil && b != nil && *a == *b) }
 
 func deref(s *string) string {
 	if s == nil {

@@ -38,7 +38,7 @@ func (g *Group) CheckCommit(_ time.Time, req *kmsg.OffsetCommitRequest) error {
 // CheckTxnCommit is CheckCommit for offsets in a transaction. Old clients send neither member nor
 // epoch.
 func (g *Group) CheckTxnCommit(req *kmsg.TxnOffsetCommitRequest) error {
-	if req.Generation < 0 && (len(g.members) == 0 || req.MemberID == "" && req.InstanceID == nil) {
+	if req.Generation < 0 && (len(g.members) == 0 || (req.MemberID == "" && req.InstanceID == nil)) {
 		return nil
 	}
 	m := g.members[req.MemberID]

@@ -131,7 +131,7 @@ func (s *step) refreshPatterns(who Caller, fresh bool) {
 			unresolved = unresolved || g.patterns[p] == nil
 		}
 	}
-	if len(all) == 0 || !fresh && !unresolved && version >= g.cluster.NewTopics && since >= 0 && since <= g.cfg.PatternRefresh {
+	if len(all) == 0 || (!fresh && !unresolved && version >= g.cluster.NewTopics && since >= 0 && since <= g.cfg.PatternRefresh) {
 		return
 	}
 	slices.Sort(all)
@@ -159,7 +159,7 @@ func (g *Group) PatternsResolved(now time.Time, found map[string]*Pattern) coord
 		}
 		patterns[text] = p
 		s.write(g.patternRecord(text, p))
-		changed = changed || old == nil && len(p.Topics) > 0 || old != nil && !slices.Equal(old.Topics, p.Topics)
+		changed = changed || (old == nil && len(p.Topics) > 0) || (old != nil && !slices.Equal(old.Topics, p.Topics))
 	}
 	s.raise(changed, members, patterns)
 	if s.epoch > g.epoch {

@@ -193,7 +193,7 @@ func (c *StateChange) completed(outcomes []share.Outcome) (done map[meta.UUID][]
 	for i, o := range outcomes {
 		k := c.Ops[i].Key
 		// A state with a higher epoch, of a group whose records were lost, serves as well.
-		if o.Err == nil || !c.reset && errors.Is(o.Err, kerr.FencedStateEpoch) {
+		if o.Err == nil || (!c.reset && errors.Is(o.Err, kerr.FencedStateEpoch)) {
 			done[k.Topic] = append(done[k.Topic], k.Partition)
 		} else {
 			failed[k.Topic], err = true, o.Err

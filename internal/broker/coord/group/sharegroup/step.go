@@ -86,7 +86,7 @@ func (g *Group) subscribed() (view assign.TopicView) {
 
 // finish returns the decision, and reports the rebalance if that ends with it.
 func (s *step) finish() coord.Result {
-	if !s.live.history.Running() || s.epoch > s.target.Epoch || s.HasMembers() && s.live.change != nil {
+	if !s.live.history.Running() || s.epoch > s.target.Epoch || (s.HasMembers() && s.live.change != nil) {
 		return s.result
 	}
 	for id := range s.members {

@@ -140,7 +140,7 @@ func (s *step) checkMember(req *kmsg.StreamsGroupHeartbeatRequest, owned tasks) 
 // mayOwn tells whether the client has reported its tasks, and they are all assigned to it.
 func (m *member) mayOwn(owned tasks) bool {
 	for t, h := range owned {
-		if !m.assigned.has(t) || h.role == active && !m.assigned.hasAs(t, active) {
+		if !m.assigned.has(t) || (h.role == active && !m.assigned.hasAs(t, active)) {
 			return false
 		}
 	}

@@ -34,7 +34,7 @@ func (g *Group) CheckCommit(_ time.Time, req *kmsg.OffsetCommitRequest) error {
 
 // CheckTxnCommit is CheckCommit for offsets in a transaction. Old clients send neither member nor epoch.
 func (g *Group) CheckTxnCommit(req *kmsg.TxnOffsetCommitRequest) error {
-	if req.Generation < 0 && (len(g.members) == 0 || req.MemberID == "" && req.InstanceID == nil) {
+	if req.Generation < 0 && (len(g.members) == 0 || (req.MemberID == "" && req.InstanceID == nil)) {
 		return nil
 	}
 	m, err := g.find(req.MemberID, nil)
@@ -62,7 +62,7 @@ func (g *Group) validEpoch(m *member, epoch int32, topic string, partition int32
 		return epoch == m.epoch
 	}
 	t := task{g.topology.readers[topic].SubtopologyID, partition}
-	return m.assigned.hasAs(t, active) && m.assigned[t].since <= epoch || m.revoking.hasAs(t, active) && m.revoking[t].since <= epoch
+	return (m.assigned.hasAs(t, active) && m.assigned[t].since <= epoch) || (m.revoking.hasAs(t, active) && m.revoking[t].since <= epoch)
 }
 
 // CheckFetch checks whether a member may read the group's offsets.

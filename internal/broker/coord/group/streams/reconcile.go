@@ -10,7 +10,7 @@ import (
 // the new epoch and new tasks when it has reported that. owned is nil without a report.
 // Source: CurrentAssignmentBuilder.java.
 func (s *step) reconcile(m *member, owned tasks) {
-	if m.at(s.targetEpoch) || m.state == unrevoked && !released(m.revoking, owned) {
+	if m.at(s.targetEpoch) || (m.state == unrevoked && !released(m.revoking, owned)) {
 		return
 	}
 	target := s.targets[m.id]
@@ -53,7 +53,7 @@ func split(assigned, target tasks) (kept, revoking tasks) {
 // released tells whether a client is known to have given back the tasks.
 func released(revoking, owned tasks) bool {
 	for t, h := range revoking {
-		if owned == nil || owned.hasAs(t, active) || h.role != active && owned.has(t) {
+		if owned == nil || owned.hasAs(t, active) || (h.role != active && owned.has(t)) {
 			return false
 		}
 	}
@@ -89,7 +89,7 @@ func (g *Group) free(m *member, wanted tasks) tasks {
 		}
 		for _, held := range [...]tasks{other.assigned, other.revoking} {
 			for t, h := range held {
-				if other.ProcessID == m.ProcessID || h.role == active && free.hasAs(t, active) {
+				if other.ProcessID == m.ProcessID || (h.role == active && free.hasAs(t, active)) {
 					delete(free, t)
 				}
 			}

@@ -118,7 +118,7 @@ func (s *step) assign(l *layout) []*thread {
 // placeActives gives each thread the same number of active tasks, or one more.
 func (a *sticky) placeActives() {
 	quota, extra := len(a.tasks)/len(a.threads), len(a.tasks)%len(a.threads)
-	hasRoom := func(th *thread) bool { return len(th.target) < quota || len(th.target) == quota && extra > 0 }
+	hasRoom := func(th *thread) bool { return len(th.target) < quota || (len(th.target) == quota && extra > 0) }
 	give := func(p *placement, th *thread) {
 		if len(th.target) == quota {
 			extra--
@@ -179,7 +179,7 @@ func (a *sticky) placeStandbys() {
 func (a *sticky) bestForStandby(p *placement) (best *process, least int) {
 	least = math.MaxInt
 	for _, c := range a.processes {
-		if n := a.overlap(p, c); n < least || n == least && best != nil && c.compareLoad(best) < 0 {
+		if n := a.overlap(p, c); n < least || (n == least && best != nil && c.compareLoad(best) < 0) {
 			best, least = c, n
 		}
 	}

@@ -57,7 +57,7 @@ func offsetsByTask(list []kmsg.TaskOffset) map[task]int64 {
 
 // mayTakeOver tells whether nothing is gained if the member warms up the task any further.
 func (c *session) mayTakeOver(t task, now time.Time, set *Settings) bool {
-	if p, ok := c.warming[t]; c.noOffsets || set.Warmups == 0 || ok && now.Sub(p.at) >= stalledHeartbeats*set.Heartbeat {
+	if p, ok := c.warming[t]; c.noOffsets || set.Warmups == 0 || (ok && now.Sub(p.at) >= stalledHeartbeats*set.Heartbeat) {
 		return true
 	}
 	const unknown = math.MaxInt64

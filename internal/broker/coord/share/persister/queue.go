@@ -76,9 +76,9 @@ func (c *Client) take(q *queue, connection int) (calls []*call) {
 	defer c.mu.Unlock()
 	batches := 0
 	q.calls = slices.DeleteFunc(q.calls, func(x *call) bool {
-		fits := calls == nil || len(calls) < maxParallel && batches < maxRequestBatches &&
+		fits := calls == nil || (len(calls) < maxParallel && batches < maxRequestBatches &&
 			x.op.Kind == calls[0].op.Kind && x.op.Key.Group == calls[0].op.Key.Group &&
-			!slices.ContainsFunc(calls, func(taken *call) bool { return taken.op.Key == x.op.Key })
+			!slices.ContainsFunc(calls, func(taken *call) bool { return taken.op.Key == x.op.Key }))
 		if fits {
 			calls, batches = append(calls, x), batches+len(x.op.Batches)
 		}

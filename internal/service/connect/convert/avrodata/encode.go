@@ -137,7 +137,7 @@ func (e *encoder) integer(t *avro.Type, v any) (err error) {
 		}
 	}
 	i, ok := values.Int(v)
-	if !ok || t.Kind == avro.Int && int64(int32(i)) != i {
+	if !ok || (t.Kind == avro.Int && int64(int32(i)) != i) {
 		return mismatch(t, v)
 	}
 	e.out = binary.AppendVarint(e.out, i)

@@ -97,7 +97,7 @@ func (w *describer) required(s *connect.Schema) any {
 
 func (w *describer) typeOf(s *connect.Schema) string {
 	switch {
-	case s.Kind == connect.KindMap && (s.Key.Kind != connect.KindString || s.Key.Optional && !w.OptionalKeys):
+	case s.Kind == connect.KindMap && (s.Key.Kind != connect.KindString || (s.Key.Optional && !w.OptionalKeys)):
 		return "array"
 	case s.Kind == connect.KindString && w.Enhanced && s.Params[enumParam] != "":
 		return "enum"
@@ -189,7 +189,7 @@ func (w *describer) items(s *connect.Schema) any {
 func withoutLogicalType(s *connect.Schema) (_ *connect.Schema, logical string) {
 	logical = s.Params[logicalParam]
 	name := timeNames[logical]
-	if name == "" || s.Kind != connect.KindInt64 || values.IsTime(s) && s.Name != name {
+	if name == "" || s.Kind != connect.KindInt64 || (values.IsTime(s) && s.Name != name) {
 		return s, ""
 	}
 	rest := *s

@@ -42,7 +42,7 @@ func (m *mapper) use(t *avro.Type, field avro.Object) *connect.Schema {
 		return m.use(typ, field)
 	}
 	s := *m.schema(typ)
-	s.Optional = t.Kind == avro.Null || t.Kind == avro.Union && t.NullBranch >= 0
+	s.Optional = t.Kind == avro.Null || (t.Kind == avro.Union && t.NullBranch >= 0)
 	for _, doc := range []any{typ.Attributes["connect.default"], field["default"]} {
 		if doc != nil {
 			m.defaults = append(m.defaults, pendingDefault{t, &s, doc})

@@ -119,7 +119,7 @@ func (d *decoder) value(s *connect.Schema) (any, error) {
 }
 
 func (f Format) asObject(s *connect.Schema) bool {
-	return s.Key == nil || s.Key.Kind == connect.KindString && (!f.JSONSchema || !s.Key.Optional)
+	return s.Key == nil || (s.Key.Kind == connect.KindString && (!f.JSONSchema || !s.Key.Optional))
 }
 
 // Differs from Kafka: a number too large for int64 or float64 is kept, as a decimal.

@@ -80,7 +80,7 @@ func (e *encoder) collect(m *message, fields []any, v any) (err error) {
 	}
 	for i, member := range x.Values {
 		f := x.Schema.Fields[i]
-		if !f.Schema.Optional || !e.keepNull && !isOneof(x.Schema) {
+		if !f.Schema.Optional || (!e.keepNull && !isOneof(x.Schema)) {
 			member = x.At(i)
 		}
 		switch {

@@ -167,7 +167,7 @@ func isScalar(s *connect.Schema) bool {
 func (w *describer) mapType(in *scope, s *connect.Schema) string {
 	keyKinds := []connect.Kind{connect.KindInt32, connect.KindInt64, connect.KindBool, connect.KindString}
 	plainKey := isScalar(s.Key) && slices.Contains(keyKinds, s.Key.Kind)
-	if plainKey && !isCollection(s.Elem) && w.meta(s.Elem) == "" && (!s.Elem.Optional || !w.Optionals && !w.Wrappers) {
+	if plainKey && !isCollection(s.Elem) && w.meta(s.Elem) == "" && (!s.Elem.Optional || (!w.Optionals && !w.Wrappers)) {
 		return fmt.Sprintf("map<%s, %s>", w.typeName(in, s.Key), w.typeName(in, s.Elem))
 	}
 	name := w.nameOf(&connect.Schema{}) + "Entry"

@@ -207,7 +207,7 @@ func (m mapper) elementSchema(f *field) *connect.Schema {
 		return m.enumSchema(f.Enum())
 	case f.Message() != nil:
 		f.message = m.message(f.Message())
-		s := f.message.valueSchema(m.Wrappers || m.RootWrapper && !m.WrapperStructs)
+		s := f.message.valueSchema(m.Wrappers || (m.RootWrapper && !m.WrapperStructs))
 		if s.Kind != connect.KindStruct && f.message.isWrapper() && !m.WrapperStructs {
 			// A field that is written back needs its wrapper, or null would become zero.
 			s.Params = map[string]string{typeParam: f.message.name}

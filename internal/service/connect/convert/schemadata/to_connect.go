@@ -157,7 +157,7 @@ func (m *mapper) typed(o jsondata.Object) *connect.Schema {
 	switch typ := o.Text("type"); {
 	case o.Has("patternProperties") || o.Has("prefixItems") || o.Has("if") || o.Has("dependentSchemas"):
 		return inexpressible()
-	case typ == "object" || typ == "" && o.Has("properties"):
+	case typ == "object" || (typ == "" && o.Has("properties")):
 		return m.object(o)
 	case typ == "array":
 		items := m.schema(o.Get("items"))
@@ -191,7 +191,7 @@ func scalarKind(o jsondata.Object) connect.Kind {
 	}
 	symbols := jsondata.Get[[]any](o, "enum")
 	notString := func(v any) bool { return connect.KindOf(v) != connect.KindString }
-	if o.Text("const") != "" || len(symbols) > 0 && !slices.ContainsFunc(symbols, notString) {
+	if o.Text("const") != "" || (len(symbols) > 0 && !slices.ContainsFunc(symbols, notString)) {
 		return connect.KindString
 	}
 	return 0

@@ -17,7 +17,7 @@ var ErrNotFinite = errors.New("the schema is incomplete, contains itself or is t
 // Scrub returns a name that Avro and Protobuf allow.
 func Scrub(name string) string {
 	name = strings.Map(func(r rune) rune {
-		if 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' {
+		if ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z') || ('0' <= r && r <= '9') {
 			return r
 		}
 		return '_'

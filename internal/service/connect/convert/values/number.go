@@ -88,7 +88,7 @@ func AppendFloat(dst []byte, f float64, bits int) []byte {
 		return append(dst, "-Infinity"...)
 	}
 	format := byte('e')
-	if size := math.Abs(f); size == 0 || 1e-3 <= size && size < 1e7 {
+	if size := math.Abs(f); size == 0 || (1e-3 <= size && size < 1e7) {
 		format = 'f'
 	}
 	digits, exponent, scientific := bytes.Cut(strconv.AppendFloat(make([]byte, 0, 32), f, format, -1, bits), []byte("e"))

@@ -25,7 +25,7 @@ const day = 24 * time.Hour
 // Unit returns what an integer of the schema counts since 1970 or since midnight. It is 0 for all other
 // schemas, also for nil and for Connect's own types, whose values are not integers.
 func Unit(s *connect.Schema) time.Duration {
-	if s == nil || s.Kind != connect.KindInt32 && s.Kind != connect.KindInt64 {
+	if s == nil || (s.Kind != connect.KindInt32 && s.Kind != connect.KindInt64) {
 		return 0
 	}
 	switch s.Name {

@@ -76,7 +76,7 @@ func TestNarrow(t *testing.T) {
 	} {
 		for n, fits := range map[int64]bool{limit: true, limit + 1: false, -limit - 1: true, -limit - 2: false} {
 			v, err := Narrow(n, kind)
-			if (err == nil) != fits || fits && (connect.KindOf(v) != kind || Literal(v) != fmt.Sprint(n)) {
+			if (err == nil) != fits || (fits && (connect.KindOf(v) != kind || Literal(v) != fmt.Sprint(n))) {
 				t.Errorf("Narrow(%d, %s) = %#v, %v; want it to fit = %v", n, kind, v, err, fits)
 			}
 		}
@@ -95,7 +95,7 @@ func TestDecimal(t *testing.T) {
 		{"1", ""},
 	} {
 		d, ok := Decimal(c.value)
-		if ok != (c.want != "") || ok && d.String() != c.want {
+		if ok != (c.want != "") || (ok && d.String() != c.want) {
 			t.Errorf("Decimal(%#v) = %v, %v; want %q", c.value, d, ok, c.want)
 		}
 	}

@@ -120,7 +120,7 @@ func (o *Output) Errors(connector string) (found []string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, e := range o.errors {
-		matches := connector == "" && e.Context == "" || strings.HasPrefix(e.Context, "["+connector+"|")
+		matches := (connector == "" && e.Context == "") || strings.HasPrefix(e.Context, "["+connector+"|")
 		if matches && !slices.Contains(found, e.Message) {
 			found = append(found, e.Message)
 		}

@@ -78,7 +78,7 @@ func listApplications(c *route.Call, _ route.None) (rows []applicationRow, err e
 	v := c.Visible()
 	owned := internalTopics(s, v)
 	for _, g := range s.Groups {
-		isApplication := g.Type == admin.StreamsGroup || g.Type == admin.ClassicGroup && len(owned[g.ID]) > 0
+		isApplication := g.Type == admin.StreamsGroup || (g.Type == admin.ClassicGroup && len(owned[g.ID]) > 0)
 		if !isApplication || !v.Group(g.ID) {
 			continue
 		}

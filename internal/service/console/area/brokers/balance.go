@@ -138,7 +138,7 @@ func (m *mover) balance(c *route.Call, in balanceRequest) (*route.Plan, error) {
 		return nil, err
 	}
 	flags, known := in.flags()
-	if !known || in.namesBroker() && s.Broker(in.Broker) == nil {
+	if !known || (in.namesBroker() && s.Broker(in.Broker) == nil) {
 		return nil, route.Invalid("There is no such broker or way to balance.")
 	}
 	if m.progress().Running {

@@ -55,7 +55,7 @@ func diskRows(b *source.Broker, visible func(topic string) bool) (rows []diskRow
 			Largest: slices.DeleteFunc(slices.Clone(d.Largest), func(t diagnose.TopicSize) bool { return !visible(t.Topic) }),
 			Health:  view.HealthOf(severity, diskStates[kind]),
 		}
-		if kind == "" && (b.Silent || b.Fenced && !b.Responds) {
+		if kind == "" && (b.Silent || (b.Fenced && !b.Responds)) {
 			row.Health = view.HealthOf(view.Idle, "Unknown")
 		}
 		if d.Total > 0 {
@@ -104,7 +104,7 @@ func cordonDisk(c *route.Call, in struct {
 	}
 	var paths []string
 	for i, d := range b.Disks {
-		if i == index && in.Cordon || i != index && d.Cordoned {
+		if (i == index && in.Cordon) || (i != index && d.Cordoned) {
 			paths = append(paths, d.Path)
 		}
 	}

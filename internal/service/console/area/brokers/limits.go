@@ -46,7 +46,7 @@ func fillsBefore(d, other diskRow) bool {
 	if d.FullIn == other.FullIn {
 		return d.Used > other.Used
 	}
-	return other.FullIn < 0 || d.FullIn >= 0 && d.FullIn < other.FullIn
+	return other.FullIn < 0 || (d.FullIn >= 0 && d.FullIn < other.FullIn)
 }
 
 func nextCertificate(s *source.Snapshot) (limit NextLimit) {

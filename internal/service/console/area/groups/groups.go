@@ -98,7 +98,7 @@ func RowOf(g *source.Group, now time.Time, counted func(topic string) bool) Grou
 		// All of the group's lag is in other topics.
 		verdict = diagnosis.OK
 	}
-	row.Behind = neglects || row.Lag > 0 && verdict.WorseThan(diagnosis.Uncommitted)
+	row.Behind = neglects || (row.Lag > 0 && verdict.WorseThan(diagnosis.Uncommitted))
 	if row.Behind && !waiting.IsZero() {
 		row.Wait = max(now.Sub(waiting), 0).Round(time.Second)
 	}
@@ -120,7 +120,7 @@ func groupHealth(g *source.Group, verdict diagnosis.Verdict, behind bool, counte
 		return verdictHealth(diagnosis.Overtaken)
 	case !verdict.WorseThan(diagnosis.Unassigned) && g.LagIncomplete(counted):
 		return verdictHealth(diagnosis.Unavailable)
-	case g.Members == 0 && (verdict == diagnosis.Unassigned || g.Consumed == 0 && !behind):
+	case g.Members == 0 && (verdict == diagnosis.Unassigned || (g.Consumed == 0 && !behind)):
 		return view.HealthOf(cmp.Or(severity, view.Idle), "No members")
 	case g.OfService():
 		return view.HealthOf("", g.State)

@@ -60,7 +60,7 @@ func replicaHealth(s *source.Snapshot, r diagnose.Replica) view.Health {
 		return view.HealthOf("", "Leader")
 	case q.LostVote(r, s.At):
 		return view.HealthOf(diagnose.Warning, "Directory lost")
-	case q.OutOfContact(r, s.At) || b != nil && b.Fenced && b.Port == diagnose.Refuses:
+	case q.OutOfContact(r, s.At) || (b != nil && b.Fenced && b.Port == diagnose.Refuses):
 		return view.HealthOf(diagnose.Warning, "No contact")
 	case q.Behind(r, s.At):
 		return view.HealthOf(diagnose.Warning, "Behind")
