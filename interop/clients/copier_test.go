@@ -44,7 +44,7 @@ func TestMessageCopier(t *testing.T) {
 			}
 		}
 	}
-	tend := func() {
+	supervise := func() {
 		for k, p := range copiers {
 			if !ended(k) {
 				continue
@@ -68,7 +68,7 @@ func TestMessageCopier(t *testing.T) {
 	for range fixture.Rounds(t) - 1 {
 		faults = append(faults, brokers.Kill, kill(0), brokers.Kill, kill(1))
 	}
-	fixture.AwaitWithFaults(t, out, n, tend, faults...)
+	fixture.AwaitWithFaults(t, out, n, supervise, faults...)
 	await.Until(t, "the copiers end", func() (bool, string) { a, b := ended(0), ended(1); return a && b, "" })
 	for k, p := range copiers {
 		if p.Wait() != nil {

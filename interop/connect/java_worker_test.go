@@ -90,9 +90,9 @@ type connectorState struct {
 	Tasks     []struct{ State, Trace string }
 }
 
-// tend does the work of an operator: it starts a worker again that has ended, and a connector or
+// supervise does the work of an operator: it starts a worker again that has ended, and a connector or
 // task that has failed because its broker was stopped.
-func (w *worker) tend(connector string) {
+func (w *worker) supervise(connector string) {
 	select {
 	case _, running := <-w.p.Lines:
 		if !running {
@@ -139,7 +139,7 @@ func TestConnect(t *testing.T) {
 	for range fixture.Rounds(t) - 1 {
 		faults = append(faults, worker, brokers.Kill, worker, brokers.Kill)
 	}
-	fixture.AwaitWithFaults(t, topic, n, func() { w.tend(connector) }, faults...)
+	fixture.AwaitWithFaults(t, topic, n, func() { w.supervise(connector) }, faults...)
 	w.kill()
 	fixture.WantNumbers(t, topic, n)
 	t.Logf("%d numbers on %d nodes, %d faults, %d restarts of failed tasks", n, len(brokers.Nodes), len(faults), w.restarts)

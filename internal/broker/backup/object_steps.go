@@ -133,7 +133,7 @@ func (c *leaderCaller) ask(ctx context.Context, step plan.Step, t plan.Task) err
 			return errors.New(result.Err)
 		}
 
-		if err := wait.Sleep(ctx, againAfter); err != nil {
+		if err := wait.Sleep(ctx, retryDelay); err != nil {
 			return err
 		}
 	}

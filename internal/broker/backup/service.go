@@ -140,7 +140,7 @@ func (s *Service) Start() {
 	points := &pointKeeper{Service: s, peers: s.cfg.NewPeers()}
 	s.wg.Go(func() {
 		defer points.peers.Close()
-		s.repeat(s.pointWanted, points.tend)
+		s.repeat(s.pointWanted, points.runDue)
 	})
 }
 

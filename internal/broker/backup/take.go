@@ -29,8 +29,8 @@ const (
 	attempts = 6
 	// stepTimeout is how long the driver waits for a leader or coordinator that is not ready.
 	stepTimeout = 2 * time.Second
-	// againAfter is the pause before it asks such a one again.
-	againAfter = 10 * time.Millisecond
+	// retryDelay is the pause before it asks such a one again.
+	retryDelay = 10 * time.Millisecond
 	// sweepInterval is how often the points in the store are compared with the metadata at least.
 	sweepInterval = time.Hour
 )
@@ -53,8 +53,8 @@ type pointKeeper struct {
 	checked  checkedPoint
 }
 
-// tend does what is due.
-func (k *pointKeeper) tend(ctx context.Context) {
+// runDue does what is due.
+func (k *pointKeeper) runDue(ctx context.Context) {
 	img, b := k.cfg.Image(), k.cfg.Broker()
 	if !k.drives(img) {
 		k.sweepAt = time.Time{}
@@ -284,7 +284,7 @@ func (a *attempt) step(ctx context.Context, step plan.Step) {
 				deadline = time.Now().Add(stepTimeout)
 			}
 		}
-		if len(calls) == 0 || time.Now().After(deadline) || wait.Sleep(ctx, againAfter) != nil {
+		if len(calls) == 0 || time.Now().After(deadline) || wait.Sleep(ctx, retryDelay) != nil {
 			break
 		}
 	}

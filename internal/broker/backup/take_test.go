@@ -110,7 +110,7 @@ func (r *driverRig) expectStored(t *testing.T, want ...int64) {
 func TestNewClusterWithTheOldIDLeavesThePointsAlone(t *testing.T) {
 	t.Parallel()
 	r := newDriverRig(t, false)
-	r.tend(t.Context())
+	r.runDue(t.Context())
 	r.expectStored(t, 1, 2)
 	if status := r.Status(0); status.Begun != 0 || !strings.Contains(status.Failure, "the same id") {
 		t.Errorf("the status is %+v, want no point because of the id", status)
@@ -127,7 +127,7 @@ func TestPointsExpireInAFullStore(t *testing.T) {
 	t.Parallel()
 	r := newDriverRig(t, true)
 	r.store.putErr = objstore.ErrFull
-	r.tend(t.Context())
+	r.runDue(t.Context())
 	r.expectStored(t, 2)
 }
 

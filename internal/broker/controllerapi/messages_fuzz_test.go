@@ -117,7 +117,7 @@ func TestRegistrationTravels(t *testing.T) {
 		Checked:     true,
 		Endpoints:   []meta.Endpoint{{Listener: "PLAINTEXT", Host: "h", Port: 9092, Protocol: 2}},
 		Features:    []meta.FeatureRange{{Name: "f", Min: 1, Max: 2}},
-		Losses:      []plan.ReplicaLoss{{Topic: meta.UUID{1}, Partition: 300, Loss: plan.LostTail}},
+		Losses:      []plan.ReplicaLoss{{Topic: meta.UUID{1}, Partition: 300, Loss: plan.LostEnd}},
 		Voter: &meta.Controller{
 			ID:          7,
 			Directory:   meta.UUID{3},

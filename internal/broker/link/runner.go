@@ -44,11 +44,11 @@ type runner struct {
 	absences plan.Absences
 	// pending is kept until the mirrors have reached it. A newer one would keep a link with a steady lag from ever
 	// applying offsets.
-	pending    *plan.Snapshot
-	lastEnds   map[meta.UUID][]plan.Offset   // of the snapshot before
-	shareStart map[string][]plan.GroupOffset // as last applied
-	skipped    []linkstatus.Skipped          // of groups
-	hurry      bool                          // the next round has something to finish
+	pending     *plan.Snapshot
+	lastEnds    map[meta.UUID][]plan.Offset   // of the snapshot before
+	shareStart  map[string][]plan.GroupOffset // as last applied
+	skipped     []linkstatus.Skipped          // of groups
+	workPending bool                          // the next round has something to finish
 
 	topicWatches map[meta.UUID]*plan.TopicWatch
 	groupWatches map[string]*plan.GroupWatch
@@ -57,9 +57,9 @@ type runner struct {
 	// transactionsOpen reports that a transaction has outlasted the last round. Only then is the source asked for their states.
 	transactionsOpen bool
 
-	releaseAsked bool
-	oldRelease   bool   // the source is a Gregor without read-only topics, and is treated like Kafka
-	releaseDoubt string // why that is not known, as an addition to an obstacle
+	releaseAsked         bool
+	oldRelease           bool   // the source is a Gregor without read-only topics, and is treated like Kafka
+	versionUnknownReason string // why that is not known, as an addition to an obstacle
 }
 
 // requests is what operators have asked of a link.
@@ -102,7 +102,7 @@ func (r *runner) round(ctx context.Context) time.Duration {
 	if link == nil {
 		return untilWoken
 	}
-	r.hurry = false
+	r.workPending = false
 	if !link.Paused {
 		r.expirePromotions(ctx, img, link)
 		r.copy(ctx, img, link)
@@ -117,7 +117,7 @@ func (r *runner) round(ctx context.Context) time.Duration {
 	r.summary.Store(&status)
 	promoting := slices.ContainsFunc(status.Mirrors, func(m linkstatus.Mirror) bool { return m.State == linkstatus.Promoting })
 	switch {
-	case link.Paused || (!r.hurry && !promoting && link.SyncsDone >= link.SyncsAsked):
+	case link.Paused || (!r.workPending && !promoting && link.SyncsDone >= link.SyncsAsked):
 		return roundPause
 	case r.found.Unreachable != "":
 		return time.Second
@@ -245,7 +245,7 @@ func (r *runner) copyTopics(ctx context.Context, link *meta.Link, selector *plan
 	partitions := 0
 	for _, name := range topics.New {
 		if partitions >= maxNewPartitions {
-			r.hurry = true
+			r.workPending = true
 			f.Skipped = append(f.Skipped, linkstatus.Skipped{Name: name, Reason: "A later round creates it.", Pending: true})
 			continue
 		}
@@ -286,9 +286,9 @@ func (r *runner) checkRelease(ctx context.Context, img *meta.Image) {
 		_, err := r.source.Links(asking)
 		r.releaseAsked = true
 		r.oldRelease = errors.Is(err, ErrNoLinks)
-		r.releaseDoubt = ""
+		r.versionUnknownReason = ""
 		if err != nil && !r.oldRelease {
-			r.releaseDoubt = " (An earlier release needs no such setting, but the source does not tell whether it is one. " + err.Error() + ")"
+			r.versionUnknownReason = " (An earlier release needs no such setting, but the source does not tell whether it is one. " + err.Error() + ")"
 		}
 	}
 	if r.oldRelease {
@@ -343,7 +343,7 @@ func (r *runner) submitTopics(ctx context.Context, link *meta.Link, round metapl
 		r.s.cfg.Log.Error("a mirror stops", "link", r.name, "topic_id", meta.FormatUUID(stop.Topic), "reason", stop.Reason)
 	}
 	// The next round finds whether the new mirrors are complete.
-	r.hurry = r.hurry || (err == nil && len(round.New)+len(round.InPlace) > len(refused))
+	r.workPending = r.workPending || (err == nil && len(round.New)+len(round.InPlace) > len(refused))
 }
 
 // existingTopics returns why topics that exist here are not mirrored. For a reverse link it adds the steps by which those
@@ -381,7 +381,7 @@ func (r *runner) existingTopics(
 			round.Settings = append(round.Settings, metaplan.LinkSettings{Topic: t.ID, Values: readOnly})
 		}
 		if why := plan.CompareWithPromotion(t, m, progress[t.ID]); why != nil {
-			skipped, r.hurry = append(skipped, *why), r.hurry || why.Pending
+			skipped, r.workPending = append(skipped, *why), r.workPending || why.Pending
 			continue
 		}
 		round.InPlace = append(round.InPlace, metaplan.InPlaceMirror{

@@ -136,7 +136,7 @@ func (r *runner) reconsider(ctx context.Context, img *meta.Image, s *plan.Snapsh
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
 	if s.ReachedWith(r.source.OngoingProducers(ctx), img, r.name, progress) {
-		r.pending, r.hurry = nil, true
+		r.pending, r.workPending = nil, true
 	}
 }
 

@@ -111,7 +111,7 @@ func (r *runner) promotions(
 
 func (r *runner) obstacle(t *meta.Topic, x *meta.Import, progress []plan.Progress, copies []plan.GroupCopy) string {
 	if r.found.TakesWrites[t.Name] {
-		return "The source still takes writes. Run there: gregor config set " + t.Name + " " + config.TopicReadOnly + "=true" + r.releaseDoubt
+		return "The source still takes writes. Run there: gregor config set " + t.Name + " " + config.TopicReadOnly + "=true" + r.versionUnknownReason
 	}
 	obstacle := cmp.Or(r.found.Problems[t.Name], r.pending.Obstacle(t, x, r.lastEnds[x.Topic], progress))
 	if obstacle != "" || r.waivers.of(x).Redeliver {

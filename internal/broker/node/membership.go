@@ -49,7 +49,7 @@ func (h *replicaHost) registration() plan.Registration {
 		Clean: h.dirs.CleanShutdownEpoch(), Checked: true, Voter: h.self.asController(), Cordoned: h.dirs.Cordoned(), Dirs: h.dirs.Online(),
 	}
 	for _, p := range h.table.Losses() {
-		loss := plan.LostTail
+		loss := plan.LostEnd
 		if p.Gone {
 			loss = plan.LostAll
 		}
@@ -76,7 +76,7 @@ func (h *replicaHost) misplacedReplicas(img *meta.Image) []plan.DirAssignment {
 		return true
 	}
 	h.table.Unopened(compare) // These come first, because one may get its log meanwhile.
-	h.table.Homes(compare)
+	h.table.Locations(compare)
 
 	slices.SortStableFunc(out, func(a, b plan.DirAssignment) int { return slices.Compare(a.Dir[:], b.Dir[:]) })
 	return out

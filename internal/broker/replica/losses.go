@@ -50,7 +50,7 @@ func (p *Partition) isGone() bool {
 // Then it is enough that the log exists, ends at or above its durable point, and is not
 // damaged there, and that the journal was intact if it had the only copy.
 //
-// lostTail is stricter: other replicas may have fetched an unacknowledged tail, so its
+// lostEnd is stricter: other replicas may have fetched an unacknowledged tail, so its
 // leader epoch must not be used again.
 func (p *Partition) mayLack() bool {
 	p.mu.Lock()
@@ -59,7 +59,7 @@ func (p *Partition) mayLack() bool {
 	switch {
 	case p.offline || log == nil || p.outdated:
 		return true
-	case p.lostTail < 0:
+	case p.lostEnd < 0:
 		return false
 	case !p.config.Load().Log.Durable:
 		return true
@@ -75,9 +75,9 @@ func (p *Partition) mayLack() bool {
 	return r.LostCommits || slices.ContainsFunc(r.Damage, func(c *storage.CorruptError) bool { return c.Next < 0 || c.Next >= r.End })
 }
 
-// Homes yields every hosted partition and the id of the directory that its log
+// Locations yields every hosted partition and the id of the directory that its log
 // is in, where it has one.
-func (t *Table) Homes(yield func(Place, meta.UUID) bool) {
+func (t *Table) Locations(yield func(Place, meta.UUID) bool) {
 	for _, p := range t.All() {
 		if l := p.log.Load(); l != nil && !yield(Place{p.id, p.index}, l.Dir().ID()) {
 			return

@@ -122,8 +122,8 @@ func (o *opening) open() {
 	o.log = log
 }
 
-// late is a partition whose log could not be made, because the disk was full or stalled.
-type late struct {
+// pendingOpen is a partition whose log could not be made, because the disk was full or stalled.
+type pendingOpen struct {
 	opening *opening
 	meta    *meta.Partition // as it is now
 	gone    bool
@@ -131,7 +131,7 @@ type late struct {
 
 // openLate gives a partition the log that it still lacks, if any. It is a step of the partition.
 func (t *Table) openLate(p *Partition) error {
-	l := p.late
+	l := p.pendingOpen
 	if l == nil {
 		return nil
 	}
@@ -141,7 +141,7 @@ func (t *Table) openLate(p *Partition) error {
 		o.open()
 	}
 	if !errors.Is(o.err, storage.ErrNoSpace) {
-		p.late = nil
+		p.pendingOpen = nil
 	}
 	if o.err != nil {
 		return o.err
@@ -178,7 +178,7 @@ func (p *Partition) attach(log *storage.Log, m *meta.Partition, gone bool) {
 		p.noteLogLost()
 	}
 	p.outdated = p.table.outdated[log.Dir()] && !p.table.caughtUp.Load()
-	if gone || p.outdated || log.Recovery().LostTail {
-		p.lostTail = max(log.LatestEpoch(), m.LeaderEpoch)
+	if gone || p.outdated || log.Recovery().LostEnd {
+		p.lostEnd = max(log.LatestEpoch(), m.LeaderEpoch)
 	}
 }

@@ -78,7 +78,7 @@ func (p *Partition) markOutdated(log *storage.Log) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.outdated = true
-	p.lostTail = max(p.lostTail, log.LatestEpoch(), p.role.Load().epoch, 0)
+	p.lostEnd = max(p.lostEnd, log.LatestEpoch(), p.role.Load().epoch, 0)
 }
 
 // OutdatedDirs returns the directories that were found to be older than what this broker had

@@ -71,8 +71,8 @@ type Partition struct {
 	// steps counts the partition's steps in queue; see diskQueues.
 	steps int
 	queue *diskQueue
-	// late is set while the log is still to be made. It belongs to the steps.
-	late *late
+	// pendingOpen is set while the log is still to be made. It belongs to the steps.
+	pendingOpen *pendingOpen
 
 	mu          sync.Mutex
 	leader      *partition.Leader   // nil: not the leader
@@ -82,9 +82,9 @@ type Partition struct {
 	closed      bool // deleted, moved away, or the table is closed
 	end         int64
 	unseenBytes int // approximate number of bytes between hw and end
-	// lostTail is the newest leader epoch in a log that may have lost records:
+	// lostEnd is the newest leader epoch in a log that may have lost records:
 	// this node leads again only in a newer one.
-	lostTail      int32
+	lostEnd       int32
 	waitsForEpoch bool // the controller was asked for that epoch
 	outdated      bool // the log was found in an outdated directory, see outdated.go
 	// logWasMissing: the log must have existed and was not found; hadDurablePoint: its
@@ -240,10 +240,10 @@ func (p *Partition) keepRole(m *meta.Partition, self int32, now time.Time) bool 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.assignedDir = m.Dir(self)
-	if p.lostTail >= 0 && !p.table.caughtUp.Load() {
+	if p.lostEnd >= 0 && !p.table.caughtUp.Load() {
 		// The metadata log is read from some past state on, and the controller does not
 		// know of the loss yet: this election was made without regard to it.
-		p.lostTail = max(p.lostTail, m.LeaderEpoch)
+		p.lostEnd = max(p.lostEnd, m.LeaderEpoch)
 	}
 	if l := p.leader; l != nil && m.Leader == self && m.LeaderEpoch == l.State().LeaderEpoch {
 		p.applyEffects(l.Changed(stateOf(m), now))
@@ -306,7 +306,7 @@ func (p *Partition) lockRole() {
 func (p *Partition) beginRole(m *meta.Partition, self int32, now time.Time) error {
 	log := p.log.Load()
 	var err error
-	leads := m.Leader == self && log != nil && m.LeaderEpoch > p.lostTail
+	leads := m.Leader == self && log != nil && m.LeaderEpoch > p.lostEnd
 	if leads && p.overruled(log) {
 		p.continueAtUploadedEnd(m, log)
 		return nil

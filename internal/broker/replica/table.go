@@ -332,8 +332,8 @@ func (t *Table) applyStates(r *round, d *meta.Delta, opened map[place]*opening) 
 }
 
 func (t *Table) applyState(p *Partition, m *meta.Partition) error {
-	if p.late != nil {
-		p.late.meta = m
+	if p.pendingOpen != nil {
+		p.pendingOpen.meta = m
 	}
 	err := p.applyState(m, t.config.NodeID, time.Now())
 	t.askForEpoch(p, m)
@@ -382,14 +382,14 @@ func (t *Table) configure(steps *round, d *meta.Delta) {
 
 // host adds a partition to the table. Without a log it is offline, and the error may say why.
 func (t *Table) host(r *round, img *meta.Image, m *meta.Partition, o *opening) (*Partition, error) {
-	p := &Partition{table: t, topic: o.name.Topic, id: o.place.topic, index: o.place.index, lostTail: -1, firstDir: o.dir}
+	p := &Partition{table: t, topic: o.name.Topic, id: o.place.topic, index: o.place.index, lostEnd: -1, firstDir: o.dir}
 	p.config.Store(o.config)
 	p.loadPointer(img)
 	p.role.Store(&role{epoch: -1, refusal: kerr.KafkaStorageError})
 
 	if !o.ended.Load() {
 		p.offline = true
-		p.late = &late{opening: o, meta: m}
+		p.pendingOpen = &pendingOpen{opening: o, meta: m}
 		t.insert(p)
 		r.add(p, func() error { return t.openLate(p) })
 		return p, nil
@@ -397,7 +397,7 @@ func (t *Table) host(r *round, img *meta.Image, m *meta.Partition, o *opening) (
 	if err := o.err; err != nil {
 		p.offline = true
 		if errors.Is(err, storage.ErrNoSpace) {
-			p.late = &late{o, m, t.wasMissing(o)}
+			p.pendingOpen = &pendingOpen{o, m, t.wasMissing(o)}
 		}
 		t.insert(p)
 		return p, err
@@ -466,7 +466,7 @@ func (t *Table) drop(r *round, mt *meta.Topic, i int32, topicDeleted bool) {
 
 // deleteLog closes a partition that was dropped, and deletes its log.
 func (t *Table) deleteLog(p *Partition, topicDeleted bool) error {
-	p.late = nil
+	p.pendingOpen = nil
 	refusal := kerr.NotLeaderForPartition
 	if topicDeleted {
 		refusal = kerr.UnknownTopicOrPartition
@@ -494,7 +494,7 @@ func (t *Table) deleteLog(p *Partition, topicDeleted bool) error {
 // askForEpoch asks the controller for a new leader epoch if this node was elected with a
 // log that may have lost its tail: such a log is led only in a newer epoch.
 func (t *Table) askForEpoch(p *Partition, m *meta.Partition) {
-	ask := m.Leader == t.config.NodeID && m.LeaderEpoch <= p.lostTail && p.log.Load() != nil
+	ask := m.Leader == t.config.NodeID && m.LeaderEpoch <= p.lostEnd && p.log.Load() != nil
 	p.mu.Lock()
 	p.waitsForEpoch = ask
 	p.mu.Unlock()

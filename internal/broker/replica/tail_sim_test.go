@@ -129,14 +129,14 @@ func (s *killSim) verify(topic string) {
 
 func TestSimKillsWithTails(t *testing.T) {
 	t.Parallel()
-	lostTails := 0
+	lostEnds := 0
 	for seed := range seeds.All(t, 6, 5) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			s := newKillSim(t, seed)
 			defer s.c.close()
 			for range 4 {
 				if s.round() {
-					lostTails++
+					lostEnds++
 				}
 			}
 			for _, topic := range killSimTopics {
@@ -145,7 +145,7 @@ func TestSimKillsWithTails(t *testing.T) {
 		})
 	}
 
-	if !seeds.One() && lostTails == 0 {
+	if !seeds.One() && lostEnds == 0 {
 		t.Error("no kill has lost a tail")
 	}
 }

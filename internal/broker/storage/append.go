@@ -205,7 +205,7 @@ func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64, a Append
 		return err
 	}
 	ahead := l.aheadLocked(cfg, total)
-	position, _ := l.active.Tail()
+	position, _ := l.active.End()
 	err = l.active.Append(h, b, vs, ahead)
 	for err != nil {
 		full := vfs.IsNoSpace(err)

@@ -216,7 +216,7 @@ func (l *Log) catalogueEntryLocked() *cataloguedLog {
 	k := &cataloguedLog{id: l.id, start: l.start.Load(), end: l.end.Load(), hw: l.hw.Load(),
 		unstable: l.unstable.Load(), epochs: l.epochs.Entries(), producers: l.producers.AppendFull(nil)}
 	for _, s := range *l.segs.Load() {
-		size, next := s.Tail()
+		size, next := s.End()
 		latest := s.MaxTime()
 		k.segs = append(k.segs, segment.Known{
 			Base:         s.Base(),

@@ -159,7 +159,7 @@ func (l *Log) checkRepairedTime(v batch.View) error {
 
 // liveRange returns the offsets of a segment that are not deleted.
 func (l *Log) liveRange(s *segment.Segment) timecheck.Range {
-	_, next := s.Tail()
+	_, next := s.End()
 	return offsetRange(max(s.Base(), l.start.Load()), next)
 }
 
@@ -185,7 +185,7 @@ func (l *Log) checkTimes(s *segment.Segment, r timecheck.Range, budget int64) er
 // checkSomeTimes is one step of checkTimes, and returns the offset at which the next one begins.
 func (l *Log) checkSomeTimes(s *segment.Segment, r timecheck.Range, budget int64) (next, bytes int64, err error) {
 	defer l.lockTimes()()
-	_, end := s.Tail() // The log may have been truncated since r was determined.
+	_, end := s.End() // The log may have been truncated since r was determined.
 	gap, found := l.times.unchecked(offsetRange(r.First, min(r.Next, end)))
 	if !found {
 		return r.Next, 0, nil

@@ -161,7 +161,7 @@ func TestRestartAfterFailedSync(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	end, _ := l.active.Tail()
+	end, _ := l.active.End()
 	out, err := disk.run("filefrag", "-v", "-b4096", l.active.Path(segment.LogSuffix))
 	if err != nil {
 		t.Skip(out)

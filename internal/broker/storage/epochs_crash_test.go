@@ -49,7 +49,7 @@ func TestADamagedBatchKeepsItsEpochAfterAPowerCut(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			inJournalled(t, func(t *testing.T, j *journalled) {
 				j.commitInEpoch(newest - 1) // A second new epoch makes the commit write the checkpoint.
-				position, _ := j.l.active.Tail()
+				position, _ := j.l.active.End()
 				j.commitInEpoch(newest)
 				j.commitInEpoch(newest)
 				j.must(j.d.awaitRetired(j.l.lastEntry)) // Otherwise the replay would undo the damage.

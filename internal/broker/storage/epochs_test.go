@@ -264,7 +264,7 @@ func TestNewEpochCostsNoFile(t *testing.T) {
 
 	// The last batch's epoch is flipped: only the point knows that it is 8.
 	path := l.active.Path(segment.LogSuffix)
-	size, _ := l.active.Tail()
+	size, _ := l.active.End()
 	d.Abandon()
 	f, err := mem.OpenRW(path)
 	if err != nil {

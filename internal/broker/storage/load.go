@@ -180,7 +180,7 @@ func (l *Log) loadClean() error {
 	if err := l.activate(active, segs); err != nil {
 		return err
 	}
-	_, end := active.Tail()
+	_, end := active.End()
 	l.adopt(segs, max(start, f.bases[0]), end)
 	l.flushed.Store(end)
 	if err := l.loadEpochs(); err != nil {
@@ -299,7 +299,7 @@ func (l *Log) producersAt(segs []*segment.Segment, snapshots []int64, end int64)
 	var bytes int64
 	for whole := 0; i > 0 && segs[i].Base() > start && (whole == 0 || bytes < replayBytes); whole++ {
 		i--
-		size, _ := segs[i].Tail()
+		size, _ := segs[i].End()
 		bytes += size
 	}
 	bound := max(segs[i].Base(), min(start, end)) // A power cut can bring back segments below the start.
@@ -369,7 +369,7 @@ func (l *Log) activate(s *segment.Segment, segs []*segment.Segment) error {
 // rebuildAborted finds the aborted transactions whose markers lie in s, one of
 // segs.
 func (l *Log) rebuildAborted(s *segment.Segment, segs []*segment.Segment) ([]AbortedTxn, error) {
-	_, next := s.Tail()
+	_, next := s.End()
 	var ts []AbortedTxn
 	t := producer.NewTable()
 	err := visit(segs, l.start.Load(), next, func(v batch.View) error {

@@ -38,7 +38,7 @@ func (d *Dir) paceRead(s *segment.Segment, h *segment.Handle, from int64, most i
 		return most
 	}
 	pos, ok := s.Near(from)
-	size, _ := s.Tail()
+	size, _ := s.End()
 	if !ok || (active && size-pos <= cachedEndBytes && pos >= s.UncachedBelow()) {
 		return most
 	}

@@ -44,7 +44,7 @@ func (l *Log) recover() error {
 		if err := l.startEmpty(max(start, durable)); err != nil {
 			return err
 		}
-		r := Recovery{From: start, End: l.end.Load(), LostTail: !l.dir.sameBoot || durable > start}
+		r := Recovery{From: start, End: l.end.Load(), LostEnd: !l.dir.sameBoot || durable > start}
 		if durable > start {
 			c := &CorruptError{Path: l.path, Offset: start, Next: durable, Reason: "all segments are missing"}
 			r.Damage = append(r.Damage, c)
@@ -89,7 +89,7 @@ func (l *Log) recover() error {
 }
 
 func (l *Log) noteRecovery(r Recovery) {
-	r.LostTail = r.LostTail || l.dir.boot.hadTail(l.dirName)
+	r.LostEnd = r.LostEnd || l.dir.boot.hadTail(l.dirName)
 	r.LostCommits = l.dir.boot.lostCommits(l.dirName)
 
 	l.mu.Lock()
@@ -349,7 +349,7 @@ func (l *Log) setAside(path string, from, upTo int64) error {
 func (r *logRecovery) finish(start int64) error {
 	l := r.l
 	active := r.segs[len(r.segs)-1]
-	size, _ := active.Tail()
+	size, _ := active.End()
 	lost := r.end < r.durable
 	if lost && len(r.r.Damage) == 0 {
 		r.damaged(&CorruptError{
@@ -393,7 +393,7 @@ func (r *logRecovery) finish(start int64) error {
 	// count as flushed before.
 	l.dirtyDir = true
 	for _, s := range r.segs {
-		if _, next := s.Tail(); next >= r.r.From {
+		if _, next := s.End(); next >= r.r.From {
 			l.dirtyLocked(s)
 		}
 	}
@@ -412,6 +412,6 @@ func (r *logRecovery) finish(start int64) error {
 		}
 	}
 	r.r.End = r.end
-	r.r.LostTail = !l.dir.sameBoot || r.r.CutBytes > 0 || len(r.r.Damage) > 0
+	r.r.LostEnd = !l.dir.sameBoot || r.r.CutBytes > 0 || len(r.r.Damage) > 0
 	return nil
 }

@@ -249,7 +249,7 @@ func (g *segmentCopy) finish() error {
 			return err
 		}
 	}
-	size, next := g.from.Tail()
+	size, next := g.from.End()
 	if err := g.copyTo(size); err != nil {
 		return err
 	}

@@ -49,7 +49,7 @@ func (l *Log) openSegment(base int64, check bool) (f vfs.File, n int64, release 
 		s.Release()
 		return nil, 0, nil, l.readError(err)
 	}
-	n, _ = s.Tail()
+	n, _ = s.End()
 	return h.File, n, func() { h.Release(); s.Release() }, nil
 }
 

@@ -218,7 +218,7 @@ func (l *Log) expiredLocked(cfg *LogConfig, segs []*segment.Segment, now time.Ti
 	total := l.size.Load()
 	n := 0
 	for i, s := range segs {
-		size, next := s.Tail()
+		size, next := s.End()
 		if i+1 < len(segs) {
 			next = segs[i+1].Base()
 		}

@@ -17,7 +17,7 @@ import (
 // rollIfNeededLocked rolls the active segment if vs must go into a new one, by the rules of Kafka's
 // LogSegment.shouldRoll.
 func (l *Log) rollIfNeededLocked(cfg *LogConfig, vs []batch.View, total int64) error {
-	size, _ := l.active.Tail()
+	size, _ := l.active.End()
 	last := vs[len(vs)-1].LastOffset()
 	roll := size > cfg.SegmentBytes-total ||
 		l.active.IndexFull(cfg.IndexBytes) ||
@@ -61,7 +61,7 @@ func (l *Log) rollWithReserveLocked(base int64, entitled bool) error {
 // passes them.
 func (l *Log) rollLocked(base int64) error {
 	old := l.active
-	size, _ := old.Tail()
+	size, _ := old.End()
 	if size == 0 && old.Base() == base {
 		return nil
 	}

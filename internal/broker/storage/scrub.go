@@ -85,13 +85,13 @@ func (d *Dir) nextToScrub() (*Log, *segment.Segment) {
 		if at.base < 0 && len(segs) > 0 {
 			last := segs[len(segs)-1]
 			at.end.base = last.Base()
-			at.end.size, _ = last.Tail()
+			at.end.size, _ = last.End()
 			at.gaps = gapSearch{log: l, next: segs[0].Base()}
 		}
 		for _, s := range segs {
 			same := s.Base() == at.base
 			done := s.Base() < at.base || (same && at.pos < 0)
-			if size, _ := s.Tail(); done || size == 0 || s.Base() > at.end.base || !s.Acquire() {
+			if size, _ := s.End(); done || size == 0 || s.Base() > at.end.base || !s.Acquire() {
 				continue
 			}
 			if !same {
@@ -132,7 +132,7 @@ func (d *Dir) scrubSegment(l *Log, s *segment.Segment, budget int64) (n int64, d
 		return segmentOpenCost, true
 	}
 	d.maintenance.scrub.pos = pos
-	size, _ := s.Tail()
+	size, _ := s.End()
 	if end := d.maintenance.scrub.end; s.Base() == end.base {
 		size = min(size, end.size)
 	}

@@ -16,7 +16,7 @@ func (l *Log) publishLocked(segs []*segment.Segment) {
 	l.segs.Store(&segs)
 	var size int64
 	for _, s := range segs {
-		n, _ := s.Tail()
+		n, _ := s.End()
 		size += n
 	}
 	l.size.Store(size)
@@ -69,7 +69,7 @@ func (l *Log) Segments() ([]SegmentInfo, error) {
 	l.mu.Unlock()
 	infos := make([]SegmentInfo, len(segs))
 	for i, s := range segs {
-		size, next := s.Tail()
+		size, next := s.End()
 		if i+1 < len(segs) {
 			next = segs[i+1].Base()
 		}

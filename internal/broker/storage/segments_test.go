@@ -182,9 +182,9 @@ func TestManyUnopenedLogs(t *testing.T) {
 	})
 }
 
-// TestLostTailAfterPowerCut: a killed process loses nothing; a power cut, or an unmount, may lose
+// TestLostEndAfterPowerCut: a killed process loses nothing; a power cut, or an unmount, may lose
 // records.
-func TestLostTailAfterPowerCut(t *testing.T) {
+func TestLostEndAfterPowerCut(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		was, is string
@@ -209,7 +209,7 @@ func TestLostTailAfterPowerCut(t *testing.T) {
 			d.Abandon()
 		}
 		d, l = openOne(t, mem, LogConfig{Durable: true})
-		if r := l.Recovery(); r.LostTail != c.lost || r.End != 1 {
+		if r := l.Recovery(); r.LostEnd != c.lost || r.End != 1 {
 			t.Errorf("%+v: %+v", c, r)
 		}
 		if err := d.Close(); err != nil {

@@ -202,10 +202,10 @@ type Recovery struct {
 	// they were no whole batches. End is the log end now.
 	CutBytes int64
 	End      int64
-	// LostTail: the log may end below its former end, so the leader epoch must be raised
+	// LostEnd: the log may end below its former end, so the leader epoch must be raised
 	// before this replica leads again. Below the durable point nothing is lost except for
 	// Damage.
-	LostTail bool
+	LostEnd bool
 	// LostCommits: the journal was damaged while it may have had the only copy of flushed records and of their durable point.
 	LostCommits bool
 	// Damage is the damage below the durable point.

@@ -119,7 +119,7 @@ func (t *logTail) noteRead(s *segment.Segment, r segment.Range, active bool) {
 		return
 	}
 
-	if size, _ := s.Tail(); !active || size-r.Pos > reach {
+	if size, _ := s.End(); !active || size-r.Pos > reach {
 		t.missed.Add(r.N)
 	}
 }

@@ -134,7 +134,7 @@ func (x *tailedDisk) readBesideWrites() {
 func (x *tailedDisk) kill() {
 	x.d.Abandon()
 	x.open()
-	assert.Equal(x.t, "LostTail", x.l.Recovery().LostTail, true)
+	assert.Equal(x.t, "LostEnd", x.l.Recovery().LostEnd, true)
 	x.wantNoReservation()
 }
 

@@ -197,7 +197,7 @@ func (s *tailSim) verifyLosses() {
 			s.failf("log %d ends at %d after a kill, acknowledged with acks=1 was %d", i, l.End(), s.written[i])
 		}
 		wasCreated := l.Recovery().ScannedBytes == 0 && l.End() == 0
-		if l.End() < s.visible[i] && !l.Recovery().LostTail && !wasCreated {
+		if l.End() < s.visible[i] && !l.Recovery().LostEnd && !wasCreated {
 			s.failf("log %d would use the offsets [%d, %d) again in their epoch", i, l.End(), s.visible[i])
 		}
 		s.visible[i] = l.End()

@@ -378,15 +378,15 @@ func TestAKillLosesOnlyTheTailsOfNamedLogs(t *testing.T) {
 		for range 2 { // The first start is killed before NoteBoot.
 			j.restart()
 			j.want(12)
-			assert.Equal(t, "the named log has lost its tail", j.l.Recovery().LostTail, true)
+			assert.Equal(t, "the named log has lost its tail", j.l.Recovery().LostEnd, true)
 			assert.Equal(t, "it has lost commits", j.l.Recovery().LostCommits, false)
-			assert.Equal(t, "the other has lost its tail", j.openLog(1).Recovery().LostTail, false)
+			assert.Equal(t, "the other has lost its tail", j.openLog(1).Recovery().LostEnd, false)
 			assert.Equal(t, "reserved space", j.disk.Reserved(firstSegment), 0)
 		}
 
 		j.d.NoteBoot()
 		j.restart()
-		assert.Equal(t, "it has lost its tail after NoteBoot", j.l.Recovery().LostTail, false)
+		assert.Equal(t, "it has lost its tail after NoteBoot", j.l.Recovery().LostEnd, false)
 	})
 }
 
@@ -545,7 +545,7 @@ func TestACleanStopBeforeNoteBootKeepsTheLosses(t *testing.T) {
 		j.restart()
 		j.must(j.d.Close())
 		j.must(j.open())
-		assert.Equal(t, "LostTail", j.l.Recovery().LostTail, true)
+		assert.Equal(t, "LostEnd", j.l.Recovery().LostEnd, true)
 
 		j.d.NoteBoot()
 		j.produceLong(j.l)

@@ -25,7 +25,7 @@ func (l *Log) rollForUploadLocked(cfg *LogConfig, now time.Time) error {
 	if !cfg.Tiered || len(*l.segs.Load()) > 1 {
 		return nil
 	}
-	size, _ := l.active.Tail()
+	size, _ := l.active.End()
 	if size > 0 && (cfg.RetentionBytes == 0 || l.pastRetention(cfg, l.active, now)) {
 		return l.rollLocked(l.end.Load())
 	}
@@ -56,7 +56,7 @@ func (l *Log) newestTimestamp(s *segment.Segment) int64 {
 func (l *Log) IsOlder(from, upTo int64, age time.Duration, now time.Time) bool {
 	l.checkTimesOfOld(from, age, now)
 	for _, s := range *l.segs.Load() {
-		if size, next := s.Tail(); size > 0 && next > from && s.Base() < upTo && !l.olderThan(s, age, now) {
+		if size, next := s.End(); size > 0 && next > from && s.Base() < upTo && !l.olderThan(s, age, now) {
 			return false
 		}
 	}

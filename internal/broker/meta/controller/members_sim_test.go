@@ -172,7 +172,7 @@ func (w *world) start(b *simBroker) {
 	r := plan.Registration{ID: b.id, ClusterID: "c", Incarnation: meta.UUID{1: byte(b.id), 2: b.serial}, Dirs: []meta.UUID{b.dirID()},
 		Voter: &meta.Controller{ID: b.id, Directory: meta.UUID{5: byte(b.id)}}, Clean: -1, Checked: true}
 	for _, p := range sortedKeys(b.tails) {
-		r.Losses = append(r.Losses, plan.ReplicaLoss{Topic: w.topic, Partition: p, Loss: plan.LostTail})
+		r.Losses = append(r.Losses, plan.ReplicaLoss{Topic: w.topic, Partition: p, Loss: plan.LostEnd})
 	}
 	records, epoch, err := plan.RegisterBroker(w.img, r, w.env())
 	if errors.Is(err, kerr.DuplicateBrokerRegistration) {

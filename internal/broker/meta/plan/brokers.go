@@ -156,7 +156,7 @@ func (r *Registration) lost(img *meta.Image, old *meta.Broker) func(meta.UUID, i
 			return l
 		}
 		if outdated || (!clean && !r.Checked) {
-			return LostTail
+			return LostEnd
 		}
 		return LostNothing
 	}

@@ -57,8 +57,8 @@ type Loss int8
 
 const (
 	LostNothing Loss = iota
-	// LostTail: the log may end below its former end.
-	LostTail
+	// LostEnd: the log may end below its former end.
+	LostEnd
 	// LostAll: the log is lost, or is an older copy.
 	LostAll
 )

@@ -186,23 +186,23 @@ func TestELR(t *testing.T) {
 	saved := img
 	back(1, LostNothing)
 	says(t, "1 is back", img, "leader 1 epoch 8.13 isr [1] elr [2] last []")
-	back(2, LostTail)
+	back(2, LostEnd)
 	says(t, "2 is back without its tail", img, "leader 1 epoch 8.14 isr [1] elr [] last []")
 	if img.Partition("trio", 0).Recovering {
 		t.Error("a clean election is recovering")
 	}
 
 	img = saved
-	back(1, LostTail)
+	back(1, LostEnd)
 	says(t, "1 is back without its tail: 2 is the last that holds all", img, "leader -1 epoch 7.13 isr [] elr [2] last [2]")
-	back(2, LostTail)
+	back(2, LostEnd)
 	says(t, "so is 2: the last known leader leads", img, "leader 2 epoch 8.15 isr [2] elr [] last []")
 	if !img.Partition("trio", 0).Recovering {
 		t.Error("an unclean election is not recovering")
 	}
 
 	img = saved
-	back(1, LostTail)
+	back(1, LostEnd)
 	back(2, LostAll)
 	says(t, "the last known leader lost its disk", img, "leader -1 epoch 7.14 isr [] elr [] last []")
 	req := kmsg.NewPtrElectLeadersRequest()

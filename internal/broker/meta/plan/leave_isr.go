@@ -18,7 +18,7 @@ func LeaveISR(img *meta.Image, broker int32, epoch int64, asked []PartitionAtEpo
 	}
 	s := &partitionChange{img: img, env: &env, in: img.Broker(broker), lost: func(_ meta.UUID, _, id int32) Loss {
 		if id == broker {
-			return LostTail
+			return LostEnd
 		}
 		return LostNothing
 	}}

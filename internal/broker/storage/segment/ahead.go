@@ -68,7 +68,7 @@ func (s *Segment) zeroAhead(h vfs.File, pos, end int64, ahead Ahead) error {
 func (s *Segment) Trim() error {
 	s.wmu.Lock()
 	defer s.wmu.Unlock()
-	size, _ := s.Tail()
+	size, _ := s.End()
 	if s.zeroed <= size && !s.preallocated {
 		return nil
 	}
@@ -81,7 +81,7 @@ func (s *Segment) Trim() error {
 }
 
 func (s *Segment) trimLocked(h vfs.File) error {
-	size, _ := s.Tail()
+	size, _ := s.End()
 	if s.zeroed <= size && !s.preallocated {
 		return nil
 	}

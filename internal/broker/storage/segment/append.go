@@ -18,7 +18,7 @@ import (
 func (s *Segment) Append(h *Handle, b []byte, vs []batch.View, ahead Ahead) error {
 	s.wmu.Lock()
 	defer s.wmu.Unlock()
-	pos, _ := s.Tail()
+	pos, _ := s.End()
 	inMemory, err := s.write(h, b, pos, ahead)
 	if err != nil {
 		return err
@@ -79,7 +79,7 @@ func (s *Segment) UncachedBelow() int64 {
 func (s *Segment) Undo(h vfs.File) error {
 	s.wmu.Lock()
 	defer s.wmu.Unlock()
-	size, _ := s.Tail()
+	size, _ := s.End()
 	if err := h.Truncate(size); err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (s *Segment) FirstTimestamp() int64 {
 	if s.firstTime >= -1 {
 		return s.firstTime
 	}
-	size, _ := s.Tail()
+	size, _ := s.End()
 	if size == 0 {
 		return -1
 	}

@@ -55,7 +55,7 @@ type batchFunc func(v batch.View, end int64) bool
 // not cover base offset and leader epoch, so these are compared with the neighbours, the end of the
 // segment and the log's epochs. If enough is not nil, it can end the reading after any batch.
 func (s *Segment) verify(h vfs.File, part span, first int64, enough batchFunc) (at int64, bad string, err error) {
-	size, next := s.Tail()
+	size, next := s.End()
 	last := first
 	at, bad, err = Walk(h, part.from, part.upTo, first, true, func(pos int64, v batch.View) error {
 		last = v.NextOffset()
@@ -84,7 +84,7 @@ func (s *Segment) verify(h vfs.File, part span, first int64, enough batchFunc) (
 // CheckAll reads the whole segment, which notes and reports its damage. The error is the first *Damage.
 func (s *Segment) CheckAll(h vfs.File) error {
 	if len(s.Damages()) == 0 {
-		size, _ := s.Tail()
+		size, _ := s.End()
 		_, bad, err := s.verify(h, span{0, size}, s.base, nil)
 		if err != nil || bad == "" {
 			return err

@@ -83,7 +83,7 @@ func (s *Segment) Locate(offset int64) (pos, base int64, err error) {
 	}
 	defer h.Release()
 	err = s.repairing(offset, func() (_ int64, bad string, err error) {
-		size, next := s.Tail()
+		size, next := s.End()
 		pos, base, bad, err = s.locate(h, offset, size, next)
 		return pos, bad, err
 	})
@@ -342,7 +342,7 @@ func (s *Segment) Visit(offset, upTo int64, f func(pos int64, v batch.View) erro
 	if err != nil {
 		return err
 	}
-	size, _ := s.Tail()
+	size, _ := s.End()
 	var inner error
 	at := pos
 	return s.repairing(offset, func() (int64, string, error) {

@@ -20,7 +20,7 @@ func (s *Segment) loadIndexes() error {
 	if s.offsets.Load() != nil && s.times.Load() != nil {
 		return nil
 	}
-	size, _ := s.Tail()
+	size, _ := s.End()
 	x, reason := readIndex(s, IndexSuffix, index.ParseOffset)
 	t, reason2 := readIndex(s, TimeSuffix, index.ParseTime)
 	if reason == "" && size > 0 {
@@ -203,7 +203,7 @@ func (s *Segment) rebuildLocked(path, reason string) error {
 	if err := h.endTail(); err != nil { // What follows vouches for the file.
 		return err
 	}
-	size, next := s.Tail()
+	size, next := s.End()
 	inMemory := s.offsets.Load() != nil
 	known := s.Damages()
 	if next <= s.base {

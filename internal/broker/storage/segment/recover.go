@@ -302,7 +302,7 @@ func (s *Segment) NoteMissing(next int64) error {
 	defer h.Release()
 	s.wmu.Lock()
 	defer s.wmu.Unlock()
-	size, _ := s.Tail()
+	size, _ := s.End()
 	if err := s.trimLocked(h); err != nil {
 		return err
 	}

@@ -51,7 +51,7 @@ func (s *Segment) Scrub(pos, budget int64, visit func(first, next int64)) (int64
 
 // undamagedFrom returns the bytes from pos, or from the end of the hole there, up to the next hole.
 func (s *Segment) undamagedFrom(pos int64) span {
-	size, _ := s.Tail()
+	size, _ := s.End()
 	for _, d := range s.Damages() {
 		if d.Pos > pos {
 			return span{pos, min(size, d.Pos)}
@@ -80,7 +80,7 @@ func (s *Segment) boundary(h vfs.File, pos int64) (at int64, err error) {
 		if err != nil || bad != "" {
 			return pos, bad, err
 		}
-		at, _ = s.Tail()
+		at, _ = s.End()
 		if !ok {
 			e.Position = 0
 		}

@@ -174,8 +174,8 @@ func (s *Segment) pathLocked(kind string) string {
 	return s.logPath
 }
 
-// Tail is the segment's size in bytes and the offset after its last batch.
-func (s *Segment) Tail() (size, next int64) {
+// End is the segment's size in bytes and the offset after its last batch.
+func (s *Segment) End() (size, next int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.size, s.next

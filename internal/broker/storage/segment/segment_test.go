@@ -74,7 +74,7 @@ func (w *fixture) append(t testing.TB, s *Segment, n int) error {
 	}
 	defer h.Release()
 	for range n {
-		_, next := s.Tail()
+		_, next := s.End()
 		v := made(t, next)
 		if err := s.Append(h, v, []batch.View{v}, Ahead{}); err != nil {
 			return errors.Join(err, s.Undo(h))

@@ -75,7 +75,7 @@ func (s *Segment) BeginTail(h *Handle, cfg TailConfig) (*Tail, error) {
 		return nil, err
 	}
 
-	size, _ := s.Tail()
+	size, _ := s.End()
 	t := &Tail{cfg: cfg, segment: s, handle: h, direct: direct, writing: make(chan struct{}, 1), from: size, written: size, size: size}
 	t.reserved.Store(size)
 	if err := t.prepare(); err != nil {

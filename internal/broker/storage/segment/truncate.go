@@ -24,7 +24,7 @@ func (s *Segment) Truncate(offset int64) (size, next int64, err error) {
 		return 0, 0, err
 	}
 	defer h.Release()
-	old, next := s.Tail()
+	old, next := s.End()
 	if pos >= old && next <= offset {
 		return old, next, nil
 	}

@@ -129,8 +129,8 @@ func (s *sender) lingerFrom(began time.Time) error {
 	return nil
 }
 
-// hurry ends the current or the next linger time. The reader calls it.
-func (s *sender) hurry() {
+// endLinger ends the current or the next linger time. The reader calls it.
+func (s *sender) endLinger() {
 	select {
 	case s.urgent <- struct{}{}:
 	default:

@@ -66,7 +66,7 @@ func runSource(a *attempt) error {
 	sending.Go(func() { _ = a.conclude(recovered(s.run)) })
 	err = recovered(func() error { return a.whileRunning(r.run) })
 	close(s.incoming)
-	s.hurry()
+	s.endLinger()
 	if err != nil && !isInterruption(err) { // The task must not look healthy for long if Kafka is down too.
 		defer time.AfterFunc(a.rt.worker.Millis("offset.flush.timeout.ms"), func() { a.fail(err) }).Stop()
 	}
@@ -151,8 +151,8 @@ func (r *reader) submit(b *batch) {
 	last := b.barrier != nil || b.boundary != connect.ContinueTransaction
 	r.extensible, r.lastBytes = !last && b.bytes < r.window/2, b.bytes
 	if !r.extensible {
-		r.sender.hurry() // An earlier batch may be in the way.
-		defer r.sender.hurry()
+		r.sender.endLinger() // An earlier batch may be in the way.
+		defer r.sender.endLinger()
 	}
 	select {
 	case r.sender.incoming <- b:
