@@ -6,8 +6,8 @@ package cloudstore
 import (
 	"gregor/internal/base/objstore"
 	"gregor/internal/cloudstore/azure"
+	"gregor/internal/cloudstore/s3"
 	"gregor/internal/config"
-	"gregor/internal/s3"
 )
 
 // Open returns the store that settings name. It sends no request.

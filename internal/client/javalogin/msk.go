@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/aws"
 
 	"gregor/internal/client"
+	"gregor/internal/cloudstore/s3"
 	"gregor/internal/config/jaas"
-	"gregor/internal/s3"
 )
 
 // The names by which a Java client logs in to Amazon MSK with IAM.

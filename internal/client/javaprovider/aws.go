@@ -15,7 +15,7 @@ import (
 	"regexp"
 	"strings"
 
-	"gregor/internal/s3"
+	"gregor/internal/cloudstore/s3"
 )
 
 // awsQuestion and awsAnswer have the fields of GetSecretValue and GetParameter.

@@ -20,7 +20,7 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/internal/remote"
-	"gregor/internal/s3"
+	"gregor/internal/cloudstore/s3"
 )
 
 const lastOffsetKey = "Gregor-Last-Offset" // x-amz-meta-gregor-last-offset
