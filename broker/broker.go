@@ -7,6 +7,9 @@
 //	...
 //	err = b.Run(ctx) // serves until ctx ends, then stops cleanly
 //
+// The schema registry, Connect, the gateway, the console, cloud stores and links are linked only if
+// [Config.Services] asks for them. Settings of a service that is not linked get a warning.
+//
 // Several brokers may run in one process; they share nothing.
 package broker
 
@@ -15,9 +18,11 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"gregor/internal/broker/node"
+	"gregor/internal/broker/node/attached"
 	"gregor/internal/config"
 )
 
@@ -39,12 +44,28 @@ type Config struct {
 	StopTimeout time.Duration
 	// Rules replace built-in rules of security and quotas.
 	Rules Rules
+	// Services run beside the broker. Package broker/registry has the schema registry, and package broker/services
+	// has all that `gregor server` has. nil is none.
+	Services Services
 }
+
+// Services are the parts of `gregor server` that a program links only if it asks for them. Its methods are for the broker,
+// and may change with any release.
+type Services = attached.Services
 
 // Broker is one node.
 type Broker struct {
 	node runner
 	stop time.Duration
+
+	linked   Services
+	services attached.Set
+	// failed is closed when the node or a service has failed. If a service has, serviceErr is set before.
+	failed     chan struct{}
+	serviceErr error
+	// stopping is closed by the first Stop, and ends the goroutine that watches for failures.
+	stopping chan struct{}
+	stopOnce sync.Once
 }
 
 // runner is a *node.Node. Go compiles the methods of generic types again in every package that can reach them through
@@ -65,7 +86,8 @@ type runner interface {
 // New reads the configuration; its error names all problems. It does not touch any file before
 // Start.
 func New(c Config) (*Broker, error) {
-	c.Overrides = slices.Concat(c.Overrides, node.RuleOverrides(c.Rules))
+	linked := attached.OrNone(c.Services)
+	c.Overrides = slices.Concat(linked.Overrides(), c.Overrides, node.RuleOverrides(c.Rules))
 	s, err := config.Load(config.Options{File: c.File, Environ: c.Environ, Overrides: c.Overrides, SingleNode: c.File == ""})
 	if err != nil {
 		return nil, err
@@ -73,7 +95,12 @@ func New(c Config) (*Broker, error) {
 	if c.StopTimeout == 0 {
 		c.StopTimeout = 30 * time.Second
 	}
-	return &Broker{node: node.New(node.Config{Settings: s, Log: c.Log, Rules: c.Rules}), stop: c.StopTimeout}, nil
+
+	n := node.New(node.Config{Settings: s, Log: c.Log, Rules: c.Rules})
+	return &Broker{
+		node: n, stop: c.StopTimeout, linked: linked, services: linked.Attach(n.Services()),
+		failed: make(chan struct{}), stopping: make(chan struct{}),
+	}, nil
 }
 
 // Run is Start, and Stop when ctx ends or the broker has failed.
@@ -83,27 +110,81 @@ func (b *Broker) Run(ctx context.Context) error {
 	}
 	select {
 	case <-ctx.Done():
-	case <-b.node.Failed():
+	case <-b.Failed():
 	}
-	return errors.Join(b.node.Err(), b.Stop())
+	return errors.Join(b.Err(), b.Stop())
 }
 
 // Start starts the broker; when it returns nil, clients are served. ctx limits only the start.
-func (b *Broker) Start(ctx context.Context) error { return b.node.Start(ctx) }
+func (b *Broker) Start(ctx context.Context) error {
+	if err := b.node.Start(ctx); err != nil {
+		_ = b.services.Stop(ctx) // None has started, so this only releases what Attach has made.
+		return err
+	}
+	if err := attached.Start(ctx, b.linked, b.services, b.node.Services()); err != nil {
+		return errors.Join(err, b.Stop())
+	}
+
+	if b.hasServices() {
+		go b.watch()
+	}
+	return nil
+}
+
+func (b *Broker) hasServices() bool { return len(b.linked.Names()) > 0 }
+
+func (b *Broker) watch() {
+	select {
+	case <-b.stopping:
+		return
+	case <-b.node.Failed():
+	case b.serviceErr = <-b.services.Failed():
+	}
+	close(b.failed)
+}
 
 // Stop stops a started broker cleanly.
 func (b *Broker) Stop() error {
+	b.stopOnce.Do(func() { close(b.stopping) })
+	if err := b.services.Stop(context.Background()); err != nil {
+		return errors.Join(err, b.stopNode())
+	}
+	return b.stopNode()
+}
+
+func (b *Broker) stopNode() error {
 	ctx, cancel := context.WithTimeout(context.Background(), b.stop)
 	defer cancel()
 	return b.node.Close(ctx)
 }
 
-// Failed is closed when the broker cannot continue; Err then returns the reason. Stop must still be
-// called.
-func (b *Broker) Failed() <-chan struct{} { return b.node.Failed() }
+// Failed is closed when the broker or one of its services cannot continue; Err then returns the reason. Stop must
+// still be called.
+func (b *Broker) Failed() <-chan struct{} {
+	if b.hasServices() {
+		return b.failed
+	}
+	return b.node.Failed()
+}
 
 // Err returns why Failed was closed, nil before that.
-func (b *Broker) Err() error { return b.node.Err() }
+func (b *Broker) Err() error {
+	select {
+	case <-b.failed:
+		return errors.Join(b.serviceErr, b.node.Err())
+	default:
+		return b.node.Err()
+	}
+}
+
+// URL returns the first address of a service of a started broker, such as "registry", or "" if that does not run.
+func (b *Broker) URL(service string) string { return attached.URL(b.services, service) }
+
+// StartedServices returns the services that run beside a started broker, in the order of their start.
+func (b *Broker) StartedServices() []StartedService { return b.services.Started() }
+
+// StartedService has the Name and the URLs of a service.
+type StartedService = attached.Service
 
 // Addr is the address of the first listener, as host:port.
 func (b *Broker) Addr() string { return b.node.Addr("") }

@@ -38,7 +38,7 @@ import (
 	"gregor/broker"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/node"
-	"gregor/internal/config"
+	"gregor/internal/broker/node/attached"
 	"gregor/internal/testing/freeport"
 )
 
@@ -52,6 +52,7 @@ type options struct {
 	log       io.Writer
 	secure    bool
 	rules     broker.Rules
+	services  broker.Services
 }
 
 // Rules gives custom rules to the broker, or to all of a cluster.
@@ -83,6 +84,9 @@ type Broker struct {
 	node   runner // nil while it is down
 	faults *faults
 	random *rand.Rand
+
+	services     attached.Set      // of the latest start
+	serviceAddrs map[string]string // by name; a service keeps its address across restarts
 
 	security *security // nil without the option Secure
 	founded  bool      // the first user was written
@@ -120,6 +124,7 @@ func Start(t testing.TB, opts ...Option) *Broker {
 
 func newBroker(t testing.TB, o options, id int32) *Broker {
 	b := &Broker{t: t, o: o, id: id, faults: newFaults(), random: rand.New(rand.NewPCG(o.seed, uint64(id-1))), addr: freeAddr(t)}
+	b.serviceAddrs = map[string]string{}
 	if o.disk == "" {
 		b.mem = vfs.NewMem()
 	}
@@ -131,6 +136,7 @@ func newBroker(t testing.TB, o options, id int32) *Broker {
 // test, and with them the broker, until the parent test has ended.
 func (b *Broker) releaseDisk() {
 	b.mem, b.disk = nil, nil
+	b.services = nil
 }
 
 // freeAddr finds a port that the broker keeps across restarts.
@@ -172,8 +178,8 @@ func (b *Broker) boot() error {
 			b.founded = true
 		}
 	}
-	all := slices.Concat(overrides, b.o.overrides, node.RuleOverrides(b.o.rules))
-	s, err := config.Load(config.Options{SingleNode: true, Overrides: all})
+	linked := attached.OrNone(b.o.services)
+	s, err := b.loadSettings(linked, slices.Concat(overrides, linked.Overrides(), b.o.overrides, node.RuleOverrides(b.o.rules)))
 	if err != nil {
 		return err
 	}
@@ -188,9 +194,16 @@ func (b *Broker) boot() error {
 		c.Listen, c.Dial = b.gate.listen, b.gate.dial
 	}
 	n := node.New(c)
+	b.services = linked.Attach(n.Services())
 	ctx, cancel := context.WithTimeout(context.Background(), startWithin)
 	defer cancel()
 	if err := n.Start(ctx); err != nil {
+		b.abortServices()
+		return err
+	}
+	if err := attached.Start(ctx, linked, b.services, n.Services()); err != nil {
+		n.Kill()
+		b.abortServices()
 		return err
 	}
 	b.node = n
@@ -206,6 +219,10 @@ func (b *Broker) Addr() string { return b.addr }
 // Stop stops the broker cleanly; Restart starts it again.
 func (b *Broker) Stop() {
 	b.t.Helper()
+	if err := b.services.Stop(context.Background()); err != nil {
+		b.t.Errorf("stop the services: %v", err)
+	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	n := b.node
@@ -232,6 +249,7 @@ func (b *Broker) Kill() {
 		b.mem.Kill()
 	}
 	n.Kill()
+	b.abortServices()
 }
 
 // CutPower ends the broker as a power cut would: of what was not synced, a

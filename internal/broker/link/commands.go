@@ -127,7 +127,8 @@ func (s *Service) alter(ctx context.Context, img *meta.Image, req *linkstatus.Re
 	return s.cfg.Controller.CommandLink(ctx, metaplan.LinkCommand{Action: metaplan.AlterLink, Link: link})
 }
 
-var errNoClient = apierror.New(kerr.InvalidRequest, "A broker that is embedded in a program cannot reach the source of a link. Use gregor server.")
+var errNoClient = apierror.New(kerr.InvalidRequest,
+	"This embedded broker cannot reach the source of a link. Use gregor server, or package broker/services.")
 
 // create checks the source before the link is recorded, so that a wrong address or password is told at once.
 func (s *Service) create(ctx context.Context, img *meta.Image, req *linkstatus.Request) error {

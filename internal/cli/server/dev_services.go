@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"gregor/internal/service/hosted"
 )
 
 // defaultServicePorts are those of a node whose broker has the port 9092.
@@ -19,7 +21,7 @@ func (d *devCluster) services() []string {
 		name, value, _ := strings.Cut(pair, "=")
 		enabled[strings.TrimSpace(name)] = strings.EqualFold(strings.TrimSpace(value), "true")
 	}
-	return slices.DeleteFunc(slices.Clone(optionalServices), func(name string) bool { return !enabled[name+".enable"] })
+	return slices.DeleteFunc(hosted.Optional(), func(name string) bool { return !enabled[name+".enable"] })
 }
 
 // servicePort keeps the distance that a service has from the broker by default, so that the commands find the first

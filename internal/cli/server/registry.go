@@ -7,16 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gregor/broker"
 	"gregor/internal/cli/command"
 	"gregor/internal/service"
 	"gregor/internal/service/registry"
 )
-
-// newSchemaChecker returns the checker for the topics of a broker that require schemas.
-func newSchemaChecker(b *broker.Broker) *registry.Checker {
-	return registry.NewChecker(func() *service.Env { return service.NewSet(b.Services(), b.Services().Logger()).Env("registry") })
-}
 
 // Registry returns `gregor registry`.
 func Registry(e *command.Env) *cobra.Command {

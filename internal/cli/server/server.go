@@ -20,12 +20,11 @@ import (
 
 	"gregor/broker"
 	"gregor/internal/broker/access/setup"
+	"gregor/internal/broker/node/attached"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
-	"gregor/internal/cloudstore"
 	"gregor/internal/config"
-	"gregor/internal/service"
-	"gregor/internal/service/linksource"
+	"gregor/internal/service/hosted"
 )
 
 // nodeFlags say which node to run.
@@ -105,7 +104,7 @@ func Node(e *command.Env) *cobra.Command {
 
 // completeNodeFlags completes --with and --override.
 func completeNodeFlags(c *cobra.Command) {
-	command.CompleteFlag(c, "with", append([]string{"all"}, optionalServices...)...)
+	command.CompleteFlag(c, "with", append([]string{"all"}, hosted.Optional()...)...)
 	_ = c.RegisterFlagCompletionFunc("override", command.CompleteAssignments(config.Brokers))
 }
 
@@ -126,7 +125,7 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	if err != nil {
 		return err
 	}
-	b, err := broker.New(broker.Config{File: s.file, Environ: os.Environ(), Overrides: s.overrides, Log: log})
+	b, err := broker.New(broker.Config{File: s.file, Environ: os.Environ(), Overrides: s.overrides, Log: log, Services: nodeServices(e)})
 	if err != nil && node != nil {
 		return fmt.Errorf("%w\n  The settings of this node are in %s. It needs a listener SASL_SSL and a listener NODES", err, node.File)
 	}
@@ -139,12 +138,6 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	tuning, tuned := context.WithCancel(context.WithoutCancel(ctx))
 	defer tuned()
 	go tuneMemory(tuning)
-	schemas := newSchemaChecker(b)
-	defer schemas.Close()
-	b.Services().SetSchemaChecker(schemas)
-	b.Services().SetLinkSources(linksource.Open)
-	b.Services().SetRelease(e.Version)
-	b.Services().SetS3(cloudstore.Open)
 	began := time.Now()
 	notice := time.AfterFunc(command.NoticeDelay, func() {
 		slog.New(log).Info("the start is waiting for the recovery of the logs, or for a majority of the controllers")
@@ -154,12 +147,7 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	if err != nil {
 		return startAdvice(err, node)
 	}
-	services := service.NewSet(b.Services(), b.Services().Logger())
-	addresses, err := startServices(ctx, e, services)
-	if err != nil {
-		return errors.Join(err, stopServices(services), b.Stop())
-	}
-	fmt.Fprint(e.Out, startupText(e.Version, b, addresses, time.Since(began)))
+	fmt.Fprint(e.Out, startupText(e.Version, b, time.Since(began)))
 	if node != nil {
 		printSecured(e.Out, node, b)
 		go keepCertificate(serving, node, checks, slog.New(log))
@@ -168,14 +156,14 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	case <-ctx.Done():
 		fmt.Fprintln(e.Out, "stopping")
 	case <-b.Failed():
-	case err = <-services.Failed():
 	}
-	return errors.Join(err, b.Err(), stopServices(services), b.Stop())
+	return errors.Join(b.Err(), b.Stop())
 }
 
 // startAdvice adds advice to the most common failure: the port is in use.
 func startAdvice(err error, secured *setup.Node) error {
-	if !errors.Is(err, syscall.EADDRINUSE) {
+	_, isOfService := errors.AsType[*attached.StartError](err)
+	if isOfService || !errors.Is(err, syscall.EADDRINUSE) {
 		return err
 	}
 	const advice = "%w\n  Another server may be running. Choose another port with "
@@ -187,7 +175,7 @@ func startAdvice(err error, secured *setup.Node) error {
 
 // startupText has the addresses and data directories. It is written at once, because gregor cluster dev reads it
 // from a node's log to learn that the node and its services have started.
-func startupText(version string, b *broker.Broker, services []string, took time.Duration) string {
+func startupText(version string, b *broker.Broker, took time.Duration) string {
 	w := &strings.Builder{}
 	fmt.Fprintf(w, "Gregor %s started in %d ms\n", version, took.Milliseconds())
 	fmt.Fprintf(w, "  listens on     %s\n", strings.Join(b.Listening(), ", "))
@@ -201,8 +189,8 @@ func startupText(version string, b *broker.Broker, services []string, took time.
 	if a := b.HTTPAddr(); a != "" {
 		fmt.Fprintf(w, "  metrics        %s://%s/metrics\n", b.Services().Settings().Broker().HTTP.Scheme(), a)
 	}
-	for _, line := range services {
-		fmt.Fprintln(w, line)
+	for _, s := range b.StartedServices() {
+		fmt.Fprintf(w, "  %-14s %s\n", s.Name, strings.Join(s.URLs, ", "))
 	}
 	return w.String()
 }

@@ -41,7 +41,7 @@ func (h *Host) SchemaCheck(topic string, checks config.SchemaChecks) func(batch.
 			}
 			return err
 		}
-		return &batch.RecordErrors{Message: "the topic requires schema checks, which an embedded broker cannot do; use gregor server"}
+		return &batch.RecordErrors{Message: "the topic requires schema checks, which an embedded broker cannot do without package broker/registry"}
 	}
 }
 
