@@ -5,6 +5,7 @@
 #   fetch        installs what it needs, and compiles no Go
 #   build        compiles what it needs; it has no deadlines, so .ci/run may call it at a low priority
 #   parts        prints the names of the parts of a long form that would take over 30 minutes; each runs with PART set
+#   required     for a suite in interop, the tests that .ci/run runs, which sets REQUIRED_ONLY; empty for all
 #   paths        an extended regular expression for the files whose changes can affect it
 #
 # shellcheck shell=bash disable=SC2034
@@ -19,6 +20,7 @@ PATH=$(go env GOPATH)/bin:$PATH:/usr/sbin
 
 broker_paths='internal/(base|protocol|config|security|balance|broker)/|internal/cli/server|cmd/'
 paths=.
+required=
 fetch() { :; }
 build() { :; }
 parts() { echo all; }
@@ -38,12 +40,25 @@ selected() {
     all == "all" || $1 in wanted'
 }
 
+# required_tests prints the pattern for the required tests. It fails if one no longer exists, since go test would then pass.
+required_tests() {
+  local name
+  for name in $required; do
+    grep -qs "^func $name(" "interop/$suite"/*_test.go || { echo "interop/$suite has no $name" >&2; return 1; }
+  done
+  if [ -n "$required" ]; then echo "^(${required// /|})\$"; else echo .; fi
+}
+
 # interop_suite defines a suite that is the package of its name in interop.
 interop_suite() { # how many tests run at a time, paths beside those of the suite itself
   parallel=$1
   paths="interop/($suite/|fixture/|setup/|java/|goclients/|install|run)|internal/testing/(process|await|freeport)/|$2"
   fetch() { interop/install "$suite"; }
-  short() { interop/run "$suite" -json -short -parallel "$parallel" -timeout 15m | report; }
+  short() {
+    local tests=.
+    [ -z "${REQUIRED_ONLY:-}" ] || tests=$(required_tests)
+    interop/run "$suite" -json -short -parallel "$parallel" -timeout 15m -run "$tests" | report
+  }
   parts() { echo one-node three-nodes; }
   long() {
     # The tests on one node record which of them can use three. The list outlasts an interrupted soak.

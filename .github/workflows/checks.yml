@@ -5,6 +5,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 3 * * *"
   workflow_dispatch:
     inputs:
       form:
@@ -16,15 +18,43 @@ permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
+  # Each change gets the required checks. Once a day, all suites run.
+  run:
+    if: github.event_name != 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: ${{ github.event_name == 'schedule' && 120 || 60 }}
+    # The suites install Debian's packages as root, and some create network namespaces.
+    container:
+      image: golang:1.26-bookworm
+      options: --init --privileged
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # The tests of upgrades build earlier releases.
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: Run the checks
+        env:
+          SCOPE: ${{ github.event_name == 'schedule' && 'all' || '' }}
+        run: |
+          git config --global --add safe.directory "$PWD"
+          .ci/run "$SCOPE"
+
+  # On request, each suite runs as a job of its own, in its short or its long form.
   suite:
+    if: github.event_name == 'workflow_dispatch'
     name: ${{ matrix.suite }}
     runs-on: ubuntu-latest
     timeout-minutes: ${{ inputs.form == 'long' && 350 || 45 }}
-    # The suites install Debian's packages as root, and some create network namespaces.
     container:
       image: golang:1.26-bookworm
       options: --init --privileged

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The databases and message brokers of connect/sql and connect/amqp.
-need "compgen -G '/usr/lib/postgresql/*/bin/postgres'" postgresql
+# MariaDB, MySQL and the message brokers of connect/sql and connect/amqp.
 need "command -v mariadbd" mariadb-server
 need "test -x /usr/lib/rabbitmq/bin/rabbitmq-server" rabbitmq-server
 jars activemq "$cache/activemq"
