@@ -42,7 +42,7 @@ func TestStoredConnectorsAcrossAnUpgrade(t *testing.T) {
 		servers = startUpgradeServers(t)
 	}
 
-	for _, release := range fixture.Cases([][2]string{{"0.3", "6f48fae2"}}, [2]string{"0.2", "4b3a7a47"}) {
+	for _, release := range fixture.Cases([][2]string{{"0.4", "4022eab5"}}, [2]string{"0.3", "6f48fae2"}, [2]string{"0.2", "4b3a7a47"}) {
 		t.Run(release[0], func(t *testing.T) {
 			u := newUpgrade(t, release[0], release[1], postgres)
 			u.addLocalSources()
@@ -180,7 +180,8 @@ func (u *upgrade) wantDoctorToName(names []string) {
 	// The address of the metrics is one of the test's own, since the default may be that of another server.
 	report := fixture.Tool(u.T, "", fixture.Cache("gregor"), "doctor", "-b", u.node.Addr, "--metrics", u.registry[len("http://"):]).Out
 	for _, name := range names {
-		if !strings.Contains(report, "upgrade of connector "+name+" ") {
+		// Since 0.4 a connector records its version of behaviour, so doctor has nothing to say of it.
+		if u.release < "0.4" && !strings.Contains(report, "upgrade of connector "+name+" ") {
 			u.Errorf("doctor says nothing of %s", name)
 		}
 	}
