@@ -14,6 +14,7 @@ import (
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
 	tierplan "gregor/internal/broker/tier/plan"
+	"gregor/internal/config/servicetopic"
 	"gregor/internal/protocol/backupapi"
 )
 
@@ -163,6 +164,7 @@ func (s *Service) target() plan.Target {
 	b := s.cfg.Broker()
 	return plan.Target{
 		Image: s.cfg.Image(), Now: s.cfg.Now(), AuditTopic: s.cfg.AuditTopic, Defaults: b.AllTopicDefaults(),
+		Services: servicetopic.Of(b, s.cfg.AuditTopic),
 		Retention: func(topic string, settings map[string]string) int64 {
 			if t := b.Topic(topic, settings); t.Delete {
 				return t.RetentionMs

@@ -20,6 +20,7 @@ import (
 	"gregor/internal/broker/tier"
 	tierplan "gregor/internal/broker/tier/plan"
 	"gregor/internal/config"
+	"gregor/internal/config/servicetopic"
 	"gregor/internal/protocol/backupapi"
 	"gregor/internal/protocol/wire/peer"
 )
@@ -190,13 +191,7 @@ func (k *pointKeeper) cutUntilWhole(ctx context.Context, number int64) (*plan.Po
 // scope implements plan.Scope.
 func (s *Service) scope(img *meta.Image, t *meta.Topic) (plan.Role, bool) {
 	b := s.cfg.Broker()
-	role := plan.Ordinary
-	switch {
-	case t.Name == b.Backup.SchemasTopic:
-		role = plan.Schemas
-	case slices.Contains(b.Backup.ConnectTopics, t.Name):
-		role = plan.Connect
-	}
+	role := plan.RoleOf(t.Name, img, servicetopic.Of(b, s.cfg.AuditTopic))
 	return role, b.Topic(t.Name, img.Settings(meta.TopicResource, t.Name).Map()).Remote.Backup
 }
 

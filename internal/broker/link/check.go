@@ -20,7 +20,7 @@ func (s *Service) check(ctx context.Context, img *meta.Image, req *linkstatus.Re
 	if err := checkNewLink(img, &link); err != nil {
 		return nil, err
 	}
-	selector, err := plan.NewSelector(&link, s.cfg.AuditTopic)
+	selector, err := plan.NewSelector(&link, s.cfg.Services)
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"gregor/internal/broker/link/plan"
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
+	"gregor/internal/config/servicetopic"
 	"gregor/internal/diagnose/linkstatus"
 	"gregor/internal/protocol/apierror"
 )
@@ -170,7 +171,7 @@ func checkSelection(img *meta.Image, link *meta.Link, addsSchemas bool) error {
 		return apierror.New(kerr.PolicyViolation, "This cluster has a topic %s, whose schema ids would differ from the source's. Delete it if it has nothing that you need, or leave out --schemas.",
 			plan.SchemasTopic)
 	}
-	if _, err := plan.NewSelector(link, ""); err != nil {
+	if _, err := plan.NewSelector(link, servicetopic.List{}); err != nil {
 		return apierror.New(kerr.InvalidRequest, "%v", err)
 	}
 	return nil
@@ -244,7 +245,7 @@ func (s *Service) findings(link string) *plan.Findings {
 		return r.latest.Load()
 	}
 	found := &plan.Findings{
-		AuditTopic: s.cfg.AuditTopic, OffsetsWait: "The broker with the lowest id, which runs the rounds, has not answered.",
+		Services: s.cfg.Services, OffsetsWait: "The broker with the lowest id, which runs the rounds, has not answered.",
 	}
 	if s.cfg.Open == nil {
 		found.Unreachable = errNoClient.Message

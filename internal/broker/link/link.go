@@ -24,6 +24,7 @@ import (
 	metaplan "gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/replica"
 	"gregor/internal/config"
+	"gregor/internal/config/servicetopic"
 )
 
 // Controller changes the metadata, and returns when this broker has applied the change. controllerapi.Client implements it.
@@ -48,7 +49,7 @@ type Config struct {
 	Image        func() *meta.Image
 	Settings     func() config.Link
 	TopicDefault func(key string) (value string, ok bool)
-	AuditTopic   string
+	Services     servicetopic.List
 	Table        *replica.Table
 	Controller   Controller
 	Coordinators Coordinators

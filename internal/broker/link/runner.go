@@ -73,7 +73,7 @@ func newRunner(s *Service, link *meta.Link, source Source, stop context.CancelFu
 	r := &runner{
 		s: s, name: link.Name, source: source, wake: make(chan struct{}, 1), stop: stop,
 		absences: plan.Absences{}, shareStart: map[string][]plan.GroupOffset{}, shareStarts: plan.ShareStarts{},
-		found: plan.Findings{AuditTopic: s.cfg.AuditTopic},
+		found: plan.Findings{Services: s.cfg.Services},
 	}
 	r.publish()
 	return r
@@ -126,7 +126,7 @@ func (r *runner) round(ctx context.Context) time.Duration {
 }
 
 func (r *runner) copy(ctx context.Context, img *meta.Image, link *meta.Link) {
-	selector, err := plan.NewSelector(link, r.s.cfg.AuditTopic)
+	selector, err := plan.NewSelector(link, r.s.cfg.Services)
 	if err != nil {
 		r.found.Unreachable = err.Error()
 		return

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/broker/link"
 	"gregor/internal/broker/link/plan"
 	"gregor/internal/config"
+	"gregor/internal/config/servicetopic"
 	"gregor/internal/diagnose/linkstatus"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/protocol/wire/peer"
@@ -26,7 +27,7 @@ func (n *Node) startLinks() {
 	n.replicas.linkPeers = pool
 	n.replicas.links.Start(link.Config{
 		NodeID: n.live.Broker().NodeID, Image: n.Image, Settings: func() config.Link { return n.live.Broker().Link },
-		AuditTopic: n.cfg.Settings.Audit().Topic, Table: n.replicas.table, Controller: n.control.client,
+		Services: servicetopic.Of(n.live.Broker(), n.cfg.Settings.Audit().Topic), Table: n.replicas.table, Controller: n.control.client,
 		Coordinators: copiedGroups{n.coordination}, Open: n.services.LinkSources(), Now: n.cfg.Now, Log: n.logs.Logger(logReplica),
 		TopicDefault: func(key string) (string, bool) { return n.live.Broker().TopicDefault(key) },
 		Ask: func(ctx context.Context, broker int32, request []byte) ([]byte, error) {

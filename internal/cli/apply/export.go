@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -25,26 +26,28 @@ func Export(e *command.Env) *cobra.Command {
 	c := &cluster{}
 	c.Env = e
 	var sections []string
+	var withoutServices bool
 	cmd := c.AddBrokerFlags(&cobra.Command{
 		Use: "export", Short: "print topics, users, ACLs, roles and quotas as a file for gregor apply", Args: cobra.NoArgs,
 		Long: "Print the topics, users, ACLs, roles and quotas of a Gregor or Kafka cluster as YAML. Records,\n" +
-			"passwords and internal topics are left out.",
+			"passwords and the brokers' internal topics are left out.",
 		Example: "  gregor export > cluster.yaml\n  gregor export --only topics -b kafka-1 | gregor apply -f - -b gregor-1",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			isUnknown := func(name string) bool { return !slices.Contains(manifest.Sections, name) }
 			if len(sections) == 0 || slices.ContainsFunc(sections, isUnknown) {
 				return command.Usagef("--only: expected topics, users, roles or quotas; ACLs belong to users and roles")
 			}
-			return c.exitError(cmd.Context(), c.export(cmd.Context(), sections))
+			return c.exitError(cmd.Context(), c.export(cmd.Context(), sections, withoutServices))
 		},
 	})
 
 	cmd.Flags().StringSliceVar(&sections, "only", manifest.Sections, "sections to print, with commas between")
+	cmd.Flags().BoolVar(&withoutServices, "no-service-topics", false, "leave out the topics of Connect, MirrorMaker and the schema registry")
 	command.CompleteFlag(cmd, "only", manifest.Sections...)
 	return cmd
 }
 
-func (c *cluster) export(ctx context.Context, sections []string) error {
+func (c *cluster) export(ctx context.Context, sections []string, withoutServices bool) error {
 	if err := c.connect(); err != nil {
 		return err
 	}
@@ -58,6 +61,16 @@ func (c *cluster) export(ctx context.Context, sections []string) error {
 	}
 	if err != nil {
 		return c.explain(err)
+	}
+
+	names := state.ServiceTopics()
+	if withoutServices {
+		for _, name := range names {
+			delete(state.Topics, name)
+		}
+	} else if len(names) > 0 {
+		fmt.Fprintf(c.Env.Err, "note: services create these topics themselves, and --no-service-topics leaves them out: %s\n",
+			command.EscapeControls(strings.Join(names, ", ")))
 	}
 
 	file := state.File()

@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
+	"gregor/internal/config/servicetopic"
 	"gregor/internal/protocol/backupapi"
 	"gregor/internal/protocol/internaltopic"
 )
@@ -26,6 +27,8 @@ type Target struct {
 	Defaults map[string]string
 	// AuditTopic is the topic of this cluster's audit log, or "".
 	AuditTopic string
+	// Services has the topics that services here would take for theirs.
+	Services servicetopic.List
 }
 
 // boundToBrokers are the settings of a topic that name brokers of its cluster.
@@ -104,13 +107,15 @@ func choose(p *Point, s backupapi.Selection, target Target, plan *backupapi.Plan
 	if len(p.Topics) == 0 && len(p.Access) == 0 {
 		return nil, fmt.Errorf("point %d is empty. Choose another with --point (see gregor backup list)", p.Summary.Number)
 	}
+
+	startsConnectors := connectorTopics(p, target.Services)
 	for i := range p.Topics {
 		t := &p.Topics[i]
 		var reason string
 		switch {
 		case slices.Contains(s.Except, t.Name):
 			reason = "--except names it"
-		case t.Role == Connect && !s.Connect:
+		case startsConnectors(t) && !s.Connect:
 			reason = "it is a topic of Connect, which needs --connect"
 		case t.Name == target.AuditTopic:
 			reason = "this cluster writes its own audit log to it; restore it with --topic and --as"

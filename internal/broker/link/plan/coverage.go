@@ -74,7 +74,7 @@ func Superseded(img *meta.Image, link string, source *Cluster, s *Snapshot, thei
 // while the link is paused. The metadata still shows which topics the link covers without copying them.
 func skippedNow(img *meta.Image, link *meta.Link, f *Findings) []linkstatus.Skipped {
 	skipped := slices.Concat(f.Skipped, f.Superseded)
-	selector, err := NewSelector(link, f.AuditTopic)
+	selector, err := NewSelector(link, f.Services)
 	if err != nil {
 		return skipped
 	}

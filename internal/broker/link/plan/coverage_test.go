@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/config/servicetopic"
 	"gregor/internal/diagnose/linkstatus"
 	"gregor/internal/testing/assert"
 )
@@ -35,7 +36,8 @@ func TestWhichSkippedTopicsAreMissing(t *testing.T) {
 		s := newSite()
 		s.link.Reverse = true
 		img, skipped := s.image(t), []linkstatus.Skipped{{Name: "local"}}
-		MarkMissing(img, assert.Must(NewSelector(&s.link, c.auditTopic)), skipped, theirCopy(img.Topic("local"), c.theirs, 0))
+		selector := assert.Must(NewSelector(&s.link, servicetopic.List{Audit: []string{c.auditTopic}}))
+		MarkMissing(img, selector, skipped, theirCopy(img.Topic("local"), c.theirs, 0))
 		assert.Equal(t, name, skipped[0].Missing, c.missing)
 	}
 }

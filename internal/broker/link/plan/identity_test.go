@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
+	"gregor/internal/config/servicetopic"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/testing/assert"
 )
@@ -123,6 +124,6 @@ func TestDeletedMirrorOfRelease03DoesNotComeBack(t *testing.T) {
 	s := newSite()
 	s.link.Deleted = []meta.UUID{{}}
 	source := &Cluster{Topics: map[string]*SourceTopic{"gone": {ID: NameID("gone")}, "new": {ID: meta.UUID{9}}}}
-	got := SortTopics(s.image(t), assert.Must(NewSelector(&s.link, "")), source)
+	got := SortTopics(s.image(t), assert.Must(NewSelector(&s.link, servicetopic.List{})), source)
 	assert.Equal(t, "the new topics", got.New, []string{"new"})
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/config/servicetopic"
 	"gregor/internal/diagnose/linkstatus"
 	"gregor/internal/testing/assert"
 )
@@ -18,7 +19,7 @@ func TestProvidersTopicsNeedTheirOwnPattern(t *testing.T) {
 		{".*", "__amazon_msk_canary"}: false, {".*", "_confluent-metrics"}: false, {".+", "_redpanda.audit_log"}: false,
 		{".*", "_confluent-ksql-x_command_topic"}: true, {".*", "_private"}: true, {"_confluent.*", "_confluent-metrics"}: true,
 	} {
-		got, _ := assert.Must(NewSelector(&meta.Link{Topics: c[:1]}, "")).Topic(c[1])
+		got, _ := assert.Must(NewSelector(&meta.Link{Topics: c[:1]}, servicetopic.List{})).Topic(c[1])
 		assert.Equal(t, c[0]+" copies "+c[1], got, want)
 	}
 }
@@ -27,7 +28,7 @@ func TestPreview(t *testing.T) {
 	t.Parallel()
 	denied := errors.New("denied")
 	link := &meta.Link{Name: "new", Topics: linkstatus.JoinPatterns([]string{".*", "typo"}, []string{"tmp"}), Groups: []string{"g.*"}}
-	selector := assert.Must(NewSelector(link, ""))
+	selector := assert.Must(NewSelector(link, servicetopic.List{}))
 	full := PartitionSurvey{Start: Offset{Offset: 2}, End: Offset{Offset: 7}, Size: Offset{Offset: 100}}
 	s := &Survey{
 		Cluster: &Cluster{Topics: map[string]*SourceTopic{

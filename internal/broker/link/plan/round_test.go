@@ -13,6 +13,7 @@ import (
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
 	"gregor/internal/config"
+	"gregor/internal/config/servicetopic"
 	"gregor/internal/diagnose/linkstatus"
 )
 
@@ -162,7 +163,7 @@ func TestWhichTopicsAreCopied(t *testing.T) {
 		{meta.Link{Topics: []string{"ne", "audit", "connect-offsets"}, Schemas: true}, "[_schemas audit connect-offsets] [] 0"},
 	} {
 		c.link.Name = "old"
-		selector, err := NewSelector(&c.link, "audit")
+		selector, err := NewSelector(&c.link, servicetopic.List{Audit: []string{"audit"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -172,7 +173,7 @@ func TestWhichTopicsAreCopied(t *testing.T) {
 		}
 	}
 	for _, pattern := range []string{"*", "a)(b"} {
-		if _, err := NewSelector(&meta.Link{Groups: []string{pattern}}, ""); err == nil {
+		if _, err := NewSelector(&meta.Link{Groups: []string{pattern}}, servicetopic.List{}); err == nil {
 			t.Errorf("%q is taken as a pattern", pattern)
 		}
 	}
@@ -293,7 +294,7 @@ func TestDeletedPromotedTopicIsNotCopiedAgain(t *testing.T) {
 	t.Parallel()
 	s := newSite()
 	s.link.Deleted = []meta.UUID{{8}}
-	selector, err := NewSelector(&s.link, "")
+	selector, err := NewSelector(&s.link, servicetopic.List{})
 	if err != nil {
 		t.Fatal(err)
 	}

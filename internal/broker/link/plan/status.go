@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/config/servicetopic"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/linkstatus"
 )
@@ -31,7 +32,8 @@ type Findings struct {
 	Obstacles     map[string]string
 	Written       map[string][]linkstatus.Range
 
-	AuditTopic string
+	// Services has the topics of this cluster's services, which patterns do not select.
+	Services servicetopic.List
 	// WaitingSince is the first contact with the source after offsets were last applied, or 0.
 	WaitingSince int64
 	// Copies has what the verdicts of Groups are based on, by id.

@@ -12,31 +12,29 @@ import (
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
 	"gregor/internal/config"
+	"gregor/internal/config/servicetopic"
 	"gregor/internal/diagnose/linkstatus"
 	"gregor/internal/protocol/internaltopic"
 )
 
 // SchemasTopic is the topic of the schema registry.
-const SchemasTopic = "_schemas"
+const SchemasTopic = servicetopic.DefaultSchemas
 
 // Selector tells which topics and groups a link copies.
 type Selector struct {
 	link           *meta.Link
 	topics, groups patternSet
-	auditTopic     string
+	services       servicetopic.List
 }
 
-// connectTopic matches the usual names of Connect's own topics.
-var connectTopic = regexp.MustCompile(`^(.*[-_.])?connect[-_.](.*[-_.])?(configs?|offsets?|status(es)?)$`)
-
-// NewSelector fails for a pattern that is no regular expression. auditTopic may be "".
-func NewSelector(link *meta.Link, auditTopic string) (*Selector, error) {
+// NewSelector fails for a pattern that is no regular expression.
+func NewSelector(link *meta.Link, services servicetopic.List) (*Selector, error) {
 	topics, err := newPatternSet(link.Topics)
 	if err != nil {
 		return nil, err
 	}
 	groups, err := newPatternSet(link.Groups)
-	return &Selector{link: link, topics: topics, groups: groups, auditTopic: auditTopic}, err
+	return &Selector{link: link, topics: topics, groups: groups, services: services}, err
 }
 
 // patternSet is the patterns of a link for one kind of names.
@@ -81,20 +79,21 @@ func (s *Selector) Group(id string) bool {
 
 // Topic tells whether a topic is copied. If it matches and is not, reason says why.
 func (s *Selector) Topic(name string) (copied bool, reason string) {
+	kind := s.services.Kind(name, func(string) bool { return false }) // The source may not have created the others yet.
 	switch {
 	case internaltopic.Is(name), matches(s.topics.excluded, name):
 		return false, ""
-	case name == SchemasTopic && s.link.Schemas, slices.Contains(s.topics.texts, name):
+	case kind == servicetopic.Schemas && s.link.Schemas, slices.Contains(s.topics.texts, name):
 		return true, ""
 	case !matches(s.topics.included, name):
 		return false, ""
 	case name == SchemasTopic:
 		return false, "It is the schema registry's topic, which only a link with --schemas copies."
-	case connectTopic.MatchString(name):
+	case kind == servicetopic.Workers, servicetopic.LooksLikeWorkers(name):
 		return false, "It looks like a topic of Connect's workers, which would start the same connectors here. It is copied only if --topics names it exactly."
 	case s.isProvidersOwn(name):
 		return false, ofProvider
-	case name == s.auditTopic:
+	case kind == servicetopic.Audit:
 		return false, "It is the audit log. It is copied only if --topics names it exactly."
 	}
 	return true, ""

@@ -3,34 +3,21 @@
 package route
 
 import (
-	"cmp"
-	"slices"
-
+	"gregor/internal/config/servicetopic"
 	"gregor/internal/service"
 	"gregor/internal/service/console/source"
 )
 
-// serviceTopics are the settings that name the topics of the services, with their defaults.
-var serviceTopics = []struct{ service, setting, byDefault string }{
-	{"connect", "config.storage.topic", "connect-configs"},
-	{"connect", "offset.storage.topic", "connect-offsets"},
-	{"connect", "status.storage.topic", "connect-status"},
-	{"registry", "kafkastore.topic", "_schemas"},
-}
-
 // InternalTopics returns a test for the topics in which the brokers and the services keep their own state. A standalone
-// console knows only the default names.
-func InternalTopics(env *service.Env) func(*source.Topic) bool {
-	names := []string{env.Settings.Text("gregor.console.audit.topic")}
+// console knows only the usual names.
+func InternalTopics(env *service.Env, s *source.Snapshot) func(*source.Topic) bool {
+	var services servicetopic.List
 	if env.Node != nil {
-		names = append(names, env.Node.Settings().Audit().Topic)
+		settings := env.Node.Settings()
+		services = servicetopic.Of(settings.Broker(), settings.Audit().Topic)
 	}
-	for _, t := range serviceTopics {
-		configured := ""
-		if env.Node != nil {
-			configured = env.Node.Settings().Service(t.service)[t.setting]
-		}
-		names = append(names, cmp.Or(configured, t.byDefault))
-	}
-	return func(t *source.Topic) bool { return t.Internal || slices.Contains(names, t.Name) }
+	services.Audit = append(services.Audit, env.Settings.Text("gregor.console.audit.topic"))
+
+	exists := func(name string) bool { return s.Topic(name) != nil }
+	return func(t *source.Topic) bool { return t.Internal || services.Kind(t.Name, exists) != servicetopic.None }
 }

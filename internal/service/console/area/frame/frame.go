@@ -61,7 +61,7 @@ func readStatus(c *route.Call, _ route.None) (status, error) {
 
 // countVisible returns the numbers in the menu that depend only on the snapshot and the rights.
 func countVisible(c *route.Call, s *source.Snapshot, v diagnose.Visible) map[string]int {
-	isInternal := route.InternalTopics(c.Env)
+	isInternal := route.InternalTopics(c.Env, s)
 	isBehind := func(g *source.Group) bool {
 		return (g.Lag > 0 || g.Uncommitted) && v.Group(g.ID) && groups.RowOf(g, s.At, v.Topic).Behind
 	}

@@ -56,7 +56,7 @@ func readOverview(c *route.Call, _ route.None) (overview, error) {
 	o.setCauses(route.Causes(c, s))
 	o.setGroups(slices.DeleteFunc(groups.Rows(s, v), func(g groups.GroupRow) bool { return s.Group(g.ID).OfService() }))
 	o.Bootstrap = bootstrapAddresses(c.Env, s)
-	isInternal := route.InternalTopics(c.Env)
+	isInternal := route.InternalTopics(c.Env, s)
 	for _, t := range s.Topics {
 		if !v.Topic(t.Name) {
 			continue

@@ -167,7 +167,7 @@ func listTopics(c *route.Call, in view.ListFilter) ([]*topicRow, error) {
 	if err != nil {
 		return nil, err
 	}
-	pinned, isInternal := in.IsPinned(), route.InternalTopics(c.Env)
+	pinned, isInternal := in.IsPinned(), route.InternalTopics(c.Env, s)
 	return topicRows(c, s, s.Topics, func(t *source.Topic, h view.Health) bool {
 		switch in.Show {
 		case "pinned":
