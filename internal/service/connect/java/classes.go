@@ -81,19 +81,6 @@ func (all classes) neededBy(c connect.Config) (needs []string) {
 	return union(needs)
 }
 
-// checkCovers returns why a child with these classes must stay out of its group, where it could get any task.
-func (all classes) checkCovers(claims map[string]store.JavaClaim) error {
-	for _, name := range slices.Sorted(maps.Keys(claims)) {
-		for _, class := range claims[name].Needs {
-			if !all.has(class) {
-				return fmt.Errorf("connector %s needs the class %s, which is not installed on this node. Run %s there, or delete the connector",
-					name, class, installCommand(class))
-			}
-		}
-	}
-	return nil
-}
-
 func installCommand(class string) string {
 	if short, known := plugindir.ShortNameOf(class); known {
 		return "gregor connect install " + short

@@ -23,7 +23,28 @@ func TestANodeNeedsEveryInstalledClassThatAConnectorUses(t *testing.T) {
 	assert.Equal(t, "the needed classes", needs, []string{"a.Mask", mysql})
 
 	claims := map[string]store.JavaClaim{"shop": {Needs: needs}}
-	assert.NoError(t, installed[:2].checkCovers(claims))
-	assert.Result(t, "without the connector", "", installed[1:].checkCovers(claims), "error: gregor connect install debezium-mysql")
-	assert.Result(t, "without the transform", "", installed[:1].checkCovers(claims), "error: connector shop needs the class a.Mask")
+	assert.NoError(t, installed[:2].missingFor(claims).err())
+	assert.Result(t, "without the connector", "", installed[1:].missingFor(claims).err(), "error: gregor connect install debezium-mysql")
+	assert.Result(t, "without the transform", "", installed[:1].missingFor(claims).err(), "error: connector shop needs the class a.Mask")
+}
+
+func TestAChildStaysOutOnlyForABetterOne(t *testing.T) {
+	claims := map[string]store.JavaClaim{"a": {Needs: []string{"A"}}, "b": {Needs: []string{"B"}}, "c": {Needs: []string{"C"}}}
+	own := classes{{Class: "A"}}.missingFor(claims)
+	for name, c := range map[string]struct {
+		state   store.JavaState
+		crash   string
+		classes classes
+		want    bool
+	}{
+		"has more":              {store.JavaReady, "", classes{{Class: "A"}, {Class: "B"}}, true},
+		"has more, and starts":  {store.JavaStarting, "", classes{{Class: "A"}, {Class: "B"}}, true},
+		"has more, and crashes": {store.JavaStarting, "killed", classes{{Class: "A"}, {Class: "B"}}, false},
+		"has more, and failed":  {store.JavaFailed, "", classes{{Class: "A"}, {Class: "B"}}, false},
+		"has the same":          {store.JavaReady, "", classes{{Class: "A"}}, false},
+		"has others":            {store.JavaReady, "", classes{{Class: "B"}, {Class: "C"}}, false},
+	} {
+		other := worker{"w", store.JavaReport{State: c.state, Crash: c.crash, Plugins: []store.JavaPlugin{{Classes: c.classes}}}}
+		assert.Equal(t, "it stays out for a worker that "+name, workers{other}.hasBetterThan(own, claims), c.want)
+	}
 }

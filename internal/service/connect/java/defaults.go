@@ -13,6 +13,7 @@ import (
 	"gregor/connect"
 	"gregor/internal/client"
 	"gregor/internal/config/jaas"
+	"gregor/internal/config/servicetopic"
 )
 
 // Some plug-ins have clients of their own, which know nothing of the worker's brokers and login. Their connectors get
@@ -81,9 +82,9 @@ func (d defaults) addHistory() {
 		return
 	}
 
-	name := d.group + "-history-" + d.config["name"]
+	name := d.group + servicetopic.HistoryInfix + d.config["name"]
 	if client.CheckTopicName(name) != nil {
-		name = fmt.Sprintf("%s-history-%.8x", d.group, sha256.Sum256([]byte(d.config["name"])))
+		name = fmt.Sprintf("%s%s%.8x", d.group, servicetopic.HistoryInfix, sha256.Sum256([]byte(d.config["name"])))
 	}
 	d.add(history+".kafka.topic", name)
 	if !d.config.Has(history + ".kafka.bootstrap.servers") {

@@ -26,6 +26,7 @@ type launch struct {
 	properties connect.Config
 	values     connect.Config // see clientValues
 	authority  store.JavaAuthority
+	missing    missing // It changes with the connectors, and so does not replace a child.
 }
 
 func (l launch) equal(other launch) bool {
@@ -44,8 +45,9 @@ func (r *Runtime) planLaunch() (l launch, err error) {
 	}
 
 	installed := classesOf(pluginsOf(l.dir))
-	if err := installed.checkCovers(shared.Claims); err != nil {
-		return l, unfitError{err}
+	l.missing = installed.missingFor(shared.Claims)
+	if l.missing != nil && (len(l.dir.Plugins) == 0 || r.workers()[1:].hasBetterThan(l.missing, shared.Claims)) {
+		return l, unfitError{l.missing.err()}
 	}
 	if len(l.dir.Plugins) == 0 {
 		return l, unfitError{errNoPlugins}
@@ -62,6 +64,9 @@ func (r *Runtime) planLaunch() (l launch, err error) {
 
 	if l.properties, err = workerProperties(r.settings, login); err != nil {
 		return l, err
+	}
+	if err := nameProviders(l.properties, l.dir); err != nil {
+		return l, unfitError{err}
 	}
 	if err := r.translateConverters(l.properties, installed); err != nil {
 		return l, unfitError{fmt.Errorf("the worker's %w, or name another after %s", err, workerPrefix)}

@@ -43,7 +43,9 @@ func workerProperties(settings, login connect.Config) (connect.Config, error) {
 	}
 	for _, provider := range p.List("config.providers") {
 		name := "config.providers." + provider + ".class"
-		p[name] = providersPackage + simpleName(p.String(name))
+		if isBuiltInProvider(p.String(name)) {
+			p[name] = providersPackage + simpleName(p.String(name))
+		}
 	}
 
 	for name, value := range settings.Prefixed(workerPrefix) {

@@ -2,7 +2,10 @@
 
 package java
 
-import "gregor/connect"
+import (
+	"gregor/connect"
+	"gregor/internal/config/servicetopic"
+)
 
 const (
 	settingPrefix  = "gregor.connect.java."
@@ -21,7 +24,7 @@ const (
 	RuntimeName = "java"
 
 	// GroupSuffix turns the name of a group into that of its Java workers, with which the names of their topics begin.
-	GroupSuffix = "-java"
+	GroupSuffix = servicetopic.JavaSuffix
 )
 
 // Settings returns the worker's settings about Java plug-ins.

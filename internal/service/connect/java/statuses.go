@@ -77,6 +77,9 @@ func (s statuses) of(j plan.Job, all workers) Status {
 	}
 
 	stored.WorkerID = w.id
+	if w.Lacks[j.Connector] != "" && stored.State == store.Failed {
+		stored.Trace = "The " + missing(w.Lacks).explain(j.Connector) + ".\n" + stored.Trace
+	}
 	if stored.Trace == "" && w.Crash != "" {
 		stored.Trace = "The Java worker was restarted a short time ago: " + w.Crash
 	}

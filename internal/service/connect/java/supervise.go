@@ -40,6 +40,7 @@ func (r *Runtime) supervise(ctx context.Context) {
 	for ctx.Err() == nil {
 		l, err := r.planLaunch()
 		s.next.Plugins = pluginsOf(l.dir)
+		s.next.Lacks = l.missing
 		switch {
 		case errors.Is(err, errNoPlugins):
 			s.next = store.JavaReport{}

@@ -53,6 +53,8 @@ func (w *watch) run(parent context.Context) error {
 			w.log.Info("stopping the Java worker, because its plug-ins or settings have changed")
 			return nil
 		}
+
+		w.next.Lacks = planned.missing
 		if ticks%stampTicks == 0 {
 			w.verifyChangedFiles()
 		}
@@ -72,7 +74,7 @@ func (w *watch) run(parent context.Context) error {
 func (w *watch) checkHealth(ctx context.Context, planErr error) error {
 	err := w.probe(ctx)
 	w.next.Warning = ""
-	if warning := errors.Join(planErr, w.damage, w.unloaded); warning != nil {
+	if warning := errors.Join(planErr, w.damage, w.unloaded, missing(w.next.Lacks).err()); warning != nil {
 		w.next.Warning = strings.ReplaceAll(warning.Error(), "\n", "; ")
 	}
 

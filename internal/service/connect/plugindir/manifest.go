@@ -16,7 +16,14 @@ import (
 	"strings"
 )
 
-const manifestFile = "gregor-plugin.json"
+const (
+	manifestFile = "gregor-plugin.json"
+
+	// KafkaHomeSource is the Source of a worker that the user has chosen, and that later installations therefore keep.
+	KafkaHomeSource = "--kafka-home"
+	// ProviderType is the Type of a config provider.
+	ProviderType = "configprovider"
+)
 
 // Plugin is the manifest of an installed folder.
 type Plugin struct {

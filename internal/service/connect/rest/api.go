@@ -102,6 +102,7 @@ func (a *API) routes() map[string]methods {
 		"/admin/loggers/{logger}": {"GET": a.logger, "PUT": a.setLogLevel},
 
 		ProgressPath: {"GET": a.progress},
+		warningsPath: {"GET": a.show(a.builtInWarnings)},
 	}
 }
 

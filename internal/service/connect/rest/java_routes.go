@@ -47,6 +47,9 @@ func (a *API) dispatch(ctx context.Context, r request, builtIn handlerFunc) (res
 		return ok(a.javaStatus(c, store.Restart{}))
 	case c.Unknown != nil:
 		return response{}, c.Unknown
+	case r.route() == "GET /gregor/warnings":
+		warnings, err := a.Java.Warnings(ctx, c)
+		return response{status: http.StatusOK, body: Warnings{append([]string{}, warnings...)}}, err
 	case strings.HasPrefix(r.route(), "GET "):
 		return a.showJava(ctx, r, c)
 	}
@@ -146,7 +149,8 @@ func (a *API) saveByClass(ctx context.Context, r request, change java.Change, bu
 	case err != nil:
 		return response{}, err
 	case !forJava:
-		return builtIn()
+		resp, err := builtIn()
+		return resp, a.namingShadowed(change.Config, err)
 	case !change.MustBeNew && a.Herder.Snapshot().Has(plan.ConnectorJob(change.Name)):
 		return response{}, changeOfRuntime(change.Name, "built-in", "Java")
 	case r.Method == http.MethodPatch:

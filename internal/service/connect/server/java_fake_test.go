@@ -112,9 +112,13 @@ func (f *fakeChild) tlsConfig() *tls.Config {
 	}
 }
 
+func (f *fakeChild) installed() plugindir.Directory {
+	return assert.Must(plugindir.Read(filepath.Dir(f.properties["plugin.path"])))
+}
+
 func (f *fakeChild) listPlugins(w http.ResponseWriter, _ *http.Request) {
 	loaded := []plugindir.Class{}
-	for _, p := range assert.Must(plugindir.Read(filepath.Dir(f.properties["plugin.path"]))).Plugins {
+	for _, p := range f.installed().Plugins {
 		if !strings.Contains(p.Name, "Broken") {
 			loaded = append(loaded, p.Classes...)
 		}
@@ -158,6 +162,10 @@ func (f *fakeChild) run(config map[string]string) {
 	if config["fault"] == "login" {
 		fmt.Printf(`{"level":"ERROR","context":"[%s|task-0] ","message":"the server refuses %s"}`+"\n", name, config["pin"])
 		task.State, task.Trace = store.Failed, "no luck with "+config["pin"]
+	}
+	if _, _, found := f.installed().Find(config["connector.class"]); !found {
+		running.State, running.Trace = store.Failed, "Failed to find any class"
+		task = running
 	}
 	orExit(f.statusLog.Append(context.Background(), running.Record(plan.ConnectorJob(name)), task.Record(plan.Job{Connector: name})))
 

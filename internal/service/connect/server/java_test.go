@@ -188,12 +188,19 @@ func TestJavaPluginThatANodeLacks(t *testing.T) {
 	c.awaitRecord("connect-configs", `java-worker-`+leader.id()+` \{"child":"failed","problem":"connector j needs.*install debezium-mariadb`)
 	assert.Equal(t, "the child that the leader calls", leader.child(), other.child())
 
+	// When no node has the class, only its connector fails.
 	other.stop()
-	leader.await("/connectors/j/status", `(UNASSIGNED.*connector j needs the class.*){2}`)
+	leader.await("/connectors/j/status", `(FAILED.*connector j needs the class.*){2}`)
 	leader.want("GET /connectors/j/config", `^200 .*MariaDb`)
+	leader.eventually("PUT /connectors/k/config "+javaConfig("connector.class", "Other"), `^201`)
+	leader.await("/connectors/k/status", bothRun)
+	c.awaitRecord("connect-configs", `java-worker-`+leader.id()+` \{"child":"ready".*"warning":"connector j needs`)
+
+	// Without any plug-in there is no child.
+	lacking.uninstall(otherJava)
+	leader.await("/connectors/j/status", `(UNASSIGNED.*connector j needs the class.*){2}`)
 	leader.eventually("PUT /connectors/j/pause", `^503 .*connector j needs the class`)
 	leader.want("DELETE /connectors/j", `^204`)
-	leader.eventually("PUT /connectors/k/config "+javaConfig("connector.class", "Other"), `^201`)
 }
 
 func TestJavaWorkerThatEnds(t *testing.T) {

@@ -48,10 +48,16 @@ func Standalone(file string, overrides map[string]string, log *slog.Logger) (*se
 		}
 	}
 	properties = client.Properties{"bootstrap.servers": defaultBrokers}.Merge(properties).Merge(overrides)
-	if err := config.ResolveProviders(properties); err != nil {
+	own := java.WithoutInstalledProviders(connect.Config(properties))
+	if err := config.ResolveProviders(own); err != nil {
 		return nil, err
 	}
-	return service.Standalone("connect", properties, properties, log)
+
+	settings := maps.Clone(own)
+	if providers, listed := properties["config.providers"]; listed {
+		settings["config.providers"] = providers // The Java worker gets all of them.
+	}
+	return service.Standalone("connect", settings, own, log)
 }
 
 // worker has the parts that must be stopped.

@@ -60,6 +60,8 @@ type JavaReport struct {
 	Loaded  []JavaClass  `json:"loaded,omitempty"`
 	Values  []string     `json:"values,omitempty"` // the names of the client properties that connectors can refer to
 
+	// Lacks has a class that this worker has not installed, for each connector that needs one.
+	Lacks map[string]string `json:"lacks,omitempty"`
 	// Stale has the offsets, by key, of the statuses that a predecessor with the same address has left.
 	Stale map[string]int64 `json:"stale,omitempty"`
 }
