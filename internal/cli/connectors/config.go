@@ -16,7 +16,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/internal/cli/command"
+	"gregor/internal/service/connect/rest"
 	"gregor/internal/service/connect/task"
+	"gregor/internal/service/httpd"
 )
 
 func connectShow(c *workerConnection) *cobra.Command {
@@ -101,7 +103,7 @@ func (c *workerConnection) create(ctx context.Context, d connectorDefinition) er
 	if err := c.call(ctx, http.MethodPost, "/connectors", d, nil); err != nil {
 		return err
 	}
-	return c.printChange(d.Name, "created")
+	return c.printSaved(ctx, d.Name, "created")
 }
 
 func connectApply(c *workerConnection) *cobra.Command {
@@ -125,7 +127,7 @@ func connectApply(c *workerConnection) *cobra.Command {
 			if err := c.call(cmd.Context(), http.MethodPut, connectorPath(d.Name)+"/config", d.Config, nil); err != nil {
 				return err
 			}
-			return c.printChange(d.Name, "changed")
+			return c.printSaved(cmd.Context(), d.Name, "changed")
 		},
 	}
 }
@@ -158,7 +160,7 @@ func connectSet(c *workerConnection) *cobra.Command {
 			if err := c.call(cmd.Context(), http.MethodPatch, connectorPath(args[0])+"/config", changes, nil); err != nil {
 				return err
 			}
-			return c.printChange(args[0], "changed")
+			return c.printSaved(cmd.Context(), args[0], "changed")
 		},
 	}
 	cmd.Flags().StringArrayVar(&unset, "unset", nil, "setting to remove; may be repeated")
@@ -184,6 +186,24 @@ func (c *workerConnection) completeConnectorSettings(cmd *cobra.Command, connect
 	slices.Sort(assignments)
 	assignments, directive := command.Candidates(slices.Compact(assignments), nil, prefix)
 	return assignments, directive | cobra.ShellCompDirectiveNoSpace
+}
+
+// printSaved adds the worker's warnings about the configuration. The command has succeeded, whatever becomes of them.
+func (c *workerConnection) printSaved(ctx context.Context, connector, change string) error {
+	var response rest.Warnings
+	err := c.withWorker(func(address string, web *http.Client) error {
+		err := rest.Call{Method: http.MethodGet, URL: address + rest.WarningsPath(connector)}.Do(ctx, web, &response)
+		if refused, ok := errors.AsType[*httpd.Error](err); ok && refused.Status == http.StatusNotFound {
+			return nil // Kafka's workers and those of release 0.4 lack the route.
+		}
+		return err
+	})
+	if err != nil {
+		response.Warnings = []string{"the configuration is saved, but was not checked for misspelt settings: " + err.Error()}
+	}
+
+	printWarnings(c.Env, response.Warnings)
+	return c.printChange(connector, change)
 }
 
 func (c *workerConnection) printChange(connector, change string) error {

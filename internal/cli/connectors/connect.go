@@ -29,8 +29,8 @@ func Commands(e *command.Env) []*cobra.Command {
 		connectPause(c), connectResume(c), connectStop(c), connectRestart(c), connectDelete(c), connectPlugins(c), connectUninstall(c),
 	}
 	for _, cmd := range commands {
+		addURLFlag(cmd, &c.address)
 		f := cmd.Flags()
-		f.StringVar(&c.address, "url", "", "a worker's REST API; without it $KAFKA_CONNECT_URL or "+server.DefaultURL)
 		f.StringVar(&c.File, "client-config", "", "file of Kafka client properties with the user, password and certificates")
 		f.StringVar(&c.Profile, "profile", "", "profile that gregor login has saved; without it $KAFKA_PROFILE or the one in use")
 		c.AddPropertyFlag(f)
@@ -38,6 +38,16 @@ func Commands(e *command.Env) []*cobra.Command {
 		_ = cmd.RegisterFlagCompletionFunc("profile", c.CompleteProfiles)
 	}
 	return append(commands, connectInstall(e))
+}
+
+func addURLFlag(cmd *cobra.Command, address *string) {
+	cmd.Flags().StringVar(address, "url", "", "a worker's REST API; without it $KAFKA_CONNECT_URL or "+server.DefaultURL)
+}
+
+func printWarnings(e *command.Env, warnings []string) {
+	for _, warning := range warnings {
+		fmt.Fprintln(e.Err, "warning: "+command.EscapeControls(warning))
+	}
 }
 
 // workerConnection holds what those commands share.

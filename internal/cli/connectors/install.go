@@ -14,8 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/connect"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/connectors/install"
+	"gregor/internal/service/connect/java"
 	"gregor/internal/service/connect/jvm"
 	"gregor/internal/service/connect/plugindir"
 )
@@ -32,15 +34,20 @@ A plug-in's code runs with all permissions of your user, already during the inst
 
 PLUGIN is one of these:
   a short name       %s
-  Maven coordinates  GROUP:ARTIFACT:VERSION[:TYPE[:CLASSIFIER]] of an archive or jar with all its dependencies
-  a local path       a zip (also from Confluent Hub), tar.gz, jar or directory`
+  Maven coordinates  GROUP:ARTIFACT:VERSION, whose dependencies your mvn resolves; with :TYPE[:CLASSIFIER], one file
+  a local path       a zip (also from Confluent Hub), tar.gz, jar or directory of one plug-in
+
+An upgrade that drops a class is refused if a connector of the worker at --url uses that class.`
 
 // installation holds the flags of install.
 type installation struct {
 	command.Connection
-	dir, repository, javaHome string
-	request                   install.Request
-	login                     workerLogin
+	dir, javaHome string
+	repositories  []string
+	workerURL     string
+	force         bool
+	request       install.Request
+	login         workerLogin
 }
 
 func connectInstall(e *command.Env) *cobra.Command {
@@ -68,7 +75,10 @@ func connectInstall(e *command.Env) *cobra.Command {
 
 	addDirFlag(cmd, &in.dir)
 	f := cmd.Flags()
-	f.StringVar(&in.repository, "repository", "", "URL or directory of a Maven repository; without it $"+repositoryVariable+", or else mvn downloads the files")
+	f.StringArrayVar(&in.repositories, "repository", nil, "URL or directory of a Maven repository; may be repeated, and $"+repositoryVariable+
+		" is asked last; without any, mvn downloads the files")
+	addURLFlag(cmd, &in.workerURL)
+	f.BoolVar(&in.force, "force", false, "do not ask the worker whether connectors use a class that an upgrade drops")
 	f.StringVar(&in.javaHome, "java-home", "", "Java with which the classes are checked; without it $JAVA_HOME or the one on the PATH")
 	f.StringVar(&in.request.SHA256, "sha256", "", "checksum that the archive or jar must have")
 	f.StringVar(&in.request.Name, "name", "", "name of the installed plug-in; one of that name is replaced")
@@ -94,10 +104,12 @@ func checkInstallFlags(cmd *cobra.Command, plugins int) error {
 		return command.Usagef("expected a plug-in, such as debezium-mysql (see gregor connect install --help)")
 	case plugins != 1 && given("sha256", "name", "add"):
 		return command.Usagef("--sha256, --name and --add need exactly one plug-in")
-	case !given("add-user") && given("topic", "group-id", "brokers", "profile", "client-config"):
+	case !given("add-user") && given("topic", "group-id", "brokers"):
 		return command.Usagef("plug-ins are installed on this machine only; the flags for a cluster and its topics need --add-user")
+	case !given("add-user", "url") && given("profile", "client-config"):
+		return command.Usagef("plug-ins are installed on this machine only; a login needs --add-user, or --url to check an upgrade")
 	}
-	return command.CheckNotEmpty(cmd, "dir", "repository", "java-home", "sha256", "name", "kafka-home", "add-user", "group-id")
+	return command.CheckNotEmpty(cmd, "dir", "url", "java-home", "sha256", "name", "kafka-home", "add-user", "group-id")
 }
 
 func (in *installation) run(ctx context.Context, sources []string) error {
@@ -124,22 +136,20 @@ func (in *installation) installAll(ctx context.Context, dir string, sources []st
 	if len(sources) == 0 {
 		return nil
 	}
-	java, err := jvm.Find(ctx, in.javaHome)
+	runtime, err := jvm.Find(ctx, in.javaHome)
 	if err != nil {
 		return err
 	}
 
 	installer := install.Installer{
-		Dir: dir, Lists: install.Embedded(), Scan: install.ScanWith(java), Log: in.Env.Err,
+		Dir: dir, Lists: install.Embedded(), Scan: install.ScanWith(runtime), Log: in.Env.Err,
 		Progress: func(label string, size int64) io.WriteCloser {
 			return forgivingBar{command.ProgressBar(in.Env, size, label)}
 		},
+		CheckLoss: in.checkLoss,
 	}
-	if address := cmp.Or(in.repository, os.Getenv(repositoryVariable), defaultRepository); address != "" {
-		installer.Repository, err = install.ParseRepository(address)
-		if err != nil {
-			return err
-		}
+	if installer.Repositories, err = parseRepositories(in.repositories, os.Getenv(repositoryVariable)); err != nil {
+		return err
 	}
 
 	for _, source := range sources {
@@ -156,6 +166,58 @@ func (in *installation) installAll(ctx context.Context, dir string, sources []st
 	return nil
 }
 
+// parseRepositories returns those of the flags and of the variable, or else the default of this build.
+func parseRepositories(flags []string, variable string) (repositories []install.Repository, _ error) {
+	if slices.Contains(flags, "") {
+		return nil, command.Usagef("--repository is empty")
+	}
+	if len(flags) == 0 {
+		variable = cmp.Or(variable, defaultRepository)
+	}
+
+	for _, address := range flags {
+		parsed, err := install.ParseRepository(address)
+		if err != nil {
+			return nil, err
+		}
+		repositories = append(repositories, parsed)
+	}
+
+	// A variable that is unset or wrong does not fail a command whose flags may be enough.
+	parsed, err := install.ParseRepository(variable)
+	switch {
+	case err == nil && !slices.Contains(flags, variable):
+		return append(repositories, parsed), nil
+	case variable == "" || len(flags) > 0:
+		return repositories, nil
+	}
+	return nil, err
+}
+
+func (in *installation) checkLoss(ctx context.Context, before, after plugindir.Directory) error {
+	if in.force {
+		return nil
+	}
+	worker := &workerConnection{address: in.workerURL}
+	worker.Connection = command.Connection{Env: in.Env, File: in.File, Profile: in.Profile, Overrides: in.Overrides}
+	return worker.checkNoneUses(ctx, before, after)
+}
+
+// shadowWarnings names the installed connectors in whose place a built-in one would run.
+func shadowWarnings(installed []plugindir.Class, builtIn []connect.Plugin) (warnings []string) {
+	for _, class := range installed {
+		i := slices.IndexFunc(builtIn, func(p connect.Plugin) bool {
+			_, matches := p.Match(class.Name)
+			return matches
+		})
+		if i >= 0 && class.IsConnector() {
+			warnings = append(warnings, fmt.Sprintf("%s also names the built-in %s, which runs unless a connector has %s=%s",
+				class.Name, builtIn[i].Name, java.RuntimeProperty, java.RuntimeName))
+		}
+	}
+	return warnings
+}
+
 // forgivingBar accepts more bytes than expected, so that the checksum reports such a file, and not the bar.
 type forgivingBar struct{ io.WriteCloser }
 
@@ -165,8 +227,9 @@ func (b forgivingBar) Write(p []byte) (int, error) {
 }
 
 func (in *installation) print(result install.Result) error {
-	for _, warning := range result.Warnings {
-		fmt.Fprintln(in.Env.Err, "warning: "+command.EscapeControls(warning))
+	printWarnings(in.Env, result.Warnings)
+	if in.Env.Plugins != nil {
+		printWarnings(in.Env, shadowWarnings(result.Plugin.Classes, in.Env.Plugins()))
 	}
 
 	plugin := result.Plugin

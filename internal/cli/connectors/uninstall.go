@@ -14,6 +14,7 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/connectors/install"
+	"gregor/internal/config"
 	"gregor/internal/service/connect/plugindir"
 )
 
@@ -71,7 +72,11 @@ func (c *workerConnection) checkUnused(ctx context.Context, dir string, names []
 	if len(after.Plugins) == len(before.Plugins) {
 		return nil
 	}
+	return c.checkNoneUses(ctx, before, after)
+}
 
+// checkNoneUses refuses a change of the directory that takes a class from a connector of the worker.
+func (c *workerConnection) checkNoneUses(ctx context.Context, before, after plugindir.Directory) error {
 	var connectors map[string]struct{ Info connectorDefinition }
 	err := c.call(ctx, http.MethodGet, "/connectors?expand=info", nil, &connectors)
 	if dial := command.DialError(err); dial != nil {
@@ -85,6 +90,10 @@ func (c *workerConnection) checkUnused(ctx context.Context, dir string, names []
 	for _, name := range slices.Sorted(maps.Keys(connectors)) {
 		if class := lostClass(connectors[name].Info.Config, before, after); class != "" {
 			return fmt.Errorf("the connector %q uses %q. Delete or change it first, or add --force", name, class)
+		}
+		if class := lostProvider(connectors[name].Info.Config, before, after); class != "" {
+			return fmt.Errorf("the connector %q has a reference, which may be to the config provider %q. No Java connector runs while "+
+				"config.providers lists a missing class. Remove it there first, and add --force", name, class)
 		}
 	}
 	return nil
@@ -108,6 +117,25 @@ func lostClass(config map[string]string, before, after plugindir.Directory) stri
 		}
 		if _, _, has := after.Find(class); had && !has {
 			return class
+		}
+	}
+	return ""
+}
+
+// lostProvider returns a config provider that only the first directory has, if a Java connector has any reference. Only
+// the worker's own file tells which class a reference stands for.
+func lostProvider(settings map[string]string, before, after plugindir.Directory) string {
+	_, _, isJava := before.Find(settings["connector.class"])
+	hasReference := slices.ContainsFunc(slices.Collect(maps.Values(settings)), func(v string) bool { return len(config.References(v)) > 0 })
+	if !isJava || !hasReference {
+		return ""
+	}
+
+	for _, plugin := range before.Plugins {
+		for _, class := range plugin.Classes {
+			if _, _, stays := after.Find(class.Name); class.Type == plugindir.ProviderType && !stays {
+				return class.Name
+			}
 		}
 	}
 	return ""

@@ -16,6 +16,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -64,27 +65,53 @@ func (in *Installer) downloadAll(ctx context.Context, title string, artifacts []
 	if len(artifacts) == 0 {
 		return nil, nil
 	}
-	if in.Repository == (Repository{}) {
+	if len(in.Repositories) == 0 {
 		fmt.Fprintf(in.Log, "Fetching %s with Maven\n", title)
 		return in.downloadWithMaven(ctx, artifacts)
 	}
 
-	fmt.Fprintf(in.Log, "Fetching %s from %s\n", title, in.Repository)
-	var files []string
+	var names, files []string
+	for _, r := range in.Repositories {
+		names = append(names, r.String())
+	}
+	fmt.Fprintf(in.Log, "Fetching %s from %s\n", title, strings.Join(names, " or "))
+
+	order := slices.Clone(in.Repositories)
 	for i, a := range artifacts {
-		file, err := in.download(ctx, a, fmt.Sprintf("%d/%d %s", i+1, len(artifacts), path.Base(a.path)))
+		file, used, err := in.downloadFromAny(ctx, order, a, fmt.Sprintf("%d/%d %s", i+1, len(artifacts), path.Base(a.path)))
 		if err != nil {
 			return nil, err
 		}
 		files = append(files, file)
+
+		// Only lists have several files, and their sums are built in. So any repository will do, and this one has answered.
+		order[0], order[used] = order[used], order[0]
 	}
 	return files, nil
 }
 
+// downloadFromAny also returns the index of the repository. Without a sum it passes only over those that lack the file,
+// since a later one may have other code under the same name.
+func (in *Installer) downloadFromAny(ctx context.Context, order []Repository, a artifact, label string) (string, int, error) {
+	var failures []error
+	for i, from := range order {
+		file, err := in.download(ctx, from, a, label)
+		if err == nil {
+			return file, i, nil
+		}
+
+		failures = append(failures, err)
+		if _, lacks := errors.AsType[lackError](err); !lacks && a.sum == "" {
+			break
+		}
+	}
+	return "", 0, errors.Join(failures...)
+}
+
 // download returns the path of a checked copy. Copies outlast a failed installation, so that the next one goes on from there.
-func (in *Installer) download(ctx context.Context, a artifact, label string) (file string, err error) {
+func (in *Installer) download(ctx context.Context, from Repository, a artifact, label string) (file string, err error) {
 	if a.sum == "" {
-		a.sum, err = in.Repository.publishedSum(ctx, a.path)
+		a.sum, err = from.publishedSum(ctx, a.path)
 		if err != nil {
 			return "", err
 		}
@@ -95,16 +122,16 @@ func (in *Installer) download(ctx context.Context, a artifact, label string) (fi
 		return file, nil
 	}
 
-	err = in.Repository.retry(ctx, func() error { return in.transfer(ctx, a, file, label) })
+	err = from.retry(ctx, func() error { return in.transfer(ctx, from, a, file, label) })
 	if err != nil {
 		_ = os.Remove(file) // A part that stays is checked before it is used.
-		return "", in.Repository.explain(a.path, err)
+		return "", from.explain(a.path, err)
 	}
 	return file, nil
 }
 
-func (in *Installer) transfer(ctx context.Context, a artifact, file, label string) error {
-	body, size, err := in.Repository.open(ctx, a.path)
+func (in *Installer) transfer(ctx context.Context, from Repository, a artifact, file, label string) error {
+	body, size, err := from.open(ctx, a.path)
 	if err != nil {
 		return err
 	}
@@ -183,9 +210,12 @@ func (r Repository) retry(ctx context.Context, do func() error) error {
 	return ctx.Err()
 }
 
+// lackError says that a repository has no such file.
+type lackError struct{ error }
+
 func (r Repository) explain(file string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s has no file %s. Check the name, or choose another --repository", r, file)
+		return lackError{fmt.Errorf("%s has no file %s. Check the name, or add another --repository", r, file)}
 	}
 	if _, ok := errors.AsType[transferError](err); ok {
 		return fmt.Errorf("the download of %s from %s failed %d times (%w). Run the command again, which keeps the complete files, "+

@@ -20,7 +20,7 @@ import (
 // serve puts the repository behind a login. The first requests for second.jar get the fault.
 func (m *machine) serve(faults int32, fault http.HandlerFunc) {
 	var requests atomic.Int32
-	files := http.FileServer(http.Dir(m.Repository.dir))
+	files := http.FileServer(http.Dir(m.Repositories[0].dir))
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, password, _ := r.BasicAuth()
 		switch {
@@ -34,8 +34,8 @@ func (m *machine) serve(faults int32, fault http.HandlerFunc) {
 	}))
 	m.Cleanup(server.Close)
 
-	m.Repository = assert.Must(ParseRepository(strings.Replace(server.URL, "//", "//secret:secret@", 1)))
-	m.Repository.retryDelay = 0
+	m.Repositories[0] = assert.Must(ParseRepository(strings.Replace(server.URL, "//", "//secret:secret@", 1)))
+	m.Repositories[0].retryDelay = 0
 }
 
 func cutOff(w http.ResponseWriter, _ *http.Request) {
@@ -67,7 +67,7 @@ func TestAFailedDownloadIsContinued(t *testing.T) {
 		{1, endless, "its checksum is"},
 	} {
 		m := newMachine(t)
-		first := filepath.Join(m.Repository.dir, "g", "first.jar")
+		first := filepath.Join(m.Repositories[0].dir, "g", "first.jar")
 		m.serve(c.faults, c.fault)
 		m.refuses(mongodb, c.want)
 
@@ -85,7 +85,7 @@ func TestAStalledDownloadEndsAndHidesTheLogin(t *testing.T) {
 		cutOff(w, r)
 		<-r.Context().Done()
 	})
-	m.Repository.stallTimeout = 30 * time.Millisecond
+	m.Repositories[0].stallTimeout = 30 * time.Millisecond
 
 	_, err := m.Install(t.Context(), mongodb)
 	assert.Result(t, "a stalled download", "", err, "error: nothing arrived for 30ms")

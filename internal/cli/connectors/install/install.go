@@ -25,12 +25,15 @@ import (
 
 // Installer installs into one directory. All fields must be set.
 type Installer struct {
-	Dir        string     // is absolute
-	Repository Repository // With the zero value, the user's Maven downloads the files.
-	Lists      fs.FS      // is [Embedded], except in tests
-	Scan       Scanner
-	Log        io.Writer                                     // gets a line for each step
-	Progress   func(label string, size int64) io.WriteCloser // gets the bytes of one download
+	Dir          string       // is absolute
+	Repositories []Repository // are asked in this order. Without any, the user's Maven downloads the files.
+	Lists        fs.FS        // is [Embedded], except in tests
+	Scan         Scanner
+	Log          io.Writer                                     // gets a line for each step
+	Progress     func(label string, size int64) io.WriteCloser // gets the bytes of one download
+
+	// CheckLoss may refuse an installation that replaces a plug-in by one without some of its classes.
+	CheckLoss func(ctx context.Context, before, after plugindir.Directory) error
 }
 
 // Request names one plug-in. Only Source is required.
@@ -102,21 +105,36 @@ func (in *Installer) prepare(ctx context.Context, request Request, sources []sou
 	if err := os.MkdirAll(filepath.Join(in.Dir, downloadsFolder), 0o755); err != nil {
 		return r, err
 	}
-	if r.Plugin, err = in.stagePlugin(ctx, sources); err != nil {
+	staged, err := in.stagePlugin(ctx, sources)
+	if err != nil {
 		return r, err
 	}
+	r.Plugin = staged.Plugin
 	r.Plugin.Name = cmp.Or(request.Name, r.Plugin.Name)
+	if request.Name != "" {
+		staged.layout = nil // A name says that the files are one plug-in.
+	}
 	if !isName(r.Plugin.Name) {
 		return r, fmt.Errorf("%.200q is no name for a plug-in. Give --name one of letters, digits and .-_", r.Plugin.Name)
+	}
+
+	if err := staged.layout.checkManifests(); err != nil {
+		return r, naming(sources[0].label, err)
+	}
+	if err := in.checkUnresolved(&r, staged.unresolved); err != nil {
+		return r, err
 	}
 
 	if r.Worker, err = in.stageWorker(ctx, request.KafkaHome); err != nil {
 		return r, err
 	}
-	if err := in.load(ctx, &r, sources[0]); err != nil {
-		return r, naming(sources[0].label, err)
+	if err := in.load(ctx, &r, sources[0], staged.layout); err != nil {
+		return r, naming(sources[0].label, errors.Join(err, staged.unresolved))
 	}
 	if err := in.checkBesideOthers(&r); err != nil {
+		return r, err
+	}
+	if err := in.checkDropped(ctx, &r); err != nil {
 		return r, err
 	}
 
@@ -130,12 +148,16 @@ func (in *Installer) prepare(ctx context.Context, request Request, sources []sou
 }
 
 // load finds the classes of the staged plug-in.
-func (in *Installer) load(ctx context.Context, r *Result, from source) error {
+func (in *Installer) load(ctx context.Context, r *Result, from source, own *layout) error {
 	fmt.Fprintf(in.Log, "Loading the classes of %s\n", r.Plugin.Name)
 	found, err := in.Scan(ctx, r.Worker.Path, r.Plugin.Path)
 	if err != nil {
 		return err
 	}
+	if err := own.checkClasses(found); err != nil {
+		return err
+	}
+
 	if from.kind == fromShortName && from.name == "avro" {
 		// Apicurio's converters come with its library. They cannot run without more jars, and one would take our alias.
 		found = slices.DeleteFunc(found, func(class Scanned) bool { return class.Name != plugindir.AvroConverter })
@@ -183,6 +205,35 @@ func (in *Installer) checkBesideOthers(r *Result) error {
 			}
 		}
 	}
+	return nil
+}
+
+// checkDropped compares the staged plug-in with the one that it replaces.
+func (in *Installer) checkDropped(ctx context.Context, r *Result) error {
+	before, _ := plugindir.Read(in.Dir) // A damaged directory runs nothing, and the installation may repair it.
+	i := slices.IndexFunc(before.Plugins, func(p plugindir.Plugin) bool { return p.Name == r.Plugin.Name })
+	if i < 0 {
+		return nil
+	}
+	after := before
+	after.Plugins = slices.Clone(before.Plugins)
+	after.Plugins[i] = r.Plugin
+
+	var dropped []string
+	for _, class := range before.Plugins[i].Classes {
+		if _, _, stays := after.Find(class.Name); !stays {
+			dropped = append(dropped, class.Name)
+		}
+	}
+	if len(dropped) == 0 {
+		return nil
+	}
+
+	if err := in.CheckLoss(ctx, before, after); err != nil {
+		return fmt.Errorf("it lacks classes of the %s that was installed from %s: %w", r.Plugin.Name, before.Plugins[i].Source, err)
+	}
+	r.Warnings = append(r.Warnings, fmt.Sprintf("connectors that use these classes will fail, because they are gone: %.2000s",
+		strings.Join(slices.Compact(dropped), ", ")))
 	return nil
 }
 

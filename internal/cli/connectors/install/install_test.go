@@ -39,9 +39,10 @@ func scanned(name, kind, exception string) Scanned {
 func newMachine(t *testing.T) *machine {
 	m := &machine{T: t, lists: fstest.MapFS{}, found: []Scanned{scanned("a.Source", "source", "")}}
 	m.Installer = Installer{
-		Dir: filepath.Join(t.TempDir(), "java"), Repository: Repository{dir: t.TempDir()}, Lists: m.lists, Log: io.Discard,
-		Scan:     func(context.Context, string, string) ([]Scanned, error) { return m.found, nil },
-		Progress: func(string, int64) io.WriteCloser { return noProgress{io.Discard} },
+		Dir: filepath.Join(t.TempDir(), "java"), Repositories: []Repository{{dir: t.TempDir()}}, Lists: m.lists, Log: io.Discard,
+		Scan:      func(context.Context, string, string) ([]Scanned, error) { return m.found, nil },
+		Progress:  func(string, int64) io.WriteCloser { return noProgress{io.Discard} },
+		CheckLoss: func(context.Context, plugindir.Directory, plugindir.Directory) error { return nil },
 	}
 	m.list("worker", "runtime.jar")
 	m.list("mongodb", "first.jar", "second.jar")
@@ -62,7 +63,7 @@ func (m *machine) list(name string, jars ...string) {
 
 // write puts a file into the repository, where it also serves as a local one.
 func (m *machine) write(name, content string) string {
-	path := filepath.Join(m.Repository.dir, name)
+	path := filepath.Join(m.Repositories[0].dir, name)
 	assert.NoError(m.T, os.MkdirAll(filepath.Dir(path), 0o755))
 	assert.NoError(m.T, os.WriteFile(path, []byte(content), 0o644))
 	return path
@@ -107,7 +108,7 @@ func TestLifeOfAShortName(t *testing.T) {
 	assert.Equal(t, "the sum on another machine", newMachine(t).install(mongodb).Plugin.Sum, first.Plugin.Sum)
 
 	offline := *m
-	offline.Repository = Repository{dir: t.TempDir()}
+	offline.Repositories = []Repository{{dir: t.TempDir()}}
 	assert.Equal(t, "changed by a repetition", offline.install(mongodb).Changed, false)
 
 	for _, file := range []string{"plugins/mongodb/first.jar", "worker/runtime.jar"} {
@@ -193,7 +194,7 @@ func TestTheUsersKafkaStaysTheWorker(t *testing.T) {
 	m := newMachine(t)
 	m.write("libs/connect-runtime-4.1.0.jar", jar)
 	m.write("libs/connect-file-4.1.0.jar", jar)
-	m.install(Request{Source: "mongodb", KafkaHome: m.Repository.dir})
+	m.install(Request{Source: "mongodb", KafkaHome: m.Repositories[0].dir})
 
 	worker := m.install(mongodb).Worker
 	assert.Equal(t, "the worker", worker.Version+" "+files(worker), "4.1.0 connect-runtime-4.1.0.jar")
@@ -209,4 +210,80 @@ func TestEveryShortNameHasAListWithoutKafka(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestAnUpgradeThatDropsAClassIsCheckedFirst(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.found = append(m.found, scanned("a.Mask", "transformation", ""))
+	m.install(Request{Source: m.write("a-1.0.jar", jar)})
+
+	allow := m.CheckLoss
+	m.CheckLoss = func(_ context.Context, before, after plugindir.Directory) error {
+		_, _, had := before.Find("a.Mask")
+		_, _, has := after.Find("a.Mask")
+		return fmt.Errorf("had %t, has %t", had, has)
+	}
+	m.install(Request{Source: m.write("a-1.1.jar", jar)})
+
+	m.found = m.found[:1]
+	upgrade := Request{Source: m.write("a-1.2.jar", jar)}
+	m.refuses(upgrade, "installed from a-1.1.jar: had true, has false")
+
+	m.CheckLoss = allow
+	warnings := strings.Join(m.install(upgrade).Warnings, "\n")
+	assert.Equal(t, "the class is named in "+warnings, strings.HasSuffix(warnings, "they are gone: a.Mask"), true)
+}
+
+func TestSeveralPluginsAreNotMerged(t *testing.T) {
+	t.Parallel()
+	const several = "error: it holds several plug-ins"
+	for files, want := range map[string]string{
+		"a/lib/x.jar=One a/manifest.json b/lib/y.jar=Util b/manifest.json": several + " (a, b)",
+		"a/x.jar=One a/util.jar=Util b/y.jar=Mask driver.jar=Util":         several + " (a, b)",
+		"share/java/a/x.jar=One share/java/b/x.jar=One":                    several + " (a, b)",
+		"a/x.jar=One y.jar=Two":                                            several + " (a, y.jar)",
+		"x.jar=One y.jar=Two":                                              several + " (x.jar, y.jar)",
+		"x.jar=One y.jar=Two util.jar=Util":                                "",
+		"x.jar=One y.jar=Mask":                                             "",
+		"x.jar=One lib/y.jar=Mask":                                         "",
+		"a/x.jar=One drivers/y.jar=Util":                                   "",
+		"a/manifest.json a/core/x.jar=One a/more/y.jar=Two":                "",
+	} {
+		m := newMachine(t)
+		m.found = []Scanned{scanned("p.One", "sink", ""), scanned("p.Two", "source", ""), scanned("p.Mask", "transformation", "")}
+		for file := range strings.FieldsSeq(files) {
+			name, class, _ := strings.Cut(file, "=")
+			m.write("plugins/"+name, zipOf(entry{name: "p/" + class + ".class"}))
+		}
+
+		request := Request{Source: filepath.Join(m.Repositories[0].dir, "plugins")}
+		_, err := m.Install(t.Context(), request)
+		assert.Result(t, files, "", err, want)
+
+		request.Name = "plugins"
+		m.install(request)
+	}
+}
+
+func TestEachFileComesFromTheFirstRepositoryThatHasIt(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	const path = "org/acme/sink/1/sink-1.jar"
+	publish := func(content string) {
+		m.write(path, content)
+		m.write(path+".sha256", sumOf(content))
+	}
+	publish(zipOf(entry{name: "impostor.class"}))
+
+	m.Repositories = slices.Insert(m.Repositories, 0, Repository{dir: t.TempDir()})
+	publish(jar)
+	request := Request{Source: "org.acme:sink:1"}
+	result := m.install(request)
+	assert.Equal(t, "the vendor's jar", result.Plugin.Files["sink-1.jar"], sumOf(jar))
+	assert.Equal(t, "the worker of the other repository", files(result.Worker), "runtime.jar")
+
+	m.write(path, "damaged")
+	m.refuses(request, "its checksum is "+sumOf("damaged"))
+	m.refuses(Request{Source: "org.acme:sink:2"}, m.Repositories[1].dir+" has no file")
 }

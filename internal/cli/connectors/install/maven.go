@@ -65,8 +65,8 @@ func (in *Installer) downloadWithMaven(ctx context.Context, artifacts []artifact
 	if err := writeMavenProject(project, artifacts); err != nil {
 		return nil, err
 	}
-	if err := runMaven(ctx, project, in.Log); err != nil {
-		return nil, err
+	if err := runMaven(ctx, project, "dependency:copy", in.Log); err != nil {
+		return nil, explainMaven(err)
 	}
 
 	var files []string
@@ -92,7 +92,10 @@ func writeMavenProject(dir string, artifacts []artifact) error {
 	if err != nil {
 		return err
 	}
+	return writePOM(dir, fmt.Appendf(nil, mavenProject, text))
+}
 
+func writePOM(dir string, pom []byte) error {
 	// Maven would keep an earlier file of the same name.
 	if err := os.RemoveAll(dir); err != nil {
 		return err
@@ -101,16 +104,26 @@ func writeMavenProject(dir string, artifacts []artifact) error {
 	if err := os.MkdirAll(filepath.Join(dir, ".mvn"), 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, "pom.xml"), fmt.Appendf(nil, mavenProject, text), 0o644)
+	return os.WriteFile(filepath.Join(dir, "pom.xml"), pom, 0o644)
 }
 
-func runMaven(ctx context.Context, project string, log io.Writer) error {
+var errNoMaven = errors.New("Maven (mvn) is not on the PATH") //nolint:staticcheck // It begins with a name.
+
+// explainMaven adds the next step to the failure of a download.
+func explainMaven(err error) error {
+	if errors.Is(err, errNoMaven) {
+		return fmt.Errorf("no repository is named, and %w. "+
+			"Give the URL of Maven Central or of a mirror with --repository, or install Maven", err)
+	}
+	return fmt.Errorf("%w. Run the command again, which keeps the complete files, or name a mirror or a directory with --repository", err)
+}
+
+func runMaven(ctx context.Context, project, goal string, log io.Writer) error {
 	// By default Maven remembers a failed download for a day, and waits half an hour for a server that sends nothing.
 	cmd := exec.CommandContext(ctx, "mvn", "--batch-mode", "--strict-checksums", "--update-snapshots",
-		"-Daether.connector.requestTimeout=60000", "-Dmaven.wagon.rto=60000", "dependency:copy")
+		"-Daether.connector.requestTimeout=60000", "-Dmaven.wagon.rto=60000", goal)
 	if errors.Is(cmd.Err, exec.ErrNotFound) {
-		return errors.New("no repository is named, and Maven (mvn) is not on the PATH. " +
-			"Give the URL of Maven Central or of a mirror with --repository, or install Maven")
+		return errNoMaven
 	}
 
 	output, writer := io.Pipe()
@@ -123,8 +136,7 @@ func runMaven(ctx context.Context, project string, log io.Writer) error {
 
 	reason := followMaven(output, log)
 	if err := <-ended; err != nil {
-		return fmt.Errorf("the download with Maven failed (%w): %.1000s. Run the command again, which keeps the complete files, "+
-			"or name a mirror or a directory with --repository", err, reason)
+		return fmt.Errorf("the download with Maven failed (%w): %.1000s", err, reason)
 	}
 	return nil
 }

@@ -19,8 +19,8 @@ func (m *machine) useMaven(script string) {
 	programs := m.TempDir()
 	assert.NoError(m.T, os.WriteFile(filepath.Join(programs, "mvn"), []byte("#!/bin/sh\n"+script), 0o755))
 	m.Setenv("PATH", programs+":"+os.Getenv("PATH"))
-	m.Setenv("JARS", filepath.Join(m.Repository.dir, "g"))
-	m.Repository = Repository{}
+	m.Setenv("JARS", filepath.Join(m.Repositories[0].dir, "g"))
+	m.Repositories = nil
 }
 
 func TestMavenGetsTheCoordinatesOfAPath(t *testing.T) {
@@ -74,7 +74,7 @@ func TestFailuresOfMavenNameTheirCause(t *testing.T) {
 
 func TestAMissingMavenNamesTheFlag(t *testing.T) {
 	m := newMachine(t)
-	m.Repository = Repository{}
+	m.Repositories = nil
 	t.Setenv("PATH", t.TempDir())
 
 	_, err := m.Install(t.Context(), Request{Source: "mongodb"})

@@ -50,6 +50,15 @@ func (r Repository) String() string {
 	return r.url.Scheme + "://" + r.url.Host + r.url.Path
 }
 
+// forMaven returns an id, and the URL without the login.
+func (r Repository) forMaven() (id, address string) {
+	if r.url != nil {
+		return strings.ReplaceAll(r.url.Hostname(), ":", "-"), r.url.Scheme + "://" + r.url.Host + r.url.EscapedPath()
+	}
+	dir, _ := filepath.Abs(r.dir) // It exists, so the working directory does.
+	return "directory", (&url.URL{Scheme: "file", Path: "/" + strings.TrimPrefix(filepath.ToSlash(dir), "/")}).String()
+}
+
 // transferError is a failure of the network or the server, after which another attempt may succeed.
 type transferError struct{ error }
 

@@ -104,7 +104,8 @@ func judge(found []Scanned, required []plugindir.Class) (loaded, failed []Scanne
 	return loaded, failed, nil
 }
 
-const completeArchive = "Dependencies are not resolved: name the archive or jar that includes them, or add them with --add"
+const completeArchive = "Dependencies are not resolved, except by Maven for GROUP:ARTIFACT:VERSION without --sha256: " +
+	"name the archive or jar that includes them, or add them with --add"
 
 func (s Scanned) failure() string {
 	advice := "Try another version of the plug-in, or another version of Kafka's worker with --kafka-home"

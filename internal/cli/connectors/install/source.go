@@ -37,6 +37,11 @@ type source struct {
 	required []plugindir.Class // must load, for a short name
 }
 
+// hasDependencies tells whether the source is GROUP:ARTIFACT:VERSION. With a type or a sum, the user means one file.
+func (s source) hasDependencies() bool {
+	return s.kind == fromCoordinates && strings.Count(s.label, ":") == 2 && s.sum == ""
+}
+
 // parseSource prefers a short name to a file of the same name, which can be given as ./NAME.
 func parseSource(argument string) (source, error) {
 	var names []string

@@ -15,14 +15,18 @@ import (
 	"gregor/internal/service/connect/plugindir"
 )
 
-// kafkaHomeSource marks a worker that the user has chosen, and that later installations therefore keep.
-const kafkaHomeSource = "--kafka-home"
+// stagedPlugin is a plug-in whose classes have not been loaded yet.
+type stagedPlugin struct {
+	plugindir.Plugin
+	layout     *layout // is that of the first source's files; nil for a short name
+	unresolved error   // is why the dependencies that it may have are missing
+}
 
 // stagePlugin puts the files of the sources into a new folder. The first source is the plug-in, and the others are libraries.
-func (in *Installer) stagePlugin(ctx context.Context, sources []source) (plugindir.Plugin, error) {
+func (in *Installer) stagePlugin(ctx context.Context, sources []source) (plugin stagedPlugin, _ error) {
 	main := sources[0]
 	to := &folder{path: filepath.Join(in.Dir, stagingFolder, "plugin")}
-	plugin := plugindir.Plugin{Name: main.name, Path: to.path, Version: main.version, Source: main.label}
+	plugin.Plugin = plugindir.Plugin{Name: main.name, Path: to.path, Version: main.version, Source: main.label}
 
 	if err := in.fetch(ctx, main, to); err != nil {
 		return plugin, err
@@ -30,10 +34,12 @@ func (in *Installer) stagePlugin(ctx context.Context, sources []source) (plugind
 	if to.jars == 0 {
 		return plugin, fmt.Errorf("%s contains no jar. Name the built connector, not its sources", main.label)
 	}
-	describe(&plugin)
+	describe(&plugin.Plugin)
 	if main.kind == fromShortName {
 		list, _ := ReadList(in.Lists, main.name) // fetch has read it.
 		plugin.Version, plugin.License = list.Version, list.License
+	} else {
+		plugin.layout = readLayout(to.path)
 	}
 
 	for _, library := range sources[1:] {
@@ -42,7 +48,13 @@ func (in *Installer) stagePlugin(ctx context.Context, sources []source) (plugind
 		}
 		plugin.Source += " --add " + library.label
 	}
-	return plugin, nil
+
+	if !main.hasDependencies() {
+		return plugin, nil
+	}
+	jars, unresolved := in.resolve(ctx, sources)
+	plugin.unresolved = unresolved
+	return plugin, in.addDependencies(ctx, jars, sources, to)
 }
 
 func (in *Installer) fetch(ctx context.Context, from source, to *folder) (err error) {
@@ -140,7 +152,7 @@ func (in *Installer) stageWorker(ctx context.Context, kafkaHome string) (plugind
 	}
 
 	installed, _ := plugindir.ReadPlugin(filepath.Join(in.Dir, plugindir.WorkerFolder)) // One without a manifest is replaced.
-	if installed.Source == kafkaHomeSource {
+	if installed.Source == plugindir.KafkaHomeSource {
 		if err := installed.Verify(); err != nil {
 			return installed, fmt.Errorf("%w, with --kafka-home", err)
 		}
@@ -172,5 +184,5 @@ func copyWorker(ctx context.Context, kafkaHome string, to *folder) (plugindir.Pl
 	}
 
 	version := strings.TrimSuffix(strings.TrimPrefix(runtime, "libs/connect-runtime-"), ".jar")
-	return plugindir.Plugin{Path: to.path, Version: version, Source: kafkaHomeSource, License: "that of your copy of Kafka"}, nil
+	return plugindir.Plugin{Path: to.path, Version: version, Source: plugindir.KafkaHomeSource, License: "that of your copy of Kafka"}, nil
 }
