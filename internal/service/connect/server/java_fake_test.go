@@ -113,7 +113,8 @@ func (f *fakeChild) tlsConfig() *tls.Config {
 }
 
 func (f *fakeChild) installed() plugindir.Directory {
-	return assert.Must(plugindir.Read(filepath.Dir(f.properties["plugin.path"])))
+	plugins, _, _ := strings.Cut(f.properties["plugin.path"], ",")
+	return assert.Must(plugindir.Read(filepath.Dir(plugins)))
 }
 
 func (f *fakeChild) listPlugins(w http.ResponseWriter, _ *http.Request) {

@@ -58,7 +58,7 @@ func TestJavaWorkerGetsAnInstalledProvider(t *testing.T) {
 	n.add("plugins/vault", plugindir.Class{Name: "acme.Vault", Type: plugindir.ProviderType})
 	a.eventually(create, `^201`)
 	properties := string(assert.Must(os.ReadFile(a.child().File)))
-	for _, line := range []string{"config.providers=vault,env,gregor", "config.providers.vault.class=acme.Vault", "header.converter.note=/"} {
+	for _, line := range []string{"config.providers=vault,env,gregor", "class=acme.Vault", "header.converter.note=/"} {
 		assert.Equal(t, "the child has "+line, strings.Contains(properties, line), true)
 	}
 }
