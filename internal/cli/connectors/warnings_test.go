@@ -84,7 +84,8 @@ func TestAnUpgradeAsksTheWorker(t *testing.T) {
 
 func TestAShadowedClassNamesTheRuntime(t *testing.T) {
 	builtIn := []connect.Plugin{{Name: "sql-sink", Classes: []connect.Class{{Connector: "a.JdbcSinkConnector"}}}}
-	got := shadowWarnings([]plugindir.Class{{Name: "a.JdbcSinkConnector", Type: "sink"}, {Name: "b.JdbcSinkConnector", Type: "sink"}}, builtIn)
+	installed := []plugindir.Class{{Name: "a.JdbcSinkConnector", Type: "sink"}, {Name: "b.JdbcSinkConnector", Type: "sink"}}
+	got := shadowWarnings(installed, builtIn)
 	want := []string{"a.JdbcSinkConnector also names the built-in sql-sink, which runs unless a connector has gregor.runtime=java"}
 	assert.Equal(t, "the warnings", got, want)
 }
