@@ -12,6 +12,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -47,6 +48,8 @@ type fakeLog struct {
 
 	begin func() uint64 // gives guards; nil: every transaction is open
 	guard uint64        // of the last append
+
+	copying atomic.Bool // followers are not in sync
 }
 
 func (l *fakeLog) Topic() string   { return l.topic }
@@ -123,6 +126,8 @@ func (l *fakeLog) Committed(upTo int64, _ int32) error {
 	}
 	return nil
 }
+
+func (l *fakeLog) InSync(int32) bool { return !l.copying.Load() }
 
 func (l *fakeLog) Watch(w replica.Waker) bool {
 	l.mu.Lock()

@@ -21,9 +21,8 @@ import (
 // Fetch, key 1, versions 4-18
 //
 // Behaviours:
-//   - Partitions are read in the order of the request, or of the session, which moves those
-//     that returned records to the end. The total is at most max bytes, but the first
-//     partition with records returns at least one batch (KIP-74).
+//   - Partitions take turns (fetch_order.go). The total is at most max bytes, but the first
+//     partition that is read and has records returns at least one batch (KIP-74).
 //   - Only whole batches are returned. The first may begin before the fetch offset.
 //   - Consumers read up to the high watermark or the last stable offset, and get the aborted
 //     transactions in that range.
@@ -74,7 +73,7 @@ type FetchConfig struct {
 
 // Fetch serves Fetch requests.
 //
-// Concurrency: only the pool, the counter and the sessions change. A request's state belongs
+// Concurrency: only the pool, the counter, the sessions and the turns change. A request's state belongs
 // to its connection's goroutine.
 type Fetch struct {
 	cfg               FetchConfig
@@ -82,6 +81,7 @@ type Fetch struct {
 	waitingPartitions atomic.Int64 // partitions of all waiting fetches
 
 	replicaSessions replicaSessions
+	turns           connectionTurns
 }
 
 // NewFetch returns a Fetch.
@@ -112,6 +112,8 @@ type fetchState struct {
 	request        fetchRequest
 	throttle       int32 // milliseconds
 	reservedMemory int64
+	conn           *wire.Conn
+	connection     context.Context // It ends with conn.
 	listener       string
 	rights         *acl.Rights // when the request came
 	rack           string
@@ -153,6 +155,7 @@ func (s *fetchState) Release() {
 	clear(s.forgotten)
 	clear(s.leaders)
 	clear(s.replyParts)
+	s.conn, s.connection = nil, nil
 	s.reservedMemory, s.session, s.replicaSession, s.errorCode, s.quota = 0, nil, nil, 0, fetchQuota{}
 	s.partitions, s.forgotten, s.leaders = s.partitions[:0], s.forgotten[:0], s.leaders[:0]
 	s.body, s.recordPositions, s.replyParts = s.body[:0], s.recordPositions[:0], s.replyParts[:0]
@@ -211,6 +214,7 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 	s := f.newState()
 	s.reservedMemory, s.throttle = held, c.throttleMillis()
 	s.request = q
+	s.conn, s.connection = c.Conn, ctx
 	s.listener = c.Listener()
 	s.rights = c.rights
 	if len(q.rack) > 0 {
@@ -307,11 +311,17 @@ func (s *fetchState) read(c *Call) {
 	s.leaders = s.leaders[:0]
 	left := s.maxBytes()
 	r := replica.ReadRequest{Isolation: s.isolation(), Rack: s.rack, MinOne: true, AnyReplica: s.request.version >= 11}
+	first := 0
+	if s.session == nil {
+		first = s.f.turns.first(s.conn, s.partitions)
+	}
+
 	var forbidden error
-	for i := range s.partitions {
+	for n := range s.partitions {
+		i := (first + n) % len(s.partitions)
 		p := &s.partitions[i]
 		p.code, p.leader = 0, -1
-		if s.rights != nil && (i == 0 || !s.sameTopic(i-1, i)) {
+		if s.rights != nil && (n == 0 || i == 0 || !s.sameTopic(i-1, i)) {
 			forbidden = s.forbidden(&p.key)
 		}
 		if forbidden != nil {

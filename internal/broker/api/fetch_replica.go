@@ -39,8 +39,8 @@ import (
 //
 // A partition of a session is read when the request names it, which also updates the
 // follower's position, or when it has changed. It is in the response if there are records or
-// new offsets. If the response is full, the partition is read again for the next one. After an
-// error it is in the response and leaves the session.
+// new offsets. If the response is full, the partition is read again for the next one, and
+// fetch_order.go has the order. After an error it is in the response and leaves the session.
 //
 // Concurrency: the request that a session serves holds the session's mu, and may take a
 // partition's mutex meanwhile. queueMu is taken last, also with a partition's mutex held.
@@ -91,7 +91,7 @@ func (f *Fetch) serveReplica(ctx context.Context, c *Call, s *fetchState) (wire.
 		asked := &s.partitions[i]
 		p := x.partitions[asked.key]
 		if p == nil {
-			p = &replicaPartition{session: x, key: asked.key, highWatermark: -1, logStart: -1}
+			p = &replicaPartition{session: x, key: asked.key, servedAt: x.requests - 1, highWatermark: -1, logStart: -1}
 			x.partitions[asked.key] = p
 		}
 		asked.inRequest, asked.replicaPartition = true, p
@@ -115,7 +115,7 @@ func (f *Fetch) serveReplica(ctx context.Context, c *Call, s *fetchState) (wire.
 	s.releaseRecords()
 	s.f.cfg.Memory.release(s.reservedMemory)
 	s.reservedMemory = 0
-	s.partitions = s.partitions[:0]
+	s.partitions, x.turns.order = s.partitions[:0], x.turns.order[:0]
 	x.queueMu.Lock()
 	defer x.queueMu.Unlock()
 	if x.respondUpTo >= q.sessionEpoch {
@@ -146,56 +146,42 @@ func (s *fetchState) failRequest(err error) wire.Reply {
 func (s *fetchState) readForReplica(c *Call) {
 	s.recordBytes, s.respondNow = 0, false
 	s.leaders = s.leaders[:0]
+	for i := range s.partitions {
+		s.watchPartition(c, &s.partitions[i])
+	}
+
 	left := s.maxBytes()
 	var at replica.FollowerPosition
-	for i := range s.partitions {
-		p := &s.partitions[i]
-		p.code, p.leader = 0, -1
-		now, err := s.findPartition(&p.key)
-		if err == nil && now != p.replicaPartition.partition && !s.replicaSession.forRepair {
-			if p.replicaPartition.partition != nil {
-				p.replicaPartition.partition.Forget(p.replicaPartition)
-				p.replicaPartition.partition = nil
-			}
-			if now.Watch(p.replicaPartition) {
-				p.replicaPartition.partition = now
-			}
-		}
-		p.partition = now
-		if err == nil {
-			r := replica.ReadRequest{
-				From: p.offset, MaxBytes: max(0, min(int(p.maxBytes), left)), MinOne: s.recordBytes == 0, Isolation: replica.ReadAll,
-				CurrentLeaderEpoch: p.leaderEpoch, LastFetchedEpoch: p.lastFetchedEpoch, Copies: true, Replica: s.request.replica,
-				Recheck: p.recheck || s.replicaSession.forRepair,
-			}
-			if s.replicaSession.forRepair {
-				r.AnyReplica = true
-			} else if p.inRequest {
-				at = replica.FollowerPosition{
-					Replica:     s.request.replica,
-					BrokerEpoch: s.request.replicaEpoch,
-					Cut:         p.lastTruncation,
-					Flushed:     p.flushed,
-					Start:       p.logStart,
-					Cleaned:     p.cleaned,
-				}
-				r.Follower = &at
-			}
-			p.result, err = now.Read(r)
-		}
-		if err != nil {
-			start, end, restart := p.result.LogStart, p.result.Bound, p.result.Restart
-			s.fail(c, p, err)
-			p.result.Restart = restart
-			var damage *storage.CorruptError
-			if p.code == kerr.OffsetOutOfRange.Code { // the follower continues within these offsets
-				p.result.LogStart, p.leaderLogEnd = start, end
-			} else if s.replicaSession.forRepair && errors.As(err, &damage) {
-				p.leaderLogEnd = damage.Next
-			}
-			s.replicaSession.remove(p.replicaPartition)
+	for _, next := range s.replicaSession.turns.arrange(s.partitions, s.request.replica) {
+		p := &s.partitions[next.index]
+		if p.code != 0 {
 			continue
 		}
+
+		r := replica.ReadRequest{
+			From: p.offset, MaxBytes: max(0, min(int(p.maxBytes), left)), MinOne: s.recordBytes == 0, Isolation: replica.ReadAll,
+			CurrentLeaderEpoch: p.leaderEpoch, LastFetchedEpoch: p.lastFetchedEpoch, Copies: true, Replica: s.request.replica,
+			Recheck: p.recheck || s.replicaSession.forRepair,
+		}
+		if s.replicaSession.forRepair {
+			r.AnyReplica = true
+		} else if p.inRequest {
+			at = replica.FollowerPosition{
+				Replica:     s.request.replica,
+				BrokerEpoch: s.request.replicaEpoch,
+				Cut:         p.lastTruncation,
+				Flushed:     p.flushed,
+				Start:       p.logStart,
+				Cleaned:     p.cleaned,
+			}
+			r.Follower = &at
+		}
+		var err error
+		if p.result, err = p.partition.Read(r); err != nil {
+			s.failForReplica(c, p, err)
+			continue
+		}
+
 		switch n := p.result.Slice.N; {
 		case n > 0:
 			s.recordBytes += n
@@ -210,6 +196,43 @@ func (s *fetchState) readForReplica(c *Call) {
 			p.replicaPartition.queueAgain() // the response was full
 		}
 	}
+}
+
+// watchPartition looks a partition up, and has it wake the session from now on.
+func (s *fetchState) watchPartition(c *Call, p *fetchPartition) {
+	p.code, p.leader = 0, -1
+	var err error
+	if p.partition, err = s.findPartition(&p.key); err != nil {
+		s.failForReplica(c, p, err)
+		return
+	}
+
+	watcher := p.replicaPartition
+	if p.partition == watcher.partition || s.replicaSession.forRepair {
+		return
+	}
+	if watcher.partition != nil {
+		watcher.partition.Forget(watcher)
+		watcher.partition = nil
+	}
+	if p.partition.Watch(watcher) {
+		watcher.partition = p.partition
+	}
+}
+
+// failForReplica sets a partition's error, with the offsets that the replica needs to go on, and removes it from the session.
+func (s *fetchState) failForReplica(c *Call, p *fetchPartition, err error) {
+	start, end, restart := p.result.LogStart, p.result.Bound, p.result.Restart
+	s.fail(c, p, err)
+	p.result.Restart = restart
+
+	var damage *storage.CorruptError
+	if p.code == kerr.OffsetOutOfRange.Code { // the follower continues within these offsets
+		p.result.LogStart, p.leaderLogEnd = start, end
+	} else if s.replicaSession.forRepair && errors.As(err, &damage) {
+		p.leaderLogEnd = damage.Next
+	}
+	s.replicaSession.remove(p.replicaPartition)
 }
 
 // findPartition returns the partition with the given key.
@@ -229,6 +252,7 @@ func (p *fetchPartition) offsetsChanged() bool {
 // markReported decides which partitions are in the response, and remembers the offsets that
 // it reports.
 func (s *fetchState) markReported() {
+	s.replicaSession.turns.note(s.partitions, s.replicaSession.requests)
 	for i := range s.partitions {
 		p := &s.partitions[i]
 		nothingRead := p.code == 0 && p.result.Slice.N == 0 && p.result.Diverging == nil

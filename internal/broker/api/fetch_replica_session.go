@@ -39,6 +39,7 @@ type replicaSession struct {
 	requests   uint64 // number of requests, so that a partition is read once in each
 	ended      bool
 	toldStarts []*replicaPartition // for which the last response had a higher log start offset
+	turns      replicaTurns
 
 	queueMu     sync.Mutex
 	changed     []*replicaPartition // since they were read
@@ -57,6 +58,7 @@ type replicaPartition struct {
 	queued      bool   // in session.changed; guarded by queueMu
 	throttled   bool   // guarded by queueMu
 	lastRequest uint64 // the number of the last one in which it was read
+	servedAt    uint64 // the number of the last one in which it got records, or joined the session
 
 	highWatermark, logStart int64 // as last reported
 }

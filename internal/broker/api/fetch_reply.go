@@ -21,6 +21,10 @@ func (s *fetchState) reply() wire.Reply {
 		s.throttleReply()
 	}
 	q := &s.request
+	if q.replica < 0 && s.session == nil && s.recordBytes > 0 && len(s.partitions) > 1 {
+		s.f.turns.note(s.connection, s.conn, s.partitions)
+	}
+
 	var sessionID int32
 	switch {
 	case s.errorCode != 0:

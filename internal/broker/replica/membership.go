@@ -46,6 +46,12 @@ func membershipOf(m *meta.Partition, self int32) *membership {
 	}
 }
 
+// InSync tells whether a replica is in the committed ISR. It takes no lock.
+func (p *Partition) InSync(replica int32) bool {
+	s := p.membership.Load()
+	return s != nil && slices.Contains(s.isr, replica)
+}
+
 // markDamaged notes that damage was found in a log.
 func (t *Table) markDamaged(n storage.Name) {
 	if p := t.Named(n.Topic, n.Partition); p != nil {

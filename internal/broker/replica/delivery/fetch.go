@@ -5,6 +5,7 @@ package delivery
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"gregor/internal/broker/replica/inflight"
@@ -73,7 +74,6 @@ func (s *Session) Fetch(ctx context.Context, r FetchRequest) []Fetched {
 	s.mu.Lock()
 	s.fetch.Wake(0)
 	s.fetch = f.wake
-	s.turn++
 	s.mu.Unlock()
 	deadline := time.Now().Add(r.MaxWait)
 	for ctx.Err() == nil {
@@ -106,7 +106,7 @@ func (f *fetch) unwatch() {
 	f.watched, f.awaited = f.watched[:0], f.awaited[:0]
 }
 
-// attempt visits the partitions once, beginning with another for each request. An error that the
+// attempt visits the partitions once, first those that have waited longest. An error that the
 // client knows already does not end the wait.
 func (f *fetch) attempt(last bool) (results []Fetched, done bool) {
 	s := f.session
@@ -120,8 +120,7 @@ func (f *fetch) attempt(last bool) (results []Fetched, done bool) {
 	if !last && f.MinBytes > 1 && f.tooLittle() {
 		return nil, false
 	}
-	for i := range s.order {
-		x := s.order[(s.turn+i)%len(s.order)]
+	for _, x := range s.order {
 		result := Fetched{ID: x.id}
 		result.Err = f.join(x)
 		if result.Err == nil && f.MaxRecords > 0 && f.bytes < f.MaxBytes {
@@ -142,7 +141,27 @@ func (f *fetch) attempt(last bool) (results []Fetched, done bool) {
 			x.partition = nil // the next request loads it again
 		}
 	}
+	s.moveServedBack(results)
 	return results, true
+}
+
+// moveServedBack moves the partitions that got records to the end of the order. A rotation of all partitions would not
+// do: of two neighbours among many idle ones, the second would hardly ever be first. mu is held.
+func (s *Session) moveServedBack(results []Fetched) {
+	all := len(s.order)
+	for _, r := range results {
+		if r.Bytes > 0 {
+			x := s.slots[r.ID]
+			x.served = true
+			s.order = append(s.order, x)
+		}
+	}
+
+	waiting := slices.DeleteFunc(s.order[:all], func(x *slot) bool { return x.served })
+	s.order = append(waiting, s.order[all:]...)
+	for _, x := range s.order[len(waiting):] {
+		x.served = false
+	}
 }
 
 // isNew tells whether err is an error, and another than in the last response.

@@ -41,8 +41,7 @@ type Session struct {
 	connection context.Context // that opened it last
 	unwatch    func() bool     // stops watching connection
 	slots      map[PartitionID]*slot
-	order      []*slot // those that are fetched
-	turn       int     // rotates order
+	order      []*slot // those that are fetched; the last ones got records last
 	fetch      signal  // of the only fetch that may acquire records
 }
 
@@ -52,6 +51,7 @@ type slot struct {
 	id        PartitionID
 	partition *partition // nil: not joined
 	fetched   bool
+	served    bool // only within moveServedBack
 	// reported: it was in a response, the last time with the error code.
 	reported bool
 	code     int16
