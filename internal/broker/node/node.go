@@ -34,6 +34,7 @@ import (
 	"gregor/internal/broker/node/services"
 	"gregor/internal/broker/node/shutdown"
 	"gregor/internal/broker/quorum"
+	"gregor/internal/broker/quorum/discovery"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/storage"
 	"gregor/internal/config"
@@ -212,7 +213,8 @@ func (n *Node) makeSecurity(rules *customrules.Rules) {
 func (n *Node) makeConnections() {
 	n.connector = peers.New(peers.Config{
 		Live: n.live, Image: n.Image, Dial: n.cfg.Dial, Authenticator: n.authenticator,
-		Voters: func() []quorum.Voter { return n.quorum.voters() },
+		Voters:    func() []quorum.Voter { return n.quorum.voters() },
+		Handshake: func() discovery.Handshake { return n.self.entry.Handshake() },
 	})
 	n.services = services.NewHost(services.Config{
 		Live: n.live, Image: n.Image, Registry: n.registry, Log: n.logs.Logger(loggers.Root), Logins: n.authenticator.HTTPLogins(),

@@ -90,7 +90,7 @@ func (qm *quorumMember) makeSender() {
 			}
 			return qm.voterAddr(v)
 		},
-		PortRefuses: qm.connector.PortRefuses, Tick: join.ElectionTick(b.Quorum),
+		Check: qm.connector.CheckVoter, PortRefuses: qm.connector.PortRefuses, Tick: join.ElectionTick(b.Quorum),
 		StateChanged: func(id uint64, err error) {
 			v, _ := qm.voter(id)
 			if err != nil {
@@ -125,7 +125,7 @@ func (qm *quorumMember) openLog(c *controller.Controller, publish func(*meta.Ima
 
 // connect connects the quorum's Node with other nodes.
 func (qm *quorumMember) connect() {
-	qm.receiver.Store(transport.NewReceiver(qm.entry.Cluster, qm.raft.Step))
+	qm.receiver.Store(transport.NewReceiver(qm.entry.Cluster, qm.raft.Status().ID, qm.raft.Step))
 	qm.sender.Start(qm.raft)
 	qm.startLocator()
 	qm.entry.Discovery().SetVoters(func() []quorum.Voter { return qm.raft.Membership().Voters })

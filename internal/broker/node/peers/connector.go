@@ -15,6 +15,7 @@ import (
 	"gregor/internal/broker/node/authn"
 	"gregor/internal/broker/node/probe"
 	"gregor/internal/broker/quorum"
+	"gregor/internal/broker/quorum/discovery"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/replica/leaderconn"
 	"gregor/internal/config"
@@ -30,6 +31,8 @@ type Config struct {
 	Authenticator *authn.Authenticator
 	// Voters returns the voters of the quorum, or nil before it is open.
 	Voters func() []quorum.Voter
+	// Handshake returns this node's handshake. It is called only after the node has joined its cluster.
+	Handshake func() discovery.Handshake
 }
 
 // Connector makes connections to other nodes. It has no state; callers close what it returns.
@@ -48,7 +51,9 @@ func (c *Connector) ToControllers() peer.Config {
 // peerConfigFor is the configuration of connections to a listener of other nodes.
 func (c *Connector) peerConfigFor(listener string) peer.Config {
 	b := c.cfg.Live.Broker()
-	return peer.Config{Dial: c.Dialer(listener), ClientID: fmt.Sprintf("node-%d", b.NodeID), MaxFrame: b.Network.MaxRequestBytes}
+	return peer.Config{
+		Dial: c.Dialer(listener), ClientID: fmt.Sprintf("node-%d", b.NodeID), MaxFrame: b.Network.MaxRequestBytes, CheckNode: c.CheckNode,
+	}
 }
 
 // ProbePort tests whether a process listens at an address.
@@ -76,7 +81,7 @@ func (c *Connector) Source(leader int32, lane int) replica.Source {
 	cfg.ClientID = fmt.Sprintf("broker-%d-fetcher-%d", b.NodeID, lane)
 	cfg.MaxFrame = max(100<<20, b.Replica.FetchMaxTotal+(1<<20)) // a response contains at least one whole batch
 	cfg.Timeout = b.Replica.SocketTimeout + b.Replica.FetchWait
-	return leaderconn.New(cfg, b.NodeID, func() (string, error) { return c.BrokerAddr(leader) })
+	return leaderconn.New(cfg.To(leader), b.NodeID, func() (string, error) { return c.BrokerAddr(leader) })
 }
 
 // BrokerAddr is the address of a broker's inter-broker listener.

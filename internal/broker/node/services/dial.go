@@ -58,7 +58,7 @@ func (s *Services) Dial(ctx context.Context, addr string, who acl.Client) (net.C
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
-	err = s.introduce(ctx, nc, who)
+	err = s.introduce(ctx, nc, addr, who)
 	if !stop() && err == nil {
 		err = net.ErrClosed
 	}
@@ -69,15 +69,20 @@ func (s *Services) Dial(ctx context.Context, addr string, who acl.Client) (net.C
 	return nc, nil
 }
 
-// introduce logs in as this node, and then changes to the client. When the node's session ends, the
-// broker closes the connection and the client dials again.
-func (s *Services) introduce(ctx context.Context, nc net.Conn, who acl.Client) error {
+// introduce logs in as this node, checks whom it has reached, and then changes to the client. When the node's session
+// ends, the broker closes the connection and the client dials again.
+func (s *Services) introduce(ctx context.Context, nc net.Conn, addr string, who acl.Client) error {
 	ask := func(q peer.Request) (peer.Answer, error) { return exchange(nc, q) }
 	if session, ok := nc.(peer.Session); ok {
 		if _, err := session.Login(ctx, ask); err != nil {
 			return err
 		}
 	}
+	// A broker that proves nothing has denied this node ClusterAction, and refuses the request below too.
+	if _, err := s.cfg.Peers.CheckBrokerAt(addr)(ask); err != nil {
+		return err
+	}
+
 	unnamed := who.Principal == wire.Anonymous || strings.HasPrefix(who.Principal, acl.ServicePrefix)
 	if unnamed && !s.cfg.Live.Broker().Security.Authorizer {
 		return nil // brokers of earlier releases serve these too

@@ -55,6 +55,8 @@ type Config struct {
 }
 
 const (
+	// anyController: each request names the cluster, and only its voters answer, so that every source will do.
+	anyController = -1
 	// maxWait is the duration of a long poll, below any idle timeout of connections.
 	maxWait = 500 * time.Millisecond
 	// responseTimeout bounds the wait for a response, in addition to the long poll.
@@ -85,6 +87,7 @@ type Observer struct {
 	peer             *peer.Peer
 	addr             string
 	atLeader         bool          // addr is that of the leader in the last response
+	expected         int32         // the node that peer must reach, or anyController
 	verified         bool          // the controller has verified this node's position
 	snapshotMissed   bool          // the last attempt to fetch a snapshot failed
 	leader           *quorum.Voter // in the last response
@@ -175,11 +178,11 @@ func (o *Observer) disconnect() {
 
 // connect connects to the leader, or to the next source.
 func (o *Observer) connect() error {
-	addr := ""
+	addr, expected := "", int32(anyController)
 	if l := o.leader; l != nil && l.ID != o.cfg.Node {
 		a, err := o.cfg.Leader(*l)
 		if err == nil && (a != o.unreachable || time.Now().After(o.unreachableUntil)) {
-			addr = a
+			addr, expected = a, l.ID
 		}
 	}
 	if addr == "" && o.peer != nil {
@@ -194,12 +197,17 @@ func (o *Observer) connect() error {
 		addr = sources[o.nextSource%len(sources)]
 		o.nextSource++
 	}
-	if o.peer != nil && o.addr == addr {
+	if o.peer != nil && o.addr == addr && o.expected == expected {
 		return nil
 	}
 	o.disconnect()
 	o.addr, o.verified, o.snapshotMissed = addr, false, false
-	o.peer = peer.New(o.cfg.Peer, func() (string, error) { return addr, nil })
+	o.expected = expected
+	cfg := o.cfg.Peer
+	if expected != anyController {
+		cfg = cfg.To(expected)
+	}
+	o.peer = peer.New(cfg, func() (string, error) { return addr, nil })
 	return nil
 }
 

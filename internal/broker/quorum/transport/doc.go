@@ -9,7 +9,8 @@
 // time, are dropped and reported to Raft, which repeats them if necessary. Snapshots are sent
 // separately, in chunks, one at a time to each voter.
 //
-// Requests contain the cluster id, and a node of another cluster refuses them.
+// Requests contain the cluster id, and a node of another cluster refuses them. A node that gets a
+// message for another voter closes the connection.
 //
 // Key 32000, step: messages, in order.
 //

@@ -3,6 +3,8 @@
 package transport
 
 import (
+	"errors"
+	"fmt"
 	"sync"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -15,6 +17,7 @@ import (
 // assembled, at most maxSnapshots.
 type Receiver struct {
 	cluster string
+	self    uint64
 	step    func(*pb.Message) error
 
 	mu        sync.Mutex
@@ -32,16 +35,16 @@ type partialSnapshot struct {
 // maxSnapshots bounds memory. Two leaders may send snapshots only while the leadership changes.
 const maxSnapshots = 2
 
-// NewReceiver makes a Receiver for a node of a cluster; step is Node.Step.
-func NewReceiver(cluster string, step func(*pb.Message) error) *Receiver {
-	return &Receiver{cluster: cluster, step: step, snapshots: map[uint64]*partialSnapshot{}}
+// NewReceiver makes a Receiver for the node of a cluster with the Raft id self; step is Node.Step.
+func NewReceiver(cluster string, self uint64, step func(*pb.Message) error) *Receiver {
+	return &Receiver{cluster: cluster, self: self, step: step, snapshots: map[uint64]*partialSnapshot{}}
 }
 
 // NotReady is the response of a node that has not opened its quorum yet.
 func NotReady(text string) []byte { return encodeAnswer(notReady, text) }
 
 // Serve answers a request by its key. It does not keep the body. An error means that the
-// request is malformed, and the connection is to be closed.
+// request is malformed or for another voter, and the connection is to be closed.
 func (r *Receiver) Serve(key int16, body []byte) (answer []byte, err error) {
 	switch key {
 	case StepKey:
@@ -59,6 +62,17 @@ func (r *Receiver) refuse(cluster string) []byte {
 	return encodeAnswer(otherCluster, "it is a node of cluster "+r.cluster+", not "+cluster[:min(len(cluster), 64)])
 }
 
+// checkReceiver refuses what is meant for another voter. The end of the connection makes a sender of any release look
+// up the address again, while an answer would let it keep the connection for good.
+func (r *Receiver) checkReceiver(to uint64) error {
+	if to != r.self {
+		return fmt.Errorf("%w: it is for voter %x, and this is %x", errOtherVoter, to, r.self)
+	}
+	return nil
+}
+
+var errOtherVoter = errors.New("a message of the quorum has reached the wrong node")
+
 func (r *Receiver) messages(body []byte) ([]byte, error) {
 	cluster, ms, err := decodeStep(body)
 	if err != nil {
@@ -70,6 +84,9 @@ func (r *Receiver) messages(body []byte) ([]byte, error) {
 	for _, m := range ms {
 		if !isVoterMessage(m.GetType()) {
 			return nil, errMalformed
+		}
+		if err := r.checkReceiver(m.GetTo()); err != nil {
+			return nil, err
 		}
 		if err := r.step(m); err != nil {
 			return NotReady(err.Error()), nil
@@ -96,6 +113,9 @@ func (r *Receiver) chunk(body []byte) ([]byte, error) {
 	}
 	if a := r.refuse(k.cluster); a != nil {
 		return a, nil
+	}
+	if err := r.checkReceiver(k.to); err != nil {
+		return nil, err
 	}
 	data, ok := r.assemble(k)
 	switch {

@@ -31,6 +31,8 @@ type Config struct {
 	// Address returns the address of a voter.
 	Address func(voter uint64) (string, error)
 	Peer    peer.Config
+	// Check returns the check of connections to a voter; nil: they are not checked.
+	Check func(voter uint64) peer.Check
 	// Timeout of a request; 2 s, as controller.quorum.request.timeout.ms.
 	Timeout time.Duration
 	// PortRefuses dials an address and tells whether its host refuses connections;
@@ -137,6 +139,9 @@ func (c *Sender) link(to uint64) (*link, Raft) {
 		l.ctx, l.cancel = context.WithCancel(c.ctx)
 		cfg := c.cfg.Peer
 		cfg.Ended = func(error) { l.connectionEnded() }
+		if c.cfg.Check != nil {
+			cfg.Check = c.cfg.Check(to)
+		}
 		l.peer = peer.New(cfg, func() (string, error) { return c.cfg.Address(to) })
 		c.links[to] = l
 		c.wg.Go(l.run)

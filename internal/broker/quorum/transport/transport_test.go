@@ -30,9 +30,10 @@ type station struct {
 	got []*pb.Message
 }
 
+// newStation returns voter 1.
 func newStation(cluster string) *station {
 	s := &station{}
-	s.r = NewReceiver(cluster, func(m *pb.Message) error {
+	s.r = NewReceiver(cluster, 1, func(m *pb.Message) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.got = append(s.got, m)
@@ -174,6 +175,30 @@ func TestOrderAndSlowVoters(t *testing.T) {
 		l.mu.Unlock()
 		close(slow.hang)
 		c.Close()
+	})
+}
+
+// A sender of an earlier release checks nothing, as here, and relies on the receiver.
+func TestAConnectionToAnotherVoterIsNotKept(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		other, wanted := newStation("c"), newStation("c")
+		wanted.r.self = 2
+		stations := map[string]*station{"2": other}
+		c, l := start(stations)
+		defer c.Close()
+		c.Send([]*pb.Message{app(2, 1)})
+		synctest.Wait()
+		if got := len(other.messages()); got != 0 || l.unreachable[2] != 1 {
+			t.Errorf("another voter took %d messages, and %d losses were reported, want 0 and 1", got, l.unreachable[2])
+		}
+
+		stations["2"] = wanted
+		c.Send([]*pb.Message{app(2, 2)})
+		synctest.Wait()
+		if got := len(wanted.messages()); got != 1 {
+			t.Errorf("the voter has %d messages after its name is right again, want 1", got)
+		}
 	})
 }
 

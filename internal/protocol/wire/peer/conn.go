@@ -24,6 +24,7 @@ type conn struct {
 	header       []byte               // of the request that is written; guarded by Peer.lock
 	session      Session              // nil: no login is needed
 	loginAt      time.Time            // when to log in, zero: never; guarded by Peer.lock
+	checkAt      time.Time            // when to check who answers, zero: never; guarded by Peer.lock
 	waiting      chan *pendingRequest // in the order of the requests
 	closed       chan struct{}
 	closeOnce    sync.Once
@@ -71,13 +72,13 @@ func (p *Peer) release(w *pendingRequest) {
 	p.answered.Put(w)
 }
 
-// ready tells whether a request can be written without connecting or logging in first.
+// ready tells whether a request can be written without connecting, logging in or a check first.
 func (c *conn) ready() bool {
 	select {
 	case <-c.closed:
 		return false
 	default:
-		return !c.loginDue()
+		return !c.loginDue() && !c.checkDue()
 	}
 }
 

@@ -13,6 +13,7 @@
 //   - A request without a response within its timeout ends the connection, because all later
 //     requests would wait too. Config.StallTimeout prevents that a caller with a short timeout ends a
 //     connection that others use.
+//   - With Config.Check, no request is sent before the node at the other end has said who it is.
 //   - A frame above Config.MaxFrame ends the connection before memory is allocated for it.
 //
 // Concurrency: any number of goroutines may call Do. Up to Config.InFlight requests wait for their

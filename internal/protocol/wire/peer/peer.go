@@ -48,6 +48,10 @@ type Config struct {
 	// FollowAddress replaces the connection when the address changes, because another node may have the
 	// former one. The address is then looked up for each request.
 	FollowAddress bool
+	// Check checks whom each connection has reached; nil: any node will do.
+	Check Check
+	// CheckNode returns the Check for a node, which To and a Pool use. May be nil.
+	CheckNode func(node int32) Check
 	// Ended is called when a connection has ended, except by Close. It must not block. May be nil.
 	Ended func(why error)
 }
@@ -279,7 +283,10 @@ func (p *Peer) connected(ctx context.Context) (*conn, error) {
 			if err := p.login(ctx, p.conn); err != nil {
 				return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 			}
-			return p.conn, nil
+			if p.check(ctx, p.conn) == nil {
+				return p.conn, nil
+			}
+			p.conn = nil // The address may lead to the right node by now.
 		}
 	}
 	if wait := time.Until(p.dialAfter); wait > 0 {
@@ -296,7 +303,7 @@ func (p *Peer) connected(ctx context.Context) (*conn, error) {
 	return c, nil
 }
 
-// open opens a connection, and logs in if it needs that. lock is held.
+// open opens a connection, logs in if it needs that, and checks it. lock is held.
 func (p *Peer) open(ctx context.Context) (*conn, error) {
 	nc, err := p.dial(ctx)
 	if err != nil {
@@ -308,6 +315,9 @@ func (p *Peer) open(ctx context.Context) (*conn, error) {
 		c.nc = s.Inner()
 		c.loginAt = c.created
 	}
+	if p.cfg.Check != nil {
+		c.checkAt = c.created
+	}
 	c.nc = nonblocking.Conn(c.nc)
 	p.conn = c
 	p.readers.Go(func() {
@@ -316,7 +326,10 @@ func (p *Peer) open(ctx context.Context) (*conn, error) {
 			p.cfg.Ended(c.closeErr)
 		}
 	})
-	return c, p.login(ctx, c)
+	if err := p.login(ctx, c); err != nil {
+		return nil, err
+	}
+	return c, p.check(ctx, c)
 }
 
 func (p *Peer) dial(ctx context.Context) (net.Conn, error) {

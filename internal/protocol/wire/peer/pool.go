@@ -26,7 +26,7 @@ func (p *Pool) To(id int32) *Peer {
 	if q := p.peers[id]; q != nil {
 		return q
 	}
-	q := New(p.cfg, func() (string, error) { return p.addr(id) })
+	q := New(p.cfg.To(id), func() (string, error) { return p.addr(id) })
 	if p.closed {
 		close(q.closing)
 		q.closeOnce.Do(func() {})

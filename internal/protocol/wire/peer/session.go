@@ -25,16 +25,26 @@ func (p *Peer) login(ctx context.Context, c *conn) error {
 	if !c.loginDue() {
 		return nil
 	}
+
+	return p.exclusively(ctx, c, func(ask func(Request) (Answer, error)) (err error) {
+		c.loginAt, err = c.session.Login(ctx, ask)
+		return err
+	})
+}
+
+// exclusively lets exchange send its requests, and closes the connection if it fails. lock is held.
+func (p *Peer) exclusively(ctx context.Context, c *conn, exchange func(ask func(Request) (Answer, error)) error) error {
 	ended := make(chan struct{})
 	defer close(ended)
-	go func() { // ends with this call; Close must not wait for the login
+	go func() { // ends with this call; Close must not wait for the exchange
 		select {
 		case <-p.closing:
 			c.close(ErrClosed)
 		case <-ended:
 		}
 	}()
-	again, err := c.session.Login(ctx, func(q Request) (Answer, error) {
+
+	err := exchange(func(q Request) (Answer, error) {
 		w := p.newPendingRequest(ctx)
 		if err := p.write(ctx, q, c, w); err != nil {
 			return Answer{}, err
@@ -43,8 +53,6 @@ func (p *Peer) login(ctx context.Context, c *conn) error {
 	})
 	if err != nil {
 		c.close(err)
-		return err
 	}
-	c.loginAt = again
-	return nil
+	return err
 }

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package peers
+
+import (
+	"fmt"
+	"slices"
+
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/quorum"
+	"gregor/internal/broker/quorum/discovery"
+	"gregor/internal/protocol/wire/peer"
+)
+
+// Each connection to a certain node begins with the handshake of package discovery, whose answer names the node, its
+// metadata directory and its cluster. All releases answer it on every listener for nodes, also while they start.
+//
+// Differs from Kafka, where only some requests of the quorum name their receiver.
+
+// CheckNode returns the check of connections to the node with an id.
+func (c *Connector) CheckNode(id int32) peer.Check {
+	return c.check(func(reached discovery.Handshake) bool { return reached.Node == id })
+}
+
+// CheckVoter returns the check of connections to the voter with a Raft id. A node with the same id and another directory
+// is another voter.
+func (c *Connector) CheckVoter(raftID uint64) peer.Check {
+	return c.check(func(reached discovery.Handshake) bool {
+		return withholdsIdentity(reached) || quorum.RaftID(reached.Node, reached.Directory) == raftID
+	})
+}
+
+// CheckBrokerAt returns the check of connections to the broker that has registered an address. A broker that is gone
+// may still have the same. If the metadata know none, every node of the cluster passes.
+func (c *Connector) CheckBrokerAt(addr string) peer.Check {
+	var ids []int32
+	for b := range c.cfg.Image().Brokers() {
+		if registered, err := c.BrokerAddr(b.ID); err == nil && registered == addr {
+			ids = append(ids, b.ID)
+		}
+	}
+	return c.check(func(reached discovery.Handshake) bool { return ids == nil || slices.Contains(ids, reached.Node) })
+}
+
+func (c *Connector) check(isWanted func(reached discovery.Handshake) bool) peer.Check {
+	return func(ask func(peer.Request) (peer.Answer, error)) (bool, error) {
+		own := c.cfg.Handshake()
+		answer, err := ask(peer.Request{Key: discovery.Key, Flexible: true, Body: own.Append(nil)})
+		if err != nil {
+			return false, fmt.Errorf("ask which node it is: %w", err)
+		}
+		defer answer.Release()
+
+		reached, err := discovery.Decode(answer.Body)
+		switch {
+		case err != nil:
+			return false, err
+		case reached.Cluster != "" && reached.Cluster != own.Cluster:
+			return false, fmt.Errorf("the address leads to node %d of another cluster, %.64q", reached.Node, reached.Cluster)
+		case !isWanted(reached):
+			return false, fmt.Errorf("the address leads to another node: %d, with directory %s", reached.Node, meta.FormatUUID(reached.Directory))
+		}
+		// A node names no cluster before it has joined one, or if it withholds its identity.
+		return reached.Cluster != "", nil
+	}
+}
+
+// withholdsIdentity tells whether the answer is that to a node without ClusterAction, which learns only the node's id.
+func withholdsIdentity(g discovery.Handshake) bool {
+	return g.Refusal != "" && g.Directory == meta.UUID{}
+}
