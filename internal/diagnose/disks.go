@@ -178,7 +178,7 @@ func (f *Facts) gapCauses() (causes []Cause) {
 		}
 
 		c := brokerCause(RecordsMissing, b.ID, "Replicas on broker %d lack offsets",
-			Say("Records of {} are missing there, unless the topic was compacted in the past. Replace these replicas.", Name(List(lacking))))
+			Say("Records of {} are missing there, unless the topic was compacted in the past. The broker copies those that another replica has.", Name(List(lacking))))
 		c.Severity, c.Command = Warning, Command("doctor")
 		causes = append(causes, c)
 	}

@@ -23,6 +23,8 @@ type logDamage struct {
 	Repaired int        `json:"repaired,omitempty"`
 	Lost     [][2]int64 `json:"lost,omitempty"`
 	Gaps     [][2]int64 `json:"gaps,omitempty"`
+	// GapsOpen tells that other replicas may have the offsets of Gaps.
+	GapsOpen bool `json:"gaps_open,omitempty"`
 	// Truncated are committed records that the leader lacked, and that are kept aside.
 	Truncated [][2]int64 `json:"truncated,omitempty"`
 }
@@ -38,6 +40,7 @@ func addDamage(rp *kmsg.DescribeLogDirsResponseDirTopicPartition, d replica.Dama
 		return out
 	}
 	tag := logDamage{Damaged: ranges(d.Open), WaitsFor: d.Brokers, Repaired: d.Repaired, Lost: ranges(d.Lost), Gaps: ranges(d.Gaps)}
+	tag.GapsOpen = d.GapsOpen
 	for _, r := range truncated {
 		tag.Truncated = append(tag.Truncated, [2]int64{r.First, r.Next})
 	}

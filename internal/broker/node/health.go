@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/node/admin"
 	"gregor/internal/broker/node/health"
 	"gregor/internal/broker/replica"
@@ -49,9 +50,18 @@ func (n *Node) makeMonitor() {
 	h.table = func() *replica.Table { return n.replicas.table }
 	h.monitor = health.New(health.Config{
 		Node: n.live.Broker().NodeID, Session: n.live.Broker().Quorum.BrokerSession, Limits: h.limits, Image: h.served.Image,
-		Behind: h.behind, Source: n.connector.Source, Act: h.act, Log: n.log,
+		Behind: h.behind, Source: n.connector.Source, Incomplete: h.incomplete, Act: h.act, Log: n.log,
 		Resign: func(ctx context.Context) { h.quorum.raft.TransferLeadership(ctx) },
 	})
+}
+
+// incomplete implements health.Config.Incomplete.
+func (h *healthHost) incomplete() (replicas []plan.IncompleteReplica) {
+	all := h.table().Incomplete()
+	for _, x := range all[:min(len(all), plan.MaxIncomplete)] {
+		replicas = append(replicas, plan.IncompleteReplica{Topic: x.Topic, Partition: x.Partition, Better: x.Better})
+	}
+	return replicas
 }
 
 // Conditions returns the partial failures of this node and of the other brokers. It never waits.

@@ -27,7 +27,19 @@ func (h *replicaHost) beginRepairs() {
 				"first_offset", first, "last_offset", next-1, "brokers", brokers)
 		},
 		Failed: func(topic string, partition int32, err error) {
-			log.Warn("damaged records cannot be replaced; retrying", "topic", topic, "partition", partition, "error", err)
+			log.Warn("damaged or missing records cannot be replaced; retrying", "topic", topic, "partition", partition, "error", err)
+		},
+		GapFound: func(topic string, partition int32, first, next int64) {
+			log.Warn("this replica lacks records, and asks the others for them", "topic", topic, "partition", partition,
+				"first_offset", first, "last_offset", next-1)
+		},
+		GapsSettled: func(topic string, partition int32, added int64, shared bool) {
+			if shared {
+				log.Warn("offsets are missing on every replica, and readers step over them", "topic", topic, "partition", partition)
+			}
+			if added > 0 {
+				log.Info("missing records were copied from other replicas", "topic", topic, "partition", partition, "offsets", added)
+			}
 		},
 		Required: config.IsInternal,
 	})

@@ -18,9 +18,10 @@ import (
 
 // attempt is one attempt to repair one log.
 type attempt struct {
-	r   *repairs
 	p   *Partition
 	log *storage.Log
+	// connections are those of the goroutine that makes the attempt, by broker.
+	connections map[int32]Source
 
 	waited         time.Duration // since the first attempt
 	leads          bool
@@ -111,7 +112,7 @@ func (m *attempt) next(ctx context.Context, at int64, h storage.Hole, add func(b
 		}
 		return at, nil
 	}
-	if required := m.r.events.Required; required != nil && required(m.p.topic) {
+	if required := m.p.table.repairs.events.Required; required != nil && required(m.p.topic) {
 		return at, nil
 	}
 	// All offsets of a placeholder must have one leader epoch.
@@ -144,33 +145,45 @@ type answered struct{ next, none int64 }
 
 // fetchFrom fetches the batches that a replica has from offset at on.
 func (m *attempt) fetchFrom(ctx context.Context, id int32, at int64, h storage.Hole, add func(batch.View) error) (answered, error) {
+	x, release := m.request(ctx, id, at)
+	defer release()
+	if x == nil {
+		return answered{}, nil // It is asked again.
+	}
+	return m.checkAnswer(x, id, at, h, add)
+}
+
+// request sends a fetch without a session. The answer is nil if there is none, and is valid until release.
+func (m *attempt) request(ctx context.Context, id int32, at int64) (_ *FetchedPartition, release func()) {
 	ctx, cancel := context.WithTimeout(ctx, repairWait)
 	defer cancel()
-	src := m.r.sources[id]
-	if src == nil {
-		if m.r.t.config.Fetch.Source == nil {
-			return answered{}, nil
+	t := m.p.table
+	release = func() {}
+	if m.connections[id] == nil {
+		if t.config.Fetch.Source == nil {
+			return nil, release
 		}
-		src = m.r.t.config.Fetch.Source(id, repairLane)
-		m.r.sources[id] = src
+		m.connections[id] = t.config.Fetch.Source(id, repairLane)
 	}
-	cfg := &m.r.t.fetchers.cfg
+
+	cfg := &t.fetchers.cfg
 	part := FetchPartition{PartitionID: PartitionID{m.p.id, m.p.index}, LeaderEpoch: m.epoch, From: at, LastEpoch: NoEpoch,
 		Start: m.log.Start(), MaxBytes: int32(cfg.MaxBytes), Flushed: m.flushed, Cut: m.lastTruncation}
-	a, err := src.Fetch(ctx, &FetchRequest{BrokerEpoch: m.r.t.fetchers.brokerEpoch(), SessionEpoch: NoSession,
+	a, err := m.connections[id].Fetch(ctx, &FetchRequest{BrokerEpoch: t.fetchers.brokerEpoch(), SessionEpoch: NoSession,
 		MinBytes: 1, MaxBytes: cfg.MaxTotal, Partitions: []FetchPartition{part}})
 	if err != nil {
-		return answered{}, nil //nolint:nilerr // it is asked again
+		return nil, release
 	}
+
 	if a.Release != nil {
-		defer a.Release()
+		release = a.Release
 	}
 	for i := range a.Partitions {
 		if x := &a.Partitions[i]; a.Code == 0 && x.PartitionID == part.PartitionID {
-			return m.checkAnswer(x, id, at, h, add)
+			return x, release
 		}
 	}
-	return answered{}, nil
+	return nil, release
 }
 
 // checkAnswer adds the batches of an answer that fit.

@@ -61,6 +61,7 @@ type Partition struct {
 	lastTruncated          atomic.Pointer[[]storage.TruncatedRecords] // see listTruncated
 
 	compaction compactionState
+	gaps       gapState
 
 	// firstDir was chosen for the log when the partition came here. It may be nil, and never changes.
 	firstDir *storage.Dir

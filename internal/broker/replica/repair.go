@@ -76,6 +76,10 @@ type RepairEvents struct {
 	// Failed: batches that were found cannot be written, because the disk is full or the
 	// log refuses them. It is called again after some further attempts.
 	Failed func(topic string, partition int32, err error)
+	// GapFound: the log lacks offsets [first, next), and no other gap is under repair.
+	GapFound func(topic string, partition int32, first, next int64)
+	// GapsSettled: a repair of gaps has ended, and has added so many offsets. shared tells that all replicas lack others.
+	GapsSettled func(topic string, partition int32, added int64, shared bool)
 	// Required tells whether readers must not skip lost records of a topic, because an
 	// older record of the same key would count as the newest. Then the damage stays, and
 	// reads of it are refused.
@@ -91,8 +95,9 @@ type Damage struct {
 	Repaired int
 	// Lost are the records that no replica has any more.
 	Lost []storage.LostRecords
-	// Gaps are offsets that the log lacks although it is not compacted.
-	Gaps []storage.LostRecords
+	// Gaps are offsets that the log lacks although it is not compacted. While GapsOpen is set, other replicas may have them.
+	Gaps     []storage.LostRecords
+	GapsOpen bool
 }
 
 // Damage returns the state of the damage in the log.
@@ -108,7 +113,7 @@ func (p *Partition) Damage() Damage {
 		return Damage{}
 	}
 	now := *d
-	now.Gaps = log.Gaps()
+	p.describeGaps(log, &now)
 	now.Lost = slices.DeleteFunc(slices.Clone(d.Lost), func(r storage.LostRecords) bool { return r.Next <= log.Start() })
 	return now
 }
@@ -165,9 +170,12 @@ type repairs struct {
 	t     *Table
 	wake  chan struct{} // capacity 1
 	begin sync.Once
+	gaps  *gapRepairs
+
+	// events does not change after the start.
+	events RepairEvents
 
 	// Of the goroutine alone.
-	events  RepairEvents
 	sources map[int32]Source
 	tries   map[*Partition]*repairTry
 }
@@ -180,13 +188,15 @@ type repairTry struct {
 }
 
 func newRepairs(t *Table) *repairs {
-	return &repairs{t: t, wake: make(chan struct{}, 1), sources: map[int32]Source{}, tries: map[*Partition]*repairTry{}}
+	r := &repairs{t: t, wake: make(chan struct{}, 1), sources: map[int32]Source{}, tries: map[*Partition]*repairTry{}}
+	r.gaps = newGapRepairs(r)
+	return r
 }
 
 // TellRepairs sets the events for repairs. Call it before Registered.
 func (t *Table) TellRepairs(e RepairEvents) { t.repairs.events = e }
 
-// start starts the goroutine. It is called once this broker is registered, because others
+// start starts the goroutine, and that for gaps. It is called once this broker is registered, because others
 // do not answer it before.
 func (r *repairs) start() {
 	r.begin.Do(func() {
@@ -195,6 +205,7 @@ func (r *repairs) start() {
 		defer f.mu.Unlock()
 		if !f.closed {
 			f.wg.Go(func() { r.run(f.ctx) })
+			f.wg.Go(func() { r.gaps.run(f.ctx) })
 		}
 	})
 }
@@ -261,11 +272,16 @@ func (r *repairs) repair(ctx context.Context, p *Partition, try *repairTry) bool
 	if log == nil {
 		return true // its directory is offline
 	}
+	if !p.gaps.rewriting.CompareAndSwap(false, true) {
+		return false
+	}
+	defer p.gaps.rewriting.Store(false)
+
 	holes, err := log.Holes()
 	if err != nil {
 		return errors.Is(err, storage.ErrClosed) && p.log.Load() == log
 	}
-	m := &attempt{r: r, p: p, log: log, waited: time.Since(try.first)}
+	m := &attempt{p: p, log: log, connections: r.sources, waited: time.Since(try.first)}
 	if len(holes) > 0 && !m.findSources() {
 		p.publishDamage(log, holes, false, nil, 0)
 		return false

@@ -5,19 +5,52 @@ package storage
 import "slices"
 
 // Followers of releases up to 0.3 could miss batches while they caught up (replica/gap_check.go). The scrubber finds such gaps,
-// and they are reported. They do not count as damage, because a topic that was compacted in the past has gaps too.
+// and gap_repair.go fills them. They do not count as damage: if every replica has one, an earlier compaction may be its cause.
 
-// gapsMax bounds the work and the memory for such a topic.
+// gapsMax bounds the work and the memory for a log with many.
 const gapsMax = 16
 
-// Gaps returns the first ranges of offsets that the scrubber has found missing in a log without compaction.
+// compactionExplains tells whether compaction may have removed the offsets of a gap that ends at next.
+func (l *Log) compactionExplains(next int64) bool { return l.cfg.Load().Compact }
+
+// Gaps returns the first ranges of offsets that the scrubber has found missing, and that compaction does not explain.
 func (l *Log) Gaps() []LostRecords {
 	found := l.gaps.Load()
-	if found == nil || l.cfg.Load().Compact {
+	if found == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(*found), func(r LostRecords) bool { return r.Next <= l.Start() })
+
+	gaps := slices.DeleteFunc(slices.Clone(*found), func(r LostRecords) bool { return r.Next <= l.Start() || l.compactionExplains(r.Next) })
+	if len(gaps) == 0 {
+		return nil
+	}
+	return gaps
 }
+
+// missingFrom returns the offsets that the log lacks at the beginning of a range; ok is false if it lacks none, or cannot tell.
+func (l *Log) missingFrom(from, upTo int64) (gap LostRecords, ok bool) {
+	from = max(from, l.Start())
+	read, err := l.Read(from, upTo, 1, true)
+	if err != nil || read.N == 0 {
+		return gap, false
+	}
+	read.Release()
+	return LostRecords{from, read.First}, read.First > from
+}
+
+// publishGaps makes those of the gaps the result of Gaps that have not been filled meanwhile.
+func (l *Log) publishGaps(gaps []LostRecords) {
+	var left []LostRecords
+	for _, gap := range gaps {
+		if still, ok := l.missingFrom(gap.First, l.End()); ok {
+			left = append(left, still)
+		}
+	}
+	l.gaps.Store(&left)
+	l.changed()
+}
+
+func (l *Log) dropFilledGaps() { l.publishGaps(l.Gaps()) }
 
 // gapSearch follows the scrubber through one log.
 type gapSearch struct {
@@ -27,22 +60,25 @@ type gapSearch struct {
 }
 
 func (g *gapSearch) visit(first, next int64) {
-	from := max(g.next, g.log.Start())
+	gap := LostRecords{max(g.next, g.log.Start()), first}
 	g.next = next
-	if first <= from || len(g.found) == gapsMax || g.log.cfg.Load().Compact {
+	if gap.First >= gap.Next || g.log.compactionExplains(gap.Next) {
 		return
 	}
 
-	// The scrubber also passes over damage, and the log may have changed since the batch before.
-	read, err := g.log.Read(from, next, 1, true)
-	if err != nil || read.N == 0 {
-		return
+	// The scrubber also passes over damage, and the log may have changed since the batch before. For the gaps that are
+	// not listed, it is enough that a repair finds that out.
+	if len(g.found) < gapsMax {
+		var missing bool
+		gap, missing = g.log.missingFrom(gap.First, next)
+		if !missing {
+			return
+		}
+		g.found = append(g.found, gap)
+		g.log.publishGaps(g.found)
 	}
-	read.Release()
-
-	if read.First > from {
-		g.found = append(g.found, LostRecords{from, read.First})
-		g.publish()
+	if tell := g.log.dir.maintenance.scrub.onGap.Load(); tell != nil {
+		(*tell)(g.log, gap)
 	}
 }
 
@@ -52,9 +88,4 @@ func (g *gapSearch) end() {
 		g.log.gaps.Store(nil)
 		g.log.changed()
 	}
-}
-
-func (g *gapSearch) publish() {
-	g.log.gaps.Store(new(slices.Clone(g.found)))
-	g.log.changed()
 }

@@ -3,6 +3,7 @@
 package storage
 
 import (
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/broker/storage/segment"
@@ -24,8 +25,14 @@ const (
 	leastRest       = 10
 )
 
-// scrubPosition is the position at which the scrubber continues.
+// scrubPosition is the position at which the scrubber continues, and whom it tells of gaps.
 type scrubPosition struct {
+	scrubRound
+	onGap atomic.Pointer[func(*Log, LostRecords)]
+}
+
+// scrubRound belongs to the scrubber's goroutine.
+type scrubRound struct {
 	round []Name // nil: a new round begins
 	log   int    // index into round
 	base  int64  // of the segment, -1: the log's first
@@ -43,6 +50,9 @@ func (d *Dir) SetScrubRate(bytesPerSecond int64) {
 	d.scrubRate.Store(bytesPerSecond)
 	d.maintenance.wakeUp()
 }
+
+// OnGap has the scrubber call f for each gap that it finds from now on, without a lock. f may write files.
+func (d *Dir) OnGap(f func(l *Log, gap LostRecords)) { d.maintenance.scrub.onGap.Store(&f) }
 
 // ScrubRate is the present rate in bytes a second.
 func (d *Dir) ScrubRate() int64 { return d.scrubRate.Load() }
@@ -72,7 +82,7 @@ func (d *Dir) scrubSome() {
 func (d *Dir) nextToScrub() (*Log, *segment.Segment) {
 	at := &d.maintenance.scrub
 	if at.round == nil {
-		*at = scrubPosition{round: d.Logs(), base: -1}
+		at.scrubRound = scrubRound{round: d.Logs(), base: -1}
 	}
 	for ; at.log < len(at.round); at.log, at.base = at.log+1, -1 {
 		d.mu.Lock()

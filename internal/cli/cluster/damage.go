@@ -30,6 +30,7 @@ type logDamage struct {
 	Lost      [][2]int64 `json:"lost"`
 	Truncated [][2]int64 `json:"truncated"`
 	Gaps      [][2]int64 `json:"gaps"`
+	GapsOpen  bool       `json:"gaps_open"`
 }
 
 // parseDamageTag reads the tag; ok is false when there is none.
@@ -75,6 +76,8 @@ type replicaDamage struct {
 	Truncated []offsetRange `json:"truncated,omitempty"`
 	// Gaps are offsets that this replica lacks although its topic is not compacted.
 	Gaps []offsetRange `json:"gaps,omitempty"`
+	// GapsOpen tells that they are under repair. Otherwise all replicas lack them, or the broker's release repairs none.
+	GapsOpen bool `json:"gaps_open,omitempty"`
 }
 
 type offsetRange struct {
@@ -113,7 +116,7 @@ func damageReport(told map[client.TopicPartition]map[int32]logDamage) []damageSt
 			if len(d.Damaged)+d.Repaired+len(d.Truncated)+len(d.Gaps) > 0 {
 				s.Replicas = append(s.Replicas, replicaDamage{
 					Broker: id, Damaged: inclusive(d.Damaged), WaitsFor: append([]int32{}, d.WaitsFor...),
-					Repaired: d.Repaired, Truncated: inclusive(d.Truncated), Gaps: inclusive(d.Gaps),
+					Repaired: d.Repaired, Truncated: inclusive(d.Truncated), Gaps: inclusive(d.Gaps), GapsOpen: d.GapsOpen,
 				})
 			}
 		}
@@ -133,7 +136,7 @@ func (s *damageStatus) hasTruncated() bool {
 
 // needsRepair tells whether records wait for a repair, or for the operator to restore them.
 func (s *damageStatus) needsRepair() bool {
-	return s.hasTruncated() || slices.ContainsFunc(s.Replicas, func(r replicaDamage) bool { return len(r.Damaged) > 0 })
+	return s.hasTruncated() || slices.ContainsFunc(s.Replicas, func(r replicaDamage) bool { return len(r.Damaged) > 0 || r.GapsOpen })
 }
 
 // messages describes the damage in sentences, the most severe first.
@@ -147,8 +150,7 @@ func (s *damageStatus) messages() (messages []string) {
 			messages = append(messages, fmt.Sprintf("%s has lost acknowledged records, which its leader lacked; broker %d keeps them in %s/gregor-truncated; offsets %s", name, r.Broker, name, offsetsText(r.Truncated)))
 		}
 		if len(r.Gaps) > 0 {
-			messages = append(messages, fmt.Sprintf("%s lacks records on broker %d, unless it was compacted in the past; offsets %s",
-				name, r.Broker, offsetsText(r.Gaps)))
+			messages = append(messages, fmt.Sprintf("%s lacks records on broker %d, %s; offsets %s", name, r.Broker, r.gapsText(), offsetsText(r.Gaps)))
 		}
 		switch {
 		case len(r.Damaged) > 0 && len(r.WaitsFor) > 0:
@@ -161,6 +163,16 @@ func (s *damageStatus) messages() (messages []string) {
 		}
 	}
 	return messages
+}
+
+func (r *replicaDamage) gapsText() string {
+	switch {
+	case !r.GapsOpen:
+		return "unless it was compacted in the past"
+	case len(r.WaitsFor) > 0:
+		return "which wait for broker " + command.JoinIDs(r.WaitsFor)
+	}
+	return "which copies them from the other replicas"
 }
 
 // maxRanges bounds the ranges in a line; --json has all.
@@ -216,7 +228,7 @@ func damageFindings(report []damageStatus) []Finding {
 			f.State = stateProblem
 			f.Do = "start the brokers that may have the records; if there are none, restore them from a backup"
 		case slices.ContainsFunc(s.Replicas, func(r replicaDamage) bool { return len(r.Gaps) > 0 }):
-			f.Do = "run gregor log gaps on each of its brokers, reassign the partition to those without gaps, and then back"
+			f.Do = "upgrade brokers of release 0.4, which repair no gaps; if they remain, no replica has the records, so write them again if their source still does"
 		case len(s.Lost) > 0:
 			f.Do = "write the lost records again if their source still has them; the damaged bytes are kept beside the partition's segments in files that end in .cut"
 		}

@@ -34,6 +34,26 @@ func damaged(t *testing.T, tag string) *kmsg.DescribeLogDirsResponseDirTopicPart
 	return &got.Dirs[0].Topics[0].Partitions[0]
 }
 
+func TestGapsUnderRepairFailTheCheck(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		tag, want string
+		fails     bool
+	}{
+		{`{"gaps":[[6,10]],"gaps_open":true}`, "which copies them from the other replicas", true},
+		{`{"gaps":[[6,10]],"gaps_open":true,"waits_for":[2]}`, "which wait for broker 2", true},
+		{`{"gaps":[[6,10]]}`, "unless it was compacted in the past", false},
+	} {
+		v := newClusterView()
+		v.addDamage(client.TopicPartition{Topic: "t"}, 1, damaged(t, c.tag))
+		s := damageReport(v.damage)[0]
+		want := "t-0 lacks records on broker 1, " + c.want + "; offsets 6-9"
+		if got := s.messages(); s.needsRepair() != c.fails || !slices.Equal(got, []string{want}) {
+			t.Errorf("%s: fails the check: %v, with %q; want %v, with %q", c.tag, s.needsRepair(), got, c.fails, want)
+		}
+	}
+}
+
 func TestDamageReport(t *testing.T) {
 	t.Parallel()
 	v := unhealthyCluster()

@@ -20,6 +20,8 @@ import (
 //	    reach, if those are enough for a commit. It leaves the ISR if min.insync.replicas members stay.
 //	G4  A follower that cannot reach its leader leaves if min.insync.replicas members stay that can.
 //	G5  A replica with such a condition joins only an ISR that is below the minimum, and is elected only if no other can be.
+//	G6  A replica with gaps in its log is elected only if no other can be. If it leads, it hands over to a member that
+//	    has some of the missing records, reports no gaps, and is fit to lead. It stays in the ISR.
 //
 // Each of these changes is also possible without vitals, so wrong vitals cannot lose a record.
 //
@@ -29,7 +31,7 @@ import (
 // have arrived by then if the leader is at fault.
 const followerSilence = 9 * time.Second
 
-// GiveWay applies G1 to G4. It returns at most limit records; more is true if there are further ones.
+// GiveWay applies G1 to G4, and G6. It returns at most limit records; more is true if there are further ones.
 func GiveWay(img *meta.Image, limit int, env Env) (records []meta.Record, more bool) {
 	impaired := env.Vitals.Impaired()
 	if len(impaired) == 0 || !env.Vitals.Complete(img) {
@@ -64,6 +66,11 @@ func (s *partitionChange) giveWay(t *meta.Topic, index int32) (meta.Partition, b
 		if len(p.ISR) > s.minISR(t, p) {
 			target.ISR = without(p.ISR, func(r int32) bool { return r == p.Leader })
 		}
+		return s.decide(t, index, p, target, chosen)
+	}
+
+	if successor := s.moreComplete(t, index, p); successor != p.Leader {
+		target.Leader = successor
 		return s.decide(t, index, p, target, chosen)
 	}
 
@@ -114,6 +121,18 @@ func (s *partitionChange) betterConnected(t *meta.Topic, p *meta.Partition) int3
 	return best
 }
 
+// moreComplete returns the leader that G6 chooses. A member that merely reports no gaps may not have found its own yet.
+func (s *partitionChange) moreComplete(t *meta.Topic, index int32, p *meta.Partition) int32 {
+	if gaps := s.vitals().incomplete(p.Leader, t.ID, index); gaps != nil {
+		for _, r := range gaps.Better {
+			if p.InSync(r) && s.fitToLead(t, index, p, r) {
+				return r
+			}
+		}
+	}
+	return p.Leader
+}
+
 // leavesForSilence applies G4.
 func (s *partitionChange) leavesForSilence(t *meta.Topic, p *meta.Partition, member int32) bool {
 	return s.vitals().silence(member, p.Leader) >= followerSilence && s.reaching(p, p.ISR, p.Leader) >= s.minISR(t, p)
@@ -131,8 +150,11 @@ func (s *partitionChange) keptOut(t *meta.Topic, p *meta.Partition, r int32) boo
 	return (disk != nil || s.vitals().silence(r, p.Leader) > 0) && len(p.ISR) >= s.minISR(t, p)
 }
 
-// fitToLead applies G5 to an election.
-func (s *partitionChange) fitToLead(t *meta.Topic, p *meta.Partition, candidate int32) bool {
+// fitToLead applies G5 and G6 to an election.
+func (s *partitionChange) fitToLead(t *meta.Topic, index int32, p *meta.Partition, candidate int32) bool {
+	if s.vitals().incomplete(candidate, t.ID, index) != nil {
+		return false
+	}
 	cutOff := func(r int32) bool { return s.vitals().silence(r, candidate) > 0 && s.mayLead(p, r) }
 	return s.diskCondition(t, p, candidate) == nil && !slices.ContainsFunc(p.Replicas, cutOff)
 }

@@ -101,6 +101,47 @@ func TestGiveWay(t *testing.T) {
 	}
 }
 
+func TestAReplicaWithGapsDoesNotLeadBeforeABetterOne(t *testing.T) {
+	t.Parallel()
+	lacking := func(better map[int32][]int32, conditions ...condition.Condition) Env {
+		env := reporting(conditions...)
+		for id, others := range better {
+			env.Vitals[id].Incomplete = []IncompleteReplica{{Topic: meta.UUID{15: 9}, Better: others}}
+		}
+		return env
+	}
+	otherPartition := lacking(map[int32][]int32{1: {2}})
+	otherPartition.Vitals[1].Incomplete[0].Partition = 1
+	for _, c := range []struct {
+		name string
+		isr  []int32
+		env  Env
+		want string
+	}{
+		{"the leader", []int32{1, 2, 3}, lacking(map[int32][]int32{1: {3}}), "3 leads [1 2 3]"},
+		{"the preferred replica", []int32{2, 1, 3}, lacking(map[int32][]int32{1: nil}), "2 leads [2 1 3]"},
+		{"two of three", []int32{1, 2, 3}, lacking(map[int32][]int32{1: {2, 3}, 2: {3}}), "3 leads [1 2 3]"},
+		{"all", []int32{1, 2, 3}, lacking(map[int32][]int32{1: {2}, 2: {3}, 3: {1}}), "1 leads [1 2 3]"},
+		{"nobody is known to be better", []int32{1, 2, 3}, lacking(map[int32][]int32{1: nil}), "1 leads [1 2 3]"},
+		{"the better one is not in sync", []int32{1, 2}, lacking(map[int32][]int32{1: {3}}), "1 leads [1 2]"},
+		{"the better one is cut off", []int32{1, 2, 3}, lacking(map[int32][]int32{1: {3}}, unreached(2, 3, 6)), "1 leads [1 2 3]"},
+		{"another partition", []int32{1, 2, 3}, otherPartition, "1 leads [1 2 3]"},
+	} {
+		if got := settled(t, onThreeBrokers(t, 2, c.isr...), c.env); got != c.want {
+			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+		}
+	}
+
+	img := onThreeBrokers(t, 2, 1, 2, 3)
+	for want, env := range map[int32]Env{3: lacking(map[int32][]int32{2: nil}), 2: lacking(map[int32][]int32{2: nil, 3: nil})} {
+		s := &partitionChange{img: img, env: &env, out: map[int32]bool{1: true}}
+		records := s.decideAll([]int32{1}, func(*meta.Partition) bool { return true })
+		if got := with(t, img, records...).Partition("t", 0).Leader; got != want {
+			t.Errorf("after the leader's failure %d leads, want %d", got, want)
+		}
+	}
+}
+
 func TestNoCombinationOfFaultsFlapsOrBreaksTheMinimum(t *testing.T) {
 	t.Parallel()
 	var faults []condition.Condition

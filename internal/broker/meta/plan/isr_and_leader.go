@@ -184,9 +184,9 @@ func (s *partitionChange) decide(
 	members := without(target.ISR, func(r int32) bool { return lost(r) != LostNothing || !slices.Contains(target.Replicas, r) })
 	may := func(r int32) bool { return s.mayLead(&next, r) }
 	rest := without(members, func(r int32) bool { return !may(r) })
-	next.ISR, next.Leader = s.lead(t, old, members, rest)
+	next.ISR, next.Leader = s.lead(t, index, old, members, rest)
 	if kind == preferred && len(rest) > 0 && next.Leader != meta.NoLeader {
-		if first := target.Replicas[0]; slices.Contains(rest, first) && s.recentlyHeard(first) && s.fitToLead(t, &target, first) {
+		if first := target.Replicas[0]; slices.Contains(rest, first) && s.recentlyHeard(first) && s.fitToLead(t, index, &target, first) {
 			next.Leader = first
 		}
 	}
@@ -218,7 +218,7 @@ func (s *partitionChange) decide(
 
 // lead applies R1, R3 and R4. members are the members of the ISR, rest those of them that may
 // lead.
-func (s *partitionChange) lead(t *meta.Topic, old *meta.Partition, members, rest []int32) (isr []int32, leader int32) {
+func (s *partitionChange) lead(t *meta.Topic, index int32, old *meta.Partition, members, rest []int32) (isr []int32, leader int32) {
 	alone := len(rest) == 1 && !s.mayBeSoleMember(t, old, rest[0], members)
 	if old.Leader != meta.NoLeader && slices.Contains(rest, old.Leader) {
 		if (s.recentlyHeard(old.Leader) && !alone) || len(rest) == len(members) {
@@ -234,7 +234,7 @@ func (s *partitionChange) lead(t *meta.Topic, old *meta.Partition, members, rest
 		return members, old.Leader // it goes on leading until another replica can
 	}
 	for _, r := range old.Replicas {
-		if slices.Contains(rest, r) && s.recentlyHeard(r) && s.fitToLead(t, old, r) {
+		if slices.Contains(rest, r) && s.recentlyHeard(r) && s.fitToLead(t, index, old, r) {
 			return rest, r
 		}
 	}

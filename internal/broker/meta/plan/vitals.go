@@ -21,6 +21,19 @@ type Vitals struct {
 	Conditions []condition.Condition `json:"conditions,omitempty"`
 	// StayFenced asks not to be unfenced: a disk blocks the broker, or is slow and not yet compared with the others.
 	StayFenced bool `json:"stay_fenced,omitempty"`
+	// Incomplete has at most MaxIncomplete replicas.
+	Incomplete []IncompleteReplica `json:"incomplete,omitempty"`
+}
+
+// MaxIncomplete bounds the size of a heartbeat. A replica that is not reported still lets no reader pass over its gaps.
+const MaxIncomplete = 1000
+
+// IncompleteReplica is a replica whose log has gaps that are under repair.
+type IncompleteReplica struct {
+	Topic     meta.UUID `json:"topic"`
+	Partition int32     `json:"partition"`
+	// Better are the replicas that were seen to have records which this one lacks.
+	Better []int32 `json:"better,omitempty"`
 }
 
 // PeerVitals are what the reply to a heartbeat tells about the other brokers. They are immutable.
@@ -74,9 +87,22 @@ func (v ClusterVitals) PeersOf(img *meta.Image, self int32) *PeerVitals {
 	return peers
 }
 
-// Impaired returns the brokers that report a condition, in order.
+// Impaired returns the brokers that report a condition or an incomplete replica, in order.
 func (v ClusterVitals) Impaired() []int32 {
-	return without(slices.Sorted(maps.Keys(v)), func(id int32) bool { return len(v[id].Conditions) == 0 })
+	return without(slices.Sorted(maps.Keys(v)), func(id int32) bool { return len(v[id].Conditions)+len(v[id].Incomplete) == 0 })
+}
+
+// incomplete returns what a broker reports about the gaps of its replica, or nil.
+func (v ClusterVitals) incomplete(broker int32, topic meta.UUID, partition int32) *IncompleteReplica {
+	if v[broker] == nil {
+		return nil
+	}
+	for i := range v[broker].Incomplete {
+		if r := &v[broker].Incomplete[i]; r.Partition == partition && r.Topic == topic {
+			return r
+		}
+	}
+	return nil
 }
 
 func (v ClusterVitals) conditionsOf(id int32) []condition.Condition {

@@ -41,6 +41,8 @@ type Config struct {
 	Image func() *meta.Image
 	// Behind tells whether committed metadata wait to be applied.
 	Behind func() bool
+	// Incomplete returns the replicas whose gaps are under repair, without waiting. It may be nil.
+	Incomplete func() []plan.IncompleteReplica
 	// Source connects to a broker.
 	Source func(leader int32, lane int) replica.Source
 	// Act is called at each tick, on the monitor's goroutine.
@@ -178,6 +180,9 @@ func (m *Monitor) check(ctx context.Context, late time.Duration) *State {
 
 	s := m.checkDisks(shared)
 	s.Vitals.Conditions = s.Own
+	if m.cfg.Incomplete != nil {
+		s.Vitals.Incomplete = m.cfg.Incomplete()
+	}
 	s.Own = slices.Concat(s.Own, m.checkLinks(ctx))
 	// A broker that was cut off from the controller too must probe its links again before it blames others.
 	if m.connected > linkProbeTimeout+tick {

@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package replica
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/internal/broker/storage"
+)
+
+// gapRepairs fills the gaps of a table's logs, on one goroutine that runs from the first registration until the table
+// is closed. The logs take turns, one segment at a time. A repair goes from the first known gap to the end of the log,
+// because the scrubber would take far longer to find the others.
+type gapRepairs struct {
+	r    *repairs
+	wake chan struct{} // capacity 1
+	// connections belongs to the goroutine.
+	connections map[int32]Source
+
+	mu      sync.Mutex // a leaf; guards the keys of pending
+	pending map[*Partition]*gapTry
+}
+
+// gapTry belongs to the goroutine.
+type gapTry struct {
+	first, at time.Time // of the first attempt and of the next
+	failures  int
+	// probed is set once the others were asked. The first step only does that, so that a better replica can lead
+	// without waiting for the copies of other logs.
+	probed bool
+	added  int64 // offsets
+}
+
+func newGapRepairs(r *repairs) *gapRepairs {
+	return &gapRepairs{r: r, wake: make(chan struct{}, 1), connections: map[int32]Source{}, pending: map[*Partition]*gapTry{}}
+}
+
+func (g *gapRepairs) add(p *Partition) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.pending[p] == nil {
+		g.pending[p] = &gapTry{first: time.Now()}
+		poke(g.wake)
+	}
+}
+
+func (g *gapRepairs) partitions() []*Partition {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.Collect(maps.Keys(g.pending))
+}
+
+func (g *gapRepairs) run(ctx context.Context) {
+	defer func() {
+		for _, s := range g.connections {
+			s.Close()
+		}
+	}()
+	g.watch(ctx)
+
+	for ctx.Err() == nil {
+		p, try, wait := g.nextDue(time.Now())
+		if p != nil {
+			g.advance(ctx, p, try)
+			continue
+		}
+
+		timer := time.NewTimer(wait)
+		select {
+		case <-g.wake:
+		case <-timer.C:
+		case <-ctx.Done():
+		}
+		timer.Stop()
+	}
+}
+
+// watch subscribes to the scrubbers, and takes up what was found before.
+func (g *gapRepairs) watch(ctx context.Context) {
+	t := g.r.t
+	for _, d := range t.dirs {
+		d.OnGap(func(log *storage.Log, gap storage.LostRecords) {
+			if p := t.ofLog(log); p != nil && p.log.Load() == log {
+				p.noteGap(log, gap)
+			}
+		})
+	}
+
+	for _, p := range t.All() {
+		log := p.log.Load()
+		if log == nil || log.Start() == log.End() || log.Dir().Stalled() || ctx.Err() != nil {
+			continue
+		}
+		p.gapRepair(log)
+		for _, gap := range log.Gaps() {
+			p.noteGap(log, gap)
+		}
+	}
+}
+
+// nextDue returns the partition whose turn it is, or else how long to wait.
+func (g *gapRepairs) nextDue(now time.Time) (due *Partition, dueTry *gapTry, wait time.Duration) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	wait = time.Hour
+	for p, try := range g.pending {
+		switch {
+		case try.at.After(now):
+			wait = min(wait, try.at.Sub(now))
+		case due == nil || try.precedes(dueTry):
+			due, dueTry = p, try
+		}
+	}
+	return due, dueTry, wait
+}
+
+func (a *gapTry) precedes(b *gapTry) bool {
+	if a.probed != b.probed {
+		return b.probed
+	}
+	return a.at.Before(b.at)
+}
+
+// errGapWaits means that nothing can be done now, for a reason that the partition's status shows.
+var errGapWaits = errors.New("replica: the repair of gaps waits")
+
+// advance makes one step, and plans the next.
+func (g *gapRepairs) advance(ctx context.Context, p *Partition, try *gapTry) {
+	p.mu.Lock()
+	gone := p.closed || p.offline
+	p.mu.Unlock()
+	log := p.log.Load()
+	if gone || log == nil {
+		g.remove(p)
+		return
+	}
+
+	repair := p.gapRepair(log)
+	err := g.step(ctx, p, repair, try)
+	if _, open := repair.Open(); !open {
+		g.end(p, repair, try)
+		return
+	}
+
+	try.at = time.Now()
+	if err == nil {
+		try.failures = 0
+		return
+	}
+	try.at = try.at.Add(min(repairFirst<<min(try.failures, 10), repairMost))
+	try.failures++
+	p.failed(err)
+	if tell := g.r.events.Failed; tell != nil && try.failures%16 == 4 && !errors.Is(err, errGapWaits) {
+		tell(p.topic, p.index, err)
+	}
+}
+
+// step fills the gaps of one segment, and finishes the repair after the last.
+func (g *gapRepairs) step(ctx context.Context, p *Partition, repair *storage.GapRepair, try *gapTry) error {
+	log := repair.Log()
+	open, ok := repair.Open()
+	if !ok {
+		return nil
+	}
+	search := newGapSearch(&attempt{p: p, log: log, connections: g.connections, waited: time.Since(try.first)})
+	if log.Dir().Stalled() || search == nil || !p.gaps.rewriting.CompareAndSwap(false, true) {
+		return errGapWaits
+	}
+	defer p.gaps.rewriting.Store(false)
+
+	search.probes, try.probed = !try.probed, true
+	settled, end := p.gaps.settledBelow.Load(), log.End()
+	got, err := repair.Fill(max(open.First, settled), search.filler(ctx))
+	search.publish()
+	if errors.Is(err, errProbed) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	try.added += got.Added
+
+	// The scrubber may have found an earlier gap meanwhile.
+	advanced := p.gaps.settledBelow.CompareAndSwap(settled, got.Next)
+	switch {
+	case p.log.Load() != log:
+		p.gaps.settledBelow.Store(0)
+		return nil
+	case got.Waits:
+		return errGapWaits
+	case !advanced || got.Next < end:
+		return nil
+	case p.Future() != nil || p.log.Load() != log: // The copy in the other directory may have the gaps, and inherits the repair.
+		return errGapWaits
+	}
+
+	open, _ = repair.Open()
+	if err := repair.Finish(open); err != nil {
+		return err
+	}
+	p.gaps.settledBelow.Store(0)
+	return nil
+}
+
+func (g *gapRepairs) remove(p *Partition) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	delete(g.pending, p)
+}
+
+// end reports a repair that is finished.
+func (g *gapRepairs) end(p *Partition, repair *storage.GapRepair, try *gapTry) {
+	p.gaps.sources.Store(nil)
+	g.remove(p)
+	if _, again := repair.Open(); again { // A gap was noted just now.
+		g.add(p)
+	}
+
+	p.mu.Lock()
+	if p.truncating == nil && (p.leader != nil || p.follower != nil) {
+		p.publishHW(p.hw.Load()) // A marker that was missing may raise the last stable offset.
+	}
+	p.mu.Unlock()
+	if tell := g.r.events.GapsSettled; tell != nil {
+		tell(p.topic, p.index, try.added, len(repair.Log().Gaps()) > 0)
+	}
+}

@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/broker/storage"
+	"gregor/internal/protocol/batch"
+)
+
+// gapSearch asks the other replicas, and then the store, for the batches of the gaps in one segment.
+//
+// Leader epochs may begin within a gap, and a former leader may have uncommitted records there. So a batch is taken only
+// if it has the epoch of the batch after the gap, whose leader had both in one log, or if it is committed and comes from
+// a replica that has all committed records. A replica with any other batch is waited for, like one that does not answer.
+type gapSearch struct {
+	*attempt
+	sources []*gapSource
+	// probes makes the first batch that is found end the search with errProbed.
+	probes bool
+	better []int32
+}
+
+var errProbed = errors.New("replica: another replica has missing records")
+
+// gapSource is what one replica has answered last. Offsets are asked for in rising order, so one answer serves many gaps.
+type gapSource struct {
+	id int32
+	// batches follow each other in its log. If none is left, it has no batch below noneBelow.
+	batches   []byte
+	noneBelow int64
+	silent    bool
+}
+
+// newGapSearch returns nil if the partition has no leader, or the leader has not compared the logs yet.
+func newGapSearch(m *attempt) *gapSearch {
+	members := m.p.membership.Load()
+	if members == nil || !m.findSources() {
+		return nil
+	}
+
+	s := &gapSearch{attempt: m}
+	if last := m.p.gaps.sources.Load(); last != nil {
+		s.better = last.better
+	}
+	// Those that are in sync come first, because they answer at once and can lead.
+	for _, id := range slices.Concat(members.isr, members.replicas) {
+		listed := slices.ContainsFunc(s.sources, func(x *gapSource) bool { return x.id == id })
+		if id != m.p.table.config.NodeID && !listed {
+			s.sources = append(s.sources, &gapSource{id: id})
+		}
+	}
+	return s
+}
+
+func (s *gapSearch) publish() {
+	s.p.gaps.sources.Store(&gapSources{better: s.better, silent: s.silent})
+	s.p.version.Raise()
+}
+
+func (s *gapSearch) filler(ctx context.Context) storage.FillGap {
+	return func(gap storage.Gap, add func(batch.View) error) (settled bool, _ error) {
+		for at := gap.First; at < gap.Next; {
+			next, err := s.fillAt(ctx, gap, at, add)
+			if err != nil || next <= at {
+				return false, err
+			}
+			at = next
+		}
+		return true, nil
+	}
+}
+
+// fillAt adds the batch at an offset if there is one, and returns the offset to go on at. It returns at itself if a
+// replica that may have it is still waited for.
+func (s *gapSearch) fillAt(ctx context.Context, gap storage.Gap, at int64, add func(batch.View) error) (int64, error) {
+	noneBelow := gap.Next
+	var silent []int32
+	for _, source := range s.sources {
+		v, next := s.batchAt(ctx, source, at)
+		switch {
+		case v == nil && next > at:
+			noneBelow = min(noneBelow, next)
+		case v == nil:
+			silent = append(silent, source.id)
+		case storage.IsPlaceholder(v), at == gap.First && v.BaseOffset() < gap.LowestBase && at == s.log.Start():
+			noneBelow = min(noneBelow, next) // It has no records, or begins before this log's files.
+		case s.isProven(gap, v, source.id):
+			return next, s.take(v, source.id, add)
+		default:
+			silent = append(silent, source.id)
+		}
+	}
+
+	added := false
+	next, storeSilent, err := s.fromStore(ctx, at, storage.Hole{First: gap.First, Next: gap.Next}, func(v batch.View) error {
+		added = true
+		return add(v)
+	})
+	if err != nil || added {
+		return next, err
+	}
+
+	s.silent = stillWanted(silent, s.p.membership.Load().removing, s.waited)
+	if len(s.silent) > 0 || storeSilent {
+		return at, nil
+	}
+	return noneBelow, nil
+}
+
+func (s *gapSearch) isProven(gap storage.Gap, v batch.View, source int32) bool {
+	if v.BaseOffset() < gap.LowestBase || v.NextOffset() > gap.Next {
+		return false
+	}
+	if v.LeaderEpoch() == gap.NextEpoch {
+		return true
+	}
+
+	inOrder := v.LeaderEpoch() < gap.NextEpoch || gap.NextEpoch < 0
+	return inOrder && v.NextOffset() <= s.p.hw.Load() && s.p.hasCommitted(source)
+}
+
+func (s *gapSearch) take(v batch.View, source int32, add func(batch.View) error) error {
+	if !slices.Contains(s.better, source) {
+		s.better = append(slices.Clone(s.better), source)
+		s.publish()
+	}
+	if s.probes {
+		return errProbed
+	}
+
+	if err := add(v); err != nil {
+		return fmt.Errorf("put offsets %d to %d of broker %d in their place: %w", v.BaseOffset(), v.LastOffset(), source, err)
+	}
+	return nil
+}
+
+// batchAt returns a replica's batch with an offset, and the offset after it. Without a batch, the replica has none below
+// next, which is at itself if it has not said so.
+func (s *gapSearch) batchAt(ctx context.Context, source *gapSource, at int64) (_ batch.View, next int64) {
+	v := source.firstAbove(at)
+	if v == nil && source.noneBelow <= at && !source.silent {
+		s.ask(ctx, source, at)
+		v = source.firstAbove(at)
+		source.silent = v == nil && source.noneBelow <= at
+	}
+
+	switch {
+	case v == nil:
+		return nil, max(source.noneBelow, at)
+	case v.BaseOffset() > at:
+		return nil, v.BaseOffset()
+	}
+	return v, v.NextOffset()
+}
+
+// firstAbove returns the first batch of the last answer that ends above an offset, or nil.
+func (source *gapSource) firstAbove(offset int64) batch.View {
+	for {
+		v, rest, err := batch.Next(source.batches)
+		if err != nil {
+			return nil
+		}
+		if v.NextOffset() > offset {
+			return v
+		}
+		source.batches = rest
+	}
+}
+
+func (s *gapSearch) ask(ctx context.Context, source *gapSource, at int64) {
+	source.batches = nil
+	x, release := s.request(ctx, source.id, at)
+	defer release()
+
+	switch {
+	case x == nil, x.Code == kerr.CorruptMessage.Code: // Its damaged batches may still be repaired.
+	case len(x.Records) > 0:
+		rest := x.Records
+		for v, after := intactBatch(rest); v != nil; v, after = intactBatch(rest) {
+			rest = after
+		}
+		source.batches = slices.Clone(x.Records[:len(x.Records)-len(rest)])
+	case x.Code == kerr.OffsetMovedToTieredStorage.Code && s.p.UploadedEnd() > at:
+		source.noneBelow = s.p.UploadedEnd() // The store is asked instead.
+	default:
+		source.noneBelow = missingUpTo(x, at, math.MaxInt64)
+	}
+}

@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package replica
+
+import (
+	"errors"
+	"slices"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/broker/storage"
+)
+
+// A gap is a range of offsets that a log lacks although compaction does not explain it. Releases up to 0.3 left some
+// (gap_check.go), and the scrubber finds them. From then on, also across restarts:
+//
+//   - No reader passes over the gap. Consumers and followers are told to try again, and nothing is uploaded.
+//   - The broker reports the replica to the controller, which lets a better one lead (meta/plan/give_way.go).
+//     The replica stays in the ISR, so that writes go on.
+//   - The replica asks all others for the missing batches, and adds them to its log (gap_repair.go). It removes
+//     nothing, so replicas with different gaps all end with every record that one of them has.
+//   - Once every other replica has answered that it lacks the offsets too, the gap is shared, and readers pass over it.
+
+// gapState is what a partition knows of the gaps in its log. It takes no lock.
+type gapState struct {
+	// repair is nil before its first use. It is replaced when the log has moved to another directory.
+	repair atomic.Pointer[storage.GapRepair]
+	// settledBelow is the offset that the present repair has reached, or 0.
+	settledBelow atomic.Int64
+	// sources is nil until a replica has been asked in the present repair.
+	sources atomic.Pointer[gapSources]
+	// rewriting is set while a repair of damage or of gaps copies segments, so that only one does.
+	rewriting atomic.Bool
+}
+
+// gapSources is never changed once published.
+type gapSources struct {
+	better []int32 // had records that this replica lacked
+	silent []int32 // may have some, and are waited for
+}
+
+// gapRepair returns the repair of the partition's log. Its first use reads a file, and resumes what a stop has interrupted.
+func (p *Partition) gapRepair(log *storage.Log) *storage.GapRepair {
+	old := p.gaps.repair.Load()
+	if old != nil && (old.Log() == log || log != p.log.Load()) {
+		return old
+	}
+
+	repair := storage.NewGapRepair(log)
+	if old != nil {
+		_ = repair.Inherit(old) // It holds in memory, and a failed disk reports itself.
+	}
+	if !p.gaps.repair.CompareAndSwap(old, repair) {
+		return p.gapRepair(log)
+	}
+	p.gaps.settledBelow.Store(0)
+	if _, open := repair.Open(); open {
+		p.table.repairs.gaps.add(p)
+	}
+	return repair
+}
+
+// noteGap is called for each gap that the scrubber finds, in each of its rounds.
+func (p *Partition) noteGap(log *storage.Log, gap storage.LostRecords) {
+	repair := p.gapRepair(log)
+	if repair.Shared(gap) {
+		return
+	}
+
+	_, known := repair.Open()
+	if gap.First < p.gaps.settledBelow.Load() {
+		p.gaps.settledBelow.Store(gap.First)
+	}
+	p.failed(repair.Note(gap))
+	p.table.repairs.gaps.add(p)
+	if tell := p.table.repairs.events.GapFound; tell != nil && !known {
+		tell(p.topic, p.index, gap.First, gap.Next)
+	}
+}
+
+var errGaps = &Error{kerr.KafkaStorageError, errors.New("this replica lacks records, and is asking the others for them")}
+
+// readComplete is readLog that does not pass over a gap under repair.
+func (p *Partition) readComplete(log *storage.Log, r ReadRequest, bound int64) (storage.Slice, error) {
+	upTo, err := p.completeUpTo(log, r, bound)
+	if err != nil {
+		return storage.Slice{}, err
+	}
+
+	s, err := readLog(log, r, upTo)
+	if upTo < bound {
+		s.Next = min(s.Next, upTo) // It would be the offset after the gap.
+	}
+	return s, err
+}
+
+// completeUpTo returns how far a read may go without passing over a gap, at most to bound.
+func (p *Partition) completeUpTo(log *storage.Log, r ReadRequest, bound int64) (int64, error) {
+	forRepair := r.Copies && r.AnyReplica
+	open, ok := p.gapRepair(log).Open()
+	if !ok || forRepair || r.From >= open.Next {
+		return bound, nil
+	}
+	if r.Isolation == ReadCommitted { // A gap may hide the marker of an earlier transaction.
+		return bound, p.CheckComplete()
+	}
+
+	first := max(open.First, p.gaps.settledBelow.Load())
+	switch {
+	case first >= open.Next:
+		return bound, nil
+	case r.From >= first:
+		return bound, errGaps
+	}
+	return min(bound, first), nil
+}
+
+// CheckComplete returns an error while known gaps may hide records of the log, or the outcome of its transactions.
+func (p *Partition) CheckComplete() error {
+	log := p.log.Load()
+	if log == nil {
+		return nil
+	}
+
+	repair := p.gapRepair(log)
+	open, ok := repair.Open()
+	if ok && (p.gaps.settledBelow.Load() < open.Next || repair.Filled()) {
+		return errGaps
+	}
+	return nil
+}
+
+// describeGaps adds the gaps of the log to d.
+func (p *Partition) describeGaps(log *storage.Log, d *Damage) {
+	d.Gaps = log.Gaps()
+	if p.gaps.repair.Load() == nil && log.Dir().Stalled() {
+		d.GapsOpen = len(d.Gaps) > 0
+		return
+	}
+
+	repair := p.gapRepair(log)
+	open, ok := repair.Open()
+	d.GapsOpen = ok || slices.ContainsFunc(d.Gaps, func(gap storage.LostRecords) bool { return !repair.Shared(gap) })
+	if ok && len(d.Gaps) == 0 { // The scrubber has not come by since the start.
+		d.Gaps = []storage.LostRecords{{First: max(open.First, log.Start()), Next: min(open.Next, log.End())}}
+	}
+	if sources := p.gaps.sources.Load(); sources != nil && len(d.Open) == 0 {
+		d.Brokers = sources.silent
+	}
+}
+
+// Incomplete is a replica whose gaps are under repair.
+type Incomplete struct {
+	Place
+	// Better are the replicas that were seen to have records which this one lacks.
+	Better []int32
+}
+
+// Incomplete returns the replicas whose gaps are under repair, first those that lead. It never waits for a disk.
+func (t *Table) Incomplete() []Incomplete {
+	var leading, following []Incomplete
+	for _, p := range t.repairs.gaps.partitions() {
+		x := Incomplete{Place: Place{p.id, p.index}}
+		if sources := p.gaps.sources.Load(); sources != nil {
+			x.Better = sources.better
+		}
+		if p.role.Load().leads {
+			leading = append(leading, x)
+		} else {
+			following = append(following, x)
+		}
+	}
+	return append(leading, following...)
+}

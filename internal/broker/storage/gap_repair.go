@@ -1,0 +1,269 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"math"
+
+	"gregor/internal/broker/storage/segment"
+	"gregor/internal/protocol/batch"
+)
+
+// The files of a GapRepair. Earlier releases ignore them.
+const (
+	openGapsName   = "gregor-gaps-open"
+	sharedGapsName = "gregor-gaps-shared"
+	filledGapsName = "gregor-gaps-filled"
+)
+
+// GapRepair fills the gaps of one log with the batches of other replicas, and remembers across restarts how far it is.
+// It only ever adds batches: a segment is replaced by a synced copy that has all of its records.
+//
+// Order of calls: Note a gap, Fill from there to the end of the log, Finish. One goroutine calls the last two, and no
+// Repair of the log runs meanwhile. The other methods may be called at any time.
+type GapRepair struct {
+	log *Log
+	// open covers the gaps from their discovery until Finish.
+	open *notedRange
+	// shared covers the gaps that no replica could fill.
+	shared *notedRange
+	// filled covers the batches that were added since the last Finish. The state of producers and transactions lacks them.
+	filled *notedRange
+}
+
+// NewGapRepair returns the repair of a log, which must have no other. It reads its files at their first use.
+func NewGapRepair(l *Log) *GapRepair {
+	return &GapRepair{
+		log: l, open: newNotedRange(l, openGapsName), shared: newNotedRange(l, sharedGapsName), filled: newNotedRange(l, filledGapsName),
+	}
+}
+
+// Log returns the log that is repaired.
+func (g *GapRepair) Log() *Log { return g.log }
+
+// Open returns the offsets within which gaps are under repair; ok is false if there are none.
+func (g *GapRepair) Open() (_ LostRecords, ok bool) {
+	s := g.open.get()
+	return LostRecords{s.first, s.next}, !s.isEmpty()
+}
+
+// Filled tells whether batches were added that the transaction indexes do not reflect yet.
+func (g *GapRepair) Filled() bool { return !g.filled.get().isEmpty() }
+
+// Shared tells whether all replicas were found to lack the offsets of a gap.
+func (g *GapRepair) Shared(gap LostRecords) bool {
+	s := g.shared.get()
+	return s.next < math.MaxInt64 && s.first <= gap.First && gap.Next <= s.next // A damaged file proves nothing.
+}
+
+// Note makes a gap part of Open. After an error that holds until the log is closed.
+func (g *GapRepair) Note(gap LostRecords) error {
+	return cover(g.open, offsetSpan{gap.First, gap.Next})
+}
+
+// Inherit continues the repair of the log that this one was copied from.
+func (g *GapRepair) Inherit(from *GapRepair) error {
+	return errors.Join(cover(g.open, from.open.get()), cover(g.filled, from.filled.get()))
+}
+
+// cover is extend without a write if the range has s already.
+func cover(n *notedRange, s offsetSpan) error {
+	if old := n.get(); s.isEmpty() || (old.first <= s.first && s.next <= old.next) {
+		return nil
+	}
+	return n.extend(s)
+}
+
+// Gap is a range [First, Next) of offsets that no batch of a log has.
+type Gap struct {
+	First, Next int64
+	// LowestBase is the lowest base offset that fits. It is below First if the log starts within the gap.
+	LowestBase int64
+	// NextEpoch is the leader epoch of the first batch after the gap, or -1 if there is none.
+	NextEpoch int32
+}
+
+// FillGap provides the batches that other replicas have in a gap, in order, by calling add, which copies them. It
+// returns false if it is not known yet whether there are more. It passes the errors of add on.
+type FillGap func(gap Gap, add func(batch.View) error) (settled bool, err error)
+
+// Filling is the outcome of one Fill.
+type Filling struct {
+	// Next is the offset at which to go on. The gaps below it are filled or shared.
+	Next int64
+	// Added counts the offsets that the log has got.
+	Added int64
+	// Waits tells that the gap at Next is not settled.
+	Waits bool
+}
+
+// Fill fills the gaps from an offset on, within one segment. Errors include *CorruptError while that is damaged, and
+// ErrNotFound if it has changed meanwhile.
+func (g *GapRepair) Fill(from int64, fill FillGap) (Filling, error) {
+	l := g.log
+	if err := l.ensureOpen(); err != nil {
+		return Filling{}, err
+	}
+	from = max(from, l.Start())
+	copied, err := l.beginFilledCopy(from)
+	if err != nil {
+		return Filling{}, err
+	}
+	defer copied.close()
+
+	search := gapFilling{repair: g, copied: copied, fill: fill, Filling: Filling{Next: from}}
+	if err := search.run(); err != nil && !errors.Is(err, errFillingPauses) {
+		return Filling{}, err
+	}
+	if !copied.added.isEmpty() {
+		if err := cover(g.filled, copied.added); err != nil {
+			return Filling{}, l.ioError(err)
+		}
+		if err := copied.replace(); err != nil {
+			return Filling{}, err
+		}
+		l.dropFilledGaps()
+	}
+	return search.Filling, l.ioError(g.noteShared(search.shared))
+}
+
+func (g *GapRepair) noteShared(s offsetSpan) error {
+	if damaged := g.shared.get(); damaged.next == math.MaxInt64 {
+		g.shared.forget(damaged)
+	}
+	return cover(g.shared, s)
+}
+
+// Finish ends the repair, unless Open has changed since it returned open.
+func (g *GapRepair) Finish(open LostRecords) error {
+	if filled := g.filled.get(); !filled.isEmpty() {
+		if err := g.log.replayTransactions(filled.first); err != nil {
+			return err
+		}
+		g.filled.forget(filled)
+	}
+
+	g.open.forget(offsetSpan{open.First, open.Next})
+	g.log.changed()
+	return nil
+}
+
+// errFillingPauses ends a Fill early. What it has added so far is kept.
+var errFillingPauses = errors.New("storage: the filling of gaps pauses")
+
+// gapFilling is one call of Fill.
+type gapFilling struct {
+	Filling
+	repair *GapRepair
+	copied *filledCopy
+	fill   FillGap
+	shared offsetSpan
+}
+
+// run visits the gaps of the segment, including the one before the next segment.
+func (f *gapFilling) run() error {
+	s, end := f.copied.from, f.copied.next
+	last := s.Base() // the end of the batch before
+	var failed error
+	err := s.Visit(max(s.Base(), f.copied.start), end, func(pos int64, v batch.View) error {
+		gap := Gap{LowestBase: last, Next: v.BaseOffset(), NextEpoch: v.LeaderEpoch()}
+		last = v.NextOffset()
+		failed = f.fillAt(pos, gap)
+		return failed
+	})
+	if failed != nil {
+		return failed
+	}
+	if err != nil {
+		return f.copied.readError(err)
+	}
+
+	if last < end {
+		gap := Gap{LowestBase: last, Next: end, NextEpoch: f.repair.log.epochOfBatchFrom(end)}
+		if err := f.fillAt(f.copied.size, gap); err != nil {
+			return err
+		}
+	}
+	f.Next = end
+	return f.copied.checkUndamaged()
+}
+
+// fillAt fills what is missing before a position in the segment.
+func (f *gapFilling) fillAt(pos int64, gap Gap) error {
+	gap.First = max(gap.LowestBase, f.Next)
+	if gap.First >= gap.Next || f.repair.log.compactionExplains(gap.Next) {
+		return nil
+	}
+	if err := f.copied.checkUndamaged(); err != nil { // Visit steps over damage, which is no gap.
+		return err
+	}
+
+	f.Next = gap.First
+	lowest, missing := gap.LowestBase, gap.Next-gap.First
+	settled, err := f.fill(gap, func(v batch.View) error {
+		if v.BaseOffset() < lowest || v.NextOffset() > gap.Next {
+			return fmt.Errorf("%w: offsets %d to %d do not fit between %d and %d", ErrInvalidBatch, v.BaseOffset(), v.LastOffset(), lowest, gap.Next)
+		}
+		if err := f.add(pos, gap, v); err != nil {
+			return err
+		}
+		missing -= v.NextOffset() - max(v.BaseOffset(), gap.First)
+		lowest = v.NextOffset()
+		return nil
+	})
+	if settled && err == nil {
+		if missing > 0 {
+			f.shared = f.shared.with(offsetSpan{gap.First, gap.Next})
+		}
+		f.Next = gap.Next
+		return nil
+	}
+
+	if err := f.repair.Note(LostRecords{gap.First, gap.Next}); err != nil {
+		return f.repair.log.ioError(err)
+	}
+	if err == nil {
+		f.Waits = true
+		return errFillingPauses
+	}
+	return err
+}
+
+func (f *gapFilling) add(pos int64, gap Gap, v batch.View) error {
+	if f.copied.isFull() {
+		return errFillingPauses
+	}
+	if err := f.repair.Note(LostRecords{gap.First, gap.Next}); err != nil {
+		return f.repair.log.ioError(err)
+	}
+	if err := f.copied.insert(pos, v); err != nil {
+		return err
+	}
+
+	if v.BaseOffset() > f.Next {
+		f.shared = f.shared.with(offsetSpan{f.Next, v.BaseOffset()})
+	}
+	f.Next = v.NextOffset()
+	f.Added += v.NextOffset() - v.BaseOffset()
+	return nil
+}
+
+// with returns the smallest span that covers both.
+func (s offsetSpan) with(other offsetSpan) offsetSpan {
+	if s.isEmpty() {
+		return other
+	}
+	return offsetSpan{min(s.first, other.first), max(s.next, other.next)}
+}
+
+// epochOfBatchFrom returns the leader epoch of the first batch at or above an offset, or -1 if none can be read.
+func (l *Log) epochOfBatchFrom(offset int64) int32 {
+	epoch := int32(-1)
+	_ = l.visit(offset, l.End(), func(v batch.View) error {
+		epoch = v.LeaderEpoch()
+		return segment.ErrStop
+	})
+	return epoch
+}

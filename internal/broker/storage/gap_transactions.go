@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/broker/storage/producer"
+	"gregor/internal/broker/storage/segment"
+	"gregor/internal/protocol/batch"
+)
+
+// A gap may have hidden the beginning or the marker of a transaction. Once it is filled, the transaction indexes, the
+// producer snapshots and the state of the producers are made again from there on, while the log takes appends.
+
+// transactionReplay is one pass from a segment to the end of the log.
+type transactionReplay struct {
+	l           *Log
+	truncations uint64
+	table       *producer.Table
+	// at is the offset up to which table has the batches, and aborted has what was aborted in the present segment.
+	at      int64
+	aborted []AbortedTxn
+}
+
+// replayTransactions can be repeated after a crash or an error. ErrNotFound means that segments have changed meanwhile.
+func (l *Log) replayTransactions(from int64) error {
+	if err := l.ensureOpen(); err != nil {
+		return err
+	}
+	r := &transactionReplay{l: l}
+	r.truncations, _ = l.Truncations()
+	if err := r.begin(from); err != nil {
+		return err
+	}
+
+	for done := false; !done; {
+		var err error
+		if done, err = r.nextSegment(); err != nil {
+			return err
+		}
+	}
+	l.abortFree.Store(&abortFreeRun{}) // It is not nil, so that a search that is under way cannot replace it.
+	return l.ioError(l.dir.fs.SyncDir(l.dirPath()))
+}
+
+// begin removes the snapshots above an offset, and finds the producers at the start of its segment.
+func (r *transactionReplay) begin(from int64) error {
+	l := r.l
+	l.changingSegments.lock()
+	defer l.changingSegments.unlock()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	segs := *l.segs.Load()
+	base := segs[segmentFor(segs, max(from, l.Start()))].Base()
+	entries, err := l.dir.fs.List(l.dirPath())
+	if err != nil {
+		return l.ioError(err)
+	}
+
+	var snapshots []int64
+	for _, e := range entries {
+		offset, suffix, ok := parseFileName(e.Name())
+		switch {
+		case !ok || suffix != segment.SnapshotSuffix:
+		case offset <= base:
+			snapshots = append(snapshots, offset)
+		default:
+			err := l.dir.fs.Remove(filepath.Join(l.dirPath(), e.Name()))
+			if err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return l.ioError(err)
+			}
+		}
+	}
+	slices.Sort(snapshots)
+
+	r.at = max(base, l.Start())
+	r.table, err = l.producersAt(segs, snapshots, base)
+	return l.readError(err)
+}
+
+// nextSegment replays the segment at r.at, and stores the result. It returns true after the active one.
+func (r *transactionReplay) nextSegment() (done bool, _ error) {
+	l := r.l
+	segs := *l.segs.Load()
+	i := segmentFor(segs, r.at)
+	if len(segs) == 0 || segs[i].Base() > r.at || !segs[i].Acquire() {
+		return false, r.changedError()
+	}
+	s := segs[i]
+	defer s.Release()
+
+	// Only the batches that arrive meanwhile are read while the log is locked.
+	err := r.replay(s)
+	l.changingSegments.lock()
+	defer l.changingSegments.unlock()
+	switch {
+	case l.usable() != nil:
+		return false, l.usable()
+	case l.truncatedSince(r.truncations) || !l.hasSegment(s):
+		return false, r.changedError()
+	case err != nil:
+		return false, l.readError(err)
+	}
+
+	if active, err := r.finishIfActive(s); active || err != nil {
+		return active, l.readError(err)
+	}
+	return false, r.finishRolled(s)
+}
+
+func (r *transactionReplay) changedError() error {
+	return fmt.Errorf("%w: the segments of %s have changed meanwhile", ErrNotFound, r.l.name)
+}
+
+func (r *transactionReplay) replay(s *segment.Segment) error {
+	_, next := s.End()
+	if r.at >= next {
+		return nil
+	}
+	return s.Visit(r.at, next, func(_ int64, v batch.View) error {
+		if v.NextOffset() <= r.at {
+			return nil
+		}
+		r.at = v.NextOffset()
+		if !v.HasProducerID() {
+			return nil
+		}
+		return replay(r.table, v, func(t AbortedTxn) { r.aborted = append(r.aborted, t) })
+	})
+}
+
+func (r *transactionReplay) finishIfActive(s *segment.Segment) (active bool, _ error) {
+	l := r.l
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.active != s {
+		return false, nil
+	}
+
+	if err := r.replay(s); err != nil {
+		return true, err
+	}
+	s.SetAborted(r.aborted)
+	return true, l.reloadProducersLocked(l.end.Load())
+}
+
+// finishRolled waits for the seal, which would otherwise write its outdated index and snapshot afterwards.
+func (r *transactionReplay) finishRolled(s *segment.Segment) error {
+	l := r.l
+	l.dir.sealAll()
+	_, next, err := l.sealedAt([]int64{s.Base()}, nil)
+	if err != nil {
+		return err
+	}
+	if err := r.replay(s); err != nil {
+		return l.readError(err)
+	}
+
+	s.SetAborted(r.aborted)
+	r.at, r.aborted = next, nil
+	if err := s.WriteIndexes(true); err != nil {
+		return l.ioError(err)
+	}
+	return l.ioError(l.writeSnapshot(next, l.snapshotOf(r.table), true))
+}
