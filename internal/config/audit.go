@@ -18,7 +18,7 @@ func (s *Settings) Audit() Audit {
 
 var auditRows = []Property{
 	{
-		Name: "gregor.audit.file", Type: String, Default: "", Importance: Medium,
+		Name: "gregor.audit.file", Type: String, Default: "", Importance: Medium, Path: PathPrivate,
 		Doc: "File to which this node appends administrative requests, denials and failed authentications, as lines of JSON. Empty: none.",
 	},
 	{

@@ -207,7 +207,7 @@ func ValidateDynamic(all, old map[string]string, own bool) error {
 		if was, had := old[name]; had && was == all[name] {
 			continue
 		}
-		if err := cmp.Or(unfit(name, all[name], own), repeated(name, all[name])); err != nil {
+		if err := cmp.Or(checkNotHidden(name, all[name]), unfit(name, all[name], own), repeated(name, all[name])); err != nil {
 			problems = append(problems, err)
 		}
 	}

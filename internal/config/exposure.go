@@ -24,11 +24,21 @@ func LiteralSecrets(pairs []string) (names []string) {
 		name, value, _ := strings.Cut(pair, "=")
 		name = strings.TrimSpace(name)
 		public := strings.Contains(name, ".certificate") // of the type password in Kafka
-		if isPassword(name) && !public && value != "" && !reference.MatchString(value) {
+		p := Declaration(name)
+		isSecret := isPassword(name) || (p != nil && p.Sensitive())
+		if isSecret && !public && value != "" && !reference.MatchString(value) {
 			names = append(names, name)
 		}
 	}
 	return names
+}
+
+// checkNotHidden refuses the text that was shown in place of a secret, which would otherwise replace that secret.
+func checkNotHidden(name, value string) error {
+	if MayShow(name) || strings.TrimSpace(value) != hidden {
+		return nil
+	}
+	return &ValueError{name, hidden, "this is what is shown in place of a secret; give the secret itself, or leave the setting unchanged"}
 }
 
 // leadingName returns the beginning of a malformed pair, as far as it is the name of a property. The rest

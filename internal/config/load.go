@@ -199,7 +199,7 @@ func (s *Settings) checkStatic() error {
 				if err := p.check(e.value); err != nil {
 					problems = append(problems, s.where(e, src, renamed(err, name)))
 				} else if p.Standing == NoEffect && src > FromShipped && p.Canonical(e.value) != p.Default {
-					s.warnings = append(s.warnings, fmt.Sprintf("%s=%s (%s) has no effect in Gregor", name, e.value, e.where))
+					s.warnings = append(s.warnings, fmt.Sprintf("%s=%s (%s) has no effect in Gregor", name, p.Shown(e.value), e.where))
 				}
 			case removed[name] != "":
 				s.warnings = append(s.warnings, fmt.Sprintf("%s (%s) is ignored: %s", name, e.where, removed[name]))

@@ -91,6 +91,8 @@ type Property struct {
 	// only when set, without its value.
 	Undefined bool
 	Standing  Standing
+	// Path is set if the value names files or directories. Connectors are kept from them accordingly.
+	Path PathUse
 	// From names, for topic and group properties, the broker properties that
 	// give the default, in order of precedence.
 	From []Synonym

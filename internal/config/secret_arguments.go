@@ -7,24 +7,50 @@ import (
 	"strings"
 )
 
-// secretWords are in the names of settings and flags that take a secret.
+// secretWords are in the names of flags that take a secret, also in those of a program that embeds the broker.
 var secretWords = []string{"password", "passphrase", "secret", "jaas.config", "keystore.key", "--hmac"}
 
 // SecretStart returns the position of the first secret in an argument of a command line, or its
-// length if it has none. previous is the argument before it.
+// length if it has none. previous is the argument before it. The value of a setting counts as a secret unless MayShow allows it.
 func SecretStart(previous, arg string) int {
 	isFlagValue := strings.HasPrefix(previous, "-") && !strings.Contains(previous, "=") && !strings.HasPrefix(arg, "-")
 	if previous == "--hmac" || (isFlagValue && namesSecret(previous)) {
 		return 0
 	}
-	end := 0
-	for name := range strings.SplitAfterSeq(arg, "=") {
-		end += len(name)
-		if namesSecret(name) {
-			break
+
+	end, inURL := 0, urlPasswordStart(arg)
+	for part := range strings.SplitAfterSeq(arg, "=") {
+		end += len(part)
+		name := assignedName(part)
+		switch {
+		case namesSecret(part):
+			return min(end, inURL)
+		case strings.HasPrefix(name, "--"), MayShow(name):
+		case SuggestsCredential(name):
+			return min(end, inURL)
+		case !strings.Contains(name, "."): // It is no setting, but a part of a value such as [name=x].
+		case inURL < len(arg) && beginsWithURL(arg[end:]):
+			return inURL
+		default:
+			return min(end, inURL)
 		}
 	}
-	return min(end, urlPasswordStart(arg))
+	return inURL
+}
+
+// assignedName returns the name before the "=" with which part ends: the last of a list, and without a flag such as -X before it.
+func assignedName(part string) string {
+	name := strings.TrimSpace(strings.TrimSuffix(part, "="))
+	name = name[strings.LastIndexAny(name, ",[ ?&;/")+1:]
+	if len(name) > 2 && name[0] == '-' && name[1] != '-' {
+		return name[2:]
+	}
+	return name
+}
+
+func beginsWithURL(value string) bool {
+	scheme, rest, found := strings.Cut(value, "://")
+	return found && !strings.ContainsAny(scheme, "=, ") && rest != ""
 }
 
 func namesSecret(name string) bool {

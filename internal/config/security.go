@@ -34,6 +34,13 @@ type Security struct {
 	Tokens DelegationTokens
 }
 
+// IsSecured tells whether the node has access control, or a listener at which clients log in.
+func (b *Broker) IsSecured() bool {
+	return b.Security.Authorizer || slices.ContainsFunc(b.Listeners, func(l Listener) bool {
+		return strings.HasPrefix(l.Protocol, "SASL_") || (l.Protocol == "SSL" && b.TLS(l.Name).ClientAuth == ClientAuthRequired)
+	})
+}
+
 // SASL has the settings of one listener.
 type SASL struct {
 	Mechanisms []string // enabled for clients

@@ -86,7 +86,7 @@ var logRows = []Property{
 		Doc:   "What happens to old segments of topics without their own policy: `delete`, `compact`, both, or (empty) nothing.",
 	},
 	{
-		Name: "log.dir", Type: List, Default: "/tmp/kafka-logs", Importance: High,
+		Name: "log.dir", Type: List, Default: "/tmp/kafka-logs", Importance: High, Path: PathData,
 		Valid: anyList(false),
 		Doc:   "Directory of the logs when `log.dirs` is not set.",
 	},
@@ -96,7 +96,7 @@ var logRows = []Property{
 		Doc:   "A broker that could not report a failed log directory to the controller for this long stops.",
 	},
 	{
-		Name: "log.dirs", Type: List, Null: true, Importance: High,
+		Name: "log.dirs", Type: List, Null: true, Importance: High, Path: PathData,
 		Valid: anyList(false),
 		Doc:   "Directories of the logs, separated by commas. New partitions go to the one that holds the fewest.",
 	},

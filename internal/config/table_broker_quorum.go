@@ -121,7 +121,7 @@ var quorumRows = []Property{
 		Doc:   "How often the balance of leaders is checked.",
 	},
 	{
-		Name: "metadata.log.dir", Type: String, Null: true, Importance: High,
+		Name: "metadata.log.dir", Type: String, Null: true, Importance: High, Path: PathData,
 		Doc: "Directory of the metadata log. Not set, the first of the log directories.",
 	},
 	{

@@ -5,7 +5,7 @@ package config
 // saslRows are those of SASL, in the order of their names.
 var saslRows = []Property{
 	{
-		Name: "gregor.kerberos.config.file", Type: String, Null: true, Importance: Low,
+		Name: "gregor.kerberos.config.file", Type: String, Null: true, Importance: Low, Path: PathPublic,
 		Doc: "Path of krb5.conf. If not set: `$KRB5_CONFIG`, or else `/etc/krb5.conf`.",
 	},
 	{
@@ -144,11 +144,11 @@ var saslRows = []Property{
 		Doc: "Subject of client assertions.",
 	},
 	{
-		Name: "sasl.oauthbearer.assertion.file", Type: String, Null: true, Importance: Medium,
+		Name: "sasl.oauthbearer.assertion.file", Type: String, Null: true, Importance: Medium, Path: PathPrivate,
 		Doc: "File with a ready client assertion.",
 	},
 	{
-		Name: "sasl.oauthbearer.assertion.private.key.file", Type: String, Null: true, Importance: Medium,
+		Name: "sasl.oauthbearer.assertion.private.key.file", Type: String, Null: true, Importance: Medium, Path: PathCredential,
 		Doc: "Key that signs client assertions.",
 	},
 	{
@@ -156,7 +156,7 @@ var saslRows = []Property{
 		Doc: "Passphrase of that key.",
 	},
 	{
-		Name: "sasl.oauthbearer.assertion.template.file", Type: String, Null: true, Importance: Medium,
+		Name: "sasl.oauthbearer.assertion.template.file", Type: String, Null: true, Importance: Medium, Path: PathPublic,
 		Doc: "Template of client assertions.",
 	},
 	{
@@ -193,7 +193,7 @@ var saslRows = []Property{
 		Doc: "First pause between attempts to fetch them.",
 	},
 	{
-		Name: "sasl.oauthbearer.jwks.endpoint.url", Type: String, Null: true, Importance: Medium,
+		Name: "sasl.oauthbearer.jwks.endpoint.url", Type: String, Null: true, Importance: Medium, Path: PathPublic,
 		Doc: "URL of the provider's JSON Web Key Set: https, http or file.",
 	},
 	{
@@ -219,7 +219,7 @@ var saslRows = []Property{
 		Doc: "Claim that holds the subject.",
 	},
 	{
-		Name: "sasl.oauthbearer.token.endpoint.url", Type: String, Null: true, Importance: Medium,
+		Name: "sasl.oauthbearer.token.endpoint.url", Type: String, Null: true, Importance: Medium, Path: PathPrivate,
 		Doc: "URL at which this node gets its own token: https, http or file.",
 	},
 	{

@@ -92,7 +92,7 @@ var tierRows = []Property{
 		Doc:   "Kind of server-side encryption. Empty: the bucket's default.",
 	},
 	{
-		Name: "gregor.tier.ssl.truststore.location", Type: String, Default: "", Importance: Low,
+		Name: "gregor.tier.ssl.truststore.location", Type: String, Default: "", Importance: Low, Path: PathPublic,
 		Doc: "PEM file with the authorities of the store's certificate. Empty: those of the system.",
 	},
 	{
@@ -105,7 +105,7 @@ var tierRows = []Property{
 		Doc: "Address of the store's server, as `https://host:port`. Empty: that of Amazon, Azure or Google.",
 	},
 	{
-		Name: "gregor.tier.url", Type: String, Default: "", Importance: Medium,
+		Name: "gregor.tier.url", Type: String, Default: "", Importance: Medium, Path: PathData,
 		Doc: "Store for tiered topics and backups: `s3://bucket/prefix`, `azure://container/prefix`, `gs://bucket/prefix`, or a directory that all brokers share.",
 	},
 }

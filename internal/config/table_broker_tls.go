@@ -56,7 +56,7 @@ var tlsRows = []Property{
 		Doc: "Private key in PEM.",
 	},
 	{
-		Name: "ssl.keystore.location", Type: String, Null: true, Importance: Medium, Mode: PerBroker,
+		Name: "ssl.keystore.location", Type: String, Null: true, Importance: Medium, Mode: PerBroker, Path: PathCredential,
 		Doc: "File with the private key and its certificates: PEM, PKCS12 or JKS.",
 	},
 	{
@@ -92,7 +92,7 @@ var tlsRows = []Property{
 		Doc: "Trusted certificates in PEM.",
 	},
 	{
-		Name: "ssl.truststore.location", Type: String, Null: true, Importance: Medium, Mode: PerBroker,
+		Name: "ssl.truststore.location", Type: String, Null: true, Importance: Medium, Mode: PerBroker, Path: PathPublic,
 		Doc: "File with the trusted authorities: PEM, PKCS12 or JKS. Not set: those of the system.",
 	},
 	{

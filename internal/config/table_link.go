@@ -13,7 +13,7 @@ var linkRows = []Property{
 		Doc:   "How fast each broker copies records from the sources of all links together. 0: no limit.",
 	},
 	{
-		Name: "gregor.link.sources.dir", Type: String, Null: true, Importance: Medium,
+		Name: "gregor.link.sources.dir", Type: String, Null: true, Importance: Medium, Path: PathPrivate,
 		Doc: "The directory with a file `NAME.properties` for each link, on every broker: the client properties by which it reaches the source. Unset: the broker copies from no other cluster.",
 	},
 }

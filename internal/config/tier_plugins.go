@@ -5,7 +5,6 @@ package config
 import (
 	"cmp"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -29,11 +28,8 @@ func (s *Settings) ofTierPlugin(name string) bool {
 }
 
 func isPluginSecret(name string) bool {
-	secrets := []string{
-		"aws.secret.access.key", "aws.session.token", "azure.account.key", "azure.sas.token", "azure.connection.string",
-		"gcs.credentials.json",
-	}
-	return slices.ContainsFunc(secrets, func(secret string) bool { return strings.HasSuffix(name, ".storage."+secret) })
+	p := Declaration(name)
+	return p != nil && p.Sensitive() && strings.HasPrefix(p.Name, "storage.")
 }
 
 // pluginSetting returns the full name of a plugin's setting, and its value.

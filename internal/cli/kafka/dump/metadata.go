@@ -4,7 +4,6 @@ package dump
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"gregor/internal/broker/meta"
@@ -23,11 +22,13 @@ func DecodeMetadata(r batch.Record, offset int64) (key, value string, hasKey, ha
 	return "", text, false, true
 }
 
-// isPassword tells whether a broker's setting is a password, also with a listener's prefix.
-func isPassword(key string) bool {
-	return slices.ContainsFunc(config.Brokers.All(), func(p config.Property) bool {
-		return p.Sensitive() && (key == p.Name || strings.HasSuffix(key, "."+p.Name))
-	})
+// isSecret tells whether a setting is a password, or one of a broker that is not declared, such as a plugin's.
+func isSecret(c meta.ConfigRecord) bool {
+	if c.Type == meta.BrokerResource {
+		return !config.MayShow(c.Key)
+	}
+	p := config.Declaration(c.Key)
+	return p != nil && p.Sensitive()
 }
 
 // metadataText prints the records of a value, one JSON object each: type and
@@ -43,7 +44,7 @@ func metadataText(b []byte) (string, error) {
 			return "", err
 		}
 		kind := strings.TrimPrefix(fmt.Sprintf("%T", r), "meta.")
-		if c, ok := r.(meta.ConfigRecord); ok && c.Value != nil && isPassword(c.Key) {
+		if c, ok := r.(meta.ConfigRecord); ok && c.Value != nil && isSecret(c) {
 			c.Value = new("[hidden]") // credentials hide their keys themselves
 			r = c
 		}
