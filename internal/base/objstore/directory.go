@@ -23,11 +23,19 @@ const partialSuffix = ".partial"
 type directory struct {
 	fs   vfs.FS
 	root string
+	// private is set if other users of the machine are kept out of a root that the store creates.
+	private bool
 }
 
 // Directory returns the store that has each object as a file below root. Directories come and go with their files.
 func Directory(fsys vfs.FS, root string) Store {
 	return &directory{fs: fsys, root: filepath.Clean(root)}
+}
+
+// PrivateDirectory is Directory, but creates a missing root for its owner alone. An existing one is not changed, because
+// others may share it.
+func PrivateDirectory(fsys vfs.FS, root string) Store {
+	return &directory{fs: fsys, root: filepath.Clean(root), private: true}
 }
 
 func (d *directory) URL(key string) string { return filepath.Join(d.root, filepath.FromSlash(key)) }
@@ -77,6 +85,12 @@ func (d *directory) Put(ctx context.Context, key string, content io.Reader) erro
 
 // create makes a file and its directories. It tries again if Delete removes one of these meanwhile.
 func (d *directory) create(name string) (f vfs.File, err error) {
+	if d.private {
+		if err := vfs.MkdirPrivate(d.fs, d.root); err != nil {
+			return nil, err
+		}
+	}
+
 	_ = d.fs.Remove(name) // An earlier attempt may have left it.
 	for range 5 {
 		if err = d.fs.MkdirAll(filepath.Dir(name)); err == nil {

@@ -86,6 +86,25 @@ func RestrictToOwner(fs FS, dir string) error {
 	return nil
 }
 
+func (*osFS) mkdirPrivate(dir string) error { return os.Mkdir(dir, 0o700) }
+
+// MkdirPrivate is MkdirAll for a directory that only its owner may enter. One that exists stays as it is, and its parents
+// are ordinary directories.
+func MkdirPrivate(fsys FS, dir string) error {
+	system, ok := unwrapped(fsys).(interface{ mkdirPrivate(dir string) error })
+	if !ok {
+		return fsys.MkdirAll(dir)
+	}
+
+	if err := fsys.MkdirAll(filepath.Dir(dir)); err != nil {
+		return err
+	}
+	if err := system.mkdirPrivate(dir); !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return nil
+}
+
 func (*osFS) List(dir string) ([]fs.DirEntry, error) { return os.ReadDir(dir) }
 func (*osFS) Stat(name string) (fs.FileInfo, error)  { return os.Stat(name) }
 func (*osFS) SyncDir(dir string) error               { return syncDir(dir) }

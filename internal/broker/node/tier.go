@@ -62,6 +62,8 @@ func (n *Node) openTierStore(b *config.Broker) (objstore.Store, error) {
 // openStore opens any store that settings name. It sends no request, and the store's requests have no time-out.
 func (n *Node) openStore(c config.ObjectStore) (objstore.Store, error) {
 	switch {
+	case c.Directory != "" && n.live.Broker().IsSecured():
+		return objstore.PrivateDirectory(n.cfg.FS, c.Directory), checkStoreDirectory(c, n.live.Broker().LogDirs)
 	case c.Directory != "":
 		return objstore.Directory(n.cfg.FS, c.Directory), checkStoreDirectory(c, n.live.Broker().LogDirs)
 	case n.services.S3() == nil:

@@ -5,8 +5,6 @@ package admin
 import (
 	"log/slog"
 	"net/netip"
-	"slices"
-	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -23,7 +21,7 @@ func ReportExposure(b *config.Broker, addr string, metrics prometheus.Registerer
 	listener := b.HTTP.Scheme() + "://" + addr
 	var lacks string
 	switch {
-	case b.HTTP.Password.Empty() && isRestricted(b):
+	case b.HTTP.Password.Empty() && b.IsSecured():
 		lacks = "login"
 		log.Warn("other machines read the names of all topics, groups and users in the metrics; set gregor.http.password", "listener", listener)
 	case !b.HTTP.Password.Empty() && !b.HTTP.TLS:
@@ -37,11 +35,4 @@ func ReportExposure(b *config.Broker, addr string, metrics prometheus.Registerer
 		Name: "gregor_http_listener_exposed", Help: "1 for a listener that other machines reach, and that lacks authentication or TLS.",
 		ConstLabels: prometheus.Labels{"service": "metrics", "listener": listener, "lacks": lacks},
 	}, func() float64 { return 1 }))
-}
-
-// isRestricted tells whether the node has access control, or a listener at which clients log in.
-func isRestricted(b *config.Broker) bool {
-	return b.Security.Authorizer || slices.ContainsFunc(b.Listeners, func(l config.Listener) bool {
-		return strings.HasPrefix(l.Protocol, "SASL_") || (l.Protocol == "SSL" && b.TLS(l.Name).ClientAuth == config.ClientAuthRequired)
-	})
 }
