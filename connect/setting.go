@@ -21,10 +21,11 @@ const (
 	SettingDouble   = "DOUBLE"
 	SettingList     = "LIST"
 	SettingClass    = "CLASS"
-	SettingPassword = "PASSWORD" // hidden in logs and traces
+	SettingPassword = "PASSWORD" // hidden in logs, traces and views
 )
 
 // Setting defines one property. Validation, the REST API and the reference pages all come from it.
+// A property without a Setting is hidden if it may be a credential. So is one whose Setting stands for a prefix and has no Type.
 type Setting struct {
 	Name       string // a name that ends in ".*" stands for all properties with that prefix
 	Type       string // empty: SettingString

@@ -129,7 +129,7 @@ func snapshotSettings() []connect.Setting {
 		choiceWithout("snapshot.mode", "initial initial_only no_data never always when_needed", "configuration_based custom", "When existing rows are read. never is no_data."),
 		{Name: "snapshot.include.collection.list", Doc: "Expressions for the captured tables that snapshots read. Default: all."},
 		{Name: "snapshot.select.statement.overrides", Type: connect.SettingList, Doc: "Tables, as SCHEMA.TABLE, that snapshots read with a query of their own."},
-		{Name: "snapshot.select.statement.overrides.*", Doc: "The query for such a table."},
+		{Name: "snapshot.select.statement.overrides.*", Type: connect.SettingString, Doc: "The query for such a table."},
 		flag(acceptRepeats, "false", "With exactly-once delivery, continue a snapshot that would send rows twice, instead of failing."),
 		flag(readNewTables, "false", "Read the rows of a table that is added later, with an incremental snapshot. Under the name postgres-cdc it is true from gregor.behaviour=0.4 on, with a filtered publication and a snapshot."),
 		number("incremental.snapshot.chunk.size", "1024", 0, "The most rows that an incremental snapshot reads at a time."),
@@ -158,8 +158,8 @@ func selectionSettings() []connect.Setting {
 	}
 	return append(settings, []connect.Setting{
 		{Name: "message.key.columns", Doc: "Keys other than the primary key, as in public.orders:shop,number;public.items:code."},
-		{Name: "column.mask.*", Doc: "column.mask.with.N.chars replaces the listed columns of text by asterisks, and column.mask.hash.v2.ALGORITHM.with.salt.SALT by a hash. The form without v2 works too."},
-		{Name: "column.truncate.*", Doc: "column.truncate.to.N.chars shortens the listed columns."},
+		{Name: "column.mask.*", Type: connect.SettingList, Doc: "column.mask.with.N.chars replaces the listed columns of text by asterisks, and column.mask.hash.v2.ALGORITHM.with.salt.SALT by a hash. The form without v2 works too."},
+		{Name: "column.truncate.*", Type: connect.SettingList, Doc: "column.truncate.to.N.chars shortens the listed columns."},
 		{Name: "column.propagate.source.type", Doc: "Columns whose schemas get their declared type, length and scale as parameters."},
 		{Name: "datatype.propagate.source.type", Doc: "The same for types, as SCHEMA.TABLE.TYPE."},
 		number("guardrail.collections.max", "0", 0, "The most tables to capture, checked at the start. 0 is no limit."),

@@ -13,6 +13,7 @@ import (
 	"gregor/connect"
 	"gregor/internal/service/connect/behaviour"
 	"gregor/internal/service/connect/owner"
+	"gregor/internal/service/connect/secret"
 	"gregor/internal/service/connect/store"
 )
 
@@ -123,6 +124,14 @@ func (h *Herder) Patch(ctx context.Context, name string, changed map[string]stri
 
 // validRecord checks a configuration, and returns the record that stores it with its name, owner and version of behaviour.
 func (h *Herder) validRecord(name string, config connect.Config, o origin) (store.Record, error) {
+	// Whoever may change a connector may read its secrets, but not its owner's password, which is therefore never kept.
+	keepable := connect.Config(owner.Strip(o.stored))
+	delete(keepable, owner.PasswordProperty)
+	config, err := secret.KeepStored(config, keepable, h.Runtime.Declared(keepable))
+	if err != nil {
+		return store.Record{}, Errorf(http.StatusBadRequest, "%v", err)
+	}
+
 	named := o.by.Assign(config.With("name", name), o.stored)
 	running := WithBehaviour(named, o.behaviour)
 	record := store.ConnectorRecord(name, named, behaviour.Label(running.Behaviour()))

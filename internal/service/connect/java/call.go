@@ -96,6 +96,11 @@ func (r *Runtime) Call(ctx context.Context, request Request) (jsonapi.Response, 
 			return response, herder.Errorf(http.StatusServiceUnavailable,
 				"The Java worker of %s has not responded, so it is unknown whether the request took effect: %v", w.id, err)
 		}
+		// A plug-in's exception has the status 500. A child validates a configuration itself before it forwards it.
+		if response.Status >= http.StatusInternalServerError && r.mayHaveUnknownValues(request, all) {
+			return response, herder.Errorf(response.Status, "The request has failed. Its message may have values of a config provider, "+
+				"so it is only in the log of the worker that runs the connector")
+		}
 		if err := refusalIn(response); err != nil {
 			return response, herder.Errorf(response.Status, "%s", r.hide(err.Error()))
 		}

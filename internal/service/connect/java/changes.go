@@ -31,6 +31,10 @@ type Change struct {
 
 // Save creates or changes a connector. On a follower it returns a *herder.WrongWorkerError.
 func (r *Runtime) Save(ctx context.Context, c Change) (created bool, _ error) {
+	c, err := r.keepHidden(ctx, c)
+	if err != nil {
+		return false, err
+	}
 	if err := herder.CheckStorable(c.Name, c.Config, store.ConnectorRecord(c.Name, c.Config, "")); err != nil {
 		return false, err
 	}
@@ -68,7 +72,7 @@ func (r *Runtime) Save(ctx context.Context, c Change) (created bool, _ error) {
 		return err
 	})
 	r.Refresh(ctx)
-	return created, r.secretsOf(sent, claim.Passwords).HideError(err)
+	return created, r.secretsOf(sent, settingsOf(claim)).HideError(err)
 }
 
 // createControlTopic does what Iceberg's sink leaves to auto.create.topics.enable. Without the topic it never commits.
@@ -131,7 +135,7 @@ func (r *Runtime) complete(ctx context.Context, sent connect.Config) (_ connect.
 	noteSent(config, sent)
 
 	claim, err := r.claimFor(ctx, config)
-	r.sentSecrets.Store(r.secretsOf(config, claim.Passwords))
+	r.sentSecrets.Store(r.secretsOf(config, settingsOf(claim)))
 	return config, claim, err
 }
 
@@ -162,8 +166,8 @@ func (r *Runtime) loadedClasses() (all classes) {
 
 func (r *Runtime) claimFor(ctx context.Context, config connect.Config) (store.JavaClaim, error) {
 	class, _ := r.loadedClasses().find(config.String("connector.class"))
-	passwords, err := r.passwordsOf(ctx, config)
-	return store.JavaClaim{Type: class.Type, Needs: r.installedClasses().neededBy(config), Passwords: passwords}, err
+	passwords, others, err := r.askDeclarations(ctx, config)
+	return store.JavaClaim{Type: class.Type, Needs: r.installedClasses().neededBy(config), Passwords: passwords, Declared: others}, err
 }
 
 // Delete removes a connector. On a follower it returns a *herder.WrongWorkerError.

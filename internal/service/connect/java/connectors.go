@@ -17,7 +17,7 @@ type Connector struct {
 	Name, Type string
 	Config     map[string]string // as it was sent
 	Tasks      []map[string]string
-	Passwords  []connect.Setting
+	Settings   []connect.Setting // as far as they decide what is a secret
 
 	// Unknown is set if the children's topics cannot be read. Only the name and the type are known then.
 	Unknown error
@@ -32,7 +32,7 @@ func (r *Runtime) Connectors(ctx context.Context) map[string]Connector {
 
 	t, err := r.awaitTopics(ctx)
 	for name, claim := range own.Java.Claims {
-		c := Connector{Name: name, Type: cmp.Or(claim.Type, "unknown"), Passwords: passwordSettings(claim.Passwords), Unknown: err}
+		c := Connector{Name: name, Type: cmp.Or(claim.Type, "unknown"), Settings: settingsOf(claim), Unknown: err}
 		if err == nil {
 			stored := t.configs.Load().Connectors[name]
 			c.Config, c.Tasks = asSent(stored.Config), stored.Tasks
@@ -71,7 +71,11 @@ func (r *Runtime) Status(c Connector, j plan.Job) Status {
 		return s
 	}
 
-	s.Trace = r.hide(r.Secrets(c).Hide(s.Trace))
+	if s.WorkerID != r.herder.WorkerID && usesReportedProvider(r.settings, c.Config) {
+		s.Trace = withoutMessages(s.Trace) + "\nOnly the worker " + s.WorkerID + " shows the messages, which may have values of a config provider."
+		return s
+	}
+	s.Trace = r.hide(r.secretsOf(c.Config, c.Settings).Hide(r.reported.hide(s.Trace)))
 
 	// Some plug-ins log the cause, and throw an exception that only refers to the log.
 	if output := r.output.Load(); output != nil && s.WorkerID == r.herder.WorkerID {

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/connect"
 	"gregor/internal/service/connect/herder"
 	"gregor/internal/service/connect/java/child"
 	"gregor/internal/service/connect/plan"
@@ -70,7 +71,10 @@ func (r *Runtime) withClaim(ctx context.Context, name string, claim store.JavaCl
 		if claimed {
 			undo = old.Record(name)
 		}
-		both := store.JavaClaim{Type: claim.Type, Needs: union(old.Needs, claim.Needs), Passwords: union(old.Passwords, claim.Passwords)}
+		both := store.JavaClaim{
+			Type: claim.Type, Needs: union(old.Needs, claim.Needs),
+			Passwords: union(old.Passwords, claim.Passwords), Declared: union(old.Declared, claim.Declared),
+		}
 		return []store.Record{both.Record(name)}, nil
 	})
 	if err != nil {
@@ -149,11 +153,12 @@ const (
 	nothing repair = iota
 	free           // it is claimed without a connector
 	adopt          // a child has stored a connector after its claim was given up
+	declare        // its claim is from release 0.4, which did not list the declared properties
 	halt           // both groups run it, as after a creation by a leader of an earlier release
 )
 
 func repairOf(name string, own, children store.Snapshot) repair {
-	_, claimed := own.Java.Claims[name]
+	claim, claimed := own.Java.Claims[name]
 	switch c, exists := children.Connectors[name]; {
 	case exists && own.Has(plan.ConnectorJob(name)) && c.Target != store.TargetStopped:
 		return halt
@@ -161,6 +166,8 @@ func repairOf(name string, own, children store.Snapshot) repair {
 		return adopt
 	case claimed && !exists:
 		return free
+	case exists && len(claim.Declared) == 0:
+		return declare
 	}
 	return nothing
 }
@@ -182,10 +189,28 @@ func (r *Runtime) repair(ctx context.Context, name string, needed repair) error 
 	case halt:
 		r.log.Error("stopping a Java connector that has the name of a built-in one; delete the built-in one to see it", "connector", name)
 		return r.Stop(ctx, name)
+	case declare:
+		return r.declare(ctx, name, stored.Connectors[name].Config)
 	}
 	claim, err := r.claimFor(ctx, stored.Connectors[name].Config)
 	if err != nil {
 		return err
 	}
+	return r.write(ctx, claim.Record(name))
+}
+
+// declare completes a claim. Its other fields stay, since this node may lack the connector's plug-in.
+func (r *Runtime) declare(ctx context.Context, name string, config connect.Config) error {
+	if len(r.workers().in(store.JavaReady)) == 0 {
+		return nil // Until then, more is hidden.
+	}
+
+	_, declared, err := r.askDeclarations(ctx, config)
+	if err != nil {
+		return err
+	}
+
+	claim := r.herder.Snapshot().Java.Claims[name]
+	claim.Declared = declared
 	return r.write(ctx, claim.Record(name))
 }

@@ -67,6 +67,8 @@ type Runtime struct {
 	// These are hidden in the child's output: those of stored connectors, and of the last configuration sent to a child.
 	storedSecrets store.Watched[[]secret.Set]
 	sentSecrets   store.Watched[secret.Set]
+	// reported has the values that only the child can look up.
+	reported reportedValues
 }
 
 // New returns a runtime that does nothing before Run.

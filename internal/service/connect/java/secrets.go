@@ -5,35 +5,71 @@ package java
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"gregor/connect"
+	"gregor/internal/config"
+	"gregor/internal/service/connect/herder"
 	"gregor/internal/service/connect/secret"
 	"gregor/internal/service/connect/store"
+	"gregor/internal/service/connect/task"
 )
 
-func passwordSettings(names []string) (settings []connect.Setting) {
-	for _, name := range names {
+// settingsOf returns what the plug-ins have declared about the properties of a connector.
+func settingsOf(claim store.JavaClaim) []connect.Setting {
+	settings := append(task.FrameworkSettings(), secret.Unlisted, connect.Setting{Name: RuntimeProperty})
+	for _, name := range claim.Declared {
+		settings = append(settings, connect.Setting{Name: name})
+	}
+	for _, name := range claim.Passwords {
 		settings = append(settings, connect.Setting{Name: name, Type: connect.SettingPassword})
 	}
 	return settings
 }
 
 // secretsOf resolves references only to learn what must be hidden. The child reports those that fail.
-func (r *Runtime) secretsOf(config connect.Config, passwords []string) secret.Set {
-	return r.Secrets(Connector{Config: config, Passwords: passwordSettings(passwords)})
+func (r *Runtime) secretsOf(c connect.Config, settings []connect.Setting) secret.Set {
+	_, set, _ := secret.Resolve(c, r.settings, settings, connect.Access{})
+	return set
 }
 
-// Secrets returns those of a connector, with the current values of its references.
-func (r *Runtime) Secrets(c Connector) secret.Set {
-	_, set, _ := secret.Resolve(c.Config, r.settings, c.Passwords, connect.Access{})
-	return set
+// ShownOfTask returns the configuration of a task for somebody who may not change its connector.
+func (r *Runtime) ShownOfTask(c Connector, ofTask map[string]string) map[string]string {
+	hide := r.secretsOf(c.Config, c.Settings).Hide
+	if usesReportedProvider(r.settings, c.Config) {
+		// Another node's child may have planned the tasks, with values that this node does not know.
+		hide = func(string) string { return config.Hidden }
+	}
+	return secret.ShownOfTask(ofTask, c.Config, c.Settings, hide)
+}
+
+// keepHidden returns a change with the stored secrets in place of hidden ones.
+func (r *Runtime) keepHidden(ctx context.Context, c Change) (Change, error) {
+	if c.MustBeNew || !secret.HasHidden(c.Config) {
+		return c, nil
+	}
+
+	all, err := r.currentConfigs(ctx)
+	if err != nil {
+		return c, err
+	}
+
+	stored := asSent(all.Connectors[c.Name].Config)
+	c.Config, err = secret.KeepStored(c.Config, stored, settingsOf(r.herder.Snapshot().Java.Claims[c.Name]))
+	if err != nil {
+		return c, herder.Errorf(http.StatusBadRequest, "%v", err)
+	}
+	if c.Replaces == nil {
+		c.Replaces = stored
+	}
+	return c, nil
 }
 
 func (r *Runtime) noteSecrets(stored store.Snapshot) {
 	claims := r.herder.Snapshot().Java.Claims
 	var sets []secret.Set
 	for name, c := range stored.Connectors {
-		sets = append(sets, r.secretsOf(c.Config, claims[name].Passwords))
+		sets = append(sets, r.secretsOf(c.Config, settingsOf(claims[name])))
 	}
 	r.storedSecrets.Store(sets)
 }
@@ -41,7 +77,7 @@ func (r *Runtime) noteSecrets(stored store.Snapshot) {
 // hider returns the function that removes secrets from the output of a child with these properties.
 func (r *Runtime) hider(properties connect.Config) func(string) string {
 	own := r.secretsOf(properties, nil)
-	return func(text string) string { return r.hideOfConnectors(own.Hide(text)) }
+	return func(text string) string { return r.hideOfConnectors(own.Hide(r.reported.hide(text))) }
 }
 
 func (r *Runtime) hideOfConnectors(text string) string {
@@ -59,26 +95,44 @@ func (r *Runtime) hide(text string) string {
 	return r.hideOfConnectors(text)
 }
 
-// passwordsOf asks a child which properties of a configuration have the type PASSWORD.
-func (r *Runtime) passwordsOf(ctx context.Context, config connect.Config) (names []string, _ error) {
-	for prefix, class := range namedClasses(config) {
-		response, err := r.Call(ctx, Request{Method: http.MethodGet, Path: pluginPath(class)})
-		if isRefusal(err) {
-			continue // The validation explains an unknown class better.
+// askDeclarations asks a child which properties of a configuration have the type PASSWORD, and which have another type.
+// The second list is never empty.
+func (r *Runtime) askDeclarations(ctx context.Context, c connect.Config) (passwords, others []string, err error) {
+	settings := secret.Declare(c, func(class string) (definitions []connect.Setting) {
+		if err == nil {
+			definitions, err = r.definitionsOf(ctx, class)
 		}
-		if err != nil {
-			return nil, err
-		}
+		return definitions
+	})
 
-		var definitions []struct{ Name, Type string }
-		if err := decode(response, &definitions); err != nil {
-			return nil, err
-		}
-		for _, d := range definitions {
-			if d.Type == connect.SettingPassword && config.Has(prefix+d.Name) {
-				names = append(names, prefix+d.Name)
-			}
+	others = []string{"connector.class"}
+	for _, s := range slices.DeleteFunc(settings, func(s connect.Setting) bool { return !c.Has(s.Name) }) {
+		if s.Type == connect.SettingPassword {
+			passwords = append(passwords, s.Name)
+		} else {
+			others = append(others, s.Name)
 		}
 	}
-	return union(names), nil
+	return union(passwords), union(others), err
+}
+
+func (r *Runtime) definitionsOf(ctx context.Context, class string) ([]connect.Setting, error) {
+	response, err := r.Call(ctx, Request{Method: http.MethodGet, Path: pluginPath(class)})
+	if isRefusal(err) {
+		return nil, nil // The validation explains an unknown class better.
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	var definitions []struct{ Name, Type string }
+	if err := decode(response, &definitions); err != nil {
+		return nil, err
+	}
+
+	settings := make([]connect.Setting, len(definitions))
+	for i, d := range definitions {
+		settings[i] = connect.Setting{Name: d.Name, Type: d.Type}
+	}
+	return secret.Foreign(settings), nil
 }

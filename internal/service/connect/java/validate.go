@@ -42,7 +42,7 @@ func (r *Runtime) Validate(ctx context.Context, class string, sent connect.Confi
 	if err != nil {
 		return v, err
 	}
-	secrets := r.secretsOf(sent, claim.Passwords)
+	secrets := r.secretsOf(sent, settingsOf(claim))
 
 	body, _ := json.Marshal(config) // Strings cannot fail.
 	response, err := r.Call(ctx, Request{Method: http.MethodPut, Path: pluginPath(class) + "/validate", Body: body})

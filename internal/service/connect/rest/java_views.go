@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/service/connect/java"
 	"gregor/internal/service/connect/plan"
+	"gregor/internal/service/connect/secret"
 	"gregor/internal/service/connect/store"
 )
 
@@ -50,17 +51,13 @@ func (a *API) javaTaskConfig(ctx context.Context, c java.Connector, config map[s
 	if a.mayChangeJava(ctx) {
 		return config
 	}
-	shown, secrets := withoutPasswords(config, c.Passwords), a.Java.Secrets(c)
-	for name, value := range shown {
-		shown[name] = secrets.Hide(value)
-	}
-	return shown
+	return a.Java.ShownOfTask(c, config)
 }
 
 func (a *API) javaInfo(ctx context.Context, c java.Connector) connectorInfo {
 	info := connectorInfo{Name: c.Name, Config: c.Config, Tasks: []taskID{}, Type: c.Type}
 	if !a.mayChangeJava(ctx) {
-		info.Config = withoutPasswords(c.Config, c.Passwords)
+		info.Config = secret.Shown(c.Config, c.Settings)
 	}
 	for i := range c.Tasks {
 		info.Tasks = append(info.Tasks, taskID{c.Name, i})

@@ -24,18 +24,13 @@ func (a *API) visible(ctx context.Context, name string, c store.Connector, confi
 	if g, err := a.grantOf(ctx, acl.Alter); err == nil && g.covers(name) {
 		return config
 	}
-	return withoutPasswords(config, a.Herder.Plugin(c).Settings)
+
+	declared := a.Herder.Runtime.Declared(c.Config)
+	_, secrets, _ := secret.Resolve(c.Config, nil, declared, connect.Access{}) // Without providers, it cannot fail.
+	return secret.ShownOfTask(config, c.Config, declared, secrets.Hide)
 }
 
 func (a *API) mayChangeJava(ctx context.Context) bool {
 	g, err := a.grantOf(ctx, acl.Alter)
 	return err == nil && g.onCluster
-}
-
-func withoutPasswords(config map[string]string, settings []connect.Setting) map[string]string {
-	shown, secrets, _ := secret.Resolve(config, nil, settings, connect.Access{}) // Without providers, it cannot fail.
-	for name, value := range shown {
-		shown[name] = secrets.Hide(value)
-	}
-	return shown
 }

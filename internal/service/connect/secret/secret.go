@@ -20,9 +20,11 @@ import (
 )
 
 const (
-	hidden = "[hidden]"
+	hidden = config.Hidden
 	// minLength is that of the shortest secret that is searched for in other text.
 	minLength = 3
+	// minGuessLength is the same for a value that only may be a secret. Shorter ones are too often ordinary words.
+	minGuessLength = 8
 )
 
 var (
@@ -42,7 +44,7 @@ type Set struct {
 }
 
 // Resolve replaces the references to the worker's config.providers. As in Kafka, others stay as they are.
-// The secrets are the resolved values, the settings of type PASSWORD, and what looks like a password.
+// The secrets are the resolved values, and what the settings declare as one or leave in doubt.
 func Resolve(raw, worker connect.Config, settings []connect.Setting, access connect.Access) (connect.Config, Set, error) {
 	resolved, set := make(connect.Config, len(raw)), Set{references: map[string]string{}}
 	var errs []error
@@ -59,14 +61,25 @@ func Resolve(raw, worker connect.Config, settings []connect.Setting, access conn
 			return text
 		})
 	}
-	masks := embeddedMasks(resolved)
-	for _, text := range slices.AppendSeq(passwords(resolved, settings), maps.Keys(set.references)) {
-		text = strings.TrimSpace(text)
-		quoted := strconv.Quote(text)
-		masks[text], masks[quoted[1:len(quoted)-1]], masks[url.QueryEscape(text)] = hidden, hidden, hidden
+
+	declared := index(settings)
+	m := certainMasks(resolved, declared)
+	for text := range set.references {
+		m.addSecret(text)
 	}
-	set.hide, set.restore = replacer(masks), replacer(set.references)
+	m.addGuesses(resolved, declared)
+
+	set.hide, set.restore = replacer(m), replacer(set.references)
 	return resolved, set, errors.Join(errs...)
+}
+
+// Of returns the set of some values that are known to be secrets.
+func Of(values []string) Set {
+	m := masks{}
+	for _, value := range values {
+		m.addSecret(value)
+	}
+	return Set{hide: replacer(m)}
 }
 
 // lookupError is the error of a setting, which also counts as its cause.
@@ -104,27 +117,67 @@ func lookup(ref string, worker connect.Config, access connect.Access) (string, e
 	return properties["reference"], nil
 }
 
-// IsPassword reports whether a property has the type PASSWORD among some settings, or is named like a secret.
-func IsPassword(name string, settings []connect.Setting) bool {
-	return secretName().MatchString(name) || slices.ContainsFunc(settings, func(s connect.Setting) bool {
-		prefix, wildcard := strings.CutSuffix(s.Name, "*")
-		return s.Type == connect.SettingPassword && (s.Name == name || (wildcard && strings.HasPrefix(name, prefix)))
-	})
-}
+// IsNamedPassword reports whether a property is a password by its name alone, whatever its type. Earlier releases hid these.
+func IsNamedPassword(name string) bool { return secretName().MatchString(name) }
 
-func passwords(c connect.Config, settings []connect.Setting) (found []string) {
+// certainMasks hide the passwords of a configuration, also those within other values.
+func certainMasks(c connect.Config, declared declarations) masks {
+	m := embeddedMasks(c)
 	for name, value := range c {
 		if reference().FindString(value) == value {
 			continue // It is unresolved, and an error must be able to name it.
 		}
-		if IsPassword(name, settings) {
-			found = append(found, value)
+		if declared.kindOf(name, value) == password {
+			m.addSecret(value)
 		}
 		for _, match := range innerPassword().FindAllStringSubmatch(value, -1) {
-			found = append(found, cmp.Or(match[1:]...))
+			m.addSecret(cmp.Or(match[1:]...))
 		}
 	}
-	return found
+	return m
+}
+
+// addGuesses hides the values that may be credentials, except those that another property shows anyway, such as a topic.
+func (m masks) addGuesses(c connect.Config, declared declarations) {
+	var guesses []string
+	public := map[string]bool{}
+	for name, value := range c {
+		value = strings.TrimSpace(value)
+		switch k := declared.kindOf(name, value); {
+		case k == plain:
+			for _, item := range c.List(name) {
+				public[item] = true
+			}
+		case k == suspect, k == freeForm && len(value) >= minGuessLength:
+			guesses = append(guesses, value)
+		}
+	}
+
+	for _, value := range guesses {
+		if !public[value] {
+			m.addSecret(value)
+		}
+	}
+}
+
+// addSecret hides a text in the forms in which programs print it.
+func (m masks) addSecret(text string) {
+	text = strings.TrimSpace(text)
+	quoted := strconv.Quote(text)
+	m[text], m[quoted[1:len(quoted)-1]], m[url.QueryEscape(text)] = hidden, hidden, hidden
+
+	// A server may repeat only the key of "Bearer KEY" or "client:KEY".
+	if key := text[strings.LastIndexAny(text, " :")+1:]; len(key) >= minGuessLength && strings.Count(text, " ") <= 1 {
+		m[key] = hidden
+	}
+
+	// Output is read line by line.
+	for line := range strings.Lines(text) {
+		line = strings.TrimSpace(line)
+		if len(line) >= keyLength {
+			m[line] = hidden
+		}
+	}
 }
 
 // replacer prefers the longest match, so that no tail of a secret is left.

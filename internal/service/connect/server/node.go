@@ -19,12 +19,11 @@ import (
 // This file has what the connectors of a worker need of the broker in its process.
 
 func nodeState(env *service.Env) task.NodeState {
-	files, b := env.Node.Settings().Files(), env.Node.Settings().Broker()
+	files := env.Node.Settings().Files()
 	state := task.NodeState{
 		Private: files.Private, ReadOnly: files.Public, Credentials: files.Credentials, Secrets: files.Secrets,
-		Data: append(slices.Clone(b.LogDirs), b.MetadataLogDir), Listeners: listeners(env.Node),
+		Data: files.Data, Listeners: listeners(env.Node),
 	}
-	state.Data = slices.DeleteFunc(state.Data, func(dir string) bool { return dir == "" })
 	if program, err := os.Executable(); err == nil {
 		state.ReadOnly = append(state.ReadOnly, program)
 	}

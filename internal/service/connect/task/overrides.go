@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"gregor/connect"
+	"gregor/internal/config"
 	"gregor/internal/config/jaas"
 )
 
@@ -66,16 +67,17 @@ func (rt *Runtime) allowOverride(name, value string) error {
 		return errOwnedLogin
 	case strings.HasPrefix(name, "config.providers"):
 		return errors.New("only the worker defines config providers")
-	case value != "" && (strings.HasSuffix(name, "store.location") || strings.HasSuffix(name, ".private.key.file")):
-		return rt.access.CheckCredential(value)
-	case value != "" && (strings.HasSuffix(name, ".location") || strings.HasSuffix(name, ".file")):
-		return rt.access.CheckPath(value)
+	case value == "":
 	case name == "sasl.jaas.config":
 		return rt.checkLoginFiles(value)
 	case strings.HasSuffix(name, ".url"):
 		if u, err := url.Parse(value); err == nil && u.Scheme == "file" {
 			return rt.access.CheckPath(cmp.Or(u.Path, u.Opaque))
 		}
+	case config.PathUseOf(name) == config.PathCredential, strings.HasSuffix(name, "store.location"):
+		return rt.access.CheckCredential(value)
+	case config.PathUseOf(name) != config.NotAPath, strings.HasSuffix(name, ".location"), strings.HasSuffix(name, ".file"):
+		return rt.access.CheckPath(value)
 	}
 	return nil
 }

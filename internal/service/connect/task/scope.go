@@ -190,11 +190,16 @@ var loginInURL = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompil
 func (rt *Runtime) isCredential(name string) bool {
 	first, rest, _ := strings.Cut(name, ".")
 	if setting, ok := strings.CutPrefix(rest, "converter."); ok {
-		isPassword := func(p connect.Plugin) bool { return !isConnector(p) && secret.IsPassword(setting, p.Settings) }
-		return strings.Contains(rest, ".auth.") || strings.Contains(rest, ".ssl.") || slices.ContainsFunc(rt.plugins, isPassword)
+		var declared []connect.Setting
+		for _, p := range rt.plugins {
+			if !isConnector(p) {
+				declared = append(declared, p.Settings...)
+			}
+		}
+		return strings.Contains(rest, ".auth.") || strings.Contains(rest, ".ssl.") || secret.MayBeCredential(setting, declared)
 	}
 	isOfClient := first == roleProducer || first == roleConsumer || first == roleAdmin
-	return (isOfClient && decidesIdentity(rest)) || isSecurityProperty(name) || secret.IsPassword(name, nil)
+	return (isOfClient && decidesIdentity(rest)) || isSecurityProperty(name) || secret.IsNamedPassword(name)
 }
 
 // decidesIdentity tells whether a property of a client would let it connect as somebody else than its connector's owner.

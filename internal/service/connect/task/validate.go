@@ -48,7 +48,7 @@ func (rt *Runtime) configure(raw connect.Config) (*configured, error) {
 	}
 	return c, recovered(func() error {
 		var secretErr, ownErr, commonErr error
-		c.config, c.secrets, secretErr = secret.Resolve(raw, rt.worker, c.plugin.Settings, rt.access)
+		c.config, c.secrets, secretErr = secret.Resolve(raw, rt.worker, rt.Declared(raw), rt.access)
 		c.config, c.without = behaviour.Adapt(c.plugin, c.config)
 		c.config, ownErr = c.plugin.Configure(c.config)
 		common := append(CommonSettings(c.isSink()), c.topicCreationSettings()...)

@@ -16,7 +16,7 @@ import (
 func expression() []connect.Plugin {
 	p := catalog.Plugin("gregor.transforms.Expr", "Filters records and computes fields of the value by expressions.",
 		connect.Setting{Name: "keep", Doc: "A condition, such as value.total > 100. Records for which it does not hold are dropped."},
-		connect.Setting{Name: "set.*", Doc: "set.FIELD is the expression for a new or an existing field of the value."})
+		connect.Setting{Name: "set.*", Type: connect.SettingString, Doc: "set.FIELD is the expression for a new or an existing field of the value."})
 	p.Transform = newExpr
 	return []connect.Plugin{p}
 }

@@ -12,6 +12,8 @@ import (
 	"gregor/internal/client/admin"
 	"gregor/internal/service/connect/java"
 	"gregor/internal/service/connect/secret"
+	"gregor/internal/service/connect/task"
+	"gregor/internal/service/connect/transform"
 	"gregor/internal/service/console/route"
 )
 
@@ -32,20 +34,35 @@ func (w worker) withoutPasswords(c *route.Call, settings map[string]string) (map
 	if connect.Config(settings).Has(java.RuntimeProperty) {
 		path += "?runtime=" + java.RuntimeName // A built-in connector of that class has other passwords.
 	}
+	ofConnector, err := w.definitions(c, path)
+	if err != nil {
+		return nil, err
+	}
 
+	named := secret.Declare(settings, func(class string) []connect.Setting {
+		if class == strings.TrimSpace(settings["connector.class"]) {
+			return ofConnector
+		}
+		if builtIn, found := transform.Find(class); found {
+			return builtIn.Settings
+		}
+		definitions, _ := w.definitions(c, "/connector-plugins/"+route.PathSegment(class)+"/config") // Without them, more is hidden.
+		return definitions
+	})
+	return secret.Shown(settings, slices.Concat(task.FrameworkSettings(), []connect.Setting{{Name: java.RuntimeProperty}}, named)), nil
+}
+
+func (w worker) definitions(c *route.Call, path string) ([]connect.Setting, error) {
 	var definitions []struct{ Name, Type string }
 	if err := w.ask(c, http.MethodGet, path, nil, &definitions); err != nil {
 		return nil, err
 	}
-	var known []connect.Setting
+
+	var settings []connect.Setting
 	for _, d := range definitions {
-		known = append(known, connect.Setting{Name: d.Name, Type: d.Type})
+		settings = append(settings, connect.Setting{Name: d.Name, Type: d.Type})
 	}
-	shown, secrets, err := secret.Resolve(settings, nil, known, connect.Access{})
-	for name, value := range shown {
-		shown[name] = secrets.Hide(value)
-	}
-	return shown, err
+	return secret.Foreign(settings), nil
 }
 
 func (w worker) connectorConfig(c *route.Call, n connectorName) (stored, shown map[string]string, err error) {
