@@ -84,6 +84,7 @@ func TestUndeclaredArgumentsAreHidden(t *testing.T) {
 		"--override=process.roles=broker":       "--override=process.roles=broker",
 		"registry.ssl.keystore.location=/k.pem": "registry.ssl.keystore.location=/k.pem",
 		"/etc/kafka/server.properties":          "/etc/kafka/server.properties",
+		"-log.level=debug":                      "-log.level=debug",
 		"topics=orders":                         "topics=orders",
 		"=":                                     "=",
 	} {

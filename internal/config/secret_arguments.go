@@ -28,7 +28,7 @@ func SecretStart(previous, arg string) int {
 		case strings.HasPrefix(name, "--"), MayShow(name):
 		case SuggestsCredential(name):
 			return min(end, inURL)
-		case !strings.Contains(name, "."): // It is no setting, but a part of a value such as [name=x].
+		case strings.HasPrefix(name, "-"), !strings.Contains(name, "."): // It is a flag, or a part of a value such as [name=x].
 		case inURL < len(arg) && beginsWithURL(arg[end:]):
 			return inURL
 		default:
@@ -42,8 +42,8 @@ func SecretStart(previous, arg string) int {
 func assignedName(part string) string {
 	name := strings.TrimSpace(strings.TrimSuffix(part, "="))
 	name = name[strings.LastIndexAny(name, ",[ ?&;/")+1:]
-	if len(name) > 2 && name[0] == '-' && name[1] != '-' {
-		return name[2:]
+	for _, flag := range []string{"-o", "-X", "-D"} {
+		name = strings.TrimPrefix(name, flag)
 	}
 	return name
 }
