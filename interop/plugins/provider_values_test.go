@@ -31,7 +31,9 @@ func TestValuesOfAnInstalledProviderAreHidden(t *testing.T) {
 	// The second message is taken from the log.
 	awaitOutput(t, "connect apply a connector.class=Numbers count=1 fault=login pin=${vault:db:pin} --url "+worker, `created|changed`)
 	awaitOutput(t, "connect status --url "+worker, `(?s)FAILED.*No luck with \[hidden\];.*The server refuses the pin \[hidden\]`)
-	if status := gregor(t, "connect", "status", "a", "--url", worker); strings.Contains(status, "s3cret") {
-		t.Errorf("the status has the provider's value: %s", status)
+
+	status, _ := attempt(t, "connect", "status", "a", "--url", worker) // A failed task makes the command fail.
+	if !strings.Contains(status, "No luck") || strings.Contains(status, "s3cret") {
+		t.Errorf("the status is %s, want the trace without the provider's value", status)
 	}
 }
