@@ -52,6 +52,10 @@ type Task interface{ processor() *engine.Processor }
 func (c *Context[K, V]) processor() *engine.Processor { return c.engine }
 
 // Emit passes a record to the next operators. If its Time is zero, it gets that of the record or timer in progress.
+//
+// A later function of the task may keep the context, and feed records back with it. They pass
+// the operators at once or, while a window, join or buffer is being updated, right after that.
+// The task ends with an error if a record comes back more than 10,000 times in a row.
 func (c *Context[K, V]) Emit(r Record[K, V]) {
 	c.engine.Emit(r.Time, r.Headers, engine.Null(r.Null), func(k, v ref) {
 		*k.(*K) = r.Key

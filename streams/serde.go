@@ -17,6 +17,9 @@ import (
 // of its underlying type, and a pointer that of its element. Everything else is
 // JSON, which has only exported fields: a topology that would write a struct and keep
 // none of its data is refused. [Use], [Key] and [Value] change this.
+//
+// JSON refuses a string that is not UTF-8. It reads a number into an interface as a float64,
+// except an integer that this would change, which becomes a json.Number.
 type Serde[T any] interface {
 	// Append appends the encoding of v to dst.
 	Append(dst []byte, v T) ([]byte, error)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"gregor/streams"
+	internalserde "gregor/streams/internal/serde"
 )
 
 // JSON returns a serde that uses encoding/json, and refuses to write values
@@ -60,7 +61,7 @@ type jsonCodec[T any] struct{ compiled *jsonschema.Schema }
 
 func (j jsonCodec[T]) encode(dst []byte, v T) ([]byte, error) {
 	text, err := json.Marshal(v)
-	if err != nil {
+	if err := internalserde.CheckJSON(&v, text, err); err != nil {
 		return dst, err
 	}
 	document, err := jsonschema.UnmarshalJSON(bytes.NewReader(text))
@@ -71,6 +72,6 @@ func (j jsonCodec[T]) encode(dst []byte, v T) ([]byte, error) {
 }
 
 func (jsonCodec[T]) decode(_ writer, payload []byte) (v T, err error) {
-	err = json.Unmarshal(payload, &v)
+	err = internalserde.UnmarshalJSON(payload, &v)
 	return v, err
 }

@@ -92,9 +92,10 @@ type Cache struct {
 	key      []byte
 	expiry   expiry
 
-	// While Emit runs for key, replaced is what the entry had before.
-	emitting bool
-	replaced store.Entry
+	// flushing is set during Flush, when the entries in dirty must keep their positions.
+	flushing bool
+	// emissions has the running calls of Emit. There are several only if records are fed back.
+	emissions []emission
 
 	// These variables are lent to Emit. Its consumers may read the cache, so reads do not use them.
 	newValue, oldValue serde.Ref
@@ -154,8 +155,8 @@ func (c *Cache) Get(key []byte, asOf int64, into serde.Ref) (at int64, ok bool) 
 	}
 
 	var found store.Entry
-	if asOf == Emitted && c.emitting && bytes.Equal(key, c.key) {
-		found = c.replaced
+	if running := c.emissionOf(key); asOf == Emitted && running != nil && !running.outdated {
+		found = running.replaced
 	} else if c.kind() == store.Versioned {
 		found = c.State.Version(key, asOf)
 	} else if e := c.Entry(key); asOf == Emitted && e.dirty > 0 && c.Emit != nil {
@@ -281,12 +282,16 @@ func (c *Cache) updated(e *Entry, cause Stamp) {
 	}
 	c.dirty = append(c.dirty, e)
 	e.dirty = int32(len(c.dirty))
-	if c.gaps > 1024 && c.gaps > len(c.dirty)/4*3 {
-		c.dirty = slices.DeleteFunc(c.dirty, func(e *Entry) bool { return e == nil })
-		c.gaps = 0
-		for i, e := range c.dirty {
-			e.dirty = int32(i + 1)
-		}
+	if c.gaps > 1024 && c.gaps > len(c.dirty)/4*3 && !c.flushing {
+		c.closeGaps()
+	}
+}
+
+func (c *Cache) closeGaps() {
+	c.dirty = slices.DeleteFunc(c.dirty, func(e *Entry) bool { return e == nil })
+	c.gaps = 0
+	for i, e := range c.dirty {
+		e.dirty = int32(i + 1)
 	}
 }
 

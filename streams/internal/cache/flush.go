@@ -3,26 +3,31 @@
 package cache
 
 import (
+	"slices"
+
 	"gregor/streams/internal/serde"
 	"gregor/streams/internal/store"
 	"gregor/streams/internal/task"
 )
 
-// Flush writes, logs and emits the changed entries, in the order of their last updates.
+// Flush writes, logs and emits the changed entries, in the order of their last updates. Entries that its consumers
+// change by feeding records back remain for the next call, which the task makes before it commits.
 func (c *Cache) Flush() {
-	for i, e := range c.dirty {
+	c.flushing = true
+	for i := range len(c.dirty) {
+		e := c.dirty[i]
 		if i%prefetchCount == 0 {
 			prefetchEntries(c.dirty[i:min(i+prefetchCount, len(c.dirty))])
 		}
 		if e == nil {
 			continue
 		}
-		e.dirty = 0
+		c.dirty[i], e.dirty = nil, 0
 		held := task.Current{Topic: e.topic, Record: task.Record{Offset: e.offset, Time: e.cause.Time, Headers: e.cause.Headers}}
 		c.key = append(c.key[:0], e.key...)
 		held.Key = c.key
 		c.task.Resume(c.node, held, func() { c.write(e, true) })
-		if e.Present {
+		if e.Present || e.dirty > 0 {
 			continue
 		}
 		if e.listed {
@@ -30,12 +35,13 @@ func (c *Cache) Flush() {
 		}
 		c.evict(e)
 	}
-	clear(c.dirty)
-	clear(c.unlisted)
-	c.dirty = c.dirty[:0]
-	c.unlisted = c.unlisted[:0]
-	c.gaps = 0
-	c.sweep()
+	c.flushing = false
+
+	c.closeGaps()
+	c.unlisted = slices.DeleteFunc(c.unlisted, func(e *Entry) bool { return e.dirty == 0 })
+	if len(c.dirty) == 0 { // A sweep goes by the State, which lacks the changed entries.
+		c.sweep()
+	}
 }
 
 // write follows Java's CachingKeyValueStore for merged updates, and its TimestampedTupleForwarder for single ones.
@@ -86,11 +92,7 @@ func (c *Cache) write(e *Entry, merged bool) {
 	if merged {
 		c.task.Current().Value = encoded
 	}
-	c.emitting = !change.Outdated
-	c.replaced.Value = old
-	c.replaced.Time = oldTime
-	c.Emit(c.key, change, emitted)
-	c.emitting = false
+	c.emit(e, update{encoded: encoded, replaced: store.Entry{Value: old, Time: oldTime}, outdated: change.Outdated, stamp: emitted}, change)
 }
 
 // admit applies the error policy if the changelog would refuse an entry, and reports whether to write it.

@@ -64,12 +64,18 @@ func Aggregate(c *Call, name string, result *Type, parts ...*Part) *Table {
 func (p *Part) folding(a *operator.Aggregation) groupFlow {
 	var value Ref // Fold runs only within Add, while the value is still lent.
 	a.Isolated = p.value.Flat || a.Cache.Type().Flat
+	turn := turnOf(a.Task)
 	a.Fold = func(into Ref, present bool) operator.Outcome {
 		fold := p.first
 		if present {
 			fold = p.next
 		}
-		return outcome(a.Task, a.Node, fold(into, value))
+
+		// What the function feeds back waits until the aggregate is saved. After a panic, guardUpdates resets the count.
+		turn.updating++
+		err := fold(into, value)
+		turn.updating--
+		return outcome(a.Task, a.Node, err)
 	}
 
 	// In Java only these windows aggregate tombstones.
@@ -108,6 +114,7 @@ func aggregate(c *Call, name string, value Serde, merge Folder, parts ...*Part) 
 	out := newTable(c, serdes{parts[0].key, takeSerde(c, "Value", value)})
 	n := out.node
 	out.windows, n.Copartitioned = windows, len(parts) > 1
+	n.Reentrant = windows.Kind == operator.NoWindows
 	if windows.Kind != operator.NoWindows {
 		n.Late = c.lateTopic()
 	}

@@ -11,6 +11,6 @@
 //     are in use together, such as the new and the old value, need a variable, coder or lookup each.
 //   - What outlives the call, as in a cache or an asynchronous call, is copied or encoded.
 //   - The graph has no cycles, so an operator is not called while its results are lent. Only [Processor.Emit] can
-//     break that, and it then saves and restores the variables.
+//     break that, and it then saves and restores the variables, or waits; see feedback.go.
 //   - Queries run in the program's goroutines, and use no variable of a task.
 package engine

@@ -49,8 +49,10 @@ func (p *port[V]) feed(c *Call, n *plan.Node, open func(*task.Task) flowOf[V], o
 	p.consumers = append(p.consumers, func(t *task.Task) flowOf[V] {
 		f := p.withoutRetractions(open(t), outputs...)
 		received := t.Counter(n)
-		return func(k Ref, v V, m meta) {
+		turn := turnOf(t)
+		return guardUpdates(t, n, func(k Ref, v V, m meta) {
 			*received++
+			turn.time = m.Time
 			returned := false
 			defer func() {
 				if !returned {
@@ -59,7 +61,7 @@ func (p *port[V]) feed(c *Call, n *plan.Node, open func(*task.Task) flowOf[V], o
 			}()
 			f(k, v, m)
 			returned = true
-		}
+		})
 	})
 }
 

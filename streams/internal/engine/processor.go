@@ -3,14 +3,15 @@
 package engine
 
 import (
+	"bytes"
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 	"time"
 
 	"gregor/streams/internal/cache"
 	"gregor/streams/internal/plan"
-	"gregor/streams/internal/serde"
 	"gregor/streams/internal/task"
 )
 
@@ -42,6 +43,7 @@ func (s *Stream) forStores(c *Call, name string, stores []Store) *Stream {
 func process(c *Call, s, out *Stream, name string, start Starter, stores []Store) *Stream {
 	n := out.node
 	n.Name = name
+	n.Reentrant = true
 	s.topology.keepNullKeys(s.node)
 	c.checkName("processor", name)
 	c.claim("processor", name, "choose another name")
@@ -78,7 +80,7 @@ type Processor struct {
 	task    *task.Task
 	node    *plan.Node
 	stores  map[Store]*Handle
-	time    int64 // of the record or timer in progress
+	time    int64 // of the record or timer in progress, or notRunning
 	running bool
 	turn    *turn
 
@@ -88,26 +90,16 @@ type Processor struct {
 	key, value Ref
 }
 
-// turn names the processor whose own function is running in a task. While that emits, it names none.
-// So if it is a processor's turn, no operator after it is in the middle of a record.
-type turn struct{ of *Processor }
-
-// give changes the turn, and returns whose it was.
-func (t *turn) give(to *Processor) (previous *Processor) {
-	previous = t.of
-	t.of = to
-	return previous
-}
-
-// turnKey is the key of the turn among the task's locals.
-type turnKey struct{}
+// notRunning is the time of a processor whose function is not in progress.
+const notRunning = math.MinInt64
 
 func newProcessor(t *task.Task, out *Stream) *Processor {
 	return &Processor{
 		task:   t,
 		node:   out.node,
+		time:   notRunning,
 		stores: map[Store]*Handle{},
-		turn:   task.Local(t, turnKey{}, func() *turn { return &turn{} }),
+		turn:   turnOf(t),
 		out:    out,
 		next:   out.open(t),
 		key:    out.key.Variable(t),
@@ -118,7 +110,8 @@ func newProcessor(t *task.Task, out *Stream) *Processor {
 // run calls the program's function for a record or a timer.
 func (p *Processor) run(at int64, f func() error) {
 	previous := p.turn.give(p)
-	defer p.turn.give(previous)
+	outerTime := p.time
+	defer func() { p.turn.of, p.time = previous, outerTime }()
 
 	p.time = at
 	accepted(p.task, p.node, f())
@@ -135,24 +128,40 @@ func (p *Processor) write() cache.Stamp {
 		p.misuse("it can write and emit only for a record or a timer")
 	}
 	p.task.Changed()
-	return cache.Stamp{Time: p.time}
+	if p.turn.of != p {
+		p.task.FedBack()
+	}
+
+	switch {
+	case p.time != notRunning:
+		return cache.Stamp{Time: p.time}
+	case p.turn.of != nil:
+		return cache.Stamp{Time: p.turn.of.time}
+	}
+	return cache.Stamp{Time: p.turn.time}
 }
 
 // Emit passes a record to the next operators. fill writes its key and value.
 func (p *Processor) Emit(at time.Time, headers []task.Header, null Null, fill func(k, v Ref)) {
 	m := meta{p.write(), null}
 	m.Headers = slices.Clone(headers)
+	for i := range m.Headers {
+		m.Headers[i].Value = bytes.Clone(m.Headers[i].Value) // Caches and asynchronous calls keep headers.
+	}
 	if !at.IsZero() {
 		m.Time = validTime(task.Processing, at)
 	}
 
+	if p.turn.of == p {
+		p.emit(m, fill)
+	} else {
+		p.feedBack(m, fill)
+	}
+}
+
+func (p *Processor) emit(m meta, fill func(k, v Ref)) {
 	previous := p.turn.give(nil)
 	defer p.turn.give(previous)
-	if previous != p {
-		// The function of another operator has kept the context, and may be feeding a record back.
-		restore := serde.SaveVariables(p.task)
-		defer restore()
-	}
 
 	fill(p.key, p.value)
 	if !m.hasKey() || p.out.key.IsNil(p.key) {

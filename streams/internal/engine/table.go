@@ -109,6 +109,7 @@ func (t *Table) feedLatest(c *Call, n *plan.Node, open func(*task.Task) changeFl
 func (s *Stream) ToTable(c *Call, name string) *Table {
 	s = s.withOptions(c).byKey(c, name, 0)
 	out := newTable(c, s.serdes)
+	out.node.Reentrant = true
 	results := out.storeAs(c, name)
 	s.feed(c, out.node, func(t *task.Task) flow {
 		next := results(t)
@@ -186,6 +187,7 @@ func derive(c *Call, in *Table, value Serde, omitEmpty bool, f func(k, v, result
 		}
 	}
 
+	out.node.Reentrant = true
 	results := out.results(c)
 	in.feed(c, out.node, func(t *task.Task) changeFlow {
 		next := results(t)

@@ -23,6 +23,7 @@ type Node struct {
 	Stores        []*Store
 	Copartitioned bool // all sources above it need equal partition counts
 	Async         bool // it passes records on later, and has no store for them
+	Reentrant     bool // it has finished with its stores whenever it passes a record on
 	Source        *Topic
 	Sink          *Topic // its Name is empty if each record chooses a topic
 	Late          *Topic // receives late records

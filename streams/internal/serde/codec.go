@@ -51,6 +51,9 @@ type Coder struct {
 // Coder returns a new coder.
 func (c *Codec) Coder(t *task.Task) *Coder {
 	coder := &Coder{Codec: *c, buffer: []byte{}, decoded: c.Variable(t)}
+	list := variablesOf(t)
+	list.coders = append(list.coders, coder)
+
 	switch c.Serde.(type) {
 	case String:
 		coder.Append = appendString

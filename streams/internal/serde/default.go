@@ -70,7 +70,8 @@ func (JSON[T]) Append(dst []byte, v T) ([]byte, error) {
 	b := bytes.NewBuffer(dst)
 	e := json.NewEncoder(b)
 	e.SetEscapeHTML(false)
-	if err := e.Encode(&v); err != nil {
+	failure := e.Encode(&v)
+	if err := CheckJSON(&v, b.Bytes()[len(dst):], failure); err != nil {
 		return dst, err
 	}
 	return b.Bytes()[:b.Len()-len("\n")], nil
@@ -81,7 +82,7 @@ func (JSON[T]) JSONType() reflect.Type { return reflect.TypeFor[T]() }
 
 // Decode implements Serde.
 func (JSON[T]) Decode(b []byte) (v T, err error) {
-	err = json.Unmarshal(b, &v)
+	err = UnmarshalJSON(b, &v)
 	return v, err
 }
 

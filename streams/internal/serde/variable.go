@@ -5,7 +5,11 @@ package serde
 import "gregor/streams/internal/task"
 
 // variables are those that the operators of one task lend to each other.
-type variables struct{ all []variable }
+type variables struct {
+	all []variable
+	// coders lend their buffers.
+	coders []*Coder
+}
 
 type variable struct {
 	of  *Type
@@ -36,7 +40,16 @@ func SaveVariables(t *task.Task) (restore func()) {
 		saved[i] = v.of.Clone(v.ref)
 	}
 
+	coders := variablesOf(t).coders
+	buffers := make([][]byte, len(coders))
+	for i, c := range coders {
+		buffers[i], c.buffer = c.buffer, []byte{}
+	}
+
 	return func() {
+		for i, c := range coders {
+			c.buffer = buffers[i]
+		}
 		for i, v := range all {
 			v.of.Copy(v.ref, saved[i])
 		}

@@ -124,6 +124,7 @@ type Task struct {
 	err     error
 
 	terse     bool // The offset metadata has room only for the marks.
+	fedBack   bool // FedBack was called since the last round of a flush began.
 	timeReset bool // The committed stream time was beyond Config.MaxAhead.
 
 	now, streamTime int64
@@ -221,13 +222,7 @@ func (t *Task) Deadline() int64 {
 
 // Flush begins a commit: it waits for asynchronous calls and sends what the caches hold.
 func (t *Task) Flush(now int64) error {
-	return t.run(now, func() {
-		for _, h := range t.hooks {
-			if h.Flush != nil {
-				h.Flush()
-			}
-		}
-	})
+	return t.run(now, t.flushOperators)
 }
 
 // Positions returns what to commit after Flush, for each source whose position is known.
