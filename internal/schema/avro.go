@@ -11,8 +11,7 @@ import (
 	"gregor/internal/schema/avro"
 )
 
-// avroCodec has a schema in two forms. The tree serves what must be fast and bounded. The library checks
-// the schema, and converts JSON to payloads.
+// avroCodec has a schema in two forms. The tree serves the payloads, and the library checks the schema.
 type avroCodec struct {
 	root     *avro.Type
 	compiled *library.Schema
@@ -151,23 +150,19 @@ func (c *avroCodec) validate(payload []byte, _ []int) error {
 	return r.read(c.root, payload)
 }
 
-func (c *avroCodec) toJSON(payload []byte, _ []int, style Style, limit int) ([]byte, error) {
+func (c *avroCodec) toJSON(payload []byte, _ []int, style Style, limit int) (Document, error) {
 	r := avroReader{out: make([]byte, 0, 2*len(payload)+64), style: style, limit: limit}
-	if err := r.read(c.root, payload); err != nil {
-		return nil, err
+	if style == Exact || style == hinted {
+		r.trial = &branchTrial{encoder: avroEncoder{budget: budget{steps: stepsForDefaults + stepsFor(payload)}}}
 	}
-	return r.out, nil
+
+	if err := r.read(c.root, payload); err != nil {
+		return Document{}, err
+	}
+	return Document{JSON: r.out, Hints: Hints{Branches: r.branches}}, nil
 }
 
-func (c *avroCodec) fromJSON(text []byte, _ []int) ([]byte, error) { return c.encode(text, false) }
-
-func (c *avroCodec) encode(text []byte, skipExtra bool) ([]byte, error) {
-	var v any
-	if err := c.compiled.DecodeJSON(text, &v, library.TaggedUnions()); err != nil {
-		return nil, err
-	}
-	if err := checkAvroMembers(c.root, text, skipExtra); err != nil {
-		return nil, err
-	}
-	return c.compiled.AppendEncode([]byte{}, v)
+func (c *avroCodec) fromJSON(d Document, _ []int) ([]byte, []int, error) {
+	payload, err := encodeAvro(c.root, d.JSON, typedJSON, d.Branches)
+	return payload, nil, err
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -26,6 +27,13 @@ type avroReader struct {
 	style Style
 	steps int
 	limit int // of out
+
+	// trial is set for the styles that name the branches which JSON leaves open.
+	trial *branchTrial
+	// pointer is the place of the value in progress, in the style hinted.
+	pointer []byte
+	// branches collects Hints.Branches.
+	branches map[string]string
 }
 
 func (r *avroReader) read(t *avro.Type, payload []byte) error {
@@ -124,6 +132,8 @@ func (r *avroReader) float(v float64, bits int) {
 		r.write(`"Infinity"`)
 	case math.IsInf(v, -1):
 		r.write(`"-Infinity"`)
+	case v == 0 && math.Signbit(v):
+		r.write("-0.0") // Java reads -0 as an integer, which has no sign.
 	case size >= 1e-6 && size < 1e21:
 		r.out = strconv.AppendFloat(r.out, v, 'f', -1, bits)
 	default:
@@ -131,7 +141,7 @@ func (r *avroReader) float(v float64, bits int) {
 	}
 }
 
-func (r *avroReader) text() {
+func (r *avroReader) text() []byte {
 	b := r.Bytes()
 	if !utf8.Valid(b) {
 		r.Fail(errNotUTF8)
@@ -139,14 +149,17 @@ func (r *avroReader) text() {
 	if r.out != nil {
 		r.out = jsontext.AppendQuoted(r.out, b)
 	}
+	return b
 }
 
 func (r *avroReader) bytes(t *avro.Type, b []byte) {
 	switch {
 	case r.out == nil:
-	case t.IsDecimal && r.style == Plain && t.Scale >= 0 && max(t.Scale, 3*len(b)) <= maxDecimalDigits:
+	case t.IsDecimal && r.style != TaggedUnions && t.Scale >= 0 && max(t.Scale, 3*len(b)) <= maxDecimalDigits:
 		r.limit -= slowValueCost
 		r.write(library.RatFromBytes(b, t.Scale).FloatString(t.Scale))
+	case r.style != TaggedUnions && isDecimalType(t) && readsAsDecimal(b):
+		r.Fail(errors.New("the decimal can be shown only as its bytes, and those look like another number"))
 	default:
 		latin1 := make([]byte, 0, 2*len(b))
 		for _, c := range b {
@@ -161,16 +174,37 @@ func (r *avroReader) union(t *avro.Type, depth int) {
 	if !ok {
 		return
 	}
+
 	branch := t.Branches[i]
-	if r.style == Plain || branch.Kind == avro.Null {
+	if r.style == TaggedUnions && branch.Kind != avro.Null {
+		r.write("{")
+		r.writeQuoted(branch.Name)
+		r.write(":")
 		r.value(branch, depth)
+		r.write("}")
 		return
 	}
-	r.write("{")
-	r.writeQuoted(branch.Name)
-	r.write(":")
+
+	start := len(r.out)
 	r.value(branch, depth)
-	r.write("}")
+	if r.trial != nil && r.Err == nil && branch.Kind != avro.Null && !r.trial.keeps(t, i, r.out[start:]) {
+		r.nameBranch(branch.Name, start)
+	}
+}
+
+// nameBranch names the branch of the value that was written last, from start on.
+func (r *avroReader) nameBranch(name string, start int) {
+	if r.style == Exact {
+		opening := append(jsontext.AppendQuoted([]byte{'{'}, name), ':')
+		r.out = append(slices.Insert(r.out, start, opening...), '}')
+		return
+	}
+
+	if r.branches == nil {
+		r.branches = map[string]string{}
+	}
+	r.branches[string(r.pointer)] = name
+	r.limit -= len(r.pointer) + len(name)
 }
 
 func (r *avroReader) record(t *avro.Type, depth int) {
@@ -182,7 +216,12 @@ func (r *avroReader) record(t *avro.Type, depth int) {
 		}
 		r.writeQuoted(f.Name)
 		r.write(":")
+		outer := len(r.pointer)
+		if r.style == hinted {
+			r.pointer = appendPointerStep(r.pointer, f.Name)
+		}
 		r.value(f.Type, depth+1)
+		r.pointer = r.pointer[:outer]
 		if r.Err != nil {
 			r.Err = inside(f.Name, r.Err)
 			return
@@ -193,21 +232,39 @@ func (r *avroReader) record(t *avro.Type, depth int) {
 
 func (r *avroReader) blocks(t *avro.Type, depth int, opening, closing string) {
 	r.write(opening)
-	separator := ""
+	index := 0
 	for count, size, declared := r.Block(); count != 0; count, size, declared = r.Block() {
 		before := len(r.Rest)
 		for ; count > 0 && r.Err == nil; count-- {
-			r.write(separator)
-			separator = ","
-			if t.Kind == avro.Map {
-				r.text()
-				r.write(":")
-			}
-			r.value(t.Element, depth+1)
+			r.item(t, index, depth)
+			index++
 		}
 		if declared && size != int64(before-len(r.Rest)) {
 			r.Fail(errors.New("a block does not have the size that it declares"))
 		}
 	}
 	r.write(closing)
+}
+
+func (r *avroReader) item(t *avro.Type, index, depth int) {
+	if index > 0 {
+		r.write(",")
+	}
+
+	var key []byte
+	if t.Kind == avro.Map {
+		key = r.text()
+		r.write(":")
+	}
+
+	outer := len(r.pointer)
+	switch {
+	case r.style != hinted:
+	case t.Kind == avro.Map:
+		r.pointer = appendPointerStep(r.pointer, key)
+	default:
+		r.pointer = appendPointerStep(r.pointer, strconv.Itoa(index))
+	}
+	r.value(t.Element, depth+1)
+	r.pointer = r.pointer[:outer]
 }

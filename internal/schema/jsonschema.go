@@ -217,16 +217,18 @@ func (c *jsonCodec) name([]int) string { return c.title }
 
 func (c *jsonCodec) validate(payload []byte, _ []int) error { return validateJSON(c.root, payload) }
 
-func (c *jsonCodec) toJSON(payload []byte, _ []int, _ Style, _ int) ([]byte, error) {
+func (c *jsonCodec) toJSON(payload []byte, _ []int, _ Style, _ int) (d Document, err error) {
 	if err := checkJSONSyntax(payload); err != nil {
-		return nil, err
+		return d, err
 	}
-	return compactJSON(payload)
+	d.JSON, err = compactJSON(payload)
+	return d, err
 }
 
-func (c *jsonCodec) fromJSON(text []byte, _ []int) ([]byte, error) {
-	if err := validateJSON(c.root, text); err != nil {
-		return nil, err
+func (c *jsonCodec) fromJSON(d Document, _ []int) ([]byte, []int, error) {
+	if err := validateJSON(c.root, d.JSON); err != nil {
+		return nil, nil, err
 	}
-	return compactJSON(text)
+	payload, err := compactJSON(d.JSON)
+	return payload, nil, err
 }

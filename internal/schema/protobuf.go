@@ -15,12 +15,10 @@ import (
 
 	"github.com/bufbuild/protocompile"
 	"github.com/bufbuild/protocompile/linker"
-	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
-	"google.golang.org/protobuf/types/dynamicpb"
 )
 
 // mainFile is the name of a schema's own file, which Confluent's clients expect in a descriptor.
@@ -227,38 +225,4 @@ func (c *protobufCodec) name(indexes []int) string {
 		return string(message.FullName())
 	}
 	return ""
-}
-
-func (c *protobufCodec) toJSON(payload []byte, indexes []int, style Style, limit int) ([]byte, error) {
-	descriptor, err := c.message(indexes)
-	if err != nil {
-		return nil, err
-	}
-	message, types := dynamicpb.NewMessage(descriptor), linker.ResolverFromFile(c.file)
-	budget := protobufBudget{limit, types}
-	budget.message(descriptor, payload, 0)
-	if budget.left < 0 {
-		return nil, errJSONLimit
-	}
-	if err := (proto.UnmarshalOptions{Resolver: types, RecursionLimit: maxDepth}).Unmarshal(payload, message); err != nil {
-		return nil, err
-	}
-	text, err := protojson.MarshalOptions{Resolver: types, UseProtoNames: style == Plain, EmitDefaultValues: true}.Marshal(message)
-	if err != nil {
-		return nil, err
-	}
-	// Package protojson varies its spaces on purpose.
-	return compactJSON(text)
-}
-
-func (c *protobufCodec) fromJSON(text []byte, indexes []int) ([]byte, error) {
-	descriptor, err := c.message(indexes)
-	if err != nil {
-		return nil, err
-	}
-	message := dynamicpb.NewMessage(descriptor)
-	if err := (protojson.UnmarshalOptions{Resolver: linker.ResolverFromFile(c.file)}).Unmarshal(text, message); err != nil {
-		return nil, err
-	}
-	return proto.MarshalOptions{Deterministic: true}.MarshalAppend([]byte{}, message)
 }

@@ -84,18 +84,23 @@ type Source struct {
 type Style int
 
 const (
-	// Plain is for people: bare unions, decimals as numbers, Protobuf's fields named as declared.
+	// Plain has bare unions, decimals as numbers, and Protobuf's fields named as declared. Filters and masks read it.
 	Plain Style = iota
 	// TaggedUnions is the JSON encoding of the format's own specification.
 	TaggedUnions
+	// Exact is Plain, except where that would be read back as another type. There it names the branch of a union as
+	// TaggedUnions does, and a Protobuf message that would be taken for the first in the member "@type".
+	Exact
+	// hinted is Plain with Hints.
+	hinted
 )
 
 // codec is the part of a schema that depends on its format.
 type codec interface {
 	name(indexes []int) string
 	validate(payload []byte, indexes []int) error
-	toJSON(payload []byte, indexes []int, style Style, limit int) ([]byte, error)
-	fromJSON(text []byte, indexes []int) ([]byte, error)
+	toJSON(payload []byte, indexes []int, style Style, limit int) (Document, error)
+	fromJSON(d Document, indexes []int) ([]byte, []int, error)
 }
 
 // Schema is a parsed schema. It is immutable. The indexes that its methods take
@@ -153,29 +158,29 @@ func (s *Schema) ToJSON(payload []byte, indexes []int, style Style) ([]byte, err
 // ToJSONWithin is ToJSON that gives up at about limit bytes of Avro's or Protobuf's JSON. Values that are slow to
 // convert count for more than their size, so that the limit also bounds the time.
 func (s *Schema) ToJSONWithin(payload []byte, indexes []int, style Style, limit int) ([]byte, error) {
-	return s.codec.toJSON(payload, indexes, style, limit)
+	d, err := s.codec.toJSON(payload, indexes, style, limit)
+	return d.JSON, err
 }
 
-// FromJSON converts JSON of either style to a valid payload.
+// FromJSON converts JSON of any style to a valid payload, or names the field whose value it would change. For Avro's
+// decimals and times it also takes strings such as "12.50" and "2026-12-26". Callers that write the indexes of a
+// message need FromDocument, because the JSON may name another one.
 func (s *Schema) FromJSON(text []byte, indexes []int) ([]byte, error) {
-	if _, err := scanJSON(nil, text); err != nil {
-		return nil, err
-	}
-	return s.codec.fromJSON(text, indexes)
+	payload, _, err := s.FromDocument(Document{JSON: text}, indexes)
+	return payload, err
 }
 
-// FromWiderJSON is FromJSON for the first message, but leaves out the fields that an Avro record lacks, as Java's decoder
-// does. It still refuses one that seems to be misnamed.
-func (s *Schema) FromWiderJSON(text []byte) ([]byte, error) {
+// FromWiderJSON is FromDocument for programs that send the JSON encoding of Avro's specification: a string for a decimal
+// is always its bytes. It leaves out the fields that an Avro record lacks, as Java's decoder does, but still refuses one
+// that seems to be misnamed.
+func (s *Schema) FromWiderJSON(text []byte, message string) (payload []byte, indexes []int, err error) {
 	c, isAvro := s.codec.(*avroCodec)
 	if !isAvro {
-		return s.FromJSON(text, nil)
+		return s.FromDocument(Document{JSON: text, Hints: Hints{Message: message}}, nil)
 	}
 
-	if _, err := scanJSON(nil, text); err != nil {
-		return nil, err
-	}
-	return c.encode(text, true)
+	payload, err = encodeAvro(c.root, text, specifiedJSON, nil)
+	return payload, nil, err
 }
 
 // Imports returns the texts of all direct and indirect references by name.

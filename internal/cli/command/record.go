@@ -14,19 +14,25 @@ import (
 
 // recordJSON is what --json prints of a record. The fields are in the order of their names.
 type recordJSON struct {
-	DeliveryCount int32             `json:"delivery_count,omitempty"`
-	HeaderList    []recordtext.Pair `json:"header_list,omitempty"` // has what Headers cannot: repeated names, and their order
-	Headers       map[string]any    `json:"headers"`
-	Key           any               `json:"key"`
-	KeyDecoded    json.RawMessage   `json:"key_decoded,omitempty"`
-	KeyEncoding   string            `json:"key_encoding,omitempty"`
-	Offset        int64             `json:"offset"`
-	Partition     int32             `json:"partition"`
-	Timestamp     string            `json:"timestamp"`
-	Topic         string            `json:"topic"`
-	Value         any               `json:"value"`
-	ValueDecoded  json.RawMessage   `json:"value_decoded,omitempty"`
-	ValueEncoding string            `json:"value_encoding,omitempty"`
+	DeliveryCount      int32             `json:"delivery_count,omitempty"`
+	HeaderList         []recordtext.Pair `json:"header_list,omitempty"` // has what Headers cannot: repeated names, and their order
+	Headers            map[string]any    `json:"headers"`
+	Key                any               `json:"key"`
+	KeyBranches        map[string]string `json:"key_branches,omitempty"`
+	KeyDecoded         json.RawMessage   `json:"key_decoded,omitempty"`
+	KeyEncoding        string            `json:"key_encoding,omitempty"`
+	KeyMessage         string            `json:"key_message,omitempty"`
+	KeyUnknownFields   []string          `json:"key_unknown_fields,omitempty"`
+	Offset             int64             `json:"offset"`
+	Partition          int32             `json:"partition"`
+	Timestamp          string            `json:"timestamp"`
+	Topic              string            `json:"topic"`
+	Value              any               `json:"value"`
+	ValueBranches      map[string]string `json:"value_branches,omitempty"`
+	ValueDecoded       json.RawMessage   `json:"value_decoded,omitempty"`
+	ValueEncoding      string            `json:"value_encoding,omitempty"`
+	ValueMessage       string            `json:"value_message,omitempty"`
+	ValueUnknownFields []string          `json:"value_unknown_fields,omitempty"`
 }
 
 // RecordJSON returns the line that --json prints for a record.
@@ -37,11 +43,13 @@ func RecordJSON(r *kgo.Record, d *recordtext.Decoder) []byte {
 	}
 	j.Key, j.KeyEncoding = textOrBytes(r.Key)
 	j.Value, j.ValueEncoding = textOrBytes(r.Value)
-	if key := d.Convert(r, true); key.IsJSON {
+	if key := d.Annotate(r, true); key.IsJSON {
 		j.KeyDecoded = key.Bytes
+		j.KeyMessage, j.KeyBranches, j.KeyUnknownFields = key.Hints.Message, key.Hints.Branches, key.Hints.Unknown
 	}
-	if value := d.Convert(r, false); value.IsJSON {
+	if value := d.Annotate(r, false); value.IsJSON {
 		j.ValueDecoded = value.Bytes
+		j.ValueMessage, j.ValueBranches, j.ValueUnknownFields = value.Hints.Message, value.Hints.Branches, value.Hints.Unknown
 	}
 	for _, h := range r.Headers {
 		j.Headers[h.Key], _ = textOrBytes(h.Value)

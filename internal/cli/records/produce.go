@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 
 	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
@@ -101,11 +100,11 @@ func (p *producer) configure(cmd *cobra.Command) error {
 	if (p.input.repartition || p.input.newTimestamps) && !p.input.lines {
 		return errors.New("--repartition and --new-timestamps need --jsonl")
 	}
+	if p.schemas.reencode && !p.input.lines {
+		return errors.New("--reencode needs --jsonl")
+	}
 	for _, h := range p.headers {
-		name, value, ok := strings.Cut(h, "=")
-		if !ok {
-			name, value, ok = strings.Cut(h, ":") // This is the form of rpk.
-		}
+		name, value, ok := recordtext.CutHeader(h)
 		if !ok {
 			return fmt.Errorf("--header %q: expected name=value", h)
 		}

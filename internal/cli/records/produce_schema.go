@@ -6,9 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -20,6 +18,7 @@ import (
 // schemaFlags choose the schemas of gregor produce.
 type schemaFlags struct {
 	encode     bool
+	reencode   bool
 	key, value string // SUBJECT[:VERSION] or an id
 	message    string
 }
@@ -27,15 +26,16 @@ type schemaFlags struct {
 func (s *schemaFlags) add(cmd *cobra.Command, subjects cobra.CompletionFunc) {
 	f := cmd.Flags()
 	f.BoolVar(&s.encode, "encode", false, "encode JSON with the registry's schemas for the topic")
+	f.BoolVar(&s.reencode, "reencode", false, "with --jsonl, encode keyDecoded and valueDecoded with the registry's schemas, in place of the bytes")
 	f.StringVar(&s.key, "key-schema", "", "encode keys with this schema: SUBJECT, SUBJECT:VERSION or an id")
 	f.StringVar(&s.value, "value-schema", "", "encode values with this schema: SUBJECT, SUBJECT:VERSION or an id")
-	f.StringVar(&s.message, "message", "", "name of the values' Protobuf message; without it the first of the schema")
+	f.StringVar(&s.message, "message", "", "name of the values' Protobuf message; without it the one that a value names, or else the first")
 	_ = cmd.RegisterFlagCompletionFunc("key-schema", subjects)
 	_ = cmd.RegisterFlagCompletionFunc("value-schema", subjects)
 }
 
 func (s *schemaFlags) configure(namesRegistry bool) error {
-	s.encode = s.encode || (namesRegistry && s.key == "" && s.value == "")
+	s.encode = s.encode || s.reencode || (namesRegistry && s.key == "" && s.value == "")
 	if s.message != "" && !s.encode && s.value == "" {
 		return errors.New("--message needs --encode or --value-schema")
 	}
@@ -67,6 +67,10 @@ func (p *producer) findSchemas(ctx context.Context, topic string) error {
 		return schemas.ExplainRegistryError(err)
 	}
 	p.input.encodeValues = value != nil
+	p.input.encoder.Reencode = s.reencode
+	if s.message != "" {
+		p.input.encoder.Message = value.Name(value.Indexes)
+	}
 	return nil
 }
 
@@ -98,8 +102,13 @@ func (s schemaFlags) findValue(ctx context.Context, registry *registryclient.Cli
 	if err != nil || s.message == "" {
 		return v, err
 	}
-	v.Indexes, err = findMessage(v.Schema, s.message)
-	return v, err
+
+	message, err := v.MessageNamed(s.message)
+	if err != nil {
+		return nil, fmt.Errorf("--message: %w", err)
+	}
+	v.Indexes = schema.Indexes(message)
+	return v, nil
 }
 
 // findSchema takes an id, or a subject with or without a version.
@@ -115,34 +124,4 @@ func findSchema(ctx context.Context, registry *registryclient.Client, name strin
 		return nil, fmt.Errorf("there is no schema %s (%w). See gregor schema list, and gregor schema register SUBJECT FILE", name, err)
 	}
 	return v, err
-}
-
-// findMessage returns the indexes of the Protobuf message with a name, which may lack its package.
-func findMessage(s *schema.Schema, name string) ([]int, error) {
-	if s.Format != schema.Protobuf {
-		return nil, fmt.Errorf("--message applies to Protobuf, and the schema's type is %s", s.Format)
-	}
-	var names []string
-	var matches [][]int
-	for queue := [][]int{nil}; len(queue) > 0; queue = queue[1:] {
-		for i := 0; ; i++ {
-			indexes := append(slices.Clone(queue[0]), i)
-			full := s.Name(indexes)
-			if full == "" {
-				break
-			}
-			if full == name {
-				return indexes, nil
-			}
-			if strings.HasSuffix(full, "."+name) && !slices.Contains(names, full) {
-				matches = append(matches, indexes)
-			}
-			names = append(names, full)
-			queue = append(queue, indexes)
-		}
-	}
-	if len(matches) != 1 {
-		return nil, fmt.Errorf("--message %s: expected one of %.500s", name, strings.Join(names, ", "))
-	}
-	return matches[0], nil
 }

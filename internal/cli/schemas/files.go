@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -73,7 +72,7 @@ func (f *schemaFile) read(c *RegistryConnection, file string) (src schema.Source
 	if err != nil {
 		return src, err
 	}
-	bare := withoutComments(text)
+	bare := schema.WithoutComments(text)
 	if src.Format, err = schema.ParseFormat(cmp.Or(f.format, string(guessSchemaFormat(file, bare)))); err != nil {
 		return src, command.Usage(err)
 	}
@@ -100,16 +99,6 @@ func SplitVersion(text string) (subject string, version int) {
 		return text[:colon], version
 	}
 	return text, registryclient.Latest
-}
-
-// withoutComments removes the comments that Avro's Java tools allow in JSON. Lines keep their numbers.
-func withoutComments(text []byte) []byte {
-	return regexp.MustCompile(`"(?:[^"\\]|\\.)*"?|//.*|/\*(?s:.*?)(?:\*/|$)`).ReplaceAllFunc(text, func(match []byte) []byte {
-		if match[0] == '"' {
-			return match
-		}
-		return append(bytes.Repeat([]byte("\n"), bytes.Count(match, []byte("\n"))), ' ')
-	})
 }
 
 // guessSchemaFormat also looks at the content, because Avro schemas are often saved as .json.

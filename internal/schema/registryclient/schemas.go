@@ -39,7 +39,12 @@ type Registered struct {
 
 // Encode converts JSON to the wire format.
 func (r Registered) Encode(text []byte, indexes []int) ([]byte, error) {
-	payload, err := r.FromJSON(text, indexes)
+	return r.EncodeDocument(schema.Document{JSON: text}, indexes)
+}
+
+// EncodeDocument is Encode that follows hints. The indexes apply unless the document names a message.
+func (r Registered) EncodeDocument(d schema.Document, indexes []int) ([]byte, error) {
+	payload, indexes, err := r.FromDocument(d, indexes)
 	if err != nil {
 		return nil, err
 	}

@@ -62,6 +62,8 @@ type Data struct {
 	IsJSON  bool
 	Schema  *registryclient.Value
 	Problem error // why the format that was expected is not used
+	// Hints is set only by Annotate.
+	Hints schema.Hints
 }
 
 // Show returns the text of at most limit bytes of the data, and whether there are more.
@@ -128,12 +130,34 @@ func (d *Decoder) UseRegistry(ctx context.Context, c *registryclient.Client) {
 	}
 }
 
-// Key decodes the key.
-func (d *Decoder) Key(r *kgo.Record) Data { return d.Mask.apply("key", d.Convert(r, true).detect()) }
+// rendering is how data with a schema tells its type, where its JSON alone does not.
+type rendering int
 
-// Value decodes the value.
-func (d *Decoder) Value(r *kgo.Record) Data {
-	return d.Mask.apply("value", d.Convert(r, false).detect())
+const (
+	// bare does not tell it. The paths of filters and masks refer to this form, so that they fit every branch of a union.
+	bare rendering = iota
+	// inPlace tells it in the JSON, as schema.Exact does.
+	inPlace
+	// withHints tells it in Data.Hints.
+	withHints
+)
+
+// Key decodes the key for display.
+func (d *Decoder) Key(r *kgo.Record) Data { return d.masked(r, true, inPlace) }
+
+// Value decodes the value for display.
+func (d *Decoder) Value(r *kgo.Record) Data { return d.masked(r, false, inPlace) }
+
+func (d *Decoder) masked(r *kgo.Record, isKey bool, as rendering) Data {
+	if d.Mask != nil {
+		as = bare // The name of a branch would be a step that the mask's paths do not have.
+	}
+
+	part := "value"
+	if isKey {
+		part = "key"
+	}
+	return d.Mask.apply(part, d.render(r, isKey, as).detect())
 }
 
 // Header decodes the value of a header.
@@ -145,16 +169,21 @@ func (d *Decoder) Header(h kgo.RecordHeader) Data {
 }
 
 // Convert decodes a key or a value that has a schema or a chosen format. Other data keeps its bytes and the format
-// Auto. It does not apply the mask.
-func (d *Decoder) Convert(r *kgo.Record, isKey bool) Data {
-	data := d.convert(r, isKey)
+// Auto. It does not apply the mask. An Encoder makes the same value of the JSON of a schema.
+func (d *Decoder) Convert(r *kgo.Record, isKey bool) Data { return d.render(r, isKey, inPlace) }
+
+// Annotate is Convert for output that has room for Data.Hints. The JSON never names a branch or a message.
+func (d *Decoder) Annotate(r *kgo.Record, isKey bool) Data { return d.render(r, isKey, withHints) }
+
+func (d *Decoder) render(r *kgo.Record, isKey bool, as rendering) Data {
+	data := d.convert(r, isKey, as)
 	if data.Problem != nil && d.OnProblem != nil {
 		d.OnProblem(r, isKey, data.Problem)
 	}
 	return data
 }
 
-func (d *Decoder) convert(r *kgo.Record, isKey bool) Data {
+func (d *Decoder) convert(r *kgo.Record, isKey bool, as rendering) Data {
 	raw, format := r.Value, d.ValueFormat
 	if isKey {
 		raw, format = r.Key, d.KeyFormat
@@ -174,7 +203,7 @@ func (d *Decoder) convert(r *kgo.Record, isKey bool) Data {
 		}
 	}
 	if header := LastHeader(r, schema.HeaderName(isKey)); d.Split != nil && (header != nil || (len(raw) > 4 && raw[0] <= 1)) {
-		return d.decodeWithSchema(r.Topic, raw, header, isKey)
+		return d.decodeWithSchema(r.Topic, raw, header, isKey, as)
 	}
 	return Data{Bytes: raw}
 }
@@ -189,7 +218,7 @@ func LastHeader(r *kgo.Record, name string) (value []byte) {
 	return value
 }
 
-func (d *Decoder) decodeWithSchema(topic string, raw, header []byte, isKey bool) Data {
+func (d *Decoder) decodeWithSchema(topic string, raw, header []byte, isKey bool, as rendering) Data {
 	lookups := &d.valueSchemas
 	if isKey {
 		lookups = &d.keySchemas
@@ -217,12 +246,24 @@ func (d *Decoder) decodeWithSchema(topic string, raw, header []byte, isKey bool)
 	if err != nil {
 		return Data{Bytes: raw, Problem: err}
 	}
-	text, err := v.ToJSONWithin(v.Payload, v.Indexes, schema.Plain, maxSchemaJSON)
-	data := converted(Schema, raw, text, err)
+	document, err := as.of(v)
+	data := converted(Schema, raw, document.JSON, err)
 	if data.IsJSON {
-		data.Schema = &v
+		data.Schema, data.Hints = &v, document.Hints
 	}
 	return data
+}
+
+func (as rendering) of(v registryclient.Value) (schema.Document, error) {
+	style := schema.Plain
+	switch as {
+	case withHints:
+		return v.ToDocument(v.Payload, v.Indexes, maxSchemaJSON)
+	case inPlace:
+		style = schema.Exact
+	}
+	text, err := v.ToJSONWithin(v.Payload, v.Indexes, style, maxSchemaJSON)
+	return schema.Document{JSON: text}, err
 }
 
 func decodeAs(format Format, raw []byte) Data {

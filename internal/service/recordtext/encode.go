@@ -39,6 +39,10 @@ type Encoder struct {
 	// Schema returns the one to encode with, or nil if there is none.
 	Schema   func(isKey bool) (*registryclient.Value, error)
 	Original *kgo.Record // that is sent again; may be nil
+	// Message, if set, is the Protobuf message of all values, whatever they name.
+	Message string
+	// Reencode makes ReadLine encode the decoded keys and values of a line in place of their bytes.
+	Reencode bool
 }
 
 // Compose makes a record without a topic.
@@ -53,7 +57,7 @@ func (e *Encoder) Compose(d Draft) (r *kgo.Record, err error) {
 		return nil, fmt.Errorf("the value: %w", err)
 	}
 	for line := range strings.Lines(d.Headers) {
-		if name, value, ok := strings.Cut(line, "="); ok {
+		if name, value, ok := CutHeader(line); ok {
 			r.Headers = append(r.Headers, kgo.RecordHeader{Key: strings.TrimSpace(name), Value: []byte(strings.TrimSpace(value))})
 		} else if line := strings.TrimSpace(line); line != "" {
 			return nil, fmt.Errorf("the header %.50q is not written as name=value", line)
@@ -66,6 +70,14 @@ func (e *Encoder) Compose(d Draft) (r *kgo.Record, err error) {
 		r.Timestamp = time.UnixMilli(d.Timestamp)
 	}
 	return r, nil
+}
+
+// CutHeader reads a header that is written as name=value, or as rpk's name:value.
+func CutHeader(text string) (name, value string, ok bool) {
+	if name, value, ok = strings.Cut(text, "="); ok {
+		return name, value, true
+	}
+	return strings.Cut(text, ":")
 }
 
 // keptHeaders also drops the schema id of what is encoded anew.
@@ -116,20 +128,43 @@ func (e *Encoder) EncodeBytes(text []byte, isKey bool) ([]byte, error) {
 	if s == nil {
 		return text, err
 	}
-	encoded, err := s.Encode(text, s.Indexes)
+
+	var hints schema.Hints
+	if e.Original != nil {
+		hints.Unknown = unknownFields(s)
+	}
+	encoded, err := e.encodeWith(s, schema.Document{JSON: text, Hints: hints}, isKey)
 	if err == nil {
 		return encoded, nil
 	}
 	if isKey {
 		// The key may be a string that was typed without quotes.
-		if encoded, err := s.Encode(marshal(string(text)), s.Indexes); err == nil {
+		if encoded, err := e.encodeWith(s, schema.Document{JSON: marshal(string(text)), Hints: hints}, isKey); err == nil {
 			return encoded, nil
 		}
 	}
 	if bytes.IndexByte(text, 0) >= 0 {
 		return nil, errZeroBytes
 	}
-	return nil, fmt.Errorf("it does not match schema %d: %w", s.ID, err)
+	return nil, err
+}
+
+// unknownFields returns those that an edit of a key or value would lose, because its JSON does not show them.
+func unknownFields(original *registryclient.Value) []string {
+	document, _ := withHints.of(*original) // A schema without a payload has nothing to lose.
+	return document.Unknown
+}
+
+func (e *Encoder) encodeWith(s *registryclient.Value, d schema.Document, isKey bool) ([]byte, error) {
+	if e.Message != "" && !isKey {
+		d.Message = e.Message
+	}
+
+	encoded, err := s.EncodeDocument(d, s.Indexes)
+	if err != nil {
+		return nil, fmt.Errorf("it does not match schema %d: %w", s.ID, err)
+	}
+	return encoded, nil
 }
 
 var errZeroBytes = errors.New("it has zero bytes; text in UTF-16 needs a byte-order mark")

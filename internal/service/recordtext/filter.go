@@ -75,14 +75,11 @@ func (f *Filter) Match(r *kgo.Record) bool {
 }
 
 // part is Key or Value without the cost of detect, where that is possible.
-func (f *Filter) part(r *kgo.Record, isKey bool) Data {
-	switch {
-	case f.Mask != nil && isKey:
-		return f.Key(r)
-	case f.Mask != nil:
-		return f.Value(r)
+func (f *Filter) part(r *kgo.Record, isKey bool, as rendering) Data {
+	if f.Mask != nil {
+		return f.masked(r, isKey, as)
 	}
-	d := f.Convert(r, isKey)
+	d := f.render(r, isKey, as)
 	if d.Problem != nil {
 		f.Undecoded++
 	}
@@ -91,7 +88,10 @@ func (f *Filter) part(r *kgo.Record, isKey bool) Data {
 
 // hasKey accepts the key as its bytes are, as it is shown, as hex digits, and as the content of a JSON string.
 func (f *Filter) hasKey(r *kgo.Record) bool {
-	d := f.part(r, true)
+	d := f.part(r, true, bare)
+	if d.Schema != nil && isContainer(f.key) && bytes.Equal(f.part(r, true, inPlace).Bytes, f.key) {
+		return true
+	}
 	// This test spares most records the cost of detect.
 	if len(d.Bytes) == 0 || (d.Bytes[0] != '"' && !bytes.Equal(d.Bytes, f.binaryKey) && !bytes.Contains(d.Bytes, f.key)) {
 		return false
@@ -107,8 +107,8 @@ func (f *Filter) hasKey(r *kgo.Record) bool {
 }
 
 func (f *Filter) hasWords(r *kgo.Record) bool {
-	f.text = f.appendSearchable(f.text[:0], f.part(r, true))
-	f.text = f.appendSearchable(f.text, f.part(r, false))
+	f.text = f.appendSearchable(f.text[:0], f.part(r, true, inPlace))
+	f.text = f.appendSearchable(f.text, f.part(r, false, inPlace))
 	for _, h := range r.Headers {
 		f.text = appendLower(f.text, []byte(h.Key))
 		f.text = f.appendSearchable(f.text, f.Header(h))
@@ -146,10 +146,10 @@ func (f *Filter) readAllButValue(r *kgo.Record) (value Data) {
 	v := &f.current
 	v.Topic, v.Partition, v.Offset, v.Time = r.Topic, r.Partition, r.Offset, r.Timestamp
 	if f.needed.key != nil {
-		v.Key = f.needed.key.of(f.part(r, true))
+		v.Key = f.needed.key.of(f.part(r, true, bare))
 	}
 	if f.needed.value != nil {
-		value = f.part(r, false)
+		value = f.part(r, false, bare)
 	}
 	if headers := f.needed.headers; headers != nil {
 		v.Headers = headers.emptyObject()

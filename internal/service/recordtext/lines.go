@@ -18,6 +18,7 @@ import (
 
 	"gregor/internal/base/jsontext"
 	"gregor/internal/base/textfile"
+	"gregor/internal/schema"
 )
 
 const maxLines = 10_000
@@ -28,6 +29,8 @@ type line struct {
 	Pair
 	partition, timestamp *int64
 	headers              []Pair
+	// keyDocument and valueDocument have the decoded forms of the line, and its hints.
+	keyDocument, valueDocument schema.Document
 }
 
 // Pair is the key and the value of a record or of a header. Each is either a JSON value or base64.
@@ -67,8 +70,8 @@ func (d *Decoder) Line(r *kgo.Record) []byte {
 		out = append(d.appendHeaders(out, r.Headers), `,"masked":true`...)
 	} else {
 		out = appendPair(out, r.Key, r.Value)
-		out = appendDecoded(out, `,"keyDecoded":`, d.Convert(r, true))
-		out = appendDecoded(out, `,"valueDecoded":`, d.Convert(r, false))
+		out = appendDecoded(out, "key", d.Annotate(r, true))
+		out = appendDecoded(out, "value", d.Annotate(r, false))
 		out = d.appendHeaders(out, r.Headers)
 	}
 	return append(out, "}\n"...)
@@ -104,12 +107,28 @@ func appendExact(out, data []byte) []byte {
 	return append(out, '"')
 }
 
-func appendDecoded(out []byte, field string, d Data) []byte {
+func appendDecoded(out []byte, part string, d Data) []byte {
 	if !d.IsJSON {
 		return out
 	}
+
+	add := func(name string, value []byte) {
+		out = append(append(out, `,"`...), part...)
+		out = append(append(out, name...), `":`...)
+		out = append(out, value...)
+	}
 	// Outside of its strings, which cannot contain them, JSON may have line ends.
-	return append(append(out, field...), bytes.Map(lineEndToSpace, d.Bytes)...)
+	add("Decoded", bytes.Map(lineEndToSpace, d.Bytes))
+	if d.Hints.Message != "" {
+		add("Message", marshal(d.Hints.Message))
+	}
+	if d.Hints.Branches != nil {
+		add("Branches", marshal(d.Hints.Branches))
+	}
+	if d.Hints.Unknown != nil {
+		add("UnknownFields", marshal(d.Hints.Unknown))
+	}
+	return out
 }
 
 func lineEndToSpace(r rune) rune {
@@ -196,10 +215,10 @@ func (e *Encoder) ReadLine(text []byte) (*kgo.Record, error) {
 	for _, h := range l.headers {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: string(literal(h.Key, h.KeyBase64)), Value: literal(h.Value, h.ValueBase64)})
 	}
-	if r.Key, err = e.field(l.Key, l.KeyBase64, true); err != nil {
+	if r.Key, err = e.field(r, &l, true); err != nil {
 		return nil, fmt.Errorf("the key: %w", err)
 	}
-	if r.Value, err = e.field(l.Value, l.ValueBase64, false); err != nil {
+	if r.Value, err = e.field(r, &l, false); err != nil {
 		return nil, fmt.Errorf("the value: %w", err)
 	}
 	return r, nil
@@ -237,7 +256,11 @@ func fieldName(quoted []byte) string { return strings.ToLower(string(jsontext.Un
 // set takes a field of a record, whose value is valid JSON.
 func (l *line) set(name string, value []byte) (err error) {
 	switch name {
-	case "topic", "offset", "keydecoded", "valuedecoded":
+	case "topic", "offset":
+	case "keydecoded", "keymessage", "keybranches", "keyunknownfields":
+		return setDecoded(&l.keyDocument, strings.TrimPrefix(name, "key"), value)
+	case "valuedecoded", "valuemessage", "valuebranches", "valueunknownfields":
+		return setDecoded(&l.valueDocument, strings.TrimPrefix(name, "value"), value)
 	case "partition":
 		if l.partition, err = optionalNumber(value, 32); err != nil {
 			return fmt.Errorf("the partition cannot be %.50s", value)
@@ -256,6 +279,25 @@ func (l *line) set(name string, value []byte) (err error) {
 		return errors.New("it says that the export is incomplete; remove the line to send the records before it")
 	default:
 		return l.setPart(name, value)
+	}
+	return nil
+}
+
+// setDecoded takes a field that describes a key or a value, by the rest of its name.
+func setDecoded(d *schema.Document, name string, value []byte) error {
+	var err error
+	switch name {
+	case "decoded":
+		d.JSON = value
+	case "message":
+		err = json.Unmarshal(value, &d.Message)
+	case "branches":
+		err = json.Unmarshal(value, &d.Branches)
+	default:
+		err = json.Unmarshal(value, &d.Unknown)
+	}
+	if err != nil {
+		return fmt.Errorf("the %s cannot be %.50s; see what gregor consume --decode --jsonl prints", name, value)
 	}
 	return nil
 }
@@ -319,12 +361,49 @@ func decodeBase64(value []byte) ([]byte, error) {
 	return decoded, nil
 }
 
-// field applies the topic's schema to JSON other than a string or null.
-func (e *Encoder) field(text, binary []byte, isKey bool) ([]byte, error) {
-	if len(text) > 0 && text[0] != '"' && text[0] != 'n' {
-		return e.Encode(Content{Auto, string(text)}, isKey)
+// field returns the key or the value of a line. It applies the topic's schema to JSON other than a string or null,
+// and then removes the header of r that names the former schema.
+func (e *Encoder) field(r *kgo.Record, l *line, isKey bool) ([]byte, error) {
+	text, binary, d := l.Value, l.ValueBase64, l.valueDocument
+	if isKey {
+		text, binary, d = l.Key, l.KeyBase64, l.keyDocument
 	}
-	return literal(text, binary), nil
+
+	reencodes := e.Reencode && d.JSON != nil
+	if !reencodes {
+		d.JSON = text
+	}
+	if !reencodes && (len(text) == 0 || text[0] == '"' || text[0] == 'n') {
+		data := literal(text, binary)
+		if e.Reencode && namesSchema(r, data, isKey) {
+			return nil, errors.New("it has a schema id, and the line has no decoded form of it; use gregor consume --decode --jsonl")
+		}
+		return data, nil
+	}
+
+	s, err := e.Schema(isKey)
+	switch {
+	case err != nil:
+		return nil, err
+	case s == nil && reencodes:
+		return nil, errors.New("it was decoded, and the topic has no schema to encode it with")
+	case s == nil:
+		return bytes.Clone(text), nil
+	}
+
+	r.Headers = slices.DeleteFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == schema.HeaderName(isKey) })
+	if hasHints := d.Message != "" || d.Branches != nil || d.Unknown != nil; hasHints || reencodes {
+		return e.encodeWith(s, d, isKey)
+	}
+	return e.EncodeBytes(text, isKey)
+}
+
+// namesSchema reports whether a key or a value would be decoded with a schema. Keys that are small integers begin like
+// an id, so a key counts only if a header names its schema.
+func namesSchema(r *kgo.Record, data []byte, isKey bool) bool {
+	id, _, err := schema.SplitID(data)
+	hasPrefix := err == nil && id > 0 && !isKey
+	return data != nil && (hasPrefix || LastHeader(r, schema.HeaderName(isKey)) != nil)
 }
 
 func literal(text, binary []byte) []byte {

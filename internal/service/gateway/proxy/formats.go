@@ -133,17 +133,18 @@ func (s schemaChoice) subject(topic string, source schema.Source, isKey bool) (s
 
 func isNull(data json.RawMessage) bool { return data == nil || string(data) == "null" }
 
-func (e encoder) encode(data json.RawMessage) ([]byte, error) {
+// encode takes the name of a Protobuf message, or "" for the one that the data names, or else the first.
+func (e encoder) encode(data json.RawMessage, message string) ([]byte, error) {
 	var text string
 	switch {
 	case isNull(data):
 		return nil, nil
 	case e.format.hasSchema():
-		payload, err := e.schema.FromWiderJSON(data)
+		payload, indexes, err := e.schema.FromWiderJSON(data, message)
 		if err != nil {
 			return nil, err
 		}
-		return append(e.schema.AppendPrefix(make([]byte, 0, len(payload)+8), e.schema.ID, nil), payload...), nil
+		return append(e.schema.AppendPrefix(make([]byte, 0, len(payload)+8), e.schema.ID, indexes), payload...), nil
 	case e.format == formatJSON:
 		var compact bytes.Buffer
 		err := json.Compact(&compact, data)
@@ -163,6 +164,14 @@ type consumed struct {
 	Value     any    `json:"value"`
 	Partition int32  `json:"partition"`
 	Offset    int64  `json:"offset"`
+	messageNames
+}
+
+// messageNames are those of a key and a value that are not the first message of their Protobuf schemas. Confluent's
+// proxy does not have them, and so cannot tell two messages with the same fields apart.
+type messageNames struct {
+	KeyMessage   string `json:"key_message,omitempty"`
+	ValueMessage string `json:"value_message,omitempty"`
 }
 
 // decodeRecord embeds a record. Keys that are no JSON or have no schema become strings: most producers
@@ -175,17 +184,18 @@ func (s *session) decodeRecord(ctx context.Context, f format, r *kgo.Record) (co
 		}
 		return errorf(code, "The record at offset %d of %s-%d cannot be read as %s: %v", r.Offset, r.Topic, r.Partition, f, err)
 	}
-	value, err := s.decode(ctx, f, r, false)
+	value, valueMessage, err := s.decode(ctx, f, r, false)
 	if err != nil {
 		return consumed{}, unreadable(err)
 	}
-	key, err := s.decode(ctx, f, r, true)
+	key, keyMessage, err := s.decode(ctx, f, r, true)
 	if (errors.Is(err, errNotJSON) || errors.Is(err, schema.ErrNoID)) && utf8.Valid(r.Key) {
 		key = string(r.Key)
 	} else if err != nil {
 		return consumed{}, unreadable(err)
 	}
-	return consumed{Topic: r.Topic, Key: key, Value: value, Partition: r.Partition, Offset: r.Offset}, nil
+	names := messageNames{KeyMessage: keyMessage, ValueMessage: valueMessage}
+	return consumed{Topic: r.Topic, Key: key, Value: value, Partition: r.Partition, Offset: r.Offset, messageNames: names}, nil
 }
 
 func schemaHeader(r *kgo.Record, isKey bool) []byte {
@@ -199,28 +209,29 @@ func schemaHeader(r *kgo.Record, isKey bool) []byte {
 
 var errNotJSON = errors.New("it is not JSON")
 
-func (s *session) decode(ctx context.Context, f format, r *kgo.Record, isKey bool) (any, error) {
+func (s *session) decode(ctx context.Context, f format, r *kgo.Record, isKey bool) (_ any, message string, _ error) {
 	data := r.Value
 	if isKey {
 		data = r.Key
 	}
 	switch {
 	case data == nil || f == formatBinary:
-		return data, nil
+		return data, "", nil
 	case f == formatString:
-		return string(data), nil
+		return string(data), "", nil
 	case f.hasSchema():
 		value, err := s.registry.SplitIn(ctx, schema.TopicName.Subject(r.Topic, isKey, ""), data, schemaHeader(r, isKey))
 		if err != nil {
-			return nil, err
+			return nil, "", err
 		}
 		if data, err = value.JSON(schema.TaggedUnions); err != nil {
-			return nil, err
+			return nil, "", err
 		}
+		message = value.MessageHint(value.Indexes)
 	}
 	data = bytes.TrimPrefix(data, []byte("\uFEFF"))
 	if !jsontext.Valid(data) || !utf8.Valid(data) {
-		return nil, errNotJSON
+		return nil, "", errNotJSON
 	}
-	return json.RawMessage(data), nil
+	return json.RawMessage(data), message, nil
 }

@@ -19,7 +19,10 @@ func (o consumedOrigin) namesOtherTarget(target string) bool {
 }
 
 // consumedData lets a consumed record stand for its offset.
-type consumedData struct{ Key, Value json.RawMessage }
+type consumedData struct {
+	Key, Value json.RawMessage
+	messageNames
+}
 
 // describedResource lets a resource of v3 be sent back after a change.
 type describedResource struct {

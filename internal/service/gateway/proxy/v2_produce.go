@@ -37,6 +37,7 @@ func (id *schemaID) UnmarshalJSON(text []byte) error {
 
 type recordV2 struct {
 	consumedOrigin
+	messageNames
 	Key       json.RawMessage
 	Value     json.RawMessage `body:"essential"`
 	Partition *int32
@@ -139,8 +140,8 @@ func (c *call) recordsV2(sent []*recordV2, keys, values encoder) ([]*kgo.Record,
 	records := make([]*kgo.Record, len(sent))
 	highest := partition{c.path("topic"), producer.AnyPartition}
 	for i, r := range sent {
-		key, badKey := keys.encode(r.Key)
-		value, badValue := values.encode(r.Value)
+		key, badKey := keys.encode(r.Key, r.KeyMessage)
+		value, badValue := values.encode(r.Value, r.ValueMessage)
 		if err := errors.Join(badKey, badValue); err != nil {
 			return nil, errorf(codeConversion, "records[%d] does not fit the Content-Type or the schema: %v", i, err)
 		}

@@ -150,7 +150,7 @@ func (c *call) encodeV3(ctx context.Context, d *dataV3, isKey bool) ([]byte, *da
 	if err != nil {
 		return nil, nil, err
 	}
-	data, err := e.encode(d.Data)
+	data, err := e.encode(d.Data, "")
 	if err != nil {
 		return nil, nil, errorf(http.StatusBadRequest, "The data is not valid %s: %v", e.format, err)
 	}

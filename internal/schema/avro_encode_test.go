@@ -14,11 +14,11 @@ func TestWiderJSONLosesOnlyExtraFields(t *testing.T) {
 		`{"id":1,"userName":"a"}`:               `did you mean "user_name"`,
 		`{"payload":{"id":1}}`:                  `no field "payload"`,
 	} {
-		_, err := s.FromWiderJSON([]byte(text))
+		_, _, err := s.FromWiderJSON([]byte(text), "")
 		expect(t, text, err, want)
 	}
 
-	if got, _ := s.FromWiderJSON([]byte(`{"extra":2,"id":1}`)); string(got) != "\x02\x00\x00" {
+	if got, _, _ := s.FromWiderJSON([]byte(`{"extra":2,"id":1}`), ""); string(got) != "\x02\x00\x00" {
 		t.Errorf("got %q, want the id 1 and two defaults", got)
 	}
 }
