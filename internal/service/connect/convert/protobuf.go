@@ -66,6 +66,9 @@ func messageIndexes(registered *schema.Schema, data *connect.Schema) []int {
 		if message := file.Messages().ByName(protoreflect.Name(name)); message != nil {
 			return schema.Indexes(message)
 		}
+		if nested, err := registered.MessageNamed(data.Name); err == nil {
+			return schema.Indexes(nested)
+		}
 	}
 	return nil
 }

@@ -126,6 +126,10 @@ func (d *decoder) record(t *avro.Type, s *connect.Schema, depth int) any {
 	v := connect.NewStruct(s)
 	for i := range t.Fields {
 		v.Values[i] = d.value(t.Fields[i].Type, s.Fields[i].Schema, depth)
+		if d.Err != nil {
+			d.Err = values.InField(t.Fields[i].Name, d.Err)
+			return nil
+		}
 	}
 	if t.Name == anythingName {
 		_, member := values.Member(v)

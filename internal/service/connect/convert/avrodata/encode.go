@@ -293,8 +293,8 @@ func (e *encoder) union(t *avro.Type, v any, depth int) error {
 		if name == values.AvroUnion {
 			var i int
 			i, v = values.Member(x)
-			if i >= 0 {
-				name = x.Schema.Fields[i].Name
+			if i >= 0 && only == nil {
+				name = memberName(t, x.Schema.Fields[i])
 			}
 		}
 	}
@@ -309,22 +309,52 @@ func (e *encoder) union(t *avro.Type, v any, depth int) error {
 	return e.firstFit(t, name, v, depth)
 }
 
-// firstFit tries the branches with the value's name before the others.
+// memberName returns the name of the branch that a field of a union's struct stands for. The field's own name may lack
+// the namespace that tells two branches apart.
+func memberName(union *avro.Type, member connect.Field) string {
+	if slices.ContainsFunc(union.Branches, func(b *avro.Type) bool { return b.Name == member.Schema.Name }) {
+		return member.Schema.Name
+	}
+	return member.Name
+}
+
+// firstFit tries the branches with the value's full name, then those with its simple name, those of its logical type, and
+// then the others. A value that has the name of a record becomes no other branch.
 func (e *encoder) firstFit(t *avro.Type, name string, v any, depth int) error {
+	const fullName, simpleName, logicalType, otherName = 0, 1, 2, 3
+	_, isDecimal := v.(connect.Decimal)
+	rank := func(b *avro.Type) int {
+		switch _, simple := values.SplitName(b.Name); {
+		case b.Name == name, e.inDefault:
+			return fullName
+		case simple == name:
+			return simpleName
+		case isDecimal && b.IsDecimal:
+			return logicalType
+		}
+		return otherName
+	}
+
 	start := len(e.out)
-	for _, named := range []bool{true, false} {
+	for wanted := range otherName + 1 {
+		var ofRecord error
 		for i, b := range t.Branches {
-			_, simple := values.SplitName(b.Name)
-			hasName := b.Name == name || simple == name || e.inDefault
-			if hasName != named {
+			if rank(b) != wanted {
 				continue
 			}
 			e.count(i)
-			if e.value(b, v, depth) == nil {
+			err := e.value(b, v, depth)
+			if err == nil {
 				return nil
+			}
+			if b.Kind == avro.Record && wanted != otherName && !e.inDefault {
+				ofRecord = err
 			}
 			e.out = e.out[:start]
 			e.detours++
+		}
+		if ofRecord != nil {
+			return ofRecord
 		}
 	}
 	return mismatch(t, v)

@@ -4,6 +4,7 @@ package avrodata
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"strconv"
@@ -37,6 +38,8 @@ type describer struct {
 	taken   values.Names
 	defined []definition
 	err     error
+	// field is the name of the one that was begun last.
+	field string
 }
 
 type definition struct {
@@ -57,10 +60,7 @@ func (w *describer) nullable(s *connect.Schema) any {
 		if s.Optional {
 			branches = append(branches, "null")
 		}
-		for _, f := range s.Fields {
-			branches = append(branches, w.required(f.Schema))
-		}
-		return branches
+		return append(branches, w.members(s)...)
 	}
 	switch {
 	case !s.Optional:
@@ -71,6 +71,29 @@ func (w *describer) nullable(s *connect.Schema) any {
 	}
 	return append(branches, "null", w.required(s))
 }
+
+// members returns the branches of a union. Avro allows only one of each type without a name, so an enum that would
+// be a second string stays an enum.
+func (w *describer) members(union *connect.Schema) (branches []any) {
+	count := map[string]int{}
+	for _, f := range union.Fields {
+		count[w.typeOf(f.Schema)]++
+	}
+	if count["bytes"] > 1 {
+		w.err = cmp.Or(w.err, values.InField(w.field, errSeveralBytes))
+	}
+
+	enhanced := w.Enhanced
+	for _, f := range union.Fields {
+		w.Enhanced = enhanced || (f.Schema.Kind == connect.KindString && count["string"] > 1)
+		branches = append(branches, w.required(f.Schema))
+	}
+	w.Enhanced = enhanced
+	return branches
+}
+
+var errSeveralBytes = errors.New("the union has several decimals or bytes, of which a derived schema can have only one; " +
+	"register the schema, and set auto.register.schemas=false and use.latest.version=true")
 
 // avroTypes is indexed by connect.Kind.
 var avroTypes = [...]string{"", "int", "int", "int", "long", "float", "double", "boolean", "string", "bytes", "array", "map", "record"}
@@ -152,6 +175,7 @@ func (w *describer) fields(s *connect.Schema) (fields []any) {
 		if taken.Unique(name) != name {
 			w.err = cmp.Or(w.err, fmt.Errorf("two fields have the Avro name %q", name))
 		}
+		w.field = f.Name
 		o := object("name", name)
 		o.Set("type", w.nullable(f.Schema))
 		o.SetText("doc", f.Schema.Doc)

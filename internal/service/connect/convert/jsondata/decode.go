@@ -181,7 +181,7 @@ func (d *decoder) integer(s *connect.Schema) (any, error) {
 func (d *decoder) float(bits int) (float64, error) {
 	switch {
 	case d.Word(`"NaN"`):
-		return math.NaN(), nil
+		return math.Float64frombits(0x7ff8 << 48), nil // These are Java's bits, so that a key keeps its bytes.
 	case d.Word(`"Infinity"`):
 		return math.Inf(1), nil
 	case d.Word(`"-Infinity"`):
