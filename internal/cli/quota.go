@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/cli/command"
-	"gregor/internal/cli/units"
 	"gregor/internal/client/admin"
+	"gregor/internal/client/units"
 )
 
 func newQuota(e *Env) *cobra.Command {

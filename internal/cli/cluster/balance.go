@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,6 +16,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/reassign"
+	"gregor/internal/client/units"
 )
 
 // balanceTask is one run of `gregor cluster balance`.
@@ -47,7 +47,7 @@ func newClusterBalance(c *command.Connection) *cobra.Command {
 			"  gregor cluster balance --json > plan.json && gregor kafka-reassign-partitions --bootstrap-server localhost:9092 --execute --reassignment-json-file plan.json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var err error
-			if t.rate, err = parseSize(t.throttle); err != nil {
+			if t.rate, err = parseThrottle(t.throttle); err != nil {
 				return command.Usagef("--throttle: %w", err)
 			}
 			if t.batch < 1 {
@@ -78,22 +78,13 @@ func newClusterBalance(c *command.Connection) *cobra.Command {
 	return cmd
 }
 
-// parseSize parses sizes such as 10MB, 10MiB and 10485760.
-func parseSize(s string) (int64, error) {
-	units := []struct {
-		name string
-		of   int64
-	}{{"KiB", 1 << 10}, {"MiB", 1 << 20}, {"GiB", 1 << 30}, {"KB", 1e3}, {"MB", 1e6}, {"GB", 1e9}, {"B", 1}, {"", 1}}
-	for _, u := range units {
-		if word, ok := strings.CutSuffix(s, u.name); ok {
-			n, err := strconv.ParseInt(strings.TrimSpace(word), 10, 64)
-			if err != nil || n < 0 || n > 1<<62/u.of {
-				break
-			}
-			return n * u.of, nil
-		}
+// parseThrottle reads a number of bytes per second.
+func parseThrottle(text string) (int64, error) {
+	n, ok := units.Size(strings.TrimSpace(text))
+	if !ok || n < 0 {
+		return 0, fmt.Errorf("expected %s, not %.100q", units.SizeForms, text)
 	}
-	return 0, fmt.Errorf("%q is no size such as 50MiB", s)
+	return n, nil
 }
 
 // balanceInput returns the cluster in the form that the planner takes.

@@ -168,15 +168,17 @@ func TestBalanceInput(t *testing.T) {
 	}
 }
 
-func TestParseSize(t *testing.T) {
+func TestParseThrottle(t *testing.T) {
 	t.Parallel()
-	for s, want := range map[string]int64{"0": 0, "10": 10, "10B": 10, "2KiB": 2048, "50MiB": 50 << 20, "20MB": 20_000_000, "3 GB": 3e9} {
-		if got, err := parseSize(s); err != nil || got != want {
+	for s, want := range map[string]int64{
+		"0": 0, "10": 10, "10B": 10, "2KiB": 2048, "50MiB": 50 << 20, "20MB": 20_000_000, "3 GB": 3e9, "1.5MB": 1_500_000, "1gi": 1 << 30,
+	} {
+		if got, err := parseThrottle(s); err != nil || got != want {
 			t.Errorf("%s: %d, %v", s, got, err)
 		}
 	}
-	for _, s := range []string{"", "x", "-1", "10XB", "9999999999GiB", "1.5MB"} {
-		if _, err := parseSize(s); err == nil {
+	for _, s := range []string{"", "x", "-1", "10XB", "9999999999GiB", "5M"} {
+		if _, err := parseThrottle(s); err == nil {
 			t.Errorf("%q is taken", s)
 		}
 	}

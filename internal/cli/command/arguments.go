@@ -5,7 +5,7 @@ package command
 import (
 	"strings"
 
-	"gregor/internal/cli/units"
+	"gregor/internal/client/units"
 	"gregor/internal/config"
 )
 

@@ -154,15 +154,22 @@ func (c *consoleConsumer) run(ctx context.Context) error {
 			}
 		})
 		before := c.count
-		if err := c.print(fetches); err != nil {
+		read, err := c.print(fetches)
+		if c.out.Flush() != nil {
+			c.env.warnf("Unable to write to standard out, closing consumer.")
+			return nil
+		}
+
+		// The positions move only now, because a rebalance may commit them at any time.
+		// Differs from Kafka, which also commits the record at which standard output fails.
+		for _, r := range read {
+			c.positions.Read(r)
+		}
+		if err != nil {
 			return err
 		}
 		if c.count > before {
 			since = time.Now()
-		}
-		if err := c.out.Flush(); err != nil {
-			c.env.warnf("Unable to write to standard out, closing consumer.")
-			return nil
 		}
 		if failed != nil {
 			c.env.warnf("Error processing message, terminating consumer process: %s", failed)
@@ -174,23 +181,26 @@ func (c *consoleConsumer) run(ctx context.Context) error {
 }
 
 // print stops at the limit in the midst of a poll. Of each partition that has
-// records left, the next run begins with the first of them.
-func (c *consoleConsumer) print(fetches kgo.Fetches) (err error) {
+// records left, the next run begins with the first of them. It returns the others.
+func (c *consoleConsumer) print(fetches kgo.Fetches) (read []*kgo.Record, err error) {
 	fetches.EachPartition(func(f kgo.FetchTopicPartition) {
 		for _, rec := range f.Records {
 			if err != nil || (c.count == c.limit && !rec.Attrs.IsControl()) {
 				return
 			}
-			if !c.positions.Read(rec) {
+			read = append(read, rec)
+			if rec.Attrs.IsControl() {
 				continue
 			}
 			c.count++
-			if bad := c.format.Print(c.out, rec); bad != nil && !c.skip {
+			switch bad := c.format.Print(c.out, rec); {
+			case bad == nil:
+			case !c.skip, c.out.Flush() != nil: // If the output has failed, the record is not at fault.
 				err = java.Failf("%s", bad)
-			} else if bad != nil {
+			default:
 				c.env.warnf("Error processing message, skipping this message: %s", bad)
 			}
 		}
 	})
-	return err
+	return read, err
 }

@@ -112,7 +112,7 @@ func (c *consoleShareConsumer) print(records []*kgo.Record) (err error) {
 			printed = append(printed, r)
 			continue
 		}
-		if !c.rejectBad {
+		if !c.rejectBad || c.out.Flush() != nil { // If the output has failed, the record is not at fault.
 			err = java.Failf("%s", bad)
 			break
 		}

@@ -3,12 +3,12 @@
 package records
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -19,6 +19,7 @@ import (
 	"gregor/internal/cli/kafka"
 	"gregor/internal/cli/schemas"
 	"gregor/internal/client"
+	"gregor/internal/client/position"
 )
 
 // consumer prints records. It ends when it has reached the end offsets that the partitions had at its
@@ -33,6 +34,9 @@ type consumer struct {
 	follow, share bool
 	committed     bool
 	printer       *printer
+
+	// startMayBeTime is that of position.Position.
+	startMayBeTime bool
 
 	cl     *kgo.Client
 	at     *client.Positions
@@ -58,6 +62,12 @@ func (c *consumer) run(ctx context.Context, decode bool) error {
 	if err != nil {
 		fmt.Fprintf(c.Env.Err, "%s; waiting\n", err)
 	}
+	if err := c.checkStart(ctx); err != nil {
+		return err
+	}
+	if c.group != "" {
+		defer kafka.OutliveOutput()()
+	}
 	if decode {
 		registry, err := c.ClusterRegistry(ctx)
 		if err != nil {
@@ -70,6 +80,9 @@ func (c *consumer) run(ctx context.Context, decode bool) error {
 	} else {
 		err = c.runPartitions(ctx, topics)
 	}
+	if c.group != "" && errors.Is(err, syscall.EPIPE) {
+		return command.ExitStatus(128 + int(syscall.SIGPIPE)) // A consumer without a group ends by that signal.
+	}
 	if err != nil {
 		return err
 	}
@@ -77,6 +90,20 @@ func (c *consumer) run(ctx context.Context, decode bool) error {
 		return command.ExitStatus(status) // It was interrupted before the end.
 	}
 	return c.printer.result()
+}
+
+// checkStart refuses a time that was given as an offset. A consumer without ranges would never list that offset.
+func (c *consumer) checkStart(ctx context.Context) error {
+	if !c.startMayBeTime || c.needsRanges() {
+		return nil
+	}
+	return c.WithAdmin(ctx, func(ctx context.Context, a *kadm.Client) error {
+		_, err := c.start.List(ctx, a, c.names...)
+		if errors.Is(err, position.ErrLooksLikeTime) {
+			return err
+		}
+		return nil // Reading reports other errors, or waits for the topics.
+	})
 }
 
 // needsRanges tells whether the offsets of each partition must be known before reading begins.
@@ -145,7 +172,8 @@ func (c *consumer) consume(ctx context.Context, opts ...kgo.Opt) error {
 	return err
 }
 
-// forgetPositions keeps a group from committing after a failed write, when its positions are ahead of its output.
+// forgetPositions keeps a group from committing after a failed write. The reader of a pipe that is closed may not
+// have seen the earlier records either.
 func (c *consumer) forgetPositions(ctx context.Context) {
 	at, _ := c.at.Held()
 	for topic, partitions := range at {
@@ -208,39 +236,51 @@ func pollError(fetches kgo.Fetches) error {
 
 func (c *consumer) reachedLimit() bool { return c.limit > 0 && c.n >= c.limit }
 
-// printFetches stops at the first error, and flushes what was printed before it.
+// printFetches stops at the first error, and flushes what was printed before it. The positions move only after that,
+// because a rebalance may commit them at any time.
 func (c *consumer) printFetches(fetches kgo.Fetches) (err error) {
+	var read []*kgo.Record
 	fetches.EachPartition(func(f kgo.FetchTopicPartition) {
-		if err == nil {
-			err = c.print(f.Records)
+		if err != nil {
+			return
+		}
+		var count int
+		count, err = c.print(f.Records)
+		if count > 0 {
+			read = append(read, f.Records[count-1])
 		}
 	})
-	return cmp.Or(err, c.printer.out.Flush())
+	if failed := c.printer.out.Flush(); failed != nil {
+		return failed
+	}
+
+	for _, last := range read {
+		c.at.Read(last)
+	}
+	return err
 }
 
-// print prints records of one partition, up to the limit and, without a group, up to the end offset.
-// Records after that are not marked as read, so that the next run of the group starts there.
-func (c *consumer) print(records []*kgo.Record) error {
-	for _, r := range records {
+// print prints records of one partition, up to the limit and, without a group, up to the end offset. It returns how
+// many it has read, so that the next run of the group starts with the others.
+func (c *consumer) print(records []*kgo.Record) (read int, _ error) {
+	for i, r := range records {
 		end, bounded := c.ends[r.Topic][r.Partition]
 		if bounded && c.group == "" && r.Offset >= end {
 			c.ends[r.Topic][r.Partition] = 0 // finished, even if the offsets just before the end held nothing to read
 			c.cl.PauseFetchPartitions(map[string][]int32{r.Topic: {r.Partition}})
-			return nil
+			return i, nil
 		}
 		if r.Attrs.IsControl() {
-			c.at.Read(r)
 			continue
 		}
 		if c.reachedLimit() {
-			return nil
+			return i, nil
 		}
 		if err := c.printRecord(r); err != nil {
-			return err
+			return i, err
 		}
-		c.at.Read(r)
 	}
-	return nil
+	return len(records), nil
 }
 
 func (c *consumer) printRecord(r *kgo.Record) error {

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/internal/cli/command"
+	"gregor/internal/client/position"
 )
 
 // consumeFlags are those that must be parsed before a consumer can use them.
@@ -29,9 +30,9 @@ func Consume(e *command.Env) *cobra.Command {
 		Use: "consume TOPIC...", Short: "print records", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.CompleteTopics,
 		Long: "Print the records of topics up to their current end, or continuously with --follow.\n\n" +
 			"--from and --until take start (or earliest), end (or latest), an offset, a time ago (10m, 1d),\n" +
-			"today, yesterday, a date (2026-12-26) or a time (2026-12-26T15:04:05Z). Without a zone, a time\n" +
-			"is local. --from -N is N offsets before the end of each partition. A group that has committed\n" +
-			"offsets begins there.\n\n" +
+			"today, yesterday, a date (2026-12-26) or a time (2026-12-26T15:04:05Z, or @MILLISECONDS). Without\n" +
+			"a zone, a time is local. --from -N is N offsets before the end of each partition. A group that\n" +
+			"has committed offsets begins there.\n\n" +
 			"--format knows\n" + formatFields + ".",
 		Example: "  gregor consume orders\n" +
 			"  gregor consume orders --last 10 --follow --format '%T %k %v\\n'\n" +
@@ -127,12 +128,13 @@ func (c *consumer) parseRange(flags consumeFlags, now time.Time) error {
 		return fmt.Errorf("--until %s is not after --from %s; the range ends before --until", flags.until, flags.from)
 	}
 	c.start, c.end = from.Start, until.Start
+	c.startMayBeTime = from.MayBeTime
 	return nil
 }
 
-func (c *consumer) parseFrom(text string, now time.Time) (command.Position, error) {
+func (c *consumer) parseFrom(text string, now time.Time) (position.Position, error) {
 	if n, err := strconv.ParseInt(text, 10, 63); err == nil && n < 0 {
-		return command.BeforeEnd(-n, c.committed), nil
+		return position.BeforeEnd(-n, c.committed), nil
 	}
 	return command.ParsePosition("--from", text, now, c.committed)
 }

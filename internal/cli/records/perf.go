@@ -17,8 +17,8 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
 	"gregor/internal/cli/server"
-	"gregor/internal/cli/units"
 	"gregor/internal/client"
+	"gregor/internal/client/units"
 	"gregor/internal/config"
 )
 

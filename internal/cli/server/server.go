@@ -8,9 +8,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -124,7 +126,7 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	}
 	node, err := secured(e, &s)
 	if err != nil {
-		return err
+		return directoryAdvice(err, nil)
 	}
 	b, err := broker.New(broker.Config{File: s.file, Environ: os.Environ(), Overrides: s.overrides, Log: log})
 	if err != nil && node != nil {
@@ -152,7 +154,7 @@ func serveChecked(ctx context.Context, e *command.Env, s nodeFlags, checks <-cha
 	err = b.Start(ctx)
 	notice.Stop()
 	if err != nil {
-		return startAdvice(err, node)
+		return startAdvice(directoryAdvice(err, b.Dirs()), node)
 	}
 	services := service.NewSet(b.Services(), b.Services().Logger())
 	addresses, err := startServices(ctx, e, services)
@@ -183,6 +185,20 @@ func startAdvice(err error, secured *setup.Node) error {
 		return fmt.Errorf(advice+"listeners in %s", err, secured.File)
 	}
 	return fmt.Errorf(advice+"--port, or with --override listeners=PLAINTEXT://127.0.0.1:PORT", err)
+}
+
+// directoryAdvice adds advice if a directory for the data cannot be made, or one of dirs cannot be written.
+func directoryAdvice(err error, dirs []string) error {
+	failed, ok := errors.AsType[*fs.PathError](err)
+	if !ok || (!errors.Is(failed, fs.ErrPermission) && !errors.Is(failed, syscall.EROFS)) {
+		return err
+	}
+
+	isInside := func(dir string) bool { return strings.HasPrefix(filepath.Clean(failed.Path), filepath.Clean(dir)) }
+	if failed.Op != "mkdir" && !slices.ContainsFunc(dirs, isInside) {
+		return err
+	}
+	return fmt.Errorf("%w\n  Choose a directory that you can write to with --data-dir, or with the setting log.dirs", err)
 }
 
 // startupText has the addresses and data directories. It is written at once, because gregor cluster dev reads it

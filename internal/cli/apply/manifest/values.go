@@ -9,7 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"gregor/internal/cli/units"
+	"gregor/internal/client/units"
 	"gregor/internal/config"
 )
 

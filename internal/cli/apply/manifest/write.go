@@ -12,8 +12,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"gregor/internal/cli/command"
-	"gregor/internal/cli/units"
 	"gregor/internal/client"
+	"gregor/internal/client/units"
 )
 
 // Format writes the declarations of what exists, in their order and without passwords.

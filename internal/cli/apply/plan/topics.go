@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"gregor/internal/cli/apply/manifest"
-	"gregor/internal/cli/units"
+	"gregor/internal/client/units"
 	"gregor/internal/config"
 )
 

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/client/units"
+	"gregor/internal/config"
 	"gregor/internal/diagnose"
 )
 
@@ -20,6 +22,15 @@ func ParseNumber(field, text string, least, most int64) (int64, error) {
 		return 0, Invalid("%s must be a whole number from %s to %s.", field, diagnose.Number(least), diagnose.Number(most))
 	}
 	return n, nil
+}
+
+// ParseSetting returns the value of a setting as brokers take it. Times and sizes may have units, as in the commands.
+func ParseSetting(table *config.Table, name, value string) (string, error) {
+	plain, err := units.Setting(table, name, value)
+	if err != nil {
+		return "", Invalid("%v.", err)
+	}
+	return plain, nil
 }
 
 // ParseIDs reads numbers with commas or spaces between them.

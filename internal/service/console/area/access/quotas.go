@@ -5,12 +5,11 @@ package access
 import (
 	"fmt"
 	"maps"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"gregor/internal/client/admin"
+	"gregor/internal/client/units"
 	"gregor/internal/diagnose"
 	"gregor/internal/service/console/route"
 )
@@ -104,9 +103,9 @@ func setQuota(c *route.Call, in struct {
 		}, nil
 	}
 	text := strings.TrimSpace(in.Value)
-	value, err := strconv.ParseFloat(text, 64)
-	if err != nil || value <= 0 || math.IsNaN(value) || math.IsInf(value, 0) {
-		return nil, route.Invalid("The limit must be a number above 0, without a unit.")
+	value, err := units.Quota(in.Quota, text)
+	if err != nil || value <= 0 {
+		return nil, route.Invalid("The limit must be a number above 0. A rate of bytes may have a unit, such as 10MiB.")
 	}
 	set := []admin.QuotaValue{{Key: in.Quota, Value: value}}
 	return &route.Plan{

@@ -31,7 +31,7 @@ func (d applicationDetail) resetTopics() (input, internal []string) {
 }
 
 func resetApplication(c *route.Call, in struct{ Group, To string }) (*route.Plan, error) {
-	position, err := groups.ParsePosition(in.To)
+	position, err := route.ParsePosition(in.To)
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +46,7 @@ func resetApplication(c *route.Call, in struct{ Group, To string }) (*route.Plan
 	if err != nil {
 		return nil, err
 	}
-	command := diagnose.Command("streams reset {} --to {}", g.ID, in.To)
+	command := diagnose.Command("streams reset {} --to {}", g.ID, position.Text)
 	input, internal := d.resetTopics()
 	if d.Inferred || len(input) == 0 {
 		return nil, &route.Failure{
@@ -55,7 +55,7 @@ func resetApplication(c *route.Call, in struct{ Group, To string }) (*route.Plan
 			Command: command,
 		}
 	}
-	target, err := admin.FindOffsets(c.Ctx, c.Admin(), position, input)
+	target, err := admin.FindOffsets(c.Ctx, c.Admin(), position.Start, input)
 	if err != nil {
 		return nil, err
 	}

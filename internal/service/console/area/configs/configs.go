@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
+	"gregor/internal/config"
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
 	"gregor/internal/service/console/route"
@@ -46,6 +47,16 @@ func (o ConfigOwner) resourceType() kmsg.ConfigResourceType {
 		return kmsg.ConfigResourceTypeGroupConfig
 	}
 	return kmsg.ConfigResourceTypeUnknown
+}
+
+func (o ConfigOwner) table() *config.Table {
+	switch o.Kind {
+	case "broker":
+		return config.Brokers
+	case "group":
+		return config.Groups
+	}
+	return config.Topics
 }
 
 func needOnConfigs(c *route.Call, of ConfigOwner, op acl.Operation) error {
@@ -141,6 +152,11 @@ func Set(c *route.Call, in ConfigChange) (*route.Plan, error) {
 	old, err := currentConfig(c, in.ConfigOwner, in.Setting)
 	if err != nil {
 		return nil, err
+	}
+	if !in.Unset && !old.Secret {
+		if in.Value, err = route.ParseSetting(in.table(), in.Setting, in.Value); err != nil {
+			return nil, err
+		}
 	}
 	p := &route.Plan{
 		Summary: fmt.Sprintf("Changes %s of %s %s.", in.Setting, in.Kind, in.Name),

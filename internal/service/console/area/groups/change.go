@@ -8,9 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
@@ -42,26 +40,9 @@ func Empty(c *route.Call, id string, op acl.Operation) (*admin.Group, error) {
 	return g, nil
 }
 
-// ParsePosition reads an offset, a time, "start" or "end".
-func ParsePosition(to string) (client.Start, error) {
-	if offset, err := strconv.ParseUint(to, 10, 63); err == nil {
-		return client.AtOffset(int64(offset)), nil
-	}
-	if at, err := time.Parse(time.RFC3339, to); err == nil && at.Unix() >= 0 {
-		return client.Since(at), nil
-	}
-	switch to {
-	case "start":
-		return client.AtStart(), nil
-	case "end":
-		return client.AtEnd(false), nil
-	}
-	return client.Start{}, route.Invalid("%.50q is neither an offset nor a time since 1970.", to)
-}
-
 // seekGroup sets the offsets in all topics and partitions of a group, unless some are named.
 func seekGroup(c *route.Call, in struct{ Group, Topic, Partitions, To string }) (*route.Plan, error) {
-	position, err := ParsePosition(in.To)
+	position, err := route.ParsePosition(in.To)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +58,7 @@ func seekGroup(c *route.Call, in struct{ Group, Topic, Partitions, To string }) 
 	if in.Topic != "" {
 		names = []string{in.Topic}
 	}
-	target, err := findTarget(c, position, names, only)
+	target, err := findTarget(c, position.Start, names, only)
 	if err != nil {
 		return nil, err
 	}
@@ -85,9 +66,9 @@ func seekGroup(c *route.Call, in struct{ Group, Topic, Partitions, To string }) 
 	switch {
 	case len(only) > 0: // The command cannot select partitions.
 	case in.Topic != "":
-		p.Command = diagnose.Command("group seek {} --topic {} --to {} --execute", g.ID, in.Topic, in.To)
+		p.Command = diagnose.Command("group seek {} --topic {} --to {} --execute", g.ID, in.Topic, position.Text)
 	default:
-		p.Command = diagnose.Command("group seek {} --to {} --execute", g.ID, in.To)
+		p.Command = diagnose.Command("group seek {} --to {} --execute", g.ID, position.Text)
 	}
 	isShare := g.Type == admin.ShareGroup
 	if isShare {

@@ -141,6 +141,9 @@ func (r Registry) register(c *route.Call, in schemaForm) (*route.Plan, error) {
 	}
 	path := "/subjects/" + route.PathSegment(in.Subject) + "/versions"
 	body := schema.Source{Format: schema.Format(in.SchemaType), Text: strings.TrimPrefix(in.Schema, "\uFEFF"), References: in.References}
+	if !strings.EqualFold(in.SchemaType, string(schema.Protobuf)) {
+		body.Text = string(schema.WithoutComments([]byte(body.Text)))
+	}
 	var test struct {
 		Compatible bool `json:"is_compatible"`
 		Messages   []string

@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/client"
+	"gregor/internal/config"
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
 	"gregor/internal/service/console/route"
@@ -67,11 +70,17 @@ func parseSettings(text string) (settings []setting, err error) {
 	for line := range strings.Lines(text) {
 		name, value, hasValue := strings.Cut(line, "=")
 		name = strings.TrimSpace(name)
-		if hasValue {
-			settings = append(settings, setting{name, strings.TrimSpace(value)})
-		} else if name != "" {
+		if !hasValue && name != "" {
 			return nil, route.Invalid("The setting %.50q is not name=value.", name)
 		}
+		if !hasValue {
+			continue
+		}
+
+		if value, err = route.ParseSetting(config.Topics, name, strings.TrimSpace(value)); err != nil {
+			return nil, err
+		}
+		settings = append(settings, setting{name, value})
 	}
 	return settings, nil
 }
@@ -144,7 +153,7 @@ func growTopic(c *route.Call, in struct{ Topic, Partitions string }) (*route.Pla
 	}, nil
 }
 
-// truncateTopic deletes the records before an offset of one partition. Without an offset it deletes all, and
+// truncateTopic deletes the records before a position of one partition. Without a position it deletes all, and
 // without a partition those of the whole topic.
 func truncateTopic(c *route.Call, in struct{ Topic, Partition, Before string }) (*route.Plan, error) {
 	s, t, err := c.Topic(in.Topic)
@@ -158,7 +167,7 @@ func truncateTopic(c *route.Call, in struct{ Topic, Partition, Before string }) 
 	if err != nil {
 		return nil, err
 	}
-	before, err := route.ParseNumber("The offset", in.Before, 0, math.MaxInt64)
+	before, err := findCuts(c, t, only, in.Before)
 	if err != nil {
 		return nil, err
 	}
@@ -171,8 +180,42 @@ func truncateTopic(c *route.Call, in struct{ Topic, Partition, Before string }) 
 	return p, nil
 }
 
+// findCuts returns the offset of a position in each partition, or in the only one. It is -1 for all records.
+func findCuts(c *route.Call, t *source.Topic, only int64, text string) ([]int64, error) {
+	if strings.TrimSpace(text) == "" {
+		return slices.Repeat([]int64{-1}, len(t.Partitions)), nil
+	}
+	at, err := route.ParsePosition(text)
+	if err != nil {
+		return nil, err
+	}
+	if offset, isOffset := at.AsOffset(); isOffset && !at.MayBeTime {
+		return slices.Repeat([]int64{offset}, len(t.Partitions)), nil
+	}
+
+	listed, err := at.List(c.Ctx, c.Admin(), t.Name)
+	if err != nil {
+		return nil, err
+	}
+	cuts := make([]int64, len(t.Partitions))
+	for i := range cuts {
+		o, found := listed.Lookup(t.Name, int32(i))
+		isChosen := only < 0 || only == int64(i)
+		if isChosen && (!found || o.Err != nil || o.Offset < 0) {
+			return nil, route.Fail(http.StatusBadGateway, "The offset of %s in partition %d is unknown.", at.Text, i)
+		}
+		cuts[i] = o.Offset
+
+		// The plan counts by the snapshot, and must not delete newer records than it shows.
+		if p := t.Partitions[i]; p.Current() {
+			cuts[i] = min(o.Offset, p.End)
+		}
+	}
+	return cuts, nil
+}
+
 // truncation takes -1 for all partitions and for all records. As an offset, the brokers read it as the high watermark.
-func truncation(t *source.Topic, only, before int64) (*route.Plan, kadm.Offsets, error) {
+func truncation(t *source.Topic, only int64, cuts []int64) (*route.Plan, kadm.Offsets, error) {
 	p := &route.Plan{Columns: []string{"Partition", "First offset", "New first offset"}, Confirm: t.Name, Done: "Deleted the records."}
 	offsets := kadm.Offsets{}
 	var lost Loss
@@ -180,7 +223,7 @@ func truncation(t *source.Topic, only, before int64) (*route.Plan, kadm.Offsets,
 		if only >= 0 && only != int64(i) {
 			continue
 		}
-		first := partition.End
+		first, before := partition.End, cuts[i]
 		if before >= 0 {
 			first = max(before, partition.Start)
 		}

@@ -37,7 +37,7 @@ export function Truncate({ topic, partition }: { topic: string; partition: numbe
   const [before, setBefore] = useState("");
   return (
     <ChangeDialog route="topic/truncate" input={before.trim() ? { topic, partition: String(partition), before } : null} title={`Delete records of partition ${partition}`} verb="Delete" danger>
-      <Field label="Before offset" hint="The record with this offset stays." value={before} onChange={setBefore} />
+      <Field label="Before offset" hint="The record with this offset stays. A time also works, such as 7d or 2026-12-26 (UTC)." value={before} onChange={setBefore} />
     </ChangeDialog>
   );
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package units reads durations and sizes such as 7d and 10GiB, for settings that brokers take as plain numbers.
+// The commands and the console share it, so that each accepts what the other does.
 package units
 
 import (
@@ -10,6 +11,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"gregor/internal/config"
 )
@@ -89,6 +91,19 @@ func Size(text string) (int64, bool) {
 
 	n := new(big.Int).Quo(total.Num(), total.Denom())
 	return n.Int64(), n.IsInt64()
+}
+
+// Duration reads a time such as 90s, 1d12h or 2 hours. It needs a unit, and is not negative.
+func Duration(text string) (time.Duration, bool) {
+	total, ok := sum(text, millisIn)
+	if !ok {
+		d, err := time.ParseDuration(text) // It also knows .5h and 100us.
+		return d, err == nil && d >= 0
+	}
+
+	total.Mul(total, big.NewRat(int64(time.Millisecond), 1))
+	nanos := new(big.Int).Quo(total.Num(), total.Denom())
+	return time.Duration(nanos.Int64()), nanos.IsInt64()
 }
 
 // duration reads a time as a multiple of unit, which is also what a plain number counts.

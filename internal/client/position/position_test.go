@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package command
+package position
 
 import (
 	"testing"
@@ -12,27 +12,42 @@ func TestParsePosition(t *testing.T) {
 	now := time.Date(2026, 12, 26, 10, 30, 0, 0, time.FixedZone("", 2*60*60))
 	for text, want := range map[string]string{
 		"10m": "2026-12-26T08:20:00Z", "1d": "2026-12-25T08:30:00Z", "1w1d12h": "2026-12-17T20:30:00Z", "0.5d ago": "2026-12-25T20:30:00Z",
+		"2 hours ago": "2026-12-26T06:30:00Z", "1week": "2026-12-19T08:30:00Z", ".5h": "2026-12-26T08:00:00Z",
 		"today": "2026-12-25T22:00:00Z", "yesterday": "2026-12-24T22:00:00Z", "now": "2026-12-26T08:30:00Z",
 		"2026-12-26": "2026-12-25T22:00:00Z", "2026-12-26 09:00": "2026-12-26T07:00:00Z", "2026-12-26T09:00:01.5": "2026-12-26T07:00:01.5Z",
 		"2026-01-02T15:04:05Z": "2026-01-02T15:04:05Z", "2026-01-02 15:04:05-0100": "2026-01-02T16:04:05Z",
 		"@1700000000": "2023-11-14T22:13:20Z", "s@1700000000001": "2023-11-14T22:13:20.001Z",
 	} {
-		p, err := ParsePosition("--from", text, now, false)
-		if got := p.time.UTC().Format(time.RFC3339Nano); err != nil || got != want {
-			t.Errorf("%q is %s (%v), want %s", text, got, err, want)
+		p, ok := Parse(text, now, false)
+		if got := p.time.UTC().Format(time.RFC3339Nano); !ok || got != want {
+			t.Errorf("%q is %s (%v), want %s", text, got, ok, want)
 		}
 	}
 	for text, want := range map[string]int64{"start": -2, "Earliest": -2, "beginning": -2, "end": -1, "latest": -1, "12": 12, "0": 0} {
-		p, err := ParsePosition("--from", text, now, false)
-		if got := p.Offset.EpochOffset().Offset; err != nil || got != want {
-			t.Errorf("%q is the offset %d (%v), want %d", text, got, err, want)
+		p, ok := Parse(text, now, false)
+		if got := p.Offset.EpochOffset().Offset; !ok || got != want {
+			t.Errorf("%q is the offset %d (%v), want %d", text, got, ok, want)
 		}
 	}
 	for _, text := range []string{
 		"", " ago", "-5", "-10m", "1d-1h", "1y", "d", "01/02/2026", "2026-02-30", "@17", "999999d", "9999d2562047h",
 	} {
-		if _, err := ParsePosition("--from", text, now, false); err == nil {
+		if _, ok := Parse(text, now, false); ok {
 			t.Errorf("%q was accepted", text)
+		}
+	}
+}
+
+func TestOffsetsThatMayBeTimes(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 12, 26, 10, 30, 0, 0, time.UTC)
+	for text, want := range map[string]bool{
+		"1797588251": true, "1797588251284": true, "1797588251284000": true, "1797588251284000000": true,
+		"12": false, "1000000000": false, "2000000000": false, "9999999999999": false, "9223372036854775807": false,
+		"@1797588251284": false,
+	} {
+		if p, _ := Parse(text, now, false); p.MayBeTime != want {
+			t.Errorf("%s may be a time: %v, want %v", text, p.MayBeTime, want)
 		}
 	}
 }
