@@ -185,9 +185,13 @@ func (s *Shard) DeleteOffsets(req *kmsg.OffsetDeleteRequest) coord.Result {
 }
 
 // expireOffsets deletes offsets whose retention is over, and empty groups without offsets.
+//
+// Differs from Kafka, where a clock that is briefly ahead deletes the offsets of all idle groups.
 func (s *Shard) expireOffsets(now time.Time) coord.Result {
 	r := coord.Result{Divisible: true}
 	s.expire = now.Add(s.cfg.RetentionCheck)
+	now = s.clock.Read(now)
+
 	for _, id := range s.sorted() {
 		e := s.groups[id]
 		g := e.group

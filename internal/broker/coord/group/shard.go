@@ -33,6 +33,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/coord/group/classic"
 	"gregor/internal/broker/coord/group/consumer"
@@ -81,6 +82,7 @@ type Shard struct {
 	queue   []changeAt
 	timers  timerqueue.Queue[*entry]
 	expire  time.Time         // of the next search for expired offsets
+	clock   steady.Clock      // by which offsets expire
 	open    map[int64][]place // the pending offsets, by producer
 	epochs  map[int64]int16   // of those producers, in the records of the offsets
 	inDoubt map[int64]bool    // those of the producers whose marker may be lost
@@ -389,6 +391,7 @@ func (s *Shard) Loaded(now time.Time) coord.Result {
 			s.setTimer(e)
 		}
 	}
+	s.clock.Read(now)
 	s.expire = now.Add(s.cfg.RetentionCheck)
 	return r
 }

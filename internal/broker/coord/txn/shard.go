@@ -42,6 +42,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/coord/timerqueue"
 )
@@ -80,8 +81,9 @@ type Shard struct {
 	ids    map[string]*entry
 	queue  []change
 	timers timerqueue.Queue[*entry]
-	expire time.Time // of the next search for expired ids
-	hold   *hold     // of commits; nil: none
+	expire time.Time    // of the next search for expired ids
+	clock  steady.Clock // by which ids expire
+	hold   *hold        // of commits; nil: none
 }
 
 // entry is one transactional id: its latest written and its latest committed state; nil is none.
@@ -265,6 +267,8 @@ func (s *Shard) timeOut(r *coord.Result, t *Txn, now time.Time) {
 func (s *Shard) expireIDs(r *coord.Result, now time.Time) {
 	r.Divisible = true
 	s.expire = now.Add(s.cfg.ExpirationCheck)
+	now = s.clock.Read(now)
+
 	for _, id := range s.sorted() {
 		t := s.ids[id].written
 		if t == nil || s.ids[id].inDoubt || !t.State.ended() || t.Updated > now.UnixMilli()-s.cfg.Expiration.Milliseconds() {
@@ -294,6 +298,7 @@ func (s *Shard) Loaded(now time.Time) coord.Result {
 			r.Effects = append(r.Effects, s.order(t))
 		}
 	}
+	s.clock.Read(now)
 	s.expire = now.Add(s.cfg.ExpirationCheck)
 	return r
 }

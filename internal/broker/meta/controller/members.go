@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
 )
@@ -68,7 +69,8 @@ type Members struct {
 	rebalancedAt time.Time   // leaders, last
 	tickedAt     time.Time   // last
 
-	tokensCheckedAt time.Time // for expired delegation tokens, last
+	tokensCheckedAt time.Time    // for expired delegation tokens, last
+	tokenClock      steady.Clock // by which they are removed
 
 	vitalsAt        map[int32]time.Time // when each of cfg.Env.Vitals arrived
 	vitalsCheckedAt time.Time

@@ -18,6 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/broker/coord/share"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/replica/inflight"
@@ -77,6 +78,7 @@ type Service struct {
 
 // New returns a Service. It has no goroutine until it is used.
 func New(cfg Config) *Service {
+	cfg.Now = steady.Now(cfg.Now) // A clock that is briefly ahead must not expire records, nor deliver them early.
 	s := &Service{cfg: cfg, sessions: map[sessionKey]*Session{}, partitions: map[share.Key]*partition{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s

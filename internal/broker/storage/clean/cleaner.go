@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage"
 	"gregor/internal/protocol/batch"
@@ -117,6 +118,7 @@ func New(cfg Config) *Cleaner {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
+	cfg.Now = steady.Now(cfg.Now) // A clock that is briefly ahead must not remove tombstones and markers.
 	c := &Cleaner{
 		cfg: cfg, checkpoints: newCheckpoints(cfg.FS),
 		busy: map[key]*task{}, paused: map[key]int{}, failed: map[key]error{}, known: map[key]assessment{}, truncations: map[key]uint64{},
