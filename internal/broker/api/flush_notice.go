@@ -41,6 +41,8 @@ const (
 	tagCompaction = 10011
 	// tagTimesRight, without content, is in a partition of the response; see replica.Read.TimesRight.
 	tagTimesRight = 10012
+	// tagHistory is in a partition of the response: the two offsets of storage.History.
+	tagHistory = 10020
 )
 
 // flushNoticeHandler accepts flushed offsets; replica.Table implements it.

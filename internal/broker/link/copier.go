@@ -61,7 +61,8 @@ func (c *copier) own(img *meta.Image) plan.Own {
 	}
 	if log := p.Log(); log != nil {
 		settings := log.Config()
-		own.Compacted, own.DeleteRetention = settings.Compact, settings.DeleteRetention.Milliseconds()
+		// The source may lack records and tombstones from when the topic was compacted, whatever its policy is now.
+		own.Compacted, own.DeleteRetention = log.MayBeCompacted(log.Start()+1), settings.DeleteRetention.Milliseconds()
 	}
 	return own
 }

@@ -307,10 +307,6 @@ func explainAppend(err error) string {
 	if errors.Is(err, kerr.NotEnoughReplicas) {
 		return "It waits for enough replicas in sync here (min.insync.replicas). gregor doctor finds the cause."
 	}
-	if errors.Is(err, kerr.RecordListTooLarge) {
-		return "A batch of the source is larger than segment.bytes here. Set segment.bytes on the source's topic, and the link copies it. " +
-			err.Error()
-	}
 	return "The records cannot be appended here: " + err.Error()
 }
 

@@ -4,10 +4,7 @@ package link
 
 import (
 	"errors"
-	"strings"
 	"testing"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/broker/link/plan"
 	"gregor/internal/broker/meta"
@@ -44,12 +41,5 @@ func TestOfflineLogIsAnError(t *testing.T) {
 	}
 	if _, err := endedState(c.partition, meta.ImportedPartition{}); !errors.Is(err, errOffline) {
 		t.Errorf("the end of the import: %v, want %v", err, errOffline)
-	}
-}
-
-func TestBatchAboveTheSegmentSizeNamesTheSetting(t *testing.T) {
-	t.Parallel()
-	if got := explainAppend(&replica.Error{Kafka: kerr.RecordListTooLarge}); !strings.Contains(got, "segment.bytes") {
-		t.Errorf("got %q, want segment.bytes named", got)
 	}
 }

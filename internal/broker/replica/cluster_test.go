@@ -691,7 +691,7 @@ func (s *memSource) read(a *FetchAnswer, m *member, q *FetchRequest, parts []Fet
 			at = append(at, awaited{p, r.Bound})
 		}
 		out.Code, out.HighWatermark, out.Start, out.Diverging = Code(err), r.HighWatermark, r.LogStart, r.Diverging
-		out.Compaction, out.TimesRight = r.Compaction, r.TimesRight
+		out.Compaction, out.History, out.TimesRight = r.Compaction, r.History, r.TimesRight
 		if err != nil {
 			out.End = r.LogEnd
 			at = nil

@@ -87,12 +87,25 @@ func (p *Partition) cleanedByAllLocked() int64 {
 	return lowest
 }
 
+// copiesCompacted tells whether the rules above concern a follower whose log ends at from. They do while it copies what was once
+// compacted, whatever the topic's policy is now. A follower that has caught up causes no look at the disk.
+func (p *Partition) copiesCompacted(log *storage.Log, from int64) bool {
+	return p.config.Load().Log.Compact || (from < log.End() && from < log.CompactedBelow())
+}
+
 // exchangeCompaction takes a follower's report, if there is one, and returns what the leader of epoch tells it.
 func (p *Partition) exchangeCompaction(epoch int32, log *storage.Log, report *FollowerPosition) Compaction {
+	var onceCompacted int64
+	if !p.config.Load().Log.Compact {
+		onceCompacted = log.CompactedBelow()
+	}
 	c := &p.compaction
 	c.lockIn(epoch)
 	defer c.mu.Unlock()
 
+	if !c.noted { // The cleaner tells nothing of a log that is no longer compacted.
+		c.removedBelow = max(c.removedBelow, onceCompacted)
+	}
 	if c.followers == nil {
 		c.followers = map[int32]int64{}
 	}

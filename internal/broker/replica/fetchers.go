@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"gregor/internal/broker/storage"
 )
 
 // Source is a connection to a leader's broker for one fetcher. Fetch and Notify block;
@@ -81,8 +83,9 @@ type FetchedPartition struct {
 	Diverging *EpochEnd
 	Restart   *Restart // with OFFSET_MOVED_TO_TIERED_STORAGE
 	Records   []byte
-	// Compaction and TimesRight are those of Read.
+	// Compaction, History and TimesRight are those of Read.
 	Compaction Compaction
+	History    storage.History
 	TimesRight bool
 }
 

@@ -234,7 +234,7 @@ func (p *Partition) appendFetched(log *storage.Log, epoch int32, part *FetchedPa
 			return fmt.Errorf("%w: offsets %d to %d of epoch %d, at log end %d in epoch %d", errBadBatch, v.BaseOffset(), v.LastOffset(), v.LeaderEpoch(), end, epoch)
 		}
 		if size > 0 && size+int64(len(v)) > limit {
-			if err := p.appendChecked(log, vs, part.TimesRight); err != nil {
+			if err := p.appendChecked(log, vs, part); err != nil {
 				return err
 			}
 			vs, size = vs[:0], 0
@@ -246,11 +246,14 @@ func (p *Partition) appendFetched(log *storage.Log, epoch int32, part *FetchedPa
 	if len(vs) == 0 {
 		return nil
 	}
-	return p.appendChecked(log, vs, part.TimesRight)
+	return p.appendChecked(log, vs, part)
 }
 
-func (p *Partition) appendChecked(log *storage.Log, vs []batch.View, timesRight bool) error {
-	a := storage.Append{Origin: storage.Replication, CallerCommits: true, Verified: true, AwaitsCommit: true, TimesRight: timesRight}
+func (p *Partition) appendChecked(log *storage.Log, vs []batch.View, part *FetchedPartition) error {
+	a := storage.Append{
+		Origin: storage.Replication, CallerCommits: true, Verified: true, AwaitsCommit: true,
+		TimesRight: part.TimesRight, History: part.History,
+	}
 	if _, err := log.AppendAll(vs, a); err != nil {
 		p.failed(err)
 		return translate(err)

@@ -166,8 +166,8 @@ func (t *Table) ResumeMoves() {
 				continue
 			case p.log.Load() == nil:
 				continue
-			case p.config.Load().Log.Compact:
-				// Since the move stopped the log may have been compacted.
+			case p.log.Load().MayBeCompacted(p.log.Load().Start() + 1):
+				// Since the move stopped the log may have been compacted, even if its topic no longer is.
 				if err := d.DropFuture(n); err != nil {
 					continue // the directory has failed, which its event reported
 				}
@@ -471,7 +471,7 @@ func (v *move) append(b []byte, path string) error {
 		if len(group) == 0 {
 			return nil
 		}
-		_, err := v.future.AppendAll(group, storage.Append{Origin: storage.Replication})
+		_, err := v.future.AppendAll(group, storage.Append{Origin: storage.Replication, History: v.from.History(v.future.End())})
 		group, bytes = group[:0], 0
 		return err
 	}
@@ -482,12 +482,6 @@ func (v *move) append(b []byte, path string) error {
 		}
 		if err != nil {
 			return fmt.Errorf("batch at offset %d of %s: %w", v.future.End(), path, err)
-		}
-		if n := int64(len(x)); n > most { // segment.bytes was lowered after this batch was written
-			c := v.future.Config()
-			c.SegmentBytes = n
-			v.future.Configure(c)
-			most = n
 		}
 		if bytes+int64(len(x)) > most {
 			if err := write(); err != nil {

@@ -92,7 +92,7 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 		res.HighWatermark = p.hw.Load() // which this may have moved
 	}
 	replicates := r.Copies && !r.AnyReplica
-	if replicates && p.config.Load().Log.Compact {
+	if replicates && p.copiesCompacted(log, r.From) {
 		res.Compaction = p.exchangeCompaction(role.epoch, log, r.Follower)
 		if r.From < res.Compaction.RemovedBelow && p.repairAwaits(r.Replica) {
 			// The follower must not empty its log before it was asked for what this one lacks.
@@ -114,7 +114,7 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 			return res, nil
 		}
 	}
-	s, err := readLog(log, r, res.Bound)
+	s, aborted, err := readLog(log, r, res.Bound)
 	if err != nil {
 		p.failed(err)
 		if r.Isolation != ReadAll {
@@ -122,19 +122,12 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 		}
 		return res, translate(err)
 	}
-	res.Slice = s
-	res.TimesRight = replicates && s.N > 0 && log.TimesRight(s.First, s.Next)
+	res.Slice, res.Aborted = s, aborted
+	if replicates && s.N > 0 {
+		res.TimesRight, res.History = log.TimesRight(s.First, s.Next), log.History(r.From)
+	}
 	if r.Copies {
 		p.table.config.Throttle.send(p, r.Replica, s.N)
-	}
-	if r.Isolation == ReadCommitted && s.N > 0 {
-		if res.Aborted, err = log.Aborted(r.From, s.Next); err != nil {
-			if s.Release != nil {
-				s.Release()
-			}
-			res.Slice = storage.Slice{}
-			return res, translateForClient(err)
-		}
 	}
 	return res, nil
 }
@@ -145,11 +138,17 @@ func (p *Partition) mayBeReplaced() bool {
 	return p.role.Load().hasPeers && (p.Unavailable() || (inService != nil && !inService()))
 }
 
-func readLog(log *storage.Log, r ReadRequest, upTo int64) (storage.Slice, error) {
-	if r.Recheck {
-		return log.ReadRechecked(r.From, upTo, r.MaxBytes, r.MinOne)
+func readLog(log *storage.Log, r ReadRequest, upTo int64) (s storage.Slice, aborted []storage.AbortedTxn, err error) {
+	switch {
+	case r.Isolation == ReadCommitted:
+		request := storage.CommittedRead{From: r.From, UpTo: upTo, MaxBytes: r.MaxBytes, MinOne: r.MinOne, Recheck: r.Recheck}
+		return log.ReadCommitted(request)
+	case r.Recheck:
+		s, err = log.ReadRechecked(r.From, upTo, r.MaxBytes, r.MinOne)
+	default:
+		s, err = log.Read(r.From, upTo, r.MaxBytes, r.MinOne)
 	}
-	return log.Read(r.From, upTo, r.MaxBytes, r.MinOne)
+	return s, nil, err
 }
 
 // nearer returns an in-sync replica in the reader's rack, if this broker is in another

@@ -52,8 +52,8 @@ func (p *Partition) readTiered(log *storage.Log, pointer *meta.Pointer, r *ReadR
 	return r.From >= localStart, nil
 }
 
-// localStartPassed tells whether local retention has overtaken a read of a tiered partition. Its result is then out of range, or
-// may lack aborted transactions.
+// localStartPassed tells whether local retention has overtaken a read of a tiered partition. Its result may then be out of
+// range, although the store has the records.
 func (p *Partition) localStartPassed(log *storage.Log, from, startBefore int64) bool {
 	return log != nil && from >= startBefore && from < log.Start() && p.Tiered() != nil
 }

@@ -139,8 +139,10 @@ type Read struct {
 	Pending Pending
 	// Restart comes with OFFSET_MOVED_TO_TIERED_STORAGE.
 	Restart *Restart
-	// Compaction is set for a follower of a compacted partition.
+	// Compaction is set for a follower of a partition that is compacted, or that copies records from when it was.
 	Compaction Compaction
+	// History comes with the records for a follower.
+	History storage.History
 	// TimesRight tells a follower that the timestamps in these batch headers are right, so that it need not decompress them.
 	TimesRight bool
 }

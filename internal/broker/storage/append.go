@@ -32,6 +32,11 @@ func (l *Log) AppendAll(vs []batch.View, a Append) (Appended, error) {
 	if err := l.ensureOpen(); err != nil {
 		return Appended{}, err
 	}
+	if a.Origin == Replication {
+		if err := l.inheritCompaction(vs, a.History.CompactedBelow); err != nil {
+			return Appended{}, err
+		}
+	}
 	l.mu.Lock()
 	r, mark, err := l.appendLocked(vs, total, a)
 	l.mu.Unlock()
@@ -63,7 +68,9 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 		return r, false, err
 	}
 	cfg := l.cfg.Load()
-	if total > cfg.SegmentBytes {
+	// Differs from Kafka, which also refuses the copy of a stored batch, so that no replica can be added after segment.bytes
+	// was lowered. Such a batch gets a segment of its own.
+	if total > cfg.SegmentBytes && a.Origin != Replication {
 		return r, false, fmt.Errorf("%w: %d bytes, a segment has %d", ErrRecordListTooLarge, total, cfg.SegmentBytes)
 	}
 	if !a.AwaitsCommit { // This comes first, because the original of a duplicate may be in the tail.
@@ -115,6 +122,7 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 		}
 	}
 	l.size.Add(total)
+	l.inheritExpiryLocked(min(a.History.ExpiredBelow, r.Last+1))
 	if u != nil {
 		l.producers.Apply(u, func(c producer.Completed, stable int64) {
 			if c.Aborted {

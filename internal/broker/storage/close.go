@@ -51,7 +51,7 @@ func (d *Dir) closeClean(logs []*Log) error {
 		return err
 	}
 	if d.unsealed() {
-		// A missing transaction index would mean that no transaction was aborted. So the stop
+		// A missing transaction index could mean that no transaction was aborted. So the stop
 		// must not count as clean: the next start then rebuilds the index from the batches.
 		return fmt.Errorf("%s: %w: indexes of rolled segments could not be written", d.path, ErrNoSpace)
 	}
@@ -172,6 +172,10 @@ func (w *cleanStopFiles) log(l *Log) error {
 		if err := s.Trim(); err != nil {
 			return err
 		}
+	}
+	l.saveTimeline()
+	if err := l.noteTxnIndex(l.active); err != nil {
+		return err
 	}
 	if err := l.active.WriteIndexes(false); err != nil {
 		return err

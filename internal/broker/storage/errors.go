@@ -17,7 +17,7 @@ var (
 	// a file was removed by another process. The directory is offline until the
 	// process restarts.
 	ErrDirFailed = errors.New("storage: log directory is offline")
-	// ErrRecordListTooLarge: the batches of one append exceed a segment.
+	// ErrRecordListTooLarge: the new batches of one append exceed a segment. Copies of stored ones may.
 	ErrRecordListTooLarge = errors.New("storage: append is larger than a segment")
 	// ErrInvalidBatch: a frame that cannot be appended (its offsets do not
 	// follow the log's, or it is not a whole batch).

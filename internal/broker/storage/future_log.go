@@ -210,6 +210,10 @@ func (l *Log) copyStateFrom(old *Log) error {
 	if err := l.IncrementStart(old.Start()); err != nil {
 		return err
 	}
+	if err := l.NoteCompacted(old.CompactedBelow()); err != nil {
+		return err
+	}
+	l.copyTimelineFrom(old)
 	old.mu.Lock()
 	full := old.producers.AppendFull(nil)
 	entries := old.epochs.Entries()

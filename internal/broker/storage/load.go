@@ -30,6 +30,16 @@ import (
 
 // load brings an existing log into memory; the caller holds opening.
 func (l *Log) load() error {
+	if err := l.loadHistory(); err != nil {
+		return err
+	}
+	if err := l.loadSegments(); err != nil {
+		return err
+	}
+	return l.settleHistory()
+}
+
+func (l *Log) loadSegments() error {
 	if l.catalogueEntry != nil {
 		ok, err := l.openCatalogued()
 		if ok || err != nil {
@@ -326,6 +336,7 @@ func (l *Log) producersAt(segs []*segment.Segment, snapshots []int64, end int64)
 		l.dir.cfg.Events.rebuilt(path, err.Error())
 		_ = l.dir.fs.Remove(path)
 	}
+	t.Expire(l.history.expiry.bound())
 	err := visit(segs, at, end, func(v batch.View) error {
 		if v.BaseOffset() < at || !v.HasProducerID() {
 			return nil
@@ -357,32 +368,10 @@ func (l *Log) activate(s *segment.Segment, segs []*segment.Segment) error {
 	if !errors.As(err, &bad) {
 		return err
 	}
-	ts, err := l.rebuildAborted(s, segs)
-	if err != nil {
+	if _, err := l.rebuildTxnIndex(s, segs, bad); err != nil {
 		return err
 	}
-	s.SetAborted(ts)
-	l.dir.cfg.Events.rebuilt(bad.Path, bad.Err.Error())
 	return s.Activate()
-}
-
-// rebuildAborted finds the aborted transactions whose markers lie in s, one of
-// segs.
-func (l *Log) rebuildAborted(s *segment.Segment, segs []*segment.Segment) ([]AbortedTxn, error) {
-	_, next := s.End()
-	var ts []AbortedTxn
-	t := producer.NewTable()
-	err := visit(segs, l.start.Load(), next, func(v batch.View) error {
-		if !v.HasProducerID() {
-			return nil
-		}
-		return replay(t, v, func(a AbortedTxn) {
-			if a.LastOffset >= s.Base() && a.LastOffset < next {
-				ts = append(ts, a)
-			}
-		})
-	})
-	return ts, err
 }
 
 // removeStraySnapshots removes snapshots that belong to no segment, except for the latest,

@@ -37,7 +37,7 @@ type Log struct {
 
 	cfg       atomic.Pointer[LogConfig]
 	segs      atomic.Pointer[[]*segment.Segment]
-	abortFree atomic.Pointer[abortFreeRun] // what the last long search of Aborted has found
+	aborts    abortSearches
 	filesOpen atomic.Bool
 	closed    atomic.Bool
 
@@ -51,6 +51,7 @@ type Log struct {
 	// unknownEpoch is the range of UnknownEpochFrom, and recompact that of RepairedFrom.
 	unknownEpoch, recompact *notedRange
 	times                   checkedTimes
+	history                 storedHistory
 
 	opening ioLock // a lock for opening the files
 	// changingSegments is a lock for removing or replacing
@@ -117,6 +118,8 @@ func (d *Dir) newLog(n Name, id [16]byte, c LogConfig) *Log {
 	l.unstable.Store(-1)
 	l.unknownEpoch = newNotedRange(l, unknownEpochName)
 	l.recompact = newNotedRange(l, recompactName)
+	l.history.compacted = newNotedRange(l, compactedName)
+	l.history.txnIndexed = newNotedRange(l, txnIndexedName)
 	l.times.working = newIOLock()
 	c = c.withDefaults()
 	l.cfg.Store(&c)

@@ -18,6 +18,8 @@ import (
 const (
 	unknownEpochName = "gregor-unknown-epoch"
 	recompactName    = "gregor-recompact"
+	compactedName    = "gregor-compacted"
+	txnIndexedName   = "gregor-txn-indexed"
 )
 
 // offsetSpan has the offsets [first, next).
@@ -64,13 +66,43 @@ func (n *notedRange) get() offsetSpan {
 		return *s
 	}
 
+	if err := n.load(); err != nil {
+		n.value.CompareAndSwap(nil, new(decodeSpan(nil)))
+	}
+	return *n.value.Load()
+}
+
+// load reads the file, unless the range is known. From then on get takes no lock.
+func (n *notedRange) load() error {
+	if n.value.Load() != nil {
+		return nil
+	}
+
 	var s offsetSpan
 	content, err := vfs.ReadFile(n.log.dir.fs, n.path())
-	if !errors.Is(err, fs.ErrNotExist) {
+	if err == nil {
 		s = decodeSpan(content)
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return err
 	}
 	n.value.CompareAndSwap(nil, &s)
-	return *n.value.Load()
+	return nil
+}
+
+// update replaces the range by what change makes of it. Unlike with extend, the new range holds only once it is durable.
+func (n *notedRange) update(change func(offsetSpan) offsetSpan) error {
+	if old := n.get(); change(old) == old {
+		return nil
+	}
+	n.changing.lock()
+	defer n.changing.unlock()
+
+	s := change(n.get())
+	if err := vfs.WriteFileAtomic(n.log.dir.fs, n.path(), s.encode()); err != nil {
+		return err
+	}
+	n.value.Store(&s)
+	return nil
 }
 
 // extend makes the range cover s too. If that cannot be stored, it still holds until the log is closed.

@@ -158,6 +158,7 @@ func (l *Log) create() error {
 	if err != nil {
 		return err
 	}
+	l.noteEmptyHistory()
 	l.active = s
 	l.epochsFile.sum = noEpochs
 	l.segs.Store(&[]*segment.Segment{s})
@@ -170,10 +171,11 @@ func (l *Log) create() error {
 
 func (d *Dir) segmentConfig(l *Log, c *LogConfig) segment.Config {
 	return segment.Config{
-		Files:         d.files,
-		IndexInterval: c.IndexInterval,
-		Dense:         !c.Compact,
-		CheckHeader:   l.epochMismatch,
+		Files:          d.files,
+		IndexInterval:  c.IndexInterval,
+		MayBeCompacted: l.MayBeCompacted,
+		NeedsTxnIndex:  l.needsTxnIndex,
+		CheckHeader:    l.epochMismatch,
 		Hooks: segment.Hooks{
 			Damaged: func(x *segment.Damage) {
 				l.reportDamage(&CorruptError{Path: x.Path, Pos: x.Pos, Offset: x.First, Next: x.Next, Reason: x.Reason})

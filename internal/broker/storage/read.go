@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"sort"
 
-	"gregor/internal/broker/storage/index"
 	"gregor/internal/broker/storage/segment"
 )
 
@@ -24,36 +23,79 @@ func segmentFor(segs []*segment.Segment, offset int64) int {
 // The bytes were appended or checked within segment.CheckLifetime.
 // Errors: ErrOffsetOutOfRange, *CorruptError, ErrDirFailed, ErrClosed.
 func (l *Log) Read(from, upTo int64, maxBytes int, minOne bool) (Slice, error) {
-	return l.read(from, upTo, maxBytes, minOne, segment.TrustRecent)
+	slice, _, err := l.read(from, upTo, maxBytes, minOne, segment.TrustRecent)
+	return slice, err
 }
 
 // ReadRechecked is Read that also checks the newest bytes. It is for readers that doubt what Read has
 // returned, and for those that make lasting state from the records.
 func (l *Log) ReadRechecked(from, upTo int64, maxBytes int, minOne bool) (Slice, error) {
-	return l.read(from, upTo, maxBytes, minOne, segment.TrustNothing)
+	slice, _, err := l.read(from, upTo, maxBytes, minOne, segment.TrustNothing)
+	return slice, err
 }
 
-func (l *Log) read(from, upTo int64, maxBytes int, minOne bool, trust segment.Trust) (Slice, error) {
+// CommittedRead has the arguments of Read, for ReadCommitted.
+type CommittedRead struct {
+	From, UpTo int64
+	MaxBytes   int
+	MinOne     bool
+	// Recheck makes it a ReadRechecked.
+	Recheck bool
+}
+
+// ReadCommitted is Read together with the aborted transactions that the reader must leave out. It returns no record of an
+// open transaction. Records and transactions come from one list of segments: in a later one, retention or compaction may have
+// removed the entries of records that were read already. If that list cannot be read to its end, the read begins again.
+func (l *Log) ReadCommitted(r CommittedRead) (Slice, []AbortedTxn, error) {
+	trust := segment.TrustRecent
+	if r.Recheck {
+		trust = segment.TrustNothing
+	}
+
+	for {
+		steps := l.awaitTruncation()
+		upTo := min(r.UpTo, l.End()) // The end comes first, because an append raises it last.
+		if open := l.StableBound(); open >= 0 {
+			upTo = min(upTo, open) // A truncation may have removed a marker since the caller chose its bound.
+		}
+		slice, segs, err := l.read(r.From, upTo, r.MaxBytes, r.MinOne, trust)
+		if err != nil || slice.N == 0 {
+			return slice, nil, err
+		}
+
+		aborted, err := l.abortedIn(segs, r.From, slice.Next)
+		if err == nil && l.aborts.truncationSteps.Load() == steps {
+			return slice, aborted, nil
+		}
+		slice.Release()
+		if err != nil && !errors.Is(err, errSegmentsChanged) {
+			return Slice{}, nil, err
+		}
+	}
+}
+
+// read also returns the list of segments in which it has found the batches.
+func (l *Log) read(from, upTo int64, maxBytes int, minOne bool, trust segment.Trust) (Slice, []*segment.Segment, error) {
 	if err := l.usable(); err != nil {
-		return Slice{}, err
+		return Slice{}, nil, err
 	}
 	start, end := l.start.Load(), l.end.Load()
 	if from < start || from > end {
-		return Slice{}, ErrOffsetOutOfRange{from, start, end}
+		return Slice{}, nil, ErrOffsetOutOfRange{from, start, end}
 	}
 	upTo = min(upTo, end)
 	if from >= upTo || (maxBytes <= 0 && !minOne) {
-		return Slice{First: from, Next: from}, nil
+		return Slice{First: from, Next: from}, nil, nil
 	}
 	if err := l.ensureOpen(); err != nil {
-		return Slice{}, err
+		return Slice{}, nil, err
 	}
 	for {
 		// The start rises before segments are removed. So if it has not passed from, segs has all records from there on.
 		segs := *l.segs.Load()
 		start = l.start.Load()
 		if from < start {
-			return Slice{}, ErrOffsetOutOfRange{from, start, l.end.Load()}
+			return Slice{}, nil, ErrOffsetOutOfRange{from, start, l.end.Load()}
 		}
 		gone := false
 		for i := segmentFor(segs, from); i < len(segs); i++ {
@@ -74,17 +116,17 @@ func (l *Log) read(from, upTo int64, maxBytes int, minOne bool, trust segment.Tr
 				break
 			}
 			if err != nil {
-				return Slice{}, l.readError(err)
+				return Slice{}, nil, l.readError(err)
 			}
 			if !pastEnd { // Also without bytes: a smaller batch of a later segment would make the reader skip records.
-				return sl, nil
+				return sl, segs, nil
 			}
 		}
 		if !gone {
-			return Slice{First: from, Next: from}, nil
+			return Slice{First: from, Next: from}, nil, nil
 		}
 		if err := l.usable(); err != nil {
-			return Slice{}, err
+			return Slice{}, nil, err
 		}
 	}
 }
@@ -128,56 +170,6 @@ func (l *Log) readError(err error) error {
 		return &CorruptError{Path: d.Path, Pos: d.Pos, Offset: d.First, Next: d.Next, Reason: d.Reason}
 	}
 	return l.ioError(err)
-}
-
-// Aborted lists the aborted transactions that a reader of [from, upTo) must
-// leave out. The search goes on into later segments until an entry's last
-// stable offset is at or above upTo.
-func (l *Log) Aborted(from, upTo int64) ([]AbortedTxn, error) {
-	if err := l.ensureOpen(); err != nil {
-		return nil, err
-	}
-	known, segs := l.abortFree.Load(), *l.segs.Load()
-	if len(segs) == 0 {
-		return nil, nil
-	}
-	var found []AbortedTxn
-	i := segmentFor(segs, from)
-	runStart := i
-	for visited := 1; ; visited++ {
-		i += known.skippable(segs[i:])
-		ts, err := l.abortedOf(segs[i])
-		if err != nil {
-			return nil, l.readError(err)
-		}
-		var done bool
-		found, done = index.Aborted(found, ts, from, upTo)
-		if done || i == len(segs)-1 {
-			if visited >= longSearch {
-				l.abortFree.CompareAndSwap(known, &abortFreeRun{segs[runStart : i+1]})
-			}
-			return found, nil
-		}
-		i++
-		if len(ts) > 0 {
-			runStart = i
-		}
-	}
-}
-
-func (l *Log) abortedOf(s *segment.Segment) ([]AbortedTxn, error) {
-	ts, err := s.Aborted()
-	var bad *segment.BadIndexError
-	if !errors.As(err, &bad) {
-		return ts, err
-	}
-	if ts, err = l.rebuildAborted(s, *l.segs.Load()); err != nil {
-		return nil, err
-	}
-	s.SetAborted(ts)
-	l.dir.cfg.Events.rebuilt(bad.Path, bad.Err.Error())
-	_ = s.WriteIndexes(false) // in memory it is right; the next stop writes it again
-	return ts, nil
 }
 
 // HasBatchAt tells whether a batch of the log covers an offset. One that cannot be read counts.

@@ -119,6 +119,7 @@ func (r *logRecovery) producersBefore(snapshots []int64, from, start int64) (err
 	r.l.start.Store(start)
 	if len(r.segs) == 0 {
 		r.table = r.l.producersAtStart(from)
+		r.table.Expire(r.l.history.expiry.bound())
 		return nil
 	}
 	r.table, err = r.l.producersAt(r.segs, snapshots, from)
@@ -184,12 +185,12 @@ func (r *logRecovery) scan(bases []int64) error {
 			}
 			return r.truncate(s, got, bases[i+1:])
 		}
-		if i+1 < len(bases) && r.end < bases[i+1] && r.end >= r.durable && !r.mayHaveGaps() {
+		if i+1 < len(bases) && r.end < bases[i+1] && r.end >= r.durable && !l.MayBeCompacted(bases[i+1]) {
 			// Unsynced writes were lost: the end of this segment is missing, and a later
 			// segment exists, which is removed.
 			return r.truncate(s, got, bases[i+1:])
 		}
-		if i+1 < len(bases) && r.end < bases[i+1] && r.end < r.durable && len(got.Damage) == 0 && !r.mayHaveGaps() {
+		if i+1 < len(bases) && r.end < bases[i+1] && r.end < r.durable && len(got.Damage) == 0 && !l.MayBeCompacted(bases[i+1]) {
 			r.damaged(&CorruptError{
 				Path:   s.Path(segment.LogSuffix),
 				Pos:    got.Good,
@@ -261,9 +262,6 @@ func (r *logRecovery) batchesFollow(s *segment.Segment, got segment.Recovered, l
 	}
 	return 0, false, nil
 }
-
-// mayHaveGaps tells whether offsets may be missing, because the log is compacted.
-func (r *logRecovery) mayHaveGaps() bool { return r.l.cfg.Load().Compact }
 
 func (r *logRecovery) damaged(c *CorruptError) {
 	r.r.Damage = append(r.r.Damage, c)
@@ -366,7 +364,7 @@ func (r *logRecovery) finish(start int64) error {
 	ends := len(holes) > 0 && holes[len(holes)-1].End >= size
 	if lost || ends {
 		base := max(r.durable, r.end)
-		if !ends && !r.mayHaveGaps() { // in a compacted log the offsets may have been removed regularly
+		if !ends && !l.MayBeCompacted(base) { // in a compacted log the offsets may have been removed regularly
 			if err := active.NoteMissing(base); err != nil && !vfs.IsNoSpace(err) {
 				return err
 			}
@@ -384,9 +382,6 @@ func (r *logRecovery) finish(start int64) error {
 	}
 	l.adopt(r.segs, min(start, r.end), r.end)
 	l.mu.Lock()
-	// Differs from Kafka: no producer expires here, because the times are those of the
-	// records, and a producer of old records may be about to repeat its last batch. Retention
-	// removes producers that do not write any more.
 	l.producers = r.table
 	l.noteUnstableLocked()
 	// The data may be in the page cache only: the first commit syncs it, and it does not

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"gregor/internal/broker/storage/producer"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/protocol/batch"
 )
@@ -114,7 +115,7 @@ func (l *Log) Repair(base int64, fill Fill) (filled []Hole, err error) {
 	if err := l.noteRepair(base); err != nil {
 		return nil, errors.Join(l.ioError(err), g.discard())
 	}
-	if err := l.Replace([]int64{base}, g.out); err != nil {
+	if err := l.replace([]int64{base}, g.out, g.prepare); err != nil {
 		return nil, err
 	}
 	_ = l.noteRepair(base) // The cleaner may have acted on the first note while the old segment was still in place.
@@ -124,7 +125,10 @@ func (l *Log) Repair(base int64, fill Fill) (filled []Hole, err error) {
 	if len(learnt) == 0 {
 		return filled, nil
 	}
-	return filled, l.reloadProducersAfterRepair(base, learnt)
+	if err := l.reloadProducersAfterRepair(base, learnt); err != nil {
+		return filled, err
+	}
+	return filled, l.ioError(l.writeRebuiltTxnIndexes(base))
 }
 
 // RepairedFrom returns the base offset of the first segment that was repaired, or math.MaxInt64. Compaction has to begin
@@ -138,7 +142,7 @@ func (l *Log) RepairedFrom() int64 {
 }
 
 func (l *Log) noteRepair(base int64) error {
-	if !l.Config().Compact {
+	if !l.MayBeCompacted(base + 1) { // If it is compacted again some day, the cleaner continues at its checkpoint.
 		return nil
 	}
 	return l.recompact.extend(offsetSpan{base, math.MaxInt64})
@@ -253,7 +257,7 @@ func (g *segmentCopy) finish() error {
 	if err := g.copyTo(size); err != nil {
 		return err
 	}
-	ts, err := l.abortedOf(g.from)
+	ts, err := l.abortedOf(g.from, segs)
 	if err != nil {
 		return err
 	}
@@ -267,6 +271,24 @@ func (g *segmentCopy) finish() error {
 		l.mu.Unlock()
 	}
 	return g.out.seg.Adopt(g.size, next)
+}
+
+// prepare allows for batches from a replica that is compacted differently. It may lack records that this log had, and have
+// aborted ones that this log had removed together with their entries in the transaction index.
+func (g *segmentCopy) prepare(next int64) error {
+	l := g.l
+	if !l.MayBeCompacted(g.from.Base() + 1) {
+		return nil
+	}
+	if l.Config().Compact {
+		if err := l.NoteCompacted(next); err != nil {
+			return err
+		}
+	}
+
+	segs := slices.Clone(*l.segs.Load())
+	segs[segmentFor(segs, g.from.Base())] = g.out.seg
+	return l.ioError(l.completeTxnIndexes(segs))
 }
 
 // noteLost stores which records are lost for good, and keeps a copy of the damaged bytes in a file,
@@ -322,12 +344,12 @@ func (l *Log) reloadProducersAfterRepair(base int64, filled []Hole) error {
 	}
 	segs := *l.segs.Load()
 	for _, s := range segs[segmentFor(segs, base):] {
-		ts, err := l.rebuildAborted(s, segs)
+		ts, err := replayAborted(producer.NewTable(), segs, l.start.Load(), s)
 		if err != nil {
 			return l.ioError(err)
 		}
 		s.SetAborted(ts)
-		l.abortFree.Store(&abortFreeRun{}) // It is not nil, so that a search that is under way cannot replace it.
+		l.aborts.forgetRun()
 	}
 	return nil
 }

@@ -176,7 +176,11 @@ func (c *Cleaned) Discard() error {
 // either the old segments or the new one: the new files are synced with the suffix .cleaned and
 // renamed to .swap, then the old ones are removed, then .swap is renamed to the final names. A
 // start that finds .swap files completes the replacement.
-func (l *Log) Replace(old []int64, with *Cleaned) error {
+// The log counts as compacted up to the end of the old segments from then on.
+func (l *Log) Replace(old []int64, with *Cleaned) error { return l.replace(old, with, l.NoteCompacted) }
+
+// replace calls prepare with the offset at which the old segments end, before it changes any of them.
+func (l *Log) replace(old []int64, with *Cleaned, prepare func(next int64) error) error {
 	if with != nil {
 		if err := with.finish(); err != nil {
 			_ = with.Discard()
@@ -195,6 +199,9 @@ func (l *Log) Replace(old []int64, with *Cleaned) error {
 	gone, next, err := l.sealedAt(old, with)
 	if err == nil {
 		err = l.awaitRolledRetired()
+	}
+	if err == nil {
+		err = prepare(next)
 	}
 	if err != nil {
 		if with != nil {
@@ -344,5 +351,5 @@ func (c *Cleaned) finish() error {
 		return err
 	}
 	c.seg.Retire()
-	return c.seg.Seal()
+	return c.l.sealSegment(c.seg)
 }

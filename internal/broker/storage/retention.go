@@ -95,6 +95,7 @@ func (l *Log) Retain(now time.Time) (int, error) {
 		return 0, err
 	}
 	n, err := l.startAfterExpired(now, follows, uploaded)
+	l.saveTimeline()
 	if n == 0 || err != nil {
 		return 0, err
 	}
@@ -112,7 +113,7 @@ func (l *Log) startAfterExpired(now time.Time, follows bool, uploaded int64) (in
 		return 0, err
 	}
 	cfg := l.cfg.Load()
-	l.producers.Expire(now.UnixMilli(), cfg.ProducerExpiry.Milliseconds())
+	l.expireProducersLocked(now, cfg.ProducerExpiry)
 	segs := *l.segs.Load()
 	limit := l.deletableEnd(follows)
 	if cfg.Tiered {

@@ -19,7 +19,7 @@ import (
 func (l *Log) rollIfNeededLocked(cfg *LogConfig, vs []batch.View, total int64) error {
 	size, _ := l.active.End()
 	last := vs[len(vs)-1].LastOffset()
-	roll := size > cfg.SegmentBytes-total ||
+	roll := (size > 0 && size > cfg.SegmentBytes-total) ||
 		l.active.IndexFull(cfg.IndexBytes) ||
 		last-l.active.Base() > math.MaxInt32
 	if roll {

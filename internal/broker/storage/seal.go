@@ -111,7 +111,7 @@ func (d *Dir) seal(j sealJob) error {
 	l := j.log
 	var err error
 	if j.seg != nil {
-		err = j.seg.Seal()
+		err = l.sealSegment(j.seg)
 	}
 	if err == nil && j.snapshot != nil && !l.truncatedSince(j.truncations) {
 		err = l.writeSnapshot(j.base, j.snapshot, true)
@@ -163,6 +163,13 @@ func (d *Dir) seal(j sealJob) error {
 		d.cfg.Events.flushed(l, j.base)
 	}
 	return err
+}
+
+func (l *Log) sealSegment(s *segment.Segment) error {
+	if err := l.noteTxnIndex(s); err != nil {
+		return err
+	}
+	return s.Seal()
 }
 
 func (l *Log) truncatedSince(cuts uint64) bool {

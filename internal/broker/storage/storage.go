@@ -115,6 +115,8 @@ type Append struct {
 	AwaitsCommit bool
 	// TimesRight is set if the log from which the batches are replicated vouches for them; see Log.TimesRight.
 	TimesRight bool
+	// History is that of the log from which the batches are replicated.
+	History History
 }
 
 // Appended is the result of an append. For a duplicate, First and Last are those of the

@@ -40,6 +40,9 @@ func (l *Log) TruncateTo(off int64) error {
 		err = l.forgetTimes(off)
 	}
 	if err == nil {
+		err = l.truncateTimeline(off)
+	}
+	if err == nil {
 		err = l.lowerDurablePoint(off, l.start.Load())
 	}
 	var s *segment.Segment
@@ -109,6 +112,9 @@ func (l *Log) truncate(off int64) (*segment.Segment, error) {
 	if err := l.usable(); err != nil {
 		return nil, err
 	}
+	l.aborts.truncationSteps.Add(1)
+	defer l.aborts.truncationSteps.Add(1)
+
 	segs := *l.segs.Load()
 	keep := len(segs)
 	for keep > 1 && segs[keep-1].Base() >= off {
@@ -239,6 +245,9 @@ func (l *Log) truncateFully(start int64, snapshot []byte) error {
 	defer l.changingSegments.unlock()
 	defer l.lockTimes()()
 	if err := l.forgetTimes(0); err != nil {
+		return l.ioError(err)
+	}
+	if err := l.truncateTimeline(start); err != nil {
 		return l.ioError(err)
 	}
 	err := l.lowerDurablePoint(start, start)

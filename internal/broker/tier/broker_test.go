@@ -40,6 +40,7 @@ type testBroker struct {
 	committing chan struct{} // a lock that synctest can wait for
 	image      atomic.Pointer[meta.Image]
 	pauses     atomic.Int64 // of the cleaner
+	cleaned    atomic.Int64 // is its checkpoint
 
 	logMu  sync.Mutex
 	logged strings.Builder
@@ -71,11 +72,12 @@ func testSettings(overrides ...string) *config.Settings {
 func startTestBroker(t *testing.T, settings *config.Settings) *testBroker {
 	b := &testBroker{t: t, memory: objstore.NewMemory(), committing: make(chan struct{}, 1)}
 	b.image.Store(meta.Empty())
+	b.cleaned.Store(-1)
 	disk := vfs.NewMem()
 	b.Service = New(Config{
 		Store: b.memory, Settings: settings.Broker, Image: b.image.Load, Table: func() *replica.Table { return b.table },
 		Controller: b, FS: disk, Now: time.Now, Log: slog.New(slog.NewTextHandler(b, nil)),
-		Cleaned: func(*storage.Log) int64 { return -1 },
+		Cleaned: func(*storage.Log) int64 { return b.cleaned.Load() },
 		PauseCleaner: func(*storage.Log) func() {
 			b.pauses.Add(1)
 			return func() {}

@@ -209,9 +209,11 @@ func (s *Service) view(l *ledPartition) (*view, error) {
 		v.pointer = *tiered // Partitions get a change a moment before the image is published.
 	}
 	v.policy = policyOf(v.image, p)
-	if v.policy.Backup && v.policy.Compacted {
+	if v.policy.Backup {
 		// The partition's pointer is what bounds the cleaner, and it may be ahead of the image.
 		local.CleanedBeyondCopy = s.cfg.Cleaned(log) > max(v.pointer.End, p.UploadedEnd())
+		// The topic may no longer be compacted. Its copy must still begin whole, because a shorter one would be dropped again.
+		v.policy.Compacted = v.policy.Compacted || (local.CleanedBeyondCopy && !v.policy.Tiered)
 	}
 	if m := l.manifest.Load(); m != nil && m.Name == v.pointer.Manifest {
 		v.manifest = m

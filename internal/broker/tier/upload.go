@@ -121,13 +121,15 @@ type objectContent struct {
 	name    meta.ObjectName
 	offsets plan.Range
 
-	from   int64
-	footer plan.Footer
-	times  plan.TimeCheck
-	buffer *[]byte
-	rest   []byte // what was read and not passed on yet
-	err    error
-	entry  plan.Entry
+	from int64
+	// aborted has the range's aborted transactions from before the first read.
+	aborted []storage.AbortedTxn
+	footer  plan.Footer
+	times   plan.TimeCheck
+	buffer  *[]byte
+	rest    []byte // what was read and not passed on yet
+	err     error
+	entry   plan.Entry
 }
 
 func (o *objectContent) release() {
@@ -169,6 +171,12 @@ func (o *objectContent) WriteTo(w io.Writer) (total int64, _ error) {
 func (o *objectContent) next() ([]byte, error) {
 	if o.from >= o.offsets.Next {
 		return o.finish()
+	}
+	if o.from == o.offsets.First {
+		var err error
+		if o.aborted, err = o.log.Aborted(o.offsets.First, o.offsets.Next); err != nil {
+			return nil, logError(err)
+		}
 	}
 	slice, err := o.log.Read(o.from, o.offsets.Next, uploadReadBytes, true)
 	if err != nil {
@@ -248,7 +256,7 @@ func (o *objectContent) checkGap(v batch.View, next int64, first bool) error {
 	if first || v.BaseOffset() < next {
 		return wrong
 	}
-	if o.log.Config().Compact {
+	if o.log.MayBeCompacted(v.BaseOffset()) {
 		return nil // Read has compared it with its neighbours a moment ago, and a second look at each gap would be slow.
 	}
 	again, err := o.log.ReadRechecked(next, o.offsets.Next, 1, true)
@@ -261,11 +269,24 @@ func (o *objectContent) checkGap(v batch.View, next int64, first bool) error {
 	return logError(err)
 }
 
+var errAbortedGone = errors.New("retention or compaction has removed aborted transactions during the upload; it is tried again")
+
+// finish returns the footer. Its list of aborted transactions fits all batches of the object only if the log has lost no entry
+// since the first of them was read. A search with each read would read the same indexes thousands of times.
 func (o *objectContent) finish() ([]byte, error) {
 	aborted, err := o.log.Aborted(o.offsets.First, o.offsets.Next)
 	if err != nil {
 		return nil, logError(err)
 	}
+	for _, earlier := range o.aborted {
+		i, found := slices.BinarySearchFunc(aborted, earlier.LastOffset, func(t storage.AbortedTxn, marker int64) int {
+			return cmp.Compare(t.LastOffset, marker)
+		})
+		if !found || aborted[i].FirstOffset > earlier.FirstOffset {
+			return nil, errAbortedGone
+		}
+	}
+
 	o.footer.Aborted = aborted
 	b, entry := o.footer.Finish(o.name, o.offsets, o.now().UnixMilli())
 	o.entry = entry.Checked(o.times)

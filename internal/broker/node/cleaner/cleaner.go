@@ -165,11 +165,22 @@ func (c *Cleaner) EndMove(l, to *storage.Log) {
 func (c *Cleaner) compactedLogs(table *replica.Table) []clean.Log {
 	var out []clean.Log
 	for _, p := range table.All() {
-		if l := p.Log(); l != nil && l.Config().Compact {
+		switch l := p.Log(); {
+		case l == nil:
+		case l.Config().Compact:
 			out = append(out, c.bounded(p, l))
+		default:
+			c.noteEarlierCompaction(l)
 		}
 	}
 	return out
+}
+
+// noteEarlierCompaction tells a log what a release before 0.5 has cleaned of it, of which only the checkpoint knows.
+func (c *Cleaner) noteEarlierCompaction(l *storage.Log) {
+	if cleaned := c.Cleaned(l); cleaned > l.Start() && l.Dir().Err() == nil {
+		_ = l.NoteCompacted(cleaned) // The directory reports its errors, and the next round tries again.
+	}
 }
 
 // bounded keeps what other replicas and backups still need of a log.

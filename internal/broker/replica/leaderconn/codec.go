@@ -20,6 +20,7 @@ const (
 	tagCleaned    = 10002 // of a partition in the request: an offset, int64; see FetchPartition.Cleaned
 	tagCompaction = 10011 // of a partition in the response: two offsets, int64; see replica.Compaction
 	tagTimesRight = 10012 // of a partition in the response, without content; see replica.Read.TimesRight
+	tagHistory    = 10020 // of a partition in the response: two offsets, int64; see storage.History
 )
 
 var errMalformed = errors.New("leaderconn: malformed response")
@@ -172,6 +173,8 @@ func parseFetch(body []byte, a *replica.FetchAnswer) error {
 					p.End = c.Int64()
 				case tagCompaction:
 					p.Compaction = replica.Compaction{CleanedByAll: c.Int64(), RemovedBelow: c.Int64()}
+				case tagHistory:
+					p.History.CompactedBelow, p.History.ExpiredBelow = c.Int64(), c.Int64()
 				case tagTimesRight:
 					p.TimesRight = true
 				case tagRestart:

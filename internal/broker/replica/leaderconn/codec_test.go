@@ -69,6 +69,7 @@ func answer(t testing.TB) []byte {
 	p.RecordBatches = []byte("some records")
 	p.UnknownTags.Set(tagCompaction, fields.AppendInt64(fields.AppendInt64(nil, 20), 10))
 	p.UnknownTags.Set(tagTimesRight, nil)
+	p.UnknownTags.Set(tagHistory, fields.AppendInt64(fields.AppendInt64(nil, 40), 30))
 	tp.Partitions = append(tp.Partitions, p)
 	p = kmsg.NewFetchResponseTopicPartition()
 	p.Partition, p.HighWatermark = 5, -1
@@ -92,6 +93,7 @@ func TestAnswerIsKafkas(t *testing.T) {
 		{PartitionID: replica.PartitionID{Topic: [16]byte{1}, Index: 5}, HighWatermark: -1, Start: -1, End: 60, Diverging: &replica.EpochEnd{Epoch: 3, End: 30}},
 	}
 	want[0].Compaction, want[0].TimesRight = replica.Compaction{CleanedByAll: 20, RemovedBelow: 10}, true
+	want[0].History.CompactedBelow, want[0].History.ExpiredBelow = 40, 30
 	if a.Session != 9 || !reflect.DeepEqual(a.Partitions, want) {
 		t.Errorf("%+v", a)
 	}

@@ -83,22 +83,15 @@ func (m Meta) First() int64 { return m.LastOffset - int64(m.OffsetDelta) }
 type entry struct {
 	txnFirst         int64 // -1: none
 	lastTimestamp    int64 // timestamp of its records, which may be old
-	lastSeen         int64 // ms; or seenSinceExpire or seenInSnapshot
+	lastOffset       int64 // of its last batch or marker
 	coordinatorEpoch int32
 	epoch            int16
 	n                int8 // batches[:n], oldest first
-	batches          [Retained]Meta
+	// markerMayFollow is set for a transactional producer from a snapshot, until its next batch. A snapshot lacks the offsets
+	// of markers, so lastOffset may be too low.
+	markerMayFollow bool
+	batches         [Retained]Meta
 }
-
-// An entry's lastSeen is the time of the first call of Expire after its last batch.
-const (
-	seenSinceExpire int64 = 0  // a batch came since the last Expire
-	seenInSnapshot  int64 = -1 // read from a snapshot, no batch since
-)
-
-// minSnapshotAge is how long (in ms) a producer from a snapshot is remembered at least: the
-// snapshot has only the timestamp of its records.
-const minSnapshotAge = 3_600_000
 
 func newEntry() entry {
 	return entry{txnFirst: -1, lastTimestamp: -1, coordinatorEpoch: -1, epoch: batch.NoEpoch}
@@ -145,6 +138,8 @@ type Table struct {
 	ongoing []txn // by first offset
 	ended   []txn // by first offset
 	update  Update
+	// expired is the bound of the last Expire or RaiseExpired. Apply keeps no producer that it covers.
+	expired Mark
 
 	guards    map[int64]*guard // by producer id
 	lastGuard uint64
@@ -227,6 +222,7 @@ func (u *Update) Add(v batch.View) error {
 	}
 	p := u.entry(v.ProducerID())
 	e := &p.e
+	e.lastOffset, e.markerMayFollow = v.LastOffset(), false
 	epoch := v.ProducerEpoch()
 	transactional := v.Attributes().Transactional()
 	p.txn = p.txn || transactional
@@ -335,10 +331,12 @@ func (t *Table) Apply(u *Update, ended func(c Completed, stable int64)) {
 	}
 	for i := range u.pending {
 		p := &u.pending[i]
-		p.e.lastSeen = seenSinceExpire
-		if e := t.entries[p.pid]; e != nil {
+		switch e := t.entries[p.pid]; {
+		case p.e.hasExpired(t.expired):
+			delete(t.entries, p.pid)
+		case e != nil:
 			*e = p.e
-		} else {
+		default:
 			e := p.e
 			t.entries[p.pid] = &e
 		}
@@ -420,30 +418,6 @@ func (t *Table) FirstOpen() int64 {
 		return -1
 	}
 	return t.ongoing[0].first
-}
-
-// Expire removes producers that have written nothing for age (in ms) and have no open transaction.
-//
-// Differs from Kafka, which uses the records' timestamps: it removes a producer of old records (a
-// backfill, a mirror) that may be about to retry its last batch, and never removes one with
-// timestamps in the future.
-func (t *Table) Expire(now, age int64) {
-	for pid, e := range t.entries {
-		switch e.lastSeen {
-		case seenSinceExpire:
-			e.lastSeen = now
-		case seenInSnapshot:
-			e.lastSeen = min(now, max(e.lastTimestamp, now-age+minSnapshotAge))
-		}
-		if e.txnFirst < 0 && now-e.lastSeen >= age {
-			delete(t.entries, pid)
-		}
-	}
-	for pid, g := range t.guards {
-		if now-g.since >= age {
-			delete(t.guards, pid)
-		}
-	}
 }
 
 // LastOffsets calls f for each producer with the last offset of its last data batch, or with -1 if

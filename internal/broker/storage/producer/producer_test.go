@@ -156,7 +156,7 @@ func TestVerificationGuard(t *testing.T) {
 			t.Fatal(err)
 		}
 		tab.StartVerification(5, 0, 0, true, 0)
-		tab.Expire(100, 50)
+		tab.ExpireGuards(100, 50)
 		if len(tab.guards) != 0 {
 			t.Fatal("a guard stays for ever")
 		}

@@ -122,7 +122,10 @@ func (t *Table) Load(b []byte) error {
 }
 
 func (t *Table) put(pid int64, e entry) {
-	e.lastSeen = seenInSnapshot
+	if e.n > 0 {
+		e.lastOffset = e.batches[e.n-1].LastOffset
+	}
+	e.markerMayFollow = e.n == 0 || e.coordinatorEpoch >= 0
 	t.entries[pid] = &e
 	if e.txnFirst >= 0 {
 		t.ongoing = insert(t.ongoing, txn{e.txnFirst, -1, pid})

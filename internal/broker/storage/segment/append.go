@@ -44,8 +44,8 @@ func (s *Segment) Append(h *Handle, b []byte, vs []batch.View, ahead Ahead) erro
 	}
 	now, next := time.Now(), vs[len(vs)-1].NextOffset()
 	s.mu.Lock()
+	s.markAppendLocked(vs[0].BaseOffset(), mark{next, at})
 	s.size, s.next, s.maxTime = at, next, latest
-	s.markLocked(s.next, at)
 	if inMemory {
 		s.uncachedBelow = at
 	} else {

@@ -158,7 +158,8 @@ func (s *Segment) find(h vfs.File, from, upTo, maxBytes int64, minOne bool, chec
 		return Range{Pos: at}, bad, err
 	}
 	r.N, r.Next = stop-pos, stopOffset
-	if r.N > 0 && stop < size {
+	sawNextBatch := r.N <= maxBytes // Otherwise stopOffset is the end of a batch that exceeds the limit, and a gap may follow.
+	if r.N > 0 && stop < size && sawNextBatch {
 		s.mu.Lock()
 		if s.cuts == cuts { // else another batch may begin there now
 			s.markLocked(stopOffset, stop)
@@ -173,10 +174,8 @@ func (s *Segment) locate(h vfs.File, offset, size, next int64) (pos, base int64,
 	if offset >= next {
 		return size, next, "", nil
 	}
-	if s.cfg.Dense { // else the batch at a boundary may begin above it
-		if pos, ok := s.marked(offset); ok && pos < size {
-			return pos, offset, "", nil
-		}
+	if pos, ok := s.marked(offset); ok && pos < size {
+		return pos, offset, "", nil
 	}
 	e, ok, bad, err := s.entryFor(func(x *index.Offset) (index.Entry, bool) { return x.Lookup(offset) },
 		func(h vfs.File, size int64) (index.Entry, bool, error) {

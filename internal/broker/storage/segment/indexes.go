@@ -59,9 +59,7 @@ func (s *Segment) Activate() error {
 	if err != nil {
 		return err
 	}
-	s.mu.Lock()
-	s.txns, s.txnsIn = ts, true
-	s.mu.Unlock()
+	s.SetAborted(ts)
 	s.active = true
 	return nil
 }
@@ -72,55 +70,6 @@ func (s *Segment) Retire() {
 	s.active = false
 	s.wmu.Unlock()
 }
-
-// AddAborted adds an entry to the transaction index of an active segment.
-func (s *Segment) AddAborted(t index.AbortedTxn) {
-	s.mu.Lock()
-	s.txns = append(s.txns, t)
-	s.mu.Unlock()
-}
-
-// Aborted returns the transaction index.
-func (s *Segment) Aborted() ([]index.AbortedTxn, error) {
-	s.mu.Lock()
-	if s.txnsIn {
-		defer s.mu.Unlock()
-		return s.txns[:len(s.txns):len(s.txns)], nil
-	}
-	path := s.pathLocked(TxnSuffix)
-	s.mu.Unlock()
-	b, err := vfs.ReadFile(s.cfg.Files.fs, path)
-	if errors.Is(err, fs.ErrNotExist) {
-		if s.Path(TxnSuffix) != path { // It was renamed meanwhile.
-			return s.Aborted()
-		}
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	ts, err := index.ParseTxns(s.base, b)
-	if err != nil {
-		return nil, &BadIndexError{Path: path, Err: err}
-	}
-	return ts, nil
-}
-
-// SetAborted replaces the transaction index, when it was rebuilt.
-func (s *Segment) SetAborted(ts []index.AbortedTxn) {
-	s.mu.Lock()
-	s.txns, s.txnsIn = ts, true
-	s.mu.Unlock()
-}
-
-// BadIndexError is a transaction index that must be rebuilt.
-type BadIndexError struct {
-	Path string
-	Err  error
-}
-
-func (e *BadIndexError) Error() string { return e.Path + ": " + e.Err.Error() }
-func (e *BadIndexError) Unwrap() error { return e.Err }
 
 // WriteIndexes writes the indexes in memory to their files, and syncs them
 // when sync. The time index ends with the segment's largest timestamp.
@@ -144,24 +93,7 @@ func (s *Segment) writeIndexesLocked(sync bool) error {
 			return err
 		}
 	}
-	s.mu.Lock()
-	ts, in := s.txns, s.txnsIn
-	s.mu.Unlock()
-	if !in {
-		return nil
-	}
-	if len(ts) == 0 {
-		err := s.cfg.Files.fs.Remove(s.Path(TxnSuffix))
-		if errors.Is(err, fs.ErrNotExist) {
-			err = nil
-		}
-		return err
-	}
-	var b []byte
-	for _, e := range ts {
-		b = index.AppendTxn(b, e)
-	}
-	return s.writeFile(TxnSuffix, b, sync)
+	return s.writeAbortedLocked(sync)
 }
 
 // writeFile writes one index file. It needs no atomic replacement: what a
@@ -240,7 +172,7 @@ func (s *Segment) rebuildLocked(path, reason string) error {
 	// The files of a sealed segment are rewritten, and stay in memory until
 	// the next start should that fail.
 	s.mu.Lock()
-	in := s.txnsIn
+	in := s.txns.inMemory
 	s.mu.Unlock()
 	if err := s.writeIndexesLocked(false); err == nil && !in {
 		s.cfg.Files.Forget(s.Path(IndexSuffix))

@@ -3,6 +3,7 @@
 package segment
 
 // mark is a boundary between batches that a read or an append has just found. The next read usually begins there.
+// Any log may have gaps, so the offset is always the base offset of the batch at pos, unless the segment ends there.
 type mark struct{ offset, pos int64 }
 
 const marksMax = 128
@@ -16,6 +17,14 @@ func (s *Segment) markLocked(offset, pos int64) {
 	s.markAt %= marksMax
 	s.marks[s.markAt] = mark{offset, pos}
 	s.markAt++
+}
+
+// markAppendLocked marks the end of an append whose first batch begins at offset first. It precedes the change of s.next.
+func (s *Segment) markAppendLocked(first int64, end mark) {
+	if first != s.next { // The mark of the former end has the offset at which the gap begins.
+		s.marks, s.markAt = s.marks[:0], 0
+	}
+	s.markLocked(end.offset, end.pos)
 }
 
 // marked returns the position of a recently found boundary.

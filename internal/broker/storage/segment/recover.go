@@ -43,7 +43,7 @@ func (s *Segment) Recover(durable, until int64, visit func(pos int64, v batch.Vi
 		return Recovered{}, err
 	}
 	kept := min(durable, until)
-	if until < math.MaxInt64 && !s.cfg.Dense {
+	if until < math.MaxInt64 && s.cfg.mayBeCompacted(until) {
 		kept = 0 // what is missing before the next segment may never have been
 	}
 	return s.recoverLocked(h, size, math.MaxInt64, durable, kept, visit)
@@ -72,9 +72,9 @@ func (s *Segment) recoverLocked(h vfs.File, size, maxNext, durable, kept int64, 
 	}
 	for pos < size {
 		end, reason, err := Walk(h, pos, size, r.Next, true, func(p int64, v batch.View) error {
-			gap := v.BaseOffset() > r.Next
+			unexplainedGap := v.BaseOffset() > r.Next && !s.cfg.mayBeCompacted(v.BaseOffset())
 			if v.LastOffset()-s.base > math.MaxInt32 || v.NextOffset() > maxNext ||
-				(gap && s.cfg.Dense && p+int64(v.Size()) >= content && v.NextOffset() > knownEnd) {
+				(unexplainedGap && p+int64(v.Size()) >= content && v.NextOffset() > knownEnd) {
 				return errOffsetTooFar
 			}
 			if visit == nil {
@@ -121,7 +121,7 @@ func (s *Segment) recoverLocked(h vfs.File, size, maxNext, durable, kept int64, 
 			r.Good, r.Followed, r.Reason = end, found, reason
 			break
 		}
-		if found && reason == outOfOrder && !s.cfg.Dense {
+		if found && reason == outOfOrder && s.cfg.mayBeCompacted(r.Next+1) {
 			q, base, found, err = s.skipAmbiguous(h, end, q, size, maxNext)
 			if err != nil {
 				return r, err

@@ -30,7 +30,7 @@ func (s *Segment) Seal() error {
 	s.offsets.Store(nil)
 	s.times.Store(nil)
 	s.mu.Lock()
-	s.txns, s.txnsIn = nil, false
+	s.txns.entries, s.txns.inMemory = nil, false
 	s.mu.Unlock()
 	return nil
 }

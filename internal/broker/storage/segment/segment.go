@@ -60,12 +60,23 @@ type Config struct {
 	Hooks Hooks
 	// IndexInterval is the number of bytes between index entries.
 	IndexInterval int
-	// Dense: offsets have no gaps, as far as is known (the log is not compacted). Then a last batch
-	// that follows a gap is not accepted if it ends above what is known to be durable.
-	Dense bool
+	// MayBeCompacted tells whether compaction explains missing offsets that end at next. After any other gap a last batch
+	// is not accepted if it ends above what is known to be durable. Nil: it never does.
+	MayBeCompacted func(next int64) bool
+	// NeedsTxnIndex tells whether the segment at base has a transaction index even without entries, so that a missing file
+	// is known to be lost. Nil: none has.
+	NeedsTxnIndex func(base int64) bool
 	// CheckHeader checks the header fields of a batch that the checksum does not cover against the
 	// log. It returns what is wrong, or "". Nil: no check.
 	CheckHeader func(v batch.View) string
+}
+
+func (c *Config) mayBeCompacted(next int64) bool {
+	return c.MayBeCompacted != nil && c.MayBeCompacted(next)
+}
+
+func (c *Config) needsTxnIndex(base int64) bool {
+	return c.NeedsTxnIndex != nil && c.NeedsTxnIndex(base)
 }
 
 // Segment is one segment.
@@ -96,8 +107,7 @@ type Segment struct {
 	cuts    int // truncations: a read that ran during one adds no mark
 	checked checkedSpans
 	damage  []*Damage
-	txns    []index.AbortedTxn // nil with txnsIn: none
-	txnsIn  bool               // txns holds the index; else it is in the file
+	txns    txnIndex
 	removed bool
 	// uncachedBelow is the end of the last append to a tail.
 	uncachedBelow int64
@@ -120,7 +130,7 @@ func Create(cfg Config, dir string, base int64, suffix string) (*Segment, error)
 	s.active = true
 	s.offsets.Store(index.NewOffset(base))
 	s.times.Store(index.NewTime(base))
-	s.txnsIn = true
+	s.txns.inMemory = true
 	h, err := cfg.Files.Create(s.Path(LogSuffix))
 	if errors.Is(err, fs.ErrExist) {
 		// Left by a roll that failed: it has no records.
@@ -242,30 +252,35 @@ func (s *Segment) Moved(dir string) {
 	defer s.mu.Unlock()
 	from := s.pathLocked(LogSuffix)
 	s.dir = dir
+	s.txns.changes++
 	s.cfg.Files.Renamed(from, s.pathLocked(LogSuffix))
 }
 
-// Rename gives all files another suffix. Missing ones are left out.
+// Rename gives all files another suffix. Missing indexes are left out. After an error the files have their old names.
 func (s *Segment) Rename(suffix string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	old := s.suffix
-	for _, kind := range append(slices.Clone(indexSuffixes), LogSuffix) {
-		s.suffix = old
-		from := s.pathLocked(kind)
-		s.suffix = suffix
-		to := s.pathLocked(kind)
+	s.txns.changes++
+
+	path := func(kind, suffix string) string { return filepath.Join(s.dir, FileName(s.base, kind)+suffix) }
+	kinds := append(slices.Clone(indexSuffixes), LogSuffix)
+	for i, kind := range kinds {
+		from, to := path(kind, s.suffix), path(kind, suffix)
 		err := s.cfg.Files.fs.Rename(from, to)
 		if err != nil && (kind == LogSuffix || !errors.Is(err, fs.ErrNotExist)) {
-			s.suffix = old
+			for _, renamed := range kinds[:i] {
+				_ = s.cfg.Files.fs.Rename(path(renamed, suffix), path(renamed, s.suffix)) // An index that is lost is rebuilt.
+			}
 			return err
 		}
+
 		if kind == LogSuffix {
 			s.cfg.Files.Renamed(from, to)
 		} else {
 			s.cfg.Files.Forget(from) // another segment may get that name
 		}
 	}
+	s.suffix = suffix
 	return nil
 }
 

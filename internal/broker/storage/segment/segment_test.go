@@ -45,7 +45,7 @@ func begin(t testing.TB, fsys vfs.FS) *fixture {
 }
 
 func (w *fixture) config() Config {
-	return Config{Files: w.files, IndexInterval: 150, Dense: true, Hooks: Hooks{
+	return Config{Files: w.files, IndexInterval: 150, Hooks: Hooks{
 		Damaged: func(d *Damage) { w.damaged = append(w.damaged, d) },
 		Rebuilt: func(path, _ string) { w.rebuilt = append(w.rebuilt, filepath.Base(path)) },
 	}}

@@ -3,8 +3,6 @@
 package segment
 
 import (
-	"slices"
-
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/index"
 	"gregor/internal/protocol/batch"
@@ -78,9 +76,7 @@ func (s *Segment) truncateLocked(h vfs.File, pos, end int64) error {
 	s.cuts++
 	s.checked.truncate(pos)
 	s.damage = holesBelow(s.damage, end)
-	if s.txnsIn {
-		s.txns = slices.DeleteFunc(s.txns, func(t index.AbortedTxn) bool { return t.LastOffset >= end })
-	}
+	s.txns.truncate(end)
 	return nil
 }
 

@@ -1,0 +1,253 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"math"
+	"slices"
+	"sync/atomic"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/index"
+	"gregor/internal/broker/storage/producer"
+	"gregor/internal/broker/storage/segment"
+	"gregor/internal/protocol/batch"
+)
+
+// An aborted transaction has its entry in the index of the segment with its marker, which may lie far behind its records.
+// In Kafka's format a segment without entries has no such file, so a lost file would go unnoticed. Therefore a log notes the first
+// segment that has entries, before it writes them. From there on every segment has the file, and a missing one is rebuilt.
+
+// abortSearches is what the searches for aborted transactions of one log share. It needs no lock.
+type abortSearches struct {
+	// run is what the last long search has found.
+	run atomic.Pointer[abortFreeRun]
+	// truncationSteps rises when a truncation begins and when it ends, both under Log.mu. Only a truncation removes entries in
+	// place, so a search is valid if it began at an even number that has not changed since.
+	truncationSteps atomic.Uint64
+}
+
+// forgetRun follows a change that adds entries in place. The run is not nil, so that a search under way cannot replace it.
+func (a *abortSearches) forgetRun() { a.run.Store(&abortFreeRun{}) }
+
+// awaitTruncation returns truncationSteps at a moment without a truncation.
+func (l *Log) awaitTruncation() uint64 {
+	if steps := l.aborts.truncationSteps.Load(); steps%2 == 0 {
+		return steps
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.aborts.truncationSteps.Load()
+}
+
+var errSegmentsChanged = errors.New("storage: a segment was removed during the read")
+
+// Aborted lists the aborted transactions of the records that the log has in [from, upTo) now. That says nothing about records that
+// were read before; their reader needs ReadCommitted.
+func (l *Log) Aborted(from, upTo int64) ([]AbortedTxn, error) {
+	if err := l.ensureOpen(); err != nil {
+		return nil, err
+	}
+
+	for {
+		found, err := l.abortedIn(*l.segs.Load(), from, upTo)
+		if !errors.Is(err, errSegmentsChanged) {
+			return found, err
+		}
+	}
+}
+
+// abortedIn searches one list of the log's segments, until an entry's last stable offset is at or above upTo.
+func (l *Log) abortedIn(segs []*segment.Segment, from, upTo int64) ([]AbortedTxn, error) {
+	found, err := l.searchAborted(segs, from, upTo)
+	switch {
+	case l.closed.Load(): // Its directory may have been renamed or removed during the search.
+		return nil, ErrClosed
+	case errors.Is(err, fs.ErrNotExist) && !slices.Equal(segs, *l.segs.Load()):
+		return nil, errSegmentsChanged
+	case err != nil:
+		return nil, l.readError(err)
+	}
+	return found, nil
+}
+
+func (l *Log) searchAborted(segs []*segment.Segment, from, upTo int64) (found []AbortedTxn, _ error) {
+	known := l.aborts.run.Load()
+	i := segmentFor(segs, from)
+	runStart := i
+	for visited := 1; i < len(segs); visited++ {
+		i += known.skippable(segs[i:])
+		entries, err := l.abortedOf(segs[i], segs)
+		if err != nil {
+			return nil, err
+		}
+
+		var done bool
+		found, done = index.Aborted(found, entries, from, upTo)
+		if done || i == len(segs)-1 {
+			if visited >= longSearch {
+				l.aborts.run.CompareAndSwap(known, &abortFreeRun{segs[runStart : i+1]})
+			}
+			break
+		}
+
+		i++
+		if len(entries) > 0 {
+			runStart = i
+		}
+	}
+	return found, nil
+}
+
+// abortedOf returns the transaction index of s, one of segs. It rebuilds one that is invalid or lost.
+func (l *Log) abortedOf(s *segment.Segment, segs []*segment.Segment) ([]AbortedTxn, error) {
+	entries, err := s.Aborted()
+	bad, isBad := errors.AsType[*segment.BadIndexError](err)
+	if !isBad {
+		return entries, err
+	}
+	if !s.Acquire() {
+		return nil, fs.ErrNotExist
+	}
+	defer s.Release()
+
+	if entries, err = l.rebuildTxnIndex(s, segs, bad); err != nil {
+		return nil, err
+	}
+	_ = s.WriteAborted() // The index is right in memory, and a later process rebuilds it again.
+	return entries, nil
+}
+
+// rebuildTxnIndex rebuilds the transaction index of s, one of segs, in memory.
+func (l *Log) rebuildTxnIndex(s *segment.Segment, segs []*segment.Segment, bad *segment.BadIndexError) ([]AbortedTxn, error) {
+	// The snapshot has the transactions that are open at the base offset, and so saves the reading of all earlier segments.
+	table, from := producer.NewTable(), s.Base()
+	snapshot, err := vfs.ReadFile(l.dir.fs, s.Path(segment.SnapshotSuffix))
+	if err != nil || table.Load(snapshot) != nil {
+		from = segs[0].Base()
+	}
+
+	entries, err := replayAborted(table, segs, from, s)
+	if err != nil {
+		return nil, err
+	}
+	s.SetAborted(entries)
+	l.dir.cfg.Events.rebuilt(bad.Path, bad.Err.Error())
+	return entries, nil
+}
+
+// replayAborted applies the batches from an offset to the end of s, one of segs, to the producers at that offset. It returns the
+// aborted transactions whose markers lie in s.
+func replayAborted(table *producer.Table, segs []*segment.Segment, from int64, s *segment.Segment) (entries []AbortedTxn, _ error) {
+	_, next := s.End()
+	err := visit(segs, from, next, func(v batch.View) error {
+		return replay(table, v, func(a AbortedTxn) {
+			if a.LastOffset >= s.Base() && a.LastOffset < next {
+				entries = append(entries, a)
+			}
+		})
+	})
+	return entries, err
+}
+
+// completeTxnIndexes gives the rolled ones of segs the entries that they lack for their batches, durably.
+func (l *Log) completeTxnIndexes(segs []*segment.Segment) error {
+	unreadable, err := l.Lost()
+	if err != nil {
+		return err
+	}
+	unreadable = slices.Clone(unreadable)
+	for _, s := range segs {
+		for _, hole := range s.Holes() {
+			unreadable = append(unreadable, LostRecords{hole.First, hole.Next})
+		}
+	}
+	// A commit marker that cannot be read would make its records part of the producer's next transaction.
+	isUncertain := func(t AbortedTxn) bool {
+		return slices.ContainsFunc(unreadable, func(r LostRecords) bool { return r.First < t.LastOffset && t.FirstOffset < r.Next })
+	}
+
+	table, from := producer.NewTable(), segs[0].Base()
+	for _, s := range segs[:len(segs)-1] {
+		replayed, err := replayAborted(table, segs, from, s)
+		if err != nil {
+			return err
+		}
+		replayed = slices.DeleteFunc(replayed, isUncertain)
+		_, from = s.End()
+
+		stored, err := l.abortedOf(s, segs)
+		if err != nil {
+			return err
+		}
+		if merged := mergeAborted(stored, replayed); !slices.Equal(merged, stored) {
+			s.SetAborted(merged)
+			l.aborts.forgetRun()
+			if err := l.writeTxnIndex(s); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// mergeAborted returns one entry for each marker of a and b, which covers the records of both and ends no search earlier than either.
+func mergeAborted(a, b []AbortedTxn) (merged []AbortedTxn) {
+	all := slices.Concat(a, b)
+	slices.SortFunc(all, func(x, y AbortedTxn) int { return cmp.Compare(x.LastOffset, y.LastOffset) })
+
+	for _, t := range all {
+		if n := len(merged); n > 0 && merged[n-1].LastOffset == t.LastOffset {
+			last := &merged[n-1]
+			last.FirstOffset = min(last.FirstOffset, t.FirstOffset)
+			last.StableOffset = min(last.StableOffset, t.StableOffset)
+		} else {
+			merged = append(merged, t)
+		}
+	}
+	return merged
+}
+
+// writeRebuiltTxnIndexes writes those indexes of the rolled segments from base on that are only in memory.
+func (l *Log) writeRebuiltTxnIndexes(base int64) error {
+	l.changingSegments.lock()
+	defer l.changingSegments.unlock()
+
+	segs := *l.segs.Load()
+	for _, s := range segs[segmentFor(segs, base) : len(segs)-1] {
+		if err := l.writeTxnIndex(s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *Log) writeTxnIndex(s *segment.Segment) error {
+	if err := l.noteTxnIndex(s); err != nil {
+		return err
+	}
+	return s.WriteAborted()
+}
+
+// noteTxnIndex precedes the writing of a segment's transaction index. It is called without a lock of the segment or Log.mu.
+func (l *Log) noteTxnIndex(s *segment.Segment) error {
+	if !s.HasAbortedInMemory() {
+		return nil
+	}
+
+	return l.history.txnIndexed.update(func(old offsetSpan) offsetSpan {
+		if !old.isEmpty() && old.first <= s.Base() {
+			return old
+		}
+		return offsetSpan{s.Base(), math.MaxInt64}
+	})
+}
+
+func (l *Log) needsTxnIndex(base int64) bool {
+	noted := l.history.txnIndexed.get()
+	return !noted.isEmpty() && base >= noted.first
+}

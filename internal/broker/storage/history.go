@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"math"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/batch"
+)
+
+// A topic's settings say what may happen to its log from now on, and nothing about the batches that are stored. So a log keeps
+// what has happened to it in small files, and passes it on to the logs that copy it.
+
+// History is what a copy of a log cannot tell from the batches. The zero value says nothing.
+type History struct {
+	// CompactedBelow is Log.CompactedBelow.
+	CompactedBelow int64
+	// ExpiredBelow is the offset below which the last batch of a producer does not keep it from expiring.
+	ExpiredBelow int64
+}
+
+// storedHistory has the files of a log's history. They are read before the segments, so no use of an open log waits for them.
+type storedHistory struct {
+	// compacted begins at 0 and ends at CompactedBelow.
+	compacted *notedRange
+	// txnIndexed has the base offsets of the segments that must have a transaction index; see aborted.go.
+	txnIndexed *notedRange
+	expiry     producerExpiry
+}
+
+// History returns what a log that copies this one from an offset on must be told.
+func (l *Log) History(from int64) History {
+	h := History{CompactedBelow: l.CompactedBelow()}
+	if expired := l.history.expiry.bound().Offset; from < expired {
+		h.ExpiredBelow = expired
+	}
+	return h
+}
+
+// noteEmptyHistory says that the files which were not read do not exist.
+func (l *Log) noteEmptyHistory() {
+	l.history.compacted.value.CompareAndSwap(nil, &offsetSpan{})
+	l.history.txnIndexed.value.CompareAndSwap(nil, &offsetSpan{})
+}
+
+// loadHistory lists the directory, because most logs have none of the files.
+func (l *Log) loadHistory() error {
+	entries, err := l.dir.fs.List(l.path)
+	if err != nil {
+		return err
+	}
+
+	for _, e := range entries {
+		switch e.Name() {
+		case compactedName:
+			err = l.history.compacted.load()
+		case txnIndexedName:
+			err = l.history.txnIndexed.load()
+		case timelineName:
+			err = l.loadTimeline()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	l.noteEmptyHistory()
+	return nil
+}
+
+// settleHistory fits the history to the end that the opening of the log has found.
+func (l *Log) settleHistory() error {
+	end := l.end.Load()
+	err := l.history.compacted.update(func(s offsetSpan) offsetSpan {
+		if s.next == math.MaxInt64 { // The file is damaged.
+			s.next = end
+		}
+		return s
+	})
+	if err != nil && !vfs.IsNoSpace(err) {
+		return err
+	}
+
+	if err := l.truncateTimeline(end); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.producers.Expire(l.history.expiry.bound())
+	return nil
+}
+
+// CompactedBelow returns the offset below which compaction may have removed records, here or in the log that this one was copied
+// from. It is 0 for a log that was never compacted, and never falls.
+func (l *Log) CompactedBelow() int64 {
+	next := l.history.compacted.get().next
+	if next == math.MaxInt64 { // The file is damaged, and not replaced yet.
+		return l.end.Load()
+	}
+	return next
+}
+
+// NoteCompacted raises CompactedBelow, durably. It precedes the change that leaves a gap.
+func (l *Log) NoteCompacted(below int64) error {
+	return l.ioError(l.history.compacted.update(func(s offsetSpan) offsetSpan { return offsetSpan{0, max(s.next, below)} }))
+}
+
+// MayBeCompacted tells whether compaction explains missing offsets that end at next. It always may while the topic is compacted,
+// because releases before 0.5 note nothing.
+func (l *Log) MayBeCompacted(next int64) bool {
+	return l.cfg.Load().Compact || next <= l.history.compacted.get().next
+}
+
+// inheritCompaction precedes the append of batches from a log that is compacted below an offset.
+func (l *Log) inheritCompaction(vs []batch.View, below int64) error {
+	if !l.cfg.Load().Compact {
+		return l.NoteCompacted(below)
+	}
+
+	next := l.end.Load()
+	if below <= next {
+		below = 0 // A follower that keeps up compacts by itself, and need not write the file for each cleaning of its leader.
+	}
+	for _, v := range vs {
+		if v.BaseOffset() > next { // A leader of an earlier release names no offset.
+			below = max(below, v.BaseOffset())
+		}
+		next = v.NextOffset()
+	}
+	return l.NoteCompacted(below)
+}
