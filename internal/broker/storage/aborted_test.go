@@ -128,7 +128,8 @@ func TestALostTransactionIndexIsRebuilt(t *testing.T) {
 
 			what := fmt.Sprintf("without %v, after %s: ", lost, then)
 			assert.Equal(t, what+"the read", firstCommitted(l), readWithItsAbort)
-			assert.Equal(t, what+"bytes of the new file", assert.Must(disk.Stat(path+segment.TxnSuffix)).Size(), 34)
+			rebuilt, _ := vfs.ReadFile(disk, path+segment.TxnSuffix)
+			assert.Equal(t, what+"bytes of the new file", len(rebuilt), 34)
 			d.Abandon()
 		}
 	}
