@@ -61,7 +61,8 @@ const readWithItsAbort = "offset 0, aborted [{7 0 2 3}]"
 func TestAReadUsesOneViewOfTheLog(t *testing.T) {
 	t.Parallel()
 	retain := func(l *Log) error {
-		_, err := l.Retain(time.Now())
+		deleted, err := l.Retain(time.UnixMilli(simNow).AddDate(1, 0, 0))
+		assert.Equal(t, "deleted segments", deleted, 3)
 		return err
 	}
 	compact := func(l *Log) error {
