@@ -46,7 +46,7 @@ func TestAccess(t *testing.T) {
 		if want == 0 || got.Listeners != want {
 			t.Errorf("%s: listeners %03b, want %03b", row[1], got.Listeners, want)
 		}
-		if rights := namesOf(got.Rights); rights != row[3] {
+		if rights := namesOf(authorizer.Rights(kmsg.Key(key))); rights != row[3] {
 			t.Errorf("%s: rights %s, want %s", row[1], rights, row[3])
 		}
 	}
@@ -57,36 +57,17 @@ func TestAccess(t *testing.T) {
 	}
 }
 
-// What package authorizer asks for is in the table, too.
-func TestClusterOperations(t *testing.T) {
-	t.Parallel()
-	elsewhere := map[kmsg.Key]string{
-		kmsg.DescribeCluster: "its handler, on controllers' listeners only",
-		kmsg.Vote:            "not served", kmsg.BeginQuorumEpoch: "not served",
-		kmsg.EndQuorumEpoch: "not served", kmsg.FetchSnapshot: "not served",
-		83: "not served", 84: "not served", 85: "not served", 86: "not served", 87: "not served",
-	}
-	for i, row := range accessByKey {
-		key := kmsg.Key(i)
-		op, whole := authorizer.ClusterOperation(key)
-		inTable := len(row.Rights) == 1 && row.Rights[0].Resource == kmsg.ACLResourceTypeCluster && elsewhere[key] == ""
-		if whole != inTable || (whole && op != acl.Operation(row.Rights[0].Operation)) {
-			t.Errorf("%s: authorizer asks for %s on the cluster (%t), the table has %s", key.Name(), op, whole, namesOf(row.Rights))
-		}
-	}
-}
-
-func namesOf(rights []Right) string {
+func namesOf(rights []authorizer.Right) string {
 	if len(rights) == 0 {
 		return "-"
 	}
 	var out []string
 	for _, r := range rights {
-		operation := r.Operation.String()
-		if r.Operation == 15 {
+		operation := kmsg.ACLOperation(r.Operation).String()
+		if r.Operation == acl.TwoPhaseCommit {
 			operation = "TWO_PHASE_COMMIT"
 		}
-		out = append(out, operation+" "+r.Resource.String())
+		out = append(out, operation+" "+kmsg.ACLResourceType(r.Resource).String())
 	}
 	return strings.Join(out, ", ")
 }

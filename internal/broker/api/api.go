@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/access/audit"
+	"gregor/internal/broker/access/authorizer"
 	"gregor/internal/protocol/apierror"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/security/acl"
@@ -93,6 +94,9 @@ func New(cfg Config, families ...[]Route) (*API, error) {
 			if r.Key < 0 || int(r.Key) > maxKey || req == nil {
 				return nil, fmt.Errorf("api: unknown api key %d", r.Key)
 			}
+			if err := checkRule(r); err != nil {
+				return nil, err
+			}
 			if a.routes[r.Key] != nil {
 				return nil, fmt.Errorf("api: two handlers for %s", r.Key.Name())
 			}
@@ -110,6 +114,17 @@ func New(cfg Config, families ...[]Route) (*API, error) {
 		}
 	}
 	return a, nil
+}
+
+// checkRule fails if nobody would check the rights for a route. The authorizer sees only decoded requests.
+func checkRule(r *Route) error {
+	switch kind := authorizer.KindOf(r.Key); {
+	case kind == authorizer.Unknown:
+		return fmt.Errorf("api: package authorizer has no rule for %s", r.Key.Name())
+	case r.raw != nil && kind != authorizer.InHandler && kind != authorizer.Open:
+		return fmt.Errorf("api: the handler of %s decodes its requests itself, so package authorizer cannot check them", r.Key.Name())
+	}
+	return nil
 }
 
 func (a *API) addPrivate(r *Route) error {

@@ -59,14 +59,14 @@ func forbiddenByID(r *acl.Rights, op acl.Operation, name string) error {
 // address returns the client's address as in the entries of access control.
 func (c *Call) address() string { return strings.TrimPrefix(c.Host(), "/") }
 
-// authorized calls the handler with what the client may do of the request. What the active
-// controller decides is checked there, unless that may be of a version without access control.
+// authorized calls the handler with what the client may do of the request. What the broker only
+// forwards is checked by the active controller, unless that may be of a version without access control.
 func (a *API) authorized(ctx context.Context, r *Route, c *Call, req kmsg.Request) (kmsg.Response, error) {
 	if c.rights == nil {
 		return r.typed(ctx, c, req)
 	}
 	img := a.cfg.Images.Image()
-	if authorizer.OnController(r.Key) && img.Level() >= meta.SecurityLevel {
+	if authorizer.OnlyForwarded(req) && img.Level() >= meta.SecurityLevel {
 		return r.typed(ctx, c, req)
 	}
 	refused, finish := authorizer.Check(c.rights, img, req)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/binary"
 	"regexp"
+	"regexp/syntax"
 	"slices"
 	"time"
 
@@ -91,6 +92,38 @@ func (x *Txns) findTransaction(ctx context.Context, id string) (*txn.Txn, error)
 	return t, nil
 }
 
+// maxPatternSize bounds the bytes of a pattern for transactional ids, and its parts with all repetitions written out.
+const maxPatternSize = 1 << 15
+
+// compileIDPattern compiles a pattern that must match a whole id.
+//
+// Differs from Kafka: it is one of Go's regular expressions, which have no back references and take linear time. Its
+// size is limited, because ListTransactions needs no right, and a pattern of 20 kB can take hundreds of megabytes.
+func compileIDPattern(pattern string) (*regexp.Regexp, error) {
+	if len(pattern) > maxPatternSize {
+		return nil, kerr.InvalidRegularExpression
+	}
+
+	whole := `\A(?:` + pattern + `)\z`
+	parsed, err := syntax.Parse(whole, syntax.Perl)
+	if err != nil || patternSize(parsed) > maxPatternSize {
+		return nil, kerr.InvalidRegularExpression
+	}
+	return regexp.Compile(whole)
+}
+
+// patternSize cannot overflow, because the parser limits nested repetitions to 1000 in all.
+func patternSize(re *syntax.Regexp) int {
+	size := 1
+	if re.Op == syntax.OpLiteral {
+		size = len(re.Rune)
+	}
+	for _, sub := range re.Sub {
+		size += patternSize(sub)
+	}
+	return size * max(1, re.Min, re.Max)
+}
+
 func (x *Txns) list(ctx context.Context, _ *Call, req *kmsg.ListTransactionsRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrListTransactionsResponse()
 	if reportLoadProblems(&req.UnknownTags, &resp.UnknownTags, internaltopic.Transactions, x.Shards.LoadProblems) {
@@ -107,9 +140,7 @@ func (x *Txns) list(ctx context.Context, _ *Call, req *kmsg.ListTransactionsRequ
 	var pattern *regexp.Regexp
 	if p := req.TransactionalIDPattern; p != nil && *p != "" {
 		var err error
-		// Differs from Kafka: Go's regular expressions, which have no back references
-		// and take linear time.
-		if pattern, err = regexp.Compile(`\A(?:` + *p + `)\z`); err != nil {
+		if pattern, err = compileIDPattern(*p); err != nil {
 			return nil, kerr.InvalidRegularExpression
 		}
 	}

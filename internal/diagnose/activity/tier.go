@@ -68,8 +68,9 @@ const (
 	TierAdoptStore TierOperation = "adopt-store"
 )
 
-// Changes tells whether the operation changes the cluster, unless it is a dry run.
-func (o TierOperation) Changes() bool { return o == TierAdopt || o == TierAdoptStore }
+// Changes tells whether the operation changes the cluster, unless it is a dry run. That is assumed of all
+// that are not listed here, so that a new operation needs Alter on the cluster until it is.
+func (o TierOperation) Changes() bool { return o != TierStatus && o != TierVerify && o != TierStrays }
 
 // TierRequest is a request of gregor tier, or of the console.
 type TierRequest struct {

@@ -7,12 +7,15 @@
 // the refused parts to the response and removes what the client may not see. Where Kafka's brokers
 // forward a request, the active controller calls Check, with the rights of the client.
 //
-// Produce, Fetch, Metadata and DescribeTopicPartitions are checked by their handlers (package api).
+// The table in rules.go says what each request needs, and names those that their handlers check (package api).
 //
 // Source: KafkaApis, ControllerApis, ConfigHelper, getErrorResponse of the requests.
 package authorizer
 
 import (
+	"reflect"
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -21,78 +24,62 @@ import (
 	"gregor/internal/security/acl"
 )
 
-// clusterOperations are the operations on the cluster that a request needs as a whole. For requests
-// with rights to other things, the functions below decide.
-var clusterOperations = map[kmsg.Key]acl.Operation{
-	kmsg.DescribeACLs: acl.Describe, kmsg.CreateACLs: acl.Alter, kmsg.DeleteACLs: acl.Alter,
-	kmsg.AlterReplicaLogDirs: acl.Alter, kmsg.DescribeLogDirs: acl.Describe,
-	kmsg.ElectLeaders: acl.Alter, kmsg.AlterPartitionAssignments: acl.Alter, kmsg.ListPartitionReassignments: acl.Describe,
-	kmsg.DescribeClientQuotas: acl.DescribeConfigs, kmsg.AlterClientQuotas: acl.AlterConfigs,
-	kmsg.DescribeUserSCRAMCredentials: acl.Describe, kmsg.AlterUserSCRAMCredentials: acl.Alter,
-	kmsg.DescribeQuorum: acl.Describe, kmsg.UpdateFeatures: acl.Alter,
-	kmsg.UnregisterBroker: acl.Alter, kmsg.UnregisterController: acl.Alter,
-	kmsg.AddRaftVoter: acl.Alter, kmsg.RemoveRaftVoter: acl.Alter, kmsg.UpdateRaftVoter: acl.ClusterAction,
-	kmsg.ListConfigResources: acl.DescribeConfigs,
-	kmsg.AlterPartition:      acl.ClusterAction, kmsg.Envelope: acl.ClusterAction,
-	kmsg.BrokerRegistration: acl.ClusterAction, kmsg.BrokerHeartbeat: acl.ClusterAction, kmsg.ControllerRegistration: acl.ClusterAction,
-	kmsg.AllocateProducerIDs: acl.ClusterAction, kmsg.AssignReplicasToDirs: acl.ClusterAction,
-}
-
 // ClusterOperation returns the operation on the cluster that a request needs as a whole; false if
 // it needs none, or other rights too.
 func ClusterOperation(key kmsg.Key) (acl.Operation, bool) {
-	op, ok := clusterOperations[key]
-	return op, ok
+	r := rules[key]
+	if r.kind != OnCluster {
+		return 0, false
+	}
+	return r.rights[0].Operation, true
 }
 
 // OnController tells whether the active controller decides the request, and therefore checks it.
-func OnController(key kmsg.Key) bool {
-	switch key {
-	case kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions, kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs,
-		kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterClientQuotas, kmsg.AlterUserSCRAMCredentials,
-		kmsg.ElectLeaders, kmsg.AlterPartitionAssignments, kmsg.ListPartitionReassignments,
-		kmsg.UpdateFeatures, kmsg.UnregisterBroker, kmsg.UnregisterController:
-		return true
+func OnController(key kmsg.Key) bool { return rules[key].onController }
+
+// OnlyForwarded tells whether a broker does nothing for a request but pass it to the active controller. Only then
+// does it leave the check to the controller, which has the newest ACLs, so that a right can be used as soon as it is granted.
+//
+// A broker does more for the settings of brokers, which it validates with its own files and providers, and may do
+// more for a request with one of our own tagged fields.
+func OnlyForwarded(req kmsg.Request) bool {
+	if !OnController(kmsg.Key(req.Key())) || hasUnknownTags(req) {
+		return false
 	}
-	return false
+
+	switch q := req.(type) {
+	case *kmsg.AlterConfigsRequest:
+		return !slices.ContainsFunc(q.Resources, func(r kmsg.AlterConfigsRequestResource) bool { return ofCluster(r.ResourceType) })
+	case *kmsg.IncrementalAlterConfigsRequest:
+		return !slices.ContainsFunc(q.Resources, func(r kmsg.IncrementalAlterConfigsRequestResource) bool {
+			return ofCluster(r.ResourceType)
+		})
+	}
+	return true
 }
 
-// Check removes from a request what its client may not do. If nothing is left to serve, it returns
+func hasUnknownTags(req kmsg.Request) bool {
+	tags := reflect.ValueOf(req).Elem().FieldByName("UnknownTags")
+	return tags.IsValid() && tags.Addr().Interface().(*kmsg.Tags).Len() > 0
+}
+
+// Check removes from a request what its client may not do. If it refuses the request as a whole, it returns
 // the response. Otherwise finish, unless it is nil, completes the response of the handler.
 func Check(rights *acl.Rights, img *meta.Image, req kmsg.Request) (refused kmsg.Response, finish func(kmsg.Response)) {
 	if rights == nil {
 		return nil, nil
 	}
-	if op, ok := ClusterOperation(kmsg.Key(req.Key())); ok {
-		if !rights.May(acl.Cluster, op, acl.ClusterName) {
-			return Refuse(req, needs(kerr.ClusterAuthorizationFailed, op, "the cluster")), nil
-		}
-		return nil, nil
-	}
+
 	c := check{rights, img}
-	switch q := req.(type) {
-	case *kmsg.ListOffsetsRequest:
-		return c.listOffsets(q)
-	case *kmsg.OffsetForLeaderEpochRequest:
-		return c.epochEnds(q)
-	case *kmsg.DeleteRecordsRequest:
-		return c.deleteRecords(q)
-	case *kmsg.DescribeProducersRequest:
-		return c.describeProducers(q)
-	case *kmsg.CreateTopicsRequest:
-		return c.createTopics(q)
-	case *kmsg.DeleteTopicsRequest:
-		return c.deleteTopics(q)
-	case *kmsg.CreatePartitionsRequest:
-		return c.createPartitions(q)
-	case *kmsg.DescribeConfigsRequest:
-		return c.describeConfigs(q)
-	case *kmsg.AlterConfigsRequest:
-		return c.alterConfigs(q)
-	case *kmsg.IncrementalAlterConfigsRequest:
-		return c.incrementalAlterConfigs(q)
+	switch r := rules[kmsg.Key(req.Key())]; r.kind {
+	case Open, InHandler:
+		return nil, nil
+	case OnCluster:
+		return c.needsCluster(req, r.rights[0].Operation), nil
+	case ByContent:
+		return r.apply(c, req)
 	}
-	return c.coordinated(req)
+	return Refuse(req, apierror.New(kerr.ClusterAuthorizationFailed, "Access control has no rule for this request.")), nil
 }
 
 // check has the rights of the client, and the topics that ids stand for.

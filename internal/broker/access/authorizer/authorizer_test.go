@@ -84,3 +84,13 @@ func TestNothingMeansAll(t *testing.T) {
 		t.Errorf("%v, topics %#v", refused, req.Groups[0].Topics)
 	}
 }
+
+// A request without a rule is refused, whatever the client may do otherwise.
+func TestUnknownRequest(t *testing.T) {
+	t.Parallel()
+	rights := rightsOf(acl.Entry{Resource: acl.Cluster, Name: acl.ClusterName, Operation: acl.All})
+	refused, _ := Check(rights, meta.Empty(), kmsg.NewPtrLeaderAndISRRequest())
+	if r, ok := refused.(*kmsg.LeaderAndISRResponse); !ok || r.ErrorCode != kerr.ClusterAuthorizationFailed.Code {
+		t.Errorf("the response is %+v, want CLUSTER_AUTHORIZATION_FAILED", refused)
+	}
+}

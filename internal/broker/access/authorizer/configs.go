@@ -9,22 +9,23 @@ import (
 	"gregor/internal/security/acl"
 )
 
+// ofCluster tells whether the rights to the settings of a resource are those to the cluster.
+//
+// Differs from Kafka, which refuses an unknown type as invalid for everybody: here a type that is added needs the
+// rights to the cluster until it is given others.
+func ofCluster(kind kmsg.ConfigResourceType) bool {
+	return kind != kmsg.ConfigResourceTypeTopic && kind != kmsg.ConfigResourceTypeGroupConfig
+}
+
 // config returns the error of a client that may not do the operation on the settings of a resource.
-// Unknown types are left to the handler.
 func (c check) config(op acl.Operation, kind kmsg.ConfigResourceType, name string) *kerr.Error {
-	switch kind {
-	case kmsg.ConfigResourceTypeTopic:
-		if !c.May(acl.Topic, op, name) {
-			return kerr.TopicAuthorizationFailed
-		}
-	case kmsg.ConfigResourceTypeGroupConfig:
-		if !c.May(acl.Group, op, name) {
-			return kerr.GroupAuthorizationFailed
-		}
-	case kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeBrokerLogger, kmsg.ConfigResourceTypeClientMetrics:
-		if !c.cluster(op) {
-			return kerr.ClusterAuthorizationFailed
-		}
+	switch {
+	case ofCluster(kind) && !c.cluster(op):
+		return kerr.ClusterAuthorizationFailed
+	case kind == kmsg.ConfigResourceTypeTopic && !c.May(acl.Topic, op, name):
+		return kerr.TopicAuthorizationFailed
+	case kind == kmsg.ConfigResourceTypeGroupConfig && !c.May(acl.Group, op, name):
+		return kerr.GroupAuthorizationFailed
 	}
 	return nil
 }
@@ -69,6 +70,9 @@ func (c check) alterConfigs(q *kmsg.AlterConfigsRequest) (kmsg.Response, func(km
 func (c check) incrementalAlterConfigs(q *kmsg.IncrementalAlterConfigsRequest) (kmsg.Response, func(kmsg.Response)) {
 	var out []kmsg.IncrementalAlterConfigsResponseResource
 	take(&q.Resources, func(r *kmsg.IncrementalAlterConfigsRequestResource) bool {
+		if r.ResourceType == kmsg.ConfigResourceTypeBrokerLogger && c.quietly().cluster(acl.ClusterAction) {
+			return false // This suffices on a controller's listener, and the handler knows the listener.
+		}
 		err := c.config(acl.AlterConfigs, r.ResourceType, r.ResourceName)
 		if err != nil {
 			out = append(out, kmsg.IncrementalAlterConfigsResponseResource{

@@ -11,16 +11,12 @@ import (
 	"gregor/internal/security/acl"
 )
 
-// consumerProtocol tells whether the feature of the protocol is on. Without it, the handlers have another
-// error, which comes first.
-func (c check) consumerProtocol() bool { return c.img.Feature("group.version") > 0 }
-
 // beat checks the heartbeat of a member of the consumer protocol. Topics that match its regular
 // expression are checked where that is resolved.
+//
+// Differs from Kafka, here and for share groups: a client without rights is refused also while the feature is off,
+// instead of being told so. Otherwise the handler would serve it if the feature were turned on in between.
 func (c check) beat(q *kmsg.ConsumerGroupHeartbeatRequest) kmsg.Response {
-	if !c.consumerProtocol() {
-		return nil
-	}
 	if refused := c.needsGroup(q, acl.Read, q.Group); refused != nil {
 		return refused
 	}
@@ -36,9 +32,6 @@ func (c check) isHidden(topic string) bool { return !c.May(acl.Topic, acl.Descri
 // describeConsumerGroups hides a whole group if one of its members has a topic that the client may
 // not know of.
 func (c check) describeConsumerGroups(q *kmsg.ConsumerGroupDescribeRequest) (kmsg.Response, func(kmsg.Response)) {
-	if !c.consumerProtocol() {
-		return nil, nil
-	}
 	refused := take(&q.Groups, func(id *string) bool { return !c.May(acl.Group, acl.Describe, *id) })
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.ConsumerGroupDescribeResponse)

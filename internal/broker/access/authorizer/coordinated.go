@@ -13,67 +13,46 @@ import (
 
 var groupRefused = kerr.GroupAuthorizationFailed.Code
 
-// coordinated checks requests to the coordinators of groups and transactions.
-func (c check) coordinated(req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
-	switch q := req.(type) {
-	case *kmsg.FindCoordinatorRequest:
-		return c.findCoordinator(q)
-	case *kmsg.JoinGroupRequest:
-		return c.needsGroup(q, acl.Read, q.Group), nil
-	case *kmsg.HeartbeatRequest:
-		return c.needsGroup(q, acl.Read, q.Group), nil
-	case *kmsg.LeaveGroupRequest:
-		return c.needsGroup(q, acl.Read, q.Group), nil
-	case *kmsg.SyncGroupRequest:
-		if q.Version >= 5 && (q.ProtocolType == nil || q.Protocol == nil) {
-			return nil, nil // the handler has another error for it
-		}
-		return c.needsGroup(q, acl.Read, q.Group), nil
-	case *kmsg.StreamsGroupHeartbeatRequest, *kmsg.StreamsGroupDescribeRequest, *kmsg.StreamsGroupTopologyDescriptionUpdateRequest:
-		return c.streamsGroups(q)
-	case *kmsg.ConsumerGroupHeartbeatRequest:
-		return c.beat(q), nil
-	case *kmsg.ConsumerGroupDescribeRequest:
-		return c.describeConsumerGroups(q)
-	case *kmsg.DescribeGroupsRequest:
-		return c.describeGroups(q)
-	case *kmsg.ListGroupsRequest:
-		return c.quietly().listGroups(q)
-	case *kmsg.DeleteGroupsRequest:
-		return c.deleteGroups(q)
-	case *kmsg.OffsetCommitRequest:
-		return c.commitOffsets(q)
-	case *kmsg.OffsetFetchRequest:
-		return c.fetchOffsets(q)
-	case *kmsg.OffsetDeleteRequest:
-		return c.deleteOffsets(q)
-	case *kmsg.InitProducerIDRequest:
-		return c.initProducer(q), nil
-	case *kmsg.AddPartitionsToTxnRequest:
-		if q.Version < 4 { // the handler checks the topics
-			return c.needsTransaction(q, q.TransactionalID), nil
-		}
-		return c.needsCluster(q, acl.ClusterAction), nil
-	case *kmsg.AddOffsetsToTxnRequest:
-		if refused := c.needsTransaction(q, q.TransactionalID); refused != nil {
-			return refused, nil
-		}
-		return c.needsGroup(q, acl.Read, q.Group), nil
-	case *kmsg.EndTxnRequest:
-		return c.needsTransaction(q, q.TransactionalID), nil
-	case *kmsg.WriteTxnMarkersRequest:
-		if c.quietly().cluster(acl.Alter) {
-			return nil, nil
-		}
-		return c.needsCluster(q, acl.ClusterAction), nil
-	case *kmsg.TxnOffsetCommitRequest:
-		return c.commitInTransaction(q)
-	case *kmsg.DescribeTransactionsRequest:
-		return c.describeTransactions(q)
-	case *kmsg.ListTransactionsRequest:
-		return c.quietly().listTransactions(q)
+func (c check) joinGroup(q *kmsg.JoinGroupRequest) kmsg.Response {
+	return c.needsGroup(q, acl.Read, q.Group)
+}
+func (c check) heartbeat(q *kmsg.HeartbeatRequest) kmsg.Response {
+	return c.needsGroup(q, acl.Read, q.Group)
+}
+func (c check) leaveGroup(q *kmsg.LeaveGroupRequest) kmsg.Response {
+	return c.needsGroup(q, acl.Read, q.Group)
+}
+
+func (c check) syncGroup(q *kmsg.SyncGroupRequest) kmsg.Response {
+	if q.Version >= 5 && (q.ProtocolType == nil || q.Protocol == nil) {
+		return Refuse(q, kerr.InconsistentGroupProtocol) // As in Kafka, this error comes first.
 	}
-	return c.shareGroups(req)
+	return c.needsGroup(q, acl.Read, q.Group)
+}
+
+func (c check) addPartitions(q *kmsg.AddPartitionsToTxnRequest) kmsg.Response {
+	if q.Version < 4 { // the handler checks the topics
+		return c.needsTransaction(q, q.TransactionalID)
+	}
+	return c.needsCluster(q, acl.ClusterAction)
+}
+
+func (c check) addOffsets(q *kmsg.AddOffsetsToTxnRequest) kmsg.Response {
+	if refused := c.needsTransaction(q, q.TransactionalID); refused != nil {
+		return refused
+	}
+	return c.needsGroup(q, acl.Read, q.Group)
+}
+
+func (c check) endTransaction(q *kmsg.EndTxnRequest) kmsg.Response {
+	return c.needsTransaction(q, q.TransactionalID)
+}
+
+func (c check) writeMarkers(q *kmsg.WriteTxnMarkersRequest) kmsg.Response {
+	if c.quietly().cluster(acl.Alter) {
+		return nil
+	}
+	return c.needsCluster(q, acl.ClusterAction)
 }
 
 func (c check) needsCluster(req kmsg.Request, op acl.Operation) kmsg.Response {
@@ -107,11 +86,10 @@ func (c check) initProducer(q *kmsg.InitProducerIDRequest) kmsg.Response {
 	return Refuse(q, kerr.ClusterAuthorizationFailed)
 }
 
-// The key types of FindCoordinator.
+// The key types of FindCoordinator that clients use.
 const (
 	groupKey       = 0
 	transactionKey = 1
-	shareKey       = 2
 )
 
 func (c check) findCoordinator(q *kmsg.FindCoordinatorRequest) (kmsg.Response, func(kmsg.Response)) {
@@ -120,12 +98,10 @@ func (c check) findCoordinator(q *kmsg.FindCoordinatorRequest) (kmsg.Response, f
 	switch q.CoordinatorType {
 	case groupKey:
 		err, resource = kerr.GroupAuthorizationFailed, acl.Group
-	case shareKey:
-		return c.findShareCoordinator(q), nil
 	case transactionKey:
 		err, resource = kerr.TransactionalIDAuthorizationFailed, acl.TransactionalID
 	default:
-		return nil, nil
+		return c.findOtherCoordinator(q), nil
 	}
 	if q.Version < 4 {
 		if c.May(resource, acl.Describe, q.CoordinatorKey) {
@@ -163,6 +139,7 @@ func (c check) describeGroups(q *kmsg.DescribeGroupsRequest) (kmsg.Response, fun
 }
 
 func (c check) listGroups(q *kmsg.ListGroupsRequest) (kmsg.Response, func(kmsg.Response)) {
+	c = c.quietly()
 	if c.cluster(acl.Describe) {
 		return nil, nil
 	}
@@ -270,7 +247,8 @@ func (c check) describeTransactions(q *kmsg.DescribeTransactionsRequest) (kmsg.R
 }
 
 func (c check) listTransactions(q *kmsg.ListTransactionsRequest) (kmsg.Response, func(kmsg.Response)) {
-	if !c.cluster(acl.Describe) {
+	c = c.quietly()
+	if q.UnknownTags.Len() > 0 && !c.cluster(acl.Describe) {
 		q.UnknownTags = kmsg.Tags{} // ours, which return more than transactions
 	}
 	return nil, func(resp kmsg.Response) {

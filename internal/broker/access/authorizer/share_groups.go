@@ -11,37 +11,26 @@ import (
 	"gregor/internal/security/acl"
 )
 
-// shareGroups checks requests to the coordinator of a share group. Without the feature, the handlers
-// have another error, which comes first.
-func (c check) shareGroups(req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
-	if c.img.Feature("share.version") == 0 {
-		return nil, nil
+func (c check) shareHeartbeat(q *kmsg.ShareGroupHeartbeatRequest) kmsg.Response {
+	refused := c.needsGroup(q, acl.Read, q.GroupID)
+	if refused == nil && slices.ContainsFunc(q.SubscribedTopicNames, c.isHidden) {
+		return Refuse(q, kerr.TopicAuthorizationFailed)
 	}
-	switch q := req.(type) {
-	case *kmsg.ShareGroupHeartbeatRequest:
-		refused := c.needsGroup(q, acl.Read, q.GroupID)
-		if refused == nil && slices.ContainsFunc(q.SubscribedTopicNames, c.isHidden) {
-			refused = Refuse(q, kerr.TopicAuthorizationFailed)
-		}
-		return refused, nil
-	case *kmsg.ShareGroupDescribeRequest:
-		return nil, c.describeShareGroups(q)
-	case *kmsg.DescribeShareGroupOffsetsRequest:
-		return nil, c.describeShareOffsets(q)
-	case *kmsg.AlterShareGroupOffsetsRequest:
-		return c.alterShareOffsets(q)
-	case *kmsg.DeleteShareGroupOffsetsRequest:
-		return c.deleteShareOffsets(q)
-	}
-	return nil, nil
+	return refused
 }
 
-// findShareCoordinator lets only brokers look for share coordinators, which exist since version 6.
-func (c check) findShareCoordinator(q *kmsg.FindCoordinatorRequest) kmsg.Response {
-	if q.Version < 6 || c.cluster(acl.ClusterAction) {
+// findOtherCoordinator lets only brokers look for share coordinators.
+//
+// Differs from Kafka, which refuses unknown types of keys as invalid for everybody: here they need the same right.
+func (c check) findOtherCoordinator(q *kmsg.FindCoordinatorRequest) kmsg.Response {
+	if c.cluster(acl.ClusterAction) {
 		return nil
 	}
+
 	r, err := &kmsg.FindCoordinatorResponse{Version: q.Version}, kerr.ClusterAuthorizationFailed
+	if q.Version < 4 {
+		r.ErrorCode, r.NodeID, r.Port = err.Code, -1, -1
+	}
 	for _, key := range q.CoordinatorKeys {
 		r.Coordinators = append(r.Coordinators, kmsg.FindCoordinatorResponseCoordinator{
 			Key:          key,
@@ -55,7 +44,7 @@ func (c check) findShareCoordinator(q *kmsg.FindCoordinatorRequest) kmsg.Respons
 }
 
 // describeShareGroups hides a whole group if a member has a topic that the client may not know of.
-func (c check) describeShareGroups(q *kmsg.ShareGroupDescribeRequest) func(kmsg.Response) {
+func (c check) describeShareGroups(q *kmsg.ShareGroupDescribeRequest) (kmsg.Response, func(kmsg.Response)) {
 	refuse := func(id string, code int16, why *string) kmsg.ShareGroupDescribeResponseGroup {
 		return kmsg.ShareGroupDescribeResponseGroup{
 			GroupID:              id,
@@ -73,7 +62,7 @@ func (c check) describeShareGroups(q *kmsg.ShareGroupDescribeRequest) func(kmsg.
 		)
 	}
 	refused := take(&q.GroupIDs, func(id *string) bool { return !c.May(acl.Group, acl.Describe, *id) })
-	return func(resp kmsg.Response) {
+	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.ShareGroupDescribeResponse)
 		for i, g := range r.Groups {
 			if slices.ContainsFunc(g.Members, hasHidden) {
@@ -87,7 +76,7 @@ func (c check) describeShareGroups(q *kmsg.ShareGroupDescribeRequest) func(kmsg.
 }
 
 // describeShareOffsets refuses hidden topics that the request names, and omits other hidden ones.
-func (c check) describeShareOffsets(q *kmsg.DescribeShareGroupOffsetsRequest) func(kmsg.Response) {
+func (c check) describeShareOffsets(q *kmsg.DescribeShareGroupOffsetsRequest) (kmsg.Response, func(kmsg.Response)) {
 	refused := take(&q.Groups, func(g *kmsg.DescribeShareGroupOffsetsRequestGroup) bool {
 		return !c.May(acl.Group, acl.Describe, g.GroupID)
 	})
@@ -108,7 +97,7 @@ func (c check) describeShareOffsets(q *kmsg.DescribeShareGroupOffsetsRequest) fu
 			hidden[g.GroupID] = append(hidden[g.GroupID], rt)
 		}
 	}
-	return func(resp kmsg.Response) {
+	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.DescribeShareGroupOffsetsResponse)
 		for i := range r.Groups {
 			if g := &r.Groups[i]; g.ErrorCode == 0 {

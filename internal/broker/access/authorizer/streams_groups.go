@@ -11,20 +11,11 @@ import (
 	"gregor/internal/security/acl"
 )
 
-// streamsGroups checks the requests of streams groups. The right to create internal topics is checked
-// where that is done.
-func (c check) streamsGroups(req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
-	switch q := req.(type) {
-	case *kmsg.StreamsGroupHeartbeatRequest:
-		return c.streamsHeartbeat(q), nil
-	case *kmsg.StreamsGroupTopologyDescriptionUpdateRequest:
-		return c.needsGroup(q, acl.Read, q.Group), nil
-	case *kmsg.StreamsGroupDescribeRequest:
-		return nil, c.describeStreamsGroups(q)
-	}
-	return nil, nil
+func (c check) describeTopology(q *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) kmsg.Response {
+	return c.needsGroup(q, acl.Read, q.Group)
 }
 
+// streamsHeartbeat checks the group and its topics. The right to create internal topics is checked where that is done.
 func (c check) streamsHeartbeat(q *kmsg.StreamsGroupHeartbeatRequest) kmsg.Response {
 	refuse := func(code int16) kmsg.Response {
 		r := kmsg.NewPtrStreamsGroupHeartbeatResponse()
@@ -50,7 +41,7 @@ func (c check) hidesSubtopology(sources, sinks []string, repartition, changelogs
 }
 
 // describeStreamsGroups hides a whole group if its topology has a topic that the client may not know of.
-func (c check) describeStreamsGroups(q *kmsg.StreamsGroupDescribeRequest) func(kmsg.Response) {
+func (c check) describeStreamsGroups(q *kmsg.StreamsGroupDescribeRequest) (kmsg.Response, func(kmsg.Response)) {
 	refused := take(&q.Groups, func(id *string) bool { return !c.May(acl.Group, acl.Describe, *id) })
 	refusal := func(id string, code int16, why *string) kmsg.StreamsGroupDescribeResponseGroup {
 		g := kmsg.NewStreamsGroupDescribeResponseGroup()
@@ -60,7 +51,7 @@ func (c check) describeStreamsGroups(q *kmsg.StreamsGroupDescribeRequest) func(k
 	hidden := func(s kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology) bool {
 		return c.hidesSubtopology(s.SourceTopics, s.RepartitionSinkTopics, s.RepartitionSourceTopics, s.StateChangelogTopics)
 	}
-	return func(resp kmsg.Response) {
+	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.StreamsGroupDescribeResponse)
 		for i := range r.Groups {
 			if g := &r.Groups[i]; g.Topology != nil && slices.ContainsFunc(g.Topology.Subtopologies, hidden) {
