@@ -78,7 +78,7 @@ func (h *Handle) Get() (Ref, bool) {
 
 // GetAt is Get for the version at a time.
 func (h *Handle) GetAt(at time.Time) (Ref, bool) {
-	v, _, ok := h.get(h.Key, at.UnixMilli())
+	v, _, ok := h.get(h.Key, task.Millis(at))
 	return v, ok
 }
 
@@ -125,7 +125,7 @@ func (h *Handle) Prefix() Scan {
 // Windows visits the windows of the plain key in Key that start from first to last, inclusive.
 func (h *Handle) Windows(first, last time.Time, yield func(k, v Ref) bool) {
 	key := h.entries.State.Spec.Layout.PlainKey(h.encode(h.Key))
-	h.present(slices.Values(h.entries.Listed().Windows(key, first.UnixMilli(), last.UnixMilli())), yield)
+	h.present(slices.Values(h.entries.Listed().Windows(key, task.Millis(first), task.Millis(last))), yield)
 }
 
 // present visits the current values of the listed keys.

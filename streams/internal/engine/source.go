@@ -123,7 +123,8 @@ func source(c *Call, topic *plan.Topic, s serdes, eventTime EventTime) *Stream {
 }
 
 func validTime(stage task.Stage, t time.Time) int64 {
-	millis := t.UnixMilli()
+	millis := task.Millis(t)
+	task.CheckMaxTime(stage, millis)
 	if millis < 0 {
 		task.Raise(stage, fmt.Errorf("the time %s is before 1970", t.Format(time.RFC3339)))
 	}

@@ -9,6 +9,7 @@ import (
 	"gregor/streams/internal/format"
 	"gregor/streams/internal/operator"
 	"gregor/streams/internal/serde"
+	"gregor/streams/internal/task"
 )
 
 // Window defines windows as the program gave them, before they are checked.
@@ -73,7 +74,12 @@ func (w *Window) Times(b []byte) (start, end time.Time, err error) {
 		return start, end, fmt.Errorf("a windowed key has at least %d bytes, not %d", w.suffixSize(), len(b))
 	}
 
-	start = timeOf(format.Int64(b[len(b)-8:]))
+	at := format.Int64(b[len(b)-8:])
+	if at > task.MaxTime+1 { // A sliding window starts just after a record.
+		return start, end, fmt.Errorf("the window starts at %d ms, beyond the latest time that a record can have", at)
+	}
+
+	start = timeOf(at)
 	switch {
 	case w.Kind == operator.Sessions:
 		end = timeOf(format.Int64(b[len(b)-16:]))

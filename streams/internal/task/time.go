@@ -5,6 +5,7 @@ package task
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -16,12 +17,37 @@ const warnEvery = 60_000
 
 func timeOf(millis int64) time.Time { return time.UnixMilli(millis).UTC() }
 
+// MaxTime is the latest time that a task accepts. It leaves room for thirty times the longest time.Duration, and no
+// time is negative, so timers, windows, joins and retention add and subtract their durations without a check for overflow.
+//
+// Differs from Kafka, which accepts the last 9,000 of the 292 million years too.
+const MaxTime = math.MaxInt64 - 1<<48
+
+// Millis returns a time in Unix milliseconds. Unlike Time.UnixMilli it does not wrap around: it stops just beyond ±MaxTime.
+func Millis(t time.Time) int64 {
+	switch seconds := t.Unix(); {
+	case seconds > MaxTime/1000:
+		return MaxTime + 1
+	case seconds < -MaxTime/1000:
+		return -MaxTime - 1
+	}
+	return t.UnixMilli()
+}
+
+// CheckMaxTime fails the record in progress if a time that it brings is beyond MaxTime.
+func CheckMaxTime(stage Stage, at int64) {
+	if at > MaxTime {
+		Raise(stage, fmt.Errorf("its time is beyond %d ms, the latest that a record can have", int64(MaxTime)))
+	}
+}
+
 func (t *Task) implausible(at int64) bool {
-	return t.config.MaxAhead > 0 && at-t.now > t.config.MaxAhead
+	return at > MaxTime || (t.config.MaxAhead > 0 && at-t.now > t.config.MaxAhead)
 }
 
 // checkTime fails a record before it can move stream time far into the future.
 func (t *Task) checkTime(at int64) {
+	CheckMaxTime(Decoding, at)
 	if t.implausible(at) {
 		Raise(Decoding, fmt.Errorf("its time %s is more than MaxTimeAhead (%v) ahead of the clock",
 			timeOf(at).Format(time.RFC3339), time.Duration(t.config.MaxAhead)*time.Millisecond))
@@ -33,7 +59,13 @@ func (t *Task) resetImplausibleTime() {
 	if !t.implausible(t.streamTime) {
 		return
 	}
-	t.config.Log.Warn("the committed stream time is more than MaxTimeAhead ahead of the clock; it begins anew", t.streamTimeOrigin()...)
+
+	problem := "more than MaxTimeAhead ahead of the clock"
+	if t.streamTime > MaxTime {
+		problem = "beyond the latest that a record can have"
+	}
+	t.config.Log.Warn("the committed stream time is "+problem+"; it begins anew", t.streamTimeOrigin()...)
+
 	t.timeReset = true
 	t.streamTime = -1
 	for _, in := range t.inputs {

@@ -38,6 +38,7 @@ func (t *Task) Every(n *plan.Node, c Clock, interval int64, f func(now int64)) (
 	return func() { t.timers[c] = slices.DeleteFunc(t.timers[c], func(o *timer) bool { return o == tm }) }
 }
 
+// advance makes due later than now. That cannot overflow, because now is at most MaxTime.
 func (tm *timer) advance(now int64) { tm.due += ((now-tm.due)/tm.interval + 1) * tm.interval }
 
 func (t *Task) fire(c Clock, now int64) {
