@@ -5,6 +5,7 @@
 package objstore
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -61,21 +62,46 @@ var (
 // ErrTooLarge is returned by ReadAll.
 var ErrTooLarge = errors.New("the object is too large")
 
-// ReadAll returns an object of at most limit bytes.
+// largeObject is the size from which ReadAll spends a request on finding out whether an object exceeds its limit.
+const largeObject = 8 << 20
+
+// ReadAll returns an object of at most limit bytes. It refuses a larger one without reading up to the limit.
 func ReadAll(ctx context.Context, s Store, key string, limit int64) ([]byte, error) {
 	body, err := s.Get(ctx, key, 0, -1)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = body.Close() }()
-	b, err := io.ReadAll(io.LimitReader(body, limit+1))
+
+	b, err := io.ReadAll(io.LimitReader(body, min(limit, largeObject)+1))
+	if err == nil && len(b) > largeObject && int64(len(b)) <= limit {
+		b, err = readRest(ctx, s, key, limit, io.MultiReader(bytes.NewReader(b), body))
+	}
+	if err == nil && int64(len(b)) > limit {
+		err = ErrTooLarge
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", s.URL(key), err)
 	}
-	if int64(len(b)) > limit {
-		return nil, fmt.Errorf("read %s: %w", s.URL(key), ErrTooLarge)
-	}
 	return b, nil
+}
+
+// readRest reads content, which is that of an object, unless the object has a byte beyond the limit.
+func readRest(ctx context.Context, s Store, key string, limit int64, content io.Reader) ([]byte, error) {
+	beyond, err := s.Get(ctx, key, limit, 1)
+	if err != nil {
+		return nil, err
+	}
+	excess, err := io.ReadAll(beyond)
+	_ = beyond.Close()
+	if err != nil {
+		return nil, err
+	}
+	if len(excess) > 0 {
+		return nil, ErrTooLarge
+	}
+
+	return io.ReadAll(io.LimitReader(content, limit+1))
 }
 
 // pageSize is the most entries that S3 lists at a time.

@@ -92,7 +92,7 @@ func loadCatalogs(ctx context.Context, store objstore.Store, cluster string) (ca
 
 	for _, name := range slices.Backward(names[max(len(names)-parallelRequests, 0):]) {
 		object, err := objstore.ReadAll(ctx, store, plan.CatalogPrefix(cluster)+name, maxPointSize)
-		if err != nil && !errors.Is(err, objstore.ErrNotFound) {
+		if err != nil && !errors.Is(err, objstore.ErrNotFound) && !errors.Is(err, objstore.ErrTooLarge) {
 			return nil, err
 		}
 		// The topics of a damaged catalog are recovered by their ids, and the command says so.

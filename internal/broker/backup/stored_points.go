@@ -35,6 +35,9 @@ func loadPoint(ctx context.Context, store objstore.Store, cluster string, number
 	if errors.Is(err, objstore.ErrNotFound) {
 		return nil, fmt.Errorf("%w: %s is missing", errUnusable, store.URL(key))
 	}
+	if errors.Is(err, objstore.ErrTooLarge) {
+		return nil, fmt.Errorf("%w: %w: a point has at most 1 GiB", errUnusable, err)
+	}
 	if err != nil {
 		return nil, err
 	}
