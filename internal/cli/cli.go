@@ -8,7 +8,8 @@
 //
 // Conventions: a table on standard output for people, `--json` for programs
 // (one document, stable names), progress and errors on standard error, exit
-// status 0, 1 for a failure, 2 for an invalid command line.
+// status 0, 1 for a failure, 2 for an invalid command line. Main escapes
+// control codes in all output but that of the commands in escape.go.
 package cli
 
 import (
@@ -55,28 +56,41 @@ func OSEnv() *Env {
 
 // Main runs the command line args, of which the first is the program's name,
 // and returns the exit status.
-func Main(ctx context.Context, args []string, e *Env) int {
+func Main(ctx context.Context, args []string, given *Env) int {
+	e := new(*given)
+	if _, isFile := e.Err.(*os.File); !isFile {
+		e.Err = &command.SharedWriter{W: e.Err} // Notices about waiting come from other goroutines.
+	}
+	e.Err = command.Escaping(e.Err)
 	defer e.FlushOutput()
+
+	runTool := func(tool kafka.Tool, args []string) int {
+		e.Out = escapedOut(e, tool.Name, true)
+		return tool.Exec(ctx, server.ToolEnv(e), args)
+	}
 	if tool, ok := kafka.Find(filepath.Base(args[0])); ok {
-		return tool.Exec(ctx, server.ToolEnv(e), args[1:])
+		return runTool(tool, args[1:])
 	}
 	// The tools parse for themselves: cobra must not see their arguments.
 	if len(args) > 1 {
 		if tool, ok := kafka.Find(args[1]); ok {
-			return tool.Exec(ctx, server.ToolEnv(e), args[2:])
+			return runTool(tool, args[2:])
 		}
 		if x, ok := kafka.FindMissingTool(args[1]); ok {
 			fmt.Fprintf(e.Err, "gregor: %s.\n", x)
 			return 1
 		}
 	}
-	if _, isFile := e.Err.(*os.File); !isFile {
-		shared := *e
-		shared.Err = &command.SharedWriter{W: e.Err} // Notices about waiting come from other goroutines.
-		e = &shared
-	}
+
 	root := Root(e)
 	root.SetArgs(args[1:])
+	path := ""
+	if found, _, err := root.Find(args[1:]); err == nil {
+		path = found.CommandPath()
+	}
+	e.Out = escapedOut(e, path, false)
+	root.SetOut(e.Out)
+
 	ran, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return 0
@@ -84,7 +98,7 @@ func Main(ctx context.Context, args []string, e *Env) int {
 	if status, ok := errors.AsType[command.ExitStatus](err); ok {
 		return int(status)
 	}
-	fmt.Fprintln(e.Err, "gregor: "+strings.TrimSpace(err.Error()))
+	fmt.Fprintln(e.Err, "gregor: "+command.EscapeText(strings.TrimSpace(err.Error()))) // The Err of a server does not escape.
 	if command.IsUsage(err) || ran.ValidateRequiredFlags() != nil || ran.ValidateFlagGroups() != nil {
 		return 2
 	}

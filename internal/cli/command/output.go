@@ -30,7 +30,7 @@ func (c *Connection) PrintTable(v any, header []string, rows [][]any) error {
 	}
 	t.AppendHeader(head)
 	for _, r := range rows {
-		t.AppendRow(r)
+		t.AppendRow(escapeRow(r))
 	}
 	for line := range strings.SplitSeq(t.Render(), "\n") {
 		if _, err := fmt.Fprintln(c.Env.Out, strings.TrimRight(line, " ")); err != nil {

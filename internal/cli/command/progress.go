@@ -12,7 +12,7 @@ import (
 // ProgressBar returns a progress bar on standard error. It is silent if the size is unknown or small, or
 // standard output is not a terminal.
 func ProgressBar(e *Env, size int64, what string) *progressbar.ProgressBar {
-	f, ok := e.Err.(*os.File)
+	f, ok := Unescaped(e.Err).(*os.File)
 	if size < 1<<20 || !ok || !e.Terminal {
 		return progressbar.DefaultBytesSilent(size, what)
 	}

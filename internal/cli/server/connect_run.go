@@ -77,7 +77,9 @@ func (f *taskFlags) runtimeOptions(defaults client.Properties) (task.Options, er
 	worker = defaults.Merge(worker)
 	return task.Options{
 		Plugins: plugins(f.Env), Worker: worker, Standalone: true, ChildCommand: workerOptions(f.Env).ChildCommand, Version: f.Env.Version,
-		Log: slog.New(tint.NewTextHandler(f.Env.Err, &tint.Options{TimeFormat: time.TimeOnly, NoColor: !f.Env.Terminal})),
+		Log: slog.New(tint.NewTextHandler(command.Unescaped(f.Env.Err), &tint.Options{
+			TimeFormat: time.TimeOnly, NoColor: !f.Env.Terminal,
+		})),
 	}, config.ResolveProviders(worker)
 }
 
