@@ -77,6 +77,8 @@ type tierReport struct {
 	Deleting   []string `json:"deleting"`
 	// Points is nil for a single topic, and for a cluster without backup points.
 	Points *tierPoints `json:"points,omitempty"`
+	// HiddenTopics are left out, because the user may not describe them. It is unknown whether they are tiered.
+	HiddenTopics command.HiddenTopics `json:"hidden_topics,omitempty"`
 
 	// unreported counts those of Leaderless for which the metadata names a leader.
 	unreported int
@@ -115,8 +117,16 @@ func (r *tierReport) problems() (lines []string) {
 			lines = append(lines, fmt.Sprintf("%s-%d: %s", p.Topic, p.Partition, p.Message))
 		}
 	}
+	return append(lines, r.leftOut()...)
+}
+
+// leftOut has a line for each reason why the report may lack partitions.
+func (r *tierReport) leftOut() (lines []string) {
 	if r.Leaderless > 0 {
 		lines = append(lines, r.leaderless())
+	}
+	if r.HiddenTopics > 0 {
+		lines = append(lines, r.HiddenTopics.String()+". Without that, name one topic")
 	}
 	return lines
 }

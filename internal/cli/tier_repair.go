@@ -33,7 +33,8 @@ func tierVerify(c *command.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "verify [TOPIC]", Short: "check that the store has all objects",
 		Long: "Have the leaders check that the objects of one topic, or of all, are in the store and have their size.\n" +
-			"The exit status is 1 if one is missing or damaged, or cannot be read. The check continues after a change of leader.",
+			"The exit status is 1 if one is missing or damaged, or cannot be read, or if topics are hidden from the user.\n" +
+			"The check continues after a change of leader.",
 		Example: "  gregor tier verify\n  gregor tier verify clicks --read", Args: cobra.MaximumNArgs(1), ValidArgsFunction: c.CompleteTopics,
 		RunE: withTier(c, func(ctx context.Context, s tierSession, args []string) error {
 			if patience < 0 {
@@ -74,9 +75,7 @@ func (s tierSession) verify(ctx context.Context, topic string, read bool) (*tier
 	}
 
 	all := &tierVerified{Problems: []string{}, Strays: []string{}}
-	if r.Leaderless > 0 {
-		all.Problems = append(all.Problems, r.leaderless())
-	}
+	all.Problems = append(all.Problems, r.leftOut()...)
 
 	asker, progress := s.asker(), s.verifyProgress(r, all)
 	for i, p := range r.Partitions {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/wait"
+	"gregor/internal/cli/command"
 	"gregor/internal/diagnose/activity"
 )
 
@@ -62,7 +63,28 @@ func (s tierSession) askAll(ctx context.Context, m *kmsg.MetadataResponse, topic
 	}
 
 	r.match(m, topics)
+	if topic != "" {
+		return r, nil
+	}
+
+	var err error
+	if r.HiddenTopics, err = s.hiddenTopics(ctx, m); err != nil {
+		return nil, err
+	}
 	return r, nil
+}
+
+// hiddenTopics counts the topics that m lacks because the user may not describe them.
+func (s tierSession) hiddenTopics(ctx context.Context, m *kmsg.MetadataResponse) (command.HiddenTopics, error) {
+	listed := map[string]bool{}
+	for _, t := range m.Topics {
+		listed[command.Deref(t.Topic)] = true
+	}
+	var brokers []kmsg.Requestor
+	for _, b := range m.Brokers {
+		brokers = append(brokers, s.quick.Broker(int(b.NodeID)))
+	}
+	return command.FindHiddenTopics(ctx, brokers, func(topic string) bool { return listed[topic] })
 }
 
 // match keeps one report of each partition in the metadata, and counts those that have none. The brokers were asked one after

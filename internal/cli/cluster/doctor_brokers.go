@@ -240,7 +240,33 @@ func (d *doctor) checkTopics(ctx context.Context, cl *kgo.Client, responding []i
 	v := newClusterView()
 	v.fetchBrokers(ctx, cl, kadm.Metadata{})
 	registered := max(len(v.Brokers), len(d.meta.Brokers))
-	return append(checkInternalTopics(ctx, a, responding[0], topics, registered), checkPartitions(topics, responding))
+	list, partitions := checkInternalTopics(ctx, a, responding[0], topics, registered), checkPartitions(topics, responding)
+
+	var brokers []kmsg.Requestor
+	for _, id := range responding {
+		brokers = append(brokers, cl.Broker(int(id)))
+	}
+	hidden, err := command.FindHiddenTopics(ctx, brokers, topics.Has)
+	return append(list, withHiddenTopics(partitions, hidden, err)...)
+}
+
+// withHiddenTopics returns the finding about the visible partitions, and in the place of an "ok" what could not be seen.
+// err tells why the hidden topics could not be counted.
+func withHiddenTopics(visible Finding, hidden command.HiddenTopics, err error) []Finding {
+	var unknown Finding
+	switch {
+	case err != nil:
+		unknown = unknownFinding(visible.Check, "topics may be hidden from this user: "+client.ErrorText(err))
+	case hidden > 0:
+		unknown = unknownFinding(visible.Check, hidden.String())
+	default:
+		return []Finding{visible}
+	}
+
+	if visible.State == stateOK {
+		return []Finding{unknown}
+	}
+	return []Finding{visible, unknown}
 }
 
 // checkDisks checks the free space of a broker's log directories.

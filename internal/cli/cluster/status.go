@@ -35,6 +35,8 @@ type StatusReport struct {
 	Causes []diagnose.Cause `json:"causes"`
 	// Features are those that can be upgraded.
 	Features []featureStatus `json:"features"`
+	// HiddenTopics are left out of all the above, because the user may not describe them.
+	HiddenTopics command.HiddenTopics `json:"hidden_topics,omitempty"`
 }
 
 type brokerStatus struct {
@@ -81,8 +83,8 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 			"sync, with the reason.\n\n" +
 			"With --check the exit status is 1 unless every partition has a leader and all its\n" +
 			"replicas in sync, no damaged records need a repair, and every broker is up, without a\n" +
-			"cut connection or a disk that hangs, is full or has failed. It is always 1 while\n" +
-			"the controllers have no majority.",
+			"cut connection or a disk that hangs, is full or has failed. It is also 1 if topics are\n" +
+			"hidden from the user, and always while the controllers have no majority.",
 		Example: "  gregor cluster status\n  gregor cluster status -b broker1:9092 --check",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			r, better, err := fetchStatus(cmd.Context(), c, true)
@@ -112,7 +114,7 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 // fetchStatus returns the status. With mayRedirect it returns the address of a better broker instead, if the view may be outdated.
 func fetchStatus(ctx context.Context, c *command.Connection, mayRedirect bool) (r StatusReport, better string, err error) {
 	err = c.WithClient(ctx, func(ctx context.Context, cl *kgo.Client, adm *kadm.Client) error {
-		v, err := viewCluster(ctx, cl, adm)
+		v, err := viewVisible(ctx, cl, adm)
 		if err != nil {
 			return err
 		}
@@ -156,7 +158,10 @@ func (v *clusterView) report(minimum map[string]int) StatusReport {
 		Cluster: v.ID, Controller: v.Controller, Voters: v.Voters,
 		LateVoters: append([]int32{}, v.LateVoters...), Brokers: []brokerStatus{},
 		Unhealthy: []unhealthyPartition{}, Damage: damageReport(v.damage), Problems: []string{},
-		Features: append([]featureStatus{}, v.Features...),
+		Features: append([]featureStatus{}, v.Features...), HiddenTopics: v.hidden,
+	}
+	if v.hidden > 0 {
+		r.Problems = append(r.Problems, "the state of some partitions is unknown: "+v.hidden.String())
 	}
 	for _, b := range v.Brokers {
 		s := brokerStatus{ID: b.ID, Address: b.Address, Rack: b.Rack, State: "up"}
@@ -287,7 +292,7 @@ func failsCheck(c diagnose.Cause) bool {
 }
 
 func (r *StatusReport) Healthy() bool {
-	if slices.ContainsFunc(r.Causes, failsCheck) {
+	if r.HiddenTopics > 0 || slices.ContainsFunc(r.Causes, failsCheck) {
 		return false
 	}
 	for _, b := range r.Brokers {
@@ -323,6 +328,9 @@ func (r *StatusReport) print(c *command.Connection) error {
 	summary := r.Partitions.text()
 	if r.noMajority() != nil || slices.ContainsFunc(r.Brokers, func(b brokerStatus) bool { return b.State == "silent" }) {
 		summary = "last known state: " + summary
+	}
+	if r.HiddenTopics > 0 {
+		summary = "of the visible topics: " + summary
 	}
 	fmt.Fprintf(c.Env.Out, "\n%s\n", summary)
 	for _, line := range r.Problems {

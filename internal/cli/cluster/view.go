@@ -34,6 +34,7 @@ type clusterView struct {
 	LateVoters   []int32      // voters that lag behind the metadata log
 	Brokers      []brokerView // by id
 	Partitions   []partitionView
+	hidden       command.HiddenTopics // These are not in Partitions.
 	Moving       map[client.TopicPartition]reassign.Ongoing
 	Features     []featureStatus     // that can be upgraded; set by status only
 	dirs         map[int32][]dirView // the log directories of brokers that respond
@@ -78,8 +79,17 @@ type logView struct{ bytes, lag int64 }
 // brokerTimeout is how long one broker may take to respond.
 const brokerTimeout = 3 * time.Second
 
-// viewCluster does not know the reassignments if the quorum has no leader.
+// viewCluster fails if topics are hidden from the user. Without them a broker would seem drained, or safe to stop.
 func viewCluster(ctx context.Context, cl *kgo.Client, adm *kadm.Client) (*clusterView, error) {
+	v, err := viewVisible(ctx, cl, adm)
+	if err == nil && v.hidden > 0 {
+		return nil, errors.New(v.hidden.String())
+	}
+	return v, err
+}
+
+// viewVisible only counts the hidden topics. It does not know the reassignments if the quorum has no leader.
+func viewVisible(ctx context.Context, cl *kgo.Client, adm *kadm.Client) (*clusterView, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*command.RequestTimeout)
 	defer cancel()
 	v := newClusterView()
@@ -110,7 +120,23 @@ func viewCluster(ctx context.Context, cl *kgo.Client, adm *kadm.Client) (*cluste
 		}
 	}
 	v.fetchEligibleLeaders(ctx, cl)
+	if v.hidden, err = v.countHidden(ctx, cl, md.Topics); err != nil {
+		return nil, err
+	}
 	return v, nil
+}
+
+func (v *clusterView) countHidden(ctx context.Context, cl *kgo.Client, listed kadm.TopicDetails) (command.HiddenTopics, error) {
+	unlisted := map[string]bool{}
+	for p := range v.logs {
+		if !listed.Has(p.Topic) {
+			unlisted[p.Topic] = true
+		}
+	}
+	if len(unlisted) == 0 {
+		return 0, nil
+	}
+	return command.CountHiddenTopics(ctx, cl.Broker(int(v.responding()[0])), unlisted) // A broker that has told of logs responds.
 }
 
 // fetchEligibleLeaders finds the eligible leader replicas (KIP-966) of partitions without a leader. A

@@ -43,11 +43,21 @@ func groupList(c *command.Connection) *cobra.Command {
 					Members int    `json:"members"`
 					Lag     int64  `json:"lag"`
 					Type    string `json:"type"`
+					Hidden  bool   `json:"hidden,omitempty"`
 					lagNotes
 				}
 				list := []row{}
 				rows := [][]any{}
 				for _, g := range groups {
+					if g.Hidden {
+						fmt.Fprintf(c.Env.Err, "%s is hidden from this user: %s\n", command.EscapeControls(g.ID), client.ErrorText(g.Err))
+						known := listed[g.ID]
+						list = append(list, row{
+							Group: g.ID, State: known.State, Kind: known.ProtocolType, Hidden: true, lagNotes: notesOf(g),
+						})
+						rows = append(rows, []any{g.ID, known.State, known.ProtocolType, "-", "-", "-"})
+						continue
+					}
 					if g.Err != nil {
 						fmt.Fprintf(c.Env.Err, "%s is shown incompletely: %s\n", command.EscapeControls(g.ID), client.ErrorText(g.Err))
 					}

@@ -29,9 +29,12 @@ func streamsList(c *command.Connection) *cobra.Command {
 		Example: "  gregor streams list",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
-				apps, err := listApplications(ctx, cl)
+				apps, hidden, err := listApplications(ctx, cl)
 				if err != nil {
 					return err
+				}
+				if hidden > 0 {
+					fmt.Fprintf(c.Env.Err, "the list may be incomplete: %s hidden from this user\n", command.Counted(hidden, "group is", "groups are"))
 				}
 				var rows [][]any
 				for _, a := range apps {

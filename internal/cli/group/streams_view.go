@@ -84,19 +84,23 @@ func fetchStreamsCluster(ctx context.Context, cl *kgo.Client) (*streamsCluster, 
 	return c, err
 }
 
-func listApplications(ctx context.Context, cl *kgo.Client) ([]*application, error) {
+// listApplications also counts the groups that are hidden from the user, and may be applications.
+func listApplications(ctx context.Context, cl *kgo.Client) (apps []*application, hidden int, _ error) {
 	c, err := fetchStreamsCluster(ctx, cl)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	groups, err := admin.GroupsWithLag(ctx, cl, c.groups)
-	apps := []*application{}
+	apps = []*application{}
 	for _, g := range groups {
+		if g.Hidden {
+			hidden++
+		}
 		if g.Type == admin.StreamsGroup || (g.Type == admin.ClassicGroup && len(c.namedAfter(g.ID)) > 0) {
 			apps = append(apps, c.describe(ctx, cl, g))
 		}
 	}
-	return apps, err
+	return apps, hidden, err
 }
 
 func findApplication(ctx context.Context, cl *kgo.Client, id string) (*application, error) {

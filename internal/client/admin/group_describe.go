@@ -36,6 +36,7 @@ type Group struct {
 	Partitions []PartitionLag // set by GroupsWithLag
 	Left       []string       // set by GroupsWithLag: topics with offsets, to which no member subscribes
 	Err        error          // why it is incomplete
+	Hidden     bool           // set by GroupsWithLag: the user may not describe it, so only ID and Err are set
 
 	// These are set for classic groups and consumer groups.
 	Assignor    string
@@ -82,28 +83,36 @@ var groupDescribers = []struct {
 // DescribeGroups returns those of the groups that exist, in the order of their ids and with sorted members.
 // It fails if the user may not describe one of them.
 func DescribeGroups(ctx context.Context, cl *kgo.Client, ids []string) ([]*Group, error) {
+	found, hidden, err := describeVisibleGroups(ctx, cl, ids)
+	if len(hidden) > 0 {
+		return nil, hidden[0].Err
+	}
+	return found, err
+}
+
+// describeVisibleGroups is DescribeGroups that returns the hidden groups apart, with nothing but their ids and errors.
+func describeVisibleGroups(ctx context.Context, cl *kgo.Client, ids []string) (found, hidden []*Group, _ error) {
 	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, cl)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	served := map[kmsg.Key]bool{}
 	for _, api := range versions.ApiKeys {
 		served[kmsg.Key(api.ApiKey)] = true
 	}
-	var found []*Group
 	for _, d := range groupDescribers {
 		if len(ids) == 0 || !served[d.key] {
 			continue
 		}
 		groups, err := d.describe(ctx, cl, ids)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		ids = nil
 		for _, g := range groups {
 			switch {
 			case errors.Is(g.Err, kerr.GroupAuthorizationFailed), errors.Is(g.Err, kerr.TopicAuthorizationFailed):
-				return nil, g.Err
+				hidden = append(hidden, &Group{ID: g.ID, Err: g.Err, Hidden: true})
 			case g.Missing():
 				ids = append(ids, g.ID)
 			default:
@@ -113,7 +122,7 @@ func DescribeGroups(ctx context.Context, cl *kgo.Client, ids []string) ([]*Group
 		}
 	}
 	sortGroups(found)
-	return found, nil
+	return found, hidden, nil
 }
 
 // DescribeConsumerGroups returns one Group for each id, in the order of the ids, as Java's admin client does:

@@ -8,7 +8,9 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
 	"gregor/internal/diagnose/diagnosis"
@@ -76,16 +78,27 @@ func GroupWithLag(ctx context.Context, cl *kgo.Client, id string) (*Group, error
 	return groups[0], groups[0].Err
 }
 
-// GroupsWithLag describes groups with all partitions of the topics that they consume or have offsets of.
+// GroupsWithLag describes groups with all partitions of the topics that they consume or have offsets of. A group that is
+// hidden from the user, or that consumes a hidden topic, has an Err and does not keep the others from being described.
 func GroupsWithLag(ctx context.Context, cl *kgo.Client, ids []string) ([]*Group, error) {
-	groups, err := DescribeGroups(ctx, cl, ids)
+	groups, hidden, err := describeVisibleGroups(ctx, cl, ids)
 	if err != nil {
 		return nil, err
 	}
+	if err := addLagOfAll(ctx, cl, groups); err != nil {
+		return nil, err
+	}
+
+	groups = append(groups, hidden...)
+	sortGroups(groups)
+	return groups, nil
+}
+
+func addLagOfAll(ctx context.Context, cl *kgo.Client, groups []*Group) error {
 	a := kadm.NewClient(cl)
 	positions, err := groupPositions(ctx, a, groups)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	var topics []string
 	for _, g := range groups {
@@ -97,22 +110,53 @@ func GroupsWithLag(ctx context.Context, cl *kgo.Client, ids []string) ([]*Group,
 		g.Subscribed = SortedSet(append(g.Subscribed, withOffsets...))
 		topics = append(topics, g.Subscribed...)
 	}
-	topics = SortedSet(topics)
 	if len(topics) == 0 {
-		return groups, nil
+		return nil
+	}
+
+	topics, err = visibleTopics(ctx, cl, SortedSet(topics), groups)
+	if err != nil || len(topics) == 0 {
+		return err
 	}
 	starts, err := a.ListStartOffsets(ctx, topics...)
 	if failedWholly(err) {
-		return nil, err
+		return err
 	}
 	ends, err := a.ListEndOffsets(ctx, topics...)
 	if failedWholly(err) {
-		return nil, err
+		return err
 	}
 	for _, g := range groups {
 		g.addLags(positions[g.ID], starts, ends)
 	}
-	return groups, nil
+	return nil
+}
+
+// visibleTopics returns those of the topics that the user may describe, since kadm lists no offsets if it may not describe one.
+// It marks the groups that consume the others as incomplete. Only the members of classic groups can name such topics.
+func visibleTopics(ctx context.Context, cl *kgo.Client, topics []string, groups []*Group) ([]string, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	for _, name := range topics {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	resp, err := req.RequestWith(ctx, cl)
+	if err != nil {
+		return nil, err
+	}
+
+	hidden := map[string]bool{}
+	for _, t := range resp.Topics {
+		if t.Topic != nil && t.ErrorCode == kerr.TopicAuthorizationFailed.Code {
+			hidden[*t.Topic] = true
+		}
+	}
+	isHidden := func(topic string) bool { return hidden[topic] }
+	for _, g := range groups {
+		if slices.ContainsFunc(g.Subscribed, isHidden) {
+			g.keepFirstError(kerr.TopicAuthorizationFailed)
+		}
+	}
+	return slices.DeleteFunc(topics, isHidden), nil
 }
 
 // leftTopics returns those of the topics that the members do not consume. That is known only of a stable group.

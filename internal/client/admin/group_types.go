@@ -4,9 +4,11 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -23,6 +25,13 @@ func describeClassicGroups(ctx context.Context, cl *kgo.Client, ids []string) ([
 	req.Groups = ids
 	var groups []*Group
 	for _, shard := range cl.RequestSharded(ctx, req) {
+		// The search for the coordinators is refused first. A shard has all groups with the same error.
+		if asked, ok := shard.Req.(*kmsg.DescribeGroupsRequest); ok && errors.Is(shard.Err, kerr.GroupAuthorizationFailed) {
+			for _, id := range asked.Groups {
+				groups = append(groups, &Group{ID: id, Err: shard.Err})
+			}
+			continue
+		}
 		if shard.Err != nil {
 			return nil, shard.Err
 		}
@@ -99,20 +108,33 @@ func consumerGroup(d kmsg.ConsumerGroupDescribeResponseGroup, coordinator kadm.B
 	return g
 }
 
+// describeShareGroups does not use kadm, which fails as a whole if one group is hidden.
 func describeShareGroups(ctx context.Context, cl *kgo.Client, ids []string) ([]*Group, error) {
-	described, err := kadm.NewClient(cl).DescribeShareGroups(ctx, ids...)
-	if err != nil {
-		return nil, err
-	}
+	req := kmsg.NewPtrShareGroupDescribeRequest()
+	req.GroupIDs = ids
 	var groups []*Group
-	for id, d := range described {
-		g := &Group{ID: id, Type: ShareGroup, State: d.GroupState, Protocol: ShareGroup, Err: d.Err}
-		for _, m := range d.Members {
-			g.Members = append(g.Members, Member{ID: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Assigned: m.Assignment})
+	for _, shard := range cl.RequestSharded(ctx, req) {
+		if shard.Err != nil {
+			return nil, shard.Err
 		}
-		groups = append(groups, g)
+		for _, described := range shard.Resp.(*kmsg.ShareGroupDescribeResponse).Groups {
+			groups = append(groups, shareGroup(described))
+		}
 	}
 	return groups, nil
+}
+
+func shareGroup(d kmsg.ShareGroupDescribeResponseGroup) *Group {
+	g := &Group{ID: d.GroupID, Type: ShareGroup, State: d.GroupState, Protocol: ShareGroup}
+	g.Err = client.CodeError(d.ErrorCode, d.ErrorMessage)
+	for _, m := range d.Members {
+		member := Member{ID: m.MemberID, Client: m.ClientID, Host: m.ClientHost}
+		for _, t := range m.Assignment.TopicPartitions {
+			member.Assigned.Add(t.Topic, t.Partitions...)
+		}
+		g.Members = append(g.Members, member)
+	}
+	return g
 }
 
 func describeStreamsGroups(ctx context.Context, cl *kgo.Client, ids []string) ([]*Group, error) {
