@@ -16,6 +16,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
+	"math"
 	"slices"
 
 	"github.com/pierrec/lz4/v4"
@@ -63,6 +64,9 @@ func Next(b []byte) (v batch.View, rest []byte, err error) {
 	for _, r := range records {
 		if r.offset < max(builder.NextOffset(), 0) {
 			return nil, b, corrupt("the offsets of messages do not ascend")
+		}
+		if r.offset == math.MaxInt64 {
+			return nil, b, corrupt("no offset can follow that of a message")
 		}
 		builder.AppendRecord(r.offset, r.timestamp, batch.Record{Key: r.key, Value: r.value})
 	}

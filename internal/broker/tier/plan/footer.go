@@ -91,7 +91,9 @@ func DecodeFooter(b []byte, e Entry) (*Footer, error) {
 		c := Chunk{
 			First: r.Varint(), Next: r.Varint(), Position: f.dataBytes(), Size: r.Varint(), MaxTimestamp: r.Varint(), Checksum: r.Uint32(),
 		}
-		if c.Size < batch.HeaderSize || c.Size > e.DataBytes {
+		// Find would pass over records if the offsets did not ascend.
+		ascends := c.First < c.Next && (len(f.Chunks) == 0 || f.Chunks[len(f.Chunks)-1].Next <= c.First)
+		if !ascends || c.Size < batch.HeaderSize || c.Position > e.DataBytes || c.Size > e.DataBytes-c.Position {
 			r.Fail()
 		}
 		f.Chunks = append(f.Chunks, c)

@@ -122,7 +122,9 @@ func readEntries(r *fields.Reader) (entries []Entry) {
 		e.MaxTimestamp = r.Varint()
 		e.Uploaded, e.Times = decodeUpload(r.Varint())
 		e.Checksum = r.Uint32()
-		if e.Next <= e.First || e.DataBytes < 0 || footer <= 0 || footer > maxFooterBytes || (i > 0 && entries[i-1].Next != e.First) {
+		validOffsets := e.First >= 0 && e.Next > e.First && (i == 0 || entries[i-1].Next == e.First)
+		validSizes := e.DataBytes >= 0 && e.Size > e.DataBytes && footer <= maxFooterBytes && e.Chunks >= 0
+		if !validOffsets || !validSizes {
 			r.Fail()
 		}
 		entries = append(entries, e)
