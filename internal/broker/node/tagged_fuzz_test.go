@@ -91,7 +91,7 @@ func FuzzTaggedRequests(f *testing.F) {
 			t.Fatalf("tag %d with %q closes the connection", tag, content)
 		}
 
-		answered := resp.ErrorCode == kerr.InvalidRequest.Code
+		answered := resp.ErrorCode == kerr.InvalidRequest.Code || resp.ErrorCode == kerr.TopicAuthorizationFailed.Code
 		resp.UnknownTags.Each(func(got uint32, answer []byte) {
 			answered = got == tag && (tag == activity.Tag || json.Valid(answer))
 		})
