@@ -79,7 +79,7 @@ func (s Schema) Validate(r meta.Resource, all, old map[string]string) error {
 	case meta.BrokerResource:
 		own := r.Name != ""
 		if s.Here {
-			err = settings.ValidateBroker(all, own)
+			err = settings.ValidateBrokerForClient(all, own)
 		} else {
 			err = config.ValidateDynamic(all, old, own)
 		}
