@@ -4,6 +4,7 @@ package metrics
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -20,11 +21,18 @@ import (
 
 // parseExposition reads Prometheus's text format and OpenMetrics. It also takes what scripts write: a byte-order mark, CRLF,
 // and no line end behind the last line.
-func parseExposition(body []byte) (map[string]*dto.MetricFamily, error) {
-	body, err := textfile.Decode(body)
+func parseExposition(body []byte) (families map[string]*dto.MetricFamily, err error) {
+	body, err = textfile.Decode(body)
 	if err != nil {
 		return nil, err
 	}
+
+	// The library panics on some texts, such as a summary with its name in the braces. That is the failure of one target.
+	defer func() {
+		if cause := recover(); cause != nil {
+			families, err = nil, fmt.Errorf("the text of the metrics cannot be read: %v", cause)
+		}
+	}()
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	return parser.TextToMetricFamilies(strings.NewReader(strictExposition(string(body))))
 }
