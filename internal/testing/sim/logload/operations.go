@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package logload
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/testing/sim/logmodel"
+)
+
+// operation is the content of a step.
+type operation struct {
+	name     string
+	weight   int
+	possible func(*World) bool
+	// whileAbsent is set if the operation also works while a node is absent.
+	whileAbsent bool
+	do          func(*Workload)
+}
+
+func operations() []operation {
+	always := func(*World) bool { return true }
+	replicated := func(w *World) bool { return w.Replicas > 1 }
+	return []operation{
+		{name: "idle", weight: 1, possible: always, whileAbsent: true, do: (*Workload).idle},
+		{name: "change settings", weight: 3, possible: always, whileAbsent: true, do: (*Workload).changeSettings},
+		{name: "delete records", weight: 2, possible: always, whileAbsent: true, do: (*Workload).deleteRecords},
+		{name: "create again", weight: 1, possible: always, whileAbsent: true, do: (*Workload).createAgain},
+		{name: "search", weight: 1, possible: always, whileAbsent: true, do: (*Workload).search},
+		{name: "consume", weight: 2, possible: func(w *World) bool { return w.ClientLibrary }, do: (*Workload).consumeWithLibrary},
+		{name: "compare", weight: 1, possible: always, do: func(w *Workload) { w.compareReplicas(pick(w.dice, w.partitions()...)) }},
+		{name: "move", weight: 1, possible: func(w *World) bool { return w.Dirs > 1 }, do: (*Workload).moveToOtherDir},
+		{name: "reassign", weight: 2, possible: replicated, do: (*Workload).reassign},
+		{name: "restart", weight: 3, possible: always, do: (*Workload).restart},
+		{name: "absence", weight: 2, possible: replicated, do: (*Workload).absence},
+		{name: "unclean election", weight: 1, possible: func(w *World) bool { return w.Replicas == 2 }, do: (*Workload).electUncleanly},
+		{name: "disturb", weight: 1, possible: func(w *World) bool { return w.Simulated }, do: (*Workload).disturb},
+	}
+}
+
+func (w *Workload) onlyWrite() {
+	w.whileReading(func() { w.whileWriting(w.partitions(), true, func() {}) })
+}
+
+// idle gives retention, compaction and uploads time. In a simulation it may last until unused files are closed.
+func (w *Workload) idle() {
+	w.underLoad(func() { time.Sleep(w.dice.millis(300, 2000)) })
+	if w.world.Simulated && w.dice.oneIn(4) {
+		time.Sleep(12 * time.Second)
+	}
+}
+
+func (w *Workload) changeSettings() {
+	t := pick(w.dice, w.topics...)
+	before := t.settings()
+	s := w.world.drawSettings(w.dice, before)
+	w.cluster.Note("change %s to %v", t.name, s.values)
+	w.locked(func() { t.inForce, t.untiering = append(t.inForce, s), t.untiering || (before.Tiered && !s.Tiered) })
+
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.name}
+	for name, value := range s.values {
+		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: new(value)})
+	}
+	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
+	w.underLoad(func() {
+		w.persist(w.admin, "change the settings of "+t.name, func() error {
+			resp, err := ask[*kmsg.IncrementalAlterConfigsResponse](w.admin, w.anyNode(), req)
+			if err != nil {
+				return err
+			}
+			return codeError(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+		})
+	})
+}
+
+// deleteRecords makes one attempt. If that fails, the records may be deleted or not.
+func (w *Workload) deleteRecords() {
+	p := pick(w.dice, w.partitions()...)
+	if !p.topic.settings().Delete {
+		return
+	}
+
+	w.underLoad(func() {
+		var below int64
+		w.locked(func() {
+			start := min(p.reportedStart, p.log().End())
+			below = start + w.dice.Int64N(p.log().End()-start+1)
+			p.log().AllowStart(below)
+		})
+		req := &kmsg.DeleteRecordsRequest{Version: 2, TimeoutMillis: serverTimeoutMs, Topics: []kmsg.DeleteRecordsRequestTopic{{
+			Topic: p.topic.name, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: p.index, Offset: below}},
+		}}}
+
+		resp, err := ask[*kmsg.DeleteRecordsResponse](w.admin, w.viewOf(p).leader, req)
+		if err == nil {
+			err = kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+		}
+		w.cluster.Note("delete %s below %d: %v", p, below, err)
+		if err == nil && w.world.Durable {
+			w.locked(func() { p.deleted = max(p.deleted, below) })
+		}
+	})
+}
+
+func (w *Workload) createAgain() {
+	t := pick(w.dice, w.topics...)
+	req := &kmsg.DeleteTopicsRequest{Version: 6, TimeoutMillis: serverTimeoutMs, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: t.id}}}
+	w.whileReading(func() {
+		time.Sleep(w.dice.millis(1, 100))
+		w.locked(func() {
+			for _, p := range t.partitions {
+				// Replicas that have not heard of the deletion go on removing records.
+				p.log().Allow(logmodel.Policy{Compact: true, Delete: true, Tiered: true}, 0)
+				p.beginHistory(&logmodel.Log{})
+			}
+		})
+
+		w.persist(w.admin, "delete "+t.name, func() error {
+			resp, err := ask[*kmsg.DeleteTopicsResponse](w.admin, w.anyNode(), req)
+			if err != nil {
+				return err
+			}
+			return codeError(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage, kerr.UnknownTopicID)
+		})
+		w.create(t)
+	})
+}
+
+// moveToOtherDir begins a move, which goes on during the next steps.
+func (w *Workload) moveToOtherDir() {
+	p := pick(w.dice, w.partitions()...)
+	node := pick(w.dice, w.viewOf(p).replicas...)
+	dir := pick(w.dice, w.cluster.Dirs(node)...)
+	req := &kmsg.AlterReplicaLogDirsRequest{Version: 2, Dirs: []kmsg.AlterReplicaLogDirsRequestDir{{
+		Dir: dir, Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: p.topic.name, Partitions: []int32{p.index}}},
+	}}}
+
+	w.underLoad(func() {
+		w.persist(w.admin, fmt.Sprintf("move %s on node %d", p, node), func() error {
+			resp, err := ask[*kmsg.AlterReplicaLogDirsResponse](w.admin, node, req)
+			if err != nil {
+				return err
+			}
+			return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+		})
+		w.cluster.Note("move %s on node %d to %s", p, node, dir)
+	})
+}
+
+// reassign gives a partition other replicas or another order of them, and makes the first one its leader.
+func (w *Workload) reassign() {
+	p, to := pick(w.dice, w.partitions()...), w.world.drawReplicas(w.dice)
+	w.cluster.Note("reassign %s to %v", p, to)
+	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
+		Topic: p.topic.name, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: p.index, Replicas: to}},
+	}}
+
+	w.underLoad(func() {
+		w.persist(w.admin, "reassign "+p.String(), func() error {
+			resp, err := ask[*kmsg.AlterPartitionAssignmentsResponse](w.admin, w.anyNode(), req)
+			if err != nil {
+				return err
+			}
+			if resp.ErrorCode != 0 {
+				return codeError(resp.ErrorCode, resp.ErrorMessage)
+			}
+			return codeError(resp.Topics[0].Partitions[0].ErrorCode, resp.Topics[0].Partitions[0].ErrorMessage)
+		})
+		w.persist(w.admin, "finish the reassignment of "+p.String(), func() error {
+			if got := w.viewOf(p).replicas; !slices.Equal(got, to) {
+				return fmt.Errorf("the replicas are %v, want %v", got, to)
+			}
+			return nil
+		})
+		w.elect(p, preferredElection, to[0])
+	})
+}
+
+const (
+	preferredElection = 0
+	uncleanElection   = 1
+)
+
+// elect asks for elections until a node leads.
+func (w *Workload) elect(p *partition, kind int8, leader int32) {
+	req := &kmsg.ElectLeadersRequest{Version: 2, ElectionType: kind, TimeoutMillis: serverTimeoutMs}
+	req.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: p.topic.name, Partitions: []int32{p.index}}}
+	w.persist(w.admin, "elect a leader of "+p.String(), func() error {
+		if w.viewOf(p).leader == leader {
+			return nil
+		}
+		resp, err := ask[*kmsg.ElectLeadersResponse](w.admin, w.anyNode(), req)
+		if err != nil {
+			return err
+		}
+		return fmt.Errorf("node %d does not lead after %+v", leader, resp.Topics)
+	})
+}

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package logmodel
+
+import "errors"
+
+// Each violation wraps one of these errors.
+var (
+	ErrSkipped     = errors.New("skipped record")
+	ErrWrongRecord = errors.New("wrong record")
+	ErrIsolation   = errors.New("wrong isolation")
+	ErrOffsets     = errors.New("wrong offsets")
+	ErrUndeleted   = errors.New("deleted records are back")
+	ErrRefused     = errors.New("wrong refusal")
+	ErrLimit       = errors.New("exceeded limit")
+	ErrWithheld    = errors.New("withheld records")
+	ErrStarved     = errors.New("starved partition")
+	ErrResurrected = errors.New("record outlives its tombstone or marker")
+	ErrSearch      = errors.New("wrong search result")
+)

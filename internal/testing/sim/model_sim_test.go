@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build synctests
+
+// Goal: every response is right, for every size of segments, batches and fetches, and every history of a log.
+// Method: see package logload. Each seed draws its world, and package logmodel checks the responses.
+
+package sim
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"gregor/internal/testing/seeds"
+	"gregor/internal/testing/sim/logload"
+)
+
+// modelCost is the cost of a seed (seeds.All): SEEDS=100000 runs a thousand worlds.
+const modelCost = 100
+
+func TestSimModel(t *testing.T) {
+	t.Parallel()
+	for seed := range seeds.All(t, 6, modelCost) {
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { runModel(t, logload.Draw(seed, true)) })
+		})
+	}
+}
+
+func runModel(t *testing.T, world logload.World) {
+	c, err := startModel(world)
+	var counts logload.Counts
+	if err == nil {
+		counts, err = c.run()
+	}
+	c.Close()
+	t.Logf("%+v", counts)
+	if err == nil {
+		return
+	}
+
+	if seeds.One() {
+		for _, m := range c.machines {
+			t.Logf("node %d:\n%s", m.id, m.log)
+		}
+		t.Logf("metadata: %s", c.checks.state())
+	}
+	t.Logf("world: %+v\n%s", world, strings.Join(c.Events(), "\n"))
+	t.Errorf("SEED=%d: %v", world.Seed, err)
+}
