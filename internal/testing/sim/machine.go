@@ -39,6 +39,8 @@ type machine struct {
 	process *process // nil while the machine is down
 	wg      sync.WaitGroup
 	killed  atomic.Bool // from just before a kill or a power cut until the next start
+	// failure is set when the node ends with an error although it was not killed.
+	failure atomic.Pointer[error]
 
 	mu  sync.Mutex // guards what follows; a leaf
 	up  *node.Node // not nil while it serves requests
@@ -85,6 +87,9 @@ func (m *machine) boot() {
 			}
 			m.c.Note("node %d failed: %v", m.id, err)
 			m.set(nil, err)
+			if !m.killed.Load() && err != nil {
+				m.failure.Store(&err)
+			}
 			select {
 			case <-time.After(restartAfter):
 			case <-ctx.Done():

@@ -12,8 +12,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"gregor/internal/base/objstore"
 	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/batch"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/testing/sim/logload"
 	"gregor/internal/testing/sim/vnet"
@@ -58,13 +61,15 @@ func (c *modelCluster) run() (logload.Counts, error) {
 		all = append(all, errors.New(violation))
 	}
 
-	lines := c.Events()
 	for _, m := range c.machines {
-		lines = append(lines, strings.Split(m.log.String(), "\n")...)
-	}
-	for _, line := range lines {
-		if strings.Contains(line, "is damaged") || (strings.Contains(line, " failed: ") && !strings.Contains(line, "level=")) {
-			return counts, errors.Join(append(all, fmt.Errorf("failure without a cause: %s", line))...)
+		for line := range strings.Lines(m.log.String()) {
+			if strings.Contains(line, "is damaged") {
+				all = append(all, fmt.Errorf("node %d reports damage: %s", m.id, line))
+				break
+			}
+		}
+		if err := m.failure.Load(); err != nil {
+			all = append(all, fmt.Errorf("node %d has failed: %w", m.id, *err))
 		}
 	}
 	return counts, errors.Join(all...)
@@ -72,6 +77,20 @@ func (c *modelCluster) run() (logload.Counts, error) {
 
 func (c *modelCluster) Dial(ctx context.Context, node int32) (net.Conn, error) {
 	return c.host.Dial(ctx, c.machines[node-1].addr())
+}
+
+// Client replaces franz-go's decompressor, whose finalizer for zstd would close a channel from outside the bubble.
+func (c *modelCluster) Client(opts ...kgo.Opt) *kgo.Client {
+	return c.Cluster.Client(append(opts, kgo.WithDecompressor(decompressor{}))...)
+}
+
+type decompressor struct{}
+
+func (decompressor) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	if codec == kgo.CodecNone {
+		return src, nil
+	}
+	return batch.Decompress(batch.Codec(codec), nil, src, batch.DefaultMaxInflated)
 }
 
 func (c *modelCluster) Dirs(int32) []string { return []string{"/data", "/data2"}[:c.world.Dirs] }

@@ -98,16 +98,19 @@ func (w *Workload) readReplica(p *partition, node int32) (offsets []int64, err e
 		}
 	})
 
+	var stable, highWatermark int64
 	for idle := 0; at.asked.FetchOffset < end; {
 		n, ok := r.fetch(func(got kmsg.FetchResponseTopicPartition) {
 			offsets, err = appendOffsets(offsets, got.RecordBatches), kerr.ErrorForCode(got.ErrorCode)
+			stable, highWatermark = got.LastStableOffset, got.HighWatermark
 		})
 		if n > 0 {
 			idle = 0
 		}
 		idle++
 		if err != nil || !ok || idle > 25 {
-			return nil, errors.Join(fmt.Errorf("the read ends at offset %d, want %d", at.asked.FetchOffset, end), err)
+			return nil, errors.Join(err, fmt.Errorf("the read ends at offset %d (stable %d, high watermark %d), want %d",
+				at.asked.FetchOffset, stable, highWatermark, end))
 		}
 	}
 	return offsets, nil

@@ -90,8 +90,11 @@ func Draw(seed uint64, simulated bool) World {
 		}
 	}
 
+	if !simulated { // Real processes run few seeds, so these are short and leave out no operation.
+		w.ClientLibrary, w.Steps = true, 12
+	}
 	for _, op := range operations() {
-		if op.possible(&w) && !d.oneIn(3) {
+		if op.possible(&w) && (!simulated || !d.oneIn(3)) {
 			w.Operations = append(w.Operations, op.name)
 		}
 	}

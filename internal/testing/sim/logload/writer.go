@@ -18,6 +18,7 @@ import (
 // producer is an idempotent or transactional producer of one partition.
 type producer struct {
 	id       int64
+	epoch    int16
 	sequence int32
 	// txn is its open transaction, or nil.
 	txn *logmodel.Txn
@@ -98,7 +99,15 @@ func (x *writer) burst(mayUseAcks1 bool) {
 // transact writes a batch of a producer's transaction, and may end it.
 func (x *writer) transact(by *producer, acks int16) {
 	if by.txn == nil {
-		by.txn = &logmodel.Txn{Producer: by.id, Commit: x.dice.oneIn(2)}
+		// A replica that has a producer's marker but not its records expects sequence 0, as in Kafka. A new epoch begins there.
+		var mayHaveLostRecords bool
+		x.locked(func() {
+			mayHaveLostRecords = x.world.Compaction || x.world.Retention || x.world.Tiering || x.p.log().MaxStart() > 0
+		})
+		if mayHaveLostRecords || x.dice.oneIn(2) {
+			by.epoch, by.sequence = by.epoch+1, 0
+		}
+		by.txn = &logmodel.Txn{Producer: by.id, Epoch: by.epoch, Commit: x.dice.oneIn(2)}
 	}
 	x.write(by, acks)
 
@@ -215,7 +224,7 @@ func (x *writer) retriable(err error) error {
 func (x *writer) encode(by *producer, records []logmodel.Record) (batch.View, error) {
 	b := batch.NewBuilder(pick(x.dice, x.world.Codecs...))
 	if by != nil {
-		b.SetProducer(by.id, 0, by.sequence)
+		b.SetProducer(by.id, by.epoch, by.sequence)
 		b.SetTransactional(by.txn != nil)
 		by.sequence += int32(len(records))
 	}
@@ -239,7 +248,7 @@ func (x *writer) endTxn(txn *logmodel.Txn) {
 		}
 	})
 	req := &kmsg.WriteTxnMarkersRequest{Version: 1, Markers: []kmsg.WriteTxnMarkersRequestMarker{{
-		ProducerID: txn.Producer, Committed: txn.Commit,
+		ProducerID: txn.Producer, ProducerEpoch: txn.Epoch, Committed: txn.Commit,
 		Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: x.p.topic.name, Partitions: []int32{x.p.index}}},
 	}}}
 

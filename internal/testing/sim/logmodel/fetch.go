@@ -135,7 +135,7 @@ func (f *Fetch) checkPart(l *Log, p *Part, known Known) error {
 		return f.checkError(l, p, known)
 	case p.Diverging:
 		return nil
-	case p.HighWatermark > l.End() || (!f.Follower && p.Stable > p.HighWatermark):
+	case p.HighWatermark > l.End() || (!f.Follower && p.Stable > max(p.HighWatermark, p.Start)):
 		return fmt.Errorf("%w: the log ends at %d", ErrOffsets, l.End())
 	case p.Start > l.maxStart:
 		return fmt.Errorf("%w: nothing from offset %d on may be deleted", ErrOffsets, l.maxStart)

@@ -17,6 +17,7 @@ import (
 // Txn is a transaction in one partition. Its outcome is chosen when it begins.
 type Txn struct {
 	Producer int64
+	Epoch    int16
 	Commit   bool
 	// Decided is the logical time at which its marker was first sent, and 0 before that.
 	Decided int64

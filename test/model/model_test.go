@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build cluster
+
+package model
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/testing/assert"
+	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/process"
+	"gregor/internal/testing/seeds"
+	"gregor/internal/testing/sim/logload"
+)
+
+func TestRealProcesses(t *testing.T) {
+	if os.Getenv("GREGOR") == "" {
+		t.Fatal("set GREGOR to the absolute path of the program")
+	}
+
+	for seed := range seeds.All(t, 2, 1) {
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
+			t.Parallel()
+			world := logload.Draw(seed, false)
+			t.Logf("world: %+v", world)
+			c := start(t, world)
+
+			counts, err := logload.New(world).Run(c)
+			t.Logf("%+v", counts)
+			if err != nil {
+				c.showLogs()
+				t.Fatalf("SEED=%d: %v", seed, err)
+			}
+			if counts.Records == 0 || counts.Bytes == 0 {
+				t.Error("nothing was written and read")
+			}
+		})
+	}
+}
+
+// cluster implements logload.Cluster. Its slices are indexed by a node's id less one.
+type cluster struct {
+	t                  *testing.T
+	world              logload.World
+	folder             string
+	addrs, controllers []string
+	processes          []*process.Process
+}
+
+func start(t *testing.T, world logload.World) *cluster {
+	c := &cluster{t: t, world: world, folder: t.TempDir(), processes: make([]*process.Process, world.Brokers)}
+	for range world.Brokers {
+		c.addrs = append(c.addrs, assert.Must(freeport.Addr()))
+	}
+	for range world.Controllers {
+		c.controllers = append(c.controllers, assert.Must(freeport.Addr()))
+	}
+
+	for i := range int32(world.Brokers) {
+		c.Up(i + 1)
+	}
+	return c
+}
+
+func (c *cluster) Up(node int32) {
+	roles, listeners := "broker", "PLAINTEXT://"+c.addrs[node-1]
+	if int(node) <= len(c.controllers) {
+		roles, listeners = "broker,controller", listeners+",CONTROLLER://"+c.controllers[node-1]
+	}
+	var voters []string
+	for i, addr := range c.controllers {
+		voters = append(voters, fmt.Sprintf("%d@%s", i+1, addr))
+	}
+	properties := []string{
+		fmt.Sprintf("node.id=%d", node), "process.roles=" + roles, "listeners=" + listeners, "controller.listener.names=CONTROLLER",
+		"controller.quorum.voters=" + strings.Join(voters, ","), "log.dirs=" + strings.Join(c.Dirs(node), ","), "gregor.http.listener=none",
+	}
+	if c.world.Tiering {
+		store := filepath.Join(c.folder, "store")
+		assert.NoError(c.t, os.MkdirAll(store, 0o700))
+		properties = append(properties, "gregor.tier.url="+store)
+	}
+
+	args := []string{"server"}
+	for _, property := range slices.Concat(properties, c.world.Properties) {
+		args = append(args, "-o", property)
+	}
+	p, err := process.StartWithLog(exec.Command(os.Getenv("GREGOR"), args...), c.logFile(node))
+	assert.NoError(c.t, err)
+	c.t.Cleanup(p.Kill)
+	c.processes[node-1] = p
+}
+
+func (c *cluster) Down(node int32, how logload.Ending) {
+	p := c.processes[node-1]
+	if p.Ended() {
+		c.t.Errorf("node %d has ended by itself: %v", node, p.Wait())
+	}
+	if how == logload.Kill {
+		p.Kill()
+		return
+	}
+	if err := p.Stop(time.Minute); err != nil {
+		c.t.Logf("node %d stops with %v", node, err) // It may have had no controller to hand its partitions over.
+	}
+}
+
+func (c *cluster) Dial(ctx context.Context, node int32) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", c.addrs[node-1])
+}
+
+func (c *cluster) Client(opts ...kgo.Opt) *kgo.Client {
+	return assert.Must(kgo.NewClient(append(opts, kgo.SeedBrokers(c.addrs...), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(100*time.Millisecond))...))
+}
+
+func (c *cluster) Dirs(node int32) (dirs []string) {
+	for i := range c.world.Dirs {
+		dirs = append(dirs, filepath.Join(c.folder, fmt.Sprintf("node%d-%d", node, i)))
+	}
+	return dirs
+}
+
+func (c *cluster) Note(format string, args ...any) {
+	c.t.Logf("%s %s", time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
+}
+
+func (c *cluster) logFile(node int32) string {
+	return filepath.Join(c.folder, fmt.Sprintf("node%d.log", node))
+}
+
+func (c *cluster) showLogs() {
+	for i := range int32(c.world.Brokers) {
+		log := assert.Must(os.ReadFile(c.logFile(i + 1)))
+		c.t.Logf("node %d:\n%s", i+1, log[max(len(log)-20_000, 0):])
+	}
+}
