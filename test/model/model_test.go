@@ -123,7 +123,8 @@ func (c *cluster) Dial(ctx context.Context, node int32) (net.Conn, error) {
 }
 
 func (c *cluster) Client(opts ...kgo.Opt) *kgo.Client {
-	return assert.Must(kgo.NewClient(append(opts, kgo.SeedBrokers(c.addrs...), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(100*time.Millisecond))...))
+	opts = append(opts, kgo.SeedBrokers(c.addrs...), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(100*time.Millisecond))
+	return assert.Must(kgo.NewClient(opts...))
 }
 
 func (c *cluster) Dirs(node int32) (dirs []string) {

@@ -36,6 +36,8 @@ type Config struct {
 	// WrapDisk, if not nil, replaces the disk of each node, for example with a faulty one
 	// whose faults the checkers must find.
 	WrapDisk func(vfs.FS) vfs.FS
+	// BootIDs lets nodes tell a kill from a power cut, as on Linux. Only then do their logs get tails.
+	BootIDs bool
 	// Around, if not nil, wraps the request handler of each node.
 	Around func(node int32, h wire.Handler) wire.Handler
 	// NewStore, if not nil, returns the object store that all nodes share.

@@ -16,6 +16,7 @@
 //
 // The invariants, each in the file of its checker:
 //
+//	package logmodel      every response to the workload of package logload (model.go)
 //	package history       what clients saw, with and without transactions
 //	check_watermarks.go   the high watermark
 //	check_logs.go         replicas have the same batches, offsets have no gaps

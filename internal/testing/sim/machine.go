@@ -73,6 +73,9 @@ func (m *machine) boot() {
 	l := &process{cancel: cancel, kill: make(chan struct{}), done: make(chan struct{})}
 	m.process = l
 	m.killed.Store(false)
+	if m.c.cfg.BootIDs && m.mem.CacheID("") == "" { // A power cut leaves a disk without one.
+		m.mem.SetCacheID(fmt.Sprint(m.c.random.Uint64()))
+	}
 	m.disk = vfs.NewFaulty(m.mem)
 	var disk vfs.FS = m.disk
 	if m.c.cfg.WrapDisk != nil {

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"path"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -16,6 +18,7 @@ import (
 
 	"gregor/internal/base/objstore"
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/segment"
 	"gregor/internal/protocol/batch"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/testing/sim/logload"
@@ -35,6 +38,7 @@ type modelCluster struct {
 func startModel(world logload.World) (*modelCluster, error) {
 	c := &modelCluster{world: world, workload: logload.New(world)}
 	cfg := Config{Seed: world.Seed, Nodes: world.Controllers, Plain: world.Brokers - world.Controllers, Replicas: world.Replicas}
+	cfg.BootIDs = world.BootIDs
 	cfg.Overrides = append([]string{"log.dirs=" + strings.Join(c.Dirs(0), ",")}, world.Properties...)
 	if cfg.Plain > 0 {
 		cfg.Overrides = append(cfg.Overrides, "controller.quorum.voters=1@10.0.0.1:9093")
@@ -111,6 +115,22 @@ func (c *modelCluster) Down(node int32, how logload.Ending) {
 }
 
 func (c *modelCluster) Up(node int32) { c.machines[node-1].restart() }
+
+func (c *modelCluster) RemoveIndexes(node int32) {
+	disk := c.machines[node-1].mem
+	for _, root := range c.Dirs(node) {
+		logs, _ := disk.List(root) // A node that was stopped early may have none.
+		for _, log := range logs {
+			files, _ := disk.List(path.Join(root, log.Name()))
+			for _, f := range files {
+				isIndex := slices.Contains([]string{segment.IndexSuffix, segment.TimeSuffix}, path.Ext(f.Name()))
+				if isIndex && c.random.IntN(3) == 0 {
+					_ = disk.Remove(path.Join(root, log.Name(), f.Name()))
+				}
+			}
+		}
+	}
+}
 
 func (c *modelCluster) Isolate(node int32) (heal func()) {
 	one := c.machines[node-1 : node]

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/segment"
 )
 
 // readPauses stops reads of a log at their file operations, so that retention, compaction and truncation run between their steps.
@@ -42,13 +43,19 @@ func (p *readPauses) wrap(disk vfs.FS) vfs.FS {
 	return faulty
 }
 
-func (p *readPauses) pause(vfs.Call) {
+func (p *readPauses) pause(call vfs.Call) {
 	p.mu.Lock()
 	chosen, share := p.random.IntN(p.oneIn) == 0, p.random.Float64()
 	p.mu.Unlock()
 
+	// Most pauses are short. A segment is opened seldom, and that is the one step at which it can be gone.
+	if call.Op == vfs.OpOpen && strings.HasSuffix(call.Path, segment.LogSuffix) {
+		chosen = true
+	} else {
+		share *= share * share
+	}
 	if chosen && mayPause() {
-		time.Sleep(time.Duration(share * share * share * float64(p.longest)))
+		time.Sleep(time.Duration(share * float64(p.longest)))
 	}
 }
 

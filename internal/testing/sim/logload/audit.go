@@ -88,7 +88,8 @@ func (w *Workload) readReplica(p *partition, node int32) (offsets []int64, err e
 
 	at := &cursor{p: p, asked: kmsg.NewFetchRequestTopicPartition()}
 	at.asked.Partition, at.asked.FetchOffset, at.asked.PartitionMaxBytes = p.index, start, 1<<20
-	r := &reader{Workload: w, client: w.admin, session: Session{w: w, broker: node}, template: kmsg.NewFetchRequest(), cursors: []*cursor{at}}
+	r := &reader{Workload: w, client: w.admin, session: Session{w: w, broker: node}, template: kmsg.NewFetchRequest()}
+	r.cursors = []*cursor{at}
 	r.template.Version, r.template.MinBytes, r.template.MaxWaitMillis = 12, 1, 200
 	var end int64
 	w.locked(func() {

@@ -43,6 +43,10 @@ func (w *Workload) restart() {
 	w.underLoad(func() {
 		for _, node := range nodes {
 			w.down(node, how)
+			if simulation, ok := w.cluster.(Simulation); ok && w.dice.oneIn(5) {
+				w.cluster.Note("node %d loses indexes", node)
+				simulation.RemoveIndexes(node)
+			}
 		}
 		time.Sleep(w.dice.millis(1, 1000))
 		for _, node := range nodes {

@@ -31,7 +31,9 @@ func (x *writer) writeWithLibrary(batches int) {
 	for range batches {
 		r := x.drawRecord(x.maxBatch / 4)
 		records = append(records, r)
-		sent = append(sent, &kgo.Record{Topic: x.p.topic.name, Partition: x.p.index, Key: r.Key, Value: r.Value, Timestamp: time.UnixMilli(r.Time)})
+		sent = append(sent, &kgo.Record{
+			Topic: x.p.topic.name, Partition: x.p.index, Key: r.Key, Value: r.Value, Timestamp: time.UnixMilli(r.Time),
+		})
 	}
 	if err := client.ProduceSync(ctx, sent...).FirstErr(); err != nil {
 		x.fail(fmt.Errorf("franz-go cannot write to %s: %w", x.p, err))
@@ -80,7 +82,9 @@ func (w *Workload) consumeWithLibrary() {
 		fetches := client.PollFetches(ctx)
 		cancel()
 		for r := range fetches.RecordsAll() {
-			got := logmodel.Consumed{Offset: r.Offset, Time: r.Timestamp.UnixMilli(), Key: r.Key, Value: r.Value, Marker: r.Attrs.IsControl()}
+			got := logmodel.Consumed{
+				Offset: r.Offset, Time: r.Timestamp.UnixMilli(), Key: r.Key, Value: r.Value, Marker: r.Attrs.IsControl(),
+			}
 			p := t.partitions[r.Partition]
 			if err := w.verify(p, func(l *logmodel.Log) error { return l.CheckConsumed(next[p.index], got, committedOnly) }); err != nil {
 				w.fail(fmt.Errorf("franz-go reads %s: %w", p, err))

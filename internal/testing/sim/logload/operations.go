@@ -5,6 +5,7 @@ package logload
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -34,7 +35,7 @@ func operations() []operation {
 		{name: "search", weight: 1, possible: always, whileAbsent: true, do: (*Workload).search},
 		{name: "consume", weight: 2, possible: func(w *World) bool { return w.ClientLibrary }, do: (*Workload).consumeWithLibrary},
 		{name: "compare", weight: 1, possible: always, do: func(w *Workload) { w.compareReplicas(pick(w.dice, w.partitions()...)) }},
-		{name: "move", weight: 1, possible: func(w *World) bool { return w.Dirs > 1 }, do: (*Workload).moveToOtherDir},
+		{name: "move", weight: 3, possible: func(w *World) bool { return w.Dirs > 1 }, do: (*Workload).moveToOtherDir},
 		{name: "reassign", weight: 2, possible: replicated, do: (*Workload).reassign},
 		{name: "restart", weight: 3, possible: always, do: (*Workload).restart},
 		{name: "absence", weight: 2, possible: replicated, do: (*Workload).absence},
@@ -66,15 +67,17 @@ func (w *Workload) changeSettings() {
 	for name, value := range s.values {
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: new(value)})
 	}
+	w.underLoad(func() { w.configure(resource) })
+}
+
+func (w *Workload) configure(resource kmsg.IncrementalAlterConfigsRequestResource) {
 	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
-	w.underLoad(func() {
-		w.persist(w.admin, "change the settings of "+t.name, func() error {
-			resp, err := ask[*kmsg.IncrementalAlterConfigsResponse](w.admin, w.anyNode(), req)
-			if err != nil {
-				return err
-			}
-			return codeError(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
-		})
+	w.persist(w.admin, "change the settings of "+resource.ResourceName, func() error {
+		resp, err := ask[*kmsg.IncrementalAlterConfigsResponse](w.admin, w.anyNode(), req)
+		if err != nil {
+			return err
+		}
+		return codeError(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
 	})
 }
 
@@ -85,20 +88,31 @@ func (w *Workload) deleteRecords() {
 		return
 	}
 
-	w.underLoad(func() {
-		var below int64
+	// The offset -1 stands for the high watermark, which the model knows only while nothing is written.
+	everything, during := w.dice.oneIn(4), w.underLoad
+	if everything || w.dice.oneIn(2) {
+		during = w.whileReading
+	}
+	during(func() {
+		time.Sleep(w.dice.millis(1, 200))
+		var below, asked int64
 		w.locked(func() {
 			start := min(p.reportedStart, p.log().End())
 			below = start + w.dice.Int64N(p.log().End()-start+1)
+			asked = below
+			if everything {
+				below, asked = p.log().End(), -1
+			}
 			p.log().AllowStart(below)
 		})
 		req := &kmsg.DeleteRecordsRequest{Version: 2, TimeoutMillis: serverTimeoutMs, Topics: []kmsg.DeleteRecordsRequestTopic{{
-			Topic: p.topic.name, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: p.index, Offset: below}},
+			Topic: p.topic.name, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: p.index, Offset: asked}},
 		}}}
 
 		resp, err := ask[*kmsg.DeleteRecordsResponse](w.admin, w.viewOf(p).leader, req)
 		if err == nil {
 			err = kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+			below = min(below, resp.Topics[0].Partitions[0].LowWatermark) // A new leader's high watermark may be lower.
 		}
 		w.cluster.Note("delete %s below %d: %v", p, below, err)
 		if err == nil && w.world.Durable {
@@ -139,6 +153,14 @@ func (w *Workload) moveToOtherDir() {
 	req := &kmsg.AlterReplicaLogDirsRequest{Version: 2, Dirs: []kmsg.AlterReplicaLogDirsRequestDir{{
 		Dir: dir, Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: p.topic.name, Partitions: []int32{p.index}}},
 	}}}
+
+	// A low rate lets the move last until other operations meet it.
+	rate := kmsg.IncrementalAlterConfigsRequestResourceConfig{
+		Name: "replica.alter.log.dirs.io.max.bytes.per.second", Value: new(strconv.Itoa(w.world.BatchBytes * w.dice.scale(1, 1000))),
+	}
+	w.configure(kmsg.IncrementalAlterConfigsRequestResource{
+		ResourceType: kmsg.ConfigResourceTypeBroker, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{rate},
+	})
 
 	w.underLoad(func() {
 		w.persist(w.admin, fmt.Sprintf("move %s on node %d", p, node), func() error {

@@ -46,6 +46,8 @@ type reader struct {
 	// template has the request's fields that are the same in each fetch.
 	template kmsg.FetchRequest
 	cursors  []*cursor
+	// sendsEpochs is set if the reader lets the broker check that its last batch is in the log.
+	sendsEpochs bool
 }
 
 // cursor is a reader's position in a partition.
@@ -67,6 +69,7 @@ func (w *Workload) newReader(c *client, d dice) *reader {
 	if q.Version >= 7 && !d.oneIn(3) {
 		q.SessionEpoch = 0
 	}
+	r.sendsEpochs = q.Version >= 12 && d.oneIn(3)
 	anyReplica, maxBytes := d.oneIn(3), int32(w.world.drawLimit(d))
 
 	partitions := w.partitions()
@@ -86,7 +89,8 @@ func (w *Workload) newReader(c *client, d dice) *reader {
 			continue
 		}
 		at := &cursor{p: p, topicID: p.topic.id, asked: kmsg.NewFetchRequestTopicPartition(), moved: true}
-		at.asked.Partition, at.asked.PartitionMaxBytes, at.asked.FetchOffset = p.index, maxBytes, drawOffset(d, p)
+		at.asked.Partition, at.asked.PartitionMaxBytes = p.index, maxBytes
+		at.asked.FetchOffset = drawOffset(d, p)
 		if q.Version >= 11 || !anyReplica {
 			at.asked.CurrentLeaderEpoch = p.epoch
 		}
@@ -195,6 +199,10 @@ func (r *reader) advance(i int, got kmsg.FetchResponseTopicPartition) {
 		if err != nil {
 			break // The checks report it.
 		}
-		at.asked.FetchOffset, at.moved, rest = v.NextOffset(), true, after
+		rest = after
+		at.asked.FetchOffset, at.moved = v.NextOffset(), true
+		if r.sendsEpochs {
+			at.asked.LastFetchedEpoch = v.LeaderEpoch()
+		}
 	}
 }

@@ -61,7 +61,10 @@ type sentPart struct {
 
 func (s *Session) apply(req *kmsg.FetchRequest) {
 	if req.SessionEpoch <= 0 || s.positions == nil {
-		s.positions, s.fairness = map[*partition]*position{}, &logmodel.Fairness{}
+		s.positions = map[*partition]*position{}
+	}
+	if req.SessionEpoch == 0 || s.fairness == nil { // Without a session, the broker takes turns for the connection.
+		s.fairness = &logmodel.Fairness{}
 	}
 
 	for _, t := range req.ForgottenTopics {

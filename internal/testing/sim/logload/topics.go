@@ -60,7 +60,8 @@ func (p *partition) beginHistory(l *logmodel.Log) {
 func (w *Workload) addTopic(name string) *topic {
 	t := &topic{name: name}
 	for i := range int32(w.world.Partitions) {
-		t.partitions = append(t.partitions, &partition{topic: t, index: i, histories: []*logmodel.Log{{}}, view: view{leader: -1, epoch: -1}})
+		p := &partition{topic: t, index: i, histories: []*logmodel.Log{{}}, view: view{leader: -1, epoch: -1}}
+		t.partitions = append(t.partitions, p)
 	}
 	w.locked(func() { w.topics = append(w.topics, t) })
 	return t

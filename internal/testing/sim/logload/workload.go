@@ -56,6 +56,8 @@ type Cluster interface {
 type Simulation interface {
 	// Isolate cuts the links between a node and the others. Clients still reach it.
 	Isolate(node int32) (heal func())
+	// RemoveIndexes removes some offset and time indexes of a node that is down.
+	RemoveIndexes(node int32)
 	// Disturb makes the network or the store slow and unreliable.
 	Disturb() (end func())
 	// Uploaded returns an error unless the store has all closed segments of a tiered partition.
@@ -138,7 +140,8 @@ func (w *Workload) step(eligible func(operation) bool) {
 		}
 	}
 
-	if op := pick(w.dice, choices...); !w.failed() {
+	op := pick(w.dice, choices...)
+	if !w.failed() {
 		w.cluster.Note("step: %s", op.name)
 		op.do(w)
 		w.check()

@@ -22,6 +22,10 @@ type World struct {
 
 	// The first Controllers of the Brokers are also controllers.
 	Brokers, Controllers, Replicas int
+	// BootIDs is set if a simulated node can tell a kill from a power cut.
+	BootIDs bool
+	// Busy is set if logs get enough bytes in a second to have tails.
+	Busy bool
 	// Dirs is the number of log directories of each broker.
 	Dirs int
 	// Properties are those of every node, as key=value.
@@ -78,14 +82,23 @@ func Draw(seed uint64, simulated bool) World {
 	}
 	w.BurstBatches = d.scale(4, min(100, 1_500_000/w.BatchBytes))
 
+	w.BootIDs, w.Busy = !d.oneIn(4), d.oneIn(8)
+	if w.Busy {
+		w.BootIDs, w.Durable = true, true
+		w.BatchBytes = d.scale(60_000, 400_000)
+		w.BurstBatches, w.Steps = 3_000_000/w.BatchBytes, w.Steps/2
+		w.Topics, w.Partitions = 1, min(w.Partitions, 2)
+	}
+
 	if !simulated || !d.oneIn(3) {
-		w.Brokers, w.Controllers, w.Replicas = 3, pick(d, 1, 1, 3), pick(d, 2, 2, 3)
+		w.Brokers = 3
+		w.Controllers, w.Replicas = pick(d, 1, 1, 3), pick(d, 2, 2, 3)
 	}
 	if simulated && !d.oneIn(3) {
 		w.PauseOneIn, w.MaxPause = d.scale(3, 100), d.millis(50, 2000)
 	}
 	for _, codec := range []batch.Codec{batch.Gzip, batch.Snappy, batch.LZ4, batch.Zstd} {
-		if d.oneIn(5) {
+		if d.oneIn(5) && !w.Busy {
 			w.Codecs = append(w.Codecs, codec)
 		}
 	}
@@ -121,9 +134,16 @@ func (w *World) drawProperties(d dice) []string {
 	set("num.replica.fetchers", pick(d, 1, 1, 2))
 	set("fetch.max.bytes", pick(d, 55<<20, max(1024, w.drawLimit(d))))
 	set("max.incremental.fetch.session.cache.slots", pick(d, 1000, 1000, 1000, 2))
-	set("gregor.tail.bytes", pick(d, 0, d.scale(256<<10, 2<<20), 8<<20))
+	set("gregor.tail.bytes", d.scale(256<<10, 2<<20))
 	set("gregor.zero.ahead.bytes", pick(d, 0, 4096, 32<<10))
-	set("gregor.journal.bytes", pick(d, 0, 1<<20, 1<<20, 4<<20))
+	if d.oneIn(4) && !w.Busy {
+		set("gregor.journal.bytes", 0)
+	} else {
+		set("gregor.journal.bytes", d.scale(1<<20, 8<<20))
+	}
+	if d.oneIn(3) { // The cleaner's map then has room for a few dozen keys.
+		all = append(all, "log.cleaner.io.buffer.load.factor=0.0003")
+	}
 	if w.Tiering {
 		all = append(all, "remote.log.storage.system.enable=true")
 		set("remote.log.manager.task.interval.ms", d.scale(200, 1000))
@@ -147,6 +167,9 @@ const minSegmentBytes = 600
 // drawSettings draws the settings that follow those before, which are zero for a new topic.
 func (w *World) drawSettings(d dice, before settings) settings {
 	s := settings{segmentBytes: minSegmentBytes + d.scale(w.BatchBytes/4, w.BatchBytes*20)}
+	if w.Busy {
+		s.segmentBytes = d.scale(w.BatchBytes*2, 8<<20)
+	}
 	s.Compact = w.Compaction && !before.Tiered && d.oneIn(2) && !(w.Tiering && before.Compact)
 	s.Delete = !s.Compact || d.oneIn(4)
 	s.Tiered = w.Tiering && !s.Compact && !d.oneIn(4)
@@ -185,6 +208,8 @@ func (w *World) drawSettings(d dice, before settings) settings {
 		"retention.ms":          strconv.FormatInt(s.RetentionMs, 10),
 		"local.retention.bytes": strconv.FormatInt(localBytes, 10),
 		"remote.storage.enable": strconv.FormatBool(s.Tiered), "remote.log.delete.on.disable": "true",
+		"min.compaction.lag.ms":     pick(d, "0", "0", "0", "400"),
+		"max.compaction.lag.ms":     strconv.Itoa(pick(d, 1<<30, d.scale(500, 10_000))),
 		"min.cleanable.dirty.ratio": pick(d, "0.01", "0.01", "0.5"),
 	}
 	return s

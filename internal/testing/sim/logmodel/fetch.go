@@ -74,19 +74,21 @@ func (f *Fetch) Check() error {
 	return nil
 }
 
-// checkLimits allows one excess: the first batch of a response, which is then the only one of its partition.
+// checkLimits allows one excess: the batch that the broker has read first, which is then the only one of its partition.
 func (f *Fetch) checkLimits() error {
-	total := 0
+	total, excesses := 0, 0
+	for _, p := range f.Parts {
+		total += len(p.Batches)
+	}
+
 	for _, p := range f.Parts {
 		n := len(p.Batches)
-		if n == 0 {
+		if n == 0 || (n <= p.MaxBytes && total <= f.MaxBytes) {
 			continue
 		}
 
-		_, rest, err := batch.Next(p.Batches)
-		onlyFirstBatch := total == 0 && err == nil && len(rest) == 0
-		total += n
-		if !onlyFirstBatch && (n > p.MaxBytes || total > f.MaxBytes) {
+		excesses++
+		if _, rest, _ := batch.Next(p.Batches); len(rest) > 0 || excesses > 1 {
 			return fmt.Errorf("%w: %s has %d bytes of at most %d, the response %d of at most %d", ErrLimit, p.Name, n, p.MaxBytes, total, f.MaxBytes)
 		}
 	}
@@ -133,6 +135,8 @@ func (f *Fetch) checkPart(l *Log, p *Part, known Known) error {
 	switch {
 	case p.Code != 0:
 		return f.checkError(l, p, known)
+	case p.Diverging && known.LeaderOnly && p.Offset <= known.End:
+		return fmt.Errorf("%w: the logs are said to diverge, but there is only one history", ErrRefused)
 	case p.Diverging:
 		return nil
 	case p.HighWatermark > l.End() || (!f.Follower && p.Stable > max(p.HighWatermark, p.Start)):

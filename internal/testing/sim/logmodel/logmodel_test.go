@@ -85,6 +85,7 @@ func TestFetch(t *testing.T) {
 		{"deleted", func(_ *Log, _ *Fetch, p *Part) { p.Known.Deleted = 1 }, ErrUndeleted},
 		{"out of range", func(_ *Log, _ *Fetch, p *Part) { p.Code = kerr.OffsetOutOfRange.Code }, ErrRefused},
 		{"out of range after retention", func(l *Log, _ *Fetch, p *Part) { l.AllowStart(1); p.Code, p.Batches = kerr.OffsetOutOfRange.Code, nil }, nil},
+		{"diverging", func(_ *Log, _ *Fetch, p *Part) { p.Diverging = true }, ErrRefused},
 		{"corrupt", func(_ *Log, _ *Fetch, p *Part) { p.Code = kerr.CorruptMessage.Code }, ErrRefused},
 		{"partition's limit", func(_ *Log, _ *Fetch, p *Part) { p.MaxBytes = 100 }, ErrLimit},
 		{"response's limit", func(_ *Log, f *Fetch, _ *Part) { f.MaxBytes = 100 }, ErrLimit},
