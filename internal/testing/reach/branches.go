@@ -10,8 +10,8 @@ var branches = []branch{
 	{"a follower's response exceeded a segment", replica + "follow.go", "if size > 0 && size+int64(len(v)) > limit {"},
 
 	// Reads that something overtakes.
-	{"a segment was gone during a read", storage + "read.go", "if errors.Is(err, fs.ErrNotExist) && !l.hasSegment(s) {"},
-	{"the log start passed a read", storage + "read.go", "start = l.start.Load()\n\t\tif from < start {"},
+	{"a segment was gone during a read", storage + "aborted.go", "case errors.Is(err, fs.ErrNotExist) && !slices.Equal(segs, *l.segs.Load()):"},
+	{"a segment was renamed during a read", storage + "segment/segment.go", "// Renamed meanwhile."},
 	{"a read began again", replica + "read.go", "if res.Slice.Release != nil {"},
 	{"a former leader was asked beyond its end", replica + "read.go", "&& p.mayBeReplaced() {"},
 

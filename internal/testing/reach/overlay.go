@@ -78,10 +78,11 @@ func findOnce(file, text, part string) (at int, _ error) {
 }
 
 func writeOverlay(folder string) error {
-	files, err := editedFiles(os.DirFS("."), faults)
+	files, err := editedFiles(os.DirFS("."), append([]fault{pauses}, faults...))
 	if err != nil {
 		return err
 	}
+	files[storage+"pause_read.go"] = pauseFile
 
 	replace := map[string]string{}
 	for name, text := range files {

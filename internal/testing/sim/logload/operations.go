@@ -68,6 +68,12 @@ func (w *Workload) changeSettings() {
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: new(value)})
 	}
 	w.underLoad(func() { w.configure(resource) })
+
+	// After a restart, a broker knows only the new settings, and its logs are still those of the former ones.
+	if len(w.present()) == w.world.Brokers && slices.Contains(w.world.Operations, "restart") && w.dice.oneIn(2) {
+		w.check()
+		w.restart()
+	}
 }
 
 func (w *Workload) configure(resource kmsg.IncrementalAlterConfigsRequestResource) {

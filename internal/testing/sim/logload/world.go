@@ -170,9 +170,12 @@ func (w *World) drawSettings(d dice, before settings) settings {
 	if w.Busy {
 		s.segmentBytes = d.scale(w.BatchBytes*2, 8<<20)
 	}
-	s.Compact = w.Compaction && !before.Tiered && d.oneIn(2) && !(w.Tiering && before.Compact)
+	s.Compact = w.Compaction && d.oneIn(2)
+	if w.Compaction && w.Tiering { // A tiered topic cannot be compacted, so compaction comes first.
+		s.Compact = before.values == nil || (!before.Tiered && d.oneIn(4))
+	}
 	s.Delete = !s.Compact || d.oneIn(4)
-	s.Tiered = w.Tiering && !s.Compact && !d.oneIn(4)
+	s.Tiered = w.Tiering && !s.Compact && !d.oneIn(4) && (!before.Compact || d.oneIn(2))
 	s.RetentionBytes, s.RetentionMs = -1, pick[int64](d, -1, -1, math.MaxInt64, 1<<d.IntN(20)<<43)
 	if w.Retention && d.oneIn(2) {
 		s.RetentionBytes = int64(d.scale(1, 10)*s.segmentBytes - s.segmentBytes)
