@@ -7,8 +7,8 @@
 //	reach overlay FOLDER      writes FOLDER/overlay.json, with which go test builds a product that has all of them
 //	reach branches PROFILE    counts the rare branches of branches.go in a coverage profile, and fails if one was never reached
 //
-// In a build with the overlay, the environment variable PUT_BACK names the one fault that is active. So one build serves all
-// faults, and the product has no code for tests. Both tables name places by their text. A test fails when that has changed.
+// In a build with the overlay, the environment variable PUT_BACK lists the active faults, with commas. So one build serves
+// all, and the product has no code for tests. Both tables name places by their text. A test fails when that has changed.
 package main
 
 import (

@@ -28,9 +28,15 @@ type edit struct{ file, old, new string }
 
 const switchFile = `package %s
 
-import "os"
+import (
+	"os"
+	"slices"
+	"strings"
+)
 
-var putBack = os.Getenv("PUT_BACK")
+var activeFaults = strings.Split(os.Getenv("PUT_BACK"), ",")
+
+func putBack(name string) bool { return slices.Contains(activeFaults, name) }
 `
 
 // editedFiles returns the new content of all files that faults change or add, by their paths.
@@ -60,7 +66,7 @@ func (e edit) apply(root fs.FS, name string, files map[string]string) error {
 		return err
 	}
 
-	text = text[:at] + strings.ReplaceAll(e.new, "ACTIVE", fmt.Sprintf("(putBack == %q)", name)) + text[at+len(e.old):]
+	text = text[:at] + strings.ReplaceAll(e.new, "ACTIVE", fmt.Sprintf("putBack(%q)", name)) + text[at+len(e.old):]
 	parsed, err := parser.ParseFile(token.NewFileSet(), e.file, text, parser.SkipObjectResolution)
 	if err != nil {
 		return err

@@ -35,7 +35,7 @@ var example = fstest.MapFS{"p/a.go": {Data: []byte("package p\n\nfunc f(x bool) 
 func TestAnEditAppliesToExactlyOnePlace(t *testing.T) {
 	files, err := editedFiles(example, []fault{{name: "one", edits: []edit{{"p/a.go", "if x {", "if x && !ACTIVE {"}}}})
 	assert.NoError(t, err)
-	if !strings.Contains(files["p/a.go"], `if x && !(putBack == "one") {`) || !strings.HasPrefix(files["p/put_back.go"], "package p\n") {
+	if !strings.Contains(files["p/a.go"], `if x && !putBack("one") {`) || !strings.HasPrefix(files["p/put_back.go"], "package p\n") {
 		t.Errorf("got %q, want the edit and the switch", files)
 	}
 

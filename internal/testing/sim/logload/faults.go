@@ -77,6 +77,14 @@ func (w *Workload) absence() {
 		comeBack()
 		w.setAbsent(0)
 	})
+
+	// Later writes would hide what compaction has left different.
+	w.settle()
+	for _, p := range w.partitions() {
+		if p.topic.settings().Compact {
+			w.compareReplicas(p)
+		}
+	}
 }
 
 // electUncleanly makes a replica the leader that has missed a burst. The former leader then truncates its log under readers.

@@ -148,9 +148,14 @@ func (w *Workload) step(eligible func(operation) bool) {
 	}
 }
 
-// underLoad runs an action while all partitions are written and read.
+// underLoad runs an action while all partitions are read, and usually written. An append refreshes much of a replica's state,
+// so some faults show only without one.
 func (w *Workload) underLoad(action func()) {
-	w.whileReading(func() { w.whileWriting(w.partitions(), false, action) })
+	written := w.partitions()
+	if w.dice.oneIn(4) {
+		written = nil
+	}
+	w.whileReading(func() { w.whileWriting(written, false, action) })
 }
 
 // observation is a fetch that waits for the end of its step.
