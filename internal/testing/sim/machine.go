@@ -39,6 +39,8 @@ type machine struct {
 	process *process // nil while the machine is down
 	wg      sync.WaitGroup
 	killed  atomic.Bool // from just before a kill or a power cut until the next start
+	// failure is set when the node ends with an error although it was not killed.
+	failure atomic.Pointer[error]
 
 	mu  sync.Mutex // guards what follows; a leaf
 	up  *node.Node // not nil while it serves requests
@@ -71,6 +73,9 @@ func (m *machine) boot() {
 	l := &process{cancel: cancel, kill: make(chan struct{}), done: make(chan struct{})}
 	m.process = l
 	m.killed.Store(false)
+	if m.c.cfg.BootIDs && m.mem.CacheID("") == "" { // A power cut leaves a disk without one.
+		m.mem.SetCacheID(fmt.Sprint(m.c.random.Uint64()))
+	}
 	m.disk = vfs.NewFaulty(m.mem)
 	var disk vfs.FS = m.disk
 	if m.c.cfg.WrapDisk != nil {
@@ -85,6 +90,9 @@ func (m *machine) boot() {
 			}
 			m.c.Note("node %d failed: %v", m.id, err)
 			m.set(nil, err)
+			if !m.killed.Load() && err != nil {
+				m.failure.Store(&err)
+			}
 			select {
 			case <-time.After(restartAfter):
 			case <-ctx.Done():
