@@ -177,6 +177,10 @@ func (s *fetchState) encode(b []byte, i int) []byte {
 	if r.TimesRight {
 		tags++
 	}
+	hasHistory := r.History.CompactedBelow > 0 || r.History.ExpiredBelow > 0
+	if hasHistory {
+		tags++
+	}
 	b = append(b, byte(tags))
 	if r.Diverging != nil {
 		b = append(b, 0, 13)
@@ -206,6 +210,12 @@ func (s *fetchState) encode(b []byte, i int) []byte {
 	if r.TimesRight {
 		b = binary.AppendUvarint(b, tagTimesRight)
 		b = append(b, 0)
+	}
+	if hasHistory {
+		b = binary.AppendUvarint(b, tagHistory)
+		b = append(b, 16)
+		b = fields.AppendInt64(b, r.History.CompactedBelow)
+		b = fields.AppendInt64(b, r.History.ExpiredBelow)
 	}
 	return b
 }

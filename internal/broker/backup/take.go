@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/steady"
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/backup/plan"
 	"gregor/internal/broker/meta"
@@ -52,6 +53,7 @@ type pointKeeper struct {
 	retryAt  time.Time // after a failure
 	sweepAt  time.Time
 	checked  checkedPoint
+	clock    steady.Clock // by which points expire
 }
 
 // runDue does what is due.
@@ -315,7 +317,7 @@ func (k *pointKeeper) expire(ctx context.Context) error {
 			return err
 		}
 	}
-	if expired := plan.Expired(img, now, k.cfg.Broker().Backup.Retention); len(expired) > 0 {
+	if expired := plan.Expired(img, k.clock.Read(now), k.cfg.Broker().Backup.Retention); len(expired) > 0 {
 		removal := &metaplan.PointRemoval{Numbers: expired, ExpiredAt: now.UnixMilli()}
 		if err := k.cfg.Change(ctx, metaplan.BackupChange{Remove: removal}); err != nil {
 			return err

@@ -10,6 +10,25 @@ import (
 	"gregor/internal/protocol/batch"
 )
 
+func TestFetchesCarryTheHistoryOfALog(t *testing.T) {
+	t.Parallel()
+	p := newPair(t, 3, inMemory)
+	defer p.close()
+	p.topic(1, "t", 1, func(*replica.TopicConfig) {})
+	leader := p.tables[0].Named("t", 0)
+	if err := leader.Log().NoteCompacted(1); err != nil {
+		t.Fatal(err)
+	}
+
+	b := batch.NewBuilder(batch.None)
+	b.Append(time.Now().UnixMilli(), []byte("key"), nil)
+	v, _ := b.Bytes()
+	if err := p.produce(leader, v); err != nil {
+		t.Fatal(err)
+	}
+	p.until("the follower knows of the compaction", func() bool { return p.tables[1].Named("t", 0).Log().CompactedBelow() == 1 })
+}
+
 func TestFetchesCarryCompactionAndCheckedTimestamps(t *testing.T) {
 	t.Parallel()
 	p := newPair(t, 3, inMemory)

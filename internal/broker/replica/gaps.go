@@ -82,17 +82,17 @@ func (p *Partition) noteGap(log *storage.Log, gap storage.LostRecords) {
 var errGaps = &Error{kerr.KafkaStorageError, errors.New("this replica lacks records, and is asking the others for them")}
 
 // readComplete is readLog that does not pass over a gap under repair.
-func (p *Partition) readComplete(log *storage.Log, r ReadRequest, bound int64) (storage.Slice, error) {
+func (p *Partition) readComplete(log *storage.Log, r ReadRequest, bound int64) (storage.Slice, []storage.AbortedTxn, error) {
 	upTo, err := p.completeUpTo(log, r, bound)
 	if err != nil {
-		return storage.Slice{}, err
+		return storage.Slice{}, nil, err
 	}
 
-	s, err := readLog(log, r, upTo)
+	s, aborted, err := readLog(log, r, upTo)
 	if upTo < bound {
 		s.Next = min(s.Next, upTo) // It would be the offset after the gap.
 	}
-	return s, err
+	return s, aborted, err
 }
 
 // completeUpTo returns how far a read may go without passing over a gap, at most to bound.

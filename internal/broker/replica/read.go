@@ -114,7 +114,7 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 			return res, nil
 		}
 	}
-	s, aborted, err := readLog(log, r, res.Bound)
+	s, aborted, err := p.readComplete(log, r, res.Bound)
 	if err != nil {
 		p.failed(err)
 		if r.Isolation != ReadAll {

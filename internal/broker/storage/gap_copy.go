@@ -222,7 +222,7 @@ func (c *filledCopy) replace() error {
 		return err
 	}
 
-	aborted, err := l.abortedOf(c.from)
+	aborted, err := l.abortedOf(c.from, *l.segs.Load())
 	if err != nil {
 		return c.readError(err)
 	}

@@ -193,7 +193,7 @@ func (f *gapFilling) run() error {
 // fillAt fills what is missing before a position in the segment.
 func (f *gapFilling) fillAt(pos int64, gap Gap) error {
 	gap.First = max(gap.LowestBase, f.Next)
-	if gap.First >= gap.Next || f.repair.log.compactionExplains(gap.Next) {
+	if gap.First >= gap.Next || f.repair.log.MayBeCompacted(gap.Next) {
 		return nil
 	}
 	if err := f.copied.checkUndamaged(); err != nil { // Visit steps over damage, which is no gap.

@@ -44,7 +44,7 @@ func (l *Log) replayTransactions(from int64) error {
 			return err
 		}
 	}
-	l.abortFree.Store(&abortFreeRun{}) // It is not nil, so that a search that is under way cannot replace it.
+	l.aborts.forgetRun()
 	return l.ioError(l.dir.fs.SyncDir(l.dirPath()))
 }
 
@@ -164,7 +164,7 @@ func (r *transactionReplay) finishRolled(s *segment.Segment) error {
 
 	s.SetAborted(r.aborted)
 	r.at, r.aborted = next, nil
-	if err := s.WriteIndexes(true); err != nil {
+	if err := l.writeTxnIndex(s); err != nil {
 		return l.ioError(err)
 	}
 	return l.ioError(l.writeSnapshot(next, l.snapshotOf(r.table), true))

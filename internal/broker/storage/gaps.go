@@ -10,9 +10,6 @@ import "slices"
 // gapsMax bounds the work and the memory for a log with many.
 const gapsMax = 16
 
-// compactionExplains tells whether compaction may have removed the offsets of a gap that ends at next.
-func (l *Log) compactionExplains(next int64) bool { return l.cfg.Load().Compact }
-
 // Gaps returns the first ranges of offsets that the scrubber has found missing, and that compaction does not explain.
 func (l *Log) Gaps() []LostRecords {
 	found := l.gaps.Load()
@@ -20,7 +17,7 @@ func (l *Log) Gaps() []LostRecords {
 		return nil
 	}
 
-	gaps := slices.DeleteFunc(slices.Clone(*found), func(r LostRecords) bool { return r.Next <= l.Start() || l.compactionExplains(r.Next) })
+	gaps := slices.DeleteFunc(slices.Clone(*found), func(r LostRecords) bool { return r.Next <= l.Start() || l.MayBeCompacted(r.Next) })
 	if len(gaps) == 0 {
 		return nil
 	}
@@ -62,7 +59,7 @@ type gapSearch struct {
 func (g *gapSearch) visit(first, next int64) {
 	gap := LostRecords{max(g.next, g.log.Start()), first}
 	g.next = next
-	if gap.First >= gap.Next || g.log.compactionExplains(gap.Next) {
+	if gap.First >= gap.Next || g.log.MayBeCompacted(gap.Next) {
 		return
 	}
 

@@ -11,6 +11,23 @@ import (
 	"gregor/internal/testing/assert"
 )
 
+func TestTheGapsOfAnEarlierCompactionAreNoLoss(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d, l := openWithGaps(t, vfs.NewMem(), wholeLog(t))
+		defer d.Abandon()
+		assert.NoError(t, l.NoteCompacted(30))
+		d.SetScrubRate(1 << 20)
+		time.Sleep(time.Minute)
+		assert.Equal(t, "gaps", l.Gaps(), []LostRecords{{37, 38}})
+
+		g := NewGapRepair(l)
+		assert.NoError(t, g.Note(LostRecords{0, 38}))
+		finishRepair(t, g, wholeLog(t))
+		assert.Equal(t, "has a compacted offset, and the lost one", []bool{l.HasBatchAt(10), l.HasBatchAt(37)}, []bool{false, true})
+	})
+}
+
 func TestTheScrubberFindsMissingOffsets(t *testing.T) {
 	t.Parallel()
 	for compact, want := range map[bool][]LostRecords{false: {{6, 10}, {12, 20}}, true: nil} {

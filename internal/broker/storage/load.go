@@ -70,6 +70,9 @@ func (l *Log) list() (f logFiles, err error) {
 	if err != nil {
 		return f, err
 	}
+	if entries, err = l.finishSplit(entries); err != nil {
+		return f, err
+	}
 	var swaps []int64
 	cleaned := int64(math.MaxInt64)
 	names := map[string]bool{}

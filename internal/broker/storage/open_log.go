@@ -77,6 +77,10 @@ func (d *Dir) Open(n Name, id [16]byte, c LogConfig) (*Log, error) {
 			return nil, ErrWrongTopicID
 		}
 		l.restoreFromCatalogue(k)
+		// A transaction may have ended above the high watermark. Only the producers' state lets the last stable offset pass it.
+		if k.unstable >= 0 && k.hw < k.end {
+			err = l.ensureOpen()
+		}
 	case exists:
 		if err = d.checkTopicID(l); err == nil {
 			err = l.ensureOpen()

@@ -201,6 +201,9 @@ func (s *Service) view(l *ledPartition) (*view, error) {
 	if log == nil {
 		return nil, kerr.KafkaStorageError
 	}
+	if err := p.CheckComplete(); err != nil { // The other replicas would delete what an upload lacks.
+		return nil, err
+	}
 	// The local start comes before the pointer, which a local deletion then cannot have overtaken.
 	local := &plan.Local{Start: log.Start(), Stable: p.LastStable()}
 	v := &view{image: s.cfg.Image(), log: log, local: local}

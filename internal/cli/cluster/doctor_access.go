@@ -38,7 +38,7 @@ func checkServiceAccess(ctx context.Context, addr string, brokers []string) []Fi
 	if len(brokers) > 0 && !metricsListBroker(page, brokers) {
 		return nil
 	}
-	return exposedServices(page)
+	return append(exposedServices(page), exposedPaths(page)...)
 }
 
 func exposedServices(metricsPage string) (list []Finding) {

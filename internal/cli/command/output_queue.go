@@ -24,16 +24,17 @@ const (
 
 // QueueOutput makes sure that writes to the files Out and Err neither wait nor end the process. A server must go on if
 // the program that reads its log stops or ends, or if the log's disk hangs. The first call must precede the start of
-// goroutines that use e, and FlushOutput must follow.
+// goroutines that use e, and FlushOutput must follow. From then on the files are not escaped: a log quotes its values
+// itself, and has colours in a terminal.
 func (e *Env) QueueOutput() {
-	errFile, ok := e.Err.(*os.File)
+	errFile, ok := Unescaped(e.Err).(*os.File)
 	if !ok {
 		return
 	}
 	signal.Ignore(syscall.SIGPIPE)
 	e.Err = &outputQueue{w: errFile}
 
-	outFile, ok := e.Out.(*os.File)
+	outFile, ok := Unescaped(e.Out).(*os.File)
 	switch {
 	case ok && sameFile(outFile, errFile):
 		e.Out = e.Err // One queue keeps the order of the lines.
@@ -53,7 +54,7 @@ func (e *Env) FlushOutput() {
 
 // ErrIsTerminal tells whether Err leads to a terminal.
 func (e *Env) ErrIsTerminal() bool {
-	w := e.Err
+	w := Unescaped(e.Err)
 	if q, ok := w.(*outputQueue); ok {
 		w = q.w
 	}

@@ -126,11 +126,12 @@ func (r *Runtime) prepare(l launch, dir, port string) ([]string, error) {
 		p[prefix+".password"] = child.StorePassword
 	}
 
-	err = child.WriteFiles(dir, map[string][]byte{
-		"keystore": keys, "truststore": trust,
-		"worker.properties": config.FormatProperties(p), "log4j2.properties": config.FormatProperties(child.LogSettings()),
-	})
-	if err != nil {
+	files := map[string][]byte{"keystore": keys, "truststore": trust, "log4j2.properties": config.FormatProperties(child.LogSettings())}
+	if err := r.reportProviders(p, dir, files); err != nil {
+		return nil, err
+	}
+	files["worker.properties"] = config.FormatProperties(p)
+	if err := child.WriteFiles(dir, files); err != nil {
 		return nil, fmt.Errorf("cannot write the Java worker's files: %w. Name another directory in gregor.connect.spool.dir", err)
 	}
 

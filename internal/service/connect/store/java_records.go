@@ -29,6 +29,8 @@ type JavaClaim struct {
 	Type      string   `json:"type"`
 	Needs     []string `json:"needs,omitempty"`     // classes of installed plug-ins
 	Passwords []string `json:"passwords,omitempty"` // properties of the type PASSWORD
+	// Declared has the properties that the plug-ins declare as no secrets. Only a claim of release 0.4 has none.
+	Declared []string `json:"declared,omitempty"`
 }
 
 // JavaAuthority signs the certificates for the ports of the Java workers. Both fields are DER.
