@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/backup/plan"
 	"gregor/internal/broker/meta"
 	tierplan "gregor/internal/broker/tier/plan"
@@ -86,7 +87,7 @@ func (x search) laterRecords(ctx context.Context) (notes []string, err error) {
 		}
 
 		found := make([]bool, len(t.Partitions))
-		err = inParallel(len(found), func(i int) error {
+		err = wait.InParallel(len(found), parallelRequests, func(i int) error {
 			m, err := newestManifest(ctx, x.from, tierplan.Dir{Cluster: x.point.Cluster, Topic: t.ID, Partition: int32(i)})
 			found[i] = err == nil && plan.PartitionOfManifest(m).End > t.Partitions[i].End
 			return err

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gregor/internal/base/objstore"
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/backup/plan"
 	"gregor/internal/broker/meta"
 )
@@ -80,7 +81,7 @@ func (w *catalogWriter) replace(ctx context.Context, img *meta.Image, content []
 		}
 	}
 
-	return inParallel(len(outdated), func(i int) error { return store.Delete(ctx, prefix+outdated[i]) })
+	return wait.InParallel(len(outdated), parallelRequests, func(i int) error { return store.Delete(ctx, prefix+outdated[i]) })
 }
 
 // loadCatalogs returns the readable catalogs of a cluster, newest first.

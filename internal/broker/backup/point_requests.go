@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/backup/plan"
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
@@ -59,7 +60,7 @@ func (s *Service) requestPoint() (*backupapi.Status, error) {
 	}
 	before := s.Status(s.cfg.Image().LastPoint())
 	s.note(func(d *driverStatus) { d.requested = true })
-	signal(s.pointWanted)
+	wait.Wake(s.pointWanted)
 	return before, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"gregor/internal/base/objstore"
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/backup/plan"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/tier"
@@ -127,7 +128,7 @@ func (x *inspection) pruneHere(ctx context.Context, store objstore.Store, u tier
 	}
 
 	remove := func(dir string, files []string) error {
-		return inParallel(len(files), func(i int) error {
+		return wait.InParallel(len(files), parallelRequests, func(i int) error {
 			if name, _, _ := tierplan.ParseName(files[i]); live[name] {
 				return nil
 			}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"gregor/internal/base/objstore"
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/backup/plan"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/tier"
@@ -54,7 +55,8 @@ func fillPoint(ctx context.Context, store objstore.Store, point *plan.Point, sel
 			topics = append(topics, &point.Topics[i])
 		}
 	}
-	if err := inParallel(len(topics), func(i int) error { return addPartitions(ctx, store, point.Cluster, topics[i]) }); err != nil {
+	add := func(i int) error { return addPartitions(ctx, store, point.Cluster, topics[i]) }
+	if err := wait.InParallel(len(topics), parallelRequests, add); err != nil {
 		return nil, err
 	}
 
@@ -67,7 +69,7 @@ func fillPoint(ctx context.Context, store objstore.Store, point *plan.Point, sel
 	}
 
 	notes := make([][]string, len(topics))
-	err := inParallel(len(topics), func(i int) (err error) {
+	err := wait.InParallel(len(topics), parallelRequests, func(i int) (err error) {
 		notes[i], err = recoverTopic(ctx, store, point.Cluster, topics[i], selection.SkipDamaged)
 		return err
 	})
@@ -134,7 +136,7 @@ func addPartitions(ctx context.Context, store objstore.Store, cluster string, t 
 // recoverTopic fills the partitions of a topic, and says where the store has more than they get.
 func recoverTopic(ctx context.Context, store objstore.Store, cluster string, t *plan.Topic, skipDamaged bool) ([]string, error) {
 	notes := make([]string, len(t.Partitions))
-	err := inParallel(len(t.Partitions), func(i int) error {
+	err := wait.InParallel(len(t.Partitions), parallelRequests, func(i int) error {
 		dir := tierplan.Dir{Cluster: cluster, Topic: t.ID, Partition: int32(i)}
 		p, err := recoverPartition(ctx, store, dir, skipDamaged)
 		if err != nil {

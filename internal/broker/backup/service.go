@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"gregor/internal/base/objstore"
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/backup/plan"
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/coord/group"
@@ -159,18 +160,11 @@ func (s *Service) repeat(signals <-chan struct{}, do func(context.Context)) {
 	}
 }
 
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // Applied is called with each image, after the partitions and the coordinators have got it.
 func (s *Service) Applied(img *meta.Image) {
 	s.applied.Store(img)
 	if img.Restore().State == meta.RestoreRunning {
-		signal(s.restoreBegins)
+		wait.Wake(s.restoreBegins)
 	}
 }
 

@@ -8,10 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"sync"
 
 	"gregor/internal/base/objstore"
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/backup/plan"
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
@@ -86,7 +85,7 @@ func pointNumbers(ctx context.Context, store objstore.Store, cluster string) (nu
 // describeStored describes points by their headers. One that is damaged does not hide the others.
 func describeStored(ctx context.Context, store objstore.Store, cluster string, numbers []int64) ([]backupapi.Point, error) {
 	points := make([]backupapi.Point, len(numbers))
-	err := inParallel(len(numbers), func(i int) error {
+	err := wait.InParallel(len(numbers), parallelRequests, func(i int) error {
 		header, err := loadHeader(ctx, store, cluster, numbers[i])
 		points[i] = header.Describe()
 		if errors.Is(err, errUnusable) {
@@ -96,22 +95,6 @@ func describeStored(ctx context.Context, store objstore.Store, cluster string, n
 		return err
 	})
 	return points, err
-}
-
-// inParallel calls do for 0 to n-1, parallelRequests at a time, until one fails.
-func inParallel(n int, do func(i int) error) error {
-	for first := 0; first < n; first += parallelRequests {
-		errs := make([]error, min(n-first, parallelRequests))
-		var wg sync.WaitGroup
-		for i := range errs {
-			wg.Go(func() { errs[i] = do(first + i) })
-		}
-		wg.Wait()
-		if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
-			return errs[i]
-		}
-	}
-	return nil
 }
 
 // sweep deletes the objects of removed points, and adds points to the metadata that these have lost. If only the
@@ -130,7 +113,9 @@ func (s *Service) sweep(ctx context.Context) error {
 		return err
 	}
 
-	err = inParallel(len(leftOver), func(i int) error { return store.Delete(ctx, plan.PointKey(cluster, leftOver[i])) })
+	err = wait.InParallel(len(leftOver), parallelRequests, func(i int) error {
+		return store.Delete(ctx, plan.PointKey(cluster, leftOver[i]))
+	})
 	if err != nil {
 		return fmt.Errorf("%w: %w", errObjectsStay, err)
 	}

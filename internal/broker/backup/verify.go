@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/base/objstore"
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/backup/plan"
 	metaplan "gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/tier"
@@ -92,7 +93,7 @@ func verifyPart(
 		round := partitions[all.Next.Partition:]
 		round = round[:min(len(round), parallelRequests)]
 		found := make([]verification, len(round))
-		err := inParallel(len(round), func(i int) error {
+		err := wait.InParallel(len(round), parallelRequests, func(i int) error {
 			found[i] = verification{store: store, pointPartition: round[i], read: read, deadline: deadline}
 			if i == 0 {
 				found[i].next = all.Next.Offset

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/link/plan"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica"
@@ -79,7 +80,7 @@ func (f *fetcher) reconcile(img *meta.Image, link *meta.Link) {
 		}
 	}
 	if len(f.idle) > 0 {
-		signal(f.wake)
+		wait.Wake(f.wake)
 	}
 }
 
@@ -95,7 +96,7 @@ func (f *fetcher) release(c *copier, problem string) {
 	f.mu.Lock()
 	f.idle[c] = true
 	f.mu.Unlock()
-	signal(f.wake)
+	wait.Wake(f.wake)
 }
 
 // takeDue returns the idle copiers whose next attempt is due, and the time until that of another.

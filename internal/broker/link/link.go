@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/link/plan"
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
@@ -133,17 +134,10 @@ func repeat(ctx context.Context, wake <-chan struct{}, step func() time.Duration
 	}
 }
 
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // Changed tells that a new image is published. It does not block.
 func (s *Service) Changed() {
-	signal(s.changed)
-	signal(s.ending)
+	wait.Wake(s.changed)
+	wait.Wake(s.ending)
 }
 
 // Close ends the work.

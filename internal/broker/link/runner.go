@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/link/plan"
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
@@ -89,7 +90,7 @@ func (r *runner) notice(img *meta.Image, link *meta.Link) {
 	}
 	if asked != r.asked {
 		r.asked = asked
-		signal(r.wake)
+		wait.Wake(r.wake)
 	}
 }
 

@@ -61,7 +61,7 @@ func (w *worker) add(copiers []*copier) {
 	w.mu.Lock()
 	w.incoming = append(w.incoming, copiers...)
 	w.mu.Unlock()
-	signal(w.wake)
+	wait.Wake(w.wake)
 }
 
 func (w *worker) step(ctx context.Context) time.Duration {

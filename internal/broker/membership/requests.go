@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/replica/partition"
 )
@@ -92,19 +93,12 @@ func NewRequests(cfg RequestsConfig) *Requests {
 	}
 }
 
-func wake(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // RaiseEpoch implements replica.Controller.
 func (q *Requests) RaiseEpoch(topic [16]byte, index, epoch int32) {
 	q.mu.Lock()
 	q.epochs[plan.PartitionAtEpoch{Topic: topic, Partition: index, Epoch: epoch}] = true
 	q.mu.Unlock()
-	wake(q.wakeEpochs)
+	wait.Wake(q.wakeEpochs)
 }
 
 // LeaveISR implements replica.Controller. The request is sent once: the partition table
@@ -113,7 +107,7 @@ func (q *Requests) LeaveISR(topic [16]byte, index, epoch int32) {
 	q.mu.Lock()
 	q.leaving[plan.PartitionAtEpoch{Topic: topic, Partition: index, Epoch: epoch}] = true
 	q.mu.Unlock()
-	wake(q.wakeISR)
+	wait.Wake(q.wakeISR)
 }
 
 // ChangeISR implements replica.Controller. A newer proposal of a partition replaces an
@@ -122,11 +116,11 @@ func (q *Requests) ChangeISR(topic [16]byte, index int32, c *partition.ISRChange
 	q.mu.Lock()
 	q.changes[partitionID{topic, index}] = c
 	q.mu.Unlock()
-	wake(q.wakeISR)
+	wait.Wake(q.wakeISR)
 }
 
 // DiskChanged has ReplicasToRemove called soon. It may be called from events of storage.
-func (q *Requests) DiskChanged() { wake(q.wakeISR) }
+func (q *Requests) DiskChanged() { wait.Wake(q.wakeISR) }
 
 // Start starts to send requests to c. The broker must be registered.
 func (q *Requests) Start(c PartitionController) {
@@ -168,7 +162,7 @@ const (
 )
 
 func (q *Requests) changeISRs(c PartitionController) {
-	wait := isrRetryMin
+	failures := 0
 	var again <-chan time.Time
 	for {
 		select {
@@ -182,16 +176,15 @@ func (q *Requests) changeISRs(c PartitionController) {
 			again = time.After(DiskCheckInterval)
 		}
 		if q.proposeISRs(c) {
-			wait = isrRetryMin
+			failures = 0
 			continue
 		}
-		select {
-		case <-time.After(wait):
-			wait = min(2*wait, isrRetryMax)
-		case <-q.ctx.Done():
+
+		failures++
+		if wait.Sleep(q.ctx, wait.Backoff{First: isrRetryMin, Longest: isrRetryMax}.Delay(failures)) != nil {
 			return
 		}
-		wake(q.wakeISR)
+		wait.Wake(q.wakeISR)
 	}
 }
 

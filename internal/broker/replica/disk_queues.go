@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/storage"
 )
@@ -210,7 +211,7 @@ func (q *diskQueue) noteEnd(s queuedStep, err error) {
 	s.round.open[q]--
 	if s.round.open[q] == 0 {
 		delete(s.round.open, q)
-		poke(s.round.ended)
+		wait.Wake(s.round.ended)
 	}
 }
 

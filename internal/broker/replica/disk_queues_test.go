@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
 	"gregor/internal/testing/assert"
 )
@@ -19,7 +20,7 @@ func hangInAppend(t *testing.T, disk *vfs.Faulty, p *Partition) (resume func()) 
 	writing, resumed := make(chan struct{}, 1), make(chan struct{})
 	disk.Add(vfs.Rule{Before: func(c vfs.Call) {
 		if strings.HasPrefix(c.Path, dir.Path()) {
-			poke(writing)
+			wait.Wake(writing)
 			<-resumed
 		}
 	}})

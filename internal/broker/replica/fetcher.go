@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/storage"
 	"gregor/internal/protocol/batch"
 )
@@ -113,18 +114,11 @@ func (f *fetcher) command(c command) {
 	f.mu.Unlock()
 	f.poke()
 	if release {
-		poke(f.wakeNotices)
+		wait.Wake(f.wakeNotices)
 	}
 }
 
-func (f *fetcher) poke() { poke(f.wake) }
-
-func poke(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func (f *fetcher) poke() { wait.Wake(f.wake) }
 
 // run fetches until the set is closed.
 func (f *fetcher) run() {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/storage"
 )
 
@@ -20,7 +21,7 @@ func (f *fetcher) queueFlushed(p *Partition) {
 	held := f.holdsNotices
 	f.mu.Unlock()
 	if !held {
-		poke(f.wakeNotices)
+		wait.Wake(f.wakeNotices)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/storage"
 )
 
@@ -45,7 +46,7 @@ func (g *gapRepairs) add(p *Partition) {
 	defer g.mu.Unlock()
 	if g.pending[p] == nil {
 		g.pending[p] = &gapTry{first: time.Now()}
-		poke(g.wake)
+		wait.Wake(g.wake)
 	}
 }
 

@@ -5,6 +5,7 @@ package replica
 import (
 	"slices"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/storage"
 )
@@ -61,7 +62,7 @@ func (t *Table) markDamaged(n storage.Name) {
 
 func (p *Partition) markDamaged() {
 	p.damaged.Store(true)
-	poke(p.table.repairs.wake)
+	wait.Wake(p.table.repairs.wake)
 }
 
 // noteLogLost notes that nothing is left of a log that had records.
@@ -83,7 +84,7 @@ func (p *Partition) leaveISR() {
 func (p *Partition) setMembership(s *membership) {
 	p.membership.Store(s)
 	if p.damaged.Load() {
-		poke(p.table.repairs.wake) // there may be another replica to ask
+		wait.Wake(p.table.repairs.wake) // there may be another replica to ask
 	}
 	if !p.emptyLog.Load() {
 		return

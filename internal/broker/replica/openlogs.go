@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
-	"sync"
 	"sync/atomic"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/storage"
 )
@@ -78,23 +78,11 @@ func (t *Table) openAll(r *round, d *meta.Delta) map[place]*opening {
 }
 
 func openEach(queue []*opening) {
-	var next atomic.Int64
-	work := func() {
-		for {
-			i := int(next.Add(1)) - 1
-			if i >= len(queue) {
-				return
-			}
-			queue[i].open()
-			queue[i].ended.Store(true)
-		}
-	}
-	var helpers sync.WaitGroup
-	for range min(openers, len(queue)) - 1 {
-		helpers.Go(work)
-	}
-	work()
-	helpers.Wait()
+	_ = wait.InParallel(len(queue), openers, func(i int) error { // Each opening keeps its own error.
+		queue[i].open()
+		queue[i].ended.Store(true)
+		return nil
+	})
 }
 
 func (o *opening) open() {

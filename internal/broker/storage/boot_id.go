@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/wait"
 )
 
 // When a process is killed, nothing that it wrote to a file is lost, because it is in the page cache. A
@@ -177,7 +178,7 @@ func (d *Dir) dropCaches() {
 		}
 		dirs = dirs[1:]
 	}
-	_ = inParallel(len(paths), func(i int) error {
+	_ = wait.InParallel(len(paths), syncsAtOnce, func(i int) error {
 		if f, err := d.fs.OpenRW(paths[i]); err == nil { // one that does not open is not read later either
 			if !whole {
 				_ = f.Datasync()

@@ -16,6 +16,7 @@ import (
 	"sync"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/storage/segment"
 )
 
@@ -138,7 +139,7 @@ const logsInOneGo = 64
 // writeAll writes several logs at a time: the time is that of the system calls that create their files.
 func (w *cleanStopFiles) writeAll(logs []*Log) error {
 	chunks := slices.Collect(slices.Chunk(logs, logsInOneGo))
-	return inParallel(len(chunks), func(i int) error {
+	return wait.InParallel(len(chunks), syncsAtOnce, func(i int) error {
 		for _, l := range chunks[i] {
 			if err := w.write(l); err != nil {
 				return fmt.Errorf("close log %s: %w", l.name, err)
@@ -235,10 +236,10 @@ func (w *cleanStopFiles) sync() error {
 	if err := d.syncFileSystem(); !errors.Is(err, vfs.ErrUnsupported) {
 		return err
 	}
-	if err := inParallel(len(w.paths), func(i int) error { return d.syncFile(w.paths[i]) }); err != nil {
+	if err := wait.InParallel(len(w.paths), syncsAtOnce, func(i int) error { return d.syncFile(w.paths[i]) }); err != nil {
 		return err
 	}
-	if err := inParallel(len(w.dirs), func(i int) error { return d.fs.SyncDir(w.dirs[i]) }); err != nil {
+	if err := wait.InParallel(len(w.dirs), syncsAtOnce, func(i int) error { return d.fs.SyncDir(w.dirs[i]) }); err != nil {
 		return err
 	}
 	return d.fs.SyncDir(d.path)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/storage/segment"
 )
 
@@ -89,7 +90,7 @@ func (c *committer) enqueue(l *Log) {
 }
 
 func (c *committer) wakeUp() {
-	signal(c.wake)
+	wait.Wake(c.wake)
 }
 
 // commitDone returns a channel that is closed when a commit that begins after
@@ -236,7 +237,7 @@ func (c *committer) noteCommitEnded(hadJobs bool) {
 		return
 	}
 	c.committed.Store(int64(max(1, time.Since(c.dir.opened))))
-	signal(c.commitEnded)
+	wait.Wake(c.commitEnded)
 }
 
 // publish raises the flushed ends and durable points of jobs that are durable now.

@@ -19,11 +19,3 @@ func (l ioLock) tryLock() bool {
 		return false
 	}
 }
-
-// signal wakes the goroutine that receives from a channel of capacity 1, without waiting for it.
-func signal(wake chan<- struct{}) {
-	select {
-	case wake <- struct{}{}:
-	default:
-	}
-}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/storage/journal"
 	"gregor/internal/broker/storage/segment"
 )
@@ -187,7 +188,7 @@ func (d *Dir) syncJournalled(handles []*segment.Handle) error {
 	}
 	if errors.Is(err, vfs.ErrUnsupported) {
 		d.prepareSingleSyncs(len(handles))
-		err = inParallel(len(handles), func(i int) error { return handles[i].Datasync() })
+		err = wait.InParallel(len(handles), syncsAtOnce, func(i int) error { return handles[i].Datasync() })
 	}
 	if err != nil {
 		d.fail(fmt.Errorf("checkpoint: %w", err))

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/storage/journal"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/protocol/batch"
@@ -107,7 +108,7 @@ func (k *dirJournal) init() {
 }
 
 func (k *dirJournal) wakeUp() {
-	signal(k.wake)
+	wait.Wake(k.wake)
 }
 
 func (k *dirJournal) readyLocked() bool { return k.size > 0 && !k.paused && !k.writeFailed }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/storage/journal"
 	"gregor/internal/broker/storage/segment"
 )
@@ -239,7 +240,7 @@ func (r *journalReplay) syncSegments() error {
 	for _, h := range handles {
 		h.WriteBack()
 	}
-	return inParallel(len(handles), func(i int) error { return handles[i].Datasync() })
+	return wait.InParallel(len(handles), syncsAtOnce, func(i int) error { return handles[i].Datasync() })
 }
 
 func (r *journalReplay) closeSegments() {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/storage/segment"
 )
 
@@ -31,7 +32,7 @@ type removal struct {
 }
 
 func (k *maintenance) wakeUp() {
-	signal(k.wake)
+	wait.Wake(k.wake)
 }
 
 func (k *maintenance) removeLater(path string, at time.Time) {

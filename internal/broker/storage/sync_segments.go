@@ -9,10 +9,9 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
-	"sync"
-	"sync/atomic"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/wait"
 )
 
 // A direct commit syncs the files of its logs. One dirty file is synced by fdatasync, and so are a few with
@@ -69,7 +68,7 @@ func (c *committer) syncJobs(jobs []commitJob) error {
 			jobs[i].writeBack()
 		}
 	}
-	if err := inParallel(len(jobs), func(i int) error { return c.syncEach(&jobs[i]) }); err != nil {
+	if err := wait.InParallel(len(jobs), syncsAtOnce, func(i int) error { return c.syncEach(&jobs[i]) }); err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(jobs, func(j commitJob) bool { return j.dirs }) {
@@ -95,7 +94,7 @@ func (c *committer) syncWhole(jobs []commitJob) error {
 	// to one later process if none had. So a failure for data of an earlier process may have
 	// been reported to another program already. A sync of each file still reports it.
 	found := slices.DeleteFunc(slices.Clone(jobs), func(j commitJob) bool { return !j.found })
-	if err := inParallel(len(found), func(i int) error { return found[i].syncSegments() }); err != nil {
+	if err := wait.InParallel(len(found), syncsAtOnce, func(i int) error { return found[i].syncSegments() }); err != nil {
 		return err
 	}
 	c.nonDurableAppends.Store(0)
@@ -176,31 +175,6 @@ func (d *Dir) syncDir(path string) error {
 // syncsAtOnce is how many syncs of single files run at a time: the file system and the disk
 // combine simultaneous ones.
 const syncsAtOnce = 16
-
-// inParallel calls do with 0 to n-1, several at a time, and returns when all calls have
-// ended. After an error no further calls are made.
-func inParallel(n int, do func(i int) error) error {
-	if n == 1 {
-		return do(0)
-	}
-	var next atomic.Int64
-	var failed atomic.Pointer[error]
-	var running sync.WaitGroup
-	for range min(n, syncsAtOnce) {
-		running.Go(func() {
-			for i := next.Add(1) - 1; i < int64(n) && failed.Load() == nil; i = next.Add(1) - 1 {
-				if err := do(int(i)); err != nil {
-					failed.CompareAndSwap(nil, &err)
-				}
-			}
-		})
-	}
-	running.Wait()
-	if err := failed.Load(); err != nil {
-		return *err
-	}
-	return nil
-}
 
 func (d *Dir) syncFile(path string) error {
 	f, err := d.fs.OpenRW(path)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/storage/segment"
 )
 
@@ -44,14 +45,14 @@ func (w *tailWriter) add(t *segment.Tail) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.busyFrom[t] = 0
-	signal(w.wake)
+	wait.Wake(w.wake)
 }
 
 func (w *tailWriter) enqueue(t *segment.Tail) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.due = append(w.due, t)
-	signal(w.wake)
+	wait.Wake(w.wake)
 }
 
 func (w *tailWriter) all() []*segment.Tail {
@@ -87,7 +88,7 @@ func (w *tailWriter) writeDue() {
 	w.due = nil
 	w.mu.Unlock()
 
-	_ = inParallel(len(groups), func(i int) error {
+	_ = wait.InParallel(len(groups), syncsAtOnce, func(i int) error {
 		for _, t := range groups[i] {
 			t.WriteDue()
 		}
@@ -146,5 +147,5 @@ func writeTails[T any](items []T, tailOf func(T) *segment.Tail) error {
 	if tails == nil {
 		return nil
 	}
-	return inParallel(len(tails), func(i int) error { return tails[i].WriteAll() })
+	return wait.InParallel(len(tails), syncsAtOnce, func(i int) error { return tails[i].WriteAll() })
 }

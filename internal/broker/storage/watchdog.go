@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/wait"
 )
 
 // diskProbeName is a file that is overwritten and synced to time the disk. Nothing reads it.
@@ -60,7 +61,7 @@ func (d *Dir) Delays(now time.Time) Delays {
 
 // Probe has a small write synced in the background, so that Delays also knows an idle disk.
 func (d *Dir) Probe() {
-	signal(d.watchdog.wake)
+	wait.Wake(d.watchdog.wake)
 }
 
 // SetStalled sets the result of Stalled.

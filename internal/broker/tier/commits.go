@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/replica"
@@ -145,7 +146,7 @@ func (s *Service) RaiseStart(ctx context.Context, p *replica.Partition, offset i
 		next := plan.RaiseStart(plan.Follow(v.policy, v.pointer, v.local), offset, v.manifest, v.local)
 		return s.commitPointer(ctx, l, v, next)
 	})
-	poke(s.wakeRound)
+	wait.Wake(s.wakeRound)
 	if err != nil && !errors.Is(err, kerr.NotLeaderForPartition) {
 		return &replica.Error{Kafka: kerr.RequestTimedOut, Cause: err} // Clients try again after it.
 	}

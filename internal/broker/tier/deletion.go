@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/tier/plan"
@@ -93,7 +94,7 @@ func (s *Service) deleteAll(ctx context.Context, topic string, keys []string) er
 		return err
 	}
 	counts := s.counts.of(topic)
-	return inParallel(len(keys), s.settings().Deletions, func(i int) error {
+	return wait.InParallel(len(keys), s.settings().Deletions, func(i int) error {
 		counts.DeleteRequests.Add(1)
 		err := s.deletions.do(ctx, func() error { return s.store.Delete(ctx, keys[i]) })
 		if err != nil {
@@ -167,7 +168,7 @@ func (s *Service) deleteBelow(topic, dir string) (found bool, err error) {
 		}
 	}
 	var deeper atomic.Bool
-	err = inParallel(len(subdirs), s.settings().Deletions, func(i int) error {
+	err = wait.InParallel(len(subdirs), s.settings().Deletions, func(i int) error {
 		found, err := s.deleteBelow(topic, subdirs[i])
 		deeper.CompareAndSwap(false, found)
 		return err

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/objstore"
@@ -111,27 +110,6 @@ func (p *pace) wait(ctx context.Context, n int64) error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.free = time.Time{}
-	}
-	return nil
-}
-
-// inParallel calls f for each of n items, at most width at a time, and returns the first error, after which it begins no more.
-func inParallel(n, width int, f func(i int) error) error {
-	var next atomic.Int64
-	var first atomic.Pointer[error]
-	var workers sync.WaitGroup
-	for range min(n, width) {
-		workers.Go(func() {
-			for i := int(next.Add(1)) - 1; i < n && first.Load() == nil; i = int(next.Add(1)) - 1 {
-				if err := f(i); err != nil {
-					first.CompareAndSwap(nil, &err)
-				}
-			}
-		})
-	}
-	workers.Wait()
-	if err := first.Load(); err != nil {
-		return *err
 	}
 	return nil
 }

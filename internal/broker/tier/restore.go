@@ -69,7 +69,7 @@ func (s *Service) CopyEntries(ctx context.Context, topic meta.UUID, index, epoch
 	for i := range copies {
 		copies[i].Name = meta.ObjectName{Number: copies[i].First, Epoch: l.epoch, Nonce: newNonce()}
 	}
-	err = inParallel(len(copies), s.settings().Uploads, func(i int) error {
+	err = wait.InParallel(len(copies), s.settings().Uploads, func(i int) error {
 		key := l.dir.Data(copies[i].Name)
 		if err := s.uploads.do(ctx, func() error { return source.copyTo(ctx, s.store, key, entries[i]) }); err != nil {
 			return err

@@ -24,7 +24,7 @@ func (s *Service) runRounds() {
 	defer interval.Stop()
 	disks := time.NewTicker(time.Second)
 	defer disks.Stop()
-	poke(s.wakeRound)
+	wait.Wake(s.wakeRound)
 	for {
 		select {
 		case <-s.ctx.Done():
@@ -38,7 +38,7 @@ func (s *Service) runRounds() {
 		began := time.Now()
 		if s.cfg.Image().Level() >= meta.RemoteLevel {
 			s.round()
-			poke(s.wakeStore)
+			wait.Wake(s.wakeStore)
 			s.watchStalls()
 		}
 		_ = wait.Sleep(s.ctx, max(min(roundPause, s.settings().Interval/2), time.Since(began))) // The loop ends above.

@@ -16,6 +16,7 @@ import (
 
 	"gregor/internal/base/objstore"
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/replica"
@@ -162,14 +163,7 @@ func (s *Service) spawn(f func()) (started bool) {
 // Changed is called after each change of the metadata.
 func (s *Service) Changed(d *meta.Delta) {
 	if len(d.Topics)+len(d.Configs)+len(d.Features) > 0 || d.Old.StoreID() != d.New.StoreID() {
-		poke(s.wakeRound)
-	}
-}
-
-func poke(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
+		wait.Wake(s.wakeRound)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/tier/plan"
@@ -69,7 +70,7 @@ func (s *Service) verifySome(ctx context.Context, l *ledPartition, req activity.
 		result.Next = e.Next
 	}
 	errs := make([]error, result.Objects)
-	_ = inParallel(len(errs), verifyWidth, func(i int) error { // The errors are in errs.
+	_ = wait.InParallel(len(errs), verifyWidth, func(i int) error { // The errors are in errs.
 		errs[i] = s.verifyObject(ctx, l.dir, objects[i], req.Read)
 		return nil
 	})

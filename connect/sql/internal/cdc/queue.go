@@ -9,6 +9,7 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/sql/internal/cdc/offset"
+	"gregor/internal/base/wait"
 )
 
 const (
@@ -43,13 +44,6 @@ func newQueue(budget int) *queue {
 	return &queue{limit: min(budget/8, maxQueueBytes), filled: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
 }
 
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // put waits for room after it has added the records.
 func (q *queue) put(ctx context.Context, records []connect.Record, at *offset.Offset, size int) error {
 	q.mu.Lock()
@@ -62,7 +56,7 @@ func (q *queue) put(ctx context.Context, records []connect.Record, at *offset.Of
 	full := q.bytes > q.limit
 	q.mu.Unlock()
 	if wake {
-		signal(q.filled)
+		wait.Wake(q.filled)
 	}
 	for full {
 		select {
@@ -82,7 +76,7 @@ func (q *queue) end(err error) {
 	q.mu.Lock()
 	q.err = err
 	q.mu.Unlock()
-	signal(q.filled)
+	wait.Wake(q.filled)
 }
 
 // take waits for records, the end, or the deadline if that is not zero. It waits for an offset without records only
@@ -121,6 +115,6 @@ func (q *queue) empty(spare []connect.Record) taken {
 	clear(spare)
 	q.records = spare[:0]
 	q.bytes, q.moved = 0, false
-	signal(q.freed)
+	wait.Wake(q.freed)
 	return t
 }

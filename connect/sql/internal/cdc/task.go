@@ -10,6 +10,7 @@ import (
 
 	"gregor/connect"
 	"gregor/connect/sql/internal/cdc/offset"
+	"gregor/internal/base/wait"
 	"gregor/internal/service/connect/kafkaclient"
 )
 
@@ -107,7 +108,7 @@ func (t *task) Acked(_ context.Context, records []connect.Record) error {
 	for _, r := range slices.Backward(records) {
 		if lsn, ok := r.Receipt.(offset.LSN); ok {
 			t.feedback.confirm(lsn)
-			signal(t.acked)
+			wait.Wake(t.acked)
 			break
 		}
 	}

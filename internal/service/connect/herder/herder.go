@@ -115,13 +115,6 @@ func background(ctx context.Context, loops ...func(context.Context)) (stop func(
 	}
 }
 
-func notify(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // awaitPass asks a loop for one pass, and waits for its end.
 func awaitPass(ctx context.Context, requests chan<- chan struct{}) error {
 	done := make(chan struct{})

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"gregor/connect"
+	"gregor/internal/base/wait"
 	"gregor/internal/service/connect/behaviour"
 	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/store"
@@ -91,7 +92,7 @@ func (h *Herder) reconcile(s store.Snapshot, assigned []plan.Job) {
 	}
 	if !maps.Equal(old, next) {
 		h.running.Store(next)
-		notify(h.statusChanged)
+		wait.Wake(h.statusChanged)
 	}
 }
 
@@ -136,14 +137,14 @@ func (h *Herder) statusListener(count *startups) func(task.Status) {
 	starting := true
 	return func(s task.Status) {
 		starting = count.observe(starting, s.State)
-		notify(h.statusChanged)
+		wait.Wake(h.statusChanged)
 	}
 }
 
 func (h *Herder) trackTopic(in *instance, topic string) {
 	if h.Settings.Bool("topic.tracking.enable") {
 		in.topics.LoadOrStore(topic, false)
-		notify(h.statusChanged)
+		wait.Wake(h.statusChanged)
 	}
 }
 
@@ -154,6 +155,6 @@ func (h *Herder) restartCovered(r store.Restart) {
 			in.restart.Store(true)
 		}
 	}
-	notify(h.jobsChanged)
-	notify(h.statusChanged)
+	wait.Wake(h.jobsChanged)
+	wait.Wake(h.statusChanged)
 }

@@ -176,7 +176,7 @@ func (h *Herder) AwaitReadable(ctx context.Context) error {
 
 // awaitReady wakes a lazy worker, and returns when the logs can be used.
 func (h *Herder) awaitReady(ctx context.Context) error {
-	notify(h.activate)
+	wait.Wake(h.activate)
 	ctx, cancel := context.WithTimeout(ctx, 3*requestTimeout)
 	defer cancel()
 	if s, err := h.startup.Await(ctx, func(s startup) bool { return s.ready || s.err != nil }); !s.ready {

@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -100,12 +99,12 @@ func (c *Client) Write(ctx context.Context, k share.Key, change share.State) err
 func (c *Client) Do(ctx context.Context, ops []share.Op) []share.Outcome {
 	ctx, cancel := context.WithTimeout(ctx, RetryTimeout)
 	defer cancel()
-	return inParallel(ops, func(op share.Op) share.Outcome { return c.retry(ctx, op) })
+	return outcomesOf(ops, func(op share.Op) share.Outcome { return c.retry(ctx, op) })
 }
 
 // Here runs the operations of another broker's request, once, on this node's coordinators.
 func (c *Client) Here(ctx context.Context, ops []share.Op) []share.Outcome {
-	return inParallel(ops, func(op share.Op) share.Outcome {
+	return outcomesOf(ops, func(op share.Op) share.Outcome {
 		partition, _, ok := c.locate(op.Key)
 		if !ok {
 			return share.Outcome{Err: kerr.NotCoordinator}
@@ -114,21 +113,13 @@ func (c *Client) Here(ctx context.Context, ops []share.Op) []share.Outcome {
 	})
 }
 
-// inParallel lets the operations wait for the same flush.
-func inParallel(ops []share.Op, do func(share.Op) share.Outcome) []share.Outcome {
+// outcomesOf lets the operations wait for the same flush.
+func outcomesOf(ops []share.Op, do func(share.Op) share.Outcome) []share.Outcome {
 	outcomes := make([]share.Outcome, len(ops))
-	var taken atomic.Int64
-	work := func() {
-		for i := taken.Add(1) - 1; i < int64(len(ops)); i = taken.Add(1) - 1 {
-			outcomes[i] = do(ops[i])
-		}
-	}
-	var others sync.WaitGroup
-	for range min(len(ops), maxParallel) - 1 {
-		others.Go(work)
-	}
-	work()
-	others.Wait()
+	_ = wait.InParallel(len(ops), maxParallel, func(i int) error { // Failures are outcomes.
+		outcomes[i] = do(ops[i])
+		return nil
+	})
 	return outcomes
 }
 
