@@ -341,7 +341,7 @@ func (l *Log) producersAt(segs []*segment.Segment, snapshots []int64, end int64)
 	}
 	t.Expire(l.history.expiry.bound())
 	err := visit(segs, at, end, func(v batch.View) error {
-		if v.BaseOffset() < at || !v.HasProducerID() {
+		if v.NextOffset() <= at || !v.HasProducerID() { // The log may start within a batch, whose other records are still read.
 			return nil
 		}
 		return replay(t, v, nil)
