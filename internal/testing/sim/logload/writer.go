@@ -70,7 +70,10 @@ func (x *writer) burst(mayUseAcks1 bool) {
 	if x.dice.oneIn(2) {
 		batches = x.world.BurstBatches
 	}
-	if x.world.ClientLibrary && x.maxBatch >= 2*minSegmentBytes && x.dice.oneIn(4) {
+	// franz-go gives up if an absent broker tells it the id of a deleted topic.
+	var settled bool
+	x.locked(func() { settled = x.p.settled == len(x.p.histories)-1 })
+	if x.world.ClientLibrary && settled && x.maxBatch >= 2*minSegmentBytes && x.dice.oneIn(4) {
 		x.writeWithLibrary(batches)
 		return
 	}
