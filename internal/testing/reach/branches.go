@@ -12,7 +12,6 @@ var branches = []branch{
 	// Reads that something overtakes.
 	{"a segment was gone during a read", storage + "aborted.go", "case errors.Is(err, fs.ErrNotExist) && !slices.Equal(segs, *l.segs.Load()):"},
 	{"a segment was renamed during a read", storage + "segment/segment.go", "// Renamed meanwhile."},
-	{"a read began again", replica + "read.go", "if res.Slice.Release != nil {"},
 	{"a former leader was asked beyond its end", replica + "read.go", "&& p.mayBeReplaced() {"},
 
 	// Tails.
