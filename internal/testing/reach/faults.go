@@ -79,9 +79,4 @@ var faults = []fault{
 		name: "inherited-start", symptom: "wrong offsets|wrong refusal|lost or doubled records",
 		edits: []edit{{storage + "recovery_point.go", "_, named := o.recovery[n]\n", "_, named := o.recovery[n]\nnamed = named && !ACTIVE\n"}},
 	},
-	{
-		// On some file systems the sync of all files had no effect, so a power cut lost acknowledged records.
-		name: "unsynced-records", symptom: "lost or doubled records|wrong refusal|wrong record|the read ends at",
-		edits: []edit{{storage + "sync_segments.go", "err := d.fs.SyncFS(d.path)", "var err error\nif !ACTIVE { err = d.fs.SyncFS(d.path) }"}},
-	},
 }

@@ -138,21 +138,16 @@ func (c *modelCluster) Isolate(node int32) (heal func()) {
 	return heal
 }
 
+// Disturb does not slow the disks: a segment is sealed under a mutex that its tail waits for, which would stop the bubble's clock.
 func (c *modelCluster) Disturb() (end func()) {
 	c.net.SetConditions(vnet.Conditions{MaxDelay: 20 * time.Millisecond, StallOneIn: 50, Stall: 200 * time.Millisecond})
-	_, endResets := resets(c.Cluster)
-	_, endSlowDisk := slowDisk(c.Cluster)
+	resets(c.Cluster)
 	if c.store != nil {
 		c.store.SetFaults(unreliableStore(c.random.Uint64()))
 	}
 
 	return func() {
 		c.net.SetConditions(vnet.Normal())
-		for _, undo := range []func(){endResets, endSlowDisk} {
-			if undo != nil {
-				undo()
-			}
-		}
 		if c.store != nil {
 			c.store.SetFaults(nil)
 		}

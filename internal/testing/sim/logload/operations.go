@@ -125,6 +125,16 @@ func (w *Workload) deleteRecords() {
 			w.locked(func() { p.deleted = max(p.deleted, below) })
 		}
 	})
+
+	// The next leader must know of the deletion too.
+	leader := w.viewOf(p).leader
+	if len(w.present()) == w.world.Brokers && leader > 0 && slices.Contains(w.world.Operations, "restart") && w.dice.oneIn(2) {
+		w.whileReading(func() {
+			w.down(leader, w.drawEnding())
+			w.up(leader)
+			time.Sleep(time.Second)
+		})
+	}
 }
 
 func (w *Workload) createAgain() {

@@ -116,6 +116,7 @@ func (w *Workload) Run(cluster Cluster) (Counts, error) {
 	}
 
 	w.awaitUploads()
+	w.search()
 	for _, p := range w.partitions() {
 		w.compareReplicas(p)
 	}
