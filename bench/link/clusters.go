@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -15,10 +14,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/bench/internal/servers"
 	"gregor/internal/diagnose/linkstatus"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
 	"gregor/internal/testing/process"
@@ -186,16 +185,10 @@ func (b *bench) link(action linkstatus.Action) *linkstatus.Link {
 	if action == linkstatus.Create {
 		r.Topics = []string{"link.*"}
 	}
-	content, err := json.Marshal(r)
+	// Package brokercall would add the dependencies of the other calls to this module.
+	call := extension.Call[linkstatus.Request, linkstatus.Response]{Tag: extension.TagLinks}
+	answer, err := call.Do(b.ctx, b.target.client.SeedBrokers()[0], r)
 	b.check(err)
-	req := &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}}
-	req.UnknownTags.Set(linkstatus.Tag, content)
-	var answer linkstatus.Response
-	resp, err := req.RequestWith(b.ctx, b.target.client.SeedBrokers()[0])
-	b.check(err)
-	if err == nil {
-		resp.UnknownTags.Each(func(_ uint32, content []byte) { b.check(json.Unmarshal(content, &answer)) })
-	}
 	if len(answer.Links) == 0 {
 		b.fail(fmt.Errorf("%s is refused: %s", action, answer.Message))
 		return &linkstatus.Link{}

@@ -18,6 +18,7 @@ import (
 	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/security/acl"
 )
 
@@ -29,7 +30,7 @@ func operationWord(op acl.Operation) string {
 func withRules(ctx context.Context, c *command.Connection, f func(*acl.Rules, []client.ACL) error) error {
 	return c.WithRequests(ctx, func(ctx context.Context, cl *kgo.Client) error {
 		var asked kmsg.Tags
-		asked.Set(acl.PolicyTag, nil)
+		asked.Set(extension.TagPolicy, nil)
 		all, tags, err := client.DescribeACLsTagged(ctx, cl, client.ACLFilter{}, asked)
 		if err != nil {
 			return err
@@ -37,7 +38,7 @@ func withRules(ctx context.Context, c *command.Connection, f func(*acl.Rules, []
 		var policy acl.Policy
 		known := false
 		tags.Each(func(tag uint32, value []byte) {
-			known = known || (tag == acl.PolicyTag && json.Unmarshal(value, &policy) == nil)
+			known = known || (tag == extension.TagPolicy && json.Unmarshal(value, &policy) == nil)
 		})
 		if !known {
 			fmt.Fprintln(c.Env.Err, "note: super.users and allow.everyone.if.no.acl.found are left out; only Gregor tells them, to users who may alter the cluster")

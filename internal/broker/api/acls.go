@@ -12,6 +12,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/security/acl"
 )
 
@@ -47,7 +48,7 @@ func (f *ACLs) describe(_ context.Context, c *Call, req *kmsg.DescribeACLsReques
 	resp.ErrorMessage = new(string)
 	req.UnknownTags.Each(func(tag uint32, _ []byte) {
 		// Kafka shows nobody who the super users are. Who may change the entries can get their rights anyway.
-		if tag == acl.PolicyTag && c.rights != nil && c.rights.Quiet().May(acl.Cluster, acl.Alter, acl.ClusterName) {
+		if tag == extension.TagPolicy && c.rights != nil && c.rights.Quiet().May(acl.Cluster, acl.Alter, acl.ClusterName) {
 			policy, _ := json.Marshal(c.rights.Policy()) // strings and flags cannot fail
 			resp.UnknownTags.Set(tag, policy)
 		}

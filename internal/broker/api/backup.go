@@ -4,7 +4,6 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"time"
 
@@ -12,8 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/access/audit"
+	"gregor/internal/diagnose/brokercall"
 	"gregor/internal/protocol/apierror"
 	"gregor/internal/protocol/backupapi"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/security/acl"
 )
 
@@ -23,11 +24,8 @@ import (
 // Backups serves them. The error is that of the response.
 type Backups func(context.Context, *backupapi.Request) (backupapi.Response, error)
 
-const (
-	maxBackupRequest = 1 << 20
-	// backupTimeout bounds the wait for the store and the controller.
-	backupTimeout = 20 * time.Second
-)
+// backupTimeout bounds the wait for the store and the controller.
+const backupTimeout = 20 * time.Second
 
 // serveBackup returns nil for a request that is not about backups.
 func (a *API) serveBackup(ctx context.Context, c *Call, req kmsg.Request) kmsg.Response {
@@ -36,29 +34,29 @@ func (a *API) serveBackup(ctx context.Context, c *Call, req kmsg.Request) kmsg.R
 	}
 	switch req := req.(type) {
 	case *kmsg.DescribeLogDirsRequest:
-		if content, found := taggedField(&req.UnknownTags, backupapi.Tag); found {
+		if extension.Has(&req.UnknownTags, extension.TagBackups) {
 			resp := kmsg.NewPtrDescribeLogDirsResponse()
-			resp.UnknownTags.Set(backupapi.Tag, a.answerBackup(ctx, c, content, false))
+			a.answerBackup(ctx, c, &req.UnknownTags, &resp.UnknownTags, false)
 			return resp
 		}
 	case *kmsg.AlterReplicaLogDirsRequest:
-		if content, found := taggedField(&req.UnknownTags, backupapi.Tag); found {
+		if extension.Has(&req.UnknownTags, extension.TagBackups) {
 			resp := kmsg.NewPtrAlterReplicaLogDirsResponse()
-			resp.UnknownTags.Set(backupapi.Tag, a.answerBackup(ctx, c, content, true))
+			a.answerBackup(ctx, c, &req.UnknownTags, &resp.UnknownTags, true)
 			return resp
 		}
 	}
 	return nil
 }
 
-func (a *API) answerBackup(ctx context.Context, c *Call, content []byte, mayChange bool) []byte {
+// answerBackup reports an invalid request in the tag, because AlterReplicaLogDirs has no error code of its own.
+func (a *API) answerBackup(ctx context.Context, c *Call, asked, answer *kmsg.Tags, mayChange bool) {
 	resp := backupapi.Response{Driver: -1, Error: "the request is invalid, or larger than 1 MiB"}
-	var req backupapi.Request
-	if len(content) <= maxBackupRequest && json.Unmarshal(content, &req) == nil && req.Op.Known() && (mayChange || req.Op.Reads()) {
+	req, err := brokercall.Backups.Request(asked)
+	if err == nil && req.Op.Known() && (mayChange || req.Op.Reads()) {
 		resp = a.auditedBackup(ctx, c, &req)
 	}
-	answer, _ := json.Marshal(resp) // Strings, numbers and the times of points cannot fail.
-	return answer
+	_ = brokercall.Backups.SetResponse(answer, &resp) // Strings, numbers and the times of points cannot fail.
 }
 
 func (a *API) auditedBackup(ctx context.Context, c *Call, req *backupapi.Request) backupapi.Response {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire"
 )
 
@@ -42,9 +43,6 @@ type ControllerService interface {
 	Envelope(conn context.Context, c *Call, req *kmsg.EnvelopeRequest) (*kmsg.EnvelopeResponse, error)
 }
 
-// keyForward is controllerapi.ForwardKey.
-const keyForward = FirstPrivate + 5
-
 // Routes returns the routes of these requests.
 func (f *Brokers) Routes() []Route {
 	return []Route{
@@ -57,7 +55,7 @@ func (f *Brokers) Routes() []Route {
 		On(kmsg.AllocateProducerIDs, 0, 0, f.serve),
 		On(kmsg.ControllerRegistration, 0, 0, f.serve),
 		On(kmsg.AssignReplicasToDirs, 0, 0, f.serve),
-		Private(keyForward, f.forward),
+		Private(extension.KeyForward, f.forward),
 	}
 }
 

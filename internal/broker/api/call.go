@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/security/acl"
 )
@@ -119,7 +120,7 @@ func On[R kmsg.Request](key kmsg.Key, first, last int16, h func(ctx context.Cont
 
 // FirstPrivate is the first of our own API keys, for requests between Gregor's nodes that Kafka
 // does not have.
-const FirstPrivate kmsg.Key = 32000
+const FirstPrivate kmsg.Key = extension.FirstKey
 
 // Private returns a route for one of our own API keys, with version 0 and flexible headers.
 // ApiVersions does not return it, and client listeners do not accept it. The handler borrows the

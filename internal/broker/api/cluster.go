@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/internaltopic"
 	"gregor/internal/security/acl"
 )
@@ -41,9 +42,6 @@ type QuorumStatus struct {
 	Observers     []QuorumReplica
 	Nodes         []QuorumNode
 }
-
-// TagSnapshot asks DescribeQuorum for the end of the leader's snapshot; see docs/formats/inner-protocol.md.
-const TagSnapshot = 10000
 
 // QuorumNode has the endpoints of a controller.
 type QuorumNode struct {
@@ -141,8 +139,8 @@ func (f *Cluster) quorum(ctx context.Context, _ *Call, req *kmsg.DescribeQuorumR
 	p := kmsg.NewDescribeQuorumResponseTopicPartition()
 	p.LeaderID, p.LeaderEpoch, p.HighWatermark = s.Leader, s.LeaderEpoch, s.HighWatermark
 	p.CurrentVoters, p.Observers = quorumReplicas(s.Voters), quorumReplicas(s.Observers)
-	if _, asked := taggedField(&req.UnknownTags, TagSnapshot); asked {
-		p.UnknownTags.Set(TagSnapshot, binary.AppendVarint(nil, s.SnapshotEnd))
+	if extension.Has(&req.UnknownTags, extension.TagSnapshot) {
+		p.UnknownTags.Set(extension.TagSnapshot, binary.AppendVarint(nil, s.SnapshotEnd))
 	}
 	t := kmsg.NewDescribeQuorumResponseTopic()
 	t.Topic = internaltopic.Metadata

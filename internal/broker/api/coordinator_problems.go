@@ -8,42 +8,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/coord"
+	"gregor/internal/protocol/extension"
 )
 
-// tagLoadProblems is a tagged field of ListGroups and ListTransactions. A request with it gets the
-// problems of the broker's coordinators instead of a list: the response has a JSON array of
-// CoordinatorProblem in the same tag. Kafka's brokers ignore the tag and return the list.
-const tagLoadProblems = 10000
-
-// CoordinatorProblem is a partition of an internal topic that its coordinator could not load, or
-// not completely.
-type CoordinatorProblem struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	// Failing is the error of the last attempt to load the partition. It is tried again.
-	Failing string `json:"failing,omitempty"`
-	// Lost are the first ranges of offsets that could not be read; Losses is the number of all.
-	Lost   []LostOffsets `json:"lost,omitempty"`
-	Losses int           `json:"losses,omitempty"`
-}
-
-// LostOffsets are the offsets [From, Next).
-type LostOffsets struct {
-	From   int64  `json:"from"`
-	Next   int64  `json:"next"`
-	Reason string `json:"reason"`
-}
-
 // coordinatorProblems converts the problems that a coordinator reports for a topic.
-func coordinatorProblems(topic string, ts []coord.LoadProblem) []CoordinatorProblem {
-	out := make([]CoordinatorProblem, 0, len(ts))
+func coordinatorProblems(topic string, ts []coord.LoadProblem) []extension.CoordinatorProblem {
+	out := make([]extension.CoordinatorProblem, 0, len(ts))
 	for _, t := range ts {
-		c := CoordinatorProblem{Topic: topic, Partition: t.Partition, Losses: t.Losses}
+		c := extension.CoordinatorProblem{Topic: topic, Partition: t.Partition, Losses: t.Losses}
 		if t.Failing != nil {
 			c.Failing = t.Failing.Error()
 		}
 		for _, l := range t.Lost {
-			c.Lost = append(c.Lost, LostOffsets{l.From, l.Next, l.Cause.Error()})
+			c.Lost = append(c.Lost, extension.LostOffsets{From: l.From, Next: l.Next, Reason: l.Cause.Error()})
 		}
 		out = append(out, c)
 	}
@@ -52,19 +29,16 @@ func coordinatorProblems(topic string, ts []coord.LoadProblem) []CoordinatorProb
 
 // reportLoadProblems adds the problems to a response if the request asks for them, and tells whether it
 // does.
-func reportLoadProblems(asked, answer *kmsg.Tags, topic string, problems func() []coord.LoadProblem, more ...CoordinatorProblem) bool {
-	if !hasTag(asked, tagLoadProblems) {
+func reportLoadProblems(
+	asked, answer *kmsg.Tags, topic string, problems func() []coord.LoadProblem, more ...extension.CoordinatorProblem,
+) bool {
+	if !extension.Has(asked, extension.TagCoordinatorProblems) {
 		return false
 	}
 	b, err := json.Marshal(append(coordinatorProblems(topic, problems()), more...))
 	if err != nil {
 		panic("broken invariant: strings and numbers that are no JSON: " + err.Error())
 	}
-	answer.Set(tagLoadProblems, b)
+	answer.Set(extension.TagCoordinatorProblems, b)
 	return true
-}
-
-func hasTag(tags *kmsg.Tags, wanted uint32) (has bool) {
-	tags.Each(func(tag uint32, _ []byte) { has = has || tag == wanted })
-	return has
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/internaltopic"
 	"gregor/internal/security/acl"
 )
@@ -20,7 +21,7 @@ import (
 // Behaviours:
 //   - Null topics mean all partitions; the response omits those that need no election. Requested
 //     partitions return ELECTION_NOT_NEEDED in that case.
-//   - Differs from Kafka, which cannot change the leader of its quorum: a request with tagResign does.
+//   - Differs from Kafka, which cannot change the leader of its quorum: a request with extension.TagResign does.
 //
 // Versions:
 //
@@ -55,9 +56,6 @@ type Elections struct {
 	Resign func(ctx context.Context, req *kmsg.ElectLeadersRequest, leader int32) error
 }
 
-// tagResign has the id of the quorum's leader; see docs/formats/inner-protocol.md.
-const tagResign = 10000
-
 // Routes returns the routes of these requests.
 func (e *Elections) Routes() []Route {
 	return []Route{
@@ -74,7 +72,7 @@ func (e *Elections) elect(ctx context.Context, c *Call, req *kmsg.ElectLeadersRe
 	if req.TimeoutMillis <= 0 { // Kafka's controller does not carry it out either
 		return electionError(req, kerr.RequestTimedOut), nil
 	}
-	if leader, found := taggedField(&req.UnknownTags, tagResign); found && e.Resign != nil {
+	if leader, found := extension.Find(&req.UnknownTags, extension.TagResign); found && e.Resign != nil {
 		return electionError(req, e.resign(ctx, c, req, leader)), nil
 	}
 	resp, err := ask[*kmsg.ElectLeadersResponse](ctx, e.Controller, req)

@@ -14,6 +14,7 @@ import (
 
 	"gregor/internal/broker/replica"
 	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/security/acl"
 )
@@ -101,7 +102,7 @@ func NewFetch(cfg FetchConfig) *Fetch {
 // Routes returns the routes of Fetch and FlushNotice.
 func (f *Fetch) Routes() []Route {
 	return []Route{
-		Private(keyFlushNotice, f.flushNotice),
+		Private(extension.KeyFlushNotice, f.flushNotice),
 		{Key: kmsg.Fetch, Min: 4, Max: 18, AdvertiseMin: 4, ParksLong: true, raw: f.serve},
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/broker/replica"
 	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/fields"
 	"gregor/internal/protocol/wire"
 )
@@ -192,27 +193,27 @@ func (s *fetchState) encode(b []byte, i int) []byte {
 		b = appendLeader(b, 1, s.leaders[p.leader])
 	}
 	if p.leaderLogEnd >= 0 {
-		b = binary.AppendUvarint(b, tagLogEnd)
+		b = binary.AppendUvarint(b, extension.TagLogEnd)
 		b = append(b, 8)
 		b = fields.AppendInt64(b, p.leaderLogEnd)
 	}
 	if r.Restart != nil {
-		b = binary.AppendUvarint(b, tagRestart)
+		b = binary.AppendUvarint(b, extension.TagRestart)
 		b = binary.AppendUvarint(b, uint64(8+len(r.Restart.Producers)))
 		b = append(fields.AppendInt64(b, r.Restart.Offset), r.Restart.Producers...)
 	}
 	if compacted {
-		b = binary.AppendUvarint(b, tagCompaction)
+		b = binary.AppendUvarint(b, extension.TagCompaction)
 		b = append(b, 16)
 		b = fields.AppendInt64(b, r.Compaction.CleanedByAll)
 		b = fields.AppendInt64(b, r.Compaction.RemovedBelow)
 	}
 	if r.TimesRight {
-		b = binary.AppendUvarint(b, tagTimesRight)
+		b = binary.AppendUvarint(b, extension.TagTimesRight)
 		b = append(b, 0)
 	}
 	if hasHistory {
-		b = binary.AppendUvarint(b, tagHistory)
+		b = binary.AppendUvarint(b, extension.TagHistory)
 		b = append(b, 16)
 		b = fields.AppendInt64(b, r.History.CompactedBelow)
 		b = fields.AppendInt64(b, r.History.ExpiredBelow)

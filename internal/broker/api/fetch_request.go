@@ -4,6 +4,7 @@ package api
 
 import (
 	"gregor/internal/broker/replica"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/fields"
 )
 
@@ -31,13 +32,13 @@ type fetchPartition struct {
 	leaderEpoch             int32
 	lastFetchedEpoch        int32
 	logStart                int64 // of the follower
-	flushed, lastTruncation int64 // of the follower, from tagFlushed; -1: not given
-	recheck                 bool  // the follower has sent tagRecheck
-	cleaned                 int64 // of the follower, from tagCleaned
+	flushed, lastTruncation int64 // of the follower, from extension.TagFlushed; -1: not given
+	recheck                 bool  // the follower has sent extension.TagRecheck
+	cleaned                 int64 // of the follower, from extension.TagCleaned
 
 	replicaPartition *replicaPartition // set for a replica's request
 	inRequest        bool              // the request names it; otherwise it has changed
-	leaderLogEnd     int64             // sent in tagLogEnd; -1: not sent
+	leaderLogEnd     int64             // sent in extension.TagLogEnd; -1: not sent
 
 	partition Partition // nil: not found
 	result    replica.Read
@@ -83,11 +84,11 @@ func parseFetch(version int16, body []byte, s *fetchState) (fetchRequest, error)
 			p.maxBytes = c.Int32()
 			c.tags(func(tag int, content *fields.Reader) {
 				switch tag {
-				case tagFlushed:
+				case extension.TagFlushed:
 					p.flushed, p.lastTruncation = content.Int64(), content.Int64()
-				case tagRecheck:
+				case extension.TagRecheck:
 					p.recheck = true
-				case tagCleaned:
+				case extension.TagCleaned:
 					p.cleaned = content.Int64()
 				}
 			})

@@ -6,8 +6,6 @@ import (
 	"context"
 	"encoding/binary"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/broker/replica"
 	"gregor/internal/protocol/fields"
 	"gregor/internal/protocol/wire"
@@ -22,28 +20,6 @@ import (
 //   - The response has the indices, counted over all topics, of the partitions whose flushed
 //     offset was not accepted: the first fetch after a truncation has not arrived yet, or this
 //     broker no longer leads. The follower sends those again.
-const keyFlushNotice kmsg.Key = 32004
-
-const (
-	// tagFlushed is in each partition of a replica's Fetch request: the flushed offset and the
-	// number of the last truncation, both int64.
-	tagFlushed = 10000
-	// tagRecheck, without content, is in a partition of the request if all batches are to be checked before they are sent.
-	tagRecheck = 10001
-	// tagLogEnd is in a partition of the response if the replica's fetch offset is out of range,
-	// or the partition has no records for a repair: an offset, int64.
-	tagLogEnd = 10000
-	// tagRestart is in the response too: an offset, and a producer snapshot; see replica.Restart.
-	tagRestart = 10010
-	// tagCleaned is in a partition of the request: the offset up to which the follower's log is compacted, int64.
-	tagCleaned = 10002
-	// tagCompaction is in a partition of the response: the two offsets of replica.Compaction.
-	tagCompaction = 10011
-	// tagTimesRight, without content, is in a partition of the response; see replica.Read.TimesRight.
-	tagTimesRight = 10012
-	// tagHistory is in a partition of the response: the two offsets of storage.History.
-	tagHistory = 10020
-)
 
 // flushNoticeHandler accepts flushed offsets; replica.Table implements it.
 type flushNoticeHandler interface {

@@ -14,8 +14,8 @@ import (
 	"gregor/internal/broker/coord/group"
 	"gregor/internal/broker/coord/group/classic"
 	"gregor/internal/broker/coord/share"
-	"gregor/internal/diagnose/diagnosis"
 	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/internaltopic"
 	"gregor/internal/security/acl"
 )
@@ -330,7 +330,7 @@ func (g *Groups) describe(ctx context.Context, c *Call, req *kmsg.DescribeGroups
 				d.ErrorCode, d.ErrorMessage = apierror.Answer(apierror.New(kerr.GroupIDNotFound, "Group %s not found.", id))
 			}
 		})
-		if err == nil && hasTag(&req.UnknownTags, diagnosis.Tag) {
+		if err == nil && extension.Has(&req.UnknownTags, extension.TagGroupActivity) {
 			err = g.addActivity(ctx, c, &d)
 		}
 		if err != nil {
@@ -350,7 +350,7 @@ func (g *Groups) describe(ctx context.Context, c *Call, req *kmsg.DescribeGroups
 
 func (g *Groups) list(ctx context.Context, _ *Call, req *kmsg.ListGroupsRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrListGroupsResponse()
-	var ofShares []CoordinatorProblem
+	var ofShares []extension.CoordinatorProblem
 	if g.ShareLoadProblems != nil {
 		ofShares = coordinatorProblems(internaltopic.ShareState, g.ShareLoadProblems())
 	}

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/broker/coord/group"
 	"gregor/internal/diagnose/diagnosis"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/security/acl"
 )
 
@@ -29,6 +30,6 @@ func (g *Groups) addActivity(ctx context.Context, c *Call, d *kmsg.DescribeGroup
 	if err != nil {
 		return err
 	}
-	d.UnknownTags.Set(diagnosis.Tag, b)
+	d.UnknownTags.Set(extension.TagGroupActivity, b)
 	return nil
 }

@@ -4,7 +4,6 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"gregor/internal/broker/access/audit"
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/coord/group"
+	"gregor/internal/diagnose/brokercall"
 	"gregor/internal/diagnose/linkstatus"
 	"gregor/internal/protocol/apierror"
 	"gregor/internal/security/acl"
@@ -28,27 +28,20 @@ type Links struct {
 	Audit *audit.Log // may be nil
 }
 
-const maxLinkRequest = 1 << 20
-
 // serve answers the tagged field, if the request has it. l may be nil.
 func (l *Links) serve(c *Call, asked, answer *kmsg.Tags) error {
-	content, found := taggedField(asked, linkstatus.Tag)
-	if !found || l == nil {
+	if l == nil {
 		return nil
 	}
-	var req linkstatus.Request
-	if len(content) > maxLinkRequest || json.Unmarshal(content, &req) != nil {
-		return kerr.InvalidRequest
-	}
-	resp, err := l.authorized(c, &req)
-	code, message := apierror.Answer(err)
-	resp.Code = code
-	if message != nil {
-		resp.Message = *message
-	}
-	content, err = json.Marshal(resp)
-	answer.Set(linkstatus.Tag, content)
-	return err
+	return brokercall.Links.Serve(asked, answer, func(req linkstatus.Request) (linkstatus.Response, error) {
+		resp, err := l.authorized(c, &req)
+		code, message := apierror.Answer(err)
+		resp.Code = code
+		if message != nil {
+			resp.Message = *message
+		}
+		return resp, nil
+	})
 }
 
 func (l *Links) authorized(c *Call, req *linkstatus.Request) (resp linkstatus.Response, err error) {

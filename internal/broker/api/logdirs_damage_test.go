@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/storage"
+	"gregor/internal/protocol/extension"
 )
 
 func TestDamageTag(t *testing.T) {
@@ -28,7 +29,7 @@ func TestDamageTag(t *testing.T) {
 		addDamage(&p, c.d, c.truncated)
 		got := ""
 		p.UnknownTags.Each(func(tag uint32, b []byte) {
-			if tag == tagDamage {
+			if tag == extension.TagDamage {
 				got = string(b)
 			}
 		})

@@ -5,13 +5,13 @@ package api
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/access/audit"
 	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/brokercall"
 	"gregor/internal/protocol/apierror"
 	"gregor/internal/security/acl"
 )
@@ -22,16 +22,18 @@ type TierService struct {
 	Audit *audit.Log // may be nil
 }
 
-// addTier answers an activity.TierRequest. Its errors are in the answer, because DescribeLogDirs has no field for a message.
+// addTier answers an activity.TierRequest.
 func (l *LogDirs) addTier(ctx context.Context, c *Call, asked, answer *kmsg.Tags) error {
-	content, found := taggedField(asked, activity.TierTag)
-	if !found || l.Tier.Serve == nil {
+	if l.Tier.Serve == nil {
 		return nil
 	}
-	var req activity.TierRequest
-	if len(content) > maxActivityRequest || json.Unmarshal(content, &req) != nil {
-		return kerr.InvalidRequest
-	}
+	return brokercall.Tier.Serve(asked, answer, func(req activity.TierRequest) (activity.TierResponse, error) {
+		return l.auditedTier(ctx, c, req), nil
+	})
+}
+
+// auditedTier puts its errors into the response, because DescribeLogDirs has no field for a message.
+func (l *LogDirs) auditedTier(ctx context.Context, c *Call, req activity.TierRequest) activity.TierResponse {
 	var resp activity.TierResponse
 	var err error
 	rights := c.rights.Quiet()
@@ -47,7 +49,5 @@ func (l *LogDirs) addTier(ctx context.Context, c *Call, asked, answer *kmsg.Tags
 		_, message := apierror.Answer(err)
 		resp = activity.TierResponse{Error: *cmp.Or(message, new(err.Error())), Temporary: resp.Temporary}
 	}
-	content, err = json.Marshal(resp)
-	answer.Set(activity.TierTag, content)
-	return err
+	return resp
 }

@@ -16,13 +16,9 @@ import (
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/coord/txn"
 	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/internaltopic"
 )
-
-// TagPartitionsRead is a tagged field of ListTransactions. If a request has it, the response has it
-// too: the number of partitions of __transaction_state from which the list was made, as a uvarint.
-// Brokers use it to know that no coordinator has a producer.
-const TagPartitionsRead = 10001
 
 // describe returns committed state. For a transaction in PrepareCommit or PrepareAbort it returns
 // the partitions that have no marker yet.
@@ -168,8 +164,8 @@ func (x *Txns) list(ctx context.Context, _ *Call, req *kmsg.ListTransactionsRequ
 		return nil, coord.ClientError(err)
 	}
 	resp.TransactionStates = found
-	if hasTag(&req.UnknownTags, TagPartitionsRead) {
-		resp.UnknownTags.Set(TagPartitionsRead, binary.AppendUvarint(nil, read))
+	if extension.Has(&req.UnknownTags, extension.TagPartitionsRead) {
+		resp.UnknownTags.Set(extension.TagPartitionsRead, binary.AppendUvarint(nil, read))
 	}
 	return resp, nil
 }

@@ -17,12 +17,9 @@ import (
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/tier"
 	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire/peer"
 )
-
-// CallKey is the private API key of the driver's calls. Its body is a plan.Call as JSON, and the response has a
-// plan.Result for each task.
-const CallKey int16 = 32014
 
 // callTimeout bounds a call, including the wait for markers and for commits of offsets.
 const callTimeout = 5 * time.Second
@@ -58,7 +55,7 @@ func (s *Service) call(ctx context.Context, peers *peer.Pool, broker int32, call
 	if err != nil {
 		return nil, err
 	}
-	answer, err := peers.To(broker).Do(ctx, peer.Request{Key: CallKey, Flexible: true, Body: body})
+	answer, err := peers.To(broker).Do(ctx, peer.Request{Key: extension.KeyBackupCall, Flexible: true, Body: body})
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +70,7 @@ func (s *Service) call(ctx context.Context, peers *peer.Pool, broker int32, call
 	return results, nil
 }
 
-// ServeCall answers a request with CallKey. s is nil on a broker without a store.
+// ServeCall answers a request with extension.KeyBackupCall. s is nil on a broker without a store.
 func (s *Service) ServeCall(ctx context.Context, body []byte) ([]byte, error) {
 	call := new(plan.Call)
 	if err := json.Unmarshal(body, call); err != nil {

@@ -9,10 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/meta/plan"
+	"gregor/internal/protocol/extension"
 )
-
-// BackupKey is the private key of a change of backup points or restores.
-const BackupKey int16 = 32015
 
 // BackupRequest is a plan.BackupChange as JSON. The answer is empty: the result is in the metadata.
 type BackupRequest struct {
@@ -23,9 +21,9 @@ type BackupRequest struct {
 // BackupResponse is the answer to a BackupRequest.
 type BackupResponse struct{ emptyResponse }
 
-func (*BackupRequest) Key() int16                  { return BackupKey }
+func (*BackupRequest) Key() int16                  { return extension.KeyBackupChange }
 func (*BackupRequest) ResponseKind() kmsg.Response { return &BackupResponse{} }
-func (*BackupResponse) Key() int16                 { return BackupKey }
+func (*BackupResponse) Key() int16                 { return extension.KeyBackupChange }
 func (*BackupResponse) RequestKind() kmsg.Request  { return &BackupRequest{} }
 
 func (r *BackupRequest) AppendTo(b []byte) []byte {

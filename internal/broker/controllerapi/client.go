@@ -37,6 +37,7 @@ import (
 	"gregor/internal/broker/meta/controller"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire/peer"
 )
 
@@ -235,7 +236,7 @@ func (u *Client) remote(ctx context.Context, to *peer.Peer, req kmsg.Request, mo
 	if u.cfg.ClientID != nil {
 		f.ClientID = u.cfg.ClientID(ctx)
 	}
-	a, err := to.Do(ctx, peer.Request{Key: ForwardKey, Flexible: true, Body: f.AppendTo(nil)})
+	a, err := to.Do(ctx, peer.Request{Key: extension.KeyForward, Flexible: true, Body: f.AppendTo(nil)})
 	if err != nil {
 		if cause := context.Cause(ctx); errors.Is(cause, errControllerMoved) {
 			err = cause
@@ -291,7 +292,7 @@ func (u *Client) CatchUp(ctx context.Context) error {
 func (u *Client) RegisterController(ctx context.Context, c meta.Controller) error {
 	req := kmsg.NewPtrControllerRegistrationRequest()
 	req.ControllerID, req.IncarnationID = c.ID, c.Incarnation
-	req.UnknownTags.Set(tagDirectory, c.Directory[:])
+	req.UnknownTags.Set(extension.TagDirectory, c.Directory[:])
 	for _, e := range c.Endpoints {
 		l := kmsg.NewControllerRegistrationRequestListener()
 		l.Name, l.Host, l.Port, l.SecurityProtocol = e.Listener, e.Host, e.Port, e.Protocol

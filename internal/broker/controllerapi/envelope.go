@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/fields"
 )
 
@@ -57,7 +58,7 @@ func (d *Service) unwrap(b []byte) (kmsg.Request, uint32, error) {
 		r.Take(int(n))
 	}
 	req := newRequest(key)
-	if r.Bad || req == nil || version < 0 || version > req.MaxVersion() || key >= RaiseEpochsKey || changesToken(key) {
+	if r.Bad || req == nil || version < 0 || version > req.MaxVersion() || key >= extension.KeyRaiseEpochs || changesToken(key) {
 		return nil, 0, kerr.UnsupportedVersion
 	}
 	req.SetVersion(version)

@@ -12,11 +12,8 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
+	"gregor/internal/protocol/extension"
 )
-
-// ImportsKey is the private key of requests about links and imports. The broker that sends one has
-// checked the rights of its client.
-const ImportsKey int16 = 32012
 
 // importsRequest has one of its fields. It and its response are JSON.
 type importsRequest struct {
@@ -31,10 +28,10 @@ type importsResponse struct {
 	Refused map[string]string `json:",omitempty"`
 }
 
-func (*importsRequest) Key() int16                  { return ImportsKey }
+func (*importsRequest) Key() int16                  { return extension.KeyImports }
 func (*importsRequest) ResponseKind() kmsg.Response { return &importsResponse{} }
 func (r *importsRequest) ReadFrom(b []byte) error   { return json.Unmarshal(b, r) }
-func (*importsResponse) Key() int16                 { return ImportsKey }
+func (*importsResponse) Key() int16                 { return extension.KeyImports }
 func (*importsResponse) RequestKind() kmsg.Request  { return &importsRequest{} }
 func (r *importsResponse) ReadFrom(b []byte) error  { return json.Unmarshal(b, r) }
 

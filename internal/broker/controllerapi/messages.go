@@ -13,24 +13,14 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/fields"
-)
-
-// Gregor's tagged fields in Kafka's messages (docs/formats/inner-protocol.md).
-const (
-	tagLosses     = 10000 // registration: replicas that lost records in an unclean stop; present = all logs were checked
-	tagVoter      = 10001 // registration: the process is this controller too, as a metadata frame
-	tagCordoned   = 10002 // registration: directories that take no new replicas
-	tagReady      = 10003 // registration: the only broker, in the controller's process, which has applied everything
-	tagDirectory  = 10004 // controller registration: id of the metadata log's directory
-	tagGeneration = 10005 // heartbeat: the generation of the broker's directories, as a varint
-	tagVitals     = 10006 // heartbeat: plan.Vitals, and plan.PeerVitals in the response, as JSON
 )
 
 // heartbeatGeneration returns the generation that a heartbeat reports, 0 if it has none.
 func heartbeatGeneration(req *kmsg.BrokerHeartbeatRequest) (generation int64) {
 	req.UnknownTags.Each(func(tag uint32, v []byte) {
-		if tag == tagGeneration {
+		if tag == extension.TagGeneration {
 			generation, _ = binary.Varint(v) // It is 0 for a malformed value.
 		}
 	})
@@ -39,7 +29,7 @@ func heartbeatGeneration(req *kmsg.BrokerHeartbeatRequest) (generation int64) {
 
 func setHeartbeatGeneration(req *kmsg.BrokerHeartbeatRequest, generation int64) {
 	if generation > 0 {
-		req.UnknownTags.Set(tagGeneration, binary.AppendVarint(nil, generation))
+		req.UnknownTags.Set(extension.TagGeneration, binary.AppendVarint(nil, generation))
 	}
 }
 
@@ -70,20 +60,20 @@ func encodeRegistration(r *registration) *kmsg.BrokerRegistrationRequest {
 		req.Features = append(req.Features, x)
 	}
 	if r.Checked {
-		req.UnknownTags.Set(tagLosses, appendLosses(nil, r.Losses))
+		req.UnknownTags.Set(extension.TagLosses, appendLosses(nil, r.Losses))
 	}
 	if r.Voter != nil {
-		req.UnknownTags.Set(tagVoter, meta.AppendRecord(nil, meta.ControllerRecord{Controller: *r.Voter}))
+		req.UnknownTags.Set(extension.TagVoter, meta.AppendRecord(nil, meta.ControllerRecord{Controller: *r.Voter}))
 	}
 	if len(r.Cordoned) > 0 {
 		var b []byte
 		for _, d := range r.Cordoned {
 			b = append(b, d[:]...)
 		}
-		req.UnknownTags.Set(tagCordoned, b)
+		req.UnknownTags.Set(extension.TagCordoned, b)
 	}
 	if r.Ready {
-		req.UnknownTags.Set(tagReady, nil)
+		req.UnknownTags.Set(extension.TagReady, nil)
 	}
 	return req
 }
@@ -104,10 +94,10 @@ func decodeRegistration(req *kmsg.BrokerRegistrationRequest) (*registration, err
 	var err error
 	req.UnknownTags.Each(func(tag uint32, v []byte) {
 		switch tag {
-		case tagLosses:
+		case extension.TagLosses:
 			r.Checked = true
 			r.Losses, err = decodeLosses(v)
-		case tagVoter:
+		case extension.TagVoter:
 			rec, rest, derr := meta.DecodeRecord(v)
 			c, ok := rec.(meta.ControllerRecord)
 			if derr != nil || !ok || len(rest) > 0 {
@@ -115,11 +105,11 @@ func decodeRegistration(req *kmsg.BrokerRegistrationRequest) (*registration, err
 				return
 			}
 			r.Voter = &c.Controller
-		case tagCordoned:
+		case extension.TagCordoned:
 			for ; len(v) >= 16; v = v[16:] {
 				r.Cordoned = append(r.Cordoned, meta.UUID(v[:16]))
 			}
-		case tagReady:
+		case extension.TagReady:
 			r.Ready = true
 		}
 	})
@@ -172,15 +162,15 @@ func (unversioned) IsFlexible() bool  { return true }
 // other: nothing else is decoded.
 func newRequest(key int16) kmsg.Request {
 	switch kmsg.Key(key) {
-	case kmsg.Key(RaiseEpochsKey):
+	case extension.KeyRaiseEpochs:
 		return &RaiseEpochsRequest{}
-	case kmsg.Key(CommitTierKey):
+	case extension.KeyCommitTier:
 		return &CommitTierRequest{}
-	case kmsg.Key(LeaveISRKey):
+	case extension.KeyLeaveISR:
 		return &LeaveISRRequest{}
-	case kmsg.Key(BackupKey):
+	case extension.KeyBackupChange:
 		return &BackupRequest{}
-	case kmsg.Key(ImportsKey):
+	case extension.KeyImports:
 		return &importsRequest{}
 	case kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions, kmsg.IncrementalAlterConfigs, kmsg.AlterConfigs,
 		kmsg.ElectLeaders, kmsg.AlterPartitionAssignments, kmsg.ListPartitionReassignments, kmsg.UpdateFeatures,
@@ -192,9 +182,6 @@ func newRequest(key int16) kmsg.Request {
 	}
 	return nil
 }
-
-// ForwardKey is the private key of a forwarded request.
-const ForwardKey int16 = 32005
 
 // ForwardRequest is a request on its way from the broker that it was sent to, to the
 // active controller, with its caller's identity.

@@ -15,6 +15,7 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
+	"gregor/internal/protocol/extension"
 )
 
 // FuzzMessages: what other nodes send is refused or read whole, and what was
@@ -135,7 +136,7 @@ func TestRegistrationTravels(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(got, r) {
 		t.Errorf("%+v became\n%+v: %v", r, got, err)
 	}
-	req.UnknownTags.Set(tagVoter, []byte{1})
+	req.UnknownTags.Set(extension.TagVoter, []byte{1})
 	if _, err := decodeRegistration(req); err == nil {
 		t.Error("half a controller was taken")
 	}

@@ -10,18 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/meta/plan"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/fields"
 )
 
-// Requests of a broker for its replicas that Kafka does not have: new leader epochs for
-// partitions that lost the end of their log, and removal from in-sync sets. The answers
-// are empty: the result is in the metadata.
-const (
-	RaiseEpochsKey int16 = 32003
-	LeaveISRKey    int16 = 32006
-)
-
-// RaiseEpochsRequest and LeaveISRRequest have the same body.
+// RaiseEpochsRequest asks for new leader epochs for partitions that lost the end of their log, and LeaveISRRequest for
+// removal from in-sync sets. They have the same body. The answers are empty: the result is in the metadata.
 type (
 	RaiseEpochsRequest struct{ partitionList }
 	LeaveISRRequest    struct{ partitionList }
@@ -30,13 +24,13 @@ type (
 	LeaveISRResponse    struct{ emptyResponse }
 )
 
-func (*RaiseEpochsRequest) Key() int16                  { return RaiseEpochsKey }
+func (*RaiseEpochsRequest) Key() int16                  { return extension.KeyRaiseEpochs }
 func (*RaiseEpochsRequest) ResponseKind() kmsg.Response { return &RaiseEpochsResponse{} }
-func (*RaiseEpochsResponse) Key() int16                 { return RaiseEpochsKey }
+func (*RaiseEpochsResponse) Key() int16                 { return extension.KeyRaiseEpochs }
 func (*RaiseEpochsResponse) RequestKind() kmsg.Request  { return &RaiseEpochsRequest{} }
-func (*LeaveISRRequest) Key() int16                     { return LeaveISRKey }
+func (*LeaveISRRequest) Key() int16                     { return extension.KeyLeaveISR }
 func (*LeaveISRRequest) ResponseKind() kmsg.Response    { return &LeaveISRResponse{} }
-func (*LeaveISRResponse) Key() int16                    { return LeaveISRKey }
+func (*LeaveISRResponse) Key() int16                    { return extension.KeyLeaveISR }
 func (*LeaveISRResponse) RequestKind() kmsg.Request     { return &LeaveISRRequest{} }
 
 // emptyResponse is a response without fields.

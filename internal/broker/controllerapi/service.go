@@ -18,6 +18,7 @@ import (
 	"gregor/internal/broker/meta/controller"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/security/acl"
 )
 
@@ -160,15 +161,15 @@ func (d *Service) watchConnection(l heartbeatConn, from Caller) {
 
 func nameOf(req kmsg.Request) string {
 	switch req.Key() {
-	case RaiseEpochsKey:
+	case extension.KeyRaiseEpochs:
 		return "RaiseLeaderEpochs"
-	case CommitTierKey:
+	case extension.KeyCommitTier:
 		return "CommitTier"
-	case LeaveISRKey:
+	case extension.KeyLeaveISR:
 		return "LeaveISR"
-	case BackupKey:
+	case extension.KeyBackupChange:
 		return "ChangeBackup"
-	case ImportsKey:
+	case extension.KeyImports:
 		return "Imports"
 	}
 	return kmsg.NameForKey(req.Key())
@@ -412,7 +413,7 @@ func (d *Service) registerController(img *meta.Image, req *kmsg.ControllerRegist
 		c.Directory = old.Directory
 	}
 	req.UnknownTags.Each(func(tag uint32, v []byte) {
-		if tag == tagDirectory && len(v) == len(c.Directory) {
+		if tag == extension.TagDirectory && len(v) == len(c.Directory) {
 			c.Directory = meta.UUID(v)
 		}
 	})

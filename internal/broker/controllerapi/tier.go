@@ -14,11 +14,9 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/fields"
 )
-
-// CommitTierKey is the private key of a plan.TierCommit; see docs/formats/tier.md.
-const CommitTierKey int16 = 32007
 
 // CommitTierRequest carries a plan.TierCommit.
 type CommitTierRequest struct {
@@ -32,9 +30,9 @@ type CommitTierResponse struct {
 	Results []error
 }
 
-func (*CommitTierRequest) Key() int16                  { return CommitTierKey }
+func (*CommitTierRequest) Key() int16                  { return extension.KeyCommitTier }
 func (*CommitTierRequest) ResponseKind() kmsg.Response { return &CommitTierResponse{} }
-func (*CommitTierResponse) Key() int16                 { return CommitTierKey }
+func (*CommitTierResponse) Key() int16                 { return extension.KeyCommitTier }
 func (*CommitTierResponse) RequestKind() kmsg.Request  { return &CommitTierRequest{} }
 
 const (

@@ -8,22 +8,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/meta/plan"
+	"gregor/internal/protocol/extension"
 )
 
-// vitals are the content of tagVitals in a heartbeat and in its response.
+// vitals are the content of extension.TagVitals in a heartbeat and in its response.
 type vitals interface{ plan.Vitals | plan.PeerVitals }
 
 func setVitals[T vitals](tags *kmsg.Tags, v *T) {
 	if v != nil {
 		encoded, _ := json.Marshal(v) // These types cannot fail.
-		tags.Set(tagVitals, encoded)
+		tags.Set(extension.TagVitals, encoded)
 	}
 }
 
 // vitalsOf returns nil if the tag is missing or malformed: the heartbeat still counts.
 func vitalsOf[T vitals](tags *kmsg.Tags) (v *T) {
 	tags.Each(func(tag uint32, encoded []byte) {
-		if tag != tagVitals {
+		if tag != extension.TagVitals {
 			return
 		}
 		if err := json.Unmarshal(encoded, &v); err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/meta/plan"
+	"gregor/internal/protocol/extension"
 )
 
 func TestMalformedVitalsCountAsNone(t *testing.T) {
@@ -16,7 +17,7 @@ func TestMalformedVitalsCountAsNone(t *testing.T) {
 		``: false, `null`: false, `{"disk_delay_ns":"x"}`: false, `{"later":1,"conditions":[{"kind":"later"}]}`: true,
 	} {
 		var tags kmsg.Tags
-		tags.Set(tagVitals, []byte(encoded))
+		tags.Set(extension.TagVitals, []byte(encoded))
 		if got := vitalsOf[plan.Vitals](&tags); got != nil != valid {
 			t.Errorf("vitals of %q = %+v, want some: %v", encoded, got, valid)
 		}

@@ -20,9 +20,6 @@ import (
 	"gregor/internal/diagnose/linkstatus"
 )
 
-// PeerKey is the private API key of the requests of one broker's Service to another's.
-const PeerKey = 32013
-
 // Time-outs of requests to other brokers. A status includes a request for progress.
 const (
 	progressTimeout = 3 * time.Second

@@ -6,8 +6,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/base/objstore"
 	"gregor/internal/broker/api"
 	"gregor/internal/broker/backup"
@@ -17,6 +15,7 @@ import (
 	"gregor/internal/broker/node/metrics"
 	"gregor/internal/config"
 	"gregor/internal/protocol/backupapi"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire"
 )
 
@@ -93,5 +92,5 @@ func (co *coordination) backupRoutes() []api.Route {
 		}
 		return private(answer), nil
 	}
-	return []api.Route{api.Private(kmsg.Key(backup.CallKey), serve).Parks()}
+	return []api.Route{api.Private(extension.KeyBackupCall, serve).Parks()}
 }

@@ -111,7 +111,7 @@ func (co *coordination) close() {
 func (co *coordination) startCoordinators() {
 	inDoubt := indoubt.New(indoubt.Config{
 		Txns: co.txns, Groups: co.groups, Image: co.image.Load, Leader: co.leaderOf, Peers: co.pool, SendMarkers: co.sendMarkers,
-		PartitionsReadTag: api.TagPartitionsRead, Logger: co.logs.Logger(logCoord),
+		Logger: co.logs.Logger(logCoord),
 	})
 	co.coordinators = coordinators.New(coordinators.Config{
 		NodeID: co.live.Broker().NodeID, Image: co.image.Load, Served: co.served.Load, Log: co.coordinatorLog, InService: co.inService,

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/vfs"
-	"gregor/internal/broker/api"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/protocol/extension"
 )
 
 // batches reads the batches of the first segment of a log, with their places.
@@ -63,7 +63,7 @@ func spoil(t *testing.T, fs vfs.FS, log string, which func(i int, v batch.View, 
 }
 
 // troubles asks as the tools do.
-func troubles(t *testing.T, cl *kgo.Client, req kmsg.Request, tags *kmsg.Tags) (got []api.CoordinatorProblem) {
+func troubles(t *testing.T, cl *kgo.Client, req kmsg.Request, tags *kmsg.Tags) (got []extension.CoordinatorProblem) {
 	t.Helper()
 	tags.Set(10000, nil)
 	resp, err := cl.SeedBrokers()[0].Request(t.Context(), req)

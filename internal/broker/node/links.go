@@ -5,8 +5,6 @@ package node
 import (
 	"context"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/broker/api"
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/coord/group"
@@ -15,6 +13,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/config/servicetopic"
 	"gregor/internal/diagnose/linkstatus"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/protocol/wire/peer"
 )
@@ -31,7 +30,7 @@ func (n *Node) startLinks() {
 		Coordinators: copiedGroups{n.coordination}, Open: n.services.LinkSources(), Now: n.cfg.Now, Log: n.logs.Logger(logReplica),
 		TopicDefault: func(key string) (string, bool) { return n.live.Broker().TopicDefault(key) },
 		Ask: func(ctx context.Context, broker int32, request []byte) ([]byte, error) {
-			a, err := pool.To(broker).Do(ctx, peer.Request{Key: link.PeerKey, Flexible: true, Body: request})
+			a, err := pool.To(broker).Do(ctx, peer.Request{Key: extension.KeyLinkPeer, Flexible: true, Body: request})
 			if err != nil {
 				return nil, err
 			}
@@ -56,7 +55,7 @@ func (h *replicaHost) linkRoutes() []api.Route {
 		}
 		return wire.Reply{Body: answer, Flexible: true}, nil
 	}
-	return []api.Route{api.Private(kmsg.Key(link.PeerKey), serve)}
+	return []api.Route{api.Private(extension.KeyLinkPeer, serve)}
 }
 
 // linkHealth implements report.Config.Links.

@@ -8,9 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gregor/internal/broker/node/metrics"
-	"gregor/internal/broker/quorum"
-	"gregor/internal/broker/quorum/discovery"
-	"gregor/internal/broker/quorum/transport"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire"
 )
 
@@ -20,7 +18,7 @@ func TestQuorumRequestsAreCounted(t *testing.T) {
 	t.Parallel()
 	m := metrics.New()
 	m.Observe(metrics.Sources{Quorum: func() metrics.Quorum { return metrics.Quorum{} }})
-	for _, key := range []int16{transport.StepKey, transport.ChunkKey, quorum.FetchKey, discovery.Key} {
+	for _, key := range []int16{extension.KeyRaftStep, extension.KeySnapshotChunk, extension.KeyQuorumFetch, extension.KeyHandshake} {
 		m.Request(&wire.Timing{Key: key})
 	}
 	r := prometheus.NewRegistry()

@@ -7,28 +7,27 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/broker/api"
 	"gregor/internal/broker/node/network"
 	"gregor/internal/broker/quorum"
 	"gregor/internal/broker/quorum/discovery"
 	"gregor/internal/broker/quorum/transport"
 	"gregor/internal/config"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire"
 )
 
 // routes are the private requests of the quorum. They are served as soon as the node
 // listens.
 func (qm *quorumMember) routes() []api.Route {
-	handshake := api.Private(kmsg.Key(discovery.Key), qm.serveHandshake)
+	handshake := api.Private(extension.KeyHandshake, qm.serveHandshake)
 	logged := &network.Repeats{}
 	handshake.Denied = func(c *api.Call, body []byte) []byte { return qm.denyHandshake(c, body, logged) }
 	return []api.Route{
-		api.Private(kmsg.Key(transport.StepKey), qm.serveRaft),
-		api.Private(kmsg.Key(transport.ChunkKey), qm.serveRaft),
+		api.Private(extension.KeyRaftStep, qm.serveRaft),
+		api.Private(extension.KeySnapshotChunk, qm.serveRaft),
 		handshake,
-		api.Private(kmsg.Key(quorum.FetchKey), qm.serveFetch).Parks(),
+		api.Private(extension.KeyQuorumFetch, qm.serveFetch).Parks(),
 	}
 }
 

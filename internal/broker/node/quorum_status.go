@@ -17,6 +17,7 @@ import (
 	"gregor/internal/broker/node/metrics"
 	"gregor/internal/broker/quorum"
 	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/extension"
 )
 
 // Status implements api.Quorum, with the response of the leader.
@@ -59,7 +60,7 @@ func fromResponse(r *kmsg.DescribeQuorumResponse, out *api.QuorumStatus) error {
 	}
 	out.SnapshotEnd = -1
 	p.UnknownTags.Each(func(tag uint32, b []byte) {
-		if tag == api.TagSnapshot {
+		if tag == extension.TagSnapshot {
 			out.SnapshotEnd, _ = binary.Varint(b)
 		}
 	})

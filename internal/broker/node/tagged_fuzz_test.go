@@ -14,9 +14,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/config"
-	"gregor/internal/diagnose/activity"
-	"gregor/internal/diagnose/linkstatus"
-	"gregor/internal/protocol/backupapi"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/security/acl"
 	"gregor/internal/testing/assert"
@@ -58,7 +56,7 @@ func startTiered(f *testing.F) *Node {
 // FuzzTaggedRequests sends the JSON of our additions to DescribeLogDirs to a running node, as a user who may only describe.
 // Each request is answered, by an error that is the client's or by its tagged field, and creates no topic, point or link.
 func FuzzTaggedRequests(f *testing.F) {
-	tags := []uint32{activity.Tag, activity.DetailsTag, activity.TierTag, linkstatus.Tag, backupapi.Tag}
+	tags := []uint32{extension.TagActivity, extension.TagDetails, extension.TagTier, extension.TagLinks, extension.TagBackups}
 	for i, seeds := range [][]string{
 		{`{}`, `{"checksums":"AAAAAAAAAAA=","from":1,"after":2,"background":true}`, `{"history_of":"t","after":-1}`},
 		{`{"topic":"t","producers":[0,-1],"share_group":"g"}`},
@@ -93,7 +91,7 @@ func FuzzTaggedRequests(f *testing.F) {
 
 		answered := resp.ErrorCode == kerr.InvalidRequest.Code || resp.ErrorCode == kerr.TopicAuthorizationFailed.Code
 		resp.UnknownTags.Each(func(got uint32, answer []byte) {
-			answered = got == tag && (tag == activity.Tag || json.Valid(answer))
+			answered = got == tag && (tag == extension.TagActivity || json.Valid(answer))
 		})
 		if !answered {
 			t.Fatalf("tag %d with %q gets the error %d and no answer", tag, content, resp.ErrorCode)

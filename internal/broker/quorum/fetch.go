@@ -38,7 +38,6 @@ import (
 //	code 2    a chunk of a snapshot of size bytes
 //	code 3    refused: bytes are the reason
 //	code 4    there are no entries after index, or the snapshot does not exist any more
-const FetchKey int16 = 32001
 
 // FetchRequest is the request of an observer.
 type FetchRequest struct {

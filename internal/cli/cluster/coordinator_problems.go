@@ -11,34 +11,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/protocol/extension"
 )
 
-// tagCoordinatorProblems is a tagged field that asks a Gregor broker for the problems of its
-// coordinators; see docs/formats/inner-protocol.md.
-const tagCoordinatorProblems = 10000
-
-// coordinatorProblem is a partition of an internal topic that its coordinator cannot load, or could
-// load only in part.
-type coordinatorProblem struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	Failing   string `json:"failing"`
-	Losses    int    `json:"losses"`
-	Lost      []struct {
-		From   int64  `json:"from"`
-		Next   int64  `json:"next"`
-		Reason string `json:"reason"`
-	} `json:"lost"`
-}
-
 // fetchCoordinatorProblems asks one broker. Apache Kafka's brokers ignore the field.
-func fetchCoordinatorProblems(ctx context.Context, cl *kgo.Client, broker int32) []coordinatorProblem {
+func fetchCoordinatorProblems(ctx context.Context, cl *kgo.Client, broker int32) []extension.CoordinatorProblem {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
 	groups, txns := kmsg.NewPtrListGroupsRequest(), kmsg.NewPtrListTransactionsRequest()
-	groups.UnknownTags.Set(tagCoordinatorProblems, nil)
-	txns.UnknownTags.Set(tagCoordinatorProblems, nil)
-	var all []coordinatorProblem
+	groups.UnknownTags.Set(extension.TagCoordinatorProblems, nil)
+	txns.UnknownTags.Set(extension.TagCoordinatorProblems, nil)
+	var all []extension.CoordinatorProblem
 	for _, req := range []kmsg.Request{groups, txns} {
 		resp, err := cl.Broker(int(broker)).Request(ctx, req)
 		if err != nil {
@@ -54,8 +38,8 @@ func fetchCoordinatorProblems(ctx context.Context, cl *kgo.Client, broker int32)
 			continue
 		}
 		tags.Each(func(tag uint32, b []byte) {
-			var ts []coordinatorProblem
-			if tag == tagCoordinatorProblems && json.Unmarshal(b, &ts) == nil {
+			var ts []extension.CoordinatorProblem
+			if tag == extension.TagCoordinatorProblems && json.Unmarshal(b, &ts) == nil {
 				all = append(all, ts...)
 			}
 		})
@@ -63,8 +47,8 @@ func fetchCoordinatorProblems(ctx context.Context, cl *kgo.Client, broker int32)
 	return all
 }
 
-// text describes the problem and its effect.
-func (t coordinatorProblem) text() string {
+// coordinatorProblemText describes the problem and its effect.
+func coordinatorProblemText(t extension.CoordinatorProblem) string {
 	whose, effect := "groups", "their consumers may read records again"
 	if strings.HasPrefix(t.Topic, "__transaction") {
 		whose, effect = "transactions", "their producers must be restarted"
@@ -93,7 +77,7 @@ func (t coordinatorProblem) text() string {
 
 // coordinatorMessages returns a line for each coordinator problem, for status.
 func (v *clusterView) coordinatorMessages(ctx context.Context, cl *kgo.Client) []string {
-	found := make([][]coordinatorProblem, len(v.Brokers))
+	found := make([][]extension.CoordinatorProblem, len(v.Brokers))
 	var wg sync.WaitGroup
 	for i, b := range v.Brokers {
 		if !b.Fenced && v.unresponsive[b.ID] == nil {
@@ -104,7 +88,7 @@ func (v *clusterView) coordinatorMessages(ctx context.Context, cl *kgo.Client) [
 	var lines []string
 	for i, b := range v.Brokers {
 		for _, t := range found[i] {
-			lines = append(lines, fmt.Sprintf("broker %d %s", b.ID, t.text()))
+			lines = append(lines, fmt.Sprintf("broker %d %s", b.ID, coordinatorProblemText(t)))
 		}
 	}
 	return lines
@@ -116,7 +100,7 @@ func checkCoordinators(ctx context.Context, cl *kgo.Client, broker int32) []Find
 	for _, t := range fetchCoordinatorProblems(ctx, cl, broker) {
 		f := Finding{
 			Check: fmt.Sprintf("coordinator of %s-%d", t.Topic, t.Partition),
-			State: stateWarning, Found: fmt.Sprintf("broker %d %s", broker, t.text()),
+			State: stateWarning, Found: fmt.Sprintf("broker %d %s", broker, coordinatorProblemText(t)),
 			Do: "check the disk. To survive the loss of a disk, set offsets.topic.replication.factor and transaction.state.log.replication.factor to 3 before these topics are created"}
 		if t.Failing != "" {
 			f.State = stateProblem

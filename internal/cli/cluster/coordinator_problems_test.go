@@ -4,11 +4,13 @@ package cluster
 
 import (
 	"testing"
+
+	"gregor/internal/protocol/extension"
 )
 
 func TestCoordinatorProblemInWords(t *testing.T) {
 	t.Parallel()
-	got := coordinatorProblem{Topic: "__transaction_state", Partition: 3, Failing: "the disk is away"}.text()
+	got := coordinatorProblemText(extension.CoordinatorProblem{Topic: "__transaction_state", Partition: 3, Failing: "the disk is away"})
 	if got != "cannot load __transaction_state-3, whose transactions wait: the disk is away" {
 		t.Error(got)
 	}

@@ -16,27 +16,13 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/protocol/extension"
 )
 
-// tagDamage is the tagged field, in a partition of a DescribeLogDirs response, that lists damaged
-// records (docs/formats/replication.md).
-const tagDamage = 10000
-
-// logDamage is the content of that field: the damage in one broker's log. Offsets are [first, next).
-type logDamage struct {
-	Damaged   [][2]int64 `json:"damaged"`
-	WaitsFor  []int32    `json:"waits_for"`
-	Repaired  int        `json:"repaired"`
-	Lost      [][2]int64 `json:"lost"`
-	Truncated [][2]int64 `json:"truncated"`
-	Gaps      [][2]int64 `json:"gaps"`
-	GapsOpen  bool       `json:"gaps_open"`
-}
-
 // parseDamageTag reads the tag; ok is false when there is none.
-func parseDamageTag(p *kmsg.DescribeLogDirsResponseDirTopicPartition) (d logDamage, ok bool) {
+func parseDamageTag(p *kmsg.DescribeLogDirsResponseDirTopicPartition) (d extension.LogDamage, ok bool) {
 	p.UnknownTags.Each(func(tag uint32, b []byte) {
-		if tag == tagDamage {
+		if tag == extension.TagDamage {
 			ok = json.Unmarshal(b, &d) == nil
 		}
 	})
@@ -49,10 +35,10 @@ func (v *clusterView) addDamage(at client.TopicPartition, broker int32, p *kmsg.
 		return
 	}
 	if v.damage == nil {
-		v.damage = map[client.TopicPartition]map[int32]logDamage{}
+		v.damage = map[client.TopicPartition]map[int32]extension.LogDamage{}
 	}
 	if v.damage[at] == nil {
-		v.damage[at] = map[int32]logDamage{}
+		v.damage[at] = map[int32]extension.LogDamage{}
 	}
 	v.damage[at][broker] = d
 }
@@ -101,7 +87,7 @@ func inclusive(rs [][2]int64) []offsetRange {
 }
 
 // damageReport combines the brokers' reports by partition.
-func damageReport(told map[client.TopicPartition]map[int32]logDamage) []damageStatus {
+func damageReport(told map[client.TopicPartition]map[int32]extension.LogDamage) []damageStatus {
 	out := []damageStatus{}
 	for _, p := range slices.SortedFunc(maps.Keys(told), func(a, b client.TopicPartition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))

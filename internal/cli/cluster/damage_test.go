@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/protocol/extension"
 )
 
 // damaged returns a partition of a response with the tagged field, encoded and decoded.
@@ -19,7 +20,7 @@ func damaged(t *testing.T, tag string) *kmsg.DescribeLogDirsResponseDirTopicPart
 	t.Helper()
 	p := kmsg.NewDescribeLogDirsResponseDirTopicPartition()
 	if tag != "" {
-		p.UnknownTags.Set(tagDamage, []byte(tag))
+		p.UnknownTags.Set(extension.TagDamage, []byte(tag))
 	}
 	sent := kmsg.NewPtrDescribeLogDirsResponse()
 	sent.Version = 4

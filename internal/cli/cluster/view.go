@@ -23,6 +23,7 @@ import (
 	"gregor/internal/client/admin"
 	"gregor/internal/client/reassign"
 	"gregor/internal/diagnose"
+	"gregor/internal/protocol/extension"
 )
 
 // clusterView is the state of a cluster as a client can see it. It is combined from several responses,
@@ -39,13 +40,13 @@ type clusterView struct {
 	Features     []featureStatus     // that can be upgraded; set by status only
 	dirs         map[int32][]dirView // the log directories of brokers that respond
 	quorum       diagnose.Quorum
-	lostVotes    []string                                      // see findLostVotes
-	logs         map[client.TopicPartition]map[int32]logView   // by broker
-	damage       map[client.TopicPartition]map[int32]logDamage // by broker
-	unresponsive map[int32]error                               // brokers that do not respond
-	draining     map[int32]bool                                // brokers that are being drained
-	reports      map[int32]diagnose.Broker                     // see fetchReports
-	stalled      map[replicaLink]bool                          // see markStalled; set by status only
+	lostVotes    []string                                                // see findLostVotes
+	logs         map[client.TopicPartition]map[int32]logView             // by broker
+	damage       map[client.TopicPartition]map[int32]extension.LogDamage // by broker
+	unresponsive map[int32]error                                         // brokers that do not respond
+	draining     map[int32]bool                                          // brokers that are being drained
+	reports      map[int32]diagnose.Broker                               // see fetchReports
+	stalled      map[replicaLink]bool                                    // see markStalled; set by status only
 }
 
 func newClusterView() *clusterView {

@@ -15,6 +15,7 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/diagnose/diagnosis"
+	"gregor/internal/protocol/extension"
 )
 
 // Observation is what the cluster tells of a group at one time.
@@ -124,14 +125,14 @@ func hasRecords(f diagnosis.Facts) bool { return f.Lag != 0 && f.Next < f.End }
 func GroupActivity(ctx context.Context, cl *kgo.Client, id string) (a diagnosis.Activity, err error) {
 	req := kmsg.NewPtrDescribeGroupsRequest()
 	req.Groups = []string{id}
-	req.UnknownTags.Set(diagnosis.Tag, nil)
+	req.UnknownTags.Set(extension.TagGroupActivity, nil)
 	resp, err := AskCoordinator(ctx, cl, id, req)
 	if err != nil {
 		return a, err
 	}
 	for _, g := range resp.(*kmsg.DescribeGroupsResponse).Groups {
 		g.UnknownTags.Each(func(tag uint32, value []byte) {
-			if tag == diagnosis.Tag {
+			if tag == extension.TagGroupActivity {
 				err = json.Unmarshal(value, &a)
 			}
 		})

@@ -4,7 +4,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -13,7 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
+	"gregor/internal/diagnose/brokercall"
 	"gregor/internal/diagnose/linkstatus"
+	"gregor/internal/protocol/extension"
 )
 
 // ErrNoLinks means that the cluster does not know requests about links.
@@ -22,10 +23,6 @@ var ErrNoLinks = errors.New("this cluster has no links: it is Apache Kafka, or a
 // AskLinks sends a request about links to one broker. Only a request that changes nothing is sent to a second one
 // after it may have reached the first.
 func AskLinks(ctx context.Context, cl *kgo.Client, r linkstatus.Request) (*linkstatus.Response, error) {
-	content, err := json.Marshal(r)
-	if err != nil {
-		return nil, err
-	}
 	cluster, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, cl)
 	if err != nil {
 		return nil, err
@@ -34,15 +31,14 @@ func AskLinks(ctx context.Context, cl *kgo.Client, r linkstatus.Request) (*links
 	err = kerr.BrokerNotAvailable
 	for _, b := range cluster.Brokers {
 		broker := cl.Broker(int(b.NodeID))
-		req := &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}}
 		if !reads {
-			if _, err = req.RequestWith(ctx, broker); err != nil {
+			probe := &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}}
+			if _, err = probe.RequestWith(ctx, broker); err != nil {
 				continue
 			}
 		}
-		req.UnknownTags.Set(linkstatus.Tag, content)
 		var resp *kmsg.DescribeLogDirsResponse
-		resp, err = req.RequestWith(ctx, broker)
+		resp, err = brokercall.Links.Send(ctx, broker, r)
 		if err == nil {
 			return linkResponse(resp)
 		}
@@ -60,17 +56,11 @@ func linkResponse(resp *kmsg.DescribeLogDirsResponse) (*linkstatus.Response, err
 	if err := client.CodeError(resp.ErrorCode, nil); err != nil {
 		return nil, err
 	}
-	var content []byte
-	resp.UnknownTags.Each(func(tag uint32, b []byte) {
-		if tag == linkstatus.Tag {
-			content = b
-		}
-	})
-	if content == nil {
+	answer, err := brokercall.Links.Response(&resp.UnknownTags)
+	if errors.Is(err, extension.ErrAbsent) {
 		return nil, ErrNoLinks
 	}
-	var answer linkstatus.Response
-	if err := json.Unmarshal(content, &answer); err != nil {
+	if err != nil {
 		return nil, fmt.Errorf("the broker's answer about links: %w", err)
 	}
 	return &answer, client.CodeError(answer.Code, &answer.Message)

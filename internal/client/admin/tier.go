@@ -4,13 +4,13 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/brokercall"
+	"gregor/internal/protocol/extension"
 )
 
 // ErrNoTier is the error of a broker that does not know the requests of gregor tier.
@@ -22,23 +22,11 @@ type TierRefusal struct{ Reason string }
 func (r *TierRefusal) Error() string { return r.Reason }
 
 // AskTier sends a request about tiered storage to one broker.
-func AskTier(ctx context.Context, broker kmsg.Requestor, ask activity.TierRequest) (answer activity.TierResponse, err error) {
-	content, _ := json.Marshal(ask) // Strings and numbers always have a JSON form.
-	req := &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}}
-	req.UnknownTags.Set(activity.TierTag, content)
-	resp, err := req.RequestWith(ctx, broker)
-	if err != nil {
-		return answer, err
+func AskTier(ctx context.Context, broker kmsg.Requestor, ask activity.TierRequest) (activity.TierResponse, error) {
+	answer, err := brokercall.Tier.Do(ctx, broker, ask)
+	if errors.Is(err, extension.ErrAbsent) {
+		return answer, ErrNoTier
 	}
-	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-		return answer, err
-	}
-	err = ErrNoTier
-	resp.UnknownTags.Each(func(tag uint32, content []byte) {
-		if tag == activity.TierTag {
-			err = json.Unmarshal(content, &answer)
-		}
-	})
 	if err == nil && answer.Error != "" {
 		return answer, &TierRefusal{answer.Error}
 	}

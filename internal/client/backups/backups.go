@@ -5,7 +5,6 @@ package backups
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -16,7 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/wait"
+	"gregor/internal/diagnose/brokercall"
 	"gregor/internal/protocol/backupapi"
+	"gregor/internal/protocol/extension"
 )
 
 // ErrUnsupported is the error for a broker that ignores the requests.
@@ -148,22 +149,15 @@ func (c *Client) findDriver(ctx context.Context) error {
 }
 
 func (c *Client) send(ctx context.Context, req backupapi.Request) (*backupapi.Response, error) {
-	content, err := json.Marshal(req)
+	tags, err := c.exchange(ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	tags, err := c.exchange(ctx, req.Op, content)
-	if err != nil {
-		return nil, err
-	}
-	var resp *backupapi.Response
-	err = ErrUnsupported
-	tags.Each(func(tag uint32, content []byte) {
-		if tag == backupapi.Tag {
-			err = json.Unmarshal(content, &resp)
-		}
-	})
+
+	resp, err := brokercall.Backups.Response(tags)
 	switch {
+	case errors.Is(err, extension.ErrAbsent):
+		return nil, ErrUnsupported
 	case err != nil:
 		return nil, err
 	case resp == nil:
@@ -175,25 +169,25 @@ func (c *Client) send(ctx context.Context, req backupapi.Request) (*backupapi.Re
 }
 
 // exchange sends a request without partitions, on which no broker acts, and returns the tags of the response.
-func (c *Client) exchange(ctx context.Context, op backupapi.Op, content []byte) (*kmsg.Tags, error) {
+func (c *Client) exchange(ctx context.Context, req backupapi.Request) (*kmsg.Tags, error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	broker := c.kafka.Broker(int(c.driver))
-	if op.Reads() {
-		req := kmsg.NewPtrDescribeLogDirsRequest()
-		req.Topics = []kmsg.DescribeLogDirsRequestTopic{}
-		req.UnknownTags.Set(backupapi.Tag, content)
-		resp, err := broker.Request(ctx, req)
+	if req.Op.Reads() {
+		resp, err := brokercall.Backups.Send(ctx, broker, req)
 		if err != nil {
 			return nil, err
 		}
-		return &resp.(*kmsg.DescribeLogDirsResponse).UnknownTags, nil
+		return &resp.UnknownTags, nil
 	}
-	req := kmsg.NewPtrAlterReplicaLogDirsRequest()
-	req.UnknownTags.Set(backupapi.Tag, content)
-	resp, err := broker.Request(ctx, req)
+
+	alter := kmsg.NewPtrAlterReplicaLogDirsRequest()
+	if err := brokercall.Backups.SetRequest(&alter.UnknownTags, req); err != nil {
+		return nil, err
+	}
+	resp, err := alter.RequestWith(ctx, broker)
 	if err != nil {
 		return nil, err
 	}
-	return &resp.(*kmsg.AlterReplicaLogDirsResponse).UnknownTags, nil
+	return &resp.UnknownTags, nil
 }

@@ -11,20 +11,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/internaltopic"
-)
-
-// Gregor's tagged fields; see docs/formats/inner-protocol.md.
-const (
-	tagResign   = 10000
-	tagSnapshot = 10000
 )
 
 // Resign has the most up-to-date other voter take over, if the given one leads.
 func Resign(ctx context.Context, cl kmsg.Requestor, leader int32) error {
 	req := kmsg.NewPtrElectLeadersRequest()
 	req.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: internaltopic.Metadata, Partitions: []int32{0}}}
-	req.UnknownTags.Set(tagResign, binary.BigEndian.AppendUint32(nil, uint32(leader)))
+	req.UnknownTags.Set(extension.TagResign, binary.BigEndian.AppendUint32(nil, uint32(leader)))
 	resp, err := req.RequestWith(ctx, cl)
 	if err != nil {
 		return err
@@ -47,12 +42,12 @@ func Resign(ctx context.Context, cl kmsg.Requestor, leader int32) error {
 // none, and -1 if the leader does not tell.
 func SnapshotEnd(ctx context.Context, cl kmsg.Requestor) (end int64, err error) {
 	p, _, err := client.DescribeQuorum(ctx, func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-		req.(*kmsg.DescribeQuorumRequest).UnknownTags.Set(tagSnapshot, nil)
+		req.(*kmsg.DescribeQuorumRequest).UnknownTags.Set(extension.TagSnapshot, nil)
 		return cl.Request(ctx, req)
 	})
 	end = -1
 	p.UnknownTags.Each(func(tag uint32, b []byte) {
-		if tag == tagSnapshot {
+		if tag == extension.TagSnapshot {
 			end, _ = binary.Varint(b)
 		}
 	})

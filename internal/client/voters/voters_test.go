@@ -15,6 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/protocol/extension"
 )
 
 // fakeQuorum responds as a leader does, and notes the changes that it is asked for.
@@ -48,7 +50,7 @@ func (q *fakeQuorum) Request(_ context.Context, req kmsg.Request) (kmsg.Response
 		}
 	}
 	if q.snapshotEnd != nil && req.(*kmsg.DescribeQuorumRequest).UnknownTags.Len() > 0 {
-		p.UnknownTags.Set(tagSnapshot, q.snapshotEnd)
+		p.UnknownTags.Set(extension.TagSnapshot, q.snapshotEnd)
 	}
 	return &kmsg.DescribeQuorumResponse{
 		Topics: []kmsg.DescribeQuorumResponseTopic{{Partitions: []kmsg.DescribeQuorumResponseTopicPartition{p}}},

@@ -17,10 +17,6 @@ import (
 	"gregor/internal/diagnose/linkstatus"
 )
 
-// Tag is the tagged field of DescribeLogDirs that carries a Request and its response. Kafka's brokers
-// ignore it.
-const Tag = 10001
-
 // Unknown is a figure that is not known.
 const Unknown = -1
 

@@ -6,9 +6,6 @@ import (
 	"time"
 )
 
-// TierTag is the tagged field of DescribeLogDirs that carries a TierRequest and its TierResponse, as JSON.
-const TierTag = 10010
-
 // Tier is what a broker reports of its store.
 type Tier struct {
 	URL string `json:"url"`

@@ -13,10 +13,6 @@ import (
 	"gregor/internal/diagnose/rebalance"
 )
 
-// Tag is a tagged field of DescribeGroups. If a request has it, each group of the response has its
-// Activity as JSON in the same tag, whatever its kind. Kafka's brokers ignore it.
-const Tag = 10000
-
 // Activity is what a group did lately.
 type Activity struct {
 	Now        time.Time          `json:"now"` // by the clock of the coordinator, like the other times

@@ -11,9 +11,6 @@ import (
 	"time"
 )
 
-// Tag is the tagged field of the request and of the response.
-const Tag = 10030
-
 // MirrorNote begins the message of a mirror's partition in a DescribeProducers response. The link's name follows.
 const MirrorNote = "mirror of link "
 

@@ -9,10 +9,6 @@ import (
 	"time"
 )
 
-// Tag is the tagged field with a Request, and with the Response. Requests that change something are sent
-// in AlterReplicaLogDirs, and the others in DescribeLogDirs.
-const Tag = 10020
-
 // Op is what a Request asks for. It is also the name of the request in the audit log.
 type Op string
 

@@ -2,10 +2,6 @@
 
 package acl
 
-// PolicyTag is Gregor's tagged field in DescribeAcls. Empty in a request, it asks for the Policy, which
-// the response has as JSON if the client may alter the cluster.
-const PolicyTag = 10000
-
 // Policy is what a tool needs besides the entries to decide as a broker does.
 type Policy struct {
 	SuperUsers   []string `json:"super_users"`

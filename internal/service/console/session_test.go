@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/brokertest"
-	"gregor/internal/diagnose/activity"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/security/acl"
 	"gregor/internal/security/certs/certstest"
 	"gregor/internal/service"
@@ -50,7 +50,7 @@ func TestIdentitiesSeeWhatTheyMayDescribe(t *testing.T) {
 
 	// A standalone console asks the broker as the user.
 	req := &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}}
-	req.UnknownTags.Set(activity.Tag, []byte("{}"))
+	req.UnknownTags.Set(extension.TagActivity, []byte("{}"))
 	for user, sees := range map[string]bool{"ann": true, "bob": false} {
 		resp, err := f.broker.User(user).Broker(1).Request(t.Context(), req)
 		f.check(err)

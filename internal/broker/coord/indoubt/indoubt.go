@@ -35,6 +35,7 @@ import (
 	"gregor/internal/broker/coord/txn"
 	"gregor/internal/broker/meta"
 	"gregor/internal/config"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire/peer"
 )
 
@@ -48,10 +49,7 @@ type Config struct {
 	// Peers are the brokers, including this one.
 	Peers       *peer.Pool
 	SendMarkers func(ctx context.Context, to int32, req *kmsg.WriteTxnMarkersRequest) (*kmsg.WriteTxnMarkersResponse, error)
-	// PartitionsReadTag is the tagged field of ListTransactions that requests the number of
-	// partitions whose coordinators answered.
-	PartitionsReadTag uint32
-	Logger            *slog.Logger
+	Logger      *slog.Logger
 }
 
 // Resolver is safe for concurrent use.
@@ -328,7 +326,7 @@ func (r *Resolver) inTransaction(ctx context.Context, producers map[int64]bool) 
 	for id := range producers {
 		req.ProducerIDFilters = append(req.ProducerIDFilters, id)
 	}
-	req.UnknownTags.Set(r.cfg.PartitionsReadTag, nil)
+	req.UnknownTags.Set(extension.TagPartitionsRead, nil)
 	known, read := map[int64]bool{}, uint64(0)
 	for leader := range leaders {
 		resp, err := peer.Ask[*kmsg.ListTransactionsResponse](ctx, r.cfg.Peers.To(leader), req)
@@ -342,7 +340,7 @@ func (r *Resolver) inTransaction(ctx context.Context, producers map[int64]bool) 
 			known[t.ProducerID] = true
 		}
 		resp.UnknownTags.Each(func(tag uint32, b []byte) {
-			if k, size := binary.Uvarint(b); tag == r.cfg.PartitionsReadTag && size > 0 {
+			if k, size := binary.Uvarint(b); tag == extension.TagPartitionsRead && size > 0 {
 				read += k
 			}
 		})

@@ -18,6 +18,7 @@ import (
 	"gregor/internal/broker/quorum"
 	"gregor/internal/broker/quorum/discovery"
 	"gregor/internal/broker/quorum/voting"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire/peer"
 )
 
@@ -203,7 +204,7 @@ func (e *Entry) askLeader(ctx context.Context, addr string) *quorum.Voter {
 	p := peer.New(e.cfg.Peer(), func() (string, error) { return addr, nil })
 	defer p.Close()
 	q := quorum.FetchRequest{Cluster: e.Cluster, Node: e.cfg.Live.Broker().NodeID, Directory: e.Voter.ID, Snapshot: true}
-	answer, err := p.Do(ctx, peer.Request{Key: quorum.FetchKey, Flexible: true, Body: q.Append(nil)})
+	answer, err := p.Do(ctx, peer.Request{Key: extension.KeyQuorumFetch, Flexible: true, Body: q.Append(nil)})
 	if err != nil {
 		return nil
 	}

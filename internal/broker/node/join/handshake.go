@@ -9,6 +9,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/quorum"
 	"gregor/internal/broker/quorum/discovery"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire/peer"
 )
 
@@ -51,7 +52,7 @@ func (e *Entry) HandshakeWith(ctx context.Context, addr string) (discovery.Hands
 func (e *Entry) SendHandshake(ctx context.Context, addr string, g discovery.Handshake) (discovery.Handshake, error) {
 	p := peer.New(e.cfg.Peer(), func() (string, error) { return addr, nil })
 	defer p.Close()
-	a, err := p.Do(ctx, peer.Request{Key: discovery.Key, Flexible: true, Body: g.Append(nil)})
+	a, err := p.Do(ctx, peer.Request{Key: extension.KeyHandshake, Flexible: true, Body: g.Append(nil)})
 	if err != nil {
 		return discovery.Handshake{}, err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire"
 )
 
@@ -212,7 +213,7 @@ var (
 
 // The keys of the metadata quorum's requests: messages, fetches and chunks of
 // snapshots.
-const firstQuorumKey, lastQuorumKey = 32000, 32002
+const firstQuorumKey, lastQuorumKey = extension.KeyRaftStep, extension.KeySnapshotChunk
 
 // Request counts one answered request.
 func (m *Metrics) Request(t *wire.Timing) {

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/quorum"
 	"gregor/internal/broker/quorum/discovery"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire/peer"
 )
 
@@ -45,7 +46,7 @@ func (c *Connector) CheckBrokerAt(addr string) peer.Check {
 func (c *Connector) check(isWanted func(reached discovery.Handshake) bool) peer.Check {
 	return func(ask func(peer.Request) (peer.Answer, error)) (bool, error) {
 		own := c.cfg.Handshake()
-		answer, err := ask(peer.Request{Key: discovery.Key, Flexible: true, Body: own.Append(nil)})
+		answer, err := ask(peer.Request{Key: extension.KeyHandshake, Flexible: true, Body: own.Append(nil)})
 		if err != nil {
 			return false, fmt.Errorf("ask which node it is: %w", err)
 		}

@@ -14,15 +14,12 @@ import (
 	"time"
 
 	"gregor/internal/broker/api"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/fields"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/protocol/wire/peer"
 	"gregor/internal/security/acl"
 )
-
-// keyActAs is described in docs/formats/inner-protocol.md. Like all private keys it needs ClusterAction,
-// with which a node forwards requests in any client's name already.
-const keyActAs = api.FirstPrivate + 20
 
 const (
 	serviceDialTimeout = 10 * time.Second
@@ -92,7 +89,7 @@ func (s *Services) introduce(ctx context.Context, nc net.Conn, addr string, who 
 	for _, g := range who.Groups {
 		body = fields.AppendBytes(body, g)
 	}
-	_, err := ask(peer.Request{Key: int16(keyActAs), Flexible: true, Body: body})
+	_, err := ask(peer.Request{Key: extension.KeyActAs, Flexible: true, Body: body})
 	return err
 }
 

@@ -24,6 +24,7 @@ import (
 	"gregor/internal/broker/node/authz"
 	"gregor/internal/broker/node/peers"
 	"gregor/internal/config"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/protocol/wire/peer"
 	"gregor/internal/security/acl"
@@ -58,9 +59,9 @@ func NewHost(cfg Config) *Host {
 // Routes are the private requests that the services of other nodes send.
 func (h *Host) Routes() []api.Route {
 	return []api.Route{
-		api.Private(keyActAs, serveActAs),
-		api.Private(keyVerify, h.Services.serveVerify),
-		api.Private(keyServiceURL, h.Services.serveURL),
+		api.Private(extension.KeyActAs, serveActAs),
+		api.Private(extension.KeyVerifyToken, h.Services.serveVerify),
+		api.Private(extension.KeyServiceURL, h.Services.serveURL),
 	}
 }
 

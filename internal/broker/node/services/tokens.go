@@ -13,13 +13,11 @@ import (
 	"strings"
 
 	"gregor/internal/broker/api"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/fields"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/protocol/wire/peer"
 )
-
-// keyVerify is described in docs/formats/inner-protocol.md.
-const keyVerify = api.FirstPrivate + 21
 
 var errSignature = errors.New("the signature is not valid")
 
@@ -42,7 +40,7 @@ func (s *Services) Verify(ctx context.Context, purpose, token string) ([]byte, e
 		return nil, errSignature
 	}
 	body := fields.AppendBytes(fields.AppendBytes(nil, purpose), token)
-	a, err := s.peers().To(signer).Do(ctx, peer.Request{Key: int16(keyVerify), Flexible: true, Body: body})
+	a, err := s.peers().To(signer).Do(ctx, peer.Request{Key: extension.KeyVerifyToken, Flexible: true, Body: body})
 	if err != nil {
 		return nil, fmt.Errorf("ask broker %d about its signature: %w", signer, err)
 	}

@@ -8,12 +8,10 @@ import (
 	"sync"
 
 	"gregor/internal/broker/api"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/protocol/wire/peer"
 )
-
-// keyServiceURL is described in docs/formats/inner-protocol.md.
-const keyServiceURL = api.FirstPrivate + 22
 
 // Advertise tells other nodes where a service of this one listens.
 func (s *Services) Advertise(service, url string) { s.urls.Store(service, url) }
@@ -29,7 +27,7 @@ func (s *Services) Advertised(ctx context.Context, service string) []string {
 		}
 		asking.Go(func() {
 			if a, err := s.peers().To(b.ID).Do(ctx, peer.Request{
-				Key: int16(keyServiceURL), Flexible: true, Body: []byte(service),
+				Key: extension.KeyServiceURL, Flexible: true, Body: []byte(service),
 			}); err == nil {
 				urls[i] = string(a.Body)
 			}

@@ -12,9 +12,6 @@ import (
 	"gregor/internal/protocol/fields"
 )
 
-// Key of the request.
-const Key int16 = 32010
-
 // Handshake is what a node sends to another, and the answer.
 type Handshake struct {
 	Node      int32

@@ -25,6 +25,7 @@ import (
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/quorum"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire/peer"
 )
 
@@ -291,7 +292,7 @@ func (o *Observer) request(q quorum.FetchRequest) (quorum.FetchResponse, func(),
 	q.Cluster, q.Node, q.Directory, q.Controller = o.cfg.Cluster, o.cfg.Node, o.cfg.Directory, o.cfg.Controller
 	ctx, cancel := context.WithTimeout(o.ctx, q.Wait+responseTimeout)
 	defer cancel()
-	answer, err := o.peer.Do(ctx, peer.Request{Key: quorum.FetchKey, Flexible: true, Body: q.Append(nil)})
+	answer, err := o.peer.Do(ctx, peer.Request{Key: extension.KeyQuorumFetch, Flexible: true, Body: q.Append(nil)})
 	if err != nil {
 		return quorum.FetchResponse{}, nil, err
 	}

@@ -13,12 +13,6 @@ import (
 	"gregor/internal/protocol/fields"
 )
 
-// Keys of the requests.
-const (
-	StepKey  int16 = 32000
-	ChunkKey int16 = 32002
-)
-
 // code is the result in a response.
 type code byte
 
@@ -76,7 +70,7 @@ func decodeStep(b []byte) (cluster string, ms []*pb.Message, err error) {
 	return cluster, ms, nil
 }
 
-// chunk is the body of a ChunkKey request.
+// chunk is the body of a request with extension.KeySnapshotChunk.
 type chunk struct {
 	cluster     string
 	from, to    uint64

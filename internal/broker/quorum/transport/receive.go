@@ -9,6 +9,8 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	"gregor/internal/protocol/extension"
 )
 
 // Receiver decodes the requests of Senders and passes their messages to Raft.
@@ -47,9 +49,9 @@ func NotReady(text string) []byte { return encodeAnswer(notReady, text) }
 // request is malformed or for another voter, and the connection is to be closed.
 func (r *Receiver) Serve(key int16, body []byte) (answer []byte, err error) {
 	switch key {
-	case StepKey:
+	case extension.KeyRaftStep:
 		return r.messages(body)
-	case ChunkKey:
+	case extension.KeySnapshotChunk:
 		return r.chunk(body)
 	}
 	return nil, errMalformed

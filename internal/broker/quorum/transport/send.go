@@ -12,6 +12,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire/peer"
 )
 
@@ -229,7 +230,7 @@ func (l *link) run() {
 				return
 			}
 		}
-		err := l.request(StepKey, appendStep(nil, l.c.cfg.Cluster, ms))
+		err := l.request(extension.KeyRaftStep, appendStep(nil, l.c.cfg.Cluster, ms))
 		if l.ctx.Err() != nil {
 			return
 		}
@@ -332,7 +333,7 @@ func (l *link) snapshot(m *pb.Message) error {
 			if k.last() {
 				k.message = message
 			}
-			err = l.request(ChunkKey, k.encode())
+			err = l.request(extension.KeySnapshotChunk, k.encode())
 			at += len(k.piece)
 			if err != nil || k.last() {
 				break

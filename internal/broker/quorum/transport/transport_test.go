@@ -16,6 +16,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire/peer"
 )
 
@@ -240,7 +241,7 @@ func TestChunksOutOfLine(t *testing.T) {
 		if k.last() {
 			k.message = []byte{8, 7} // MsgSnap, but of no index
 		}
-		a, err := s.r.Serve(ChunkKey, k.encode())
+		a, err := s.r.Serve(extension.KeySnapshotChunk, k.encode())
 		if err != nil {
 			return 99
 		}
@@ -271,9 +272,9 @@ func FuzzReceive(f *testing.F) {
 	f.Add(false, chunk{cluster: "c", index: 1, size: 2, piece: []byte("ab"), message: m}.encode())
 	f.Fuzz(func(t *testing.T, step bool, b []byte) {
 		s := newStation("c")
-		key := ChunkKey
+		key := int16(extension.KeySnapshotChunk)
 		if step {
-			key = StepKey
+			key = extension.KeyRaftStep
 		}
 		if a, err := s.r.Serve(key, b); err == nil {
 			if _, _, err := decodeAnswer(a); err != nil {

@@ -13,16 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/protocol/apierror"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire/peer"
 )
 
-// tagForwarded marks a request that a node has forwarded to the leader, which does not forward it
-// again.
-const tagForwarded = 10010
-
-func isForwarded(tags *kmsg.Tags) (found bool) {
-	tags.Each(func(tag uint32, _ []byte) { found = found || tag == tagForwarded })
-	return found
+func isForwarded(tags *kmsg.Tags) bool {
+	return extension.Has(tags, extension.TagForwarded)
 }
 
 // leaderTimeout is how long a request about the quorum waits for a leader.
@@ -35,7 +31,7 @@ func (c *Changes) AtLeader(ctx context.Context, req kmsg.Request, tags *kmsg.Tag
 	defer cancel()
 	once := isForwarded(tags)
 	if !once {
-		tags.Set(tagForwarded, nil)
+		tags.Set(extension.TagForwarded, nil)
 	}
 	for {
 		moved := c.cfg.Quorum.LeaderChanged()

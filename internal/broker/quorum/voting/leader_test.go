@@ -16,6 +16,7 @@ import (
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/quorum"
+	"gregor/internal/protocol/extension"
 )
 
 // noQuorum has no voters, and its leader does not change.
@@ -77,7 +78,7 @@ func TestForwardedToTheLeader(t *testing.T) {
 				req := kmsg.NewPtrRemoveRaftVoterRequest()
 				req.VoterID = 3
 				if c.forwarded {
-					req.UnknownTags.Set(tagForwarded, nil)
+					req.UnknownTags.Set(extension.TagForwarded, nil)
 				}
 				err := changes.ChangeVoters(t.Context(), req)
 				if !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.text) {

@@ -7,20 +7,8 @@ import (
 	"errors"
 
 	"gregor/internal/broker/replica"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/fields"
-)
-
-// Our tagged fields in Fetch; package api has the leader's side.
-const (
-	tagFlushed = 10000 // of a partition in the request: flushed offset and number of the last truncation, int64
-	tagRecheck = 10001 // of a partition in the request, without content; see FetchPartition.Recheck
-	tagLogEnd  = 10000 // of a partition in the response: an offset, int64; see FetchedPartition.End
-	tagRestart = 10010 // of a partition in the response: an offset, int64, and a producer snapshot; see replica.Restart
-
-	tagCleaned    = 10002 // of a partition in the request: an offset, int64; see FetchPartition.Cleaned
-	tagCompaction = 10011 // of a partition in the response: two offsets, int64; see replica.Compaction
-	tagTimesRight = 10012 // of a partition in the response, without content; see replica.Read.TimesRight
-	tagHistory    = 10020 // of a partition in the response: two offsets, int64; see storage.History
 )
 
 var errMalformed = errors.New("leaderconn: malformed response")
@@ -77,16 +65,16 @@ func appendPartitionTags(b []byte, p *replica.FetchPartition) []byte {
 		count++
 	}
 	b = append(b, count)
-	b = binary.AppendUvarint(b, tagFlushed)
+	b = binary.AppendUvarint(b, extension.TagFlushed)
 	b = append(b, 16)
 	b = fields.AppendInt64(b, p.Flushed)
 	b = fields.AppendInt64(b, p.Cut)
 	if p.Recheck {
-		b = binary.AppendUvarint(b, tagRecheck)
+		b = binary.AppendUvarint(b, extension.TagRecheck)
 		b = append(b, 0)
 	}
 	if p.Cleaned > 0 {
-		b = binary.AppendUvarint(b, tagCleaned)
+		b = binary.AppendUvarint(b, extension.TagCleaned)
 		b = append(b, 8)
 		b = fields.AppendInt64(b, p.Cleaned)
 	}
@@ -169,15 +157,15 @@ func parseFetch(body []byte, a *replica.FetchAnswer) error {
 				switch tag {
 				case 0:
 					p.Diverging = &replica.EpochEnd{Epoch: c.Int32(), End: c.Int64()}
-				case tagLogEnd:
+				case extension.TagLogEnd:
 					p.End = c.Int64()
-				case tagCompaction:
+				case extension.TagCompaction:
 					p.Compaction = replica.Compaction{CleanedByAll: c.Int64(), RemovedBelow: c.Int64()}
-				case tagHistory:
+				case extension.TagHistory:
 					p.History.CompactedBelow, p.History.ExpiredBelow = c.Int64(), c.Int64()
-				case tagTimesRight:
+				case extension.TagTimesRight:
 					p.TimesRight = true
-				case tagRestart:
+				case extension.TagRestart:
 					p.Restart = &replica.Restart{Offset: c.Int64()}
 					p.Restart.Producers = append(p.Restart.Producers, c.B...)
 				}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/replica"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/fields"
 )
 
@@ -48,7 +49,10 @@ func TestFetchIsKafkas(t *testing.T) {
 	}
 	tags := map[uint32][]byte{}
 	p.UnknownTags.Each(func(k uint32, v []byte) { tags[k] = v })
-	want := map[uint32][]byte{tagFlushed: fields.AppendInt64(fields.AppendInt64(nil, 90), 4), tagCleaned: fields.AppendInt64(nil, 70)}
+	want := map[uint32][]byte{
+		extension.TagFlushed: fields.AppendInt64(fields.AppendInt64(nil, 90), 4),
+		extension.TagCleaned: fields.AppendInt64(nil, 70),
+	}
 	if !reflect.DeepEqual(tags, want) {
 		t.Errorf("tags %v", tags)
 	}
@@ -67,15 +71,15 @@ func answer(t testing.TB) []byte {
 	p := kmsg.NewFetchResponseTopicPartition()
 	p.Partition, p.HighWatermark, p.LastStableOffset, p.LogStartOffset = 4, 50, 40, 2
 	p.RecordBatches = []byte("some records")
-	p.UnknownTags.Set(tagCompaction, fields.AppendInt64(fields.AppendInt64(nil, 20), 10))
-	p.UnknownTags.Set(tagTimesRight, nil)
-	p.UnknownTags.Set(tagHistory, fields.AppendInt64(fields.AppendInt64(nil, 40), 30))
+	p.UnknownTags.Set(extension.TagCompaction, fields.AppendInt64(fields.AppendInt64(nil, 20), 10))
+	p.UnknownTags.Set(extension.TagTimesRight, nil)
+	p.UnknownTags.Set(extension.TagHistory, fields.AppendInt64(fields.AppendInt64(nil, 40), 30))
 	tp.Partitions = append(tp.Partitions, p)
 	p = kmsg.NewFetchResponseTopicPartition()
 	p.Partition, p.HighWatermark = 5, -1
 	p.DivergingEpoch.Epoch, p.DivergingEpoch.EndOffset = 3, 30
 	p.AbortedTransactions = []kmsg.FetchResponseTopicPartitionAbortedTransaction{{ProducerID: 1, FirstOffset: 2}}
-	p.UnknownTags.Set(tagLogEnd, fields.AppendInt64(nil, 60))
+	p.UnknownTags.Set(extension.TagLogEnd, fields.AppendInt64(nil, 60))
 	tp.Partitions = append(tp.Partitions, p)
 	k.Topics = append(k.Topics, tp)
 	k.Brokers = append(k.Brokers, kmsg.NewFetchResponseBroker())

@@ -11,15 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/replica"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/wire/peer"
 )
 
 const (
-	fetchVersion = 17
-	// KeyFlushNotice is the API key of the request that reports flushed offsets while a fetch
-	// waits.
-	KeyFlushNotice = 32004
-	noticeTimeout  = 5 * time.Second
+	fetchVersion  = 17
+	noticeTimeout = 5 * time.Second
 )
 
 // Conn connects one fetcher to one leader. It implements replica.Source.
@@ -60,7 +58,7 @@ func (c *Conn) Fetch(ctx context.Context, q *replica.FetchRequest) (*replica.Fet
 // Notify implements replica.Source.
 func (c *Conn) Notify(ctx context.Context, n *replica.FlushNotice) ([]int, error) {
 	c.noticeBody = appendNotice(c.noticeBody[:0], c.node, n)
-	a, err := c.notices.Do(ctx, peer.Request{Key: KeyFlushNotice, Flexible: true, Body: c.noticeBody})
+	a, err := c.notices.Do(ctx, peer.Request{Key: extension.KeyFlushNotice, Flexible: true, Body: c.noticeBody})
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,6 @@ package source
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"gregor/internal/client/admin"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/brokercall"
 )
 
 // broker is what the collector knows of one broker. During a poll it is owned by the poll's goroutine.
@@ -87,21 +87,11 @@ func (b *broker) pollFenced(ctx context.Context, cl *kgo.Client) {
 func askActivity(ctx context.Context, to kmsg.Requestor, ask activity.Request) (dirs []logDir, page []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	content, err := json.Marshal(ask)
+	resp, err := brokercall.Activity.Send(ctx, to, ask)
 	if err != nil {
 		return nil, nil, err
 	}
-	req := &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}}
-	req.UnknownTags.Set(activity.Tag, content)
-	resp, err := req.RequestWith(ctx, to)
-	if err != nil {
-		return nil, nil, err
-	}
-	resp.UnknownTags.Each(func(tag uint32, content []byte) {
-		if tag == activity.Tag {
-			page = content
-		}
-	})
+	page, _ = brokercall.Activity.Response(&resp.UnknownTags) // The page is nil if the broker gives none.
 	return resp.Dirs, page, nil
 }
 

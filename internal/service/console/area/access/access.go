@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
+	"gregor/internal/protocol/extension"
 	"gregor/internal/security/acl"
 	"gregor/internal/service/console/route"
 )
@@ -54,7 +55,7 @@ var errNoAuthorizer = &route.Failure{
 // accessPolicy returns all ACLs, and the broker's settings for them or nil if it does not reveal these.
 func accessPolicy(c *route.Call) (entries []acl.Entry, policy *acl.Policy, err error) {
 	var asked kmsg.Tags
-	asked.Set(acl.PolicyTag, nil)
+	asked.Set(extension.TagPolicy, nil)
 	all, tags, err := client.DescribeACLsTagged(c.Ctx, c.Client(), client.ACLFilter{}, asked)
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return nil, nil, errNoAuthorizer
@@ -63,7 +64,7 @@ func accessPolicy(c *route.Call) (entries []acl.Entry, policy *acl.Policy, err e
 		return nil, nil, err
 	}
 	tags.Each(func(tag uint32, value []byte) {
-		if tag == acl.PolicyTag {
+		if tag == extension.TagPolicy {
 			err = json.Unmarshal(value, &policy)
 		}
 	})

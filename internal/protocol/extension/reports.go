@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package extension
+
+// LogDamage is the JSON in TagDamage: what became of the damaged records of one broker's log. Offsets are [first, next).
+type LogDamage struct {
+	Damaged  [][2]int64 `json:"damaged,omitempty"`
+	WaitsFor []int32    `json:"waits_for,omitempty"`
+	Repaired int        `json:"repaired,omitempty"`
+	Lost     [][2]int64 `json:"lost,omitempty"`
+	Gaps     [][2]int64 `json:"gaps,omitempty"`
+	// GapsOpen tells that other replicas may have the offsets of Gaps.
+	GapsOpen bool `json:"gaps_open,omitempty"`
+	// Truncated are committed records that the leader lacked, and that are kept aside.
+	Truncated [][2]int64 `json:"truncated,omitempty"`
+}
+
+// CoordinatorProblem is an element of the JSON in TagCoordinatorProblems: a partition of an internal topic that its
+// coordinator could not load, or not completely.
+type CoordinatorProblem struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	// Failing is the error of the last attempt to load the partition. It is tried again.
+	Failing string `json:"failing,omitempty"`
+	// Lost are the first ranges of offsets that could not be read.
+	Lost []LostOffsets `json:"lost,omitempty"`
+	// Losses is the number of all such ranges.
+	Losses int `json:"losses,omitempty"`
+}
+
+// LostOffsets are the offsets [From, Next).
+type LostOffsets struct {
+	From   int64  `json:"from"`
+	Next   int64  `json:"next"`
+	Reason string `json:"reason"`
+}
