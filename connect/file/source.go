@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/connect"
+	"gregor/internal/base/wait"
 )
 
 var errNotRegular = errors.New("not a regular file; use files=DIR/* for a directory, and standard input for a pipe")
@@ -147,14 +148,15 @@ func (t *tailer) follow(l *log) {
 
 func (t *tailer) Read(ctx context.Context) ([]connect.Record, error) {
 	t.disk.interrupt, t.disk.halted = ctx.Done(), false
-	for pause := min(5*time.Millisecond, t.interval); ; pause = min(2*pause, t.interval) {
+	backoff := wait.Backoff{First: 5 * time.Millisecond, Longest: t.interval}
+	for polls := 1; ; polls++ {
 		if records := t.poll(time.Now()); len(records) > 0 {
 			return records, nil
 		}
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()
-		case <-time.After(pause):
+		case <-time.After(backoff.Delay(polls)):
 		}
 	}
 }

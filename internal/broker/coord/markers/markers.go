@@ -52,6 +52,8 @@ const (
 	lastPause  = time.Second
 )
 
+var backoff = wait.Backoff{First: firstPause, Longest: lastPause}
+
 // Config is the configuration of a Loop.
 type Config struct {
 	// Leader is the leader of a partition, -1 if it has none at present.
@@ -409,7 +411,6 @@ func (l *Loop) finishLocked(j *job) {
 		return
 	}
 	l.wg.Go(func() {
-		backoff := wait.Backoff{First: firstPause, Longest: lastPause}
 		for failures := 1; ; failures++ {
 			err := l.cfg.Done(l.ctx, j.partition, j.order)
 			l.mu.Lock()
@@ -431,12 +432,8 @@ func (l *Loop) waitLocked(it item) {
 	if it.job.off || l.closed {
 		return
 	}
-	pause := lastPause
-	if it.attempts < 6 {
-		pause = min(firstPause<<it.attempts, lastPause)
-	}
 	it.attempts++
-	it.due = time.Now().Add(pause)
+	it.due = time.Now().Add(backoff.Delay(it.attempts))
 	l.waiting = append(l.waiting, it)
 	l.armLocked(it.due)
 }

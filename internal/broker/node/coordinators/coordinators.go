@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/meta"
 )
@@ -175,18 +176,15 @@ const (
 // restore calls Restore until it succeeds, or another node leads the partition.
 func (l leadership) restore(ctx context.Context, partition int32) {
 	began := time.Now()
-	for pause := retryPause; slices.Contains(l.kind.Runtime.Owned(), partition); pause = min(2*pause, longestPause) {
+	backoff := wait.Backoff{First: retryPause, Longest: longestPause}
+	for failures := 1; slices.Contains(l.kind.Runtime.Owned(), partition); failures++ {
 		err := l.kind.Restore(ctx, partition, time.Since(began) > answerTimeout)
 		if err == nil || ctx.Err() != nil {
 			return
 		}
 		l.cfg.Logger.Debug("the state of a coordinator that lost records is not restored yet", "topic", l.kind.Topic, "partition", partition, "error", err)
-		t := time.NewTimer(pause)
-		select {
-		case <-ctx.Done():
-			t.Stop()
+		if wait.Sleep(ctx, backoff.Delay(failures)) != nil {
 			return
-		case <-t.C:
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/protocol/nonblocking"
 )
 
@@ -289,13 +290,13 @@ func (p *Peer) connected(ctx context.Context) (*conn, error) {
 			p.conn = nil // The address may lead to the right node by now.
 		}
 	}
-	if wait := time.Until(p.dialAfter); wait > 0 {
-		return nil, fmt.Errorf("%w: %w (next attempt in %v)", ErrUnreachable, p.lastErr, wait.Round(time.Millisecond))
+	if left := time.Until(p.dialAfter); left > 0 {
+		return nil, fmt.Errorf("%w: %w (next attempt in %v)", ErrUnreachable, p.lastErr, left.Round(time.Millisecond))
 	}
 	c, err := p.open(ctx)
 	if err != nil {
-		p.dialAfter = time.Now().Add(min(p.cfg.BackOff<<min(p.failures, 16), p.cfg.MaxBackOff))
 		p.failures++
+		p.dialAfter = time.Now().Add(wait.Backoff{First: p.cfg.BackOff, Longest: p.cfg.MaxBackOff}.Delay(p.failures))
 		p.lastErr = err
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}

@@ -119,10 +119,11 @@ func readDocument(r io.Reader) ([]byte, error) {
 // retry repeats try after transient errors, with pauses that double, until b.Max has passed.
 func retry(ctx context.Context, b config.Backoff, try func() error) error {
 	began := time.Now()
-	for pause := b.First; ; pause *= 2 {
+	backoff := wait.Backoff{First: b.First, Longest: b.Max}
+	for failures := 1; ; failures++ {
 		err := try()
 		left := b.Max - time.Since(began)
-		if !isTransient(err) || left <= 0 || wait.Sleep(ctx, min(pause, left)) != nil {
+		if !isTransient(err) || left <= 0 || wait.Sleep(ctx, min(backoff.Delay(failures), left)) != nil {
 			return err
 		}
 	}

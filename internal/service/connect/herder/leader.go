@@ -110,7 +110,8 @@ func (u update) write(records ...store.Record) error {
 // to replace a dead leader.
 func (h *Herder) callLeader(ctx context.Context, local func() error, remote func(url string, key store.SessionKey) error) (err error) {
 	deadline := time.Now().Add(2*h.Settings.Millis("session.timeout.ms") + rebalanceWait)
-	for backoff := 50 * time.Millisecond; ; backoff = min(2*backoff, time.Second) {
+	backoff := wait.Backoff{First: 50 * time.Millisecond, Longest: time.Second}
+	for failures := 1; ; failures++ {
 		err = local()
 		if other, ok := errors.AsType[*WrongWorkerError](err); ok {
 			key, _ := h.SessionKey()
@@ -119,6 +120,6 @@ func (h *Herder) callLeader(ctx context.Context, local func() error, remote func
 		if err == nil || ctx.Err() != nil || time.Now().After(deadline) {
 			return err
 		}
-		_ = wait.Sleep(ctx, backoff)
+		_ = wait.Sleep(ctx, backoff.Delay(failures))
 	}
 }
