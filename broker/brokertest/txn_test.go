@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"gregor/internal/testing/assert"
 )
 
 // generations are clients before and since KIP-890.
@@ -128,16 +130,10 @@ func TestOpenTransaction(t *testing.T) {
 		put := func(c *kgo.Client, v string) error {
 			return c.ProduceSync(ctx, &kgo.Record{Topic: "a", Value: []byte(v)}).FirstErr()
 		}
-		must := func(err error) {
-			t.Helper()
-			if err != nil {
-				t.Fatal(err)
-			}
-		}
-		must(put(plain, "1"))
-		must(old.BeginTransaction())
-		must(put(old, "open"))
-		must(put(plain, "2"))
+		assert.NoError(t, put(plain, "1"))
+		assert.NoError(t, old.BeginTransaction())
+		assert.NoError(t, put(old, "open"))
+		assert.NoError(t, put(plain, "2"))
 		if got := committed(t, b, 1, "a"); !slices.Equal(got, []string{"1"}) {
 			t.Errorf("read %v", got)
 		}
@@ -172,13 +168,13 @@ func TestOpenTransaction(t *testing.T) {
 			t.Errorf("%+v %v", listed, err)
 		}
 		young := client(t, b, append(opts, kgo.TransactionalID("tx"))...)
-		must(young.BeginTransaction())
-		must(put(young, "3"))
+		assert.NoError(t, young.BeginTransaction())
+		assert.NoError(t, put(young, "3"))
 		err = put(old, "zombie")
 		if !errors.Is(err, kerr.InvalidProducerEpoch) && !errors.Is(err, kerr.ProducerFenced) {
 			t.Errorf("the old instance's write: %v", err)
 		}
-		must(young.EndTransaction(ctx, kgo.TryCommit))
+		assert.NoError(t, young.EndTransaction(ctx, kgo.TryCommit))
 		if got := committed(t, b, 3, "a"); !slices.Equal(got, []string{"1", "2", "3"}) {
 			t.Errorf("read %v", got)
 		}

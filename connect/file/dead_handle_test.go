@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"testing"
+
+	"gregor/internal/testing/assert"
 )
 
 // Closing the file under the task stands for NFS's ESTALE: both make every further call on it fail.
@@ -16,7 +18,7 @@ func TestDeadHandleHoldsNothingUp(t *testing.T) {
 	}{
 		"the same file": {func(*fixture) {}, "[unread after]"},
 		"renamed":       {func(f *fixture) { f.rename("app.log", "app.log.1") }, "[unread after]"},
-		"deleted":       {func(f *fixture) { f.must(os.Remove(f.path("app.log"))) }, "[after]"},
+		"deleted":       {func(f *fixture) { assert.NoError(f.t, os.Remove(f.path("app.log"))) }, "[after]"},
 	} {
 		for _, scanFirst := range []bool{true, false} {
 			f := newFixture(t)

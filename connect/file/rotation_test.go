@@ -14,6 +14,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/seeds"
 )
 
@@ -88,11 +89,11 @@ func (s *simulation) rotate(mode, to string) {
 		s.write()
 		s.reopen(os.O_APPEND)
 		s.createSlowly(to, s.content("app.log.tmp"))
-		s.must(os.Remove(s.path("app.log.tmp")))
+		assert.NoError(s.t, os.Remove(s.path("app.log.tmp")))
 	default:
 		s.createSlowly(to, s.content("app.log"))
 		if mode != "copy" {
-			s.must(os.Truncate(s.path("app.log"), 0))
+			assert.NoError(s.t, os.Truncate(s.path("app.log"), 0))
 		}
 	}
 	s.step()
@@ -114,7 +115,7 @@ func simulate(t *testing.T, seed uint64) {
 		fixture: newFixture(t, pick("batch.size=7", "batch.size=100"), pick("files=", "files=@/**"), "rotated.dir=old"),
 		random:  random,
 	}
-	s.must(os.Mkdir(s.path("old"), 0o755))
+	assert.NoError(s.t, os.Mkdir(s.path("old"), 0o755))
 	s.expect()
 	s.reopen(map[bool]int{true: os.O_APPEND}[mode != "sparse"])
 	defer func() { s.writer.Close() }()
@@ -129,7 +130,7 @@ func simulate(t *testing.T, seed uint64) {
 		s.rotate(mode, rotated)
 		if ext != "" {
 			s.createSlowly(rotated+ext, compress(ext, s.content(rotated)))
-			s.must(os.Remove(s.path(rotated)))
+			assert.NoError(s.t, os.Remove(s.path(rotated)))
 		}
 	}
 	got := lines(s.drain())
@@ -183,7 +184,7 @@ func TestReplacedAndOverwritten(t *testing.T) {
 	f.append("saved", "a\nb\n")
 	f.rename("saved", "app.log")
 	f.expect("b")
-	f.must(os.WriteFile(f.path("app.log"), []byte("c\nd\ne\n"), 0o644))
+	assert.NoError(f.t, os.WriteFile(f.path("app.log"), []byte("c\nd\ne\n"), 0o644))
 	f.expect("c", "d", "e")
 	if f.task.Counter("truncations") != 1 {
 		t.Error("not counted")
@@ -206,7 +207,7 @@ func TestStateStaysSmall(t *testing.T) {
 	f := newFixture(t)
 	for i := range maxGenerations + 10 {
 		f.append("app.log", fmt.Sprintln(i))
-		f.must(os.Chtimes(f.path("app.log"), f.now, f.now))
+		assert.NoError(f.t, os.Chtimes(f.path("app.log"), f.now, f.now))
 		f.expect(fmt.Sprint(i))
 		f.rename("app.log", fmt.Sprint("app.log.", i))
 		f.wait(time.Hour)

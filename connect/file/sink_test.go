@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"gregor/connect"
+	"gregor/internal/testing/assert"
 )
 
 func TestSink(t *testing.T) {
@@ -13,14 +14,14 @@ func TestSink(t *testing.T) {
 		f := newFixture(t, "format="+format)
 		f.append("app.log", "torn")
 		task, err := f.task.OpenSink(Sink(), f.config)
-		f.must(err)
+		assert.NoError(f.t, err)
 		records := []connect.Record{{Value: connect.Data{Value: "a"}}, {}, {Value: connect.Data{Value: map[string]any{"n": int64(1)}}}}
-		f.must(task.Write(t.Context(), records))
+		assert.NoError(f.t, task.Write(t.Context(), records))
 		f.rename("app.log", "app.log.1")
-		f.must(task.Write(t.Context(), records))
+		assert.NoError(f.t, task.Write(t.Context(), records))
 		_, err = task.Flush(t.Context(), false)
-		f.must(err)
-		f.must(task.Close())
+		assert.NoError(f.t, err)
+		assert.NoError(f.t, task.Close())
 		if old, current := f.content("app.log.1"), f.content("app.log"); old != "torn\n"+want || current != want {
 			t.Errorf("%s: %q and %q", format, old, current)
 		}

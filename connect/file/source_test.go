@@ -16,6 +16,7 @@ import (
 	"gregor/connect"
 	"gregor/connect/tasktest"
 	"gregor/internal/service/connect/packed"
+	"gregor/internal/testing/assert"
 )
 
 // fixture drives a tailer by hand, with its own clock.
@@ -48,28 +49,21 @@ func newFixture(t *testing.T, settings ...string) *fixture {
 
 func (f *fixture) path(name string) string { return filepath.Join(f.dir, name) }
 
-func (f *fixture) must(err error) {
-	f.t.Helper()
-	if err != nil {
-		f.t.Fatal(err)
-	}
-}
-
 func (f *fixture) append(name, text string) {
-	f.must(os.MkdirAll(filepath.Dir(f.path(name)), 0o755))
+	assert.NoError(f.t, os.MkdirAll(filepath.Dir(f.path(name)), 0o755))
 	file, err := os.OpenFile(f.path(name), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
-	f.must(err)
+	assert.NoError(f.t, err)
 	defer file.Close()
 	file.WriteString(text)
 }
 
 func (f *fixture) content(name string) string {
 	data, err := os.ReadFile(f.path(name))
-	f.must(err)
+	assert.NoError(f.t, err)
 	return string(data)
 }
 
-func (f *fixture) rename(from, to string) { f.must(os.Rename(f.path(from), f.path(to))) }
+func (f *fixture) rename(from, to string) { assert.NoError(f.t, os.Rename(f.path(from), f.path(to))) }
 
 func (f *fixture) stop() {
 	if f.tailer != nil {
@@ -80,7 +74,7 @@ func (f *fixture) stop() {
 
 func (f *fixture) open() {
 	task, err := f.task.OpenSource(Source(), f.config)
-	f.must(err)
+	assert.NoError(f.t, err)
 	f.tailer = task.(*tailer)
 	f.tailer.task = quietTask{f.task}
 	f.packs = !f.packs
@@ -217,7 +211,7 @@ func TestFormats(t *testing.T) {
 	f = newFixture(t, "format=event", "event.host=web1")
 	f.append("app.log", "hi\n")
 	r := f.drain()[0]
-	f.must(r.Value.Schema.Validate(r.Value.Value))
+	assert.NoError(f.t, r.Value.Schema.Validate(r.Value.Value))
 	if e := r.Value.Value.(connect.Struct); e.Get("message") != "hi" || e.Get("app") != "app" || e.Get("file") != f.path("app.log") ||
 		r.Key.Value != "web1" {
 		t.Errorf("event %v", e.Values)
@@ -251,7 +245,7 @@ func TestFirstStart(t *testing.T) {
 	} {
 		f := newFixture(t, setting)
 		f.append("app.log.2.gz", compress(".gz", "older\n"))
-		f.must(os.Chtimes(f.path("app.log.2.gz"), f.now, f.now.Add(-time.Hour)))
+		assert.NoError(f.t, os.Chtimes(f.path("app.log.2.gz"), f.now, f.now.Add(-time.Hour)))
 		f.append("app.log.1", "old\n")
 		f.append("app.log", "a\nb")
 		f.poll(true)
@@ -290,12 +284,12 @@ func TestPatterns(t *testing.T) {
 	for _, name := range []string{"a.log", "x/y/b.log", "x/debug.log", "c.txt"} {
 		f.append(name, name+"\n")
 	}
-	f.must(os.Symlink(f.path("a.log"), f.path("link.log")))
+	assert.NoError(f.t, os.Symlink(f.path("a.log"), f.path("link.log")))
 	f.expect("a.log", "x/y/b.log")
 	f.rename("x/y/b.log", "x/moved.log")
 	f.append("x/moved.log", "more\n")
 	f.expect("more")
-	f.must(os.RemoveAll(f.dir))
+	assert.NoError(f.t, os.RemoveAll(f.dir))
 	for range 3 {
 		f.expect()
 		f.wait(2 * forgetAfter)
@@ -310,7 +304,7 @@ func TestAllowedPaths(t *testing.T) {
 	f.task.Access.Paths = []string{f.path("logs")}
 	f.append("private", "private\n")
 	f.append("logs/a", "a\n")
-	f.must(os.Symlink(f.path("private"), f.path("logs/b")))
+	assert.NoError(f.t, os.Symlink(f.path("private"), f.path("logs/b")))
 	f.expect("a")
 	f.expectWaiting("gregor.connect.paths")
 	outside := f.config.With("file", f.path("private"))

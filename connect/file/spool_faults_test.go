@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"gregor/connect"
+	"gregor/internal/testing/assert"
 )
 
 // matchAll must precede the first listing in a bubble of synctest, because matching a pattern starts a clock for the whole process.
@@ -111,7 +112,7 @@ func TestSpoolHangLosesAndRepeatsNoRow(t *testing.T) {
 			hasHung = release()
 			s.task.disk.intercept = nil
 			s.task.mover.intercept = nil
-			s.must(s.task.Acked(t.Context(), unacknowledged))
+			assert.NoError(s.t, s.task.Acked(t.Context(), unacknowledged))
 			s.expect("1", "2", "3")
 			s.expectFiles("failed/c", "in/done/a", "in/done/b.gz", "in/done/old")
 			s.expectOffsets(0)
@@ -142,12 +143,12 @@ func TestSpoolSendsNothingAfterAFailedRead(t *testing.T) {
 	s := newLineSpool(t)
 	s.append("in/a", "\ufeff1\n")
 	c, err := openContent(s.path("in/a"))
-	s.must(err)
-	s.must(c.file.Close())
+	assert.NoError(s.t, err)
+	assert.NoError(s.t, c.file.Close())
 	text, err := textOf(c, c.info.Size(), utf8Charset, "")
-	s.must(err)
+	assert.NoError(s.t, err)
 	c.file, err = os.Open(s.path("in/a"))
-	s.must(err)
+	assert.NoError(s.t, err)
 	defer c.close()
 	f := spoolFile{arrival: arrival{info: c.info}, content: c, reader: s.task.format(text)}
 	if batch, err := f.readRows(10, 1000); len(batch) > 0 || !errors.Is(err, os.ErrClosed) {
@@ -160,8 +161,8 @@ func TestSpoolChangedSettingsLoseNoRow(t *testing.T) {
 	s.append("in/a", "Report\nMay\nNorth\nid,v\n1,a\n") // The table is too short to expose its titles.
 	s.expectError(s.drain(), "csv.skip.lines")
 	s.expectStored(`{"Report":"May"}`, `{"Report":"North"}`)
-	s.must(os.Rename(s.path("failed/a"), s.path("in/a")))
-	s.must(s.restart("csv.skip.lines=3"))
+	assert.NoError(s.t, os.Rename(s.path("failed/a"), s.path("in/a")))
+	assert.NoError(s.t, s.restart("csv.skip.lines=3"))
 	s.expect(`{"id":"1","v":"a"}`)
 }
 
@@ -181,7 +182,7 @@ func TestSpoolCopyOverwritesNoFileThatHasAppeared(t *testing.T) {
 	if err := s.drain(); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("the move ended with %v, want a refusal", err)
 	}
-	s.must(s.restart())
+	assert.NoError(s.t, s.restart())
 	s.expect("1")
 	s.expectFiles("done/a", "done/a.1")
 }
@@ -196,7 +197,7 @@ func TestSpoolLinkThatChangesLeadsToNoOtherPath(t *testing.T) {
 		t.Skip("this system has no symbolic links:", err)
 	}
 	for allowedAt := range 8 {
-		s.must(s.restart())
+		assert.NoError(s.t, s.restart())
 		calls := 0
 		s.task.disk.intercept = func(path string) {
 			if path != s.path("in/link") {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/connect"
+	"gregor/internal/testing/assert"
 )
 
 const (
@@ -28,8 +29,8 @@ func TestSpoolTitlesAreNotTolerated(t *testing.T) {
 	s.expectStored()
 	s.expectFiles("failed/a")
 
-	s.must(os.Rename(s.path("failed/a"), s.path("in/a")))
-	s.must(s.restart("csv.skip.lines=2"))
+	assert.NoError(s.t, os.Rename(s.path("failed/a"), s.path("in/a")))
+	assert.NoError(s.t, s.restart("csv.skip.lines=2"))
 	s.expect(`{"id":"1","name":"x"}`, `{"id":"2","name":"y"}`)
 }
 
@@ -49,7 +50,7 @@ func TestSpoolFilesWithSkippedRows(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newTolerantSpool(t, "json-source", strings.Fields(c.settings)...)
 			s.append("in/a", c.text)
-			s.must(s.drain())
+			assert.NoError(s.t, s.drain())
 			s.expectFiles(strings.Fields(c.want)...)
 
 			wantFailed := c.want == "failed/a" || c.want == "in/a"
@@ -73,8 +74,8 @@ func TestSpoolSkippedRowsAcrossARestart(t *testing.T) {
 				s.readAndCommit()
 			}
 
-			s.must(s.restart())
-			s.must(s.drain())
+			assert.NoError(s.t, s.restart())
+			assert.NoError(s.t, s.drain())
 			s.expectFiles("failed/a")
 			s.expectOffsets(0)
 		}
@@ -108,7 +109,7 @@ func TestSpoolRecordsThatTheRuntimeDrops(t *testing.T) {
 				records[i].Offset = -1
 			}
 			runtime.skipped += c.skipped
-			s.must(s.task.Acked(t.Context(), records))
+			assert.NoError(s.t, s.task.Acked(t.Context(), records))
 			s.expectFiles(strings.Fields(c.want)...)
 		})
 	}

@@ -20,6 +20,7 @@ import (
 	"gregor/connect"
 	"gregor/connect/tasktest"
 	"gregor/internal/service/connect/convert"
+	"gregor/internal/testing/assert"
 )
 
 // spool is a task on the directories in, done and failed, which the test drives step by step as the runtime would.
@@ -40,8 +41,8 @@ func newSpool(t *testing.T, plugin string, settings ...string) *spool {
 		"topic": "t", "input.path": s.path("in"), "finished.path": s.path("done"), "error.path": s.path("failed"),
 		"input.file.pattern": "[^~]*", "schema.generation.enabled": "true", "csv.first.row.as.header": "true",
 	}
-	s.must(os.Mkdir(s.path("in"), 0o755))
-	s.must(s.restart(settings...))
+	assert.NoError(s.t, os.Mkdir(s.path("in"), 0o755))
+	assert.NoError(s.t, s.restart(settings...))
 	t.Cleanup(func() { s.task.Close() })
 	return s
 }
@@ -51,13 +52,6 @@ func newLineSpool(t *testing.T, settings ...string) *spool {
 }
 
 func (s *spool) path(name string) string { return filepath.Join(s.dir, name) }
-
-func (s *spool) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
 
 // restart takes settings as name=value, in which $D stands for the test's directory.
 func (s *spool) restart(settings ...string) error {
@@ -77,18 +71,18 @@ func (s *spool) restart(settings ...string) error {
 
 func (s *spool) append(name, text string) {
 	s.t.Helper()
-	s.must(os.MkdirAll(filepath.Dir(s.path(name)), 0o755))
+	assert.NoError(s.t, os.MkdirAll(filepath.Dir(s.path(name)), 0o755))
 	f, err := os.OpenFile(s.path(name), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
-	s.must(err)
+	assert.NoError(s.t, err)
 	_, err = f.WriteString(text)
-	s.must(errors.Join(err, f.Close()))
+	assert.NoError(s.t, errors.Join(err, f.Close()))
 }
 
 // deliver puts a new file under a name, as a careful writer does.
 func (s *spool) deliver(name, text string, modified time.Time) {
 	s.append("new", text)
-	s.must(os.Chtimes(s.path("new"), modified, modified))
-	s.must(os.Rename(s.path("new"), s.path(name)))
+	assert.NoError(s.t, os.Chtimes(s.path("new"), modified, modified))
+	assert.NoError(s.t, os.Rename(s.path("new"), s.path(name)))
 }
 
 // wait lets time pass for the files that have been seen.
@@ -127,7 +121,7 @@ func (s *spool) commit(records []connect.Record) {
 func (s *spool) readAndCommit() []connect.Record {
 	s.t.Helper()
 	records, err := s.read()
-	s.must(err)
+	assert.NoError(s.t, err)
 	s.commit(records)
 	return records
 }
@@ -145,7 +139,7 @@ func (s *spool) drain() error {
 // expect checks the values that have arrived since its last call.
 func (s *spool) expect(want ...string) {
 	s.t.Helper()
-	s.must(s.drain())
+	assert.NoError(s.t, s.drain())
 	s.expectStored(want...)
 }
 
@@ -156,7 +150,7 @@ func (s *spool) expectStored(want ...string) {
 		text, isText := r.Value.Value.(string)
 		if !isText {
 			encoded, err := convert.AppendJSON(nil, r.Value)
-			s.must(err)
+			assert.NoError(s.t, err)
 			text = string(encoded)
 		}
 		got = append(got, text)
@@ -170,7 +164,7 @@ func (s *spool) expectStored(want ...string) {
 func (s *spool) expectFiles(want ...string) {
 	s.t.Helper()
 	var got []string
-	s.must(fs.WalkDir(os.DirFS(s.dir), ".", func(path string, e fs.DirEntry, err error) error {
+	assert.NoError(s.t, fs.WalkDir(os.DirFS(s.dir), ".", func(path string, e fs.DirEntry, err error) error {
 		if err == nil && !e.IsDir() {
 			got = append(got, path)
 		}
@@ -203,7 +197,7 @@ func TestSpoolRecords(t *testing.T) {
 	s.deliver("in/a.b.csv", "id\n1\n2\n", modified)
 	s.append("in/~other", "x")
 	records, err := s.task.Read(t.Context())
-	s.must(err)
+	assert.NoError(s.t, err)
 	r := records[1]
 	var headers []string
 	for _, h := range r.Headers {
@@ -239,14 +233,14 @@ func TestSpoolCleanupPolicies(t *testing.T) {
 		s.deliver("in/a", "1\n", modified)
 		s.expect("1")
 		s.expectFiles(want...)
-		s.must(s.restart())
+		assert.NoError(s.t, s.restart())
 		s.expect()
 		if policy == "NONE" {
-			s.must(os.Chtimes(s.path("in/a"), time.Now(), time.Now()))
+			assert.NoError(s.t, os.Chtimes(s.path("in/a"), time.Now(), time.Now()))
 			s.expect()
 			s.append("in/a", "2\n")
 			s.expect("2")
-			s.must(os.Remove(s.path("in/a")))
+			assert.NoError(s.t, os.Remove(s.path("in/a")))
 			s.expect()
 		}
 		s.expectOffsets(0)
@@ -261,15 +255,15 @@ func TestSpoolKilledAtEveryStep(t *testing.T) {
 		s.append("in/b", "v\n4\n5,5\n6\n")
 		for step := 0; step <= killAt; step += 3 {
 			records, err := s.read()
-			s.must(err)
+			assert.NoError(s.t, err)
 			if step+1 <= killAt {
 				s.commit(records)
 			}
 			if step+2 <= killAt {
-				s.must(s.task.Acked(t.Context(), records))
+				assert.NoError(s.t, s.task.Acked(t.Context(), records))
 			}
 		}
-		s.must(s.restart())
+		assert.NoError(s.t, s.restart())
 		s.expect(`{"v":"1"}`, `{"v":"2\n"}`, `{"v":"3"}`, `{"v":"4"}`)
 		s.expectFiles("done/a", "failed/b")
 		s.expectOffsets(0)
@@ -298,7 +292,7 @@ func TestSpoolMovesAcrossFileSystemsAndOverwritesNothing(t *testing.T) {
 	s.deliver("in/b", "3", modified)
 	s.readAndCommit()
 	s.deliver("done/b", "3", modified) // The task has died between its copy and the removal.
-	s.must(s.restart())
+	assert.NoError(s.t, s.restart())
 	s.expect("3")
 	s.expectFiles("done/a.1.txt", "done/a.txt", "done/b")
 }
@@ -308,8 +302,8 @@ func TestSpoolFailedMoveRepeatsNoRecord(t *testing.T) {
 	s.append("done", "a file in the way")
 	s.append("in/a", "1\n")
 	s.expectError(s.drain(), "taking a out of input.path")
-	s.must(os.Remove(s.path("done")))
-	s.must(s.restart())
+	assert.NoError(s.t, os.Remove(s.path("done")))
+	assert.NoError(s.t, s.restart())
 	s.expect("1")
 	s.expectFiles("done/a")
 }
@@ -320,25 +314,25 @@ func TestSpoolNewFileWithAnOldName(t *testing.T) {
 	s.deliver("in/a", "1\n2\n", early)
 	s.readAndCommit()
 	s.deliver("in/a", "1\n3\n", early)
-	s.must(s.restart("batch.size=10"))
+	assert.NoError(s.t, s.restart("batch.size=10"))
 	s.expect("1", "1", "3")
 
 	s.deliver("in/a", "4\n", early)
-	s.must(s.task.Acked(t.Context(), s.readAndCommit()))
+	assert.NoError(s.t, s.task.Acked(t.Context(), s.readAndCommit()))
 	s.deliver("in/a", "4\n", late) // The offset of its twin is still stored.
-	s.must(s.restart())
+	assert.NoError(s.t, s.restart())
 	s.expect("4", "4")
 
 	s.deliver("in/a", "5\n", early)
 	records := s.readAndCommit()
 	s.deliver("in/a", "6\n", early) // It replaces a file that waits for its acknowledgement.
-	s.must(s.task.Acked(t.Context(), records))
+	assert.NoError(s.t, s.task.Acked(t.Context(), records))
 	s.expect("5", "6")
 
 	javaOffset := &connect.Position{Partition: map[string]any{"fileName": "a"}, Offset: map[string]any{"offset": 1}}
 	s.commit([]connect.Record{{Position: javaOffset}})
 	s.deliver("in/a", "7\n", early)
-	s.must(s.restart())
+	assert.NoError(s.t, s.restart())
 	s.expect("7")
 	s.expectError(spoolSource{}.ValidateOffsets(nil, []connect.Position{*javaOffset}), "hash")
 }
@@ -361,7 +355,7 @@ func TestSpoolWaitsForAFileToSettle(t *testing.T) {
 	s.expect()
 	s.expectFiles("done/a", "done/empty")
 
-	s.must(s.restart("file.minimum.age.ms=3600000"))
+	assert.NoError(s.t, s.restart("file.minimum.age.ms=3600000"))
 	s.deliver("in/old", "old", time.Now().Add(-2*time.Hour))
 	s.deliver("in/young", "young", time.Now().Add(24*time.Hour))
 	s.expect("old")
@@ -376,11 +370,11 @@ func TestSpoolFileGrowsAfterAPause(t *testing.T) {
 	s.append("in/a", "2\n3")
 	s.expect("1", "22", "3")
 
-	s.must(s.restart("batch.size=10"))
+	assert.NoError(s.t, s.restart("batch.size=10"))
 	s.append("in/b", "1\n2")
 	records := s.readAndCommit()
 	s.append("in/b", "2\n3\n")
-	s.must(s.task.Acked(t.Context(), records))
+	assert.NoError(s.t, s.task.Acked(t.Context(), records))
 	s.expectFiles("done/a", "in/b")
 	s.expect("1", "2", "22", "3")
 	s.expectFiles("done/a", "done/b")
@@ -393,16 +387,16 @@ func TestSpoolHaltsAtABadRow(t *testing.T) {
 	records := s.readAndCommit()
 	s.readAndCommit()
 	s.expectFiles("in/a", "in/b")
-	s.must(s.task.Acked(t.Context(), records))
+	assert.NoError(s.t, s.task.Acked(t.Context(), records))
 	s.expectError(s.drain(), "remove a in error.path", "line 3", s.path("failed/a"), "halt.on.error=false")
 	s.expectStored(`{"v":"1"}`)
 	s.expectFiles("failed/a", "in/b")
 	s.expectError(s.restart(), "remove a in error.path", "line 3")
 
 	// The same file goes on behind the rows that were sent.
-	s.must(os.Rename(s.path("failed/a"), s.path("in/a")))
+	assert.NoError(s.t, os.Rename(s.path("failed/a"), s.path("in/a")))
 	s.rt.Tolerant = true
-	s.must(s.restart())
+	assert.NoError(s.t, s.restart())
 	s.expect(`{"v":"3"}`, `{"v":"4"}`)
 	if r := s.rt.Rejected()[1]; r.Record.Value.Value != "2,2" || !strings.HasPrefix(r.Cause.Error(), "a: line 3") {
 		t.Errorf("%v was rejected because of %v, want the row's text with its file and line", r.Record.Value.Value, r.Cause)
@@ -410,8 +404,8 @@ func TestSpoolHaltsAtABadRow(t *testing.T) {
 
 	s.append("in/c", "v;w\n")
 	s.expectError(s.drain(), "csv.separator.char=59")
-	s.must(os.Remove(s.path("failed/c")))
-	s.must(s.restart())
+	assert.NoError(s.t, os.Remove(s.path("failed/c")))
+	assert.NoError(s.t, s.restart())
 	s.expect()
 	s.expectOffsets(0)
 }
@@ -461,7 +455,7 @@ func TestSpoolResumesAGeneratedSchema(t *testing.T) {
 	s := newSpool(t, "json-source", "batch.size=1")
 	s.append("in/a", `[{"a":1},{"b":2}]`)
 	s.readAndCommit()
-	s.must(s.restart())
+	assert.NoError(s.t, s.restart())
 	s.expect(`{"a":"1"}`, `{"a":null,"b":"2"}`)
 }
 
@@ -474,7 +468,7 @@ func TestSpoolOrderAndFlags(t *testing.T) {
 	if got := s.rt.WaitingFor(); !strings.Contains(got, "d.PROCESSING") {
 		t.Errorf("the task waits for %q, want the flag", got)
 	}
-	s.must(os.Remove(s.path("in/d.PROCESSING")))
+	assert.NoError(s.t, os.Remove(s.path("in/d.PROCESSING")))
 	s.expect("4")
 }
 
@@ -484,7 +478,7 @@ func TestSpoolSubdirectories(t *testing.T) {
 		s.append("in/x/y/a", "1")
 		s.append("in/z/a", "2")
 		s.expect()
-		s.must(s.restart("input.path.walk.recursively=true", fmt.Sprint("cleanup.policy.maintain.relative.path=", keeps)))
+		assert.NoError(s.t, s.restart("input.path.walk.recursively=true", fmt.Sprint("cleanup.policy.maintain.relative.path=", keeps)))
 		s.expect("1", "2")
 		s.expectFiles("in/done/x/y/a", "in/done/z/a")
 		if kept := !s.task.disk.isMissing(s.path("in/x")); kept != keeps {
@@ -499,16 +493,16 @@ func TestSpoolTasksDivideTheFiles(t *testing.T) {
 		s.append(fmt.Sprint("in/", i), "x")
 	}
 	c, err := s.plugin.Configure(s.config)
-	s.must(err)
+	assert.NoError(s.t, err)
 	plan, err := s.plugin.Source().Plan(t.Context(), c, 3)
-	s.must(err)
+	assert.NoError(s.t, err)
 	for i, c := range plan {
 		s.rt = tasktest.New(t)
 		task, err := s.plugin.Source().Open(t.Context(), c, s.rt)
-		s.must(err)
+		assert.NoError(s.t, err)
 		s.task = task.(*spoolTask)
 		before := len(s.stored)
-		s.must(s.drain())
+		assert.NoError(s.t, s.drain())
 		if len(s.stored) == before {
 			t.Errorf("task %d got no file, want a share", i)
 		}
@@ -530,13 +524,13 @@ func TestSpoolAllowedPaths(t *testing.T) {
 	if err := os.Symlink(s.path("private/secret"), s.path("in/link")); err != nil {
 		t.Skip("this system has no symbolic links:", err)
 	}
-	s.must(s.restart("input.path.walk.recursively=true"))
+	assert.NoError(s.t, s.restart("input.path.walk.recursively=true"))
 	s.expect()
 	if got := s.rt.WaitingFor(); !strings.Contains(got, "not allowed") {
 		t.Errorf("the task waits for %q, want the refusal of the link", got)
 	}
-	s.must(os.Mkdir(s.path("done"), 0o755))
-	s.must(os.Symlink(s.path("private"), s.path("done/sub")))
+	assert.NoError(s.t, os.Mkdir(s.path("done"), 0o755))
+	assert.NoError(s.t, os.Symlink(s.path("private"), s.path("done/sub")))
 	s.append("in/sub/a", "1")
 	if err := s.drain(); !errors.Is(err, connect.ErrNotAllowed) {
 		t.Errorf("a move through a link: %v, want a refusal", err)

@@ -22,6 +22,7 @@ import (
 	"gregor/broker/brokertest"
 	"gregor/internal/client/backups"
 	"gregor/internal/protocol/backupapi"
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 )
 
@@ -44,7 +45,7 @@ func newBackupRig(t *testing.T, store string, opts ...brokertest.Option) *groupR
 func (r *groupRig) clusterID() string {
 	r.t.Helper()
 	m, err := kadm.NewClient(r.client()).BrokerMetadata(r.ctx)
-	r.must(err)
+	assert.NoError(r.t, err)
 	return m.Cluster
 }
 
@@ -75,14 +76,14 @@ func TestRestoreOfATopic(t *testing.T) {
 	var first kadm.Offsets
 	first.AddOffset("orders", 0, 1, -1)
 	_, err := kadm.NewClient(r.client()).DeleteRecords(r.ctx, first)
-	r.must(err)
+	assert.NoError(r.t, err)
 	r.expect("consume orders -g billing -n 1", "0: a$")
 	open := r.client(kgo.TransactionalID("till"))
-	r.must(open.BeginTransaction())
+	assert.NoError(r.t, open.BeginTransaction())
 	r.produce(open, "orders", "open")
 	r.expect("restore --topic orders --as copy", "1: gregor: .* has no points of cluster")
 	r.expect("backup now", "0: took point 1: 1 topic, 2 partitions")
-	r.must(open.EndTransaction(r.ctx, kgo.TryCommit))
+	assert.NoError(r.t, open.EndTransaction(r.ctx, kgo.TryCommit))
 	r.produce(r.client(), "orders", "later")
 
 	for _, step := range [][2]string{
@@ -136,7 +137,8 @@ func TestRestoreOfACluster(t *testing.T) {
 	}
 	old.Topic("_schemas", 1, "cleanup.policy=compact")
 	old.produce(old.client(), "jobs", "a", "b", "c")
-	old.must(old.client().ProduceSync(old.ctx, &kgo.Record{Topic: "_schemas", Key: []byte("k"), Value: []byte("schema")}).FirstErr())
+	schemaRecord := &kgo.Record{Topic: "_schemas", Key: []byte("k"), Value: []byte("schema")}
+	assert.NoError(old.t, old.client().ProduceSync(old.ctx, schemaRecord).FirstErr())
 	old.expect("consume jobs -g billing -n 2", "0: a b$")
 	old.await("kafka-share-groups --reset-offsets --group workers --topic jobs --to-latest --execute", "0: .* workers jobs 0 3")
 	old.expect("acl add alice read --topic jobs", "0")
@@ -181,11 +183,11 @@ func TestRestoreWithDamagedObjects(t *testing.T) {
 	data, point := objects(t, store, "/d/")[0], objects(t, store, "/points/")[0]
 	damage := func(path string, at int) (undo func()) {
 		good, err := os.ReadFile(path)
-		r.must(err)
+		assert.NoError(r.t, err)
 		bad := slices.Clone(good)
 		bad[at] ^= 1
-		r.must(os.WriteFile(path, bad, 0o600))
-		return func() { r.must(os.WriteFile(path, good, 0o600)) }
+		assert.NoError(r.t, os.WriteFile(path, bad, 0o600))
+		return func() { assert.NoError(r.t, os.WriteFile(path, good, 0o600)) }
 	}
 	name := regexp.QuoteMeta(filepath.Base(data))
 
@@ -199,7 +201,7 @@ func TestRestoreWithDamagedObjects(t *testing.T) {
 	r.expect("backup verify --quick", "1: orders-0: .*"+name)
 	r.expect("backup list", "0: .* damaged 1 1 ")
 	r.await("doctor", ".*1 backup point cannot be restored whole")
-	r.must(os.Remove(data))
+	assert.NoError(r.t, os.Remove(data))
 	r.expect("backup verify", "1: orders-0: .*"+name+".* has 1 missing or damaged object")
 	r.expect("restore --topic orders --as copy --groups", "1: .*gregor: the restore cannot go on: copy-0: .*"+name+".* --cancel")
 
@@ -228,20 +230,20 @@ func TestBackupWithoutItsStore(t *testing.T) {
 	r.Topic("orders", 1)
 	r.produce(r.client(), "orders", "a")
 	r.expect("backup now", "0: took point 1")
-	r.must(os.Rename(store, store+".away"))
+	assert.NoError(r.t, os.Rename(store, store+".away"))
 	r.expect("backup now", "1: gregor: no point could be taken: .*"+regexp.QuoteMeta(store))
 	r.expect("backup list", "0: .* The last point has failed")
 	r.expect("restore --topic orders --as copy", "1: gregor: .*"+regexp.QuoteMeta(store))
 	r.produce(r.client(), "orders", "b")
-	r.must(os.RemoveAll(store))
-	r.must(os.Rename(store+".away", store))
+	assert.NoError(r.t, os.RemoveAll(store))
+	assert.NoError(r.t, os.Rename(store+".away", store))
 	r.expect("backup now", "0: took point 2")
 	await.Until(t, "the expiry of point 1", func() (bool, string) {
 		left := objects(t, store, "/points/")
 		return len(left) == 1 && strings.HasSuffix(left[0], "02"), strings.Join(left, " ")
 	})
 
-	r.must(os.Rename(store, store+".lost"))
+	assert.NoError(r.t, os.Rename(store, store+".lost"))
 	r.expect("tier adopt orders --lost", "2: gregor: --lost needs --store")
 	r.expect("tier adopt --store", "1: .*add --lost")
 	r.expect("tier adopt --store --lost --dry-run", "0: the cluster's store would be .* 1 backup point given up")
@@ -257,9 +259,9 @@ func TestBackupRightsAndAudit(t *testing.T) {
 	r.Topic("orders", 1)
 	viewer, nobody := backups.New(r.User("viewer")), backups.New(r.User("nobody"))
 	_, err := kadm.NewClient(admin).CreateACLs(r.ctx, kadm.NewACLs().Allow("User:viewer").Clusters().Operations(kadm.OpDescribe))
-	r.must(err)
+	assert.NoError(r.t, err)
 	_, err = backups.New(admin).Take(r.ctx, nil)
-	r.must(err)
+	assert.NoError(r.t, err)
 	for _, op := range []backupapi.Op{
 		backupapi.List, backupapi.Verify, backupapi.Take, backupapi.Delete, backupapi.Preview, backupapi.Restore, backupapi.Cancel,
 	} {

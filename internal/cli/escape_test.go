@@ -65,7 +65,7 @@ func TestIDsOfClientsStayText(t *testing.T) {
 	r.expect("consume t -n 1 -g "+id, "0: team\x1b")
 
 	cl := r.client(kgo.TransactionalID(id))
-	r.must(cl.BeginTransaction())
+	assert.NoError(r.t, cl.BeginTransaction())
 	r.produce(cl, "t", "open")
 
 	run := func(line string, terminal bool) string {

@@ -14,6 +14,7 @@ import (
 
 	"gregor/internal/client/admin"
 	"gregor/internal/protocol/shareheader"
+	"gregor/internal/testing/assert"
 )
 
 func newShareRig(t *testing.T) *groupRig {
@@ -38,8 +39,8 @@ func TestConsumeAsShareGroup(t *testing.T) {
 
 	// Records that cannot be printed are not accepted.
 	closed, err := os.Create(filepath.Join(t.TempDir(), "out"))
-	r.must(err)
-	r.must(closed.Close())
+	assert.NoError(r.t, err)
+	assert.NoError(r.t, closed.Close())
 	if status := Main(r.ctx, strings.Fields("gregor consume jobs --share -g workers -b "+r.Addr()), &Env{Out: closed, Err: closed}); status != 1 {
 		t.Errorf("status %d without an output", status)
 	}
@@ -70,7 +71,7 @@ func TestRedrive(t *testing.T) {
 			cl := r.client()
 			for _, key := range []string{"a", "b", "c"} {
 				headers := []kgo.RecordHeader{{Key: "trace", Value: []byte("7")}, {Key: shareheader.ExpiresAt, Value: []byte("1")}}
-				r.must(cl.ProduceSync(r.ctx, &kgo.Record{
+				assert.NoError(r.t, cl.ProduceSync(r.ctx, &kgo.Record{
 					Topic: "jobs", Key: []byte(key), Value: []byte("job"), Headers: headers,
 				}).FirstErr())
 			}
@@ -99,7 +100,7 @@ func TestRedriveSkipsWhatItCannotSend(t *testing.T) {
 	cl := r.client()
 	r.produce(cl, "jobs", "deleted", "kept")
 	_, err := kadm.NewClient(cl).DeleteRecords(r.ctx, kadm.OffsetsList{{Topic: "jobs", At: 1}}.Offsets())
-	r.must(err)
+	assert.NoError(r.t, err)
 	for _, letter := range []string{
 		"workers jobs 0 0", "workers jobs 0 x", "workers jobs 9 1", "workers other 0 0", "others jobs 0 1", "workers jobs 0 1",
 	} {
@@ -107,7 +108,7 @@ func TestRedriveSkipsWhatItCannotSend(t *testing.T) {
 		for i, name := range []string{shareheader.Group, shareheader.Topic, shareheader.Partition, shareheader.Offset} {
 			record.Headers = append(record.Headers, kgo.RecordHeader{Key: name, Value: []byte(strings.Fields(letter)[i])})
 		}
-		r.must(cl.ProduceSync(r.ctx, record).FirstErr())
+		assert.NoError(r.t, cl.ProduceSync(r.ctx, record).FirstErr())
 	}
 	r.expect("group seek workers --share -t jobs --to end --execute", "0:")
 	r.expect("group redrive workers --from dlq.jobs --to small --execute", "1: .* stopped at offset 0")
@@ -130,11 +131,11 @@ func TestShowStreamsGroup(t *testing.T) {
 		Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"lines"}}},
 	}
 	_, err := admin.AskCoordinator(r.ctx, cl, "counter", req)
-	r.must(err)
+	assert.NoError(r.t, err)
 	r.await("group show counter --tolerance 1h", `0: .* lines 0 1 2 1 m /127.0.0.1 2h\S+ slow streams group counter is Stable .* joined 0-0$`)
 	req.MemberEpoch, req.Topology = -1, nil
 	_, err = admin.AskCoordinator(r.ctx, cl, "counter", req)
-	r.must(err)
+	assert.NoError(r.t, err)
 	r.await("group seek counter --to start --execute", "0: .* repeats 1$")
 	r.expect("group list", "0: .* counter Empty streams 0 2 streams$")
 }

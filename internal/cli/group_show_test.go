@@ -16,6 +16,8 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/client/admin"
+	"gregor/internal/testing/assert"
+	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
 )
 
@@ -64,25 +66,22 @@ func (r *groupRig) expect(command, pattern string) {
 // await repeats a command until its result matches.
 func (r *groupRig) await(command, pattern string) {
 	r.t.Helper()
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		if regexp.MustCompile("^" + pattern).MatchString(r.run(command)) {
-			return
+	want := regexp.MustCompile("^" + pattern)
+	err := await.Success(time.Minute, func() error {
+		if got := r.run(command); !want.MatchString(got) {
+			return fmt.Errorf("got %s", got)
 		}
-	}
-	r.expect(command, pattern)
-}
-
-func (r *groupRig) must(err error) {
-	r.t.Helper()
+		return nil
+	})
 	if err != nil {
-		r.t.Fatal(err)
+		r.t.Fatalf("%s\n%v\nwant %s", command, err, pattern)
 	}
 }
 
 func (r *groupRig) client(opts ...kgo.Opt) *kgo.Client {
 	r.t.Helper()
 	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(r.addr), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
-	r.must(err)
+	assert.NoError(r.t, err)
 	r.t.Cleanup(cl.Close)
 	return cl
 }
@@ -91,7 +90,8 @@ func (r *groupRig) client(opts ...kgo.Opt) *kgo.Client {
 func (r *groupRig) produce(cl *kgo.Client, topic string, values ...string) {
 	r.t.Helper()
 	for _, v := range values {
-		r.must(cl.ProduceSync(r.ctx, &kgo.Record{Topic: topic, Value: []byte(v), Timestamp: time.Now().Add(-2 * time.Hour)}).FirstErr())
+		record := &kgo.Record{Topic: topic, Value: []byte(v), Timestamp: time.Now().Add(-2 * time.Hour)}
+		assert.NoError(r.t, cl.ProduceSync(r.ctx, record).FirstErr())
 	}
 }
 
@@ -112,7 +112,7 @@ func TestGroupShowExplainsLag(t *testing.T) {
 
 	member := r.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
 		kgo.ClientID("till\x1b"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-	consumeOne := func() { r.must(member.CommitRecords(r.ctx, member.PollRecords(r.ctx, 1).Records()...)) }
+	consumeOne := func() { assert.NoError(r.t, member.CommitRecords(r.ctx, member.PollRecords(r.ctx, 1).Records()...)) }
 	consumeOne()
 	r.expect("group show billing --tolerance 1h", `0: .* slow: orders-0: .* REBALANCE .*\(client till\\x1b at /127.0.0.1\): joined.* orders-0$`)
 	r.await("group show billing --tolerance 1ms --watch 1ms", "0: .* stuck: orders-0: .* from offset 1 .* 0.0 consumed")
@@ -122,20 +122,20 @@ func TestGroupShowExplainsLag(t *testing.T) {
 	consumeOne()
 
 	mover := r.client(kgo.TransactionalID("mover"), kgo.TransactionTimeout(10*time.Minute))
-	r.must(mover.BeginTransaction())
+	assert.NoError(r.t, mover.BeginTransaction())
 	r.produce(mover, "orders", "c")
 	r.await("group show billing", "0: .* transaction: orders-0: .* at offset 2: that of mover")
-	r.must(mover.EndTransaction(r.ctx, kgo.TryCommit))
+	assert.NoError(r.t, mover.EndTransaction(r.ctx, kgo.TryCommit))
 	consumeOne()
 	r.await("group show billing --tolerance 1ms", `0: .* orders 0 3 4 1 \S+ \S+ 0s ok`) // only the marker is left
 
 	req, err := http.NewRequestWithContext(r.ctx, http.MethodGet, "http://"+admin+"/metrics", nil)
-	r.must(err)
+	assert.NoError(r.t, err)
 	resp, err := http.DefaultClient.Do(req)
-	r.must(err)
+	assert.NoError(r.t, err)
 	defer func() { _ = resp.Body.Close() }()
 	page, err := io.ReadAll(resp.Body)
-	r.must(err)
+	assert.NoError(r.t, err)
 	for _, name := range []string{"rebalances", "rebalance_moved_partitions"} {
 		if want := "gregor_group_" + name + `_total{cause="joined",type="classic"} 1`; !strings.Contains(string(page), want) {
 			t.Errorf("the metrics lack %s", want)
@@ -152,7 +152,7 @@ func TestGroupActivityNeedsPermissions(t *testing.T) {
 	r.expect("consume salaries -g payroll -n 1", "0: a")
 	mentions := func(word string) int {
 		a, err := admin.GroupActivity(r.ctx, cl, "payroll")
-		r.must(err)
+		assert.NoError(r.t, err)
 		return strings.Count(fmt.Sprint(a), word)
 	}
 	if n := mentions("salaries"); n < 2 {

@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/config"
+	"gregor/internal/testing/assert"
 )
 
 var openACLs = []string{"authorizer.class.name=" + config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true"}
@@ -57,7 +58,7 @@ func TestHiddenGroupsLeaveTheOthersListed(t *testing.T) {
 	r.produce(r.client(), "pay", "a")
 	r.expect("consume clicks -g open -n 1", "0: a")
 	r.expect("consume clicks -g closed -n 1", "0: a")
-	r.must(r.client(kgo.ConsumerGroup("payroll"), kgo.ConsumeTopics("pay")).PollFetches(r.ctx).Err())
+	assert.NoError(r.t, r.client(kgo.ConsumerGroup("payroll"), kgo.ConsumeTopics("pay")).PollFetches(r.ctx).Err())
 
 	r.expect("acl add alice read --group closed", "0: ")
 	r.expect("acl add alice read --topic pay", "0: ")

@@ -20,6 +20,7 @@ import (
 	"gregor/internal/client/admin"
 	"gregor/internal/diagnose/linkstatus"
 	"gregor/internal/service/linksource"
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
 )
@@ -30,24 +31,24 @@ func (r *groupRig) newTarget(settings ...string) (target *groupRig, restart func
 	r.t.Helper()
 	sources := r.t.TempDir()
 	for _, file := range []string{"old.properties", "other.properties"} {
-		r.must(os.WriteFile(filepath.Join(sources, file), []byte("bootstrap.servers="+r.addr+"\n"), 0o600))
+		assert.NoError(r.t, os.WriteFile(filepath.Join(sources, file), []byte("bootstrap.servers="+r.addr+"\n"), 0o600))
 	}
 	addr, err := freeport.Addr()
-	r.must(err)
+	assert.NoError(r.t, err)
 	settings = append([]string{"gregor.link.sources.dir=" + sources}, settings...)
 	settings = append(settings, "log.dirs="+r.t.TempDir(), "listeners=PLAINTEXT://"+addr,
 		"gregor.http.listener=none", "gregor.durable=false")
 	var b *broker.Broker
 	start := func() {
 		b, err = broker.New(broker.Config{Overrides: settings, Log: slog.NewTextHandler(r.t.Output(), nil)})
-		r.must(err)
+		assert.NoError(r.t, err)
 		b.Services().SetLinkSources(linksource.Open)
-		r.must(b.Start(r.ctx))
+		assert.NoError(r.t, b.Start(r.ctx))
 	}
 	start()
-	r.t.Cleanup(func() { r.must(b.Stop()) })
+	r.t.Cleanup(func() { assert.NoError(r.t, b.Stop()) })
 	return &groupRig{addr: addr, t: r.t, ctx: r.ctx}, func() {
-		r.must(b.Stop())
+		assert.NoError(r.t, b.Stop())
 		start()
 	}
 }
@@ -64,7 +65,7 @@ func (r *groupRig) records(n int) (values []string) {
 	cl := r.client(kgo.ConsumeTopics("orders"))
 	for len(values) < n {
 		fetches := cl.PollFetches(r.ctx)
-		r.must(fetches.Err())
+		assert.NoError(r.t, fetches.Err())
 		for record := range fetches.RecordsAll() {
 			if len(values) == n {
 				break
@@ -207,7 +208,7 @@ func TestLinkLeavesNothingBehindOnTheWayBack(t *testing.T) {
 	sources := t.TempDir()
 	primary, _ := newGroupRig(t).newTarget("gregor.link.sources.dir=" + sources)
 	standby, _ := primary.newTarget()
-	primary.must(os.WriteFile(filepath.Join(sources, "back.properties"), []byte("bootstrap.servers="+standby.addr), 0o600))
+	assert.NoError(primary.t, os.WriteFile(filepath.Join(sources, "back.properties"), []byte("bootstrap.servers="+standby.addr), 0o600))
 	for _, topic := range []string{"orders", "_schemas"} {
 		primary.expect("topic create -p 1 "+topic, "0: ")
 	}

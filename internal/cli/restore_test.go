@@ -40,7 +40,8 @@ func TestRestoreFromADamagedStoreThatIsOnlyRead(t *testing.T) {
 	old.Topic("orders", 2)
 	old.Topic("scratch", 1, "gregor.backup=false")
 	old.produce(old.client(), "orders", "a", "b", "c")
-	old.must(old.client().ProduceSync(old.ctx, &kgo.Record{Topic: "orders", Partition: 1, Value: []byte("healthy")}).FirstErr())
+	healthyRecord := &kgo.Record{Topic: "orders", Partition: 1, Value: []byte("healthy")}
+	assert.NoError(old.t, old.client().ProduceSync(old.ctx, healthyRecord).FirstErr())
 	old.expect("backup now", "0: took point 1")
 	of := " --cluster=" + old.clusterID()
 	old.Kill()
@@ -69,7 +70,7 @@ func TestRestoreFromADamagedStoreThatIsOnlyRead(t *testing.T) {
 	r.expect("restore --wait --json", `1: .*"first": 0, "last": 0, "cause": "damaged"`)
 	assert.Equal(t, "the files of the store", objects(t, store, ""), before)
 
-	r.must(os.Remove(slices.Max(objects(t, store, "/1/m/"))))
+	assert.NoError(r.t, os.Remove(slices.Max(objects(t, store, "/1/m/"))))
 	r.expect("restore --topic orders --as copy --skip-damaged"+of, "1: .* copy-1: offsets 0 to 0 are unverified")
 	r.expect("consume copy -p 1", "0: healthy$")
 }
@@ -109,12 +110,12 @@ func TestRecoveryOfATieredTopic(t *testing.T) {
 	}
 
 	// Release 0.3 wrote no catalog.
-	apart.must(os.RemoveAll(filepath.Join(store, id, "catalog")))
+	assert.NoError(apart.t, os.RemoveAll(filepath.Join(store, id, "catalog")))
 	topic := filepath.Base(filepath.Join(data[0], "..", "..", ".."))
 	apart.expect(recovery+" --topic clicks", "1: gregor: the store has no topic .* It has: "+topic)
 	apart.expect(recovery+" --as unnamed --yes --skip-damaged --topic="+topic, "1: restored topic unnamed .* are unknown")
 
-	apart.must(os.RemoveAll(filepath.Join(store, id)))
+	assert.NoError(apart.t, os.RemoveAll(filepath.Join(store, id)))
 	apart.produce(apart.client(), "clicks", "d")
 	apart.expect("consume clicks", "0: a b c d$")
 	apart.expect("consume unnamed", "0: a c$")
@@ -125,7 +126,7 @@ func TestBackupClientWaitsForARestart(t *testing.T) {
 	r := newBackupRig(t, t.TempDir())
 	client := backups.New(r.client())
 	_, err := client.Take(r.ctx, nil)
-	r.must(err)
+	assert.NoError(r.t, err)
 
 	r.Kill()
 	client.Patience = time.Hour
@@ -134,6 +135,6 @@ func TestBackupClientWaitsForARestart(t *testing.T) {
 		r.Restart()
 	}
 	point, err := client.Take(r.ctx, nil)
-	r.must(err)
+	assert.NoError(r.t, err)
 	assert.Equal(t, "the point after the restart", point.Number, 2)
 }

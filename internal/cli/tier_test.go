@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gregor/broker/brokertest"
+	"gregor/internal/testing/assert"
 	"gregor/internal/testing/await"
 )
 
@@ -42,7 +43,7 @@ func TestTieredQuickStart(t *testing.T) {
 	r.expect("kafka-producer-perf-test --topic tieredTopic --num-records 1200 --record-size 1024 --throughput -1", "0: ")
 	r.await("tier status tieredTopic", `0: PARTITION .* 0 1 0 1200 1200 1200 `)
 	objects, err := filepath.Glob(filepath.Join(dir, "kafka-tiered-storage", "*", "*", "0", "d", "*"))
-	r.must(err)
+	assert.NoError(r.t, err)
 	for _, step := range [][2]string{
 		{"kafka-console-consumer --topic tieredTopic --from-beginning --max-messages 1 --formatter-property print.offset=true", "0: Offset:0 "},
 		{"tier status", `0: TOPIC USE .* tieredTopic tiered 1 .* The store is .*kafka-tiered-storage`},
@@ -63,7 +64,7 @@ func TestTieredQuickStart(t *testing.T) {
 		return strings.Contains(string(log), `"request":"AdoptStore"`), string(log)
 	})
 	families, err := r.Services().Metrics().(prometheus.Gatherer).Gather()
-	r.must(err)
+	assert.NoError(r.t, err)
 	values := map[string]float64{}
 	for _, f := range families {
 		values[f.GetName()] = f.GetMetric()[0].GetCounter().GetValue() + f.GetMetric()[0].GetGauge().GetValue()
@@ -73,7 +74,7 @@ func TestTieredQuickStart(t *testing.T) {
 			t.Errorf("the metric %s is missing, or zero", name)
 		}
 	}
-	r.must(os.Remove(objects[0]))
+	assert.NoError(r.t, os.Remove(objects[0]))
 	r.expect("tier verify tieredTopic", "1: .*tieredTopic-0: from offset 0 on: .*does not exist gregor: found 1 problem")
 	r.await("doctor", "1: .*Objects in the store are missing or damaged")
 	r.expect("config set tieredTopic remote.storage.enable=false remote.log.delete.on.disable=true", "0: ")

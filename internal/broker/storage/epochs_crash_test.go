@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
 )
 
 // Only the durable point has the newest epoch. If it loses that epoch, a damaged first batch counts as one of the epoch
@@ -26,24 +27,24 @@ func TestADamagedBatchKeepsItsEpochAfterAPowerCut(t *testing.T) {
 			j.d.journal.setPaused(true)
 			j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Times: 1, Before: func(vfs.Call) { time.Sleep(time.Millisecond) }})
 			j.commitInEpoch(newest)
-			j.must(j.l.AssignEpoch(newest+1, j.l.End()))
+			assert.NoError(j.t, j.l.AssignEpoch(newest+1, j.l.End()))
 		}},
 		{"a new start after an election", true, func(j *journalled) {
-			j.must(j.l.AssignEpoch(newest+1, j.l.End()))
-			j.must(j.l.IncrementStart(1))
+			assert.NoError(j.t, j.l.AssignEpoch(newest+1, j.l.End()))
+			assert.NoError(j.t, j.l.IncrementStart(1))
 		}},
 		{"a truncation of the next epoch", true, func(j *journalled) {
-			j.must(j.l.AssignEpoch(newest+1, j.l.End()))
-			j.must(j.l.lowerDurablePoint(j.l.End(), 0))
+			assert.NoError(j.t, j.l.AssignEpoch(newest+1, j.l.End()))
+			assert.NoError(j.t, j.l.lowerDurablePoint(j.l.End(), 0))
 		}},
 		{"a new start at the epoch's first batch", false, func(j *journalled) {
-			j.must(j.l.IncrementStart(first))
+			assert.NoError(j.t, j.l.IncrementStart(first))
 		}},
 		{"no space for the checkpoint", false, func(j *journalled) {
 			j.disk.Add(vfs.Rule{Ops: vfs.OpCreate, Path: epochCheckpointName + ".tmp", Err: syscall.ENOSPC})
-			j.must(j.l.AssignEpoch(newest+1, j.l.End()))
+			assert.NoError(j.t, j.l.AssignEpoch(newest+1, j.l.End()))
 			_ = j.l.writeEpochs(true) // It fails.
-			j.must(j.l.writeDurablePoint())
+			assert.NoError(j.t, j.l.writeDurablePoint())
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -52,18 +53,18 @@ func TestADamagedBatchKeepsItsEpochAfterAPowerCut(t *testing.T) {
 				position, _ := j.l.active.End()
 				j.commitInEpoch(newest)
 				j.commitInEpoch(newest)
-				j.must(j.d.awaitRetired(j.l.lastEntry)) // Otherwise the replay would undo the damage.
+				assert.NoError(j.t, j.d.awaitRetired(j.l.lastEntry)) // Otherwise the replay would undo the damage.
 				c.change(j)
 				time.Sleep(10 * time.Millisecond)
-				j.must(j.d.durablePoints.sync())
+				assert.NoError(j.t, j.d.durablePoints.sync())
 				votes, _, err := j.l.readEpochs()
-				j.must(err)
+				assert.NoError(j.t, err)
 				if c.proven && !votes.proven {
 					t.Error("the durable point does not confirm the epochs")
 				}
 				j.cutPower()
 				j.overwrite(firstSegment, position+batch.HeaderSize)
-				j.must(j.open())
+				assert.NoError(j.t, j.open())
 				if got := j.l.EpochAt(first); got != newest {
 					t.Errorf("the damaged batch has epoch %d, want %d", got, newest)
 				}
@@ -75,6 +76,6 @@ func TestADamagedBatchKeepsItsEpochAfterAPowerCut(t *testing.T) {
 func (j *journalled) commitInEpoch(epoch int32) {
 	j.t.Helper()
 	_, err := j.l.Append(testBatch(1, 1, 100), Append{LeaderEpoch: epoch})
-	j.must(err)
+	assert.NoError(j.t, err)
 	synctest.Wait()
 }

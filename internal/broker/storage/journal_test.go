@@ -15,6 +15,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/segment"
+	"gregor/internal/testing/assert"
 )
 
 const (
@@ -38,18 +39,11 @@ func inJournalled(t *testing.T, test func(t *testing.T, j *journalled)) {
 	synctest.Test(t, func(t *testing.T) {
 		j := &journalled{t: t, mem: vfs.NewMem()}
 		j.disk = vfs.NewFaulty(j.mem)
-		j.must(j.open())
+		assert.NoError(j.t, j.open())
 		defer func() { j.d.Abandon() }()
 		j.commit(commitsBeforeJournal)
 		test(t, j)
 	})
-}
-
-func (j *journalled) must(err error) {
-	j.t.Helper()
-	if err != nil {
-		j.t.Fatal(err)
-	}
 }
 
 func (j *journalled) open() error {
@@ -70,7 +64,7 @@ func (j *journalled) commit(n int) {
 	j.t.Helper()
 	for range n {
 		_, err := j.l.Append(testBatch(1, 1, 100), Append{})
-		j.must(err)
+		assert.NoError(j.t, err)
 		synctest.Wait()
 	}
 }
@@ -85,16 +79,16 @@ func (j *journalled) cutPower() {
 func (j *journalled) read(path string) []byte {
 	j.t.Helper()
 	b, err := vfs.ReadFile(j.mem, path)
-	j.must(err)
+	assert.NoError(j.t, err)
 	return b
 }
 
 func (j *journalled) overwrite(path string, at int64) {
 	j.t.Helper()
 	f, err := j.mem.OpenRW(path)
-	j.must(err)
+	assert.NoError(j.t, err)
 	_, err = f.WriteAt([]byte("damage"), at)
-	j.must(errors.Join(err, f.Close()))
+	assert.NoError(j.t, errors.Join(err, f.Close()))
 }
 
 func (j *journalled) want(end int64, damage ...string) {
@@ -123,7 +117,7 @@ func TestACommitIsOneWriteToTheJournal(t *testing.T) {
 			t.Fatalf("calls %q, want %q", got, want)
 		}
 		j.cutPower()
-		j.must(j.open())
+		assert.NoError(j.t, j.open())
 		j.want(commitsBeforeJournal + 1)
 		if j.l.Flushed() != j.l.End() {
 			t.Fatalf("the durable point is %d, want the log end %d", j.l.Flushed(), j.l.End())
@@ -135,10 +129,10 @@ func TestALogGetsNoEntriesBeforeItsNamesAreDurable(t *testing.T) {
 	inJournalled(t, func(t *testing.T, j *journalled) {
 		j.disk.Add(vfs.Rule{Ops: vfs.OpSyncDir, Before: func(vfs.Call) { time.Sleep(time.Second) }})
 		l, err := j.d.Open(Name{"t", 1}, testID, LogConfig{Create: true, Durable: true})
-		j.must(err)
+		assert.NoError(j.t, err)
 		for _, when := range []string{"before its first commit", "during that commit"} {
 			_, err := l.Append(testBatch(1, 1, 100), Append{})
-			j.must(err)
+			assert.NoError(j.t, err)
 			synctest.Wait()
 			if l.lastEntry != 0 {
 				t.Fatalf("the log has an entry %s", when)
@@ -150,12 +144,12 @@ func TestALogGetsNoEntriesBeforeItsNamesAreDurable(t *testing.T) {
 func TestReplayDoesNotUndoDeleteRecords(t *testing.T) {
 	inJournalled(t, func(t *testing.T, j *journalled) {
 		_, err := j.l.Append(testBatch(1, 1, 100), Append{})
-		j.must(err)
+		assert.NoError(j.t, err)
 		j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: "commits.0", Before: func(vfs.Call) { time.Sleep(time.Millisecond) }})
 		synctest.Wait() // The commit under way has the old start offset.
-		j.must(errors.Join(j.l.IncrementStart(5), j.l.FlushStart(), j.l.Flush(true)))
+		assert.NoError(j.t, errors.Join(j.l.IncrementStart(5), j.l.FlushStart(), j.l.Flush(true)))
 		j.cutPower()
-		j.must(j.open())
+		assert.NoError(j.t, j.open())
 		j.want(commitsBeforeJournal + 1)
 		if j.l.Start() != 5 {
 			t.Fatalf("the log starts at %d, want 5", j.l.Start())
@@ -166,12 +160,12 @@ func TestReplayDoesNotUndoDeleteRecords(t *testing.T) {
 func TestLargeCommitsAndTheMetadataLogAreNotJournalled(t *testing.T) {
 	inJournalled(t, func(t *testing.T, j *journalled) {
 		metadata, err := j.d.Open(Name{"metadata", 0}, [16]byte{1}, LogConfig{Create: true, Durable: true, Reserve: true})
-		j.must(err)
+		assert.NoError(j.t, err)
 		calls := j.changes(func() {
 			for l, size := range map[*Log]int{j.l: largeCommitBytes, metadata: 100} {
 				for range 2 {
 					_, err := l.Append(testBatch(1, 1, size), Append{})
-					j.must(errors.Join(err, l.Flush(true)))
+					assert.NoError(j.t, errors.Join(err, l.Flush(true)))
 				}
 			}
 		})
@@ -184,11 +178,11 @@ func TestLargeCommitsAndTheMetadataLogAreNotJournalled(t *testing.T) {
 func TestACleanStopRemovesTheJournalAndItsMark(t *testing.T) {
 	inJournalled(t, func(t *testing.T, j *journalled) {
 		j.commit(1)
-		j.must(j.d.JoinCluster("c"))
+		assert.NoError(j.t, j.d.JoinCluster("c"))
 		if meta := string(j.read("/data/meta.properties")); !strings.Contains(meta, "\nversion=2\nversion=1\ncluster.id=c\n") {
 			t.Fatalf("meta.properties lacks the mark:\n%s", meta)
 		}
-		j.must(j.d.Close())
+		assert.NoError(j.t, j.d.Close())
 		j.cutPower()
 		if meta := string(j.read("/data/meta.properties")); !strings.HasPrefix(meta, "#\nversion=1\ncluster.id=c\n") {
 			t.Fatalf("meta.properties after a clean stop:\n%s", meta)
@@ -204,7 +198,7 @@ func TestJournalDamageIsReportedAndLaterRecordsAreKept(t *testing.T) {
 		j.commit(3)
 		j.cutPower()
 		j.overwrite(firstCommits, vfs.BlockSize+50)
-		j.must(j.open())
+		assert.NoError(j.t, j.open())
 		j.want(commitsBeforeJournal+3, "1 of 3 commits", "records")
 	})
 }
@@ -215,7 +209,7 @@ func TestDamageToTheLastCommitIsReportedAfterASecond(t *testing.T) {
 		time.Sleep(2 * durablePointsSyncEvery)
 		j.cutPower()
 		j.overwrite(firstCommits, 50)
-		j.must(j.open())
+		assert.NoError(j.t, j.open())
 		j.want(commitsBeforeJournal+1, "records")
 	})
 }
@@ -226,7 +220,7 @@ func TestAJournalWithoutHeadIsSetAside(t *testing.T) {
 		j.cutPower()
 		j.overwrite("/data/"+JournalName+"/head", 0)
 		j.overwrite("/data/"+JournalName+"/head", vfs.BlockSize)
-		j.must(j.open())
+		assert.NoError(j.t, j.open())
 		j.want(commitsBeforeJournal, "it has no valid head; its files are now in")
 		j.read("/data/" + JournalName + ".damaged.1/commits.0")
 	})
@@ -235,8 +229,8 @@ func TestAJournalWithoutHeadIsSetAside(t *testing.T) {
 func TestAMissingJournalIsReported(t *testing.T) {
 	inJournalled(t, func(_ *testing.T, j *journalled) {
 		j.cutPower()
-		j.must(j.mem.RemoveAll("/data/" + JournalName))
-		j.must(j.open())
+		assert.NoError(j.t, j.mem.RemoveAll("/data/"+JournalName))
+		assert.NoError(j.t, j.open())
 		j.want(commitsBeforeJournal, "it is missing")
 	})
 }
@@ -246,8 +240,8 @@ func TestEntriesWithoutTheMarkAreNotReplayed(t *testing.T) {
 		j.commit(1)
 		j.cutPower()
 		unmarked := bytes.Replace(j.read("/data/meta.properties"), []byte("version=2\n"), nil, 1)
-		j.must(vfs.WriteFileAtomic(j.mem, "/data/meta.properties", unmarked))
-		j.must(j.open())
+		assert.NoError(j.t, vfs.WriteFileAtomic(j.mem, "/data/meta.properties", unmarked))
+		assert.NoError(j.t, j.open())
 		j.want(commitsBeforeJournal, "meta.properties does not say")
 	})
 }
@@ -256,8 +250,8 @@ func TestTheJournalOfAnotherDirectoryIsKept(t *testing.T) {
 	inJournalled(t, func(_ *testing.T, j *journalled) {
 		j.commit(1)
 		j.cutPower()
-		j.must(j.mem.Remove("/data/meta.properties"))
-		j.must(j.open())
+		assert.NoError(j.t, j.mem.Remove("/data/meta.properties"))
+		assert.NoError(j.t, j.open())
 		j.want(commitsBeforeJournal, "meta.properties does not say")
 		j.read("/data/" + JournalName + ".damaged.1/commits.0")
 	})
@@ -271,8 +265,8 @@ func TestReplayOnAFullDisk(t *testing.T) {
 		if err := j.open(); !errors.Is(err, syscall.ENOSPC) {
 			t.Fatalf("got %v, want that the directory stays closed", err)
 		}
-		j.must(vfs.WriteFileAtomic(j.mem, "/data/"+reserveName, make([]byte, 64<<10)))
-		j.must(j.open())
+		assert.NoError(j.t, vfs.WriteFileAtomic(j.mem, "/data/"+reserveName, make([]byte, 64<<10)))
+		assert.NoError(j.t, j.open())
 		j.want(commitsBeforeJournal + 3)
 	})
 }
@@ -290,7 +284,7 @@ func TestACommitWithoutSpaceWaitsForTheSyncOfItsSegment(t *testing.T) {
 			t.Fatalf("the flushed end is %d after the sync, want %d", j.l.Flushed(), j.l.End())
 		}
 		j.cutPower()
-		j.must(j.open())
+		assert.NoError(j.t, j.open())
 		j.want(commitsBeforeJournal + 1)
 	})
 }
@@ -299,13 +293,13 @@ func TestAFailedWriteBackKeepsTheJournal(t *testing.T) {
 	inJournalled(t, func(t *testing.T, j *journalled) {
 		j.commit(3)
 		j.d.releaseFiles() // Only the checkpoint keeps the segment open now.
-		j.must(j.mem.FailWriteBack(firstSegment))
+		assert.NoError(j.t, j.mem.FailWriteBack(firstSegment))
 		time.Sleep(2 * checkpointEvery)
 		if !errors.Is(j.d.Err(), syscall.EIO) {
 			t.Fatalf("the directory's error is %v, want the failed write-back", j.d.Err())
 		}
 		j.cutPower()
-		j.must(j.open())
+		assert.NoError(j.t, j.open())
 		j.want(commitsBeforeJournal + 3)
 	})
 }
@@ -327,7 +321,7 @@ func TestRecordsLeaveTheJournalWithinAMinute(t *testing.T) {
 func TestARemovedJournalTakesTheDirectoryOffline(t *testing.T) {
 	inJournalled(t, func(t *testing.T, j *journalled) {
 		j.commit(1)
-		j.must(j.mem.Remove(firstCommits))
+		assert.NoError(j.t, j.mem.Remove(firstCommits))
 		time.Sleep(2 * watchEvery)
 		if err := j.d.Err(); err == nil || !strings.Contains(err.Error(), "commits.0 was removed") {
 			t.Fatalf("the directory's error is %v, want the missing file", err)
@@ -453,7 +447,7 @@ func TestCommitRunsOnItsCallerOnlyWhileCommitsAreQuick(t *testing.T) {
 		j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Before: func(vfs.Call) { time.Sleep(2 * quickCommit) }})
 		for i, onCaller := range []bool{true, false} {
 			_, err := j.l.Append(testBatch(1, 1, 100), Append{CallerCommits: true})
-			j.must(err)
+			assert.NoError(j.t, err)
 			j.d.Commit()
 			if flushed := j.l.Flushed() == j.l.End(); flushed != onCaller {
 				t.Fatalf("after slow commit %d: flushed is %v, want %v", i, flushed, onCaller)

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
 )
 
 // TestProducerRules covers the rules for idempotent producers.
@@ -120,16 +121,10 @@ func TestTransactions(t *testing.T) {
 		}
 		return err
 	}
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	end := func(pid int64, abort bool) {
 		t.Helper()
 		_, err := l.Append(marker(t, pid, 0, abort, 5), Append{Origin: Coordinator})
-		must(err)
+		assert.NoError(t, err)
 	}
 	bound := func(want int64) {
 		t.Helper()
@@ -138,8 +133,8 @@ func TestTransactions(t *testing.T) {
 		}
 	}
 	bound(-1)
-	must(send(1, true)) // 0
-	must(send(2, true)) // 1
+	assert.NoError(t, send(1, true)) // 0
+	assert.NoError(t, send(2, true)) // 1
 	bound(0)
 	if err := send(1, false); !errors.Is(err, ErrInvalidTxnState) {
 		t.Fatal(err)
@@ -148,8 +143,8 @@ func TestTransactions(t *testing.T) {
 	bound(0)     // its marker is not committed
 	l.SetHighWatermark(3)
 	bound(1)
-	must(send(1, true)) // 3
-	end(2, false)       // 4
+	assert.NoError(t, send(1, true)) // 3
+	end(2, false)                    // 4
 	l.SetHighWatermark(5)
 	bound(3)
 	end(1, true) // 5
@@ -158,12 +153,12 @@ func TestTransactions(t *testing.T) {
 	if _, err := l.Append(marker(t, 1, 0, true, 4), Append{Origin: Coordinator}); !errors.Is(err, ErrCoordinatorFenced) {
 		t.Fatal(err)
 	}
-	must(send(2, true)) // 6, open
+	assert.NoError(t, send(2, true)) // 6, open
 	check := func() {
 		t.Helper()
 		bound(6)
 		a, err := l.Aborted(0, 6)
-		must(err)
+		assert.NoError(t, err)
 		want := []AbortedTxn{
 			{ProducerID: 1, FirstOffset: 0, LastOffset: 2, StableOffset: 1},
 			{ProducerID: 1, FirstOffset: 3, LastOffset: 5, StableOffset: 6},
@@ -172,18 +167,18 @@ func TestTransactions(t *testing.T) {
 			t.Fatalf("aborted %v, want %v", a, want)
 		}
 		a, err = l.Aborted(3, 4)
-		must(err)
+		assert.NoError(t, err)
 		if fmt.Sprint(a) != fmt.Sprint(want[1:]) {
 			t.Fatalf("aborted in [3, 4) %v", a)
 		}
 	}
 	check()
-	must(l.Roll())
-	must(l.Flush(true))
+	assert.NoError(t, l.Roll())
+	assert.NoError(t, l.Flush(true))
 	check()
 	for _, clean := range []bool{true, false, true} {
 		if clean {
-			must(d.Close())
+			assert.NoError(t, d.Close())
 		} else {
 			d.Abandon()
 		}
@@ -191,7 +186,7 @@ func TestTransactions(t *testing.T) {
 		l.SetHighWatermark(6)
 		check()
 	}
-	must(d.Close())
+	assert.NoError(t, d.Close())
 }
 
 // TestDuplicateOfOldRecordsAfterKill: the retry of a batch with old timestamps is recognised after

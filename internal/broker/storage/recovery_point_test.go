@@ -6,21 +6,22 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/testing/assert"
 )
 
 // A crash between the writes of the three checkpoints can leave a deleted log in the last one alone.
 func TestANewLogDoesNotGetTheStartOffsetOfADeletedOne(t *testing.T) {
 	inJournalled(t, func(t *testing.T, j *journalled) {
-		j.must(j.d.Close())
-		j.must(vfs.WriteFileAtomic(j.mem, "/data/"+startOffsetName, []byte("0\n1\nt 1 15\n")))
+		assert.NoError(j.t, j.d.Close())
+		assert.NoError(j.t, vfs.WriteFileAtomic(j.mem, "/data/"+startOffsetName, []byte("0\n1\nt 1 15\n")))
 		start := func() int64 {
 			t.Helper()
-			j.must(j.open())
+			assert.NoError(j.t, j.open())
 			l, err := j.d.Open(Name{"t", 1}, testID, LogConfig{Create: true})
-			j.must(err)
+			assert.NoError(j.t, err)
 			for l.End() < 20 {
 				_, err := l.Append(testBatch(1, 1, 100), Append{})
-				j.must(err)
+				assert.NoError(j.t, err)
 			}
 			return l.Start()
 		}

@@ -35,7 +35,7 @@ func inTailed(t *testing.T, test func(t *testing.T, j *tailed)) {
 		j := &tailed{journalled: &journalled{t: t, mem: vfs.NewMem(), tails: NewTailPool(testPool, testPiece)}}
 		j.mem.SetCacheID("boot")
 		j.disk = vfs.NewFaulty(j.mem)
-		j.must(j.open())
+		assert.NoError(j.t, j.open())
 		defer func() { j.d.Abandon() }()
 		j.d.NoteBoot()
 
@@ -62,8 +62,8 @@ func (j *tailed) add(l *Log) error {
 func (j *tailed) produce(l *Log, commits int) {
 	j.t.Helper()
 	for range commits {
-		j.must(j.add(l))
-		j.must(l.Flush(true))
+		assert.NoError(j.t, j.add(l))
+		assert.NoError(j.t, l.Flush(true))
 		synctest.Wait()
 	}
 }
@@ -96,7 +96,7 @@ func (j *tailed) restart() {
 	j.t.Helper()
 	j.d.Abandon()
 	j.disk.Clear()
-	j.must(j.open())
+	assert.NoError(j.t, j.open())
 }
 
 // holdPiece appends until a direct write is under way, which waits for release.
@@ -171,7 +171,7 @@ func TestWhatEndsATail(t *testing.T) {
 				overtook := len(done) > 0
 				release()
 
-				j.must(<-done)
+				assert.NoError(j.t, <-done)
 				assert.Equal(t, "it has overtaken the piece", overtook, false)
 				j.wantTails(0)
 				assert.Equal(t, "memory", j.tails.Usage().Bytes, 0)
@@ -209,17 +209,17 @@ func TestNoEntryFollowsBytesThatAreOnlyInMemory(t *testing.T) {
 	for name, withoutEntry := range map[string]func(*tailed) []commitJob{
 		"paused journal": func(j *tailed) []commitJob {
 			j.d.journal.setPaused(true)
-			j.must(j.add(j.l))
+			assert.NoError(j.t, j.add(j.l))
 			j.d.journal.setPaused(false)
 			job, _ := j.l.newCommitJob()
-			j.must(j.add(j.l))
+			assert.NoError(j.t, j.add(j.l))
 			return []commitJob{job}
 		},
 		"dropped commit": func(j *tailed) []commitJob {
-			j.must(j.add(j.l))
+			assert.NoError(j.t, j.add(j.l))
 			taken := j.d.journal.take()
-			j.must(j.add(j.l))
-			j.must(j.d.committer.commit(nil, taken))
+			assert.NoError(j.t, j.add(j.l))
+			assert.NoError(j.t, j.d.committer.commit(nil, taken))
 			return nil
 		},
 	} {
@@ -228,7 +228,7 @@ func TestNoEntryFollowsBytesThatAreOnlyInMemory(t *testing.T) {
 				other := j.openLog(1)
 				j.produce(other, 2)
 				jobs := withoutEntry(j)
-				j.must(j.add(other))
+				assert.NoError(j.t, j.add(other))
 				job, _ := other.newCommitJob()
 
 				j.disk.Add(vfs.Rule{Ops: vfs.OpSync, Path: "commits.*", Before: func(vfs.Call) { killProcess(j.disk, j.mem) }})
@@ -269,19 +269,19 @@ func TestSyncsCoverTails(t *testing.T) {
 					for i := range count - 1 {
 						j.produce(j.openLog(1+i), 12)
 					}
-					j.must(retireEntries(j.openLog(count - 1)))
+					assert.NoError(j.t, retireEntries(j.openLog(count-1)))
 
 					j.d.journal.setPaused(direct)
 					synctest.Wait()
 					for i := range count {
-						j.must(j.add(j.openLog(i)))
+						assert.NoError(j.t, j.add(j.openLog(i)))
 					}
-					j.must(j.l.Flush(true))
-					j.must(retireEntries(j.l))
+					assert.NoError(j.t, j.l.Flush(true))
+					assert.NoError(j.t, retireEntries(j.l))
 					j.wantTails(int(count))
 
 					j.cutPower()
-					j.must(j.open())
+					assert.NoError(j.t, j.open())
 					j.want(13)
 					for i := range count {
 						assert.Equal(t, "batches", len(assert.Must(readBatches(j.openLog(i)))), 13)
@@ -313,7 +313,7 @@ func TestAFailedPieceTakesTheDirectoryOffline(t *testing.T) {
 				j.wantTails(0)
 
 				j.cutPower()
-				j.must(j.open())
+				assert.NoError(j.t, j.open())
 				j.want(28)
 			})
 		})
@@ -348,7 +348,7 @@ func TestATailFindsAFullDiskBeforeTheAppend(t *testing.T) {
 		}
 
 		assert.Equal(t, "the disk is full", errors.Is(err, ErrNoSpace), true)
-		j.must(j.l.Flush(true))
+		assert.NoError(j.t, j.l.Flush(true))
 		j.wantTails(0)
 		assert.Equal(t, "size of the file", int64(len(j.read(firstSegment))), j.l.Size())
 	})
@@ -371,7 +371,7 @@ func TestTailsNeedSpaceAndReservations(t *testing.T) {
 func TestAKillLosesOnlyTheTailsOfNamedLogs(t *testing.T) {
 	inTailed(t, func(t *testing.T, j *tailed) {
 		j.produce(j.openLog(1), 2)
-		j.must(j.add(j.l))
+		assert.NoError(j.t, j.add(j.l))
 		// Release 0.3 compares all of this with the id, and so assumes a power cut.
 		assert.Equal(t, bootName, j.d.boot.read(), "boot\nt-0")
 
@@ -431,7 +431,7 @@ func TestARecordThatLooksLikeABatchIsNotRecovered(t *testing.T) {
 func TestADamagedJournalMayHaveHadTheOnlyCopy(t *testing.T) {
 	t.Parallel()
 	for name, damage := range map[string]func(*tailed){
-		"missing": func(j *tailed) { j.must(j.mem.RemoveAll("/data/" + JournalName)) },
+		"missing": func(j *tailed) { assert.NoError(j.t, j.mem.RemoveAll("/data/"+JournalName)) },
 		"damaged": func(j *tailed) { j.overwrite(firstCommits, 100) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -446,7 +446,7 @@ func TestADamagedJournalMayHaveHadTheOnlyCopy(t *testing.T) {
 					assert.Equal(t, "the other has", j.openLog(1).Recovery().LostCommits, false)
 				}
 				j.cutPower()
-				j.must(j.open())
+				assert.NoError(j.t, j.open())
 				assert.Equal(t, "it has after a power cut", j.l.Recovery().LostCommits, true)
 			})
 		})
@@ -459,7 +459,7 @@ func TestASliceKeepsItsBytes(t *testing.T) {
 		want := contentOf(slice)
 		assert.Equal(t, "length", len(want), slice.N)
 
-		j.must(j.l.TruncateTo(5))
+		assert.NoError(j.t, j.l.TruncateTo(5))
 		j.produceLong(j.l)
 		assert.Equal(t, "bytes after a truncation", contentOf(slice), want)
 
@@ -511,8 +511,8 @@ func TestBytesThatLeaveMemoryAreCheckedAgain(t *testing.T) {
 	inTailed(t, func(t *testing.T, j *tailed) {
 		assert.Must(j.l.ReadRechecked(0, 12, 1<<20, true)).Release()
 		j.produce(j.l, 20)
-		j.must(j.l.endTail())
-		j.must(j.mem.KeepStalePage(firstSegment, 5*testPiece+vfs.SectorSize))
+		assert.NoError(j.t, j.l.endTail())
+		assert.NoError(j.t, j.mem.KeepStalePage(firstSegment, 5*testPiece+vfs.SectorSize))
 
 		slice := assert.Must(j.l.Read(0, 12, 1<<20, true))
 		defer slice.Release()
@@ -543,15 +543,15 @@ func TestWhatBypassedThePageCacheIsReadBetweenCommits(t *testing.T) {
 func TestACleanStopBeforeNoteBootKeepsTheLosses(t *testing.T) {
 	inTailed(t, func(t *testing.T, j *tailed) {
 		j.restart()
-		j.must(j.d.Close())
-		j.must(j.open())
+		assert.NoError(j.t, j.d.Close())
+		assert.NoError(j.t, j.open())
 		assert.Equal(t, "LostEnd", j.l.Recovery().LostEnd, true)
 
 		j.d.NoteBoot()
 		j.produceLong(j.l)
 		for range 2 {
-			j.must(j.d.Close())
-			j.must(j.open())
+			assert.NoError(j.t, j.d.Close())
+			assert.NoError(j.t, j.open())
 			assert.Equal(t, "the stop was clean", j.d.Clean(), true)
 		}
 	})
@@ -560,8 +560,8 @@ func TestACleanStopBeforeNoteBootKeepsTheLosses(t *testing.T) {
 func TestADamagedJournalIsForgottenWithoutABootID(t *testing.T) {
 	inTailed(t, func(t *testing.T, j *tailed) {
 		j.cutPower()
-		j.must(j.mem.RemoveAll("/data/" + JournalName))
-		j.must(j.open())
+		assert.NoError(j.t, j.mem.RemoveAll("/data/"+JournalName))
+		assert.NoError(j.t, j.open())
 		assert.Equal(t, "LostCommits", j.l.Recovery().LostCommits, true)
 
 		j.d.NoteBoot()

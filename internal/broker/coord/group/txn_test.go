@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/coord"
+	"gregor/internal/testing/assert"
 )
 
 func TestOffsetsInTransactions(t *testing.T) {
@@ -25,13 +26,7 @@ func TestOffsetsInTransactions(t *testing.T) {
 			t.Errorf("%s: unstable %v", at, got)
 		}
 	}
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	must(r.txnCommit("g", "", -1, 7, "t", 0, 10))
+	assert.NoError(t, r.txnCommit("g", "", -1, 7, "t", 0, 10))
 	check("open", -1, true)
 	if r.s.Unstable("g", "t", 1) || r.s.Unstable("h", "t", 0) {
 		t.Error("others are unstable too")
@@ -40,16 +35,16 @@ func TestOffsetsInTransactions(t *testing.T) {
 	check("another's end", -1, true)
 	r.endTxn(7, false)
 	check("aborted", -1, false)
-	must(r.txnCommit("g", "", -1, 7, "t", 0, 11))
-	must(r.txnCommit("g", "", -1, 7, "t", 0, 12)) // takes the place of the one before
-	must(r.txnCommit("g", "", -1, 8, "t", 0, 20))
+	assert.NoError(t, r.txnCommit("g", "", -1, 7, "t", 0, 11))
+	assert.NoError(t, r.txnCommit("g", "", -1, 7, "t", 0, 12)) // takes the place of the one before
+	assert.NoError(t, r.txnCommit("g", "", -1, 8, "t", 0, 20))
 	r.endTxn(7, true)
 	check("one of two", 12, true)
-	must(r.commitOffset("g", "", -1, "t", 0, 30)) // later than 8's
+	assert.NoError(t, r.commitOffset("g", "", -1, "t", 0, 30)) // later than 8's
 	r.endTxn(8, true)
 	check("the later record counts", 30, false)
 	// Not visible before the marker is committed.
-	must(r.txnCommit("g", "", -1, 7, "t", 0, 40))
+	assert.NoError(t, r.txnCommit("g", "", -1, 7, "t", 0, 40))
 	r.hold = true
 	r.endTxn(7, true)
 	check("marker under way", 30, false)
@@ -60,8 +55,8 @@ func TestOffsetsInTransactions(t *testing.T) {
 	r.commit(len(r.log))
 	check("marker committed", 40, false)
 	// A tombstone takes pending offsets too.
-	must(r.txnCommit("g", "", -1, 7, "t", 0, 50))
-	must(r.txnCommit("g", "", -1, 7, "s", 3, 50))
+	assert.NoError(t, r.txnCommit("g", "", -1, 7, "t", 0, 50))
+	assert.NoError(t, r.txnCommit("g", "", -1, 7, "s", 3, 50))
 	r.deleteTopic("t")
 	check("topic deleted", -1, false)
 	r.pass(48 * time.Hour) // a group with a transaction open does not expire
@@ -70,7 +65,7 @@ func TestOffsetsInTransactions(t *testing.T) {
 	if got := r.fetch(Committed, "g", "s", 3); got != 50 {
 		t.Errorf("the other offset of the transaction is %d", got)
 	}
-	must(r.txnCommit("g", "", -1, 7, "s", 4, 1))
+	assert.NoError(t, r.txnCommit("g", "", -1, 7, "s", 4, 1))
 	r.call(func(coord.Ticket) coord.Result { return r.s.DeleteGroups([]string{"g"}) })
 	r.endTxn(7, true)
 	if len(r.s.groups) != 0 || len(r.s.open) != 0 {
