@@ -96,24 +96,24 @@ func commandReference(root *cobra.Command) string {
 			}
 		}
 	}
+
+	shared := findSharedFlags(root)
+	for _, table := range shared {
+		page.WriteString(table.section())
+	}
 	for _, c := range withDescendants(root)[1:] {
-		writeSection(&page, c)
+		writeSection(&page, c, shared)
 	}
 	return page.String()
 }
 
-func writeSection(page *strings.Builder, c *cobra.Command) {
+func writeSection(page *strings.Builder, c *cobra.Command, shared []sharedFlags) {
 	level := strings.Repeat("#", strings.Count(c.CommandPath(), " ")+1)
 	fmt.Fprintf(page, "\n%s %s\n\n```\n%s\n```\n\n%s\n", level, c.CommandPath(), c.UseLine(), markdownText(description(c)))
 	if len(c.Aliases) > 0 {
 		fmt.Fprintf(page, "\nOther names: `%s`.\n", strings.Join(c.Aliases, "`, `"))
 	}
-	if own := options(c, c.LocalFlags()); len(own) > 0 {
-		page.WriteString("\n| Flag | Meaning |\n|---|---|\n")
-		for _, o := range own {
-			fmt.Fprintf(page, "| `%s` | %s |\n", strings.Join(o.names, "`, `"), markdownText(o.usage))
-		}
-	}
+	page.WriteString(flagsText(options(c, c.LocalFlags()), shared))
 	if parent := c.Parent(); parent.HasPersistentFlags() {
 		fmt.Fprintf(page, "\nThe flags of [`%s`](#%s) apply too.\n", parent.CommandPath(), pageName(parent))
 	}

@@ -54,15 +54,21 @@ func connectorPage(plugins []connect.Plugin) string {
 	p.section("## All connectors", "", without(sources, without(sources, sinks)))
 	p.section("## All sources", "", without(sources, sinks))
 	p.section("## All sinks", "", without(sinks, sources))
+
+	var sections []pageSection
 	for _, plugin := range plugins {
 		names := []string{plugin.Name}
 		for _, class := range plugin.Classes {
 			names = append(names, class.Connector)
 		}
-		p.section("## "+plugin.Name, escapeMarkdown(plugin.Doc)+"\n\n`connector.class`: "+codeList(names)+".", plugin.Settings)
+		text := escapeMarkdown(plugin.Doc) + "\n\n`connector.class`: " + codeList(names) + "."
+		sections = append(sections, pageSection{level: "##", title: plugin.Name, text: text, settings: plugin.Settings})
 	}
-	p.catalog("## Converters", "Their settings follow `key.converter.`, `value.converter.` or `header.converter.`.", convert.Catalog())
-	p.catalog("## Transforms and predicates", "Their settings follow `transforms.ALIAS.` or `predicates.ALIAS.`.", transform.Catalog())
+	converters := catalogSections("Converters", "Their settings follow `key.converter.`, `value.converter.` or `header.converter.`.",
+		convert.Catalog())
+	transforms := catalogSections("Transforms and predicates", "Their settings follow `transforms.ALIAS.` or `predicates.ALIAS.`.",
+		transform.Catalog())
+	p.sectionsWithShared(slices.Concat(sections, converters, transforms))
 	return p.String()
 }
 
@@ -72,9 +78,9 @@ func without(settings, others []connect.Setting) []connect.Setting {
 	})
 }
 
-// catalog has one section for the variants of a class, such as Cast$Key and Cast$Value.
-func (p *page) catalog(heading, text string, entries []catalog.Entry) {
-	p.section(heading, text, nil)
+// catalogSections has one section for the variants of a class, such as Cast$Key and Cast$Value.
+func catalogSections(title, introduction string, entries []catalog.Entry) []pageSection {
+	sections := []pageSection{{level: "##", title: title, text: introduction}}
 	shortName := func(e catalog.Entry) string {
 		name, _, _ := strings.Cut(e.Class[strings.LastIndexByte(e.Class, '.')+1:], "$")
 		return name
@@ -85,10 +91,12 @@ func (p *page) catalog(heading, text string, entries []catalog.Entry) {
 	}
 	for _, e := range entries {
 		if name := shortName(e); classes[name] != nil {
-			p.section("### "+name, escapeMarkdown(e.Doc)+"\n\nClass: "+codeList(classes[name])+".", e.Settings)
+			text := escapeMarkdown(e.Doc) + "\n\nClass: " + codeList(classes[name]) + "."
+			sections = append(sections, pageSection{level: "###", title: name, text: text, settings: e.Settings})
 			delete(classes, name)
 		}
 	}
+	return sections
 }
 
 func (p *page) section(heading, text string, settings []connect.Setting) {
