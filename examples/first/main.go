@@ -131,6 +131,7 @@ func consume(ctx context.Context, broker, topic string, want int) (map[string]*b
 	assigned := make(chan struct{}, 100)
 	for i := range members {
 		c, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.ConsumerGroup(topic), kgo.ConsumeTopics(topic),
+			kgo.MetadataMaxAge(10*time.Second), // The default finds a coordinator that has moved only after five minutes.
 			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.Balancers(kgo.RangeBalancer()),
 			kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, p map[string][]int32) {
 				if len(p[topic]) == 2 {

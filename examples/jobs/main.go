@@ -50,6 +50,7 @@ func run(ctx context.Context, e *demo.Env) error {
 // work takes one job at a time until ctx ends.
 func work(ctx context.Context, e *demo.Env, worker string) error {
 	client, err := kgo.NewClient(kgo.SeedBrokers(e.Brokers...), kgo.ShareGroup(group), kgo.ConsumeTopics(topic),
+		kgo.MetadataMaxAge(10*time.Second), // The default finds a coordinator that has moved only after five minutes.
 		kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(500*time.Millisecond))
 	if err != nil {
 		return err
