@@ -25,6 +25,9 @@ var (
 	emptyCell     = regexp.MustCompile(`\| *\|`)
 	metricName    = regexp.MustCompile(`\b(kafka|gregor)_[a-z0-9_]+`)
 	privateTerm   = regexp.MustCompile(`(?i)\b(authority|authorities|rights|for ever|answers? to|(?:runs?|or) apart|logins)\b`)
+	generated     = regexp.MustCompile(`^# .*\n+<!--`)
+	word          = regexp.MustCompile(`\S*[\pL\pN]\S*`)
+	alertRule     = regexp.MustCompile(`- alert: (\w+)`)
 	linkTargetEnd = regexp.MustCompile(`\]\([^)]*\)`)
 )
 
@@ -57,6 +60,12 @@ func pages(t *testing.T, patterns ...string) (all []string) {
 
 func guide(t *testing.T) []string {
 	return pages(t, "README.md", "examples/README.md", "docs/guide/*.md", "docs/guide/*/*.md")
+}
+
+// handwritten returns the guide, and the pages of the reference that are not generated.
+func handwritten(t *testing.T) []string {
+	reference := slices.DeleteFunc(pages(t, "docs/reference/*.md"), func(page string) bool { return generated.MatchString(read(t, page)) })
+	return append(guide(t), reference...)
 }
 
 // anchors returns those that GitHub makes of a page's headings.
@@ -116,9 +125,32 @@ func TestTablesHaveHeaders(t *testing.T) {
 	}
 }
 
+// A page of the guide explains a task. Its limits and corner cases belong into the reference. Blocks of code do not count.
+func TestPagesOfTheGuideAreShort(t *testing.T) {
+	const maxWords = 1200
+	for _, page := range guide(t) {
+		if n := len(word.FindAllString(prose(t, page), -1)); n > maxWords {
+			t.Errorf("%s has %d words, want at most %d: move limits and corner cases to docs/reference", page, n, maxWords)
+		}
+	}
+}
+
+func TestMonitoringListsEveryAlert(t *testing.T) {
+	page := read(t, "docs/guide/monitoring.md")
+	rules := alertRule.FindAllStringSubmatch(read(t, "release/monitoring/alerts.yml"), -1)
+	for _, rule := range rules {
+		if !strings.Contains(page, "\n| `"+rule[1]+"`") {
+			t.Errorf("docs/guide/monitoring.md has no row for the alert %s", rule[1])
+		}
+	}
+	if rows := strings.Count(page, "\n| `Gregor"); rows != len(rules) {
+		t.Errorf("docs/guide/monitoring.md lists %d alerts, want the %d of alerts.yml", rows, len(rules))
+	}
+}
+
 // Readers search for the usual words: CA, permissions, indefinitely, alias, standalone and authentication.
 func TestTheGuideUsesTheTermsOfTheField(t *testing.T) {
-	for _, page := range guide(t) {
+	for _, page := range handwritten(t) {
 		text := linkTargetEnd.ReplaceAllString(prose(t, page), "]")
 		if found := privateTerm.FindAllString(strings.ReplaceAll(text, "certificate authority", "CA"), -1); found != nil {
 			t.Errorf("%s has %q", page, found)

@@ -2,7 +2,7 @@
 
 // Package diagnose decides what is wrong with a cluster, why, and what to do. gregor doctor, gregor
 // cluster status, the metric gregor_cause_active and the console give it the facts that they have.
-// docs/guide/causes.md describes each kind of cause.
+// docs/reference/causes.md describes each kind of cause.
 //
 // The package is pure.
 package diagnose

@@ -181,7 +181,7 @@ var examples = []struct {
 }
 
 func TestEachFaultHasOneCause(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/guide/causes.md")
+	guide, err := os.ReadFile("../../docs/reference/causes.md")
 	if causes := Causes(healthy(), now); err != nil || len(causes) > 0 {
 		t.Fatal(causes, err)
 	}
@@ -202,7 +202,7 @@ func TestEachFaultHasOneCause(t *testing.T) {
 	}
 	for _, kind := range Kinds {
 		if !seen[kind] || !bytes.Contains(guide, []byte("| `"+kind+"` |")) {
-			t.Errorf("%s lacks an example here or a row in the guide", kind)
+			t.Errorf("%s lacks an example here or a row in the reference", kind)
 		}
 	}
 }

@@ -65,8 +65,9 @@ func TestPages(t *testing.T) {
 	t.Parallel()
 	for _, page := range []string{
 		"docs/guide/clients.md", "README.md", "release/README.archive.md", "docs/guide/getting-started.md",
-		"docs/guide/concepts.md", "docs/guide/connect/README.md", "docs/guide/uses/messaging.md",
-		"docs/guide/backup.md",
+		"docs/guide/concepts.md", "docs/guide/connect/README.md", "docs/guide/queues.md",
+		"docs/guide/backup.md", "docs/guide/transactions.md", "docs/guide/registry-client.md",
+		"docs/guide/uses/event-sourcing.md", "docs/guide/uses/commit-log.md",
 	} {
 		t.Run(strings.ReplaceAll(page, "/", "-"), func(t *testing.T) {
 			t.Parallel()

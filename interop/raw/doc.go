@@ -4,7 +4,7 @@
 // compares the answers field by field. The requests are made from the types of
 // kmsg: every API in every version, with ordinary and with unusual values.
 // Differences that remain on purpose stand in one table, from which a part of
-// docs/guide/differences.md is made.
+// docs/reference/differences.md is made.
 package raw
 
-//go:generate go run ./gendocs ../../docs/guide/differences.md
+//go:generate go run ./gendocs ../../docs/reference/differences.md

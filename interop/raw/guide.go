@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Guide returns the section of docs/guide/differences.md about responses.
+// Guide returns the section of docs/reference/differences.md about responses.
 func Guide() string {
 	var b strings.Builder
 	b.WriteString(`## Responses

@@ -10,12 +10,12 @@ import (
 
 func TestGuideIsCurrent(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/guide/differences.md")
+	page, err := os.ReadFile("../../docs/reference/differences.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if want, err := Insert(string(page)); err != nil || want != string(page) {
-		t.Errorf("docs/guide/differences.md is out of date: run go generate ./interop/raw (%v)", err)
+		t.Errorf("docs/reference/differences.md is out of date: run go generate ./interop/raw (%v)", err)
 	}
 	for _, e := range differences {
 		if e.Reason == "" || !strings.HasSuffix(e.Reason, ".") {

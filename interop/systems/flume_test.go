@@ -46,11 +46,11 @@ func TestFlume(t *testing.T) {
 	j.awaitCommits("flume-source", j.fed)
 }
 
-// The page on logs says that its two configurations do the same.
+// The page on Flume says that its two configurations do the same.
 func TestFlumeAndFileSourceOfTheManual(t *testing.T) {
 	j := newJob(t, "flume")
 	j.createTopics("ours")
-	page := readFile(t, "../../docs/guide/uses/logs.md")
+	page := readFile(t, "../../docs/guide/uses/flume.md")
 	configuration := func(name, topic string) string {
 		block := regexp.MustCompile("(?s)```properties\n# " + name + "\n(.*?)```").FindStringSubmatch(page)
 		if block == nil {
