@@ -74,6 +74,7 @@ jobs:
           - images
           - lint
           - manual
+          - model
           - plugins
           - race
           - raw
