@@ -319,30 +319,56 @@ func (l *Log) writeDurablePoint() error {
 	return l.dir.durablePoints.set(l.key(), l.durablePointLocked(l.flushed.Load()), false)
 }
 
-// undoSwap undoes a swap that failed half way because the disk is full. The log keeps the old
-// segments, so .swap files must be removed: a later start would complete the outdated
-// replacement.
+// undoSwap undoes a swap that failed half way. If the disk was only full, the log keeps the old segments, so the .swap files must be
+// removed: a later start would complete the outdated replacement. Until the old segments durably have their names back, those files
+// may be the only copy of the records. So they stay if the directory fails, and the next start completes the replacement.
 func (l *Log) undoSwap(gone []*segment.Segment, with *Cleaned) {
 	d := l.dir
-	if d.Err() != nil {
+	if err := l.takeBackSwap(gone, with); err != nil {
+		d.fail(fmt.Errorf("keep the old segments of %s: %w", l.name, err))
+		if with != nil {
+			with.done = true
+			with.h.Release()
+		}
 		return
 	}
+
 	if with != nil {
 		_ = with.Discard()
-		for _, kind := range []string{segment.LogSuffix, segment.IndexSuffix, segment.TimeSuffix, segment.TxnSuffix} {
-			// Some files may have their final names already, and some still end in .cleaned.
-			err := d.fs.Remove(filepath.Join(l.dirPath(), segment.FileName(gone[0].Base(), kind)+segment.SwapSuffix))
-			if err != nil && !errors.Is(err, fs.ErrNotExist) {
-				d.fail(err)
-				return
-			}
-		}
 	}
-	d.renameBack(gone)
 	l.mu.Lock()
 	l.dirtyDir = true
 	l.mu.Unlock()
 	d.committer.markDirty(l)
+}
+
+// takeBackSwap makes the steps of swap backwards, so that a crash leaves only what a crash in swap could.
+func (l *Log) takeBackSwap(gone []*segment.Segment, with *Cleaned) error {
+	if err := l.dir.Err(); err != nil {
+		return err
+	}
+	for _, s := range slices.Backward(gone) {
+		if err := s.Rename(""); err != nil {
+			return err
+		}
+	}
+	if with == nil {
+		return nil
+	}
+
+	// The .swap log is what makes a start complete the replacement, so it goes before its indexes.
+	for _, kinds := range [][]string{{segment.LogSuffix}, {segment.IndexSuffix, segment.TimeSuffix, segment.TxnSuffix}} {
+		if err := l.dir.fs.SyncDir(l.dirPath()); err != nil {
+			return err
+		}
+		for _, kind := range kinds {
+			err := l.dir.fs.Remove(filepath.Join(l.dirPath(), segment.FileName(gone[0].Base(), kind)+segment.SwapSuffix))
+			if err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // finish writes and syncs the files of a cleaned segment.
