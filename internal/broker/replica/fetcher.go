@@ -338,6 +338,10 @@ func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 			f.pauseUntil(x, time.Now().Add(wait))
 			continue
 		}
+		if x.compared && x.p.fillsGapsBeforeJoining() { // The repair needs the comparison of the logs.
+			f.pauseUntil(x, time.Now().Add(cfg.BackOff))
+			continue
+		}
 		at, err := x.p.fetchState(x.epoch)
 		if err != nil {
 			f.drop(x) // its role has changed, and a command about it follows

@@ -79,7 +79,7 @@ func (p *Partition) takeFlushedEnd() (n FlushedEnd, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.noticeQueued = false
-	if p.follower == nil || p.truncating != nil || p.follower.Flushed() <= p.toldFlushed {
+	if p.follower == nil || p.truncating != nil || p.follower.Flushed() <= p.toldFlushed || p.fillsGapsBeforeJoining() {
 		return n, false
 	}
 	p.toldFlushed = p.follower.Flushed()
@@ -254,10 +254,13 @@ func (p *Partition) appendChecked(log *storage.Log, vs []batch.View, part *Fetch
 		Origin: storage.Replication, CallerCommits: true, Verified: true, AwaitsCommit: true,
 		TimesRight: part.TimesRight, History: part.History,
 	}
+	end := log.End()
 	if _, err := log.AppendAll(vs, a); err != nil {
 		p.failed(err)
 		return translate(err)
 	}
+
+	p.noteCopiedGaps(log, end, vs)
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/wait"
@@ -22,6 +23,8 @@ type gapRepairs struct {
 	wake chan struct{} // capacity 1
 	// connections belongs to the goroutine.
 	connections map[int32]Source
+	// resumed is set once the repairs that were open at the start are pending.
+	resumed atomic.Bool
 
 	mu      sync.Mutex // a leaf; guards the keys of pending
 	pending map[*Partition]*gapTry
@@ -29,8 +32,10 @@ type gapRepairs struct {
 
 // gapTry belongs to the goroutine.
 type gapTry struct {
-	first, at time.Time // of the first attempt and of the next
-	failures  int
+	at       time.Time // of the next attempt
+	failures int
+	// silentSince has the replicas that are waited for, from their first question without a usable answer.
+	silentSince map[int32]time.Time
 	// probed is set once the others were asked. The first step only does that, so that a better replica can lead
 	// without waiting for the copies of other logs.
 	probed bool
@@ -45,7 +50,7 @@ func (g *gapRepairs) add(p *Partition) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.pending[p] == nil {
-		g.pending[p] = &gapTry{first: time.Now()}
+		g.pending[p] = &gapTry{silentSince: map[int32]time.Time{}}
 		wait.Wake(g.wake)
 	}
 }
@@ -63,6 +68,7 @@ func (g *gapRepairs) run(ctx context.Context) {
 		}
 	}()
 	g.watch(ctx)
+	g.resumed.Store(true)
 
 	for ctx.Err() == nil {
 		p, try, wait := g.nextDue(time.Now())
@@ -168,7 +174,7 @@ func (g *gapRepairs) step(ctx context.Context, p *Partition, repair *storage.Gap
 	if !ok {
 		return nil
 	}
-	search := newGapSearch(&attempt{p: p, log: log, connections: g.connections, waited: time.Since(try.first)})
+	search := newGapSearch(&attempt{p: p, log: log, connections: g.connections}, try.silentSince)
 	if log.Dir().Stalled() || search == nil || !p.gaps.rewriting.CompareAndSwap(false, true) {
 		return errGapWaits
 	}

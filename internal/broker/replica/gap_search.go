@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -26,6 +27,8 @@ type gapSearch struct {
 	// probes makes the first batch that is found end the search with errProbed.
 	probes bool
 	better []int32
+	// silentSince is that of the gapTry.
+	silentSince map[int32]time.Time
 }
 
 var errProbed = errors.New("replica: another replica has missing records")
@@ -40,13 +43,13 @@ type gapSource struct {
 }
 
 // newGapSearch returns nil if the partition has no leader, or the leader has not compared the logs yet.
-func newGapSearch(m *attempt) *gapSearch {
+func newGapSearch(m *attempt, silentSince map[int32]time.Time) *gapSearch {
 	members := m.p.membership.Load()
 	if members == nil || !m.findSources() {
 		return nil
 	}
 
-	s := &gapSearch{attempt: m}
+	s := &gapSearch{attempt: m, silentSince: silentSince}
 	if last := m.p.gaps.sources.Load(); last != nil {
 		s.better = last.better
 	}
@@ -82,21 +85,25 @@ func (s *gapSearch) filler(ctx context.Context) storage.FillGap {
 // replica that may have it is still waited for.
 func (s *gapSearch) fillAt(ctx context.Context, gap storage.Gap, at int64, add func(batch.View) error) (int64, error) {
 	noneBelow := gap.Next
-	var silent []int32
+	var silent []*gapSource
 	for _, source := range s.sources {
 		v, next := s.batchAt(ctx, source, at)
 		switch {
 		case v == nil && next > at:
 			noneBelow = min(noneBelow, next)
 		case v == nil:
-			silent = append(silent, source.id)
+			silent = append(silent, source)
+			continue
 		case storage.IsPlaceholder(v), at == gap.First && v.BaseOffset() < gap.LowestBase && at == s.log.Start():
 			noneBelow = min(noneBelow, next) // It has no records, or begins before this log's files.
 		case s.isProven(gap, v, source.id):
+			delete(s.silentSince, source.id)
 			return next, s.take(v, source.id, add)
 		default:
-			silent = append(silent, source.id)
+			silent = append(silent, source)
+			continue
 		}
+		delete(s.silentSince, source.id)
 	}
 
 	added := false
@@ -108,11 +115,29 @@ func (s *gapSearch) fillAt(ctx context.Context, gap storage.Gap, at int64, add f
 		return next, err
 	}
 
-	s.silent = stillWanted(silent, s.p.membership.Load().removing, s.waited)
+	s.silent = s.awaited(silent, time.Now())
 	if len(s.silent) > 0 || storeSilent {
 		return at, nil
 	}
 	return noneBelow, nil
+}
+
+// awaited returns those of the silent replicas that are waited for. One that a reassignment removes is given up after repairGone,
+// unless it is down and was seen to have missing records. That one is given up by unregistering its broker, which lets the
+// reassignment end.
+func (s *gapSearch) awaited(silent []*gapSource, now time.Time) (ids []int32) {
+	removing := s.p.membership.Load().removing
+	for _, source := range silent {
+		if s.silentSince[source.id].IsZero() {
+			s.silentSince[source.id] = now
+		}
+
+		gone := slices.Contains(removing, source.id) && now.Sub(s.silentSince[source.id]) >= repairGone
+		if !gone || (source.silent && slices.Contains(s.better, source.id)) {
+			ids = append(ids, source.id)
+		}
+	}
+	return ids
 }
 
 func (s *gapSearch) isProven(gap storage.Gap, v batch.View, source int32) bool {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/broker/storage"
+	"gregor/internal/protocol/batch"
 )
 
 // A gap is a range of offsets that a log lacks although compaction does not explain it. Releases up to 0.3 left some
@@ -21,6 +22,8 @@ import (
 //   - The replica asks all others for the missing batches, and adds them to its log (gap_repair.go). It removes
 //     nothing, so replicas with different gaps all end with every record that one of them has.
 //   - Once every other replica has answered that it lacks the offsets too, the gap is shared, and readers pass over it.
+//   - A reassignment removes no replica meanwhile (meta/plan/reassign_gaps.go). The replicas that it adds notice the gaps
+//     that they copy, without the scrubber, and fill them before they join the ISR.
 
 // gapState is what a partition knows of the gaps in its log. It takes no lock.
 type gapState struct {
@@ -77,6 +80,39 @@ func (p *Partition) noteGap(log *storage.Log, gap storage.LostRecords) {
 	if tell := p.table.repairs.events.GapFound; tell != nil && !known {
 		tell(p.topic, p.index, gap.First, gap.Next)
 	}
+}
+
+// noteCopiedGaps follows the append of fetched batches to a log that ended at end. It acts only during a reassignment, which
+// cannot wait for the scrubber: the replica that has the missing records may be about to be removed.
+func (p *Partition) noteCopiedGaps(log *storage.Log, end int64, vs []batch.View) {
+	if s := p.membership.Load(); s == nil || len(s.removing) == 0 {
+		return
+	}
+
+	var gaps storage.LostRecords // One range covers all, because each note writes a file.
+	for _, v := range vs {
+		if v.BaseOffset() > end && !log.MayBeCompacted(v.BaseOffset()) {
+			if gaps.Next == 0 {
+				gaps.First = end
+			}
+			gaps.Next = v.BaseOffset()
+		}
+		end = v.NextOffset()
+	}
+	if gaps.Next > 0 {
+		p.noteGap(log, gaps)
+	}
+}
+
+// fillsGapsBeforeJoining tells whether a follower puts off the fetch or flush notice with which it would join the ISR. That could
+// complete a reassignment before a heartbeat has told the controller of its gaps. It takes no lock.
+func (p *Partition) fillsGapsBeforeJoining() bool {
+	s, repair := p.membership.Load(), p.gaps.repair.Load()
+	if s == nil || s.inSync || len(s.removing) == 0 || repair == nil || p.lag.Load() > 0 {
+		return false
+	}
+	_, open := repair.Open()
+	return open
 }
 
 var errGaps = &Error{kerr.KafkaStorageError, errors.New("this replica lacks records, and is asking the others for them")}
@@ -155,6 +191,14 @@ type Incomplete struct {
 	Place
 	// Better are the replicas that were seen to have records which this one lacks.
 	Better []int32
+}
+
+// GapRepairsResumed tells whether Incomplete has the repairs that the last stop has interrupted. It never waits for a disk.
+func (t *Table) GapRepairsResumed() bool {
+	return t.repairs.gaps.resumed.Load() || !slices.ContainsFunc(t.All(), func(p *Partition) bool {
+		log := p.log.Load()
+		return log != nil && log.Start() < log.End()
+	})
 }
 
 // Incomplete returns the replicas whose gaps are under repair, first those that lead. It never waits for a disk.

@@ -205,3 +205,72 @@ func TestAGapIsNotFilledWithTheUncommittedRecordsOfAFormerLeader(t *testing.T) {
 		assert.Equal(t, "missing offsets", missing, nil)
 	})
 }
+
+// markRemoving begins a reassignment of partition 0 that removes a replica.
+func (c *cluster) markRemoving(replica int32) {
+	c.commit(func(img *meta.Image) []meta.Record {
+		p := *img.Partition("t", 0)
+		p.Removing = []int32{replica}
+		p.PartitionEpoch++
+		return []meta.Record{meta.PartitionRecord{Topic: meta.UUID{1}, Partition: p}}
+	})
+}
+
+func TestAnAddedReplicaFillsTheGapsThatItCopiesBeforeItJoins(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, disks := shapedDisks(t, []int32{1}, logShape{lacks: [][2]int64{{20, 30}, {40, 41}}}, logShape{}, logShape{divergedUpTo: 5})
+		defer c.close()
+		c.markRemoving(2)
+		c.start(1, disks[1]) // No scrubber runs, so the leader knows no gap.
+		added := c.start(3, disks[3]).table.Named("t", 0)
+		time.Sleep(repairGone / 2)
+		assert.Equal(t, "the end of the copy", added.LogEnd(), shapedEnd)
+		assert.Equal(t, "the ISR while the removed replica is away", c.isr(1), []int32{1})
+
+		c.start(2, disks[2])
+		time.Sleep(time.Minute)
+		assert.Equal(t, "batches of the added replica", len(batchesOf(rawLog(t, added))), shapedEnd)
+		assert.Equal(t, "it is in sync", slices.Contains(c.isr(1), 3), true)
+	})
+}
+
+func TestARemovedReplicaIsGivenUpUnlessItIsKnownToHaveTheRecords(t *testing.T) {
+	t.Parallel()
+	for _, answered := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c, disks := shapedDisks(t, []int32{1, 2}, logShape{lacks: [][2]int64{{5, 7}, {50, 52}}}, logShape{})
+			defer c.close()
+			c.markRemoving(2)
+			slow := vfs.NewFaulty(disks[1])
+			slow.Add(vfs.Rule{Ops: vfs.OpCreate, Path: "*.log.cleaned", Before: func(vfs.Call) { time.Sleep(time.Minute) }})
+			removed := c.start(2, disks[2])
+			if answered {
+				c.startScrubbing(1, slow)
+				time.Sleep(30 * time.Second)
+				removed.stop(true)
+			} else {
+				removed.stop(true)
+				c.startScrubbing(1, slow)
+			}
+
+			time.Sleep(10 * time.Minute)
+			waits := c.member(1).table.Incomplete() != nil
+			assert.Equal(t, fmt.Sprint("it has answered: ", answered, "; the repair waits"), waits, answered)
+		})
+	}
+}
+
+func TestInterruptedRepairsAreUnknownUntilTheyAreResumed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, disks := shapedDisks(t, []int32{1}, logShape{})
+		defer c.close()
+		slow := vfs.NewFaulty(disks[1])
+		slow.Add(vfs.Rule{Path: "gregor-gaps-open", Before: func(vfs.Call) { time.Sleep(time.Second) }})
+		table := c.start(1, slow).table
+		assert.Equal(t, "resumed before the file is read", table.GapRepairsResumed(), false)
+		time.Sleep(time.Minute)
+		assert.Equal(t, "resumed afterwards", table.GapRepairsResumed(), true)
+	})
+}

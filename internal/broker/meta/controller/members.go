@@ -14,8 +14,8 @@ import (
 
 // MembersConfig is the configuration of Members.
 type MembersConfig struct {
-	// Env is passed to plan. Members sets Vitals, RecentlyHeard, AwaitHeartbeat and
-	// AwaitingHeartbeat.
+	// Env is passed to plan. Members sets Vitals, Unreported, ReassignmentWaits, RecentlyHeard,
+	// AwaitHeartbeat and AwaitingHeartbeat.
 	Env plan.Env
 	// Session is broker.session.timeout.ms.
 	Session time.Duration
@@ -72,9 +72,11 @@ type Members struct {
 	tokensCheckedAt time.Time    // for expired delegation tokens, last
 	tokenClock      steady.Clock // by which they are removed
 
-	vitalsAt        map[int32]time.Time // when each of cfg.Env.Vitals arrived
+	vitalsAt        map[int32]time.Time // when the last heartbeat of each broker arrived
 	vitalsCheckedAt time.Time
 	givingWay       bool // a decision on them is enqueued
+	// reassignmentWaits is set when a decision has left a reassignment unfinished because of them, until the next check.
+	reassignmentWaits bool
 
 	stop context.CancelFunc
 	ctx  context.Context
@@ -90,6 +92,8 @@ func NewMembers(c *Controller, cfg MembersConfig) *Members {
 	m.cfg.Env.AwaitingHeartbeat = func(id int32) bool { return m.sessions.awaited[id] }
 	m.cfg.Env.Vitals = plan.ClusterVitals{}
 	m.vitalsAt = map[int32]time.Time{}
+	m.cfg.Env.Unreported = func(id int32) bool { return m.vitalsAt[id].IsZero() }
+	m.cfg.Env.ReassignmentWaits = func() { m.reassignmentWaits = true }
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	c.members = m
 	return m
@@ -146,6 +150,8 @@ func (m *Members) start(img *meta.Image) {
 	m.connections.reset(now)
 	m.givingWay = false
 	clear(m.cfg.Env.Vitals)
+	clear(m.vitalsAt)
+	m.reassignmentWaits = plan.AnyReassignment(img) // The controller before may have let it wait.
 	if x := m.sessions.brokers[before]; x != nil {
 		m.connections.probeUnseen(before, x.epoch)
 	}

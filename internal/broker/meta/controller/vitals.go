@@ -17,12 +17,12 @@ const giveWayInterval = 500 * time.Millisecond
 
 // noteVitals keeps those of a valid heartbeat.
 func (m *Members) noteVitals(b plan.HeartbeatRequest, now time.Time) {
+	m.vitalsAt[b.Broker] = now
 	if b.Vitals == nil {
 		delete(m.cfg.Env.Vitals, b.Broker)
 		return
 	}
 	m.cfg.Env.Vitals[b.Broker] = b.Vitals
-	m.vitalsAt[b.Broker] = now
 }
 
 // checkVitals forgets those that are too old, and acts on the others.
@@ -41,6 +41,21 @@ func (m *Members) checkVitals(now time.Time) {
 	if len(m.cfg.Env.Vitals.Impaired()) > 0 && !m.givingWay {
 		m.giveWay()
 	}
+	if m.reassignmentWaits {
+		m.finishReassignments()
+	}
+}
+
+// finishReassignments enqueues plan.FinishReassignments, which asks for the next call if one still waits.
+func (m *Members) finishReassignments() {
+	m.reassignmentWaits = false
+	m.c.enqueue("FinishReassignments", func(img *meta.Image) ([]meta.Record, error) {
+		records, more := plan.FinishReassignments(img, maxElections, m.cfg.Env)
+		if more {
+			m.finishReassignments()
+		}
+		return records, nil
+	})
 }
 
 // giveWay enqueues plan.GiveWay, in rounds.

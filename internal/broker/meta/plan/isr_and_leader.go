@@ -149,7 +149,11 @@ const (
 // brokers that are out of service or without a recent heartbeat, and it must not be reduced
 // to only those. In that case they leave the ISR instead, and the reassignment is completed
 // when they have joined it again.
-func (s *partitionChange) finish(target *meta.Partition) {
+func (s *partitionChange) finish(t *meta.Topic, index int32, target *meta.Partition) {
+	if s.waitsForGaps(t, index, target) {
+		return
+	}
+
 	stays := func(r int32) bool { return !slices.Contains(target.Removing, r) }
 	if slices.ContainsFunc(target.ISR, func(r int32) bool { return stays(r) && s.mayLead(target, r) && s.recentlyHeard(r) }) {
 		FinishReassignment(target)
@@ -173,7 +177,7 @@ func (s *partitionChange) finish(target *meta.Partition) {
 func (s *partitionChange) decide(
 	t *meta.Topic, index int32, old *meta.Partition, target meta.Partition, kind election,
 ) (meta.Partition, bool) {
-	s.finish(&target)
+	s.finish(t, index, &target)
 	next := target
 	lost := func(r int32) Loss {
 		if s.lost == nil {

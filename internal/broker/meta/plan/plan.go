@@ -50,6 +50,10 @@ type Env struct {
 	AwaitingHeartbeat func(broker int32) bool
 	// Vitals are those of the brokers' last heartbeats; see GiveWay.
 	Vitals ClusterVitals
+	// Unreported tells that this controller has no heartbeat of a broker, so that its vitals are unknown. ReassignmentWaits asks
+	// for a later call of FinishReassignments. Either may be nil.
+	Unreported        func(broker int32) bool
+	ReassignmentWaits func()
 	// Charge counts partitions that a client creates or deletes, and returns an error if it is over
 	// its quota; nil: there is none.
 	Charge func(partitions int) error

@@ -21,8 +21,8 @@ import (
 //	5 joins    3,4,5,1,2  4,5     1,2       1,2,3,5
 //	4 joins    3,4,5                        3,5,4      leader epoch + 1
 //
-// A target that only reorders or removes replicas is reached at once. Cancelling removes the
-// added replicas again.
+// A target that only reorders or removes replicas is reached at once, unless a log has gaps
+// (reassign_gaps.go). Cancelling removes the added replicas again.
 //
 // Invariants: when replicas are removed, the whole target stays in sync (or, after a cancel,
 // those of the original replicas that are in sync). No replica outside the ISR becomes the

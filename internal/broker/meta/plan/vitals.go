@@ -23,6 +23,8 @@ type Vitals struct {
 	StayFenced bool `json:"stay_fenced,omitempty"`
 	// Incomplete has at most MaxIncomplete replicas.
 	Incomplete []IncompleteReplica `json:"incomplete,omitempty"`
+	// MoreIncomplete tells that the list may lack replicas: it is full, or the broker has not looked at its logs since its start.
+	MoreIncomplete bool `json:"more_incomplete,omitempty"`
 }
 
 // MaxIncomplete bounds the size of a heartbeat. A replica that is not reported still lets no reader pass over its gaps.

@@ -43,6 +43,8 @@ type Config struct {
 	Behind func() bool
 	// Incomplete returns the replicas whose gaps are under repair, without waiting. It may be nil.
 	Incomplete func() []plan.IncompleteReplica
+	// IncompleteKnown tells whether Incomplete has those of before the start too, without waiting. It may be nil.
+	IncompleteKnown func() bool
 	// Source connects to a broker.
 	Source func(leader int32, lane int) replica.Source
 	// Act is called at each tick, on the monitor's goroutine.
@@ -181,7 +183,9 @@ func (m *Monitor) check(ctx context.Context, late time.Duration) *State {
 	s := m.checkDisks(shared)
 	s.Vitals.Conditions = s.Own
 	if m.cfg.Incomplete != nil {
+		known := m.cfg.IncompleteKnown == nil || m.cfg.IncompleteKnown() // It must be read before the list.
 		s.Vitals.Incomplete = m.cfg.Incomplete()
+		s.Vitals.MoreIncomplete = !known || len(s.Vitals.Incomplete) >= plan.MaxIncomplete
 	}
 	s.Own = slices.Concat(s.Own, m.checkLinks(ctx))
 	// A broker that was cut off from the controller too must probe its links again before it blames others.
