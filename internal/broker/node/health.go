@@ -51,7 +51,8 @@ func (n *Node) makeMonitor() {
 	h.monitor = health.New(health.Config{
 		Node: n.live.Broker().NodeID, Session: n.live.Broker().Quorum.BrokerSession, Limits: h.limits, Image: h.served.Image,
 		Behind: h.behind, Source: n.connector.Source, Incomplete: h.incomplete, Act: h.act, Log: n.log,
-		Resign: func(ctx context.Context) { h.quorum.raft.TransferLeadership(ctx) },
+		IncompleteKnown: func() bool { return h.table().GapRepairsResumed() },
+		Resign:          func(ctx context.Context) { h.quorum.raft.TransferLeadership(ctx) },
 	})
 }
 
