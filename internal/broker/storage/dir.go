@@ -23,6 +23,8 @@ type DirConfig struct {
 	FS     vfs.FS
 	Path   string
 	Events Events
+	// Private keeps other users of the machine out of a directory that must be created. An existing one is not changed.
+	Private bool
 
 	// ClusterID, NodeID go into meta.properties when it is made; when it
 	// exists they must be the same (an empty ClusterID accepts any). A
@@ -129,7 +131,7 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	d.files = segment.NewFiles(d.fs, cfg.MaxOpenFiles)
 	d.brokerEpoch.Store(cfg.BrokerEpoch)
 	d.scrubRate.Store(cfg.ScrubRate)
-	parents, err := makeDir(d.fs, d.path)
+	parents, err := makeDir(d.fs, d.path, cfg.Private)
 	if err != nil {
 		return nil, fmt.Errorf("log directory: %w", err)
 	}
@@ -157,13 +159,17 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 // makeDir creates a directory with its parents, and returns the directories to be synced so that a
 // power cut does not remove it: those in which a name was created, and its own parent in any case,
 // because an earlier process may have created it and failed before the sync.
-func makeDir(fsys vfs.FS, path string) ([]string, error) {
+func makeDir(fsys vfs.FS, path string, private bool) ([]string, error) {
 	parents := []string{filepath.Dir(path)}
 	for p := parents[0]; ; p = filepath.Dir(p) {
 		if _, err := fsys.Stat(p); err == nil || filepath.Dir(p) == p {
 			break
 		}
 		parents = append(parents, filepath.Dir(p))
+	}
+
+	if private {
+		return parents, vfs.MkdirPrivate(fsys, filepath.Clean(path))
 	}
 	return parents, fsys.MkdirAll(path)
 }

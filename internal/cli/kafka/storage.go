@@ -14,6 +14,7 @@ import (
 
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/config"
 )
 
 func storageArguments() *java.Arguments {
@@ -66,7 +67,15 @@ func runStorage(_ context.Context, e *Env, args []string) error {
 	if ns.Get("command") == "info" {
 		return storageInfo(e, node)
 	}
+
+	node.secured = isSecured(ns.Get("config"))
 	return storageFormat(e, ns, node)
+}
+
+// isSecured is false for a file with which no node starts here. The node that uses the directories reports them if they are open.
+func isSecured(file string) bool {
+	settings, err := config.Load(config.Options{File: file})
+	return err == nil && settings.Broker().IsSecured()
 }
 
 // nodeConf is the little that formatting needs of server.properties.
@@ -79,6 +88,7 @@ type nodeConf struct {
 	controllers []string // controller listener names
 	listeners   []string // NAME://host:port
 	advertised  []string
+	secured     bool // new directories are for their owner alone
 }
 
 func readNodeConf(p client.Properties) (nodeConf, error) {

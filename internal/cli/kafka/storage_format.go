@@ -204,7 +204,7 @@ func (f *formatPlan) formatDir(e *Env, dir string) error {
 		kind = "dynamic metadata directory"
 	}
 	e.printf("Formatting %s %s with metadata.version %s.\n", kind, dir, f.release.name)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := f.makeDir(filepath.Clean(dir)); err != nil {
 		return java.Failf("%s", err)
 	}
 	text := fmt.Sprintf("#\nversion=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n", f.cluster, f.node.id, java.UUIDText(start.Directory))
@@ -218,6 +218,13 @@ func (f *formatPlan) formatDir(e *Env, dir string) error {
 		return java.Failf("Error while formatting %s: %s", dir, err)
 	}
 	return nil
+}
+
+func (f *formatPlan) makeDir(dir string) error {
+	if f.node.secured {
+		return vfs.MkdirPrivate(vfs.OS(), dir)
+	}
+	return os.MkdirAll(dir, 0o755)
 }
 
 // formatQuorum writes the levels, the users and the voters with which the cluster begins.

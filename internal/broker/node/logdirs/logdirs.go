@@ -149,7 +149,7 @@ func (s *Set) open(path, cluster string, events storage.Events) (*storage.Dir, e
 		zeroAhead = -1 // storage takes 0 for its default
 	}
 	d, err := storage.OpenDir(storage.DirConfig{
-		FS: s.cfg.FS, Path: path, Events: events,
+		FS: s.cfg.FS, Path: path, Events: events, Private: b.IsSecured(),
 		ClusterID: cluster, NodeID: b.NodeID, DirectoryID: s.cfg.NewID(),
 		CheckpointInterval: b.Log.FlushCheckpoint, RetentionInterval: b.Log.RetentionCheck,
 		ScrubRate: b.ScrubBytesPerSecond, ReserveBytes: reserve, SharedReserveBytes: s.sharedReserve(path), ZeroAhead: zeroAhead,

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build unix
+
+package logdirs
+
+import (
+	"os"
+	"testing"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/config"
+	"gregor/internal/testing/assert"
+)
+
+func TestOnlyASecuredNodeCreatesPrivateDirectories(t *testing.T) {
+	t.Chdir(t.TempDir())
+	assert.NoError(t, vfs.OS().MkdirAll("existing")) // Its mode depends on the umask.
+	mode := func(dir string) os.FileMode { return assert.Must(os.Stat(dir)).Mode().Perm() }
+	ordinary := mode("existing")
+
+	for _, settings := range [][]string{
+		{"log.dirs=open"},
+		{"log.dirs=parent/new,existing", "metadata.log.dir=meta", "authorizer.class.name=" + config.StandardAuthorizer},
+	} {
+		assert.NoError(t, assert.Must(open(t, vfs.OS(), "c", settings...)).Close())
+	}
+
+	for dir, want := range map[string]os.FileMode{
+		"open": ordinary, "existing": ordinary, "parent": ordinary, "parent/new": 0o700, "meta": 0o700,
+	} {
+		assert.Equal(t, "mode of "+dir, mode(dir), want)
+	}
+}
