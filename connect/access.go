@@ -26,6 +26,10 @@ type Access struct {
 	// these files.
 	Secrets map[string][]string
 
+	// Spools begins the names of the directories of [Task.SpoolDir], which have the records of other connectors. Of these,
+	// only one whose name begins with OwnSpool is allowed.
+	Spools, OwnSpool string
+
 	// Confined is set for a connector that acts as a user instead of its worker. It may use only Paths, even if that is
 	// empty, and nothing that [Access.CheckInherited] stands for.
 	Confined bool

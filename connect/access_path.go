@@ -16,13 +16,22 @@ import (
 // Check each file before opening it, not just the pattern that found it.
 func (a Access) CheckPath(path string) error {
 	forbidden := slices.AppendSeq(slices.Concat(a.Forbidden, a.Credentials), maps.Keys(a.Secrets))
-	if len(a.Paths)+len(forbidden) == 0 && !a.Confined {
+	isLimited := len(a.Paths)+len(forbidden) > 0 || a.Confined
+	if !isLimited && a.Spools == "" {
 		return nil
 	}
+
 	resolved, err := resolvePath(path)
 	if err != nil {
 		return fmt.Errorf("path %s: %w", path, err)
 	}
+	if a.isInForeignSpool(resolved) {
+		return Permanent(fmt.Errorf("path %s is %w: it belongs to the temporary files of another task", path, ErrNotAllowed))
+	}
+	if !isLimited {
+		return nil
+	}
+
 	if isProcessState(resolved) {
 		return Permanent(fmt.Errorf("path %s is %w: it shows the secrets of a process", path, ErrNotAllowed))
 	}
@@ -43,6 +52,18 @@ func (a Access) CheckPath(path string) error {
 		return nil
 	}
 	return Permanent(fmt.Errorf("path %s is %w: it is outside gregor.connect.paths (%s)", path, ErrNotAllowed, strings.Join(a.Paths, ", ")))
+}
+
+// isInForeignSpool goes by names alone, so that it also finds the directories of other workers, and those that are yet to be made.
+func (a Access) isInForeignSpool(resolved string) bool {
+	for name := range strings.SplitSeq(resolved, string(filepath.Separator)) {
+		isSpool := a.Spools != "" && strings.HasPrefix(strings.ToLower(name), strings.ToLower(a.Spools))
+		isOwn := a.OwnSpool != "" && strings.HasPrefix(name, a.OwnSpool)
+		if isSpool && !isOwn {
+			return true
+		}
+	}
+	return false
 }
 
 // isInside compares files as well as names, because a file system may ignore case.

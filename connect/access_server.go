@@ -35,7 +35,7 @@ func (a Access) CheckCredential(path string) error {
 }
 
 // CheckSecret is [Access.CheckPath] for reading one key from a file of properties. Unless the connector is confined, it
-// may read those keys of the server's files that the server does not use.
+// may read those keys of the server's files that the server does not use. The empty key stands for the whole file.
 func (a Access) CheckSecret(path, key string) error {
 	if a.Confined {
 		return a.CheckPath(path)
@@ -46,7 +46,13 @@ func (a Access) CheckSecret(path, key string) error {
 		return err
 	}
 	for file, keys := range secrets {
-		if slices.Contains(keys, key) && (Access{Forbidden: []string{file}}).CheckPath(path) != nil {
+		if len(keys) == 0 || (Access{Forbidden: []string{file}}).CheckPath(path) == nil {
+			continue
+		}
+		if key == "" {
+			return Permanent(fmt.Errorf("path %s is %w: %s holds the server's own data", path, ErrNotAllowed, file))
+		}
+		if slices.Contains(keys, key) {
 			return Permanent(fmt.Errorf("key %q of %s is %w: the server's own settings use it", key, path, ErrNotAllowed))
 		}
 	}

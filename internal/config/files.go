@@ -68,11 +68,21 @@ func (s *Settings) Files() Files {
 		}
 	}
 
-	f.Data = sortedPaths(f.Data)
-	f.Private = sortedPaths(slices.Concat(f.Private, f.Data))
-	f.Credentials = sortedPaths(f.Credentials)
-	f.Public = sortedPaths(f.Public)
-	return f
+	return f.sorted()
+}
+
+// ClientFiles returns the files that the properties of a client or a service name. Their references must be unresolved.
+func ClientFiles(properties map[string]string) Files {
+	f := Files{Secrets: map[string][]string{}}
+	f.addProperties(properties)
+	return f.sorted()
+}
+
+func (f *Files) sorted() Files {
+	return Files{
+		Data: sortedPaths(slices.Clone(f.Data)), Private: sortedPaths(slices.Concat(f.Private, f.Data)),
+		Credentials: sortedPaths(f.Credentials), Public: sortedPaths(f.Public), Secrets: f.Secrets,
+	}
 }
 
 // addClient adds the file of properties of a link, and the files that it names. The file
@@ -83,9 +93,13 @@ func (f *Files) addClient(file string) {
 	// A client whose file cannot be read uses no other file.
 	text, _ := readAllowed(file, "")
 	assignments, _ := ParseProperties(text)
+	f.addProperties(Last(assignments))
+}
+
+func (f *Files) addProperties(properties map[string]string) {
 	var s Settings
 	s.layers[FromFile] = map[string]entry{}
-	for name, value := range Last(assignments) {
+	for name, value := range properties {
 		s.layers[FromFile][name] = entry{value: value}
 	}
 

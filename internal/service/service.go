@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/config"
 	"gregor/internal/security/acl"
 )
 
@@ -57,6 +58,8 @@ type Env struct {
 	Metrics  prometheus.Registerer
 	// Node is the broker in this process, nil if there is none.
 	Node Node
+	// Files are those that the settings of a service in a process of its own name, with the file of these settings.
+	Files config.Files
 
 	set *Set // nil: there are no siblings
 }

@@ -40,8 +40,18 @@ func (r *Runtime) login() (connect.Config, error) {
 	return connect.Config(p), err
 }
 
+func loginFile(settings connect.Config) string {
+	return cmp.Or(settings.String(loginSetting), filepath.Join(directoryOf(settings), plugindir.ClientConfigFile))
+}
+
+// LoginFiles returns the key stores and the secrets that the child's login names.
+func LoginFiles(settings connect.Config) config.Files {
+	p, _ := client.Load(loginFile(settings)) // A child whose login cannot be read does not start.
+	return config.ClientFiles(p)
+}
+
 func (r *Runtime) readLogin() (client.Properties, error) {
-	p, err := client.Load(cmp.Or(r.settings.String(loginSetting), filepath.Join(directoryOf(r.settings), plugindir.ClientConfigFile)))
+	p, err := client.Load(loginFile(r.settings))
 	if errors.Is(err, fs.ErrNotExist) && !r.settings.Has(loginSetting) {
 		return client.Properties{}, nil
 	}

@@ -94,6 +94,11 @@ func (f *File) load() error {
 	return nil
 }
 
+// FilesOf returns the files that a File with this path keeps.
+func FilesOf(path string) []string {
+	return []string{path, path + ".tmp", path + ".lock", path + ".java"}
+}
+
 func (f *File) acquire() error {
 	if f.lock != nil || f.ReadOnly {
 		return nil

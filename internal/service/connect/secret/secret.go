@@ -96,14 +96,12 @@ func lookup(ref string, worker connect.Config, access connect.Access) (string, e
 		return ref, nil
 	}
 	prefix := "config.providers." + provider + "."
-	check := func(file string) error { return access.CheckSecret(file, key) }
 	if strings.HasSuffix(worker.String(prefix+"class"), "DirectoryConfigProvider") {
-		path = filepath.Join(path, key)
-		check = access.CheckPath // This provider gives the whole file.
+		path, key = filepath.Join(path, key), "" // This provider gives the whole file.
 	}
 	if path != "" {
 		path, err := filepath.Abs(path) // The provider does the same.
-		if err = cmp.Or(err, check(path)); err != nil {
+		if err = cmp.Or(err, access.CheckSecret(path, key)); err != nil {
 			return "", err
 		}
 	}

@@ -49,6 +49,10 @@ func Standalone(file string, overrides map[string]string, log *slog.Logger) (*se
 	}
 	properties = client.Properties{"bootstrap.servers": defaultBrokers}.Merge(properties).Merge(overrides)
 	own := java.WithoutInstalledProviders(connect.Config(properties))
+	files := config.ClientFiles(own)
+	if file != "" {
+		files.Private = append(files.Private, file)
+	}
 	if err := config.ResolveProviders(own); err != nil {
 		return nil, err
 	}
@@ -57,7 +61,12 @@ func Standalone(file string, overrides map[string]string, log *slog.Logger) (*se
 	if providers, listed := properties["config.providers"]; listed {
 		settings["config.providers"] = providers // The Java worker gets all of them.
 	}
-	return service.Standalone("connect", settings, own, log)
+	env, err := service.Standalone("connect", settings, own, log)
+	if err != nil {
+		return nil, err
+	}
+	env.Files = files
+	return env, nil
 }
 
 // worker has the parts that must be stopped.
@@ -140,10 +149,10 @@ func (w *worker) newHerder(o Options, env *service.Env, settings connect.Config,
 		Plugins: o.Plugins, Worker: maps.Clone(env.Settings), Standalone: o.Standalone, ChildCommand: o.ChildCommand,
 		Version: o.Version, Log: env.Log, Forbidden: java.PrivatePaths(settings),
 	}
+	tasks.NodeState = func() task.NodeState { return o.ownFiles(env, settings) }
 	if env.Node != nil {
 		tasks.Worker["bootstrap.servers"] = env.Node.Bootstrap()
 		tasks.Dial = env.Dialer(env.Self())
-		tasks.NodeState = func() task.NodeState { return nodeState(env) }
 		tasks.ActAs = func(o owner.Owner, connector string) task.Delegate { return actAs(env, o, connector) }
 		tasks.RegistryURL, tasks.RegistryHTTP, _ = env.Sibling("registry", env.Self())
 	} else if env.LoginRequired() {

@@ -73,6 +73,7 @@ func (h *Handle) runAttempt(body func(*attempt) error) error {
 	if err != nil {
 		return c.secrets.HideError(connect.Permanent(c.adviseOnRefusal(err)))
 	}
+	c.ownSpool = newSpoolName()
 	a := h.newAttempt(c)
 	h.current.Store(a)
 	done := make(chan struct{})

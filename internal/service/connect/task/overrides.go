@@ -72,12 +72,12 @@ func (rt *Runtime) allowOverride(name, value string) error {
 		return rt.checkLoginFiles(value)
 	case strings.HasSuffix(name, ".url"):
 		if u, err := url.Parse(value); err == nil && u.Scheme == "file" {
-			return rt.access.CheckPath(cmp.Or(u.Path, u.Opaque))
+			return rt.access.CheckSecret(cmp.Or(u.Path, u.Opaque), "")
 		}
 	case config.PathUseOf(name) == config.PathCredential, strings.HasSuffix(name, "store.location"):
 		return rt.access.CheckCredential(value)
 	case config.PathUseOf(name) != config.NotAPath, strings.HasSuffix(name, ".location"), strings.HasSuffix(name, ".file"):
-		return rt.access.CheckPath(value)
+		return rt.access.CheckSecret(value, "")
 	}
 	return nil
 }

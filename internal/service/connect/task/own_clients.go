@@ -22,7 +22,9 @@ import (
 
 // baseContext returns what the context of every call to the connector carries.
 func (c *configured) baseContext() context.Context {
-	return kafkaclient.WithRuntime(connect.WithAccess(context.Background(), c.rt.access), ownClients{c})
+	access := c.rt.access
+	access.OwnSpool = c.ownSpool
+	return kafkaclient.WithRuntime(connect.WithAccess(context.Background(), access), ownClients{c})
 }
 
 // ownClients implements kafkaclient.Runtime.

@@ -25,7 +25,7 @@ import (
 
 // Scope is the part of Options that concerns the rights of connectors.
 type Scope struct {
-	// NodeState is set in the process of a broker, and ActAs wherever a connector can act as its owner.
+	// NodeState is set by a worker with a REST API, and ActAs wherever a connector can act as its owner.
 	NodeState func() NodeState                               `json:"-"`
 	ActAs     func(o owner.Owner, connector string) Delegate `json:"-"`
 
@@ -38,10 +38,10 @@ type Scope struct {
 
 	whole          *Runtime                                         // of the worker, which has the offset store
 	checkOwner     func(ctx context.Context, password string) error // see Delegate
-	onNode, legacy bool                                             // in the process of a broker; listed in legacyConnectors
+	onNode, legacy bool                                             // NodeState was applied; listed in legacyConnectors
 }
 
-// NodeState is what the current settings of the broker mean for connectors.
+// NodeState is what the current settings of the worker, and of a broker in its process, mean for connectors.
 type NodeState struct {
 	Private, ReadOnly, Credentials []string // files and directories; see connect.Access
 	Secrets                        map[string][]string

@@ -4,6 +4,7 @@ package task
 
 import (
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"os"
 	"path/filepath"
@@ -18,6 +19,9 @@ const (
 	spoolLock   = "lock"
 )
 
+// newSpoolName returns how the name of an attempt's directory begins. Its connect.Access needs that before the directory exists.
+func newSpoolName() string { return spoolPrefix + rand.Text()[:10] }
+
 func (a *attempt) SpoolDir() (string, error) {
 	a.spoolMu.Lock()
 	defer a.spoolMu.Unlock()
@@ -27,7 +31,7 @@ func (a *attempt) SpoolDir() (string, error) {
 			return "", err
 		}
 		removeOrphanedSpools(root)
-		dir, err := os.MkdirTemp(root, spoolPrefix)
+		dir, err := os.MkdirTemp(root, cmp.Or(a.ownSpool, spoolPrefix))
 		if err != nil {
 			return "", err
 		}

@@ -25,6 +25,7 @@ type configured struct {
 	config   connect.Config // with secrets and defaults
 	secrets  secret.Set
 	without  behaviour.Disregarded // of the connector's own properties
+	ownSpool string                // how the name of SpoolDir begins; set at the start of an attempt
 }
 
 func (c *configured) name() string { return c.raw["name"] }
