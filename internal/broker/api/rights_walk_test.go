@@ -198,6 +198,18 @@ func TestNoWorkWithoutRights(t *testing.T) {
 	}
 }
 
+// A family of requests that is missing in families would escape TestNoWorkWithoutRights.
+func TestEveryRuleIsWalked(t *testing.T) {
+	t.Parallel()
+	routes := newStranger(t).routes()
+	for key := range kmsg.Key(maxKey + 1) {
+		_, isWalked := routes[key]
+		if authorizer.KindOf(key) != authorizer.Unknown && !isWalked && notServed[key] == "" {
+			t.Errorf("%s has a rule, want its route in families", key.Name())
+		}
+	}
+}
+
 func (s *stranger) checkRefusal(t *testing.T, r Route, req kmsg.Request) error {
 	t.Helper()
 	// What the authorizer checks must not reach the handler. The other handlers run, and must need nothing that they lack.
