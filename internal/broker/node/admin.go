@@ -18,7 +18,7 @@ import (
 // startAdmin serves metrics and health checks. It starts before the logs are opened, so that a
 // long recovery can be observed.
 func (n *Node) startAdmin(context.Context) (err error) {
-	admin.ReportOpenPaths(n.live.Settings, n.registry, n.log)
+	n.health.permissions = admin.ReportOpenPaths(n.live.Settings, n.registry, n.log)
 
 	h := n.live.Broker().HTTP
 	if h.Addr == "" {

@@ -14,6 +14,7 @@ import (
 	"gregor/internal/broker/node/health"
 	"gregor/internal/broker/replica"
 	"gregor/internal/broker/storage"
+	"gregor/internal/diagnose/activity"
 	"gregor/internal/diagnose/condition"
 )
 
@@ -35,6 +36,8 @@ type healthHost struct {
 	table func() *replica.Table
 	// admin serves metrics and health checks. The start sets it, unless they are turned off.
 	admin *admin.Server
+	// permissions checks who can read the node's files. The start sets it before any request is served.
+	permissions func() activity.Permissions
 	// essential has the metrics that never wait for a disk.
 	essential *prometheus.Registry
 

@@ -8,6 +8,7 @@ import (
 	"net"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -37,6 +38,9 @@ func checkServiceAccess(ctx context.Context, addr string, brokers []string) []Fi
 	page, _ := httpGet(ctx, addr, "/metrics") // checkFileLimit reports a failure
 	if len(brokers) > 0 && !metricsListBroker(page, brokers) {
 		return nil
+	}
+	if strings.Contains(page, "kafka_broker_info{") { // checkPermissions asks the brokers.
+		return exposedServices(page)
 	}
 	return append(exposedServices(page), exposedPaths(page)...)
 }

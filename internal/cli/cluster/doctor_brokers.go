@@ -218,6 +218,7 @@ func (d *doctor) checks(c *command.Connection, addresses []string, responding []
 		func(ctx context.Context, cl *kgo.Client) []Finding {
 			return d.checkTopics(ctx, cl, responding)
 		},
+		func(ctx context.Context, cl *kgo.Client) []Finding { return d.checkPermissions(ctx, c, cl) },
 		checkConnectors,
 		func(ctx context.Context, cl *kgo.Client) []Finding {
 			topics, err := kadm.NewClient(cl).ListTopicsWithInternal(ctx)

@@ -3,11 +3,135 @@
 package cluster
 
 import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/client"
+	"gregor/internal/diagnose/activity"
 )
 
-// exposedPaths finds the stores and key files that a secured node reports as open to all users of its machine.
+const permissionsCheck = "file permissions"
+
+var errNoPermissions = errors.New("its release does not check them")
+
+// checkPermissions asks each broker which of its stores and key files all users of its machine can read.
+func (d *doctor) checkPermissions(ctx context.Context, c *command.Connection, cl *kgo.Client) []Finding {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+
+	answers := map[int32]activity.Permissions{}
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	for _, b := range d.meta.Brokers {
+		asking.Go(func() {
+			p, err := askPermissions(ctx, cl.Broker(int(b.NodeID)))
+			if err != nil {
+				p = activity.Permissions{Secured: errors.Is(err, kerr.ClusterAuthorizationFailed), Unknown: client.ErrorText(err)}
+			}
+
+			mu.Lock()
+			defer mu.Unlock()
+			answers[b.NodeID] = p
+		})
+	}
+	asking.Wait()
+
+	p, _ := c.Properties() // The client was made from them.
+	hasKey := p["ssl.keystore.location"] != "" || p["ssl.keystore.key"] != ""
+	return permissionFindings(answers, hasKey || strings.HasPrefix(strings.ToUpper(p["security.protocol"]), "SASL_"))
+}
+
+func askPermissions(ctx context.Context, broker kmsg.Requestor) (activity.Permissions, error) {
+	question, err := json.Marshal(activity.DetailsRequest{Permissions: true})
+	if err != nil {
+		return activity.Permissions{}, err
+	}
+	req := &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}}
+	req.UnknownTags.Set(activity.DetailsTag, question)
+	resp, err := req.RequestWith(ctx, broker)
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if err != nil {
+		return activity.Permissions{}, err
+	}
+
+	var details activity.Details
+	resp.UnknownTags.Each(func(tag uint32, content []byte) {
+		if tag == activity.DetailsTag {
+			err = json.Unmarshal(content, &details)
+		}
+	})
+	if err != nil || details.Permissions == nil {
+		return activity.Permissions{}, errNoPermissions
+	}
+	return *details.Permissions, nil
+}
+
+// permissionFindings has none for a cluster without a sign of security: anybody reads its records through the brokers.
+func permissionFindings(answers map[int32]activity.Permissions, loggedIn bool) (list []Finding) {
+	isSecured := loggedIn
+	unknown := map[string][]int32{} // by reason
+	var closed []int32
+	for _, id := range slices.Sorted(maps.Keys(answers)) {
+		p := answers[id]
+		isSecured = isSecured || p.Secured
+		for _, path := range p.Open {
+			f := openPathFinding(fmt.Sprint("broker ", id), path)
+			f.Nodes = []int32{id}
+			list = append(list, f)
+		}
+
+		if p.Unknown != "" {
+			unknown[p.Unknown] = append(unknown[p.Unknown], id)
+		} else if p.Secured {
+			closed = append(closed, id)
+		}
+	}
+	if !isSecured {
+		return nil
+	}
+
+	for _, reason := range slices.Sorted(maps.Keys(unknown)) {
+		list = append(list, unknownFinding(permissionsCheck, namedBrokers(unknown[reason])+": "+reason))
+	}
+	if len(list) > 0 || len(closed) == 0 {
+		return list
+	}
+	return []Finding{{
+		Check: permissionsCheck, State: stateOK, Found: "no store or key file of " + namedBrokers(closed) + " is open to all users",
+	}}
+}
+
+func namedBrokers(ids []int32) string {
+	if len(ids) == 1 {
+		return fmt.Sprint("broker ", ids[0])
+	}
+	return "brokers " + strings.ReplaceAll(strings.Trim(fmt.Sprint(ids), "[]"), " ", ", ")
+}
+
+func openPathFinding(node, path string) Finding {
+	return Finding{
+		Check: permissionsCheck, State: stateWarning,
+		Found: "every user of the machine of " + node + " can read the records or credentials in " + path,
+		Do:    "remove their access with chmod o-rwx; users who need it can get it through its group",
+	}
+}
+
+// exposedPaths finds the same in the metrics of a node that takes no requests from clients, such as a controller.
 func exposedPaths(metricsPage string) (list []Finding) {
 	series := regexp.MustCompile(`(?m)^gregor_path_exposed\{path=(".*")\} 1`)
 	for _, labels := range series.FindAllStringSubmatch(metricsPage, -1) {
@@ -15,12 +139,7 @@ func exposedPaths(metricsPage string) (list []Finding) {
 		if err != nil {
 			path = labels[1]
 		}
-
-		list = append(list, Finding{
-			Check: "file permissions", State: stateWarning,
-			Found: "every user of the server's machine can read the records or credentials in " + path,
-			Do:    "remove their access with chmod o-rwx; users who need it can get it through its group",
-		})
+		list = append(list, openPathFinding("the server", path))
 	}
 	return list
 }

@@ -16,12 +16,25 @@ type DetailsRequest struct {
 	Producers []int64 `json:"producers,omitempty"`
 	// ShareGroup asks for Shares.
 	ShareGroup string `json:"share_group,omitempty"`
+	// Permissions asks for Permissions.
+	Permissions bool `json:"permissions,omitempty"`
 }
 
 // Details answer a DetailsRequest.
 type Details struct {
 	Writers []Writer `json:"writers,omitempty"`
 	Shares  []Share  `json:"shares,omitempty"`
+	// Permissions is nil if they were not asked for, or if the broker's release does not check them.
+	Permissions *Permissions `json:"permissions,omitempty"`
+}
+
+// Permissions tell which of a node's stores and key files every user of its machine can read.
+type Permissions struct {
+	// Secured is false for a node that anybody may use anyway. It checks nothing.
+	Secured bool     `json:"secured"`
+	Open    []string `json:"open,omitempty"`
+	// Unknown is the reason why Open may be incomplete.
+	Unknown string `json:"unknown,omitempty"`
 }
 
 // Writer is an open connection that has produced.

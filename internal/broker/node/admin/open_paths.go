@@ -16,22 +16,29 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gregor/internal/config"
+	"gregor/internal/diagnose/activity"
 )
 
-// checkWait is how long a scrape waits for the file systems, one of which may be a mount that hangs.
+// checkWait is how long a scrape or a request waits for the file systems, one of which may be a mount that hangs.
 const checkWait = time.Second
 
-// ReportOpenPaths tells the log and, through a metric, gregor doctor which stores and key files of a secured node every user
-// of the machine can read. It changes none of them, because others may share them. It checks now and at each scrape.
-func ReportOpenPaths(settings func() *config.Settings, metrics prometheus.Registerer, log *slog.Logger) {
-	if !settings().Broker().IsSecured() || runtime.GOOS == "windows" { // Modes say nothing about Windows' access lists.
-		return
+// ReportOpenPaths tells the log and a metric which stores and key files of a secured node every user of the machine can read.
+// It changes none of them, because others may share them. It checks now, at each scrape, and at each call of its result.
+func ReportOpenPaths(settings func() *config.Settings, metrics prometheus.Registerer, log *slog.Logger) func() activity.Permissions {
+	if !settings().Broker().IsSecured() {
+		return func() activity.Permissions { return activity.Permissions{} }
+	}
+	if runtime.GOOS == "windows" {
+		return func() activity.Permissions {
+			return activity.Permissions{Secured: true, Unknown: "the access lists of Windows are not checked"}
+		}
 	}
 
 	p := &openPaths{find: func() []string { return findOpenPaths(settings()) }, log: log, desc: prometheus.NewDesc(
 		"gregor_path_exposed", "1 for a store or key file of a secured node that every user of its machine can read.", []string{"path"}, nil)}
 	p.check()
 	_ = metrics.Register(p) // It fails only if the metric is there already.
+	return p.permissions
 }
 
 // openPaths is a prometheus.Collector. At most one goroutine checks, and it does not hold mu meanwhile.
@@ -74,16 +81,22 @@ func (p *openPaths) run(reported []string) {
 
 func (p *openPaths) Describe(to chan<- *prometheus.Desc) { to <- p.desc }
 
-func (p *openPaths) Collect(to chan<- prometheus.Metric) {
+func (p *openPaths) permissions() activity.Permissions {
+	found := activity.Permissions{Secured: true}
 	select {
 	case <-p.check():
 	case <-time.After(checkWait):
+		found.Unknown = "one of its file systems does not answer"
 	}
 
 	p.mu.Lock()
-	open := p.open
-	p.mu.Unlock()
-	for _, path := range open {
+	defer p.mu.Unlock()
+	found.Open = p.open
+	return found
+}
+
+func (p *openPaths) Collect(to chan<- prometheus.Metric) {
+	for _, path := range p.permissions().Open {
 		to <- prometheus.MustNewConstMetric(p.desc, prometheus.GaugeValue, 1, path)
 	}
 }

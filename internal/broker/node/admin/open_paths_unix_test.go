@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gregor/internal/config"
+	"gregor/internal/diagnose/activity"
 	"gregor/internal/testing/assert"
 )
 
@@ -59,5 +60,19 @@ func TestOpenPathsAreReportedAndKept(t *testing.T) {
 
 		assert.NoError(t, os.Chmod("store", 0o770))
 		assert.Equal(t, "after chmod", exposedPaths(secured), []string{"keys"})
+	})
+}
+
+func TestAHangingCheckOfPathsIsUnknown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		answered := make(chan struct{})
+		p := &openPaths{log: slog.New(slog.DiscardHandler), find: func() []string {
+			<-answered
+			return []string{"/keys"}
+		}}
+		assert.Equal(t, "while it hangs", p.permissions().Unknown, "one of its file systems does not answer")
+
+		close(answered)
+		assert.Equal(t, "afterwards", p.permissions(), activity.Permissions{Secured: true, Open: []string{"/keys"}})
 	})
 }

@@ -20,6 +20,9 @@ func (r *Reporter) Details(req activity.DetailsRequest, rights *acl.Rights) (d a
 	if req.Topic != "" || len(req.Producers) > 0 {
 		d.Writers = r.writers(req, rights)
 	}
+	if req.Permissions {
+		d.Permissions = new(r.permissions(rights))
+	}
 	if req.ShareGroup == "" || !rights.May(acl.Group, acl.Describe, req.ShareGroup) {
 		return d
 	}
@@ -32,6 +35,14 @@ func (r *Reporter) Details(req activity.DetailsRequest, rights *acl.Rights) (d a
 		}
 	}
 	return d
+}
+
+// permissions needs the right to the settings, in which the paths are.
+func (r *Reporter) permissions(rights *acl.Rights) activity.Permissions {
+	if !rights.May(acl.Cluster, acl.DescribeConfigs, acl.ClusterName) {
+		return activity.Permissions{Secured: true, Unknown: "this user needs DescribeConfigs on the cluster"}
+	}
+	return r.cfg.Permissions()
 }
 
 // writers returns the connections that have written, which needs the rights of DescribeProducers.

@@ -71,6 +71,8 @@ type Config struct {
 	CheckStore func(context.Context) error
 	// Conditions returns the partial failures of this node and of others, without waiting.
 	Conditions func() []condition.Condition
+	// Permissions checks who can read the node's files.
+	Permissions func() activity.Permissions
 	// Peers connects to the other brokers.
 	Peers *peer.Pool
 	// Background runs a function on a goroutine, with a context that ends when the node stops.
