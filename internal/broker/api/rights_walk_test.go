@@ -204,7 +204,8 @@ func TestEveryRuleIsWalked(t *testing.T) {
 	routes := newStranger(t).routes()
 	for key := range kmsg.Key(maxKey + 1) {
 		_, isWalked := routes[key]
-		if authorizer.KindOf(key) != authorizer.Unknown && !isWalked && notServed[key] == "" {
+		needsRights := authorizer.KindOf(key) != authorizer.Unknown && authorizer.KindOf(key) != authorizer.Open
+		if needsRights && !isWalked && notServed[key] == "" {
 			t.Errorf("%s has a rule, want its route in families", key.Name())
 		}
 	}
