@@ -159,8 +159,8 @@ func (g *gapRepairs) advance(ctx context.Context, p *Partition, try *gapTry) {
 		try.failures = 0
 		return
 	}
-	try.at = try.at.Add(min(repairFirst<<min(try.failures, 10), repairMost))
 	try.failures++
+	try.at = try.at.Add(repairBackoff.Delay(try.failures))
 	p.failed(err)
 	if tell := g.r.events.Failed; tell != nil && try.failures%16 == 4 && !errors.Is(err, errGapWaits) {
 		tell(p.topic, p.index, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/wait"
 	"gregor/internal/broker/storage"
 	"gregor/internal/protocol/batch"
 )
@@ -154,10 +155,10 @@ func (p *Partition) producersKnown() bool {
 	return true
 }
 
+var repairBackoff = wait.Backoff{First: 20 * time.Millisecond, Longest: 5 * time.Second}
+
 const (
-	repairLane  = -1 // the lane of the connections for repairs
-	repairFirst = 20 * time.Millisecond
-	repairMost  = 5 * time.Second
+	repairLane  = -1               // the lane of the connections for repairs
 	repairWait  = 10 * time.Second // for one answer
 	repairHolds = time.Minute      // Producers wait this long: more than repairWait, less than the default delivery.timeout.ms.
 	repairGone  = time.Minute      // for a replica that is being removed
@@ -255,8 +256,8 @@ func (r *repairs) repairDue(ctx context.Context) (next time.Time) {
 				continue
 			}
 			p.damaged.Store(true)
-			try.at = time.Now().Add(min(repairFirst<<min(try.failures, 10), repairMost))
 			try.failures++
+			try.at = time.Now().Add(repairBackoff.Delay(try.failures))
 		}
 		r.tries[p] = try
 		if next.IsZero() || try.at.Before(next) {

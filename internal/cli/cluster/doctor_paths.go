@@ -4,7 +4,6 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -21,6 +20,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/brokercall"
 )
 
 const permissionsCheck = "file permissions"
@@ -55,13 +55,7 @@ func (d *doctor) checkPermissions(ctx context.Context, c *command.Connection, cl
 }
 
 func askPermissions(ctx context.Context, broker kmsg.Requestor) (activity.Permissions, error) {
-	question, err := json.Marshal(activity.DetailsRequest{Permissions: true})
-	if err != nil {
-		return activity.Permissions{}, err
-	}
-	req := &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}}
-	req.UnknownTags.Set(activity.DetailsTag, question)
-	resp, err := req.RequestWith(ctx, broker)
+	resp, err := brokercall.Details.Send(ctx, broker, activity.DetailsRequest{Permissions: true})
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
@@ -69,12 +63,7 @@ func askPermissions(ctx context.Context, broker kmsg.Requestor) (activity.Permis
 		return activity.Permissions{}, err
 	}
 
-	var details activity.Details
-	resp.UnknownTags.Each(func(tag uint32, content []byte) {
-		if tag == activity.DetailsTag {
-			err = json.Unmarshal(content, &details)
-		}
-	})
+	details, err := brokercall.Details.Response(&resp.UnknownTags)
 	if err != nil || details.Permissions == nil {
 		return activity.Permissions{}, errNoPermissions
 	}

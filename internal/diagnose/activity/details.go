@@ -6,9 +6,6 @@ import (
 	"time"
 )
 
-// DetailsTag is the tagged field of DescribeLogDirs that carries a DetailsRequest, and Details in the response.
-const DetailsTag = 10002
-
 // DetailsRequest asks a broker for what only one screen needs.
 type DetailsRequest struct {
 	// Topic and Producers each ask for Writers.
