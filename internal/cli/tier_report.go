@@ -76,6 +76,10 @@ func (s tierSession) askAll(ctx context.Context, m *kmsg.MetadataResponse, topic
 
 // hiddenTopics counts the topics that m lacks because the user may not describe them.
 func (s tierSession) hiddenTopics(ctx context.Context, m *kmsg.MetadataResponse) (command.HiddenTopics, error) {
+	if err := command.CheckStoppedBrokers(ctx, s.quick); err != nil {
+		return 0, err
+	}
+
 	listed := map[string]bool{}
 	for _, t := range m.Topics {
 		listed[command.Deref(t.Topic)] = true

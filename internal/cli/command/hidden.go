@@ -76,3 +76,31 @@ func FindHiddenTopics(ctx context.Context, brokers []kmsg.Requestor, listed func
 	}
 	return CountHiddenTopics(ctx, brokers[0], unlisted)
 }
+
+// probeTopic is a name that a user may describe only by a right for all topics. The topic need not exist.
+const probeTopic = "__gregor_any_topic"
+
+// CheckStoppedBrokers fails if a broker is out of service and the user lacks Describe on all topics. Such a broker cannot be asked
+// for its logs, so a topic that has all its replicas there could be hidden unnoticed.
+func CheckStoppedBrokers(ctx context.Context, cluster kmsg.Requestor) error {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeFencedBrokers = true
+	resp, err := req.RequestWith(ctx, cluster)
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if err != nil {
+		return fmt.Errorf("find out whether topics are hidden: %w", err)
+	}
+
+	stopped := slices.IndexFunc(resp.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return b.IsFenced })
+	if stopped < 0 {
+		return nil
+	}
+	refused, err := CountHiddenTopics(ctx, cluster, map[string]bool{probeTopic: true})
+	if err != nil || refused == 0 {
+		return err
+	}
+	return fmt.Errorf("broker %d is out of service, so it is unknown whether topics are hidden from this user, who needs Describe on all topics",
+		resp.Brokers[stopped].NodeID)
+}

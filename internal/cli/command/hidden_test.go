@@ -66,3 +66,33 @@ func TestFindHiddenTopics(t *testing.T) {
 		assert.Result(t, name, fmt.Sprint(int(got)), err, c.want)
 	}
 }
+
+// clusterOfTwo has the brokers 1 and 2.
+type clusterOfTwo struct{ secondIsFenced, mayDescribeAll bool }
+
+func (c clusterOfTwo) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if q, ok := req.(*kmsg.DescribeClusterRequest); ok {
+		brokers := []kmsg.DescribeClusterResponseBroker{{NodeID: 1}}
+		if !c.secondIsFenced || q.IncludeFencedBrokers {
+			brokers = append(brokers, kmsg.DescribeClusterResponseBroker{NodeID: 2, IsFenced: c.secondIsFenced})
+		}
+		return &kmsg.DescribeClusterResponse{Brokers: brokers}, nil
+	}
+
+	code := kerr.TopicAuthorizationFailed.Code
+	if c.mayDescribeAll {
+		code = kerr.UnknownTopicOrPartition.Code
+	}
+	return &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{{ErrorCode: code}}}, nil
+}
+
+func TestCheckStoppedBrokers(t *testing.T) {
+	t.Parallel()
+	for cluster, want := range map[clusterOfTwo]string{
+		{}:                     "",
+		{secondIsFenced: true}: "error: broker 2 is out of service",
+		{secondIsFenced: true, mayDescribeAll: true}: "",
+	} {
+		assert.Result(t, fmt.Sprintf("the check of %+v", cluster), "", CheckStoppedBrokers(t.Context(), cluster), want)
+	}
+}
