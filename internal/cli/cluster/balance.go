@@ -80,7 +80,7 @@ func newClusterBalance(c *command.Connection) *cobra.Command {
 
 // parseThrottle reads a number of bytes per second.
 func parseThrottle(text string) (int64, error) {
-	n, ok := units.Size(strings.TrimSpace(text))
+	n, ok := units.Size(strings.TrimPrefix(strings.Join(strings.Fields(text), " "), "+"))
 	if !ok || n < 0 {
 		return 0, fmt.Errorf("expected %s, not %.100q", units.SizeForms, text)
 	}

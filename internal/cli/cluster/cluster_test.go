@@ -172,6 +172,7 @@ func TestParseThrottle(t *testing.T) {
 	t.Parallel()
 	for s, want := range map[string]int64{
 		"0": 0, "10": 10, "10B": 10, "2KiB": 2048, "50MiB": 50 << 20, "20MB": 20_000_000, "3 GB": 3e9, "1.5MB": 1_500_000, "1gi": 1 << 30,
+		"+5MB": 5e6, " 5  MB": 5e6,
 	} {
 		if got, err := parseThrottle(s); err != nil || got != want {
 			t.Errorf("%s: %d, %v", s, got, err)

@@ -97,13 +97,26 @@ func Size(text string) (int64, bool) {
 func Duration(text string) (time.Duration, bool) {
 	total, ok := sum(text, millisIn)
 	if !ok {
-		d, err := time.ParseDuration(text) // It also knows .5h and 100us.
-		return d, err == nil && d >= 0
+		return goDuration(text)
 	}
 
 	total.Mul(total, big.NewRat(int64(time.Millisecond), 1))
 	nanos := new(big.Int).Quo(total.Num(), total.Denom())
 	return time.Duration(nanos.Int64()), nanos.IsInt64()
+}
+
+var weeksAndDays = regexp.MustCompile(`^(?:\d+w)?(?:[\d.]+d)?`)
+
+// goDuration reads the forms that only package time knows, such as .5h and 100us. Weeks and days may precede them.
+func goDuration(text string) (time.Duration, bool) {
+	days := weeksAndDays.FindString(text)
+	rest, err := time.ParseDuration(text[len(days):])
+	if err != nil || rest < 0 || days == "" {
+		return rest, err == nil && rest >= 0
+	}
+
+	whole, ok := Duration(days)
+	return whole + rest, ok && whole+rest >= 0
 }
 
 // duration reads a time as a multiple of unit, which is also what a plain number counts.
