@@ -270,7 +270,7 @@ func (r *runner) copyTopics(ctx context.Context, link *meta.Link, selector *plan
 	f.Skipped = append(f.Skipped, r.existingTopics(ctx, img, link, topics.Existing, cluster, &round)...)
 	r.submitTopics(ctx, link, round, present)
 
-	plan.MarkMissing(img, selector, f.Skipped, r.sourceLinksOnce(ctx))
+	plan.MarkMissing(img, selector.In(cluster), f.Skipped, r.sourceLinksOnce(ctx))
 	f.Skipped = append(f.Skipped, r.skipped...)
 	return nil
 }

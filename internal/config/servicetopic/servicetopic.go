@@ -47,9 +47,16 @@ const (
 	HistoryInfix = "-history-"
 )
 
+const (
+	connectPrefix = `(?:.*[-_.])?connect[-_.](?:.*[-_.])?`
+	lastWord      = `(?:configs?|offsets?|status(?:es)?)`
+)
+
 var (
 	// usualName matches what users and images call the topics of workers. It captures all before the last word.
-	usualName = regexp.MustCompile(`^((?:.*[-_.])?connect[-_.](?:.*[-_.])?|.+` + JavaSuffix + `-)(?:configs?|offsets?|status(?:es)?)$`)
+	usualName = regexp.MustCompile(`^(` + connectPrefix + `|.+` + JavaSuffix + `-)` + lastWord + `$`)
+	// tellingName leaves out names such as build-java-status, which users give their own topics.
+	tellingName = regexp.MustCompile(`^(?:` + connectPrefix + lastWord + `|.+` + JavaSuffix + `-configs)$`)
 
 	mirrorMakerName = regexp.MustCompile(`^mm2-(configs|offsets|status)\..+\.internal$`)
 )
@@ -119,4 +126,4 @@ func hasWorkers(prefix string, exists func(string) bool) bool {
 
 // LooksLikeWorkers tells by its name alone whether a topic may be one of Connect's workers. It is for callers that
 // decide about each topic when it appears, and so cannot wait for the others.
-func LooksLikeWorkers(name string) bool { return usualName.MatchString(name) }
+func LooksLikeWorkers(name string) bool { return tellingName.MatchString(name) }

@@ -78,6 +78,7 @@ func skippedNow(img *meta.Image, link *meta.Link, f *Findings) []linkstatus.Skip
 	if err != nil {
 		return skipped
 	}
+	selector = selector.among(func(topic string) bool { return img.Topic(topic) != nil })
 	skipped = slices.DeleteFunc(skipped, func(s linkstatus.Skipped) bool {
 		covered, reason := selector.Topic(s.Name)
 		return s.Missing && !covered && reason == ""

@@ -34,7 +34,7 @@ type PartitionSurvey struct {
 
 // Preview says what a link would do. topicDefault returns this cluster's default of a setting.
 func (s *Survey) Preview(selector *Selector, topicDefault func(key string) (string, bool)) *linkstatus.Preview {
-	p := &previewer{Survey: s, selector: selector, topicDefault: topicDefault, differences: map[setting][]string{}}
+	p := &previewer{Survey: s, selector: selector.In(s.Cluster), topicDefault: topicDefault, differences: map[setting][]string{}}
 	p.out = linkstatus.Preview{
 		SourceCluster: s.Cluster.ID, Topics: []linkstatus.PreviewTopic{}, Groups: []string{},
 		LeftOut: []linkstatus.Finding{}, Problems: []linkstatus.Finding{}, Settings: []linkstatus.Difference{},

@@ -25,6 +25,8 @@ type Selector struct {
 	link           *meta.Link
 	topics, groups patternSet
 	services       servicetopic.List
+	// exists tells which topics there are beside the one in question.
+	exists func(topic string) bool
 }
 
 // NewSelector fails for a pattern that is no regular expression.
@@ -34,7 +36,18 @@ func NewSelector(link *meta.Link, services servicetopic.List) (*Selector, error)
 		return nil, err
 	}
 	groups, err := newPatternSet(link.Groups)
-	return &Selector{link: link, topics: topics, groups: groups, services: services}, err
+	return &Selector{link: link, topics: topics, groups: groups, services: services, exists: func(string) bool { return false }}, err
+}
+
+// In returns the selector for the topics of a source. Some names are those of workers only beside their other topics.
+func (s *Selector) In(source *Cluster) *Selector {
+	return s.among(func(topic string) bool { return source.Topics[topic] != nil })
+}
+
+func (s *Selector) among(exists func(topic string) bool) *Selector {
+	narrowed := *s
+	narrowed.exists = exists
+	return &narrowed
 }
 
 // patternSet is the patterns of a link for one kind of names.
@@ -79,7 +92,7 @@ func (s *Selector) Group(id string) bool {
 
 // Topic tells whether a topic is copied. If it matches and is not, reason says why.
 func (s *Selector) Topic(name string) (copied bool, reason string) {
-	kind := s.services.Kind(name, func(string) bool { return false }) // The source may not have created the others yet.
+	kind := s.services.Kind(name, s.exists)
 	switch {
 	case internaltopic.Is(name), matches(s.topics.excluded, name):
 		return false, ""
@@ -89,7 +102,7 @@ func (s *Selector) Topic(name string) (copied bool, reason string) {
 		return false, ""
 	case name == SchemasTopic:
 		return false, "It is the schema registry's topic, which only a link with --schemas copies."
-	case kind == servicetopic.Workers, servicetopic.LooksLikeWorkers(name):
+	case kind == servicetopic.Workers, servicetopic.LooksLikeWorkers(name): // The source may not have created the others yet.
 		return false, "It looks like a topic of Connect's workers, which would start the same connectors here. It is copied only if --topics names it exactly."
 	case s.isProvidersOwn(name):
 		return false, ofProvider
@@ -108,6 +121,7 @@ type Topics struct {
 
 // SortTopics leaves out the topics that the link has mirrored already.
 func SortTopics(img *meta.Image, s *Selector, source *Cluster) (t Topics) {
+	s = s.In(source)
 	deleted := map[meta.UUID]bool{}
 	for _, id := range s.link.Deleted {
 		deleted[id] = true
