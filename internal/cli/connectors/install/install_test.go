@@ -243,7 +243,8 @@ func TestSeveralPluginsAreNotMerged(t *testing.T) {
 		"a/x.jar=One a/util.jar=Util b/y.jar=Mask driver.jar=Util":         several + " (a, b)",
 		"share/java/a/x.jar=One share/java/b/x.jar=One":                    several + " (a, b)",
 		"a/x.jar=One y.jar=Two":                                            several + " (a, y.jar)",
-		"x.jar=One y.jar=Two":                                              several + " (x.jar, y.jar)",
+		"x.jar=One,Util y.jar=Two,Util":                                    several + " (x.jar, y.jar)",
+		"x.jar=One y.jar=Two":                                              "",
 		"x.jar=One y.jar=Two util.jar=Util":                                "",
 		"x.jar=One y.jar=Mask":                                             "",
 		"x.jar=One lib/y.jar=Mask":                                         "",
@@ -253,8 +254,12 @@ func TestSeveralPluginsAreNotMerged(t *testing.T) {
 		m := newMachine(t)
 		m.found = []Scanned{scanned("p.One", "sink", ""), scanned("p.Two", "source", ""), scanned("p.Mask", "transformation", "")}
 		for file := range strings.FieldsSeq(files) {
-			name, class, _ := strings.Cut(file, "=")
-			m.write("plugins/"+name, zipOf(entry{name: "p/" + class + ".class"}))
+			name, classes, _ := strings.Cut(file, "=")
+			var entries []entry
+			for class := range strings.SplitSeq(classes, ",") {
+				entries = append(entries, entry{name: "p/" + class + ".class", content: "built for " + name})
+			}
+			m.write("plugins/"+name, zipOf(entries...))
 		}
 
 		request := Request{Source: filepath.Join(m.Repositories[0].dir, "plugins")}

@@ -66,7 +66,8 @@ func (l *layout) checkManifests() error {
 }
 
 // checkClasses counts the folders with classes of Connect. A jar beside them counts if it has a connector, unless there
-// are also jars without such classes, which are the libraries of one plug-in.
+// are also jars without such classes, which are the libraries of one plug-in. Jars alone are one plug-in too, such as
+// a source and its sink, unless they would run with each other's classes.
 func (l *layout) checkClasses(found []Scanned) error {
 	if l == nil {
 		return nil
@@ -93,7 +94,32 @@ func (l *layout) checkClasses(found []Scanned) error {
 	if hasLibraries {
 		return severalError(folders)
 	}
+	if len(folders) == 0 {
+		if conflict, err := l.haveConflict(jars); err != nil || !conflict {
+			return err
+		}
+	}
 	return severalError(append(folders, jars...))
+}
+
+// haveConflict reports whether two of the jars in root have different classes of one name.
+func (l *layout) haveConflict(jars []string) (bool, error) {
+	sums := map[string]uint32{}
+	for _, jar := range jars {
+		entries, err := entriesOf(filepath.Join(l.dir, l.root, jar))
+		if err != nil {
+			return false, fmt.Errorf("%.200q: %w", jar, err)
+		}
+
+		for name, sum := range entries {
+			other, known := sums[name]
+			if known && other != sum && path.Ext(name) == ".class" && path.Base(name) != "module-info.class" {
+				return true, nil
+			}
+			sums[name] = sum
+		}
+	}
+	return false, nil
 }
 
 func (l *layout) classesIn(part string, found []Scanned) (classes []Scanned, _ error) {
@@ -103,7 +129,7 @@ func (l *layout) classesIn(part string, found []Scanned) (classes []Scanned, _ e
 			return nil, fmt.Errorf("%.200q: %w", jar, err)
 		}
 		for _, class := range found {
-			if entries[strings.ReplaceAll(class.Name, ".", "/")+".class"] {
+			if _, has := entries[strings.ReplaceAll(class.Name, ".", "/")+".class"]; has {
 				classes = append(classes, class)
 			}
 		}
@@ -111,16 +137,17 @@ func (l *layout) classesIn(part string, found []Scanned) (classes []Scanned, _ e
 	return classes, nil
 }
 
-func entriesOf(jar string) (map[string]bool, error) {
+// entriesOf returns the checksum of each file of a jar.
+func entriesOf(jar string) (map[string]uint32, error) {
 	archive, err := zip.OpenReader(jar)
 	if err != nil {
 		return nil, err
 	}
 	defer archive.Close()
 
-	entries := map[string]bool{}
+	entries := map[string]uint32{}
 	for _, entry := range archive.File {
-		entries[entry.Name] = true
+		entries[entry.Name] = entry.CRC32
 	}
 	return entries, nil
 }
