@@ -37,6 +37,9 @@ func jsonSchemaMapping(c connect.Config) mapping {
 			JSONSchema:      true,
 			NumericDecimals: c.String("decimal.format") == "NUMERIC",
 			KeepNull:        c.Bool(keepNullSetting),
+			// A given schema has its own way to tell its alternatives apart.
+			NameRecords: !usesGivenSchema(c),
+			Closed:      !c.Bool("object.additional.properties"),
 		},
 		Closed:              !c.Bool("object.additional.properties"),
 		OptionalNonRequired: c.Bool("use.optional.for.nonrequired"),

@@ -3,12 +3,14 @@
 package convert
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"gregor/connect"
 	"gregor/internal/schema"
 	"gregor/internal/schema/schematest"
+	"gregor/internal/service/connect/convert/values"
 	"gregor/internal/testing/assert"
 	"gregor/internal/testing/seeds"
 )
@@ -29,7 +31,7 @@ func TestSimConvertersKeepValues(t *testing.T) {
 				wire, err := own.Encode(c.Name, nil, d)
 				c.Expect(t, "reading and writing", v, wire, err)
 
-				// The other converters have no form for the branches of Avro's unions.
+				// The other converters have no form for some branches of Avro's unions.
 				classes := []string{registryClasses[c.Format], "Json", "Avro"}
 				if v.BelowMillis {
 					classes = classes[:1]
@@ -89,4 +91,40 @@ func TestDecimalsOfAUnionKeepTheirBranches(t *testing.T) {
 	assert.Result(t, "with its own schema", string(got), err, string(wire))
 	_, err = converter("Avro", table.url).Encode(topic+"-copy", nil, read)
 	assert.Result(t, "with a derived schema", "", err, "error: field f: the union has several decimals")
+}
+
+func TestRecordsOfAnAvroUnionKeepTheirTypeInJSONSchema(t *testing.T) {
+	table := newTypeTable(t)
+	record := func(name, field string) string {
+		return `{"type":"record","name":"` + name + `","fields":[{"name":"` + field + `","type":"int"}]}`
+	}
+	union := `[` + record("Deposit", "cents") + `,` + record("Withdrawal", "cents") + `,` + record("Fee", "percent") + `]`
+	topic, r := table.register(schema.Avro, avroWith(union))
+	for branch, want := range []string{`{"f":{"cents":5}}`, `{"f":{"@type":"Withdrawal","cents":5}}`, `{"f":{"percent":5}}`} {
+		read := assert.Must(table.latest(schema.Avro).Decode(topic, nil, append(r.AppendPrefix(nil, r.ID, nil), byte(2*branch), 10)))
+		open := converter("JsonSchema", table.url, "json.fail.invalid.schema=true")
+		wire := assert.Must(open.Encode(topic+"-open", nil, read))
+		assert.Equal(t, "the JSON", string(wire[5:]), want)
+
+		back := assert.Must(open.Decode(topic+"-open", nil, wire)).Value.(connect.Struct)
+		got, _ := values.Member(back.Values[0].(connect.Struct))
+		assert.Equal(t, "the branch of "+want, got, branch)
+
+		_, err := converter("JsonSchema", table.url, "object.additional.properties=false").Encode(topic+"-closed", nil, read)
+		refusal := map[int]string{1: "error: field f: the record Withdrawal would be read as another branch"}[branch]
+		assert.Result(t, want+" without additional properties", "", err, refusal)
+	}
+}
+
+func TestNoNumberBecomesZero(t *testing.T) {
+	const envelope = `{"schema":{"type":"struct","fields":[{"field":"f","type":"float"}]},"payload":{"f":%s}}`
+	for number, want := range map[string]string{
+		"1e-60": "error: field f: 1e-60 is out of the range of float32", "-0.01e-50": "error: out of the range", "-0.0": "", "0e-60": "", "1e-45": "",
+	} {
+		_, err := converter("Json", "").Decode("t", nil, fmt.Appendf(nil, envelope, number))
+		assert.Result(t, number, "", err, want)
+	}
+
+	_, fits := values.Float32(1e-60)
+	assert.Equal(t, "the float64 1e-60 fits a float32", fits, false)
 }

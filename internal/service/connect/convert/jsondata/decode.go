@@ -20,6 +20,8 @@ type Format struct {
 	KeepNull        bool // do not replace null by the default
 	OmitNull        bool // leave out the fields of a struct that are null
 	JSONSchema      bool // a union is its member alone; an entry of a connect.Map is {"key","value"}
+	NameRecords     bool // with JSONSchema, name a record of an Avro union that would be read as another member
+	Closed          bool // objects allow no other members, so such a record is refused
 }
 
 // Decode reads a value of the schema, which may be nil.
@@ -122,7 +124,7 @@ func (f Format) asObject(s *connect.Schema) bool {
 	return s.Key == nil || (s.Key.Kind == connect.KindString && (!f.JSONSchema || !s.Key.Optional))
 }
 
-// Differs from Kafka: a number too large for int64 or float64 is kept, as a decimal.
+// Differs from Kafka: a number beyond the range of int64 or float64 is kept, as a decimal.
 func (d *decoder) schemaless() (any, error) {
 	switch d.Peek() {
 	case '"':
@@ -142,7 +144,7 @@ func (d *decoder) schemaless() (any, error) {
 		if n, err := strconv.ParseInt(text, 10, 64); err == nil {
 			return n, nil
 		}
-	} else if f, err := strconv.ParseFloat(text, 64); err == nil {
+	} else if f, err := strconv.ParseFloat(text, 64); err == nil && !isUnderflow(text, f) {
 		return f, nil
 	}
 	return connect.ParseDecimal(text)
@@ -192,10 +194,19 @@ func (d *decoder) float(bits int) (float64, error) {
 		return 0, err
 	}
 	f, err := strconv.ParseFloat(text, bits)
-	if err != nil {
+	if err != nil || isUnderflow(text, f) {
 		return 0, fmt.Errorf("%.40s is out of the range of float%d", text, bits)
 	}
 	return f, nil
+}
+
+// isUnderflow reports whether a number was rounded to zero when it became f.
+func isUnderflow(number string, f float64) bool {
+	if f != 0 {
+		return false
+	}
+	rest := strings.TrimLeft(number, "-0.")
+	return rest != "" && rest[0] != 'e' && rest[0] != 'E'
 }
 
 func (d *decoder) bytes(s *connect.Schema) (any, error) {
@@ -303,10 +314,14 @@ func (d *decoder) fields(s *connect.Schema) (connect.Struct, error) {
 
 var errNoMember = errors.New("the value fits no alternative of its schema")
 
-// union takes the first alternative that keeps all of the value, or else the first that fits.
+// union takes the alternative that the value names, or the first that keeps all of the value, or else the first that fits.
 func (d *decoder) union(s *connect.Schema) (any, error) {
 	wasExact := d.exact
 	defer func() { d.exact = wasExact }()
+	if v, ok := d.namedMember(s); ok {
+		return v, nil
+	}
+
 	d.exact = true
 	if v, ok := d.firstFit(s); ok {
 		return v, nil

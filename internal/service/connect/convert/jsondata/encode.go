@@ -148,7 +148,7 @@ func (f Format) appendEntries(dst []byte, s *connect.Schema, entries connect.Map
 func (f Format) appendStruct(dst []byte, s *connect.Schema, v connect.Struct, depth int) (_ []byte, err error) {
 	if f.JSONSchema && values.IsUnion(s) {
 		if i, member := values.Member(v); i >= 0 {
-			return f.append(dst, s.Fields[i].Schema, member, depth)
+			return f.appendAlternative(dst, s, i, member, depth)
 		}
 		return f.append(dst, s, nil, depth)
 	}

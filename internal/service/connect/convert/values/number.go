@@ -49,7 +49,7 @@ func Float(v any) (float64, bool) {
 func Float32(v any) (float32, bool) {
 	f, ok := Float(v)
 	narrow := float32(f)
-	return narrow, ok && math.IsInf(float64(narrow), 0) == math.IsInf(f, 0)
+	return narrow, ok && math.IsInf(float64(narrow), 0) == math.IsInf(f, 0) && (narrow == 0) == (f == 0)
 }
 
 // IsInt reports whether k is one of the four integer kinds.
