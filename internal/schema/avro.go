@@ -146,11 +146,19 @@ func removeStrayName(object map[string]any) {
 func (c *avroCodec) name([]int) string { return c.root.Name }
 
 func (c *avroCodec) validate(payload []byte, _ []int) error {
+	if c.root.Kind == avro.Bytes {
+		return nil // Every payload is a value.
+	}
+
 	var r avroReader
 	return r.read(c.root, payload)
 }
 
 func (c *avroCodec) toJSON(payload []byte, _ []int, style Style, limit int) (Document, error) {
+	if c.root.Kind == avro.Bytes {
+		payload = avro.WithLength(payload)
+	}
+
 	r := avroReader{out: make([]byte, 0, 2*len(payload)+64), style: style, limit: limit}
 	if style == Exact || style == hinted {
 		r.trial = &branchTrial{encoder: avroEncoder{budget: budget{steps: stepsForDefaults + stepsFor(payload)}}}

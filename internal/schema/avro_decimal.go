@@ -18,12 +18,17 @@ import (
 const maxUnscaledDigits = 80_000
 
 var (
-	decimalText     = regexp.MustCompile(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$`)
+	decimalText = regexp.MustCompile(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$`)
+	// formattedAmount matches such as "12,50" and "$1,234.50", whose separators differ from country to country.
+	formattedAmount = regexp.MustCompile(`^[ $£¥(+-]*\d[\d.,' ]*[.,]\d+[ $£¥)%-]*$`)
 	errEmptyDecimal = errors.New("expected a decimal, found an empty string")
 )
 
 // readsAsDecimal reports whether the content of a string is a number to the people who type it.
 func readsAsDecimal(text []byte) bool { return decimalText.Match(text) }
+
+// unpadded removes the spaces that exports with columns of a fixed width put around a number.
+func unpadded(text []byte) []byte { return bytes.Trim(text, " ") }
 
 // isBigDecimal reports whether each value of a type has its own scale.
 func isBigDecimal(t *avro.Type) bool { return t.Kind == avro.Bytes && t.Logical == "big-decimal" }

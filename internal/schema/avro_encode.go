@@ -48,6 +48,7 @@ type avroEncoder struct {
 	defaults map[*avro.Field][]byte
 }
 
+// encodeAvro returns a payload of the registry's wire format.
 func encodeAvro(t *avro.Type, text []byte, dialect avroDialect, branches map[string]string) ([]byte, error) {
 	v, err := scanJSON(nil, text)
 	if err != nil {
@@ -61,6 +62,8 @@ func encodeAvro(t *avro.Type, text []byte, dialect avroDialect, branches map[str
 		return nil, errTooComplex
 	case err != nil:
 		return nil, err
+	case t.Kind == avro.Bytes:
+		return avro.WithoutLength(e.out), nil
 	}
 	return e.out, nil
 }
@@ -178,6 +181,9 @@ func (e *avroEncoder) collection(t *avro.Type, v jsonValue) error {
 		var step []byte
 		var item jsonValue
 		if t.Kind == avro.Map {
+			if err := checkText(rest[0]); err != nil {
+				return err
+			}
 			step, item, rest = rest.nextProperty()
 			e.spend(len(step) / 16)
 			e.delimited(step)
@@ -301,7 +307,7 @@ func (e *avroEncoder) checkExtra(record *avro.Type, members []jsonMember, extra 
 }
 
 func (e *avroEncoder) fieldDefault(f *avro.Field) error {
-	if !f.Attributes.Has("default") {
+	if !f.Attributes.Has("default") && !isNullFirst(f.Type) {
 		return fmt.Errorf("the required field %.100q is missing", f.Name)
 	}
 
@@ -324,6 +330,10 @@ func (e *avroEncoder) fieldDefault(f *avro.Field) error {
 	return nil
 }
 
+// isNullFirst reports whether a type is a union that begins with null. Avro demands a valid default of each absent
+// field, but since the first release such a field is null without one. A frequent mistake is "null" in quotes.
+func isNullFirst(t *avro.Type) bool { return t.Kind == avro.Union && t.NullBranch == 0 }
+
 func (e *avroEncoder) encodeDefault(f *avro.Field) ([]byte, error) {
 	text := encodeJSON(f.Attributes["default"])
 	v, err := scanJSON(nil, []byte(text))
@@ -335,6 +345,9 @@ func (e *avroEncoder) encodeDefault(f *avro.Field) ([]byte, error) {
 	inner := avroEncoder{budget: e.budget, dialect: defaultJSON, depth: e.depth + 1, defaults: e.defaults}
 	err = inner.value(f.Type, v)
 	e.budget = inner.budget
+	if err != nil && isNullFirst(f.Type) && v[0].kind&(kindObject|kindArray) == 0 {
+		return []byte{0}, nil
+	}
 	return inner.out, err
 }
 

@@ -158,7 +158,7 @@ func (r *avroReader) bytes(t *avro.Type, b []byte) {
 	case t.IsDecimal && r.style != TaggedUnions && t.Scale >= 0 && max(t.Scale, 3*len(b)) <= maxDecimalDigits:
 		r.limit -= slowValueCost
 		r.write(library.RatFromBytes(b, t.Scale).FloatString(t.Scale))
-	case r.style != TaggedUnions && isDecimalType(t) && readsAsDecimal(b):
+	case r.style != TaggedUnions && isDecimalType(t) && readsAsDecimal(unpadded(b)):
 		r.Fail(errors.New("the decimal can be shown only as its bytes, and those look like another number"))
 	default:
 		latin1 := make([]byte, 0, 2*len(b))

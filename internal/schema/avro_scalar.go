@@ -4,6 +4,7 @@ package schema
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"math/big"
@@ -28,6 +29,7 @@ func (e *avroEncoder) scalar(t *avro.Type, v jsonToken) error {
 		return e.float(t, v)
 	case avro.String:
 		e.delimited(v.text)
+		return checkText(v)
 	case avro.Bytes, avro.Fixed:
 		return e.bytes(t, v)
 	case avro.Enum:
@@ -36,6 +38,16 @@ func (e *avroEncoder) scalar(t *avro.Type, v jsonToken) error {
 			return fmt.Errorf("the enum %s has no symbol %.100q", t.Name, v.text)
 		}
 		e.long(int64(i))
+	}
+	return nil
+}
+
+var errHalfPair = errors.New(`a string has half of a surrogate pair (\ud800 to \udfff), which UTF-8 cannot store`)
+
+// checkText refuses a string that UTF-8 would change.
+func checkText(v jsonToken) error {
+	if v.hasHalfPair {
+		return errHalfPair
 	}
 	return nil
 }
@@ -63,6 +75,9 @@ func (e *avroEncoder) integer(t *avro.Type, v jsonToken) error {
 	return nil
 }
 
+// goavroInfinity is how that library writes infinity in JSON. All other numbers beyond a type's range are refused.
+const goavroInfinity = "1e999"
+
 // quietNaN has the bits of Java's Double.NaN.
 const quietNaN = 0x7ff8 << 48
 
@@ -76,9 +91,9 @@ func (e *avroEncoder) float(t *avro.Type, v jsonToken) (err error) {
 	switch text := string(v.text); {
 	case text == "NaN":
 		f = math.Float64frombits(quietNaN)
-	case text == "Infinity", text == "INF", text == "Inf":
+	case text == "Infinity", text == "INF", text == "Inf", v.kind != kindString && text == goavroInfinity:
 		f = math.Inf(1)
-	case text == "-Infinity", text == "-INF", text == "-Inf":
+	case text == "-Infinity", text == "-INF", text == "-Inf", v.kind != kindString && text == "-"+goavroInfinity:
 		f = math.Inf(-1)
 	case v.kind == kindString && (e.dialect != defaultJSON || !readsAsDecimal(v.text)): // Java takes a default in quotes.
 		return fmt.Errorf(`expected %s, found the string %.50q; only "NaN", "Infinity" and "-Infinity" have quotes`, t.Name, text)
@@ -134,10 +149,14 @@ func (e *avroEncoder) bytes(t *avro.Type, v jsonToken) (err error) {
 	var b []byte
 	typedDecimal := e.dialect == typedJSON && isDecimalType(t)
 	switch {
-	case v.kind != kindString, typedDecimal && readsAsDecimal(v.text):
-		b, err = e.decimalBytes(t, v.text)
+	case v.kind != kindString, typedDecimal && readsAsDecimal(unpadded(v.text)):
+		b, err = e.decimalBytes(t, unpadded(v.text))
+	case typedDecimal && formattedAmount.Match(v.text):
+		err = fmt.Errorf("%.50q is no decimal: write only digits and a point, as in 1234.50", v.text)
 	case typedDecimal && len(v.text) == 0:
 		err = errEmptyDecimal
+	case e.dialect == defaultJSON && t.IsDecimal && isDecimalType(t) && len(v.text) == 0:
+		b = make([]byte, max(t.Size, 1)) // Java cannot read a decimal without bytes.
 	default:
 		b, err = bytesOfString(t, v.text)
 		if typedDecimal {

@@ -65,7 +65,11 @@ var belowNanoseconds = regexp.MustCompile(`[.,]\d{9}0*[1-9]`)
 
 // parse never rounds, and assumes no time zone.
 func (t *timeType) parse(text string) (int64, error) {
-	at, err := time.Parse(t.layout, strings.Replace(text, " ", "T", 1))
+	text = strings.Replace(text, " ", "T", 1)
+	at, err := time.Parse(t.layout, text)
+	if err != nil && t.layout == time.RFC3339 {
+		at, err = time.Parse(localLayout+"Z0700", text) // Java and strftime write the zone without a colon.
+	}
 	if err != nil {
 		example := time.Date(2026, time.December, 26, 15, 4, 5, 0, time.UTC).Format(t.layout)
 		return 0, fmt.Errorf("expected a number of %s, or the form %s", t.units, example)

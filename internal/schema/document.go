@@ -30,6 +30,11 @@ func (s *Schema) ToDocument(payload []byte, indexes []int, limit int) (Document,
 	return s.codec.toJSON(payload, indexes, hinted, limit)
 }
 
+// Render is ToJSONWithin that also returns Hints.Message, and Hints.Unknown unless the style is Plain.
+func (s *Schema) Render(payload []byte, indexes []int, style Style, limit int) (Document, error) {
+	return s.codec.toJSON(payload, indexes, style, limit)
+}
+
 // FromDocument is FromJSON that follows hints, and returns the indexes of the message that it has written. That is
 // the one that the hints name, or else the one that the JSON names, or else that of indexes.
 func (s *Schema) FromDocument(d Document, indexes []int) (payload []byte, _ []int, err error) {

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -44,10 +45,11 @@ func (k jsonKind) String() string {
 }
 
 type jsonToken struct {
-	text     []byte // of a scalar; a string is unescaped
-	kind     jsonKind
-	size     int32 // tokens of the value, including this one
-	children int32 // an object has two for each property
+	text        []byte // of a scalar; a string is unescaped
+	kind        jsonKind
+	hasHalfPair bool  // text has U+FFFD in place of half of a surrogate pair
+	size        int32 // tokens of the value, including this one
+	children    int32 // an object has two for each property
 }
 
 // jsonValue is a value's token, followed by the tokens of its content.
@@ -136,6 +138,20 @@ func (t *tokenizer) add(kind jsonKind, text []byte) {
 	t.tokens = append(t.tokens, jsonToken{text: text, kind: kind, size: 1})
 }
 
+// escapes matches each escape of a string. Only half of a surrogate pair has the length of one \uXXXX.
+var escapes = regexp.MustCompile(`\\u[dD][89abAB]..\\u[dD][c-fC-F]..|\\u[dD][89a-fA-F]..|\\.`)
+
+// addString adds the string that was read last, from start on.
+func (t *tokenizer) addString(content []byte, start int) {
+	t.add(kindString, content)
+	if !bytes.Contains(content, []byte("\uFFFD")) {
+		return
+	}
+
+	isHalf := func(escape []byte) bool { return len(escape) == len(`\uXXXX`) }
+	t.tokens[len(t.tokens)-1].hasHalfPair = slices.ContainsFunc(escapes.FindAll(t.Text[start:t.Pos], -1), isHalf)
+}
+
 func (t *tokenizer) value() error {
 	switch t.Peek() {
 	case '{':
@@ -143,8 +159,9 @@ func (t *tokenizer) value() error {
 	case '[':
 		return t.container(kindArray)
 	case '"':
+		start := t.Pos
 		content, err := t.ReadString()
-		t.add(kindString, content)
+		t.addString(content, start)
 		return err
 	case 'n':
 		return t.word(kindNull)
@@ -171,9 +188,14 @@ func (t *tokenizer) container(kind jsonKind) (err error) {
 	t.add(kind, nil)
 	var children int32
 	if kind == kindObject {
-		err = t.Object(func(name []byte) error {
+		err = t.Members(func() error {
+			from := t.Pos
+			name, err := t.Name()
+			if err != nil {
+				return err
+			}
 			children += 2
-			t.add(kindString, name)
+			t.addString(name, from)
 			return t.value()
 		})
 	} else {

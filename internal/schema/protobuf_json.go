@@ -55,7 +55,7 @@ func (c *protobufCodec) toJSON(payload []byte, indexes []int, style Style, limit
 	if style == Exact && d.Message != "" && c.hasRoomForType(descriptor) && c.fitsFirstMessage(d.JSON) {
 		d.JSON = withTypeMember(d.JSON, d.Message)
 	}
-	if style == hinted {
+	if style != Plain {
 		d.Unknown = appendUnknown(nil, nil, message, types)
 		slices.Sort(d.Unknown)
 	}

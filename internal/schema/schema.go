@@ -31,7 +31,7 @@ const (
 
 // The default limit of ToJSONWithin, and what counts against it besides the text, in bytes.
 const (
-	maxJSONSize   = 64 << 20
+	MaxJSONSize   = 64 << 20
 	valueCost     = 16 // a number or string of Protobuf
 	slowValueCost = 64 // a message of Protobuf, a decimal of Avro
 )
@@ -152,7 +152,7 @@ func (s *Schema) Validate(payload []byte, indexes []int) error {
 
 // ToJSON converts a payload to one line of JSON.
 func (s *Schema) ToJSON(payload []byte, indexes []int, style Style) ([]byte, error) {
-	return s.ToJSONWithin(payload, indexes, style, maxJSONSize)
+	return s.ToJSONWithin(payload, indexes, style, MaxJSONSize)
 }
 
 // ToJSONWithin is ToJSON that gives up at about limit bytes of Avro's or Protobuf's JSON. Values that are slow to

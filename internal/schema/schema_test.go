@@ -44,7 +44,7 @@ var samples = []struct {
 	text, plain, tagged string
 }{
 	{Avro, record(`{"name":"id","type":"long"},{"name":"next","type":["null","R"]}`), `{"id":9007199254740993,"next":{"id":-1,"next":null}}`, `{"id":9007199254740993,"next":{"R":{"id":-1,"next":null}}}`},
-	{Avro, `{"type":"bytes","logicalType":"decimal","precision":6,"scale":2}`, `12.00`, `"\u0004°"`},
+	{Avro, record(`{"name":"d","type":{"type":"bytes","logicalType":"decimal","precision":6,"scale":2}}`), `{"d":12.00}`, `{"d":"\u0004°"}`},
 	{Avro, `{"type":"map","values":{"type":"array","items":"float"}}`, `{"\"é\n":[0.1,"NaN",0]}`, ""},
 	{Avro, `["null",{"type":"long","logicalType":"timestamp-micros"}]`, `1700000000000001`, `{"long":1700000000000001}`},
 	{Avro, `["boolean",{"type":"enum","name":"a.E","symbols":["X","Y"]}]`, `"Y"`, `{"a.E":"Y"}`},

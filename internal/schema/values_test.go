@@ -83,6 +83,8 @@ const (
 func TestTypedAvroValues(t *testing.T) {
 	for _, c := range [][3]string{
 		{money, `"-5"`, `-5.00`}, {money, `"+.5"`, `0.50`}, {money, `"1e2"`, `100.00`}, {money, `12.500`, `12.50`},
+		{money, `" 12.50 "`, `12.50`}, {money, `"12,50"`, `error: at "f": "12,50" is no decimal`}, {money, `"$1.5"`, `error: is no decimal`},
+		{money, `"(12.50)"`, `error: is no decimal`}, {money, `"1,"`, `125.88`}, {instant, `"1970-01-01T01:00:00.5+0100"`, `500`},
 		{money, `""`, `error: at "f": expected a decimal`}, {money, `1e16`, `error: at "f": 1e16 is too large`},
 		{money, `"1e9999"`, `error: at "f": a number has more`}, {money, `"twelve dollars"`, `error: at "f": the string stands for the bytes`},
 		{`{"type":"fixed","name":"F","size":3,"logicalType":"decimal","precision":6,"scale":2}`, `"9.9"`, `9.90`},
@@ -91,6 +93,7 @@ func TestTypedAvroValues(t *testing.T) {
 		{`"bytes","logicalType":"decimal","precision":4,"scale":2`, `"12.50"`, `"12.50"`},
 		{`[` + money + `,"string"]`, `"free"`, `"free"`}, {`["string",` + money + `]`, `"12.50"`, `"12.50"`},
 		{`"float"`, `1e-60`, `error: at "f": 1e-60 is out of the range of float`}, {`"double"`, `1e400`, `error: out of the range of double`},
+		{`"float"`, `1e999`, `"Infinity"`}, {`"double"`, `-1e999`, `"-Infinity"`},
 		{`"double"`, `null`, `error: at "f": expected double, found null`}, {`"double"`, `"1.5"`, `error: only "NaN"`},
 		{`["float","double"]`, `0.1`, `0.1`}, {`["float","double"]`, `1e60`, `1e+60`}, {`["float","long"]`, `16777217`, `16777217`},
 		{`"double"`, `-0`, `-0.0`}, {`["int","float"]`, `{"float":-0.0}`, `{"float":-0.0}`},
@@ -105,6 +108,9 @@ func TestTypedAvroValues(t *testing.T) {
 		{account, `{"euros":1}`, `error: fits none of [bank.Deposit, bank.Withdrawal]`}, {account, `null`, `error: found null`},
 		{`["null",{"type":"map","values":"string"}]`, `{"map":"a"}`, `{"map":"a"}`},
 		{`["null",{"type":"map","values":{"type":"map","values":"int"}}]`, `{"map":{"map":{}}}`, `{"map":{"map":{}}}`},
+		{`"string"`, `"a\ud83d"`, `error: at "f": a string has half of a surrogate pair`}, {`["null","string"]`, `"\ude00\ud83d"`, `error: half of`},
+		{`{"type":"map","values":"int"}`, `{"a":1,"\udc00":1}`, `error: at "f": a string has half of a surrogate pair`},
+		{`"string"`, `"\ud83d\ude00\ufffd\\ud83d"`, "\"\U0001F600\uFFFD\\\\ud83d\""},
 		{`{"type":"array","items":"int"}`, `[1,true]`, `error: at "f": expected int, found boolean`},
 	} {
 		s := withField(t, c[0])
@@ -114,10 +120,31 @@ func TestTypedAvroValues(t *testing.T) {
 	}
 }
 
+func TestASchemaOfBytesAloneHasNoLength(t *testing.T) {
+	for _, c := range []struct{ schema, text, payload, ofRelease4 string }{
+		{`"bytes"`, `"abc"`, "abc", "\x06abc"},
+		{`{"type":"bytes"}`, `""`, "", "\x00"},
+		{`"bytes"`, `"\u0002a"`, "\x04\x02a", "\x04\x02a"},
+		{`"bytes"`, `"\u0002ab"`, "\x02ab", "\x06\x02ab"},
+		{money, `12.50`, "\x04\xe2", "\x04\x04\xe2"},
+		{money, `0.00`, "\x02\x00", "\x02\x00"},
+	} {
+		s := assert.Must(schema.Parse(schema.Source{Text: c.schema}, nil))
+		written, err := s.FromJSON([]byte(c.text), nil)
+		assert.Result(t, "the payload of "+c.text, string(written), err, c.payload)
+
+		for _, payload := range []string{c.payload, c.ofRelease4} {
+			read, err := s.ToJSON([]byte(payload), nil, schema.Exact)
+			assert.Result(t, fmt.Sprintf("%q", payload), string(read), errors.Join(err, s.Validate([]byte(payload), nil)), c.text)
+		}
+	}
+}
+
 func TestAbsentFieldsGetTheirDefaults(t *testing.T) {
 	for _, c := range [][2]string{
 		{money + `,"default":"1"`, `0.49`}, {`["null","int"],"default":null`, `null`}, {`["long","int"],"default":5`, `5`},
 		{account + `,"default":{"cents":1}`, `{"cents":1}`}, {`"int"`, `error: the required field "f" is missing`},
+		{`["null","int"]`, `null`}, {`["null","int"],"default":"null"`, `null`}, {`["int","null"]`, `error: the required field "f" is missing`},
 		{`"int","default":"a"`, `error: its default is not valid`}, {`"R","default":{}`, `error: its default is not valid`},
 	} {
 		s := withField(t, c[0])
@@ -125,6 +152,11 @@ func TestAbsentFieldsGetTheirDefaults(t *testing.T) {
 		got, err := printedAs(s, payload, err)
 		assert.Result(t, c[0], got, err, c[1])
 	}
+}
+
+func TestAnEmptyDefaultOfADecimalIsZero(t *testing.T) {
+	payload, err := withField(t, money+`,"default":""`).FromJSON([]byte(`{}`), nil)
+	assert.Result(t, "the payload", string(payload), err, "\x02\x00")
 }
 
 func TestTheSpecificationsJSONHasNoTypedForms(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	avroformat "gregor/internal/schema/avro"
 	"gregor/streams"
 )
 
@@ -56,9 +57,18 @@ func (r *Registry) parseAvro(s sr.Schema) (*avro.Schema, error) {
 type avroCodec[T any] struct {
 	registry *Registry
 	reader   *avro.Schema
-	resolved sync.Map // writer to *avro.Schema
+	resolved sync.Map // writer to resolution
 }
 
+// resolution reads the data of one writer.
+type resolution struct {
+	*avro.Schema
+	// isBytes is set if the writer's whole schema is bytes, whose length the payload may lack.
+	isBytes bool
+}
+
+// encode writes the length even if the whole schema is bytes, unlike the registry's wire format. The keys of stores
+// and the hashes of foreign-key joins have these bytes, so an application would not find its state without it.
 func (a *avroCodec[T]) encode(dst []byte, v T) ([]byte, error) { return a.reader.AppendEncode(dst, &v) }
 
 func (a *avroCodec[T]) decode(w writer, payload []byte) (v T, err error) {
@@ -66,6 +76,10 @@ func (a *avroCodec[T]) decode(w writer, payload []byte) (v T, err error) {
 	if err != nil {
 		return v, fmt.Errorf("schema %d: %w", w.id, err)
 	}
+	if resolved.isBytes {
+		payload = avroformat.WithLength(payload)
+	}
+
 	rest, err := resolved.Decode(payload, &v)
 	if err == nil && len(rest) > 0 {
 		err = fmt.Errorf("%d bytes follow the end of the value", len(rest))
@@ -73,19 +87,21 @@ func (a *avroCodec[T]) decode(w writer, payload []byte) (v T, err error) {
 	return v, err
 }
 
-func (a *avroCodec[T]) resolve(w writer) (*avro.Schema, error) {
+func (a *avroCodec[T]) resolve(w writer) (resolution, error) {
 	if known, ok := a.resolved.Load(w); ok {
-		return known.(*avro.Schema), nil
+		return known.(resolution), nil
 	}
 	stored, err := a.registry.schemaOf(w)
 	if err != nil {
-		return nil, err
+		return resolution{}, err
 	}
 	written, err := a.registry.parseAvro(stored)
 	if err != nil {
-		return nil, err
+		return resolution{}, err
 	}
-	resolved, err := avro.Resolve(written, a.reader)
+
+	resolved := resolution{isBytes: written.Root().Type == "bytes"}
+	resolved.Schema, err = avro.Resolve(written, a.reader)
 	if err == nil {
 		a.resolved.Store(w, resolved)
 	}

@@ -102,6 +102,18 @@ func TestFormatsAndReferences(t *testing.T) {
 	}
 }
 
+func TestBytesAreReadWithAndWithoutTheirLength(t *testing.T) {
+	r, _ := connect(t, registry.Config{})
+	serde := registry.Avro[[]byte](r, `"bytes"`).At("t", true)
+	written := assert.Must(serde.Append(nil, []byte("abc")))
+	assert.Equal(t, "the key of release 0.4", string(written[5:]), "\x06abc")
+
+	for _, payload := range []string{"abc", "\x06abc"} {
+		got, err := serde.Decode(append(written[:5:5], payload...))
+		assert.Result(t, payload, string(got), err, "abc")
+	}
+}
+
 func TestSubjectStrategies(t *testing.T) {
 	for _, c := range []struct {
 		strategy registry.Strategy

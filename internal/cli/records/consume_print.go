@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -56,6 +57,7 @@ type printer struct {
 
 	suggestDecode bool  // at the first record that seems to have a schema
 	undecoded     bool  // a key or value was not in the expected format
+	incomplete    bool  // a key or value was printed without some of its fields
 	registryErr   error // why the registry could not be asked
 }
 
@@ -76,6 +78,7 @@ func (p *printFlags) newPrinter(c *command.Connection) (*printer, error) {
 	pr.decoder.KeyFormat = recordtext.Format(p.keyFormat)
 	pr.decoder.ValueFormat = recordtext.Format(p.valueFormat)
 	pr.decoder.OnProblem = pr.reportProblem
+	pr.decoder.OnUnknownFields = pr.reportUnknownFields
 	if p.key != "" || p.filter != "" {
 		if pr.filter, err = recordtext.NewFilter(&pr.decoder, p.key, p.filter); err != nil {
 			return nil, fmt.Errorf("--filter: %w", err)
@@ -101,12 +104,25 @@ func (p *printer) reportProblem(r *kgo.Record, isKey bool, problem error) {
 		return
 	}
 	p.undecoded = true
-	part := "value"
-	if isKey {
-		part = "key"
-	}
 	fmt.Fprintf(p.warnings, "the %s at offset %d of %s-%d cannot be decoded (--%[1]s-format chooses another format): %[5]s\n",
-		part, r.Offset, r.Topic, r.Partition, command.WithoutControlCodes(problem.Error()))
+		partName(isKey), r.Offset, r.Topic, r.Partition, command.WithoutControlCodes(problem.Error()))
+}
+
+// reportUnknownFields does not fail the command, because Protobuf lets readers skip such fields.
+func (p *printer) reportUnknownFields(r *kgo.Record, isKey bool, fields []string) {
+	if p.incomplete {
+		return
+	}
+	p.incomplete = true
+	fmt.Fprintf(p.warnings, "the %s at offset %d of %s-%d is printed without fields that its schema lacks (%.200s), "+
+		"and later ones may be too; --jsonl keeps all bytes\n", partName(isKey), r.Offset, r.Topic, r.Partition, strings.Join(fields, ", "))
+}
+
+func partName(isKey bool) string {
+	if isKey {
+		return "key"
+	}
+	return "value"
 }
 
 func (p *printer) matches(r *kgo.Record) bool {

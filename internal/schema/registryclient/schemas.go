@@ -61,6 +61,11 @@ type Value struct {
 // JSON converts the payload.
 func (v Value) JSON(style schema.Style) ([]byte, error) { return v.ToJSON(v.Payload, v.Indexes, style) }
 
+// Document is JSON with what [schema.Schema.Render] tells about it.
+func (v Value) Document(style schema.Style) (schema.Document, error) {
+	return v.Render(v.Payload, v.Indexes, style, schema.MaxJSONSize)
+}
+
 // Split is [Client.SplitIn] without a subject.
 func (c *Client) Split(ctx context.Context, data, header []byte) (Value, error) {
 	return c.SplitIn(ctx, "", data, header)

@@ -62,7 +62,7 @@ type Data struct {
 	IsJSON  bool
 	Schema  *registryclient.Value
 	Problem error // why the format that was expected is not used
-	// Hints is set only by Annotate.
+	// Hints is complete only from Annotate.
 	Hints schema.Hints
 }
 
@@ -108,6 +108,8 @@ type Decoder struct {
 	Mask *Mask
 	// OnProblem, if set, hears of each key or value that is not in the expected format, as often as it is decoded.
 	OnProblem func(r *kgo.Record, isKey bool, problem error)
+	// OnUnknownFields, if set, hears of the Protobuf fields that Convert leaves out because their schema lacks them.
+	OnUnknownFields func(r *kgo.Record, isKey bool, fields []string)
 
 	keySchemas, valueSchemas schemaLookups
 }
@@ -170,7 +172,13 @@ func (d *Decoder) Header(h kgo.RecordHeader) Data {
 
 // Convert decodes a key or a value that has a schema or a chosen format. Other data keeps its bytes and the format
 // Auto. It does not apply the mask. An Encoder makes the same value of the JSON of a schema.
-func (d *Decoder) Convert(r *kgo.Record, isKey bool) Data { return d.render(r, isKey, inPlace) }
+func (d *Decoder) Convert(r *kgo.Record, isKey bool) Data {
+	data := d.render(r, isKey, inPlace)
+	if data.Hints.Unknown != nil && d.OnUnknownFields != nil {
+		d.OnUnknownFields(r, isKey, data.Hints.Unknown)
+	}
+	return data
+}
 
 // Annotate is Convert for output that has room for Data.Hints. The JSON never names a branch or a message.
 func (d *Decoder) Annotate(r *kgo.Record, isKey bool) Data { return d.render(r, isKey, withHints) }
@@ -262,8 +270,7 @@ func (as rendering) of(v registryclient.Value) (schema.Document, error) {
 	case inPlace:
 		style = schema.Exact
 	}
-	text, err := v.ToJSONWithin(v.Payload, v.Indexes, style, maxSchemaJSON)
-	return schema.Document{JSON: text}, err
+	return v.Render(v.Payload, v.Indexes, style, maxSchemaJSON)
 }
 
 func decodeAs(format Format, raw []byte) Data {

@@ -133,14 +133,17 @@ func (s schemaChoice) subject(topic string, source schema.Source, isKey bool) (s
 
 func isNull(data json.RawMessage) bool { return data == nil || string(data) == "null" }
 
-// encode takes the name of a Protobuf message, or "" for the one that the data names, or else the first.
-func (e encoder) encode(data json.RawMessage, message string) ([]byte, error) {
+// encode takes the hints of a consumed record. Without them, a Protobuf message is the one that the data names, or else the first.
+func (e encoder) encode(data json.RawMessage, hints schema.Hints) ([]byte, error) {
 	var text string
 	switch {
 	case isNull(data):
 		return nil, nil
+	case len(hints.Unknown) > 0:
+		return nil, fmt.Errorf("its JSON lacks the fields %.200s, which its own schema does not have; the binary format keeps them",
+			strings.Join(hints.Unknown, ", "))
 	case e.format.hasSchema():
-		payload, indexes, err := e.schema.FromWiderJSON(data, message)
+		payload, indexes, err := e.schema.FromWiderJSON(data, hints.Message)
 		if err != nil {
 			return nil, err
 		}
@@ -164,14 +167,16 @@ type consumed struct {
 	Value     any    `json:"value"`
 	Partition int32  `json:"partition"`
 	Offset    int64  `json:"offset"`
-	messageNames
+	protobufHints
 }
 
-// messageNames are those of a key and a value that are not the first message of their Protobuf schemas. Confluent's
-// proxy does not have them, and so cannot tell two messages with the same fields apart.
-type messageNames struct {
-	KeyMessage   string `json:"key_message,omitempty"`
-	ValueMessage string `json:"value_message,omitempty"`
+// protobufHints are the schema.Hints of a key and a value. Confluent's proxy does not have them, and so cannot tell two
+// messages with the same fields apart, and drops the fields that a schema lacks without a notice.
+type protobufHints struct {
+	KeyMessage         string   `json:"key_message,omitempty"`
+	ValueMessage       string   `json:"value_message,omitempty"`
+	KeyUnknownFields   []string `json:"key_unknown_fields,omitempty"`
+	ValueUnknownFields []string `json:"value_unknown_fields,omitempty"`
 }
 
 // decodeRecord embeds a record. Keys that are no JSON or have no schema become strings: most producers
@@ -184,18 +189,21 @@ func (s *session) decodeRecord(ctx context.Context, f format, r *kgo.Record) (co
 		}
 		return errorf(code, "The record at offset %d of %s-%d cannot be read as %s: %v", r.Offset, r.Topic, r.Partition, f, err)
 	}
-	value, valueMessage, err := s.decode(ctx, f, r, false)
+	value, ofValue, err := s.decode(ctx, f, r, false)
 	if err != nil {
 		return consumed{}, unreadable(err)
 	}
-	key, keyMessage, err := s.decode(ctx, f, r, true)
+	key, ofKey, err := s.decode(ctx, f, r, true)
 	if (errors.Is(err, errNotJSON) || errors.Is(err, schema.ErrNoID)) && utf8.Valid(r.Key) {
 		key = string(r.Key)
 	} else if err != nil {
 		return consumed{}, unreadable(err)
 	}
-	names := messageNames{KeyMessage: keyMessage, ValueMessage: valueMessage}
-	return consumed{Topic: r.Topic, Key: key, Value: value, Partition: r.Partition, Offset: r.Offset, messageNames: names}, nil
+	hints := protobufHints{
+		KeyMessage: ofKey.Message, KeyUnknownFields: ofKey.Unknown,
+		ValueMessage: ofValue.Message, ValueUnknownFields: ofValue.Unknown,
+	}
+	return consumed{Topic: r.Topic, Key: key, Value: value, Partition: r.Partition, Offset: r.Offset, protobufHints: hints}, nil
 }
 
 func schemaHeader(r *kgo.Record, isKey bool) []byte {
@@ -209,29 +217,30 @@ func schemaHeader(r *kgo.Record, isKey bool) []byte {
 
 var errNotJSON = errors.New("it is not JSON")
 
-func (s *session) decode(ctx context.Context, f format, r *kgo.Record, isKey bool) (_ any, message string, _ error) {
+func (s *session) decode(ctx context.Context, f format, r *kgo.Record, isKey bool) (_ any, hints schema.Hints, _ error) {
 	data := r.Value
 	if isKey {
 		data = r.Key
 	}
 	switch {
 	case data == nil || f == formatBinary:
-		return data, "", nil
+		return data, hints, nil
 	case f == formatString:
-		return string(data), "", nil
+		return string(data), hints, nil
 	case f.hasSchema():
 		value, err := s.registry.SplitIn(ctx, schema.TopicName.Subject(r.Topic, isKey, ""), data, schemaHeader(r, isKey))
 		if err != nil {
-			return nil, "", err
+			return nil, hints, err
 		}
-		if data, err = value.JSON(schema.TaggedUnions); err != nil {
-			return nil, "", err
+		document, err := value.Document(schema.TaggedUnions)
+		if err != nil {
+			return nil, hints, err
 		}
-		message = value.MessageHint(value.Indexes)
+		data, hints = document.JSON, document.Hints
 	}
 	data = bytes.TrimPrefix(data, []byte("\uFEFF"))
 	if !jsontext.Valid(data) || !utf8.Valid(data) {
-		return nil, "", errNotJSON
+		return nil, hints, errNotJSON
 	}
-	return json.RawMessage(data), message, nil
+	return json.RawMessage(data), hints, nil
 }

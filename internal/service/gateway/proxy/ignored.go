@@ -21,7 +21,7 @@ func (o consumedOrigin) namesOtherTarget(target string) bool {
 // consumedData lets a consumed record stand for its offset.
 type consumedData struct {
 	Key, Value json.RawMessage
-	messageNames
+	protobufHints
 }
 
 // describedResource lets a resource of v3 be sent back after a change.

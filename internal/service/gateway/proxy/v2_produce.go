@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/schema"
 	"gregor/internal/service/gateway/producer"
 	"gregor/internal/service/httpd"
 )
@@ -37,7 +38,7 @@ func (id *schemaID) UnmarshalJSON(text []byte) error {
 
 type recordV2 struct {
 	consumedOrigin
-	messageNames
+	protobufHints
 	Key       json.RawMessage
 	Value     json.RawMessage `body:"essential"`
 	Partition *int32
@@ -140,8 +141,8 @@ func (c *call) recordsV2(sent []*recordV2, keys, values encoder) ([]*kgo.Record,
 	records := make([]*kgo.Record, len(sent))
 	highest := partition{c.path("topic"), producer.AnyPartition}
 	for i, r := range sent {
-		key, badKey := keys.encode(r.Key, r.KeyMessage)
-		value, badValue := values.encode(r.Value, r.ValueMessage)
+		key, badKey := keys.encode(r.Key, schema.Hints{Message: r.KeyMessage, Unknown: r.KeyUnknownFields})
+		value, badValue := values.encode(r.Value, schema.Hints{Message: r.ValueMessage, Unknown: r.ValueUnknownFields})
 		if err := errors.Join(badKey, badValue); err != nil {
 			return nil, errorf(codeConversion, "records[%d] does not fit the Content-Type or the schema: %v", i, err)
 		}

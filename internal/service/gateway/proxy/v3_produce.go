@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/schema"
 	"gregor/internal/service/gateway/producer"
 	"gregor/internal/service/httpd"
 )
@@ -150,7 +151,7 @@ func (c *call) encodeV3(ctx context.Context, d *dataV3, isKey bool) ([]byte, *da
 	if err != nil {
 		return nil, nil, err
 	}
-	data, err := e.encode(d.Data, "")
+	data, err := e.encode(d.Data, schema.Hints{})
 	if err != nil {
 		return nil, nil, errorf(http.StatusBadRequest, "The data is not valid %s: %v", e.format, err)
 	}
