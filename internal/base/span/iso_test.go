@@ -21,3 +21,15 @@ func TestParseISO(t *testing.T) {
 		}
 	}
 }
+
+func TestParseISONeitherWrapsNorRounds(t *testing.T) {
+	t.Parallel()
+	for s, want := range map[string]time.Duration{
+		"P213504D": Forever, "-P999999D": -Forever, "PT9223372036854775807S": Forever, "P106751DT24H": Forever,
+		"P999999DT-23999975H": time.Hour, "PT1.001S": 1001 * time.Millisecond, "PT010M1.S": 601 * time.Second, "PT-0,5S": -time.Second / 2,
+	} {
+		if got, err := ParseISO(s); err != nil || got != want {
+			t.Errorf("%s: got %s, %v; want %s", s, got, err, want)
+		}
+	}
+}
