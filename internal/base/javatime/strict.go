@@ -50,5 +50,15 @@ func (s *scanner) agreesWith(t time.Time) bool {
 			return false
 		}
 	}
+
+	// The week and the weekday have no effect beside a day of the month or the year.
+	if s.has['d'] || s.has['D'] {
+		return true
+	}
+	for _, letter := range []byte{'w', isoWeek, 'W', 'F', 'u'} {
+		if s.has[letter] && s.values[letter] != number(letter, t) {
+			return false
+		}
+	}
 	return true
 }

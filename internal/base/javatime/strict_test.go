@@ -20,6 +20,11 @@ func TestParseStrict(t *testing.T) {
 		{"HH:mm:ss.SSS", "10:00:00.5", ""},
 		{"hh:mm a", "13:00 PM", ""},
 		{"HH:mm", "noon", ""},
+		{"YYYY ww u", "2024 09 4", "2024-02-29T00:00:00Z"},
+		{"YYYY ww u", "2024 53 4", ""},
+		{"YYYY ww u", "2024 09 8", ""},
+		{"yyyy-MM F u", "2024-02 1 9", ""},
+		{"yyyy-MM-dd ww u", "2023-01-01 52 0", "2023-01-01T00:00:00Z"},
 	} {
 		p, err := Compile(c.pattern)
 		if err != nil {
