@@ -40,8 +40,8 @@ func (c *call) decodeBody(text []byte, v any) error {
 		return err
 	}
 
-	name := misnamedMember(reflect.TypeOf(v), text)
-	if name == "" {
+	name, found := misnamedMember(reflect.TypeOf(v), text)
+	if !found {
 		return nil
 	}
 

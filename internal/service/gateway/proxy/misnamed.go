@@ -21,28 +21,28 @@ import (
 // placementMembers decide where data is kept, so they are not skipped in a place where they have no effect.
 var placementMembers = []string{"partition", "partitionid", "replicationfactor"}
 
-// misnamedMember returns the name of an unknown member that may stand for an absent one, or "".
-func misnamedMember(t reflect.Type, text json.RawMessage) string {
+// misnamedMember returns the name of an unknown member that may stand for an absent one. That name may be empty.
+func misnamedMember(t reflect.Type, text json.RawMessage) (_ string, found bool) {
 	switch {
 	case t.Kind() == reflect.Pointer:
 		return misnamedMember(t.Elem(), text)
 	case t.Kind() == reflect.Struct:
 		return misnamedInObject(t, text)
 	case t.Kind() != reflect.Slice || t.Elem().Kind() == reflect.Uint8:
-		return ""
+		return "", false
 	}
 
 	var items []json.RawMessage
 	_ = json.Unmarshal(text, &items) // The body has been decoded before.
 	for _, item := range items {
-		if name := misnamedMember(t.Elem(), item); name != "" {
-			return name
+		if name, found := misnamedMember(t.Elem(), item); found {
+			return name, true
 		}
 	}
-	return ""
+	return "", false
 }
 
-func misnamedInObject(t reflect.Type, text json.RawMessage) string {
+func misnamedInObject(t reflect.Type, text json.RawMessage) (_ string, found bool) {
 	var members map[string]json.RawMessage
 	_ = json.Unmarshal(text, &members) // A time is a struct too, and has no members.
 
@@ -58,17 +58,17 @@ func misnamedInObject(t reflect.Type, text json.RawMessage) string {
 		}
 
 		absent = slices.DeleteFunc(absent, matches)
-		if inner := misnamedMember(fields[i].Type, members[name]); inner != "" {
-			return inner
+		if inner, found := misnamedMember(fields[i].Type, members[name]); found {
+			return inner, true
 		}
 	}
 
 	for _, name := range unknown {
 		if !isNull(members[name]) && mayStandFor(name, absent) {
-			return name
+			return name, true
 		}
 	}
-	return ""
+	return "", false
 }
 
 // isMisnamedProperty reports whether an unknown property of a consumer instance may stand for one that has an effect.
