@@ -29,8 +29,9 @@ var ErrLooksLikeTime = errors.New("it looks like a time")
 // Position is a place in each partition, as a flag or a form names it.
 type Position struct {
 	client.Start
-	offset int64     // -1 unless it is an offset
-	time   time.Time // zero unless it is a time
+	offset int64 // -1 unless it is an offset
+	time   time.Time
+	isTime bool // The zero time can be written too: 0001-01-01.
 	// MayBeTime is set for an offset whose List may fail with ErrLooksLikeTime. Whoever uses only Offset calls List first.
 	MayBeTime bool
 }
@@ -39,11 +40,11 @@ type Position struct {
 func (p Position) AsOffset() (int64, bool) { return p.offset, p.offset >= 0 }
 
 // AsTime returns the time, if the position is one.
-func (p Position) AsTime() (time.Time, bool) { return p.time, !p.time.IsZero() }
+func (p Position) AsTime() (time.Time, bool) { return p.time, p.isTime }
 
 // IsNotAfter tells whether a range from other to p is certainly empty.
 func (p Position) IsNotAfter(other Position) bool {
-	if !p.time.IsZero() && !other.time.IsZero() {
+	if p.isTime && other.isTime {
 		return !p.time.After(other.time)
 	}
 	return p.offset >= 0 && p.offset <= other.offset
@@ -66,7 +67,7 @@ func Parse(text string, now time.Time, committed bool) (Position, bool) {
 		return Position{}, false
 	}
 	// In ListOffsets, negative times have other meanings, such as the end of the log.
-	return Position{Start: client.Since(time.UnixMilli(max(t.UnixMilli(), 0))), offset: -1, time: t}, true
+	return Position{Start: client.Since(time.UnixMilli(max(t.UnixMilli(), 0))), offset: -1, time: t, isTime: true}, true
 }
 
 // atOffset refuses a time without its @. As an offset it would be the end of each partition, so a consumer would print
