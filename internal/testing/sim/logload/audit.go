@@ -63,9 +63,13 @@ func (w *Workload) compareReplicas(p *partition) {
 		var err error
 		for range attempts {
 			var offsets []int64
+			var from int64
 			w.persist(w.admin, fmt.Sprintf("read %s on node %d", p, node), func() (err error) {
-				offsets, err = w.readReplica(p, node)
+				offsets, err = w.readReplica(p, node, from)
 				w.check()
+				if errors.Is(err, kerr.OffsetOutOfRange) { // A former leader may have deleted more than its successor knows.
+					w.locked(func() { from = p.log().MaxStart() })
+				}
 				return err
 			})
 			err = w.verify(p, func(l *logmodel.Log) error { return l.CheckReplica(offsets) })
@@ -79,12 +83,13 @@ func (w *Workload) compareReplicas(p *partition) {
 	}
 }
 
-// readReplica returns the offsets of a replica's records.
-func (w *Workload) readReplica(p *partition, node int32) (offsets []int64, err error) {
+// readReplica returns the offsets of a replica's records, from the leader's log start or a higher offset.
+func (w *Workload) readReplica(p *partition, node int32, from int64) (offsets []int64, err error) {
 	start, err := w.listOffset(p, earliest)
 	if err != nil {
 		return nil, err
 	}
+	start = max(start, from)
 
 	at := &cursor{p: p, asked: kmsg.NewFetchRequestTopicPartition()}
 	at.asked.Partition, at.asked.FetchOffset, at.asked.PartitionMaxBytes = p.index, start, 1<<20
