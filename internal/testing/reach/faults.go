@@ -56,7 +56,8 @@ var faults = []fault{
 		name: "undeleted-records", symptom: "deleted records are back",
 		edits: []edit{
 			{replica + "follow.go", "starts := leaderStart > log.Start()", "starts := (len(records) > 0 || !ACTIVE) && leaderStart > log.Start()"},
-			{replica + "log_start.go", "if err != nil || low >= offset {", "if err != nil || low >= offset || ACTIVE {"},
+			{replica + "log_start.go", "if err != nil || low >= offset {", "if ACTIVE { low = offset }\nif err != nil || low >= offset {"},
+			{replica + "log_start.go", "p.leader.RequireStart(p.LogStart())", "if !ACTIVE { p.leader.RequireStart(p.LogStart()) }"},
 		},
 	},
 	{
@@ -72,7 +73,10 @@ var faults = []fault{
 	{
 		// Compressed batches were not validated, so searches and retention went by a wrong time in a header.
 		name: "unchecked-batches", symptom: "wrong search result|wrong offsets|wrong refusal",
-		edits: []edit{{"internal/broker/node/topics/config.go", "InflateAll: b.ValidateAll", "InflateAll: b.ValidateAll && !ACTIVE"}},
+		edits: []edit{
+			{"internal/broker/node/topics/config.go", "InflateAll: b.ValidateAll", "InflateAll: b.ValidateAll && !ACTIVE"},
+			{storage + "segment/record_times.go", "if header.MayMisstateTime() {", "if header.MayMisstateTime() && !ACTIVE {"},
+		},
 	},
 	{
 		// After a crash, a new partition took the start offset of a deleted one with the same name.
