@@ -32,16 +32,29 @@ func (w *Workload) listOffset(p *partition, timestamp int64) (int64, error) {
 	return got.Offset, kerr.ErrorForCode(got.ErrorCode)
 }
 
+// drawTime draws the time of a record, or one just after it. Half of the records are the newest up to some offset,
+// because a search finds no others.
+func drawTime(d dice, l *logmodel.Log) int64 {
+	if l.End() == 0 {
+		return time.Now().UnixMilli()
+	}
+
+	offset := d.Int64N(l.End())
+	timestamp := l.At(offset).Time
+	if d.oneIn(2) {
+		for earlier := l.MaxStart(); earlier < offset; earlier++ {
+			timestamp = max(timestamp, l.At(earlier).Time)
+		}
+	}
+	return timestamp + pick[int64](d, 0, 0, 1)
+}
+
 // search looks up the times of some records.
 func (w *Workload) search() {
 	for _, p := range w.partitions() {
-		for range 6 {
-			timestamp := time.Now().UnixMilli()
-			w.locked(func() {
-				if l := p.log(); l.End() > 0 {
-					timestamp = max(l.At(w.dice.Int64N(l.End())).Time+w.dice.Int64N(2), 0)
-				}
-			})
+		for range 12 {
+			var timestamp int64
+			w.locked(func() { timestamp = drawTime(w.dice, p.log()) })
 
 			var found int64
 			answered := w.persist(w.admin, "search "+p.String(), func() (err error) {

@@ -56,8 +56,20 @@ func (w *Workload) idle() {
 	}
 }
 
-func (w *Workload) changeSettings() {
-	t := pick(w.dice, w.topics...)
+func (w *Workload) changeSettings() { w.changeSettingsOf(pick(w.dice, w.topics...)) }
+
+// tierAll goes on changing settings until all topics are tiered, because that must work after any history.
+func (w *Workload) tierAll() {
+	for _, t := range w.topics {
+		for !t.settings().Tiered && !w.failed() {
+			w.changeSettingsOf(t)
+			w.check()
+			w.settle()
+		}
+	}
+}
+
+func (w *Workload) changeSettingsOf(t *topic) {
 	before := t.settings()
 	s := w.world.drawSettings(w.dice, before)
 	w.cluster.Note("change %s to %v", t.name, s.values)
@@ -118,6 +130,8 @@ func (w *Workload) deleteRecords() {
 		resp, err := ask[*kmsg.DeleteRecordsResponse](w.admin, w.viewOf(p).leader, req)
 		if err == nil {
 			err = kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+		}
+		if err == nil && everything {
 			below = min(below, resp.Topics[0].Partitions[0].LowWatermark) // A new leader's high watermark may be lower.
 		}
 		w.cluster.Note("delete %s below %d: %v", p, below, err)
@@ -144,6 +158,8 @@ func (w *Workload) createAgain() {
 		time.Sleep(w.dice.millis(1, 100))
 		w.locked(func() {
 			for _, p := range t.partitions {
+				w.counts.Records += int(p.log().End())
+
 				// Replicas that have not heard of the deletion go on removing records.
 				p.log().Allow(logmodel.Policy{Compact: true, Delete: true, Tiered: true}, 0)
 				p.beginHistory(&logmodel.Log{})

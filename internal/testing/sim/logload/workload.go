@@ -115,8 +115,12 @@ func (w *Workload) Run(cluster Cluster) (Counts, error) {
 		w.settle()
 	}
 
-	w.awaitUploads()
 	w.search()
+	if w.world.Tiering && w.world.Simulated {
+		w.tierAll()
+		w.awaitUploads()
+		w.search()
+	}
 	for _, p := range w.partitions() {
 		w.compareReplicas(p)
 	}
