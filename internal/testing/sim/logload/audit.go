@@ -32,16 +32,29 @@ func (w *Workload) listOffset(p *partition, timestamp int64) (int64, error) {
 	return got.Offset, kerr.ErrorForCode(got.ErrorCode)
 }
 
+// drawTime draws the time of a record, or one just after it. Half of the records are the newest up to some offset,
+// because a search finds no others.
+func drawTime(d dice, l *logmodel.Log) int64 {
+	if l.End() == 0 {
+		return time.Now().UnixMilli()
+	}
+
+	offset := d.Int64N(l.End())
+	timestamp := l.At(offset).Time
+	if d.oneIn(2) {
+		for earlier := l.MaxStart(); earlier < offset; earlier++ {
+			timestamp = max(timestamp, l.At(earlier).Time)
+		}
+	}
+	return timestamp + pick[int64](d, 0, 0, 1)
+}
+
 // search looks up the times of some records.
 func (w *Workload) search() {
 	for _, p := range w.partitions() {
-		for range 6 {
-			timestamp := time.Now().UnixMilli()
-			w.locked(func() {
-				if l := p.log(); l.End() > 0 {
-					timestamp = max(l.At(w.dice.Int64N(l.End())).Time+w.dice.Int64N(2), 0)
-				}
-			})
+		for range 12 {
+			var timestamp int64
+			w.locked(func() { timestamp = drawTime(w.dice, p.log()) })
 
 			var found int64
 			answered := w.persist(w.admin, "search "+p.String(), func() (err error) {
@@ -63,9 +76,13 @@ func (w *Workload) compareReplicas(p *partition) {
 		var err error
 		for range attempts {
 			var offsets []int64
+			var from int64
 			w.persist(w.admin, fmt.Sprintf("read %s on node %d", p, node), func() (err error) {
-				offsets, err = w.readReplica(p, node)
+				offsets, err = w.readReplica(p, node, from)
 				w.check()
+				if errors.Is(err, kerr.OffsetOutOfRange) { // A former leader may have deleted more than its successor knows.
+					w.locked(func() { from = p.log().MaxStart() })
+				}
 				return err
 			})
 			err = w.verify(p, func(l *logmodel.Log) error { return l.CheckReplica(offsets) })
@@ -79,12 +96,13 @@ func (w *Workload) compareReplicas(p *partition) {
 	}
 }
 
-// readReplica returns the offsets of a replica's records.
-func (w *Workload) readReplica(p *partition, node int32) (offsets []int64, err error) {
+// readReplica returns the offsets of a replica's records, from the leader's log start or a higher offset.
+func (w *Workload) readReplica(p *partition, node int32, from int64) (offsets []int64, err error) {
 	start, err := w.listOffset(p, earliest)
 	if err != nil {
 		return nil, err
 	}
+	start = max(start, from)
 
 	at := &cursor{p: p, asked: kmsg.NewFetchRequestTopicPartition()}
 	at.asked.Partition, at.asked.FetchOffset, at.asked.PartitionMaxBytes = p.index, start, 1<<20
