@@ -34,9 +34,9 @@ func clusterArguments() *java.Arguments {
 		s.Store("--command-config", "-c").Help("File of client properties.")
 		switch s.Name {
 		case "unregister":
-			s.Store("--id", "-i").Integer().Required().Help("The broker to forget.")
+			s.Store("--id", "-i").Integer().Bits(32).Required().Help("The broker to forget.")
 		case "unregister-controller":
-			s.Store("--id", "-i").Integer().Required().Help("The controller to forget.")
+			s.Store("--id", "-i").Integer().Bits(32).Required().Help("The controller to forget.")
 		case "list-endpoints":
 			s.Toggle("--include-fenced-brokers").Help("List fenced brokers as well.")
 		}

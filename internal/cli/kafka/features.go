@@ -25,7 +25,7 @@ func featuresArguments() *java.Arguments {
 	)
 	a.Store("--command-config").Help("File of client properties.")
 	d := a.Sub("describe", "Show the levels in force.")
-	d.Store("--node-id").Integer().Help("The node to ask; any when left out.")
+	d.Store("--node-id").Integer().Bits(32).Help("The node to ask; any when left out.")
 	for _, s := range []*java.Arguments{a.Sub("upgrade", "Raise levels."), a.Sub("downgrade", "Lower levels.")} {
 		s.Store("--metadata").Help("(Deprecated) the release of the metadata, such as 3.9-IV0.")
 		s.Store("--release-version").Help("The release whose levels to take for every feature.")

@@ -36,7 +36,7 @@ func metadataQuorumArguments() *java.Arguments {
 	a.Sub("add-controller", "Let the controller that --command-config describes vote.").
 		Toggle("--dry-run").Help("Only print what would be done.")
 	r := a.Sub("remove-controller", "Let a controller vote no more.")
-	r.Store("--controller-id", "-i").Integer().Required().Help("The controller's node id.")
+	r.Store("--controller-id", "-i").Integer().Bits(32).Required().Help("The controller's node id.")
 	r.Store("--controller-directory-id", "-d").Required().Help("The id of its metadata log directory.")
 	r.Toggle("--dry-run").Help("Only print what would be done.")
 	r.Toggle("--unregister").Help("Forget the controller as well, once it votes no more.")

@@ -40,6 +40,7 @@ type Argument struct {
 	many   bool // repeated options are collected
 	nargs  bool // takes one or more words
 	kind   string
+	bits   int // of an integer, if it has fewer than 64
 	byDef  string
 	hasDef bool
 	choice []string
@@ -125,8 +126,15 @@ func (x *Argument) Words() *Argument {
 }
 
 // Integer requires what Java's tool reads as an Integer.
+// Differs from Kafka: it takes 64 bits, since counts and durations work with them. See Bits.
 func (x *Argument) Integer() *Argument {
 	x.kind = "number"
+	return x
+}
+
+// Bits limits an Integer to the size of the field that it is sent in, where a larger one would name something else.
+func (x *Argument) Bits(n int) *Argument {
+	x.bits = n
 	return x
 }
 
@@ -262,6 +270,10 @@ func (a *Arguments) into(out io.Writer, words []string, ns *Namespace) error {
 			return err
 		}
 		if x.flag {
+			// Differs from Kafka: it refuses every value of a toggle. Scripts may rely on --dry-run=true here.
+			if values != nil && slices.Contains([]string{"false", "f", "no", "n", "off", "0"}, strings.ToLower(values[0])) {
+				return a.Errorf("argument %s: ignore implicit argument '%s'", x, values[0])
+			}
 			values = []string{"true"}
 		} else if values == nil {
 			values, words = x.takeValues(words)
@@ -354,9 +366,11 @@ func (a *Arguments) checkValues(x *Argument, values []string) error {
 	}
 	for _, v := range values {
 		switch {
-		case x.kind == "number" && !isInteger(v):
+		case x.kind == "number" && !isInteger(v, 64):
 			return a.Errorf("argument %s: could not convert '%s' to Integer (32 bits)", x, v)
-		case x.kind == "long" && !isInteger(v):
+		case x.bits > 0 && !isInteger(v, x.bits):
+			return a.Errorf("argument %s: could not convert '%s' to Integer (%d bits)", x, v, x.bits)
+		case x.kind == "long" && !isInteger(v, 64):
 			return a.Errorf("argument %s: could not convert '%s' to Long", x, v)
 		case x.kind == "real" && !isNumber(v):
 			return a.Errorf("argument %s: could not convert '%s' to Double", x, v)
@@ -367,8 +381,8 @@ func (a *Arguments) checkValues(x *Argument, values []string) error {
 	return nil
 }
 
-func isInteger(s string) bool {
-	_, err := strconv.ParseInt(s, 10, 64)
+func isInteger(s string, bits int) bool {
+	_, err := strconv.ParseInt(s, 10, bits)
 	return err == nil
 }
 
