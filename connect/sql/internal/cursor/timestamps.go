@@ -4,6 +4,7 @@ package cursor
 
 import (
 	"errors"
+	"math"
 	"strconv"
 	"time"
 )
@@ -70,7 +71,13 @@ func NewTimestamps(offset map[string]any, initial int64, limit int) (*Timestamps
 	id, err3 := number(offset, "incrementing", -1)
 	highest, err4 := number(offset, "gregor.highest", None)
 	c := &Timestamps{Floor: Key{initial, id}, Fallback: None, Limit: limit, aside: newWindow(), window: newWindow()}
-	if millis != None {
+	switch {
+	case millis == None:
+	case millis > math.MaxInt64/1000: // The microseconds would overflow to some other time.
+		return nil, errors.New("the offset's field timestamp is too large; it counts milliseconds since 1970")
+	case millis < math.MinInt64/1000: // This precedes every row, as the number for -infinity does.
+		c.Floor.Time = None
+	default:
 		c.Floor.Time = millis * 1000
 		if nanos != None { // It is the whole fraction of the second, as in java.sql.Timestamp.
 			c.Floor.Time = time.Unix(time.UnixMilli(millis).Unix(), nanos).UnixMicro()
