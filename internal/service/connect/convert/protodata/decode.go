@@ -241,6 +241,8 @@ func (f *field) scalar(bits uint64, data []byte) (any, error) {
 		n = protowire.DecodeZigZag(bits)
 	case protoreflect.Int32Kind, protoreflect.Sfixed32Kind:
 		n = int64(int32(bits))
+	case protoreflect.Uint32Kind:
+		n = int64(uint32(bits))
 	}
 	return values.Narrow(n, f.schema.Kind)
 }
