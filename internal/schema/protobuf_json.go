@@ -27,6 +27,13 @@ const typeMember = "@type"
 const maxUnknownFields = 10
 
 func (c *protobufCodec) toJSON(payload []byte, indexes []int, style Style, limit int) (d Document, err error) {
+	// The library panics if a map's entry repeats its key with another wire type, also inside an Any.
+	defer func() {
+		if cause := recover(); cause != nil {
+			d, err = Document{}, fmt.Errorf("invalid Protobuf data: %v", cause)
+		}
+	}()
+
 	descriptor, err := c.message(indexes)
 	if err != nil {
 		return d, err
