@@ -25,13 +25,19 @@ func (p *Partition) Read(r ReadRequest) (Read, error) {
 			localStart = log.Start()
 		}
 		res, err := p.read(r)
-		if !p.movedFrom(log, err) && !p.localStartPassed(log, r.From, localStart) {
+		if !p.movedFrom(log, err) && !p.localStartPassed(log, r.From, localStart) && !p.cutBelowBound(r, &res) {
 			return res, err
 		}
 		if res.Slice.Release != nil {
 			res.Slice.Release()
 		}
 	}
+}
+
+// cutBelowBound tells whether a truncation after an unclean election has overtaken a consumer's read. The offsets below the
+// read's bound may then have other records, which are not committed. The high watermark falls before the log is cut.
+func (p *Partition) cutBelowBound(r ReadRequest, res *Read) bool {
+	return r.Isolation != ReadAll && p.hw.Load() < res.HighWatermark
 }
 
 // movedFrom: log was closed because the partition's is another one now.
