@@ -81,11 +81,18 @@ func (w *Workload) changeSettingsOf(t *topic) {
 	}
 	w.underLoad(func() { w.configure(resource) })
 
-	// After a restart, a broker knows only the new settings, and its logs are still those of the former ones.
-	if len(w.present()) == w.world.Brokers && slices.Contains(w.world.Operations, "restart") && w.dice.oneIn(2) {
-		w.check()
+	// A restarted broker and a new replica know only the new settings, and the logs are still those of the former ones.
+	w.check()
+	if w.mayFollowWith("restart") {
 		w.restart()
+	} else if w.mayFollowWith("reassign") {
+		w.reassign()
 	}
+}
+
+// mayFollowWith decides whether a step goes on with another operation of the world, which needs all nodes.
+func (w *Workload) mayFollowWith(name string) bool {
+	return len(w.present()) == w.world.Brokers && slices.Contains(w.world.Operations, name) && w.dice.oneIn(2)
 }
 
 func (w *Workload) configure(resource kmsg.IncrementalAlterConfigsRequestResource) {
@@ -142,7 +149,7 @@ func (w *Workload) deleteRecords() {
 
 	// The next leader must know of the deletion too.
 	leader := w.viewOf(p).leader
-	if len(w.present()) == w.world.Brokers && leader > 0 && slices.Contains(w.world.Operations, "restart") && w.dice.oneIn(2) {
+	if leader > 0 && w.mayFollowWith("restart") {
 		w.whileReading(func() {
 			w.down(leader, w.drawEnding())
 			w.up(leader)

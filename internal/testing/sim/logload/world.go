@@ -170,6 +170,9 @@ func (w *World) drawSettings(d dice, before settings) settings {
 	if w.Busy {
 		s.segmentBytes = d.scale(w.BatchBytes*2, 8<<20)
 	}
+	if before.values != nil && d.oneIn(5) { // Most stored batches are then larger than a segment.
+		s.segmentBytes = minSegmentBytes + d.scale(1, w.BatchBytes/4)
+	}
 	s.Compact = w.Compaction && d.oneIn(2)
 	if w.Compaction && w.Tiering { // A tiered topic cannot be compacted, so compaction comes first.
 		s.Compact = before.values == nil || (!before.Tiered && d.oneIn(4))
