@@ -176,6 +176,10 @@ func (l *Log) Promote(old *Log) error {
 	if err := old.usable(); err != nil {
 		return err
 	}
+	// If the copy was complete before a clean stop, nothing has loaded the producers and the history of old since.
+	if err := old.ensureOpen(); err != nil {
+		return err
+	}
 	if l.End() != old.End() || l.Flushed() != l.End() {
 		return fmt.Errorf("%w: future log of %s ends at %d, flushed %d; the log at %d", ErrInvalidBatch, l.name, l.End(), l.Flushed(), old.End())
 	}
