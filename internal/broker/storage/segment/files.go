@@ -27,6 +27,8 @@ type Files struct {
 	mu     sync.Mutex
 	open   map[string]*Handle
 	unused list.List // of *Handle, most recently used first
+	// opening has the calls of Acquire that wait for the file system.
+	opening []*openCall
 }
 
 // NewFiles makes a cache that keeps most unused files open, no more.
@@ -80,14 +82,28 @@ func (f *Files) Acquire(path string) (*Handle, error) {
 		f.mu.Unlock()
 		return h, nil
 	}
+	call := &openCall{path: path}
+	f.opening = append(f.opening, call)
 	f.mu.Unlock()
+
 	file, err := f.fs.OpenRW(path)
+	var fd int
+	if err == nil {
+		fd = descriptorOf(file)
+	}
+
+	f.mu.Lock()
+	f.opening = slices.DeleteFunc(f.opening, func(c *openCall) bool { return c == call })
+	if err == nil && call.outdated {
+		f.mu.Unlock()
+		_ = file.Close()
+		return f.Acquire(path)
+	}
+	defer f.mu.Unlock()
 	if err != nil {
 		return nil, err
 	}
-	fd := descriptorOf(file)
-	f.mu.Lock()
-	defer f.mu.Unlock()
+
 	if h := f.reuse(path); h != nil { // another goroutine has opened it meanwhile
 		_ = file.Close()
 		return h, nil
@@ -95,6 +111,18 @@ func (f *Files) Acquire(path string) (*Handle, error) {
 	h := &Handle{File: file, files: f, path: path, fd: fd, refs: 1}
 	f.open[path] = h
 	return h, nil
+}
+
+// openCall is a file that is being opened. It is outdated once the file has lost its path, which another may get.
+type openCall struct {
+	path     string
+	outdated bool
+}
+
+func (f *Files) outdateLocked(path string) {
+	for _, c := range f.opening {
+		c.outdated = c.outdated || c.path == path
+	}
 }
 
 // Create makes the file path and returns it open.
@@ -188,6 +216,7 @@ func (f *Files) CloseUnused() { f.CloseIdle(time.Now().Add(time.Hour)) }
 // Renamed tells the cache that a file has another path now.
 func (f *Files) Renamed(from, to string) {
 	f.mu.Lock()
+	f.outdateLocked(from)
 	if h := f.open[from]; h != nil {
 		delete(f.open, from)
 		h.path = to
@@ -199,6 +228,7 @@ func (f *Files) Renamed(from, to string) {
 // Forget closes path, at once or when its last user is done.
 func (f *Files) Forget(path string) {
 	f.mu.Lock()
+	f.outdateLocked(path)
 	h := f.open[path]
 	if h == nil {
 		f.mu.Unlock()

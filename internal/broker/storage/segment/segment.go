@@ -286,15 +286,25 @@ func (s *Segment) Rename(suffix string) error {
 
 // File opens the log file.
 func (s *Segment) File() (*Handle, error) {
-	s.mu.Lock()
-	path := s.pathLocked(LogSuffix)
-	s.mu.Unlock()
-	h, err := s.cfg.Files.Acquire(path)
-	if err == nil || !errors.Is(err, fs.ErrNotExist) {
-		return h, err
+	for {
+		s.mu.Lock()
+		dir, suffix := s.dir, s.suffix
+		path := s.pathLocked(LogSuffix)
+		s.mu.Unlock()
+		h, err := s.cfg.Files.Acquire(path)
+
+		// After a rename, the former name may be that of the segment with which compaction has replaced this one.
+		s.mu.Lock()
+		renamed := s.dir != dir || s.suffix != suffix
+		s.mu.Unlock()
+		if !renamed {
+			return h, err
+		}
+		// Renamed meanwhile.
+		if err == nil {
+			h.Release()
+		}
 	}
-	// Renamed meanwhile.
-	return s.cfg.Files.Acquire(s.Path(LogSuffix))
 }
 
 // Modified is when the log file was last written, or when the segment was
