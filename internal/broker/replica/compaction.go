@@ -138,12 +138,16 @@ func (p *Partition) followCompaction(epoch int32, part *FetchedPartition) (empti
 		})
 	}
 
-	c := &p.compaction
+	p.compaction.noteAnswer(epoch, part.Compaction)
+	return false, nil
+}
+
+// noteAnswer takes what the leader of epoch has told a follower that misses no tombstones.
+func (c *compactionState) noteAnswer(epoch int32, leader Compaction) {
 	c.lockIn(epoch)
 	defer c.mu.Unlock()
-	c.fromLeader = part.Compaction.CleanedByAll
-	c.removedBelow = max(c.removedBelow, part.Compaction.RemovedBelow)
-	return false, nil
+	c.fromLeader = leader.CleanedByAll
+	c.removedBelow = max(c.removedBelow, leader.RemovedBelow)
 }
 
 func (c *compactionState) ownCleaned() int64 {

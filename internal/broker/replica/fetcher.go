@@ -540,6 +540,10 @@ func (f *fetcher) appendFetched(x *followed, part *FetchedPartition) error {
 	if err = x.p.truncateToBatch(x.epoch, below.base); err != nil {
 		return err
 	}
+	if log := x.p.log.Load(); log != nil && log.Start() == log.End() {
+		// The truncation has forgotten that the copy begins with this answer, so the next one would empty the log again.
+		x.p.compaction.noteAnswer(x.epoch, part.Compaction)
+	}
 	return x.p.appendFromLeader(x.epoch, &trusted, &f.views)
 }
 
