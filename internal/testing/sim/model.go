@@ -57,7 +57,7 @@ func startModel(world logload.World) (*modelCluster, error) {
 	return c, err
 }
 
-// run runs the workload. No fault of it damages a disk, so a node that fails or reports damage is a violation too.
+// run runs the workload. No fault of it damages a disk, so a node that fails or reports damage or a gap is a violation too.
 func (c *modelCluster) run() (logload.Counts, error) {
 	counts, err := c.workload.Run(c)
 	all := []error{err}
@@ -67,7 +67,7 @@ func (c *modelCluster) run() (logload.Counts, error) {
 
 	for _, m := range c.machines {
 		for line := range strings.Lines(m.log.String()) {
-			if strings.Contains(line, "is damaged") {
+			if strings.Contains(line, "is damaged") || strings.Contains(line, "this replica lacks records") {
 				all = append(all, fmt.Errorf("node %d reports damage: %s", m.id, line))
 				break
 			}

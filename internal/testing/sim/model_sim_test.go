@@ -22,14 +22,27 @@ const modelCost = 100
 
 func TestSimModel(t *testing.T) {
 	t.Parallel()
+	var fetches, followerFetches int
+	var replicated bool
 	for seed := range seeds.All(t, 6, modelCost) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { runModel(t, logload.Draw(seed, true)) })
+			synctest.Test(t, func(t *testing.T) {
+				world := logload.Draw(seed, true)
+				counts := runModel(t, world)
+				fetches += counts.Fetches
+				followerFetches += counts.FollowerFetches
+				replicated = replicated || world.Replicas > 1
+			})
 		})
+	}
+
+	// The tap passes over what it cannot parse, so a change of the protocol could end the checks of followers unnoticed.
+	if replicated && !t.Failed() && (fetches == 0 || followerFetches == 0) {
+		t.Errorf("%d fetches of consumers and %d of followers were checked, want some of each", fetches, followerFetches)
 	}
 }
 
-func runModel(t *testing.T, world logload.World) {
+func runModel(t *testing.T, world logload.World) logload.Counts {
 	c, err := startModel(world)
 	var counts logload.Counts
 	if err == nil {
@@ -38,7 +51,7 @@ func runModel(t *testing.T, world logload.World) {
 	c.Close()
 	t.Logf("%+v", counts)
 	if err == nil {
-		return
+		return counts
 	}
 
 	if seeds.One() {
@@ -49,4 +62,5 @@ func runModel(t *testing.T, world logload.World) {
 	}
 	t.Logf("world: %+v\n%s", world, strings.Join(c.Events(), "\n"))
 	t.Errorf("SEED=%d: %v", world.Seed, err)
+	return counts
 }
