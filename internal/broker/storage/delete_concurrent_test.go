@@ -64,7 +64,7 @@ func TestDeleteLogWithDeletedSegments(t *testing.T) {
 		if err := l.TruncateFully(5); err != nil { // its first segment is deleted in a minute
 			t.Fatal(err)
 		}
-		const waits = "/data/t-0/00000000000000000000.log.deleted"
+		const waits = "/data/t-0/00000000000000000000.log.1.deleted"
 		if _, err := mem.Stat(waits); err != nil {
 			t.Fatal(err)
 		}

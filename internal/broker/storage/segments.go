@@ -23,7 +23,7 @@ func (l *Log) publishLocked(segs []*segment.Segment) {
 	l.changed()
 }
 
-// renameAway gives segments the suffix .deleted. Readers that have acquired them, or have an
+// renameAway gives segments a name that ends in .deleted. Readers that have acquired them, or have an
 // older list of segments, can still read them.
 func (l *Log) renameAway(segs []*segment.Segment, snapshots bool) error {
 	for _, s := range segs {
@@ -33,7 +33,7 @@ func (l *Log) renameAway(segs []*segment.Segment, snapshots bool) error {
 				return fmt.Errorf("remove %s: %w", path, err)
 			}
 		}
-		if err := s.Rename(segment.DeletedSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := s.RenameDeleted(); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}

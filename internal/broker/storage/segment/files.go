@@ -23,6 +23,8 @@ import (
 type Files struct {
 	fs   vfs.FS
 	most int
+	// deletions numbers the names of deleted segments.
+	deletions atomic.Uint64
 
 	mu     sync.Mutex
 	open   map[string]*Handle

@@ -60,3 +60,28 @@ func TestASegmentThatIsReplacedWhileItIsOpenedKeepsItsFile(t *testing.T) {
 		assert.Equal(t, when+", the size of the new segment's file", sizeOf(cleaned), 30)
 	}
 }
+
+func TestDeletedSegmentsWithOneBaseOffsetKeepTheirFiles(t *testing.T) {
+	t.Parallel()
+	cfg := Config{Files: NewFiles(vfs.NewMem(), 10)}
+	createDeleted := func(size int) *Segment {
+		s := assert.Must(Create(cfg, "/", 0, ""))
+		h := assert.Must(s.File())
+		defer h.Release()
+		assert.Must(h.WriteAt(make([]byte, size), 0))
+		assert.NoError(t, s.RenameDeleted())
+		return s
+	}
+	sizeOf := func(s *Segment) int64 {
+		cfg.Files.CloseUnused()
+		h, err := s.File()
+		assert.NoError(t, err)
+		defer h.Release()
+		return assert.Must(h.Size())
+	}
+
+	first, second := createDeleted(100), createDeleted(30)
+	assert.Equal(t, "the size of the first segment's file", sizeOf(first), 100)
+	first.Remove()
+	assert.Equal(t, "the size of the second segment's file after the first is removed", sizeOf(second), 30)
+}

@@ -98,7 +98,7 @@ type Segment struct {
 
 	mu      sync.Mutex // guards what follows; leaf
 	dir     string
-	suffix  string // of all files: "", .deleted, .cleaned, .swap
+	suffix  string // of all files: "", .N.deleted, .cleaned, .swap
 	size    int64
 	next    int64
 	maxTime index.TimeEntry
@@ -282,6 +282,14 @@ func (s *Segment) Rename(suffix string) error {
 	}
 	s.suffix = suffix
 	return nil
+}
+
+// RenameDeleted gives all files a name that ends in DeletedSuffix, and that no other segment of this process has had.
+//
+// Differs from Kafka, whose segments keep their files open. Here a reader opens them by name, and compaction can replace a
+// segment with the same base offset again while the former one is still read.
+func (s *Segment) RenameDeleted() error {
+	return s.Rename(fmt.Sprintf(".%d%s", s.cfg.Files.deletions.Add(1), DeletedSuffix))
 }
 
 // File opens the log file.
