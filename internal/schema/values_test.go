@@ -200,7 +200,7 @@ func TestProtobufValues(t *testing.T) {
 		message Other { optional float f = 1; repeated Other list = 2; map<string, google.protobuf.FloatValue> m = 3; google.protobuf.Any any = 4; }`}, nil))
 	for text, want := range map[string]string{
 		`{"n":1}`: `{"n":1}`, `{"@type":"Deposit"}`: `{}`, `{"@type":"Withdrawal"}`: `{"@type":"bank.Withdrawal"}`,
-		` { "n":1, "@type":"type.googleapis.com/bank.Withdrawal" }`: `{"@type":"bank.Withdrawal","n":1}`,
+		` { "n":1, "@type":"type.googleapis.com/bank.Withdrawal" }`: `{"@type":"bank.Withdrawal","n":1}`, //nolint:gocritic // The spaces are part of the case.
 		`{"@type":"Loan"}`:                       `error: expected one of bank.Deposit, bank.Withdrawal, bank.Other`,
 		`{"@type":"Other","f":1e60}`:             `error: field f`,
 		`{"@type":"Other","list":[{"f":1e-60}]}`: `error: at "list.f": 1e-60 is out of the range`,

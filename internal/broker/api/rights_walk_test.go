@@ -47,7 +47,7 @@ func fillRequest(v reflect.Value, field string, resource kmsg.ConfigResourceType
 	case kind == reflect.String:
 		v.SetString(foreign)
 	case field == "TopicID":
-		v.Set(reflect.ValueOf([16]byte(foreignID)))
+		v.Set(reflect.ValueOf(foreignID))
 	case kind == reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 		fillRequest(v.Index(0), field, resource)
