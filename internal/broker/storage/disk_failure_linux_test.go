@@ -94,6 +94,9 @@ func TestFlushedRecordsSurviveDiskFailure(t *testing.T) {
 			if err := disk.replace(); err != nil {
 				t.Fatal(err)
 			}
+			if kind == "ext4" || kind == "overlay" {
+				skipIfExtentsAreLost(t, disk.data())
+			}
 			d, ls = open()
 			for i, l := range ls {
 				if l.End() < flushed[i] || len(l.Recovery().Damage) > 0 {
@@ -104,6 +107,27 @@ func TestFlushedRecordsSurviveDiskFailure(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+// skipIfExtentsAreLost ends a test in which failData has damaged more than data. When a file gets its fifth extent, ext4 may put
+// the block that lists them into the part that fails. The kernel then refuses the whole file, whatever was synced.
+func skipIfExtentsAreLost(t *testing.T, dir string) {
+	t.Helper()
+	segments, err := filepath.Glob(filepath.Join(dir, "*", "*"+segment.LogSuffix))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, path := range segments {
+		f, err := os.Open(path)
+		if err == nil {
+			_, err = f.Seek(0, unix.SEEK_DATA)
+			_ = f.Close()
+		}
+		if errors.Is(err, unix.EUCLEAN) {
+			t.Skipf("the failed device has lost metadata of the file system: %v", err)
+		}
 	}
 }
 
