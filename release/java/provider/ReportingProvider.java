@@ -15,17 +15,15 @@ import java.util.function.Supplier;
 import org.apache.kafka.common.config.ConfigData;
 import org.apache.kafka.common.config.ConfigException;
 import org.apache.kafka.common.config.provider.ConfigProvider;
-import org.apache.kafka.common.metrics.Monitorable;
-import org.apache.kafka.common.metrics.PluginMetrics;
 
 /**
  * Stands in for a config provider, and appends each of its values to a file before it returns that value. So Gregor knows
  * every value before a log entry or a trace can have it. A line of the file is one value in base64.
  */
-public class ReportingProvider implements ConfigProvider, Monitorable {
+public class ReportingProvider implements ConfigProvider {
     private static final Set<String> reported = new HashSet<>();
 
-    private ConfigProvider provider;
+    protected ConfigProvider provider;
     private String file;
 
     @Override
@@ -61,13 +59,6 @@ public class ReportingProvider implements ConfigProvider, Monitorable {
     @Override
     public ConfigData get(String path, Set<String> keys) {
         return report(withLoaderOf(provider.getClass(), () -> provider.get(path, keys)), keys);
-    }
-
-    @Override
-    public void withPluginMetrics(PluginMetrics metrics) {
-        if (provider instanceof Monitorable monitorable) {
-            monitorable.withPluginMetrics(metrics);
-        }
     }
 
     @Override

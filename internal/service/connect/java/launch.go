@@ -127,7 +127,7 @@ func (r *Runtime) prepare(l launch, dir, port string) ([]string, error) {
 	}
 
 	files := map[string][]byte{"keystore": keys, "truststore": trust, "log4j2.properties": config.FormatProperties(child.LogSettings())}
-	if err := r.reportProviders(p, dir, files); err != nil {
+	if err := r.reportProviders(p, standInFor(l.dir.Worker), dir, files); err != nil {
 		return nil, err
 	}
 	files["worker.properties"] = config.FormatProperties(p)

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -18,6 +19,7 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/config"
+	"gregor/internal/service/connect/plugindir"
 	"gregor/internal/service/connect/secret"
 	"gregor/internal/service/connect/store"
 )
@@ -26,12 +28,26 @@ import (
 // in for that provider, and writes each value to a file before anything else gets it. See release/java/provider.
 const (
 	reportingClass = "gregor.connect.ReportingProvider"
+	monitoredClass = "gregor.connect.MonitoredProvider"
 	reportingJar   = "reporting-provider.jar"
 	reportedFile   = "reported-values"
 )
 
 //go:embed embedded/gregor/connect/ReportingProvider.class
 var reportingCode []byte
+
+//go:embed embedded/gregor/connect/MonitoredProvider.class
+var monitoredCode []byte
+
+// standInFor returns the class that a worker can load. Plug-ins have metrics from Kafka 4.1 on (KIP-877).
+func standInFor(worker plugindir.Plugin) string {
+	for file := range worker.Files {
+		if strings.HasPrefix(path.Base(file), "kafka-clients-4.0.") {
+			return reportingClass
+		}
+	}
+	return monitoredClass
+}
 
 // isReported tells whether this process cannot look up the values that the child gets from a provider.
 func isReported(settings connect.Config, provider string) bool {
@@ -53,7 +69,7 @@ func usesReportedProvider(settings, c connect.Config) bool {
 }
 
 // reportProviders changes the properties of a child that is about to start, and adds to the files that are written into dir.
-func (r *Runtime) reportProviders(p connect.Config, dir string, files map[string][]byte) error {
+func (r *Runtime) reportProviders(p connect.Config, standIn, dir string, files map[string][]byte) error {
 	providers := slices.DeleteFunc(union(p.List("config.providers")), func(name string) bool {
 		return !isReported(r.settings, name) || !p.Has("config.providers."+name+".class")
 	})
@@ -65,23 +81,31 @@ func (r *Runtime) reportProviders(p connect.Config, dir string, files map[string
 		prefix := "config.providers." + name + "."
 		p[prefix+"param.gregor.class"] = p.String(prefix + "class")
 		p[prefix+"param.gregor.file"] = filepath.Join(dir, reportedFile)
-		p[prefix+"class"] = reportingClass
+		p[prefix+"class"] = standIn
 	}
 	p["plugin.path"] += "," + dir
 	r.reported.follow(filepath.Join(dir, reportedFile))
 
-	jar, err := packReportingProvider()
+	jar, err := packStandIn(standIn)
 	files[reportingJar], files[reportedFile] = jar, nil
 	return err
 }
 
-func packReportingProvider() ([]byte, error) {
+func packStandIn(standIn string) ([]byte, error) {
+	classes := map[string][]byte{reportingClass: reportingCode}
+	if standIn == monitoredClass {
+		classes[monitoredClass] = monitoredCode
+	}
+	entries := map[string][]byte{}
+	manifest := "META-INF/services/" + providersPackage + "ConfigProvider"
+	for class, code := range classes {
+		entries[strings.ReplaceAll(class, ".", "/")+".class"] = code
+		entries[manifest] = append(entries[manifest], class+"\n"...)
+	}
+
 	var packed bytes.Buffer
 	jar := zip.NewWriter(&packed)
-	for name, content := range map[string][]byte{
-		strings.ReplaceAll(reportingClass, ".", "/") + ".class":    reportingCode,
-		"META-INF/services/" + providersPackage + "ConfigProvider": []byte(reportingClass + "\n"),
-	} {
+	for name, content := range entries {
 		entry, err := jar.Create(name)
 		if err != nil {
 			return nil, err

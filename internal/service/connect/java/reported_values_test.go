@@ -6,11 +6,13 @@ import (
 	"archive/zip"
 	"bytes"
 	"encoding/base64"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"gregor/connect"
+	"gregor/internal/service/connect/plugindir"
 	"gregor/internal/service/connect/store"
 	"gregor/internal/testing/assert"
 )
@@ -26,7 +28,7 @@ func TestOnlyUnknownProvidersAreReported(t *testing.T) {
 	p["plugin.path"] = "/plugins"
 
 	files := map[string][]byte{}
-	assert.NoError(t, r.reportProviders(p, "/files", files))
+	assert.NoError(t, r.reportProviders(p, reportingClass, "/files", files))
 	for name, want := range map[string]bool{"file": false, ownProvider: false, "vault": true, "wide": true, "own": true} {
 		assert.Equal(t, name+" is replaced", p["config.providers."+name+".class"] == reportingClass, want)
 		assert.Equal(t, name+" is used", usesReportedProvider(r.settings, connect.Config{"a": "x${" + name + ":p:k}"}), want)
@@ -36,6 +38,20 @@ func TestOnlyUnknownProvidersAreReported(t *testing.T) {
 
 	jar := assert.Must(zip.NewReader(bytes.NewReader(files[reportingJar]), int64(len(files[reportingJar]))))
 	assert.Equal(t, "entries of the jar", len(jar.File), 2)
+}
+
+func TestAWorkerOfKafka40GetsNoClassThatItCannotLoad(t *testing.T) {
+	for version, want := range map[string]bool{"4.0.1": false, "4.1.0": true} {
+		standIn := standInFor(plugindir.Plugin{Files: map[string]string{"kafka-clients-" + version + ".jar": ""}})
+		packed := assert.Must(packStandIn(standIn))
+		jar := assert.Must(zip.NewReader(bytes.NewReader(packed), int64(len(packed))))
+
+		usesMetrics := false
+		for _, f := range jar.File {
+			usesMetrics = usesMetrics || bytes.Contains(assert.Must(fs.ReadFile(jar, f.Name)), []byte("Monitorable"))
+		}
+		assert.Equal(t, "the jar for "+version+" refers to Monitorable", usesMetrics, want)
+	}
 }
 
 func TestReportedValuesAreHiddenAtOnce(t *testing.T) {
