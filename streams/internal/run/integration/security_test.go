@@ -43,18 +43,19 @@ func TestDocumentedRightsSuffice(t *testing.T) {
 func TestMissingRightsAreNamed(t *testing.T) {
 	f := startFixture(t, true, nil)
 	f.send("in", "key=value")
-	run := func() error {
-		in, err := f.tryStart(copying(), streams.Config{ExactlyOnce: true, Kafka: f.userOptions()})
+	run := func(exactlyOnce bool) error {
+		in, err := f.tryStart(copying(), streams.Config{ExactlyOnce: exactlyOnce, Kafka: f.userOptions()})
 		if err != nil {
 			return err
 		}
 		return in.Wait()
 	}
-	f.expectError(run(), `topic "in"`, "TOPIC_AUTHORIZATION_FAILED")
+	f.expectError(run(true), `topic "in"`, "TOPIC_AUTHORIZATION_FAILED")
 	f.allow(kadm.NewACLs().Topics("in", "out"), kadm.ACLPatternLiteral, kadm.OpRead)
-	f.expectError(run(), "GROUP_AUTHORIZATION_FAILED")
+	// With transactions two rights would be missing here, and either refusal could arrive first.
+	f.expectError(run(false), "GROUP_AUTHORIZATION_FAILED")
 	f.allow(kadm.NewACLs().Groups("app"), kadm.ACLPatternLiteral, kadm.OpRead)
-	f.expectError(run(), "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")
+	f.expectError(run(true), "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")
 	f.allow(kadm.NewACLs().TransactionalIDs("app-"), kadm.ACLPatternPrefixed, kadm.OpWrite)
-	f.expectError(run(), `cannot write records: topic "out"`, "TOPIC_AUTHORIZATION_FAILED")
+	f.expectError(run(true), `cannot write records: topic "out"`, "TOPIC_AUTHORIZATION_FAILED")
 }
