@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package memory
+
+// A Use is a purpose for which the process holds memory. It is also the label of the metrics.
+type Use string
+
+// The uses with a share. Their pools and caches are sized by Budget.Share, or their work waits in Budget.Reserve.
+const (
+	Requests      Use = "requests"      // requests and responses of connections
+	Tails         Use = "tails"         // the newest records of busy partitions
+	Cleaner       Use = "cleaner"       // the key maps of compaction
+	Indexes       Use = "indexes"       // the indexes of segments
+	Tier          Use = "tier"          // the cache of remote segments
+	Copies        Use = "copies"        // uploads, backups, restores and links
+	Decompression Use = "decompression" // records that are decompressed
+	Services      Use = "services"      // Connect's tasks, the registry, the gateway and the console
+	Java          Use = "java"          // the child process that runs Java connectors
+)
+
+// The uses without a share. They are stored state, which must be held whatever its size. Budget.Admit bounds its growth.
+const (
+	Connections Use = "connections"
+	Partitions  Use = "partitions"
+	Producers   Use = "producers"
+	Groups      Use = "groups"
+)
+
+// thousandths is the part of the limit that each use gets.
+var thousandths = map[Use]int64{
+	Requests: 100, Tails: 50, Cleaner: 60, Indexes: 30, Tier: 50, Copies: 50, Decompression: 60, Services: 100, Java: 250,
+}
