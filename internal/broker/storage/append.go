@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"sync"
-	"time"
 	"unsafe"
 
 	"gregor/internal/base/vfs"
@@ -114,11 +113,11 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 	if a.Origin == Replication && vs[0].LeaderEpoch() < l.epochs.Latest() && l.epochs.TruncateEnd(l.end.Load()) {
 		// The log's latest epoch begins at its end, and the leader sends a record of an older
 		// epoch at that offset: nothing was written in the latest epoch.
-		l.epochsDirty = true
+		l.epochsFile.listChanged()
 	}
 	for _, v := range vs {
 		if e := v.LeaderEpoch(); e > l.epochs.Latest() && l.epochs.Assign(e, v.BaseOffset()) {
-			l.epochsDirty = true
+			l.epochsFile.listChanged()
 		}
 	}
 	l.size.Add(total)
@@ -134,7 +133,7 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 	end := l.end.Load()
 	l.times.noteAppend(vs, a, offsetRange(end, r.Last+1), total)
 	// Only a commit records where an epoch begins. Without one, a flipped bit in a header could move that boundary unnoticed.
-	beginsEpoch := !cfg.Durable && l.epochsDirty && end > r.LogStart && l.epochs.LatestStart() >= end
+	beginsEpoch := !cfg.Durable && l.epochsFile.stale && end > r.LogStart && l.epochs.LatestStart() >= end
 	// Stored last, because another goroutine may make it the high watermark, and then the last
 	// stable offset, without taking the lock.
 	l.end.Store(r.Last + 1)
@@ -148,11 +147,8 @@ func (l *Log) flushDueLocked(cfg *LogConfig, messages int64) bool {
 		return true
 	}
 	l.dir.committer.nonDurableAppends.Add(1)
-	if l.unflushed == 0 {
-		l.unflushedFrom = time.Now()
-	}
-	l.unflushed += messages
-	return cfg.FlushMessages > 0 && l.unflushed >= cfg.FlushMessages
+	l.commits.countUnflushed(messages)
+	return cfg.FlushMessages > 0 && l.commits.unflushed >= cfg.FlushMessages
 }
 
 // duplicateLocked finds the original of an append that is a duplicate.
@@ -230,8 +226,8 @@ func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64, a Append
 		}
 		err = l.active.Append(h, b, vs, ahead)
 	}
-	l.dirtyLocked(l.active)
-	l.uncommitted += total
+
+	l.commits.appended(l.active, total)
 	l.journalLocked(cfg, h, position, b, a.Verified)
 	if pooled != nil {
 		copyBuffers.Put(pooled)
@@ -239,44 +235,16 @@ func (l *Log) writeLocked(cfg *LogConfig, vs []batch.View, total int64, a Append
 	return nil
 }
 
-// Zeroes ahead of the end (segment/ahead.go) make two things cheaper: direct commits of few bytes to a
-// durable log, and small appends to a log that is not durable. They are written after several of
-// these in a row; for a durable log only if few other logs are committed at the same time,
-// because the zeroes are synced too.
-const (
-	smallCommitBytes   = 128 << 10
-	smallCommitsInARow = 4
-	fewLogs            = 4
-
-	smallAppendBytes   = 32 << 10
-	smallAppendsInARow = 16
-)
-
 // aheadLocked returns how far zeroes are to reach beyond the end of the active segment.
 func (l *Log) aheadLocked(cfg *LogConfig, appended int64) segment.Ahead {
-	if appended <= smallAppendBytes {
-		l.smallAppends = min(l.smallAppends+1, smallAppendsInARow)
-	} else {
-		l.smallAppends = 0
-	}
-	if (cfg.Durable && l.smallCommits < smallCommitsInARow) || (!cfg.Durable && l.smallAppends < smallAppendsInARow) {
+	l.small.appended(appended)
+	if !l.small.gainFromZeroes(cfg) {
 		return segment.Ahead{}
 	}
 	if l.dir.Full() { // Zeroes would use up the reserve.
 		return segment.Ahead{}
 	}
 	return segment.Ahead{Bytes: l.dir.cfg.ZeroAhead, Limit: cfg.SegmentBytes}
-}
-
-func (l *Log) dirtyLocked(s *segment.Segment) {
-	for _, d := range l.dirty {
-		if d == s {
-			return
-		}
-	}
-	if s.Acquire() {
-		l.dirty = append(l.dirty, s)
-	}
 }
 
 func (l *Log) handleLocked() (*segment.Handle, error) {

@@ -199,7 +199,7 @@ func (l *Log) openCatalogued() (ok bool, err error) {
 		return false, nil
 	}
 	if pt, ok := l.dir.durablePoints.lookup(l.key()); ok && pt.back == 0 {
-		l.epochsFile = epochsInFile{k.epochs, pt.epochs}
+		l.epochsFile.content = epochsInFile{k.epochs, pt.epochs}
 	}
 	l.active = segs[len(segs)-1]
 	l.segs.Store(&segs)

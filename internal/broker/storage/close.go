@@ -202,7 +202,7 @@ func (w *cleanStopFiles) syncLater(l *Log, end int64) {
 	for _, name := range []string{segment.FileName(end, segment.SnapshotSuffix), epochCheckpointName, partitionMetaName} {
 		w.paths = append(w.paths, filepath.Join(l.path, name))
 	}
-	for _, s := range append([]*segment.Segment{l.active}, l.dirty...) {
+	for _, s := range append([]*segment.Segment{l.active}, l.commits.dirty...) {
 		for _, kind := range []string{segment.LogSuffix, segment.IndexSuffix, segment.TimeSuffix, segment.TxnSuffix} {
 			w.paths = append(w.paths, s.Path(kind))
 		}

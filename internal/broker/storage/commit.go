@@ -193,12 +193,12 @@ func (c *committer) commit(jobs []commitJob, taken *entries) error {
 	}
 	direct := jobs[journalled:]
 	c.noteSpeed(len(direct) == 0 && time.Since(began) < quickCommit)
-	c.publish(jobs[:journalled], result != journalWritten, false)
+	c.publish(jobs[:journalled], publishing{writePoints: result != journalWritten})
 	if len(direct) > 0 {
 		if err := c.syncJobs(direct); err != nil {
 			return err
 		}
-		c.publish(direct, true, len(direct) <= fewLogs)
+		c.publish(direct, publishing{writePoints: true, fewDirect: len(direct) <= fewLogs})
 	}
 	if slices.ContainsFunc(direct, func(j commitJob) bool { return j.mayJournal }) {
 		c.dir.journal.noteRefused()
@@ -240,13 +240,21 @@ func (c *committer) noteCommitEnded(hadJobs bool) {
 	wait.Wake(c.commitEnded)
 }
 
+// publishing says how the jobs of a commit became durable.
+type publishing struct {
+	// writePoints is set if no entry of the journal has their durable points.
+	writePoints bool
+	// fewDirect is set if they were synced, and only few others with them.
+	fewDirect bool
+}
+
 // publish raises the flushed ends and durable points of jobs that are durable now.
-func (c *committer) publish(jobs []commitJob, writePoints, fewDirect bool) {
+func (c *committer) publish(jobs []commitJob, how publishing) {
 	for i := range jobs {
 		j := &jobs[i]
-		j.rose = j.log.noteFlushed(j, fewDirect)
+		j.rose = j.log.noteFlushed(j, how.fewDirect)
 	}
-	if writePoints && len(jobs) > 0 {
+	if how.writePoints && len(jobs) > 0 {
 		if err := c.dir.durablePoints.write(); err != nil {
 			c.dir.durablePointsFailed(err)
 		}
@@ -287,7 +295,7 @@ func (j *commitJob) epochsSynced() {
 		return
 	}
 	j.log.mu.Lock()
-	j.log.epochsUnsynced = false // others than the committer sync their writes themselves
+	j.log.epochsFile.unsynced = false // others than the committer sync their writes themselves
 	j.log.mu.Unlock()
 }
 
@@ -302,21 +310,20 @@ func (j *commitJob) release() {
 func (l *Log) newCommitJob() (commitJob, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.truncating || (len(l.dirty) == 0 && !l.dirtyDir) {
+	c := &l.commits
+	if !c.due() {
 		return commitJob{}, false
 	}
-	j := commitJob{log: l, end: l.end.Load(), start: l.start.Load(), truncations: l.truncations,
-		bytes: l.uncommitted, segs: l.dirty, dirs: l.dirtyDir, epochs: l.epochsDueLocked(l.end.Load()),
+
+	j := commitJob{log: l, end: l.end.Load(), start: l.start.Load(), truncations: c.truncations,
+		bytes: c.bytes, segs: c.dirty, dirs: c.newNames, epochs: l.epochsDueLocked(l.end.Load()),
 		found: l.flushed.Load() < l.recovery.End, tail: l.tail.current}
 	j.mayJournal = l.mayJournalLocked(l.cfg.Load())
-	if !l.direct && !j.dirs && !j.epochs && !j.found && !l.removed {
+	if c.whyDirect() == journalSuffices && !j.epochs && !j.found {
 		j.journalled = l.journalPointLocked(j.end)
 	}
-	// A large commit is usually followed by another, whose first bytes need not be copied.
-	l.direct, l.syncingNames = l.commitIsLargeLocked(), j.dirs
-	l.uncommitted = 0
-	l.dirty, l.dirtyDir = nil, false
-	l.unflushed = 0
+
+	c.commitBegins(l.commitIsLargeLocked())
 	return j, true
 }
 
@@ -325,13 +332,9 @@ func (l *Log) newCommitJob() (commitJob, bool) {
 func (l *Log) noteFlushed(j *commitJob, fewDirect bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.syncingNames = false
-	if fewDirect && j.bytes <= smallCommitBytes {
-		l.smallCommits = min(l.smallCommits+1, smallCommitsInARow)
-	} else {
-		l.smallCommits = 0
-	}
-	if l.removed || l.truncations != j.truncations || j.end <= l.flushed.Load() {
+	l.commits.commitEnded()
+	l.small.committed(j.bytes, fewDirect)
+	if !l.commits.unchangedSince(j.truncations) || j.end <= l.flushed.Load() {
 		return false
 	}
 	l.flushed.Store(j.end)

@@ -2,19 +2,15 @@
 
 package storage
 
-// reportDamage reports damage, each place once.
-func (l *Log) reportDamage(c *CorruptError) {
-	place := damagedPlace{c.Path, c.Pos}
-	l.reportedMu.Lock()
-	known := l.reported[place]
-	if l.reported == nil {
-		l.reported = map[damagedPlace]bool{}
-	}
-	l.reported[place] = true
-	l.reportedMu.Unlock()
-	if !known {
-		l.dir.cfg.Events.corrupt(l.name, c)
-	}
+import (
+	"maps"
+	"sync"
+)
+
+// knownDamage has the places of a log's damage that have been reported, and may still be there.
+type knownDamage struct {
+	mu     sync.Mutex // It is a leaf.
+	places map[damagedPlace]bool
 }
 
 type damagedPlace struct {
@@ -22,30 +18,50 @@ type damagedPlace struct {
 	pos  int64
 }
 
-// Damaged tells whether damage was found that may still be there.
-func (l *Log) Damaged() bool {
-	l.reportedMu.Lock()
-	defer l.reportedMu.Unlock()
-	return len(l.reported) > 0
+// add returns whether the place is new.
+func (k *knownDamage) add(place damagedPlace) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.places[place] {
+		return false
+	}
+
+	if k.places == nil {
+		k.places = map[damagedPlace]bool{}
+	}
+	k.places[place] = true
+	return true
 }
 
-func (l *Log) damagedFiles() map[string]bool {
-	l.reportedMu.Lock()
-	defer l.reportedMu.Unlock()
+func (k *knownDamage) exists() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return len(k.places) > 0
+}
+
+func (k *knownDamage) files() map[string]bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
 	paths := map[string]bool{}
-	for place := range l.reported {
+	for place := range k.places {
 		paths[place.path] = true
 	}
 	return paths
 }
 
-// forgetDamage lets damage of a file be reported again, because the file was replaced.
-func (l *Log) forgetDamage(path string) {
-	l.reportedMu.Lock()
-	defer l.reportedMu.Unlock()
-	for place := range l.reported {
-		if place.path == path {
-			delete(l.reported, place)
-		}
+// forget lets damage of a file be reported again, because the file was replaced.
+func (k *knownDamage) forget(path string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	maps.DeleteFunc(k.places, func(place damagedPlace, _ bool) bool { return place.path == path })
+}
+
+// reportDamage reports damage, each place once.
+func (l *Log) reportDamage(c *CorruptError) {
+	if l.damage.add(damagedPlace{path: c.Path, pos: c.Pos}) {
+		l.dir.cfg.Events.corrupt(l.name, c)
 	}
 }
+
+// Damaged tells whether damage was found that may still be there.
+func (l *Log) Damaged() bool { return l.damage.exists() }

@@ -30,7 +30,7 @@ func (l *Log) settleDamagedEpochs(files *epochVotes) error {
 		first = max(first, l.flushed.Load())
 	}
 	point, _ := l.dir.durablePoints.lookup(l.key())
-	recorded := slices.Concat(point.withNewest(files.listed), l.epochsFile.entries)
+	recorded := slices.Concat(point.withNewest(files.listed), l.epochsFile.content.entries)
 
 	tail := l.end.Load()
 	for _, s := range slices.Backward(*l.segs.Load()) {
@@ -61,7 +61,7 @@ func (l *Log) settleDamagedEpochs(files *epochVotes) error {
 			}
 			for _, e := range entries {
 				if e.Epoch > before && l.epochs.Insert(e.Epoch, max(e.Start, from)) {
-					l.epochsDirty = true
+					l.epochsFile.listChanged()
 				}
 			}
 		}

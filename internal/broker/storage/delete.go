@@ -50,8 +50,8 @@ func (d *Dir) Delete(n Name) error {
 func (l *Log) remove() {
 	l.mu.Lock()
 	l.closed.Store(true)
-	l.removed = true
-	l.dir.journal.noteRemoved(l.name, l.lastEntry)
+	l.commits.removed = true
+	l.dir.journal.noteRemoved(l.name, l.commits.lastEntry)
 	l.mu.Unlock()
 	l.dir.durablePoints.drop(l.key())
 }

@@ -76,10 +76,10 @@ func (f *epochsInFile) sumBelow(offset int64) uint32 {
 // epochsDueLocked says whether the checkpoint must be written before the log's
 // durable point may rise to durable.
 func (l *Log) epochsDueLocked(durable int64) bool {
-	if !l.epochsDirty {
+	if !l.epochsFile.stale {
 		return false
 	}
-	_, _, ok := l.epochsFile.tail(l.epochs.Entries(), l.start.Load(), durable)
+	_, _, ok := l.epochsFile.content.tail(l.epochs.Entries(), l.start.Load(), durable)
 	return !ok
 }
 
@@ -92,16 +92,16 @@ func (l *Log) epochsDue() bool {
 // durablePointLocked returns the durable point for a log that is durable up to that offset. The
 // epochs are read under the same lock, so that the point belongs to the same state of the list.
 func (l *Log) durablePointLocked(durable int64) durablePoint {
-	pt := durablePoint{durable: durable, start: l.start.Load(), hw: l.hw.Load(), epochs: l.epochsFile.sum}
-	if !l.epochsDirty {
+	pt := durablePoint{durable: durable, start: l.start.Load(), hw: l.hw.Load(), epochs: l.epochsFile.content.sum}
+	if !l.epochsFile.stale {
 		return pt
 	}
 	entries := l.epochs.Entries()
-	tail, has, ok := l.epochsFile.tail(entries, pt.start, durable)
+	tail, has, ok := l.epochsFile.content.tail(entries, pt.start, durable)
 	if !ok {
 		// An epoch without durable records must not displace the one before it, which no file may have yet.
 		entries = epoch.Between(entries, pt.start, durable-1)
-		tail, has, ok = l.epochsFile.tail(entries, pt.start, durable)
+		tail, has, ok = l.epochsFile.content.tail(entries, pt.start, durable)
 	}
 	if !ok {
 		pt.epochs = 0
@@ -307,7 +307,7 @@ func (l *Log) readEpochs() (votes *epochVotes, bad, err error) {
 		file.sum = crc32.Checksum(b, castagnoli)
 	}
 	l.mu.Lock()
-	l.epochsFile = file
+	l.epochsFile.content = file
 	l.mu.Unlock()
 	votes.listed = file.entries
 	if pt, ok := l.dir.durablePoints.lookup(l.key()); ok {
@@ -349,8 +349,8 @@ func (l *Log) setEpochs(entries []epoch.Entry) {
 	}
 	l.epochs.TruncateEnd(l.end.Load() + 1)
 	l.epochs.TruncateStart(l.start.Load())
-	if !slices.Equal(l.epochs.Entries(), l.epochsFile.entries) {
-		l.epochsDirty = true
+	if !slices.Equal(l.epochs.Entries(), l.epochsFile.content.entries) {
+		l.epochsFile.listChanged()
 	}
 }
 
@@ -367,7 +367,7 @@ func (l *Log) recoverEpochs(seen *epochVotes, bad error, from int64) error {
 		from = max(from, l.flushed.Load())
 	}
 	if l.epochs.TruncateEnd(from) {
-		l.epochsDirty = true
+		l.epochsFile.listChanged()
 	}
 	entries := seen.entries()
 	if !seen.proven {
@@ -376,7 +376,7 @@ func (l *Log) recoverEpochs(seen *epochVotes, bad error, from int64) error {
 	for _, e := range entries {
 		if e.Epoch > l.epochs.Latest() {
 			l.epochs.Assign(e.Epoch, e.Start)
-			l.epochsDirty = true
+			l.epochsFile.listChanged()
 		}
 	}
 	if outvoted {
@@ -403,7 +403,7 @@ func (l *Log) scanEpochs(why error) error {
 		return err
 	}
 	outvoted := votes.markOutvoted(0)
-	l.epochsDirty = true
+	l.epochsFile.listChanged()
 	l.setEpochs(votes.entries())
 	if outvoted {
 		return l.nameOutvoted(votes)
@@ -475,7 +475,7 @@ func (l *Log) writeEpochs(sync bool) error {
 	l.dir.writingEpochs.lock()
 	defer l.dir.writingEpochs.unlock()
 	l.mu.Lock()
-	dirty, loose := l.epochsDirty, l.epochsUnsynced
+	dirty, loose := l.epochsFile.stale, l.epochsFile.unsynced
 	entries := l.epochs.Entries()
 	l.mu.Unlock()
 	if !dirty && !(loose && sync) {
@@ -492,14 +492,14 @@ func (l *Log) writeEpochs(sync bool) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.epochsUnsynced = err != nil || !sync
-	switch {
-	case err != nil:
-		l.epochsFile = epochsInFile{}
-		l.epochsDirty = true
-	case dirty:
-		l.epochsFile = epochsInFile{entries, crc32.Checksum(epoch.Encode(entries), castagnoli)}
-		l.epochsDirty = !slices.Equal(entries, l.epochs.Entries())
+	if err != nil {
+		l.epochsFile.writeFailed()
+		return err
 	}
-	return err
+
+	l.epochsFile.unsynced = !sync
+	if dirty {
+		l.epochsFile.wrote(entries, l.epochs.Entries())
+	}
+	return nil
 }

@@ -53,7 +53,7 @@ func TestADamagedBatchKeepsItsEpochAfterAPowerCut(t *testing.T) {
 				position, _ := j.l.active.End()
 				j.commitInEpoch(newest)
 				j.commitInEpoch(newest)
-				assert.NoError(j.t, j.d.awaitRetired(j.l.lastEntry)) // Otherwise the replay would undo the damage.
+				assert.NoError(j.t, j.d.awaitRetired(j.l.commits.lastEntry)) // Otherwise the replay would undo the damage.
 				c.change(j)
 				time.Sleep(10 * time.Millisecond)
 				assert.NoError(j.t, j.d.durablePoints.sync())

@@ -322,7 +322,7 @@ func TestFiledEpochs(t *testing.T) {
 		{name: "just near enough", now: list(0, 0), durable: math.MaxUint32 - 1, ok: true},
 	} {
 		f := epochsInFile{c.filed, crc32.Checksum(epoch.Encode(c.filed), castagnoli)}
-		l := &Log{epochs: epoch.New(c.now), epochsDirty: true, epochsFile: f}
+		l := &Log{epochs: epoch.New(c.now), epochsFile: epochCheckpoint{content: f, stale: true}}
 		l.start.Store(c.start)
 		pt := l.durablePointLocked(c.durable)
 		if l.epochsDueLocked(c.durable) == c.ok || (pt.epochs != 0) != c.ok {

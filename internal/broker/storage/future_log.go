@@ -230,7 +230,7 @@ func (l *Log) copyStateFrom(old *Log) error {
 		for _, e := range entries {
 			l.epochs.Assign(e.Epoch, e.Start)
 		}
-		l.epochsDirty = true
+		l.epochsFile.listChanged()
 	}
 	l.hw.Store(max(min(hw, l.end.Load()), l.start.Load()))
 	l.producers.Committed(l.hw.Load())

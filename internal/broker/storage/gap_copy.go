@@ -248,7 +248,7 @@ func (c *filledCopy) insertEpochs() error {
 	l := c.l
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.truncations != c.truncations {
+	if l.commits.truncations != c.truncations {
 		return c.changedError()
 	}
 
@@ -256,7 +256,7 @@ func (c *filledCopy) insertEpochs() error {
 		if !l.epochs.Insert(e.epoch, e.first) && !l.epochs.Lower(e.epoch, e.first, e.next) {
 			return fmt.Errorf("%w: offset %d of leader epoch %d, in a log with %v", ErrInvalidBatch, e.first, e.epoch, l.epochs.Entries())
 		}
-		l.epochsDirty = true
+		l.epochsFile.listChanged()
 	}
 	return nil
 }

@@ -121,22 +121,22 @@ func (l *Log) mayJournalLocked(cfg *LogConfig) bool {
 
 func (l *Log) commitIsLargeLocked() bool {
 	if l.tail.current != nil {
-		return l.uncommitted > largeTailCommitBytes
+		return l.commits.bytes > largeTailCommitBytes
 	}
-	return l.uncommitted > largeCommitBytes
+	return l.commits.bytes > largeCommitBytes
 }
 
 // journalLocked makes an entry of bytes that were written to the active segment just now, or marks the log for
 // a direct commit.
 func (l *Log) journalLocked(cfg *LogConfig, h *segment.Handle, position int64, b []byte, verified bool) {
-	direct := l.direct || l.dirtyDir || l.syncingNames || l.truncating || l.commitIsLargeLocked()
+	direct := l.commits.whyDirect() != journalSuffices || l.commitIsLargeLocked()
 	if direct || !l.mayJournalLocked(cfg) || !h.MayIdle() {
-		l.direct = true
+		l.commits.uncovered = true
 		return
 	}
 
 	entry := journal.Entry{Log: l.dirName, Segment: l.active.Base(), Position: uint32(position), Bytes: b}
-	l.direct = !l.addEntryLocked(h, entry, checksumOfBatches(b, verified))
+	l.commits.uncovered = !l.addEntryLocked(h, entry, checksumOfBatches(b, verified))
 }
 
 // checksumOfBatches uses the checksums in the headers if they were verified.
@@ -167,19 +167,19 @@ func (l *Log) addEntryLocked(h *segment.Handle, e journal.Entry, sum journal.Che
 	if !k.readyLocked() || !next.buffer.Add(e, sum, int(min(commitBytesMax, largestJournalFile(l.dir.cfg.JournalBytes)))) {
 		return false
 	}
-	if l.lastEntry != next.ticket {
-		l.lastEntry, l.lastEntryFile = next.ticket, -1
+	if l.commits.lastEntry != next.ticket {
+		l.commits.lastEntry, l.commits.lastEntryFile = next.ticket, -1
 		next.logs = append(next.logs, l)
 	}
 	if h == nil {
 		return true
 	}
-	if l.lastEntryFile < 0 || next.files[l.lastEntryFile].handle != h {
-		l.lastEntryFile = len(next.files)
+	if l.commits.lastEntryFile < 0 || next.files[l.commits.lastEntryFile].handle != h {
+		l.commits.lastEntryFile = len(next.files)
 		next.files = append(next.files, entryFile{handle: h.Retain()})
 	}
 	if h.Tail() == nil {
-		next.files[l.lastEntryFile].bytes += int64(len(e.Bytes))
+		next.files[l.commits.lastEntryFile].bytes += int64(len(e.Bytes))
 	}
 	return true
 }
@@ -226,7 +226,7 @@ func (c *committer) writeJournal(e *entries, needed bool) (journalResult, error)
 	}
 	for _, l := range e.logs {
 		l.mu.Lock()
-		l.direct = l.direct || len(l.dirty) > 0 // It was appended to after its job was made.
+		l.commits.entriesDropped()
 		l.mu.Unlock()
 	}
 	// The next commit may have later entries of these files.

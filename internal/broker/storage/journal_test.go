@@ -134,7 +134,7 @@ func TestALogGetsNoEntriesBeforeItsNamesAreDurable(t *testing.T) {
 			_, err := l.Append(testBatch(1, 1, 100), Append{})
 			assert.NoError(j.t, err)
 			synctest.Wait()
-			if l.lastEntry != 0 {
+			if l.commits.lastEntry != 0 {
 				t.Fatalf("the log has an entry %s", when)
 			}
 		}

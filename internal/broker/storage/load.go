@@ -231,7 +231,7 @@ func (l *Log) startEmpty(start int64) error {
 	l.flushed.Store(start)
 	l.sealedUpTo = start
 	l.mu.Lock()
-	l.dirtyDir = true
+	l.commits.namesChanged()
 	l.mu.Unlock()
 	l.setHWAtOpen(start)
 	return l.loadEpochs()

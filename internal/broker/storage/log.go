@@ -43,15 +43,17 @@ type Log struct {
 
 	start, end, flushed, hw, unstable, size atomic.Int64
 	version                                 atomic.Pointer[Version] // see Watch
-	// ended: there are transactions that have ended above the high watermark.
+	// ended is set while there are transactions that have ended above the high watermark.
 	ended atomic.Bool
-	// isNew: the log's directory may not be durable yet.
+	// isNew is set while the log's directory may not be durable yet.
 	isNew  atomic.Bool
 	epochs *epoch.Cache
-	// unknownEpoch is the range of UnknownEpochFrom, and recompact that of RepairedFrom.
-	unknownEpoch, recompact *notedRange
-	times                   checkedTimes
-	history                 storedHistory
+	// unknownEpoch is the range of UnknownEpochFrom.
+	unknownEpoch *notedRange
+	// recompact is the range of RepairedFrom.
+	recompact *notedRange
+	times     checkedTimes
+	history   storedHistory
 
 	opening ioLock // a lock for opening the files
 	// changingSegments is a lock for removing or replacing
@@ -64,51 +66,25 @@ type Log struct {
 	active         *segment.Segment
 	handle         *segment.Handle // of the active segment, while it is busy
 	tail           logTail
-	idleSince      time.Time // since when the log end has been idleAt, as maintenance has seen it
-	idleAt         int64
+	idle           idleEnd
 	producers      *producer.Table
 	jitter         time.Duration
-	// dirty holds the segments written since the last commit; dirtyDir says that files were
-	// created or removed. truncations counts truncations: a commit that began before one
-	// says nothing about the log after it.
-	dirty            []*segment.Segment
-	dirtyDir         bool
-	truncations      uint64
-	lowestTruncation int64 // the lowest offset truncated to since the log was opened
-	removed          bool  // deleted, or its move was cancelled: it has no durable point any more
-	// truncating keeps the committer from this log between the lowering of its durable
-	// point and the end of the truncation, which marks the log dirty.
-	truncating bool
-	// direct: the next commit must sync the segments, because no entry of the journal covers some of their bytes.
-	// syncingNames: the commit under way makes new names durable. See journal_entries.go.
-	direct, syncingNames, future bool
-	// lastEntry is the ticket of the log's last entry, lastEntryFile the index of its file among
-	// those entries, and rolledEntry the last ticket that may name another segment than the active one.
-	lastEntry, rolledEntry ticket
-	lastEntryFile          int
-	// sealedUpTo: the indexes and snapshots of segments below are on disk, so
-	// the recovery point may go there.
+	commits        commitState
+	small          smallWrites
+	epochsFile     epochCheckpoint
+	recovery       Recovery
+	// future is set while the log is the copy that a move between directories makes.
+	future bool
+	// sealedUpTo is the offset below which indexes and snapshots are on disk, so that the recovery point may go there.
 	sealedUpTo int64
-	// uncommitted counts the bytes appended since the last commit of the log, smallCommits
-	// the commits in a row with few bytes, smallAppends the small appends in a row; see
-	// aheadLocked.
-	uncommitted   int64
-	smallCommits  int
-	smallAppends  int
-	unflushed     int64 // messages since the last flush, for flush.messages
-	unflushedFrom time.Time
-	watchedEnd    int64 // the log end at the watcher's last check; only the watcher uses it
-	recovery      Recovery
-	// Of the leader epoch checkpoint: the list has changed and is to be written; the file was
-	// written and is not synced yet; and the content of the file.
-	epochsDirty, epochsUnsynced bool
-	epochsFile                  epochsInFile
 
-	reportedMu sync.Mutex // a leaf
-	reported   map[damagedPlace]bool
-	gaps       atomic.Pointer[[]LostRecords]
+	damage knownDamage
+	gaps   atomic.Pointer[[]LostRecords]
 
-	queued bool // in the committer's queue; guarded by dir.committer.mu
+	// watchedEnd is the log end at the watcher's last check. Only the watcher uses it.
+	watchedEnd int64
+	// queued is set while the log is in the committer's queue. The committer's mu guards it.
+	queued bool
 }
 
 func (d *Dir) newLog(n Name, id [16]byte, c LogConfig) *Log {
@@ -125,7 +101,7 @@ func (d *Dir) newLog(n Name, id [16]byte, c LogConfig) *Log {
 	l.cfg.Store(&c)
 	l.segs.Store(&[]*segment.Segment{})
 	if c.Reserve {
-		l.smallCommits = smallCommitsInARow // appends to the metadata log are known to be small
+		l.small.commits = smallCommitsInARow // appends to the metadata log are known to be small
 	}
 	return l
 }
@@ -283,7 +259,7 @@ func (l *Log) AssignEpoch(e int32, start int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.epochs.Assign(e, start) {
-		l.epochsDirty = true
+		l.epochsFile.listChanged()
 	}
 	return nil
 }

@@ -199,6 +199,20 @@ func (d *Dir) closeIdle(now time.Time) {
 	}
 }
 
+// idleEnd is the end of a log as maintenance has last seen it, and since when it has been there.
+type idleEnd struct {
+	end   int64
+	since time.Time
+}
+
+// observe returns for how long the log has had that end.
+func (i *idleEnd) observe(end int64, now time.Time) time.Duration {
+	if i.since.IsZero() || end != i.end {
+		*i = idleEnd{end: end, since: now}
+	}
+	return now.Sub(i.since)
+}
+
 // closeIfIdle returns whether a flush is due.
 func (l *Log) closeIfIdle(now time.Time) (flushDue bool) {
 	l.mu.Lock()
@@ -207,17 +221,15 @@ func (l *Log) closeIfIdle(now time.Time) (flushDue bool) {
 		l.dir.busy.remove(l)
 		return false
 	}
-	if end := l.end.Load(); l.idleSince.IsZero() || end != l.idleAt {
-		l.idleSince, l.idleAt = now, end
-	}
-	if now.Sub(l.idleSince) >= l.dir.cfg.IdleClose {
+
+	if l.idle.observe(l.end.Load(), now) >= l.dir.cfg.IdleClose {
 		_ = l.active.Trim() // zeroes that are left do no harm
-		l.smallCommits, l.smallAppends = 0, 0
+		l.small = smallWrites{}
 		l.dropHandleLocked()
-		if l.unflushed == 0 {
+		if l.commits.unflushed == 0 {
 			l.dir.busy.remove(l)
 		}
 	}
 	every := l.cfg.Load().FlushEvery
-	return every > 0 && l.unflushed > 0 && now.Sub(l.unflushedFrom) >= every
+	return every > 0 && l.commits.unflushed > 0 && now.Sub(l.commits.unflushedFrom) >= every
 }

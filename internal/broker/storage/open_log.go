@@ -164,9 +164,9 @@ func (l *Log) create() error {
 	}
 	l.noteEmptyHistory()
 	l.active = s
-	l.epochsFile.sum = noEpochs
+	l.epochsFile.content.sum = noEpochs
 	l.segs.Store(&[]*segment.Segment{s})
-	l.dirtyDir = true
+	l.commits.namesChanged()
 	l.isNew.Store(true)
 	l.drawJitterLocked()
 	l.filesOpen.Store(true)

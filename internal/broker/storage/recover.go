@@ -386,10 +386,10 @@ func (r *logRecovery) finish(start int64) error {
 	l.noteUnstableLocked()
 	// The data may be in the page cache only: the first commit syncs it, and it does not
 	// count as flushed before.
-	l.dirtyDir = true
+	l.commits.namesChanged()
 	for _, s := range r.segs {
 		if _, next := s.End(); next >= r.r.From {
-			l.dirtyLocked(s)
+			l.commits.written(s)
 		}
 	}
 	l.sealedUpTo = r.r.From
@@ -403,7 +403,7 @@ func (r *logRecovery) finish(start int64) error {
 	}
 	for i, s := range r.segs[:len(r.segs)-1] {
 		if s.Base() >= r.r.From {
-			l.dir.sealLater(sealJob{log: l, seg: s, base: r.segs[i+1].Base(), truncations: l.truncations})
+			l.dir.sealLater(sealJob{log: l, seg: s, base: r.segs[i+1].Base(), truncations: l.commits.truncations})
 		}
 	}
 	r.r.End = r.end

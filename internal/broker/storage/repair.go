@@ -46,7 +46,7 @@ func (l *Log) Holes() ([]Hole, error) {
 	if err := l.ensureOpen(); err != nil {
 		return nil, err
 	}
-	found := l.damagedFiles()
+	found := l.damage.files()
 	start := l.start.Load()
 	var holes []Hole
 	for _, s := range *l.segs.Load() {
@@ -58,7 +58,7 @@ func (l *Log) Holes() ([]Hole, error) {
 				return nil, l.readError(err)
 			}
 			if len(s.Holes()) == 0 {
-				l.forgetDamage(path)
+				l.damage.forget(path)
 			}
 		}
 		for _, d := range s.Holes() {
@@ -119,8 +119,8 @@ func (l *Log) Repair(base int64, fill Fill) (filled []Hole, err error) {
 		return nil, err
 	}
 	_ = l.noteRepair(base) // The cleaner may have acted on the first note while the old segment was still in place.
-	l.forgetDamage(s.Path(segment.LogSuffix))
-	l.forgetDamage(filepath.Join(l.dirPath(), segment.FileName(base, segment.LogSuffix)))
+	l.damage.forget(s.Path(segment.LogSuffix))
+	l.damage.forget(filepath.Join(l.dirPath(), segment.FileName(base, segment.LogSuffix)))
 	learnt := slices.DeleteFunc(slices.Clone(filled), func(h Hole) bool { return g.hasLost(h) })
 	if len(learnt) == 0 {
 		return filled, nil
@@ -267,7 +267,7 @@ func (g *segmentCopy) finish() error {
 			return fmt.Errorf("%w: offset %d of leader epoch %d, in a log with %v", ErrInvalidBatch, e.first, e.epoch, l.epochs.Entries())
 		}
 		l.mu.Lock()
-		l.epochsDirty = true
+		l.epochsFile.listChanged()
 		l.mu.Unlock()
 	}
 	return g.out.seg.Adopt(g.size, next)

@@ -71,7 +71,7 @@ func (l *Log) LastRecords(f func(pid int64, epoch int16, last int64)) error {
 func (l *Log) Truncations() (n uint64, lowest int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.truncations, l.lowestTruncation
+	return l.commits.truncations, l.commits.lowestTruncation
 }
 
 // Cleaned is a segment that is written, by compaction or a repair, to replace others. It is
@@ -222,7 +222,7 @@ func (l *Log) replace(old []int64, with *Cleaned, prepare func(next int64) error
 		list = append(list, with.seg)
 	}
 	l.publishLocked(append(list, segs[first+len(gone):]...))
-	l.dirtyDir = true
+	l.commits.namesChanged()
 	l.mu.Unlock()
 	l.removeSegments(gone)
 	if with != nil {
@@ -236,7 +236,7 @@ func (l *Log) replace(old []int64, with *Cleaned, prepare func(next int64) error
 // awaitRolledRetired waits until no entry of the journal names a rolled segment of the log.
 func (l *Log) awaitRolledRetired() error {
 	l.mu.Lock()
-	last := l.rolledEntry
+	last := l.commits.rolledEntry
 	l.mu.Unlock()
 	return l.ioError(l.dir.awaitRetired(last))
 }
@@ -258,7 +258,7 @@ func (l *Log) sealedAt(old []int64, with *Cleaned) (gone []*segment.Segment, nex
 	}
 	next = segs[first+len(old)].Base()
 	l.mu.Lock()
-	sealed, cuts := l.sealedUpTo, l.truncations
+	sealed, cuts := l.sealedUpTo, l.commits.truncations
 	l.mu.Unlock()
 	if with != nil && with.truncations != cuts {
 		return nil, 0, fmt.Errorf("%w: %s was truncated meanwhile", ErrNotFound, l.name)
@@ -313,7 +313,7 @@ func (l *Log) swap(gone []*segment.Segment, next int64, with *Cleaned) error {
 func (l *Log) writeDurablePoint() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.removed {
+	if l.commits.removed {
 		return ErrClosed
 	}
 	return l.dir.durablePoints.set(l.key(), l.durablePointLocked(l.flushed.Load()), false)
@@ -337,7 +337,7 @@ func (l *Log) undoSwap(gone []*segment.Segment, with *Cleaned) {
 		_ = with.Discard()
 	}
 	l.mu.Lock()
-	l.dirtyDir = true
+	l.commits.namesChanged()
 	l.mu.Unlock()
 	d.committer.markDirty(l)
 }

@@ -167,7 +167,7 @@ func (l *Log) deleteOldest(n int) error {
 	l.publishLocked(segs[n:len(segs):len(segs)])
 	err := l.renameAway(gone, true) // after a failure the next start deletes the files
 	l.removeSegments(gone)
-	l.dirtyDir = true
+	l.commits.namesChanged()
 	return l.ioError(err)
 }
 

@@ -95,8 +95,7 @@ func (l *Log) rollLocked(base int64) error {
 	l.dropHandleLocked()
 	l.active = s
 	l.segs.Store(&next)
-	l.dirtyDir = true
-	l.rolledEntry = l.lastEntry
+	l.commits.rolled()
 	l.drawJitterLocked()
 	if size == 0 {
 		old.Remove()
@@ -105,7 +104,7 @@ func (l *Log) rollLocked(base int64) error {
 			old.Preallocated()
 		}
 		old.Retire()
-		l.dir.sealLater(sealJob{log: l, seg: old, base: base, snapshot: l.snapshotOf(l.producers), truncations: l.truncations})
+		l.dir.sealLater(sealJob{log: l, seg: old, base: base, snapshot: l.snapshotOf(l.producers), truncations: l.commits.truncations})
 	}
 	l.dir.cfg.Events.rolled(l, base)
 	return nil

@@ -91,8 +91,7 @@ func (l *Log) forgetDeleted(j sealJob) bool {
 		return false
 	}
 
-	if i := slices.Index(l.dirty, j.seg); i >= 0 {
-		l.dirty = slices.Delete(l.dirty, i, i+1)
+	if l.commits.forget(j.seg) {
 		j.seg.Release()
 	}
 	return true
@@ -143,12 +142,11 @@ func (d *Dir) seal(j sealJob) error {
 		return err
 	}
 	l.mu.Lock()
-	if i := slices.Index(l.dirty, j.seg); i >= 0 && j.seg != l.active {
-		l.dirty = slices.Delete(l.dirty, i, i+1)
+	if j.seg != l.active && l.commits.forget(j.seg) {
 		defer j.seg.Release()
 	}
 	rose := false
-	if l.truncations == j.truncations && !l.removed {
+	if l.commits.unchangedSince(j.truncations) {
 		l.sealedUpTo = max(l.sealedUpTo, j.base)
 		// Segments are sealed in order, so everything below base is durable, also in a log
 		// that is not flushed by commits.
@@ -175,7 +173,7 @@ func (l *Log) sealSegment(s *segment.Segment) error {
 func (l *Log) truncatedSince(cuts uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.truncations != cuts
+	return l.commits.truncations != cuts
 }
 
 // writeSnapshot writes the producer snapshot at offset.

@@ -59,7 +59,7 @@ func (l *Log) replaceByParts(old *segment.Segment, parts []*Cleaned) error {
 	segs := *l.segs.Load()
 	i := slices.Index(segs, old)
 	l.publishLocked(slices.Concat(segs[:i], with, segs[i+1:]))
-	l.dirtyDir = true
+	l.commits.namesChanged()
 	l.mu.Unlock()
 	l.removeSegments([]*segment.Segment{old})
 	l.dir.committer.markDirty(l)

@@ -46,7 +46,7 @@ type logTail struct {
 // chooseTailLocked begins or ends the tail before an append of n bytes to the file h.
 func (l *Log) chooseTailLocked(cfg *LogConfig, h *segment.Handle, n int64, awaitsCommit bool) error {
 	t, pool := &l.tail, l.dir.cfg.Tails
-	allowed := awaitsCommit && l.dir.tails.enabled.Load() && l.mayJournalLocked(cfg) && !l.truncating
+	allowed := awaitsCommit && l.dir.tails.enabled.Load() && l.mayJournalLocked(cfg) && !l.commits.truncating
 	if !allowed || l.dir.Full() || !h.MayIdle() {
 		t.choice.interrupted = true
 		return l.endTailLocked()

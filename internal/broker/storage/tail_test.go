@@ -109,7 +109,7 @@ func (j *tailed) holdPiece() (release func()) {
 
 func retireEntries(l *Log) error {
 	l.mu.Lock()
-	last := l.lastEntry
+	last := l.commits.lastEntry
 	l.mu.Unlock()
 	return l.dir.awaitRetired(last)
 }

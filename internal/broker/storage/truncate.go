@@ -20,7 +20,7 @@ func (l *Log) TruncateTo(off int64) error {
 		// An epoch that begins at the end has no record, and the leader may never have had it.
 		l.mu.Lock()
 		if l.epochs.TruncateEnd(off) {
-			l.epochsDirty = true
+			l.epochsFile.listChanged()
 		}
 		l.mu.Unlock()
 		return nil
@@ -68,7 +68,7 @@ func (l *Log) TruncateTo(off int64) error {
 // truncated: jobs from before a truncation have no effect.
 func (l *Log) queueUnsealed() {
 	l.mu.Lock()
-	sealed, cuts := l.sealedUpTo, l.truncations
+	sealed, cuts := l.sealedUpTo, l.commits.truncations
 	l.mu.Unlock()
 	segs := *l.segs.Load()
 	for i, s := range segs[:len(segs)-1] {
@@ -78,12 +78,10 @@ func (l *Log) queueUnsealed() {
 	}
 }
 
-// truncationEnded lets the committer handle the log again. If the truncation failed, the next
-// commit raises the flushed end again, which was lowered before.
+// truncationEnded lets the committer handle the log again.
 func (l *Log) truncationEnded(err error) {
 	l.mu.Lock()
-	l.truncating = false
-	l.dirtyDir = l.dirtyDir || err != nil
+	l.commits.truncationEnded(err)
 	l.mu.Unlock()
 	l.dir.committer.markDirty(l)
 }
@@ -139,7 +137,7 @@ func (l *Log) truncate(off int64) (*segment.Segment, error) {
 	l.end.Store(end)
 	l.changed()
 	l.sealedUpTo = min(l.sealedUpTo, s.Base())
-	l.dirtyLocked(s)
+	l.commits.written(s)
 	if keep < len(segs) {
 		if err := l.renameAway(segs[keep:], true); err != nil {
 			return nil, err
@@ -150,7 +148,7 @@ func (l *Log) truncate(off int64) (*segment.Segment, error) {
 		l.hw.Store(end)
 	}
 	if l.epochs.TruncateEnd(end) {
-		l.epochsDirty = true
+		l.epochsFile.listChanged()
 	}
 	if err := l.reloadProducersLocked(end); err != nil {
 		return nil, err
@@ -162,8 +160,8 @@ func (l *Log) truncate(off int64) (*segment.Segment, error) {
 // journal has no entries of it, which a replay would bring back.
 func (l *Log) beginTruncation() error {
 	l.mu.Lock()
-	l.truncating, l.direct = true, true
-	last := l.lastEntry
+	l.commits.truncationBegins()
+	last := l.commits.lastEntry
 	l.mu.Unlock()
 	if err := l.endTail(); err != nil {
 		return err
@@ -178,10 +176,7 @@ func (l *Log) lowerDurablePoint(off, start int64) error {
 		return err
 	}
 	l.mu.Lock()
-	if l.truncations == 0 || off < l.lowestTruncation {
-		l.lowestTruncation = off
-	}
-	l.truncations++
+	l.commits.truncatesTo(off)
 	if l.flushed.Load() > off {
 		l.flushed.Store(off)
 	}
@@ -190,7 +185,7 @@ func (l *Log) lowerDurablePoint(off, start int64) error {
 	pt := l.durablePointLocked(min(l.flushed.Load(), off))
 	pt.start, pt.hw = start, min(pt.hw, off)
 	if pt.epochs != 0 {
-		pt.epochs = l.epochsFile.sumBelow(off)
+		pt.epochs = l.epochsFile.content.sumBelow(off)
 	}
 	l.mu.Unlock()
 	if err := l.dir.durablePoints.set(l.key(), pt, true); err != nil {
@@ -301,13 +296,13 @@ func (l *Log) restartAt(start int64, snapshot []byte) error {
 	l.hw.Store(start)
 	l.sealedUpTo = start
 	l.epochs.Clear()
-	l.epochsDirty = true
+	l.epochsFile.listChanged()
 	l.producers.Clear()
 	if snapshot != nil {
 		_ = l.producers.Load(snapshot) // The caller has checked it.
 	}
 	l.noteUnstableLocked()
-	l.dirtyDir = true
+	l.commits.namesChanged()
 	return nil
 }
 
@@ -346,7 +341,7 @@ func (l *Log) incrementStartLocked(off int64) error {
 		l.hw.Store(off)
 	}
 	if l.epochs.TruncateStart(off) {
-		l.epochsDirty = true
+		l.epochsFile.listChanged()
 	}
 	if err := l.dir.durablePoints.set(l.key(), l.durablePointLocked(l.flushed.Load()), false); err != nil {
 		return l.ioError(err)

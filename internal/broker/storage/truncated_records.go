@@ -154,7 +154,7 @@ func (l *Log) NoteHighWatermark() error {
 	defer l.mu.Unlock()
 	pt, known := l.dir.durablePoints.lookup(l.key())
 	hw := min(l.hw.Load(), pt.durable)
-	if !known || hw <= pt.hw || l.truncating || l.usable() != nil {
+	if !known || hw <= pt.hw || l.commits.truncating || l.usable() != nil {
 		return nil
 	}
 	pt.hw = hw
