@@ -45,7 +45,7 @@ func (m *attempt) findSources() bool {
 	r := p.role.Load()
 	m.epoch, m.compact = r.epoch, p.config.Load().Log.Compact
 	switch {
-	case p.truncating != nil:
+	case p.following.truncating != nil:
 		return false
 	case p.leader != nil:
 		m.leads = true
@@ -56,7 +56,7 @@ func (m *attempt) findSources() bool {
 		}
 	case p.follower != nil && r.leader != meta.NoLeader && p.follower.Agrees():
 		m.others = []int32{r.leader}
-		m.lastTruncation, m.flushed = p.lastTruncation, p.follower.Flushed()
+		m.lastTruncation, m.flushed = p.following.lastTruncation, p.follower.Flushed()
 	default:
 		return false
 	}

@@ -258,7 +258,7 @@ func (f *fetcher) handOver(x *followed) bool {
 	p := x.p
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.fetcher != f || p.role.Load().epoch != x.epoch {
+	if p.following.fetcher != f || p.role.Load().epoch != x.epoch {
 		return false
 	}
 	next := f.set.forPartition(f.leader, p)
@@ -268,7 +268,7 @@ func (f *fetcher) handOver(x *followed) bool {
 
 	f.drop(x)
 	f.remove(p)
-	p.fetcher = next
+	p.following.fetcher = next
 	next.add(p, x.epoch)
 	return true
 }

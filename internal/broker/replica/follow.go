@@ -53,13 +53,13 @@ func (p *Partition) fetchState(epoch int32) (fetchState, error) {
 	if p.follower == nil || r.epoch != epoch || log == nil {
 		return fetchState{}, errNotFollowing
 	}
-	p.toldFlushed = p.follower.Flushed()
+	p.following.toldFlushed = p.follower.Flushed()
 	return fetchState{
 		end:            log.End(),
 		lastEpoch:      p.lastFetchedEpochLocked(log, epoch),
 		start:          p.startOf(log),
-		flushed:        p.toldFlushed,
-		lastTruncation: p.lastTruncation,
+		flushed:        p.following.toldFlushed,
+		lastTruncation: p.following.lastTruncation,
 		hw:             p.follower.HW(),
 	}, nil
 }
@@ -78,33 +78,35 @@ func (p *Partition) agrees(epoch int32) {
 func (p *Partition) takeFlushedEnd() (n FlushedEnd, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.noticeQueued = false
-	if p.follower == nil || p.truncating != nil || p.follower.Flushed() <= p.toldFlushed || p.fillsGapsBeforeJoining() {
+	p.following.noticeQueued = false
+	if p.follower == nil || p.following.truncating != nil || p.follower.Flushed() <= p.following.toldFlushed || p.fillsGapsBeforeJoining() {
 		return n, false
 	}
-	p.toldFlushed = p.follower.Flushed()
-	return FlushedEnd{Topic: p.id, Index: p.index, LeaderEpoch: p.role.Load().epoch, Cut: p.lastTruncation, Flushed: p.toldFlushed}, true
+	p.following.toldFlushed = p.follower.Flushed()
+	return FlushedEnd{
+		Topic: p.id, Index: p.index, LeaderEpoch: p.role.Load().epoch, Cut: p.following.lastTruncation, Flushed: p.following.toldFlushed,
+	}, true
 }
 
 // hasUntoldFlush is called for a queued partition. If a fetch has reported its flushed end, it leaves the queue.
 func (p *Partition) hasUntoldFlush() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.noticeQueued = p.follower != nil && p.follower.Flushed() > p.toldFlushed
-	return p.noticeQueued
+	p.following.noticeQueued = p.follower != nil && p.follower.Flushed() > p.following.toldFlushed
+	return p.following.noticeQueued
 }
 
 // requeueFlushedEnd queues a flushed end again that the leader did not accept.
 func (p *Partition) requeueFlushedEnd(n FlushedEnd) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.fetcher == nil || p.lastTruncation != n.Cut || p.toldFlushed > n.Flushed {
+	if p.following.fetcher == nil || p.following.lastTruncation != n.Cut || p.following.toldFlushed > n.Flushed {
 		return // a newer one was sent, or the log was truncated
 	}
-	p.toldFlushed = -1
-	if !p.noticeQueued {
-		p.noticeQueued = true
-		p.fetcher.queueFlushed(p)
+	p.following.toldFlushed = -1
+	if !p.following.noticeQueued {
+		p.following.noticeQueued = true
+		p.following.fetcher.queueFlushed(p)
 	}
 }
 
@@ -114,29 +116,28 @@ func (p *Partition) startFollowing(leader, epoch int32, log *storage.Log) {
 	p.follower = partition.Follow(p.config.Load().Log.Durable, log.End(), log.Flushed(), hw)
 	p.hw.Store(p.follower.HW())
 	p.lso.Store(p.lastStableLocked(log))
-	p.lastTruncation = p.table.truncations.Add(1)
-	p.toldFlushed = -1
+	p.following.countFrom(p.table.truncations.Add(1))
 	p.lag.Store(0)
-	p.fetcher = p.table.fetchers.forPartition(leader, p)
-	if p.fetcher != nil {
-		p.fetcher.add(p, epoch)
+	p.following.fetcher = p.table.fetchers.forPartition(leader, p)
+	if p.following.fetcher != nil {
+		p.following.fetcher.add(p, epoch)
 	}
 }
 
 // reportAgain lets a replica that is not in sync report its position to the leader again,
 // which may have reset it (partition.Leader.Changed); mu is held.
 func (p *Partition) reportAgain() {
-	if s := p.membership.Load(); p.fetcher != nil && s != nil && !s.inSync {
-		p.fetcher.refetch(p)
+	if s := p.membership.Load(); p.following.fetcher != nil && s != nil && !s.inSync {
+		p.following.fetcher.refetch(p)
 	}
 }
 
 // stopFollowing removes the partition from its fetcher; mu is held.
 func (p *Partition) stopFollowing() {
-	if p.fetcher != nil {
-		p.fetcher.remove(p)
+	if p.following.fetcher != nil {
+		p.following.fetcher.remove(p)
 	}
-	p.follower, p.fetcher = nil, nil
+	p.follower, p.following.fetcher = nil, nil
 	p.lag.Store(0)
 	p.fetchFails.Store(false)
 }
@@ -335,15 +336,15 @@ func (p *Partition) beginTruncation(
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f := p.follower
-	if f == nil || p.truncating != nil || p.role.Load().epoch != epoch || log == nil {
+	if f == nil || p.following.truncating != nil || p.role.Load().epoch != epoch || log == nil {
 		return nil, nil, nil, errNotFollowing
 	}
 	cut, err := decide(f, log)
 	if cut == nil || err != nil {
 		return nil, nil, nil, err
 	}
-	p.lastTruncation, p.toldFlushed = p.table.truncations.Add(1), -1
-	p.truncating = make(chan struct{})
+	p.following.countFrom(p.table.truncations.Add(1))
+	p.following.truncating = make(chan struct{})
 	p.lowerHWLocked(min(f.HW(), p.hw.Load())) // That of a log that continues at a later offset rises when it is empty.
 	return cut, f, log, nil
 }
@@ -366,9 +367,7 @@ func (p *Partition) endTruncation(f *partition.Follower, log *storage.Log, err e
 func (p *Partition) afterTruncation(f *partition.Follower, log *storage.Log, err error) (next *meta.Partition) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	close(p.truncating)
-	p.truncating = nil
-	next, p.nextState = p.nextState, nil
+	next = p.following.endTruncation()
 	if log.End() < p.end {
 		p.compaction.truncated(log.End())
 	}
@@ -405,13 +404,14 @@ func (p *Partition) applyFollowerEffects(e partition.Effects) {
 // leader; mu is held.
 func (p *Partition) flushedFollower() {
 	log := p.log.Load()
-	if p.truncating != nil || log == nil {
+	if p.following.truncating != nil || log == nil {
 		return
 	}
 	p.applyFollowerEffects(p.follower.Wrote(log.End(), log.Flushed()))
-	if p.fetcher != nil && !p.noticeQueued && p.follower.Flushed() > p.toldFlushed && p.config.Load().Log.Durable {
-		p.noticeQueued = true
-		p.fetcher.queueFlushed(p)
+	mayQueue := p.following.fetcher != nil && !p.following.noticeQueued
+	if mayQueue && p.follower.Flushed() > p.following.toldFlushed && p.config.Load().Log.Durable {
+		p.following.noticeQueued = true
+		p.following.fetcher.queueFlushed(p)
 	}
 }
 

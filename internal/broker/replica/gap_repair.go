@@ -229,7 +229,7 @@ func (g *gapRepairs) end(p *Partition, repair *storage.GapRepair, try *gapTry) {
 	}
 
 	p.mu.Lock()
-	if p.truncating == nil && (p.leader != nil || p.follower != nil) {
+	if p.following.truncating == nil && (p.leader != nil || p.follower != nil) {
 		p.publishHW(p.hw.Load()) // A marker that was missing may raise the last stable offset.
 	}
 	p.mu.Unlock()

@@ -54,7 +54,7 @@ var errStalled = errors.New("replica: the disk does not answer")
 // listTruncated lists the copies of truncated records. While the disk is stalled it returns the last list, with an error.
 func (p *Partition) listTruncated(log *storage.Log) ([]storage.TruncatedRecords, error) {
 	if log.Dir().Stalled() {
-		if last := p.lastTruncated.Load(); last != nil {
+		if last := p.kept.listed.Load(); last != nil {
 			return *last, errStalled
 		}
 		return nil, errStalled
@@ -62,7 +62,7 @@ func (p *Partition) listTruncated(log *storage.Log) ([]storage.TruncatedRecords,
 
 	kept, err := log.Truncated()
 	if err == nil {
-		p.lastTruncated.Store(&kept)
+		p.kept.listed.Store(&kept)
 	}
 	return kept, err
 }

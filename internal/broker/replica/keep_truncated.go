@@ -4,6 +4,7 @@ package replica
 
 import (
 	"fmt"
+	"sync/atomic"
 
 	"gregor/internal/broker/storage"
 )
@@ -22,6 +23,18 @@ type TruncationEvents struct {
 	Kept func(n storage.Name, r storage.TruncatedRecords)
 	// Failed: they cannot be copied. It is called once until a copy succeeds.
 	Failed func(n storage.Name, err error)
+}
+
+// keptRecords is what a partition knows of the copies of its truncated records.
+type keptRecords struct {
+	// copies is the number of copies that were made since the start.
+	copies atomic.Int64
+	// noneAt is one more than that number was when the disk was last found to have no copy.
+	noneAt atomic.Int64
+	// fails is set if the last copy has failed.
+	fails atomic.Bool
+	// listed is the last result of listTruncated.
+	listed atomic.Pointer[[]storage.TruncatedRecords]
 }
 
 // TellTruncations sets the events for truncations. Call it before Registered.
@@ -53,13 +66,13 @@ func (p *Partition) keepCommitted(log *storage.Log, first, committed int64) erro
 	events := p.table.truncationEvents
 	kept, err := log.KeepCommitted(first, committed)
 	if err != nil {
-		if !p.keepFails.Swap(true) && events.Failed != nil {
+		if !p.kept.fails.Swap(true) && events.Failed != nil {
 			events.Failed(log.Name(), err)
 		}
 		return fmt.Errorf("keep offsets %d to %d of %s: %w", first, committed-1, log.Name(), err)
 	}
-	p.keepFails.Store(false)
-	p.keptCopies.Add(1)
+	p.kept.fails.Store(false)
+	p.kept.copies.Add(1)
 	p.version.Raise()
 	if events.Kept != nil {
 		events.Kept(log.Name(), kept)
@@ -85,13 +98,13 @@ func (p *Partition) keepDiverging(epoch int32, leader EpochEnd) error {
 // have not been removed. It reads the disk at the first call, and while there are any.
 func (p *Partition) Truncated() []storage.TruncatedRecords {
 	log := p.log.Load()
-	copies := p.keptCopies.Load()
-	if log == nil || p.noCopiesAt.Load() == copies+1 {
+	copies := p.kept.copies.Load()
+	if log == nil || p.kept.noneAt.Load() == copies+1 {
 		return nil
 	}
 	kept, err := p.listTruncated(log)
 	if err == nil && len(kept) == 0 {
-		p.noCopiesAt.Store(copies + 1)
+		p.kept.noneAt.Store(copies + 1)
 	}
 	return kept
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/broker/replica/partition"
 	"gregor/internal/broker/storage"
 )
 
@@ -41,38 +42,25 @@ func (p *Partition) isGone() bool {
 	s := p.membership.Load()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return s != nil && len(s.replicas) > 1 && (p.emptyLog.Load() || p.outdated || (p.logWasMissing && p.hadDurablePoint))
+	return s != nil && len(s.replicas) > 1 && (p.emptyLog.Load() || p.standing.IsGone())
 }
 
-// mayLack tells whether the log may lack a record that was acknowledged while
-// this replica was in sync. On a durable topic nothing is acknowledged before every
-// in-sync replica has it on its disk, so a power cut removes only unacknowledged records.
-// Then it is enough that the log exists, ends at or above its durable point, and is not
-// damaged there, and that the journal was intact if it had the only copy.
-//
-// lostEnd is stricter: other replicas may have fetched an unacknowledged tail, so its
-// leader epoch must not be used again.
+// mayLack tells whether the log may lack a record that was acknowledged while this replica was in sync.
 func (p *Partition) mayLack() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	log := p.log.Load()
-	switch {
-	case p.offline || log == nil || p.outdated:
+	if p.offline || log == nil {
 		return true
-	case p.lostEnd < 0:
-		return false
-	case !p.config.Load().Log.Durable:
-		return true
-	case p.logWasMissing:
-		// A log's directory is durable before its first record is. So if the metadata
-		// assign the log to this very log directory, and that has no durable point of it,
-		// no record of it was ever acknowledged.
-		return p.hadDurablePoint || p.assignedDir != log.Dir().ID()
 	}
+
 	// Damage that valid batches follow is repaired in place, also by a leader. Damage at
 	// the end of the log hides what the producers wrote last.
 	r := log.Recovery()
-	return r.LostCommits || slices.ContainsFunc(r.Damage, func(c *storage.CorruptError) bool { return c.Next < 0 || c.Next >= r.End })
+	damagedEnd := slices.ContainsFunc(r.Damage, func(c *storage.CorruptError) bool { return c.Next < 0 || c.Next >= r.End })
+	return p.standing.MayLack(partition.OpenLog{
+		Dir: log.Dir().ID(), Durable: p.config.Load().Log.Durable, LostDurable: r.LostCommits || damagedEnd,
+	})
 }
 
 // Locations yields every hosted partition and the id of the directory that its log

@@ -90,8 +90,8 @@ func (p *Partition) setMembership(s *membership) {
 		return
 	}
 	p.leaveISR()
-	if p.fetcher != nil && !s.member {
-		p.fetcher.refetch(p)
+	if p.following.fetcher != nil && !s.member {
+		p.following.fetcher.refetch(p)
 	}
 }
 

@@ -354,9 +354,9 @@ func (m *movers) swap(v *move, buf *[]byte) error {
 		p.applyEffects(p.leader.Wrote(p.end, v.future.Flushed(), p.now()))
 	case p.follower != nil:
 		p.flushedFollower()
-		if p.fetcher != nil {
+		if p.following.fetcher != nil {
 			p.changedDir.Store(true)
-			p.fetcher.refetch(p)
+			p.following.fetcher.refetch(p)
 		}
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/meta"
+	"gregor/internal/broker/replica/partition"
 	"gregor/internal/broker/storage"
 )
 
@@ -157,16 +158,15 @@ func (t *Table) openLate(p *Partition) error {
 // attach gives the partition its log, before the partition can be found by others.
 func (p *Partition) attach(log *storage.Log, m *meta.Partition, gone bool) {
 	p.log.Store(log)
-	p.logWasMissing = gone
-	p.hadDurablePoint = gone && log.HasDurablePoint()
 	if len(log.Recovery().Damage) > 0 {
 		p.producersUnknownUntil.Store(notLedYet)
 	}
 	if len(log.Recovery().Damage) > 0 && log.Start() == log.End() {
 		p.noteLogLost()
 	}
-	p.outdated = p.table.outdated[log.Dir()] && !p.table.caughtUp.Load()
-	if gone || p.outdated || log.Recovery().LostEnd {
-		p.lostEnd = max(log.LatestEpoch(), m.LeaderEpoch)
-	}
+
+	p.standing.Opened(partition.Found{
+		Missing: gone, HadDurablePoint: gone && log.HasDurablePoint(), LostEnd: log.Recovery().LostEnd,
+		Outdated: p.table.outdated[log.Dir()] && !p.table.caughtUp.Load(), Epoch: max(log.LatestEpoch(), m.LeaderEpoch),
+	})
 }

@@ -77,8 +77,7 @@ func (t *Table) findOutdatedDirs(img *meta.Image) {
 func (p *Partition) markOutdated(log *storage.Log) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.outdated = true
-	p.lostEnd = max(p.lostEnd, log.LatestEpoch(), p.role.Load().epoch, 0)
+	p.standing.FoundOutdated(max(log.LatestEpoch(), p.role.Load().epoch))
 }
 
 // OutdatedDirs returns the directories that were found to be older than what this broker had

@@ -54,12 +54,8 @@ type Partition struct {
 	pointer atomic.Pointer[meta.Pointer]
 	// producersUnknownUntil: the last batches of producers may be damaged, see producersKnown.
 	producersUnknownUntil atomic.Int64
-	// Of keep_truncated.go: the number of copies made since the start; one more than that number
-	// when the disk was last found to have none; and whether the last copy failed.
-	keptCopies, noCopiesAt atomic.Int64
-	keepFails              atomic.Bool
-	lastTruncated          atomic.Pointer[[]storage.TruncatedRecords] // see listTruncated
 
+	kept       keptRecords
 	compaction compactionState
 	gaps       gapState
 
@@ -83,29 +79,9 @@ type Partition struct {
 	closed      bool // deleted, moved away, or the table is closed
 	end         int64
 	unseenBytes int // approximate number of bytes between hw and end
-	// lostEnd is the newest leader epoch in a log that may have lost records:
-	// this node leads again only in a newer one.
-	lostEnd       int32
-	waitsForEpoch bool // the controller was asked for that epoch
-	outdated      bool // the log was found in an outdated directory, see outdated.go
-	// logWasMissing: the log must have existed and was not found; hadDurablePoint: its
-	// directory has a durable point of it. assignedDir is the directory that the metadata
-	// name for it.
-	logWasMissing, hadDurablePoint bool
-	assignedDir                    meta.UUID
-	waiters                        waiters
-
-	// Of a follower: its fetcher; the number of its log's last truncation; the flushed end
-	// that the leader was last told; whether a newer one is queued to be sent; a channel
-	// that exists during a truncation and is closed at its end; and the newest committed
-	// state that came meanwhile, to be applied then.
-	fetcher        *fetcher
-	lastTruncation int64
-	committedEnd   *EpochEnd // see continueAtCommitted
-	toldFlushed    int64
-	noticeQueued   bool
-	truncating     chan struct{} // made with roleMu read-held, closed with it write-held
-	nextState      *meta.Partition
+	standing    partition.Standing
+	waiters     waiters
+	following   followerState
 }
 
 // role is whether this node leads or follows the partition; never changed once published.
@@ -240,11 +216,11 @@ func (p *Partition) applyState(m *meta.Partition, self int32, now time.Time) err
 func (p *Partition) keepRole(m *meta.Partition, self int32, now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.assignedDir = m.Dir(self)
-	if p.lostEnd >= 0 && !p.table.caughtUp.Load() {
+	p.standing.AssignedTo(m.Dir(self))
+	if !p.table.caughtUp.Load() {
 		// The metadata log is read from some past state on, and the controller does not
 		// know of the loss yet: this election was made without regard to it.
-		p.lostEnd = max(p.lostEnd, m.LeaderEpoch)
+		p.standing.ElectedUnaware(m.LeaderEpoch)
 	}
 	if l := p.leader; l != nil && m.Leader == self && m.LeaderEpoch == l.State().LeaderEpoch {
 		p.applyEffects(l.Changed(stateOf(m), now))
@@ -273,10 +249,10 @@ func stateOf(m *meta.Partition) partition.State {
 func (p *Partition) postponeRole(m *meta.Partition, self int32) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.truncating == nil {
+	if p.following.truncating == nil {
 		return false
 	}
-	p.nextState = m
+	p.following.nextState = m
 	p.stopFollowing()
 	refusal := kerr.NotLeaderForPartition
 	if p.offline {
@@ -293,7 +269,7 @@ func (p *Partition) lockRole() {
 	for {
 		p.roleMu.Lock()
 		p.mu.Lock()
-		over := p.truncating
+		over := p.following.truncating
 		p.mu.Unlock()
 		if over == nil {
 			return
@@ -307,7 +283,7 @@ func (p *Partition) lockRole() {
 func (p *Partition) beginRole(m *meta.Partition, self int32, now time.Time) error {
 	log := p.log.Load()
 	var err error
-	leads := m.Leader == self && log != nil && m.LeaderEpoch > p.lostEnd
+	leads := m.Leader == self && log != nil && p.standing.MayLead(m.LeaderEpoch)
 	if leads && p.overruled(log) {
 		p.continueAtUploadedEnd(m, log)
 		return nil

@@ -382,7 +382,7 @@ func (t *Table) configure(steps *round, d *meta.Delta) {
 
 // host adds a partition to the table. Without a log it is offline, and the error may say why.
 func (t *Table) host(r *round, img *meta.Image, m *meta.Partition, o *opening) (*Partition, error) {
-	p := &Partition{table: t, topic: o.name.Topic, id: o.place.topic, index: o.place.index, lostEnd: -1, firstDir: o.dir}
+	p := &Partition{table: t, topic: o.name.Topic, id: o.place.topic, index: o.place.index, firstDir: o.dir}
 	p.config.Store(o.config)
 	p.loadPointer(img)
 	p.role.Store(&role{epoch: -1, refusal: kerr.KafkaStorageError})
@@ -494,9 +494,9 @@ func (t *Table) deleteLog(p *Partition, topicDeleted bool) error {
 // askForEpoch asks the controller for a new leader epoch if this node was elected with a
 // log that may have lost its tail: such a log is led only in a newer epoch.
 func (t *Table) askForEpoch(p *Partition, m *meta.Partition) {
-	ask := m.Leader == t.config.NodeID && m.LeaderEpoch <= p.lostEnd && p.log.Load() != nil
 	p.mu.Lock()
-	p.waitsForEpoch = ask
+	ask := m.Leader == t.config.NodeID && !p.standing.MayLead(m.LeaderEpoch) && p.log.Load() != nil
+	p.standing.AwaitEpoch(ask)
 	p.mu.Unlock()
 	if ask {
 		t.config.Controller.RaiseEpoch(p.id, p.index, m.LeaderEpoch)
@@ -523,7 +523,7 @@ func (t *Table) tick(p *Partition, now time.Time) {
 		p.publishRole()
 	}
 	p.reportAgain()
-	ask := p.waitsForEpoch && !p.closed && !p.offline
+	ask := p.standing.AwaitsEpoch() && !p.closed && !p.offline
 	p.mu.Unlock()
 	if ask {
 		t.config.Controller.RaiseEpoch(p.id, p.index, p.role.Load().epoch)

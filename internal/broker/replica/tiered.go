@@ -127,8 +127,8 @@ func (p *Partition) startChanged() {
 	defer p.mu.Unlock()
 	p.waiters.wakeReaders(ReadAll, 0)
 	p.waiters.wakeDeleters()
-	if p.fetcher != nil {
-		p.fetcher.refetch(p)
+	if p.following.fetcher != nil {
+		p.following.fetcher.refetch(p)
 	}
 }
 
@@ -194,7 +194,7 @@ func (p *Partition) beginRoleAnew(m *meta.Partition, now time.Time) error {
 func (p *Partition) continueAtUploadedEnd(m *meta.Partition, log *storage.Log) {
 	p.mu.Lock()
 	p.leader = nil
-	p.truncating = make(chan struct{})
+	p.following.truncating = make(chan struct{})
 	p.mu.Unlock()
 	p.postponeRole(m, p.table.config.NodeID)
 	pointer := p.Tiered()
@@ -223,13 +223,13 @@ func (p *Partition) endRestart(log *storage.Log, err error) {
 	p.roleMu.Lock()
 	defer p.roleMu.Unlock()
 	p.mu.Lock()
-	close(p.truncating)
-	next := p.nextState
-	p.truncating, p.nextState = nil, nil
+	next := p.following.endTruncation()
 	p.hw.Store(log.HighWatermark())
 	p.lso.Store(p.lastStableLocked(log))
 	stuck := err != nil && next.Leader == p.table.config.NodeID
-	p.waitsForEpoch = p.waitsForEpoch || stuck
+	if stuck {
+		p.standing.AwaitEpoch(true)
+	}
 	p.mu.Unlock()
 	if !stuck {
 		err = p.beginRole(next, p.table.config.NodeID, time.Now())

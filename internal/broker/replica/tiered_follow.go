@@ -78,14 +78,14 @@ func (p *Partition) continueAtCommitted(epoch int32, leaderStart int64) error {
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.committedEnd = &EpochEnd{Epoch: epoch, End: leaderStart}
+	p.following.committedEnd = &EpochEnd{Epoch: epoch, End: leaderStart}
 	return nil
 }
 
 // lastFetchedEpochLocked returns the epoch by which the leader of an epoch is to compare the logs. After continueAtCommitted
 // there is none, until the log has one of that leader's records.
 func (p *Partition) lastFetchedEpochLocked(log *storage.Log, epoch int32) int32 {
-	if p.committedEnd != nil && *p.committedEnd == (EpochEnd{Epoch: epoch, End: log.End()}) {
+	if p.following.committedEnd != nil && *p.following.committedEnd == (EpochEnd{Epoch: epoch, End: log.End()}) {
 		return NoEpoch
 	}
 	return log.LatestEpoch()
