@@ -73,6 +73,9 @@ type Broker struct {
 	// SlowDisk is the delay from which a disk may count as slow; 0: none does.
 	SlowDisk time.Duration
 
+	// MemoryBytes is the memory limit of the process, or 0 if that of the system applies.
+	MemoryBytes int64
+
 	ZeroAheadBytes int64 // 0: none
 	TailBytes      int64 // 0: none
 	JournalBytes   int64 // 0: none
@@ -104,7 +107,7 @@ type Voter struct {
 // Network bounds connections and requests.
 type Network struct {
 	MaxRequestBytes      int
-	MaxQueuedBytes       int64         // of all requests in memory; <= 0: Gregor's own limit
+	MaxQueuedBytes       int64         // of all requests in memory; <= 0: a part of the memory limit
 	IdleTimeout          time.Duration // Forever: never
 	SendBuffer           int           // < 0: the system's choice
 	ReceiveBuffer        int
@@ -327,6 +330,7 @@ func (s *Settings) view() (*Broker, error) {
 	b.ValidateAll = s.text("gregor.validate.records") == "all"
 	b.SlowDisk = s.ms("gregor.disk.slow.ms")
 	b.ScrubBytesPerSecond = s.long("gregor.scrub.bytes.per.second")
+	b.MemoryBytes = max(s.long(MemoryProperty), 0)
 	b.TailBytes = s.long("gregor.tail.bytes")
 	b.JournalBytes = s.long("gregor.journal.bytes")
 	b.ZeroAheadBytes = s.long("gregor.zero.ahead.bytes")

@@ -95,7 +95,7 @@ func (s *Settings) raw(name string) (e entry, src Source, ok bool) {
 	if p == nil || p.Null {
 		return entry{}, FromDefault, false
 	}
-	return entry{value: p.Default}, FromDefault, true
+	return entry{value: s.defaultOf(p)}, FromDefault, true
 }
 
 // Written returns the value of a name in a file, the environment or a flag, and where it was set;
@@ -197,7 +197,7 @@ func (s *Settings) synonyms(want string, names []string, sensitive bool) []Descr
 	}
 	for _, name := range names {
 		if p := Brokers.Lookup(name); p != nil && !p.Null {
-			add(name, p.Canonical(p.Default), SourceDefault)
+			add(name, p.Canonical(s.defaultOf(p)), SourceDefault)
 		}
 	}
 	for i := range found {
@@ -306,7 +306,7 @@ func (s *Settings) Explain() []Explained {
 			continue
 		}
 		e, src, ok := s.raw(p.Name)
-		x := Explained{Name: p.Name, Set: ok, Source: src, Where: e.where, Default: p.Default, Property: p}
+		x := Explained{Name: p.Name, Set: ok, Source: src, Where: e.where, Default: s.defaultOf(p), Property: p}
 		if ok {
 			x.Value = p.Shown(e.value)
 		}

@@ -63,6 +63,11 @@ var gregorRows = []Property{
 		Doc:   "Least severe log line that is written: debug, info, warn or error.",
 	},
 	{
+		Name: MemoryProperty, Type: Long, Default: "-1", Importance: Medium,
+		Valid: memoryLimits(),
+		Doc:   "The memory of the whole process, with its services and its Java child. Buffers, caches and the garbage collector are sized from it, and new connections, partitions, groups and producers are refused before it is exceeded. -1: the limit of the container or cgroup, else the memory of the machine.",
+	},
+	{
 		Name: "gregor.metrics.partition.limit", Type: Int, Default: "2000", Importance: Low,
 		Valid: atLeast(0),
 		Doc:   "Partitions with series of their own on `/metrics` (size, offsets, lag). The rest count only in the sums.",
@@ -85,7 +90,7 @@ var gregorRows = []Property{
 	{
 		Name: "gregor.tail.bytes", Type: Long, Default: "33554432", Importance: Low,
 		Valid: between(0, 1<<30),
-		Doc:   "The memory of a node in which busy partitions of durable topics keep their newest records, to write them in large pieces that bypass the page cache. Each takes at least 256 KiB of it, and an idle node none. It is used on ext4 and XFS, with the journal. With 0 all records go through the page cache.",
+		Doc:   "The memory of a node in which busy partitions of durable topics keep their newest records, to write them in large pieces that bypass the page cache. Each takes at least 256 KiB of it, and an idle node none. It is used on ext4 and XFS, with the journal. With 0 all records go through the page cache. Unless it is set, it grows by 8 MiB for each core beyond four, but is at most 5 % of the memory limit (`gregor.memory.bytes`).",
 	},
 	{
 		Name: "gregor.zero.ahead.bytes", Type: Long, Default: "262144", Importance: Low,

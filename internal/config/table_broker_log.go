@@ -36,7 +36,7 @@ var logRows = []Property{
 	},
 	{
 		Name: "log.cleaner.dedupe.buffer.size", Type: Long, Default: "134217728", Importance: Medium, Mode: ClusterWide,
-		Doc: "Memory for the maps of keys of all cleaner threads together.",
+		Doc: "Memory for the maps of keys of all cleaner threads together. Differs from Kafka: unless it is set, it is 6 % of the memory limit (`gregor.memory.bytes`). A map takes only what its keys need.",
 	},
 	{
 		Name: "log.cleaner.delete.retention.ms", Type: Long, Default: "86400000", Importance: Medium, Mode: ClusterWide,

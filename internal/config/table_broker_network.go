@@ -89,7 +89,7 @@ var networkRows = []Property{
 	},
 	{
 		Name: "queued.max.request.bytes", Type: Long, Default: "-1", Importance: Medium,
-		Doc: "Bytes of requests held in memory at a time; beyond it no more are read. -1: Gregor's own bound.",
+		Doc: "Bytes of requests held in memory at a time; beyond it no more are read. -1: 7.5 % of the memory limit (`gregor.memory.bytes`).",
 	},
 	{
 		Name: "queued.max.requests", Type: Int, Default: "500", Importance: High, Standing: NoEffect,

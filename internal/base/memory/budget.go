@@ -1,52 +1,88 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package memory divides the memory of the process among its uses.
+// Package memory divides the memory of the process among its uses. docs/architecture/memory.md has the rules.
 package memory
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sync/semaphore"
 )
 
-// A Budget is the memory that a process may use, and what each use holds of it. It is safe for concurrent use.
-type Budget struct {
-	limit  int64
-	shares map[Use]*share // It does not change after New.
+// A Source tells where a limit comes from.
+type Source string
 
-	mu       sync.Mutex
-	counters map[*func() int64]Use
+const (
+	FromSetting Source = "gregor.memory.bytes"
+	FromCgroup  Source = "cgroup"
+	FromMachine Source = "machine"
+	// Assumed means that the system does not tell its memory.
+	Assumed Source = "assumed"
+)
+
+// assumedLimit is the limit whose source is Assumed.
+const assumedLimit = 4 << 30
+
+// A Budget is the memory that a process may use, and what each use holds of it. It is safe for concurrent use.
+//
+// It has no goroutine and no timer, so synctest bubbles can share one as long as nothing waits in it. A test that makes
+// work wait needs a budget of its own.
+type Budget struct {
+	division atomic.Pointer[division]
+	accounts map[Use]*account // The map does not change after New.
+
+	// mapped is what Map has recorded.
+	mapped    atomic.Int64
+	collector atomic.Pointer[collector] // It is set while Tune runs.
+	admission admission
+	meter     meter
 }
 
-// A share grants reservations in the order of arrival.
-type share struct {
-	size     int64
-	turns    *semaphore.Weighted
+// A division is a limit with the queues of its shares, which grant reservations in the order of arrival. It is immutable.
+type division struct {
+	limit  int64
+	source Source
+	queues map[Use]*semaphore.Weighted
+}
+
+// An account is what one use holds.
+type account struct {
 	reserved atomic.Int64
+	waiting  atomic.Int64
+	refused  atomic.Int64
+
+	mu       sync.Mutex // It guards counters, and is not held while one is called.
+	counters map[*func() int64]struct{}
 }
 
 // New returns a budget of limit bytes.
-func New(limit int64) *Budget {
-	b := &Budget{limit: limit, shares: map[Use]*share{}, counters: map[*func() int64]Use{}}
-	for use, part := range thousandths {
-		size := limit / 1000 * part
-		b.shares[use] = &share{size: size, turns: semaphore.NewWeighted(size)}
+func New(limit int64) *Budget { return newBudget(limit, FromSetting) }
+
+func newBudget(limit int64, source Source) *Budget {
+	b := &Budget{accounts: map[Use]*account{}, meter: runtimeMeter{}}
+	for _, use := range Uses() {
+		b.accounts[use] = &account{counters: map[*func() int64]struct{}{}}
 	}
+	b.divide(limit, source)
 	return b
+}
+
+func (b *Budget) divide(limit int64, source Source) {
+	d := &division{limit: limit, source: source, queues: map[Use]*semaphore.Weighted{}}
+	for _, use := range Uses() {
+		d.queues[use] = semaphore.NewWeighted(use.ShareOf(limit))
+	}
+	b.division.Store(d)
 }
 
 var process atomic.Pointer[Budget]
 
-// assumedLimit is the limit of a process that has not called SetProcess.
-const assumedLimit = 4 << 30
-
-// Process returns the budget of this process.
+// Process returns the budget of this process, which all its nodes and services share. Until SetLimit, its limit is SystemLimit.
 func Process() *Budget {
 	if process.Load() == nil {
-		process.CompareAndSwap(nil, New(assumedLimit))
+		process.CompareAndSwap(nil, newBudget(SystemLimit()))
 	}
 	return process.Load()
 }
@@ -54,73 +90,134 @@ func Process() *Budget {
 // SetProcess replaces the budget of this process. It is called before anything has been sized by the former one.
 func SetProcess(b *Budget) { process.Store(b) }
 
-// Limit returns the bytes that the process may use for everything.
-func (b *Budget) Limit() int64 { return b.limit }
+// SetLimit applies gregor.memory.bytes. Pools that exist keep their sizes, and work that has reserved or waits stays under the
+// former limit.
+func (b *Budget) SetLimit(limit int64) {
+	if d := b.division.Load(); d.limit == limit && d.source == FromSetting {
+		return
+	}
 
-// Share returns the bytes that a use may hold.
-func (b *Budget) Share(use Use) int64 { return b.shares[use].size }
+	b.divide(limit, FromSetting)
+	b.admission.credit.Store(0)
+	b.retune()
+}
+
+// Limit returns the bytes that the process may use for everything.
+func (b *Budget) Limit() int64 { return b.division.Load().limit }
+
+// Source tells where the limit comes from.
+func (b *Budget) Source() Source { return b.division.Load().source }
+
+// Share returns the bytes that a use may hold, or 0 if it has no share.
+func (b *Budget) Share(use Use) int64 { return use.ShareOf(b.Limit()) }
 
 // Reserve waits until the share of a use has room for n bytes, and returns the function that releases them.
 //
 // Work that is larger than the share runs alone. A caller that holds a reservation must not wait for a second one of that use.
 func (b *Budget) Reserve(ctx context.Context, use Use, n int64) (release func(), err error) {
-	s := b.shares[use]
-	weight := min(n, s.size)
-	if err := s.turns.Acquire(ctx, weight); err != nil {
+	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+	if release, ok := b.TryReserve(use, n); ok {
+		return release, nil
+	}
 
-	s.reserved.Add(n)
+	a := b.accounts[use]
+	a.waiting.Add(1)
+	defer a.waiting.Add(-1)
+	queue, weight := b.queueFor(use, n)
+	if err := queue.Acquire(ctx, weight); err != nil {
+		return nil, err
+	}
+	return a.grant(queue, weight, n), nil
+}
+
+// TryReserve is Reserve for work that does not wait. It also fails while other work waits.
+func (b *Budget) TryReserve(use Use, n int64) (release func(), ok bool) {
+	queue, weight := b.queueFor(use, n)
+	if !queue.TryAcquire(weight) {
+		return nil, false
+	}
+	return b.accounts[use].grant(queue, weight, n), true
+}
+
+func (b *Budget) queueFor(use Use, n int64) (queue *semaphore.Weighted, weight int64) {
+	d := b.division.Load()
+	return d.queues[use], min(max(n, 0), use.ShareOf(d.limit))
+}
+
+// grant records a reservation. Calls of release after the first do nothing.
+func (a *account) grant(queue *semaphore.Weighted, weight, n int64) (release func()) {
+	n = max(n, 0)
+	a.reserved.Add(n)
+
+	var released atomic.Bool
 	return func() {
-		s.reserved.Add(-n)
-		s.turns.Release(weight)
-	}, nil
+		if released.CompareAndSwap(false, true) {
+			a.reserved.Add(-n)
+			queue.Release(weight)
+		}
+	}
 }
 
 // Count adds what held returns to the bytes of a use, until stop is called. It is for memory that is not reserved.
+//
+// Admit calls the counters of Tails and Java, so these must take no lock that a caller of Admit may hold.
 func (b *Budget) Count(use Use, held func() int64) (stop func()) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.counters[&held] = use
+	a := b.accounts[use]
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.counters[&held] = struct{}{}
 	return func() {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		delete(b.counters, &held)
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		delete(a.counters, &held)
 	}
+}
+
+func (a *account) held() int64 {
+	a.mu.Lock()
+	counters := make([]func() int64, 0, len(a.counters))
+	for count := range a.counters {
+		counters = append(counters, *count)
+	}
+	a.mu.Unlock()
+
+	n := a.reserved.Load()
+	for _, count := range counters {
+		n += count()
+	}
+	return n
 }
 
 // Held returns the bytes that each use holds now.
 func (b *Budget) Held() map[Use]int64 {
 	held := map[Use]int64{}
-	for use, s := range b.shares {
-		held[use] = s.reserved.Load()
-	}
-
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for count, use := range b.counters {
-		held[use] += (*count)()
+	for use, a := range b.accounts {
+		held[use] = a.held()
 	}
 	return held
 }
 
-// Admit returns a *LimitError if n more bytes of a client's new work would get the process killed.
-func (b *Budget) Admit(use Use, n int64) error {
-	for _, held := range b.Held() {
-		n += held
-	}
-	if n > b.limit {
-		return &LimitError{Use: use, Limit: b.limit}
-	}
-	return nil
+// Waiting returns how many callers wait in Reserve for a use.
+func (b *Budget) Waiting(use Use) int64 { return b.accounts[use].waiting.Load() }
+
+// Refused returns how often Admit has refused a use.
+func (b *Budget) Refused(use Use) int64 { return b.accounts[use].refused.Load() }
+
+// Map records n bytes that the caller is about to map outside Go's heap, until unmap is called. The heap makes room for them.
+// They belong to no use by this call.
+func (b *Budget) Map(n int64) (unmap func()) {
+	b.mapped.Add(n)
+	b.retune()
+	return sync.OnceFunc(func() {
+		b.mapped.Add(-n)
+		b.retune()
+	})
 }
 
-// A LimitError is the refusal of new work.
-type LimitError struct {
-	Use   Use
-	Limit int64
-}
-
-func (e *LimitError) Error() string {
-	return fmt.Sprintf("the node has no memory for more %s within its limit of %d MiB", e.Use, e.Limit>>20)
+// outside returns the memory under the limit that Go's runtime does not count.
+func (b *Budget) outside(r reading) int64 {
+	declared := b.mapped.Load() + b.accounts[Tails].held()
+	return max(declared, r.anonymous-r.total) + b.accounts[Java].held()
 }

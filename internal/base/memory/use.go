@@ -26,7 +26,17 @@ const (
 	Groups      Use = "groups"
 )
 
-// thousandths is the part of the limit that each use gets.
-var thousandths = map[Use]int64{
-	Requests: 100, Tails: 50, Cleaner: 60, Indexes: 30, Tier: 50, Copies: 50, Decompression: 60, Services: 100, Java: 250,
+// Uses returns all uses, those with a share first.
+func Uses() []Use {
+	return []Use{
+		Requests, Tails, Cleaner, Indexes, Tier, Copies, Decompression, Services, Java, Connections, Partitions, Producers, Groups,
+	}
 }
+
+// percent is the part of the limit that each use gets. A share is a maximum: an idle use holds nothing.
+var percent = map[Use]int64{
+	Requests: 15, Tails: 5, Cleaner: 6, Indexes: 3, Tier: 5, Copies: 5, Decompression: 6, Services: 10, Java: 25,
+}
+
+// ShareOf returns the bytes that the use may hold in a process with that limit, or 0 if it has no share.
+func (u Use) ShareOf(limit int64) int64 { return limit / 100 * percent[u] }

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/base/objstore"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/access/custom"
@@ -154,6 +155,10 @@ const (
 // New makes a Node. It opens no files or connections.
 func New(cfg Config) *Node {
 	cfg = cfg.withDefaults()
+	if limit := cfg.Settings.Broker().MemoryBytes; limit > 0 {
+		memory.Process().SetLimit(limit)
+	}
+
 	n := &Node{cfg: cfg, live: config.NewLive(cfg.Settings), state: newLifecycle()}
 	n.logs = loggers.New(cfg.Log, level(n.live.Broker().LogLevel),
 		logNode, logController, logStorage, logQuorum, logWire, logCoord, logAPI, logCleaner, logClients, logReplica)
