@@ -3,9 +3,9 @@
 // Package index reads, writes and searches the three indexes of a segment: by offset, by time, and
 // of aborted transactions. It does not depend on the segment.
 //
-// Entries are written when a segment is sealed, and at a clean stop; those of the active segment
-// are kept in memory. The files are Kafka's and have no checksum. Each entry of the offset and the
-// time index identifies a batch by its last offset, so a reader verifies the entry that it uses
+// The files are complete when a segment is sealed, and after a clean stop. Until then the newest entries
+// are only in memory (window.go). The files are Kafka's and have no checksum. Each entry of the offset and
+// the time index identifies a batch by its last offset, so a reader verifies the entry that it uses
 // against that batch.
 //
 //	.index, 8 bytes an entry         .timeindex, 12 bytes an entry
@@ -32,8 +32,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"sort"
-	"sync"
 )
 
 const (
@@ -49,152 +47,106 @@ type Entry struct {
 	Position int64
 }
 
-// Offset is the offset index of a segment in memory, made by NewOffset.
+func relativeOffset(entry []byte) int64 { return int64(binary.BigEndian.Uint32(entry)) }
+func position(entry []byte) int64       { return int64(binary.BigEndian.Uint32(entry[4:])) }
+
+// offsetEntry decodes the result of a search, which is nil if nothing was found.
+func offsetEntry(base int64, entry []byte) (Entry, bool) {
+	if entry == nil {
+		return Entry{Offset: base}, false
+	}
+	return Entry{Offset: base + int64(int32(relativeOffset(entry))), Position: position(entry)}, true
+}
+
+func checkOffsetEntry(previous, entry []byte) string {
+	switch {
+	case int32(relativeOffset(entry)) < 0 || int32(position(entry)) < 0:
+		return "negative"
+	case previous != nil && (relativeOffset(entry) <= relativeOffset(previous) || position(entry) <= position(previous)):
+		return "not above the one before"
+	}
+	return ""
+}
+
+// Offset is the offset index of a segment that is not sealed. Its searches see only the entries in memory.
 type Offset struct {
 	base int64
-
-	mu      sync.RWMutex
-	entries []uint64 // (offset - base) << 32 | position, increasing
+	window
 }
 
 // NewOffset returns an empty index of the segment at base.
-func NewOffset(base int64) *Offset { return &Offset{base: base} }
+func NewOffset(base int64) *Offset {
+	return &Offset{base: base, window: window{entrySize: OffsetEntrySize}}
+}
+
+// ParseOffset reads a whole offset index. It returns an error if entries do not increase, or if the size
+// is no multiple of an entry's.
+func ParseOffset(base int64, b []byte) (*Offset, error) {
+	x := NewOffset(base)
+	if err := x.parse(b, checkOffsetEntry); err != nil {
+		return nil, fmt.Errorf("offset index: %w", err)
+	}
+	return x, nil
+}
+
+// LoadOffset is ParseOffset for a file of size bytes, of which it reads and checks only the last entries.
+func LoadOffset(file io.ReaderAt, size, base int64) (*Offset, error) {
+	x := NewOffset(base)
+	if err := x.load(file, size, checkOffsetEntry); err != nil {
+		return nil, fmt.Errorf("offset index: %w", err)
+	}
+	return x, nil
+}
 
 // Append adds an entry. Entries that do not increase are ignored: they can only come from a batch
 // without offsets.
 func (x *Offset) Append(offset, position int64) {
-	e := uint64(offset-x.base)<<32 | uint64(uint32(position))
 	x.mu.Lock()
-	if n := len(x.entries); n == 0 || e>>32 > x.entries[n-1]>>32 {
-		x.entries = append(x.entries, e)
+	defer x.mu.Unlock()
+	if n := len(x.recent); n == 0 || offset-x.base > relativeOffset(x.recent[n-OffsetEntrySize:]) {
+		x.recent = binary.BigEndian.AppendUint64(x.recent, uint64(offset-x.base)<<32|uint64(uint32(position)))
 	}
-	x.mu.Unlock()
 }
 
 // Lookup returns the last entry with an offset at or below target.
 func (x *Offset) Lookup(target int64) (Entry, bool) {
-	x.mu.RLock()
-	defer x.mu.RUnlock()
-	rel := target - x.base
-	n := sort.Search(len(x.entries), func(i int) bool { return int64(x.entries[i]>>32) > rel })
-	if n == 0 {
-		return Entry{Offset: x.base}, false
-	}
-	return x.entry(n - 1), true
+	return x.last(func(entry []byte) bool { return relativeOffset(entry) <= target-x.base })
 }
 
 // Before returns the last entry with a position at or below pos.
 func (x *Offset) Before(pos int64) (Entry, bool) {
-	x.mu.RLock()
-	defer x.mu.RUnlock()
-	n := sort.Search(len(x.entries), func(i int) bool { return int64(uint32(x.entries[i])) > pos })
-	if n == 0 {
-		return Entry{Offset: x.base}, false
-	}
-	return x.entry(n - 1), true
+	return x.last(func(entry []byte) bool { return position(entry) <= pos })
 }
 
-func (x *Offset) entry(i int) Entry {
-	e := x.entries[i]
-	return Entry{Offset: x.base + int64(e>>32), Position: int64(uint32(e))}
-}
-
-// Len is the number of entries.
-func (x *Offset) Len() int {
+func (x *Offset) last(low func(entry []byte) bool) (Entry, bool) {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
-	return len(x.entries)
+	return offsetEntry(x.base, x.lastWhere(low))
+}
+
+// Rewind precedes Truncate. It reads the file if filed entries are to be removed.
+func (x *Offset) Rewind(open OpenFile, pos int64) error {
+	return x.rewind(open, checkOffsetEntry, func(entry []byte) bool { return position(entry) < pos })
 }
 
 // Truncate removes the entries of batches at or beyond position pos.
 func (x *Offset) Truncate(pos int64) {
-	x.mu.Lock()
-	n := sort.Search(len(x.entries), func(i int) bool { return int64(uint32(x.entries[i])) >= pos })
-	x.entries = x.entries[:n]
-	x.mu.Unlock()
-}
-
-// AppendTo appends the file's bytes to b.
-func (x *Offset) AppendTo(b []byte) []byte {
-	x.mu.RLock()
-	defer x.mu.RUnlock()
-	for _, e := range x.entries {
-		b = binary.BigEndian.AppendUint64(b, e)
-	}
-	return b
-}
-
-// ParseOffset reads an offset index. It returns an error if entries do not increase, or if the size
-// is no multiple of an entry's.
-func ParseOffset(base int64, b []byte) (*Offset, error) {
-	if len(b)%OffsetEntrySize != 0 {
-		return nil, fmt.Errorf("offset index: the size of %d bytes is not a multiple of %d", len(b), OffsetEntrySize)
-	}
-	x := &Offset{base: base, entries: make([]uint64, 0, len(b)/OffsetEntrySize)}
-	for i := 0; i < len(b); i += OffsetEntrySize {
-		e := binary.BigEndian.Uint64(b[i:])
-		if e>>63 != 0 || e>>31&1 != 0 {
-			return nil, fmt.Errorf("offset index: entry %d is negative", i/OffsetEntrySize)
-		}
-		if n := len(x.entries); n > 0 && (e>>32 <= x.entries[n-1]>>32 || uint32(e) <= uint32(x.entries[n-1])) {
-			return nil, fmt.Errorf("offset index: entry %d is not above the one before", n)
-		}
-		x.entries = append(x.entries, e)
-	}
-	return x, nil
+	x.truncate(func(entry []byte) bool { return position(entry) < pos })
 }
 
 // LookupFile is Lookup on an index file of size bytes. For a damaged file the result may be wrong,
 // but is never above target.
 func LookupFile(r io.ReaderAt, size, base, target int64) (Entry, bool, error) {
-	rel := target - base
-	return searchFile(r, size, base, func(e uint64) bool { return int64(e>>32) <= rel })
+	return searchOffsets(r, size, base, func(entry []byte) bool { return relativeOffset(entry) <= target-base })
 }
 
 // BeforeFile is Before on an index file of size bytes.
 func BeforeFile(r io.ReaderAt, size, base, pos int64) (Entry, bool, error) {
-	return searchFile(r, size, base, func(e uint64) bool { return int64(uint32(e)) <= pos })
+	return searchOffsets(r, size, base, func(entry []byte) bool { return position(entry) <= pos })
 }
 
-// searchFile finds the last entry for which low is true: by binary search with reads of single
-// entries, until a block remains, which is read at once.
-func searchFile(r io.ReaderAt, size, base int64, low func(uint64) bool) (Entry, bool, error) {
-	const block = 128
-	var buf [block * OffsetEntrySize]byte
-	from, upTo := int64(0), size/OffsetEntrySize
-	for upTo-from > block {
-		mid := (from + upTo) / 2
-		if err := readFull(r, buf[:OffsetEntrySize], mid*OffsetEntrySize); err != nil {
-			return Entry{}, false, err
-		}
-		if low(binary.BigEndian.Uint64(buf[:])) {
-			from = mid
-		} else {
-			upTo = mid
-		}
-	}
-	b := buf[:(upTo-from)*OffsetEntrySize]
-	if err := readFull(r, b, from*OffsetEntrySize); err != nil {
-		return Entry{}, false, err
-	}
-	for i := len(b) - OffsetEntrySize; i >= 0; i -= OffsetEntrySize {
-		if e := binary.BigEndian.Uint64(b[i:]); low(e) {
-			return Entry{Offset: base + int64(int32(e>>32)), Position: int64(uint32(e))}, true, nil
-		}
-	}
-	return Entry{Offset: base}, false, nil
-}
-
-func readFull(r io.ReaderAt, b []byte, off int64) error {
-	if len(b) == 0 {
-		return nil
-	}
-	n, err := r.ReadAt(b, off)
-	if n == len(b) {
-		return nil
-	}
-	if err == nil {
-		err = io.ErrUnexpectedEOF
-	}
-	return err
+func searchOffsets(r io.ReaderAt, size, base int64, low func(entry []byte) bool) (Entry, bool, error) {
+	_, entry, err := searchFile(r, size, OffsetEntrySize, low)
+	e, ok := offsetEntry(base, entry)
+	return e, ok, err
 }

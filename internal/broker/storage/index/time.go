@@ -5,8 +5,8 @@ package index
 import (
 	"encoding/binary"
 	"fmt"
-	"sort"
-	"sync"
+	"io"
+	"math"
 )
 
 // TimeEntry: no batch up to the one that ends with Offset has a larger timestamp than Timestamp.
@@ -15,29 +15,62 @@ type TimeEntry struct {
 	Offset    int64
 }
 
-// Time is the time index of a segment in memory, made by NewTime.
-type Time struct {
-	base int64
+func timestamp(entry []byte) int64    { return int64(binary.BigEndian.Uint64(entry)) }
+func offsetOfTime(entry []byte) int64 { return int64(int32(binary.BigEndian.Uint32(entry[8:]))) }
 
-	mu      sync.RWMutex
-	entries []timeEntry
+// timeEntry decodes the result of a search, which is nil if nothing was found.
+func timeEntry(base int64, entry []byte) (TimeEntry, bool) {
+	if entry == nil {
+		return TimeEntry{-1, base}, false
+	}
+	return TimeEntry{timestamp(entry), base + offsetOfTime(entry)}, true
 }
 
-type timeEntry struct {
-	ts  int64
-	rel int32
+func checkTimeEntry(previous, entry []byte) string {
+	switch {
+	case timestamp(entry) < 0 || offsetOfTime(entry) < 0:
+		return "negative"
+	case previous != nil && (timestamp(entry) <= timestamp(previous) || offsetOfTime(entry) < offsetOfTime(previous)):
+		return "not above the one before"
+	}
+	return ""
+}
+
+// Time is the time index of a segment that is not sealed. Its searches see only the entries in memory.
+type Time struct {
+	base int64
+	window
 }
 
 // NewTime returns an empty index of the segment at base.
-func NewTime(base int64) *Time { return &Time{base: base} }
+func NewTime(base int64) *Time { return &Time{base: base, window: window{entrySize: TimeEntrySize}} }
+
+// ParseTime reads a whole time index. Timestamps must increase, and offsets must not decrease.
+func ParseTime(base int64, b []byte) (*Time, error) {
+	x := NewTime(base)
+	if err := x.parse(b, checkTimeEntry); err != nil {
+		return nil, fmt.Errorf("time index: %w", err)
+	}
+	return x, nil
+}
+
+// LoadTime is ParseTime for a file of size bytes, of which it reads and checks only the last entries.
+func LoadTime(file io.ReaderAt, size, base int64) (*Time, error) {
+	x := NewTime(base)
+	if err := x.load(file, size, checkTimeEntry); err != nil {
+		return nil, fmt.Errorf("time index: %w", err)
+	}
+	return x, nil
+}
 
 // Append adds an entry, unless its timestamp does not increase.
 func (x *Time) Append(ts, offset int64) {
 	x.mu.Lock()
-	if n := len(x.entries); ts >= 0 && (n == 0 || ts > x.entries[n-1].ts) {
-		x.entries = append(x.entries, timeEntry{ts, int32(offset - x.base)})
+	defer x.mu.Unlock()
+	if n := len(x.recent); ts >= 0 && (n == 0 || ts > timestamp(x.recent[n-TimeEntrySize:])) {
+		x.recent = binary.BigEndian.AppendUint64(x.recent, uint64(ts))
+		x.recent = binary.BigEndian.AppendUint32(x.recent, uint32(offset-x.base))
 	}
-	x.mu.Unlock()
 }
 
 // Lookup returns the last entry with a timestamp at or below ts. The first record at or after ts is
@@ -45,70 +78,25 @@ func (x *Time) Append(ts, offset int64) {
 func (x *Time) Lookup(ts int64) (TimeEntry, bool) {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
-	n := sort.Search(len(x.entries), func(i int) bool { return x.entries[i].ts > ts })
-	if n == 0 {
-		return TimeEntry{-1, x.base}, false
-	}
-	return x.entry(n - 1), true
+	return timeEntry(x.base, x.lastWhere(func(entry []byte) bool { return timestamp(entry) <= ts }))
+}
+
+// LookupTimeFile is Lookup on an index file of size bytes. For a damaged file the result may be wrong, but is never above ts.
+func LookupTimeFile(file io.ReaderAt, size, base, ts int64) (TimeEntry, bool, error) {
+	_, entry, err := searchFile(file, size, TimeEntrySize, func(entry []byte) bool { return timestamp(entry) <= ts })
+	e, ok := timeEntry(base, entry)
+	return e, ok, err
 }
 
 // Last returns the last entry.
-func (x *Time) Last() (TimeEntry, bool) {
-	x.mu.RLock()
-	defer x.mu.RUnlock()
-	if len(x.entries) == 0 {
-		return TimeEntry{-1, x.base}, false
-	}
-	return x.entry(len(x.entries) - 1), true
-}
+func (x *Time) Last() (TimeEntry, bool) { return x.Lookup(math.MaxInt64) }
 
-func (x *Time) entry(i int) TimeEntry {
-	e := x.entries[i]
-	return TimeEntry{e.ts, x.base + int64(e.rel)}
-}
-
-// Len is the number of entries.
-func (x *Time) Len() int {
-	x.mu.RLock()
-	defer x.mu.RUnlock()
-	return len(x.entries)
+// Rewind precedes Truncate. It reads the file if filed entries are to be removed.
+func (x *Time) Rewind(open OpenFile, offset int64) error {
+	return x.rewind(open, checkTimeEntry, func(entry []byte) bool { return x.base+offsetOfTime(entry) < offset })
 }
 
 // Truncate removes the entries at or above offset.
 func (x *Time) Truncate(offset int64) {
-	x.mu.Lock()
-	n := sort.Search(len(x.entries), func(i int) bool { return x.base+int64(x.entries[i].rel) >= offset })
-	x.entries = x.entries[:n]
-	x.mu.Unlock()
-}
-
-// AppendTo appends the file's bytes to b.
-func (x *Time) AppendTo(b []byte) []byte {
-	x.mu.RLock()
-	defer x.mu.RUnlock()
-	for _, e := range x.entries {
-		b = binary.BigEndian.AppendUint64(b, uint64(e.ts))
-		b = binary.BigEndian.AppendUint32(b, uint32(e.rel))
-	}
-	return b
-}
-
-// ParseTime reads a time index. Timestamps must increase, and offsets must not decrease.
-func ParseTime(base int64, b []byte) (*Time, error) {
-	if len(b)%TimeEntrySize != 0 {
-		return nil, fmt.Errorf("time index: the size of %d bytes is not a multiple of %d", len(b), TimeEntrySize)
-	}
-	x := &Time{base: base, entries: make([]timeEntry, 0, len(b)/TimeEntrySize)}
-	for i := 0; i < len(b); i += TimeEntrySize {
-		e := timeEntry{int64(binary.BigEndian.Uint64(b[i:])), int32(binary.BigEndian.Uint32(b[i+8:]))}
-		n := len(x.entries)
-		if e.ts < 0 || e.rel < 0 {
-			return nil, fmt.Errorf("time index: entry %d is negative", n)
-		}
-		if n > 0 && (e.ts <= x.entries[n-1].ts || e.rel < x.entries[n-1].rel) {
-			return nil, fmt.Errorf("time index: entry %d is not above the one before", n)
-		}
-		x.entries = append(x.entries, e)
-	}
-	return x, nil
+	x.truncate(func(entry []byte) bool { return x.base+offsetOfTime(entry) < offset })
 }

@@ -24,8 +24,16 @@ type txnIndex struct {
 	changes int
 }
 
-func (x *txnIndex) truncate(end int64) {
-	x.entries = slices.DeleteFunc(slices.Clone(x.entries), func(t index.AbortedTxn) bool { return t.LastOffset >= end })
+// maxAborted is the number of aborted transactions at which a segment is rolled. Their entries take 512 KiB.
+const maxAborted = 1 << 14
+
+func (s *Segment) setAbortedLocked(entries []index.AbortedTxn) {
+	s.txns.entries = entries
+	s.txnIndexFull.Store(len(entries) >= maxAborted)
+}
+
+func (s *Segment) truncateAbortedLocked(end int64) {
+	s.setAbortedLocked(slices.DeleteFunc(slices.Clone(s.txns.entries), func(t index.AbortedTxn) bool { return t.LastOffset >= end }))
 }
 
 // BadIndexError is a transaction index that must be rebuilt.
@@ -76,6 +84,40 @@ func (s *Segment) Aborted() ([]index.AbortedTxn, error) {
 	}
 }
 
+// AbortedSearch is the result of SearchAborted.
+type AbortedSearch struct {
+	Found []index.AbortedTxn
+	// Done means that later segments have no more entries for the range.
+	Done bool
+}
+
+// SearchAborted is index.Aborted for a long transaction index in its file, without reading all of it. If ok is false, the caller
+// must use Aborted, which also tells what is wrong with the file.
+//
+// The first search of each process goes that way, so that the whole file is checked once, and its length is known.
+func (s *Segment) SearchAborted(found []index.AbortedTxn, from, upTo int64) (result AbortedSearch, ok bool) {
+	s.mu.Lock()
+	isLong := !s.txns.inMemory && s.txns.filed > index.TxnBlock
+	s.mu.Unlock()
+	if !isLong || !s.Acquire() {
+		return result, false
+	}
+	defer s.Release()
+
+	before, path := s.txnIndexNow()
+	err := s.readFileAt(path, func(file vfs.File, size int64) (err error) {
+		if size != int64(before.filed)*index.TxnEntrySize {
+			return errTxnIndexLost
+		}
+		result.Found, result.Done, err = index.AbortedInFile(found, file, size, s.base, from, upTo)
+		return err
+	})
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return result, err == nil && s.txns.changes == before.changes
+}
+
 // readAborted reads a file that must have at least filed entries.
 //
 // Differs from Kafka, for which a missing file always means that no transaction was aborted.
@@ -100,14 +142,15 @@ func (s *Segment) readAborted(path string, filed int) ([]index.AbortedTxn, error
 func (s *Segment) AddAborted(t index.AbortedTxn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.txns.entries = append(s.txns.entries, t)
+	s.setAbortedLocked(append(s.txns.entries, t))
 }
 
 // SetAborted replaces the transaction index, when it was rebuilt.
 func (s *Segment) SetAborted(entries []index.AbortedTxn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.txns.entries, s.txns.inMemory = slices.Clip(entries), true
+	s.setAbortedLocked(slices.Clip(entries))
+	s.txns.inMemory = true
 	s.txns.changes++
 }
 
@@ -146,5 +189,5 @@ func (s *Segment) writeAbortedLocked(sync bool) error {
 	for _, e := range x.entries {
 		content = index.AppendTxn(content, e)
 	}
-	return s.writeFile(TxnSuffix, content, sync)
+	return s.writeEnd(TxnSuffix, content, 0, sync)
 }

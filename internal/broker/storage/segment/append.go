@@ -37,6 +37,7 @@ func (s *Segment) Append(h *Handle, b []byte, vs []batch.View, ahead Ahead) erro
 		if s.sinceLast > int64(s.cfg.IndexInterval) {
 			offsets.Append(last, at)
 			times.Append(latest.Timestamp, latest.Offset)
+			s.spillIfDue(offsets, times)
 			s.sinceLast = 0
 		}
 		at += int64(len(v))
@@ -88,9 +89,12 @@ func (s *Segment) Undo(h vfs.File) error {
 }
 
 // IndexFull says that another append might not fit the indexes.
+//
+// Differs from Kafka, which does not limit the transaction index. Here that is in memory until the segment is sealed.
 func (s *Segment) IndexFull(maxBytes int) bool {
 	offsets, times := s.offsets.Load(), s.times.Load()
-	return (offsets != nil && offsets.Len() >= maxBytes/index.OffsetEntrySize) ||
+	return s.txnIndexFull.Load() ||
+		(offsets != nil && offsets.Len() >= maxBytes/index.OffsetEntrySize) ||
 		(times != nil && times.Len() >= maxBytes/index.TimeEntrySize-1)
 }
 

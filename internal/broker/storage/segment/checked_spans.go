@@ -73,6 +73,14 @@ func (c *checkedSpans) expire(now time.Time) {
 	}
 }
 
+// freeExpired gives up the memory of the spans, unless some still count.
+func (c *checkedSpans) freeExpired(now time.Time) {
+	c.expire(now)
+	if len(c.newer)+len(c.older) == 0 {
+		c.newer, c.older = nil, nil
+	}
+}
+
 // with adds n, and joins it with the spans that it touches.
 func (all spans) with(n span) spans {
 	if k := len(all); k > 0 && all[k-1].upTo == n.from { // an append

@@ -4,6 +4,7 @@ package segment
 
 import (
 	"errors"
+	"io"
 	"io/fs"
 
 	"gregor/internal/base/vfs"
@@ -23,7 +24,10 @@ type Range struct {
 	View *View
 }
 
-const indexWrong = "an index entry names no batch"
+const (
+	indexWrong = "an index entry names no batch"
+	indexCut   = "the offset index is cut"
+)
 
 // Find returns the batches from the one that holds offset from (or the first
 // above it) up to offset upTo, at most maxBytes of them, with minOne at least
@@ -95,10 +99,7 @@ func (s *Segment) Near(offset int64) (pos int64, ok bool) {
 	if pos, ok := s.marked(offset); ok {
 		return pos, true
 	}
-	e, _, bad, err := s.entryFor(func(x *index.Offset) (index.Entry, bool) { return x.Lookup(offset) },
-		func(h vfs.File, size int64) (index.Entry, bool, error) {
-			return index.LookupFile(h, size, s.base, offset)
-		})
+	e, _, bad, err := s.entryByOffset(offset)
 	return e.Position, err == nil && bad == ""
 }
 
@@ -177,10 +178,7 @@ func (s *Segment) locate(h vfs.File, offset, size, next int64) (pos, base int64,
 	if pos, ok := s.marked(offset); ok && pos < size {
 		return pos, offset, "", nil
 	}
-	e, ok, bad, err := s.entryFor(func(x *index.Offset) (index.Entry, bool) { return x.Lookup(offset) },
-		func(h vfs.File, size int64) (index.Entry, bool, error) {
-			return index.LookupFile(h, size, s.base, offset)
-		})
+	e, ok, bad, err := s.entryByOffset(offset)
 	if err != nil || bad != "" {
 		return 0, 0, bad, err
 	}
@@ -225,10 +223,7 @@ func (s *Segment) checkBatch(h vfs.File, pos, base int64) (bad string, err error
 // lastBoundary finds the last boundary in (pos, limit], or after the first batch when
 // minOne and that one is larger.
 func (s *Segment) lastBoundary(h vfs.File, pos, base, stop, limit int64, minOne bool) (at, offset int64, bad string, err error) {
-	e, ok, bad, err := s.entryFor(func(x *index.Offset) (index.Entry, bool) { return x.Before(limit) },
-		func(h vfs.File, size int64) (index.Entry, bool, error) {
-			return index.BeforeFile(h, size, s.base, limit)
-		})
+	e, ok, bad, err := s.entryByPosition(limit)
 	if err != nil || bad != "" {
 		return 0, 0, bad, err
 	}
@@ -295,19 +290,36 @@ func (s *Segment) walkFrom(h vfs.File, e index.Entry, known bool, upTo int64, vi
 	return "", nil
 }
 
-// entryFor asks the index, in memory or in its file.
+func (s *Segment) entryByOffset(offset int64) (e index.Entry, ok bool, bad string, err error) {
+	return s.entryFor(offset, (*index.Offset).Lookup, index.LookupFile)
+}
+
+func (s *Segment) entryByPosition(pos int64) (e index.Entry, ok bool, bad string, err error) {
+	return s.entryFor(pos, (*index.Offset).Before, index.BeforeFile)
+}
+
+// entryFor asks the index, in memory and then in its file.
 func (s *Segment) entryFor(
-	mem func(*index.Offset) (index.Entry, bool), file func(h vfs.File, size int64) (index.Entry, bool, error),
+	target int64, inMemory func(*index.Offset, int64) (index.Entry, bool),
+	inFile func(file io.ReaderAt, size, base, target int64) (index.Entry, bool, error),
 ) (e index.Entry, ok bool, bad string, err error) {
-	if x := s.offsets.Load(); x != nil {
-		e, ok = mem(x)
-		return e, ok, "", nil
+	x := s.offsets.Load()
+	var filed int64
+	if x != nil {
+		e, ok = inMemory(x, target)
+		if ok {
+			return e, true, "", nil
+		}
+		filed = x.FiledBytes()
+		if filed == 0 {
+			return e, false, "", nil
+		}
 	}
+
 	h, err := s.cfg.Files.Acquire(s.Path(IndexSuffix))
 	if errors.Is(err, fs.ErrNotExist) {
-		if x := s.offsets.Load(); x != nil { // rebuilt meanwhile
-			e, ok = mem(x)
-			return e, ok, "", nil
+		if s.offsets.Load() != x { // rebuilt meanwhile
+			return s.entryFor(target, inMemory, inFile)
 		}
 		return e, false, "the offset index is missing", nil
 	}
@@ -315,15 +327,23 @@ func (s *Segment) entryFor(
 		return e, false, "", err
 	}
 	defer h.Release()
-	size, err := h.Size()
+
+	size := filed
+	if x == nil {
+		size, err = h.Size()
+	}
 	if err != nil {
 		return e, false, "", err
 	}
 	if size%index.OffsetEntrySize != 0 {
-		return e, false, "the offset index is cut", nil
+		return e, false, indexCut, nil
 	}
-	e, ok, err = file(h, size)
-	if err == nil && ok && (e.Offset < s.base || e.Position < 0) {
+
+	e, ok, err = inFile(h, size, s.base, target)
+	switch {
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		return e, false, indexCut, nil
+	case err == nil && ok && (e.Offset < s.base || e.Position < 0):
 		return e, ok, indexWrong, nil
 	}
 	return e, ok, "", err
@@ -388,21 +408,16 @@ var ErrStop = errStop
 // after ts, near it: where a search may begin.
 func (s *Segment) FirstAtTime(ts int64) (int64, error) {
 	for try := 0; ; try++ {
-		t := s.times.Load()
-		if t == nil {
-			var reason string
-			t, reason = readIndex(s, TimeSuffix, index.ParseTime)
-			if reason != "" {
-				if try > 0 {
-					return s.base, nil
-				}
-				if err := s.Rebuild(reason); err != nil {
-					return 0, err
-				}
-				continue
+		e, ok, err := s.entryByTime(ts - 1) // an entry at ts itself may name a later batch
+		if err != nil {
+			if try > 0 {
+				return s.base, nil
 			}
+			if err := s.Rebuild(err.Error()); err != nil {
+				return 0, err
+			}
+			continue
 		}
-		e, ok := t.Lookup(ts - 1) // an entry at ts itself may name a later batch
 		if !ok {
 			return s.base, nil
 		}
@@ -421,6 +436,29 @@ func (s *Segment) FirstAtTime(ts int64) (int64, error) {
 			return 0, err
 		}
 	}
+}
+
+// entryByTime asks the time index, in memory and then in its file.
+func (s *Segment) entryByTime(ts int64) (e index.TimeEntry, ok bool, err error) {
+	x := s.times.Load()
+	if x != nil {
+		e, ok = x.Lookup(ts)
+		if ok || x.FiledBytes() == 0 {
+			return e, ok, nil
+		}
+	}
+
+	err = s.readFileAt(s.Path(TimeSuffix), func(file vfs.File, size int64) (err error) {
+		if x != nil {
+			size = x.FiledBytes()
+		}
+		if size%index.TimeEntrySize != 0 {
+			return errors.New("the time index is cut")
+		}
+		e, ok, err = index.LookupTimeFile(file, size, s.base, ts)
+		return err
+	})
+	return e, ok, err
 }
 
 // VerifyMaxTime compares the largest timestamp with the batch that has it; when

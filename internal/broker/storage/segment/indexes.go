@@ -4,25 +4,29 @@ package segment
 
 import (
 	"cmp"
+	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"math"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/index"
+	"gregor/internal/protocol/batch"
 )
 
 var indexSuffixes = []string{IndexSuffix, TimeSuffix, TxnSuffix}
 
-// loadIndexes brings the indexes into memory, reading or rebuilding them; wmu
+// loadIndexes brings the ends of the indexes into memory, reading or rebuilding them; wmu
 // is held.
 func (s *Segment) loadIndexes() error {
 	if s.offsets.Load() != nil && s.times.Load() != nil {
 		return nil
 	}
 	size, _ := s.End()
-	x, reason := readIndex(s, IndexSuffix, index.ParseOffset)
-	t, reason2 := readIndex(s, TimeSuffix, index.ParseTime)
+	x, reason := readIndex(s, IndexSuffix, index.LoadOffset)
+	t, reason2 := readIndex(s, TimeSuffix, index.LoadTime)
 	if reason == "" && size > 0 {
 		if e, ok := x.Before(1 << 62); ok && e.Position >= size {
 			reason = "it points beyond the end of the segment"
@@ -33,22 +37,66 @@ func (s *Segment) loadIndexes() error {
 		s.times.Store(t)
 		return nil
 	}
-	return s.rebuildLocked(s.Path(IndexSuffix), reason+reason2)
+	_, err := s.rebuildLocked(reason + reason2)
+	return err
 }
 
-func readIndex[T any](s *Segment, kind string, parse func(int64, []byte) (T, error)) (t T, reason string) {
-	b, err := vfs.ReadFile(s.cfg.Files.fs, s.Path(kind))
-	if err == nil {
-		t, err = parse(s.base, b)
+// rewindIndexes prepares the indexes for a truncation at a position and an offset; wmu is held.
+func (s *Segment) rewindIndexes(pos, end int64) error {
+	if err := s.loadIndexes(); err != nil {
+		return err
 	}
+
+	opener := func(kind string) index.OpenFile {
+		return func(read func(io.ReaderAt) error) error {
+			return s.readFileAt(s.Path(kind), func(file vfs.File, _ int64) error { return read(file) })
+		}
+	}
+	rewind := func() error {
+		if err := s.offsets.Load().Rewind(opener(IndexSuffix), pos); err != nil {
+			return err
+		}
+		return s.times.Load().Rewind(opener(TimeSuffix), end)
+	}
+	invalid := rewind()
+	if invalid == nil {
+		return nil
+	}
+
+	if _, err := s.rebuildLocked(invalid.Error()); err != nil {
+		return err
+	}
+	return rewind()
+}
+
+// readFileAt calls read with an index file and its size.
+func (s *Segment) readFileAt(path string, read func(file vfs.File, size int64) error) error {
+	file, err := s.cfg.Files.fs.Open(path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }()
+
+	size, err := file.Size()
+	if err != nil {
+		return err
+	}
+	return read(file, size)
+}
+
+func readIndex[T any](s *Segment, kind string, load func(file io.ReaderAt, size, base int64) (T, error)) (t T, reason string) {
+	err := s.readFileAt(s.Path(kind), func(file vfs.File, size int64) (err error) {
+		t, err = load(file, size, s.base)
+		return err
+	})
 	if err != nil {
 		return t, err.Error()
 	}
 	return t, ""
 }
 
-// Activate makes an opened segment ready for appends: its indexes are brought
-// into memory, its transaction index too.
+// Activate makes an opened segment ready for appends: the ends of its indexes are brought
+// into memory, and its transaction index.
 func (s *Segment) Activate() error {
 	s.wmu.Lock()
 	defer s.wmu.Unlock()
@@ -61,6 +109,7 @@ func (s *Segment) Activate() error {
 	}
 	s.SetAborted(ts)
 	s.active = true
+	s.shrinkIndexesLocked()
 	return nil
 }
 
@@ -82,34 +131,30 @@ func (s *Segment) WriteIndexes(sync bool) error {
 func (s *Segment) writeIndexesLocked(sync bool) error {
 	x, t := s.offsets.Load(), s.times.Load()
 	if x != nil {
-		if err := s.writeFile(IndexSuffix, x.AppendTo(nil), sync); err != nil {
+		if err := s.writeEnd(IndexSuffix, x.AppendTo(nil), x.FiledBytes(), sync); err != nil {
 			return err
 		}
 	}
 	if t != nil {
 		latest := s.MaxTime()
 		t.Append(latest.Timestamp, latest.Offset)
-		if err := s.writeFile(TimeSuffix, t.AppendTo(nil), sync); err != nil {
+		if err := s.writeEnd(TimeSuffix, t.AppendTo(nil), t.FiledBytes(), sync); err != nil {
 			return err
 		}
 	}
 	return s.writeAbortedLocked(sync)
 }
 
-// writeFile writes one index file. It needs no atomic replacement: what a
+// writeEnd replaces an index file from a position on. It needs no atomic replacement: what a
 // crash leaves is rebuilt, because the recovery point moves past the segment
 // only after this.
-func (s *Segment) writeFile(kind string, b []byte, sync bool) error {
-	fsys, path := s.cfg.Files.fs, s.Path(kind)
-	f, err := fsys.OpenRW(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		f, err = fsys.Create(path)
-	}
+func (s *Segment) writeEnd(kind string, b []byte, at int64, sync bool) error {
+	f, err := s.openForWriting(kind)
 	if err != nil {
 		return err
 	}
-	if _, err = f.WriteAt(b, 0); err == nil {
-		err = f.Truncate(int64(len(b)))
+	if _, err = f.WriteAt(b, at); err == nil {
+		err = f.Truncate(at + int64(len(b)))
 	}
 	if err == nil && sync {
 		err = f.Sync()
@@ -118,15 +163,60 @@ func (s *Segment) writeFile(kind string, b []byte, sync bool) error {
 	return err
 }
 
+func (s *Segment) openForWriting(kind string) (vfs.File, error) {
+	fsys, path := s.cfg.Files.fs, s.Path(kind)
+	f, err := fsys.OpenRW(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		s.cfg.Files.Forget(path) // A removed file of that name may still be open.
+		return fsys.Create(path)
+	}
+	return f, err
+}
+
 // Rebuild reads the whole segment, recreates its offset and time index, and
 // notes what is damaged.
 func (s *Segment) Rebuild(reason string) error {
 	s.wmu.Lock()
 	defer s.wmu.Unlock()
-	return s.rebuildLocked(s.Path(IndexSuffix), reason)
+	written, err := s.rebuildLocked(reason)
+	if written {
+		s.offsets.Store(nil)
+		s.times.Store(nil)
+	}
+	return err
 }
 
-func (s *Segment) rebuildLocked(path, reason string) error {
+// indexBytes bounds the memory for the whole indexes of size bytes of batches, with room for the growth of their slices.
+func (s *Segment) indexBytes(size int64) int64 {
+	entries := size / int64(max(s.cfg.IndexInterval, batch.HeaderSize))
+	return 2 * entries * (index.OffsetEntrySize + index.TimeEntrySize)
+}
+
+// rebuildLocked leaves the indexes in memory. If they were in their files before, written tells that they are there again.
+//
+// The files of a sealed segment are not written during the scan. After a kill, a part of the time index would pass for all of it,
+// and the segment would seem older than it is.
+func (s *Segment) rebuildLocked(reason string) (written bool, _ error) {
+	old := s.offsets.Load()
+	if old == nil {
+		size, _ := s.End()
+		release, err := memory.Process().Reserve(context.Background(), memory.Indexes, s.indexBytes(size))
+		if err != nil {
+			return false, err
+		}
+		defer release()
+	}
+
+	if err := s.scanAgain(reason, old != nil && old.FiledBytes() > 0); err != nil {
+		return false, err
+	}
+	// If the files cannot be written, the indexes stay in memory until the next start.
+	written = old == nil && s.writeIndexesLocked(false) == nil
+	s.cfg.Files.Forget(s.Path(IndexSuffix))
+	return written, nil
+}
+
+func (s *Segment) scanAgain(reason string, spill bool) error {
 	h, err := s.File()
 	if err != nil {
 		return err
@@ -136,12 +226,11 @@ func (s *Segment) rebuildLocked(path, reason string) error {
 		return err
 	}
 	size, next := s.End()
-	inMemory := s.offsets.Load() != nil
 	known := s.Damages()
 	if next <= s.base {
 		next = math.MaxInt64 // not known yet
 	}
-	r, err := s.recoverLocked(h, size, next, math.MaxInt64, math.MaxInt64, nil)
+	r, err := s.recoverLocked(h, scan{size: size, maxNext: next, durable: math.MaxInt64, kept: math.MaxInt64, spill: spill})
 	if err != nil {
 		return err
 	}
@@ -159,23 +248,12 @@ func (s *Segment) rebuildLocked(path, reason string) error {
 			last.Next = next
 		}
 	} else if s.cfg.Hooks.Rebuilt != nil {
-		s.cfg.Hooks.Rebuilt(path, reason)
+		s.cfg.Hooks.Rebuilt(s.Path(IndexSuffix), reason)
 	}
 	for _, d := range r.Damage {
 		if s.cfg.Hooks.Damaged != nil && !sameHole(known, d) {
 			s.cfg.Hooks.Damaged(d)
 		}
-	}
-	if inMemory {
-		return nil
-	}
-	// The files of a sealed segment are rewritten, and stay in memory until
-	// the next start should that fail.
-	s.mu.Lock()
-	in := s.txns.inMemory
-	s.mu.Unlock()
-	if err := s.writeIndexesLocked(false); err == nil && !in {
-		s.cfg.Files.Forget(s.Path(IndexSuffix))
 	}
 	return nil
 }

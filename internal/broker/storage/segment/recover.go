@@ -46,12 +46,27 @@ func (s *Segment) Recover(durable, until int64, visit func(pos int64, v batch.Vi
 	if until < math.MaxInt64 && s.cfg.mayBeCompacted(until) {
 		kept = 0 // what is missing before the next segment may never have been
 	}
-	return s.recoverLocked(h, size, math.MaxInt64, durable, kept, visit)
+	return s.recoverLocked(h, scan{size: size, maxNext: math.MaxInt64, durable: durable, kept: kept, spill: true, visit: visit})
 }
 
-// recoverLocked walks the first size bytes. Zeroes behind offset kept are
-// those kept ahead of the end.
-func (s *Segment) recoverLocked(h vfs.File, size, maxNext, durable, kept int64, visit func(int64, batch.View) error) (Recovered, error) {
+// A scan is a reading of a whole segment.
+type scan struct {
+	// size is the number of bytes to read.
+	size int64
+	// maxNext is the offset at which the segment ends, or MaxInt64 if that is unknown.
+	maxNext int64
+	// durable is the offset below which invalid bytes are damage.
+	durable int64
+	// kept is the offset behind which zeroes are those that were written ahead of the end.
+	kept int64
+	// spill lets the scan write the index files, so that only their last entries stay in memory.
+	spill bool
+	// visit may be nil.
+	visit func(pos int64, v batch.View) error
+}
+
+func (s *Segment) recoverLocked(h vfs.File, how scan) (Recovered, error) {
+	size, maxNext, visit := how.size, how.maxNext, how.visit
 	x, t := index.NewOffset(s.base), index.NewTime(s.base)
 	latest := index.TimeEntry{Timestamp: -1, Offset: s.base}
 	r := Recovered{Size: size, Good: size, Next: s.base}
@@ -66,7 +81,7 @@ func (s *Segment) recoverLocked(h vfs.File, size, maxNext, durable, kept int64, 
 	}
 	// No later batch confirms the base offset of the last batch. After a gap it is accepted only if it
 	// ends at or below the known end.
-	knownEnd := min(maxNext, kept)
+	knownEnd := min(maxNext, how.kept)
 	if knownEnd == math.MaxInt64 {
 		knownEnd = -1
 	}
@@ -92,6 +107,9 @@ func (s *Segment) recoverLocked(h vfs.File, size, maxNext, durable, kept int64, 
 				x.Append(v.LastOffset(), p)
 				t.Append(latest.Timestamp, latest.Offset)
 				since = 0
+				if how.spill {
+					s.spillIfDue(x, t)
+				}
 			}
 			since += int64(v.Size())
 			r.Next = v.NextOffset()
@@ -107,7 +125,7 @@ func (s *Segment) recoverLocked(h vfs.File, size, maxNext, durable, kept int64, 
 		if reason == "" {
 			break
 		}
-		if end >= content && r.Next >= kept {
+		if end >= content && r.Next >= how.kept {
 			r.Size, r.Good = end, end
 			break
 		}
@@ -117,7 +135,7 @@ func (s *Segment) recoverLocked(h vfs.File, size, maxNext, durable, kept int64, 
 		if err != nil {
 			return r, err
 		}
-		if r.Next >= durable {
+		if r.Next >= how.durable {
 			r.Good, r.Followed, r.Reason = end, found, reason
 			break
 		}
@@ -140,6 +158,9 @@ func (s *Segment) recoverLocked(h vfs.File, size, maxNext, durable, kept int64, 
 	}
 	s.offsets.Store(x)
 	s.times.Store(t)
+	if how.spill {
+		s.shrinkIndexesLocked()
+	}
 	s.firstTime, s.sinceLast = first, 0
 	if r.Size < size {
 		s.zeroed = size
@@ -221,7 +242,7 @@ func (s *Segment) Measure() error {
 		return err
 	}
 	if bad != "" {
-		r, err := s.recoverLocked(h, size, math.MaxInt64, math.MaxInt64, math.MaxInt64, nil)
+		r, err := s.recoverLocked(h, scan{size: size, maxNext: math.MaxInt64, durable: math.MaxInt64, kept: math.MaxInt64, spill: true})
 		if err != nil {
 			return err
 		}
@@ -255,7 +276,7 @@ func (s *Segment) OpenSealed(next int64) error {
 	if fi.Size() == 0 {
 		return nil
 	}
-	t, reason := readIndex(s, TimeSuffix, index.ParseTime)
+	t, reason := readIndex(s, TimeSuffix, index.LoadTime)
 	if reason == "" {
 		if _, err := s.cfg.Files.fs.Stat(s.Path(IndexSuffix)); err != nil {
 			reason = err.Error()

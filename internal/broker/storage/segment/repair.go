@@ -24,7 +24,7 @@ func (s *Segment) Adopt(size, next int64) error {
 	if err := h.Truncate(size); err != nil {
 		return err
 	}
-	r, err := s.recoverLocked(h, size, next, math.MaxInt64, next, nil)
+	r, err := s.recoverLocked(h, scan{size: size, maxNext: next, durable: math.MaxInt64, kept: next, spill: true})
 	if err != nil {
 		return err
 	}

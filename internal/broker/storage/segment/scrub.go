@@ -4,7 +4,6 @@ package segment
 
 import (
 	"gregor/internal/base/vfs"
-	"gregor/internal/broker/storage/index"
 	"gregor/internal/protocol/batch"
 )
 
@@ -73,10 +72,7 @@ func (s *Segment) truncations() int {
 // boundary is where the first batch at or behind pos begins.
 func (s *Segment) boundary(h vfs.File, pos int64) (at int64, err error) {
 	err = s.repairing(s.base, func() (int64, string, error) {
-		e, ok, bad, err := s.entryFor(func(x *index.Offset) (index.Entry, bool) { return x.Before(pos) },
-			func(h vfs.File, size int64) (index.Entry, bool, error) {
-				return index.BeforeFile(h, size, s.base, pos)
-			})
+		e, ok, bad, err := s.entryByPosition(pos)
 		if err != nil || bad != "" {
 			return pos, bad, err
 		}

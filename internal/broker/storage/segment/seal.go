@@ -30,8 +30,10 @@ func (s *Segment) Seal() error {
 	s.offsets.Store(nil)
 	s.times.Store(nil)
 	s.mu.Lock()
-	s.txns.entries, s.txns.inMemory = nil, false
+	s.setAbortedLocked(nil)
+	s.txns.inMemory = false
 	s.mu.Unlock()
+	s.ForgetReads()
 	return nil
 }
 

@@ -60,6 +60,8 @@ type Config struct {
 	Hooks Hooks
 	// IndexInterval is the number of bytes between index entries.
 	IndexInterval int
+	// IndexWindow returns how many entries of each index a segment that is appended to may keep in memory. Nil: MaxIndexWindow.
+	IndexWindow func() int
 	// MayBeCompacted tells whether compaction explains missing offsets that end at next. After any other gap a last batch
 	// is not accepted if it ends above what is known to be durable. Nil: it never does.
 	MayBeCompacted func(next int64) bool
@@ -88,13 +90,15 @@ type Segment struct {
 	wmu          sync.Mutex // one writer at a time
 	sinceLast    int64      // bytes since the last index entry
 	firstTime    int64      // of the first batch; unknown when < -1
-	active       bool       // takes appends: the indexes stay in memory
+	active       bool       // takes appends: the newest entries of the indexes stay in memory
 	zeroed       int64      // the file may reach up to here, zeroes behind the end; see ahead.go
 	preallocated bool       // the file may have blocks behind its end
 	created      time.Time
 
 	offsets atomic.Pointer[index.Offset] // nil: in the file
 	times   atomic.Pointer[index.Time]   // nil: in the file
+	// txnIndexFull is set while txns has maxAborted entries or more, so that an append need not take mu to know it.
+	txnIndexFull atomic.Bool
 
 	mu      sync.Mutex // guards what follows; leaf
 	dir     string
@@ -112,8 +116,8 @@ type Segment struct {
 	// uncachedBelow is the end of the last append to a tail.
 	uncachedBelow int64
 
-	// logPath is the log file's path under logPathDir and logPathSuffix.
-	logPath, logPathDir, logPathSuffix string
+	// logPath is the log file's path. It is "" after a change of dir or suffix, and when the segment rests.
+	logPath string
 }
 
 func newSegment(cfg Config, dir string, base int64) *Segment {
@@ -177,9 +181,8 @@ func (s *Segment) pathLocked(kind string) string {
 	if kind != LogSuffix {
 		return filepath.Join(s.dir, FileName(s.base, kind)+s.suffix)
 	}
-	if s.logPath == "" || s.logPathDir != s.dir || s.logPathSuffix != s.suffix {
+	if s.logPath == "" {
 		s.logPath = filepath.Join(s.dir, FileName(s.base, kind)+s.suffix)
-		s.logPathDir, s.logPathSuffix = s.dir, s.suffix
 	}
 	return s.logPath
 }
@@ -251,7 +254,7 @@ func (s *Segment) Moved(dir string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	from := s.pathLocked(LogSuffix)
-	s.dir = dir
+	s.dir, s.logPath = dir, ""
 	s.txns.changes++
 	s.cfg.Files.Renamed(from, s.pathLocked(LogSuffix))
 }
@@ -280,7 +283,7 @@ func (s *Segment) Rename(suffix string) error {
 			s.cfg.Files.Forget(from) // another segment may get that name
 		}
 	}
-	s.suffix = suffix
+	s.suffix, s.logPath = suffix, ""
 	return nil
 }
 

@@ -29,6 +29,9 @@ func (s *Segment) Truncate(offset int64) (size, next int64, err error) {
 	// Compaction leaves gaps: the batch may begin above offset, and what the
 	// log lost between is to be fetched again all the same.
 	base = min(base, offset)
+	if err := s.rewindIndexes(pos, base); err != nil {
+		return 0, 0, err
+	}
 	if err := h.Truncate(pos); err != nil {
 		return 0, 0, err
 	}
@@ -42,9 +45,6 @@ func (s *Segment) Truncate(offset int64) (size, next int64, err error) {
 // truncateLocked drops from memory what is known of [pos, ...), with wmu held. The
 // new end is end.
 func (s *Segment) truncateLocked(h vfs.File, pos, end int64) error {
-	if err := s.loadIndexes(); err != nil {
-		return err
-	}
 	s.offsets.Load().Truncate(pos)
 	s.times.Load().Truncate(end)
 	latest := index.TimeEntry{Timestamp: -1, Offset: s.base}
@@ -52,9 +52,7 @@ func (s *Segment) truncateLocked(h vfs.File, pos, end int64) error {
 	if e, ok := s.times.Load().Last(); ok {
 		latest = e
 		// What follows the last time entry is not indexed: look at it.
-		if o, ok := s.offsets.Load().Lookup(e.Offset); ok {
-			from = o.Position
-		}
+		from = s.positionBefore(h, e.Offset, pos)
 	}
 	_, _, err := Walk(h, from, pos, s.base, false, func(_ int64, v batch.View) error {
 		if v.MaxTimestamp() > latest.Timestamp {
@@ -76,8 +74,26 @@ func (s *Segment) truncateLocked(h vfs.File, pos, end int64) error {
 	s.cuts++
 	s.checked.truncate(pos)
 	s.damage = holesBelow(s.damage, end)
-	s.txns.truncate(end)
+	s.truncateAbortedLocked(end)
 	return nil
+}
+
+// positionBefore returns where a batch begins that ends at or below offset, within the first size bytes. If the index cannot tell,
+// that is the first batch.
+func (s *Segment) positionBefore(h vfs.File, offset, size int64) int64 {
+	x := s.offsets.Load()
+	if e, ok := x.Lookup(offset); ok || x.FiledBytes() == 0 {
+		return e.Position
+	}
+
+	e, ok, bad, err := s.entryByOffset(offset)
+	if !ok || bad != "" || err != nil {
+		return 0
+	}
+	if bad, err := s.walkFrom(h, e, true, size, func(int64, batch.View) error { return errStop }); bad != "" || err != nil {
+		return 0
+	}
+	return e.Position
 }
 
 // TruncateBytes truncates the file to size and syncs it: if a power cut undid the truncation and kept later
