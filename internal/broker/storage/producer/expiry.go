@@ -19,7 +19,7 @@ import (
 // Mark says that the batches below Offset were appended no later than Time, in ms since 1970.
 type Mark struct{ Offset, Time int64 }
 
-func (e *entry) hasExpired(bound Mark) bool {
+func (e *status) hasExpired(bound Mark) bool {
 	// The timestamp of a marker is its coordinator's, and no client's.
 	hasRecentMarker := e.markerMayFollow && e.lastTimestamp > bound.Time
 	return e.txnFirst < 0 && e.lastOffset < bound.Offset && !hasRecentMarker
@@ -28,10 +28,10 @@ func (e *entry) hasExpired(bound Mark) bool {
 // Expire removes the producers without an open transaction whose batches all lie below bound, and returns their number.
 // Batches below it that are applied later do not bring them back.
 func (t *Table) Expire(bound Mark) int {
-	before := len(t.entries)
+	before := t.Len()
 	t.expired = bound
-	maps.DeleteFunc(t.entries, func(_ int64, e *entry) bool { return e.hasExpired(bound) })
-	return before - len(t.entries)
+	t.entries.deleteExpired(bound)
+	return before - t.Len()
 }
 
 // RaiseExpired is Expire only for the batches that are applied from now on. It does not search the table.

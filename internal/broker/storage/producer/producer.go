@@ -80,7 +80,14 @@ func (m Meta) FirstSeq() int32 {
 // First is the batch's first offset.
 func (m Meta) First() int64 { return m.LastOffset - int64(m.OffsetDelta) }
 
+// entry is all that is known of a producer. The table stores it packed (entries.go).
 type entry struct {
+	status
+	batches [Retained]Meta
+}
+
+// status is an entry without its batches.
+type status struct {
 	txnFirst         int64 // -1: none
 	lastTimestamp    int64 // timestamp of its records, which may be old
 	lastOffset       int64 // of its last batch or marker
@@ -90,11 +97,10 @@ type entry struct {
 	// markerMayFollow is set for a transactional producer from a snapshot, until its next batch. A snapshot lacks the offsets
 	// of markers, so lastOffset may be too low.
 	markerMayFollow bool
-	batches         [Retained]Meta
 }
 
 func newEntry() entry {
-	return entry{txnFirst: -1, lastTimestamp: -1, coordinatorEpoch: -1, epoch: batch.NoEpoch}
+	return entry{status: status{txnFirst: -1, lastTimestamp: -1, coordinatorEpoch: -1, epoch: batch.NoEpoch}}
 }
 
 func (e *entry) lastSeq() int32 {
@@ -134,7 +140,7 @@ type Completed struct {
 
 // Table is the state of all producers of a log. Use NewTable.
 type Table struct {
-	entries map[int64]*entry
+	entries entries
 	ongoing []txn // by first offset
 	ended   []txn // by first offset
 	update  Update
@@ -146,21 +152,21 @@ type Table struct {
 }
 
 // NewTable makes an empty table.
-func NewTable() *Table { return &Table{entries: map[int64]*entry{}} }
+func NewTable() *Table { return &Table{} }
 
 // Len is the number of producers.
-func (t *Table) Len() int { return len(t.entries) }
+func (t *Table) Len() int { return t.entries.len() }
 
 // Knows tells whether the table has a producer.
-func (t *Table) Knows(pid int64) bool { return t.entries[pid] != nil }
+func (t *Table) Knows(pid int64) bool { return t.entries.status(pid) != nil }
 
 // Clear removes everything; verification guards that were returned before become invalid.
-func (t *Table) Clear() { *t = Table{entries: map[int64]*entry{}, lastGuard: t.lastGuard} }
+func (t *Table) Clear() { *t = Table{lastGuard: t.lastGuard} }
 
 // Duplicate returns the original of v, if v is a duplicate.
 func (t *Table) Duplicate(v batch.View) (Meta, bool) {
-	e := t.entries[v.ProducerID()]
-	if e == nil || e.epoch != v.ProducerEpoch() || v.BaseSequence() == batch.NoSequence {
+	e := t.entries.get(v.ProducerID())
+	if e.epoch != v.ProducerEpoch() || v.BaseSequence() == batch.NoSequence {
 		return Meta{}, false
 	}
 	first, last := v.BaseSequence(), v.LastSequence()
@@ -181,10 +187,14 @@ type Update struct {
 	guarded   bool
 	guard     uint64
 	pending   []pending
+	places    map[int64]int // It has the index of each producer in pending, once there are more than fewPending.
 	started   []txn
 	completed []Completed
 	barrier   int64 // the offset after the last barrier; 0: there is none
 }
+
+// fewPending is the number of producers of an update that are searched one by one. A follower appends thousands at a time.
+const fewPending = 16
 
 type pending struct {
 	pid int64
@@ -217,7 +227,8 @@ func (u *Update) Add(v batch.View) error {
 		return nil
 	}
 	if v.IsBarrier() {
-		u.pending, u.barrier = u.pending[:0], v.NextOffset()
+		u.pending, u.places = u.pending[:0], nil
+		u.barrier = v.NextOffset()
 		return nil
 	}
 	p := u.entry(v.ProducerID())
@@ -259,17 +270,38 @@ func (u *Update) Add(v batch.View) error {
 }
 
 func (u *Update) entry(pid int64) *pending {
-	for i := range u.pending {
-		if u.pending[i].pid == pid {
-			return &u.pending[i]
-		}
+	if i, ok := u.find(pid); ok {
+		return &u.pending[i]
 	}
+
 	e := newEntry()
-	if old := u.t.entries[pid]; old != nil && u.barrier == 0 {
-		e = *old
+	if u.barrier == 0 {
+		e = u.t.entries.get(pid)
 	}
 	u.pending = append(u.pending, pending{pid: pid, e: e})
+
+	if len(u.pending) > fewPending {
+		if u.places == nil {
+			u.places = map[int64]int{}
+		}
+		for i := len(u.places); i < len(u.pending); i++ {
+			u.places[u.pending[i].pid] = i
+		}
+	}
 	return &u.pending[len(u.pending)-1]
+}
+
+func (u *Update) find(pid int64) (i int, ok bool) {
+	if u.places != nil {
+		i, ok = u.places[pid]
+		return i, ok
+	}
+	for i := range u.pending {
+		if u.pending[i].pid == pid {
+			return i, true
+		}
+	}
+	return 0, false
 }
 
 func (u *Update) checkSequence(pid int64, e *entry, epoch int16, first int32) error {
@@ -327,18 +359,14 @@ func (u *Update) Empty() bool { return len(u.pending) == 0 && u.barrier == 0 }
 // the last stable offset after it.
 func (t *Table) Apply(u *Update, ended func(c Completed, stable int64)) {
 	if u.barrier > 0 {
-		t.entries, t.guards = map[int64]*entry{}, nil
+		t.entries, t.guards = entries{}, nil
 	}
 	for i := range u.pending {
 		p := &u.pending[i]
-		switch e := t.entries[p.pid]; {
-		case p.e.hasExpired(t.expired):
-			delete(t.entries, p.pid)
-		case e != nil:
-			*e = p.e
-		default:
-			e := p.e
-			t.entries[p.pid] = &e
+		if p.e.hasExpired(t.expired) {
+			t.entries.delete(p.pid)
+		} else {
+			t.entries.set(p.pid, &p.e)
 		}
 		if p.txn && t.guards != nil {
 			delete(t.guards, p.pid)
@@ -368,6 +396,9 @@ func (t *Table) Apply(u *Update, ended func(c Completed, stable int64)) {
 	if u.barrier > 0 {
 		// A transaction is open at a barrier only if its records are deleted, and its marker was missed.
 		t.ongoing = slices.DeleteFunc(t.ongoing, func(x txn) bool { return x.first < u.barrier })
+	}
+	if cap(u.pending) > 2*fewPending { // Each log would keep the memory of its largest append.
+		*u = Update{}
 	}
 }
 
@@ -420,31 +451,26 @@ func (t *Table) FirstOpen() int64 {
 	return t.ongoing[0].first
 }
 
-// LastOffsets calls f for each producer with the last offset of its last data batch, or with -1 if
+// LastOffset returns a producer's epoch and the last offset of its last data batch, or -1 if
 // only a marker of its epoch is known. Compaction retains these batches.
-func (t *Table) LastOffsets(f func(pid int64, epoch int16, last int64)) {
-	for pid, e := range t.entries {
-		last := int64(-1)
-		if e.n > 0 {
-			last = e.batches[e.n-1].LastOffset
-		}
-		f(pid, e.epoch, last)
+func (t *Table) LastOffset(pid int64) (epoch int16, last int64, known bool) {
+	switch p := t.entries.byID[pid]; {
+	case p == nil:
+		return 0, 0, false
+	case p.n == 0:
+		return p.epoch, -1, true
+	default:
+		return p.epoch, p.last.LastOffset, true
 	}
 }
 
 // States lists the producers by id.
 func (t *Table) States() []State {
-	ss := make([]State, 0, len(t.entries))
-	for pid, e := range t.entries {
+	ss := make([]State, 0, t.Len())
+	for pid, e := range t.entries.inOrder() {
 		ss = append(ss, State{ProducerID: pid, Epoch: e.epoch, LastSequence: e.lastSeq(),
 			LastTimestamp: e.lastTimestamp, CoordinatorEpoch: e.coordinatorEpoch, TxnStart: e.txnFirst})
 	}
-	slices.SortFunc(ss, func(a, b State) int {
-		if a.ProducerID < b.ProducerID {
-			return -1
-		}
-		return 1
-	})
 	return ss
 }
 

@@ -37,15 +37,6 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func (t *Table) ids() []int64 {
-	ids := make([]int64, 0, len(t.entries))
-	for pid := range t.entries {
-		ids = append(ids, pid)
-	}
-	slices.Sort(ids)
-	return ids
-}
-
 // AppendSnapshot appends the snapshot file's bytes to b.
 func (t *Table) AppendSnapshot(b []byte) []byte { return t.appendSnapshot(b, 1) }
 
@@ -55,11 +46,10 @@ func (t *Table) AppendSnapshotOfAll(b []byte) []byte { return t.appendSnapshot(b
 
 func (t *Table) appendSnapshot(b []byte, batches int8) []byte {
 	start := len(b)
-	b = slices.Grow(b, snapshotHeader+snapshotEntry*len(t.entries))
+	b = slices.Grow(b, snapshotHeader+snapshotEntry*t.Len())
 	b = binary.BigEndian.AppendUint16(b, snapshotVersion)
 	b = binary.BigEndian.AppendUint64(b, 0) // The checksum and the count are set below.
-	for _, pid := range t.ids() {
-		e := t.entries[pid]
+	for pid, e := range t.entries.inOrder() {
 		last := Meta{LastOffset: -1, LastSeq: -1}
 		if e.n > 0 {
 			last = e.batches[e.n-1]
@@ -86,8 +76,8 @@ func (e *entry) appendTo(b []byte, pid int64, m Meta) []byte {
 	return binary.BigEndian.AppendUint64(b, uint64(e.txnFirst))
 }
 
-// Load replaces the content of the table by that of a snapshot.
-func (t *Table) Load(b []byte) error {
+// CheckSnapshot returns the error that Load would, without the memory for a table.
+func CheckSnapshot(b []byte) error {
 	if len(b) < snapshotHeader {
 		return fmt.Errorf("producer snapshot: %d bytes", len(b))
 	}
@@ -102,13 +92,19 @@ func (t *Table) Load(b []byte) error {
 	if n < 0 || n*snapshotEntry != int64(len(r.B)) {
 		return fmt.Errorf("producer snapshot: %d entries in %d bytes", n, len(r.B))
 	}
+	return nil
+}
+
+// Load replaces the content of the table by that of a snapshot.
+func (t *Table) Load(b []byte) error {
+	if err := CheckSnapshot(b); err != nil {
+		return err
+	}
+
 	t.Clear()
-	for range n {
-		e := newEntry()
+	for r := (fields.Reader{B: b[snapshotHeader:]}); len(r.B) > 0; {
 		pid := r.Int64()
-		if earlier := t.entries[pid]; earlier != nil {
-			e = *earlier
-		}
+		e := t.entries.get(pid)
 		e.setEpoch(r.Int16())
 		m := Meta{LastSeq: r.Int32(), LastOffset: r.Int64(), OffsetDelta: r.Int32(), Timestamp: r.Int64()}
 		e.lastTimestamp, e.coordinatorEpoch = m.Timestamp, r.Int32()
@@ -126,7 +122,7 @@ func (t *Table) put(pid int64, e entry) {
 		e.lastOffset = e.batches[e.n-1].LastOffset
 	}
 	e.markerMayFollow = e.n == 0 || e.coordinatorEpoch >= 0
-	t.entries[pid] = &e
+	t.entries.set(pid, &e)
 	if e.txnFirst >= 0 {
 		t.ongoing = insert(t.ongoing, txn{e.txnFirst, -1, pid})
 	}
@@ -139,9 +135,8 @@ func (t *Table) put(pid int64, e entry) {
 // {first, last, id i64}. The file that contains the table has the checksum.
 func (t *Table) AppendFull(b []byte) []byte {
 	b = slices.Grow(b, t.fullSize())
-	b = binary.BigEndian.AppendUint32(b, uint32(len(t.entries)))
-	for _, pid := range t.ids() {
-		e := t.entries[pid]
+	b = binary.BigEndian.AppendUint32(b, uint32(t.Len()))
+	for pid, e := range t.entries.inOrder() {
 		b = binary.BigEndian.AppendUint64(b, uint64(pid))
 		b = binary.BigEndian.AppendUint16(b, uint16(e.epoch))
 		b = binary.BigEndian.AppendUint32(b, uint32(e.coordinatorEpoch))
@@ -168,7 +163,7 @@ func (t *Table) AppendFull(b []byte) []byte {
 func (t *Table) fullSize() int {
 	const counts, perProducer, perBatch, perEnded = 8, 31, 24, 24
 	size := counts + perEnded*len(t.ended)
-	for _, e := range t.entries {
+	for _, e := range t.entries.byID {
 		size += perProducer + perBatch*int(e.n)
 	}
 	return size

@@ -27,7 +27,7 @@ type guard struct {
 // StartVerification returns the guard for a first batch with sequence first; 0 if the transaction
 // is already open and needs none. fromZero is set for transactions of version 2. now is in ms.
 func (t *Table) StartVerification(pid int64, epoch int16, first int32, fromZero bool, now int64) (uint64, error) {
-	if e := t.entries[pid]; e != nil {
+	if e := t.entries.status(pid); e != nil {
 		if epoch < e.epoch {
 			return 0, ErrInvalidProducerEpoch
 		}
@@ -54,11 +54,11 @@ func (t *Table) StartVerification(pid int64, epoch int16, first int32, fromZero 
 }
 
 // open tells whether a transaction of that epoch has records in this log.
-func (e *entry) open(epoch int16) bool { return e.txnFirst >= 0 && e.epoch == epoch }
+func (e *status) open(epoch int16) bool { return e.txnFirst >= 0 && e.epoch == epoch }
 
 // Ongoing tells whether the producer has an open transaction of that epoch in this log.
 func (t *Table) Ongoing(pid int64, epoch int16) bool {
-	e := t.entries[pid]
+	e := t.entries.status(pid)
 	return e != nil && e.open(epoch)
 }
 
