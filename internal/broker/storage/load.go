@@ -5,7 +5,6 @@ package storage
 import (
 	"errors"
 	"io/fs"
-	"math"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -74,17 +73,13 @@ func (l *Log) list() (f logFiles, err error) {
 		return f, err
 	}
 	var swaps []int64
-	cleaned := int64(math.MaxInt64)
 	names := map[string]bool{}
 	for _, e := range entries {
 		name := e.Name()
 		base, suffix, ok := parseFileName(name)
 		switch {
 		case !ok:
-		case strings.HasSuffix(suffix, segment.DeletedSuffix), strings.HasSuffix(suffix, segment.CleanedSuffix):
-			if strings.HasSuffix(suffix, segment.CleanedSuffix) {
-				cleaned = min(cleaned, base)
-			}
+		case slices.Contains([]string{segment.DeletedSuffix, segment.CleanedSuffix, segment.RebuiltSuffix}, filepath.Ext(suffix)):
 			if err := fsys.Remove(filepath.Join(l.path, name)); err != nil {
 				return f, err
 			}

@@ -211,9 +211,35 @@ func (s *Segment) rebuildLocked(reason string) (written bool, _ error) {
 		return false, err
 	}
 	// If the files cannot be written, the indexes stay in memory until the next start.
-	written = old == nil && s.writeIndexesLocked(false) == nil
+	written = old == nil && s.writeRebuiltLocked() == nil
 	s.cfg.Files.Forget(s.Path(IndexSuffix))
 	return written, nil
+}
+
+// writeRebuiltLocked replaces the index files of a segment that recovery may no longer read. Its last time entry is taken for the
+// largest timestamp, by searches and by retention. So the time index gets its name only when it is whole and synced.
+// A part of the offset index only makes reads slower.
+func (s *Segment) writeRebuiltLocked() error {
+	if err := s.writeEnd(IndexSuffix, s.offsets.Load().AppendTo(nil), 0, false); err != nil {
+		return err
+	}
+
+	times, latest := s.times.Load(), s.MaxTime()
+	times.Append(latest.Timestamp, latest.Offset)
+	if err := s.writeEnd(TimeSuffix+RebuiltSuffix, times.AppendTo(nil), 0, true); err != nil {
+		return err
+	}
+	return s.cfg.Files.fs.Rename(s.Path(TimeSuffix+RebuiltSuffix), s.Path(TimeSuffix))
+}
+
+// beginsWithoutTime tells whether the first batch has no timestamp, so that an empty time index may be right.
+func (s *Segment) beginsWithoutTime() bool {
+	header := make(batch.View, batch.HeaderSize)
+	err := s.readFileAt(s.Path(LogSuffix), func(file vfs.File, _ int64) error {
+		_, err := file.ReadAt(header, 0)
+		return err
+	})
+	return err == nil && header.MaxTimestamp() <= 0
 }
 
 func (s *Segment) scanAgain(reason string, spill bool) error {

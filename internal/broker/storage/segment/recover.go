@@ -285,12 +285,18 @@ func (s *Segment) OpenSealed(next int64) error {
 	if reason != "" {
 		return s.Rebuild(reason)
 	}
-	if e, ok := t.Last(); ok {
+
+	latest, ok := t.Last()
+	if ok {
 		s.mu.Lock()
-		s.maxTime = e
+		s.maxTime = latest
 		s.mu.Unlock()
+		return nil
 	}
-	return nil
+	if s.beginsWithoutTime() {
+		return nil
+	}
+	return s.Rebuild("the time index is empty") // Releases up to 0.4 left that behind after a rebuild and a power cut.
 }
 
 // Extend says that the offsets up to next belong to this segment, though

@@ -43,6 +43,7 @@ const (
 	DeletedSuffix  = ".deleted"
 	CleanedSuffix  = ".cleaned"
 	SwapSuffix     = ".swap"
+	RebuiltSuffix  = ".rebuilt"
 )
 
 // FileName is the name of a file that belongs to base.
