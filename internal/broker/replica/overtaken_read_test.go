@@ -8,6 +8,9 @@ import (
 	"testing/synctest"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/meta"
+	"gregor/internal/broker/storage"
+	"gregor/internal/testing/assert"
 )
 
 func TestAReadThatATruncationOvertakesReturnsNothingUncommitted(t *testing.T) {
@@ -48,4 +51,42 @@ func TestAReadThatATruncationOvertakesReturnsNothingUncommitted(t *testing.T) {
 			})
 		})
 	}
+}
+
+// storeWithAGap has no records below offset 10, and one batch from there on.
+type storeWithAGap struct{ Remote }
+
+func (storeWithAGap) Read(u Uploaded, _ ReadRequest, _, _ int64) (Read, error) {
+	if u.Pointer.End == 10 {
+		return Read{Slice: storage.Slice{Next: 10}}, nil
+	}
+	return Read{Slice: storage.Slice{N: 100, First: 10, Next: 20}}, nil
+}
+
+func TestAReadAcrossAnUploadedGapThatLocalRetentionOvertakesIsInRange(t *testing.T) {
+	t.Parallel()
+	w := begin(t, vfs.NewMem(), 1)
+	defer w.stop()
+	p := w.topic(1, "t", 1, nil)[0]
+	log := p.Log()
+	assert.NoError(t, log.RestartAt(10, nil))
+	copyBatch(t, log, 10, 0)
+	copyBatch(t, log, 20, 0)
+	log.SetHighWatermark(30)
+	p.hw.Store(30)
+	p.lso.Store(30)
+	p.pointer.Store(&meta.Pointer{Mode: meta.ModeTiered, End: 10})
+	p.table.config.Remote = storeWithAGap{}
+
+	// A read asks this after it has passed the gap, and before it reads the log.
+	p.table.config.RackAware = func() bool {
+		p.pointer.Store(&meta.Pointer{Mode: meta.ModeTiered, End: 20})
+		assert.NoError(t, log.IncrementStart(20))
+		return false
+	}
+	request := readRequest(5, ReadUncommitted)
+	request.Rack = "a"
+	got, err := p.Read(request)
+	assert.NoError(t, err)
+	assert.Equal(t, "the first offset", got.Slice.First, 10)
 }

@@ -25,7 +25,7 @@ func (p *Partition) Read(r ReadRequest) (Read, error) {
 			localStart = log.Start()
 		}
 		res, err := p.read(r)
-		if !p.movedFrom(log, err) && !p.localStartPassed(log, r.From, localStart) && !p.cutBelowBound(r, &res) {
+		if !p.movedFrom(log, err) && !p.localStartPassed(log, r.From, localStart, err) && !p.cutBelowBound(r, &res) {
 			return res, err
 		}
 		if res.Slice.Release != nil {

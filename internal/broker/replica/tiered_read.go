@@ -5,6 +5,7 @@ package replica
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -53,9 +54,17 @@ func (p *Partition) readTiered(log *storage.Log, pointer *meta.Pointer, r *ReadR
 }
 
 // localStartPassed tells whether local retention has overtaken a read of a tiered partition. Its result may then be out of
-// range, although the store has the records.
-func (p *Partition) localStartPassed(log *storage.Log, from, startBefore int64) bool {
-	return log != nil && from >= startBefore && from < log.Start() && p.Tiered() != nil
+// range, although the store has the records. That includes a read that began in the store, and went on locally after a gap.
+func (p *Partition) localStartPassed(log *storage.Log, from, startBefore int64, err error) bool {
+	if log == nil || p.Tiered() == nil {
+		return false
+	}
+
+	start := log.Start()
+	if from < startBefore {
+		return start > startBefore && errors.Is(err, kerr.OffsetOutOfRange)
+	}
+	return from < start
 }
 
 // ReadWaiting is Read that waits for the store until ctx ends.
