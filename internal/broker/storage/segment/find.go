@@ -300,8 +300,7 @@ func (s *Segment) entryByPosition(pos int64) (e index.Entry, ok bool, bad string
 
 // entryFor asks the index, in memory and then in its file.
 func (s *Segment) entryFor(
-	target int64, inMemory func(*index.Offset, int64) (index.Entry, bool),
-	inFile func(file io.ReaderAt, size, base, target int64) (index.Entry, bool, error),
+	target int64, inMemory searchInMemory, inFile func(file io.ReaderAt, size, base, target int64) (index.Entry, bool, error),
 ) (e index.Entry, ok bool, bad string, err error) {
 	x := s.offsets.Load()
 	var filed int64
@@ -314,6 +313,10 @@ func (s *Segment) entryFor(
 		if filed == 0 {
 			return e, false, "", nil
 		}
+	}
+
+	if e, ok := s.searchReadBlock(inMemory, target); ok {
+		return e, true, "", nil
 	}
 
 	h, err := s.cfg.Files.Acquire(s.Path(IndexSuffix))
@@ -339,12 +342,15 @@ func (s *Segment) entryFor(
 		return e, false, indexCut, nil
 	}
 
-	e, ok, err = inFile(h, size, s.base, target)
+	file := s.newBlockReader(h)
+	e, ok, err = inFile(file, size, s.base, target)
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return e, false, indexCut, nil
 	case err == nil && ok && (e.Offset < s.base || e.Position < 0):
 		return e, ok, indexWrong, nil
+	case err == nil:
+		s.keepBlock(file)
 	}
 	return e, ok, "", err
 }

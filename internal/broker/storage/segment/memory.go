@@ -81,6 +81,7 @@ func (s *Segment) ForgetReads() {
 		s.checked.freeExpired(time.Now())
 	}
 	s.logPath = ""
+	s.readBlock.Store(nil)
 }
 
 // IndexMemory returns the bytes that the indexes have in memory.

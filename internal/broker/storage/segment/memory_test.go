@@ -259,7 +259,8 @@ func TestSearchOfALongTransactionIndex(t *testing.T) {
 	var all []index.AbortedTxn
 	for i := range int64(count) {
 		marker := 200 + 10*i
-		all = append(all, index.AbortedTxn{ProducerID: i, FirstOffset: marker - rng.Int64N(50), LastOffset: marker, StableOffset: marker - 50})
+		first := marker - rng.Int64N(50)
+		all = append(all, index.AbortedTxn{ProducerID: i, FirstOffset: first, LastOffset: marker, StableOffset: marker - 50})
 		s.AddAborted(all[i])
 	}
 	s.Retire()

@@ -156,6 +156,7 @@ func (s *Segment) recoverLocked(h vfs.File, how scan) (Recovered, error) {
 		r.Next = base
 		pos = q
 	}
+	s.readBlock.Store(nil)
 	s.offsets.Store(x)
 	s.times.Store(t)
 	if how.spill {

@@ -97,6 +97,8 @@ type Segment struct {
 
 	offsets atomic.Pointer[index.Offset] // nil: in the file
 	times   atomic.Pointer[index.Time]   // nil: in the file
+	// readBlock has the entries around the last that was read from the file, or is nil; see read_block.go.
+	readBlock atomic.Pointer[index.Offset]
 	// txnIndexFull is set while txns has maxAborted entries or more, so that an append need not take mu to know it.
 	txnIndexFull atomic.Bool
 

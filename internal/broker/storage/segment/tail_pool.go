@@ -5,7 +5,9 @@ package segment
 import (
 	"container/list"
 	"sync"
+	"sync/atomic"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/base/vfs"
 )
 
@@ -26,6 +28,8 @@ const (
 type Pool struct {
 	pieceBytes int64
 	capacity   int
+	// touched is the most pieces that were in use since the memory was mapped. Only those take memory of the system.
+	touched atomic.Int64
 
 	// mu is a leaf, and is never held during I/O or a copy. It also guards the pieces, and which of them each tail has.
 	mu    sync.Mutex
@@ -90,14 +94,19 @@ func (p *Pool) join() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.unmap == nil {
-		memory, unmap, err := vfs.MapMemory(int(p.Bytes()))
+		mapped, unmap, err := vfs.MapMemory(int(p.Bytes()))
 		if err != nil {
 			return err
 		}
 
-		p.unmap = unmap
+		p.touched.Store(0)
+		stopCounting := memory.Process().Count(memory.Tails, func() int64 { return p.touched.Load() * p.pieceBytes })
+		p.unmap = func() {
+			unmap()
+			stopCounting()
+		}
 		for end := p.Bytes(); end > 0; end -= p.pieceBytes {
-			p.free = append(p.free, &piece{bytes: memory[end-p.pieceBytes : end : end]})
+			p.free = append(p.free, &piece{bytes: mapped[end-p.pieceBytes : end : end]})
 		}
 	}
 	p.tails++
@@ -144,6 +153,7 @@ func (p *Pool) extendLocked(t *Tail, size int64) bool {
 		next := p.free[len(p.free)-1]
 		p.free = p.free[:len(p.free)-1]
 		p.used++
+		p.touched.Store(max(p.touched.Load(), int64(p.used)))
 		*next = piece{bytes: next.bytes, at: at, tail: t, users: 1}
 		t.pieces = append(t.pieces, next)
 	}

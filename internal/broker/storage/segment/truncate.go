@@ -72,6 +72,7 @@ func (s *Segment) truncateLocked(h vfs.File, pos, end int64) error {
 	s.size, s.next, s.maxTime = pos, end, latest
 	s.marks, s.markAt = nil, 0
 	s.cuts++
+	s.readBlock.Store(nil)
 	s.checked.truncate(pos)
 	s.damage = holesBelow(s.damage, end)
 	s.truncateAbortedLocked(end)
