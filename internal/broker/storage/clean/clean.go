@@ -65,20 +65,27 @@ func (c *cleaning) run(dirt DirtyRange, now func() time.Time, inflated int) (Sta
 	if err != nil {
 		return c.stats, err
 	}
-	aborted, err := c.log.Aborted(c.log.Start(), dirt.UpTo)
+	aborted, err := c.readAborted(segments)
 	if err != nil {
 		return c.stats, fmt.Errorf("aborted transactions of %s: %w", c.log.Name(), err)
 	}
+
+	release, err := c.keys.reserve(c.ctx, c.stats.UpTo-c.stats.From)
+	if err != nil {
+		return c.stats, err
+	}
+	defer release()
+	defer c.keys.clear()
 	if err := c.fillMap(segments, aborted, inflated); err != nil {
 		return c.stats, err
 	}
-	c.stats.MapKeys, c.stats.MapUse = c.keys.used, float64(c.keys.used)/float64(c.keys.limit())
+	c.stats.MapKeys, c.stats.MapUse = c.keys.used, c.keys.use()
 	c.stats.MapTime = now().Sub(began)
 
 	f := &filter{
 		keys: c.keys, txns: newTxns(aborted), highWatermark: c.log.HighWatermark(), now: began.UnixMilli(),
 		retention: retention(c.config, began), inflated: inflated, keepFrom: c.keepFrom(segments),
-		builder: batch.NewBuilder(batch.None), stats: &c.stats,
+		builder: batch.NewBuilder(batch.None), stats: &c.stats, lastRecord: c.log.LastRecord,
 	}
 	end := c.keys.latest + 1
 	for _, g := range group(segments, end, c.config) {
@@ -90,6 +97,33 @@ func (c *cleaning) run(dirt DirtyRange, now func() time.Time, inflated int) (Sta
 	c.stats.End = end
 	c.stats.TotalTime = now().Sub(began)
 	return c.stats, nil
+}
+
+// maxAborted is the number of aborted transactions in the dirty part after which a cleaning takes no further segment.
+const maxAborted = 1 << 17
+
+// readAborted returns the aborted transactions that the cleaning needs. It lowers its end if there are too many.
+func (c *cleaning) readAborted(segments []storage.SegmentInfo) ([]storage.AbortedTxn, error) {
+	mayHaveTooMany := c.stats.UpTo-c.stats.From > maxAborted
+	count := 0
+	for _, seg := range segments {
+		if !mayHaveTooMany || seg.Next >= c.stats.UpTo {
+			break
+		}
+		if seg.Next <= c.stats.From {
+			continue
+		}
+
+		aborted, err := c.log.Aborted(max(seg.Base, c.stats.From), seg.Next)
+		if err != nil {
+			return nil, err
+		}
+		count += len(aborted)
+		if count >= maxAborted {
+			c.stats.UpTo = seg.Next
+		}
+	}
+	return c.log.Aborted(c.log.Start(), c.stats.UpTo)
 }
 
 // keepFrom returns the offset from which tombstones and markers stay, because the records that they cancel may still exist.
@@ -113,7 +147,6 @@ func retention(c storage.LogConfig, now time.Time) int64 {
 
 // fillMap reads the dirty part, up to its end or until the map is full.
 func (c *cleaning) fillMap(segments []storage.SegmentInfo, aborted []storage.AbortedTxn, inflated int) error {
-	c.keys.clear()
 	from, upTo := c.stats.From, c.stats.UpTo
 	c.keys.seen(from - 1)
 	t := newTxns(aborted)
@@ -183,12 +216,6 @@ func (c *cleaning) addKeys(v batch.View, space []byte, inflated int) ([]byte, er
 // cleanGroup copies the retained records of adjacent segments to one new segment, which replaces
 // them.
 func (c *cleaning) cleanGroup(f *filter, g []storage.SegmentInfo) error {
-	// Read again for each group, because producers append in the meantime.
-	producers, err := c.log.LastRecords()
-	if err != nil {
-		return fmt.Errorf("producers of %s: %w", c.log.Name(), err)
-	}
-	f.producers = producers
 	out, err := c.log.NewCleaned(g[0].Base)
 	if err != nil {
 		return err

@@ -265,11 +265,13 @@ func (m *model) check(cleaned, touched int64, tombstonesStay bool) {
 			}
 		}
 	}
-	producers, err := WrapLog(m.log).LastRecords()
+	producers, err := m.log.Producers()
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	for id, p := range producers {
+	for _, state := range producers {
+		id := state.ProducerID
+		p, _ := WrapLog(m.log).LastRecord(id)
 		if p.DataOffset >= 0 && lastBatch[id] != p.DataOffset {
 			m.t.Fatalf("last batch of producer %d ends at %d, should at %d", id, lastBatch[id], p.DataOffset)
 		}

@@ -179,7 +179,6 @@ func (w *Worker) Step(ctx context.Context) bool {
 	if n, _ := best.log.Truncations(); err != nil && n != run.truncations {
 		err = errStopped // the records that were being read were truncated
 	}
-	w.keys.clear()
 	w.c.finish(best.log, t, stats, err)
 	return err == nil
 }
@@ -195,6 +194,9 @@ func (c *Cleaner) pickLog(ctx context.Context) (candidate, *task, bool) {
 			continue
 		}
 		d, err := c.assess(l)
+		if errors.Is(err, storage.ErrNoMemory) {
+			continue // The log is not opened yet.
+		}
 		if err != nil {
 			c.fail(l, fmt.Errorf("look for dirt in %s: %w", k.name, err))
 			continue

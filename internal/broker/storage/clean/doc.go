@@ -14,6 +14,8 @@
 //	  2. copy the segments of [start, M), a group at a time, without what
 //	     has a later record in the map; M is the next cleaning's D
 //
+// A cleaning that ends within a segment is continued whatever the dirty ratio is.
+//
 // U is the base offset of the segment that holds the first of: the last stable offset, the active
 // segment, a segment younger than min.compaction.lag.ms, a segment with damage. So every
 // transaction below U has ended, and the transaction index lists the aborted ones before their
@@ -33,7 +35,7 @@
 //     before them is left out because of damage.
 //
 // Concurrency: any number of goroutines may call Run or Step of a Cleaner; no other lock is taken
-// while its mutex is held. The code in plan.go, key_map.go, txns.go and filter.go has no side
+// while its mutex is held. The code in plan.go, txns.go and filter.go has no side
 // effects.
 //
 // Source: LogCleaner, LogCleanerManager, Cleaner (storage/internals/log).
@@ -68,8 +70,8 @@ type Log interface {
 	// CheckSegment reads a segment whole, and reports its damage so that it is repaired.
 	CheckSegment(base int64) error
 	Aborted(from, upTo int64) ([]storage.AbortedTxn, error)
-	// LastRecords returns the last record of each producer that the log remembers.
-	LastRecords() (map[int64]LastRecord, error)
+	// LastRecord returns the last record of a producer, if the log remembers it. It follows a call of Segments.
+	LastRecord(producerID int64) (last LastRecord, known bool)
 
 	NewCleaned(base int64) (Output, error)
 	// Truncations returns the number of truncations, and the lowest offset truncated to.

@@ -9,9 +9,10 @@ import (
 
 // filter decides which records of each batch are retained. One cleaning uses it.
 type filter struct {
-	keys      *keyMap
-	txns      *txns
-	producers map[int64]LastRecord
+	keys *keyMap
+	txns *txns
+	// lastRecord is Log.LastRecord. It is asked for each batch, because a log may have millions of producers.
+	lastRecord func(producerID int64) (LastRecord, bool)
 	// highWatermark is the log's. A batch that ends there is kept without records, so that the log
 	// does not seem to end before it.
 	highWatermark int64
@@ -93,7 +94,7 @@ func (f *filter) isLastOfProducer(v batch.View) bool {
 	if !v.HasProducerID() {
 		return false
 	}
-	last, ok := f.producers[v.ProducerID()]
+	last, ok := f.lastRecord(v.ProducerID())
 	if !ok {
 		return false
 	}

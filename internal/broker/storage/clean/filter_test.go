@@ -57,12 +57,20 @@ func filterOf(latest int64, keys map[string]int64, aborted ...storage.AbortedTxn
 	return &filter{
 		keys:          m,
 		txns:          newTxns(aborted),
+		lastRecord:    lastRecordIn(nil),
 		highWatermark: -1,
 		keepFrom:      1 << 62,
 		now:           1000,
 		retention:     100,
 		builder:       batch.NewBuilder(batch.None),
 		stats:         &Stats{},
+	}
+}
+
+func lastRecordIn(producers map[int64]LastRecord) func(int64) (LastRecord, bool) {
+	return func(id int64) (LastRecord, bool) {
+		last, known := producers[id]
+		return last, known
 	}
 }
 
@@ -144,7 +152,9 @@ func TestRetainedEmptyBatches(t *testing.T) {
 	t.Parallel()
 	producer := func(b *batch.Builder) { b.SetProducer(4, 2, 7) }
 	f := filterOf(50, map[string]int64{"a": 50})
-	f.producers = map[int64]LastRecord{4: {DataOffset: 21, Epoch: 2}, 5: {DataOffset: -1, Epoch: 0}, 6: {DataOffset: -1, Epoch: 3}}
+	f.lastRecord = lastRecordIn(map[int64]LastRecord{
+		4: {DataOffset: 21, Epoch: 2}, 5: {DataOffset: -1, Epoch: 0}, 6: {DataOffset: -1, Epoch: 3},
+	})
 	f.expect(t, one(t, 10, producer, "a", "1", "a", "2"), "gone")
 	v, _, err := f.apply(one(t, 20, producer, "a", "1", "a", "2"))
 	if err != nil {

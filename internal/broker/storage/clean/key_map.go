@@ -3,14 +3,21 @@
 package clean
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"math/bits"
+	"unsafe"
+
+	"gregor/internal/base/memory"
+	"gregor/internal/base/vfs"
 )
 
 // keyMap maps keys to the last offset at which they were found, in bounded memory and without the
-// keys: 24 bytes for each key, of which 16 are its hash. It begins small and doubles up to its
-// maximum.
+// keys: 24 bytes for each key, of which 16 are its hash.
+//
+// It begins small, and doubles up to heapSlots. Beyond that it grows once, to the size that all dirty records would need or to its
+// maximum, outside Go's heap. So no large map is copied or waits for the collector, and none raises the collector's goal.
 //
 // Differs from Kafka: SHA-256, truncated to 128 bits, instead of MD5. Two keys with the same hash
 // count as one, and for MD5 such keys can be constructed.
@@ -20,6 +27,11 @@ type keyMap struct {
 	maxSlots int     // maximum number of slots
 	load     float64 // maximum load of slots
 	latest   int64   // the map covers the records up to this offset; -1 at first
+
+	// finalSlots is the size beyond which the map does not grow until it is cleared.
+	finalSlots int
+	// unmap frees slots. It is nil while they are on the heap.
+	unmap func()
 }
 
 type slot struct {
@@ -30,28 +42,43 @@ type slot struct {
 const (
 	slotSize   = 24
 	firstSlots = 1 << 10
-	idleSlots  = 1 << 16 // slots that an idle map keeps
-	growthLoad = 0.7     // load at which the map grows, below its maximum size: memory is cheaper than probing
+	heapSlots  = 1 << 15
+	growthLoad = 0.7 // load at which the map grows, below its maximum size: memory is cheaper than probing
 )
 
-// newKeyMap returns a map of at most memory bytes, and of at least one key.
-func newKeyMap(memory int, load float64) *keyMap {
-	m := &keyMap{maxSlots: max(2, memory/slotSize), load: load}
+// newKeyMap returns a map of at most so many bytes, and of at least one key. It must be cleared after its use.
+func newKeyMap(bytes int, load float64) *keyMap {
+	m := &keyMap{maxSlots: max(2, bytes/slotSize), load: load}
 	m.clear()
 	return m
 }
 
-// limit is the maximum number of keys.
-func (m *keyMap) limit() int { return max(1, int(float64(m.maxSlots)*m.load)) }
+// limit is the maximum number of keys. One slot stays empty.
+func (m *keyMap) limit() int { return min(max(1, int(float64(m.finalSlots)*m.load)), m.finalSlots-1) }
 func (m *keyMap) full() bool { return m.used >= m.limit() }
 
+// use is the part of the largest map that the keys take.
+func (m *keyMap) use() float64 { return float64(m.used) / max(1, float64(m.maxSlots)*m.load) }
+
 func (m *keyMap) clear() {
-	if len(m.slots) > idleSlots || m.slots == nil {
+	if m.unmap != nil {
+		m.unmap()
+		m.slots, m.unmap = nil, nil
+	}
+	if m.slots == nil {
 		m.slots = make([]slot, min(m.maxSlots, firstSlots))
 	} else {
 		clear(m.slots)
 	}
 	m.used, m.latest = 0, -1
+	m.finalSlots = m.maxSlots
+}
+
+// reserve waits for the memory that an empty map needs for so many records. release must follow clear.
+func (m *keyMap) reserve(ctx context.Context, records int64) (release func(), err error) {
+	needed := float64(records)/min(growthLoad, m.load) + 2
+	m.finalSlots = max(int(min(needed, float64(m.maxSlots))), len(m.slots))
+	return memory.Process().Reserve(ctx, memory.Cleaner, int64(m.finalSlots)*slotSize)
 }
 
 func hashOf(key []byte) [2]uint64 {
@@ -82,7 +109,7 @@ func (m *keyMap) put(key []byte, offset int64) bool {
 		if m.full() {
 			return false
 		}
-		if (len(m.slots) < m.maxSlots && float64(m.used+1) > growthLoad*float64(len(m.slots))) || m.used+1 >= len(m.slots) {
+		if len(m.slots) < m.finalSlots && float64(m.used+1) > growthLoad*float64(len(m.slots)) {
 			m.grow()
 			s = find(m.slots, hash)
 		}
@@ -96,11 +123,31 @@ func (m *keyMap) put(key []byte, offset int64) bool {
 
 func (m *keyMap) grow() {
 	old := m.slots
-	m.slots = make([]slot, max(min(2*len(old), m.maxSlots), m.used+2))
+	if doubled := min(2*len(old), m.finalSlots); doubled <= heapSlots {
+		m.slots = make([]slot, doubled)
+	} else {
+		m.slots, m.unmap = mapSlots(m.finalSlots)
+	}
+
 	for _, s := range old {
 		if s.next != 0 {
 			*find(m.slots, s.hash) = s
 		}
+	}
+}
+
+// mapSlots returns empty slots outside Go's heap, or on it if the system refuses that.
+func mapSlots(n int) (slots []slot, unmap func()) {
+	bytes, unmapBytes, err := vfs.MapMemory(n * slotSize)
+	if err != nil {
+		return make([]slot, n), func() {}
+	}
+
+	forget := memory.Process().Map(int64(len(bytes)))
+	slots = unsafe.Slice((*slot)(unsafe.Pointer(unsafe.SliceData(bytes))), n) // A slot has no pointers.
+	return slots, func() {
+		unmapBytes()
+		forget()
 	}
 }
 

@@ -32,6 +32,8 @@ type DirtyRange struct {
 	Reset bool
 	// CleanBytes is the size of the log below From, DirtyBytes that of [From, UpTo).
 	CleanBytes, DirtyBytes int64
+	// Unfinished tells that the last cleaning ended within a segment, because its key map was full.
+	Unfinished bool
 	// Overdue is the time since the oldest dirty record exceeded max.compaction.lag.ms, or zero.
 	Overdue time.Duration
 }
@@ -45,8 +47,11 @@ func (d DirtyRange) Ratio() float64 {
 }
 
 // shouldClean tells whether a log is to be cleaned now.
+//
+// Differs from Kafka, which does not continue an unfinished cleaning. The segment in which it ended counts as clean and as dirty,
+// so one with more keys than the map holds would never exceed the default ratio again.
 func (d DirtyRange) shouldClean(c storage.LogConfig) bool {
-	return d.DirtyBytes > 0 && (d.Overdue > 0 || d.Ratio() > c.MinDirtyRatio)
+	return d.DirtyBytes > 0 && (d.Unfinished || d.Overdue > 0 || d.Ratio() > c.MinDirtyRatio)
 }
 
 // assess determines the range that may be cleaned.
@@ -77,6 +82,7 @@ func assess(s logState) DirtyRange {
 		if seg.Next > d.From {
 			d.DirtyBytes += seg.Bytes
 			d.UpTo = seg.Next
+			d.Unfinished = d.Unfinished || (seg.Base < d.From && d.From > s.start)
 		}
 	}
 	d.Overdue = s.overdue(d)

@@ -40,7 +40,7 @@ func TestAssess(t *testing.T) {
 		{"never cleaned", logState{checkpoint: -1, stable: 500, segments: at(5, nil)}, DirtyRange{From: 0, UpTo: 400, DirtyBytes: 4000}},
 		{"half clean", logState{checkpoint: 200, stable: 500, segments: at(5, nil)}, DirtyRange{From: 200, UpTo: 400, CleanBytes: 2000, DirtyBytes: 2000}},
 		{"all clean", logState{checkpoint: 400, stable: 500, segments: at(5, nil)}, DirtyRange{From: 400, UpTo: 400, CleanBytes: 4000}},
-		{"within a segment", logState{checkpoint: 250, stable: 500, segments: at(5, nil)}, DirtyRange{From: 250, UpTo: 400, CleanBytes: 3000, DirtyBytes: 2000}},
+		{"within a segment", logState{checkpoint: 250, stable: 500, segments: at(5, nil)}, DirtyRange{From: 250, UpTo: 400, CleanBytes: 3000, DirtyBytes: 2000, Unfinished: true}},
 		{"open transaction", logState{checkpoint: 100, stable: 350, segments: at(5, nil)}, DirtyRange{From: 100, UpTo: 300, CleanBytes: 1000, DirtyBytes: 2000}},
 		{"transaction at an edge", logState{checkpoint: 100, stable: 300, segments: at(5, nil)}, DirtyRange{From: 100, UpTo: 300, CleanBytes: 1000, DirtyBytes: 2000}},
 		{"nothing stable", logState{checkpoint: 100, stable: 50, segments: at(5, nil)}, DirtyRange{From: 100, UpTo: 100}},

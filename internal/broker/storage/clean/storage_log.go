@@ -19,10 +19,9 @@ func (s storageLog) DirPath() string { return s.Dir().Path() }
 
 func (s storageLog) KeepTombstonesFrom() int64 { return math.MaxInt64 }
 
-func (s storageLog) LastRecords() (map[int64]LastRecord, error) {
-	m := map[int64]LastRecord{}
-	err := s.Log.LastRecords(func(pid int64, epoch int16, last int64) { m[pid] = LastRecord{last, epoch} })
-	return m, err
+func (s storageLog) LastRecord(producerID int64) (LastRecord, bool) {
+	epoch, last, known := s.LastOffsetOf(producerID)
+	return LastRecord{last, epoch}, known
 }
 
 func (s storageLog) NewCleaned(base int64) (Output, error) {
