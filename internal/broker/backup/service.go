@@ -13,10 +13,12 @@ package backup
 import (
 	"context"
 	"log/slog"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/base/objstore"
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/backup/plan"
@@ -100,11 +102,16 @@ type driverStatus struct {
 	readFailure string // like upkeep.Failure, of the scrubs that read
 }
 
-// The numbers of partitions that a broker uploads and imports at once. An import needs about 10 MiB.
-const (
-	parallelUploads = 64
-	parallelImports = 8
-)
+// parallelUploads is the number of partitions whose uploads a broker has under way. They take turns in the tier's pool.
+const parallelUploads = 64
+
+// importMemory is what the import of a partition needs.
+const importMemory = 10 << 20
+
+// parallelImports returns the number of partitions that a broker imports at once, with a share of memory and so many cores.
+func parallelImports(share int64, cores int) int {
+	return int(max(1, min(share/importMemory, int64(max(8, cores)))))
+}
 
 // tick is how often a broker looks whether it has something to do.
 const tick = time.Second
@@ -119,7 +126,7 @@ func New(cfg Config) *Service {
 	s.suspects.store = s.backupStore
 	s.writing.held = map[meta.ObjectName]chan struct{}{}
 	s.uploads = newJobs(s.ctx, parallelUploads)
-	s.imports = newJobs(s.ctx, parallelImports)
+	s.imports = newJobs(s.ctx, parallelImports(memory.Process().Share(memory.Copies), runtime.GOMAXPROCS(0)))
 	return s
 }
 

@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/link/plan"
 	"gregor/internal/broker/meta"
@@ -73,6 +74,7 @@ type Service struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 	pace    pacer
+	answers answerMemory
 	// links belongs to the loop, which replaces the map after each change.
 	links atomic.Pointer[map[string]*link]
 }
@@ -99,6 +101,7 @@ func New() *Service {
 func (s *Service) Start(cfg Config) {
 	s.cfg = cfg
 	s.started.Store(true)
+	context.AfterFunc(s.ctx, memory.Process().Count(memory.Copies, s.answers.held.Load))
 	barriers := &barrierWriter{
 		table: cfg.Table, report: cfg.Controller.ReportImports, log: cfg.Log, failed: map[metaplan.PartitionAtEpoch]bool{},
 	}

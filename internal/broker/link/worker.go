@@ -13,19 +13,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/base/wait"
 	"gregor/internal/broker/link/plan"
 	"gregor/internal/broker/meta"
 	metaplan "gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/replica"
 	"gregor/internal/protocol/batch"
-)
-
-// A worker holds one answer at a time, so its memory does not depend on the lag.
-const (
-	fetchBytes          = 8 << 20
-	leastPartitionBytes = 1 << 20
-	leastFetchBytes     = 16 << 10
 )
 
 // worker fetches from one leader of the source. Its goroutine owns everything but heard and the fields from mu on.
@@ -173,7 +167,9 @@ func (w *worker) sweep(ctx context.Context) {
 
 func (w *worker) fetch(ctx context.Context) {
 	s := w.f.s
-	size, rate := int64(fetchBytes), s.cfg.Settings().BytesPerSecond
+	size := fetchSize(memory.Process().Share(memory.Copies), s.answers.fetching.Add(1))
+	defer s.answers.fetching.Add(-1)
+	rate := s.cfg.Settings().BytesPerSecond
 	if rate > 0 {
 		size = min(size, max(rate/4, leastFetchBytes))
 	}
@@ -206,8 +202,11 @@ func (w *worker) fetch(ctx context.Context) {
 			}
 		})
 	}
+	held := int64(bytes)
+	s.answers.held.Add(held)
 	bytes += w.confirm(ctx, img, steps)
 	w.carryOut(ctx, steps)
+	s.answers.held.Add(-held)
 	if complete {
 		w.heard.Store(asked)
 	}

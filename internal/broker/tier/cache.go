@@ -24,7 +24,7 @@ import (
 const CacheDirName = "remote-log-index-cache"
 
 const (
-	// minCacheBytes is the least size of the cache, and its size in memory while the disk is nearly full.
+	// minCacheBytes is the least size of the cache on a disk, and its largest size in memory while the disk is nearly full.
 	minCacheBytes = 32 << 20
 	// The cache takes one part in cacheShare of its volume, and is emptied when less than that is free, or than maxFreeBytes.
 	cacheShare   = 20
@@ -53,12 +53,14 @@ type cache struct {
 	failedAt  atomic.Pointer[time.Time]
 	files     atomic.Int64 // numbers them
 	ahead     atomic.Int64 // bytes that are being or have been read ahead, and were not asked for yet
+	inMemory  atomic.Int64 // bytes of the chunks without a file
 	lastSweep time.Time    // It belongs to tidy.
 }
 
 func newCache(s *Service) *cache {
 	c := &cache{s: s}
 	c.chunks.limit = c.capacity
+	c.chunks.most = func() int { return limits().chunks }
 	c.chunks.weight = func(x *chunk) int64 { return max(x.Size, 16<<10) } // Small ones cost memory and inodes.
 	c.chunks.dropped = c.dropped
 	return c
@@ -84,7 +86,7 @@ func (c *cache) onDisk() bool {
 func (c *cache) capacity() int64 {
 	switch configured := c.s.settings().CacheBytes; {
 	case !c.onDisk():
-		return minCacheBytes
+		return limits().chunkBytes
 	case configured >= 0:
 		return max(configured, minCacheBytes)
 	}
@@ -137,6 +139,7 @@ func (c *cache) empty() {
 
 func (c *cache) dropped(x *chunk) {
 	c.ahead.Add(-x.reserved.Swap(0))
+	c.inMemory.Add(-int64(len(x.bytes)))
 	if x.path != "" {
 		c.disk.cleanUp(func() error { return c.s.cfg.FS.Remove(x.path) })
 	}
@@ -167,6 +170,7 @@ func (c *cache) receive(body io.Reader, size int64) (x *chunk, sum uint32, err e
 		if _, err := io.ReadFull(body, x.bytes); err != nil {
 			return nil, 0, err
 		}
+		c.inMemory.Add(size)
 		marker.scan(x.bytes)
 		x.marks = marker.marks
 		return x, plan.Checksum(0, x.bytes), nil

@@ -5,12 +5,14 @@ package tier
 import (
 	"container/list"
 	"context"
+	"math"
 	"sync"
 )
 
 // lru keeps values up to a total weight, and drops those that were not used for the longest time.
 type lru[K comparable, V any] struct {
 	limit   func() int64
+	most    func() int // It limits the number of values, and may be nil.
 	weight  func(V) int64
 	dropped func(V) // may be nil; it is called without the lock
 
@@ -38,7 +40,10 @@ func (c *lru[K, V]) get(key K) (value V, ok bool) {
 
 // put keeps at least the new value, whatever its weight.
 func (c *lru[K, V]) put(key K, value V) {
-	limit := c.limit()
+	limit, most := c.limit(), math.MaxInt
+	if c.most != nil {
+		most = c.most()
+	}
 	var gone []V
 	c.mu.Lock()
 	if old, ok := c.items[key]; ok {
@@ -49,7 +54,7 @@ func (c *lru[K, V]) put(key K, value V) {
 	}
 	c.items[key] = c.order.PushFront(lruItem[K, V]{key, value})
 	c.total += c.weight(value)
-	for c.total > limit && c.order.Len() > 1 {
+	for (c.total > limit || c.order.Len() > most) && c.order.Len() > 1 {
 		gone = append(gone, c.removeLocked(c.order.Back()))
 	}
 	c.mu.Unlock()
@@ -88,6 +93,12 @@ func (c *lru[K, V]) size() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.total
+}
+
+func (c *lru[K, V]) count() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.order.Len()
 }
 
 // loads runs one load for each key at a time. A load goes on when those who wait for it give up.

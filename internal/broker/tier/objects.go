@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
 	"gregor/internal/base/objstore"
 	"gregor/internal/broker/meta"
@@ -83,6 +82,8 @@ func checkChunk(c plan.Chunk, sum uint32) error {
 
 // ReadObject calls visit for the batches of a data object that end above an offset, after it has verified their chunk. A batch
 // is valid until visit returns, whose errors are returned as they are.
+//
+// It waits for its turn in the memory budget, so visit must not read another object.
 func ReadObject(ctx context.Context, store objstore.Store, dir plan.Dir, e plan.Entry, from int64, visit func(batch.View) error) error {
 	footer, err := loadFooter(ctx, store, dir, e)
 	if err != nil {
@@ -92,15 +93,20 @@ func ReadObject(ctx context.Context, store objstore.Store, dir plan.Dir, e plan.
 	if len(chunks) == 0 {
 		return nil
 	}
+	whole, release, err := reserveBuffer(ctx, chunks)
+	if err != nil {
+		return err
+	}
+	defer release()
+
 	key := dir.Data(e.Name)
 	body, err := store.Get(ctx, key, chunks[0].Position, e.DataBytes-chunks[0].Position)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = body.Close() }()
-	var buffer []byte
 	for _, c := range chunks {
-		buffer = slices.Grow(buffer[:0], int(c.Size))[:c.Size]
+		buffer := whole[:c.Size]
 		if _, err := io.ReadFull(body, buffer); err != nil {
 			return inObject(store, key, err)
 		}

@@ -36,20 +36,13 @@ type reader struct {
 	damage  map[damageKey]damage
 }
 
-// Bounds of the memory for manifests, footers and the timestamps of chunks.
-const (
-	manifestCacheBytes = 32 << 20
-	footerCacheBytes   = 16 << 20
-	timesCacheBytes    = 8 << 20
-)
-
 func newReader(s *Service) *reader {
 	r := &reader{s: s, cache: newCache(s), demands: map[demandKey]*demand{}, damage: map[damageKey]damage{}}
-	r.manifests.limit = func() int64 { return manifestCacheBytes }
-	r.manifests.weight = func(m *plan.Manifest) int64 { return int64(300 + 90*(len(m.Entries)+len(m.Pieces)+len(m.Removed))) }
-	r.footers.limit = func() int64 { return footerCacheBytes }
+	r.manifests.limit = func() int64 { return limits().manifests }
+	r.manifests.weight = manifestBytes
+	r.footers.limit = func() int64 { return limits().footers }
 	r.footers.weight = func(f *plan.Footer) int64 { return int64(200 + 48*len(f.Chunks) + 32*len(f.Aborted)) }
-	r.chunkTimes.limit = func() int64 { return timesCacheBytes }
+	r.chunkTimes.limit = func() int64 { return limits().times }
 	r.chunkTimes.weight = func(int64) int64 { return 150 }
 	return r
 }

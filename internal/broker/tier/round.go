@@ -82,6 +82,7 @@ func (s *Service) round() {
 		s.noteRetention(changed[i], err)
 	}
 	s.enqueue(due...)
+	s.measureLed()
 }
 
 // nextPointer returns the change of the pointer that is due without a manifest, if there is one.

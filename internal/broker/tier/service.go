@@ -74,6 +74,7 @@ type Service struct {
 	commits   commitQueue
 	reader    *reader
 	counts    counts
+	held      heldMemory
 	wakeRound chan struct{} // capacity 1
 	wakeStore chan struct{} // capacity 1
 
@@ -122,6 +123,7 @@ func New(cfg Config) *Service {
 // Start empties the cache, and begins the work of leaders.
 func (s *Service) Start() {
 	s.reader.cache.open()
+	s.countMemory()
 	s.spawn(s.runRounds)
 	s.spawn(s.runStore)
 }

@@ -88,7 +88,10 @@ func (s *Service) uploadRanges(
 			name: meta.ObjectName{Number: r.First, Epoch: l.epoch, Nonce: newNonce()},
 		}
 		counts.CopyRequests.Add(1)
-		err := s.uploads.do(ctx, func() error { return s.store.Put(ctx, l.dir.Data(object.name), object) })
+		err := s.uploads.do(ctx, func() error {
+			defer s.countUpload()()
+			return s.store.Put(ctx, l.dir.Data(object.name), object)
+		})
 		object.release()
 		if object.err != nil && !errors.Is(object.err, io.EOF) {
 			err = fmt.Errorf("read offset %d of %s for its upload: %w", object.from, log.Name(), object.err)

@@ -135,6 +135,7 @@ func (r *reader) length(size int) int {
 // parseFetch reads the body of a Fetch response into a, whose Partitions are reused.
 func parseFetch(body []byte, a *replica.FetchAnswer) error {
 	r := reader{fields.Reader{B: body}}
+	clear(a.Partitions) // Those that this answer does not overwrite would keep the buffers of earlier ones alive.
 	*a = replica.FetchAnswer{Partitions: a.Partitions[:0]}
 	r.Int32() // throttle time; not used between brokers
 	a.Code, a.Session = r.Int16(), r.Int32()
