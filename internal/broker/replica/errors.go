@@ -21,6 +21,7 @@ var translations = []struct {
 	// A full disk is an error that producers retry; the directory stays.
 	{storage.ErrNoSpace, kerr.KafkaStorageError},
 	{storage.ErrDirFailed, kerr.KafkaStorageError},
+	{storage.ErrNoMemory, kerr.KafkaStorageError},
 	{storage.ErrOutOfOrderSequence, kerr.OutOfOrderSequenceNumber},
 	{storage.ErrInvalidProducerEpoch, kerr.InvalidProducerEpoch},
 	{storage.ErrInvalidTxnState, kerr.InvalidTxnState},

@@ -310,10 +310,13 @@ func (f *fetcher) restartSession() {
 // wait before the next.
 func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 	cfg := &f.set.cfg
+	size := f.set.answers.begin(cfg.MaxTotal)
+	defer f.set.answers.end()
+
 	q := &f.request
 	*q = FetchRequest{
 		BrokerEpoch: f.broker, Session: f.session, SessionEpoch: f.epoch,
-		MaxWait: cfg.MaxWait, MinBytes: cfg.MinBytes, MaxBytes: cfg.MaxTotal,
+		MaxWait: cfg.MaxWait, MinBytes: cfg.MinBytes, MaxBytes: size,
 		Partitions: q.Partitions[:0], Forgotten: q.Forgotten[:0],
 	}
 	if !next.IsZero() { // the delay of another partition ends sooner
@@ -383,6 +386,7 @@ func (f *fetcher) fetch(ctx context.Context, next time.Time) time.Duration {
 	if a.Release != nil {
 		defer a.Release()
 	}
+	defer f.set.answers.release(f.set.answers.hold(a))
 	if a.Code != 0 {
 		err := kerr.ErrorForCode(a.Code)
 		f.session = 0

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/broker/storage"
 )
 
@@ -135,7 +136,7 @@ func (c FetchConfig) withDefaults() FetchConfig {
 		c.Lanes = func() int { return 1 }
 	}
 	def(&c.MaxBytes, 1<<20)
-	def(&c.MaxTotal, 10<<20)
+	def(&c.MaxTotal, defaultMaxTotal)
 	def(&c.MinBytes, 1)
 	if c.MaxWait <= 0 {
 		c.MaxWait = 500 * time.Millisecond
@@ -154,6 +155,9 @@ type fetchers struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
+	answers      answerMemory
+	stopCounting func()
+
 	mu     sync.Mutex // a leaf; guards what follows
 	lanes  map[laneID]*fetcher
 	epoch  int64 // of this broker; -1: not registered, nothing is fetched
@@ -167,7 +171,9 @@ type laneID struct {
 
 func newFetchers(c FetchConfig) *fetchers {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &fetchers{cfg: c.withDefaults(), ctx: ctx, cancel: cancel, lanes: map[laneID]*fetcher{}, epoch: -1}
+	s := &fetchers{cfg: c.withDefaults(), ctx: ctx, cancel: cancel, lanes: map[laneID]*fetcher{}, epoch: -1}
+	s.stopCounting = memory.Process().Count(memory.Copies, s.answers.held.Load)
+	return s
 }
 
 // maxDirsWithOwnLanes keeps the fetchers within the number of sessions that a leader allows one replica.
@@ -230,4 +236,5 @@ func (s *fetchers) close() {
 	s.mu.Unlock()
 	s.cancel()
 	s.wg.Wait()
+	s.stopCounting()
 }

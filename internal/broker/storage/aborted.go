@@ -81,14 +81,18 @@ func (l *Log) searchAborted(segs []*segment.Segment, from, upTo int64) (found []
 	runStart := i
 	for visited := 1; i < len(segs); visited++ {
 		i += known.skippable(segs[i:])
-		entries, err := l.abortedOf(segs[i], segs)
-		if err != nil {
-			return nil, err
+		search, hasEntries := segs[i].SearchAborted(found, from, upTo)
+		if !hasEntries {
+			entries, err := l.abortedOf(segs[i], segs)
+			if err != nil {
+				return nil, err
+			}
+			search.Found, search.Done = index.Aborted(found, entries, from, upTo)
+			hasEntries = len(entries) > 0
 		}
 
-		var done bool
-		found, done = index.Aborted(found, entries, from, upTo)
-		if done || i == len(segs)-1 {
+		found = search.Found
+		if search.Done || i == len(segs)-1 {
 			if visited >= longSearch {
 				l.aborts.run.CompareAndSwap(known, &abortFreeRun{segs[runStart : i+1]})
 			}
@@ -96,7 +100,7 @@ func (l *Log) searchAborted(segs []*segment.Segment, from, upTo int64) (found []
 		}
 
 		i++
-		if len(entries) > 0 {
+		if hasEntries {
 			runStart = i
 		}
 	}

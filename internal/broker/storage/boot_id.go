@@ -96,7 +96,9 @@ func (d *Dir) NoteBoot() {
 	id := d.fs.CacheID(d.path)
 	b.writing.lock()
 	defer b.writing.unlock()
-	if d.Err() != nil || b.handled.Swap(true) {
+	// A log that is left closed is not recovered yet, so the next start must assume what this one has.
+	unrecovered := !d.clean && d.memory.hasLeftClosed()
+	if d.Err() != nil || unrecovered || b.handled.Swap(true) {
 		return
 	}
 

@@ -10,9 +10,12 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/epoch"
+	"gregor/internal/broker/storage/producer"
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/protocol/fields"
 )
@@ -123,7 +126,7 @@ func parseCatalogue(b []byte) (nonce [16]byte, logs map[Name]*cataloguedLog, err
 		for i := range k.segs {
 			k.segs[i] = segment.Known{Base: r.Int64(), Size: r.Int64(), Next: r.Int64(), MaxTimestamp: r.Int64(), MaxOffset: r.Int64()}
 		}
-		k.producers = r.Take(list(1))
+		k.producers = slices.Clone(r.Take(list(1))) // Otherwise one log that is not opened would keep the whole file in memory.
 		if r.Bad || len(k.segs) == 0 {
 			return nonce, nil, errors.New("catalogue: incomplete")
 		}
@@ -177,6 +180,11 @@ func (l *Log) restoreFromCatalogue(k *cataloguedLog) {
 // file differs from it.
 func (l *Log) openCatalogued() (ok bool, err error) {
 	k := l.catalogueEntry
+	loaded := producer.BytesOfEncoded(int64(len(k.producers))) - int64(len(k.producers))
+	if err := l.admitWhileOpening(memory.Producers, BytesPerSegment*int64(len(k.segs))+loaded); err != nil {
+		return false, err
+	}
+
 	cfg := l.dir.segmentConfig(l, l.cfg.Load())
 	segs := make([]*segment.Segment, len(k.segs))
 	for i, s := range k.segs {

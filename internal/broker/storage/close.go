@@ -312,8 +312,10 @@ func (d *Dir) releaseAll(logs []*Log) {
 	for _, l := range logs {
 		l.mu.Lock()
 		l.dropHandleLocked()
+		l.countLocked()
 		l.mu.Unlock()
 	}
+	d.memory.stop()
 	d.tails.dropAll()
 	d.journal.close()
 	d.files.CloseAll()

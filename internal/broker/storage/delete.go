@@ -26,6 +26,7 @@ func (d *Dir) Delete(n Name) error {
 	d.sorted = nil
 	delete(d.onDisk, n)
 	d.mu.Unlock()
+	d.memory.forget(n)
 	delay := LogConfig{}.withDefaults().FileDeleteDelay
 	from := filepath.Join(d.path, n.String())
 	to := filepath.Join(d.path, deletedDirName(n))
@@ -51,6 +52,7 @@ func (l *Log) remove() {
 	l.mu.Lock()
 	l.closed.Store(true)
 	l.commits.removed = true
+	l.countLocked()
 	l.dir.journal.noteRemoved(l.name, l.commits.lastEntry)
 	l.mu.Unlock()
 	l.dir.durablePoints.drop(l.key())

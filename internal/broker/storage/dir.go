@@ -107,6 +107,7 @@ type Dir struct {
 
 	busy        busyLogs
 	maintenance maintenance
+	memory      dirMemory
 	watcher     watcher
 	watchdog    watchdog
 }
@@ -126,6 +127,7 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	d.checkpoints = offsetCheckpoints{dir: d, writing: newIOLock()}
 	d.space.dir = d
 	d.tails.init(d)
+	d.memory.init(d)
 	d.boot = bootNote{dir: d, writing: newIOLock()}
 	d.waitInShortages()
 	d.files = segment.NewFiles(d.fs, cfg.MaxOpenFiles)
@@ -146,6 +148,7 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 		_ = d.lock.Close()
 		return nil, fmt.Errorf("log directory %s: %w", d.path, err)
 	}
+	d.memory.startCounting(d)
 	d.running.Add(6)
 	go d.tails.run()
 	go d.committer.run()

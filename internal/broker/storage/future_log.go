@@ -112,6 +112,7 @@ func (d *Dir) OpenFuture(n Name, id [16]byte, c LogConfig) (*Log, error) {
 		err = l.create()
 	}
 	if err != nil {
+		l.uncount()
 		return nil, fmt.Errorf("open future log %s: %w", n, l.ioError(err))
 	}
 	d.mu.Lock()

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/producer"
 	"gregor/internal/broker/storage/segment"
@@ -211,6 +212,10 @@ func (l *Log) loadClean() error {
 // openSealed opens segments that lie completely below the recovery point, by the names and
 // sizes of their files.
 func (l *Log) openSealed(bases, all []int64) ([]*segment.Segment, error) {
+	if err := l.admitWhileOpening(memory.Partitions, BytesPerSegment*int64(len(all))); err != nil {
+		return nil, err
+	}
+
 	segs := make([]*segment.Segment, 0, len(all))
 	for i, base := range bases {
 		s := segment.Open(l.dir.segmentConfig(l, l.cfg.Load()), l.path, segment.Known{Base: base})
@@ -324,6 +329,9 @@ func (l *Log) producersAt(segs []*segment.Segment, snapshots []int64, end int64)
 			continue
 		}
 		path := filepath.Join(l.path, segment.FileName(o, segment.SnapshotSuffix))
+		if err := l.admitSnapshot(path); err != nil {
+			return nil, err
+		}
 		b, err := vfs.ReadFile(l.dir.fs, path)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
@@ -344,7 +352,7 @@ func (l *Log) producersAt(segs []*segment.Segment, snapshots []int64, end int64)
 		if v.NextOffset() <= at || !v.HasProducerID() { // The log may start within a batch, whose other records are still read.
 			return nil
 		}
-		return replay(t, v, nil)
+		return l.replayAdmitted(t, v, nil)
 	})
 	return t, err
 }

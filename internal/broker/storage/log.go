@@ -68,6 +68,7 @@ type Log struct {
 	tail           logTail
 	idle           idleEnd
 	producers      *producer.Table
+	memory         logMemory
 	jitter         time.Duration
 	commits        commitState
 	small          smallWrites
@@ -152,6 +153,7 @@ func (l *Log) SetHighWatermark(hw int64) {
 func (l *Log) noteUnstableLocked() {
 	l.unstable.Store(l.producers.FirstUnstable())
 	l.ended.Store(l.producers.HasEnded())
+	l.countLocked()
 }
 
 // StableBound is the first offset of a transaction that is open, or ended
@@ -212,10 +214,12 @@ func (l *Log) ensureOpen() error {
 	if l.filesOpen.Load() {
 		return nil
 	}
+	defer l.dir.memory.endOpening(l.name)
 	if err := l.load(); err != nil {
 		return fmt.Errorf("open log %s: %w", l.name, l.ioError(err))
 	}
 	l.filesOpen.Store(true)
+	l.dir.memory.forget(l.name)
 	return nil
 }
 

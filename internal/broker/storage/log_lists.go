@@ -62,6 +62,12 @@ func (b *busyLogs) remove(l *Log) {
 	delete(b.logs, l)
 }
 
+func (b *busyLogs) count() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.logs)
+}
+
 func (b *busyLogs) all() []*Log {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -224,6 +224,7 @@ func (l *Log) closeIfIdle(now time.Time) (flushDue bool) {
 
 	if l.idle.observe(l.end.Load(), now) >= l.dir.cfg.IdleClose {
 		_ = l.active.Trim() // zeroes that are left do no harm
+		l.active.Rest()
 		l.small = smallWrites{}
 		l.dropHandleLocked()
 		if l.commits.unflushed == 0 {

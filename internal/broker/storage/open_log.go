@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/storage/segment"
 )
@@ -70,6 +71,13 @@ func (d *Dir) Open(n Name, id [16]byte, c LogConfig) (*Log, error) {
 	k, exists := d.onDisk[n]
 	d.mu.Unlock()
 	l := d.newLog(n, id, c)
+	if exists {
+		defer d.memory.endOpening(n)
+		if err := l.admitWhileOpening(memory.Partitions, BytesPerPartition); err != nil {
+			return nil, fmt.Errorf("open log %s: %w", n, err)
+		}
+	}
+
 	var err error
 	switch {
 	case exists && k != nil:
@@ -91,16 +99,29 @@ func (d *Dir) Open(n Name, id [16]byte, c LogConfig) (*Log, error) {
 		err = ErrNotFound
 	}
 	if err != nil {
+		l.uncount()
 		return nil, fmt.Errorf("open log %s: %w", n, l.ioError(err))
 	}
+
+	l.count()
+	d.memory.forget(n)
+	listed := d.list(l)
+	if listed != l {
+		l.uncount()
+	}
+	return listed, nil
+}
+
+// list adds a log to the table, and returns it. If another goroutine has opened that log meanwhile, it returns the other.
+func (d *Dir) list(l *Log) *Log {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if other := d.logs[n]; other != nil {
-		return other, nil
+	if other := d.logs[l.name]; other != nil {
+		return other
 	}
-	d.logs[n], d.sorted = l, nil
-	delete(d.onDisk, n)
-	return l, nil
+	d.logs[l.name], d.sorted = l, nil
+	delete(d.onDisk, l.name)
+	return l
 }
 
 // checkTopicID compares the id on disk, and writes it where it is missing.
@@ -177,6 +198,7 @@ func (d *Dir) segmentConfig(l *Log, c *LogConfig) segment.Config {
 	return segment.Config{
 		Files:          d.files,
 		IndexInterval:  c.IndexInterval,
+		IndexWindow:    d.memory.indexWindow,
 		MayBeCompacted: l.MayBeCompacted,
 		NeedsTxnIndex:  l.needsTxnIndex,
 		CheckHeader:    l.epochMismatch,

@@ -50,6 +50,7 @@ func (l *Log) expireProducersLocked(now time.Time, age time.Duration) {
 	advanced := x.timeline.Advance(l.end.Load(), now.UnixMilli(), age.Milliseconds())
 	x.publish()
 	removed := l.producers.Expire(x.timeline.Expired)
+	l.countLocked()
 	x.unsaved = x.unsaved || advanced || removed > 0
 }
 

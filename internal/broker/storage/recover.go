@@ -151,7 +151,7 @@ func (r *logRecovery) scan(bases []int64) error {
 			if !v.HasProducerID() {
 				return nil
 			}
-			return replay(r.table, v, func(a AbortedTxn) { aborted = append(aborted, a) })
+			return l.replayAdmitted(r.table, v, func(a AbortedTxn) { aborted = append(aborted, a) })
 		})
 		if err != nil {
 			return err

@@ -53,17 +53,12 @@ func (l *Log) openSegment(base int64, check bool) (f vfs.File, n int64, release 
 	return h.File, n, func() { h.Release(); s.Release() }, nil
 }
 
-// LastRecords calls f, with the log's lock held, for each producer in the log's state, with its
-// epoch and the last offset of its last data batch (-1 if a marker came since). Compaction
-// keeps these batches.
-func (l *Log) LastRecords(f func(pid int64, epoch int16, last int64)) error {
-	if err := l.ensureOpen(); err != nil {
-		return err
-	}
+// LastOffsetOf returns a producer's epoch and the last offset of its last data batch (-1 if a marker came since). Compaction
+// keeps these batches. The log's files must be open, as they are after Segments.
+func (l *Log) LastOffsetOf(producerID int64) (epoch int16, last int64, known bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.producers.LastOffsets(f)
-	return nil
+	return l.producers.LastOffset(producerID)
 }
 
 // Truncations counts the truncations since the log was opened; lowest is the lowest

@@ -48,6 +48,7 @@ func (d *Dir) retainAll(now time.Time) {
 		// Errors are reported to those who append; the next round tries again.
 		_, _ = l.Retain(now)
 		l.saveTimes()
+		l.forgetReads()
 	}
 }
 

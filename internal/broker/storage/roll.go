@@ -95,6 +95,7 @@ func (l *Log) rollLocked(base int64) error {
 	l.dropHandleLocked()
 	l.active = s
 	l.segs.Store(&next)
+	l.countLocked()
 	l.commits.rolled()
 	l.drawJitterLocked()
 	if size == 0 {
@@ -104,7 +105,7 @@ func (l *Log) rollLocked(base int64) error {
 			old.Preallocated()
 		}
 		old.Retire()
-		l.dir.sealLater(sealJob{log: l, seg: old, base: base, snapshot: l.snapshotOf(l.producers), truncations: l.commits.truncations})
+		l.dir.sealLater(sealJob{log: l, seg: old, base: base, snapshot: l.snapshotForSealLocked(), truncations: l.commits.truncations})
 	}
 	l.dir.cfg.Events.rolled(l, base)
 	return nil

@@ -3,6 +3,7 @@
 package storage
 
 import (
+	"sort"
 	"sync/atomic"
 	"time"
 
@@ -91,16 +92,17 @@ func (d *Dir) nextToScrub() (*Log, *segment.Segment) {
 		if l == nil || l.closed.Load() {
 			continue
 		}
-		segs := l.segmentsToScrub()
-		if at.base < 0 && len(segs) > 0 {
-			last := segs[len(segs)-1]
+		count, segmentAt := l.segmentsToScrub()
+		if at.base < 0 && count > 0 {
+			last := segmentAt(count - 1)
 			at.end.base = last.Base()
 			at.end.size, _ = last.End()
-			at.gaps = gapSearch{log: l, next: segs[0].Base()}
+			at.gaps = gapSearch{log: l, next: segmentAt(0).Base()}
 		}
-		for _, s := range segs {
+		for i := sort.Search(count, func(i int) bool { return segmentAt(i).Base() >= at.base }); i < count; i++ {
+			s := segmentAt(i)
 			same := s.Base() == at.base
-			done := s.Base() < at.base || (same && at.pos < 0)
+			done := same && at.pos < 0
 			if size, _ := s.End(); done || size == 0 || s.Base() > at.end.base || !s.Acquire() {
 				continue
 			}
@@ -115,17 +117,15 @@ func (d *Dir) nextToScrub() (*Log, *segment.Segment) {
 	return nil, nil
 }
 
-// segmentsToScrub returns the segments without opening the log.
-func (l *Log) segmentsToScrub() []*segment.Segment {
+// segmentsToScrub returns the segments without opening the log. Those of a closed log are made as they are asked for.
+func (l *Log) segmentsToScrub() (count int, at func(i int) *segment.Segment) {
 	if k := l.catalogued(); k != nil {
 		cfg := l.dir.segmentConfig(l, l.cfg.Load())
-		segs := make([]*segment.Segment, len(k.segs))
-		for i, s := range k.segs {
-			segs[i] = segment.Open(cfg, l.path, s)
-		}
-		return segs
+		return len(k.segs), func(i int) *segment.Segment { return segment.Open(cfg, l.path, k.segs[i]) }
 	}
-	return *l.segs.Load()
+
+	segs := *l.segs.Load()
+	return len(segs), func(i int) *segment.Segment { return segs[i] }
 }
 
 // scrubSegment checks up to budget bytes of a segment. It returns how many bytes that counts

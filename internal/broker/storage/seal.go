@@ -29,6 +29,7 @@ func (d *Dir) sealLater(j sealJob) {
 	if !j.seg.Acquire() {
 		return
 	}
+	d.memory.snapshots.Add(int64(len(j.snapshot)))
 	d.maintenance.mu.Lock()
 	d.maintenance.seals = append(d.maintenance.seals, j)
 	d.maintenance.mu.Unlock()
@@ -57,8 +58,10 @@ func (d *Dir) sealAll() {
 			return
 		}
 		d.maintenance.mu.Lock()
+		d.maintenance.seals[0] = sealJob{} // The array would keep its snapshot.
 		d.maintenance.seals = d.maintenance.seals[1:]
 		d.maintenance.mu.Unlock()
+		d.memory.snapshots.Add(-int64(len(j.snapshot)))
 		if j.seg != nil {
 			j.seg.Release()
 		}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"runtime"
 	"slices"
 
 	"gregor/internal/base/vfs"
@@ -173,8 +174,8 @@ func (d *Dir) syncDir(path string) error {
 }
 
 // syncsAtOnce is how many syncs of single files run at a time: the file system and the disk
-// combine simultaneous ones.
-const syncsAtOnce = 16
+// combine simultaneous ones. It also bounds the writes of tails.
+var syncsAtOnce = max(16, 2*runtime.GOMAXPROCS(0))
 
 func (d *Dir) syncFile(path string) error {
 	f, err := d.fs.OpenRW(path)

@@ -4,6 +4,7 @@ package storage
 
 import (
 	"maps"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,12 +15,14 @@ import (
 )
 
 const (
-	// tailsInOneGo is how many due tails one goroutine writes. More are a backlog, which is written in parallel.
-	tailsInOneGo = 8
 	// freePools is the free space that tails need, in sizes of the pool. It is more than they reserve, so that they
 	// do not make the disk full for other logs.
 	freePools = 16
 )
+
+// tailsInOneGo returns how many due tails one goroutine writes in series. With few cores that saves the CPU time of handing them
+// to other threads, and only a backlog is written in parallel. With many, the time of the writes is the limit.
+func tailsInOneGo(cores int) int { return min(max(16/cores, 1), 8) }
 
 // tailWriter writes the full pieces of a directory's tails, and ends the idle ones. It takes no lock of a log.
 type tailWriter struct {
@@ -84,7 +87,7 @@ func (w *tailWriter) run() {
 
 func (w *tailWriter) writeDue() {
 	w.mu.Lock()
-	groups := slices.Collect(slices.Chunk(w.due, tailsInOneGo))
+	groups := slices.Collect(slices.Chunk(w.due, tailsInOneGo(runtime.GOMAXPROCS(0))))
 	w.due = nil
 	w.mu.Unlock()
 

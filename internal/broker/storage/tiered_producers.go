@@ -57,7 +57,7 @@ func (l *Log) writeSnapshotDurably(offset int64, snapshot []byte) error {
 // ProducerSnapshot returns the state of the producers at the base offset of a segment, for RestartAt; nil if it has no valid snapshot.
 func (l *Log) ProducerSnapshot(base int64) []byte {
 	b, err := vfs.ReadFile(l.dir.fs, filepath.Join(l.dirPath(), segment.FileName(base, segment.SnapshotSuffix)))
-	if err != nil || producer.NewTable().Load(b) != nil {
+	if err != nil || producer.CheckSnapshot(b) != nil {
 		return nil
 	}
 	return b
@@ -67,7 +67,7 @@ func (l *Log) ProducerSnapshot(base int64) []byte {
 // be appended meanwhile.
 func (l *Log) RestartAt(start int64, snapshot []byte) error {
 	if snapshot != nil {
-		if err := producer.NewTable().Load(snapshot); err != nil {
+		if err := producer.CheckSnapshot(snapshot); err != nil {
 			return fmt.Errorf("%w: %w", ErrInvalidBatch, err)
 		}
 	}

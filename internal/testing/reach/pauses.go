@@ -11,10 +11,14 @@ var pauses = fault{name: "pauses", edits: []edit{
 }}
 
 // sizes vary limits that are constants in the product, and too large to bind in most worlds. They are always active too.
-var sizes = fault{name: "sizes", edits: []edit{{
-	"internal/broker/tier/upload.go", "o.log.Read(o.from, o.offsets.Next, uploadReadBytes, true)",
-	"o.log.Read(o.from, o.offsets.Next, uploadReadBytes>>(o.offsets.Next%20), true)",
-}}}
+var sizes = fault{name: "sizes", edits: []edit{
+	{
+		"internal/broker/tier/upload.go", "o.log.Read(o.from, o.offsets.Next, uploadReadBytes, true)",
+		"o.log.Read(o.from, o.offsets.Next, uploadReadBytes>>(o.offsets.Next%20), true)",
+	},
+	{storage + "segment/memory.go", "MinIndexWindow = 128", "MinIndexWindow = 2"},
+	{storage + "segment/memory.go", "MaxIndexWindow = 2048", "MaxIndexWindow = 4"},
+}}
 
 // Other readers may hold a mutex, and would stop the simulation's clock.
 const pauseFile = `package storage

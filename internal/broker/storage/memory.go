@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"gregor/internal/base/memory"
+	"gregor/internal/broker/storage/producer"
+	"gregor/internal/broker/storage/segment"
+	"gregor/internal/protocol/batch"
+)
+
+// These are the bytes of live heap for stored state. docs/architecture/storage.md has their measurement.
+const (
+	// BytesPerPartition is for a log without segments, with its replica and its metadata.
+	BytesPerPartition = 5000
+	// BytesPerSegment is for a segment of an open log, without the entries of its indexes.
+	BytesPerSegment = 800
+	// BytesPerProducer is for a producer with one batch in one log. With more batches it needs twice as much.
+	BytesPerProducer = producer.BytesPerProducer
+
+	bytesPerCataloguedSegment = 40
+)
+
+// ErrNoMemory is wrapped by the error for a log on disk that is not opened, because the stored state of the process would then
+// exceed its memory. The log is unchanged. It can be deleted, and can be opened once others are deleted.
+//
+// Without that refusal the process would be killed at each start, before an administrator could delete anything.
+var ErrNoMemory = errors.New("storage: the log is left closed; delete topics or raise the limit")
+
+// dirMemory counts what the logs of a directory hold, and decides whether a further one fits. It takes no lock of a log.
+type dirMemory struct {
+	budget *memory.Budget
+	// partitions and producers are the sums of all logMemory.
+	partitions, producers atomic.Int64
+	// stored is partitions and producers of all directories with this budget.
+	stored *atomic.Int64
+	// snapshots is the size of the producer snapshots that wait for their seals.
+	snapshots atomic.Int64
+	// indexWindow is Dir.indexWindow, so that the segments share one function value.
+	indexWindow  func() int
+	stopCounting []func()
+
+	mu sync.Mutex // It is a leaf.
+	// leftClosed has the logs that were refused, and the bytes that each is known to need. So a further attempt reads nothing.
+	leftClosed map[Name]int64
+	// opening has the bytes that were admitted for the logs that are being opened. They are part of stored meanwhile, because
+	// several logs are recovered at a time.
+	opening map[Name]int64
+}
+
+// storedByBudget has an *atomic.Int64 for each budget. Budget.Held would ask every use for each log that is opened.
+var storedByBudget sync.Map
+
+func storedUnder(budget *memory.Budget) *atomic.Int64 {
+	stored, _ := storedByBudget.LoadOrStore(budget, new(atomic.Int64))
+	return stored.(*atomic.Int64)
+}
+
+func (m *dirMemory) init(d *Dir) {
+	m.budget = memory.Process()
+	m.stored = storedUnder(m.budget)
+	m.indexWindow = d.indexWindow
+	m.leftClosed, m.opening = map[Name]int64{}, map[Name]int64{}
+}
+
+// startCounting reports to the budget until stop.
+func (m *dirMemory) startCounting(d *Dir) {
+	m.stopCounting = []func(){
+		m.budget.Count(memory.Partitions, m.partitions.Load),
+		m.budget.Count(memory.Producers, func() int64 { return m.producers.Load() + m.snapshots.Load() }),
+		m.budget.Count(memory.Indexes, d.indexMemory),
+	}
+}
+
+func (m *dirMemory) stop() {
+	for _, stop := range m.stopCounting {
+		stop()
+	}
+}
+
+// admit returns ErrNoMemory if the stored state has no room for a log that needs so many bytes. endOpening must follow.
+//
+// It judges by estimates, not by the heap, so that neither a burst of requests nor the program around an embedded broker keeps a
+// log closed. New work of clients is refused earlier, because that goes by all memory.
+func (m *dirMemory) admit(n Name, use memory.Use, bytes int64) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if known := m.leftClosed[n]; known > bytes {
+		bytes, use = known, memory.Producers
+	}
+
+	more := max(bytes-m.opening[n], 0)
+	m.opening[n] += more
+	if m.stored.Add(more) <= m.budget.Threshold() {
+		return nil
+	}
+
+	m.leftClosed[n] = bytes
+	return fmt.Errorf("%w: %w", ErrNoMemory, &memory.LimitError{Use: use, Limit: m.budget.Limit(), Source: m.budget.Source()})
+}
+
+// endOpening takes back what admit has added. A log that was opened counts for itself by then.
+func (m *dirMemory) endOpening(n Name) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.stored.Add(-m.opening[n])
+	delete(m.opening, n)
+}
+
+// forget follows the opening or the deletion of a log.
+func (m *dirMemory) forget(n Name) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.leftClosed, n)
+}
+
+// hasLeftClosed tells whether a log waits for memory.
+func (m *dirMemory) hasLeftClosed() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.leftClosed) > 0
+}
+
+// logMemory is what a log has added to the sums of its directory. Log.mu guards it.
+type logMemory struct {
+	partition, producers int64
+}
+
+// countLocked follows a change of the log's segments or producers.
+func (l *Log) countLocked() {
+	now := logMemory{partition: BytesPerPartition + BytesPerSegment*int64(l.SegmentCount()), producers: l.producers.Bytes()}
+	if k := l.catalogueEntry; k != nil {
+		now.partition += bytesPerCataloguedSegment * int64(len(k.segs))
+		now.producers += int64(len(k.producers))
+	}
+	if l.closed.Load() {
+		now = logMemory{}
+	}
+	l.setCountLocked(now)
+}
+
+func (l *Log) setCountLocked(now logMemory) {
+	if now == l.memory {
+		return
+	}
+
+	m := &l.dir.memory
+	partition, producers := now.partition-l.memory.partition, now.producers-l.memory.producers
+	m.partitions.Add(partition)
+	m.producers.Add(producers)
+	m.stored.Add(partition + producers)
+	l.memory = now
+}
+
+func (l *Log) count() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.countLocked()
+}
+
+// uncount takes back the count of a log that nobody got.
+func (l *Log) uncount() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.setCountLocked(logMemory{})
+}
+
+// admitWhileOpening is dirMemory.admit for the steps of opening a log. The metadata log is never refused, nor is a log that is open.
+func (l *Log) admitWhileOpening(use memory.Use, bytes int64) error {
+	if l.filesOpen.Load() || l.cfg.Load().Reserve {
+		return nil
+	}
+	return l.dir.memory.admit(l.name, use, bytes)
+}
+
+// replayAdmitted is replay into a table that is not counted yet. Now and then it checks that the table still fits.
+func (l *Log) replayAdmitted(t *producer.Table, v batch.View, aborted func(AbortedTxn)) error {
+	const producersPerCheck = 1024
+	before := t.Len()
+	if err := replay(t, v, aborted); err != nil {
+		return err
+	}
+	if t.Len() == before || t.Len()%producersPerCheck != 0 {
+		return nil
+	}
+	return l.admitWhileOpening(memory.Producers, t.Bytes())
+}
+
+// admitSnapshot precedes the reading of a producer snapshot.
+func (l *Log) admitSnapshot(path string) error {
+	if l.filesOpen.Load() {
+		return nil
+	}
+	info, err := l.dir.fs.Stat(path)
+	if err != nil {
+		return nil //nolint:nilerr // The reading reports it.
+	}
+	return l.admitWhileOpening(memory.Producers, producer.BytesOfEncoded(info.Size()))
+}
+
+// snapshotForSealLocked returns the producer snapshot for a roll. It is nil while those of earlier rolls wait and fill the share of
+// indexes: with a million producers each has 46 MB. A replay then begins at an earlier snapshot.
+func (l *Log) snapshotForSealLocked() []byte {
+	if m := &l.dir.memory; m.snapshots.Load() > m.budget.Share(memory.Indexes) && l.producers.Len() >= manyProducers {
+		return nil
+	}
+	return l.snapshotOf(l.producers)
+}
+
+// manyProducers is the number from which a snapshot is worth leaving out.
+const manyProducers = 10_000
+
+// indexWindow divides the share of indexes among the busy logs.
+func (d *Dir) indexWindow() int {
+	entries := d.memory.budget.Share(memory.Indexes) / segment.IndexWindowEntryBytes / int64(max(d.busy.count(), 1))
+	return int(min(max(entries, segment.MinIndexWindow), segment.MaxIndexWindow))
+}
+
+func (d *Dir) indexMemory() (bytes int64) {
+	for _, l := range d.openLogs() {
+		if segs := *l.segs.Load(); len(segs) > 0 {
+			bytes += segs[len(segs)-1].IndexMemory()
+		}
+	}
+	return bytes
+}
+
+// forgetReads frees what readers have left in the log's segments, which would otherwise stay for each that was ever read.
+func (l *Log) forgetReads() {
+	for _, s := range *l.segs.Load() {
+		s.ForgetReads()
+	}
+}

@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"testing"
+	"time"
+
+	"gregor/internal/base/memory"
+	"gregor/internal/base/vfs"
+	"gregor/internal/broker/storage/segment"
+	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
+)
+
+// The tests of this file replace the budget of the process or measure its heap, so they are not parallel.
+
+func useBudget(t *testing.T, limit int64) *memory.Budget {
+	former, budget := memory.Process(), memory.New(limit)
+	memory.SetProcess(budget)
+	t.Cleanup(func() { memory.SetProcess(former) })
+	return budget
+}
+
+func heapAfterCollection() int64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.GC() // The second empties the pools.
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
+
+// appendProducers appends one batch for each of the ids [from, upTo).
+func appendProducers(t *testing.T, l *Log, from, upTo int64) {
+	b := batch.NewBuilder(batch.None)
+	for pid := from; pid < upTo; pid++ {
+		b.Reset()
+		b.SetProducer(pid, 0, 0)
+		b.Append(time.Now().UnixMilli(), nil, nil)
+		assert.Must(l.Append(assert.Must(b.Bytes()), Append{}))
+	}
+}
+
+func TestALogThatDoesNotFitIsLeftClosed(t *testing.T) {
+	const producers = 5000
+	name, config := Name{"t", 0}, LogConfig{Create: true}
+	for what, stop := range map[string]func(*Dir, *Log){
+		"a kill":       func(d *Dir, _ *Log) { d.Abandon() },
+		"a clean stop": func(d *Dir, _ *Log) { assert.NoError(t, d.Close()) },
+		"a kill after snapshots": func(d *Dir, l *Log) {
+			assert.NoError(t, l.Roll())
+			appendProducers(t, l, producers, producers+1)
+			assert.NoError(t, l.Roll())
+			d.sealAll()
+			assert.NoError(t, d.checkpoints.write())
+			d.Abandon()
+		},
+	} {
+		budget, disk := useBudget(t, 1<<30), vfs.NewMem()
+		d := openTestDir(t, disk, "/d", Events{})
+		l := assert.Must(d.Open(name, testID, config))
+		appendProducers(t, l, 0, producers)
+		assert.Equal(t, "counted producers", budget.Held()[memory.Producers], producers*BytesPerProducer)
+		assert.Equal(t, "counted partitions", budget.Held()[memory.Partitions], BytesPerPartition+BytesPerSegment)
+		stop(d, l)
+		end := l.End()
+		assert.Equal(t, "stored bytes after "+what, storedUnder(budget).Load(), 0)
+
+		budget.SetLimit(producers * BytesPerProducer * 3 / 2)
+		d = openTestDir(t, disk, "/d", Events{})
+		open := func() (known []ProducerState, err error) {
+			l, err = d.Open(name, testID, config)
+			if err != nil {
+				return nil, err
+			}
+			return l.Producers()
+		}
+		if _, err := open(); !errors.Is(err, ErrNoMemory) {
+			t.Fatalf("after %s the log opens with %v, want %v", what, err, ErrNoMemory)
+		}
+		assert.NoError(t, d.Err())
+		d.NoteBoot()
+		assert.Equal(t, "after "+what+" the losses count as handled", d.boot.handled.Load(), d.Clean())
+
+		budget.SetLimit(1 << 30)
+		assert.Equal(t, "producers with more memory after "+what, int64(len(assert.Must(open()))), end)
+		assert.Equal(t, "end after "+what, l.End(), end)
+
+		assert.NoError(t, d.Delete(name))
+		assert.Equal(t, "stored bytes after the deletion", storedUnder(budget).Load(), 0)
+		d.Abandon()
+	}
+}
+
+func TestIndexWindowsShrinkWithTheNumberOfBusyLogs(t *testing.T) {
+	budget := useBudget(t, 8<<20)
+	d := openTestDir(t, vfs.NewMem(), "/d", Events{})
+	defer d.Abandon()
+
+	const logs = 30
+	var all []*Log
+	for i := range int32(logs) {
+		all = append(all, assert.Must(d.Open(Name{"t", i}, [16]byte{1, byte(i)}, LogConfig{Create: true, IndexInterval: 1})))
+	}
+	for i := range int64(segment.MaxIndexWindow - 1) {
+		v := testBatch(1, i, 1)
+		for _, l := range all {
+			assert.Must(l.Append(v, Append{}))
+		}
+	}
+	held, share := budget.Held()[memory.Indexes], budget.Share(memory.Indexes)
+	if held == 0 || held > share*5/4 {
+		t.Errorf("the indexes of busy logs hold %d bytes, want about their share of %d at most", held, share)
+	}
+
+	d.closeIdle(time.Now())
+	d.closeIdle(time.Now().Add(time.Hour))
+	if held, most := budget.Held()[memory.Indexes], int64(logs*segment.MinIndexWindow*segment.IndexWindowEntryBytes); held > most {
+		t.Errorf("the indexes of idle logs hold %d bytes, want at most %d", held, most)
+	}
+}
+
+func TestBytesOfSegments(t *testing.T) {
+	const segments = 1000
+	disk := vfs.NewMem()
+	d := openTestDir(t, disk, "/d", Events{})
+	l := assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{Create: true}))
+	v := testBatch(1, time.Now().UnixMilli(), 1)
+	for range segments {
+		for range 30 {
+			assert.Must(l.Append(v, Append{}))
+		}
+		assert.NoError(t, l.Roll())
+	}
+	d.sealAll()
+	assert.NoError(t, d.checkpoints.write())
+	d.Abandon()
+
+	d = openTestDir(t, disk, "/d", Events{})
+	defer d.Abandon()
+	former := l // It stays alive, so that its memory is not subtracted.
+	defer runtime.KeepAlive(former)
+	before := heapAfterCollection()
+	l = assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{}))
+	for offset := range l.End() {
+		assert.Must(l.Read(offset, l.End(), len(v), true)).Release()
+	}
+	d.retainAll(time.Now())
+	d.files.CloseUnused()
+
+	each := (heapAfterCollection() - before) / segments
+	t.Logf("%d bytes for each segment", each)
+	if each > BytesPerSegment*5/4 {
+		t.Errorf("a segment that was read holds %d bytes, want about %d", each, BytesPerSegment)
+	}
+}
+
+func TestScrubbingAClosedLogOpensOneSegmentAtATime(t *testing.T) {
+	allocations := func(segments int) float64 {
+		disk := vfs.NewMem()
+		d := openTestDir(t, disk, "/d", Events{})
+		l := assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{Create: true}))
+		for range segments {
+			assert.Must(l.Append(testBatch(1, 1, 1), Append{}))
+			assert.NoError(t, l.Roll())
+		}
+		assert.NoError(t, d.Close())
+
+		d = openTestDir(t, disk, "/d", Events{})
+		defer d.Abandon()
+		assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{}))
+		next := int64(0)
+		return testing.AllocsPerRun(10, func() {
+			_, s := d.nextToScrub()
+			assert.Equal(t, fmt.Sprintf("of %d segments, the next", segments), s.Base(), next)
+			next++
+			d.maintenance.scrub.pos = -1
+			s.Release()
+		})
+	}
+
+	if few, many := allocations(20), allocations(200); many > few+10 {
+		t.Errorf("a step allocates %.0f times with 200 segments, want as with 20: %.0f", many, few)
+	}
+}
+
+func TestWaitingSnapshotsAreBounded(t *testing.T) {
+	budget := useBudget(t, 16<<20)
+	disk := vfs.NewMem()
+	d := openTestDir(t, disk, "/d", Events{})
+	l := assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{Create: true}))
+	const first, rolls = 2 * manyProducers, 5
+	appendProducers(t, l, 0, first)
+
+	d.sealing.lock()
+	for pid := int64(first); pid < first+rolls; pid++ {
+		assert.NoError(t, l.Roll())
+		appendProducers(t, l, pid, pid+1)
+	}
+	if waiting, one := d.memory.snapshots.Load(), int64(first*46); waiting > budget.Share(memory.Indexes)+one {
+		t.Errorf("snapshots of %d bytes wait, want the share and one of %d at most", waiting, one)
+	}
+	d.sealing.unlock()
+	d.sealAll()
+	assert.Equal(t, "bytes of waiting snapshots after the seals", d.memory.snapshots.Load(), 0)
+
+	assert.NoError(t, d.checkpoints.write())
+	d.Abandon()
+	d = openTestDir(t, disk, "/d", Events{})
+	defer d.Abandon()
+	l = assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{}))
+	assert.Equal(t, "producers after a kill", len(assert.Must(l.Producers())), first+rolls)
+}
+
+func TestTailsInOneGo(t *testing.T) {
+	for cores, want := range map[int]int{1: 8, 2: 8, 4: 4, 16: 1, 64: 1} {
+		assert.Equal(t, fmt.Sprintf("with %d cores", cores), tailsInOneGo(cores), want)
+	}
+}
