@@ -28,3 +28,23 @@ func (o *opening) deleteIfLeftClosed() error {
 	}
 	return nil
 }
+
+// joinOpenErrors names only the first log that is left closed. There may be tens of thousands, in a process that is short of memory.
+func joinOpenErrors(errs []error) error {
+	var named []error
+	closed := 0
+	for _, err := range errs {
+		if errors.Is(err, storage.ErrNoMemory) {
+			closed++
+			if closed > 1 {
+				continue
+			}
+		}
+		named = append(named, err)
+	}
+
+	if closed > 1 {
+		named = append(named, fmt.Errorf("%d logs are left closed in all", closed))
+	}
+	return errors.Join(named...)
+}

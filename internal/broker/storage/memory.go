@@ -24,6 +24,8 @@ const (
 	BytesPerProducer = producer.BytesPerProducer
 
 	bytesPerCataloguedSegment = 40
+	// bytesPerUnopened is for the replica and the metadata of a log that is not opened. They exist even if it is left closed.
+	bytesPerUnopened = 2500
 )
 
 // ErrNoMemory is wrapped by the error for a log on disk that is not opened, because the stored state of the process would then
@@ -83,11 +85,12 @@ func (m *dirMemory) stop() {
 	}
 }
 
-// admit returns ErrNoMemory if the stored state has no room for a log that needs so many bytes. endOpening must follow.
+// admit returns ErrNoMemory if the stored state has no room for a log that needs so many bytes, beside those of its directory
+// that are not opened yet. endOpening must follow.
 //
 // It judges by estimates, not by the heap, so that neither a burst of requests nor the program around an embedded broker keeps a
 // log closed. New work of clients is refused earlier, because that goes by all memory.
-func (m *dirMemory) admit(n Name, use memory.Use, bytes int64) error {
+func (m *dirMemory) admit(n Name, use memory.Use, bytes int64, unopened int) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if known := m.leftClosed[n]; known > bytes {
@@ -96,7 +99,7 @@ func (m *dirMemory) admit(n Name, use memory.Use, bytes int64) error {
 
 	more := max(bytes-m.opening[n], 0)
 	m.opening[n] += more
-	if m.stored.Add(more) <= m.budget.Threshold() {
+	if m.stored.Add(more)+int64(unopened)*bytesPerUnopened <= m.budget.Threshold() {
 		return nil
 	}
 
@@ -175,7 +178,9 @@ func (l *Log) admitWhileOpening(use memory.Use, bytes int64) error {
 	if l.filesOpen.Load() || l.cfg.Load().Reserve {
 		return nil
 	}
-	return l.dir.memory.admit(l.name, use, bytes)
+
+	open, all := l.dir.LogCount()
+	return l.dir.memory.admit(l.name, use, bytes, all-open)
 }
 
 // replayAdmitted is replay into a table that is not counted yet. Now and then it checks that the table still fits.
