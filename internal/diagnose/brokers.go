@@ -53,6 +53,7 @@ func (s symptoms) addTo(c *Cause, q *Quorum) {
 		c.Detail = c.Detail.and("{} can still be used, with fewer replicas.", Count(rest, "partition"))
 	}
 	if s.all > 0 {
+		c.ReplicasMissing = true
 		c.Affects = append(c.Affects, Link{
 			Title:  Count(s.all, "partition") + " of " + Count(len(s.topics), "topic"),
 			Path:   []string{"topics"},
@@ -80,7 +81,7 @@ func (f *Facts) attribute(failing map[int32]bool, partial map[int32][]Cause) (mi
 		case p.Leader < 0 && len(blamed) == 0:
 			unexplained = unexplained.with(p, silent)
 		case p.Leader < 0:
-		case len(blamed) < len(p.OutOfSync) && hasKind(partial[p.Leader], BrokerCutOff, DiskHangs):
+		case len(blamed) < len(p.OutOfSync) && hasKind(partial[p.Leader], BrokerCutOff, DiskHangs, CPUStarved):
 			blamed = append(blamed, p.Leader)
 		default:
 			blamed = p.OutOfSync

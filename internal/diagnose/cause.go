@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package diagnose decides what is wrong with a cluster, why, and what to do. gregor doctor, gregor
-// cluster status, the metric gregor_cause_active and the console give it the facts that they have.
+// Package diagnose decides what is wrong with a cluster, why, and what to do. gregor doctor, gregor cluster status and the
+// console get their facts from package observe. For the metrics, a node gives it the facts that it has by itself.
 // docs/reference/causes.md describes each kind of cause.
 //
 // The package is pure.
@@ -24,10 +24,12 @@ const (
 	BrokerCutOff         Kind = "broker_cut_off"
 	DiskHangs            Kind = "disk_hangs"
 	DiskSlow             Kind = "disk_slow"
+	CPUStarved           Kind = "cpu_starved"
 	DiskFailed           Kind = "disk_failed"
 	DiskFull             Kind = "disk_full"
 	RecordsDamaged       Kind = "records_damaged"
 	RecordsLost          Kind = "records_lost"
+	RecordsTruncated     Kind = "records_truncated"
 	RecordsMissing       Kind = "records_missing"
 	CoordinatorFailed    Kind = "coordinator_failed"
 	StoreUnavailable     Kind = "store_unavailable"
@@ -36,11 +38,13 @@ const (
 	UploadBehind         Kind = "upload_behind"
 	NoLeader             Kind = "no_leader"
 	ReplicaBehind        Kind = "replica_behind"
+	MoveStuck            Kind = "move_stuck"
 	TransactionOpen      Kind = "transaction_open"
 	GroupStuck           Kind = "group_stuck"
 	SchemaRefused        Kind = "schema_refused"
 	ConnectUnavailable   Kind = "connect_unavailable"
 	ConnectorFailed      Kind = "connector_failed"
+	ConnectorStalled     Kind = "connector_stalled"
 	Unreplicated         Kind = "internal_topic_unreplicated"
 	VoteLost             Kind = "vote_lost"
 	VoterBehind          Kind = "voter_behind"
@@ -69,9 +73,9 @@ const (
 // Kinds has all kinds that Causes returns, the most urgent first.
 var Kinds = []Kind{
 	NoMajority, BrokerDown, BrokerUnreachable, DiskHangs, BrokerCutOff,
-	DiskFailed, DiskFull, RecordsDamaged, RecordsLost, RecordsMissing, CoordinatorFailed, NoLeader,
-	DiskSlow, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
-	ReplicaBehind, TransactionOpen, GroupStuck, SchemaRefused, ConnectUnavailable, ConnectorFailed,
+	DiskFailed, DiskFull, RecordsDamaged, RecordsTruncated, RecordsLost, RecordsMissing, CoordinatorFailed, NoLeader,
+	CPUStarved, DiskSlow, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
+	ReplicaBehind, MoveStuck, TransactionOpen, GroupStuck, SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
 	Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, CertificateEnds, BackupDamaged, BackupOld, FileLimit, ClocksDiffer,
 	GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring,
@@ -107,6 +111,10 @@ type Cause struct {
 	Alternative string    `json:"alternative,omitempty"` // the command of a second remedy
 	Action      *Action   `json:"-"`
 	Affects     []Link    `json:"-"`
+	// Partitions names those whose records or coordinators are affected, such as "orders-0".
+	Partitions []string `json:"-"`
+	// ReplicasMissing reports that partitions have fewer in-sync replicas than they should, because of this cause.
+	ReplicasMissing bool `json:"-"`
 	// SinceBefore: Since is when the console first saw the cause, which may be older.
 	SinceBefore bool `json:"-"`
 }
@@ -129,7 +137,7 @@ type Link struct {
 func Causes(f *Facts, now time.Time) []Cause {
 	return Merge(
 		f.quorumCauses(now), f.brokerCauses(), f.damageCauses(), f.nodeCauses(now), f.transactionCauses(now), f.groupCauses(),
-		f.replicationCauses(), f.unreadCauses(), f.connectCauses(), f.applicationCauses(),
+		f.moveCauses(), f.replicationCauses(), f.unreadCauses(), f.connectCauses(), f.applicationCauses(),
 	)
 }
 

@@ -15,7 +15,7 @@ import (
 
 // IsPartialFailure tells whether the cause lies at one node that runs and does not work.
 func (c Cause) IsPartialFailure() bool {
-	return c.Kind == DiskHangs || c.Kind == DiskSlow || c.Kind == BrokerCutOff
+	return c.Kind == DiskHangs || c.Kind == DiskSlow || c.Kind == BrokerCutOff || c.Kind == CPUStarved
 }
 
 // conditions returns each partial failure once. What a broker says of itself counts for more than what others have heard of it.
@@ -40,13 +40,17 @@ func (f *Facts) partialFailures() map[int32][]Cause {
 	conditions := f.conditions()
 	causes := map[int32][]Cause{}
 	for _, c := range conditions {
-		if c.Kind == condition.DiskHangs || c.Kind == condition.DiskSlow {
+		switch c.Kind {
+		case condition.DiskHangs, condition.DiskSlow:
 			causes[c.Node] = append(causes[c.Node], stalledDisk(c))
+		case condition.Starved:
+			causes[c.Node] = append(causes[c.Node], starved(c))
+		default: // Cut connections follow below, and the conditions of later releases are skipped.
 		}
 	}
 
-	// A node whose disk hangs may fail to answer, or to follow the controllers, although the network works.
-	hangs := func(id int32) bool { return hasKind(causes[id], DiskHangs) }
+	// A node that waits for its disk or a processor may fail to answer, or to follow the controllers, although the network works.
+	hangs := func(id int32) bool { return hasKind(causes[id], DiskHangs, CPUStarved) }
 	cuts := keep(conditions, func(c condition.Condition) bool {
 		return c.Kind == condition.Unreachable && f.peerRuns(c) && !hangs(c.Peer) && !hangs(c.Node)
 	})
@@ -93,6 +97,13 @@ func stalledDisk(d condition.Condition) Cause {
 		c.Detail = c.Detail.and("Writes with acks=all wait for it. Check the device and its other load.")
 	}
 	c.Subject += ":" + d.Dir
+	c.Command = Command("cluster status")
+	return c
+}
+
+func starved(s condition.Condition) Cause {
+	c := brokerCause(CPUStarved, s.Node, "Node %d lacks CPU time",
+		Say("Its work waits {} for a processor. Raise its CPU limit, or move other load away.", roundedDelay(s.Delay)))
 	c.Command = Command("cluster status")
 	return c
 }
@@ -154,7 +165,7 @@ func cutOff(id int32, cuts []condition.Condition, fromControllers bool) Cause {
 	if len(outbound) > 0 {
 		c.Detail = c.Detail.and("It cannot reach {}.", List(slices.Sorted(maps.Keys(outbound))))
 	}
-	c.Detail = c.Detail.and("Check the network between them, and the addresses and certificates of the listeners for nodes.")
+	c.Detail = c.Detail.and("Check the network between them with its MTU, and the addresses and certificates of the listeners for nodes.")
 	c.Severity = Problem
 	c.Command = Command("cluster status")
 	return c

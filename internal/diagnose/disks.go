@@ -4,7 +4,6 @@ package diagnose
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -127,60 +126,4 @@ func (d Disk) recommendRetention(c *Cause) {
 		Form:   "setting",
 		Values: map[string]any{"kind": "topic", "name": t.Topic, "setting": "retention.ms", "value": value},
 	}
-}
-
-// LostRecords returns the number of records that were damaged on every replica, and their partitions.
-func (f *Facts) LostRecords() (records int64, partitions []string) {
-	lost := map[string]int64{} // each replica reports the same records
-	for _, b := range f.Brokers {
-		for _, d := range b.Damage {
-			if name := fmt.Sprintf("%s-%d", d.Topic, d.Partition); d.Lost > lost[name] {
-				records += d.Lost - lost[name]
-				lost[name] = d.Lost
-			}
-		}
-	}
-	return records, slices.Sorted(maps.Keys(lost))
-}
-
-func (f *Facts) damageCauses() (causes []Cause) {
-	for _, b := range f.Brokers {
-		var damaged []string
-		for _, d := range b.Damage {
-			if d.Damaged > 0 {
-				damaged = append(damaged, fmt.Sprintf("%s-%d", d.Topic, d.Partition))
-			}
-		}
-		if len(damaged) > 0 {
-			c := brokerCause(RecordsDamaged, b.ID, "Records on broker %d are damaged",
-				Say("Records of {} wait for a repair from another replica. Start the brokers that may have them, and check this broker's disk.", Name(List(damaged))))
-			c.Severity, c.Command = Problem, Command("cluster status")
-			causes = append(causes, c)
-		}
-	}
-	if records, partitions := f.LostRecords(); records > 0 {
-		causes = append(causes, Cause{Kind: RecordsLost, Severity: Warning, Title: "Records are lost", Command: Command("cluster status"),
-			Detail: Say("Damage on every replica has destroyed {} of {}. Write them again if their source still has them.", Count(records, "record"), Name(List(partitions)))})
-	}
-	return append(causes, f.gapCauses()...)
-}
-
-func (f *Facts) gapCauses() (causes []Cause) {
-	for _, b := range f.Brokers {
-		var lacking []string
-		for _, d := range b.Damage {
-			if d.Gaps > 0 {
-				lacking = append(lacking, fmt.Sprintf("%s-%d", d.Topic, d.Partition))
-			}
-		}
-		if len(lacking) == 0 {
-			continue
-		}
-
-		c := brokerCause(RecordsMissing, b.ID, "Replicas on broker %d lack offsets",
-			Say("Records of {} are missing there, unless the topic was compacted in the past. The broker copies those that another replica has.", Name(List(lacking))))
-		c.Severity, c.Command = Warning, Command("doctor")
-		causes = append(causes, c)
-	}
-	return causes
 }

@@ -14,15 +14,21 @@ import (
 type Facts struct {
 	Brokers []Broker
 	// Partitions need only have those without a leader or with replicas that are out of sync.
-	Partitions   []Partition
-	Quorum       Quorum
-	Transactions []Transaction
-	Groups       []Group
-	Unread       []Unread
+	Partitions []Partition
+	// PartitionCount counts all partitions, and Unconfirmed those with an in-sync replica on a broker that does not respond.
+	PartitionCount, Unconfirmed int
+	Moves                       []Move
+	Quorum                      Quorum
+	Transactions                []Transaction
+	Groups                      []Group
+	Unread                      []Unread
 	// Unreplicated has the topics of coordinators that have a partition with a single replica.
 	Unreplicated []string
 	// Tolerance is how long a transaction may block readers.
 	Tolerance time.Duration
+
+	// Unknown has the questions that the collector could not answer, where the other fields do not show that.
+	Unknown []Unknown
 
 	// The console asks for the following in each caller's name, so Restricted leaves them out.
 	ConnectError  string // why Connect has not listed its connectors
@@ -104,6 +110,14 @@ type Partition struct {
 	BelowMinISR bool
 }
 
+// Move is a partition that is being reassigned.
+type Move struct {
+	Topic     string
+	Partition int32
+	// Awaited are the brokers whose new replicas are not in sync yet.
+	Awaited []int32
+}
+
 // Quorum is the state of the metadata log.
 type Quorum struct {
 	Leaderless        bool
@@ -167,6 +181,11 @@ type ConnectorJob struct {
 	Failed          bool
 	Trace           string
 	Record          *Link // that the trace blames; may be nil
+	Worker          string
+	// StalledSince is when a task that still runs began to fail at its work, and Obstacle is why. Both are empty while
+	// the task advances, is idle or is paused.
+	StalledSince time.Time
+	Obstacle     string
 }
 
 // Application is a Kafka Streams application.
@@ -196,6 +215,7 @@ func (f *Facts) Restricted(v Visible) *Facts {
 	r := &Facts{
 		Tolerance:    f.Tolerance,
 		Partitions:   keep(f.Partitions, func(p Partition) bool { return v.Topic(p.Topic) }),
+		Moves:        keep(f.Moves, func(m Move) bool { return v.Topic(m.Topic) }),
 		Transactions: keep(f.Transactions, func(t Transaction) bool { return v.Topic(t.Topic) && (t.ID == "" || v.Transaction(t.ID)) }),
 		Groups:       keep(f.Groups, func(g Group) bool { return v.Group(g.ID) && (g.Topic == "" || v.Topic(g.Topic)) }),
 		Unread:       keep(f.Unread, func(u Unread) bool { return v.Group(u.Group) && v.Topic(u.Topic) }),

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/condition"
 	"gregor/internal/diagnose/diagnosis"
 	"gregor/internal/diagnose/linkstatus"
 )
@@ -48,6 +49,19 @@ var neighbours = []struct {
 	{StoreMismatch, RecordsDamaged, "an object is missing", withTierProblem(activity.TierDamaged, "it does not exist")},
 	{UploadBehind, "", "segments wait for the next round", func(_ *Facts, b *Broker) { b.Tier = &activity.Tier{LagBytes: 1e9} }},
 	{RecordsDamaged, "", "all was repaired", func(_ *Facts, b *Broker) { b.Damage = []activity.Damage{{Topic: "t"}} }},
+	{RecordsTruncated, "", "the copies were removed", func(_ *Facts, b *Broker) { b.Damage = []activity.Damage{{Topic: "t"}} }},
+	{MoveStuck, "", "a running broker copies", func(f *Facts, _ *Broker) { f.NoteMove("t", 0, []int32{2}, []int32{0}) }},
+	{MoveStuck, BrokerDown, "a broker that a move leaves is down", func(f *Facts, b *Broker) {
+		b.Fenced = true
+		f.NoteMove("t", 0, []int32{1}, []int32{0})
+	}},
+	{CPUStarved, "", "only the others still remember it", func(f *Facts, b *Broker) {
+		f.relay(condition.Condition{Kind: condition.Starved, Node: 2})
+		b.Conditions = nil
+	}},
+	{ConnectorStalled, ConnectorFailed, "another task has failed", func(f *Facts, _ *Broker) {
+		f.ConnectorJobs = []ConnectorJob{{Connector: "c", StalledSince: now}, {Connector: "c", Failed: true}}
+	}},
 	{RecordsMissing, RecordsLost, "no replica has them", func(_ *Facts, b *Broker) { b.Damage = []activity.Damage{{Topic: "t", Lost: 1}} }},
 	{RecordsLost, RecordsDamaged, "a repair is possible", func(_ *Facts, b *Broker) { b.Damage = []activity.Damage{{Topic: "t", Damaged: 1}} }},
 	{CoordinatorFailed, BrokerDown, "the last report of a stopped broker", func(_ *Facts, b *Broker) { b.Fenced, b.Unloaded = true, []string{"t-1"} }},

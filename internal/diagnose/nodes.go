@@ -16,6 +16,9 @@ const (
 	maxFailedLogins    = 0.2 // a second; a mistyped password stays below it
 )
 
+// CoordinatorSubject begins the subject of the cause records_lost for the state of a coordinator.
+const CoordinatorSubject = "coordinator "
+
 // FileSeverity judges the open files of a process; it is empty if they are fine.
 func FileSeverity(open, limit int64) Severity {
 	switch {
@@ -67,6 +70,14 @@ func (b *Broker) processCauses(now time.Time) (causes []Cause) {
 	if len(b.Unloaded) > 0 {
 		add(CoordinatorFailed, Problem, "A coordinator on broker %d cannot start", Say("The groups or transactions of {} wait. The broker retries; its log has the reason.", Name(List(b.Unloaded))),
 			Command("cluster status"))
+		causes[len(causes)-1].Partitions = b.Unloaded
+	}
+	if len(b.StateLost) > 0 {
+		c := brokerCause(RecordsLost, b.ID, "A coordinator on broker %d has lost records",
+			Say("The newest state of some groups or transactions in {} is lost. Check the disk.", Name(List(b.StateLost))))
+		c.Subject, c.Partitions = CoordinatorSubject+c.Subject, b.StateLost
+		c.Command = Command("cluster status")
+		causes = append(causes, c)
 	}
 	return causes
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// connectCauses has one cause for a connector, however many of its jobs have failed.
+// connectCauses has one cause for a connector, however many of its jobs have failed or are stalled.
 func (f *Facts) connectCauses() (causes []Cause) {
 	if f.ConnectError != "" {
 		causes = append(causes, Cause{
@@ -22,7 +22,22 @@ func (f *Facts) connectCauses() (causes []Cause) {
 			reported[j.Connector], causes = true, append(causes, j.failure())
 		}
 	}
+	for _, j := range f.ConnectorJobs {
+		if !j.StalledSince.IsZero() && !reported[j.Connector] {
+			reported[j.Connector], causes = true, append(causes, j.stall())
+		}
+	}
 	return causes
+}
+
+func (j ConnectorJob) stall() Cause {
+	return Cause{
+		Kind: ConnectorStalled, Severity: Problem, Subject: j.Connector, Since: j.StalledSince,
+		Title:   "Connector " + j.Connector + " makes no progress",
+		Detail:  Say("{} runs, and its attempts fail: {}", j.Name, fmt.Sprintf("%.300s", j.Obstacle)),
+		Command: Command("connect status", j.Connector),
+		Affects: []Link{{Title: "Connector " + j.Connector, Path: []string{"connectors", j.Connector}}},
+	}
 }
 
 func (j ConnectorJob) failure() Cause {
@@ -32,6 +47,9 @@ func (j ConnectorJob) failure() Cause {
 		Detail: Say("{}: {}", j.Name, fmt.Sprintf("%.300s", reason)), Command: Command("connect status", j.Connector),
 		Action:  &Action{"Restart…", "connector", map[string]any{"name": j.Connector, "action": "retry"}},
 		Affects: []Link{{Title: "Connector " + j.Connector, Path: []string{"connectors", j.Connector}}},
+	}
+	if reason == "" {
+		c.Detail = Say("{} has failed on {}", j.Name, j.Worker)
 	}
 	if j.Record != nil {
 		c.Affects = append(c.Affects, *j.Record)

@@ -24,18 +24,15 @@ func TestStatusWithPartialFailures(t *testing.T) {
 		"a cut link":     {activity.Node{Conditions: []condition.Condition{{Kind: condition.Unreachable, Node: 1, Peer: 2}}}, true, false},
 	} {
 		c.first.Now = now
-		v := newClusterView()
-		v.Brokers = []brokerView{{ID: 1}, {ID: 2}}
-		v.reports = map[int32]diagnose.Broker{
-			1: {Address: "one", Node: c.first},
-			2: {Address: "two", Node: activity.Node{Now: now, MetadataVersion: 9}},
+		brokers := []diagnose.Broker{
+			{ID: 1, Address: "one", Node: c.first}, {ID: 2, Address: "two", Node: activity.Node{Now: now, MetadataVersion: 9}},
 		}
-		if got := v.mayBeOutdated(); got != c.outdated || v.bestInformed() != "two" {
-			t.Errorf("%s: outdated = %v, best = %q, want %v and two", name, got, v.bestInformed(), c.outdated)
+		if got := mayBeOutdated(brokers); got != c.outdated || bestInformed(brokers) != "two" {
+			t.Errorf("%s: outdated = %v, best = %q, want %v and two", name, got, bestInformed(brokers), c.outdated)
 		}
 
-		r := v.report(nil)
-		r.Causes = v.causes(&r, now)
+		var r StatusReport
+		r.setVerdict(diagnose.Judge(&diagnose.Facts{Brokers: brokers}, now))
 		if got := r.Healthy(); got != c.healthy {
 			t.Errorf("%s: healthy = %v, want %v", name, got, c.healthy)
 		}
@@ -49,12 +46,8 @@ func TestCheckFailsWithAnUnusableDisk(t *testing.T) {
 		{path: "/full", total: 100}:                 false,
 		{path: "/failed", failed: true}:             false,
 	} {
-		v := newClusterView()
-		v.Brokers = []brokerView{{ID: 1}}
-		v.dirs = map[int32][]dirView{1: {dir}}
-
-		r := v.report(nil)
-		r.Causes = v.causes(&r, time.Now())
+		var r StatusReport
+		r.setVerdict(diagnose.Judge(&diagnose.Facts{Brokers: []diagnose.Broker{{ID: 1, Disks: []diagnose.Disk{dir.facts()}}}}, time.Now()))
 		if got := r.Healthy(); got != healthy {
 			t.Errorf("%s: healthy = %v, want %v", dir.path, got, healthy)
 		}

@@ -3,49 +3,14 @@
 package cluster
 
 import (
-	"context"
-	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
-	"sync"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"gregor/internal/client/observe"
 	"gregor/internal/protocol/extension"
 )
-
-// fetchCoordinatorProblems asks one broker. Apache Kafka's brokers ignore the field.
-func fetchCoordinatorProblems(ctx context.Context, cl *kgo.Client, broker int32) []extension.CoordinatorProblem {
-	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
-	defer cancel()
-	groups, txns := kmsg.NewPtrListGroupsRequest(), kmsg.NewPtrListTransactionsRequest()
-	groups.UnknownTags.Set(extension.TagCoordinatorProblems, nil)
-	txns.UnknownTags.Set(extension.TagCoordinatorProblems, nil)
-	var all []extension.CoordinatorProblem
-	for _, req := range []kmsg.Request{groups, txns} {
-		resp, err := cl.Broker(int(broker)).Request(ctx, req)
-		if err != nil {
-			return all // fetchLogDirs reports brokers that do not respond
-		}
-		var tags *kmsg.Tags
-		switch r := resp.(type) {
-		case *kmsg.ListGroupsResponse:
-			tags = &r.UnknownTags
-		case *kmsg.ListTransactionsResponse:
-			tags = &r.UnknownTags
-		default:
-			continue
-		}
-		tags.Each(func(tag uint32, b []byte) {
-			var ts []extension.CoordinatorProblem
-			if tag == extension.TagCoordinatorProblems && json.Unmarshal(b, &ts) == nil {
-				all = append(all, ts...)
-			}
-		})
-	}
-	return all
-}
 
 // coordinatorProblemText describes the problem and its effect.
 func coordinatorProblemText(t extension.CoordinatorProblem) string {
@@ -76,37 +41,11 @@ func coordinatorProblemText(t extension.CoordinatorProblem) string {
 }
 
 // coordinatorMessages returns a line for each coordinator problem, for status.
-func (v *clusterView) coordinatorMessages(ctx context.Context, cl *kgo.Client) []string {
-	found := make([][]extension.CoordinatorProblem, len(v.Brokers))
-	var wg sync.WaitGroup
-	for i, b := range v.Brokers {
-		if !b.Fenced && v.unresponsive[b.ID] == nil {
-			wg.Go(func() { found[i] = fetchCoordinatorProblems(ctx, cl, b.ID) })
-		}
-	}
-	wg.Wait()
-	var lines []string
-	for i, b := range v.Brokers {
-		for _, t := range found[i] {
-			lines = append(lines, fmt.Sprintf("broker %d %s", b.ID, coordinatorProblemText(t)))
+func coordinatorMessages(inspections map[int32]observe.Inspection) (lines []string) {
+	for _, id := range slices.Sorted(maps.Keys(inspections)) {
+		for _, t := range inspections[id].Coordinators {
+			lines = append(lines, fmt.Sprintf("broker %d %s", id, coordinatorProblemText(t)))
 		}
 	}
 	return lines
-}
-
-// checkCoordinators is doctor's check of the coordinators.
-func checkCoordinators(ctx context.Context, cl *kgo.Client, broker int32) []Finding {
-	var list []Finding
-	for _, t := range fetchCoordinatorProblems(ctx, cl, broker) {
-		f := Finding{
-			Check: fmt.Sprintf("coordinator of %s-%d", t.Topic, t.Partition),
-			State: stateWarning, Found: fmt.Sprintf("broker %d %s", broker, coordinatorProblemText(t)),
-			Do: "check the disk. To survive the loss of a disk, set offsets.topic.replication.factor and transaction.state.log.replication.factor to 3 before these topics are created"}
-		if t.Failing != "" {
-			f.State = stateProblem
-			f.Do = "see the broker's log; the broker retries the load automatically"
-		}
-		list = append(list, f)
-	}
-	return list
 }

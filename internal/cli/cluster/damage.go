@@ -4,33 +4,21 @@ package cluster
 
 import (
 	"cmp"
-	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/observe"
 	"gregor/internal/protocol/extension"
 )
 
-// parseDamageTag reads the tag; ok is false when there is none.
-func parseDamageTag(p *kmsg.DescribeLogDirsResponseDirTopicPartition) (d extension.LogDamage, ok bool) {
-	p.UnknownTags.Each(func(tag uint32, b []byte) {
-		if tag == extension.TagDamage {
-			ok = json.Unmarshal(b, &d) == nil
-		}
-	})
-	return d, ok
-}
-
 func (v *clusterView) addDamage(at client.TopicPartition, broker int32, p *kmsg.DescribeLogDirsResponseDirTopicPartition) {
-	d, ok := parseDamageTag(p)
+	d, ok := observe.DamageOf(p)
 	if !ok {
 		return
 	}
@@ -115,6 +103,10 @@ func damageReport(told map[client.TopicPartition]map[int32]extension.LogDamage) 
 	return out
 }
 
+func (s *damageStatus) name() string {
+	return client.TopicPartition{Topic: s.Topic, Partition: s.Partition}.String()
+}
+
 // hasTruncated tells whether a replica keeps acknowledged records aside.
 func (s *damageStatus) hasTruncated() bool {
 	return slices.ContainsFunc(s.Replicas, func(r replicaDamage) bool { return len(r.Truncated) > 0 })
@@ -127,7 +119,7 @@ func (s *damageStatus) needsRepair() bool {
 
 // messages describes the damage in sentences, the most severe first.
 func (s *damageStatus) messages() (messages []string) {
-	name := client.TopicPartition{Topic: s.Topic, Partition: s.Partition}.String()
+	name := s.name()
 	if len(s.Lost) > 0 {
 		messages = append(messages, fmt.Sprintf("%s has lost records for good: they were damaged on every replica; offsets %s", name, offsetsText(s.Lost)))
 	}
@@ -173,52 +165,4 @@ func offsetsText(rs []offsetRange) string {
 		words = append(words, fmt.Sprintf("and %d more", more))
 	}
 	return strings.Join(words, ", ")
-}
-
-// checkDamagedRecords is doctor's check of the damaged records that brokers report.
-func checkDamagedRecords(ctx context.Context, cl *kgo.Client, brokers []kmsg.MetadataResponseBroker) []Finding {
-	v := newClusterView()
-	for _, b := range brokers {
-		v.Brokers = append(v.Brokers, brokerView{ID: b.NodeID})
-	}
-	v.fetchLogDirs(ctx, cl)
-
-	var unasked []int32
-	for _, b := range brokers {
-		if len(v.dirs[b.NodeID]) == 0 {
-			unasked = append(unasked, b.NodeID)
-		}
-	}
-	report := damageReport(v.damage)
-	if len(report) == 0 && len(unasked) > 0 {
-		return []Finding{unknownFinding("damaged records", "no report from broker "+command.JoinIDs(unasked))}
-	}
-	return damageFindings(report)
-}
-
-func damageFindings(report []damageStatus) []Finding {
-	if len(report) == 0 {
-		return []Finding{{Check: "damaged records", State: stateOK, Found: "no broker reports any"}}
-	}
-	var list []Finding
-	for _, s := range report[:min(len(report), maxListed)] {
-		f := Finding{
-			Check: "records of " + client.TopicPartition{Topic: s.Topic, Partition: s.Partition}.String(),
-			State: stateWarning, Found: strings.Join(s.messages(), "; "),
-			Do: "check the disks of these brokers: stored data has changed"}
-		switch {
-		case s.hasTruncated():
-			f.State = stateProblem
-			f.Do = "read the files in gregor-truncated with gregor kafka-dump-log, write the records again that are needed, and then remove that directory"
-		case s.needsRepair():
-			f.State = stateProblem
-			f.Do = "start the brokers that may have the records; if there are none, restore them from a backup"
-		case slices.ContainsFunc(s.Replicas, func(r replicaDamage) bool { return len(r.Gaps) > 0 }):
-			f.Do = "upgrade brokers of release 0.4, which repair no gaps; if they remain, no replica has the records, so write them again if their source still does"
-		case len(s.Lost) > 0:
-			f.Do = "write the lost records again if their source still has them; the damaged bytes are kept beside the partition's segments in files that end in .cut"
-		}
-		list = append(list, f)
-	}
-	return list
 }

@@ -12,6 +12,8 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/observe"
+	"gregor/internal/diagnose"
 	"gregor/internal/protocol/extension"
 )
 
@@ -33,6 +35,22 @@ func damaged(t *testing.T, tag string) *kmsg.DescribeLogDirsResponseDirTopicPart
 		t.Fatal(err)
 	}
 	return &got.Dirs[0].Topics[0].Partitions[0]
+}
+
+// inspectedSnapshot has the damage of a view.
+func inspectedSnapshot(v *clusterView) *observe.Snapshot {
+	s, inspections := &observe.Snapshot{}, map[int32]observe.Inspection{}
+	for _, b := range v.Brokers {
+		s.Facts.Brokers = append(s.Facts.Brokers, diagnose.Broker{ID: b.ID})
+		inspections[b.ID] = observe.Inspection{Damage: map[client.TopicPartition]extension.LogDamage{}}
+	}
+	for p, byBroker := range v.damage {
+		for id, d := range byBroker {
+			inspections[id].Damage[p] = d
+		}
+	}
+	s.AddInspections(inspections)
+	return s
 }
 
 func TestGapsUnderRepairFailTheCheck(t *testing.T) {
@@ -92,7 +110,7 @@ func TestDamageReport(t *testing.T) {
 		t.Errorf("%v\n%s", err, &out)
 	}
 	states := map[string]string{}
-	for _, f := range damageFindings(r.Damage) {
+	for _, f := range verdictFindings(inspectedSnapshot(v), nil) {
 		states[f.Check] = f.State
 	}
 	for check, state := range map[string]string{
@@ -103,7 +121,7 @@ func TestDamageReport(t *testing.T) {
 			t.Errorf("%s: %q", check, states[check])
 		}
 	}
-	if fs := damageFindings(nil); len(fs) != 1 || fs[0].State != stateOK {
+	if fs := recordFindings(&observe.Snapshot{}, nil); len(fs) != 1 || fs[0].State != stateOK {
 		t.Errorf("without damage: %+v", fs)
 	}
 	for _, c := range []struct {

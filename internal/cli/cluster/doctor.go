@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -76,7 +75,7 @@ func Doctor(e *command.Env) *cobra.Command {
 		},
 	})
 	cmd.Flags().StringArrayVarP(&dirs, "data", "d", nil, "data directory to check: its disk and every segment; may be repeated")
-	cmd.Flags().StringVar(&metrics, "metrics", "", "address of the server's metrics (gregor.http.listener), which contain its limit of open files and its unprotected services; default "+defaultMetrics+", if a broker of this cluster serves them there")
+	cmd.Flags().StringVar(&metrics, "metrics", "", "address of the server's metrics (gregor.http.listener), which name its unprotected services, and the limit of open files of a server that is no broker; default "+defaultMetrics+", if a broker of this cluster serves them there")
 	return cmd
 }
 
@@ -97,26 +96,13 @@ func runChecks(ctx context.Context, c *command.Connection, dirs []string, metric
 		}
 		list = append(list, f)
 	}
-	var brokers []string // addresses
+	var seen clusterSeen
 	if len(reached) > 0 {
 		more, found := diagnoseCluster(ctx, c, reached)
 		list = append(list, more...)
-		brokers = found
+		seen = found
 	}
-	switch {
-	case metrics != "":
-		list = append(list, checkFileLimit(ctx, metrics, nil))
-		list = append(list, checkSharePartitions(ctx, metrics, nil)...)
-		list = append(list, checkServiceAccess(ctx, metrics, nil)...)
-	case len(brokers) > 0:
-		list = append(list, checkFileLimit(ctx, defaultMetrics, brokers))
-		list = append(list, checkSharePartitions(ctx, defaultMetrics, brokers)...)
-		list = append(list, checkServiceAccess(ctx, defaultMetrics, brokers)...)
-	default:
-		f := fileLimit()
-		f.Found += " in this shell"
-		list = append(list, f)
-	}
+	list = append(list, checkServer(ctx, metrics, seen)...)
 	for _, d := range dirs {
 		list = append(list, diskSpace(d), checkFileTimes(d, time.Now()), checkSegments(c, d))
 	}
@@ -176,40 +162,6 @@ func factorFinding(topic, setting, value string, brokers int) (Finding, bool) {
 	return Finding{Check: "internal topic " + topic, State: stateWarning,
 		Found: fmt.Sprintf("cannot be created: %s is %d, available brokers: %d", setting, factor, brokers),
 		Do:    fmt.Sprintf("start more brokers, or set %s to %d", setting, brokers)}, true
-}
-
-// checkPartitions trusts the metadata only as far as the brokers respond, because it does not change without a controller.
-func checkPartitions(topics kadm.TopicDetails, responding []int32) Finding {
-	silent := func(id int32) bool { return !slices.Contains(responding, id) }
-	unknown := 0
-	n, leaderless, behind := 0, 0, 0
-	topics.EachPartition(func(p kadm.PartitionDetail) {
-		n++
-		if slices.ContainsFunc(p.ISR, silent) {
-			unknown++
-		}
-		if p.Leader < 0 {
-			leaderless++
-		} else if len(p.ISR) < len(p.Replicas) {
-			behind++
-		}
-	})
-	switch {
-	case leaderless > 0:
-		return Finding{
-			Check: "partitions", State: stateProblem, Found: fmt.Sprintf("without a leader: %d of %d", leaderless, n),
-			Do: "start the brokers that have their replicas, and check their logs for failed log directories",
-		}
-	case unknown > 0:
-		return unknownFinding("partitions", fmt.Sprintf("%d of %d have a leader or an in-sync replica that does not respond", unknown, n))
-	case behind > 0:
-		return Finding{
-			Check: "partitions", State: stateWarning,
-			Found: fmt.Sprintf("with replicas that lag: %d of %d", behind, n),
-			Do:    "find the broker that is slow or down with gregor cluster status",
-		}
-	}
-	return Finding{Check: "partitions", State: stateOK, Found: fmt.Sprintf("%d, all with a leader and in sync", n)}
 }
 
 func diskFinding(what string, free, size uint64) Finding {

@@ -14,9 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/cli/command"
+	"gregor/internal/diagnose"
 )
 
-// checkAccess finds a cluster that other machines reach, and that clients without a login may change.
+const secureAdvice = "turn on authentication and access control (docs/guide/security.md), unless you trust everybody on the network"
+
+// checkAccess finds a cluster that other machines reach, and that clients without a login may change. It tries that from
+// here, so it also works with brokers that report no listeners.
 func checkAccess(ctx context.Context, c *command.Connection, cl *kgo.Client, addresses []string) []Finding {
 	p, err := c.Properties()
 	protocol := p["security.protocol"]
@@ -29,16 +33,12 @@ func checkAccess(ctx context.Context, c *command.Connection, cl *kgo.Client, add
 	if err != nil || resp.ErrorCode != 0 || !mayAlter(resp.ClusterAuthorizedOperations) {
 		return nil
 	}
-	return []Finding{{Check: "access", State: stateWarning, Found: "everybody who reaches the brokers may read and change everything, without authentication",
-		Do: "turn on authentication and access control (docs/guide/security.md), unless you trust everybody on the network"}}
+	return []Finding{{Check: accessCheck, State: stateWarning, Found: "everybody who reaches the brokers may read and change everything, without authentication",
+		Do: secureAdvice, Kind: diagnose.ListenerOpen}}
 }
 
-// checkServiceAccess finds the unprotected listeners of services in the metrics at addr. brokers is as for checkFileLimit.
-func checkServiceAccess(ctx context.Context, addr string, brokers []string) []Finding {
-	page, _ := httpGet(ctx, addr, "/metrics") // checkFileLimit reports a failure
-	if len(brokers) > 0 && !metricsListBroker(page, brokers) {
-		return nil
-	}
+// serviceAccess finds the unprotected listeners of services in a page of metrics.
+func serviceAccess(page string) []Finding {
 	if strings.Contains(page, "kafka_broker_info{") { // checkPermissions asks the brokers.
 		return exposedServices(page)
 	}

@@ -19,41 +19,58 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
 )
 
 // checkTimeout is the time for a check that may well be waiting for a broker that hangs.
 const checkTimeout = command.RequestTimeout / 2
 
-// diagnoseCluster gets the advertised addresses from one of the seeds and connects to them as a client would.
-// It also returns the addresses.
-func diagnoseCluster(ctx context.Context, c *command.Connection, seeds []string) (list []Finding, addresses []string) {
+// clusterSeen is what the checks of a server need to know of its cluster.
+type clusterSeen struct {
+	addresses []string
+	// reportsFiles tells whether any broker has reported its limit of open files.
+	reportsFiles bool
+}
+
+// diagnoseCluster prints the verdict of the judge, after the checks of what no broker can know, such as whether its
+// advertised address can be reached from here.
+func diagnoseCluster(ctx context.Context, c *command.Connection, seeds []string) (list []Finding, seen clusterSeen) {
 	options, err := c.Quiet().Options()
 	if err != nil {
-		return []Finding{{Check: "client", State: stateProblem, Found: err.Error(), Do: "check --brokers and --client-config"}}, nil
+		return []Finding{{Check: "client", State: stateProblem, Found: err.Error(), Do: "check --brokers and --client-config"}}, seen
 	}
 	d := &doctor{options: options}
 	failures := d.findSeed(ctx, seeds)
 	if d.meta == nil {
-		return failures, nil
+		return failures, seen
 	}
 
-	// The causes take longest, so they are found meanwhile.
-	causes := make(chan []Finding, 1)
-	go func() { causes <- d.run(ctx, 3*command.RequestTimeout, checkCauses) }()
+	// The facts take longest, so they are collected meanwhile.
+	snapshot := &observe.Snapshot{Err: errors.New("the client's options are invalid")}
+	var collecting sync.WaitGroup
+	collecting.Go(func() {
+		d.run(ctx, factsTimeout, func(ctx context.Context, cl *kgo.Client) []Finding {
+			snapshot, _ = observe.Once(ctx, cl) // The verdict has the error.
+			return nil
+		})
+	})
 
 	for _, b := range d.meta.Brokers {
-		addresses = append(addresses, addressOf(b))
+		seen.addresses = append(seen.addresses, addressOf(b))
 	}
 	list, responding := d.checkAddresses(ctx)
 	timeout := command.RequestTimeout
-	if len(responding) < len(addresses) {
+	if len(responding) < len(seen.addresses) {
 		timeout = checkTimeout
 	}
 	if len(responding) > 0 {
-		list = append(list, d.atBestInformed(ctx, responding).runAll(ctx, timeout, d.checks(c, addresses, responding))...)
+		list = append(list, d.atBestInformed(ctx, responding).runAll(ctx, timeout, d.checks(c, seen.addresses, responding))...)
 	}
-	return withCauses(list, <-causes), addresses
+
+	collecting.Wait()
+	seen.reportsFiles = slices.ContainsFunc(snapshot.Facts.Brokers, func(b diagnose.Broker) bool { return b.FileLimit > 0 })
+	return append(list, verdictFindings(snapshot, list)...), seen
 }
 
 // doctor runs checks of a cluster. Its fields do not change after findSeed.
@@ -189,30 +206,23 @@ func (d *doctor) checkAddress(ctx context.Context, cl *kgo.Client, b kmsg.Metada
 
 // atBestInformed returns a doctor whose seed has recent metadata, which the one that the user has named may lack.
 func (d *doctor) atBestInformed(ctx context.Context, responding []int32) *doctor {
-	v := newClusterView()
-	for _, b := range d.meta.Brokers {
-		if slices.Contains(responding, b.NodeID) {
-			v.Brokers = append(v.Brokers, brokerView{ID: b.NodeID, Address: addressOf(b)})
+	reports := make([]diagnose.Broker, len(d.meta.Brokers))
+	d.run(ctx, brokerTimeout, func(ctx context.Context, cl *kgo.Client) []Finding {
+		var asking sync.WaitGroup
+		for i, b := range d.meta.Brokers {
+			if slices.Contains(responding, b.NodeID) {
+				asking.Go(func() { reports[i] = observe.AskBroker(ctx, cl, diagnose.Broker{ID: b.NodeID, Address: addressOf(b)}) })
+			}
 		}
-	}
-	d.run(ctx, checkTimeout, func(ctx context.Context, cl *kgo.Client) []Finding {
-		v.fetchReports(ctx, cl)
+		asking.Wait()
 		return nil
 	})
-	return &doctor{options: d.options, seed: cmp.Or(v.bestInformed(), d.seed), meta: d.meta}
+	return &doctor{options: d.options, seed: cmp.Or(bestInformed(reports), d.seed), meta: d.meta}
 }
 
 // checks returns those that need a broker that responds.
-func (d *doctor) checks(c *command.Connection, addresses []string, responding []int32) (checks []check) {
-	for _, id := range responding {
-		checks = append(checks, func(ctx context.Context, cl *kgo.Client) []Finding {
-			return append(checkDisks(ctx, cl, id), checkCoordinators(ctx, cl, id)...)
-		})
-	}
-	return append(checks,
-		func(ctx context.Context, cl *kgo.Client) []Finding {
-			return checkDamagedRecords(ctx, cl, d.meta.Brokers)
-		},
+func (d *doctor) checks(c *command.Connection, addresses []string, responding []int32) []check {
+	return []check{
 		func(ctx context.Context, cl *kgo.Client) []Finding { return []Finding{checkClock(ctx, cl)} },
 		func(ctx context.Context, cl *kgo.Client) []Finding { return checkAccess(ctx, c, cl, addresses) },
 		func(ctx context.Context, cl *kgo.Client) []Finding {
@@ -227,77 +237,33 @@ func (d *doctor) checks(c *command.Connection, addresses []string, responding []
 			}
 			return append(checkJavaWorkers(ctx, cl, topics), checkUpgrade(ctx, c.Env, cl, topics)...)
 		},
-	)
+	}
 }
 
+// checkTopics finds internal topics that cannot be created, and topics that are hidden from the verdict.
 func (d *doctor) checkTopics(ctx context.Context, cl *kgo.Client, responding []int32) []Finding {
 	a := kadm.NewClient(cl)
 	topics, err := a.ListTopicsWithInternal(ctx)
 	if err != nil {
-		return []Finding{{Check: "partitions", State: stateProblem, Found: client.ErrorText(err), Unknown: true}}
+		return []Finding{{Check: partitionsCheck, State: stateProblem, Found: client.ErrorText(err), Unknown: true}}
 	}
 
 	// Fenced brokers get replicas too, so an outage is no reason to lower a replication factor.
 	v := newClusterView()
 	v.fetchBrokers(ctx, cl, kadm.Metadata{})
 	registered := max(len(v.Brokers), len(d.meta.Brokers))
-	list, partitions := checkInternalTopics(ctx, a, responding[0], topics, registered), checkPartitions(topics, responding)
+	list := checkInternalTopics(ctx, a, responding[0], topics, registered)
 
 	var brokers []kmsg.Requestor
 	for _, id := range responding {
 		brokers = append(brokers, cl.Broker(int(id)))
 	}
 	hidden, err := command.FindHiddenTopics(ctx, brokers, topics.Has)
-	return append(list, withHiddenTopics(partitions, hidden, err)...)
-}
-
-// withHiddenTopics returns the finding about the visible partitions, and in the place of an "ok" what could not be seen.
-// err tells why the hidden topics could not be counted.
-func withHiddenTopics(visible Finding, hidden command.HiddenTopics, err error) []Finding {
-	var unknown Finding
 	switch {
 	case err != nil:
-		unknown = unknownFinding(visible.Check, "topics may be hidden from this user: "+client.ErrorText(err))
+		return append(list, unknownFinding(partitionsCheck, "topics may be hidden from this user: "+client.ErrorText(err)))
 	case hidden > 0:
-		unknown = unknownFinding(visible.Check, hidden.String())
-	default:
-		return []Finding{visible}
-	}
-
-	if visible.State == stateOK {
-		return []Finding{unknown}
-	}
-	return []Finding{visible, unknown}
-}
-
-// checkDisks checks the free space of a broker's log directories.
-func checkDisks(ctx context.Context, cl *kgo.Client, id int32) (list []Finding) {
-	req := kmsg.NewPtrDescribeLogDirsRequest()
-	req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // none: the directories alone
-	resp, err := req.RequestWith(ctx, cl.Broker(int(id)))
-	if err == nil {
-		err = client.CodeError(resp.ErrorCode, nil)
-	}
-	if err != nil {
-		return []Finding{unknownFinding(fmt.Sprintf("disks of broker %d", id), client.ErrorText(err))}
-	}
-
-	for _, d := range resp.Dirs {
-		what := fmt.Sprintf("disk of broker %d, %s", id, d.Dir)
-		f := unknownFinding(what, "the broker does not report its free space")
-		switch {
-		case d.ErrorCode != 0:
-			f = Finding{
-				Check: what, State: stateProblem, Kind: diagnose.DiskFailed, Found: "the broker took this directory offline",
-				Do: "see the broker's log for the first error of this directory, repair or replace the disk and restart the broker",
-			}
-		case d.TotalBytes > 0:
-			f = diskFinding(what, uint64(max(d.UsableBytes, 0)), uint64(d.TotalBytes))
-		}
-		if f.Kind != "" {
-			f.Nodes = []int32{id}
-		}
-		list = append(list, f)
+		return append(list, unknownFinding(partitionsCheck, hidden.String()))
 	}
 	return list
 }

@@ -11,33 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/diagnose"
 )
-
-func TestPartitionsOfSilentBrokerAreUnknown(t *testing.T) {
-	t.Parallel()
-	both := []int32{1, 2}
-	topics := kadm.TopicDetails{"t": {Partitions: kadm.PartitionDetails{0: {Leader: 1, Replicas: both, ISR: both}}}}
-	if f := checkPartitions(topics, both); f.State != stateOK {
-		t.Errorf("with both brokers: %+v, want ok", f)
-	}
-	if f := checkPartitions(topics, both[:1]); !f.Unknown || f.State == stateOK {
-		t.Errorf("without broker 2: %+v, want unknown", f)
-	}
-}
-
-func TestCausesNeitherRepeatNorContradictChecks(t *testing.T) {
-	t.Parallel()
-	full := Finding{Kind: diagnose.DiskFull, Nodes: []int32{2}}
-	checked := []Finding{diskFinding("disk of broker 1, /a", 5, 10), diskFinding("disk of broker 11, /a", 5, 10), full}
-	got := withCauses(checked, []Finding{full, {Kind: diagnose.DiskHangs, Nodes: []int32{1}}})
-	if len(got) != 3 || got[0].Check != "disk of broker 11, /a" || got[2].Kind != diagnose.DiskHangs {
-		t.Errorf("findings = %+v, want broker 11 ok, broker 2 full and broker 1 hanging", got)
-	}
-}
 
 // serveCertificate returns the address of a TLS server whose certificate is valid for an hour from a time on.
 func serveCertificate(t *testing.T, from time.Time) string {

@@ -3,72 +3,210 @@
 package cluster
 
 import (
-	"context"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"gregor/internal/cli/command"
-	"gregor/internal/client"
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
-	"gregor/internal/service/console/source"
 )
 
-// checkedInDetail are the causes for which doctor has checks of its own that do not name the kind.
-var checkedInDetail = []diagnose.Kind{
-	diagnose.RecordsDamaged, diagnose.RecordsLost, diagnose.RecordsMissing,
-	diagnose.CoordinatorFailed, diagnose.NoLeader, diagnose.ReplicaBehind, diagnose.FileLimit, diagnose.ListenerOpen,
+// Programs read the names of checks, so those that were released stay.
+const (
+	partitionsCheck = "partitions"
+	recordsCheck    = "damaged records"
+	filesCheck      = "file limit"
+	accessCheck     = "access"
+)
+
+// section prints some kinds of causes under the released names of their checks, and a line for what is in order. It
+// decides only on words: each of its causes becomes a finding, with the state that the judge has given it.
+type section struct {
+	kinds    []diagnose.Kind
+	findings func(*observe.Snapshot, []diagnose.Cause) []Finding
+	// aspect is what must be known for its lines that say ok.
+	aspect diagnose.Aspect
 }
 
-// clusterProblems are the other causes that concern the state of the brokers.
-var clusterProblems = []diagnose.Kind{
-	diagnose.NoMajority, diagnose.BrokerUnreachable, diagnose.BrokerCutOff, diagnose.DiskHangs, diagnose.DiskFailed, diagnose.DiskFull,
-	diagnose.StoreUnavailable, diagnose.StoreMismatch, diagnose.CertificateEnds,
+// sections need no row for a new kind, whose check has the name of the kind.
+var sections = []section{
+	{kinds: []diagnose.Kind{diagnose.DiskFailed, diagnose.DiskFull, diagnose.DiskNearlyFull}, findings: diskFindings},
+	{
+		kinds: []diagnose.Kind{
+			diagnose.RecordsDamaged, diagnose.RecordsTruncated, diagnose.RecordsLost, diagnose.RecordsMissing, diagnose.CoordinatorFailed,
+		},
+		findings: recordFindings, aspect: diagnose.OfRecords,
+	},
+	{kinds: []diagnose.Kind{diagnose.NoLeader, diagnose.ReplicaBehind}, findings: partitionFindings, aspect: diagnose.OfPartitions},
+	{kinds: []diagnose.Kind{diagnose.FileLimit}, findings: fileFindings, aspect: diagnose.OfFiles},
+	{kinds: []diagnose.Kind{diagnose.ListenerOpen}, findings: accessFindings},
+	{kinds: []diagnose.Kind{diagnose.ConnectorFailed, diagnose.ConnectorStalled}, findings: connectorFindings},
 }
 
-// checkCauses reports the other causes that the console shows. They are warnings: scripts take doctor's exit
-// status for the state of the brokers, which a stuck application does not change. Faults of the cluster are problems.
-func checkCauses(ctx context.Context, cl *kgo.Client) (list []Finding) {
-	s, err := source.Once(ctx, cl)
-	if err != nil {
-		return []Finding{unknownFinding("controllers, store and groups", client.ErrorText(err))}
+// unknownChecks names the check of each aspect.
+var unknownChecks = map[diagnose.Aspect]string{
+	diagnose.OfEverything: "controllers, store and groups", diagnose.OfRecords: recordsCheck, diagnose.OfFiles: filesCheck,
+}
+
+// verdictFindings prints the verdict on a snapshot. own are the findings of doctor's own checks.
+func verdictFindings(s *observe.Snapshot, own []Finding) (list []Finding) {
+	v := s.Verdict()
+	for _, u := range v.Unknown {
+		list = append(list, findingOfUnknown(u))
+	}
+	if s.Err != nil {
+		return list
 	}
 
-	for _, c := range s.Causes(&s.Facts) {
-		inStore := c.Kind == diagnose.RecordsDamaged && c.Subject == diagnose.StoreSubject
-		if (inStore || !slices.Contains(checkedInDetail, c.Kind)) && len(list) < maxListed {
-			f := Finding{Check: string(c.Kind), State: stateWarning, Found: causeText(c), Do: c.Command, Kind: c.Kind, Nodes: c.Nodes}
-			if inStore || (c.Severity == diagnose.Problem && slices.Contains(clusterProblems, c.Kind)) {
-				f.State = stateProblem
-			}
-			list = append(list, f)
+	unknown := slices.Concat(own, list)
+	rest := slices.DeleteFunc(v.Causes, func(c diagnose.Cause) bool {
+		return slices.ContainsFunc(own, func(f Finding) bool { return f.Kind == c.Kind && slices.Equal(f.Nodes, c.Nodes) })
+	})
+	for _, section := range sections {
+		isOwn := func(c diagnose.Cause) bool { return slices.Contains(section.kinds, c.Kind) }
+		found := section.findings(s, slices.DeleteFunc(slices.Clone(rest), func(c diagnose.Cause) bool { return !isOwn(c) }))
+		rest = slices.DeleteFunc(rest, isOwn)
+
+		check := cmp.Or(unknownChecks[section.aspect], string(section.aspect))
+		if slices.ContainsFunc(unknown, func(f Finding) bool { return f.Unknown && f.Check == check }) {
+			found = slices.DeleteFunc(found, func(f Finding) bool { return f.State == stateOK })
 		}
+		list = append(list, found...)
 	}
-	if s.GroupsIncomplete {
-		list = append(list, unknownFinding("groups", "not every coordinator could be asked"))
+
+	var others []Finding
+	for _, c := range rest {
+		others = append(others, findingOf(c))
+	}
+	return append(list, limited(others)...)
+}
+
+// findingOf has the state problem only for a problem of the cluster, because scripts take doctor's exit status for the
+// state of the brokers, which a stuck application does not change.
+func findingOf(c diagnose.Cause) Finding {
+	f := Finding{Check: string(c.Kind), State: stateWarning, Found: causeText(c), Do: c.Command, Kind: c.Kind, Nodes: c.Nodes}
+	if c.IsClusterProblem() {
+		f.State = stateProblem
+	}
+	return f
+}
+
+func findingOfUnknown(u diagnose.Unknown) Finding {
+	check := cmp.Or(unknownChecks[u.Aspect], string(u.Aspect))
+	switch {
+	case u.Aspect == diagnose.OfDisks:
+		return unknownFinding("disks of "+namedBrokers(u.Nodes), u.Reason)
+	case len(u.Nodes) > 0:
+		return unknownFinding(check, namedBrokers(u.Nodes)+": "+u.Reason)
+	}
+	return unknownFinding(check, u.Reason)
+}
+
+// limited keeps maxListed findings, the problems first, and counts the others.
+func limited(list []Finding) []Finding {
+	if len(list) <= maxListed {
+		return list
+	}
+
+	slices.SortStableFunc(list, func(a, b Finding) int { return strings.Compare(a.State, b.State) }) // "problem" is before "warning".
+	more := Finding{Check: "further findings", State: list[maxListed].State, Found: fmt.Sprintf("%d are not listed", len(list)-maxListed)}
+	return append(list[:maxListed], more)
+}
+
+// named returns the findings of causes under one name.
+func named(check string, causes []diagnose.Cause) (list []Finding) {
+	for _, c := range causes {
+		f := findingOf(c)
+		f.Check = check
+		list = append(list, f)
 	}
 	return list
 }
 
-func causeText(c diagnose.Cause) string {
-	return command.EscapeControls(c.Title + ". " + c.Detail.String())
-}
-
-// withCauses adds the causes that the checks have not found. It removes the "ok" for the free space of a broker whose
-// disk hangs or is slow, which would seem to contradict them.
-func withCauses(checked, causes []Finding) []Finding {
-	var added []Finding
+// diskFindings has no line that says ok for a disk that hangs or is slow, however much of it is free.
+func diskFindings(s *observe.Snapshot, causes []diagnose.Cause) (list []Finding) {
 	for _, c := range causes {
-		if c.Kind == diagnose.DiskHangs || c.Kind == diagnose.DiskSlow {
-			disks := fmt.Sprintf("disk of broker %d,", c.Nodes[0])
-			checked = slices.DeleteFunc(checked, func(f Finding) bool { return f.State == stateOK && strings.HasPrefix(f.Check, disks) })
-		}
-		same := func(f Finding) bool { return f.Kind == c.Kind && slices.Equal(f.Nodes, c.Nodes) }
-		if c.Kind == "" || !slices.ContainsFunc(checked, same) {
-			added = append(added, c)
+		id, path, _ := strings.Cut(c.Subject, ":")
+		f := findingOf(c)
+		f.Check = command.EscapeControls("disk of broker " + id + ", " + path)
+		f.Do = cmp.Or(f.Do, "free space, or enlarge the disk")
+		list = append(list, f)
+	}
+
+	for _, b := range s.Facts.Brokers {
+		for _, d := range b.Disks {
+			check := command.EscapeControls(fmt.Sprintf("disk of broker %d, %s", b.ID, d.Path))
+			switch kind, _ := b.DiskState(d); {
+			case b.Fenced || b.Silent || (kind != "" && kind != diagnose.DiskCordoned):
+			case d.Total <= 0:
+				list = append(list, unknownFinding(check, "the broker does not report its free space"))
+			default:
+				list = append(list, diskFinding(check, uint64(max(d.Free, 0)), uint64(d.Total)))
+			}
 		}
 	}
-	return append(checked, added...)
+	return list
+}
+
+// partitionFindings begins with a count of the unhealthy partitions, which are symptoms of causes of many kinds.
+func partitionFindings(s *observe.Snapshot, causes []diagnose.Cause) []Finding {
+	leaderless, belowMin := 0, 0
+	for _, p := range s.Facts.Partitions {
+		if p.Leader < 0 {
+			leaderless++
+		} else if p.BelowMinISR {
+			belowMin++
+		}
+	}
+
+	all := s.Facts.PartitionCount
+	f := Finding{Check: partitionsCheck, State: stateProblem, Do: "find the broker that is slow or down with gregor cluster status"}
+	switch {
+	case leaderless > 0:
+		f.Found = fmt.Sprintf("without a leader: %d of %d", leaderless, all)
+		f.Do = "start the brokers that have their replicas, and check their logs for failed log directories"
+	case belowMin > 0:
+		f.Found = fmt.Sprintf("below min.insync.replicas, so that acks=all is refused: %d of %d", belowMin, all)
+	case len(s.Facts.Partitions) > 0:
+		f.State, f.Found = stateWarning, fmt.Sprintf("with replicas that lag: %d of %d", len(s.Facts.Partitions), all)
+	default:
+		f = Finding{Check: partitionsCheck, State: stateOK, Found: fmt.Sprintf("%d, all with a leader and in sync", all)}
+	}
+	return append([]Finding{f}, named(partitionsCheck, causes)...)
+}
+
+func fileFindings(s *observe.Snapshot, causes []diagnose.Cause) []Finding {
+	known := slices.DeleteFunc(slices.Clone(s.Facts.Brokers), func(b diagnose.Broker) bool { return !b.Reporting() || b.FileLimit <= 0 })
+	if len(causes) > 0 || len(known) == 0 {
+		return named(filesCheck, causes)
+	}
+
+	b := slices.MinFunc(known, func(a, b diagnose.Broker) int { return cmp.Compare(a.FileLimit-a.OpenFiles, b.FileLimit-b.OpenFiles) })
+	found := fmt.Sprintf("%d files may be open in broker %d, %d are open", b.FileLimit, b.ID, b.OpenFiles)
+	if len(known) > 1 {
+		found += "; no broker has fewer left"
+	}
+	return []Finding{{Check: filesCheck, State: stateOK, Found: found}}
+}
+
+func accessFindings(_ *observe.Snapshot, causes []diagnose.Cause) []Finding {
+	list := named(accessCheck, causes)
+	for i := range list {
+		list[i].Do = secureAdvice
+	}
+	return list
+}
+
+func connectorFindings(_ *observe.Snapshot, causes []diagnose.Cause) (list []Finding) {
+	for _, c := range causes {
+		f := findingOf(c)
+		f.Check, f.Found = "connector "+command.EscapeControls(c.Subject), command.EscapeControls(c.Detail.String())
+		if c.Kind == diagnose.ConnectorFailed {
+			f.Do = "read the cause with gregor connect status, correct it, and restart the connector"
+		}
+		list = append(list, f)
+	}
+	return list
 }

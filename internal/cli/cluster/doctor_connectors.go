@@ -5,18 +5,18 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/cli/command"
 	"gregor/internal/client"
-	"gregor/internal/service/connect/plan"
+	"gregor/internal/diagnose"
 	"gregor/internal/service/connect/store"
 )
 
-// checkConnectors names the failed connectors of built-in and Java workers alike. It calls none healthy, because the last status
-// of a worker that has died is RUNNING.
+// checkConnectors names the failed and stalled connectors of built-in and Java workers alike. It calls none healthy, because
+// the last status of a worker that has died is RUNNING.
 func checkConnectors(ctx context.Context, cl *kgo.Client) (list []Finding) {
 	unknown := func(what string, err error) Finding {
 		return unknownFinding("connectors", what+" cannot be read: "+client.ErrorText(err))
@@ -43,7 +43,7 @@ func checkConnectors(ctx context.Context, cl *kgo.Client) (list []Finding) {
 			list = append(list, unknown("topic "+pair.configs+" or "+pair.statuses, err))
 			continue
 		}
-		list = append(list, failedConnectors(evidence.Configs, evidence.Statuses)...)
+		list = append(list, judgeConnectors(evidence.Configs, evidence.Statuses)...)
 	}
 	return append(list, uncheckedConnectClusters(clusters, len(pairs))...)
 }
@@ -58,31 +58,13 @@ func uncheckedConnectClusters(clusters, checked int) []Finding {
 	return []Finding{unknownFinding("connectors", reason)}
 }
 
-// failedConnectors reports the first failure of each connector. These are warnings, because scripts take doctor's exit status
-// for the state of the brokers.
-func failedConnectors(configs store.Snapshot, statuses store.StatusSnapshot) (list []Finding) {
-	reported := map[string]bool{}
+// judgeConnectors leaves out the traces. That of a Java plug-in may contain passwords, which only the workers can hide.
+func judgeConnectors(configs store.Snapshot, statuses store.StatusSnapshot) []Finding {
+	facts := &diagnose.Facts{}
 	for _, job := range configs.Jobs() {
 		status := statuses.Jobs[job]
-		if status.State != store.Failed || reported[job.Connector] {
-			continue
-		}
-
-		reported[job.Connector] = true
-		list = append(list, failedJobFinding(job, status))
+		status.Trace = ""
+		facts.ConnectorJobs = append(facts.ConnectorJobs, status.Fact(job))
 	}
-	return list
-}
-
-// failedJobFinding leaves out the trace. That of a Java plug-in may contain passwords, which only the workers can hide.
-func failedJobFinding(job plan.Job, status store.Status) Finding {
-	found := "has failed on " + status.WorkerID
-	if job.IsTask() {
-		found = fmt.Sprintf("task %d %s", job.Task, found)
-	}
-
-	return Finding{
-		Check: "connector " + command.EscapeControls(job.Connector), State: stateWarning, Found: command.EscapeControls(found),
-		Do: "read the cause with gregor connect status, correct it, and restart the connector",
-	}
+	return connectorFindings(nil, diagnose.Causes(facts, time.Now()))
 }

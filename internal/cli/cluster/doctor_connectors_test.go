@@ -26,11 +26,11 @@ func TestFailedConnectors(t *testing.T) {
 	}}
 
 	var got strings.Builder
-	for _, f := range failedConnectors(configs, statuses) {
+	for _, f := range judgeConnectors(configs, statuses) {
 		fmt.Fprintf(&got, "%s: %s: %s\n", f.State, f.Check, f.Found)
 	}
 
-	want := "warning: connector itself: has failed on w:8083\nwarning: connector task: task 1 has failed on w:8083\n"
+	want := "warning: connector itself: the connector has failed on w:8083\nwarning: connector task: task 1 has failed on w:8083\n"
 	assert.Equal(t, "findings", got.String(), want)
 }
 

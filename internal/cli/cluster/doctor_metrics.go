@@ -3,13 +3,12 @@
 package cluster
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"math"
-	"net"
+	"net/http"
 	"strconv"
 	"strings"
 	"time"
@@ -18,23 +17,50 @@ import (
 	"gregor/internal/diagnose"
 )
 
-// checkFileLimit checks the limit of open files of the server that serves metrics at addr. If there is
-// none, it checks the limit of this shell, which a server started from it would inherit. If brokers is
-// not empty, the server must belong to their cluster, because addr is a default.
-func checkFileLimit(ctx context.Context, addr string, brokers []string) Finding {
+// checkServer checks what only the metrics of a server show. Without an address it reads those at the default one, if
+// they belong to the cluster.
+func checkServer(ctx context.Context, addr string, cluster clusterSeen) []Finding {
+	if addr == "" && len(cluster.addresses) == 0 {
+		return []Finding{shellFileLimit("")}
+	}
+
+	isDefault := addr == ""
+	addr = cmp.Or(addr, defaultMetrics)
+	return serverFindings(fetchMetrics(ctx, addr), addr, isDefault, cluster)
+}
+
+func serverFindings(page, addr string, isDefault bool, cluster clusterSeen) (list []Finding) {
+	isBroker := metricsListBroker(page, cluster.addresses)
+	isForeign := isDefault && page != "" && !isBroker
+	switch {
+	case cluster.reportsFiles && (isDefault || isBroker): // The verdict has the limits of all brokers.
+	case isForeign:
+		list = append(list, shellFileLimit("; the server at "+addr+
+			" belongs to another cluster, or is no broker in service (name the right one with --metrics)"))
+	default:
+		list = append(list, serverFileLimit(page, addr))
+	}
+
+	if isForeign {
+		return list
+	}
+	return append(append(list, fullSharePartitions(page, addr)...), serviceAccess(page)...)
+}
+
+// shellFileLimit checks the limit that a server would inherit if it were started from this shell.
+func shellFileLimit(remark string) Finding {
 	f := fileLimit()
-	f.Found += " in this shell"
-	page, err := httpGet(ctx, addr, "/metrics")
+	f.Found += " in this shell" + remark
+	return f
+}
+
+func serverFileLimit(page, addr string) Finding {
 	limit, ok := metricValue(page, "process_max_fds")
-	if err != nil || !ok {
-		f.Found += "; no server has metrics at " + addr
-		return f
+	if !ok {
+		return shellFileLimit("; no server has metrics at " + addr)
 	}
-	if len(brokers) > 0 && !metricsListBroker(page, brokers) {
-		f.Found += "; the server at " + addr + " belongs to another cluster, or is no broker in service (name the right one with --metrics)"
-		return f
-	}
-	f = fileLimitFinding(uint64(limit))
+
+	f := fileLimitFinding(uint64(limit))
 	if open, ok := metricValue(page, "process_open_fds"); ok {
 		f.Found += fmt.Sprintf(" in the server at %s, %.0f are open", addr, open)
 		if diagnose.FileSeverity(int64(open), int64(min(limit, math.MaxInt32))) == diagnose.Problem {
@@ -55,30 +81,29 @@ func metricsListBroker(page string, brokers []string) bool {
 	return false
 }
 
-// httpGet sends a GET request by HTTP 1.0 straight to addr, whatever proxy the environment names.
-func httpGet(ctx context.Context, addr, path string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
-	defer cancel()
-	var d net.Dialer
-	conn, err := d.DialContext(ctx, "tcp", addr)
+// fetchMetrics returns "" if there are none. It asks addr itself, whatever proxy the environment or a redirect names.
+func fetchMetrics(ctx context.Context, addr string) string {
+	const timeout, maxPage = 3 * time.Second, 64 << 20
+	direct := &http.Client{
+		Transport: &http.Transport{DisableKeepAlives: true}, Timeout: timeout,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/metrics", nil)
 	if err != nil {
-		return "", err
+		return ""
 	}
-	defer conn.Close()
-	if deadline, ok := ctx.Deadline(); ok {
-		_ = conn.SetDeadline(deadline)
+	resp, err := direct.Do(req)
+	if err != nil {
+		return ""
 	}
-	if _, err := fmt.Fprintf(conn, "GET %s HTTP/1.0\r\nHost: %s\r\n\r\n", path, addr); err != nil {
-		return "", err
-	}
-	b, err := io.ReadAll(io.LimitReader(conn, 64<<20))
-	if err != nil || !bytes.HasPrefix(b, []byte("HTTP/1.")) {
-		return "", errors.Join(err, errNoPage)
-	}
-	return string(b), nil
-}
+	defer resp.Body.Close()
 
-var errNoPage = errors.New("no page of metrics")
+	page, err := io.ReadAll(io.LimitReader(resp.Body, maxPage))
+	if err != nil || resp.StatusCode != http.StatusOK {
+		return ""
+	}
+	return string(page)
+}
 
 // metricValue returns the value of a metric without labels.
 func metricValue(page, name string) (float64, bool) {
@@ -92,7 +117,7 @@ func metricValue(page, name string) (float64, bool) {
 }
 
 func fileLimitFinding(limit uint64) Finding {
-	f := Finding{Check: "file limit", State: stateOK}
+	f := Finding{Check: filesCheck, State: stateOK}
 	f.Found = command.Counted(int64(min(limit, math.MaxInt64)), "file", "files") + " may be open"
 	if diagnose.FileSeverity(0, int64(min(limit, math.MaxInt64))) == diagnose.Warning {
 		f.State = stateWarning

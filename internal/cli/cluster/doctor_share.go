@@ -2,17 +2,12 @@
 
 package cluster
 
-import (
-	"context"
-	"fmt"
-)
+import "fmt"
 
-// checkSharePartitions finds share partitions that begin no further records, in the metrics at addr.
-// brokers is as for checkFileLimit.
-func checkSharePartitions(ctx context.Context, addr string, brokers []string) []Finding {
-	page, _ := httpGet(ctx, addr, "/metrics") // checkFileLimit reports a failure
+// fullSharePartitions finds share partitions that begin no further records, in the page of metrics from addr.
+func fullSharePartitions(page, addr string) []Finding {
 	full, _ := metricValue(page, "gregor_share_partitions_full")
-	if full == 0 || (len(brokers) > 0 && !metricsListBroker(page, brokers)) {
+	if full == 0 {
 		return nil
 	}
 	return []Finding{{

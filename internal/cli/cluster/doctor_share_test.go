@@ -9,6 +9,11 @@ import (
 	"testing"
 )
 
+// shareFindings takes addr for the default one if there are brokers. It leaves out the finding about the file limit.
+func shareFindings(t *testing.T, addr string, brokers []string) []Finding {
+	return serverFindings(fetchMetrics(t.Context(), addr), addr, brokers != nil, clusterSeen{addresses: brokers})[1:]
+}
+
 func TestDoctorFindsFullSharePartitions(t *testing.T) {
 	t.Parallel()
 	for full := range 2 {
@@ -17,10 +22,10 @@ func TestDoctorFindsFullSharePartitions(t *testing.T) {
 		}))
 		t.Cleanup(server.Close)
 		addr := server.Listener.Addr().String()
-		if got := checkSharePartitions(t.Context(), addr, nil); len(got) != full {
+		if got := shareFindings(t, addr, nil); len(got) != full {
 			t.Errorf("%d full: %v", full, got)
 		}
-		if got := checkSharePartitions(t.Context(), addr, []string{"another:9092"}); got != nil {
+		if got := shareFindings(t, addr, []string{"another:9092"}); len(got) > 0 {
 			t.Errorf("of another cluster: %v", got)
 		}
 	}

@@ -42,7 +42,8 @@ func TestFilesOfTheServer(t *testing.T) {
 				_ = conn.Close()
 			}
 		}()
-		f := checkFileLimit(t.Context(), l.Addr().String(), c.brokers)
+		addr := l.Addr().String()
+		f := serverFindings(fetchMetrics(t.Context(), addr), addr, c.brokers != nil, clusterSeen{addresses: c.brokers})[0]
 		if (c.state != "" && f.State != c.state) || !strings.Contains(f.Found, c.found) {
 			t.Errorf("%q: %+v", c.page, f)
 		}

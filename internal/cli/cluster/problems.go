@@ -24,6 +24,10 @@ type dirView struct {
 	total, avail int64 // bytes of the volume, -1: unknown
 }
 
+func (d dirView) facts() diagnose.Disk {
+	return diagnose.Disk{Path: d.path, Failed: d.failed, Cordoned: d.cordoned, Total: d.total, Free: d.avail}
+}
+
 // brokerProblems returns one sentence for each problem of a broker that needs an operator.
 func (v *clusterView) brokerProblems(ctx context.Context, cl *kgo.Client) []string {
 	var mu sync.Mutex // guards lines
@@ -88,14 +92,14 @@ func downReason(ctx context.Context, addr string) string {
 }
 
 // noResponseReason distinguishes a broker that does not respond at all from one that only does not
-// describe its log directories.
+// describe its log directories. It does not guess why: only the broker's own report proves that a disk hangs.
 func noResponseReason(parent context.Context, cl *kgo.Client, b brokerView) string {
 	ctx, cancel := context.WithTimeout(parent, brokerTimeout)
 	defer cancel()
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "gregor", "1"
 	if _, err := cl.Broker(int(b.ID)).Request(ctx, req); err == nil {
-		return "responds, but does not describe its log directories: a disk hangs"
+		return fmt.Sprintf("responds, but has not described its log directories within %v", brokerTimeout)
 	}
 	if port, _ := admin.TryPort(parent, b.Address, brokerTimeout); port == diagnose.Refuses {
 		return fmt.Sprintf("is not fenced, but nothing listens at %s: it has stopped, or advertises a wrong address", b.Address)

@@ -8,7 +8,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,6 +15,7 @@ import (
 
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
 )
 
@@ -33,6 +33,8 @@ type StatusReport struct {
 	Problems []string `json:"trouble"`
 	// Causes combine the problems with their symptoms, as the console does.
 	Causes []diagnose.Cause `json:"causes"`
+	// Unknown has the questions that could not be answered.
+	Unknown []diagnose.Unknown `json:"unknown,omitempty"`
 	// Features are those that can be upgraded.
 	Features []featureStatus `json:"features"`
 	// HiddenTopics are left out of all the above, because the user may not describe them.
@@ -81,18 +83,14 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 		Long: "Show the brokers of a cluster with their leaders, replicas and disk use; the\n" +
 			"controllers; and every partition without a leader or with replicas that are not in\n" +
 			"sync, with the reason.\n\n" +
-			"With --check the exit status is 1 unless every partition has a leader and all its\n" +
-			"replicas in sync, no damaged records need a repair, and every broker is up, without a\n" +
-			"cut connection or a disk that hangs, is full or has failed. It is also 1 if topics are\n" +
-			"hidden from the user, and always while the controllers have no majority.",
+			"With --check the exit status is 1 unless every broker and voter is up, every partition\n" +
+			"has a leader and all its replicas in sync, and the nodes, their disks and their store\n" +
+			"have none of the problems that gregor doctor names. Connectors and applications do not\n" +
+			"count. It is also 1 if topics are hidden from the user, and always while the controllers\n" +
+			"have no majority.",
 		Example: "  gregor cluster status\n  gregor cluster status -b broker1:9092 --check",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			r, better, err := fetchStatus(cmd.Context(), c, true)
-			if better != "" {
-				other := c.Quiet()
-				other.Brokers = better
-				r, _, err = fetchStatus(cmd.Context(), other, false)
-			}
+			r, err := fetchStatus(cmd.Context(), c)
 			if err != nil {
 				return err
 			}
@@ -111,24 +109,48 @@ func newClusterStatus(c *command.Connection) *cobra.Command {
 	return cmd
 }
 
-// fetchStatus returns the status. With mayRedirect it returns the address of a better broker instead, if the view may be outdated.
-func fetchStatus(ctx context.Context, c *command.Connection, mayRedirect bool) (r StatusReport, better string, err error) {
+// fetchStatus reads the tables and the facts for the verdict at the same time, because both wait for a broker that hangs.
+// It reads the tables again from a better broker if they may be outdated.
+func fetchStatus(ctx context.Context, c *command.Connection) (r StatusReport, err error) {
+	var snapshot *observe.Snapshot
+	better := ""
 	err = c.WithClient(ctx, func(ctx context.Context, cl *kgo.Client, adm *kadm.Client) error {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		observed := make(chan *observe.Snapshot, 1)
+		go func() { observed <- observeCluster(ctx, cl) }()
 		v, err := viewVisible(ctx, cl, adm)
 		if err != nil {
+			cancel()
+			<-observed
 			return err
 		}
 
-		v.fetchReports(ctx, cl)
-		if mayRedirect && v.mayBeOutdated() {
-			better = v.bestInformed()
+		snapshot = <-observed
+		if mayBeOutdated(snapshot.Facts.Brokers) {
+			better = bestInformed(snapshot.Facts.Brokers)
 		}
 		if better == "" {
+			v.snapshot = snapshot
 			r = v.completeStatus(ctx, cl, adm)
 		}
 		return nil
 	})
-	return r, better, err
+	if better == "" {
+		return r, err
+	}
+
+	other := c.Quiet()
+	other.Brokers = better
+	err = other.WithClient(ctx, func(ctx context.Context, cl *kgo.Client, adm *kadm.Client) error {
+		v, err := viewVisible(ctx, cl, adm)
+		if err == nil {
+			v.snapshot = snapshot
+			r = v.completeStatus(ctx, cl, adm)
+		}
+		return err
+	})
+	return r, err
 }
 
 func (v *clusterView) completeStatus(ctx context.Context, cl *kgo.Client, adm *kadm.Client) StatusReport {
@@ -143,13 +165,8 @@ func (v *clusterView) completeStatus(ctx context.Context, cl *kgo.Client, adm *k
 
 	r := v.report(minInSync(ctx, adm, topics))
 	r.Problems = append(r.Problems, v.brokerProblems(ctx, cl)...)
-	r.Problems = append(r.Problems, v.coordinatorMessages(ctx, cl)...)
-	r.Causes = v.causes(&r, time.Now())
-	for _, cause := range r.Causes {
-		if cause.IsPartialFailure() || cause.Kind == diagnose.CertificateEnds || cause.Kind == diagnose.Unreplicated {
-			r.Problems = append(r.Problems, causeText(cause))
-		}
-	}
+	r.Problems = append(r.Problems, coordinatorMessages(v.snapshot.Inspections)...)
+	r.setVerdict(v.snapshot.Verdict())
 	return r
 }
 
@@ -286,13 +303,14 @@ func (r *StatusReport) noMajority() *diagnose.Cause {
 	return nil
 }
 
-// failsCheck tells whether a cause makes a cluster unhealthy even while all brokers are up and all replicas in sync.
-func failsCheck(c diagnose.Cause) bool {
-	return c.Severity == diagnose.Problem && (c.IsPartialFailure() || c.Kind == diagnose.DiskFull || c.Kind == diagnose.DiskFailed)
+// Healthy is the verdict of the judge. The tables are read at another moment than its facts, so a fault that they show
+// counts too, and the exit status never contradicts the output.
+func (r *StatusReport) Healthy() bool {
+	return diagnose.Verdict{Causes: r.Causes, Unknown: r.Unknown}.Healthy() && r.tablesShowNoFault()
 }
 
-func (r *StatusReport) Healthy() bool {
-	if r.HiddenTopics > 0 || slices.ContainsFunc(r.Causes, failsCheck) {
+func (r *StatusReport) tablesShowNoFault() bool {
+	if r.HiddenTopics > 0 {
 		return false
 	}
 	for _, b := range r.Brokers {

@@ -21,6 +21,7 @@ import (
 	"gregor/internal/cli/command"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
+	"gregor/internal/client/observe"
 	"gregor/internal/client/reassign"
 	"gregor/internal/diagnose"
 	"gregor/internal/protocol/extension"
@@ -45,7 +46,7 @@ type clusterView struct {
 	damage       map[client.TopicPartition]map[int32]extension.LogDamage // by broker
 	unresponsive map[int32]error                                         // brokers that do not respond
 	draining     map[int32]bool                                          // brokers that are being drained
-	reports      map[int32]diagnose.Broker                               // see fetchReports
+	snapshot     *observe.Snapshot                                       // see fetchReports
 	stalled      map[replicaLink]bool                                    // see markStalled; set by status only
 }
 

@@ -110,6 +110,8 @@ type Node struct {
 
 	// Conditions are the partial failures of this broker, and those of other nodes that it has heard of.
 	Conditions []condition.Condition `json:"conditions,omitempty"`
+	// StateLost has the partitions of internal topics that a coordinator has loaded without some of their records.
+	StateLost []string `json:"state_lost,omitempty"`
 	// GroupsIncomplete reports that groups may be missing, because a coordinator is loading or has not answered.
 	GroupsIncomplete bool `json:"groups_incomplete,omitempty"`
 }
@@ -121,6 +123,10 @@ type Damage struct {
 	Damaged   int    `json:"damaged"`        // ranges that wait for a repair
 	Lost      int64  `json:"lost"`           // records
 	Gaps      int    `json:"gaps,omitempty"` // ranges that are missing without compaction
+	// GapsOpen reports that other replicas may have the offsets of Gaps.
+	GapsOpen bool `json:"gaps_open,omitempty"`
+	// Truncated counts the acknowledged records that the leader lacked, and that this replica keeps aside.
+	Truncated int64 `json:"truncated,omitempty"`
 }
 
 // Clients are connections that are alike.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package condition names the partial failures of a node that runs: a disk that hangs or is slow, and a broker
-// that it cannot reach. Each node finds its own, and brokers learn those of the others from the controller.
+// Package condition names the partial failures of a node that runs: a disk that hangs or is slow, a broker that it cannot
+// reach, and a lack of CPU time. Each node finds its own, and brokers learn those of the others from the controller.
 package condition
 
 import (
@@ -19,6 +19,8 @@ const (
 	DiskSlow Kind = "disk_slow"
 	// Unreachable means that Node has had no answer for Delay from Peer, which is in service and from which it fetched.
 	Unreachable Kind = "unreachable"
+	// Starved means that work which is ready to run on Node waits about Delay for a processor.
+	Starved Kind = "cpu_starved"
 )
 
 // Condition is one partial failure.
@@ -47,6 +49,8 @@ func (c Condition) String() string {
 		return fmt.Sprintf("the disk of node %d under %s was slow until recently", c.Node, c.Dir)
 	case c.Kind == DiskSlow:
 		return fmt.Sprintf("the disk of node %d under %s is slow: a sync takes %v", c.Node, c.Dir, c.Delay.Round(10*time.Millisecond))
+	case c.Kind == Starved:
+		return fmt.Sprintf("node %d lacks CPU time: its work waits %v for a processor", c.Node, c.Delay.Round(10*time.Millisecond))
 	case c.Kind == Unreachable:
 		return fmt.Sprintf("broker %d cannot reach broker %d: no answer for %v", c.Node, c.Peer, c.Delay.Round(time.Second))
 	}

@@ -10,12 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/client/observe"
 	"gregor/internal/client/voters"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/security/acl"
 	"gregor/internal/service"
-	"gregor/internal/service/console/source"
 )
 
 // The brokers check these rights themselves, since any client can send Gregor's tagged fields.
@@ -30,7 +30,7 @@ func TestTaggedRequestsNeedRights(t *testing.T) {
 	ann, err := kgo.NewClient(options...)
 	f.check(err)
 	defer ann.Close()
-	reporting := &source.Snapshot{Brokers: []source.Broker{{Broker: diagnose.Broker{ID: 1}}}}
+	reporting := &observe.Snapshot{Brokers: []observe.Broker{{Broker: diagnose.Broker{ID: 1}}}}
 	reporting.Brokers[0].Reports = true
 	for _, c := range []struct {
 		who     string

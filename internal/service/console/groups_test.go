@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker/brokertest"
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/diagnosis"
 	"gregor/internal/service/console/area/groups"
-	"gregor/internal/service/console/source"
 )
 
 func TestVerdictIsThatOfTheTopic(t *testing.T) {
@@ -42,7 +42,7 @@ func TestSlowGroupHasItsRates(t *testing.T) {
 		{0, 0, "", "Slow"},
 		{5, 4, "", "Catching up"},
 	} {
-		g := &source.Group{Topics: []source.TopicLag{{Topic: "a", Lag: 5}, {Topic: "b", Lag: 5}}}
+		g := &observe.Group{Topics: []observe.TopicLag{{Topic: "a", Lag: 5}, {Topic: "b", Lag: 5}}}
 		g.Group = diagnose.Group{Members: 4, Partitions: 12, Lag: 10, Consumed: c.consumed, Produced: c.produced, Verdict: diagnosis.Slow}
 		if got := groups.RowOf(g, time.Now(), func(topic string) bool { return topic != c.hidden }).State; got != c.want {
 			t.Errorf("%v of %v records/s: got %q, want %q", c.consumed, c.produced, got, c.want)

@@ -14,12 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/brokertest"
+	"gregor/internal/client/observe"
 	"gregor/internal/protocol/extension"
 	"gregor/internal/security/acl"
 	"gregor/internal/security/certs/certstest"
 	"gregor/internal/service"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 )
 
 func TestIdentitiesSeeWhatTheyMayDescribe(t *testing.T) {
@@ -60,7 +60,7 @@ func TestIdentitiesSeeWhatTheyMayDescribe(t *testing.T) {
 		}
 	}
 	f.grant("bob", kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, "open")
-	s, err := source.Once(t.Context(), f.broker.User("bob"))
+	s, err := observe.Once(t.Context(), f.broker.User("bob"))
 	f.check(err)
 	if len(s.Topics) != 1 || s.Topics[0].Partitions[0].End != 3 || s.Brokers[0].Silent {
 		t.Errorf("without a report bob gets %+v", s)

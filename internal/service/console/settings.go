@@ -11,11 +11,11 @@ import (
 	"net/http"
 	"strings"
 
+	"gregor/internal/client/observe"
 	"gregor/internal/config"
 	"gregor/internal/service"
 	"gregor/internal/service/console/area/applications"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 	"gregor/internal/service/httpd"
 )
 
@@ -42,7 +42,7 @@ var properties = service.Properties{
 	{Name: "changes", Type: config.String, Default: "ask", Valid: config.OneOf("ask", "never"), Doc: "With ask, a person can allow changes for a session; never forbids them."},
 	{Name: "export", Type: config.Boolean, Default: "true", Doc: "Whether records and lists may be downloaded."},
 	{Name: "secret", Type: config.Password, Doc: "At least 32 characters that sign sessions. If all nodes have the same, a session outlasts the node that began it."},
-	{Name: "tolerance.ms", Type: config.Int, Default: fmt.Sprint(source.DefaultTolerance.Milliseconds()), Valid: config.AtLeast(1), Doc: "How long records may wait before that is reported."},
+	{Name: "tolerance.ms", Type: config.Int, Default: fmt.Sprint(observe.DefaultTolerance.Milliseconds()), Valid: config.AtLeast(1), Doc: "How long records may wait before that is reported."},
 	{Name: "metrics.url", Type: config.String, Doc: "A link to your dashboards, in which {cluster}, {topic}, {group} and {broker} stand for those of the open page."},
 	{Name: "oidc.issuer", Type: config.String, Doc: "The URL of the OpenID provider, for single sign-on."},
 	{Name: "oidc.client.id", Type: config.String, Doc: "The id of the client that is registered at the provider."},

@@ -23,6 +23,7 @@ func (r *Reporter) Causes() []diagnose.Cause {
 	for t := range img.Topics() {
 		for i, state := range t.Partitions() {
 			f.NoteReplicas(t.Name, len(state.Replicas))
+			f.NoteMove(t.Name, i, state.Adding, state.ISR)
 			p := diagnose.Partition{
 				Topic: t.Name, Leader: state.Leader, OutOfSync: diagnose.OutOfSync(state.Replicas, state.ISR, state.Adding),
 			}

@@ -138,8 +138,11 @@ func (r *Reporter) describeSelf() activity.Node {
 	self.OpenFiles, self.FileLimit = metrics.OpenFiles()
 	unloaded := func(topic string, troubles []coord.LoadProblem) {
 		for _, t := range troubles {
+			name := fmt.Sprintf("%s-%d", topic, t.Partition)
 			if t.Failing != nil {
-				self.Unloaded = append(self.Unloaded, fmt.Sprintf("%s-%d", topic, t.Partition))
+				self.Unloaded = append(self.Unloaded, name)
+			} else if t.Losses > 0 {
+				self.StateLost = append(self.StateLost, name)
 			}
 		}
 	}
@@ -186,13 +189,16 @@ func reportedRetention(topic *replica.TopicConfig) int64 {
 }
 
 func appendDamage(all []activity.Damage, p *replica.Partition) []activity.Damage {
-	d := p.Damage()
-	if len(d.Open)+len(d.Lost)+len(d.Gaps) == 0 || len(all) == maxReported {
+	d, truncated := p.Damage(), p.Truncated()
+	if len(d.Open)+len(d.Lost)+len(d.Gaps)+len(truncated) == 0 || len(all) == maxReported {
 		return all
 	}
-	x := activity.Damage{Topic: p.Topic(), Partition: p.Index(), Damaged: len(d.Open), Gaps: len(d.Gaps)}
+	x := activity.Damage{Topic: p.Topic(), Partition: p.Index(), Damaged: len(d.Open), Gaps: len(d.Gaps), GapsOpen: d.GapsOpen}
 	for _, r := range d.Lost {
 		x.Lost += r.Next - r.First
+	}
+	for _, r := range truncated {
+		x.Truncated += r.Next - r.First
 	}
 	return append(all, x)
 }

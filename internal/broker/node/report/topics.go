@@ -28,7 +28,9 @@ func (r *Reporter) AddTopics(report *activity.Report, rights *acl.Rights, backgr
 	reader := bucketReader{metrics: r.cfg.Metrics, rights: rights, dirs: r.cfg.Table.Dirs()}
 	for i, version := range r.bucketVersions(inv) {
 		var b *cachedBucket
-		if background && unrestricted && last != nil && last[i].version == version {
+		// Damage can end without a new version, as when an operator removes truncated records.
+		unchanged := last != nil && last[i].version == version && len(last[i].damage) == 0
+		if background && unrestricted && unchanged {
 			b, next[i] = last[i], last[i]
 		} else {
 			pace.step()

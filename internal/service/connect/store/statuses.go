@@ -4,11 +4,13 @@ package store
 
 import (
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"maps"
 	"strings"
 	"time"
 
+	"gregor/internal/diagnose"
 	"gregor/internal/service/connect/plan"
 )
 
@@ -38,6 +40,24 @@ type Status struct {
 	Generation int32  `json:"generation"`
 	Version    string `json:"version,omitempty"`
 	Behaviour  string `json:"behaviour,omitempty"` // the version of behaviour with which the job runs
+
+	// StalledSince, in milliseconds, and Obstacle are those of task.Stall. Kafka's workers and earlier releases ignore them.
+	StalledSince int64  `json:"stalled_since,omitempty"`
+	Obstacle     string `json:"obstacle,omitempty"`
+}
+
+// Fact returns the status as the judge takes it.
+func (s Status) Fact(j plan.Job) diagnose.ConnectorJob {
+	fact := diagnose.ConnectorJob{
+		Connector: j.Connector, Name: "the connector", Worker: s.WorkerID, Failed: s.State == Failed, Trace: s.Trace,
+	}
+	if j.IsTask() {
+		fact.Name = fmt.Sprint("task ", j.Task)
+	}
+	if s.State == Running && s.StalledSince != 0 {
+		fact.StalledSince, fact.Obstacle = time.UnixMilli(s.StalledSince), s.Obstacle
+	}
+	return fact
 }
 
 // TopicUse says that a connector has read or written a topic (KIP-558).

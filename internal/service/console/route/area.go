@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
-	"gregor/internal/service/console/source"
 )
 
 // An Area is a part of the console, such as topics. All its functions may be nil. The results of Counts, Causes
@@ -89,7 +89,7 @@ func Names(c *Call) []Match {
 }
 
 // Causes returns those of the snapshot and of the areas that the caller may see.
-func Causes(c *Call, s *source.Snapshot) []diagnose.Cause {
+func Causes(c *Call, s *observe.Snapshot) []diagnose.Cause {
 	causes := s.Causes(s.Facts.Restricted(c.Visible()))
 	more := fromAreas(c, "causes", func(a Area) func(*Call) []diagnose.Cause { return a.Causes })
 	return diagnose.Merge(causes, slices.Concat(more...))

@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"time"
 
+	"gregor/internal/client/observe"
 	"gregor/internal/security/acl"
 	"gregor/internal/service"
-	"gregor/internal/service/console/source"
 )
 
 // Call is one request of an identity, the caller. It is owned by one goroutine; see Within.
@@ -26,8 +26,8 @@ type Call struct {
 	// applying is set only while a plan is carried out. Until then clients can only read.
 	applying bool
 
-	snapshot *source.Snapshot // nil until it is first used
-	needed   []right          // see Need
+	snapshot *observe.Snapshot // nil until it is first used
+	needed   []right           // see Need
 	releases []func()
 }
 
@@ -56,7 +56,7 @@ func (c *Call) Applying() bool { return c.applying }
 func (c *Call) Life() context.Context { return c.server.life }
 
 // Snapshot returns the whole cluster, the same during a call. What the caller gets of it must pass Visible or Require.
-func (c *Call) Snapshot() (s *source.Snapshot, err error) {
+func (c *Call) Snapshot() (s *observe.Snapshot, err error) {
 	if c.snapshot == nil {
 		c.snapshot, err = c.server.source.Snapshot(c.Ctx)
 	}
@@ -64,7 +64,7 @@ func (c *Call) Snapshot() (s *source.Snapshot, err error) {
 }
 
 // SnapshotWith returns the snapshot if the caller has a right.
-func (c *Call) SnapshotWith(t acl.ResourceType, op acl.Operation, name string) (*source.Snapshot, error) {
+func (c *Call) SnapshotWith(t acl.ResourceType, op acl.Operation, name string) (*observe.Snapshot, error) {
 	if err := c.Require(t, op, name); err != nil {
 		return nil, err
 	}
@@ -72,12 +72,12 @@ func (c *Call) SnapshotWith(t acl.ResourceType, op acl.Operation, name string) (
 }
 
 // ClusterSnapshot returns the snapshot if the caller may describe the cluster.
-func (c *Call) ClusterSnapshot() (*source.Snapshot, error) {
+func (c *Call) ClusterSnapshot() (*observe.Snapshot, error) {
 	return c.SnapshotWith(acl.Cluster, acl.Describe, acl.ClusterName)
 }
 
 // Topic returns a topic that the caller may describe.
-func (c *Call) Topic(name string) (*source.Snapshot, *source.Topic, error) {
+func (c *Call) Topic(name string) (*observe.Snapshot, *observe.Topic, error) {
 	s, err := c.SnapshotWith(acl.Topic, acl.Describe, name)
 	if err != nil {
 		return nil, nil, err
@@ -90,7 +90,7 @@ func (c *Call) Topic(name string) (*source.Snapshot, *source.Topic, error) {
 }
 
 // Group returns a group that the caller may describe.
-func (c *Call) Group(id string) (*source.Snapshot, *source.Group, error) {
+func (c *Call) Group(id string) (*observe.Snapshot, *observe.Group, error) {
 	s, err := c.SnapshotWith(acl.Group, acl.Describe, id)
 	if err != nil {
 		return nil, nil, err

@@ -3,14 +3,14 @@
 package route
 
 import (
+	"gregor/internal/client/observe"
 	"gregor/internal/config/servicetopic"
 	"gregor/internal/service"
-	"gregor/internal/service/console/source"
 )
 
 // InternalTopics returns a test for the topics in which the brokers and the services keep their own state. A standalone
 // console knows only the usual names.
-func InternalTopics(env *service.Env, s *source.Snapshot) func(*source.Topic) bool {
+func InternalTopics(env *service.Env, s *observe.Snapshot) func(*observe.Topic) bool {
 	var services servicetopic.List
 	if env.Node != nil {
 		settings := env.Node.Settings()
@@ -19,5 +19,5 @@ func InternalTopics(env *service.Env, s *source.Snapshot) func(*source.Topic) bo
 	services.Audit = append(services.Audit, env.Settings.Text("gregor.console.audit.topic"))
 
 	exists := func(name string) bool { return s.Topic(name) != nil }
-	return func(t *source.Topic) bool { return t.Internal || services.Kind(t.Name, exists) != servicetopic.None }
+	return func(t *observe.Topic) bool { return t.Internal || services.Kind(t.Name, exists) != servicetopic.None }
 }

@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/client/observe"
 	"gregor/internal/service"
-	"gregor/internal/service/console/source"
 	"gregor/internal/service/console/view"
 	"gregor/internal/service/httpd"
 )
@@ -51,7 +51,7 @@ type Server struct {
 	areas  []Area
 	routes map[string]Route
 
-	source   *source.Source
+	source   *observe.Source
 	sessions sessions
 	clients  clients
 	results  results
@@ -77,10 +77,9 @@ func NewServer(env *service.Env, config Config, areas []Area) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	local, _ := env.Node.(source.Local)
 	s := &Server{
 		env: env, config: config, areas: areas, routes: routes,
-		source:   source.New(own, local, config.Tolerance),
+		source:   observe.New(own, localMetadata(env), config.Tolerance),
 		sessions: sessions{env: env, cookie: config.Cookie, key: config.Key},
 	}
 	s.life, s.end = context.WithCancel(context.Background())

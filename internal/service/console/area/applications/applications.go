@@ -13,11 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client/admin"
+	"gregor/internal/client/observe"
 	"gregor/internal/client/streamsapp"
 	"gregor/internal/diagnose"
 	"gregor/internal/service/console/area/groups"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 	"gregor/internal/service/console/view"
 )
 
@@ -52,8 +52,8 @@ type applicationRow struct {
 }
 
 // internalTopics returns the changelog and repartition topics by the longest group id that they are named after.
-func internalTopics(s *source.Snapshot, v diagnose.Visible) map[string][]*source.Topic {
-	owned := map[string][]*source.Topic{}
+func internalTopics(s *observe.Snapshot, v diagnose.Visible) map[string][]*observe.Topic {
+	owned := map[string][]*observe.Topic{}
 	for _, t := range s.Topics {
 		if !streamsapp.HasInternalSuffix(t.Name) || !v.Topic(t.Name) {
 			continue
@@ -205,7 +205,7 @@ func namesOf(infos []kmsg.TopicInfo) (names []string) {
 	return names
 }
 
-func inferSubtopology(g *source.Group, internal []*source.Topic) (s describedSubtopology) {
+func inferSubtopology(g *observe.Group, internal []*observe.Topic) (s describedSubtopology) {
 	for _, t := range g.Topics {
 		s.SourceTopics = append(s.SourceTopics, t.Topic)
 	}
@@ -217,12 +217,12 @@ func inferSubtopology(g *source.Group, internal []*source.Topic) (s describedSub
 	return s
 }
 
-func applicationTopicOf(s *source.Snapshot, g *source.Group, name string) applicationTopic {
-	row := applicationTopic{Name: name, Missing: true, Lag: source.Unknown}
+func applicationTopicOf(s *observe.Snapshot, g *observe.Group, name string) applicationTopic {
+	row := applicationTopic{Name: name, Missing: true, Lag: observe.Unknown}
 	if t := s.Topic(name); t != nil {
 		row.Missing, row.Size, row.Written = false, t.Size, t.Written
 	}
-	if i := slices.IndexFunc(g.Topics, func(t source.TopicLag) bool { return t.Topic == name }); i >= 0 {
+	if i := slices.IndexFunc(g.Topics, func(t observe.TopicLag) bool { return t.Topic == name }); i >= 0 {
 		row.Lag = view.Int64(g.Topics[i].Lag)
 	}
 	return row
@@ -258,7 +258,7 @@ func tasksOf(m describedMember, role string, assigned []kmsg.TaskIDs) (tasks []a
 		for _, p := range ids.Partitions {
 			t := applicationTask{
 				Name: taskName(ids.SubtopologyID, p), Role: role, Client: m.ClientID, Host: strings.TrimPrefix(m.ClientHost, "/"),
-				Behind: source.Unknown, Restored: source.Unknown,
+				Behind: observe.Unknown, Restored: observe.Unknown,
 			}
 			end := ends[t.Name]
 			if at, ok := offsets[t.Name]; ok && end > 0 {
@@ -279,7 +279,7 @@ func applicationCauses(c *route.Call) []diagnose.Cause {
 	if err != nil {
 		return nil
 	}
-	var behind []*source.Group
+	var behind []*observe.Group
 	v := c.Visible()
 	for _, g := range s.Groups {
 		if g.Type == admin.StreamsGroup && g.Members > 0 && v.Group(g.ID) && groups.RowOf(g, s.At, v.Topic).Behind {

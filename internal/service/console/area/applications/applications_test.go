@@ -16,9 +16,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/client/observe"
 	"gregor/internal/service"
 	"gregor/internal/service/console/area/groups"
-	"gregor/internal/service/console/source"
 )
 
 func TestResetDeletesOnlyInternalTopics(t *testing.T) {
@@ -39,7 +39,7 @@ func TestRestoreProgress(t *testing.T) {
 	m.Assignment.ActiveTasks = []kmsg.TaskIDs{{Partitions: []int32{0, 1}}}
 	want := []applicationTask{
 		{Name: "_0", Role: "active", Behind: 75, Restored: 0.25},
-		{Name: "_1", Role: "active", Behind: source.Unknown, Restored: source.Unknown},
+		{Name: "_1", Role: "active", Behind: observe.Unknown, Restored: observe.Unknown},
 	}
 	if got := applicationTasks([]describedMember{m}); !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

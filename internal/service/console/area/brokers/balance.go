@@ -13,12 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/balance"
+	"gregor/internal/client/observe"
 	"gregor/internal/client/reassign"
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
 	"gregor/internal/service/console/area/configs"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 )
 
 const (
@@ -93,7 +93,7 @@ type balanceRequest struct {
 	Broker int32
 }
 
-func (r balanceRequest) concerns(b *source.Broker) bool { return r.namesBroker() && b.ID == r.Broker }
+func (r balanceRequest) concerns(b *observe.Broker) bool { return r.namesBroker() && b.ID == r.Broker }
 
 func (r balanceRequest) namesBroker() bool { return r.Mode == "drain" || r.Mode == "undrain" }
 
@@ -109,7 +109,7 @@ func (r balanceRequest) flags() (flags string, ok bool) {
 }
 
 // compute moves only the partitions that are visible, and counts the others: for draining, those on the broker.
-func (r balanceRequest) compute(s *source.Snapshot, visible func(topic string) bool) (computed balance.Plan, hidden int) {
+func (r balanceRequest) compute(s *observe.Snapshot, visible func(topic string) bool) (computed balance.Plan, hidden int) {
 	var cluster balance.Cluster
 	for _, b := range s.Brokers {
 		if r.concerns(&b) {
@@ -164,7 +164,7 @@ func (m *mover) balance(c *route.Call, in balanceRequest) (*route.Plan, error) {
 }
 
 // markBroker sets or removes the mark that keeps new replicas off a broker. Only a running broker of Gregor has it.
-func (r balanceRequest) markBroker(c *route.Call, s *source.Snapshot) error {
+func (r balanceRequest) markBroker(c *route.Call, s *observe.Snapshot) error {
 	b := s.Broker(r.Broker)
 	if !r.namesBroker() || !b.Reports || b.Fenced {
 		return nil

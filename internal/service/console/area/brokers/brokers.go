@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 	"gregor/internal/service/console/view"
 )
 
@@ -26,7 +26,7 @@ func Area() route.Area {
 	}}
 }
 
-func findBroker(c *route.Call, id int32) (*source.Snapshot, *source.Broker, error) {
+func findBroker(c *route.Call, id int32) (*observe.Snapshot, *observe.Broker, error) {
 	s, err := c.ClusterSnapshot()
 	if err != nil {
 		return nil, nil, err
@@ -50,10 +50,10 @@ type BrokerRow struct {
 	view.Health
 }
 
-func brokerRowOf(b *source.Broker) BrokerRow {
+func brokerRowOf(b *observe.Broker) BrokerRow {
 	row := BrokerRow{
 		ID: b.ID, Address: b.Address, Rack: b.Rack, Release: b.Release, Leaders: b.Leaders, Replicas: b.Replicas,
-		Size: source.Unknown, Fullest: source.Unknown, Draining: b.Draining, Health: view.HealthOf("", "In service"),
+		Size: observe.Unknown, Fullest: observe.Unknown, Draining: b.Draining, Health: view.HealthOf("", "In service"),
 	}
 	for _, d := range diskRows(b, noTopics) {
 		row.Size = b.Size
@@ -84,7 +84,7 @@ func brokerRowOf(b *source.Broker) BrokerRow {
 }
 
 // Rows returns all brokers. Showing them needs Describe on the cluster.
-func Rows(s *source.Snapshot) (rows []BrokerRow) {
+func Rows(s *observe.Snapshot) (rows []BrokerRow) {
 	for i := range s.Brokers {
 		rows = append(rows, brokerRowOf(&s.Brokers[i]))
 	}
@@ -116,7 +116,7 @@ type brokerPage struct {
 	// Needed counts the partitions that have their only in-sync replica here.
 	Needed   int
 	Causes   []diagnose.Cause
-	Traffic  source.Traffic
+	Traffic  observe.Traffic
 	Disks    []diskRow
 	Damage   []activity.Damage
 	Clients  []activity.Clients
@@ -136,10 +136,10 @@ func readBroker(c *route.Call, in struct{ Broker int32 }) (brokerPage, error) {
 		Damage: slices.DeleteFunc(slices.Clone(b.Damage), func(d activity.Damage) bool { return !v.Topic(d.Topic) }),
 	}
 	if len(b.History) > 0 {
-		page.Traffic = source.TrafficOf(activity.Sum(b.History[0].Slot, b.History.Last(), b.History))
+		page.Traffic = observe.TrafficOf(activity.Sum(b.History[0].Slot, b.History.Last(), b.History))
 	}
 	for _, t := range s.Topics {
-		page.Needed += view.CountOf(t.Partitions, func(p source.Partition) bool { return len(p.ISR) == 1 && p.Leader == b.ID })
+		page.Needed += view.CountOf(t.Partitions, func(p observe.Partition) bool { return len(p.ISR) == 1 && p.Leader == b.ID })
 	}
 	return page, nil
 }

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"gregor/internal/client"
+	"gregor/internal/client/observe"
 	"gregor/internal/client/reassign"
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
 	"gregor/internal/service/console/area/configs"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 	"gregor/internal/service/console/view"
 )
 
@@ -45,13 +45,13 @@ var diskStates = map[diagnose.Kind]string{
 // noTopics is for rows that are shown without their largest topics.
 func noTopics(string) bool { return false }
 
-func diskRows(b *source.Broker, visible func(topic string) bool) (rows []diskRow) {
+func diskRows(b *observe.Broker, visible func(topic string) bool) (rows []diskRow) {
 	const year = 365 * 24 * time.Hour
 	for i, d := range b.Disks {
 		kind, severity := b.DiskState(d)
 		row := diskRow{
 			Broker: b.ID, Path: d.Path, Total: d.Total, Free: d.Free, Replicas: d.Replicas, Cordoned: d.Cordoned,
-			Used: source.Unknown, Growth: int64(b.Growth[i]), FullIn: source.Unknown,
+			Used: observe.Unknown, Growth: int64(b.Growth[i]), FullIn: observe.Unknown,
 			Largest: slices.DeleteFunc(slices.Clone(d.Largest), func(t diagnose.TopicSize) bool { return !visible(t.Topic) }),
 			Health:  view.HealthOf(severity, diskStates[kind]),
 		}
@@ -78,7 +78,7 @@ type diskName struct {
 }
 
 // findDisk returns a broker and the index of one of its disks.
-func findDisk(c *route.Call, name diskName) (*source.Broker, int, error) {
+func findDisk(c *route.Call, name diskName) (*observe.Broker, int, error) {
 	_, b, err := findBroker(c, name.Broker)
 	if err != nil {
 		return nil, 0, err
@@ -90,7 +90,7 @@ func findDisk(c *route.Call, name diskName) (*source.Broker, int, error) {
 	return b, i, nil
 }
 
-func brokerSetting(b *source.Broker, name, value string) configs.ConfigChange {
+func brokerSetting(b *observe.Broker, name, value string) configs.ConfigChange {
 	return configs.ConfigChange{ConfigOwner: configs.ConfigOwner{Kind: "broker", Name: fmt.Sprint(b.ID)}, Setting: name, Value: value}
 }
 

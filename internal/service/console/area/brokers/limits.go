@@ -7,21 +7,21 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
-	"gregor/internal/service/console/source"
 )
 
 // NextLimit is what would become a cause first.
 type NextLimit struct{ Title, Value, Detail string }
 
 // NextLimits returns the disk, the certificate and the limit of open files that are closest to their end.
-func NextLimits(s *source.Snapshot) []NextLimit {
+func NextLimits(s *observe.Snapshot) []NextLimit {
 	limits := []NextLimit{nextDisk(s), nextCertificate(s), mostOpenFiles(s)}
 	return slices.DeleteFunc(limits, func(l NextLimit) bool { return l.Title == "" })
 }
 
-func nextDisk(s *source.Snapshot) (limit NextLimit) {
-	first := diskRow{FullIn: source.Unknown}
+func nextDisk(s *observe.Snapshot) (limit NextLimit) {
+	first := diskRow{FullIn: observe.Unknown}
 	for _, b := range s.Brokers {
 		for _, d := range diskRows(&b, noTopics) {
 			if fillsBefore(d, first) {
@@ -49,7 +49,7 @@ func fillsBefore(d, other diskRow) bool {
 	return other.FullIn < 0 || (d.FullIn >= 0 && d.FullIn < other.FullIn)
 }
 
-func nextCertificate(s *source.Snapshot) (limit NextLimit) {
+func nextCertificate(s *observe.Snapshot) (limit NextLimit) {
 	var first time.Time
 	for _, b := range s.Brokers {
 		if listener, at := b.FirstExpiry(); listener != "" && (first.IsZero() || at.Before(first)) {
@@ -60,7 +60,7 @@ func nextCertificate(s *source.Snapshot) (limit NextLimit) {
 	return limit
 }
 
-func mostOpenFiles(s *source.Snapshot) (limit NextLimit) {
+func mostOpenFiles(s *observe.Snapshot) (limit NextLimit) {
 	var most float64
 	for _, b := range s.Brokers {
 		if share := float64(b.OpenFiles) / float64(max(b.FileLimit, 1)); share > most {

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/client/observe"
 	"gregor/internal/service/console/area/topics"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 )
 
 const retentionWarning = "Records that the new value does not keep are deleted. "
@@ -69,13 +69,13 @@ func parseRetention(value string) (limit int64, ok bool) {
 }
 
 // lossByTime counts the records that are older than a number of milliseconds.
-func lossByTime(c *route.Call, t *source.Topic, millis int64) (lost topics.Loss) {
-	ctx, cancel := context.WithTimeout(c.Ctx, source.DetailsTimeout)
+func lossByTime(c *route.Call, t *observe.Topic, millis int64) (lost topics.Loss) {
+	ctx, cancel := context.WithTimeout(c.Ctx, observe.DetailsTimeout)
 	defer cancel()
 	// The error is ignored because partitions without an answer count as unknown.
 	kept, _ := c.Admin().ListOffsetsAfterMilli(ctx, max(time.Now().UnixMilli()-millis, 0), t.Name)
 	for i, p := range t.Partitions {
-		first := int64(source.Unknown)
+		first := int64(observe.Unknown)
 		if listed, ok := kept.Lookup(t.Name, int32(i)); ok && listed.Err == nil {
 			first = listed.Offset
 		}
@@ -85,9 +85,9 @@ func lossByTime(c *route.Call, t *source.Topic, millis int64) (lost topics.Loss)
 }
 
 // lossBySize estimates the records beyond a number of bytes in each partition, as if all had the same size.
-func lossBySize(t *source.Topic, bytes int64) (lost topics.Loss) {
+func lossBySize(t *observe.Topic, bytes int64) (lost topics.Loss) {
 	for _, p := range t.Partitions {
-		first := int64(source.Unknown)
+		first := int64(observe.Unknown)
 		if p.Size >= 0 {
 			keptShare := min(float64(bytes)/float64(max(p.Size, 1)), 1)
 			first = p.End - int64(float64(p.End-p.Start)*keptShare)

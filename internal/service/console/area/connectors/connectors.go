@@ -17,10 +17,10 @@ import (
 	"time"
 
 	"gregor/internal/client/admin"
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
 	"gregor/internal/service/connect/rest"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 	"gregor/internal/service/console/view"
 )
 
@@ -90,7 +90,7 @@ func recordOfTrace(trace string) *diagnose.Link {
 func connectorJobOf(name string, s rest.JobStatus) connectorJob {
 	j := connectorJob{
 		Name: name, Worker: s.WorkerID, Trace: s.Trace, Record: recordOfTrace(s.Trace),
-		Records: source.Unknown, Restarts: source.Unknown, PositionAge: source.Unknown,
+		Records: observe.Unknown, Restarts: observe.Unknown, PositionAge: observe.Unknown,
 		Health: jobHealth(cmp.Or(s.State, "UNASSIGNED")),
 	}
 	if s.WorkerFailed {
@@ -121,7 +121,7 @@ func connectorRowOf(s rest.ConnectorStatus) connectorRow {
 	own := connectorJobOf("Connector", s.Connector)
 	row := connectorRow{
 		Name: s.Name, Type: s.Type, Tasks: len(s.Tasks),
-		Records: source.Unknown, Restarts: source.Unknown, PositionAge: source.Unknown,
+		Records: observe.Unknown, Restarts: observe.Unknown, PositionAge: observe.Unknown,
 		Health: own.Health, jobs: []connectorJob{own},
 	}
 	failed := 0

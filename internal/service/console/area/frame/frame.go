@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
 	"gregor/internal/service/console/area/groups"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 	"gregor/internal/service/console/view"
 )
 
@@ -60,17 +60,17 @@ func readStatus(c *route.Call, _ route.None) (status, error) {
 }
 
 // countVisible returns the numbers in the menu that depend only on the snapshot and the rights.
-func countVisible(c *route.Call, s *source.Snapshot, v diagnose.Visible) map[string]int {
+func countVisible(c *route.Call, s *observe.Snapshot, v diagnose.Visible) map[string]int {
 	isInternal := route.InternalTopics(c.Env, s)
-	isBehind := func(g *source.Group) bool {
+	isBehind := func(g *observe.Group) bool {
 		return (g.Lag > 0 || g.Uncommitted) && v.Group(g.ID) && groups.RowOf(g, s.At, v.Topic).Behind
 	}
 	counts := map[string]int{
 		"brokers":      len(s.Brokers),
-		"topics":       view.CountOf(s.Topics, func(t *source.Topic) bool { return !isInternal(t) && v.Topic(t.Name) }),
-		"groups":       view.CountOf(s.Groups, func(g *source.Group) bool { return !g.OfService() && v.Group(g.ID) }),
+		"topics":       view.CountOf(s.Topics, func(t *observe.Topic) bool { return !isInternal(t) && v.Topic(t.Name) }),
+		"groups":       view.CountOf(s.Groups, func(g *observe.Group) bool { return !g.OfService() && v.Group(g.ID) }),
 		"behind":       view.CountOf(s.Groups, isBehind),
-		"transactions": view.CountOf(s.Transactions, func(t source.Transaction) bool { return v.Transaction(t.TransactionalID) }),
+		"transactions": view.CountOf(s.Transactions, func(t observe.Transaction) bool { return v.Transaction(t.TransactionalID) }),
 	}
 	if v.Cluster {
 		counts["quorum"] = len(s.Facts.Quorum.Voters)
@@ -78,7 +78,7 @@ func countVisible(c *route.Call, s *source.Snapshot, v diagnose.Visible) map[str
 	return counts
 }
 
-func incompleteLists(s *source.Snapshot) (lists []string) {
+func incompleteLists(s *observe.Snapshot) (lists []string) {
 	if s.GroupsIncomplete {
 		lists = append(lists, "groups")
 	}
@@ -89,7 +89,7 @@ func incompleteLists(s *source.Snapshot) (lists []string) {
 }
 
 // noticeOf says which figures are not current.
-func noticeOf(s *source.Snapshot) string {
+func noticeOf(s *observe.Snapshot) string {
 	var silent []string
 	led := 0
 	for _, b := range s.Brokers {

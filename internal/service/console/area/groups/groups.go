@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"gregor/internal/client/admin"
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/diagnose/diagnosis"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 	"gregor/internal/service/console/view"
 )
 
@@ -84,8 +84,8 @@ func verdictHealth(v diagnosis.Verdict) view.Health {
 }
 
 // RowOf has the lag and the verdict in some topics only.
-func RowOf(g *source.Group, now time.Time, counted func(topic string) bool) GroupRow {
-	row := GroupRow{ID: g.ID, Type: g.Type, Members: g.Members, Wait: source.Unknown}
+func RowOf(g *observe.Group, now time.Time, counted func(topic string) bool) GroupRow {
+	row := GroupRow{ID: g.ID, Type: g.Type, Members: g.Members, Wait: observe.Unknown}
 	for _, t := range g.Topics {
 		if counted(t.Topic) {
 			row.Lag += view.Int64(t.Lag)
@@ -104,15 +104,15 @@ func RowOf(g *source.Group, now time.Time, counted func(topic string) bool) Grou
 	}
 	row.Health = groupHealth(g, verdict, row.Behind, counted)
 	if row.Lag == 0 && g.LagIncomplete(counted) {
-		row.Lag = source.Unknown
+		row.Lag = observe.Unknown
 	}
 	return row
 }
 
-func groupHealth(g *source.Group, verdict diagnosis.Verdict, behind bool, counted func(topic string) bool) view.Health {
+func groupHealth(g *observe.Group, verdict diagnosis.Verdict, behind bool, counted func(topic string) bool) view.Health {
 	facts := g.Group
 	facts.Verdict = verdict
-	overtaken := slices.ContainsFunc(g.Topics, func(t source.TopicLag) bool { return t.Missed > 0 && counted(t.Topic) })
+	overtaken := slices.ContainsFunc(g.Topics, func(t observe.TopicLag) bool { return t.Missed > 0 && counted(t.Topic) })
 	switch kind, severity := facts.State(); {
 	case kind == diagnose.GroupRebalancing:
 		return view.HealthOf(severity, "Rebalances often")
@@ -131,7 +131,7 @@ func groupHealth(g *source.Group, verdict diagnosis.Verdict, behind bool, counte
 	case verdict == diagnosis.Slow && g.Consumed > g.Produced:
 		return view.HealthOf(diagnose.Warning, "Catching up")
 	case verdict == diagnosis.Slow:
-		allCounted := !slices.ContainsFunc(g.Topics, func(t source.TopicLag) bool { return !counted(t.Topic) })
+		allCounted := !slices.ContainsFunc(g.Topics, func(t observe.TopicLag) bool { return !counted(t.Topic) })
 		return view.HealthOf(diagnose.Warning, slowState(&facts, allCounted))
 	case !behind && admin.Rebalancing(g.State):
 		return view.HealthOf(view.Idle, "Rebalancing")
@@ -158,7 +158,7 @@ func slowState(g *diagnose.Group, withRates bool) string {
 }
 
 // Rows returns the visible groups with their lag in the visible topics.
-func Rows(s *source.Snapshot, v diagnose.Visible) []GroupRow {
+func Rows(s *observe.Snapshot, v diagnose.Visible) []GroupRow {
 	rows := make([]GroupRow, 0, len(s.Groups))
 	for _, g := range s.Groups {
 		if v.Group(g.ID) {
@@ -169,9 +169,9 @@ func Rows(s *source.Snapshot, v diagnose.Visible) []GroupRow {
 }
 
 // ReadersOf returns the visible groups of a topic, with their lag in it.
-func ReadersOf(s *source.Snapshot, v diagnose.Visible, topic string) (rows []GroupRow) {
+func ReadersOf(s *observe.Snapshot, v diagnose.Visible, topic string) (rows []GroupRow) {
 	for _, g := range s.Groups {
-		if slices.ContainsFunc(g.Topics, func(t source.TopicLag) bool { return t.Topic == topic }) && v.Group(g.ID) {
+		if slices.ContainsFunc(g.Topics, func(t observe.TopicLag) bool { return t.Topic == topic }) && v.Group(g.ID) {
 			rows = append(rows, RowOf(g, s.At, func(name string) bool { return name == topic }))
 		}
 	}
@@ -235,7 +235,7 @@ func readGroup(c *route.Call, in GroupName) (groupSummary, error) {
 }
 
 func idleMembersNote(c *route.Call, id string) (string, error) {
-	ctx, cancel := context.WithTimeout(c.Ctx, source.DetailsTimeout)
+	ctx, cancel := context.WithTimeout(c.Ctx, observe.DetailsTimeout)
 	defer cancel()
 	described, err := admin.DescribeGroups(ctx, c.Client(), []string{id})
 	if err != nil || len(described) == 0 {
@@ -244,10 +244,10 @@ func idleMembersNote(c *route.Call, id string) (string, error) {
 	return described[0].IdleMembersNote(), nil
 }
 
-func readLagHistory(c *route.Call, in GroupName) (source.LagHistory, error) {
+func readLagHistory(c *route.Call, in GroupName) (observe.LagHistory, error) {
 	s, g, err := c.Group(in.Group)
 	if err != nil {
-		return source.LagHistory{}, err
+		return observe.LagHistory{}, err
 	}
 	return s.LagHistory(g, c.Visible().Topic), nil
 }
@@ -279,7 +279,7 @@ func listGroupPartitions(c *route.Call, in GroupName) (rows []groupPartitionRow,
 		row := groupPartitionRow{
 			Key: p.String(), Topic: p.Topic, Partition: p.Partition,
 			Committed: view.Int64(p.Committed), Next: view.Int64(max(f.Next, f.Position)), End: view.Int64(p.End), Lag: view.Int64(p.Lag),
-			Wait: cmp.Or(f.Age, source.Unknown), Reason: reason, Health: verdictHealth(verdict),
+			Wait: cmp.Or(f.Age, observe.Unknown), Reason: reason, Health: verdictHealth(verdict),
 		}
 		if verdict == diagnosis.Stuck && f.Uncommitted {
 			row.Health = stuckWithoutOffset
@@ -383,7 +383,7 @@ func listRebalances(c *route.Call, in GroupName) (rows []rebalanceRow, err error
 		return nil, route.Fail(http.StatusNotImplemented, "Only Gregor's brokers keep the history of rebalances.")
 	}
 	for _, r := range slices.Backward(a.Rebalances) {
-		rows = append(rows, rebalanceRow{Began: r.Began, Took: max(r.Ended.Sub(r.Began), source.Unknown), Why: r.Why(), Moved: r.Moved})
+		rows = append(rows, rebalanceRow{Began: r.Began, Took: max(r.Ended.Sub(r.Began), observe.Unknown), Why: r.Why(), Moved: r.Moved})
 	}
 	return rows, nil
 }

@@ -9,9 +9,10 @@ import (
 	"strings"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
 	"gregor/internal/service"
-	"gregor/internal/service/console/source"
+	"gregor/internal/service/console/route"
 )
 
 // maxBootstrap is the number of brokers in a bootstrap address.
@@ -27,8 +28,8 @@ var securityProtocols = map[int16]string{0: "PLAINTEXT", 1: "SSL", 2: "SASL_PLAI
 
 // bootstrapAddresses returns one for each listener of clients. The addresses in the snapshot are of use only in a standalone
 // console, because one beside a broker connects to the listener between the brokers.
-func bootstrapAddresses(env *service.Env, s *source.Snapshot) (all []bootstrapAddress) {
-	local, beside := env.Node.(source.Local)
+func bootstrapAddresses(env *service.Env, s *observe.Snapshot) (all []bootstrapAddress) {
+	local, beside := env.Node.(route.LocalNode)
 	if !beside {
 		var servers []string
 		for _, b := range s.Brokers[:min(len(s.Brokers), maxBootstrap)] {

@@ -7,11 +7,11 @@ import (
 	"cmp"
 	"slices"
 
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
 	"gregor/internal/service/console/area/brokers"
 	"gregor/internal/service/console/area/groups"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 	"gregor/internal/service/console/view"
 )
 
@@ -40,7 +40,7 @@ type overview struct {
 	Behind                 []groups.GroupRow
 
 	// The following need Describe on the cluster.
-	Traffic    *source.Traffic
+	Traffic    *observe.Traffic
 	Brokers    []brokers.BrokerRow
 	Controller int32
 	Reports    bool // the brokers report their activity
@@ -52,7 +52,7 @@ func readOverview(c *route.Call, _ route.None) (overview, error) {
 		return overview{}, err
 	}
 	v := c.Visible()
-	o := overview{Lost: source.Unknown, Controller: source.Unknown}
+	o := overview{Lost: observe.Unknown, Controller: observe.Unknown}
 	o.setCauses(route.Causes(c, s))
 	o.setGroups(slices.DeleteFunc(groups.Rows(s, v), func(g groups.GroupRow) bool { return s.Group(g.ID).OfService() }))
 	o.Bootstrap = bootstrapAddresses(c.Env, s)
@@ -91,8 +91,8 @@ func (o *overview) setGroups(rows []groups.GroupRow) {
 	o.Behind = behind[:min(len(behind), maxGroupsBehind)]
 }
 
-func (o *overview) setCluster(s *source.Snapshot) {
-	o.Traffic = new(source.TrafficOf(s.History))
+func (o *overview) setCluster(s *observe.Snapshot) {
+	o.Traffic = new(observe.TrafficOf(s.History))
 	o.Brokers = brokers.Rows(s)
 	o.Limits = brokers.NextLimits(s)
 	if q := s.Facts.Quorum; len(q.Voters) > 0 && !q.Leaderless {
@@ -102,7 +102,7 @@ func (o *overview) setCluster(s *source.Snapshot) {
 	if o.Reports {
 		o.Lost, _ = s.Facts.LostRecords()
 	}
-	if o.Lost == 0 && slices.ContainsFunc(s.Brokers, func(b source.Broker) bool { return !b.Reporting() }) {
-		o.Lost = source.Unknown
+	if o.Lost == 0 && slices.ContainsFunc(s.Brokers, func(b observe.Broker) bool { return !b.Reporting() }) {
+		o.Lost = observe.Unknown
 	}
 }

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/client/observe"
 	"gregor/internal/client/voters"
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 	"gregor/internal/service/console/view"
 )
 
@@ -44,7 +44,7 @@ type quorumRow struct {
 	view.Health
 }
 
-func quorumRowOf(s *source.Snapshot, r diagnose.Replica) quorumRow {
+func quorumRowOf(s *observe.Snapshot, r diagnose.Replica) quorumRow {
 	return quorumRow{
 		Node: r.ID, Directory: voters.DirectoryText(r.Directory),
 		End: view.Int64(r.End), Lag: view.Int64(max(s.Facts.Quorum.HighWatermark-max(r.End, 0), 0)),
@@ -52,7 +52,7 @@ func quorumRowOf(s *source.Snapshot, r diagnose.Replica) quorumRow {
 	}
 }
 
-func replicaHealth(s *source.Snapshot, r diagnose.Replica) view.Health {
+func replicaHealth(s *observe.Snapshot, r diagnose.Replica) view.Health {
 	switch q, b := &s.Facts.Quorum, s.Broker(r.ID); {
 	case q.Leaderless:
 		return view.HealthOf(view.Idle, "Last known")

@@ -12,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/client/observe"
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/service/console/area/topics"
 	"gregor/internal/service/console/record"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 	"gregor/internal/service/console/view"
 	"gregor/internal/service/recordtext"
 )
@@ -138,7 +138,7 @@ func (r *topicReader) part(ctx context.Context, d recordtext.Data, size int) rec
 	p := recordPart{Excerpt: d.Excerpt(maxShownBytes), Size: size, Structured: d.IsJSON}
 	if r.mask != "" {
 		// The size would tell the length of what is hidden.
-		p.Size = source.Unknown
+		p.Size = observe.Unknown
 	}
 	if d.Problem != nil {
 		p.Problem = fmt.Sprintf("%.500v", d.Problem)

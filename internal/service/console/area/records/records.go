@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/client/observe"
 	"gregor/internal/config"
 	"gregor/internal/schema/registryclient"
 	"gregor/internal/security/acl"
@@ -20,7 +21,6 @@ import (
 	"gregor/internal/service/console/area/schemas"
 	"gregor/internal/service/console/record"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 	"gregor/internal/service/recordtext"
 )
 
@@ -60,8 +60,8 @@ type recordSource struct {
 
 // topicReader reads a topic for the caller.
 type topicReader struct {
-	snapshot *source.Snapshot
-	topic    *source.Topic
+	snapshot *observe.Snapshot
+	topic    *observe.Topic
 	log      *record.Log
 	decoder  *recordtext.Decoder
 	registry *registryclient.Client // nil if there is none

@@ -14,10 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
 	"gregor/internal/service/console/record"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 	"gregor/internal/service/console/view"
 	"gregor/internal/service/recordtext"
 )
@@ -108,7 +108,7 @@ func (o Options) admit(c *route.Call) error {
 	return nil
 }
 
-func (q recordQuery) check(t *source.Topic) error {
+func (q recordQuery) check(t *observe.Topic) error {
 	isOutside := func(r record.Range) bool { return r.From < 0 || t.Partition(r.Partition) == nil }
 	switch {
 	case q.Since < 0, q.Until < 0, q.Until > 0 && q.Until <= q.Since:

@@ -14,11 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/client"
+	"gregor/internal/client/observe"
 	"gregor/internal/config"
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 )
 
 // needOnTopicOrCluster is Need for creating and deleting topics, which the right on the cluster allows as well.
@@ -181,7 +181,7 @@ func truncateTopic(c *route.Call, in struct{ Topic, Partition, Before string }) 
 }
 
 // findCuts returns the offset of a position in each partition, or in the only one. It is -1 for all records.
-func findCuts(c *route.Call, t *source.Topic, only int64, text string) ([]int64, error) {
+func findCuts(c *route.Call, t *observe.Topic, only int64, text string) ([]int64, error) {
 	if strings.TrimSpace(text) == "" {
 		return slices.Repeat([]int64{-1}, len(t.Partitions)), nil
 	}
@@ -215,7 +215,7 @@ func findCuts(c *route.Call, t *source.Topic, only int64, text string) ([]int64,
 }
 
 // truncation takes -1 for all partitions and for all records. As an offset, the brokers read it as the high watermark.
-func truncation(t *source.Topic, only int64, cuts []int64) (*route.Plan, kadm.Offsets, error) {
+func truncation(t *observe.Topic, only int64, cuts []int64) (*route.Plan, kadm.Offsets, error) {
 	p := &route.Plan{Columns: []string{"Partition", "First offset", "New first offset"}, Confirm: t.Name, Done: "Deleted the records."}
 	offsets := kadm.Offsets{}
 	var lost Loss

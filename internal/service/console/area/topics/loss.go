@@ -5,10 +5,10 @@ package topics
 import (
 	"fmt"
 
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
 	"gregor/internal/service/console/area/groups"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 )
 
 // Loss adds up the records that a plan deletes. The zero value is none.
@@ -20,7 +20,7 @@ type Loss struct {
 }
 
 // Add counts the records before an offset, which may be Unknown, with the partition's average size.
-func (l *Loss) Add(p *source.Partition, before int64) {
+func (l *Loss) Add(p *observe.Partition, before int64) {
 	if !p.Current() || before < 0 {
 		l.unknown++
 		return
@@ -51,7 +51,7 @@ func (l *Loss) Describe(about string) string {
 }
 
 // LossWarning says who uses a topic whose records are to be deleted.
-func LossWarning(c *route.Call, s *source.Snapshot, t *source.Topic) string {
+func LossWarning(c *route.Call, s *observe.Snapshot, t *observe.Topic) string {
 	warning := "This cannot be undone."
 	var reading []string
 	for _, g := range groups.ReadersOf(s, c.Visible(), t.Name) {

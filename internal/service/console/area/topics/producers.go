@@ -14,10 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/internal/client/admin"
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/security/acl"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 	"gregor/internal/service/console/view"
 )
 
@@ -36,7 +36,7 @@ type producerRows map[string]*producerRow
 
 func (all producerRows) row(key string, producer int64) *producerRow {
 	if all[key] == nil {
-		all[key] = &producerRow{Key: key, Producer: view.Int64(producer), Partitions: source.Unknown}
+		all[key] = &producerRow{Key: key, Producer: view.Int64(producer), Partitions: observe.Unknown}
 	}
 	return all[key]
 }
@@ -103,7 +103,7 @@ func listProducers(c *route.Call, in topicName) (rows []producerRow, err error) 
 }
 
 // writers returns connections that produce. Like the clients of a broker, they need Describe on the cluster.
-func writers(c *route.Call, s *source.Snapshot, ask activity.DetailsRequest) []activity.Writer {
+func writers(c *route.Call, s *observe.Snapshot, ask activity.DetailsRequest) []activity.Writer {
 	if !c.Visible().Cluster {
 		return nil
 	}
@@ -111,7 +111,7 @@ func writers(c *route.Call, s *source.Snapshot, ask activity.DetailsRequest) []a
 }
 
 // ClientsOfProducers names the connected clients of producers, by producer id.
-func ClientsOfProducers(c *route.Call, s *source.Snapshot, producers ...int64) map[int64]string {
+func ClientsOfProducers(c *route.Call, s *observe.Snapshot, producers ...int64) map[int64]string {
 	const maxAsked = 2000 // So many fit into a request.
 	if len(producers) == 0 {
 		return nil

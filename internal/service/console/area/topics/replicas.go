@@ -12,11 +12,11 @@ import (
 
 	"gregor/internal/balance"
 	"gregor/internal/client"
+	"gregor/internal/client/observe"
 	"gregor/internal/client/reassign"
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 )
 
 func moveReplicas(c *route.Call, in struct {
@@ -85,7 +85,7 @@ func electLeaders(c *route.Call, in topicName) (*route.Plan, error) {
 }
 
 // electPreferred accepts partitions that keep their leader, because the plan has not promised to change them.
-func electPreferred(c *route.Call, t *source.Topic) error {
+func electPreferred(c *route.Call, t *observe.Topic) error {
 	results, err := c.Admin().ElectLeaders(c.Ctx, kadm.ElectPreferredReplica, partitionsOf(t))
 	if err != nil {
 		return err

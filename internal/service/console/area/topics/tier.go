@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"gregor/internal/client/admin"
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 )
 
 // remoteSizes is what a topic has in the store.
@@ -25,7 +25,7 @@ func readRemoteSizes(c *route.Call, in topicName) (remoteSizes, error) {
 	if err != nil {
 		return remoteSizes{}, err
 	}
-	ctx, cancel := context.WithTimeout(c.Ctx, source.DetailsTimeout)
+	ctx, cancel := context.WithTimeout(c.Ctx, observe.DetailsTimeout)
 	defer cancel()
 	sizes := remoteSizes{Bytes: -1, Partitions: slices.Repeat([]int64{-1}, len(t.Partitions))}
 	asked := map[int32]bool{}

@@ -12,12 +12,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/security/acl"
 	"gregor/internal/service/console/area/groups"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 	"gregor/internal/service/console/view"
 )
 
@@ -55,7 +55,7 @@ type topicRow struct {
 }
 
 // blockedPartitions returns, by topic, those that a transaction has blocked for too long.
-func blockedPartitions(s *source.Snapshot) map[string][]int32 {
+func blockedPartitions(s *observe.Snapshot) map[string][]int32 {
 	blocked := map[string][]int32{}
 	for _, t := range s.Facts.Transactions {
 		if s.At.Sub(t.Since) >= s.Facts.Tolerance {
@@ -66,7 +66,7 @@ func blockedPartitions(s *source.Snapshot) map[string][]int32 {
 }
 
 // fullPartitions counts those whose leader's disk is full.
-func fullPartitions(s *source.Snapshot, t *source.Topic) (n int) {
+func fullPartitions(s *observe.Snapshot, t *observe.Topic) (n int) {
 	hosted := s.Hosted(t.Name)
 	for i := range t.Partitions {
 		if onFullDisk(s, hosted, t.Partitions[i].Leader, int32(i)) {
@@ -76,7 +76,7 @@ func fullPartitions(s *source.Snapshot, t *source.Topic) (n int) {
 	return n
 }
 
-func onFullDisk(s *source.Snapshot, hosted source.Hosted, broker, partition int32) bool {
+func onFullDisk(s *observe.Snapshot, hosted observe.Hosted, broker, partition int32) bool {
 	b := s.Broker(broker)
 	if b == nil || !hasFullDisk(*b) {
 		return false
@@ -85,14 +85,14 @@ func onFullDisk(s *source.Snapshot, hosted source.Hosted, broker, partition int3
 	return r != nil && int(r.Dir) >= 0 && int(r.Dir) < len(b.Disks) && isFull(b.Disks[r.Dir])
 }
 
-func hasFullDisk(b source.Broker) bool { return slices.ContainsFunc(b.Disks, isFull) }
+func hasFullDisk(b observe.Broker) bool { return slices.ContainsFunc(b.Disks, isFull) }
 
 func isFull(d diagnose.Disk) bool {
 	kind, _ := d.State()
 	return kind == diagnose.DiskFull
 }
 
-func topicHealth(t *source.Topic, full, blocked int) view.Health {
+func topicHealth(t *observe.Topic, full, blocked int) view.Health {
 	switch {
 	case t.Leaderless > 0:
 		return view.HealthOf(diagnose.Problem, diagnose.Number(t.Leaderless)+" without a leader")
@@ -111,7 +111,7 @@ func topicHealth(t *source.Topic, full, blocked int) view.Health {
 }
 
 // topicRows returns the wanted ones of those that the caller may describe.
-func topicRows(c *route.Call, s *source.Snapshot, among []*source.Topic, wanted func(*source.Topic, view.Health) bool) []*topicRow {
+func topicRows(c *route.Call, s *observe.Snapshot, among []*observe.Topic, wanted func(*observe.Topic, view.Health) bool) []*topicRow {
 	rights := c.Rights()
 	blocked := blockedPartitions(s)
 	readers := countReaders(s, rights)
@@ -132,7 +132,7 @@ func topicRows(c *route.Call, s *source.Snapshot, among []*source.Topic, wanted 
 			Size: t.Size, Retention: t.Retention, Groups: readers[t.Name], Health: h,
 		}
 		if !rights.May(acl.Topic, acl.DescribeConfigs, t.Name) {
-			row.Retention = source.Unknown
+			row.Retention = observe.Unknown
 		}
 		rows = append(rows, sharedRow(t, row))
 	}
@@ -140,7 +140,7 @@ func topicRows(c *route.Call, s *source.Snapshot, among []*source.Topic, wanted 
 }
 
 // countReaders returns the number of visible groups by topic.
-func countReaders(s *source.Snapshot, rights *acl.Rights) map[string]int {
+func countReaders(s *observe.Snapshot, rights *acl.Rights) map[string]int {
 	readers := make(map[string]int, min(len(s.Groups), len(s.Topics)))
 	for _, g := range s.Groups {
 		if rights.May(acl.Group, acl.Describe, g.ID) {
@@ -153,7 +153,7 @@ func countReaders(s *source.Snapshot, rights *acl.Rights) map[string]int {
 }
 
 // sharedRow reuses the topic's last row if it is the same, so that idle topics leave no garbage.
-func sharedRow(t *source.Topic, row topicRow) *topicRow {
+func sharedRow(t *observe.Topic, row topicRow) *topicRow {
 	kept, _ := t.Row.Load().(*topicRow)
 	if kept == nil || *kept != row {
 		kept = new(row)
@@ -168,7 +168,7 @@ func listTopics(c *route.Call, in view.ListFilter) ([]*topicRow, error) {
 		return nil, err
 	}
 	pinned, isInternal := in.IsPinned(), route.InternalTopics(c.Env, s)
-	return topicRows(c, s, s.Topics, func(t *source.Topic, h view.Health) bool {
+	return topicRows(c, s, s.Topics, func(t *observe.Topic, h view.Health) bool {
 		switch in.Show {
 		case "pinned":
 			return pinned(t.Name)
@@ -184,7 +184,7 @@ func readTopic(c *route.Call, in topicName) (topicRow, error) {
 	if err != nil {
 		return topicRow{}, err
 	}
-	rows := topicRows(c, s, []*source.Topic{t}, func(*source.Topic, view.Health) bool { return true })
+	rows := topicRows(c, s, []*observe.Topic{t}, func(*observe.Topic, view.Health) bool { return true })
 	if len(rows) == 0 {
 		// The right was removed a moment ago, and the next call says so.
 		return topicRow{}, nil
@@ -219,7 +219,7 @@ func listPartitions(c *route.Call, in topicName) ([]partitionRow, error) {
 	return rows, nil
 }
 
-func partitionHealth(s *source.Snapshot, t *source.Topic, hosted source.Hosted, i int32, blocked bool) view.Health {
+func partitionHealth(s *observe.Snapshot, t *observe.Topic, hosted observe.Hosted, i int32, blocked bool) view.Health {
 	switch p := t.Partition(i); {
 	case p.Leader < 0:
 		return view.HealthOf(diagnose.Problem, "No leader")
@@ -239,7 +239,7 @@ func partitionHealth(s *source.Snapshot, t *source.Topic, hosted source.Hosted, 
 	return view.HealthOf("", "In sync")
 }
 
-func whyOutOfSync(s *source.Snapshot, t *source.Topic, hosted source.Hosted, partition, broker int32) string {
+func whyOutOfSync(s *observe.Snapshot, t *observe.Topic, hosted observe.Hosted, partition, broker int32) string {
 	why := "is catching up"
 	switch b, r := s.Broker(broker), hosted.On(broker).Replica(partition); {
 	case b == nil || b.Fenced:
@@ -269,15 +269,15 @@ func listTopicGroups(c *route.Call, in topicName) ([]groups.GroupRow, error) {
 	return groups.ReadersOf(s, c.Visible(), in.Topic), nil
 }
 
-func readTopicTraffic(c *route.Call, in topicName) (source.Traffic, error) {
+func readTopicTraffic(c *route.Call, in topicName) (observe.Traffic, error) {
 	s, t, err := c.Topic(in.Topic)
 	if err != nil {
-		return source.Traffic{}, err
+		return observe.Traffic{}, err
 	}
-	return source.TrafficOf(s.TopicHistory(c.Ctx, c.ClientOf(c.Env.Self()), t)), nil
+	return observe.TrafficOf(s.TopicHistory(c.Ctx, c.ClientOf(c.Env.Self()), t)), nil
 }
 
-func partitionsOf(t *source.Topic) (set kadm.TopicsSet) {
+func partitionsOf(t *observe.Topic) (set kadm.TopicsSet) {
 	for i := range t.Partitions {
 		set.Add(t.Name, int32(i))
 	}
@@ -290,7 +290,7 @@ func readLastRecords(c *route.Call, in topicName) ([]int64, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(c.Ctx, source.DetailsTimeout)
+	ctx, cancel := context.WithTimeout(c.Ctx, observe.DetailsTimeout)
 	defer cancel()
 	listed, _ := c.Admin().ListMaxTimestampOffsets(ctx, t.Name) // After an error, some leaders may have answered.
 	times := make([]int64, len(t.Partitions))

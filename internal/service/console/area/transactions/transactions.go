@@ -12,11 +12,11 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
+	"gregor/internal/client/observe"
 	"gregor/internal/diagnose"
 	"gregor/internal/security/acl"
 	"gregor/internal/service/console/area/topics"
 	"gregor/internal/service/console/route"
-	"gregor/internal/service/console/source"
 	"gregor/internal/service/console/view"
 )
 
@@ -72,21 +72,21 @@ func listTransactions(c *route.Call, _ route.None) (rows []transactionRow, err e
 	return rows, nil
 }
 
-func age(s *source.Snapshot, since time.Time) time.Duration {
+func age(s *observe.Snapshot, since time.Time) time.Duration {
 	return max(s.At.Sub(since), 0).Round(time.Second)
 }
 
-func hangingRow(s *source.Snapshot, t diagnose.Transaction) transactionRow {
+func hangingRow(s *observe.Snapshot, t diagnose.Transaction) transactionRow {
 	return transactionRow{
 		Name:     fmt.Sprintf("Producer %d in %s-%d", t.Producer, t.Topic, t.Partition),
 		Target:   transactionName{Topic: t.Topic, Partition: t.Partition},
-		Producer: view.Int64(t.Producer), Open: age(s, t.Since), Timeout: source.Unknown,
+		Producer: view.Int64(t.Producer), Open: age(s, t.Since), Timeout: observe.Unknown,
 		Topics: []string{t.Topic}, Partitions: 1, Waiting: t.Waiting,
 		Health: view.HealthOf(diagnose.Problem, "Hanging"),
 	}
 }
 
-func openRow(s *source.Snapshot, t source.Transaction, v diagnose.Visible, waiting []string) transactionRow {
+func openRow(s *observe.Snapshot, t observe.Transaction, v diagnose.Visible, waiting []string) transactionRow {
 	row := transactionRow{
 		Name: t.TransactionalID, Target: transactionName{ID: t.TransactionalID}, Producer: view.Int64(t.ProducerID),
 		Open: age(s, time.UnixMilli(t.StartTimestamp)), Timeout: time.Duration(t.TimeoutMillis) * time.Millisecond,
@@ -102,7 +102,7 @@ func openRow(s *source.Snapshot, t source.Transaction, v diagnose.Visible, waiti
 	return row
 }
 
-func addClients(c *route.Call, s *source.Snapshot, rows []transactionRow) {
+func addClients(c *route.Call, s *observe.Snapshot, rows []transactionRow) {
 	var ids []int64
 	for _, r := range rows {
 		ids = append(ids, int64(r.Producer))

@@ -1,0 +1,299 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package observe
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/internal/client/admin"
+	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/diagnosis"
+	"gregor/internal/protocol/internaltopic"
+)
+
+// Group is a group with its lag and, once it was examined, the reason.
+type Group struct {
+	diagnose.Group
+	Type, State string
+	Topics      []TopicLag
+
+	reported *activity.Group
+	protocol string
+	findings []finding     // of the last examination, one for each topic
+	idle     time.Duration // the longest of the partitions with lag
+	caughtUp time.Time     // when its members were last seen without lag; may be zero
+	// committed counts the partitions with a committed offset. uncommitted counts the offsets in the other partitions
+	// of its topics while it has members.
+	committed      int
+	uncommitted    int64
+	commitsMayFail bool
+	outdated       bool // Its coordinator does not respond, so its offsets are the last known ones.
+	sums           mark
+	marks          [2]mark // rates are measured from the first, which the second replaces
+}
+
+// TopicLag is the lag of a group in one topic.
+type TopicLag struct {
+	Topic       string
+	Lag         int64
+	Missed      int64 // the sum of diagnosis.Missed
+	left        bool  // no member subscribes to the topic
+	index       int   // in Snapshot.Topics, as a hint
+	unavailable bool  // the end of a partition is not known
+}
+
+// VerdictIn returns the verdict of the group in some of its topics, and the timestamp of the record that it
+// concerns, which may be zero.
+func (g *Group) VerdictIn(counted func(topic string) bool) (diagnosis.Verdict, time.Time) {
+	worst := finding{verdict: diagnosis.OK}
+	switch {
+	case len(g.findings) > 0:
+		for _, f := range g.findings {
+			if counted(f.topic) && f.worseThan(worst) {
+				worst = f
+			}
+		}
+	case g.Verdict != diagnosis.Unavailable, g.LagIncomplete(counted):
+		worst.verdict = g.Verdict
+	}
+	return worst.verdict, worst.waiting
+}
+
+// LagIncomplete tells whether the lag in some of the group's topics lacks the answer of a leader or of the coordinator.
+func (g *Group) LagIncomplete(counted func(topic string) bool) bool {
+	return g.outdated || slices.ContainsFunc(g.Topics, func(t TopicLag) bool { return t.unavailable && counted(t.Topic) })
+}
+
+// mark is the sums of a group's offsets and of its partitions' ends at one time.
+type mark struct {
+	at             time.Time
+	committed, end int64
+}
+
+// buildGroups follows the order of the last snapshot, and sorts only if there are new groups.
+func (c *collector) buildGroups(s *Snapshot) {
+	reported := make(map[string]*activity.Group, len(c.last.Groups))
+	outdated := map[*activity.Group]bool{}
+	for _, b := range c.brokers {
+		for id, g := range b.mirror.Groups {
+			switch {
+			case b.Fenced: // Its groups have another coordinator.
+			case !b.Silent:
+				reported[id] = g
+			case reported[id] == nil:
+				reported[id] = g
+				outdated[g] = true
+			}
+		}
+	}
+
+	s.Groups = make([]*Group, 0, len(reported))
+	sameLayout, commitsMayFail := c.sameLayout(), s.commitsMayFail()
+	add := func(r *activity.Group, old *Group) {
+		if sameLayout && old.unchanged(r, s, c.last) && old.outdated == outdated[r] {
+			s.Groups = append(s.Groups, old)
+			return
+		}
+		g, now := measureGroup(r, old, s)
+		g.commitsMayFail = commitsMayFail
+		if outdated[r] {
+			g.outdated = true
+			g.Verdict = diagnosis.Unavailable
+		}
+		g.setCaughtUp(old, c.last.At)
+		g.setRates(now, old, c.last.At, c.tolerance)
+		s.Groups = append(s.Groups, g)
+	}
+	for _, old := range c.last.Groups {
+		if r := reported[old.ID]; r != nil {
+			add(r, old)
+			delete(reported, old.ID)
+		}
+	}
+	for _, r := range reported {
+		add(r, nil)
+	}
+	if len(reported) > 0 {
+		slices.SortFunc(s.Groups, func(a, b *Group) int { return strings.Compare(a.ID, b.ID) })
+	}
+	c.examiner.judge(s.Groups, s.At)
+}
+
+// unchanged tells whether a group of the last snapshot, which has the same layout, is also that of the next one: it
+// has no lag, and neither it nor its topics have changed. g may be nil.
+func (g *Group) unchanged(reported *activity.Group, next, last *Snapshot) bool {
+	if g == nil || g.reported != reported || g.Lag > 0 || g.uncommitted > 0 || g.hidesLag() || g.Consumed+g.Produced > 0 {
+		return false
+	}
+	changed := func(t TopicLag) bool { return next.Topics[t.index] != last.Topics[t.index] }
+	return g.marks[0].end == g.sums.end && g.marks[0].committed == g.sums.committed && !slices.ContainsFunc(g.Topics, changed)
+}
+
+// addTopic returns nil if there is none. It first looks where the topic was for old, which may be nil.
+func (g *Group) addTopic(name string, old *Group, s *Snapshot) *Topic {
+	i := 0
+	if old != nil && len(g.Topics) < len(old.Topics) {
+		i = old.Topics[len(g.Topics)].index
+	}
+	if found := i < len(s.Topics) && s.Topics[i].Name == name; !found {
+		i, found = s.topicIndex(name)
+		if !found {
+			return nil
+		}
+	}
+	g.Topics = append(g.Topics, TopicLag{Topic: name, index: i, left: slices.Contains(g.reported.Left, name)})
+	return s.Topics[i]
+}
+
+func measureGroup(reported *activity.Group, old *Group, s *Snapshot) (*Group, mark) {
+	g, now := &Group{Type: reported.Type, State: reported.State, reported: reported, protocol: reported.Protocol}, mark{at: s.At}
+	g.ID, g.Members, g.Rebalances, g.Verdict = reported.ID, reported.Members, reported.Rebalances, diagnosis.OK
+	if g.OfService() {
+		g.Rebalances = 0 // Connect rebalances for each change of a connector.
+	}
+	var topic *Topic
+	for _, commit := range g.reported.Commits {
+		if topic == nil || topic.Name != commit.Topic {
+			topic = g.addTopic(commit.Topic, old, s)
+		}
+		p := topic.Partition(commit.Partition)
+		if p == nil || commit.Offset < 0 {
+			continue
+		}
+
+		t := &g.Topics[len(g.Topics)-1]
+		if p.End < 0 || (!p.current && topic.Leaderless+topic.Unreachable > 0) {
+			g.Verdict = diagnosis.Unavailable
+			t.unavailable = true
+		}
+		if lag := diagnosis.Lag(commit.Offset, p.Start, p.End); lag > 0 {
+			g.Lag += lag
+			g.idle = max(g.idle, s.At.Sub(time.UnixMilli(commit.Advanced)))
+			t.Lag += lag
+		}
+		if p.End < 0 || t.left {
+			continue
+		}
+
+		g.committed++
+		now.committed += commit.Offset
+		now.end += p.End
+		// The brokers are asked at the same time, so a group that deletes what it has committed may seem overtaken once.
+		if old != nil && old.Committed(commit.Topic, commit.Partition) == commit.Offset {
+			t.Missed += diagnosis.Missed(commit.Offset, p.Start)
+		}
+	}
+	g.Partitions = g.committed
+	if g.Members > 0 {
+		now.end += g.addUncommitted(s)
+	}
+	return g, now
+}
+
+// addUncommitted counts the partitions of the group's topics in which it has no offset yet, and returns the sum of their
+// ends. A member that works through one partition at a time commits in the others much later.
+func (g *Group) addUncommitted(s *Snapshot) (ends int64) {
+	all := 0
+	for _, t := range g.Topics {
+		if !t.left {
+			all += len(s.Topics[t.index].Partitions)
+		}
+	}
+	if all == g.committed {
+		return 0
+	}
+	for _, t := range g.Topics {
+		for i, p := range s.Topics[t.index].Partitions {
+			if !t.left && p.End >= 0 && g.commit(t.Topic, int32(i)).Offset < 0 {
+				g.Partitions++
+				g.uncommitted += p.End - p.Start
+				ends += p.End
+			}
+		}
+	}
+	return ends
+}
+
+// setCaughtUp notes when the group last had no lag. Its records cannot have waited longer, whatever their timestamps
+// say. old may be nil.
+func (g *Group) setCaughtUp(old *Group, previous time.Time) {
+	if old == nil || old.Members == 0 || g.Members == 0 || old.committed != g.committed || g.committed == 0 {
+		return
+	}
+	g.caughtUp = old.caughtUp
+	if old.Lag == 0 {
+		g.caughtUp = previous
+	}
+}
+
+// commitsMayFail tells whether the coordinators may be unable to store offsets, so that healthy groups do not advance.
+func (s *Snapshot) commitsMayFail() bool {
+	t := s.Topic(internaltopic.Offsets)
+	silent := slices.ContainsFunc(s.Brokers, func(b Broker) bool { return b.Silent })
+	return (t != nil && t.Leaderless+t.BelowMinISR > 0) || (silent && s.Facts.Quorum.Leaderless)
+}
+
+// OfService tells whether the group coordinates the workers of Connect or the nodes of a schema registry. Such a
+// group consumes nothing.
+func (g *Group) OfService() bool { return g.protocol == "connect" || g.protocol == "sr" }
+
+// setRates measures over one to two windows, because commits come in steps.
+func (g *Group) setRates(now mark, old *Group, previous time.Time, window time.Duration) {
+	g.sums = now
+	samePartitions := old != nil && old.Partitions == g.Partitions && old.committed == g.committed
+	if !samePartitions || now.committed < old.marks[1].committed || now.end < old.marks[1].end {
+		g.marks = [2]mark{now, now}
+		return
+	}
+	g.marks = old.marks
+	// The marks of a group were not replaced while it was unchanged, so they are moved forward now.
+	if skipped := previous.Sub(g.marks[1].at) - window; skipped > 0 {
+		g.marks[0].at, g.marks[1].at = g.marks[0].at.Add(skipped), g.marks[1].at.Add(skipped)
+	}
+	if now.at.Sub(g.marks[1].at) >= window {
+		g.marks = [2]mark{g.marks[1], now}
+	}
+	if watched := now.at.Sub(g.marks[0].at); watched >= window/3 {
+		g.Consumed = float64(now.committed-g.marks[0].committed) / watched.Seconds()
+		g.Produced = float64(now.end-g.marks[0].end) / watched.Seconds()
+	}
+}
+
+// commit has the offset Unknown if there is none.
+func (g *Group) commit(topic string, partition int32) activity.Commit {
+	return findCommit(g.reported.Commits, topic, partition)
+}
+
+func findCommit(sorted []activity.Commit, topic string, partition int32) activity.Commit {
+	if i, ok := slices.BinarySearchFunc(sorted, activity.Commit{Topic: topic, Partition: partition}, activity.CompareCommits); ok {
+		return sorted[i]
+	}
+	return activity.Commit{Offset: Unknown}
+}
+
+// Complete adds to an observation of the group what the console has learnt by watching it. Kafka's brokers do not
+// tell since when an offset has not changed; then the time for which it was watched counts.
+func (g *Group) Complete(o *admin.Observation, tolerance time.Duration) {
+	o.Update(func(p admin.PartitionLag, f diagnosis.Facts) diagnosis.Facts {
+		f.CommitsMayFail = g.commitsMayFail
+		commit := g.commit(p.Topic, p.Partition)
+		if commit.Offset < 0 {
+			return f
+		}
+		if !g.caughtUp.IsZero() {
+			f.Age = min(f.Age, time.Since(g.caughtUp))
+		}
+		if f.Idle == diagnosis.Unknown {
+			advanced := max(p.Committed-commit.Offset, 0)
+			watched := time.Since(time.UnixMilli(commit.Advanced))
+			if watched < tolerance && g.Consumed > 0 {
+				advanced++
+			}
+			f.Idle = diagnosis.Watched(f.Idle, watched, tolerance, advanced)
+		}
+		return f
+	})
+}

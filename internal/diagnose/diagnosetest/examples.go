@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package diagnosetest
+
+import (
+	"time"
+
+	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/condition"
+	"gregor/internal/diagnose/diagnosis"
+	"gregor/internal/diagnose/linkstatus"
+)
+
+// These names keep the rows of the table short.
+type (
+	facts  = diagnose.Facts
+	broker = diagnose.Broker
+)
+
+// Examples have every kind of cause.
+var Examples = []Example{
+	{diagnose.NoMajority, diagnose.Problem, "No controller", func(f *facts, _ *broker) { f.Quorum.Leaderless = true }},
+	{diagnose.BrokerDown, diagnose.Warning, "Broker 2 is stopped", func(f *facts, b *broker) {
+		b.Fenced, b.Port, b.Disks[0].Free, f.Quorum.Voters[2].End = true, diagnose.Refuses, 0, 1
+		miss(f, 0, false, 2)
+	}},
+	{diagnose.BrokerDown, diagnose.Problem, "10 partitions without a leader", func(f *facts, b *broker) { b.Fenced = true; miss(f, -1, false, 1, 2) }},
+	{diagnose.BrokerDown, diagnose.Warning, "7 is not registered", func(f *facts, _ *broker) { miss(f, 0, false, 7) }},
+	{diagnose.BrokerUnreachable, diagnose.Problem, "advertised.listeners", func(_ *facts, b *broker) { b.Silent = true }},
+	{diagnose.Unreplicated, diagnose.Warning, "__transaction_state", func(f *facts, _ *broker) { f.NoteReplicas("__transaction_state", 1) }},
+	{diagnose.DiskHangs, diagnose.Problem, "A disk of node 2 hangs", func(f *facts, _ *broker) { relay(f, hangs) }},
+	{diagnose.DiskSlow, diagnose.Warning, "takes 1.2s", func(f *facts, _ *broker) { relay(f, crawls) }},
+	{diagnose.BrokerCutOff, diagnose.Problem, "cannot be reached from broker 0, broker 1", func(f *facts, _ *broker) { relay(f, cut(0, 2), cut(1, 2)) }},
+	{diagnose.StoreSlow, diagnose.Warning, "slow for broker 2", func(_ *facts, b *broker) { b.Tier = &activity.Tier{Delay: 3 * time.Second} }},
+	{diagnose.GroupOvertaken, diagnose.Warning, "890 records of orders", func(f *facts, _ *broker) {
+		f.Unread = []diagnose.Unread{{Group: "billing", Topic: "orders", Records: 890}}
+	}},
+	{diagnose.DiskFailed, diagnose.Problem, "/data is offline", func(f *facts, b *broker) { b.Disks[0].Failed = true; miss(f, -1, false, 2) }},
+	{diagnose.DiskFull, diagnose.Problem, "gregor config set clicks retention.ms=604800000", func(f *facts, b *broker) { b.Disks[0].Free = 0; miss(f, 0, true, 2) }},
+	{diagnose.DiskNearlyFull, diagnose.Warning, "20 GB of 500 GB", func(_ *facts, b *broker) { b.Disks[0].Free = 20e9 }},
+	{diagnose.DiskCordoned, diagnose.Warning, "no new replicas", func(_ *facts, b *broker) { b.Disks[0].Cordoned = true }},
+	{diagnose.RecordsDamaged, diagnose.Problem, "orders-0", func(_ *facts, b *broker) { b.Damage = []activity.Damage{{Topic: "orders", Damaged: 1}} }},
+	{diagnose.StoreUnavailable, diagnose.Problem, "orders-0: it is archived", withTierProblem(activity.TierUnreadable, "it is archived")},
+	{diagnose.RecordsDamaged, diagnose.Problem, "orders-0: s3://b/x is damaged", withTierProblem(activity.TierDamaged, "s3://b/x is damaged")},
+	{diagnose.StoreMismatch, diagnose.Problem, "gregor tier adopt orders --dry-run", withTierProblem(activity.TierMismatch, "it has manifest 1")},
+	{diagnose.UploadBehind, diagnose.Warning, "Also affected: orders-1", withTierProblem(activity.TierBehind, "the store is full")},
+	{diagnose.StoreUnavailable, diagnose.Problem, "broker 2 is full in 3 hours", func(f *facts, b *broker) {
+		b.Tier = &activity.Tier{Error: "the store denies access", FullInSeconds: 3 * 3600}
+		f.Brokers[0].Tier = &activity.Tier{Error: "the store denies access"}
+	}},
+	{diagnose.RecordsMissing, diagnose.Warning, "orders-0", func(_ *facts, b *broker) { b.Damage = []activity.Damage{{Topic: "orders", Gaps: 1}} }},
+	{diagnose.RecordsLost, diagnose.Warning, "5 records of orders-0", func(f *facts, b *broker) {
+		b.Damage = []activity.Damage{{Topic: "orders", Lost: 5}}
+		f.Brokers[0].Damage = b.Damage
+	}},
+	{diagnose.RecordsMissing, diagnose.Problem, "orders-0", func(_ *facts, b *broker) {
+		b.Damage = []activity.Damage{{Topic: "orders", Gaps: 1, GapsOpen: true}}
+	}},
+	{diagnose.RecordsTruncated, diagnose.Problem, "orders-0", func(_ *facts, b *broker) { b.Damage = []activity.Damage{{Topic: "orders", Truncated: 9}} }},
+	{diagnose.RecordsLost, diagnose.Warning, "offsets-1 is lost", func(_ *facts, b *broker) { b.StateLost = []string{"__consumer_offsets-1"} }},
+	{diagnose.MoveStuck, diagnose.Problem, "orders-3, and is not registered", func(f *facts, _ *broker) {
+		f.NoteMove("orders", 3, []int32{1, 7}, []int32{0})
+		f.NoteMove("clicks", 0, []int32{1}, []int32{0})
+	}},
+	{diagnose.CPUStarved, diagnose.Warning, "Node 2 lacks CPU time", func(f *facts, _ *broker) {
+		relay(f, condition.Condition{Kind: condition.Starved, Node: 2, Delay: time.Second}, cut(0, 2), cut(1, 2))
+		miss(f, 2, false, 0)
+	}},
+	{diagnose.CoordinatorFailed, diagnose.Problem, "offsets-1", func(_ *facts, b *broker) { b.Unloaded = []string{"__consumer_offsets-1"} }},
+	{diagnose.NoLeader, diagnose.Problem, "every record", func(f *facts, _ *broker) { miss(f, -1, false, 1, 2) }},
+	{diagnose.ReplicaBehind, diagnose.Problem, "acks=all", func(f *facts, _ *broker) { miss(f, 0, true, 2) }},
+	{diagnose.TransactionOpen, diagnose.Problem, "holds group billing back", func(f *facts, _ *broker) {
+		f.Transactions = []diagnose.Transaction{
+			{ID: "a", Topic: "clicks"},
+			{ID: "a", Topic: "orders", Waiting: []string{"billing"}},
+			{ID: "young", Producer: 1, Since: Now},
+		}
+		f.Groups = []diagnose.Group{{ID: "billing", Verdict: diagnosis.Transaction}}
+	}},
+	{diagnose.TransactionOpen, diagnose.Problem, "txn end --at orders/3", func(f *facts, _ *broker) { f.Transactions = []diagnose.Transaction{{Topic: "orders", Partition: 3}} }},
+	{diagnose.GroupStuck, diagnose.Problem, "offset 1,234", func(f *facts, _ *broker) {
+		f.Groups = []diagnose.Group{{ID: "billing", Verdict: diagnosis.Stuck, Offset: 1234}}
+	}},
+	{diagnose.GroupSlow, diagnose.Warning, "2 more members", func(f *facts, _ *broker) {
+		f.Groups = []diagnose.Group{
+			{Verdict: diagnosis.Slow, Members: 4, Partitions: 8, Consumed: 31, Produced: 46},
+			{Verdict: diagnosis.Slow, Consumed: 2, Produced: 1},
+		}
+	}},
+	{diagnose.GroupRebalancing, diagnose.Warning, "11 rebalances", func(f *facts, _ *broker) { f.Groups = []diagnose.Group{{Members: 1, Rebalances: 11}} }},
+	{diagnose.GroupAbandoned, diagnose.Warning, "2 groups", func(f *facts, _ *broker) {
+		f.Groups = []diagnose.Group{
+			{Verdict: diagnosis.Unassigned, Produced: 1}, {Verdict: diagnosis.Unassigned, Produced: 1}, {Verdict: diagnosis.Unassigned},
+		}
+	}},
+	{diagnose.VoteLost, diagnose.Warning, "replace-controller 2", func(f *facts, _ *broker) {
+		f.Quorum.Observers = []diagnose.Replica{{ID: 2, Directory: [16]byte{1}, LastFetch: Now}}
+	}},
+	{diagnose.VoterBehind, diagnose.Warning, "8 records", func(f *facts, _ *broker) { f.Quorum.Voters[2] = diagnose.Replica{ID: 2, End: 1, LastFetch: Now} }},
+	{diagnose.VoterBehind, diagnose.Warning, "out of contact", func(f *facts, _ *broker) { f.Quorum.Voters[2].LastFetch = Now.Add(-time.Minute) }},
+	{diagnose.VoterBehind, diagnose.Warning, "out of contact", func(f *facts, _ *broker) { f.Quorum.Voters[2] = diagnose.Replica{ID: 2, End: -1} }},
+	{diagnose.BrokerDown, diagnose.Problem, "7 is not registered", func(f *facts, _ *broker) { miss(f, -1, false, 7) }},
+	{diagnose.BrokerUnreachable, diagnose.Problem, "Nothing listens", func(_ *facts, b *broker) { b.Silent, b.Port = true, diagnose.Refuses }},
+	{diagnose.TransactionOpen, diagnose.Problem, "txn end --at orders/3", func(f *facts, _ *broker) {
+		f.Transactions = []diagnose.Transaction{{ID: "running", Topic: "clicks"}, {Topic: "orders", Partition: 3}}
+	}},
+	{diagnose.TransactionOpen, diagnose.Problem, "wait at orders partition 3", func(f *facts, _ *broker) {
+		f.Transactions = []diagnose.Transaction{
+			{ID: "a", Topic: "clicks"}, {ID: "a", Topic: "orders", Partition: 3, Waiting: []string{"billing"}}}
+	}},
+	{diagnose.GroupStuck, diagnose.Problem, "in 5 other partitions either", func(f *facts, _ *broker) { f.Groups = []diagnose.Group{{Verdict: diagnosis.Stuck, AlsoStuck: 5}} }},
+	{diagnose.GroupStuck, diagnose.Problem, "stuck in one partition", func(f *facts, _ *broker) { f.Groups = []diagnose.Group{{Verdict: diagnosis.Stuck, Uncommitted: true}} }},
+	{diagnose.GroupSlow, diagnose.Warning, "1 member without a partition", func(f *facts, _ *broker) {
+		f.Groups = []diagnose.Group{{Verdict: diagnosis.Slow, Members: 4, Partitions: 3, Consumed: 1, Produced: 2}}
+	}},
+	{diagnose.ApplicationRestoring, diagnose.Warning, "3 changelog records", func(f *facts, _ *broker) {
+		f.Applications = []diagnose.Application{{ID: "billing", Tasks: []diagnose.ApplicationTask{{Active: true, Behind: 3}}}}
+		f.Groups = []diagnose.Group{{ID: "billing", Verdict: diagnosis.Stuck}}
+	}},
+	{diagnose.CertificateEnds, diagnose.Warning, "in 9 days", func(_ *facts, b *broker) {
+		b.Certificates = map[string]time.Time{"A": Now.Add(99 * day), "B": Now.Add(9 * day)}
+	}},
+	{diagnose.BackupDamaged, diagnose.Warning, "2 backup points cannot be restored", func(_ *facts, b *broker) {
+		b.Backup = &activity.Backup{Damaged: 2}
+	}},
+	{diagnose.BackupDamaged, diagnose.Warning, "the store denies access", func(_ *facts, b *broker) {
+		b.Backup = &activity.Backup{Unverified: "the store denies access"}
+	}},
+	{diagnose.BackupOld, diagnose.Warning, "no complete backup point", func(_ *facts, b *broker) {
+		b.Backup = &activity.Backup{Interval: time.Hour, Started: Now.Add(-3 * time.Hour)}
+	}},
+	{diagnose.BackupOld, diagnose.Warning, "has failed: the store is away", func(f *facts, b *broker) {
+		b.Backup = &activity.Backup{Interval: time.Hour, Started: Now.Add(-day), Newest: Now.Add(-3 * time.Hour)}
+		f.Brokers[0].Backup = &activity.Backup{Interval: time.Hour, Started: Now, Failure: "the store is away"}
+	}},
+	{diagnose.BackupOld, diagnose.Warning, "gregor backup list", func(_ *facts, b *broker) {
+		b.Backup = &activity.Backup{Interval: time.Hour, Started: Now.Add(-day), Newest: Now.Add(-3 * time.Hour), Partial: true}
+	}},
+	{diagnose.FileLimit, diagnose.Problem, "60,000 of 65,536", func(_ *facts, b *broker) { b.OpenFiles = 60000 }},
+	{diagnose.ClocksDiffer, diagnose.Warning, "2 is 60 seconds ahead", func(_ *facts, b *broker) { b.ClockOffset = time.Minute }},
+	{diagnose.SchemaRefused, diagnose.Problem, "2 writes to orders", func(f *facts, b *broker) {
+		b.SchemaRefusals = []activity.Refusal{{Name: "orders", Count: 1, First: Now, Last: Now}}
+		f.Brokers[0].SchemaRefusals = b.SchemaRefusals
+	}},
+	{diagnose.LinkStopped, diagnose.Problem, "orders has stopped", withMirror(false, "", linkstatus.Mirror{State: linkstatus.Stopped})},
+	{diagnose.LinkSourceWritten, diagnose.Problem, "offsets 3 to 4 of partition 0", withMirror(false, "", linkstatus.Mirror{
+		State: linkstatus.Promoted, Written: []linkstatus.Range{{From: 3, To: 5}},
+	})},
+	{diagnose.LinkUnreachable, diagnose.Warning, "refuses the credentials", withMirror(false, "refuses the credentials", linkstatus.Mirror{})},
+	{diagnose.LinkBehind, diagnose.Warning, "orders is behind", withMirror(false, "", linkstatus.Mirror{State: linkstatus.Copying, LagSeconds: 61})},
+	{diagnose.ConnectUnavailable, diagnose.Problem, "HTTP 500", func(f *facts, _ *broker) { f.ConnectError = "HTTP 500" }},
+	{diagnose.ConnectorFailed, diagnose.Problem, "copy has failed Task 1: no space gregor connect status copy", func(f *facts, _ *broker) {
+		f.ConnectorJobs = []diagnose.ConnectorJob{
+			{Connector: "copy"},
+			{Connector: "copy", Name: "Task 1", Failed: true, Trace: "no space\nat write"},
+			{Connector: "copy", Failed: true},
+			{Connector: "fine"},
+		}
+	}},
+	{diagnose.ConnectorStalled, diagnose.Problem, "Task 0 runs, and its attempts fail: refused", func(f *facts, _ *broker) {
+		f.ConnectorJobs = []diagnose.ConnectorJob{
+			{Connector: "copy", Name: "Task 0", StalledSince: Now, Obstacle: "refused"}, {Connector: "idle"},
+		}
+	}},
+	{diagnose.ApplicationRestoring, diagnose.Warning, "7 changelog records", func(f *facts, _ *broker) {
+		f.Applications = []diagnose.Application{
+			{ID: "billing", Tasks: []diagnose.ApplicationTask{{Active: true, Behind: 3}, {Active: true, Behind: 4}, {Active: true, Behind: -1}, {Active: false, Behind: 9}}},
+			{ID: "ready", Tasks: []diagnose.ApplicationTask{{Active: true, Behind: 0}, {Active: false, Behind: 9}}},
+		}
+	}},
+	{diagnose.LoginsRefused, diagnose.Warning, "About 60", func(_ *facts, b *broker) { b.FailedLogins = 1 }},
+	{diagnose.ClientsThrottled, diagnose.Warning, "ann exceeded", func(_ *facts, b *broker) { b.Throttled = []string{"ann"} }},
+	{diagnose.ListenerOpen, diagnose.Warning, "PLAINTEXT", func(_ *facts, b *broker) { b.OpenListeners = []string{"PLAINTEXT"} }},
+}

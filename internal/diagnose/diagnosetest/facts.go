@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package diagnosetest has facts for each kind of cause, for the tests of the judge and of its readers.
+package diagnosetest
+
+import (
+	"slices"
+	"time"
+
+	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/activity"
+	"gregor/internal/diagnose/condition"
+	"gregor/internal/diagnose/linkstatus"
+)
+
+const day = 24 * time.Hour
+
+// Now is the time of all examples.
+var Now = time.Unix(1_800_000_000, 0)
+
+// Example is a cluster with exactly one cause.
+type Example struct {
+	Kind     diagnose.Kind
+	Severity diagnose.Severity
+	// Text is a part of what the cause says.
+	Text   string
+	change func(*diagnose.Facts, *diagnose.Broker)
+}
+
+// Facts returns those of Healthy with the fault, which lies at broker 2 if it lies at any.
+func (e Example) Facts() *diagnose.Facts {
+	f := Healthy()
+	e.change(f, &f.Brokers[2])
+	return f
+}
+
+// Healthy returns the facts of three nodes without a fault.
+func Healthy() *diagnose.Facts {
+	f := &diagnose.Facts{Tolerance: time.Minute, PartitionCount: 100, Quorum: diagnose.Quorum{HighWatermark: 9}}
+	for id := range int32(3) {
+		largest := diagnose.TopicSize{Topic: "clicks", Bytes: 312e9, Retention: (15 * day).Milliseconds()}
+		f.Brokers = append(f.Brokers, diagnose.Broker{
+			ID:    id,
+			Disks: []diagnose.Disk{{Path: "/data", Total: 500e9, Free: 400e9, Largest: []diagnose.TopicSize{largest}}},
+			Node:  activity.Node{Now: Now, OpenFiles: 10, FileLimit: 65536},
+		})
+		f.Quorum.Voters = append(f.Quorum.Voters, diagnose.Replica{ID: id, End: 9, LastFetch: Now, LastCaughtUp: Now})
+	}
+	return f
+}
+
+// miss adds ten partitions whose replicas on the brokers are out of sync.
+func miss(f *diagnose.Facts, leader int32, belowMin bool, brokers ...int32) {
+	p := diagnose.Partition{Topic: "orders", Leader: leader, OutOfSync: brokers, BelowMinISR: belowMin}
+	f.Partitions = append(f.Partitions, slices.Repeat([]diagnose.Partition{p}, 10)...)
+}
+
+var (
+	hangs  = condition.Condition{Kind: condition.DiskHangs, Node: 2, Dir: "/data", Delay: time.Minute}
+	crawls = condition.Condition{Kind: condition.DiskSlow, Node: 2, Dir: "data", Delay: 1200 * time.Millisecond}
+)
+
+func cut(from, to int32) condition.Condition {
+	return condition.Condition{Kind: condition.Unreachable, Node: from, Peer: to}
+}
+
+// relay lets every broker report the conditions.
+func relay(f *diagnose.Facts, all ...condition.Condition) {
+	for i := range f.Brokers {
+		f.Brokers[i].Conditions = all
+	}
+}
+
+// withMirror gives a broker a link with one mirror.
+func withMirror(paused bool, unreachable string, m linkstatus.Mirror) func(*diagnose.Facts, *diagnose.Broker) {
+	m.Topic = "orders"
+	link := linkstatus.Link{Name: "old", Paused: paused, Unreachable: unreachable, Mirrors: []linkstatus.Mirror{m}}
+	return func(_ *diagnose.Facts, b *diagnose.Broker) { b.Links = []linkstatus.Health{link.Health()} }
+}
+
+func withTierProblem(kind activity.TierProblemKind, message string) func(*diagnose.Facts, *diagnose.Broker) {
+	return func(_ *diagnose.Facts, b *diagnose.Broker) {
+		b.Tier = &activity.Tier{}
+		for i := range int32(2) {
+			b.Tier.Problems = append(b.Tier.Problems, activity.TierProblem{Topic: "orders", Partition: i, Kind: kind, Message: message})
+		}
+	}
+}

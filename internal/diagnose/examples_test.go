@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package diagnose_test
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/diagnosetest"
+)
+
+var now = diagnosetest.Now
+
+func TestEachFaultHasOneCause(t *testing.T) {
+	guide, err := os.ReadFile("../../docs/reference/causes.md")
+	if causes := diagnose.Causes(diagnosetest.Healthy(), now); err != nil || len(causes) > 0 {
+		t.Fatal(causes, err)
+	}
+	seen, nothing := map[diagnose.Kind]bool{}, func(string) bool { return false }
+	for _, e := range diagnosetest.Examples {
+		f := e.Facts()
+		visible := diagnose.Visible{Cluster: true, Topic: nothing, Group: nothing, Transaction: nothing}
+		hidden := fmt.Sprint(diagnose.Causes(f.Restricted(visible), now))
+		if regexp.MustCompile("orders|clicks|billing").MatchString(hidden) {
+			t.Errorf("names are not hidden: %s", hidden)
+		}
+		causes := diagnose.Causes(f, now)
+		isExpected := len(causes) == 1 && causes[0].Kind == e.Kind && causes[0].Severity == e.Severity
+		if !isExpected || !strings.Contains(fmt.Sprint(causes), e.Text) {
+			t.Errorf("got %v, want the %s %s with %q", causes, e.Severity, e.Kind, e.Text)
+		}
+		seen[e.Kind] = true
+	}
+	for _, kind := range diagnose.Kinds {
+		if !seen[kind] || !bytes.Contains(guide, []byte("| `"+kind+"` |")) {
+			t.Errorf("%s lacks an example or a row in the reference", kind)
+		}
+	}
+}
+
+func TestCausesHaveCommands(t *testing.T) {
+	// No command of gregor helps with these.
+	withoutCommand := []diagnose.Kind{diagnose.NoMajority, diagnose.CertificateEnds, diagnose.FileLimit, diagnose.ClocksDiffer}
+	for _, e := range diagnosetest.Examples {
+		f := e.Facts()
+		if c := diagnose.Causes(f, now)[0]; (c.Command == "") != slices.Contains(withoutCommand, c.Kind) {
+			t.Errorf("%s has the command %q", c.Kind, c.Command)
+		}
+	}
+}

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package diagnose
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// NoteMove is called for each partition that is being reassigned, and fills Moves.
+func (f *Facts) NoteMove(topic string, partition int32, adding, isr []int32) {
+	if awaited := OutOfSync(adding, isr, nil); len(awaited) > 0 {
+		f.Moves = append(f.Moves, Move{topic, partition, awaited})
+	}
+}
+
+// moveCauses has one cause for each broker that reassignments wait for in vain.
+func (f *Facts) moveCauses() (causes []Cause) {
+	inService := map[int32]bool{} // It has all registered brokers.
+	for _, b := range f.Brokers {
+		inService[b.ID] = !b.Fenced
+	}
+	waiting := map[int32][]string{}
+	for _, m := range f.Moves {
+		for _, id := range keep(m.Awaited, func(id int32) bool { return !inService[id] }) {
+			waiting[id] = append(waiting[id], fmt.Sprintf("%s-%d", m.Topic, m.Partition))
+		}
+	}
+
+	for _, id := range slices.Sorted(maps.Keys(waiting)) {
+		c := brokerCause(MoveStuck, id, "Reassignments wait for broker %d",
+			Say("It is to get a replica of {}, and is down. They continue when it returns.", Name(List(waiting[id]))))
+		if _, registered := inService[id]; !registered {
+			c.Severity, c.Affects = Problem, nil
+			c.Detail = Say("It is to get a replica of {}, and is not registered, so they cannot end.", Name(List(waiting[id])))
+		}
+		c.Detail = c.Detail.and("If it is lost, cancel them with gregor kafka-reassign-partitions --cancel.")
+		c.Command = Command("cluster status")
+		causes = append(causes, c)
+	}
+	return causes
+}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package diagnose
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"gregor/internal/diagnose/activity"
+)
+
+func TestVerdicts(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		change  func(*Facts, *Broker)
+		want    string
+		healthy bool
+	}{
+		{"no fault", func(*Facts, *Broker) {}, "", true},
+		{"a move under way", func(f *Facts, _ *Broker) { f.NoteMove("t", 0, []int32{2}, []int32{0}) }, "", true},
+		{"a move to a stopped broker", func(f *Facts, b *Broker) {
+			b.Fenced = true
+			f.NoteMove("t", 0, []int32{2}, []int32{0})
+		}, "broker_down move_stuck", false},
+		{"a slow disk that has given way", func(f *Facts, _ *Broker) { f.relay(crawls); f.miss(0, false, 2) }, "disk_slow", false},
+		{"a slow disk that is in sync", func(f *Facts, _ *Broker) { f.relay(crawls) }, "disk_slow", true},
+		{"a broker of Kafka", func(_ *Facts, b *Broker) { b.Node = activity.Node{} }, "files[2]?", true},
+		{"no right to the cluster", func(_ *Facts, b *Broker) { b.Node, b.Disks = activity.Node{}, nil }, "disks[2]? files[2]?", true},
+		{"partitions of a silent broker", func(f *Facts, _ *Broker) { f.Unconfirmed = 1 }, "partitions[]?", false},
+		{"no snapshot", func(f *Facts, _ *Broker) { f.Unknown = []Unknown{{Aspect: OfEverything}} }, "cluster[]?", false},
+	} {
+		f := healthy()
+		c.change(f, &f.Brokers[2])
+		v := Judge(f, now)
+
+		var said []string
+		for _, cause := range v.Causes {
+			said = append(said, string(cause.Kind))
+		}
+		for _, u := range v.Unknown {
+			said = append(said, fmt.Sprintf("%s%v?", u.Aspect, u.Nodes))
+		}
+		if got := strings.Join(said, " "); got != c.want || v.Healthy() != c.healthy {
+			t.Errorf("%s: %q, healthy %v; want %q, healthy %v", c.name, got, v.Healthy(), c.want, c.healthy)
+		}
+	}
+}
