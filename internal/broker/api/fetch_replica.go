@@ -35,7 +35,8 @@ import (
 //   - OFFSET_MOVED_TO_TIERED_STORAGE has a tag with the offset at which the follower begins anew, and the producers there.
 //   - A fetch without a session asks for records to repair a log. Every replica serves it, not
 //     only the leader, and does not count it as the follower's position. Where the replica has
-//     no records, the response has the first offset at which there may be some.
+//     no records, the response has the first offset at which there may be some. With negative
+//     partitions it is a probe of the link, whose only purpose is the size of the response.
 //
 // A partition of a session is read when the request names it, which also updates the
 // follower's position, or when it has changed. It is in the response if there are records or
@@ -201,6 +202,11 @@ func (s *fetchState) readForReplica(c *Call) {
 // watchPartition looks a partition up, and has it wake the session from now on.
 func (s *fetchState) watchPartition(c *Call, p *fetchPartition) {
 	p.code, p.leader = 0, -1
+	if p.key.index < 0 && s.replicaSession.forRepair { // This is the padding of a probe, so no error is counted.
+		p.code, p.result = kerr.UnknownTopicID.Code, replica.Read{HighWatermark: -1, LastStable: -1, LogStart: -1}
+		return
+	}
+
 	var err error
 	if p.partition, err = s.findPartition(&p.key); err != nil {
 		s.failForReplica(c, p, err)

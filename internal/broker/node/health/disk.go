@@ -42,6 +42,8 @@ type sample struct {
 	storage.Delays
 	// late is how long the tick itself waited for a processor.
 	late time.Duration
+	// starved reports that the node has lacked CPU time for a while.
+	starved bool
 	// peers is nil if nothing current is known about the other brokers.
 	peers *plan.PeerVitals
 	// noVitals reports that the controller answers, but the cluster has a release without vitals.
@@ -79,7 +81,7 @@ func (d *disk) observe(s sample, limits Limits) {
 	d.observePending(s, limits)
 
 	// A process that lacks processor time also measures long syncs.
-	slow := limits.Slow > 0 && delay >= limits.Slow && delay >= plan.SlowFactor*s.late
+	slow := limits.Slow > 0 && delay >= limits.Slow && delay >= plan.SlowFactor*s.late && !s.starved
 	if slow || d.hangs {
 		d.delay = d.peak()
 	}
@@ -100,10 +102,14 @@ func (d *disk) observe(s sample, limits Limits) {
 }
 
 func (d *disk) observePending(s sample, limits Limits) {
-	d.unanswered = min(d.unanswered+tick, s.Pending)
+	step := tick
+	if s.starved || s.late >= starvedDelay {
+		step /= starvedDiscount
+	}
+	d.unanswered = min(d.unanswered+step, s.Pending)
 	peerAnswers := s.peers != nil && s.peers.InService > 0 && s.peers.QuickestDelay <= d.unanswered/plan.SlowFactor
 	if peerAnswers || s.noVitals {
-		d.unansweredAlone = min(d.unansweredAlone+tick, d.unanswered)
+		d.unansweredAlone = min(d.unansweredAlone+step, d.unanswered)
 	} else {
 		d.unansweredAlone = 0
 	}

@@ -43,6 +43,8 @@ func TestDiskIsJudgedByItsPeers(t *testing.T) {
 		{"all are busy", beside(900*ms, 300*ms), time.Hour, "", false},
 		{"all crawl", beside(1200*ms, 1200*ms), time.Hour, condition.DiskSlow, false},
 		{"no processor time", sample{Delays: crawling, late: 400 * ms, peers: quick}, time.Hour, "", false},
+		{"a call waits for a processor", sample{Delays: hanging, starved: true, peers: quick}, time.Minute, "", false},
+		{"hangs on a starved node", sample{Delays: hanging, starved: true, peers: quick}, time.Hour, condition.DiskHangs, true},
 		{"no controller", sample{Delays: crawling}, time.Hour, condition.DiskSlow, false},
 		{"no other broker", sample{Delays: hanging, peers: &plan.PeerVitals{}}, time.Hour, condition.DiskHangs, false},
 		{"the process was suspended", sample{Delays: hanging, peers: quick}, tick, "", false},

@@ -14,90 +14,114 @@ import (
 )
 
 // A fetch may be unanswered because it is large, or waits for records or for the leader's disk. So a silent leader is
-// also asked for nothing, over a new connection, and is unreachable only if that gets no answer either. The probes go on
-// after its partitions have moved, so that it does not get them back before the link works.
+// also probed, over a new connection, and is unreachable only if that gets no answer either. The probes go on after its
+// partitions have moved, so that it does not get them back before the link works.
+//
+// A link with a wrong MTU carries only small packets. So a probe's request and answer are larger than a jumbo frame, and the
+// answer to another fetch, which may be small, neither excuses one that waits nor ends the condition.
 
 const (
 	probeLinkAfter   = 2 * time.Second
 	linkProbeTimeout = 4 * time.Second
 	unreachableAfter = 6 * time.Second
+	// probePartitions makes an answer of about 15 KB.
+	probePartitions = 400
 )
 
 // link is the way to one broker from which this one has fetched.
 type link struct {
+	// probed reports that a probe was answered since the last tick.
+	probed, probing atomic.Bool
+
+	// lanes are guarded by Monitor.mu.
+	lanes map[int]*lane
+}
+
+// lane is one of the fetchers that share a link.
+type lane struct {
 	// fetching counts the fetches under way.
 	fetching atomic.Int32
 	// failed reports that nothing was answered since a fetch failed, and answered that something was since the last tick.
 	failed, answered atomic.Bool
-	probing          atomic.Bool
 	// silence belongs to the monitor's goroutine.
 	silence time.Duration
 }
 
-func (l *link) noteAnswer() {
-	l.failed.Store(false)
-	l.answered.Store(true)
+// advance adds a tick to the silence, or ends it. Once it is a condition, only proof that the link works ends it.
+func (l *lane) advance(proven bool) {
+	answered := l.answered.Swap(false)
+	if proven {
+		l.failed.Store(false)
+	}
+
+	waiting := !answered && (l.fetching.Load() > 0 || l.failed.Load())
+	l.silence = lasted(l.silence, !proven && (waiting || l.silence >= unreachableAfter))
 }
 
 type watchedSource struct {
 	replica.Source
-	link *link
+	lane *lane
 }
 
 func (s watchedSource) Fetch(ctx context.Context, q *replica.FetchRequest) (*replica.FetchAnswer, error) {
-	s.link.fetching.Add(1)
-	defer s.link.fetching.Add(-1)
+	s.lane.fetching.Add(1)
+	defer s.lane.fetching.Add(-1)
 
 	answer, err := s.Source.Fetch(ctx, q)
+	s.lane.failed.Store(err != nil)
 	if err != nil {
-		s.link.failed.Store(true)
 		return nil, err
 	}
-	s.link.noteAnswer()
+	s.lane.answered.Store(true)
 	return answer, nil
 }
 
 // Source is Config.Source with connections that the monitor watches.
-func (m *Monitor) Source(leader int32, lane int) replica.Source {
-	source := m.cfg.Source(leader, lane)
+func (m *Monitor) Source(leader int32, number int) replica.Source {
+	source := m.cfg.Source(leader, number)
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.links[leader] == nil {
-		m.links[leader] = &link{}
+		m.links[leader] = &link{lanes: map[int]*lane{}}
 	}
-	return watchedSource{source, m.links[leader]}
+	lanes := m.links[leader].lanes
+	if lanes[number] == nil {
+		lanes[number] = &lane{}
+	}
+	return watchedSource{source, lanes[number]}
 }
 
 // checkLinks returns the conditions of the brokers that are unreachable.
 func (m *Monitor) checkLinks(ctx context.Context) (conditions []condition.Condition) {
+	img := m.cfg.Image()
 	m.mu.Lock()
-	links := maps.Clone(m.links)
-	m.mu.Unlock()
+	defer m.mu.Unlock()
 
-	for _, peer := range slices.Sorted(maps.Keys(links)) {
-		l, broker := links[peer], m.cfg.Image().Broker(peer)
-		answered := l.answered.Swap(false)
-		waiting := l.fetching.Load() > 0 || l.failed.Load()
-		if answered || !waiting || broker == nil || !broker.Active() {
-			l.silence = 0
-			continue
+	for _, peer := range slices.Sorted(maps.Keys(m.links)) {
+		l, broker := m.links[peer], img.Broker(peer)
+		inService, probed := broker != nil && broker.Active(), l.probed.Swap(false)
+		var silence time.Duration
+		for _, lane := range l.lanes {
+			lane.advance(probed)
+			if !inService {
+				lane.silence = 0
+			}
+			silence = max(silence, lane.silence)
 		}
 
-		l.silence += tick
-		if l.silence >= probeLinkAfter && !l.probing.Load() {
+		if silence >= probeLinkAfter && !l.probing.Load() {
 			l.probing.Store(true)
 			m.running.Go(func() { m.probeLink(ctx, peer, l) })
 		}
-		if l.silence >= unreachableAfter {
-			conditions = append(conditions, condition.Condition{
-				Kind: condition.Unreachable, Node: m.cfg.Node, Peer: peer, Delay: l.silence,
-			})
+		if silence >= unreachableAfter {
+			conditions = append(conditions, condition.Condition{Kind: condition.Unreachable, Node: m.cfg.Node, Peer: peer, Delay: silence})
 		}
 	}
 	return conditions
 }
 
+// probeLink asks for partitions that cannot exist. Brokers of all releases refuse each one at once, without their disks.
 func (m *Monitor) probeLink(ctx context.Context, peer int32, l *link) {
 	defer l.probing.Store(false)
 	ctx, cancel := context.WithTimeout(ctx, linkProbeTimeout)
@@ -105,11 +129,17 @@ func (m *Monitor) probeLink(ctx context.Context, peer int32, l *link) {
 	source := m.cfg.Source(peer, 0)
 	defer source.Close()
 
-	answer, err := source.Fetch(ctx, &replica.FetchRequest{BrokerEpoch: -1, SessionEpoch: replica.NoSession})
+	probe := &replica.FetchRequest{
+		BrokerEpoch: -1, SessionEpoch: replica.NoSession, Partitions: make([]replica.FetchPartition, probePartitions),
+	}
+	for i := range probe.Partitions {
+		probe.Partitions[i].Index = int32(-1 - i)
+	}
+	answer, err := source.Fetch(ctx, probe)
 	if err != nil {
 		return
 	}
-	l.noteAnswer()
+	l.probed.Store(true)
 	if answer.Release != nil {
 		answer.Release()
 	}

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package health finds the partial failures of a node: disks that hang or are slow, and brokers that it cannot
-// reach. Heartbeats carry them to the controller, which moves work away (plan.GiveWay) and replies with those of the others.
+// Package health finds the partial failures of a node: disks that hang or are slow, brokers that it cannot reach, and a lack
+// of CPU time. Heartbeats carry them to the controller, which moves work away (plan.GiveWay) and replies with those of the others.
 package health
 
 import (
 	"context"
 	"log/slog"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -91,6 +92,7 @@ type Monitor struct {
 	// controller has answered.
 	dirs              []Dir
 	disks             []disk
+	processor         processor
 	behind, connected time.Duration
 
 	mu                 sync.Mutex // a leaf; guards the rest
@@ -153,6 +155,7 @@ func (m *Monitor) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case due := <-ticker.C:
+			runtime.Gosched() // A timer's goroutine runs before those that wait, so it would not notice their queue.
 			next := m.check(ctx, time.Since(due))
 			previous := m.state.Swap(next)
 			m.cfg.Act(next)
@@ -178,9 +181,13 @@ func (m *Monitor) resignWhileSlow(ctx context.Context) {
 func (m *Monitor) check(ctx context.Context, late time.Duration) *State {
 	m.behind = lasted(m.behind, m.cfg.Behind())
 	shared, ofPeers := m.readReplies()
-	shared.late = late
+	m.processor.observe(late)
+	shared.late, shared.starved = late, m.processor.starved
 
 	s := m.checkDisks(shared)
+	if c, found := m.processor.condition(m.cfg.Node); found {
+		s.Own = append(s.Own, c)
+	}
 	s.Vitals.Conditions = s.Own
 	if m.cfg.Incomplete != nil {
 		known := m.cfg.IncompleteKnown == nil || m.cfg.IncompleteKnown() // It must be read before the list.
@@ -299,4 +306,6 @@ func (m *Monitor) logChanges(previous, next *State) {
 	}
 }
 
-func sameSubject(a, b condition.Condition) bool { return a.Dir == b.Dir && a.Peer == b.Peer }
+func sameSubject(a, b condition.Condition) bool {
+	return a.Dir == b.Dir && a.Peer == b.Peer && (a.Kind == condition.Starved) == (b.Kind == condition.Starved)
+}
