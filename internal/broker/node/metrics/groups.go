@@ -5,8 +5,10 @@ package metrics
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
+	"time"
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/diagnose/activity"
@@ -46,11 +48,9 @@ func (c *collection) groups() {
 	c.flag(groupsIncomplete, groups.Incomplete)
 	c.groupCounts(groups.All)
 
-	// The order makes each scrape leave out the same groups.
-	slices.SortFunc(groups.All, func(a, b activity.Group) int { return cmp.Compare(a.ID, b.ID) })
 	img := c.s.Image()
 	room := c.limit()
-	rest := groups.All
+	rest := liveFirst(groups.All)
 	var positions []position
 	for ; len(rest) > 0 && room > 0; rest = rest[1:] {
 		c.send(groupMembers, float64(rest[0].Members), "consumergroup", rest[0].ID)
@@ -68,6 +68,27 @@ func (c *collection) groups() {
 	for _, p := range positions {
 		c.position(p, ranges)
 	}
+}
+
+// liveFirst returns the groups in the order in which they get series: those with members, and then the others by the minute
+// of their last commit, the latest first. So consumers that are no members, or have just died, come before abandoned
+// groups. The names decide the rest, so that each scrape leaves out the same groups.
+func liveFirst(groups []activity.Group) []activity.Group {
+	lastAlive := make(map[string]int64, len(groups))
+	for _, g := range groups {
+		if g.Members > 0 {
+			lastAlive[g.ID] = math.MaxInt64
+			continue
+		}
+		for _, commit := range g.Commits {
+			lastAlive[g.ID] = max(lastAlive[g.ID], commit.Advanced/time.Minute.Milliseconds())
+		}
+	}
+
+	slices.SortFunc(groups, func(a, b activity.Group) int {
+		return cmp.Or(cmp.Compare(lastAlive[b.ID], lastAlive[a.ID]), cmp.Compare(a.ID, b.ID))
+	})
+	return groups
 }
 
 // positionsOf returns a position for each topic that exists and in which the group has an offset.
