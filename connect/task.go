@@ -45,3 +45,11 @@ type Task interface {
 	// Waiting says, for the status command, what the task waits for. An empty reason clears it.
 	Waiting(reason string)
 }
+
+// Blocked tells the runtime that a task which goes on running cannot do its work, as when it may not read a file. If that
+// lasts, the connector is reported as stalled. A nil cause ends it. The runtime needs no such call for retriable errors.
+func Blocked(t Task, cause error) {
+	if runtime, ok := t.(interface{ Blocked(error) }); ok {
+		runtime.Blocked(cause)
+	}
+}

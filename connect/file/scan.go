@@ -33,7 +33,13 @@ func (t *tailer) scan(now time.Time) {
 	})
 	t.firstRun = false
 	t.reportHang()
-	t.task.Waiting(t.waitingFor(dirs))
+	obstacle := t.obstacle(dirs)
+	connect.Blocked(t.task, obstacle)
+	if obstacle != nil {
+		t.task.Waiting(obstacle.Error())
+	} else {
+		t.task.Waiting(t.waitingFor())
+	}
 }
 
 // reportHang also covers directories, and files that are not followed yet.
@@ -46,29 +52,40 @@ func (t *tailer) reportHang() {
 	t.hang = err
 }
 
-func (t *tailer) waitingFor(dirs *directories) string {
+// obstacle returns why files cannot be read, or nil.
+func (t *tailer) obstacle(dirs *directories) error {
 	if t.hang != nil {
-		return "cannot read " + t.hang.Error()
+		return fmt.Errorf("cannot read %w", t.hang)
 	}
-	found := false
 	for _, l := range t.logs {
 		if err := cmp.Or(l.scanErr, l.readErr); err != nil {
-			return fmt.Sprintf("cannot read %s: %v", l.name, err)
+			return fmt.Errorf("cannot read %s: %w", l.name, err)
 		}
-		found = found || len(l.listed) > 0
 	}
+	if t.hasFiles() {
+		return nil
+	}
+
+	for _, dir := range dirs.listings {
+		if errors.Is(dir.err, fs.ErrPermission) {
+			return dir.err
+		}
+	}
+	return nil
+}
+
+func (t *tailer) hasFiles() bool {
+	return slices.ContainsFunc(t.logs, func(l *log) bool { return len(l.listed) > 0 })
+}
+
+func (t *tailer) waitingFor() string {
 	for _, l := range t.logs {
 		if slices.ContainsFunc(l.generations, func(g *generation) bool { return g.lacksLineEnd && g.content != nil }) {
 			return "the last line of " + l.name + " has no line end yet"
 		}
 	}
-	if found {
+	if t.hasFiles() {
 		return ""
-	}
-	for _, dir := range dirs.listings {
-		if errors.Is(dir.err, fs.ErrPermission) {
-			return dir.err.Error()
-		}
 	}
 	return "no file matches " + strings.TrimSpace(t.file+" "+strings.Join(t.patterns, " "))
 }

@@ -247,6 +247,13 @@ func (t *spoolTask) countHang() {
 
 // reportProblem shows in the status why a file is passed over, and logs that when it changes.
 func (t *spoolTask) reportProblem() {
+	// The inbox also passes over files for ordinary reasons, such as another program's flag.
+	obstacle := t.disk.problem()
+	if t.problem != "" {
+		obstacle = errors.New(t.problem)
+	}
+	connect.Blocked(t.task, obstacle)
+
 	if t.inbox.problem != nil {
 		t.problem = t.inbox.problem.Error()
 	}

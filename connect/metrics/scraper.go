@@ -35,10 +35,13 @@ type scraper struct {
 
 	mu       sync.Mutex // held while a response is parsed and handed over
 	failures map[*url.URL]error
+	// up has the targets whose last scrape has succeeded.
+	up map[*url.URL]bool
 }
 
 func newScraper(access connect.Access, c connect.Config, task connect.Task) (_ *scraper, err error) {
 	s := &scraper{task: task, config: c, batches: make(chan []connect.Record), failures: map[*url.URL]error{}}
+	s.up = map[*url.URL]bool{}
 	s.interval, _ = time.ParseDuration(c.String("scrape.interval"))
 	s.timeout, _ = time.ParseDuration(c.String("scrape.timeout"))
 	if s.include, err = includedNames(c); err != nil {
@@ -127,13 +130,23 @@ func (s *scraper) fetch(ctx context.Context, target *url.URL) ([]byte, error) {
 func (s *scraper) report(target *url.URL, err error) {
 	if err == nil {
 		delete(s.failures, target)
+		s.up[target] = true
 	} else {
+		delete(s.up, target)
 		s.task.Count("scrapes_failed", 1)
 		if s.failures[target] == nil {
 			s.task.Log().Warn("cannot scrape", "target", target.Host+target.Path, "error", err)
 		}
 		s.failures[target] = err
 	}
+
+	// Single targets are often down, and their series up says so.
+	var obstacle error
+	if len(s.up) == 0 {
+		obstacle = fmt.Errorf("no target can be scraped; %s: %w", target.Host+target.Path, err)
+	}
+	connect.Blocked(s.task, obstacle)
+
 	for target, err := range s.failures {
 		s.task.Waiting(fmt.Sprintf("targets down: %d; %s: %.300v", len(s.failures), target.Host+target.Path, err))
 		return

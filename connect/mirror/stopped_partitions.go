@@ -117,9 +117,12 @@ func (c *cursor) obstacle(log offsets.Log, now time.Time) error {
 func (t *sourceTask) reportProblems(problems []error) {
 	previous := t.problem
 	t.problem = ""
+	var obstacle error
 	if len(problems) > 0 {
-		t.problem = firstOf(problems).Error()
+		obstacle = firstOf(problems)
+		t.problem = obstacle.Error()
 	}
+	connect.Blocked(t.task, obstacle)
 	t.task.Waiting(t.problem)
 	t.task.Count("failed_partition_checks", int64(len(problems)))
 	if t.problem == previous && time.Now().Before(t.nextReminder) {

@@ -127,6 +127,9 @@ func jobDetail(j rest.JobStatus) string {
 	if cause, _, _ := strings.Cut(j.Trace, "\n"); cause != "" {
 		notes = append(notes, fmt.Sprintf("%.*s", causeWidth, cause))
 	}
+	if !p.StalledSince.IsZero() {
+		notes = append(notes, "stalled since "+p.StalledSince.Local().Format(time.DateTime))
+	}
 	if p.Done {
 		notes = append(notes, "finished")
 	} else if p.Waiting != "" {

@@ -60,8 +60,9 @@ type Herder struct {
 	configLog, statusLog store.Log
 
 	startup    store.Watched[startup]
-	membership store.Watched[membership]             // stored by the group's goroutine
-	running    store.Watched[map[plan.Job]*instance] // stored by runJobs
+	membership store.Watched[membership]                // stored by the group's goroutine
+	running    store.Watched[map[plan.Job]*instance]    // stored by runJobs
+	javaJobs   store.Watched[map[plan.Job]store.Status] // stored by SetJavaJobs
 
 	activate      chan struct{} // ends the wait of a lazy worker
 	writing       chan struct{} // held by the leader from a check of the configuration to its change

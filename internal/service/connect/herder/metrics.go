@@ -3,12 +3,15 @@
 package herder
 
 import (
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"gregor/internal/diagnose"
+	"gregor/internal/service/connect/plan"
 	"gregor/internal/service/connect/store"
 )
 
@@ -59,22 +62,61 @@ func (h *Herder) Collect(out chan<- prometheus.Metric) {
 }
 
 func emit(out chan<- prometheus.Metric, name, help string, value int64, labels prometheus.Labels) {
+	emitNamed(out, "kafka_connect_"+name, help, value, labels)
+}
+
+func emitNamed(out chan<- prometheus.Metric, name, help string, value int64, labels prometheus.Labels) {
 	kind := prometheus.GaugeValue
 	if strings.HasSuffix(name, "_total") {
 		kind = prometheus.CounterValue
 	}
 	// A name in the config topic that is not UTF-8 makes an invalid label.
-	if metric, err := prometheus.NewConstMetric(prometheus.NewDesc("kafka_connect_"+name, help, nil, labels), kind,
-		float64(value)); err == nil {
+	if metric, err := prometheus.NewConstMetric(prometheus.NewDesc(name, help, nil, labels), kind, float64(value)); err == nil {
 		out <- metric
 	}
 }
 
+// SetJavaJobs gives the metrics the jobs of Java connectors for which this worker answers. The map must not change afterwards.
+func (h *Herder) SetJavaJobs(jobs map[plan.Job]store.Status) { h.javaJobs.Store(jobs) }
+
 func (h *Herder) collectJobs(out chan<- prometheus.Metric) {
+	jobs := map[plan.Job]store.Status{}
+	for j, in := range h.running.Load() {
+		jobs[j] = h.localStatus(in)
+	}
+	for j, status := range h.javaJobs.Load() {
+		if _, builtIn := jobs[j]; builtIn {
+			continue
+		}
+		jobs[j] = status
+		if j.IsTask() { // The runtime has this series for built-in tasks.
+			labels := prometheus.Labels{"connector": j.Connector, "task": taskLabel(j), "status": strings.ToLower(status.State)}
+			emit(out, "connector_task_status", "State of the task.", 1, labels)
+		}
+	}
+
+	collectStates(out, jobs)
+	for j, status := range jobs {
+		for _, c := range diagnose.Causes(&diagnose.Facts{ConnectorJobs: []diagnose.ConnectorJob{status.Fact(j)}}, time.Now()) {
+			labels := prometheus.Labels{"connector": j.Connector, "task": taskLabel(j), "kind": string(c.Kind)}
+			emitNamed(out, "gregor_connect_task_cause_active", "1 while a task or its connector has failed or is stalled.", 1, labels)
+		}
+	}
+}
+
+// taskLabel is empty for the connector itself.
+func taskLabel(j plan.Job) string {
+	if !j.IsTask() {
+		return ""
+	}
+	return strconv.Itoa(j.Task)
+}
+
+func collectStates(out chan<- prometheus.Metric, jobs map[plan.Job]store.Status) {
 	var connectors, tasks int64
 	states := map[string]map[string]int64{}
-	for j, in := range h.running.Load() {
-		state := strings.ToLower(in.status().State)
+	for j, status := range jobs {
+		state := strings.ToLower(status.State)
 		if !j.IsTask() {
 			connectors++
 			emit(out, "connector_status", "1 for the connector's state.", 1, prometheus.Labels{"connector": j.Connector, "status": state})

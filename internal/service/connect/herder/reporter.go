@@ -13,7 +13,10 @@ import (
 )
 
 const (
-	maxTrace = 64 << 10
+	maxTrace    = 64 << 10
+	maxObstacle = 1 << 10
+	// stallCheck is how often running jobs are looked at, because a stall begins without an event.
+	stallCheck = 2 * time.Second
 	// reportPause lets changes accumulate, and slows down two workers that disagree for a moment.
 	reportPause = 20 * time.Millisecond
 )
@@ -36,9 +39,14 @@ func (h *Herder) reportStatuses(ctx context.Context) {
 		}
 		close(done)
 		done = make(chan struct{})
+		var due <-chan time.Time
+		if len(h.running.Load()) > 0 {
+			due = time.After(stallCheck)
+		}
 		select {
 		case done = <-h.flushRequests:
 			continue
+		case <-due:
 		case <-h.statusChanged:
 		case <-topicChanged:
 		case <-membershipChanged:
@@ -60,7 +68,12 @@ func (r *reporter) report(ctx context.Context) error {
 func (h *Herder) localStatus(in *instance) store.Status {
 	s := in.status()
 	trace := strings.ToValidUTF8(s.Trace[:min(len(s.Trace), maxTrace)], "?") // It must read back equal.
-	return store.Status{State: s.State, Trace: trace, WorkerID: h.WorkerID, Version: in.version, Behaviour: in.behaviour}
+	status := store.Status{State: s.State, Trace: trace, WorkerID: h.WorkerID, Version: in.version, Behaviour: in.behaviour}
+	if s.State == store.Running && !s.Stall.Since.IsZero() {
+		status.StalledSince = s.Stall.Since.UnixMilli()
+		status.Obstacle = strings.ToValidUTF8(s.Stall.Obstacle[:min(len(s.Stall.Obstacle), maxObstacle)], "?")
+	}
+	return status
 }
 
 // reportJobs writes what has changed here, and what a former owner has overwritten.
@@ -93,6 +106,7 @@ func (r *reporter) reportJobs(ctx context.Context) error {
 func unassigned(s store.Status, generation int32) store.Status {
 	s.State = store.Unassigned
 	s.Trace = ""
+	s.StalledSince, s.Obstacle = 0, ""
 	s.Generation = generation
 	return s
 }

@@ -95,6 +95,12 @@ func (r *Runtime) Run(ctx context.Context) {
 	loops.Go(func() { r.repeat(ctx, "cannot publish the state of the Java worker", r.publish) })
 	loops.Go(func() { r.repeat(ctx, "cannot tell which Java workers are alive", r.watchMembers) })
 	loops.Go(func() { r.repeat(ctx, "cannot check the names of Java connectors", r.lead) })
+	loops.Go(func() { r.repeat(ctx, "cannot count the Java connectors", r.countJobs) })
+	if r.settings.String(restartSetting) == "always" {
+		failures := restarts{}
+		restart := func(ctx context.Context) error { return r.restartFailed(ctx, failures) }
+		loops.Go(func() { r.repeat(ctx, "cannot restart a failed Java task", restart) })
+	}
 	loops.Wait()
 }
 

@@ -29,6 +29,9 @@ type Progress struct {
 	Restarts      int    `json:"restarts"`
 	MemoryBytes   int64  `json:"memory_bytes"`
 	Done          bool   `json:"done"`
+	// StalledSince and Obstacle are set while the task runs and fails at its work.
+	StalledSince time.Time `json:"stalled_since,omitzero"`
+	Obstacle     string    `json:"obstacle,omitempty"`
 }
 
 func (a *API) progress(ctx context.Context, r request) (response, error) {
@@ -84,6 +87,7 @@ func (a *API) localProgress(j plan.Job, state string) *Progress {
 		return nil
 	}
 	p := &Progress{Waiting: s.Waiting, Records: s.Records, Restarts: s.Restarts, MemoryBytes: s.MemoryUsed, Done: s.Done}
+	p.StalledSince, p.Obstacle = s.Stall.Since, s.Stall.Obstacle
 	if !s.PositionTime.IsZero() {
 		p.PositionAgeMs = new(time.Since(s.PositionTime).Milliseconds())
 	}

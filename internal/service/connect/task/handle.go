@@ -27,6 +27,7 @@ const (
 type Status struct {
 	State, Trace string
 	Waiting      string    // why it makes no progress, if known
+	Stall        Stall     // It is zero unless the task runs.
 	PositionTime time.Time // when it last committed progress
 	Restarts     int
 	Records      int64 // written, to Kafka or to the sink
@@ -130,6 +131,10 @@ func (h *Handle) Status() Status {
 		s.MemoryUsed = a.memory.used()
 		if s.State != Paused {
 			s.Waiting = a.secrets.Hide(a.waits.reason(time.Now()))
+		}
+		if s.State == Running {
+			s.Stall = a.waits.stall(time.Now())
+			s.Stall.Obstacle = a.secrets.Hide(s.Stall.Obstacle)
 		}
 	}
 	return s

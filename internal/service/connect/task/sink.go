@@ -131,6 +131,7 @@ func (w *writer) deliver(fetches kgo.Fetches) error {
 			w.progressOf(originOf(f.Records[0])).fetched(f.Records[0].Offset, f.HighWatermark)
 		}
 	})
+	w.updateGauges() // A sink that never accepts these records has a lag too.
 	began := time.Now()
 	converted, err := w.convertAll(polled)
 	defer clear(w.records)

@@ -97,13 +97,20 @@ func (r *reader) run(running context.Context) error {
 				r.effects.sent.Store(true)
 			}
 		}
+		if failures > 0 && (readErr == nil || len(records) > 0) {
+			r.waits.change(func(all *obstacles) { all.read = obstacle{} })
+		}
 		if err := r.forward(records); err != nil {
 			r.effects.refused.Store(true)
 			return err
 		}
 		if retriable, ok := errors.AsType[*connect.RetriableError](readErr); ok && !isPermanent(readErr) {
 			failures++
-			r.awaitRetry(running, readErr, r.retryDelay(retriable, failures))
+			delay := r.retryDelay(retriable, failures)
+			r.waits.change(func(all *obstacles) {
+				all.read.noteRead("retrying: "+readErr.Error(), time.Since(began), delay, time.Now())
+			})
+			r.awaitRetry(running, readErr, delay)
 			r.waits.set(waitRetry, "")
 			continue
 		}

@@ -69,6 +69,8 @@ type connectorJob struct {
 	PositionAge                  time.Duration
 	Record                       *diagnose.Link // that the trace blames
 	view.Health
+
+	fact diagnose.ConnectorJob // without the connector's name
 }
 
 // blamedRecord matches how Gregor's sink tasks name a record in an error.
@@ -95,6 +97,11 @@ func connectorJobOf(name string, s rest.JobStatus) connectorJob {
 	}
 	if s.WorkerFailed {
 		j.Health = view.HealthOf(diagnose.Problem, "Java worker failed")
+	}
+	j.fact = diagnose.ConnectorJob{Name: name, Worker: s.WorkerID, Failed: s.HasFailed(), Trace: s.Trace, Record: j.Record}
+	if p := s.Progress; p != nil && !p.StalledSince.IsZero() {
+		j.Health = view.HealthOf(diagnose.Problem, "Stalled")
+		j.fact.StalledSince, j.fact.Obstacle = p.StalledSince, p.Obstacle
 	}
 	if p := s.Progress; p != nil {
 		j.Waiting = p.Waiting
@@ -124,7 +131,7 @@ func connectorRowOf(s rest.ConnectorStatus) connectorRow {
 		Records: observe.Unknown, Restarts: observe.Unknown, PositionAge: observe.Unknown,
 		Health: own.Health, jobs: []connectorJob{own},
 	}
-	failed := 0
+	failed, stalled := 0, 0
 	for i, task := range s.Tasks {
 		j := connectorJobOf(fmt.Sprint("Task ", *cmp.Or(task.ID, &i)), task)
 		row.jobs = append(row.jobs, j)
@@ -132,6 +139,9 @@ func connectorRowOf(s rest.ConnectorStatus) connectorRow {
 		if task.Progress != nil {
 			row.Records = max(row.Records, 0) + j.Records
 			row.Restarts = max(row.Restarts, 0) + j.Restarts
+		}
+		if !j.fact.StalledSince.IsZero() {
+			stalled++
 		}
 		switch {
 		case task.State == "RUNNING":
@@ -142,6 +152,8 @@ func connectorRowOf(s rest.ConnectorStatus) connectorRow {
 	}
 	if failed > 0 {
 		row.Health = view.HealthOf(diagnose.Problem, diagnose.Count(failed, "task")+" failed")
+	} else if stalled > 0 && !own.fact.Failed {
+		row.Health = view.HealthOf(diagnose.Problem, diagnose.Count(stalled, "task")+" stalled")
 	}
 	return row
 }
@@ -225,9 +237,8 @@ func (w worker) connectorCauses(c *route.Call) []diagnose.Cause {
 	f := &diagnose.Facts{ConnectError: connectError(c, err)}
 	for _, r := range rows {
 		for _, j := range r.jobs {
-			f.ConnectorJobs = append(f.ConnectorJobs, diagnose.ConnectorJob{
-				Connector: r.Name, Name: j.Name, Failed: j.Severity == diagnose.Problem, Trace: j.Trace, Record: j.Record,
-			})
+			j.fact.Connector = r.Name
+			f.ConnectorJobs = append(f.ConnectorJobs, j.fact)
 		}
 	}
 	return diagnose.Causes(f, time.Now())

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package task
+
+import (
+	"time"
+)
+
+const (
+	// stalledAfter is for how long a task must fail at its work to be stalled.
+	stalledAfter = 15 * time.Second
+	// obstacleRenewal is how often the text of a stall follows its error. Each new text is a record in the status topic, and
+	// an error may differ at each attempt, as by a port.
+	obstacleRenewal = time.Minute
+	// A source that has recovered waits in Read for data, and so has no success to show. It has recovered when a Read has
+	// not failed for twice as long as the last one took to fail, within these bounds.
+	shortestReadProof, longestReadProof = 10 * time.Second, 5 * time.Minute
+)
+
+// Stall says that a task runs, has work, and fails at it. The zero value is that of a task that advances or is idle.
+type Stall struct {
+	Since    time.Time
+	Obstacle string
+}
+
+// obstacle follows consecutive failures of one kind. The zero value has none. It is pure.
+type obstacle struct {
+	Stall
+	renewed time.Time
+	// If they are set, the task is known to fail only until retryAt, and has recovered without a further failure by provenAt.
+	retryAt, provenAt time.Time
+}
+
+// note adds a failure; an empty text is a success.
+func (o *obstacle) note(text string, now time.Time) {
+	switch {
+	case text == "":
+		*o = obstacle{}
+	case o.Since.IsZero() || o.hasPassed(now):
+		*o = obstacle{Stall: Stall{now, text}, renewed: now}
+	case now.Sub(o.Since) < stalledAfter || now.Sub(o.renewed) >= obstacleRenewal:
+		o.Obstacle, o.renewed = text, now
+	}
+}
+
+// noteRead adds the failure of a source's Read, which has taken some time and is repeated after a delay.
+func (o *obstacle) noteRead(text string, took, delay time.Duration, now time.Time) {
+	o.note(text, now)
+	o.retryAt = now.Add(delay)
+	o.provenAt = o.retryAt.Add(min(max(2*took, shortestReadProof), longestReadProof))
+}
+
+func (o *obstacle) hasPassed(now time.Time) bool {
+	return !o.provenAt.IsZero() && now.After(o.provenAt)
+}
+
+func (o *obstacle) stalls(now time.Time) bool {
+	if o.Since.IsZero() || o.hasPassed(now) {
+		return false
+	}
+	if !o.retryAt.IsZero() && o.retryAt.Before(now) {
+		now = o.retryAt
+	}
+	return now.Sub(o.Since) >= stalledAfter
+}
+
+// obstacles are those of one attempt, by where they are found. They are guarded by waits.mu.
+type obstacles struct {
+	// call is a retriable error of any call but Read, kafka a request that the brokers do not complete, and declared
+	// the argument of connect.Blocked.
+	call, read, kafka, declared obstacle
+	// ofChild is the stall that the task's child process reports.
+	ofChild Stall
+}
+
+// noteWait learns from a reason for waiting, which begins at since, or at once if that is zero.
+func (all *obstacles) noteWait(kind waitKind, text string, since time.Time) {
+	switch {
+	case kind == waitRetry:
+		all.call.note(text, time.Now())
+	case kind == waitKafka && text == "":
+		all.kafka = obstacle{}
+	case kind == waitKafka && all.kafka.Since.IsZero():
+		all.kafka.note(text, since)
+	case kind == waitKafka:
+		all.kafka.note(text, time.Now())
+	}
+}
+
+func (w *waits) stall(now time.Time) Stall {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.obstacles.kafka.stalls(now) {
+		return Stall{w.obstacles.kafka.Since, "waiting for " + w.obstacles.kafka.Obstacle}
+	}
+	for _, o := range []*obstacle{&w.obstacles.read, &w.obstacles.call, &w.obstacles.declared} {
+		if o.stalls(now) {
+			return o.Stall
+		}
+	}
+	return w.obstacles.ofChild
+}
+
+// change gives a function the obstacles under their lock.
+func (w *waits) change(f func(*obstacles)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	f(&w.obstacles)
+}
+
+// Blocked is called by connect.Blocked.
+func (a *attempt) Blocked(cause error) {
+	text := ""
+	if cause != nil {
+		text = cause.Error()
+	}
+	a.waits.change(func(all *obstacles) { all.declared.note(text, time.Now()) })
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package task
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/connect"
+)
+
+func TestWhatStallsATask(t *testing.T) {
+	failedRead := func(a *attempt, took, delay time.Duration) {
+		time.Sleep(took)
+		a.waits.change(func(all *obstacles) { all.read.noteRead("refused", took, delay, time.Now()) })
+		time.Sleep(delay)
+	}
+	failedCalls := func(a *attempt, seconds int) {
+		for i := range seconds {
+			a.waits.set(waitRetry, fmt.Sprint("refused at ", i))
+			time.Sleep(time.Second)
+		}
+	}
+
+	for _, c := range []struct {
+		name, want string
+		events     func(*attempt)
+	}{
+		{"it is idle", "", func(a *attempt) { a.waits.begin(waitInput, "new data"); time.Sleep(time.Hour) }},
+		{"it collects records for a file", "", func(a *attempt) { a.Waiting("collecting"); time.Sleep(time.Hour) }},
+		{"its target restarts", "", func(a *attempt) { failedCalls(a, 14) }},
+		{"its target stays away", "refused at 14", func(a *attempt) { failedCalls(a, 60) }},
+		{"the error has changed", "refused at 74", func(a *attempt) { failedCalls(a, 90) }},
+		{"its target is back", "", func(a *attempt) { failedCalls(a, 60); a.waits.set(waitRetry, "") }},
+		{"Kafka takes no records", "waiting for Kafka", func(a *attempt) { a.waits.begin(waitKafka, "Kafka"); time.Sleep(time.Minute) }},
+		{"Kafka has taken them", "", func(a *attempt) { a.waits.begin(waitKafka, "Kafka")(); time.Sleep(time.Minute) }},
+		{"one read has failed, and the next waits for data", "", func(a *attempt) {
+			failedRead(a, time.Hour, time.Second)
+			time.Sleep(time.Minute)
+		}},
+		{"reads time out", "refused", func(a *attempt) {
+			failedRead(a, 30*time.Second, time.Second)
+			failedRead(a, 30*time.Second, time.Second)
+			time.Sleep(29 * time.Second)
+		}},
+		{"the source is back, and has no data", "", func(a *attempt) { failedRead(a, 0, time.Minute); time.Sleep(11 * time.Second) }},
+		{"two failures are hours apart", "", func(a *attempt) { failedRead(a, 0, time.Second); failedRead(a, time.Hour, time.Second) }},
+		{"a file is unreadable", "denied", func(a *attempt) { connect.Blocked(a, errors.New("denied")); time.Sleep(time.Minute) }},
+		{"it is readable again", "", func(a *attempt) {
+			connect.Blocked(a, errors.New("denied"))
+			time.Sleep(time.Minute)
+			connect.Blocked(a, nil)
+		}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			a := &attempt{}
+			c.events(a)
+			if got := a.waits.stall(time.Now()); got.Obstacle != c.want || got.Since.IsZero() != (c.want == "") {
+				t.Errorf("%s: stall %+v, want the obstacle %q", c.name, got, c.want)
+			}
+		})
+	}
+}
