@@ -53,7 +53,7 @@ func (s symptoms) addTo(c *Cause, q *Quorum) {
 		c.Detail = c.Detail.and("{} can still be used, with fewer replicas.", Count(rest, "partition"))
 	}
 	if s.all > 0 {
-		c.ReplicasMissing = true
+		c.replicasMissing = true
 		c.Affects = append(c.Affects, Link{
 			Title:  Count(s.all, "partition") + " of " + Count(len(s.topics), "topic"),
 			Path:   []string{"topics"},

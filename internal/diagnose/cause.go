@@ -111,13 +111,16 @@ type Cause struct {
 	Alternative string    `json:"alternative,omitempty"` // the command of a second remedy
 	Action      *Action   `json:"-"`
 	Affects     []Link    `json:"-"`
-	// Partitions names those whose records or coordinators are affected, such as "orders-0".
-	Partitions []string `json:"-"`
-	// ReplicasMissing reports that partitions have fewer in-sync replicas than they should, because of this cause.
-	ReplicasMissing bool `json:"-"`
 	// SinceBefore: Since is when the console first saw the cause, which may be older.
 	SinceBefore bool `json:"-"`
+
+	partitions []string
+	// replicasMissing reports that partitions have fewer in-sync replicas than they should, because of this cause.
+	replicasMissing bool
 }
+
+// Partitions names those whose records or coordinators are affected, such as "orders-0".
+func (c Cause) Partitions() []string { return c.partitions }
 
 // Action is a form of the console with its values.
 type Action struct {

@@ -70,12 +70,12 @@ func (b *Broker) processCauses(now time.Time) (causes []Cause) {
 	if len(b.Unloaded) > 0 {
 		add(CoordinatorFailed, Problem, "A coordinator on broker %d cannot start", Say("The groups or transactions of {} wait. The broker retries; its log has the reason.", Name(List(b.Unloaded))),
 			Command("cluster status"))
-		causes[len(causes)-1].Partitions = b.Unloaded
+		causes[len(causes)-1].partitions = b.Unloaded
 	}
 	if len(b.StateLost) > 0 {
 		c := brokerCause(RecordsLost, b.ID, "A coordinator on broker %d has lost records",
 			Say("The newest state of some groups or transactions in {} is lost. Check the disk.", Name(List(b.StateLost))))
-		c.Subject, c.Partitions = CoordinatorSubject+c.Subject, b.StateLost
+		c.Subject, c.partitions = CoordinatorSubject+c.Subject, b.StateLost
 		c.Command = Command("cluster status")
 		causes = append(causes, c)
 	}

@@ -63,7 +63,7 @@ func (f *Facts) damageCauses() (causes []Cause) {
 			}
 
 			c := brokerCause(fault.kind, b.ID, fault.title, Say(fault.detail, Name(List(partitions))))
-			c.Severity, c.Partitions = fault.severity, partitions
+			c.Severity, c.partitions = fault.severity, partitions
 			c.Command = Command(fault.command)
 			causes = append(causes, c)
 		}
@@ -71,7 +71,7 @@ func (f *Facts) damageCauses() (causes []Cause) {
 
 	if records, partitions := f.LostRecords(); records > 0 {
 		causes = append(causes, Cause{
-			Kind: RecordsLost, Severity: Warning, Title: "Records are lost", Command: Command("cluster status"), Partitions: partitions,
+			Kind: RecordsLost, Severity: Warning, Title: "Records are lost", Command: Command("cluster status"), partitions: partitions,
 			Detail: Say("Damage on every replica has destroyed {} of {}. Write them again if their source still has them.",
 				Count(records, "record"), Name(List(partitions))),
 		})

@@ -68,7 +68,7 @@ func (c Cause) IsClusterProblem() bool { return c.Severity == Problem && c.Kind.
 
 // IsUnhealthy tells whether gregor cluster status --check fails for the cause.
 func (c Cause) IsUnhealthy() bool {
-	return c.IsClusterProblem() || slices.Contains(redundancyKinds, c.Kind) || c.ReplicasMissing
+	return c.IsClusterProblem() || slices.Contains(redundancyKinds, c.Kind) || c.replicasMissing
 }
 
 // missing returns the questions that the facts leave open. It says nothing of a broker that is absent, which is a cause.

@@ -36,11 +36,11 @@ func recordFindings(s *observe.Snapshot, causes []diagnose.Cause) (list []Findin
 		case c.Kind == diagnose.CoordinatorFailed || strings.HasPrefix(c.Subject, diagnose.CoordinatorSubject):
 			list = append(list, coordinatorFindings(c, s.Inspections[c.Nodes[0]])...)
 			continue
-		case len(c.Partitions) == 0: // The damage is in the store.
+		case len(c.Partitions()) == 0: // The damage is in the store.
 			list = append(list, findingOf(c))
 		}
 
-		for _, name := range slices.DeleteFunc(slices.Clone(c.Partitions), func(name string) bool { return listed[name] }) {
+		for _, name := range slices.DeleteFunc(slices.Clone(c.Partitions()), func(name string) bool { return listed[name] }) {
 			listed[name] = true
 			f := findingOf(c)
 			f.Check, f.Do = "records of "+name, recordAdvice[c.Kind]
@@ -78,7 +78,7 @@ func inspectedDamage(s *observe.Snapshot) map[client.TopicPartition]map[int32]ex
 }
 
 func coordinatorFindings(c diagnose.Cause, inspection observe.Inspection) (list []Finding) {
-	for _, name := range c.Partitions {
+	for _, name := range c.Partitions() {
 		f := findingOf(c)
 		f.Check = "coordinator of " + name
 		f.Do = "check the disk. To survive the loss of a disk, set offsets.topic.replication.factor and transaction.state.log.replication.factor to 3 before these topics are created"

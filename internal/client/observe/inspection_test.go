@@ -29,7 +29,7 @@ func TestInspectionCompletesTheReportOfAnEarlierRelease(t *testing.T) {
 
 	v, got := s.Verdict(), ""
 	for _, c := range v.Causes {
-		got += fmt.Sprint(c.Kind, " ", c.Severity, c.Partitions, " ")
+		got += fmt.Sprint(c.Kind, " ", c.Severity, c.Partitions(), " ")
 	}
 	assert.Equal(t, "causes", got,
 		"records_truncated problem[a-0] records_missing problem[b-0] coordinator_failed problem[d-0] records_lost warning[c-0] ")
