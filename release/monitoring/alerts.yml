@@ -66,7 +66,8 @@ groups:
         expr: |
           max by (job, kind, node) (
             gregor_node_cause_active{kind=~"disk_hangs|disk_full|disk_failed|broker_cut_off|store_unavailable"}
-            or gregor_node_cause_active{kind=~"broker_down|certificate_expires", severity="problem"}) > 0
+            or gregor_node_cause_active{
+              kind=~"broker_down|certificate_expires|replica_behind|move_stuck|file_limit|cpu_starved", severity="problem"}) > 0
         for: 10s
         labels: {severity: critical}
         annotations:
@@ -76,6 +77,7 @@ groups:
         expr: |
           max by (job, kind, node) (
             gregor_node_cause_active{kind=~"disk_slow|store_slow|upload_behind"}
+            or gregor_node_cause_active{kind=~"move_stuck|cpu_starved", severity="warning"}
             or gregor_node_cause_active{kind="broker_down", severity="warning"}
               unless on (job, node) gregor_node_cause_active{kind="disk_hangs"}) > 0
         for: 10s
@@ -94,6 +96,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is cut off from the active controller."
           description: "Check the network between the nodes, and the certificates of the controllers' listener."
+      - alert: GregorNoMajority
+        expr: |
+          max by (job, kind) (gregor_cause_active{kind="no_majority"}) > 0
+          unless on (job) kafka_controller_kafkacontroller_activecontrollercount > 0
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "The controllers have no majority."
+          description: "Start more than half of the controllers, and check the network between them."
       - alert: GregorProblem
         expr: |
           max by (job, kind) (gregor_cause_active{severity="problem"}) > 0
@@ -188,6 +199,21 @@ groups:
         annotations:
           summary: "The audit log of {{ $labels.instance }} has dropped records."
           description: "The node's log says whether a destination fails."
+      # A built-in task that recovers with one of its first restarts raises no alert.
+      - alert: GregorConnectorFailed
+        expr: max by (job, connector, kind) (gregor_connect_task_cause_active{kind="connector_failed"}) > 0
+        for: 15s
+        labels: {severity: warning}
+        annotations:
+          summary: "The connector {{ $labels.connector }} has failed."
+          description: "gregor connect status has the error."
+      # The worker has watched the task for 15 seconds already.
+      - alert: GregorConnectorStalled
+        expr: max by (job, connector, kind) (gregor_connect_task_cause_active{kind="connector_stalled"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The connector {{ $labels.connector }} runs, and makes no progress."
+          description: "gregor connect status has the error."
       - alert: GregorMirrorMakerStopped
         expr: increase(gregor_connect_task_events_total{event="failed_partition_checks"}[5m]) > 0
         labels: {severity: warning}

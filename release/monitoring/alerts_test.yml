@@ -167,3 +167,21 @@ tests:
               summary: The store does not return some objects of clicks, so their consumers wait.
               description: gregor tier status has the store's reason, and gregor tier verify lists the objects.
       - {eval_time: 3m, alertname: GregorObjectsUnreadable}
+
+  - name: a short failure of a task raises no alert, and a lasting one or a stall does
+    interval: 1m
+    input_series:
+      - {series: 'gregor_connect_task_cause_active{job="gregor", connector="brief", task="0", kind="connector_failed"}', values: 1 stale}
+      - {series: 'gregor_connect_task_cause_active{job="gregor", connector="java", task="0", kind="connector_failed"}', values: 1x3}
+      - {series: 'gregor_connect_task_cause_active{job="gregor", connector="web", task="0", kind="connector_stalled"}', values: 1x3}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: GregorConnectorFailed
+        exp_alerts:
+          - exp_labels: {job: gregor, connector: java, kind: connector_failed, severity: warning}
+            exp_annotations: {summary: The connector java has failed., description: gregor connect status has the error.}
+      - eval_time: 2m
+        alertname: GregorConnectorStalled
+        exp_alerts:
+          - exp_labels: {job: gregor, connector: web, kind: connector_stalled, severity: warning}
+            exp_annotations: {summary: "The connector web runs, and makes no progress.", description: gregor connect status has the error.}

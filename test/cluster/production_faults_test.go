@@ -30,6 +30,12 @@ type fault struct {
 	// The rule asks that clients are served or the fault is named. These are for faults where the guide promises one.
 	// mustServe concerns clients of Kafka's protocol. The short form ignores it, because a loaded machine delays them too.
 	mustServe, mustName bool
+	// atNoNode is set if the cause names no node, although nodes may be at fault.
+	atNoNode bool
+	// verdict is what the exit statuses of gregor doctor and gregor cluster status --check must say.
+	verdict verdict
+	// sparesDisks is set if nothing may say that a disk hangs or is slow.
+	sparesDisks bool
 	// short is set for the faults of go test -short.
 	short bool
 }
@@ -58,6 +64,18 @@ var faults = []fault{
 
 	{name: "CertificateExpires", begin: expireCertificate(3), kinds: []string{"certificate_expires"}, nodes: []int{3}, mustName: true},
 	{name: "LogsAreNotRead", begin: blockLogs, mustServe: true},
+
+	{name: "WritesAreRefused", begin: refuseWrites, kinds: []string{"broker_down"}, nodes: []int{3}, mustName: true, verdict: failsBoth},
+	{name: "FilesRunLow", begin: useUpFiles(2), kinds: []string{"file_limit"}, nodes: []int{2}, mustName: true, verdict: failsBoth},
+	{name: "MoveToLostBroker", begin: moveToLostBroker, kinds: []string{"move_stuck"}, nodes: []int{3}, mustName: true, verdict: failsBoth},
+	{name: "LargePacketsVanish", setUp: []func(*production){useJumboFrames}, begin: dropLargePackets(3), kinds: []string{"broker_cut_off"}, nodes: []int{3}, mustServe: true, mustName: true, verdict: failsBoth},
+	{name: "MajorityIsLost", begin: loseMajority, kinds: []string{"no_majority"}, nodes: []int{2, 3}, atNoNode: true, mustName: true, verdict: failsBoth, sparesDisks: true},
+	{name: "CPUQuotaIsTiny", begin: starve(3), kinds: []string{"cpu_starved"}, nodes: []int{3}, mustName: true, sparesDisks: true},
+
+	{name: "SinkNeverReachesTarget", begin: sinkWithoutTarget, kinds: []string{"connector_stalled"}, atNoNode: true, mustName: true, verdict: passesBoth},
+	{name: "SourceCannotRead", begin: sourceWithoutInput, kinds: []string{"connector_stalled"}, atNoNode: true, mustName: true, verdict: passesBoth},
+	{name: "JavaTaskFails", setUp: []func(*production){prepareJava}, begin: failJavaTask, kinds: []string{"connector_failed"}, atNoNode: true, mustName: true, verdict: passesBoth},
+	{name: "GroupsAreAbandoned", setUp: []func(*production){limitSeries}, begin: abandonGroups, mustServe: true, verdict: passesBoth},
 }
 
 func onDisk(node int, begin func(*disk) (end func())) func(*production) func() {

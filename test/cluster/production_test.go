@@ -80,6 +80,8 @@ func (f fault) run(t *testing.T) {
 		t.Logf("the rule holds, although:\n%v", errors.Join(notServed, notNamed))
 	}
 
+	f.checkVerdict(p, began)
+
 	end()
 	p.awaitHealth("after the fault")
 	p.probes.checkAcknowledged()
@@ -130,7 +132,7 @@ func (f fault) checkWitnesses(p *production, began time.Time) error {
 
 func (f fault) namedIn(s statement) bool {
 	return slices.ContainsFunc(s.causes, func(c cause) bool {
-		return !c.pending && slices.Contains(f.kinds, c.Kind) && len(c.Nodes) > 0 && !f.blamesAnother(c)
+		return !c.pending && slices.Contains(f.kinds, c.Kind) && (len(c.Nodes) > 0 || f.atNoNode) && !f.blamesAnother(c)
 	})
 }
 
