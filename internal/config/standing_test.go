@@ -31,7 +31,7 @@ func otherValue(s *Settings, p *Property) string {
 	if err != nil {
 		n = 1000
 	}
-	for _, x := range []float64{n + 1, n - 1, n / 2, 2*n + 7} {
+	for _, x := range []float64{n + 1, n - 1, n / 2, 2*n + 7, 1 << 30} {
 		v := strconv.FormatFloat(x, 'f', -1, 64)
 		if _, err := p.Parse(v); err == nil && v != now {
 			return v

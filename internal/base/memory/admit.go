@@ -11,23 +11,40 @@ import (
 
 const (
 	// minWorkingRoom is what a small node keeps free for requests, garbage, the kernel and the pages of the program.
-	minWorkingRoom = 88 << 20
+	minWorkingRoom = 96 << 20
 	// admissionsPerReading bounds the calls of Admit between two readings, because callers' sizes are only estimates.
 	admissionsPerReading = 64
 	// minCollectionPause is the least time between two collections that Admit forces.
 	minCollectionPause = time.Second
 )
 
-// ThresholdOf returns how much a process with that limit may hold before Admit refuses. The rest is room for the work that is never
-// refused, for garbage and for the page cache.
+// ThresholdOf returns how much a process with that limit may hold before Admit refuses anything. The rest is room for the work that is
+// never refused, for garbage and for the page cache.
 func ThresholdOf(limit int64) int64 { return limit - max(limit/4, min(limit/2, minWorkingRoom)) }
 
 // Threshold is ThresholdOf the limit.
 func (b *Budget) Threshold() int64 { return ThresholdOf(b.Limit()) }
 
+// thresholdFor lets the uses be refused in turn, so that a node that is full of partitions still accepts the clients that use them.
+func (b *Budget) thresholdFor(use Use) int64 {
+	limit := b.Limit()
+	first := ThresholdOf(limit)
+	switch use {
+	case Groups, Producers:
+		return first + (limit-first)/8
+	case Connections, Requests:
+		return first + (limit-first)/4
+	default:
+		return first
+	}
+}
+
 // InUse returns what the process holds, without garbage, as of the last collection. It includes the Java child.
 func (b *Budget) InUse() int64 {
 	r := b.meter.read()
+	if r.collections == 0 {
+		r.live = r.objects
+	}
 	return r.live + r.overhead + b.outside(r)
 }
 
@@ -46,7 +63,7 @@ type admission struct {
 	collections int64
 }
 
-// Admit returns a *LimitError if n more bytes of a client's new work would take the process beyond Threshold.
+// Admit returns a *LimitError if n more bytes of a client's new work would take the process beyond the threshold of that use.
 //
 // It judges by measuring the process, so it also sees memory that no use counts. Far from the threshold, most calls cost two
 // atomic operations. Near it, a call may wait for a collection, so that garbage is no reason to refuse.
@@ -60,19 +77,21 @@ func (b *Budget) Admit(use Use, n int64) error {
 	defer a.mu.Unlock()
 	a.credit.Store(0)
 	r := b.meter.read()
-	room := b.Threshold() - r.overhead - b.outside(r)
-	if spare := room - r.objects - n; spare >= 0 {
+	others := r.overhead + b.outside(r)
+	// All uses share the credit, so it comes from the lowest threshold.
+	if spare := b.Threshold() - others - r.objects - n; spare >= 0 {
 		a.minCharge.Store(spare / 8 / admissionsPerReading)
 		a.credit.Store(spare / 8)
 		return nil
 	}
 
-	if a.take(r, room, n) {
+	threshold := b.thresholdFor(use)
+	if a.take(r, threshold-others, n) {
 		return nil
 	}
-	if n <= b.Threshold() && a.collect(b.meter) {
+	if n <= threshold && a.collect(b.meter) {
 		r = b.meter.read()
-		if a.take(r, b.Threshold()-r.overhead-b.outside(r), n) {
+		if a.take(r, threshold-r.overhead-b.outside(r), n) {
 			return nil
 		}
 	}

@@ -34,7 +34,9 @@ type Budget struct {
 	accounts map[Use]*account // The map does not change after New.
 
 	// mapped is what Map has recorded.
-	mapped    atomic.Int64
+	mapped atomic.Int64
+	// kernel has the counters of CountKernel.
+	kernel    *account
 	collector atomic.Pointer[collector] // It is set while Tune runs.
 	admission admission
 	meter     meter
@@ -57,13 +59,15 @@ type account struct {
 	counters map[*func() int64]struct{}
 }
 
+func newAccount() *account { return &account{counters: map[*func() int64]struct{}{}} }
+
 // New returns a budget of limit bytes.
 func New(limit int64) *Budget { return newBudget(limit, FromSetting) }
 
 func newBudget(limit int64, source Source) *Budget {
-	b := &Budget{accounts: map[Use]*account{}, meter: runtimeMeter{}}
+	b := &Budget{accounts: map[Use]*account{}, kernel: newAccount(), meter: runtimeMeter{}}
 	for _, use := range Uses() {
-		b.accounts[use] = &account{counters: map[*func() int64]struct{}{}}
+		b.accounts[use] = newAccount()
 	}
 	b.divide(limit, source)
 	return b
@@ -163,8 +167,13 @@ func (a *account) grant(queue *semaphore.Weighted, weight, n int64) (release fun
 // Count adds what held returns to the bytes of a use, until stop is called. It is for memory that is not reserved.
 //
 // Admit calls the counters of Tails and Java, so these must take no lock that a caller of Admit may hold.
-func (b *Budget) Count(use Use, held func() int64) (stop func()) {
-	a := b.accounts[use]
+func (b *Budget) Count(use Use, held func() int64) (stop func()) { return b.accounts[use].count(held) }
+
+// CountKernel is Count for memory that the kernel holds for the process and cannot reclaim, such as that of sockets. It belongs to
+// no use. Admit calls held.
+func (b *Budget) CountKernel(held func() int64) (stop func()) { return b.kernel.count(held) }
+
+func (a *account) count(held func() int64) (stop func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.counters[&held] = struct{}{}
@@ -219,5 +228,5 @@ func (b *Budget) Map(n int64) (unmap func()) {
 // outside returns the memory under the limit that Go's runtime does not count.
 func (b *Budget) outside(r reading) int64 {
 	declared := b.mapped.Load() + b.accounts[Tails].held()
-	return max(declared, r.anonymous-r.total) + b.accounts[Java].held()
+	return max(declared, r.anonymous-r.total) + b.accounts[Java].held() + b.kernel.held()
 }
