@@ -4,45 +4,32 @@ package batch
 
 import (
 	"errors"
+	"io"
 	"math"
-	"runtime"
 	"sync"
-	"sync/atomic"
+
+	"github.com/klauspost/compress/snappy"
 )
 
 // maxPooled is the size up to which bodies are decompressed in memory; larger ones are read as a stream.
 const maxPooled = 4 << 20
 
-// A goroutine holds one of the slots while it decompresses a body to check it. So the memory for that depends on the
-// number of processors, not of clients, and the pooled zstd decoders suffice. The slots are mutexes because a channel or
-// a condition variable cannot be shared by testing/synctest bubbles.
-var (
-	slots    = make([]sync.Mutex, 2*runtime.GOMAXPROCS(0))
-	nextSlot atomic.Uint32
-	inflated = sync.Pool{New: func() any { return new([]byte) }}
-)
-
-func lockSlot() *sync.Mutex {
-	for i := range slots {
-		if slots[i].TryLock() {
-			return &slots[i]
-		}
-	}
-	slot := &slots[nextSlot.Add(1)%uint32(len(slots))]
-	slot.Lock()
-	return slot
-}
+var inflated = sync.Pool{New: func() any { return new([]byte) }}
 
 // errNeedsStream means that a body is too large for a pooled buffer, but may be within the limit.
 var errNeedsStream = errors.New("batch: the body must be read as a stream")
 
 // withBody calls use with the decompressed body of a compressed batch. The body is valid only during the call.
 func withBody(v View, limit int, use func(body []byte) error) error {
-	defer lockSlot().Unlock()
+	return withDecoded(v, limit, snappy.DecodeStrict, use)
+}
+
+func withDecoded(v View, limit int, decode snappyDecoder, use func(body []byte) error) error {
+	defer slots.take(maxPooled).release()
 	buf := inflated.Get().(*[]byte)
 	defer inflated.Put(buf)
 
-	body, err := decompressStrictly(v.Attributes().Codec(), (*buf)[:0], v.Records(), min(limit, maxPooled))
+	body, err := decompress(v.Attributes().Codec(), (*buf)[:0], v.Records(), min(limit, maxPooled), decode)
 	*buf = body
 	if errors.Is(err, ErrTooLarge) && limit > maxPooled {
 		return errNeedsStream
@@ -51,6 +38,47 @@ func withBody(v View, limit int, use func(body []byte) error) error {
 		return err
 	}
 	return use(body)
+}
+
+// WithBody calls use with the uncompressed records, which are valid only during the call. Unlike Body, it waits until the memory
+// limit has room for them, so it suits work that any number of clients can cause. use must not wait, and must not call Validate,
+// CheckRecords or WithBody.
+func (v View) WithBody(use func(body []byte) error) error {
+	if v.Attributes().Codec() == None {
+		return use(v.Records())
+	}
+	err := withDecoded(v, DefaultMaxInflated, snappy.Decode, use)
+	if !errors.Is(err, errNeedsStream) {
+		return err
+	}
+
+	defer largeSlots.take(largeBodyBytes).release()
+	body, err := wholeBody(v, DefaultMaxInflated)
+	if err != nil {
+		return err
+	}
+	return use(body)
+}
+
+// wholeBody is Body for a large body. It measures the body first, because a buffer that grows takes more than twice its size, and
+// zstd would take the whole limit. One of largeSlots is held.
+func wholeBody(v View, limit int) ([]byte, error) {
+	codec := v.Attributes().Codec()
+	if codec == Snappy {
+		return v.Body(nil, limit)
+	}
+	in, done, err := inflater(codec, v.Records(), limit)
+	if err != nil {
+		return nil, err
+	}
+	size, err := io.Copy(io.Discard, in)
+	done()
+	if err != nil {
+		return nil, err
+	}
+
+	// The spare byte lets the decoders find the end without growing the buffer.
+	return v.Body(make([]byte, 0, size+1), min(int(size)+1, limit))
 }
 
 // CheckRecords reads the records of a stored batch in bounded memory, and returns their largest timestamp, which the header
@@ -68,8 +96,7 @@ func (v View) CheckRecords() (maxTimestamp int64, err error) {
 		err = withBody(v, rules.MaxInflated, read)
 	}
 	if errors.Is(err, errNeedsStream) {
-		largeBatch.Lock()
-		defer largeBatch.Unlock()
+		defer largeSlots.take(largeBodyBytes).release()
 		w, err = walkLarge(v, &rules)
 	}
 

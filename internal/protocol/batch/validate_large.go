@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"sync"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
@@ -15,7 +14,7 @@ import (
 )
 
 // A batch of a few kilobytes may decompress to gigabytes. Bodies of more than maxPooled bytes are
-// therefore validated as a stream, one batch at a time for the whole process, in memory that does
+// therefore validated as a stream, as many at a time as largeSlots allows, in memory that does
 // not depend on their size: a few buffers and the decoder's window.
 //
 // Differs from Kafka: such a batch must not exceed MaxInflated, and not rebuildMax if it has to be
@@ -27,13 +26,9 @@ const (
 	streamBuffer  = 64 << 10
 )
 
-// largeBatch is held while a large body is validated.
-var largeBatch sync.Mutex
-
 // validateLarge is the second part of Validate for a body of more than maxPooled bytes.
 func validateLarge(v View, target Codec, r *Rules) (View, Info, error) {
-	largeBatch.Lock()
-	defer largeBatch.Unlock()
+	defer largeSlots.take(largeBodyBytes).release()
 	source := v.Attributes().Codec()
 	w, err := walkLarge(v, r)
 	if err != nil {
@@ -42,14 +37,14 @@ func validateLarge(v View, target Codec, r *Rules) (View, Info, error) {
 	if source == target && w.numbered {
 		return v, stamp(v, r, w), nil
 	}
-	body, err := v.Body(nil, min(r.MaxInflated, rebuildMax))
+	body, err := wholeBody(v, min(r.MaxInflated, rebuildMax))
 	if err != nil {
 		return nil, Info{}, err
 	}
 	return rebuild(v, body, target, r, w)
 }
 
-// walkLarge is walk for a compressed batch that is read as a stream. largeBatch is held.
+// walkLarge is walk for a compressed batch that is read as a stream. One of largeSlots is held.
 func walkLarge(v View, r *Rules) (walked, error) {
 	in, done, err := inflater(v.Attributes().Codec(), v.Records(), r.MaxInflated)
 	if err != nil {

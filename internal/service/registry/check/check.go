@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,7 +21,6 @@ import (
 const (
 	syncTimeout     = time.Second
 	maxRecordErrors = 100
-	maxPooled       = 4 << 20
 	maxRecent       = 32 // The schemas of a batch are searched in turn.
 )
 
@@ -33,8 +31,6 @@ type Registry interface {
 }
 
 var errNotRegistered = errors.New("is not registered")
-
-var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // Unavailable returns an error after which producers send the batch again.
 func Unavailable(cause error) error { return unavailable{cause} }
@@ -47,20 +43,8 @@ func (e unavailable) Unwrap() error { return kerr.NotEnoughReplicas }
 // Batch returns *batch.RecordErrors if records fail the checks. Before it calls
 // a schema unknown, it waits up to a second for the registry's latest state.
 func Batch(r Registry, topic string, checks config.SchemaChecks, v batch.View) error {
-	body := v.Records()
-	if v.Attributes().Codec() != batch.None {
-		buffer := buffers.Get().(*[]byte)
-		defer buffers.Put(buffer)
-		var err error
-		if body, err = v.Body(*buffer, 0); err != nil {
-			return err
-		}
-		if cap(body) <= maxPooled {
-			*buffer = body
-		}
-	}
 	if state := r.State(); state != nil {
-		if unknown, err := records(state, topic, checks, body, v.Count()); !unknown {
+		if unknown, err := batchAt(state, topic, checks, v); !unknown {
 			return err
 		}
 	}
@@ -69,8 +53,17 @@ func Batch(r Registry, topic string, checks config.SchemaChecks, v batch.View) e
 	if err := r.Sync(ctx); err != nil {
 		return Unavailable(err)
 	}
-	_, err := records(r.State(), topic, checks, body, v.Count())
+	_, err := batchAt(r.State(), topic, checks, v)
 	return err
+}
+
+// batchAt checks a batch against one state. Each check decompresses it, so that it takes no memory while it waits for the registry.
+func batchAt(state *subjects.State, topic string, checks config.SchemaChecks, v batch.View) (unknown bool, err error) {
+	err = v.WithBody(func(body []byte) (err error) {
+		unknown, err = records(state, topic, checks, body, v.Count())
+		return err
+	})
+	return unknown, err
 }
 
 // records also reports whether a schema was unknown.

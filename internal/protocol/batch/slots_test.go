@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package batch
+
+import (
+	"bytes"
+	"testing"
+)
+
+func TestSlotsFollowTheShare(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		share, size int64
+		want        int
+	}{{15 << 20, maxPooled, 1}, {60 << 20, maxPooled, 7}, {1 << 30, maxPooled, 64}, {15 << 20, largeBodyBytes, 1}, {1 << 30, largeBodyBytes, 8}} {
+		if got := len(make(slotSet, 64).usable(c.share, c.size)); got != c.want {
+			t.Errorf("a share of %d MiB has %d slots of %d MiB, want %d", c.share>>20, got, c.size>>20, c.want)
+		}
+	}
+}
+
+func TestWithBodyTakesTheSizeOfTheBody(t *testing.T) {
+	t.Parallel()
+	for _, codec := range codecs {
+		for _, size := range []int{100, maxPooled + 1} {
+			v := stamped(t, codec, func(b *Builder) { b.Append(now, nil, make([]byte, size)) }, now+1)
+			want, err := v.Body(nil, 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			err = v.WithBody(func(body []byte) error {
+				if !bytes.Equal(body, want) || cap(body) > 2*maxPooled {
+					t.Errorf("%v: %d bytes in a buffer of %d, want the %d of Body in at most 8 MiB", codec, len(body), cap(body), len(want))
+				}
+				if codec != None && DecompressionBytes() < maxPooled {
+					t.Errorf("%v: %d bytes are counted, want a slot", codec, DecompressionBytes())
+				}
+				return nil
+			})
+			if err != nil {
+				t.Errorf("%v, %d bytes: %v, want no error", codec, size, err)
+			}
+		}
+	}
+}
