@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"runtime"
 	"sort"
 	"sync"
 
@@ -34,6 +35,8 @@ type Config struct {
 	Errors func(key, code int16, n int)
 	// Memory bounds the memory for requests; nil: its own.
 	Memory *Memory
+	// Responses bounds the memory for large responses; nil: its own.
+	Responses *Responses
 	// Quotas limit clients; nil: none.
 	Quotas *Quotas
 	// Listeners returns the kinds of the listener with the given name; nil: all kinds.
@@ -51,7 +54,7 @@ type Config struct {
 
 // API has the table from API key to versions and handler. It is a wire.Handler.
 //
-// Concurrency: after New only the pools and Memory change.
+// Concurrency: after New only the pools, Memory and Responses change.
 type API struct {
 	cfg         Config
 	routes      [maxKey + 1]*Route
@@ -73,6 +76,9 @@ const maxPrivate = 32
 func New(cfg Config, families ...[]Route) (*API, error) {
 	if cfg.Memory == nil {
 		cfg.Memory = NewMemory(0)
+	}
+	if cfg.Responses == nil {
+		cfg.Responses = NewResponses(memoryDefault, runtime.GOMAXPROCS(0))
 	}
 	a := &API{cfg: cfg}
 	a.errorCounts.report = cfg.Errors
@@ -199,6 +205,7 @@ func (a *API) Serve(ctx context.Context, q *wire.Request) (wire.Reply, wire.Pend
 			c = new(Call)
 		}
 		*c = a.callOf(q, by)
+		c.keepIfPrivileged()
 		if a.cfg.Quotas.limitsTime() {
 			c.watch.start()
 		}
@@ -214,6 +221,7 @@ func (a *API) Serve(ctx context.Context, q *wire.Request) (wire.Reply, wire.Pend
 		return r.raw(ctx, c, q.Body)
 	}
 	c := a.callOf(q, by)
+	c.keepIfPrivileged()
 	return a.serveTyped(ctx, r, &c, q.Body), nil
 }
 
@@ -262,6 +270,13 @@ func (a *API) serveTyped(ctx context.Context, r *Route, c *Call, raw []byte) wir
 		// A request that may wait for long holds no memory reservation.
 		a.cfg.Memory.release(held)
 		held = 0
+	}
+	if r.describesState(req) {
+		end, err := a.cfg.Responses.begin(ctx, r.Key)
+		if err != nil {
+			return closeFor(ctx, err)
+		}
+		defer end()
 	}
 	if a.cfg.Quotas.limitsTime() {
 		c.watch.start()
@@ -317,7 +332,10 @@ func (a *API) encode(c *Call, resp kmsg.Response) wire.Reply {
 		return wire.Reply{None: true, Close: true, Why: fmt.Sprintf("%T has a string of more than 32767 bytes", resp)}
 	}
 	b.b = encoded
-	return wire.Reply{Body: b.b, Flexible: resp.IsFlexible() && c.Key != int16(kmsg.ApiVersions), Owner: b}
+	if len(encoded) > uncountedClaim {
+		b.counted = a.cfg.Responses.count(int64(cap(encoded)))
+	}
+	return wire.Reply{Body: b.b, Flexible: resp.IsFlexible() && c.Key != int16(kmsg.ApiVersions), Counted: true, Owner: b}
 }
 
 // errorResponse returns a response with err as its top-level error, or nil if the response has no
@@ -345,6 +363,8 @@ type body struct {
 	a    *API
 	b    []byte
 	held int64 // reservation of Memory
+	// counted is what it has added to Responses.
+	counted int64
 }
 
 // maxPooledBody is the largest buffer that is kept in a pool.
@@ -361,7 +381,8 @@ func (a *API) body() *body {
 // Release returns the body to the pool.
 func (b *body) Release() {
 	b.a.cfg.Memory.release(b.held)
-	b.held = 0
+	b.a.cfg.Responses.release(b.counted)
+	b.held, b.counted = 0, 0
 	if cap(b.b) <= maxPooledBody {
 		b.a.replies.Put(b)
 	}

@@ -100,6 +100,8 @@ type Route struct {
 	Denied func(c *Call, body []byte) []byte
 	// offered tells whether ApiVersions returns the key at present; nil: always. It is served either way.
 	offered func() bool
+	// isSmall replaces the rule of describesState for this route. It may be nil.
+	isSmall func(kmsg.Request) bool
 	// quick: the handler does not block; it may return a wire.Pending. See wire.Kind.
 	quick bool
 	// access is set by New.

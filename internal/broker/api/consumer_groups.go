@@ -79,9 +79,10 @@ func (g *ConsumerGroups) beat(
 	if rights := c.rights.Quiet(); rights != nil {
 		who.MayDescribe = func(topic string) bool { return rights.May(acl.Topic, acl.Describe, topic) }
 	}
-	reply, err := g.Groups.Shards.Write(ctx, p, func(s *group.Shard, now time.Time, _ coord.Ticket) coord.Result {
+	beat := func(s *group.Shard, now time.Time, _ coord.Ticket) coord.Result {
 		return s.ConsumerHeartbeat(now, req, who)
-	})
+	}
+	reply, err := g.Groups.Shards.Write(ctx, p, g.Groups.Admit.joining(req.Group, req.MemberEpoch == 0, beat))
 	var refused *apierror.Error
 	switch {
 	case errors.As(err, &refused): // by the group, with a message

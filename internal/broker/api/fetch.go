@@ -70,6 +70,8 @@ type FetchConfig struct {
 	RemoteWait func() time.Duration
 	// Inner tells whether replicas may fetch from a listener; nil: from all.
 	Inner func(listener string) bool
+	// WaitingPartitions bounds the partitions of all waiting fetches, of about 300 bytes each. Further requests are answered at once.
+	WaitingPartitions int
 }
 
 // Fetch serves Fetch requests.
@@ -92,6 +94,9 @@ func NewFetch(cfg FetchConfig) *Fetch {
 	}
 	if cfg.Memory == nil {
 		cfg.Memory = NewMemory(0)
+	}
+	if cfg.WaitingPartitions <= 0 {
+		cfg.WaitingPartitions = defaultWaitingPartitions
 	}
 	if cfg.Sessions == nil {
 		cfg.Sessions = NewSessions(1000)
@@ -228,6 +233,7 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 	s.request.rack = nil
 	s.startQuota(c)
 	if q.replica >= 0 {
+		c.keepIfMay(acl.ClusterAction)
 		reply, pending := f.serveReplica(ctx, c, s)
 		if c.watch.on {
 			f.cfg.Quotas.chargeExempt(c.watch.read(), time.Now())

@@ -35,7 +35,7 @@ const (
 	initialEpoch = 0
 	// sessionEviction is how long a session must be unused before any other may evict it.
 	sessionEviction = 2 * time.Minute
-	// maxSessionPartitions bounds the partitions of all sessions together.
+	// maxSessionPartitions bounds the partitions of all sessions together, unless LimitPartitions is called.
 	// Differs from Kafka, which has no bound. Beyond it a client gets no session, and sends
 	// full requests.
 	maxSessionPartitions = 200_000
@@ -110,7 +110,8 @@ func (p *sessionPartition) unlink() {
 
 // Sessions is the cache of fetch sessions.
 type Sessions struct {
-	max int
+	max           int
+	maxPartitions int
 
 	mu         sync.Mutex
 	byID       map[int32]*fetchSession
@@ -121,8 +122,11 @@ type Sessions struct {
 // NewSessions returns a cache with the given number of slots
 // (max.incremental.fetch.session.cache.slots).
 func NewSessions(slots int) *Sessions {
-	return &Sessions{max: slots, byID: map[int32]*fetchSession{}}
+	return &Sessions{max: slots, maxPartitions: maxSessionPartitions, byID: map[int32]*fetchSession{}}
 }
+
+// LimitPartitions sets the bound of the partitions of all sessions. It is called before the first request.
+func (c *Sessions) LimitPartitions(n int) { c.maxPartitions = n }
 
 // SessionStats are the cache's metrics.
 type SessionStats struct {
@@ -200,14 +204,14 @@ func (c *Sessions) create(now time.Time, privileged, usesIDs bool, parts []fetch
 // fitsLocked tells whether the cache has room for more partitions. It evicts sessions that have
 // been unused for sessionEviction, as far as necessary.
 func (c *Sessions) fitsLocked(now time.Time, more int) bool {
-	if c.partitions+more <= maxSessionPartitions {
+	if c.partitions+more <= c.maxPartitions {
 		return true
 	}
 	for _, s := range c.byID {
 		if now.Sub(s.lastUsed) > sessionEviction {
 			c.removeLocked(s)
 			c.evictions++
-			if c.partitions+more <= maxSessionPartitions {
+			if c.partitions+more <= c.maxPartitions {
 				return true
 			}
 		}

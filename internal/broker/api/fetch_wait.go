@@ -14,7 +14,7 @@ import (
 // for the response.
 func (s *fetchState) awaitRecords(wait time.Duration) *fetchWait {
 	n := int64(len(s.partitions))
-	if s.f.waitingPartitions.Add(n) > maxWaitingPartitions {
+	if s.f.waitingPartitions.Add(n) > int64(s.f.cfg.WaitingPartitions) {
 		// Differs from Kafka, which has no such limit: the client gets an empty response.
 		s.f.waitingPartitions.Add(-n)
 		return nil
@@ -35,7 +35,7 @@ func (s *fetchState) awaitRecords(wait time.Duration) *fetchWait {
 		}
 	}
 	s.releaseRecords()
-	// Waiting requests hold no memory reservation; maxWaitingPartitions bounds them.
+	// Waiting requests hold no memory reservation; FetchConfig.WaitingPartitions bounds them.
 	s.f.cfg.Memory.release(s.reservedMemory)
 	s.reservedMemory = 0
 	s.quota.watch.pause()
@@ -43,9 +43,8 @@ func (s *fetchState) awaitRecords(wait time.Duration) *fetchWait {
 	return w
 }
 
-// maxWaitingPartitions bounds the partitions of all waiting fetches, of about 300 bytes each.
-// Further requests are answered at once.
-const maxWaitingPartitions = 200_000
+// defaultWaitingPartitions is the default of FetchConfig.WaitingPartitions.
+const defaultWaitingPartitions = 200_000
 
 // fetchWait is a consumer's fetch that waits for min bytes or max wait. It is not pooled,
 // because a late Wake would reach another request.

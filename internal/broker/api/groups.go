@@ -61,6 +61,9 @@ type Groups struct {
 	Admission *Admission
 	Logs      Finder
 
+	// Admit refuses new groups, and new members of large ones. It may be nil.
+	Admit Admit
+
 	// BeforeDelete deletes what a group has at other coordinators, and ShareLoadProblems lists the problems
 	// of this broker's share coordinators. Both may be nil.
 	BeforeDelete      func(ctx context.Context, group string) error
@@ -251,9 +254,8 @@ func (g *Groups) joined(ctx context.Context, c *Call, req *kmsg.JoinGroupRequest
 		return nil, kerr.InvalidSessionTimeout
 	}
 	who := classic.Caller{ClientID: c.ClientID, Host: c.Host(), NewID: g.NewID()}
-	reply, err := g.write(ctx, req.Group, func(s *group.Shard, now time.Time, t coord.Ticket) coord.Result {
-		return s.Join(now, t, req, who)
-	})
+	join := func(s *group.Shard, now time.Time, t coord.Ticket) coord.Result { return s.Join(now, t, req, who) }
+	reply, err := g.write(ctx, req.Group, g.Admit.joining(req.Group, req.MemberID == "", join))
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,8 @@ import (
 // Concurrency: no other lock is taken while mu is held. Each waiting claim has a channel.
 type Memory struct {
 	limit int64
+	// largestRequest is the most that one request may need. One that needs more than largestClaim gets that, and so runs alone.
+	largestRequest int64
 
 	mu     sync.Mutex // guards what follows
 	used   int64
@@ -41,7 +43,21 @@ func NewMemory(bytes int64) *Memory {
 	if bytes <= 0 {
 		bytes = memoryDefault
 	}
-	return &Memory{limit: bytes}
+	return &Memory{limit: bytes, largestRequest: bytes / 4 * 3}
+}
+
+// newMemoryPart returns a Memory that accepts the same requests as one of the default size, however small it is.
+func newMemoryPart(bytes int64) *Memory {
+	m := NewMemory(bytes)
+	m.largestRequest = max(m.largestRequest, memoryDefault/4*3)
+	return m
+}
+
+// bytes returns what is claimed.
+func (m *Memory) bytes() int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.used
 }
 
 // Short tells whether requests wait for memory. Connections that hold memory without progress
@@ -56,7 +72,7 @@ func (m *Memory) Short() bool {
 func (m *Memory) largestClaim() int64 { return m.limit / 4 * 3 }
 
 // fits tells whether a claim of n bytes can be granted.
-func (m *Memory) fits(n int64) bool { return n <= m.largestClaim() }
+func (m *Memory) fits(n int64) bool { return n <= m.largestRequest }
 
 // acquire claims n bytes, and waits until they are available. It returns the number of bytes to
 // release.
@@ -64,6 +80,7 @@ func (m *Memory) acquire(ctx context.Context, n int64) (int64, error) {
 	if n <= uncountedClaim {
 		return 0, nil
 	}
+	n = min(n, m.largestClaim())
 	line := 0
 	if n > largeClaim {
 		line = 1

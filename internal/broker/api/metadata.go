@@ -58,10 +58,31 @@ type Creator interface {
 
 // Routes returns the routes of these requests.
 func (m *Metadata) Routes() []Route {
-	return []Route{
-		On(kmsg.Metadata, 0, 13, m.metadata),
-		On(kmsg.DescribeTopicPartitions, 0, 0, m.describe),
+	metadata := On(kmsg.Metadata, 0, 13, m.metadata)
+	metadata.isSmall = func(req kmsg.Request) bool { return m.namesFewPartitions(req.(*kmsg.MetadataRequest)) }
+	return []Route{metadata, On(kmsg.DescribeTopicPartitions, 0, 0, m.describe)}
+}
+
+// fewPartitions is the most for which a response takes about as much memory as its connection.
+const fewPartitions = 256
+
+// namesFewPartitions spares most producers and consumers the wait behind the requests for all topics.
+func (m *Metadata) namesFewPartitions(req *kmsg.MetadataRequest) bool {
+	if req.Topics == nil || (req.Version == 0 && len(req.Topics) == 0) {
+		return false
 	}
+
+	img, partitions := m.Images.Image(), 0
+	for _, q := range req.Topics {
+		t := img.TopicByID(q.TopicID)
+		if t == nil && q.Topic != nil {
+			t = img.Topic(*q.Topic)
+		}
+		if t != nil {
+			partitions += t.Len()
+		}
+	}
+	return partitions <= fewPartitions
 }
 
 func (m *Metadata) metadata(ctx context.Context, c *Call, req *kmsg.MetadataRequest) (kmsg.Response, error) {

@@ -84,6 +84,9 @@ func (g *Groups) commitOffsets(ctx context.Context, c *Call, req *kmsg.OffsetCom
 	}
 	time.Sleep(g.linger.delay(time.Now(), req.Group, req.MemberID))
 	reply, err := g.write(ctx, req.Group, func(s *group.Shard, now time.Time, _ coord.Ticket) coord.Result {
+		if err := g.Admit.commitRefusal(s, req.Group); err != nil {
+			return coord.Result{Err: err}
+		}
 		return s.Commit(now, &good)
 	})
 	if ctx.Err() != nil && err != nil {

@@ -126,6 +126,9 @@ func (g *Groups) writeInTxn(ctx context.Context, c *Call, req *kmsg.TxnOffsetCom
 		return nil, err
 	}
 	reply, err := g.write(ctx, req.Group, func(s *group.Shard, now time.Time, _ coord.Ticket) coord.Result {
+		if err := g.Admit.commitRefusal(s, req.Group); err != nil {
+			return coord.Result{Err: err}
+		}
 		return s.TxnCommit(now, req, guard)
 	})
 	if err != nil {

@@ -69,6 +69,7 @@ type ProduceConfig struct {
 	Memory     *Memory      // shared by all request families; nil: its own
 	Quotas     *Quotas      // nil: none
 	Admission  *Admission   // verifies transactions; nil: none are verified
+	Admit      Admit        // refuses new producers; may be nil
 	// Failed is called for errors that are none of Kafka's. May be nil.
 	Failed func(c *Call, err error)
 	// Errors counts the partitions that were not appended, by error code. May be nil.
@@ -120,6 +121,9 @@ func (p *Produce) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, 
 	if l := p.cfg.Quotas; l != nil && (l.Produce.Enabled() || l.Request.Enabled()) {
 		s.throttle = max(s.throttle, throttleMillis(l.throttleProduce(c, q.acks)))
 	}
+	if s.noMemory != nil {
+		return s.lastReply(waits, q.acks), nil
+	}
 	if q.acks == 0 {
 		failed := s.failed
 		s.Release()
@@ -134,6 +138,25 @@ func (p *Produce) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, 
 		}
 	}
 	return s.reply(), nil
+}
+
+// lastReply closes the connection after the refusal of a new producer. Its next batches may be on their way, and a partition
+// without state for it would accept them out of order.
+func (s *produceState) lastReply(waits bool, acks int16) wire.Reply {
+	why := s.noMemory.Error()
+	if waits || acks == 0 {
+		var commit replica.Commit
+		for i := range s.results {
+			commit = commit.Join(s.results[i].result.Uncommitted)
+		}
+		commit.Request() // Nobody else would start the commit of what was appended.
+		s.Release()
+		return wire.Reply{None: true, Close: true, Why: why}
+	}
+
+	reply := s.reply()
+	reply.Close, reply.Why = true, why
+	return reply
 }
 
 // appendAll appends the batches of all partitions. It tells whether a commit must be awaited.
@@ -187,6 +210,12 @@ func (s *produceState) appendAll(ctx context.Context, c *Call, q *produceRequest
 			}
 			if badAcks && err == nil { // as in Kafka, after the errors above
 				err = cmp.Or(formatError(records, o.NoZstd), error(kerr.InvalidRequiredAcks))
+			}
+			if err == nil && s.noMemory == nil {
+				s.noMemory = s.p.cfg.Admit.producerRefusal(c, records)
+			}
+			if err == nil {
+				err = s.noMemory
 			}
 			if err == nil {
 				waits = s.appendPartition(c, part, r, records, q.acks, o) || waits

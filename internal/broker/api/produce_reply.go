@@ -22,6 +22,8 @@ type produceState struct {
 	guards         []txnGuard // by result; nil if no partition needs one
 	failed         bool
 	body           []byte
+	// noMemory is the refusal of a new producer. It is also the error of all later partitions of the request.
+	noMemory error
 }
 
 type produceTopicResult struct {
@@ -55,6 +57,7 @@ func (s *produceState) Release() {
 	clear(s.results)
 	clear(s.leaders)
 	s.reservedMemory, s.failed, s.guards = 0, false, nil
+	s.noMemory = nil
 	s.names, s.topics, s.results, s.leaders, s.body = s.names[:0], s.topics[:0], s.results[:0], s.leaders[:0], s.body[:0]
 	if cap(s.results) <= 4096 && cap(s.body) <= maxPooledBody {
 		s.p.pool.Put(s)

@@ -5,6 +5,7 @@ package api
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -75,6 +76,7 @@ func (p *Producers) active(rp *kmsg.DescribeProducersResponseTopicPartition, top
 		return err
 	}
 	states, err := part.Producers()
+	rp.ActiveProducers = slices.Grow(rp.ActiveProducers, len(states))
 	for _, s := range states {
 		a := kmsg.NewDescribeProducersResponseTopicPartitionActiveProducer()
 		a.ProducerID = s.ProducerID

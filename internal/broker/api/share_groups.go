@@ -60,7 +60,13 @@ type shareDecision func(g *sharegroup.Group, now time.Time) coord.Result
 // decide runs a decision on the group's partition. The group's own errors keep their messages.
 func (g *ShareGroups) decide(ctx context.Context, id string, create bool, decide shareDecision) (any, error) {
 	reply, err := g.Groups.write(ctx, id, func(s *group.Shard, now time.Time, t coord.Ticket) coord.Result {
-		r := s.DecideShare(id, create, func(sg *sharegroup.Group) coord.Result { return decide(sg, now) })
+		var r coord.Result
+		if create {
+			r.Err = g.Groups.Admit.joinRefusal(s, id)
+		}
+		if r.Err == nil {
+			r = s.DecideShare(id, create, func(sg *sharegroup.Group) coord.Result { return decide(sg, now) })
+		}
 		if r.Err != nil {
 			return coord.Result{Answers: []coord.Answer{{To: t, Reply: r.Err}}}
 		}

@@ -71,6 +71,11 @@ func (g *StreamsGroups) decide(ctx context.Context, id string, invalid error, op
 func (g *StreamsGroups) heartbeat(ctx context.Context, c *Call, req *kmsg.StreamsGroupHeartbeatRequest) (kmsg.Response, error) {
 	who := streams.Caller{ClientID: c.ClientID, Host: c.Host()}
 	reply, err := g.decide(ctx, req.Group, streams.Validate(req, plan.CheckName), func(s *group.Shard, now time.Time) coord.Result {
+		if req.MemberEpoch == 0 {
+			if err := g.Groups.Admit.joinRefusal(s, req.Group); err != nil {
+				return coord.Result{Err: err}
+			}
+		}
 		return s.StreamsHeartbeat(now, req, who)
 	})
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/broker/coord"
 	"gregor/internal/broker/coord/txn"
 	"gregor/internal/protocol/apierror"
@@ -58,6 +59,8 @@ type Txns struct {
 	// Pending returns the partitions that have no marker yet, of a transaction in PrepareCommit
 	// or PrepareAbort; false if they are unknown.
 	Pending func(id string) ([]txn.Partition, bool)
+	// Admit refuses new transactional ids. It may be nil.
+	Admit Admit
 }
 
 // TxnShards runs operations on the partitions that this broker coordinates.
@@ -168,6 +171,12 @@ func (x *Txns) initProducer(ctx context.Context, c *Call, req *kmsg.InitProducer
 	}
 	in := txn.Init{ID: *req.TransactionalID, TimeoutMillis: req.TransactionTimeoutMillis, Expected: expected}
 	reply, err := x.write(ctx, in.ID, func(s *txn.Shard, now time.Time, _ coord.Ticket, next int64) coord.Result {
+		if !s.Has(in.ID) {
+			if err := x.Admit.refusal(kerr.ThrottlingQuotaExceeded, memory.Producers, txn.IDBytes); err != nil {
+				return coord.Result{Err: err}
+			}
+		}
+
 		in.NewProducer = next
 		return s.Init(now, in)
 	})

@@ -83,6 +83,7 @@ func (n *Node) checkSettings() error {
 	for _, w := range n.cfg.Settings.Warnings() {
 		n.log.Warn("configuration", "warning", w)
 	}
+	n.server.account.logLimit()
 	if err := authz.CheckNodeRights(n.live.Broker()); err != nil {
 		return err
 	}
@@ -131,7 +132,7 @@ func (n *Node) startControl(ctx context.Context) error {
 		return err
 	}
 	n.control.start()
-	n.coordination.startCreator(api.WithoutWaits(api.Audited(n.control.client, n.audit.Log(), n)))
+	n.coordination.startCreator(api.WithoutWaits(api.Audited(n.admitPartitions(n.control.client), n.audit.Log(), n)))
 	n.quorum.startVoterChanges(n.control.registerController)
 	n.control.startBalancer()
 	if n.live.Broker().Security.Authorizer {

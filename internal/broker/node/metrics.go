@@ -9,12 +9,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"gregor/internal/broker/node/metrics"
+	"gregor/internal/broker/node/report"
 	"gregor/internal/diagnose"
 )
 
 // registerMetrics registers the node's metrics. They are counted even if they are not served over HTTP.
 func (n *Node) registerMetrics() {
 	n.registry.MustRegister(n.metrics, metrics.NewLinks(n.replicas.links), metrics.NewTails(n.dirs.Tails()))
+	n.registry.MustRegister(metrics.NewMemory(report.Memory))
 	n.registerEssential(metrics.NewCauses(n.causes, n.conditionCauses))
 	n.registerEssential(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	n.metrics.Observe(n.metricSources())

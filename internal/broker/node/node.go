@@ -12,7 +12,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/base/memory"
 	"gregor/internal/base/objstore"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/access/custom"
@@ -155,10 +154,6 @@ const (
 // New makes a Node. It opens no files or connections.
 func New(cfg Config) *Node {
 	cfg = cfg.withDefaults()
-	if limit := cfg.Settings.Broker().MemoryBytes; limit > 0 {
-		memory.Process().SetLimit(limit)
-	}
-
 	n := &Node{cfg: cfg, live: config.NewLive(cfg.Settings), state: newLifecycle()}
 	n.logs = loggers.New(cfg.Log, level(n.live.Broker().LogLevel),
 		logNode, logController, logStorage, logQuorum, logWire, logCoord, logAPI, logCleaner, logClients, logReplica)
@@ -167,6 +162,7 @@ func New(cfg Config) *Node {
 	n.metrics = metrics.New()
 	n.registry = prometheus.NewRegistry()
 	n.server = &server{env: n.env(), listeners: network.NewListeners(n.live, cfg.Listen, n.state.fail, n.log)}
+	n.server.account = newMemoryAccount(n.live.Broker().MemoryBytes, n.log)
 
 	rules := customrules.New(cfg.Rules, cfg.Settings.Audit().Topic, n.log)
 	n.makeSecurity(rules)

@@ -3,6 +3,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"slices"
@@ -23,7 +24,8 @@ type server struct {
 	handler   *network.StartupHandler
 	wire      *wire.Server
 	api       *api.API // all requests
-	memory    *api.Memory
+	account   *memoryAccount
+	memory    *api.RequestMemory
 	logins    *api.SASL
 	sessions  *api.Sessions // of fetches
 }
@@ -44,12 +46,14 @@ func (s *server) start(first *api.API, a *authn.Authenticator, limits *quotas.Se
 	s.wire = wire.NewServer(wire.Config{
 		Handler: handler, Kind: s.handler.Kind,
 		Secure: a.Secure, NeedsLogin: a.NeedsLogin, MaxLoginBytes: b.Security.MaxReceiveBytes,
-		MaxRequestBytes: b.Network.MaxRequestBytes, BufferBytes: max(b.Network.MaxQueuedBytes, 0),
+		MaxRequestBytes: b.Network.MaxRequestBytes, BufferBytes: cmp.Or(max(b.Network.MaxQueuedBytes, 0), s.memory.Buffers),
+		Admit:      s.account.admit,
 		IdleAfter:  b.Network.IdleTimeout,
 		SendBuffer: max(b.Network.SendBuffer, 0), ReceiveBuffer: max(b.Network.ReceiveBuffer, 0),
 		Short: s.memory.Short, ConnectionQuota: limits.Connection, Delayed: limits.Delay,
 		Events: network.Events(s.logs.Logger(logWire), s.metrics.SessionExpired), Metrics: s.metrics,
 	})
+	s.countMemory()
 	s.wire.SetLimits(network.Limits(b))
 	s.live.Subscribe(func(_, now *config.Broker) { s.wire.SetLimits(network.Limits(now)) })
 	s.listeners.Serve(s.wire)
@@ -80,6 +84,7 @@ func (s *server) close(ctx context.Context) {
 		_ = s.wire.Close(ctx) // An error means that requests were cancelled.
 	}
 	s.listeners.Wait()
+	s.account.close()
 }
 
 // inner tells whether a listener is for connections between nodes.

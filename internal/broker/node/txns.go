@@ -112,9 +112,10 @@ func (co *coordination) sendMarkers(
 }
 
 // txnFamilies are the requests of transactions.
-func (co *coordination) txnFamilies(ids *controllerapi.ProducerIDs) (*api.Admission, [][]api.Route) {
+func (co *coordination) txnFamilies(ids *controllerapi.ProducerIDs, admit api.Admit) (*api.Admission, [][]api.Route) {
 	b := co.live.Broker()
 	txns := &api.Txns{Shards: co.txns, Cluster: co.topics, Topics: co.topics, IDs: ids, AddWait: b.Txn.AddWait, Pending: co.markers.Pending}
+	txns.Admit = admit
 	txns.WriteRefusal = func(topic string) error { return replica.ImportRefusal(topic, co.image.Load().ImportOf(topic)) }
 	admission := &api.Admission{
 		Cluster: co.topics, Self: b.NodeID, Here: txns, Enabled: co.verifies, Timeout: b.RequestTimeout,

@@ -5,6 +5,8 @@ package wire
 import (
 	"sync"
 	"sync/atomic"
+
+	"gregor/internal/base/memory"
 )
 
 // classes are the sizes of buffers. Connections normally use 64 KiB, enough for many small frames
@@ -12,20 +14,26 @@ import (
 // (1,048,588).
 var classes = [...]int{
 	512, 4 << 10, 16 << 10, connBuffer,
-	128 << 10, 256 << 10, 512 << 10, 1088 << 10, 2 << 20, 4 << 20, 8 << 20, 16 << 20,
+	128 << 10, 256 << 10, 512 << 10, 1088 << 10, 2 << 20, 4 << 20, 8 << 20, largestPooled,
 }
 
 const (
 	connBuffer = 64 << 10
+	// largestPooled is the last of the classes.
+	largestPooled = 16 << 20
 )
 
 // unpooled is the class of a buffer that does not belong to the pool.
 const unpooled = -2
 
+// mapped is the class of a buffer within the budget that is larger than all classes.
+const mapped = -3
+
 // buffer is a buffer of a pool. class is an index of classes, or -1 for a huge buffer.
 type buffer struct {
 	b     []byte
 	class int
+	unmap func() // It is set if b is outside the heap.
 }
 
 // pool has the buffers of all connections, within a budget of bytes.
@@ -38,6 +46,10 @@ type pool struct {
 	limit int64
 	used  atomic.Int64
 	huge  atomic.Bool
+	// hugeBytes is the size of the huge buffer while it is in use.
+	hugeBytes atomic.Int64
+	// process is told of memory outside the heap.
+	process *memory.Budget
 	// extraResponse is set while a response is written outside the budget.
 	extraResponse atomic.Bool
 
@@ -57,7 +69,7 @@ type pool struct {
 	released  chan struct{} // see nextRelease
 }
 
-func newPool(limit int64) *pool { return &pool{limit: limit} }
+func newPool(limit int64) *pool { return &pool{limit: limit, process: memory.Process()} }
 
 func classFor(n int) int {
 	for i, size := range classes {
@@ -71,7 +83,10 @@ func classFor(n int) int {
 // isHuge tells whether a buffer of n bytes is huge.
 func (p *pool) isHuge(n int) bool {
 	class := classFor(n)
-	return class < 0 || int64(classes[class]) > p.limit/2
+	if class < 0 {
+		return int64(n) > p.limit/4
+	}
+	return int64(classes[class]) > p.limit/2
 }
 
 // crowded tells whether connections wait for memory, or soon may.
@@ -90,7 +105,14 @@ func (p *pool) tryGetHuge(n int) *buffer {
 	if !p.huge.CompareAndSwap(false, true) {
 		return nil
 	}
-	return &buffer{b: allocHuge(n), class: -1}
+	p.hugeBytes.Store(int64(n))
+	return p.mapBuffer(n, -1)
+}
+
+// mapBuffer returns a buffer outside the heap, whose memory goes back to the system as soon as it is released.
+func (p *pool) mapBuffer(n, class int) *buffer {
+	unmap := p.process.Map(int64(n))
+	return &buffer{b: allocHuge(n), class: class, unmap: unmap}
 }
 
 // tryGet returns a buffer of at least n bytes, or nil if the budget is used up.
@@ -99,7 +121,10 @@ func (p *pool) tryGet(n int) *buffer {
 	if p.isHuge(n) {
 		return p.tryGetHuge(n)
 	}
-	size := int64(classes[class])
+	size := int64(n)
+	if class >= 0 {
+		size = int64(classes[class])
+	}
 	limit := p.limit
 	if size > connBuffer {
 		// The rest is for small requests and for responses.
@@ -113,6 +138,9 @@ func (p *pool) tryGet(n int) *buffer {
 		if p.used.CompareAndSwap(used, used+size) {
 			break
 		}
+	}
+	if class < 0 {
+		return p.mapBuffer(n, mapped)
 	}
 	if class < len(p.small) {
 		return p.getSmall(class)
@@ -159,10 +187,7 @@ func (p *pool) put(b *buffer) {
 		return
 	}
 	if b.class < 0 {
-		freeHuge(b.b)
-		b.b = nil
-		p.huge.Store(false)
-		p.wake()
+		p.putMapped(b)
 		return
 	}
 	size := int64(len(b.b))
@@ -176,6 +201,28 @@ func (p *pool) put(b *buffer) {
 	}
 	p.used.Add(-size)
 	p.wake()
+}
+
+func (p *pool) putMapped(b *buffer) {
+	size := int64(len(b.b))
+	freeHuge(b.b)
+	b.unmap()
+	b.b = nil
+
+	if b.class == mapped {
+		p.used.Add(-size)
+	} else {
+		p.hugeBytes.Store(0)
+		p.huge.Store(false)
+	}
+	p.wake()
+}
+
+// bytes returns the memory of the buffers that are in use or kept.
+func (p *pool) bytes() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.used.Load() + p.retained + p.hugeBytes.Load()
 }
 
 // trim releases half of the large buffers that were not used since the last call.

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"gregor/internal/base/memory"
 )
 
 // Conn is the connection of a client. docs/architecture/connection.md describes it.
@@ -27,6 +29,8 @@ type Conn struct {
 	ip       string
 	software atomic.Pointer[Software]
 	writes   writes
+	// provisional is set while the connection is in Server.provisional.
+	provisional atomic.Bool
 
 	login
 
@@ -168,9 +172,12 @@ func (c *Conn) finish() {
 
 func (c *Conn) readFailed(err error) {
 	var size *FrameSizeError
+	var limit *memory.LimitError
 	switch {
 	case errors.As(err, &size):
 		c.fail(BadRequest, err)
+	case errors.As(err, &limit):
+		c.fail(NoMemory, err)
 	case errors.Is(err, errNoMemory):
 		c.fail(Overload, err)
 	default:

@@ -94,12 +94,14 @@ func (o *output) addResponse(it *queuedResponse) error {
 	if size > 1<<31-1 {
 		return o.fail(fmt.Errorf("a response of %d bytes is too large for a frame", size))
 	}
-	if len(r.Body) >= largeReply {
+	if len(r.Body) >= largeReply && !r.Counted {
 		charge, err := o.c.reserveResponse(int64(len(r.Body)))
 		if err != nil {
 			return o.fail(err)
 		}
 		defer o.c.s.pool.unreserve(charge)
+	}
+	if len(r.Body) >= largeReply {
 		o.c.largeOutputs.Add(1)
 		defer o.c.largeOutputs.Add(-1)
 	}

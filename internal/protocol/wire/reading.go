@@ -51,6 +51,11 @@ func (c *Conn) bufferedFrame() ([]byte, bool, error) {
 	if size < 0 || size > c.maxFrame {
 		return nil, false, &FrameSizeError{size, c.maxFrame}
 	}
+	if size > largestPooled && c.frameSize != 4+size {
+		if err := c.admitFrame(size); err != nil {
+			return nil, false, err
+		}
+	}
 	c.frameSize = 4 + size
 	if c.end-c.start < c.frameSize {
 		return nil, false, nil

@@ -46,6 +46,8 @@ type Reply struct {
 	// log.
 	Close bool
 	Why   string
+	// Counted means that the handler has bounded the memory of Body, so that it need not wait for that of the buffers.
+	Counted bool
 	// Owner is released when the response is written; may be nil.
 	Owner Releaser
 }
@@ -85,8 +87,8 @@ type Pending interface {
 type Kind struct {
 	// FlexibleHeader: the request has header v2, with tagged fields.
 	FlexibleHeader bool
-	// Parks: the handler may wait for long, as for JoinGroup, so the request is moved to a buffer
-	// of its size first.
+	// Parks: the handler may wait for long, as for JoinGroup, so its context ends when the server
+	// begins to close.
 	Parks bool
 	// Quick: the handler does not block. The responses of pipelined quick requests are written
 	// together. Before another request is served, they are flushed.

@@ -37,8 +37,10 @@ func (c *Conn) serve(frame []byte) bool {
 	}
 	var own *buffer
 	if kind.Parks {
-		// It may wait for long, and must not hold a buffer of 64 KiB for a few bytes.
 		ctx = c.parked
+	}
+	if kind.Parks || !kind.Quick {
+		// It may wait, and must not hold a buffer of 64 KiB for a few bytes.
 		if len(c.input.b) == connBuffer && 2*(c.end-c.start) <= 16<<10 {
 			own = c.pool.exchange(len(body))
 			if own != nil {

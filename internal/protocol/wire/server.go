@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/base/memory"
 )
 
 // Config configures a Server. Zero values mean the defaults in parentheses.
@@ -37,6 +39,9 @@ type Config struct {
 	// BufferBytes is the memory budget of all connections for requests and large responses (48
 	// MiB). One frame and one response at a time may be outside it.
 	BufferBytes int64
+	// Admit decides whether the process has memory for a new connection or a frame of more than 16 MiB. It is not asked for
+	// the listeners in Limits.Exempt. If it is nil, everything is admitted.
+	Admit func(use memory.Use, bytes int64) error
 	// MaxConnections, MaxPerIP and PerIP are the initial limits; see Limits. Zero means no limit.
 	MaxConnections int
 	MaxPerIP       int
@@ -87,6 +92,7 @@ const (
 	SlowSender   EventKind = "slow sender"        // a frame took too long
 	SlowReader   EventKind = "slow reader"        // a response was not accepted
 	Overload     EventKind = "overload"           // the memory budget was used up
+	NoMemory     EventKind = "memory limit"       // Config.Admit
 	IdleClosed   EventKind = "idle"               // connections.max.idle.ms
 	Refused      EventKind = "connection refused" // too many from one address
 	AcceptFailed EventKind = "accept failed"
@@ -148,6 +154,11 @@ type Server struct {
 	queues      map[string]*memoryQueues
 	slotFreed   chan struct{} // closed and replaced when a connection has closed or a limit has changed
 	wg          sync.WaitGroup
+	// provisional has the connections for which there was no memory, the oldest first.
+	provisional []*Conn
+
+	// open and secured count the connections, and those of them with TLS. They need no lock.
+	open, secured atomic.Int64
 }
 
 // NewServer returns a Server. It has no goroutine before Serve.
@@ -292,18 +303,18 @@ func (s *Server) wait(d time.Duration) bool {
 func (s *Server) openConn(nc net.Conn, listener string) {
 	ip := hostWithoutPort(nc.RemoteAddr())
 	limit := s.perIPLimit(ip)
-	s.admit(newConn(s, nc, listener, ip), limit)
+	s.admit(newConn(s, nc, listener, ip), limit, s.admitMemory(listener, memory.Connections, securedConnBytes))
 }
 
 // ServeLocal serves a client of this process, which needs neither TLS nor a login.
 func (s *Server) ServeLocal(nc net.Conn, i Identity) {
 	c := newConn(s, nc, i.Listener, "")
 	c.Authenticated(i, time.Time{})
-	s.admit(c, math.MaxInt)
+	s.admit(c, math.MaxInt, nil)
 }
 
-// admit serves a connection, unless its address has limit connections already.
-func (s *Server) admit(c *Conn, limit int) {
+// admit serves a connection, unless its address has limit connections already. With a shortage of memory, it is provisional.
+func (s *Server) admit(c *Conn, limit int, shortage error) {
 	nc, listener, ip := c.nc, c.listener, c.ip
 	s.mu.Lock()
 	if s.closing.Load() || s.perIP[ip] >= limit {
@@ -322,8 +333,17 @@ func (s *Server) admit(c *Conn, limit int) {
 	s.perIP[ip]++
 	s.perListener[listener]++
 	s.conns[c] = struct{}{}
+	s.open.Add(1)
 	s.wg.Add(1)
+	var displaced *Conn
+	if shortage != nil {
+		displaced = s.addProvisionalLocked(c)
+	}
 	s.mu.Unlock()
+
+	if displaced != nil {
+		displaced.fail(NoMemory, shortage)
+	}
 	if tcp, ok := nc.(*net.TCPConn); ok {
 		if s.cfg.SendBuffer > 0 {
 			_ = tcp.SetWriteBuffer(s.cfg.SendBuffer)
@@ -346,6 +366,11 @@ func (s *Server) admit(c *Conn, limit int) {
 func (s *Server) removeConn(c *Conn) {
 	s.mu.Lock()
 	delete(s.conns, c)
+	s.open.Add(-1)
+	if c.out.tls != nil {
+		s.secured.Add(-1)
+	}
+	s.removeProvisionalLocked(c)
 	s.perListener[c.listener]--
 	s.perIP[c.ip]--
 	if s.perIP[c.ip] <= 0 {

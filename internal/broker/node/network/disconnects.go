@@ -72,6 +72,8 @@ func disconnectCause(e wire.Event) string {
 		return "the client did not read its responses"
 	case wire.Overload:
 		return "the memory for requests and responses is used up"
+	case wire.NoMemory:
+		return "the memory limit of the node is reached"
 	case wire.Refused:
 		return "too many connections"
 	}

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package api
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/memory"
+	"gregor/internal/protocol/internaltopic"
+	"gregor/internal/testing/assert"
+)
+
+func refuseAll(use memory.Use, _ int64) error { return &memory.LimitError{Use: use, Limit: 256 << 20} }
+
+func TestFullNodeRefusesOnlyNewGroups(t *testing.T) {
+	t.Parallel()
+	inGroups(t, func(t *testing.T, f *groupFixture) {
+		commit := func(id string) error {
+			req := kmsg.NewPtrOffsetCommitRequest()
+			req.Group, req.Generation = id, -1
+			req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: "orders", Partitions: make([]kmsg.OffsetCommitRequestTopicPartition, 1)}}
+			return kerr.ErrorForCode(askGroups[*kmsg.OffsetCommitResponse](f, 8, req).Topics[0].Partitions[0].ErrorCode)
+		}
+		assert.NoError(t, commit("stored"))
+
+		f.groups.Admit = refuseAll
+		assert.Equal(t, "commit of a new group", commit("new"), error(kerr.PolicyViolation))
+		f.code(askGroups[*kmsg.JoinGroupResponse](f, 9, joinRequest("new", "")).ErrorCode, kerr.GroupMaxSizeReached)
+		assert.NoError(t, commit("stored"))
+		f.member(9, "stored")
+		assert.Equal(t, "groups", len(askGroups[*kmsg.ListGroupsResponse](f, 4, kmsg.NewPtrListGroupsRequest()).Groups), 1)
+	})
+}
+
+func TestFullNodeRefusesOnlyNewProducers(t *testing.T) {
+	t.Parallel()
+	var parts fakePartitions
+	parts.add("orders", 1, 2)
+	var full atomic.Bool
+	admit := func(use memory.Use, n int64) error {
+		if full.Load() {
+			return refuseAll(use, n)
+		}
+		return nil
+	}
+	_, dial := serve(t, NewProduce(ProduceConfig{Partitions: &parts, Admit: admit}).Routes())
+	produce := func(c *client, producer int64, sequence uint32, partitions ...int32) *kmsg.ProduceResponse {
+		req := produceTo(9, 1, "orders", 1, partitions...)
+		for _, p := range req.Topics[0].Partitions {
+			binary.BigEndian.PutUint64(p.Records[43:], uint64(producer))
+			binary.BigEndian.PutUint32(p.Records[53:], sequence)
+		}
+		return c.ask(req).(*kmsg.ProduceResponse)
+	}
+	c := dial()
+	assert.Equal(t, "with memory", codes(produce(c, 7, 0, 0)), []int16{0})
+
+	full.Store(true)
+	assert.Equal(t, "the same producer in another partition", codes(produce(c, 7, 0, 1)), []int16{0})
+	assert.Equal(t, "a stored producer on a new connection", codes(produce(dial(), 7, 3, 0)), []int16{0})
+	assert.Equal(t, "a producer without an id", codes(produce(dial(), -1, 0, 0)), []int16{0})
+
+	resp := produce(c, 8, 0, 0, 1)
+	assert.Equal(t, "a new producer", codes(resp), []int16{kerr.ThrottlingQuotaExceeded.Code, kerr.ThrottlingQuotaExceeded.Code})
+	assert.Equal(t, "message", *resp.Topics[0].Partitions[0].ErrorMessage, refuseAll(memory.Producers, 0).Error())
+	c.wantClosed()
+}
+
+func TestFullNodeRefusesOnlyNewPartitions(t *testing.T) {
+	t.Parallel()
+	var forwarded []string
+	var asked int64
+	p := &PartitionAdmission{
+		Images:   &oneImage{metadataImage(t)},
+		Defaults: func() (int32, int16) { return 9, 1 },
+		Admit: func(use memory.Use, n int64) error {
+			asked = n
+			return refuseAll(use, n)
+		},
+		Next: controllerFunc(func(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+			if create, ok := req.(*kmsg.CreateTopicsRequest); ok {
+				for _, topic := range create.Topics {
+					forwarded = append(forwarded, topic.Topic)
+				}
+			}
+			return req.ResponseKind(), nil
+		}),
+	}
+
+	create := &kmsg.CreateTopicsRequest{}
+	for _, name := range []string{"a", "new", internaltopic.Offsets} {
+		create.Topics = append(create.Topics, kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1})
+	}
+	created := assert.Must(p.Do(t.Context(), create)).(*kmsg.CreateTopicsResponse).Topics
+	assert.Equal(t, "forwarded topics", forwarded, []string{"a", internaltopic.Offsets})
+	assert.Equal(t, "bytes for 9 partitions on 2 brokers", asked, 9*partitionBytes+5*replicaBytes)
+	got := fmt.Sprintln(len(created), created[0].Topic, created[0].ErrorCode, *created[0].ErrorMessage)
+	assert.Equal(t, "refused topics", got, fmt.Sprintln(1, "new", kerr.PolicyViolation.Code, refuseAll(memory.Partitions, 0)))
+
+	grow := &kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "a", Count: 4}, {Topic: "b", Count: 3}}}
+	grown := assert.Must(p.Do(t.Context(), grow)).(*kmsg.CreatePartitionsResponse).Topics
+	assert.Equal(t, "refused growth", fmt.Sprintln(len(grown), grown[0].Topic, grown[0].ErrorCode), "1 a 44\n")
+	assert.Equal(t, "pending bytes", p.pending.Load(), 0)
+}

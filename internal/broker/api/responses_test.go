@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package api
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/protocol/wire"
+	"gregor/internal/testing/assert"
+)
+
+func serveBytes(ctx context.Context, a *API, req kmsg.Request) wire.Reply {
+	reply, _ := a.Serve(ctx, &wire.Request{Key: req.Key(), Version: req.GetVersion(), Body: req.AppendTo(nil)})
+	return reply
+}
+
+func TestLargeResponsesAreBuiltOnlyWhenThereIsRoom(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var built atomic.Int32
+		list := On(kmsg.ListGroups, 0, 4, func(context.Context, *Call, *kmsg.ListGroupsRequest) (kmsg.Response, error) {
+			built.Add(1)
+			groups := []kmsg.ListGroupsResponseGroup{{Group: strings.Repeat("g", 1<<10)}}
+			return &kmsg.ListGroupsResponse{Groups: slices.Repeat(groups, 380)}, nil
+		})
+		responses := NewResponses(1<<20, 8)
+		a := assert.Must(New(Config{Responses: responses}, []Route{list}))
+		replies := make(chan wire.Reply, 50)
+		for range cap(replies) {
+			go func() { replies <- serveBytes(t.Context(), a, &kmsg.ListGroupsRequest{Version: 4}) }()
+		}
+
+		time.Sleep(time.Hour)
+		assert.Equal(t, "responses of 380 KiB that are built in 1 MiB while no client reads", built.Load(), 3)
+		assert.Equal(t, "short", responses.short(), true)
+		assert.Equal(t, "ApiVersions is dropped meanwhile", serveBytes(t.Context(), a, &kmsg.ApiVersionsRequest{}).None, false)
+
+		for range cap(replies) {
+			(<-replies).Owner.Release()
+		}
+		assert.Equal(t, "bytes at the end", responses.bytes(), 0)
+		assert.Equal(t, "short at the end", responses.short(), false)
+	})
+}
+
+func TestHandlerThatHangsLosesItsTurn(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := NewResponses(1<<20, 1)
+		endHanging := assert.Must(r.begin(t.Context(), kmsg.ListGroups))
+		began := time.Now()
+		assert.Must(r.begin(t.Context(), kmsg.Metadata))()
+		assert.Equal(t, "wait of another key", time.Since(began), 0)
+
+		end := assert.Must(r.begin(t.Context(), kmsg.ListGroups))
+		assert.Equal(t, "wait of the same key", time.Since(began), buildLease)
+		endHanging()
+		assert.Equal(t, "builders after the late end", len(r.builders[kmsg.ListGroups]), 1)
+		end()
+	})
+}
+
+func TestWhichRequestsDescribeState(t *testing.T) {
+	t.Parallel()
+	for key := range kmsg.Key(maxKey) {
+		req, name := kmsg.RequestForKey(int16(key)), key.Name()
+		isFixed := key == kmsg.DescribeCluster || key == kmsg.DescribeQuorum || key == kmsg.ListOffsets
+		describes := strings.Contains(name, "Describe") || strings.HasPrefix(name, "List") || key == kmsg.OffsetFetch
+		if describes && !isFixed && !(&Route{Key: key}).describesState(req) {
+			t.Errorf("%s is built at once, want it to wait for room", name)
+		}
+	}
+
+	metadata := (&Metadata{Images: &oneImage{metadataImage(t)}}).Routes()[0]
+	named := make([]kmsg.MetadataRequestTopic, 100)
+	for i := range named {
+		named[i].Topic = new("a")
+	}
+	assert.Equal(t, "all topics", metadata.describesState(&kmsg.MetadataRequest{Version: 12}), true)
+	assert.Equal(t, "3 partitions", metadata.describesState(&kmsg.MetadataRequest{Version: 12, Topics: named[:1]}), false)
+	assert.Equal(t, "300 partitions", metadata.describesState(&kmsg.MetadataRequest{Version: 12, Topics: named}), true)
+}
+
+func TestSmallNodeAcceptsTheSameRequests(t *testing.T) {
+	t.Parallel()
+	m := NewRequestMemory(256 << 20).Fetch
+	assert.Equal(t, "48 MiB fit", m.fits(48<<20), true)
+	assert.Equal(t, "49 MiB fit", m.fits(49<<20), false)
+	assert.Equal(t, "claim of 48 MiB", assert.Must(m.acquire(t.Context(), 48<<20)), m.largestClaim())
+}

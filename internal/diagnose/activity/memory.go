@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package activity
+
+// Memory is the memory of a node's process, in bytes.
+type Memory struct {
+	Limit  int64  `json:"limit"`
+	Source string `json:"source"` // gregor.memory.bytes, cgroup, machine or assumed
+	// InUse is what the process holds without garbage, as of its last collection.
+	InUse int64 `json:"in_use"`
+	// Threshold is the value of InUse from which it refuses new work of clients.
+	Threshold int64       `json:"threshold"`
+	Uses      []MemoryUse `json:"uses,omitempty"`
+}
+
+// OtherMemory names the part of Memory.InUse that belongs to no use.
+const OtherMemory = "other"
+
+// MemoryUse is the memory for one purpose.
+type MemoryUse struct {
+	Name    string `json:"name"`
+	Held    int64  `json:"held"`
+	Share   int64  `json:"share,omitempty"`   // Stored state has none.
+	Waiting int64  `json:"waiting,omitempty"` // This many jobs wait for room in the share.
+	Refused int64  `json:"refused,omitempty"` // It counts since the start.
+}
