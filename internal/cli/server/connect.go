@@ -13,7 +13,6 @@ import (
 	"gregor/connect"
 	"gregor/internal/cli/command"
 	"gregor/internal/cli/kafka"
-	"gregor/internal/service"
 	worker "gregor/internal/service/connect/server"
 )
 
@@ -84,5 +83,5 @@ func runWorker(ctx context.Context, e *command.Env, w kafka.ConnectWorker) error
 	o := workerOptions(e)
 	o.Standalone = w.Standalone || len(w.ConnectorFiles) > 0
 	o.ConnectorFiles = w.ConnectorFiles
-	return service.Run(ctx, env, e.Out, o.Start)
+	return runService(ctx, env, e.Out, o.Start)
 }

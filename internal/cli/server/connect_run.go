@@ -141,6 +141,12 @@ func (r *connectorRun) run(ctx context.Context, path string) error {
 		r.Env.QueueOutput()
 	}
 
+	stopTuning, err := limitMemory(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer stopTuning()
+
 	properties, err := readConnector(path)
 	if err != nil {
 		return err

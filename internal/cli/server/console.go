@@ -39,7 +39,7 @@ func Console(e *command.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return service.Run(cmd.Context(), clusters[0], e.Out, func(context.Context, *service.Env) (*service.Running, error) {
+			return runService(cmd.Context(), clusters[0], e.Out, func(context.Context, *service.Env) (*service.Running, error) {
 				running, err := consoleOptions().StartStandalone(address, clusters)
 				if errors.Is(err, syscall.EADDRINUSE) {
 					err = fmt.Errorf("%s is in use; choose another address with --listen", address)

@@ -39,7 +39,7 @@ func Gateway(e *command.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return service.Run(c.Context(), env, e.Out, gateway.Start)
+			return runService(c.Context(), env, e.Out, gateway.Start)
 		},
 	}
 	c.Flags().StringVarP(&file, "config", "c", "", "properties file to read")

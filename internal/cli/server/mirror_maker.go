@@ -44,8 +44,10 @@ func runMirrorMaker(ctx context.Context, e *command.Env, path string, clusters [
 		}
 		process.Flows = append(process.Flows, flow)
 	}
-	ctx, stop := context.WithCancel(ctx)
+	stop, err := limitMemory(ctx, nil)
+	if err != nil {
+		return err
+	}
 	defer stop()
-	go tuneMemory(ctx)
 	return process.Run(ctx)
 }

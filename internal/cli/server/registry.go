@@ -26,7 +26,7 @@ func Registry(e *command.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return service.Run(cmd.Context(), env, e.Out, registry.Start)
+			return runService(cmd.Context(), env, e.Out, registry.Start)
 		},
 	})
 	cmd.Flags().StringVarP(&file, "config", "c", "", "a schema-registry.properties to read")
