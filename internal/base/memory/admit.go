@@ -31,7 +31,7 @@ func (b *Budget) thresholdFor(use Use) int64 {
 	first := ThresholdOf(limit)
 	switch use {
 	case Groups, Producers:
-		return first + (limit-first)/8
+		return first + (limit-first)/16
 	case Connections, Requests:
 		return first + (limit-first)/4
 	default:

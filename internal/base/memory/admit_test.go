@@ -43,7 +43,7 @@ func holding(bytes int64) (*Budget, *fakeMeter) {
 func TestUsesAreRefusedInTurn(t *testing.T) {
 	t.Parallel()
 	for held, want := range map[int64]string{
-		159: "[]", 161: "[partitions]", 173: "[partitions producers groups]", 185: "[connections partitions producers groups]",
+		159: "[]", 161: "[partitions]", 167: "[partitions producers groups]", 185: "[connections partitions producers groups]",
 	} {
 		b, _ := holding(held * mib)
 		var refused []Use
