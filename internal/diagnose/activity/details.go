@@ -15,8 +15,6 @@ type DetailsRequest struct {
 	ShareGroup string `json:"share_group,omitempty"`
 	// Permissions asks for Permissions.
 	Permissions bool `json:"permissions,omitempty"`
-	// Memory asks for Memory.
-	Memory bool `json:"memory,omitempty"`
 }
 
 // Details answer a DetailsRequest.
@@ -25,8 +23,6 @@ type Details struct {
 	Shares  []Share  `json:"shares,omitempty"`
 	// Permissions is nil if they were not asked for, or if the broker's release does not check them.
 	Permissions *Permissions `json:"permissions,omitempty"`
-	// Memory is nil if it was not asked for, or if the broker's release has no memory limit.
-	Memory *Memory `json:"memory,omitempty"`
 }
 
 // Permissions tell which of a node's stores and key files every user of its machine can read.

@@ -23,9 +23,6 @@ func (r *Reporter) Details(req activity.DetailsRequest, rights *acl.Rights) (d a
 	if req.Permissions {
 		d.Permissions = new(r.permissions(rights))
 	}
-	if req.Memory {
-		d.Memory = new(Memory())
-	}
 	if req.ShareGroup == "" || !rights.May(acl.Group, acl.Describe, req.ShareGroup) {
 		return d
 	}
