@@ -27,7 +27,11 @@ func (s *Settings) checkCombinations(b *Broker) error {
 		need(s.long("log.roll.jitter.ms") >= 0, "log.roll.jitter.ms", "must be at least 0")
 	}
 	need(b.Groups.MinSession <= b.Groups.MaxSession, "group.min.session.timeout.ms", "must not be above group.max.session.timeout.ms")
-	need(b.Cleaner.Threads == 0 || b.Cleaner.DedupeBuffer/int64(max(1, b.Cleaner.Threads)) > 1<<20,
+	dedupeBuffer := b.Cleaner.DedupeBuffer
+	if !s.set("log.cleaner.dedupe.buffer.size") {
+		dedupeBuffer = min(dedupeBuffer, kafkaDedupeBuffer) // What is valid must be the same on every node and release.
+	}
+	need(b.Cleaner.Threads == 0 || dedupeBuffer/int64(max(1, b.Cleaner.Threads)) > 1<<20,
 		"log.cleaner.dedupe.buffer.size", "must be more than 1 MiB for each of log.cleaner.threads")
 	need(b.Cleaner.DedupeLoadFactor > 0 && b.Cleaner.DedupeLoadFactor <= 1, "log.cleaner.io.buffer.load.factor",
 		"must be above 0 and at most 1")

@@ -27,7 +27,7 @@ offsets.topic.replication.factor=1
 log.retention.hours=48
 log.segment.bytes=2000000
 listener.name.plaintext.max.connections=77
-gregor.memory.bytes=1073741824
+gregor.memory.bytes=4294967296
 `
 
 var sourceNames = map[int8]string{
@@ -40,7 +40,7 @@ var sourceNames = map[int8]string{
 var otherDefaults = map[string]struct{ kafka, gregor string }{
 	"broker.heartbeat.interval.ms":   {"2000", "400"},
 	"broker.session.timeout.ms":      {"9000", "2000"},
-	"log.cleaner.dedupe.buffer.size": {"134217728", "63963136"}, // It is 6 % of gregor.memory.bytes.
+	"log.cleaner.dedupe.buffer.size": {"134217728", "256901120"}, // It is 6 % of gregor.memory.bytes.
 }
 
 // printed is the form of kafka-configs.

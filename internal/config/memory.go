@@ -19,6 +19,11 @@ const (
 	// simply take their share.
 	tailBytesPerCore = 8 << 20
 	maxTailBytes     = 1 << 30
+	// uploadOverhead is what an upload holds besides one part.
+	uploadOverhead = 512 << 10
+	minUploads     = 2
+	// kafkaDedupeBuffer is Kafka's default of log.cleaner.dedupe.buffer.size.
+	kafkaDedupeBuffer = 128 << 20
 )
 
 func memoryLimits() Valid {
@@ -66,6 +71,10 @@ func (s *Settings) sizedDefault(p *Property) (value string, ok bool) {
 	case "log.cleaner.dedupe.buffer.size":
 		// Each thread needs more than 1 MiB, and a small limit must not make valid settings invalid.
 		n = max(memory.Cleaner.ShareOf(s.memoryLimit()), (s.long("log.cleaner.threads")+1)<<20)
+	case "remote.log.manager.copier.thread.pool.size":
+		usual, _ := strconv.ParseInt(p.Default, 10, 64)
+		uploads := memory.Copies.ShareOf(s.memoryLimit()) / (s.long("gregor.tier.s3.part.size") + uploadOverhead)
+		return strconv.FormatInt(min(usual, max(uploads, minUploads)), 10), true
 	default:
 		return "", false
 	}

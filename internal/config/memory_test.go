@@ -34,6 +34,14 @@ func TestSizesFollowTheMemoryLimit(t *testing.T) {
 	}
 }
 
+func TestUploadsFollowTheMemoryLimit(t *testing.T) {
+	t.Parallel()
+	for limit, want := range map[int64]int{256 << 20: 2, 1 << 30: 6, 16 << 30: 10} {
+		s := assert.Must(Load(Options{Overrides: []string{fmt.Sprint(MemoryProperty, "=", limit), "gregor.tier.url=/store"}}))
+		assert.Equal(t, fmt.Sprintf("uploads in %d MiB", limit>>20), s.Broker().Tier.Uploads, want)
+	}
+}
+
 func TestMemoryLimitOfAService(t *testing.T) {
 	t.Parallel()
 	environ := []string{"GREGOR_MEMORY_BYTES=200000000"}

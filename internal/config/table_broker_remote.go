@@ -51,7 +51,7 @@ var remoteRows = []Property{
 	{
 		Name: "remote.log.manager.copier.thread.pool.size", Type: Int, Default: "10", Importance: Medium, Mode: ClusterWide,
 		Valid: atLeast(1),
-		Doc:   "How many uploads run at a time.",
+		Doc:   "How many uploads run at a time. Unless it is set, there are fewer if their parts would take more than 5 % of the memory limit (`gregor.memory.bytes`), but at least 2.",
 	},
 	{
 		Name: "remote.log.manager.copy.max.bytes.per.second", Type: Long, Default: "9223372036854775807", Importance: Medium, Mode: ClusterWide,
