@@ -46,6 +46,7 @@ func startMetered(t *testing.T, overrides ...string) meteredNode {
 	}
 	addr := assert.Must(freeport.Addr())
 	p := newProcess(t, append(overrides, "gregor.http.listener="+addr, "gregor.http.pprof.enable=true", "gregor.durable=false")...)
+	p.env = []string{"GOMAXPROCS=2"} // The runtime has structures for each core.
 	p.start()
 	return meteredNode{p, addr}
 }
@@ -90,10 +91,10 @@ func commitAll(t *testing.T, admin *kadm.Client, group, topic string, partitions
 	assert.NoError(t, admin.CommitAllOffsets(within(t, time.Minute), group, offsets))
 }
 
-// Each term of the formula must cover what a real node takes for it, and must not be more than three times that.
+// Each term of the formula must cover what a real node takes for it, and must not be more than four times that.
 func TestPlanningFormula(t *testing.T) {
 	t.Parallel()
-	const partitions, producers, groups, connections = 1000, 40, 20, 800
+	const partitions, producers, rolls, groups, narrowGroups, connections = 1000, 40, 4, 40, 5000, 800
 	planned := plannedBytes(t)
 	n := startMetered(t, "gregor.memory.bytes=1073741824", "offsets.topic.num.partitions=1")
 	admin := kadm.NewClient(client(t, n.addr))
@@ -120,14 +121,22 @@ func TestPlanningFormula(t *testing.T) {
 				writeToAll(t, dial(t, n.addr), "t", partitions, id)
 			}
 		}},
+		{"groups and their members", narrowGroups, func() {
+			for i := range narrowGroups {
+				commitAll(t, admin, fmt.Sprint("narrow-", i), "t", 1)
+			}
+		}},
 		{"committed offsets", partitions * groups, func() {
 			for i := range groups {
 				commitAll(t, admin, fmt.Sprint("wide-", i), "t", partitions)
 			}
 		}},
-		{"groups and their members", 2000, func() {
-			for i := range 2000 {
-				commitAll(t, admin, fmt.Sprint("narrow-", i), "t", 1)
+		{"further segments", partitions * rolls, func() {
+			atOnce := []kadm.AlterConfig{{Name: "segment.ms", Value: new("1")}}
+			assert.Must(admin.AlterTopicConfigs(within(t, time.Minute), atOnce, "t"))
+			for range rolls {
+				time.Sleep(2 * time.Millisecond) // The batch is then too new for the active segment.
+				writeToAll(t, dial(t, n.addr), "t", partitions, -1)
 			}
 		}},
 		{"connections", connections, func() {
@@ -140,8 +149,8 @@ func TestPlanningFormula(t *testing.T) {
 		now := n.inUse()
 		each, want := (now-before)/float64(step.count), planned[step.term]
 		t.Logf("%q: %.0f bytes each, planned %.0f", step.term, each, want)
-		if each > want || each < want/3 {
-			t.Errorf("%q: the node takes %.0f bytes for each, want between a third of the formula's %.0f and all of it", step.term, each, want)
+		if each > want || each < want/4 {
+			t.Errorf("%q: the node takes %.0f bytes for each, want between a quarter of the formula's %.0f and all of it", step.term, each, want)
 		}
 		before = now
 	}

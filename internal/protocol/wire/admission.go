@@ -15,8 +15,11 @@ const maxProvisional = 128
 
 // The memory of an idle connection, with the stack of its goroutine.
 const (
-	connBytes        = 12 << 10
-	securedConnBytes = 40 << 10
+	connBytes = 12 << 10
+	// tlsBytes is what TLS adds, and tlsRecordBytes what crypto/tls keeps in addition after a frame larger than smallTLSFrame.
+	tlsBytes       = 12 << 10
+	tlsRecordBytes = 32 << 10
+	smallTLSFrame  = 4 << 10
 	// socketBytes is what the kernel has for it.
 	socketBytes = 4 << 10
 )
@@ -30,11 +33,42 @@ func (s *Server) admitMemory(listener string, use memory.Use, bytes int64) error
 
 // admitFrame returns an error if the process has no room for a frame, even when the huge buffer has been released.
 func (c *Conn) admitFrame(size int) error {
+	if c.tlsBytes == tlsBytes {
+		c.admitTLSRecords()
+	}
+	if size <= largestPooled {
+		return nil
+	}
 	return c.s.admitMemory(c.listener, memory.Requests, max(int64(size)-c.pool.hugeBytes.Load(), 0))
+}
+
+// admitTLSRecords makes the connection provisional if there is no memory for its growth, because idle connections that were
+// admitted one by one can all begin to send.
+func (c *Conn) admitTLSRecords() {
+	c.addTLSBytes(tlsRecordBytes)
+	shortage := c.s.admitMemory(c.listener, memory.Connections, tlsRecordBytes)
+	if shortage == nil {
+		return
+	}
+
+	c.s.mu.Lock()
+	displaced := c.s.addProvisionalLocked(c)
+	c.s.mu.Unlock()
+	if displaced != nil {
+		displaced.fail(NoMemory, shortage)
+	}
+}
+
+func (c *Conn) addTLSBytes(n int64) {
+	c.tlsBytes += n
+	c.s.tlsBytes.Add(n)
 }
 
 // addProvisionalLocked returns the connection that must be closed for c, or nil.
 func (s *Server) addProvisionalLocked(c *Conn) (displaced *Conn) {
+	if c.provisional.Load() {
+		return nil
+	}
 	if len(s.provisional) == maxProvisional {
 		displaced = s.provisional[0]
 		s.removeProvisionalLocked(displaced)
@@ -63,7 +97,7 @@ func (c *Conn) Keep() {
 
 // ConnectionBytes estimates the memory of the open connections, without their buffers.
 func (s *Server) ConnectionBytes() int64 {
-	return s.open.Load()*(connBytes+socketBytes) + s.secured.Load()*(securedConnBytes-connBytes)
+	return s.open.Load()*(connBytes+socketBytes) + s.tlsBytes.Load()
 }
 
 // SocketBytes estimates the part of ConnectionBytes that is the kernel's.

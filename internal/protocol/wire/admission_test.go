@@ -49,6 +49,27 @@ func TestWithoutMemoryTheNewestConnectionsAreServed(t *testing.T) {
 	})
 }
 
+func TestSecuredConnectionIsAdmittedAgainWhenItGrows(t *testing.T) {
+	t.Parallel()
+	s, addr := start(t, Config{
+		Handler: newEcho(),
+		Secure:  func(nc net.Conn, _ string) (net.Conn, string, error) { return struct{ net.Conn }{nc}, "", nil },
+		Admit: func(use memory.Use, n int64) error {
+			if n == tlsRecordBytes {
+				return refuseAll(use, n)
+			}
+			return nil
+		},
+	})
+	c := served(t, addr)
+	assert.Equal(t, "provisional while it is idle", s.OpenConns()[0].IsProvisional(), false)
+
+	send(t, c, frame(0, 0, 2, make([]byte, recordSize)))
+	receive(t, c)
+	assert.Equal(t, "provisional after a large frame", s.OpenConns()[0].IsProvisional(), true)
+	assert.Equal(t, "bytes", s.ConnectionBytes(), connBytes+socketBytes+tlsBytes+tlsRecordBytes)
+}
+
 func TestListenersOfNodesNeedNoAdmission(t *testing.T) {
 	t.Parallel()
 	s, addr := start(t, Config{Handler: newEcho(), Admit: refuseAll})

@@ -31,6 +31,8 @@ type Conn struct {
 	writes   writes
 	// provisional is set while the connection is in Server.provisional.
 	provisional atomic.Bool
+	// tlsBytes estimates the memory of crypto/tls. The reader goroutine owns it.
+	tlsBytes int64
 
 	login
 

@@ -96,7 +96,7 @@ func (c *Conn) secure() bool {
 			c.stream, c.tryRead = nc, nil
 			c.out.sendfile, c.out.tls = false, inner
 			c.out.socket = nc
-			c.s.secured.Add(1)
+			c.addTLSBytes(tlsBytes)
 		}
 	}
 	if c.s.cfg.NeedsLogin != nil && c.s.cfg.NeedsLogin(c.listener) {

@@ -51,7 +51,8 @@ func (c *Conn) bufferedFrame() ([]byte, bool, error) {
 	if size < 0 || size > c.maxFrame {
 		return nil, false, &FrameSizeError{size, c.maxFrame}
 	}
-	if size > largestPooled && c.frameSize != 4+size {
+	takesMemory := size > largestPooled || (size > smallTLSFrame && c.tlsBytes == tlsBytes)
+	if takesMemory && c.frameSize != 4+size {
 		if err := c.admitFrame(size); err != nil {
 			return nil, false, err
 		}

@@ -157,8 +157,8 @@ type Server struct {
 	// provisional has the connections for which there was no memory, the oldest first.
 	provisional []*Conn
 
-	// open and secured count the connections, and those of them with TLS. They need no lock.
-	open, secured atomic.Int64
+	// open counts the connections, and tlsBytes is the sum of theirs. They need no lock.
+	open, tlsBytes atomic.Int64
 }
 
 // NewServer returns a Server. It has no goroutine before Serve.
@@ -303,7 +303,7 @@ func (s *Server) wait(d time.Duration) bool {
 func (s *Server) openConn(nc net.Conn, listener string) {
 	ip := hostWithoutPort(nc.RemoteAddr())
 	limit := s.perIPLimit(ip)
-	s.admit(newConn(s, nc, listener, ip), limit, s.admitMemory(listener, memory.Connections, securedConnBytes))
+	s.admit(newConn(s, nc, listener, ip), limit, s.admitMemory(listener, memory.Connections, connBytes+tlsBytes))
 }
 
 // ServeLocal serves a client of this process, which needs neither TLS nor a login.
@@ -367,9 +367,7 @@ func (s *Server) removeConn(c *Conn) {
 	s.mu.Lock()
 	delete(s.conns, c)
 	s.open.Add(-1)
-	if c.out.tls != nil {
-		s.secured.Add(-1)
-	}
+	s.tlsBytes.Add(-c.tlsBytes)
 	s.removeProvisionalLocked(c)
 	s.perListener[c.listener]--
 	s.perIP[c.ip]--

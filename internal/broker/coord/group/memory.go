@@ -9,7 +9,7 @@ const (
 	// MemberBytes is that of one member with its assignment.
 	MemberBytes = 1 << 10
 	// OffsetBytes is that of one committed offset.
-	OffsetBytes = 192
+	OffsetBytes = 256
 )
 
 // Bytes estimates the memory of the shard's groups and offsets.
