@@ -202,7 +202,7 @@ func (w *cleanStopFiles) syncLater(l *Log, end int64) {
 	for _, name := range []string{segment.FileName(end, segment.SnapshotSuffix), epochCheckpointName, partitionMetaName} {
 		w.paths = append(w.paths, filepath.Join(l.path, name))
 	}
-	for _, s := range append([]*segment.Segment{l.active}, l.dirty...) {
+	for _, s := range append([]*segment.Segment{l.active}, l.commits.dirty...) {
 		for _, kind := range []string{segment.LogSuffix, segment.IndexSuffix, segment.TimeSuffix, segment.TxnSuffix} {
 			w.paths = append(w.paths, s.Path(kind))
 		}
@@ -312,8 +312,10 @@ func (d *Dir) releaseAll(logs []*Log) {
 	for _, l := range logs {
 		l.mu.Lock()
 		l.dropHandleLocked()
+		l.countLocked()
 		l.mu.Unlock()
 	}
+	d.memory.stop()
 	d.tails.dropAll()
 	d.journal.close()
 	d.files.CloseAll()

@@ -112,6 +112,7 @@ func (d *Dir) OpenFuture(n Name, id [16]byte, c LogConfig) (*Log, error) {
 		err = l.create()
 	}
 	if err != nil {
+		l.uncount()
 		return nil, fmt.Errorf("open future log %s: %w", n, l.ioError(err))
 	}
 	d.mu.Lock()
@@ -230,7 +231,7 @@ func (l *Log) copyStateFrom(old *Log) error {
 		for _, e := range entries {
 			l.epochs.Assign(e.Epoch, e.Start)
 		}
-		l.epochsDirty = true
+		l.epochsFile.listChanged()
 	}
 	l.hw.Store(max(min(hw, l.end.Load()), l.start.Load()))
 	l.producers.Committed(l.hw.Load())

@@ -53,17 +53,12 @@ func (l *Log) openSegment(base int64, check bool) (f vfs.File, n int64, release 
 	return h.File, n, func() { h.Release(); s.Release() }, nil
 }
 
-// LastRecords calls f, with the log's lock held, for each producer in the log's state, with its
-// epoch and the last offset of its last data batch (-1 if a marker came since). Compaction
-// keeps these batches.
-func (l *Log) LastRecords(f func(pid int64, epoch int16, last int64)) error {
-	if err := l.ensureOpen(); err != nil {
-		return err
-	}
+// LastOffsetOf returns a producer's epoch and the last offset of its last data batch (-1 if a marker came since). Compaction
+// keeps these batches. The log's files must be open, as they are after Segments.
+func (l *Log) LastOffsetOf(producerID int64) (epoch int16, last int64, known bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.producers.LastOffsets(f)
-	return nil
+	return l.producers.LastOffset(producerID)
 }
 
 // Truncations counts the truncations since the log was opened; lowest is the lowest
@@ -71,7 +66,7 @@ func (l *Log) LastRecords(f func(pid int64, epoch int16, last int64)) error {
 func (l *Log) Truncations() (n uint64, lowest int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.truncations, l.lowestTruncation
+	return l.commits.truncations, l.commits.lowestTruncation
 }
 
 // Cleaned is a segment that is written, by compaction or a repair, to replace others. It is
@@ -222,7 +217,7 @@ func (l *Log) replace(old []int64, with *Cleaned, prepare func(next int64) error
 		list = append(list, with.seg)
 	}
 	l.publishLocked(append(list, segs[first+len(gone):]...))
-	l.dirtyDir = true
+	l.commits.namesChanged()
 	l.mu.Unlock()
 	l.removeSegments(gone)
 	if with != nil {
@@ -236,7 +231,7 @@ func (l *Log) replace(old []int64, with *Cleaned, prepare func(next int64) error
 // awaitRolledRetired waits until no entry of the journal names a rolled segment of the log.
 func (l *Log) awaitRolledRetired() error {
 	l.mu.Lock()
-	last := l.rolledEntry
+	last := l.commits.rolledEntry
 	l.mu.Unlock()
 	return l.ioError(l.dir.awaitRetired(last))
 }
@@ -258,7 +253,7 @@ func (l *Log) sealedAt(old []int64, with *Cleaned) (gone []*segment.Segment, nex
 	}
 	next = segs[first+len(old)].Base()
 	l.mu.Lock()
-	sealed, cuts := l.sealedUpTo, l.truncations
+	sealed, cuts := l.sealedUpTo, l.commits.truncations
 	l.mu.Unlock()
 	if with != nil && with.truncations != cuts {
 		return nil, 0, fmt.Errorf("%w: %s was truncated meanwhile", ErrNotFound, l.name)
@@ -313,7 +308,7 @@ func (l *Log) swap(gone []*segment.Segment, next int64, with *Cleaned) error {
 func (l *Log) writeDurablePoint() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.removed {
+	if l.commits.removed {
 		return ErrClosed
 	}
 	return l.dir.durablePoints.set(l.key(), l.durablePointLocked(l.flushed.Load()), false)
@@ -337,7 +332,7 @@ func (l *Log) undoSwap(gone []*segment.Segment, with *Cleaned) {
 		_ = with.Discard()
 	}
 	l.mu.Lock()
-	l.dirtyDir = true
+	l.commits.namesChanged()
 	l.mu.Unlock()
 	d.committer.markDirty(l)
 }

@@ -48,6 +48,7 @@ func (d *Dir) retainAll(now time.Time) {
 		// Errors are reported to those who append; the next round tries again.
 		_, _ = l.Retain(now)
 		l.saveTimes()
+		l.forgetReads()
 	}
 }
 
@@ -167,7 +168,7 @@ func (l *Log) deleteOldest(n int) error {
 	l.publishLocked(segs[n:len(segs):len(segs)])
 	err := l.renameAway(gone, true) // after a failure the next start deletes the files
 	l.removeSegments(gone)
-	l.dirtyDir = true
+	l.commits.namesChanged()
 	return l.ioError(err)
 }
 

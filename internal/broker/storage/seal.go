@@ -29,6 +29,7 @@ func (d *Dir) sealLater(j sealJob) {
 	if !j.seg.Acquire() {
 		return
 	}
+	d.memory.snapshots.Add(int64(len(j.snapshot)))
 	d.maintenance.mu.Lock()
 	d.maintenance.seals = append(d.maintenance.seals, j)
 	d.maintenance.mu.Unlock()
@@ -57,8 +58,10 @@ func (d *Dir) sealAll() {
 			return
 		}
 		d.maintenance.mu.Lock()
+		d.maintenance.seals[0] = sealJob{} // The array would keep its snapshot.
 		d.maintenance.seals = d.maintenance.seals[1:]
 		d.maintenance.mu.Unlock()
+		d.memory.snapshots.Add(-int64(len(j.snapshot)))
 		if j.seg != nil {
 			j.seg.Release()
 		}
@@ -91,8 +94,7 @@ func (l *Log) forgetDeleted(j sealJob) bool {
 		return false
 	}
 
-	if i := slices.Index(l.dirty, j.seg); i >= 0 {
-		l.dirty = slices.Delete(l.dirty, i, i+1)
+	if l.commits.forget(j.seg) {
 		j.seg.Release()
 	}
 	return true
@@ -143,12 +145,11 @@ func (d *Dir) seal(j sealJob) error {
 		return err
 	}
 	l.mu.Lock()
-	if i := slices.Index(l.dirty, j.seg); i >= 0 && j.seg != l.active {
-		l.dirty = slices.Delete(l.dirty, i, i+1)
+	if j.seg != l.active && l.commits.forget(j.seg) {
 		defer j.seg.Release()
 	}
 	rose := false
-	if l.truncations == j.truncations && !l.removed {
+	if l.commits.unchangedSince(j.truncations) {
 		l.sealedUpTo = max(l.sealedUpTo, j.base)
 		// Segments are sealed in order, so everything below base is durable, also in a log
 		// that is not flushed by commits.
@@ -175,7 +176,7 @@ func (l *Log) sealSegment(s *segment.Segment) error {
 func (l *Log) truncatedSince(cuts uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.truncations != cuts
+	return l.commits.truncations != cuts
 }
 
 // writeSnapshot writes the producer snapshot at offset.
