@@ -187,7 +187,7 @@ func (l *Log) readBatch(s *segment.Segment, offset int64) (batch.View, error) {
 
 // FindRecord finds the first record of v that fits.
 func FindRecord(v batch.View, fits func(TimestampOffset) bool) (t TimestampOffset, ok bool, err error) {
-	err = v.Each(nil, func(r batch.Record) error {
+	err = v.EachInTurn(func(r batch.Record) error {
 		x := TimestampOffset{Offset: v.BaseOffset() + int64(r.OffsetDelta),
 			Timestamp: v.BaseTimestamp() + r.TimestampDelta, LeaderEpoch: v.LeaderEpoch()}
 		if v.Attributes().LogAppendTime() {

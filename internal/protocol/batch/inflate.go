@@ -60,6 +60,22 @@ func (v View) WithBody(use func(body []byte) error) error {
 	return use(body)
 }
 
+// EachInTurn is Each in the memory of WithBody, whose rules apply to fn.
+func (v View) EachInTurn(fn func(Record) error) error {
+	return v.WithBody(func(body []byte) error {
+		r := NewReader(body, v.Count())
+		for {
+			rec, ok, err := r.Next()
+			if err != nil || !ok {
+				return err
+			}
+			if err := fn(rec); err != nil {
+				return err
+			}
+		}
+	})
+}
+
 // wholeBody is Body for a large body. It measures the body first, because a buffer that grows takes more than twice its size, and
 // zstd would take the whole limit. One of largeSlots is held.
 func wholeBody(v View, limit int) ([]byte, error) {
