@@ -46,10 +46,10 @@ func NewMemory(bytes int64) *Memory {
 	return &Memory{limit: bytes, largestRequest: bytes / 4 * 3}
 }
 
-// newMemoryPart returns a Memory that accepts the same requests as one of the default size, however small it is.
+// newMemoryPart returns a Memory that accepts the same requests as one of the default size, whatever its own size is.
 func newMemoryPart(bytes int64) *Memory {
 	m := NewMemory(bytes)
-	m.largestRequest = max(m.largestRequest, memoryDefault/4*3)
+	m.largestRequest = memoryDefault / 4 * 3
 	return m
 }
 

@@ -89,8 +89,10 @@ func TestWhichRequestsDescribeState(t *testing.T) {
 	assert.Equal(t, "300 partitions", metadata.describesState(&kmsg.MetadataRequest{Version: 12, Topics: named}), true)
 }
 
-func TestSmallNodeAcceptsTheSameRequests(t *testing.T) {
+func TestEveryNodeAcceptsTheSameRequests(t *testing.T) {
 	t.Parallel()
+	assert.Equal(t, "49 MiB fit in 16 GiB", NewRequestMemory(16<<30).Other.fits(49<<20), false)
+
 	m := NewRequestMemory(256 << 20).Fetch
 	assert.Equal(t, "48 MiB fit", m.fits(48<<20), true)
 	assert.Equal(t, "49 MiB fit", m.fits(49<<20), false)
