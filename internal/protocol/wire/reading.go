@@ -51,6 +51,12 @@ func (c *Conn) bufferedFrame() ([]byte, bool, error) {
 	if size < 0 || size > c.maxFrame {
 		return nil, false, &FrameSizeError{size, c.maxFrame}
 	}
+	takesMemory := size > largestPooled || (size > smallTLSFrame && c.tlsBytes == tlsBytes)
+	if takesMemory && c.frameSize != 4+size {
+		if err := c.admitFrame(size); err != nil {
+			return nil, false, err
+		}
+	}
 	c.frameSize = 4 + size
 	if c.end-c.start < c.frameSize {
 		return nil, false, nil
