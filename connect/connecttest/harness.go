@@ -21,6 +21,7 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/client/bootstrap"
+	"gregor/internal/client/bounded"
 	"gregor/internal/client/topics"
 	"gregor/internal/service/connect/convert"
 	"gregor/internal/service/connect/task"
@@ -42,7 +43,7 @@ type Harness struct {
 // New returns a harness for the broker at address.
 func New(t testing.TB, address string, plugins ...connect.Plugin) *Harness {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap.Canonical(address), ",")...), kgo.ProducerLinger(0),
+	cl, err := bounded.NewClient(kgo.SeedBrokers(strings.Split(bootstrap.Canonical(address), ",")...), kgo.ProducerLinger(0),
 		kgo.MetadataMinAge(10*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
+	"gregor/internal/client/bounded"
 	"gregor/internal/client/fetch"
 )
 
@@ -91,7 +92,7 @@ func fetchLastCopied(ctx context.Context, leader kmsg.Requestor, cursors []*curs
 		return nil, err
 	}
 
-	found, decompressor := map[*cursor]*kgo.Record{}, kgo.DefaultDecompressor()
+	found, decompressor := map[*cursor]*kgo.Record{}, bounded.NewFetch(4*confirmBytes)
 	for _, a := range answers {
 		c := asked[key{a.TopicID, a.Partition}]
 		options := kgo.ProcessFetchPartitionOpts{

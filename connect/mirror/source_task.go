@@ -17,6 +17,7 @@ import (
 	"gregor/connect"
 	"gregor/connect/mirror/internal/offsets"
 	"gregor/internal/client"
+	"gregor/internal/client/bounded"
 	"gregor/internal/service/connect/kafkaclient"
 )
 
@@ -220,6 +221,8 @@ func (t *sourceTask) checkFetched(topic kgo.FetchTopic, p kgo.FetchPartition) er
 	c := t.byName[tp] // It is nil for an error of the whole consumer.
 	switch {
 	case errors.Is(p.Err, context.DeadlineExceeded) || errors.Is(p.Err, context.Canceled), c != nil && !c.placed:
+		return nil
+	case errors.Is(p.Err, bounded.ErrPostponed): // The consumer fetches the partition again.
 		return nil
 	case p.Err != nil && c != nil && outlastsCheck(p.Err):
 		c.readErr = t.explainRead(tp, p.Err)

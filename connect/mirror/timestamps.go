@@ -58,9 +58,12 @@ func (t *sourceTask) fetchTimestamps(ctx context.Context, from *kgo.Record) (map
 	return timestampsOf(resp.RecordBatches)
 }
 
+// maxTimestamps bounds the memory for batches that compress well. It is checked between batches.
+const maxTimestamps = 100_000
+
 func timestampsOf(batches []byte) (map[int64]int64, error) {
 	timestamps := map[int64]int64{}
-	for {
+	for len(timestamps) < maxTimestamps {
 		next := batch.Next
 		if legacy.Begins(batches) {
 			next = legacy.Next
@@ -82,4 +85,5 @@ func timestampsOf(batches []byte) (map[int64]int64, error) {
 		}
 		batches = rest
 	}
+	return timestamps, nil
 }

@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/client/bounded"
 )
 
 // notForShareGroups are the properties that Java's share consumer refuses (ShareConsumerConfig.java).
@@ -72,7 +74,8 @@ func NewShareConsumer(opts []kgo.Opt, group string, topics ...string) (*ShareCon
 	c := &ShareConsumer{group: group}
 	var err error
 	opts = slices.Concat([]kgo.Opt{kgo.MetadataMaxAge(memberMetadataAge)}, opts)
-	c.cl, err = kgo.NewClient(append(opts, kgo.ShareGroup(group), kgo.ConsumeTopics(topics...), kgo.ShareAckCallback(c.acknowledged))...)
+	c.cl, err = bounded.NewClient(append(opts, kgo.ShareGroup(group), kgo.ConsumeTopics(topics...),
+		kgo.ShareAckCallback(c.acknowledged))...)
 	if err != nil {
 		return nil, err
 	}

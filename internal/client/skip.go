@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/client/bounded"
 	"gregor/internal/client/fetch"
 	"gregor/internal/protocol/batch"
 )
@@ -86,7 +87,10 @@ func firstRecord(batches []byte, at, end int64) (int64, error) {
 // aborted, or the offset behind what the leader sent.
 func firstCommitted(got *kmsg.FetchResponseTopicPartition, at int64) (int64, error) {
 	options := kgo.ProcessFetchPartitionOpts{Offset: at, IsolationLevel: kgo.ReadCommitted()}
-	read, next := kgo.ProcessFetchPartition(options, got, kgo.DefaultDecompressor(), nil)
+	read, next := kgo.ProcessFetchPartition(options, got, bounded.NewFetch(1<<20), nil)
+	if errors.Is(read.Err, bounded.ErrPostponed) {
+		return next, nil // All records before next were aborted, and the next call goes on from there.
+	}
 	if len(read.Records) > 0 {
 		next = read.Records[0].Offset
 	}

@@ -19,6 +19,7 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/client/bootstrap"
+	"gregor/internal/client/bounded"
 )
 
 // Connection holds what all commands for a cluster share: the flags, how to connect, and the output
@@ -97,7 +98,7 @@ func (c *Connection) NewClient(more ...kgo.Opt) (*kgo.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return kgo.NewClient(append(opts, more...)...)
+	return bounded.NewClient(append(opts, more...)...)
 }
 
 // Options returns the options of such a client.

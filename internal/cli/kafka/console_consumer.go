@@ -14,6 +14,7 @@ import (
 
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/bounded"
 )
 
 func runConsoleConsumer(ctx context.Context, e *Env, args []string) error {
@@ -76,7 +77,7 @@ func runConsoleConsumer(ctx context.Context, e *Env, args []string) error {
 	case f.topic.Given:
 		opts = append(opts, kgo.ConsumeTopics(f.topic.Value()))
 	}
-	cl, err := kgo.NewClient(opts...)
+	cl, err := bounded.NewClient(opts...)
 	if err != nil {
 		return java.Failf("%s", err)
 	}

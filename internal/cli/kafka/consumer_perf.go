@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/bounded"
 )
 
 func runConsumerPerf(ctx context.Context, e *Env, args []string) error {
@@ -56,7 +57,7 @@ func runConsumerPerf(ctx context.Context, e *Env, args []string) error {
 			positions.Lost(ctx, cl, m)
 			joins.revoked(m)
 		}))
-	cl, err := kgo.NewClient(opts...)
+	cl, err := bounded.NewClient(opts...)
 	if err != nil {
 		return java.Failf("%s", err)
 	}

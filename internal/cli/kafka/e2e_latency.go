@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/bounded"
 )
 
 // latencyTool is kafka-e2e-latency.
@@ -65,7 +66,7 @@ func runLatency(ctx context.Context, e *Env, args []string) error {
 	if err != nil {
 		return err
 	}
-	producer, err := kgo.NewClient(popts...)
+	producer, err := bounded.NewClient(popts...)
 	if err != nil {
 		return java.Failf("%s", err)
 	}
@@ -76,7 +77,7 @@ func runLatency(ctx context.Context, e *Env, args []string) error {
 		return err
 	}
 	copts = append(copts, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{t.topic.Value(): at}))
-	consumer, err := kgo.NewClient(copts...)
+	consumer, err := bounded.NewClient(copts...)
 	if err != nil {
 		return java.Failf("%s", err)
 	}

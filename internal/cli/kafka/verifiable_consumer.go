@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/cli/kafka/java"
 	"gregor/internal/client"
+	"gregor/internal/client/bounded"
 )
 
 func verifiableConsumerArguments() *java.Arguments {
@@ -55,7 +56,7 @@ func runVerifiableConsumer(ctx context.Context, e *Env, args []string) error {
 		kgo.OnPartitionsRevoked(v.reporting("partitions_revoked", positions.Revoked)),
 		kgo.OnPartitionsLost(v.reporting("partitions_revoked", positions.Lost)))
 	v.say("startup_complete")
-	if v.cl, err = kgo.NewClient(opts...); err != nil {
+	if v.cl, err = bounded.NewClient(opts...); err != nil {
 		return java.Failf("%s", err)
 	}
 	v.consume(ctx, ns.Int("maxMessages"))

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/wait"
+	"gregor/internal/client/bounded"
 	"gregor/internal/protocol/batch"
 )
 
@@ -176,14 +177,17 @@ func (r Response) InexactBarriers(next int64) (offsets []int64) {
 	}
 }
 
+// decompressedBytes is the most memory for the compressed batches of a response, unless the first takes more.
+const decompressedBytes = 32 << 20
+
 // Records decodes the records from the requested offset on, without transaction markers, and returns the offset
 // to fetch next. That is the requested offset only if the leader sent nothing.
 //
 // If a later batch cannot be decoded, the records before it are returned, and the next fetch reports the error.
-// The decompressor may be nil. The pools are those of kgo.WithPools.
+// So are those before a batch for which there is no memory. The decompressor may be nil. The pools are those of kgo.WithPools.
 func (r Response) Records(decompressor kgo.Decompressor, pools ...kgo.Pool) (_ []*kgo.Record, next int64, _ error) {
 	if decompressor == nil {
-		decompressor = kgo.DefaultDecompressor()
+		decompressor = bounded.NewFetch(decompressedBytes)
 	}
 	offset := r.request.Offset
 	options := kgo.ProcessFetchPartitionOpts{Topic: r.topic, Partition: r.request.Partition, Offset: offset, Pools: pools}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/client/bounded"
 	"gregor/streams/internal/format"
 )
 
@@ -23,6 +24,9 @@ const (
 	longWait       = 200 * time.Millisecond
 	shortWait      = 5 * time.Millisecond // while a paused partition may want to join the next request
 )
+
+// decompressedBytes is the most memory for the compressed batches of a response. The others are fetched again.
+const decompressedBytes = 16 * fetchBytes
 
 // Cursor is a position in a partition.
 type Cursor struct {
@@ -51,9 +55,8 @@ type Cursor struct {
 type Fetcher struct {
 	Responses chan Response // for Accept
 
-	client       *Client
-	busy         map[int32]bool
-	decompressor kgo.Decompressor
+	client *Client
+	busy   map[int32]bool
 }
 
 // Response is the outcome of one request.
@@ -71,7 +74,7 @@ type read struct {
 
 // Fetcher returns a fetcher. A client should have only one, because they would share connections.
 func (c *Client) Fetcher() *Fetcher {
-	return &Fetcher{Responses: make(chan Response, 1), client: c, busy: map[int32]bool{}, decompressor: kgo.DefaultDecompressor()}
+	return &Fetcher{Responses: make(chan Response, 1), client: c, busy: map[int32]bool{}}
 }
 
 // Request sends a request to each idle broker that leads one of the partitions.
@@ -167,10 +170,14 @@ func (f *Fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest, out Respons
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
+
+	// The first partition gets its records whatever their size, so each has to be the first at times.
+	rand.Shuffle(len(out.reads), func(i, j int) { out.reads[i], out.reads[j] = out.reads[j], out.reads[i] })
+	decompressor := bounded.NewFetch(decompressedBytes)
 	for _, r := range out.reads {
 		r.err = err
 		if err == nil {
-			f.parse(resp, r)
+			r.parse(resp, decompressor)
 		}
 	}
 	select {
@@ -179,7 +186,7 @@ func (f *Fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest, out Respons
 	}
 }
 
-func (f *Fetcher) parse(resp *kmsg.FetchResponse, r *read) {
+func (r *read) parse(resp *kmsg.FetchResponse, decompressor kgo.Decompressor) {
 	c := r.cursor
 	r.err = kerr.ThrottlingQuotaExceeded // A throttled response has no partitions.
 	for _, t := range resp.Topics {
@@ -189,7 +196,7 @@ func (f *Fetcher) parse(resp *kmsg.FetchResponse, r *read) {
 		for i := range t.Partitions {
 			if p := &t.Partitions[i]; p.Partition == c.Index {
 				r.end = p.LastStableOffset
-				r.records, r.next, r.err = committedRecords(p, r.next, f.decompressor)
+				r.records, r.next, r.err = committedRecords(p, r.next, decompressor)
 				return
 			}
 		}

@@ -5,6 +5,7 @@ package kafka
 import (
 	"cmp"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/client/bounded"
 	"gregor/streams/internal/format"
 )
 
@@ -59,6 +61,8 @@ func committedRecords(p *kmsg.FetchResponseTopicPartition, from int64, d kgo.Dec
 		if control := b.Attributes&controlBit != 0; control || b.Attributes&transactionalBit == 0 || !aborting[b.ProducerID] {
 			records, err := batchRecords(&b, next, d)
 			switch {
+			case errors.Is(err, bounded.ErrPostponed):
+				return all, next, nil
 			case err != nil:
 				return nil, from, fmt.Errorf("offset %d: %w", next, err)
 			case control && isAbortMarker(records):
@@ -108,6 +112,9 @@ func legacyRecords(p *kmsg.FetchResponseTopicPartition, from int64, d kgo.Decomp
 			record.Headers = append(record.Headers, format.Header(h))
 		}
 		batches = append(batches, format.RecordsOf(record))
+	}
+	if errors.Is(parsed.Err, bounded.ErrPostponed) {
+		return batches, next, nil
 	}
 	return batches, next, parsed.Err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/base/wait"
+	"gregor/internal/client/bounded"
 	"gregor/internal/client/topics"
 )
 
@@ -33,7 +34,7 @@ type Topic struct {
 // NewTopic returns a log that has read nothing yet. Close it after use.
 func NewTopic(name string, options []kgo.Opt, apply func([]Record)) (*Topic, error) {
 	options = slices.Concat(options, []kgo.Opt{kgo.ProducerLinger(0), kgo.RecordDeliveryTimeout(30 * time.Second)})
-	client, err := kgo.NewClient(options...)
+	client, err := bounded.NewClient(options...)
 	return &Topic{name: name, options: slices.Clip(options), client: client, apply: apply, next: map[int32]int64{}}, err
 }
 
@@ -107,7 +108,7 @@ func (t *Topic) Follow(ctx context.Context, log *slog.Logger) {
 	for p, offset := range t.positions() {
 		from[p] = kgo.NewOffset().At(offset)
 	}
-	consumer, err := kgo.NewClient(append(t.options, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.DisableFetchSessions(),
+	consumer, err := bounded.NewClient(append(t.options, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.DisableFetchSessions(),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{t.name: from}))...)
 	if err != nil {
 		log.Error("cannot follow a topic", "topic", t.name, "error", err)
@@ -134,7 +135,7 @@ type ExclusiveWriter struct {
 // Claim fences the previous writer with this transactional id.
 func (t *Topic) Claim(ctx context.Context, id string) (*ExclusiveWriter, error) {
 	// Readers wait for the open transaction of a dead leader, so the timeout is short.
-	producer, err := kgo.NewClient(append(t.options, kgo.TransactionalID(id), kgo.TransactionTimeout(15*time.Second))...)
+	producer, err := bounded.NewClient(append(t.options, kgo.TransactionalID(id), kgo.TransactionTimeout(15*time.Second))...)
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 
 	"gregor/connect"
 	"gregor/internal/client"
+	"gregor/internal/client/bounded"
 	"gregor/internal/client/topics"
 )
 
@@ -169,6 +170,6 @@ func (cc clientConfig) newClient(more ...kgo.Opt) (*kgo.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	cl, err := kgo.NewClient(append(opts, more...)...)
+	cl, err := bounded.NewClient(append(opts, more...)...)
 	return cl, connect.Permanent(err)
 }

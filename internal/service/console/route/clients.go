@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"gregor/internal/client/bounded"
 	"gregor/internal/service"
 )
 
@@ -51,7 +52,7 @@ func (c *Call) NewClient(who service.Identity, more ...kgo.Opt) (*kgo.Client, er
 	if !c.applying {
 		options = append(options, kgo.MaxVersions(readingVersions()))
 	}
-	return kgo.NewClient(options...)
+	return bounded.NewClient(options...)
 }
 
 // Client returns a client that acts as the caller, for requests. It is shared, and valid during the call.
@@ -78,7 +79,7 @@ func (c *Call) ClientOf(who service.Identity) *kgo.Client {
 // failingClient returns a client whose requests fail with err, without a connection.
 func failingClient(err error) *kgo.Client {
 	dial := func(context.Context, string, string) (net.Conn, error) { return nil, err }
-	cl, _ := kgo.NewClient(kgo.RequestRetries(0), kgo.Dialer(dial)) // These options are always valid.
+	cl, _ := bounded.NewClient(kgo.RequestRetries(0), kgo.Dialer(dial)) // These options are always valid.
 	return cl
 }
 

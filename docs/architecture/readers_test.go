@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package architecture
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// plainClients are the files and folders that may call kgo.NewClient, because their clients only send requests or produce.
+// Every other client is made by bounded.NewClient, which limits the memory of decompressed records.
+var plainClients = []string{
+	"broker/brokertest", // Its clients belong to the user's test.
+	"internal/cli/apply", "internal/cli/cluster", "internal/cli/server", "internal/cli/login.go", "internal/cli/tier.go",
+	"internal/cli/kafka/producer_perf.go", "internal/cli/kafka/verifiable_producer.go",
+	"internal/client/options.go", "internal/client/sender.go",
+	"internal/service/connect/herder", "internal/service/connect/server", "internal/service/console/source",
+	"internal/service/gateway/producer", "internal/service/linksource", "internal/service/registry/store", "internal/service/standalone.go",
+	"streams/internal/kafka",
+}
+
+var (
+	makesClient      = regexp.MustCompile(`kgo\.New(Client|GroupTransactSession)\b`)
+	consumes         = regexp.MustCompile(`kgo\.(ConsumeTopics|ConsumePartitions|ShareGroup)\(|\.(Poll(Fetches|Records)|AddConsume\w+)\(`)
+	decompressesFree = regexp.MustCompile(`kgo\.(DefaultDecompressor|WithDecompressor)\b`)
+)
+
+// unboundedReading returns how a file could decompress whole fetches, or "".
+func unboundedReading(file, source string) string {
+	isPlain := within(file, plainClients...)
+	switch {
+	case within(file, "internal/client/bounded", "internal/testing"):
+		return ""
+	case decompressesFree.MatchString(source):
+		return "it has a decompressor without a limit; use bounded.NewFetch"
+	case makesClient.MatchString(source) && !isPlain:
+		return "it makes a client; use bounded.NewClient"
+	case consumes.MatchString(source) && isPlain && !within(file, "broker/brokertest"):
+		return "it consumes, but is in plainClients; use bounded.NewClient, and remove it there"
+	}
+	return ""
+}
+
+func TestEveryReaderIsBounded(t *testing.T) {
+	for _, file := range productFiles(t) {
+		if fault := unboundedReading(file, string(readFile(t, file))); fault != "" {
+			t.Errorf("%s: %s", file, fault)
+		}
+	}
+}
+
+func TestUnboundedReadersAreFound(t *testing.T) {
+	for _, c := range []struct{ file, source, want string }{
+		{"internal/service/gateway/proxy/new.go", "kgo.NewClient(opts...)", "makes a client"},
+		{"internal/cli/tier.go", "cl.PollFetches(ctx)", "consumes"},
+		{"connect/mirror/new.go", "kgo.DefaultDecompressor()", "decompressor"},
+	} {
+		if got := unboundedReading(c.file, c.source); !strings.Contains(got, c.want) {
+			t.Errorf("%s with %s: %q, want a fault with %q", c.file, c.source, got, c.want)
+		}
+	}
+}

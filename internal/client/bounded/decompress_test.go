@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package bounded
+
+import (
+	"bytes"
+	"errors"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/base/memory"
+	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/assert"
+)
+
+var codecs = []batch.Codec{batch.Gzip, batch.Snappy, batch.LZ4, batch.Zstd}
+
+// bodyOf returns the records of a batch, plain and compressed.
+func bodyOf(codec batch.Codec, count, valueBytes int, headers ...batch.Header) (plain, compressed []byte) {
+	b := batch.NewBuilder(batch.None)
+	for range count {
+		b.Append(1, nil, make([]byte, valueBytes), headers...)
+	}
+	plain = assert.Must(b.Bytes()).Records()
+	return plain, assert.Must(batch.Compress(codec, batch.DefaultLevel, nil, plain))
+}
+
+func TestAFetchStopsAtItsAllowance(t *testing.T) {
+	for _, codec := range codecs {
+		plain, compressed := bodyOf(codec, 1, 300_000)
+		f := newFetch(memory.New(1<<30), 1<<20)
+		for i := range 3 {
+			got, err := f.Decompress(compressed, kgo.CompressionCodecType(codec))
+			if err != nil || !bytes.Equal(got, plain) {
+				t.Fatalf("%v, batch %d: %d bytes (%v), want the %d of the batch", codec, i, len(got), err, len(plain))
+			}
+		}
+
+		_, err := f.Decompress(compressed, kgo.CompressionCodecType(codec))
+		if !errors.Is(err, ErrPostponed) || !kerr.IsRetriable(err) {
+			t.Errorf("%v, the fourth batch: %v, want a retriable ErrPostponed", codec, err)
+		}
+	}
+}
+
+func TestAFirstBatchMayExceedTheShareButNotTheLimit(t *testing.T) {
+	const limit = 16 << 20 // The share is under 1 MiB.
+	for _, codec := range codecs {
+		plain, compressed := bodyOf(codec, 3, 1<<20)
+		got, err := newFetch(memory.New(limit), 1).Decompress(compressed, kgo.CompressionCodecType(codec))
+		if err != nil || !bytes.Equal(got, plain) {
+			t.Errorf("%v, 3 MiB: %d bytes (%v), want %d", codec, len(got), err, len(plain))
+		}
+
+		for name, shape := range map[string][2]int{"5 MiB": {5, 1 << 20}, "tiny records": {40_000, 0}} {
+			_, compressed = bodyOf(codec, shape[0], shape[1])
+			_, err = newFetch(memory.New(limit), 1).Decompress(compressed, kgo.CompressionCodecType(codec))
+			if _, ok := errors.AsType[*TooLargeError](err); !ok || kerr.IsRetriable(err) {
+				t.Errorf("%v, %s: %v, want a TooLargeError", codec, name, err)
+			}
+		}
+	}
+}
+
+func TestDamageIsNotPostponed(t *testing.T) {
+	for _, codec := range codecs {
+		_, compressed := bodyOf(codec, 10, 1000)
+		_, err := newFetch(memory.New(1<<30), 1<<20).Decompress(compressed[:len(compressed)/2], kgo.CompressionCodecType(codec))
+		if !errors.Is(err, batch.ErrCorrupt) {
+			t.Errorf("%v: %v, want ErrCorrupt", codec, err)
+		}
+	}
+}
+
+func TestOverheadCountsRecordsAndHeaders(t *testing.T) {
+	plain, _ := bodyOf(batch.Zstd, 7, 200, batch.Header{}, batch.Header{})
+	assert.Equal(t, "7 records with 2 headers", overheadOf(plain), 7*(recordOverhead+2*headerOverhead))
+
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 10_000 {
+		damaged := bytes.Clone(plain[:random.IntN(len(plain))+1])
+		damaged[random.IntN(min(len(damaged), 12))] = byte(random.Uint32())
+		if n := overheadOf(damaged); n < 0 || n > recordOverhead*int64(len(damaged)) {
+			t.Fatalf("overhead %d of the damaged records %x, want at most %d for each byte", n, damaged, recordOverhead)
+		}
+	}
+}
+
+func TestRoomFor(t *testing.T) {
+	const share = 16 << 20
+	for _, c := range []struct {
+		name             string
+		held, used, want int64
+	}{
+		{"a first batch within the share", share, 0, 1 << 62},
+		{"a first batch beyond the share", 2 * share, 0, share},
+		{"a first batch when all is taken", 5 * share, 0, floorBytes},
+		{"a further batch", 1 << 20, 1 << 20, 3 << 20},
+		{"a further batch at the end of the share", share - 1<<19, 1 << 20, 1 << 19},
+		{"a further batch when all is taken", 5 * share, 1000, floorBytes - 1000},
+		{"after a batch beyond the allowance", 5 << 20, 5 << 20, 0},
+	} {
+		assert.Equal(t, c.name, roomFor(share, c.held, c.used), c.want)
+	}
+}
