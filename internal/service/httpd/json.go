@@ -37,6 +37,9 @@ func TooLarge(limit int64) *Error {
 
 // BodyError converts an error of reading a request's body.
 func BodyError(err error) *Error {
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		return refusal
+	}
 	if large, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return TooLarge(large.Limit)
 	}

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"gregor/connect"
+	"gregor/internal/base/memory"
 	"gregor/internal/config"
 	"gregor/internal/service/connect/java/child"
 	"gregor/internal/service/connect/plugindir"
@@ -135,8 +136,12 @@ func (r *Runtime) prepare(l launch, dir, port string) ([]string, error) {
 		return nil, fmt.Errorf("cannot write the Java worker's files: %w. Name another directory in gregor.connect.spool.dir", err)
 	}
 
+	heap, err := heapOption(memory.Process(), r.settings.String(optionsSetting))
+	if err != nil {
+		return nil, err
+	}
 	own := []string{
-		"-Xmx512m", "-XX:+ExitOnOutOfMemoryError", "-Djava.awt.headless=true", "-Dfile.encoding=UTF-8",
+		heap, "-XX:+ExitOnOutOfMemoryError", "-Djava.awt.headless=true", "-Dfile.encoding=UTF-8",
 		"-Djava.io.tmpdir=" + cmp.Or(r.settings.String("gregor.connect.spool.dir"), os.TempDir()),
 		"-Dlog4j2.configurationFile=" + filepath.Join(dir, "log4j2.properties"),
 	}

@@ -12,10 +12,12 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/base/wait"
 	"gregor/internal/service/connect/java/child"
 	"gregor/internal/service/connect/jvm"
 	"gregor/internal/service/connect/store"
+	"gregor/internal/service/sizing"
 )
 
 const (
@@ -157,6 +159,8 @@ func (s *supervisor) run(ctx context.Context, l launch) error {
 		return fmt.Errorf("cannot start Java: %w", err)
 	}
 	s.log.Info("started the Java worker", "pid", process.ID(), "java", java.Version, "plugins", l.dir.Path)
+
+	defer sizing.CountProcess(memory.Java, process.ID())()
 
 	w := &watch{supervisor: s, launch: l, process: process, output: output, stamp: stamp, began: time.Now()}
 	if err := w.run(ctx); err != nil {

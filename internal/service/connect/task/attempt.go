@@ -51,7 +51,7 @@ type attempt struct {
 
 func (h *Handle) newAttempt(c *configured) *attempt {
 	a := &attempt{configured: c, handle: h, stats: &h.stats, log: c.secrets.Logger(h.log)}
-	a.memory.limit = c.config.Int64(taskMemory)
+	a.memory.limit, a.memory.shared = c.config.Int64(taskMemory), c.sizedMemory
 	a.memory.freed = make(chan struct{}, 1)
 	a.ctx, a.fail = context.WithCancelCause(c.baseContext())
 	a.opened, a.closing = context.WithCancel(a.ctx)
@@ -76,6 +76,7 @@ func (h *Handle) runAttempt(body func(*attempt) error) error {
 	c.ownSpool = newSpoolName()
 	a := h.newAttempt(c)
 	h.current.Store(a)
+	defer a.memory.join()()
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

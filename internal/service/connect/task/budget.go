@@ -14,6 +14,8 @@ type budget struct {
 	reserved atomic.Int64 // the connector's buffers
 	inFlight atomic.Int64 // records that Kafka has yet to acknowledge
 	freed    chan struct{}
+	// shared is set if the limit is the default. The task then also gives way when all tasks together have used up their share.
+	shared bool
 }
 
 func (b *budget) used() int64 { return b.reserved.Load() + b.inFlight.Load() }
@@ -21,7 +23,7 @@ func (b *budget) used() int64 { return b.reserved.Load() + b.inFlight.Load() }
 func (b *budget) reserve(n int64) bool {
 	for {
 		held := b.reserved.Load()
-		if held > 0 && held+b.inFlight.Load()+n > b.limit {
+		if held > 0 && (held+b.inFlight.Load()+n > b.limit || b.crowded(held+n)) {
 			return false
 		}
 		if b.reserved.CompareAndSwap(held, held+n) {
@@ -41,7 +43,7 @@ func (b *budget) release(account *atomic.Int64, n int64) {
 // awaitRoom waits until less than window is in flight and the budget has room. It returns false if ctx ends.
 func (b *budget) awaitRoom(ctx context.Context, window int64) bool {
 	for ctx.Err() == nil {
-		if n := b.inFlight.Load(); n == 0 || (n < window && b.used() < b.limit) {
+		if n := b.inFlight.Load(); n == 0 || (n < window && b.used() < b.limit && !b.crowded(b.used())) {
 			return true
 		}
 		select {

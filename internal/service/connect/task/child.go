@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"gregor/connect"
+	"gregor/internal/base/memory"
 	"gregor/internal/service/connect/offsets"
 )
 
@@ -91,6 +92,9 @@ func (c *child) prepare(start *childStart) error {
 	}
 	start.Options.Log = slog.New(slog.NewJSONHandler(childLog{&c.pipe}, logging))
 	start.useRelays()
+	if start.MemoryLimit > 0 {
+		memory.SetProcess(memory.New(start.MemoryLimit))
+	}
 	rt, err := NewRuntime(start.Options)
 	if err != nil {
 		return err
@@ -111,6 +115,7 @@ func (c *child) prepare(start *childStart) error {
 func runLimited(a *attempt) error {
 	limit := max(4*a.memory.limit, minChildMemory)
 	debug.SetMemoryLimit(limit)
+	memory.SetProcess(memory.New(2 * limit)) // Its consumers decompress within this.
 	go func() {
 		samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 		for range time.Tick(100 * time.Millisecond) {

@@ -15,7 +15,9 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/service/connect/position"
+	"gregor/internal/service/sizing"
 )
 
 const (
@@ -40,7 +42,7 @@ func (a *attempt) isolated() bool {
 func runChild(a *attempt) error {
 	start := childStart{
 		Protocol: childProtocol, Options: a.rt.options, Spec: a.handle.spec, Stats: a.stats.snapshot(),
-		Letters: a.handle.letters.all(), Debug: a.log.Enabled(a.ctx, slog.LevelDebug),
+		Letters: a.handle.letters.all(), Debug: a.log.Enabled(a.ctx, slog.LevelDebug), MemoryLimit: memory.Process().Limit(),
 	}
 	start.Spec.Paused = false
 	cleanUp, err := a.startRelays(&start)
@@ -57,6 +59,7 @@ func runChild(a *attempt) error {
 		return fmt.Errorf("start the task's process: %w", err)
 	}
 	a.log.Debug("started a child process", "pid", cmd.Process.Pid)
+	defer sizing.CountProcess(memory.Services, cmd.Process.Pid)()
 	child := &pipe{out: in}
 	a.goroutines.Go(func() { a.steerChild(child, start) })
 	exit := a.listenToChild(child, out)

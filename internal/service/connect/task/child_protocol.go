@@ -25,6 +25,8 @@ type childStart struct {
 	Stats    statsSnapshot
 	Letters  []letterID
 	Debug    bool
+	// MemoryLimit is that of the worker, from which the defaults follow. Workers before 0.5 send none.
+	MemoryLimit int64 `json:",omitempty"`
 	// Unix sockets that lead to what the worker reaches in memory.
 	KafkaSocket, RegistrySocket string
 }

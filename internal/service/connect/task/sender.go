@@ -184,7 +184,7 @@ func (s *sender) afterBatch(boundary connect.Boundary) error {
 		return s.abortTransaction()
 	case boundary == connect.CommitTransaction || s.boundary == boundaryPoll:
 		return s.commit()
-	case full && s.boundary == boundaryConnector:
+	case s.boundary == boundaryConnector && s.heldBytes >= s.memory.transactionLimit():
 		return connect.InvalidSetting(taskMemory, "the records of one transaction need more")
 	case full || s.stopping.Err() != nil || !s.committed || (s.boundary == "" && s.acknowledger != nil && !s.samples()):
 		return s.flush()

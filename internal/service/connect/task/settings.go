@@ -13,6 +13,7 @@ import (
 	"gregor/internal/base/javaregexp"
 	"gregor/internal/client"
 	"gregor/internal/service/connect/owner"
+	"gregor/internal/service/sizing"
 )
 
 const (
@@ -115,7 +116,7 @@ func limitSettings() []connect.Setting {
 		{Name: restartAtBadRecord, Type: connect.SettingBoolean, Default: "false", Doc: "Restart after a bad record too. Each restart can repeat records, or use up deliveries of queued messages."},
 		{Name: "gregor.restart.backoff.ms", Type: connect.SettingInt, Default: "1000", Check: connect.AtLeast(1), Doc: "Pause before the first restart. It doubles with each failure."},
 		{Name: "gregor.restart.backoff.max.ms", Type: connect.SettingInt, Default: "300000", Check: connect.AtLeast(1), Doc: "Longest pause before a restart."},
-		{Name: taskMemory, Type: connect.SettingLong, Default: "67108864", Check: connect.Between(1<<10, 1<<40), Doc: "Bytes of records and buffers that a task may hold."},
+		{Name: taskMemory, Type: connect.SettingLong, Default: "67108864", Check: connect.Between(1<<10, 1<<40), Doc: "Bytes of records and buffers that a task may hold. " + sizing.Rule + " Tasks without this setting also share a tenth of that memory."},
 		{Name: taskTimeout, Type: connect.SettingLong, Default: "300000", Check: connect.AtLeast(1), Doc: "Time after which a call to the connector, other than a read, fails the task."},
 		{Name: owner.PasswordProperty, Type: connect.SettingPassword, Importance: "LOW", Doc: "The password of the user who saves the connector, if that is no administrator and the worker is standalone."},
 		{Name: connect.BehaviourProperty, OneOf: []string{"0.2", "0.3", "0.4"}, Importance: "LOW", Doc: "The release whose defaults apply. Default: the release that created the connector."},

@@ -26,6 +26,9 @@ type configured struct {
 	secrets  secret.Set
 	without  behaviour.Disregarded // of the connector's own properties
 	ownSpool string                // how the name of SpoolDir begins; set at the start of an attempt
+
+	// sizedMemory is set if gregor.task.memory is the default for this process.
+	sizedMemory bool
 }
 
 func (c *configured) name() string { return c.raw["name"] }
@@ -53,6 +56,7 @@ func (rt *Runtime) configure(raw connect.Config) (*configured, error) {
 		c.config, c.without = behaviour.Adapt(c.plugin, c.config)
 		c.config, ownErr = c.plugin.Configure(c.config)
 		common := append(CommonSettings(c.isSink()), c.topicCreationSettings()...)
+		c.sizeMemory()
 		c.config, commonErr = connect.Plugin{Settings: common, Defaults: commonDefaults}.Configure(c.config)
 		c.settings = slices.Concat(common, c.plugin.Settings)
 		c.applyChainDefaults()

@@ -17,9 +17,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/wait"
+	"gregor/internal/client/bounded"
 	"gregor/internal/client/fetch"
-	"gregor/internal/protocol/batch"
 	"gregor/internal/service/console/view"
+	"gregor/internal/service/sizing"
 )
 
 const (
@@ -162,7 +163,7 @@ func (l *Log) Fetch(ctx context.Context, partition int32, offset int64, maxBytes
 		return Chunk{}, err
 	}
 	// Compressed batches count with their size after decompression, which is what the search has to read.
-	if err := l.Budget.Spend(ctx, len(l.memory.inflated)-size); err != nil {
+	if err := l.Budget.Spend(ctx, l.memory.inflated-size); err != nil {
 		return Chunk{}, err
 	}
 	return Chunk{Records: decoded, Next: next, Bytes: size}, nil
@@ -182,15 +183,13 @@ func (l *Log) request(ctx context.Context, req fetch.Request) (resp fetch.Respon
 // fetchMemory holds the records of one fetch after another.
 type fetchMemory struct {
 	records  []kgo.Record
-	inflated []byte
+	fetch    *bounded.Fetch
+	inflated int // the bytes that have been decompressed
 }
 
 func (m *fetchMemory) reset() {
 	clear(m.records)
-	m.records, m.inflated = m.records[:0], m.inflated[:0]
-	if cap(m.inflated) > 4*windowBytes {
-		*m = fetchMemory{}
-	}
+	*m = fetchMemory{records: m.records[:0], fetch: bounded.NewFetch(sizing.Shrunk(4 * windowBytes))}
 }
 
 func (m *fetchMemory) GetRecords(n int) []kgo.Record {
@@ -203,16 +202,9 @@ func (*fetchMemory) PutRecords([]kgo.Record) {}
 
 // Decompress bounds the memory of one fetch. The batches that it refuses are fetched again.
 func (m *fetchMemory) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
-	used := len(m.inflated)
-	if used > 2*windowBytes {
-		return nil, batch.ErrTooLarge
-	}
-	out, err := batch.Decompress(batch.Codec(codec), m.inflated, src, batch.DefaultMaxInflated)
-	if err != nil {
-		return nil, err
-	}
-	m.inflated = out
-	return out[used:], nil
+	out, err := m.fetch.Decompress(src, codec)
+	m.inflated += len(out)
+	return out, err
 }
 
 // Get returns the record at an offset, or nil if there is none.

@@ -15,6 +15,7 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/service/console/view"
+	"gregor/internal/service/sizing"
 )
 
 const (
@@ -155,7 +156,7 @@ func (s *Search) fetch(ctx context.Context, c *cursor, at, offsets int64) (Chunk
 	return chunk, err
 }
 
-func (s *Search) share() int { return pendingBytes / len(s.cursors) }
+func (s *Search) share() int { return int(sizing.Shrunk(pendingBytes)) / len(s.cursors) }
 
 func (s *Search) readForward(ctx context.Context, c *cursor) error {
 	chunk, err := s.fetch(ctx, c, c.from, c.window)

@@ -21,6 +21,7 @@ import (
 	"gregor/internal/service"
 	"gregor/internal/service/gateway/producer"
 	"gregor/internal/service/httpd"
+	"gregor/internal/service/sizing"
 )
 
 // user is who the collector is beside a broker. Unlike other services it has only the rights that ACLs give it.
@@ -76,7 +77,7 @@ func newCollector(env *service.Env) (*collector, error) {
 		log:      env.Log,
 		warnings: httpd.NewRates[string](1, 1),
 		memory:   newBudget(s.bufferBytes),
-		decoding: make(chan struct{}, 2),
+		decoding: make(chan struct{}, sizing.Scaled(2)),
 		written:  prometheus.NewCounterVec(written, []string{"topic"}),
 	}
 	if s.rate > 0 {

@@ -5,6 +5,7 @@ package events
 import (
 	"errors"
 	"fmt"
+	"math"
 	"net/netip"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"gregor/internal/service"
 	"gregor/internal/service/gateway/producer"
 	"gregor/internal/service/httpd"
+	"gregor/internal/service/sizing"
 )
 
 // Prefix begins all settings of the collector.
@@ -35,7 +37,7 @@ var properties = service.Properties{
 	{Name: "max.bytes", Type: config.Int, Default: "65536", Valid: config.AtLeast(1), Doc: "The largest body with events."},
 	{Name: "push.max.bytes", Type: config.Int, Default: "67108864", Valid: config.AtLeast(1), Doc: "The largest body with metrics or logs."},
 	{Name: "max.events", Type: config.Int, Default: "500", Valid: config.AtLeast(1), Doc: "The most events of one request."},
-	{Name: "buffer.bytes", Type: config.Int, Default: "268435456", Valid: config.AtLeast(64 << 10), Doc: "The memory for all requests in progress; one network gets half of it."},
+	{Name: "buffer.bytes", Type: config.Int, Default: "268435456", Valid: config.AtLeast(64 << 10), Doc: "The memory for all requests in progress; one network gets half of it. " + sizing.Rule},
 	{Name: "requests.per.second", Type: config.Int, Default: "50", Valid: config.AtLeast(0), Doc: "The rate of one network, which is a /24 or /48; 0 is no limit."},
 	{Name: "requests.burst", Type: config.Int, Default: "200", Valid: config.AtLeast(1), Doc: "The requests that one network may send at once."},
 }
@@ -82,6 +84,10 @@ func readSettings(env *service.Env) (settings, error) {
 		rate:          v.Int(Prefix + "requests.per.second"),
 		burst:         v.Int(Prefix + "requests.burst"),
 	}
+	if env.Settings.Text(Prefix+"buffer.bytes") == "" {
+		s.bufferBytes = int(min(sizing.Scaled(int64(s.bufferBytes)), math.MaxInt32))
+	}
+
 	var badTopics, badSchemas, badProxies, badOrigins, badProducer error
 	s.topics, badTopics = readPairs(v, Prefix+"topics")
 	s.subjects, badSchemas = readPairs(v, Prefix+"schemas")

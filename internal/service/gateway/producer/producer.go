@@ -13,6 +13,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -25,10 +26,14 @@ import (
 	refusals "gregor/internal/client/produce"
 	"gregor/internal/config"
 	"gregor/internal/service"
+	"gregor/internal/service/sizing"
 )
 
 // AnyPartition in a record lets its key choose the partition, as in Java's producer.
 const AnyPartition = -1
+
+// bufferBytes is the usual size of the records that a client has in flight.
+const bufferBytes = 64 << 20
 
 const timeoutSetting = "producer.delivery.timeout.ms"
 
@@ -52,13 +57,17 @@ type Config struct {
 func ParseConfig(s service.Settings) (Config, error) {
 	values, badValues := Properties.Read(s)
 	// New replaces the address.
-	properties := client.Properties{"bootstrap.servers": "unused.invalid:9092", "buffer.memory": "67108864"}
+	properties := client.Properties{"bootstrap.servers": "unused.invalid:9092"}
 	for _, p := range Properties {
 		// franz-go would measure the timeout from the record's timestamp, which the sender chooses.
 		if value := values.Text(p.Name); value != "" && p.Name != timeoutSetting {
 			properties[strings.TrimPrefix(p.Name, "producer.")] = value
 		}
 	}
+	// The largest record must fit, however little memory there is.
+	largest := min(properties.ProducerNumber("max.request.size"), bufferBytes)
+	properties["buffer.memory"] = strconv.FormatInt(max(sizing.Scaled(bufferBytes), min(2*largest, bufferBytes)), 10)
+
 	options, err := properties.ProducerOptions(io.Discard, math.MaxInt32)
 	options = append(options,
 		kgo.RecordDeliveryTimeout(0), kgo.AllowIdempotentProduceCancellation(),

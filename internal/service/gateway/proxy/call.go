@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/service"
 	"gregor/internal/service/httpd"
 )
@@ -38,7 +39,10 @@ func (p *proxy) handler(serve route) http.HandlerFunc {
 		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 		defer cancel()
 		c := &call{proxy: p, w: w, r: r, ctx: ctx, identity: service.IdentityOf(ctx), status: http.StatusOK, unlimited: r.Body}
-		r.Body = http.MaxBytesReader(w, r.Body, int64(p.maxBytes))
+		most := int64(p.maxBytes)
+		body := newReservedBody(ctx, memory.Process(), http.MaxBytesReader(w, r.Body, most), r.ContentLength, most)
+		defer body.release()
+		r.Body = body
 		result, err := c.run(serve)
 		if err != nil {
 			refusal := apiErrorOf(err)

@@ -15,8 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/client/bounded"
 	"gregor/internal/config"
 	"gregor/internal/service"
+	"gregor/internal/service/sizing"
 )
 
 const (
@@ -50,7 +52,8 @@ func newConsumerConfig(v service.Values) consumerConfig {
 	}
 	c.options = []kgo.Opt{
 		kgo.ConsumeResetOffset(kgo.NewOffset().At(c.start)),
-		kgo.FetchMinBytes(int32(max(v.Int("fetch.min.bytes"), 1))), kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxWait(500 * time.Millisecond),
+		kgo.FetchMinBytes(int32(max(v.Int("fetch.min.bytes"), 1))),
+		kgo.FetchMaxBytes(int32(sizing.Shrunk(fetchBytes))), kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.HeartbeatInterval(v.Millis("heartbeat.interval.ms")),
 		kgo.MetadataMaxAge(15 * time.Second), kgo.DisableClientMetrics(),
 		kgo.RetryBackoffFn(func(failures int) time.Duration { return min(time.Duration(failures)*50*time.Millisecond, time.Second) }),
@@ -88,7 +91,7 @@ func (c *consumer) connect(more ...kgo.Opt) error {
 	if err != nil {
 		return err
 	}
-	c.client, err = kgo.NewClient(slices.Concat(options, c.options, more, []kgo.Opt{kgo.ClientID(c.name)})...)
+	c.client, err = bounded.NewClient(slices.Concat(options, c.options, more, []kgo.Opt{kgo.ClientID(c.name)})...)
 	return err
 }
 

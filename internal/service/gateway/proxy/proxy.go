@@ -17,6 +17,7 @@ import (
 	"gregor/internal/service"
 	"gregor/internal/service/gateway/producer"
 	"gregor/internal/service/httpd"
+	"gregor/internal/service/sizing"
 )
 
 type proxy struct {
@@ -69,7 +70,7 @@ func Start(_ context.Context, env *service.Env) (*service.Running, error) {
 // properties are the proxy's own settings.
 var properties = service.Properties{
 	{Name: peersSetting, Type: config.List, Doc: "The URLs of other standalone gateways, which are asked for consumer instances."},
-	{Name: "gregor.gateway.max.consumers", Type: config.Int, Default: "1000", Valid: config.AtLeast(1), Doc: "The most consumer instances of this gateway."},
+	{Name: "gregor.gateway.max.consumers", Type: config.Int, Default: "1000", Valid: config.AtLeast(1), Doc: "The most consumer instances of this gateway. Above 8 GiB of memory (`gregor.memory.bytes`), the default is in proportion to it."},
 	{Name: "gregor.gateway.max.bytes", Type: config.Int, Default: "8388608", Valid: config.AtLeast(1), Doc: "The largest body, or record of a stream."},
 	{Name: "consumer.instance.timeout.ms", Type: config.Int, Default: "300000", Valid: config.AtLeast(1), Doc: "The time after which an idle consumer instance is deleted."},
 	{Name: "consumer.request.timeout.ms", Type: config.Int, Default: "1000", Valid: config.AtLeast(1), Doc: "How long a request waits for records, unless it has a timeout of its own."},
@@ -91,13 +92,18 @@ func configure(env *service.Env) (*proxy, error) {
 	if err := errors.Join(badValues, badProducer, badRegistry, badConsumer); err != nil {
 		return nil, err
 	}
+
+	maxConsumers := v.Int("gregor.gateway.max.consumers")
+	if env.Settings.Text("gregor.gateway.max.consumers") == "" {
+		maxConsumers = int(sizing.Grown(int64(maxConsumers)))
+	}
 	return &proxy{
 		env:      env,
-		streams:  make(chan struct{}, maxStreams),
+		streams:  make(chan struct{}, sizing.Grown(maxStreams)),
 		sessions: &sessions{env: env, config: producerConfig, open: map[service.Key]*session{}},
 		instances: &instances{
 			all:     map[instanceKey]*instance{},
-			limit:   v.Int("gregor.gateway.max.consumers"),
+			limit:   maxConsumers,
 			timeout: v.Millis("consumer.instance.timeout.ms"),
 		},
 		maxBytes:   v.Int("gregor.gateway.max.bytes"),

@@ -57,6 +57,10 @@ var (
 )
 
 func (s *instances) add(key instanceKey, i *instance) error {
+	if err := admitReader(); err != nil {
+		return err
+	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {

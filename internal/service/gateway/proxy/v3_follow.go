@@ -15,7 +15,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/client/bounded"
 	"gregor/internal/service"
+	"gregor/internal/service/sizing"
 )
 
 const keepAliveInterval = 15 * time.Second
@@ -37,14 +39,17 @@ func followTopic(c *call) (any, error) {
 	case c.streams <- struct{}{}:
 		defer func() { <-c.streams }()
 	default:
-		return nil, errorf(http.StatusTooManyRequests, "%d clients follow topics already.", maxStreams)
+		return nil, errorf(http.StatusTooManyRequests, "%d clients follow topics already.", cap(c.streams))
+	}
+	if err := admitReader(); err != nil {
+		return nil, err
 	}
 	options, err := c.env.ClientOptions(c.identity)
 	if err != nil {
 		return nil, err
 	}
-	cl, err := kgo.NewClient(append(options, kgo.ConsumePartitions(byTopic(positions, kgo.NewOffset().At)),
-		kgo.FetchMaxBytes(1<<20), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)
+	cl, err := bounded.NewClient(append(options, kgo.ConsumePartitions(byTopic(positions, kgo.NewOffset().At)),
+		kgo.FetchMaxBytes(int32(sizing.Shrunk(1<<20))), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package task
+
+import (
+	"strconv"
+	"sync"
+	"sync/atomic"
+
+	"gregor/internal/base/memory"
+	"gregor/internal/service/sizing"
+)
+
+const (
+	// usualTaskMemory is the default of gregor.task.memory before it is scaled.
+	usualTaskMemory = 64 << 20
+	// ownBytes are what a task may always hold, so that others cannot make it write tiny batches.
+	ownBytes = 1 << 20
+)
+
+// sizeMemory gives gregor.task.memory its default in this process.
+func (c *configured) sizeMemory() {
+	c.sizedMemory = !c.config.Has(taskMemory)
+	if c.sizedMemory {
+		c.config[taskMemory] = strconv.FormatInt(sizing.Scaled(usualTaskMemory), 10)
+	}
+}
+
+// running has the budgets of the tasks of this process.
+var running budgets
+
+type budgets struct {
+	mu  sync.Mutex // It is a leaf, and guards all.
+	all map[*budget]struct{}
+	// count is the length of all.
+	count atomic.Int64
+}
+
+func (r *budgets) used() (n int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for b := range r.all {
+		n += b.used()
+	}
+	return n
+}
+
+// join counts the budget as memory of the services, until leave is called.
+func (b *budget) join() (leave func()) {
+	running.mu.Lock()
+	defer running.mu.Unlock()
+	if running.all == nil {
+		running.all = map[*budget]struct{}{}
+	}
+	running.all[b] = struct{}{}
+	running.count.Add(1)
+	stop := memory.Process().Count(memory.Services, b.used)
+
+	return func() {
+		stop()
+		running.mu.Lock()
+		defer running.mu.Unlock()
+		delete(running.all, b)
+		running.count.Add(-1)
+	}
+}
+
+// crowded tells whether a task that would hold n bytes must give way. One within its equal part of the share never does.
+func (b *budget) crowded(n int64) bool {
+	if !b.shared || n <= ownBytes {
+		return false
+	}
+	share := memory.Process().Share(memory.Services)
+	return n*running.count.Load() > share && running.used() > share
+}
+
+// transactionLimit returns the most bytes of a transaction that only the connector can end. The task cannot give way by
+// committing early, so a scaled default must not fail a transaction that fits into the process.
+func (b *budget) transactionLimit() int64 {
+	if !b.shared {
+		return b.limit
+	}
+	return max(b.limit, min(usualTaskMemory, memory.Process().Limit()/4))
+}
