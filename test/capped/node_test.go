@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build cluster && linux
+
+package capped
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"gregor/internal/testing/assert"
+	"gregor/internal/testing/await"
+	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/process"
+)
+
+// patience is longer than any step at size takes on a busy machine.
+const patience = 10 * time.Minute
+
+// A node is a server with all services under a memory limit. Only the test's goroutine starts and stops it.
+type node struct {
+	t      *testing.T
+	id     int
+	limit  int64
+	folder string
+	log    string
+	group  *cgroup // It is nil where none can be made.
+
+	broker, controller, admin, registry, gateway, connect, collector string
+	properties                                                       []string
+
+	process *process.Process // It is nil while the node is down.
+	peak    int64            // the largest resident size of all its processes so far
+	spent   time.Duration    // the CPU time of its former processes
+}
+
+func newNode(t *testing.T, id int, limit int64) *node {
+	if os.Getenv("GREGOR") == "" {
+		t.Fatal("set GREGOR to the absolute path of the program")
+	}
+
+	n := &node{t: t, id: id, limit: limit, folder: t.TempDir(), log: filepath.Join(t.ArtifactDir(), fmt.Sprintf("node%d.log", id))}
+	for _, addr := range []*string{&n.broker, &n.controller, &n.admin, &n.registry, &n.gateway, &n.connect, &n.collector} {
+		*addr = assert.Must(freeport.Addr())
+	}
+	n.properties = []string{
+		fmt.Sprint("node.id=", id), "process.roles=broker,controller", "controller.listener.names=CONTROLLER",
+		"listeners=PLAINTEXT://" + n.broker + ",CONTROLLER://" + n.controller,
+		fmt.Sprintf("controller.quorum.voters=%d@%s", id, n.controller), "log.dirs=" + n.data(),
+		"gregor.http.listener=" + n.admin, "gregor.http.pprof.enable=true", "console.enable=true",
+		"registry.listeners=http://" + n.registry, "gateway.listeners=http://" + n.gateway, "connect.listeners=http://" + n.connect,
+		"gregor.events.listener=" + n.collector, "gregor.events.topics=pageview:pageviews",
+		"group.initial.rebalance.delay.ms=0", "auto.create.topics.enable=false",
+	}
+
+	var err error
+	n.group, err = newCgroup(limit)
+	if err != nil {
+		t.Logf("node %d has no cgroup (%v), so its peak resident size is judged", id, err)
+		n.set(fmt.Sprint("gregor.memory.bytes=", limit))
+	}
+	t.Cleanup(n.finish)
+	return n
+}
+
+func (n *node) data() string { return filepath.Join(n.folder, "data") }
+
+// set adds properties, or replaces those of the same names.
+func (n *node) set(properties ...string) {
+	for _, p := range properties {
+		name, _, _ := strings.Cut(p, "=")
+		n.properties = slices.DeleteFunc(n.properties, func(old string) bool { return strings.HasPrefix(old, name+"=") })
+		n.properties = append(n.properties, p)
+	}
+}
+
+func (n *node) launch() {
+	command := []string{os.Getenv("GREGOR"), "server", "--with", "all"}
+	for _, p := range n.properties {
+		command = append(command, "-o", p)
+	}
+	if n.group != nil {
+		command = n.group.enter(command)
+	}
+
+	cmd := exec.Command(command[0], command[1:]...)
+	cmd.Dir = n.folder
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return strings.HasPrefix(v, "GOGC=") || strings.HasPrefix(v, "GOMEMLIMIT=")
+	})
+	cmd.SysProcAttr = &unix.SysProcAttr{Pdeathsig: unix.SIGKILL} // A test that times out runs no cleanup.
+	n.process = assert.Must(process.StartWithLog(cmd, n.log))
+}
+
+func (n *node) awaitServices() {
+	n.t.Helper()
+	urls := []string{n.admin + "/health/ready", n.registry + "/subjects", n.gateway + "/v3/clusters", n.connect + "/connectors"}
+	for _, url := range urls {
+		n.until("an answer at "+url, func() error {
+			_, err := call(n.t.Context(), http.MethodGet, url, "")
+			return err
+		})
+	}
+}
+
+func (n *node) start() {
+	n.t.Helper()
+	n.launch()
+	n.awaitServices()
+}
+
+func (n *node) stop() {
+	n.t.Helper()
+	n.checkAlive()
+	n.spent += n.cpu()
+	err := n.process.Stop(patience)
+	n.process = nil
+	if err != nil {
+		n.t.Fatalf("node %d stops with %v, want a clean stop", n.id, err)
+	}
+}
+
+func (n *node) kill() {
+	n.t.Helper()
+	n.checkAlive()
+	n.spent += n.cpu()
+	n.process.Kill()
+	n.process = nil
+}
+
+// checkAlive fails if the node has been killed, or would have been.
+func (n *node) checkAlive() {
+	n.t.Helper()
+	if n.process.Ended() {
+		n.t.Fatalf("node %d has ended by itself (%v), want it to stay alive in %d MiB", n.id, n.process.Wait(), n.limit/mib)
+	}
+
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.process.Pid())) // The next check sees an end.
+	n.peak = max(n.peak, numberAfter(string(status), "VmHWM:")<<10)
+	if n.group == nil && n.peak > n.limit {
+		n.t.Fatalf("node %d has had %d MiB, want at most its limit of %d MiB", n.id, n.peak/mib, n.limit/mib)
+	}
+}
+
+// until repeats an attempt until it succeeds, while the node lives.
+func (n *node) until(what string, attempt func() error) {
+	n.t.Helper()
+	err := await.Success(patience, func() error {
+		n.checkAlive()
+		err := attempt()
+		if err != nil {
+			time.Sleep(200 * time.Millisecond)
+		}
+		return err
+	})
+	if err != nil {
+		n.t.Fatalf("%s: %v", what, err)
+	}
+}
+
+func (n *node) finish() {
+	if n.process != nil {
+		n.process.Kill()
+	}
+	if n.group != nil {
+		if kills := n.group.kills(); kills > 0 {
+			n.t.Errorf("node %d was KILLED for its limit of %d MiB", n.id, n.limit/mib)
+		}
+		if err := await.Success(time.Minute, n.group.remove); err != nil {
+			n.t.Errorf("removing the cgroup: %v", err)
+		}
+	}
+
+	if n.t.Failed() {
+		log, _ := os.ReadFile(n.log) // A node that never started has none.
+		n.t.Logf("the log of node %d ends with:\n%s", n.id, log[max(len(log)-1000, 0):])
+	}
+}
+
+// cpu returns the CPU time of the present process, or 0 after its end.
+func (n *node) cpu() time.Duration {
+	const ofProcess = 2 // See clock_getcpuclockid(3).
+	var ts unix.Timespec
+	_ = unix.ClockGettime(int32(^n.process.Pid()<<3|ofProcess), &ts)
+	return time.Duration(ts.Nano())
+}
+
+// liveMemory returns the heap and the stacks after two collections, of which the first only ages what is in a sync.Pool.
+func (n *node) liveMemory(profileName string) (int64, error) {
+	var profile string
+	for range 2 {
+		var err error
+		profile, err = call(n.t.Context(), http.MethodGet, n.admin+"/debug/pprof/heap?gc=1&debug=1", "")
+		if err != nil {
+			return 0, err
+		}
+	}
+
+	heap := numberAfter(profile, "# HeapAlloc = ")
+	if heap == 0 {
+		return 0, errors.New("the heap profile lacks HeapAlloc")
+	}
+	file := filepath.Join(filepath.Dir(n.log), fmt.Sprintf("node%d-%s.heap", n.id, strings.ReplaceAll(profileName, " ", "-")))
+	return heap + numberAfter(profile, "# Stack = "), os.WriteFile(file, []byte(profile), 0o600)
+}
+
+// command runs one of the program's commands against the node, outside its limit.
+func (n *node) command(args ...string) error {
+	out, err := exec.CommandContext(n.t.Context(), os.Getenv("GREGOR"), append(args, "-b", n.broker)...).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("gregor %s: %w: %s", strings.Join(args, " "), err, out)
+	}
+	return nil
+}
+
+var web = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
+
+// open sends a request with a body of JSON to HOST:PORT/PATH.
+func open(ctx context.Context, method, url, body string) (io.ReadCloser, error) {
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+url, strings.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	resp, err := web.Do(req)
+	if err != nil {
+		return nil, err
+	}
+
+	if resp.StatusCode >= http.StatusMultipleChoices {
+		defer resp.Body.Close()
+		text, _ := io.ReadAll(io.LimitReader(resp.Body, 500)) // The status says enough.
+		return nil, fmt.Errorf("%s %s: status %d: %s", method, url, resp.StatusCode, text)
+	}
+	return resp.Body, nil
+}
+
+func call(ctx context.Context, method, url, body string) (string, error) {
+	answer, err := open(ctx, method, url, body)
+	if err != nil {
+		return "", err
+	}
+	defer answer.Close()
+	text, err := io.ReadAll(answer)
+	return string(text), err
+}
