@@ -129,7 +129,7 @@ func startCluster(t *testing.T) *cluster {
 	c.admin = kadm.NewClient(c.client())
 	t.Cleanup(c.admin.Close)
 	for name, settings := range map[string]map[string]*string{
-		"load": {"retention.ms": new("60000")}, "churn": {"retention.ms": new("10000")}, "pageviews": {"retention.ms": new("10000")},
+		"load": {"retention.ms": new("180000")}, "churn": {"retention.ms": new("10000")}, "pageviews": {"retention.ms": new("10000")},
 		"table": {"cleanup.policy": new("compact")},
 	} {
 		_, err := c.admin.CreateTopic(t.Context(), 3, 3, settings, name)
