@@ -55,6 +55,7 @@ type Topic struct {
 
 	MinInsyncReplicas int
 	ReadOnly          bool
+	Protected         bool
 
 	SchemaChecks SchemaChecks
 	Remote       RemoteTopic
@@ -195,6 +196,7 @@ func (b *Broker) Topic(name string, overrides map[string]string) Topic {
 
 		MinInsyncReplicas: int(long("min.insync.replicas")),
 		ReadOnly:          flag(TopicReadOnly),
+		Protected:         flag(TopicProtected),
 	}
 	t.Remote = readRemoteTopic(flag, long)
 	t.Remote.Backup = t.Remote.Backup && b.Tier.Backup && !IsInternal(name)

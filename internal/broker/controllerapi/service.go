@@ -51,6 +51,10 @@ type Service struct {
 	// Tokens issues delegation tokens, by the clock Now. They must be set before the first request.
 	Tokens plan.TokenIssuer
 	Now    func() time.Time
+	// FoundingWaits returns an error while the cluster's founding waits for an operator; nil: it never does. AbandonedFounding
+	// tells that the operator has given up an earlier one. They must be set before the first request.
+	FoundingWaits     func() error
+	AbandonedFounding bool
 
 	mu             sync.Mutex // leaf: guards heartbeatConns
 	heartbeatConns map[any]heartbeatConn
@@ -94,6 +98,9 @@ type PartitionQuota interface {
 // Serve decides a request, commits the records, and returns the response and the
 // metadata version that contains the change. An error is a *kerr.Error or wraps one.
 func (d *Service) Serve(ctx context.Context, req kmsg.Request, from Caller) (resp kmsg.Response, version int64, err error) {
+	if err := d.checkFounding(req); err != nil {
+		return nil, 0, err
+	}
 	name := nameOf(req)
 	var heartbeat *kmsg.BrokerHeartbeatRequest
 	if r, ok := req.(*kmsg.BrokerHeartbeatRequest); ok {
@@ -201,6 +208,9 @@ func (d *Service) decide(img *meta.Image, req kmsg.Request, from Caller, env pla
 		d.retryElections(rs)
 		return rs, resp, nil
 	case *kmsg.ElectLeadersRequest:
+		if extension.Has(&req.UnknownTags, extension.TagAdopt) {
+			return d.adoptLogs(img, req)
+		}
 		rs, resp, err := plan.ElectLeaders(img, req, d.env)
 		return rs, resp, err
 	case *kmsg.AlterPartitionAssignmentsRequest:
@@ -236,10 +246,7 @@ func (d *Service) decide(img *meta.Image, req kmsg.Request, from Caller, env pla
 	case *kmsg.AlterPartitionRequest:
 		return d.alterPartition(img, req)
 	case *kmsg.AllocateProducerIDsRequest:
-		rs, first, n, err := plan.AllocateProducerIDs(img, req.BrokerID, req.BrokerEpoch)
-		resp := req.ResponseKind().(*kmsg.AllocateProducerIDsResponse)
-		resp.ProducerIDStart, resp.ProducerIDLen = first, n
-		return rs, resp, err
+		return d.allocateProducerIDs(img, req)
 	case *kmsg.AssignReplicasToDirsRequest:
 		return d.assignDirs(img, req)
 	case *kmsg.ControllerRegistrationRequest:

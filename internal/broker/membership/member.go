@@ -102,6 +102,9 @@ type Membership struct {
 	// lastGeneration asks for a generation at once; the channel in it is closed when that is written.
 	lastGeneration chan chan struct{}
 
+	// epoch is that of the last registration of this process.
+	epoch atomic.Int64
+
 	dirs dirReports
 	// compared is the metadata with which the directories of all replicas were last
 	// compared; nil: to be compared again, because one has moved.
@@ -150,6 +153,7 @@ func (m *Membership) Register(ctx context.Context, c Controller, ready bool) (ep
 			if err != nil && before != nil && ctx.Err() != nil { // ctx ended during a retry
 				return 0, inUse(before)
 			}
+			m.epoch.Store(epoch)
 			return epoch, err
 		}
 		if before == nil {
@@ -213,13 +217,15 @@ func (m *Membership) registerAgain(ctx context.Context, err error) {
 		return // retried with the next heartbeat
 	}
 	id := m.cfg.Settings().NodeID
-	if b := m.cfg.Image().Broker(id); b != nil && b.Incarnation != m.cfg.Incarnation {
+	// A registration with a lower epoch is that of an earlier process, to which repaired metadata have gone back.
+	if b := m.cfg.Image().Broker(id); b != nil && b.Incarnation != m.cfg.Incarnation && b.Epoch >= m.epoch.Load() {
 		m.cfg.Fail(fmt.Errorf("another process has registered as broker %d: two nodes must not share a node.id", id))
 		m.cancel()
 		return
 	}
 	m.cfg.Logger.Warn("the controller does not know this broker's epoch; it registers again", "error", err)
 	if epoch, err := m.controller.Register(ctx, m.withoutLosses(), false); err == nil {
+		m.epoch.Store(epoch)
 		m.cfg.Registered(epoch)
 	}
 }

@@ -107,6 +107,10 @@ func (r *reader) body(k kind) Record {
 		return TopicRecord{Name: r.Text(), ID: r.UUID()}
 	case kindRemoveTopic:
 		return RemoveTopicRecord{r.UUID()}
+	case kindTombstone:
+		return TombstoneRecord{r.UUID()}
+	case kindAdoption:
+		return AdoptionRecord{PartitionID{r.UUID(), r.int32()}, r.uuids()}
 	case kindPartition:
 		return r.partition()
 	case kindConfig:

@@ -39,6 +39,9 @@ type Image struct {
 	backups backups
 	tiers   tiers
 
+	tombstones tombstones
+	adoptions  tree.Map[PartitionID, []UUID]
+
 	byBroker *brokerIndex // nil: no index, see Indexed
 
 	open *openTransaction // nil: none
@@ -56,6 +59,8 @@ func Empty() *Image {
 	return &Image{
 		backups:        noBackups(),
 		tiers:          noTiers(),
+		tombstones:     noTombstones(),
+		adoptions:      tree.New[PartitionID, []UUID](comparePartitionIDs),
 		topics:         tree.New[string, *Topic](compareString),
 		ids:            tree.New[UUID, string](compareUUID),
 		collidingNames: tree.New[string, string](compareString),
@@ -87,7 +92,7 @@ func (i *Image) Version() int64 { return i.version }
 // ClusterID names the cluster, "" before the first record.
 func (i *Image) ClusterID() string { return i.cluster }
 
-// Created is when the cluster was founded, in ms since 1970.
+// Created is when the cluster was founded, in ms since 1970. It tells two foundings under one cluster id apart.
 func (i *Image) Created() int64 { return i.created }
 
 // Topic returns the named topic, or nil.
@@ -298,6 +303,10 @@ func (e *edit) apply(r Record) error {
 		return e.addTopic(r)
 	case RemoveTopicRecord:
 		return e.removeTopic(r)
+	case TombstoneRecord:
+		e.addTombstone(tombstone{id: r.ID, stored: true})
+	case AdoptionRecord:
+		return e.setAdoption(r)
 	case PartitionRecord:
 		return e.setPartition(r)
 	case ConfigRecord:
@@ -355,6 +364,7 @@ func (e *edit) addTopic(r TopicRecord) error {
 		return fmt.Errorf("topic %s takes id %s, which is not free", r.Name, FormatUUID(r.ID))
 	}
 	e.delta.topic(r.Name)
+	e.removeTombstone(r.ID)
 	i.topics = tree.Put(i.topics, e.owner, r.Name, &Topic{Name: r.Name, ID: r.ID, owner: e.owner})
 	i.ids = tree.Put(i.ids, e.owner, r.ID, r.Name)
 	if strings.ContainsAny(r.Name, "._") {
@@ -372,6 +382,8 @@ func (e *edit) removeTopic(r RemoveTopicRecord) error {
 	e.delta.topic(t.Name)
 	e.noteDeletion(t)
 	e.removeImport(t)
+	e.removeAdoptions(t)
+	e.addTombstone(tombstone{id: t.ID, stored: i.Level() >= SafeguardLevel})
 	i.topics = tree.Delete(i.topics, e.owner, t.Name)
 	i.ids = tree.Delete(i.ids, e.owner, r.ID)
 	if i.Colliding(t.Name) == t.Name {

@@ -30,6 +30,10 @@ const RemoteLevel = 4
 // RecoveryLevel is the lowest level of GregorVersion with the records of restores from other stores and of damaged points.
 const RecoveryLevel = 5
 
+// SafeguardLevel is the lowest level of GregorVersion with tombstones of deleted topics in snapshots, with the adoption of
+// kept logs, and with protected topics.
+const SafeguardLevel = 6
+
 // requiredLevels is the lowest level of GregorVersion at which a kind of record may be
 // written. An entry never changes, so that a program that supports the level in force can
 // read every record of the log. 0 marks a number without a kind.
@@ -68,6 +72,9 @@ var requiredLevels = [...]int16{
 
 	kindRestoreGap: RecoveryLevel,
 	kindRecovered:  RecoveryLevel,
+
+	kindTombstone: SafeguardLevel,
+	kindAdoption:  SafeguardLevel,
 
 	kindLink:              RemoteLevel,
 	kindRemoveLink:        RemoteLevel,

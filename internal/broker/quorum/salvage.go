@@ -31,6 +31,7 @@ type Salvage struct {
 	Skipped int     // records that depend on a lost one
 
 	index, term uint64
+	lastTerm    uint64 // of the entry at index; term may be higher, after elections without a winner
 	next        int64
 	version     int64
 	uncertain   int64 // by how much missing entries may have raised the version
@@ -153,7 +154,7 @@ func (s *Salvage) readSnapshot(fsys vfs.FS, path string) error {
 		return nil
 	}
 	s.Image, s.index, s.next, s.version = img, m.index, m.next, m.version
-	s.term = max(s.term, m.term)
+	s.term, s.lastTerm = max(s.term, m.term), m.term
 	if m.voters != nil {
 		s.Voters = m.voters
 	}
@@ -206,6 +207,7 @@ func (s *Salvage) addEntry(v batch.View, e *pb.Entry, voters map[uint64]Voter) {
 	s.Missing += gone
 	s.uncertain += int64(gone)
 	s.Entries++
+	s.lastTerm = e.GetTerm()
 	s.index, s.term = e.GetIndex(), max(s.term, e.GetTerm())
 	if gone == 0 {
 		s.next += int64(v.Count()) // not v.NextOffset, because the checksum does not cover the offset
@@ -246,6 +248,9 @@ func (s *Salvage) apply(records []meta.Record) {
 	}
 }
 
+// Position returns the term and index of the last readable entry. Of two logs, that with the greater pair is the newer.
+func (s *Salvage) Position() (term, index uint64) { return s.lastTerm, s.index }
+
 // Add applies records from another source.
 func (s *Salvage) Add(records []meta.Record) error {
 	img, _, err := s.Image.With(records)
@@ -257,8 +262,8 @@ func (s *Salvage) Add(records []meta.Record) error {
 
 // numberGap is the gap between the last readable index, offset and version and the first ones
 // of the restored log. Other nodes may have fetched entries that are lost here, and must not
-// mistake new entries for those: because of the gap they get a snapshot.
-const numberGap = 1 << 20
+// mistake new entries for those: because of the gap they get a snapshot. It is more than a cluster writes in years.
+const numberGap = 1 << 30
 
 // Restore makes a metadata directory with the salvaged state, and f's node as the only voter.
 // f.Directory must be a new id, because others may have votes of the old one.

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/diagnose/linkstatus"
 	"gregor/internal/protocol/backupapi"
 	"gregor/internal/protocol/extension"
+	"gregor/internal/protocol/keptapi"
 )
 
 var (
@@ -22,4 +23,6 @@ var (
 	Backups = extension.Call[backupapi.Request, *backupapi.Response]{Tag: extension.TagBackups, MaxRequest: 1 << 20}
 	// Links has the requests about links between clusters.
 	Links = extension.Call[linkstatus.Request, linkstatus.Response]{Tag: extension.TagLinks, MaxRequest: 1 << 20}
+	// KeptLogs lists and discards the logs that the broker keeps outside the cluster.
+	KeptLogs = extension.Call[keptapi.Request, keptapi.Response]{Tag: extension.TagKeptLogs, MaxRequest: 1 << 20}
 )

@@ -33,6 +33,8 @@ var released = map[string]int{
 	"TagTier":                10010,
 	"TagBackups":             10020,
 	"TagLinks":               10030,
+	"TagKeptLogs":            10040,
+	"TagAdopt":               10001,
 	"TagDamage":              10000,
 	"TagLosses":              10000,
 	"TagVoter":               10001,

@@ -45,7 +45,12 @@ const (
 	TagBackups = 10020
 	// TagLinks has a request about links between clusters.
 	TagLinks = 10030
+	// TagKeptLogs has a request about the logs that a broker keeps outside the cluster.
+	TagKeptLogs = 10040
 )
+
+// TagAdopt, in an ElectLeaders request without topics, has the JSON of keptapi.Adoption. The response has keptapi.Adopted.
+const TagAdopt = 10001
 
 // TagDamage, in a partition of a DescribeLogDirs response, has a LogDamage. A partition without damage has no tag.
 const TagDamage = 10000

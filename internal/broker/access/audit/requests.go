@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/meta"
+	"gregor/internal/protocol/keptapi"
 	"gregor/internal/security/acl"
 )
 
@@ -108,6 +109,9 @@ func (a *Attempt) replicas(req kmsg.Request) {
 		kind := "preferred"
 		if q.ElectionType != 0 {
 			kind = "unclean"
+		}
+		if adoption, err := keptapi.Adopt.Request(&q.UnknownTags); err == nil {
+			a.addPart(nil, acl.Alter, topic, adoption.Name, fmt.Sprintf("adopt %d kept logs", len(adoption.Logs)))
 		}
 		if q.Topics == nil {
 			a.addPart(nil, acl.Alter, cluster, acl.ClusterName, kind)

@@ -23,8 +23,12 @@ func CheckLevel(img *meta.Image, level int16) error {
 }
 
 // checkSettingsLevel refuses to make a topic tiered before the cluster can record pointers, and read-only while a leader
-// of an earlier release may still take its records.
+// of an earlier release may still take its records. It refuses to protect one while such a node may still delete them.
 func checkSettingsLevel(img *meta.Image, r meta.Resource, settings map[string]string) error {
+	if _, set := settings[config.TopicProtected]; set && r.Type == meta.TopicResource {
+		return CheckLevel(img, meta.SafeguardLevel)
+	}
+
 	_, readOnly := settings[config.TopicReadOnly]
 	if r.Type == meta.TopicResource && (readOnly || config.IsTiered(settings[config.RemoteStorageEnable])) {
 		return CheckLevel(img, meta.RemoteLevel)

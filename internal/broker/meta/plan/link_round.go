@@ -138,6 +138,10 @@ func (d *roundDraft) mirrorInPlace(m InPlaceMirror) {
 	if t == nil || !d.link.Reverse || d.img.Import(t.ID).Active() {
 		return
 	}
+	if err := checkUnprotected(d.img, t.Name, "it cannot become a mirror, which follows the deletions of its source"); err != nil {
+		d.refuse(t.Name, err)
+		return
+	}
 	records := append(raiseAllEpochs(t),
 		meta.RemoveImportRecord{Topic: t.ID},
 		meta.ImportRecord{Import: meta.Import{Topic: t.ID, Phase: meta.ImportCopying, Since: d.now, Link: d.link.Name, Source: m.Source}},

@@ -335,6 +335,10 @@ func (d *deletion) answer(name *string, id meta.UUID, err error) {
 }
 
 func (d *deletion) remove(t *meta.Topic) {
+	if err := checkUnprotected(d.img, t.Name, "it cannot be deleted"); err != nil {
+		d.answer(&t.Name, t.ID, err)
+		return
+	}
 	if err := d.env.charge(t.Len()); err != nil {
 		d.answer(&t.Name, t.ID, err)
 		return

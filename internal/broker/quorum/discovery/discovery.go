@@ -35,6 +35,8 @@ type Config struct {
 	Others []string
 	// NewCluster returns a new cluster id.
 	NewCluster func() string
+	// Founding returns Handshake.Founding of this node; nil: it compares no foundings.
+	Founding func() int64
 	// Handshake sends a handshake to an address and returns the answer.
 	Handshake func(ctx context.Context, addr string, g Handshake) (Handshake, error)
 	// Waiting is called every reportEvery rounds with what Run waits for; may be nil.
@@ -98,6 +100,9 @@ func (m *Discovery) handshake() Handshake {
 	founded, members := m.outcome, m.members
 	m.mu.Unlock()
 	g := Handshake{Node: m.cfg.Node, Directory: m.cfg.Directory, Incarnation: m.cfg.Incarnation, Cluster: m.cfg.Cluster}
+	if m.cfg.Founding != nil {
+		g.KnowsFoundings, g.Founding = true, m.cfg.Founding()
+	}
 	if founded != nil {
 		g.Cluster, g.Bootstrapped, g.BootstrapVoters, g.CurrentVoters = founded.Cluster, true, founded.Voters, founded.Voters
 	}
@@ -110,6 +115,9 @@ func (m *Discovery) handshake() Handshake {
 // Answer returns the answer to another node's handshake.
 func (m *Discovery) Answer(g Handshake) Handshake {
 	a := m.handshake()
+	if !g.KnowsFoundings {
+		a.KnowsFoundings, a.Founding = false, 0
+	}
 	switch {
 	case g.Node == a.Node && g.Directory != a.Directory:
 		a.Refusal = fmt.Sprintf("another node has node.id %d already: its directory is %s, yours %s", g.Node, meta.FormatUUID(a.Directory), meta.FormatUUID(g.Directory))
@@ -117,6 +125,8 @@ func (m *Discovery) Answer(g Handshake) Handshake {
 		a.Refusal = fmt.Sprintf("another process runs node %d with a copy of the same directory, %s", g.Node, meta.FormatUUID(a.Directory))
 	case a.Cluster != "" && g.Cluster != "" && a.Cluster != g.Cluster:
 		a.Refusal = fmt.Sprintf("node %d belongs to cluster %s, not %s", a.Node, a.Cluster, g.Cluster)
+	case g.IsOfAnotherFounding(a):
+		a.Refusal = fmt.Sprintf("node %d belongs to founding %d of the cluster, not %d", a.Node, a.Founding, g.Founding)
 	default:
 		m.noteEmpty(g)
 	}

@@ -31,6 +31,9 @@
 //	format u8 = 0 | node uvarint | directory 16 | incarnation 16 | cluster string
 //	| bootstrapped u8 | initial voters | current voters | refusal string
 //
+// A request has the sender's founding in the place of the refusal. The answer to such a request is of format 1, and ends
+// with the founding as a varint.
+//
 // The format of voters is described in package quorum.
 //
 // Concurrency: Discovery has a leaf mutex. One goroutine calls Run, which sends the handshakes of

@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"strconv"
+	"strings"
 
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/quorum"
@@ -24,15 +26,42 @@ type Handshake struct {
 	BootstrapVoters []quorum.Voter // the initial voters
 	CurrentVoters   []quorum.Voter // as far as the node knows
 	Refusal         string         // in an answer: why the two nodes cannot be in one cluster
+	// KnowsFoundings tells that both nodes of an exchange compare foundings, which releases before 0.5 do not.
+	KnowsFoundings bool
+	// Founding is meta.Image.Created of the node's metadata; 0: it has none yet.
+	Founding int64
 }
+
+// IsOfAnotherFounding tells whether two nodes have different histories under one cluster id.
+func (g Handshake) IsOfAnotherFounding(own Handshake) bool {
+	return g.Cluster == own.Cluster && g.Founding != 0 && own.Founding != 0 && g.Founding != own.Founding
+}
+
+// foundingPrefix begins the text of a request that has a founding. Earlier releases refuse a further field, and ignore the text.
+const foundingPrefix = "founding="
 
 var errMalformedHandshake = errors.New("discovery: malformed handshake")
 
 const maxText = 1 << 10
 
-// Append encodes the handshake.
+// Append encodes the handshake in the format that all releases read. It is for requests, and for answers to earlier releases.
 func (g Handshake) Append(b []byte) []byte {
-	b = binary.AppendUvarint(append(b, 0), uint64(uint32(g.Node)))
+	if g.KnowsFoundings {
+		g.Refusal = foundingPrefix + strconv.FormatInt(g.Founding, 10)
+	}
+	return g.appendFields(append(b, 0))
+}
+
+// AppendAnswer encodes the result of Discovery.Answer.
+func (g Handshake) AppendAnswer(b []byte) []byte {
+	if !g.KnowsFoundings {
+		return g.Append(b)
+	}
+	return binary.AppendVarint(g.appendFields(append(b, 1)), g.Founding)
+}
+
+func (g Handshake) appendFields(b []byte) []byte {
+	b = binary.AppendUvarint(b, uint64(uint32(g.Node)))
 	b = append(append(b, g.Directory[:]...), g.Incarnation[:]...)
 	b = fields.AppendBytes(b, g.Cluster)
 	founded := byte(0)
@@ -43,7 +72,7 @@ func (g Handshake) Append(b []byte) []byte {
 	return fields.AppendBytes(b, g.Refusal[:min(len(g.Refusal), maxText)])
 }
 
-// Decode is the inverse of Append.
+// Decode is the inverse of Append and AppendAnswer.
 func Decode(b []byte) (g Handshake, err error) {
 	r := fields.Reader{B: b}
 	format := r.Byte()
@@ -55,8 +84,18 @@ func Decode(b []byte) (g Handshake, err error) {
 	g.Bootstrapped = founded == 1
 	g.BootstrapVoters, g.CurrentVoters = quorum.ReadVoters(&r), quorum.ReadVoters(&r)
 	g.Refusal = string(r.BytesUpTo(maxText))
-	if !r.Whole() || format != 0 || founded > 1 {
+	if format == 1 {
+		g.KnowsFoundings, g.Founding = true, r.Varint()
+	}
+	if !r.Whole() || format > 1 || founded > 1 {
 		return Handshake{}, errMalformedHandshake
+	}
+
+	if number, found := strings.CutPrefix(g.Refusal, foundingPrefix); found && format == 0 {
+		if g.Founding, err = strconv.ParseInt(number, 10, 64); err != nil {
+			return Handshake{}, errMalformedHandshake
+		}
+		g.KnowsFoundings, g.Refusal = true, ""
 	}
 	return g, nil
 }

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package config
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// TopicProtected is the topic property that protects a topic from deletion and trimming.
+const TopicProtected = "gregor.protected"
+
+// AbandonFounding is the broker property by which an operator gives up an earlier founding of the cluster.
+const AbandonFounding = "gregor.founding.abandon"
+
+// protectedRows are shown only when they are set, because Kafka lacks them.
+var protectedRows = []Property{
+	{
+		Name: TopicProtected, Type: Boolean, Default: "false", Importance: Medium, Mode: ClusterWide, Internal: true,
+		Doc: "Refuse with POLICY_VIOLATION to delete the topic, to delete its records, and to shorten its retention.",
+	},
+}
+
+var foundingRows = []Property{
+	{
+		Name: AbandonFounding, Type: Long, Default: "0", Importance: Low, Valid: atLeast(0),
+		Doc: "The number of an earlier founding of this cluster whose metadata are given up, from the message of a node that waits. A node of that founding joins the present one, and keeps its logs for `gregor cluster kept adopt`. 0: none.",
+	},
+}
+
+// AbandonedFounding returns the founding that the operator has given up, or 0.
+func (s *Settings) AbandonedFounding() int64 { return s.long(AbandonFounding) }
+
+// IsProtected tells whether a value of TopicProtected turns the protection on.
+func IsProtected(value string) bool { return strings.EqualFold(strings.TrimSpace(value), "true") }
+
+// RetentionKeys are the topic properties that decide how long its records are kept.
+var RetentionKeys = []string{"cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms", "retention.bytes", "retention.ms"}
+
+// KeepsLess tells whether a topic may lose records sooner if one of RetentionKeys changes between these values.
+func KeepsLess(key, from, to string) bool {
+	if key == "cleanup.policy" {
+		return slices.ContainsFunc(policies(to), func(policy string) bool { return !slices.Contains(policies(from), policy) })
+	}
+
+	before, beforeErr := strconv.ParseInt(strings.TrimSpace(from), 10, 64)
+	after, afterErr := strconv.ParseInt(strings.TrimSpace(to), 10, 64)
+	if beforeErr != nil || afterErr != nil {
+		return from != to
+	}
+	// A negative value means that there is no limit.
+	return after >= 0 && (before < 0 || after < before)
+}
+
+func policies(list string) []string { return strings.Fields(strings.ReplaceAll(list, ",", " ")) }
