@@ -112,7 +112,7 @@ type PartitionChange struct{ Old, New *Partition }
 func Diff(old, after *Image) *Delta {
 	d := &Delta{
 		Old: old, New: after,
-		Cluster:     old.cluster != after.cluster,
+		Cluster:     old.cluster != after.cluster || old.created != after.created,
 		Topics:      tree.Diff(old.topics, after.topics, func(a, b *Topic) bool { return a.equal(b) }),
 		Brokers:     tree.Diff(old.brokers, after.brokers, func(a, b *Broker) bool { return a.Equal(b) }),
 		Controllers: tree.Diff(old.controllers, after.controllers, func(a, b *Controller) bool { return a.equal(b) }),

@@ -3,6 +3,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -86,8 +87,11 @@ func (n *Node) ready() error {
 	if err := n.state.err(); err != nil {
 		return err
 	}
+	if err := n.self.entry.Founding.Waits(); err != nil {
+		return err
+	}
 	if !n.state.up.Load() {
-		return errStarting
+		return cmp.Or(n.self.entry.Founding.Excluded(n.cfg.Now()), errStarting)
 	}
 	if c := n.health.monitor.State().Blocked; c != nil {
 		return errors.New(c.String())

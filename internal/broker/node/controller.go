@@ -77,6 +77,8 @@ func (cp *controlPlane) prepare() {
 	cp.service.Tokens = authn.TokenIssuer(b)
 	cp.service.Now = cp.now
 	cp.service.RightsKnown = cp.access.Loaded
+	cp.service.FoundingWaits = cp.quorum.foundingWaits
+	cp.service.AbandonedFounding = cp.live.Settings().AbandonedFounding() != 0
 }
 
 // start starts the controller and makes the client.

@@ -32,6 +32,11 @@ func (n *Node) Advertised() []config.Endpoint { return n.self.advertised() }
 // ErrOtherControllers means that other controllers may have a copy of the metadata log.
 var ErrOtherControllers = join.ErrOtherControllers
 
+// ReadMetadata reads the metadata log in a directory, see join.ReadMetadata.
+func ReadMetadata(fsys vfs.FS, dir string) (*quorum.Salvage, error) {
+	return join.ReadMetadata(fsys, dir)
+}
+
 // OrderRepair requests a repair of the metadata log from the next start, see join.OrderRepair.
 func OrderRepair(fsys vfs.FS, dir string, alone bool) (*quorum.Salvage, error) {
 	return join.OrderRepair(fsys, dir, alone)

@@ -51,6 +51,9 @@ func (pub *publisher) loadRules() {
 func (pub *publisher) publish(img *meta.Image, d *meta.Delta) {
 	pub.publishing <- struct{}{}
 	defer func() { <-pub.publishing }()
+	if !pub.confirmFounding(img, d) {
+		return
+	}
 	pub.checkLevel(img)
 	pub.applySettings(img, d)
 	if d.Quotas {

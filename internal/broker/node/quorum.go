@@ -140,9 +140,11 @@ func (qm *quorumMember) connect() {
 	})
 	b := qm.live.Broker()
 	log := qm.logs.Logger(logQuorum)
+	toSources := qm.connector.ToControllers()
+	toSources.Check = qm.connector.CheckSource(qm.seeSource)
 	qm.observer = observer.Start(observer.Config{
 		Cluster: qm.entry.Cluster, Node: b.NodeID, Directory: qm.entry.Voter.ID, Controller: b.IsController,
-		Log: qm.raft, Peer: qm.connector.ToControllers(), Sources: qm.controllerAddrs, Leader: qm.voterAddr,
+		Log: qm.raft, Peer: toSources, Sources: qm.controllerAddrs, Leader: qm.voterAddr,
 		StateChanged: func(err error) {
 			if err != nil {
 				log.Warn("no controller gives metadata", "error", err)

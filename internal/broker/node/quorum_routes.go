@@ -58,7 +58,9 @@ func (qm *quorumMember) serveHandshake(_ context.Context, _ *api.Call, body []by
 	if m == nil {
 		return stillStarting, nil
 	}
-	return private(m.Answer(g).Append(nil)), nil
+	answer := m.Answer(g)
+	qm.seeAsker(g, answer)
+	return private(answer.AppendAnswer(nil)), nil
 }
 
 func (qm *quorumMember) serveFetch(ctx context.Context, _ *api.Call, body []byte) (wire.Reply, wire.Pending) {

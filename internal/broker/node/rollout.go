@@ -3,6 +3,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -20,14 +21,14 @@ func (n *Node) inSync(ctx context.Context) error {
 
 	view, err := n.rolloutView(ctx)
 	if err != nil {
-		return err
+		return cmp.Or(n.quorum.foundingProblem(n.cfg.Now()), err)
 	}
 	return view.InSync()
 }
 
 // mayStop returns an error unless the cluster can spare this node.
 func (n *Node) mayStop(ctx context.Context) error {
-	if !n.state.up.Load() {
+	if !n.state.up.Load() || n.self.entry.Founding.Waits() != nil {
 		return nil // It serves nobody, and a start that hangs must not hold up its own repair.
 	}
 

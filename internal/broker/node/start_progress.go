@@ -106,9 +106,11 @@ func (t idleTimeout) expires(ctx context.Context) bool {
 }
 
 // registrationTimeout is initial.broker.registration.timeout.ms, without the time in which metadata
-// is applied. That includes the recovery of logs.
+// is applied. That includes the recovery of logs. A node that waits because of another founding goes on waiting, so that its
+// probes and metrics can tell why.
 //
 // Differs from Kafka, whose timeout is one of the clock; it registers before it recovers its logs.
 func (n *Node) registrationTimeout() idleTimeout {
-	return idleTimeout{timeout: n.live.Broker().Quorum.RegistrationTimeout, busy: n.publisher.busy}
+	busy := func() bool { return n.publisher.busy() || n.quorum.foundingProblem(n.cfg.Now()) != nil }
+	return idleTimeout{timeout: n.live.Broker().Quorum.RegistrationTimeout, busy: busy}
 }

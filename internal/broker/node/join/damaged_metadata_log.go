@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/broker/node/founding"
 	"gregor/internal/broker/quorum"
 	"gregor/internal/broker/quorum/discovery"
 	"gregor/internal/broker/quorum/voting"
@@ -167,7 +168,7 @@ func (e *Entry) awaitLeader(ctx context.Context, why error) (quorum.Voter, error
 		}
 		seen = v
 		if round%5 == 2 {
-			e.cfg.Log.Warn("the metadata log has lost something, and is fetched again once the other controllers have a majority without this node; if they cannot have one, see \"A damaged metadata log\" in the operating guide",
+			e.cfg.Log.Warn("the metadata log has lost something, and is fetched again once the other controllers have a majority without this node; if they cannot have one, see \"Most controllers are lost\" in the guide on the loss of metadata",
 				"damage", why, "asked", e.otherControllers())
 		}
 		select {
@@ -241,7 +242,7 @@ func OrderRepair(fsys vfs.FS, dir string, alone bool) (*quorum.Salvage, error) {
 		return nil, err
 	}
 	defer func() { _ = lock.Close() }()
-	s, err := quorum.ReadSalvage(fsys, filepath.Join(dir, MetadataLog.String()))
+	s, err := ReadMetadata(fsys, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -249,6 +250,14 @@ func OrderRepair(fsys vfs.FS, dir string, alone bool) (*quorum.Salvage, error) {
 		return s, ErrOtherControllers
 	}
 	return s, vfs.WriteFileAtomic(fsys, filepath.Join(dir, repairOrder), nil)
+}
+
+// ReadMetadata reads what OrderRepair would recover, and changes nothing. The node may be running.
+func ReadMetadata(fsys vfs.FS, dir string) (*quorum.Salvage, error) {
+	if _, err := fsys.Stat(filepath.Join(dir, "meta.properties")); err != nil {
+		return nil, fmt.Errorf("%s is no log directory of a node: %w", dir, err)
+	}
+	return quorum.ReadSalvage(fsys, filepath.Join(dir, MetadataLog.String()))
 }
 
 // restoreMetadata executes a requested repair. After a crash the next start continues it: the
@@ -269,6 +278,14 @@ func (e *Entry) restoreMetadata() error {
 		if f, err = e.salvage(made); err != nil {
 			return fmt.Errorf("repair the metadata log: %w", err)
 		}
+	}
+	// The log may be a copy from a node of an earlier founding, to which this node then returns.
+	repaired, err := quorum.ReadSalvage(e.cfg.FS, made)
+	if err != nil {
+		return err
+	}
+	if err := e.writeFounding(founding.Record{Founding: repaired.Image.Created()}); err != nil {
+		return err
 	}
 	kept, err := e.metaDir.SetAside(MetadataLog, MetadataID)
 	if err != nil {
@@ -300,10 +317,8 @@ func (e *Entry) salvage(dir string) (f quorum.Bootstrap, err error) {
 	if e.Cluster == "" {
 		return f, errors.New("meta.properties does not say which cluster this directory is of")
 	}
-	if s.Image.ClusterID() == "" {
-		if err := s.Add(e.cfg.InitialRecords()); err != nil {
-			return f, err
-		}
+	if err := e.restoreCluster(s); err != nil {
+		return f, err
 	}
 	if err := e.restoreTopics(s); err != nil {
 		return f, err

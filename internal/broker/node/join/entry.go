@@ -14,10 +14,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/meta"
+	"gregor/internal/broker/node/founding"
 	"gregor/internal/broker/quorum"
 	"gregor/internal/broker/quorum/discovery"
 	"gregor/internal/broker/quorum/voting"
@@ -70,6 +72,12 @@ type Entry struct {
 	lost bool
 	// others are addresses of controllers in the damaged log.
 	others []string
+
+	// Founding tells this node's founding from others. It is safe for concurrent use, and savingFounding orders its writes.
+	Founding       founding.State
+	savingFounding sync.Mutex
+	// Abandoned is the metadata of the founding that this process has left, or nil.
+	Abandoned *meta.Image
 }
 
 // New returns an Entry. It reads no files.
@@ -178,6 +186,9 @@ func (e *Entry) FindCluster(ctx context.Context) error {
 	if err := e.restoreMetadata(); err != nil {
 		return err
 	}
+	if err := e.readFounding(); err != nil {
+		return err
+	}
 	e.lost = e.Voters == nil && !e.fresh && (e.Voter.Replaces != meta.UUID{} || e.hostedLog() != "")
 	return e.enter(ctx)
 }
@@ -203,10 +214,10 @@ func (e *Entry) discover(ctx context.Context) error {
 		Node: b.NodeID, Directory: e.Voter.ID, Incarnation: e.Incarnation, Cluster: e.Cluster, Fresh: e.fresh,
 		Lost: e.lost, StaticVoters: staticVoters(b), Others: append(e.Bootstrap(), e.others...),
 		NewCluster: func() string { return meta.FormatUUID(NewID()) },
-		Handshake:  e.SendHandshake,
+		Handshake:  e.askUnlessAbandoned, Founding: e.Founding.Own,
 		Waiting: func(why []string) {
 			if e.lost {
-				why = append(why, "if no controller has a metadata log any more, see \"A damaged metadata log\" in the operating guide")
+				why = append(why, "if no controller has a metadata log any more, see the guide on the loss of metadata")
 			}
 			e.cfg.Log.Warn("the cluster is not found yet", "waiting_for", why)
 		},

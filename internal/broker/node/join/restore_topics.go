@@ -19,11 +19,50 @@ const restoredEpoch = 1 << 20
 // unknown.
 const restoredIDs = 1 << 32
 
+// restoreCluster cancels an unfinished change, which would swallow the records that follow. If the first records of the cluster
+// are lost, it adds new ones with the founding of the directories, so that the other nodes still follow.
+func (e *Entry) restoreCluster(s *quorum.Salvage) error {
+	if _, open := s.Image.TransactionOpen(); open {
+		if err := s.Add([]meta.Record{meta.AbortTransactionRecord{}}); err != nil {
+			return err
+		}
+	}
+	if id := s.Image.ClusterID(); id != "" && id != e.Cluster {
+		return fmt.Errorf("the metadata log is of cluster %s, and meta.properties says cluster %s", id, e.Cluster)
+	} else if id != "" {
+		return nil
+	}
+
+	records := e.cfg.InitialRecords()
+	if stored, err := e.storedFounding(0); err == nil && stored.Founding != 0 {
+		records = append(records, meta.ClusterRecord{ID: e.Cluster, Created: stored.Founding})
+	}
+	return s.Add(records)
+}
+
+// beginEras gives every partition a leader epoch above those that the metadata may have lost. That also tells the brokers that
+// the present replicas did not take over from theirs.
+func beginEras(s *quorum.Salvage) error {
+	var records []meta.Record
+	for t := range s.Image.Topics() {
+		for index, p := range t.Partitions() {
+			next := *p
+			next.LeaderEpoch = meta.NextEra(p.LeaderEpoch)
+			next.PartitionEpoch = meta.NextEra(p.PartitionEpoch)
+			records = append(records, meta.PartitionRecord{Topic: t.ID, Index: index, Partition: next})
+		}
+	}
+	return s.Add(records)
+}
+
 // restoreTopics adds the topics of the logs on disk to salvaged metadata: name, id and
 // partitions. Their settings are lost, so records are not deleted by age or size until an
 // operator sets a limit. If there were several brokers, nothing is added, because others may
 // have newer replicas.
 func (e *Entry) restoreTopics(s *quorum.Salvage) error {
+	if err := beginEras(s); err != nil {
+		return err
+	}
 	if s.Image.BrokerCount() <= 1 {
 		if err := e.addTopics(s); err != nil {
 			return err
@@ -63,8 +102,8 @@ func (e *Entry) addTopics(s *quorum.Salvage) error {
 		var records []meta.Record
 		known := s.Image.Topic(name)
 		switch {
-		case (known != nil && known.ID != h.id) || (known == nil && s.Image.TopicByID(h.id) != nil):
-			continue // a log of a deleted topic
+		case (known != nil && known.ID != h.id) || (known == nil && s.Image.TopicByID(h.id) != nil) || s.Image.WasDeleted(h.id):
+			continue // The broker deletes or keeps these logs.
 		case known == nil:
 			records = append(append(records, meta.TopicRecord{Name: name, ID: h.id}), e.restoredSettings(name)...)
 		}

@@ -20,15 +20,30 @@ import (
 
 // CheckNode returns the check of connections to the node with an id.
 func (c *Connector) CheckNode(id int32) peer.Check {
-	return c.check(func(reached discovery.Handshake) bool { return reached.Node == id })
+	return c.check(wanted{is: func(reached discovery.Handshake) bool { return reached.Node == id }})
 }
 
 // CheckVoter returns the check of connections to the voter with a Raft id. A node with the same id and another directory
 // is another voter.
 func (c *Connector) CheckVoter(raftID uint64) peer.Check {
-	return c.check(func(reached discovery.Handshake) bool {
+	return c.check(wanted{mayBeEmpty: true, is: func(reached discovery.Handshake) bool {
 		return withholdsIdentity(reached) || quorum.RaftID(reached.Node, reached.Directory) == raftID
-	})
+	}})
+}
+
+// CheckSource returns the check of connections to any controller of this cluster and founding. It passes each answer to seen.
+func (c *Connector) CheckSource(seen func(reached, own discovery.Handshake)) peer.Check {
+	return c.check(wanted{seen: seen, is: func(discovery.Handshake) bool { return true }})
+}
+
+// wanted describes the node that a connection must reach.
+type wanted struct {
+	is func(reached discovery.Handshake) bool
+	// mayBeEmpty accepts a node without metadata, which is about to get them from this one. Any other node without them may be
+	// about to found the cluster anew.
+	mayBeEmpty bool
+	// seen may be nil.
+	seen func(reached, own discovery.Handshake)
 }
 
 // CheckBrokerAt returns the check of connections to the broker that has registered an address. A broker that is gone
@@ -40,10 +55,10 @@ func (c *Connector) CheckBrokerAt(addr string) peer.Check {
 			ids = append(ids, b.ID)
 		}
 	}
-	return c.check(func(reached discovery.Handshake) bool { return ids == nil || slices.Contains(ids, reached.Node) })
+	return c.check(wanted{is: func(reached discovery.Handshake) bool { return ids == nil || slices.Contains(ids, reached.Node) }})
 }
 
-func (c *Connector) check(isWanted func(reached discovery.Handshake) bool) peer.Check {
+func (c *Connector) check(w wanted) peer.Check {
 	return func(ask func(peer.Request) (peer.Answer, error)) (bool, error) {
 		own := c.cfg.Handshake()
 		answer, err := ask(peer.Request{Key: extension.KeyHandshake, Flexible: true, Body: own.Append(nil)})
@@ -53,17 +68,30 @@ func (c *Connector) check(isWanted func(reached discovery.Handshake) bool) peer.
 		defer answer.Release()
 
 		reached, err := discovery.Decode(answer.Body)
-		switch {
-		case err != nil:
+		if err != nil {
 			return false, err
-		case reached.Cluster != "" && reached.Cluster != own.Cluster:
-			return false, fmt.Errorf("the address leads to node %d of another cluster, %.64q", reached.Node, reached.Cluster)
-		case !isWanted(reached):
-			return false, fmt.Errorf("the address leads to another node: %d, with directory %s", reached.Node, meta.FormatUUID(reached.Directory))
 		}
-		// A node names no cluster before it has joined one, or if it withholds its identity.
-		return reached.Cluster != "", nil
+		if w.seen != nil {
+			w.seen(reached, own)
+		}
+		return w.judge(reached, own)
 	}
+}
+
+func (w wanted) judge(reached, own discovery.Handshake) (proven bool, _ error) {
+	empty := reached.Cluster != "" && reached.KnowsFoundings && reached.Founding == 0 && own.Founding != 0
+	switch {
+	case reached.Cluster != "" && reached.Cluster != own.Cluster:
+		return false, fmt.Errorf("the address leads to node %d of another cluster, %.64q", reached.Node, reached.Cluster)
+	case reached.IsOfAnotherFounding(own):
+		return false, fmt.Errorf("the address leads to node %d of another founding of the cluster, %d", reached.Node, reached.Founding)
+	case !w.is(reached):
+		return false, fmt.Errorf("the address leads to another node: %d, with directory %s", reached.Node, meta.FormatUUID(reached.Directory))
+	case empty && !w.mayBeEmpty:
+		return false, fmt.Errorf("the address leads to node %d, which has no metadata yet", reached.Node)
+	}
+	// A node names no cluster before it has joined one, or if it withholds its identity.
+	return reached.Cluster != "" && !empty, nil
 }
 
 // withholdsIdentity tells whether the answer is that to a node without ClusterAction, which learns only the node's id.
