@@ -69,7 +69,7 @@ func TestRepairMetadata(t *testing.T) {
 	if _, status := runLine(t, "cluster repair-metadata "+data); status == 0 {
 		t.Error("the other controllers are given up without a word")
 	}
-	if out := mustDo(t, "cluster repair-metadata --only-controller "+data); !strings.Contains(out, "topics 1, changes known to be lost 0") {
+	if out := mustDo(t, "cluster repair-metadata --only-controller "+data); !strings.Contains(out, "topics 1, changes lost: unknown") {
 		t.Error(out)
 	}
 	startNodes(t, confs[0])

@@ -64,6 +64,9 @@ func topicTrim(c *command.Connection) *cobra.Command {
 }
 
 func (t *trim) run(ctx context.Context, a *kadm.Client) (err error) {
+	if err := admin.CheckUnprotected(ctx, a, t.topic); err != nil {
+		return err
+	}
 	if t.cuts == nil {
 		t.cuts, err = t.findCuts(ctx, a)
 	}
@@ -128,7 +131,7 @@ func (t *trim) deleteRecords(ctx context.Context, a *kadm.Client) error {
 
 	for _, r := range results.Sorted() {
 		if errors.Is(r.Err, kerr.PolicyViolation) {
-			return fmt.Errorf("the brokers do not allow trimming %s; its cleanup.policy must include delete", t.topic)
+			return fmt.Errorf("the brokers do not allow trimming %s; its cleanup.policy must include delete, and it must not be protected", t.topic)
 		}
 		if r.Err != nil {
 			return fmt.Errorf("partition %d: %w Other partitions may have been trimmed", r.Partition, client.WithMessage(r.Err, nil))

@@ -5,6 +5,7 @@
 package clients
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,6 +13,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/testing/await"
 	"gregor/interop/fixture"
@@ -64,7 +67,18 @@ func upgrade(t *testing.T, old string, isFirstRelease bool) {
 	}
 	withStore := tierSettings("gregor.tier.url=" + filepath.Join(c.Nodes[0].Dir, "store"))
 	for i, program := range []string{current, old, current} {
+		// Each round has a deletion, of which no snapshot may tell the old program.
+		gone := fmt.Sprint(topic, "-gone-", i)
+		if _, err := admin.CreateTopic(t.Context(), 1, nodes, nil, gone); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := admin.DeleteTopic(t.Context(), gone); err != nil {
+			t.Fatal(err)
+		}
 		for _, s := range c.Nodes {
+			if i == 0 {
+				s.Settings = append(s.Settings, "metadata.log.max.record.bytes.between.snapshots=1000")
+			}
 			if i == 2 {
 				s.Settings = append(s.Settings, withStore...)
 			}
@@ -89,6 +103,9 @@ func upgrade(t *testing.T, old string, isFirstRelease bool) {
 		if m[1] == "gregor.version" && m[3] < "4" && alterTopic(t, admin, topic, "remote.storage.enable=true") == nil {
 			t.Errorf("a topic becomes tiered at level %s", m[3])
 		}
+		if m[1] == "gregor.version" && m[3] < "6" && alterTopic(t, admin, topic, "gregor.protected=true") == nil {
+			t.Errorf("a topic becomes protected at level %s", m[3])
+		}
 	}
 	if raised == 0 && isFirstRelease {
 		t.Error("no feature of the first release's cluster has a higher level now")
@@ -99,9 +116,14 @@ func upgrade(t *testing.T, old string, isFirstRelease bool) {
 			t.Errorf("%s is at level %s, not %s", m[1], m[3], m[2])
 		}
 	}
+	fixture.Check(t, alterTopic(t, admin, topic, "gregor.protected=true"))
 	for _, s := range c.Nodes {
 		replace(s, current)
 	}
+	if _, err := admin.DeleteTopic(t.Context(), topic); !errors.Is(err, kerr.PolicyViolation) {
+		t.Fatalf("deleting the protected topic: %v, want POLICY_VIOLATION", err)
+	}
+	wantOneFoundingAndNoKeptLogs(t, c.Nodes)
 
 	n := producer.stop()
 	await.Until(t, "every record is consumed", func() (bool, string) {
@@ -114,4 +136,20 @@ func upgrade(t *testing.T, old string, isFirstRelease bool) {
 		fixture.WantNumbers(t, topic, n)
 	}
 	t.Logf("%d records, %d features raised", n, raised)
+}
+
+func wantOneFoundingAndNoKeptLogs(t *testing.T, nodes []*fixture.Server) {
+	t.Helper()
+	foundings := map[string]bool{}
+	for _, s := range nodes {
+		text, err := os.ReadFile(filepath.Join(s.Dir, "data", "gregor-founding"))
+		fixture.Check(t, err)
+		foundings[string(text)] = true
+		if kept, _ := filepath.Glob(filepath.Join(s.Dir, "data", "gregor-kept", "*", "*")); len(kept) > 0 {
+			t.Errorf("the upgrade has left kept logs: %v", kept)
+		}
+	}
+	if len(foundings) != 1 {
+		t.Errorf("the nodes have the foundings %v, want one", foundings)
+	}
 }

@@ -66,6 +66,7 @@ type LogDirs struct {
 
 // HostedDirs has this broker's log directories and partitions. replica.Table implements it.
 type HostedDirs interface {
+	KeptLogs
 	Dirs() []*storage.Dir
 	All() []*replica.Partition
 	Move(p *replica.Partition, to *storage.Dir) error
@@ -110,6 +111,7 @@ func (l *LogDirs) describe(ctx context.Context, c *Call, req *kmsg.DescribeLogDi
 			l.addActivity(ctx, c, &req.UnknownTags, &resp.UnknownTags),
 			l.addDetails(c, &req.UnknownTags, &resp.UnknownTags),
 			l.addTier(ctx, c, &req.UnknownTags, &resp.UnknownTags),
+			l.addKept(c, &req.UnknownTags, &resp.UnknownTags),
 			l.Links.serve(c, &req.UnknownTags, &resp.UnknownTags),
 		)
 	}

@@ -26,7 +26,7 @@ import (
 //     its timeout, for the high watermark. In a durable topic, a record acknowledged with acks=1 is
 //     below the high watermark only after the next flush, and its producer may delete it at once.
 //   - Differs from Kafka: it waits up to 20 s while a backup point uploads the partition.
-//   - POLICY_VIOLATION: the topic is only compacted. INVALID_TOPIC_EXCEPTION: it is internal.
+//   - POLICY_VIOLATION: the topic is only compacted, or is protected. INVALID_TOPIC_EXCEPTION: it is internal.
 //
 // Versions:
 //

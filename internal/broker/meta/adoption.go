@@ -65,6 +65,9 @@ const epochsPerEra = 1 << 20
 // Era returns the era of a leader epoch. A log without epochs is of the first.
 func Era(leaderEpoch int32) int32 { return max(leaderEpoch, 0) / epochsPerEra }
 
+// EraStart returns the first leader epoch of the era of leaderEpoch.
+func EraStart(leaderEpoch int32) int32 { return Era(leaderEpoch) * epochsPerEra }
+
 // NextEra returns the first leader epoch of the era after that of leaderEpoch. The last era has no successor, and gets the next epoch.
 func NextEra(leaderEpoch int32) int32 {
 	if Era(leaderEpoch) == Era(math.MaxInt32) {

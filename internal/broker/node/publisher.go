@@ -60,6 +60,9 @@ func (pub *publisher) publish(img *meta.Image, d *meta.Delta) {
 		pub.quotas.Apply(d.Old, img)
 	}
 	if !pub.caughtUp {
+		if jumps := img.Version() > d.Old.Version()+1; jumps {
+			pub.replicas.table.NoteFormer(d.Old)
+		}
 		pub.served.setApplied(img, pub.image)
 		return
 	}

@@ -31,6 +31,9 @@ func (n *Node) registerBroker(ctx context.Context) error {
 	if err := n.tier.checkTieredTopics(); err != nil {
 		return err
 	}
+	if abandoned := n.self.entry.Abandoned; abandoned != nil {
+		n.replicas.table.NoteFormer(abandoned)
+	}
 	n.publisher.catchUp()
 	n.services.NoteRegistrations(n.image.Load(), n.live.Broker().NodeID)
 	for _, d := range n.replicas.table.OutdatedDirs() {
@@ -48,7 +51,12 @@ func (n *Node) registerBroker(ctx context.Context) error {
 		return err
 	}
 	n.dirs.SetBrokerEpoch(epoch)
-	n.replicas.logLeftovers(n.replicas.table.Strays(n.image.Load(), join.MetadataLog))
+	for _, l := range n.replicas.table.Strays(n.image.Load(), join.MetadataLog) {
+		n.replicas.logLeftover(l)
+	}
+	if logs, size := n.replicas.table.KeptSize(); logs > 0 {
+		n.log.Warn("this broker keeps logs that are no part of the cluster; see gregor cluster kept list", "logs", logs, "bytes", size)
+	}
 	// Partitions that lost the end of their log in an unclean stop get a new leader epoch before
 	// the first client request, so that no client has to retry.
 	if err := n.registrationTimeout().run(ctx, n.raiseEpochs); err != nil {

@@ -133,19 +133,19 @@ func (h *replicaHost) moveEvents() replica.MoveEvents {
 	}
 }
 
-// logLeftovers logs what became of logs that the broker found on its disks and does not use.
-func (h *replicaHost) logLeftovers(leftovers []replica.Leftover) {
-	log := h.logs.Logger(logReplica)
-	for _, l := range leftovers {
-		name := l.Name.String()
-		switch {
-		case l.Err != nil:
-			log.Warn("a log that this broker no longer uses cannot be removed", "dir", l.Dir, "log", name, "error", l.Err)
-		case l.KeptAt != "":
-			log.Warn("a log is set aside, because another directory has a newer copy", "log", name, "kept_at", l.KeptAt)
-		default:
-			log.Info("a replica is deleted, because it was moved away while this broker was down", "dir", l.Dir, "log", name)
-		}
+// logLeftover logs what became of a log that the broker does not use.
+func (h *replicaHost) logLeftover(l replica.Leftover) {
+	log, name := h.logs.Logger(logReplica), l.Name.String()
+	switch {
+	case l.Err != nil:
+		log.Warn("a log that this broker no longer uses cannot be moved or removed", "dir", l.Dir, "log", name, "error", l.Err)
+	case l.Unproven:
+		log.Error("the metadata no longer assign a log to this broker, and nothing proves that it was deleted or moved: it is kept; "+
+			"see gregor cluster kept list", "topic", l.Name.Topic, "partition", l.Name.Partition, "kept_at", l.KeptAt)
+	case l.KeptAt != "":
+		log.Warn("a log is set aside, because another directory has a newer copy", "log", name, "kept_at", l.KeptAt)
+	default:
+		log.Info("a replica is deleted, because its topic was deleted or it was moved away while this broker was down", "dir", l.Dir, "log", name)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"gregor/internal/broker/node/health"
 	"gregor/internal/broker/node/join"
 	"gregor/internal/broker/node/logdirs"
+	"gregor/internal/broker/node/metrics"
 	"gregor/internal/broker/node/peers"
 	"gregor/internal/broker/node/throttle"
 	"gregor/internal/broker/node/topics"
@@ -81,13 +82,23 @@ func (h *replicaHost) openDirs(context.Context) error {
 		Stray: func(dir string, name storage.Name) {
 			h.log.Warn("a log on disk belongs to no topic; it is kept and not used", "dir", dir, "log", name.String())
 		},
+		Leftover: h.logLeftover,
 		Deleting: h.cleaner.Deleting, AppliedLate: h.appliedLate,
 		Moves: h.moveEvents(), Throttle: h.pauseWhileFull(throttle.New(h.live.Broker, h.image.Load)), Now: h.now,
 		Remote: h.remote, SkipUploaded: func() bool { return h.live.Broker().Tier.FollowersSkipUploaded },
 	})
 	err = h.dirs.Open(h.entry.Cluster, h.table.Events(), h.table.AddDir)
 	h.entry.SetDirs(h.dirs.All(), h.dirs.Metadata())
+	h.registry.MustRegister(metrics.NewSafeguards(h.safeguards))
 	return err
+}
+
+// safeguards returns what this node holds back after a loss of metadata.
+func (h *replicaHost) safeguards() metrics.Safeguards {
+	foundings := &h.entry.Founding
+	s := metrics.Safeguards{FoundingWaits: foundings.Waits() != nil, OtherNodes: int64(len(foundings.Others(h.now())))}
+	s.KeptLogs, s.KeptBytes = h.table.KeptSize()
+	return s
 }
 
 // appliedLate implements replica.Config.AppliedLate.

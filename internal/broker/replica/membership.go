@@ -71,6 +71,19 @@ func (p *Partition) noteLogLost() {
 	p.table.logsLost.Store(true)
 }
 
+// yieldsToOthers keeps a replica from leading if repaired metadata have it in the ISR although its log is gone. The others
+// would truncate theirs. It leads if it is the last member.
+func (p *Partition) yieldsToOthers(m *meta.Partition) bool {
+	if !p.emptyLog.Load() || !wasRepaired(m) || len(m.ISR) < 2 || p.LogEnd() > 0 {
+		return false
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.standing.Yield(m.LeaderEpoch)
+	return true
+}
+
 // leaveISR asks the controller to remove this replica from the ISR and the ELR, if it
 // is a member and another replica is in sync. It takes no lock.
 func (p *Partition) leaveISR() {

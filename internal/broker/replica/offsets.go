@@ -175,6 +175,9 @@ func (p *Partition) checkDeletion(offset int64) (int64, error) {
 	if c.Import.Active() {
 		return -1, &Error{kerr.PolicyViolation, fmt.Errorf("%s is a mirror or is being restored, and follows its source", p.topic)}
 	}
+	if c.Protected {
+		return -1, &Error{kerr.PolicyViolation, fmt.Errorf("topic %s is protected", p.topic)}
+	}
 	if c.Log.Compact && !c.Log.Delete {
 		return -1, &Error{kerr.PolicyViolation, fmt.Errorf("records of %s-%d are compacted, not deleted", p.topic, p.index)}
 	}

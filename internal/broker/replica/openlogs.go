@@ -26,11 +26,18 @@ type opening struct {
 	name   storage.Name
 	dir    *storage.Dir // nil: none is online
 	config *TopicConfig
+	table  *Table
+	// img is the metadata that assign the partition, and meta its state in them.
+	img  *meta.Image
+	meta *meta.Partition
+	// adopted is the kept log that becomes the partition's, or nil.
+	adopted *keptLog
 
 	// Until ended is set, the result belongs to the queue of dir.
-	ended atomic.Bool
-	log   *storage.Log
-	err   error
+	ended   atomic.Bool
+	log     *storage.Log
+	created bool
+	err     error
 }
 
 // openers is how many logs of a directory are opened at a time: after an unclean stop each is
@@ -58,8 +65,15 @@ func (t *Table) openAll(r *round, d *meta.Delta) map[place]*opening {
 			if where == nil {
 				where = t.layout()
 			}
-			o := &opening{place: place{c.New.ID, i}, name: storage.Name{Topic: c.Name, Partition: i}, config: config}
+			o := &opening{
+				place: place{c.New.ID, i}, name: storage.Name{Topic: c.Name, Partition: i}, config: config,
+				table: t, img: d.New, meta: pc.New, adopted: t.kept.adoptedBy(d.New, c.New.ID, i),
+			}
 			o.dir = deleting[o.name] // Logs are deleted by name, so the new one must be made afterwards.
+			if o.adopted != nil {
+				o.dir = o.adopted.dir
+				t.clearNameEverywhere(r, d.New, o.name)
+			}
 			if o.dir == nil {
 				o.dir = where.choose(o.name, c.New.ID, pc.New.Dir(t.config.NodeID))
 			}
@@ -68,6 +82,7 @@ func (t *Table) openAll(r *round, d *meta.Delta) map[place]*opening {
 		}
 	}
 
+	r.wait() // A crash must not leave an adopted log beside the one that it replaces.
 	for dir, queue := range byDir {
 		r.addForDir(dir, func() error {
 			openEach(queue)
@@ -93,22 +108,35 @@ func (o *opening) open() {
 	}
 	c := o.config.Log
 	c.Create = true
-	log, err := o.dir.Open(o.name, o.place.topic, c)
-	if errors.Is(err, storage.ErrWrongTopicID) {
-		// The log on disk is that of an earlier topic of the same name, which was deleted
-		// while this node was down.
-		if err = o.dir.Delete(o.name); err == nil {
-			log, err = o.dir.Open(o.name, o.place.topic, c)
-		}
-	}
+	log, err := o.openOwn(c)
 	if err != nil {
 		o.err = fmt.Errorf("open %s in %s: %w", o.name, o.dir.Path(), err)
 		return
 	}
 	if log.Config().Delete != c.Delete {
-		log.Configure(c) // Strays has opened it without retention.
+		log.Configure(c) // It was opened without retention, and could not be kept.
 	}
 	o.log = log
+}
+
+// openOwn opens the partition's log. Another log of that name is deleted or kept first.
+func (o *opening) openOwn(c storage.LogConfig) (*storage.Log, error) {
+	if o.adopted != nil {
+		return o.table.openAdopted(o.adopted.ID, o.name, c)
+	}
+
+	o.created = !o.dir.HasLog(o.name)
+	log, err := o.dir.Open(o.name, o.place.topic, c)
+	isOlder := err == nil && log.End() > log.Start() && predates(log.LatestEpoch(), o.meta, o.img.Adopted(o.place.topic, o.place.index))
+	if !isOlder && !errors.Is(err, storage.ErrWrongTopicID) {
+		return log, err
+	}
+
+	if err := o.table.clearName(o.img, o.dir, o.name); err != nil {
+		return nil, err
+	}
+	o.created = true
+	return o.dir.Open(o.name, o.place.topic, c)
 }
 
 // pendingOpen is a partition whose log could not be made, because the disk was full or stalled.
@@ -168,5 +196,6 @@ func (p *Partition) attach(log *storage.Log, m *meta.Partition, gone bool) {
 	p.standing.Opened(partition.Found{
 		Missing: gone, HadDurablePoint: gone && log.HasDurablePoint(), LostEnd: log.Recovery().LostEnd,
 		Outdated: p.table.outdated[log.Dir()] && !p.table.caughtUp.Load(), Epoch: max(log.LatestEpoch(), m.LeaderEpoch),
+		Repaired: wasRepaired(m),
 	})
 }

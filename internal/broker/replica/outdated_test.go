@@ -227,7 +227,7 @@ func TestReplicaThatWasMovedAwayMeanwhile(t *testing.T) {
 		if c.deleted {
 			want = nil
 		}
-		if got := w.dirs[0].Logs(); !slices.Equal(got, want) || !slices.Equal(w.strays, want) {
+		if got := w.logsOnDisk(); !slices.Equal(got, want) || !slices.Equal(w.strays, want) {
 			t.Errorf("%s: on disk %v and reported %v, want %v", c.name, got, w.strays, want)
 		}
 		w.stop()

@@ -525,8 +525,8 @@ func TestStrayLogsAreReportedAndLeft(t *testing.T) {
 	w.img = meta.Empty()
 	w.start(1)
 	want := []storage.Name{{Topic: "t", Partition: 0}}
-	if !slices.Equal(w.strays, want) || !slices.Equal(w.dirs[0].Logs(), want) {
-		t.Errorf("strays %v, on disk %v", w.strays, w.dirs[0].Logs())
+	if !slices.Equal(w.strays, want) || !slices.Equal(w.logsOnDisk(), want) {
+		t.Errorf("strays %v, on disk %v", w.strays, w.logsOnDisk())
 	}
 	w.stop()
 }

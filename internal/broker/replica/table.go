@@ -53,9 +53,10 @@ type Config struct {
 	// Cordoned tells whether a directory takes no new logs as long as another one does;
 	// nil: none is cordoned.
 	Cordoned func(d *storage.Dir) bool
-	// Stray is called for a log on disk that the metadata does not know. The log is kept:
-	// the loss of a metadata log must not cause the loss of the data.
+	// Stray is called for a log on disk that no partition uses, and that stays in its place.
 	Stray func(dir string, n storage.Name)
+	// Leftover is called when a log that no partition uses is deleted or kept (kept.go). It may be nil.
+	Leftover func(Leftover)
 	// Deleting is called before the log of a deleted topic is closed, and its result when the log is gone. It may be nil.
 	Deleting func(*storage.Log) (deleted func())
 	// AppliedLate is called when a directory has carried out what Apply did not wait for, with the errors. It may be nil.
@@ -103,6 +104,7 @@ type Table struct {
 	all    atomic.Pointer[[]*Partition] // the result of All; nil after a change
 
 	queues diskQueues
+	kept   keptLogs
 
 	// applying is held by Apply, and taken before mu. It guards the fields below it.
 	applying  sync.Mutex
@@ -201,6 +203,7 @@ func (t *Table) AddDir(d *storage.Dir) {
 	t.histories[d] = historyOf(d)
 	t.generation = max(t.generation, t.histories[d].generation.Number)
 	t.unclean[d] = !d.Clean()
+	t.loadKept(d)
 	for _, n := range d.Logs() {
 		t.found[n] = true
 	}
@@ -281,6 +284,7 @@ func (t *Table) Apply(d *meta.Delta) error {
 	r := t.newRound()
 	t.learnBrokers(r, d)
 	t.dropRemoved(r, d)
+	t.deleteKeptOfDeleted(r, d.New)
 	t.applyPointers(r, d)
 	r.wait() // A topic that is created again needs the names of the deleted logs.
 
@@ -292,7 +296,7 @@ func (t *Table) Apply(d *meta.Delta) error {
 	return errors.Join(err, r.err())
 }
 
-// dropRemoved drops the partitions that d deletes or moves away.
+// dropRemoved drops the partitions that d takes from this node, and those that adopt a kept log in place of their own.
 func (t *Table) dropRemoved(r *round, d *meta.Delta) {
 	for c := range d.TopicChanges() {
 		gone := c.New == nil || c.Recreated()
@@ -300,8 +304,8 @@ func (t *Table) dropRemoved(r *round, d *meta.Delta) {
 			if pc.Old == nil || !pc.Old.HasReplica(t.config.NodeID) {
 				continue
 			}
-			if gone || pc.New == nil || !pc.New.HasReplica(t.config.NodeID) {
-				t.drop(r, c.Old, i, gone)
+			if gone || pc.New == nil || !pc.New.HasReplica(t.config.NodeID) || t.kept.adoptedBy(d.New, c.Old.ID, i) != nil {
+				t.drop(r, d, c.Old, i)
 			}
 		}
 	}
@@ -335,8 +339,9 @@ func (t *Table) applyState(p *Partition, m *meta.Partition) error {
 	if p.pendingOpen != nil {
 		p.pendingOpen.meta = m
 	}
+	yields := p.yieldsToOthers(m)
 	err := p.applyState(m, t.config.NodeID, time.Now())
-	t.askForEpoch(p, m)
+	t.askForEpoch(p, m, yields)
 	return err
 }
 
@@ -405,6 +410,9 @@ func (t *Table) host(r *round, img *meta.Image, m *meta.Partition, o *opening) (
 
 	p.role.Store(&role{epoch: -1, refusal: kerr.NotLeaderForPartition})
 	p.attach(o.log, m, t.wasMissing(o))
+	if o.created && t.caughtUp.Load() && wasRepaired(m) && m.InSync(t.config.NodeID) && len(m.ISR) > 1 {
+		p.noteLogLost() // This broker has deleted the log after a move that the metadata have lost.
+	}
 	t.insert(p)
 	if o.log.Damaged() {
 		p.markDamaged()
@@ -436,14 +444,14 @@ func (t *Table) insert(p *Partition) {
 // wasMissing tells whether a log that was created just now may have existed before the start.
 // After a clean stop that needs evidence, because its topic may be newer than the stop.
 func (t *Table) wasMissing(o *opening) bool {
-	if o.dir == nil || t.caughtUp.Load() || t.found[o.name] {
+	if o.dir == nil || t.caughtUp.Load() || t.found[o.name] || o.adopted != nil {
 		return false
 	}
-	return t.unclean[o.dir] || (o.log != nil && o.log.HasDurablePoint())
+	return t.unclean[o.dir] || wasRepaired(o.meta) || (o.log != nil && o.log.HasDurablePoint())
 }
 
-// drop stops hosting a partition and deletes its log.
-func (t *Table) drop(r *round, mt *meta.Topic, i int32, topicDeleted bool) {
+// drop stops hosting a partition, and deletes or keeps its log.
+func (t *Table) drop(r *round, d *meta.Delta, mt *meta.Topic, i int32) {
 	t.mu.Lock()
 	x := t.ids[mt.ID]
 	p := x.at(i)
@@ -461,17 +469,18 @@ func (t *Table) drop(r *round, mt *meta.Topic, i int32, topicDeleted bool) {
 	t.mu.Unlock()
 
 	t.dropped[storage.Name{Topic: p.topic, Partition: p.index}] = p
-	r.add(p, func() error { return t.deleteLog(p, topicDeleted) })
+	r.add(p, func() error { return t.giveUpLog(p, d) })
 }
 
-// deleteLog closes a partition that was dropped, and deletes its log.
-func (t *Table) deleteLog(p *Partition, topicDeleted bool) error {
+// giveUpLog closes a partition that d has dropped. It deletes its log if there is a proof (proof.go), and otherwise keeps it.
+func (t *Table) giveUpLog(p *Partition, d *meta.Delta) error {
+	topicGone, obsolete := d.New.TopicByID(p.id) == nil, isObsolete(d, p.id, p.index)
 	p.pendingOpen = nil
 	refusal := kerr.NotLeaderForPartition
-	if topicDeleted {
+	if topicGone {
 		refusal = kerr.UnknownTopicOrPartition
 	}
-	if log := p.log.Load(); topicDeleted && log != nil && t.config.Deleting != nil {
+	if log := p.log.Load(); (topicGone || !obsolete) && log != nil && t.config.Deleting != nil {
 		deleted := t.config.Deleting(log)
 		defer deleted()
 	}
@@ -485,6 +494,9 @@ func (t *Table) deleteLog(p *Partition, topicDeleted bool) error {
 	if log == nil {
 		return nil
 	}
+	if holdsNothing := log.End() == 0 && partitionByID(d.New, p.id, p.index) != nil; !obsolete && !holdsNothing {
+		return t.keep(log, p.id, []*meta.Image{d.Old})
+	}
 	if err := log.Dir().Delete(storage.Name{Topic: p.topic, Partition: p.index}); err != nil && !errors.Is(err, storage.ErrDirFailed) {
 		return fmt.Errorf("delete %s-%d: %w", p.topic, p.index, err)
 	}
@@ -493,9 +505,9 @@ func (t *Table) deleteLog(p *Partition, topicDeleted bool) error {
 
 // askForEpoch asks the controller for a new leader epoch if this node was elected with a
 // log that may have lost its tail: such a log is led only in a newer epoch.
-func (t *Table) askForEpoch(p *Partition, m *meta.Partition) {
+func (t *Table) askForEpoch(p *Partition, m *meta.Partition, yields bool) {
 	p.mu.Lock()
-	ask := m.Leader == t.config.NodeID && !p.standing.MayLead(m.LeaderEpoch) && p.log.Load() != nil
+	ask := !yields && m.Leader == t.config.NodeID && !p.standing.MayLead(m.LeaderEpoch) && p.log.Load() != nil
 	p.standing.AwaitEpoch(ask)
 	p.mu.Unlock()
 	if ask {

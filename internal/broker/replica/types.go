@@ -40,6 +40,8 @@ type TopicConfig struct {
 	CheckSchemas func(batch.View) error
 	// ReadOnly refuses records, but not markers.
 	ReadOnly bool
+	// Protected refuses DeleteRecords.
+	Protected bool
 	// Import is the state of a topic whose batches come from elsewhere, or nil; see import.go.
 	Import *meta.Import
 	// Remote says what goes to the store; see tiered.go. Log has the local retention of a tiered topic, and these the total one.

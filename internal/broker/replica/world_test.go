@@ -88,6 +88,13 @@ func (w *world) start(n int) {
 			w.corrupt = append(w.corrupt, c)
 		}},
 		Stray: func(_ string, n storage.Name) { w.strays = append(w.strays, n) },
+		Leftover: func(l Leftover) {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			if l.Unproven {
+				w.strays = append(w.strays, l.Name)
+			}
+		},
 	})
 	w.dirs = nil
 	for i := range n {

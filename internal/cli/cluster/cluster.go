@@ -71,6 +71,6 @@ func Command(e *command.Env) *cobra.Command {
 		},
 	})
 	cmd.AddCommand(newClusterStatus(c), newClusterBalance(c), server.DevCluster(e), newReplaceController(c), newRepairMetadata(c))
-	cmd.AddCommand(newPrepareUpdate(c), newFinishUpdate(c))
+	cmd.AddCommand(newPrepareUpdate(c), newFinishUpdate(c), newKept(c))
 	return cmd
 }

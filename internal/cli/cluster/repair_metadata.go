@@ -14,7 +14,7 @@ import (
 
 // newRepairMetadata marks the metadata directory of a stopped node for a repair at its next start.
 func newRepairMetadata(c *command.Connection) *cobra.Command {
-	var alone bool
+	var alone, dryRun bool
 	cmd := &cobra.Command{
 		Use: "repair-metadata DIR", Short: "recover a node from the readable part of a damaged metadata log", Args: cobra.ExactArgs(1),
 		Long: "For a node that does not start because its metadata log is damaged and no other controller\n" +
@@ -23,9 +23,15 @@ func newRepairMetadata(c *command.Connection) *cobra.Command {
 			"The damaged log is kept beside it. DIR is metadata.log.dir, by default the first of log.dirs.\n\n" +
 			"If other controllers exist, a node repairs its log from theirs automatically. Only if a majority\n" +
 			"of them is lost permanently, stop the remaining ones and run this with --only-controller on the\n" +
-			"one with the newest log. It becomes the only voter, and the others can join it.",
-		Example: "  gregor cluster repair-metadata /var/lib/gregor",
+			"one with the newest log. It becomes the only voter, and the others can join it.\n\n" +
+			"Changes after the end of that log are lost. Brokers have copies too, which may be newer: compare\n" +
+			"them with --dry-run. Brokers keep the logs of lost topics; see gregor cluster kept.",
+		Example: "  gregor cluster repair-metadata /var/lib/gregor\n  gregor cluster repair-metadata --dry-run /var/lib/gregor",
 		RunE: func(_ *cobra.Command, args []string) error {
+			if dryRun {
+				return inspectMetadata(c, args[0])
+			}
+
 			r, err := kafka.RepairMetadata(args[0], alone)
 			if errors.Is(err, kafka.ErrOtherControllers) {
 				return fmt.Errorf("the voters are %s: start them, and this node repairs its log from theirs. Only if a majority of them is lost permanently, add --only-controller", command.JoinIDs(r.Voters))
@@ -36,9 +42,32 @@ func newRepairMetadata(c *command.Connection) *cobra.Command {
 			for _, d := range r.Damage {
 				fmt.Fprintln(c.Env.Err, d)
 			}
-			return c.PrintResult(r, "the next start recovers the metadata: topics %d, changes known to be lost %d; topics whose records are on disk are added\nstart the node now", r.Topics, r.Missing)
+			return c.PrintResult(r, "the next start recovers the metadata: topics %d, %s\n"+
+				"start the node now; then gregor cluster kept list shows the logs of topics that the metadata lack", r.Topics, lostChanges(r))
 		},
 	}
 	cmd.Flags().BoolVar(&alone, "only-controller", false, "remove the other controllers from the quorum, because they are lost permanently")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show how new the log is, and change nothing; the node may be running")
 	return cmd
+}
+
+func inspectMetadata(c *command.Connection, dir string) error {
+	r, err := kafka.InspectMetadata(dir)
+	if err != nil {
+		return err
+	}
+	for _, d := range r.Damage {
+		fmt.Fprintln(c.Env.Err, d)
+	}
+	return c.PrintResult(r, "founding %d, term %d, index %d, topics %d", r.Founding, r.Term, r.Index, r.Topics)
+}
+
+func lostChanges(r kafka.MetadataRepair) string {
+	switch {
+	case r.MayBeStale && r.Missing > 0:
+		return fmt.Sprintf("changes lost: at least %d, and any after term %d, index %d", r.Missing, r.Term, r.Index)
+	case r.MayBeStale:
+		return fmt.Sprintf("changes lost: unknown, because this log cannot show any after term %d, index %d", r.Term, r.Index)
+	}
+	return fmt.Sprintf("changes known to be lost %d", r.Missing)
 }

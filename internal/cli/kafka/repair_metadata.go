@@ -3,10 +3,9 @@
 package kafka
 
 import (
-	"errors"
-
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/node"
+	"gregor/internal/broker/quorum"
 )
 
 // MetadataRepair is what the next start of a node will go on with.
@@ -14,8 +13,15 @@ type MetadataRepair struct {
 	Directory string   `json:"directory"`
 	Damage    []string `json:"damage"`
 	Topics    int      `json:"topics"`
-	Missing   uint64   `json:"missing"` // changes that are known to be gone
-	Voters    []int32  `json:"controllers"`
+	// Missing counts the changes that the log itself shows to be gone. It cannot show those after its end.
+	Missing uint64  `json:"missing"`
+	Voters  []int32 `json:"controllers"`
+	// Founding, Term and Index say how new the log is. Logs of one founding compare by term, and then by index.
+	Founding int64  `json:"founding"`
+	Term     uint64 `json:"term"`
+	Index    uint64 `json:"index"`
+	// MayBeStale tells that other nodes may have later changes, whose number is unknown.
+	MayBeStale bool `json:"may_be_stale"`
 }
 
 // RepairMetadata orders the repair of the metadata log in a log directory; alone
@@ -25,19 +31,35 @@ func RepairMetadata(dir string, alone bool) (r MetadataRepair, err error) {
 	if s == nil {
 		return r, err
 	}
-	r = MetadataRepair{
-		Directory: dir, Topics: s.Image.TopicCount(), Missing: s.Missing + uint64(s.Skipped), Damage: []string{}, Voters: []int32{},
+	return describeRepair(dir, s), err
+}
+
+// InspectMetadata returns what RepairMetadata would, and changes nothing.
+func InspectMetadata(dir string) (MetadataRepair, error) {
+	s, err := node.ReadMetadata(vfs.OS(), dir)
+	if err != nil {
+		return MetadataRepair{}, err
 	}
+	return describeRepair(dir, s), nil
+}
+
+func describeRepair(dir string, s *quorum.Salvage) MetadataRepair {
+	r := MetadataRepair{
+		Directory: dir, Topics: s.Image.TopicCount(), Missing: s.Missing + uint64(s.Skipped), Damage: []string{}, Voters: []int32{},
+		Founding: s.Image.Created(),
+	}
+	r.Term, r.Index = s.Position()
 	for _, d := range s.Damage {
 		r.Damage = append(r.Damage, d.Error())
 	}
 	for _, v := range s.Voters {
 		r.Voters = append(r.Voters, v.ID)
 	}
-	if errors.Is(err, node.ErrOtherControllers) {
-		err = ErrOtherControllers
-	}
-	return r, err
+
+	// Only a single node's undamaged log is sure to end with the last change. Any other may be a copy that was behind.
+	singleNode := len(r.Voters) == 1 && s.Image.BrokerCount() == 1 && s.Image.Broker(r.Voters[0]) != nil
+	r.MayBeStale = !singleNode || len(r.Damage) > 0
+	return r
 }
 
 // ErrOtherControllers refuses a repair because others may have a whole log.

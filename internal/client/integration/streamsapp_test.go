@@ -16,6 +16,7 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/client"
+	"gregor/internal/client/admin"
 	"gregor/internal/client/streamsapp"
 )
 
@@ -95,6 +96,17 @@ func TestResetOfAStreamsGroup(t *testing.T) {
 	}
 
 	heartbeat(&kmsg.StreamsGroupHeartbeatRequest{MemberEpoch: -1})
+	protect := func(value string) {
+		_, err := adm.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "gregor.protected", Value: &value}}, changelog)
+		check(err)
+	}
+	protect("true")
+	err = streamsapp.Reset(ctx, adm, "app", true, offsets, internal)
+	if rewound, _ := adm.FetchOffsets(ctx, "app"); !errors.Is(err, admin.ErrProtected) || len(rewound) > 0 {
+		t.Errorf("a reset with a protected changelog: error %v and offsets %v, want a refusal and none", err, rewound)
+	}
+
+	protect("false")
 	check(streamsapp.Reset(ctx, adm, "app", true, offsets, internal))
 	if hasChangelog() {
 		t.Error("the reset has not deleted the changelog")

@@ -30,7 +30,9 @@ func Reset(
 	incomplete := func(err error) error {
 		return fmt.Errorf("the reset is incomplete; repeat it before %s starts: %w", id, err)
 	}
-	if err := Rewind(ctx, adm, id, offsets, internal); err != nil {
+	if err := Rewind(ctx, adm, id, offsets, internal); errors.Is(err, admin.ErrProtected) {
+		return fmt.Errorf("nothing is reset, because %w", err)
+	} else if err != nil {
 		return incomplete(err)
 	}
 	if !streamsGroup {
@@ -51,8 +53,11 @@ func Reset(
 }
 
 // Rewind commits offsets and then deletes internal topics. The broker refuses the offsets if a member has
-// joined; nothing is deleted then.
+// joined; nothing is deleted then. A protected topic refuses both, because old state would be applied to rewound input.
 func Rewind(ctx context.Context, adm *kadm.Client, id string, offsets map[client.TopicPartition]int64, internal []string) error {
+	if err := admin.CheckUnprotected(ctx, adm, internal...); err != nil {
+		return err
+	}
 	if len(offsets) > 0 {
 		commit := kadm.Offsets{}
 		for tp, at := range offsets {
@@ -70,7 +75,7 @@ func DeleteTopics(ctx context.Context, adm *kadm.Client, topics []string) error 
 	deleted, err := adm.DeleteTopics(ctx, admin.SortedSet(topics)...)
 	for _, d := range deleted.Sorted() {
 		if d.Err != nil && !errors.Is(d.Err, kerr.UnknownTopicOrPartition) {
-			err = errors.Join(err, fmt.Errorf("deleting topic %s: %w", d.Topic, d.Err))
+			err = errors.Join(err, fmt.Errorf("deleting topic %s: %w", d.Topic, client.WithMessage(d.Err, &d.ErrMessage)))
 		}
 	}
 	return err

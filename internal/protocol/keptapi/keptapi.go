@@ -6,6 +6,7 @@ package keptapi
 
 import (
 	"cmp"
+	"encoding/base64"
 	"time"
 
 	"gregor/internal/protocol/extension"
@@ -38,6 +39,9 @@ type Former struct {
 	// Pointer is the partition's pointer of tiered storage, as in its metadata record.
 	Pointer []byte `json:"pointer,omitempty"`
 }
+
+// FormatID returns the text form of an id.
+func FormatID(id [16]byte) string { return base64.RawURLEncoding.EncodeToString(id[:]) }
 
 // Compare orders the logs of a partition so that the greatest has every record that the partition had committed.
 func Compare(a, b Log) int {

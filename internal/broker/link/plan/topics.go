@@ -206,7 +206,8 @@ var effectiveKeys = []string{
 // isLocalKey tells whether a setting of a topic concerns the cluster that stores it.
 func isLocalKey(key string) bool {
 	switch key {
-	case "min.insync.replicas", "unclean.leader.election.enable", "gregor.durable", "gregor.backup", config.TopicReadOnly, config.TopicProtected:
+	case "min.insync.replicas", "unclean.leader.election.enable", "gregor.durable", "gregor.backup",
+		config.TopicReadOnly, config.TopicProtected:
 		return true
 	}
 	return strings.HasSuffix(key, ".throttled.replicas") || strings.HasPrefix(key, "remote.") || strings.HasPrefix(key, "local.retention.")

@@ -221,15 +221,18 @@ func (a *adoption) addEmptyPartition(index int32) error {
 			"or add --incomplete to create it empty.", index)
 	}
 
-	factor := 0
+	factor, newestEpoch := 0, int32(0)
 	for _, logs := range a.logs {
 		factor = max(factor, len(logs))
+		newestEpoch = max(newestEpoch, logs[0].LeaderEpoch)
 	}
 	p := newPlacer(a.img, a.env.Random)
 	if err := p.check(factor); err != nil {
 		return err
 	}
-	a.add(meta.PartitionRecord{Topic: a.topic, Index: index, Partition: *newPartition(a.img, p.place(factor))})
+	empty := newPartition(a.img, p.place(factor))
+	empty.LeaderEpoch = meta.NextEra(newestEpoch) // A broker that returns with a log of it then keeps that.
+	a.add(meta.PartitionRecord{Topic: a.topic, Index: index, Partition: *empty})
 	return a.err
 }
 

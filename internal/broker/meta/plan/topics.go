@@ -450,6 +450,8 @@ func morePartitions(img *meta.Image, t *kmsg.CreatePartitionsRequestTopic, room 
 				return nil, err
 			}
 		}
+		// A broker may still have a log of this partition, if a repair of the metadata has lost it.
+		part.LeaderEpoch = meta.EraStart(topic.Partition(0).LeaderEpoch)
 		records = append(records, meta.PartitionRecord{Topic: topic.ID, Index: index, Partition: *part})
 	}
 	return records, nil

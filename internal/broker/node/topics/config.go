@@ -78,6 +78,7 @@ func ReplicaConfig(b *config.Broker, img *meta.Image, name string, schemaCheck S
 	if c.Import.Active() {
 		c.Log.Retention, c.Log.RetentionBytes = -1, -1 // The log start follows that of the source.
 	}
+	c.Protected = t.Protected && !config.IsInternal(name) // Clients cannot trim those, and share coordinators must.
 	c.Remote, c.RetentionMs, c.RetentionBytes = t.Remote, t.RetentionMs, t.RetentionBytes
 	if !t.Delete || c.Import.Active() {
 		c.RetentionMs, c.RetentionBytes = -1, -1

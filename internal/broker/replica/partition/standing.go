@@ -15,6 +15,8 @@ type Standing struct {
 	missing bool
 	// hadDurablePoint is set if the directory of a missing log has a durable point of it.
 	hadDurablePoint bool
+	// repaired is set if the metadata were repaired, so that they may have lost the removal of a missing log.
+	repaired bool
 	// assignedDir is the log directory that the metadata name for the replica.
 	assignedDir [16]byte
 	// awaitsEpoch is set if the controller was asked for a new leader epoch.
@@ -23,7 +25,7 @@ type Standing struct {
 
 // Found is what opening a log has shown.
 type Found struct {
-	Missing, HadDurablePoint, Outdated, LostEnd bool
+	Missing, HadDurablePoint, Outdated, LostEnd, Repaired bool
 	// Epoch is the newest leader epoch that the log or the metadata have.
 	Epoch int32
 }
@@ -33,6 +35,7 @@ func (s *Standing) Opened(f Found) {
 	s.missing = f.Missing
 	s.hadDurablePoint = f.Missing && f.HadDurablePoint
 	s.outdated = f.Outdated
+	s.repaired = f.Repaired
 	if f.Missing || f.Outdated || f.LostEnd {
 		s.suspect = f.Epoch >= 0
 		s.suspectEpoch = f.Epoch
@@ -43,6 +46,12 @@ func (s *Standing) Opened(f Found) {
 func (s *Standing) FoundOutdated(epoch int32) {
 	s.outdated = true
 	s.suspectEpoch = max(s.suspectEpoch, epoch, 0)
+	s.suspect = true
+}
+
+// Yield keeps the replica from leading up to a leader epoch.
+func (s *Standing) Yield(epoch int32) {
+	s.suspectEpoch = max(s.suspectEpoch, epoch)
 	s.suspect = true
 }
 
@@ -94,7 +103,7 @@ func (s *Standing) MayLack(log OpenLog) bool {
 	case s.missing:
 		// A log's directory is durable before its first record is. So if the metadata assign the log to this very
 		// log directory, and that has no durable point of it, no record of it was ever acknowledged.
-		return s.hadDurablePoint || s.assignedDir != log.Dir
+		return s.hadDurablePoint || s.assignedDir != log.Dir || s.repaired
 	}
 	return log.LostDurable
 }

@@ -3,9 +3,11 @@
 package proxy
 
 import (
+	"errors"
 	"net/http"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/client"
@@ -129,7 +131,10 @@ func addPartitions(c *call) (any, error) {
 }
 
 func deleteTopic(c *call) (any, error) {
-	_, err := c.admin.DeleteTopic(c.ctx, c.path("topic"))
+	deleted, err := c.admin.DeleteTopic(c.ctx, c.path("topic"))
+	if errors.Is(err, kerr.PolicyViolation) {
+		return nil, client.WithMessage(err, &deleted.ErrMessage)
+	}
 	if err != nil {
 		return nil, err
 	}
