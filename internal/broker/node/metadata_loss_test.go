@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/objstore"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/node/founding"
@@ -101,9 +102,10 @@ func TestRebuildFromAStaleController(t *testing.T) {
 	t.Parallel()
 	v := newVoters(t, 0, "controller", "controller", "controller", "broker", "broker")
 	v.more = []string{
-		"remote.log.storage.system.enable=true", "gregor.tier.url=" + t.TempDir(), "remote.log.manager.task.interval.ms=100",
+		"remote.log.storage.system.enable=true", "gregor.tier.url=/store", "remote.log.manager.task.interval.ms=100",
 		"log.retention.check.interval.ms=100", "controller.listener.names=CONTROLLER",
 	}
+	v.store = objstore.Directory(vfs.OS(), t.TempDir())
 	defer v.close()
 	v.startAllWhole()
 	running, ctx := v.nodes[3], t.Context()

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/objstore"
 	"gregor/internal/base/vfs"
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/quorum"
@@ -34,6 +35,8 @@ type voters struct {
 	features []meta.FeatureRange
 	// dynamic are bootstrap servers, in the place of a static list.
 	dynamic string
+	// store is shared by all nodes; nil: each has its own, if any.
+	store objstore.Store
 }
 
 // newVoters prepares n nodes in all roles; more come with their roles.
@@ -105,7 +108,7 @@ func (v *voters) build(i int, more ...string) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	v.nodes[i] = New(Config{Settings: s, FS: v.disks[i], Log: slog.NewTextHandler(v.t.Output(), nil), Features: v.features})
+	v.nodes[i] = New(Config{Settings: s, FS: v.disks[i], Log: slog.NewTextHandler(v.t.Output(), nil), Features: v.features, Store: v.store})
 	return v.nodes[i], nil
 }
 

@@ -63,11 +63,8 @@ func inspectMetadata(c *command.Connection, dir string) error {
 }
 
 func lostChanges(r kafka.MetadataRepair) string {
-	switch {
-	case r.MayBeStale && r.Missing > 0:
+	if r.Missing > 0 {
 		return fmt.Sprintf("changes lost: at least %d, and any after term %d, index %d", r.Missing, r.Term, r.Index)
-	case r.MayBeStale:
-		return fmt.Sprintf("changes lost: unknown, because this log cannot show any after term %d, index %d", r.Term, r.Index)
 	}
-	return fmt.Sprintf("changes known to be lost %d", r.Missing)
+	return fmt.Sprintf("changes lost: unknown, because this log cannot show any after term %d, index %d", r.Term, r.Index)
 }

@@ -20,8 +20,8 @@ type MetadataRepair struct {
 	Founding int64  `json:"founding"`
 	Term     uint64 `json:"term"`
 	Index    uint64 `json:"index"`
-	// MayBeStale tells that other nodes may have later changes, whose number is unknown.
-	MayBeStale bool `json:"may_be_stale"`
+	// LaterChanges is always "unknown". Even the log of a single node may be an older copy.
+	LaterChanges string `json:"later_changes"`
 }
 
 // RepairMetadata orders the repair of the metadata log in a log directory; alone
@@ -46,7 +46,7 @@ func InspectMetadata(dir string) (MetadataRepair, error) {
 func describeRepair(dir string, s *quorum.Salvage) MetadataRepair {
 	r := MetadataRepair{
 		Directory: dir, Topics: s.Image.TopicCount(), Missing: s.Missing + uint64(s.Skipped), Damage: []string{}, Voters: []int32{},
-		Founding: s.Image.Created(),
+		Founding: s.Image.Created(), LaterChanges: "unknown",
 	}
 	r.Term, r.Index = s.Position()
 	for _, d := range s.Damage {
@@ -55,10 +55,6 @@ func describeRepair(dir string, s *quorum.Salvage) MetadataRepair {
 	for _, v := range s.Voters {
 		r.Voters = append(r.Voters, v.ID)
 	}
-
-	// Only a single node's undamaged log is sure to end with the last change. Any other may be a copy that was behind.
-	singleNode := len(r.Voters) == 1 && s.Image.BrokerCount() == 1 && s.Image.Broker(r.Voters[0]) != nil
-	r.MayBeStale = !singleNode || len(r.Damage) > 0
 	return r
 }
 
