@@ -23,7 +23,7 @@ func TestKeptLogs(t *testing.T) {
 	assert.NoError(t, stops[2]())
 
 	user.expect("", "topic delete reused", 0, "deleted")
-	user.expect("", "topic create reused junk -p 1 -r 2", 0, "created")
+	user.expect("", "topic create reused junk -p 1 -c min.insync.replicas=1", 0, "created")
 	user.expect("a\nb\n", "produce reused", 0, "")
 	local.expect("", "kafka-topics --alter --topic grown --partitions 2 --replica-assignment 1:2:3,1:2:3 --bootstrap-server "+addrs[0], 0, "")
 	user.expect("c\n", "produce grown -p 1", 0, "")
@@ -50,6 +50,9 @@ func TestKeptLogs(t *testing.T) {
 	local.expect("", "kafka-topics --alter --topic grown --partitions 2 --bootstrap-server "+addrs[0], 0, "")
 	user.expect("d\n", "produce grown -p 1", 0, "")
 	user.expect("", "cluster kept adopt grown", 1, "partitions 1 of grown have records of their own")
+	user.expect("", "config set grown gregor.protected=true", 0, "changed")
+	user.expect("", "cluster kept adopt grown --replace", 1, "is protected")
+	user.expect("", "config set grown gregor.protected=false", 0, "changed")
 	user.expect("", "cluster kept adopt grown --replace", 0, "in partitions 1")
 	assert.Equal(t, "records of grown", user.expect("", "consume grown", 0, ""), "c\n")
 	user.expect("", "cluster kept list", 0, "grown")

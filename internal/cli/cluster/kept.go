@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/cli/command"
+	"gregor/internal/config"
 	"gregor/internal/diagnose/brokercall"
 	"gregor/internal/protocol/extension"
 	"gregor/internal/protocol/keptapi"
@@ -128,7 +129,7 @@ func newKeptList(c *command.Connection) *cobra.Command {
 }
 
 func newKeptDiscard(c *command.Connection) *cobra.Command {
-	var execute bool
+	var execute, evenProtected bool
 	cmd := &cobra.Command{
 		Use: "discard TOPIC", Short: "delete the kept logs of a topic", Args: cobra.ExactArgs(1),
 		Long: "Delete the kept logs of a topic, which is named by its name or id. A topic of the cluster with that\n" +
@@ -144,6 +145,11 @@ func newKeptDiscard(c *command.Connection) *cobra.Command {
 					return err
 				}
 
+				former := keptapi.Newest(view.Logs)
+				if former != nil && config.IsProtected(former.Settings[config.TopicProtected]) && !evenProtected {
+					return fmt.Errorf("%s was protected: add --protected to discard its logs all the same", args[0])
+				}
+
 				if !execute {
 					fmt.Fprintln(c.Env.Err, "nothing is changed without --execute")
 				} else if err := discardKept(ctx, cl, view.Logs); err != nil {
@@ -157,6 +163,7 @@ func newKeptDiscard(c *command.Connection) *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&execute, "execute", false, "delete the logs")
+	cmd.Flags().BoolVar(&evenProtected, "protected", false, "also discard the logs of a topic that had gregor.protected")
 	return cmd
 }
 
