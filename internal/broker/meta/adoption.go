@@ -65,8 +65,21 @@ const epochsPerEra = 1 << 20
 // Era returns the era of a leader epoch. A log without epochs is of the first.
 func Era(leaderEpoch int32) int32 { return max(leaderEpoch, 0) / epochsPerEra }
 
-// EraStart returns the first leader epoch of the era of leaderEpoch.
-func EraStart(leaderEpoch int32) int32 { return Era(leaderEpoch) * epochsPerEra }
+// FirstEpochBeside returns the leader epoch of a new partition, of which another one of the topic has leaderEpoch. After the first
+// era that is in the middle of the era, which marks the partition for AddedAfterLoss.
+func FirstEpochBeside(leaderEpoch int32) int32 {
+	if Era(leaderEpoch) == 0 {
+		return 0
+	}
+	return Era(leaderEpoch)*epochsPerEra + epochsPerEra/2
+}
+
+// AddedAfterLoss tells whether the partition began empty in its era, so that no log of an earlier era belongs to it. Elections
+// cannot lead to such epochs, because each raises the partition epoch too.
+func (p *Partition) AddedAfterLoss() bool {
+	withinEra := p.LeaderEpoch % epochsPerEra
+	return withinEra >= epochsPerEra/2 && withinEra > p.PartitionEpoch
+}
 
 // NextEra returns the first leader epoch of the era after that of leaderEpoch. The last era has no successor, and gets the next epoch.
 func NextEra(leaderEpoch int32) int32 {

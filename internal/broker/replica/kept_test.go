@@ -99,6 +99,7 @@ func TestALogIsDeletedOnlyWithAProof(t *testing.T) {
 		{"the replica was moved away", []meta.Record{topicT, placed(0, 4, 4, 2)}, ""},
 		{"the move to this broker is lost", []meta.Record{topicT, placed(0, era1, era1, 2)}, "kept t-0:3"},
 		{"the same after a repair by an earlier release", []meta.Record{topicT, placed(0, 2, 2, 2)}, "kept t-0:3"},
+		{"the partition is restored from its log", []meta.Record{topicT, placed(0, era1, 0, 1)}, "t-0:3"},
 		{"the repair has lost nothing", []meta.Record{topicT, placed(0, era1, era1, 1)}, "t-0:3"},
 	} {
 		for _, running := range []bool{true, false} {
@@ -119,7 +120,7 @@ func TestAPartitionThatIsAddedAgainDoesNotGetItsFormerLog(t *testing.T) {
 	t.Parallel()
 	w := withThreeRecords(t)
 	defer w.stop()
-	w.jumpTo(w.snapshotOf(topicT, placed(0, era1, 0, 1)), false)
+	w.jumpTo(w.snapshotOf(topicT, placed(0, meta.FirstEpochBeside(era1), 0, 1)), false)
 	assert.Equal(t, "logs", w.describeLogs(), "t-0:0, kept t-0:3")
 }
 

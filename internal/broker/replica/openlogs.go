@@ -127,7 +127,7 @@ func (o *opening) openOwn(c storage.LogConfig) (*storage.Log, error) {
 
 	o.created = !o.dir.HasLog(o.name)
 	log, err := o.dir.Open(o.name, o.place.topic, c)
-	isOlder := err == nil && log.End() > log.Start() && predates(log.LatestEpoch(), o.meta, o.img.Adopted(o.place.topic, o.place.index))
+	isOlder := err == nil && log.End() > log.Start() && predates(log.LatestEpoch(), o.meta)
 	if !isOlder && !errors.Is(err, storage.ErrWrongTopicID) {
 		return log, err
 	}

@@ -44,8 +44,8 @@ func followsFrom(later, earlier int32) bool {
 func wasRepaired(m *meta.Partition) bool { return meta.Era(m.PartitionEpoch) > 0 }
 
 // predates tells whether a log with records is older than its partition, which was added again after the metadata had lost it.
-func predates(logEpoch int32, m *meta.Partition, adopted []meta.UUID) bool {
-	return !wasRepaired(m) && len(adopted) == 0 && meta.Era(logEpoch) < meta.Era(m.LeaderEpoch)
+func predates(logEpoch int32, m *meta.Partition) bool {
+	return m.AddedAfterLoss() && meta.Era(logEpoch) < meta.Era(m.LeaderEpoch)
 }
 
 func partitionByID(img *meta.Image, topic meta.UUID, index int32) *meta.Partition {

@@ -231,7 +231,7 @@ func (a *adoption) addEmptyPartition(index int32) error {
 		return err
 	}
 	empty := newPartition(a.img, p.place(factor))
-	empty.LeaderEpoch = meta.NextEra(newestEpoch) // A broker that returns with a log of it then keeps that.
+	empty.LeaderEpoch = meta.FirstEpochBeside(meta.NextEra(newestEpoch)) // A broker that returns with a log of it then keeps that.
 	a.add(meta.PartitionRecord{Topic: a.topic, Index: index, Partition: *empty})
 	return a.err
 }

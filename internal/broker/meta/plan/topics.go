@@ -451,7 +451,7 @@ func morePartitions(img *meta.Image, t *kmsg.CreatePartitionsRequestTopic, room 
 			}
 		}
 		// A broker may still have a log of this partition, if a repair of the metadata has lost it.
-		part.LeaderEpoch = meta.EraStart(topic.Partition(0).LeaderEpoch)
+		part.LeaderEpoch = meta.FirstEpochBeside(topic.Partition(0).LeaderEpoch)
 		records = append(records, meta.PartitionRecord{Topic: topic.ID, Index: index, Partition: *part})
 	}
 	return records, nil
