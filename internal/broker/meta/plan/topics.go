@@ -335,6 +335,10 @@ func (d *deletion) answer(name *string, id meta.UUID, err error) {
 }
 
 func (d *deletion) remove(t *meta.Topic) {
+	if err := checkUnprotected(d.img, t.Name, "it cannot be deleted"); err != nil {
+		d.answer(&t.Name, t.ID, err)
+		return
+	}
 	if err := d.env.charge(t.Len()); err != nil {
 		d.answer(&t.Name, t.ID, err)
 		return
@@ -446,6 +450,8 @@ func morePartitions(img *meta.Image, t *kmsg.CreatePartitionsRequestTopic, room 
 				return nil, err
 			}
 		}
+		// A broker may still have a log of this partition, if a repair of the metadata has lost it.
+		part.LeaderEpoch = meta.FirstEpochBeside(topic.Partition(0).LeaderEpoch)
 		records = append(records, meta.PartitionRecord{Topic: topic.ID, Index: index, Partition: *part})
 	}
 	return records, nil
