@@ -46,8 +46,13 @@ func keepsTopic(p *partition, from, to int) bool {
 // repair moves p off brokers that leave, and to racks that it lacks.
 func (s *state) repair(p *partition) {
 	if p.Busy {
+		if k := slices.IndexFunc(p.replicas, func(b int) bool { return s.leaving[b] }); k >= 0 {
+			text := fmt.Sprintf("cannot leave broker %d while it has no leader or is being moved", s.ids[p.replicas[k]])
+			s.problems = append(s.problems, Problem{p.Topic, p.Index, text})
+		}
 		return
 	}
+
 	for k, b := range p.replicas {
 		if !s.leaving[b] {
 			continue

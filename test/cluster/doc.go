@@ -4,7 +4,7 @@
 // namespace with its own address, under load, while processes are killed and stopped, links are cut
 // and disks fill up. internal/testing/sim/history checks what clients have seen; afterwards the replicas on
 // the disks must be equal. TestProduction gives a cluster with all features partial failures, and checks that
-// clients are served or operators are told.
+// clients are served or operators are told. TestProcedures runs the procedures of the guide from its pages.
 //
 //	make cluster                 all of it, as CI runs it; needs root on Linux
 //	make cluster RUN=Flipped     one of them

@@ -24,10 +24,15 @@ import (
 	"gregor/internal/testing/process"
 )
 
-// gregor is the binary under test, built by TestMain.
+// gregor is the binary under test. TestMain builds it, unless the variable GREGOR has its absolute path.
 var gregor string
 
 func TestMain(m *testing.M) {
+	gregor = os.Getenv("GREGOR")
+	if gregor != "" {
+		os.Exit(m.Run())
+	}
+
 	dir, err := os.MkdirTemp("", "gregor-cluster")
 	if err != nil {
 		panic(err)

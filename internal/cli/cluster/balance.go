@@ -4,7 +4,9 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -14,6 +16,7 @@ import (
 
 	"gregor/internal/balance"
 	"gregor/internal/cli/command"
+	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/reassign"
 	"gregor/internal/client/units"
@@ -39,7 +42,8 @@ func newClusterBalance(c *command.Connection) *cobra.Command {
 			"No partition is put on fewer racks, and as little as possible is copied: a new broker gets\n" +
 			"its share and nothing else moves.\n\n" +
 			"Without --execute nothing changes. With it, a batch of partitions at a time is moved,\n" +
-			"throttled, and the preferred replicas are elected leaders at the end. To remove a broker,\n" +
+			"throttled, and the preferred replicas are elected leaders at the end. It first waits for moves\n" +
+			"that are under way, so a second run continues an interrupted one. To remove a broker,\n" +
 			"--drain it, wait for the command to end, and stop the broker. It gets no new replicas until\n" +
 			"it is unregistered or --undrain is given (the setting gregor.broker.drain stores this).",
 		Example: "  gregor cluster balance\n  gregor cluster balance --execute --throttle 20MB\n" +
@@ -64,7 +68,7 @@ func newClusterBalance(c *command.Connection) *cobra.Command {
 			if t.leadersOnly && len(t.drain) > 0 {
 				return command.Usagef("--drain moves replicas, --leaders does not")
 			}
-			return c.WithClient(cmd.Context(), t.run)
+			return t.run(cmd.Context())
 		},
 	}
 	f := cmd.Flags()
@@ -97,17 +101,70 @@ func (v *clusterView) balanceInput(drain, undrain []int32) balance.Cluster {
 		})
 	}
 	for _, p := range v.Partitions {
-		_, busy := v.Moving[p.TopicPartition]
+		m, busy := v.Moving[p.TopicPartition]
+		replicas := p.Replicas
+		if busy && v.waitsForLostBroker(m) {
+			// The plan replaces that broker in the target, which replaces the move.
+			replicas, busy = reassign.Target(m), false
+		}
 		// A partition without a leader cannot be moved.
 		busy = busy || p.Leader < 0
 		c.Partitions = append(c.Partitions, balance.Partition{
-			Topic: p.Topic, Index: p.Partition, Replicas: p.Replicas, Bytes: p.Bytes, Busy: busy,
+			Topic: p.Topic, Index: p.Partition, Replicas: replicas, Bytes: p.Bytes, Busy: busy,
 		})
 	}
 	return c
 }
 
-func (t *balanceTask) run(ctx context.Context, cl *kgo.Client, adm *kadm.Client) error {
+func (v *clusterView) isUnregistered(id int32) bool {
+	_, known := v.broker(id)
+	return !known
+}
+
+func (v *clusterView) waitsForLostBroker(m reassign.Ongoing) bool {
+	return slices.ContainsFunc(reassign.Awaited(m), v.isUnregistered)
+}
+
+// movesThatCanEnd returns the moves under way that need neither a new target nor an election.
+func (v *clusterView) movesThatCanEnd() map[client.TopicPartition]reassign.Ongoing {
+	moves := maps.Clone(v.Moving)
+	maps.DeleteFunc(moves, func(_ client.TopicPartition, m reassign.Ongoing) bool { return v.waitsForLostBroker(m) })
+	for _, p := range v.Partitions {
+		if p.Leader < 0 {
+			delete(moves, p.TopicPartition)
+		}
+	}
+	return moves
+}
+
+// planMoves leaves out the moves that keep an unregistered broker. The cluster would refuse them, and they are among the problems.
+func (v *clusterView) planMoves(drain, undrain []int32, o balance.Options) balance.Plan {
+	plan := balance.Compute(v.balanceInput(drain, undrain), o)
+	plan.Moves = slices.DeleteFunc(plan.Moves, func(m balance.Move) bool { return slices.ContainsFunc(m.To, v.isUnregistered) })
+	return plan
+}
+
+// errPlanAgain means that the cluster has changed since it was viewed.
+var errPlanAgain = errors.New("the cluster has changed")
+
+// run uses a new client for each plan, so that no answer comes from a cache.
+func (t *balanceTask) run(ctx context.Context) error {
+	for {
+		var result error
+		err := t.c.WithClient(ctx, func(ctx context.Context, cl *kgo.Client, adm *kadm.Client) error {
+			result = t.planAndExecute(ctx, cl, adm)
+			return result
+		})
+		if status, ok := errors.AsType[command.ExitStatus](result); ok {
+			return status
+		}
+		if !errors.Is(result, errPlanAgain) {
+			return err
+		}
+	}
+}
+
+func (t *balanceTask) planAndExecute(ctx context.Context, cl *kgo.Client, adm *kadm.Client) error {
 	v, err := viewCluster(ctx, cl, adm)
 	if err != nil {
 		return err
@@ -116,24 +173,36 @@ func (t *balanceTask) run(ctx context.Context, cl *kgo.Client, adm *kadm.Client)
 		return fmt.Errorf("%w; see gregor cluster status", admin.ErrNoController)
 	}
 	for _, id := range slices.Concat(t.drain, t.undrain) {
-		if _, known := v.broker(id); !known {
+		if v.isUnregistered(id) {
 			return fmt.Errorf("broker %d is not registered", id)
 		}
 	}
-	plan := balance.Compute(v.balanceInput(t.drain, t.undrain), balance.Options{
-		RepairOnly: len(t.drain) > 0, LeadersOnly: t.leadersOnly, Slack: t.slack,
-	})
-	if err := t.print(v, &plan); err != nil {
+
+	runner := &reassign.Runner{Client: cl, Rate: t.rate, Waiting: func(reason string) {
+		fmt.Fprintln(t.c.Env.Err, "waiting:", command.EscapeControls(reason))
+	}}
+	if underWay := v.movesThatCanEnd(); t.execute && len(underWay) > 0 {
+		fmt.Fprintf(t.c.Env.Err, "waiting for %d partitions that are being moved already\n", len(underWay))
+		if err := runner.Adopt(ctx, underWay); err != nil && !errors.Is(err, reassign.ErrNotMoved) {
+			return err
+		}
+		return errPlanAgain
+	}
+
+	plan := v.planMoves(t.drain, t.undrain, balance.Options{RepairOnly: len(t.drain) > 0, LeadersOnly: t.leadersOnly, Slack: t.slack})
+	if err := t.print(v, &plan); err != nil || !t.execute {
 		return err
 	}
-	if !t.execute {
-		return nil
-	}
-	if err := t.setDrainSetting(ctx, adm); err != nil {
+
+	if err := t.setDrainSetting(ctx, adm, v.responding()); err != nil {
 		return err
 	}
 	progress := func(done int) { fmt.Fprintf(t.c.Env.Err, "%d of %d partitions moved\n", done, len(plan.Moves)) }
-	if err := reassign.Execute(ctx, cl, plan.Moves, t.batch, t.rate, progress); err != nil {
+	if err := runner.Execute(ctx, plan.Moves, t.batch, progress); err != nil {
+		return err
+	}
+	// An interrupted run has not elected its leaders. A broker may have a reason not to lead, so a refusal is no error.
+	if _, err := runner.ElectPreferred(ctx, v.notLedByFirstReplica()); err != nil {
 		return err
 	}
 	if len(plan.Problems) > 0 {
@@ -142,26 +211,42 @@ func (t *balanceTask) run(ctx context.Context, cl *kgo.Client, adm *kadm.Client)
 	return nil
 }
 
+func (v *clusterView) notLedByFirstReplica() (partitions []client.TopicPartition) {
+	for _, p := range v.Partitions {
+		if len(p.Replicas) > 0 && p.Leader != p.Replicas[0] && slices.Contains(p.ISR, p.Replicas[0]) {
+			partitions = append(partitions, p.TopicPartition)
+		}
+	}
+	return partitions
+}
+
 // drainSetting marks a broker that is being drained, so that it gets no new replicas.
 const drainSetting = "gregor.broker.drain"
 
 // setDrainSetting sets or deletes drainSetting on the brokers that are drained or undrained. Apache
-// Kafka does not have it; draining works there too.
-func (t *balanceTask) setDrainSetting(ctx context.Context, adm *kadm.Client) error {
-	for _, list := range [][]int32{t.drain, t.undrain} {
-		for _, id := range list {
-			op := kadm.AlterConfig{Op: kadm.DeleteConfig, Name: drainSetting}
-			if slices.Contains(t.drain, id) {
-				op = kadm.AlterConfig{Op: kadm.SetConfig, Name: drainSetting, Value: kadm.StringPtr("true")}
+// Kafka does not have it; draining works there too. Only a broker that is up can take a setting.
+func (t *balanceTask) setDrainSetting(ctx context.Context, adm *kadm.Client, up []int32) error {
+	for _, id := range slices.Concat(t.drain, t.undrain) {
+		drained := slices.Contains(t.drain, id)
+		if !slices.Contains(up, id) {
+			if !drained {
+				return fmt.Errorf("broker %d is down; start it before --undrain", id)
 			}
-			resp, err := adm.AlterBrokerConfigs(ctx, []kadm.AlterConfig{op}, id)
-			if err != nil {
-				return err
-			}
-			for _, r := range resp {
-				if r.Err != nil {
-					fmt.Fprintf(t.c.Env.Err, "broker %d does not accept gregor.broker.drain (%s): it may still get new partitions\n", id, r.Err)
-				}
+			fmt.Fprintf(t.c.Env.Err, "broker %d is down: until it is unregistered, it may still get new partitions\n", id)
+			continue
+		}
+
+		op := kadm.AlterConfig{Op: kadm.DeleteConfig, Name: drainSetting}
+		if drained {
+			op = kadm.AlterConfig{Op: kadm.SetConfig, Name: drainSetting, Value: kadm.StringPtr("true")}
+		}
+		resp, err := adm.AlterBrokerConfigs(ctx, []kadm.AlterConfig{op}, id)
+		if err != nil {
+			return err
+		}
+		for _, r := range resp {
+			if r.Err != nil {
+				fmt.Fprintf(t.c.Env.Err, "broker %d does not accept gregor.broker.drain (%s): it may still get new partitions\n", id, r.Err)
 			}
 		}
 	}
@@ -221,8 +306,13 @@ func (t *balanceTask) print(v *clusterView, plan *balance.Plan) error {
 		}
 		fmt.Fprintf(out, "%s-%d: %s\n", p.Topic, p.Index, p.Text)
 	}
-	if len(v.Moving) > 0 {
-		fmt.Fprintf(out, "%d partitions are being moved already; they stay as they are\n", len(v.Moving))
+	underWay := len(v.movesThatCanEnd())
+	if underWay > 0 {
+		fmt.Fprintf(out, "%d partitions are being moved already; --execute waits for them, and then plans again\n", underWay)
+	}
+	if len(plan.Moves) == 0 && (len(plan.Problems) > 0 || underWay > 0) {
+		fmt.Fprintln(out, "\nnothing can be moved now")
+		return nil
 	}
 	if len(plan.Moves) == 0 {
 		fmt.Fprintln(out, "\nnothing to do")

@@ -220,7 +220,7 @@ func (u *update) adoptMoves(ctx context.Context, cl *kgo.Client, v *clusterView)
 	}
 
 	fmt.Fprintf(u.c.Env.Out, "waiting for %d partitions that are being moved\n", len(v.Moving))
-	err := reassign.SetThrottle(ctx, cl.Request, reassign.ProposedMoves(v.Moving, nil, nil), cmp.Or(u.rate, math.MaxInt64))
+	err := reassign.SetTemporaryThrottle(ctx, cl.Request, reassign.ProposedMoves(v.Moving, nil, nil), cmp.Or(u.rate, math.MaxInt64))
 	u.adopted = err == nil
 	return err
 }

@@ -30,11 +30,11 @@ func (v *clusterView) nextDrainStep(size int32) drainStep {
 
 	var moves []balance.Move
 	occupied := slices.ContainsFunc(surplus, v.hasReplicas)
-	if occupied && len(v.Moving) > 0 {
+	if occupied && len(v.movesThatCanEnd()) > 0 {
 		return drainStep{wait: true}
 	}
 	if occupied {
-		plan := balance.Compute(v.balanceInput(surplus, nil), balance.Options{RepairOnly: true})
+		plan := v.planMoves(surplus, nil, balance.Options{RepairOnly: true})
 		if err := checkEmptied(&plan, size); err != nil {
 			return drainStep{refusal: err}
 		}

@@ -36,6 +36,8 @@ func groupList(c *command.Connection) *cobra.Command {
 				if err != nil {
 					return err
 				}
+				c.NoteMissingCoordinators(ctx, kadm.NewClient(cl), command.OffsetsTopic)
+
 				type row struct {
 					Group   string `json:"group"`
 					State   string `json:"state"`

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/cli/command"
@@ -33,6 +34,7 @@ func streamsList(c *command.Connection) *cobra.Command {
 				if err != nil {
 					return err
 				}
+				c.NoteMissingCoordinators(ctx, kadm.NewClient(cl), command.OffsetsTopic)
 				if hidden > 0 {
 					fmt.Fprintf(c.Env.Err, "the list may be incomplete: %s hidden from this user\n", command.Counted(hidden, "group is", "groups are"))
 				}

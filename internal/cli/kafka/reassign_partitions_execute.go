@@ -57,7 +57,10 @@ func (t *reassignTool) doExecute(ctx context.Context, raw []byte) error {
 		t.env.println("Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.")
 	}
 	if rate >= 0 {
-		if err := reassign.SetThrottle(ctx, t.request, reassign.ProposedMoves(moves, a.Replicas, current), rate); err != nil {
+		// Differs from Kafka, which times out at a source that is down, and leaves the throttles of the topics without a move.
+		proposed := reassign.ProposedMoves(moves, a.Replicas, current)
+		absent := slices.DeleteFunc(reassign.BrokersOf(proposed), func(id int32) bool { return slices.Contains(alive, id) })
+		if err := reassign.SetThrottle(ctx, t.request, proposed, rate, absent...); err != nil {
 			return java.Exception(err)
 		}
 		t.env.printf("The inter-broker throttle limit was set to %d B/s\n", rate)

@@ -12,16 +12,14 @@ import (
 
 // clearThrottles takes every throttle away from all brokers and from the
 // topics of the file: who was a source before cannot be told any more.
+//
+// Differs from Kafka, which also waits for the brokers of the file that are down, and then leaves the topics throttled.
 func (t *reassignTool) clearThrottles(ctx context.Context, a reassign.Plan) error {
 	meta, err := t.adm.BrokerMetadata(ctx)
 	if err != nil {
 		return java.Exception(client.RequestError(err, "listNodes"))
 	}
-	brokers := meta.Brokers.NodeIDs()
-	for _, tp := range a.List {
-		brokers = append(brokers, a.Replicas[tp]...)
-	}
-	brokers = java.IDSet(brokers)
+	brokers := java.IDSet(meta.Brokers.NodeIDs())
 	t.env.printf("Clearing broker-level throttles on broker%s %s\n", plural(len(brokers)), java.CommaList(brokers))
 	if err := reassign.Unthrottle(ctx, t.request, brokers, nil); err != nil {
 		return java.Exception(err)

@@ -44,6 +44,7 @@ func txnList(c *command.Connection) *cobra.Command {
 				if err != nil {
 					return err
 				}
+				c.NoteMissingCoordinators(ctx, a, command.TransactionTopic)
 				return printTransactions(c, described)
 			})
 		},
@@ -92,26 +93,42 @@ func txnHolders(c *command.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "holders [TOPIC[/PARTITION]...]", Aliases: []string{"blocking"}, Short: "show the transactions that block read_committed consumers",
 		Long: "Consumers with isolation.level=read_committed stop at the first open transaction.\n" +
-			"This shows that transaction for each partition that has one. State \"hanging\" means\nthat no coordinator knows it, so that only gregor txn end aborts it.\n\n" + hiddenTxnHelp,
+			"This shows that transaction for each partition that has one. State \"hanging\" means\nthat no coordinator knows it, so that only gregor txn end aborts it.\n" +
+			"State \"unknown\" means that the partition or a coordinator has no leader.\n\n" + hiddenTxnHelp,
 		Example: "  gregor txn holders\n  gregor txn holders orders/3", ValidArgsFunction: c.CompleteTopics,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.WithAdmin(cmd.Context(), func(ctx context.Context, a *kadm.Client) error {
-				list, err := FindBlocking(ctx, a, args)
+				set, err := selectPartitions(ctx, a, args)
 				if err != nil {
 					return err
 				}
-				rows := [][]any{}
-				for _, h := range list {
-					rows = append(rows, []any{
-						h.Topic, h.Partition, h.StableOffset, h.Behind, h.Name(), h.State,
-						time.Since(h.Since).Round(time.Second).String(), h.Since.Format(time.DateTime),
-					})
+				list, err := admin.SurveyBlockingTxns(ctx, a, set)
+				if err != nil {
+					return err
 				}
-				header := []string{"topic", "partition", "stable offset", "behind", "held by", "state", "for", "since"}
-				return c.PrintTable(list, header, rows)
+				return printHolders(c, list)
 			})
 		},
 	}
+}
+
+func printHolders(c *command.Connection, list []admin.BlockingTxn) error {
+	rows := [][]any{}
+	for _, h := range list {
+		state := h.State
+		if h.Unknown != "" {
+			state += ": " + h.Unknown
+		}
+		if h.StableOffset < 0 {
+			rows = append(rows, []any{h.Topic, h.Partition, "-", "-", "-", state, "-", "-"})
+			continue
+		}
+		rows = append(rows, []any{
+			h.Topic, h.Partition, h.StableOffset, h.Behind, h.Name(), state,
+			time.Since(h.Since).Round(time.Second).String(), h.Since.Format(time.DateTime),
+		})
+	}
+	return c.PrintTable(list, []string{"topic", "partition", "stable offset", "behind", "held by", "state", "for", "since"}, rows)
 }
 
 // FindBlocking returns the blocking transactions of the named topics and partitions, or of all.

@@ -32,6 +32,8 @@ type BlockingTxn struct {
 	State        string    `json:"state"` // "hanging": no coordinator knows it, or the user may not describe its id
 	// Link is set if the topic is a mirror. The state is then "source": the transaction is one of the link's source.
 	Link string `json:"link,omitempty"`
+	// Unknown is the reason for the state "unknown". For a partition without a leader, the numbers above are -1.
+	Unknown string `json:"unknown,omitempty"`
 
 	open Producer
 }
@@ -53,10 +55,6 @@ func BlockingTxns(ctx context.Context, a *kadm.Client, set kadm.TopicsSet) ([]Bl
 	if err != nil {
 		return nil, err
 	}
-	ends, err := a.ListEndOffsets(ctx, set.Topics()...)
-	if err != nil {
-		return nil, err
-	}
 	ids, err := TransactionalIDs(ctx, a, ProducerIDs(oldest))
 	if err != nil {
 		return nil, err
@@ -65,13 +63,38 @@ func BlockingTxns(ctx context.Context, a *kadm.Client, set kadm.TopicsSet) ([]Bl
 	if err != nil {
 		return nil, err
 	}
+	list, err := describeBlocking(ctx, a, oldest, links, coordinated)
+	if err != nil {
+		return nil, err
+	}
+	return withoutEnded(ctx, a, list)
+}
+
+// describeBlocking calls those transactions hanging that are not coordinated.
+func describeBlocking(
+	ctx context.Context, a *kadm.Client, oldest []Producer, links map[string]string, coordinated Coordinated,
+) ([]BlockingTxn, error) {
 	list := []BlockingTxn{}
+	if len(oldest) == 0 {
+		return list, nil
+	}
+	var blocked kadm.TopicsSet
+	for _, p := range oldest {
+		blocked.Add(p.Topic, p.Partition)
+	}
+	// Other partitions of the same topics may lack a leader.
+	ends, endsErr := a.ListEndOffsets(ctx, blocked.Topics()...)
+
 	for _, p := range oldest {
 		h := BlockingTxn{
 			Topic: p.Topic, Partition: p.Partition, StableOffset: p.CurrentTxnStartOffset,
 			Producer: p.ProducerID, Epoch: p.ProducerEpoch, Since: time.UnixMilli(p.LastTimestamp), State: "hanging", open: p,
 		}
-		if end, ok := ends.Lookup(p.Topic, p.Partition); ok && end.Err == nil {
+		end, listed := ends.Lookup(p.Topic, p.Partition)
+		if !listed && endsErr != nil {
+			return nil, endsErr
+		}
+		if listed && end.Err == nil {
 			h.Behind = end.Offset - h.StableOffset
 		}
 		h.Link = links[p.Topic]
@@ -84,7 +107,7 @@ func BlockingTxns(ctx context.Context, a *kadm.Client, set kadm.TopicsSet) ([]Bl
 		}
 		list = append(list, h)
 	}
-	return withoutEnded(ctx, a, list)
+	return list, nil
 }
 
 // oldestOpenTxns returns, for each partition with open transactions, the producer of the first of them. links has

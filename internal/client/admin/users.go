@@ -90,6 +90,8 @@ func NewUser(name string, mechanisms ...client.Mechanism) User {
 // SetPassword sets the password for all of the user's mechanisms, and keeps their iterations.
 // It sends a request for each, because a request may name a user only once.
 func (u User) SetPassword(ctx context.Context, to kmsg.Requestor, password string) error {
+	ctx, cancel := client.Uninterrupted(ctx) // The former password would stay valid for the other mechanism.
+	defer cancel()
 	for _, c := range u.Credentials {
 		if err := c.Mechanism.SetPassword(ctx, to, u.Name, password, max(c.Iterations, client.MinScramIterations)); err != nil {
 			return err
@@ -100,6 +102,8 @@ func (u User) SetPassword(ctx context.Context, to kmsg.Requestor, password strin
 
 // Delete deletes the user's credentials, with a request for each. The user's ACLs and quotas stay.
 func (u User) Delete(ctx context.Context, to kmsg.Requestor) error {
+	ctx, cancel := client.Uninterrupted(ctx)
+	defer cancel()
 	for _, c := range u.Credentials {
 		req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 		req.Deletions = []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: u.Name, Mechanism: c.Mechanism.Code}}

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -137,14 +136,18 @@ func retriable(resp *backupapi.Response, err error) bool {
 func (c *Client) findDriver(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	cluster, err := kadm.NewClient(c.kafka).BrokerMetadata(ctx)
+	// kadm would answer from the client's list of brokers, which keeps a dead one for as long as nothing else asks for metadata.
+	cluster, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, c.kafka)
 	if err != nil {
 		return err
 	}
 	if len(cluster.Brokers) == 0 {
 		return kerr.BrokerNotAvailable
 	}
-	c.driver = cluster.Brokers[0].NodeID // They are sorted.
+	c.driver = cluster.Brokers[0].NodeID
+	for _, b := range cluster.Brokers {
+		c.driver = min(c.driver, b.NodeID)
+	}
 	return nil
 }
 

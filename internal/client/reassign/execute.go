@@ -19,58 +19,130 @@ import (
 	"gregor/internal/client"
 )
 
-// Execute moves a batch of partitions at a time, waits for each batch, and elects preferred
-// leaders at the end. If it is interrupted, the cluster completes the current batch.
-// rate is the throttle in bytes a second, 0 for none.
+const (
+	// outagePatience is how long a step is repeated while the cluster cannot serve it.
+	outagePatience = 5 * time.Minute
+	// settleTime is how long the metadata of a broker may lag behind the end of a move.
+	settleTime = 10 * time.Second
+	// cleanUpTime bounds the removal of throttles after a failure or an interruption.
+	cleanUpTime = 5 * time.Second
+)
+
+var pollBackoff = wait.Backoff{First: 50 * time.Millisecond, Longest: time.Second}
+
+// ErrNotMoved is the error for a move that has not reached its target, and will not. A new plan is needed.
+var ErrNotMoved = errors.New("run the command again for a new plan")
+
+var errStopped = errors.New("stopped; the cluster completes the current batch and removes its throttle, and a new run moves the rest")
+
+// Runner carries out moves, and outlasts the failures of brokers and controllers. It is for one goroutine.
+//
+// It keeps nothing that a later run would need: the cluster completes the moves that have begun, and the throttles have
+// the balance.TemporaryMark.
+type Runner struct {
+	Client *kgo.Client
+	// Rate is the throttle in bytes a second, 0 for none.
+	Rate int64
+	// Waiting, if set, gets each new reason why nothing progresses.
+	Waiting func(reason string)
+
+	// told is the last reason that Waiting got.
+	told string
+	// throttled has the topics whose throttles were set, which a broker may not show yet.
+	throttled []string
+}
+
+// Execute runs moves with a new Runner.
 func Execute(ctx context.Context, cl *kgo.Client, moves []balance.Move, batchSize int, rate int64, progress func(done int)) error {
+	return (&Runner{Client: cl, Rate: rate}).Execute(ctx, moves, batchSize, progress)
+}
+
+// Execute moves a batch of partitions at a time, and elects preferred leaders at the end. It also removes the throttles that
+// earlier runs have left.
+func (r *Runner) Execute(ctx context.Context, moves []balance.Move, batchSize int, progress func(done int)) error {
 	done := 0
+	var moved []client.TopicPartition
 	for batch := range slices.Chunk(moves, batchSize) {
-		if err := moveBatch(ctx, cl, batch, rate); err != nil {
-			return fmt.Errorf("%d of %d partitions moved: %w", done, len(moves), err)
+		if err := r.moveBatch(ctx, batch); err != nil {
+			return fmt.Errorf("%d of %d partitions moved: %w", done, len(moves), r.giveUp(ctx, err))
+		}
+		for _, m := range batch {
+			moved = append(moved, client.TopicPartition{Topic: m.Topic, Partition: m.Index})
 		}
 		done += len(batch)
 		progress(done)
 	}
-	return electPreferredLeaders(ctx, kadm.NewClient(cl), moves)
+
+	if err := r.retry(ctx, func() error { return r.removeFinishedThrottles(ctx) }); err != nil {
+		return fmt.Errorf("remove the throttles: %w", err)
+	}
+	failed, err := r.ElectPreferred(ctx, moved)
+	if failed > 0 {
+		return fmt.Errorf("%d partitions are not led by their first replica; gregor cluster status says why", failed)
+	}
+	return err
 }
 
-func moveBatch(ctx context.Context, cl *kgo.Client, batch []balance.Move, rate int64) error {
+// Adopt waits for moves that are under way. Those of an earlier run get the rate of this one.
+func (r *Runner) Adopt(ctx context.Context, moving map[client.TopicPartition]Ongoing) error {
+	targets := map[client.TopicPartition][]int32{}
+	for p, m := range moving {
+		targets[p] = Target(m)
+	}
+
+	if err := r.retry(ctx, func() error { return r.changeTemporaryRate(ctx, moving) }); err != nil {
+		return r.giveUp(ctx, err)
+	}
+	if err := r.await(ctx, targets); err != nil {
+		return r.giveUp(ctx, err)
+	}
+	return nil
+}
+
+// giveUp removes the throttles that no move needs, and returns the error to report.
+func (r *Runner) giveUp(ctx context.Context, err error) error {
+	cleanUp, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpTime)
+	defer cancel()
+	_ = r.removeFinishedThrottles(cleanUp) // The controller or the next run removes what stays.
+
+	if ctx.Err() != nil {
+		return errStopped
+	}
+	return err
+}
+
+func (r *Runner) moveBatch(ctx context.Context, batch []balance.Move) error {
 	from := map[client.TopicPartition][]int32{}
 	to := map[client.TopicPartition][]int32{}
-	var brokers []int32
 	copies := 0
 	for _, m := range batch {
 		p := client.TopicPartition{Topic: m.Topic, Partition: m.Index}
 		from[p] = m.From
 		to[p] = m.To
-		brokers = slices.Concat(brokers, m.From, m.To)
 		copies += m.Copies()
 	}
-	throttled := rate > 0 && copies > 0
-	if throttled {
-		if err := SetThrottle(ctx, cl.Request, ProposedMoves(nil, to, from), rate); err != nil {
-			return err
+
+	var refused map[client.TopicPartition]error
+	err := r.retry(ctx, func() (err error) {
+		if r.Rate > 0 && copies > 0 {
+			if err := r.throttleBatch(ctx, to, from); err != nil {
+				return err
+			}
 		}
-	}
-	refused, err := Alter(ctx, cl.Request, to, false)
+		refused, err = r.begin(ctx, to)
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	if err := waitForReassignments(ctx, cl, batch); err != nil {
-		if ctx.Err() != nil {
-			return errors.New("stopped; the cluster completes the current batch (gregor cluster status shows it, kafka-reassign-partitions --verify removes the throttle)")
-		}
-		return err
-	}
-	if throttled {
-		slices.Sort(brokers)
-		if err := Unthrottle(ctx, cl.Request, slices.Compact(brokers), client.TopicsOf(client.SortedPartitions(to))); err != nil {
-			return err
-		}
-	}
+
 	var lines []string
 	for _, p := range client.SortedPartitions(refused) {
 		lines = append(lines, fmt.Sprintf("%s: %s", p, refused[p]))
+		delete(to, p)
+	}
+	if err := r.await(ctx, to); err != nil {
+		return err
 	}
 	if len(lines) > 0 {
 		return fmt.Errorf("refused: %s", strings.Join(lines, "; "))
@@ -78,50 +150,106 @@ func moveBatch(ctx context.Context, cl *kgo.Client, batch []balance.Move, rate i
 	return nil
 }
 
-// waitForReassignments returns when no partition of batch is being moved any more.
-func waitForReassignments(ctx context.Context, cl *kgo.Client, batch []balance.Move) error {
-	backoff := wait.Backoff{First: 50 * time.Millisecond, Longest: time.Second}
-	for polls := 1; ; polls++ {
-		moving, err := List(ctx, cl.Request, nil)
+// begin may be repeated. A plan never changes a replication factor, so the cluster is told to refuse that: it would follow from
+// metadata that still showed a move.
+func (r *Runner) begin(ctx context.Context, to map[client.TopicPartition][]int32) (refused map[client.TopicPartition]error, err error) {
+	refused, err = Alter(ctx, r.Client.Request, to, true)
+	for _, cause := range refused {
+		if isPassing(cause) {
+			return nil, cause
+		}
+	}
+	return refused, err
+}
+
+// await returns when all partitions that still exist have their targets. It waits for a broker that is down for as long as that
+// is registered.
+func (r *Runner) await(ctx context.Context, targets map[client.TopicPartition][]int32) error {
+	// Only the pauses between answers count, so that an outage does not use up the settleTime.
+	var unsettled time.Duration
+	for polls := 1; len(targets) > 0; polls++ {
+		var s *clusterState
+		err := r.retry(ctx, func() (err error) {
+			s, err = readState(ctx, r.Client.Request, client.TopicsOf(client.SortedPartitions(targets)))
+			return err
+		})
 		if err != nil {
 			return err
 		}
-		busy := slices.ContainsFunc(batch, func(m balance.Move) bool {
-			_, is := moving[client.TopicPartition{Topic: m.Topic, Partition: m.Index}]
-			return is
-		})
-		if !busy {
+
+		pause := pollBackoff.Delay(polls)
+		switch v := s.judge(targets); {
+		case v.moving:
+			unsettled = 0
+			r.tell(v.reason)
+		case v.reason == "":
 			return nil
+		case unsettled >= settleTime:
+			return fmt.Errorf("%s; %w", v.reason, ErrNotMoved)
+		default:
+			unsettled += pause
 		}
-		if err := wait.Sleep(ctx, backoff.Delay(polls)); err != nil {
+		if err := wait.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ElectPreferred makes the first replica of each partition its leader, and counts those for which that is not possible.
+func (r *Runner) ElectPreferred(ctx context.Context, partitions []client.TopicPartition) (failed int, err error) {
+	if len(partitions) == 0 {
+		return 0, nil
+	}
+	set := kadm.TopicsSet{}
+	for _, p := range partitions {
+		set.Add(p.Topic, p.Partition)
+	}
+
+	var results kadm.ElectLeadersResults
+	err = r.retry(ctx, func() (err error) {
+		results, err = kadm.NewClient(r.Client).ElectLeaders(ctx, kadm.ElectPreferredReplica, set)
+		return err
+	})
+	for _, ofTopic := range results {
+		for _, result := range ofTopic {
+			needless := errors.Is(result.Err, kerr.ElectionNotNeeded) || errors.Is(result.Err, kerr.UnknownTopicOrPartition)
+			if result.Err != nil && !needless {
+				failed++
+			}
+		}
+	}
+	return failed, err
+}
+
+// retry repeats a step while brokers or the controller change.
+func (r *Runner) retry(ctx context.Context, step func() error) error {
+	began := time.Now()
+	for failures := 1; ; failures++ {
+		err := step()
+		if err == nil || !isPassing(err) || time.Since(began) > outagePatience || ctx.Err() != nil {
+			return err
+		}
+
+		r.tell(client.ErrorText(err))
+		if wait.Sleep(ctx, pollBackoff.Delay(failures)) != nil {
 			return err
 		}
 	}
 }
 
-// electPreferredLeaders elects the first replica of each partition as its leader.
-func electPreferredLeaders(ctx context.Context, adm *kadm.Client, moves []balance.Move) error {
-	if len(moves) == 0 {
-		return nil
+// isPassing tells whether an error is that of a connection, or of a cluster that is changing.
+func isPassing(err error) bool {
+	if _, denied := errors.AsType[*kadm.AuthError](err); denied || errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return false
 	}
-	set := kadm.TopicsSet{}
-	for _, m := range moves {
-		set.Add(m.Topic, m.Index)
+	code, fromBroker := errors.AsType[*kerr.Error](err)
+	return !fromBroker || code.Retriable
+}
+
+func (r *Runner) tell(reason string) {
+	if reason != "" && reason != r.told && r.Waiting != nil {
+		r.Waiting(reason)
 	}
-	results, err := adm.ElectLeaders(ctx, kadm.ElectPreferredReplica, set)
-	if err != nil {
-		return err
-	}
-	failed := 0
-	for _, ps := range results {
-		for _, r := range ps {
-			if r.Err != nil && !errors.Is(r.Err, kerr.ElectionNotNeeded) {
-				failed++
-			}
-		}
-	}
-	if failed > 0 {
-		return fmt.Errorf("%d partitions are not led by their first replica; gregor cluster status says why", failed)
-	}
-	return nil
+	r.told = reason
 }

@@ -13,17 +13,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/balance"
 	"gregor/internal/client"
 )
 
 // The settings that slow reassignments down: rates of brokers, and which
 // replicas of a topic they hold for.
 const (
-	leaderRate       = "leader.replication.throttled.rate"
-	followerRate     = "follower.replication.throttled.rate"
+	leaderRate       = balance.LeaderRate
+	followerRate     = balance.FollowerRate
 	dirRate          = "replica.alter.log.dirs.io.max.bytes.per.second"
-	leaderReplicas   = "leader.replication.throttled.replicas"
-	followerReplicas = "follower.replication.throttled.replicas"
+	leaderReplicas   = balance.LeaderReplicas
+	followerReplicas = balance.FollowerReplicas
 )
 
 // Move names the brokers that send a partition and those that receive it.
@@ -33,14 +34,6 @@ type Move struct{ Sources, Destinations []int32 }
 func ProposedMoves(
 	underWay map[client.TopicPartition]Ongoing, targets, current map[client.TopicPartition][]int32,
 ) map[client.TopicPartition]Move {
-	without := func(list, others []int32) (out []int32) {
-		for _, r := range list {
-			if !slices.Contains(others, r) {
-				out = append(out, r)
-			}
-		}
-		return out
-	}
 	moves := map[client.TopicPartition]Move{}
 	for tp, m := range underWay {
 		moves[tp] = Move{without(m.Replicas, m.AddingReplicas), m.AddingReplicas}
@@ -75,31 +68,46 @@ func throttledReplicas(moves map[client.TopicPartition]Move, side func(Move) []i
 	return out
 }
 
-// SetThrottle slows what moves between brokers down to a rate.
-func SetThrottle(ctx context.Context, send client.Send, moves map[client.TopicPartition]Move, rate int64) error {
+// SetThrottle slows what moves between brokers down to a rate, until Unthrottle. It leaves out the brokers that are absent.
+func SetThrottle(ctx context.Context, send client.Send, moves map[client.TopicPartition]Move, rate int64, absent ...int32) error {
+	if err := setThrottledReplicas(ctx, send, moves, false); err != nil {
+		return err
+	}
+	return setRates(ctx, send, moves, without(BrokersOf(moves), absent), rate)
+}
+
+// BrokersOf returns the brokers that take part in moves, in order.
+func BrokersOf(moves map[client.TopicPartition]Move) (ids []int32) {
+	for _, m := range moves {
+		ids = append(ids, m.Sources...)
+		ids = append(ids, m.Destinations...)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+func setThrottledReplicas(ctx context.Context, send client.Send, moves map[client.TopicPartition]Move, temporary bool) error {
 	leaders := throttledReplicas(moves, func(m Move) []int32 { return m.Sources })
 	followers := throttledReplicas(moves, func(m Move) []int32 { return m.Destinations })
 	var ops []setting
 	for _, topic := range slices.Sorted(maps.Keys(leaders)) {
-		ops = append(ops,
-			topicSetting(topic, leaderReplicas, kmsg.StringPtr(leaders[topic])),
-			topicSetting(topic, followerReplicas, kmsg.StringPtr(followers[topic])))
-	}
-	if err := change(ctx, send, ops); err != nil {
-		return err
-	}
-	brokers := map[int32]bool{}
-	for _, m := range moves {
-		for _, r := range append(slices.Clone(m.Sources), m.Destinations...) {
-			brokers[r] = true
+		list := followers[topic]
+		if temporary {
+			list = strings.TrimPrefix(list+","+balance.TemporaryMark, ",")
 		}
+		ops = append(ops, topicSetting(topic, leaderReplicas, new(leaders[topic])), topicSetting(topic, followerReplicas, &list))
 	}
-	ops = nil
+	return change(ctx, send, ops)
+}
+
+// setRates sets the rates of those brokers of the moves that are up. A broker's setting is sent to that broker.
+func setRates(ctx context.Context, send client.Send, moves map[client.TopicPartition]Move, up []int32, rate int64) error {
+	var ops []setting
 	value := strconv.FormatInt(rate, 10)
-	for _, b := range slices.Sorted(maps.Keys(brokers)) {
-		ops = append(ops,
-			brokerSetting(b, leaderRate, &value),
-			brokerSetting(b, followerRate, &value))
+	for _, b := range BrokersOf(moves) {
+		if slices.Contains(up, b) {
+			ops = append(ops, brokerSetting(b, leaderRate, &value), brokerSetting(b, followerRate, &value))
+		}
 	}
 	return change(ctx, send, ops)
 }

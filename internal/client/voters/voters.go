@@ -36,6 +36,10 @@ func Promote(ctx context.Context, cl kmsg.Requestor, id int32) (Promoted, error)
 	if err != nil {
 		return Promoted{}, err
 	}
+
+	// The quorum has a voter fewer between the two requests, so an interruption does not stop there.
+	ctx, cancel = client.Uninterrupted(ctx)
+	defer cancel()
 	result := Promoted{ID: id, Directory: DirectoryText(c.observer.ReplicaDirectoryID)}
 	if c.voter != nil {
 		result.Before = DirectoryText(c.voter.ReplicaDirectoryID)
@@ -43,6 +47,14 @@ func Promote(ctx context.Context, cl kmsg.Requestor, id int32) (Promoted, error)
 			return result, fmt.Errorf("remove the voter with directory %s: %w", result.Before, err)
 		}
 	}
+
+	if err := add(ctx, cl, id, c); err != nil {
+		return result, fmt.Errorf("controller %d may not be a voter yet, so repeat this: %w", id, err)
+	}
+	return result, nil
+}
+
+func add(ctx context.Context, cl kmsg.Requestor, id int32, c candidate) error {
 	req := kmsg.NewPtrAddRaftVoterRequest()
 	req.VoterID = id
 	req.VoterDirectoryID = c.observer.ReplicaDirectoryID
@@ -50,9 +62,9 @@ func Promote(ctx context.Context, cl kmsg.Requestor, id int32) (Promoted, error)
 	req.Listeners = c.listeners
 	resp, err := req.RequestWith(ctx, cl)
 	if err != nil {
-		return result, err
+		return err
 	}
-	return result, kafkaError(resp.ErrorCode, resp.ErrorMessage)
+	return kafkaError(resp.ErrorCode, resp.ErrorMessage)
 }
 
 type replicaState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState

@@ -4,10 +4,10 @@ package plan
 
 import (
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/balance"
 	"gregor/internal/broker/meta"
 )
 
@@ -361,7 +361,7 @@ func (s *partitionChange) unavailableBrokers() []int32 {
 
 // UnregisterBroker removes the registration of a fenced broker: it leaves every ISR, and
 // another leader is elected where it led. Where it is the only replica that is known to hold
-// everything committed, it stays eligible for its return.
+// everything committed, it stays eligible for its return. Moves that wait for it are cancelled.
 //
 // The registration of a controller without a vote is removed too: it would prevent higher
 // feature levels for ever.
@@ -385,10 +385,20 @@ func UnregisterBroker(img *meta.Image, id int32, env Env) ([]meta.Record, error)
 		return nil, fail(kerr.InvalidRequest, "Broker %d is in service: stop it before it is unregistered.", id)
 	}
 	s := &partitionChange{img: img, env: &env, out: map[int32]bool{id: true}}
-	records = append(records, s.decideAll([]int32{id}, func(p *meta.Partition) bool { return p.Leader == id || p.InSync(id) })...)
-	if Draining(img, id) { // A later broker with this id is a new one.
-		broker := meta.Resource{Type: meta.BrokerResource, Name: strconv.Itoa(int(id))}
-		records = append(records, meta.ConfigRecord{Resource: broker, Key: setDrain})
+	for t, i := range img.Hosted(id) {
+		p := t.Partition(i)
+		target := withoutMoveTo(id, img, *p)
+		if p.Leader != id && !p.InSync(id) && target.Equal(p) {
+			continue
+		}
+		if next, changed := s.decide(t, i, p, target, online); changed {
+			records = append(records, meta.PartitionRecord{Topic: t.ID, Index: i, Partition: next})
+		}
+	}
+
+	// A later broker with this id is a new one.
+	for _, removal := range unset(img, brokerResource(id), setDrain, balance.LeaderRate, balance.FollowerRate) {
+		records = append(records, removal)
 	}
 	return append(records, meta.RemoveBrokerRecord{ID: id}), nil
 }

@@ -55,11 +55,7 @@ func FinishReassignment(next *meta.Partition) bool {
 		return false
 	}
 	target, inSync := difference(next.Replicas, next.Removing), difference(next.ISR, next.Removing)
-	awaited := difference(next.Adding, next.Removing)
-	if len(awaited) < len(next.Removing) {
-		awaited = target
-	}
-	if len(target) == 0 || len(inSync) == 0 || len(difference(awaited, inSync)) > 0 {
+	if len(target) == 0 || len(inSync) == 0 || len(difference(awaitedReplicas(next), inSync)) > 0 {
 		return false
 	}
 	setReplicas(next, target, nil)
@@ -67,6 +63,36 @@ func FinishReassignment(next *meta.Partition) bool {
 	next.ELR, next.LastELR = difference(next.ELR, next.Removing), difference(next.LastELR, next.Removing)
 	next.Adding, next.Removing = nil, nil
 	return true
+}
+
+// awaitedReplicas returns those that must be in sync for the reassignment of p to end.
+func awaitedReplicas(p *meta.Partition) []int32 {
+	added := difference(p.Adding, p.Removing)
+	if len(added) < len(p.Removing) {
+		return difference(p.Replicas, p.Removing)
+	}
+	return added
+}
+
+// withoutMoveTo cancels the reassignment of p if it waits for a broker that will not return. It keeps one whose cancellation
+// could lose records, because only added replicas are known to have them all; a client can give that one another target.
+//
+// Differs from Kafka, where such a reassignment stays until an operator cancels it.
+func withoutMoveTo(lost int32, img *meta.Image, p meta.Partition) meta.Partition {
+	complete := difference(p.ISR, []int32{lost})
+	if len(complete) == 0 {
+		complete = p.ELR
+	}
+	if !slices.Contains(awaitedReplicas(&p), lost) || len(difference(complete, p.Adding)) == 0 {
+		return p
+	}
+
+	p.ISR = difference(p.ISR, p.Adding)
+	p.ELR = difference(p.ELR, p.Adding)
+	p.LastELR = difference(p.LastELR, p.Adding)
+	setReplicas(&p, difference(p.Replicas, p.Adding), img)
+	p.Adding, p.Removing = nil, nil
+	return p
 }
 
 // ReplicasLeft tells whether next lacks a replica of before. Then the leader epoch must be

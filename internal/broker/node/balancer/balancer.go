@@ -22,7 +22,9 @@ import (
 // them with AlterPartitionReassignments. All its state is in the metadata, so after a failover
 // the next controller continues.
 //
-// Concurrency: one goroutine, which ends with Close. It does not run on the controller's loop,
+// It also removes the temporary throttles that commands have left behind.
+//
+// Concurrency: one goroutine for each job, which ends with Close. They do not run on the controller's loop,
 // because a plan for 10,000 partitions takes longer than a heartbeat may wait.
 type Balancer struct {
 	cfg    Config
@@ -50,10 +52,11 @@ func Start(cfg Config) *Balancer {
 	ctx, cancel := context.WithCancel(context.Background())
 	b := &Balancer{cfg: cfg, cancel: cancel}
 	b.wg.Go(func() { b.run(ctx) })
+	b.wg.Go(func() { b.expireThrottles(ctx) })
 	return b
 }
 
-// Close stops the goroutine and waits for it.
+// Close stops the goroutines and waits for them.
 func (b *Balancer) Close() {
 	b.cancel()
 	b.wg.Wait()
