@@ -96,6 +96,8 @@ type Problem struct {
 	Topic string
 	Index int32
 	Text  string
+	// Uncertain is set if the plan may have lost nothing, because the rack of an unregistered broker is not known.
+	Uncertain bool
 }
 
 // Plan is the outcome.

@@ -14,6 +14,7 @@ type state struct {
 	rack       []string
 	canReceive []bool // may be given replicas
 	leaving    []bool // all its replicas are to be moved
+	unknown    []bool // is not registered, so its rack is not known
 	racks      int    // of brokers that may be given replicas
 	total      []load
 	partitions []*partition
@@ -65,6 +66,7 @@ func newState(c Cluster) *state {
 		s.rack = append(s.rack, b.Rack)
 		s.canReceive = append(s.canReceive, !b.Down && !b.Leaving)
 		s.leaving = append(s.leaving, b.Leaving)
+		s.unknown = append(s.unknown, !slices.Contains(c.Brokers, b))
 		if s.canReceive[i] && !has(racks, b.Rack) {
 			racks = append(racks, b.Rack)
 		}

@@ -47,8 +47,7 @@ func keepsTopic(p *partition, from, to int) bool {
 func (s *state) repair(p *partition) {
 	if p.Busy {
 		if k := slices.IndexFunc(p.replicas, func(b int) bool { return s.leaving[b] }); k >= 0 {
-			text := fmt.Sprintf("cannot leave broker %d while it has no leader or is being moved", s.ids[p.replicas[k]])
-			s.problems = append(s.problems, Problem{p.Topic, p.Index, text})
+			s.report(p, "cannot leave broker %d while it has no leader or is being moved", s.ids[p.replicas[k]])
 		}
 		return
 	}
@@ -60,11 +59,14 @@ func (s *state) repair(p *partition) {
 		had := s.racksWith(p, k, b)
 		to, spread := s.bestBroker(p, k)
 		if to < 0 {
-			s.problems = append(s.problems, Problem{p.Topic, p.Index, fmt.Sprintf("no broker is left to take the replica of broker %d", s.ids[b])})
+			s.report(p, "no broker is left to take the replica of broker %d", s.ids[b])
 			continue
 		}
-		if spread < had && len(s.rack) > 0 {
-			s.problems = append(s.problems, Problem{p.Topic, p.Index, fmt.Sprintf("is on %d racks instead of %d when broker %d leaves: nobody else of rack %q is there", spread, had, s.ids[b], s.rack[b])})
+		if spread < had && s.unknown[b] {
+			text := fmt.Sprintf("may be on fewer racks than before: the rack of the unregistered broker %d is unknown", s.ids[b])
+			s.problems = append(s.problems, Problem{Topic: p.Topic, Index: p.Index, Text: text, Uncertain: true})
+		} else if spread < had {
+			s.report(p, "is on %d racks instead of %d when broker %d leaves: nobody else of rack %q is there", spread, had, s.ids[b], s.rack[b])
 		}
 		s.moveReplica(p, k, to)
 	}
@@ -79,6 +81,10 @@ func (s *state) repair(p *partition) {
 			s.moveReplica(p, k, to)
 		}
 	}
+}
+
+func (s *state) report(p *partition, format string, args ...any) {
+	s.problems = append(s.problems, Problem{Topic: p.Topic, Index: p.Index, Text: fmt.Sprintf(format, args...)})
 }
 
 // bestBroker is the best broker for the k-th place of p: on most racks, then with

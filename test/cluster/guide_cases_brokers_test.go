@@ -29,8 +29,9 @@ func brokerProcedures() []procedure {
 			steps: []step{
 				onNode(3), typed(startServer), onNode(1), typed(startServer),
 				halfway(func(r *rehearsal) {
-					r.site.addAdmin()
-					r.site.crash(1)
+					r.until("test -d /var/lib/gregor/__cluster_metadata-0", "")
+					r.host.kill()
+					r.site.boot(r.host)
 				}),
 				onNode(2), typed(startServer),
 				acted(func(r *rehearsal) {

@@ -40,7 +40,7 @@ func linkProcedures() []procedure {
 					r.site.start()
 				}),
 				typed("link create standby --reverse"), crashOf(1), typed("link sync standby"),
-				acted(func(r *rehearsal) { r.site = r.second }), typed("link delete primary"),
+				acted(func(r *rehearsal) { r.site = r.second }), checked("gregor link delete primary", ""),
 				acted(func(r *rehearsal) {
 					r.ledger.pause()
 					r.site = r.first

@@ -205,7 +205,7 @@ func (t *balanceTask) planAndExecute(ctx context.Context, cl *kgo.Client, adm *k
 	if _, err := runner.ElectPreferred(ctx, v.notLedByFirstReplica()); err != nil {
 		return err
 	}
-	if len(plan.Problems) > 0 {
+	if slices.ContainsFunc(plan.Problems, func(p balance.Problem) bool { return !p.Uncertain }) {
 		return command.ExitStatus(1)
 	}
 	return nil

@@ -129,3 +129,34 @@ func TestSnapshotEnd(t *testing.T) {
 		}
 	}
 }
+
+// interruptedQuorum cancels its client's context as soon as a voter is removed.
+type interruptedQuorum struct {
+	fakeQuorum
+	interrupt context.CancelFunc
+}
+
+func (q *interruptedQuorum) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	if req.Key() == kmsg.RemoveRaftVoter.Int16() {
+		q.interrupt()
+	}
+	return q.fakeQuorum.Request(ctx, req)
+}
+
+func TestInterruptionLeavesNoVoterOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		q := &interruptedQuorum{interrupt: cancel}
+		q.voters = []replicaState{{ReplicaID: 2, ReplicaDirectoryID: [16]byte{5}}}
+		q.observers = []replicaState{{ReplicaID: 2, ReplicaDirectoryID: [16]byte{6}}}
+
+		_, err := Promote(ctx, q, 2)
+		if want := []string{"remove 2/5", "add 2/6 at two"}; err != nil || !slices.Equal(q.changes, want) {
+			t.Errorf("changes %q (%v), want %q", q.changes, err, want)
+		}
+	})
+}

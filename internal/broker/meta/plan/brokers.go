@@ -387,11 +387,10 @@ func UnregisterBroker(img *meta.Image, id int32, env Env) ([]meta.Record, error)
 	s := &partitionChange{img: img, env: &env, out: map[int32]bool{id: true}}
 	for t, i := range img.Hosted(id) {
 		p := t.Partition(i)
-		target := withoutMoveTo(id, img, *p)
-		if p.Leader != id && !p.InSync(id) && target.Equal(p) {
+		if p.Leader != id && !p.InSync(id) && !isReassigning(p) {
 			continue
 		}
-		if next, changed := s.decide(t, i, p, target, online); changed {
+		if next, changed := s.decide(t, i, p, withoutMoveTo(id, img, *p), online); changed {
 			records = append(records, meta.PartitionRecord{Topic: t.ID, Index: i, Partition: next})
 		}
 	}

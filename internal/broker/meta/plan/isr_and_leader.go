@@ -200,6 +200,10 @@ func (s *partitionChange) decide(
 	s.eligible(t, &next, old, func(r int32) bool { return lost(r) != LostNothing })
 	if len(next.ISR) == 0 {
 		s.electOutside(t, &next, old, kind, lost)
+		// No replica of an unregistered broker will join the ISR, so no later change would end a move away from those.
+		if !slices.ContainsFunc(next.Removing, func(r int32) bool { return s.broker(r) != nil }) {
+			s.finish(t, index, &next)
+		}
 	}
 	switch {
 	case next.Leader == meta.NoLeader && len(old.LastELR) == 0 && old.Leader != meta.NoLeader:

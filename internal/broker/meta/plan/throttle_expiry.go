@@ -69,7 +69,9 @@ func hasReassignment(t *meta.Topic) bool {
 	return false
 }
 
-func brokerResource(id int32) meta.Resource { return meta.Resource{Type: meta.BrokerResource, Name: itoa(id)} }
+func brokerResource(id int32) meta.Resource {
+	return meta.Resource{Type: meta.BrokerResource, Name: itoa(id)}
+}
 
 // unset returns the records that remove those of the keys that are set.
 func unset(img *meta.Image, r meta.Resource, keys ...string) (removals []meta.ConfigRecord) {
