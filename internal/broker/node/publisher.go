@@ -51,12 +51,18 @@ func (pub *publisher) loadRules() {
 func (pub *publisher) publish(img *meta.Image, d *meta.Delta) {
 	pub.publishing <- struct{}{}
 	defer func() { <-pub.publishing }()
+	if !pub.confirmFounding(img, d) {
+		return
+	}
 	pub.checkLevel(img)
 	pub.applySettings(img, d)
 	if d.Quotas {
 		pub.quotas.Apply(d.Old, img)
 	}
 	if !pub.caughtUp {
+		if jumps := img.Version() > d.Old.Version()+1; jumps {
+			pub.replicas.table.NoteFormer(d.Old)
+		}
 		pub.served.setApplied(img, pub.image)
 		return
 	}
