@@ -19,7 +19,8 @@ func accessProcedures() []procedure {
 		{
 			name: "UsersAndRights",
 			sections: []string{
-				"authentication.md#SCRAM users", "access-control.md#Grant permissions", "access-control.md#Roles", "access-control.md#Roles as ACLs",
+				"authentication.md#SCRAM users", "access-control.md#Grant permissions", "access-control.md#Roles",
+				"access-control.md#Roles as ACLs",
 				"quotas.md#Quotas", "audit.md#The topic",
 			},
 			prepare: func(r *rehearsal) {
@@ -37,7 +38,8 @@ func accessProcedures() []procedure {
 				typed("acl add alice"), typed("--topic secrets --deny"), checked(readAsAlice, ""), crashOf(1),
 				typed("acl list").printing("alice"), typed("acl remove alice"), checked("! "+readAsAlice, ""),
 				typed("role grant"), typed("role assign"), checked(readAsAlice, ""), typed("role list").printing("alice"),
-				typed("role show").printing("orders"), typed("kafka-acls"), typed("role revoke"), typed("role unassign"), typed("role delete"),
+				typed("role show").printing("orders"), typed("kafka-acls"), typed("role revoke"), typed("role unassign"),
+				typed("role delete"),
 				checked("! "+readAsAlice, ""),
 				typed("quota set --user"), typed("--client-defaults"), typed("--ip"), typed("quota remove"),
 				typed("quota list").printing("consumer_byte_rate").repeated(),
@@ -134,7 +136,8 @@ func rolled(lines func(*site, *node) []string) step {
 // listenersOf follows the page: all listeners are advertised but those of controllers.
 func listenersOf(s *site, n *node, listeners string) []string {
 	advertised := slices.DeleteFunc(strings.Split(listeners, ","), func(l string) bool { return strings.HasPrefix(l, "CONTROLLER") })
-	return []string{"listeners=" + listeners, "advertised.listeners=" + strings.ReplaceAll(strings.Join(advertised, ","), "//", "//"+s.lab.addr(n.id))}
+	return []string{"listeners=" + listeners, "advertised.listeners=" + strings.ReplaceAll(strings.Join(advertised, ","), "//",
+		"//"+s.lab.addr(n.id))}
 }
 
 func nodeLogin(listener string, n *node) string {

@@ -17,7 +17,7 @@ func backupProcedures() []procedure {
 		{
 			name: "RestoreTopic", sections: []string{"restore.md#Restore a topic"}, prepare: withStore,
 			steps: []step{
-				acted(commitAsBilling), acted(takeLastPoint), checked("gregor kafka-topics --bootstrap-server node1:9092 --delete --topic orders", ""),
+				acted(commitAsBilling), acted(takeLastPoint), checked(deleteOrders, ""),
 				typed("backup list").printing("complete"), typed("--dry-run").printing("would restore topic orders"),
 				typed("gregor restore --topic orders --point 41 --groups").interruptedBy(killDuringRestore),
 				checked("gregor group show billing", "orders"),
@@ -29,7 +29,8 @@ func backupProcedures() []procedure {
 				checked("gregor acl add alice read --topic orders", ""), acted(takeLastPoint), acted(startEmptyCluster),
 				typed("restore --all").interruptedBy(killDuringRestore), checked("gregor acl list", "alice"),
 				acted(func(r *rehearsal) { r.ledger.resume(r.site) }),
-				halfway(slowDownUploads), typed("backup now").interruptedBy(killTakerOfPoints), checked("gregor backup verify", "is intact"),
+				halfway(slowDownUploads), typed("backup now").interruptedBy(killTakerOfPoints),
+				checked("gregor backup verify", "is intact"),
 			},
 		},
 		{
@@ -52,7 +53,8 @@ func backupProcedures() []procedure {
 
 func withStore(r *rehearsal) {
 	r.site.settings = []string{
-		"gregor.tier.url=" + r.path("store"), "gregor.backup.enable=true", "gregor.backup.interval.ms=0", "remote.log.storage.system.enable=true",
+		"gregor.tier.url=" + r.path("store"), "gregor.backup.enable=true", "gregor.backup.interval.ms=0",
+		"remote.log.storage.system.enable=true",
 	}
 }
 

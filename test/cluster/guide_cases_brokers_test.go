@@ -125,7 +125,8 @@ func brokerProcedures() []procedure {
 			},
 			steps: []step{
 				acted(commitAsBilling), typed("doctor --brokers broker.example.com").repeated(), crashOf(2),
-				typed("doctor --brokers node1").repeated(), typed("consume orders --last 5"), typed("group show billing").printing("orders"),
+				typed("doctor --brokers node1").repeated(), typed("consume orders --last 5"),
+				typed("group show billing").printing("orders"),
 			},
 		},
 	}

@@ -18,7 +18,8 @@ func linkProcedures() []procedure {
 			steps: []step{
 				acted(commitAsBilling), checked("gregor acl add alice read --topic orders", ""), acted(startSecondSite),
 				typed("link check old --topics 'orders.*' --schemas"), typed("link check old --topics 'orders.*' --exclude"), typed("link create old"),
-				typed("gregor link copy-access old").printing("alice"), typed("copy-access old --apply"), typed("link status old").printing("orders"),
+				typed("gregor link copy-access old").printing("alice"), typed("copy-access old --apply"),
+				typed("link status old").printing("orders"),
 				crashOf(1), typed("link sync old billing"), acted(func(r *rehearsal) { r.ledger.pause() }),
 				typed("gregor.read.only=true"), typed("link promote old orders").interruptedBy(killDuringPromotion),
 				typed("link sync old GROUP"), typed("link delete old"),

@@ -38,7 +38,8 @@ func lossProcedures() []procedure {
 		{
 			name: "NoReplicaInSync", sections: []string{lostBrokerSection, "replacing.md#No replica in sync is left"},
 			steps: []step{
-				acted(loseReplicaInSync), typed("unregister"), typed("balance --execute").failing().printing("clicks-0: cannot leave broker 4"),
+				acted(loseReplicaInSync), typed("unregister"),
+				typed("balance --execute").failing().printing("clicks-0: cannot leave broker 4"),
 				typed("--election-type unclean"), crashOf(3), acted(awaitLeadersOfClicks), typed("balance --execute"),
 				acted(func(r *rehearsal) { r.checkClicks(1, 2) }),
 			},

@@ -37,8 +37,8 @@ var notRun = map[string]string{
 	"mirrormaker.md#On a Connect worker":             "it needs Apache Kafka as the target",
 }
 
-// TestGuideIsCovered fails for a procedure, or a command in one, that nothing runs. It needs no cluster.
-func TestGuideIsCovered(t *testing.T) {
+// TestProceduresAreCovered fails for a procedure, or a command in one, that nothing runs. It needs no cluster.
+func TestProceduresAreCovered(t *testing.T) {
 	t.Parallel()
 	for _, gap := range coverageGaps(readGuide(t), procedures(), slices.Concat(trialSections(), slices.Collect(maps.Keys(notRun)))) {
 		t.Error(gap)
@@ -88,7 +88,7 @@ func coverageGaps(g guide, cases []procedure, others []string) (gaps []string) {
 	return gaps
 }
 
-func TestGuideGapsAreFound(t *testing.T) {
+func TestProceduresLeftOutAreFound(t *testing.T) {
 	t.Parallel()
 	const page = "# Page\n\n`gregor in prose`\n\n## Old\n\n```sh\n# a comment\ngregor one \\\n  --two   # why\n```\n"
 	covered := []step{typed("one --two"), halfway(func(*rehearsal) {})}

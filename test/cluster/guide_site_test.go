@@ -102,7 +102,8 @@ func (s *site) properties(n *node) []string {
 	lines := []string{
 		s.r.guide[section].properties[0], fmt.Sprint("node.id=", id), "log.dirs=" + n.data, "broker.rack=zone-a",
 		"advertised.listeners=PLAINTEXT://" + addr + ":9092", "controller.quorum.voters=" + strings.Join(voters, ","),
-		"gregor.http.listener=none", "auto.create.topics.enable=false", "offsets.topic.num.partitions=2", "group.initial.rebalance.delay.ms=0",
+		"gregor.http.listener=none", "auto.create.topics.enable=false", "offsets.topic.num.partitions=2",
+		"group.initial.rebalance.delay.ms=0",
 	}
 	if s.bootstrapsQuorum {
 		lines = append(lines, "controller.quorum.voters=", "controller.quorum.bootstrap.servers="+strings.Join(addrs, ","))
@@ -185,7 +186,8 @@ func (s *site) lose(id int) {
 
 // holdCopies keeps a node from fetching records, so that moves to it stay under way, until release is called.
 func (s *site) holdCopies(id int) {
-	s.lab.runIn(s.node(id).id, "iptables", "-w", "-A", "OUTPUT", "-p", "tcp", "--dport", "9094", "-j", "REJECT", "--reject-with", "tcp-reset")
+	s.lab.runIn(s.node(id).id, "iptables", "-w", "-A", "OUTPUT", "-p", "tcp", "--dport", "9094", "-j", "REJECT", "--reject-with",
+		"tcp-reset")
 }
 
 func (s *site) releaseCopies(id int) { s.lab.runIn(s.node(id).id, "iptables", "-w", "-F", "OUTPUT") }
@@ -240,7 +242,8 @@ func (s *site) quorum() (p kmsg.DescribeQuorumResponseTopicPartition) {
 	s.t.Helper()
 	s.ask("describe the quorum", func(ctx context.Context, client *kgo.Client) error {
 		req := kmsg.NewPtrDescribeQuorumRequest()
-		req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+		req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata",
+			Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
 		resp, err := req.RequestWith(ctx, client)
 		if err != nil {
 			return err

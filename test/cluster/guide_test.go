@@ -5,6 +5,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -25,23 +26,25 @@ import (
 // TestProcedures runs each procedure of the guide from the page's own commands, once as written and once with an interruption.
 // Afterwards the cluster is healthy, has every acknowledged record once, and has no move, throttle or drained broker left.
 // Method: each run gets three new secured nodes (guide_site_test.go) and a producer of counted records (guide_ledger_test.go).
-// The cases are in the files guide_cases_*. TestGuideIsCovered finds what they leave out.
+// The cases are in the files guide_cases_*. TestProceduresAreCovered finds what they leave out.
 func TestProcedures(t *testing.T) {
 	t.Parallel()
 	g := readGuide(t)
-	requiredOnly := os.Getenv("REQUIRED_ONLY") != "" && os.Getenv("RUN") == ""
 	for _, p := range procedures() {
-		if !requiredOnly {
+		if !onlyRequiredProcedures() {
 			t.Run(p.name, func(t *testing.T) { p.rehearse(t, g, false) })
 		}
-		if !requiredOnly || p.required {
+		if !onlyRequiredProcedures() || p.required {
 			t.Run(p.name+"Interrupted", func(t *testing.T) { p.rehearse(t, g, true) })
 		}
 	}
 }
 
+func onlyRequiredProcedures() bool { return os.Getenv("REQUIRED_ONLY") != "" && os.Getenv("RUN") == "" }
+
 func procedures() []procedure {
-	return slices.Concat(brokerProcedures(), lossProcedures(), backupProcedures(), linkProcedures(), accessProcedures())
+	return slices.Concat(brokerProcedures(), lossProcedures(), metadataProcedures(), backupProcedures(), linkProcedures(),
+		accessProcedures())
 }
 
 // procedure is a case that runs all commands of some sections.
@@ -127,6 +130,8 @@ type rehearsal struct {
 	dir         string // the operator's working directory
 	authority   *certstest.Authority
 	ledger      *ledger
+	// assignment replaces the usual replicas of the counted topic, if it is set.
+	assignment string
 
 	// first is the site that every run has, and second the one that some add.
 	first, second *site
@@ -175,7 +180,7 @@ func (p procedure) rehearse(t *testing.T, g guide, interrupted bool) {
 
 // beginOrders creates the topic of the counted records, and returns when some are acknowledged.
 func (r *rehearsal) beginOrders() {
-	r.createTopic(countedTopic, "1:2:3,2:3:1,3:1:2,1:3:2")
+	r.createTopic(countedTopic, cmp.Or(r.assignment, "1:2:3,2:3:1,3:1:2,1:3:2"))
 	r.ledger.resume(r.site)
 }
 
@@ -382,7 +387,10 @@ func onNode(id int) step { return acted(func(r *rehearsal) { r.host = r.site.nod
 // crashOf is the interruption by kill -9 and a new start of a node.
 func crashOf(id int) step { return halfway(func(r *rehearsal) { r.site.crash(id) }) }
 
-func endRunningCommand(r *rehearsal) { assert.NoError(r.t, r.running.Stop(await.Limit)) }
+func endRunningCommand(r *rehearsal) {
+	assert.NoError(r.t, r.running.Signal(syscall.SIGTERM))
+	assert.NoError(r.t, r.running.expect(128+int(syscall.SIGTERM), ""))
+}
 
 // checked is a step that waits for a command of the test's own.
 func checked(line, output string) step { return acted(func(r *rehearsal) { r.until(line, output) }) }

@@ -57,8 +57,11 @@ serve() {
 
 var foregroundServer = regexp.MustCompile(`(?m)^gregor (server|cluster dev)\b[^&\n\\]*$`)
 
-// TestTrials runs each trial in a network namespace, so that it has the ports of the page.
-func TestTrials(t *testing.T) {
+// TestProceduresOnOneMachine runs each trial in a network namespace, so that it has the ports of the page.
+func TestProceduresOnOneMachine(t *testing.T) {
+	if onlyRequiredProcedures() {
+		t.Skip("they are not required of every change")
+	}
 	t.Parallel()
 	g := readGuide(t)
 	for name, trial := range trials {

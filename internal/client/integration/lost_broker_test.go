@@ -74,7 +74,8 @@ func awaitThrottles(ctx context.Context, t *testing.T, cl *kgo.Client, want int)
 	await.Until(t, "the number of throttle settings is right", func() (bool, string) {
 		adm := kadm.NewClient(cl)
 		var names []string
-		for _, r := range append(assert.Must(adm.DescribeTopicConfigs(ctx, "orders")), assert.Must(adm.DescribeBrokerConfigs(ctx, 1, 2))...) {
+		for _, r := range append(assert.Must(adm.DescribeTopicConfigs(ctx, "orders")),
+			assert.Must(adm.DescribeBrokerConfigs(ctx, 1, 2))...) {
 			for _, c := range r.Configs {
 				if strings.Contains(c.Key, "throttled") && c.Source != kmsg.ConfigSourceDefaultConfig {
 					names = append(names, r.Name+" "+c.Key)

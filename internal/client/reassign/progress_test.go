@@ -36,7 +36,8 @@ func TestVerdictOnAMove(t *testing.T) {
 	} {
 		s := clusterState{moving: c.moving, brokers: brokerStates{up: c.up, down: c.down, listsDown: true}}
 		if c.replicas != nil {
-			s.partitions = map[client.TopicPartition]kmsg.MetadataResponseTopicPartition{orders(0): {Leader: c.leader, Replicas: c.replicas}}
+			s.partitions = map[client.TopicPartition]kmsg.MetadataResponseTopicPartition{orders(0): {Leader: c.leader,
+				Replicas: c.replicas}}
 		}
 
 		got := s.judge(map[client.TopicPartition][]int32{orders(0): {2}})
