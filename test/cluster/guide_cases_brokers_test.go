@@ -28,11 +28,7 @@ func brokerProcedures() []procedure {
 			name: "StartThreeNodes", sections: []string{"cluster.md#Start three nodes", "cluster.md#Status"}, stopped: true,
 			steps: []step{
 				onNode(3), typed(startServer), onNode(1), typed(startServer),
-				halfway(func(r *rehearsal) {
-					r.until("test -d /var/lib/gregor/__cluster_metadata-0", "")
-					r.host.kill()
-					r.site.boot(r.host)
-				}),
+				halfway(killStartingNode),
 				onNode(2), typed(startServer),
 				acted(func(r *rehearsal) {
 					r.site.start()

@@ -59,7 +59,7 @@ func metadataProcedures() []procedure {
 		{
 			name: "RecoverEarlierFounding", sections: []string{rebuildSection, "metadata-loss.md#Use the copy of a broker"},
 			steps: slices.Concat(
-				[]step{acted(foundAgain)}, onEachNode(acted(func(r *rehearsal) { r.host.stop() })),
+				[]step{acted(foundAgain)}, onEachNode(acted(func(r *rehearsal) { r.host.kill() })),
 				[]step{
 					onNode(4), typed("--dry-run").printing("topics 1"),
 					acted(func(r *rehearsal) {
@@ -162,7 +162,7 @@ func abandonFounding(r *rehearsal) {
 	r.site.settings = []string{regexp.MustCompile(`\d+`).ReplaceAllString(setting, earlier[1])}
 
 	for _, n := range r.site.nodes {
-		n.stop()
+		n.kill()
 		r.site.boot(n)
 	}
 }
