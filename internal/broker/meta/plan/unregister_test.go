@@ -61,8 +61,12 @@ func TestUnregisterEndsTheMovesThatWaitForTheBroker(t *testing.T) {
 
 func TestMoveFromTheOnlyReplicaEndsAfterAnUncleanElection(t *testing.T) {
 	t.Parallel()
-	unregister := func(img *meta.Image) *meta.Image { return with(t, img, assert.Must(UnregisterBroker(img, 1, env()))...) }
-	elect := func(img *meta.Image) *meta.Image { return with(t, img, assert.Must(electOne(img, new(env()), "old", 0, unclean))) }
+	unregister := func(img *meta.Image) *meta.Image {
+		return with(t, img, assert.Must(UnregisterBroker(img, 1, env()))...)
+	}
+	elect := func(img *meta.Image) *meta.Image {
+		return with(t, img, assert.Must(electOne(img, new(env()), "old", 0, unclean)))
+	}
 	img := cluster(t, 2)
 	img, _ = reassign(t, with(t, img, FenceBrokers(img, []int32{1}, env())...), "old", 0, []int32{2})
 
