@@ -17,7 +17,11 @@ import (
 //
 // Differs from Kafka, whose workers always join and then fail the connectors that they cannot load.
 func (h *Herder) checkEligible(ctx context.Context, memberID string) error {
-	g, missing := h.describeGroup(ctx), h.missingPlugin()
+	return h.harmTo(h.describeGroup(ctx), memberID)
+}
+
+func (h *Herder) harmTo(g kmsg.DescribeGroupsResponseGroup, memberID string) error {
+	missing := h.missingPlugin()
 	for _, m := range g.Members {
 		switch {
 		case g.ProtocolType != plan.ProtocolType:
