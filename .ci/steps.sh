@@ -64,6 +64,10 @@ finish() {
     }
     { cpu += $6 }
     END { printf "%-45s %7s %7s\n", "all", clock(total), clock(cpu) }' total=$SECONDS "$results/steps.tsv"
+  if [ -s "$results/repeated.tsv" ]; then
+    printf '\nThese tests failed in their set-up, and ran once more:\n'
+    awk -F '\t' '{ printf "%-29s %-7s %s\n", $1, $3, $2 }' "$results/repeated.tsv"
+  fi
   if grep -q FAILED "$results/steps.tsv"; then exit 1; fi
   exit 0
 }

@@ -28,8 +28,12 @@ parts() { echo all; }
 # report turns the output of go test -json into that of go test, and records the times of tests and packages.
 report() { go run ./internal/testing/report tests "$suite" "$results/times.tsv"; }
 
-# go_test is go test with that record.
-go_test() { go test -json "$@" | report; }
+# run_tests reports on a command that takes the flags of go test and has -json. If all its failures are in the set-up
+# of tests with real processes (process.SetUp), each of these tests runs once more, alone.
+run_tests() { go run ./internal/testing/report run "$suite" "$results/times.tsv" "$results/repeated.tsv" "$@"; }
+
+# go_test is go test with both.
+go_test() { run_tests go test -json "$@"; }
 
 # compile_tests compiles packages with their tests, and links nothing.
 compile_tests() { go list -deps -test -export "$@" >/dev/null; }
@@ -52,12 +56,12 @@ required_tests() {
 # interop_suite defines a suite that is the package of its name in interop.
 interop_suite() { # how many tests run at a time, paths beside those of the suite itself
   parallel=$1
-  paths="interop/($suite/|fixture/|setup/|java/|goclients/|install|run)|internal/testing/(process|await|freeport)/|$2"
+  paths="interop/($suite/|fixture/|setup/|java/|goclients/|install|run)|internal/testing/(process|await|everynode|freeport)/|$2"
   fetch() { interop/install "$suite"; }
   short() {
     local tests=.
     [ -z "${REQUIRED_ONLY:-}" ] || tests=$(required_tests)
-    interop/run "$suite" -json -short -parallel "$parallel" -timeout 15m -run "$tests" | report
+    run_tests interop/run "$suite" -json -short -parallel "$parallel" -timeout 15m -run "$tests"
   }
   parts() { echo one-node three-nodes; }
   long() {
@@ -65,11 +69,11 @@ interop_suite() { # how many tests run at a time, paths beside those of the suit
     local scalable=${INTEROP_CACHE:-$PWD/interop/.cache}/$suite-scalable.txt
     if [[ $PART == one-node || ! -e $scalable ]]; then
       : >"$scalable"
-      INTEROP_SCALABLE=$scalable interop/run "$suite" -json -parallel "$parallel" | report
+      INTEROP_SCALABLE=$scalable run_tests interop/run "$suite" -json -parallel "$parallel"
     fi
     [[ $PART == three-nodes && -s $scalable ]] || return 0
-    INTEROP_NODES=3 INTEROP_ROUNDS=${INTEROP_ROUNDS:-3} interop/run "$suite" -json \
-      -run "^($(sort -u "$scalable" | paste -sd'|'))\$" | report
+    INTEROP_NODES=3 INTEROP_ROUNDS=${INTEROP_ROUNDS:-3} run_tests interop/run "$suite" -json \
+      -run "^($(sort -u "$scalable" | paste -sd'|'))\$"
   }
 }
 

@@ -19,6 +19,7 @@ import (
 
 	"gregor/internal/client/fetch"
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/everynode"
 	"gregor/interop/fixture"
 )
 
@@ -155,10 +156,7 @@ func (m *move) denyWrites(topics ...string) {
 		kadm.NewACLs().Allow("User:link").Clusters().Operations(kadm.OpDescribe),
 		kadm.NewACLs().Deny("User:*").DenyHosts("*").Topics(topics...).Operations(kadm.OpWrite),
 	} {
-		admin := kadm.NewClient(fixture.Connect(m.T, m.kafka.Seeds))
-		created, err := admin.CreateACLs(m.Context(), acls.ResourcePatternType(kadm.ACLPatternLiteral))
-		fixture.Check(m.T, err)
-		fixture.Check(m.T, created[0].Err)
+		everynode.CreateACLs(m.T, fixture.Connect(m.T, m.kafka.Seeds), acls.ResourcePatternType(kadm.ACLPatternLiteral))
 	}
 }
 

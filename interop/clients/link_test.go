@@ -30,6 +30,7 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/diagnose/linkstatus"
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/everynode"
 	"gregor/interop/fixture"
 )
 
@@ -60,9 +61,7 @@ func grantLink(t *testing.T, addrs string, operations ...kadm.ACLOperation) {
 	for _, acls := range []*kadm.ACLBuilder{
 		link().Topics("*").Operations(operations...), link().Groups("*").Operations(kadm.OpDescribe, kadm.OpDescribeConfigs),
 	} {
-		created, err := kadm.NewClient(fixture.Connect(t, addrs)).CreateACLs(t.Context(), acls)
-		fixture.Check(t, err)
-		fixture.Check(t, created[0].Err)
+		everynode.CreateACLs(t, fixture.Connect(t, addrs), acls)
 	}
 }
 
@@ -212,8 +211,7 @@ func TestLinkRefusesWrongSettings(t *testing.T) {
 	l.wantRecords("orders", 3)
 
 	grant := kadm.NewACLs().Allow("User:link").Clusters().Operations(kadm.OpDescribe).ResourcePatternType(kadm.ACLPatternLiteral)
-	_, err := kadm.NewClient(fixture.Connect(t, l.source.Addr)).CreateACLs(t.Context(), grant)
-	fixture.Check(t, err)
+	everynode.CreateACLs(t, fixture.Connect(t, l.source.Addr), grant)
 	added := l.link("copy-access", "old", "--apply").Good(t).Out
 	left := l.link("copy-access", "old").Good(t).Out
 	if read := "allow User:link to read topic *"; !strings.Contains(added, read) || strings.Contains(left, read) ||

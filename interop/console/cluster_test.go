@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/testing/await"
+	"gregor/internal/testing/everynode"
 	"gregor/interop/fixture"
 )
 
@@ -50,10 +50,7 @@ func fillShop(p *consolePage, brokers string) {
 		"billing": {Topic: "orders", At: 1417}, "fraud-score": {Topic: "payments", At: 112}, "mail-digest": {Topic: "payments", At: 400}, markupGroup: {Topic: "payments", At: 612},
 	} {
 		at.LeaderEpoch = -1
-		await.Until(p.t, "an offset is committed", func() (bool, string) {
-			err := admin.CommitAllOffsets(ctx, group, kadm.OffsetsList{at}.Offsets())
-			return err == nil, fmt.Sprint(err)
-		})
+		everynode.CommitOffsets(p.t, cl, group, kadm.OffsetsList{at}.Offsets())
 		if group == "billing" || group == "fraud-score" {
 			fixture.Connect(p.t, brokers, kgo.ConsumerGroup(group), kgo.ClientID(group+"-1"),
 				kgo.ConsumeTopics(at.Topic), kgo.DisableAutoCommit())

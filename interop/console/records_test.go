@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/testing/await"
+	"gregor/internal/testing/everynode"
 )
 
 // recordsTab is the console beside a producer.
@@ -67,10 +67,7 @@ func TestConsoleRecords(t *testing.T) {
 	for partition := range int32(6) {
 		offsets.AddOffset("orders", partition, 1, -1)
 	}
-	await.Until(t, "the offsets are committed", func() (bool, string) {
-		err := admin.CommitAllOffsets(t.Context(), "billing", offsets)
-		return err == nil, fmt.Sprint(err)
-	})
+	everynode.CommitOffsets(t, producer, "billing", offsets)
 
 	p.searchOrders()
 	p.sendAndFollow()

@@ -17,6 +17,7 @@ import (
 	"gregor/internal/broker/access/setup"
 	"gregor/internal/config"
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/everynode"
 	"gregor/interop/fixture"
 )
 
@@ -33,6 +34,7 @@ func startNode(t *testing.T, dir string) node {
 	addAdmin := exec.Command(fixture.Cache("gregor"), "user", "add", "admin", "--brokers", cluster.Seeds())
 	addAdmin.Stdin = strings.NewReader("secret")
 	fixture.Check(t, addAdmin.Run())
+	everynode.AwaitUser(t, fixture.Connect(t, cluster.Seeds()), "admin")
 	cluster.Stop()
 
 	authority, err := setup.NewAuthority(time.Now())

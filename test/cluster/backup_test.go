@@ -8,7 +8,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"slices"
@@ -18,6 +17,8 @@ import (
 	"time"
 
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/process"
+	"gregor/internal/testing/seeds"
 	"gregor/internal/testing/sim/load"
 )
 
@@ -34,10 +35,9 @@ func TestBackupScenarios(t *testing.T) {
 }
 
 func restoreDestroyed(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Fresh(t)
 	c := newCluster(t, 3, "gregor.tier.url="+t.TempDir(), "gregor.backup.enable=true", "transaction.state.log.num.partitions=5")
-	c.start()
+	process.SetUp(t, c.start)
 	w, err := load.StartTxns(load.TxnConfig{
 		Options: c.options, Seed: seed, Partitions: 3, Replicas: 3, MinISR: 2,
 		Transformers: 2, Pause: 10 * time.Millisecond, Timeout: 5 * time.Second,

@@ -28,6 +28,8 @@ import (
 
 	"gregor/internal/security/certs/certstest"
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/everynode"
+	"gregor/internal/testing/process"
 )
 
 const (
@@ -78,18 +80,24 @@ func startProduction(t *testing.T, changes ...func(*production)) *production {
 		n.start()
 	}
 	t.Cleanup(p.saveEvidence) // It runs before the nodes are stopped.
-	p.addUser("admin")
-	p.addUser("app")
-	p.awaitBrokers(len(p.nodes))
-	p.run("acl add app all --topic app-* --group app-* --transactional-id app-*")
-	p.run("topic create -p 3 " + ordersTopic + " " + paymentsTopic)
-	p.run("topic create -p 3 -c remote.storage.enable=true -c local.retention.ms=1000 -c segment.ms=2000 " + archiveTopic)
+	process.SetUp(t, p.prepareApplication)
 
-	p.startConnector()
 	p.probes = startProbes(p)
 	p.witnesses = startWitnesses(p)
 	p.awaitHealth("at the start")
 	return p
+}
+
+func (p *production) prepareApplication() {
+	p.addUser("admin")
+	p.addUser("app")
+	p.awaitBrokers(len(p.nodes))
+	p.run("acl add app all --topic app-* --group app-* --transactional-id app-*")
+	p.awaitACLs("app", 3)
+
+	p.run("topic create -p 3 " + ordersTopic + " " + paymentsTopic)
+	p.run("topic create -p 3 -c remote.storage.enable=true -c local.retention.ms=1000 -c segment.ms=2000 " + archiveTopic)
+	p.startConnector()
 }
 
 func (p *production) sharedSettings() []string {
@@ -171,7 +179,7 @@ func (p *production) loginAs(user string) []kgo.Opt {
 	return []kgo.Opt{kgo.DialTLSConfig(p.trust()), kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism())}
 }
 
-// addUser logs in with a node's certificate, because a new cluster has no user.
+// addUser logs in with a node's certificate, because a new cluster has no user. It returns when all nodes know the user.
 func (p *production) addUser(name string) {
 	broker := p.lab.addr(1) + ":" + brokersPort
 	err := await.Success(recoveryTime, func() error {
@@ -188,6 +196,17 @@ func (p *production) addUser(name string) {
 	if err != nil {
 		p.t.Fatalf("add the user %s: %v", name, err)
 	}
+
+	admin := p.client()
+	defer admin.Close()
+	everynode.AwaitUser(p.t, admin, name)
+}
+
+// awaitACLs returns when all nodes know so many entries of a user.
+func (p *production) awaitACLs(user string, entries int) {
+	admin := p.client()
+	defer admin.Close()
+	everynode.AwaitACLs(p.t, admin, "User:"+user, entries)
 }
 
 // startConnector makes the workers form their group, which they do only once there is work.

@@ -29,6 +29,8 @@ import (
 
 	"gregor/internal/broker/storage/segment"
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/process"
+	"gregor/internal/testing/seeds"
 	"gregor/internal/testing/sim/load"
 )
 
@@ -418,15 +420,14 @@ func TestScenarios(t *testing.T) {
 }
 
 func (o *scenario) run(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Fresh(t)
 	c := newCluster(t, o.nodes, o.settings...)
 	if o.smallDisk {
 		for _, n := range c.nodes {
 			n.mount("64m")
 		}
 	}
-	c.start()
+	process.SetUp(t, c.start)
 	l, err := load.Start(load.Config{
 		Client: c.client, Seed: seed, Topic: topic, Partitions: partitions, Replicas: 3, MinISR: 2,
 		Producers: 3, Members: 2, Pause: 2 * time.Millisecond, Padding: o.padding,

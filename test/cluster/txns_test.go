@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"gregor/internal/testing/process"
+	"gregor/internal/testing/seeds"
 	"gregor/internal/testing/sim/load"
 )
 
@@ -111,10 +113,9 @@ func TestTransactionScenarios(t *testing.T) {
 }
 
 func runTxnScenario(t *testing.T, do func(o *txnScenarioRun)) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seeds.Fresh(t)
 	c := newCluster(t, 3)
-	c.start()
+	process.SetUp(t, c.start)
 	w, err := load.StartTxns(load.TxnConfig{
 		Options: c.options, Seed: seed, Partitions: 3, Replicas: 3, MinISR: 2,
 		Transformers: 2, Pause: 10 * time.Millisecond, Timeout: 5 * time.Second,

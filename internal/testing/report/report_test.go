@@ -24,7 +24,7 @@ func TestTestsShowOnlyWhatHasNotPassed(t *testing.T) {
 {"Action":"fail","Package":"gregor/b","Elapsed":0.2}
 {"Action":"output","Package":"gregor/d","Test":"TestKilled","Output":"last words\n"}`
 	var out, times strings.Builder
-	if err := reportTests(strings.NewReader(events), &out, &times, "unit"); err != nil {
+	if _, err := reportTests(strings.NewReader(events), &out, &times, "unit"); err != nil {
 		t.Fatal(err)
 	}
 	want := "installing kcat\nc.go:1: undefined\nok     2.5 s  gregor/a\ngot 1, want 2\npanic: test timed out\nFAIL gregor/b\nlast words\n"

@@ -27,7 +27,7 @@ type packageRun struct {
 // reportTests prints one line for a package that passes. For one that fails it prints all output except that of the
 // tests that have passed, so a panic or a timeout in an unfinished test is shown too. Lines that are no events are
 // copied. The status of go test tells whether all has passed.
-func reportTests(in io.Reader, out, times io.Writer, suite string) error {
+func reportTests(in io.Reader, out, times io.Writer, suite string) (o outcome, _ error) {
 	runs := map[string]*packageRun{}
 	lines := bufio.NewReader(in)
 	for {
@@ -43,6 +43,12 @@ func reportTests(in io.Reader, out, times io.Writer, suite string) error {
 				runs[e.Package] = &packageRun{passed: map[string]bool{}}
 			}
 			recordTime(times, suite, e)
+			if e.Action == "pass" && e.Test != "" {
+				o.passed = append(o.passed, e.Test)
+			}
+			if e.Action == "fail" && e.Test == "" {
+				o.noteFailure(runs[e.Package])
+			}
 			if runs[e.Package].add(out, e) {
 				delete(runs, e.Package)
 			}
@@ -51,13 +57,14 @@ func reportTests(in io.Reader, out, times io.Writer, suite string) error {
 			break
 		}
 		if err != nil {
-			return err
+			return o, err
 		}
 	}
 	for _, unfinished := range runs {
 		unfinished.printFailures(out)
+		o.failedForGood = true
 	}
-	return nil
+	return o, nil
 }
 
 // add takes the next event of a package, and tells whether it was the last.

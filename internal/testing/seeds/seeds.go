@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package seeds says which seeds a simulation tries. Only tests import it. A
-// test that does has Sim in its name: that is how make sim finds it.
+// test that calls All has Sim in its name: that is how make sim finds it.
 //
 //	go test ./...            a few: the test's own number
 //	go test -short ./...     a fifth of them
@@ -13,6 +13,7 @@ package seeds
 import (
 	"cmp"
 	"iter"
+	"math/rand/v2"
 	"os"
 	"strconv"
 	"testing"
@@ -43,6 +44,23 @@ func All(t testing.TB, few, cost int) iter.Seq[uint64] {
 			}
 		}
 	}
+}
+
+// Fresh returns a new seed for a test in real time, and logs how to get it again: SEED chooses it.
+func Fresh(t testing.TB) uint64 {
+	t.Helper()
+	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("SEED"), strconv.FormatInt(rand.Int64(), 10)), 10, 63)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("SEED=%d", seed)
+	return seed
+}
+
+// Random returns a generator with a Fresh seed.
+func Random(t testing.TB) *rand.Rand {
+	t.Helper()
+	return rand.New(rand.NewPCG(Fresh(t), 0))
 }
 
 // One tells whether a single seed was asked for: no test should then complain

@@ -48,3 +48,15 @@ func TestBlocksFollowEachOther(t *testing.T) {
 		}
 	}
 }
+
+func TestFreshSeedCanBeChosen(t *testing.T) {
+	t.Setenv("SEED", "")
+	if first, second := Fresh(t), Fresh(t); first == second {
+		t.Errorf("two seeds are both %d, want them to differ", first)
+	}
+
+	t.Setenv("SEED", "17")
+	if got := Fresh(t); got != 17 {
+		t.Errorf("the seed with SEED=17 is %d, want 17", got)
+	}
+}
