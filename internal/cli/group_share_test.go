@@ -46,7 +46,9 @@ func TestConsumeAsShareGroup(t *testing.T) {
 	}
 	r.expect("consume jobs --share -g workers", "0: b c d$")
 	r.expect("consume jobs --share -g workers", "0:$")
-	r.await("group seek workers --to 3 --execute", "0: .* jobs 0 4 3 repeats 1$")
+	r.await("group list", "0: .* workers Empty share ")
+	r.await("group seek workers --to 3", "0: .* jobs 0 4 3 repeats 1")
+	r.expect("group seek workers --to 3 --execute", "0: .* jobs 0 4 3 repeats 1$")
 
 	holder := r.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"), kgo.ClientID("holder"))
 	if got := holder.PollFetches(r.ctx).Records(); len(got) != 1 || got[0].Offset != 3 {
@@ -58,7 +60,8 @@ func TestConsumeAsShareGroup(t *testing.T) {
 	r.expect("kafka-share-groups --delete --group workers", "0: .* is not EMPTY")
 	r.expect("kafka-share-groups --reset-offsets --group workers --all-topics --to-latest --execute", "1: .* is not empty")
 	holder.Close()
-	r.await("group delete workers", "0: deleted workers")
+	r.await("group list", "0: .* workers Empty share ")
+	r.expect("group delete workers", "0: deleted workers")
 }
 
 func TestRedrive(t *testing.T) {
@@ -136,6 +139,7 @@ func TestShowStreamsGroup(t *testing.T) {
 	req.MemberEpoch, req.Topology = -1, nil
 	_, err = admin.AskCoordinator(r.ctx, cl, "counter", req)
 	assert.NoError(r.t, err)
-	r.await("group seek counter --to start --execute", "0: .* repeats 1$")
+	r.await("group list", "0: .* counter Empty streams ")
+	r.expect("group seek counter --to start --execute", "0: .* repeats 1$")
 	r.expect("group list", "0: .* counter Empty streams 0 2 streams$")
 }

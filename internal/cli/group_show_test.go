@@ -63,7 +63,7 @@ func (r *groupRig) expect(command, pattern string) {
 	}
 }
 
-// await repeats a command until its result matches.
+// await repeats a command until its result matches. It is for commands that change nothing.
 func (r *groupRig) await(command, pattern string) {
 	r.t.Helper()
 	want := regexp.MustCompile("^" + pattern)

@@ -72,7 +72,7 @@ func TestStreamsTopicsOfClassicGroupsAreInferred(t *testing.T) {
 		r.Topic(topic, 1)
 	}
 	for _, group := range []string{"app -t app-input-changelog -t app-words-repartition", "app-v2", "billing"} {
-		r.await("group seek "+group+" -t lines --to end --execute", `0: .*lines 0`)
+		r.expect("group seek "+group+" -t lines --to end --execute", `0: .*lines 0`)
 	}
 	r.await("streams list", `0: .*app classic Empty 0 0 0 B app-v2 classic Empty 0 0 0 B$`)
 	r.expect("streams reset app --execute --json", `0: .*"deleted_topics": ?\[ ?"app-counts-changelog", ?"app-words-repartition" ?\]`)

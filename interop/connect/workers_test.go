@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -23,6 +22,7 @@ import (
 	"time"
 
 	"gregor/internal/testing/await"
+	"gregor/internal/testing/seeds"
 	"gregor/interop/fixture"
 )
 
@@ -220,7 +220,7 @@ func (g *mixedGroup) share(leader, follower *worker) {
 	g.compareResponses(leader, follower)
 	g.send(follower, "PUT", "/connectors/a/resume", "")
 	g.awaitWorking(follower, leader)
-	time.Sleep(rand.N(300 * time.Millisecond))
+	time.Sleep(time.Duration(seeds.Random(g.t).IntN(300)) * time.Millisecond)
 	leader.kill()
 	g.awaitWorking(follower)
 }

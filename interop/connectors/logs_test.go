@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -29,6 +28,7 @@ import (
 	"gregor/connect/syslog"
 	"gregor/internal/testing/await"
 	"gregor/internal/testing/process"
+	"gregor/internal/testing/seeds"
 	"gregor/interop/fixture"
 )
 
@@ -112,6 +112,7 @@ func logsRotate(t *testing.T, broker, topic, mode string, once bool) {
 			return strings.Contains(string(r.Key), `"`+topic+`"`)
 		})
 	})
+	random := seeds.Random(t)
 	for round := range 8 * fixture.Rounds(t) {
 		directives := strings.NewReplacer(",", "\n", "ROUND", fmt.Sprint(100+round)).Replace(mode)
 		own.Write("logrotate.conf", fmt.Sprintf("%q {\nrotate %d\n%s\n}\n", w.path, round+2, directives))
@@ -132,7 +133,7 @@ func logsRotate(t *testing.T, broker, topic, mode string, once bool) {
 		if round%4 == 2 {
 			kill = logsProcess(t, broker, c)
 		}
-		time.Sleep(rand.N(60 * time.Millisecond)) // varies where the next kill lands
+		time.Sleep(time.Duration(random.IntN(60)) * time.Millisecond) // varies where the next kill lands
 	}
 	w.write(1)
 

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,6 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"gregor/internal/testing/await"
+	"gregor/internal/testing/seeds"
 )
 
 // TestDamagedOffsets: if a bit flips in a partition of __consumer_offsets and no other
@@ -90,7 +92,8 @@ func damageOffsets(ctx context.Context, t *testing.T, dir string, commit func(*k
 	}
 	// Somewhere in the last batch: its group returns to an older commit, and no other group is
 	// affected.
-	pos, bit := info.Size()-1-rand.Int64N(60), rand.IntN(8)
+	random := seeds.Random(t)
+	pos, bit := info.Size()-1-random.Int64N(60), random.IntN(8)
 	t.Logf("bit %d of byte %d of %s, %d bytes, groups %v", bit, pos, path, info.Size(), groups[path])
 	flip(t, path, pos, bit)
 	b, log, err := embedded(t, dir)
@@ -125,9 +128,9 @@ func damageOffsets(ctx context.Context, t *testing.T, dir string, commit func(*k
 	if r, err := client(t, b.Addr(), kgo.DefaultProduceTopic("t")).ProduceSync(ctx, kgo.StringRecord("x")).First(); err != nil {
 		t.Errorf("produce: %+v, %v", r, err)
 	}
-	await(ctx, t, func() bool {
+	await.True(t, "the lines that name it", func() bool {
 		return strings.Contains(log.String(), path) && strings.Contains(log.String(), "unreadable group record was passed over")
-	}, "the lines that name it")
+	})
 	if err := b.Stop(); err != nil {
 		t.Fatal(err)
 	}

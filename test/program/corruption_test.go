@@ -21,7 +21,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -33,6 +32,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"gregor/broker"
+	"gregor/internal/testing/await"
+	"gregor/internal/testing/seeds"
 )
 
 const (
@@ -108,10 +109,10 @@ func takeImages(ctx context.Context, t *testing.T) images {
 		}
 		im.batches = append(im.batches, got)
 	}
-	await(ctx, t, func() bool { // sealed segments get their files in the background
+	await.True(t, "sealed segments", func() bool { // sealed segments get their files in the background
 		snapshots, _ := filepath.Glob(filepath.Join(im.stopped, "t-0", "*.snapshot"))
 		return len(snapshots) == 2
-	}, "sealed segments")
+	})
 	im.killed = copyOf(t, im.stopped)
 	c.Close()
 	raw.Close()
@@ -304,11 +305,7 @@ func TestFlippedBits(t *testing.T) {
 	t.Parallel()
 	ctx := within(t, 30*time.Minute) // The subtests wait for their turn among all parallel tests of the package.
 	im := takeImages(ctx, t)
-	seed := rand.Uint64() >> 1
-	if one, err := strconv.ParseUint(os.Getenv("SEED"), 10, 64); err == nil {
-		seed = one
-	}
-	t.Logf("SEED=%d", seed)
+	seed := seeds.Fresh(t)
 	for name, image := range map[string]string{"killed": im.killed, "stopped": im.stopped} {
 		t.Run(name, func(t *testing.T) { im.flipAll(ctx, t, image, seed) })
 	}

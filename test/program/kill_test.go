@@ -13,7 +13,6 @@ package program_test
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"strconv"
 	"sync"
@@ -24,6 +23,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/testing/await"
+	"gregor/internal/testing/seeds"
 )
 
 const killPartitions = 3
@@ -168,9 +170,7 @@ func (m *member) known() map[int32]int64 {
 func TestKill(t *testing.T) {
 	t.Parallel()
 	kills := fromEnv("KILLS", 3)
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	random := rand.New(rand.NewPCG(seed, 0))
+	random := seeds.Random(t)
 	ctx := within(t, time.Minute+time.Duration(kills)*20*time.Second)
 	server := newProcess(t)
 	server.start()
@@ -209,9 +209,9 @@ func TestKill(t *testing.T) {
 	for kill := range kills {
 		for _, l := range []*load{once, plain} {
 			want := l.acks.Load() + 100 + random.Int64N(3000)
-			await(ctx, t, func() bool { return l.acks.Load() >= want }, "acknowledgements of "+l.topic)
+			await.True(t, "acknowledgements of "+l.topic, func() bool { return l.acks.Load() >= want })
 		}
-		await(ctx, t, func() bool { return len(m.known()) == killPartitions }, "commits")
+		await.True(t, "commits", func() bool { return len(m.known()) == killPartitions })
 		server.kill()
 		if kill%2 == 1 {
 			server.launch()
@@ -239,28 +239,14 @@ func TestKill(t *testing.T) {
 	t.Logf("%d kills, %d and %d records acknowledged", kills, once.acks.Load(), plain.acks.Load())
 }
 
-// await waits until cond is true.
-func await(ctx context.Context, t testing.TB, cond func() bool, what string) {
-	t.Helper()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for !cond() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatalf("waiting for %s: %v", what, ctx.Err())
-		}
-	}
-}
-
 func awaitPort(ctx context.Context, t testing.TB, addr string) {
 	t.Helper()
-	await(ctx, t, func() bool {
+	await.True(t, fmt.Sprintf("port %s", addr), func() bool {
 		c, err := net.Dial("tcp", addr)
 		if err != nil {
 			return false
 		}
 		_ = c.Close()
 		return true
-	}, fmt.Sprintf("port %s", addr))
+	})
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/testing/await"
 )
 
 // TestMoveBetweenDirectories: AlterReplicaLogDirs moves a compacted topic to another log directory
@@ -47,7 +49,7 @@ func TestMoveBetweenDirectories(t *testing.T) {
 	if _, err := admin.AlterBrokerConfigs(ctx, changes); err != nil {
 		t.Fatal(err)
 	}
-	await(ctx, t, func() bool { return checkpointed(dirs[0]) || checkpointed(dirs[1]) }, "the first cleaning")
+	await.True(t, "the first cleaning", func() bool { return checkpointed(dirs[0]) || checkpointed(dirs[1]) })
 	from, to := dirs[0], dirs[1]
 	if checkpointed(to) {
 		from, to = to, from
@@ -68,14 +70,14 @@ func TestMoveBetweenDirectories(t *testing.T) {
 		_, err := os.Stat(filepath.Join(dir, "t-0"))
 		return err == nil
 	}
-	await(ctx, t, func() bool {
+	await.True(t, "the move", func() bool {
 		if r, err := c.ProduceSync(ctx, &kgo.Record{Key: []byte{byte(n % 3)}, Value: value}).First(); err != nil || r.Offset != int64(n) {
 			t.Fatalf("while it moves: offset %d, want %d, %v", r.Offset, n, err)
 		}
 		n++
 		return in(to) && !in(from)
-	}, "the move")
-	await(ctx, t, func() bool { return checkpointed(to) && !checkpointed(from) }, "the cleaner's checkpoint")
+	})
+	await.True(t, "the cleaner's checkpoint", func() bool { return checkpointed(to) && !checkpointed(from) })
 	c.Close()
 	if err := b.Stop(); err != nil {
 		t.Fatal(err)

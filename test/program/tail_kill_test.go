@@ -18,6 +18,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
 )
 
@@ -68,12 +69,12 @@ func TestKillWithATail(t *testing.T) {
 
 	for kill := range kills {
 		all := producer(kgo.AllISRAcks())
-		await(ctx, t, func() bool {
+		await.True(t, "a tail", func() bool {
 			for range 12 {
 				produce(all, 100_000)
 			}
 			return hasMetric(metrics, "gregor_storage_tails 1")
-		}, "a tail")
+		})
 
 		if kill%2 == 0 {
 			produce(producer(kgo.LeaderAck()), 100)

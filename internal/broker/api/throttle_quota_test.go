@@ -5,6 +5,7 @@ package api
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -134,16 +135,18 @@ func TestThrottledProduce(t *testing.T) {
 // Time that a handler waits for the controller is not charged.
 func TestWaitsAreFree(t *testing.T) {
 	t.Parallel()
-	c := &Call{}
-	c.watch.start()
-	ctx := context.WithValue(t.Context(), callKey{}, c)
-	slow := WithoutWaits(slowController(func() { time.Sleep(300 * time.Millisecond) }))
-	if _, err := slow.Do(ctx, kmsg.NewPtrMetadataRequest()); err != nil {
-		t.Fatal(err)
-	}
-	if took := c.watch.read(); took > 200*time.Millisecond {
-		t.Errorf("charged %v", took)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := &Call{}
+		c.watch.start()
+		ctx := context.WithValue(t.Context(), callKey{}, c)
+		slow := WithoutWaits(slowController(func() { time.Sleep(300 * time.Millisecond) }))
+		if _, err := slow.Do(ctx, kmsg.NewPtrMetadataRequest()); err != nil {
+			t.Fatal(err)
+		}
+		if took := c.watch.read(); took != 0 {
+			t.Errorf("charged %v, want nothing", took)
+		}
+	})
 }
 
 type slowController func()

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/internal/config/jaas"
+	"gregor/internal/testing/await"
 )
 
 // GSSAPI can be enabled and changed while a broker runs, but only with a keytab and rules that work.
@@ -49,7 +50,7 @@ func TestKerberosSettingsChange(t *testing.T) {
 		t.Fatal(err)
 	}
 	var c *rawClient
-	eventually(t, "GSSAPI is offered", func() bool { c = dialRaw(t, addr); return c.handshake(1, "GSSAPI") == 0 })
+	await.True(t, "GSSAPI is offered", func() bool { c = dialRaw(t, addr); return c.handshake(1, "GSSAPI") == 0 })
 	if code, text, _ := c.authenticate(alice); code != 58 || !c.ended() ||
 		!strings.Contains(log.String(), "not the expected Kerberos token") {
 		t.Errorf("a message of PLAIN: %d %s", code, text)
@@ -58,7 +59,7 @@ func TestKerberosSettingsChange(t *testing.T) {
 	if err := alter("kafka/host@HOME", "RULE:[1:$1]/L"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the acceptor is replaced", func() bool {
+	await.True(t, "the acceptor is replaced", func() bool {
 		a, err := n.authenticator.Acceptor("CLIENTS")
 		return err == nil && a != before
 	})

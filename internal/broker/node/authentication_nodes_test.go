@@ -211,9 +211,11 @@ func TestRefusedNodeSaysWhy(t *testing.T) {
 		if !disk {
 			v.disks[2] = vfs.NewMem()
 		}
-		began := time.Now()
 		n := v.make(2, nodeLogins("SASL_PLAINTEXT", 2, "tweety")...)
 		err := n.Start(ctx)
+		if ctx.Err() != nil {
+			t.Errorf("%s: the start ends only with its context, want it to give up by itself", name)
+		}
 		cancel()
 		var refused *authn.LoginError
 		if err == nil || (!errors.As(err, &refused) && !strings.Contains(err.Error(), "refuse")) {
@@ -225,8 +227,8 @@ func TestRefusedNodeSaysWhy(t *testing.T) {
 				t.Errorf("%s: %v; want %s", name, err, want)
 			}
 		}
-		if took := time.Since(began); took > 30*time.Second || strings.Contains(err.Error(), "tweety") {
-			t.Errorf("%s: %v after %v", name, err, took)
+		if strings.Contains(err.Error(), "tweety") {
+			t.Errorf("%s: %v, want no password in it", name, err)
 		}
 	}
 	v.nodes[2] = nil

@@ -16,6 +16,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/security/sasl/oauth/oauthtest"
+	"gregor/internal/testing/await"
 )
 
 func startOAuth(t *testing.T, issuer *oauthtest.Issuer, more ...string) (*Node, string, *syncBuffer) {
@@ -124,7 +125,7 @@ func TestBearerTokenGroups(t *testing.T) {
 		return m.Topics[0].ErrorCode != kerr.TopicAuthorizationFailed.Code, r.Topics[0].ErrorCode == 0
 	}
 	c.bearer(issuer.Token(map[string]any{"teams": []string{"ops", "dev"}}))
-	eventually(t, "the group has the role", func() bool { describe, create := allowed(); return describe && create })
+	await.True(t, "the group has the role", func() bool { describe, create := allowed(); return describe && create })
 	c.bearer(issuer.Token(map[string]any{"teams": []string{"dev", "*"}}))
 	if describe, create := allowed(); describe || create {
 		t.Errorf("outside the group: describe %v, create %v", describe, create)

@@ -180,7 +180,7 @@ func TestPasswordChangesUnderLoad(t *testing.T) {
 	}
 	change := func(password string) {
 		setScram(t, n, "bob", password)
-		eventually(t, "the new password works", func() bool { return logIn(t, addr, as(password)) == nil })
+		await.True(t, "the new password works", func() bool { return logIn(t, addr, as(password)) == nil })
 	}
 	change("old")
 	c, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.SASL(as("old")), kgo.DefaultProduceTopic("t"), kgo.AllowAutoTopicCreation(),
@@ -199,13 +199,13 @@ func TestPasswordChangesUnderLoad(t *testing.T) {
 			written.Add(1)
 		}
 	})
-	eventually(t, "the producer writes", func() bool { return written.Load() > 5 })
+	await.True(t, "the producer writes", func() bool { return written.Load() > 5 })
 	change("new")
 	if err := logIn(t, addr, as("old")); !errors.Is(err, kerr.SaslAuthenticationFailed) {
 		t.Errorf("a new connection with the old password: %v", err)
 	}
 	before := written.Load()
-	eventually(t, "the producer goes on", func() bool { return written.Load() > before+20 })
+	await.True(t, "the producer goes on", func() bool { return written.Load() > before+20 })
 }
 
 // rawClient sends requests one by one, also wrong ones.
@@ -473,14 +473,14 @@ func TestLoginsChangeWhileRunning(t *testing.T) {
 		t.Fatal(err)
 	}
 	carol := plain.Auth{User: "carol", Pass: "tweety"}.AsMechanism()
-	eventually(t, "the new user logs in", func() bool { return logIn(t, addr, carol) == nil })
+	await.True(t, "the new user logs in", func() bool { return logIn(t, addr, carol) == nil })
 	if logIn(t, addr, plain.Auth{User: "alice", Pass: alicesPassword}.AsMechanism()) == nil {
 		t.Error("a user who was removed logs in")
 	}
 	if err := alter("listener.name.clients.sasl.enabled.mechanisms", "SCRAM-SHA-256"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "PLAIN is refused", func() bool { return errors.Is(logIn(t, addr, carol), kerr.UnsupportedSaslMechanism) })
+	await.True(t, "PLAIN is refused", func() bool { return errors.Is(logIn(t, addr, carol), kerr.UnsupportedSaslMechanism) })
 	described, err := admin.DescribeBrokerConfigs(t.Context(), 1)
 	if err != nil {
 		t.Fatal(err)
@@ -495,11 +495,4 @@ func TestLoginsChangeWhileRunning(t *testing.T) {
 	if !found || strings.Contains(log.String(), "tweety") {
 		t.Errorf("%s is described: %v; the log has the password: %v", property, found, strings.Contains(log.String(), "tweety"))
 	}
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	await.Until(t, what, func() (bool, string) {
-		return ok(), "it has not happened"
-	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/broker/replica"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/await"
 )
 
 func TestFetchesCarryTheHistoryOfALog(t *testing.T) {
@@ -26,7 +27,7 @@ func TestFetchesCarryTheHistoryOfALog(t *testing.T) {
 	if err := p.produce(leader, v); err != nil {
 		t.Fatal(err)
 	}
-	p.until("the follower knows of the compaction", func() bool { return p.tables[1].Named("t", 0).Log().CompactedBelow() == 1 })
+	await.True(t, "the follower knows of the compaction", func() bool { return p.tables[1].Named("t", 0).Log().CompactedBelow() == 1 })
 }
 
 func TestFetchesCarryCompactionAndCheckedTimestamps(t *testing.T) {
@@ -35,7 +36,7 @@ func TestFetchesCarryCompactionAndCheckedTimestamps(t *testing.T) {
 	defer p.close()
 	p.topic(1, "t", 1, func(c *replica.TopicConfig) { c.Log.Compact = true })
 
-	p.until("the lowest checkpoint on all replicas", func() bool {
+	await.True(t, "the lowest checkpoint on all replicas", func() bool {
 		b := batch.NewBuilder(batch.Snappy)
 		b.Append(time.Now().UnixMilli(), []byte("key"), nil)
 		v, _ := b.Bytes()

@@ -28,6 +28,7 @@ import (
 	"gregor/internal/protocol/batch"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/protocol/wire/peer"
+	"gregor/internal/testing/await"
 )
 
 // pair is some tables that replicate over sockets, by the real requests, and a
@@ -203,17 +204,6 @@ func (p *pair) topic(id byte, name string, partitions int, change func(*replica.
 	p.commit(rs...)
 }
 
-func (p *pair) until(what string, ok func() bool) {
-	p.t.Helper()
-	deadline := time.Now().Add(20 * time.Second)
-	for !ok() {
-		if time.Now().After(deadline) {
-			p.t.Fatalf("%s did not come to be", what)
-		}
-		time.Sleep(time.Millisecond)
-	}
-}
-
 func someRecords(t testing.TB, n, size int) []byte {
 	t.Helper()
 	b := batch.NewBuilder(batch.None)
@@ -262,7 +252,9 @@ func TestReplicationOverTheWire(t *testing.T) {
 			for i := range int32(6) {
 				for _, table := range p.tables {
 					part := table.Named("t", i)
-					p.until("the high watermark everywhere", func() bool { return part.HighWatermark() == 200 && part.LogEnd() == 200 })
+					await.True(t, "the high watermark everywhere", func() bool {
+						return part.HighWatermark() == 200 && part.LogEnd() == 200
+					})
 				}
 			}
 		})
@@ -273,25 +265,18 @@ func TestReplicationOverTheWire(t *testing.T) {
 // not wait for replica.fetch.wait.max.ms.
 func TestParkedFetchesAreLetGo(t *testing.T) {
 	t.Parallel()
-	p := newPair(t, 2, inMemory)
+	p := newPairWith(t, 2, inMemory, func(c *replica.Config) { c.Fetch.MaxWait = time.Hour })
 	defer p.close()
 	p.topic(1, "first", 2, nil)
 	if err := p.produce(p.tables[0].Named("first", 0), someRecords(t, 1, 10)); err != nil {
 		t.Fatal(err)
 	}
-	begun := time.Now()
-	const topics = 20
-	for i := range topics {
+	for i := range 20 {
 		name := fmt.Sprint("t", i)
 		p.topic(byte(10+i), name, 1, nil)
 		if err := p.produce(p.tables[0].Named(name, 0), someRecords(t, 1, 10)); err != nil {
 			t.Fatal(err)
 		}
-	}
-	// 20 waits of half a second would be ten; this is no figure but a bound
-	// that only waiting passes.
-	if took := time.Since(begun); took > 8*time.Second {
-		t.Errorf("%d topics took %v", topics, took)
 	}
 }
 
@@ -439,7 +424,7 @@ func TestFollowersServeConsumers(t *testing.T) {
 		t.Fatal(err)
 	}
 	follower := p.tables[1].Named("t", 0)
-	p.until("the follower's high watermark", func() bool { return follower.HighWatermark() == 3 })
+	await.True(t, "the follower's high watermark", func() bool { return follower.HighWatermark() == 3 })
 	q := replica.ReadRequest{MaxBytes: 1 << 20, MinOne: true, CurrentLeaderEpoch: replica.NoEpoch, LastFetchedEpoch: replica.NoEpoch}
 	if _, err := follower.Read(q); !errors.Is(err, kerr.NotLeaderForPartition) {
 		t.Errorf("an old consumer at a follower: %v", err)

@@ -17,6 +17,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/diagnose/activity"
 	"gregor/internal/security/acl"
+	"gregor/internal/testing/await"
 )
 
 func reportedTopic(n *Node, rights *acl.Rights, background bool) (topic activity.Topic) {
@@ -48,7 +49,7 @@ func TestBackgroundReportsShowEveryChange(t *testing.T) {
 		if err := transactional.EndTransaction(ctx, outcome); err != nil {
 			return err
 		}
-		eventually(t, "the marker is committed", func() bool { return p.LastStable() > marker })
+		await.True(t, "the marker is committed", func() bool { return p.LastStable() > marker })
 		return nil
 	}
 	if err := endTransaction(kgo.TryAbort); err != nil {
@@ -67,7 +68,7 @@ func TestBackgroundReportsShowEveryChange(t *testing.T) {
 			if err := consumer.PollFetches(ctx).Err(); err != nil {
 				return err
 			}
-			eventually(t, "the fetched bytes are counted", func() bool { return n.metrics.BytesRead("t") > 0 })
+			await.True(t, "the fetched bytes are counted", func() bool { return n.metrics.BytesRead("t") > 0 })
 			return nil
 		}},
 		{"delete records", func() error { _, err := p.DeleteRecords(1); return err }},

@@ -16,6 +16,7 @@ import (
 	"gregor/internal/broker/coord/share"
 	"gregor/internal/broker/node/hosted"
 	"gregor/internal/protocol/internaltopic"
+	"gregor/internal/testing/await"
 )
 
 // A cluster that an earlier release has founded gets share groups when the feature is raised.
@@ -65,21 +66,18 @@ func TestShareStateOnThreeNodes(t *testing.T) {
 	// until sends requests to the group coordinator until the response to the last one contains a text.
 	until := func(want string, reqs ...kmsg.Request) {
 		t.Helper()
-		got := ""
-		for end := time.Now().Add(time.Minute); !strings.Contains(got, want); time.Sleep(10 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("%s, want %s", got, want)
-			}
+		await.Until(t, "a response has "+want, func() (holds bool, got string) {
 			find := &kmsg.FindCoordinatorRequest{CoordinatorKey: "q"}
 			at := ask(t, cmp.Or(v.nodes...), "", find).(*kmsg.FindCoordinatorResponse).NodeID
 			if at < 1 || v.nodes[at-1] == nil {
-				continue
+				return false, "the group has no coordinator"
 			}
 			for _, req := range reqs {
 				req.SetVersion(req.MaxVersion())
 				got = fmt.Sprintf("%+v", ask(t, v.nodes[at-1], "", req))
 			}
-		}
+			return strings.Contains(got, want), got
+		})
 	}
 	join := &kmsg.ShareGroupHeartbeatRequest{GroupID: "q", MemberID: "m", SubscribedTopicNames: []string{"jobs"}}
 	describe := &kmsg.ShareGroupDescribeRequest{GroupIDs: []string{"q"}}

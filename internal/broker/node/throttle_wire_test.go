@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/broker/replica"
+	"gregor/internal/testing/await"
 )
 
 // TestLeadersHoldBack: while a leader's throttle is shut a follower gets none
@@ -56,7 +57,7 @@ func TestLeadersHoldBack(t *testing.T) {
 		t.Errorf("asked %d times for a partition that rests, not %d", asked.Load(), most)
 	}
 	open.Store(true)
-	p.until("what was held back", func() bool { return p.tables[1].Named("slow", 0).LogEnd() == 100 })
+	await.True(t, "what was held back", func() bool { return p.tables[1].Named("slow", 0).LogEnd() == 100 })
 	if size := slow.Log().Size(); sent.Load() < size {
 		t.Errorf("%d bytes of %d were counted", sent.Load(), size)
 	}

@@ -170,10 +170,3 @@ func wantStored(t *testing.T, b *brokertest.Broker, topic string, count int, par
 func utf16(ascii string) string {
 	return "\xff\xfe" + strings.Join(strings.Split(ascii, ""), "\x00") + "\x00"
 }
-
-func eventually(t *testing.T, condition func() bool) {
-	t.Helper()
-	await.Until(t, "the condition holds", func() (bool, string) {
-		return condition(), "it does not"
-	})
-}

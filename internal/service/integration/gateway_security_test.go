@@ -25,6 +25,7 @@ import (
 	"gregor/internal/service"
 	"gregor/internal/service/gateway"
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
 )
 
@@ -143,7 +144,7 @@ func TestThreeNodes(t *testing.T) {
 	root.allow("User:ann", "READ", "TOPIC", "t")
 	for _, b := range nodes {
 		env := beside(t, b, "test")
-		eventually(t, func() bool {
+		await.True(t, "each node has the ACL", func() bool {
 			allowed, _ := env.May(t.Context(), service.Identity{Principal: "User:ann"}, acl.Topic, acl.Read, "t")
 			return allowed
 		})

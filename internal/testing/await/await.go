@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"regexp"
 	"testing"
 	"time"
 )
@@ -14,10 +15,18 @@ import (
 // Limit is longer than anything in a test takes, even on a busy machine.
 const Limit = 3 * time.Minute
 
-const interval = 50 * time.Millisecond
+// The pauses between attempts: as a rule, and for conditions that cost nearly nothing.
+const (
+	interval      = 50 * time.Millisecond
+	shortInterval = 5 * time.Millisecond
+)
 
 // Success repeats an attempt until it succeeds. After the limit it returns the last attempt's error.
 func Success(limit time.Duration, attempt func() error) error {
+	return repeat(limit, interval, attempt)
+}
+
+func repeat(limit, pause time.Duration, attempt func() error) error {
 	deadline := time.Now().Add(limit)
 	for {
 		err := attempt()
@@ -27,7 +36,7 @@ func Success(limit time.Duration, attempt func() error) error {
 		if time.Now().After(deadline) {
 			return fmt.Errorf("not within %v: %w", limit, err)
 		}
-		time.Sleep(interval)
+		time.Sleep(pause)
 	}
 }
 
@@ -56,4 +65,29 @@ func Until(t testing.TB, what string, condition func() (holds bool, state string
 	if err != nil {
 		t.Fatalf("%s: %v", what, err)
 	}
+}
+
+// True is Until for a cheap condition that has no state to show. It polls more often.
+func True(t testing.TB, what string, condition func() bool) {
+	t.Helper()
+	err := repeat(Limit, shortInterval, func() error {
+		if !condition() {
+			return errors.New("it has not happened")
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatalf("%s: %v", what, err)
+	}
+}
+
+// Match is Until for a text that must match a regular expression. Observing it must have no effect that only the
+// first call can report.
+func Match(t testing.TB, observe func() string, pattern string) {
+	t.Helper()
+	want := regexp.MustCompile(pattern)
+	Until(t, "a match of "+pattern, func() (bool, string) {
+		got := observe()
+		return want.MatchString(got), fmt.Sprintf("the text is %.2000s", got)
+	})
 }

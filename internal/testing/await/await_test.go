@@ -67,3 +67,29 @@ func TestUntilReportsTheLastState(t *testing.T) {
 		}
 	})
 }
+
+// failingTest keeps the message of a failure.
+type failingTest struct {
+	testing.TB
+	message string
+}
+
+func (t *failingTest) Fatalf(format string, args ...any) { t.message = fmt.Sprintf(format, args...) }
+
+func TestWaitsEndWithTheirConditionOrFail(t *testing.T) {
+	for name, wait := range map[string]func(testing.TB, func() bool){
+		"True":  func(t testing.TB, holds func() bool) { True(t, "the state", holds) },
+		"Match": func(t testing.TB, holds func() bool) { Match(t, func() string { return fmt.Sprint(holds()) }, "^t") },
+	} {
+		for readyAfter, wantFailure := range map[time.Duration]bool{time.Second: false, 2 * Limit: true} {
+			synctest.Test(t, func(t *testing.T) {
+				observed, start := &failingTest{TB: t}, time.Now()
+				wait(observed, func() bool { return time.Since(start) >= readyAfter })
+				if (observed.message != "") != wantFailure || time.Since(start) < time.Second {
+					t.Errorf("%s for %v ends after %v with %q, want a failure: %v", name, readyAfter, time.Since(start), observed.message,
+						wantFailure)
+				}
+			})
+		}
+	}
+}

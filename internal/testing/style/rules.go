@@ -81,6 +81,10 @@ func addStructs(structs map[string]bool, file *ast.File) {
 
 func (c *checker) checkFile(file *ast.File) {
 	c.checkLineLengths(file)
+	importsMathRand := slices.ContainsFunc(file.Imports, func(i *ast.ImportSpec) bool {
+		return i.Name == nil && strings.HasPrefix(i.Path.Value, `"math/rand`)
+	})
+
 	for node := range ast.Preorder(file) {
 		switch n := node.(type) {
 		case *ast.FuncDecl:
@@ -99,7 +103,17 @@ func (c *checker) checkFile(file *ast.File) {
 		// Tests compare messages, and their tables are easier to read without field names.
 		if !strings.HasSuffix(c.name, "_test.go") {
 			c.checkProductNode(node)
+		} else if importsMathRand {
+			c.checkSeeded(node)
 		}
+	}
+}
+
+// checkSeeded refuses the functions of math/rand that draw from its global generator, which has no seed to repeat.
+func (c *checker) checkSeeded(node ast.Node) {
+	call, ok := node.(*ast.CallExpr)
+	if ok && strings.HasPrefix(calledName(call), "rand.") && !strings.HasPrefix(calledName(call), "rand.New") {
+		c.report(c.line(call), "take random numbers from a seed, as seeds.Random gives one")
 	}
 }
 

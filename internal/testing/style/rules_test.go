@@ -45,3 +45,21 @@ func TestRules(t *testing.T) {
 		}
 	}
 }
+
+func TestRandomNumbersOfTestsHaveASeed(t *testing.T) {
+	for _, c := range []struct {
+		file, imported, call string
+		want                 int
+	}{
+		{"p_test.go", "math/rand/v2", "rand.IntN(8)", 1},
+		{"p_test.go", "math/rand", "rand.New(rand.NewSource(rand.Int63()))", 1},
+		{"p_test.go", "math/rand/v2", "rand.New(rand.NewPCG(1, 2)).IntN(8)", 0},
+		{"p_test.go", "crypto/rand", "rand.Text()", 0},
+		{"p.go", "math/rand/v2", "rand.IntN(8)", 0},
+	} {
+		findings, err := checkPackage([]source{{c.file, "package p\nimport \"" + c.imported + "\"\nvar _ = " + c.call}})
+		if err != nil || len(findings) != c.want {
+			t.Errorf("%s of %s in %s: %v, %v; want %d findings", c.call, c.imported, c.file, findings, err, c.want)
+		}
+	}
+}

@@ -10,13 +10,14 @@ import (
 	"testing"
 
 	"gregor/connect"
+	"gregor/internal/testing/assert"
 )
 
 func openDirectory(t *testing.T, root, connector string) Store {
 	t.Helper()
 	s, err := OpenDirectory(t.Context(), connect.Config{"name": connector, "topics.dir": root}, testNaming)
-	must(t, "open", err)
-	t.Cleanup(func() { must(t, "close", s.Close()) })
+	assert.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, s.Close()) })
 	return s
 }
 
@@ -39,9 +40,9 @@ func TestClaimLeavesOtherConnectorsAlone(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	one := openDirectory(t, root, "one")
-	must(t, "claim", one.Claim(t.Context(), orders))
-	must(t, "claim of another connector", openDirectory(t, root, "two").Claim(t.Context(), orders))
-	must(t, "put", one.Put(t.Context(), object(0, 4), contentOf("first")))
+	assert.NoError(t, one.Claim(t.Context(), orders))
+	assert.NoError(t, openDirectory(t, root, "two").Claim(t.Context(), orders))
+	assert.NoError(t, one.Put(t.Context(), object(0, 4), contentOf("first")))
 }
 
 func TestDirectoryOutsideTheAllowedPaths(t *testing.T) {

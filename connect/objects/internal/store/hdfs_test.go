@@ -19,6 +19,7 @@ import (
 	"github.com/colinmarc/hdfs/v2"
 
 	"gregor/connect"
+	"gregor/internal/testing/assert"
 )
 
 func TestCheckHDFSURL(t *testing.T) {
@@ -64,7 +65,7 @@ func TestOpenHDFSRefuses(t *testing.T) {
 	t.Parallel()
 	empty, secured, forbidden := t.TempDir(), t.TempDir(), t.TempDir()
 	site := "<configuration><property><name>hadoop.security.authentication</name><value>kerberos</value></property></configuration>"
-	must(t, "write core-site.xml", os.WriteFile(filepath.Join(secured, "core-site.xml"), []byte(site), 0o600))
+	assert.NoError(t, os.WriteFile(filepath.Join(secured, "core-site.xml"), []byte(site), 0o600))
 	address := serve(t, http.NotFoundHandler()).Listener.Addr().String()
 	access := connect.AccessFrom(reachingOnly(t))
 	access.Forbidden = []string{forbidden}
@@ -126,8 +127,8 @@ func TestSilentDataNodeEndsItsConnection(t *testing.T) {
 		defer cancel()
 		options, hung := limitDialers(ctx, hdfs.ClientOptions{}, time.Minute)
 		conn, err := options.DatanodeDialFunc(ctx, "tcp", "127.0.0.1:1")
-		must(t, "dial", err)
-		must(t, "clear the deadline, as the client does", conn.SetDeadline(time.Time{}))
+		assert.NoError(t, err)
+		assert.NoError(t, conn.SetDeadline(time.Time{}))
 		began := time.Now()
 		_, err = conn.Read(make([]byte, 1))
 		if !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(began) != time.Minute || hung.count() != 0 {

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"gregor/connect"
+	"gregor/internal/testing/assert"
 )
 
 // tunnelTo is a proxy that leads to one server, whichever host is asked for.
@@ -41,7 +42,7 @@ func TestS3UsesItsTrustStoreBehindAProxy(t *testing.T) {
 	t.Cleanup(secure.Close)
 	proxy := tunnelTo(t, secure)
 	trusted := filepath.Join(t.TempDir(), "ca.pem")
-	must(t, "write", os.WriteFile(trusted, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw}), 0o600))
+	assert.NoError(t, os.WriteFile(trusted, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw}), 0o600))
 
 	for _, c := range []struct{ url, trust, refusal string }{
 		{secure.URL, trusted, ""},
@@ -56,7 +57,7 @@ func TestS3UsesItsTrustStoreBehindAProxy(t *testing.T) {
 			wantError(t, c.url, err, c.refusal)
 			continue
 		}
-		must(t, c.url, err)
-		must(t, "close", s.Close())
+		assert.NoError(t, err)
+		assert.NoError(t, s.Close())
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"gregor/connect"
+	"gregor/internal/testing/assert"
 )
 
 const (
@@ -33,9 +34,9 @@ func (m *mockS3) config(more connect.Config) connect.Config {
 func (m *mockS3) open(t *testing.T, more connect.Config) Store {
 	t.Helper()
 	s, err := OpenS3(reachingOnly(t, m.server), m.config(more), testNaming)
-	must(t, "open", err)
-	t.Cleanup(func() { must(t, "close", s.Close()) })
-	must(t, "claim", s.Claim(t.Context(), orders))
+	assert.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, s.Close()) })
+	assert.NoError(t, s.Claim(t.Context(), orders))
 	return s
 }
 
@@ -60,7 +61,7 @@ func TestS3ListsAllPages(t *testing.T) {
 	m := startS3(t)
 	s := m.open(t, nil)
 	for first := int64(0); first < 15; first += 5 {
-		must(t, "put", s.Put(t.Context(), object(first, first+4), contentOf(onePart)))
+		assert.NoError(t, s.Put(t.Context(), object(first, first+4), contentOf(onePart)))
 	}
 	m.locked(func() {
 		for _, foreign := range []string{"orders+1+0015.json", "orders+1+0020.csv", "orders+10+0000.json"} {
@@ -87,9 +88,9 @@ func TestS3Marks(t *testing.T) {
 	s := m.open(t, nil)
 	m.locked(func() { m.objects["topics/marks/"] = mockObject{} })
 	for _, name := range []string{"a", "b", "a"} {
-		must(t, "mark "+name, s.Mark(t.Context(), "marks", name))
+		assert.NoError(t, s.Mark(t.Context(), "marks", name))
 	}
-	must(t, "mark in another directory", s.Mark(t.Context(), "marks2", "c"))
+	assert.NoError(t, s.Mark(t.Context(), "marks2", "c"))
 	wantMarks(t, s, "marks", "a", "b")
 }
 
@@ -99,17 +100,17 @@ func TestS3WritesAnObjectOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := startS3(t)
 			s := m.open(t, nil)
-			must(t, "put", s.Put(t.Context(), object(0, 4), contentOf(content)))
+			assert.NoError(t, s.Put(t.Context(), object(0, 4), contentOf(content)))
 			wantError(t, "second put", s.Put(t.Context(), object(0, 5), contentOf(content)), "has written the object")
 			m.wantFirst(t, mockObject{content, "4"})
 
 			replacement := object(0, 6)
 			replacement.Replace = true
-			must(t, "replace", s.Put(t.Context(), replacement, contentOf(content)))
+			assert.NoError(t, s.Put(t.Context(), replacement, contentOf(content)))
 			m.wantFirst(t, mockObject{content, "6"})
 
 			unconditional := m.open(t, connect.Config{"enable.conditional.writes": "false"})
-			must(t, "unconditional put", unconditional.Put(t.Context(), object(0, 7), contentOf(content)))
+			assert.NoError(t, unconditional.Put(t.Context(), object(0, 7), contentOf(content)))
 			m.wantFirst(t, mockObject{content, "7"})
 		})
 	}
@@ -162,10 +163,10 @@ func TestS3Headers(t *testing.T) {
 	} {
 		m := startS3(t)
 		s := m.open(t, connect.Config{c.setting: c.value})
-		must(t, "put", s.Put(t.Context(), object(0, 4), contentOf(onePart)))
-		must(t, "put in parts", s.Put(t.Context(), object(5, 9), contentOf(manyParts)))
+		assert.NoError(t, s.Put(t.Context(), object(0, 4), contentOf(onePart)))
+		assert.NoError(t, s.Put(t.Context(), object(5, 9), contentOf(manyParts)))
 		_, err := s.LastOffset(t.Context(), object(0, Unknown))
-		must(t, "read the last offset", err)
+		assert.NoError(t, err)
 		later := ""
 		if c.repeated {
 			later = c.want
@@ -187,7 +188,7 @@ func TestS3Tags(t *testing.T) {
 	c := connect.Config{"s3.object.tagging": "true", "s3.object.tagging.key.value.pairs": "team:a"}
 	o := object(0, 4)
 	o.Records = 3
-	must(t, "put", m.open(t, c).Put(t.Context(), o, contentOf(onePart)))
+	assert.NoError(t, m.open(t, c).Put(t.Context(), o, contentOf(onePart)))
 	m.locked(func() {
 		if want := "<Key>recordCount</Key><Value>3</Value>"; !strings.Contains(m.tags, want) {
 			t.Errorf("tags %s, want %s", m.tags, want)
@@ -198,7 +199,7 @@ func TestS3Tags(t *testing.T) {
 		t.Errorf("put without the right to tag: %v, want ErrNotTagged", err)
 	}
 	strict := m.open(t, c.With("s3.object.behavior.on.tagging.error", "fail"))
-	must(t, "put with its tags", strict.Put(t.Context(), object(10, 14), contentOf(onePart)))
+	assert.NoError(t, strict.Put(t.Context(), object(10, 14), contentOf(onePart)))
 	if got, want := m.header("PutObject", "X-Amz-Tagging"), "endOffset=14&recordCount=0&startOffset=10&team=a"; got != want {
 		t.Errorf("tags %s, want %s", got, want)
 	}
@@ -280,7 +281,7 @@ func TestConnectorWithAnOwnerHasOnlyItsOwnAWSCredentials(t *testing.T) {
 		wantError(t, name, err, "AWS credentials is not allowed")
 	}
 	_, err := s3Credentials(connect.Config{"aws.access.key.id": "own-id", "aws.secret.access.key": "own-secret"}, confined, nil)
-	must(t, "its own key", err)
+	assert.NoError(t, err)
 	_, err = s3Credentials(connect.Config{}, connect.Access{}, nil)
-	must(t, "the environment, without an owner", err)
+	assert.NoError(t, err)
 }

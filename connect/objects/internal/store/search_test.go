@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"gregor/internal/testing/assert"
 )
 
 func TestSearchFindsWhatMattersWithBoundedWork(t *testing.T) {
@@ -35,7 +37,7 @@ func TestSearchFindsWhatMattersWithBoundedWork(t *testing.T) {
 		for _, offset := range []int64{firsts[0] + 1, firsts[9999], firsts[20_000] - 1, firsts[20_000] + 1, firsts[objects-1] + 50*c.step} {
 			visits = 0
 			listing, err := s.around(offset)
-			must(t, "search", err)
+			assert.NoError(t, err)
 			next, _ := slices.BinarySearch(firsts, offset)
 			end, _ := slices.BinarySearch(firsts, listing.End)
 			for _, want := range firsts[max(next-1, 0):max(end, next)] {

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"gregor/connect"
+	"gregor/internal/testing/assert"
 )
 
 var (
@@ -27,13 +28,6 @@ func object(first, last int64) Object {
 
 func contentOf(text string) *io.SectionReader {
 	return io.NewSectionReader(strings.NewReader(text), 0, int64(len(text)))
-}
-
-func must(t *testing.T, action string, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatalf("%s: %v, want success", action, err)
-	}
 }
 
 func wantError(t *testing.T, action string, err error, part string) {
@@ -94,17 +88,17 @@ func wantMarks(t *testing.T, s Store, dir string, want ...string) {
 func checkRenamingStore(t *testing.T, earlier, later Store) {
 	t.Helper()
 	ctx := t.Context()
-	must(t, "claim", earlier.Claim(ctx, orders))
+	assert.NoError(t, earlier.Claim(ctx, orders))
 	wantListing(t, earlier, "")
 	wantMarks(t, earlier, "marks")
-	must(t, "put", earlier.Put(ctx, object(0, 4), contentOf("first")))
-	must(t, "mark", earlier.Mark(ctx, "marks", "a"))
-	must(t, "renew the mark", earlier.Mark(ctx, "marks", "a"))
+	assert.NoError(t, earlier.Put(ctx, object(0, 4), contentOf("first")))
+	assert.NoError(t, earlier.Mark(ctx, "marks", "a"))
+	assert.NoError(t, earlier.Mark(ctx, "marks", "a"))
 	wantMarks(t, later, "marks", "a")
 
-	must(t, "take over", later.Claim(ctx, orders))
+	assert.NoError(t, later.Claim(ctx, orders))
 	wantError(t, "put of the earlier owner", earlier.Put(ctx, object(5, 6), contentOf("late")), "another task has taken over")
-	must(t, "put of the later owner", later.Put(ctx, object(5, 9), contentOf("second")))
+	assert.NoError(t, later.Put(ctx, object(5, 9), contentOf("second")))
 	listed := wantListing(t, later, "0..4 5..9")
 	wantContent(t, later, listed[1], "second")
 	if last, err := later.LastOffset(ctx, listed[1]); err != nil || last != 9 {

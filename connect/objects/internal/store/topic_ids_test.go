@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gregor/connect"
+	"gregor/internal/testing/assert"
 )
 
 type taskWithTopicID struct {
@@ -26,7 +27,7 @@ func (taskWithTopicID) Log() *slog.Logger       { return slog.New(slog.DiscardHa
 func claimWithID(t *testing.T, target Store, id string) Store {
 	t.Helper()
 	s := ByTopicID(target, taskWithTopicID{id: id})
-	must(t, "claim with id "+id, s.Claim(t.Context(), orders))
+	assert.NoError(t, s.Claim(t.Context(), orders))
 	return s
 }
 
@@ -34,16 +35,16 @@ func TestTopicsOfOneNameAreKeptApart(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	target := openDirectory(t, root, "sink")
-	must(t, "put", claimWithID(t, target, "A").Put(t.Context(), object(0, 4), contentOf("old")))
+	assert.NoError(t, claimWithID(t, target, "A").Put(t.Context(), object(0, 4), contentOf("old")))
 	recreated := claimWithID(t, target, "B")
 	wantListing(t, recreated, "")
 	wantMarks(t, target, "_topic_ids/orders@B", "B")
-	must(t, "put", recreated.Put(t.Context(), object(0, 2), contentOf("new")))
+	assert.NoError(t, recreated.Put(t.Context(), object(0, 2), contentOf("new")))
 	wantFile(t, filepath.Join(root, "day=1", "orders+1+0000+0004.json"), "old")
 	wantFile(t, filepath.Join(root, "day=1", "orders@B+1+0000+0002.json"), "new")
 	wantListing(t, claimWithID(t, target, "A"), "0..4")
 
-	must(t, "expire the first topic's mark", os.RemoveAll(filepath.Join(root, "_topic_ids", "orders")))
+	assert.NoError(t, os.RemoveAll(filepath.Join(root, "_topic_ids", "orders")))
 	wantListing(t, claimWithID(t, target, "B"), "0..2")
 }
 
@@ -67,11 +68,11 @@ func TestMarkIsRenewedHourly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		target := &countedMarks{Store: openDirectory(t, t.TempDir(), "sink")}
 		s := claimWithID(t, target, "A")
-		must(t, "put", s.Put(t.Context(), object(0, 0), contentOf("x")))
+		assert.NoError(t, s.Put(t.Context(), object(0, 0), contentOf("x")))
 		target.count = 0
 		for i, want := range []int{0, 1, 1, 2} {
 			time.Sleep(40 * time.Minute)
-			must(t, "put", s.Put(t.Context(), object(int64(i+1), int64(i+1)), contentOf("x")))
+			assert.NoError(t, s.Put(t.Context(), object(int64(i+1), int64(i+1)), contentOf("x")))
 			if target.count != want {
 				t.Errorf("%d renewals after %d minutes, want %d", target.count, 40*(i+1), want)
 			}
@@ -85,7 +86,7 @@ func TestNothingIsWrittenWithoutAMark(t *testing.T) {
 	s := ByTopicID(target, taskWithTopicID{id: "A"})
 	wantError(t, "claim", s.Claim(t.Context(), orders), "disk full")
 	target.err = nil
-	must(t, "second claim", s.Claim(t.Context(), orders))
+	assert.NoError(t, s.Claim(t.Context(), orders))
 	target.err = errors.New("disk full")
 	wantError(t, "put", s.Put(t.Context(), object(0, 4), contentOf("x")), "disk full")
 	wantListing(t, s, "")

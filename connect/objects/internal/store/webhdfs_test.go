@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"gregor/connect"
+	"gregor/internal/testing/assert"
 )
 
 // mockHDFS is a NameNode and a DataNode that answer as Hadoop's WebHDFS documentation describes. mu is held during each request.
@@ -149,8 +150,8 @@ func openWeb(t *testing.T, authority string, reachable ...*httptest.Server) Stor
 	t.Helper()
 	c := connect.Config{"name": "sink", "hdfs.url": "webhdfs://" + authority + "/my lake", "topics.dir": "topics", "hdfs.user": "ann"}
 	s, err := OpenHDFS(reachingOnly(t, reachable...), c, testNaming)
-	must(t, "open", err)
-	t.Cleanup(func() { must(t, "close", s.Close()) })
+	assert.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, s.Close()) })
 	return s
 }
 
@@ -186,7 +187,7 @@ func TestWebHDFSFindsTheActiveNameNode(t *testing.T) {
 	active := serve(t, newMockHDFS())
 	inactive := down.Listener.Addr().String() + "," + standby.Listener.Addr().String()
 	s := openWeb(t, inactive+","+starting.Listener.Addr().String()+","+active.Listener.Addr().String(), standby, starting, active)
-	must(t, "mark", s.Mark(t.Context(), "marks", "a"))
+	assert.NoError(t, s.Mark(t.Context(), "marks", "a"))
 	wantMarks(t, s, "marks", "a")
 	wantError(t, "claim without an active NameNode", openWeb(t, inactive, standby).Claim(t.Context(), orders), "in state standby")
 }
@@ -218,7 +219,7 @@ func TestWebHDFSRefusals(t *testing.T) {
 			fmt.Fprint(w, c.body)
 		}))
 		s := openWeb(t, server.Listener.Addr().String(), server)
-		must(t, "claim", s.Claim(t.Context(), orders))
+		assert.NoError(t, s.Claim(t.Context(), orders))
 		wantError(t, fmt.Sprintf("put with status %d for %s", c.status, c.query), s.Put(t.Context(), object(0, 4), contentOf("x")), c.want)
 	}
 }
@@ -239,7 +240,7 @@ func TestWebHDFSListsOnlyAroundTheOffset(t *testing.T) {
 		}
 		m.mu.Unlock()
 		listing, err := s.List(t.Context(), orders, "day=1", objects-1)
-		must(t, "list", err)
+		assert.NoError(t, err)
 		m.mu.Lock()
 		if got := offsetsOf(listing.Objects); !strings.HasSuffix(got, "8998..8998 8999..8999") || m.listed > most {
 			t.Errorf("batches %t: …%s from %d names, want the last two objects from at most %d", batches, got[max(0, len(got)-40):], m.listed, most)

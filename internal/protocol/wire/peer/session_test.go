@@ -123,16 +123,15 @@ func TestCloseEndsLogin(t *testing.T) {
 	t.Parallel()
 	addr := serve(t, func(c net.Conn, _ int) { _, _ = readFrame(c); _, _ = readFrame(c) })
 	silent := make(chan struct{})
-	p := New(Config{Dial: dialLogin(&loginConn{silent: silent})}, func() (string, error) { return addr, nil })
+	p := New(Config{Dial: dialLogin(&loginConn{silent: silent}), Timeout: time.Hour}, func() (string, error) { return addr, nil })
 	done := make(chan error, 1)
 	go func() {
 		_, err := p.Do(t.Context(), Request{Key: 3})
 		done <- err
 	}()
 	<-silent
-	began := time.Now()
 	p.Close()
-	if err := <-done; err == nil || time.Since(began) > 5*time.Second {
-		t.Errorf("%v after %v", err, time.Since(began))
+	if err := <-done; err == nil {
+		t.Error("the request succeeds without a login, want an error")
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/testing/await"
 )
 
 func TestConnectorKeepsItsVersionOfBehaviour(t *testing.T) {
@@ -28,7 +30,7 @@ func TestConnectorKeepsItsVersionOfBehaviour(t *testing.T) {
 
 	// The first worker overwrites the evidence.
 	first := c.launch(config)
-	await(t, func() string { return strings.Join(c.records("connect-status"), "\n") }, `status-connector-old .*"version":"0.4.0"`)
+	await.Match(t, func() string { return strings.Join(c.records("connect-status"), "\n") }, `status-connector-old .*"version":"0.4.0"`)
 	first.stop()
 
 	a := c.launch(config)
@@ -36,7 +38,7 @@ func TestConnectorKeepsItsVersionOfBehaviour(t *testing.T) {
 	a.want(`PUT /connectors/old/config {`+properties+`}`, `^200`)
 	a.want("GET /connectors/old/config", `^200 {`+properties+`}$`)
 	a.want("GET /connectors/old/tasks", `"connector.class":"numbers","name"`)
-	await(t, func() string { return strings.Join(c.records("connect-configs"), "\n") }, `connector-old .*"behaviour":"0.2"`)
+	await.Match(t, func() string { return strings.Join(c.records("connect-configs"), "\n") }, `connector-old .*"behaviour":"0.2"`)
 
 	a.want(`PATCH /connectors/old/config {"value.converter.json.decimal.format":"NUMERIC"}`, `^400 .*no effect.*gregor.behaviour`)
 	a.want(`PATCH /connectors/old/config {"gregor.behaviour":"9"}`, `^400 .*one of`)

@@ -26,6 +26,7 @@ import (
 	"gregor/connect"
 	"gregor/connect/worker"
 	"gregor/internal/client/topics"
+	"gregor/internal/testing/await"
 )
 
 // numbers is a source whose tasks each count up to a limit that the test raises.
@@ -175,24 +176,12 @@ func (c *cluster) records(topic string) (all []string) {
 
 func (c *cluster) awaitCount(what string, count func() int64, want int64) {
 	c.t.Helper()
-	await(c.t, func() string { return fmt.Sprint(what, ": ", count()) }, fmt.Sprint(": ", want, "$"))
+	await.Match(c.t, func() string { return fmt.Sprint(what, ": ", count()) }, fmt.Sprint(": ", want, "$"))
 }
 
 func (c *cluster) awaitOutput(want int64) {
 	c.t.Helper()
 	c.awaitCount("records", func() int64 { return int64(len(c.records("out"))) }, want)
-}
-
-func await(t *testing.T, observe func() string, pattern string) {
-	t.Helper()
-	want := regexp.MustCompile(pattern)
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		if got := observe(); want.MatchString(got) {
-			return
-		} else if time.Now().After(deadline) {
-			t.Fatalf("%.2000s\ndoes not match %s", got, pattern)
-		}
-	}
 }
 
 // api is the REST API of a worker.
@@ -253,7 +242,7 @@ func (a api) want(request, pattern string) {
 
 func (a api) await(path, pattern string) {
 	a.t.Helper()
-	await(a.t, func() string { return a.call("GET " + path) }, pattern)
+	await.Match(a.t, func() string { return a.call("GET " + path) }, pattern)
 }
 
 // tasksOn matches a status with at least n running tasks on a worker.

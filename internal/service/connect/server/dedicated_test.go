@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/service/connect/server"
+	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
 	"gregor/internal/testing/process"
 )
@@ -59,7 +60,7 @@ func TestDedicatedProcessesShareAFlow(t *testing.T) {
 		d := c.dedicated(tasks, &log, "exactly.once.source.support=enabled")
 		d.Listener = map[string]string{"listeners": c.freeURL()}
 		stop = c.runDedicated(d)
-		await(t, log.String, d.Listener["listeners"])
+		await.Match(t, log.String, d.Listener["listeners"])
 		api{t: t, url: d.Listener["listeners"]}.await("/a%20b/c/health", `^200`)
 		return d.Listener["listeners"], stop
 	}
@@ -84,7 +85,7 @@ func TestDedicatedProcessExplainsWhyItCannotStart(t *testing.T) {
 	unreachable := c.dedicated(1, &log, "bootstrap.servers="+nowhere)
 	unreachable.Flows[0].Advice = "Advice"
 	c.runDedicated(unreachable)
-	await(t, log.String, `in cluster c: .*`+nowhere+`.*check that the cluster runs.*Advice`)
+	await.Match(t, log.String, `in cluster c: .*`+nowhere+`.*check that the cluster runs.*Advice`)
 
 	secured := brokertest.Start(t, brokertest.Secure())
 	trust := secured.Services().Settings().Broker().TLS("SASL_SSL").TrustStore.Certificates.Reveal()
@@ -111,7 +112,7 @@ func TestDedicatedFlowRunsWithoutItsInvalidConnector(t *testing.T) {
 
 	c.runDedicated(d)
 	c.awaitOutput(1)
-	await(t, log.String, `ERROR.*connector=bad.*Invalid value 0 for configuration tasks.max`)
+	await.Match(t, log.String, `ERROR.*connector=bad.*Invalid value 0 for configuration tasks.max`)
 	a := api{t: t, url: d.Listener["listeners"]}
 	a.await("/a%20b/c/health", `^500`)
 	a.await("/metrics", `gregor_mirror_invalid_connectors\{flow="a b->c"\} 1`)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/service/connect/store"
+	"gregor/internal/testing/await"
 )
 
 const status = "/connectors/n/status"
@@ -57,7 +58,7 @@ func TestExactlyOnceThroughRebalances(t *testing.T) {
 	for _, tasks := range []int{3, 2, 3} {
 		c.limit.Add(10)
 		second.want("PUT /connectors/n/config "+numbersConfig(tasks), `^20[01]`)
-		await(t, func() string { return strings.Join(c.records("connect-configs"), "\n") }, fmt.Sprintf(`tasks-fencing-n {"task-count":%d}(\nsession-key.*)?$`, tasks))
+		await.Match(t, func() string { return strings.Join(c.records("connect-configs"), "\n") }, fmt.Sprintf(`tasks-fencing-n {"task-count":%d}(\nsession-key.*)?$`, tasks))
 	}
 	first.stop()
 	c.limit.Add(10)
@@ -104,7 +105,7 @@ func TestRemovedMemberStartsAnew(t *testing.T) {
 	a.want("PUT /connectors/n/config "+numbersConfig(1), `^201`)
 	c.awaitCount("open tasks", c.open.Load, 1)
 	c.broker.Fail(kmsg.Heartbeat, kerr.UnknownMemberID, 1)
-	await(t, func() string { return fmt.Sprint("opened again: ", c.opened.Load() > 1) }, "true")
+	await.Match(t, func() string { return fmt.Sprint("opened again: ", c.opened.Load() > 1) }, "true")
 	a.await(status, tasksOn(a, 1))
 }
 
@@ -145,9 +146,9 @@ func TestOverwrittenStatusIsRestored(t *testing.T) {
 		t.Fatal(err)
 	}
 	topic := func() string { return strings.Join(c.records("connect-status"), ";") + ";" }
-	await(t, topic, `former.*status-task-n-0 {"state":"RUNNING"`)
+	await.Match(t, topic, `former.*status-task-n-0 {"state":"RUNNING"`)
 	a.want("DELETE /connectors/n", `^204$`)
-	await(t, topic, `status-task-n-0 ;`)
+	await.Match(t, topic, `status-task-n-0 ;`)
 }
 
 func TestSecondWorkerWithOneAddressStandsBy(t *testing.T) {
@@ -192,5 +193,5 @@ func TestConcurrentChanges(t *testing.T) {
 		workers[0].await("/connectors?expand=status", tasksOn(a, 6))
 	}
 	c.awaitCount("open tasks", c.open.Load, 12)
-	await(t, func() string { return strings.Join(c.records("connect-configs"), " ") }, `(session-key.*){2}`)
+	await.Match(t, func() string { return strings.Join(c.records("connect-configs"), " ") }, `(session-key.*){2}`)
 }

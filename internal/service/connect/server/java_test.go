@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +20,7 @@ import (
 
 	"gregor/internal/service/connect/store"
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/await"
 )
 
 const (
@@ -36,10 +38,17 @@ func javaConfig(pairs ...string) string {
 	return string(assert.Must(json.Marshal(config)))
 }
 
-// eventually repeats a request until its response matches.
+// eventually repeats a request until its response matches. It ends after a creation, which can succeed only once.
 func (a api) eventually(request, pattern string) {
 	a.t.Helper()
-	await(a.t, func() string { return a.call(request) }, pattern)
+	var response string
+	await.Match(a.t, func() string {
+		response = a.call(request)
+		return response
+	}, "^201|"+pattern)
+	if !regexp.MustCompile(pattern).MatchString(response) {
+		a.t.Fatalf("%s: %.2000s, want %s", request, response, pattern)
+	}
 }
 
 type childFacts struct {
@@ -55,7 +64,7 @@ func (a api) child() (facts childFacts) {
 
 func (c *cluster) awaitRecord(topic, pattern string) {
 	c.t.Helper()
-	await(c.t, func() string { return strings.Join(c.records(topic), "\n") }, pattern)
+	await.Match(c.t, func() string { return strings.Join(c.records(topic), "\n") }, pattern)
 }
 
 func (c *cluster) put(topic string, r store.Record) {

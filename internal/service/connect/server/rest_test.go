@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"gregor/internal/testing/await"
 )
 
 // TestCallsOfTools replays the requests of kcctl (KafkaConnectApi.java) and of Strimzi's operator
@@ -87,7 +89,7 @@ func changeOffsets(c *cluster, a api) {
 	a.await("/connectors/n/topics", `^200 {"n":{"topics":\["out"\]}}$`)
 	a.want("PUT /connectors/n/topics/reset", `^202$`)
 	a.want("GET /connectors/n/topics", `"topics":\[\]`)
-	await(c.t, func() string { c.limit.Add(1); return a.call("GET /connectors/n/topics") }, `"out"`)
+	await.Match(c.t, func() string { c.limit.Add(1); return a.call("GET /connectors/n/topics") }, `"out"`)
 
 	a.want("PUT /connectors/n/stop", `^204$`)
 	a.want("DELETE /connectors/n/offsets", `^200 .*reset successfully`)

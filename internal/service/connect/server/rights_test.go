@@ -21,6 +21,7 @@ import (
 	"gregor/connect/file"
 	"gregor/internal/service"
 	"gregor/internal/service/connect/server"
+	"gregor/internal/testing/await"
 )
 
 // securedServer has the topics pay and secret with their names as records, and the user team, who may have the
@@ -112,7 +113,7 @@ func (s *securedServer) read(name string) string {
 
 func (s *securedServer) awaitFile(name, pattern string) {
 	s.t.Helper()
-	await(s.t, func() string { return s.read(name) }, pattern)
+	await.Match(s.t, func() string { return s.read(name) }, pattern)
 }
 
 func TestConnectorActsAsItsOwner(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"gregor/connect/worker"
 	"gregor/internal/service"
 	"gregor/internal/service/connect/server"
+	"gregor/internal/testing/await"
 )
 
 // startBeside starts a worker in a broker's process.
@@ -84,7 +85,7 @@ func TestLoginsAndACLs(t *testing.T) {
 		a.want(request, `^401`)
 		operator.want(request, `^400 .*missing required signature`)
 		a.with(signed("HmacSHA1")).want(request, `^400 .*algorithm`)
-		await(t, func() string { return a.with(signed("HmacSHA256")).call(request) }, `^403 .*invalid signature`)
+		await.Match(t, func() string { return a.with(signed("HmacSHA256")).call(request) }, `^403 .*invalid signature`)
 	}
 	a.with(signed("HmacSHA256")).want("GET /connectors/n/tasks", `^401`)
 }

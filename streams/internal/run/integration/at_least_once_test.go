@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/testing/await"
 	"gregor/streams"
 )
 
@@ -173,11 +174,11 @@ func TestZombieDoesNotOverwriteState(t *testing.T) {
 		f.awaitCommitted("in")
 		time.Sleep(100 * time.Millisecond) // an eviction, unlike a timeout, may take less than a heartbeat interval
 		release()
-		f.eventually("the zombie to hold its writes back", func() bool {
+		await.True(f, "the zombie to hold its writes back", func() bool {
 			return strings.Contains(f.log.String(), "waiting for a heartbeat before writing") || zombie.Status().Rollbacks > 0
 		})
 		zombie.deaf.Store(false)
-		f.eventually("the rollback", func() bool { return zombie.Status().Rollbacks > 0 })
+		await.True(f, "the rollback", func() bool { return zombie.Status().Rollbacks > 0 })
 		f.send("in", "k=")
 		var last uint64
 		f.read("app-counts-changelog", func(r *kgo.Record) bool {

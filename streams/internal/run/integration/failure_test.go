@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/testing/await"
 	"gregor/streams"
 )
 
@@ -41,7 +42,7 @@ func TestStartRefuses(t *testing.T) {
 	file := filepath.Join(dir, "file")
 	f.check(os.WriteFile(file, nil, 0o600))
 	refuses(copying(), streams.Config{Dir: file}, "cannot use the state directory")
-	f.eventually("the refusal of a missing sink", func() bool { // on a slow machine, connecting may time out first
+	await.True(f, "the refusal of a missing sink", func() bool { // on a slow machine, connecting may time out first
 		_, err := f.tryStart(copying(), streams.Config{DeadLetter: "absent", Timeout: 200 * time.Millisecond})
 		return err != nil && strings.Contains(err.Error(), `Config.DeadLetter: topic "absent" does not exist`)
 	})
@@ -99,7 +100,7 @@ func TestFailedCommitsDoubleNothing(t *testing.T) {
 			before := in.Status().Rollbacks
 			f.broker.Fail(key, err, 1)
 			f.sendWords()
-			f.eventually("the rollback", func() bool { return in.Status().Rollbacks > before })
+			await.True(f, "the rollback", func() bool { return in.Status().Rollbacks > before })
 		}
 		f.broker.Fail(kmsg.TxnOffsetCommit, kerr.IllegalGeneration, 2)
 		f.broker.Drop(kmsg.EndTxn, 1)
@@ -125,17 +126,17 @@ func TestTransactionTimesOutInASlowFunction(t *testing.T) {
 			ExactlyOnce: true, Classic: classic, CommitEvery: time.Hour,
 			Kafka: []kgo.Opt{kgo.TransactionTimeout(300 * time.Millisecond)},
 		})
-		f.eventually("the open transaction", func() bool {
+		await.True(f, "the open transaction", func() bool {
 			ends, _ := f.admin.ListEndOffsets(f.Context(), "out")
 			return ends["out"][0].Offset > 0
 		})
 		f.send("in", "k=slow last")
-		f.eventually("the abort", func() bool {
+		await.True(f, "the abort", func() bool {
 			stable, _ := f.admin.ListCommittedOffsets(f.Context(), "out")
 			return stable["out"][0].Offset > 0
 		})
 		release()
-		f.eventually("the rollback", func() bool { return in.Status().Rollbacks > 0 })
+		await.True(f, "the rollback", func() bool { return in.Status().Rollbacks > 0 })
 		in.kill()
 		f.start(t, streams.Config{ExactlyOnce: true, Classic: classic, Dir: in.config.Dir})
 		f.expectValues("out", "first", "slow", "last")
@@ -221,7 +222,7 @@ func TestBrokerStaysAway(t *testing.T) {
 	f := newFixture(t)
 	var in *instance
 	c := streams.Config{Dir: t.TempDir(), Timeout: 300 * time.Millisecond}
-	f.eventually("a start within the timeout", func() bool {
+	await.True(f, "a start within the timeout", func() bool {
 		var err error
 		in, err = f.tryStart(copying(), c)
 		return err == nil && in.Ready(t.Context()) == nil

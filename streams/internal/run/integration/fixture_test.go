@@ -26,6 +26,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/brokertest"
+	"gregor/internal/testing/await"
 	"gregor/streams"
 )
 
@@ -108,18 +109,9 @@ func (f *fixture) expectError(err error, parts ...string) {
 	}
 }
 
-func (f *fixture) eventually(what string, ok func() bool) {
-	f.Helper()
-	for start := time.Now(); !ok(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(start) > patience {
-			f.Fatal("timed out waiting for", what)
-		}
-	}
-}
-
 func (f *fixture) awaitLog(text string) {
 	f.Helper()
-	f.eventually(text, func() bool { return strings.Contains(f.log.String(), text) })
+	await.True(f, text, func() bool { return strings.Contains(f.log.String(), text) })
 }
 
 func (f *fixture) connect(options ...kgo.Opt) *kgo.Client {
@@ -248,7 +240,7 @@ func (c instanceConn) Write(request []byte) (int, error) {
 func (f *fixture) awaitHeartbeats(in *instance) {
 	f.Helper()
 	enough := in.groupRequests.Load() + 4
-	f.eventually("several heartbeats", func() bool { return in.groupRequests.Load() >= enough })
+	await.True(f, "several heartbeats", func() bool { return in.groupRequests.Load() >= enough })
 }
 
 // evict removes an instance from its streams group, as the end of its session would.
@@ -290,7 +282,7 @@ func (in *instance) total(state string) (n int, sum streams.TaskStatus) {
 
 func (f *fixture) awaitTasks(in *instance, state string, want int) {
 	f.Helper()
-	f.eventually(fmt.Sprint(want, " tasks in state ", state), func() bool {
+	await.True(f, fmt.Sprint(want, " tasks in state ", state), func() bool {
 		n, _ := in.total(state)
 		return n == want
 	})
@@ -348,7 +340,7 @@ func (f *fixture) expectCounts(exact bool) {
 
 func (f *fixture) awaitCommitted(topic string) {
 	f.Helper()
-	f.eventually("commits in "+topic, func() bool {
+	await.True(f, "commits in "+topic, func() bool {
 		ends, listErr := f.admin.ListEndOffsets(f.Context(), topic)
 		committed, fetchErr := f.admin.FetchOffsets(f.Context(), "app")
 		done := errors.Join(listErr, fetchErr, ends.Error()) == nil && len(ends[topic]) > 0
@@ -361,7 +353,7 @@ func (f *fixture) awaitCommitted(topic string) {
 
 func (f *fixture) awaitView(v streams.View[string, int64]) {
 	f.Helper()
-	f.eventually("the view", func() bool {
+	await.True(f, "the view", func() bool {
 		got := map[string]int64{}
 		for r, err := range v.All(f.Context()) {
 			if n, _, _ := v.Get(f.Context(), r.Key); err != nil || n != r.Value {

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/testing/await"
 	"gregor/streams"
 )
 
@@ -78,7 +79,7 @@ func TestInstancesJoinAndLeave(t *testing.T) {
 		round := 0
 		for began := time.Now(); round < 4 || time.Since(began) < length; round++ {
 			i := random.IntN(size)
-			f.eventually("a share of the tasks", func() bool {
+			await.True(f, "a share of the tasks", func() bool {
 				n, _ := all[i].total("running")
 				return n > 0
 			})
@@ -120,7 +121,7 @@ func TestBusyTaskIsNotHandedOver(t *testing.T) {
 		release := sync.OnceFunc(hold.Unlock)
 		defer release()
 		f.sendWords()
-		f.eventually("both workers", func() bool { return len(entered) == 2 })
+		await.True(f, "both workers", func() bool { return len(entered) == 2 })
 		second := start()
 		f.check(second.Ready(f.Context()))
 		f.awaitHeartbeats(first)
@@ -157,7 +158,7 @@ func TestZombieCannotCommit(t *testing.T) {
 	start(func(_, _ string) {})
 	f.expectValues("out", "1")
 	release()
-	f.eventually("the rollback", func() bool { return zombie.Status().Rollbacks > 0 })
+	await.True(f, "the rollback", func() bool { return zombie.Status().Rollbacks > 0 })
 	zombie.deaf.Store(false)
 	f.send("in", "k=2")
 	f.expectValues("out", "1", "2")
@@ -183,7 +184,7 @@ func TestGroupLearnsTheOperators(t *testing.T) {
 	f := newFixture(t)
 	f.start(copying(), streams.Config{})
 	client := f.connect(kgo.MaxVersions(nil))
-	f.eventually("the description", func() bool {
+	await.True(f, "the description", func() bool {
 		req := kmsg.StreamsGroupDescribeRequest{Groups: []string{"app"}, IncludeTopologyDescription: true}
 		resp, err := req.RequestWith(t.Context(), client.SeedBrokers()[0])
 		if err != nil || resp.Groups[0].TopologyDescription == nil {
@@ -269,7 +270,7 @@ func TestPausedInstanceKeepsItsTasksAndProcessesNothing(t *testing.T) {
 	f.awaitTasks(in, "running", 4)
 	in.Pause()
 	f.send("in", "k=a")
-	f.eventually("the lag", func() bool {
+	await.True(f, "the lag", func() bool {
 		return slices.ContainsFunc(in.Status().Tasks, func(t streams.TaskStatus) bool { return t.Lag == 1 })
 	})
 	if n, sum := in.total("running"); n != 4 || sum.Processed != 0 || !in.Status().Paused {

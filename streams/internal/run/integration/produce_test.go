@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/testing/await"
 	"gregor/streams"
 )
 
@@ -45,7 +46,7 @@ func TestTransactionsOfKafka3(t *testing.T) {
 	}
 	_, err := downgrade.RequestWith(f.Context(), f.client)
 	f.check(err)
-	f.eventually("the downgrade", func() bool {
+	await.True(f, "the downgrade", func() bool {
 		req := kmsg.ApiVersionsRequest{ClientSoftwareName: "test", ClientSoftwareVersion: "1"}
 		resp, err := req.RequestWith(f.Context(), f.client)
 		f.check(err)

@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
+	"gregor/internal/testing/await"
 	"gregor/streams"
 )
 
@@ -87,7 +88,7 @@ func TestHTTP(t *testing.T) {
 	mux.Handle("/foreign", streams.Query(in.App, streams.KeyValue[string, string]("foreign")))
 	mux.Handle("/", in.Handler())
 	f.send("in", "a=xxx", "b=yyy", "c=z")
-	f.eventually("the counts", func() bool {
+	await.True(f, "the counts", func() bool {
 		long, _, _ := view.Get(t.Context(), 3)
 		short, _, _ := view.Get(t.Context(), 1)
 		n, sum := in.total("running")
@@ -149,7 +150,7 @@ func TestConcurrentQueriesShareNoVariable(t *testing.T) {
 	}
 	f.send("in", pairs...)
 	all := view.All(t.Context())
-	f.eventually("all entries", func() bool {
+	await.True(f, "all entries", func() bool {
 		n := 0
 		for range all {
 			n++
@@ -196,7 +197,7 @@ func TestGlobalTable(t *testing.T) {
 	view := start(true)
 	f.expectValues("out", "Ada")
 	f.send("names", "=Grace")
-	f.eventually("the update", func() bool {
+	await.True(f, "the update", func() bool {
 		name, _, _ := view.Get(t.Context(), "")
 		return name == "Grace"
 	})
@@ -225,7 +226,7 @@ func TestRangesAndWindowsAcrossInstances(t *testing.T) {
 	f.send("in", "a=0", "b=-20", "b=-10", "b=0", "c=1", "d=2", "e=3")
 	for _, in := range []*instance{a, b} {
 		keys, windows := streams.Query(in.App, all), streams.Query(in.App, minutes)
-		f.eventually("the ranges", func() bool {
+		await.True(f, "the ranges", func() bool {
 			var got []string
 			for r := range keys.Range(t.Context(), "b", "d") {
 				got = append(got, r.Key+r.Value)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/testing/await"
 	"gregor/streams"
 )
 
@@ -69,7 +70,7 @@ func TestRefusedResultsObeyThePolicy(t *testing.T) {
 		in := f.start(topology, c)
 		f.expectValues("small", good...)
 		f.expectLetters("dead", "k=888@2", "k=999@0", "k=@1")
-		f.eventually("the count of dead letters", func() bool {
+		await.True(f, "the count of dead letters", func() bool {
 			return slices.ContainsFunc(in.Status().Tasks, func(t streams.TaskStatus) bool { return t.DeadLetters == 3 })
 		})
 		if n := in.Status().Rollbacks; n > 0 {

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/client"
 	"gregor/internal/client/streamsapp"
+	"gregor/internal/testing/await"
 	"gregor/streams"
 )
 
@@ -29,7 +30,7 @@ func TestStartsAfterAResetOfSomeInputs(t *testing.T) {
 	internal := []string{"app-s-changelog", "app-p-repartition", "app-last-changelog"}
 	f.check(streamsapp.Rewind(t.Context(), f.admin, "app", map[client.TopicPartition]int64{{Topic: "one"}: 0}, internal))
 	after := f.start(topology, c)
-	f.eventually("the first commit", func() bool {
+	await.True(f, "the first commit", func() bool {
 		if after.Status().State == "stopped" {
 			t.Fatal(after.Wait())
 		}

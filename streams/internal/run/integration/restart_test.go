@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/testing/await"
 	"gregor/streams"
 )
 
@@ -46,7 +47,7 @@ func TestKillInOpenTransaction(t *testing.T) {
 		f.send("app-counts-repartition", "w0=w0") // changes a store within the transaction
 		f.words["w0"]++
 		f.sendWords()
-		f.eventually("processing", func() bool {
+		await.True(f, "processing", func() bool {
 			_, sum := in.total("running")
 			return sum.Processed > distinctWords
 		})
@@ -99,7 +100,7 @@ func TestStateOlderThanTombstonesIsDiscarded(t *testing.T) {
 func TestRepartitionTopicIsPurged(t *testing.T) {
 	f := newFixture(t)
 	f.sendWords()
-	f.eventually("the purge", func() bool { // a stop gives it only two seconds
+	await.True(f, "the purge", func() bool { // a stop gives it only two seconds
 		in := f.countWords(streams.Config{CacheBytes: 1}) // commits after every step
 		f.sendWords()
 		f.expectCounts(true)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/testing/await"
 	"gregor/streams"
 )
 
@@ -89,7 +90,7 @@ func TestCopiedStateDirectoryGetsANewIdentity(t *testing.T) {
 		copied := f.countWords(c)
 
 		// Instances that rejoin at the same moment do not see each other, and notice only when a later write is fenced.
-		f.eventually("a new identity", func() bool {
+		await.True(f, "a new identity", func() bool {
 			f.sendWords()
 			return strings.Contains(f.log.String(), "its state directory is a copy")
 		})

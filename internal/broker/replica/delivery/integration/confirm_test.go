@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/brokertest"
+	"gregor/internal/testing/await"
 )
 
 func TestSuspendedLeaderDeliversNothingThatWasAccepted(t *testing.T) {
@@ -32,7 +33,7 @@ func TestSuspendedLeaderDeliversNothingThatWasAccepted(t *testing.T) {
 		}
 	}
 	var successor *member
-	r.until("another broker delivers the remaining records", func() bool {
+	await.True(r, "another broker delivers the remaining records", func() bool {
 		others[0], others[1] = others[1], others[0]
 		there := &rig{TB: t, ctx: r.ctx, id: r.id, broker: others[0], client: plainClients(t, others[0].Addr())}
 		successor = there.member("successor")

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker/brokertest"
+	"gregor/internal/testing/await"
 )
 
 // consume runs n share consumers until the test ends.
@@ -65,10 +66,10 @@ func TestConsumersInACluster(t *testing.T) {
 		}
 		return kgo.AckAccept
 	})
-	r.until("some records are finished", func() bool { return count.Load() > 0 })
+	await.True(r, "some records are finished", func() bool { return count.Load() > 0 })
 	c.Leader(topic, 0).Kill()
 	r.produce(all[records/2:]...)
-	r.until("all records are finished", func() bool { return count.Load() == records })
+	await.True(r, "all records are finished", func() bool { return count.Load() == records })
 	letters := r.letters(records / 100)
 	for i := 0; i < records; i += 100 {
 		r.equal(letters[fmt.Sprintf("%d/%d", all[i].Partition, all[i].Offset)]["content"], fmt.Sprintf("%d+100", i))

@@ -15,6 +15,7 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/protocol/shareheader"
+	"gregor/internal/testing/await"
 )
 
 func TestAcknowledgementsSurviveAPowerCut(t *testing.T) {
@@ -136,7 +137,7 @@ func TestStartOffsets(t *testing.T) {
 	r.configure("share.auto.offset.reset=latest")
 	r.initialize(5, -1)
 	e := r.member("e")
-	r.until("a new record is delivered", func() bool {
+	await.True(r, "a new record is delivered", func() bool {
 		r.append(1)
 		got, _ := e.fetch(noWait)
 		return got != ""

@@ -13,6 +13,7 @@ import (
 
 	"gregor/broker/brokertest"
 	"gregor/internal/protocol/shareheader"
+	"gregor/internal/testing/await"
 )
 
 const (
@@ -26,7 +27,7 @@ const (
 func (r *rig) letters(n int) map[string]map[string]string {
 	r.Helper()
 	cl, found := r.client(kgo.ConsumeTopics(letterTopic)), map[string]map[string]string{}
-	r.until("the dead-letter records are there", func() bool {
+	await.True(r, "the dead-letter records are there", func() bool {
 		for _, record := range cl.PollFetches(r.ctx).Records() {
 			l := map[string]string{"content": fmt.Sprintf("%s+%d", record.Key, len(record.Value))}
 			for _, h := range record.Headers {
@@ -53,7 +54,7 @@ func (l *logBuffer) Write(b []byte) (int, error) {
 
 func (l *logBuffer) await(r *rig, text string) {
 	r.Helper()
-	r.until("the log has "+text, func() bool {
+	await.True(r, "the log has "+text, func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		return strings.Contains(l.text.String(), text)

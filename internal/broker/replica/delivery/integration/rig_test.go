@@ -23,6 +23,7 @@ import (
 	"gregor/broker/brokertest"
 	"gregor/internal/broker/replica/inflight"
 	"gregor/internal/protocol/batch"
+	"gregor/internal/testing/await"
 )
 
 const (
@@ -76,7 +77,7 @@ func newRig(t testing.TB, b *brokertest.Broker, client func(...kgo.Opt) *kgo.Cli
 	t.Cleanup(cancel)
 	r := &rig{TB: t, ctx: ctx, broker: b, client: client, cl: client(kgo.ManualFlushing(), kgo.MaxBufferedRecords(1<<30))}
 	r.admin = kadm.NewClient(r.cl)
-	r.until("the topic exists", func() bool {
+	await.True(r, "the topic exists", func() bool {
 		topics, _ := r.admin.ListTopics(ctx, topic)
 		r.id = topics[topic].ID
 		return r.id != [16]byte{}
@@ -113,19 +114,9 @@ func (r *rig) equal(got any, want string) {
 	}
 }
 
-func (r *rig) until(what string, holds func() bool) {
-	r.Helper()
-	for !holds() {
-		if r.ctx.Err() != nil {
-			r.Fatalf("waited in vain until %s", what)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-}
-
 // initialize sets the state of partition 0, as the group coordinator does.
 func (r *rig) initialize(stateEpoch int32, start int64) {
-	r.until("the state is initialized", func() bool {
+	await.True(r, "the state is initialized", func() bool {
 		resp, err := (&kmsg.InitializeShareGroupStateRequest{GroupID: group, Topics: []kmsg.InitializeShareGroupStateRequestTopic{{
 			TopicID: r.id, Partitions: []kmsg.InitializeShareGroupStateRequestTopicPartition{{StateEpoch: stateEpoch, StartOffset: start}},
 		}}}).RequestWith(r.ctx, r.cl.Broker(int(r.coordinator())))
@@ -135,7 +126,7 @@ func (r *rig) initialize(stateEpoch int32, start int64) {
 
 func (r *rig) coordinator() (node int32) {
 	key := group + ":" + base64.RawURLEncoding.EncodeToString(r.id[:]) + ":0"
-	r.until("there is a share coordinator", func() bool {
+	await.True(r, "there is a share coordinator", func() bool {
 		resp, err := (&kmsg.FindCoordinatorRequest{CoordinatorType: 2, CoordinatorKeys: []string{key}}).RequestWith(r.ctx, r.cl)
 		if err != nil {
 			return false
@@ -154,7 +145,7 @@ func (r *rig) configure(configs ...string) {
 		name, value, _ := strings.Cut(kv, "=")
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
 	}
-	r.until("the configs are set", func() bool {
+	await.True(r, "the configs are set", func() bool {
 		resp, err := (&kmsg.IncrementalAlterConfigsRequest{
 			Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource},
 		}).RequestWith(r.ctx, r.cl.Broker(int(r.broker.ID())))
@@ -290,7 +281,7 @@ func (m *member) getsAfter(want string, action func(), edits ...edit) {
 		got, err := m.fetch(edits...)
 		result <- fmt.Sprint(got, err)
 	}()
-	m.until("the fetch waits for records or for the disk", func() bool {
+	await.True(m, "the fetch waits for records or for the disk", func() bool {
 		return m.isRaised("gregor_share_waiting_fetches") || m.isRaised("gregor_storage_disk_full")
 	})
 	action()
