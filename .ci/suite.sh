@@ -35,6 +35,12 @@ run_tests() { go run ./internal/testing/report run "$suite" "$results/times.tsv"
 # go_test is go test with both.
 go_test() { run_tests go test -json "$@"; }
 
+# covered_packages prints the packages of .ci/covered.txt.
+covered_packages() { sed -n 's#^[a-z]#./&#p' .ci/covered.txt; }
+
+# unit_profile is where the suite unit leaves their coverage if SHARED_COVERAGE is set, as in .ci/run all.
+unit_profile=$results/unit-coverage.out
+
 # compile_tests compiles packages with their tests, and links nothing.
 compile_tests() { go list -deps -test -export "$@" >/dev/null; }
 
