@@ -28,6 +28,8 @@ var causes = map[string]error{
 	"LeaseIdMissing":                      objstore.ErrLocked,
 	"SnapshotsPresent":                    objstore.ErrLocked,
 	"BlobUsesCustomerSpecifiedEncryption": objstore.ErrEncryptionKey,
+	"UnsupportedHeader":                   objstore.ErrUnsupported,
+	"UnsupportedQueryParameter":           objstore.ErrUnsupported,
 	"OperationTimedOut":                   objstore.ErrBusy,
 }
 
@@ -41,8 +43,29 @@ func (s *store) explain(action, key string, err error) error {
 	return fmt.Errorf("%s %s: %w", action, s.URL(key), err)
 }
 
+// errorBody is the part of Azure's answer that may be shown.
+type errorBody struct {
+	Message, AuthenticationErrorDetail string
+	HeaderName, HeaderValue            string
+	QueryParameterName                 string
+}
+
+// refusedPart names what a message such as "One of the HTTP headers is not supported" is about. Values may be secrets,
+// except for the version of the protocol, which an emulator or Azure Stack may not know yet.
+func (b errorBody) refusedPart() string {
+	switch {
+	case strings.EqualFold(b.HeaderName, "x-ms-version") && b.HeaderValue != "":
+		return " Header: " + b.HeaderName + ": " + b.HeaderValue
+	case b.HeaderName != "":
+		return " Header: " + b.HeaderName
+	case b.QueryParameterName != "":
+		return " Query parameter: " + b.QueryParameterName
+	}
+	return ""
+}
+
 func refusal(response *azcore.ResponseError) error {
-	var body struct{ Message, AuthenticationErrorDetail string }
+	var body errorBody
 	content, _ := runtime.Payload(response.RawResponse) // Without a body, the status and the code remain.
 	_ = xml.Unmarshal(content, &body)
 	message, _, _ := strings.Cut(body.Message, "\nRequestId:")
@@ -53,6 +76,8 @@ func refusal(response *azcore.ResponseError) error {
 	if wrongClock || strings.HasPrefix(detail, "Signature not valid in the specified") || strings.HasPrefix(detail, "Signed expiry time") {
 		message = detail
 	}
+
+	message += body.refusedPart()
 
 	cause := causes[response.ErrorCode]
 	switch {

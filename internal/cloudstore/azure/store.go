@@ -122,12 +122,7 @@ func (s *store) Get(ctx context.Context, key string, offset, n int64) (io.ReadCl
 // Copy passes the content through the broker. Azure's Copy Blob is not atomic, and its synchronous copies do not accept an
 // account key for the source.
 func (s *store) Copy(ctx context.Context, from, to string) error {
-	content, err := s.Get(ctx, from, 0, -1)
-	if err != nil {
-		return err
-	}
-	defer content.Close()
-	return s.Put(ctx, to, content)
+	return storehttp.CopyThrough(ctx, s, from, to)
 }
 
 func (s *store) Delete(ctx context.Context, key string) error {

@@ -175,3 +175,18 @@ func TestIdentitiesOfTheEnvironment(t *testing.T) {
 		assert.Equal(t, "tunnels for the configuration, the token and the blob", network.Tunnels.Load(), 3)
 	}
 }
+
+func TestRefusedHeaderIsNamed(t *testing.T) {
+	for part, want := range map[string]string{
+		"<HeaderName>x-ms-version</HeaderName><HeaderValue>2099-01-01</HeaderValue>":                     "Header: x-ms-version: 2099-01-01",
+		"<HeaderName>x-ms-encryption-key</HeaderName><HeaderValue>hunter2</HeaderValue>":                 "Header: x-ms-encryption-key",
+		"<QueryParameterName>sig</QueryParameterName><QueryParameterValue>hunter2</QueryParameterValue>": "Query parameter: sig",
+	} {
+		s := storeAt(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("x-ms-error-code", "InvalidHeaderValue")
+			w.WriteHeader(http.StatusBadRequest)
+			fmt.Fprintf(w, "<Error><Message>Why.\nRequestId:1</Message>%s</Error>", part)
+		})
+		assert.Result(t, part, "", s.Put(t.Context(), "k", strings.NewReader("x")), "error: (400 InvalidHeaderValue: Why. "+want+")")
+	}
+}

@@ -3,9 +3,13 @@
 package s3
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
+	"sync"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
@@ -13,48 +17,127 @@ import (
 	"gregor/internal/config"
 )
 
-// brokerCredentials asks a metadata service only if a setting says so.
 func brokerCredentials(c config.ObjectStore, transport *http.Transport) (*credentials.Credentials, error) {
 	if c.AccessKey != "" {
 		return credentials.NewStaticV4(c.AccessKey, c.SecretKey.Reveal(), c.SessionToken.Reveal()), nil
 	}
-	if c.Role {
-		return RoleCredentials(transport), nil
+
+	machine := machineNever
+	switch {
+	case c.Role:
+		machine = machineFirst
+	case c.RoleAsLastResort:
+		machine = machineLast
 	}
-	if inherited, ok := InheritedCredentials(); ok {
-		return inherited, nil
+
+	found, err := storeCredentials(machine, c.Region, transport)
+	if errors.Is(err, ErrNoKeys) {
+		return nil, fmt.Errorf("no credentials for S3 in %s, in AWS_ACCESS_KEY_ID or in ~/.aws/credentials; "+
+			"for the role of an instance, a container or a service account, set %s=true", c.Setting("aws.access.key.id"), c.Setting("aws.role"))
 	}
-	if c.RoleAsLastResort {
-		return RoleCredentials(transport), nil
-	}
-	return nil, fmt.Errorf("no credentials for S3 in %s, in AWS_ACCESS_KEY_ID or in ~/.aws/credentials; "+
-		"for the role of an instance, a container or a service account, set %s=true", c.Setting("aws.access.key.id"), c.Setting("aws.role"))
+	return found, err
 }
 
-// InheritedCredentials returns those of the environment or of ~/.aws/credentials, if there are any.
-func InheritedCredentials() (*credentials.Credentials, bool) {
-	chain := credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}})
-	found, err := chain.GetWithContext(nil)
-	return chain, err == nil && found.AccessKeyID != ""
+// InheritedCredentials returns those of the environment or of a profile, or ErrNoKeys. With useRole, they are those of the
+// service account, container or instance instead. transport is that of the store, and must have a DialContext.
+// It sends no request.
+func InheritedCredentials(useRole bool, region string, transport *http.Transport) (*credentials.Credentials, error) {
+	if useRole {
+		return storeCredentials(machineFirst, region, transport)
+	}
+	return storeCredentials(machineNever, region, transport)
 }
 
-// RoleCredentials returns those of the service account, container or instance. transport is that of the store, and must have
-// a DialContext.
-func RoleCredentials(transport *http.Transport) *credentials.Credentials {
-	provider := &credentials.IAM{Client: storehttp.CredentialsClient(transport)}
+func storeCredentials(machine machineUse, region string, transport *http.Transport) (*credentials.Credentials, error) {
+	from, err := findSource(context.Background(), machine)
+	if err != nil {
+		return nil, err
+	}
+
+	client := sync.OnceValue(func() *http.Client { return storehttp.CredentialsClient(transport) })
+	return credentials.New(&renewing{chain: chain{from: from, machine: machine, region: region, client: client}}), nil
+}
+
+func findSource(ctx context.Context, machine machineUse) (source, error) {
+	p := readProfile(ctx, "")
+	defer p.close()
+	return choose(offers{environmentKeys().AccessKeyID != "", p.profileFacts}, machine)
+}
+
+// environmentKeys has no id unless both the id and the secret are set.
+func environmentKeys() credentials.Value {
+	keys, err := new(credentials.EnvAWS).RetrieveWithCredContext(nil)
+	if err != nil || keys.SecretAccessKey == "" {
+		return credentials.Value{}
+	}
+	return keys
+}
+
+// chain fetches keys from a source that has been chosen. So a profile that vanishes later is an error, and no reason to go on
+// with other keys.
+type chain struct {
+	from    source
+	machine machineUse
+	// profileName is "" for the profile that the environment names.
+	profileName string
+	region      string
+	client      func() *http.Client
+}
+
+func (c chain) retrieve(ctx context.Context) (credentials.Value, error) {
+	switch c.from {
+	case fromEnvironment:
+		return environmentKeys(), nil
+	case fromProfile:
+		return c.retrieveProfile(ctx)
+	}
+
+	role := &credentials.IAM{Client: c.client()}
 	if os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" {
-		provider.Endpoint = os.Getenv("AWS_ENDPOINT_URL_STS")
+		role.Endpoint = os.Getenv("AWS_ENDPOINT_URL_STS")
 	}
-	return credentials.New(role{provider})
+	return role.RetrieveWithCredContext(&credentials.CredContext{Client: c.client(), Context: ctx})
 }
 
-// role tells a failure to get credentials from one of the store.
-type role struct{ *credentials.IAM }
+func (c chain) retrieveProfile(ctx context.Context) (credentials.Value, error) {
+	p := readProfile(ctx, c.profileName)
+	defer p.close()
+	if p.base == 0 && !p.hasRole && !p.missing && p.invalid == nil {
+		p.invalid = errors.New("it has no keys")
+	}
+	if _, err := chooseProfile(p.profileFacts, c.machine); err != nil {
+		return credentials.Value{}, err
+	}
 
-func (r role) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
-	value, err := r.IAM.RetrieveWithCredContext(cc)
+	keys, err := p.retrieve(ctx, c.client(), c.region)
+	value := credentials.Value{
+		AccessKeyID: keys.AccessKeyID, SecretAccessKey: keys.SecretAccessKey, SessionToken: keys.SessionToken,
+		SignerType: credentials.SignatureV4,
+	}
+	if keys.CanExpire {
+		value.Expiration = keys.Expires
+	}
+	return value, err
+}
+
+// renewing keeps keys for most of their lifetime. Those without one are read for each request, so a file may be replaced.
+// The library calls it under a lock.
+type renewing struct {
+	credentials.Expiry
+	chain chain
+}
+
+func (r *renewing) Retrieve() (credentials.Value, error) { return r.RetrieveWithCredContext(nil) }
+
+func (r *renewing) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
+	cc = cmp.Or(cc, &credentials.CredContext{})
+	value, err := r.chain.retrieve(cmp.Or(cc.Context, context.Background()))
 	if err != nil {
 		return value, storehttp.NoCredentials(err)
+	}
+
+	if !value.Expiration.IsZero() {
+		r.SetExpiration(value.Expiration, credentials.DefaultExpiryWindow)
 	}
 	return value, nil
 }

@@ -54,10 +54,14 @@ func (s *store) explain(action, key string, err error) error {
 	return fmt.Errorf("%s %s: %w", action, s.URL(key), err)
 }
 
-// keepDetails moves the element Details of an error into its Message. Google gives its reason there, and the library drops it.
+// keepDetails moves the elements of an error that the library drops into its Message. Google gives its reason in Details, and
+// Amazon names a refused header or argument. Their values may be secrets.
 type keepDetails struct{ next http.RoundTripper }
 
-var details = regexp.MustCompile(`(?s)</Message>\s*<Details>(.*?)</Details>`)
+var (
+	details     = regexp.MustCompile(`(?s)</Message>\s*<Details>(.*?)</Details>`)
+	refusedPart = regexp.MustCompile(`(?s)</Message>(.*?)<(?:Header|ArgumentName)>([^<]*)</(?:Header|ArgumentName)>`)
+)
 
 func (k keepDetails) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp, err := k.next.RoundTrip(req)
@@ -71,6 +75,8 @@ func (k keepDetails) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 
-	resp.Body = io.NopCloser(bytes.NewReader(details.ReplaceAll(content, []byte(" $1</Message>"))))
+	content = details.ReplaceAll(content, []byte(" $1</Message>"))
+	content = refusedPart.ReplaceAll(content, []byte(" Refused: $2</Message>$1"))
+	resp.Body = io.NopCloser(bytes.NewReader(content))
 	return resp, nil
 }

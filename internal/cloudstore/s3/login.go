@@ -16,10 +16,10 @@ import (
 // Keys sign requests to AWS.
 type Keys struct{ ID, Secret, SessionToken string }
 
-// Login says where the keys for another service of AWS come from. It is in this package because the library of S3 finds them.
+// Login says where the keys for another service of AWS come from. It is in this package because S3 has the same sources.
 type Login struct {
 	Keys    Keys   // if the ID is empty, they are looked for
-	Profile string // of the credentials file; if it is set, no other place is tried
+	Profile string // if it is set, no other place is tried
 
 	// Role is the ARN of a role that is assumed with those keys, or "". The next three fields belong to it.
 	Role        string
@@ -33,8 +33,7 @@ type Login struct {
 
 // Retrieve returns the present keys. It caches nothing.
 func (l *Login) Retrieve(ctx context.Context) (Keys, error) {
-	via := &credentials.CredContext{Client: l.Client, Context: ctx}
-	keys, err := l.ownKeys(via)
+	keys, err := l.ownKeys(ctx)
 	if err != nil || l.Role == "" {
 		return keys, err
 	}
@@ -43,39 +42,38 @@ func (l *Login) Retrieve(ctx context.Context) (Keys, error) {
 		AccessKey: keys.ID, SecretKey: keys.Secret, SessionToken: keys.SessionToken, Location: cmp.Or(l.STSRegion, "us-east-1"),
 		RoleARN: l.Role, RoleSessionName: cmp.Or(l.SessionName, "gregor"), ExternalID: l.ExternalID,
 	}}
-	keys, err = retrieve(&role, via)
+	keys, err = keysOf(role.RetrieveWithCredContext(&credentials.CredContext{Client: l.Client, Context: ctx}))
 	if err != nil {
 		return keys, fmt.Errorf("assume the role %s: %w", l.Role, err)
 	}
 	return keys, nil
 }
 
-func (l *Login) ownKeys(via *credentials.CredContext) (Keys, error) {
+func (l *Login) ownKeys(ctx context.Context) (Keys, error) {
 	if l.Keys.ID != "" {
 		return l.Keys, nil
 	}
+
+	c := chain{from: fromProfile, machine: machineLast, profileName: l.Profile, region: l.STSRegion}
+	c.client = func() *http.Client { return l.Client }
 	if l.Profile != "" {
-		keys, err := retrieve(&credentials.FileAWSCredentials{Profile: l.Profile}, via)
-		if err != nil {
-			return keys, fmt.Errorf("the AWS profile %s: %w", l.Profile, err)
-		}
-		return keys, nil
+		return keysOf(c.retrieve(ctx))
 	}
 
-	for _, local := range []credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}} {
-		if keys, err := retrieve(local, via); err == nil {
-			return keys, nil
-		}
-	}
-	keys, err := retrieve(&credentials.IAM{}, via)
+	from, err := findSource(ctx, c.machine)
 	if err != nil {
-		return keys, fmt.Errorf("there are no AWS keys in the environment or in ~/.aws/credentials, and the machine's role gives none: %w", err)
+		return Keys{}, err
 	}
-	return keys, nil
+
+	c.from = from
+	keys, err := keysOf(c.retrieve(ctx))
+	if err != nil && from == fromMachine {
+		return keys, fmt.Errorf("%w, and the machine's role gives none: %w", ErrNoKeys, err)
+	}
+	return keys, err
 }
 
-func retrieve(from credentials.Provider, via *credentials.CredContext) (Keys, error) {
-	v, err := from.RetrieveWithCredContext(via)
+func keysOf(v credentials.Value, err error) (Keys, error) {
 	if err == nil && (v.AccessKeyID == "" || v.SecretAccessKey == "") {
 		err = errors.New("it has no keys")
 	}

@@ -93,8 +93,20 @@ func (s *store) Get(ctx context.Context, key string, offset, n int64) (io.ReadCl
 	return body, s.explain("read", key, err)
 }
 
-// Copy needs one request, because objects are at most as large as a segment, and S3 copies up to 5 GB.
+// Copy passes the content through the broker if the store refuses to copy it: some stores lack that request, and a policy may
+// forbid it. If reading or writing is refused too, that error says more.
 func (s *store) Copy(ctx context.Context, from, to string) error {
+	refusal := s.copyInStore(ctx, from, to)
+	err := s.explain("copy", from, refusal)
+	isAnswer := minio.ToErrorResponse(refusal).StatusCode != 0
+	if isAnswer && !errors.Is(err, objstore.ErrBusy) && !errors.Is(err, objstore.ErrNotFound) {
+		return storehttp.CopyThrough(ctx, s, from, to)
+	}
+	return err
+}
+
+// copyInStore needs one request, because objects are at most as large as a segment, and S3 copies up to 5 GB.
+func (s *store) copyInStore(ctx context.Context, from, to string) error {
 	options := s.client.PutOptions()
 	source := minio.CopySrcOptions{Bucket: s.client.Bucket, Object: s.prefix + from}
 	if key := s.client.CustomerKey(); key != nil {
@@ -104,7 +116,7 @@ func (s *store) Copy(ctx context.Context, from, to string) error {
 		Bucket: s.client.Bucket, Object: s.prefix + to, Encryption: options.ServerSideEncryption,
 		UserMetadata: options.UserMetadata, ReplaceMetadata: len(options.UserMetadata) > 0,
 	}, source)
-	return s.explain("copy", from, err)
+	return err
 }
 
 func (s *store) List(ctx context.Context, dir, after string, limit int) ([]objstore.Object, error) {

@@ -115,7 +115,7 @@ func tunnelTLS(c connect.Config, access connect.Access) (*tls.Config, error) {
 	return config, nil
 }
 
-// s3Credentials asks a metadata service only if the configuration says so, and then within the worker's access rules.
+// s3Credentials asks a metadata service only if the configuration or a profile says so, and then within the worker's access rules.
 func s3Credentials(c connect.Config, access connect.Access, transport *http.Transport) (*credentials.Credentials, error) {
 	if c.Has("aws.access.key.id") {
 		return credentials.NewStaticV4(c.String("aws.access.key.id"), c.String("aws.secret.access.key"), c.String("aws.session.token")), nil
@@ -123,15 +123,13 @@ func s3Credentials(c connect.Config, access connect.Access, transport *http.Tran
 	if err := access.CheckInherited("AWS credentials"); err != nil {
 		return nil, connect.InvalidSetting("aws.access.key.id", "it is required, because %v", err)
 	}
-	if c.Bool("gregor.aws.role") {
-		return s3.RoleCredentials(transport), nil
-	}
-	chain, found := s3.InheritedCredentials()
-	if !found {
+
+	chain, err := s3.InheritedCredentials(c.Bool("gregor.aws.role"), c.String("s3.region"), transport)
+	if errors.Is(err, s3.ErrNoKeys) {
 		return nil, connect.InvalidSetting("aws.access.key.id", "no credentials here, in AWS_ACCESS_KEY_ID or in ~/.aws/credentials; "+
 			"for the role of an instance, a container or a service account, set gregor.aws.role=true")
 	}
-	return chain, nil
+	return chain, err
 }
 
 // Claim has nothing to do: two owners begin their next object at the same offset, and only one can create it.
