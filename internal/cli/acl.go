@@ -5,6 +5,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -183,6 +184,11 @@ func aclAdd(c *command.Connection) *cobra.Command {
 			if len(acls) == 0 {
 				return errNoResource
 			}
+
+			warnOfMistake(c, aclname.CheckPrincipal(aclname.Principal(args[0])))
+			for _, r := range resources.list() {
+				warnOfMistake(c, aclname.CheckResource(r))
+			}
 			return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				if err := client.CreateACLs(ctx, cl, acls); err != nil {
 					return err
@@ -195,6 +201,13 @@ func aclAdd(c *command.Connection) *cobra.Command {
 	cmd.Flags().BoolVar(&deny, "deny", false, "deny the operations; this wins over all that allow them")
 	cmd.Flags().StringArrayVar(&hosts, "host", []string{"*"}, "address, or a range of them, from which the entry applies; may be repeated")
 	return cmd
+}
+
+// warnOfMistake tells of a name that no client or resource may have. The command goes on, as Kafka's tools do.
+func warnOfMistake(c *command.Connection, m aclname.Mistake) {
+	if m.Text != "" {
+		fmt.Fprintln(c.Env.Err, "warning: this may have no effect:", command.EscapeControls(m.Text))
+	}
 }
 
 func aclRemove(c *command.Connection) *cobra.Command {

@@ -70,6 +70,10 @@ func (a *aclClient) withRights(ctx context.Context, c *command.Connection, user 
 	if _, err := netip.ParseAddr(a.host); a.host != "" && err != nil {
 		return command.Usagef("--host %s: expected an IP address", a.host)
 	}
+	if mistake := aclname.CheckPrincipal(aclname.Principal(user)); mistake.OfType {
+		fmt.Fprintln(c.Env.Err, "note:", command.EscapeControls(mistake.Text))
+	}
+
 	return withRules(ctx, c, func(rules *acl.Rules, all []client.ACL) error {
 		if a.host == "" && slices.ContainsFunc(all, func(e client.ACL) bool { return e.Host != "*" }) {
 			fmt.Fprintln(c.Env.Err, "note: entries for particular hosts count only with --host")

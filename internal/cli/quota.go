@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/command"
 	"gregor/internal/client/admin"
 	"gregor/internal/client/units"
@@ -165,6 +166,8 @@ and IP addresses have
 				}
 				values = append(values, admin.QuotaValue{Key: key, Value: value})
 			}
+
+			warnOfMistake(c, aclname.CheckQuota(entity.user, entity.client, "--user-defaults"))
 			return changeQuotas(cmd.Context(), c, &entity, values, nil)
 		},
 	}

@@ -135,6 +135,7 @@ func roleAssign(c *command.Connection) *cobra.Command {
 			if user == "" || strings.HasPrefix(user, acl.RolePrefix) {
 				return command.Usagef("%q: expected a user or Group:NAME", user)
 			}
+			warnOfMistake(c, aclname.CheckPrincipal(aclname.Principal(user)))
 			bindings = append(bindings, aclname.Binding(args[0], aclname.Principal(user)))
 		}
 		return c.WithRequests(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {

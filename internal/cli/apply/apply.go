@@ -2,7 +2,7 @@
 
 // Package apply has the commands gregor apply and gregor export. Package manifest owns their file, and package plan decides.
 //
-// A run reads the file, reads the cluster, makes a plan, has the brokers validate it, prints it, carries it out, and reads
+// A run reads the files, reads the cluster, makes a plan, has the brokers validate it, prints it, carries it out, and reads
 // the cluster again. It keeps no state of its own, so the next run completes one that was interrupted.
 package apply
 
@@ -10,8 +10,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,11 +26,16 @@ type applier struct {
 	cluster
 	paths                   []string
 	dryRun, check           bool
+	reversibleOnly          bool
+	prune                   pruning
 	patience                time.Duration
 	loginBrokers, loginFile string
 
 	file      manifest.File
 	passwords map[string]string // by principal
+	// target is the file with what the latest plan prunes, and kept is what that plan spares.
+	target manifest.File
+	kept   []plan.Kept
 }
 
 // Command returns gregor apply.
@@ -40,27 +43,33 @@ func Command(e *command.Env) *cobra.Command {
 	a := &applier{}
 	a.Env = e
 	cmd := a.AddFlags(&cobra.Command{
-		Use: "apply -f FILE", Short: "make topics, users, ACLs, roles and quotas match a YAML file", Args: cobra.NoArgs,
+		Use: "apply -f FILE|DIRECTORY", Short: "make topics, users, ACLs, roles and quotas match a YAML file", Args: cobra.NoArgs,
 		Long: "Check a file, print what differs in the cluster, and change it. gregor export writes such a file.\n\n" +
 			"What the file does not name stays; to delete it, declare it with absent: true. The settings of a\n" +
-			"declared topic, the ACLs and roles of a declared user and the limits of a quota are complete lists.\n\n" +
+			"declared topic, the ACLs and roles of a declared user and the limits of a quota are complete lists.\n" +
+			"--prune also deletes what has a --prefix and is not named, in the sections that the files have.\n\n" +
 			"  topics:\n    - {name: orders, partitions: 12, replicas: 3, config: {retention.ms: 7d}}\n" +
 			"  roles:\n    - {name: billing, acls: [{topic: orders, allow: [read]}]}\n" +
 			"  users:\n    - {name: alice, passwordFile: alice.txt, roles: [billing]}\n" +
 			"  quotas:\n    - {user: alice, limits: {consumer_byte_rate: 10MiB}}",
-		Example: "  gregor apply -f cluster.yaml --dry-run\n  gregor apply -f cluster.yaml\n  gregor apply -f cluster.yaml --check",
+		Example: "  gregor apply -f cluster.yaml --dry-run\n  gregor apply -f cluster.yaml\n  gregor apply -f cluster.yaml --check\n" +
+			"  gregor apply -f shop/ --prune --prefix shop.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if len(a.paths) != 1 {
-				return command.Usagef("expected -f once; a file may have several documents with --- between")
+			if err := a.prune.checkFlags(); err != nil {
+				return err
 			}
 			return a.exitError(cmd.Context(), a.run(cmd.Context()))
 		},
 	})
 
 	f := cmd.Flags()
-	f.StringArrayVarP(&a.paths, "file", "f", nil, "YAML or JSON file, or - for standard input")
+	f.StringArrayVarP(&a.paths, "file", "f", nil, "YAML or JSON file, a directory of them, or - for standard input; may be repeated")
 	f.BoolVar(&a.dryRun, "dry-run", false, "print the plan and have the brokers validate it, but change nothing")
 	f.BoolVar(&a.check, "check", false, "print the plan, change nothing, and exit with 1 if anything differs")
+	f.BoolVar(&a.reversibleOnly, "reversible-only", false, "change nothing if the plan has a change that a second run cannot undo")
+	f.BoolVar(&a.prune.enabled, "prune", false, "delete what has a --prefix and is not in the files")
+	f.StringArrayVar(&a.prune.prefixes, "prefix", nil, "beginning of the names that --prune may delete; may be repeated")
+	f.BoolVarP(&a.prune.confirmed, "yes", "y", false, "do not ask before --prune deletes")
 	f.DurationVar(&a.patience, "wait", 0, "how long to wait for a cluster that does not answer yet, or has too few brokers")
 	f.StringVar(&a.loginBrokers, "login-brokers", "", "listener with SCRAM at which to compare passwords; without it that of the connection")
 	f.StringVar(&a.loginFile, "login-config", "", "file of client properties for that listener (bootstrap.servers, security.protocol, ssl.*)")
@@ -86,8 +95,15 @@ func (a *applier) run(ctx context.Context) error {
 		return err
 	}
 
+	if irreversible := p.Irreversible(); a.reversibleOnly && len(irreversible) > 0 {
+		return fmt.Errorf("nothing was changed, because of --reversible-only:\n%s", a.explain(irreversible))
+	}
 	if a.dryRun || a.check || len(p.Changes) == 0 {
 		return a.printOutcome(p, false)
+	}
+
+	if err := a.confirmPruning(p); err != nil {
+		return a.refusal(err)
 	}
 	if err := a.execute(ctx, p); err != nil {
 		return fmt.Errorf("the plan may be applied in part, and another run completes it:\n%s", a.explain(err))
@@ -95,31 +111,22 @@ func (a *applier) run(ctx context.Context) error {
 	return a.printOutcome(p, true)
 }
 
-func (a *applier) load() (err error) {
-	in := a.Env.In
-	if a.paths[0] != "-" {
-		f, err := os.Open(a.paths[0])
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		in = f
-	}
-
-	a.file, err = manifest.Read(in)
+func (a *applier) load() error {
+	files, err := listFiles(a.paths)
 	if err != nil {
-		return fmt.Errorf("%s: %w", a.fileName(), err)
+		return err
+	}
+	for _, path := range files.skipped {
+		fmt.Fprintf(a.Env.Err, "warning: %s is not read, because of how its name ends\n", command.EscapeControls(path))
 	}
 
-	a.passwords, err = readPasswords(a.file, filepath.Dir(a.paths[0]))
+	a.file, err = readFiles(files.paths, a.Env.In)
+	if err != nil {
+		return err
+	}
+
+	a.passwords, err = readPasswords(a.file)
 	return err
-}
-
-func (a *applier) fileName() string {
-	if a.paths[0] == "-" {
-		return "standard input"
-	}
-	return a.paths[0]
 }
 
 // awaitPlan makes a plan, and until --wait is over tries again after the errors of a cluster that is starting.
@@ -144,7 +151,7 @@ func (a *applier) awaitPlan(ctx context.Context) (plan.Plan, error) {
 }
 
 func (a *applier) makePlan(ctx context.Context) (plan.Plan, error) {
-	state, err := a.observe(ctx, scopeOf(a.file))
+	state, err := a.findTarget(ctx)
 	if err != nil {
 		return plan.Plan{}, err
 	}
@@ -155,11 +162,40 @@ func (a *applier) makePlan(ctx context.Context) (plan.Plan, error) {
 	}
 
 	// Validation needs the rights to make the changes, which --check must do without.
-	p, err := plan.New(a.file, state)
+	p, err := plan.New(a.target, state)
 	if err != nil || a.check {
 		return p, err
 	}
 	return p, a.validate(ctx, p)
+}
+
+// findTarget reads the cluster, and sets target and kept.
+func (a *applier) findTarget(ctx context.Context) (state plan.State, err error) {
+	var around plan.Surroundings
+	if a.prune.enabled && a.file.Sections["topics"] {
+		around, err = a.observeSurroundings(ctx)
+	}
+	if err != nil {
+		return state, err
+	}
+
+	needed := scopeOf(a.file)
+	if a.prune.enabled {
+		needed = a.prune.widen(needed, a.file, around)
+	}
+	state, err = a.observe(ctx, needed)
+	if err != nil {
+		return state, err
+	}
+
+	if user := a.ownUser(); user != "" {
+		state.Caller = manifest.UserPrefix + user
+	}
+	a.target = a.file
+	if a.prune.enabled {
+		a.target, a.kept, err = plan.Prune(a.file, state, around, a.prune.prefixes)
+	}
+	return state, err
 }
 
 func (a *applier) refusal(err error) error {
@@ -168,7 +204,7 @@ func (a *applier) refusal(err error) error {
 
 func (a *applier) explain(err error) string {
 	if problems, ok := errors.AsType[manifest.Problems](err); ok {
-		return problems.In(a.fileName())
+		return problems.In(a.file.Sources)
 	}
 	return a.cluster.explain(err).Error()
 }

@@ -26,6 +26,8 @@ type cluster struct {
 	client  *kgo.Client
 	timeout time.Duration // for one request with its repetitions; a whole run has no limit
 	id      string        // set by observe
+	// isGregor is set by observe when a topic shows a setting that Kafka lacks.
+	isGregor bool
 }
 
 func (c *cluster) connect() (err error) {

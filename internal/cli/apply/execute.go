@@ -122,13 +122,16 @@ func (a *applier) ownUser() string {
 	p, _ := a.Properties() // The client was made from them, so they are valid.
 	_ = config.ResolveProviders(p)
 	login, _ := jaas.Parse(strings.TrimRight(p["sasl.jaas.config"], "; ") + ";")
+	if strings.EqualFold(login.Text("tokenauth"), "true") {
+		return "" // The name is that of a delegation token.
+	}
 	return login.Username()
 }
 
 // confirm compares again until a broker shows all changes, which it learns of a little after the controller has made them.
 // It does not try passwords again, and leaves out the credentials of self, which are changed later.
 func (a *applier) confirm(ctx context.Context, self string) error {
-	file := a.file
+	file := a.target
 	file.Principals = slices.Clone(file.Principals)
 	for i := range file.Principals {
 		file.Principals[i].PasswordFile = ""

@@ -73,6 +73,10 @@ func (c *cluster) export(ctx context.Context, sections []string, withoutServices
 			command.EscapeControls(strings.Join(names, ", ")))
 	}
 
+	for _, rule := range state.Ineffective() {
+		fmt.Fprintf(c.Env.Err, "note: a stored rule has no effect, and apply adds it to no cluster: %s\n", command.EscapeControls(rule))
+	}
+
 	file := state.File()
 	file.Principals = slices.DeleteFunc(file.Principals, func(p manifest.Principal) bool {
 		kind, _ := manifest.Label(p.Name)

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/cli/apply/plan"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
+	"gregor/internal/diagnose/linkstatus"
 )
 
 // scope says what to read. What a file does not need is not read, because it takes other rights.
@@ -51,7 +52,34 @@ func (c *cluster) observe(ctx context.Context, s scope) (state plan.State, _ err
 
 	topics, err := c.readTopics(ctx, s)
 	state.Topics = topics
+	if err != nil || len(s.topics) == 0 || !c.isGregor {
+		return state, err
+	}
+
+	err = c.call(ctx, "list the mirrors", func(ctx context.Context) error { return c.readMirrors(ctx, &state) })
 	return state, err
+}
+
+// readMirrors adds their links to the topics that are mirrors.
+func (c *cluster) readMirrors(ctx context.Context, state *plan.State) error {
+	resp, err := admin.AskLinks(ctx, c.client, linkstatus.Request{Action: linkstatus.Mirrors})
+	state.MirrorsUnknown = errors.Is(err, kerr.ClusterAuthorizationFailed)
+	if state.MirrorsUnknown || errors.Is(err, admin.ErrNoLinks) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	for _, link := range resp.Links {
+		for _, mirror := range link.Mirrors {
+			if t, exists := state.Topics[mirror.Topic]; exists && !mirror.State.Writable() {
+				t.Link = link.Name
+				state.Topics[mirror.Topic] = t
+			}
+		}
+	}
+	return nil
 }
 
 // describeCluster returns the metadata without topics.

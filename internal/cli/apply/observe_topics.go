@@ -129,6 +129,7 @@ func (c *cluster) readSettings(ctx context.Context, names []string, topics map[s
 		}
 
 		for _, s := range r.Configs {
+			c.isGregor = c.isGregor || s.Key == "gregor.durable"
 			if s.Source == kmsg.ConfigSourceDynamicTopicConfig && s.Value != nil {
 				t.Own[s.Key] = manifest.Canonical(s.Key, *s.Value)
 			} else if slices.Contains(plan.RetentionSettings, s.Key) {

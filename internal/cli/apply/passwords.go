@@ -17,8 +17,8 @@ import (
 
 const maxPasswordBytes = 4096
 
-// readPasswords returns the passwords by principal. Relative paths begin at dir.
-func readPasswords(file manifest.File, dir string) (map[string]string, error) {
+// readPasswords returns the passwords by principal. Relative paths begin at the directory of the file that has them.
+func readPasswords(file manifest.File) (map[string]string, error) {
 	passwords := map[string]string{}
 	var problems manifest.Problems
 	for _, user := range file.Principals {
@@ -27,7 +27,8 @@ func readPasswords(file manifest.File, dir string) (map[string]string, error) {
 			continue
 		}
 		if !filepath.IsAbs(path) {
-			path = filepath.Join(dir, path)
+			source, _ := file.Sources.Locate(user.PasswordLine)
+			path = filepath.Join(filepath.Dir(source), path)
 		}
 
 		password, err := readPassword(path)

@@ -14,11 +14,14 @@ import (
 	"gregor/internal/security/acl"
 )
 
-// File is what a file declares. Nothing is declared twice in it.
+// File is what the files of a run declare. Nothing is declared twice in it.
 type File struct {
 	Topics     []Topic
 	Principals []Principal
 	Quotas     []Quota
+	// Sections has the keys that are given, even if their lists are empty.
+	Sections map[string]bool
+	Sources  Sources
 }
 
 // Entry is what all declarations have.
@@ -46,6 +49,7 @@ type Setting struct {
 type Principal struct {
 	Entry
 	Name         string // with its type, such as User:alice or Role:billing
+	CustomType   bool   // a custom principal builder gives that type
 	PasswordFile string
 	PasswordLine int
 	Mechanisms   []client.Mechanism
@@ -124,20 +128,23 @@ func (p Problems) Unwrap() (causes []error) {
 	return causes
 }
 
-func (p Problems) Error() string { return p.In("the file") }
+func (p Problems) Error() string { return p.In(nil) }
 
 const shownProblems = 20
 
-// In lists the first problems, each on a line that begins with the name of the file.
-func (p Problems) In(file string) string {
-	sorted := slices.SortedStableFunc(slices.Values(p), func(a, b Problem) int { return cmp.Compare(a.Line, b.Line) })
+// In lists the first problems, each on a line that begins with the name of its file.
+func (p Problems) In(files Sources) string {
+	lines := p.Lines(files)
+	if len(lines) > shownProblems {
+		lines = append(lines[:shownProblems], "There are more problems.")
+	}
+	return strings.Join(lines, "\n")
+}
 
-	var lines []string
-	for _, problem := range sorted[:min(len(sorted), shownProblems)] {
-		lines = append(lines, fmt.Sprintf("%s, line %d: %.600s", file, problem.Line, command.WithoutControlCodes(problem.Err.Error())))
+// Lines returns all problems in the order of the files.
+func (p Problems) Lines(files Sources) (lines []string) {
+	for _, problem := range slices.SortedStableFunc(slices.Values(p), func(a, b Problem) int { return cmp.Compare(a.Line, b.Line) }) {
+		lines = append(lines, command.WithoutControlCodes(fmt.Sprintf("%s: %.600s", files.place(problem.Line), problem.Err)))
 	}
-	if len(sorted) > shownProblems {
-		lines = append(lines, "There are more problems.")
-	}
-	return strings.Join(slices.Compact(lines), "\n")
+	return slices.Compact(lines)
 }

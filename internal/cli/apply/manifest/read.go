@@ -24,30 +24,66 @@ var Sections = []string{"topics", "users", "roles", "quotas"}
 
 // Read reads a file, whose documents count as one. What is wrong with its lines is an error of the type Problems.
 func Read(in io.Reader) (File, error) {
-	text, err := readText(in)
-	if err != nil {
+	var set Set
+	if err := set.Add("", in); err != nil {
 		return File{}, err
 	}
+	return set.File()
+}
 
-	roots, err := parse(text)
+// Set reads several files as one. Call Add for each, and then File, also after an error: its Sources explain the lines.
+type Set struct {
+	file   File
+	reader reader
+	lines  int  // of all files so far
+	size   size // of all files so far
+}
+
+// Add reads a file. It fails if that is no YAML; what is wrong with the declarations is left to File.
+func (s *Set) Add(name string, in io.Reader) error {
+	before := s.lines
+	s.file.Sources = append(s.file.Sources, source{name, before})
+	roots, lines, err := parse(in, &s.size)
+	if problems, ok := errors.AsType[Problems](err); ok {
+		for i := range problems {
+			problems[i].Line += before
+		}
+	}
 	if err != nil {
-		return File{}, err
+		return err
 	}
 	if len(roots) == 0 {
-		return File{}, errors.New("the file is empty; expected topics, users, roles or quotas")
+		return errors.New("the file is empty; expected topics, users, roles or quotas, or else {}")
 	}
 
-	var file File
-	r := &reader{declared: map[string]int{}}
-	for _, root := range roots {
-		sections := r.fields(field{root.Line, "the file", resolve(root)}, Sections...)
-		file.Topics = append(file.Topics, readList(r, sections["topics"], r.topic)...)
-		file.Principals = append(file.Principals, readList(r, sections["roles"], r.role)...)
-		file.Principals = append(file.Principals, readList(r, sections["users"], r.user)...)
-		file.Quotas = append(file.Quotas, readList(r, sections["quotas"], r.quota)...)
+	s.lines += lines
+	if s.file.Sections == nil {
+		s.file.Sections, s.reader.declared = map[string]bool{}, map[string]int{}
 	}
-	return file, r.problems.Err()
+	s.reader.sources = s.file.Sources
+
+	for _, root := range roots {
+		shiftLines(root, before)
+		s.addDocument(root)
+	}
+	return nil
 }
+
+func (s *Set) addDocument(root *yaml.Node) {
+	r, file := &s.reader, &s.file
+	sections := r.fields(field{root.Line, "the file", resolve(root)}, Sections...)
+	for name := range sections {
+		file.Sections[name] = true
+	}
+
+	file.Topics = append(file.Topics, readList(r, sections["topics"], r.topic)...)
+	file.Principals = append(file.Principals, readList(r, sections["roles"], r.role)...)
+	file.Principals = append(file.Principals, readList(r, sections["users"], r.user)...)
+	file.Quotas = append(file.Quotas, readList(r, sections["quotas"], r.quota)...)
+}
+
+// File returns the declarations of all files, with their Problems.
+func (s *Set) File() (File, error) { return s.file, s.reader.problems.Err() }
 
 func readList[T any](r *reader, f field, read func(field) T) (list []T) {
 	if !isNull(f.node) && f.node.Kind != yaml.SequenceNode {
@@ -66,7 +102,7 @@ func readList[T any](r *reader, f field, read func(field) T) (list []T) {
 
 func (r *reader) declare(f field, fields map[string]field, what string) Entry {
 	if first, again := r.declared[what]; again {
-		r.problems.Addf(f.line, "%s is already declared in line %d", what, first)
+		r.problems.Addf(f.line, "%s is already declared in %s", what, r.sources.mention(first, f.line))
 	}
 
 	r.declared[what] = f.line
@@ -153,7 +189,7 @@ func (r *reader) rolePrincipal(line int, name string) string {
 }
 
 func (r *reader) user(f field) Principal {
-	fields := r.fields(f, "name", "passwordFile", "mechanisms", "roles", "acls", "absent")
+	fields := r.fields(f, "name", "customType", "passwordFile", "mechanisms", "roles", "acls", "absent")
 	name := r.requiredName(f, fields)
 	if name == "" {
 		return Principal{}
@@ -162,14 +198,14 @@ func (r *reader) user(f field) Principal {
 	name = aclname.Principal(name)
 	user := Principal{
 		Entry: r.declare(f, fields, name), Name: name, ACLs: r.rules(fields["acls"], name),
-		PasswordFile: r.name(fields["passwordFile"]), PasswordLine: fields["passwordFile"].line,
+		PasswordFile: r.name(fields["passwordFile"]), PasswordLine: fields["passwordFile"].line, CustomType: r.flag(fields["customType"]),
 	}
 	canLogIn := strings.HasPrefix(name, UserPrefix) && name != UserPrefix && name != UserPrefix+"*"
 	switch {
 	case strings.HasPrefix(name, acl.RolePrefix):
 		r.problems.Addf(f.line, "%s belongs under roles", name)
 	case user.PasswordFile != "" && !canLogIn:
-		r.problems.Addf(user.PasswordLine, "%s cannot have a password, because it is not a single user", name)
+		r.problems.Addf(user.PasswordLine, "%s cannot have a password, because it is not a single user%s", name, userHint(name))
 	}
 
 	for _, item := range items(fields["mechanisms"]) {
@@ -184,6 +220,14 @@ func (r *reader) user(f field) Principal {
 		user.ACLs = append(user.ACLs, ACL{item.line, aclname.Binding(role, name)})
 	}
 	return user
+}
+
+// userHint helps with the name of a user that has a colon, and so is taken for a principal of another type.
+func userHint(principal string) string {
+	if mistake := aclname.CheckPrincipal(principal); mistake.OfType {
+		return ": " + mistake.Text
+	}
+	return ""
 }
 
 func (r *reader) quota(f field) Quota {

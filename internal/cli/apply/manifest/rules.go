@@ -44,7 +44,7 @@ func (r *reader) rule(f field, principal string) (acls []ACL) {
 
 	r.acls += len(operations) * len(hosts)
 	if r.acls > maxACLs {
-		r.problems.Addf(f.line, "the file has more than %d ACLs; split it", maxACLs)
+		r.problems.Addf(f.line, "there are more than %d ACLs; apply them in several runs", maxACLs)
 		return nil
 	}
 

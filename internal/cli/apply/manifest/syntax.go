@@ -18,7 +18,7 @@ import (
 	"gregor/internal/base/textfile"
 )
 
-// The limits of a file. An alias counts as a copy of what it stands for.
+// The limits of a file, and of all files of a run. An alias counts as a copy of what it stands for.
 const (
 	maxBytes      = 16 << 20
 	maxValues     = 1_000_000
@@ -63,21 +63,38 @@ func readText(r io.Reader) (string, error) {
 	return text, nil
 }
 
-// parse returns the root of each document, within the limits.
-func parse(text string) ([]*yaml.Node, error) {
-	input := strings.NewReader(text)
-	roots, err := decode(input)
+// parse returns the root of each document and the number of lines. It adds to the total size, which has limits.
+func parse(in io.Reader, total *size) (roots []*yaml.Node, lines int, _ error) {
+	text, err := readText(in)
 	if err != nil {
-		return nil, syntaxProblem(text[:len(text)-input.Len()], err)
+		return nil, 0, err
 	}
 
-	var total size
+	input := strings.NewReader(text)
+	roots, err = decode(input)
+	if err != nil {
+		return nil, 0, syntaxProblem(text[:len(text)-input.Len()], err)
+	}
+
 	for _, root := range roots {
 		if err := total.add(root, 0); err != nil {
-			return nil, err
+			return nil, 0, err
 		}
 	}
-	return roots, nil
+
+	// The parser also counts Unicode's line breaks.
+	for _, lineBreak := range []string{"\n", "\u0085", "\u2028", "\u2029"} {
+		lines += strings.Count(text, lineBreak)
+	}
+	return roots, lines + 1, nil
+}
+
+// shiftLines renumbers a document. It does not follow aliases, so it changes each node once.
+func shiftLines(n *yaml.Node, by int) {
+	n.Line += by
+	for _, child := range n.Content {
+		shiftLines(child, by)
+	}
 }
 
 func decode(r io.Reader) (roots []*yaml.Node, _ error) {
@@ -150,7 +167,8 @@ func (s *size) add(n *yaml.Node, depth int) error {
 	case depth > maxDepth:
 		problems.Addf(line, "this is nested more than %d levels deep, or an alias contains itself", maxDepth)
 	case s.values > maxValues || s.bytes > maxBytes:
-		problems.Addf(line, "with its aliases written out, the file has more than %d values or %d MiB; split it", maxValues, maxBytes>>20)
+		problems.Addf(line, "with its aliases written out, the input has more than %d values or %d MiB; apply it in several runs",
+			maxValues, maxBytes>>20)
 	case len(n.Value) > maxValueBytes:
 		problems.Addf(line, "a value is longer than %d bytes", maxValueBytes)
 	case !strings.HasPrefix(n.Tag, "!!") || n.Tag == "!!binary":

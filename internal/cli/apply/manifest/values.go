@@ -19,6 +19,7 @@ type reader struct {
 	problems Problems
 	declared map[string]int // the line of each declaration
 	acls     int
+	sources  Sources
 }
 
 // field is a key with its value. Its zero value stands for a key that is missing.
@@ -46,7 +47,7 @@ func (r *reader) pairs(f field) []field {
 		next := field{pair[0].Line, resolve(pair[0]).Value, resolve(pair[1])}
 		switch {
 		case lines[next.key] > 0:
-			r.problems.Addf(next.line, "%s is already given in line %d", next.key, lines[next.key])
+			r.problems.Addf(next.line, "%s is already given in %s", next.key, r.sources.mention(lines[next.key], next.line))
 		case pair[0].Tag == "!!merge":
 			for _, source := range items(next) {
 				merged = append(merged, r.pairs(source)...)

@@ -17,13 +17,16 @@ type Credentials struct {
 	Delete bool
 }
 
+const passwordIsLost = "the cluster does not reveal the present password"
+
 // credentials gives all mechanisms of a user the same password, also undeclared ones, or the old one would stay valid.
-func (p *planner) credentials(want manifest.Principal) (details []string) {
+func (p *planner) credentials(want manifest.Principal, change *Change) (details []string) {
 	have, exists := p.state.Users[want.Name]
 	user := admin.NewUser(strings.TrimPrefix(want.Name, manifest.UserPrefix), missingMechanisms(want, have)...)
 	switch {
 	case want.Absent && exists:
 		p.Credentials = append(p.Credentials, Credentials{User: have, Delete: true})
+		change.cannotBeUndone(passwordIsLost)
 		return []string{"- password"}
 	case want.Absent:
 		return nil
@@ -55,6 +58,10 @@ func (p *planner) credentials(want manifest.Principal) (details []string) {
 	}
 	for _, c := range user.Credentials {
 		details = append(details, "+ password for "+c.Mechanism.Name)
+	}
+
+	if len(untried)+len(refused) > 0 {
+		change.cannotBeUndone(passwordIsLost)
 	}
 
 	user.Credentials = slices.Concat(untried, refused, user.Credentials)

@@ -13,18 +13,25 @@ import (
 
 // File returns the sorted declarations for which New finds nothing to change.
 func (s State) File() manifest.File {
-	byEntity := func(a, b manifest.Quota) int { return strings.Compare(a.Entity.String(), b.Entity.String()) }
-	file := manifest.File{Principals: s.principals(), Quotas: slices.SortedFunc(slices.Values(s.Quotas), byEntity)}
+	file := manifest.File{Principals: s.principals(), Quotas: s.sortedQuotas()}
 
 	for _, name := range slices.Sorted(maps.Keys(s.Topics)) {
 		have := s.Topics[name]
 		topic := manifest.Topic{Name: name, Partitions: have.Partitions, Replicas: have.Replicas}
 		for _, setting := range slices.DeleteFunc(slices.Sorted(maps.Keys(have.Own)), isThrottle) {
+			if slices.Contains(guards, setting) && !have.isOn(setting) {
+				continue // In a file, false would lift the guard whenever an operator sets it.
+			}
 			topic.Config = append(topic.Config, manifest.Setting{Name: setting, Value: have.Own[setting]})
 		}
 		file.Topics = append(file.Topics, topic)
 	}
 	return file
+}
+
+func (s State) sortedQuotas() []manifest.Quota {
+	byEntity := func(a, b manifest.Quota) int { return strings.Compare(a.Entity.String(), b.Entity.String()) }
+	return slices.SortedFunc(slices.Values(s.Quotas), byEntity)
 }
 
 func (s State) principals() (list []manifest.Principal) {

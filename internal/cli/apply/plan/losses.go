@@ -39,6 +39,17 @@ func (p *planner) losses(want manifest.Topic, have Topic) map[string]bool {
 	return losses
 }
 
+// lastingEffect tells what remains of a new value, other than a loss, when the old one is set again.
+func lastingEffect(s manifest.Setting, have Topic) string {
+	switch {
+	case s.Name == remoteStorage && s.Value == "true" && have.effective(remoteStorage) != "true":
+		return "tiering can end only with the deletion of the uploaded records"
+	case s.Name == config.TopicReadOnly && s.Value != "true" && have.isOn(config.TopicReadOnly):
+		return "the topic takes records again, which a cluster that it has moved to does not get"
+	}
+	return ""
+}
+
 // future returns the value that is in effect after the file is applied.
 func (p *planner) future(want manifest.Topic, have Topic, name string) (value string, known bool) {
 	if i := slices.IndexFunc(want.Config, func(s manifest.Setting) bool { return s.Name == name }); i >= 0 {

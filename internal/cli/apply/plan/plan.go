@@ -4,6 +4,10 @@
 package plan
 
 import (
+	"slices"
+	"strings"
+
+	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/apply/manifest"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
@@ -14,13 +18,17 @@ type State struct {
 	Topics map[string]Topic
 	// Brokers has the settings of a broker, from which topics inherit. It is nil if they are unknown.
 	Brokers map[string]string
-	ACLs    []client.ACL
+	// MirrorsUnknown is set if the cluster may have mirrors, and does not tell this user.
+	MirrorsUnknown bool
+	ACLs           []client.ACL
 	// NoAuthorizer is set if access control is off.
 	NoAuthorizer bool
 	// Users and Logins are by principal.
 	Users  map[string]admin.User
 	Logins map[string]Logins
 	Quotas []manifest.Quota
+	// Caller is the principal as which the command has logged in with a password, or "" if it is unknown.
+	Caller string
 }
 
 // Topic is a topic that exists.
@@ -29,6 +37,7 @@ type Topic struct {
 	Replicas   int               // 0 if its partitions differ
 	Own        map[string]string // the settings that are set on it
 	Inherited  map[string]string // those of RetentionSettings that are not
+	Link       string            // the link that copies it, as long as it is a mirror
 }
 
 // Logins tells by mechanism whether the declared password was accepted. A mechanism that could not be tried is missing.
@@ -37,8 +46,10 @@ type Logins map[string]bool
 // Plan has the differences in words, and the steps that remove them.
 type Plan struct {
 	Changes []Change
-	// Warnings are about what the file cannot bring about.
+	// Warnings are about what may not be as the file's author expects.
 	Warnings manifest.Problems
+	// Unmet is what the file asks for, and what is not in effect even after the plan.
+	Unmet manifest.Problems
 
 	Create, Grow, Delete []manifest.Topic
 	Configure            []Settings
@@ -64,6 +75,24 @@ type Change struct {
 	Line      int      `json:"line"`
 	Details   []string `json:"details"`
 	LosesData bool     `json:"loses_data"`
+	// Irreversible has the reasons why no later run can bring back the present state.
+	Irreversible []string `json:"irreversible,omitempty"`
+}
+
+func (c *Change) cannotBeUndone(reason string) {
+	if !slices.Contains(c.Irreversible, reason) {
+		c.Irreversible = append(c.Irreversible, reason)
+	}
+}
+
+// Irreversible returns the changes that cannot be undone.
+func (p Plan) Irreversible() (problems manifest.Problems) {
+	for _, c := range p.Changes {
+		if len(c.Irreversible) > 0 {
+			problems.Addf(c.Line, "%s %s %s cannot be undone: %s", c.Action, c.Kind, c.Name, strings.Join(c.Irreversible, "; "))
+		}
+	}
+	return problems
 }
 
 type planner struct {
@@ -83,6 +112,20 @@ func New(file manifest.File, state State) (Plan, error) {
 		return Plan{}, p.problems
 	}
 	return p.Plan, nil
+}
+
+// reportMistake refuses a new rule that binds nobody. One that is stored already does not stop the run, because then a
+// cluster with such a rule could not take its own export, and a job that has worked would stop applying the other rules.
+func (p *planner) reportMistake(line int, m aclname.Mistake, isNew bool) {
+	switch {
+	case m.Text == "":
+	case !m.Certain:
+		p.Warnings.Addf(line, "%s", m.Text)
+	case isNew:
+		p.problems.Addf(line, "this would have no effect: %s", m.Text)
+	default:
+		p.Unmet.Addf(line, "this is stored, but has no effect: %s", m.Text)
+	}
 }
 
 // record adds a change, unless it has no details.

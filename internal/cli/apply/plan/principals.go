@@ -4,7 +4,6 @@ package plan
 
 import (
 	"cmp"
-	"net/netip"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -32,6 +31,7 @@ func (p *planner) principals(declared []manifest.Principal) {
 		remains[want.Name] = !want.Absent
 	}
 
+	admins := administrators(p.state.ACLs)
 	for _, want := range declared {
 		have := entries[want.Name]
 		if want.Absent {
@@ -41,11 +41,20 @@ func (p *planner) principals(declared []manifest.Principal) {
 		p.checkRoles(want, remains)
 
 		kind, name := manifest.Label(want.Name)
-		details := p.credentials(want)
-		details = append(details, p.acls(want, have)...)
+		change := Change{Kind: kind, Name: name}
+		passwords := p.credentials(want, &change)
+		added, removed := len(p.AddACLs), len(p.RemoveACLs)
+		change.Details = append(passwords, p.acls(want, have)...)
+
+		p.checkPrincipal(want, len(p.AddACLs) > added)
+		if p.mayLockOut(p.AddACLs[added:], p.RemoveACLs[removed:], admins) {
+			change.cannotBeUndone("the user of this command may lose the right to change ACLs")
+		}
+
 		_, hasPassword := p.state.Users[want.Name]
-		p.record(want.Entry, hasPassword || len(have) > 0, Change{Kind: kind, Name: name, Details: details})
+		p.record(want.Entry, hasPassword || len(have) > 0, change)
 	}
+	p.reportLeftovers(declared, entries)
 
 	slices.SortFunc(p.AddACLs, denialsFirst)
 	slices.SortFunc(p.RemoveACLs, func(a, b client.ACL) int { return denialsFirst(b, a) })
@@ -82,8 +91,9 @@ func (p *planner) acls(want manifest.Principal, have []client.ACL) (details []st
 	}
 
 	for _, a := range want.ACLs {
-		if _, known := wanted[a.ACL]; !known {
-			p.checkACL(a)
+		_, known := wanted[a.ACL]
+		p.checkACL(a, !known)
+		if !known {
 			p.AddACLs = append(p.AddACLs, a.ACL)
 			details = append(details, "+ "+manifest.Describe(a.ACL))
 		}
@@ -92,6 +102,11 @@ func (p *planner) acls(want manifest.Principal, have []client.ACL) (details []st
 
 	for _, a := range have {
 		if wanted[a] {
+			continue
+		}
+		if belongsToFence(a, have) {
+			p.Warnings.Addf(want.Line, "%q stays for everybody, because it may be the fence of a move to another cluster; "+
+				"gregor acl remove removes it", manifest.Describe(a))
 			continue
 		}
 
@@ -103,20 +118,4 @@ func (p *planner) acls(want manifest.Principal, have []client.ACL) (details []st
 		}
 	}
 	return details
-}
-
-// checkACL refuses new entries that can have no effect. Brokers store most of them, so existing ones may stay.
-func (p *planner) checkACL(a manifest.ACL) {
-	if p.state.NoAuthorizer {
-		p.problems.Addf(a.Line, "access control is off, so there can be no ACLs or roles; the brokers need authorizer.class.name")
-	}
-	if err := aclname.CheckOperation(a.ACLResource, a.Operation); err != nil {
-		p.problems.Addf(a.Line, "%s: %w", manifest.Describe(a.ACL), err)
-	}
-
-	_, notAddress := netip.ParseAddr(a.Host)
-	_, notRange := netip.ParsePrefix(a.Host)
-	if a.Host != "*" && notAddress != nil && notRange != nil {
-		p.problems.Addf(a.Line, "hosts: %q is not an IP address or a range such as 10.0.0.0/8", a.Host)
-	}
 }

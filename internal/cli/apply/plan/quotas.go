@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"gregor/internal/cli/aclname"
 	"gregor/internal/cli/apply/manifest"
 	"gregor/internal/client/admin"
 )
@@ -35,8 +36,18 @@ func (p *planner) quotas(declared []manifest.Quota) {
 		}
 
 		details := p.limits(want, have.Limits)
+		if !want.Absent {
+			p.reportMistake(want.Line, quotaMistake(want.Entity), len(details) > 0)
+		}
 		p.record(want.Entry, exists, Change{Kind: "quota", Name: want.Entity.String(), Details: details})
 	}
+}
+
+func quotaMistake(e manifest.Entity) aclname.Mistake {
+	if e.User == manifest.Default {
+		e.User = ""
+	}
+	return aclname.CheckQuota(e.User, e.Client, manifest.Default)
 }
 
 func (p *planner) limits(want manifest.Quota, have map[string]float64) (details []string) {

@@ -31,11 +31,10 @@ func (p *planner) topics(topics []manifest.Topic) {
 		change := Change{Kind: "topic", Name: want.Name}
 		switch {
 		case want.Absent && exists:
-			p.Delete = append(p.Delete, want)
-			change.Details = []string{"- all its records"}
-			change.LosesData = true
+			p.delete(want, have, &change)
 		case want.Absent:
 		case exists:
+			want = p.withoutCopied(want, have)
 			p.resize(want, have, &change)
 			p.configure(want, have, &change)
 		default:
@@ -45,6 +44,23 @@ func (p *planner) topics(topics []manifest.Topic) {
 		p.record(want.Entry, exists, change)
 	}
 }
+
+func (p *planner) delete(want manifest.Topic, have Topic, change *Change) {
+	if have.isOn(protected) {
+		p.problems.Addf(want.Line, "topic %[1]s is protected; to delete it, first run gregor config set %[1]s --unset %[2]s",
+			want.Name, protected)
+	}
+	if have.Link != "" {
+		p.Warnings.Addf(want.Line, "topic %s is a mirror, which link %s copies anew unless it is paused or excludes it", want.Name, have.Link)
+	}
+
+	p.Delete = append(p.Delete, want)
+	change.Details = []string{"- all its records"}
+	change.LosesData = true
+	change.cannotBeUndone(recordsAreDeleted)
+}
+
+const recordsAreDeleted = "records are deleted"
 
 // checkCollision finds what brokers would refuse only after they have created the first of two topics.
 func (p *planner) checkCollision(t manifest.Topic, created map[string]string) {
@@ -95,6 +111,7 @@ func (p *planner) resize(want manifest.Topic, have Topic, change *Change) {
 		p.Grow = append(p.Grow, want)
 		detail := fmt.Sprintf("~ partitions: %d -> %d (keys may go to other partitions than before)", have.Partitions, want.Partitions)
 		change.Details = append(change.Details, detail)
+		change.cannotBeUndone("a topic cannot get fewer partitions")
 	case want.Partitions != 0 && want.Partitions < have.Partitions:
 		p.problems.Addf(want.PartitionsLine, "topic %[1]s has %[2]d partitions, and cannot get fewer; write partitions: %[2]d, "+
 			"or first delete it and its records with gregor topic delete %[1]s", want.Name, have.Partitions)
@@ -120,12 +137,19 @@ func (p *planner) configure(want manifest.Topic, have Topic, change *Change) {
 		}
 		if losses[s.Name] {
 			change.LosesData = true
+			change.cannotBeUndone(recordsAreDeleted)
 			detail += " (deletes records that are kept now)"
+		}
+		if reason := lastingEffect(s, have); reason != "" {
+			change.cannotBeUndone(reason)
 		}
 		change.Details = append(change.Details, detail)
 	}
 
 	for _, name := range slices.DeleteFunc(slices.Sorted(maps.Keys(leftOut)), isThrottle) {
+		if p.keepsGuard(want, have, name) {
+			continue
+		}
 		if losses[name] {
 			p.problems.Addf(want.Line, "topic %s has %s, which the file leaves out, and the default may delete records; "+
 				"add the value that you want to its config", want.Name, settingText(name, leftOut[name]))
@@ -136,5 +160,6 @@ func (p *planner) configure(want manifest.Topic, have Topic, change *Change) {
 
 	if len(step.Set)+len(step.Remove) > 0 {
 		p.Configure = append(p.Configure, step)
+		p.warnOfUnknownMirror(step)
 	}
 }

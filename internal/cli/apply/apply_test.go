@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package apply
+
+import (
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/broker"
+	"gregor/broker/brokertest"
+	"gregor/internal/cli/aclname"
+	"gregor/internal/cli/command"
+	"gregor/internal/cli/link"
+	"gregor/internal/client"
+	"gregor/internal/service/linksource"
+	"gregor/internal/testing/assert"
+	"gregor/internal/testing/freeport"
+)
+
+// terminal runs commands with the same flags for the connection.
+type terminal struct {
+	*testing.T
+	flags  string
+	prompt bool
+}
+
+// expect looks for want in both outputs and the error, whose white space is made single spaces. It returns that text.
+func (t terminal) expect(input, line string, succeeds bool, want string) string {
+	t.Helper()
+	var out strings.Builder
+	env := &command.Env{In: strings.NewReader(input), Out: &out, Err: &out, Prompt: t.prompt}
+	root := &cobra.Command{SilenceErrors: true, SilenceUsage: true}
+	root.AddCommand(Command(env), Export(env), link.Command(env))
+	root.SetArgs(strings.Fields(line + " " + t.flags))
+
+	err := root.ExecuteContext(t.Context())
+	text := strings.Join(strings.Fields(fmt.Sprint(out.String(), " ", err)), " ")
+	if (err == nil) != succeeds || !strings.Contains(text, want) {
+		t.Fatalf("%s: got %q, want %q and success: %t", line, text, want, succeeds)
+	}
+	return text
+}
+
+// startSecured returns a terminal with all rights, and the address of a listener with SCRAM.
+func startSecured(t *testing.T, more ...brokertest.Option) (root terminal, sasl string) {
+	plain, sasl := assert.Must(freeport.Addr()), assert.Must(freeport.Addr())
+	listeners := "PLAINTEXT://" + plain + ",SASL_PLAINTEXT://" + sasl
+	for _, setting := range []string{
+		"listeners=" + listeners, "advertised.listeners=" + listeners, "sasl.enabled.mechanisms=SCRAM-SHA-512",
+		"super.users=User:ANONYMOUS", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+	} {
+		more = append(more, brokertest.Override(setting))
+	}
+
+	brokertest.Start(t, more...)
+	return terminal{T: t, flags: "-b " + plain}, sasl
+}
+
+func TestPrune(t *testing.T) {
+	t.Parallel()
+	root, sasl := startSecured(t, brokertest.Override("registry.kafkastore.topic=s.types"))
+	dir := t.TempDir()
+	writeTree(t, dir, map[string]string{
+		"password": "secret", "files/topics.yaml": "topics: [{name: s.orders}]", "files/access.yaml": "{users: [], quotas: []}",
+		"before.yaml": `{topics: [{name: s.orders}, {name: s.old}, {name: s.app-a-changelog}, {name: other},
+				{name: s.types, config: {cleanup.policy: compact}}],
+			users: [{name: s.me, passwordFile: password, acls: [{cluster: true, allow: all}, {topic: '*', allow: all}]},
+				{name: s.gone, passwordFile: password}, {name: few, passwordFile: password, acls: [{topic: '*', allow: all}]}],
+			quotas: [{user: s.gone, limits: {producer_byte_rate: 1MiB}}]}`,
+	})
+	root.expect("", "apply -f "+filepath.Join(dir, "before.yaml"), true, "Applied 9 changes.")
+
+	as := func(user string) terminal {
+		return terminal{T: t, flags: "-b " + sasl + " -Xsecurity.protocol=sasl_plaintext -Xsasl.password=secret -Xsasl.username=" + user}
+	}
+	prune := "apply --prune --prefix s. -f " + filepath.Join(dir, "files")
+	as("few").expect("", prune+" --yes", false, "cannot find the topics of the services")
+	as("few").expect("topics: [{name: other, config: {segment.ms: 9d}}]", "apply -f -", true, "if topic other is a mirror")
+
+	me := as("s.me")
+	me.expect("", prune+" --dry-run", true, "keep user s.me: it is the user of this command Planned 3 changes")
+	me.expect("", prune+" --check --json", false, `"name": "s.old", "line": 0,`)
+	me.expect("y\n", prune, false, "--prune deletes topic s.old, user s.gone, quota user s.gone; add --yes")
+	me.expect("", prune+" --yes --reversible-only", false, "--prune: delete topic s.old cannot be undone")
+
+	me.prompt = true
+	me.expect("{}", prune+" -f -", false, "add --yes")
+	me.expect("\n", prune, false, "not confirmed")
+	me.expect("y\n", prune, true, "Applied 3 changes")
+	me.expect("", prune+" --check", true, "Nothing to change.")
+
+	left := root.expect("", "export", true, "")
+	for name, want := range map[string]bool{
+		"s.orders": true, "s.app-a-changelog": true, "s.types": true, "other": true, "s.me": true, "few": true,
+		"s.old": false, "s.gone": false,
+	} {
+		assert.Equal(t, "the cluster has "+name, strings.Contains(left, ": "+name+" "), want)
+	}
+}
+
+func TestReversibleOnly(t *testing.T) {
+	t.Parallel()
+	root, sasl := startSecured(t)
+	dir := t.TempDir()
+	writeTree(t, dir, map[string]string{"p": "first", "user.yaml": "users: [{name: a, passwordFile: p}]"})
+	apply := "apply -f - --login-brokers " + sasl + " -f " + filepath.Join(dir, "user.yaml")
+
+	root.expect("topics: [{name: t, partitions: 1}]", apply+" --reversible-only", true, "Applied 2 changes.")
+	const grown = "topics: [{name: u}, {name: t, partitions: 2, config: {segment.ms: 9d}}]"
+	root.expect(grown, apply+" --reversible-only", false, "standard input, line 1: change topic t cannot be undone")
+	root.expect(grown, apply+" --dry-run --json", true, `"irreversible": [ "a topic cannot get fewer partitions" ], "file": "standard input"`)
+	root.expect(grown, apply, true, "! cannot be undone: a topic cannot get fewer partitions Applied 2 changes; 1 cannot be undone.")
+
+	writeTree(t, dir, map[string]string{"p": "second"})
+	root.expect("{}", apply+" --reversible-only", false, "user.yaml, line 1: change user a cannot be undone")
+}
+
+func TestRuleThatAnEarlierReleaseHasStored(t *testing.T) {
+	t.Parallel()
+	root, _ := startSecured(t)
+	const account = "system:serviceaccount:shop:web"
+	const file = "{roles: [{name: r}], users: [{name: '" + account + "', roles: r}]}"
+	root.expect(file, "apply -f -", false, "nothing was changed: standard input, line 1: this would have no effect")
+
+	cl := assert.Must(kgo.NewClient(kgo.SeedBrokers(strings.TrimPrefix(root.flags, "-b "))))
+	defer cl.Close()
+	assert.NoError(t, client.CreateACLs(t.Context(), cl, []client.ACL{aclname.Binding("Role:r", account)}))
+
+	// A run that changes something returns when the broker has applied all changes before it.
+	root.expect("topics: [{name: t}]", "apply -f -", true, "Applied")
+	root.expect(file, "apply -f -", true, "1 declaration is not in effect")
+	root.expect(file, "apply -f - --check --json", false, `"not_in_effect": [ "standard input, line 1: this is stored`)
+	root.expect("", "export", true, "note: a stored rule has no effect")
+
+	corrected := strings.Replace(file, "name: '"+account, "name: '"+account+"', absent: true}, {name: 'User:"+account, 1)
+	root.expect(corrected, "apply -f -", true, "Applied 2 changes.")
+	root.expect(corrected, "apply -f - --check", true, "Nothing to change.")
+}
+
+// startTarget starts a node with a link's source. The nodes of brokertest have no client for sources.
+func startTarget(t *testing.T, source string) terminal {
+	sources, address := t.TempDir(), assert.Must(freeport.Addr())
+	writeTree(t, sources, map[string]string{"old.properties": "bootstrap.servers=" + source})
+	b := assert.Must(broker.New(broker.Config{Log: slog.DiscardHandler, Overrides: []string{
+		"gregor.link.sources.dir=" + sources, "log.dirs=" + t.TempDir(), "listeners=PLAINTEXT://" + address,
+		"gregor.http.listener=none", "gregor.durable=false",
+	}}))
+	b.Services().SetLinkSources(linksource.Open)
+	assert.NoError(t, b.Start(t.Context()))
+	t.Cleanup(func() { assert.NoError(t, b.Stop()) })
+	return terminal{T: t, flags: "-b " + address}
+}
+
+func TestOneFileDuringAMove(t *testing.T) {
+	t.Parallel()
+	address := brokertest.Start(t).Addr()
+	source, target := terminal{T: t, flags: "-b " + address}, startTarget(t, address)
+	const file = "topics: [{name: orders, partitions: 1, config: {retention.ms: 7d}}]"
+	longer := strings.Replace(file, "7d", "30d", 1)
+
+	source.expect(file, "apply -f -", true, "Applied")
+	target.expect("", "link create old --topics orders", true, "")
+	target.expect("", "link sync old", true, "")
+	target.expect(file, "apply -f - --check", true, "Nothing to change.")
+	target.expect(longer, "apply -f -", true, "follows its source until it is promoted: it has retention.ms: 7d Nothing to change.")
+	target.expect(longer, "apply -f - --check", false, "not in effect")
+	target.expect("topics: []", "apply -f - --prune --prefix ord --yes", true, "keep topic orders: it is a mirror of link old")
+
+	source.expect(strings.Replace(file, "7d", "7d, gregor.read.only: true", 1), "apply -f -", true, "Applied")
+	target.expect("", "link promote old orders", true, "")
+	source.expect(file, "apply -f -", true, "keeps gregor.read.only: true")
+	source.expect("", "export", true, `gregor.read.only: "true"`)
+	target.expect(longer, "apply -f -", true, "~ retention.ms: 7d -> 30d")
+}

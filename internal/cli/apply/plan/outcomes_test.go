@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package plan
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"gregor/internal/cli/apply/manifest"
+	"gregor/internal/client"
+	"gregor/internal/client/admin"
+	"gregor/internal/testing/assert"
+)
+
+// stateOf returns a cluster that has what a file declares, whether or not apply would store it.
+func stateOf(text string) State {
+	file := read(text)
+	s := State{Topics: map[string]Topic{}, Users: map[string]admin.User{}, Quotas: file.Quotas}
+	for _, t := range file.Topics {
+		topic := Topic{Partitions: 2, Replicas: 1, Own: map[string]string{}, Inherited: map[string]string{"cleanup.policy": "delete"}}
+		for _, setting := range t.Config {
+			topic.Own[setting.Name] = setting.Value
+		}
+		if strings.Contains(t.Name, "mirror") {
+			topic.Link = "old"
+		}
+		s.Topics[t.Name] = topic
+	}
+
+	for _, p := range file.Principals {
+		for _, a := range p.ACLs {
+			s.ACLs = append(s.ACLs, a.ACL)
+		}
+		if p.PasswordFile != "" {
+			s.Users[p.Name] = admin.NewUser(strings.TrimPrefix(p.Name, manifest.UserPrefix), client.Mechanisms[0])
+		}
+	}
+	return s
+}
+
+// outcomeCase has a part of each result that is expected; "" stands for none. changes is compared whole.
+type outcomeCase struct {
+	cluster, file                    string
+	changes, refusal, unmet, warning string
+}
+
+func (c outcomeCase) check(t *testing.T, state State) {
+	t.Helper()
+	p, err := New(read(c.file), state)
+	refusal := ""
+	if err != nil {
+		refusal = err.Error()
+	}
+
+	assert.Equal(t, c.file+": changes", summary(p), c.changes)
+	for what, texts := range map[string][2]string{
+		"refusal": {refusal, c.refusal}, "unmet": {p.Unmet.Error(), c.unmet}, "warning": {p.Warnings.Error(), c.warning},
+	} {
+		if got, want := texts[0], texts[1]; (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("%s: %s %q, want %q", c.file, what, got, want)
+		}
+	}
+}
+
+func TestRulesForNobody(t *testing.T) {
+	user := func(name, more string) string {
+		return "users: [{name: '" + name + "', " + more + "acls: [{topic: t, deny: read}]}]"
+	}
+	quota := func(name string) string { return "quotas: [{user: '" + name + "', limits: {request_percentage: 1}}]" }
+	const account, added = "system:serviceaccount:shop:web", "create + deny read on topic t"
+	const literal = "users: [{name: a, acls: [{topic: 'a*', pattern: literal, deny: read}]}]"
+
+	for _, c := range []outcomeCase{
+		{cluster: "{}", file: user(account, ""), refusal: "write User:" + account},
+		{cluster: "{}", file: user("User:"+account, ""), changes: added},
+		{cluster: "{}", file: user(account, "customType: true, "), changes: added},
+		{cluster: "{}", file: user("Service:a", ""), changes: added, warning: "customType: true"},
+		{cluster: "{}", file: user("Service:a", "customType: true, "), changes: added},
+		{cluster: "{}", file: user("shop-*", ""), changes: added, warning: "no wildcard"},
+		{cluster: "{}", file: "{users: [{name: 'group:a', roles: r}], roles: [{name: r}]}", refusal: "write Group:a"},
+		{cluster: "{}", file: literal, refusal: "no topic's name"},
+		{cluster: "{}", file: quota("*"), refusal: "write <default>"},
+		{cluster: "{}", file: quota("User:ann"), refusal: "write ann"},
+		{cluster: "{}", file: quota("<default>"), changes: "create + request_percentage: 1"},
+		{cluster: "{}", file: quota(account), changes: "create + request_percentage: 1"},
+
+		// An earlier release has stored the rule.
+		{cluster: user(account, ""), file: user(account, ""), unmet: "stored, but has no effect"},
+		{cluster: user(account, ""), file: user("User:"+account, ""), changes: added, warning: "absent: true} removes them"},
+		{cluster: user(account, ""), file: user(account, "absent: true, "), changes: "delete - deny read on topic t"},
+		{cluster: literal, file: literal, unmet: "no topic's name"},
+		{cluster: quota("*"), file: quota("*"), unmet: "write <default>"},
+		{cluster: quota("*"), file: "quotas: [{user: '*', absent: true}]", changes: "delete - request_percentage: 1"},
+	} {
+		c.check(t, stateOf(c.cluster))
+	}
+
+	stored := stateOf(user(account, "") + "\n---\n" + literal + "\n---\n" + quota("*") + "\n---\n" + quota("ann"))
+	assert.Equal(t, "rules that an export names as ineffective", len(stored.Ineffective()), 3)
+}
+
+func TestWhatAMoveNeedsStays(t *testing.T) {
+	const mirror = "topics: [{name: mirror, config: {retention.ms: 7d, cleanup.policy: compact}}]"
+	const fence = "users: [{name: '*', acls: [{topic: t, deny: write, allow: [read, describe-configs]}, {topic: u, allow: read}]}]"
+	topic := func(setting string) string { return "topics: [{name: t, config: {" + setting + "}}]" }
+
+	for _, c := range []outcomeCase{
+		{cluster: topic("gregor.read.only: true"), file: topic(""), warning: "keeps gregor.read.only: true"},
+		{cluster: topic("gregor.protected: true"), file: topic(""), warning: "keeps gregor.protected: true"},
+		{cluster: topic("gregor.read.only: false"), file: topic("")},
+		{cluster: topic("gregor.read.only: true"), file: topic("gregor.read.only: false"), changes: "change ~ gregor.read.only: true -> false"},
+		{cluster: topic("gregor.protected: true"), file: "topics: [{name: t, absent: true}]", refusal: "is protected"},
+		{cluster: fence, file: "users: [{name: '*'}]", changes: "change - allow read on topic u", warning: "may be the fence"},
+
+		{cluster: mirror, file: "topics: [{name: mirror, config: {retention.ms: 7d}}]"},
+		{cluster: mirror, file: "topics: [{name: mirror, config: {retention.ms: 30d}}]", unmet: "it has retention.ms: 7d"},
+		{cluster: mirror, file: "topics: [{name: mirror, config: {segment.ms: 1d}}]", unmet: "it has no segment.ms"},
+		{cluster: mirror, file: "topics: [{name: mirror, partitions: 3}]", unmet: "it has partitions: 2"},
+		{cluster: mirror, file: "topics: [{name: mirror, config: {min.insync.replicas: 1}}]", changes: "change + min.insync.replicas: 1"},
+		{cluster: mirror, file: "topics: [{name: mirror, absent: true}]", changes: "loss", warning: "copies anew"},
+	} {
+		c.check(t, stateOf(c.cluster))
+	}
+
+	state := stateOf(topic(""))
+	state.MirrorsUnknown = true
+	outcomeCase{file: topic("segment.ms: 1d"), changes: "change + segment.ms: 1d", warning: "if topic t is a mirror"}.check(t, state)
+
+	exported := stateOf(topic("gregor.read.only: false, gregor.protected: true")).File().Topics[0].Config
+	assert.Equal(t, "exported guards", exported, []manifest.Setting{{Name: "gregor.protected", Value: "true"}})
+}
+
+func TestIrreversibleChanges(t *testing.T) {
+	const cluster = `{topics: [{name: t}, {name: moved, config: {gregor.read.only: true}}],
+		roles: [{name: admins, acls: [{cluster: true, allow: all}]}],
+		users: [{name: me, roles: admins}, {name: ops, acls: [{cluster: true, allow: alter}]}, {name: ann, passwordFile: p}]}`
+
+	for _, c := range []struct{ file, caller, want string }{
+		{"topics: [{name: new}, {name: t, config: {segment.ms: 1d}}]", "", ""},
+		{"topics: [{name: t, absent: true}]", "", "records are deleted"},
+		{"topics: [{name: t, config: {retention.ms: 1d}}]", "", "records are deleted"},
+		{"topics: [{name: t, partitions: 3}]", "", "fewer partitions"},
+		{"topics: [{name: t, config: {remote.storage.enable: true}}]", "", "tiering"},
+		{"topics: [{name: moved, config: {gregor.read.only: false}}]", "", "takes records again"},
+		{"users: [{name: new, passwordFile: p}]", "", ""},
+		{"users: [{name: ann, passwordFile: p}]", "", "present password"},
+		{"users: [{name: ann, absent: true}]", "", "present password"},
+		{"users: [{name: me}]", "User:me", "lose the right"},
+		{"users: [{name: ops}]", "User:me", ""},
+		{"users: [{name: ops}]", "", "lose the right"},
+		{"roles: [{name: admins}]", "User:me", "lose the right"},
+		{"users: [{name: '*', acls: [{cluster: true, deny: all}]}]", "User:me", "lose the right"},
+	} {
+		state := stateOf(cluster)
+		state.Caller = c.caller
+		got := assert.Must(New(read(c.file), state)).Irreversible().Error()
+		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s by %q: got %q, want %q", c.file, c.caller, got, c.want)
+		}
+	}
+}
+
+// prune returns what the plan deletes, and what is kept.
+func prune(state State, file string, broker map[string]*string, prefixes ...string) (deleted, kept []string, _ error) {
+	around := Surroundings{TopicNames: map[string]bool{}, Brokers: []map[string]*string{{}, broker}}
+	for name := range state.Topics {
+		around.TopicNames[name] = true
+	}
+
+	target, spared, err := Prune(read(file), state, around, prefixes)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, k := range spared {
+		kept = append(kept, k.Kind+" "+k.Name)
+	}
+
+	p, err := New(target, state)
+	for _, c := range p.Changes {
+		if c.IsPruned() && c.Action == Delete {
+			deleted = append(deleted, c.Kind+" "+c.Name)
+		}
+	}
+	return deleted, kept, err
+}
+
+func TestPruneSparesTopics(t *testing.T) {
+	const compacted = "cleanup.policy: compact"
+	for _, c := range []struct {
+		name, config string
+		broker       map[string]*string
+		isKept       bool
+	}{
+		{name: "s.old"},
+		{name: "s.table", config: compacted},
+		{name: "s.order-status"},
+		{name: "s.old", config: "gregor.protected: false"},
+		{name: "s.old", broker: map[string]*string{"connect.config.storage.topic": nil}},
+
+		{name: "s.old", config: "gregor.protected: true", isKept: true},
+		{name: "s.old", config: "gregor.read.only: true", isKept: true},
+		{name: "s.mirror", isKept: true},
+		{name: "s.app-counts-changelog", isKept: true},
+		{name: "s.app-words-repartition", isKept: true},
+		{name: "s.app-j-subscription-response-topic", isKept: true},
+		{name: "connect-status", isKept: true},
+		{name: "control-iceberg", isKept: true},
+		{name: "s.checkpoints.internal", isKept: true},
+		{name: "s.workers-offsets", config: compacted, isKept: true},
+		{name: "s.audit", broker: map[string]*string{"gregor.audit.topic": new("s.audit")}, isKept: true},
+		{name: "s.b", broker: map[string]*string{"gregor.backup.connect.topics": new("s.a, s.b")}, isKept: true},
+		{name: "s.types", config: compacted, broker: map[string]*string{"registry.kafkastore.topic": nil}, isKept: true},
+	} {
+		state := stateOf("topics: [{name: s.declared}, {name: other}, {name: " + c.name + ", config: {" + c.config + "}}]")
+		deleted, kept, err := prune(state, "topics: [{name: s.declared}]", c.broker, "s.", "con")
+		assert.NoError(t, err)
+
+		want := [2][]string{{"topic " + c.name}, nil}
+		if c.isKept {
+			slices.Reverse(want[:])
+		}
+		assert.Equal(t, c.name+" with "+c.config+": deleted and kept", [2][]string{deleted, kept}, want)
+	}
+
+	state := stateOf("topics: [{name: s.old}, {name: s.table, config: {" + compacted + "}}]")
+	_, kept, err := Prune(read("topics: []"), state, Surroundings{BrokerIsDown: true}, Prefixes{"s."})
+	assert.NoError(t, err)
+	assert.Equal(t, "while a broker is down", kept, []Kept{{"topic", "s.table", "it may belong to a service in a broker that is down"}})
+
+	state.MirrorsUnknown = true
+	_, _, err = prune(state, "topics: []", nil, "s.")
+	assert.Result(t, "pruning with unknown mirrors", "", err, "error: must know which topics are mirrors")
+}
+
+func TestPruneSparesTheCaller(t *testing.T) {
+	const reads, limits = "acls: [{topic: t, allow: read}]", "limits: {request_percentage: 1}"
+	state := stateOf(`{topics: [{name: s.t}],
+		roles: [{name: s.admins, acls: [{cluster: true, allow: alter}]}, {name: s.mine, ` + reads + `}, {name: s.used, ` + reads + `},
+			{name: s.old, ` + reads + `}],
+		users: [{name: s.me, roles: s.mine}, {name: s.ops, roles: s.admins}, {name: s.gone, passwordFile: p}, {name: other, ` + reads + `},
+			{name: 'User:s.a:b', ` + reads + `}, {name: '*', ` + reads + `}],
+		quotas: [{user: s.me, ` + limits + `}, {user: s.gone, ` + limits + `}, {client: s.app, ` + limits + `},
+			{user: other, client: s.app, ` + limits + `}, {user: <default>, ` + limits + `}]}`)
+	state.Caller = "User:s.me"
+
+	for _, c := range []struct{ file, deleted, kept string }{
+		{"{}", "", ""},
+		{"users: []", "user User:s.a:b; user s.gone", "user s.me; user s.ops"},
+		{"users: [{name: 's.a:b'}, {name: s.gone}]", "", "user s.me; user s.ops"},
+		{"{roles: [], users: [{name: s.gone, roles: s.used}]}", "role s.old; user User:s.a:b",
+			"role s.admins; role s.mine; role s.used; user s.me; user s.ops"},
+		{"quotas: []", "quota client s.app; quota user s.gone", "quota user s.me"},
+	} {
+		deleted, kept, err := prune(state, c.file, nil, "s.", "<")
+		assert.Result(t, c.file+": deleted", strings.Join(deleted, "; "), err, c.deleted)
+		assert.Equal(t, c.file+": kept", strings.Join(kept, "; "), c.kept)
+	}
+}
