@@ -233,6 +233,14 @@ func TestRenderedRefusals(t *testing.T) {
 		{"large", `{"outside": {"address": "example.com:9094"}}`, "must differ between brokers"},
 		{"large", `{"outside": {"services": {"type": "NodePort"}}}`, "needs a port such as"},
 		{"large", `{"tls": {"nodes": {"secretName": "x"}}}`, "both secretName and issuerRef"},
+		{"secure", `{"fullnameOverride": "Shop"}`, "must begin with a letter"},
+		{"secure", `{"commonLabels": {"app.kubernetes.io/name": "x"}}`, "commonLabels cannot have"},
+		{"secure", `{"image": {"digest": "sha256:abc"}}`, "/image/digest"},
+		{"secure", `{"affinity": {"nodeAfinity": {}}}`, "'nodeAfinity' not allowed"},
+		{"secure", `{"podSecurityContext": {"runAsUser": 0}}`, "needs runAsNonRoot=false"},
+		{"secure", `{"apply": {"prunePrefixes": [""]}}`, "/apply/prunePrefixes"},
+		{"large", `{"outside": {"services": {"type": "ClusterIP", "externalTrafficPolicy": "Local"}}}`, "LoadBalancer or NodePort"},
+		{"large", `{"outside": {"services": {"type": "ClusterIP", "sourceRanges": ["10.0.0.0/8"]}}}`, "needs the type LoadBalancer"},
 	} {
 		_, err := offlineHelm(t, "template", "gregor", chartDir, exampleValues(c.example), "--set-json="+c.values)
 		failsWith(t, err, c.want)

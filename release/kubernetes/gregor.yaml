@@ -95,12 +95,13 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false # Their variables would be taken for settings.
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
       serviceAccountName: gregor
       # The delay of preStop, and two minutes for a clean stop.
       terminationGracePeriodSeconds: 720

@@ -1,8 +1,15 @@
-# docs/guide/kubernetes.md explains these values. All objects are named after the release.
+# docs/guide/kubernetes.md explains these values.
+
+# All objects are named after this, and by default after the release. Set it if the chart is a dependency of another.
+# Fixed at the installation.
+fullnameOverride: ""
+# For all objects and pods. Selectors and volume claims do not get them.
+commonLabels: {}
 
 image:
   repository: "" # Required: the image is in no public registry.
   tag: "" # By default the chart's appVersion.
+  digest: "" # Such as sha256:..., which then decides.
   pullPolicy: IfNotPresent
   pullSecrets: [] # Names of Secrets.
 
@@ -64,6 +71,8 @@ apply:
   file: {} # The content of a file for gregor apply.
   secrets: [] # Secrets with passwords, each mounted at /secrets/NAME.
   schedule: "" # Also applies it by a CronJob, which notices changed passwords.
+  reversibleOnly: false # The Job fails instead of making a change that cannot be undone.
+  prunePrefixes: [] # The Job deletes, without asking, what has one of these prefixes and is not in the file.
 
 outside:
   # Where clients outside Kubernetes reach each broker: "kafka-{id}.example.com:9094" or "kafka.example.com:{30000+id}".
@@ -75,10 +84,12 @@ outside:
     annotations: {} # Of each broker's Service; {id} is replaced.
     bootstrapAnnotations: {}
     sourceRanges: []
+    externalTrafficPolicy: "" # With Local, brokers see the addresses of the clients.
 
 zones:
   # Where broker.rack comes from: label (of the pod), node (an init container reads the Node), or none.
   source: label
+  labelIsProvided: false # Allows label before Kubernetes 1.33, where a webhook must copy it from the Node.
   minimum: 3 # With a strict spread, pods stay pending rather than share fewer zones.
 
 # With strict, brokers have a machine each and are spread evenly over zones. With preferred, only if possible.
@@ -114,8 +125,10 @@ networkPolicy:
 
 # Without it the platform chooses the user and the group, as OpenShift does.
 fixedUser: true
+# Fields that replace those of the chart's own, in nodes and Jobs.
+podSecurityContext: {}
 
-# For the nodes' pods. Jobs get only nodeSelector and tolerations.
+# For the nodes' pods. Jobs get only nodeSelector, tolerations and affinity.nodeAffinity.
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
@@ -123,6 +136,7 @@ podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
 tolerations: []
+affinity: {} # In addition to the spread.
 priorityClassName: ""
 serviceAccountAnnotations: {}
 

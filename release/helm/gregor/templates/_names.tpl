@@ -1,3 +1,11 @@
+{{/* What all objects are named after, and the label by which pods are selected. Installed releases depend on the default. */}}
+{{- define "gregor.name" }}{{ default .Release.Name .Values.fullnameOverride }}{{ end }}
+
+{{/* The common labels, to follow another one between braces. Selectors and claims get none, because they cannot change. */}}
+{{- define "gregor.moreLabels" }}
+{{- range $key, $value := .Values.commonLabels }}, {{ toJson $key }}: {{ toJson $value }}{{ end }}
+{{- end }}
+
 {{/* The values that a rolling update cannot change, as JSON. */}}
 {{- define "gregor.fixed" -}}
 {{- $v := .Values -}}
@@ -9,10 +17,10 @@
 {{- define "gregor.firstController" }}9000{{ end }}
 
 {{- define "gregor.voters" -}}
-{{- $set := .Release.Name }}
+{{- $set := include "gregor.name" . }}
 {{- $first := 0 }}
 {{- if .Values.controllers.separate }}
-  {{- $set = printf "%s-controller" .Release.Name }}
+  {{- $set = printf "%s-controller" (include "gregor.name" .) }}
   {{- $first = include "gregor.firstController" . }}
 {{- end }}
 {{- /* Certificates need the long name. The short one lets the manifest work in any namespace. */}}
@@ -25,7 +33,7 @@
 {{/* The first brokers at a port, given (list $ port). Unlike the bootstrap Service, they answer before they are ready. */}}
 {{- define "gregor.firstBrokers" -}}
 {{- $root := first . }}
-{{- $name := $root.Release.Name }}
+{{- $name := include "gregor.name" $root }}
 {{- range $id := until (int (min 3 $root.Values.replicas)) }}
   {{- if $id }},{{ end }}{{ $name }}-{{ $id }}.{{ $name }}.{{ $root.Release.Namespace }}.svc:{{ last $ }}
 {{- end }}
@@ -36,7 +44,7 @@
 {{- $root := first . }}
 {{- $tls := get $root.Values.tls (last .) }}
 {{- if $tls.issuerRef }}
-  {{- $root.Release.Name }}-{{ last . }}-tls
+  {{- include "gregor.name" $root }}-{{ last . }}-tls
 {{- else if or $tls.secretName (ne (last .) "outside") }}
   {{- $tls.secretName }}
 {{- else }}
@@ -56,5 +64,5 @@
 {{/* Selects the pods of both StatefulSets. */}}
 {{- define "gregor.allNodes" -}}
 matchExpressions:
-  - {key: app.kubernetes.io/name, operator: In, values: [{{ .Release.Name }}, {{ .Release.Name }}-controller]}
+  - {key: app.kubernetes.io/name, operator: In, values: [{{ include "gregor.name" . }}, {{ include "gregor.name" . }}-controller]}
 {{- end }}

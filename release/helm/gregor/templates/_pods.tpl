@@ -3,14 +3,14 @@
 automountServiceAccountToken: false
 enableServiceLinks: false # Their variables would be taken for settings.
 securityContext:
-  runAsNonRoot: true
+  {{- $context := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
   {{- if .Values.fixedUser }}
-  runAsUser: 1000
-  runAsGroup: 1000
-  fsGroup: 1000
+    {{- $context = merge $context (dict "runAsUser" 1000 "runAsGroup" 1000 "fsGroup" 1000) }}
   {{- end }}
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
+  {{- range $field, $value := .Values.podSecurityContext }}
+    {{- $context = ternary (omit $context $field) (set $context $field $value) (kindIs "invalid" $value) }}
+  {{- end }}
+  {{- toYaml $context | nindent 2 }}
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}
@@ -25,8 +25,27 @@ tolerations: {{ toJson . }}
 {{- end }}
 {{- end }}
 
+{{/* The affinity of a StatefulSet's pods, given (list $ name). That of the values does not replace a strict spread. */}}
+{{- define "gregor.affinity" -}}
+{{- $v := (first .).Values }}
+{{- $affinity := deepCopy (default dict $v.affinity) }}
+{{- if eq $v.spread "strict" }}
+  {{- $required := "requiredDuringSchedulingIgnoredDuringExecution" }}
+  {{- $selector := dict "matchLabels" (dict "app.kubernetes.io/name" (last .)) }}
+  {{- $own := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector }}
+  {{- $apart := default dict $affinity.podAntiAffinity }}
+  {{- $_ := set $affinity "podAntiAffinity" (set $apart $required (prepend (default list (get $apart $required)) $own)) }}
+{{- end }}
+{{- with $affinity }}{{ toYaml . }}{{ end }}
+{{- end }}
+
 {{- define "gregor.container" -}}
-image: {{ printf "%s:%s" .Values.image.repository (default .Chart.AppVersion .Values.image.tag) | quote }}
+{{- $image := .Values.image }}
+{{- $reference := printf "%s:%s" $image.repository (default .Chart.AppVersion $image.tag) }}
+{{- if $image.digest }}
+  {{- $reference = printf "%s@%s" (ternary $image.repository $reference (empty $image.tag)) $image.digest }}
+{{- end -}}
+image: {{ quote $reference }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext:
@@ -73,18 +92,21 @@ Before a change it sees the installed ConfigMap, and before the first installati
 */}}
 {{- define "gregor.job" -}}
 {{- $v := .root.Values }}
-{{- $name := .root.Release.Name }}
+{{- $name := include "gregor.name" .root }}
 {{- $tls := dict "root" .root "keys" (list "nodes") "trust" (list "nodes" "clients") "optional" .before -}}
 backoffLimit: 0
 template:
   metadata:
-    labels: {app.kubernetes.io/name: {{ $name }}-job}
+    labels: {app.kubernetes.io/name: {{ $name }}-job{{ include "gregor.moreLabels" .root }}}
     {{- with $v.jobs.podAnnotations }}
     annotations: {{ toJson . }}
     {{- end }}
   spec:
     restartPolicy: Never
     {{- include "gregor.pod" .root | nindent 4 }}
+    {{- with (default dict $v.affinity).nodeAffinity }}
+    affinity: {nodeAffinity: {{ toJson . }}}
+    {{- end }}
     containers:
       - name: gregor
         {{- include "gregor.container" .root | nindent 8 }}

@@ -60,7 +60,7 @@ They belong to the pod's revision. In the ConfigMap, a bad one would reach every
 
 {{- if .broker }}
   {{- $hosts := "NAME,NAME.$(POD_NAMESPACE),NAME.$(POD_NAMESPACE).svc,NAME.$(POD_NAMESPACE).svc.cluster.local" }}
-  {{- $hosts = regexReplaceAll "\\bNAME\\b" $hosts (printf "%s-bootstrap" .root.Release.Name) }}
+  {{- $hosts = regexReplaceAll "\\bNAME\\b" $hosts (printf "%s-bootstrap" (include "gregor.name" .root)) }}
   {{- range $service, $port := include "gregor.servicePorts" .root | fromJson }}
     {{- $console := eq $service "console" }}
     {{- $prefix := ternary "gregor.console" $service $console }}

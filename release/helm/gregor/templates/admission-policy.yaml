@@ -1,9 +1,12 @@
 {{- if .Values.updates.admissionPolicy }}
-{{- $policy := printf "%s.%s.updates" .Release.Name .Release.Namespace }}
+{{- $policy := printf "%s.%s.updates" (include "gregor.name" .) .Release.Namespace }}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: {{ $policy }}
+  {{- with $.Values.commonLabels }}
+  labels: {{ toJson . }}
+  {{- end }}
 spec:
   matchConstraints:
     namespaceSelector:
@@ -13,7 +16,7 @@ spec:
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [statefulsets, statefulsets/scale]
-        resourceNames: [{{ .Release.Name }}, {{ .Release.Name }}-controller]
+        resourceNames: [{{ include "gregor.name" . }}, {{ include "gregor.name" . }}-controller]
   validations:
     - message: Change replicas with helm upgrade, which empties brokers before they are removed.
       expression: >-
@@ -32,6 +35,9 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: {{ $policy }}
+  {{- with $.Values.commonLabels }}
+  labels: {{ toJson . }}
+  {{- end }}
 spec:
   policyName: {{ $policy }}
   validationActions: [Deny]

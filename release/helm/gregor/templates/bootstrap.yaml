@@ -1,10 +1,10 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-bootstrap
-  labels: {app.kubernetes.io/name: {{ .Release.Name }}}
+  name: {{ include "gregor.name" . }}-bootstrap
+  labels: {app.kubernetes.io/name: {{ include "gregor.name" . }}{{ include "gregor.moreLabels" $ }}}
 spec:
-  selector: {app.kubernetes.io/name: {{ .Release.Name }}}
+  selector: {app.kubernetes.io/name: {{ include "gregor.name" . }}}
   ports:
     - {name: kafka, port: 9092, targetPort: kafka}
     {{- range $name, $port := include "gregor.servicePorts" . | fromJson }}

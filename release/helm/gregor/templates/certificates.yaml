@@ -1,5 +1,5 @@
 {{- $v := .Values }}
-{{- $name := .Release.Name }}
+{{- $name := include "gregor.name" . }}
 {{- $domain := printf "%s.svc" .Release.Namespace }}
 {{- $brokers := printf "*.%s.%s" $name $domain }}
 {{- $bootstrap := printf "%s-bootstrap" $name }}
@@ -30,7 +30,7 @@ apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
   name: {{ $name }}-{{ $kind }}
-  labels: {app.kubernetes.io/name: {{ $name }}}
+  labels: {app.kubernetes.io/name: {{ $name }}{{ include "gregor.moreLabels" $ }}}
 spec:
   secretName: {{ include "gregor.tlsSecret" (list $ $kind) }}
   issuerRef: {{ toJson . }}

@@ -1,8 +1,8 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ .Release.Name }}
-  labels: {app.kubernetes.io/name: {{ .Release.Name }}}
+  name: {{ include "gregor.name" . }}
+  labels: {app.kubernetes.io/name: {{ include "gregor.name" . }}{{ include "gregor.moreLabels" $ }}}
 data:
   # The nodes' common settings. The command and the variables of the pods override them.
   server.properties: |

@@ -12,6 +12,15 @@
   {{- $apply = append $apply (printf "--login-brokers=%s" (include "gregor.firstBrokers" (list . 9092))) }}
   {{- $apply = append $apply "--login-config=/mnt/shared/config/login.properties" }}
 {{- end }}
+{{- if $v.apply.reversibleOnly }}
+  {{- $apply = append $apply "--reversible-only" }}
+{{- end }}
+{{- with $v.apply.prunePrefixes }}
+  {{- $apply = concat $apply (list "--prune" "--yes") }}
+  {{- range . }}
+    {{- $apply = append $apply (printf "--prefix=%s" . | replace "$" "$$") }}
+  {{- end }}
+{{- end }}
 
 {{- /* A rollback skips the check, because it is the way out of an update that has left a pod down. */}}
 {{- $jobs := list
@@ -27,8 +36,8 @@
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $.Release.Name }}-{{ .name }}
-  labels: {app.kubernetes.io/name: {{ $.Release.Name }}-job}
+  name: {{ include "gregor.name" $ }}-{{ .name }}
+  labels: {app.kubernetes.io/name: {{ include "gregor.name" $ }}-job{{ include "gregor.moreLabels" $ }}}
   annotations:
     helm.sh/hook: {{ .hook }}
     helm.sh/hook-weight: {{ quote $order }}
@@ -43,12 +52,15 @@ spec:
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  name: {{ .Release.Name }}-apply
-  labels: {app.kubernetes.io/name: {{ .Release.Name }}-job}
+  name: {{ include "gregor.name" . }}-apply
+  labels: {app.kubernetes.io/name: {{ include "gregor.name" . }}-job{{ include "gregor.moreLabels" $ }}}
 spec:
   schedule: {{ quote $v.apply.schedule }}
   concurrencyPolicy: Forbid
   jobTemplate:
+    {{- with $v.commonLabels }}
+    metadata: {labels: {{ toJson . }}}
+    {{- end }}
     spec:
       {{- include "gregor.job" (dict "root" . "args" $apply "before" false "secrets" $v.apply.secrets) | nindent 6 }}
 {{- end }}

@@ -2,8 +2,8 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ .Release.Name }}
-  labels: {app.kubernetes.io/name: {{ .Release.Name }}}
+  name: {{ include "gregor.name" . }}
+  labels: {app.kubernetes.io/name: {{ include "gregor.name" . }}{{ include "gregor.moreLabels" $ }}}
 spec:
   podSelector:
     {{- include "gregor.allNodes" . | nindent 4 }}
@@ -13,7 +13,7 @@ spec:
         - podSelector:
             {{- include "gregor.allNodes" . | nindent 12 }}
         - podSelector:
-            matchLabels: {app.kubernetes.io/name: {{ .Release.Name }}-job}
+            matchLabels: {app.kubernetes.io/name: {{ include "gregor.name" . }}-job}
     - ports:
         - port: 9092
         {{- range include "gregor.servicePorts" . | fromJson }}

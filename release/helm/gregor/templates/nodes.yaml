@@ -5,10 +5,11 @@ of a Secret, so that neither scaling nor a renewal restarts it.
 */}}
 {{- $v := .Values }}
 {{- range $broker := ternary (list true false) (list true) $v.controllers.separate }}
-{{- $name := ternary $.Release.Name (printf "%s-controller" $.Release.Name) $broker }}
+{{- $name := ternary (include "gregor.name" $) (printf "%s-controller" (include "gregor.name" $)) $broker }}
 {{- $own := ternary $v $v.controllers $broker }}
 {{- $replicas := int (ternary $v.replicas $v.voters $broker) }}
 {{- $label := printf "{app.kubernetes.io/name: %s}" $name }}
+{{- $labels := printf "{app.kubernetes.io/name: %s%s}" $name (include "gregor.moreLabels" $) }}
 {{- $host := printf "$(POD_NAME).%s.$(POD_NAMESPACE).svc" $name }}
 {{- $zone := ternary $v.zones.source "none" $broker }}
 {{- $stores := ternary (list "nodes" "clients") (list "nodes") $broker }}
@@ -26,7 +27,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  labels: {{ $label }}
+  labels: {{ $labels }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -42,7 +43,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
-  labels: {{ $label }}
+  labels: {{ $labels }}
 spec:
   maxUnavailable: 1
   selector:
@@ -52,7 +53,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
-  labels: {{ $label }}
+  labels: {{ $labels }}
   annotations: # for the chart's admission policy
     gregor/replicas: {{ quote $replicas }}
     gregor/skip-check: {{ quote $v.updates.skipCheck }}
@@ -70,25 +71,21 @@ spec:
   template:
     metadata:
       labels:
-        {{- merge (dict "app.kubernetes.io/name" $name) $v.podLabels | toYaml | nindent 8 }}
+        {{- merge (dict "app.kubernetes.io/name" $name) $v.podLabels (default dict $v.commonLabels) | toYaml | nindent 8 }}
       annotations:
         {{- $checksum := include "gregor.properties" $ | sha256sum | trunc 16 }}
         {{- merge (dict "gregor/properties" $checksum) $v.podAnnotations | toYaml | nindent 8 }}
     spec:
       {{- include "gregor.pod" $ | nindent 6 }}
-      serviceAccountName: {{ $.Release.Name }}
+      serviceAccountName: {{ include "gregor.name" $ }}
       {{- with $v.priorityClassName }}
       priorityClassName: {{ quote . }}
       {{- end }}
       # The delay of preStop, and two minutes for a clean stop.
       terminationGracePeriodSeconds: {{ add $v.updates.stopDelaySeconds 120 }}
-      {{- if eq $v.spread "strict" }}
+      {{- with include "gregor.affinity" (list $ $name) }}
       affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {{ $label }}
+        {{- nindent 8 . }}
       {{- end }}
       topologySpreadConstraints:
         - maxSkew: 1
@@ -218,7 +215,7 @@ spec:
             {{- end }}
       volumes:
         - name: config
-          configMap: {name: {{ $.Release.Name }}}
+          configMap: {name: {{ include "gregor.name" $ }}}
         - {name: final-config, emptyDir: {}}
         - {name: tmp, emptyDir: {}}
         {{- if eq $zone "label" }}

@@ -1,5 +1,5 @@
 {{- $outside := .Values.outside }}
-{{- $name := .Release.Name }}
+{{- $name := include "gregor.name" . }}
 {{- if and $outside.address $outside.services.enabled }}
 {{- /* -1 stands for the Service that leads to any broker. */}}
 {{- range $id := untilStep -1 (int .Values.replicas) 1 }}
@@ -11,12 +11,15 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-outside{{ if not $any }}-{{ $id }}{{ end }}
-  labels: {app.kubernetes.io/name: {{ $name }}}
+  labels: {app.kubernetes.io/name: {{ $name }}{{ include "gregor.moreLabels" $ }}}
   {{- with ternary $outside.services.bootstrapAnnotations $outside.services.annotations $any }}
   annotations: {{ toJson . | replace "{id}" (toString $id) }}
   {{- end }}
 spec:
   type: {{ $outside.services.type }}
+  {{- with $outside.services.externalTrafficPolicy }}
+  externalTrafficPolicy: {{ . }}
+  {{- end }}
   {{- with $outside.services.sourceRanges }}
   loadBalancerSourceRanges: {{ toJson . }}
   {{- end }}

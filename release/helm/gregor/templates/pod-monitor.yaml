@@ -5,20 +5,20 @@
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ .Release.Name }}-metrics-user
-  labels: {app.kubernetes.io/name: {{ .Release.Name }}}
+  name: {{ include "gregor.name" . }}-metrics-user
+  labels: {app.kubernetes.io/name: {{ include "gregor.name" . }}{{ include "gregor.moreLabels" $ }}}
 data:
   user: {{ b64enc "metrics" }}
 {{- end }}
 {{- /* A node that is only a controller presents the certificate of the nodes. */}}
 {{- range $kind := ternary (list "clients" "nodes") (list "clients") $v.controllers.separate }}
-{{- $name := ternary $.Release.Name (printf "%s-controller" $.Release.Name) (eq $kind "clients") }}
+{{- $name := ternary (include "gregor.name" $) (printf "%s-controller" (include "gregor.name" $)) (eq $kind "clients") }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ $name }}
-  labels: {{ merge (dict "app.kubernetes.io/name" $name) $v.metrics.podMonitor.labels | toJson }}
+  labels: {{ merge (dict "app.kubernetes.io/name" $name) $v.metrics.podMonitor.labels (default dict $v.commonLabels) | toJson }}
 spec:
   selector:
     matchLabels: {app.kubernetes.io/name: {{ $name }}}
@@ -27,10 +27,10 @@ spec:
       interval: {{ quote $v.metrics.podMonitor.interval }}
       # The alerts and the dashboard expect one job for each cluster.
       relabelings:
-        - {action: replace, targetLabel: job, replacement: {{ $.Release.Namespace }}/{{ $.Release.Name }}}
+        - {action: replace, targetLabel: job, replacement: {{ $.Release.Namespace }}/{{ include "gregor.name" $ }}}
       {{- with $v.metrics.passwordSecret }}
       basicAuth:
-        username: {name: {{ $.Release.Name }}-metrics-user, key: user}
+        username: {name: {{ include "gregor.name" $ }}-metrics-user, key: user}
         password: {name: {{ quote . }}, key: password}
       {{- end }}
       {{- if not $v.plaintext }}

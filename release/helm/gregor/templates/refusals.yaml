@@ -1,7 +1,7 @@
 {{- /* What the schema cannot check, or could not explain. This file renders nothing. */}}
 {{- $v := .Values }}
-{{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" .Release.Name) }}
-  {{- fail "the release's name must begin with a letter and have at most 40 letters, digits and dashes" }}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" (include "gregor.name" .)) }}
+  {{- fail "the release's name, or else fullnameOverride, must begin with a letter and have at most 40 letters, digits and dashes" }}
 {{- end }}
 {{- if not $v.image.repository }}
   {{- fail "image.repository is required: push the image to a registry that the cluster reads" }}
@@ -42,6 +42,10 @@
     {{- fail "outside.bootstrapAddress is required for the Services" }}
   {{- else if and $v.outside.services.enabled (eq $v.outside.services.type "NodePort") (not (contains "+id}" .)) }}
     {{- fail "with NodePort, outside.address needs a port such as {30000+id}" }}
+  {{- else if and $v.outside.services.externalTrafficPolicy (eq $v.outside.services.type "ClusterIP") }}
+    {{- fail "outside.services.externalTrafficPolicy needs the type LoadBalancer or NodePort" }}
+  {{- else if and $v.outside.services.enabled $v.outside.services.sourceRanges (ne $v.outside.services.type "LoadBalancer") }}
+    {{- fail "outside.services.sourceRanges needs the type LoadBalancer" }}
   {{- end }}
 {{- end }}
 
@@ -54,6 +58,26 @@
     {{- fail (printf "config cannot have %s, which the chart sets from its other values" .) }}
   {{- end }}
 {{- end }}
-{{- if hasKey $v.podLabels "app.kubernetes.io/name" }}
-  {{- fail "podLabels cannot have app.kubernetes.io/name, by which the chart selects its pods" }}
+{{- range list "podLabels" "commonLabels" }}
+  {{- if hasKey (default dict (get $v .)) "app.kubernetes.io/name" }}
+    {{- fail (printf "%s cannot have app.kubernetes.io/name, by which the chart selects its pods" .) }}
+  {{- end }}
+{{- end }}
+
+{{- $context := default dict $v.podSecurityContext }}
+{{- if and (eq (toJson $context.runAsUser) "0") (ne (toJson $context.runAsNonRoot) "false") }}
+  {{- fail "podSecurityContext.runAsUser=0 needs runAsNonRoot=false, or no pod would start" }}
+{{- end }}
+
+{{- /* Under another name, an upgrade would replace the nodes by new ones on empty volumes. */}}
+{{- if .Release.IsUpgrade }}
+  {{- $name := include "gregor.name" . }}
+  {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+    {{- $isOfRelease := eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" .) $.Release.Name }}
+    {{- $variables := (first .spec.template.spec.containers).env | default list }}
+    {{- $isOfCluster := has (dict "name" "CLUSTER_ID" "value" $v.clusterId) $variables }}
+    {{- if and $isOfRelease $isOfCluster (not .spec.ordinals) (ne .metadata.name $name) }}
+      {{- fail (printf "the name is fixed at the installation, because the volumes have it: set fullnameOverride=%s" .metadata.name) }}
+    {{- end }}
+  {{- end }}
 {{- end }}
