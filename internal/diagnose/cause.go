@@ -64,6 +64,10 @@ const (
 	ListenerOpen         Kind = "listener_open"
 	DiskCordoned         Kind = "disk_cordoned"
 
+	FoundingWaits   Kind = "founding_waits"
+	FoundingDiffers Kind = "founding_differs"
+	LogsKept        Kind = "logs_kept"
+
 	LinkStopped       Kind = "link_stopped"
 	LinkSourceWritten Kind = "link_source_written"
 	LinkUnreachable   Kind = "link_unreachable"
@@ -72,12 +76,12 @@ const (
 
 // Kinds has all kinds that Causes returns, the most urgent first.
 var Kinds = []Kind{
-	NoMajority, BrokerDown, BrokerUnreachable, DiskHangs, BrokerCutOff,
+	FoundingWaits, FoundingDiffers, NoMajority, BrokerDown, BrokerUnreachable, DiskHangs, BrokerCutOff,
 	DiskFailed, DiskFull, RecordsDamaged, RecordsTruncated, RecordsLost, RecordsMissing, CoordinatorFailed, NoLeader,
-	CPUStarved, DiskSlow, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
+	MemoryFull, CPUStarved, DiskSlow, StoreUnavailable, StoreMismatch, StoreSlow, UploadBehind,
 	ReplicaBehind, MoveStuck, TransactionOpen, GroupStuck, SchemaRefused, ConnectUnavailable, ConnectorFailed, ConnectorStalled,
 	LinkStopped, LinkSourceWritten, LinkUnreachable, LinkBehind,
-	Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, CertificateEnds, BackupDamaged, BackupOld, FileLimit, ClocksDiffer,
+	LogsKept, Unreplicated, VoteLost, VoterBehind, DiskNearlyFull, CertificateEnds, BackupDamaged, BackupOld, FileLimit, ClocksDiffer,
 	GroupOvertaken, GroupSlow, GroupRebalancing, GroupAbandoned, ApplicationRestoring,
 	LoginsRefused, ClientsThrottled, ListenerOpen, DiskCordoned,
 }

@@ -120,6 +120,14 @@ var neighbours = []struct {
 	{BackupOld, "", "the broker has just started", func(_ *Facts, b *Broker) {
 		b.Backup = &activity.Backup{Interval: time.Hour, Started: now.Add(-time.Second), Newest: now.Add(-day)}
 	}},
+	{MemoryFull, "", "it is a fifth below the threshold", func(_ *Facts, b *Broker) {
+		b.Memory = &activity.Memory{Limit: 256e6, Threshold: 160e6, InUse: 128e6}
+	}},
+	{LogsKept, "", "all logs were adopted", func(_ *Facts, b *Broker) { b.KeptLogs = 0 }},
+	{FoundingWaits, FoundingDiffers, "the cluster is in use", func(_ *Facts, b *Broker) { b.OfOtherFoundings = []int32{7} }},
+	{FoundingDiffers, FoundingWaits, "the controllers wait", func(_ *Facts, b *Broker) {
+		b.OfOtherFoundings, b.EarlierFounding = []int32{7}, 1
+	}},
 	{FileLimit, "", "the limit is not known", func(_ *Facts, b *Broker) { b.FileLimit = 0 }},
 	{FileLimit, "", "three quarters are in use", func(_ *Facts, b *Broker) { b.OpenFiles = 49152 }},
 	{ClocksDiffer, "", "only the observer's clock is wrong", func(f *Facts, _ *Broker) {

@@ -35,9 +35,10 @@ func (f *Facts) nodeCauses(now time.Time) (causes []Cause) {
 	causes = tierCauses(reporting)
 	for _, b := range reporting {
 		causes = append(causes, b.processCauses(now)...)
+		causes = append(causes, MemoryCauses(b.ID, b.Memory)...)
 	}
 	return slices.Concat(causes, clockCauses(reporting), clientCauses(reporting), backupCauses(reporting), schemaCauses(reporting, now),
-		linkCauses(reporting))
+		linkCauses(reporting), metadataLossCauses(reporting))
 }
 
 // FirstExpiry returns the listener whose certificate expires first, "" if there is none.

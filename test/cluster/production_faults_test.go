@@ -98,6 +98,7 @@ func freezeOneOfTwo(p *production) (end func()) {
 
 		p.addUser("late")
 		p.run("acl add late all --topic late")
+		p.awaitACLs("late", 1)
 		p.run("topic create -p 3 -r 1 late")
 		p.produceAs("late", "late", 3)
 		p.run("backup now")

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/testing/assert"
+	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
 )
 
@@ -171,8 +172,8 @@ func TestFullNodeRefusesPartitionsUntilATopicIsDeleted(t *testing.T) {
 	assert.Equal(t, "message", refused.ErrMessage, want)
 
 	assert.Must(admin.DeleteTopic(ctx, "first"))
-	await(ctx, t, func() bool {
+	await.True(t, "the memory of the deleted topic", func() bool {
 		r, err := admin.ValidateCreateTopics(ctx, partitions, 1, nil, "second")
 		return err == nil && r.Error() == nil
-	}, "the memory of the deleted topic")
+	})
 }

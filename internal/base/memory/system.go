@@ -2,6 +2,29 @@
 
 package memory
 
-// SystemLimit returns the memory that the system allows this process. Until go.mod has the library that reads the cgroup's
-// limit, it is assumed, and only gregor.memory.bytes sets another.
-func SystemLimit() (int64, Source) { return assumedLimit, Assumed }
+import (
+	"math"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+)
+
+// SystemLimit returns the memory that the system allows this process: the least of the machine's memory and the limits of its
+// cgroup and of the groups above it.
+func SystemLimit() (int64, Source) { return leastLimit(memlimit.FromCgroup, memlimit.FromSystem) }
+
+func leastLimit(cgroup, machine func() (uint64, error)) (int64, Source) {
+	known := func(read func() (uint64, error)) (int64, bool) {
+		n, err := read()
+		return int64(n), err == nil && n > 0 && n <= math.MaxInt64
+	}
+	ofGroup, groupKnown := known(cgroup)
+	ofMachine, machineKnown := known(machine)
+
+	switch {
+	case groupKnown && (!machineKnown || ofGroup <= ofMachine):
+		return ofGroup, FromCgroup
+	case machineKnown:
+		return ofMachine, FromMachine
+	}
+	return assumedLimit, Assumed
+}

@@ -5,6 +5,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"strconv"
@@ -17,7 +18,9 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/quorum"
 	"gregor/internal/config"
+	"gregor/internal/testing/await"
 	"gregor/internal/testing/freeport"
+	"gregor/internal/testing/process"
 )
 
 // Goal: nodes that name each other become one quorum over the network, elect,
@@ -37,6 +40,8 @@ type voters struct {
 	dynamic string
 	// store is shared by all nodes; nil: each has its own, if any.
 	store objstore.Store
+	// log has what all nodes have logged.
+	log process.Output
 }
 
 // newVoters prepares n nodes in all roles; more come with their roles.
@@ -108,7 +113,8 @@ func (v *voters) build(i int, more ...string) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	v.nodes[i] = New(Config{Settings: s, FS: v.disks[i], Log: slog.NewTextHandler(v.t.Output(), nil), Features: v.features, Store: v.store})
+	log := slog.NewTextHandler(io.MultiWriter(v.t.Output(), &v.log), nil)
+	v.nodes[i] = New(Config{Settings: s, FS: v.disks[i], Log: log, Features: v.features, Store: v.store})
 	return v.nodes[i], nil
 }
 
@@ -174,13 +180,9 @@ func (v *voters) kill(i int) {
 // await waits until f holds for every node that runs.
 func (v *voters) await(what string, f func(*Node) bool) {
 	v.t.Helper()
-	deadline := time.Now().Add(20 * time.Second)
 	for _, n := range v.nodes {
-		for n != nil && !f(n) {
-			if time.Now().After(deadline) {
-				v.t.Fatalf("node %d: no %s in 20 s", n.live.Broker().NodeID, what)
-			}
-			time.Sleep(5 * time.Millisecond) // polls what has no event; bounded above
+		if n != nil {
+			await.True(v.t, fmt.Sprintf("%s on node %d", what, n.live.Broker().NodeID), func() bool { return f(n) })
 		}
 	}
 }

@@ -30,6 +30,7 @@ func (n *Node) newReporter() *report.Reporter {
 		Backup:      n.coordination.backups.Health,
 		Connections: n.server.wire.OpenConns, Certificates: n.authenticator.CertificateExpiries, SchemaRefusals: n.services.SchemaRefusals,
 		Tier: n.tier.report, CheckStore: checkStore, Leaderless: n.quorum.leaderless, Links: n.replicas.linkHealth,
+		Foundings:  &n.self.entry.Founding,
 		Conditions: n.Conditions, Permissions: n.health.permissions, Peers: peers, Background: background,
 	})
 }

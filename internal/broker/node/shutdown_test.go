@@ -4,11 +4,10 @@ package node
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"testing"
 	"time"
-
-	"gregor/internal/broker/membership"
 )
 
 // The last node of a cluster, whose quorum is gone, does not wait for a
@@ -26,14 +25,11 @@ func TestStopOfAll(t *testing.T) {
 	stop := func(n *Node) {
 		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 		defer cancel()
-		began := time.Now()
 		if err := n.Close(ctx); err != nil {
 			t.Error(err)
 		}
-		took := time.Since(began)
-		t.Logf("node %d stopped after %v", n.live.Broker().NodeID, took.Round(time.Millisecond))
-		if took >= membership.ShutdownTimeout {
-			t.Errorf("node %d waited %v for a controller", n.live.Broker().NodeID, took)
+		if strings.Contains(v.log.String(), "the controller did not let this broker go in time") {
+			t.Errorf("by the stop of node %d, a node has waited in vain for a controller", n.live.Broker().NodeID)
 		}
 	}
 
@@ -63,4 +59,7 @@ func TestStopOfAll(t *testing.T) {
 	last := v.nodes[2]
 	v.nodes[2] = nil
 	stop(last)
+	if !strings.Contains(v.log.String(), "most controllers are gone") {
+		t.Error("no node has logged that it stops without a controller, want the last one to")
+	}
 }

@@ -139,7 +139,7 @@ func (o *opening) openOwn(c storage.LogConfig) (*storage.Log, error) {
 	return o.dir.Open(o.name, o.place.topic, c)
 }
 
-// pendingOpen is a partition whose log could not be made, because the disk was full or stalled.
+// pendingOpen is a partition whose log could not be made or opened, because the disk was full or stalled, or memory was short.
 type pendingOpen struct {
 	opening *opening
 	meta    *meta.Partition // as it is now
@@ -153,11 +153,11 @@ func (t *Table) openLate(p *Partition) error {
 		return nil
 	}
 	o := l.opening
-	if errors.Is(o.err, storage.ErrNoSpace) {
+	if o.mayBeRepeated() {
 		o.config, o.err = p.config.Load(), nil
 		o.open()
 	}
-	if !errors.Is(o.err, storage.ErrNoSpace) {
+	if !o.mayBeRepeated() {
 		p.pendingOpen = nil
 	}
 	if o.err != nil {

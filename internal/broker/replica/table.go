@@ -332,7 +332,7 @@ func (t *Table) applyStates(r *round, d *meta.Delta, opened map[place]*opening) 
 			r.add(p, func() error { return t.applyState(p, pc.New) })
 		}
 	}
-	return errors.Join(errs...)
+	return joinOpenErrors(errs)
 }
 
 func (t *Table) applyState(p *Partition, m *meta.Partition) error {
@@ -401,7 +401,7 @@ func (t *Table) host(r *round, img *meta.Image, m *meta.Partition, o *opening) (
 	}
 	if err := o.err; err != nil {
 		p.offline = true
-		if errors.Is(err, storage.ErrNoSpace) {
+		if o.mayBeRepeated() {
 			p.pendingOpen = &pendingOpen{o, m, t.wasMissing(o)}
 		}
 		t.insert(p)
@@ -475,6 +475,7 @@ func (t *Table) drop(r *round, d *meta.Delta, mt *meta.Topic, i int32) {
 // giveUpLog closes a partition that d has dropped. It deletes its log if there is a proof (proof.go), and otherwise keeps it.
 func (t *Table) giveUpLog(p *Partition, d *meta.Delta) error {
 	topicGone, obsolete := d.New.TopicByID(p.id) == nil, isObsolete(d, p.id, p.index)
+	pending := p.pendingOpen
 	p.pendingOpen = nil
 	refusal := kerr.NotLeaderForPartition
 	if topicGone {
@@ -491,6 +492,9 @@ func (t *Table) giveUpLog(p *Partition, d *meta.Delta) error {
 	t.mu.Lock()
 	delete(t.byLog, log)
 	t.mu.Unlock()
+	if pending != nil && obsolete {
+		return pending.opening.deleteIfLeftClosed()
+	}
 	if log == nil {
 		return nil
 	}
@@ -517,7 +521,7 @@ func (t *Table) askForEpoch(p *Partition, m *meta.Partition, yields bool) {
 
 // Tick proposes to remove replicas that lag, reports the positions of replicas that are
 // not in sync to their leaders again, repeats requests for leader epochs, and creates
-// logs for which the disk had no space. Call it every half of Config.MaxLag.
+// logs for which the disk had no space or the process no memory. Call it every half of Config.MaxLag.
 func (t *Table) Tick(now time.Time) {
 	r := t.newRound()
 	for _, p := range t.All() {

@@ -40,6 +40,7 @@ var sections = []section{
 		findings: recordFindings, aspect: diagnose.OfRecords,
 	},
 	{kinds: []diagnose.Kind{diagnose.NoLeader, diagnose.ReplicaBehind}, findings: partitionFindings, aspect: diagnose.OfPartitions},
+	{kinds: []diagnose.Kind{diagnose.MemoryFull}, findings: memoryFindings},
 	{kinds: []diagnose.Kind{diagnose.FileLimit}, findings: fileFindings, aspect: diagnose.OfFiles},
 	{kinds: []diagnose.Kind{diagnose.ListenerOpen}, findings: accessFindings},
 	{kinds: []diagnose.Kind{diagnose.ConnectorFailed, diagnose.ConnectorStalled}, findings: connectorFindings},

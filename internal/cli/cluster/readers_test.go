@@ -26,7 +26,8 @@ var releasedChecks = map[diagnose.Kind][]string{
 	diagnose.RecordsLost: {"records of orders-0", "coordinator of __consumer_offsets-1"}, diagnose.RecordsMissing: {"records of orders-0"},
 	diagnose.CoordinatorFailed: {"coordinator of __consumer_offsets-1"},
 	diagnose.NoLeader:          {"partitions"}, diagnose.ReplicaBehind: {"partitions"},
-	diagnose.FileLimit: {"file limit"}, diagnose.ListenerOpen: {"access"},
+	diagnose.MemoryFull: {"memory of broker 2"},
+	diagnose.FileLimit:  {"file limit"}, diagnose.ListenerOpen: {"access"},
 	diagnose.ConnectorFailed: {"connector copy"}, diagnose.ConnectorStalled: {"connector copy"},
 }
 

@@ -38,7 +38,11 @@ func Reset(
 	if !streamsGroup {
 		return nil
 	}
+
 	// Only deleting the group removes its topology. That also deletes the offsets, which are therefore committed again.
+	// A second run would not find the application between these requests, so an interruption does not stop there.
+	ctx, cancel := client.Uninterrupted(ctx)
+	defer cancel()
 	deleted, err := adm.DeleteGroup(ctx, id)
 	if err != nil {
 		return incomplete(err)

@@ -108,10 +108,18 @@ type Node struct {
 	Requests        []RequestTimes       `json:"requests,omitempty"`
 	History         History              `json:"history,omitempty"`
 
+	// Memory is nil in the reports of releases without a memory limit.
+	Memory *Memory `json:"memory,omitempty"`
 	// Conditions are the partial failures of this broker, and those of other nodes that it has heard of.
 	Conditions []condition.Condition `json:"conditions,omitempty"`
 	// StateLost has the partitions of internal topics that a coordinator has loaded without some of their records.
 	StateLost []string `json:"state_lost,omitempty"`
+	// KeptLogs counts the logs that the broker keeps although the metadata do not assign them.
+	KeptLogs int64 `json:"kept_logs,omitempty"`
+	// EarlierFounding is the founding of the cluster because of which this node's controller waits for an operator, or 0.
+	EarlierFounding int64 `json:"earlier_founding,omitempty"`
+	// OfOtherFoundings are the nodes of other foundings that this one has lately heard from.
+	OfOtherFoundings []int32 `json:"of_other_foundings,omitempty"`
 	// GroupsIncomplete reports that groups may be missing, because a coordinator is loading or has not answered.
 	GroupsIncomplete bool `json:"groups_incomplete,omitempty"`
 }

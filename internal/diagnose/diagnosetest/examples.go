@@ -137,6 +137,12 @@ var Examples = []Example{
 	{diagnose.BackupOld, diagnose.Warning, "gregor backup list", func(_ *facts, b *broker) {
 		b.Backup = &activity.Backup{Interval: time.Hour, Started: Now.Add(-day), Newest: Now.Add(-3 * time.Hour), Partial: true}
 	}},
+	{diagnose.MemoryFull, diagnose.Problem, "170 MB of 256 MB", func(_ *facts, b *broker) {
+		b.Memory = &activity.Memory{Limit: 256e6, Threshold: 160e6, InUse: 170e6}
+	}},
+	{diagnose.LogsKept, diagnose.Warning, "number is 3", func(_ *facts, b *broker) { b.KeptLogs = 3 }},
+	{diagnose.FoundingWaits, diagnose.Problem, "founding 1798632000000", func(_ *facts, b *broker) { b.EarlierFounding = 1798632000000 }},
+	{diagnose.FoundingDiffers, diagnose.Problem, "Nodes [7]", func(_ *facts, b *broker) { b.OfOtherFoundings = []int32{7} }},
 	{diagnose.FileLimit, diagnose.Problem, "60,000 of 65,536", func(_ *facts, b *broker) { b.OpenFiles = 60000 }},
 	{diagnose.ClocksDiffer, diagnose.Warning, "2 is 60 seconds ahead", func(_ *facts, b *broker) { b.ClockOffset = time.Minute }},
 	{diagnose.SchemaRefused, diagnose.Problem, "2 writes to orders", func(f *facts, b *broker) {

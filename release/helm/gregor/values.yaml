@@ -30,6 +30,8 @@ storage:
   size: 10Gi
   className: "" # By default that of the Kubernetes cluster.
 
+# A node sizes its buffers and its garbage collector by the memory limit, so it needs no GOMEMLIMIT. Under load it may use more
+# than it requests. docs/guide/planning.md has the formula for the limit.
 resources:
   requests: {cpu: 500m, memory: 512Mi}
   limits: {memory: 2Gi}

@@ -23,6 +23,7 @@ import (
 	"gregor/internal/broker/meta"
 	"gregor/internal/broker/meta/plan"
 	"gregor/internal/broker/node/authz"
+	"gregor/internal/broker/node/founding"
 	"gregor/internal/broker/node/logdirs"
 	"gregor/internal/broker/node/metrics"
 	"gregor/internal/broker/node/quotas"
@@ -65,6 +66,8 @@ type Config struct {
 	SchemaRefusals func(rights *acl.Rights) []activity.Refusal
 	// Tier describes the store, without the topics that rights may not describe; nil: there is none.
 	Tier func(rights *acl.Rights) *activity.Tier
+	// Foundings is what the node knows about foundings of its cluster.
+	Foundings *founding.State
 	// Leaderless tells whether this node knows no active controller.
 	Leaderless func() bool
 	// CheckStore reads a small object, and updates what Tier returns. It is nil without a store.
@@ -111,6 +114,7 @@ func (r *Reporter) Activity(ctx context.Context, req activity.Request, rights *a
 	self.SchemaRefusals = r.cfg.SchemaRefusals(rights)
 	self.Tier = r.describeStore(rights)
 	self.Clients = r.clients()
+	self.Memory = new(Memory())
 	self.Requests = r.cfg.Metrics.RequestTimes(time.Now())
 	self.History = r.cfg.Metrics.History("").After(req.After)
 	pace := newPacer(req.Background)
@@ -135,7 +139,13 @@ func (r *Reporter) describeSelf() activity.Node {
 	self.NoController = r.cfg.Leaderless()
 	self.Conditions = r.cfg.Conditions()
 	self.Backup = r.cfg.Backup()
+	self.KeptLogs, _ = r.cfg.Table.KeptSize()
+	self.EarlierFounding = r.cfg.Foundings.Record().Earlier
+	for _, other := range r.cfg.Foundings.Others(self.Now) {
+		self.OfOtherFoundings = append(self.OfOtherFoundings, other.Node)
+	}
 	self.OpenFiles, self.FileLimit = metrics.OpenFiles()
+	self.Memory = new(MemoryTotals())
 	unloaded := func(topic string, troubles []coord.LoadProblem) {
 		for _, t := range troubles {
 			name := fmt.Sprintf("%s-%d", topic, t.Partition)

@@ -77,7 +77,12 @@ func (c *call) followFrom() (offsets, error) {
 	if err != nil {
 		return nil, err
 	}
-	for i, text := range strings.Fields(c.r.Header.Get("Last-Event-ID")) {
+
+	resumed := strings.Fields(c.r.Header.Get("Last-Event-ID"))
+	for i := len(resumed); len(resumed) > 0 && i < len(partitions); i++ {
+		positions[partitions[i]] = 0 // The partition is newer than the last event, and so are all its records.
+	}
+	for i, text := range resumed {
 		offset, err := strconv.ParseUint(text, 10, 63)
 		if err != nil || i >= len(partitions) {
 			return nil, errorf(http.StatusBadRequest, "Last-Event-ID is not from this topic.")
@@ -92,7 +97,13 @@ func (c *call) sendEvents(cl *kgo.Client, f format, positions offsets) {
 	defer done()
 	c.w.Header().Set("Content-Type", "text/event-stream")
 	c.w.Header().Set("Cache-Control", "no-store")
+	checked := time.Now()
 	for ctx.Err() == nil {
+		if time.Since(checked) >= partitionCheckInterval {
+			c.followAddedPartitions(ctx, cl, positions)
+			checked = time.Now()
+		}
+
 		fmt.Fprint(c.w, "id:")
 		for i := range len(positions) {
 			fmt.Fprintf(c.w, " %d", positions[partition{c.path("topic"), int32(i)}])
@@ -117,6 +128,25 @@ func (c *call) sendEvents(cl *kgo.Client, f format, positions offsets) {
 	}
 	if cause := context.Cause(ctx); errors.Is(cause, service.ErrLoginEnded) {
 		c.sendEvent("event: failure\n", apiErrorOf(errorf(codeUnauthenticated, "The stream stops because %v.", cause)))
+	}
+}
+
+// partitionCheckInterval is the least time between two looks of a stream for added partitions.
+const partitionCheckInterval = 2 * time.Second
+
+// followAddedPartitions reads new partitions from their start. After an error the next call finds them.
+func (c *call) followAddedPartitions(ctx context.Context, cl *kgo.Client, positions offsets) {
+	ctx, cancel := context.WithTimeout(ctx, partitionCheckInterval)
+	defer cancel()
+	topics, err := c.topics(ctx, c.path("topic"))
+	if err != nil {
+		return
+	}
+
+	for i := len(positions); i < len(topics[0].Partitions); i++ {
+		added := partition{c.path("topic"), int32(i)}
+		positions[added] = 0
+		cl.AddConsumePartitions(byTopic(offsets{added: 0}, kgo.NewOffset().At))
 	}
 }
 

@@ -20,6 +20,7 @@ func Area() route.Area {
 	return route.Area{Name: "brokers", Wait: m.wait, Routes: []route.Route{
 		route.Read("brokers", "Describe on the cluster", m.readBrokers),
 		route.Read("broker", "Describe on the cluster", readBroker),
+		route.Read("broker/memory", "Describe on the cluster", readMemory),
 		route.Change("brokers/balance", "Alter and AlterConfigs on the cluster, AlterConfigs on the topics", m.balance),
 		route.Change("disk/cordon", "AlterConfigs on the cluster", cordonDisk),
 		route.Change("disk/move", "Alter on the cluster", moveToDisk),

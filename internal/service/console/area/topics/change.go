@@ -252,7 +252,7 @@ func deleteRecords(c *route.Call, before kadm.Offsets) error {
 	}
 	err = results.Error()
 	if errors.Is(err, kerr.PolicyViolation) {
-		return route.Invalid("Records can be deleted only if cleanup.policy contains delete.")
+		return route.Invalid("Records can be deleted only if cleanup.policy contains delete, and gregor.protected is not set.")
 	}
 	return err
 }

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"gregor/internal/cli/command"
+	"gregor/internal/client/observe"
+	"gregor/internal/diagnose"
+	"gregor/internal/diagnose/activity"
+)
+
+// memoryFindings has one line for each broker that reports its memory, which Kafka and earlier releases do not.
+func memoryFindings(s *observe.Snapshot, causes []diagnose.Cause) (list []Finding) {
+	for _, b := range s.Facts.Brokers {
+		m := b.Memory
+		if m == nil || !b.Reporting() {
+			continue
+		}
+
+		f := Finding{State: stateOK}
+		if i := slices.IndexFunc(causes, func(c diagnose.Cause) bool { return slices.Contains(c.Nodes, b.ID) }); i >= 0 {
+			f = findingOf(causes[i])
+			f.Do = fmt.Sprintf("from %s on it refuses new work of clients: %s", diagnose.Size(m.Threshold), diagnose.MemoryAdvice)
+		}
+		f.Check = fmt.Sprintf("memory of broker %d", b.ID)
+		f.Found = command.EscapeControls(
+			fmt.Sprintf("%s of %s (%s) in use%s", diagnose.Size(m.InUse), diagnose.Size(m.Limit), m.Source, largestUses(m)))
+		list = append(list, f)
+	}
+	return list
+}
+
+// largestUses lists the uses that hold a hundredth of the memory in use or more, the largest first.
+func largestUses(m *activity.Memory) string {
+	uses := slices.Clone(m.Uses)
+	slices.SortStableFunc(uses, func(a, b activity.MemoryUse) int { return cmp.Compare(b.Held, a.Held) })
+
+	var parts []string
+	for _, u := range uses {
+		if u.Held > 0 && u.Held >= m.InUse/100 {
+			parts = append(parts, u.Name+" "+diagnose.Size(u.Held))
+		}
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return ": " + strings.Join(parts, ", ")
+}
