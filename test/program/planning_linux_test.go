@@ -78,10 +78,10 @@ func writeToAll(t *testing.T, c *rawConn, topic string, partitions int, producer
 		p.Partition = int32(i)
 		req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
 	}
-	await(within(t, time.Minute), t, func() bool {
+	await.True(t, "all partitions to accept a batch", func() bool {
 		answers := c.request(req, 8).(*kmsg.ProduceResponse).Topics[0].Partitions
 		return !slices.ContainsFunc(answers, func(p kmsg.ProduceResponseTopicPartition) bool { return p.ErrorCode != 0 })
-	}, "all partitions to accept a batch")
+	})
 }
 
 func commitAll(t *testing.T, admin *kadm.Client, group, topic string, partitions int) {

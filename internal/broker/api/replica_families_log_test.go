@@ -65,7 +65,7 @@ func serveLogsOn(t *testing.T, fs vfs.FS) *servedLogs {
 		Moves:      moves,
 		Topic: func(_ *meta.Image, name string) *replica.TopicConfig {
 			return &replica.TopicConfig{
-				Log:             storage.LogConfig{Durable: true, Delete: name != "compacted", Compact: name == "compacted"},
+				Log:             storage.LogConfig{Durable: true, Delete: name != "compacted", Compact: name == "compacted"}.WithDefaults(),
 				MaxMessageBytes: 1 << 20, MinISR: 1,
 				Rules: batch.Rules{BeforeMax: math.MaxInt64, AfterMax: math.MaxInt64},
 			}

@@ -109,7 +109,7 @@ func (qm *quorumMember) openLog(c *controller.Controller, publish func(*meta.Ima
 	log, err := qm.dirs.Metadata().Open(join.MetadataLog, join.MetadataID, storage.LogConfig{
 		Create: true, Durable: true, Reserve: true,
 		SegmentBytes: int64(q.SegmentBytes), SegmentAge: q.SegmentAge, Retention: -1, FileDeleteDelay: -1,
-	})
+	}.WithDefaults())
 	if err != nil {
 		return err
 	}

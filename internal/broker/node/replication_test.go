@@ -183,7 +183,7 @@ func (p *pair) apply(rs ...meta.Record) {
 func (p *pair) topic(id byte, name string, partitions int, change func(*replica.TopicConfig)) {
 	c := &replica.TopicConfig{
 		MaxMessageBytes: 2 << 20, MinISR: 2, Rules: batch.Rules{BeforeMax: math.MaxInt64, AfterMax: 3_600_000},
-		Log: storage.LogConfig{Delete: true, RetentionBytes: -1, Durable: true},
+		Log: storage.LogConfig{Delete: true, RetentionBytes: -1, Durable: true}.WithDefaults(),
 	}
 	if change != nil {
 		change(c)
@@ -452,7 +452,7 @@ func BenchmarkReplicated(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			p := newPair(b, 3, func(int) (vfs.FS, string) { return vfs.OS(), b.TempDir() })
 			p.topic(1, "t", c.partitions, func(x *replica.TopicConfig) {
-				x.Log = storage.LogConfig{Delete: true, Durable: c.durable, SegmentBytes: 256 << 20, RetentionBytes: 256 << 20}
+				x.Log = storage.LogConfig{Delete: true, Durable: c.durable, SegmentBytes: 256 << 20, RetentionBytes: 256 << 20}.WithDefaults()
 			})
 			fresh := someRecords(b, 1, c.size)
 			b.SetBytes(int64(len(fresh)))

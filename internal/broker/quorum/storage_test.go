@@ -35,7 +35,7 @@ func (d *disk) open(cfg Config) error {
 	}
 	log, err := d.dir.Open(storage.Name{Topic: "__cluster_metadata"}, [16]byte{15: 1}, storage.LogConfig{
 		Create: true, Durable: true, Reserve: true, SegmentBytes: 1 << 20, Retention: -1, FileDeleteDelay: -1,
-	})
+	}.WithDefaults())
 	if err != nil {
 		return err
 	}
@@ -158,7 +158,7 @@ func BenchmarkSubmit(b *testing.B) {
 			log, err := dir.Open(
 				storage.Name{Topic: "__cluster_metadata"},
 				[16]byte{15: 1},
-				storage.LogConfig{Create: true, Durable: true, Retention: -1},
+				storage.LogConfig{Create: true, Durable: true, Retention: -1}.WithDefaults(),
 			)
 			if err != nil {
 				b.Fatal(err)

@@ -284,7 +284,7 @@ func TestKills(t *testing.T) {
 	mem := vfs.NewMem()
 	w := begin(t, mem, 1)
 	w.topic(1, "t", 1, func(c *TopicConfig) {
-		c.Log = storage.LogConfig{Delete: true, RetentionBytes: -1, SegmentBytes: 2000}
+		c.Log = storage.LogConfig{Delete: true, RetentionBytes: -1, SegmentBytes: 2000}.WithDefaults()
 	})
 	end := int64(0)
 	for round := range 20 {

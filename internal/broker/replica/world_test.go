@@ -162,7 +162,7 @@ func (w *world) topic(id byte, name string, n int32, change func(*TopicConfig)) 
 		MaxMessageBytes: 1 << 20,
 		MinISR:          1,
 		Rules:           batch.Rules{BeforeMax: math.MaxInt64, AfterMax: 3_600_000},
-		Log:             storage.LogConfig{Delete: true, RetentionBytes: -1, Durable: true},
+		Log:             storage.LogConfig{Delete: true, RetentionBytes: -1, Durable: true}.WithDefaults(),
 	}
 	if change != nil {
 		change(c)

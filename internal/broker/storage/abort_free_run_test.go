@@ -43,7 +43,7 @@ func TestAbortedOfEachSegmentNeedsLinearFileCalls(t *testing.T) {
 			calls.Add(1)
 		}
 	})
-	_, l := openOne(t, files, LogConfig{})
+	_, l := openOne(t, files, LogConfig{}.WithDefaults())
 	addSegments(t, l, n)
 	var used int64
 	for offset := range int64(n) {
@@ -62,7 +62,7 @@ func TestAbortedFindsMarkersAfterALongSearch(t *testing.T) {
 	for name, keep := range map[string]int64{"at the end": 10, "after a truncation": 5} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, l := openOne(t, vfs.NewMem(), LogConfig{})
+			_, l := openOne(t, vfs.NewMem(), LogConfig{}.WithDefaults())
 			b := batch.NewBuilder(batch.None)
 			b.SetProducer(1, 0, 0)
 			b.SetTransactional(true)

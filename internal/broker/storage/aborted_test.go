@@ -89,7 +89,7 @@ func TestAReadUsesOneViewOfTheLog(t *testing.T) {
 		for _, at := range []vfs.Rule{{Ops: vfs.OpRead, Path: "*0.log"}, {Ops: vfs.OpOpen, Path: "*0.txnindex"}} {
 			synctest.Test(t, func(t *testing.T) {
 				disk := vfs.NewFaulty(vfs.NewMem())
-				d, l := openOne(t, disk, LogConfig{Delete: true, RetentionBytes: -1, FileDeleteDelay: c.deleteDelay})
+				d, l := openOne(t, disk, LogConfig{Delete: true, RetentionBytes: -1, FileDeleteDelay: c.deleteDelay}.WithDefaults())
 				defer d.Abandon()
 				addAborted(t, l)
 
@@ -110,7 +110,7 @@ func TestALostTransactionIndexIsRebuilt(t *testing.T) {
 	for _, then := range []string{"nothing", "a clean stop", "a kill"} {
 		for _, lost := range [][]string{{segment.TxnSuffix}, {segment.TxnSuffix, segment.SnapshotSuffix}} {
 			disk := vfs.NewMem()
-			d, l := openOne(t, disk, LogConfig{})
+			d, l := openOne(t, disk, LogConfig{}.WithDefaults())
 			addAborted(t, l)
 			assert.NoError(t, d.checkpoints.write())
 			for _, suffix := range lost {
@@ -120,10 +120,10 @@ func TestALostTransactionIndexIsRebuilt(t *testing.T) {
 			switch then {
 			case "a clean stop":
 				assert.NoError(t, d.Close())
-				d, l = openOne(t, disk, LogConfig{})
+				d, l = openOne(t, disk, LogConfig{}.WithDefaults())
 			case "a kill":
 				d.Abandon()
-				d, l = openOne(t, disk, LogConfig{})
+				d, l = openOne(t, disk, LogConfig{}.WithDefaults())
 			}
 			l.SetHighWatermark(l.End())
 
@@ -139,7 +139,7 @@ func TestALostTransactionIndexIsRebuilt(t *testing.T) {
 func TestOnlySegmentsFromTheFirstAbortOnHaveATransactionIndex(t *testing.T) {
 	t.Parallel()
 	disk := vfs.NewMem()
-	d, l := openOne(t, disk, LogConfig{})
+	d, l := openOne(t, disk, LogConfig{}.WithDefaults())
 	addAborted(t, l)
 	addSegments(t, l, 1)
 	assert.NoError(t, d.Close())
@@ -153,7 +153,7 @@ func TestOnlySegmentsFromTheFirstAbortOnHaveATransactionIndex(t *testing.T) {
 func TestAFailedRenameLeavesTheTransactionIndex(t *testing.T) {
 	t.Parallel()
 	disk := vfs.NewFaulty(vfs.NewMem())
-	d, l := openOne(t, disk, LogConfig{})
+	d, l := openOne(t, disk, LogConfig{}.WithDefaults())
 	defer d.Abandon()
 	addAborted(t, l)
 
@@ -166,7 +166,7 @@ func TestAFailedRenameLeavesTheTransactionIndex(t *testing.T) {
 func TestARepairBringsBackNoAbortedRecord(t *testing.T) {
 	t.Parallel()
 	disk := vfs.NewMem()
-	d, l := openOne(t, disk, LogConfig{})
+	d, l := openOne(t, disk, LogConfig{}.WithDefaults())
 	defer d.Abandon()
 	kept, abort := testBatch(1, 1, 10), marker(t, 7, 0, true, 1)
 	for i, v := range []batch.View{kept, abort} {

@@ -79,7 +79,7 @@ func TestSearchesGoByTheRecordsOfStoredBatches(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 3))
-		r := newRestartable(t, LogConfig{SegmentBytes: 500, IndexInterval: 100})
+		r := newRestartable(t, LogConfig{SegmentBytes: 500, IndexInterval: 100}.WithDefaults())
 		var times []int64
 		for round := range 4 {
 			for range 8 {
@@ -109,7 +109,7 @@ func TestSearchesGoByTheRecordsOfStoredBatches(t *testing.T) {
 
 func TestRetentionGoesByTheRecordsOfStoredBatches(t *testing.T) {
 	t.Parallel()
-	r := newRestartable(t, LogConfig{Delete: true, RetentionBytes: -1})
+	r := newRestartable(t, LogConfig{Delete: true, RetentionBytes: -1}.WithDefaults())
 	r.copyBatch(5, 5, 9)
 	r.ok(r.Roll())
 	r.copyBatch(5, 5, time.Now().UnixMilli())
@@ -123,7 +123,7 @@ func TestRetentionGoesByTheRecordsOfStoredBatches(t *testing.T) {
 
 func TestCheckedTimesOutlastARestart(t *testing.T) {
 	t.Parallel()
-	r := newRestartable(t, LogConfig{})
+	r := newRestartable(t, LogConfig{}.WithDefaults())
 	_, err := r.Append(testBatch(1, 1, unsavedTimesBytes), Append{})
 	r.ok(err)
 	r.copyBatch(1, 1)

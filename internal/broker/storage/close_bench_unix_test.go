@@ -41,7 +41,7 @@ func BenchmarkCleanStop(b *testing.B) {
 func writtenDir(b *testing.B, logs, producers int) *Dir {
 	d := openTestDir(b, vfs.OS(), b.TempDir(), Events{})
 	for i := range int32(logs) {
-		l, err := d.Open(Name{"t", i}, testID, LogConfig{Create: true})
+		l, err := d.Open(Name{"t", i}, testID, LogConfig{Create: true}.WithDefaults())
 		if err != nil {
 			b.Fatal(err)
 		}

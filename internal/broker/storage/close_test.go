@@ -50,7 +50,7 @@ func TestAbortedTxnsSurviveFullDisk(t *testing.T) {
 	t.Parallel()
 	mem := vfs.NewMem()
 	full := vfs.NewFaulty(mem)
-	d, l := openOne(t, full, LogConfig{Durable: true})
+	d, l := openOne(t, full, LogConfig{Durable: true}.WithDefaults())
 	abortOne(t, l)
 	full.Add(vfs.Rule{Ops: vfs.OpCreate, Path: "*.txnindex", Err: syscall.ENOSPC})
 	if err := l.Roll(); err != nil {
@@ -59,7 +59,7 @@ func TestAbortedTxnsSurviveFullDisk(t *testing.T) {
 	if err := d.Close(); err == nil {
 		t.Error("the stop counts as clean")
 	}
-	_, l = openOne(t, mem, LogConfig{Durable: true})
+	_, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 	wantAborted(t, l)
 }
 
@@ -69,7 +69,7 @@ func TestDamagedTransactionIndex(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"catalogue", "without", "cut"} {
 		mem := vfs.NewMem()
-		d, l := openOne(t, mem, LogConfig{Durable: true})
+		d, l := openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 		abortOne(t, l)
 		if name == "cut" {
 			if err := l.Roll(); err != nil {
@@ -86,7 +86,7 @@ func TestDamagedTransactionIndex(t *testing.T) {
 			}
 		}
 		flip(t, mem, "/data/t-0/00000000000000000000.txnindex", 0)
-		d, l = openOne(t, mem, LogConfig{Durable: true})
+		d, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 		if name == "cut" {
 			if err := l.TruncateTo(2); err != nil {
 				t.Fatal(name, err)
@@ -99,7 +99,7 @@ func TestDamagedTransactionIndex(t *testing.T) {
 		if err := d.Close(); err != nil {
 			t.Fatal(err)
 		}
-		_, l = openOne(t, mem, LogConfig{Durable: true})
+		_, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 		wantAborted(t, l)
 	}
 }
@@ -109,7 +109,7 @@ func TestDamagedTransactionIndex(t *testing.T) {
 func TestCloseRemovesDeletedSegments(t *testing.T) {
 	t.Parallel()
 	mem := vfs.NewMem()
-	c := LogConfig{Durable: true, SegmentBytes: 500, Delete: true, Retention: time.Hour, RetentionBytes: -1}
+	c := LogConfig{Durable: true, SegmentBytes: 500, Delete: true, Retention: time.Hour, RetentionBytes: -1}.WithDefaults()
 	for round := range 3 {
 		d, l := openOne(t, mem, c)
 		for range 5 {

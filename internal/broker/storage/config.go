@@ -3,40 +3,32 @@
 package storage
 
 import (
+	"cmp"
 	"math"
 	"time"
 )
 
-// withDefaults fills in Kafka's defaults for zero values.
-func (c LogConfig) withDefaults() LogConfig {
-	def := func(v *int64, d int64) {
-		if *v == 0 {
-			*v = d
-		}
-	}
-	age := func(v *time.Duration, d time.Duration) {
-		if *v == 0 {
-			*v = d
-		}
-	}
-	def(&c.SegmentBytes, 1<<30)
-	if c.SegmentBytes < 0 || c.SegmentBytes > math.MaxInt32 {
-		c.SegmentBytes = math.MaxInt32 // positions in an index have 31 bits
-	}
-	if c.IndexBytes <= 0 {
-		c.IndexBytes = 10 << 20
-	}
-	if c.IndexInterval <= 0 {
-		c.IndexInterval = 4096
-	}
+// WithDefaults fills in Kafka's defaults for the zero fields. It is for a log whose settings are not those of a topic.
+func (c LogConfig) WithDefaults() LogConfig {
 	const day = 24 * time.Hour
-	age(&c.SegmentAge, 7*day)
-	age(&c.Retention, 7*day)
-	age(&c.FileDeleteDelay, time.Minute)
-	age(&c.ProducerExpiry, day)
-	age(&c.DeleteRetention, day)
-	if c.MinDirtyRatio == 0 {
-		c.MinDirtyRatio = 0.5
+	c.SegmentBytes = cmp.Or(c.SegmentBytes, 1<<30)
+	c.SegmentAge = cmp.Or(c.SegmentAge, 7*day)
+	c.IndexBytes = cmp.Or(c.IndexBytes, 10<<20)
+	c.IndexInterval = cmp.Or(c.IndexInterval, 4096)
+
+	c.Retention = cmp.Or(c.Retention, 7*day)
+	c.FileDeleteDelay = cmp.Or(c.FileDeleteDelay, time.Minute)
+	c.FlushEvery = cmp.Or(c.FlushEvery, -1)
+	c.ProducerExpiry = cmp.Or(c.ProducerExpiry, day)
+	c.DeleteRetention = cmp.Or(c.DeleteRetention, day)
+	c.MinDirtyRatio = cmp.Or(c.MinDirtyRatio, 0.5)
+	return c
+}
+
+// withinFormat limits the size of a segment, because a position in an index has 31 bits.
+func (c LogConfig) withinFormat() LogConfig {
+	if c.SegmentBytes < 0 || c.SegmentBytes > math.MaxInt32 {
+		c.SegmentBytes = math.MaxInt32
 	}
 	return c
 }

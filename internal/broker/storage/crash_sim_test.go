@@ -74,7 +74,7 @@ func (s *crashSim) note(format string, args ...any) { fmt.Fprintf(&s.log, format
 
 func (s *crashSim) config(i int) LogConfig {
 	return LogConfig{Create: true, Durable: true, SegmentBytes: int64(2000 + 1000*i), IndexInterval: 200,
-		FileDeleteDelay: -1, Retention: -1}
+		FileDeleteDelay: -1, Retention: -1}.WithDefaults()
 }
 
 func (s *crashSim) start() {

@@ -36,7 +36,7 @@ func newRunningLog(t *testing.T, gap int64, scrubRate int64) *runningLog {
 	r := &runningLog{t: t, mem: vfs.NewMem()}
 	d := openTestDir(t, r.mem, "/data", Events{Corrupt: func(Name, *CorruptError) { r.reported.Add(1) }})
 	d.SetScrubRate(scrubRate)
-	l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Compact: gap > 0, IndexInterval: 300})
+	l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Compact: gap > 0, IndexInterval: 300}.WithDefaults())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -236,7 +236,7 @@ func TestScrubberLeavesALogThatGrowsFasterThanItReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRunningLog(t, 0, 1000)
 		defer r.dir.Abandon()
-		busy, err := r.dir.Open(Name{"a", 0}, [16]byte{2}, LogConfig{Create: true}) // it is the first by name
+		busy, err := r.dir.Open(Name{"a", 0}, [16]byte{2}, LogConfig{Create: true}.WithDefaults()) // it is the first by name
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,7 +10,7 @@ import (
 func TestTheFirstBatchOfAnEpochIsAlwaysCommitted(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := newRestartable(t, LogConfig{})
+		r := newRestartable(t, LogConfig{}.WithDefaults())
 		for _, epoch := range []int32{0, 0, 1, 1} {
 			synctest.Wait()
 			r.ok(r.AssignEpoch(epoch, r.End()))

@@ -27,7 +27,7 @@ func (d *Dir) Delete(n Name) error {
 	delete(d.onDisk, n)
 	d.mu.Unlock()
 	d.memory.forget(n)
-	delay := LogConfig{}.withDefaults().FileDeleteDelay
+	delay := LogConfig{}.WithDefaults().FileDeleteDelay
 	from := filepath.Join(d.path, n.String())
 	to := filepath.Join(d.path, deletedDirName(n))
 	switch {

@@ -29,7 +29,7 @@ func TestDeleteLogWhileSealing(t *testing.T) {
 	}
 	future := func() *Log {
 		t.Helper()
-		l, err := d.OpenFuture(name, testID, LogConfig{Create: true, SegmentBytes: 1000})
+		l, err := d.OpenFuture(name, testID, LogConfig{Create: true, SegmentBytes: 1000}.WithDefaults())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -58,7 +58,7 @@ func TestDeleteLogWithDeletedSegments(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
-		d, l := openOne(t, mem, LogConfig{})
+		d, l := openOne(t, mem, LogConfig{}.WithDefaults())
 		defer d.Abandon()
 		appendAt(t, l, simNow, 1)
 		if err := l.TruncateFully(5); err != nil { // its first segment is deleted in a minute
@@ -71,7 +71,7 @@ func TestDeleteLogWithDeletedSegments(t *testing.T) {
 		if err := d.Delete(l.Name()); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := d.Open(l.Name(), testID, LogConfig{Create: true}); err != nil {
+		if _, err := d.Open(l.Name(), testID, LogConfig{Create: true}.WithDefaults()); err != nil {
 			t.Fatal(err)
 		}
 		f, err := mem.Create(waits)

@@ -17,7 +17,7 @@ func TestDelete(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
-		d, l := openOne(t, mem, LogConfig{Durable: true})
+		d, l := openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 		appendAt(t, l, simNow, 2)
 		s, err := l.Read(0, 2, 1000, true)
 		if err != nil {
@@ -32,7 +32,7 @@ func TestDelete(t *testing.T) {
 		if n := d.Logs(); len(n) != 0 {
 			t.Fatal(n)
 		}
-		l2, err := d.Open(Name{"t", 0}, [16]byte{7}, LogConfig{Create: true})
+		l2, err := d.Open(Name{"t", 0}, [16]byte{7}, LogConfig{Create: true}.WithDefaults())
 		if err != nil || l2.End() != 0 {
 			t.Fatal(err)
 		}
@@ -73,7 +73,7 @@ func TestDeletedFilesAreClosed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
-		d, l := openOne(t, mem, LogConfig{Durable: true, SegmentBytes: 1500, IndexInterval: 100, FileDeleteDelay: time.Second})
+		d, l := openOne(t, mem, LogConfig{Durable: true, SegmentBytes: 1500, IndexInterval: 100, FileDeleteDelay: time.Second}.WithDefaults())
 		for range 30 {
 			appendAt(t, l, simNow, 2)
 		}

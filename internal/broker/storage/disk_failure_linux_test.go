@@ -42,7 +42,7 @@ func TestFlushedRecordsSurviveDiskFailure(t *testing.T) {
 				for i := range open {
 					id := testID
 					id[0] = byte(i)
-					l, err := d.Open(Name{"t", int32(i)}, id, LogConfig{Create: true, Durable: true})
+					l, err := d.Open(Name{"t", int32(i)}, id, LogConfig{Create: true, Durable: true}.WithDefaults())
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -166,7 +166,7 @@ func TestRestartAfterFailedSync(t *testing.T) {
 	}
 	open := func() (*Dir, *Log) {
 		d := disk.openDir(t)
-		l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true})
+		l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true}.WithDefaults())
 		if err != nil {
 			t.Fatal(err)
 		}

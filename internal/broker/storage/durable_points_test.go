@@ -34,7 +34,7 @@ func TestSlotsWithinSectors(t *testing.T) {
 	for i := range int32(2 * vfs.SectorSize / slotSize) {
 		id := testID
 		id[0] = byte(i)
-		l, err := d.Open(Name{"t", i}, id, LogConfig{Create: true, Durable: true})
+		l, err := d.Open(Name{"t", i}, id, LogConfig{Create: true, Durable: true}.WithDefaults())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -57,7 +57,7 @@ func TestSlotsWithinSectors(t *testing.T) {
 func TestPowerCutKeepsDamage(t *testing.T) {
 	t.Parallel()
 	mem := vfs.NewMem()
-	c := LogConfig{Durable: true, FileDeleteDelay: -1}
+	c := LogConfig{Durable: true, FileDeleteDelay: -1}.WithDefaults()
 	d, _, all := producedLog(t, mem, c)
 	if err := d.durablePoints.sync(); err != nil {
 		t.Fatal(err)
@@ -97,7 +97,7 @@ func TestSimDamageAndPowerCuts(t *testing.T) {
 	for seed := range seeds.All(t, 100, 2) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		mem := vfs.NewMem()
-		c := LogConfig{Durable: true, SegmentBytes: int64(1200 + random.IntN(4000)), FileDeleteDelay: -1}
+		c := LogConfig{Durable: true, SegmentBytes: int64(1200 + random.IntN(4000)), FileDeleteDelay: -1}.WithDefaults()
 		var all []batch.View // by number; nil: damaged
 		flushed := 0
 		for life := range 6 {
@@ -208,7 +208,7 @@ func TestUnreadableDurablePoints(t *testing.T) {
 		for i := range int32(logs) {
 			id := testID
 			id[0] = byte(i)
-			l, err := d.Open(Name{"t", i}, id, LogConfig{Create: true, Durable: true})
+			l, err := d.Open(Name{"t", i}, id, LogConfig{Create: true, Durable: true}.WithDefaults())
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -119,7 +119,7 @@ func TestEpochsOfDamage(t *testing.T) {
 // count as damaged.
 func TestEmptyEpochGivesWay(t *testing.T) {
 	t.Parallel()
-	d, l := openOne(t, vfs.NewMem(), LogConfig{Durable: true})
+	d, l := openOne(t, vfs.NewMem(), LogConfig{Durable: true}.WithDefaults())
 	appendFetched := func(epochs ...int32) {
 		for _, e := range epochs {
 			v := testBatch(1, simNow, 10)
@@ -150,7 +150,7 @@ func TestEmptyEpochGivesWay(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.Abandon()
-	d, l = openOne(t, d.fs, LogConfig{Durable: true})
+	d, l = openOne(t, d.fs, LogConfig{Durable: true}.WithDefaults())
 	for at := int64(0); at < l.End(); {
 		s, err := l.Read(at, l.End(), 1, true)
 		if err != nil {
@@ -171,7 +171,7 @@ func TestEpochsWhileSealing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := vfs.NewFaulty(vfs.NewMem())
-		d, l := openOne(t, f, LogConfig{Durable: true})
+		d, l := openOne(t, f, LogConfig{Durable: true}.WithDefaults())
 		add := func(e int32) {
 			if _, err := l.Append(testBatch(1, simNow, 10), Append{LeaderEpoch: e}); err != nil {
 				t.Fatal(err)
@@ -215,7 +215,7 @@ func TestEpochsWhileSealing(t *testing.T) {
 func TestNewEpochCostsNoFile(t *testing.T) {
 	t.Parallel()
 	mem := vfs.NewMem()
-	d, l := openOne(t, mem, LogConfig{Durable: true})
+	d, l := openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 	add := func(e int32) {
 		t.Helper()
 		if _, err := l.Append(testBatch(1, simNow, 10), Append{LeaderEpoch: e}); err != nil {
@@ -238,7 +238,7 @@ func TestNewEpochCostsNoFile(t *testing.T) {
 	reopen := func() {
 		t.Helper()
 		d.Abandon()
-		d, l = openOne(t, mem, LogConfig{Durable: true})
+		d, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 	}
 	add(3)
 	add(3)
@@ -275,7 +275,7 @@ func TestNewEpochCostsNoFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = f.Close()
-	d, l = openOne(t, mem, LogConfig{Durable: true})
+	d, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 	if s, err := l.Read(4, l.End(), 1, true); err == nil {
 		s.Release()
 		t.Error("a batch with a flipped epoch is served")

@@ -59,7 +59,7 @@ func TestFileCalls(t *testing.T) {
 			return err
 		}
 		openLog := func() (err error) {
-			l, err = d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true})
+			l, err = d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true}.WithDefaults())
 			return err
 		}
 		add := func() error {
@@ -120,7 +120,7 @@ func TestFileCallsOfCommit(t *testing.T) {
 			d := openTestDir(t, f, "/data", Events{})
 			logs := make([]*Log, 6)
 			for i := range logs {
-				l, err := d.Open(Name{"t", int32(i)}, testID, LogConfig{Create: true, Durable: true})
+				l, err := d.Open(Name{"t", int32(i)}, testID, LogConfig{Create: true, Durable: true}.WithDefaults())
 				if err != nil {
 					t.Fatal(err)
 				}

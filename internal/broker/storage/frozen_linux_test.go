@@ -32,7 +32,7 @@ func testFrozen(t *testing.T, disk *disk) {
 	disk.journal = 4 << 20
 	open := func() (*Dir, *Log) {
 		d := disk.openDir(t)
-		l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true})
+		l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true}.WithDefaults())
 		check(err)
 		return d, l
 	}

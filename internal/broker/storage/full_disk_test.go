@@ -82,7 +82,7 @@ func (f *fullDisk) wantEvents(t *testing.T, when string, want ...bool) {
 func TestFullDiskStaysFull(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newFullDisk(t, LogConfig{SegmentBytes: 100_000})
+		f := newFullDisk(t, LogConfig{SegmentBytes: 100_000}.WithDefaults())
 		for range 20 {
 			if err := f.append(50_000); err != nil {
 				t.Fatal(err)
@@ -119,7 +119,7 @@ func TestFullDiskStaysFull(t *testing.T) {
 func TestFullDiskHasSpaceAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newFullDisk(t, LogConfig{SegmentBytes: 100_000})
+		f := newFullDisk(t, LogConfig{SegmentBytes: 100_000}.WithDefaults())
 		f.Limit(0)
 		if err := f.append(10); !errors.Is(err, ErrNoSpace) {
 			t.Fatal(err)

@@ -26,7 +26,7 @@ func TestTruncateOnFullDisk(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			mem := vfs.NewMem()
 			full := vfs.NewFaulty(mem)
-			c := LogConfig{Durable: true, SegmentBytes: 600}
+			c := LogConfig{Durable: true, SegmentBytes: 600}.WithDefaults()
 			d, l := openOne(t, full, c)
 			for range 6 {
 				appendAt(t, l, simNow, 1)
@@ -71,7 +71,7 @@ func TestReplaceOnFullDisk(t *testing.T) {
 	for _, step := range []int64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12} {
 		mem := vfs.NewMem()
 		full := vfs.NewFaulty(mem)
-		c := LogConfig{Durable: true, SegmentBytes: 600, Compact: true, FileDeleteDelay: -1}
+		c := LogConfig{Durable: true, SegmentBytes: 600, Compact: true, FileDeleteDelay: -1}.WithDefaults()
 		d, l := openOne(t, full, c)
 		for range 9 {
 			appendAt(t, l, simNow, 1)

@@ -41,7 +41,7 @@ func wholeLog(t *testing.T) (batches []batch.View) {
 	return batches
 }
 
-var smallSegments = LogConfig{Durable: true, SegmentBytes: 500, FileDeleteDelay: -1}
+var smallSegments = LogConfig{Durable: true, SegmentBytes: 500, FileDeleteDelay: -1}.WithDefaults()
 
 // lacksOffset has a gap that is larger than a segment, and one in the active segment.
 func lacksOffset(offset int64) bool { return (offset >= 4 && offset < 28) || offset == 37 }

@@ -33,7 +33,7 @@ func TestTheScrubberFindsMissingOffsets(t *testing.T) {
 	for compact, want := range map[bool][]LostRecords{false: {{6, 10}, {12, 20}}, true: nil} {
 		synctest.Test(t, func(t *testing.T) {
 			mem := vfs.NewMem()
-			d, l := openOne(t, mem, LogConfig{Compact: compact})
+			d, l := openOne(t, mem, LogConfig{Compact: compact}.WithDefaults())
 			defer d.Abandon()
 			add := func(bases ...int64) {
 				for _, base := range bases {

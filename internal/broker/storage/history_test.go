@@ -22,7 +22,7 @@ func batchAt(base int64, size int) batch.View {
 func TestAReadNamesItsFirstBatchAfterAnyGap(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(3, 4))
-	d, l := openOne(t, vfs.NewMem(), LogConfig{SegmentBytes: 3000, IndexInterval: 500})
+	d, l := openOne(t, vfs.NewMem(), LogConfig{SegmentBytes: 3000, IndexInterval: 500}.WithDefaults())
 	defer d.Abandon()
 	var stored []int64
 	for range 60 {
@@ -72,12 +72,12 @@ func TestGapsOfEarlierCompactionAreNoDamage(t *testing.T) {
 		{"nothing was compacted", false, func(l *Log) { add(l, History{}, 0, 10) }, 0, 1},
 	} {
 		disk := vfs.NewMem()
-		d, l := openOne(t, disk, LogConfig{Durable: true, Compact: c.compact})
+		d, l := openOne(t, disk, LogConfig{Durable: true, Compact: c.compact}.WithDefaults())
 		c.makeGap(l)
 		d.Abandon()
 		disk.Kill()
 
-		d, l = openOne(t, disk, LogConfig{Durable: true})
+		d, l = openOne(t, disk, LogConfig{Durable: true}.WithDefaults())
 		assert.Equal(t, c.name+": compacted below", l.CompactedBelow(), c.wantBelow)
 		assert.Equal(t, c.name+": damaged ranges", len(l.Recovery().Damage), c.wantDamage)
 		assert.Equal(t, c.name+": the end", l.End(), 11)
@@ -95,13 +95,13 @@ func (l *Log) rollForTest(base int64) error {
 func TestADamagedNoteOfCompactionCoversOnlyTheStoredOffsets(t *testing.T) {
 	t.Parallel()
 	disk := vfs.NewMem()
-	d, l := openOne(t, disk, LogConfig{Durable: true})
+	d, l := openOne(t, disk, LogConfig{Durable: true}.WithDefaults())
 	appendAt(t, l, simNow, 5)
 	assert.NoError(t, l.NoteCompacted(2))
 	assert.NoError(t, d.Close())
 	flip(t, disk, "/data/t-0/"+compactedName, 9)
 
-	d, l = openOne(t, disk, LogConfig{Durable: true})
+	d, l = openOne(t, disk, LogConfig{Durable: true}.WithDefaults())
 	defer d.Abandon()
 	appendAt(t, l, simNow, 5)
 	assert.Equal(t, "compacted below", l.CompactedBelow(), 5)
@@ -109,7 +109,7 @@ func TestADamagedNoteOfCompactionCoversOnlyTheStoredOffsets(t *testing.T) {
 
 func TestACopiedBatchMayExceedTheSegmentSize(t *testing.T) {
 	t.Parallel()
-	d, l := openOne(t, vfs.NewMem(), LogConfig{SegmentBytes: 1000})
+	d, l := openOne(t, vfs.NewMem(), LogConfig{SegmentBytes: 1000}.WithDefaults())
 	defer d.Abandon()
 	for base, size := range []int{5000, 10, 10, 5000, 5000} {
 		assert.Must(l.Append(batchAt(int64(base), size), Append{Origin: Replication}))
@@ -122,13 +122,13 @@ func TestACopiedBatchMayExceedTheSegmentSize(t *testing.T) {
 func TestAMoveKeepsTheHistory(t *testing.T) {
 	t.Parallel()
 	disk := vfs.NewMem()
-	d, old := openOne(t, disk, LogConfig{})
+	d, old := openOne(t, disk, LogConfig{}.WithDefaults())
 	defer d.Abandon()
 	want := History{CompactedBelow: 4, ExpiredBelow: 5}
 	assert.Must(old.Append(batchAt(4, 10), Append{Origin: Replication, History: want}))
 
 	other := openTestDir(t, disk, "/other", Events{})
-	future := assert.Must(other.OpenFuture(old.name, testID, LogConfig{}))
+	future := assert.Must(other.OpenFuture(old.name, testID, LogConfig{}.WithDefaults()))
 	assert.Must(future.Append(batchAt(4, 10), Append{Origin: Replication}))
 	assert.NoError(t, future.Flush(true))
 	assert.NoError(t, future.Promote(old))
@@ -136,5 +136,5 @@ func TestAMoveKeepsTheHistory(t *testing.T) {
 
 	other = openTestDir(t, disk, "/other", Events{})
 	defer other.Abandon()
-	assert.Equal(t, "the history after a kill", assert.Must(other.Open(old.name, testID, LogConfig{})).History(0), want)
+	assert.Equal(t, "the history after a kill", assert.Must(other.Open(old.name, testID, LogConfig{}.WithDefaults())).History(0), want)
 }

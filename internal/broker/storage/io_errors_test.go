@@ -21,7 +21,7 @@ import (
 // repeated with the first call failing, then with the second, and so on, until a run has no
 // failure; after each the disk is opened without faults.
 
-var faultConfig = LogConfig{Create: true, Durable: true, SegmentBytes: 1500, IndexInterval: 100, FileDeleteDelay: -1, Retention: -1}
+var faultConfig = LogConfig{Create: true, Durable: true, SegmentBytes: 1500, IndexInterval: 100, FileDeleteDelay: -1, Retention: -1}.WithDefaults()
 
 // runFaulty executes one run on fs and returns what was flushed. It ends at the first error.
 func runFaulty(fsys vfs.FS) (flushed int64, err error) {
@@ -117,7 +117,7 @@ func TestDiskFull(t *testing.T) {
 	if !d.space.reserved.Load() {
 		t.Fatal("no reserve")
 	}
-	c := LogConfig{Create: true, Durable: true, SegmentBytes: 3000, IndexInterval: 100}
+	c := LogConfig{Create: true, Durable: true, SegmentBytes: 3000, IndexInterval: 100}.WithDefaults()
 	l, err := d.Open(Name{"t", 0}, testID, c)
 	if err != nil {
 		t.Fatal(err)

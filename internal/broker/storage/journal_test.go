@@ -55,7 +55,7 @@ func (j *journalled) open() error {
 		return err
 	}
 	j.d = d
-	j.l, err = d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true})
+	j.l, err = d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true}.WithDefaults())
 	return err
 }
 
@@ -128,7 +128,7 @@ func TestACommitIsOneWriteToTheJournal(t *testing.T) {
 func TestALogGetsNoEntriesBeforeItsNamesAreDurable(t *testing.T) {
 	inJournalled(t, func(t *testing.T, j *journalled) {
 		j.disk.Add(vfs.Rule{Ops: vfs.OpSyncDir, Before: func(vfs.Call) { time.Sleep(time.Second) }})
-		l, err := j.d.Open(Name{"t", 1}, testID, LogConfig{Create: true, Durable: true})
+		l, err := j.d.Open(Name{"t", 1}, testID, LogConfig{Create: true, Durable: true}.WithDefaults())
 		assert.NoError(j.t, err)
 		for _, when := range []string{"before its first commit", "during that commit"} {
 			_, err := l.Append(testBatch(1, 1, 100), Append{})
@@ -159,7 +159,7 @@ func TestReplayDoesNotUndoDeleteRecords(t *testing.T) {
 
 func TestLargeCommitsAndTheMetadataLogAreNotJournalled(t *testing.T) {
 	inJournalled(t, func(t *testing.T, j *journalled) {
-		metadata, err := j.d.Open(Name{"metadata", 0}, [16]byte{1}, LogConfig{Create: true, Durable: true, Reserve: true})
+		metadata, err := j.d.Open(Name{"metadata", 0}, [16]byte{1}, LogConfig{Create: true, Durable: true, Reserve: true}.WithDefaults())
 		assert.NoError(j.t, err)
 		calls := j.changes(func() {
 			for l, size := range map[*Log]int{j.l: largeCommitBytes, metadata: 100} {

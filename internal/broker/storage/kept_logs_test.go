@@ -15,7 +15,7 @@ import (
 // keptOfRecords fills a log of several segments with the offsets 7 to 100, and keeps it.
 func keptOfRecords(t *testing.T, d *Dir, n Name) KeptLog {
 	t.Helper()
-	l := assert.Must(d.Open(n, [16]byte{1}, LogConfig{Create: true, Durable: true, SegmentBytes: 2000, RetentionBytes: -1}))
+	l := assert.Must(d.Open(n, [16]byte{1}, LogConfig{Create: true, Durable: true, SegmentBytes: 2000, RetentionBytes: -1}.WithDefaults()))
 	for i := range 100 {
 		assert.Must(l.Append(testBatch(1, time.Now().UnixMilli(), 50), Append{LeaderEpoch: int32(i / 40)}))
 		assert.NoError(t, l.Flush(true))
@@ -45,7 +45,7 @@ func TestAKeptLogOutlastsPowerCutsAndAnotherLogOfItsName(t *testing.T) {
 		}
 
 		kept := keptOfRecords(t, d, name)
-		other := assert.Must(d.Open(name, [16]byte{2}, LogConfig{Create: true, Durable: true}))
+		other := assert.Must(d.Open(name, [16]byte{2}, LogConfig{Create: true, Durable: true}.WithDefaults()))
 		assert.Must(other.Append(testBatch(3, time.Now().UnixMilli(), 10), Append{}))
 		assert.NoError(t, other.Flush(true))
 		if seed%2 == 0 {
@@ -56,13 +56,13 @@ func TestAKeptLogOutlastsPowerCutsAndAnotherLogOfItsName(t *testing.T) {
 		}
 		assert.Equal(t, what+": kept logs", assert.Must(d.KeptLogs()), []KeptLog{kept})
 
-		if _, err := d.OpenKept(kept, name, LogConfig{}); err == nil {
+		if _, err := d.OpenKept(kept, name, LogConfig{}.WithDefaults()); err == nil {
 			t.Fatalf("%s: a kept log replaces another one", what)
 		}
-		wantKeptRecords(t, what, assert.Must(d.OpenKept(kept, renamed, LogConfig{RetentionBytes: -1})))
+		wantKeptRecords(t, what, assert.Must(d.OpenKept(kept, renamed, LogConfig{RetentionBytes: -1}.WithDefaults())))
 		powerCut()
-		wantKeptRecords(t, what+", after a power cut", assert.Must(d.Open(renamed, kept.TopicID, LogConfig{RetentionBytes: -1})))
-		assert.Equal(t, what+": end of the other log", assert.Must(d.Open(name, [16]byte{2}, LogConfig{})).End(), 3)
+		wantKeptRecords(t, what+", after a power cut", assert.Must(d.Open(renamed, kept.TopicID, LogConfig{RetentionBytes: -1}.WithDefaults())))
+		assert.Equal(t, what+": end of the other log", assert.Must(d.Open(name, [16]byte{2}, LogConfig{}.WithDefaults())).End(), 3)
 		assert.Equal(t, what+": kept logs at the end", assert.Must(d.KeptLogs()), nil)
 		assert.NoError(t, d.Close())
 	}
@@ -79,5 +79,5 @@ func TestAKeptLogNeedsNoNote(t *testing.T) {
 	found := assert.Must(d.KeptLogs())
 	kept.KeptNote = KeptNote{LeaderEpoch: -1}
 	assert.Equal(t, "kept logs", found, []KeptLog{kept})
-	assert.Equal(t, "end", assert.Must(d.OpenKept(kept, kept.Name, LogConfig{RetentionBytes: -1})).End(), 100)
+	assert.Equal(t, "end", assert.Must(d.OpenKept(kept, kept.Name, LogConfig{RetentionBytes: -1}.WithDefaults())).End(), 100)
 }

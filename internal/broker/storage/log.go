@@ -98,7 +98,7 @@ func (d *Dir) newLog(n Name, id [16]byte, c LogConfig) *Log {
 	l.history.compacted = newNotedRange(l, compactedName)
 	l.history.txnIndexed = newNotedRange(l, txnIndexedName)
 	l.times.working = newIOLock()
-	c = c.withDefaults()
+	c = c.withinFormat()
 	l.cfg.Store(&c)
 	l.segs.Store(&[]*segment.Segment{})
 	if c.Reserve {
@@ -170,7 +170,7 @@ func (l *Log) Recovery() Recovery {
 
 // Configure changes the configuration, from the next append on.
 func (l *Log) Configure(c LogConfig) {
-	c = c.withDefaults()
+	c = c.withinFormat()
 	old := l.cfg.Swap(&c)
 	l.changed()
 	if c.Durable && !old.Durable {

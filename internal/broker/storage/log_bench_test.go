@@ -34,7 +34,7 @@ func BenchmarkAppend(b *testing.B) {
 	for _, size := range []int{200, 16 << 10, 1 << 20} {
 		for _, durable := range []bool{false, true} {
 			b.Run(fmt.Sprintf("%d/durable=%v", size, durable), func(b *testing.B) {
-				l := benchLog(b, LogConfig{Durable: durable})
+				l := benchLog(b, LogConfig{Durable: durable}.WithDefaults())
 				v := sized(size)
 				b.SetBytes(int64(len(v)))
 				b.ReportAllocs()
@@ -56,7 +56,7 @@ func BenchmarkAppend(b *testing.B) {
 
 // BenchmarkAppendIdempotent adds a producer's sequence checks.
 func BenchmarkAppendIdempotent(b *testing.B) {
-	l := benchLog(b, LogConfig{})
+	l := benchLog(b, LogConfig{}.WithDefaults())
 	bb := batch.NewBuilder(batch.None)
 	b.ReportAllocs()
 	for seq := int32(0); b.Loop(); seq++ {
@@ -84,7 +84,7 @@ func BenchmarkDurable(b *testing.B) {
 				id := testID
 				id[0], id[1] = byte(i), byte(i>>8)
 				var err error
-				if logs[i], err = d.Open(Name{"bench", int32(i)}, id, LogConfig{Create: true, Durable: true}); err != nil {
+				if logs[i], err = d.Open(Name{"bench", int32(i)}, id, LogConfig{Create: true, Durable: true}.WithDefaults()); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -110,7 +110,7 @@ func BenchmarkDurable(b *testing.B) {
 func BenchmarkRead(b *testing.B) {
 	for _, size := range []int{200, 16 << 10} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
-			l := benchLog(b, LogConfig{})
+			l := benchLog(b, LogConfig{}.WithDefaults())
 			v := sized(size)
 			for range (64 << 20) / size {
 				if _, err := l.Append(v, Append{}); err != nil {
@@ -139,7 +139,7 @@ func BenchmarkRead(b *testing.B) {
 func BenchmarkReadOld(b *testing.B) {
 	for _, size := range []int{200, 16 << 10, 140 << 10} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
-			l := benchLog(b, LogConfig{})
+			l := benchLog(b, LogConfig{}.WithDefaults())
 			v := sized(size)
 			for range (256 << 20) / size {
 				if _, err := l.Append(v, Append{}); err != nil {

@@ -15,7 +15,7 @@ import (
 func openManyLogs(t *testing.T, d *Dir, count int32) (logs []*Log) {
 	t.Helper()
 	for i := range count {
-		l, err := d.Open(Name{"t", i}, testID, LogConfig{Create: true, Durable: true})
+		l, err := d.Open(Name{"t", i}, testID, LogConfig{Create: true, Durable: true}.WithDefaults())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -28,7 +28,7 @@ func TestReopen(t *testing.T) {
 		path := t.TempDir()
 		d := openTestDir(t, vfs.OS(), path, Events{})
 		name := Name{"topic", 0}
-		l, err := d.Open(name, testID, LogConfig{Create: true, Durable: true, SegmentBytes: 4096, IndexInterval: 100})
+		l, err := d.Open(name, testID, LogConfig{Create: true, Durable: true, SegmentBytes: 4096, IndexInterval: 100}.WithDefaults())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -62,7 +62,7 @@ func TestReopen(t *testing.T) {
 		if d.Clean() != clean {
 			t.Fatalf("clean %v", d.Clean())
 		}
-		l, err = d.Open(name, testID, LogConfig{Durable: true, SegmentBytes: 4096, IndexInterval: 100})
+		l, err = d.Open(name, testID, LogConfig{Durable: true, SegmentBytes: 4096, IndexInterval: 100}.WithDefaults())
 		if err != nil {
 			t.Fatal(err)
 		}

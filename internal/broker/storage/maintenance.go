@@ -232,5 +232,5 @@ func (l *Log) closeIfIdle(now time.Time) (flushDue bool) {
 		}
 	}
 	every := l.cfg.Load().FlushEvery
-	return every > 0 && l.commits.unflushed > 0 && now.Sub(l.commits.unflushedFrom) >= every
+	return every >= 0 && l.commits.unflushed > 0 && now.Sub(l.commits.unflushedFrom) >= every
 }

@@ -46,7 +46,7 @@ func appendProducers(t *testing.T, l *Log, from, upTo int64) {
 
 func TestALogThatDoesNotFitIsLeftClosed(t *testing.T) {
 	const producers = 5000
-	name, config := Name{"t", 0}, LogConfig{Create: true}
+	name, config := Name{"t", 0}, LogConfig{Create: true}.WithDefaults()
 	for what, stop := range map[string]func(*Dir, *Log){
 		"a kill":       func(d *Dir, _ *Log) { d.Abandon() },
 		"a clean stop": func(d *Dir, _ *Log) { assert.NoError(t, d.Close()) },
@@ -103,7 +103,7 @@ func TestIndexWindowsShrinkWithTheNumberOfBusyLogs(t *testing.T) {
 	const logs = 30
 	var all []*Log
 	for i := range int32(logs) {
-		all = append(all, assert.Must(d.Open(Name{"t", i}, [16]byte{1, byte(i)}, LogConfig{Create: true, IndexInterval: 1})))
+		all = append(all, assert.Must(d.Open(Name{"t", i}, [16]byte{1, byte(i)}, LogConfig{Create: true, IndexInterval: 1}.WithDefaults())))
 	}
 	for i := range int64(segment.MaxIndexWindow - 1) {
 		v := testBatch(1, i, 1)
@@ -127,7 +127,7 @@ func TestBytesOfSegments(t *testing.T) {
 	const segments = 1000
 	disk := vfs.NewMem()
 	d := openTestDir(t, disk, "/d", Events{})
-	l := assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{Create: true}))
+	l := assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{Create: true}.WithDefaults()))
 	v := testBatch(1, time.Now().UnixMilli(), 1)
 	for range segments {
 		for range 30 {
@@ -144,7 +144,7 @@ func TestBytesOfSegments(t *testing.T) {
 	former := l // It stays alive, so that its memory is not subtracted.
 	defer runtime.KeepAlive(former)
 	before := heapAfterCollection()
-	l = assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{}))
+	l = assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{}.WithDefaults()))
 	for offset := range l.End() {
 		assert.Must(l.Read(offset, l.End(), len(v), true)).Release()
 	}
@@ -162,7 +162,7 @@ func TestScrubbingAClosedLogOpensOneSegmentAtATime(t *testing.T) {
 	allocations := func(segments int) float64 {
 		disk := vfs.NewMem()
 		d := openTestDir(t, disk, "/d", Events{})
-		l := assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{Create: true}))
+		l := assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{Create: true}.WithDefaults()))
 		for range segments {
 			assert.Must(l.Append(testBatch(1, 1, 1), Append{}))
 			assert.NoError(t, l.Roll())
@@ -171,7 +171,7 @@ func TestScrubbingAClosedLogOpensOneSegmentAtATime(t *testing.T) {
 
 		d = openTestDir(t, disk, "/d", Events{})
 		defer d.Abandon()
-		assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{}))
+		assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{}.WithDefaults()))
 		next := int64(0)
 		return testing.AllocsPerRun(10, func() {
 			_, s := d.nextToScrub()
@@ -191,7 +191,7 @@ func TestWaitingSnapshotsAreBounded(t *testing.T) {
 	budget := useBudget(t, 16<<20)
 	disk := vfs.NewMem()
 	d := openTestDir(t, disk, "/d", Events{})
-	l := assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{Create: true}))
+	l := assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{Create: true}.WithDefaults()))
 	const first, rolls = 2 * manyProducers, 5
 	appendProducers(t, l, 0, first)
 
@@ -211,7 +211,7 @@ func TestWaitingSnapshotsAreBounded(t *testing.T) {
 	d.Abandon()
 	d = openTestDir(t, disk, "/d", Events{})
 	defer d.Abandon()
-	l = assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{}))
+	l = assert.Must(d.Open(Name{"t", 0}, testID, LogConfig{}.WithDefaults()))
 	assert.Equal(t, "producers after a kill", len(assert.Must(l.Producers())), first+rolls)
 }
 

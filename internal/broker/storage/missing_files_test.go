@@ -36,7 +36,7 @@ func TestMissingFileFailsDirectory(t *testing.T) {
 				told := make(chan error, 1)
 				d := openTestDir(t, mem, "/data", Events{DirFailed: func(_ string, err error) { told <- err }})
 				defer d.Abandon()
-				l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true, SegmentBytes: 600})
+				l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true, SegmentBytes: 600}.WithDefaults())
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -98,7 +98,7 @@ func TestOwnDeletionsDoNotFailDirectory(t *testing.T) {
 		}
 	})
 	name := Name{"t", 0}
-	c := LogConfig{Create: true, SegmentBytes: 600, Compact: true, FileDeleteDelay: -1}
+	c := LogConfig{Create: true, SegmentBytes: 600, Compact: true, FileDeleteDelay: -1}.WithDefaults()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -196,7 +196,7 @@ func TestDiskErrorsBecomeStorageErrors(t *testing.T) {
 			"truncate": func(l *Log) error { return l.TruncateFully(0) },
 		} {
 			f := vfs.NewFaulty(vfs.NewMem())
-			d, l := openOne(t, f, LogConfig{SegmentBytes: 10_000})
+			d, l := openOne(t, f, LogConfig{SegmentBytes: 10_000}.WithDefaults())
 			appendAt(t, l, simNow, 2)
 			f.Add(vfs.Rule{Path: "*.log", Err: fault})
 			if err := call(l); err != nil && !errors.Is(err, ErrDirFailed) {
@@ -206,7 +206,7 @@ func TestDiskErrorsBecomeStorageErrors(t *testing.T) {
 		}
 	}
 	// os.Rename wraps in a type of its own.
-	d, l := openOne(t, vfs.NewFaulty(vfs.NewMem()), LogConfig{})
+	d, l := openOne(t, vfs.NewFaulty(vfs.NewMem()), LogConfig{}.WithDefaults())
 	defer d.Abandon()
 	linkErr := &os.LinkError{Op: "rename", Old: "a", New: "b", Err: syscall.EROFS}
 	if err := l.ioError(linkErr); !errors.Is(err, ErrDirFailed) || d.Err() == nil {
@@ -218,7 +218,7 @@ func TestDiskErrorsBecomeStorageErrors(t *testing.T) {
 func TestDeleteRemovedLog(t *testing.T) {
 	t.Parallel()
 	mem := vfs.NewMem()
-	d, l := openOne(t, mem, LogConfig{})
+	d, l := openOne(t, mem, LogConfig{}.WithDefaults())
 	defer d.Abandon()
 	if err := mem.RemoveAll(l.dirPath()); err != nil {
 		t.Fatal(err)

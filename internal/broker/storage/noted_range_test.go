@@ -12,7 +12,7 @@ import (
 
 func TestCompactionRemembersARepairAcrossRestarts(t *testing.T) {
 	t.Parallel()
-	r := newRestartable(t, LogConfig{Compact: true})
+	r := newRestartable(t, LogConfig{Compact: true}.WithDefaults())
 	r.copyBatch(1, 1)
 	afterRestart := func() int64 {
 		r.dir.Abandon()

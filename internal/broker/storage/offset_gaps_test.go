@@ -17,7 +17,7 @@ func TestOffsetGapBeforeLastBatch(t *testing.T) {
 	t.Parallel()
 	for _, flipped := range []bool{false, true} {
 		mem := vfs.NewMem()
-		d, l := openOne(t, mem, LogConfig{Durable: true})
+		d, l := openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 		var size int64
 		for _, base := range []int64{0, 16} {
 			v := testBatch(3, simNow, 10)
@@ -35,7 +35,7 @@ func TestOffsetGapBeforeLastBatch(t *testing.T) {
 		if flipped {
 			flip(t, mem, "/data/t-0/00000000000000000000.log", size+6) // 16 becomes 80
 		}
-		_, l = openOne(t, mem, LogConfig{Durable: true})
+		_, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 		if damage := l.Recovery().Damage; len(damage) > 0 != flipped || l.End() != 19 {
 			t.Fatalf("base offset flipped: %v; the log ends at %d, damage %v", flipped, l.End(), damage)
 		}
@@ -55,7 +55,7 @@ func TestMissingEndIsReportedAgain(t *testing.T) {
 	t.Parallel()
 	for _, left := range []int{0, 5} {
 		mem := vfs.NewMem()
-		d, l := openOne(t, mem, LogConfig{Durable: true})
+		d, l := openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 		size := int64(0)
 		for i := range 10 {
 			if i == left {
@@ -76,7 +76,7 @@ func TestMissingEndIsReportedAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, then := range []string{"a clean stop", "a kill", "a kill, with all checkpoints", "nothing"} {
-			d, l = openOne(t, mem, LogConfig{Durable: true})
+			d, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 			appendAt(t, l, simNow, 1)
 			if err := l.Flush(true); err != nil {
 				t.Fatal(err)
@@ -114,7 +114,7 @@ func TestFlippedTimeIndexDeletesNothing(t *testing.T) {
 	t.Parallel()
 	const written = 0x18c_0000_0000 // its byte 3 has bit 3
 	mem := vfs.NewMem()
-	c := LogConfig{Durable: true, Delete: true, Retention: time.Hour, RetentionBytes: -1}
+	c := LogConfig{Durable: true, Delete: true, Retention: time.Hour, RetentionBytes: -1}.WithDefaults()
 	d, l := openOne(t, mem, c)
 	appendAt(t, l, written, 3)
 	if err := l.Roll(); err != nil {

@@ -67,7 +67,7 @@ func TestColdReadsBetweenCommits(t *testing.T) {
 		f := &coldFS{FS: slow, loaded: map[string]int64{}, ahead: map[string]bool{}}
 		d := openTestDir(t, f, "/data", Events{})
 		open := func(name string) *Log {
-			l, err := d.Open(Name{name, 0}, testID, LogConfig{Create: true, Durable: true, SegmentBytes: 2 << 20})
+			l, err := d.Open(Name{name, 0}, testID, LogConfig{Create: true, Durable: true, SegmentBytes: 2 << 20}.WithDefaults())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -161,7 +161,7 @@ func BenchmarkColdReader(b *testing.B) {
 	d := openTestDir(b, vfs.OS(), b.TempDir(), Events{})
 	b.Cleanup(func() { d.Abandon() })
 	open := func(name string) *Log {
-		l, err := d.Open(Name{name, 0}, testID, LogConfig{Create: true, Durable: name == "new", SegmentBytes: 256 << 20, Retention: -1})
+		l, err := d.Open(Name{name, 0}, testID, LogConfig{Create: true, Durable: name == "new", SegmentBytes: 256 << 20, Retention: -1}.WithDefaults())
 		if err != nil {
 			b.Fatal(err)
 		}

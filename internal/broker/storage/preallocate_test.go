@@ -20,7 +20,7 @@ func TestPreallocatedBlocksAreFreed(t *testing.T) {
 	const segment = 4 << 20
 	path := t.TempDir()
 	d := openTestDir(t, vfs.OS(), path, Events{})
-	l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true, Preallocate: true, SegmentBytes: segment})
+	l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true, Preallocate: true, SegmentBytes: segment}.WithDefaults())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,7 +32,9 @@ func newExpiringLog(t *testing.T) *expiringLog {
 	return l
 }
 
-func (l *expiringLog) open() { _, l.Log = openOne(l.t, l.disk, LogConfig{Durable: true}) }
+func (l *expiringLog) open() {
+	_, l.Log = openOne(l.t, l.disk, LogConfig{Durable: true}.WithDefaults())
+}
 
 func (l *expiringLog) kill() {
 	l.dir.Abandon()

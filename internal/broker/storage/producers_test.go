@@ -17,7 +17,7 @@ import (
 // TestProducerRules covers the rules for idempotent producers.
 func TestProducerRules(t *testing.T) {
 	t.Parallel()
-	_, l := openOne(t, vfs.NewMem(), LogConfig{})
+	_, l := openOne(t, vfs.NewMem(), LogConfig{}.WithDefaults())
 	send := func(pid int64, epoch int16, seq int32, n int) (Appended, error) {
 		b := batch.NewBuilder(batch.None)
 		b.SetProducer(pid, epoch, seq)
@@ -104,7 +104,7 @@ func marker(t testing.TB, pid int64, epoch int16, abort bool, coordinator byte) 
 func TestTransactions(t *testing.T) {
 	t.Parallel()
 	mem := vfs.NewMem()
-	d, l := openOne(t, mem, LogConfig{Durable: true})
+	d, l := openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 	seq := map[int64]int32{}
 	send := func(pid int64, txn bool) error {
 		b := batch.NewBuilder(batch.None)
@@ -182,7 +182,7 @@ func TestTransactions(t *testing.T) {
 		} else {
 			d.Abandon()
 		}
-		d, l = openOne(t, mem, LogConfig{Durable: true})
+		d, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 		l.SetHighWatermark(6)
 		check()
 	}
@@ -204,7 +204,7 @@ func TestDuplicateOfOldRecordsAfterKill(t *testing.T) {
 		}
 		return append(batch.View(nil), v...)
 	}
-	d, l := openOne(t, mem, LogConfig{Durable: true})
+	d, l := openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 	if _, err := l.Append(made(), Append{LeaderEpoch: 1}); err != nil {
 		t.Fatal(err)
 	}
@@ -212,7 +212,7 @@ func TestDuplicateOfOldRecordsAfterKill(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.Abandon()
-	d, l = openOne(t, mem, LogConfig{Durable: true})
+	d, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 	if a, err := l.Append(made(), Append{LeaderEpoch: 1}); err != nil || !a.Duplicate || a.First != 0 {
 		t.Fatalf("%+v, %v", a, err)
 	}
@@ -223,7 +223,7 @@ func TestDuplicateOfOldRecordsAfterKill(t *testing.T) {
 // expired producers, or after a truncation; but not a day later.
 func TestDuplicateOfOldRecordsAfterRetention(t *testing.T) {
 	t.Parallel()
-	_, l := openOne(t, vfs.NewMem(), LogConfig{Durable: true})
+	_, l := openOne(t, vfs.NewMem(), LogConfig{Durable: true}.WithDefaults())
 	made := func(seq int32) batch.View {
 		b := batch.NewBuilder(batch.None)
 		b.SetProducer(7, 0, seq)
@@ -285,7 +285,7 @@ func TestDuplicateOfOldRecordsInOpenLog(t *testing.T) {
 		return append(batch.View(nil), v...)
 	}
 	mem := vfs.NewMem()
-	cfg := LogConfig{Durable: true, ProducerExpiry: 24 * time.Hour}
+	cfg := LogConfig{Durable: true, ProducerExpiry: 24 * time.Hour}.WithDefaults()
 	d, l := openOne(t, mem, cfg)
 	if _, err := l.Append(made(), Append{LeaderEpoch: 1}); err != nil {
 		t.Fatal(err)
@@ -324,7 +324,7 @@ func TestDuplicateOfOldRecordsInOpenLog(t *testing.T) {
 func TestFollowerIndexesEveryAbort(t *testing.T) {
 	t.Parallel()
 	for _, together := range []bool{false, true} {
-		d, l := openOne(t, vfs.NewMem(), LogConfig{})
+		d, l := openOne(t, vfs.NewMem(), LogConfig{}.WithDefaults())
 		at := int64(0)
 		data := func(pid int64, epoch int16, n int) batch.View {
 			b := batch.NewBuilder(batch.None)
@@ -374,7 +374,7 @@ func TestFollowerIndexesEveryAbort(t *testing.T) {
 // reads that the batch is unstable; otherwise the last stable offset would pass it.
 func TestStableBoundIsSetBeforeLogEnd(t *testing.T) {
 	t.Parallel()
-	d, l := openOne(t, vfs.NewMem(), LogConfig{})
+	d, l := openOne(t, vfs.NewMem(), LogConfig{}.WithDefaults())
 	b := batch.NewBuilder(batch.None)
 	b.SetProducer(1, 0, batch.NoSequence)
 	b.SetTransactional(true)

@@ -44,7 +44,7 @@ func TestAReadSkipsNoBatch(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, compact := range []bool{false, true} {
-		_, l := openOne(t, vfs.NewMem(), LogConfig{SegmentBytes: 4000, Compact: compact})
+		_, l := openOne(t, vfs.NewMem(), LogConfig{SegmentBytes: 4000, Compact: compact}.WithDefaults())
 		var stored []batch.View
 		for range 60 {
 			v := testBatch(1+random.IntN(3), simNow, random.IntN(500))

@@ -17,7 +17,7 @@ func TestANewLogDoesNotGetTheStartOffsetOfADeletedOne(t *testing.T) {
 		start := func() int64 {
 			t.Helper()
 			assert.NoError(j.t, j.open())
-			l, err := j.d.Open(Name{"t", 1}, testID, LogConfig{Create: true})
+			l, err := j.d.Open(Name{"t", 1}, testID, LogConfig{Create: true}.WithDefaults())
 			assert.NoError(j.t, err)
 			for l.End() < 20 {
 				_, err := l.Append(testBatch(1, 1, 100), Append{})

@@ -14,7 +14,7 @@ func TestRecreatedLogIsEmpty(t *testing.T) {
 	t.Parallel()
 	for _, records := range []int64{0, 3} {
 		mem := vfs.NewMem()
-		d, l := openOne(t, mem, LogConfig{Durable: true})
+		d, l := openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 		appendAt(t, l, simNow, 100)
 		if err := l.Flush(true); err != nil {
 			t.Fatal(err)
@@ -31,7 +31,7 @@ func TestRecreatedLogIsEmpty(t *testing.T) {
 		}
 		id := testID
 		id[0]++
-		l, err := d.Open(l.Name(), id, LogConfig{Create: true, Durable: true})
+		l, err := d.Open(l.Name(), id, LogConfig{Create: true, Durable: true}.WithDefaults())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -49,7 +49,7 @@ func TestRecreatedLogIsEmpty(t *testing.T) {
 				continue // its creation need not be durable
 			}
 			d := openTestDir(t, after, "/data", Events{})
-			l, err := d.Open(l.Name(), id, LogConfig{Durable: true})
+			l, err := d.Open(l.Name(), id, LogConfig{Durable: true}.WithDefaults())
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -65,7 +65,7 @@ func TestRepair(t *testing.T) {
 				t.Run(fmt.Sprintf("%s of batch %d, clean=%v", place.name, damaged, clean), func(t *testing.T) {
 					t.Parallel()
 					mem := vfs.NewMem()
-					c := LogConfig{Durable: true, SegmentBytes: 4*size + 100, FileDeleteDelay: -1}
+					c := LogConfig{Durable: true, SegmentBytes: 4*size + 100, FileDeleteDelay: -1}.WithDefaults()
 					d, _, all := producedLog(t, mem, c)
 					if clean {
 						if err := d.Close(); err != nil {
@@ -151,7 +151,7 @@ func TestRepairSome(t *testing.T) {
 	t.Parallel()
 	mem := vfs.NewMem()
 	size := int64(len(testProduced(t, 0)))
-	c := LogConfig{Durable: true, FileDeleteDelay: -1}
+	c := LogConfig{Durable: true, FileDeleteDelay: -1}.WithDefaults()
 	d, _, all := producedLog(t, mem, c)
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
@@ -215,7 +215,7 @@ func TestRepairSome(t *testing.T) {
 func TestRepairRefuses(t *testing.T) {
 	t.Parallel()
 	mem := vfs.NewMem()
-	c := LogConfig{Durable: true, FileDeleteDelay: -1}
+	c := LogConfig{Durable: true, FileDeleteDelay: -1}.WithDefaults()
 	d, _, all := producedLog(t, mem, c)
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
@@ -244,7 +244,7 @@ func TestKillAndFlips(t *testing.T) {
 	size := int64(len(testProduced(t, 0)))
 	for _, damaged := range [][]int64{{0}, {5, 9}, {3}, {2, 3, 4}, {11}} { // four batches to a segment
 		path := t.TempDir()
-		c := LogConfig{Create: true, SegmentBytes: 4*size + 100}
+		c := LogConfig{Create: true, SegmentBytes: 4*size + 100}.WithDefaults()
 		open := func() (*Dir, *Log) {
 			t.Helper()
 			d := openTestDir(t, vfs.OS(), path, Events{})

@@ -15,7 +15,7 @@ import (
 // ones or the new one.
 func TestReplace(t *testing.T) {
 	t.Parallel()
-	c := LogConfig{Create: true, Compact: true, Durable: true, SegmentBytes: 600, FileDeleteDelay: -1}
+	c := LogConfig{Create: true, Compact: true, Durable: true, SegmentBytes: 600, FileDeleteDelay: -1}.WithDefaults()
 	for i := int64(1); ; i++ {
 		mem := vfs.NewMem()
 		d, l := openOne(t, mem, c)
@@ -105,7 +105,7 @@ func compactSome(l *Log) error {
 func TestCleanedSegmentHasOwnIndex(t *testing.T) {
 	t.Parallel()
 	d := openTestDir(t, vfs.NewMem(), "/data", Events{Rebuilt: func(path, reason string) { t.Errorf("rebuilt %s: %s", path, reason) }})
-	l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true, Compact: true, SegmentBytes: 600, IndexInterval: 10})
+	l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true, Compact: true, SegmentBytes: 600, IndexInterval: 10}.WithDefaults())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -66,10 +66,10 @@ func TestCoordinatorsWriteToAFullDisk(t *testing.T) {
 	for _, topic := range []string{internaltopic.Offsets, internaltopic.Transactions, internaltopic.ShareState} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newReservedDisk(t)
-			records, metadata := r.open("t", LogConfig{}), r.open("metadata", LogConfig{Reserve: true})
+			records, metadata := r.open("t", LogConfig{}.WithDefaults()), r.open("metadata", LogConfig{Reserve: true}.WithDefaults())
 			for round := range 2 {
 				r.Limit(0)
-				coordinator := r.open(topic, LogConfig{})
+				coordinator := r.open(topic, LogConfig{}.WithDefaults())
 				taken := r.fill(coordinator, 1)
 				time.Sleep(2 * lessSpaceAfter)
 				if n := r.fill(records, 1); n != 0 {
@@ -103,7 +103,7 @@ func TestCoordinatorKeepsAnOldSegmentWithoutInodes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r := newReservedDisk(t)
-		l := r.open(internaltopic.Offsets, LogConfig{SegmentAge: time.Second})
+		l := r.open(internaltopic.Offsets, LogConfig{SegmentAge: time.Second}.WithDefaults())
 		r.fill(l, 1)
 		r.Add(vfs.Rule{Ops: vfs.OpCreate, Err: syscall.ENOSPC})
 		for i := range 10 {
@@ -128,7 +128,7 @@ func TestRetentionFreesAFullDisk(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newReservedDisk(t)
-			l := r.open("t", LogConfig{Delete: true, SegmentBytes: 1500, FileDeleteDelay: -1})
+			l := r.open("t", LogConfig{Delete: true, SegmentBytes: 1500, FileDeleteDelay: -1}.WithDefaults())
 			r.fill(l, c.batches)
 			l.hw.Store(l.End())
 			synctest.Wait()

@@ -13,10 +13,10 @@ import (
 func TestAMoveThatEndsAfterACleanStopKeepsTheProducers(t *testing.T) {
 	t.Parallel()
 	disk := vfs.NewMem()
-	d, old := openOne(t, disk, LogConfig{})
+	d, old := openOne(t, disk, LogConfig{}.WithDefaults())
 	other := openTestDir(t, disk, "/other", Events{})
 	defer other.Abandon()
-	future := assert.Must(other.OpenFuture(old.name, testID, LogConfig{}))
+	future := assert.Must(other.OpenFuture(old.name, testID, LogConfig{}.WithDefaults()))
 	for _, l := range []*Log{old, future} {
 		b := batch.NewBuilder(batch.None)
 		b.SetProducer(1, 0, 0)
@@ -28,7 +28,7 @@ func TestAMoveThatEndsAfterACleanStopKeepsTheProducers(t *testing.T) {
 	assert.NoError(t, future.Flush(true))
 	assert.NoError(t, d.Close())
 
-	d, old = openOne(t, disk, LogConfig{})
+	d, old = openOne(t, disk, LogConfig{}.WithDefaults())
 	defer d.Abandon()
 	assert.NoError(t, future.Promote(old))
 	assert.Equal(t, "the first unstable offset", future.StableBound(), 0)

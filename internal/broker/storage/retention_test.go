@@ -17,7 +17,7 @@ func TestRetention(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
-		d, l := openOne(t, mem, LogConfig{SegmentBytes: 500, Delete: true, Retention: time.Hour, RetentionBytes: 700, SegmentAge: -1})
+		d, l := openOne(t, mem, LogConfig{SegmentBytes: 500, Delete: true, Retention: time.Hour, RetentionBytes: 700, SegmentAge: -1}.WithDefaults())
 		now := time.Now()
 		for range 6 {
 			appendAt(t, l, now.UnixMilli(), 2)
@@ -100,7 +100,7 @@ func TestRetention(t *testing.T) {
 func TestRetentionBytesZero(t *testing.T) {
 	t.Parallel()
 	for bytes, want := range map[int64]int{0: 3, -1: 0} {
-		_, l := openOne(t, vfs.NewMem(), LogConfig{Delete: true, Retention: -1, RetentionBytes: bytes, FileDeleteDelay: -1})
+		_, l := openOne(t, vfs.NewMem(), LogConfig{Delete: true, Retention: -1, RetentionBytes: bytes, FileDeleteDelay: -1}.WithDefaults())
 		for range 3 {
 			if err := l.Roll(); err != nil {
 				t.Fatal(err)
@@ -121,7 +121,7 @@ func TestRetentionBytesZero(t *testing.T) {
 // active segment is deleted when all its records are too old.
 func TestRetentionOfFutureTimestamps(t *testing.T) {
 	t.Parallel()
-	_, l := openOne(t, vfs.NewMem(), LogConfig{Delete: true, Retention: time.Hour, RetentionBytes: -1, FileDeleteDelay: -1})
+	_, l := openOne(t, vfs.NewMem(), LogConfig{Delete: true, Retention: time.Hour, RetentionBytes: -1, FileDeleteDelay: -1}.WithDefaults())
 	appendAt(t, l, simNow+10*time.Hour.Milliseconds(), 1)
 	l.SetHighWatermark(1)
 	if n, err := l.Retain(time.UnixMilli(simNow)); n != 0 || err != nil {
@@ -131,7 +131,7 @@ func TestRetentionOfFutureTimestamps(t *testing.T) {
 		t.Fatal(n, err)
 	}
 	wantBases(t, l, 1)
-	l.Configure(LogConfig{Compact: true, Retention: time.Hour})
+	l.Configure(LogConfig{Compact: true, Retention: time.Hour}.WithDefaults())
 	appendAt(t, l, simNow-100*time.Hour.Milliseconds(), 1)
 	l.SetHighWatermark(2)
 	if n, err := l.Retain(time.UnixMilli(simNow)); n != 0 || err != nil {

@@ -28,7 +28,7 @@ func TestScrubManySmallSegments(t *testing.T) {
 				t.Fatal(err)
 			}
 			for i := range int32(logs) {
-				l, err := d.Open(Name{"t", i}, testID, LogConfig{Create: true, Durable: true})
+				l, err := d.Open(Name{"t", i}, testID, LogConfig{Create: true, Durable: true}.WithDefaults())
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -69,7 +69,7 @@ func TestScrubSegmentCompactedMeanwhile(t *testing.T) {
 		Rebuilt: func(path, reason string) { t.Errorf("rebuilt %s: %s", path, reason) },
 		Corrupt: func(_ Name, c *CorruptError) { t.Error(c) },
 	})
-	l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true, Compact: true, SegmentBytes: 1 << 20})
+	l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true, Compact: true, SegmentBytes: 1 << 20}.WithDefaults())
 	if err != nil {
 		t.Fatal(err)
 	}

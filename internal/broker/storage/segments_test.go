@@ -58,7 +58,7 @@ func wantBases(t testing.TB, l *Log, want ...int64) {
 // timestamps.
 func TestRoll(t *testing.T) {
 	t.Parallel()
-	_, l := openOne(t, vfs.NewMem(), LogConfig{SegmentBytes: 500, SegmentAge: time.Hour})
+	_, l := openOne(t, vfs.NewMem(), LogConfig{SegmentBytes: 500, SegmentAge: time.Hour}.WithDefaults())
 	hour := time.Hour.Milliseconds()
 	appendAt(t, l, simNow, 1)
 	appendAt(t, l, simNow+hour, 1) // exactly one hour: not more than
@@ -72,7 +72,7 @@ func TestRoll(t *testing.T) {
 	if _, err := l.Append(testBatch(5, simNow, 100), Append{}); !errors.Is(err, ErrRecordListTooLarge) {
 		t.Fatalf("a batch larger than a segment: %v", err)
 	}
-	l.Configure(LogConfig{SegmentBytes: 5000, SegmentAge: -1})
+	l.Configure(LogConfig{SegmentBytes: 5000, SegmentAge: -1}.WithDefaults())
 	appendAt(t, l, simNow+100*hour, 5)
 	wantBases(t, l, 0, 2, 4)
 }
@@ -81,7 +81,7 @@ func TestRoll(t *testing.T) {
 func TestOffsetForTimestamp(t *testing.T) {
 	t.Parallel()
 	mem := vfs.NewMem()
-	d, l := openOne(t, mem, LogConfig{SegmentBytes: 2000, IndexInterval: 300, SegmentAge: -1})
+	d, l := openOne(t, mem, LogConfig{SegmentBytes: 2000, IndexInterval: 300, SegmentAge: -1}.WithDefaults())
 	for i := range int64(50) {
 		appendAt(t, l, 1000+10*i, 3) // 1000 1001 1002, 1010 1011 1012, ...
 	}
@@ -105,10 +105,10 @@ func TestOffsetForTimestamp(t *testing.T) {
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
 	}
-	d, l = openOne(t, mem, LogConfig{SegmentBytes: 2000, IndexInterval: 300})
+	d, l = openOne(t, mem, LogConfig{SegmentBytes: 2000, IndexInterval: 300}.WithDefaults())
 	check()
 	d.Abandon()
-	_, l = openOne(t, mem, LogConfig{SegmentBytes: 2000, IndexInterval: 300})
+	_, l = openOne(t, mem, LogConfig{SegmentBytes: 2000, IndexInterval: 300}.WithDefaults())
 	check()
 }
 
@@ -126,7 +126,7 @@ func TestManyUnopenedLogs(t *testing.T) {
 				id := testID
 				id[0], id[1] = byte(i), byte(i>>8)
 				var err error
-				if logs[i], err = d.Open(Name{"many", int32(i)}, id, LogConfig{Create: true, Durable: true}); err != nil {
+				if logs[i], err = d.Open(Name{"many", int32(i)}, id, LogConfig{Create: true, Durable: true}.WithDefaults()); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -199,16 +199,16 @@ func TestLostEndAfterPowerCut(t *testing.T) {
 	} {
 		mem := vfs.NewMem()
 		mem.SetCacheID(c.was)
-		d, l := openOne(t, mem, LogConfig{Durable: true})
+		d, l := openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 		d.NoteBoot()
 		appendAt(t, l, simNow, 1)
 		d.Abandon()
 		mem.SetCacheID(c.is)
 		if c.lost { // a start that was killed before NoteBoot does not change the result
-			d, _ = openOne(t, mem, LogConfig{Durable: true})
+			d, _ = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 			d.Abandon()
 		}
-		d, l = openOne(t, mem, LogConfig{Durable: true})
+		d, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 		if r := l.Recovery(); r.LostEnd != c.lost || r.End != 1 {
 			t.Errorf("%+v: %+v", c, r)
 		}
@@ -230,7 +230,7 @@ func TestFirstSegmentIsDurable(t *testing.T) {
 			clones = append(clones, mem.CrashClone(random.Int64N))
 		}
 	}})
-	l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, SegmentBytes: 1500})
+	l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, SegmentBytes: 1500}.WithDefaults())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -243,7 +243,7 @@ func TestFirstSegmentIsDurable(t *testing.T) {
 	kept := 0
 	for _, c := range clones {
 		d := openTestDir(t, c, "/data", Events{})
-		l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, SegmentBytes: 1500})
+		l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, SegmentBytes: 1500}.WithDefaults())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -267,7 +267,7 @@ func TestTopicIDIsDurable(t *testing.T) {
 	t.Parallel()
 	for _, sealFirst := range []bool{true, false} {
 		mem := vfs.NewMem()
-		d, l := openOne(t, mem, LogConfig{SegmentBytes: 600})
+		d, l := openOne(t, mem, LogConfig{SegmentBytes: 600}.WithDefaults())
 		for range 4 { // three to a segment
 			appendAt(t, l, simNow, 1)
 		}

@@ -17,7 +17,7 @@ func TestSetAside(t *testing.T) {
 	d := openTestDir(t, mem, "/data", Events{})
 	write := func(records int) {
 		t.Helper()
-		l, err := d.Open(name, testID, LogConfig{Create: true, Durable: true})
+		l, err := d.Open(name, testID, LogConfig{Create: true, Durable: true}.WithDefaults())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -51,7 +51,7 @@ func TestSetAside(t *testing.T) {
 	write(2)
 	d.Abandon()
 	d = openTestDir(t, mem, "/data", Events{})
-	l, err := d.Open(name, testID, LogConfig{})
+	l, err := d.Open(name, testID, LogConfig{}.WithDefaults())
 	if err != nil || l.End() != 2 || len(l.Recovery().Damage) > 0 {
 		t.Errorf("after a kill: %v, damage %v", err, l.Recovery().Damage)
 	}

@@ -40,7 +40,7 @@ func TestShortageIsNoFailedDisk(t *testing.T) {
 }
 
 func writeAndRoll(t *testing.T, d *Dir) error {
-	l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true})
+	l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true}.WithDefaults())
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func writeAndRoll(t *testing.T, d *Dir) error {
 func TestSyncWithoutMemoryFailsTheDirectory(t *testing.T) {
 	t.Parallel()
 	disk := vfs.NewFaulty(vfs.NewMem())
-	d, l := openOne(t, disk, LogConfig{Durable: true})
+	d, l := openOne(t, disk, LogConfig{Durable: true}.WithDefaults())
 	defer d.Abandon()
 	disk.Add(vfs.Rule{Ops: vfs.OpSync | vfs.OpSyncFS, Times: 1, Err: syscall.ENOMEM})
 	appendAt(t, l, simNow, 1)

@@ -32,7 +32,7 @@ func TestMoreBusyLogsThanDescriptors(t *testing.T) {
 	d := openTestDir(t, vfs.OS(), t.TempDir(), Events{})
 	defer d.Abandon()
 	for i := range int32(logs) {
-		l, err := d.Open(Name{"t", i}, testID, LogConfig{Create: true})
+		l, err := d.Open(Name{"t", i}, testID, LogConfig{Create: true}.WithDefaults())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -14,7 +14,7 @@ import (
 func TestATransactionThatEndedBeforeACleanStopBecomesStable(t *testing.T) {
 	t.Parallel()
 	mem := vfs.NewMem()
-	d, l := openOne(t, mem, LogConfig{})
+	d, l := openOne(t, mem, LogConfig{}.WithDefaults())
 	b := batch.NewBuilder(batch.None)
 	b.SetProducer(1, 0, 0)
 	b.SetTransactional(true)
@@ -24,7 +24,7 @@ func TestATransactionThatEndedBeforeACleanStopBecomesStable(t *testing.T) {
 	l.SetHighWatermark(1)
 	assert.NoError(t, d.Close())
 
-	d, l = openOne(t, mem, LogConfig{})
+	d, l = openOne(t, mem, LogConfig{}.WithDefaults())
 	defer d.Abandon()
 	if got := l.StableBound(); got != 0 {
 		t.Fatalf("first unstable offset %d while the marker is not committed, want 0", got)

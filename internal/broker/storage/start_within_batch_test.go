@@ -13,7 +13,7 @@ import (
 func TestRecoveryKeepsTheTransactionOfABatchInWhichTheLogStarts(t *testing.T) {
 	t.Parallel()
 	mem := vfs.NewMem()
-	d, l := openOne(t, mem, LogConfig{Durable: true})
+	d, l := openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 	b := batch.NewBuilder(batch.None)
 	b.SetProducer(1, 0, 0)
 	b.SetTransactional(true)
@@ -28,7 +28,7 @@ func TestRecoveryKeepsTheTransactionOfABatchInWhichTheLogStarts(t *testing.T) {
 	assert.NoError(t, l.FlushStart())
 	d.Abandon()
 
-	d, l = openOne(t, mem, LogConfig{Durable: true})
+	d, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 	defer d.Abandon()
 	if start, unstable := l.Start(), l.StableBound(); start != 1 || unstable != 0 {
 		t.Errorf("the log starts at %d and is unstable from %d, want 1 and 0", start, unstable)

@@ -42,8 +42,9 @@ type Name struct {
 func (n Name) String() string { return n.Topic + "-" + strconv.Itoa(int(n.Partition)) }
 
 // LogConfig is the part of a topic's configuration that its log needs. For durations and
-// sizes a negative value means "no limit" and zero Kafka's default, unless the field says
-// otherwise. Values beyond a Duration's range must be given as negative.
+// sizes a negative value means "no limit", and zero means zero, unless the field says
+// otherwise. The comments name the values of WithDefaults.
+// Values beyond a Duration's range must be given as negative.
 type LogConfig struct {
 	// Create makes the log when it is not on disk (used by Dir.Open only).
 	Create bool
@@ -58,7 +59,7 @@ type LogConfig struct {
 	Delete, Compact bool
 	Retention       time.Duration // retention.ms, 7 days
 	RetentionBytes  int64         // retention.bytes; 0: keep nothing; negative: no limit
-	FileDeleteDelay time.Duration // file.delete.delay.ms, 1 minute; negative: at once
+	FileDeleteDelay time.Duration // file.delete.delay.ms, 1 minute; 0 and negative: at once
 	// Tiered makes Retention and RetentionBytes the local ones; see tiered.go.
 	Tiered bool
 
@@ -66,7 +67,7 @@ type LogConfig struct {
 	// commit. Others follow FlushMessages and FlushEvery only.
 	Durable       bool
 	FlushMessages int64         // flush.messages; 0 and negative: never
-	FlushEvery    time.Duration // flush.ms; 0 and negative: never
+	FlushEvery    time.Duration // flush.ms; negative: never
 
 	Preallocate    bool          // preallocate: reserve a segment's blocks at roll
 	ProducerExpiry time.Duration // producer.id.expiration.ms, 1 day

@@ -37,7 +37,7 @@ func newTailedDisk(t *testing.T, kind string) *tailedDisk {
 
 func (x *tailedDisk) open() {
 	x.d = x.openDir(x.t)
-	x.l = assert.Must(x.d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true}))
+	x.l = assert.Must(x.d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true}.WithDefaults()))
 }
 
 func (x *tailedDisk) produce() error {

@@ -77,7 +77,7 @@ func (j *tailed) produceLong(l *Log) {
 }
 
 func (j *tailed) openLog(partition int32) *Log {
-	return assert.Must(j.d.Open(Name{"t", partition}, testID, LogConfig{Create: true, Durable: true}))
+	return assert.Must(j.d.Open(Name{"t", partition}, testID, LogConfig{Create: true, Durable: true}.WithDefaults()))
 }
 
 func (j *tailed) wantUnwritten() {
@@ -126,9 +126,9 @@ func contentOf(s Slice) []byte {
 func TestOnlyBusyJournalledLogsGetATail(t *testing.T) {
 	inTailed(t, func(_ *testing.T, j *tailed) {
 		j.produce(j.openLog(1), 4)
-		j.produce(assert.Must(j.d.Open(Name{"t", 2}, testID, LogConfig{Create: true})), 20)
-		j.produce(assert.Must(j.d.Open(Name{"t", 3}, testID, LogConfig{Create: true, Durable: true, Reserve: true})), 20)
-		j.produce(assert.Must(j.d.OpenFuture(Name{"t", 4}, testID, LogConfig{Durable: true})), 20)
+		j.produce(assert.Must(j.d.Open(Name{"t", 2}, testID, LogConfig{Create: true}.WithDefaults())), 20)
+		j.produce(assert.Must(j.d.Open(Name{"t", 3}, testID, LogConfig{Create: true, Durable: true, Reserve: true}.WithDefaults())), 20)
+		j.produce(assert.Must(j.d.OpenFuture(Name{"t", 4}, testID, LogConfig{Durable: true}.WithDefaults())), 20)
 		j.wantTails(1)
 
 		for i := range int32(140) {
@@ -159,7 +159,7 @@ func TestWhatEndsATail(t *testing.T) {
 		"rebuild":         func(j *tailed) error { return j.l.active.Rebuild("of a test") },
 		"deletion":        func(j *tailed) error { return j.d.Delete(j.l.Name()) },
 		"clean stop":      func(j *tailed) error { return j.d.Close() },
-		"not durable":     func(j *tailed) error { j.l.Configure(LogConfig{}); return nil },
+		"not durable":     func(j *tailed) error { j.l.Configure(LogConfig{}.WithDefaults()); return nil },
 		"idleness":        func(*tailed) error { time.Sleep(3 * tailPeriod); return nil },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -28,7 +28,7 @@ func TestFutureTimestampsDoNotKeepUploadedSegments(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				d := openTestDir(t, vfs.NewMem(), "/data", Events{Uploaded: func(*Log) int64 { return c.uploaded }})
 				defer d.Abandon()
-				cfg := LogConfig{Create: true, Tiered: c.tiered, Delete: true, Retention: time.Hour, RetentionBytes: -1}
+				cfg := LogConfig{Create: true, Tiered: c.tiered, Delete: true, Retention: time.Hour, RetentionBytes: -1}.WithDefaults()
 				l := assert.Must(d.Open(Name{"t", 0}, testID, cfg))
 				assert.Must(l.Append(testBatch(3, time.Now().AddDate(1, 0, 0).UnixMilli(), 10), Append{}))
 				l.SetHighWatermark(3)

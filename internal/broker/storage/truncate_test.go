@@ -13,7 +13,7 @@ import (
 func TestTruncateLowersHighWatermark(t *testing.T) {
 	t.Parallel()
 	mem := vfs.NewMem()
-	d, l := openOne(t, mem, LogConfig{Create: true, Durable: true})
+	d, l := openOne(t, mem, LogConfig{Create: true, Durable: true}.WithDefaults())
 	grow := func(epoch int32, n int) {
 		t.Helper()
 		for range n {
@@ -38,7 +38,7 @@ func TestTruncateLowersHighWatermark(t *testing.T) {
 	grow(2, 50)
 	l.SetHighWatermark(60)
 	d.Abandon()
-	_, l = openOne(t, mem, LogConfig{Durable: true})
+	_, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 	if hw := l.HighWatermark(); hw > 60 {
 		t.Errorf("high watermark %d after a restart: what lies above 60 was never committed", hw)
 	}
@@ -50,7 +50,7 @@ func TestTruncateWithinABatch(t *testing.T) {
 	t.Parallel()
 	for _, start := range []int64{0, 12} {
 		mem := vfs.NewMem()
-		d, l := openOne(t, mem, LogConfig{Durable: true})
+		d, l := openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 		for range 3 {
 			if _, err := l.Append(testBatch(10, 1000, 10), Append{LeaderEpoch: 4}); err != nil {
 				t.Fatal(err)
@@ -69,7 +69,7 @@ func TestTruncateWithinABatch(t *testing.T) {
 			t.Errorf("the log is [%d, %d), flushed up to %d; want [%d, %d)", l.Start(), l.End(), l.Flushed(), start, want)
 		}
 		d.Abandon()
-		_, l = openOne(t, mem, LogConfig{Durable: true})
+		_, l = openOne(t, mem, LogConfig{Durable: true}.WithDefaults())
 		if r := l.Recovery(); len(r.Damage) > 0 {
 			t.Errorf("a cut counts as damage after a kill: %v", r.Damage)
 		}
@@ -82,7 +82,7 @@ func TestTruncateAtAnOffsetGap(t *testing.T) {
 	t.Parallel()
 	for cut, want := range map[int64]int64{5: 5, 6: 6, 3: 3} { // 0 and 4 are kept of [0, 6)
 		mem := vfs.NewMem()
-		c := LogConfig{Compact: true, Durable: true, SegmentBytes: 600, FileDeleteDelay: -1}
+		c := LogConfig{Compact: true, Durable: true, SegmentBytes: 600, FileDeleteDelay: -1}.WithDefaults()
 		d, l := openOne(t, mem, c)
 		for range 9 {
 			appendAt(t, l, simNow, 1)
@@ -116,7 +116,7 @@ func TestTruncateAtAnOffsetGap(t *testing.T) {
 // they could not be compacted or repaired, nor the recovery point pass them.
 func TestTruncateBeforeSealing(t *testing.T) {
 	t.Parallel()
-	d, l := openOne(t, vfs.NewMem(), LogConfig{Durable: true, SegmentBytes: 600})
+	d, l := openOne(t, vfs.NewMem(), LogConfig{Durable: true, SegmentBytes: 600}.WithDefaults())
 	d.sealing.lock()
 	for range 12 {
 		appendAt(t, l, simNow, 1)
@@ -144,7 +144,7 @@ func TestTruncateBeforeSealing(t *testing.T) {
 func TestTruncateKeepsEpochsOfDamage(t *testing.T) {
 	t.Parallel()
 	mem := vfs.NewMem()
-	c := LogConfig{Durable: true}
+	c := LogConfig{Durable: true}.WithDefaults()
 	d, l := openOne(t, mem, c)
 	var size int64
 	for e := range int32(5) {

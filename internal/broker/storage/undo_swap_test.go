@@ -16,7 +16,7 @@ import (
 // The disk is full for one rename or for all from there on, and the power is cut before each change and at the end.
 func TestAFailedReplacementLosesNoRecordInAPowerCut(t *testing.T) {
 	t.Parallel()
-	config := LogConfig{Durable: true, SegmentBytes: 600, Compact: true, FileDeleteDelay: -1}
+	config := LogConfig{Durable: true, SegmentBytes: 600, Compact: true, FileDeleteDelay: -1}.WithDefaults()
 	rng := rand.New(rand.NewPCG(1, 2))
 	for _, times := range []int64{1, 0} {
 		for step, failed := int64(1), true; failed; step++ {

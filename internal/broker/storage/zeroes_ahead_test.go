@@ -41,7 +41,7 @@ func TestZeroesAhead(t *testing.T) {
 		mem := vfs.NewMem()
 		var told []string
 		ev := Events{Corrupt: func(_ Name, c *CorruptError) { told = append(told, c.Error()) }}
-		cfg := LogConfig{Create: true, Durable: true, Retention: -1}
+		cfg := LogConfig{Create: true, Durable: true, Retention: -1}.WithDefaults()
 		open := func() (*Dir, *Log) {
 			t.Helper()
 			d, err := OpenDir(DirConfig{FS: mem, Path: "/data", NodeID: 1, ClusterID: "c", Events: ev, ZeroAhead: 4 << 10})
@@ -130,7 +130,7 @@ func TestZeroesAheadOfSmallAppends(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Retention: -1})
+		l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Retention: -1}.WithDefaults())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -176,7 +176,7 @@ func TestZeroesAheadOnFullDisk(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true, Retention: -1})
+		l, err := d.Open(Name{"t", 0}, testID, LogConfig{Create: true, Durable: true, Retention: -1}.WithDefaults())
 		if err != nil {
 			t.Fatal(err)
 		}

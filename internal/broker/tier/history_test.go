@@ -54,7 +54,7 @@ func contentOfLog(t *testing.T, log *storage.Log) *objectContent {
 func TestALogThatWasCompactedIsUploadedAfterARestart(t *testing.T) {
 	t.Parallel()
 	disk := vfs.NewMem()
-	log := openLogOn(t, disk, storage.LogConfig{Compact: true})
+	log := openLogOn(t, disk, storage.LogConfig{Compact: true}.WithDefaults())
 	var kept []batch.View
 	var want []byte
 	for i, size := range []int{10, 10, 10, 10, uploadReadBytes, 10, uploadReadBytes, 10, 10, 10, 10} {
@@ -67,14 +67,14 @@ func TestALogThatWasCompactedIsUploadedAfterARestart(t *testing.T) {
 	compactFirstSegment(t, log, kept...)
 	assert.NoError(t, log.Dir().Close())
 
-	object, err := io.ReadAll(contentOfLog(t, openLogOn(t, disk, storage.LogConfig{Tiered: true})))
+	object, err := io.ReadAll(contentOfLog(t, openLogOn(t, disk, storage.LogConfig{Tiered: true}.WithDefaults())))
 	assert.NoError(t, err)
 	assert.Equal(t, "the object begins with the batches", bytes.HasPrefix(object, want), true)
 }
 
 func TestAnObjectNeverLacksTheAbortsOfItsRecords(t *testing.T) {
 	t.Parallel()
-	log := openLogOn(t, vfs.NewMem(), storage.LogConfig{Compact: true})
+	log := openLogOn(t, vfs.NewMem(), storage.LogConfig{Compact: true}.WithDefaults())
 	appendBatch(log, uploadReadBytes, true)
 	marker := batch.EndTxnMarker(batch.Abort, 1000, 7, 0, 0)
 	assert.Must(log.Append(marker, storage.Append{Origin: storage.Coordinator}))

@@ -107,7 +107,7 @@ func TestUploadOfWrongHeadersHasTheOldBytesAndTheRightTime(t *testing.T) {
 	withOldObjects(t, func(t *testing.T, b *testBroker) {
 		dir := assert.Must(storage.OpenDir(storage.DirConfig{FS: vfs.NewMem(), Path: "/d"}))
 		defer dir.Abandon()
-		log := assert.Must(dir.Open(storage.Name{Topic: "t"}, [16]byte{1}, storage.LogConfig{Create: true}))
+		log := assert.Must(dir.Open(storage.Name{Topic: "t"}, [16]byte{1}, storage.LogConfig{Create: true}.WithDefaults()))
 
 		source := oldObjects(t)
 		for i, newest := range []int64{hoursBefore(99), hoursBefore(10), hoursBefore(5)} {

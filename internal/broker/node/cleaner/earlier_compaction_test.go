@@ -21,7 +21,7 @@ func TestTheCheckpointOfAnEarlierReleaseShowsCompaction(t *testing.T) {
 	c.threads.Store(&threads{cleaner: clean.New(clean.Config{FS: disk})})
 
 	for topic, want := range map[string]int64{"cleaned": 42, "other": 0} {
-		log := assert.Must(dir.Open(storage.Name{Topic: topic}, [16]byte{topic[0]}, storage.LogConfig{Create: true}))
+		log := assert.Must(dir.Open(storage.Name{Topic: topic}, [16]byte{topic[0]}, storage.LogConfig{Create: true}.WithDefaults()))
 		c.noteEarlierCompaction(log)
 		assert.Equal(t, "topic "+topic+" is compacted below", log.CompactedBelow(), want)
 	}

@@ -28,26 +28,6 @@ func logConfig(t config.Topic, b *config.Broker) storage.LogConfig {
 	if c.MaxCompactionLag == span.Forever {
 		c.MaxCompactionLag = -1 // so that the cleaner need not search for old records
 	}
-	// In storage zero means the default, so a zero setting is replaced by a value with the same
-	// effect.
-	if c.FileDeleteDelay == 0 {
-		c.FileDeleteDelay = -1
-	}
-	if c.FlushEvery == 0 {
-		c.FlushEvery = 1
-	}
-	if c.IndexInterval == 0 {
-		c.IndexInterval = 1
-	}
-	if c.DeleteRetention == 0 {
-		c.DeleteRetention = 1
-	}
-	if c.MinDirtyRatio == 0 {
-		c.MinDirtyRatio = -1
-	}
-	if c.Retention == 0 {
-		c.Retention = 1
-	}
 	return c
 }
 
@@ -55,9 +35,6 @@ func logConfig(t config.Topic, b *config.Broker) storage.LogConfig {
 func setLocalRetention(c *storage.LogConfig, r config.RemoteTopic) {
 	c.Tiered, c.Delete = true, true
 	c.Retention, c.RetentionBytes = span.Millis(r.LocalRetentionMs), r.LocalRetentionBytes
-	if c.Retention == 0 {
-		c.Retention = 1
-	}
 }
 
 // SchemaCheck returns the check of a topic's batches, or nil if it has none.

@@ -13,7 +13,7 @@ import (
 func TestCleaningStopsAtTheBound(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{}, nil)
+		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{}.WithDefaults(), nil)
 		l, bound := b.logs[0], int64(0)
 		b.cleaner.cfg.Logs = func() []Log { return []Log{Bounded(WrapLog(l), bound)} }
 		fill(t, l, 14)

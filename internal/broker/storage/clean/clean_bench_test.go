@@ -25,7 +25,7 @@ func BenchmarkClean(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
-				l, err := d.Open(logName, topicID, storage.LogConfig{Create: true, Compact: true, SegmentBytes: 4 << 20})
+				l, err := d.Open(logName, topicID, storage.LogConfig{Create: true, Compact: true, SegmentBytes: 4 << 20}.WithDefaults())
 				if err != nil {
 					b.Fatal(err)
 				}

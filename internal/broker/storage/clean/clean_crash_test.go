@@ -63,7 +63,7 @@ func cleanOnce(t *testing.T, fsys vfs.FS) (touched int64, failed error) {
 	}
 	defer d.Abandon()
 	l, err := d.Open(logName, topicID, storage.LogConfig{Compact: true, SegmentBytes: 2000, IndexInterval: 200,
-		MinDirtyRatio: 0.01, DeleteRetention: time.Hour, FileDeleteDelay: -1})
+		MinDirtyRatio: 0.01, DeleteRetention: time.Hour, FileDeleteDelay: -1}.WithDefaults())
 	if err != nil {
 		return 0, err
 	}

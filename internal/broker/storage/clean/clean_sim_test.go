@@ -294,7 +294,7 @@ func openLog(t testing.TB, fsys vfs.FS, create bool, edit func(*storage.LogConfi
 		MinDirtyRatio:   0.01,
 		DeleteRetention: time.Hour,
 		FileDeleteDelay: -1,
-	}
+	}.WithDefaults()
 	if edit != nil {
 		edit(&c)
 	}

@@ -114,7 +114,7 @@ func (b *cleanerTest) point(t *testing.T, p int) int64 {
 func TestDirtiestLogFirst(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newCleanerTest(t, vfs.NewMem(), 3, storage.LogConfig{MinDirtyRatio: 0.3}, nil)
+		b := newCleanerTest(t, vfs.NewMem(), 3, storage.LogConfig{MinDirtyRatio: 0.3}.WithDefaults(), nil)
 		w := b.cleaner.NewWorker()
 		for _, l := range b.logs {
 			fill(t, l, 200)
@@ -149,7 +149,7 @@ func TestCompactionLags(t *testing.T) {
 			MinDirtyRatio:    0.99,
 			MinCompactionLag: time.Hour,
 			MaxCompactionLag: 3 * time.Hour,
-		}, nil)
+		}.WithDefaults(), nil)
 		w := b.cleaner.NewWorker()
 		fill(t, b.logs[0], 50)
 		if w.Step(context.Background()) {
@@ -188,7 +188,7 @@ func TestPauseCancelsCleaning(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := &slowLimiter{}
-		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{}, s)
+		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{}.WithDefaults(), s)
 		l := b.logs[0]
 		fill(t, l, 500)
 		ctx, cancel := context.WithCancel(context.Background())
@@ -222,7 +222,7 @@ func TestPauseCancelsCleaning(t *testing.T) {
 func TestTruncateWithoutPause(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{SegmentBytes: 3000}, &slowLimiter{})
+		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{SegmentBytes: 3000}.WithDefaults(), &slowLimiter{})
 		l := b.logs[0]
 		fill(t, l, 100)
 		done := make(chan bool)
@@ -246,7 +246,7 @@ func TestTruncateWhileReadingKeys(t *testing.T) {
 	stopped := 0
 	for minutes := time.Duration(1); minutes < 90; minutes += 4 {
 		synctest.Test(t, func(t *testing.T) {
-			b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{SegmentBytes: 3000}, &slowLimiter{})
+			b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{SegmentBytes: 3000}.WithDefaults(), &slowLimiter{})
 			l := b.logs[0]
 			fill(t, l, 200)
 			done := make(chan bool)
@@ -286,7 +286,7 @@ func TestTruncateWhileReadingKeys(t *testing.T) {
 func TestTruncateBelowCheckpoint(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{MinDirtyRatio: 0.3}, nil)
+		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{MinDirtyRatio: 0.3}.WithDefaults(), nil)
 		l := b.logs[0]
 		w := b.cleaner.NewWorker()
 		fill(t, l, 100)
@@ -327,7 +327,7 @@ func TestCheckpoints(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
-		b := newCleanerTest(t, mem, 2, storage.LogConfig{}, nil)
+		b := newCleanerTest(t, mem, 2, storage.LogConfig{}.WithDefaults(), nil)
 		w := b.cleaner.NewWorker()
 		fill(t, b.logs[0], 100)
 		for w.Step(context.Background()) {
@@ -387,7 +387,7 @@ func TestDamagedLog(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			const path, batches, damaged = "d/t-0/00000000000000000000.log", 100, 17
 			mem := vfs.NewMem()
-			b := newCleanerTest(t, mem, 1, storage.LogConfig{}, nil)
+			b := newCleanerTest(t, mem, 1, storage.LogConfig{}.WithDefaults(), nil)
 			l := b.logs[0]
 			fill(t, l, batches)
 			content, err := vfs.ReadFile(mem, path)
@@ -429,7 +429,7 @@ func TestDamagedLog(t *testing.T) {
 func TestFailedLogIsCleanedOnlyAfterRetry(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{}, nil)
+		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{}.WithDefaults(), nil)
 		fill(t, b.logs[0], 100)
 		b.cleaner.fail(WrapLog(b.logs[0]), errors.New("unreadable"))
 		w := b.cleaner.NewWorker()
@@ -446,7 +446,7 @@ func TestFailedLogIsCleanedOnlyAfterRetry(t *testing.T) {
 func TestTwoWorkers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newCleanerTest(t, vfs.NewMem(), 2, storage.LogConfig{}, &slowLimiter{})
+		b := newCleanerTest(t, vfs.NewMem(), 2, storage.LogConfig{}.WithDefaults(), &slowLimiter{})
 		for _, l := range b.logs {
 			fill(t, l, 100)
 		}

@@ -18,7 +18,7 @@ func TestAClockThatIsBrieflyAheadRemovesNoTombstone(t *testing.T) {
 	t.Parallel()
 	began := time.Now()
 	synctest.Test(t, func(t *testing.T) {
-		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{MinDirtyRatio: 0.01}, nil)
+		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{MinDirtyRatio: 0.01}.WithDefaults(), nil)
 		l, now := b.logs[0], began
 		cleaner := New(Config{FS: b.cleaner.cfg.FS, Logs: b.cleaner.cfg.Logs, Now: func() time.Time { return now }})
 		builder := batch.NewBuilder(batch.None)

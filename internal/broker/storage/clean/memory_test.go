@@ -50,7 +50,7 @@ func TestASegmentWithMoreKeysThanFitIsCleanedInPasses(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const keys = 10_000
-		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{}, nil)
+		b := newCleanerTest(t, vfs.NewMem(), 1, storage.LogConfig{}.WithDefaults(), nil)
 		l := b.logs[0]
 		builder := batch.NewBuilder(batch.None)
 		for i := range 2 * keys {

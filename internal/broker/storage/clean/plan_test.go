@@ -46,11 +46,11 @@ func TestAssess(t *testing.T) {
 		{"nothing stable", logState{checkpoint: 100, stable: 50, segments: at(5, nil)}, DirtyRange{From: 100, UpTo: 100}},
 		{"checkpoint below the start", logState{checkpoint: 100, start: 200, stable: 500, segments: at(5, nil)[2:]}, DirtyRange{From: 200, UpTo: 400, Reset: true, DirtyBytes: 2000}},
 		{"checkpoint above the end", logState{checkpoint: 900, stable: 500, segments: at(5, nil)}, DirtyRange{From: 0, UpTo: 400, Reset: true, DirtyBytes: 4000}},
-		{"young", logState{checkpoint: 100, stable: 500, segments: at(5, nil), config: storage.LogConfig{MinCompactionLag: 2500 * time.Millisecond}},
+		{"young", logState{checkpoint: 100, stable: 500, segments: at(5, nil), config: storage.LogConfig{MinCompactionLag: 2500 * time.Millisecond}.WithDefaults()},
 			DirtyRange{From: 100, UpTo: 300, CleanBytes: 1000, DirtyBytes: 2000}},
 		{"damage in the dirty part", logState{checkpoint: 100, stable: 500, segments: at(5, damaged(2))}, DirtyRange{From: 100, UpTo: 200, CleanBytes: 1000, DirtyBytes: 1000}},
 		{"damage in the clean part", logState{checkpoint: 200, stable: 500, segments: at(5, damaged(1))}, DirtyRange{From: 200, UpTo: 400, CleanBytes: 2000, DirtyBytes: 2000}},
-		{"late", logState{checkpoint: 100, stable: 500, segments: at(5, nil), config: storage.LogConfig{MaxCompactionLag: 3 * time.Second}},
+		{"late", logState{checkpoint: 100, stable: 500, segments: at(5, nil), config: storage.LogConfig{MaxCompactionLag: 3 * time.Second}.WithDefaults()},
 			DirtyRange{From: 100, UpTo: 400, CleanBytes: 1000, DirtyBytes: 3000, Overdue: time.Second}},
 	}
 	for _, c := range cases {
@@ -64,7 +64,7 @@ func TestAssess(t *testing.T) {
 
 func TestGroup(t *testing.T) {
 	t.Parallel()
-	cfg := storage.LogConfig{SegmentBytes: 2500, IndexBytes: 1 << 20, IndexInterval: 100}
+	cfg := storage.LogConfig{SegmentBytes: 2500, IndexBytes: 1 << 20, IndexInterval: 100}.WithDefaults()
 	cases := []struct {
 		name     string
 		segments []storage.SegmentInfo
@@ -105,7 +105,7 @@ func TestGroup(t *testing.T) {
 
 func TestShouldClean(t *testing.T) {
 	t.Parallel()
-	half := storage.LogConfig{MinDirtyRatio: 0.5}
+	half := storage.LogConfig{MinDirtyRatio: 0.5}.WithDefaults()
 	for d, want := range map[DirtyRange]bool{
 		{CleanBytes: 10, DirtyBytes: 10}:            false,
 		{CleanBytes: 10, DirtyBytes: 11}:            true,

@@ -30,7 +30,7 @@ func TestAValueInADamagedSegmentDoesNotOutliveItsTombstone(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()
-		b := newCleanerTest(t, disk, 1, storage.LogConfig{DeleteRetention: time.Millisecond, MinDirtyRatio: 0.01}, nil)
+		b := newCleanerTest(t, disk, 1, storage.LogConfig{DeleteRetention: time.Millisecond, MinDirtyRatio: 0.01}.WithDefaults(), nil)
 		l := b.logs[0]
 		putAndClean := func(key string, value []byte) batch.View {
 			builder := batch.NewBuilder(batch.None)
