@@ -140,6 +140,10 @@ func TestRebuildFromAStaleController(t *testing.T) {
 	for _, n := range v.nodes[3:] {
 		awaitKept(t, n, "grown-1 reused-0 tiered-0")
 	}
+	v.await("the running broker registered again", func(n *Node) bool {
+		b := n.Image().Broker(4)
+		return b.Incarnation == running.self.entry.Incarnation && b.Active()
+	})
 
 	v.adoptKept(running, "grown", "grown")
 	v.adoptKept(running, "reused", "recovered")
