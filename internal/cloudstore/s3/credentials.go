@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"os"
 	"sync"
@@ -58,10 +59,18 @@ func storeCredentials(machine machineUse, region string, transport *http.Transpo
 	return credentials.New(&renewing{chain: chain{from: from, machine: machine, region: region, client: client}}), nil
 }
 
+// unusedProfile limits the warning to one for each process, because a login looks for its keys each time.
+var unusedProfile sync.Once
+
 func findSource(ctx context.Context, machine machineUse) (source, error) {
 	p := readProfile(ctx, "")
 	defer p.close()
-	return choose(offers{environmentKeys().AccessKeyID != "", p.profileFacts}, machine)
+
+	from, err := choose(offers{environmentKeys().AccessKeyID != "", p.profileFacts}, machine)
+	if reason := p.whyUnused(from); err == nil && reason != "" {
+		unusedProfile.Do(func() { slog.Warn("an AWS profile is not used", "profile", p.name, "reason", reason) })
+	}
+	return from, err
 }
 
 // environmentKeys has no id unless both the id and the secret are set.

@@ -34,7 +34,7 @@ type profile struct {
 
 // readProfile sends no request. Without a name it reads the profile that the environment names, or the default one.
 func readProfile(ctx context.Context, name string) *profile {
-	name = cmp.Or(name, os.Getenv("AWS_PROFILE"), os.Getenv("AWS_DEFAULT_PROFILE"))
+	name = cmp.Or(name, os.Getenv("AWS_PROFILE"))
 	p := &profile{profileFacts: profileFacts{name: cmp.Or(name, "default"), isNamed: name != ""}}
 	p.configFiles = p.usable(cmp.Or(os.Getenv("AWS_CONFIG_FILE"), awsconfig.DefaultSharedConfigFilename()))
 	p.credentialsFiles = p.usable(cmp.Or(os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), awsconfig.DefaultSharedCredentialsFilename()))

@@ -100,7 +100,9 @@ func TestSourcesOfKeys(t *testing.T) {
 		"the environment":           {config: "[default]\n" + fromBase, environment: true, want: "environment"},
 		"the environment and keys":  {profile: "base", environment: true, want: "environment"},
 		"the environment, no file":  {profile: "typo", environment: true, want: "environment"},
-		"the environment and role":  {config: "[profile p]\n" + fromBase, profile: "p", environment: true, want: "writer-by-base"},
+		"the environment and role":  {config: "[profile p]\n" + fromBase, profile: "p", environment: true, want: "environment"},
+		"a setting and other keys":  {config: "[profile p]\n" + fromBase, profile: "p", machine: machineFirst, want: "container"},
+		"the machine, no file":      {profile: "typo", machine: machineLast, want: "container"},
 		"the machine by a setting":  {config: "[default]\n" + fromBase, environment: true, machine: machineFirst, want: "container"},
 		"the machine and a role":    {config: "[profile p]\n" + role, profile: "p", machine: machineFirst, want: "writer-by-container"},
 		"a profile without keys":    {config: "[profile p]\nregion=eu-west-1\n", profile: "p", machine: machineLast, want: "container"},
@@ -108,12 +110,18 @@ func TestSourcesOfKeys(t *testing.T) {
 		"the environment as source": {
 			config: "[default]\n" + role + "credential_source=Environment\n", environment: true, want: "writer-by-environment",
 		},
+		"a session that a tool has exported": {
+			config: "[profile p]\n" + fromBase + "mfa_serial=1\n", profile: "p", environment: true, want: "environment",
+		},
+		"a setting and the default profile": {
+			config: "[default]\n" + role + "credential_source=EcsContainer\n", machine: machineFirst, want: "container",
+		},
 		"two roles": {
 			config: "[default]\nrole_arn=arn:second\nsource_profile=p\n[profile p]\n" + fromBase, want: "second-by-writer-by-base",
 		},
 
 		"a role without a source": {config: "[default]\n" + role, want: "error: its role_arn needs source_profile"},
-		"a missing profile":       {profile: "typo", machine: machineLast, want: "error: the AWS profile typo: it is neither"},
+		"a missing profile":       {profile: "typo", want: "error: the AWS profile typo: it is neither"},
 		"a missing source":        {config: "[default]\n" + role + "source_profile=typo\n", machine: machineLast, want: "error: typo"},
 		"a second factor":         {config: "[default]\n" + fromBase + "mfa_serial=1\n", want: "error: MFA"},
 		"a refused role": {
@@ -147,6 +155,26 @@ func TestSourcesOfKeys(t *testing.T) {
 			}
 			assert.Equal(t, "copies that are left", len(assert.Must(os.ReadDir(temporary))), 0)
 		})
+	}
+}
+
+func TestProfileIsNotSkippedInSilence(t *testing.T) {
+	for _, c := range []struct {
+		profile profileFacts
+		from    source
+		want    string
+	}{
+		{profileFacts{hasRole: true}, fromProfile, ""},
+		{profileFacts{missing: true}, fromMachine, ""},
+		{profileFacts{isNamed: true, base: fromProfile}, fromEnvironment, ""},
+		{profileFacts{hasRole: true}, fromEnvironment, "AWS_ACCESS_KEY_ID"},
+		{profileFacts{hasRole: true}, fromMachine, "a setting"},
+		{profileFacts{isNamed: true, missing: true}, fromMachine, "neither"},
+		{profileFacts{isNamed: true, unreadable: os.ErrPermission}, fromEnvironment, "permission"},
+	} {
+		if got := c.profile.whyUnused(c.from); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%+v with the source %d: got %q, want %q", c.profile, c.from, got, c.want)
+		}
 	}
 }
 

@@ -52,7 +52,8 @@ type profileFacts struct {
 // choose returns the source of the keys. It never goes on to another source when a profile's role cannot be assumed, because
 // the requests would then be made with other rights than the operator has meant.
 //
-// Unlike in AWS's libraries, the role of a named profile wins over keys in the environment, and so does one that builds on them.
+// As in AWS's libraries, keys in the environment win over a profile, and so does the machine's role if a setting asks for it.
+// The exception is a profile whose role builds on just that source, since it could never be used otherwise.
 func choose(o offers, machine machineUse) (source, error) {
 	p := o.profile
 	var first source
@@ -63,23 +64,51 @@ func choose(o offers, machine machineUse) (source, error) {
 		first = fromEnvironment
 	}
 
-	mayHaveRole := p.hasRole || p.invalid != nil || p.unreadable != nil
-	roleApplies := (p.isNamed && mayHaveRole) || (p.hasRole && p.base == first)
 	switch {
-	case first != 0 && !roleApplies:
+	case first != 0 && !p.buildsOn(first):
 		return first, nil
+	case p.missing && p.unreadable == nil && machine == machineLast:
+		return fromMachine, nil
 	case p.isNamed || p.hasRole || p.invalid != nil || p.base != 0:
 		return chooseProfile(p, machine)
 	}
 	return lastResort(machine)
 }
 
+// buildsOn tells whether the profile's role is to be assumed with the keys of a source. The default profile of a machine is
+// often that of its administrators, so it does not overrule a setting.
+func (p profileFacts) buildsOn(first source) bool {
+	if first == fromMachine {
+		return p.hasRole && p.isNamed && (p.base == fromMachine || p.base == 0)
+	}
+	return p.hasRole && p.base == first
+}
+
+// whyUnused returns what an operator must hear about a profile when the keys come from elsewhere, or "".
+func (p profileFacts) whyUnused(from source) string {
+	switch {
+	case from == fromProfile:
+	case p.hasRole && from == fromEnvironment:
+		return "its role is not assumed, because AWS_ACCESS_KEY_ID comes first"
+	case p.hasRole:
+		return "its role is not assumed, because a setting asks for the role of the machine"
+	case !p.isNamed:
+	case p.invalid != nil || p.unreadable != nil:
+		return errors.Join(p.invalid, p.unreadable).Error()
+	case p.missing:
+		return notInFiles
+	}
+	return ""
+}
+
+const notInFiles = "it is neither in ~/.aws/config nor in ~/.aws/credentials"
+
 func chooseProfile(p profileFacts, machine machineUse) (source, error) {
 	problem := errors.Join(p.invalid, p.unreadable)
 	switch {
 	case problem != nil:
 	case p.missing:
-		problem = errors.New("it is neither in ~/.aws/config nor in ~/.aws/credentials")
+		problem = errors.New(notInFiles)
 	case p.base == 0 && !p.hasRole:
 		return lastResort(machine)
 	case p.base == 0 && machine == machineNever:
