@@ -19,7 +19,7 @@ import (
 // Mistake says why a rule may have no effect, and what to write instead. Its zero value means that nothing is wrong.
 type Mistake struct {
 	Text string
-	// Certain is false if a client could have such a name.
+	// Certain is set if the rule binds nobody under the built-in principal builder and authorizer. Custom ones may differ.
 	Certain bool
 	// OfType is set if the mistake is the type of a principal, which is right where a custom principal builder gives it.
 	OfType bool
@@ -27,12 +27,8 @@ type Mistake struct {
 
 const userPrefix = "User:"
 
-var (
-	// customType matches what a principal builder may give: a capitalised type, or any word before a simple name.
-	customType = regexp.MustCompile(`^(?:[A-Z][\w-]*:.+|[\w-]+:[^:/][^:]*)$`)
-	// spacedSubject matches the subject of a certificate as OpenSSL and keytool print it.
-	spacedSubject = regexp.MustCompile(`^(?:/|.*, +)(?:CN|OU|O|L|ST|C|DC) ?=|^(?:CN|OU|O|L|ST|C|DC) =`)
-)
+// spacedSubject matches the subject of a certificate as OpenSSL and keytool print it.
+var spacedSubject = regexp.MustCompile(`^(?:/|.*, +)(?:CN|OU|O|L|ST|C|DC) ?=|^(?:CN|OU|O|L|ST|C|DC) =`)
 
 // CheckPrincipal checks a result of Principal.
 func CheckPrincipal(principal string) Mistake {
@@ -43,7 +39,7 @@ func CheckPrincipal(principal string) Mistake {
 		case name == "":
 			return Mistake{Text: fmt.Sprintf("%s has no name after its type", principal), Certain: true}
 		case kind+":" != prefix:
-			text := fmt.Sprintf("no client has the type %s; write %s", kind, prefix+name)
+			text := fmt.Sprintf("only a custom principal builder gives the type %s; write %s", kind, prefix+name)
 			return Mistake{Text: text, Certain: true, OfType: true}
 		case principal == acl.Everybody, prefix == acl.RolePrefix:
 			return Mistake{}
@@ -54,7 +50,7 @@ func CheckPrincipal(principal string) Mistake {
 
 	text := fmt.Sprintf("%s is a principal of the type %s, which only a custom principal builder gives; for the user of this name, write %s",
 		principal, kind, userPrefix+principal)
-	return Mistake{Text: text, Certain: !customType.MatchString(principal), OfType: true}
+	return Mistake{Text: text, Certain: true, OfType: true}
 }
 
 func checkName(name string) Mistake {

@@ -31,16 +31,16 @@ func TestPrincipalsThatNoClientHas(t *testing.T) {
 		"GROUP:finance":                  "certain: write Group:finance",
 		"Group:":                         "certain: has no name",
 		"<default>":                      "certain: is for quotas",
+		"Service:billing":                "certain: custom principal builder",
+		"SPIFFE:spiffe://shop":           "certain: custom principal builder",
+		"oidc:ann":                       "certain: write User:oidc:ann",
 
-		"Service:billing":      "doubt: custom principal builder",
-		"SPIFFE:spiffe://shop": "doubt: custom principal builder",
-		"oidc:ann":             "doubt: write User:oidc:ann",
-		"shop-*":               "doubt: no wildcard",
-		"Group:*":              "doubt: no wildcard",
-		"User: ann":            "doubt: spaces",
-		"CN=a, O=b":            "doubt: subject",
-		"/O=b/CN=a":            "doubt: subject",
-		"CN = a":               "doubt: subject",
+		"shop-*":    "doubt: no wildcard",
+		"Group:*":   "doubt: no wildcard",
+		"User: ann": "doubt: spaces",
+		"CN=a, O=b": "doubt: subject",
+		"/O=b/CN=a": "doubt: subject",
+		"CN = a":    "doubt: subject",
 	} {
 		expect(t, name, CheckPrincipal(Principal(name)), want)
 	}

@@ -102,7 +102,7 @@ func (a *applier) run(ctx context.Context) error {
 		return a.printOutcome(p, false)
 	}
 
-	if err := a.confirmPruning(p); err != nil {
+	if err := a.confirmPruning(ctx, p); err != nil {
 		return a.refusal(err)
 	}
 	if err := a.execute(ctx, p); err != nil {

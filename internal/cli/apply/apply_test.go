@@ -4,6 +4,7 @@ package apply
 
 import (
 	"fmt"
+	"io"
 	"log/slog"
 	"path/filepath"
 	"strings"
@@ -28,13 +29,25 @@ type terminal struct {
 	*testing.T
 	flags  string
 	prompt bool
+	// beforeInput is called when the command begins to read its input.
+	beforeInput func()
+}
+
+// emptyReader calls itself, and has no bytes.
+type emptyReader func()
+
+func (r emptyReader) Read([]byte) (int, error) {
+	if r != nil {
+		r()
+	}
+	return 0, io.EOF
 }
 
 // expect looks for want in both outputs and the error, whose white space is made single spaces. It returns that text.
 func (t terminal) expect(input, line string, succeeds bool, want string) string {
 	t.Helper()
 	var out strings.Builder
-	env := &command.Env{In: strings.NewReader(input), Out: &out, Err: &out, Prompt: t.prompt}
+	env := &command.Env{In: io.MultiReader(emptyReader(t.beforeInput), strings.NewReader(input)), Out: &out, Err: &out, Prompt: t.prompt}
 	root := &cobra.Command{SilenceErrors: true, SilenceUsage: true}
 	root.AddCommand(Command(env), Export(env), link.Command(env))
 	root.SetArgs(strings.Fields(line + " " + t.flags))
@@ -92,6 +105,15 @@ func TestPrune(t *testing.T) {
 	me.prompt = true
 	me.expect("{}", prune+" -f -", false, "add --yes")
 	me.expect("\n", prune, false, "not confirmed")
+
+	setReadOnly := func(value string) {
+		root.expect("topics: [{name: s.old, config: {gregor.read.only: "+value+"}}]", "apply -f -", true, "Applied")
+	}
+	slow := me
+	slow.beforeInput = func() { setReadOnly("true") }
+	slow.expect("y\n", prune, false, "has changed since the question")
+	setReadOnly("false")
+
 	me.expect("y\n", prune, true, "Applied 3 changes")
 	me.expect("", prune+" --check", true, "Nothing to change.")
 
@@ -141,6 +163,26 @@ func TestRuleThatAnEarlierReleaseHasStored(t *testing.T) {
 	corrected := strings.Replace(file, "name: '"+account, "name: '"+account+"', absent: true}, {name: 'User:"+account, 1)
 	root.expect(corrected, "apply -f -", true, "Applied 2 changes.")
 	root.expect(corrected, "apply -f - --check", true, "Nothing to change.")
+}
+
+type builtinBuilder struct{}
+
+func (builtinBuilder) BuildPrincipal(c broker.Connection) (string, error) { return c.Principal, nil }
+
+func TestOnlyTheBrokersKnowWhetherARuleBindsSomebody(t *testing.T) {
+	t.Parallel()
+	const user, quota = "users: [{name: 'spiffe://shop/web', acls: [{topic: t, deny: read}]}]", "quotas: [{user: '*', limits: {request_percentage: 1}}]"
+
+	builtin, _ := startSecured(t)
+	builtin.expect(user, "apply -f -", false, "this would have no effect")
+	builtin.expect(quota, "apply -f -", false, "this would have no effect")
+
+	custom, _ := startSecured(t, brokertest.Rules(broker.Rules{PrincipalBuilder: builtinBuilder{}}))
+	custom.expect(user, "apply -f -", true, "it is unknown whether this has an effect")
+	custom.expect(user, "apply -f - --check", true, "Nothing to change.")
+
+	open := terminal{T: t, flags: "-b " + brokertest.Start(t).Addr()}
+	open.expect(quota, "apply -f -", true, "write <default> create quota")
 }
 
 // startTarget starts a node with a link's source. The nodes of brokertest have no client for sources.

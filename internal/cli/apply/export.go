@@ -74,7 +74,7 @@ func (c *cluster) export(ctx context.Context, sections []string, withoutServices
 	}
 
 	for _, rule := range state.Ineffective() {
-		fmt.Fprintf(c.Env.Err, "note: a stored rule has no effect, and apply adds it to no cluster: %s\n", command.EscapeControls(rule))
+		fmt.Fprintf(c.Env.Err, "note: a stored rule has no effect: %s\n", command.EscapeControls(rule))
 	}
 
 	file := state.File()

@@ -4,6 +4,7 @@ package apply
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,16 +15,19 @@ import (
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
 	"gregor/internal/diagnose/linkstatus"
+	"gregor/internal/protocol/extension"
+	"gregor/internal/security/acl"
 )
 
 // scope says what to read. What a file does not need is not read, because it takes other rights.
 type scope struct {
 	topics                         []manifest.Topic
 	allTopics, acls, users, quotas bool
+	policy                         bool // which also comes with the ACLs
 }
 
 func scopeOf(file manifest.File) scope {
-	s := scope{topics: file.Topics, acls: len(file.Principals) > 0, quotas: len(file.Quotas) > 0}
+	s := scope{topics: file.Topics, acls: len(file.Principals) > 0, quotas: len(file.Quotas) > 0, policy: plan.NeedsPolicy(file.Quotas)}
 	for _, p := range file.Principals {
 		s.users = s.users || p.Absent || p.PasswordFile != "" || len(p.Mechanisms) > 0
 	}
@@ -39,6 +43,7 @@ func (c *cluster) observe(ctx context.Context, s scope) (state plan.State, _ err
 		{true, "list the brokers", c.readID},
 		{len(s.topics) > 0, "read the brokers' defaults", c.readDefaults},
 		{s.acls, "list the ACLs", c.readACLs},
+		{s.policy && !s.acls, "ask for the rules of access control", c.readPolicy},
 		{s.users, "list the users", c.readUsers},
 		{s.quotas, "list the quotas", c.readQuotas},
 	} {
@@ -104,12 +109,37 @@ func (c *cluster) readID(ctx context.Context, _ *plan.State) error {
 }
 
 func (c *cluster) readACLs(ctx context.Context, state *plan.State) (err error) {
-	state.ACLs, err = client.DescribeACLs(ctx, c.client, client.ACLFilter{})
+	state.ACLs, state.Policy, err = c.describeACLs(ctx, client.ACLFilter{})
 	if errors.Is(err, kerr.SecurityDisabled) {
 		state.NoAuthorizer = true
 		return nil
 	}
 	return err
+}
+
+// readPolicy leaves it unknown after a refusal, because quotas need neither access control nor the right to see it.
+func (c *cluster) readPolicy(ctx context.Context, state *plan.State) (err error) {
+	_, state.Policy, err = c.describeACLs(ctx, client.ACLFilter{Type: kmsg.ACLResourceTypeCluster})
+	if errors.Is(err, kerr.SecurityDisabled) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return nil
+	}
+	return err
+}
+
+func (c *cluster) describeACLs(ctx context.Context, filter client.ACLFilter) (entries []client.ACL, policy *acl.Policy, _ error) {
+	var asked kmsg.Tags
+	asked.Set(extension.TagPolicy, nil)
+	entries, tags, err := client.DescribeACLsTagged(ctx, c.client, filter, asked)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	tags.Each(func(tag uint32, value []byte) {
+		if tag == extension.TagPolicy {
+			err = json.Unmarshal(value, &policy)
+		}
+	})
+	return entries, policy, err
 }
 
 func (c *cluster) readUsers(ctx context.Context, state *plan.State) error {

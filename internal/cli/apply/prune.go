@@ -126,13 +126,8 @@ func (c *cluster) brokerSettings(ctx context.Context, id int32) (map[string]*str
 }
 
 // confirmPruning asks after the plan has been printed. Standard input cannot answer if it has been a file.
-func (a *applier) confirmPruning(p plan.Plan) error {
-	var names []string
-	for _, c := range p.Changes {
-		if c.IsPruned() {
-			names = append(names, c.Kind+" "+command.EscapeControls(c.Name))
-		}
-	}
+func (a *applier) confirmPruning(ctx context.Context, p plan.Plan) error {
+	names := prunedNames(p)
 	if len(names) == 0 || a.prune.confirmed {
 		return nil
 	}
@@ -147,5 +142,23 @@ func (a *applier) confirmPruning(p plan.Plan) error {
 	if !slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer))) {
 		return errors.New("the deletions were not confirmed")
 	}
+
+	// The answer may have taken hours, in which a topic may have become a mirror or the source of a move.
+	fresh, err := a.makePlan(ctx)
+	if err != nil {
+		return err
+	}
+	if !slices.Equal(prunedNames(fresh), names) {
+		return errors.New("what --prune would delete has changed since the question; run the command again")
+	}
 	return nil
+}
+
+func prunedNames(p plan.Plan) (names []string) {
+	for _, c := range p.Changes {
+		if c.IsPruned() {
+			names = append(names, c.Kind+" "+command.EscapeControls(c.Name))
+		}
+	}
+	return names
 }

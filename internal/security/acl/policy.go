@@ -7,10 +7,12 @@ type Policy struct {
 	SuperUsers   []string `json:"super_users"`
 	AllowIfNoACL bool     `json:"allow_if_no_acl"`
 	Custom       bool     `json:"custom"` // a custom authorizer may overrule the entries
+	// BuiltinPrincipals is set if there is no custom principal builder. Brokers before 0.5.0 leave it out, so false proves nothing.
+	BuiltinPrincipals bool `json:"builtin_principals"`
 }
 
 // Policy returns that of the rules that these rights are from.
 func (r *Rights) Policy() Policy {
 	o := r.rules.options
-	return Policy{o.SuperUsers, o.AllowIfNoACL, o.Custom != nil}
+	return Policy{SuperUsers: o.SuperUsers, AllowIfNoACL: o.AllowIfNoACL, Custom: o.Custom != nil, BuiltinPrincipals: o.BuiltinPrincipals}
 }

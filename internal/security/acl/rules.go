@@ -20,6 +20,8 @@ type Options struct {
 	// Custom has the last word for all but super users; byACLs is what the entries say. It is
 	// called concurrently. nil: the entries decide.
 	Custom func(who Client, t ResourceType, op Operation, name string, byACLs bool) bool
+	// BuiltinPrincipals is only passed on to tools, in the Policy.
+	BuiltinPrincipals bool
 }
 
 // Rules are all entries of the cluster. They do not change, so that a new Rules replaces them; see With.

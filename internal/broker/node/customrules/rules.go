@@ -79,7 +79,7 @@ func (r *Rules) Principal(c custom.Connection) (principal string, err error) {
 
 // ACLOptions returns the options of access control.
 func (r *Rules) ACLOptions(s config.Security) acl.Options {
-	o := acl.Options{SuperUsers: s.SuperUsers, AllowIfNoACL: s.AllowIfNoACL}
+	o := acl.Options{SuperUsers: s.SuperUsers, AllowIfNoACL: s.AllowIfNoACL, BuiltinPrincipals: r.PrincipalBuilder == nil}
 	if r.Authorizer != nil {
 		o.Custom = func(who acl.Client, t acl.ResourceType, op acl.Operation, name string, byACLs bool) bool {
 			defer r.contain("Authorizer")

@@ -15,16 +15,20 @@ import (
 // The protocol does not tell a client its principal, and a certificate or a token is mapped to one by the brokers' rules.
 // But a user that changes ACLs is a super user, who needs no entries, or else one of the administrators.
 
-func decidesAlter(a client.ACL, permission kmsg.ACLPermissionType) bool {
-	isAlter := a.Operation == kmsg.ACLOperationAlter || a.Operation == kmsg.ACLOperationAll
-	return a.Type == kmsg.ACLResourceTypeCluster && isAlter && a.Permission == permission
+func decides(a client.ACL, operation kmsg.ACLOperation, permission kmsg.ACLPermissionType) bool {
+	covers := a.Operation == operation || a.Operation == kmsg.ACLOperationAll
+	return a.Type == kmsg.ACLResourceTypeCluster && covers && a.Permission == permission
 }
 
-// administrators returns the principals that an entry or a role allows to alter the cluster.
-func administrators(entries []client.ACL) map[string]bool {
+func decidesAlter(a client.ACL, permission kmsg.ACLPermissionType) bool {
+	return decides(a, kmsg.ACLOperationAlter, permission)
+}
+
+// administrators returns the principals that an entry or a role allows an operation on the cluster.
+func administrators(entries []client.ACL, operation kmsg.ACLOperation) map[string]bool {
 	admins := map[string]bool{}
 	for _, a := range entries {
-		if decidesAlter(a, kmsg.ACLPermissionTypeAllow) {
+		if decides(a, operation, kmsg.ACLPermissionTypeAllow) {
 			admins[a.Principal] = true
 		}
 	}

@@ -3,8 +3,10 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"gregor/internal/cli/aclname"
@@ -13,6 +15,17 @@ import (
 )
 
 // This file finds the rules that brokers would store, and that would bind nobody.
+
+// hasBuiltinRules is true only if the brokers say so. A custom principal builder may give any type and name, and a custom
+// authorizer may read patterns into names.
+func (s State) hasBuiltinRules() bool {
+	return s.Policy != nil && s.Policy.BuiltinPrincipals && !s.Policy.Custom
+}
+
+// NeedsPolicy tells whether the verdict on one of the quotas depends on State.Policy.
+func NeedsPolicy(quotas []manifest.Quota) bool {
+	return slices.ContainsFunc(quotas, func(q manifest.Quota) bool { return !q.Absent && quotaMistake(q.Entity).Certain })
+}
 
 func (p *planner) checkPrincipal(want manifest.Principal, getsEntries bool) {
 	mistake := aclname.CheckPrincipal(want.Name)
@@ -27,13 +40,23 @@ func (p *planner) checkPrincipal(want manifest.Principal, getsEntries bool) {
 }
 
 func (p *planner) checkACL(a manifest.ACL, isNew bool) {
-	if p.state.NoAuthorizer {
+	if isNew && p.state.NoAuthorizer {
 		p.problems.Addf(a.Line, "access control is off, so there can be no ACLs or roles; the brokers need authorizer.class.name")
+	}
+
+	if mistake := formMistake(a.ACL); isNew && mistake.Certain {
+		p.problems.Addf(a.Line, "%s", mistake.Text)
+		return
 	}
 	p.reportMistake(a.Line, entryMistake(a.ACL), isNew)
 }
 
 func entryMistake(a client.ACL) aclname.Mistake {
+	return cmp.Or(formMistake(a), aclname.CheckResource(a.ACLResource))
+}
+
+// formMistake finds what is refused in a new entry whatever rules the brokers have.
+func formMistake(a client.ACL) aclname.Mistake {
 	if err := aclname.CheckOperation(a.ACLResource, a.Operation); err != nil {
 		return aclname.Mistake{Text: fmt.Sprintf("%s: %v", manifest.Describe(a), err), Certain: true}
 	}
@@ -43,7 +66,7 @@ func entryMistake(a client.ACL) aclname.Mistake {
 	if a.Host != "*" && notAddress != nil && notRange != nil {
 		return aclname.Mistake{Text: fmt.Sprintf("hosts: %q is not an IP address or a range such as 10.0.0.0/8", a.Host), Certain: true}
 	}
-	return aclname.CheckResource(a.ACLResource)
+	return aclname.Mistake{}
 }
 
 // reportLeftovers names the entries that remain under a wrong name after the file has been corrected. They are not removed
@@ -56,15 +79,19 @@ func (p *planner) reportLeftovers(declared []manifest.Principal, entries map[str
 
 	for _, want := range declared {
 		bare := strings.TrimPrefix(want.Name, manifest.UserPrefix)
-		if len(entries[bare]) > 0 && !isDeclared[bare] && aclname.CheckPrincipal(bare).Certain {
+		if len(entries[bare]) > 0 && !isDeclared[bare] && p.state.hasBuiltinRules() && aclname.CheckPrincipal(bare).Certain {
 			p.Warnings.Addf(want.Line, "the cluster also has entries for %[1]s, which are not this user's; "+
 				"{name: %[1]q, absent: true} removes them", bare)
 		}
 	}
 }
 
-// Ineffective returns the stored rules that bind nobody, and that another cluster would not get from an export.
+// Ineffective returns the stored rules that are known to bind nobody.
 func (s State) Ineffective() (rules []string) {
+	if !s.hasBuiltinRules() {
+		return nil
+	}
+
 	for _, principal := range s.principals() {
 		if mistake := aclname.CheckPrincipal(principal.Name); mistake.Certain {
 			rules = append(rules, mistake.Text)

@@ -40,6 +40,18 @@ func (p *planner) keepsGuard(want manifest.Topic, have Topic, name string) bool 
 	return true
 }
 
+// keepsFence tells whether an entry that the file leaves out stays. Gregor is fenced by gregor.read.only, so it keeps none.
+func (p *planner) keepsFence(want manifest.Principal, a client.ACL, siblings []client.ACL) bool {
+	isGregor := p.state.Policy != nil
+	if isGregor || want.Absent || !belongsToFence(a, siblings) {
+		return false
+	}
+
+	p.Unmet.Addf(want.Line, "%q stays for everybody, because it may be the fence of a move to another cluster; "+
+		"gregor acl remove removes it", manifest.Describe(a))
+	return true
+}
+
 // belongsToFence tells the entries that gregor link promote advises for a source that cannot make a topic read-only: the
 // denial of writing to everybody, and on the same resource the permissions that keep the consumers and the link in.
 func belongsToFence(a client.ACL, siblings []client.ACL) bool {

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/cli/apply/manifest"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
+	"gregor/internal/security/acl"
 	"gregor/internal/testing/assert"
 )
 
@@ -17,6 +18,7 @@ import (
 func stateOf(text string) State {
 	file := read(text)
 	s := State{Topics: map[string]Topic{}, Users: map[string]admin.User{}, Quotas: file.Quotas}
+	s.Policy = &acl.Policy{BuiltinPrincipals: true}
 	for _, t := range file.Topics {
 		topic := Topic{Partitions: 2, Replicas: 1, Own: map[string]string{}, Inherited: map[string]string{"cleanup.policy": "delete"}}
 		for _, setting := range t.Config {
@@ -75,7 +77,7 @@ func TestRulesForNobody(t *testing.T) {
 		{cluster: "{}", file: user(account, ""), refusal: "write User:" + account},
 		{cluster: "{}", file: user("User:"+account, ""), changes: added},
 		{cluster: "{}", file: user(account, "customType: true, "), changes: added},
-		{cluster: "{}", file: user("Service:a", ""), changes: added, warning: "customType: true"},
+		{cluster: "{}", file: user("Service:a", ""), refusal: "customType: true"},
 		{cluster: "{}", file: user("Service:a", "customType: true, "), changes: added},
 		{cluster: "{}", file: user("shop-*", ""), changes: added, warning: "no wildcard"},
 		{cluster: "{}", file: "{users: [{name: 'group:a', roles: r}], roles: [{name: r}]}", refusal: "write Group:a"},
@@ -98,11 +100,32 @@ func TestRulesForNobody(t *testing.T) {
 
 	stored := stateOf(user(account, "") + "\n---\n" + literal + "\n---\n" + quota("*") + "\n---\n" + quota("ann"))
 	assert.Equal(t, "rules that an export names as ineffective", len(stored.Ineffective()), 3)
+
+	// These are Kafka, a custom builder or an earlier release, and a custom authorizer.
+	for _, policy := range []*acl.Policy{nil, {}, {BuiltinPrincipals: true, Custom: true}} {
+		for _, c := range []outcomeCase{
+			{cluster: "{}", file: user("spiffe://shop/web", ""), changes: added, warning: "it is unknown"},
+			{cluster: "{}", file: user("user:ann", ""), changes: added, warning: "it is unknown"},
+			{cluster: "{}", file: user("user:ann", "customType: true, "), changes: added},
+			{cluster: "{}", file: quota("User:ann"), changes: "create + request_percentage: 1", warning: "it is unknown"},
+			{cluster: user(account, ""), file: user(account, ""), warning: "it is unknown"},
+			{cluster: user(account, ""), file: user("User:"+account, ""), changes: added},
+			{cluster: literal, file: literal, warning: "it is unknown"},
+		} {
+			state := stateOf(c.cluster)
+			state.Policy = policy
+			c.check(t, state)
+		}
+
+		stored.Policy = policy
+		assert.Equal(t, "ineffective rules if the brokers may have custom ones", len(stored.Ineffective()), 0)
+	}
 }
 
 func TestWhatAMoveNeedsStays(t *testing.T) {
 	const mirror = "topics: [{name: mirror, config: {retention.ms: 7d, cleanup.policy: compact}}]"
 	const fence = "users: [{name: '*', acls: [{topic: t, deny: write, allow: [read, describe-configs]}, {topic: u, allow: read}]}]"
+	const denial = "users: [{name: '*', acls: [{topic: t, deny: write}]}]"
 	topic := func(setting string) string { return "topics: [{name: t, config: {" + setting + "}}]" }
 
 	for _, c := range []outcomeCase{
@@ -111,7 +134,7 @@ func TestWhatAMoveNeedsStays(t *testing.T) {
 		{cluster: topic("gregor.read.only: false"), file: topic("")},
 		{cluster: topic("gregor.read.only: true"), file: topic("gregor.read.only: false"), changes: "change ~ gregor.read.only: true -> false"},
 		{cluster: topic("gregor.protected: true"), file: "topics: [{name: t, absent: true}]", refusal: "is protected"},
-		{cluster: fence, file: "users: [{name: '*'}]", changes: "change - allow read on topic u", warning: "may be the fence"},
+		{cluster: denial, file: "users: [{name: '*'}]", changes: "change - deny write on topic t"},
 
 		{cluster: mirror, file: "topics: [{name: mirror, config: {retention.ms: 7d}}]"},
 		{cluster: mirror, file: "topics: [{name: mirror, config: {retention.ms: 30d}}]", unmet: "it has retention.ms: 7d"},
@@ -121,6 +144,15 @@ func TestWhatAMoveNeedsStays(t *testing.T) {
 		{cluster: mirror, file: "topics: [{name: mirror, absent: true}]", changes: "loss", warning: "copies anew"},
 	} {
 		c.check(t, stateOf(c.cluster))
+	}
+
+	for _, c := range []outcomeCase{
+		{cluster: fence, file: "users: [{name: '*'}]", changes: "change - allow read on topic u", unmet: "may be the fence"},
+		{cluster: denial, file: "users: [{name: '*', absent: true}]", changes: "delete - deny write on topic t"},
+	} {
+		kafka := stateOf(c.cluster)
+		kafka.Policy = nil
+		c.check(t, kafka)
 	}
 
 	state := stateOf(topic(""))
@@ -231,6 +263,16 @@ func TestPruneSparesTopics(t *testing.T) {
 	state.MirrorsUnknown = true
 	_, _, err = prune(state, "topics: []", nil, "s.")
 	assert.Result(t, "pruning with unknown mirrors", "", err, "error: must know which topics are mirrors")
+}
+
+func TestPruneSparesACallerWithoutAPassword(t *testing.T) {
+	const limits = "limits: {request_percentage: 1}"
+	state := stateOf(`{users: [{name: s.root, passwordFile: p}, {name: s.tuner, acls: [{cluster: true, allow: [describe, alter-configs]}]}],
+		quotas: [{user: s.root, ` + limits + `}, {user: s.tuner, ` + limits + `}, {user: s.gone, ` + limits + `}]}`)
+	state.Policy.SuperUsers = []string{"User:s.root"}
+
+	deleted, _, err := prune(state, "{users: [], quotas: []}", nil, "s.")
+	assert.Result(t, "deleted", strings.Join(deleted, "; "), err, "quota user s.gone")
 }
 
 func TestPruneSparesTheCaller(t *testing.T) {

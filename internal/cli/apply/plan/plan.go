@@ -11,6 +11,7 @@ import (
 	"gregor/internal/cli/apply/manifest"
 	"gregor/internal/client"
 	"gregor/internal/client/admin"
+	"gregor/internal/security/acl"
 )
 
 // State is what a cluster has, as far as it was asked.
@@ -23,6 +24,8 @@ type State struct {
 	ACLs           []client.ACL
 	// NoAuthorizer is set if access control is off.
 	NoAuthorizer bool
+	// Policy is nil unless the brokers tell it. Only Gregor does, to users who may alter the cluster.
+	Policy *acl.Policy
 	// Users and Logins are by principal.
 	Users  map[string]admin.User
 	Logins map[string]Logins
@@ -121,6 +124,8 @@ func (p *planner) reportMistake(line int, m aclname.Mistake, isNew bool) {
 	case m.Text == "":
 	case !m.Certain:
 		p.Warnings.Addf(line, "%s", m.Text)
+	case !p.state.hasBuiltinRules():
+		p.Warnings.Addf(line, "it is unknown whether this has an effect, because the brokers may have custom rules: %s", m.Text)
 	case isNew:
 		p.problems.Addf(line, "this would have no effect: %s", m.Text)
 	default:

@@ -31,7 +31,7 @@ func (p *planner) principals(declared []manifest.Principal) {
 		remains[want.Name] = !want.Absent
 	}
 
-	admins := administrators(p.state.ACLs)
+	admins := administrators(p.state.ACLs, kmsg.ACLOperationAlter)
 	for _, want := range declared {
 		have := entries[want.Name]
 		if want.Absent {
@@ -104,9 +104,7 @@ func (p *planner) acls(want manifest.Principal, have []client.ACL) (details []st
 		if wanted[a] {
 			continue
 		}
-		if belongsToFence(a, have) {
-			p.Warnings.Addf(want.Line, "%q stays for everybody, because it may be the fence of a move to another cluster; "+
-				"gregor acl remove removes it", manifest.Describe(a))
+		if p.keepsFence(want, a, have) {
 			continue
 		}
 

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/internal/cli/apply/manifest"
 	"gregor/internal/client/streamsapp"
 	"gregor/internal/config"
@@ -169,8 +171,18 @@ func reasonToKeep(name string, t Topic, s services) string {
 // neededPrincipals returns the caller, all who may be the caller, and the roles that they or the file's users have.
 func neededPrincipals(file manifest.File, state State) map[string]string {
 	callers := map[string]string{}
-	for admin := range administrators(state.ACLs) {
+	if state.Caller == "" {
+		for admin := range administrators(state.ACLs, kmsg.ACLOperationAlterConfigs) {
+			callers[admin] = "it may change quotas, so it may be the user of this command"
+		}
+	}
+	for admin := range administrators(state.ACLs, kmsg.ACLOperationAlter) {
 		callers[admin] = "it may alter the cluster, so this command may depend on it"
+	}
+	if state.Policy != nil {
+		for _, admin := range state.Policy.SuperUsers {
+			callers[admin] = "it is a super user, so this command or the nodes may depend on it"
+		}
 	}
 	if state.Caller != "" {
 		callers[state.Caller] = "it is the user of this command"
