@@ -25,6 +25,8 @@ import (
 
 const (
 	usualValues = "--values=testdata/chart-usual.yaml"
+	// likeArgoCD gives the kinds of a cluster, in which nothing can be looked up.
+	likeArgoCD = "--api-versions=apps/v1/StatefulSet"
 	// releasedSelectors has what the chart of 0.4.0 renders for large.yaml and the release shop.
 	releasedSelectors = "testdata/chart-4022eab5-selectors.txt"
 )
@@ -143,7 +145,7 @@ func TestRenderedUsualValues(t *testing.T) {
 func TestRenderedAsADependency(t *testing.T) {
 	parent := t.TempDir()
 	noError(t, os.CopyFS(filepath.Join(parent, "charts/gregor"), os.DirFS(chartDir)))
-	values := fileText(t, "../helm/examples/large.yaml") + "fullnameOverride: broker"
+	values := fileText(t, "../helm/examples/large.yaml")
 	for name, text := range map[string]string{
 		"Chart.yaml":  `{apiVersion: v2, name: shop, version: 1.0.0, dependencies: [{name: gregor, version: "*", condition: gregor.enabled}]}`,
 		"values.yaml": "gregor:\n  " + strings.ReplaceAll(values, "\n", "\n  "),
@@ -151,13 +153,28 @@ func TestRenderedAsADependency(t *testing.T) {
 		noError(t, os.WriteFile(filepath.Join(parent, name), []byte(text), 0o600))
 	}
 
-	text, err := offlineHelm(t, "template", "shop", parent, "--set=gregor.enabled=true,global.anything=1")
+	text, err := offlineHelm(t, "template", "shop", parent, "--set=gregor.enabled=true,global.anything=1,gregor.fullnameOverride=broker")
 	noError(t, errors.Join(err, containsAll(text, "0@broker-controller-9000.broker-controller.")))
 	for line := range strings.Lines(text) {
 		if strings.Contains(line, "shop") && !strings.HasPrefix(line, "# Source:") {
 			t.Errorf("with fullnameOverride, the name of the release is in %q", line)
 		}
 	}
+
+	// The chart of 0.4.0 could be installed as a dependency, but only without the key enabled.
+	released := fileText(t, releasedSelectors)
+	for flags, want := range map[string]string{
+		"--set=global.anything=1":   released,
+		"--set=gregor.enabled=true": strings.ReplaceAll(released, "shop", "shop-gregor"),
+		"--set=gregor.enabled=true,gregor.fullnameOverride=shop " + likeArgoCD: released,
+		likeArgoCD: released,
+	} {
+		if got := selectorsAndClaims(renderObjects(t, "shop", parent, strings.Fields(flags)...)); got != want {
+			t.Errorf("with %s it has\n%s\nwant\n%s", flags, got, want)
+		}
+	}
+	_, err = offlineHelm(t, "template", "shop", parent, "--set=gregor.enabled=true", likeArgoCD)
+	failsWith(t, err, "set fullnameOverride=shop-gregor, or shop")
 
 	text, err = offlineHelm(t, "template", "shop", parent, "--set=gregor.enabled=false")
 	if err != nil || strings.Contains(text, "kind:") {
@@ -182,16 +199,24 @@ func TestRenderedForVersionsOfKubernetes(t *testing.T) {
 		failsWith(t, err, "needs Kubernetes "+c.accepted[:4])
 		renderChart(t, append(flags[3:], "--kube-version="+c.accepted)...)
 	}
-	renderChart(t, exampleValues("secure"), "--set=zones.labelIsProvided=true", "--kube-version=1.28.0")
+
+	// Releases that get the label from a webhook can still be updated.
+	for _, flag := range []string{"--set=zones.labelIsProvided=true", "--is-upgrade", likeArgoCD} {
+		renderChart(t, exampleValues("secure"), flag, "--kube-version=1.28.0")
+	}
 }
 
 // serveStatefulSet plays an API server that has the brokers of the release gregor under a name.
-func serveStatefulSet(t *testing.T, name string) (url string) {
+func serveStatefulSet(t *testing.T, name string, mayList bool) (url string) {
 	const sets = `{"name": "statefulsets", "kind": "StatefulSet", "namespaced": true, "verbs": ["get", "list"]}`
+	const maps = `{"name": "configmaps", "kind": "ConfigMap", "namespaced": true, "verbs": ["get"]}`
 	answers := map[string]string{
 		"/version": `{"major": "1", "minor": "35", "gitVersion": "v1.35.0"}`,
-		"/api":     `{"kind": "APIVersions", "versions": []}`,
+		"/api":     `{"kind": "APIVersions", "versions": ["v1"]}`,
 		"/apis":    `{"kind": "APIGroupList", "groups": [{"name": "apps", "versions": [{"groupVersion": "apps/v1", "version": "v1"}]}]}`,
+
+		"/api/v1": `{"kind": "APIResourceList", "groupVersion": "v1", "resources": [` + maps + `]}`,
+		"/api/v1/namespaces/kafka/configmaps/" + name: `{"apiVersion": "v1", "kind": "ConfigMap", "data": {"release.json": "{}"}}`,
 
 		"/apis/apps/v1": `{"kind": "APIResourceList", "groupVersion": "apps/v1", "resources": [` + sets + `]}`,
 		"/apis/apps/v1/namespaces/kafka/statefulsets": `{"apiVersion": "apps/v1", "kind": "StatefulSetList", "items": [{
@@ -200,6 +225,11 @@ func serveStatefulSet(t *testing.T, name string) (url string) {
 	}
 
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/statefulsets") && !mayList {
+			http.Error(w, "may not list", http.StatusForbidden)
+			return
+		}
+
 		answer, ok := answers[r.URL.Path]
 		if !ok {
 			http.NotFound(w, r)
@@ -214,18 +244,18 @@ func serveStatefulSet(t *testing.T, name string) (url string) {
 
 func TestRenderedUpgradeKeepsTheName(t *testing.T) {
 	for _, c := range []struct {
-		installed, values string
-		isRefused         bool
+		installed, values  string
+		isRefused, mayList bool
 	}{
-		{"gregor", "clusterId=id,fullnameOverride=broker", true},
-		{"broker", "clusterId=id", true},
-		{"gregor", "clusterId=id", false},
-		{"broker", "clusterId=id,fullnameOverride=broker", false},
-		{"gregor", "clusterId=another,fullnameOverride=broker", false},
+		{"gregor", "clusterId=id,fullnameOverride=broker", true, true},
+		{"broker", "clusterId=id", true, true},
+		{"gregor", "clusterId=id", false, false},
+		{"broker", "clusterId=id,fullnameOverride=broker", false, false},
+		{"gregor", "clusterId=another,fullnameOverride=broker", false, true},
 	} {
 		// The mock knows no other kinds, so Helm fails after it has rendered the chart.
 		_, err := offlineHelm(t, "template", "gregor", chartDir, exampleValues("plaintext"), "--set="+c.values, "--namespace=kafka",
-			"--is-upgrade", "--dry-run=server", "--kube-apiserver="+serveStatefulSet(t, c.installed))
+			"--is-upgrade", "--dry-run=server", "--kube-apiserver="+serveStatefulSet(t, c.installed, c.mayList))
 		if refusal := "set fullnameOverride=" + c.installed; strings.Contains(errorText(err), refusal) != c.isRefused {
 			t.Errorf("%s after the name %s: got %v, want %q: %t", c.values, c.installed, err, refusal, c.isRefused)
 		}

@@ -1,6 +1,6 @@
 # docs/guide/kubernetes.md explains these values.
 
-# All objects are named after this, and by default after the release. Set it if the chart is a dependency of another.
+# All objects are named after this. The default is the release's name, and RELEASE-gregor for a dependency that has the key enabled.
 # Fixed at the installation.
 fullnameOverride: ""
 # For all objects and pods. Selectors and volume claims do not get them.
@@ -89,7 +89,7 @@ outside:
 zones:
   # Where broker.rack comes from: label (of the pod), node (an init container reads the Node), or none.
   source: label
-  labelIsProvided: false # Allows label before Kubernetes 1.33, where a webhook must copy it from the Node.
+  labelIsProvided: false # Allows installing with label before Kubernetes 1.33, where a webhook must copy it from the Node.
   minimum: 3 # With a strict spread, pods stay pending rather than share fewer zones.
 
 # With strict, brokers have a machine each and are spread evenly over zones. With preferred, only if possible.

@@ -1,5 +1,23 @@
 {{/* What all objects are named after, and the label by which pods are selected. Installed releases depend on the default. */}}
-{{- define "gregor.name" }}{{ default .Release.Name .Values.fullnameOverride }}{{ end }}
+{{- define "gregor.name" }}{{ coalesce .Values.fullnameOverride (include "gregor.dependencyName" .) .Release.Name }}{{ end }}
+
+{{/*
+The name of a dependency that has the key enabled, which differs from those of the application. The chart of 0.4.0 refused that
+key, so none of its releases has it. Other dependencies may have been installed with it, and keep the release's name.
+*/}}
+{{- define "gregor.dependencyName" }}
+{{- if and (contains "/charts/" .Template.BasePath) (hasKey .Values "enabled") }}{{ .Release.Name }}-{{ lower .Chart.Name }}{{ end }}
+{{- end }}
+
+{{/*
+Not empty if the chart is rendered for a cluster in which it cannot look anything up, so that a first installation may really be
+an update. Argo CD renders so. Every namespace has that ConfigMap, but one that is still to be created has none.
+*/}}
+{{- define "gregor.mayBeInstalled" }}
+{{- if and .Release.IsInstall (.Capabilities.APIVersions.Has "apps/v1/StatefulSet") }}
+  {{- if not (lookup "v1" "ConfigMap" .Release.Namespace "kube-root-ca.crt") }}true{{ end }}
+{{- end }}
+{{- end }}
 
 {{/* The common labels, to follow another one between braces. Selectors and claims get none, because they cannot change. */}}
 {{- define "gregor.moreLabels" }}

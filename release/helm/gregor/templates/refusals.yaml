@@ -70,8 +70,19 @@
 {{- end }}
 
 {{- /* Under another name, an upgrade would replace the nodes by new ones on empty volumes. */}}
+{{- $name := include "gregor.name" . }}
+{{- if and (not $v.fullnameOverride) (include "gregor.dependencyName" .) }}
+  {{- if include "gregor.mayBeInstalled" . }}
+    {{- fail (printf "the chart cannot see whether it is installed already, so it needs its name: set fullnameOverride=%s, or %s if its StatefulSet has that name" $name .Release.Name) }}
+  {{- end }}
+{{- end }}
+
+{{- /* Helm reads the ConfigMap anyway. So an upgrade that keeps the name needs no right to list StatefulSets. */}}
+{{- $isNewName := false }}
 {{- if .Release.IsUpgrade }}
-  {{- $name := include "gregor.name" . }}
+  {{- $isNewName = not (dig "data" "release.json" "" (lookup "v1" "ConfigMap" .Release.Namespace $name)) }}
+{{- end }}
+{{- if $isNewName }}
   {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
     {{- $isOfRelease := eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" .) $.Release.Name }}
     {{- $variables := (first .spec.template.spec.containers).env | default list }}
