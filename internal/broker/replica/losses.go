@@ -54,13 +54,19 @@ func (p *Partition) mayLack() bool {
 		return true
 	}
 
-	// Damage that valid batches follow is repaired in place, also by a leader. Damage at
-	// the end of the log hides what the producers wrote last.
-	r := log.Recovery()
-	damagedEnd := slices.ContainsFunc(r.Damage, func(c *storage.CorruptError) bool { return c.Next < 0 || c.Next >= r.End })
-	return p.standing.MayLack(partition.OpenLog{
-		Dir: log.Dir().ID(), Durable: p.config.Load().Log.Durable, LostDurable: r.LostCommits || damagedEnd,
-	})
+	// The log is asked only if its answer matters. An append that hangs holds its lock, and would hold up the registration.
+	open := partition.OpenLog{Dir: log.Dir().ID(), Durable: p.config.Load().Log.Durable}
+	if p.standing.MayLack(open) {
+		return true
+	}
+	open.LostDurable = true
+	return p.standing.MayLack(open) && lostDurable(log.Recovery())
+}
+
+// lostDurable does not count damage that valid batches follow, which is repaired in place, also by a leader.
+// Damage at the end of the log hides what the producers wrote last.
+func lostDurable(r storage.Recovery) bool {
+	return r.LostCommits || slices.ContainsFunc(r.Damage, func(c *storage.CorruptError) bool { return c.Next < 0 || c.Next >= r.End })
 }
 
 // Locations yields every hosted partition and the id of the directory that its log
