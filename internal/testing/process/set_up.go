@@ -8,7 +8,8 @@ import "testing"
 const SetUpFailed = "the test has failed in its set-up, before it checked anything"
 
 // SetUp runs steps that only prepare a test, such as the first start of a cluster with empty directories. If they end
-// the test, the suites run it once more, alone. A start after a fault, or on stored data, is a check and no set-up.
+// the test, the suites run it once more, alone, unless a program has failed for another reason than a port that is taken.
+// A start after a fault, or on stored data, is a check and no set-up.
 func SetUp(t testing.TB, steps func()) {
 	t.Helper()
 	failedBefore, returned := t.Failed(), false

@@ -20,6 +20,12 @@ import (
 // crash matches the traces of a race, a panic and a time-out, also in the end of a node's log that a test prints.
 var crash = regexp.MustCompile(`DATA RACE|race detected|panic: |fatal error: |goroutine \d+ .*\[`)
 
+// programFailed matches the end of a node or a command that has failed. That is a finding unless a port was taken.
+var programFailed = regexp.MustCompile(`exit status \d|signal: |ended by itself`)
+
+// packageSummary matches what go test itself prints for a package that has failed.
+var packageSummary = regexp.MustCompile(`^(FAIL\b|coverage: |exit status 1$|$)`)
+
 // outcome is what the events of a run tell beyond its status.
 type outcome struct {
 	passed        []string // the tests, without the skipped ones
@@ -27,14 +33,30 @@ type outcome struct {
 	failedForGood bool
 }
 
+// testOutput is what the lines of one test show.
+type testOutput struct {
+	exists, inSetUp, programFailed, portTaken bool
+}
+
+func (t testOutput) with(line string) testOutput {
+	return testOutput{
+		exists:        t.exists || (!strings.HasPrefix(line, "=== ") && !strings.HasPrefix(line, "--- ")),
+		inSetUp:       t.inSetUp || strings.HasSuffix(line, process.SetUpFailed),
+		programFailed: t.programFailed || programFailed.MatchString(line),
+		portTaken:     t.portTaken || strings.Contains(strings.ToLower(line), "address already in use"),
+	}
+}
+
+func (t testOutput) mayRepeat() bool { return t.inSetUp && (t.portTaken || !t.programFailed) }
+
 // noteFailure takes a package that has failed.
 func (o *outcome) noteFailure(r *packageRun) {
-	marked, hasOutput := map[string]bool{}, map[string]bool{}
+	outputs := map[string]testOutput{}
 	for _, e := range r.output {
 		line := strings.TrimSpace(e.Output)
-		marked[e.Test] = marked[e.Test] || strings.HasSuffix(line, process.SetUpFailed)
-		hasOutput[e.Test] = hasOutput[e.Test] || (!strings.HasPrefix(line, "=== ") && !strings.HasPrefix(line, "--- "))
-		o.failedForGood = o.failedForGood || crash.MatchString(line)
+		outputs[e.Test] = outputs[e.Test].with(line)
+		findingOfTestMain := e.Test == "" && !packageSummary.MatchString(line)
+		o.failedForGood = o.failedForGood || findingOfTestMain || crash.MatchString(line)
 	}
 
 	failed := slices.DeleteFunc(slices.Sorted(maps.Keys(r.passed)), func(test string) bool { return r.passed[test] })
@@ -43,9 +65,9 @@ func (o *outcome) noteFailure(r *packageRun) {
 		// A parent fails with its subtest. If it has printed anything, that may be a finding of its own.
 		hasFailedSubtest := slices.ContainsFunc(failed, func(other string) bool { return strings.HasPrefix(other, test+"/") })
 		switch {
-		case marked[test]:
+		case outputs[test].mayRepeat():
 			o.failedInSetUp = append(o.failedInSetUp, test)
-		case !hasFailedSubtest || hasOutput[test]:
+		case !hasFailedSubtest || outputs[test].exists:
 			o.failedForGood = true
 		}
 	}
