@@ -111,6 +111,7 @@ func (l *Log) read(from, upTo int64, maxBytes int, minOne bool, trust segment.Tr
 			if err != nil || sl.N == 0 {
 				s.Release()
 			}
+			// An acquired segment keeps its files, unless the log was closed or deleted meanwhile.
 			if errors.Is(err, fs.ErrNotExist) && !l.hasSegment(s) {
 				gone = true
 				break

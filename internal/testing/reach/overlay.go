@@ -84,7 +84,7 @@ func findOnce(file, text, part string) (at int, _ error) {
 }
 
 func writeOverlay(folder string) error {
-	files, err := editedFiles(os.DirFS("."), append([]fault{pauses, sizes}, faults...))
+	files, err := editedFiles(os.DirFS("."), append([]fault{pauses, pausedBranches, sizes}, faults...))
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 
 func TestTheTablesMatchTheSource(t *testing.T) {
 	root := os.DirFS("../../..")
-	if _, err := editedFiles(root, append([]fault{pauses, sizes}, faults...)); err != nil {
+	if _, err := editedFiles(root, append([]fault{pauses, pausedBranches, sizes}, faults...)); err != nil {
 		t.Error(err)
 	}
 	for _, f := range faults {
