@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path/filepath"
 	"slices"
 
 	"gregor/internal/base/vfs"
@@ -161,14 +162,20 @@ func (s *Segment) HasAbortedInMemory() bool {
 	return len(s.txns.entries) > 0
 }
 
-// WriteAborted writes and syncs the transaction index, if it is in memory.
+// WriteAborted durably replaces the transaction index, if it is in memory. It is for segments that recovery may no longer read:
+// there an empty or short file would pass for the whole index, and aborted records for committed ones.
 func (s *Segment) WriteAborted() error {
 	s.wmu.Lock()
 	defer s.wmu.Unlock()
-	return s.writeAbortedLocked(true)
+	return s.writeAbortedLocked(func(content []byte) error {
+		if err := s.replaceIndex(TxnSuffix, content); err != nil {
+			return err
+		}
+		return s.cfg.Files.fs.SyncDir(filepath.Dir(s.Path(TxnSuffix)))
+	})
 }
 
-func (s *Segment) writeAbortedLocked(sync bool) error {
+func (s *Segment) writeAbortedLocked(write func(content []byte) error) error {
 	x, _ := s.txnIndexNow()
 	if !x.inMemory {
 		return nil
@@ -189,5 +196,5 @@ func (s *Segment) writeAbortedLocked(sync bool) error {
 	for _, e := range x.entries {
 		content = index.AppendTxn(content, e)
 	}
-	return s.writeEnd(TxnSuffix, content, 0, sync)
+	return write(content)
 }

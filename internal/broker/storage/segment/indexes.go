@@ -142,7 +142,7 @@ func (s *Segment) writeIndexesLocked(sync bool) error {
 			return err
 		}
 	}
-	return s.writeAbortedLocked(sync)
+	return s.writeAbortedLocked(func(content []byte) error { return s.writeEnd(TxnSuffix, content, 0, sync) })
 }
 
 // writeEnd replaces an index file from a position on. It needs no atomic replacement: what a
@@ -226,10 +226,21 @@ func (s *Segment) writeRebuiltLocked() error {
 
 	times, latest := s.times.Load(), s.MaxTime()
 	times.Append(latest.Timestamp, latest.Offset)
-	if err := s.writeEnd(TimeSuffix+RebuiltSuffix, times.AppendTo(nil), 0, true); err != nil {
+	return s.replaceIndex(TimeSuffix, times.AppendTo(nil))
+}
+
+// replaceIndex gives an index file its name only when it is whole and synced; wmu is held.
+func (s *Segment) replaceIndex(kind string, content []byte) error {
+	fsys := s.cfg.Files.fs
+	if err := s.writeEnd(kind+RebuiltSuffix, content, 0, true); err != nil {
+		_ = fsys.Remove(s.Path(kind + RebuiltSuffix)) // Otherwise a start removes it.
 		return err
 	}
-	return s.cfg.Files.fs.Rename(s.Path(TimeSuffix+RebuiltSuffix), s.Path(TimeSuffix))
+
+	// Without the lock, compaction could give the name to another segment in between.
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return fsys.Rename(s.pathLocked(kind+RebuiltSuffix), s.pathLocked(kind))
 }
 
 // beginsWithoutTime tells whether the first batch has no timestamp, so that an empty time index may be right.
