@@ -75,6 +75,7 @@ jobs:
           - lint
           - manual
           - model
+          - capped
           - plugins
           - race
           - raw
