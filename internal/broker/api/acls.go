@@ -40,10 +40,12 @@ func (f *ACLs) describe(_ context.Context, c *Call, req *kmsg.DescribeACLsReques
 	if err := refuseUnknown(int8(filter.Resource), int8(filter.Pattern), int8(filter.Operation), int8(filter.Permission)); err != nil {
 		return nil, err
 	}
+
 	img := f.Images.Image()
 	if err := plan.CheckACLs(img, f.Authorizer(), "No Authorizer is configured on the broker"); err != nil {
 		return nil, err
 	}
+
 	resp := kmsg.NewPtrDescribeACLsResponse()
 	resp.ErrorMessage = new(string)
 	req.UnknownTags.Each(func(tag uint32, _ []byte) {
@@ -53,11 +55,13 @@ func (f *ACLs) describe(_ context.Context, c *Call, req *kmsg.DescribeACLsReques
 			resp.UnknownTags.Set(tag, policy)
 		}
 	})
+
 	last := meta.ACL{}
 	for a := range img.ACLs() {
 		if !filter.Matches(a) {
 			continue
 		}
+
 		if len(resp.Resources) == 0 || a.Resource != last.Resource || a.Pattern != last.Pattern || a.Name != last.Name {
 			r := kmsg.NewDescribeACLsResponseResource()
 			r.ResourceType = kmsg.ACLResourceType(a.Resource)
@@ -66,6 +70,7 @@ func (f *ACLs) describe(_ context.Context, c *Call, req *kmsg.DescribeACLsReques
 			resp.Resources = append(resp.Resources, r)
 			last = a
 		}
+
 		e := kmsg.NewDescribeACLsResponseResourceACL()
 		e.Principal = a.Principal
 		e.Host = a.Host

@@ -80,9 +80,11 @@ func New(cfg Config, families ...[]Route) (*API, error) {
 	if cfg.Responses == nil {
 		cfg.Responses = NewResponses(memoryDefault, runtime.GOMAXPROCS(0))
 	}
+
 	a := &API{cfg: cfg}
 	a.errorCounts.report = cfg.Errors
 	families = append(families, a.versionRoutes())
+
 	for _, family := range families {
 		for i := range family {
 			r := &family[i]
@@ -90,12 +92,14 @@ func New(cfg Config, families ...[]Route) (*API, error) {
 			if r.access.Listeners == 0 {
 				return nil, fmt.Errorf("api: accessByKey has no entry for api key %d", r.Key)
 			}
+
 			if r.Key >= FirstPrivate {
 				if err := a.addPrivate(r); err != nil {
 					return nil, err
 				}
 				continue
 			}
+
 			req := kmsg.RequestForKey(int16(r.Key))
 			if r.Key < 0 || int(r.Key) > maxKey || req == nil {
 				return nil, fmt.Errorf("api: unknown api key %d", r.Key)
@@ -109,6 +113,7 @@ func New(cfg Config, families ...[]Route) (*API, error) {
 			if l := layouts[r.Key]; r.Min > r.Max || r.Min < l.min || r.Max > l.max || r.Max > req.MaxVersion() {
 				return nil, fmt.Errorf("api: Kafka has no %s versions %d to %d", r.Key.Name(), r.Min, r.Max)
 			}
+
 			a.routes[r.Key] = r
 			if r.typed != nil {
 				s, err := schemaOf(int16(r.Key))
@@ -260,12 +265,14 @@ func (a *API) serveTyped(ctx context.Context, r *Route, c *Call, raw []byte) wir
 		return closeFor(ctx, err)
 	}
 	defer func() { a.cfg.Memory.release(held) }()
+
 	req := kmsg.RequestForKey(c.Key)
 	req.SetVersion(c.Version)
 	// kmsg's byte fields point into the body, which is only borrowed.
 	if err := req.ReadFrom(append([]byte(nil), raw...)); err != nil {
 		return wire.Reply{None: true, Close: true, Why: fmt.Sprintf("decode %s: %v", r.Key.Name(), err)}
 	}
+
 	if r.ParksLong {
 		// A request that may wait for long holds no memory reservation.
 		a.cfg.Memory.release(held)
@@ -278,9 +285,11 @@ func (a *API) serveTyped(ctx context.Context, r *Route, c *Call, raw []byte) wir
 		}
 		defer end()
 	}
+
 	if a.cfg.Quotas.limitsTime() {
 		c.watch.start()
 	}
+
 	resp, err := a.audited(context.WithValue(ctx, callKey{}, c), r, c, req)
 	var last *CloseAfter
 	if errors.As(err, &last) {
@@ -295,6 +304,7 @@ func (a *API) serveTyped(ctx context.Context, r *Route, c *Call, raw []byte) wir
 			return wire.Reply{None: true, Close: true, Why: err.Error()}
 		}
 	}
+
 	a.chargeTyped(r, c)
 	reply := a.encode(c, resp)
 	if reply.None {
@@ -303,6 +313,7 @@ func (a *API) serveTyped(ctx context.Context, r *Route, c *Call, raw []byte) wir
 	if last != nil {
 		reply.Close, reply.Why = true, last.Why
 	}
+
 	// The reservation is released when the response is written.
 	reply.Owner.(*body).held, held = held, 0
 	return reply

@@ -102,6 +102,7 @@ func (f *Configs) describe(_ context.Context, _ *Call, req *kmsg.DescribeConfigs
 			continue
 		}
 		seen[id] = true
+
 		out := kmsg.NewDescribeConfigsResponseResource()
 		out.ResourceType, out.ResourceName = r.ResourceType, r.ResourceName
 		described, err := f.described(int8(r.ResourceType), r.ResourceName)
@@ -111,10 +112,12 @@ func (f *Configs) describe(_ context.Context, _ *Call, req *kmsg.DescribeConfigs
 				described, err = nil, apierror.New(kerr.InvalidRequest, "More than %d groups or subscriptions in one request", maxDescribedByName)
 			}
 		}
+
 		out.ErrorCode, out.ErrorMessage = apierror.Answer(err)
 		if out.ErrorMessage == nil {
 			out.ErrorMessage = new(string)
 		}
+
 		var wanted map[string]bool // nil: all
 		if len(r.ConfigNames) > 0 {
 			wanted = make(map[string]bool, len(r.ConfigNames))
@@ -127,8 +130,10 @@ func (f *Configs) describe(_ context.Context, _ *Call, req *kmsg.DescribeConfigs
 				out.Configs = append(out.Configs, describedConfig(d, req))
 			}
 		}
+
 		resp.Resources = append(resp.Resources, out)
 	}
+
 	return resp, nil
 }
 
@@ -184,6 +189,7 @@ func (f *Configs) described(kind int8, name string) ([]config.Described, error) 
 		if err := f.thisNode(name, "broker id, expected"); err != nil {
 			return nil, err
 		}
+
 		var out []config.Described
 		f.Loggers.Each(func(logger, level string) {
 			out = append(out, config.Described{Name: logger, Value: level, Source: config.SourceDynamicBrokerLogger})
@@ -200,6 +206,7 @@ func (f *Configs) described(kind int8, name string) ([]config.Described, error) 
 		}
 		return now.DescribeGroup(img.Settings(meta.GroupResource, name).Map()), nil
 	}
+
 	return nil, apierror.New(kerr.InvalidRequest, "Unsupported resource type: %d", kind)
 }
 
@@ -245,6 +252,7 @@ func (f *Configs) alter(ctx context.Context, c *Call, req *kmsg.AlterConfigsRequ
 	for i := range req.Resources {
 		seen[resourceID(int8(req.Resources[i].ResourceType), req.Resources[i].ResourceName)]++
 	}
+
 	forward := *req
 	forward.Resources = nil
 	refused := make([]error, len(req.Resources))
@@ -271,6 +279,7 @@ func (f *Configs) alter(ctx context.Context, c *Call, req *kmsg.AlterConfigsRequ
 			forward.Resources = append(forward.Resources, *r)
 		}
 	}
+
 	done := map[string]kmsg.AlterConfigsResponseResource{}
 	if len(forward.Resources) > 0 {
 		answer, err := ask[*kmsg.AlterConfigsResponse](ctx, f.Controller, &forward)
@@ -282,6 +291,7 @@ func (f *Configs) alter(ctx context.Context, c *Call, req *kmsg.AlterConfigsRequ
 		}
 		resp.ThrottleMillis = answer.ThrottleMillis
 	}
+
 	for i := range req.Resources {
 		r := &req.Resources[i]
 		a, ok := done[resourceID(int8(r.ResourceType), r.ResourceName)]
@@ -304,6 +314,7 @@ func (f *Configs) incremental(ctx context.Context, c *Call, req *kmsg.Incrementa
 	for i := range req.Resources {
 		seen[resourceID(int8(req.Resources[i].ResourceType), req.Resources[i].ResourceName)]++
 	}
+
 	forward := *req
 	forward.Resources = nil
 	here := make([]bool, len(req.Resources)) // resources that are not sent to the controller
@@ -337,6 +348,7 @@ func (f *Configs) incremental(ctx context.Context, c *Call, req *kmsg.Incrementa
 			forward.Resources = append(forward.Resources, *r)
 		}
 	}
+
 	done := map[string]kmsg.IncrementalAlterConfigsResponseResource{}
 	if len(forward.Resources) > 0 {
 		answer, err := ask[*kmsg.IncrementalAlterConfigsResponse](ctx, f.Controller, &forward)
@@ -348,6 +360,7 @@ func (f *Configs) incremental(ctx context.Context, c *Call, req *kmsg.Incrementa
 		}
 		resp.ThrottleMillis = answer.ThrottleMillis
 	}
+
 	for i := range req.Resources {
 		r := &req.Resources[i]
 		a, ok := done[resourceID(int8(r.ResourceType), r.ResourceName)]
@@ -404,6 +417,7 @@ func (f *Configs) alterLoggers(c *Call, r *kmsg.IncrementalAlterConfigsRequestRe
 	if err := f.thisNode(r.ResourceName, "node id. Expected"); err != nil {
 		return err
 	}
+
 	for _, c := range r.Configs {
 		switch c.Op {
 		case kmsg.IncrementalAlterConfigOpSet:
@@ -425,6 +439,7 @@ func (f *Configs) alterLoggers(c *Call, r *kmsg.IncrementalAlterConfigsRequestRe
 			return apierror.New(kerr.InvalidRequest, "%s operation is not allowed for the BROKER_LOGGER resource", c.Op)
 		}
 	}
+
 	if validateOnly {
 		return nil
 	}
@@ -452,12 +467,14 @@ func (f *Configs) list(_ context.Context, _ *Call, req *kmsg.ListConfigResources
 		resp.ErrorCode = kerr.UnsupportedVersion.Code
 		return resp, nil
 	}
+
 	img := f.Image()
 	add := func(kind int8, name string) {
 		r := kmsg.NewListConfigResourcesResponseConfigResource()
 		r.Name, r.Type = name, kind
 		resp.ConfigResources = append(resp.ConfigResources, r)
 	}
+
 	for _, kind := range []int8{groupResource, clientMetricsResource} {
 		if slices.Contains(asked, kind) {
 			for r := range img.Configs() {

@@ -202,6 +202,7 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 	if err != nil {
 		return wire.Reply{None: true, Close: true, Why: "Fetch: " + err.Error()}, nil
 	}
+
 	need := 2 * int64(q.partitions) * elementBytes
 	if !f.cfg.Memory.fits(need) || q.partitions > maxElements {
 		return wire.Reply{None: true, Close: true, Why: "Fetch: too many partitions"}, nil
@@ -211,12 +212,14 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 		// largest reservation; then no other large request is served at the same time.
 		need = min(need+2*int64(f.cfg.Sessions.size(q.sessionID))*elementBytes, f.cfg.Memory.largestClaim())
 	}
+
 	c.watch.pause()
 	held, err := f.cfg.Memory.acquire(ctx, need)
 	c.watch.resume()
 	if err != nil {
 		return wire.Reply{None: true, Close: true}, nil
 	}
+
 	s := f.newState()
 	s.reservedMemory, s.throttle = held, c.throttleMillis()
 	s.request = q
@@ -228,10 +231,12 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 	} else {
 		s.rack = ""
 	}
+
 	s.partitions = slices.Grow(s.partitions, q.partitions)
 	_, _ = parseFetch(c.Version, body, s) // checked above
 	s.request.rack = nil
 	s.startQuota(c)
+
 	if q.replica >= 0 {
 		c.keepIfMay(acl.ClusterAction)
 		reply, pending := f.serveReplica(ctx, c, s)
@@ -240,11 +245,13 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 		}
 		return reply, pending
 	}
+
 	if err := s.openSession(); err != nil {
 		s.errorCode = apierror.Code(err)
 		s.partitions = s.partitions[:0]
 		return s.reply(), nil
 	}
+
 	s.read(c)
 	wait := time.Duration(q.maxWait) * time.Millisecond
 	if s.downloading && f.cfg.RemoteWait != nil {
@@ -253,6 +260,7 @@ func (f *Fetch) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, wi
 	if wait <= 0 || len(s.partitions) == 0 || s.hasEnough() {
 		return s.reply(), nil
 	}
+
 	w := s.awaitRecords(wait)
 	if w == nil {
 		// A partition has changed since it was read.

@@ -59,6 +59,7 @@ func (f *Fetch) serveReplica(ctx context.Context, c *Call, s *fetchState) (wire.
 		}
 		return s.reply(), nil
 	}
+
 	switch q.sessionEpoch {
 	case finalEpoch: // a request without a session
 		if q.sessionID != noSession {
@@ -76,6 +77,7 @@ func (f *Fetch) serveReplica(ctx context.Context, c *Call, s *fetchState) (wire.
 		}
 		s.replicaSession = session
 	}
+
 	x := s.replicaSession
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -83,6 +85,7 @@ func (f *Fetch) serveReplica(ctx context.Context, c *Call, s *fetchState) (wire.
 		return s.failRequest(kerr.FetchSessionIDNotFound), nil
 	}
 	x.requests++
+
 	for _, key := range s.forgotten {
 		if p := x.partitions[key]; p != nil {
 			x.remove(p)
@@ -98,13 +101,16 @@ func (f *Fetch) serveReplica(ctx context.Context, c *Call, s *fetchState) (wire.
 		asked.inRequest, asked.replicaPartition = true, p
 		p.request, p.lastRequest = *asked, x.requests
 	}
+
 	x.addToldStarts(s)
 	x.addChanged(s)
 	s.readForReplica(c)
+
 	wait := time.Duration(q.maxWait) * time.Millisecond
 	if wait <= 0 || s.respondNow || s.recordBytes >= s.minBytes() || len(x.partitions) == 0 || q.sessionEpoch == finalEpoch {
 		return s.reply(), nil
 	}
+
 	w := &replicaFetchWait{state: s, delay: min(wait, s.f.highWatermarkDelay()), done: make(chan struct{})}
 	w.missingBytes.Store(int64(s.minBytes() - s.recordBytes))
 	for i := range s.partitions {
@@ -113,10 +119,12 @@ func (f *Fetch) serveReplica(ctx context.Context, c *Call, s *fetchState) (wire.
 			w.delayed = true
 		}
 	}
+
 	s.releaseRecords()
 	s.f.cfg.Memory.release(s.reservedMemory)
 	s.reservedMemory = 0
 	s.partitions, x.turns.order = s.partitions[:0], x.turns.order[:0]
+
 	x.queueMu.Lock()
 	defer x.queueMu.Unlock()
 	if x.respondUpTo >= q.sessionEpoch {

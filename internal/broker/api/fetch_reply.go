@@ -107,6 +107,7 @@ func (s *fetchState) encode(b []byte, i int) []byte {
 	p, v := &s.partitions[i], s.request.version
 	r := &p.result
 	flexible := v >= 12
+
 	b = fields.AppendInt32(b, p.key.index)
 	b = fields.AppendInt16(b, p.code)
 	b = fields.AppendInt64(b, r.HighWatermark)
@@ -114,6 +115,7 @@ func (s *fetchState) encode(b []byte, i int) []byte {
 	if v >= 5 {
 		b = fields.AppendInt64(b, r.LogStart)
 	}
+
 	switch {
 	case s.isolation() == replica.ReadCommitted && p.code == 0,
 		p.code == kerr.UnknownTopicOrPartition.Code,
@@ -133,6 +135,7 @@ func (s *fetchState) encode(b []byte, i int) []byte {
 	default:
 		b = fields.AppendInt32(b, -1)
 	}
+
 	if v >= 11 {
 		preferred := int32(-1)
 		if r.Nearer != nil {
@@ -140,6 +143,7 @@ func (s *fetchState) encode(b []byte, i int) []byte {
 		}
 		b = fields.AppendInt32(b, preferred)
 	}
+
 	if flexible {
 		b = binary.AppendUvarint(b, uint64(r.Slice.N+1))
 	} else {
@@ -155,9 +159,11 @@ func (s *fetchState) encode(b []byte, i int) []byte {
 			m.Fetched(p.partition.Topic(), r.Slice.N)
 		}
 	}
+
 	if !flexible {
 		return b
 	}
+
 	tags := 0
 	if r.Diverging != nil {
 		tags++
@@ -183,6 +189,7 @@ func (s *fetchState) encode(b []byte, i int) []byte {
 		tags++
 	}
 	b = append(b, byte(tags))
+
 	if r.Diverging != nil {
 		b = append(b, 0, 13)
 		b = fields.AppendInt32(b, r.Diverging.Epoch)

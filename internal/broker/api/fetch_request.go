@@ -52,6 +52,7 @@ type fetchPartition struct {
 func parseFetch(version int16, body []byte, s *fetchState) (fetchRequest, error) {
 	c := newBodyReader(body, version >= 12)
 	q := fetchRequest{version: version, replica: -1, replicaEpoch: -1, sessionEpoch: finalEpoch}
+
 	if version <= 14 {
 		q.replica = c.Int32()
 	}
@@ -62,6 +63,7 @@ func parseFetch(version int16, body []byte, s *fetchState) (fetchRequest, error)
 	if version >= 7 {
 		q.sessionID, q.sessionEpoch = c.Int32(), c.Int32()
 	}
+
 	topicMin := 3
 	if version >= 13 {
 		topicMin = 16
@@ -82,6 +84,7 @@ func parseFetch(version int16, body []byte, s *fetchState) (fetchRequest, error)
 				p.logStart = c.Int64()
 			}
 			p.maxBytes = c.Int32()
+
 			c.tags(func(tag int, content *fields.Reader) {
 				switch tag {
 				case extension.TagFlushed:
@@ -92,6 +95,7 @@ func parseFetch(version int16, body []byte, s *fetchState) (fetchRequest, error)
 					p.cleaned = content.Int64()
 				}
 			})
+
 			q.partitions++
 			if s != nil {
 				p.key = s.partitionKey(topic, id, index)
@@ -100,6 +104,7 @@ func parseFetch(version int16, body []byte, s *fetchState) (fetchRequest, error)
 		}
 		c.tags(nil)
 	}
+
 	if version >= 7 {
 		for topics := c.arrayLength(topicMin - 1); topics > 0 && !c.Bad; topics-- {
 			topic, id := fetchTopic(&c, version)
@@ -113,6 +118,7 @@ func parseFetch(version int16, body []byte, s *fetchState) (fetchRequest, error)
 			c.tags(nil)
 		}
 	}
+
 	if version >= 11 {
 		q.rack = c.requiredString()
 	}
@@ -121,6 +127,7 @@ func parseFetch(version int16, body []byte, s *fetchState) (fetchRequest, error)
 			q.replica, q.replicaEpoch = content.Int32(), content.Int64()
 		}
 	})
+
 	if c.Bad {
 		return q, errMalformed
 	}

@@ -265,10 +265,12 @@ func (c *Sessions) incremental(
 ) (*fetchSession, []fetchPartition, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	s := c.byID[q.sessionID]
 	if s == nil {
 		return nil, nil, kerr.FetchSessionIDNotFound
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.epoch != q.sessionEpoch {
@@ -277,6 +279,7 @@ func (c *Sessions) incremental(
 	if s.usesIDs != (q.version >= 13) {
 		return nil, nil, kerr.FetchSessionTopicIDError
 	}
+
 	for i := range parts {
 		p := s.partitions[parts[i].key]
 		if p == nil {
@@ -291,17 +294,20 @@ func (c *Sessions) incremental(
 			delete(s.partitions, key)
 		}
 	}
+
 	c.partitions += len(s.partitions) - s.size
 	s.size = len(s.partitions)
 	if s.size == 0 {
 		c.removeLocked(s)
 		return nil, parts, nil
 	}
+
 	s.lastUsed = now
 	if !c.fitsLocked(now, 0) {
 		c.removeLocked(s)
 		return nil, nil, kerr.FetchSessionIDNotFound
 	}
+
 	s.epoch = nextEpoch(s.epoch)
 	parts = parts[:0]
 	for p := s.ring.next; p != &s.ring; p = p.next {

@@ -377,6 +377,7 @@ func (g *Groups) delete(ctx context.Context, _ *Call, req *kmsg.DeleteGroupsRequ
 		if !seen.add(id) {
 			continue
 		}
+
 		p, ok := g.partition(id)
 		if !ok {
 			resp.Groups = append(resp.Groups, deleteError(id, kerr.NotCoordinator))
@@ -388,11 +389,13 @@ func (g *Groups) delete(ctx context.Context, _ *Call, req *kmsg.DeleteGroupsRequ
 				continue
 			}
 		}
+
 		if byPartition[p] == nil {
 			order = append(order, p)
 		}
 		byPartition[p] = append(byPartition[p], id)
 	}
+
 	for _, p := range order {
 		ids := byPartition[p]
 		reply, err := g.Shards.Write(ctx, p, func(s *group.Shard, _ time.Time, _ coord.Ticket) coord.Result {

@@ -89,6 +89,7 @@ func (l *LogDirs) describe(ctx context.Context, c *Call, req *kmsg.DescribeLogDi
 			asked[topicPartition{t.Topic, p}] = true
 		}
 	}
+
 	resp := kmsg.NewPtrDescribeLogDirsResponse()
 	index := map[*storage.Dir]int{}
 	for _, d := range l.Hosted.Dirs() {
@@ -106,6 +107,7 @@ func (l *LogDirs) describe(ctx context.Context, c *Call, req *kmsg.DescribeLogDi
 		}
 		resp.Dirs = append(resp.Dirs, rd)
 	}
+
 	if req.Topics != nil && len(asked) == 0 {
 		return resp, cmp.Or(
 			l.addActivity(ctx, c, &req.UnknownTags, &resp.UnknownTags),
@@ -115,10 +117,12 @@ func (l *LogDirs) describe(ctx context.Context, c *Call, req *kmsg.DescribeLogDi
 			l.Links.serve(c, &req.UnknownTags, &resp.UnknownTags),
 		)
 	}
+
 	for _, p := range l.Hosted.All() { // by topic and index
 		if req.Topics != nil && !asked[topicPartition{p.Topic(), p.Index()}] {
 			continue
 		}
+
 		log, future := p.Log(), p.Future()
 		if log == nil {
 			continue

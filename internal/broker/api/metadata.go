@@ -91,6 +91,7 @@ func (m *Metadata) metadata(ctx context.Context, c *Call, req *kmsg.MetadataRequ
 			return invalidMetadata(req), nil
 		}
 	}
+
 	byID := slices.ContainsFunc(req.Topics, func(t kmsg.MetadataRequestTopic) bool { return t.TopicID != [16]byte{} })
 	if byID { // then Kafka ignores names
 		for i := range req.Topics {
@@ -98,17 +99,20 @@ func (m *Metadata) metadata(ctx context.Context, c *Call, req *kmsg.MetadataRequ
 		}
 		req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.MetadataRequestTopic) bool { return t.TopicID == [16]byte{} })
 	}
+
 	all := req.Topics == nil || (c.Version == 0 && len(req.Topics) == 0)
 	refused := m.refuseTopics(c, req)
 	var missing map[string]error
 	if req.AllowAutoTopicCreation || c.Version < 4 {
 		missing = m.createMissing(ctx, c, req)
 	}
+
 	img := m.Images.Image()
 	resp := kmsg.NewPtrMetadataResponse()
 	resp.ClusterID = kmsg.StringPtr(img.ClusterID())
 	resp.ControllerID = -1
 	resp.AuthorizedOperations = c.clusterOperations(req.IncludeClusterAuthorizedOperations)
+
 	for b := range img.Brokers() {
 		if e, ok := b.Endpoint(c.Listener()); ok && !b.Fenced {
 			resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{
@@ -117,6 +121,7 @@ func (m *Metadata) metadata(ctx context.Context, c *Call, req *kmsg.MetadataRequ
 			resp.ControllerID = controllerFor(resp.ControllerID, b.ID, m.NodeID)
 		}
 	}
+
 	v := &metadataView{img: img, call: c, operations: req.IncludeTopicAuthorizedOperations, version: c.Version}
 	if all {
 		resp.Topics = make([]kmsg.MetadataResponseTopic, 0, img.TopicCount())
@@ -127,6 +132,7 @@ func (m *Metadata) metadata(ctx context.Context, c *Call, req *kmsg.MetadataRequ
 		}
 		return resp, nil
 	}
+
 	seen := seenSet[topicRequest]{}
 	for _, q := range req.Topics {
 		// A repeated topic is returned once, as in Kafka.
@@ -366,6 +372,7 @@ func (m *Metadata) describe(_ context.Context, c *Call, req *kmsg.DescribeTopicP
 	if cur := req.Cursor; cur != nil && (cur.Partition < 0 || (!all && !slices.Contains(names, cur.Topic))) {
 		return invalidDescription(req), nil
 	}
+
 	var refused []kmsg.DescribeTopicPartitionsResponseTopic
 	rights := c.rights
 	if all {
@@ -382,17 +389,20 @@ func (m *Metadata) describe(_ context.Context, c *Call, req *kmsg.DescribeTopicP
 		}
 		return true
 	})
+
 	limit := m.DescribeLimit()
 	if l := int(req.ResponsePartitionLimit); l < limit {
 		limit = l
 	}
 	limit = max(limit, 1)
+
 	resp := kmsg.NewPtrDescribeTopicPartitionsResponse()
 	for _, name := range names {
 		first := int32(0)
 		if cur := req.Cursor; cur != nil && cur.Topic == name {
 			first = cur.Partition
 		}
+
 		t := img.Topic(name)
 		if t == nil {
 			if !all {
@@ -404,6 +414,7 @@ func (m *Metadata) describe(_ context.Context, c *Call, req *kmsg.DescribeTopicP
 			resp.NextCursor = cursorAt(name, first)
 			break
 		}
+
 		r, next := v.describeTopic(t, first, limit)
 		resp.Topics = append(resp.Topics, r)
 		limit -= len(r.Partitions)
@@ -412,6 +423,7 @@ func (m *Metadata) describe(_ context.Context, c *Call, req *kmsg.DescribeTopicP
 			break
 		}
 	}
+
 	resp.Topics = append(resp.Topics, refused...)
 	return resp, nil
 }

@@ -100,6 +100,7 @@ func (o *Offsets) list(ctx context.Context, c *Call, req *kmsg.ListOffsetsReques
 			times[topicPartition{t.Topic, p.Partition}]++
 		}
 	}
+
 	iso := replica.ReadAll
 	if req.ReplicaID == consumerReplica {
 		iso = replica.ReadUncommitted
@@ -107,6 +108,7 @@ func (o *Offsets) list(ctx context.Context, c *Call, req *kmsg.ListOffsetsReques
 			iso = replica.ReadCommitted
 		}
 	}
+
 	o.awaitFlushes(ctx, req)
 	ctx, cancel := o.withRemoteWait(ctx, req)
 	defer cancel()
@@ -115,6 +117,7 @@ func (o *Offsets) list(ctx context.Context, c *Call, req *kmsg.ListOffsetsReques
 		slots: make(chan struct{}, maxSearches),
 	}
 	defer l.searches.Wait()
+
 	resp := kmsg.NewPtrListOffsetsResponse()
 	for _, t := range req.Topics {
 		rt := kmsg.NewListOffsetsResponseTopic()
@@ -126,11 +129,13 @@ func (o *Offsets) list(ctx context.Context, c *Call, req *kmsg.ListOffsetsReques
 			if times[key] == 0 {
 				continue // it is in the response already
 			}
+
 			rp := kmsg.NewListOffsetsResponseTopicPartition()
 			rp.Partition = p.Partition
 			rp.Offset, rp.Timestamp, rp.LeaderEpoch = -1, -1, -1
 			rt.Partitions = append(rt.Partitions, rp)
 			answer := &rt.Partitions[len(rt.Partitions)-1]
+
 			if times[key] > 1 {
 				answer.ErrorCode = kerr.InvalidRequest.Code
 				times[key] = 0
@@ -138,6 +143,7 @@ func (o *Offsets) list(ctx context.Context, c *Call, req *kmsg.ListOffsetsReques
 				l.start(ctx, answer, t.Topic, p)
 			}
 		}
+
 		if len(rt.Partitions) > 0 {
 			resp.Topics = append(resp.Topics, rt)
 		}

@@ -41,6 +41,7 @@ func (g *Groups) commitOffsets(ctx context.Context, c *Call, req *kmsg.OffsetCom
 	good := *req
 	good.Topics = nil
 	refused := false // something is unknown, so the coordinator gets only a part
+
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		rt := kmsg.NewOffsetCommitResponseTopic()
@@ -54,6 +55,7 @@ func (g *Groups) commitOffsets(ctx context.Context, c *Call, req *kmsg.OffsetCom
 			t.TopicID = g.Topics.IDOf(t.Topic)
 		}
 		rt.Topic, rt.TopicID = t.Topic, t.TopicID
+
 		gt := *t
 		gt.Partitions = nil
 		for _, p := range t.Partitions {
@@ -69,6 +71,7 @@ func (g *Groups) commitOffsets(ctx context.Context, c *Call, req *kmsg.OffsetCom
 			}
 			rt.Partitions = append(rt.Partitions, rp)
 		}
+
 		if len(gt.Partitions) > 0 {
 			good.Topics = append(good.Topics, gt)
 		}
@@ -78,10 +81,12 @@ func (g *Groups) commitOffsets(ctx context.Context, c *Call, req *kmsg.OffsetCom
 		}
 		refused = refused || unknownTopic || len(gt.Partitions) < len(t.Partitions)
 	}
+
 	if len(good.Topics) == 0 {
 		resp.Topics = mergeTopics(resp.Topics, committedTopic)
 		return resp, nil
 	}
+
 	time.Sleep(g.linger.delay(time.Now(), req.Group, req.MemberID))
 	reply, err := g.write(ctx, req.Group, func(s *group.Shard, now time.Time, _ coord.Ticket) coord.Result {
 		if err := g.Admit.commitRefusal(s, req.Group); err != nil {
@@ -92,6 +97,7 @@ func (g *Groups) commitOffsets(ctx context.Context, c *Call, req *kmsg.OffsetCom
 	if ctx.Err() != nil && err != nil {
 		return nil, ctx.Err()
 	}
+
 	// The coordinator returns the partitions in the order of the request.
 	var codes []int16
 	if err == nil {
@@ -101,6 +107,7 @@ func (g *Groups) commitOffsets(ctx context.Context, c *Call, req *kmsg.OffsetCom
 			}
 		}
 	}
+
 	n := 0
 	for i := range resp.Topics {
 		for j := range resp.Topics[i].Partitions {
@@ -114,6 +121,7 @@ func (g *Groups) commitOffsets(ctx context.Context, c *Call, req *kmsg.OffsetCom
 			}
 		}
 	}
+
 	if refused {
 		resp.Topics = mergeTopics(resp.Topics, committedTopic)
 	}
@@ -213,6 +221,7 @@ func (g *Groups) fetchGroup(
 			refuseUnstable(s, &rg)
 		}
 	}
+
 	var err error
 	if stable {
 		_, err = g.write(ctx, req.Group, func(s *group.Shard, _ time.Time, _ coord.Ticket) coord.Result {
@@ -239,6 +248,7 @@ func (g *Groups) fetchGroup(
 			err = coord.ClientError(refused)
 		}
 	}
+
 	if err != nil {
 		return kmsg.OffsetFetchResponseGroup{}, err
 	}
@@ -334,6 +344,7 @@ func (g *Groups) deleteOffsets(ctx context.Context, _ *Call, req *kmsg.OffsetDel
 	if req.Group == "" {
 		return nil, kerr.InvalidGroupID
 	}
+
 	resp := kmsg.NewPtrOffsetDeleteResponse()
 	good := *req
 	good.Topics = nil
@@ -342,6 +353,7 @@ func (g *Groups) deleteOffsets(ctx context.Context, _ *Call, req *kmsg.OffsetDel
 		rt.Topic = t.Topic
 		gt := t
 		gt.Partitions = nil
+
 		for _, p := range t.Partitions {
 			if g.Topics.HasPartition(t.Topic, p.Partition) {
 				gt.Partitions = append(gt.Partitions, p)
@@ -351,6 +363,7 @@ func (g *Groups) deleteOffsets(ctx context.Context, _ *Call, req *kmsg.OffsetDel
 			rp.Partition, rp.ErrorCode = p.Partition, kerr.UnknownTopicOrPartition.Code
 			rt.Partitions = append(rt.Partitions, rp)
 		}
+
 		if len(gt.Partitions) > 0 {
 			good.Topics = append(good.Topics, gt)
 		}
@@ -358,12 +371,14 @@ func (g *Groups) deleteOffsets(ctx context.Context, _ *Call, req *kmsg.OffsetDel
 			resp.Topics = append(resp.Topics, rt)
 		}
 	}
+
 	reply, err := g.write(ctx, req.Group, func(s *group.Shard, _ time.Time, _ coord.Ticket) coord.Result {
 		return s.DeleteOffsets(&good)
 	})
 	if err != nil {
 		return nil, err
 	}
+
 	refused := len(resp.Topics) > 0
 	resp.Topics = append(resp.Topics, reply.(*kmsg.OffsetDeleteResponse).Topics...)
 	if refused {

@@ -39,6 +39,7 @@ func (g *Groups) commitInTxn(ctx context.Context, c *Call, req *kmsg.TxnOffsetCo
 	if c.Version < 3 {
 		req.Generation, req.MemberID, req.InstanceID = -1, "", nil
 	}
+
 	resp := kmsg.NewPtrTxnOffsetCommitResponse()
 	good := *req
 	good.Topics = nil
@@ -51,6 +52,7 @@ func (g *Groups) commitInTxn(ctx context.Context, c *Call, req *kmsg.TxnOffsetCo
 			t.TopicID = g.Topics.IDOf(t.Topic)
 		}
 		rt.Topic, rt.TopicID = t.Topic, t.TopicID
+
 		gt := t
 		gt.Partitions = nil
 		for _, p := range t.Partitions {
@@ -66,6 +68,7 @@ func (g *Groups) commitInTxn(ctx context.Context, c *Call, req *kmsg.TxnOffsetCo
 			}
 			rt.Partitions = append(rt.Partitions, rp)
 		}
+
 		if len(gt.Partitions) > 0 {
 			good.Topics = append(good.Topics, gt)
 		}
@@ -75,14 +78,17 @@ func (g *Groups) commitInTxn(ctx context.Context, c *Call, req *kmsg.TxnOffsetCo
 		}
 		refused = refused || unknownTopic || len(gt.Partitions) < len(t.Partitions)
 	}
+
 	if len(good.Topics) == 0 {
 		resp.Topics = mergeTopics(resp.Topics, txnCommittedTopic)
 		return resp, nil
 	}
+
 	reply, err := g.writeInTxn(ctx, c, &good)
 	if ctx.Err() != nil && err != nil {
 		return nil, ctx.Err()
 	}
+
 	// The coordinator returns the partitions in the order of the request.
 	var codes []int16
 	if err == nil {
@@ -94,6 +100,7 @@ func (g *Groups) commitInTxn(ctx context.Context, c *Call, req *kmsg.TxnOffsetCo
 	} else if c.Version < 2 && errors.Is(err, kerr.CoordinatorLoadInProgress) {
 		err = kerr.CoordinatorNotAvailable // clients of that time fail on the former
 	}
+
 	n := 0
 	for i := range resp.Topics {
 		for j := range resp.Topics[i].Partitions {
@@ -107,6 +114,7 @@ func (g *Groups) commitInTxn(ctx context.Context, c *Call, req *kmsg.TxnOffsetCo
 			}
 		}
 	}
+
 	if refused {
 		resp.Topics = mergeTopics(resp.Topics, txnCommittedTopic)
 	}

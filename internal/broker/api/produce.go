@@ -102,10 +102,12 @@ func (p *Produce) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, 
 	if err != nil {
 		return wire.Reply{None: true, Close: true, Why: "Produce: " + err.Error()}, nil
 	}
+
 	need := int64(q.partitions) * elementBytes
 	if !p.cfg.Memory.fits(need) || q.partitions > maxElements {
 		return wire.Reply{None: true, Close: true, Why: "Produce: too many partitions"}, nil
 	}
+
 	c.watch.pause()
 	if need > uncountedClaim {
 		c.startDeferred() // Earlier requests of the connection may hold the memory that this one waits for.
@@ -115,12 +117,14 @@ func (p *Produce) serve(ctx context.Context, c *Call, body []byte) (wire.Reply, 
 	if err != nil {
 		return wire.Reply{None: true, Close: true}, nil
 	}
+
 	s := p.newState(c)
 	s.reservedMemory = held
 	waits := s.appendAll(ctx, c, &q)
 	if l := p.cfg.Quotas; l != nil && (l.Produce.Enabled() || l.Request.Enabled()) {
 		s.throttle = max(s.throttle, throttleMillis(l.throttleProduce(c, q.acks)))
 	}
+
 	if s.noMemory != nil {
 		return s.lastReply(waits, q.acks), nil
 	}
@@ -166,6 +170,7 @@ func (s *produceState) lastReply(waits bool, acks int16) wire.Reply {
 func (s *produceState) appendAll(ctx context.Context, c *Call, q *produceRequest) bool {
 	o := replica.AppendOptions{ExpectedEpoch: replica.NoEpoch, NoZstd: q.version < 7}
 	o.CallerCommits = q.acks == -1 && c.Conn != nil
+
 	var refusal error
 	badAcks := q.acks < -1 || q.acks > 1
 	switch {
@@ -177,16 +182,19 @@ func (s *produceState) appendAll(ctx context.Context, c *Call, q *produceRequest
 		c.watch.resume()
 		o.Unguarded = s.p.cfg.Admission != nil && !s.p.cfg.Admission.Enabled()
 	}
+
 	waits := false
 	t := q.topics
 	for topics := t.arrayLength(1); topics > 0; topics-- {
 		name, id := produceTopic(&t, q.version)
 		forbidden := s.forbidden(c, name, id)
 		first := len(s.results)
+
 		for n := t.arrayLength(1); n > 0; n-- {
 			index := t.Int32()
 			records := t.nullableBytes()
 			t.tags(nil)
+
 			s.results = append(s.results, producePartitionResult{index: index, leader: -1})
 			r := &s.results[len(s.results)-1]
 			r.result = replica.Result{BaseOffset: -1, LogAppendTime: -1, LogStart: -1}
@@ -198,6 +206,7 @@ func (s *produceState) appendAll(ctx context.Context, c *Call, q *produceRequest
 				s.fail(c, r, forbidden)
 				continue
 			}
+
 			var part Partition
 			var err error
 			if q.version >= 13 {
@@ -205,6 +214,7 @@ func (s *produceState) appendAll(ctx context.Context, c *Call, q *produceRequest
 			} else {
 				part, err = s.p.cfg.Partitions.Get(name, index)
 			}
+
 			if i := len(s.results) - 1; i < len(s.guards) && err == nil {
 				o.Guard, err = s.guards[i].guard, s.guards[i].err
 			}
@@ -217,10 +227,12 @@ func (s *produceState) appendAll(ctx context.Context, c *Call, q *produceRequest
 			if err == nil {
 				err = s.noMemory
 			}
+
 			if err == nil {
 				waits = s.appendPartition(c, part, r, records, q.acks, o) || waits
 				continue
 			}
+
 			s.fail(c, r, err)
 			if r.code == kerr.NotLeaderForPartition.Code && q.version >= 10 {
 				topic := string(name)
@@ -231,6 +243,7 @@ func (s *produceState) appendAll(ctx context.Context, c *Call, q *produceRequest
 			}
 		}
 		t.tags(nil)
+
 		if len(s.results) == first {
 			continue // as in Kafka, a topic without partitions is not in the response
 		}
@@ -271,6 +284,7 @@ func (s *produceState) appendPartition(
 	} else {
 		done, err = part.Append(records, acks, o)
 	}
+
 	m := s.p.cfg.Metrics
 	if err != nil {
 		s.fail(c, r, err)
@@ -285,6 +299,7 @@ func (s *produceState) appendPartition(
 		}
 		return false
 	}
+
 	if m != nil && len(records) >= 61 {
 		count := fields.Reader{B: records[57:61]}
 		m.Produced(topic, len(records), int(count.Int32()))
@@ -293,6 +308,7 @@ func (s *produceState) appendPartition(
 		producer := int64(binary.BigEndian.Uint64(records[43:]))
 		c.Conn.NoteWrite(wire.Write{Topic: topic, ClientID: c.ClientID, Producer: producer, At: c.Received})
 	}
+
 	r.result = done
 	if acks == -1 {
 		r.partition = part

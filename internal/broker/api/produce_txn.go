@@ -38,12 +38,14 @@ func (s *produceState) verifyTransactions(ctx context.Context, c *Call, q *produ
 	if a == nil || !a.needsVerification(g) {
 		return s.checkTransactionalBatches(c, q, nil)
 	}
+
 	var asked []txnStart
 	err := s.checkTransactionalBatches(c, q, func(i int, part Partition, index int32, v batch.View) {
 		guard, err := beginTxn(part, v, g)
 		if guard == 0 && err == nil {
 			return
 		}
+
 		if s.guards == nil {
 			s.guards = make([]txnGuard, q.partitions)
 		}
@@ -55,6 +57,7 @@ func (s *produceState) verifyTransactions(ctx context.Context, c *Call, q *produ
 	if err != nil {
 		return err
 	}
+
 	// The coordinator may have waited for the end of the previous transaction, whose marker
 	// makes the guard invalid. Then it is asked again, and answers at once.
 	for try := 0; len(asked) > 0 && try < maxVerifications; try++ {
@@ -64,6 +67,7 @@ func (s *produceState) verifyTransactions(ctx context.Context, c *Call, q *produ
 			ps[i] = b.at
 		}
 		p := coord.Producer{ID: asked[0].v.ProducerID(), Epoch: asked[0].v.ProducerEpoch()}
+
 		var again []txnStart
 		for i, err := range a.Admit(ctx, string(q.transactionalID), p, ps, g) {
 			b := asked[i]
@@ -72,6 +76,7 @@ func (s *produceState) verifyTransactions(ctx context.Context, c *Call, q *produ
 			if err != nil {
 				continue
 			}
+
 			guard, err := beginTxn(b.part, b.v, g)
 			switch lost := guard != 0 && guard != first.guard; {
 			case err != nil:
@@ -106,6 +111,7 @@ func (s *produceState) checkTransactionalBatches(
 	first := coord.Producer{ID: batch.NoProducerID}
 	t, i := q.topics, -1
 	var err error
+
 	for topics := t.arrayLength(1); topics > 0; topics-- {
 		name, id := produceTopic(&t, q.version)
 		forbidden := s.forbidden(c, name, id)
@@ -113,9 +119,11 @@ func (s *produceState) checkTransactionalBatches(
 			index, v := t.Int32(), batch.View(t.nullableBytes())
 			t.tags(nil)
 			i++
+
 			if len(v) < batch.HeaderSize || !v.Attributes().Transactional() || !v.HasProducerID() {
 				continue
 			}
+
 			p := coord.Producer{ID: v.ProducerID(), Epoch: v.ProducerEpoch()}
 			if first.ID == batch.NoProducerID {
 				first = p
@@ -126,6 +134,7 @@ func (s *produceState) checkTransactionalBatches(
 			if fn == nil || err != nil || forbidden != nil {
 				continue
 			}
+
 			var part Partition
 			var missing error
 			if q.version >= 13 {

@@ -48,6 +48,7 @@ func (r *Records) delete(ctx context.Context, _ *Call, req *kmsg.DeleteRecordsRe
 	resp := kmsg.NewPtrDeleteRecordsResponse()
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(max(0, req.TimeoutMillis))*time.Millisecond)
 	defer cancel()
+
 	// As in Kafka, the last offset counts if a partition is repeated.
 	offsets := map[topicPartition]int64{}
 	for _, t := range req.Topics {
@@ -55,6 +56,7 @@ func (r *Records) delete(ctx context.Context, _ *Call, req *kmsg.DeleteRecordsRe
 			offsets[topicPartition{t.Topic, p.Partition}] = p.Offset
 		}
 	}
+
 	at := map[string]int{} // index in resp.Topics
 	var pending []deletion
 	for _, t := range req.Topics {
@@ -65,6 +67,7 @@ func (r *Records) delete(ctx context.Context, _ *Call, req *kmsg.DeleteRecordsRe
 				continue
 			}
 			delete(offsets, key)
+
 			i, known := at[t.Topic]
 			if !known {
 				i = len(resp.Topics)
@@ -73,6 +76,7 @@ func (r *Records) delete(ctx context.Context, _ *Call, req *kmsg.DeleteRecordsRe
 				rt.Topic = t.Topic
 				resp.Topics = append(resp.Topics, rt)
 			}
+
 			rp := kmsg.NewDeleteRecordsResponseTopicPartition()
 			rp.Partition = p.Partition
 			partition, err := r.one(ctx, t.Topic, p.Partition, offset)
@@ -86,6 +90,7 @@ func (r *Records) delete(ctx context.Context, _ *Call, req *kmsg.DeleteRecordsRe
 			resp.Topics[i].Partitions = append(resp.Topics[i].Partitions, rp)
 		}
 	}
+
 	// All starts are raised before the first wait, so that followers take them with one fetch.
 	for _, d := range pending {
 		low, err := d.partition.AwaitLowWatermark(ctx, d.offset)

@@ -180,6 +180,7 @@ func (p *layoutParser) parse(end byte) ([]field, error) {
 			}
 			return out, nil
 		}
+
 		f := field{to: 1<<15 - 1, tag: -1}
 		if i := strings.IndexByte(p.rest, ':'); i > 0 && !strings.ContainsAny(p.rest[:i], " []{}()") {
 			if err := f.qualify(p.rest[:i]); err != nil {
@@ -190,10 +191,12 @@ func (p *layoutParser) parse(end byte) ([]field, error) {
 		if p.rest != "" && p.rest[0] == '?' {
 			f.nullable, p.rest = true, p.rest[1:]
 		}
+
 		if p.rest == "" {
 			return nil, fmt.Errorf("want a type")
 		}
 		f.kind, p.rest = p.rest[0], p.rest[1:]
+
 		var err error
 		switch f.kind {
 		case '1', '2', '4', '8', 'u', 's', 'y':

@@ -58,6 +58,7 @@ func parseShareRequest(fetch bool, version int16, body []byte) (shareRequest, er
 		}
 		q.renewal = r.Byte() != 0
 	}
+
 	q.acks = map[delivery.PartitionID][]inflight.Ack{}
 	acks := 0
 	var ok bool
@@ -74,12 +75,14 @@ func parseShareRequest(fetch bool, version int16, body []byte) (shareRequest, er
 		r.tags(nil)
 		return true
 	})
+
 	if ok && fetch {
 		q.forgotten, ok = readSharePartitions(&r, func(delivery.PartitionID) bool { return true })
 	}
 	if !ok {
 		return q, errShareRequestSize
 	}
+
 	r.tags(nil)
 	if r.Bad {
 		return q, errMalformed

@@ -227,9 +227,11 @@ func (t *Telemetry) client(ctx context.Context, c *Call, id [16]byte, now time.T
 		t.recent.MoveToFront(old.at)
 		return old
 	}
+
 	if old != nil {
 		t.drop(old)
 	}
+
 	cl := &telemetryClient{id: id, from: subs, interval: telemetryInterval, lastActive: now}
 	attributes := telemetryAttributes(c, id)
 	wanted := map[string]bool{}
@@ -248,11 +250,13 @@ func (t *Telemetry) client(ctx context.Context, c *Call, id [16]byte, now time.T
 		cl.metrics = []string{"*"}
 	}
 	cl.subscription = subscriptionID(cl)
+
 	if t.clients == nil {
 		t.clients = map[[16]byte]*telemetryClient{}
 	}
 	t.clients[id] = cl
 	cl.at = t.recent.PushFront(cl)
+
 	// A client that reconnects starts with new state, and need not wait for its interval.
 	cl.stop = context.AfterFunc(ctx, func() {
 		t.mu.Lock()

@@ -120,6 +120,7 @@ func (a *Admission) askNode(ctx context.Context, node int32, id string, p coord.
 		last.Partitions = append(last.Partitions, x.Partition)
 	}
 	req.Transactions = append(req.Transactions, t)
+
 	resp, err := a.Ask(ctx, node, req)
 	switch {
 	case err != nil:
@@ -129,6 +130,7 @@ func (a *Admission) askNode(ctx context.Context, node int32, id string, p coord.
 	case resp.ErrorCode != 0:
 		return repeatError(len(ps), apierror.FromAnswer(resp.ErrorCode, nil))
 	}
+
 	// Partitions that are missing in the response were not verified.
 	codes := map[txn.Partition]int16{}
 	for _, rt := range resp.Transactions {
@@ -138,6 +140,7 @@ func (a *Admission) askNode(ctx context.Context, node int32, id string, p coord.
 			}
 		}
 	}
+
 	errs := make([]error, len(ps))
 	for i, x := range ps {
 		if code, ok := codes[x]; ok {

@@ -125,6 +125,7 @@ func (x *Txns) list(ctx context.Context, _ *Call, req *kmsg.ListTransactionsRequ
 	if reportLoadProblems(&req.UnknownTags, &resp.UnknownTags, internaltopic.Transactions, x.Shards.LoadProblems) {
 		return resp, nil
 	}
+
 	var states []txn.State
 	for _, name := range req.StateFilters {
 		if s, ok := txn.ParseState(name); ok {
@@ -133,6 +134,7 @@ func (x *Txns) list(ctx context.Context, _ *Call, req *kmsg.ListTransactionsRequ
 			resp.UnknownStateFilters = append(resp.UnknownStateFilters, name)
 		}
 	}
+
 	var pattern *regexp.Regexp
 	if p := req.TransactionalIDPattern; p != nil && *p != "" {
 		var err error
@@ -140,6 +142,7 @@ func (x *Txns) list(ctx context.Context, _ *Call, req *kmsg.ListTransactionsRequ
 			return nil, kerr.InvalidRegularExpression
 		}
 	}
+
 	now := time.Now().UnixMilli()
 	var found []kmsg.ListTransactionsResponseTransactionState
 	read := uint64(0)
@@ -153,6 +156,7 @@ func (x *Txns) list(ctx context.Context, _ *Call, req *kmsg.ListTransactionsRequ
 				pattern != nil && !pattern.MatchString(t.ID):
 				return
 			}
+
 			r := kmsg.NewListTransactionsResponseTransactionState()
 			r.TransactionalID = t.ID
 			r.ProducerID = t.Producer
@@ -163,6 +167,7 @@ func (x *Txns) list(ctx context.Context, _ *Call, req *kmsg.ListTransactionsRequ
 	if err != nil {
 		return nil, coord.ClientError(err)
 	}
+
 	resp.TransactionStates = found
 	if extension.Has(&req.UnknownTags, extension.TagPartitionsRead) {
 		resp.UnknownTags.Set(extension.TagPartitionsRead, binary.AppendUvarint(nil, read))

@@ -66,6 +66,7 @@ func (a *API) apiVersions(_ context.Context, c *Call, body []byte) (wire.Reply, 
 		c.Version = 0
 		return a.encode(c, resp), nil
 	}
+
 	if c.Version >= 3 {
 		// kmsg would allocate memory for unknown tagged fields.
 		q := newBodyReader(body, true)
@@ -79,6 +80,7 @@ func (a *API) apiVersions(_ context.Context, c *Call, body []byte) (wire.Reply, 
 		if q.Bad {
 			return wire.Reply{None: true, Close: true, Why: "ApiVersions: " + errMalformed.Error()}, nil
 		}
+
 		if !softwareName(name) || !softwareName(version) || (cluster == nil) != (node == -1) {
 			resp.ErrorCode = kerr.InvalidRequest.Code
 			return a.encode(c, resp), nil
@@ -87,10 +89,12 @@ func (a *API) apiVersions(_ context.Context, c *Call, body []byte) (wire.Reply, 
 			resp.ErrorCode = kerr.RebootstrapRequired.Code
 			return a.encode(c, resp), nil
 		}
+
 		if c.Conn != nil {
 			c.Conn.SetSoftware(wire.Software{Name: string(name), Version: string(version)})
 		}
 	}
+
 	for key, r := range a.routes {
 		if r == nil || r.access.Listeners&c.listenerKinds == 0 || r.access.Listeners&ClientListener == 0 {
 			// not served on this listener, or not for clients
@@ -102,6 +106,7 @@ func (a *API) apiVersions(_ context.Context, c *Call, body []byte) (wire.Reply, 
 		resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{
 			ApiKey: int16(key), MinVersion: r.AdvertiseMin, MaxVersion: r.Max})
 	}
+
 	if a.cfg.Features != nil {
 		for _, f := range a.cfg.Features.Supported() {
 			if f.Min == 0 && c.Version < 4 {
@@ -111,6 +116,7 @@ func (a *API) apiVersions(_ context.Context, c *Call, body []byte) (wire.Reply, 
 			s.Name, s.MinVersion, s.MaxVersion = f.Name, f.Min, f.Max
 			resp.SupportedFeatures = append(resp.SupportedFeatures, s)
 		}
+
 		levels, epoch := a.cfg.Features.Finalized()
 		resp.FinalizedFeaturesEpoch = epoch
 		for _, l := range levels {
@@ -122,6 +128,7 @@ func (a *API) apiVersions(_ context.Context, c *Call, body []byte) (wire.Reply, 
 			resp.FinalizedFeatures = append(resp.FinalizedFeatures, f)
 		}
 	}
+
 	return a.encode(c, resp), nil
 }
 

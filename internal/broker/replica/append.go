@@ -50,6 +50,7 @@ func (p *Partition) check(records []byte, o AppendOptions) (batch.View, error) {
 			return nil, &Error{kerr.InvalidRecord, errors.New("more than one batch in the request")}
 		}
 	}
+
 	c := p.config.Load()
 	attr := v.Attributes()
 	switch {
@@ -61,12 +62,14 @@ func (p *Partition) check(records []byte, o AppendOptions) (batch.View, error) {
 	if o.Origin != FromClient {
 		return v, nil // built by this node
 	}
+
 	if err := v.CheckCRC(); err != nil {
 		return nil, refuse(err)
 	}
 	if v.BaseOffset() != 0 {
 		return nil, &Error{kerr.InvalidRecord, fmt.Errorf("base offset %d, must be 0", v.BaseOffset())}
 	}
+
 	rules := c.Rules
 	rules.Now = p.table.config.Now().UnixMilli()
 	if !rules.Compacted && rules.MaxInflated == 0 {
@@ -113,6 +116,7 @@ func (p *Partition) BeginTxn(producerID int64, epoch int16, first int32, version
 func (p *Partition) append(v batch.View, acks int16, o AppendOptions) (Result, error) {
 	p.roleMu.RLock()
 	defer p.roleMu.RUnlock()
+
 	r := p.role.Load()
 	refusal := p.writeRefusal()
 	switch {
@@ -131,12 +135,14 @@ func (p *Partition) append(v batch.View, acks int16, o AppendOptions) (Result, e
 	case o.Origin == FromClient && v.HasProducerID() && !p.producersKnown():
 		return Result{}, errProducersUnknown
 	}
+
 	log := p.log.Load()
 	if o.Origin == FromClient {
 		if err := p.checkFirstSequence(log, v); err != nil {
 			return Result{}, err
 		}
 	}
+
 	a := storage.Append{LeaderEpoch: r.epoch, Origin: storage.Client, TxnVersion: o.TxnVersion, Guarded: !o.Unguarded, Guard: o.Guard}
 	if o.Origin == FromCoordinator {
 		a.Origin = storage.Coordinator
@@ -144,6 +150,7 @@ func (p *Partition) append(v batch.View, acks int16, o AppendOptions) (Result, e
 	a.CallerCommits = o.CallerCommits && log.Dir().CallersCommit()
 	a.AwaitsCommit = acks == -1
 	a.Verified = o.Origin == FromClient
+
 	n := len(v)
 	stamp := v.MaxTimestamp()
 	stamped := v.Attributes().LogAppendTime()
@@ -156,9 +163,11 @@ func (p *Partition) append(v batch.View, acks int16, o AppendOptions) (Result, e
 		p.failed(err)
 		return Result{}, translate(err)
 	}
+
 	if !done.Duplicate {
 		p.wrote(log.End(), log.Flushed(), n, p.now())
 	}
+
 	res := Result{
 		BaseOffset: done.First, LastOffset: done.Last, LogAppendTime: batch.NoTimestamp,
 		LogStart: p.startOf(log), LeaderEpoch: r.epoch, Duplicate: done.Duplicate,

@@ -94,10 +94,12 @@ func (m *attempt) next(ctx context.Context, at int64, h storage.Hole, add func(b
 			silent = append(silent, id)
 		}
 	}
+
 	next, storeSilent, err := m.fromStore(ctx, at, h, add)
 	if err != nil || next > at {
 		return next, err
 	}
+
 	if s := m.p.membership.Load(); s != nil {
 		silent = stillWanted(silent, s.removing, m.waited)
 	}
@@ -115,6 +117,7 @@ func (m *attempt) next(ctx context.Context, at int64, h storage.Hole, add func(b
 	if required := m.p.table.repairs.events.Required; required != nil && required(m.p.topic) {
 		return at, nil
 	}
+
 	// All offsets of a placeholder must have one leader epoch.
 	epoch := m.log.EpochAt(at)
 	if _, end := m.log.EpochEnd(epoch); epoch >= 0 && end > at {
@@ -191,6 +194,7 @@ func (m *attempt) checkAnswer(x *FetchedPartition, id int32, at int64, h storage
 	if len(x.Records) == 0 {
 		return answered{none: missingUpTo(x, at, h.Next)}, nil
 	}
+
 	from := at
 	for b := x.Records; at < h.Next; {
 		v, rest := intactBatch(b)
@@ -198,6 +202,7 @@ func (m *attempt) checkAnswer(x *FetchedPartition, id int32, at int64, h storage
 			break // the end, or damaged in transit
 		}
 		b = rest
+
 		if base := v.BaseOffset(); base > at {
 			if m.leads && !m.compact {
 				if at == from {
@@ -211,6 +216,7 @@ func (m *attempt) checkAnswer(x *FetchedPartition, id int32, at int64, h storage
 				break
 			}
 		}
+
 		lost := storage.IsPlaceholder(v)
 		switch {
 		case v.BaseOffset() != at || v.NextOffset() > h.Next || !m.fits(v.LeaderEpoch(), id, at, h):
@@ -222,6 +228,7 @@ func (m *attempt) checkAnswer(x *FetchedPartition, id int32, at int64, h storage
 		case lost: // the leader has found that no replica has them
 			m.lost = append(m.lost, storage.LostRecords{First: at, Next: v.NextOffset()})
 		}
+
 		if err := add(v); err != nil {
 			return answered{}, fmt.Errorf("put offsets %d to %d in their place: %w", at, v.LastOffset(), err)
 		}

@@ -453,6 +453,7 @@ func (f *fetcher) apply(x *followed, part *FetchedPartition, now time.Time) {
 	err := kerr.ErrorForCode(part.Code)
 	// A leader whose log is damaged at that offset has compared the logs.
 	x.diverges = part.Diverging != nil || (err != nil && !errors.Is(err, kerr.CorruptMessage))
+
 	switch {
 	case errors.Is(err, kerr.OffsetOutOfRange) && part.Start >= 0 && part.End >= part.Start:
 		end := p.LogEnd()
@@ -492,6 +493,7 @@ func (f *fetcher) apply(x *followed, part *FetchedPartition, now time.Time) {
 			}
 		}
 	}
+
 	switch {
 	case err == nil:
 		x.failures = 0

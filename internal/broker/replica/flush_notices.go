@@ -73,12 +73,14 @@ func (f *fetcher) sendNotices() {
 	var ps, told []*Partition
 	var n FlushNotice
 	failures := 0
+
 	for {
 		select {
 		case <-f.wakeNotices:
 		case <-ctx.Done():
 			return
 		}
+
 		f.mu.Lock()
 		ps = append(ps[:0], f.flushed...)
 		clear(f.flushed)
@@ -88,6 +90,7 @@ func (f *fetcher) sendNotices() {
 			n.Session, n.SessionEpoch, f.release = f.parked[0], f.parked[1], false
 		}
 		f.mu.Unlock()
+
 		n.BrokerEpoch = f.set.brokerEpoch()
 		slices.SortFunc(ps, func(a, b *Partition) int { return bytesCompare(&a.id, &b.id) })
 		told = told[:0]
@@ -99,6 +102,7 @@ func (f *fetcher) sendNotices() {
 		if n.Session == 0 && len(n.Flushed) == 0 {
 			continue
 		}
+
 		left, err := f.src.Notify(ctx, &n)
 		for i, p := range told {
 			if err != nil || slices.Contains(left, i) {
@@ -109,6 +113,7 @@ func (f *fetcher) sendNotices() {
 			failures = 0
 			continue
 		}
+
 		failures++
 		select {
 		case <-time.After(f.backOff(failures) / 4):

@@ -157,16 +157,19 @@ func (p *Partition) appendFromLeader(epoch int32, part *FetchedPartition, views 
 	records, leaderStart := part.Records, part.Start
 	p.roleMu.RLock()
 	defer p.roleMu.RUnlock()
+
 	r := p.role.Load()
 	log := p.log.Load()
 	if !r.follows || r.epoch != epoch || log == nil {
 		return errNotFollowing
 	}
+
 	if len(records) > 0 {
 		if err := p.appendFetched(log, epoch, part, views); err != nil {
 			return err
 		}
 	}
+
 	p.mu.Lock()
 	f := p.follower
 	if f == nil {
@@ -178,16 +181,19 @@ func (p *Partition) appendFromLeader(epoch int32, part *FetchedPartition, views 
 		p.unseenBytes += len(records)
 		p.end = end
 	}
+
 	// Each of the two may raise the high watermark: the leader's may have been known
 	// before the records below it were written here.
 	wrote, heard := f.Wrote(end, log.Flushed()), f.Heard(part.HighWatermark)
 	p.applyFollowerEffects(partition.Effects{HW: heard.HW, Wake: wrote.Wake || heard.Wake})
 	p.lag.Store(f.Lag())
+
 	starts := leaderStart > log.Start() && leaderStart <= end
 	if starts {
 		p.applyFollowerEffects(f.Started(leaderStart))
 	}
 	p.mu.Unlock()
+
 	var err error
 	switch {
 	case starts:
@@ -209,8 +215,10 @@ func (p *Partition) appendFetched(log *storage.Log, epoch int32, part *FetchedPa
 	if limit <= 0 {
 		limit = 1 << 30
 	}
+
 	vs := (*views)[:0]
 	defer func() { clear(vs[:cap(vs)]); *views = vs[:0] }()
+
 	var size int64
 	end := log.End()
 	for len(records) > 0 {
@@ -225,6 +233,7 @@ func (p *Partition) appendFetched(log *storage.Log, epoch int32, part *FetchedPa
 			return fmt.Errorf("%w: from offset %d: %w", errBadBatch, end, err)
 		}
 		records = rest
+
 		if v.NextOffset() <= end {
 			continue // it lies before the requested offset
 		}
@@ -234,6 +243,7 @@ func (p *Partition) appendFetched(log *storage.Log, epoch int32, part *FetchedPa
 		if v.BaseOffset() < end || v.LeaderEpoch() > epoch {
 			return fmt.Errorf("%w: offsets %d to %d of epoch %d, at log end %d in epoch %d", errBadBatch, v.BaseOffset(), v.LastOffset(), v.LeaderEpoch(), end, epoch)
 		}
+
 		if size > 0 && size+int64(len(v)) > limit {
 			if err := p.appendChecked(log, vs, part); err != nil {
 				return err
@@ -244,6 +254,7 @@ func (p *Partition) appendFetched(log *storage.Log, epoch int32, part *FetchedPa
 		size += int64(len(v))
 		end = v.NextOffset()
 	}
+
 	if len(vs) == 0 {
 		return nil
 	}

@@ -111,6 +111,7 @@ func (l *layout) newest(n storage.Name, id meta.UUID, at []*storage.Dir) *storag
 	if len(own) == 0 {
 		return at[0] // it belongs to another topic or cannot be read, which opening it reports
 	}
+
 	own = l.setAsideOutdated(n, id, own)
 	var best *storage.Dir
 	most := int64(-1)
@@ -123,6 +124,7 @@ func (l *layout) newest(n storage.Name, id meta.UUID, at []*storage.Dir) *storag
 			best, most = d, moves
 		}
 	}
+
 	for _, d := range append(own, nameless...) {
 		if d == best {
 			continue

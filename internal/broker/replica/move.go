@@ -318,6 +318,7 @@ func (m *movers) swap(v *move, buf *[]byte) error {
 	p, t := v.p, m.table
 	p.lockRole()
 	defer p.roleMu.Unlock()
+
 	for n := 1; n > 0; {
 		var err error
 		if n, err = v.copy(buf); err != nil {
@@ -327,6 +328,7 @@ func (m *movers) swap(v *move, buf *[]byte) error {
 	if err := v.future.Flush(true); err != nil {
 		return err
 	}
+
 	p.mu.Lock()
 	gone := p.closed || p.offline
 	p.mu.Unlock()
@@ -336,6 +338,7 @@ func (m *movers) swap(v *move, buf *[]byte) error {
 	if err := v.future.Promote(v.from); err != nil {
 		return err
 	}
+
 	t.mu.Lock()
 	delete(t.byLog, v.from)
 	t.byLog[v.future] = p
@@ -345,6 +348,7 @@ func (m *movers) swap(v *move, buf *[]byte) error {
 	p.future.Store(nil)
 	v.future.Configure(p.config.Load().Log) // after Store, so that a changed configuration reaches one of the two
 	v.moved = true
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	v.future.SetHighWatermark(p.hw.Load())
@@ -508,6 +512,7 @@ func (v *move) truncateToMatch() error {
 		if epoch == last && end >= f.End() {
 			break
 		}
+
 		if epoch < 0 {
 			end = 0
 		} else if epoch < last {
@@ -521,6 +526,7 @@ func (v *move) truncateToMatch() error {
 			return err
 		}
 	}
+
 	start := log.Start()
 	if f.End() < start || f.End() > log.End() {
 		// The first batch may begin below the log start.
@@ -534,11 +540,13 @@ func (v *move) truncateToMatch() error {
 		if s.N > 0 {
 			start = min(start, s.First)
 		}
+
 		if log.Config().Tiered {
 			return f.RestartAt(start, log.ProducerSnapshot(start))
 		}
 		return f.TruncateFully(start)
 	}
+
 	if start > f.Start() && start <= f.End() {
 		return f.IncrementStart(start)
 	}

@@ -74,6 +74,7 @@ func (p *Partition) offsetAt(ctx context.Context, timestamp int64, iso Isolation
 	if err != nil {
 		return nothingFound, err
 	}
+
 	// Until the high watermark has passed the start of its epoch a new leader
 	// may know an older one than its predecessor told clients.
 	var late error
@@ -81,6 +82,7 @@ func (p *Partition) offsetAt(ctx context.Context, timestamp int64, iso Isolation
 	if iso != ReadAll && role.epochFrom > hw {
 		late = &Error{kerr.OffsetNotAvailable, fmt.Errorf("high watermark %d is below the start %d of leader epoch %d", hw, role.epochFrom, role.epoch)}
 	}
+
 	var at storage.TimestampOffset
 	var found bool
 	switch timestamp {
@@ -102,6 +104,7 @@ func (p *Partition) offsetAt(ctx context.Context, timestamp int64, iso Isolation
 	default:
 		at, found, err = p.search(ctx, log, timestamp)
 	}
+
 	switch {
 	case err != nil:
 		p.failed(err)

@@ -288,15 +288,18 @@ func (p *Partition) beginRole(m *meta.Partition, self int32, now time.Time) erro
 		p.continueAtUploadedEnd(m, log)
 		return nil
 	}
+
 	if leads && log.LatestEpoch() < m.LeaderEpoch {
 		// Before any append, so that OffsetForLeaderEpoch is right from the election on.
 		// This is the only write made while roleMu is held: appends have to wait for it.
 		err = log.AssignEpoch(m.LeaderEpoch, log.End())
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	defer p.setMembership(membershipOf(m, self))
 	p.stopFollowing()
+
 	if !leads || err != nil {
 		p.leader = nil
 		refusal := kerr.NotLeaderForPartition
@@ -306,16 +309,19 @@ func (p *Partition) beginRole(m *meta.Partition, self int32, now time.Time) erro
 		follows := err == nil && !p.offline && log != nil && m.Leader != self && m.Leader != meta.NoLeader
 		p.role.Store(&role{follows: follows, leader: m.Leader, epoch: m.LeaderEpoch, refusal: refusal, hasPeers: true})
 		p.end, p.unseenBytes = 0, 0
+
 		if follows {
 			p.end = log.End()
 			p.startFollowing(m.Leader, m.LeaderEpoch, log)
 		}
 		p.waiters.wakeAll()
+
 		if err != nil {
 			return fmt.Errorf("lead %s-%d in epoch %d: %w", p.topic, p.index, m.LeaderEpoch, err)
 		}
 		return nil
 	}
+
 	if p.leader == nil {
 		p.ledSince = m.LeaderEpoch
 	}
@@ -328,6 +334,7 @@ func (p *Partition) beginRole(m *meta.Partition, self int32, now time.Time) erro
 	p.applyEffects(e)
 	p.updateBrokerEpochs(now)
 	p.publishRole()
+
 	// Readers are woken to learn the new epoch. Requests that wait for an append of the
 	// epoch before go on waiting, because this node has led without a break.
 	for _, r := range p.waiters.readers {

@@ -56,6 +56,7 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 	if err != nil {
 		return Read{HighWatermark: -1, LastStable: -1, LogStart: -1, LogEnd: -1}, err
 	}
+
 	// The stable end first: it never passes the high watermark read after it.
 	stable := p.LastStable()
 	hw := p.hw.Load()
@@ -68,16 +69,19 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 	default:
 		res.Bound = res.LogEnd
 	}
+
 	if r.From > res.LogEnd && r.Isolation != ReadAll && p.mayBeReplaced() {
 		// Differs from Kafka, whose OFFSET_OUT_OF_RANGE resets a consumer that has the offset from a newer leader.
 		return res, kerr.NotLeaderForPartition
 	}
+
 	if pointer := p.Tiered(); pointer != nil {
 		local, err := p.readTiered(log, pointer, &r, &res)
 		if !local {
 			return res, err
 		}
 	}
+
 	if r.LastFetchedEpoch != NoEpoch {
 		end, err := p.diverges(log, r)
 		if err != nil {
@@ -88,15 +92,18 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 			return res, nil
 		}
 	}
+
 	if r.From < res.LogStart || r.From > res.LogEnd {
 		return res, &Error{kerr.OffsetOutOfRange, storage.ErrOffsetOutOfRange{Offset: r.From, Start: res.LogStart, End: res.LogEnd}}
 	}
+
 	if r.Follower != nil {
 		if err := p.followerFetched(*r.Follower, r.From, r.CurrentLeaderEpoch); err != nil {
 			return res, err
 		}
 		res.HighWatermark = p.hw.Load() // which this may have moved
 	}
+
 	replicates := r.Copies && !r.AnyReplica
 	if replicates && p.copiesCompacted(log, r.From) {
 		res.Compaction = p.exchangeCompaction(role.epoch, log, r.Follower)
@@ -105,12 +112,14 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 			return res, kerr.ReplicaNotAvailable
 		}
 	}
+
 	if r.Rack != "" && p.table.config.RackAware != nil && p.table.config.RackAware() {
 		res.Nearer = p.nearer(r)
 		if res.Nearer != nil {
 			return res, nil
 		}
 	}
+
 	if r.From >= res.Bound || (r.MaxBytes <= 0 && !r.MinOne) {
 		return res, nil
 	}
@@ -120,6 +129,7 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 			return res, nil
 		}
 	}
+
 	s, aborted, err := p.readComplete(log, r, res.Bound)
 	if err != nil {
 		p.failed(err)
@@ -128,6 +138,7 @@ func (p *Partition) read(r ReadRequest) (Read, error) {
 		}
 		return res, translate(err)
 	}
+
 	res.Slice, res.Aborted = s, aborted
 	if replicates && s.N > 0 {
 		res.TimesRight, res.History = log.TimesRight(s.First, s.Next), log.History(r.From)

@@ -72,11 +72,13 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 	if total > cfg.SegmentBytes && a.Origin != Replication {
 		return r, false, fmt.Errorf("%w: %d bytes, a segment has %d", ErrRecordListTooLarge, total, cfg.SegmentBytes)
 	}
+
 	if !a.AwaitsCommit { // This comes first, because the original of a duplicate may be in the tail.
 		if err := l.endTailLocked(); err != nil {
 			return r, false, err
 		}
 	}
+
 	r.LogStart = l.start.Load()
 	producers := false
 	for _, v := range vs {
@@ -87,10 +89,12 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 			return r, false, err
 		}
 	}
+
 	r.First, r.Last, err = stamp(vs, l.end.Load(), a)
 	if err != nil {
 		return r, false, err
 	}
+
 	var u *producer.Update
 	if producers {
 		u = l.producers.Prepare(producer.Rules{Origin: a.Origin, TxnVersion: a.TxnVersion, Guarded: a.Guarded, Guard: a.Guard})
@@ -101,6 +105,7 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 			}
 		}
 	}
+
 	if !cfg.Reserve && !l.dir.space.suffices(cfg.SegmentBytes, total) && !l.mayUseReserve(vs) {
 		return r, false, fmt.Errorf("append to %s: %w", l.name, ErrNoSpace)
 	}
@@ -110,6 +115,7 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 	if err := l.writeLocked(cfg, vs, total, a); err != nil {
 		return r, false, err
 	}
+
 	if a.Origin == Replication && vs[0].LeaderEpoch() < l.epochs.Latest() && l.epochs.TruncateEnd(l.end.Load()) {
 		// The log's latest epoch begins at its end, and the leader sends a record of an older
 		// epoch at that offset: nothing was written in the latest epoch.
@@ -120,6 +126,7 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 			l.epochsFile.listChanged()
 		}
 	}
+
 	l.size.Add(total)
 	l.inheritExpiryLocked(min(a.History.ExpiredBelow, r.Last+1))
 	if u != nil {
@@ -130,10 +137,12 @@ func (l *Log) appendLocked(vs []batch.View, total int64, a Append) (r Appended, 
 		})
 		l.noteUnstableLocked()
 	}
+
 	end := l.end.Load()
 	l.times.noteAppend(vs, a, offsetRange(end, r.Last+1), total)
 	// Only a commit records where an epoch begins. Without one, a flipped bit in a header could move that boundary unnoticed.
 	beginsEpoch := !cfg.Durable && l.epochsFile.stale && end > r.LogStart && l.epochs.LatestStart() >= end
+
 	// Stored last, because another goroutine may make it the high watermark, and then the last
 	// stable offset, without taking the lock.
 	l.end.Store(r.Last + 1)

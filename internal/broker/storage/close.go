@@ -47,6 +47,7 @@ func (d *Dir) closeClean(logs []*Log) error {
 			return err
 		}
 	}
+
 	d.sealAll()
 	if err := d.Err(); err != nil {
 		return err
@@ -56,6 +57,7 @@ func (d *Dir) closeClean(logs []*Log) error {
 		// must not count as clean: the next start then rebuilds the index from the batches.
 		return fmt.Errorf("%s: %w: indexes of rolled segments could not be written", d.path, ErrNoSpace)
 	}
+
 	w := &cleanStopFiles{d: d, catalogue: map[Name]*cataloguedLog{}}
 	if err := w.writeAll(logs); err != nil {
 		return err
@@ -63,6 +65,7 @@ func (d *Dir) closeClean(logs []*Log) error {
 	if err := w.sync(); err != nil {
 		return err
 	}
+
 	all := w.catalogue
 	for _, l := range logs {
 		if !l.filesOpen.Load() {
@@ -78,12 +81,14 @@ func (d *Dir) closeClean(logs []*Log) error {
 			return err
 		}
 	}
+
 	if err := d.durablePoints.sync(); err != nil {
 		return err
 	}
 	if err := d.removeJournal(); err != nil {
 		return err
 	}
+
 	d.mu.Lock()
 	unknown := 0
 	for n, k := range d.onDisk {
@@ -99,6 +104,7 @@ func (d *Dir) closeClean(logs []*Log) error {
 		}
 	}
 	d.mu.Unlock()
+
 	if !d.clean && (unknown > 0 || d.boot.hasUnhandledLosses()) {
 		// They were not recovered after the last unclean stop, or their losses were not reported, so the
 		// next start must do that: no marker is written.
@@ -107,6 +113,7 @@ func (d *Dir) closeClean(logs []*Log) error {
 	if err := d.checkpoints.write(); err != nil {
 		return err
 	}
+
 	names := make([]Name, 0, len(all))
 	for n := range all {
 		names = append(names, n)

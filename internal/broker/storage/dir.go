@@ -133,6 +133,7 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	d.files = segment.NewFiles(d.fs, cfg.MaxOpenFiles)
 	d.brokerEpoch.Store(cfg.BrokerEpoch)
 	d.scrubRate.Store(cfg.ScrubRate)
+
 	parents, err := makeDir(d.fs, d.path, cfg.Private)
 	if err != nil {
 		return nil, fmt.Errorf("log directory: %w", err)
@@ -140,6 +141,7 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	if d.lock, err = d.fs.Lock(filepath.Join(d.path, lockName)); err != nil {
 		return nil, fmt.Errorf("lock %s: %w", d.path, err)
 	}
+
 	if err = d.open(parents); err != nil {
 		d.journal.close()
 		if d.durablePoints != nil {
@@ -148,6 +150,7 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 		_ = d.lock.Close()
 		return nil, fmt.Errorf("log directory %s: %w", d.path, err)
 	}
+
 	d.memory.startCounting(d)
 	d.running.Add(6)
 	go d.tails.run()
@@ -189,14 +192,17 @@ func (d *Dir) open(parents []string) error {
 			return err
 		}
 	}
+
 	if err := d.watcher.remember(d); err != nil {
 		return err
 	}
+
 	d.sameBoot = d.boot.load()
 	marker, err := d.removeCleanMarker()
 	if err != nil {
 		return err
 	}
+
 	var bad int
 	if d.durablePoints, bad, err = openDurablePoints(d.fs, d.path); err != nil {
 		return err
@@ -209,6 +215,7 @@ func (d *Dir) open(parents []string) error {
 	if bad > 0 {
 		d.cfg.Events.rebuilt(d.durablePoints.path, fmt.Sprintf("%d damaged slots", bad))
 	}
+
 	if err := d.replayJournal(); err != nil {
 		if vfs.IsSystem(err) && !vfs.IsNoSpace(err) {
 			d.boot.noteFailure() // a sync may have failed
@@ -218,6 +225,7 @@ func (d *Dir) open(parents []string) error {
 	if err := d.checkpoints.read(); err != nil {
 		return err
 	}
+
 	var cat map[Name]*cataloguedLog
 	if d.clean {
 		cat = d.readCatalogue(marker)
@@ -226,6 +234,7 @@ func (d *Dir) open(parents []string) error {
 	if err != nil {
 		return err
 	}
+
 	for _, e := range entries {
 		if !e.IsDir() {
 			if e.Name() == spaceProbeName { // left by a process that was killed during a check for free space
@@ -243,6 +252,7 @@ func (d *Dir) open(parents []string) error {
 			d.onDisk[n] = cat[n]
 		}
 	}
+
 	d.space.keepReserve()
 	return nil
 }

@@ -219,11 +219,13 @@ func (l *Log) copyStateFrom(old *Log) error {
 		return err
 	}
 	l.copyTimelineFrom(old)
+
 	old.mu.Lock()
 	full := old.producers.AppendFull(nil)
 	entries := old.epochs.Entries()
 	hw := old.hw.Load()
 	old.mu.Unlock()
+
 	l.mu.Lock()
 	_, err := l.producers.LoadFull(full)
 	if err == nil && !slices.Equal(entries, l.epochs.Entries()) {
@@ -241,12 +243,14 @@ func (l *Log) copyStateFrom(old *Log) error {
 	if err != nil {
 		return err
 	}
+
 	if err := l.writeSnapshot(l.End(), snapshot, true); err != nil {
 		return err
 	}
 	if err := l.writeEpochs(true); err != nil {
 		return err
 	}
+
 	l.mu.Lock()
 	pt := l.durablePointLocked(l.flushed.Load())
 	l.mu.Unlock()

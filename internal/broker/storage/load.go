@@ -73,6 +73,7 @@ func (l *Log) list() (f logFiles, err error) {
 	if entries, err = l.finishSplit(entries); err != nil {
 		return f, err
 	}
+
 	var swaps []int64
 	names := map[string]bool{}
 	for _, e := range entries {
@@ -90,11 +91,13 @@ func (l *Log) list() (f logFiles, err error) {
 			names[name] = true
 		}
 	}
+
 	for _, base := range swaps {
 		if err := l.finishSwap(base, names); err != nil {
 			return f, err
 		}
 	}
+
 	for name := range names {
 		base, suffix, _ := parseFileName(name)
 		switch suffix {
@@ -125,6 +128,7 @@ func (l *Log) finishSwap(base int64, names map[string]bool) error {
 	fsys := l.dir.fs
 	s := segment.Open(l.dir.segmentConfig(l, l.cfg.Load()), l.path, segment.Known{Base: base})
 	swap := s.Path(segment.LogSuffix) + segment.SwapSuffix
+
 	f, err := fsys.Open(swap)
 	if err != nil {
 		return err
@@ -141,6 +145,7 @@ func (l *Log) finishSwap(base int64, names map[string]bool) error {
 	if err != nil {
 		return err
 	}
+
 	for name := range names {
 		b, suffix, _ := parseFileName(name)
 		kept := suffix == segment.SnapshotSuffix ||
@@ -154,6 +159,7 @@ func (l *Log) finishSwap(base int64, names map[string]bool) error {
 		}
 		delete(names, name)
 	}
+
 	for _, kind := range []string{segment.IndexSuffix, segment.TimeSuffix, segment.TxnSuffix, segment.LogSuffix} {
 		to := segment.FileName(base, kind)
 		err := fsys.Rename(filepath.Join(l.path, to+segment.SwapSuffix), filepath.Join(l.path, to))
@@ -316,6 +322,7 @@ func (l *Log) producersAt(segs []*segment.Segment, snapshots []int64, end int64)
 		bytes += size
 	}
 	bound := max(segs[i].Base(), min(start, end)) // A power cut can bring back segments below the start.
+
 	t := producer.NewTable()
 	at := start
 	for k := len(snapshots) - 1; k >= 0; k-- {
@@ -323,6 +330,7 @@ func (l *Log) producersAt(segs []*segment.Segment, snapshots []int64, end int64)
 		if o > bound || !l.usesSnapshot(o, start) {
 			continue
 		}
+
 		path := filepath.Join(l.path, segment.FileName(o, segment.SnapshotSuffix))
 		if err := l.admitSnapshot(path); err != nil {
 			return nil, err
@@ -338,10 +346,12 @@ func (l *Log) producersAt(segs []*segment.Segment, snapshots []int64, end int64)
 			at = o
 			break
 		}
+
 		t.Clear()
 		l.dir.cfg.Events.rebuilt(path, err.Error())
 		_ = l.dir.fs.Remove(path)
 	}
+
 	t.Expire(l.history.expiry.bound())
 	err := visit(segs, at, end, func(v batch.View) error {
 		if v.NextOffset() <= at || !v.HasProducerID() { // The log may start within a batch, whose other records are still read.

@@ -66,6 +66,7 @@ func (k *maintenance) renamed(from, to string) {
 func (d *Dir) maintain() {
 	d.maintenance.clock.read(d.cfg.Now(), time.Since(d.opened)) // The first round needs a reading before it.
 	defer d.running.Done()
+
 	idle := time.NewTicker(max(d.cfg.IdleClose/2, time.Millisecond))
 	defer idle.Stop()
 	check := time.NewTicker(d.cfg.CheckpointInterval)
@@ -78,6 +79,7 @@ func (d *Dir) maintain() {
 	}
 	scrubber := time.NewTicker(scrubEvery)
 	defer scrubber.Stop()
+
 	for {
 		if d.scrubRate.Load() > 0 {
 			if scrub == nil {
@@ -88,12 +90,14 @@ func (d *Dir) maintain() {
 			scrubber.Stop() // no needless wake-ups
 			scrub = nil
 		}
+
 		var due <-chan time.Time
 		var timer *time.Timer
 		if at, ok := d.maintenance.nextRemoval(); ok {
 			timer = time.NewTimer(time.Until(at))
 			due = timer.C
 		}
+
 		select {
 		case <-d.quit:
 			return
@@ -114,6 +118,7 @@ func (d *Dir) maintain() {
 		case <-scrub:
 			d.scrubSome()
 		}
+
 		if timer != nil {
 			timer.Stop()
 		}

@@ -79,6 +79,7 @@ func (l *Log) read(from, upTo int64, maxBytes int, minOne bool, trust segment.Tr
 	if err := l.usable(); err != nil {
 		return Slice{}, nil, err
 	}
+
 	start, end := l.start.Load(), l.end.Load()
 	if from < start || from > end {
 		return Slice{}, nil, ErrOffsetOutOfRange{from, start, end}
@@ -87,6 +88,7 @@ func (l *Log) read(from, upTo int64, maxBytes int, minOne bool, trust segment.Tr
 	if from >= upTo || (maxBytes <= 0 && !minOne) {
 		return Slice{First: from, Next: from}, nil, nil
 	}
+
 	if err := l.ensureOpen(); err != nil {
 		return Slice{}, nil, err
 	}
@@ -97,6 +99,7 @@ func (l *Log) read(from, upTo int64, maxBytes int, minOne bool, trust segment.Tr
 		if from < start {
 			return Slice{}, nil, ErrOffsetOutOfRange{from, start, l.end.Load()}
 		}
+
 		gone := false
 		for i := segmentFor(segs, from); i < len(segs); i++ {
 			s := segs[i]
@@ -107,6 +110,7 @@ func (l *Log) read(from, upTo int64, maxBytes int, minOne bool, trust segment.Tr
 				gone = true
 				break
 			}
+
 			sl, pastEnd, err := l.readSegment(s, from, upTo, maxBytes, minOne, i == len(segs)-1, trust)
 			if err != nil || sl.N == 0 {
 				s.Release()
@@ -123,6 +127,7 @@ func (l *Log) read(from, upTo int64, maxBytes int, minOne bool, trust segment.Tr
 				return sl, segs, nil
 			}
 		}
+
 		if !gone {
 			return Slice{First: from, Next: from}, nil, nil
 		}

@@ -23,6 +23,7 @@ func (l *Log) recover() error {
 		return err
 	}
 	l.isNew.Store(true) // its directory may be in the page cache only
+
 	pt, known := l.dir.durablePoints.lookup(l.key())
 	start, recoveryPoint := l.dir.checkpoints.starts[l.name], l.dir.checkpoints.recoveryOnDisk(l.name)
 	hw := l.dir.checkpoints.hws[l.name]
@@ -40,6 +41,7 @@ func (l *Log) recover() error {
 		}
 	}
 	durable := max(pt.durable, recoveryPoint)
+
 	if len(f.bases) == 0 {
 		if err := l.startEmpty(max(start, durable)); err != nil {
 			return err
@@ -53,10 +55,12 @@ func (l *Log) recover() error {
 		l.noteRecovery(r)
 		return nil
 	}
+
 	first := 0
 	for first+1 < len(f.bases) && f.bases[first+1] <= recoveryPoint {
 		first++
 	}
+
 	rec := logRecovery{durable: durable}
 	for again := true; again; {
 		segs, err := l.openSealed(f.bases[:first], f.bases)
@@ -76,6 +80,7 @@ func (l *Log) recover() error {
 			return err
 		}
 	}
+
 	if err := l.cancelReservations(rec.segs[first:]); err != nil {
 		return err
 	}
@@ -136,6 +141,7 @@ func (r *logRecovery) scan(bases []int64) error {
 			// the log ends before the gap.
 			return r.dropSegments(bases[i:])
 		}
+
 		s := segment.Open(cfg, l.path, segment.Known{Base: base})
 		var aborted []AbortedTxn
 		until := int64(math.MaxInt64)
@@ -156,6 +162,7 @@ func (r *logRecovery) scan(bases []int64) error {
 		if err != nil {
 			return err
 		}
+
 		if err := r.writeAgain(s, unsyncedFrom, got.Good); err != nil {
 			return err
 		}
@@ -163,6 +170,7 @@ func (r *logRecovery) scan(bases []int64) error {
 		r.r.ScannedBytes += got.Good
 		r.segs = append(r.segs, s)
 		r.end = got.Next
+
 		for _, d := range got.Damage {
 			if d.Next < 0 { // up to the next segment, or the durable point
 				d.Next = max(r.durable, d.First)
@@ -174,6 +182,7 @@ func (r *logRecovery) scan(bases []int64) error {
 			}
 			r.damaged(&CorruptError{Path: d.Path, Pos: d.Pos, Offset: d.First, Next: d.Next, Reason: d.Reason})
 		}
+
 		if got.Good < got.Size {
 			next, written, err := r.batchesFollow(s, got, bases[i+1:])
 			if err != nil {
@@ -185,6 +194,7 @@ func (r *logRecovery) scan(bases []int64) error {
 			}
 			return r.truncate(s, got, bases[i+1:])
 		}
+
 		if i+1 < len(bases) && r.end < bases[i+1] && r.end >= r.durable && !l.MayBeCompacted(bases[i+1]) {
 			// Unsynced writes were lost: the end of this segment is missing, and a later
 			// segment exists, which is removed.
@@ -358,6 +368,7 @@ func (r *logRecovery) finish(start int64) error {
 			Reason: "the end of the log is missing",
 		})
 	}
+
 	// Nothing is appended to a segment that ends in damage, and offsets below the durable
 	// point are not assigned a second time.
 	holes := active.Damages()
@@ -380,6 +391,7 @@ func (r *logRecovery) finish(start int64) error {
 		r.segs = append(r.segs, s)
 		r.end = base
 	}
+
 	l.adopt(r.segs, min(start, r.end), r.end)
 	l.mu.Lock()
 	l.producers = r.table
@@ -395,17 +407,20 @@ func (r *logRecovery) finish(start int64) error {
 	l.sealedUpTo = r.r.From
 	l.mu.Unlock()
 	l.flushed.Store(min(r.flushed, r.end))
+
 	if err := l.recoverEpochs(r.epochs, r.epochsBad, r.r.From); err != nil {
 		return err
 	}
 	if err := l.settleDamagedEpochs(r.epochs); err != nil {
 		return err
 	}
+
 	for i, s := range r.segs[:len(r.segs)-1] {
 		if s.Base() >= r.r.From {
 			l.dir.sealLater(sealJob{log: l, seg: s, base: r.segs[i+1].Base(), truncations: l.commits.truncations})
 		}
 	}
+
 	r.r.End = r.end
 	r.r.LostEnd = !l.dir.sameBoot || r.r.CutBytes > 0 || len(r.r.Damage) > 0
 	return nil

@@ -108,6 +108,7 @@ func (o *offsetCheckpoints) write() error {
 		return err
 	}
 	settled := o.raiseRecoveryPoints(all)
+
 	var content []byte
 	for _, c := range []struct {
 		name   string
@@ -128,6 +129,7 @@ func (o *offsetCheckpoints) write() error {
 			return err
 		}
 	}
+
 	if !settled {
 		recovery := make(map[Name]int64, len(all))
 		for _, c := range all {

@@ -76,6 +76,7 @@ func (l *Log) Repair(base int64, fill Fill) (filled []Hole, err error) {
 	if err := l.ensureOpen(); err != nil {
 		return nil, err
 	}
+
 	cuts, _ := l.Truncations()
 	segs := *l.segs.Load()
 	i := segmentFor(segs, base)
@@ -84,11 +85,13 @@ func (l *Log) Repair(base int64, fill Fill) (filled []Hole, err error) {
 	}
 	s := segs[i]
 	defer s.Release()
+
 	h, err := s.File()
 	if err != nil {
 		return nil, l.ioError(err)
 	}
 	defer h.Release()
+
 	g := &segmentCopy{l: l, from: s, file: h, truncations: cuts}
 	for _, d := range s.Holes() {
 		hole := Hole{First: d.First, Next: d.Next, Segment: base, Reason: d.Reason, damage: d}
@@ -106,6 +109,7 @@ func (l *Log) Repair(base int64, fill Fill) (filled []Hole, err error) {
 	if len(filled) == 0 {
 		return nil, g.discard()
 	}
+
 	if err := g.finish(); err != nil {
 		return nil, errors.Join(l.ioError(err), g.discard())
 	}
@@ -118,9 +122,11 @@ func (l *Log) Repair(base int64, fill Fill) (filled []Hole, err error) {
 	if err := l.replace([]int64{base}, g.out, g.prepare); err != nil {
 		return nil, err
 	}
+
 	_ = l.noteRepair(base) // The cleaner may have acted on the first note while the old segment was still in place.
 	l.damage.forget(s.Path(segment.LogSuffix))
 	l.damage.forget(filepath.Join(l.dirPath(), segment.FileName(base, segment.LogSuffix)))
+
 	learnt := slices.DeleteFunc(slices.Clone(filled), func(h Hole) bool { return g.hasLost(h) })
 	if len(learnt) == 0 {
 		return filled, nil
@@ -176,6 +182,7 @@ func (g *segmentCopy) fill(hole Hole, fill Fill) (whole bool, err error) {
 	var back int64 // where the copy ended before the hole
 	begun := false
 	next := hole.First
+
 	add := func(v batch.View) error {
 		if _, err := checkFrames([]batch.View{v}); err != nil {
 			return err
@@ -186,12 +193,14 @@ func (g *segmentCopy) fill(hole Hole, fill Fill) (whole bool, err error) {
 		if v.BaseOffset() < next || v.NextOffset() > hole.Next {
 			return fmt.Errorf("%w: offsets %d to %d do not fit between %d and %d", ErrInvalidBatch, v.BaseOffset(), v.LastOffset(), next, hole.Next)
 		}
+
 		if !begun {
 			if err := g.copyTo(hole.damage.Pos); err != nil {
 				return err
 			}
 			begun, back = true, g.size
 		}
+
 		if _, err := g.out.h.WriteAt(v, g.size); err != nil {
 			return err
 		}
@@ -205,9 +214,11 @@ func (g *segmentCopy) fill(hole Hole, fill Fill) (whole bool, err error) {
 		g.size += int64(len(v))
 		return g.l.checkRepairedTime(v)
 	}
+
 	if whole, err = g.from.Reread(hole.damage, add); err == nil && !whole {
 		whole, err = fill(hole, add)
 	}
+
 	switch {
 	case err != nil:
 		return false, err

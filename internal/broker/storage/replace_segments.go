@@ -182,6 +182,7 @@ func (l *Log) replace(old []int64, with *Cleaned, prepare func(next int64) error
 			return l.ioError(err)
 		}
 	}
+
 	l.changingSegments.lock()
 	defer l.changingSegments.unlock()
 	if err := l.usable(); err != nil {
@@ -190,6 +191,7 @@ func (l *Log) replace(old []int64, with *Cleaned, prepare func(next int64) error
 		}
 		return err
 	}
+
 	l.dir.sealAll() // includes segments that were rolled just now
 	gone, next, err := l.sealedAt(old, with)
 	if err == nil {
@@ -204,11 +206,13 @@ func (l *Log) replace(old []int64, with *Cleaned, prepare func(next int64) error
 		}
 		return err
 	}
+
 	if err := l.swap(gone, next, with); err != nil {
 		err = l.ioError(err)
 		l.undoSwap(gone, with)
 		return err
 	}
+
 	l.mu.Lock()
 	segs := *l.segs.Load()
 	first := slices.Index(segs, gone[0])
@@ -219,6 +223,7 @@ func (l *Log) replace(old []int64, with *Cleaned, prepare func(next int64) error
 	l.publishLocked(append(list, segs[first+len(gone):]...))
 	l.commits.namesChanged()
 	l.mu.Unlock()
+
 	l.removeSegments(gone)
 	if with != nil {
 		with.done = true

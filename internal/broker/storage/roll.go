@@ -65,9 +65,11 @@ func (l *Log) rollLocked(base int64) error {
 	if size == 0 && old.Base() == base {
 		return nil
 	}
+
 	if err := l.endTailLocked(); err != nil {
 		return err
 	}
+
 	cfg := l.cfg.Load()
 	if all := *l.segs.Load(); l.isNew.Load() && len(all) == 1 && l.flushed.Load() <= all[0].Base() {
 		// If a power cut removed the first file's name and not the second's, nothing would show
@@ -77,6 +79,7 @@ func (l *Log) rollLocked(base int64) error {
 			return l.dir.Err()
 		}
 	}
+
 	s, err := segment.Create(l.dir.segmentConfig(l, cfg), l.path, base, "")
 	if err != nil {
 		return l.ioError(err)
@@ -87,6 +90,7 @@ func (l *Log) rollLocked(base int64) error {
 			h.Release()
 		}
 	}
+
 	next := *l.segs.Load()
 	if size == 0 { // an empty segment with another base offset is removed
 		next = next[:len(next)-1]
@@ -98,6 +102,7 @@ func (l *Log) rollLocked(base int64) error {
 	l.countLocked()
 	l.commits.rolled()
 	l.drawJitterLocked()
+
 	if size == 0 {
 		old.Remove()
 	} else {

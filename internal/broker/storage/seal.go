@@ -121,6 +121,7 @@ func (d *Dir) seal(j sealJob) error {
 			_ = d.fs.Remove(filepath.Join(l.dirPath(), segment.FileName(j.base, segment.SnapshotSuffix)))
 		}
 	}
+
 	if err == nil {
 		err = l.writeEpochs(true)
 	}
@@ -137,6 +138,7 @@ func (d *Dir) seal(j sealJob) error {
 			l.isNew.Store(false)
 		}
 	}
+
 	if errors.Is(err, fs.ErrNotExist) {
 		d.suspect(l) // unless it was deleted meanwhile
 		return nil
@@ -144,6 +146,7 @@ func (d *Dir) seal(j sealJob) error {
 	if err != nil {
 		return err
 	}
+
 	l.mu.Lock()
 	if j.seg != l.active && l.commits.forget(j.seg) {
 		defer j.seg.Release()
@@ -160,6 +163,7 @@ func (d *Dir) seal(j sealJob) error {
 		}
 	}
 	l.mu.Unlock()
+
 	if rose {
 		d.cfg.Events.flushed(l, j.base)
 	}

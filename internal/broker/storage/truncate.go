@@ -16,6 +16,7 @@ func (l *Log) TruncateTo(off int64) error {
 	if err := l.ensureOpen(); err != nil {
 		return err
 	}
+
 	if off >= l.end.Load() {
 		// An epoch that begins at the end has no record, and the leader may never have had it.
 		l.mu.Lock()
@@ -28,6 +29,7 @@ func (l *Log) TruncateTo(off int64) error {
 	if off <= l.start.Load() {
 		return l.TruncateFully(off)
 	}
+
 	l.changingSegments.lock()
 	off, err := l.truncationOffset(off)
 	if start := l.start.Load(); err == nil && off < start {
@@ -36,6 +38,7 @@ func (l *Log) TruncateTo(off int64) error {
 	}
 	defer l.changingSegments.unlock()
 	defer l.lockTimes()()
+
 	if err == nil {
 		err = l.forgetTimes(off)
 	}
@@ -45,6 +48,7 @@ func (l *Log) TruncateTo(off int64) error {
 	if err == nil {
 		err = l.lowerDurablePoint(off, l.start.Load())
 	}
+
 	var s *segment.Segment
 	if err == nil {
 		s, err = l.truncate(off)
@@ -56,6 +60,7 @@ func (l *Log) TruncateTo(off int64) error {
 			err = l.dir.fs.SyncDir(l.dirPath())
 		}
 	}
+
 	l.truncationEnded(err)
 	if err == nil {
 		l.queueUnsealed()
@@ -269,6 +274,7 @@ func (l *Log) restartAt(start int64, snapshot []byte) error {
 	if err := l.usable(); err != nil {
 		return err
 	}
+
 	segs := *l.segs.Load()
 	l.dropHandleLocked()
 	var err error
@@ -286,6 +292,7 @@ func (l *Log) restartAt(start int64, snapshot []byte) error {
 		l.dir.renameBack(segs)
 		return err
 	}
+
 	l.active = s
 	l.start.Store(start) // Readers rely on this order.
 	l.publishLocked([]*segment.Segment{s})
@@ -295,6 +302,7 @@ func (l *Log) restartAt(start int64, snapshot []byte) error {
 	l.flushed.Store(start)
 	l.hw.Store(start)
 	l.sealedUpTo = start
+
 	l.epochs.Clear()
 	l.epochsFile.listChanged()
 	l.producers.Clear()

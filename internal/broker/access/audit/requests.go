@@ -76,6 +76,7 @@ func (a *Attempt) topics(req kmsg.Request, img *meta.Image) {
 				a.add(acl.Delete, topic, *t.Topic, "")
 				continue
 			}
+
 			name := ""
 			if known := img.TopicByID(t.TopicID); known != nil {
 				name = known.Name

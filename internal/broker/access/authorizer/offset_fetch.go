@@ -16,6 +16,7 @@ func (c check) fetchOffsets(q *kmsg.OffsetFetchRequest) (kmsg.Response, func(kms
 	if q.Version < 8 {
 		return c.fetchOffsetsOfOne(q)
 	}
+
 	refused := take(&q.Groups, func(g *kmsg.OffsetFetchRequestGroup) bool { return !c.May(acl.Group, acl.Describe, g.Group) })
 	topics := make(map[string][]kmsg.OffsetFetchResponseGroupTopic, len(q.Groups)) // refused, by group
 	for i := range q.Groups {
@@ -27,6 +28,7 @@ func (c check) fetchOffsets(q *kmsg.OffsetFetchRequest) (kmsg.Response, func(kms
 			} else if c.May(acl.Topic, acl.Describe, t.Topic) {
 				return false
 			}
+
 			rt := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, TopicID: t.TopicID}
 			for _, p := range t.Partitions {
 				rt.Partitions = append(rt.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition{
@@ -41,6 +43,7 @@ func (c check) fetchOffsets(q *kmsg.OffsetFetchRequest) (kmsg.Response, func(kms
 			return true
 		})
 	}
+
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.OffsetFetchResponse)
 		for i := range r.Groups {
@@ -48,6 +51,7 @@ func (c check) fetchOffsets(q *kmsg.OffsetFetchRequest) (kmsg.Response, func(kms
 			if g.ErrorCode != 0 {
 				continue
 			}
+
 			// Where the request names no topics, those of others are left out.
 			g.Topics = slices.DeleteFunc(g.Topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool {
 				return !c.quietly().May(acl.Topic, acl.Describe, t.Topic)
@@ -55,6 +59,7 @@ func (c check) fetchOffsets(q *kmsg.OffsetFetchRequest) (kmsg.Response, func(kms
 			g.Topics = append(g.Topics, topics[g.Group]...)
 			delete(topics, g.Group)
 		}
+
 		for _, g := range refused {
 			r.Groups = append(r.Groups, kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: groupRefused})
 		}

@@ -24,6 +24,7 @@ func Refuse(req kmsg.Request, err error) kmsg.Response {
 	if f := v.FieldByName("ErrorMessage"); f.IsValid() {
 		f.Set(reflect.ValueOf(message))
 	}
+
 	switch q := req.(type) {
 	case *kmsg.JoinGroupRequest:
 		if q.Version < 7 {
@@ -117,6 +118,7 @@ func Refuse(req kmsg.Request, err error) kmsg.Response {
 	case *kmsg.TxnOffsetCommitRequest:
 		resp.(*kmsg.TxnOffsetCommitResponse).Topics = refusedTxnCommits(q.Topics, code)
 	}
+
 	return resp
 }
 

@@ -21,6 +21,7 @@ func appendFetch(b []byte, node int32, q *replica.FetchRequest) []byte {
 	b = append(b, 0) // isolation level; it has no effect for replicas
 	b = fields.AppendInt32(b, q.Session)
 	b = fields.AppendInt32(b, q.SessionEpoch)
+
 	b = fields.AppendCompactLength(b, countTopics(q.Partitions, func(p *replica.FetchPartition) *[16]byte { return &p.Topic }))
 	for i := 0; i < len(q.Partitions); {
 		n := sameTopic(q.Partitions[i:], func(p *replica.FetchPartition) *[16]byte { return &p.Topic })
@@ -38,6 +39,7 @@ func appendFetch(b []byte, node int32, q *replica.FetchRequest) []byte {
 		b = append(b, 0)
 		i += n
 	}
+
 	b = fields.AppendCompactLength(b, countTopics(q.Forgotten, func(p *replica.PartitionID) *[16]byte { return &p.Topic }))
 	for i := 0; i < len(q.Forgotten); {
 		n := sameTopic(q.Forgotten[i:], func(p *replica.PartitionID) *[16]byte { return &p.Topic })
@@ -49,6 +51,7 @@ func appendFetch(b []byte, node int32, q *replica.FetchRequest) []byte {
 		b = append(b, 0)
 		i += n
 	}
+
 	b = append(b, 1)        // no rack
 	b = append(b, 1, 1, 13) // one tagged field, 1 with 13 bytes: the replica state
 	b = fields.AppendInt32(b, node)
@@ -137,8 +140,10 @@ func parseFetch(body []byte, a *replica.FetchAnswer) error {
 	r := reader{fields.Reader{B: body}}
 	clear(a.Partitions) // Those that this answer does not overwrite would keep the buffers of earlier ones alive.
 	*a = replica.FetchAnswer{Partitions: a.Partitions[:0]}
+
 	r.Int32() // throttle time; not used between brokers
 	a.Code, a.Session = r.Int16(), r.Int32()
+
 	for topics := r.length(18); topics > 0 && !r.Bad; topics-- {
 		topic := r.UUID()
 		for n := r.length(30); n > 0 && !r.Bad; n-- {
@@ -154,6 +159,7 @@ func parseFetch(body []byte, a *replica.FetchAnswer) error {
 			if n := r.Uvarint32() - 1; n > 0 {
 				p.Records = r.Take(n)
 			}
+
 			r.Tags(func(tag int, c *fields.Reader) {
 				switch tag {
 				case 0:
@@ -171,6 +177,7 @@ func parseFetch(body []byte, a *replica.FetchAnswer) error {
 					p.Restart.Producers = append(p.Restart.Producers, c.B...)
 				}
 			})
+
 			if !r.Bad {
 				a.Partitions = append(a.Partitions, p)
 			}
@@ -178,6 +185,7 @@ func parseFetch(body []byte, a *replica.FetchAnswer) error {
 		r.Tags(nil)
 	}
 	r.Tags(nil)
+
 	if r.Bad {
 		return errMalformed
 	}

@@ -295,6 +295,7 @@ func (c *cleaning) eachChecked(seg storage.SegmentInfo, fn func(batch.View) erro
 	}
 	defer release()
 	defer c.buffer.shrink()
+
 	next := seg.Base
 	for pos := int64(0); pos < size; {
 		b, err := c.buffer.read(f, pos, size)
@@ -305,6 +306,7 @@ func (c *cleaning) eachChecked(seg storage.SegmentInfo, fn func(batch.View) erro
 			return read, err
 		}
 		read += int64(len(b))
+
 		for len(b) > 0 {
 			v, rest, err := batch.Next(b)
 			if errors.Is(err, batch.ErrIncomplete) {
@@ -320,12 +322,14 @@ func (c *cleaning) eachChecked(seg storage.SegmentInfo, fn func(batch.View) erro
 				next = v.NextOffset()
 				err = fn(v)
 			}
+
 			if errors.Is(err, batch.ErrCorrupt) {
 				return read, &storage.CorruptError{Path: seg.Path, Pos: pos, Offset: seg.Base, Next: -1, Reason: err.Error()}
 			}
 			if err != nil {
 				return read, err
 			}
+
 			pos += int64(len(v))
 			b = rest
 		}

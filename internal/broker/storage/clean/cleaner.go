@@ -193,6 +193,7 @@ func (c *Cleaner) pickLog(ctx context.Context) (candidate, *task, bool) {
 		if ctx.Err() != nil || !l.Config().Compact || l.Start() == l.End() || !c.mayClean(k) {
 			continue
 		}
+
 		d, err := c.assess(l)
 		if errors.Is(err, storage.ErrNoMemory) {
 			continue // The log is not opened yet.
@@ -203,6 +204,7 @@ func (c *Cleaner) pickLog(ctx context.Context) (candidate, *task, bool) {
 		}
 		found = append(found, candidate{l, d})
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for k := range c.known {
@@ -212,6 +214,7 @@ func (c *Cleaner) pickLog(ctx context.Context) (candidate, *task, bool) {
 			delete(c.truncations, k)
 		}
 	}
+
 	for {
 		best, ok := dirtiest(found)
 		if !ok {

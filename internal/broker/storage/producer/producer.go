@@ -231,12 +231,14 @@ func (u *Update) Add(v batch.View) error {
 		u.barrier = v.NextOffset()
 		return nil
 	}
+
 	p := u.entry(v.ProducerID())
 	e := &p.e
 	e.lastOffset, e.markerMayFollow = v.LastOffset(), false
 	epoch := v.ProducerEpoch()
 	transactional := v.Attributes().Transactional()
 	p.txn = p.txn || transactional
+
 	if v.Attributes().Control() {
 		m, ok := ParseMarker(v)
 		if !ok {
@@ -244,6 +246,7 @@ func (u *Update) Add(v batch.View) error {
 		}
 		return u.endTxn(v, e, m)
 	}
+
 	if epoch < e.epoch && u.origin != Replication {
 		return ErrInvalidProducerEpoch
 	}
@@ -260,6 +263,7 @@ func (u *Update) Add(v batch.View) error {
 	if e.txnFirst >= 0 && !transactional && u.origin != Replication {
 		return ErrInvalidTxnState
 	}
+
 	e.add(epoch, Meta{LastOffset: v.LastOffset(), Timestamp: v.MaxTimestamp(),
 		LastSeq: v.LastSequence(), OffsetDelta: v.LastOffsetDelta()})
 	if e.txnFirst < 0 && transactional {
@@ -361,6 +365,7 @@ func (t *Table) Apply(u *Update, ended func(c Completed, stable int64)) {
 	if u.barrier > 0 {
 		t.entries, t.guards = entries{}, nil
 	}
+
 	for i := range u.pending {
 		p := &u.pending[i]
 		if p.e.hasExpired(t.expired) {
@@ -372,6 +377,7 @@ func (t *Table) Apply(u *Update, ended func(c Completed, stable int64)) {
 			delete(t.guards, p.pid)
 		}
 	}
+
 	for _, s := range u.started {
 		t.ongoing = insert(t.ongoing, s)
 	}
@@ -380,6 +386,7 @@ func (t *Table) Apply(u *Update, ended func(c Completed, stable int64)) {
 			t.ongoing = slices.Delete(t.ongoing, i, i+1)
 			t.ended = insert(t.ended, txn{c.First, c.Last, c.ProducerID})
 		}
+
 		// An append of many batches may have begun other transactions since, also of the same
 		// producer.
 		//
@@ -393,10 +400,12 @@ func (t *Table) Apply(u *Update, ended func(c Completed, stable int64)) {
 			ended(c, stable)
 		}
 	}
+
 	if u.barrier > 0 {
 		// A transaction is open at a barrier only if its records are deleted, and its marker was missed.
 		t.ongoing = slices.DeleteFunc(t.ongoing, func(x txn) bool { return x.first < u.barrier })
 	}
+
 	if cap(u.pending) > 2*fewPending { // Each log would keep the memory of its largest append.
 		*u = Update{}
 	}

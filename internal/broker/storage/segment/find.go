@@ -127,6 +127,7 @@ func (s *Segment) find(h vfs.File, from, upTo, maxBytes int64, minOne bool, chec
 	if from >= next {
 		return Range{Pos: size, First: next, Next: next, PastEnd: true}, "", nil
 	}
+
 	pos, base, bad, err := s.locate(h, from, size, next)
 	if err != nil || bad != "" {
 		return Range{Pos: pos}, bad, err
@@ -136,6 +137,7 @@ func (s *Segment) find(h vfs.File, from, upTo, maxBytes int64, minOne bool, chec
 	if inside {
 		return r, "", hole
 	}
+
 	stop, stopOffset := size, next
 	if upTo < next {
 		if stop, stopOffset, bad, err = s.locate(h, upTo, size, next); err != nil || bad != "" {
@@ -150,14 +152,17 @@ func (s *Segment) find(h vfs.File, from, upTo, maxBytes int64, minOne bool, chec
 		bad, err = s.checkBatch(h, pos, base)
 		return r, bad, err
 	}
+
 	if stop-pos > maxBytes {
 		if stop, stopOffset, bad, err = s.lastBoundary(h, pos, base, stop, pos+maxBytes, minOne); err != nil || bad != "" {
 			return Range{Pos: stop}, bad, err
 		}
 	}
+
 	if at, bad, err := check(span{pos, stop}, base); err != nil || bad != "" {
 		return Range{Pos: at}, bad, err
 	}
+
 	r.N, r.Next = stop-pos, stopOffset
 	sawNextBatch := r.N <= maxBytes // Otherwise stopOffset is the end of a batch that exceeds the limit, and a gap may follow.
 	if r.N > 0 && stop < size && sawNextBatch {
@@ -253,6 +258,7 @@ func (s *Segment) walkFrom(h vfs.File, e index.Entry, known bool, upTo int64, vi
 		}
 		return "", nil
 	}
+
 	mismatch, stopped := false, false
 	holes := s.Damages()
 	for pos := e.Position; pos < upTo && !stopped; {
@@ -268,6 +274,7 @@ func (s *Segment) walkFrom(h vfs.File, e index.Entry, known bool, upTo int64, vi
 		if pos >= upTo {
 			break
 		}
+
 		_, reason, err := Walk(h, pos, limit, s.base, false, func(p int64, v batch.View) error {
 			if known && p == e.Position && v.LastOffset() != e.Offset {
 				mismatch = true

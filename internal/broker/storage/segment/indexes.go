@@ -262,6 +262,7 @@ func (s *Segment) scanAgain(reason string, spill bool) error {
 	if err := h.endTail(); err != nil { // What follows vouches for the file.
 		return err
 	}
+
 	size, next := s.End()
 	known := s.Damages()
 	if next <= s.base {
@@ -274,12 +275,14 @@ func (s *Segment) scanAgain(reason string, spill bool) error {
 	if next == math.MaxInt64 {
 		next = r.Next
 	}
+
 	s.mu.Lock()
 	s.size = size
 	if s.next < next {
 		s.next = next // the end is damaged; offsets are not given twice
 	}
 	s.mu.Unlock()
+
 	if len(r.Damage) > 0 {
 		if last := r.Damage[len(r.Damage)-1]; last.Next < 0 {
 			last.Next = next

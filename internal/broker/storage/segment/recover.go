@@ -75,6 +75,7 @@ func (s *Segment) recoverLocked(h vfs.File, how scan) (Recovered, error) {
 	first, since := int64(-2), int64(0)
 	path := s.Path(LogSuffix)
 	pos := int64(0)
+
 	content, err := lastContent(h, size)
 	if err != nil {
 		return r, err
@@ -85,6 +86,7 @@ func (s *Segment) recoverLocked(h vfs.File, how scan) (Recovered, error) {
 	if knownEnd == math.MaxInt64 {
 		knownEnd = -1
 	}
+
 	for pos < size {
 		end, reason, err := Walk(h, pos, size, r.Next, true, func(p int64, v batch.View) error {
 			unexplainedGap := v.BaseOffset() > r.Next && !s.cfg.mayBeCompacted(v.BaseOffset())
@@ -97,6 +99,7 @@ func (s *Segment) recoverLocked(h vfs.File, how scan) (Recovered, error) {
 					return err
 				}
 			}
+
 			if ts := v.MaxTimestamp(); ts > latest.Timestamp {
 				latest = index.TimeEntry{Timestamp: ts, Offset: v.LastOffset()}
 			}
@@ -113,6 +116,7 @@ func (s *Segment) recoverLocked(h vfs.File, how scan) (Recovered, error) {
 			}
 			since += int64(v.Size())
 			r.Next = v.NextOffset()
+
 			if visit == nil {
 				return nil
 			}
@@ -122,6 +126,7 @@ func (s *Segment) recoverLocked(h vfs.File, how scan) (Recovered, error) {
 			return r, err
 		}
 		checked.add(span{pos, end}, began)
+
 		if reason == "" {
 			break
 		}
@@ -129,6 +134,7 @@ func (s *Segment) recoverLocked(h vfs.File, how scan) (Recovered, error) {
 			r.Size, r.Good = end, end
 			break
 		}
+
 		// The damaged bytes held a batch of at least one offset. (A batch that a power cut has torn
 		// may have lost its base offset, which has no checksum, and seem to begin at 0.)
 		q, base, found, err := Resync(h, end+1, size, r.Next+1, s.base+math.MaxInt32)
@@ -145,6 +151,7 @@ func (s *Segment) recoverLocked(h vfs.File, how scan) (Recovered, error) {
 				return r, err
 			}
 		}
+
 		d := &Damage{Path: path, Pos: end, End: size, First: r.Next, Next: -1, Reason: reason}
 		if found {
 			d.End, d.Next = q, base
@@ -156,6 +163,7 @@ func (s *Segment) recoverLocked(h vfs.File, how scan) (Recovered, error) {
 		r.Next = base
 		pos = q
 	}
+
 	s.readBlock.Store(nil)
 	s.offsets.Store(x)
 	s.times.Store(t)
@@ -166,6 +174,7 @@ func (s *Segment) recoverLocked(h vfs.File, how scan) (Recovered, error) {
 	if r.Size < size {
 		s.zeroed = size
 	}
+
 	next := r.Next
 	if maxNext < math.MaxInt64 {
 		// Readers must not see an earlier end for a moment: they would skip a damaged last batch.
@@ -217,6 +226,7 @@ func (s *Segment) Measure() error {
 		return err
 	}
 	defer h.Release()
+
 	size, err := h.Size()
 	if err != nil {
 		return err
@@ -224,11 +234,13 @@ func (s *Segment) Measure() error {
 	s.mu.Lock()
 	s.size = size
 	s.mu.Unlock()
+
 	s.wmu.Lock()
 	defer s.wmu.Unlock()
 	if err := s.loadIndexes(); err != nil {
 		return err
 	}
+
 	e, ok := s.offsets.Load().Lookup(math.MaxInt64)
 	latest, _ := s.times.Load().Last()
 	next := s.base
@@ -242,6 +254,7 @@ func (s *Segment) Measure() error {
 	if err != nil {
 		return err
 	}
+
 	if bad != "" {
 		r, err := s.recoverLocked(h, scan{size: size, maxNext: math.MaxInt64, durable: math.MaxInt64, kept: math.MaxInt64, spill: true})
 		if err != nil {
@@ -257,6 +270,7 @@ func (s *Segment) Measure() error {
 		s.mu.Unlock()
 		return nil
 	}
+
 	s.mu.Lock()
 	s.next, s.maxTime = next, latest
 	s.mu.Unlock()

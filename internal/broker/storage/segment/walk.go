@@ -49,6 +49,7 @@ func Walk(
 	bp := pool.Get().(*[]byte)
 	defer pool.Put(bp)
 	w := window{r: r, limit: limit, buf: *bp}
+
 	for pos := from; pos < limit; {
 		h, err := w.at(pos, batch.HeaderSize)
 		if err != nil {
@@ -57,6 +58,7 @@ func Walk(
 		if reason := frameReason(h, limit-pos, minOffset); reason != "" {
 			return pos, reason, nil
 		}
+
 		v := batch.View(h[:batch.HeaderSize])
 		size := int64(v.Size())
 		switch {
@@ -83,6 +85,7 @@ func Walk(
 				return pos, "wrong checksum", nil
 			}
 		}
+
 		if v.BaseOffset() > minOffset && (check || pos > from || pos == 0) {
 			// The checksum does not cover the base offset. After a gap, the
 			// batch that follows must agree with it. A walk over headers that begins
@@ -95,6 +98,7 @@ func Walk(
 			}
 			v = batch.View(h[:len(v)])
 		}
+
 		minOffset = v.NextOffset()
 		if err := visit(pos, v); err != nil {
 			if errors.Is(err, errStop) {
